@@ -4,6 +4,7 @@
 #include "cluster/row.h"
 #include "expr/expr_int.h"
 #include "expr/large.h"
+#include "expr/table_missing.h"
 
 static const struct cl_column *
 pkey_column(const struct cl_table *t, uint32_t i)
@@ -475,6 +476,17 @@ read_value(const struct reading *r, struct str value)
 		hint = at;
 	}
 	return cl_row_ok(&it) ? NULL : malformed(r->a, r->t);
+}
+
+struct err *
+ex_table_read_missing(struct arena *a, const struct cl_table *t,
+    const struct cl_column *c, struct val *out)
+{
+	const struct reading r = {.a = a, .t = t};
+	struct cl_row_col absent;
+
+	ex_table_absent(c, &absent);
+	return read_column(&r, &absent, out);
 }
 
 static struct err *

@@ -115,7 +115,7 @@ put(const struct ex_ctx *ctx, struct buf *b, struct val v, struct str comma)
 		buf_str(b, v.u.s);
 	} else if (v.type == EX_TEXT || v.type == EX_VARCHAR) {
 		json_quote(b, v.u.s);
-	} else if (ex_type_elem(v.type)) {
+	} else if (ex_type_elem(v.type) || v.type == EX_ANYARRAY) {
 		array = ex_array_open(v);
 		TRY(put_dimension(ctx, b, &array, 0, comma));
 	} else if (ex_type_is_record(v.type)) {
@@ -149,7 +149,7 @@ ex_json_put_key(const struct ex_ctx *ctx, struct buf *b, struct val v)
 
 	ASSERT(!v.null);
 	if (v.type == EX_JSON || v.type == EX_JSONB || ex_type_elem(v.type) ||
-	    ex_type_is_record(v.type))
+	    v.type == EX_ANYARRAY || ex_type_is_record(v.type))
 		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "key value must be scalar, not array, composite, or json");
 	buf_init(&text, ctx->arena);

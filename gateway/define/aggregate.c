@@ -2,6 +2,7 @@
 #include "sql/routine/aggregate.h"
 
 #include "cluster/options.h"
+#include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/commands/create.h"
 #include "gateway/define/routine.h"
@@ -359,6 +360,32 @@ read_parallel(struct definition *d, struct method m)
 	return NULL;
 }
 
+static struct err *
+read_sort_operator(struct definition *d, const struct method *m)
+{
+	const struct sql_attribute *x = attribute(d, "", "sortop");
+	const struct cl_catalog *c = d->p->env.catalog;
+	const struct sql_name *name;
+	const struct ex_func *op;
+	uint32_t type;
+
+	if (!x)
+		return NULL;
+	TRY(name_of(d, x));
+	if (d->f.n_args != 1)
+		return invalid(d, "sort operator can only be specified for "
+				  "single-argument aggregates");
+	name = &x->name->name;
+	if (name->schema && strcmp(name->schema, "pg_catalog") != 0)
+		return ERR(d->arena, ERRCODE_UNDEFINED_FUNCTION,
+		    "operator does not exist: %s.%s", name->schema, name->name);
+	type = sql_type_declared(c, d->f.args[0].type).type;
+	TRY(ex_find_op(d->arena, str_c(name->name), type, type, &op));
+	if (cl_catalog_cluster(c)->level >= CL_LEVEL_SAFETY)
+		put_number(d, m, "sortop", EX_OPERATOR_BASE + op->id);
+	return NULL;
+}
+
 struct err *
 gw_create_aggregate(struct gw_session *s, struct gw_portal *p)
 {
@@ -371,6 +398,7 @@ gw_create_aggregate(struct gw_session *s, struct gw_portal *p)
 		.language = CL_LANGUAGE_SQL,
 		.volatility = CL_IMMUTABLE}};
 	struct method m = {.m = ""};
+	struct err *e;
 
 	TRY(gw_creation_schema(p, name, false, &d.f.schema));
 	TRY(check_attributes(&d));
@@ -381,5 +409,9 @@ gw_create_aggregate(struct gw_session *s, struct gw_portal *p)
 	if (attribute(&d, "m", "stype"))
 		TRY(read_moving(&d));
 	TRY(read_parallel(&d, m));
+	/* Earlier releases accepted any SORTOP, and no result depends on it. */
+	e = read_sort_operator(&d, &m);
+	if (e)
+		gw_session_warn(s, p->arena, e->sqlstate, e->message);
 	return gw_routine_store(p, &d.f, tree->replace, NULL);
 }

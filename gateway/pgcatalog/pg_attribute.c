@@ -1,6 +1,8 @@
 /* pg_attribute and pg_attrdef. */
 #include <ctype.h>
 
+#include "expr/array/array.h"
+#include "expr/table_missing.h"
 #include "gateway/pgcatalog/class.h"
 #include "gateway/pgviews/acl.h"
 #include "gateway/pgviews/dump.h"
@@ -27,6 +29,29 @@ set_type(struct gw_fill *f, const struct cl_column *c)
 	gw_set_char(f, "attcompression", (char)c->compression);
 }
 
+/* attmissingval is an array of one element. An array cannot be an element, so
+ * its text takes that place, which prints the same. */
+static struct err *
+set_missing(
+    struct gw_fill *f, const struct cl_table *t, const struct cl_column *c)
+{
+	struct val v, array;
+	struct buf text;
+
+	gw_set_bool(f, "atthasmissing", true);
+	if (!gw_wants(f, "attmissingval"))
+		return NULL;
+	TRY(ex_table_read_missing(f->scratch, t, c, &v));
+	if (!ex_type_array(v.type)) {
+		buf_init(&text, f->scratch);
+		ex_out(&text, f->env->ex, v);
+		v = val_str(EX_TEXT, buf_view(&text));
+	}
+	TRY(ex_array_make(f->scratch, v.type, &v, 1, &array));
+	gw_set(f, "attmissingval", array);
+	return NULL;
+}
+
 /* `t` is NULL unless the column is one of a table. */
 static struct err *
 emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
@@ -45,6 +70,8 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
 	set_type(f, c);
 	gw_set_bool(f, "attnotnull", !dropped && c->flags & CL_COL_NOT_NULL);
 	gw_set_bool(f, "atthasdef", gw_has_default(c));
+	if (t && !t->partitioning.strategy && !dropped && c->missing.len)
+		TRY(set_missing(f, t, c));
 	if (!dropped && c->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
 		gw_set_char(
 		    f, "attidentity", c->flags & CL_COL_ALWAYS ? 'a' : 'd');

@@ -135,7 +135,7 @@ emit_definition(struct gw_fill *f, const struct cl_routine *r)
 	    {"aggmtransfn", "msfunc"}, {"aggminvtransfn", "minvfunc"},
 	    {"aggmfinalfn", "mfinalfunc"}, {"aggtranstype", "stype"},
 	    {"aggtransspace", "sspace"}, {"aggmtranstype", "mstype"},
-	    {"aggmtransspace", "msspace"}};
+	    {"aggmtransspace", "msspace"}, {"aggsortop", "sortop"}};
 	uint32_t modify = sql_aggregate_number(r, "finalfunc_modify");
 	uint32_t mmodify = sql_aggregate_number(r, "mfinalfunc_modify");
 	struct str initial = sql_aggregate_option(r, "initcond");
@@ -176,6 +176,22 @@ fill_definitions(struct gw_fill *f)
 	return NULL;
 }
 
+/* The operator in whose order the aggregate's result comes first, or 0. */
+static uint32_t
+sort_operator(struct gw_fill *f, const struct ex_agg *g)
+{
+	static const char *const orders[][2] = {{"min", "<"}, {"max", ">"},
+	    {"bool_and", "<"}, {"every", "<"}, {"bool_or", ">"}};
+	const struct ex_func *op;
+
+	for (size_t i = 0; i < sizeof orders / sizeof *orders; i++)
+		if (strcmp(g->name, orders[i][0]) == 0 &&
+		    !ex_find_op(f->scratch, str_c(orders[i][1]), g->args[0],
+			g->args[0], &op))
+			return EX_OPERATOR_BASE + op->id;
+	return 0;
+}
+
 /* The steps of a built-in aggregate are not functions that SQL can call. */
 static struct err *
 fill_aggregate(struct gw_fill *f)
@@ -195,6 +211,7 @@ fill_aggregate(struct gw_fill *f)
 					      : g->kind == EX_AGG_HYPOTHETICAL);
 		gw_set_char(f, "aggfinalmodify", 'r');
 		gw_set_char(f, "aggmfinalmodify", 'r');
+		gw_set_int(f, "aggsortop", sort_operator(f, g));
 		gw_set_int(f, "aggtranstype", EX_INTERNAL);
 		TRY(gw_emit(f));
 	}

@@ -3,6 +3,7 @@
 #include "gateway/pgviews/acl.h"
 #include "gateway/pgviews/standard.h"
 #include "gateway/pgviews/standard_types.h"
+#include "sql/bind/standard_domain.h"
 #include "sql/bind/user_type.h"
 #include "sql/rewrite/target.h"
 
@@ -285,21 +286,40 @@ fill_attributes(struct gw_fill *f)
 }
 
 static struct err *
+emit_domain(struct gw_fill *f, uint32_t schema, struct str name,
+    const struct cl_column *base)
+{
+	GW_SET_NAME(f, "domain", schema, name);
+	set_type(
+	    f, udt_columns, declared_type(base), base->typmod, base->collation);
+	TRY(set_default(f, "domain_default", NULL, base));
+	gw_set_digits(f, "dtd_identifier", 1);
+	return gw_emit(f);
+}
+
+static struct err *
+emit_standard_domain(struct gw_fill *f, struct str name, struct cl_column base)
+{
+	if (ex_type_is_collatable(base.type))
+		(void)ex_collation_find(STR("C"), &base.collation);
+	return emit_domain(f, SQL_SCHEMA_INFORMATION, name, &base);
+}
+
+static struct err *
 fill_domains(struct gw_fill *f)
 {
 	const struct cl_object *o;
 
-	for (size_t at = 0; (o = gw_each_domain(f, &at));) {
-		const struct cl_column *base = &o->u.type.base;
-
-		GW_SET_NAME(f, "domain", o->u.type.schema, o->u.type.name);
-		set_type(f, udt_columns, declared_type(base), base->typmod,
-		    base->collation);
-		TRY(set_default(f, "domain_default", NULL, base));
-		gw_set_digits(f, "dtd_identifier", 1);
-		TRY(gw_emit(f));
-	}
-	return NULL;
+	for (size_t at = 0; (o = gw_each_domain(f, &at));)
+		TRY(emit_domain(
+		    f, o->u.type.schema, o->u.type.name, &o->u.type.base));
+	for (size_t i = 0; (o = sql_standard_domain_at(i)); i++)
+		TRY(emit_standard_domain(f, o->u.type.name, o->u.type.base));
+	/* These two stand for their base types, and so have no object. */
+	TRY(emit_standard_domain(f, STR("character_data"),
+	    (struct cl_column){.type = EX_VARCHAR, .typmod = -1}));
+	return emit_standard_domain(f, STR("sql_identifier"),
+	    (struct cl_column){.type = EX_NAME, .typmod = -1});
 }
 
 /* ---- the elements of arrays ---- */

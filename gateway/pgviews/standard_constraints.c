@@ -1,6 +1,7 @@
 /* information_schema: constraints. A NOT NULL column counts as a check. */
 #include "gateway/pgviews/acl.h"
 #include "gateway/pgviews/standard.h"
+#include "sql/bind/standard_domain.h"
 
 struct constraint {
 	const struct gw_class *of;
@@ -295,19 +296,27 @@ emit_checks(struct gw_fill *f, const struct gw_class *c)
 }
 
 static struct err *
+each_check_of_domain(
+    struct gw_fill *f, const struct cl_object *o, constraint_fn *fn)
+{
+	const struct cl_type *t = &o->u.type;
+	struct gw_class c = {.schema = t->schema, .name = t->name, .object = o};
+
+	for (uint32_t i = 0; i < t->n_checks; i++)
+		TRY(fn(f, &(struct constraint){
+			      &c, t->checks[i].name, .check = &t->checks[i]}));
+	return NULL;
+}
+
+static struct err *
 each_domain_check(struct gw_fill *f, constraint_fn *fn)
 {
 	const struct cl_object *o;
 
-	for (size_t at = 0; (o = gw_each_domain(f, &at));) {
-		const struct cl_type *t = &o->u.type;
-		struct gw_class c = {
-		    .schema = t->schema, .name = t->name, .object = o};
-
-		for (uint32_t i = 0; i < t->n_checks; i++)
-			TRY(fn(f, &(struct constraint){&c, t->checks[i].name,
-				      .check = &t->checks[i]}));
-	}
+	for (size_t at = 0; (o = gw_each_domain(f, &at));)
+		TRY(each_check_of_domain(f, o, fn));
+	for (size_t i = 0; (o = sql_standard_domain_at(i)); i++)
+		TRY(each_check_of_domain(f, o, fn));
 	return NULL;
 }
 

@@ -67,8 +67,7 @@ read_options(const struct gw_session *s, struct pl_function *fn)
 		fn->conflict = SQL_NAME_VARIABLE;
 	if (gw_pl_setting_is(s, conflict, "use_column"))
 		fn->conflict = SQL_NAME_COLUMN;
-	fn->print_strict_params = gw_pl_setting_is(s, print, "on") ||
-				  gw_pl_setting_is(s, print, "true");
+	fn->print_strict_params = gw_setting_flag(s->settings, print, false);
 }
 
 struct err *

@@ -2,6 +2,7 @@
 #include "base/arena_room.h"
 #include "expr/guarded.h"
 #include "gateway/plpgsql/frame.h"
+#include "gateway/session/settings_checks.h"
 #include "gateway/session/txn_nested.h"
 
 #define NO_ACTIVE_HANDLER "0Z002"
@@ -152,7 +153,8 @@ gw_pl_assert(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	const char *text;
 	bool holds;
 
-	if (gw_pl_setting_is(f->session, "plpgsql.check_asserts", "off"))
+	if (!gw_setting_flag(
+		f->session->settings, "plpgsql.check_asserts", true))
 		return NULL;
 	TRY(gw_pl_test(f, a, s->sql, &holds));
 	if (holds)

@@ -14,21 +14,18 @@ gw_session_show(const struct gw_session *s, struct arena *a, const char *name)
 	return gw_setting_get(s->settings, name);
 }
 
-/* Earlier releases accepted any name, so stored routines and dumps get only a
- * warning. A dump turns check_function_bodies off before it names a tablespace.
- */
-static struct err *
-check_storage(
+/* PostgreSQL refuses these values. Earlier releases accepted them, so programs,
+ * stored routines and dumps get only a warning. */
+static void
+warn_if_invalid(
     struct gw_session *s, struct arena *a, const char *name, const char *value)
 {
-	struct err *e = value ? gw_check_storage_setting(a, name, value) : NULL;
+	struct err *e = gw_check_storage_setting(a, name, value);
 
-	if (!e || (!s->nesting.routine && strcmp(gw_setting_get(s->settings,
-						     "check_function_bodies"),
-					      "on") == 0))
-		return e;
-	gw_session_warn(s, a, e->sqlstate, e->message);
-	return NULL;
+	if (!e)
+		e = gw_check_plpgsql_setting(a, name, value);
+	if (e)
+		gw_session_warn(s, a, e->sqlstate, e->message);
 }
 
 struct err *
@@ -44,7 +41,8 @@ gw_session_set(struct gw_session *s, struct arena *a, const char *name,
 		    name);
 	if (value && s->txn != GW_TXN_IDLE && gw_txn_is_property(name))
 		return gw_txn_property(s, a, name, value);
-	TRY(check_storage(s, a, name, value));
+	if (value)
+		warn_if_invalid(s, a, name, value);
 	return gw_setting_set(
 	    s->settings, a, name, value, local ? GW_SET_LOCAL : GW_SET_SESSION);
 }

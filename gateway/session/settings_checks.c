@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "gateway/session/settings_int.h"
 #include "sql/parse/lex.h"
 
 /* From this encoding on, a character's second byte can look like a backslash.
@@ -94,23 +95,67 @@ check_tablespaces(struct arena *a, struct str list)
 	return NULL;
 }
 
+static struct err *
+invalid_value(struct arena *a, const char *name, const char *value)
+{
+	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "invalid value for parameter \"%s\": \"%s\"", name, value);
+}
+
 struct err *
 gw_check_storage_setting(struct arena *a, const char *name, const char *value)
 {
-	const char *kind;
-
 	if (strcasecmp(name, "temp_tablespaces") == 0)
 		return check_tablespaces(a, str_c(value));
 	if (strcasecmp(name, "default_tablespace") == 0 &&
 	    !is_tablespace(value))
-		kind = "Tablespace";
-	else if (strcasecmp(name, "default_table_access_method") == 0 &&
-		 strcmp(value, "heap") != 0)
-		kind = "Table access method";
-	else
-		return NULL;
-	return err_detail(
-	    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-		"invalid value for parameter \"%s\": \"%s\"", name, value),
-	    "%s \"%s\" does not exist.", kind, value);
+		return invalid_value(a, name, value);
+	if (strcasecmp(name, "default_table_access_method") == 0 &&
+	    strcmp(value, "heap") != 0)
+		return invalid_value(a, name, value);
+	return NULL;
+}
+
+static bool
+is_check_list(const char *list)
+{
+	if (!strcasecmp(list, "all") || !strcasecmp(list, "none"))
+		return true;
+	while (*(list += strspn(list, ", "))) {
+		struct str word = str_of(list, strcspn(list, ", "));
+
+		if (!str_ieq(word, STR("shadowed_variables")) &&
+		    !str_ieq(word, STR("strict_multi_assignment")) &&
+		    !str_ieq(word, STR("too_many_rows")))
+			return false;
+		list += word.len;
+	}
+	return true;
+}
+
+struct err *
+gw_check_plpgsql_setting(struct arena *a, const char *name, const char *value)
+{
+	bool valid = true, flag;
+
+	if (!strcasecmp(name, "plpgsql.variable_conflict"))
+		valid = !strcasecmp(value, "error") ||
+			!strcasecmp(value, "use_variable") ||
+			!strcasecmp(value, "use_column");
+	else if (!strcasecmp(name, "plpgsql.check_asserts") ||
+		 !strcasecmp(name, "plpgsql.print_strict_params"))
+		valid = gw_setting_parse_bool(value, &flag);
+	else if (!strcasecmp(name, "plpgsql.extra_warnings") ||
+		 !strcasecmp(name, "plpgsql.extra_errors"))
+		valid = is_check_list(value);
+	return valid ? NULL : invalid_value(a, name, value);
+}
+
+bool
+gw_setting_flag(const struct gw_settings *s, const char *name, bool otherwise)
+{
+	const char *text = gw_setting_get(s, name);
+	bool flag;
+
+	return text && gw_setting_parse_bool(text, &flag) ? flag : otherwise;
 }

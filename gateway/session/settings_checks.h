@@ -1,4 +1,4 @@
-/* Parameters whose only effect is that some input is refused. */
+/* Checks of input against parameters, and of parameters that hold any text. */
 #ifndef GATEWAY_SESSION_SETTINGS_CHECKS_H
 #define GATEWAY_SESSION_SETTINGS_CHECKS_H
 
@@ -16,5 +16,12 @@ struct err *gw_check_body_quotes(
  * value names one that does not exist. */
 struct err *gw_check_storage_setting(
     struct arena *a, const char *name, const char *value);
+/* Fails if the parameter is one of PL/pgSQL and the value is invalid for it. */
+struct err *gw_check_plpgsql_setting(
+    struct arena *a, const char *name, const char *value);
+/* Reads such a parameter as a Boolean. Returns `otherwise` if it is unset or
+ * invalid. */
+bool gw_setting_flag(
+    const struct gw_settings *s, const char *name, bool otherwise);
 
 #endif

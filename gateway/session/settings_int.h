@@ -56,5 +56,7 @@ struct err *gw_setting_invalid(
 int64_t gw_setting_ms(const char *text);
 void gw_datestyle_parse(
     const char *text, enum ex_datestyle *style, enum ex_dateorder *order);
+/* Returns false unless the text is one of the spellings of a Boolean. */
+bool gw_setting_parse_bool(const char *text, bool *out);
 
 #endif

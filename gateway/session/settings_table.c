@@ -16,8 +16,8 @@ gw_setting_invalid(struct arena *a, const struct setting *d, const char *text)
 	    "invalid value for parameter \"%s\": \"%s\"", d->name, text);
 }
 
-static bool
-parse_bool(const char *text, bool *out)
+bool
+gw_setting_parse_bool(const char *text, bool *out)
 {
 	static const struct {
 		const char *word;
@@ -72,7 +72,9 @@ check_enum(struct arena *a, const struct setting *d, const char *text,
 
 	/* Where on and off are among the choices, any Boolean will do. */
 	if (strstr(p, "on,off") || strstr(p, "off,on"))
-		text = !parse_bool(text, &b) ? text : b ? "on" : "off";
+		text = !gw_setting_parse_bool(text, &b) ? text
+		       : b                              ? "on"
+							: "off";
 	n = strlen(text);
 	while (*p) {
 		size_t len = strcspn(p, ",");
@@ -96,7 +98,7 @@ gw_setting_check(struct arena *a, const struct setting *d, const char *text,
 	(void)old;
 	switch (d->kind) {
 	case SETTING_BOOL:
-		if (!parse_bool(text, &b))
+		if (!gw_setting_parse_bool(text, &b))
 			return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 			    "parameter \"%s\" requires a Boolean value",
 			    d->name);

@@ -124,14 +124,37 @@ create_function(struct conv *c, const CreateFunctionStmt *q)
 	return r;
 }
 
+/* NULL unless the argument is an operator or a string. */
+static struct sql_typename *
+sort_operator(struct conv *c, Node *arg)
+{
+	struct sql_typename *op = NEW(c->arena, struct sql_typename);
+
+	if (arg && IsA(arg, List)) {
+		const List *names = (const List *)arg;
+		int n = list_length(names);
+
+		if (n > 1)
+			op->name.schema =
+			    dup(c, strVal(list_nth(names, n - 2)));
+		arg = llast(names);
+	}
+	if (!arg || !IsA(arg, String))
+		return NULL;
+	op->name.name = dup(c, strVal(arg));
+	return op;
+}
+
 static struct sql_attribute
 aggregate_attribute(struct conv *c, const DefElem *d)
 {
 	struct sql_attribute x = {.option = {.name = dup(c, d->defname)}};
 	struct sql_typename *quoted;
 
-	if (strcmp(d->defname, "sortop") == 0)
+	if (strcmp(d->defname, "sortop") == 0) {
+		x.name = sort_operator(c, d->arg);
 		return x;
+	}
 	/* The argument list after a function's name is ignored. */
 	if (d->arg && IsA(d->arg, TypeName) && strstr(d->defname, "func"))
 		((TypeName *)d->arg)->typmods = NIL;

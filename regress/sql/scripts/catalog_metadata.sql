@@ -93,14 +93,52 @@ create function less(x information_schema.cardinal_number) returns int language 
     as 'begin x := x - 1; return x; end';
 select less(0);
 
+select * from information_schema.domains order by domain_name;
+select constraint_name, domain_name from information_schema.domain_constraints
+    join information_schema.check_constraints using (constraint_name) where check_clause ~ 'VALUE' order by 1;
+
+-- The value of an added column in older rows.
+create type mood as enum ('calm');
+create table grown (id int primary key, born int default 1);
+insert into grown values (1);
+alter table grown add n int2 default 7, add t varchar(5) default 'a b', add list int[] default '{1,2}',
+    add m mood default 'calm', add p parts.part default row(3), add plain int, add gone int default 2;
+alter table grown drop gone, alter n set default 8, alter t type text;
+create view added as select attnum, atthasmissing, attmissingval::text from pg_attribute
+    where attrelid = 'grown'::regclass and attnum > 0;
+table added order by 1;
+select attmissingval, to_json(attmissingval), to_jsonb(a) -> 'attmissingval' as field, row(attmissingval)
+    from pg_attribute a where attrelid = 'grown'::regclass and attname in ('n', 't', 'm') order by attnum;
+alter table grown alter born type text;
+select count(*) from added where atthasmissing;
+create table split (id int primary key) partition by list (id);
+create table split_1 partition of split for values in (1);
+alter table split add extra int default 4;
+create table split_2 partition of split for values in (2);
+create index on split_1 (extra);
+select attrelid::regclass::text, attmissingval from pg_attribute where attname = 'extra' order by 1;
+
+-- Sort operators of aggregates.
+create aggregate top(int) (sfunc = int4larger, stype = int, sortop = >);
+create aggregate bottom(int) (sfunc = int4smaller, stype = int, sortop = operator(pg_catalog.<));
+create aggregate quoted_top(int) (sfunc = int4larger, stype = int, sortop = '>');
+select aggfnoid::regprocedure::text, aggsortop::regoperator from pg_aggregate
+    where aggfnoid::oid = any ('{top(int), bottom(int), quoted_top(int), min(text), max(anyarray), every(bool),
+        sum(int)}'::regprocedure[]::oid[]) order by 1;
+\! pg_dump --schema-only | grep SORTOP
+
+-- PL/pgSQL's parameters take every spelling of a Boolean.
+set plpgsql.check_asserts = false;
+do $$ begin assert false; end $$;
+reset plpgsql.check_asserts;
+do $$ begin assert false; end $$;
+set plpgsql.print_strict_params = yes;
+do $$ declare k int := 5; begin select id into strict k from grown where id = k; end $$;
+
 -- Other refused input.
 select format_type('interval'::regtype, 5);
 select format_type('interval[]'::regtype, 0);
 select format_type('interval'::regtype, 2147418115);
-set default_tablespace = fast;
-set default_tablespace = pg_default;
-set temp_tablespaces = pg_default, fast;
-select set_config('default_table_access_method', 'columnar', false);
 set backslash_quote = off;
 select 'é', E'it\'s';
 select E'a\\', E'it''s', 'b\', $$E'\''$$ /* E'\'' */;

@@ -21,3 +21,18 @@ select xmin, tableoid::regclass from events where id = 1;
 delete from pg_class;
 
 explain (costs off) select attname from pg_class c join pg_attribute on attrelid = c.oid where relname = 'child';
+
+-- Only a system view that is written in SQL has a definition.
+select pg_get_viewdef('pg_locks') is null, pg_get_viewdef('pg_views') ~ 'SELECT';
+
+-- These invalid values give a warning, where PostgreSQL gives an error.
+create aggregate top(int) (sfunc = int4larger, stype = int, sortop = >>>);
+create aggregate tally(*) (sfunc = abs, stype = int, initcond = 0, sortop = >);
+select aggsortop from pg_aggregate where aggfnoid in ('top'::regproc, 'tally'::regproc) order by 1;
+set plpgsql.variable_conflict = use_column;
+set plpgsql.variable_conflict = either;
+set plpgsql.extra_errors = 'too_many_rows, shadowed_variables';
+set plpgsql.extra_warnings = 'too_many_rows, typo';
+set plpgsql.print_strict_params = 2;
+set plpgsql.check_asserts = maybe;
+do $$ begin assert false; end $$;

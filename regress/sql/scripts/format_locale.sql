@@ -44,10 +44,12 @@ select '\377'::"char"::char(2);
 set array_nulls = off;
 create view word as select '{NULL}'::text[];
 
--- Dumps and stored routines may name storage that does not exist.
+-- Programs, dumps and stored routines may name storage that does not exist.
 create function placed() returns int language sql set default_tablespace = fast as 'select 1';
 select placed();
-set check_function_bodies = off;
+set default_tablespace = pg_default;
+set temp_tablespaces = pg_default, fast;
+select set_config('default_table_access_method', 'columnar', false);
 set default_tablespace = fast;
 set default_table_access_method = columnar;
 create table restored (id int primary key);

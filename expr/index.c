@@ -1,5 +1,6 @@
 #include "expr/index.h"
 
+#include "base/arena_room.h"
 #include "base/guard.h"
 #include "cluster/msg.h"
 #include "expr/func.h"
@@ -277,7 +278,9 @@ put_key(struct arena *a, const struct ex_index *x, const struct val *vals,
 	TRY(ex_index_values(a, x, vals, columns, in));
 	if (!*in)
 		return NULL;
-	for (uint32_t i = 0; i < x->index->n_columns; i++)
+	/* A key that is far too long is not worth the memory to complete it. */
+	for (uint32_t i = 0;
+	     i < x->index->n_columns && out->len - before < ARENA_ROOM_MIN; i++)
 		ex_index_put(out, x->table, x->index, i, columns[i]);
 	buf_str(out, pk);
 	size = out->len - before;

@@ -4,6 +4,7 @@
  * the others, so that in the end each row has its own result. */
 #include "gateway/kv/source_int.h"
 
+#include "base/arena_room.h"
 #include "base/map.h"
 #include "expr/large.h"
 #include "expr/table.h"
@@ -13,6 +14,7 @@
 #include "gateway/worker/stats.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
+#include "sql/exec/row_key.h"
 
 /* One proposal's worth of rows of one group. */
 struct part {
@@ -117,12 +119,28 @@ gw_source_encode(struct gw_source *src, struct arena *a,
 	return encode(a, w, src->stmt->row_max, value);
 }
 
+/* Copying a large row takes tens of milliseconds, and its memory. */
+static struct err *
+before_copy(struct gw_source *src, struct arena *a, size_t bytes)
+{
+	if (bytes < ARENA_ROOM_MIN)
+		return NULL;
+	TRY(gw_stmt_breathe(src->stmt, a));
+	return arena_room(a, bytes);
+}
+
 struct err *
 gw_source_encode_large(struct gw_source *src, struct arena *a,
     const struct sql_write *w, struct str *value)
 {
-	struct err *e = encode(a, w, SIZE_MAX, value);
+	struct err *e;
 
+	if (w->kind != SQL_DELETE)
+		TRY(before_copy(
+		    src, a, sql_row_bytes(w->vals, w->table->n_columns)));
+	e = encode(a, w, SIZE_MAX, value);
+	if (!e && value->len >= ARENA_ROOM_MIN)
+		e = gw_stmt_breathe(src->stmt, a);
 	if (e || value->len <= src->stmt->row_max ||
 	    ex_large_allowed(src->stmt->catalog, w->table))
 		return e;

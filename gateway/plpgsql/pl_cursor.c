@@ -1,6 +1,8 @@
 /* Cursor variables. A cursor is a named portal of the session, so SQL's FETCH
  * and CLOSE work on it too. */
+#include "base/arena_room.h"
 #include "gateway/plpgsql/frame.h"
+#include "sql/exec/row_key.h"
 
 #define INVALID_CURSOR_DEFINITION "42P11"
 
@@ -139,6 +141,7 @@ open_portal(struct pl_frame *f, struct arena *a, struct gw_statement *st,
 	st->for_cursor = true;
 	TRY(gw_statement_plan(f->session, st, a));
 	TRY(check_query(f, a, st, scroll));
+	TRY(arena_room(a, sql_row_bytes(params, st->n_given)));
 	c = *out = gw_portal_new(f->session, st);
 	c->is_cursor = true;
 	if (scroll != PL_NO_SCROLL && !c->plan->prepared->locks)

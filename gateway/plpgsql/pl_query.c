@@ -1,5 +1,7 @@
 /* Runs the SQL statements of a program. */
+#include "base/arena_room.h"
 #include "gateway/plpgsql/frame.h"
+#include "sql/exec/row_key.h"
 #include "sql/plan/timing.h"
 #include "sql/routine/call.h"
 
@@ -155,6 +157,8 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	TRY(gw_statement_plan(s, st, a));
 	TRY(gw_pl_check_writes(f, a, st));
 	pr = st->plan->prepared;
+	if (is_read_in_batches(pr, rows))
+		TRY(arena_room(a, sql_row_bytes(params, st->n_given)));
 	p = gw_portal_new(s, st);
 	p->params = params;
 	p->n_params = st->n_given;

@@ -85,14 +85,18 @@ def a_row_that_repeats_a_value_is_refused_before_it_is_copied():
 def keys_filters_and_messages_that_repeat_a_value_stay_within_the_limit():
     values = ", ".join(["v"] * 300)
     cursor = cluster.connect().cursor()
-    cursor.execute("create table k (id text primary key, s text)")
+    cursor.execute("create table k (id text primary key, s text);"
+                   f"create index on k (id{', s' * 30})")
     cluster.gateways[0].reset_peak()
     for body, wanted in ((f"perform from k where id in ({values})", "53200"),
                          (f"perform from k where s in ({values})", "ok"),
+                         ("insert into k values ('a', v)", "54000"),
+                         (f"open c for execute 'select' using {values}", "53200"),
                          (f"raise '{'% ' * 300}', {values}", "53200"),
                          ("raise using message = v, hint = v, detail = v, table = v",
                           "53200")):
-        sql = f"do $$ declare v text = repeat('x', 4000000); begin {body}; end $$"
+        sql = ("do $$ declare c refcursor; v text = repeat('x', 4000000);"
+               f"begin {body}; end $$")
         equal((body[:40], state(cursor, sql)), (body[:40], wanted))
     peak = cluster.gateways[0].status_kb("VmHWM") * 1024
     check(peak < 500 * MB, "the gateway had", peak // MB, "MB")

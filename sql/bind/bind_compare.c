@@ -1,6 +1,7 @@
 /* Operators and the constructs that are defined by them: row comparisons,
  * IS DISTINCT FROM, NULLIF, BETWEEN, IN, ANY and ALL. */
 #include "expr/array/array.h"
+#include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/value.h"
 
@@ -458,8 +459,10 @@ in_list(struct sql_ectx *c, const struct sql_expr *e, struct expr **list,
 	if (n < 3 || ex_common_type(b->arena, types, n, "IN", &type) ||
 	    type == EX_RECORD || ex_type_elem(type))
 		return NULL;
-	for (uint32_t i = 1; i < n; i++)
+	for (uint32_t i = 1; i < n; i++) {
+		TRY(sql_bind_breathe(b, i));
 		TRY(sql_coerce(b, list[i], type, -1, EX_IMPLICIT, &list[i]));
+	}
 	TRY(sql_bind_op(c, e, e->u.negated ? "<>" : "=", list, 2, &eq));
 	if (!is_plain_equality(eq) && !compares_widths(eq))
 		return NULL;
@@ -467,8 +470,10 @@ in_list(struct sql_ectx *c, const struct sql_expr *e, struct expr **list,
 	    ex_type(eq->args[0]->type)->cmp != ex_type(type)->cmp)
 		type = eq->args[0]->type;
 	list = arena_dup(b->arena, list, n * sizeof *list);
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
+		TRY(sql_bind_breathe(b, i));
 		TRY(sql_coerce(b, list[i], type, -1, EX_IMPLICIT, &list[i]));
+	}
 	*out = sql_node_of(b, EX_IN, EX_BOOL, list, n, e->position);
 	if (e->u.negated)
 		*out = test_of(b, EX_NOT, *out);
@@ -492,6 +497,7 @@ sql_bind_in(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	alike = alike && !sql_expr_volatile(list[0]) &&
 		!sql_expr_any(list[0], sql_is_volatile_subquery, NULL);
 	for (uint32_t i = 1; i < n; i++) {
+		TRY(sql_bind_breathe(b, i));
 		TRY(text_beside(c, args[0], &args[i]));
 		if (!alike && sql_expr_any(args[i], is_column, NULL))
 			parts[++n_each] = args[i];

@@ -6,6 +6,7 @@
 #include "cluster/level.h"
 #include "expr/corrected.h"
 #include "expr/set.h"
+#include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/trace.h"
@@ -470,6 +471,7 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 	for (; f->next < f->n; f->next++) {
 		const struct sql_expr *x = f->operands[f->next];
 
+		TRY(sql_bind_breathe(c->b, f->next));
 		if (!x)
 			continue;
 		if (!is_leaf(x))

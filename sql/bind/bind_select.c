@@ -1,5 +1,6 @@
 /* SELECT and VALUES. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"
@@ -209,8 +210,10 @@ bind_values(struct sql_bind *b, struct sql_scope *outer,
 
 	q->n_rows = s->n_values;
 	q->rows = NEW_N(b->arena, struct expr **, s->n_values);
-	for (uint32_t r = 0; r < s->n_values; r++)
+	for (uint32_t r = 0; r < s->n_values; r++) {
+		TRY(sql_bind_breathe(b, r));
 		TRY(values_row(&c, q, &s->values[r], r, &cap));
+	}
 	for (uint32_t i = 0; i < q->width; i++) {
 		for (uint32_t r = 0; r < s->n_values; r++)
 			column[r] = q->rows[r][i];

@@ -2,6 +2,7 @@
 #include "expr/corrected.h"
 #include "expr/domain.h"
 #include "expr/text/collation.h"
+#include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/literal.h"
 #include "sql/routine/literal_input.h"
@@ -119,8 +120,10 @@ sql_common(struct sql_bind *b, struct expr **es, uint32_t n,
 		}
 		return r;
 	}
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
+		TRY(sql_bind_breathe(b, i));
 		TRY(sql_coerce(b, es[i], *type, -1, EX_IMPLICIT, &es[i]));
+	}
 	return NULL;
 }
 

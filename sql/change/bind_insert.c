@@ -1,4 +1,5 @@
 /* INSERT. */
+#include "sql/bind/breathe.h"
 #include "sql/bind/change.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/routine.h"
@@ -251,6 +252,7 @@ insert_values(struct sql_ectx *c, struct sql_change *ch,
 	for (uint32_t r = 0; r < q->n_rows; r++) {
 		struct sql_exprs expanded, *row = &expanded;
 
+		TRY(sql_bind_breathe(c->b, r));
 		TRY(sql_expand_values(c, &v->values[r], row));
 		if (r == 0)
 			q->n_visible = q->width = n = row->n;

@@ -1,6 +1,8 @@
 /* Rows that come from no table, and what happens to single rows on their way:
  * subqueries, VALUES, filters. */
+#include "base/arena_room.h"
 #include "sql/exec/nested.h"
+#include "sql/exec/row_key.h"
 
 /* ---- a subquery in FROM ---- */
 
@@ -31,6 +33,7 @@ plan_lateral(struct subquery *s)
 
 	for (uint32_t i = 0; i < lateral->n_captures; i++)
 		TRY(ex_eval(&ctx, lateral->captures[i].expr, &values[i]));
+	TRY(arena_room(x->arena, sql_row_bytes(values, lateral->n_captures)));
 	s->run = sql_nested_open(x, lateral, values);
 	return sql_plan_query(s->run, s->query, &s->node.left);
 }

@@ -3,12 +3,16 @@
  * A subquery without captures runs once for each run of the boundary that it
  * needs. One with captures runs for each distinct set of values; its results
  * are cached within work_mem. */
+#include "base/arena_room.h"
 #include "expr/array/array.h"
 #include "sql/exec/key_set.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/store.h"
 #include "sql/plan/condition.h"
+
+/* Of the long values that a subquery may copy into a list of constants. */
+#define AHEAD_BYTES_MAX (4u << 20)
 
 struct sql_sub_state {
 	struct sql_exec *home;
@@ -183,6 +187,9 @@ run_query(struct sql_sub_state *s, struct sql_exec *x, const struct val *args,
 
 	TRY(sql_check_stack(x->arena, 0));
 	TRY(sql_tick(x));
+	if (args && sub->boundary)
+		TRY(arena_room(
+		    x->arena, sql_row_bytes(args, sub->boundary->n_captures)));
 	run = sql_nested_open(x, sub->boundary, args);
 	e = sql_plan_query(run, query_to_run(run, sub), &n);
 	if (!e)
@@ -443,6 +450,7 @@ list_ahead(struct sql_exec *x, struct expr *e, const struct sql_sub *sub)
 	struct ex_ctx ctx = sql_ctx(x, x->arena, s->pair, 2);
 	struct expr **args;
 	struct val *row, v;
+	size_t bytes = 0;
 	uint32_t n = 1;
 
 	if (load_rows(s, x) || !s->set ||
@@ -456,8 +464,9 @@ list_ahead(struct sql_exec *x, struct expr *e, const struct sql_sub *sub)
 		if (!row)
 			break;
 		s->pair[1] = row[0];
-		if (ex_eval(&ctx, s->keys[1][0], &v))
+		if (ex_eval(&ctx, s->keys[1][0], &v) || bytes > AHEAD_BYTES_MAX)
 			return e;
+		bytes += sql_row_bytes(&v, 1);
 		if (sql_value_as(args[0]->type, &v))
 			args[n++] = ex_const(x->arena, val_copy(x->arena, v));
 	}

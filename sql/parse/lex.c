@@ -78,8 +78,14 @@ static bool
 skip_quoted(struct sql_lexer *x, char quote, bool backslash)
 {
 	for (x->at++; x->at < x->text.len; x->at++) {
-		char c = peek(x, 0);
+		const char *at = x->text.p + x->at;
+		char c;
 
+		if (!backslash &&
+		    !(at = memchr(at, quote, x->text.len - x->at)))
+			break;
+		x->at = (size_t)(at - x->text.p);
+		c = *at;
 		if (backslash && c == '\\') {
 			x->at++;
 		} else if (c == quote) {

@@ -238,16 +238,25 @@ convert_one(struct conv *c, const RawStmt *raw, struct sql_stmt *s)
 	return NULL;
 }
 
+struct conversion {
+	struct conv *c;
+	const List *raw;
+	struct sql_stmt **stmts;
+	size_t *n;
+};
+
 static struct err *
-convert_all(struct conv *c, const List *raw, struct sql_stmt **stmts, size_t *n)
+convert_all(void *arg)
 {
+	const struct conversion *x = arg;
 	const ListCell *lc;
 
-	*stmts = NEW_N(c->arena, struct sql_stmt, (size_t)list_length(raw));
-	*n = 0;
-	foreach (lc, raw) {
-		TRY(convert_one(c, lfirst_node(RawStmt, lc), *stmts + *n));
-		++*n;
+	*x->stmts =
+	    NEW_N(x->c->arena, struct sql_stmt, (size_t)list_length(x->raw));
+	foreach (lc, x->raw) {
+		TRY(convert_one(
+		    x->c, lfirst_node(RawStmt, lc), *x->stmts + *x->n));
+		++*x->n;
 	}
 	return NULL;
 }
@@ -337,7 +346,8 @@ parse_text(struct conv *c, const char *sql, struct sql_stmt **stmts, size_t *n)
 		e = syntax_error(c->arena, c->in, r.error);
 		pg_query_free_error(r.error);
 	} else {
-		e = convert_all(c, r.tree, stmts, n);
+		e = guard_run(&(struct guard){.arena = c->arena}, convert_all,
+		    &(struct conversion){c, r.tree, stmts, n});
 	}
 	free(r.stderr_buffer);
 	pg_query_exit_memory_context(ctx);

@@ -477,6 +477,9 @@ struct cl_index {
 	/* The versions of the libraries that made the terms. */
 	struct str term_libraries;
 	uint32_t inherited_from; /* the OID of a partitioned index, or 0 */
+	/* The OID of the index that REINDEX CONCURRENTLY is going to replace by
+	 * this one, or 0. */
+	uint32_t copy_of;
 };
 
 enum cl_action { /* numbers are on disk */

@@ -159,6 +159,7 @@ static const struct field fields[] = {
     /* From here on, CL_LEVEL_SAFETY. */
     [113] = {CL_SEQUENCE, FLAG, IN_OBJECT(u.sequence.unlogged), 0},
     [114] = {CL_TYPE, NUMBER, IN_OBJECT(u.type.subtype_diff), 0},
+    [115] = {CL_INDEX, NUMBER, IN_OBJECT(u.index.copy_of), 0},
 };
 
 #define FIRST_ACCESS_TAG   44

@@ -20,6 +20,13 @@ cl_index_oid(const struct cl_index *x)
 	return x->oid ? x->oid : x->id;
 }
 
+/* The same, but a copy of REINDEX CONCURRENTLY gives its original's OID. */
+static inline uint32_t
+cl_index_original(const struct cl_index *x)
+{
+	return x->copy_of ? x->copy_of : cl_index_oid(x);
+}
+
 /* Returns the table, view, sequence or index with this OID, or NULL. Unnamed
  * objects are not found. */
 const struct cl_object *cl_relation_by_oid(

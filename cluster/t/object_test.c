@@ -232,6 +232,16 @@ static const struct sample {
 	     .columns = (const struct cl_index_column[]){{.column = 1}},
 	     .global = true}},
 	"04 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00 10"},
+    {{.kind = CL_INDEX,
+	 .id = 9,
+	 .u.index = {.id = 9,
+	     .table = 7,
+	     .state = CL_INDEX_PUBLIC,
+	     .n_columns = 1,
+	     .columns = (const struct cl_index_column[]){{.column = 1}},
+	     .unique = true,
+	     .copy_of = 8}},
+	"82 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00 01  73 00 08  00"},
 };
 
 #define N_SAMPLES (sizeof samples / sizeof *samples)

@@ -100,7 +100,7 @@ read_indexes(struct gw_portal *p, const struct cl_table *t, struct gw_like *out)
 	if (cl_table_primary(c, t, &key))
 		keys[out->n_keys++] = gw_key_constraint(p->arena, t, key.index);
 	for (at = 0; (x = cl_index_each(c, t->id, &at));) {
-		if (x->primary || x->state != CL_INDEX_PUBLIC ||
+		if (x->primary || x->copy_of || x->state != CL_INDEX_PUBLIC ||
 		    gw_serves_foreign_key(c, x))
 			continue;
 		if (x->constraint)

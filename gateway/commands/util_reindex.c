@@ -1,6 +1,6 @@
 /* REINDEX. It rewrites the table, which derives all of its indexes from the
  * rows again (gateway/ddl/rewrite.h). CONCURRENTLY replaces each index by a new
- * one instead, where that is possible. */
+ * one instead (gateway/ddl/reindex.c). */
 #include "cluster/oid.h"
 #include "expr/index.h"
 #include "expr/inverted/gin.h"
@@ -20,10 +20,6 @@ struct reindexing {
 	struct gw_portal *p;
 	bool verbose, concurrently;
 	uint32_t only; /* the OID of the one index to replace; 0: all */
-	/* Tables that CONCURRENTLY must rewrite. They come last, because a
-	 * rewrite holds its table until the statement ends. */
-	uint32_t *rewrites;
-	uint32_t n_rewrites, cap;
 };
 
 static struct err *
@@ -118,25 +114,12 @@ rebuild(const struct reindexing *x, uint32_t table)
 	return e;
 }
 
+/* An index that is not public belongs to the statement that builds it. */
 static bool
 is_wanted(const struct reindexing *x, const struct cl_index *index)
 {
-	return is_rebuilt(index) &&
+	return is_rebuilt(index) && index->state == CL_INDEX_PUBLIC &&
 	       (!x->only || cl_index_oid(index) == x->only);
-}
-
-static bool
-needs_rewrite(const struct reindexing *x, const struct cl_catalog *c,
-    const struct cl_table *t)
-{
-	const struct cl_index *index;
-	size_t at = 0;
-
-	while ((index = cl_index_each(c, t->id, &at)))
-		if (is_wanted(x, index) && !gw_index_replaceable(c, index))
-			return true;
-	/* A partition that is attached meanwhile would inherit the copy. */
-	return t->partitioning.strategy != 0;
 }
 
 static struct err *
@@ -151,12 +134,6 @@ replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
 
 	cl_catalog_keep(c, a);
 	env.catalog = c;
-	if (o && needs_rewrite(x, c, &o->u.table)) {
-		x->rewrites = arena_more(p->arena, x->rewrites, x->n_rewrites,
-		    &x->cap, sizeof o->id);
-		x->rewrites[x->n_rewrites++] = o->id;
-		return NULL;
-	}
 	while (o && (index = cl_index_each(c, o->id, &at))) {
 		struct cl_index def = *index;
 
@@ -194,8 +171,9 @@ rebuild_tree(struct reindexing *x, const struct cl_table *t)
 	    sql_part_tables(x->p->arena, x->p->env.catalog, t, &n);
 
 	for (uint32_t i = 0; i < n; i++)
-		TRY(x->concurrently ? rebuild_concurrently(x, tree[i])
-				    : rebuild(x, tree[i]->id));
+		TRY(x->concurrently && !cl_id_is_temp(t->id)
+			? rebuild_concurrently(x, tree[i])
+			: rebuild(x, tree[i]->id));
 	return NULL;
 }
 
@@ -316,8 +294,5 @@ gw_util_reindex(struct gw_session *s, struct gw_portal *p)
 	TRY(read_options(&x, &p->st->stmt->u.reindex.options));
 	x.concurrently &=
 	    s->txn == GW_TXN_IDLE && gw_has_level(&p->stmt, CL_LEVEL_SAFETY);
-	TRY(reindex_object(&x));
-	for (uint32_t i = 0; i < x.n_rewrites; i++)
-		TRY(rebuild(&x, x.rewrites[i]));
-	return NULL;
+	return reindex_object(&x);
 }

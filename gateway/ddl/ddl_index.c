@@ -8,7 +8,6 @@
 #include "gateway/ddl/ddl_int.h"
 #include "gateway/ddl/index.h"
 #include "gateway/ddl/pending.h"
-#include "gateway/ddl/renumber.h"
 #include "gateway/kv/rowlocks.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/worker/worker.h"
@@ -116,15 +115,6 @@ gw_key_name_free(
 
 /* ---- CREATE ---- */
 
-struct create {
-	const struct gw_index_def *def;
-	uint32_t id;     /* of the index that was made; 0: none */
-	struct str name; /* of that index */
-	uint32_t other;  /* an index of that name that is not ready; 0: none */
-	uint32_t replaces; /* the index that it is a copy of; 0: none */
-	bool unknown;      /* the change may not have been applied */
-};
-
 void
 gw_index_define_terms(
     struct gw_change *ch, const struct cl_table *t, struct cl_index *x)
@@ -155,7 +145,7 @@ gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x)
 /* From its new version on, writers of the table know the index. */
 static void
 make(struct gw_change *ch, const struct cl_object *table,
-    const struct gw_index_def *def, struct create *c)
+    const struct gw_index_def *def, struct gw_index_build *c)
 {
 	struct cl_object t = *table;
 	struct cl_index x = *def->index;
@@ -164,7 +154,7 @@ make(struct gw_change *ch, const struct cl_object *table,
 	cl_ddl_replace(ch->ddl, &t);
 	x.state = CL_INDEX_BUILDING;
 	x.name = def->name;
-	if (c->replaces)
+	if (x.copy_of)
 		x.name = gw_relation_name(ch, t.u.table.schema,
 		    def->index->name, STR_NONE, "ccnew", NULL);
 	else if (!def->name.len)
@@ -180,7 +170,7 @@ make(struct gw_change *ch, const struct cl_object *table,
 static struct err *
 decide_create(struct gw_change *ch, void *arg)
 {
-	struct create *c = arg;
+	struct gw_index_build *c = arg;
 	const struct gw_index_def *def = c->def;
 	const struct cl_object *t =
 	    cl_find(ch->catalog, CL_TABLE, def->index->table);
@@ -362,11 +352,11 @@ drop_index(struct gw_change *ch, const struct cl_index *x)
 static struct err *
 decide_undo(struct gw_change *ch, void *arg)
 {
-	const struct create *c = arg;
+	const struct gw_index_build *c = arg;
 	const struct cl_index *x = cl_catalog_index(ch->catalog, c->id);
 
 	/* A copy gets an OID when it takes the place of the original. */
-	if (!x || (c->replaces && x->oid))
+	if (!x || (c->def->index->copy_of && x->oid))
 		return NULL;
 	if (c->unknown &&
 	    (x->table != c->def->index->table || !str_eq(x->name, c->name)))
@@ -377,10 +367,9 @@ decide_undo(struct gw_change *ch, void *arg)
 	return drop_index(ch, x);
 }
 
-/* Drops the index of a statement that failed with `e`. This has its own time,
- * and only a second cancel request interrupts it. */
-static struct err *
-undo_create(struct gw_stmt *s, struct arena *a, struct create *c, struct err *e)
+struct err *
+gw_index_undo(
+    struct gw_stmt *s, struct arena *a, struct gw_index_build *c, struct err *e)
 {
 	struct gw_stmt undo = *s;
 	bool cancelled = fiber_cancelled(fiber_self());
@@ -445,7 +434,7 @@ await_other(struct gw_stmt *s, struct arena *a, uint32_t id)
 /* statement_timeout does not interrupt the change, whose outcome would then be
  * unknown. */
 static struct err *
-propose_create(struct gw_stmt *s, struct arena *a, struct create *c)
+propose_create(struct gw_stmt *s, struct arena *a, struct gw_index_build *c)
 {
 	uint64_t end = s->end_us;
 	struct err *e;
@@ -455,85 +444,32 @@ propose_create(struct gw_stmt *s, struct arena *a, struct create *c)
 	e = gw_change_run(s, a, decide_create, c);
 	gw_stmt_end_by(s, end);
 	c->unknown = e && err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN);
-	return c->unknown && c->id ? undo_create(s, a, c, e) : e;
+	return c->unknown && c->id ? gw_index_undo(s, a, c, e) : e;
 }
 
-static struct err *
-build(struct gw_stmt *s, struct arena *a, struct create *c, bool *created)
+struct err *
+gw_index_build(struct gw_stmt *s, struct arena *a, struct gw_index_build *c)
 {
 	struct err *e;
 
-	*created = false;
 	TRY(propose_create(s, a, c));
 	while (c->other) {
 		TRY(await_other(s, a, c->other));
 		TRY(propose_create(s, a, c));
 	}
-	if (!c->id)
-		return NULL;
-	*created = true;
-	e = gw_index_wait(s, a, c->id);
-	return e ? undo_create(s, a, c, e) : NULL;
+	e = c->id ? gw_index_wait(s, a, c->id) : NULL;
+	return e ? gw_index_undo(s, a, c, e) : NULL;
 }
 
 struct err *
 gw_ddl_create_index(struct gw_stmt *s, struct arena *a,
     const struct gw_index_def *def, bool *created)
 {
-	return build(s, a, &(struct create){.def = def}, created);
-}
+	struct gw_index_build c = {.def = def};
+	struct err *e = gw_index_build(s, a, &c);
 
-/* ---- REINDEX CONCURRENTLY ---- */
-
-/* A child's writer with an old catalog would check entries that the parent's
- * writers no longer maintain. And only a constraint's index can be deferred. */
-bool
-gw_index_replaceable(const struct cl_catalog *c, const struct cl_index *x)
-{
-	const struct cl_foreign *f;
-	size_t at = 0;
-
-	while ((f = cl_foreign_to(c, x->table, &at)))
-		if (f->key == x->id)
-			return false;
-	return x->state == CL_INDEX_PUBLIC && !x->deferrable &&
-	       !cl_id_is_temp(x->id);
-}
-
-static struct err *
-decide_replace(struct gw_change *ch, void *arg)
-{
-	const struct create *c = arg;
-	const struct cl_object *old =
-	    cl_find(ch->catalog, CL_INDEX, c->replaces);
-	struct gw_renumbering *m = gw_renumbering_new(ch);
-
-	if (!old || !cl_catalog_index(ch->catalog, c->id) ||
-	    !gw_index_replaceable(ch->catalog, &old->u.index))
-		return ERR(ch->arena, ERRCODE_SERIALIZATION_FAILURE,
-		    "the index was changed while the statement ran");
-	gw_renumber(m, old, c->id);
-	gw_renumber_apply(m);
-	return NULL;
-}
-
-struct err *
-gw_ddl_replace_index(
-    struct gw_stmt *s, struct arena *a, const struct cl_index *x)
-{
-	struct cl_index copy = *x;
-	struct gw_index_def def = {.index = &copy};
-	struct create c = {.def = &def, .replaces = x->id};
-	bool created;
-	struct err *e;
-
-	copy.oid = copy.inherited_from = 0;
-	copy.constraint = copy.primary = copy.entries_supplied = false;
-	copy.constraint_comment = STR_NONE;
-	copy.entries = NULL;
-	TRY(build(s, a, &c, &created));
-	e = gw_change_run(s, a, decide_replace, &c);
-	return e ? undo_create(s, a, &c, e) : NULL;
+	*created = c.id != 0;
+	return e;
 }
 
 /* ---- RENAME ---- */

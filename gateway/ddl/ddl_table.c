@@ -217,7 +217,7 @@ copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
 	for (uint32_t i = 0; i < x.n_include; i++)
 		include[i] = copied_column(like, t, x.include[i]);
 	x.include = include;
-	x.oid = x.inherited_from = 0;
+	x.oid = x.inherited_from = x.copy_of = 0;
 	x.columns = columns;
 	x.inputs = inputs;
 	names = gw_index_name_parts(ch->own, t, &x);

@@ -271,6 +271,7 @@ use_index(struct gw_altering *x, void *arg)
 		return gone(x);
 	o = *old;
 	o.u.index.constraint = true;
+	o.u.index.copy_of = 0;
 	o.u.index.deferrable = use->deferrable;
 	o.u.index.initially_deferred = use->initially_deferred;
 	if (use->deferrable && cl_is_referred(x->ch->catalog, o.id))

@@ -28,12 +28,28 @@ struct gw_options_change {
 struct err *gw_ddl_index_options(
     struct gw_stmt *s, struct arena *a, const struct gw_options_change *change);
 
+/* One build of an index. The caller sets only `def`. */
+struct gw_index_build {
+	const struct gw_index_def *def;
+	uint32_t id;     /* of the index that was made; 0: none */
+	struct str name; /* of that index */
+	uint32_t other;  /* an index of that name that is not ready; 0: none */
+	bool unknown;    /* the change may not have been applied */
+};
+/* Creates the index and waits until it is public. Undoes a failed build. */
+struct err *gw_index_build(
+    struct gw_stmt *s, struct arena *a, struct gw_index_build *c);
+/* Drops the index of a statement that failed with `e`, and returns the error to
+ * report. This has its own time, and only a second cancel request interrupts
+ * it. */
+struct err *gw_index_undo(struct gw_stmt *s, struct arena *a,
+    struct gw_index_build *c, struct err *e);
+
 /* Builds a copy of the index x->id with the definition x, while writers
  * maintain both, and then gives it the original's place. After a failure the
  * copy is gone, or the error says that it is not. The index must be
- * replaceable. */
+ * public and not temporary, and the statement outside a block. */
 struct err *gw_ddl_replace_index(
     struct gw_stmt *s, struct arena *a, const struct cl_index *x);
-bool gw_index_replaceable(const struct cl_catalog *c, const struct cl_index *x);
 
 #endif

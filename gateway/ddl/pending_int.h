@@ -63,7 +63,7 @@ struct err *gw_pending_undo(
     struct gw_stmt *s, struct arena *a, struct gw_pending *p, uint32_t mark);
 /* Marks the transaction's record as concurrent, or stores one without holds
  * until the statement ends. Writers without row locks then register with a
- * node, and this leaves them time to do so. */
+ * node, and this waits until they have. */
 struct err *gw_pending_announce(struct gw_stmt *s, struct arena *a);
 /* Marks the transaction's record as committing. */
 struct err *gw_pending_seal(struct gw_stmt *s, struct arena *a);

@@ -2,12 +2,9 @@
  * object that a transaction creates is stored at once without a name, if nodes
  * need it.  A table that it changes is stored with the columns of both the old
  * and the new definition.  Everything else is stored when it is published. */
-#include "base/fiber.h"
 #include "gateway/ddl/pending_change.h"
+#include "gateway/kv/registration.h"
 #include "gateway/worker/worker.h"
-
-/* For an announcement to reach all gateways, and their writers to register. */
-#define ANNOUNCE_US 150000u
 
 static void
 put(struct cl_ddl *d, const struct cl_object *o)
@@ -249,15 +246,14 @@ gw_pending_announce(struct gw_stmt *s, struct arena *a)
 {
 	struct gw_pending *p = s->pending;
 	struct gw_stmt own = without_view(s);
-	struct world *w = s->worker->world;
 
 	if (p->announced)
 		return NULL;
 	TRY(gw_pending_identify(p, s, a, s->locks, p->outcome));
 	p->proposed = true;
 	TRY(gw_change_run(&own, a, decide_announce, p));
+	TRY(gw_registration_await(s, a));
 	p->announced = true;
-	(void)fiber_sleep(w, world_mono_us(w) + ANNOUNCE_US);
 	return gw_stmt_check(s, a);
 }
 

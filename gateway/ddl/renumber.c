@@ -266,6 +266,7 @@ rebuilt_index(const struct cl_object *old, const struct cl_index *copy)
 	x->constraint = old->u.index.constraint;
 	x->primary = old->u.index.primary;
 	x->constraint_comment = old->u.index.constraint_comment;
+	x->copy_of = old->u.index.copy_of;
 	x->inherited_from = old->u.index.inherited_from;
 	return o;
 }
@@ -327,6 +328,7 @@ put_foreigns(struct gw_renumbering *m)
 		f->index = gw_renumbered(m, f->index);
 		if (f->table != old->u.foreign.table ||
 		    f->parent != old->u.foreign.parent ||
+		    f->key != old->u.foreign.key ||
 		    f->index != old->u.foreign.index)
 			put(m, &o);
 	}

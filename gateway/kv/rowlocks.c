@@ -14,8 +14,6 @@
 /* Nodes forget a session that they do not hear of for three times as long. */
 #define KEEP_US    5000000u
 #define GIVE_UP_US 2000000u
-/* How often a writer without row locks looks for a CONCURRENTLY statement. */
-#define NOTE_POLL_US 25000u
 /* Further locks are not remembered here, and are requested again if needed. */
 #define KNOWN_ROWS_MAX 200000u
 /* Of the locked rows that a transaction remembers. */
@@ -47,7 +45,8 @@ struct gw_rowlocks {
 	/* Tables of gw_rowlocks_note_later; a node knows the first n_noted. */
 	uint32_t *unlocked;
 	uint32_t n_unlocked, cap_unlocked, n_noted;
-	struct timer note_poll;
+	struct list link; /* gw_worker.unlocked_writers, if `listed` */
+	bool listed;
 };
 
 struct table {
@@ -57,6 +56,7 @@ struct table {
 	bool implied; /* only by row locks */
 	bool barrier;
 	const struct gw_call *note; /* if set, its answer confirms the entry */
+	uint32_t noted_at;          /* the node that got it */
 };
 
 struct row {
@@ -212,6 +212,8 @@ gw_rowlocks_end(struct gw_rowlocks *l)
 		return;
 	objects = l->objects;
 	l->over = true;
+	if (l->listed)
+		list_del(&l->link);
 	if (l->kept)
 		cond_broadcast(&l->wake);
 	else if (l->n)
@@ -416,6 +418,14 @@ abandon_call(void *call)
 }
 
 static void
+list_writer(struct gw_rowlocks *l)
+{
+	if (!l->listed)
+		list_push(&l->worker->unlocked_writers, &l->link);
+	l->listed = true;
+}
+
+static void
 send_note(struct gw_rowlocks *l, uint32_t member, uint32_t table)
 {
 	struct gw_peer *peer = gw_peers_member(
@@ -438,7 +448,9 @@ send_note(struct gw_rowlocks *l, uint32_t member, uint32_t table)
 	add_table(l, (struct table){.id = table,
 			 .mode = CL_ROW_EXCLUSIVE,
 			 .implied = true,
-			 .note = call});
+			 .note = call,
+			 .noted_at = member});
+	list_writer(l);
 	gw_rowlocks_at(l, member);
 	gw_call_begin(peer, call, CL_MSG_TABLE_LOCK, m);
 }
@@ -488,19 +500,10 @@ gw_rowlocks_any_node(const struct gw_rowlocks *l)
 /* The notes belong to no savepoint, because the writes may be older than the
  * present one. */
 static void
-poll_notes(void *arg)
+send_late_notes(struct gw_rowlocks *l)
 {
-	struct gw_rowlocks *l = arg;
-	struct world *w = l->worker->world;
 	uint32_t savepoint = l->savepoint, asked = l->asked;
 
-	if (l->over)
-		return;
-	if (!cl_pending_any_concurrent(gw_catalog_now(l->worker->catalog))) {
-		timer_set(w, &l->note_poll, world_mono_us(w) + NOTE_POLL_US,
-		    poll_notes, l);
-		return;
-	}
 	l->savepoint = 0;
 	while (l->n_noted < l->n_unlocked)
 		send_note(
@@ -509,12 +512,33 @@ poll_notes(void *arg)
 	l->asked = asked;
 }
 
-static void
-clear_note_poll(void *arg)
+static bool
+awaits_answer(struct gw_worker *w, const struct table *t)
 {
-	struct gw_rowlocks *l = arg;
+	struct gw_peer *p;
 
-	timer_clear(l->worker->world, &l->note_poll);
+	if (!t->note || t->note->state == GW_CALL_DONE)
+		return false;
+	p = gw_peers_member(w->peers, gw_catalog_now(w->catalog), t->noted_at);
+	return p && !gw_peer_lost(p, CL_MSG_TABLE_LOCK);
+}
+
+/* Later writers register synchronously, so they cannot starve the caller. */
+bool
+gw_rowlocks_note_all(struct gw_worker *w)
+{
+	bool answered = true;
+
+	LIST_FOREACH(at, &w->unlocked_writers)
+	{
+		struct gw_rowlocks *l =
+		    LIST_ENTRY(at, struct gw_rowlocks, link);
+
+		send_late_notes(l);
+		for (uint32_t i = 0; i < l->n_tables; i++)
+			answered &= !awaits_answer(w, &l->tables[i]);
+	}
+	return answered;
 }
 
 bool
@@ -529,15 +553,12 @@ gw_rowlocks_notes_later(const struct gw_rowlocks *l, uint32_t table)
 void
 gw_rowlocks_note_later(struct gw_rowlocks *l, uint32_t table)
 {
-	bool polling = l->n_noted < l->n_unlocked;
-
-	if (!l->n_unlocked)
-		arena_cleanup(l->arena, clear_note_poll, l);
+	list_writer(l);
 	l->unlocked = arena_more(l->arena, l->unlocked, l->n_unlocked,
 	    &l->cap_unlocked, sizeof table);
 	l->unlocked[l->n_unlocked++] = table;
-	if (!polling)
-		poll_notes(l);
+	if (cl_pending_any_concurrent(gw_catalog_now(l->worker->catalog)))
+		send_late_notes(l);
 }
 
 /* A barrier whose mode conflicts with a lock of this transaction cannot have

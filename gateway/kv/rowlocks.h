@@ -90,6 +90,10 @@ void gw_rowlocks_note_insert(
 /* The transaction writes the table without row locks. Notifies a node in the
  * background if a CONCURRENTLY statement is announced before it ends. */
 void gw_rowlocks_note_later(struct gw_rowlocks *l, uint32_t table);
+/* Sends these notifications for all transactions of the worker. Returns whether
+ * every reachable node has answered them, and those of gw_rowlocks_note_insert.
+ * Does not yield. */
+bool gw_rowlocks_note_all(struct gw_worker *w);
 /* Returns a node to notify, or 0 if none is reachable. */
 uint32_t gw_rowlocks_any_node(const struct gw_rowlocks *l);
 /* Returns whether gw_rowlocks_note_later was called for the table. */

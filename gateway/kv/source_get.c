@@ -821,6 +821,8 @@ gw_source_get(struct sql_source *s, struct arena *a,
 			return get_possible(&g);
 	gw_stmt_progress(src->stmt);
 	g.locks = locks_of(src->stmt, what);
+	if (g.locks && what->lock_wait != SQL_ROW_PEEK)
+		TRY(gw_table_register_child(src->stmt, a, what->table->id));
 	if (!g.locks && n)
 		TRY(choose_snapshot(&g));
 	TRY(g.locks && n > 1 &&

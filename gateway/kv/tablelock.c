@@ -333,38 +333,58 @@ gw_table_await_writers(
 	return e;
 }
 
-/* Waits for the open writers, and then stops new ones for `pause_us` at most.
- * *idle: none of the tables has a writer now. */
+/* Waits for the open writers, and then stops new ones, table by table, for
+ * `pause_us` each at most. *idle counts the tables before the first one that
+ * still has a writer. */
 static struct err *
-try_pause(struct locking *ks, uint32_t n, uint64_t pause_us, bool *idle)
+try_pause(struct locking *ks, uint32_t n, uint64_t pause_us, uint32_t *idle)
 {
-	uint64_t until_us;
-
 	for (uint32_t i = 0; i < n; i++) {
 		ks[i].timeout_at_us = gw_lock_timeout_at(ks->stmt);
 		ks[i].writers_until_us = WORLD_FOREVER;
 		TRY(set_barriers(&ks[i], CL_AWAIT_WRITERS));
 	}
-	until_us = now_us(ks->stmt) + pause_us;
-	*idle = true;
-	for (uint32_t i = 0; i < n && *idle; i++) {
-		ks[i].timeout_at_us = gw_lock_timeout_at(ks->stmt);
-		ks[i].writers_until_us = until_us;
-		TRY(set_barriers(&ks[i], CL_BLOCK_WRITERS));
-		*idle = !ks[i].writers_remain;
+	for (*idle = 0; *idle < n; ++*idle) {
+		struct locking *k = &ks[*idle];
+
+		k->timeout_at_us = gw_lock_timeout_at(k->stmt);
+		k->writers_until_us = now_us(k->stmt) + pause_us;
+		TRY(set_barriers(k, CL_BLOCK_WRITERS));
+		if (k->writers_remain)
+			break;
 	}
 	return NULL;
 }
 
 /* The pause grows, or transactions that always overlap would starve the change.
- */
+ * But the writers of a later table may be waiting at an earlier table's
+ * barrier, and no pause is long enough for that. Their table goes first next
+ * time. */
+static struct err *
+pause_until_idle(struct gw_stmt *s, struct locking *ks, uint32_t n)
+{
+	for (uint64_t us = PAUSE_US;;) {
+		uint32_t before = gw_rowlocks_savepoint(s->locks), idle;
+		struct locking busy;
+
+		TRY(try_pause(ks, n, us, &idle));
+		if (idle == n)
+			return NULL;
+		gw_rowlocks_back(s->locks, before);
+		busy = ks[idle];
+		memmove(&ks[1], &ks[0], idle * sizeof *ks);
+		ks[0] = busy;
+		if (!idle)
+			us += us / 2;
+	}
+}
+
 struct err *
 gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
     const struct cl_table *const *tables, uint32_t n, enum cl_table_mode mode)
 {
 	struct locking *ks = NEW_N(a, struct locking, n);
 	uint32_t missing = 0;
-	bool idle = false;
 
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_table *t = tables[i];
@@ -379,13 +399,8 @@ gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
 		ks[missing++] =
 		    locking_of(s, a, t->id, t->name, CL_SCHEMA_CHANGE);
 	}
-	for (uint64_t us = PAUSE_US; missing && !idle; us += us / 2) {
-		uint32_t before = gw_rowlocks_savepoint(s->locks);
-
-		TRY(try_pause(ks, missing, us, &idle));
-		if (!idle)
-			gw_rowlocks_back(s->locks, before);
-	}
+	if (missing)
+		TRY(pause_until_idle(s, ks, missing));
 	for (uint32_t i = 0; i < missing; i++)
 		gw_rowlocks_have_table(
 		    s->locks, ks[i].id, CL_SCHEMA_CHANGE, false);
@@ -428,6 +443,46 @@ gw_table_register_writer(
 		gw_rowlocks_note_later(l, table);
 	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
 	*waited = true;
+	return NULL;
+}
+
+/* Returns the next parent whose referenced index has a copy, or 0. */
+static uint32_t
+next_reindexed(const struct cl_catalog *c, uint32_t table, size_t *at)
+{
+	const struct cl_foreign *f;
+
+	while ((f = cl_foreign_of(c, table, at))) {
+		const struct cl_index *key = cl_catalog_index(c, f->key), *x;
+		size_t i = 0;
+
+		while (key && (x = cl_index_each(c, f->parent, &i)))
+			if (x->copy_of == cl_index_oid(key))
+				return f->parent;
+	}
+	return 0;
+}
+
+bool
+gw_table_parent_reindexed(const struct gw_stmt *s, uint32_t table)
+{
+	size_t at = 0;
+
+	return cl_pending_any_concurrent(gw_catalog_now(s->worker->catalog)) &&
+	       next_reindexed(s->catalog, table, &at);
+}
+
+struct err *
+gw_table_register_child(struct gw_stmt *s, struct arena *a, uint32_t table)
+{
+	uint32_t parent;
+	size_t at = 0;
+	bool waited;
+
+	if (!gw_table_parent_reindexed(s, table))
+		return NULL;
+	while ((parent = next_reindexed(s->catalog, table, &at)))
+		TRY(gw_table_register_writer(s, a, parent, &waited));
 	return NULL;
 }
 

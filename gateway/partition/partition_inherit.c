@@ -181,7 +181,7 @@ same_index(
 	    i->nulls_not_distinct == own->nulls_not_distinct &&
 	    i->deferrable == own->deferrable &&
 	    str_eq(i->method, own->method) && str_eq(i->where, own->where) &&
-	    own->state == CL_INDEX_PUBLIC &&
+	    own->state == CL_INDEX_PUBLIC && !own->copy_of &&
 	    same_columns(
 		x, i->inputs, i->n_inputs, own->inputs, own->n_inputs) &&
 	    same_columns(
@@ -437,7 +437,7 @@ inherit_all(struct pair *x, const struct cl_catalog *c)
 		TRY(add_key(x, NULL));
 	for (size_t at = 0; (i = cl_index_each(c, t->id, &at));)
 		if (!(old && cl_relation_by_oid(x->before, cl_index_oid(i))) &&
-		    !gw_serves_foreign_key(c, i) &&
+		    !i->copy_of && !gw_serves_foreign_key(c, i) &&
 		    !gw_partition_index(
 			x->p->env.catalog, x->child, cl_index_oid(i)))
 			TRY(inherit_index(x, i));

@@ -1,6 +1,7 @@
 #include "gateway/session/services.h"
 
 #include "cluster/oid.h"
+#include "gateway/kv/registration.h"
 #include "gateway/relay/marker.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
@@ -22,6 +23,8 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_inbox_receive(v->inbox, msg);
 	else if (kind == GW_LETTER_SURVEY)
 		gw_outbox_report(v->outbox, answer);
+	else if (kind == GW_LETTER_REGISTER)
+		gw_registration_serve(v->w, msg, answer);
 	else if (kind == CL_MSG_SESSIONS_GET)
 		gw_activity_serve_list(v, msg, answer);
 	else if (kind == CL_MSG_STATEMENTS_GET)
@@ -107,7 +110,7 @@ gw_services_of(struct gw_worker *w)
 	v->w = w;
 	list_init(&v->sessions);
 	v->statements = gw_statement_stats_new(w->world);
-	v->relay = gw_relay_start(
+	v->relay = w->relay = gw_relay_start(
 	    w, &(struct gw_relay_events){letter_ev, missed_ev, roster_ev, v});
 	v->inbox = gw_inbox_new(w->world);
 	v->outbox = gw_outbox_new(w->world, v->relay);

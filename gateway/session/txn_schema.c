@@ -1,5 +1,6 @@
 #include "gateway/session/txn_schema.h"
 
+#include "base/mutate.h"
 #include "cluster/pending.h"
 #include "gateway/kv/tablelock.h"
 #include "gateway/worker/view.h"
@@ -170,7 +171,8 @@ gw_txn_schema_copy(struct gw_portal *p, bool *waited)
 		if (!all[i]->partitioning.strategy)
 			TRY(gw_view_may_write(&p->stmt, p->arena, all[i]));
 	for (uint32_t i = 0; i < n; i++)
-		if (!all[i]->partitioning.strategy)
+		if (!all[i]->partitioning.strategy &&
+		    !mutate("copy_unregistered"))
 			TRY(register_copy(p, all[i]->id, waited));
 	return NULL;
 }

@@ -1,5 +1,6 @@
 #include "gateway/txn/conflict.h"
 
+#include "expr/index.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
@@ -86,6 +87,43 @@ snapshot_of(
 	return NULL;
 }
 
+/* An index that was rebuilt after the snapshot has no entries in it. So this
+ * checks that the entry's present owner had the same value then. */
+static struct err *
+check_owner(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *entries, struct str key)
+{
+	const struct cl_index *x = entries->index;
+	const struct cl_table *t = cl_catalog_table(os->env->catalog, x->table);
+	uint32_t ids[CL_INDEX_COLUMNS_MAX], owner = entries->n_columns;
+	const struct sql_scan_req now = {
+	    .table = entries, .columns = &owner, .n_columns = 1};
+	const struct sql_scan_req then = {.table = t,
+	    .columns = ids,
+	    .n_columns = x->n_columns,
+	    .in_snapshot = true};
+	struct val *vals = NEW_N(a, struct val, t->n_columns);
+	struct sql_source *src = os->cluster;
+	struct sql_row entry = {0}, row = {0};
+	struct ex_index *open;
+	struct ex_entry was;
+	bool found;
+
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		ids[i] = x->columns[i].column;
+	TRY(src->ops->get(src, a, &now, &key, 1, &entry, &found));
+	if (found)
+		TRY(src->ops->get(
+		    src, a, &then, &entry.vals[0].u.s, 1, &row, &found));
+	if (!found)
+		return gw_reads_changed(a);
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		vals[cl_table_column_id(t, ids[i]) - t->columns] = row.vals[i];
+	TRY(ex_index_open(a, t, x, &open));
+	TRY(ex_index_entry(a, open, vals, row.key, &was));
+	return was.in && str_eq(was.key, key) ? NULL : gw_reads_changed(a);
+}
+
 struct err *
 gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct str *keys, size_t n,
@@ -115,7 +153,11 @@ gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
 	for (size_t i = 0; i < k; i++) {
 		if (then[i] && !found[at[i]])
 			return gw_reads_changed(a);
-		found[at[i]] = then[i];
+		if (found[at[i]] && !then[i] && t->index &&
+		    !gw_snapshot_has_index(os->src.stmt, t->index))
+			TRY(check_owner(os, a, t, changed[i]));
+		else
+			found[at[i]] = then[i];
 	}
 	return NULL;
 }

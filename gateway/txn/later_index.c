@@ -61,6 +61,13 @@ gw_later_index_adopt(struct gw_stmt *s, const struct gw_overlay_table *t)
 	struct arena *a;
 	size_t at = 0;
 
+	/* An index's entries keep their meaning as long as it exists. The row
+	 * that writes or references one is subject to its own table's version.
+	 */
+	if (t->t->index && x.table && gw_has_level(s, CL_LEVEL_SAFETY)) {
+		gw_overlay_follow_table(t, now);
+		return true;
+	}
 	if ((s->locks && cl_table_has_key(t->t)) ||
 	    !gw_has_level(s, CL_LEVEL_SAFETY) || !only_adds_indexes(t, now))
 		return false;
@@ -81,9 +88,10 @@ gw_later_index_adopt(struct gw_stmt *s, const struct gw_overlay_table *t)
 }
 
 static bool
-was_building(const struct cl_table *t)
+was_provisional(const struct cl_table *t)
 {
-	return t->index && t->index->state == CL_INDEX_BUILDING &&
+	return t->index &&
+	       (t->index->state == CL_INDEX_BUILDING || t->index->copy_of) &&
 	       !cl_id_is_temp(t->id);
 }
 
@@ -92,7 +100,7 @@ gw_entries_abandoned(const struct gw_stmt *s, const struct cl_table *t)
 {
 	const struct cl_catalog *now;
 
-	if (!was_building(t))
+	if (!was_provisional(t))
 		return false;
 	now = gw_catalog_now(s->worker->catalog);
 	return !cl_catalog_table(now, t->id) &&
@@ -102,7 +110,7 @@ gw_entries_abandoned(const struct gw_stmt *s, const struct cl_table *t)
 bool
 gw_entries_refused(const struct gw_stmt *s, const struct cl_table *t)
 {
-	if (was_building(t))
+	if (was_provisional(t))
 		(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
 	return gw_entries_abandoned(s, t);
 }

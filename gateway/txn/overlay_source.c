@@ -6,6 +6,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/txn/ahead.h"
 #include "gateway/txn/conflict.h"
+#include "gateway/txn/later_index.h"
 #include "gateway/txn/overlay_change.h"
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
@@ -157,10 +158,28 @@ read_before_lock(const struct getting *g, struct sql_row *rows, bool *found)
 	    below, g->arena, &unlocked, g->keys, g->n, rows, found);
 }
 
+/* Only writers read the entries of a deferrable index, also at COMMIT, which
+ * cannot be planned again. They do not need those of an abandoned copy. */
+static struct err *
+get_unless_abandoned(const struct getting *g, struct sql_row *rows, bool *found)
+{
+	struct sql_source *below = g->os->below;
+	struct gw_stmt *s = g->os->src.stmt;
+	const struct cl_table *t = g->what->table;
+	struct err *e = below->ops->get(
+	    below, g->arena, g->what, g->keys, g->n, rows, found);
+
+	if (!e || !s->stale || !t->index || !t->index->deferrable ||
+	    !gw_entries_refused(s, t))
+		return e;
+	s->stale = false;
+	memset(found, 0, g->n * sizeof *found);
+	return NULL;
+}
+
 static struct err *
 get_below(const struct getting *g)
 {
-	struct sql_source *below = g->os->below;
 	struct sql_row *rows = NEW_N(g->arena, struct sql_row, g->n + 1);
 	bool *found = NEW_N(g->arena, bool, g->n + 1);
 	bool only_key =
@@ -172,8 +191,7 @@ get_below(const struct getting *g)
 	if (g->os->assumes && g->what->stays)
 		assume_found(g, rows, found);
 	else
-		TRY(below->ops->get(
-		    below, g->arena, g->what, g->keys, g->n, rows, found));
+		TRY(get_unless_abandoned(g, rows, found));
 	if (g->what->stays)
 		TRY(gw_conflict_parents(g->os, g->arena, g->what->table,
 		    g->keys, g->n, rows, found));

@@ -272,6 +272,8 @@ table_of(struct writing *wr, const struct cl_table *t,
 		*out = NULL; /* what it wrote was cut */
 	if (*out && (*out)->t->version < t->version)
 		(void)gw_later_index_adopt(stmt, *out);
+	if (*out && (*out)->t->version > t->version)
+		return gw_source_stale(&wr->os->src, wr->arena);
 	if (*out && (*out)->t->version != t->version)
 		return err_hint(ERR(wr->arena, ERRCODE_SERIALIZATION_FAILURE,
 				    "table \"%.*s\" was altered after the "
@@ -529,6 +531,40 @@ look_early(struct writing *wr)
 	return look_all(&sample);
 }
 
+/* Whether the call changes a row that the backfill of an index may touch. */
+static bool
+meets_backfill(const struct writing *wr)
+{
+	const struct cl_catalog *c = wr->os->env->catalog;
+	const struct cl_table *t = NULL;
+	const struct cl_index *x;
+
+	for (size_t i = 0; i < wr->n; i++) {
+		if (wr->w[i].kind == SQL_INSERT || wr->w[i].table == t)
+			continue;
+		t = wr->w[i].table;
+		for (size_t at = 0; (x = cl_index_each(c, t->id, &at));)
+			if (x->entries && x->state == CL_INDEX_BUILDING)
+				return true;
+	}
+	return false;
+}
+
+/* A touch would make the COMMIT of BEGIN ATOMIC fail. So beside a backfill it
+ * locks its rows as other blocks do, and the backfill waits. */
+static struct err *
+look_locked(struct writing *wr)
+{
+	struct gw_stmt *s = wr->os->src.stmt;
+	struct gw_rowlocks *before = s->locks;
+	struct err *e;
+
+	s->locks = s->atomic_locks;
+	e = look_all(wr);
+	s->locks = before;
+	return e;
+}
+
 /* All rows are looked at before the first one is kept. */
 static struct err *
 write_check(struct writing *wr)
@@ -540,12 +576,18 @@ write_check(struct writing *wr)
 		const struct sql_write *w = &wr->w[i];
 		const struct gw_pinned *p;
 
-		if (!i || w->table != w[-1].table)
+		if (!i || w->table != w[-1].table) {
+			if (wr->os->src.stmt->atomic_locks)
+				TRY(gw_table_register_child(
+				    wr->os->src.stmt, wr->arena, w->table->id));
 			TRY(may_write(wr, w->table));
+		}
 		TRY(gw_overlay_pinned(wr->os, wr->arena, w->table, &p));
 		if (p)
 			TRY(gw_pins_row(rules->pins, wr->arena, p, w->key));
 	}
+	if (wr->os->src.stmt->atomic_locks && meets_backfill(wr))
+		return look_locked(wr);
 	/* What is committed right after is told by that, unless it is to be
 	 * locked before. With the commit of a locked row all locks go, which a
 	 * statement that is applied bit by bit has for its parents. */
@@ -618,6 +660,31 @@ gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
 	return gw_overlay_put(os->overlay, &c);
 }
 
+/* As table_of, for a key that only has to stay. That means the same under a
+ * newer version, and a deferred check cannot be planned again. */
+static struct err *
+parent_of(struct writing *wr, const struct cl_table *t,
+    const struct gw_overlay_table **out)
+{
+	struct gw_stmt *s = wr->os->src.stmt;
+	const struct cl_table *newest;
+	bool waited;
+
+	if (wr->os->rules.applied != GW_AT_COMMIT || cl_id_is_temp(t->id) ||
+	    !gw_has_level(s, CL_LEVEL_SAFETY))
+		return table_of(wr, t, out);
+	/* Afterwards table_of does not yield for a new entry. */
+	if (s->atomic_locks)
+		TRY(gw_table_register_writer(
+		    s, wr->arena, t->index ? t->index->table : t->id, &waited));
+	*out = gw_overlay_table(wr->os->overlay, t->id);
+	if (*out && ((*out)->t->version > t->version ||
+			(t->index && (*out)->t->version == t->version)))
+		return NULL;
+	newest = cl_catalog_table(gw_catalog_now(s->worker->catalog), t->id);
+	return table_of(wr, !*out && newest ? newest : t, out);
+}
+
 struct err *
 gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct sql_row *row)
@@ -631,7 +698,7 @@ gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
 	/* What is asked of it already is as much. */
 	if (old && (!old->idle || asks_for_row(old)))
 		return NULL;
-	TRY(table_of(&wr, t, &c.table));
+	TRY(parent_of(&wr, t, &c.table));
 	keep_asking(os->overlay, &c);
 	return gw_overlay_put(os->overlay, &c);
 }

@@ -72,6 +72,7 @@ gw_worker_new(
 	k->count = count;
 	k->started_us = world_wall_us(w);
 	list_init(&k->cancels);
+	list_init(&k->unlocked_writers);
 	list_init(&k->handshakes);
 	k->auth = conf->auth ? conf->auth : gw_auth_new(w->arena);
 	secret_make(k);

@@ -48,6 +48,8 @@ struct gw_worker {
 	struct gw_auth *auth;
 	struct list handshakes; /* struct gw_handshake, oldest first */
 	uint32_t n_handshakes;
+	/* struct gw_rowlocks of transactions that write without row locks */
+	struct list unlocked_writers;
 	struct gw_view *view;  /* of sessions without schema changes */
 	bool sweeping;         /* a fiber looks for abandoned schema changes */
 	uint32_t index, count; /* which of how many */
@@ -61,6 +63,7 @@ struct gw_worker {
 	/* Services that span gateways. The first session starts them, and sets
 	 * `stop_services` for gw_worker_stop. */
 	struct gw_services *services;
+	struct gw_relay *relay; /* of `services`, for the layers below them */
 	void (*stop_services)(struct gw_services *s);
 	/* Takes a cancel request for a pid that no session here has. */
 	void (*cancel_elsewhere)(

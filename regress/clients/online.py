@@ -216,6 +216,145 @@ def reindex_concurrently_replaces_the_indexes_and_keeps_their_roles():
     fails(a, "delete from t where id = 1", errors.ForeignKeyViolation)
 
 
+def stalled_reindex(a):
+    """Returns a REINDEX of u, and a block that keeps it from ending."""
+    run(a, "insert into t select g, g from generate_series(3, 20000) g")
+    holder, copy = user(), "select from pg_class where relname = 'u_ccnew'"
+    while True:
+        reindex = Later(a, "reindex index concurrently u")
+        wait_for(lambda: rows(holder, copy) or not reindex.thread.is_alive(), 30, copy)
+        run(holder, "begin", "select from t where id = 19000 for update")
+        if rows(holder, copy):
+            return reindex, holder
+        run(holder, "rollback")
+        equal(reindex.end(), None)
+
+
+def all_values_are_indexed(c):
+    for key, n in rows(c, "select id, n from t where id < 9 or id > 19990"):
+        fails(c, "insert into t values (-99, %d)" % n, errors.UniqueViolation)
+
+
+@slow_claim
+def the_copy_of_a_deferrable_index_is_checked_with_its_original():
+    for cancel in False, True:
+        a = fresh("alter table t add constraint u unique (n) deferrable")
+        reindex, holder = stalled_reindex(a)
+        b = writer("update t set n = 39991 - n where id in (19995, 19996)", "begin",
+                   "set constraints u deferred", "update t set n = 1 where id = 20000",
+                   "update t set n = n where id in (1, 20000)",
+                   "update t set n = 20000 where id = 1")
+        if cancel:
+            a.cancel()
+            equal(reindex.end().pgcode, "57014")
+        run(b, "commit")
+        run(holder, "commit")
+        check(cancel or reindex.end() is None)
+        all_values_are_indexed(a)
+        run(a, "update t set n = 5 - n where id in (2, 3)")
+
+
+@claim
+def reindex_of_a_referenced_index_lets_parents_and_children_be_written():
+    a = fresh("alter table t add constraint u unique (n)",
+              "create table kid (id serial primary key, n int references t (n))")
+    old = writer("begin isolation level repeatable read", "table t")
+    child = writer("begin", "insert into kid (n) values (1)")
+    reindex = blocked(a, "reindex index concurrently u", child)
+    writer("insert into t values (3, 3)", "insert into kid (n) values (3)")
+    run(child, "insert into kid (n) values (3)", "commit")
+    equal(reindex.end(), None)
+    run(old, "insert into kid (n) values (2)", "commit")
+    for n in 1, 2, 3:
+        fails(a, "delete from t where n = %d" % n, errors.ForeignKeyViolation)
+    fails(a, "insert into kid (n) values (4)", errors.ForeignKeyViolation)
+
+
+@slow_claim
+def writers_commit_after_a_reindex_is_cancelled_with_its_copy_built():
+    a = fresh("alter table t add constraint u unique (n)",
+              "create table kid (n int primary key references t (n))")
+    child = writer("begin", "insert into kid values (1)")
+    reindex = blocked(a, "reindex index concurrently u", child)
+    block = writer("begin", "update t set n = 5 where id = 2")
+    copy = Copy(writer(), "t")
+    a.cancel()
+    equal(reindex.end().pgcode, "57014")
+    run(block, "commit")
+    run(child, "commit")
+    copy.end("3\t3\n")
+    equal(rows(a, "select n from t order by id"), [(1,), (5,), (3,)])
+    all_values_are_indexed(a)
+
+
+@slow_claim
+def a_backfill_waits_for_the_rows_of_begin_atomic():
+    a = fresh("set skaidb.ddl_wait = '60s'")
+    build, holder = stalled_build(a, "create unique index u on t (n)")
+    atomic = writer("begin atomic")
+    update = blocked(atomic, "update t set n = -n where id = 20000", holder)
+    run(holder, "commit")
+    equal(update.end(), None)
+    await_row("select where pg_blocking_pids(%d) = '{%d}'" % (a.pid, atomic.pid))
+    run(atomic, "commit")
+    equal(build.end(), None)
+    equal(one(a, "select id from t where n = -20000"), 20000)
+
+
+@slow_claim
+def busy_writers_of_every_kind_survive_reindex():
+    a = fresh("alter table t add unique (n), add d int unique deferrable",
+              "insert into t select g, g, g from generate_series(3, 300) g",
+              "create table kid (id serial primary key, n int references t (n))",
+              "create table late (n int references t (n) initially deferred,"
+              " up int references t initially deferred)")
+    done = []
+
+    def repeat(statements):
+        c, n = writer(), 0
+        while not done:
+            run(c, *statements)
+            n += 1
+        return n
+
+    with ThreadPoolExecutor(9) as pool:
+        counts = pool.map(repeat, (
+            ["insert into kid (n) values (1)"],
+            ["begin", "insert into kid (n) values (2)", "commit"],
+            ["begin", "insert into t values (0, 0)", "insert into kid values (0, 0)",
+             "delete from kid where id = 0", "delete from t where id = 0", "commit"],
+            ["begin", "insert into late values (1, 1)", "commit"],
+            ["begin atomic", "insert into late values (2, 2)", "commit"],
+            ["begin", "insert into late values (1, 1)",
+             "update t set n = n where id = 8", "commit"],
+            ["update t set d = 7 - d where id in (3, 4)"],
+            ["begin", "set constraints all deferred",
+             "update t set d = 11 - d where id = 5",
+             "update t set d = 11 - d where id = 6", "commit"],
+            ["begin atomic", "update t set n = -n, d = -d where id = 7", "commit"]))
+        try:
+            run(a, *8 * ["reindex table concurrently t"])
+        finally:
+            done.append(True)
+    equal(sum(list(counts)[:2]), one(a, "select count(*) from kid"))
+    all_values_are_indexed(a)
+    for d in range(3, 7):
+        fails(a, "insert into t values (-1, -1, %d)" % d, errors.UniqueViolation)
+
+
+@slow_claim
+def reindex_of_a_partitioned_table_keeps_its_indexes_attached():
+    a = fresh("create table p (id int, n int, unique (id, n)) partition by range (id)",
+              "alter table p attach partition t for values from (0) to (9)")
+    links = "select * from pg_inherits order by 1"
+    before, block = rows(a, links), writer("begin", "insert into p values (3, 3)")
+    reindex = blocked(a, "reindex table concurrently p", block)
+    run(block, "insert into p values (4, 4)", "commit")
+    equal(reindex.end(), None)
+    equal(rows(a, links), before)
+    run(a, "insert into p values (3, 3) on conflict (id, n) do nothing")
+
+
 @claim
 def an_insert_that_waited_for_attach_keeps_its_partitions():
     attach = "alter table p attach partition t for values in (1, 2, 3)"

@@ -13,6 +13,7 @@ struct sim_pg {
 	struct arena *arena;
 	struct world *world;
 	struct stream *stream;
+	bool copying;
 };
 
 struct message {
@@ -164,6 +165,9 @@ read_result(struct sim_pg *p, struct arena *a, uint64_t deadline_us,
 		case 'A':
 			read_notification(a, m.body, r);
 			break;
+		case 'G':
+			p->copying = completed = r->connected = true;
+			break;
 		case 'Z':
 			r->connected = true;
 			break;
@@ -187,7 +191,13 @@ sim_pg_query(struct sim_pg *p, struct arena *a, uint64_t deadline_us,
 	ASSERT(p->magic == PG_MAGIC);
 	*r = (struct sim_pg_result){
 	    .status = SIM_PG_UNKNOWN, .message = "the connection was lost"};
-	send_message(p, 'Q', str_of(sql, strlen(sql) + 1));
+	if (p->copying) {
+		send_message(p, 'd', str_c(sql));
+		send_message(p, 'c', STR_NONE);
+	} else {
+		send_message(p, 'Q', str_of(sql, strlen(sql) + 1));
+	}
+	p->copying = false;
 	if (stream_flush(p->stream, deadline_us) == STREAM_OK)
 		read_result(p, a, deadline_us, r);
 }

@@ -33,7 +33,8 @@ struct sim_pg *sim_pg_connect(struct world *w, const char *addr,
     const char *user, const char *database, uint64_t deadline_us,
     const char **why);
 /* One statement. Results live in `a`. After SIM_PG_UNKNOWN without `connected`
- * only closing is left. */
+ * only closing is left. COPY FROM STDIN returns once it has begun, and the
+ * next call passes its data as `sql`. */
 void sim_pg_query(struct sim_pg *p, struct arena *a, uint64_t deadline_us,
     struct sim_pg_result *r, const char *sql);
 void sim_pg_close(struct sim_pg *p);

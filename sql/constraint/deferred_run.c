@@ -157,18 +157,13 @@ check_foreign(struct group *g, const struct sql_deferred_check *c)
 /* ---- unique indexes ---- */
 
 static struct err *
-check_unique(struct group *g, const struct sql_deferred_check *c)
+claim_entries(struct group *g, const struct cl_index *index)
 {
 	const struct cl_catalog *catalog = g->env->catalog;
-	const struct cl_object *o = cl_relation_by_oid(catalog, c->constraint);
 	struct sql_claims claims = {.keys = g->keys, .n = g->n};
 	const struct val **rows = NEW_N(g->arena, const struct val *, g->n);
 	uint32_t ids[CL_INDEX_COLUMNS_MAX];
-	const struct cl_index *index;
 
-	if (!o || !o->u.index.entries)
-		return NULL; /* it was dropped */
-	index = &o->u.index;
 	for (uint32_t i = 0; i < index->n_columns; i++)
 		ids[i] = index->columns[i].column;
 	TRY(read_rows(g, cl_catalog_table(catalog, index->table), ids,
@@ -176,6 +171,23 @@ check_unique(struct group *g, const struct sql_deferred_check *c)
 	claims.rows = rows;
 	TRY(sql_unique_claim(g->arena, g->env, g->src, index, &claims));
 	return violated(g, claims.failed, claims.violation);
+}
+
+/* The constraint has no index if it was dropped, and two during REINDEX
+ * CONCURRENTLY. The original comes first. */
+static struct err *
+check_unique(struct group *g, const struct sql_deferred_check *c)
+{
+	const struct cl_catalog *catalog = g->env->catalog;
+	const struct cl_object *t = cl_relation_by_oid(catalog, c->table);
+	const struct cl_index *index;
+	size_t at = 0;
+
+	while (
+	    t && !g->violation && (index = cl_index_each(catalog, t->id, &at)))
+		if (index->entries && cl_index_original(index) == c->constraint)
+			TRY(claim_entries(g, index));
+	return NULL;
 }
 
 /* ---- windows ---- */

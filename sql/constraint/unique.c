@@ -3,6 +3,7 @@
 #include "sql/access/need.h"
 
 #include "base/mutate.h"
+#include "cluster/oid.h"
 #include "expr/index.h"
 #include "expr/index_libraries.h"
 #include "sql/bind/bind_int.h"
@@ -121,6 +122,21 @@ check_libraries(const struct sql_unique *u, uint32_t i, struct arena *a,
 		   : e;
 }
 
+/* Whether a row that lacks its i-th entry may take it at once. In a deferrable
+ * index it must have passed its check, which the original of a copy shows. */
+static bool
+may_catch_up(const struct sql_unique *u, uint32_t i, const enum sql_held *held)
+{
+	const struct cl_index *x = u->entries[i]->index;
+
+	if (!sql_unique_is_late(x))
+		return true;
+	for (uint32_t k = 0; k < u->n; k++)
+		if (cl_index_oid(u->entries[k]->index) == x->copy_of)
+			return held[k] == SQL_HELD;
+	return false;
+}
+
 struct err *
 sql_unique_writes(const struct sql_unique *u, struct arena *a,
     const struct sql_unique_row *was, const struct sql_unique_row *is,
@@ -139,8 +155,7 @@ sql_unique_writes(const struct sql_unique *u, struct arena *a,
 		TRY(entry_of(u, i, a, is, &taken[i]));
 		same = old.in && taken[i].in && str_eq(old.key, taken[i].key);
 		if (old.in && held != SQL_HELD) {
-			if (same && !moves &&
-			    !sql_unique_is_late(u->entries[i]->index))
+			if (same && !moves && may_catch_up(u, i, was->held))
 				add_unheld(
 				    a, out, u->entries[i], &taken[i], held);
 			continue;
@@ -313,6 +328,10 @@ sql_unique_claim(struct arena *a, const struct sql_env *env,
 		row_of[ws.n] = i;
 		add(a, &ws, SQL_INSERT, entries, &e);
 		ws.items[ws.n - 1].tied = ws.items[ws.n - 1].whole = true;
+		/* The original has accepted the value. If a copy has it, the
+		 * backfill has overtaken an unlocked row: that is a lost race.
+		 */
+		ws.items[ws.n - 1].looked = index->state == CL_INDEX_BUILDING;
 	}
 	if (ws.n)
 		TRY(src->ops->write(src, a, ws.items, ws.n));

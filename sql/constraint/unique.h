@@ -44,7 +44,9 @@ bool sql_unique_needs(
 static inline bool
 sql_unique_is_late(const struct cl_index *x)
 {
-	return x->deferrable && x->state == CL_INDEX_PUBLIC;
+	return x->deferrable &&
+	       (x->state == CL_INDEX_PUBLIC ||
+		   (x->copy_of && x->state == CL_INDEX_BUILDING));
 }
 
 /* Who has the entry of a row's value. */

@@ -82,7 +82,7 @@ open_late(struct sql_exec *x, struct sql_ties *ties)
 		l = &ties->late[ties->n_late++];
 		l->index = index;
 		l->waits = sql_deferred_waits(x->env->deferred,
-		    cl_index_oid(index), index->initially_deferred);
+		    cl_index_original(index), index->initially_deferred);
 		TRY(ex_index_open(x->arena, ties->table, index, &l->open));
 	}
 	return NULL;
@@ -300,7 +300,7 @@ note_late(struct sql_exec *x, struct arena *a, const struct cl_table *t,
     const struct sql_late_index *l, const struct sql_edit *e)
 {
 	const struct sql_deferred_check check = {SQL_CHECK_UNIQUE,
-	    cl_index_oid(l->index), cl_table_oid(t), e->next_key};
+	    cl_index_original(l->index), cl_table_oid(t), e->next_key};
 	struct sql_family *f = x->family;
 	struct ex_entry was = {.in = false}, is;
 

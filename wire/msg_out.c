@@ -1,4 +1,5 @@
 #include "wire/msg.h"
+#include "wire/notice.h"
 
 size_t
 wire_begin(struct buf *b, char type)
@@ -265,11 +266,17 @@ error_field(struct buf *b, char code, const char *text)
 void
 wire_error(struct buf *b, const struct err *e)
 {
+	wire_error_as(b, e, severity_text(e->severity));
+}
+
+void
+wire_error_as(struct buf *b, const struct err *e, const char *level)
+{
 	bool is_error = e->severity == ERR_ERROR || e->severity == ERR_FATAL;
 	size_t at = wire_begin(b, is_error ? 'E' : 'N');
 
-	error_field(b, 'S', severity_text(e->severity));
-	error_field(b, 'V', severity_text(e->severity));
+	error_field(b, 'S', level);
+	error_field(b, 'V', level);
 	error_field(b, 'C', e->sqlstate);
 	error_field(b, 'M', e->message);
 	error_field(b, 'D', e->detail);

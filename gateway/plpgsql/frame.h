@@ -95,6 +95,7 @@ struct pl_rows {
 	 * and it matters when they are computed. Else NULL. */
 	struct pl_walk *rest;
 	uint64_t batch;
+	const struct pl_stmt *loop;
 };
 
 enum pl_flow { PL_FLOW_NEXT, PL_FLOW_EXIT, PL_FLOW_CONTINUE, PL_FLOW_RETURN };
@@ -269,6 +270,9 @@ struct err *gw_pl_walk_begin(struct pl_frame *f, struct arena *a,
 /* Makes a suspended query a cursor of the session, until gw_pl_walk_end. */
 struct err *gw_pl_walk_adopt(struct pl_frame *f, struct arena *a,
     struct gw_portal *p, struct pl_walk *w);
+/* Whether the loop could notice that its query runs to its end first. */
+bool gw_pl_loop_observes(struct pl_frame *f, const struct pl_stmt *loop,
+    const struct gw_plan *query);
 /* *vals is NULL after the last row. */
 struct err *gw_pl_walk_next(
     struct pl_walk *w, struct arena *a, struct val **vals);

@@ -2,7 +2,6 @@
 #include "base/arena_room.h"
 #include "gateway/plpgsql/frame.h"
 #include "sql/exec/row_key.h"
-#include "sql/plan/timing.h"
 #include "sql/routine/call.h"
 
 #define NO_DATA_FOUND "P0002"
@@ -116,13 +115,15 @@ gw_pl_check_writes(
 }
 
 static bool
-is_read_in_batches(const struct sql_prepared *pr, const struct pl_rows *rows)
+is_read_in_batches(
+    struct pl_frame *f, const struct gw_plan *plan, const struct pl_rows *rows)
 {
+	const struct sql_prepared *pr = plan->prepared;
+
 	if (!rows->rest || pr->writes || pr->utility ||
 	    pr->stmt->kind != SQL_STMT_SELECT)
 		return false;
-	return pr->calls_volatile || pr->calls_routines || pr->locks ||
-	       sql_reads_settings(pr->plan);
+	return gw_pl_loop_observes(f, rows->loop, plan);
 }
 
 struct err *
@@ -150,6 +151,7 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	struct gw_portal *p;
 	uint64_t limit = rows->limit;
 	struct err *e;
+	bool pauses;
 
 	TRY(check_kind(a, st->stmt));
 	TRY(gw_pl_enter(f, a));
@@ -157,12 +159,13 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	TRY(gw_statement_plan(s, st, a));
 	TRY(gw_pl_check_writes(f, a, st));
 	pr = st->plan->prepared;
-	if (is_read_in_batches(pr, rows))
+	pauses = is_read_in_batches(f, st->plan, rows);
+	if (pauses)
 		TRY(arena_room(a, sql_row_bytes(params, st->n_given)));
 	p = gw_portal_new(s, st);
 	p->params = params;
 	p->n_params = st->n_given;
-	if (is_read_in_batches(pr, rows)) {
+	if (pauses) {
 		limit = rows->batch;
 		p->pauses = true;
 		/* The loop may assign the variables. */

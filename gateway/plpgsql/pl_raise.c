@@ -137,12 +137,12 @@ gw_pl_raise(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 			*item_of(e, i) = items[i];
 	if (level == PL_EXCEPTION)
 		return e;
-	if (level == PL_LOG)
-		return NULL;
 	e->severity = level == PL_WARNING  ? ERR_WARNING
 		      : level == PL_NOTICE ? ERR_NOTICE
 					   : ERR_INFO;
 	e->context = gw_pl_stack(f, a, NULL);
+	if (level <= PL_LOG)
+		return gw_nested_log(f->session, a, e, level == PL_DEBUG);
 	return gw_nested_notice(f->session, a, e);
 }
 

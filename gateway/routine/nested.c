@@ -188,13 +188,12 @@ gw_nested_flush(struct gw_session *s, struct arena *a)
 			 : NULL;
 }
 
-struct err *
-gw_nested_notice(struct gw_session *s, struct arena *a, struct err *notice)
+static struct err *
+flush_if_due(struct gw_session *s, struct arena *a)
 {
 	uint64_t now = world_mono_us(s->world);
 	bool writes = false, young = false;
 
-	gw_session_notice(s, notice);
 	for (const struct gw_portal *p = s->nesting.portal; p; p = p->outer)
 		if (!p->spent) {
 			const struct gw_portal *doer =
@@ -206,6 +205,26 @@ gw_nested_notice(struct gw_session *s, struct arena *a, struct err *notice)
 	if ((writes || young) && s->out.len < GW_OUT_CHUNK)
 		return NULL;
 	return gw_nested_flush(s, a);
+}
+
+struct err *
+gw_nested_notice(struct gw_session *s, struct arena *a, struct err *notice)
+{
+	gw_session_notice(s, notice);
+	return flush_if_due(s, a);
+}
+
+struct err *
+gw_nested_log(
+    struct gw_session *s, struct arena *a, const struct err *e, bool debug)
+{
+	const char *least = gw_setting_get(s->settings, "client_min_messages");
+
+	if (strncmp(least, "debug", 5) != 0 &&
+	    (debug || strcmp(least, "log") != 0))
+		return NULL;
+	gw_session_notice_as(s, a, e, debug ? "DEBUG" : "LOG");
+	return flush_if_due(s, a);
 }
 
 /* ---- promotion ---- */

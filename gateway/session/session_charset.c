@@ -2,7 +2,9 @@
 
 #include "expr/guarded.h"
 #include "expr/json/jsonpath.h"
+#include "gateway/session/txn_nested.h"
 #include "wire/msg.h"
+#include "wire/notice.h"
 
 /* Arrays and records within each other, in one binary value. */
 #define NESTING_MAX 64
@@ -124,19 +126,36 @@ gw_charset_put(struct buf *b, struct arena *a, const struct ex_charset *c,
 	return NULL;
 }
 
-void
-gw_charset_error(struct buf *b, const struct ex_charset *c, const struct err *e)
+static struct err
+encode_error(struct arena *a, const struct ex_charset *c, const struct err *e)
 {
 	struct err sent = *e;
 	const char **texts[] = {&sent.message, &sent.detail, &sent.hint,
 	    &sent.context, &sent.schema, &sent.table, &sent.column,
 	    &sent.datatype, &sent.constraint};
-	struct arena *a = arena_new(NULL, "error text");
 
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		if (*texts[i])
 			*texts[i] = arena_cstr(
 			    a, ex_charset_encode_lossy(a, c, str_c(*texts[i])));
+	return sent;
+}
+
+void
+gw_charset_error(struct buf *b, const struct ex_charset *c, const struct err *e)
+{
+	struct arena *a = arena_new(NULL, "error text");
+	struct err sent = encode_error(a, c, e);
+
 	wire_error(b, &sent);
 	arena_free(a);
+}
+
+void
+gw_session_notice_as(struct gw_session *s, struct arena *a, const struct err *e,
+    const char *level)
+{
+	struct err sent = encode_error(a, gw_session_charset(s), e);
+
+	wire_error_as(&s->out, &sent, level);
 }

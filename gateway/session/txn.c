@@ -650,7 +650,8 @@ roll_back(struct gw_session *s, struct arena *a, struct gw_savepoint *sp,
 	for (struct gw_portal *p = s->nesting.suspended; p;
 	     p = p->next_suspended)
 		p->failed |= p->number > sp->portals &&
-			     p->view.root != sp->mark.view.root;
+			     (p->view.root != sp->mark.view.root ||
+				 gw_temp_source_differs(p->source, &sp->temp));
 	gw_overlay_cut(s->overlay, sp->mark);
 	gw_txn_columns_cut(s, sp->columns);
 	sql_deferred_cut(s->deferred, sp->deferred);

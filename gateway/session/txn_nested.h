@@ -33,4 +33,11 @@ const struct gw_portal *gw_nested_reads_as(
  * statement has so far. */
 struct err *gw_txn_promote(struct gw_session *s, struct gw_portal *p);
 
+/* Like gw_nested_notice, for the level DEBUG if `debug`, else for LOG. */
+struct err *gw_nested_log(
+    struct gw_session *s, struct arena *a, const struct err *e, bool debug);
+/* Buffers a notice with that level, regardless of client_min_messages. */
+void gw_session_notice_as(struct gw_session *s, struct arena *a,
+    const struct err *e, const char *level);
+
 #endif

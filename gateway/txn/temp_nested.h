@@ -12,5 +12,8 @@ void gw_temp_source_nest(
 /* gw_temp_put by a statement of that depth. */
 struct err *gw_temp_put_at(struct gw_temp *t, uint32_t table, struct str key,
     struct str value, uint16_t depth);
+/* Whether the source sees other temporary rows than there were at the mark. */
+struct gw_temp_mark;
+bool gw_temp_source_differs(struct sql_source *s, const struct gw_temp_mark *m);
 
 #endif

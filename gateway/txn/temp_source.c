@@ -407,3 +407,11 @@ gw_temp_source_nest(
 	if (outer && outer->overlay == os->overlay)
 		os->view = outer->view;
 }
+
+bool
+gw_temp_source_differs(struct sql_source *s, const struct gw_temp_mark *m)
+{
+	const struct gw_overlay_source *os = rows_of(s);
+
+	return os && os->view.root != m->rows.view.root;
+}

@@ -220,4 +220,55 @@ def a_suspended_portal_sees_changed_parameters() -> None:
     run(c, "rollback")
 
 
+@claim
+def a_loop_outlasts_a_rewrite_of_its_table() -> None:
+    run(admin, """create table rt_old (id int primary key, pad text);
+        insert into rt_old select g, 'x' from generate_series(1, 20) g""")
+    run(admin, "select pg_advisory_lock(71)")
+    c = w.Conn()
+    send(c, """do $$ declare v text; seen text := ''; begin
+        for v in select concat((select pad from rt_old where id = g limit 1))
+                from generate_series(1, 20) g loop
+            perform pg_advisory_xact_lock(71); seen := seen || v; end loop;
+        assert seen = repeat('x', 20); end $$""", "Lock")
+    run(admin, "truncate rt_old")
+    run(admin, "select pg_advisory_unlock(71)")
+    check(not w.error(c.until_ready()), "the loop ends")
+
+
+@claim
+def a_loop_keeps_its_locks_when_ddl_in_its_body_fails() -> None:
+    c = w.Conn()
+    for order in "", "order by id":
+        run(c, """begin; do $$ declare k int; begin
+            for k in select id from rt_job %s for update loop
+                begin delete from rt_job; create table rt_job ();
+                exception when duplicate_table then null; end;
+            end loop; end $$""" % order)
+        equal(run(admin, "select id from rt_job for update skip locked"), [])
+        run(c, "rollback")
+
+
+@claim
+def raise_log_and_debug_follow_client_min_messages() -> None:
+    c = w.Conn()
+    for least, levels in (("notice", []), ("log", [b"SLOG"]),
+                          ("debug1", [b"SLOG", b"SDEBUG"])):
+        run(c, "set client_min_messages = " + least)
+        answer = c.query("do $$ begin raise log 'a'; raise debug 'b'; end $$")
+        equal([body.split(b"\0")[0] for kind, body in answer if kind == "N"],
+              levels)
+
+
+@claim
+def a_large_volatile_operand_is_computed_for_each_comparison() -> None:
+    run(admin, "create sequence rt_draw")
+    large = "greatest(nextval('rt_draw')%s)" % (", g" * 1500)
+    run(admin, """select %s between 0 and 9, %s in (-g, g - 3, g - 4)
+        from generate_series(1, 1) g""" % (large, large))
+    equal(number("select currval('rt_draw')"), 5)
+    nested = "(" * 40 + "random()" + " between 0 and 1)::int" * 40
+    equal(state(admin.query("select " + nested)), "54001")
+
+
 main()

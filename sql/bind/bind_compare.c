@@ -327,10 +327,14 @@ sql_bind_nullif(struct sql_ectx *c, const struct sql_expr *e,
 
 /* ---- BETWEEN ---- */
 
+#define SMALL_OPERAND_NODES 1000u
+#define COPIED_NODES_MAX    100000u
+
 static bool
 is_too_large(const struct expr *e, void *left)
 {
-	return e->node == EX_BOUND || --*(uint32_t *)left == 0;
+	(void)e;
+	return --*(uint32_t *)left == 0;
 }
 
 bool
@@ -374,17 +378,37 @@ repeat(struct sql_bind *b, struct expr **e)
 		   : NULL;
 }
 
+static bool
+is_volatile_operand(const struct expr *e)
+{
+	return sql_expr_volatile(e) ||
+	       sql_expr_any(e, sql_is_volatile_subquery, NULL);
+}
+
 /* BETWEEN and IN stand for several comparisons, and PostgreSQL calls a volatile
- * operand for each. Nesting multiplies the calls, so a huge operand is shared.
- */
+ * operand for each. */
 static struct expr *
 repeated(struct sql_bind *b, struct sql_shared *shared, struct expr *e)
 {
-	if (!sql_expr_any(e, is_too_large, &(uint32_t){1000}) &&
-	    (sql_expr_volatile(e) ||
-		sql_expr_any(e, sql_is_volatile_subquery, NULL)))
-		return e;
-	return sql_share(b, shared, e);
+	return is_volatile_operand(e) ? e : sql_share(b, shared, e);
+}
+
+/* Nested copies of a volatile operand grow exponentially. */
+static struct err *
+check_copies(struct sql_bind *b, const struct expr *e, uint32_t copies)
+{
+	uint32_t left;
+
+	if (copies < 2 || !is_volatile_operand(e))
+		return NULL;
+	left = COPIED_NODES_MAX / copies;
+	if (left < SMALL_OPERAND_NODES)
+		left = SMALL_OPERAND_NODES;
+	if (!sql_expr_any(e, is_too_large, &left))
+		return NULL;
+	return err_hint(ERR(b->arena, ERRCODE_STATEMENT_TOO_COMPLEX,
+			    "volatile operand of BETWEEN or IN is too large"),
+	    "Compute it in a subquery in FROM.");
 }
 
 /* low <= x AND x <= high, or its negation. */
@@ -412,8 +436,10 @@ sql_bind_between(struct sql_ectx *c, const struct sql_expr *e,
 	struct sql_shared shared = {0};
 	struct expr *parts[2];
 
-	for (uint32_t i = 0; i < (symmetric ? n : 1); i++)
+	for (uint32_t i = 0; i < (symmetric ? n : 1); i++) {
+		TRY(check_copies(c->b, args[i], symmetric && !i ? 4 : 2));
 		args[i] = repeated(c->b, &shared, args[i]);
+	}
 	TRY(between(c, e, args[0], args[1], args[2], &parts[0]));
 	for (uint32_t i = 0; symmetric && i < n; i++)
 		TRY(repeat(c->b, &args[i]));
@@ -508,6 +534,7 @@ sql_bind_in(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	first = parts[0] ? 0 : 1;
 	for (uint32_t i = 1; first && i < n_list; i++)
 		parts[++n_each] = list[i];
+	TRY(check_copies(b, list[0], n_each + 1 - first));
 	for (uint32_t i = 1; i <= n_each; i++) {
 		if (i > first)
 			TRY(repeat(b, &list[0]));

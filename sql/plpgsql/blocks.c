@@ -195,6 +195,8 @@ foreach_head(struct pl_parser *p, struct pl_stmt *s)
 static struct err *
 loop(struct pl_parser *p, struct pl_stmt *s)
 {
+	size_t start;
+
 	s->kind = PL_LOOP;
 	if (sql_pl_accept(p, "while"))
 		TRY(sql_pl_expr(p, "loop", &s->sql));
@@ -203,7 +205,9 @@ loop(struct pl_parser *p, struct pl_stmt *s)
 	else if (sql_pl_accept(p, "foreach"))
 		TRY(foreach_head(p, s));
 	TRY(sql_pl_expect(p, "loop"));
+	start = p->consumed;
 	TRY(statements(p, &s->body));
+	s->body_text = str_of(p->lexer.text.p + start, p->consumed - start);
 	TRY(sql_pl_expect(p, "end"));
 	TRY(sql_pl_expect(p, "loop"));
 	return end_label(p);

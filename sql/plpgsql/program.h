@@ -153,7 +153,14 @@ enum pl_item {
 };
 #define PL_RAISE_OPTIONS PL_CONTEXT
 
-enum pl_level { PL_LOG, PL_INFO, PL_NOTICE, PL_WARNING, PL_EXCEPTION };
+enum pl_level {
+	PL_DEBUG,
+	PL_LOG,
+	PL_INFO,
+	PL_NOTICE,
+	PL_WARNING,
+	PL_EXCEPTION
+};
 
 struct pl_raise {
 	enum pl_level level;
@@ -212,6 +219,7 @@ struct pl_stmt {
 	struct pl_var *vars, *var;
 	struct pl_branch *branches;
 	struct pl_stmt *body;
+	struct str body_text; /* of a loop */
 	const struct pl_stmt *leaves;
 	struct pl_raise *raise;
 	const struct pl_var *cursor;

@@ -317,7 +317,7 @@ static struct err *
 raise_statement(struct pl_parser *p, struct pl_stmt *s)
 {
 	static const char *const levels[] = {
-	    "debug log", "info", "notice", "warning", "exception"};
+	    "debug", "log", "info", "notice", "warning", "exception"};
 	int level;
 
 	s->kind = PL_RAISE;

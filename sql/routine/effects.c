@@ -7,6 +7,7 @@
 #include "cluster/oid.h"
 #include "sql/access/need.h"
 #include "sql/parse/lex.h"
+#include "sql/partition/tree.h"
 
 #define ANYTHING                                                               \
 	(SQL_SETS_CONFIG | SQL_USES_SEQUENCE_STATE | SQL_TOUCHES_TARGET)
@@ -20,7 +21,9 @@ struct search {
 	struct map *seen;
 	bool any_schema; /* a SET clause may have changed the search path */
 	bool any_volatile;
+	bool cascades; /* follow foreign key actions, defaults and checks */
 	unsigned effects;
+	struct sql_body_effects body;
 };
 
 static bool
@@ -103,6 +106,42 @@ reach_row_routines(struct search *s, const struct cl_table *t)
 }
 
 static void
+reach_own_triggers(struct search *s, uint32_t oid, bool before_only)
+{
+	const struct cl_trigger *t;
+
+	for (size_t at = 0; (t = cl_trigger_each(s->env->catalog, oid, &at));)
+		if (!before_only || t->type & CL_TRIGGER_BEFORE)
+			reach_routine(s, t->routine);
+}
+
+/* A write to a partitioned table also fires the triggers of its partitions. */
+static void
+reach_triggers(struct search *s, const struct cl_object *o, bool before_only)
+{
+	const struct cl_table **tables;
+	uint32_t n;
+
+	reach_own_triggers(s, cl_object_oid(o), before_only);
+	if (o->kind != CL_TABLE || !o->u.table.partitioning.strategy)
+		return;
+	tables = sql_part_tables(s->arena, s->env->catalog, &o->u.table, &n);
+	for (uint32_t i = 1; i < n; i++)
+		reach_own_triggers(s, cl_table_oid(tables[i]), before_only);
+}
+
+static void
+reach_cascades(struct search *s, const struct cl_table *t)
+{
+	const struct cl_catalog *c = s->env->catalog;
+	const struct cl_foreign *f;
+
+	reach_row_routines(s, t);
+	for (size_t at = 0; (f = cl_foreign_to(c, t->id, &at));)
+		reach(s, cl_find(c, CL_TABLE, f->table));
+}
+
+static void
 reach_in_schema(struct search *s, uint32_t schema, struct str name)
 {
 	const struct cl_routine *r;
@@ -158,6 +197,17 @@ keyword_effects(const char *word, bool first)
 }
 
 static void
+note_keyword(struct sql_body_effects *b, const char *word, bool first)
+{
+	static const char *const ddl[] = {"create", "alter", "drop", "truncate",
+	    "refresh", "reindex", "comment", "grant", "revoke", NULL};
+
+	b->catches |= first && strcmp(word, "exception") == 0;
+	b->has_ddl |= first && is_one_of(word, ddl);
+	b->dynamic |= keyword_effects(word, first) == ANYTHING;
+}
+
+static void
 visit_text(struct search *s, struct str text)
 {
 	static const char *const openers[] = {
@@ -173,6 +223,7 @@ visit_text(struct search *s, struct str text)
 		} else if (t.kind == SQL_TOK_WORD || t.kind == SQL_TOK_QUOTED) {
 			name = sql_token_name(s->arena, text, t);
 			s->effects |= keyword_effects(name, first);
+			note_keyword(&s->body, name, first);
 			reach_name(s, qualifier, str_c(name));
 			first = is_one_of(name, openers);
 		} else {
@@ -212,8 +263,6 @@ visit_table(struct search *s, const struct cl_table *t)
 static void
 visit(struct search *s, const struct cl_object *o)
 {
-	const struct cl_trigger *t;
-
 	if (o->kind == CL_ROUTINE) {
 		s->any_schema |= o->u.routine.settings.len > 0;
 		s->any_volatile |= o->u.routine.volatility == CL_VOLATILE;
@@ -230,9 +279,9 @@ visit(struct search *s, const struct cl_object *o)
 	/* Without this effect, no routine so far writes. */
 	if (!(s->effects & SQL_TOUCHES_TARGET))
 		return;
-	for (size_t at = 0;
-	     (t = cl_trigger_each(s->env->catalog, cl_object_oid(o), &at));)
-		reach_routine(s, t->routine);
+	reach_triggers(s, o, false);
+	if (o->kind == CL_TABLE && s->cascades)
+		reach_cascades(s, &o->u.table);
 }
 
 unsigned
@@ -264,7 +313,6 @@ sql_triggers_set_config(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs)
 {
 	struct search s = {.arena = arena_new(a, "effects"), .env = env};
-	const struct cl_trigger *t;
 
 	s.seen = map_new(s.arena);
 	for (const struct sql_need *n = needs; n; n = n->next) {
@@ -274,15 +322,27 @@ sql_triggers_set_config(
 		if (!o || n->kind == CL_ROUTINE ||
 		    !(n->privileges & ~CL_SELECT))
 			continue;
-		for (size_t at = 0; (t = cl_trigger_each(
-					 env->catalog, cl_object_oid(o), &at));)
-			if (t->type & CL_TRIGGER_BEFORE || o->kind == CL_VIEW)
-				reach_routine(&s, t->routine);
+		reach_triggers(&s, o, o->kind != CL_VIEW);
 	}
 	for (uint32_t i = 0; i < s.n; i++)
 		visit(&s, s.found[i]);
 	arena_free(s.arena);
 	return s.effects & SQL_SETS_CONFIG;
+}
+
+struct sql_body_effects
+sql_body_effects(struct arena *a, const struct sql_env *env, struct str text)
+{
+	struct search s = {
+	    .arena = arena_new(a, "effects"), .env = env, .cascades = true};
+
+	s.seen = map_new(s.arena);
+	visit_text(&s, text);
+	for (uint32_t i = 0; i < s.n; i++)
+		visit(&s, s.found[i]);
+	arena_free(s.arena);
+	s.body.sets_config = s.effects & SQL_SETS_CONFIG;
+	return s.body;
 }
 
 bool

@@ -27,6 +27,14 @@ unsigned sql_routine_effects(
 /* Whether a trigger that fires between the written rows may set a parameter. */
 bool sql_triggers_set_config(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs);
+/* What PL/pgSQL statements may do, with the routines that they run. */
+struct sql_body_effects {
+	bool sets_config, has_ddl;
+	bool catches; /* an exception handler */
+	bool dynamic; /* a statement whose text is unknown */
+};
+struct sql_body_effects sql_body_effects(
+    struct arena *a, const struct sql_env *env, struct str text);
 /* Whether the routine may read or write one of the tables, a set of ids. */
 struct map;
 bool sql_routine_uses(struct arena *a, const struct sql_env *env,

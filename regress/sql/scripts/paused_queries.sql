@@ -97,3 +97,20 @@ end $$;
 create function retag() returns trigger language plpgsql as 'begin set local app.tag = b; return new; end';
 create trigger retag before update on t for each row execute function retag();
 update t set at = null where tag = current_setting('app.tag') returning tag;
+-- The same holds for a trigger that only a partition has.
+\set VERBOSITY terse
+create table whole (id int primary key, tag text) partition by range (id);
+create table middle partition of whole default partition by range (id);
+create table leaf partition of middle default;
+insert into whole select id, tag from t;
+create trigger retag before update on leaf for each row execute function retag();
+update whole set tag = tag where tag = current_setting('app.tag') returning tag;
+do $$
+declare
+    v text;
+begin
+    for v in select current_setting('app.tag') from t limit 2 loop
+        raise notice '%', v;
+        update whole set tag = tag where id = 1;
+    end loop;
+end $$;

@@ -112,7 +112,10 @@ enum cl_table_step {
 	CL_NOTE_INSERT = 3,
 	/* From CL_LEVEL_SAFETY on: wait for the writers in progress, and let
 	 * new ones pass until CL_BLOCK_WRITERS follows. */
-	CL_AWAIT_WRITERS = 4
+	CL_AWAIT_WRITERS = 4,
+	/* From CL_LEVEL_SAFETY on: has the barrier stood since it was granted?
+	 */
+	CL_CONFIRM_BARRIER = 5
 };
 
 /* The last four bytes of a client session's id are its backend pid. */

@@ -105,7 +105,7 @@ lock_target(struct gw_portal *p, const struct cl_object *o)
 	enum cl_table_mode mode = (enum cl_table_mode)l->mode;
 
 	if (o->kind == CL_TABLE && mode >= CL_SHARE)
-		gw_locked_read_begin(&p->stmt, &o->u.table);
+		gw_locked_read_begin(&p->stmt, &o->u.table, mode);
 	if (o->kind == CL_TABLE)
 		return gw_table_lock(
 		    &p->stmt, p->arena, &o->u.table, mode, l->nowait);

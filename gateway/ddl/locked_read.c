@@ -16,6 +16,7 @@
 struct gw_locked_table {
 	struct gw_locked_table *next;
 	uint32_t id;
+	enum cl_table_mode mode; /* of the first lock */
 	/* The oldest snapshot that has read it under the lock, or NULL. */
 	struct gw_snapshot *read;
 };
@@ -41,7 +42,8 @@ is_locked(const struct gw_stmt *s, uint32_t id)
 }
 
 void
-gw_locked_read_begin(struct gw_stmt *s, const struct cl_table *t)
+gw_locked_read_begin(
+    struct gw_stmt *s, const struct cl_table *t, enum cl_table_mode mode)
 {
 	struct gw_pending *p = s->pending;
 	struct gw_locked_table *l;
@@ -59,6 +61,7 @@ gw_locked_read_begin(struct gw_stmt *s, const struct cl_table *t)
 	}
 	gw_snapshot_unref(l->read);
 	l->read = NULL;
+	l->mode = mode;
 }
 
 /* A timestamp that one leader chooses could be below another group's commits
@@ -163,7 +166,8 @@ compare(struct gw_stmt *s, struct arena *a, struct gw_raw_table t,
 	return NULL;
 }
 
-/* The transaction's hold stops further writes once it has been announced. */
+/* A table that is discarded must get no further writes either. The
+ * transaction's hold stops them once it has been announced. */
 static struct err *
 validate(struct gw_stmt *s, struct arena *a, const struct gw_locked_table *l)
 {
@@ -175,15 +179,18 @@ validate(struct gw_stmt *s, struct arena *a, const struct gw_locked_table *l)
 	struct gw_stmt own = *s;
 	struct gw_raw_table t;
 	const char *name;
-	bool same;
+	bool same = false;
 
-	if (!was || gw_pending_is_new(s, l->id) ||
-	    (is && is->schema == was->schema && str_eq(is->name, was->name)))
+	if (!was || gw_pending_is_new(s, l->id))
 		return NULL;
 	t = (struct gw_raw_table){was->id, was->placement};
 	name = arena_cstr(a, was->name);
-	TRY(gw_await_old_writes(&own, a, l->id));
-	TRY(compare(&own, a, t, l->read->kept.stamp, &same));
+	if (is && is->schema == was->schema && str_eq(is->name, was->name))
+		TRY(gw_table_lock_confirm(&own, a, l->id, l->mode, &same));
+	else
+		TRY(gw_await_old_writes(&own, a, l->id));
+	if (!same)
+		TRY(compare(&own, a, t, l->read->kept.stamp, &same));
 	gw_stmt_progress(s);
 	if (same)
 		return NULL;
@@ -198,11 +205,11 @@ validate(struct gw_stmt *s, struct arena *a, const struct gw_locked_table *l)
 }
 
 struct err *
-gw_locked_read_validate(struct gw_stmt *s, struct arena *a)
+gw_locked_read_validate(struct gw_stmt *s, struct arena *a, bool wrote)
 {
 	const struct gw_pending *p = s->pending;
 
-	if (!p->n_undo || mutate("table_lock_trusted"))
+	if (!(wrote || p->n_undo) || mutate("table_lock_trusted"))
 		return NULL;
 	for (const struct gw_locked_table *l = p->locked; l; l = l->next)
 		if (l->read && is_locked(s, l->id))

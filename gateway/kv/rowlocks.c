@@ -34,7 +34,7 @@ struct gw_rowlocks {
 	struct table *tables;
 	uint32_t n_tables, cap_tables;
 	bool blocks_reads;
-	bool had_barrier;
+	bool had_barrier, barriers_in_doubt;
 	struct gw_object_locks *objects; /* NULL: the transaction has none */
 	struct cl_point watched;         /* without a key: none */
 	bool over;
@@ -401,6 +401,18 @@ gw_rowlocks_have_table(struct gw_rowlocks *l, uint32_t table,
 	    l, (struct table){.id = table, .mode = mode, .barrier = barrier});
 	l->had_barrier |= barrier;
 	l->blocks_reads |= barrier && mode == CL_ACCESS_EXCLUSIVE;
+}
+
+void
+gw_rowlocks_doubt_barriers(struct gw_rowlocks *l)
+{
+	l->barriers_in_doubt = true;
+}
+
+bool
+gw_rowlocks_trusts_barriers(const struct gw_rowlocks *l)
+{
+	return !l->barriers_in_doubt;
 }
 
 void

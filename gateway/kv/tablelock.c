@@ -22,7 +22,7 @@ struct step {
 	uint32_t *members; /* that have not completed it */
 	uint32_t n;
 	uint64_t until_us;
-	bool granted; /* out: by at least one node */
+	uint32_t granted; /* out: by so many nodes */
 };
 
 bool
@@ -93,7 +93,7 @@ step_round(struct step *st, struct arena *a)
 			continue;
 		in = calls[i].reply;
 		victim = victim || in->state == CL_LOCKS_DEADLOCK;
-		st->granted |= in->state == CL_LOCKS_OK;
+		st->granted += in->state == CL_LOCKS_OK;
 		if (in->state == CL_LOCKS_WAITING)
 			st->members[waiting++] = st->members[i];
 	}
@@ -216,7 +216,7 @@ set_barriers(struct locking *k, enum cl_table_step step)
 	    .until_us = fails_us < k->writers_until_us ? fails_us
 						       : k->writers_until_us};
 	const struct cl_object *o;
-	uint32_t cap = 0;
+	uint32_t cap = 0, asked;
 	size_t at = 0;
 
 	while ((o = cl_each(c, CL_MEMBER, &at))) {
@@ -227,7 +227,10 @@ set_barriers(struct locking *k, enum cl_table_step step)
 		st.members[st.n++] = o->id;
 		gw_rowlocks_at(locks, o->id);
 	}
+	asked = st.n;
 	TRY(step_run(&st));
+	if (k->mode != CL_SCHEMA_CHANGE && st.granted + st.n < asked)
+		gw_rowlocks_doubt_barriers(locks);
 	k->writers_remain = st.n > 0;
 	return st.n && st.until_us == fails_us ? not_obtained(k) : NULL;
 }
@@ -287,6 +290,20 @@ gw_table_lock(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	if (mode == CL_MAINTENANCE && !gw_has_level(s, CL_LEVEL_SAFETY))
 		return NULL;
 	return gw_locks_available(s) ? lock(&k) : NULL;
+}
+
+struct err *
+gw_table_lock_confirm(struct gw_stmt *s, struct arena *a, uint32_t id,
+    enum cl_table_mode mode, bool *held)
+{
+	struct locking k = locking_of(s, a, id, STR_NONE, mode);
+
+	k.timeout_at_us = WORLD_FOREVER;
+	k.writers_until_us = 0;
+	if (gw_rowlocks_trusts_barriers(s->locks))
+		TRY(set_barriers(&k, CL_CONFIRM_BARRIER));
+	*held = gw_rowlocks_trusts_barriers(s->locks);
+	return NULL;
 }
 
 struct err *

@@ -19,6 +19,10 @@ struct err *gw_table_lock(struct gw_stmt *s, struct arena *a,
 /* The same for a view or another relation without rows. */
 struct err *gw_relation_lock(struct gw_stmt *s, struct arena *a, uint32_t id,
     struct str name, enum cl_table_mode mode, bool nowait);
+/* Sets *held if every node has enforced the transaction's lock without a gap.
+ * Needs CL_LEVEL_SAFETY. Yields. */
+struct err *gw_table_lock_confirm(struct gw_stmt *s, struct arena *a,
+    uint32_t id, enum cl_table_mode mode, bool *held);
 /* Takes CL_SCHEMA_CHANGE.  Waits for the holders of table locks without limit,
  * and for transactions with row locks in the table for at most writers_us.
  * Does nothing below CL_LEVEL_QUERY. */

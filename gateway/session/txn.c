@@ -446,7 +446,8 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 		return NULL;
 	TRY(gw_txn_columns_commit(s, p));
 	p->stmt.locks = s->locks;
-	TRY(gw_locked_read_validate(&p->stmt, a));
+	TRY(gw_locked_read_validate(
+	    &p->stmt, a, gw_overlay_bytes(s->overlay) > 0));
 	TRY(gw_pending_prepare(&p->stmt, a));
 	if (reads && !full) {
 		*open = false;

@@ -1,5 +1,5 @@
 /*
- * A migration locks a table, copies it and drops it
+ * A migration locks a table, copies it and empties or drops it
  * (doc/internals/locking.md).  The node may miss the barrier or lose it.  The
  * model claims that a committed copy has every acknowledged row.
  *
@@ -10,9 +10,10 @@
 #define WRITES 2
 
 bit barrier;	/* in the node's memory */
+bit granted;	/* and not set again by a renewal */
 bit announced;	/* the node refuses the old schema version */
 bit dropped;
-byte prepared, rows, copied;
+byte prepared, rows, copied, deleted;
 
 active [WRITES] proctype writer()
 {
@@ -22,16 +23,29 @@ end:	atomic { !barrier && !announced -> prepared++ }
 
 active proctype restart()
 {
-	barrier = 0
+	atomic { barrier = 0; granted = 0 }
+	barrier = 1; /* the renewal */
+#ifdef RENEWAL_TRUSTED
+	granted = 1
+#endif
 }
 
 active proctype migration()
 {
 	if
-	:: barrier = 1; !prepared
+	:: barrier = 1; atomic { barrier && !prepared -> granted = 1 }
 	:: skip /* the node is unreachable */
 	fi;
 	copied = rows;
+	if
+	:: deleted = rows;
+	   if
+	   :: granted || rows == copied -> assert(deleted == copied)
+	   :: else
+	   fi;
+	   goto unlock
+	:: skip
+	fi;
 #ifndef UNANNOUNCED
 	announced = 1;
 #endif
@@ -47,5 +61,5 @@ active proctype migration()
 #endif
 	   atomic { dropped = 1; announced = 1; assert(copied == rows) }
 	fi;
-	barrier = 0
+unlock:	barrier = 0
 }

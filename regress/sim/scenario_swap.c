@@ -85,6 +85,7 @@ migrate_locked(struct client *c)
 	static const char *const swaps[] = {
 	    "DROP TABLE t; ALTER TABLE copy RENAME TO t",
 	    "TRUNCATE t; INSERT INTO t TABLE copy; DROP TABLE copy",
+	    "DELETE FROM t; INSERT INTO t TABLE copy; DROP TABLE copy",
 	    "ALTER TABLE t RENAME TO old; ALTER TABLE copy RENAME TO t"};
 	const char *mode = rng_below(&c->rng, 2) ? "SHARE" : "ACCESS EXCLUSIVE";
 	struct sim_pg_result r;
@@ -94,7 +95,7 @@ migrate_locked(struct client *c)
 		"BEGIN; DROP TABLE IF EXISTS old; LOCK t IN %s MODE; "
 		"CREATE TABLE copy (id bigint PRIMARY KEY); "
 		"INSERT INTO copy TABLE t; SELECT pg_sleep(1); %s; COMMIT",
-		mode, swaps[rng_below(&c->rng, 3)]) &&
+		mode, swaps[rng_below(&c->rng, 4)]) &&
 	    strcmp(r.sqlstate, "08006") != 0)
 		(void)client_went_well(c, &r);
 	client_leave(c);

@@ -1,5 +1,6 @@
 #include "storage/txn/tablelocks.h"
 
+#include "base/mutate.h"
 #include "storage/raft/group.h"
 #include "storage/txn/deadlock.h"
 
@@ -16,6 +17,7 @@ struct barrier {
 	enum cl_table_mode mode;
 	uint32_t savepoint;
 	bool blocks_reads;
+	bool granted; /* false for one that a renewal has set again */
 	/* If not 0, the barrier is open: it blocks nothing, and only waits for
 	 * the holders up to this number. */
 	uint64_t last_holder;
@@ -300,7 +302,7 @@ is_drained(struct st_node *n, const struct barrier *b)
 
 /* Waits for the writers that were there before the barrier. */
 static enum cl_lock_state
-drain(struct st_node *n, const struct barrier *b, uint64_t wait_us)
+drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 {
 	struct st_table_wait what = wait_of(b);
 	uint64_t until = world_mono_us(n->world) + wait_us, step = POLL_MIN_US;
@@ -326,6 +328,7 @@ drain(struct st_node *n, const struct barrier *b, uint64_t wait_us)
 	if (!list_linked(&b->link))
 		return CL_LOCKS_WAITING;
 	h->wait.until_us = 0;
+	b->granted = true;
 	return CL_LOCKS_OK;
 }
 
@@ -376,6 +379,10 @@ run_step(struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
 	b = barrier_set(n, h, m);
 	if (!b)
 		return CL_LOCKS_LOST;
+	if (m->step == CL_CONFIRM_BARRIER)
+		return b->granted || mutate("renewed_barrier_trusted")
+			   ? CL_LOCKS_OK
+			   : CL_LOCKS_LOST;
 	if (m->step != CL_AWAIT_WRITERS)
 		b->last_holder = 0;
 	if (m->step != CL_BLOCK_READERS)
@@ -390,7 +397,7 @@ st_table_lock_serve(struct st_node *n, struct arena *a,
 {
 	struct st_holder *h;
 
-	if (m->session.len != 16 || !m->age || m->step > CL_AWAIT_WRITERS ||
+	if (m->session.len != 16 || !m->age || m->step > CL_CONFIRM_BARRIER ||
 	    m->wait_us > CL_LOCK_LEASE_US || m->mode > CL_SCHEMA_CHANGE ||
 	    (m->step != CL_AWAIT_READ && m->step != CL_NOTE_INSERT &&
 		m->mode < CL_SHARE))

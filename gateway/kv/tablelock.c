@@ -1,5 +1,6 @@
 #include "gateway/kv/tablelock.h"
 
+#include "base/mutate.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "gateway/kv/objlocks.h"
@@ -302,7 +303,8 @@ gw_table_lock_confirm(struct gw_stmt *s, struct arena *a, uint32_t id,
 	k.writers_until_us = 0;
 	if (gw_rowlocks_trusts_barriers(s->locks))
 		TRY(set_barriers(&k, CL_CONFIRM_BARRIER));
-	*held = gw_rowlocks_trusts_barriers(s->locks);
+	*held = gw_rowlocks_trusts_barriers(s->locks) ||
+		mutate("barrier_unconfirmed");
 	return NULL;
 }
 

@@ -1,6 +1,5 @@
 #include "storage/txn/tablelocks.h"
 
-#include "base/mutate.h"
 #include "storage/raft/group.h"
 #include "storage/txn/deadlock.h"
 
@@ -380,9 +379,7 @@ run_step(struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
 	if (!b)
 		return CL_LOCKS_LOST;
 	if (m->step == CL_CONFIRM_BARRIER)
-		return b->granted || mutate("renewed_barrier_trusted")
-			   ? CL_LOCKS_OK
-			   : CL_LOCKS_LOST;
+		return b->granted ? CL_LOCKS_OK : CL_LOCKS_LOST;
 	if (m->step != CL_AWAIT_WRITERS)
 		b->last_holder = 0;
 	if (m->step != CL_BLOCK_READERS)

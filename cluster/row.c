@@ -5,7 +5,6 @@
 
 #include "base/err.h"
 #include "cluster/chunk.h"
-#include "cluster/newcomer.h"
 
 #define ROW_FLAGS    (CL_ROW_TOMBSTONE | CL_ROW_LARGE | CL_ROW_NEWCOMER)
 #define ROW_STAMP_AT 2

@@ -17,6 +17,28 @@
 #define CL_ROW_HEADER    10
 #define CL_ROW_TOMBSTONE 1u /* flag: deleted; no columns */
 
+/* A transaction that deletes a row and gives its key to another one commits a
+ * single version, without a tombstone. A row flag tells that version from an
+ * update (doc/internals/row-recheck.md). It is written from feature level 9 on,
+ * and later versions do not inherit it. */
+#define CL_ROW_NEWCOMER 4u
+
+static inline bool
+cl_row_is_newcomer(struct str row)
+{
+	return row.len >= CL_ROW_HEADER && (uint8_t)row.p[1] & CL_ROW_NEWCOMER;
+}
+
+/* The caller owns the bytes of `row`, which is no tombstone. */
+static inline void
+cl_row_set_newcomer(struct str row, bool on)
+{
+	uint8_t *flags = (uint8_t *)(uintptr_t)row.p + 1;
+
+	*flags = (uint8_t)(on ? *flags | CL_ROW_NEWCOMER
+			      : *flags & ~CL_ROW_NEWCOMER);
+}
+
 struct cl_row_head {
 	uint8_t flags;
 	cl_stamp stamp;

@@ -1,5 +1,6 @@
 /* Makes a row small for storing: its largest values are compressed, and moved
  * to chunks if that is not enough. */
+#include "cluster/row.h"
 #include "expr/large.h"
 
 #include <stdlib.h>
@@ -7,7 +8,6 @@
 #include "base/arena_room.h"
 #include "base/mutate.h"
 #include "cluster/msg.h"
-#include "cluster/newcomer.h"
 
 /* A pointer would save nothing on a value of this size. */
 #define VALUE_MIN 64u

@@ -1,6 +1,5 @@
 #include "cluster/row.h"
 
-#include "cluster/newcomer.h"
 #include "cluster/t/vec.h"
 
 static struct buf

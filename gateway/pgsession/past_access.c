@@ -1,7 +1,6 @@
 #include "gateway/pgsession/past_access.h"
 
 #include "base/map.h"
-#include "cluster/newcomer.h"
 #include "cluster/oid.h"
 #include "cluster/roles.h"
 #include "cluster/row.h"

@@ -1,6 +1,6 @@
 /* What statements can learn about the session's cursors: the current row for
  * WHERE CURRENT OF, and the view pg_cursors. */
-#include "cluster/newcomer.h"
+#include "cluster/row.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_large.h"

@@ -5,7 +5,7 @@
 #include "gateway/txn/rekey.h"
 
 #include "base/mutate.h"
-#include "cluster/newcomer.h"
+#include "cluster/row.h"
 #include "expr/outcome_row.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/tablelock.h"

@@ -1,6 +1,5 @@
 #include "storage/rows/books.h"
 
-#include "cluster/newcomer.h"
 #include "cluster/row.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/slice.h"

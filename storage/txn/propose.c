@@ -5,7 +5,6 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/ddl.h"
-#include "cluster/newcomer.h"
 #include "cluster/row.h"
 #include "storage/facts.h"
 #include "storage/raft/adopted.h"

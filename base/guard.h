@@ -37,6 +37,8 @@ struct err *guard_run_ambient(
 /* Abandons the region with a copy of e, for code that cannot return an error.
  * Returns if there is no region, or only one of last resort. */
 void guard_fail(const struct err *e);
+/* Abandons the region with 53200. Returns only if there is none. */
+void guard_allocation_failed(size_t bytes);
 
 /* Code between these two calls is unguarded. */
 struct guard_frame *guard_suspend(void);

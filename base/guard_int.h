@@ -7,9 +7,8 @@
 /* Makes guards catch failed assertions. Only the servers call it: in fuzzers,
  * unit tests and the simulator a failed assertion must end the run. */
 void guard_catch_assertions(void);
-/* These two abandon the region. They return only if there is none. */
+/* Abandons the region. Returns only if there is none. */
 void guard_assertion_failed(const char *what, const char *file, int line);
-void guard_allocation_failed(size_t bytes);
 
 /* Notes a request for memory. If limits apply to it, returns the arena for the
  * error, which the caller passes to guard_abandon. Otherwise returns NULL. */

@@ -117,13 +117,15 @@ void
 ex_out_in_message(struct buf *b, const struct ex_env *env, struct val v)
 {
 	struct arena *own = arena_new(b->arena, "value text");
+	/* Outside an ordinary guard, money needs no supported locale. */
+	struct guard g = {.arena = own, .last_resort = v.type == EX_MONEY};
 	struct buf text;
 	struct output o = {&text, env, &v, false};
 	size_t len = 0;
 	struct err *e;
 
 	buf_init(&text, own);
-	e = ex_guarded(own, NULL, write_value, &o);
+	e = guard_run(&g, write_value, &o);
 	if (!e)
 		len =
 		    text.len < MESSAGE_VALUE_MAX ? text.len : MESSAGE_VALUE_MAX;

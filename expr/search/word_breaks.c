@@ -1,6 +1,6 @@
 #include "expr/search/word_breaks.h"
 
-#include "base/guard_int.h"
+#include "base/guard.h"
 #include "base/guard_offload.h"
 #include "base/memory.h"
 

@@ -62,7 +62,7 @@ list-distributed:
 # Every header compiles alone.
 check-headers: $(BUILT_SOURCES)
 	@cd $(srcdir) && ls base/*.h cluster/*.h expr/*.h wire/*.h sql/*.h \
-	  storage/*.h gateway/*.h */*/*.h | \
+	  storage/*.h gateway/*.h */*/*.h gateway/*/*/*.h sql/*/*/*.h | \
 	xargs -P 2 -I HEADER sh -c 'echo "#include \"HEADER\"" | \
 	  $(CC) -I$(abs_top_builddir) $(AM_CPPFLAGS) $(CPPFLAGS) \
 	    $(JANSSON_CFLAGS) $(WIREDTIGER_CFLAGS) $(AM_CFLAGS) \

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/conf.h"
-#include "gateway/session/settings_int.h"
+#include "gateway/settings/settings_int.h"
 
 int
 main(void)

@@ -8,7 +8,7 @@
 #include "base/http.h"
 #include "gateway/auth/auth_conf.h"
 #include "gateway/backup/archiver.h"
-#include "gateway/sysview/facts.h"
+#include "gateway/system/skaidb/facts.h"
 #include "gateway/worker/worker.h"
 
 struct gw_server_conf {

@@ -1,8 +1,8 @@
 /* Expressions that stand alone, and rows that come without a statement. */
 #include "sql/access/need.h"
 #include "sql/bind/privilege.h"
-#include "sql/exec/exec_check.h"
-#include "sql/exec/modify.h"
+#include "sql/exec/constraint/exec_check.h"
+#include "sql/exec/modify/modify.h"
 #include "sql/routine/effects.h"
 #include "sql/trigger/fire.h"
 

@@ -20,7 +20,7 @@ struct ex_names {
 	 * empty if there is none. */
 	struct str (*name)(void *arg, uint32_t reg, uint32_t id);
 	/* format_type for a typmod below -1, which only pg_dump gets to see
-	 * (gateway/pgviews/dump.h); NULL if it means nothing. */
+	 * (gateway/system/dump.h); NULL if it means nothing. */
 	const char *(*dumped_type)(void *arg, struct arena *a, int32_t typmod);
 	/* The id of the function outside pg_catalog that a name with these
 	 * argument types (NULL: any) finds. Returns how many it finds. */

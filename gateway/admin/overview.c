@@ -7,7 +7,7 @@
 #include "base/metrics.h"
 #include "cluster/redundancy.h"
 #include "cluster/roles.h"
-#include "gateway/sysview/facts.h"
+#include "gateway/system/skaidb/facts.h"
 
 /* SHOW CLUSTER has just waited for the nodes that are down. */
 #define DISK_WAIT_US      1000000u

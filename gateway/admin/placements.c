@@ -3,12 +3,12 @@
 #include "base/http.h"
 #include "base/map.h"
 #include "cluster/move_phase.h"
-#include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
-#include "gateway/sysview/counts.h"
-#include "gateway/sysview/transition.h"
+#include "gateway/system/relation.h"
+#include "gateway/system/skaidb/counts.h"
+#include "gateway/system/skaidb/transition.h"
 #include "gateway/worker/access.h"
-#include "sql/change/series_rules.h"
+#include "sql/bind/modify/series_rules.h"
 
 struct listing {
 	struct gw_fill *fill;

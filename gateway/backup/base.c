@@ -1,7 +1,7 @@
 #include "gateway/backup/base.h"
 
 #include "gateway/backup/pace.h"
-#include "gateway/sysview/counts.h"
+#include "gateway/system/skaidb/counts.h"
 #include "gateway/worker/worker.h"
 
 /* Row counts serve only to show progress. */

@@ -5,7 +5,7 @@
 
 #include "base/fiber.h"
 #include "base/filestore.h"
-#include "gateway/sysview/backup_status.h"
+#include "gateway/system/skaidb/backup_status.h"
 #include "gateway/worker/stmt.h"
 
 /* One fiber, the owner, runs the job. A second one sends the hold with the

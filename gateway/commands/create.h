@@ -2,7 +2,7 @@
 #ifndef GATEWAY_COMMANDS_CREATE_H
 #define GATEWAY_COMMANDS_CREATE_H
 
-#include "gateway/ddl/ddl.h"
+#include "gateway/schema/ddl.h"
 #include "gateway/session/session_int.h"
 
 /* The schema in which an object of that name is created, after checking the

@@ -1,8 +1,8 @@
 #include "gateway/commands/target.h"
 
 #include "cluster/roles.h"
-#include "gateway/ddl/checks.h"
-#include "gateway/ddl/depend.h"
+#include "gateway/schema/checks.h"
+#include "gateway/schema/depend.h"
 #include "gateway/session/identity.h"
 #include "gateway/worker/access.h"
 #include "sql/access/need.h"

@@ -4,7 +4,7 @@
 #define GATEWAY_COMMANDS_TARGET_H
 
 #include "gateway/commands/create.h"
-#include "gateway/ddl/ddl_object.h"
+#include "gateway/schema/ddl_object.h"
 
 /* A table, view, sequence or index, or the index of a primary key.  With
  * if_exists a missing one gives a notice, and out->object is NULL. */

@@ -1,28 +1,28 @@
 /* Utilities: statements that sql/ only parses. Each kind has one handler, which
  * leaves a tag, rows, or an inner portal behind. */
+#include "gateway/commands/access/policy.h"
+#include "gateway/commands/access/role_commands.h"
+#include "gateway/commands/access/util_grant.h"
+#include "gateway/commands/cluster/util_backup.h"
 #include "gateway/commands/create.h"
+#include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
-#include "gateway/commands/util_backup.h"
-#include "gateway/commands/util_grant.h"
-#include "gateway/commands/util_lock.h"
-#include "gateway/define/matview.h"
-#include "gateway/define/policy.h"
-#include "gateway/define/routine.h"
-#include "gateway/kv/objlocks.h"
+#include "gateway/commands/utility/util_lock.h"
+#include "gateway/commands/view/matview.h"
+#include "gateway/lock/objlocks.h"
 #include "gateway/plpgsql/plpgsql.h"
-#include "gateway/roles/role_commands.h"
 #include "gateway/routine/as_owner.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/login.h"
-#include "gateway/session/txn_deferred.h"
-#include "sql/exec/explain.h"
+#include "gateway/session/txn/txn_deferred.h"
+#include "sql/explain/explain.h"
 
 #include <stdarg.h>
 
-#include "gateway/commands/index.h"
+#include "gateway/commands/index/index.h"
+#include "gateway/commands/routine/trigger.h"
 #include "gateway/commands/util_session.h"
-#include "gateway/define/trigger.h"
 #include "gateway/session/notify.h"
 
 void

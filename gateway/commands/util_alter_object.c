@@ -1,10 +1,10 @@
 /* ALTER ... RENAME TO, SET SCHEMA and OWNER TO. */
-#include "gateway/commands/index.h"
+#include "gateway/commands/access/role_commands.h"
+#include "gateway/commands/ddl_define.h"
+#include "gateway/commands/index/index.h"
+#include "gateway/commands/table/ddl_alter.h"
 #include "gateway/commands/target.h"
-#include "gateway/ddl/ddl_alter.h"
-#include "gateway/ddl/ddl_define.h"
-#include "gateway/roles/role_commands.h"
-#include "gateway/session/activity.h"
+#include "gateway/stats/activity.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 

@@ -1,6 +1,6 @@
 /* COMMENT ON. */
 #include "gateway/commands/target.h"
-#include "gateway/ddl/checks.h"
+#include "gateway/schema/checks.h"
 
 static const char *
 written(struct arena *a, const struct sql_name *n)

@@ -1,6 +1,6 @@
 /* CREATE EXTENSION and ALTER EXTENSION ... UPDATE. */
-#include "gateway/commands/index.h"
-#include "gateway/ddl/ddl_int.h"
+#include "gateway/commands/index/index.h"
+#include "gateway/schema/ddl_int.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"

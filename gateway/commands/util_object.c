@@ -1,10 +1,10 @@
 /* CREATE DATABASE, the options of ALTER DATABASE, and DROP. */
-#include "gateway/commands/index.h"
+#include "gateway/commands/access/role_commands.h"
+#include "gateway/commands/index/index.h"
 #include "gateway/commands/target.h"
-#include "gateway/ddl/ddl_int.h"
-#include "gateway/ddl/depend.h"
-#include "gateway/roles/role_commands.h"
-#include "gateway/session/activity.h"
+#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/depend.h"
+#include "gateway/stats/activity.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 

@@ -1,7 +1,7 @@
 /* CREATE SCHEMA, and the statements inside it. */
 #include "gateway/commands/target.h"
 #include "gateway/session/identity.h"
-#include "gateway/session/settings_info.h"
+#include "gateway/settings/settings_info.h"
 #include "gateway/worker/access.h"
 #include "sql/ast/ast_trigger.h"
 #include "sql/parse/lex.h"

@@ -5,10 +5,10 @@
 #include "expr/table.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/propose.h"
-#include "gateway/kv/rowlocks.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/kv/staged.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 

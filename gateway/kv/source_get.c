@@ -8,12 +8,12 @@
 #include "expr/table.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/propose.h"
-#include "gateway/kv/rowlocks.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source_series.h"
-#include "gateway/kv/tablelock.h"
 #include "gateway/kv/trace.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
 
 #include <stdlib.h>

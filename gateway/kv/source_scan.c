@@ -16,8 +16,8 @@
 #include "expr/pushdown/program.h"
 #include "expr/series/layout.h"
 #include "gateway/kv/propose.h"
-#include "gateway/kv/tablelock.h"
 #include "gateway/kv/trace.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
 
 /* While rows are at hand, replies are looked for after so many rows. */

@@ -9,7 +9,7 @@
 #include "expr/large.h"
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
-#include "gateway/kv/rowlocks.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/view.h"

@@ -1,9 +1,9 @@
 #include "gateway/kv/transact.h"
 
 #include "base/mutate.h"
-#include "gateway/kv/rowlocks.h"
 #include "gateway/kv/staged.h"
-#include "gateway/kv/tablelock.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
 
 /* With more keys, one would too often share its mark with another write's. */

@@ -2,7 +2,7 @@
  * the cache and puts it back at its end, so a recursive call, or one after the
  * routine was replaced, gets another instance. */
 #include "gateway/plpgsql/frame.h"
-#include "gateway/session/settings_checks.h"
+#include "gateway/settings/settings_checks.h"
 
 #define IDLE_MAX 256u
 /* The share of a session's memory that idle instances may hold. */

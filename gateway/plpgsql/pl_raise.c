@@ -2,8 +2,8 @@
 #include "base/arena_room.h"
 #include "expr/guarded.h"
 #include "gateway/plpgsql/frame.h"
-#include "gateway/session/settings_checks.h"
-#include "gateway/session/txn_nested.h"
+#include "gateway/session/txn/txn_nested.h"
+#include "gateway/settings/settings_checks.h"
 
 #define NO_ACTIVE_HANDLER "0Z002"
 #define RAISE_EXCEPTION   "P0001"

@@ -1,7 +1,7 @@
 #include "gateway/routine/as_owner.h"
 
 #include "gateway/session/identity.h"
-#include "gateway/session/txn_deferred.h"
+#include "gateway/session/txn/txn_deferred.h"
 #include "sql/bind/system.h"
 
 /* Gives an environment from gw_session_env the session's current role. It is

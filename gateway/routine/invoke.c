@@ -4,8 +4,8 @@
 #include "gateway/plpgsql/call.h"
 #include "gateway/routine/invocation.h"
 #include "gateway/session/identity.h"
-#include "gateway/session/settings_identity.h"
-#include "gateway/session/settings_info.h"
+#include "gateway/settings/settings_identity.h"
+#include "gateway/settings/settings_info.h"
 
 struct err *
 gw_results_add(struct gw_results *r, struct arena *a, struct val v)

@@ -5,8 +5,8 @@
  * place, takes over the statement's writes and locks, and commits when the
  * statement ends. */
 #include "gateway/kv/snapshot.h"
-#include "gateway/session/txn_deferred.h"
-#include "gateway/session/txn_nested.h"
+#include "gateway/session/txn/txn_deferred.h"
+#include "gateway/session/txn/txn_nested.h"
 #include "sql/access/need.h"
 
 /* A nested statement needs this much stack for itself. */

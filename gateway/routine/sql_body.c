@@ -2,7 +2,7 @@
  * body, with their plans, for each combination of types that it is called with.
  */
 #include "gateway/routine/invocation.h"
-#include "gateway/session/settings_checks.h"
+#include "gateway/settings/settings_checks.h"
 
 #define BODIES_MAX 256u
 

@@ -3,8 +3,8 @@
  * rest, and ROLLBACK [TO] drops it.  The row is locked meanwhile, so that who
  * else wants a value waits for the block. */
 #include "expr/table.h"
-#include "gateway/kv/rowlocks.h"
 #include "gateway/kv/source.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/sequence/sequence_int.h"
 #include "gateway/txn/overlay.h"
 #include "gateway/worker/worker.h"

@@ -4,7 +4,7 @@
 #include "cluster/privilege.h"
 #include "cluster/roles.h"
 #include "gateway/session/session_int.h"
-#include "gateway/session/settings_identity.h"
+#include "gateway/settings/settings_identity.h"
 #include "gateway/worker/view.h"
 #include "sql/bind/system.h"
 

@@ -1,6 +1,6 @@
 /* A gateway at a witness: what it says about itself. */
 #include "gateway/session/session_int.h"
-#include "gateway/sysview/facts.h"
+#include "gateway/system/skaidb/facts.h"
 
 struct err *
 gw_session_mirrored(void *arg, struct arena *a, int64_t *upto_us)

@@ -1,8 +1,8 @@
 /* The rows of a portal: its position among them, and those that it stores for
  * moving backward or for outliving its transaction. */
-#include "gateway/session/txn_nested.h"
-#include "gateway/session/txn_snapshot.h"
-#include "sql/exec/store.h"
+#include "gateway/session/txn/txn_nested.h"
+#include "gateway/session/txn/txn_snapshot.h"
+#include "sql/exec/spill/store.h"
 
 struct gw_rows *
 gw_rows_new(struct arena *a, uint32_t n_columns)

@@ -1,11 +1,11 @@
 #include "gateway/session/services.h"
 
 #include "cluster/oid.h"
-#include "gateway/kv/registration.h"
+#include "gateway/lock/registration.h"
 #include "gateway/relay/marker.h"
-#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
-#include "gateway/session/statement_stats.h"
+#include "gateway/stats/activity.h"
+#include "gateway/stats/statement_stats.h"
 #include "sql/access/need.h"
 
 /* A CancelRequest needs no login, so few are relayed at a time, and briefly. */

@@ -2,7 +2,7 @@
 
 #include "expr/guarded.h"
 #include "expr/json/jsonpath.h"
-#include "gateway/session/txn_nested.h"
+#include "gateway/session/txn/txn_nested.h"
 #include "wire/msg.h"
 #include "wire/notice.h"
 

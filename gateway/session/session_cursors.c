@@ -4,11 +4,11 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_large.h"
-#include "gateway/pgcatalog/relation.h"
 #include "gateway/session/session_int.h"
+#include "gateway/system/relation.h"
 #include "gateway/txn/departure.h"
 #include "gateway/txn/temp.h"
-#include "sql/route/route.h"
+#include "sql/exec/partition/route.h"
 
 /* Each concurrent update of a cursor's row costs a read while it is locked. */
 #define UPDATES_MAX 10000u

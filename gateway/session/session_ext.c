@@ -1,11 +1,11 @@
 /* The extended protocol: Parse, Bind, Describe, Execute, Close, Flush, Sync.
  * After an error everything up to Sync is skipped. */
 #include "expr/guarded.h"
-#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_names.h"
 #include "gateway/session/session_prepare.h"
-#include "gateway/session/timing.h"
+#include "gateway/stats/activity.h"
+#include "gateway/stats/timing.h"
 #include "wire/oversize.h"
 
 static struct err *

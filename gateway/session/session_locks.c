@@ -1,9 +1,9 @@
 #include "gateway/session/session_locks.h"
 
-#include "gateway/kv/rowlocks.h"
-#include "gateway/kv/tablelock.h"
-#include "gateway/session/activity.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/session/session_int.h"
+#include "gateway/stats/activity.h"
 
 void
 gw_session_locks_open(struct gw_session *s)

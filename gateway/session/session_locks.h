@@ -2,7 +2,7 @@
 #ifndef GATEWAY_SESSION_SESSION_LOCKS_H
 #define GATEWAY_SESSION_SESSION_LOCKS_H
 
-#include "gateway/kv/objlocks.h"
+#include "gateway/lock/objlocks.h"
 
 struct gw_session;
 

@@ -3,7 +3,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/session_int.h"
-#include "gateway/session/settings_checks.h"
+#include "gateway/settings/settings_checks.h"
 
 const char *
 gw_session_show(const struct gw_session *s, struct arena *a, const char *name)

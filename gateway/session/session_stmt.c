@@ -1,7 +1,5 @@
 /* Prepared statements: parsed once, bound again whenever the catalog moved. */
 #include "expr/datetime/datetime.h"
-#include "gateway/pgcatalog/relation.h"
-#include "gateway/pgviews/dump.h"
 #include "gateway/routine/as_owner.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
@@ -9,9 +7,11 @@
 #include "gateway/session/services.h"
 #include "gateway/session/session_names.h"
 #include "gateway/session/session_prepare.h"
-#include "gateway/session/settings_checks.h"
-#include "gateway/session/txn_deferred.h"
-#include "gateway/session/txn_nested.h"
+#include "gateway/session/txn/txn_deferred.h"
+#include "gateway/session/txn/txn_nested.h"
+#include "gateway/settings/settings_checks.h"
+#include "gateway/system/dump.h"
+#include "gateway/system/relation.h"
 #include "gateway/txn/temp_fields.h"
 #include "sql/access/need.h"
 

@@ -1,4 +1,4 @@
-#include "gateway/sysview/backup_status.h"
+#include "gateway/system/skaidb/backup_status.h"
 
 #include "regress/lib/cu.h"
 

@@ -1,7 +1,7 @@
 #include "gateway/t/bench_world.h"
 
 #include "expr/table.h"
-#include "gateway/ddl/ddl.h"
+#include "gateway/schema/ddl.h"
 #include "regress/lib/cu.h"
 #include "regress/sim/world_sim.h"
 

@@ -1,11 +1,11 @@
 /* Statements about constraints, with something else happening at each point
  * between a decision and its proposal: another statement, a cancel. */
-#include "gateway/ddl/ddl_int.h"
+#include "gateway/schema/ddl_int.h"
 
 #include <stdio.h>
 
 #include "base/fiber.h"
-#include "gateway/ddl/ddl_alter.h"
+#include "gateway/commands/table/ddl_alter.h"
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"
 

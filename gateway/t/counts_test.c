@@ -1,4 +1,4 @@
-#include "gateway/sysview/counts.h"
+#include "gateway/system/skaidb/counts.h"
 
 #include "regress/lib/cu.h"
 

@@ -1,7 +1,7 @@
-#include "gateway/ddl/ddl_int.h"
+#include "gateway/schema/ddl_int.h"
 
 #include "base/fiber.h"
-#include "gateway/ddl/ddl_alter.h"
+#include "gateway/commands/table/ddl_alter.h"
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"
 

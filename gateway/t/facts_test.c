@@ -1,7 +1,7 @@
-#include "gateway/sysview/facts.h"
+#include "gateway/system/skaidb/facts.h"
 
 #include "expr/func.h"
-#include "gateway/sysview/virtual.h"
+#include "gateway/system/skaidb/virtual.h"
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"
 #include "sql/sql.h"

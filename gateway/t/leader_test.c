@@ -1,7 +1,7 @@
 /* Groups of several members: leaders that change, die, hang and point at each
  * other, under writes, reads, scans and catalog changes. */
 #include "base/metrics.h"
-#include "gateway/ddl/ddl.h"
+#include "gateway/schema/ddl.h"
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"
 

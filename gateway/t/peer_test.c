@@ -1,7 +1,7 @@
 #include "gateway/worker/peer.h"
 
 #include "base/metrics.h"
-#include "gateway/sysview/facts.h"
+#include "gateway/system/skaidb/facts.h"
 #include "gateway/t/bench_world.h"
 #include "gateway/worker/clock.h"
 #include "gateway/worker/peer_int.h"

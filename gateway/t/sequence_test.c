@@ -1,7 +1,7 @@
 #include "gateway/sequence/sequence.h"
 
 #include "expr/type.h"
-#include "gateway/ddl/ddl.h"
+#include "gateway/schema/ddl.h"
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"
 

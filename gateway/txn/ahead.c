@@ -3,11 +3,11 @@
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "expr/table.h"
-#include "gateway/kv/rowlocks.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
-#include "gateway/kv/tablelock.h"
 #include "gateway/kv/trace.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
 
 /* A statement with more keys gains little from saving a few requests. */

@@ -5,7 +5,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source.h"
-#include "gateway/kv/tablelock.h"
+#include "gateway/lock/tablelock.h"
 
 /* Whether the transaction's own write explains why the row is not as read. */
 static bool

@@ -1,8 +1,8 @@
 #include "gateway/txn/large.h"
 
-#include "gateway/kv/rowlocks.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/staged.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/txn/later_index.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"

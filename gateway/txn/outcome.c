@@ -2,8 +2,8 @@
 
 #include "base/fiber.h"
 #include "expr/outcome_row.h"
-#include "gateway/kv/rowlocks.h"
 #include "gateway/kv/source.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/txn/overlay.h"
 #include "gateway/worker/worker.h"
 

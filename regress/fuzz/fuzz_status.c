@@ -1,6 +1,6 @@
 /* The status of a backup, as a node returns it in the note of a hold. What
  * decodes must encode to the start of the same bytes. */
-#include "gateway/sysview/backup_status.h"
+#include "gateway/system/skaidb/backup_status.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

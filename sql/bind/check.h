@@ -44,7 +44,7 @@ struct sql_domains *sql_domains_new(struct arena *a);
 struct err *sql_domains_check(struct sql_domains *d, struct arena *a,
     const struct sql_env *env, uint32_t domain, struct val v);
 
-/* ---- exec/exec_check.c ---- */
+/* ---- exec/constraint/exec_check.c ---- */
 
 /* Reads all of a table until it finds a row for which `condition` is false.
  * The condition is over the whole row, or over `column` alone if that is not

@@ -9,10 +9,10 @@
  *   sorted  the tuples are sorted by group, and one group is built at a time;
  *           for aggregates that sort their input or that grow with it */
 #include "sql/exec/exec_int.h"
-#include "sql/exec/hasher.h"
 #include "sql/exec/row_key.h"
-#include "sql/exec/sorter.h"
-#include "sql/exec/temp.h"
+#include "sql/exec/spill/hasher.h"
+#include "sql/exec/spill/sorter.h"
+#include "sql/exec/spill/temp.h"
 
 enum strategy { SINGLE, HASHED, SORTED };
 

@@ -39,7 +39,7 @@ struct sql_exec {
 	struct sql_table_checks *checks; /* exec_check.c */
 	struct sql_family *family;       /* exec_foreign.c */
 	struct sql_firing *firing;       /* trigger/fire.h */
-	struct sql_routing *routing;     /* route/route.c */
+	struct sql_routing *routing;     /* exec/partition/route.c */
 	bool no_ties;                    /* foreign keys are somebody else's */
 	bool alone;     /* in a transaction of a part of its rows */
 	uint32_t ahead; /* levels of sql_cascade_ahead */

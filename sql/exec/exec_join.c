@@ -7,7 +7,7 @@
  * for each piece of its inner rows that fits in memory. */
 #include "sql/exec/join.h"
 #include "sql/exec/row_key.h"
-#include "sql/exec/store.h"
+#include "sql/exec/spill/store.h"
 #include "sql/plan/condition.h"
 
 #define PARTITIONS 32u

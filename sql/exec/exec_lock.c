@@ -7,8 +7,8 @@
  * joins, WHERE and outputs are computed again with it: those of other tables
  * stay as they were read, or locked.  What the transaction itself has changed
  * since, between two FETCHes, is passed over, as in PostgreSQL. */
-#include "sql/exec/modify.h"
-#include "sql/exec/store.h"
+#include "sql/exec/modify/modify.h"
+#include "sql/exec/spill/store.h"
 
 /* A table whose rows are locked. */
 struct locked {

@@ -5,12 +5,12 @@
 #include "base/mutate.h"
 #include "expr/table.h"
 #include "sql/bind/match.h"
-#include "sql/change/carried.h"
-#include "sql/exec/modify.h"
+#include "sql/bind/modify/carried.h"
+#include "sql/exec/modify/modify.h"
+#include "sql/exec/partition/route.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/plan_int.h"
 #include "sql/rewrite/value_types.h"
-#include "sql/route/route.h"
 
 /* Keys per call of the source: one batch of a lookup join. */
 #define POINTS_BATCH 1024u

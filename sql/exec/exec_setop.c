@@ -1,7 +1,7 @@
 /* UNION, INTERSECT and EXCEPT. */
-#include "sql/exec/hasher.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
+#include "sql/exec/spill/hasher.h"
 
 /* ---- UNION ALL ---- */
 

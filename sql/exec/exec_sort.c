@@ -1,8 +1,8 @@
 /* ORDER BY, DISTINCT, DISTINCT ON and LIMIT. */
 #include "sql/exec/exec_int.h"
-#include "sql/exec/hasher.h"
 #include "sql/exec/row_key.h"
-#include "sql/exec/sorter.h"
+#include "sql/exec/spill/hasher.h"
+#include "sql/exec/spill/sorter.h"
 
 /* ---- ORDER BY ---- */
 

@@ -2,9 +2,9 @@
  * foreign keys, AFTER triggers, and the end of its writes. */
 #include "expr/guarded.h"
 #include "expr/numeric/currency.h"
-#include "sql/exec/modify.h"
+#include "sql/exec/modify/modify.h"
 #include "sql/exec/nested.h"
-#include "sql/exec/store.h"
+#include "sql/exec/spill/store.h"
 #include "sql/rewrite/target.h"
 #include "sql/trigger/instead.h"
 

@@ -8,7 +8,7 @@
 #include "sql/exec/key_set.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
-#include "sql/exec/store.h"
+#include "sql/exec/spill/store.h"
 #include "sql/plan/condition.h"
 
 /* Of the long values that a subquery may copy into a list of constants. */

@@ -6,7 +6,7 @@
  * rows that leave. It starts over if it cannot remove a row, and for each frame
  * that EXCLUDE splits. */
 #include "sql/exec/frame.h"
-#include "sql/exec/sorter.h"
+#include "sql/exec/spill/sorter.h"
 #include "sql/routine/aggregate.h"
 
 struct call {

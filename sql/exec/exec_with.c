@@ -1,8 +1,8 @@
 /* WITH queries that keep their rows, and recursion. */
-#include "sql/exec/modify.h"
+#include "sql/exec/modify/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
-#include "sql/exec/store.h"
+#include "sql/exec/spill/store.h"
 
 /* ---- stored rows ---- */
 

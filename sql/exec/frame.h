@@ -3,7 +3,7 @@
 #define SQL_EXEC_FRAME_H
 
 #include "sql/exec/exec_int.h"
-#include "sql/exec/store.h"
+#include "sql/exec/spill/store.h"
 
 /* The row numbers from `start` up to but not including `end`. */
 struct sql_span {

@@ -1,7 +1,7 @@
 /* What the join nodes share, and the two simple ones. */
-#include "sql/exec/hasher.h"
 #include "sql/exec/join.h"
 #include "sql/exec/row_key.h"
+#include "sql/exec/spill/hasher.h"
 
 struct err *
 sql_pull_side(const struct sql_join_spec *spec, const struct sql_side *side,

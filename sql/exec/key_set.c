@@ -1,8 +1,8 @@
 #include "sql/exec/key_set.h"
 
 #include "sql/exec/exec_int.h"
-#include "sql/exec/sorter.h"
-#include "sql/exec/store.h"
+#include "sql/exec/spill/sorter.h"
+#include "sql/exec/spill/store.h"
 
 #define INDEX_STEP 256u /* keys of the run for each entry of the index */
 

@@ -3,7 +3,7 @@
  * postponed part of the select list, row locks, and LIMIT. */
 #include "expr/search/search.h"
 #include "sql/bind/match.h"
-#include "sql/exec/modify.h"
+#include "sql/exec/modify/modify.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/timing.h"
 #include "sql/routine/effects.h"

@@ -5,7 +5,7 @@
  * and answers the remaining runs from memory, through hash indexes that it
  * builds for the columns that they compare. */
 #include "sql/exec/nested.h"
-#include "sql/exec/temp.h"
+#include "sql/exec/spill/temp.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/path.h"
 #include "sql/plan/virtual_key.h"

@@ -1,7 +1,7 @@
 /* The row store, and queries whose intermediate rows exceed work_mem. */
 #include "base/spill.h"
 #include "regress/lib/cu.h"
-#include "sql/exec/store.h"
+#include "sql/exec/spill/store.h"
 #include "sql/t/fixture.h"
 
 #define ROWS 6000

@@ -3,7 +3,7 @@
 #include "cluster/oid.h"
 #include "expr/record/record.h"
 #include "sql/constraint/deferred_trigger.h"
-#include "sql/exec/modify.h"
+#include "sql/exec/modify/modify.h"
 #include "sql/partition/tree.h"
 #include "sql/trigger/trigger_int.h"
 

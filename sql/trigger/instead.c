@@ -1,7 +1,7 @@
 #include "sql/trigger/instead.h"
 
-#include "sql/exec/exec_check.h"
-#include "sql/exec/modify.h"
+#include "sql/exec/constraint/exec_check.h"
+#include "sql/exec/modify/modify.h"
 #include "sql/trigger/fire.h"
 
 struct instead {

@@ -1,7 +1,7 @@
 /* AFTER triggers: their queue and their transition tables. Both are row stores,
  * which spill to disk. WHEN is tested when an event is queued. */
 #include "sql/constraint/deferred_trigger.h"
-#include "sql/exec/ties_int.h"
+#include "sql/exec/constraint/ties_int.h"
 #include "sql/trigger/trigger_int.h"
 
 /* The values of an entry. */

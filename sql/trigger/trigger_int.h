@@ -2,7 +2,7 @@
 #ifndef SQL_TRIGGER_TRIGGER_INT_H
 #define SQL_TRIGGER_TRIGGER_INT_H
 
-#include "sql/exec/store.h"
+#include "sql/exec/spill/store.h"
 #include "sql/routine/trigger_bind.h"
 #include "sql/trigger/fire.h"
 

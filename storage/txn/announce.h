@@ -1,4 +1,4 @@
-/* The node's side of announcing schema versions (gateway/ddl/announce.c). */
+/* The node's side of announcing schema versions (gateway/schema/announce.c). */
 #ifndef STORAGE_TXN_ANNOUNCE_H
 #define STORAGE_TXN_ANNOUNCE_H
 

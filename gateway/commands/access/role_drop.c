@@ -1,0 +1,259 @@
+/* DROP ROLE, and the list of the objects that prevent it. */
+#include <stdlib.h>
+
+#include "cluster/oid.h"
+#include "cluster/privilege.h"
+#include "gateway/commands/access/role_change.h"
+#include "gateway/schema/depend.h"
+#include "gateway/session/identity.h"
+#include "sql/bind/user_type.h"
+
+/* More dependents than this are counted but not listed. */
+#define REPORTED_MAX 100u
+
+struct dependent {
+	uint32_t database; /* 0: the current one, or none */
+	uint32_t oid, order;
+	const char *text;
+};
+
+struct dependents {
+	struct gw_roles *x;
+	uint32_t role;
+	struct dependent *items;
+	uint32_t n, cap;
+};
+
+static void
+add(struct dependents *d, uint32_t database, uint32_t oid, const char *why,
+    const char *what)
+{
+	struct arena *a = d->x->ch->own;
+
+	d->items = arena_more(a, d->items, d->n, &d->cap, sizeof *d->items);
+	d->items[d->n] =
+	    (struct dependent){database == d->x->p->env.database ? 0 : database,
+		oid, d->n, arena_printf(a, "%s %s", why, what)};
+	d->n++;
+}
+
+static const char *
+describe(const struct gw_roles *x, const struct cl_object *o, struct str name)
+{
+	struct gw_change *ch = x->ch;
+
+	if (o->kind == CL_DATABASE || o->kind == CL_SCHEMA)
+		return arena_printf(
+		    ch->own, "%s %.*s", cl_kind_name(o->kind), STR_FMT(name));
+	return arena_printf(ch->own, "%s %s", gw_object_kind(o),
+	    sql_object_name(ch->own, ch->catalog, &x->p->env, o));
+}
+
+static void
+add_object(struct dependents *d, const struct cl_object *o)
+{
+	const struct cl_catalog *c = d->x->ch->catalog;
+	uint32_t database = gw_roles_database_of(c, o), oid = cl_object_oid(o);
+	bool owns = gw_roles_owner_of(c, o) == d->role;
+	struct cl_securable s;
+	const char *what;
+
+	if (!cl_securable_of(c, o, &s) ||
+	    !(owns || cl_object_acls_name(c, o, d->role)))
+		return;
+	/* PostgreSQL creates the sequence of a column before the table. */
+	if (o->kind == CL_SEQUENCE && o->u.sequence.table)
+		oid = o->u.sequence.table - 1;
+	what = describe(d->x, o, s.name);
+	if (owns) {
+		add(d, database, oid, "owner of", what);
+		return;
+	}
+	if (cl_acl_names(s.stored, d->role))
+		add(d, database, oid, "privileges for", what);
+	for (uint32_t i = 0; i < s.n_columns; i++)
+		if (cl_acl_names(s.columns[i].acl, d->role))
+			add(d, database, oid, "privileges for",
+			    arena_printf(d->x->ch->own, "column %.*s of %s",
+				STR_FMT(s.columns[i].name), what));
+}
+
+static void
+add_policy(struct dependents *d, const struct cl_policy *p)
+{
+	const struct cl_object *table =
+	    cl_relation_by_oid(d->x->ch->catalog, p->table);
+
+	for (uint32_t i = 0; table && i < p->n_roles; i++)
+		if (p->roles[i] == d->role) {
+			add(d, table->u.table.database, p->id, "target of",
+			    arena_printf(d->x->ch->own, "policy %.*s on %s",
+				STR_FMT(p->name),
+				describe(d->x, table, STR_NONE)));
+			return;
+		}
+}
+
+static const char *
+plural_of(enum cl_acl_kind kind)
+{
+	switch (kind) {
+	case CL_ACL_SEQUENCE:
+		return "sequences";
+	case CL_ACL_FUNCTION:
+		return "functions";
+	case CL_ACL_TYPE:
+		return "types";
+	case CL_ACL_SCHEMA:
+		return "schemas";
+	default:
+		return "relations";
+	}
+}
+
+static void
+add_defaults(struct dependents *d, const struct cl_role *holder)
+{
+	struct gw_change *ch = d->x->ch;
+	struct cl_default_acl entry;
+
+	for (size_t at = 0;
+	     cl_defaults_next(holder->default_acl, &at, &entry);) {
+		const struct cl_object *schema =
+		    cl_find(ch->catalog, CL_SCHEMA, entry.schema);
+
+		if (!cl_defaults_live(ch->catalog, &entry) ||
+		    (holder->id != d->role &&
+			!cl_acl_names(entry.acl, d->role)))
+			continue;
+		add(d, entry.database, UINT32_MAX,
+		    holder->id == d->role ? "owner of" : "privileges for",
+		    arena_printf(ch->own,
+			"default privileges on new %s belonging to role "
+			"%.*s%s%.*s",
+			plural_of(entry.kind), STR_FMT(holder->name),
+			schema ? " in schema " : "",
+			STR_FMT(schema ? schema->u.schema.name : STR(""))));
+	}
+}
+
+static int
+dependent_order(const void *left, const void *right)
+{
+	const struct dependent *x = left, *y = right;
+
+	if (x->database != y->database)
+		return x->database < y->database ? -1 : 1;
+	if (x->oid != y->oid)
+		return x->oid < y->oid ? -1 : 1;
+	return x->order < y->order ? -1 : x->order > y->order;
+}
+
+/* Names the objects of the current database, and counts those of others. */
+static const char *
+list(struct dependents *d)
+{
+	struct gw_change *ch = d->x->ch;
+	uint32_t i, n;
+	struct buf b;
+
+	qsort(d->items, d->n, sizeof *d->items, dependent_order);
+	buf_init(&b, ch->own);
+	for (i = 0; i < d->n && !d->items[i].database; i++)
+		if (i < REPORTED_MAX)
+			buf_printf(&b, "\n%s", d->items[i].text);
+	if (i > REPORTED_MAX)
+		buf_printf(&b, "\nand %u other object%s", i - REPORTED_MAX,
+		    i - REPORTED_MAX > 1 ? "s" : "");
+	for (; i < d->n; i += n) {
+		uint32_t id = d->items[i].database;
+		const struct cl_object *db =
+		    cl_find(ch->catalog, CL_DATABASE, id);
+
+		for (n = 1; i + n < d->n && d->items[i + n].database == id;)
+			n++;
+		buf_printf(&b, "\n%u object%s in database %.*s", n,
+		    n > 1 ? "s" : "",
+		    STR_FMT(db ? db->u.database.name : STR("?")));
+	}
+	return buf_cstr(&b) + 1;
+}
+
+static struct err *
+check_dependents(struct gw_roles *x, const struct cl_role *role)
+{
+	const struct cl_catalog *c = x->ch->catalog;
+	struct dependents d = {.x = x, .role = role->id};
+	const struct cl_object *o;
+
+	for (enum cl_kind kind = CL_DATABASE; kind <= CL_ROUTINE; kind++)
+		for (size_t at = 0; (o = cl_each(c, kind, &at));)
+			add_object(&d, o);
+	for (size_t at = 0; (o = cl_each(c, CL_POLICY, &at));)
+		add_policy(&d, &o->u.policy);
+	for (size_t at = 0; (o = cl_each(c, CL_ROLE, &at));)
+		add_defaults(&d, &o->u.role);
+	if (!d.n)
+		return NULL;
+	return err_detail(ERR(x->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+			      "role \"%.*s\" cannot be dropped because some "
+			      "objects depend on it",
+			      STR_FMT(role->name)),
+	    "%s", list(&d));
+}
+
+static struct err *
+check_drop(struct gw_roles *x, const struct cl_role *role)
+{
+	const struct gw_session *s = x->p->session;
+
+	if (role->id == x->actor)
+		return ERR(x->arena, ERRCODE_OBJECT_IN_USE,
+		    "current user cannot be dropped");
+	if (role->id == gw_identity_session_role(s))
+		return ERR(x->arena, ERRCODE_OBJECT_IN_USE,
+		    "session user cannot be dropped");
+	if (role->superuser && !x->superuser)
+		return gw_roles_denied(
+		    x, "must be superuser to drop superusers");
+	if (role->id < CL_ID_FIRST)
+		return ERR(x->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+		    "cannot drop role %.*s because it is required by the "
+		    "database system",
+		    STR_FMT(role->name));
+	return check_dependents(x, role);
+}
+
+static struct err *
+decide_drop(struct gw_roles *x)
+{
+	const struct sql_drop *d = &x->stmt->u.drop;
+
+	if (!x->createrole)
+		return gw_roles_denied(x, "permission denied to drop role");
+	for (uint32_t i = 0; i < d->names.n; i++) {
+		const struct cl_object *o;
+		struct err *e = gw_roles_named(x, d->names.items[i].name, &o);
+
+		if (e && !d->if_exists)
+			return e;
+		if (e) {
+			gw_roles_notice(x, ERR_NOTICE,
+			    ERR(x->arena, ERRCODE_SUCCESSFUL_COMPLETION,
+				"%s, skipping", e->message));
+			continue;
+		}
+		TRY(check_drop(x, &o->u.role));
+		gw_roles_disband(x, o->id);
+		cl_ddl_drop(x->ch->ddl, CL_ROLE, o->id);
+		gw_change_see(x->ch);
+		x->ch->nothing = false;
+	}
+	return NULL;
+}
+
+struct err *
+gw_util_drop_role(struct gw_portal *p)
+{
+	return gw_roles_run(p, decide_drop, NULL);
+}

@@ -1,0 +1,204 @@
+/* REASSIGN OWNED and DROP OWNED. Both work on the objects of the current
+ * database, and on the databases themselves. */
+#include "cluster/privilege.h"
+#include "gateway/commands/access/policy.h"
+#include "gateway/commands/access/role_change.h"
+#include "gateway/schema/ddl_object.h"
+#include "gateway/schema/depend_drop.h"
+#include "gateway/session/txn/txn_deferred.h"
+
+uint32_t
+gw_roles_database_of(const struct cl_catalog *c, const struct cl_object *o)
+{
+	struct cl_securable s;
+
+	return o->kind != CL_DATABASE && cl_securable_of(c, o, &s)
+		   ? s.context.database
+		   : 0;
+}
+
+uint32_t
+gw_roles_owner_of(const struct cl_catalog *c, const struct cl_object *o)
+{
+	if (o->kind != CL_SCHEMA || o->u.schema.owner)
+		return gw_owner_of(o);
+	return cl_id_is_temp(o->id) || str_eq(o->u.schema.name, STR("public"))
+		   ? 0
+		   : gw_object_owner(c, o);
+}
+
+struct owners {
+	struct gw_roles *x;
+	uint32_t *ids;
+	uint32_t n;
+};
+
+static struct err *
+find_owners(struct gw_roles *x, struct owners *out)
+{
+	const struct sql_owned *q = x->stmt->u.owned;
+
+	*out = (struct owners){x, NEW_N(x->ch->own, uint32_t, q->roles.n), 0};
+	for (uint32_t i = 0; i < q->roles.n; i++) {
+		const struct cl_object *o;
+
+		TRY(gw_roles_find(x, &q->roles.items[i], &o));
+		if (!cl_role_has_privileges_of(x->ch->catalog, x->actor, o->id))
+			return gw_roles_denied(
+			    x, q->reassign
+				   ? "permission denied to reassign objects"
+				   : "permission denied to drop objects");
+		if (o->id < CL_ID_FIRST)
+			return ERR(x->arena,
+			    ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+			    "cannot %s objects owned by role %.*s because they "
+			    "are required by the database system",
+			    q->reassign ? "reassign ownership of" : "drop",
+			    STR_FMT(o->u.role.name));
+		out->ids[out->n++] = o->id;
+	}
+	return NULL;
+}
+
+static bool
+is_in_reach(const struct gw_roles *x, const struct cl_object *o)
+{
+	uint32_t database = gw_roles_database_of(x->ch->catalog, o);
+
+	return !database || database == x->p->env.database;
+}
+
+/* A sequence that belongs to a column goes with its table. */
+static bool
+is_owned(const struct owners *w, const struct cl_object *o)
+{
+	uint32_t owner = gw_roles_owner_of(w->x->ch->catalog, o);
+
+	if (o->kind == CL_SEQUENCE && o->u.sequence.table)
+		return false;
+	for (uint32_t i = 0; i < w->n; i++)
+		if (w->ids[i] == owner)
+			return is_in_reach(w->x, o);
+	return false;
+}
+
+/* ---- REASSIGN OWNED ---- */
+
+/* The conditions of OWNER TO, beyond those that the statement has checked. */
+static struct err *
+may_give(struct gw_roles *x, const struct cl_object *o)
+{
+	const struct cl_catalog *c = x->ch->catalog;
+	const struct cl_role *actor = cl_catalog_role(c, x->actor);
+
+	if (x->superuser)
+		return NULL;
+	if (o->kind == CL_SCHEMA)
+		return cl_require(x->arena, c, x->actor, CL_DATABASE,
+		    o->u.schema.database, CL_CREATE);
+	if (o->kind == CL_DATABASE && !(actor && actor->createdb))
+		return gw_roles_denied(
+		    x, "permission denied to change owner of database");
+	return NULL;
+}
+
+/* Databases come last: schemas can have their database's owner. */
+static struct err *
+reassign(struct gw_roles *x, const struct owners *w)
+{
+	struct gw_change *ch = x->ch;
+	const struct cl_object *to, *o;
+
+	TRY(gw_roles_find(x, &x->stmt->u.owned->to, &to));
+	if (!cl_role_has_privileges_of(ch->catalog, x->actor, to->id))
+		return gw_roles_denied(
+		    x, "permission denied to reassign objects");
+	for (enum cl_kind kind = CL_ROUTINE; kind >= CL_DATABASE; kind--) {
+		for (size_t at = 0; (o = cl_each(ch->catalog, kind, &at));) {
+			if (!is_owned(w, o) ||
+			    gw_roles_owner_of(ch->catalog, o) == to->id)
+				continue;
+			TRY(may_give(x, o));
+			TRY(gw_change_owner(ch, o, to->id));
+		}
+		gw_change_see(ch);
+	}
+	return NULL;
+}
+
+/* ---- DROP OWNED ---- */
+
+static struct err *
+drop_objects(struct gw_roles *x, const struct owners *w)
+{
+	struct gw_change *ch = x->ch;
+	struct err *cascaded = NULL;
+	struct gw_drop how = {.kind = CL_TABLE,
+	    .env = &x->p->env,
+	    .cascade = x->stmt->u.owned->cascade,
+	    .notice = &cascaded};
+	const struct cl_object **owned = NULL, *o;
+	uint32_t cap = 0;
+
+	for (enum cl_kind kind = CL_SCHEMA; kind <= CL_ROUTINE; kind++)
+		for (size_t at = 0; (o = cl_each(ch->catalog, kind, &at));) {
+			if (!is_owned(w, o))
+				continue;
+			if (kind == CL_TABLE)
+				TRY(gw_deferred_allow_drop(x->p, &o->u.table));
+			owned = arena_more(ch->own, owned, how.n, &cap,
+			    sizeof(struct cl_object *));
+			owned[how.n++] = o;
+		}
+	if (!how.n)
+		return NULL;
+	TRY(gw_drop_listed(ch, &how, owned));
+	gw_change_see(ch);
+	ch->nothing = false;
+	if (cascaded)
+		gw_roles_notice(x, ERR_NOTICE, cascaded);
+	return NULL;
+}
+
+static void
+revoke_all(struct gw_roles *x, const struct owners *w)
+{
+	struct gw_change *ch = x->ch;
+	const struct cl_object *old;
+
+	for (enum cl_kind kind = CL_ROLE; kind <= CL_ROUTINE; kind++)
+		for (size_t at = 0; (old = cl_each(ch->catalog, kind, &at));) {
+			struct cl_object o = *old;
+			bool changed = false;
+
+			for (uint32_t i = 0; i < w->n && is_in_reach(x, old);
+			     i++)
+				changed |=
+				    cl_object_acls_forget(ch->own, ch->catalog,
+					&o, w->ids[i], x->p->env.database);
+			if (changed)
+				cl_ddl_replace(ch->ddl, &o);
+			ch->nothing &= !changed;
+		}
+}
+
+static struct err *
+decide_owned(struct gw_roles *x)
+{
+	struct owners w;
+
+	TRY(find_owners(x, &w));
+	if (x->stmt->u.owned->reassign)
+		return reassign(x, &w);
+	TRY(drop_objects(x, &w));
+	gw_policies_forget(x->ch, x->p->env.database, w.ids, w.n);
+	revoke_all(x, &w);
+	return NULL;
+}
+
+struct err *
+gw_util_owned(struct gw_session *s, struct gw_portal *p)
+{
+	(void)s;
+	return gw_roles_run(p, decide_owned, NULL);
+}

@@ -1,0 +1,93 @@
+/* ALTER ROLE ... SET and ALTER DATABASE ... SET, and their RESET. */
+#include "gateway/commands/util_session.h"
+
+#include "gateway/schema/ddl_settings.h"
+#include "gateway/session/identity.h"
+#include "gateway/settings/settings_info.h"
+#include "gateway/worker/access.h"
+
+static struct err *
+find_role(struct gw_portal *p, const struct sql_alter_set *x, uint32_t *id)
+{
+	const struct gw_session *s = p->session;
+	const char *name = x->role;
+	const struct cl_object *me = cl_find(p->env.catalog, CL_ROLE, s->role);
+	const struct cl_object *o =
+	    !x->special ? cl_find_name(p->env.catalog, CL_ROLE, 0, str_c(name))
+	    : strcmp(name, "session_user") == 0
+		? cl_find(p->env.catalog, CL_ROLE, gw_identity_session_role(s))
+		: me;
+
+	if (strncmp(name, "pg_", 3) == 0)
+		return err_detail(ERR(p->arena, ERRCODE_RESERVED_NAME,
+				      "role name \"%s\" is reserved", name),
+		    "Cannot alter reserved roles.");
+	if (!o)
+		return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
+		    "role \"%s\" does not exist", name);
+	*id = o->id;
+	if (s->superuser)
+		return NULL;
+	if (o->u.role.superuser)
+		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "must be superuser to alter superusers");
+	if (o == me || (me && me->u.role.createrole))
+		return NULL;
+	return ERR(
+	    p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE, "permission denied");
+}
+
+static struct err *
+find_key(struct gw_portal *p, const struct sql_alter_set *x,
+    struct gw_defaults_key *key)
+{
+	const struct cl_object *o;
+
+	if (!x->role && !x->database)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "ALTER ROLE ALL without IN DATABASE is not supported");
+	if (x->role)
+		TRY(find_role(p, x, &key->role));
+	if (!x->database)
+		return NULL;
+	o = cl_find_name(p->env.catalog, CL_DATABASE, 0, str_c(x->database));
+	if (!o)
+		return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
+		    "database \"%s\" does not exist", x->database);
+	key->database = o->id;
+	return x->role ? NULL
+		       : gw_must_own(&p->stmt, p->arena, o->u.database.owner,
+			     "database", o->u.database.name);
+}
+
+struct err *
+gw_util_set_default(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_alter_set *x = &p->st->stmt->u.alter_set;
+	struct gw_defaults_key key = {0};
+	const char *name = x->set.name, *value = NULL;
+
+	TRY(find_key(p, x, &key));
+	switch (x->set.kind) {
+	case SQL_SET_RESET_ALL:
+		return gw_ddl_reset_defaults(&p->stmt, p->arena, key,
+		    s->superuser ? NULL : gw_setting_needs_superuser);
+	case SQL_SET_VALUE:
+		TRY(gw_setting_text(p->arena, name, &x->set.args, &value));
+		break;
+	case SQL_SET_CURRENT:
+		TRY(gw_util_current_value(s, p->arena, name, &value));
+		break;
+	case SQL_SET_DEFAULT:
+	case SQL_SET_RESET:
+		break;
+	default:
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "this form of SET cannot be stored as a default for a role "
+		    "or database");
+	}
+	TRY(gw_setting_validate(s->settings, p->arena, name, value));
+	if (gw_setting_name(s->settings, name))
+		name = gw_setting_name(s->settings, name);
+	return gw_ddl_set_default(&p->stmt, p->arena, key, name, value);
+}

@@ -1,0 +1,365 @@
+/* The cluster's settings, and its members: removed, kept, renamed. They come by
+ * joining (storage/join.c). */
+#include "gateway/schema/ddl_int.h"
+
+#include "expr/index_libraries.h"
+#include "gateway/system/skaidb/facts.h"
+
+static struct err *
+decide_cluster(struct gw_change *ch, void *arg)
+{
+	const struct gw_cluster_change *change = arg;
+	struct cl_object o = *cl_find(ch->catalog, CL_CLUSTER, 0);
+
+	if (change->replication)
+		TRY(cl_ddl_need(ch->ddl, CL_LEVEL_MOVES));
+	if (change->replication)
+		o.u.cluster.replication = change->replication;
+	if (change->joins != GW_KEEP)
+		o.u.cluster.closed = change->joins == GW_CLEAR;
+	cl_ddl_replace(ch->ddl, &o);
+	(void)cl_ddl_follow(ch->ddl);
+	return NULL;
+}
+
+struct err *
+gw_ddl_cluster(
+    struct gw_stmt *s, struct arena *a, const struct gw_cluster_change *change)
+{
+	struct gw_cluster_change c = *change;
+
+	return gw_change_run(s, a, decide_cluster, &c);
+}
+
+/* ---- feature level ---- */
+
+static struct err *
+check_members(struct gw_change *ch, uint32_t level)
+{
+	struct str old = cl_ddl_lagging(ch->ddl, level);
+
+	if (!old.len)
+		return NULL;
+	return err_hint(
+	    err_detail(ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			   "not all nodes support feature level %u", level),
+		"These nodes run an older version: %.*s.", STR_FMT(old)),
+	    "Upgrade or remove those nodes, and wait until SHOW CLUSTER shows "
+	    "the change.");
+}
+
+/* A placement has no name: one of its tables stands for it. */
+static const char *
+name_placement(struct gw_change *ch, uint32_t id)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(ch->catalog, CL_TABLE, &at)))
+		if (o->u.table.placement == id || o->u.table.goes_to == id)
+			return arena_printf(ch->own,
+			    "the move of table \"%.*s\"",
+			    STR_FMT(o->u.table.name));
+	return id == CL_PLACEMENT_DEFAULT
+		   ? "a relocation of replicas"
+		   : "the removal of a dropped table's groups";
+}
+
+static struct err *
+needs_level(struct gw_change *ch, const struct cl_object *o)
+{
+	const char *what, *hint = "Drop it.";
+	uint32_t parent;
+	struct str name;
+
+	(void)cl_object_name(o, &parent, &name);
+	what = arena_printf(
+	    ch->own, "%s \"%.*s\"", cl_kind_name(o->kind), STR_FMT(name));
+	if (o->kind == CL_CLUSTER) {
+		what = "auto_join = off";
+		hint = "Use ALTER CLUSTER SET (auto_join = on).";
+	} else if (o->kind == CL_MEMBER) {
+		hint = o->u.member.leaves
+			   ? "Wait until the node has been removed."
+			   : "Remove this witness node first.";
+	} else if (o->kind == CL_PLACEMENT) {
+		what = name_placement(ch, o->id);
+		hint = "Start any nodes that are down, and wait until the "
+		       "operation has finished.";
+	}
+	return err_hint(
+	    ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"%s needs feature level %u", what, cl_object_level(o)),
+	    "%s", hint);
+}
+
+static struct err *
+check_objects(struct gw_change *ch, uint32_t level)
+{
+	for (enum cl_kind k = CL_COUNTER; k <= CL_KIND_MAX; k++) {
+		const struct cl_object *o;
+		size_t at = 0;
+
+		while ((o = cl_each(ch->catalog, k, &at)))
+			if (cl_object_level(o) > level && !cl_id_is_temp(o->id))
+				return needs_level(ch, o);
+	}
+	return NULL;
+}
+
+/* Moves are over when a majority has their entries. The others have to read
+ * these, too. */
+static struct err *
+check_logs(struct gw_change *ch)
+{
+	struct gw_group_facts groups;
+
+	gw_facts_groups(
+	    ch->stmt->worker, ch->own, gw_facts_deadline(ch->stmt), &groups);
+	for (uint32_t i = 0; i < groups.n; i++) {
+		const struct cl_object *m = cl_find(
+		    ch->catalog, CL_MEMBER, groups.items[i].info.unmoved);
+
+		if (m)
+			return err_hint(
+			    ERR(ch->arena,
+				ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+				"node \"%.*s\" has not yet applied log entries "
+				"that need feature level %u",
+				STR_FMT(m->u.member.alias), CL_LEVEL_MOVES),
+			    "Run that node with the newer version until it has "
+			    "caught up.");
+	}
+	return NULL;
+}
+
+/* From CL_LEVEL_RANGES on, any write may leave log records and deduplication
+ * records that older builds cannot read, and the catalog does not show them. */
+static struct err *
+check_way_back(struct gw_change *ch, uint32_t from, uint32_t to)
+{
+	if (from < CL_LEVEL_RANGES || to >= from)
+		return NULL;
+	return err_hint(
+	    err_detail(ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			   "cannot lower the feature level below %u", from),
+		"At this level the nodes store data in formats that older "
+		"versions cannot read."),
+	    "Restore a dump into a cluster of the lower level.");
+}
+
+static struct err *
+decide_level(struct gw_change *ch, void *arg)
+{
+	const uint32_t *level = arg;
+	struct cl_object o = *cl_find(ch->catalog, CL_CLUSTER, 0);
+
+	if (*level < 1 || *level > CL_FEATURE_LEVEL)
+		return ERR(ch->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "this version supports feature levels 1 to %d",
+		    CL_FEATURE_LEVEL);
+	TRY(check_way_back(ch, o.u.cluster.level, *level));
+	TRY(check_members(ch, *level));
+	TRY(check_objects(ch, *level));
+	if (*level < CL_LEVEL_MOVES && *level < o.u.cluster.level)
+		TRY(check_logs(ch));
+	ex_index_record_libraries(ch->ddl, ch->catalog, *level);
+	o.u.cluster.level = *level;
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+struct err *
+gw_ddl_level(struct gw_stmt *s, struct arena *a, uint32_t level)
+{
+	return gw_change_run(s, a, decide_level, &level);
+}
+
+/* ---- members ---- */
+
+struct err *
+gw_member_unknown(struct gw_change *ch, struct str ref)
+{
+	return err_hint(ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
+			    "node \"%.*s\" does not exist", STR_FMT(ref)),
+	    "SHOW CLUSTER lists the nodes' aliases and ids.");
+}
+
+struct err *
+gw_member_leaves(struct gw_change *ch, const struct cl_object *member)
+{
+	return ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
+	    "node \"%.*s\" is being removed", STR_FMT(member->u.member.alias));
+}
+
+static struct err *
+find(struct gw_change *ch, struct str ref, const struct cl_object **out)
+{
+	*out = gw_member_find(ch->catalog, ref);
+	return *out ? NULL : gw_member_unknown(ch, ref);
+}
+
+static bool
+is_pinned_to(const struct cl_placement *p, uint32_t member)
+{
+	for (uint32_t i = 0; i < p->n_pins; i++)
+		if (p->pins[i] == member)
+			return true;
+	return false;
+}
+
+/* ---- removing ---- */
+
+/* Their names, by comma. */
+static struct str
+tables_pinned_to(struct gw_change *ch, uint32_t member)
+{
+	const struct cl_catalog *c = ch->catalog;
+	const struct cl_object *o;
+	struct buf b;
+	size_t at = 0;
+
+	buf_init(&b, ch->arena);
+	while ((o = cl_each(c, CL_TABLE, &at))) {
+		const struct cl_table *t = &o->u.table;
+
+		if (!is_pinned_to(cl_catalog_placement(c,
+				      t->goes_to ? t->goes_to : t->placement),
+			member))
+			continue;
+		buf_printf(&b, "%s%.*s.%.*s.%.*s", b.len ? ", " : "",
+		    STR_FMT(
+			cl_find(c, CL_DATABASE, t->database)->u.database.name),
+		    STR_FMT(cl_find(c, CL_SCHEMA, t->schema)->u.schema.name),
+		    STR_FMT(t->name));
+	}
+	return buf_view(&b);
+}
+
+static struct err *
+check_removal(struct gw_change *ch, const struct cl_object *m)
+{
+	struct str tables = tables_pinned_to(ch, m->id);
+	const struct cl_object *o;
+	uint32_t others = 0;
+	size_t at = 0;
+
+	if (m->u.member.leaves)
+		return gw_member_leaves(ch, m);
+	while ((o = cl_each(ch->catalog, CL_MEMBER, &at)))
+		others += o->id != m->id && cl_member_stays(&o->u.member);
+	if (!others && !m->u.member.witness)
+		return ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "cannot remove node \"%.*s\" because it is the last node "
+		    "of the cluster",
+		    STR_FMT(m->u.member.alias));
+	if (!tables.len)
+		return NULL;
+	return err_hint(
+	    err_detail(ERR(ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+			   "cannot remove node \"%.*s\" because tables are "
+			   "pinned to it",
+			   STR_FMT(m->u.member.alias)),
+		"They are: %.*s.", STR_FMT(tables)),
+	    "Use ALTER TABLE ... SET (nodes = ...) or RESET (nodes) first.");
+}
+
+static void
+set_leaves(struct gw_change *ch, const struct cl_object *m, bool leaves)
+{
+	struct cl_object o = *m;
+
+	o.u.member.leaves = leaves;
+	cl_ddl_replace(ch->ddl, &o);
+	cl_ddl_members(ch->ddl);
+	(void)cl_ddl_follow(ch->ddl);
+}
+
+static struct err *
+decide_removal(struct gw_change *ch, void *arg)
+{
+	const struct str *ref = arg;
+	const struct cl_object *m;
+
+	TRY(find(ch, *ref, &m));
+	TRY(check_removal(ch, m));
+	set_leaves(ch, m, true);
+	return NULL;
+}
+
+struct err *
+gw_ddl_remove_node(struct gw_stmt *s, struct arena *a, struct str ref)
+{
+	return gw_change_run(s, a, decide_removal, &ref);
+}
+
+/* ---- keeping ---- */
+
+struct keep {
+	struct str ref;
+	bool was;
+};
+
+static struct err *
+decide_keeping(struct gw_change *ch, void *arg)
+{
+	struct keep *k = arg;
+	const struct cl_object *m = gw_member_find(ch->catalog, k->ref);
+	size_t at = 0;
+
+	/* By its address, too. */
+	while (!m && (m = cl_each(ch->catalog, CL_MEMBER, &at)))
+		if (!str_eq(m->u.member.addr, k->ref))
+			m = NULL;
+	k->was = m && m->u.member.leaves;
+	ch->nothing = !k->was;
+	if (k->was)
+		set_leaves(ch, m, false);
+	return NULL;
+}
+
+struct err *
+gw_ddl_keep_node(struct gw_stmt *s, struct arena *a, struct str ref, bool *was)
+{
+	struct keep k = {.ref = ref};
+
+	TRY(gw_change_run(s, a, decide_keeping, &k));
+	*was = k.was;
+	return NULL;
+}
+
+/* ---- renaming ---- */
+
+struct renaming {
+	struct str ref, alias;
+};
+
+static struct err *
+decide_renaming(struct gw_change *ch, void *arg)
+{
+	const struct renaming *r = arg;
+	const struct cl_object *m, *other;
+	struct cl_object o;
+
+	TRY(find(ch, r->ref, &m));
+	if (!cl_member_named(r->alias))
+		return ERR(ch->arena, ERRCODE_INVALID_NAME,
+		    "invalid node name \"%.*s\"", STR_FMT(r->alias));
+	other = cl_find_name(ch->catalog, CL_MEMBER, 0, r->alias);
+	if (other && other != m)
+		return ERR(ch->arena, ERRCODE_DUPLICATE_OBJECT,
+		    "node \"%.*s\" already exists", STR_FMT(r->alias));
+	o = *m;
+	o.u.member.alias = r->alias;
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+struct err *
+gw_ddl_rename_node(
+    struct gw_stmt *s, struct arena *a, struct str ref, struct str alias)
+{
+	struct renaming r = {ref, alias};
+
+	return gw_change_run(s, a, decide_renaming, &r);
+}

@@ -1,0 +1,65 @@
+#include "gateway/commands/cluster/util_backup.h"
+
+#include "gateway/backup/backup.h"
+#include "gateway/backup/job.h"
+#include "gateway/kv/snapshot.h"
+#include "gateway/system/skaidb/virtual_int.h"
+
+enum { DIRECTORY, TIME, ROWS, BYTES, N_COLUMNS };
+
+static const struct sql_column_out columns[N_COLUMNS] = {
+    [DIRECTORY] = {"directory", EX_TEXT, -1, 0, 0, 0},
+    [TIME] = {"time", EX_TIMESTAMPTZ, -1, 0, 0, 0},
+    [ROWS] = {"rows", EX_INT8, -1, 0, 0, 0},
+    [BYTES] = {"bytes", EX_INT8, -1, 0, 0, 0},
+};
+
+const struct sql_column_out *
+gw_backup_columns(uint32_t *n)
+{
+	*n = N_COLUMNS;
+	return columns;
+}
+
+struct directory {
+	struct arena *arena;
+	const char *path;
+	struct filestore *store;
+	struct err *e;
+};
+
+static void
+open_directory(void *arg)
+{
+	struct directory *d = arg;
+
+	d->e = filestore_open(d->arena, d->path, true, &d->store);
+}
+
+struct err *
+gw_util_backup(struct gw_session *s, struct gw_portal *p)
+{
+	struct directory d = {.path = p->st->stmt->u.backup.directory};
+	struct gw_backup_result done;
+	struct val *v;
+
+	if (!s->superuser)
+		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "must be superuser to take a backup");
+	TRY(gw_snapshots_check(s->w, p->arena, "BACKUP"));
+	d.arena = arena_new(NULL, "backup");
+	fiber_compute(s->world, open_directory, &d);
+	arena_adopt(p->arena, d.arena);
+	if (d.e) {
+		gw_backup_refused(&p->stmt, d.arena, d.path, d.e);
+		return d.e;
+	}
+	TRY(gw_backup_run(&p->stmt, d.arena, d.store, &done));
+	p->rows = gw_rows_new(p->arena, N_COLUMNS);
+	v = gw_rows_add(p->rows);
+	v[DIRECTORY] = val_str(EX_TEXT, arena_str(p->arena, str_c(d.path)));
+	v[TIME] = gw_virtual_time(cl_stamp_us(done.stamp));
+	v[ROWS] = gw_virtual_number(done.rows);
+	v[BYTES] = gw_virtual_number(done.bytes);
+	return NULL;
+}

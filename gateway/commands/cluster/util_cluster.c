@@ -1,0 +1,180 @@
+/* ALTER CLUSTER and ALTER NODE. */
+#include "gateway/kv/source_int.h"
+#include "gateway/schema/ddl.h"
+#include "gateway/session/session_int.h"
+#include "gateway/worker/worker.h"
+
+/* ---- SET ---- */
+
+static struct err *
+set_options(struct gw_portal *p, const struct sql_options *options)
+{
+	struct gw_cluster_change change = {.replication = 0};
+
+	for (uint32_t i = 0; i < options->n; i++) {
+		const struct sql_option *o = &options->items[i];
+		bool joins;
+
+		for (uint32_t k = 0; k < i; k++)
+			if (strcmp(o->name, options->items[k].name) == 0)
+				return gw_option_error(p->arena, o,
+				    arena_printf(p->arena,
+					"parameter \"%s\" specified more than "
+					"once",
+					o->name));
+		if (!o->space && strcmp(o->name, "auto_join") == 0) {
+			TRY(sql_option_bool(p->arena, o, &joins));
+			change.joins = joins ? GW_SET : GW_CLEAR;
+			continue;
+		}
+		if (o->space || strcmp(o->name, "replication") != 0)
+			return gw_option_unknown(p->arena, o);
+		TRY(gw_option_replication(p->arena, o, &change.replication));
+		if (change.replication > CL_COPIES_MAX)
+			return gw_option_error(p->arena, o,
+			    arena_printf(p->arena,
+				"replication must be at most %d",
+				CL_COPIES_MAX));
+	}
+	return gw_ddl_cluster(&p->stmt, p->arena, &change);
+}
+
+/* ---- ADD NODE ---- */
+
+/* By way of a member. */
+static enum gw_result
+invite_by(struct gw_portal *p, struct gw_peer *member,
+    const struct cl_invite *m, struct err **out)
+{
+	struct cond wake;
+	struct gw_call call = {.arena = p->arena, .wake = &wake};
+
+	cond_init(&wake, p->stmt.worker->world);
+	gw_call_begin(member, &call, CL_MSG_INVITE, m);
+	if (gw_call_wait(&call, p->stmt.deadline_us) == GW_FAILED)
+		*out = gw_source_failure(p->arena, call.failure);
+	return call.result;
+}
+
+static struct err *
+invite(struct gw_portal *p, const struct cl_invite *m)
+{
+	struct gw_worker *w = p->stmt.worker;
+	struct cl_catalog *c = cl_catalog_ref(gw_catalog_now(w->catalog));
+	enum gw_result r = GW_NOT_SENT;
+	const struct cl_object *o;
+	struct err *e = NULL;
+	bool passed_on = false; /* perhaps */
+	size_t at = 0;
+
+	cl_catalog_keep(c, p->arena);
+	while (
+	    r != GW_OK && r != GW_FAILED && (o = cl_each(c, CL_MEMBER, &at))) {
+		r = invite_by(p, gw_peers_member(w->peers, c, o->id), m, &e);
+		passed_on |= r == GW_UNKNOWN;
+	}
+	TRY(gw_stmt_check(&p->stmt, p->arena));
+	if (r == GW_OK ||
+	    (passed_on && e && err_is(e, ERRCODE_DUPLICATE_OBJECT)))
+		return NULL;
+	return e ? e
+		 : ERR(p->arena, ERRCODE_CANNOT_CONNECT_NOW,
+		       "no node of the cluster is reachable");
+}
+
+/* True if a node at this address is being removed, and a new node that waits
+ * there was added. */
+static bool
+replaces(struct gw_portal *p, const struct cl_invite *m)
+{
+	const struct cl_catalog *c = gw_catalog_now(p->stmt.worker->catalog);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_MEMBER, &at)))
+		if (o->u.member.leaves && str_eq(o->u.member.addr, m->addr))
+			return !invite(p, m);
+	return false;
+}
+
+/* One that is being removed stays, after all. */
+static struct err *
+add_node(struct gw_portal *p, const struct sql_alter_cluster *c)
+{
+	struct cl_invite m = {
+	    .addr = str_c(c->address), .alias = str_c(c->ref ? c->ref : "")};
+	struct gw_catalog *catalog = p->stmt.worker->catalog;
+	bool was;
+
+	if (replaces(p, &m)) {
+		(void)gw_catalog_confirm(catalog, p->stmt.deadline_us);
+		return NULL;
+	}
+	TRY(gw_ddl_keep_node(&p->stmt, p->arena, m.addr, &was));
+	if (was)
+		return NULL;
+	if (m.alias.len && !cl_member_named(m.alias))
+		return err_at(ERR(p->arena, ERRCODE_INVALID_NAME,
+				  "invalid node name \"%s\"", c->ref),
+		    c->ref_position);
+	if (m.addr.len > CL_NAME_MAX || !memchr(m.addr.p, ':', m.addr.len))
+		return err_at(
+		    ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+			"invalid node address \"%s\": expected host:port",
+			c->address),
+		    c->address_position);
+	TRY(invite(p, &m));
+	/* The next statement sees it. */
+	(void)gw_catalog_confirm(catalog, p->stmt.deadline_us);
+	return NULL;
+}
+
+/* ---- the others ---- */
+
+static struct err *
+check_superuser(const struct gw_session *s, struct gw_portal *p)
+{
+	return s->superuser ? NULL
+			    : ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+				  "permission denied to alter the cluster");
+}
+
+static struct err *
+remove_node(struct gw_portal *p, const struct sql_alter_cluster *c)
+{
+	TRY(gw_ddl_remove_node(&p->stmt, p->arena, str_c(c->ref)));
+	gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "the replicas of node \"%s\" are moving to other nodes; the "
+	    "removal is complete when SHOW CLUSTER no longer lists it",
+	    c->ref);
+	return NULL;
+}
+
+struct err *
+gw_util_cluster(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_alter_cluster *c = &p->st->stmt->u.alter_cluster;
+
+	TRY(check_superuser(s, p));
+	switch (c->action) {
+	case SQL_CLUSTER_SET:
+		return set_options(p, &c->options);
+	case SQL_CLUSTER_REMOVE_NODE:
+		return remove_node(p, c);
+	case SQL_CLUSTER_ADD_NODE:
+		return add_node(p, c);
+	case SQL_CLUSTER_FEATURE_LEVEL:
+		return gw_ddl_level(&p->stmt, p->arena, c->level);
+	}
+	UNREACHABLE();
+}
+
+struct err *
+gw_util_node(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_alter_node *n = &p->st->stmt->u.alter_node;
+
+	TRY(check_superuser(s, p));
+	return gw_ddl_rename_node(
+	    &p->stmt, p->arena, str_c(n->ref), str_c(n->alias));
+}

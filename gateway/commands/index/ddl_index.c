@@ -1,0 +1,511 @@
+/* Indexes: making them, which takes until every member has filled its own in,
+ * and changing their names. */
+#include "base/fiber.h"
+#include "cluster/oid.h"
+#include "expr/index_libraries.h"
+#include "expr/inverted/inverted.h"
+#include "gateway/commands/index/ddl_index.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/schema/checks.h"
+#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/pending.h"
+#include "gateway/worker/worker.h"
+
+/* ---- names ---- */
+
+/* As long as a name may be. */
+struct str
+gw_columns_name(struct arena *a, const struct str *parts, uint32_t n)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	for (uint32_t i = 0; i < n && b.len < GW_NAME_MAX; i++) {
+		buf_str(&b, i ? STR("_") : STR(""));
+		buf_str(&b, parts[i]);
+	}
+	return buf_view(&b);
+}
+
+/* A primary key has a name, too, though no object of its own. */
+static bool
+is_key_name(const struct cl_catalog *c, uint32_t schema, struct str name)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_TABLE, &at)))
+		if (o->u.table.schema == schema &&
+		    str_eq(o->u.table.pkey_name, name))
+			return true;
+	return false;
+}
+
+bool
+gw_name_taken(struct gw_change *ch, uint32_t schema, struct str name)
+{
+	return cl_ddl_named(ch->ddl, schema, name) ||
+	       is_key_name(ch->catalog, schema, name);
+}
+
+struct err *
+gw_taken_error(struct gw_change *ch, struct str name)
+{
+	return ERR(ch->arena, ERRCODE_DUPLICATE_TABLE,
+	    "relation \"%.*s\" already exists", STR_FMT(name));
+}
+
+struct str
+gw_constraint_name(struct gw_change *ch, const struct cl_table *t,
+    struct str columns, const char *label)
+{
+	struct map *taken = map_new(ch->own);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(ch->catalog, CL_FOREIGN, &at))) {
+		const struct cl_table *child =
+		    cl_catalog_table(ch->catalog, o->u.foreign.table);
+
+		if (child && child->schema == t->schema)
+			map_put(taken, o->u.foreign.name, ch);
+	}
+	return gw_relation_name(ch, t->schema, t->name, columns, label, taken);
+}
+
+bool
+gw_is_constraint(
+    struct gw_change *ch, const struct cl_table *t, struct str name)
+{
+	const struct cl_object *trigger =
+	    cl_find_name(ch->catalog, CL_TRIGGER, cl_table_oid(t), name);
+	const struct cl_index *i;
+	size_t at = 0;
+
+	if (trigger && trigger->u.trigger.constraint)
+		return true;
+	while ((i = cl_index_each(ch->catalog, t->id, &at)))
+		if (i->constraint && str_eq(i->name, name))
+			return true;
+	return cl_find_name(ch->catalog, CL_FOREIGN, t->id, name) ||
+	       gw_checks_find(t->checks, t->n_checks, name) ||
+	       (cl_table_has_key(t) && str_eq(t->pkey_name, name));
+}
+
+struct err *
+gw_constraint_name_free(
+    struct gw_change *ch, const struct cl_table *t, struct str name)
+{
+	if (!gw_is_constraint(ch, t, name))
+		return NULL;
+	return ERR(ch->arena, ERRCODE_DUPLICATE_OBJECT,
+	    "constraint \"%.*s\" for relation \"%.*s\" already exists",
+	    STR_FMT(name), STR_FMT(t->name));
+}
+
+struct err *
+gw_key_name_free(
+    struct gw_change *ch, const struct cl_table *t, struct str name)
+{
+	return gw_name_taken(ch, t->schema, name)
+		   ? gw_taken_error(ch, name)
+		   : gw_constraint_name_free(ch, t, name);
+}
+
+/* ---- CREATE ---- */
+
+void
+gw_index_define_terms(
+    struct gw_change *ch, const struct cl_table *t, struct cl_index *x)
+{
+	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_CONTENT)
+		ex_inverted_define(ch->arena, t, x);
+	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_SAFETY &&
+	    ex_index_is_stored(x))
+		x->term_libraries = ex_index_libraries(ch->arena, x);
+}
+
+void
+gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x)
+{
+	struct cl_object o = {.kind = CL_INDEX};
+
+	x->id = cl_ddl_ids_in(ch->ddl, t->id, GW_INDEX_IDS(x));
+	gw_index_define_terms(ch, t, x);
+	x->schema = t->schema;
+	x->table = t->id;
+	/* Of one that is made with its table every writer knows. */
+	x->version = x->state == CL_INDEX_PUBLIC ? 0 : t->version;
+	o.id = x->id;
+	o.u.index = *x;
+	cl_ddl_create(ch->ddl, &o);
+}
+
+/* From its new version on, writers of the table know the index. */
+static void
+make(struct gw_change *ch, const struct cl_object *table,
+    const struct gw_index_def *def, struct gw_index_build *c)
+{
+	struct cl_object t = *table;
+	struct cl_index x = *def->index;
+
+	t.u.table.version++;
+	cl_ddl_replace(ch->ddl, &t);
+	x.state = CL_INDEX_BUILDING;
+	x.name = def->name;
+	if (x.copy_of)
+		x.name = gw_relation_name(ch, t.u.table.schema,
+		    def->index->name, STR_NONE, "ccnew", NULL);
+	else if (!def->name.len)
+		x.name = gw_relation_name(ch, t.u.table.schema, t.u.table.name,
+		    gw_columns_name(
+			ch->own, def->parts, x.n_columns + x.n_include),
+		    "idx", NULL);
+	gw_index_add(ch, &t.u.table, &x);
+	c->id = x.id;
+	c->name = arena_str(ch->arena, x.name);
+}
+
+static struct err *
+decide_create(struct gw_change *ch, void *arg)
+{
+	struct gw_index_build *c = arg;
+	const struct gw_index_def *def = c->def;
+	const struct cl_object *t =
+	    cl_find(ch->catalog, CL_TABLE, def->index->table);
+	const struct cl_object *same;
+
+	c->id = c->other = 0;
+	if (!t)
+		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
+		    "the table was dropped while the statement ran");
+	same =
+	    cl_find_name(ch->catalog, CL_INDEX, t->u.table.schema, def->name);
+	if (same && same->u.index.state != CL_INDEX_PUBLIC) {
+		c->other = same->id;
+		ch->nothing = true;
+		return NULL;
+	}
+	if (def->name.len && gw_name_taken(ch, t->u.table.schema, def->name)) {
+		ch->nothing = def->if_not_exists;
+		return ch->nothing ? NULL : gw_taken_error(ch, def->name);
+	}
+	TRY(gw_place_await(ch, &t->u.table));
+	if (cl_index_has_entries(def->index))
+		TRY(gw_place_check(ch, &t->u.table));
+	make(ch, t, def, c);
+	return NULL;
+}
+
+/* ---- waiting until it is built ---- */
+
+/* "22012 division by zero": what a member met in a row; a second line is the
+ * detail. */
+static struct err *
+failure_error(struct arena *a, const struct cl_index *x)
+{
+	struct str text = x->failure;
+	bool coded = text.len > 6 && text.p[5] == ' ';
+	char state[6] = ERRCODE_DATA_EXCEPTION;
+	const char *line;
+	struct err *e;
+
+	for (size_t i = 0; coded && i < 5; i++)
+		coded = (text.p[i] >= '0' && text.p[i] <= '9') ||
+			(text.p[i] >= 'A' && text.p[i] <= 'Z');
+	if (coded) {
+		memcpy(state, text.p, 5);
+		text = str_skip(text, 6);
+	}
+	line = memchr(text.p, '\n', text.len);
+	if (!line)
+		return ERR(a, arena_strdup(a, state), "%.*s", STR_FMT(text));
+	e = ERR(
+	    a, arena_strdup(a, state), "%.*s", (int)(line - text.p), text.p);
+	return err_detail(
+	    e, "%.*s", STR_FMT(str_skip(text, (size_t)(line - text.p) + 1)));
+}
+
+#define SLICE_US 500000u
+
+/* The members are at work for as long as the catalog is heard of: that they
+ * have nothing to show yet does not end the statement. */
+static void
+wait_news(struct gw_stmt *s, uint64_t version)
+{
+	struct gw_catalog *c = s->worker->catalog;
+	uint64_t until = world_mono_us(s->worker->world) + SLICE_US;
+
+	if (until > s->deadline_us)
+		until = s->deadline_us;
+	(void)gw_catalog_wait(c, version + 1, until);
+	if (gw_catalog_age_us(c) < s->worker->conf->statement_timeout_us)
+		gw_stmt_progress(s);
+}
+
+/* The backfill of entry rows waits for row locks, at the nodes and without a
+ * session. So the statement waits for the table's writers meanwhile, long
+ * enough for deadlock detection. */
+static struct err *
+show_wait(struct gw_stmt *s, struct arena *a, uint32_t index)
+{
+	const struct cl_index *x =
+	    cl_catalog_index(gw_catalog_now(s->worker->catalog), index);
+	struct gw_stmt own = *s;
+
+	if (!x || x->state != CL_INDEX_BUILDING || !cl_index_has_entries(x))
+		return NULL;
+	own.lock_timeout_us = 0;
+	return gw_table_await_writers(
+	    &own, a, x->table, CL_LOCK_RENEW_US + CL_LOCK_RENEW_US / 10);
+}
+
+/* The statement that builds an index holds this lock, and statements that need
+ * the outcome of the build wait for it. */
+static struct err *
+lock_build(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	return gw_has_level(s, CL_LEVEL_SAFETY)
+		   ? gw_relation_lock(s, a, id, STR_NONE, CL_MAINTENANCE, false)
+		   : NULL;
+}
+
+static bool
+is_building(const struct gw_stmt *s, uint32_t id)
+{
+	const struct cl_index *x =
+	    cl_catalog_index(gw_catalog_now(s->worker->catalog), id);
+
+	return x && x->state == CL_INDEX_BUILDING;
+}
+
+struct err *
+gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	struct gw_catalog *c = s->worker->catalog;
+
+	if (cl_id_is_temp(id))
+		return gw_temp_index_build(s, a, id);
+	for (;;) {
+		uint64_t version = gw_catalog_version(c);
+		const struct cl_index *x =
+		    cl_catalog_index(gw_catalog_now(c), id);
+
+		if (x && x->state == CL_INDEX_PUBLIC)
+			return NULL;
+		if (x && x->state == CL_INDEX_FAILED)
+			return failure_error(a, x);
+		/* The first wait may end before its own change is seen. */
+		TRY(gw_stmt_check(s, a));
+		if (!x && gw_catalog_confirm(c, s->deadline_us) &&
+		    !cl_catalog_index(gw_catalog_now(c), id)) {
+			/* A retry would create the index again. */
+			s->remains = true;
+			return err_detail(ERR(a, ERRCODE_UNDEFINED_OBJECT,
+					      "the index was dropped while it "
+					      "was being built"),
+			    "Another session dropped it, or the build failed "
+			    "while this gateway could not reach the catalog "
+			    "leader.");
+		}
+		wait_news(s, version);
+		/* A short build needs no lock, and a block's index is hidden.
+		 */
+		if (s->alone && is_building(s, id)) {
+			struct gw_stmt own = *s;
+
+			own.lock_timeout_us = 0;
+			TRY(lock_build(&own, a, id));
+		}
+		if (gw_catalog_version(c) == version)
+			TRY(show_wait(s, a, id));
+	}
+}
+
+/* ---- the statement ---- */
+
+/* How long a catalog change may outlast statement_timeout. */
+#define GRACE_US 5000000u
+
+static uint64_t
+grace_until(const struct gw_stmt *s)
+{
+	return world_mono_us(s->worker->world) + GRACE_US;
+}
+
+static struct err *
+drop_index(struct gw_change *ch, const struct cl_index *x)
+{
+	const struct gw_drop d = {.kind = CL_INDEX,
+	    .ids = &x->id,
+	    .names = &x->name,
+	    .n = 1,
+	    .constraints = true};
+
+	return gw_drop_objects(ch, &d);
+}
+
+/* The change is proposed even if it is empty: it takes its turn, so a creation
+ * that is still in flight can no longer be applied. If the outcome of the
+ * creation is unknown, the id may belong to the index of another session. */
+static struct err *
+decide_undo(struct gw_change *ch, void *arg)
+{
+	const struct gw_index_build *c = arg;
+	const struct cl_index *x = cl_catalog_index(ch->catalog, c->id);
+
+	/* A copy gets an OID when it takes the place of the original. */
+	if (!x || (c->def->index->copy_of && x->oid))
+		return NULL;
+	if (c->unknown &&
+	    (x->table != c->def->index->table || !str_eq(x->name, c->name)))
+		return NULL;
+	if (c->unknown && x->state == CL_INDEX_PUBLIC)
+		return ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
+		    "the index is already in use");
+	return drop_index(ch, x);
+}
+
+struct err *
+gw_index_undo(
+    struct gw_stmt *s, struct arena *a, struct gw_index_build *c, struct err *e)
+{
+	struct gw_stmt undo = *s;
+	bool cancelled = fiber_cancelled(fiber_self());
+	struct err *stays;
+
+	if (gw_pending_active(s))
+		return e;
+	undo.cancel = NULL;
+	undo.settle = NULL;
+	undo.pending = NULL; /* so that it does not wait for open writers */
+	gw_stmt_end_by(&undo, grace_until(s));
+	fiber_uncancel(fiber_self());
+	stays = gw_change_run(&undo, a, decide_undo, c);
+	if (cancelled)
+		fiber_cancel(fiber_self());
+	if (!stays && c->unknown) {
+		struct err *why = gw_stmt_check(s, a);
+
+		return why ? why : e;
+	}
+	if (!stays)
+		return e;
+	s->remains = true;
+	err_detail(e, "Index \"%.*s\" could not be removed: %s.",
+	    STR_FMT(c->name), stays->message);
+	return err_hint(
+	    e, "Use DROP INDEX IF EXISTS %.*s to remove it.", STR_FMT(c->name));
+}
+
+static struct err *
+decide_drop_failed(struct gw_change *ch, void *arg)
+{
+	const struct cl_index *x =
+	    cl_catalog_index(ch->catalog, *(const uint32_t *)arg);
+
+	ch->nothing = !x || x->state != CL_INDEX_FAILED;
+	return ch->nothing ? NULL : drop_index(ch, x);
+}
+
+/* Waits until another statement's index is public or gone. Only then may its
+ * name be reported as taken: the client relies on the index being enforced. */
+static struct err *
+await_other(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	struct gw_rowlocks *locks = gw_rowlocks_of(s);
+
+	while (is_building(s, id)) {
+		uint64_t version = gw_catalog_version(s->worker->catalog);
+		uint32_t before = locks ? gw_rowlocks_savepoint(locks) : 0;
+
+		TRY(lock_build(s, a, id));
+		if (locks)
+			gw_rowlocks_back(locks, before);
+		/* The builder has not taken its lock yet, or is gone. */
+		wait_news(s, version);
+		TRY(gw_stmt_check(s, a));
+		TRY(show_wait(s, a, id));
+	}
+	return gw_change_run(s, a, decide_drop_failed, &id);
+}
+
+/* statement_timeout does not interrupt the change, whose outcome would then be
+ * unknown. */
+static struct err *
+propose_create(struct gw_stmt *s, struct arena *a, struct gw_index_build *c)
+{
+	uint64_t end = s->end_us;
+	struct err *e;
+
+	TRY(gw_stmt_check(s, a));
+	gw_stmt_end_by(s, end > grace_until(s) ? end : grace_until(s));
+	e = gw_change_run(s, a, decide_create, c);
+	gw_stmt_end_by(s, end);
+	c->unknown = e && err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN);
+	return c->unknown && c->id ? gw_index_undo(s, a, c, e) : e;
+}
+
+struct err *
+gw_index_build(struct gw_stmt *s, struct arena *a, struct gw_index_build *c)
+{
+	struct err *e;
+
+	TRY(propose_create(s, a, c));
+	while (c->other) {
+		TRY(await_other(s, a, c->other));
+		TRY(propose_create(s, a, c));
+	}
+	e = c->id ? gw_index_wait(s, a, c->id) : NULL;
+	return e ? gw_index_undo(s, a, c, e) : NULL;
+}
+
+struct err *
+gw_ddl_create_index(struct gw_stmt *s, struct arena *a,
+    const struct gw_index_def *def, bool *created)
+{
+	struct gw_index_build c = {.def = def};
+	struct err *e = gw_index_build(s, a, &c);
+
+	*created = c.id != 0;
+	return e;
+}
+
+/* ---- RENAME ---- */
+
+struct rename {
+	uint32_t id;
+	struct str name;
+};
+
+static struct err *
+decide_rename(struct gw_change *ch, void *arg)
+{
+	const struct rename *r = arg;
+	const struct cl_object *old = cl_find(ch->catalog, CL_INDEX, r->id);
+	const struct cl_table *t =
+	    old ? cl_catalog_table(ch->catalog, old->u.index.table) : NULL;
+	struct cl_object o;
+
+	if (!t)
+		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
+		    "the index was dropped while the statement ran");
+	if (gw_name_taken(ch, old->u.index.schema, r->name))
+		return gw_taken_error(ch, r->name);
+	if (old->u.index.constraint)
+		TRY(gw_constraint_name_free(ch, t, r->name));
+	o = *old;
+	o.u.index.name = r->name;
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+struct err *
+gw_ddl_rename_index(
+    struct gw_stmt *s, struct arena *a, uint32_t id, struct str name)
+{
+	struct rename r = {id, name};
+
+	return gw_change_run(s, a, decide_rename, &r);
+}

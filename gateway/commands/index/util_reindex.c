@@ -1,0 +1,298 @@
+/* REINDEX. It rewrites the table, which derives all of its indexes from the
+ * rows again (gateway/commands/table/rewrite.h). CONCURRENTLY replaces each
+ * index by a new one instead (gateway/commands/index/reindex.c). */
+#include "cluster/oid.h"
+#include "expr/index.h"
+#include "expr/inverted/gin.h"
+#include "gateway/commands/index/ddl_index.h"
+#include "gateway/commands/index/index.h"
+#include "gateway/commands/table/rewrite_int.h"
+#include "gateway/commands/target.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/txn/conflict.h"
+#include "gateway/txn/temp.h"
+#include "gateway/worker/access.h"
+#include "sql/bind/system.h"
+#include "sql/partition/tree.h"
+
+struct reindexing {
+	struct gw_portal *p;
+	bool verbose, concurrently;
+	uint32_t only; /* the OID of the one index to replace; 0: all */
+};
+
+static struct err *
+read_options(struct reindexing *x, const struct sql_options *options)
+{
+	struct arena *a = x->p->arena;
+
+	for (uint32_t i = 0; i < options->n; i++) {
+		const struct sql_option *o = &options->items[i];
+		const char *tablespace;
+
+		if (strcmp(o->name, "verbose") == 0) {
+			TRY(sql_option_bool(a, o, &x->verbose));
+		} else if (strcmp(o->name, "concurrently") == 0) {
+			TRY(sql_option_bool(a, o, &x->concurrently));
+		} else if (strcmp(o->name, "tablespace") == 0) {
+			TRY(sql_option_text(a, o, &tablespace));
+			TRY(gw_check_tablespace(a, tablespace));
+		} else {
+			return err_at(
+			    ERR(a, ERRCODE_SYNTAX_ERROR,
+				"unrecognized REINDEX option \"%s\"", o->name),
+			    o->position);
+		}
+	}
+	return NULL;
+}
+
+static void
+report(const struct reindexing *x, struct str index)
+{
+	struct err *e;
+
+	if (!x->verbose)
+		return;
+	e = ERR(x->p->arena, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "index \"%.*s\" was reindexed", STR_FMT(index));
+	e->severity = ERR_INFO;
+	gw_session_notice(x->p->session, e);
+}
+
+/* A gin index that is only recorded may become an inverted one. */
+static bool
+is_rebuilt(const struct cl_index *x)
+{
+	bool terms = str_eq(x->method, STR("gin"));
+
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		terms = terms && ex_gin_has_terms(&x->columns[i]);
+	return ex_index_is_stored(x) || x->inverted || terms;
+}
+
+/* A primary key has no entries of its own: the rows are stored by it. */
+static bool
+has_entries(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_index *index;
+	size_t at = 0;
+
+	while ((index = cl_index_each(c, t->id, &at)))
+		if (is_rebuilt(index))
+			return true;
+	return false;
+}
+
+/* Earlier rewrites of the statement may have changed the table's definition. */
+static struct err *
+rebuild(const struct reindexing *x, uint32_t table)
+{
+	struct gw_portal *p = x->p;
+	struct arena *a = arena_new(p->arena, "reindex");
+	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	const struct cl_table *t = cl_catalog_table(c, table);
+	struct sql_env env = p->env;
+	struct err *e = NULL;
+
+	cl_catalog_keep(c, a);
+	env.catalog = c;
+	if (t && has_entries(c, t)) {
+		struct gw_rewrite *r = gw_rewrite_new(a, &env, t);
+
+		gw_rewrite_reindex(r);
+		e = gw_rewrite_run(&p->stmt, r, &table);
+		/* The block reads the copy from now on, which has the newest
+		 * rows. */
+		if (!e && p->session->snapshot && !cl_id_is_temp(t->id))
+			e = gw_conflict_table(
+			    &p->stmt, a, p->session->snapshot, t);
+	}
+	e = e ? err_copy(p->arena, e) : NULL;
+	arena_free(a);
+	return e;
+}
+
+/* An index that is not public belongs to the statement that builds it. */
+static bool
+is_wanted(const struct reindexing *x, const struct cl_index *index)
+{
+	return is_rebuilt(index) && index->state == CL_INDEX_PUBLIC &&
+	       (!x->only || cl_index_oid(index) == x->only);
+}
+
+static struct err *
+replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
+{
+	struct gw_portal *p = x->p;
+	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	const struct cl_object *o = cl_relation_by_oid(c, oid);
+	const struct cl_index *index;
+	struct sql_env env = p->env;
+	size_t at = 0;
+
+	cl_catalog_keep(c, a);
+	env.catalog = c;
+	while (o && (index = cl_index_each(c, o->id, &at))) {
+		struct cl_index def = *index;
+
+		if (!is_wanted(x, index))
+			continue;
+		TRY(gw_index_refresh(a, &env, &o->u.table, &def, def.unique));
+		TRY(gw_ddl_replace_index(&p->stmt, a, &def));
+	}
+	return NULL;
+}
+
+/* Other schema changes of the table wait meanwhile. */
+static struct err *
+rebuild_concurrently(struct reindexing *x, const struct cl_table *t)
+{
+	struct gw_stmt *s = &x->p->stmt;
+	struct arena *a = arena_new(x->p->arena, "reindex");
+	uint32_t before = gw_rowlocks_savepoint(gw_rowlocks_of(s));
+
+	TRY(gw_table_lock(s, a, t, CL_MAINTENANCE, false));
+	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
+	TRY(replace_indexes(x, a, cl_table_oid(t)));
+	gw_rowlocks_back(s->locks, before);
+	arena_free(a);
+	return NULL;
+}
+
+/* A partitioned table has its rows, and its index entries, in its partitions.
+ */
+static struct err *
+rebuild_tree(struct reindexing *x, const struct cl_table *t)
+{
+	uint32_t n;
+	const struct cl_table **tree =
+	    sql_part_tables(x->p->arena, x->p->env.catalog, t, &n);
+
+	for (uint32_t i = 0; i < n; i++)
+		TRY(x->concurrently && !cl_id_is_temp(t->id)
+			? rebuild_concurrently(x, tree[i])
+			: rebuild(x, tree[i]->id));
+	return NULL;
+}
+
+static struct err *
+reindex_table(struct reindexing *x, const struct cl_table *t)
+{
+	const struct cl_index *index;
+	size_t at = 0;
+
+	TRY(gw_table_await_maintenance(&x->p->stmt, x->p->arena, t, false));
+	TRY(rebuild_tree(x, t));
+	if (cl_table_has_key(t))
+		report(x, t->pkey_name);
+	while ((index = cl_index_each(x->p->env.catalog, t->id, &at)))
+		report(x, index->name);
+	return NULL;
+}
+
+static struct err *
+reindex_named_table(struct reindexing *x, const struct sql_name *name)
+{
+	struct gw_portal *p = x->p;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	TRY(gw_util_find(p, name, false, &o));
+	if (o->kind != CL_TABLE)
+		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+		    "\"%s\" is not a table or materialized view", name->name);
+	TRY(gw_must_own(
+	    &p->stmt, p->arena, o->u.table.owner, "table", o->u.table.name));
+	if (!cl_table_has_key(&o->u.table) &&
+	    !cl_index_each(p->env.catalog, o->id, &at))
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+		    "table \"%s\" has no indexes to reindex", name->name);
+	return reindex_table(x, &o->u.table);
+}
+
+static struct err *
+reindex_index(struct reindexing *x, const struct sql_name *name)
+{
+	struct gw_named_index found;
+
+	TRY(gw_index_find(x->p, name, false, &found));
+	if (x->p->st->stmt->u.reindex.search)
+		TRY(gw_search_index_expected(
+		    x->p->arena, found.index, name->name));
+	if (found.index && !found.table->partitioning.strategy)
+		x->only = cl_index_oid(found.index);
+	if (found.index && is_rebuilt(found.index))
+		TRY(rebuild_tree(x, found.table));
+	report(x, str_c(name->name));
+	return NULL;
+}
+
+/* `schema` 0: all schemas of the database. */
+static struct err *
+reindex_all(struct reindexing *x, uint32_t schema)
+{
+	const struct sql_env *env = &x->p->env;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(env->catalog, CL_TABLE, &at)))
+		if (!o->unnamed && o->u.table.database == env->database &&
+		    (!schema || o->u.table.schema == schema))
+			TRY(reindex_table(x, &o->u.table));
+	return NULL;
+}
+
+static struct err *
+reindex_schema(
+    struct reindexing *x, const struct cl_database *db, struct str name)
+{
+	struct gw_portal *p = x->p;
+	uint32_t id = sql_schema_id(p->env.catalog, db->id, name);
+	const struct cl_object *o = cl_find(p->env.catalog, CL_SCHEMA, id);
+
+	if (!id)
+		return ERR(p->arena, ERRCODE_INVALID_SCHEMA_NAME,
+		    "schema \"%.*s\" does not exist", STR_FMT(name));
+	TRY(o ? gw_target_must_own(p, &(struct gw_target){.object = o})
+	      : gw_must_own(&p->stmt, p->arena, db->owner, "schema", name));
+	return reindex_all(x, id);
+}
+
+static struct err *
+reindex_object(struct reindexing *x)
+{
+	struct gw_portal *p = x->p;
+	const struct sql_reindex *r = &p->st->stmt->u.reindex;
+	const struct cl_object *db =
+	    cl_find(p->env.catalog, CL_DATABASE, p->env.database);
+
+	if (r->object == SQL_OBJ_INDEX)
+		return reindex_index(x, &r->name);
+	if (r->object == SQL_OBJ_TABLE)
+		return reindex_named_table(x, &r->name);
+	if (!db)
+		return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
+		    "the database was dropped while the statement ran");
+	if (r->object == SQL_OBJ_SCHEMA)
+		return reindex_schema(x, &db->u.database, str_c(r->name.name));
+	if (!str_eq(db->u.database.name, str_c(r->name.name)))
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "can only reindex the currently open database");
+	TRY(gw_must_own(&p->stmt, p->arena, db->u.database.owner, "database",
+	    db->u.database.name));
+	/* The system catalogs have no indexes. */
+	return r->system ? NULL : reindex_all(x, 0);
+}
+
+struct err *
+gw_util_reindex(struct gw_session *s, struct gw_portal *p)
+{
+	struct reindexing x = {.p = p};
+
+	TRY(read_options(&x, &p->st->stmt->u.reindex.options));
+	x.concurrently &=
+	    s->txn == GW_TXN_IDLE && gw_has_level(&p->stmt, CL_LEVEL_SAFETY);
+	return reindex_object(&x);
+}

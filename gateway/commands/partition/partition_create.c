@@ -1,0 +1,183 @@
+/* CREATE TABLE with PARTITION BY or PARTITION OF. A new partition is created
+ * LIKE its parent, and then attached. */
+#include "cluster/oid.h"
+#include "gateway/commands/partition/partition.h"
+#include "gateway/worker/access.h"
+
+static struct err *
+find_parent(struct gw_portal *p, const struct sql_create_table *ct,
+    const struct cl_table **out)
+{
+	const struct sql_name *name = &ct->partition_of->table;
+	const struct cl_object *o;
+
+	TRY(gw_without_position(
+	    sql_find_relation(p->arena, &p->env, name, &o)));
+	if (o->kind != CL_TABLE || o->u.table.query)
+		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+		    "inherited relation \"%s\" is not a table or foreign table",
+		    name->name);
+	*out = &o->u.table;
+	TRY(gw_must_own(
+	    &p->stmt, p->arena, (*out)->owner, "table", (*out)->name));
+	if (!(*out)->partitioning.strategy)
+		return ERR(p->arena, ERRCODE_INVALID_OBJECT_DEFINITION,
+		    "\"%s\" is not partitioned", name->name);
+	return NULL;
+}
+
+static struct gw_placing
+placing_of(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_placement *where =
+	    cl_catalog_placement(c, t->goes_to ? t->goes_to : t->placement);
+	struct gw_placing place = {0};
+	struct str *nodes;
+
+	if (where && where->kind == CL_PLACE_REPLICATION)
+		place.replication = where->replication;
+	if (!where || where->kind != CL_PLACE_PINS)
+		return place;
+	place.nodes = nodes = NEW_N(a, struct str, where->n_pins);
+	place.n_nodes = where->n_pins;
+	for (uint32_t i = 0; i < where->n_pins; i++)
+		nodes[i] = str_c(arena_printf(a, "%u", where->pins[i]));
+	return place;
+}
+
+static struct err *
+keep_definition(struct gw_edit *e)
+{
+	(void)e;
+	return NULL;
+}
+
+/* Holds the parent, so that the definition which the partition copies is still
+ * the parent's when it is attached. Waits for other changes of the parent. */
+static struct err *
+hold_parent(struct gw_portal *p, const struct sql_create_table *ct,
+    const struct cl_table **out)
+{
+	struct gw_alter_run x = {.p = p, .a = p->arena};
+
+	TRY(find_parent(p, ct, &x.t));
+	TRY(gw_alter_atomic(&x));
+	TRY(gw_alter_edit(&x, NULL, keep_definition, NULL));
+	return find_parent(p, ct, out);
+}
+
+struct err *
+gw_partition_expand(struct gw_portal *p, const struct sql_create_table **ct,
+    struct gw_table_def *def)
+{
+	const struct cl_table *parent;
+	struct sql_create_table *copy;
+
+	if (!(*ct)->partition_of)
+		return NULL;
+	TRY(hold_parent(p, *ct, &parent));
+	TRY(gw_partition_check_temp(
+	    p->arena, "create", parent, cl_id_is_temp(def->schema)));
+	*ct = copy = arena_dup(p->arena, *ct, sizeof *copy);
+	copy->n_likes = 1;
+	copy->likes = NEW(p->arena, struct sql_like);
+	*copy->likes = (struct sql_like){.table = copy->partition_of->table,
+	    .constraints = true,
+	    .defaults = true,
+	    .indexes = true,
+	    .generated = true,
+	    .storage = true,
+	    .compression = true};
+	def->place.unmirrored = parent->unmirrored;
+	return NULL;
+}
+
+/* What the statement says nothing about is as in the parent. */
+static struct err *
+inherit_options(struct gw_portal *p, const struct sql_create_table *ct,
+    struct gw_table_def *def)
+{
+	const struct cl_table *parent;
+	struct gw_placing place;
+
+	TRY(find_parent(p, ct, &parent));
+	place = placing_of(p->arena, p->env.catalog, parent);
+	place.unmirrored = def->place.unmirrored;
+	if (!def->place.replication && !def->place.n_nodes)
+		def->place = place;
+	if (cl_table_has_key(parent) &&
+	    !sql_option_find(&ct->options, "distribute_by"))
+		def->n_distribute = parent->n_distribute;
+	return NULL;
+}
+
+struct err *
+gw_partition_define(struct gw_portal *p, const struct sql_create_table *ct,
+    struct gw_table_def *def)
+{
+	const struct cl_table shape = {.schema = def->schema,
+	    .name = def->name,
+	    .columns = def->columns,
+	    .n_columns = def->n_columns};
+
+	if (!ct->partition_by && !ct->partition_of)
+		return NULL;
+	if (def->open || def->series.window_us)
+		return sql_unsupported_at(p->arena, 0,
+		    "partitions of open tables and time-series tables");
+	if (ct->partition_of)
+		TRY(inherit_options(p, ct, def));
+	if (ct->partition_by)
+		TRY(sql_part_key_define(p->arena, &p->env, &shape,
+		    ct->partition_by, &def->partitioning));
+	return NULL;
+}
+
+struct err *
+gw_partition_check_inherits(
+    struct arena *a, struct str table, const struct sql_constraint *c)
+{
+	if (c->kind != SQL_CON_CHECK || !c->no_inherit)
+		return NULL;
+	return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
+	    "cannot add NO INHERIT constraint to partitioned table \"%.*s\"",
+	    STR_FMT(table));
+}
+
+struct err *
+gw_partition_created(
+    struct gw_portal *p, const struct sql_create_table *ct, uint32_t id)
+{
+	struct gw_alter_run x = {.p = p, .a = p->arena};
+	const struct cl_table *t;
+
+	if (!ct->partition_by && !ct->partition_of)
+		return NULL;
+	TRY(gw_partition_refresh(p, id, &t));
+	TRY(gw_partition_check_keys(p, t));
+	if (!ct->partition_of)
+		return NULL;
+	TRY(find_parent(p, ct, &x.t));
+	return gw_partition_attach(&x, t, &ct->partition_of->values);
+}
+
+struct err *
+gw_partition_create_index(struct gw_portal *p, const struct cl_table *t,
+    const struct gw_index_def *def, bool *created)
+{
+	const struct sql_create_index *ci = p->st->stmt->u.create_index;
+	const struct cl_catalog *before = p->env.catalog;
+
+	if (ci->concurrently)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cannot create index on partitioned table \"%.*s\" "
+		    "concurrently",
+		    STR_FMT(t->name));
+	if (str_eq(def->index->method, STR("search")))
+		return sql_unsupported_at(
+		    p->arena, 0, "search indexes on partitioned tables");
+	TRY(gw_partition_lock(p, t));
+	TRY(gw_ddl_create_index(&p->stmt, p->arena, def, created));
+	return gw_partition_propagate(p, cl_table_oid(t), before, ci->only);
+}

@@ -1,0 +1,259 @@
+/* Keeps a statement from reading a partitioned table by other partitions than
+ * those that hold its snapshot's rows (doc/internals/partitioning.md). */
+#include "base/map.h"
+#include "base/mutate.h"
+#include "cluster/oid.h"
+#include "cluster/pending.h"
+#include "gateway/schema/pending.h"
+#include "gateway/session/txn/txn_snapshot.h"
+#include "gateway/worker/view.h"
+#include "sql/access/need.h"
+#include "sql/partition/tree.h"
+
+/* A partitioned table, and then all tables below it. */
+struct tree {
+	const struct cl_table **tables;
+	uint32_t n;
+};
+
+static struct tree
+tree_of(struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	struct tree tree;
+
+	tree.tables = sql_part_tables(a, c, t, &tree.n);
+	return tree;
+}
+
+/* Returns the table of this need if it is partitioned and may be scanned. */
+static const struct cl_table *
+partitioned_table(const struct gw_portal *p, const struct sql_need *n)
+{
+	const struct cl_table *t;
+
+	if (n->kind != CL_TABLE || n->system || n->privileges == CL_INSERT)
+		return NULL;
+	t = cl_catalog_table(p->env.catalog, n->id);
+	return t && t->partitioning.strategy && !cl_id_is_temp(t->id) ? t
+								      : NULL;
+}
+
+/* The transaction that holds the table, or 0. */
+static uint32_t
+holder_of(struct gw_portal *p, uint32_t table)
+{
+	const struct cl_catalog *c = gw_catalog_now(p->session->w->catalog);
+	struct cl_hold hold;
+
+	return cl_pending_any(c) &&
+		       cl_hold_read(p->arena, cl_find(c, CL_HOLD, table), &hold)
+		   ? hold.txn
+		   : 0;
+}
+
+static uint32_t
+other_holder_of(struct gw_portal *p, uint32_t table)
+{
+	uint32_t txn = holder_of(p, table);
+
+	return txn == gw_pending_view(p->session->pending)->txn ? 0 : txn;
+}
+
+static bool
+is_own(struct gw_portal *p, uint32_t table)
+{
+	return holder_of(p, table) && !other_holder_of(p, table);
+}
+
+/* ---- a plan that is older than its snapshot ---- */
+
+/* Makes the gateway's catalog at least as new as the snapshot. A round does
+ * not: the nodes that answer it may have a commit and lack its catalog. */
+static struct err *
+confirm_catalog(struct gw_portal *p)
+{
+	struct gw_snapshot *snap = p->snapshot;
+
+	if (snap->confirmed == snap->kept.stamp ||
+	    mutate("partitions_unconfirmed"))
+		return NULL;
+	if (!gw_catalog_confirm(p->session->w->catalog, p->stmt.deadline_us))
+		return gw_stmt_unreached(&p->stmt, p->arena,
+		    "The catalog leader did not confirm the table's "
+		    "partitions.");
+	snap->confirmed = snap->kept.stamp;
+	return NULL;
+}
+
+/* Whether another transaction has changed the table and is committing, perhaps
+ * below the snapshot. The statement then waits for it before it is retried. */
+static bool
+meets_commit(struct gw_portal *p, const struct cl_table *t)
+{
+	const struct cl_catalog *c = gw_catalog_now(p->session->w->catalog);
+	uint32_t txn = other_holder_of(p, t->id);
+	struct cl_pending record;
+
+	if (!txn || !cl_pending_read(cl_find(c, CL_PENDING, txn), &record) ||
+	    !record.committing)
+		return false;
+	gw_pending_view(p->session->pending)->blocker = txn;
+	return true;
+}
+
+static bool
+has_same_partitions(struct gw_portal *p, const struct cl_table *t)
+{
+	const struct cl_catalog *now = gw_txn_catalog(p->session);
+	const struct cl_table *top = cl_catalog_table(now, t->id);
+	struct tree was, is;
+
+	if (!top)
+		return false;
+	was = tree_of(p->arena, p->env.catalog, t);
+	is = tree_of(p->arena, now, top);
+	if (was.n != is.n)
+		return false;
+	for (uint32_t i = 0; i < is.n; i++)
+		if (was.tables[i]->id != is.tables[i]->id ||
+		    was.tables[i]->version != is.tables[i]->version ||
+		    meets_commit(p, is.tables[i]))
+			return false;
+	return true;
+}
+
+/* One transaction may move rows between tables and attach or detach them. A
+ * plan from before its commit would miss these rows, or read them twice, in a
+ * snapshot from after it. */
+static struct err *
+check_plan(struct gw_portal *p, const struct cl_table *t)
+{
+	struct gw_session *s = p->session;
+
+	if (!p->snapshot->kept.stamp)
+		TRY(gw_snapshot_take(p->snapshot, &p->stmt, p->arena, 0));
+	TRY(confirm_catalog(p));
+	if (gw_txn_catalog(s) == p->env.catalog &&
+	    !cl_pending_any(gw_catalog_now(s->w->catalog)))
+		return NULL;
+	if (mutate("old_partitions_read") || has_same_partitions(p, t))
+		return NULL;
+	p->stmt.stale = true;
+	return err_hint(ERR(p->arena, ERRCODE_SERIALIZATION_FAILURE,
+			    "the partitions of table \"%.*s\" were changed "
+			    "while the statement ran",
+			    STR_FMT(t->name)),
+	    "Retry the statement.");
+}
+
+/* ---- a snapshot that is older than its plan ---- */
+
+static struct err *
+too_old(struct arena *a, const struct cl_table *t)
+{
+	return err_hint(err_detail(ERR(a, ERRCODE_SNAPSHOT_TOO_OLD,
+				       "snapshot too old for table \"%.*s\"",
+				       STR_FMT(t->name)),
+			    "The table or its set of partitions was changed "
+			    "after the time of the snapshot."),
+	    "Retry the transaction, or read as of a later time.");
+}
+
+/* ATTACH, DETACH and DROP write the catalog row of the parent. */
+static struct err *
+check_past(struct gw_portal *p, const struct cl_table *t)
+{
+	struct tree tree = tree_of(p->arena, p->env.catalog, t);
+
+	for (uint32_t i = 0; i < tree.n; i++)
+		if (tree.tables[i]->partitioning.strategy &&
+		    cl_find(p->env.catalog, CL_TABLE, tree.tables[i]->id)
+			    ->stamp > p->snapshot->kept.stamp)
+			return too_old(p->arena, t);
+	return NULL;
+}
+
+/* A partition as a block has first read it. */
+struct place {
+	uint32_t id, oid, parent;
+	uint64_t version;
+	struct str bound;
+};
+
+struct places {
+	struct place *items;
+	uint32_t n;
+};
+
+static struct places *
+places_of(struct arena *a, struct tree tree)
+{
+	struct places *all = NEW(a, struct places);
+
+	all->items = NEW_N(a, struct place, tree.n);
+	for (uint32_t i = 1; i < tree.n; i++) {
+		const struct cl_table *t = tree.tables[i];
+
+		all->items[all->n++] = (struct place){t->id, cl_table_oid(t),
+		    t->partitioning.parent, t->version,
+		    arena_str(a, t->partitioning.bound->text)};
+	}
+	return all;
+}
+
+/* Whether a query of its root still finds the rows that a partition had. When
+ * the tree has `grown`, a default partition has a new version, and is skipped
+ * for the keys that it has lost. */
+static bool
+keeps_place(const struct cl_catalog *c, const struct place *was, bool grown)
+{
+	const struct cl_object *o = cl_relation_by_oid(c, was->oid);
+	const struct cl_table *t = o ? &o->u.table : NULL;
+
+	return t && t->partitioning.parent == was->parent &&
+	       str_eq(t->partitioning.bound->text, was->bound) &&
+	       (!grown || t->partitioning.strategy ||
+		   t->version == was->version);
+}
+
+/* As in PostgreSQL, a block uses the partitions of its first read of the table.
+ * No lock keeps others from changing them, so each later read compares them. */
+static struct err *
+check_repeatable(struct gw_portal *p, const struct cl_table *t)
+{
+	struct tree tree = tree_of(p->arena, p->env.catalog, t);
+	struct gw_snapshot *snap = p->snapshot;
+	uint32_t oid = cl_table_oid(t);
+	const struct places *first;
+
+	if (!snap->trees)
+		snap->trees = map_new(snap->arena);
+	first = map_get(snap->trees, MAP_KEY(&oid));
+	if (!first)
+		map_put(
+		    snap->trees, MAP_KEY(&oid), places_of(snap->arena, tree));
+	for (uint32_t i = 0; first && i < first->n; i++)
+		if (!keeps_place(p->env.catalog, &first->items[i],
+			tree.n - 1 > first->n) &&
+		    !is_own(p, first->items[i].id))
+			return too_old(p->arena, t);
+	return NULL;
+}
+
+struct err *
+gw_txn_snapshot_partitions(
+    struct gw_portal *p, const struct sql_prepared *query)
+{
+	const struct gw_snapshot *snap = p->snapshot;
+
+	for (const struct sql_need *n = query->needs; snap && n; n = n->next) {
+		const struct cl_table *t = partitioned_table(p, n);
+
+		if (t)
+			TRY(check_plan(p, t));
+		if (t && snap->lasting)
+			TRY((snap->travels ? check_past : check_repeatable)(
+			    p, t));
+	}
+	return NULL;
+}

@@ -1,0 +1,210 @@
+/* CREATE FUNCTION and CREATE PROCEDURE. */
+#include "gateway/commands/create.h"
+#include "gateway/commands/routine/routine.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/plpgsql/call.h"
+#include "gateway/settings/settings_checks.h"
+#include "sql/bind/stored.h"
+#include "sql/parse/lex.h"
+#include "sql/routine/call.h"
+
+static struct err *
+read_language(
+    struct gw_portal *p, const struct sql_routine *tree, struct cl_routine *f)
+{
+	const char *name = tree->language;
+
+	f->language = CL_LANGUAGE_SQL;
+	if (!name && !tree->standard_body)
+		return ERR(p->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
+		    "no language specified");
+	if (!name || strcmp(name, "sql") == 0)
+		return NULL;
+	f->language = CL_LANGUAGE_PLPGSQL;
+	if (strcmp(name, "plpgsql") == 0)
+		return NULL;
+	if (strcmp(name, "c") == 0 || strcmp(name, "internal") == 0)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "language \"%s\" is not supported", name);
+	return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
+	    "language \"%s\" does not exist", name);
+}
+
+/* ---- the body ---- */
+
+/* The end of the statement, from RETURN or BEGIN ATOMIC on. */
+static struct str
+standard_body(struct str text)
+{
+	struct sql_lexer x = {text, 0};
+	struct sql_token t;
+	bool past_args = false;
+	int depth = 0;
+
+	while ((t = sql_lex_next(&x)).kind != SQL_TOK_END) {
+		struct sql_lexer ahead = x;
+
+		depth += sql_token_is_char(text, t, '(') -
+			 sql_token_is_char(text, t, ')');
+		past_args |= depth > 0;
+		if (past_args && !depth &&
+		    (sql_token_is_word(text, t, "return") ||
+			(sql_token_is_word(text, t, "begin") &&
+			    sql_token_is_word(
+				text, sql_lex_next(&ahead), "atomic"))))
+			break;
+	}
+	return str_skip(text, t.start);
+}
+
+static int
+characters(const char *from, const char *to)
+{
+	int n = 0;
+
+	for (; from < to; from++)
+		n += (*from & 0xc0) != 0x80;
+	return n;
+}
+
+/* Turns a position in the body into one in the client's text. */
+static struct err *
+in_body(struct gw_portal *p, const struct cl_routine *f, struct err *e)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+	struct str text = stmt->text, body = f->body.text;
+	size_t at = text.len >= body.len ? text.len - body.len + 1 : 0;
+
+	if (!e || !e->position)
+		return e;
+	while (at && memcmp(text.p + at - 1, body.p, body.len) != 0)
+		at--;
+	e->position = at ? stmt->position + e->position - 1 +
+			       characters(text.p, text.p + at - 1)
+			 : 0;
+	return e;
+}
+
+static bool
+is_pseudo_type(uint32_t type)
+{
+	return type == EX_UNKNOWN || (ex_type_kind(type) == EX_KIND_BUILTIN &&
+					 ex_type(type)->category == 'P');
+}
+
+static struct err *
+check_sql_types(struct arena *a, const struct cl_routine *f)
+{
+	if (is_pseudo_type(f->returns) && f->returns != EX_RECORD &&
+	    f->returns != EX_VOID && !ex_type_is_polymorphic(f->returns))
+		return ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
+		    "SQL functions cannot return type %s",
+		    ex_type_format(a, f->returns, -1));
+	for (uint32_t i = 0; i < f->n_args; i++) {
+		uint32_t type = f->args[i].type;
+
+		if (!cl_arg_is_input(&f->args[i]) || !is_pseudo_type(type))
+			continue;
+		if (!ex_type_is_polymorphic(type))
+			return ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
+			    "SQL functions cannot have arguments of type %s",
+			    ex_type_format(a, type, -1));
+		if (f->standard_body)
+			return ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
+			    "SQL function with unquoted function body cannot "
+			    "have polymorphic arguments");
+	}
+	return NULL;
+}
+
+/* A standard body is bound now, and its names keep their meaning. */
+static struct err *
+bind_standard_body(struct gw_portal *p, struct cl_routine *f)
+{
+	const struct sql_env *env = sql_recording_env(p->arena, &p->env);
+	struct sql_stmt *stmts;
+	size_t n;
+
+	TRY(in_body(p, f, sql_body_parse(p->arena, f, &stmts, &n)));
+	for (size_t i = 0; i < n; i++)
+		if (stmts[i].kind > SQL_STMT_MERGE &&
+		    stmts[i].kind != SQL_STMT_UNSUPPORTED)
+			return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "%s is not yet supported in unquoted SQL function "
+			    "body",
+			    sql_tag(&stmts[i]));
+	TRY(in_body(p, f, sql_body_check(p->arena, env, f)));
+	f->body = sql_recorded(env, f->body.text);
+	return NULL;
+}
+
+static struct err *
+read_body(
+    struct gw_portal *p, const struct sql_routine *tree, struct cl_routine *f)
+{
+	bool sql = f->language == CL_LANGUAGE_SQL;
+
+	if (!tree->body == !tree->standard_body)
+		return ERR(p->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
+		    "%s function body specified",
+		    tree->body ? "duplicate" : "no");
+	if (tree->standard_body && !sql)
+		return ERR(p->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
+		    "inline SQL function body only valid for language SQL");
+	if (tree->two_bodies)
+		return ERR(p->arena, ERRCODE_INVALID_FUNCTION_DEFINITION,
+		    "only one AS item needed for language \"%s\"",
+		    tree->language);
+	f->standard_body = tree->standard_body;
+	f->body.text =
+	    tree->body ? str_c(tree->body) : standard_body(p->st->stmt->text);
+	if (sql)
+		TRY(check_sql_types(p->arena, f));
+	return f->standard_body ? bind_standard_body(p, f) : NULL;
+}
+
+/* Runs once the catalog has the routine, because the body may call it. */
+static struct err *
+check_body(
+    struct gw_portal *p, const struct sql_env *env, const struct cl_routine *f)
+{
+	struct gw_session *s = p->session;
+	const char *wanted =
+	    gw_setting_get(s->settings, "check_function_bodies");
+	struct sql_stmt *stmts;
+	size_t n;
+
+	if (f->language == CL_LANGUAGE_PLPGSQL)
+		return gw_pl_check(s, p->arena, f);
+	if (strcmp(wanted, "on") != 0 || f->standard_body)
+		return NULL;
+	TRY(gw_check_body_quotes(s->settings, p->arena, f->body.text));
+	/* The SET clauses may change what the body's names mean. */
+	return in_body(p, f,
+	    f->settings.len ? sql_parse(p->arena, f->body.text, &stmts, &n)
+			    : sql_body_check(p->arena, env, f));
+}
+
+struct err *
+gw_util_create_routine(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_routine *tree = p->st->stmt->u.routine;
+	const struct sql_signature *sig = tree->signatures;
+	struct cl_routine f = {.owner = s->role,
+	    .name = str_c(sig->name.name),
+	    .form =
+		tree->word == SQL_WORD_PROCEDURE ? CL_PROCEDURE : CL_FUNCTION,
+	    .volatility = CL_VOLATILE};
+
+	if (tree->word == SQL_WORD_AGGREGATE)
+		return gw_create_aggregate(s, p);
+	TRY(gw_creation_schema(p, &sig->name, false, &f.schema));
+	TRY(read_language(p, tree, &f));
+	if (f.language == CL_LANGUAGE_SQL)
+		TRY(gw_locks_require(&p->stmt, p->arena, "LANGUAGE sql"));
+	TRY(gw_routine_read_args(p, sig, &f));
+	TRY(gw_routine_read_result(p, tree->returns, &f));
+	TRY(gw_routine_read_options(p, tree, &f));
+	TRY(read_body(p, tree, &f));
+	return gw_routine_store(p, &f, tree->replace, check_body);
+}

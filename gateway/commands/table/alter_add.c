@@ -1,0 +1,186 @@
+/* ADD COLUMN. Existing rows get a constant default as the column's missing
+ * value, without being written. Any other value needs a table rewrite. */
+#include "expr/table.h"
+#include "gateway/commands/table/alter.h"
+#include "sql/bind/user_type.h"
+#include "sql/define/column_expr.h"
+
+#define MISSING_MAX 2048u /* bytes */
+
+struct adding {
+	struct gw_column_spec spec;
+	bool rewrite; /* each row gets a value of its own, or must be checked */
+	bool skipped;
+	struct gw_reshaping *stored; /* values of the row type, or NULL */
+};
+
+static bool
+has_constraints(const struct cl_catalog *c, uint32_t domain)
+{
+	const struct cl_object *o;
+
+	for (; (o = sql_type_object(c, domain)); domain = o->u.type.base.domain)
+		if (o->u.type.n_checks ||
+		    o->u.type.base.flags & CL_COL_NOT_NULL)
+			return true;
+	return false;
+}
+
+static struct err *
+set_missing(struct gw_edit *e, struct cl_column *c, bool *rewrite)
+{
+	const struct ex_ctx ctx = {.arena = e->a, .env = e->env.ex};
+	struct expr *value;
+	struct val v;
+
+	TRY(sql_default_expr(e->a, &e->env, c, &value, rewrite));
+	*rewrite |= has_constraints(e->env.catalog, c->domain);
+	if (*rewrite || !value)
+		return NULL;
+	TRY(ex_eval(&ctx, value, &v));
+	c->missing = ex_table_missing(e->a, v);
+	/* Every snapshot of the catalog holds the value. */
+	*rewrite = c->missing.len > MISSING_MAX;
+	if (*rewrite)
+		c->missing = STR_NONE;
+	return NULL;
+}
+
+static struct err *
+define_value(struct gw_edit *e, struct adding *x, struct cl_column *c)
+{
+	struct cl_stored_sql *generated = NEW(e->a, struct cl_stored_sql);
+
+	x->rewrite = true;
+	if (x->spec.sequence)
+		return gw_edit_add_sequence(e, c, x->spec.sequence);
+	if (!x->spec.generated) {
+		gw_edit_need_sequences(e, c);
+		return set_missing(e, c, &x->rewrite);
+	}
+	c->generated = generated;
+	return gw_without_position(sql_generated_define(
+	    e->a, &e->env, e->table, c, x->spec.generated, generated));
+}
+
+/* Stored values of the table's row type can gain only a NULL field. */
+static struct err *
+plan_row_type(struct gw_edit *e, struct adding *x, const struct cl_column *c)
+{
+	const struct cl_object *old =
+	    cl_find(e->ch->catalog, CL_TABLE, e->table->id);
+
+	if (x->rewrite || c->missing.len)
+		TRY(gw_row_type_unstored(e->a, e->ch->catalog, old));
+	TRY(gw_reshape_plan(e->ch, &e->env, old, e->table, &x->stored));
+	return x->stored ? gw_alter_atomic(e->run) : NULL;
+}
+
+static struct err *
+append_column(struct gw_edit *e)
+{
+	struct adding *x = e->arg;
+	struct cl_table *t = e->table;
+	struct cl_column *c = &e->columns[t->n_columns];
+	struct err *taken = gw_edit_claim_name(e, e->cmd->name);
+
+	x->skipped = taken && e->cmd->if_exists &&
+		     cl_table_column(t, str_c(e->cmd->name));
+	if (x->skipped)
+		return gw_edit_skip(e, ERRCODE_DUPLICATE_COLUMN, taken);
+	TRY(taken);
+	if (t->next_column > CL_COLUMNS_MAX)
+		return ERR(e->a, ERRCODE_TOO_MANY_COLUMNS,
+		    "tables can have at most %d columns", CL_COLUMNS_MAX);
+	*c = x->spec.column;
+	c->id = t->next_column++;
+	t->n_columns++;
+	TRY(gw_check_not_recursive(e->a, e->ch->catalog, t->id, c));
+	TRY(define_value(e, x, c));
+	return plan_row_type(e, x, c);
+}
+
+static struct err *
+fill_rows(struct gw_alter_run *x, const char *name)
+{
+	const struct cl_column *c;
+	struct expr *value;
+	bool is_volatile;
+
+	TRY(gw_alter_rewrite(x));
+	c = cl_table_column(x->t, str_c(name));
+	if (c->generated) {
+		TRY(sql_generated_bind(x->a, &x->p->env, x->t, c, &value));
+		gw_rewrite_generated(x->rewrite, c, value);
+		return NULL;
+	}
+	TRY(sql_default_expr(x->a, &x->p->env, c, &value, &is_volatile));
+	gw_rewrite_column(
+	    x->rewrite, c, value ? value : ex_const(x->a, val_null(c->type)));
+	return NULL;
+}
+
+/* Leaves the column's keys and checks to the passes that add constraints. */
+static void
+append_constraints(struct gw_alter_run *x, const struct sql_column_def *d)
+{
+	for (uint32_t i = 0; i < d->constraints.n; i++) {
+		struct sql_constraint *c;
+		struct sql_alter_cmd *cmd;
+
+		if (gw_is_column_property(&d->constraints.items[i]))
+			continue;
+		c = arena_dup(x->a, &d->constraints.items[i], sizeof *c);
+		c->columns = NEW(x->a, const char *);
+		c->columns[0] = d->name;
+		c->n_columns = 1;
+		cmd = NEW(x->a, struct sql_alter_cmd);
+		*cmd = (struct sql_alter_cmd){.kind = SQL_ALTER_ADD_CONSTRAINT,
+		    .position = c->position,
+		    .constraint = c};
+		gw_alter_append(x, cmd);
+	}
+}
+
+/* Whether one catalog change is certain to complete the sub-command. */
+static bool
+is_single_step(struct gw_alter_run *x, const struct sql_column_def *d,
+    const struct gw_column_spec *spec)
+{
+	const struct cl_column *c = &spec->column;
+	struct expr *value;
+	bool is_volatile;
+
+	for (uint32_t i = 0; i < d->constraints.n; i++)
+		if (!gw_is_column_property(&d->constraints.items[i]))
+			return false;
+	return !spec->sequence && !spec->generated && !c->domain &&
+	       !(c->flags & CL_COL_NOT_NULL) &&
+	       !sql_default_expr(x->a, &x->p->env, c, &value, &is_volatile) &&
+	       !value;
+}
+
+struct err *
+gw_alter_add_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	struct adding add = {.skipped = false};
+	const struct cl_column *c;
+
+	TRY(gw_column_read(x->p, x->t, cmd->column, &add.spec));
+	if (!is_single_step(x, cmd->column, &add.spec))
+		TRY(gw_alter_atomic(x));
+	TRY(gw_alter_edit(x, cmd, append_column, &add));
+	if (add.skipped)
+		return NULL;
+	if (add.stored) {
+		TRY(gw_reshape_run(x->p, add.stored));
+		TRY(gw_alter_refresh(x, x->t->id));
+	}
+	append_constraints(x, cmd->column);
+	if (add.rewrite)
+		return fill_rows(x, cmd->name);
+	c = cl_table_column(x->t, str_c(cmd->name));
+	if (c && c->flags & CL_COL_NOT_NULL && !c->missing.len)
+		return gw_alter_check_not_null(x, cmd->name);
+	return NULL;
+}

@@ -1,0 +1,218 @@
+/* DROP COLUMN, and changes to a column's default and NOT NULL. */
+#include "cluster/oid.h"
+#include "gateway/commands/table/alter.h"
+#include "gateway/schema/checks.h"
+#include "gateway/schema/depend_drop.h"
+#include "sql/bind/check.h"
+#include "sql/bind/modify/series_rules.h"
+#include "sql/define/column_expr.h"
+
+/* ---- DROP COLUMN ---- */
+
+static struct err *
+drop_column(struct gw_edit *e)
+{
+	const struct cl_column *c =
+	    cl_table_column(e->table, str_c(e->cmd->name));
+	const struct gw_drop how = {
+	    .env = &e->env, .cascade = e->cmd->cascade, .notice = &e->notice};
+	struct err *missing;
+
+	if (c)
+		return gw_drop_column(e->ch, e->table, c->id, &how);
+	missing = gw_column_missing(e->a, e->table->name, e->cmd->name, "drop");
+	if (!e->cmd->if_exists || !err_is(missing, ERRCODE_UNDEFINED_COLUMN))
+		return missing;
+	return gw_edit_skip(e, ERRCODE_SUCCESSFUL_COMPLETION, missing);
+}
+
+/* Whether the column, or one that is generated from it, is in the key by which
+ * the rows are stored. */
+static bool
+takes_key_along(struct gw_alter_run *x, const struct cl_column *c)
+{
+	for (uint32_t i = 0; i < x->t->n_pkey_include; i++)
+		if (x->t->pkey_include[i] == c->id)
+			return true;
+	for (uint32_t i = 0; i < x->t->n_pkey; i++) {
+		const struct cl_column *key =
+		    cl_table_column_id(x->t, x->t->pkey[i]);
+
+		if (key == c || sql_generated_reads(x->a, key, c->name))
+			return true;
+	}
+	return false;
+}
+
+/* Reports what depends on the column before a rewrite drops the key, which
+ * would name the key instead. */
+static struct err *
+check_dependents(struct gw_edit *e)
+{
+	e->table->n_pkey = e->table->n_distribute = 0;
+	TRY(drop_column(e));
+	e->unchanged = true;
+	e->notice = NULL;
+	return NULL;
+}
+
+struct err *
+gw_alter_drop_column(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	const struct cl_column *c = cl_table_column(x->t, str_c(cmd->name));
+
+	if (c && takes_key_along(x, c)) {
+		TRY(sql_series_refuse(
+		    x->a, x->t, "dropping a column of the key"));
+		TRY(gw_alter_edit(x, cmd, check_dependents, NULL));
+		TRY(gw_alter_atomic(x));
+		TRY(gw_alter_rewrite(x));
+		gw_rewrite_drop_key(x->rewrite, cmd->cascade);
+	}
+	return gw_alter_edit(x, cmd, drop_column, NULL);
+}
+
+/* ---- defaults ---- */
+
+static struct err *
+column_is(struct gw_edit *e, const char *sqlstate, const char *what)
+{
+	return gw_column_error(
+	    e->a, sqlstate, e->table->name, e->cmd->name, what);
+}
+
+void
+gw_edit_need_sequences(struct gw_edit *e, const struct cl_column *c)
+{
+	size_t at = 0;
+	uint32_t oid;
+
+	while ((oid = sql_default_next_sequence(c->default_sql, &at))) {
+		const struct cl_object *o =
+		    cl_relation_by_oid(e->ch->catalog, oid);
+
+		if (o && o->kind == CL_SEQUENCE)
+			cl_ddl_require(e->ch->ddl, CL_SEQUENCE, o->id);
+	}
+}
+
+static struct err *
+change_default(struct gw_edit *e)
+{
+	const struct sql_expr *value = e->cmd->expr;
+	struct cl_column *c = e->column;
+	struct sql_pinned pinned;
+
+	if (gw_is_identity(c) || c->generated) {
+		struct err *r = column_is(e, ERRCODE_SYNTAX_ERROR,
+		    c->generated ? "is a generated column"
+				 : "is an identity column");
+
+		return value ? r
+			     : err_hint(r,
+				   "Use ALTER TABLE ... ALTER COLUMN ... DROP "
+				   "%s instead.",
+				   c->generated ? "EXPRESSION" : "IDENTITY");
+	}
+	e->unchanged = !value && !c->default_sql.len;
+	c->default_sql = STR_NONE;
+	c->n_default_types = 0;
+	if (!value)
+		return NULL;
+	TRY(gw_without_position(
+	    sql_default_define(e->a, &e->env, value, c, &pinned)));
+	gw_edit_need_sequences(e, c);
+	return NULL;
+}
+
+struct err *
+gw_alter_default(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	return gw_alter_edit_column(x, cmd, change_default, NULL);
+}
+
+static struct err *
+drop_expression(struct gw_edit *e)
+{
+	struct err *r;
+
+	if (e->column->generated) {
+		e->column->generated = NULL;
+		return NULL;
+	}
+	r = column_is(e, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "is not a stored generated column");
+	return e->cmd->if_exists
+		   ? gw_edit_skip(e, ERRCODE_SUCCESSFUL_COMPLETION, r)
+		   : r;
+}
+
+struct err *
+gw_alter_drop_expression(
+    struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	return gw_alter_edit_column(x, cmd, drop_expression, NULL);
+}
+
+/* ---- NOT NULL ---- */
+
+struct err *
+gw_alter_check_not_null(struct gw_alter_run *x, const char *column)
+{
+	const struct sql_validation v = {
+	    .table = x->t, .column = cl_table_column(x->t, str_c(column))};
+	struct err *e;
+	bool violated;
+
+	ASSERT(v.column);
+	TRY(gw_validate_rows(&x->p->stmt, x->a, &x->p->env, &v, &violated));
+	if (!violated)
+		return NULL;
+	e = gw_column_error(x->a, ERRCODE_NOT_NULL_VIOLATION, x->t->name,
+	    column, "contains null values");
+	e->table = arena_cstr(x->a, x->t->name);
+	e->column = column;
+	return e;
+}
+
+static struct err *
+set_not_null(struct gw_edit *e)
+{
+	*(bool *)e->arg = e->unchanged = e->column->flags & CL_COL_NOT_NULL;
+	e->column->flags |= CL_COL_NOT_NULL;
+	return NULL;
+}
+
+struct err *
+gw_alter_set_not_null(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	bool already;
+
+	TRY(gw_alter_atomic(x));
+	TRY(gw_alter_edit_column(x, cmd, set_not_null, &already));
+	return already ? NULL : gw_alter_check_not_null(x, cmd->name);
+}
+
+static struct err *
+drop_not_null(struct gw_edit *e)
+{
+	struct cl_primary key;
+
+	if (gw_is_identity(e->column))
+		return column_is(
+		    e, ERRCODE_SYNTAX_ERROR, "is an identity column");
+	(void)cl_table_primary(e->ch->catalog, e->table, &key);
+	for (uint32_t i = 0; i < key.n; i++)
+		if (key.columns[i] == e->column->id)
+			return ERR(e->a, ERRCODE_INVALID_TABLE_DEFINITION,
+			    "column \"%s\" is in a primary key", e->cmd->name);
+	e->unchanged = !(e->column->flags & CL_COL_NOT_NULL);
+	e->column->flags &= ~CL_COL_NOT_NULL;
+	return NULL;
+}
+
+struct err *
+gw_alter_drop_not_null(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	return gw_alter_edit_column(x, cmd, drop_not_null, NULL);
+}

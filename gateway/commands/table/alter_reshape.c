@@ -1,0 +1,253 @@
+/* Stored records list their fields by position. When a row type gains or loses
+ * a field, every table that stores its values is rewritten. */
+#include "expr/array/array.h"
+#include "expr/func.h"
+#include "expr/record/record.h"
+#include "gateway/commands/table/alter.h"
+#include "gateway/schema/depend.h"
+#include "sql/bind/user_type.h"
+
+#define NEW_FIELD UINT32_MAX
+
+/* ---- values ---- */
+
+struct gw_reshaping {
+	struct ex_func func; /* first: a call finds the rest through it */
+	uint32_t type;
+	/* For each field: its position in old values or NEW_FIELD, and its
+	 * type. */
+	uint32_t n, *source, *types;
+	struct stored *columns;
+	uint32_t n_columns, cap;
+};
+
+struct stored {
+	uint32_t table, column;
+};
+
+static struct err *reshape(
+    struct arena *a, const struct gw_reshaping *r, struct val *v);
+
+static struct err *
+reshape_array(struct arena *a, const struct gw_reshaping *r, struct val *v)
+{
+	struct ex_array old = ex_array_open(*v);
+	struct ex_array_builder b;
+	struct val item;
+
+	ex_array_begin(&b, a, old.elem);
+	while (ex_array_next(&old, &item)) {
+		TRY(reshape(a, r, &item));
+		TRY(ex_array_add(&b, item));
+	}
+	return ex_array_finish(&b, a, &old.dims, v);
+}
+
+/* The recursion is bounded by the nesting limit of values. */
+static struct err *
+reshape(struct arena *a, const struct gw_reshaping *r, struct val *v)
+{
+	struct val *old, *fields;
+	uint32_t n;
+
+	if (v->null || ex_type_kind(v->type) == EX_KIND_BUILTIN)
+		return NULL;
+	if (ex_type_elem(v->type))
+		return reshape_array(a, r, v);
+	if (!ex_type_is_record(v->type))
+		return NULL;
+	old = ex_record_values(a, *v, &n);
+	if (v->type != r->type) {
+		for (uint32_t i = 0; i < n; i++)
+			TRY(reshape(a, r, &old[i]));
+		return ex_record_make(a, v->type, NULL, old, n, v);
+	}
+	fields = NEW_N(a, struct val, r->n + 1);
+	for (uint32_t i = 0; i < r->n; i++)
+		fields[i] = r->source[i] < n ? old[r->source[i]]
+					     : val_null(r->types[i]);
+	return ex_record_make(a, v->type, NULL, fields, r->n, v);
+}
+
+static struct err *
+reshape_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
+    struct val *out)
+{
+	(void)n;
+	*out = args[0];
+	return reshape(
+	    ctx->arena, (const struct gw_reshaping *)ctx->call->u.func, out);
+}
+
+/* ---- what stores them ---- */
+
+static struct err *
+used_by(struct gw_change *ch, const struct cl_object *o,
+    const struct cl_object *user)
+{
+	return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "cannot alter %s %s because the definition of %s %s uses its "
+	    "fields",
+	    cl_kind_name(o->kind),
+	    sql_object_name(ch->own, ch->catalog, NULL, o),
+	    cl_kind_name(user->kind),
+	    sql_object_name(ch->own, ch->catalog, NULL, user));
+}
+
+/* Returns an object whose SQL text or keys rest on the fields of the values in
+ * a column, or NULL. */
+static const struct cl_object *
+column_reader(struct gw_change *ch, const struct gw_dependencies *all,
+    const struct sql_env *env, const struct gw_dependency *column)
+{
+	const struct cl_column *c =
+	    &column->object->u.table.columns[column->index];
+	struct gw_dependencies users =
+	    gw_column_users(ch->own, all, env, column->object, column->index);
+
+	if (c->default_sql.len || c->generated)
+		return column->object;
+	for (uint32_t i = 0; i < users.n; i++) {
+		const struct cl_object *o = users.items[i].object;
+
+		if (o->kind != CL_INDEX || o->u.index.n_inputs)
+			return o;
+	}
+	return NULL;
+}
+
+/* Returns the object that prevents a change because of this use of a type. */
+static const struct cl_object *
+obstacle(struct gw_change *ch, const struct gw_dependencies *all,
+    const struct sql_env *env, const struct gw_dependency *d)
+{
+	const struct cl_type *type = &d->object->u.type;
+
+	if (d->object->kind == CL_TABLE && d->part == GW_COLUMN)
+		return column_reader(ch, all, env, d);
+	if (d->object->kind == CL_TYPE && type->form != CL_RANGE &&
+	    !type->n_checks && !type->base.default_sql.len)
+		return NULL;
+	return d->object;
+}
+
+static void
+note_column(
+    struct gw_reshaping *r, struct arena *a, const struct gw_dependency *d)
+{
+	r->columns = arena_more(
+	    a, r->columns, r->n_columns, &r->cap, sizeof *r->columns);
+	r->columns[r->n_columns++] = (struct stored){
+	    d->object->id, d->object->u.table.columns[d->index].id};
+}
+
+static struct err *
+find_columns(struct gw_change *ch, const struct sql_env *env,
+    const struct cl_object *o, struct gw_reshaping *r)
+{
+	struct gw_dependencies all = gw_dependencies_of(ch->own, ch->catalog);
+	uint32_t *pending = NEW_N(ch->own, uint32_t, all.n + 1), n = 1;
+	struct map *seen = map_new(ch->own);
+
+	for (pending[0] = o->id; n;) {
+		uint32_t id = pending[--n];
+
+		for (uint32_t i = gw_dependencies_on(&all, id);
+		     i < all.n && all.items[i].on->id == id; i++) {
+			const struct gw_dependency *d = &all.items[i];
+			const struct cl_object *user;
+
+			/* A view's whole row follows its table by itself. */
+			if (!gw_stores_type(d) ||
+			    (o->kind == CL_TABLE && id == o->id &&
+				d->object->kind == CL_VIEW))
+				continue;
+			user = obstacle(ch, &all, env, d);
+			if (user)
+				return used_by(ch, o, user);
+			if (d->object->kind == CL_TABLE)
+				note_column(r, ch->arena, d);
+			if (!map_get(seen, MAP_KEY(&d->object->id)))
+				pending[n++] = d->object->id;
+			map_put(seen, MAP_KEY(&d->object->id), seen);
+		}
+	}
+	return NULL;
+}
+
+struct err *
+gw_reshape_plan(struct gw_change *ch, const struct sql_env *env,
+    const struct cl_object *o, const struct cl_table *after,
+    struct gw_reshaping **out)
+{
+	bool table = o->kind == CL_TABLE;
+	const struct cl_column *old =
+	    table ? o->u.table.columns : o->u.type.fields;
+	uint32_t n_old = table ? o->u.table.n_columns : o->u.type.n_fields,
+		 position = 0;
+	struct gw_reshaping *r = NEW(ch->arena, struct gw_reshaping);
+
+	*out = NULL;
+	*r = (struct gw_reshaping){.func = {.name = "reshape",
+				       .ret = EX_ANY,
+				       .n_args = 1,
+				       .strict = true,
+				       .volatility = EX_VOLATILE,
+				       .args = {EX_ANY},
+				       .fn = reshape_ev,
+				       .wants_call = true},
+	    .type = sql_type_oid(o),
+	    .source = NEW_N(ch->arena, uint32_t, after->n_columns + 1),
+	    .types = NEW_N(ch->arena, uint32_t, after->n_columns + 1)};
+	for (uint32_t i = 0; i < after->n_columns; i++) {
+		if (sql_column_visible(&after->columns[i])) {
+			r->source[r->n] = i < n_old ? position : NEW_FIELD;
+			r->types[r->n++] = after->columns[i].type;
+		}
+		position += i < n_old && sql_column_visible(&old[i]);
+	}
+	TRY(find_columns(ch, env, o, r));
+	if (r->n_columns)
+		*out = r;
+	return NULL;
+}
+
+/* ---- the rewrites ---- */
+
+static struct err *
+rewrite_table(struct gw_portal *p, struct gw_reshaping *r, uint32_t id)
+{
+	struct gw_alter_run x = {.p = p, .a = p->arena};
+
+	TRY(gw_alter_refresh(&x, id));
+	TRY(gw_alter_rewrite(&x));
+	for (struct stored *s = r->columns; s < r->columns + r->n_columns;
+	     s++) {
+		const struct cl_column *old;
+		struct cl_column *def;
+		struct expr **arg, *value;
+
+		if (s->table != id)
+			continue;
+		s->table = 0;
+		old = cl_table_column_id(x.t, s->column);
+		def = arena_dup(x.a, old, sizeof *old);
+		def->missing = STR_NONE;
+		arg = NEW(x.a, struct expr *);
+		*arg = ex_column(x.a, (uint32_t)(old - x.t->columns), old->type,
+		    old->typmod);
+		value = ex_call(x.a, &r->func, arg, 1);
+		value->type = old->type;
+		gw_rewrite_column(x.rewrite, def, value);
+	}
+	return gw_alter_flush(&x);
+}
+
+struct err *
+gw_reshape_run(struct gw_portal *p, struct gw_reshaping *r)
+{
+	for (uint32_t i = 0; r && i < r->n_columns; i++)
+		if (r->columns[i].table)
+			TRY(rewrite_table(p, r, r->columns[i].table));
+	return NULL;
+}

@@ -1,0 +1,668 @@
+/* Foreign keys in the catalog: finding the key that one refers to, and the
+ * sub-commands of ALTER TABLE. */
+#include "expr/index.h"
+#include "expr/table.h"
+#include "gateway/commands/table/ddl_alter.h"
+#include "gateway/kv/source.h"
+#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/pending.h"
+#include "gateway/txn/temp.h"
+#include "gateway/worker/worker.h"
+#include "sql/access/need.h"
+#include "sql/bind/modify/series_rules.h"
+#include "sql/constraint/foreign.h"
+
+struct making {
+	struct gw_change *ch;
+	struct cl_table *t; /* the child, as it is to be */
+	const struct gw_foreign_make *m;
+	const struct gw_foreign_def *def;
+	const struct cl_table *parent;
+	struct cl_foreign *f;
+	uint32_t *columns, *refs, *set;
+	bool unindexed; /* no index would find children */
+};
+
+/* ---- columns ---- */
+
+static struct err *
+find_columns(struct making *x, const struct cl_table *t,
+    const struct str *names, uint32_t n, uint32_t *ids)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_column *c = cl_table_column(t, names[i]);
+
+		if (!c)
+			return ERR(x->ch->arena, ERRCODE_UNDEFINED_COLUMN,
+			    "column \"%.*s\" referenced in foreign key "
+			    "constraint does not exist",
+			    STR_FMT(names[i]));
+		ids[i] = c->id;
+	}
+	return NULL;
+}
+
+static bool
+same_set(const uint32_t *x, uint32_t n, const uint32_t *y, uint32_t n_y)
+{
+	return n == n_y && sql_foreign_fits(x, n, y, n_y) &&
+	       sql_foreign_fits(y, n, x, n);
+}
+
+static bool
+stays(const struct making *x, const struct cl_index *i)
+{
+	return !gw_alter_drops(x->m->list, x->m->n, i);
+}
+
+/* May a foreign key refer to the index? */
+static bool
+is_key(const struct cl_index *i, const struct making *x)
+{
+	uint32_t ids[CL_INDEX_COLUMNS_MAX];
+
+	if (!i->unique || i->state != CL_INDEX_PUBLIC || i->where.len)
+		return false;
+	for (uint32_t k = 0; k < i->n_columns; k++)
+		ids[k] = i->columns[k].column;
+	return same_set(x->refs, x->def->n_refs, ids, i->n_columns);
+}
+
+static struct err *
+deferrable_key(const struct making *x, const char *kind)
+{
+	return ERR(x->ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "cannot use a deferrable %s for referenced table \"%.*s\"", kind,
+	    STR_FMT(x->parent->name));
+}
+
+static struct err *
+find_key(struct making *x)
+{
+	const struct cl_table *p = x->parent;
+	const struct cl_index *i;
+	bool deferrable = false;
+	size_t at = 0;
+
+	if (same_set(x->refs, x->def->n_refs, p->pkey, p->n_pkey))
+		return NULL;
+	while ((i = cl_index_each(x->ch->catalog, p->id, &at)))
+		if (is_key(i, x) && stays(x, i)) {
+			x->f->key = i->id;
+			if (!i->deferrable)
+				return NULL;
+			deferrable = true;
+		}
+	if (deferrable)
+		return deferrable_key(x, "unique constraint");
+	return ERR(x->ch->arena, ERRCODE_INVALID_FOREIGN_KEY,
+	    "there is no unique constraint matching given keys for referenced "
+	    "table \"%.*s\"",
+	    STR_FMT(p->name));
+}
+
+static struct err *
+find_refs(struct making *x)
+{
+	const struct gw_foreign_def *d = x->def;
+	const struct cl_table *p = x->parent;
+	struct arena *a = x->ch->arena;
+	struct cl_primary key;
+
+	if (!cl_table_primary(x->ch->catalog, p, &key) && !d->n_refs)
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+		    "there is no primary key for referenced table \"%.*s\"",
+		    STR_FMT(p->name));
+	if (!d->n_refs && key.index && key.index->deferrable)
+		return deferrable_key(x, "primary key");
+	if ((d->n_refs ? d->n_refs : key.n) != d->n_columns)
+		return ERR(a, ERRCODE_INVALID_FOREIGN_KEY,
+		    "number of referencing and referenced columns for foreign "
+		    "key disagree");
+	if (!d->n_refs) {
+		memcpy(x->refs, key.columns, key.n * sizeof *x->refs);
+		x->f->key = key.index ? key.index->id : 0;
+		return NULL;
+	}
+	TRY(find_columns(x, p, d->refs, d->n_refs, x->refs));
+	for (uint32_t i = 0; i < d->n_refs; i++)
+		for (uint32_t k = 0; k < i; k++)
+			if (x->refs[i] == x->refs[k])
+				return ERR(a, ERRCODE_INVALID_FOREIGN_KEY,
+				    "foreign key referenced-columns list must "
+				    "not contain duplicates");
+	return find_key(x);
+}
+
+/* A table that is being created is not in the catalog yet. */
+static struct err *
+check_privilege(const struct making *x)
+{
+	const struct sql_env env = {
+	    .catalog = x->ch->catalog, .role = x->ch->stmt->as_role};
+
+	if (!cl_find(env.catalog, CL_TABLE, x->parent->id))
+		return NULL;
+	return sql_require_columns(x->ch->arena, &env, x->parent->id, x->refs,
+	    x->def->n_columns, CL_REFERENCES);
+}
+
+static bool
+has_one_type(const struct cl_column *c)
+{
+	return c->type != EX_UNKNOWN && !(c->flags & CL_COL_MIXED);
+}
+
+static enum sql_comparable
+comparable(const struct making *x, const struct cl_column *child,
+    const struct cl_column *parent)
+{
+	if (!x->t->open && !x->parent->open)
+		return sql_foreign_types(child->type, parent->type);
+	return has_one_type(child) && has_one_type(parent) &&
+		       !sql_foreign_same_tag(child->type, parent->type)
+		   ? SQL_INCOMPARABLE
+		   : SQL_ONE_TO_ONE;
+}
+
+/* An open table gets the referencing columns that nothing has written yet.
+ * They take the parent's types, which decide how literals are read. */
+static struct err *
+register_columns(struct making *x)
+{
+	struct cl_table *t = x->t;
+	const struct cl_object *old = cl_ddl_find(x->ch->ddl, CL_TABLE, t->id);
+	struct cl_column *all = NEW_N(
+	    x->ch->own, struct cl_column, t->n_columns + x->def->n_columns);
+	struct cl_object o = *old;
+
+	memcpy(all, t->columns, t->n_columns * sizeof *all);
+	t->columns = all;
+	for (uint32_t i = 0; i < x->def->n_columns; i++) {
+		const struct cl_column *r =
+		    cl_table_column_id(x->parent, x->refs[i]);
+		struct cl_column *c = all;
+
+		while (c < all + t->n_columns &&
+		       (c->flags & CL_COL_DROPPED ||
+			   !str_eq(c->name, x->def->columns[i])))
+			c++;
+		if (c == all + t->n_columns && t->next_column > CL_COLUMNS_MAX)
+			return ERR(x->ch->arena, ERRCODE_TOO_MANY_COLUMNS,
+			    "tables can have at most %d columns",
+			    CL_COLUMNS_MAX);
+		if (c == all + t->n_columns)
+			all[t->n_columns++] =
+			    (struct cl_column){.id = t->next_column++,
+				.name = x->def->columns[i],
+				.type = EX_UNKNOWN,
+				.typmod = -1};
+		if (c->flags & CL_COL_HIDDEN)
+			c->type = EX_UNKNOWN;
+		c->flags &= ~CL_COL_HIDDEN;
+		if (c->type == EX_UNKNOWN && has_one_type(r))
+			c->type = ex_type_of_tag(ex_type(r->type)->tag);
+	}
+	o.u.table = *t;
+	cl_ddl_replace(x->ch->ddl, &o);
+	return NULL;
+}
+
+/* No action may write to a generated column. */
+static struct err *
+check_generated(struct making *x)
+{
+	const struct gw_foreign_def *d = x->def;
+	bool update = d->on_update >= CL_CASCADE;
+
+	for (uint32_t i = 0; i < d->n_columns; i++)
+		if (cl_table_column_id(x->t, x->columns[i])->generated &&
+		    (update || d->on_delete >= CL_SET_NULL))
+			return ERR(x->ch->arena, ERRCODE_SYNTAX_ERROR,
+			    "invalid ON %s action for foreign key constraint "
+			    "containing generated column",
+			    update ? "UPDATE" : "DELETE");
+	return NULL;
+}
+
+static struct err *
+check_types(struct making *x)
+{
+	for (uint32_t i = 0; i < x->def->n_columns; i++) {
+		const struct cl_column *c =
+		    cl_table_column_id(x->t, x->columns[i]);
+		const struct cl_column *r =
+		    cl_table_column_id(x->parent, x->refs[i]);
+		struct arena *a = x->ch->arena;
+		enum sql_comparable types;
+
+		TRY(ex_table_check_open_key(a, x->t, r->type));
+		TRY(ex_table_check_open_key(a, x->parent, c->type));
+		types = comparable(x, c, r);
+		x->unindexed |= types == SQL_MANY_TO_ONE;
+		if (types != SQL_INCOMPARABLE)
+			continue;
+		return err_detail(
+		    ERR(a, ERRCODE_DATATYPE_MISMATCH,
+			"foreign key constraint \"%.*s\" cannot be implemented",
+			STR_FMT(x->f->name)),
+		    "Key columns \"%.*s\" and \"%.*s\" are of incompatible "
+		    "types: %s and %s.",
+		    STR_FMT(c->name), STR_FMT(r->name),
+		    ex_type_format(a, c->type, -1),
+		    ex_type_format(a, r->type, -1));
+	}
+	return NULL;
+}
+
+static struct err *
+find_set(struct making *x)
+{
+	const struct gw_foreign_def *d = x->def;
+
+	TRY(find_columns(x, x->t, d->set, d->n_set, x->set));
+	for (uint32_t i = 0; i < d->n_set; i++) {
+		bool is_part = false;
+
+		for (uint32_t k = 0; k < d->n_columns; k++)
+			is_part |= x->columns[k] == x->set[i];
+		if (!is_part)
+			return ERR(x->ch->arena,
+			    ERRCODE_INVALID_COLUMN_REFERENCE,
+			    "column \"%.*s\" referenced in ON DELETE SET "
+			    "action must be part of foreign key",
+			    STR_FMT(d->set[i]));
+	}
+	/* A column that is named twice counts once. */
+	x->f->n_set = 0;
+	for (uint32_t i = 0; i < d->n_set; i++) {
+		uint32_t k = 0;
+
+		while (x->set[k] != x->set[i])
+			k++;
+		if (k >= x->f->n_set)
+			x->set[x->f->n_set++] = x->set[i];
+	}
+	return NULL;
+}
+
+static struct err *
+choose_name(struct making *x)
+{
+	const struct gw_foreign_def *d = x->def;
+
+	x->f->name = d->name;
+	if (d->name.len)
+		return gw_constraint_name_free(x->ch, x->t, d->name);
+	x->f->name = gw_constraint_name(x->ch, x->t,
+	    gw_columns_name(x->ch->own, d->columns, d->n_columns), "fkey");
+	return NULL;
+}
+
+/* ---- the index by which children are found ---- */
+
+static bool
+finds(const struct cl_foreign *f, const struct cl_index *i)
+{
+	uint32_t ids[CL_INDEX_COLUMNS_MAX];
+
+	if (i->where.len || i->state == CL_INDEX_FAILED ||
+	    !ex_index_is_stored(i))
+		return false;
+	for (uint32_t k = 0; k < i->n_columns; k++)
+		ids[k] = i->columns[k].column;
+	return sql_foreign_fits(f->columns, f->n_columns, ids, i->n_columns);
+}
+
+static bool
+key_finds(const struct cl_foreign *f, const struct cl_table *t)
+{
+	return sql_foreign_fits(f->columns, f->n_columns, t->pkey, t->n_pkey);
+}
+
+static bool
+is_found(const struct making *x)
+{
+	const struct cl_index *i;
+	size_t at = 0;
+
+	if (key_finds(x->f, x->t))
+		return true;
+	while ((i = cl_index_each(x->ch->catalog, x->t->id, &at)))
+		if (finds(x->f, i) && stays(x, i))
+			return true;
+	return false;
+}
+
+static void
+make_index(struct making *x)
+{
+	uint32_t n = x->def->n_columns;
+	struct cl_index_column *columns =
+	    NEW_N(x->ch->own, struct cl_index_column, n);
+	struct cl_index i = {
+	    .state = x->m->state, .columns = columns, .n_columns = n};
+
+	if (x->unindexed || is_found(x))
+		return;
+	for (uint32_t k = 0; k < n; k++) {
+		columns[k].column = x->columns[k];
+		columns[k].type = cl_table_column_id(x->t, x->columns[k])->type;
+	}
+	i.name = gw_relation_name(x->ch, x->t->schema, x->t->name,
+	    gw_columns_name(x->ch->own, x->def->columns, n), "fkey_idx", NULL);
+	gw_index_add(x->ch, x->t, &i);
+	x->f->index = i.id;
+}
+
+/* Another foreign key may have got no index because this one was there. */
+static bool
+hand_over(struct gw_change *ch, const struct cl_index *i)
+{
+	const struct cl_table *t = cl_catalog_table(ch->catalog, i->table);
+	const struct cl_foreign *f;
+	size_t at = 0;
+
+	while ((f = cl_foreign_of(ch->catalog, i->table, &at))) {
+		const struct cl_object *o =
+		    cl_ddl_find(ch->ddl, CL_FOREIGN, f->id);
+		struct cl_object heir;
+
+		if (!o || !finds(f, i) || key_finds(f, t) ||
+		    cl_ddl_find(ch->ddl, CL_INDEX, o->u.foreign.index))
+			continue;
+		heir = *o;
+		heir.u.foreign.index = i->id;
+		cl_ddl_replace(ch->ddl, &heir);
+		return true;
+	}
+	return false;
+}
+
+void
+gw_foreign_drop(struct gw_change *ch, uint32_t id)
+{
+	const struct cl_object *f = cl_ddl_find(ch->ddl, CL_FOREIGN, id), *i;
+
+	ASSERT(f);
+	i = cl_ddl_find(ch->ddl, CL_INDEX, f->u.foreign.index);
+	cl_ddl_drop(ch->ddl, CL_FOREIGN, id);
+	if (i && !hand_over(ch, &i->u.index))
+		cl_ddl_drop(ch->ddl, CL_INDEX, i->id);
+}
+
+/* ---- all of it ---- */
+
+static struct err *
+check_tables(struct making *x)
+{
+	const struct cl_table *p = x->parent;
+	struct arena *a = x->ch->arena;
+
+	if (!p)
+		return ERR(a, ERRCODE_UNDEFINED_TABLE,
+		    "the referenced table was dropped while the statement ran");
+	TRY(sql_series_refuse(a, x->t, "FOREIGN KEY"));
+	TRY(sql_series_refuse(a, p, "being referenced by a foreign key"));
+	if (cl_id_is_temp(x->t->id) != cl_id_is_temp(p->id)) {
+		const char *sort =
+		    cl_id_is_temp(x->t->id) ? "temporary" : "permanent";
+
+		return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "constraints on %s tables may reference only %s tables",
+		    sort, sort);
+	}
+	if (x->def->n_columns > CL_KEY_COLUMNS_MAX)
+		return ERR(a, ERRCODE_TOO_MANY_COLUMNS,
+		    "cannot have more than %d keys in a foreign key",
+		    CL_KEY_COLUMNS_MAX);
+	return NULL;
+}
+
+/* From its new version on, writers of the parent know of the foreign key. */
+static void
+tell_parent(struct making *x)
+{
+	struct cl_object o;
+
+	if (x->parent == x->t)
+		return;
+	o = *cl_find(x->ch->catalog, CL_TABLE, x->parent->id);
+	o.u.table.version++;
+	cl_ddl_replace(x->ch->ddl, &o);
+}
+
+struct err *
+gw_foreign_add(struct gw_change *ch, struct cl_table *t,
+    const struct gw_foreign_make *m, struct cl_foreign *out)
+{
+	const struct gw_foreign_def *def = m->def;
+	struct making x = {.ch = ch, .t = t, .m = m, .def = def, .f = out};
+	struct cl_object o = {.kind = CL_FOREIGN};
+
+	x.parent = !def->parent || def->parent == t->id
+		       ? t
+		       : cl_catalog_table(ch->catalog, def->parent);
+	x.columns = NEW_N(ch->own, uint32_t, def->n_columns + 1);
+	x.refs = NEW_N(ch->own, uint32_t, CL_KEY_COLUMNS_MAX + def->n_refs);
+	x.set = NEW_N(ch->own, uint32_t, def->n_set + 1);
+	TRY(check_tables(&x));
+	if (x.parent->partitioning.strategy)
+		return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "foreign keys that refer to a partitioned table are not "
+		    "supported");
+	*out = (struct cl_foreign){.table = t->id,
+	    .parent = x.parent->id,
+	    .n_columns = def->n_columns,
+	    .columns = x.columns,
+	    .refs = x.refs,
+	    .full = def->full,
+	    .on_delete = def->on_delete,
+	    .on_update = def->on_update,
+	    .n_set = def->n_set,
+	    .set = x.set,
+	    .deferrable = def->deferrable,
+	    .initially_deferred = def->initially_deferred,
+	    .validated = m->state == CL_INDEX_PUBLIC};
+	TRY(choose_name(&x));
+	if (t->open) {
+		TRY(find_refs(&x));
+		TRY(register_columns(&x));
+	}
+	TRY(find_columns(&x, t, def->columns, def->n_columns, x.columns));
+	TRY(find_set(&x));
+	TRY(find_refs(&x));
+	TRY(check_privilege(&x));
+	TRY(check_generated(&x));
+	TRY(check_types(&x));
+	make_index(&x);
+	tell_parent(&x);
+	out->id = o.id = cl_ddl_ids_in(ch->ddl, t->id, 1);
+	o.u.foreign = *out;
+	cl_ddl_create(ch->ddl, &o);
+	return NULL;
+}
+
+/* ---- ALTER TABLE ---- */
+
+/* It holds for all writers before the rows that are there are looked at. */
+static struct err *
+begin_add(struct gw_altering *x, void *arg)
+{
+	struct gw_add_foreign *add = arg;
+	struct gw_foreign_def def = add->def;
+	struct gw_foreign_make m = {&def,
+	    x->trial ? CL_INDEX_PUBLIC : CL_INDEX_BUILDING, x->list, x->n};
+	struct cl_foreign f;
+
+	def.name = gw_name_for_now(x, def.name);
+	x->table->version++;
+	x->changed = true;
+	TRY(gw_foreign_add(x->ch, x->table, &m, &f));
+	gw_name_note(x, &add->name, f.name);
+	add->id = f.id;
+	add->index = f.index;
+	return NULL;
+}
+
+static struct err *
+gone(struct arena *a)
+{
+	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+	    "the constraint was dropped while the statement ran");
+}
+
+static struct err *
+validate(
+    struct gw_stmt *s, struct arena *a, uint32_t id, const struct sql_env *env)
+{
+	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(s));
+	const struct cl_object *o = cl_find(c, CL_FOREIGN, id);
+	uint32_t role = s->as_role;
+	struct sql_foreign *k;
+	struct err *e;
+
+	cl_catalog_keep(c, a);
+	s->as_role = 0;
+	e = o ? sql_foreign_open(a, env->ex, c, &o->u.foreign, &k) : gone(a);
+	if (o && !e)
+		e = gw_await_old_writes(s, a, o->u.foreign.table);
+	if (o && !e)
+		e = sql_foreign_validate(a, env, k, gw_stmt_source(s, a, env));
+	s->as_role = role;
+	return e ? err_copy(a, e) : NULL;
+}
+
+static struct err *
+wait_add(struct gw_stmt *s, struct arena *a, void *arg)
+{
+	const struct gw_add_foreign *add = arg;
+
+	if (add->index)
+		TRY(gw_index_wait(s, a, add->index));
+	return add->def.not_valid ? NULL : validate(s, a, add->id, add->env);
+}
+
+static struct err *
+undo_add(struct gw_change *ch, void *arg)
+{
+	const struct gw_add_foreign *add = arg;
+
+	if (cl_find(ch->catalog, CL_FOREIGN, add->id))
+		gw_foreign_drop(ch, add->id);
+	return NULL;
+}
+
+static struct str
+begun(const void *arg)
+{
+	return ((const struct gw_add_foreign *)arg)->name.begun;
+}
+
+static struct err *
+rename_to(struct gw_altering *x, struct cl_foreign *f, struct str name)
+{
+	if (!str_eq(name, f->name))
+		TRY(gw_constraint_name_free(x->ch, x->table, name));
+	f->name = name;
+	return NULL;
+}
+
+static struct err *
+end_add(struct gw_altering *x, void *arg)
+{
+	const struct gw_add_foreign *add = arg;
+	const struct cl_object *old =
+	    cl_find(x->ch->catalog, CL_FOREIGN, add->id);
+	struct cl_object o;
+
+	if (!old)
+		return gone(x->ch->arena);
+	o = *old;
+	o.u.foreign.validated = !add->def.not_valid;
+	TRY(rename_to(x, &o.u.foreign,
+	    gw_name_at_last(x, &add->name, add->def.name, o.u.foreign.name)));
+	cl_ddl_replace(x->ch->ddl, &o);
+	x->ch->nothing = false;
+	return NULL;
+}
+
+const struct gw_alter_op gw_alter_add_foreign = {.begin = begin_add,
+    .wait = wait_add,
+    .undo = undo_add,
+    .begun = begun,
+    .change = end_add};
+
+const struct gw_alter_op gw_alter_add_foreign_late = {.begin = begin_add,
+    .wait = wait_add,
+    .undo = undo_add,
+    .begun = begun,
+    .change = end_add,
+    .late = true};
+
+static struct err *
+wait_validate(struct gw_stmt *s, struct arena *a, void *arg)
+{
+	const struct gw_validate *v = arg;
+
+	return validate(s, a, v->id, v->env);
+}
+
+static struct err *
+end_validate(struct gw_altering *x, void *arg)
+{
+	const struct gw_validate *v = arg;
+	const struct cl_object *old =
+	    cl_find(x->ch->catalog, CL_FOREIGN, v->id);
+	struct cl_object o;
+
+	if (!old)
+		return gw_no_constraint(x->ch->arena, x->table, v->name);
+	if (old->u.foreign.validated)
+		return NULL;
+	o = *old;
+	o.u.foreign.validated = true;
+	cl_ddl_replace(x->ch->ddl, &o);
+	x->ch->nothing = false;
+	return NULL;
+}
+
+const struct gw_alter_op gw_alter_validate = {
+    .wait = wait_validate, .change = end_validate};
+
+static struct err *
+drop_foreign(struct gw_altering *x, void *arg)
+{
+	const struct gw_drop_foreign *d = arg;
+
+	if (!cl_find(x->ch->catalog, CL_FOREIGN, d->id))
+		return d->if_exists
+			   ? NULL
+			   : gw_no_constraint(x->ch->arena, x->table, d->name);
+	gw_foreign_drop(x->ch, d->id);
+	x->ch->nothing = false;
+	return NULL;
+}
+
+const struct gw_alter_op gw_alter_drop_foreign = {
+    .change = drop_foreign, .first = true};
+
+static struct err *
+rename_foreign(struct gw_altering *x, void *arg)
+{
+	const struct gw_rename_foreign *r = arg;
+	const struct cl_object *old =
+	    cl_find(x->ch->catalog, CL_FOREIGN, r->id);
+	struct cl_object o;
+
+	if (!old)
+		return gone(x->ch->arena);
+	TRY(gw_constraint_name_free(x->ch, x->table, r->name));
+	o = *old;
+	o.u.foreign.name = r->name;
+	cl_ddl_replace(x->ch->ddl, &o);
+	x->ch->nothing = false;
+	return NULL;
+}
+
+const struct gw_alter_op gw_alter_rename_foreign = {.change = rename_foreign};

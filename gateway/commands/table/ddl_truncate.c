@@ -1,0 +1,307 @@
+/* TRUNCATE outside of transaction blocks: each table goes on under a new id,
+ * and so do its indexes; the names, and what refers to them, follow.  Rows,
+ * entries and messages name what they belong to by id, and ids are never used
+ * again: so whoever is still at work on the old rows cannot touch the new
+ * table, and the nodes sweep those rows as they do those of a dropped one. */
+#include "base/mutate.h"
+#include "cluster/oid.h"
+#include "gateway/commands/table/rewrite_int.h"
+#include "gateway/schema/depend.h"
+#include "gateway/schema/pending.h"
+#include "gateway/schema/renumber.h"
+#include "gateway/worker/access.h"
+
+/* ---- which tables ---- */
+
+struct listing {
+	struct gw_stmt *stmt;
+	struct arena *arena;
+	const struct cl_catalog *catalog;
+	struct gw_truncated *out;
+	uint32_t cap;
+	bool owned; /* the caller has required ownership instead */
+};
+
+static bool
+is_listed(const struct gw_truncated *l, uint32_t id)
+{
+	for (uint32_t i = 0; i < l->n; i++)
+		if (l->tables[i]->id == id)
+			return true;
+	return false;
+}
+
+static void
+add_tree(struct listing *l, const struct cl_table *t)
+{
+	struct gw_truncated *out = l->out;
+	const struct cl_table *part;
+	size_t at = 0;
+
+	if (is_listed(out, t->id))
+		return;
+	out->tables = arena_more(l->arena, out->tables, out->n, &l->cap,
+	    sizeof(const struct cl_table *));
+	out->tables[out->n++] = t;
+	while ((part = cl_partition_each(l->catalog, cl_table_oid(t), &at)))
+		add_tree(l, part);
+}
+
+/* The privilege on a partitioned table covers its partitions. */
+static struct err *
+list(struct listing *l, const struct cl_table *t)
+{
+	TRY(cl_require(l->arena, l->catalog, l->owned ? 0 : l->stmt->as_role,
+	    CL_TABLE, t->id, CL_TRUNCATE));
+	add_tree(l, t);
+	return NULL;
+}
+
+static struct err *
+list_named(struct listing *l, const struct gw_truncate *t)
+{
+	struct sql_env env = *t->env;
+
+	env.catalog = l->catalog;
+	for (uint32_t i = 0; i < t->tables->n; i++) {
+		const struct sql_name *name = &t->tables->items[i];
+		const struct cl_object *o;
+		struct err *e = sql_find_relation(l->arena, &env, name, &o);
+
+		if (e) {
+			e->position = 0;
+			return e;
+		}
+		if (o->kind != CL_TABLE || gw_is_matview(o) != t->refresh)
+			return ERR(l->arena, ERRCODE_WRONG_OBJECT_TYPE,
+			    "\"%s\" is not a table", name->name);
+		if (t->only && t->only[i] && o->u.table.partitioning.strategy)
+			return err_hint(
+			    ERR(l->arena, ERRCODE_WRONG_OBJECT_TYPE,
+				"cannot truncate only a partitioned table"),
+			    "Do not specify the ONLY keyword, or use TRUNCATE "
+			    "ONLY on the partitions directly.");
+		TRY(list(l, &o->u.table));
+	}
+	return NULL;
+}
+
+static struct err *
+referenced(struct arena *a, struct str child, struct str parent)
+{
+	return err_hint(
+	    err_detail(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			   "cannot truncate a table referenced in a foreign "
+			   "key constraint"),
+		"Table \"%.*s\" references \"%.*s\".", STR_FMT(child),
+		STR_FMT(parent)),
+	    "Truncate table \"%.*s\" at the same time, or use TRUNCATE ... "
+	    "CASCADE.",
+	    STR_FMT(child));
+}
+
+static void
+notice(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	struct err *e = ERR(a, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "truncate cascades to table \"%.*s\"", STR_FMT(t->name));
+
+	e->severity = ERR_NOTICE;
+	if (s->ops->notice)
+		s->ops->notice(s->ops->notice_arg, e);
+}
+
+/* RESTART IDENTITY requires ownership of the sequences. */
+static struct err *
+check_sequences(const struct listing *l)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while (l->stmt->as_role && (o = cl_each(l->catalog, CL_SEQUENCE, &at)))
+		if (is_listed(l->out, o->u.sequence.table))
+			TRY(gw_must_own(l->stmt, l->arena, o->u.sequence.owner,
+			    "sequence", o->u.sequence.name));
+	return NULL;
+}
+
+struct err *
+gw_truncate_list(struct gw_stmt *s, struct arena *a, const struct cl_catalog *c,
+    const struct gw_truncate *t, struct gw_truncated *out)
+{
+	struct listing l = {s, a, c, out, 0, t->refresh};
+
+	*out = (struct gw_truncated){.tables = NULL};
+	TRY(list_named(&l, t));
+	/* The list grows by those that refer to what is in it. */
+	for (uint32_t i = 0; i < out->n; i++) {
+		const struct cl_table *parent = out->tables[i];
+		const struct cl_foreign *f;
+		size_t at = 0;
+
+		while ((f = cl_foreign_to(c, parent->id, &at))) {
+			const struct cl_table *child =
+			    cl_catalog_table(c, f->table);
+
+			if (!child || is_listed(out, child->id))
+				continue;
+			if (!t->cascade)
+				return referenced(a, child->name, parent->name);
+			if (!t->told)
+				notice(s, a, child);
+			TRY(list(&l, child));
+		}
+	}
+	return t->restart ? check_sequences(&l) : NULL;
+}
+
+/* ---- new ids ---- */
+
+static void
+take_ids(struct gw_change *ch, struct gw_renumbering *m, uint32_t table)
+{
+	const struct cl_index *x;
+	size_t at = 0;
+
+	gw_renumber(m, cl_find(ch->catalog, CL_TABLE, table),
+	    cl_ddl_ids_in(ch->ddl, table, GW_TABLE_IDS));
+	while ((x = cl_index_each(ch->catalog, table, &at)))
+		gw_renumber(m, cl_find(ch->catalog, CL_INDEX, x->id),
+		    cl_ddl_ids_in(ch->ddl, table, GW_INDEX_IDS(x)));
+}
+
+/* A sequence has no value under its new id, so it starts again. */
+static void
+restart_sequences(struct gw_change *ch, struct gw_renumbering *m,
+    const struct gw_truncated *list)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(ch->catalog, CL_SEQUENCE, &at)))
+		if (o->u.sequence.table && is_listed(list, o->u.sequence.table))
+			gw_renumber(m, o, cl_ddl_ids_in(ch->ddl, o->id, 1));
+}
+
+/* ---- the statement ---- */
+
+struct truncation {
+	struct gw_truncate what;
+	uint32_t *ids; /* the tables' new ones */
+	uint32_t n;
+};
+
+/* The caller fires the triggers that its own snapshot has. */
+static struct err *
+check_triggers(struct gw_change *ch, const struct cl_catalog *known,
+    const struct cl_table *table)
+{
+	const struct cl_trigger *t;
+	size_t at = 0;
+
+	while ((t = cl_trigger_each(ch->catalog, cl_table_oid(table), &at))) {
+		const struct cl_object *o = cl_find(known, CL_TRIGGER, t->id);
+
+		if (t->type & CL_TRIGGER_TRUNCATE &&
+		    (!o || o->u.trigger.type != t->type ||
+			o->u.trigger.enabled != t->enabled))
+			return ERR(ch->arena, ERRCODE_SERIALIZATION_FAILURE,
+			    "the triggers of table \"%.*s\" changed while the "
+			    "statement ran",
+			    STR_FMT(table->name));
+	}
+	return NULL;
+}
+
+static void
+set_populated(struct gw_change *ch, uint32_t id, bool populated)
+{
+	const struct cl_object *made = cl_ddl_find(ch->ddl, CL_TABLE, id);
+	struct cl_object o;
+
+	if (!made)
+		return; /* the ids are used up, which the proposal reports */
+	o = *made;
+	o.u.table.unpopulated = !populated;
+	cl_ddl_replace(ch->ddl, &o);
+}
+
+/* The new indexes are empty, so they can take replaced function bodies. */
+static struct err *
+refresh_indexes(struct gw_change *ch, const struct gw_renumbering *m,
+    struct sql_env env, const struct cl_table *t)
+{
+	const struct cl_index *old;
+	size_t at = 0;
+
+	env.catalog = ch->catalog;
+	env.role = t->owner;
+	while ((old = cl_index_each(ch->catalog, t->id, &at))) {
+		const struct cl_object *made =
+		    cl_ddl_find(ch->ddl, CL_INDEX, gw_renumbered(m, old->id));
+		struct cl_object o;
+
+		if (!made || !old->n_references)
+			continue;
+		o = *made;
+		TRY(gw_index_refresh(ch->arena, &env, t, &o.u.index, false));
+		cl_ddl_replace(ch->ddl, &o);
+	}
+	return NULL;
+}
+
+static struct err *
+decide(struct gw_change *ch, void *arg)
+{
+	struct truncation *x = arg;
+	struct gw_truncated list;
+	struct gw_renumbering *m = gw_renumbering_new(ch);
+
+	TRY(gw_truncate_list(
+	    ch->stmt, ch->arena, ch->catalog, &x->what, &list));
+	x->what.told = true;
+	for (uint32_t i = 0; i < list.n; i++) {
+		TRY(gw_renumber_check(ch, list.tables[i], "TRUNCATE"));
+		TRY(check_triggers(ch, x->what.env->catalog, list.tables[i]));
+		take_ids(ch, m, list.tables[i]->id);
+	}
+	if (x->what.restart)
+		restart_sequences(ch, m, &list);
+	gw_renumber_apply(m);
+	for (uint32_t i = 0; i < list.n; i++)
+		TRY(refresh_indexes(ch, m, *x->what.env, list.tables[i]));
+	if (x->what.refresh)
+		set_populated(ch, gw_renumbered(m, list.tables[0]->id),
+		    !x->what.unpopulated);
+	x->ids = NEW_N(ch->arena, uint32_t, list.n + 1);
+	x->n = list.n;
+	for (uint32_t i = 0; i < list.n; i++)
+		x->ids[i] = gw_renumbered(m, list.tables[i]->id);
+	return NULL;
+}
+
+/* A node that has not heard of the new tables would accept writes to the old
+ * ones, which no reader would find. */
+struct err *
+gw_ddl_truncate(struct gw_stmt *s, struct arena *a, const struct gw_truncate *t)
+{
+	struct truncation x = {.what = *t};
+	struct err *e;
+
+	TRY(gw_change_run(s, a, decide, &x));
+	if (mutate("truncate_untold"))
+		return NULL;
+	e = gw_tell_groups(s, a, x.ids, x.n);
+	if (!e)
+		return NULL;
+	if (gw_pending_active(s))
+		return gw_stmt_unreached(
+		    s, a, "A shard's leader did not confirm the new table.");
+	return err_hint(
+	    err_detail(ERR(a, ERRCODE_STATEMENT_COMPLETION_UNKNOWN,
+			   "tables were truncated, but not all nodes could be "
+			   "notified"),
+		"Concurrent writes to these tables may be lost: %s.",
+		e->detail ? e->detail : e->message),
+	    "Retry the statement.");
+}

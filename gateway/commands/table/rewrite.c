@@ -1,0 +1,326 @@
+/* The steps of a table rewrite: create, copy, hold, catch up, swap.  All run in
+ * one transaction of schema changes (pending.h), which undoes them on failure.
+ */
+#include "base/mutate.h"
+#include "gateway/commands/table/rewrite_int.h"
+#include "gateway/kv/source.h"
+#include "gateway/schema/pending_int.h"
+#include "gateway/schema/renumber.h"
+#include "gateway/txn/temp.h"
+#include "sql/constraint/foreign.h"
+
+struct running {
+	struct gw_stmt *stmt;
+	struct gw_rewrite *r;
+	bool created;   /* the new table */
+	bool online;    /* writers go on during the first pass */
+	uint32_t *held; /* tables whose writers wait */
+	uint32_t n_held, held_cap;
+	struct sql_env env; /* with the catalog after the last change */
+};
+
+static struct err *
+change(struct running *x, struct err *(*decide)(struct gw_change *, void *))
+{
+	struct cl_catalog *now;
+
+	TRY(gw_change_run(x->stmt, x->r->arena, decide, x));
+	now = cl_catalog_ref(gw_temp_newest(x->stmt));
+	cl_catalog_keep(now, x->r->arena);
+	x->stmt->catalog = x->env.catalog = now;
+	x->created = x->r->id != 0;
+	return x->created && !cl_catalog_table(now, x->r->id)
+		   ? gw_pending_lost(x->r->arena)
+		   : NULL;
+}
+
+/* The foreign keys of the table, then those that reference it. */
+struct foreign_keys {
+	uint32_t table;
+	size_t of, to;
+};
+
+static const struct cl_foreign *
+next_foreign(const struct cl_catalog *c, struct foreign_keys *it)
+{
+	const struct cl_foreign *f = cl_foreign_of(c, it->table, &it->of);
+
+	while (!f && (f = cl_foreign_to(c, it->table, &it->to)))
+		if (f->table == it->table)
+			f = NULL;
+	return f;
+}
+
+/* ---- create and hold ---- */
+
+static struct err *
+find_old(
+    struct gw_change *ch, const struct gw_rewrite *r, struct cl_object *out)
+{
+	const struct cl_object *o =
+	    cl_find(ch->catalog, CL_TABLE, r->bound->id);
+
+	if (o) {
+		*out = *o;
+		return NULL;
+	}
+	ch->stmt->stale = cl_table_replaced(ch->catalog, r->bound);
+	return ERR(ch->arena,
+	    ch->stmt->stale ? ERRCODE_SERIALIZATION_FAILURE
+			    : ERRCODE_UNDEFINED_TABLE,
+	    "the table was %s while the statement ran",
+	    ch->stmt->stale ? "changed" : "dropped");
+}
+
+static void
+hold(struct gw_change *ch, struct running *x, struct cl_object table)
+{
+	for (uint32_t i = 0; i < x->n_held; i++)
+		if (x->held[i] == table.id)
+			return;
+	x->held = arena_more(
+	    x->r->arena, x->held, x->n_held, &x->held_cap, sizeof *x->held);
+	x->held[x->n_held++] = table.id;
+	table.u.table.version++;
+	cl_ddl_replace(ch->ddl, &table);
+}
+
+/* Parents and children are held too: their writers must not check a foreign key
+ * against the old rows once the new ones can change. */
+static void
+hold_writers(
+    struct gw_change *ch, struct running *x, const struct cl_object *old)
+{
+	struct foreign_keys it = {.table = old->id};
+	const struct cl_foreign *f;
+
+	x->n_held = 0;
+	hold(ch, x, *old);
+	while ((f = next_foreign(ch->catalog, &it)))
+		hold(ch, x,
+		    *cl_find(ch->catalog, CL_TABLE,
+			f->table == old->id ? f->parent : f->table));
+}
+
+/* An online change holds the old table against other schema changes only. */
+static struct err *
+decide_create(struct gw_change *ch, void *arg)
+{
+	struct running *x = arg;
+	struct cl_object old;
+
+	TRY(find_old(ch, x->r, &old));
+	TRY(gw_rewrite_create(ch, x->r, &old));
+	ch->online = x->online;
+	if (x->online || !x->r->id)
+		cl_ddl_replace(ch->ddl, &old);
+	else
+		hold_writers(ch, x, &old);
+	return NULL;
+}
+
+static struct err *
+decide_hold(struct gw_change *ch, void *arg)
+{
+	struct running *x = arg;
+	struct cl_object old;
+
+	TRY(find_old(ch, x->r, &old));
+	hold_writers(ch, x, &old);
+	return NULL;
+}
+
+/* ---- copy ---- */
+
+static struct err *
+await_writes(struct running *x)
+{
+	return mutate("rewrite_unannounced")
+		   ? NULL
+		   : gw_await_writes_of(
+			 x->stmt, x->r->arena, x->held, x->n_held);
+}
+
+static struct err *
+copy(struct running *x)
+{
+	struct gw_stmt *s = x->stmt;
+	struct arena *a = x->r->arena;
+	struct gw_copier *c;
+
+	if (!x->online) {
+		TRY(await_writes(x));
+		TRY(gw_copier_new(
+		    s, x->r, &x->env, gw_stmt_source(s, a, &x->env), &c));
+		return gw_copy_all(c);
+	}
+	TRY(gw_copier_new(s, x->r, &x->env, gw_source_new(a, s), &c));
+	TRY(gw_copy_online(c));
+	TRY(change(x, decide_hold));
+	TRY(await_writes(x));
+	return gw_copy_catch_up(c);
+}
+
+/* ---- swap ---- */
+
+/* Foreign keys that referenced the index reference the primary key instead. */
+static void
+drop_key_index(struct gw_change *ch, const struct gw_rewrite *r)
+{
+	const struct cl_foreign *f;
+	size_t at = 0;
+
+	while ((f = cl_foreign_to(ch->catalog, r->bound->id, &at))) {
+		struct cl_object o = *cl_find(ch->catalog, CL_FOREIGN, f->id);
+
+		if (f->key != r->key_index)
+			continue;
+		o.u.foreign.key = 0;
+		cl_ddl_replace(ch->ddl, &o);
+	}
+	cl_ddl_drop(ch->ddl, CL_INDEX, r->key_index);
+	gw_change_see(ch);
+}
+
+static struct err *
+name_key(struct gw_change *ch, const struct gw_rewrite *r)
+{
+	struct cl_object o = *cl_find(ch->catalog, CL_TABLE, r->id);
+
+	if (r->keys_added)
+		TRY(gw_key_name_free(ch, &o.u.table, r->key_name));
+	o.u.table.pkey_name = r->key_name;
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+static struct err *
+decide_swap(struct gw_change *ch, void *arg)
+{
+	const struct gw_rewrite *r = ((struct running *)arg)->r;
+	struct gw_renumbering *m = gw_renumbering_new(ch);
+	struct cl_object old;
+
+	TRY(find_old(ch, r, &old));
+	if (r->key_index)
+		drop_key_index(ch, r);
+	gw_renumber(m, &old, r->id);
+	for (uint32_t i = 0; i < r->n_indexes; i++)
+		gw_renumber(m,
+		    cl_find(ch->catalog, CL_INDEX, r->indexes[i].old),
+		    r->indexes[i].id);
+	gw_renumber_apply(m);
+	gw_change_see(ch);
+	return name_key(ch, r);
+}
+
+/* ---- foreign keys on changed columns ---- */
+
+static bool
+is_affected(const struct gw_rewrite *r, const struct cl_foreign *f)
+{
+	for (uint32_t i = 0; i < f->n_columns; i++)
+		if ((f->table == r->id &&
+			gw_rewrite_value_of(r, f->columns[i]).requested) ||
+		    (f->parent == r->id &&
+			gw_rewrite_value_of(r, f->refs[i]).requested))
+			return true;
+	return false;
+}
+
+static struct err *
+check_types(
+    struct arena *a, const struct cl_catalog *c, const struct cl_foreign *f)
+{
+	for (uint32_t i = 0; i < f->n_columns; i++) {
+		const struct cl_column *child = cl_table_column_id(
+		    cl_catalog_table(c, f->table), f->columns[i]);
+		const struct cl_column *parent = cl_table_column_id(
+		    cl_catalog_table(c, f->parent), f->refs[i]);
+
+		if (sql_foreign_types(child->type, parent->type) !=
+		    SQL_INCOMPARABLE)
+			continue;
+		return err_detail(
+		    ERR(a, ERRCODE_DATATYPE_MISMATCH,
+			"foreign key constraint \"%.*s\" cannot be implemented",
+			STR_FMT(f->name)),
+		    "Key columns \"%.*s\" and \"%.*s\" are of incompatible "
+		    "types: %s and %s.",
+		    STR_FMT(child->name), STR_FMT(parent->name),
+		    ex_type_format(a, child->type, -1),
+		    ex_type_format(a, parent->type, -1));
+	}
+	return NULL;
+}
+
+static struct err *
+check_foreign_keys(struct running *x)
+{
+	const struct cl_catalog *c = x->env.catalog;
+	struct foreign_keys it = {.table = x->r->id};
+	struct arena *a = x->r->arena;
+	const struct cl_foreign *f;
+
+	while ((f = next_foreign(c, &it))) {
+		struct sql_foreign *k;
+
+		if (!is_affected(x->r, f))
+			continue;
+		TRY(check_types(a, c, f));
+		if (!f->validated)
+			continue;
+		TRY(sql_foreign_open(a, x->env.ex, c, f, &k));
+		TRY(sql_foreign_validate(
+		    a, &x->env, k, gw_stmt_source(x->stmt, a, &x->env)));
+	}
+	return NULL;
+}
+
+/* ---- all of it ---- */
+
+static struct err *
+run(struct running *x)
+{
+	const struct cl_table *t = x->r->bound;
+	struct gw_ops *ops = x->stmt->ops;
+
+	if (!cl_id_is_temp(t->id))
+		TRY(gw_pending_begin(x->stmt, x->r->arena));
+	/* Writers of an open table add columns, which the copy would lack. */
+	x->online =
+	    !gw_pending_in_block(x->stmt) && !t->open && !cl_id_is_temp(t->id);
+	TRY(change(x, decide_create));
+	if (!x->r->id)
+		return NULL;
+	TRY(copy(x));
+	TRY(change(x, decide_swap));
+	TRY(check_foreign_keys(x));
+	if (x->r->cascaded && ops->notice)
+		ops->notice(ops->notice_arg, x->r->cascaded);
+	return NULL;
+}
+
+/* The rewrite reads every row, whatever the session's role and consistency
+ * level.  Its writes do not count as applied: a failure discards them. */
+struct err *
+gw_rewrite_run(struct gw_stmt *s, struct gw_rewrite *r, uint32_t *id)
+{
+	struct running x = {.stmt = s, .r = r, .env = *r->env};
+	const struct gw_stmt before = *s;
+	struct err *e;
+
+	s->as_role = 0;
+	s->consistency = CL_QUORUM;
+	e = run(&x);
+	/* Only the undoing of the transaction, by another gateway that has
+	 * taken this one for dead, can drop either table. */
+	if (x.created && s->stale && err_is(e, ERRCODE_UNDEFINED_TABLE))
+		e = gw_pending_lost(r->arena);
+	s->as_role = before.as_role;
+	s->consistency = before.consistency;
+	s->catalog = before.catalog;
+	s->applied = before.applied;
+	*id = r->id ? r->id : r->bound->id;
+	return e ? err_copy(r->arena, e) : NULL;
+}

@@ -1,0 +1,592 @@
+/* Copies the rows of a table rewrite.
+ *
+ * No other session sees the new table, so rows and index entries are written
+ * directly, in batches of single-group proposals.  The condition that a key is
+ * absent finds duplicates.  Rows are first collected in a window and sorted by
+ * slot and new key: that halves the work of the nodes' B-trees.
+ *
+ * The online pass logs the key and timestamp of each old row in key order.  The
+ * catch-up merges that log with a scan of the keys.  It first removes the copy
+ * of each row that differs and only then copies the current rows, so that a
+ * duplicate which it finds is a real one. */
+#include <stdlib.h>
+
+#include "base/mutate.h"
+#include "cluster/row.h"
+#include "expr/table.h"
+#include "gateway/commands/table/rewrite_int.h"
+#include "gateway/kv/source.h"
+#include "gateway/kv/source_int.h"
+#include "gateway/txn/overlay_source.h"
+#include "gateway/txn/temp.h"
+#include "gateway/worker/worker.h"
+#include "sql/exec/spill/store.h"
+
+/* After so many rows that cannot be copied the statement will most likely
+ * fail, and the online pass stops. */
+#define FAILURES_MAX   1000u
+#define LOOKUP_ROWS    256u    /* read by key at once */
+#define SORT_ROWS_MAX  500000u /* sorted without yielding */
+#define WINDOW_BATCHES 16u     /* a window's size, in insert_batch */
+
+/* A record of the log. */
+struct copied {
+	struct str key;     /* in the old table; p NULL: the log has ended */
+	cl_stamp stamp;     /* 0: the row is not, or not completely, copied */
+	struct str new_key; /* empty: nothing of it was written */
+};
+
+/* A row of the window. */
+struct converted {
+	struct copied record;
+	struct str value;
+	struct converted *next; /* in the order of the scan */
+	struct converted *next_in_slot;
+};
+
+struct slot_rows {
+	struct converted *first;
+	uint32_t n;
+};
+
+struct gw_copier {
+	struct gw_stmt *stmt;
+	struct arena *arena;
+	struct sql_source *source, *target;
+	const struct cl_table *to;
+	struct gw_converter *converter;
+	struct sql_scan_req request;
+	bool online; /* a row that fails is logged and is no error */
+
+	uint32_t *columns; /* the ids of all columns of `to` */
+
+	struct arena *window; /* on disk beyond the gateway's spill threshold */
+	struct converted *first, **end;
+	struct slot_rows *slots;
+	uint32_t n_slots;
+
+	struct arena *batch;
+	struct sql_write *writes;
+	struct copied **rows; /* by write, when rows are inserted */
+	uint32_t n_writes, writes_cap, rows_cap;
+	size_t batch_bytes; /* of the stored values of its rows */
+
+	struct sql_temp *temp;
+	struct sql_store *log;
+	uint64_t digest; /* of the versions in the log */
+	uint32_t failures;
+};
+
+static void
+reset_batch(struct gw_copier *c)
+{
+	arena_reset(c->batch);
+	c->rows = NULL;
+	c->writes = NULL;
+	c->batch_bytes = 0;
+	c->rows_cap = c->n_writes = c->writes_cap = 0;
+}
+
+static void
+reset_window(struct gw_copier *c)
+{
+	arena_reset(c->window);
+	arena_spill(c->window, &c->stmt->worker->conf->spill);
+	c->first = NULL;
+	c->end = &c->first;
+	c->slots = NEW_N(c->window, struct slot_rows, c->n_slots);
+}
+
+/* It applies each call by itself, and takes large values. */
+static struct sql_source *
+batch_source(struct gw_stmt *s, struct arena *a, const struct sql_env *env)
+{
+	const struct gw_overlay_rules rules = {
+	    .applied = GW_BATCH_BY_BATCH, .validate = true};
+
+	return gw_overlay_source_new(
+	    a, s, gw_overlay_new(a, &s->worker->conf->spill), &rules, env);
+}
+
+struct err *
+gw_copier_new(struct gw_stmt *s, const struct gw_rewrite *r,
+    const struct sql_env *env, struct sql_source *source,
+    struct gw_copier **out)
+{
+	struct arena *a = r->arena;
+	struct gw_copier *c = *out = NEW(a, struct gw_copier);
+	const struct cl_placement *p;
+
+	*c = (struct gw_copier){.stmt = s,
+	    .arena = a,
+	    .source = source,
+	    .target = gw_temp_source(a, s, batch_source(s, a, env), env),
+	    .to = cl_catalog_table(env->catalog, r->id),
+	    .window = arena_new(a, "rewritten rows"),
+	    .batch = arena_new(a, "batch"),
+	    .temp = sql_temp_new(a, env)};
+	p = cl_catalog_placement(env->catalog, c->to->placement);
+	c->n_slots = p && !p->ranged ? p->n_slots : 1;
+	c->columns = NEW_N(a, uint32_t, c->to->n_columns);
+	for (uint32_t i = 0; i < c->to->n_columns; i++)
+		c->columns[i] = c->to->columns[i].id;
+	reset_window(c);
+	TRY(gw_converter_new(r, env, c->target, &c->converter));
+	c->request = gw_converter_request(c->converter);
+	return NULL;
+}
+
+/* ---- the log ---- */
+
+static struct err *
+log_row(struct gw_copier *c, struct buf *b, const struct copied *row)
+{
+	b->len = 0;
+	buf_lenstr(b, row->key);
+	buf_varint(b, row->stamp);
+	buf_lenstr(b, row->new_key);
+	c->digest += cl_row_digest(row->key, 0, row->stamp);
+	return sql_store_add_bytes(c->log, buf_view(b));
+}
+
+static struct err *
+log_next(struct gw_copier *c, struct sql_reader *log, struct copied *row)
+{
+	struct str bytes;
+	struct cur in;
+
+	*row = (struct copied){.stamp = 0};
+	TRY(sql_reader_bytes(log, &bytes));
+	if (!bytes.p)
+		return NULL;
+	in = cur_of(bytes);
+	row->key = cur_lenstr(&in);
+	row->stamp = cur_varint(&in);
+	row->new_key = cur_lenstr(&in);
+	return cur_ok(&in) ? NULL : sql_temp_corrupt(c->temp);
+}
+
+/* ---- writing a batch ---- */
+
+/* A write with an unknown outcome fails the statement, which drops the table.
+ */
+static struct err *
+write_target(struct gw_copier *c, struct sql_write *w, uint32_t n)
+{
+	struct err *e =
+	    n ? c->target->ops->write(c->target, c->batch, w, n) : NULL;
+
+	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
+		return e;
+	TRY(gw_stmt_check(c->stmt, c->batch));
+	return gw_stmt_unreached(c->stmt, c->batch,
+	    "a shard's leader did not confirm the copied rows");
+}
+
+static struct err *
+duplicate(struct gw_copier *c, const struct sql_write *w, struct copied *row)
+{
+	row->stamp = 0;
+	c->failures++;
+	return c->online && !mutate("rewrite_fails_early")
+		   ? NULL
+		   : gw_converter_duplicate(c->converter, c->batch, w);
+}
+
+/* Only a row that is in the new table gets entries, so that each entry can be
+ * found again from its row. */
+static struct err *
+write_batch(struct gw_copier *c)
+{
+	struct sql_writes entries = {.items = NULL};
+	uint32_t *ends = NEW_N(c->batch, uint32_t, c->n_writes + 1), k = 0;
+
+	TRY(write_target(c, c->writes, c->n_writes));
+	for (uint32_t i = 0; i < c->n_writes; ends[i++] = entries.n) {
+		const struct sql_write *w = &c->writes[i];
+
+		if (w->result == SQL_WRITE_DONE) {
+			TRY(gw_convert_entries(
+			    c->converter, c->batch, w->key, w->vals, &entries));
+		} else {
+			c->rows[i]->new_key = STR_NONE;
+			TRY(duplicate(c, w, c->rows[i]));
+		}
+	}
+	TRY(write_target(c, entries.items, entries.n));
+	for (uint32_t i = 0; i < c->n_writes; i++)
+		for (; k < ends[i]; k++)
+			if (entries.items[k].result != SQL_WRITE_DONE)
+				TRY(duplicate(
+				    c, &entries.items[k], c->rows[i]));
+	reset_batch(c);
+	return arena_check(c->batch);
+}
+
+static struct err *
+add_insertion(struct gw_copier *c, struct converted *row)
+{
+	struct val *vals = NEW_N(c->batch, struct val, c->to->n_columns);
+	uint32_t n = c->n_writes++;
+
+	c->rows = arena_more(
+	    c->batch, c->rows, n, &c->rows_cap, sizeof(struct copied *));
+	c->writes = arena_more(
+	    c->batch, c->writes, n, &c->writes_cap, sizeof *c->writes);
+	c->rows[n] = &row->record;
+	c->writes[n] = (struct sql_write){.kind = SQL_INSERT,
+	    .table = c->to,
+	    .key = row->record.new_key,
+	    .vals = vals};
+	TRY(ex_table_read_stored(c->batch, c->to, row->record.new_key,
+	    row->value, c->columns, c->to->n_columns, vals));
+	c->batch_bytes += row->value.len;
+	return arena_bytes(c->batch) + c->batch_bytes >=
+		       c->stmt->worker->conf->insert_batch
+		   ? write_batch(c)
+		   : NULL;
+}
+
+/* ---- the window ---- */
+
+static int
+by_new_key(const void *left, const void *right)
+{
+	const struct converted *const *x = left, *const *y = right;
+
+	return str_cmp((*x)->record.new_key, (*y)->record.new_key);
+}
+
+static struct err *
+write_slot(struct gw_copier *c, const struct slot_rows *slot)
+{
+	struct converted **rows = NEW_N(c->window, struct converted *, slot->n);
+	uint32_t n = slot->n;
+
+	for (struct converted *row = slot->first; row; row = row->next_in_slot)
+		rows[--n] = row;
+	for (n = 1; n < slot->n && by_new_key(&rows[n - 1], &rows[n]) <= 0; n++)
+		;
+	if (n < slot->n)
+		qsort(rows, slot->n, sizeof(struct converted *), by_new_key);
+	for (uint32_t i = 0; i < slot->n; i++)
+		TRY(add_insertion(c, rows[i]));
+	return gw_stmt_breathe(c->stmt, c->batch);
+}
+
+static struct err *
+flush(struct gw_copier *c)
+{
+	struct buf record;
+
+	for (uint32_t i = 0; i < c->n_slots; i++)
+		if (c->slots[i].n)
+			TRY(write_slot(c, &c->slots[i]));
+	TRY(write_batch(c));
+	buf_init(&record, c->batch);
+	for (struct converted *row = c->first; c->online && row;
+	     row = row->next)
+		TRY(log_row(c, &record, &row->record));
+	reset_window(c);
+	return NULL;
+}
+
+static struct err *
+add_row(struct gw_copier *c, const struct sql_row *old)
+{
+	struct converted *row = NEW(c->window, struct converted);
+	struct str key = STR_NONE, value = STR_NONE;
+	struct err *e = gw_convert_row(c->converter, old, &key, &value);
+	struct slot_rows *slot;
+
+	*c->end = row;
+	c->end = &row->next;
+	row->record.key = arena_str(c->window, old->key);
+	if (e) {
+		c->failures++;
+		return c->online ? NULL : e;
+	}
+	row->record.stamp = old->stamp;
+	row->record.new_key = arena_str(c->window, key);
+	row->value = arena_str(c->window, value);
+	slot = &c->slots[c->n_slots > 1 ? ex_table_slot(c->to, c->n_slots, key)
+					: 0];
+	row->next_in_slot = slot->first;
+	slot->first = row;
+	slot->n++;
+	return NULL;
+}
+
+/* A window that cannot spill stays small. */
+static bool
+is_full(const struct gw_copier *c)
+{
+	const struct gw_conf *conf = c->stmt->worker->conf;
+	size_t memory = arena_bytes(c->window);
+
+	return c->slots[0].n >= SORT_ROWS_MAX ||
+	       memory >= conf->spill.memory + conf->insert_batch ||
+	       memory + arena_spilled(c->window) >=
+		   WINDOW_BATCHES * conf->insert_batch;
+}
+
+/* ---- a whole pass ---- */
+
+static struct err *
+copy_scan(struct gw_copier *c, struct sql_scan *scan, struct arena *scratch)
+{
+	const struct sql_source_ops *ops = c->source->ops;
+
+	while (c->failures < FAILURES_MAX) {
+		struct sql_row row;
+		bool more;
+
+		arena_reset(scratch);
+		TRY(ops->check(c->source, scratch));
+		TRY(ops->scan_next(scan, scratch, &row, &more));
+		if (!more)
+			break;
+		TRY(add_row(c, &row));
+		if (is_full(c))
+			TRY(flush(c));
+	}
+	return flush(c);
+}
+
+typedef struct err *scanner(
+    struct gw_copier *c, struct sql_scan *scan, struct arena *scratch);
+
+static struct err *
+with_scan(struct gw_copier *c, const struct sql_scan_req *what, scanner *run)
+{
+	struct arena *own = arena_new(c->arena, "scan");
+	struct sql_scan *scan;
+	struct err *e = c->source->ops->scan_open(c->source, own, what, &scan);
+	bool open = !e;
+
+	if (open)
+		e = run(c, scan, arena_new(own, "row"));
+	if (e)
+		e = err_copy(c->arena, e);
+	if (open)
+		c->source->ops->scan_close(scan);
+	arena_free(own);
+	return e;
+}
+
+struct err *
+gw_copy_all(struct gw_copier *c)
+{
+	return with_scan(c, &c->request, copy_scan);
+}
+
+struct err *
+gw_copy_online(struct gw_copier *c)
+{
+	c->log = sql_store_new(c->temp, c->arena, 1);
+	c->online = true;
+	return gw_copy_all(c);
+}
+
+/* ---- removing outdated copies ---- */
+
+struct lookup {
+	struct str keys[LOOKUP_ROWS];
+	struct sql_row rows[LOOKUP_ROWS];
+	bool found[LOOKUP_ROWS];
+	uint32_t n;
+};
+
+static void
+add_deletion(
+    struct gw_copier *c, const struct cl_table *t, const struct sql_row *row)
+{
+	c->writes = arena_more(c->batch, c->writes, c->n_writes, &c->writes_cap,
+	    sizeof *c->writes);
+	c->writes[c->n_writes++] = (struct sql_write){.kind = SQL_DELETE,
+	    .table = t,
+	    .key = row->key,
+	    .stamp = row->stamp};
+}
+
+/* Deletes the entries of one index that name these rows.  If a value was a
+ * duplicate, its entry names another row and stays. */
+static struct err *
+remove_entries(struct gw_copier *c, const struct cl_table *index,
+    const struct sql_writes *entries, const struct str *owners)
+{
+	uint32_t column = index->n_columns, n = 0;
+	const struct sql_scan_req what = {
+	    .table = index, .columns = &column, .n_columns = 1};
+	struct str *keys = NEW_N(c->batch, struct str, entries->n);
+	struct str *wanted = NEW_N(c->batch, struct str, entries->n);
+	struct sql_row *rows = NEW_N(c->batch, struct sql_row, entries->n);
+	bool *found = NEW_N(c->batch, bool, entries->n);
+
+	for (uint32_t i = 0; i < entries->n; i++)
+		if (entries->items[i].table == index) {
+			keys[n] = entries->items[i].key;
+			wanted[n++] = owners[i];
+		}
+	TRY(c->target->ops->get(
+	    c->target, c->batch, &what, keys, n, rows, found));
+	for (uint32_t i = 0; i < n; i++)
+		if (found[i] && str_eq(rows[i].vals[0].u.s, wanted[i]))
+			add_deletion(c, index, &rows[i]);
+	return NULL;
+}
+
+static struct err *
+remove_all_entries(struct gw_copier *c, const struct lookup *l)
+{
+	struct sql_writes entries = {.items = NULL};
+	struct map *done = map_new(c->batch);
+	struct str *owners = NULL;
+	uint32_t n = 0, cap = 0;
+
+	for (uint32_t i = 0; i < l->n; i++) {
+		TRY(gw_convert_entries(c->converter, c->batch, l->keys[i],
+		    l->rows[i].stored, &entries));
+		while (n < entries.n) {
+			owners = arena_more(
+			    c->batch, owners, n, &cap, sizeof *owners);
+			owners[n++] = l->keys[i];
+		}
+	}
+	for (uint32_t i = 0; i < entries.n; i++) {
+		const struct cl_table *index = entries.items[i].table;
+
+		if (map_get(done, MAP_KEY(&index->id)))
+			continue;
+		map_put(done, MAP_KEY(&index->id), c);
+		TRY(remove_entries(c, index, &entries, owners));
+	}
+	return NULL;
+}
+
+/* Deletes the rows of the new table that have these keys, with their entries.
+ */
+static struct err *
+remove_copies(struct gw_copier *c, struct lookup *l)
+{
+	const struct sql_scan_req what = {.table = c->to,
+	    .columns = c->columns,
+	    .n_columns = c->to->n_columns};
+
+	if (!l->n)
+		return NULL;
+	TRY(c->target->ops->get(
+	    c->target, c->batch, &what, l->keys, l->n, l->rows, l->found));
+	for (uint32_t i = 0; i < l->n; i++) {
+		if (!l->found[i])
+			return ERR(c->batch, ERRCODE_SERIALIZATION_FAILURE,
+			    "the copy of table \"%.*s\" was changed while the "
+			    "statement ran",
+			    STR_FMT(c->to->name));
+		add_deletion(c, c->to, &l->rows[i]);
+	}
+	if (!mutate("rewrite_keeps_entries"))
+		TRY(remove_all_entries(c, l));
+	TRY(write_target(c, c->writes, c->n_writes));
+	l->n = 0;
+	reset_batch(c);
+	return NULL;
+}
+
+/* ---- the catch-up ---- */
+
+static struct err *
+outdate(struct gw_copier *c, struct lookup *l, const struct copied *row)
+{
+	if (row->new_key.len)
+		l->keys[l->n++] = arena_str(c->batch, row->new_key);
+	return l->n == LOOKUP_ROWS ? remove_copies(c, l) : NULL;
+}
+
+/* Removes the copies that are outdated, and replaces the log by the keys of the
+ * rows that have no copy then. */
+static struct err *
+compare_scan(struct gw_copier *c, struct sql_scan *scan, struct arena *scratch)
+{
+	const struct sql_source_ops *ops = c->source->ops;
+	struct sql_store *missing = sql_store_new(c->temp, c->arena, 1);
+	struct sql_reader *log = sql_reader_new(c->log);
+	struct lookup *l = NEW(c->arena, struct lookup);
+	struct copied next;
+	bool more = true;
+
+	TRY(log_next(c, log, &next));
+	while (more) {
+		struct sql_row row;
+		bool current = false;
+
+		arena_reset(scratch);
+		TRY(ops->scan_next(scan, scratch, &row, &more));
+		while (
+		    next.key.p && (!more || str_cmp(next.key, row.key) <= 0)) {
+			current = more && str_eq(next.key, row.key) &&
+				  (next.stamp == row.stamp ||
+				      mutate("rewrite_ignores_stamps"));
+			if (!current)
+				TRY(outdate(c, l, &next));
+			TRY(log_next(c, log, &next));
+		}
+		TRY(ops->check(c->source, scratch));
+		if (more && !current)
+			TRY(sql_store_add_bytes(missing, row.key));
+	}
+	sql_store_free(c->log);
+	c->log = missing;
+	return remove_copies(c, l);
+}
+
+static struct err *
+copy_keys(struct gw_copier *c, struct arena *scratch, struct lookup *l)
+{
+	TRY(c->source->ops->get(
+	    c->source, scratch, &c->request, l->keys, l->n, l->rows, l->found));
+	for (uint32_t i = 0; i < l->n; i++)
+		if (l->found[i])
+			TRY(add_row(c, &l->rows[i]));
+	l->n = 0;
+	return is_full(c) ? flush(c) : NULL;
+}
+
+static struct err *
+copy_missing(struct gw_copier *c)
+{
+	struct arena *scratch = arena_new(c->arena, "rows");
+	struct sql_reader *keys = sql_reader_new(c->log);
+	struct lookup *l = NEW(c->arena, struct lookup);
+	struct str key;
+
+	do {
+		TRY(sql_reader_bytes(keys, &key));
+		if (key.p)
+			l->keys[l->n++] = arena_str(scratch, key);
+		if (l->n == LOOKUP_ROWS || (l->n && !key.p)) {
+			TRY(copy_keys(c, scratch, l));
+			arena_reset(scratch);
+		}
+	} while (key.p);
+	return flush(c);
+}
+
+struct err *
+gw_copy_catch_up(struct gw_copier *c)
+{
+	struct sql_scan_req keys = {.table = c->request.table};
+	uint64_t digest;
+
+	c->online = false;
+	/* The nodes compute the digest, so an idle table is not sent again. */
+	if (!c->failures) {
+		TRY(gw_scan_digest(gw_source_new(c->arena, c->stmt), c->arena,
+		    &keys, &digest));
+		if (digest == c->digest)
+			return NULL;
+	}
+	keys.ordered = true;
+	TRY(with_scan(c, &keys, compare_scan));
+	return copy_missing(c);
+}

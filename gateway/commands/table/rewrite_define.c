@@ -1,0 +1,372 @@
+/* The requests of a table rewrite, and the table and indexes that they define.
+ */
+#include "gateway/commands/table/rewrite_int.h"
+#include "gateway/schema/depend.h"
+#include "gateway/schema/renumber.h"
+#include "sql/bind/stored.h"
+
+/* ---- requests ---- */
+
+static void
+append_column(struct gw_rewrite *r, const struct cl_column *c)
+{
+	uint32_t n = r->table.n_columns++;
+
+	r->columns = arena_more(
+	    r->arena, r->columns, n, &r->columns_cap, sizeof *r->columns);
+	r->values = arena_more(
+	    r->arena, r->values, n, &r->values_cap, sizeof *r->values);
+	r->columns[n] = *c;
+	r->values[n] = (struct gw_rewrite_value){.expr = NULL};
+	r->table.columns = r->columns;
+}
+
+struct gw_rewrite *
+gw_rewrite_new(
+    struct arena *a, const struct sql_env *env, const struct cl_table *t)
+{
+	struct gw_rewrite *r = NEW(a, struct gw_rewrite);
+
+	*r = (struct gw_rewrite){
+	    .arena = a, .env = env, .bound = t, .table = *t};
+	r->table.n_columns = 0;
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		append_column(r, &t->columns[i]);
+	return r;
+}
+
+const struct cl_table *
+gw_rewrite_table(const struct gw_rewrite *r)
+{
+	return &r->table;
+}
+
+bool
+gw_rewrite_wanted(const struct gw_rewrite *r)
+{
+	return r->computes || r->drops_key || r->keys_added || r->distributes;
+}
+
+static void
+request(struct gw_rewrite *r, const struct cl_column *def,
+    const struct expr *value, bool generated)
+{
+	const struct cl_column *c;
+
+	if (def->id == r->table.next_column) {
+		append_column(r, def);
+		r->table.next_column++;
+	}
+	c = cl_table_column_id(&r->table, def->id);
+	ASSERT(c != NULL);
+	r->columns[c - r->columns] = *def;
+	r->values[c - r->columns] =
+	    (struct gw_rewrite_value){value, generated, true};
+	r->computes = true;
+}
+
+void
+gw_rewrite_column(
+    struct gw_rewrite *r, const struct cl_column *def, const struct expr *value)
+{
+	request(r, def, value, false);
+}
+
+void
+gw_rewrite_generated(
+    struct gw_rewrite *r, const struct cl_column *def, const struct expr *value)
+{
+	request(r, def, value, true);
+}
+
+void
+gw_rewrite_force(struct gw_rewrite *r)
+{
+	r->forced = true;
+}
+
+void
+gw_rewrite_reindex(struct gw_rewrite *r)
+{
+	r->forced = r->reindexes = true;
+}
+
+void
+gw_rewrite_drop_key(struct gw_rewrite *r, bool cascade)
+{
+	ASSERT(cl_table_has_key(r->bound));
+	r->drops_key = true;
+	r->cascade |= cascade;
+}
+
+void
+gw_rewrite_add_key(
+    struct gw_rewrite *r, const struct gw_unique_def *def, uint32_t index)
+{
+	r->keys_added++;
+	r->key = *def;
+	r->key_index = index;
+}
+
+void
+gw_rewrite_distribute(struct gw_rewrite *r, const struct str *names, uint32_t n)
+{
+	r->distributes = true;
+	r->distribute = names;
+	r->n_distribute = n;
+}
+
+struct gw_rewrite_value
+gw_rewrite_value_of(const struct gw_rewrite *r, uint32_t column)
+{
+	const struct cl_column *c = cl_table_column_id(&r->table, column);
+
+	return c ? r->values[c - r->columns]
+		 : (struct gw_rewrite_value){.expr = NULL};
+}
+
+/* ---- columns ---- */
+
+static bool
+same_column(const struct cl_column *x, const struct cl_column *y)
+{
+	return x->id == y->id && str_eq(x->name, y->name) &&
+	       x->type == y->type && x->typmod == y->typmod &&
+	       x->flags == y->flags && str_eq(x->default_sql, y->default_sql);
+}
+
+/* Another transaction may have altered the table since the statement was bound.
+ */
+static struct err *
+check_bound(
+    struct gw_change *ch, const struct gw_rewrite *r, const struct cl_table *t)
+{
+	bool same = cl_table_has_key(t) == cl_table_has_key(r->bound);
+
+	if (r->computes)
+		same = same && t->n_columns == r->bound->n_columns;
+	for (uint32_t i = 0; same && r->computes && i < t->n_columns; i++)
+		same = same_column(&t->columns[i], &r->bound->columns[i]);
+	if (same)
+		return NULL;
+	ch->stmt->stale = true;
+	return ERR(ch->arena, ERRCODE_SERIALIZATION_FAILURE,
+	    "the table was changed while the statement ran");
+}
+
+/* The columns of `t` with the requested ones, and room for a hidden key.  The
+ * columns that this transaction has written to an open table are hidden in the
+ * catalog until COMMIT, but not in the table that it was bound against. */
+static struct cl_column *
+merge_columns(struct arena *a, const struct gw_rewrite *r, struct cl_table *t)
+{
+	uint32_t n = r->computes ? r->table.n_columns : t->n_columns;
+	struct cl_column *columns = NEW_N(a, struct cl_column, n + 2);
+
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_column *c =
+		    r->computes && r->values[i].requested ? &r->columns[i]
+							  : &t->columns[i];
+		const struct cl_column *seen =
+		    cl_table_column_id(r->bound, c->id);
+
+		columns[i] = seen && c->flags & CL_COL_HIDDEN ? *seen : *c;
+		if (i < t->n_columns && t->columns[i].id == c->id)
+			columns[i].acl = t->columns[i].acl;
+	}
+	if (r->computes)
+		t->next_column = r->table.next_column;
+	t->columns = columns;
+	t->n_columns = n;
+	return columns;
+}
+
+/* ---- indexes ---- */
+
+static bool
+reads_requested(const struct gw_rewrite *r, const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (gw_rewrite_value_of(r, x->columns[i].column).requested)
+			return true;
+	for (uint32_t i = 0; i < x->n_inputs; i++)
+		if (gw_rewrite_value_of(r, x->inputs[i]).requested)
+			return true;
+	return false;
+}
+
+/* An index holds the inlined body, which may have been replaced since. */
+static bool
+calls_routine(const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < x->n_references; i++)
+		if (x->references[i].kind == CL_ROUTINE)
+			return true;
+	return false;
+}
+
+static struct err *
+parse(struct arena *a, struct str text, struct sql_expr **out)
+{
+	const struct sql_expr *e;
+
+	TRY(sql_stored_expr(a, text, &e));
+	*out = arena_dup(a, e, sizeof *e);
+	return NULL;
+}
+
+/* The statement that would create the index, as far as types matter to it. */
+static struct err *
+index_statement(struct arena *a, const struct cl_table *t,
+    const struct cl_index *x, struct sql_create_index *out)
+{
+	*out = (struct sql_create_index){.unique = x->unique,
+	    .method = x->method.len ? arena_cstr(a, x->method) : "btree",
+	    .columns = NEW_N(a, struct sql_index_elem, x->n_columns),
+	    .n_columns = x->n_columns};
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		const struct cl_index_column *c = &x->columns[i];
+		const struct sql_name opclass = {
+		    .name = arena_cstr(a, c->opclass)};
+		struct sql_index_elem *el = &out->columns[i];
+
+		if (c->opclass.len)
+			el->opclass = arena_dup(a, &opclass, sizeof opclass);
+		if (c->column)
+			el->column = arena_cstr(
+			    a, cl_table_column_id(t, c->column)->name);
+		else
+			TRY(parse(a, c->expr_sql, &el->expr));
+	}
+	return x->where_sql.len ? parse(a, x->where_sql, &out->where) : NULL;
+}
+
+/* Binds the columns, expressions and predicate again, for the new types. */
+static struct err *
+rebind_index(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, struct cl_index *x)
+{
+	struct cl_index_column *columns =
+	    arena_dup(a, x->columns, x->n_columns * sizeof *columns);
+	const struct cl_stored_sql names_used = {
+	    .references = x->references, .n_references = x->n_references};
+	struct sql_create_index statement;
+	struct cl_index bound = {.id = 0};
+	struct str *names;
+
+	TRY(index_statement(a, t, x, &statement));
+	TRY(sql_bind_index(a, sql_stored_env(a, env, &names_used), t,
+	    &statement, &bound, &names));
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		columns[i].column = bound.columns[i].column;
+		columns[i].type = bound.columns[i].type;
+		columns[i].expr = bound.columns[i].expr;
+		columns[i].expr_sql = bound.columns[i].expr_sql;
+	}
+	x->columns = columns;
+	x->inputs = bound.inputs;
+	x->n_inputs = bound.n_inputs;
+	x->where = bound.where;
+	return NULL;
+}
+
+static bool
+is_unindexable(const struct err *e)
+{
+	return err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED) ||
+	       err_is(e, ERRCODE_INVALID_OBJECT_DEFINITION) ||
+	       err_is(e, ERRCODE_STATEMENT_TOO_COMPLEX);
+}
+
+struct err *
+gw_index_refresh(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, struct cl_index *x, bool required)
+{
+	struct err *e = calls_routine(x) ? rebind_index(a, env, t, x) : NULL;
+
+	if (!e || (!required && is_unindexable(e)))
+		return NULL;
+	e->position = 0;
+	return e;
+}
+
+/* The new table is empty, so the index is complete from the start. */
+static struct err *
+create_index(struct gw_change *ch, struct gw_rewrite *r,
+    const struct cl_table *t, uint32_t old)
+{
+	struct cl_object o = *cl_find(ch->catalog, CL_INDEX, old);
+	struct cl_index *x = &o.u.index;
+	struct err *e = reads_requested(r, x)
+			    ? rebind_index(ch->arena, r->env, t, x)
+			    : gw_index_refresh(ch->arena, r->env, t, x,
+				  r->reindexes && x->unique);
+
+	if (e) {
+		e->position = 0;
+		return e;
+	}
+	x->id = o.id = cl_ddl_ids_in(ch->ddl, t->id, GW_INDEX_IDS(x));
+	gw_index_define_terms(ch, t, x);
+	x->table = t->id;
+	x->version = 0;
+	x->oid = 0;
+	o.unnamed = true;
+	cl_ddl_create(ch->ddl, &o);
+	r->indexes[r->n_indexes++] = (struct gw_rewrite_index){old, o.id};
+	return NULL;
+}
+
+static struct err *
+create_indexes(
+    struct gw_change *ch, struct gw_rewrite *r, const struct cl_table *t)
+{
+	const struct cl_index *x;
+	uint32_t n = 0;
+	size_t at = 0;
+
+	while (cl_index_each(ch->catalog, r->bound->id, &at))
+		n++;
+	r->indexes = NEW_N(r->arena, struct gw_rewrite_index, n + 1);
+	r->n_indexes = 0;
+	for (at = 0; (x = cl_index_each(ch->catalog, r->bound->id, &at));)
+		if (x->id != r->key_index)
+			TRY(create_index(ch, r, t, x->id));
+	return NULL;
+}
+
+/* ---- the table ---- */
+
+struct err *
+gw_rewrite_create(
+    struct gw_change *ch, struct gw_rewrite *r, struct cl_object *old)
+{
+	struct cl_object o = *old;
+	struct cl_table *t = &o.u.table;
+	struct cl_column *columns;
+
+	r->id = 0;
+	TRY(check_bound(ch, r, t));
+	columns = merge_columns(ch->own, r, t);
+	TRY(gw_rewrite_key(ch, r, t, columns));
+	if (t->n_columns > CL_COLUMNS_MAX)
+		return ERR(ch->arena, ERRCODE_TOO_MANY_COLUMNS,
+		    "tables can have at most %d columns", CL_COLUMNS_MAX - 2);
+	if (!r->forced && !r->computes && !r->drops_key && !r->keys_added &&
+	    t->n_distribute == old->u.table.n_distribute) {
+		*old = o;
+		return NULL;
+	}
+	TRY(gw_renumber_check(ch, t, "rewrite"));
+	/* Every copied row has a value for every column. */
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		columns[i].missing = STR_NONE;
+	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
+	TRY(gw_place_copy(ch, &t->placement));
+	r->id = t->id = o.id = cl_ddl_ids_in(ch->ddl, old->id, GW_TABLE_IDS);
+	t->oid = t->row_type = 0;
+	t->pkey_name = STR_NONE;
+	o.unnamed = true;
+	cl_ddl_create(ch->ddl, &o);
+	return create_indexes(ch, r, t);
+}

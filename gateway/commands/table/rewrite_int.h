@@ -1,0 +1,110 @@
+/* What the parts of the table rewrite share; see rewrite.h. */
+#ifndef GATEWAY_COMMANDS_TABLE_REWRITE_INT_H
+#define GATEWAY_COMMANDS_TABLE_REWRITE_INT_H
+
+#include "gateway/commands/table/rewrite.h"
+#include "gateway/schema/ddl_int.h"
+#include "sql/constraint/unique.h"
+
+/* How a column gets its new value. */
+struct gw_rewrite_value {
+	const struct expr *expr; /* NULL: the old value is kept */
+	bool generated;          /* `expr` reads the new row */
+	bool requested;          /* the column's definition is replaced */
+};
+
+/* An index, and its counterpart on the new table. */
+struct gw_rewrite_index {
+	uint32_t old, id;
+};
+
+struct gw_rewrite {
+	struct arena *arena;
+	const struct sql_env *env;
+	const struct cl_table *bound; /* what the requests were bound against */
+
+	/* The requests.  The columns of `table` begin with those of `bound`. */
+	struct cl_table table;
+	struct cl_column *columns;
+	struct gw_rewrite_value *values; /* by position in `columns` */
+	uint32_t columns_cap, values_cap;
+	bool computes; /* some column is requested */
+	bool forced, reindexes;
+	bool drops_key, cascade;
+	uint32_t keys_added;
+	struct gw_unique_def key;
+	uint32_t key_index;
+	bool distributes;
+	const struct str *distribute;
+	uint32_t n_distribute;
+
+	/* Set by gw_rewrite_create. */
+	uint32_t id; /* of the new table; 0: no row has to be copied */
+	struct str key_name;
+	struct gw_rewrite_index *indexes;
+	uint32_t n_indexes;
+	struct err *cascaded; /* a notice about dropped foreign keys */
+};
+
+/* ---- rewrite_define.c ---- */
+
+/* The requests for the column with this id; all zero if there are none. */
+struct gw_rewrite_value gw_rewrite_value_of(
+    const struct gw_rewrite *r, uint32_t column);
+/* Adds to the change the new table and its indexes, all unnamed.  `old` is the
+ * table in ch->catalog.  If the requests leave all rows as they are, it only
+ * edits `old` and sets r->id to 0. */
+struct err *gw_rewrite_create(
+    struct gw_change *ch, struct gw_rewrite *r, struct cl_object *old);
+/* Gives an index without entries the current bodies of its functions. If an
+ * index cannot hold them, it keeps the old ones; with `required` that is 0A000.
+ */
+struct err *gw_index_refresh(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, struct cl_index *x, bool required);
+
+/* ---- rewrite_key.c ---- */
+
+/* Applies the requests about the key and distribute_by to `t`, whose columns
+ * are `columns`, with room for two more. */
+struct err *gw_rewrite_key(struct gw_change *ch, struct gw_rewrite *r,
+    struct cl_table *t, struct cl_column *columns);
+
+/* ---- rewrite_row.c ---- */
+
+/* Converts rows of the old table to rows of the new one. */
+struct gw_converter;
+/* `env` has both tables.  `target` supplies hidden keys. */
+struct err *gw_converter_new(const struct gw_rewrite *r,
+    const struct sql_env *env, struct sql_source *target,
+    struct gw_converter **out);
+/* The request that reads all that the conversion needs of an old row. */
+struct sql_scan_req gw_converter_request(const struct gw_converter *c);
+/* Makes the key and stored value of the new row, and checks the row against all
+ * constraints that concern no other row.  The results and an error are valid
+ * until the next call. */
+struct err *gw_convert_row(struct gw_converter *c, const struct sql_row *old,
+    struct str *key, struct str *value);
+/* Appends the insertions of a new row's entries in unique and global indexes,
+ * deferrable ones included. */
+struct err *gw_convert_entries(const struct gw_converter *c, struct arena *a,
+    struct str key, const struct val *row, struct sql_writes *out);
+/* 23505 for an insertion into the new table or one of its unique indexes. */
+struct err *gw_converter_duplicate(
+    const struct gw_converter *c, struct arena *a, const struct sql_write *w);
+
+/* ---- rewrite_copy.c ---- */
+
+struct gw_copier;
+/* `source` reads the old table; `env` has both tables. */
+struct err *gw_copier_new(struct gw_stmt *s, const struct gw_rewrite *r,
+    const struct sql_env *env, struct sql_source *source,
+    struct gw_copier **out);
+/* Copies all rows of a table that has no writers. */
+struct err *gw_copy_all(struct gw_copier *c);
+/* Copies rows while others write, and logs the version of each.  A row that
+ * cannot be copied is no error yet. */
+struct err *gw_copy_online(struct gw_copier *c);
+/* After gw_copy_online, when the writers have stopped: makes the copy exact. */
+struct err *gw_copy_catch_up(struct gw_copier *c);
+
+#endif

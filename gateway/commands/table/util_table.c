@@ -1,0 +1,1083 @@
+/* CREATE TABLE: from the tree to a table of the catalog. */
+#include "gateway/commands/create.h"
+#include "gateway/commands/index/index.h"
+#include "gateway/commands/partition/partition.h"
+#include "gateway/commands/table/series_options.h"
+#include "gateway/commands/view/matview.h"
+#include "gateway/schema/checks.h"
+#include "gateway/system/skaidb/virtual.h"
+#include "sql/bind/check.h"
+#include "sql/bind/modify/series_rules.h"
+#include "sql/define/column_expr.h"
+
+struct making {
+	struct gw_session *s;
+	struct gw_portal *p;
+	struct arena *a;
+	const struct sql_create_table *ct;
+	struct gw_table_def *t;
+	struct cl_column *columns;
+	const struct sql_constraint *key; /* PRIMARY KEY, once found */
+	bool key_of_column;
+	uint32_t key_column;
+	struct gw_column_sequence *sequences; /* at most one per column */
+	struct unique {
+		const struct sql_constraint *c;
+		const char *column; /* that it stands with, or NULL */
+	} * uniques;
+	uint32_t n_uniques;
+	struct gw_foreign_def *foreigns;
+	const struct sql_constraint **checks;
+	uint32_t n_checks;
+	const struct sql_expr **generated; /* by column; NULL: none */
+	bool altering; /* one column is read for ALTER TABLE */
+	struct gw_like *likes;
+	uint32_t *uses, n_uses;
+};
+
+static struct err *
+unsupported(struct making *m, const char *what, int position)
+{
+	return err_at(ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			  "%s is not supported yet", what),
+	    position);
+}
+
+/* What the grammar takes and this release does not. */
+static struct err *
+refuse_features(struct making *m)
+{
+	const struct sql_create_table *ct = m->ct;
+	const struct {
+		bool there;
+		const char *name;
+	} features[] = {
+	    {ct->inherits, "table inheritance"},
+	    {ct->of_type, "CREATE TABLE OF"},
+	};
+
+	for (size_t i = 0; i < sizeof features / sizeof *features; i++)
+		if (features[i].there)
+			return unsupported(
+			    m, features[i].name, ct->table.position);
+	TRY(gw_check_method(m->a, ct->access_method, "TABLE"));
+	return gw_check_tablespace(m->a, ct->tablespace);
+}
+
+/* ---- columns ---- */
+
+static uint32_t
+find_column(const struct making *m, const char *name)
+{
+	for (uint32_t i = 0; i < m->t->n_columns; i++)
+		if (str_eq(m->columns[i].name, str_c(name)))
+			return i;
+	return UINT32_MAX;
+}
+
+static struct err *
+set_key(struct making *m, const struct sql_constraint *c, uint32_t column)
+{
+	if (m->key)
+		return err_at(ERR(m->a, ERRCODE_INVALID_TABLE_DEFINITION,
+				  "multiple primary keys for table \"%s\" are "
+				  "not allowed",
+				  m->ct->table.name),
+		    c->position);
+	m->key = c;
+	m->key_of_column = column != UINT32_MAX;
+	m->key_column = column;
+	return NULL;
+}
+
+static struct err *
+note_unique(
+    struct making *m, const struct sql_constraint *c, const char *column)
+{
+	m->uniques[m->n_uniques++] = (struct unique){c, column};
+	return NULL;
+}
+
+static struct err *
+add_foreign(
+    struct making *m, const struct sql_constraint *c, const char *column)
+{
+	const struct gw_made_name made = {m->ct->table.name, m->t->schema};
+
+	return gw_foreign_read(
+	    m->p, c, column, &made, &m->foreigns[m->t->n_foreigns++]);
+}
+
+static struct err *
+note_uses(struct making *m, const struct sql_pinned *pinned)
+{
+	uint32_t *more = NEW_N(m->a, uint32_t, m->n_uses + pinned->n + 1);
+
+	for (uint32_t i = 0; i < m->n_uses; i++)
+		more[i] = m->uses[i];
+	m->uses = more;
+	for (uint32_t i = 0; i < pinned->n; i++) {
+		const struct cl_table *t =
+		    cl_catalog_table(m->p->env.catalog, pinned->ids[i]);
+
+		if (cl_catalog_sequence(m->p->env.catalog, pinned->ids[i]))
+			m->uses[m->n_uses++] = pinned->ids[i];
+		else if (t)
+			return ERR(m->a, ERRCODE_WRONG_OBJECT_TYPE,
+			    "\"%.*s\" is not a sequence", STR_FMT(t->name));
+	}
+	return NULL;
+}
+
+static struct err *
+set_default(
+    struct making *m, struct cl_column *col, const struct sql_constraint *c)
+{
+	struct sql_pinned pinned;
+	struct err *e =
+	    sql_default_define(m->a, &m->p->env, c->expr, col, &pinned);
+
+	if (e)
+		return m->altering ? gw_without_position(e) : e;
+	return note_uses(m, &pinned);
+}
+
+/* ---- serial and identity ---- */
+
+static struct err *
+twice(struct making *m, const struct cl_column *col, const char *what,
+    int position)
+{
+	return err_at(ERR(m->a, ERRCODE_SYNTAX_ERROR,
+			  "%s specified for column \"%.*s\" of table \"%s\"",
+			  what, STR_FMT(col->name), m->ct->table.name),
+	    position);
+}
+
+static struct err *
+define_sequence(struct arena *a, const struct gw_seq_options *o, uint32_t type,
+    struct cl_sequence *q)
+{
+	q->type = type;
+	TRY(gw_seq_options_apply(a, o, true, q));
+	return gw_seq_options_restart(a, o, q, &q->first);
+}
+
+/* The sequence that the column gets with the table. */
+static struct cl_sequence *
+add_sequence(struct making *m, uint32_t i)
+{
+	struct gw_column_sequence *s = &m->sequences[m->t->n_sequences++];
+
+	*s = (struct gw_column_sequence){.column = i};
+	m->columns[i].flags |= CL_COL_NOT_NULL;
+	return &s->def;
+}
+
+struct err *
+gw_check_identity_type(struct arena *a, const struct cl_column *c)
+{
+	if (!c->domain &&
+	    (c->type == EX_INT2 || c->type == EX_INT4 || c->type == EX_INT8))
+		return NULL;
+	return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "identity column type must be smallint, integer, or bigint");
+}
+
+/* SEQUENCE NAME [schema.]name. */
+static struct err *
+read_sequence_name(struct gw_portal *p, uint32_t schema,
+    const struct sql_option *o, struct str *out)
+{
+	const struct cl_object *s = cl_find(p->env.catalog, CL_SCHEMA, schema);
+	uint32_t n = o->list.n;
+
+	if (out->len)
+		return err_at(ERR(p->arena, ERRCODE_SYNTAX_ERROR,
+				  "conflicting or redundant options"),
+		    o->position);
+	*out = str_c(sql_option_word(o->list.items[n - 1]));
+	if (n > 1 && s &&
+	    !str_eq(
+		s->u.schema.name, str_c(sql_option_word(o->list.items[n - 2]))))
+		return ERR(p->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "sequence must be in same schema as table it is linked to");
+	return NULL;
+}
+
+struct err *
+gw_identity_read(struct gw_portal *p, uint32_t schema,
+    const struct cl_column *col, const struct sql_constraint *c,
+    struct cl_sequence *out)
+{
+	struct sql_options rest = {
+	    NEW_N(p->arena, struct sql_option, c->options.n + 1), 0};
+	struct gw_seq_options o;
+
+	*out = (struct cl_sequence){.identity = true};
+	TRY(gw_check_identity_type(p->arena, col));
+	for (uint32_t i = 0; i < c->options.n; i++) {
+		const struct sql_option *one = &c->options.items[i];
+
+		if (strcmp(one->name, "as") == 0)
+			return err_at(ERR(p->arena, ERRCODE_SYNTAX_ERROR,
+					  "conflicting or redundant options"),
+			    one->position);
+		if (strcmp(one->name, "sequence_name") == 0)
+			TRY(read_sequence_name(p, schema, one, &out->name));
+		else
+			rest.items[rest.n++] = *one;
+	}
+	TRY(gw_seq_options_read(p->arena, &rest, true, &o));
+	return define_sequence(p->arena, &o, col->type, out);
+}
+
+static bool
+has_sequence(const struct making *m, uint32_t i)
+{
+	return m->t->n_sequences &&
+	       m->sequences[m->t->n_sequences - 1].column == i;
+}
+
+static struct err *
+set_identity(struct making *m, uint32_t i, const struct sql_constraint *c)
+{
+	struct cl_column *col = &m->columns[i];
+
+	if (col->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
+		return err_at(ERR(m->a, ERRCODE_SYNTAX_ERROR,
+				  "multiple identity specifications for column "
+				  "\"%.*s\" of table \"%s\"",
+				  STR_FMT(col->name), m->ct->table.name),
+		    c->position);
+	if (col->default_sql.len || has_sequence(m, i))
+		return twice(m, col, "both default and identity",
+		    has_sequence(m, i) ? 0 : c->position);
+	if (m->generated[i])
+		return twice(m, col, "both identity and generation expression",
+		    c->position);
+	col->flags |= c->always ? CL_COL_ALWAYS : CL_COL_IDENTITY;
+	return gw_identity_read(m->p, m->t->schema, col, c, add_sequence(m, i));
+}
+
+static struct err *
+note_generated(struct making *m, uint32_t i, const struct sql_constraint *c)
+{
+	struct cl_column *col = &m->columns[i];
+
+	if (m->generated[i])
+		return twice(
+		    m, col, "multiple generation clauses", c->position);
+	if (gw_is_identity(col))
+		return twice(m, col, "both identity and generation expression",
+		    c->position);
+	if (col->default_sql.len || has_sequence(m, i))
+		return twice(m, col, "both default and generation expression",
+		    has_sequence(m, i) ? 0 : c->position);
+	m->generated[i] = c->expr;
+	return NULL;
+}
+
+/* serial and its like: the integer type behind, or NULL. */
+static const struct ex_type *
+serial_type(const struct sql_typename *t)
+{
+	static const struct {
+		const char *name;
+		uint32_t type;
+	} names[] = {
+	    {"serial", EX_INT4},
+	    {"serial4", EX_INT4},
+	    {"bigserial", EX_INT8},
+	    {"serial8", EX_INT8},
+	    {"smallserial", EX_INT2},
+	    {"serial2", EX_INT2},
+	};
+
+	if (t->name.schema)
+		return NULL;
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		if (strcmp(t->name.name, names[i].name) == 0)
+			return ex_type(names[i].type);
+	return NULL;
+}
+
+/* The column's type; a serial one gets its sequence. */
+static struct err *
+column_type(struct making *m, uint32_t i, const struct sql_typename *t)
+{
+	const struct gw_seq_options none = {.type = 0};
+	struct cl_column *col = &m->columns[i];
+	const struct ex_type *serial = serial_type(t);
+
+	if (!serial)
+		return gw_declare_column(m->p, t, col);
+	if (t->dims)
+		return err_at(ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				  "array of serial is not implemented"),
+		    t->name.position);
+	col->type = serial->oid;
+	col->typmod = -1;
+	return define_sequence(m->a, &none, col->type, add_sequence(m, i));
+}
+
+static struct err *
+column_constraint(
+    struct making *m, uint32_t i, const struct sql_constraint *c, bool *null)
+{
+	struct cl_column *col = &m->columns[i];
+
+	switch (c->kind) {
+	case SQL_CON_NULL:
+		*null = true;
+		return NULL;
+	case SQL_CON_NOT_NULL:
+		col->flags |= CL_COL_NOT_NULL;
+		return NULL;
+	case SQL_CON_DEFAULT:
+		if (col->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
+			return twice(
+			    m, col, "both default and identity", c->position);
+		if (col->default_sql.len || has_sequence(m, i))
+			return twice(m, col, "multiple default values",
+			    has_sequence(m, i) ? 0 : c->position);
+		if (m->generated[i])
+			return twice(m, col,
+			    "both default and generation expression",
+			    c->position);
+		return set_default(m, col, c);
+	case SQL_CON_PRIMARY_KEY:
+		return set_key(m, c, i);
+	case SQL_CON_UNIQUE:
+		return note_unique(m, c, arena_cstr(m->a, col->name));
+	case SQL_CON_CHECK:
+		m->checks[m->n_checks++] = c;
+		return NULL;
+	case SQL_CON_FOREIGN_KEY:
+		return add_foreign(m, c, arena_cstr(m->a, col->name));
+	case SQL_CON_IDENTITY:
+		return set_identity(m, i, c);
+	case SQL_CON_GENERATED:
+		return note_generated(m, i, c);
+	case SQL_CON_EXCLUDE:
+		return unsupported(m, "EXCLUDE", c->position);
+	}
+	UNREACHABLE();
+}
+
+struct err *
+gw_check_column_type(struct arena *a, const char *column, uint32_t type)
+{
+	const struct ex_type *t = ex_type(type);
+
+	if (t->tag != CL_TAG_NONE && t->category != 'P' && type != EX_UNKNOWN &&
+	    type != EX_RECORD && type != EX_RECORD_ARRAY)
+		return NULL;
+	return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
+	    "column \"%s\" has pseudo-type %s", column,
+	    ex_type_format(a, type, -1));
+}
+
+static struct err *
+add_column(struct making *m, const struct sql_column_def *d)
+{
+	uint32_t i = m->t->n_columns;
+	struct cl_column *col = &m->columns[i];
+	bool null = false, serial;
+
+	if (find_column(m, d->name) != UINT32_MAX)
+		return ERR(m->a, ERRCODE_DUPLICATE_COLUMN,
+		    "column \"%s\" specified more than once", d->name);
+	col->id = i + 1;
+	col->name = str_c(d->name);
+	TRY(column_type(m, i, d->type));
+	if (!m->t->open || col->type != EX_UNKNOWN)
+		TRY(gw_check_column_type(m->a, d->name, col->type));
+	TRY(gw_declare_collation(m->p, d->collation, col));
+	TRY(gw_compression_of(m->a, d->compression, col));
+	/* Only an annotation lists the columns of an open table. */
+	if (m->t->open && col->type != EX_UNKNOWN)
+		TRY(gw_declare_open(m->a, col));
+	m->t->n_columns++;
+	serial = col->flags & CL_COL_NOT_NULL;
+	for (uint32_t k = 0; k < d->constraints.n; k++) {
+		const struct sql_constraint *c = &d->constraints.items[k];
+
+		TRY(column_constraint(m, i, c, &null));
+		if (null && (col->flags & CL_COL_NOT_NULL))
+			return err_at(
+			    ERR(m->a, ERRCODE_SYNTAX_ERROR,
+				"conflicting NULL/NOT NULL declarations for "
+				"column \"%s\" of table \"%s\"",
+				d->name, m->ct->table.name),
+			    serial ? 0 : c->position);
+	}
+	return NULL;
+}
+
+/* PARTITION OF lists columns of the parent, for their constraints. */
+static struct err *
+refine_column(struct making *m, const struct sql_column_def *d)
+{
+	uint32_t i = find_column(m, d->name);
+	bool null;
+
+	if (i == UINT32_MAX)
+		return ERR(m->a, ERRCODE_UNDEFINED_COLUMN,
+		    "column \"%s\" does not exist", d->name);
+	for (const struct sql_column_def *o = m->ct->columns; o < d; o++)
+		if (strcmp(o->name, d->name) == 0)
+			return ERR(m->a, ERRCODE_DUPLICATE_COLUMN,
+			    "column \"%s\" specified more than once", d->name);
+	for (uint32_t k = 0; k < d->constraints.n; k++) {
+		const struct sql_constraint *c = &d->constraints.items[k];
+
+		if (c->kind == SQL_CON_IDENTITY || c->kind == SQL_CON_GENERATED)
+			return ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "%s columns are not supported on partitions",
+			    c->kind == SQL_CON_IDENTITY ? "identity"
+							: "generated");
+		if (c->kind == SQL_CON_DEFAULT && m->columns[i].generated)
+			return twice(m, &m->columns[i],
+			    "both default and generation expression",
+			    c->position);
+		if (c->kind == SQL_CON_DEFAULT)
+			m->columns[i].default_sql = STR_NONE;
+		TRY(column_constraint(m, i, c, &null));
+	}
+	return NULL;
+}
+
+bool
+gw_is_column_property(const struct sql_constraint *c)
+{
+	return c->kind == SQL_CON_NULL || c->kind == SQL_CON_NOT_NULL ||
+	       c->kind == SQL_CON_DEFAULT || c->kind == SQL_CON_GENERATED ||
+	       c->kind == SQL_CON_IDENTITY;
+}
+
+struct err *
+gw_declare_open(struct arena *a, struct cl_column *c)
+{
+	if (c->domain || c->collation ||
+	    ex_type_kind(c->type) != EX_KIND_BUILTIN)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "columns of open tables cannot have user-defined types or "
+		    "collations");
+	c->type = sql_open_type(c->type);
+	c->typmod = -1;
+	return NULL;
+}
+
+struct err *
+gw_column_read(struct gw_portal *p, const struct cl_table *t,
+    const struct sql_column_def *d, struct gw_column_spec *out)
+{
+	const struct sql_create_table ct = {
+	    .table.name = arena_cstr(p->arena, t->name)};
+	struct gw_table_def def = {.schema = t->schema};
+	struct sql_column_def own = *d;
+	struct making m = {.p = p,
+	    .a = p->arena,
+	    .ct = &ct,
+	    .t = &def,
+	    .columns = &out->column,
+	    .sequences = NEW(p->arena, struct gw_column_sequence),
+	    .generated = &out->generated,
+	    .altering = true};
+
+	*out = (struct gw_column_spec){.sequence = NULL};
+	own.constraints = (struct sql_constraints){
+	    NEW_N(m.a, struct sql_constraint, d->constraints.n + 1), 0};
+	for (uint32_t i = 0; i < d->constraints.n; i++)
+		if (gw_is_column_property(&d->constraints.items[i]))
+			own.constraints.items[own.constraints.n++] =
+			    d->constraints.items[i];
+	TRY(add_column(&m, &own));
+	out->sequence = def.n_sequences ? &m.sequences->def : NULL;
+	return t->open ? gw_declare_open(m.a, &out->column) : NULL;
+}
+
+/* Once all columns are known. */
+static struct err *
+make_generated(struct making *m)
+{
+	const struct cl_table shape = {.schema = m->t->schema,
+	    .name = m->t->name,
+	    .columns = m->columns,
+	    .n_columns = m->t->n_columns};
+	struct cl_stored_sql *stored =
+	    NEW_N(m->a, struct cl_stored_sql, shape.n_columns + 1);
+
+	for (uint32_t i = 0; i < shape.n_columns; i++)
+		if (m->generated[i])
+			m->columns[i].generated = &stored[i];
+	for (uint32_t i = 0; i < shape.n_columns; i++)
+		if (m->generated[i])
+			TRY(sql_generated_define(m->a, &m->p->env, &shape,
+			    &m->columns[i], m->generated[i], &stored[i]));
+	return NULL;
+}
+
+/* ---- the key ---- */
+
+/* A column that a constraint names. */
+static struct err *
+key_column(struct making *m, const char *name, int position, uint32_t *out)
+{
+	uint32_t i = find_column(m, name);
+
+	if (i == UINT32_MAX && m->t->open) {
+		i = m->t->n_columns++;
+		/* The type is that of the first value written. */
+		m->columns[i] = (struct cl_column){.id = i + 1,
+		    .name = str_c(name),
+		    .type = EX_UNKNOWN,
+		    .typmod = -1};
+	}
+	if (i == UINT32_MAX)
+		return err_at(
+		    ERR(m->a, ERRCODE_UNDEFINED_COLUMN,
+			"column \"%s\" named in key does not exist", name),
+		    position);
+	*out = m->columns[i].id;
+	return m->columns[i].type == EX_UNKNOWN
+		   ? NULL
+		   : sql_check_ordered(m->a, m->columns[i].type);
+}
+
+static struct err *
+make_key(struct making *m)
+{
+	uint32_t *pkey, n;
+
+	if (m->key && m->key->deferrable && m->t->open)
+		return unsupported(m,
+		    "a DEFERRABLE primary key of an open table",
+		    m->key->position);
+	if (!m->key && m->t->open && !m->ct->n_columns)
+		return ERR(m->a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "an open (schemaless) table needs a PRIMARY KEY");
+	if (!m->key)
+		return NULL;
+	n = m->key_of_column ? 1 : m->key->n_columns;
+	if (n > CL_KEY_COLUMNS_MAX)
+		return ERR(m->a, ERRCODE_TOO_MANY_COLUMNS,
+		    "cannot use more than %d columns in an index",
+		    CL_KEY_COLUMNS_MAX);
+	TRY(gw_check_key(m->a, m->key));
+	TRY(gw_key_clauses_read(m->a, m->key, n, &m->t->pkey_clauses));
+	pkey = NEW_N(m->a, uint32_t, n);
+	for (uint32_t i = 0; i < n; i++) {
+		TRY(key_column(m,
+		    m->key_of_column
+			? arena_cstr(m->a, m->columns[m->key_column].name)
+			: m->key->columns[i],
+		    m->key->position, &pkey[i]));
+		m->columns[pkey[i] - 1].flags |= CL_COL_NOT_NULL;
+		for (uint32_t k = 0; k < i; k++)
+			if (pkey[k] == pkey[i])
+				return err_at(
+				    ERR(m->a, ERRCODE_DUPLICATE_COLUMN,
+					"column \"%s\" appears twice in "
+					"primary key constraint",
+					m->key->columns[i]),
+				    m->key->position);
+	}
+	if (m->key->deferrable)
+		return NULL; /* see make_deferrable_key */
+	m->t->pkey = pkey;
+	m->t->n_pkey = n;
+	m->t->pkey_name = str_c(m->key->name);
+	return NULL;
+}
+
+/* Rows cannot be stored under a key that may have duplicates for a while, so a
+ * deferrable primary key is a unique index. */
+static struct err *
+make_deferrable_key(struct making *m, struct gw_unique_def *out)
+{
+	m->t->pkey_clauses = (struct gw_key_clauses){0};
+	return gw_unique_read(m->a, m->key,
+	    m->key_of_column ? arena_cstr(m->a, m->columns[m->key_column].name)
+			     : NULL,
+	    out);
+}
+
+static struct err *
+make_uniques(struct making *m)
+{
+	struct gw_unique_def *list =
+	    NEW_N(m->a, struct gw_unique_def, m->n_uniques + 1);
+
+	m->t->uniques = list;
+	if (m->key && m->key->deferrable)
+		TRY(make_deferrable_key(m, &list[m->t->n_uniques++]));
+	for (uint32_t i = 0; i < m->n_uniques; i++) {
+		const struct unique *u = &m->uniques[i];
+		struct gw_unique_def def;
+		uint32_t id;
+
+		TRY(gw_unique_read(m->a, u->c, u->column, &def));
+		for (uint32_t k = 0; k < def.n_columns; k++)
+			TRY(key_column(m, arena_cstr(m->a, def.columns[k]),
+			    u->c->position, &id));
+		gw_uniques_add(m->t, list, &def);
+	}
+	return NULL;
+}
+
+/* Completes a time-series table, whose key and constraints are known. */
+static struct err *
+make_series(struct making *m)
+{
+	struct gw_table_def *t = m->t;
+	struct cl_column *time = &m->columns[t->pkey[t->n_pkey - 1] - 1];
+
+	if (time->type == EX_UNKNOWN)
+		time->type = EX_TIMESTAMPTZ;
+	t->n_distribute = t->n_pkey - 1;
+	if (t->n_uniques)
+		return sql_series_refusal(m->a, t->name, "UNIQUE");
+	if (t->n_foreigns)
+		return sql_series_refusal(m->a, t->name, "FOREIGN KEY");
+	for (uint32_t i = 0; i < t->n_likes; i++)
+		if (t->likes[i].n_indexes)
+			return sql_series_refusal(m->a, t->name, "an index");
+	return NULL;
+}
+
+/* ---- checks ---- */
+
+static struct err *
+add_check(struct making *m, const struct cl_check *check)
+{
+	if (gw_checks_find(m->t->checks, m->t->n_checks, check->name))
+		return ERR(m->a, ERRCODE_DUPLICATE_OBJECT,
+		    "check constraint \"%.*s\" already exists",
+		    STR_FMT(check->name));
+	gw_checks_put(m->a, &m->t->checks, &m->t->n_checks, check);
+	return NULL;
+}
+
+/* A new partition may repeat a check of its parent. */
+static bool
+merges_check(struct making *m, const struct cl_check *check)
+{
+	const struct cl_check *inherited =
+	    m->ct->partition_of ? gw_checks_find(m->likes->checks,
+				      m->likes->n_checks, check->name)
+				: NULL;
+
+	if (!inherited ||
+	    !str_eq(inherited->condition.text, check->condition.text))
+		return false;
+	gw_util_notice(m->p, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "merging constraint \"%.*s\" with inherited definition",
+	    STR_FMT(check->name));
+	return true;
+}
+
+static struct err *
+make_checks(struct making *m)
+{
+	const struct cl_table shape = {.schema = m->t->schema,
+	    .name = m->t->name,
+	    .columns = m->columns,
+	    .n_columns = m->t->n_columns};
+
+	for (uint32_t i = 0; i < m->n_checks; i++) {
+		const struct sql_constraint *c = m->checks[i];
+		struct cl_check check = {
+		    .name = str_c(c->name), .validated = true};
+		struct str column;
+
+		if (m->t->open)
+			return unsupported(m,
+			    "CHECK on an open (schemaless) table", c->position);
+		TRY(sql_check_define(m->a, &m->p->env, &shape, c->expr,
+		    &check.condition, &column));
+		if (!c->name)
+			check.name = gw_checks_name(m->a, m->t->checks,
+			    m->t->n_checks, m->t->name, column);
+		if (m->ct->partition_by)
+			TRY(gw_partition_check_inherits(m->a, m->t->name, c));
+		if (!merges_check(m, &check))
+			TRY(add_check(m, &check));
+	}
+	return NULL;
+}
+
+/* ---- LIKE ---- */
+
+/* An identity column gets a sequence of its own, with the same options. */
+static void
+copy_identity(struct making *m, const struct gw_like *like, uint32_t from)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(m->p->env.catalog, CL_SEQUENCE, &at))) {
+		struct cl_sequence q = o->u.sequence;
+
+		if (!q.identity || q.table != like->id || q.column != from)
+			continue;
+		q.first = q.start;
+		q.name = q.acl = STR_NONE;
+		q.oid = 0;
+		m->sequences[m->t->n_sequences++] =
+		    (struct gw_column_sequence){m->t->n_columns, q};
+	}
+}
+
+static struct err *
+copy_column(
+    struct making *m, const struct gw_like *like, const struct cl_column *from)
+{
+	struct cl_column *c = &m->columns[m->t->n_columns];
+	uint32_t identity = from->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY);
+	struct sql_pinned drawn = {.ids = &(uint32_t){0}, .n = 1};
+	size_t at = 0;
+
+	if (find_column(m, arena_cstr(m->a, from->name)) != UINT32_MAX)
+		return ERR(m->a, ERRCODE_DUPLICATE_COLUMN,
+		    "column \"%.*s\" specified more than once",
+		    STR_FMT(from->name));
+	*c = *from;
+	c->id = m->t->n_columns + 1;
+	c->flags &= CL_COL_NOT_NULL;
+	c->missing = c->options = c->acl = STR_NONE;
+	c->statistics = 0;
+	c->generated = like->clause->generated ? c->generated : NULL;
+	c->comment = like->clause->comments ? c->comment : STR_NONE;
+	c->storage = like->clause->storage ? c->storage : 0;
+	c->compression = like->clause->compression ? c->compression : 0;
+	if (identity || !like->clause->defaults) {
+		c->default_sql = STR_NONE;
+		c->n_default_types = 0;
+	}
+	if (identity && like->clause->identity) {
+		c->flags |= identity;
+		copy_identity(m, like, from->id);
+	}
+	while ((drawn.ids[0] = sql_default_next_sequence(c->default_sql, &at)))
+		TRY(note_uses(m, &drawn));
+	m->t->n_columns++;
+	return NULL;
+}
+
+static struct err *
+copy_check(struct making *m, const struct gw_like *like, struct cl_check check)
+{
+	check.validated = true;
+	if (!like->clause->comments)
+		check.comment = STR_NONE;
+	return add_check(m, &check);
+}
+
+/* Adds the columns of the LIKE clauses that stand before column definition i.
+ */
+static struct err *
+add_likes(struct making *m, uint32_t i)
+{
+	for (uint32_t k = 0; k < m->ct->n_likes; k++) {
+		const struct gw_like *like = &m->likes[k];
+
+		if (like->clause->before != i)
+			continue;
+		for (uint32_t c = 0; c < like->n_columns; c++)
+			if (!(like->columns[c].flags &
+				(CL_COL_HIDDEN | CL_COL_DROPPED)))
+				TRY(copy_column(m, like, &like->columns[c]));
+		for (uint32_t c = 0; c < like->n_checks; c++)
+			TRY(copy_check(m, like, like->checks[c]));
+		for (uint32_t c = 0; c < like->n_keys; c++)
+			TRY(like->keys[c].kind == SQL_CON_PRIMARY_KEY
+				? set_key(m, &like->keys[c], UINT32_MAX)
+				: note_unique(m, &like->keys[c], NULL));
+	}
+	return NULL;
+}
+
+/* Adds what the clauses bring along to the counts of columns and constraints.
+ */
+static struct err *
+find_likes(struct making *m, uint32_t *columns, uint32_t *constraints)
+{
+	m->likes = NEW_N(m->a, struct gw_like, m->ct->n_likes + 1);
+	for (uint32_t i = 0; i < m->ct->n_likes; i++) {
+		TRY(gw_like_read(m->p, &m->ct->likes[i], &m->likes[i]));
+		*columns += m->likes[i].n_columns;
+		*constraints += m->likes[i].n_keys;
+		if (*columns > 2 * CL_COLUMNS_MAX)
+			return ERR(m->a, ERRCODE_TOO_MANY_COLUMNS,
+			    "tables can have at most %d columns",
+			    CL_COLUMNS_MAX);
+	}
+	m->t->likes = m->likes;
+	m->t->n_likes = m->ct->n_likes;
+	return NULL;
+}
+
+/* ---- options ---- */
+
+/* A key that is added later must begin with these columns. */
+static struct err *
+await_key(struct making *m, const struct sql_option *o, const char **names,
+    uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		uint32_t col = find_column(m, names[i]);
+
+		if (col == UINT32_MAX)
+			return err_at(ERR(m->a, ERRCODE_UNDEFINED_COLUMN,
+					  "column \"%s\" named in "
+					  "distribute_by does not exist",
+					  names[i]),
+			    o->position);
+		m->columns[col].flags |= CL_COL_DISTRIBUTES;
+	}
+	return NULL;
+}
+
+static struct err *
+read_distribute(struct making *m, const struct sql_option *o)
+{
+	const char **names;
+	uint32_t n;
+
+	TRY(gw_option_names(m->a, o, &names, &n));
+	if (!m->key)
+		return await_key(m, o, names, n);
+	if (n > m->t->n_pkey)
+		n = m->t->n_pkey + 1;
+	for (uint32_t i = 0; i < n; i++) {
+		uint32_t col = find_column(m, names[i]);
+
+		if (i >= m->t->n_pkey || col == UINT32_MAX ||
+		    m->columns[col].id != m->t->pkey[i])
+			return err_hint(
+			    gw_option_error(m->a, o,
+				"distribute_by must be a leading prefix of "
+				"the primary key"),
+			    "List the first columns of the primary key, in the "
+			    "same order.");
+	}
+	m->t->n_distribute = n == m->t->n_pkey ? 0 : n;
+	return NULL;
+}
+
+/* Older tools write WITH (OIDS = FALSE). */
+static struct err *
+read_oids(struct making *m, const struct sql_option *o)
+{
+	bool wanted;
+
+	TRY(sql_option_bool(m->a, o, &wanted));
+	return wanted ? ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "tables declared WITH OIDS are not supported")
+		      : NULL;
+}
+
+/* The annotation of a dumped open table lists its mixed columns. */
+static struct err *
+read_mixed(struct making *m, const struct sql_option *o)
+{
+	for (uint32_t i = 0; i < o->list.n; i++) {
+		const struct sql_expr *name = o->list.items[i];
+		uint32_t at = name->kind == SQL_E_STRING
+				  ? find_column(m, name->u.text)
+				  : UINT32_MAX;
+
+		if (at == UINT32_MAX || m->columns[at].type != EX_TEXT ||
+		    m->t->series.window_us)
+			return gw_option_error(m->a, o,
+			    "mixed must list text columns of an open table");
+		m->columns[at].flags |= CL_COL_MIXED;
+	}
+	return NULL;
+}
+
+static struct err *
+read_option(struct making *m, const struct sql_option *o)
+{
+	if (m->t->open && o->list.n && strcmp(o->name, "mixed") == 0)
+		return read_mixed(m, o);
+	if (!o->space && strcmp(o->name, "oids") == 0)
+		return read_oids(m, o);
+	if (gw_is_series_option(o))
+		return NULL;
+	return !o->space && strcmp(o->name, "distribute_by") == 0
+		   ? read_distribute(m, o)
+		   : gw_table_option(m->a, o, &m->t->place);
+}
+
+/* Below feature level 3 the catalog has no place for these. */
+static struct err *
+keep_storage(struct making *m)
+{
+	if (cl_catalog_cluster(m->p->env.catalog)->level < CL_LEVEL_QUERY)
+		return NULL;
+	m->t->unlogged = m->ct->unlogged;
+	return gw_storage_parameters(m->a, &m->ct->options, &m->t->options);
+}
+
+/* ---- all of it ---- */
+
+static struct err *
+table_constraint(struct making *m, const struct sql_constraint *c)
+{
+	if (c->using_index)
+		return err_at(ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				  "cannot use an existing index in CREATE "
+				  "TABLE"),
+		    c->position);
+	if (c->kind == SQL_CON_PRIMARY_KEY)
+		return set_key(m, c, UINT32_MAX);
+	if (c->kind == SQL_CON_UNIQUE)
+		return note_unique(m, c, NULL);
+	if (c->kind == SQL_CON_FOREIGN_KEY)
+		return add_foreign(m, c, NULL);
+	if (c->kind != SQL_CON_CHECK)
+		return unsupported(m, "EXCLUDE", c->position);
+	m->checks[m->n_checks++] = c;
+	return NULL;
+}
+
+static struct err *
+choose_schema(struct making *m)
+{
+	static const enum cl_on_commit actions[] = {
+	    [SQL_ON_COMMIT_DELETE] = CL_DELETE_ROWS,
+	    [SQL_ON_COMMIT_DROP] = CL_DROP_TABLE,
+	};
+	const struct sql_create_table *ct = m->ct;
+	struct err *e =
+	    gw_creation_schema(m->p, &ct->table, ct->temporary, &m->t->schema);
+	bool temporary = cl_id_is_temp(m->t->schema);
+
+	if (!e && temporary && ct->unlogged)
+		e = ERR(m->a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "only temporary relations may be created in temporary "
+		    "schemas");
+	if (e)
+		return err_at(e, ct->as ? 0 : ct->table.position);
+	if (ct->on_commit && !temporary)
+		return ERR(m->a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "ON COMMIT can only be used on temporary tables");
+	m->t->on_commit = actions[ct->on_commit];
+	return NULL;
+}
+
+/* The rows of a temporary table are in the gateway, in declared columns. */
+static struct err *
+check_temporary(struct making *m)
+{
+	if (!cl_id_is_temp(m->t->schema))
+		return NULL;
+	if (m->t->open)
+		return ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "open tables cannot be temporary");
+	if (m->t->place.replication || m->t->place.n_nodes)
+		return gw_temp_has_no_placement(m->a);
+	return NULL;
+}
+
+static struct err *
+describe(struct making *m)
+{
+	const struct sql_create_table *ct = m->ct;
+	uint32_t room = ct->n_columns + 2, constraints = ct->constraints.n;
+	bool series = sql_option_find(&ct->options, "series_key");
+
+	if (series)
+		room += CL_KEY_COLUMNS_MAX;
+	for (uint32_t i = 0; i < ct->constraints.n; i++)
+		room += ct->constraints.items[i].n_columns;
+	for (uint32_t i = 0; i < ct->n_columns; i++)
+		constraints += ct->columns[i].constraints.n;
+	if (ct->n_columns > CL_COLUMNS_MAX)
+		return ERR(m->a, ERRCODE_TOO_MANY_COLUMNS,
+		    "tables can have at most %d columns", CL_COLUMNS_MAX);
+	TRY(find_likes(m, &room, &constraints));
+	m->columns = NEW_N(m->a, struct cl_column, room);
+	m->t->columns = m->columns;
+	m->sequences = NEW_N(m->a, struct gw_column_sequence, room);
+	m->t->sequences = m->sequences;
+	m->generated = NEW_N(m->a, const struct sql_expr *, room);
+	m->uniques = NEW_N(m->a, struct unique, constraints + 1);
+	m->foreigns = NEW_N(m->a, struct gw_foreign_def, constraints + 1);
+	m->checks = NEW_N(m->a, const struct sql_constraint *, constraints + 1);
+	m->t->foreigns = m->foreigns;
+	m->t->name = str_c(ct->table.name);
+	m->t->open = ct->open && (ct->constraints.n || series || ct->n_columns);
+	m->t->owner = m->s->role;
+	m->t->if_not_exists = ct->if_not_exists;
+	for (uint32_t i = 0; i < ct->n_columns; i++) {
+		TRY(add_likes(m, i));
+		TRY((ct->partition_of ? refine_column : add_column)(
+		    m, &ct->columns[i]));
+	}
+	TRY(add_likes(m, ct->n_columns));
+	for (uint32_t i = 0; i < ct->constraints.n; i++)
+		TRY(table_constraint(m, &ct->constraints.items[i]));
+	m->t->uses = m->uses;
+	m->t->n_uses = m->n_uses;
+	TRY(make_generated(m));
+	TRY(gw_series_define(m->p, ct, m->t, &m->key));
+	TRY(make_key(m));
+	TRY(make_uniques(m));
+	if (series)
+		TRY(make_series(m));
+	TRY(make_checks(m));
+	for (uint32_t i = 0; i < ct->options.n; i++)
+		TRY(read_option(m, &ct->options.items[i]));
+	TRY(keep_storage(m));
+	return check_temporary(m);
+}
+
+static struct err *
+create(struct making *m, bool *created)
+{
+	const struct sql_table_as *as = m->ct->as;
+	struct gw_table_query query;
+	uint32_t id;
+
+	TRY(gw_partition_expand(m->p, &m->ct, m->t));
+	TRY(describe(m));
+	if (as && as->materialized)
+		TRY(gw_matview_define(m->p, m->t));
+	TRY(gw_partition_define(m->p, m->ct, m->t));
+	if (as)
+		TRY(gw_table_query_bind(m->p, as, m->t, &query));
+	m->t->id = &id;
+	TRY(gw_ddl_create_table(&m->p->stmt, m->a, m->t, created));
+	if (*created)
+		TRY(gw_partition_created(m->p, m->ct, id));
+	if (!*created || !as || as->no_data)
+		return NULL;
+	return as->materialized ? gw_matview_fill(m->p, id, m->s->role, &query)
+				: gw_table_query_run(m->p, &query, id);
+}
+
+struct err *
+gw_util_table(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_create_table *ct = p->st->stmt->u.create_table;
+	struct making m = {.s = s, .p = p, .a = p->arena, .ct = ct};
+	bool created = false;
+
+	m.t = NEW(m.a, struct gw_table_def);
+	TRY(refuse_features(&m));
+	TRY(choose_schema(&m));
+	if (gw_virtual_find(m.a, &p->env, &ct->table))
+		return ERR(m.a, ERRCODE_DUPLICATE_TABLE,
+		    "relation \"%s\" already exists", ct->table.name);
+	if (!ct->if_not_exists || !cl_find_relation(p->env.catalog, m.t->schema,
+				      str_c(ct->table.name)))
+		TRY(create(&m, &created));
+	if (!created)
+		gw_util_notice(p, ERRCODE_DUPLICATE_TABLE,
+		    "relation \"%s\" already exists, skipping", ct->table.name);
+	return NULL;
+}

@@ -1,0 +1,240 @@
+/* CREATE TABLE AS and SELECT INTO: the query is bound first, so that it cannot
+ * see the new table; then the table is created and filled by one write set. */
+#include "gateway/commands/create.h"
+#include "gateway/schema/pending_read.h"
+#include "gateway/session/txn/txn_snapshot.h"
+
+/* ---- the query ---- */
+
+static struct err *
+bind_select(
+    struct gw_portal *p, const struct sql_stmt *query, struct gw_table_query *q)
+{
+	const struct sql_prepared *outer = p->plan->prepared;
+	struct sql_prepared *prepared;
+
+	TRY(sql_prepare(p->arena, &p->env, query, outer->params,
+	    outer->n_params, &prepared));
+	q->prepared = prepared;
+	q->params = p->params;
+	return NULL;
+}
+
+static struct err *
+bind_execute(
+    struct gw_portal *p, const struct sql_execute *ex, struct gw_table_query *q)
+{
+	const struct gw_statement *st =
+	    map_get(p->session->statements, str_c(ex->name));
+	struct sql_prepared *prepared;
+	struct val *params;
+
+	if (!st)
+		return ERR(p->arena, ERRCODE_INVALID_SQL_STATEMENT_NAME,
+		    "prepared statement \"%s\" does not exist", ex->name);
+	if (!st->stmt || st->stmt->kind != SQL_STMT_SELECT)
+		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+		    "prepared statement is not a SELECT");
+	if (st->stmt->as_of)
+		return err_hint(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				    "AS OF SYSTEM TIME is not supported in "
+				    "this statement"),
+		    "To write old rows back, COPY them to a file first.");
+	TRY(sql_prepare(
+	    p->arena, &p->env, st->stmt, st->given, st->n_given, &prepared));
+	if (ex->args.n != prepared->n_params)
+		return err_detail(
+		    ERR(p->arena, ERRCODE_SYNTAX_ERROR,
+			"wrong number of parameters for prepared statement "
+			"\"%s\"",
+			ex->name),
+		    "Expected %u parameters but got %u.", prepared->n_params,
+		    ex->args.n);
+	params = NEW_N(p->arena, struct val, ex->args.n + 1);
+	for (uint32_t i = 0; i < ex->args.n; i++)
+		TRY(sql_eval_alone(p->arena, &p->env, ex->args.items[i],
+		    prepared->params[i], -1, &params[i]));
+	*q = (struct gw_table_query){prepared, params};
+	return NULL;
+}
+
+static struct err *
+derive_columns(struct arena *a, const struct sql_table_as *as,
+    const struct sql_prepared *query, struct gw_table_def *def)
+{
+	struct cl_column *columns =
+	    NEW_N(a, struct cl_column, query->n_columns + 1);
+
+	if (as->n_columns > query->n_columns)
+		return ERR(a, ERRCODE_SYNTAX_ERROR,
+		    "too many column names were specified");
+	for (uint32_t i = 0; i < query->n_columns; i++) {
+		const struct sql_column_out *c = &query->columns[i];
+		const char *name = i < as->n_columns ? as->columns[i] : c->name;
+
+		columns[i] = (struct cl_column){.id = i + 1,
+		    .name = str_c(name),
+		    .type = c->type,
+		    .typmod = c->typmod,
+		    .domain = c->domain,
+		    .collation = query->collations ? query->collations[i] : 0};
+	}
+	def->columns = columns;
+	def->n_columns = query->n_columns;
+	return gw_check_columns(a, columns, def->n_columns);
+}
+
+struct err *
+gw_table_query_bind(struct gw_portal *p, const struct sql_table_as *as,
+    struct gw_table_def *def, struct gw_table_query *out)
+{
+	if (as->query->kind == SQL_STMT_EXECUTE)
+		TRY(bind_execute(p, &as->query->u.execute, out));
+	else
+		TRY(bind_select(p, as->query, out));
+	if (out->prepared->n_new)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "%s cannot add columns to an open table",
+		    sql_tag(p->st->stmt));
+	TRY(derive_columns(p->arena, as, out->prepared, def));
+	return gw_may_use_types(p, def->columns, def->n_columns);
+}
+
+/* ---- the rows ---- */
+
+static struct err *
+copy_rows(struct arena *a, struct sql_cursor *from, struct sql_inserter *to)
+{
+	struct arena *row = arena_new(a, "row");
+	struct val *vals;
+
+	for (;;) {
+		arena_reset(row);
+		TRY(sql_next(from, row, &vals));
+		if (!vals)
+			return NULL;
+		TRY(sql_insert_row(to, vals));
+	}
+}
+
+/* The query keeps the snapshot that it was bound with; the inserts need one
+ * that has the new table. */
+static struct err *
+open_inserter(struct gw_portal *p, uint32_t table, struct sql_inserter **out)
+{
+	struct cl_catalog *now = cl_catalog_ref(gw_txn_catalog(p->session));
+	struct sql_env *env = arena_dup(p->arena, &p->env, sizeof *env);
+	const struct cl_table *t = cl_catalog_table(now, table);
+	const struct sql_copy all_columns = {.n_columns = 0};
+	uint32_t *ids, n;
+
+	cl_catalog_keep(now, p->arena);
+	env->catalog = now;
+	if (!t)
+		return ERR(p->arena, ERRCODE_UNDEFINED_TABLE,
+		    "the table was dropped while the statement ran");
+	TRY(sql_copy_columns(p->arena, t, &all_columns, &ids, &n));
+	return sql_insert_begin(p->arena, env, t, ids, n, p->source, out);
+}
+
+/* A query with a data-modifying WITH would end the statement's writes by
+ * itself. They have to be committed together with the new table's rows. */
+static struct err *
+run_query(struct gw_portal *p, const struct gw_table_query *q,
+    struct sql_inserter *to)
+{
+	const struct sql_source_ops *ops = p->source->ops;
+	struct sql_source_ops *unending = arena_dup(p->arena, ops, sizeof *ops);
+	struct sql_cursor *cursor;
+	struct err *e;
+
+	unending->finish = ops->write;
+	p->source->ops = unending;
+	e = sql_open(p->arena, &p->env, q->prepared, q->params,
+	    q->prepared->n_params, p->source, &cursor);
+	if (!e)
+		e = copy_rows(p->arena, cursor, to);
+	if (e)
+		e = err_copy(p->arena, e);
+	sql_close(cursor);
+	p->source->ops = ops;
+	return e;
+}
+
+/* A function that the query calls may drop the table, also by a cascade. */
+static struct err *
+check_not_dropped(struct gw_portal *p, uint32_t table)
+{
+	if (!gw_pending_active(&p->stmt) ||
+	    cl_catalog_table(gw_txn_catalog(p->session), table))
+		return NULL;
+	return ERR(p->arena, ERRCODE_OBJECT_IN_USE,
+	    "cannot drop a relation while a query in this session fills it");
+}
+
+static struct err *
+fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
+    uint64_t *rows)
+{
+	struct sql_inserter *inserter;
+	struct err *e;
+
+	TRY(gw_pending_before_read(&p->stmt, p->arena, q->prepared));
+	TRY(gw_txn_snapshot_check(p, q->prepared));
+	p->source = gw_txn_source(p->session, p, true);
+	TRY(open_inserter(p, table, &inserter));
+	e = run_query(p, q, inserter);
+	TRY(check_not_dropped(p, table));
+	TRY(e);
+	TRY(sql_insert_end(inserter, rows));
+	if (cl_id_is_temp(table) || gw_pending_active(&p->stmt))
+		return NULL;
+	/* A ROLLBACK does not undo the table, so it must not undo its rows. */
+	TRY(gw_txn_definition(p->session, p));
+	return gw_stmt_settle(&p->stmt, p->arena);
+}
+
+/* Runs even if the statement was cancelled or has timed out. */
+static struct err *
+drop_again(struct gw_portal *p, uint32_t table, struct err *cause)
+{
+	struct str name = str_c(p->st->stmt->u.create_table->table.name);
+	const struct gw_drop drop = {.kind = CL_TABLE,
+	    .ids = &table,
+	    .names = &name,
+	    .n = 1,
+	    .if_exists = true};
+	struct gw_cleanup cleanup;
+	struct err *e;
+
+	gw_cleanup_begin(p, &cleanup);
+	e = gw_ddl_drop(&cleanup.stmt, p->arena, &drop);
+	gw_cleanup_end(&cleanup);
+	if (!e)
+		return cause;
+	return err_hint(cause,
+	    "Table \"%.*s\" may still exist, since dropping it failed: %s.",
+	    STR_FMT(name), e->message);
+}
+
+struct err *
+gw_table_query_run(
+    struct gw_portal *p, const struct gw_table_query *q, uint32_t table)
+{
+	uint64_t rows = 0;
+	struct err *e = fill(p, q, table, &rows);
+
+	p->spent = true;
+	if (e && gw_pending_active(&p->stmt))
+		return e;
+	/* The table may hold the only copy of rows that the query deleted. */
+	if (err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
+	    err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN))
+		return err_hint(e, "The table exists, and contains either all "
+				   "of the rows or none.");
+	if (e)
+		return drop_again(p, table, e);
+	p->tag =
+	    arena_printf(p->arena, "SELECT %llu", (unsigned long long)rows);
+	return NULL;
+}

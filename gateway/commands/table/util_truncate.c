@@ -1,0 +1,126 @@
+/* TRUNCATE is a change of the catalog (ddl_truncate.c).  In a block below
+ * CL_LEVEL_QUERY, which could not roll that back, it deletes the rows.  A block
+ * restarts sequences in its write set, so that other sessions wait for them. */
+#include "gateway/schema/ddl.h"
+#include "gateway/sequence/sequence.h"
+#include "gateway/session/nested.h"
+#include "gateway/session/txn/txn_schema.h"
+#include "sql/trigger/fire.h"
+
+static struct err *
+restart_sequences(
+    struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(p->env.catalog, CL_SEQUENCE, &at))) {
+		const struct cl_sequence *q = &o->u.sequence;
+
+		if (q->table != t->id)
+			continue;
+		gw_session_sequence_forget(s, q->id);
+		if (cl_id_is_temp(q->id))
+			gw_temp_save_value(s->temp, q);
+		TRY(gw_sequence_own_begin(&p->stmt, p->arena, s->overlay, q,
+		    (struct gw_seq_value){q->start, false}));
+	}
+	return NULL;
+}
+
+/* The write set is what bounds it. */
+static struct err *
+delete_rows(struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
+{
+	struct arena *a = arena_new(p->arena, "truncate");
+	struct err *e =
+	    sql_delete_all(a, &p->env, t, gw_txn_source(s, p, true));
+
+	if (e)
+		e = err_copy(p->arena, e);
+	arena_free(a);
+	if (!e || !err_is(e, ERRCODE_PROGRAM_LIMIT_EXCEEDED))
+		return e;
+	return err_hint(
+	    e, "TRUNCATE outside of a transaction block has no such limit.");
+}
+
+static bool
+all_temporary(const struct gw_truncated *list)
+{
+	for (uint32_t i = 0; i < list->n; i++)
+		if (!cl_id_is_temp(list->tables[i]->id))
+			return false;
+	return true;
+}
+
+static struct err *
+truncate_in_block(struct gw_session *s, struct gw_portal *p,
+    struct gw_truncate t, const struct gw_truncated list)
+{
+	const struct sql_truncate *st = &p->st->stmt->u.truncate;
+	bool deletes = !gw_pending_possible(&p->stmt);
+
+	/* ROLLBACK undoes changes of temporary definitions. */
+	if (all_temporary(&list))
+		return gw_ddl_truncate(&p->stmt, p->arena, &t);
+	t.restart = false;
+	if (!deletes) {
+		TRY(gw_txn_schema_begin(s, p));
+		TRY(gw_ddl_truncate(&p->stmt, p->arena, &t));
+	}
+	for (uint32_t i = 0; i < list.n; i++) {
+		if (deletes)
+			TRY(delete_rows(s, p, list.tables[i]));
+		if (st->restart)
+			TRY(restart_sequences(s, p, list.tables[i]));
+	}
+	return NULL;
+}
+
+static struct err *
+fire(struct gw_portal *p, const struct gw_truncated *list, bool before)
+{
+	for (uint32_t i = 0; i < list->n; i++)
+		TRY(sql_fire_truncate(
+		    p->arena, &p->env, list->tables[i], before));
+	return NULL;
+}
+
+/* An error is left for the statement itself to report. */
+static bool
+fires_triggers(struct gw_portal *p, struct gw_truncate t)
+{
+	struct gw_truncated list;
+
+	t.told = true;
+	if (gw_truncate_list(&p->stmt, p->arena, p->env.catalog, &t, &list))
+		return false;
+	for (uint32_t i = 0; i < list.n; i++)
+		if (sql_triggers_run_sql(
+			p->arena, &p->env, list.tables[i], CL_TRIGGER_TRUNCATE))
+			return true;
+	return false;
+}
+
+struct err *
+gw_util_truncate(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_truncate *st = &p->st->stmt->u.truncate;
+	struct gw_truncate t = {.tables = &st->tables,
+	    .only = st->only,
+	    .env = &p->env,
+	    .cascade = st->cascade,
+	    .restart = st->restart};
+	struct gw_truncated list;
+
+	if (fires_triggers(p, t))
+		TRY(gw_nested_enter(s, p->arena));
+	if (s->txn == GW_TXN_IDLE)
+		return gw_ddl_truncate(&p->stmt, p->arena, &t);
+	TRY(gw_truncate_list(&p->stmt, p->arena, p->env.catalog, &t, &list));
+	t.told = true;
+	TRY(fire(p, &list, true));
+	TRY(truncate_in_block(s, p, t, list));
+	return fire(p, &list, false);
+}

@@ -1,0 +1,155 @@
+/* Types and domains: creating and changing them. */
+#include "gateway/commands/ddl_define.h"
+#include "gateway/schema/ddl_grant.h"
+#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/depend.h"
+#include "sql/bind/user_type.h"
+
+/* ---- CREATE ---- */
+
+static struct err *
+type_name_free(struct gw_change *ch, uint32_t schema, struct str name)
+{
+	if (!sql_type_in_schema(ch->catalog, schema, name))
+		return NULL;
+	return ERR(ch->arena, ERRCODE_DUPLICATE_OBJECT,
+	    "type \"%.*s\" already exists", STR_FMT(name));
+}
+
+static struct err *
+decide_create(struct gw_change *ch, void *arg)
+{
+	const struct cl_type *t = arg;
+	struct cl_object o = {.kind = CL_TYPE, .u.type = *t};
+
+	TRY(type_name_free(ch, t->schema, t->name));
+	if (t->form == CL_COMPOSITE && gw_name_taken(ch, t->schema, t->name))
+		return gw_taken_error(ch, t->name);
+	o.id = o.u.type.id = cl_ddl_ids_in(ch->ddl, t->schema, 1);
+	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
+	if (t->form == CL_RANGE)
+		TRY(type_name_free(ch, t->schema, t->multirange));
+	gw_grant_initial(ch, &o);
+	cl_ddl_create(ch->ddl, &o);
+	return NULL;
+}
+
+struct err *
+gw_ddl_create_type(
+    struct gw_stmt *s, struct arena *a, const struct cl_type *type)
+{
+	struct cl_type copy = *type;
+
+	return gw_change_run(s, a, decide_create, &copy);
+}
+
+/* ---- ALTER ---- */
+
+bool
+gw_column_has_domain(
+    const struct cl_catalog *c, const struct cl_column *column, uint32_t id)
+{
+	const struct cl_object *o;
+
+	for (uint32_t oid = column->domain;
+	     !(oid & EX_USER_ARRAY) && (o = sql_type_object(c, oid));
+	     oid = o->u.type.base.domain)
+		if (o->id == id)
+			return true;
+	return false;
+}
+
+/* A table that stores the domain's values inside arrays, records or ranges
+ * could not be validated; 0A000, as in PostgreSQL. */
+struct search {
+	struct gw_change *ch;
+	struct gw_dependencies all;
+	const struct cl_object *domain;
+	struct map *seen;
+	uint32_t *pending; /* ids of the types that contain the domain */
+	uint32_t n, cap;
+};
+
+static void
+look_into(struct search *x, uint32_t id)
+{
+	if (map_get(x->seen, MAP_KEY(&id)))
+		return;
+	map_put(x->seen, MAP_KEY(&id), x);
+	x->pending = arena_more(
+	    x->ch->own, x->pending, x->n, &x->cap, sizeof *x->pending);
+	x->pending[x->n++] = id;
+}
+
+static struct err *
+follow(struct search *x, const struct gw_dependency *d)
+{
+	const struct cl_table *t = &d->object->u.table;
+	const struct cl_object *now;
+	struct cl_object raised;
+
+	if (!d->type || d->part == GW_DEFAULT || d->part == GW_CHECK)
+		return NULL;
+	look_into(x, d->object->id);
+	if (d->object->kind != CL_TABLE)
+		return NULL;
+	if (!gw_column_has_domain(
+		x->ch->catalog, &t->columns[d->index], x->domain->id))
+		return ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cannot alter type \"%.*s\" because column \"%.*s.%.*s\" "
+		    "uses it",
+		    STR_FMT(x->domain->u.type.name), STR_FMT(t->name),
+		    STR_FMT(t->columns[d->index].name));
+	now = cl_ddl_find(x->ch->ddl, CL_TABLE, t->id);
+	raised = *now;
+	raised.u.table.version = t->version + 1;
+	cl_ddl_replace(x->ch->ddl, &raised);
+	return NULL;
+}
+
+static struct err *
+raise_tables(struct gw_change *ch, const struct cl_object *domain)
+{
+	struct search x = {.ch = ch,
+	    .all = gw_dependencies_of(ch->own, ch->catalog),
+	    .domain = domain,
+	    .seen = map_new(ch->own)};
+
+	for (look_into(&x, domain->id); x.n;) {
+		uint32_t id = x.pending[--x.n];
+
+		for (uint32_t i = gw_dependencies_on(&x.all, id);
+		     i < x.all.n && x.all.items[i].on->id == id; i++)
+			TRY(follow(&x, &x.all.items[i]));
+	}
+	return NULL;
+}
+
+static struct err *
+decide_alter(struct gw_change *ch, void *arg)
+{
+	const struct gw_type_change *c = arg;
+	const struct cl_object *old = cl_find(ch->catalog, CL_TYPE, c->id);
+	struct cl_object o;
+	struct err *e;
+
+	if (!old)
+		return ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
+		    "the type was dropped while the statement ran");
+	o = *old;
+	e = c->edit(ch->own, &o.u.type, c->arg);
+	if (e)
+		return err_copy(ch->arena, e);
+	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
+	cl_ddl_replace(ch->ddl, &o);
+	return c->tables ? raise_tables(ch, old) : NULL;
+}
+
+struct err *
+gw_ddl_alter_type(
+    struct gw_stmt *s, struct arena *a, const struct gw_type_change *change)
+{
+	struct gw_type_change c = *change;
+
+	return gw_change_run(s, a, decide_alter, &c);
+}

@@ -1,0 +1,371 @@
+/* CREATE DOMAIN and ALTER DOMAIN.
+ *
+ * A new constraint takes effect for all writers before the stored values are
+ * validated, and is removed again if one of them violates it. */
+#include "gateway/commands/create.h"
+#include "gateway/commands/ddl_define.h"
+#include "gateway/schema/checks.h"
+#include "sql/bind/check.h"
+#include "sql/bind/user_type.h"
+
+/* How many domains may stand on each other. */
+#define DEPTH_MAX 32
+
+/* ---- constraints ---- */
+
+static struct err *
+no_constraint(struct arena *a, const struct cl_type *t, const char *name)
+{
+	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+	    "constraint \"%s\" of domain \"%.*s\" does not exist", name,
+	    STR_FMT(t->name));
+}
+
+static struct err *
+name_free(struct arena *a, const struct cl_type *t, struct str name)
+{
+	if (!gw_checks_find(t->checks, t->n_checks, name))
+		return NULL;
+	return ERR(a, ERRCODE_DUPLICATE_OBJECT,
+	    "constraint \"%.*s\" for domain \"%.*s\" already exists",
+	    STR_FMT(name), STR_FMT(t->name));
+}
+
+static struct err *
+not_possible(struct arena *a, const struct sql_constraint *c)
+{
+	static const char *const names[] = {
+	    [SQL_CON_PRIMARY_KEY] = "primary key",
+	    [SQL_CON_UNIQUE] = "unique",
+	    [SQL_CON_FOREIGN_KEY] = "foreign key",
+	    [SQL_CON_EXCLUDE] = "exclusion",
+	    [SQL_CON_GENERATED] = "generated",
+	    [SQL_CON_IDENTITY] = "identity",
+	};
+
+	return ERR(a, ERRCODE_SYNTAX_ERROR,
+	    "%s constraints not possible for domains", names[c->kind]);
+}
+
+static struct err *
+define_check(struct gw_portal *p, const struct cl_type *t,
+    const struct sql_constraint *c, struct cl_check *out)
+{
+	struct arena *a = p->arena;
+	struct str column;
+
+	if (c->kind != SQL_CON_CHECK)
+		return not_possible(a, c);
+	if (c->no_inherit)
+		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
+		    "check constraints for domains cannot be marked NO "
+		    "INHERIT");
+	out->name = c->name ? str_c(c->name)
+			    : gw_checks_name(
+				  a, t->checks, t->n_checks, t->name, STR_NONE);
+	TRY(name_free(a, t, out->name));
+	return sql_check_define(a, &p->env, sql_domain_table(a, &t->base),
+	    c->expr, &out->condition, &column);
+}
+
+static struct err *
+define_default(struct gw_portal *p, const struct cl_type *t,
+    const struct sql_expr *e, struct cl_column *base)
+{
+	struct sql_pinned sequences;
+
+	base->default_sql = STR_NONE;
+	base->n_default_types = 0;
+	base->name = t->name;
+	if (e && e->kind != SQL_E_NULL)
+		TRY(sql_default_define(p->arena, &p->env, e, base, &sequences));
+	base->name = STR_NONE;
+	return NULL;
+}
+
+/* ---- CREATE DOMAIN ---- */
+
+/* A domain starts with the default of the one that it stands on. */
+static struct err *
+define_base(
+    struct gw_portal *p, const struct sql_create_type *ct, struct cl_type *t)
+{
+	const struct cl_catalog *c = p->env.catalog;
+	const struct cl_object *o;
+	uint32_t depth = 0;
+
+	TRY(gw_declare_column(p, ct->base, &t->base));
+	if (gw_check_column_type(p->arena, "", t->base.type))
+		return ERR(p->arena, ERRCODE_DATATYPE_MISMATCH,
+		    "\"%s\" is not a valid base type for a domain",
+		    ex_type_format(p->arena, t->base.type, -1));
+	o = sql_type_object(c, t->base.domain);
+	if (o && !(t->base.domain & EX_USER_ARRAY)) {
+		t->base.default_sql = o->u.type.base.default_sql;
+		t->base.default_types = o->u.type.base.default_types;
+		t->base.n_default_types = o->u.type.base.n_default_types;
+	}
+	for (; o; o = sql_type_object(c, o->u.type.base.domain))
+		if (++depth == DEPTH_MAX)
+			return ERR(p->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			    "domains can be nested at most %d levels deep",
+			    DEPTH_MAX);
+	return gw_declare_collation(p, ct->collation, &t->base);
+}
+
+struct err *
+gw_define_domain(
+    struct gw_portal *p, const struct sql_create_type *ct, struct cl_type *t)
+{
+	bool null = false, has_default = false;
+
+	t->form = CL_DOMAIN;
+	TRY(define_base(p, ct, t));
+	for (uint32_t i = 0; i < ct->constraints.n; i++) {
+		const struct sql_constraint *c = &ct->constraints.items[i];
+		struct cl_check check = {.validated = true};
+
+		if (c->kind == SQL_CON_NULL) {
+			null = true;
+		} else if (c->kind == SQL_CON_NOT_NULL) {
+			t->base.flags |= CL_COL_NOT_NULL;
+		} else if (c->kind != SQL_CON_DEFAULT) {
+			TRY(define_check(p, t, c, &check));
+			gw_checks_put(
+			    p->arena, &t->checks, &t->n_checks, &check);
+		} else if (has_default) {
+			return ERR(p->arena, ERRCODE_SYNTAX_ERROR,
+			    "multiple default expressions");
+		} else {
+			has_default = true;
+			TRY(define_default(p, t, c->expr, &t->base));
+		}
+		if (null && t->base.flags & CL_COL_NOT_NULL)
+			return ERR(p->arena, ERRCODE_SYNTAX_ERROR,
+			    "conflicting NULL/NOT NULL constraints");
+	}
+	return NULL;
+}
+
+/* ---- ALTER DOMAIN: changes of the catalog ---- */
+
+struct edit {
+	enum sql_type_action action;
+	struct cl_column base; /* with the new default */
+	struct cl_check check; /* the one that is added, or only its name */
+	struct str new_name;
+};
+
+static struct err *
+edit_check(struct arena *a, struct cl_type *t, const struct edit *x)
+{
+	const struct cl_check *old =
+	    gw_checks_find(t->checks, t->n_checks, x->check.name);
+	struct cl_check check;
+
+	if (!old && x->action == SQL_DOMAIN_RENAME_CONSTRAINT)
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+		    "constraint \"%.*s\" for domain %.*s does not exist",
+		    STR_FMT(x->check.name), STR_FMT(t->name));
+	if (!old)
+		return no_constraint(a, t, arena_cstr(a, x->check.name));
+	check = *old;
+	if (x->action == SQL_DOMAIN_RENAME_CONSTRAINT) {
+		TRY(name_free(a, t, x->new_name));
+		check.name = x->new_name;
+	}
+	check.validated |= x->action == SQL_DOMAIN_VALIDATE;
+	gw_checks_remove(a, &t->checks, &t->n_checks, x->check.name);
+	if (x->action != SQL_DOMAIN_DROP_CONSTRAINT)
+		gw_checks_put(a, &t->checks, &t->n_checks, &check);
+	return NULL;
+}
+
+static struct err *
+edit_domain(struct arena *a, struct cl_type *t, void *arg)
+{
+	const struct edit *x = arg;
+
+	switch (x->action) {
+	case SQL_DOMAIN_DEFAULT:
+		t->base.default_sql = x->base.default_sql;
+		t->base.default_types = x->base.default_types;
+		t->base.n_default_types = x->base.n_default_types;
+		return NULL;
+	case SQL_DOMAIN_SET_NOT_NULL:
+		t->base.flags |= CL_COL_NOT_NULL;
+		return NULL;
+	case SQL_DOMAIN_DROP_NOT_NULL:
+		t->base.flags &= ~CL_COL_NOT_NULL;
+		return NULL;
+	case SQL_DOMAIN_ADD_CONSTRAINT:
+		TRY(name_free(a, t, x->check.name));
+		gw_checks_put(a, &t->checks, &t->n_checks, &x->check);
+		return NULL;
+	default:
+		return edit_check(a, t, x);
+	}
+}
+
+static struct err *
+change(struct gw_stmt *s, struct arena *a, uint32_t id, struct edit x)
+{
+	const struct gw_type_change c = {.id = id,
+	    .edit = edit_domain,
+	    .arg = &x,
+	    .tables = x.action == SQL_DOMAIN_SET_NOT_NULL ||
+		      x.action == SQL_DOMAIN_ADD_CONSTRAINT};
+
+	return gw_ddl_alter_type(s, a, &c);
+}
+
+/* ---- ALTER DOMAIN: stored values ---- */
+
+static struct err *
+violation(struct arena *a, const struct sql_validation *v)
+{
+	if (!v->condition)
+		return ERR(a, ERRCODE_NOT_NULL_VIOLATION,
+		    "column \"%.*s\" of table \"%.*s\" contains null values",
+		    STR_FMT(v->column->name), STR_FMT(v->table->name));
+	return ERR(a, ERRCODE_CHECK_VIOLATION,
+	    "column \"%.*s\" of table \"%.*s\" contains values that violate "
+	    "the "
+	    "new constraint",
+	    STR_FMT(v->column->name), STR_FMT(v->table->name));
+}
+
+static struct err *
+validate_table(struct gw_portal *p, const struct sql_env *env, uint32_t domain,
+    struct sql_validation *v)
+{
+	for (uint32_t i = 0; i < v->table->n_columns; i++) {
+		bool violated;
+
+		v->column = &v->table->columns[i];
+		if (!gw_column_has_domain(env->catalog, v->column, domain))
+			continue;
+		TRY(gw_validate_rows(&p->stmt, p->arena, env, v, &violated));
+		if (violated)
+			return violation(p->arena, v);
+	}
+	return NULL;
+}
+
+/* Tests all stored values against a check, or (NULL) against NOT NULL. */
+static struct err *
+validate(struct gw_portal *p, const struct cl_type *t, const struct cl_check *c)
+{
+	struct cl_catalog *now = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	struct sql_env env = p->env;
+	struct expr *condition = NULL;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	cl_catalog_keep(now, p->arena);
+	env.catalog = now;
+	if (c)
+		TRY(sql_check_bind(p->arena, &env,
+		    sql_domain_table(p->arena, &t->base), c, &condition));
+	while ((o = cl_each(now, CL_TABLE, &at))) {
+		struct sql_validation v = {&o->u.table, NULL, condition};
+
+		TRY(validate_table(p, &env, t->id, &v));
+	}
+	return NULL;
+}
+
+static struct err *
+take_back(struct gw_portal *p, uint32_t id, struct edit undo, struct err *cause)
+{
+	struct gw_cleanup cleanup;
+	struct err *e;
+
+	p->spent = true;
+	gw_cleanup_begin(p, &cleanup);
+	e = change(&cleanup.stmt, p->arena, id, undo);
+	gw_cleanup_end(&cleanup);
+	if (!e)
+		return cause;
+	return err_hint(cause,
+	    "The constraint may still be in force, since removing it failed: "
+	    "%s.",
+	    e->message);
+}
+
+static struct err *
+set_not_null(struct gw_portal *p, const struct cl_type *t, struct edit x)
+{
+	struct err *e;
+
+	if (t->base.flags & CL_COL_NOT_NULL)
+		return NULL;
+	TRY(change(&p->stmt, p->arena, t->id, x));
+	e = validate(p, t, NULL);
+	x.action = SQL_DOMAIN_DROP_NOT_NULL;
+	return e ? take_back(p, t->id, x, e) : NULL;
+}
+
+static struct err *
+validate_check(
+    struct gw_portal *p, const struct cl_type *t, const struct cl_check *check)
+{
+	const struct edit x = {.action = SQL_DOMAIN_VALIDATE, .check = *check};
+
+	TRY(validate(p, t, check));
+	return change(&p->stmt, p->arena, t->id, x);
+}
+
+static struct err *
+add_check(struct gw_portal *p, const struct cl_type *t,
+    const struct sql_constraint *c)
+{
+	struct edit x = {.action = SQL_DOMAIN_ADD_CONSTRAINT};
+	struct err *e;
+
+	TRY(define_check(p, t, c, &x.check));
+	TRY(change(&p->stmt, p->arena, t->id, x));
+	e = c->not_valid ? NULL : validate_check(p, t, &x.check);
+	x.action = SQL_DOMAIN_DROP_CONSTRAINT;
+	return e ? take_back(p, t->id, x, e) : NULL;
+}
+
+struct err *
+gw_alter_domain(struct gw_portal *p, const struct sql_alter_type *at,
+    const struct cl_type *t)
+{
+	struct edit x = {.action = at->action,
+	    .base = t->base,
+	    .check.name = str_c(at->label)};
+	const struct cl_check *old =
+	    gw_checks_find(t->checks, t->n_checks, x.check.name);
+
+	switch (at->action) {
+	case SQL_DOMAIN_DEFAULT:
+		TRY(define_default(p, t, at->expr, &x.base));
+		break;
+	case SQL_DOMAIN_SET_NOT_NULL:
+		return set_not_null(p, t, x);
+	case SQL_DOMAIN_ADD_CONSTRAINT:
+		return add_check(p, t, at->constraint);
+	case SQL_DOMAIN_VALIDATE:
+		/* The rows that the block has written count, too. */
+		if (old)
+			TRY(gw_stmt_settle(&p->stmt, p->arena));
+		return old ? validate_check(p, t, old)
+			   : no_constraint(p->arena, t, at->label);
+	case SQL_DOMAIN_DROP_CONSTRAINT:
+		if (old || !at->if_exists)
+			break;
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION, "%s, skipping",
+		    no_constraint(p->arena, t, at->label)->message);
+		return NULL;
+	case SQL_DOMAIN_RENAME_CONSTRAINT:
+		x.check.name = str_c(at->other);
+		x.new_name = str_c(at->label);
+		break;
+	default:
+		break;
+	}
+	return change(&p->stmt, p->arena, t->id, x);
+}

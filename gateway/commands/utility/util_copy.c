@@ -1,0 +1,697 @@
+/* COPY table FROM STDIN, COPY table or (query) TO STDOUT. */
+#include "cluster/roles.h"
+#include "expr/datetime/func_bucket.h"
+#include "expr/guarded.h"
+#include "gateway/commands/utility/copy_options.h"
+#include "gateway/session/identity.h"
+#include "gateway/session/nested.h"
+#include "gateway/session/txn/txn_series.h"
+#include "sql/access/need.h"
+#include "sql/bind/modify/series_rules.h"
+#include "sql/rewrite/policy.h"
+#include "sql/rewrite/target.h"
+#include "sql/rewrite/value_types.h"
+
+/* COPY writes to a view only through an INSTEAD OF trigger. */
+static struct err *
+copy_view(struct gw_portal *p, const struct sql_copy *copy,
+    const struct cl_view *v, const struct cl_table **out)
+{
+	*out = sql_view_as_table(p->arena, v);
+	if (copy->from &&
+	    sql_instead_events(p->env.catalog, v) & CL_TRIGGER_INSERT)
+		return NULL;
+	return err_hint(ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+			    "cannot copy %s view \"%s\"",
+			    copy->from ? "to" : "from", copy->table.name),
+	    "%s",
+	    copy->from ? "To enable copying to a view, provide an INSTEAD OF "
+			 "INSERT trigger."
+		       : "Try the COPY (SELECT ...) TO variant.");
+}
+
+/* PostgreSQL gives COPY's table no position. */
+static struct err *
+find_table(struct gw_portal *p, const struct sql_copy *copy,
+    const struct cl_table **out)
+{
+	const struct cl_object *o;
+	struct err *e;
+
+	if (!sql_find_relation(p->arena, &p->env, &copy->table, &o) &&
+	    o->kind == CL_VIEW)
+		return copy_view(p, copy, &o->u.view, out);
+	e = sql_find_table(p->arena, &p->env, &copy->table, out);
+	if (e)
+		e->position = 0;
+	if (e || !(*out)->query)
+		return e;
+	e = ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+	    "cannot copy %s materialized view \"%s\"",
+	    copy->from ? "to" : "from", copy->table.name);
+	return copy->from
+		   ? e
+		   : err_hint(e, "Try the COPY (SELECT ...) TO variant.");
+}
+
+/* As sql_copy_columns; *with_types is set if the types column follows them. */
+static struct err *
+stored_columns(struct arena *a, const struct cl_table *t, struct sql_copy copy,
+    uint32_t **ids, uint32_t *n, bool *with_types)
+{
+	*with_types = sql_ends_with_types(t, copy.columns, copy.n_columns);
+	copy.n_columns -= *with_types;
+	return sql_copy_columns(a, t, &copy, ids, n);
+}
+
+/* ---- from the client ---- */
+
+struct copy_from {
+	struct gw_session *s;
+	struct gw_portal *p;
+	const struct sql_copy *copy;
+	const struct cl_table *table;
+	struct gw_copy_format format;
+	/* The start of a character that the last message ended in. */
+	char partial[4];
+	size_t n_partial;
+	uint32_t *ids;
+	const struct cl_column **cols;
+	uint32_t n;
+	struct wire_copy_in *in;
+	struct sql_inserter *ins;
+	struct arena *line;
+	bool header_checked;
+	bool with_types;  /* each line ends with the types column */
+	uint32_t *types;  /* which it lists, by column of the table; or NULL */
+	bool *registered; /* by field: register_text has run */
+	/* What an error would be about: a column's text, or (NULL) a line's. */
+	const struct cl_column *column;
+	struct str text;
+};
+
+#define CONTEXT_TEXT_MAX 100
+
+/* As much of it as an error shows. */
+static void
+put_shown(struct buf *b, struct str text)
+{
+	size_t n = text.len < CONTEXT_TEXT_MAX ? text.len : CONTEXT_TEXT_MAX;
+
+	/* Not in the middle of a character. */
+	while (n && n < text.len && ((uint8_t)text.p[n] & 0xc0) == 0x80)
+		n--;
+	buf_printf(b, ": \"%.*s%s\"", STR_FMT(str_of(text.p, n)),
+	    n < text.len ? "..." : "");
+}
+
+static struct err *
+at_line(struct copy_from *c, struct err *e)
+{
+	struct buf b;
+
+	if (!wire_copy_in_line(c->in))
+		return e;
+	buf_init(&b, c->p->arena);
+	buf_printf(&b, "COPY %.*s, line %llu", STR_FMT(c->table->name),
+	    (unsigned long long)wire_copy_in_line(c->in));
+	if (c->column)
+		buf_printf(&b, ", column %.*s", STR_FMT(c->column->name));
+	if (c->text.p)
+		put_shown(&b, c->text);
+	return err_context(e, "%s", buf_cstr(&b));
+}
+
+static void
+about_line(struct copy_from *c)
+{
+	c->column = NULL;
+	c->text = wire_copy_in_raw(c->in);
+}
+
+static struct err *
+check_header(struct copy_from *c, const struct wire_copy_field *f, uint32_t n)
+{
+	if (n != c->n)
+		return ERR(c->line, ERRCODE_BAD_COPY_FILE_FORMAT,
+		    "wrong number of fields in header line: got %u, expected "
+		    "%u",
+		    n, c->n);
+	for (uint32_t i = 0; i < n; i++) {
+		if (f[i].null)
+			return ERR(c->line, ERRCODE_BAD_COPY_FILE_FORMAT,
+			    "column name mismatch in header line field %u: "
+			    "got null value (\"%.*s\"), expected \"%.*s\"",
+			    i + 1, STR_FMT(c->format.opts.null),
+			    STR_FMT(c->cols[i]->name));
+		if (!str_eq(f[i].bytes, c->cols[i]->name))
+			return ERR(c->line, ERRCODE_BAD_COPY_FILE_FORMAT,
+			    "column name mismatch in header line field %u: "
+			    "got \"%.*s\", expected \"%.*s\"",
+			    i + 1, STR_FMT(f[i].bytes),
+			    STR_FMT(c->cols[i]->name));
+	}
+	return NULL;
+}
+
+static bool
+is_integer(struct str s)
+{
+	size_t i = s.len > 1 && s.p[0] == '-';
+
+	while (i < s.len && s.p[i] >= '0' && s.p[i] <= '9')
+		i++;
+	return i && i == s.len;
+}
+
+/* The time of a sample may be a number of milliseconds since 1970. */
+static struct err *
+text_value(struct copy_from *c, uint32_t type, struct val *out)
+{
+	/* With the modifier, input would cut what is too long. */
+	if (!sql_series_is_time(c->table, c->column) || !is_integer(c->text))
+		return ex_in(c->line, &c->p->ex, type, -1, c->text, out);
+	TRY(ex_in(c->line, &c->p->ex, EX_INT8, -1, c->text, out));
+	out->type = type;
+	return ex_time_of_unix_ms(c->line, out->u.i, &out->u.i);
+}
+
+/* An open table's column without a type becomes text with its first value. */
+static struct err *
+register_text(struct copy_from *c, uint32_t i)
+{
+	struct sql_new_column column = {
+	    c->table->id, arena_cstr(c->p->arena, c->cols[i]->name), EX_TEXT};
+
+	c->registered[i] = true;
+	return gw_txn_columns_add(c->s, c->p,
+	    &(struct sql_prepared){.new_columns = &column, .n_new = 1});
+}
+
+static struct err *
+field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
+    struct val *out)
+{
+	const struct cl_column *col = c->cols[i];
+	uint32_t type = col->type == EX_UNKNOWN ? EX_TEXT : col->type;
+	const struct ex_type *t = ex_type(type);
+	struct str text = f->bytes;
+
+	*out = val_null(type);
+	if (f->null)
+		return NULL;
+	if (col->type == EX_UNKNOWN && !c->registered[i])
+		TRY(register_text(c, i));
+	if (c->format.opts.binary) {
+		c->column = col;
+		TRY(gw_charset_recv(
+		    c->line, c->format.charset, type, f->bytes, out));
+	} else {
+		about_line(c);
+		/* An escape sequence may stand for any byte. */
+		TRY(ex_charset_decode(
+		    c->line, ex_charset_find(STR("UTF8")), text, &text));
+		c->column = col;
+		c->text = text;
+		TRY(text_value(c, type, out));
+	}
+	if (c->types && c->types[col - c->table->columns])
+		return ex_in(c->line, &c->p->ex,
+		    c->types[col - c->table->columns], -1, out->u.s, out);
+	if (c->table->open || col->typmod < 0 || !t->apply_typmod)
+		return NULL;
+	return t->apply_typmod(c->line, *out, col->typmod, false, out);
+}
+
+static struct err *
+insert_line(struct copy_from *c, const struct wire_copy_field *f, uint32_t n)
+{
+	struct val *vals = NEW_N(c->line, struct val, c->n + 1);
+	struct err *e;
+
+	c->types = NULL;
+	if (c->with_types && n == c->n + 1 && !f[--n].null)
+		TRY(sql_read_types(
+		    c->line, &c->p->env, c->table, f[n].bytes, &c->types));
+	if (n > c->n)
+		return ERR(c->line, ERRCODE_BAD_COPY_FILE_FORMAT,
+		    "extra data after last expected column");
+	for (uint32_t i = 0; i < n; i++)
+		TRY(field_value(c, i, &f[i], &vals[i]));
+	about_line(c);
+	if (n < c->n)
+		return ERR(c->line, ERRCODE_BAD_COPY_FILE_FORMAT,
+		    "missing data for column \"%.*s\"",
+		    STR_FMT(c->cols[n]->name));
+	e = sql_insert_row(c->ins, vals);
+	/* Rows are written together: others may be about an earlier line. */
+	if (e && !err_is(e, ERRCODE_NOT_NULL_VIOLATION))
+		c->text = STR_NONE;
+	return e;
+}
+
+/* All whole lines that have come. */
+static struct err *
+drain_lines(struct copy_from *c)
+{
+	for (;;) {
+		struct wire_copy_field *f;
+		uint32_t n;
+		bool have;
+		struct err *e;
+
+		arena_reset(c->line);
+		e = wire_copy_in_next(c->in, c->line, &f, &n, &have);
+		about_line(c);
+		if (e)
+			return at_line(c, err_copy(c->p->arena, e));
+		if (!have)
+			return NULL;
+		/* A table without columns takes empty lines. */
+		if (!c->n && n == 1 && !f[0].bytes.len)
+			n = 0;
+		if (c->format.opts.header_match && !c->header_checked) {
+			c->header_checked = true;
+			e = check_header(c, f, n);
+		} else {
+			e = insert_line(c, f, n);
+		}
+		if (e)
+			return at_line(c, err_copy(c->p->arena, e));
+	}
+}
+
+/* Text is converted before it is split: in some encodings the second byte of a
+ * character may look like a delimiter or a backslash. */
+static struct err *
+copy_data(struct copy_from *c, struct str data, bool last)
+{
+	const struct ex_charset *charset = c->format.charset;
+	struct arena *a = c->s->msg_arena;
+	struct str text = data;
+	struct err *bad = NULL;
+
+	if (!c->format.opts.binary) {
+		struct buf b;
+
+		buf_init(&b, a);
+		if (c->n_partial) {
+			buf_put(&b, c->partial, c->n_partial);
+			buf_str(&b, data);
+			data = buf_view(&b);
+		}
+		bad = ex_charset_decode_piece(a, charset, &data, &text);
+		c->n_partial = bad ? 0 : data.len;
+		ASSERT(c->n_partial <= sizeof c->partial);
+		if (c->n_partial)
+			memcpy(c->partial, data.p, data.len);
+		if (c->n_partial && last)
+			bad = ex_charset_decode(a, charset, data, &data);
+	}
+	wire_copy_in_feed(c->in, text);
+	if (last && !bad)
+		wire_copy_in_end(c->in);
+	TRY(drain_lines(c));
+	return bad && !wire_copy_in_finished(c->in)
+		   ? at_line(c, err_copy(c->p->arena, bad))
+		   : NULL;
+}
+
+static struct err *
+copy_fail(struct copy_from *c, struct str body)
+{
+	struct str why;
+
+	TRY(wire_copy_fail_read(c->p->arena, body, &why));
+	TRY(gw_session_decode(c->s, &why));
+	return ERR(c->p->arena, ERRCODE_QUERY_CANCELED,
+	    "COPY from stdin failed: %.*s", STR_FMT(why));
+}
+
+/* The next message of the copy; *done at its end. */
+static struct err *
+copy_message(struct copy_from *c, bool *done)
+{
+	struct gw_session *s = c->s;
+	struct arena *a = c->p->arena;
+	uint8_t type;
+	struct str body;
+	struct err *e;
+
+	/* How long the client takes is its own affair. */
+	switch (gw_session_read(s, c->p->stmt.end_us, &type, &body, &e)) {
+	case GW_READ_OK:
+		gw_stmt_progress(&c->p->stmt);
+		break;
+	case GW_READ_GONE:
+		return ERR(a, ERRCODE_CONNECTION_FAILURE,
+		    "unexpected EOF on client connection with an open "
+		    "transaction");
+	case GW_READ_IDLE:
+		return ERR(a, ERRCODE_QUERY_CANCELED,
+		    "canceling statement due to statement timeout");
+	case GW_READ_STOP:
+		return ERR(a, ERRCODE_QUERY_CANCELED,
+		    "canceling statement due to user request");
+	}
+	if (e) {
+		s->out_of_step = true;
+		return err_copy(a, e);
+	}
+	switch (type) {
+	case WIRE_COPY_DATA:
+		return copy_data(c, body, false);
+	case WIRE_COPY_DONE:
+		*done = true;
+		return copy_data(c, STR(""), true);
+	case WIRE_COPY_FAIL:
+		return copy_fail(c, body);
+	case WIRE_FLUSH:
+	case WIRE_SYNC:
+		/* Allowed inside a copy, and without meaning there. */
+		return NULL;
+	default:
+		s->out_of_step = true;
+		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+		    "unexpected message type 0x%02X during COPY from stdin",
+		    type);
+	}
+}
+
+static struct err *
+copy_columns(struct copy_from *c)
+{
+	const char **names;
+
+	TRY(stored_columns(
+	    c->p->arena, c->table, *c->copy, &c->ids, &c->n, &c->with_types));
+	c->registered = NEW_N(c->p->arena, bool, c->n + 1);
+	names = NEW_N(c->p->arena, const char *, c->n + 1);
+	c->cols = NEW_N(c->p->arena, const struct cl_column *, c->n + 1);
+	for (uint32_t i = 0; i < c->n; i++) {
+		c->cols[i] = cl_table_column_id(c->table, c->ids[i]);
+		names[i] = arena_cstr(c->p->arena, c->cols[i]->name);
+	}
+	c->format.charset = gw_session_charset(c->s);
+	return gw_copy_options(c->p->arena, c->copy,
+	    &(struct gw_copy_columns){c->table, names, c->n}, &c->format);
+}
+
+static struct err *
+check_row_security(struct gw_portal *p, const struct cl_table *t)
+{
+	struct sql_bind b = {.arena = p->arena, .env = &p->env};
+	struct sql_secured *secured;
+
+	TRY(sql_policies_apply(&b, t, 0, &secured));
+	if (!secured)
+		return NULL;
+	return err_hint(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "COPY FROM not supported with row-level security"),
+	    "Use INSERT statements instead.");
+}
+
+static struct err *
+copy_from(
+    struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
+{
+	struct copy_from c = {.s = s, .p = p, .copy = copy};
+	struct arena *a = p->arena;
+	bool done = false;
+	uint64_t rows;
+
+	TRY(find_table(p, copy, &c.table));
+	TRY(gw_txn_may_write(s, a, c.table));
+	TRY(copy_columns(&c));
+	TRY(sql_require_columns(
+	    a, &p->env, c.table->id, c.ids, c.n, CL_INSERT));
+	TRY(check_row_security(p, c.table));
+	c.in = wire_copy_in_new(a, &c.format.opts, c.n);
+	c.line = arena_new(a, "copy line");
+	if (sql_triggers_run_sql(a, &p->env, c.table, CL_TRIGGER_INSERT))
+		TRY(gw_nested_enter(s, a));
+	p->source = gw_txn_source(s, p, true);
+	TRY(sql_insert_begin(
+	    a, &p->env, c.table, c.ids, c.n, p->source, &c.ins));
+	if (copy->where)
+		TRY(sql_insert_where(c.ins, copy->where));
+	p->spent = true;
+	wire_copy_in(&s->out, c.format.opts.binary, c.n + c.with_types);
+	gw_session_flush(s);
+	while (!done)
+		TRY(copy_message(&c, &done));
+	TRY(sql_insert_end(c.ins, &rows));
+	p->tag = arena_printf(a, "COPY %llu", (unsigned long long)rows);
+	return NULL;
+}
+
+/* ---- to the client ---- */
+
+struct copy_to {
+	struct gw_session *s;
+	struct gw_portal *p;
+	struct gw_copy_format format;
+	struct arena *row;
+	uint64_t count;
+};
+
+/* Sends one CopyData message. The header of the binary format goes with the
+ * first one, as PostgreSQL sends it; `f` is NULL for the trailer. */
+static struct err *
+put_line(struct copy_to *c, const struct wire_copy_field *f, uint32_t n)
+{
+	const struct wire_copy_opts *o = &c->format.opts;
+	struct str data;
+	struct buf b;
+	size_t at;
+
+	buf_init(&b, c->row);
+	if (!c->count)
+		wire_copy_out_begin(&b, o);
+	if (f)
+		wire_copy_out_line(&b, o, f, n);
+	else
+		wire_copy_out_end(&b, o);
+	data = buf_view(&b);
+	if (!data.len)
+		return NULL;
+	if (!o->binary)
+		TRY(ex_charset_encode(c->row, c->format.charset, data, &data));
+	at = wire_begin(&c->s->out, 'd');
+	buf_str(&c->s->out, data);
+	wire_end(&c->s->out, at);
+	return gw_session_push(c->s, c->row);
+}
+
+/* As late as can be: until then the query may be run again. */
+static struct err *
+put_start(struct copy_to *c)
+{
+	const struct gw_plan *plan = c->p->inner->plan;
+	struct wire_copy_field *f =
+	    NEW_N(c->row, struct wire_copy_field, plan->n_columns + 1);
+	const bool *force_quote = c->format.opts.force_quote;
+
+	c->p->spent = true;
+	wire_copy_out(&c->s->out, c->format.opts.binary, plan->n_columns);
+	if (!c->format.opts.header)
+		return NULL;
+	for (uint32_t i = 0; i < plan->n_columns; i++)
+		f[i].bytes = str_c(plan->columns[i].name);
+	c->format.opts.force_quote = NULL;
+	TRY(put_line(c, f, plan->n_columns));
+	c->format.opts.force_quote = force_quote;
+	return NULL;
+}
+
+static struct err *
+put_row(struct copy_to *c, const struct val *vals)
+{
+	struct gw_portal *in = c->p->inner;
+	uint32_t n = in->plan->n_columns;
+	struct wire_copy_field *f =
+	    NEW_N(c->row, struct wire_copy_field, n + 1);
+
+	for (uint32_t i = 0; i < n; i++) {
+		struct buf b;
+
+		f[i].null = vals[i].null;
+		if (vals[i].null)
+			continue;
+		buf_init(&b, c->row);
+		if (c->format.opts.binary)
+			TRY(gw_charset_put(&b, c->row, c->format.charset,
+			    &in->ex, vals[i], true));
+		else
+			TRY(ex_output(&b, c->row, &in->ex, vals[i], false));
+		f[i].bytes = buf_view(&b);
+	}
+	return put_line(c, f, n);
+}
+
+static struct err *
+put_rows(struct copy_to *c)
+{
+	for (;; c->count++) {
+		struct val *vals;
+
+		arena_reset(c->row);
+		TRY(gw_portal_next(c->p->inner, c->row, &vals));
+		if (!c->count)
+			TRY(put_start(c));
+		if (!vals)
+			return put_line(c, NULL, 0);
+		TRY(put_row(c, vals));
+	}
+}
+
+/* COPY t (a, b) TO is SELECT a, b FROM t. */
+static struct sql_select *
+select_of(struct arena *a, const struct sql_copy *copy,
+    const struct cl_table *t, const uint32_t *ids, uint32_t n)
+{
+	struct sql_select *q = NEW(a, struct sql_select);
+	struct sql_from *f = NEW(a, struct sql_from);
+
+	f->kind = SQL_FROM_TABLE;
+	f->u.table.name = copy->table;
+	q->kind = SQL_SELECT_PLAIN;
+	q->from = NEW(a, struct sql_from *);
+	f->u.table.only = true;
+	q->from[0] = f;
+	q->n_from = 1;
+	q->targets.items = NEW_N(a, struct sql_target, n + 1);
+	q->targets.n = n;
+	for (uint32_t i = 0; i < n; i++) {
+		struct sql_expr *e = NEW(a, struct sql_expr);
+
+		e->kind = SQL_E_COLUMN;
+		e->u.column.parts = NEW(a, const char *);
+		e->u.column.parts[0] =
+		    copy->n_columns
+			? arena_strdup(a, copy->columns[i].name)
+			: arena_cstr(a, cl_table_column_id(t, ids[i])->name);
+		e->u.column.n = 1;
+		q->targets.items[i].expr = e;
+	}
+	return q;
+}
+
+static struct err *
+query_of(
+    struct gw_portal *p, const struct sql_copy *copy, struct gw_statement *st)
+{
+	const struct cl_table *t;
+	struct sql_stmt *q;
+	uint32_t *ids, n;
+	bool with_types;
+
+	if (copy->query && copy->query->kind == SQL_STMT_MERGE)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "MERGE not supported in COPY");
+	if (copy->query) {
+		st->stmt = copy->query;
+		return NULL;
+	}
+	TRY(find_table(p, copy, &t));
+	/* Under policies PostgreSQL runs a query, which leaves out partitions.
+	 */
+	if (t->partitioning.strategy &&
+	    !sql_row_security_active(p->env.catalog, p->env.role, t))
+		return err_hint(
+		    ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+			"cannot copy from partitioned table \"%.*s\"",
+			STR_FMT(t->name)),
+		    "Try the COPY (SELECT ...) TO variant.");
+	TRY(stored_columns(p->arena, t, *copy, &ids, &n, &with_types));
+	q = NEW(st->arena, struct sql_stmt);
+	q->kind = SQL_STMT_SELECT;
+	q->text = p->st->stmt->text;
+	q->u.select = select_of(st->arena, copy, t, ids, n + with_types);
+	st->stmt = q;
+	return NULL;
+}
+
+static struct err *
+copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
+{
+	struct gw_portal *in = p->inner;
+	struct copy_to c = {
+	    .s = s, .p = p, .format.charset = gw_session_charset(s)};
+	struct gw_copy_columns cols = {0};
+
+	if (!copy->query)
+		TRY(find_table(p, copy, &cols.table));
+	TRY(gw_portal_open(s, in));
+	cols.n = in->plan->n_columns;
+	cols.names = NEW_N(p->arena, const char *, cols.n + 1);
+	for (uint32_t i = 0; i < cols.n; i++)
+		cols.names[i] = in->plan->columns[i].name;
+	TRY(gw_copy_options(p->arena, copy, &cols, &c.format));
+	TRY(gw_settings_check_charset(s->settings, p->arena, c.format.charset));
+	c.row = arena_new(in->arena, "copy row");
+	TRY(put_rows(&c));
+	wire_copy_done(&s->out);
+	p->tag =
+	    arena_printf(p->arena, "COPY %llu", (unsigned long long)c.count);
+	return NULL;
+}
+
+static struct err *
+copy_to(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
+{
+	struct gw_statement *st = gw_statement_new(s);
+	struct err *e = query_of(p, copy, st);
+
+	if (!e)
+		e = gw_statement_plan(s, st, p->arena);
+	if (!e && !st->plan->columns)
+		e = ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "COPY query must have a RETURNING clause");
+	if (!e) {
+		gw_portal_add_inner(p, st);
+		e = copy_out(s, p, copy);
+	}
+	if (e)
+		e = err_copy(p->arena, e);
+	/* Otherwise it has failed, and knows whether another try would help. */
+	if (p->spent)
+		gw_portal_drop_inner(p);
+	gw_statement_unref(st);
+	return e;
+}
+
+static struct err *
+may_use_server(
+    struct gw_session *s, struct arena *a, const struct sql_copy *copy)
+{
+	uint32_t role = copy->is_program ? CL_ROLE_EXECUTE_SERVER_PROGRAM
+			: copy->from     ? CL_ROLE_READ_SERVER_FILES
+					 : CL_ROLE_WRITE_SERVER_FILES;
+
+	if (gw_identity_has(s, role))
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+			    "must be superuser or have privileges of the %.*s "
+			    "role to COPY %s",
+			    STR_FMT(cl_predefined_role(role)->u.role.name),
+			    copy->is_program ? "to or from an external program"
+			    : copy->from     ? "from a file"
+					     : "to a file"),
+	    "Use COPY FROM STDIN, COPY TO STDOUT, or psql's \\copy.");
+}
+
+struct err *
+gw_util_copy(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_copy *copy = &p->st->stmt->u.copy;
+
+	if (copy->file || copy->is_program)
+		TRY(may_use_server(s, p->arena, copy));
+	if (copy->file || copy->is_program)
+		return err_hint(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				    "COPY to or from a file on the server is "
+				    "not supported"),
+		    "Use COPY FROM STDIN, COPY TO STDOUT, or psql's \\copy.");
+	return copy->from ? copy_from(s, p, copy) : copy_to(s, p, copy);
+}

@@ -1,0 +1,200 @@
+#include "gateway/commands/utility/util_lock.h"
+
+#include "cluster/oid.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/schema/locked_read.h"
+#include "gateway/session/session_locks.h"
+#include "gateway/worker/access.h"
+#include "sql/access/need.h"
+#include "sql/bind/stored.h"
+
+/* After a wait this long, another gateway may have changed the catalog. */
+#define WAITED_US 10000u
+
+/* The relations of one name: itself, its partitions, and those that a view
+ * reads. */
+struct targets {
+	const struct cl_object **items;
+	uint32_t n, cap;
+};
+
+static void
+add_target(struct arena *a, struct targets *t, const struct cl_object *o)
+{
+	if (!o || (o->kind != CL_TABLE && o->kind != CL_VIEW))
+		return;
+	for (uint32_t i = 0; i < t->n; i++)
+		if (t->items[i] == o)
+			return;
+	t->items = arena_more(
+	    a, t->items, t->n, &t->cap, sizeof(const struct cl_object *));
+	t->items[t->n++] = o;
+}
+
+static struct err *
+may_lock(struct gw_portal *p, const struct cl_object *o, uint32_t role)
+{
+	int mode = p->st->stmt->u.lock.mode;
+	uint32_t any = CL_UPDATE | CL_DELETE | CL_TRUNCATE;
+
+	if (mode == CL_ACCESS_SHARE)
+		any = CL_SELECT;
+	else if (mode == CL_ROW_EXCLUSIVE)
+		any |= CL_INSERT;
+	return cl_require(p->arena, p->env.catalog, role, o->kind, o->id, any);
+}
+
+/* Locking a view locks what it reads, with the privileges of its definer. */
+static struct err *
+add_view_targets(
+    struct gw_portal *p, struct targets *t, const struct cl_view *v)
+{
+	uint32_t definer = sql_view_definer(p->env.catalog, v);
+
+	for (uint32_t i = 0; i < v->definition.n_references; i++) {
+		const struct cl_reference *r = &v->definition.references[i];
+		const struct cl_object *o =
+		    r->kind == CL_TYPE ? NULL
+				       : sql_stored_relation(p->env.catalog, r);
+
+		if (o && (o->kind == CL_TABLE || o->kind == CL_VIEW))
+			TRY(may_lock(
+			    p, o, definer ? definer : p->stmt.as_role));
+		add_target(p->arena, t, o);
+	}
+	return NULL;
+}
+
+/* The privilege on a partitioned table covers its partitions. */
+static void
+add_partitions(
+    struct gw_portal *p, struct targets *t, const struct cl_object *o)
+{
+	const struct cl_catalog *c = p->env.catalog;
+	const struct cl_table *part;
+	size_t at = 0;
+
+	while ((part = cl_partition_each(c, cl_object_oid(o), &at)))
+		add_target(p->arena, t, cl_find(c, CL_TABLE, part->id));
+}
+
+static struct err *
+check_target(struct gw_portal *p, const struct cl_object *o)
+{
+	bool view = o->kind == CL_VIEW;
+	uint32_t schema;
+	struct str name;
+
+	(void)cl_object_name(o, &schema, &name);
+	if (!view && (o->kind != CL_TABLE || o->u.table.query))
+		return err_detail(
+		    ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+			"cannot lock relation \"%.*s\"", STR_FMT(name)),
+		    "This operation is not supported for %s.",
+		    o->kind == CL_TABLE      ? "materialized views"
+		    : o->kind == CL_INDEX    ? "indexes"
+		    : o->kind == CL_SEQUENCE ? "sequences"
+					     : "composite types");
+	return may_lock(p, o, p->stmt.as_role);
+}
+
+static struct err *
+lock_target(struct gw_portal *p, const struct cl_object *o)
+{
+	const struct sql_lock *l = &p->st->stmt->u.lock;
+	enum cl_table_mode mode = (enum cl_table_mode)l->mode;
+
+	if (o->kind == CL_TABLE && mode >= CL_SHARE)
+		gw_locked_read_begin(&p->stmt, &o->u.table, mode);
+	if (o->kind == CL_TABLE)
+		return gw_table_lock(
+		    &p->stmt, p->arena, &o->u.table, mode, l->nowait);
+	return gw_relation_lock(
+	    &p->stmt, p->arena, o->id, o->u.view.name, mode, l->nowait);
+}
+
+/* Locks what the name means in p->env.catalog, and returns its id. */
+static struct err *
+lock_once(struct gw_portal *p, const struct sql_name *name, uint32_t *id)
+{
+	struct targets t = {.items = NULL};
+	const struct cl_object *o;
+
+	TRY(gw_util_find(p, name, false, &o));
+	TRY(check_target(p, o));
+	if (*id == o->id)
+		return NULL;
+	*id = o->id;
+	add_target(p->arena, &t, o);
+	for (uint32_t i = 0; i < t.n; i++) {
+		TRY(lock_target(p, t.items[i]));
+		add_partitions(p, &t, t.items[i]);
+		if (t.items[i]->kind == CL_VIEW)
+			TRY(add_view_targets(p, &t, &t.items[i]->u.view));
+	}
+	return NULL;
+}
+
+static void
+unref_catalog(void *catalog)
+{
+	cl_catalog_unref(catalog);
+}
+
+/* The previous holder may have dropped, renamed or replaced the table. */
+static struct err *
+lock_name(struct gw_session *s, struct gw_portal *p, const struct sql_name *n)
+{
+	for (uint32_t id = 0;;) {
+		uint64_t begun = world_mono_us(s->world);
+		uint32_t locked = id;
+		struct cl_catalog *newest;
+
+		TRY(lock_once(p, n, &id));
+		if (id == locked)
+			return NULL;
+		if (world_mono_us(s->world) > begun + WAITED_US)
+			(void)gw_catalog_confirm(
+			    s->w->catalog, p->stmt.deadline_us);
+		newest = gw_txn_catalog(s);
+		if (newest == p->env.catalog)
+			return NULL;
+		arena_cleanup(p->arena, unref_catalog, cl_catalog_ref(newest));
+		gw_session_env(s, newest, &p->ex, p->path, &p->env);
+	}
+}
+
+/* Nothing writes through a witness, so the weak modes conflict with nothing. */
+static struct err *
+lock_on_witness(struct gw_portal *p, const struct sql_lock *l)
+{
+	const struct cl_object *o;
+
+	if (l->mode > CL_ROW_EXCLUSIVE)
+		return ERR(p->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
+		    "cannot execute LOCK TABLE during recovery");
+	for (uint32_t i = 0; i < l->tables.n; i++) {
+		TRY(gw_util_find(p, &l->tables.items[i], false, &o));
+		TRY(check_target(p, o));
+	}
+	return NULL;
+}
+
+struct err *
+gw_util_lock(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_lock *l = &p->st->stmt->u.lock;
+
+	if (s->txn == GW_TXN_IDLE)
+		return ERR(p->arena, ERRCODE_NO_ACTIVE_SQL_TRANSACTION,
+		    "LOCK TABLE can only be used in transaction blocks");
+	if (s->atomic)
+		return ERR(p->arena, ERRCODE_ACTIVE_SQL_TRANSACTION,
+		    "LOCK TABLE cannot run inside BEGIN ATOMIC");
+	if (gw_settings_derived(s->settings)->standby)
+		return lock_on_witness(p, l);
+	TRY(gw_session_locks_begin(s, p->arena, "LOCK TABLE"));
+	for (uint32_t i = 0; i < l->tables.n; i++)
+		TRY(lock_name(s, p, &l->tables.items[i]));
+	return NULL;
+}

@@ -1,0 +1,233 @@
+/* VACUUM and ANALYZE. The engine reuses the space of deleted rows by itself, so
+ * both only expire the planner's cached row counts. VACUUM FULL also rewrites
+ * the table, and the nodes return the space of the old one. A time-series
+ * table is compacted instead. */
+#include "cluster/oid.h"
+#include "gateway/commands/table/rewrite.h"
+#include "gateway/kv/source.h"
+#include "gateway/kv/source_series.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/schema/pending.h"
+#include "gateway/session/session_int.h"
+#include "gateway/stats/row_counts.h"
+#include "gateway/txn/temp.h"
+#include "gateway/worker/access.h"
+#include "gateway/worker/stats.h"
+#include "gateway/worker/worker.h"
+#include "sql/partition/tree.h"
+
+static struct err *
+check_options(struct gw_portal *p, const struct sql_vacuum *v)
+{
+	static const struct {
+		const char *name;
+		bool of_analyze;
+	} known[] = {{"verbose", true}, {"skip_locked", true},
+	    {"analyze", false}, {"freeze", false}, {"full", false},
+	    {"disable_page_skipping", false}, {"index_cleanup", false},
+	    {"process_toast", false}, {"truncate", false}, {"parallel", false}};
+
+	for (uint32_t i = 0; i < v->options.n; i++) {
+		const struct sql_option *o = &v->options.items[i];
+		bool found = false;
+
+		for (size_t k = 0; k < sizeof known / sizeof *known; k++)
+			found |= strcmp(known[k].name, o->name) == 0 &&
+				 (!v->analyze_only || known[k].of_analyze);
+		if (!found)
+			return err_at(ERR(p->arena, ERRCODE_SYNTAX_ERROR,
+					  "unrecognized %s option \"%s\"",
+					  sql_tag(p->st->stmt), o->name),
+			    o->position);
+	}
+	return NULL;
+}
+
+static void
+skip(struct gw_portal *p, const char *name, const char *why)
+{
+	struct err *e =
+	    ERR(p->arena, ERRCODE_WARNING, "skipping \"%s\" --- %s", name, why);
+
+	e->severity = ERR_WARNING;
+	gw_session_notice(p->session, e);
+}
+
+static bool
+is_owner(const struct gw_portal *p, const struct cl_table *t)
+{
+	const struct cl_object *db =
+	    cl_find(p->env.catalog, CL_DATABASE, t->database);
+
+	return gw_owns(&p->stmt, t->database, t->owner) ||
+	       (db && gw_owns(&p->stmt, t->database, db->u.database.owner));
+}
+
+/* Afterwards pg_class.reltuples includes the table's latest commits. */
+static struct err *
+refresh(struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
+{
+	if (t->series.window_us && t->database == p->env.database &&
+	    !p->st->stmt->u.vacuum.analyze_only && is_owner(p, t)) {
+		p->stmt.consistency = CL_QUORUM;
+		TRY(gw_series_compact(
+		    gw_source_new(p->arena, &p->stmt), p->arena, t));
+	}
+	gw_counts_await(s, t);
+	gw_stats_expire(s->w->stats, t->id);
+	return NULL;
+}
+
+/* Each table has a transaction of its own, so that its writers and the purge of
+ * its old rows do not wait for the tables after it. `table` is gone if the
+ * statement has rewritten it already. */
+static struct err *
+rewrite(struct gw_session *s, struct gw_portal *p, uint32_t table)
+{
+	struct arena *a = arena_new(p->arena, "vacuum");
+	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	const struct cl_table *t = cl_catalog_table(c, table);
+	struct sql_env env = p->env;
+	struct err *e = NULL;
+
+	cl_catalog_keep(c, a);
+	env.catalog = c;
+	if (t) {
+		struct gw_rewrite *r = gw_rewrite_new(a, &env, t);
+
+		gw_rewrite_force(r);
+		e = gw_rewrite_run(&p->stmt, r, &table);
+		e = gw_pending_commit(s->pending, a, e);
+	}
+	e = e ? err_copy(p->arena, e) : NULL;
+	arena_free(a);
+	return e;
+}
+
+/* A table that is moving, or whose index is being built, has to wait for the
+ * next VACUUM FULL. */
+static struct err *
+rewrite_all(struct gw_session *s, struct gw_portal *p)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(p->env.catalog, CL_TABLE, &at))) {
+		const struct cl_table *t = &o->u.table;
+		struct err *e;
+
+		if (o->unnamed || t->series.window_us ||
+		    t->database != p->env.database || !is_owner(p, t) ||
+		    !gw_counts_of(s, t->id).rows)
+			continue;
+		e = rewrite(s, p, t->id);
+		if (!err_is(e, ERRCODE_OBJECT_IN_USE))
+			TRY(e);
+		else
+			skip(p, arena_cstr(p->arena, t->name), e->message);
+	}
+	return NULL;
+}
+
+/* A cluster whose feature level has no rewrite gets a plain VACUUM. */
+static struct err *
+is_full(struct gw_portal *p, const struct sql_vacuum *v, bool *full)
+{
+	const struct sql_option *o = sql_option_find(&v->options, "full");
+	struct err *e;
+
+	*full = false;
+	e = o ? sql_option_bool(p->arena, o, full) : NULL;
+	if (e) {
+		e->position = 0;
+		return e;
+	}
+	*full = *full && gw_pending_possible(&p->stmt);
+	return NULL;
+}
+
+/* Waits for conflicting locks on the table and its partitions. *why_not is set
+ * if the table is to be skipped. */
+static struct err *
+await_table(struct gw_portal *p, const struct cl_table *t, const char **why_not)
+{
+	const struct sql_option *o =
+	    sql_option_find(&p->st->stmt->u.vacuum.options, "skip_locked");
+	uint32_t n;
+	const struct cl_table **all =
+	    sql_part_tables(p->arena, p->env.catalog, t, &n);
+	bool nowait = false;
+
+	if (o)
+		TRY(sql_option_bool(p->arena, o, &nowait));
+	for (uint32_t i = 0; i < (nowait ? 1 : n); i++) {
+		struct err *e = gw_table_await_maintenance(
+		    &p->stmt, p->arena, all[i], nowait);
+
+		if (nowait && err_is(e, ERRCODE_LOCK_NOT_AVAILABLE))
+			*why_not = "lock not available";
+		else
+			TRY(e);
+	}
+	if (!cl_relation_by_oid(gw_temp_newest(&p->stmt), cl_table_oid(t)))
+		*why_not = "relation no longer exists";
+	return NULL;
+}
+
+static struct err *
+process(
+    struct gw_portal *p, const struct cl_table *t, const char *verb, bool full)
+{
+	const char *why_not = NULL;
+
+	TRY(await_table(p, t, &why_not));
+	if (!why_not)
+		return full && !t->series.window_us
+			   ? rewrite(p->session, p, t->id)
+			   : refresh(p->session, p, t);
+	gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+	    arena_printf(p->arena, "skipping %s of \"%.*s\" --- %s", verb,
+		STR_FMT(t->name), why_not));
+	return NULL;
+}
+
+struct err *
+gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_vacuum *v = &p->st->stmt->u.vacuum;
+	const char *verb = v->analyze_only ? "analyze" : "vacuum";
+	const struct cl_object *o = NULL;
+	size_t at = 0;
+	bool full;
+
+	TRY(check_options(p, v));
+	TRY(is_full(p, v, &full));
+	while (!v->tables.n && (o = cl_each(p->env.catalog, CL_TABLE, &at)))
+		TRY(refresh(s, p, &o->u.table));
+	if (!v->tables.n && full)
+		return rewrite_all(s, p);
+	for (uint32_t i = 0; i < v->tables.n; i++) {
+		const char *name = v->tables.items[i].name;
+		const struct sql_virtual *system =
+		    sql_find_virtual(p->arena, &p->env, &v->tables.items[i]);
+
+		/* A table of pg_catalog stores nothing. */
+		if (system && system->is_table)
+			continue;
+		if (!system)
+			TRY(gw_util_find(p, &v->tables.items[i], false, &o));
+		if (system || o->kind != CL_TABLE)
+			skip(p, name,
+			    arena_printf(p->arena,
+				"cannot %s non-tables or special system tables",
+				verb));
+		else if (!is_owner(p, &o->u.table))
+			skip(p, name,
+			    arena_printf(p->arena,
+				"only table or database owner can %s it",
+				verb));
+		else
+			TRY(process(p, &o->u.table, verb, full));
+	}
+	return NULL;
+}

@@ -1,0 +1,191 @@
+/* Views: creating, replacing and renaming them. */
+#include "gateway/commands/ddl_define.h"
+#include "gateway/schema/ddl_grant.h"
+#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/depend.h"
+#include "gateway/worker/access.h"
+#include "sql/bind/user_type.h"
+
+struct err *
+gw_row_type_name_free(struct gw_change *ch, uint32_t schema, struct str name)
+{
+	uint32_t taken = sql_type_in_schema(ch->catalog, schema, name);
+
+	if (!taken)
+		return NULL;
+	if (ex_type_kind(taken) == EX_KIND_COMPOSITE)
+		return gw_taken_error(ch, name);
+	return err_hint(ERR(ch->arena, ERRCODE_DUPLICATE_OBJECT,
+			    "type \"%.*s\" already exists", STR_FMT(name)),
+	    "A relation has an associated type of the same name, so you must "
+	    "use a name that doesn't conflict with any existing type.");
+}
+
+static struct err *
+view_name_free(struct gw_change *ch, uint32_t schema, struct str name)
+{
+	return gw_name_taken(ch, schema, name)
+		   ? gw_taken_error(ch, name)
+		   : gw_row_type_name_free(ch, schema, name);
+}
+
+/* ---- CREATE [OR REPLACE] ---- */
+
+struct create {
+	const struct cl_view *view;
+	bool replace;
+};
+
+static const char *
+type_of(struct arena *a, const struct cl_column *c)
+{
+	return c->domain ? ex_type_format(a, c->domain, -1)
+			 : ex_type_format(a, c->type, c->typmod);
+}
+
+static struct err *
+check_same_column(
+    struct arena *a, const struct cl_column *old, const struct cl_column *now)
+{
+	if (!str_eq(old->name, now->name))
+		return err_hint(ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
+				    "cannot change name of view column "
+				    "\"%.*s\" to \"%.*s\"",
+				    STR_FMT(old->name), STR_FMT(now->name)),
+		    "Use ALTER VIEW ... RENAME COLUMN ... to change name of "
+		    "view column instead.");
+	if (old->type != now->type || old->typmod != now->typmod ||
+	    old->domain != now->domain)
+		return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "cannot change data type of view column \"%.*s\" from %s "
+		    "to "
+		    "%s",
+		    STR_FMT(old->name), type_of(a, old), type_of(a, now));
+	return NULL;
+}
+
+/* Stored records of the view's row type would lack the new fields. */
+static struct err *
+check_row_type_unused(struct gw_change *ch, const struct cl_view *v)
+{
+	struct gw_dependencies all = gw_dependencies_of(ch->own, ch->catalog);
+
+	for (uint32_t i = gw_dependencies_on(&all, v->id);
+	     i < all.n && all.items[i].on->id == v->id; i++)
+		if (gw_stores_type(&all.items[i]) &&
+		    all.items[i].object->kind != CL_VIEW)
+			return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "cannot add columns to view \"%.*s\" because its "
+			    "row type is in use",
+			    STR_FMT(v->name));
+	return NULL;
+}
+
+static struct err *
+replace_view(struct gw_change *ch, const struct cl_object *old,
+    const struct cl_view *now)
+{
+	struct cl_object o = *old;
+	struct cl_column *columns;
+
+	if (old->kind != CL_VIEW)
+		return ERR(ch->arena, ERRCODE_WRONG_OBJECT_TYPE,
+		    "\"%.*s\" is not a view", STR_FMT(now->name));
+	TRY(gw_must_own(
+	    ch->stmt, ch->arena, o.u.view.owner, "view", now->name));
+	if (now->n_columns < o.u.view.n_columns)
+		return ERR(ch->arena, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "cannot drop columns from view");
+	for (uint32_t i = 0; i < o.u.view.n_columns; i++)
+		TRY(check_same_column(
+		    ch->arena, &o.u.view.columns[i], &now->columns[i]));
+	if (now->n_columns > o.u.view.n_columns)
+		TRY(check_row_type_unused(ch, &o.u.view));
+	columns =
+	    arena_dup(ch->own, now->columns, now->n_columns * sizeof *columns);
+	for (uint32_t i = 0; i < o.u.view.n_columns; i++) {
+		columns[i].comment = o.u.view.columns[i].comment;
+		columns[i].acl = o.u.view.columns[i].acl;
+		columns[i].default_sql = o.u.view.columns[i].default_sql;
+		columns[i].default_types = o.u.view.columns[i].default_types;
+		columns[i].n_default_types =
+		    o.u.view.columns[i].n_default_types;
+	}
+	o.u.view.options = now->options;
+	o.u.view.columns = columns;
+	o.u.view.n_columns = now->n_columns;
+	o.u.view.definition = now->definition;
+	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+static struct err *
+decide_create(struct gw_change *ch, void *arg)
+{
+	const struct create *c = arg;
+	const struct cl_view *v = c->view;
+	const struct cl_object *old =
+	    cl_find_relation(ch->catalog, v->schema, v->name);
+	struct cl_object o = {.kind = CL_VIEW, .u.view = *v};
+
+	if (old && c->replace)
+		return replace_view(ch, old, v);
+	TRY(view_name_free(ch, v->schema, v->name));
+	o.id = o.u.view.id = cl_ddl_ids_in(ch->ddl, v->schema, 1);
+	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
+	gw_grant_initial(ch, &o);
+	cl_ddl_create(ch->ddl, &o);
+	return NULL;
+}
+
+struct err *
+gw_ddl_create_view(struct gw_stmt *s, struct arena *a,
+    const struct cl_view *view, bool replace)
+{
+	struct create c = {view, replace};
+
+	return gw_change_run(s, a, decide_create, &c);
+}
+
+/* ---- RENAME ---- */
+
+struct rename {
+	const struct cl_object *object;
+	struct str name;
+};
+
+static struct err *
+decide_rename(struct gw_change *ch, void *arg)
+{
+	const struct rename *r = arg;
+	const struct cl_object *old =
+	    cl_find(ch->catalog, r->object->kind, r->object->id);
+	struct cl_object o;
+
+	if (!old)
+		return ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
+		    "the %s was dropped while the statement ran",
+		    cl_kind_name(r->object->kind));
+	o = *old;
+	if (o.kind == CL_VIEW) {
+		TRY(view_name_free(ch, o.u.view.schema, r->name));
+		o.u.view.name = r->name;
+	} else if (sql_type_in_schema(ch->catalog, o.u.type.schema, r->name)) {
+		return ERR(ch->arena, ERRCODE_DUPLICATE_OBJECT,
+		    "type \"%.*s\" already exists", STR_FMT(r->name));
+	} else {
+		o.u.type.name = r->name;
+	}
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+struct err *
+gw_ddl_rename_defined(struct gw_stmt *s, struct arena *a,
+    const struct cl_object *o, struct str name)
+{
+	struct rename r = {o, name};
+
+	return gw_change_run(s, a, decide_rename, &r);
+}

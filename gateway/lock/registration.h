@@ -1,0 +1,21 @@
+/* Before a CONCURRENTLY statement waits for writers, it has every gateway
+ * worker register its writers without row locks with a node, and waits for the
+ * acknowledgements. See doc/internals/schema-changes.md. */
+#ifndef GATEWAY_LOCK_REGISTRATION_H
+#define GATEWAY_LOCK_REGISTRATION_H
+
+#include "gateway/worker/stmt.h"
+
+/* The kind of letter. `since` is a catalog version that has the statement's
+ * pending record. An empty answer acknowledges it; any other means "not yet".
+ */
+#define GW_LETTER_REGISTER CL_MSG_CATALOG_GET
+
+/* Returns when each worker in the relay's roster has this worker's catalog
+ * version, and the nodes have answered its registrations. */
+struct err *gw_registration_await(struct gw_stmt *s, struct arena *a);
+/* Handles the letter. Does not yield. */
+void gw_registration_serve(
+    struct gw_worker *w, const struct cl_catalog_get *m, struct buf *answer);
+
+#endif

@@ -1,0 +1,767 @@
+#include "gateway/lock/rowlocks.h"
+
+#include "base/map.h"
+#include "cluster/key.h"
+#include "cluster/pending.h"
+#include "expr/seq_row.h"
+#include "expr/table.h"
+#include "gateway/kv/propose.h"
+#include "gateway/kv/source.h"
+#include "gateway/lock/objlocks.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/worker/worker.h"
+
+/* Nodes forget a session that they do not hear of for three times as long. */
+#define KEEP_US    5000000u
+#define GIVE_UP_US 2000000u
+/* Further locks are not remembered here, and are requested again if needed. */
+#define KNOWN_ROWS_MAX 200000u
+/* Of the locked rows that a transaction remembers. */
+#define VALUES_BYTES (256u << 10)
+
+struct gw_rowlocks {
+	struct gw_worker *worker;
+	struct arena *arena;
+	uint8_t session[16];
+	cl_stamp age;
+	uint32_t savepoint; /* the last one */
+	uint32_t asked;     /* the last one before nodes were asked for rows */
+	struct map *rows;   /* struct row, by table and key */
+	struct buf *name;   /* scratch for its keys */
+	size_t value_bytes;
+	uint32_t *members;
+	uint32_t n, cap;
+	struct table *tables;
+	uint32_t n_tables, cap_tables;
+	bool blocks_reads;
+	bool had_barrier, barriers_in_doubt;
+	struct gw_object_locks *objects; /* NULL: the transaction has none */
+	struct cl_point watched;         /* without a key: none */
+	bool over;
+	struct timer first_renewal; /* starts the fiber */
+	bool kept;                  /* its fiber runs, and frees it */
+	struct cond wake;
+	struct cond noted; /* no fiber waits for these answers */
+	/* Tables of gw_rowlocks_note_later; a node knows the first n_noted. */
+	uint32_t *unlocked;
+	uint32_t n_unlocked, cap_unlocked, n_noted;
+	struct list link; /* gw_worker.unlocked_writers, if `listed` */
+	bool listed;
+};
+
+struct table {
+	uint32_t id;
+	enum cl_table_mode mode;
+	uint32_t savepoint;
+	bool implied; /* only by row locks */
+	bool barrier;
+	const struct gw_call *note; /* if set, its answer confirms the entry */
+	uint32_t noted_at;          /* the node that got it */
+};
+
+struct row {
+	enum sql_row_lock lock;
+	uint32_t savepoint; /* the last one before it was locked so */
+	struct row *weaker; /* how it was locked before that; or NULL */
+	bool known;       /* `value` is the row that came with the lock, ... */
+	uint64_t version; /* ... at this version of its table */
+	struct str value;
+};
+
+static void
+clear_timer(void *arg)
+{
+	struct gw_rowlocks *l = arg;
+
+	timer_clear(l->worker->world, &l->first_renewal);
+}
+
+struct gw_rowlocks *
+gw_rowlocks_new(struct gw_worker *w, struct gw_ops *ops)
+{
+	struct arena *a = arena_new(w->world->arena, "row locks");
+	struct gw_rowlocks *l = NEW(a, struct gw_rowlocks);
+
+	l->worker = w;
+	l->arena = a;
+	memcpy(l->session, ops->session, sizeof l->session);
+	/* Blocks of one millisecond are told apart by chance. */
+	l->age =
+	    (gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world)) &
+		~(cl_stamp)UINT16_MAX) |
+	    world_random_below(w->world, UINT16_MAX);
+	if (l->age <= ops->age)
+		l->age = ops->age + 1;
+	ops->age = l->age;
+	l->rows = map_new(a);
+	l->name = NEW(a, struct buf);
+	buf_init(l->name, a);
+	cond_init(&l->wake, w->world);
+	cond_init(&l->noted, w->world);
+	arena_cleanup(a, clear_timer, l);
+	return l;
+}
+
+cl_stamp
+gw_rowlocks_age(const struct gw_rowlocks *l)
+{
+	return l->age;
+}
+
+/* Says something to every member that was asked; what they answer does not
+ * matter. */
+static void
+tell_all(struct gw_rowlocks *l, uint16_t kind, const void *msg)
+{
+	struct gw_worker *w = l->worker;
+	struct arena *a = arena_new(l->arena, "calls");
+	struct gw_call *calls = NEW_N(a, struct gw_call, l->n + 1);
+	uint64_t until = world_mono_us(w->world) + GIVE_UP_US;
+	uint32_t n = l->n;
+	struct cond answered;
+
+	cond_init(&answered, w->world);
+	for (uint32_t i = 0; i < n; i++) {
+		struct gw_peer *p = gw_peers_member(
+		    w->peers, gw_catalog_now(w->catalog), l->members[i]);
+
+		calls[i].arena = a;
+		calls[i].wake = &answered;
+		if (p)
+			gw_call_begin(p, &calls[i], kind, msg);
+	}
+	for (uint32_t i = 0; i < n; i++)
+		if (calls[i].state != GW_CALL_NEW)
+			(void)gw_call_wait(&calls[i], until);
+	arena_free(a);
+}
+
+/* A node that has restarted has forgotten the barriers. */
+static void
+repeat_barriers(struct gw_rowlocks *l)
+{
+	for (uint32_t i = 0; i < l->n_tables && !l->over; i++) {
+		const struct table *t = &l->tables[i];
+		struct cl_table_lock m = {
+		    .session = str_of(l->session, sizeof l->session),
+		    .age = l->age,
+		    .savepoint = t->savepoint,
+		    .table = t->id,
+		    .mode = (uint8_t)t->mode,
+		    .step = t->mode == CL_ACCESS_EXCLUSIVE ? CL_BLOCK_READERS
+							   : CL_BLOCK_WRITERS};
+		uint64_t begun = world_mono_us(l->worker->world);
+
+		if (t->barrier && t->mode != CL_SCHEMA_CHANGE)
+			tell_all(l, CL_MSG_TABLE_LOCK, &m);
+		/* A node does not answer: do not delay the next renewal. */
+		if (world_mono_us(l->worker->world) >= begun + GIVE_UP_US)
+			return;
+	}
+}
+
+static void
+keep_fiber(void *arg)
+{
+	struct gw_rowlocks *l = arg;
+	struct str session = str_of(l->session, sizeof l->session);
+	struct cl_lock still = {.session = session, .age = l->age};
+	struct cl_lock watched = {.session = session,
+	    .age = l->age,
+	    .strength = CL_ROW_UPDATE,
+	    .wait_us = GIVE_UP_US / 2,
+	    .points = &l->watched,
+	    .n_points = 1};
+	struct cl_unlock end = {.session = session, .age = l->age};
+
+	while (!l->over) {
+		uint64_t next;
+
+		tell_all(
+		    l, CL_MSG_LOCK, l->watched.key.len ? &watched : &still);
+		if (!l->over && l->watched.key.len)
+			tell_all(l, CL_MSG_LOCK, &still);
+		repeat_barriers(l);
+		next = world_mono_us(l->worker->world) + KEEP_US;
+		while (!l->over && cond_wait(&l->wake, next) == WAKE_EVENT)
+			;
+	}
+	tell_all(l, CL_MSG_UNLOCK, &end);
+	arena_free(l->arena);
+}
+
+/* Most transactions end before the first renewal, and their commit releases
+ * their locks: they never need the fiber. */
+static void
+start_fiber(void *arg)
+{
+	struct gw_rowlocks *l = arg;
+
+	clear_timer(l);
+	l->kept = true;
+	fiber_spawn(
+	    l->worker->world, "row locks", FIBER_STACK_NODE, keep_fiber, l);
+}
+
+void
+gw_rowlocks_end(struct gw_rowlocks *l)
+{
+	struct gw_object_locks *objects;
+
+	if (!l)
+		return;
+	objects = l->objects;
+	l->over = true;
+	if (l->listed)
+		list_del(&l->link);
+	if (l->kept)
+		cond_broadcast(&l->wake);
+	else if (l->n)
+		start_fiber(l);
+	else
+		arena_free(l->arena);
+	gw_objects_rollback(objects, 0);
+}
+
+void
+gw_rowlocks_at(struct gw_rowlocks *l, uint32_t member)
+{
+	l->asked = l->savepoint;
+	for (uint32_t i = 0; i < l->n; i++)
+		if (l->members[i] == member)
+			return;
+	l->members =
+	    arena_more(l->arena, l->members, l->n, &l->cap, sizeof *l->members);
+	l->members[l->n++] = member;
+	if (l->n == 1 && !l->kept)
+		timer_set(l->worker->world, &l->first_renewal,
+		    world_mono_us(l->worker->world) + KEEP_US, start_fiber, l);
+}
+
+void
+gw_rowlocks_released(struct gw_rowlocks *l, uint32_t member)
+{
+	/* A renewal may have overtaken the answer and taken a lock again. */
+	if (l->kept || l->had_barrier || l->n_noted)
+		return;
+	for (uint32_t i = 0; i < l->n; i++)
+		if (l->members[i] == member)
+			l->members[i] = l->members[--l->n];
+}
+
+bool
+gw_rowlocks_any(const struct gw_rowlocks *l)
+{
+	return l->n > 0;
+}
+
+void
+gw_rowlocks_watch(struct gw_rowlocks *l, const struct gw_route *to,
+    const struct cl_point *row)
+{
+	uint32_t asked = l->asked;
+
+	l->watched = *row;
+	l->watched.key = arena_str(l->arena, row->key);
+	for (uint32_t i = 0; i < to->n; i++)
+		gw_rowlocks_at(l, to->members[i]);
+	l->asked = asked;
+}
+
+/* The result is valid until the next call. */
+static struct str
+row_name(const struct gw_rowlocks *l, uint32_t table, struct str key)
+{
+	l->name->len = 0;
+	buf_be32(l->name, table);
+	buf_str(l->name, key);
+	return buf_view(l->name);
+}
+
+static struct row *
+row_of(const struct gw_rowlocks *l, uint32_t table, struct str key)
+{
+	return map_count(l->rows) ? map_get(l->rows, row_name(l, table, key))
+				  : NULL;
+}
+
+/* The transaction's own schema changes may rewrite rows that it has locked.
+ * They set barriers. */
+bool
+gw_rowlocks_keeps_values(const struct gw_rowlocks *l)
+{
+	return !l->had_barrier && l->value_bytes < VALUES_BYTES;
+}
+
+void
+gw_rowlocks_have(struct gw_rowlocks *l, const struct cl_table *t,
+    struct str key, enum sql_row_lock lock, struct str value)
+{
+	struct row *r = row_of(l, t->id, key);
+
+	if (!r && map_count(l->rows) >= KNOWN_ROWS_MAX)
+		return;
+	if (!r || r->lock < lock) {
+		struct row *weaker = r;
+
+		r = NEW(l->arena, struct row);
+		*r = (struct row){
+		    .lock = lock, .savepoint = l->savepoint, .weaker = weaker};
+		map_put(l->rows, row_name(l, t->id, key), r);
+	}
+	r->known = gw_rowlocks_keeps_values(l) && value.len <= VALUES_BYTES;
+	r->version = t->version;
+	r->value =
+	    r->known && value.len ? arena_str(l->arena, value) : STR_NONE;
+	l->value_bytes += r->value.len;
+}
+
+enum sql_row_lock
+gw_rowlocks_has(const struct gw_rowlocks *l, uint32_t table, struct str key)
+{
+	const struct row *r = row_of(l, table, key);
+
+	return r ? r->lock : SQL_ROW_FREE;
+}
+
+enum sql_row_lock
+gw_rowlocks_value(const struct gw_rowlocks *l, const struct cl_table *t,
+    struct str key, struct str *value)
+{
+	const struct row *r = row_of(l, t->id, key);
+
+	*value = r ? r->value : STR_NONE;
+	return r && r->known && r->version == t->version && !l->had_barrier
+		   ? r->lock
+		   : SQL_ROW_FREE;
+}
+
+/* ---- table locks and advisory locks ---- */
+
+void
+gw_rowlocks_use_objects(struct gw_rowlocks *l, struct gw_object_locks *objects)
+{
+	l->objects = objects;
+}
+
+static bool
+is_confirmed(const struct table *t)
+{
+	const struct gw_call *c = t->note;
+
+	return !c || (c->state == GW_CALL_DONE && c->result == GW_OK &&
+			 c->reply_kind == CL_MSG_OBJECTS_LOCKED &&
+			 ((const struct cl_objects_locked *)c->reply)->state ==
+			     CL_LOCKS_OK);
+}
+
+static bool
+has_table(const struct gw_rowlocks *l, uint32_t table, enum cl_table_mode mode,
+    bool implied)
+{
+	for (uint32_t i = l->n_tables; i-- > 0;)
+		if (l->tables[i].id == table && l->tables[i].mode == mode &&
+		    l->tables[i].implied == implied && !l->tables[i].note)
+			return true;
+	return false;
+}
+
+bool
+gw_rowlocks_has_table(
+    const struct gw_rowlocks *l, uint32_t table, enum cl_table_mode mode)
+{
+	return has_table(l, table, mode, false);
+}
+
+bool
+gw_rowlocks_in_table(const struct gw_rowlocks *l, uint32_t table)
+{
+	for (uint32_t i = 0; i < l->n_tables; i++)
+		if (l->tables[i].id == table && l->tables[i].implied)
+			return true;
+	return false;
+}
+
+static void
+add_table(struct gw_rowlocks *l, struct table t)
+{
+	if (has_table(l, t.id, t.mode, t.implied))
+		return;
+	l->tables = arena_more(l->arena, l->tables, l->n_tables, &l->cap_tables,
+	    sizeof *l->tables);
+	t.savepoint = l->savepoint;
+	l->tables[l->n_tables++] = t;
+}
+
+void
+gw_rowlocks_have_table(struct gw_rowlocks *l, uint32_t table,
+    enum cl_table_mode mode, bool barrier)
+{
+	add_table(
+	    l, (struct table){.id = table, .mode = mode, .barrier = barrier});
+	l->had_barrier |= barrier;
+	l->blocks_reads |= barrier && mode == CL_ACCESS_EXCLUSIVE;
+}
+
+void
+gw_rowlocks_doubt_barriers(struct gw_rowlocks *l)
+{
+	l->barriers_in_doubt = true;
+}
+
+bool
+gw_rowlocks_trusts_barriers(const struct gw_rowlocks *l)
+{
+	return !l->barriers_in_doubt;
+}
+
+void
+gw_rowlocks_imply(struct gw_rowlocks *l, uint32_t table, enum cl_row_lock lock)
+{
+	add_table(l, (struct table){.id = table,
+			 .mode = cl_mode_of_row_lock(lock),
+			 .implied = true});
+}
+
+static void
+abandon_call(void *call)
+{
+	gw_call_abandon(call, NULL);
+}
+
+static void
+list_writer(struct gw_rowlocks *l)
+{
+	if (!l->listed)
+		list_push(&l->worker->unlocked_writers, &l->link);
+	l->listed = true;
+}
+
+static void
+send_note(struct gw_rowlocks *l, uint32_t member, uint32_t table)
+{
+	struct gw_peer *peer = gw_peers_member(
+	    l->worker->peers, gw_catalog_now(l->worker->catalog), member);
+	struct cl_table_lock *m;
+	struct gw_call *call;
+
+	if (!peer)
+		return;
+	m = NEW(l->arena, struct cl_table_lock);
+	*m = (struct cl_table_lock){
+	    .session = str_of(l->session, sizeof l->session),
+	    .age = l->age,
+	    .savepoint = l->savepoint,
+	    .table = table,
+	    .step = CL_NOTE_INSERT};
+	call = NEW(l->arena, struct gw_call);
+	*call = (struct gw_call){.arena = l->arena, .wake = &l->noted};
+	arena_cleanup(l->arena, abandon_call, call);
+	add_table(l, (struct table){.id = table,
+			 .mode = CL_ROW_EXCLUSIVE,
+			 .implied = true,
+			 .note = call,
+			 .noted_at = member});
+	list_writer(l);
+	gw_rowlocks_at(l, member);
+	gw_call_begin(peer, call, CL_MSG_TABLE_LOCK, m);
+}
+
+void
+gw_rowlocks_note_insert(
+    struct gw_stmt *s, const struct cl_table *t, struct str key)
+{
+	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
+	struct gw_rowlocks *l = s->locks;
+	struct gw_route to;
+	uint32_t member;
+
+	if (!l || !gw_locks_available(s))
+		return;
+	for (uint32_t i = 0; i < l->n_tables; i++)
+		if (l->tables[i].id == t->id &&
+		    l->tables[i].mode >= CL_ROW_EXCLUSIVE)
+			return;
+	if (!gw_route_row(c, t, key, &to))
+		return;
+	/* Any node will do, and one that has row locks gets UNLOCK anyway. */
+	member =
+	    l->n ? l->members[0] : gw_leaders_find(s->worker->leaders, &to);
+	send_note(l, member, t->id);
+}
+
+uint32_t
+gw_rowlocks_any_node(const struct gw_rowlocks *l)
+{
+	const struct cl_catalog *c = gw_catalog_now(l->worker->catalog);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_MEMBER, &at))) {
+		struct gw_peer *p =
+		    o->u.member.witness
+			? NULL
+			: gw_peers_member(l->worker->peers, c, o->id);
+
+		if (p && !gw_peer_lost(p, CL_MSG_TABLE_LOCK))
+			return o->id;
+	}
+	return 0;
+}
+
+/* The notes belong to no savepoint, because the writes may be older than the
+ * present one. */
+static void
+send_late_notes(struct gw_rowlocks *l)
+{
+	uint32_t savepoint = l->savepoint, asked = l->asked;
+
+	l->savepoint = 0;
+	while (l->n_noted < l->n_unlocked)
+		send_note(
+		    l, gw_rowlocks_any_node(l), l->unlocked[l->n_noted++]);
+	l->savepoint = savepoint;
+	l->asked = asked;
+}
+
+static bool
+awaits_answer(struct gw_worker *w, const struct table *t)
+{
+	struct gw_peer *p;
+
+	if (!t->note || t->note->state == GW_CALL_DONE)
+		return false;
+	p = gw_peers_member(w->peers, gw_catalog_now(w->catalog), t->noted_at);
+	return p && !gw_peer_lost(p, CL_MSG_TABLE_LOCK);
+}
+
+/* Later writers register synchronously, so they cannot starve the caller. */
+bool
+gw_rowlocks_note_all(struct gw_worker *w)
+{
+	bool answered = true;
+
+	LIST_FOREACH(at, &w->unlocked_writers)
+	{
+		struct gw_rowlocks *l =
+		    LIST_ENTRY(at, struct gw_rowlocks, link);
+
+		send_late_notes(l);
+		for (uint32_t i = 0; i < l->n_tables; i++)
+			answered &= !awaits_answer(w, &l->tables[i]);
+	}
+	return answered;
+}
+
+bool
+gw_rowlocks_notes_later(const struct gw_rowlocks *l, uint32_t table)
+{
+	for (uint32_t i = 0; i < l->n_unlocked; i++)
+		if (l->unlocked[i] == table)
+			return true;
+	return false;
+}
+
+void
+gw_rowlocks_note_later(struct gw_rowlocks *l, uint32_t table)
+{
+	list_writer(l);
+	l->unlocked = arena_more(l->arena, l->unlocked, l->n_unlocked,
+	    &l->cap_unlocked, sizeof table);
+	l->unlocked[l->n_unlocked++] = table;
+	if (cl_pending_any_concurrent(gw_catalog_now(l->worker->catalog)))
+		send_late_notes(l);
+}
+
+/* A barrier whose mode conflicts with a lock of this transaction cannot have
+ * been granted yet. */
+uint8_t
+gw_rowlocks_passes(const struct gw_rowlocks *l, uint32_t table)
+{
+	uint32_t conflicts = 0;
+	uint8_t passes = 0;
+
+	for (uint32_t i = 0; i < l->n_tables; i++)
+		if (l->tables[i].id == table && is_confirmed(&l->tables[i]))
+			conflicts |= cl_mode_conflicts(l->tables[i].mode);
+	for (int mode = CL_SHARE; mode <= CL_ACCESS_EXCLUSIVE; mode++)
+		if (conflicts & CL_MODE_BIT(mode))
+			passes |= cl_lock_passes((enum cl_table_mode)mode);
+	return passes;
+}
+
+bool
+gw_rowlocks_blocks_reads(const struct gw_rowlocks *l)
+{
+	return l && l->blocks_reads;
+}
+
+static void
+forget_tables(struct gw_rowlocks *l, uint32_t savepoint)
+{
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < l->n_tables; i++)
+		if (l->tables[i].savepoint < savepoint)
+			l->tables[kept++] = l->tables[i];
+	l->n_tables = kept;
+}
+
+/* ---- savepoints ---- */
+
+uint32_t
+gw_rowlocks_savepoint(struct gw_rowlocks *l)
+{
+	return ++l->savepoint;
+}
+
+uint32_t
+gw_rowlocks_savepoint_now(const struct gw_rowlocks *l)
+{
+	return l->savepoint;
+}
+
+uint32_t
+gw_rowlocks_apart(struct gw_rowlocks *l, uint32_t savepoint)
+{
+	uint32_t was = l->savepoint;
+
+	l->savepoint = savepoint;
+	return was;
+}
+
+void
+gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint)
+{
+	struct cl_unlock since = {
+	    .session = str_of(l->session, sizeof l->session),
+	    .age = l->age,
+	    .savepoint = savepoint};
+	struct str name;
+	void *value;
+	size_t at = 0;
+
+	forget_tables(l, savepoint);
+	gw_objects_rollback(l->objects, savepoint);
+	if (l->asked < savepoint)
+		return;
+	while (map_next(l->rows, &at, &name, &value)) {
+		struct row *r = value;
+
+		while (r->weaker && r->savepoint >= savepoint)
+			*r = *r->weaker;
+		if (r->savepoint >= savepoint)
+			map_del(l->rows, name);
+	}
+	l->asked = savepoint - 1;
+	/* What is asked for from now on is none of that. */
+	l->savepoint++;
+	tell_all(l, CL_MSG_UNLOCK, &since);
+}
+
+/* ---- statements outside of blocks ---- */
+
+struct gw_rowlocks *
+gw_rowlocks_of(struct gw_stmt *s)
+{
+	if (s->locks || !s->alone)
+		return s->locks;
+	if (!s->ops->locks)
+		s->ops->locks = gw_rowlocks_new(s->worker, s->ops);
+	s->locks = s->ops->locks;
+	return s->locks;
+}
+
+/* Returns the table of the row that is `held`, or NULL. */
+static const struct cl_table *
+held_row(
+    const struct gw_stmt *s, const struct cl_proposed *held, struct str *pk)
+{
+	uint32_t table;
+	uint16_t slot;
+
+	return cl_key_split(held->rows[0].key, &table, &slot, pk)
+		   ? cl_catalog_table(s->catalog, table)
+		   : NULL;
+}
+
+/* The statement's privileges have been checked. */
+static struct err *
+get_held(struct gw_stmt *s, struct arena *a, const struct sql_scan_req *what,
+    struct str pk, bool *found)
+{
+	struct sql_source *src = gw_source_new(a, s);
+	enum cl_consistency consistency = s->consistency;
+	uint32_t role = s->as_role;
+	struct sql_row row;
+	struct err *e;
+
+	s->as_role = 0;
+	s->consistency = CL_QUORUM;
+	e = src->ops->get(src, a, what, &pk, 1, &row, found);
+	s->as_role = role;
+	s->consistency = consistency;
+	return e;
+}
+
+bool
+gw_rowlocks_parent_missing(
+    struct gw_stmt *s, struct arena *a, const struct cl_proposed *held)
+{
+	struct str pk;
+	struct sql_scan_req what = {.table = held_row(s, held, &pk)};
+	bool found;
+
+	return held->failed == CL_ROW_KEY_SHARE && what.table &&
+	       !get_held(s, a, &what, pk, &found) && !found;
+}
+
+struct err *
+gw_rowlocks_await_sequence(
+    struct gw_stmt *s, struct arena *a, const struct cl_sequence *q)
+{
+	struct cl_table table = ex_seq_table(q);
+	struct sql_scan_req what = {.table = &table, .lock = SQL_ROW_KEY_SHARE};
+	struct val id = val_int(EX_INT8, q->id);
+	struct gw_stmt own = *s;
+	uint32_t before;
+	struct buf key;
+	struct err *e;
+	bool found;
+
+	if (!gw_rowlocks_of(&own))
+		return gw_stmt_check(s, a);
+	table.name = arena_str(a, table.name);
+	buf_init(&key, a);
+	TRY(ex_table_key(a, &table, &id, &key));
+	before = gw_rowlocks_savepoint(own.locks);
+	e = get_held(&own, a, &what, buf_view(&key), &found);
+	gw_rowlocks_back(own.locks, before);
+	gw_stmt_progress(s);
+	return e;
+}
+
+struct err *
+gw_rowlocks_await(
+    struct gw_stmt *s, struct arena *a, const struct cl_proposed *held)
+{
+	struct str pk;
+	struct sql_scan_req what = {
+	    .table = held_row(s, held, &pk), .lock = SQL_ROW_UPDATE};
+	struct cur key = cur_of(held->rows[0].key);
+	const struct cl_sequence *q =
+	    cl_catalog_sequence(s->catalog, cur_be32(&key));
+	bool found;
+
+	if (q && (s->locks || s->alone))
+		return gw_rowlocks_await_sequence(s, a, q);
+	if (held->failed <= CL_ROW_UPDATE)
+		what.lock =
+		    (enum sql_row_lock)(SQL_ROW_KEY_SHARE + held->failed);
+	if (!what.table || !gw_rowlocks_of(s))
+		return gw_stmt_backoff(s, 1)
+			   ? NULL
+			   : gw_stmt_unreached(
+				 s, a, gw_refusal_text(CL_REFUSE_LOCKED));
+	return get_held(s, a, &what, pk, &found);
+}

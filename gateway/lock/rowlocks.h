@@ -1,0 +1,118 @@
+/* The row locks of an open transaction block: who was asked for them, and that
+ * they are heard of until the block ends.  They order writers as PostgreSQL's
+ * do; what COMMIT applies rests on its own conditions, so a lock that was lost
+ * with its node costs a 40001 at worst.
+ *
+ * A statement outside of blocks writes without any.  It has some of its own
+ * when it asks for rows FOR UPDATE, and once a node has told it that a row
+ * which it writes is locked: it waits for that as a block does. */
+#ifndef GATEWAY_LOCK_ROWLOCKS_H
+#define GATEWAY_LOCK_ROWLOCKS_H
+
+#include "cluster/locks.h"
+#include "gateway/worker/route.h"
+#include "gateway/worker/stmt.h"
+#include "sql/source.h"
+
+struct gw_rowlocks;
+
+/* Of a block that begins now. */
+struct gw_rowlocks *gw_rowlocks_new(struct gw_worker *w, struct gw_ops *ops);
+/* The block is over, or has failed as a whole: they are given up in the
+ * background. Yields if the block has table or advisory locks. NULL is fine. */
+void gw_rowlocks_end(struct gw_rowlocks *l);
+
+/* A savepoint is set: its number, the next one is higher. */
+uint32_t gw_rowlocks_savepoint(struct gw_rowlocks *l);
+uint32_t gw_rowlocks_savepoint_now(const struct gw_rowlocks *l);
+/* Gives up what was locked since that savepoint. In a fiber: waits until the
+ * nodes have heard, but not long. */
+void gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint);
+
+/* What is locked next is of no savepoint, until this is called again with what
+ * it has returned. */
+uint32_t gw_rowlocks_apart(struct gw_rowlocks *l, uint32_t savepoint);
+/* A row that others look at to see whether the block lives: it is asked for
+ * again and again, since who leads its group next knows nothing of locks. */
+void gw_rowlocks_watch(struct gw_rowlocks *l, const struct gw_route *to,
+    const struct cl_point *row);
+
+/* The statement's: those of its block, or its own, which last until it ends.
+ * NULL: in the ATOMIC forms it has none. */
+struct gw_rowlocks *gw_rowlocks_of(struct gw_stmt *s);
+/* Waits until the row that is `held` (gw_proposal_held) is free, and locks it;
+ * as sql_source's get. */
+struct err *gw_rowlocks_await(
+    struct gw_stmt *s, struct arena *a, const struct cl_proposed *held);
+/* Waits until no other transaction has taken over the value of the sequence,
+ * and keeps no lock. */
+struct err *gw_rowlocks_await_sequence(
+    struct gw_stmt *s, struct arena *a, const struct cl_sequence *q);
+/* Returns whether the row that is `held` is a parent that does not exist. The
+ * write must not wait for a transaction that is only inserting it. */
+bool gw_rowlocks_parent_missing(
+    struct gw_stmt *s, struct arena *a, const struct cl_proposed *held);
+
+/* How old the transaction is. */
+cl_stamp gw_rowlocks_age(const struct gw_rowlocks *l);
+/* The member is asked for some. */
+void gw_rowlocks_at(struct gw_rowlocks *l, uint32_t member);
+/* The member has committed the transaction and released its locks. */
+void gw_rowlocks_released(struct gw_rowlocks *l, uint32_t member);
+/* Returns whether the transaction may have locks at any node. */
+bool gw_rowlocks_any(const struct gw_rowlocks *l);
+/* Records a row's lock by primary key, with the row that the node returned
+ * (empty: none). */
+void gw_rowlocks_have(struct gw_rowlocks *l, const struct cl_table *t,
+    struct str key, enum sql_row_lock lock, struct str value);
+enum sql_row_lock gw_rowlocks_has(
+    const struct gw_rowlocks *l, uint32_t table, struct str key);
+/* As gw_rowlocks_has, but SQL_ROW_FREE unless the row that came with the lock
+ * is still known. *value lives as long as `l`. */
+enum sql_row_lock gw_rowlocks_value(const struct gw_rowlocks *l,
+    const struct cl_table *t, struct str key, struct str *value);
+/* Returns whether the rows that come with further locks would be kept. */
+bool gw_rowlocks_keeps_values(const struct gw_rowlocks *l);
+
+/* ---- table locks and advisory locks ---- */
+
+/* The transaction has locks at the lock manager, which end with its row locks.
+ */
+void gw_rowlocks_use_objects(
+    struct gw_rowlocks *l, struct gw_object_locks *objects);
+/* Records the table lock that a row lock implies. */
+void gw_rowlocks_imply(
+    struct gw_rowlocks *l, uint32_t table, enum cl_row_lock lock);
+/* A block has inserted a row without locking it.  Notifies one node, so that
+ * table locks wait for the transaction.  Does not wait for the answer. */
+void gw_rowlocks_note_insert(
+    struct gw_stmt *s, const struct cl_table *t, struct str key);
+/* The transaction writes the table without row locks. Notifies a node in the
+ * background if a CONCURRENTLY statement is announced before it ends. */
+void gw_rowlocks_note_later(struct gw_rowlocks *l, uint32_t table);
+/* Sends these notifications for all transactions of the worker. Returns whether
+ * every reachable node has answered them, and those of gw_rowlocks_note_insert.
+ * Does not yield. */
+bool gw_rowlocks_note_all(struct gw_worker *w);
+/* Returns a node to notify, or 0 if none is reachable. */
+uint32_t gw_rowlocks_any_node(const struct gw_rowlocks *l);
+/* Returns whether gw_rowlocks_note_later was called for the table. */
+bool gw_rowlocks_notes_later(const struct gw_rowlocks *l, uint32_t table);
+/* Records an explicit table lock.  With `barrier` it
+ * is repeated periodically for nodes that have restarted. */
+void gw_rowlocks_have_table(struct gw_rowlocks *l, uint32_t table,
+    enum cl_table_mode mode, bool barrier);
+bool gw_rowlocks_has_table(
+    const struct gw_rowlocks *l, uint32_t table, enum cl_table_mode mode);
+/* Returns whether the transaction may have row locks in the table. */
+bool gw_rowlocks_in_table(const struct gw_rowlocks *l, uint32_t table);
+/* Returns the cl_lock_passes flags for a row lock request on the table. */
+uint8_t gw_rowlocks_passes(const struct gw_rowlocks *l, uint32_t table);
+/* Returns whether the transaction may have locked a table against readers.
+ * `l` may be NULL. */
+bool gw_rowlocks_blocks_reads(const struct gw_rowlocks *l);
+/* Records that a node may have missed or lost a barrier of the transaction. */
+void gw_rowlocks_doubt_barriers(struct gw_rowlocks *l);
+bool gw_rowlocks_trusts_barriers(const struct gw_rowlocks *l);
+
+#endif

@@ -1,0 +1,521 @@
+#include "gateway/lock/tablelock.h"
+
+#include "base/mutate.h"
+#include "cluster/oid.h"
+#include "cluster/pending.h"
+#include "gateway/kv/snapshot.h"
+#include "gateway/lock/objlocks.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/worker/view.h"
+#include "gateway/worker/worker.h"
+
+#define ANSWER_US 1500000u /* on top of the request's own wait */
+/* NOWAIT still lets writes in flight, and releases on their way, complete. */
+#define NOWAIT_US 50000u
+/* How long the first attempt of a concurrent schema change delays writers. */
+#define PAUSE_US 20000u
+
+/* One TABLE_LOCK step at a set of nodes. */
+struct step {
+	struct gw_stmt *stmt;
+	struct arena *arena;
+	struct cl_table_lock msg;
+	uint32_t *members; /* that have not completed it */
+	uint32_t n;
+	uint64_t until_us;
+	uint32_t granted; /* out: by so many nodes */
+};
+
+bool
+gw_has_level(const struct gw_stmt *s, uint32_t level)
+{
+	const struct cl_cluster *c =
+	    cl_catalog_cluster(gw_catalog_now(s->worker->catalog));
+
+	return c && c->level >= level;
+}
+
+bool
+gw_locks_available(const struct gw_stmt *s)
+{
+	return gw_has_level(s, CL_LEVEL_QUERY);
+}
+
+struct err *
+gw_locks_require(const struct gw_stmt *s, struct arena *a, const char *what)
+{
+	if (gw_locks_available(s))
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "%s needs feature level %u", what, CL_LEVEL_QUERY),
+	    "Upgrade all nodes, then use ALTER CLUSTER SET FEATURE LEVEL %u.",
+	    CL_LEVEL_QUERY);
+}
+
+static uint64_t
+now_us(const struct gw_stmt *s)
+{
+	return world_mono_us(s->worker->world);
+}
+
+/* Sends the step to the remaining nodes once, and keeps those that still wait.
+ * An unreachable node is dropped: it is about to lose its leadership. */
+static struct err *
+step_round(struct step *st, struct arena *a)
+{
+	struct gw_worker *w = st->stmt->worker;
+	struct gw_call *calls = NEW_N(a, struct gw_call, st->n);
+	uint64_t now = now_us(st->stmt), until;
+	uint32_t waiting = 0;
+	bool victim = false;
+	struct cond wake;
+
+	st->msg.wait_us = st->until_us > now ? st->until_us - now : 1;
+	if (st->msg.wait_us > CL_LOCK_RENEW_US)
+		st->msg.wait_us = CL_LOCK_RENEW_US;
+	until = now + st->msg.wait_us + ANSWER_US;
+	until = until < st->stmt->end_us ? until : st->stmt->end_us;
+	cond_init(&wake, w->world);
+	for (uint32_t i = 0; i < st->n; i++) {
+		struct gw_peer *p = gw_peers_member(
+		    w->peers, gw_catalog_now(w->catalog), st->members[i]);
+
+		calls[i] = (struct gw_call){.arena = a, .wake = &wake};
+		if (p && !gw_peer_lost(p, CL_MSG_TABLE_LOCK))
+			gw_call_begin(
+			    p, &calls[i], CL_MSG_TABLE_LOCK, &st->msg);
+	}
+	for (uint32_t i = 0; i < st->n; i++) {
+		const struct cl_objects_locked *in;
+
+		if (calls[i].state == GW_CALL_NEW ||
+		    gw_call_wait(&calls[i], victim ? 0 : until) != GW_OK ||
+		    calls[i].reply_kind != CL_MSG_OBJECTS_LOCKED)
+			continue;
+		in = calls[i].reply;
+		victim = victim || in->state == CL_LOCKS_DEADLOCK;
+		st->granted += in->state == CL_LOCKS_OK;
+		if (in->state == CL_LOCKS_WAITING)
+			st->members[waiting++] = st->members[i];
+	}
+	st->n = waiting;
+	gw_stmt_progress(st->stmt);
+	TRY(gw_stmt_check(st->stmt, st->arena));
+	return victim ? gw_deadlock_error(st->arena) : NULL;
+}
+
+/* Repeats the step until all nodes have completed it, or until st->until_us. */
+static struct err *
+step_run(struct step *st)
+{
+	struct gw_ops *ops = st->stmt->ops;
+	struct err *e;
+
+	st->msg.session = str_of(ops->session, sizeof ops->session);
+	ops->wait_type = "Lock";
+	ops->wait_event = "relation";
+	do {
+		struct arena *a = arena_new(st->arena, "table lock");
+
+		e = step_round(st, a);
+		arena_free(a);
+	} while (!e && st->n && now_us(st->stmt) < st->until_us);
+	ops->wait_type = ops->wait_event = NULL;
+	return e;
+}
+
+/* A lock holder may have renamed or altered the table, so that the statement
+ * must be planned again. */
+static struct err *
+check_unchanged(struct gw_stmt *s, struct arena *a, uint32_t table)
+{
+	const struct cl_table *then = cl_catalog_table(s->catalog, table), *now;
+
+	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
+	now = cl_catalog_table(gw_view_now(s->view, s->worker), table);
+	if (!then || !now ||
+	    (now->version == then->version && now->schema == then->schema &&
+		str_eq(now->name, then->name)))
+		return NULL;
+	s->stale = true;
+	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+			    "the table was changed while the statement ran"),
+	    "Retry the statement.");
+}
+
+struct err *
+gw_table_waited(struct gw_stmt *s, struct arena *a)
+{
+	struct gw_snapshot *snap = s->snapshot;
+
+	if (!snap || !snap->renewable || !snap->kept.stamp || snap->lasting ||
+	    snap->past || snap->refs > 1 || s->applied)
+		return NULL;
+	snap->outdated = true;
+	return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+	    "the table was locked after the statement began");
+}
+
+struct err *
+gw_table_await_read(
+    struct gw_stmt *s, struct arena *a, uint32_t table, uint32_t member)
+{
+	struct step st = {.stmt = s,
+	    .arena = a,
+	    .msg = {.age = s->ops->age ? s->ops->age : 1,
+		.table = table,
+		.step = CL_AWAIT_READ},
+	    .members = &member,
+	    .n = 1,
+	    .until_us = gw_lock_timeout_at(s)};
+
+	TRY(step_run(&st));
+	if (st.n)
+		return gw_lock_timeout_error(a);
+	TRY(check_unchanged(s, a, table));
+	return gw_table_waited(s, a);
+}
+
+/* ---- locking ---- */
+
+struct locking {
+	struct gw_stmt *stmt;
+	struct arena *arena;
+	uint32_t id;
+	uint32_t oid; /* names the lock at the manager; survives TRUNCATE */
+	struct str name;
+	enum cl_table_mode mode;
+	bool has_rows, nowait;
+	uint64_t timeout_at_us;
+	uint64_t writers_until_us; /* then proceed in spite of them */
+	bool writers_remain;       /* out: that has happened */
+};
+
+static struct err *
+not_obtained(const struct locking *k)
+{
+	if (!k->nowait)
+		return gw_lock_timeout_error(k->arena);
+	return ERR(k->arena, ERRCODE_LOCK_NOT_AVAILABLE,
+	    "could not obtain lock on relation \"%.*s\"", STR_FMT(k->name));
+}
+
+static struct err *
+set_barriers(struct locking *k, enum cl_table_step step)
+{
+	struct gw_rowlocks *locks = k->stmt->locks;
+	const struct cl_catalog *c = gw_catalog_now(k->stmt->worker->catalog);
+	uint64_t fails_us =
+	    k->nowait ? now_us(k->stmt) + NOWAIT_US : k->timeout_at_us;
+	struct step st = {.stmt = k->stmt,
+	    .arena = k->arena,
+	    .msg = {.age = gw_rowlocks_age(locks),
+		.savepoint = gw_rowlocks_savepoint_now(locks),
+		.table = k->id,
+		.mode = (uint8_t)k->mode,
+		.step = (uint8_t)step},
+	    .until_us = fails_us < k->writers_until_us ? fails_us
+						       : k->writers_until_us};
+	const struct cl_object *o;
+	uint32_t cap = 0, asked;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_MEMBER, &at))) {
+		if (o->u.member.witness)
+			continue;
+		st.members = arena_more(
+		    k->arena, st.members, st.n, &cap, sizeof *st.members);
+		st.members[st.n++] = o->id;
+		gw_rowlocks_at(locks, o->id);
+	}
+	asked = st.n;
+	TRY(step_run(&st));
+	if (k->mode != CL_SCHEMA_CHANGE && st.granted + st.n < asked)
+		gw_rowlocks_doubt_barriers(locks);
+	k->writers_remain = st.n > 0;
+	return st.n && st.until_us == fails_us ? not_obtained(k) : NULL;
+}
+
+static struct err *
+lock(struct locking *k)
+{
+	struct gw_stmt *s = k->stmt;
+	struct gw_rowlocks *locks = gw_rowlocks_of(s);
+	bool barrier = k->has_rows && k->mode >= CL_SHARE, granted;
+	struct gw_object_request r = {.lock = {.kind = CL_LOCK_ON_TABLE,
+					  .mode = (uint8_t)k->mode,
+					  .id = k->oid},
+	    .for_transaction = true,
+	    .nowait = k->nowait};
+
+	if (cl_id_is_temp(k->id) || !locks ||
+	    gw_rowlocks_has_table(locks, k->id, k->mode))
+		return NULL;
+	k->timeout_at_us = r.timeout_at_us = gw_lock_timeout_at(s);
+	r.savepoint = gw_rowlocks_savepoint_now(locks);
+	if (barrier)
+		TRY(set_barriers(k, CL_BLOCK_WRITERS));
+	gw_rowlocks_use_objects(locks, gw_objects_of(s));
+	TRY(gw_objects_acquire(s, k->arena, &r, &granted));
+	if (!granted)
+		return not_obtained(k);
+	gw_rowlocks_have_table(locks, k->id, k->mode, barrier);
+	return barrier && k->mode == CL_ACCESS_EXCLUSIVE
+		   ? set_barriers(k, CL_BLOCK_READERS)
+		   : NULL;
+}
+
+static struct locking
+locking_of(struct gw_stmt *s, struct arena *a, uint32_t id, struct str name,
+    enum cl_table_mode mode)
+{
+	return (struct locking){.stmt = s,
+	    .arena = a,
+	    .id = id,
+	    .oid = id,
+	    .name = arena_str(a, name),
+	    .mode = mode,
+	    .has_rows = true,
+	    .writers_until_us = WORLD_FOREVER};
+}
+
+struct err *
+gw_table_lock(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    enum cl_table_mode mode, bool nowait)
+{
+	struct locking k = locking_of(s, a, t->id, t->name, mode);
+
+	k.oid = cl_table_oid(t);
+	k.nowait = nowait;
+	k.has_rows = mode != CL_MAINTENANCE;
+	if (mode == CL_MAINTENANCE && !gw_has_level(s, CL_LEVEL_SAFETY))
+		return NULL;
+	return gw_locks_available(s) ? lock(&k) : NULL;
+}
+
+struct err *
+gw_table_lock_confirm(struct gw_stmt *s, struct arena *a, uint32_t id,
+    enum cl_table_mode mode, bool *held)
+{
+	struct locking k = locking_of(s, a, id, STR_NONE, mode);
+
+	k.timeout_at_us = WORLD_FOREVER;
+	k.writers_until_us = 0;
+	if (gw_rowlocks_trusts_barriers(s->locks))
+		TRY(set_barriers(&k, CL_CONFIRM_BARRIER));
+	*held = gw_rowlocks_trusts_barriers(s->locks) ||
+		mutate("barrier_unconfirmed");
+	return NULL;
+}
+
+struct err *
+gw_relation_lock(struct gw_stmt *s, struct arena *a, uint32_t id,
+    struct str name, enum cl_table_mode mode, bool nowait)
+{
+	struct locking k = locking_of(s, a, id, name, mode);
+
+	k.nowait = nowait;
+	k.has_rows = false;
+	return gw_locks_available(s) ? lock(&k) : NULL;
+}
+
+struct err *
+gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, uint64_t writers_us)
+{
+	struct locking k = locking_of(s, a, t->id, t->name, CL_SCHEMA_CHANGE);
+
+	k.oid = cl_table_oid(t);
+	if (writers_us < WORLD_FOREVER - now_us(s))
+		k.writers_until_us = now_us(s) + writers_us;
+	return gw_locks_available(s) ? lock(&k) : NULL;
+}
+
+/* ---- waiting without stopping writers ---- */
+
+struct err *
+gw_table_await_writers(
+    struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us)
+{
+	struct locking k = locking_of(s, a, id, STR_NONE, CL_SCHEMA_CHANGE);
+	uint32_t before;
+	struct err *e;
+
+	if (cl_id_is_temp(id) || !gw_has_level(s, CL_LEVEL_SAFETY) ||
+	    !gw_rowlocks_of(s))
+		return NULL;
+	before = gw_rowlocks_savepoint(s->locks);
+	k.timeout_at_us = gw_lock_timeout_at(s);
+	k.writers_until_us = now_us(s) + writers_us;
+	e = set_barriers(&k, CL_AWAIT_WRITERS);
+	gw_rowlocks_back(s->locks, before);
+	return e;
+}
+
+/* Waits for the open writers, and then stops new ones, table by table, for
+ * `pause_us` each at most. *idle counts the tables before the first one that
+ * still has a writer. */
+static struct err *
+try_pause(struct locking *ks, uint32_t n, uint64_t pause_us, uint32_t *idle)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		ks[i].timeout_at_us = gw_lock_timeout_at(ks->stmt);
+		ks[i].writers_until_us = WORLD_FOREVER;
+		TRY(set_barriers(&ks[i], CL_AWAIT_WRITERS));
+	}
+	for (*idle = 0; *idle < n; ++*idle) {
+		struct locking *k = &ks[*idle];
+
+		k->timeout_at_us = gw_lock_timeout_at(k->stmt);
+		k->writers_until_us = now_us(k->stmt) + pause_us;
+		TRY(set_barriers(k, CL_BLOCK_WRITERS));
+		if (k->writers_remain)
+			break;
+	}
+	return NULL;
+}
+
+/* The pause grows, or transactions that always overlap would starve the change.
+ * But the writers of a later table may be waiting at an earlier table's
+ * barrier, and no pause is long enough for that. Their table goes first next
+ * time. */
+static struct err *
+pause_until_idle(struct gw_stmt *s, struct locking *ks, uint32_t n)
+{
+	for (uint64_t us = PAUSE_US;;) {
+		uint32_t before = gw_rowlocks_savepoint(s->locks), idle;
+		struct locking busy;
+
+		TRY(try_pause(ks, n, us, &idle));
+		if (idle == n)
+			return NULL;
+		gw_rowlocks_back(s->locks, before);
+		busy = ks[idle];
+		memmove(&ks[1], &ks[0], idle * sizeof *ks);
+		ks[0] = busy;
+		if (!idle)
+			us += us / 2;
+	}
+}
+
+struct err *
+gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *const *tables, uint32_t n, enum cl_table_mode mode)
+{
+	struct locking *ks = NEW_N(a, struct locking, n);
+	uint32_t missing = 0;
+
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_table *t = tables[i];
+		struct locking at_manager =
+		    locking_of(s, a, t->id, t->name, mode);
+
+		if (gw_rowlocks_has_table(s->locks, t->id, CL_SCHEMA_CHANGE))
+			continue;
+		at_manager.oid = cl_table_oid(t);
+		at_manager.has_rows = false;
+		TRY(lock(&at_manager));
+		ks[missing++] =
+		    locking_of(s, a, t->id, t->name, CL_SCHEMA_CHANGE);
+	}
+	if (missing)
+		TRY(pause_until_idle(s, ks, missing));
+	for (uint32_t i = 0; i < missing; i++)
+		gw_rowlocks_have_table(
+		    s->locks, ks[i].id, CL_SCHEMA_CHANGE, false);
+	return NULL;
+}
+
+struct err *
+gw_table_register_writer(
+    struct gw_stmt *s, struct arena *a, uint32_t table, bool *waited)
+{
+	struct gw_stmt own = *s; /* s goes on without row locks */
+	struct gw_rowlocks *l =
+	    s->atomic_locks ? s->atomic_locks : gw_rowlocks_of(&own);
+	uint32_t member;
+	struct step st = {.stmt = s, .arena = a, .members = &member, .n = 1};
+
+	if (!l || cl_id_is_temp(table) || !gw_has_level(s, CL_LEVEL_SAFETY) ||
+	    gw_rowlocks_in_table(l, table) || gw_rowlocks_notes_later(l, table))
+		return NULL;
+	member = cl_pending_any_concurrent(gw_catalog_now(s->worker->catalog))
+		     ? gw_rowlocks_any_node(l)
+		     : 0;
+	/* A barrier may be waiting for a table lock of this transaction. */
+	if (!member || gw_rowlocks_passes(l, table)) {
+		gw_rowlocks_note_later(l, table);
+		return NULL;
+	}
+	st.msg = (struct cl_table_lock){.age = gw_rowlocks_age(l),
+	    .savepoint = gw_rowlocks_savepoint_now(l),
+	    .table = table,
+	    .step = CL_NOTE_INSERT};
+	st.until_us = gw_lock_timeout_at(s);
+	gw_rowlocks_at(l, member);
+	TRY(step_run(&st));
+	if (st.n)
+		return gw_lock_timeout_error(a);
+	if (st.granted)
+		gw_rowlocks_imply(l, table, CL_ROW_UPDATE);
+	else
+		gw_rowlocks_note_later(l, table);
+	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
+	*waited = true;
+	return NULL;
+}
+
+/* Returns the next parent whose referenced index has a copy, or 0. */
+static uint32_t
+next_reindexed(const struct cl_catalog *c, uint32_t table, size_t *at)
+{
+	const struct cl_foreign *f;
+
+	while ((f = cl_foreign_of(c, table, at))) {
+		const struct cl_index *key = cl_catalog_index(c, f->key), *x;
+		size_t i = 0;
+
+		while (key && (x = cl_index_each(c, f->parent, &i)))
+			if (x->copy_of == cl_index_oid(key))
+				return f->parent;
+	}
+	return 0;
+}
+
+bool
+gw_table_parent_reindexed(const struct gw_stmt *s, uint32_t table)
+{
+	size_t at = 0;
+
+	return cl_pending_any_concurrent(gw_catalog_now(s->worker->catalog)) &&
+	       next_reindexed(s->catalog, table, &at);
+}
+
+struct err *
+gw_table_register_child(struct gw_stmt *s, struct arena *a, uint32_t table)
+{
+	uint32_t parent;
+	size_t at = 0;
+	bool waited;
+
+	if (!gw_table_parent_reindexed(s, table))
+		return NULL;
+	while ((parent = next_reindexed(s->catalog, table, &at)))
+		TRY(gw_table_register_writer(s, a, parent, &waited));
+	return NULL;
+}
+
+struct err *
+gw_table_await_maintenance(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool nowait)
+{
+	uint32_t before;
+	struct err *e;
+
+	if (cl_catalog_is_mirror(s->catalog) || !gw_rowlocks_of(s))
+		return NULL;
+	before = gw_rowlocks_savepoint(s->locks);
+	e = gw_table_lock(s, a, t, CL_MAINTENANCE, nowait);
+	gw_rowlocks_back(s->locks, before);
+	return e;
+}

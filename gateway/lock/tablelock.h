@@ -1,0 +1,77 @@
+/* Table locks: LOCK TABLE, and the locks of schema changes.  A mode that
+ * conflicts with writers first sets a barrier on every node and waits for the
+ * writers in progress.  Every mode then takes the lock at the lock manager.
+ * See doc/internals/locking.md. */
+#ifndef GATEWAY_LOCK_TABLELOCK_H
+#define GATEWAY_LOCK_TABLELOCK_H
+
+#include "cluster/locks.h"
+#include "gateway/worker/stmt.h"
+
+/* Locks the table for the statement's transaction block, or outside a block
+ * until the statement ends.  ROLLBACK TO releases the lock as it does row
+ * locks.  Temporary tables need no lock.
+ *
+ * Yields, so the table's definition may have changed on return.  Fails with
+ * 55P03 (nowait or lock_timeout), 40P01 or 57014. */
+struct err *gw_table_lock(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, enum cl_table_mode mode, bool nowait);
+/* The same for a view or another relation without rows. */
+struct err *gw_relation_lock(struct gw_stmt *s, struct arena *a, uint32_t id,
+    struct str name, enum cl_table_mode mode, bool nowait);
+/* Sets *held if every node has enforced the transaction's lock without a gap.
+ * Needs CL_LEVEL_SAFETY. Yields. */
+struct err *gw_table_lock_confirm(struct gw_stmt *s, struct arena *a,
+    uint32_t id, enum cl_table_mode mode, bool *held);
+/* Takes CL_SCHEMA_CHANGE.  Waits for the holders of table locks without limit,
+ * and for transactions with row locks in the table for at most writers_us.
+ * Does nothing below CL_LEVEL_QUERY. */
+struct err *gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, uint64_t writers_us);
+
+/* Waits until the node, which has refused a read with CL_REFUSE_LOCKED, lets
+ * this session read the table. */
+struct err *gw_table_await_read(
+    struct gw_stmt *s, struct arena *a, uint32_t table, uint32_t member);
+
+/* Returns whether the cluster's feature level has table and advisory locks. */
+bool gw_locks_available(const struct gw_stmt *s);
+/* Returns whether the cluster has at least that feature level. */
+bool gw_has_level(const struct gw_stmt *s, uint32_t level);
+/* Fails with 55000 unless it has; `what` names the feature. */
+struct err *gw_locks_require(
+    const struct gw_stmt *s, struct arena *a, const char *what);
+
+/* Call it after a wait for a table lock. At READ COMMITTED the statement must
+ * see what the holder has written, so this returns an error that restarts it,
+ * if it has a snapshot already and can be restarted. */
+struct err *gw_table_waited(struct gw_stmt *s, struct arena *a);
+
+/* Waits up to `writers_us` for the transactions that have written the table or
+ * sequence so far. New writers do not wait. */
+struct err *gw_table_await_writers(
+    struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us);
+/* For CONCURRENTLY: takes `mode` at the lock manager, and sets barriers at a
+ * moment when the tables have no writers. It aborts no writer, and delays new
+ * ones only briefly. Needs CL_LEVEL_SAFETY and s->locks. */
+struct err *gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *const *tables, uint32_t n, enum cl_table_mode mode);
+/* For COPY and BEGIN ATOMIC, which write without row locks: makes CONCURRENTLY
+ * statements wait for the transaction. It sends nothing unless one is running.
+ * Sets *waited if it has yielded; the catalog may then be newer. */
+struct err *gw_table_register_writer(
+    struct gw_stmt *s, struct arena *a, uint32_t table, bool *waited);
+/* REINDEX CONCURRENTLY of a referenced index needs a moment without writers of
+ * the parent and its children. So a transaction registers with that parent
+ * before its first lock in a child, and the parent's barrier stops both kinds.
+ */
+struct err *gw_table_register_child(
+    struct gw_stmt *s, struct arena *a, uint32_t table);
+/* Returns whether that call may have something to do. */
+bool gw_table_parent_reindexed(const struct gw_stmt *s, uint32_t table);
+/* Waits for the locks that conflict with SHARE UPDATE EXCLUSIVE, and keeps no
+ * lock. */
+struct err *gw_table_await_maintenance(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool nowait);
+
+#endif

@@ -1,0 +1,149 @@
+/* Announces the schema versions of tables to their groups.
+ *
+ * A node with an old catalog would accept writes that were planned with an old
+ * definition.  So each group gets a proposal that changes no row but leaves the
+ * versions in its log.  The current leader must know them to accept it, and a
+ * later leader finds that its catalog lacks them (storage/raft/elect.c). */
+#include "cluster/shape.h"
+#include "gateway/kv/propose.h"
+#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/pending.h"
+#include "gateway/worker/worker.h"
+
+struct telling {
+	struct gw_stmt *stmt;
+	struct arena *arena;
+	const struct cl_catalog *catalog;
+	const struct cl_table **tables; /* that are still there */
+	uint32_t n;
+};
+
+static struct cl_cond
+condition(struct arena *a, enum cl_cond_kind kind, const struct cl_table *t,
+    uint16_t key_slot)
+{
+	struct buf key;
+
+	buf_init(&key, a);
+	if (kind == CL_COND_SCHEMA)
+		buf_be32(&key, t->id);
+	else
+		cl_key_prefix(&key, t->id, key_slot);
+	return (struct cl_cond){(uint8_t)kind, buf_view(&key),
+	    kind == CL_COND_SCHEMA ? t->version : 0};
+}
+
+/* No row has an empty key.  That such a one is absent is asked for so that a
+ * leader who does not know the table waits for news of it. */
+static void
+tell_slot(const struct telling *x, const struct cl_table *first, uint32_t slot,
+    struct cl_propose *m)
+{
+	struct cl_cond *conds = NEW_N(x->arena, struct cl_cond, x->n + 1);
+	struct cl_span span = cl_group_span(
+	    cl_catalog_placement(x->catalog, first->placement), (uint16_t)slot);
+
+	*m = (struct cl_propose){.placement = first->placement,
+	    .slot = (uint16_t)slot,
+	    .conds = conds};
+	conds[m->n_conds++] =
+	    condition(x->arena, CL_COND_ABSENT, first, span.first);
+	for (uint32_t i = 0; i < x->n; i++)
+		if (x->tables[i]->placement == first->placement)
+			conds[m->n_conds++] = condition(
+			    x->arena, CL_COND_SCHEMA, x->tables[i], span.first);
+}
+
+/* *again: a table was changed meanwhile. */
+static struct err *
+tell_placement(
+    const struct telling *x, const struct cl_table *first, bool *again)
+{
+	uint32_t n =
+	    cl_catalog_placement(x->catalog, first->placement)->n_slots;
+	struct gw_proposal *ps = NEW_N(x->arena, struct gw_proposal, n);
+
+	for (uint32_t i = 0; i < n; i++)
+		tell_slot(x, first, i, &ps[i].msg);
+	gw_propose_run(x->stmt, x->arena, ps, n);
+	for (uint32_t i = 0; i < n; i++)
+		if (ps[i].err && ps[i].outcome != GW_END_STALE)
+			return ps[i].err;
+	for (uint32_t i = 0; i < n; i++)
+		*again |= ps[i].outcome == GW_END_STALE;
+	x->stmt->stale = false;
+	return NULL;
+}
+
+static bool
+is_first_of_placement(const struct telling *x, uint32_t i)
+{
+	for (uint32_t k = 0; k < i; k++)
+		if (x->tables[k]->placement == x->tables[i]->placement)
+			return false;
+	return true;
+}
+
+static struct err *
+tell_once(struct telling *x, const uint32_t *ids, uint32_t n, bool *again)
+{
+	*again = false;
+	x->n = 0;
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_table *t = cl_catalog_table(x->catalog, ids[i]);
+
+		if (t)
+			x->tables[x->n++] = t;
+	}
+	for (uint32_t i = 0; i < x->n; i++)
+		if (is_first_of_placement(x, i))
+			TRY(tell_placement(x, x->tables[i], again));
+	return NULL;
+}
+
+struct err *
+gw_tell_groups(
+    struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
+{
+	struct err *e = NULL;
+	bool again = true;
+
+	while (again && !e) {
+		struct cl_catalog *held =
+		    cl_catalog_ref(gw_catalog_now(s->worker->catalog));
+		struct telling x = {
+		    .stmt = s, .arena = arena_new(a, "news"), .catalog = held};
+
+		cl_catalog_keep(held, x.arena);
+		x.tables = NEW_N(x.arena, const struct cl_table *, n + 1);
+		e = tell_once(&x, ids, n, &again);
+		if (e)
+			e = err_copy(a, e);
+		arena_free(x.arena);
+	}
+	return e;
+}
+
+struct err *
+gw_await_writes_of(
+    struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
+{
+	uint32_t *shared = NEW_N(a, uint32_t, n + 1), n_shared = 0;
+	struct err *e;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (!gw_pending_is_new(s, ids[i]))
+			shared[n_shared++] = ids[i];
+	e = gw_tell_groups(s, a, shared, n_shared);
+	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
+		return e;
+	TRY(gw_stmt_check(s, a));
+	return gw_stmt_unreached(
+	    s, a, "a shard's leader did not confirm the new constraint");
+}
+
+struct err *
+gw_await_old_writes(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	return gw_await_writes_of(s, a, &id, 1);
+}

@@ -1,0 +1,335 @@
+/* The loop that every catalog change runs in: decide, wait for what is in the
+ * way, propose, and decide again if another change came first. */
+#include "base/fiber.h"
+#include "gateway/kv/propose.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/schema/pending_change.h"
+#include "gateway/txn/temp.h"
+#include "gateway/worker/worker.h"
+
+/* How long a change that came first is waited for. */
+#define NEWS_US 2000000u
+#define PAUSES  4 /* before tries that follow a lost race */
+
+/* What one try has come to. */
+enum result { DONE, LOST_RACE, DECIDE_AGAIN };
+
+static void
+apply_temp(struct gw_change *ch)
+{
+	size_t n;
+	const struct cl_object **objects = cl_ddl_temp_objects(ch->ddl, &n);
+
+	gw_temp_apply(ch->stmt->temp, objects, n);
+}
+
+static struct err *
+propose(struct gw_change *ch, const struct cl_propose *m, bool *again)
+{
+	struct gw_proposal p = {.msg = *m};
+
+	gw_propose_run(ch->stmt, ch->own, &p, 1);
+	/* Only another catalog change can have locked a key of the catalog. */
+	*again = p.outcome == GW_END_FALSE || gw_proposal_held(&p);
+	if (*again)
+		return NULL;
+	if (p.err)
+		return err_copy(ch->arena, p.err);
+	ASSERT(p.outcome == GW_END_APPLIED);
+	/* The next statement of this session sees it. A deadline that passes
+	 * meanwhile does not undo it. */
+	ch->unseen = !gw_catalog_wait(
+	    ch->stmt->worker->catalog, p.answer->index, ch->stmt->deadline_us);
+	return NULL;
+}
+
+struct err *
+gw_change_propose(struct gw_change *ch, struct cl_ddl *d, bool *again)
+{
+	struct cl_propose m = {.placement = 0};
+	struct err *e = cl_ddl_propose(d, &m);
+
+	return e ? err_copy(ch->arena, e) : propose(ch, &m, again);
+}
+
+/* Whether the change drops an index of the table that has entry rows. */
+static bool
+drops_entries(
+    const struct gw_change *ch, const struct gw_claims *claims, uint32_t table)
+{
+	for (uint32_t i = 0; i < claims->n; i++) {
+		const struct cl_object *o = claims->items[i].after;
+
+		if (o->kind != CL_INDEX || !o->deleted)
+			continue;
+		o = cl_find(ch->stored, CL_INDEX, o->id);
+		if (o && o->u.index.table == table &&
+		    cl_index_has_entries(&o->u.index))
+			return true;
+	}
+	return false;
+}
+
+static enum gw_ddl_manner
+manner_of(const struct gw_stmt *s)
+{
+	return s->pending && gw_has_level(s, CL_LEVEL_SAFETY)
+		   ? s->pending->manner
+		   : GW_DDL_EXCLUSIVE;
+}
+
+/* Whether the transaction has locked a partitioned table against writers. Its
+ * hold shows this to the inserts that wait for an ATTACH. */
+static bool
+has_locked_parent(const struct gw_stmt *s, const struct cl_table *t)
+{
+	for (int mode = CL_SHARE; mode <= CL_ACCESS_EXCLUSIVE; mode++)
+		if (t->partitioning.strategy && s->locks &&
+		    gw_rowlocks_has_table(
+			s->locks, t->id, (enum cl_table_mode)mode))
+			return true;
+	return false;
+}
+
+/* The nodes learn of a passive change only when it is published. So it must not
+ * alter how or where rows are written. */
+static void
+mark_passive(const struct gw_change *ch, struct gw_claims *claims)
+{
+	enum gw_ddl_manner manner = manner_of(ch->stmt);
+
+	if (ch->apart ||
+	    (manner != GW_DDL_PASSIVE && manner != GW_DDL_UNLOCKED))
+		return;
+	for (uint32_t i = 0; i < claims->n; i++) {
+		const struct cl_object *o = claims->items[i].after;
+		const struct cl_table *old =
+		    cl_catalog_table(ch->stored, o->id);
+
+		claims->items[i].passive =
+		    o->kind == CL_TABLE && old && !o->deleted &&
+		    o->u.table.version == old->version &&
+		    o->u.table.placement == old->placement &&
+		    o->u.table.goes_to == old->goes_to &&
+		    !has_locked_parent(ch->stmt, old) &&
+		    !drops_entries(ch, claims, o->id);
+	}
+}
+
+/* Whether the change makes a table's uncommitted writes fail, unless it is
+ * passive. */
+static bool
+stops_writers(const struct gw_change *ch, const struct gw_claims *claims,
+    const struct gw_claim *c, bool staged)
+{
+	const struct cl_table *old = cl_catalog_table(ch->stored, c->after->id);
+
+	if (c->after->kind != CL_TABLE || !old || ch->apart ||
+	    gw_pending_is_new(ch->stmt, old->id))
+		return false;
+	return (staged && (!ch->online || gw_pending_in_block(ch->stmt))) ||
+	       c->after->deleted || c->after->u.table.version != old->version ||
+	       drops_entries(ch, claims, old->id);
+}
+
+/* The table locks of a change outside a block. They outlast a lost race, or a
+ * change that has waited for writers might lose every race. They end with the
+ * change, so that writers do not wait for what follows, such as a backfill. */
+struct table_locks {
+	struct gw_rowlocks *of; /* NULL: none was taken */
+	uint32_t savepoint;
+};
+
+static void
+unlock_tables(struct table_locks *own)
+{
+	if (own->of)
+		gw_rowlocks_back(own->of, own->savepoint);
+	own->of = NULL;
+}
+
+/* Lets the open transactions that use the tables end first. */
+static struct err *
+lock_tables(struct gw_change *ch, const struct gw_claims *claims, bool staged,
+    struct table_locks *own)
+{
+	struct gw_stmt *s = ch->stmt;
+	enum gw_ddl_manner manner = manner_of(s);
+	const struct cl_table **busy =
+	    NEW_N(ch->own, const struct cl_table *, claims->n + 1);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < claims->n && s->pending; i++) {
+		const struct gw_claim *c = &claims->items[i];
+		const struct cl_table *t =
+		    cl_catalog_table(ch->stored, c->after->id);
+
+		if (!stops_writers(ch, claims, c, staged))
+			continue;
+		if (s->alone && !own->of) {
+			own->of = gw_rowlocks_of(s);
+			own->savepoint = gw_rowlocks_savepoint(own->of);
+		}
+		if (manner == GW_DDL_CONCURRENT && s->locks)
+			busy[n++] = t;
+		else if (!c->passive)
+			TRY(gw_table_lock_for_ddl(
+			    s, ch->arena, t, s->pending->writers_us));
+		else if (manner == GW_DDL_PASSIVE && c->changed)
+			TRY(gw_table_lock(
+			    s, ch->arena, t, CL_MAINTENANCE, false));
+	}
+	if (n)
+		TRY(gw_pending_announce(s, ch->arena));
+	/* A rewrite or a detach also ends the snapshots of readers, so it waits
+	 * for those that have locked the table, such as pg_dump. */
+	return n ? gw_tables_lock_when_idle(s, ch->arena, busy, n,
+		       staged ? CL_SCHEMA_CHANGE : CL_MAINTENANCE)
+		 : NULL;
+}
+
+static struct err *
+carry_out(struct gw_change *ch, struct table_locks *own, enum result *result)
+{
+	bool only_temp = cl_ddl_only_temp(ch->ddl), again = false, staged;
+	struct cl_propose m = {.placement = 0};
+	struct gw_claims claims = {0};
+	uint32_t blocker;
+	struct err *e;
+
+	if (!ch->apart)
+		cl_ddl_in_turn(ch->ddl);
+	e = cl_ddl_propose(ch->ddl, &m);
+	if (e)
+		return err_copy(ch->arena, e);
+	if (only_temp) {
+		apply_temp(ch);
+		return NULL;
+	}
+	if (!ch->unchecked)
+		claims = gw_claims_of(ch);
+	blocker = gw_claims_blocker(ch, &claims);
+	if (blocker) {
+		*result = DECIDE_AGAIN;
+		unlock_tables(own);
+		return gw_pending_await(ch->stmt, ch->arena, blocker);
+	}
+	TRY(gw_stmt_settle(ch->stmt, ch->arena));
+	staged = gw_pending_takes(ch, &claims);
+	mark_passive(ch, &claims);
+	TRY(lock_tables(ch, &claims, staged, own));
+	TRY(staged ? gw_pending_stage(ch, &m, &claims, &again)
+		   : propose(ch, &m, &again));
+	if (again)
+		*result = LOST_RACE;
+	else
+		apply_temp(ch);
+	return NULL;
+}
+
+static uint64_t
+news_until(const struct gw_stmt *s)
+{
+	uint64_t until = world_mono_us(s->worker->world) + NEWS_US;
+
+	return until < s->deadline_us ? until : s->deadline_us;
+}
+
+/* Another gateway may have made or dropped what this one does not know of. */
+static bool
+is_behind(const struct gw_stmt *s, uint64_t version)
+{
+	struct gw_catalog *catalog = s->worker->catalog;
+
+	return gw_catalog_confirm(catalog, news_until(s)) &&
+	       gw_catalog_version(catalog) > version;
+}
+
+/* Waits until this worker knows the change that came first. After several lost
+ * races it no longer pauses, since growing pauses would favour newcomers. */
+static struct err *
+after_loss(struct gw_stmt *s, struct arena *a, unsigned tries, uint64_t version)
+{
+	struct gw_catalog *catalog = s->worker->catalog;
+
+	TRY(gw_stmt_check(s, a));
+	if (tries <= PAUSES)
+		(void)gw_stmt_backoff(s, tries);
+	else
+		gw_catalog_refresh(catalog);
+	(void)gw_catalog_wait(catalog, version + 1, news_until(s));
+	return gw_stmt_check(s, a);
+}
+
+static void
+begin_try(struct gw_change *ch)
+{
+	struct gw_stmt *s = ch->stmt;
+
+	ch->own = arena_new(ch->arena, "catalog change");
+	ch->stored = cl_catalog_ref(gw_catalog_now(s->worker->catalog));
+	cl_catalog_keep(ch->stored, ch->own);
+	ch->catalog = gw_temp_newest(s);
+	ch->ddl = cl_ddl_new(ch->own, ch->catalog);
+	if (s->temp)
+		cl_ddl_allow_temp(ch->ddl, gw_temp_ids(s->temp));
+}
+
+static struct err *
+run(struct gw_stmt *s, struct arena *a, struct table_locks *own,
+    struct err *(*decide)(struct gw_change *ch, void *arg), void *arg)
+{
+	bool confirmed = false;
+
+	for (unsigned tries = 1;; tries++) {
+		uint64_t version = gw_catalog_version(s->worker->catalog);
+		struct gw_change ch = {.stmt = s, .arena = a};
+		enum result result = DONE;
+		struct err *e;
+
+		begin_try(&ch);
+		e = decide(&ch, arg);
+		if (e && ch.waited) {
+			arena_free(ch.own);
+			TRY(gw_stmt_check(s, a));
+			continue;
+		}
+		/* A proposal is refused if the snapshot is old. An answer
+		 * without a proposal, or a commit before it, needs the newest
+		 * one. */
+		if (!confirmed &&
+		    (e || ch.nothing ||
+			(s->settle && !cl_ddl_only_temp(ch.ddl)))) {
+			confirmed = true;
+			if (is_behind(s, version)) {
+				result = DECIDE_AGAIN;
+				e = NULL;
+			}
+		}
+		if (result == DONE && !e && !ch.nothing)
+			e = carry_out(&ch, own, &result);
+		arena_free(ch.own);
+		if (e || result == DONE)
+			return e;
+		if (result == LOST_RACE)
+			TRY(after_loss(s, a, tries, version));
+	}
+}
+
+struct err *
+gw_change_run(struct gw_stmt *s, struct arena *a,
+    struct err *(*decide)(struct gw_change *ch, void *arg), void *arg)
+{
+	struct table_locks own = {0};
+	struct err *e = run(s, a, &own, decide, arg);
+
+	unlock_tables(&own);
+	return e;
+}
+
+void
+gw_change_see(struct gw_change *ch)
+{
+	ch->catalog = cl_ddl_outcome(ch->ddl);
+}

@@ -1,0 +1,105 @@
+#include "gateway/schema/checks.h"
+
+#include "expr/index.h"
+#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/pending.h"
+#include "sql/bind/check.h"
+
+const struct cl_check *
+gw_checks_find(const struct cl_check *list, uint32_t n, struct str name)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (str_eq(list[i].name, name))
+			return &list[i];
+	return NULL;
+}
+
+void
+gw_checks_remove(
+    struct arena *a, const struct cl_check **list, uint32_t *n, struct str name)
+{
+	struct cl_check *rest = NEW_N(a, struct cl_check, *n + 1);
+	uint32_t all = *n;
+
+	*n = 0;
+	for (uint32_t i = 0; i < all; i++)
+		if (!str_eq((*list)[i].name, name))
+			rest[(*n)++] = (*list)[i];
+	*list = rest;
+}
+
+/* Returns `wish` unless it is 0 or taken; else the lowest free number. */
+static uint32_t
+free_number(const struct cl_check *list, uint32_t n, uint32_t wish)
+{
+	for (uint32_t next = 1;; wish = next++) {
+		uint32_t i = 0;
+
+		while (i < n && list[i].number != wish)
+			i++;
+		if (wish && i == n)
+			return wish;
+	}
+}
+
+void
+gw_checks_put(struct arena *a, const struct cl_check **list, uint32_t *n,
+    const struct cl_check *check)
+{
+	struct cl_check *all;
+	uint32_t at = 0, number;
+
+	gw_checks_remove(a, list, n, check->name);
+	number = free_number(*list, *n, check->number);
+	all = NEW_N(a, struct cl_check, *n + 1);
+	while (at < *n && str_cmp((*list)[at].name, check->name) < 0)
+		at++;
+	for (uint32_t i = 0; i < *n; i++)
+		all[i + (i >= at)] = (*list)[i];
+	all[at] = *check;
+	all[at].number = number;
+	*list = all;
+	++*n;
+}
+
+struct str
+gw_checks_name(struct arena *a, const struct cl_check *list, uint32_t n,
+    struct str owner, struct str column)
+{
+	struct str name = gw_object_name(a, owner, column, "check");
+
+	for (unsigned i = 1; gw_checks_find(list, n, name); i++)
+		name = gw_object_name(
+		    a, owner, column, arena_printf(a, "check%u", i));
+	return name;
+}
+
+struct err *
+gw_validate_rows(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
+    const struct sql_validation *v, bool *violated)
+{
+	uint32_t role = s->as_role;
+	struct err *e;
+
+	/* A scan alone would miss a write that is in the log but not applied.
+	 */
+	TRY(gw_await_old_writes(s, a, v->table->id));
+	s->as_role = 0;
+	e = sql_validate_rows(a, env, gw_stmt_source(s, a, env), v, violated);
+	s->as_role = role;
+	return e;
+}
+
+struct err *
+gw_index_duplicate(
+    struct arena *a, const struct cl_index *x, const struct val *vals)
+{
+	struct buf key;
+
+	buf_init(&key, a);
+	ex_entry_text(&key, &ex_env_default, x->entries, vals);
+	return err_detail(
+	    ERR(a, ERRCODE_UNIQUE_VIOLATION,
+		"could not create unique index \"%.*s\"", STR_FMT(x->name)),
+	    "%s is duplicated.", buf_cstr(&key));
+}

@@ -1,0 +1,31 @@
+/* Lists of CHECK constraints, which are kept in the order of their names.  The
+ * functions leave the old array alone and allocate a new one in `a`. */
+#ifndef GATEWAY_SCHEMA_CHECKS_H
+#define GATEWAY_SCHEMA_CHECKS_H
+
+#include "cluster/catalog.h"
+#include "expr/val.h"
+
+/* NULL if none has the name. */
+const struct cl_check *gw_checks_find(
+    const struct cl_check *list, uint32_t n, struct str name);
+/* Adds the check, or replaces the one of its name. */
+void gw_checks_put(struct arena *a, const struct cl_check **list, uint32_t *n,
+    const struct cl_check *check);
+void gw_checks_remove(struct arena *a, const struct cl_check **list,
+    uint32_t *n, struct str name);
+/* OWNER_COLUMN_check, with a number if the list has that name already. */
+struct str gw_checks_name(struct arena *a, const struct cl_check *list,
+    uint32_t n, struct str owner, struct str column);
+
+struct gw_stmt;
+struct sql_env;
+struct sql_validation;
+/* sql_validate_rows over the committed rows, whatever the role may read. */
+struct err *gw_validate_rows(struct gw_stmt *s, struct arena *a,
+    const struct sql_env *env, const struct sql_validation *v, bool *violated);
+/* 23505 for the values of an entry that a new index would have twice. */
+struct err *gw_index_duplicate(
+    struct arena *a, const struct cl_index *x, const struct val *vals);
+
+#endif

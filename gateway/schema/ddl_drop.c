@@ -1,0 +1,508 @@
+/* DROP: finds everything that depends on the named objects (depend.h), reports
+ * it as PostgreSQL does, and removes it in the same catalog change. */
+#include "cluster/oid.h"
+#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/depend.h"
+#include "gateway/schema/depend_drop.h"
+#include "sql/bind/user_type.h"
+
+/* More dependents than this are counted but not listed. */
+#define REPORTED_MAX 100u
+
+/* An object, or part of one, that goes. */
+struct victim {
+	struct gw_dependency cause; /* `on` is NULL for what DROP names */
+	bool silent;                /* it is named, or owned by what goes */
+	const struct gw_dependency *next; /* what depends on it, ... */
+	uint32_t left;                    /* ... yet to be followed */
+	struct victim *caller;
+};
+
+struct victim_key {
+	uint32_t id, part, index;
+};
+
+struct dropping {
+	struct gw_change *ch;
+	const struct gw_drop *d;
+	struct gw_dependencies all;
+	struct map *seen;        /* struct victim_key -> struct victim */
+	struct victim **victims; /* dependents before what they depend on */
+	uint32_t n, cap;
+};
+
+/* ---- what goes ---- */
+
+static struct victim *
+find_victim(
+    const struct dropping *x, uint32_t id, enum gw_part part, uint32_t index)
+{
+	const struct victim_key key = {id, part, index};
+
+	return map_get(x->seen, MAP_KEY(&key));
+}
+
+static bool
+goes(const struct dropping *x, const struct gw_dependency *d)
+{
+	return find_victim(x, d->object->id, GW_WHOLE, 0) ||
+	       find_victim(x, d->object->id, d->part, d->index);
+}
+
+static void
+find_dependents(const struct dropping *x, struct victim *v)
+{
+	const struct gw_dependency *d = &v->cause;
+	uint32_t first = gw_dependencies_on(&x->all, d->object->id);
+
+	if (d->part == GW_COLUMN && d->object->kind == CL_TABLE) {
+		struct sql_env env =
+		    x->d->env ? *x->d->env : (struct sql_env){0};
+		struct gw_dependencies users;
+
+		env.catalog = x->ch->catalog;
+		users = gw_column_users(
+		    x->ch->own, &x->all, &env, d->object, d->index);
+		v->next = users.items;
+		v->left = users.n;
+		return;
+	}
+	while (d->part == GW_WHOLE && first + v->left < x->all.n &&
+	       x->all.items[first + v->left].on->id == d->object->id)
+		v->left++;
+	v->next = v->left ? &x->all.items[first] : NULL;
+}
+
+/* Returns the new victim; NULL if it was found before. */
+static struct victim *
+visit(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
+{
+	const struct victim_key key = {d->object->id, d->part, d->index};
+	struct victim *v = map_get(x->seen, MAP_KEY(&key));
+
+	if (v) {
+		v->silent |= d->owned;
+		return NULL;
+	}
+	v = NEW(x->ch->own, struct victim);
+	*v = (struct victim){.cause = *d, .silent = d->owned, .caller = caller};
+	find_dependents(x, v);
+	map_put(x->seen, MAP_KEY(&key), v);
+	return v;
+}
+
+/* A depth-first search without recursion: chains of views have no bound. */
+static void
+collect(struct dropping *x, const struct cl_object *named, enum gw_part part,
+    uint32_t index)
+{
+	const struct gw_dependency start = {
+	    .object = named, .part = part, .index = index, .owned = true};
+	struct victim *v = visit(x, &start, NULL);
+
+	while (v) {
+		struct victim *deeper;
+
+		if (v->left) {
+			v->left--;
+			deeper = visit(x, v->next++, v);
+			v = deeper ? deeper : v;
+			continue;
+		}
+		x->victims = arena_more(x->ch->own, x->victims, x->n, &x->cap,
+		    sizeof(struct victim *));
+		x->victims[x->n++] = v;
+		v = v->caller;
+	}
+}
+
+/* A part is of no interest if its whole object goes, nor a default if its
+ * column does. */
+static bool
+is_covered(const struct dropping *x, const struct gw_dependency *d)
+{
+	return d->part != GW_WHOLE &&
+	       (find_victim(x, d->object->id, GW_WHOLE, 0) ||
+		   (d->part == GW_DEFAULT &&
+		       find_victim(x, d->object->id, GW_COLUMN, d->index)));
+}
+
+/* ---- messages ---- */
+
+static const char *
+name_of(const struct dropping *x, const struct cl_object *o)
+{
+	return sql_object_name(x->ch->own, x->ch->catalog, x->d->env, o);
+}
+
+static const char *
+describe_object(const struct dropping *x, const struct cl_object *o)
+{
+	const struct cl_catalog *c = x->ch->catalog;
+
+	if (o->kind == CL_FOREIGN)
+		return arena_printf(x->ch->own, "constraint %.*s on table %s",
+		    STR_FMT(o->u.foreign.name),
+		    name_of(x, cl_find(c, CL_TABLE, o->u.foreign.table)));
+	if (o->kind == CL_TRIGGER)
+		return arena_printf(x->ch->own, "trigger %.*s on %s",
+		    STR_FMT(o->u.trigger.name),
+		    describe_object(
+			x, cl_relation_by_oid(c, o->u.trigger.relation)));
+	if (o->kind == CL_POLICY)
+		return arena_printf(x->ch->own, "policy %.*s on table %s",
+		    STR_FMT(o->u.policy.name),
+		    name_of(x, cl_relation_by_oid(c, o->u.policy.table)));
+	if (o->kind == CL_EXTENSION)
+		return arena_printf(
+		    x->ch->own, "extension %.*s", STR_FMT(o->u.extension.name));
+	if (o->kind == CL_SCHEMA)
+		return arena_printf(
+		    x->ch->own, "schema %.*s", STR_FMT(o->u.schema.name));
+	return arena_printf(
+	    x->ch->own, "%s %s", gw_object_kind(o), name_of(x, o));
+}
+
+static const char *
+describe(const struct dropping *x, const struct gw_dependency *d)
+{
+	const struct cl_object *o = d->object;
+	struct arena *a = x->ch->own;
+
+	if (d->part == GW_WHOLE)
+		return describe_object(x, o);
+	if (o->kind == CL_VIEW)
+		return arena_printf(a,
+		    "default value for column %.*s of view %s",
+		    STR_FMT(o->u.view.columns[d->index].name), name_of(x, o));
+	if (o->kind == CL_TYPE && d->part == GW_CHECK)
+		return arena_printf(a, "constraint %.*s",
+		    STR_FMT(o->u.type.checks[d->index].name));
+	if (o->kind == CL_TYPE)
+		return arena_printf(a, "column %.*s of composite type %s",
+		    STR_FMT(o->u.type.fields[d->index].name), name_of(x, o));
+	if (d->part == GW_CHECK)
+		return arena_printf(a, "constraint %.*s on table %s",
+		    STR_FMT(o->u.table.checks[d->index].name), name_of(x, o));
+	return arena_printf(a, "%scolumn %.*s of table %s",
+	    d->part == GW_DEFAULT ? "default value for " : "",
+	    STR_FMT(o->u.table.columns[d->index].name), name_of(x, o));
+}
+
+static const char *
+describe_cause(const struct dropping *x, const struct gw_dependency *d)
+{
+	if (d->on_column)
+		return arena_printf(x->ch->own, "column %.*s of table %s",
+		    STR_FMT(cl_table_column_id(&d->on->u.table, d->on_column)
+				->name),
+		    name_of(x, d->on));
+	if (!d->type)
+		return describe_object(x, d->on);
+	return arena_printf(x->ch->own, "type %s",
+	    sql_user_type_name(x->ch->own, x->ch->catalog, x->d->env, d->type));
+}
+
+/* Writes a line for each dependent that needs CASCADE; returns how many. */
+static uint32_t
+list_dependents(const struct dropping *x, struct buf *lines)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = x->n; i-- > 0;) {
+		const struct gw_dependency *d = &x->victims[i]->cause;
+
+		if (x->victims[i]->silent || is_covered(x, d) ||
+		    ++n > REPORTED_MAX)
+			continue;
+		buf_str(lines, n > 1 ? STR("\n") : STR(""));
+		if (x->d->cascade)
+			buf_printf(
+			    lines, "drop cascades to %s", describe(x, d));
+		else
+			buf_printf(lines, "%s depends on %s", describe(x, d),
+			    describe_cause(x, d));
+	}
+	if (n > REPORTED_MAX)
+		buf_printf(lines, "\nand %u other object%s", n - REPORTED_MAX,
+		    n - REPORTED_MAX > 1 ? "s" : "");
+	return n;
+}
+
+static struct err *
+in_use(const struct dropping *x, const char *dependents)
+{
+	const struct gw_drop *d = x->d;
+	const struct gw_dependency *named = &x->victims[x->n - 1]->cause;
+	struct err *e = ERR(x->ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+	    "cannot drop desired object(s) because other objects depend on "
+	    "them");
+
+	if (d->n == 1)
+		e = ERR(x->ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+		    "cannot drop %s because other objects depend on it",
+		    d->constraints ? arena_printf(x->ch->own, "constraint %.*s",
+					 STR_FMT(d->names[0]))
+				   : describe(x, named));
+	return err_hint(err_detail(e, "%s", dependents),
+	    "Use DROP ... CASCADE to drop the dependent objects too.");
+}
+
+static struct err *
+report(const struct dropping *x)
+{
+	struct arena *a = x->ch->arena;
+	struct buf lines;
+	struct err *e;
+	uint32_t n;
+
+	buf_init(&lines, x->ch->own);
+	n = x->d->kind == CL_DATABASE ? 0 : list_dependents(x, &lines);
+	if (n && !x->d->cascade)
+		return in_use(x, buf_cstr(&lines));
+	if (!n || !x->d->notice)
+		return NULL;
+	if (n == 1)
+		e = ERR(
+		    a, ERRCODE_SUCCESSFUL_COMPLETION, "%s", buf_cstr(&lines));
+	else
+		e = err_detail(ERR(a, ERRCODE_SUCCESSFUL_COMPLETION,
+				   "drop cascades to %u other objects", n),
+		    "%s", buf_cstr(&lines));
+	e->severity = ERR_NOTICE;
+	*x->d->notice = e;
+	return NULL;
+}
+
+/* ---- removing parts ---- */
+
+/* Stored records list their fields by position, and rows are placed by key. */
+static struct err *
+check_column(const struct dropping *x, const struct gw_dependency *d)
+{
+	const struct cl_object *o = d->object;
+
+	if (o->kind == CL_TABLE &&
+	    cl_table_in_key(&o->u.table, o->u.table.columns[d->index].id))
+		return err_hint(
+		    ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"cannot drop %s because it is part of the primary key",
+			describe(x, d)),
+		    "Drop the table first.");
+	for (uint32_t i = gw_dependencies_on(&x->all, o->id);
+	     i < x->all.n && x->all.items[i].on->id == o->id; i++)
+		if (gw_stores_type(&x->all.items[i]) &&
+		    !goes(x, &x->all.items[i]))
+			return ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "cannot drop %s because %s uses its row type",
+			    describe(x, d), describe(x, &x->all.items[i]));
+	return NULL;
+}
+
+/* Rows keep the bytes of a dropped column, which is never read again. */
+static const struct cl_column *
+remaining_columns(const struct dropping *x, uint32_t id,
+    const struct cl_column *old, uint32_t n)
+{
+	struct cl_column *columns = arena_dup(x->ch->own, old, n * sizeof *old);
+
+	for (uint32_t i = 0; i < n; i++) {
+		if (find_victim(x, id, GW_DEFAULT, i)) {
+			columns[i].default_sql = STR_NONE;
+			columns[i].n_default_types = 0;
+		}
+		if (find_victim(x, id, GW_COLUMN, i))
+			columns[i] = (struct cl_column){.id = old[i].id,
+			    .type = EX_BYTEA,
+			    .typmod = -1,
+			    .flags = CL_COL_DROPPED};
+	}
+	return columns;
+}
+
+static const struct cl_check *
+remaining_checks(const struct dropping *x, const struct cl_object *o,
+    const struct cl_check *old, uint32_t *n)
+{
+	struct cl_check *checks = NEW_N(x->ch->own, struct cl_check, *n + 1);
+	uint32_t all = *n;
+
+	*n = 0;
+	for (uint32_t i = 0; i < all; i++)
+		if (!find_victim(x, o->id, GW_CHECK, i))
+			checks[(*n)++] = old[i];
+	return checks;
+}
+
+/* Removes all parts of the object that go; repeating that changes nothing. */
+static void
+drop_parts(const struct dropping *x, const struct cl_object *old)
+{
+	struct cl_object o = *old;
+	struct cl_table *t = &o.u.table;
+	struct cl_type *type = &o.u.type;
+
+	if (o.kind == CL_VIEW) {
+		o.u.view.columns = remaining_columns(
+		    x, o.id, o.u.view.columns, o.u.view.n_columns);
+		cl_ddl_replace(x->ch->ddl, &o);
+		return;
+	}
+	if (o.kind == CL_TYPE) {
+		type->fields =
+		    remaining_columns(x, o.id, type->fields, type->n_fields);
+		type->checks =
+		    remaining_checks(x, old, type->checks, &type->n_checks);
+		cl_ddl_replace(x->ch->ddl, &o);
+		return;
+	}
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (find_victim(x, o.id, GW_COLUMN, i))
+			t->version = old->u.table.version + 1;
+	t->columns = remaining_columns(x, o.id, t->columns, t->n_columns);
+	t->checks = remaining_checks(x, old, t->checks, &t->n_checks);
+	cl_ddl_replace(x->ch->ddl, &o);
+}
+
+/* ---- all of it ---- */
+
+/* Writers that know a dropped trigger have to plan again. */
+static void
+raise_version(const struct dropping *x, const struct cl_trigger *t)
+{
+	const struct cl_object *on =
+	    cl_relation_by_oid(x->ch->catalog, t->relation);
+	struct cl_object o;
+
+	if (on->kind != CL_TABLE || find_victim(x, on->id, GW_WHOLE, 0))
+		return;
+	o = *cl_ddl_find(x->ch->ddl, CL_TABLE, on->id);
+	o.u.table.version++;
+	cl_ddl_replace(x->ch->ddl, &o);
+}
+
+/* The timestamp of the parent's row tells AS OF SYSTEM TIME that the table had
+ * other partitions before (partition_snapshot.c). */
+static void
+touch_parent(const struct dropping *x, const struct cl_table *t)
+{
+	const struct cl_object *parent =
+	    t->partitioning.parent
+		? cl_relation_by_oid(x->ch->catalog, t->partitioning.parent)
+		: NULL;
+	struct cl_object o;
+
+	if (!parent || find_victim(x, parent->id, GW_WHOLE, 0))
+		return;
+	o = *cl_ddl_find(x->ch->ddl, CL_TABLE, parent->id);
+	cl_ddl_replace(x->ch->ddl, &o);
+}
+
+/* Foreign keys come last: one passes its index on to another that stays. */
+static struct err *
+remove_all(const struct dropping *x)
+{
+	for (uint32_t i = 0; i < x->n; i++) {
+		const struct gw_dependency *d = &x->victims[i]->cause;
+
+		if (is_covered(x, d) || d->object->kind == CL_FOREIGN)
+			continue;
+		if (d->part == GW_COLUMN)
+			TRY(check_column(x, d));
+		if (d->part == GW_WHOLE && d->object->kind == CL_TABLE)
+			touch_parent(x, &d->object->u.table);
+		if (d->part == GW_WHOLE)
+			cl_ddl_drop(x->ch->ddl, d->object->kind, d->object->id);
+		else
+			drop_parts(x, d->object);
+	}
+	for (uint32_t i = 0; i < x->n; i++)
+		if (x->victims[i]->cause.object->kind == CL_FOREIGN)
+			gw_foreign_drop(x->ch, x->victims[i]->cause.object->id);
+		else if (x->victims[i]->cause.object->kind == CL_TRIGGER)
+			raise_version(
+			    x, &x->victims[i]->cause.object->u.trigger);
+	return NULL;
+}
+
+/* An identity column cannot do without its sequence. */
+static struct err *
+check_identity(struct gw_change *ch, const struct cl_sequence *q)
+{
+	const struct cl_table *t = cl_catalog_table(ch->catalog, q->table);
+	const struct cl_column *c = t ? cl_table_column_id(t, q->column) : NULL;
+
+	if (!q->identity || !c)
+		return NULL;
+	return err_hint(
+	    ERR(ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+		"cannot drop sequence %.*s because column %.*s of table %.*s "
+		"requires it",
+		STR_FMT(q->name), STR_FMT(c->name), STR_FMT(t->name)),
+	    "You can drop column %.*s of table %.*s instead.", STR_FMT(c->name),
+	    STR_FMT(t->name));
+}
+
+struct err *
+gw_drop_objects(struct gw_change *ch, const struct gw_drop *d)
+{
+	struct dropping x = {.ch = ch,
+	    .d = d,
+	    .all = gw_dependencies_of(ch->own, ch->catalog),
+	    .seen = map_new(ch->own)};
+
+	if (d->notice)
+		*d->notice = NULL;
+	for (uint32_t i = 0; i < d->n; i++) {
+		const struct cl_object *o =
+		    cl_find(ch->catalog, d->kind, d->ids[i]);
+
+		if (o && o->kind == CL_SEQUENCE)
+			TRY(check_identity(ch, &o->u.sequence));
+		if (o)
+			collect(&x, o, GW_WHOLE, 0);
+	}
+	TRY(report(&x));
+	return remove_all(&x);
+}
+
+struct err *
+gw_drop_listed(struct gw_change *ch, const struct gw_drop *how,
+    const struct cl_object *const *objects)
+{
+	struct dropping x = {.ch = ch,
+	    .d = how,
+	    .all = gw_dependencies_of(ch->own, ch->catalog),
+	    .seen = map_new(ch->own)};
+
+	for (uint32_t i = 0; i < how->n; i++)
+		collect(&x, objects[i], GW_WHOLE, 0);
+	TRY(report(&x));
+	return remove_all(&x);
+}
+
+struct err *
+gw_drop_column(struct gw_change *ch, struct cl_table *t, uint32_t column,
+    const struct gw_drop *how)
+{
+	struct cl_object o = *cl_ddl_find(ch->ddl, CL_TABLE, t->id);
+	const struct gw_drop d = {.kind = CL_TABLE,
+	    .env = how->env,
+	    .n = 1,
+	    .cascade = how->cascade,
+	    .notice = how->notice};
+	struct dropping x = {.ch = ch, .d = &d, .seen = map_new(ch->own)};
+
+	o.u.table = *t;
+	cl_ddl_replace(ch->ddl, &o);
+	gw_change_see(ch);
+	x.all = gw_dependencies_of(ch->own, ch->catalog);
+	collect(&x, cl_find(ch->catalog, CL_TABLE, t->id), GW_COLUMN,
+	    (uint32_t)(cl_table_column_id(t, column) - t->columns));
+	TRY(report(&x));
+	TRY(remove_all(&x));
+	gw_change_see(ch);
+	*t = *cl_catalog_table(ch->catalog, o.id);
+	ch->nothing = false;
+	return NULL;
+}

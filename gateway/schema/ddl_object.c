@@ -1,0 +1,432 @@
+#include "gateway/schema/ddl_object.h"
+
+#include "cluster/privilege.h"
+#include "gateway/schema/checks.h"
+#include "gateway/schema/ddl_int.h"
+#include "sql/bind/user_type.h"
+#include "sql/define/column_expr.h"
+
+/* A change of one object: `apply` edits a copy of its newest definition. */
+struct edit {
+	struct gw_target target;
+	struct err *(*apply)(
+	    struct gw_change *ch, struct cl_object *o, const struct edit *e);
+	struct str text; /* a name or a comment */
+	uint32_t id;     /* a schema or a role */
+};
+
+static struct err *
+dropped(struct gw_change *ch, const char *what)
+{
+	return ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
+	    "the %s was dropped while the statement ran", what);
+}
+
+static struct err *
+decide(struct gw_change *ch, void *arg)
+{
+	const struct edit *e = arg;
+	const struct cl_object *named = e->target.object;
+	const struct cl_object *old =
+	    cl_find(ch->catalog, named->kind, named->id);
+	struct cl_object o;
+
+	if (!old)
+		return dropped(ch, cl_kind_name(named->kind));
+	o = *old;
+	TRY(e->apply(ch, &o, e));
+	if (!ch->nothing)
+		cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+/* ---- RENAME ---- */
+
+static struct err *
+rename_table(struct gw_change *ch, struct cl_table *t, struct str name)
+{
+	struct err *e;
+
+	if (gw_name_taken(ch, t->schema, name))
+		return gw_taken_error(ch, name);
+	TRY(sql_checks_rename_table(ch->arena, t, name));
+	t->name = name;
+	e = gw_row_type_name_free(ch, t->schema, name);
+	if (e)
+		e->hint = NULL;
+	return e;
+}
+
+static struct err *
+apply_name(struct gw_change *ch, struct cl_object *o, const struct edit *e)
+{
+	bool schema = o->kind == CL_SCHEMA;
+
+	if (o->kind == CL_TABLE)
+		return rename_table(ch, &o->u.table, e->text);
+	ASSERT(schema || o->kind == CL_DATABASE);
+	if (cl_find_name(ch->catalog, o->kind,
+		schema ? o->u.schema.database : 0, e->text))
+		return ERR(ch->arena,
+		    schema ? ERRCODE_DUPLICATE_SCHEMA
+			   : ERRCODE_DUPLICATE_DATABASE,
+		    "%s \"%.*s\" already exists", cl_kind_name(o->kind),
+		    STR_FMT(e->text));
+	*(schema ? &o->u.schema.name : &o->u.database.name) = e->text;
+	return NULL;
+}
+
+struct err *
+gw_ddl_rename(struct gw_stmt *s, struct arena *a, const struct cl_object *o,
+    struct str name)
+{
+	struct edit e = {.target.object = o, .apply = apply_name, .text = name};
+
+	return gw_change_run(s, a, decide, &e);
+}
+
+/* ---- SET SCHEMA ---- */
+
+static struct err *
+taken_there(struct gw_change *ch, bool type, struct str name,
+    const struct cl_schema *to)
+{
+	return ERR(ch->arena,
+	    type ? ERRCODE_DUPLICATE_OBJECT : ERRCODE_DUPLICATE_TABLE,
+	    "%s \"%.*s\" already exists in schema \"%.*s\"",
+	    type ? "type" : "relation", STR_FMT(name), STR_FMT(to->name));
+}
+
+static struct err *
+relation_fits(struct gw_change *ch, struct str name, const struct cl_schema *to)
+{
+	uint32_t type = sql_type_in_schema(ch->catalog, to->id, name);
+
+	if (gw_name_taken(ch, to->id, name) ||
+	    (type && ex_type_kind(type) == EX_KIND_COMPOSITE))
+		return taken_there(ch, false, name, to);
+	return NULL;
+}
+
+static struct err *
+type_fits(struct gw_change *ch, struct str name, const struct cl_schema *to)
+{
+	return sql_type_in_schema(ch->catalog, to->id, name)
+		   ? taken_there(ch, true, name, to)
+		   : NULL;
+}
+
+static struct err *
+move_table_parts(
+    struct gw_change *ch, const struct cl_table *t, const struct cl_schema *to)
+{
+	const struct cl_object *old;
+	struct cl_object o;
+	size_t at = 0;
+
+	if (cl_table_has_key(t))
+		TRY(relation_fits(ch, t->pkey_name, to));
+	while ((old = cl_each(ch->catalog, CL_INDEX, &at))) {
+		if (old->u.index.table != t->id)
+			continue;
+		TRY(relation_fits(ch, old->u.index.name, to));
+		o = *old;
+		o.u.index.schema = to->id;
+		cl_ddl_replace(ch->ddl, &o);
+	}
+	for (at = 0; (old = cl_each(ch->catalog, CL_SEQUENCE, &at));) {
+		if (old->u.sequence.table != t->id)
+			continue;
+		TRY(relation_fits(ch, old->u.sequence.name, to));
+		o = *old;
+		o.u.sequence.schema = to->id;
+		cl_ddl_replace(ch->ddl, &o);
+	}
+	return NULL;
+}
+
+static struct err *
+move_type(struct gw_change *ch, struct cl_type *t, const struct cl_schema *to)
+{
+	TRY(type_fits(ch, t->name, to));
+	if (t->form == CL_COMPOSITE)
+		TRY(relation_fits(ch, t->name, to));
+	if (t->form == CL_RANGE)
+		TRY(type_fits(ch, t->multirange, to));
+	t->schema = to->id;
+	return NULL;
+}
+
+static struct err *
+apply_schema(struct gw_change *ch, struct cl_object *o, const struct edit *e)
+{
+	const struct cl_object *schema = cl_find(ch->catalog, CL_SCHEMA, e->id);
+	const struct cl_schema *to;
+	struct str name;
+	uint32_t from;
+
+	if (!schema || !cl_object_name(o, &from, &name))
+		return dropped(ch, schema ? cl_kind_name(o->kind) : "schema");
+	to = &schema->u.schema;
+	if (o->kind == CL_EXTENSION) {
+		o->u.extension.schema = to->id;
+		return NULL;
+	}
+	ch->nothing = from == to->id;
+	if (ch->nothing)
+		return NULL;
+	cl_ddl_require(ch->ddl, CL_SCHEMA, to->id);
+	if (o->kind == CL_TYPE)
+		return move_type(ch, &o->u.type, to);
+	TRY(relation_fits(ch, name, to));
+	if (o->kind == CL_SEQUENCE) {
+		o->u.sequence.schema = to->id;
+		return NULL;
+	}
+	TRY(type_fits(ch, name, to));
+	if (o->kind == CL_VIEW) {
+		o->u.view.schema = to->id;
+		return NULL;
+	}
+	o->u.table.schema = to->id;
+	return move_table_parts(ch, &o->u.table, to);
+}
+
+struct err *
+gw_ddl_set_schema(struct gw_stmt *s, struct arena *a, const struct cl_object *o,
+    uint32_t schema)
+{
+	struct edit e = {
+	    .target.object = o, .apply = apply_schema, .id = schema};
+
+	return gw_change_run(s, a, decide, &e);
+}
+
+/* ---- OWNER TO ---- */
+
+static uint32_t *
+owner_field(struct cl_object *o)
+{
+	switch (o->kind) {
+	case CL_DATABASE:
+		return &o->u.database.owner;
+	case CL_SCHEMA:
+		return &o->u.schema.owner;
+	case CL_TABLE:
+		return &o->u.table.owner;
+	case CL_SEQUENCE:
+		return &o->u.sequence.owner;
+	case CL_VIEW:
+		return &o->u.view.owner;
+	case CL_TYPE:
+		return &o->u.type.owner;
+	case CL_ROUTINE:
+		return &o->u.routine.owner;
+	default:
+		return NULL;
+	}
+}
+
+uint32_t
+gw_object_owner(const struct cl_catalog *c, const struct cl_object *o)
+{
+	struct cl_object holder;
+	const uint32_t *field;
+
+	if (o->kind == CL_INDEX)
+		o = cl_find(c, CL_TABLE, o->u.index.table);
+	else if (o->kind == CL_FOREIGN)
+		o = cl_find(c, CL_TABLE, o->u.foreign.table);
+	else if (o->kind == CL_EXTENSION)
+		o = cl_find(c, CL_DATABASE, o->u.extension.database);
+	else if (o->kind == CL_SCHEMA && !o->u.schema.owner)
+		o = cl_find(c, CL_DATABASE, o->u.schema.database);
+	if (!o)
+		return 0;
+	holder = *o;
+	field = owner_field(&holder);
+	return field ? *field : 0;
+}
+
+static void
+set_owner(struct gw_change *ch, struct cl_object *o, uint32_t role)
+{
+	uint32_t *field = owner_field(o);
+
+	ASSERT(field);
+	cl_object_acls_give(ch->own, ch->catalog, o, role);
+	*field = role;
+}
+
+static struct err *
+require_role(struct gw_change *ch, uint32_t role)
+{
+	if (!cl_find(ch->catalog, CL_ROLE, role))
+		return dropped(ch, "role");
+	cl_ddl_require(ch->ddl, CL_ROLE, role);
+	return NULL;
+}
+
+static void
+give(struct gw_change *ch, const struct cl_object *old, uint32_t role)
+{
+	struct cl_object o = *old;
+
+	set_owner(ch, &o, role);
+	cl_ddl_replace(ch->ddl, &o);
+}
+
+static void
+give_sequences(struct gw_change *ch, uint32_t table, uint32_t role)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(ch->catalog, CL_SEQUENCE, &at)))
+		if (o->u.sequence.table == table)
+			give(ch, o, role);
+}
+
+/* Only schema public passes to a database's next owner. */
+static void
+keep_schemas(struct gw_change *ch, const struct cl_database *db)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(ch->catalog, CL_SCHEMA, &at)))
+		if (o->u.schema.database == db->id && !o->u.schema.owner &&
+		    !cl_id_is_temp(o->id) &&
+		    !str_eq(o->u.schema.name, STR("public")))
+			give(ch, o, db->owner);
+}
+
+static struct err *
+apply_owner(struct gw_change *ch, struct cl_object *o, const struct edit *e)
+{
+	ch->nothing = gw_object_owner(ch->catalog, o) == e->id;
+	if (ch->nothing)
+		return NULL;
+	TRY(require_role(ch, e->id));
+	if (o->kind == CL_TABLE)
+		give_sequences(ch, o->id, e->id);
+	if (o->kind == CL_DATABASE)
+		keep_schemas(ch, &o->u.database);
+	set_owner(ch, o, e->id);
+	return NULL;
+}
+
+struct err *
+gw_ddl_set_owner(struct gw_stmt *s, struct arena *a, const struct cl_object *o,
+    uint32_t role)
+{
+	struct edit e = {.target.object = o, .apply = apply_owner, .id = role};
+
+	return gw_change_run(s, a, decide, &e);
+}
+
+struct err *
+gw_change_owner(struct gw_change *ch, const struct cl_object *o, uint32_t role)
+{
+	struct edit e = {.target.object = o, .apply = apply_owner, .id = role};
+
+	return decide(ch, &e);
+}
+
+static struct err *
+alter_owner(struct gw_altering *x, void *arg)
+{
+	struct cl_object o = {.kind = CL_TABLE, .u.table = *x->table};
+	uint32_t role = *(const uint32_t *)arg;
+
+	if (x->table->owner == role)
+		return NULL;
+	TRY(require_role(x->ch, role));
+	if (x->ch->stmt->as_role && !cl_id_is_temp(x->table->id))
+		TRY(cl_require(x->ch->arena, x->ch->catalog, role, CL_SCHEMA,
+		    x->table->schema, CL_CREATE));
+	give_sequences(x->ch, x->table->id, role);
+	set_owner(x->ch, &o, role);
+	*x->table = o.u.table;
+	x->changed = true;
+	return NULL;
+}
+
+const struct gw_alter_op gw_alter_owner = {.change = alter_owner};
+
+/* ---- COMMENT ---- */
+
+static struct err *
+comment_column(struct gw_change *ch, const struct cl_column **list, uint32_t n,
+    const struct edit *e)
+{
+	const struct cl_table shape = {.columns = *list, .n_columns = n};
+	const struct cl_column *c = cl_table_column(&shape, e->target.name);
+	struct cl_column *copy;
+
+	if (!c)
+		return dropped(ch, "column");
+	copy = arena_dup(ch->own, *list, n * sizeof *copy);
+	copy[c - *list].comment = e->text;
+	*list = copy;
+	return NULL;
+}
+
+static struct err *
+comment_check(struct gw_change *ch, const struct cl_check **list, uint32_t n,
+    const struct edit *e)
+{
+	const struct cl_check *c = gw_checks_find(*list, n, e->target.name);
+	struct cl_check *copy;
+
+	if (!c)
+		return dropped(ch, "constraint");
+	copy = arena_dup(ch->own, *list, n * sizeof *copy);
+	copy[c - *list].comment = e->text;
+	*list = copy;
+	return NULL;
+}
+
+static struct err *
+apply_comment(struct gw_change *ch, struct cl_object *o, const struct edit *e)
+{
+	struct cl_table *t = &o->u.table;
+	struct cl_type *type = &o->u.type;
+
+	switch (e->target.part) {
+	case GW_TARGET_WHOLE:
+		o->comment = e->text;
+		break;
+	case GW_TARGET_COLUMN:
+		if (o->kind == CL_VIEW)
+			return comment_column(
+			    ch, &o->u.view.columns, o->u.view.n_columns, e);
+		return o->kind == CL_TYPE
+			   ? comment_column(
+				 ch, &type->fields, type->n_fields, e)
+			   : comment_column(ch, &t->columns, t->n_columns, e);
+	case GW_TARGET_CHECK:
+		return o->kind == CL_TYPE
+			   ? comment_check(ch, &type->checks, type->n_checks, e)
+			   : comment_check(ch, &t->checks, t->n_checks, e);
+	case GW_TARGET_CONSTRAINT:
+		o->u.index.constraint_comment = e->text;
+		break;
+	case GW_TARGET_KEY:
+		t->pkey_comment = e->text;
+		break;
+	case GW_TARGET_KEY_INDEX:
+		t->pkey_index_comment = e->text;
+		break;
+	}
+	return NULL;
+}
+
+struct err *
+gw_ddl_comment(struct gw_stmt *s, struct arena *a, const struct gw_target *t,
+    struct str text)
+{
+	struct edit e = {.target = *t, .apply = apply_comment, .text = text};
+
+	return gw_change_run(s, a, decide, &e);
+}

@@ -1,0 +1,49 @@
+/* Catalog changes that apply to objects of any kind: name, schema, owner and
+ * comment.  Each fails with 42704 if the object is gone by now. */
+#ifndef GATEWAY_SCHEMA_DDL_OBJECT_H
+#define GATEWAY_SCHEMA_DDL_OBJECT_H
+
+#include "gateway/schema/ddl.h"
+
+/* An object, or a part of one that has no id of its own. */
+struct gw_target {
+	const struct cl_object *object;
+	enum gw_target_part {
+		GW_TARGET_WHOLE,
+		GW_TARGET_COLUMN,     /* `name`: of a table, view or type */
+		GW_TARGET_CHECK,      /* `name`: of a table or domain */
+		GW_TARGET_CONSTRAINT, /* that an index stands behind */
+		GW_TARGET_KEY,        /* a table's primary key constraint */
+		GW_TARGET_KEY_INDEX   /* the index of that key */
+	} part;
+	struct str name;
+};
+
+/* Renames a table, schema or database.  42P07, 42710, 42P06 or 42P04 if the
+ * name is taken. */
+struct err *gw_ddl_rename(struct gw_stmt *s, struct arena *a,
+    const struct cl_object *o, struct str name);
+/* Moves a table with its indexes and sequences, or a view, sequence or type.
+ * 42P07 or 42710 if a name is taken in the schema. */
+struct err *gw_ddl_set_schema(struct gw_stmt *s, struct arena *a,
+    const struct cl_object *o, uint32_t schema);
+/* A table takes its sequences along. */
+struct err *gw_ddl_set_owner(struct gw_stmt *s, struct arena *a,
+    const struct cl_object *o, uint32_t role);
+/* The same as a step of a larger change. */
+struct gw_change;
+struct err *gw_change_owner(
+    struct gw_change *ch, const struct cl_object *o, uint32_t role);
+/* An empty text removes the comment. */
+struct err *gw_ddl_comment(struct gw_stmt *s, struct arena *a,
+    const struct gw_target *t, struct str text);
+
+/* The role that owns an object.  That of an index or foreign key is its
+ * table's, and that of an extension its database's.  0: it has none. */
+uint32_t gw_object_owner(const struct cl_catalog *c, const struct cl_object *o);
+
+/* OWNER TO among other sub-commands of ALTER TABLE; the argument is the role's
+ * id, a uint32_t. */
+extern const struct gw_alter_op gw_alter_owner;
+
+#endif

@@ -1,0 +1,218 @@
+#include "gateway/schema/locked_read.h"
+
+#include <xxhash.h>
+
+#include "base/mutate.h"
+#include "cluster/row.h"
+#include "gateway/kv/snapshot.h"
+#include "gateway/kv/source_versions.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/pending_int.h"
+#include "sql/access/need.h"
+#include "sql/partition/tree.h"
+
+struct gw_locked_table {
+	struct gw_locked_table *next;
+	uint32_t id;
+	enum cl_table_mode mode; /* of the first lock */
+	/* The oldest snapshot that has read it under the lock, or NULL. */
+	struct gw_snapshot *read;
+};
+
+static struct gw_locked_table *
+find(const struct gw_pending *p, uint32_t id)
+{
+	struct gw_locked_table *l = p->locked;
+
+	while (l && l->id != id)
+		l = l->next;
+	return l;
+}
+
+/* ROLLBACK TO may have released the lock. */
+static bool
+is_locked(const struct gw_stmt *s, uint32_t id)
+{
+	for (int m = CL_SHARE; s->locks && m <= CL_ACCESS_EXCLUSIVE; m++)
+		if (gw_rowlocks_has_table(s->locks, id, (enum cl_table_mode)m))
+			return true;
+	return false;
+}
+
+void
+gw_locked_read_begin(
+    struct gw_stmt *s, const struct cl_table *t, enum cl_table_mode mode)
+{
+	struct gw_pending *p = s->pending;
+	struct gw_locked_table *l;
+
+	if (!p || t->partitioning.strategy || is_locked(s, t->id) ||
+	    !gw_has_level(s, CL_LEVEL_SAFETY))
+		return;
+	if (!p->undo_arena)
+		p->undo_arena = arena_new(p->arena, "schema undo");
+	l = find(p, t->id);
+	if (!l) {
+		l = NEW(p->undo_arena, struct gw_locked_table);
+		*l = (struct gw_locked_table){.next = p->locked, .id = t->id};
+		p->locked = l;
+	}
+	gw_snapshot_unref(l->read);
+	l->read = NULL;
+	l->mode = mode;
+}
+
+/* A timestamp that one leader chooses could be below another group's commits
+ * from before the lock, so the snapshot is taken here. */
+static struct err *
+note_table(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	struct gw_locked_table *l = find(s->pending, id);
+	struct gw_snapshot *snap = s->snapshot;
+
+	if (!l || !is_locked(s, id))
+		return NULL;
+	if (!snap->kept.stamp)
+		TRY(gw_snapshot_take(snap, s, a, 0));
+	if (l->read && l->read->kept.stamp <= snap->kept.stamp)
+		return NULL;
+	gw_snapshot_unref(l->read);
+	l->read = gw_snapshot_new(s->pending->undo_arena, s->worker);
+	gw_snapshot_fix(l->read, snap->kept.stamp);
+	return NULL;
+}
+
+struct err *
+gw_locked_read_note(
+    struct gw_stmt *s, struct arena *a, const struct sql_prepared *query)
+{
+	if (!s->pending || !s->pending->locked || !s->snapshot ||
+	    s->snapshot->past)
+		return NULL;
+	for (const struct sql_need *n = query->needs; n; n = n->next) {
+		const struct cl_table *t = cl_catalog_table(s->catalog, n->id);
+		const struct cl_table **all;
+		uint32_t count;
+
+		if (!t || n->system || n->privileges == CL_INSERT)
+			continue;
+		all = sql_part_tables(a, s->catalog, t, &count);
+		for (uint32_t i = 0; i < count; i++)
+			TRY(note_table(s, a, all[i]->id));
+	}
+	return NULL;
+}
+
+/* ---- COMMIT ---- */
+
+/* Of the keys and columns of rows, whatever their order and timestamps. */
+struct digest {
+	uint64_t rows, sum;
+	bool complete;
+};
+
+static struct err *
+scan_digest(struct gw_stmt *s, struct arena *a, struct gw_raw_request what,
+    struct digest *out)
+{
+	struct gw_raw_scan *scan;
+	struct gw_raw_page page;
+
+	*out = (struct digest){0};
+	TRY(gw_raw_open(s, a, &what, &scan));
+	do {
+		TRY(gw_raw_next(scan, a, &page));
+		out->rows += page.n_rows;
+		for (uint32_t i = 0; i < page.n_rows; i++) {
+			const struct cl_row *r = &page.rows[i];
+			struct str columns = str_skip(r->value, CL_ROW_HEADER);
+
+			out->sum += XXH3_64bits_withSeed(columns.p, columns.len,
+			    XXH3_64bits(r->key.p, r->key.len));
+		}
+	} while (page.status == GW_RAW_ROWS);
+	out->complete = page.status == GW_RAW_END;
+	gw_raw_close(scan);
+	return NULL;
+}
+
+/* Normally there is no newer version. But an index backfill of the transaction
+ * itself gives rows new timestamps, so then the contents decide. */
+static struct err *
+compare(struct gw_stmt *s, struct arena *a, struct gw_raw_table t,
+    cl_stamp then, bool *same)
+{
+	struct gw_snapshot *snap = gw_snapshot_new(a, s->worker);
+	struct digest was, is;
+	cl_stamp now;
+
+	*same = false;
+	snap->uncapped = true;
+	TRY(gw_snapshot_take(snap, s, a, then));
+	for (uint32_t i = 0; i < snap->n_uncovered; i++)
+		if (snap->uncovered[i] == t.placement)
+			return NULL;
+	now = snap->kept.stamp;
+	TRY(scan_digest(s, a, (struct gw_raw_request){t, now, then}, &is));
+	*same = is.complete && !is.rows;
+	if (*same)
+		return NULL;
+	TRY(scan_digest(s, a, (struct gw_raw_request){t, then, 0}, &was));
+	TRY(scan_digest(s, a, (struct gw_raw_request){t, now, 0}, &is));
+	*same = was.complete && is.complete && was.rows == is.rows &&
+		was.sum == is.sum;
+	return NULL;
+}
+
+/* A table that is discarded must get no further writes either. The
+ * transaction's hold stops them once it has been announced. */
+static struct err *
+validate(struct gw_stmt *s, struct arena *a, const struct gw_locked_table *l)
+{
+	const struct cl_table *was =
+	    cl_catalog_table(gw_catalog_now(s->worker->catalog), l->id);
+	const struct cl_table *is =
+	    cl_catalog_table(gw_view_now(s->view, s->worker), l->id);
+	/* The announcement must not count as a write of the statement. */
+	struct gw_stmt own = *s;
+	struct gw_raw_table t;
+	const char *name;
+	bool same = false;
+
+	if (!was || gw_pending_is_new(s, l->id))
+		return NULL;
+	t = (struct gw_raw_table){was->id, was->placement};
+	name = arena_cstr(a, was->name);
+	if (is && is->schema == was->schema && str_eq(is->name, was->name))
+		TRY(gw_table_lock_confirm(&own, a, l->id, l->mode, &same));
+	else
+		TRY(gw_await_old_writes(&own, a, l->id));
+	if (!same)
+		TRY(compare(&own, a, t, l->read->kept.stamp, &same));
+	gw_stmt_progress(s);
+	if (same)
+		return NULL;
+	return err_hint(
+	    err_detail(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+			   "table \"%s\" may have changed since the "
+			   "transaction read it",
+			   name),
+		"A node was unreachable or restarted while the table was "
+		"locked, or the snapshot is older than the lock."),
+	    "Retry the transaction.");
+}
+
+struct err *
+gw_locked_read_validate(struct gw_stmt *s, struct arena *a, bool wrote)
+{
+	const struct gw_pending *p = s->pending;
+
+	if (!(wrote || p->n_undo) || mutate("table_lock_trusted"))
+		return NULL;
+	for (const struct gw_locked_table *l = p->locked; l; l = l->next)
+		if (l->read && is_locked(s, l->id))
+			TRY(validate(s, a, l));
+	return NULL;
+}

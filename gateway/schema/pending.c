@@ -1,0 +1,322 @@
+/* The life of a session's uncommitted schema changes: savepoints, COMMIT and
+ * ROLLBACK. */
+#include "base/fiber.h"
+#include "base/mutate.h"
+#include "cluster/ddl.h"
+#include "gateway/kv/source.h"
+#include "gateway/schema/pending_int.h"
+#include "gateway/txn/commit.h"
+#include "gateway/txn/outcome.h"
+#include "gateway/txn/overlay_source.h"
+#include "gateway/txn/temp.h"
+#include "gateway/worker/worker.h"
+
+/* How long a session tries to undo or publish its changes. */
+#define FINISH_US 10000000u
+
+struct gw_pending *
+gw_pending_new(struct gw_worker *w, struct arena *a, struct gw_ops *ops)
+{
+	struct gw_pending *p = NEW(a, struct gw_pending);
+
+	*p = (struct gw_pending){
+	    .worker = w, .arena = a, .ops = ops, .view = gw_view_new(a)};
+	return p;
+}
+
+static void
+reset(struct gw_pending *p)
+{
+	if (p->undo_arena)
+		arena_free(p->undo_arena);
+	p->view->txn = 0;
+	*p = (struct gw_pending){.worker = p->worker,
+	    .arena = p->arena,
+	    .ops = p->ops,
+	    .view = p->view,
+	    .manner = p->manner,
+	    .writers_us = p->writers_us};
+}
+
+struct gw_view *
+gw_pending_view(struct gw_pending *p)
+{
+	return p->view;
+}
+
+void
+gw_pending_enter(struct gw_pending *p, uint32_t database,
+    struct gw_overlay *block, struct gw_reads *reads)
+{
+	p->database = database;
+	p->block = block;
+	p->reads = reads;
+}
+
+void
+gw_pending_wait_for_writers(
+    struct gw_pending *p, enum gw_ddl_manner manner, uint64_t us)
+{
+	p->manner = manner;
+	p->writers_us = us;
+}
+
+void
+gw_chore_begin(struct gw_chore *c, struct gw_worker *w, struct gw_ops *ops,
+    uint64_t timeout_us)
+{
+	struct cl_catalog *now = cl_catalog_ref(gw_catalog_now(w->catalog));
+
+	*c = (struct gw_chore){.stmt.row_max = w->conf->row_size_max,
+	    .arena = arena_new(w->world->arena, "schema cleanup"),
+	    .cancelled = fiber_cancelled(fiber_self())};
+	cl_catalog_keep(now, c->arena);
+	gw_stmt_begin(&c->stmt, w, ops, now, timeout_us);
+	fiber_uncancel(fiber_self());
+}
+
+void
+gw_chore_end(struct gw_chore *c)
+{
+	arena_free(c->arena);
+	if (c->cancelled)
+		fiber_cancel(fiber_self());
+}
+
+/* ---- statements ---- */
+
+bool
+gw_pending_possible(const struct gw_stmt *s)
+{
+	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+
+	return s->pending && cl_catalog_cluster(now)->level >= CL_LEVEL_QUERY;
+}
+
+bool
+gw_pending_in_block(const struct gw_stmt *s)
+{
+	return gw_pending_possible(s) && s->pending->block;
+}
+
+bool
+gw_pending_active(const struct gw_stmt *s)
+{
+	return gw_pending_in_block(s) || (s->pending && s->pending->begun);
+}
+
+struct err *
+gw_pending_begin(struct gw_stmt *s, struct arena *a)
+{
+	TRY(cl_ddl_need(
+	    cl_ddl_new(a, gw_catalog_now(s->worker->catalog)), CL_LEVEL_QUERY));
+	ASSERT(s->pending);
+	s->pending->begun = true;
+	return NULL;
+}
+
+bool
+gw_pending_is_new(const struct gw_stmt *s, uint32_t table)
+{
+	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	struct arena *a;
+	struct cl_hold h;
+	bool is_new;
+
+	if (!s->pending)
+		return false;
+	a = arena_new(s->pending->arena, "hold");
+	is_new = cl_hold_read(a, cl_find(now, CL_HOLD, table), &h) &&
+		 h.created && h.txn == s->pending->view->txn;
+	arena_free(a);
+	return is_new;
+}
+
+bool
+gw_pending_has_moved(const struct gw_pending *p)
+{
+	return p->moved;
+}
+
+struct sql_source *
+gw_stmt_source(struct gw_stmt *s, struct arena *a, const struct sql_env *env)
+{
+	const struct gw_overlay_rules rules = {
+	    .applied = GW_AT_COMMIT, .validate = true};
+
+	return gw_temp_source(a, s,
+	    gw_pending_in_block(s)
+		? gw_overlay_source_new(a, s, s->pending->block, &rules, env)
+		: gw_source_new(a, s),
+	    env);
+}
+
+struct err *
+gw_pending_identify(struct gw_pending *p, const struct gw_stmt *s,
+    struct arena *a, struct gw_rowlocks *locks, uint8_t id[16])
+{
+	if (!p->identified) {
+		TRY(gw_ddl_default_slots(s, a));
+		gw_outcome_id(p->worker, p->outcome);
+		TRY(gw_outcome_lock(s, a, locks, p->outcome));
+		p->identified = true;
+	}
+	memmove(id, p->outcome, sizeof p->outcome);
+	return NULL;
+}
+
+struct err *
+gw_pending_register(struct gw_stmt *s, struct arena *a,
+    const struct sql_new_column *columns, uint32_t n)
+{
+	struct err *e;
+
+	s->pending->registering = true;
+	e = gw_ddl_register(s, a, columns, n);
+	s->pending->registering = false;
+	return e;
+}
+
+struct err *
+gw_pending_lost(struct arena *a)
+{
+	return err_hint(
+	    err_detail(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+			   "the transaction's schema changes were lost"),
+		"The gateway temporarily lost contact with the cluster."),
+	    "Nothing was applied. Roll back and retry the transaction.");
+}
+
+struct err *
+gw_pending_check(const struct gw_pending *p, struct arena *a)
+{
+	if (!p->view->txn || cl_find(gw_catalog_now(p->worker->catalog),
+				 CL_PENDING, p->view->txn))
+		return NULL;
+	return gw_pending_lost(a);
+}
+
+void
+gw_pending_follow(
+    struct gw_pending *p, const struct cl_catalog *from, struct cl_catalog *to)
+{
+	if (p->block)
+		gw_overlay_follow(p->block, from, to);
+	if (p->reads)
+		gw_reads_follow(p->reads, from, to);
+}
+
+/* ---- ROLLBACK TO ---- */
+
+uint32_t
+gw_pending_mark(const struct gw_pending *p)
+{
+	return p->n_undo;
+}
+
+struct err *
+gw_pending_cut(struct gw_pending *p, struct arena *a, uint32_t mark)
+{
+	struct gw_chore chore;
+
+	if (p->doomed)
+		return gw_pending_lost(a);
+	if (mark >= p->n_undo)
+		return NULL;
+	p->drained = NULL; /* writers return to a table whose hold is undone */
+	gw_chore_begin(&chore, p->worker, p->ops, FINISH_US);
+	/* Without time left, this worker's catalog may not show the change. */
+	p->doomed = gw_pending_undo(&chore.stmt, chore.arena, p, mark) ||
+		    gw_stmt_check(&chore.stmt, chore.arena);
+	if (!p->doomed)
+		p->n_undo = mark;
+	gw_chore_end(&chore);
+	return p->doomed ? gw_pending_lost(a) : NULL;
+}
+
+/* ---- COMMIT and ROLLBACK ---- */
+
+static bool
+is_unknown(const struct err *e)
+{
+	return err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
+	       err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
+}
+
+struct err *
+gw_pending_prepare(struct gw_stmt *s, struct arena *a)
+{
+	struct gw_pending *p = s->pending;
+	struct err *e;
+
+	if (p->doomed)
+		return gw_pending_lost(a);
+	if (!p->n_undo || !gw_overlay_size(gw_overlay_now(p->block)))
+		return NULL;
+	e = gw_pending_seal(s, a);
+	if (is_unknown(e) || err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
+		return gw_commit_retry(
+		    a, "the catalog leader did not answer", NULL);
+	TRY(e);
+	p->by_rows = true;
+	if (mutate("ddl_outcome_unwritten"))
+		return NULL;
+	return gw_outcome_put(
+	    p->worker, a, p->block, p->outcome, true, val_bool(true));
+}
+
+void
+gw_pending_abort(struct gw_pending *p)
+{
+	struct gw_chore chore;
+	bool found;
+
+	if (p->proposed) {
+		gw_chore_begin(&chore, p->worker, p->ops, FINISH_US);
+		(void)gw_pending_finish(
+		    &chore.stmt, chore.arena, p->outcome, false, &found);
+		gw_chore_end(&chore);
+	}
+	reset(p);
+}
+
+/* Without rows, publishing is what decides the transaction. */
+static struct err *
+publish(struct gw_pending *p, struct arena *a)
+{
+	struct gw_chore chore;
+	struct err *e;
+	bool found;
+
+	gw_chore_begin(&chore, p->worker, p->ops, FINISH_US);
+	e = gw_pending_finish(
+	    &chore.stmt, chore.arena, p->outcome, true, &found);
+	if (p->by_rows)
+		e = NULL;
+	else if (!e)
+		e = found ? NULL : gw_pending_lost(a);
+	else if (!is_unknown(e))
+		e = gw_commit_retry(a, e->message, e->detail);
+	else
+		e = p->block ? gw_commit_unknown(a, e) : err_copy(a, e);
+	gw_chore_end(&chore);
+	return e;
+}
+
+struct err *
+gw_pending_commit(struct gw_pending *p, struct arena *a, struct err *e)
+{
+	bool undecided = p->by_rows && is_unknown(e);
+
+	if (!e && p->doomed)
+		e = gw_pending_lost(a);
+	if (!e && p->n_undo) {
+		e = publish(p, a);
+		p->proposed = e != NULL;
+	}
+	/* Only the outcome row can tell; other sessions will ask it. */
+	if (undecided && !mutate("ddl_unknown_undone"))
+		p->proposed = false;
+	gw_pending_abort(p);
+	return e;
+}

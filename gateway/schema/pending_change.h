@@ -1,0 +1,43 @@
+/* How a catalog change (ddl_int.h) meets uncommitted schema changes. */
+#ifndef GATEWAY_SCHEMA_PENDING_CHANGE_H
+#define GATEWAY_SCHEMA_PENDING_CHANGE_H
+
+#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/pending_int.h"
+
+/* The objects that a change takes hold of. */
+struct gw_claim {
+	const struct cl_object *after; /* may be a deleted one */
+	bool changed; /* false: a table whose index or foreign key changes */
+	bool passive; /* a table whose writers the change does not concern */
+};
+struct gw_claims {
+	struct gw_claim *items;
+	uint32_t n, cap;
+};
+
+/* ---- pending_conflict.c ---- */
+
+struct gw_claims gw_claims_of(struct gw_change *ch);
+/* Adds the names that an object takes and the objects that it needs. */
+void gw_hold_note(struct arena *a, const struct cl_catalog *c,
+    const struct cl_object *o, struct cl_hold *h);
+/* Another transaction that is in the way of the change, or 0. */
+uint32_t gw_claims_blocker(
+    struct gw_change *ch, const struct gw_claims *claims);
+
+/* ---- pending_stage.c ---- */
+
+/* Whether gw_pending_stage is to take the change. */
+bool gw_pending_takes(struct gw_change *ch, const struct gw_claims *claims);
+/* Records the change as pending. *again: another change came first. */
+struct err *gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
+    const struct gw_claims *claims, bool *again);
+
+/* ---- pending_store.c: changes of the stored catalog ---- */
+
+/* Writes a hold, and the object as the nodes need it. */
+void gw_hold_store(
+    struct cl_ddl *d, struct arena *a, const struct cl_hold *h, bool is_undo);
+
+#endif

@@ -1,0 +1,239 @@
+/* Which schema changes must wait for an uncommitted one.  A change conflicts
+ * with another transaction if both take one name or change one object, or if
+ * one changes an object that the other needs.  Without conflicts, publishing a
+ * transaction cannot fail. */
+#include "base/mutate.h"
+#include "cluster/privilege.h"
+#include "gateway/schema/depend.h"
+#include "gateway/schema/pending_change.h"
+
+/* ---- what a change claims ---- */
+
+static struct gw_claim *
+claim(struct arena *a, struct gw_claims *all, const struct cl_object *o)
+{
+	all->items =
+	    arena_more(a, all->items, all->n, &all->cap, sizeof *all->items);
+	all->items[all->n] = (struct gw_claim){.after = o};
+	return &all->items[all->n++];
+}
+
+static void
+claim_table(
+    struct gw_change *ch, struct gw_claims *all, struct map *seen, uint32_t id)
+{
+	const struct cl_object *o = cl_find(ch->catalog, CL_TABLE, id);
+
+	if (!o || cl_id_is_temp(id) || map_get(seen, MAP_KEY(&id)))
+		return;
+	map_put(seen, MAP_KEY(&id), seen);
+	claim(ch->own, all, o);
+}
+
+static void
+claim_tables_of(struct gw_change *ch, struct gw_claims *all, struct map *seen,
+    const struct cl_object *o)
+{
+	if (!o || o->deleted)
+		return;
+	if (o->kind == CL_INDEX)
+		claim_table(ch, all, seen, o->u.index.table);
+	if (o->kind == CL_FOREIGN) {
+		claim_table(ch, all, seen, o->u.foreign.table);
+		claim_table(ch, all, seen, o->u.foreign.parent);
+	}
+}
+
+struct gw_claims
+gw_claims_of(struct gw_change *ch)
+{
+	size_t n;
+	const struct cl_object **changed = cl_ddl_objects(ch->ddl, &n);
+	struct map *seen = map_new(ch->own);
+	struct gw_claims all = {0};
+
+	for (size_t i = 0; i < n; i++) {
+		if (changed[i]->kind < CL_ROLE || cl_id_is_temp(changed[i]->id))
+			continue;
+		claim(ch->own, &all, changed[i])->changed = true;
+		map_put(seen, MAP_KEY(&changed[i]->id), seen);
+	}
+	for (uint32_t i = 0, direct = all.n; i < direct; i++) {
+		const struct cl_object *o = all.items[i].after;
+
+		claim_tables_of(ch, &all, seen, o);
+		/* After gw_change_see, ch->catalog lacks a dropped object. */
+		claim_tables_of(
+		    ch, &all, seen, cl_find(ch->stored, o->kind, o->id));
+	}
+	return all;
+}
+
+/* ---- names and needs ---- */
+
+/* Relations and types of a schema count as one set of names, since a table's
+ * row type has the table's name. */
+static void
+note_name(struct arena *a, struct cl_hold *h, uint32_t parent, struct str name)
+{
+	struct str key = str_c(arena_printf(
+	    a, "%u:%.*s", parent ? parent : (uint32_t)h->kind, STR_FMT(name)));
+	struct str *names;
+
+	for (uint32_t i = 0; i < h->n_names; i++)
+		if (str_eq(h->names[i], key))
+			return;
+	names = NEW_N(a, struct str, h->n_names + 1);
+	for (uint32_t i = 0; i < h->n_names; i++)
+		names[i] = h->names[i];
+	names[h->n_names++] = key;
+	h->names = names;
+}
+
+static void
+note_use(struct arena *a, struct cl_hold *h, uint32_t id)
+{
+	uint32_t *uses;
+
+	for (uint32_t i = 0; i < h->n_uses; i++)
+		if (h->uses[i] == id)
+			return;
+	uses = NEW_N(a, uint32_t, h->n_uses + 1);
+	for (uint32_t i = 0; i < h->n_uses; i++)
+		uses[i] = h->uses[i];
+	uses[h->n_uses++] = id;
+	h->uses = uses;
+}
+
+static void
+note_acl(struct arena *a, struct cl_hold *h, struct str acl)
+{
+	struct cl_grant g;
+
+	for (uint32_t i = 0; cl_acl_entry(acl, i, &g); i++) {
+		note_use(a, h, g.grantor);
+		if (g.grantee != CL_PUBLIC)
+			note_use(a, h, g.grantee);
+	}
+}
+
+/* An object needs the roles that its ACLs name. */
+static void
+note_acls(struct arena *a, const struct cl_catalog *c,
+    const struct cl_object *o, struct cl_hold *h)
+{
+	struct cl_default_acl d;
+	struct cl_securable s;
+	size_t at = 0;
+
+	while (o->kind == CL_ROLE &&
+	       cl_defaults_next(o->u.role.default_acl, &at, &d))
+		note_acl(a, h, d.acl);
+	if (!cl_securable_of(c, o, &s))
+		return;
+	note_acl(a, h, s.stored);
+	for (uint32_t i = 0; i < s.n_columns; i++)
+		note_acl(a, h, s.columns[i].acl);
+}
+
+void
+gw_hold_note(struct arena *a, const struct cl_catalog *c,
+    const struct cl_object *o, struct cl_hold *h)
+{
+	struct gw_dependencies needs;
+	uint32_t parent;
+	struct str name;
+
+	if (o->deleted)
+		return;
+	if (cl_object_name(o, &parent, &name)) {
+		note_name(a, h, parent, name);
+		if (o->kind == CL_TABLE && cl_table_has_key(&o->u.table))
+			note_name(a, h, parent, o->u.table.pkey_name);
+	}
+	if (gw_owner_of(o))
+		note_use(a, h, gw_owner_of(o));
+	note_acls(a, c, o, h);
+	needs = gw_dependencies_needed(a, c, o);
+	for (uint32_t i = 0; i < needs.n; i++)
+		note_use(a, h, needs.items[i].on->id);
+}
+
+/* ---- conflicts ---- */
+
+/* What needs a role, database or schema needs only that it exists. */
+static bool
+disturbs_users(enum cl_kind kind, bool dropped)
+{
+	return dropped ||
+	       (kind != CL_ROLE && kind != CL_DATABASE && kind != CL_SCHEMA);
+}
+
+/* The keys and ids of a change, for looking up those of other holds. */
+struct footprint {
+	struct map *held, *disturbed, *names, *uses;
+};
+
+static struct footprint
+footprint_of(struct gw_change *ch, const struct gw_claims *claims)
+{
+	const struct cl_catalog *after = cl_ddl_outcome(ch->ddl);
+	struct footprint f = {map_new(ch->own), map_new(ch->own),
+	    map_new(ch->own), map_new(ch->own)};
+
+	for (uint32_t i = 0; i < claims->n; i++) {
+		const struct cl_object *o = claims->items[i].after;
+		struct cl_hold h = {.kind = o->kind};
+
+		map_put(f.held, MAP_KEY(&o->id), ch);
+		/* New columns of an open table disturb nothing. */
+		if (ch->apart || !claims->items[i].changed)
+			continue;
+		if (disturbs_users(o->kind, o->deleted))
+			map_put(f.disturbed, MAP_KEY(&o->id), ch);
+		gw_hold_note(ch->own, after, o, &h);
+		for (uint32_t k = 0; k < h.n_names; k++)
+			map_put(f.names, h.names[k], ch);
+		for (uint32_t k = 0; k < h.n_uses; k++)
+			map_put(f.uses, MAP_KEY(&h.uses[k]), ch);
+	}
+	return f;
+}
+
+static bool
+conflicts(const struct footprint *f, const struct cl_hold *h)
+{
+	if (map_get(f->held, MAP_KEY(&h->id)))
+		return true;
+	if (disturbs_users(h->kind, h->dropped) &&
+	    map_get(f->uses, MAP_KEY(&h->id)))
+		return true;
+	for (uint32_t i = 0; i < h->n_names; i++)
+		if (map_get(f->names, h->names[i]))
+			return !mutate("ddl_names_unheld");
+	for (uint32_t i = 0; i < h->n_uses; i++)
+		if (map_get(f->disturbed, MAP_KEY(&h->uses[i])))
+			return true;
+	return false;
+}
+
+uint32_t
+gw_claims_blocker(struct gw_change *ch, const struct gw_claims *claims)
+{
+	uint32_t own = ch->stmt->view ? ch->stmt->view->txn : 0;
+	struct footprint f = {0};
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while (claims->n && (o = cl_each(ch->stored, CL_HOLD, &at))) {
+		struct cl_hold h;
+
+		if (!cl_hold_read(ch->own, o, &h) || h.txn == own)
+			continue;
+		if (!f.held)
+			f = footprint_of(ch, claims);
+		if (conflicts(&f, &h))
+			return h.txn;
+	}
+	return 0;
+}

@@ -1,0 +1,84 @@
+/* What the pending*.c files share. */
+#ifndef GATEWAY_SCHEMA_PENDING_INT_H
+#define GATEWAY_SCHEMA_PENDING_INT_H
+
+#include "cluster/pending.h"
+#include "gateway/schema/ddl.h"
+#include "gateway/schema/pending.h"
+#include "gateway/worker/view.h"
+
+/* What a change replaced, for ROLLBACK TO. */
+struct gw_undo {
+	uint32_t id;
+	struct str hold; /* the record's earlier body; empty: there was none */
+};
+
+struct gw_pending {
+	struct gw_worker *worker;
+	struct arena *arena;
+	struct gw_ops *ops;
+	struct gw_view *view; /* its `txn` is the id of the CL_PENDING record */
+	uint32_t database;
+	struct gw_overlay *block; /* NULL outside blocks */
+	struct gw_reads *reads;   /* of a serializable block */
+	uint64_t writers_us;      /* gw_pending_wait_for_writers */
+	enum gw_ddl_manner manner;
+	bool begun;      /* by gw_pending_begin */
+	bool identified; /* `outcome` is set and locked */
+	uint8_t outcome[16];
+	bool proposed;    /* the catalog may have a record of it */
+	bool announced;   /* by gw_pending_announce */
+	bool doomed;      /* the catalog may differ from what `undo` says */
+	bool by_rows;     /* the commit of its rows decides it */
+	bool moved;       /* gw_pending_has_moved */
+	bool registering; /* gw_pending_register is running */
+	struct arena *undo_arena;
+	struct gw_undo *undo;
+	uint32_t n_undo, undo_cap;
+	struct map *drained; /* table ids, from gw_pending_drain; may be NULL */
+	struct gw_locked_table *locked; /* locked_read.c; in undo_arena */
+};
+
+/* ---- pending.c ---- */
+
+/* A statement for cleaning up, with time of its own and no cancel. */
+struct gw_chore {
+	struct gw_stmt stmt;
+	struct arena *arena;
+	bool cancelled;
+};
+void gw_chore_begin(struct gw_chore *c, struct gw_worker *w, struct gw_ops *ops,
+    uint64_t timeout_us);
+void gw_chore_end(struct gw_chore *c);
+struct err *gw_pending_lost(struct arena *a); /* 40001 */
+/* After a change from one stored catalog to the next: the rows that the block
+ * has written are now written with the new versions of their tables. */
+void gw_pending_follow(
+    struct gw_pending *p, const struct cl_catalog *from, struct cl_catalog *to);
+
+/* ---- pending_store.c ---- */
+
+/* Takes the stored holds back to a mark, in a statement without a view. */
+struct err *gw_pending_undo(
+    struct gw_stmt *s, struct arena *a, struct gw_pending *p, uint32_t mark);
+/* Marks the transaction's record as concurrent, or stores one without holds
+ * until the statement ends. Writers without row locks then register with a
+ * node, and this waits until they have. */
+struct err *gw_pending_announce(struct gw_stmt *s, struct arena *a);
+/* Marks the transaction's record as committing. */
+struct err *gw_pending_seal(struct gw_stmt *s, struct arena *a);
+/* Publishes or undoes a transaction. *found: it still had a record. */
+struct err *gw_pending_finish(struct gw_stmt *s, struct arena *a,
+    const uint8_t outcome[16], bool committed, bool *found);
+
+/* ---- pending_index.c ---- */
+
+/* Whether the block may have written or locked rows of the table, or relies on
+ * their timestamps, which a backfill by the nodes would change. */
+bool gw_pending_uses_rows(const struct gw_stmt *s, uint32_t table);
+/* Brings the block's write set into line with an index that it has created.
+ * The caller has waited for the writes of other sessions. */
+struct err *gw_pending_index_fill(
+    struct gw_stmt *s, struct arena *a, uint32_t index);
+
+#endif

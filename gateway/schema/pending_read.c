@@ -1,0 +1,75 @@
+#include "gateway/schema/pending_read.h"
+
+#include "base/map.h"
+#include "base/mutate.h"
+#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/pending_int.h"
+#include "gateway/worker/worker.h"
+#include "sql/access/need.h"
+#include "sql/partition/tree.h"
+
+struct err *
+gw_pending_drain(
+    struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
+{
+	struct gw_pending *p = s->pending;
+
+	TRY(gw_await_writes_of(s, a, ids, n));
+	if (!p || !p->n_undo)
+		return NULL;
+	if (!p->drained)
+		p->drained = map_new(p->undo_arena);
+	for (uint32_t i = 0; i < n; i++)
+		map_put(p->drained, MAP_KEY(&ids[i]), p);
+	return NULL;
+}
+
+static bool
+needs_drain(const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	const struct gw_pending *p = s->pending;
+	struct cl_hold h;
+
+	if (t->partitioning.strategy ||
+	    (p->drained && map_get(p->drained, MAP_KEY(&t->id))))
+		return false;
+	return cl_hold_read(a, cl_find(now, CL_HOLD, t->id), &h) &&
+	       h.txn == p->view->txn && !h.created && !h.passive && !h.exposed;
+}
+
+static struct err *
+drain_tree(struct gw_stmt *s, struct arena *a, const struct cl_table *top)
+{
+	uint32_t count, n = 0;
+	const struct cl_table **all =
+	    sql_part_tables(a, s->catalog, top, &count);
+	uint32_t *ids = NEW_N(a, uint32_t, count);
+	/* The announcement must not count as a write of the statement. */
+	struct gw_stmt own = *s;
+
+	for (uint32_t i = 0; i < count; i++)
+		if (needs_drain(s, a, all[i]))
+			ids[n++] = all[i]->id;
+	if (!n)
+		return NULL;
+	TRY(gw_pending_drain(&own, a, ids, n));
+	gw_stmt_progress(s);
+	return NULL;
+}
+
+struct err *
+gw_pending_before_read(
+    struct gw_stmt *s, struct arena *a, const struct sql_prepared *query)
+{
+	if (!s->pending || !s->pending->n_undo ||
+	    mutate("held_table_undrained"))
+		return NULL;
+	for (const struct sql_need *n = query->needs; n; n = n->next) {
+		const struct cl_table *t = cl_catalog_table(s->catalog, n->id);
+
+		if (t && !n->system && n->privileges != CL_INSERT)
+			TRY(drain_tree(s, a, t));
+	}
+	return NULL;
+}

@@ -1,0 +1,375 @@
+/* Turns a change that was decided against a transaction's view into holds in
+ * the stored catalog. */
+#include "base/mutate.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/schema/pending_change.h"
+#include "gateway/worker/worker.h"
+
+/* One catalog entry publishes a transaction. This bounds its size, in which a
+ * hold costs its object, its keys and their conditions. */
+#define PUBLISH_BYTES_MAX (3u << 20)
+#define HOLD_BYTES        320u
+
+struct staging {
+	struct gw_change *ch;
+	struct gw_pending *pending;
+	const struct cl_catalog *after; /* the transaction's view to be */
+	struct cl_ddl *ddl;             /* against the stored catalog */
+	uint32_t txn;
+	struct cl_hold *holds; /* one for each claim */
+	uint32_t n;
+	struct cl_index
+	    *indexes; /* new ones on tables that the block has written */
+	uint32_t n_indexes;
+	bool moves;
+};
+
+bool
+gw_pending_takes(struct gw_change *ch, const struct gw_claims *claims)
+{
+	const struct gw_pending *p = ch->stmt->pending;
+
+	if (!gw_pending_active(ch->stmt))
+		return false;
+	if (!ch->apart || p->registering)
+		return claims->n || p->view->txn;
+	/* The change has no conflict, so any hold is the transaction's own. */
+	for (uint32_t i = 0; i < claims->n; i++)
+		if (cl_find(ch->stored, CL_HOLD, claims->items[i].after->id))
+			return true;
+	return false;
+}
+
+/* ---- what takes effect at once ---- */
+
+static void
+take_ids(struct staging *x, const struct cl_counter *to)
+{
+	const struct cl_counter *from =
+	    &cl_find(x->ch->stored, CL_COUNTER, 0)->u.counter;
+
+	ASSERT(to->next_member == from->next_member);
+	(void)cl_ddl_ids(x->ddl, to->next_id - from->next_id);
+	(void)cl_ddl_placement_ids(
+	    x->ddl, to->next_placement - from->next_placement);
+}
+
+/* Ids and placements are not transactional. A placement that goes with a
+ * dropped table goes when that is published. */
+static void
+pass_through(struct staging *x, const struct cl_propose *as)
+{
+	size_t n;
+	const struct cl_object **changed = cl_ddl_objects(x->ch->ddl, &n);
+
+	cl_ddl_in_turn(x->ddl);
+	for (uint32_t i = 0; i < as->n_conds; i++) {
+		enum cl_kind kind;
+		uint32_t id;
+
+		if (cl_object_key_read(as->conds[i].key, &kind, &id) &&
+		    kind < CL_ROLE && cl_find(x->ch->stored, kind, id))
+			cl_ddl_require(x->ddl, kind, id);
+	}
+	for (size_t i = 0; i < n; i++) {
+		const struct cl_object *o = changed[i];
+
+		if (o->kind >= CL_ROLE || o->deleted)
+			continue;
+		if (o->kind == CL_COUNTER)
+			take_ids(x, &o->u.counter);
+		else if (cl_find(x->ch->stored, o->kind, o->id))
+			cl_ddl_replace(x->ddl, o);
+		else
+			cl_ddl_create(x->ddl, o);
+		x->moves |= o->kind == CL_PLACEMENT &&
+			    cl_placement_moves(&o->u.placement);
+	}
+}
+
+/* ---- holds ---- */
+
+static struct str
+encoded(struct arena *a, const struct cl_object *o)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_object_encode(&b, o);
+	return buf_view(&b);
+}
+
+static bool
+keeps_checks(const struct cl_table *t, const struct cl_table *old)
+{
+	for (uint32_t i = 0; i < old->n_checks; i++) {
+		uint32_t k = 0;
+
+		while (k < t->n_checks && !str_eq(t->checks[k].condition.text,
+					      old->checks[i].condition.text))
+			k++;
+		if (k == t->n_checks)
+			return false;
+	}
+	return true;
+}
+
+/* Whether the table differs from its committed definition only by further
+ * constraints. Rows that are written meanwhile then suit both. */
+static bool
+only_stricter(
+    struct arena *a, const struct cl_hold *h, const struct cl_object *after)
+{
+	struct cl_object o = *after, old = {0};
+	struct cl_table *t = &o.u.table;
+	struct cl_column *columns;
+
+	if (after->deleted ||
+	    cl_object_decode(a, CL_TABLE, h->id, h->before, &old) ||
+	    t->n_columns != old.u.table.n_columns ||
+	    !keeps_checks(t, &old.u.table))
+		return false;
+	columns = NEW_N(a, struct cl_column, t->n_columns + 1);
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		columns[i] = t->columns[i];
+		if (!(old.u.table.columns[i].flags & CL_COL_NOT_NULL))
+			columns[i].flags &= ~CL_COL_NOT_NULL;
+	}
+	t->columns = columns;
+	t->checks = old.u.table.checks;
+	t->n_checks = old.u.table.n_checks;
+	t->version = old.u.table.version;
+	t->placement = old.u.table.placement;
+	t->goes_to = old.u.table.goes_to;
+	return str_eq(encoded(a, &o), h->before);
+}
+
+/* A table that is new and has only rows of the write set needs no backfill. On
+ * any table that the block has written, the gateway adds the entry rows, since
+ * the nodes cannot see the rows as the transaction has them. */
+static void
+plan_build(struct staging *x, struct cl_index *index)
+{
+	struct cl_hold table;
+
+	if (index->state != CL_INDEX_BUILDING)
+		return;
+	if (gw_pending_uses_rows(x->ch->stmt, index->table)) {
+		x->indexes[x->n_indexes++] = *index;
+		index->entries_supplied = cl_index_has_entries(index);
+	}
+	if (cl_hold_read(x->ch->own,
+		cl_find(x->ch->stored, CL_HOLD, index->table), &table) &&
+	    table.created && !table.loaded) {
+		index->state = CL_INDEX_PUBLIC;
+		index->version = 0;
+	}
+}
+
+static void
+make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
+{
+	const struct cl_object *after = c->after;
+	struct gw_change *ch = x->ch;
+	const struct cl_object *stored =
+	    cl_find(ch->stored, after->kind, after->id);
+	struct cl_object o = *after;
+
+	if (!cl_hold_read(ch->own, cl_find(ch->stored, CL_HOLD, o.id), h)) {
+		*h = (struct cl_hold){.id = o.id,
+		    .txn = x->txn,
+		    .kind = o.kind,
+		    .created = !stored,
+		    .exposed = !c->passive,
+		    .passive = c->passive,
+		    .loaded = !stored && o.unnamed};
+		if (stored && o.kind == CL_TABLE)
+			h->before = encoded(ch->own, stored);
+		if (!stored && o.kind == CL_INDEX)
+			plan_build(x, &o.u.index);
+	}
+	ASSERT(h->txn == x->txn && h->kind == o.kind);
+	/* ROLLBACK TO may have raised the version since the hold began. */
+	if (h->passive && !c->passive && !mutate("hold_stays_passive")) {
+		h->before = encoded(ch->own, stored);
+		h->passive = false;
+	}
+	h->dropped = o.deleted;
+	h->after = o.deleted ? STR_NONE : encoded(ch->own, &o);
+	gw_hold_note(ch->own, x->after, &o, h);
+}
+
+/* Whether other sessions may use the object as the change leaves it. */
+static bool
+is_harmless(
+    struct staging *x, const struct cl_hold *h, const struct cl_object *after)
+{
+	if (h->kind == CL_TABLE)
+		return !h->created && only_stricter(x->ch->own, h, after);
+	return !h->dropped && (h->kind == CL_INDEX || h->kind == CL_FOREIGN);
+}
+
+/* Whether it is, or belongs to, a table that the transaction creates. */
+static bool
+is_private(const struct staging *x, const struct cl_object *o)
+{
+	const struct cl_object *table;
+
+	if (o->deleted || (o->kind != CL_TABLE && o->kind != CL_INDEX))
+		return false;
+	table = cl_find(x->ch->stored, CL_TABLE,
+	    o->kind == CL_TABLE ? o->id : o->u.index.table);
+	return !table || table->unnamed;
+}
+
+/* An online change is exposed as a whole or not at all. */
+static void
+make_holds(struct staging *x, const struct gw_claims *claims)
+{
+	bool online = x->ch->online && !x->pending->block;
+
+	for (uint32_t i = 0; i < x->n; i++) {
+		const struct cl_object *o = claims->items[i].after;
+		struct cl_hold *h = &x->holds[i];
+
+		make_hold(x, &claims->items[i], h);
+		if (is_private(x, o))
+			h->exposed = false;
+		else
+			online = online && h->exposed && is_harmless(x, h, o);
+	}
+	for (uint32_t i = 0; i < x->n; i++)
+		x->holds[i].exposed &= online;
+}
+
+static struct err *
+check_size(const struct staging *x)
+{
+	const struct cl_object *o;
+	size_t bytes = 0, at = 0;
+	struct cl_hold h;
+
+	for (uint32_t i = 0; i < x->n; i++)
+		bytes += HOLD_BYTES + x->holds[i].after.len;
+	while ((o = cl_each(x->ch->stored, CL_HOLD, &at)))
+		if (cl_hold_read(x->ch->own, o, &h) && h.txn == x->txn)
+			bytes += HOLD_BYTES + (h.after.len > h.before.len
+						      ? h.after.len
+						      : h.before.len);
+	if (bytes <= PUBLISH_BYTES_MAX)
+		return NULL;
+	return err_hint(ERR(x->ch->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			    "too many schema changes in one transaction"),
+	    "Split it into several transactions.");
+}
+
+/* ---- the change ---- */
+
+static struct err *
+find_record(struct staging *x)
+{
+	struct gw_pending *p = x->pending;
+	struct cl_pending record = {.database = p->database}, announced;
+	struct cl_object o;
+
+	x->txn = p->view->txn;
+	if (x->txn)
+		return cl_find(x->ch->stored, CL_PENDING, x->txn)
+			   ? NULL
+			   : gw_pending_lost(x->ch->arena);
+	/* gw_pending_announce may have stored it. */
+	if (cl_pending_find(x->ch->stored, p->outcome, &announced)) {
+		x->txn = announced.id;
+		return NULL;
+	}
+	x->txn = record.id = cl_ddl_ids(x->ddl, 1);
+	memcpy(record.outcome, p->outcome, sizeof record.outcome);
+	o = cl_pending_object(x->ch->own, &record);
+	cl_ddl_create(x->ddl, &o);
+	return NULL;
+}
+
+static void
+remember(struct staging *x)
+{
+	struct gw_pending *p = x->pending;
+
+	if (!p->undo_arena)
+		p->undo_arena = arena_new(p->arena, "schema undo");
+	for (uint32_t i = 0; i < x->n; i++) {
+		const struct cl_object *old =
+		    cl_find(x->ch->stored, CL_HOLD, x->holds[i].id);
+
+		p->undo = arena_more(p->undo_arena, p->undo, p->n_undo,
+		    &p->undo_cap, sizeof *p->undo);
+		p->undo[p->n_undo++] = (struct gw_undo){x->holds[i].id,
+		    old ? arena_str(p->undo_arena, old->u.record.body)
+			: STR_NONE};
+	}
+	p->view->txn = x->txn;
+	p->moved |= x->moves;
+	if (p->block)
+		gw_pending_follow(p, x->ch->stored, cl_ddl_outcome(x->ddl));
+}
+
+/* Whatever became of the proposal, the transaction will not commit. */
+static struct err *
+unanswered(struct gw_change *ch)
+{
+	ch->stmt->pending->doomed = true;
+	return gw_stmt_unreached(ch->stmt, ch->arena,
+	    "The catalog leader did not confirm the change.");
+}
+
+static struct err *
+propose(struct staging *x, bool *again)
+{
+	struct gw_change *ch = x->ch;
+	struct err *e;
+
+	x->pending->proposed = true;
+	e = gw_change_propose(ch, x->ddl, again);
+	if (err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
+		return unanswered(ch);
+	if (e || *again)
+		return e;
+	remember(x);
+	ch->stmt->remains = true;
+	if (ch->unseen)
+		return unanswered(ch);
+	for (uint32_t i = 0; i < x->n_indexes; i++) {
+		const struct cl_index *index = &x->indexes[i];
+
+		if (cl_index_has_entries(index))
+			TRY(gw_await_old_writes(
+			    ch->stmt, ch->arena, index->table));
+		TRY(gw_pending_index_fill(ch->stmt, ch->arena, index->id));
+	}
+	return NULL;
+}
+
+struct err *
+gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
+    const struct gw_claims *claims, bool *again)
+{
+	struct gw_pending *p = ch->stmt->pending;
+	struct staging x = {.ch = ch,
+	    .pending = p,
+	    .after = cl_ddl_outcome(ch->ddl),
+	    .ddl = cl_ddl_new(ch->own, ch->stored),
+	    .holds = NEW_N(ch->own, struct cl_hold, claims->n + 1),
+	    .n = claims->n,
+	    .indexes = NEW_N(ch->own, struct cl_index, claims->n + 1)};
+
+	if (p->doomed)
+		return gw_pending_lost(ch->arena);
+	TRY(gw_pending_identify(
+	    p, ch->stmt, ch->arena, gw_rowlocks_of(ch->stmt), p->outcome));
+	pass_through(&x, as);
+	TRY(find_record(&x));
+	make_holds(&x, claims);
+	TRY(check_size(&x));
+	for (uint32_t i = 0; i < x.n; i++)
+		gw_hold_store(x.ddl, ch->own, &x.holds[i], false);
+	return propose(&x, again);
+}

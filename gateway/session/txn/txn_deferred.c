@@ -1,0 +1,134 @@
+#include "gateway/session/txn/txn_deferred.h"
+
+#include "cluster/oid.h"
+#include "gateway/session/identity.h"
+#include "gateway/session/txn/txn_nested.h"
+
+struct sql_deferred *
+gw_deferred_of(struct gw_session *s)
+{
+	if (s->txn == GW_TXN_IDLE)
+		return NULL;
+	if (!s->deferred)
+		s->deferred =
+		    sql_deferred_new(s->txn_arena, &s->w->conf->spill);
+	sql_deferred_restrict(
+	    s->deferred, gw_identity_context(s) & GW_RESTRICTED);
+	return s->deferred;
+}
+
+struct err *
+gw_deferred_check(
+    struct gw_session *s, struct gw_portal *p, uint32_t constraint)
+{
+	struct sql_deferred_reader r;
+	struct sql_deferred_check first;
+	struct gw_snapshot *own = p->stmt.snapshot;
+	struct err *e;
+
+	if (!sql_deferred_mark(s->deferred))
+		return NULL;
+	/* A source would count as the transaction's first query. */
+	sql_deferred_read(&r, p->arena, s->deferred);
+	if (!sql_deferred_next(&r, &first))
+		return NULL;
+	/* The checks compare the newest rows with the block's snapshot. */
+	p->stmt.snapshot = s->snapshot;
+	e = sql_deferred_run(s->deferred, p->arena, &p->env,
+	    gw_txn_source(s, p, true), constraint);
+	p->stmt.snapshot = own;
+	return e;
+}
+
+/* ---- schema changes ---- */
+
+static struct err *
+check_table(struct gw_portal *p, uint32_t id, const char *verb)
+{
+	const struct cl_table *t = cl_catalog_table(p->env.catalog, id);
+
+	if (t && gw_nested_uses_table(p, id))
+		return ERR(p->arena, ERRCODE_OBJECT_IN_USE,
+		    "cannot %s \"%.*s\" because it is being used by active "
+		    "queries in this session",
+		    verb, STR_FMT(t->name));
+	if (!t || !sql_deferred_mark(p->session->deferred) ||
+	    !sql_deferred_pending(
+		p->arena, p->session->deferred, cl_table_oid(t)))
+		return NULL;
+	return ERR(p->arena, ERRCODE_OBJECT_IN_USE,
+	    "cannot %s \"%.*s\" because it has pending trigger events", verb,
+	    STR_FMT(t->name));
+}
+
+/* A name that means nothing is for the command to report. */
+static struct err *
+check_names(struct gw_portal *p, const struct sql_name *names, uint32_t n,
+    const char *verb)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_object *o;
+
+		if (!sql_find_relation(p->arena, &p->env, &names[i], &o))
+			TRY(check_table(p,
+			    o->kind == CL_INDEX ? o->u.index.table : o->id,
+			    verb));
+	}
+	return NULL;
+}
+
+/* Dropping a foreign key would also drop the parent's open checks. */
+static struct err *
+check_alter(struct gw_portal *p, const struct sql_alter_table *at)
+{
+	const struct cl_object *t, *f;
+
+	if (sql_find_relation(p->arena, &p->env, &at->table, &t))
+		return NULL;
+	TRY(check_table(p, t->id, "ALTER TABLE"));
+	for (uint32_t i = 0; i < at->n_cmds; i++) {
+		if (at->cmds[i].kind != SQL_ALTER_DROP_CONSTRAINT)
+			continue;
+		f = cl_find_name(
+		    p->env.catalog, CL_FOREIGN, t->id, str_c(at->cmds[i].name));
+		if (f)
+			TRY(check_table(p, f->u.foreign.parent, "ALTER TABLE"));
+	}
+	return NULL;
+}
+
+struct err *
+gw_deferred_allow(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+	const struct sql_drop *d = &stmt->u.drop;
+
+	if (!sql_deferred_mark(s->deferred) && !p->outer)
+		return NULL;
+	switch (stmt->kind) {
+	case SQL_STMT_ALTER_TABLE:
+		return check_alter(p, &stmt->u.alter_table);
+	case SQL_STMT_CREATE_INDEX:
+		return check_names(
+		    p, &stmt->u.create_index->table, 1, "CREATE INDEX");
+	case SQL_STMT_TRUNCATE:
+		return check_names(p, stmt->u.truncate.tables.items,
+		    stmt->u.truncate.tables.n, "TRUNCATE");
+	case SQL_STMT_REFRESH:
+		return check_names(p, &stmt->u.refresh.view, 1, sql_tag(stmt));
+	case SQL_STMT_DROP:
+		if (d->object != SQL_OBJ_TABLE && d->object != SQL_OBJ_INDEX &&
+		    d->object != SQL_OBJ_MATERIALIZED_VIEW)
+			return NULL;
+		return check_names(
+		    p, d->names.items, d->names.n, sql_tag(stmt));
+	default:
+		return NULL;
+	}
+}
+
+struct err *
+gw_deferred_allow_drop(struct gw_portal *p, const struct cl_table *t)
+{
+	return check_table(p, t->id, "DROP TABLE");
+}

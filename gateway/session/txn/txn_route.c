@@ -1,0 +1,110 @@
+#include "gateway/session/txn/txn_route.h"
+
+#include "cluster/oid.h"
+#include "cluster/pending.h"
+#include "gateway/session/txn/txn_snapshot.h"
+#include "sql/partition/tree.h"
+
+/* Sets *out to the default partition of `parent`, or to NULL. */
+static struct err *
+find_default(const struct sql_env *env, struct arena *a,
+    const struct cl_table *parent, const struct cl_table **out)
+{
+	struct sql_part_node *level;
+
+	TRY(sql_part_load_level(a, env, parent, parent, NULL, &level));
+	*out = level->n_bounded < level->n_children
+		   ? level->children[level->n_bounded]->table
+		   : NULL;
+	return NULL;
+}
+
+/* A transaction whose snapshot is older than the DETACH keeps the partition.
+ * So does a table with a default partition, which will take the same rows. */
+static struct err *
+check_detach(
+    const struct sql_env *env, struct arena *a, const struct cl_table *t)
+{
+	const struct gw_session *s = env->ex->arg;
+	const struct cl_object *o = cl_find(env->catalog, CL_HOLD, t->id),
+			       *after;
+	const struct cl_table *parent = sql_part_parent(env->catalog, t), *rest;
+	struct cl_hold h;
+
+	if (!cl_hold_read(a, o, &h) || !h.passive ||
+	    (s->snapshot && s->snapshot->kept.stamp &&
+		s->snapshot->kept.stamp < o->stamp))
+		return NULL;
+	after = cl_hold_image(a, env->catalog, &h, h.after);
+	if (!after || after->u.table.partitioning.parent)
+		return NULL;
+	TRY(find_default(env, a, parent, &rest));
+	if (rest)
+		return NULL;
+	return err_detail(ERR(a, ERRCODE_CHECK_VIOLATION,
+			      "no partition of relation \"%.*s\" found for row",
+			      STR_FMT(parent->name)),
+	    "Partition \"%.*s\" is being detached.", STR_FMT(t->name));
+}
+
+/* Whether t is held passively, and no table above it is held against writers.
+ * Otherwise PostgreSQL would wait before it routes any row. */
+static bool
+is_held_passively(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	struct cl_hold h;
+
+	if (!cl_find(c, CL_HOLD, t->id))
+		return false;
+	for (; t; t = sql_part_parent(c, t))
+		if (cl_hold_read(a, cl_find(c, CL_HOLD, t->id), &h) &&
+		    !h.passive)
+			return false;
+	return true;
+}
+
+/* By the partitions that the statement began with, the rows of a new one belong
+ * to the default partition, which no longer takes them. */
+static struct err *
+check_attach(const struct sql_env *env, struct arena *a,
+    const struct cl_catalog *before, const struct cl_table *t)
+{
+	const struct cl_object *was =
+	    cl_relation_by_oid(before, cl_table_oid(t));
+	const struct cl_table *parent = sql_part_parent(before, t), *rest;
+	struct sql_env then = *env;
+
+	if ((was &&
+		was->u.table.partitioning.parent == t->partitioning.parent) ||
+	    !parent || !is_held_passively(a, before, parent))
+		return NULL;
+	then.catalog = before;
+	TRY(find_default(&then, a, parent, &rest));
+	if (!rest)
+		return NULL;
+	return err_detail(
+	    ERR(a, ERRCODE_CHECK_VIOLATION,
+		"new row for relation \"%.*s\" violates partition constraint",
+		STR_FMT(rest->name)),
+	    "Partition \"%.*s\" was attached while the statement waited.",
+	    STR_FMT(t->name));
+}
+
+struct err *
+gw_txn_may_route(const struct sql_env *env, struct arena *a,
+    const struct cl_table *root, const struct cl_table *leaf)
+{
+	const struct gw_session *s = env->ex->arg;
+	const struct gw_portal *p = s->nesting.portal;
+
+	if (!cl_pending_any(env->catalog) && !(p && p->before_wait))
+		return NULL;
+	for (const struct cl_table *t = leaf; t && t->id != root->id;
+	     t = sql_part_parent(env->catalog, t)) {
+		TRY(check_detach(env, a, t));
+		if (p && p->before_wait)
+			TRY(check_attach(env, a, p->before_wait, t));
+	}
+	return NULL;
+}

@@ -1,0 +1,178 @@
+#include "gateway/session/txn/txn_schema.h"
+
+#include "base/mutate.h"
+#include "cluster/pending.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/worker/view.h"
+#include "sql/partition/tree.h"
+
+bool
+gw_txn_changes_cluster(const struct sql_stmt *stmt)
+{
+	return stmt->kind == SQL_STMT_ALTER_CLUSTER ||
+	       stmt->kind == SQL_STMT_ALTER_NODE;
+}
+
+bool
+gw_txn_needs_block(const struct sql_stmt *stmt)
+{
+	switch (stmt->kind) {
+	case SQL_STMT_CREATE_TABLE:
+		return stmt->u.create_table->as ||
+		       stmt->u.create_table->partition_by ||
+		       stmt->u.create_table->partition_of;
+	case SQL_STMT_ALTER_TABLE:
+		return stmt->u.alter_table.cmds[0].kind == SQL_ALTER_ATTACH;
+	case SQL_STMT_CREATE_SCHEMA:
+		return stmt->u.create_schema.n_elements > 0;
+	case SQL_STMT_REFRESH:
+	case SQL_STMT_ALTER_TYPE:
+	case SQL_STMT_ALTER_SEQUENCE:
+		return true;
+	default:
+		return false;
+	}
+}
+
+static enum gw_ddl_manner
+manner_of_commands(const struct sql_alter_cmd *cmds, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		switch (cmds[i].kind) {
+		case SQL_ALTER_VALIDATE:
+		case SQL_ALTER_SET_OPTIONS:
+		case SQL_ALTER_RESET_OPTIONS:
+		case SQL_ALTER_STATISTICS:
+		case SQL_ALTER_COLUMN_SET:
+		case SQL_ALTER_COLUMN_RESET:
+		case SQL_ALTER_CLUSTER_ON:
+		case SQL_ALTER_ATTACH:
+			break;
+		case SQL_ALTER_DETACH:
+			return cmds[i].partition->concurrently
+				   ? GW_DDL_CONCURRENT
+				   : GW_DDL_EXCLUSIVE;
+		default:
+			return GW_DDL_EXCLUSIVE;
+		}
+	return GW_DDL_PASSIVE;
+}
+
+enum gw_ddl_manner
+gw_txn_ddl_manner(const struct sql_stmt *stmt)
+{
+	bool concurrently = false;
+
+	switch (stmt->kind) {
+	case SQL_STMT_GRANT:
+		return GW_DDL_UNLOCKED;
+	case SQL_STMT_COMMENT:
+		return GW_DDL_PASSIVE;
+	case SQL_STMT_RENAME:
+		return stmt->u.rename.object == SQL_OBJ_INDEX
+			   ? GW_DDL_UNLOCKED
+			   : GW_DDL_EXCLUSIVE;
+	case SQL_STMT_ALTER_TABLE:
+		return manner_of_commands(
+		    stmt->u.alter_table.cmds, stmt->u.alter_table.n_cmds);
+	case SQL_STMT_CREATE_INDEX:
+		concurrently = stmt->u.create_index->concurrently;
+		break;
+	case SQL_STMT_DROP:
+		concurrently = stmt->u.drop.concurrently;
+		break;
+	case SQL_STMT_REINDEX:
+		concurrently =
+		    sql_option_find(&stmt->u.reindex.options, "concurrently");
+		break;
+	default:
+		break;
+	}
+	return concurrently ? GW_DDL_CONCURRENT : GW_DDL_EXCLUSIVE;
+}
+
+/* Open cursors read their remaining rows while their tables are unchanged. The
+ * statement may refer to columns that the block has brought to an open table,
+ * so these become schema changes of the block. */
+struct err *
+gw_txn_schema_begin(struct gw_session *s, struct gw_portal *p)
+{
+	struct gw_txn_columns *c = &s->columns;
+
+	TRY(gw_session_keep_rows(s, p, true));
+	if (c->recorded == c->n)
+		return NULL;
+	TRY(gw_pending_register(
+	    &p->stmt, p->arena, c->items + c->recorded, c->n - c->recorded));
+	gw_txn_columns_recorded(s, c->n);
+	return NULL;
+}
+
+void
+gw_txn_schema_end(struct gw_session *s, struct gw_portal *p)
+{
+	struct err *e;
+
+	if (s->txn == GW_TXN_IDLE || s->implicit || s->txn_stays ||
+	    !(gw_txn_changes_cluster(p->st->stmt) ||
+		gw_pending_has_moved(s->pending)))
+		return;
+	s->txn_stays = true;
+	e = ERR(p->arena, ERRCODE_SUCCESSFUL_COMPLETION,
+	    "%s is not part of the transaction", sql_tag(p->st->stmt));
+	err_detail(e, "Changes to table placement and to the cluster take "
+		      "effect immediately.");
+	e->severity = ERR_NOTICE;
+	gw_session_notice(s, e);
+}
+
+struct gw_schema_mark
+gw_txn_schema_mark(const struct gw_session *s)
+{
+	return (struct gw_schema_mark){
+	    gw_pending_mark(s->pending), s->columns.recorded};
+}
+
+struct err *
+gw_txn_schema_cut(
+    struct gw_session *s, struct arena *a, struct gw_schema_mark m)
+{
+	gw_txn_columns_recorded(s, m.columns);
+	return gw_pending_cut(s->pending, a, m.changes);
+}
+
+/* The commit also depends on the versions of the table's parents. */
+static struct err *
+register_copy(struct gw_portal *p, uint32_t table, bool *waited)
+{
+	const struct cl_foreign *f;
+	size_t at = 0;
+
+	while ((f = cl_foreign_of(p->env.catalog, table, &at)))
+		TRY(gw_table_register_writer(
+		    &p->stmt, p->arena, f->parent, waited));
+	return gw_table_register_writer(&p->stmt, p->arena, table, waited);
+}
+
+struct err *
+gw_txn_schema_copy(struct gw_portal *p, bool *waited)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+	const struct cl_table **all;
+	const struct cl_object *o;
+	uint32_t n;
+
+	if (stmt->kind != SQL_STMT_COPY || !stmt->u.copy.from ||
+	    sql_find_relation(p->arena, &p->env, &stmt->u.copy.table, &o) ||
+	    o->kind != CL_TABLE)
+		return NULL;
+	all = sql_part_tables(p->arena, p->env.catalog, &o->u.table, &n);
+	for (uint32_t i = 0; i < n; i++)
+		if (!all[i]->partitioning.strategy)
+			TRY(gw_view_may_write(&p->stmt, p->arena, all[i]));
+	for (uint32_t i = 0; i < n; i++)
+		if (!all[i]->partitioning.strategy &&
+		    !mutate("copy_unregistered"))
+			TRY(register_copy(p, all[i]->id, waited));
+	return NULL;
+}

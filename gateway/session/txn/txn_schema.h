@@ -1,0 +1,31 @@
+/* Schema changes as a part of a session's transaction
+ * (gateway/schema/pending.h).
+ */
+#ifndef GATEWAY_SESSION_TXN_TXN_SCHEMA_H
+#define GATEWAY_SESSION_TXN_TXN_SCHEMA_H
+
+#include "gateway/session/session_int.h"
+
+/* Whether the statement takes effect at once even in a block. */
+bool gw_txn_changes_cluster(const struct sql_stmt *stmt);
+/* Whether it makes several changes, and so needs a block even if it is alone.
+ */
+bool gw_txn_needs_block(const struct sql_stmt *stmt);
+/* A statement that changes definitions begins in a block. */
+struct err *gw_txn_schema_begin(struct gw_session *s, struct gw_portal *p);
+/* Whether the block has changed something that ROLLBACK does not undo. */
+void gw_txn_schema_end(struct gw_session *s, struct gw_portal *p);
+
+struct gw_schema_mark gw_txn_schema_mark(const struct gw_session *s);
+/* After an error the block can only be rolled back. */
+struct err *gw_txn_schema_cut(
+    struct gw_session *s, struct arena *a, struct gw_schema_mark m);
+
+/* For COPY FROM: fails as gw_view_may_write does if its table is held, and
+ * calls gw_table_register_writer otherwise. */
+struct err *gw_txn_schema_copy(struct gw_portal *p, bool *waited);
+
+/* Follows from the table lock that PostgreSQL takes for the statement. */
+enum gw_ddl_manner gw_txn_ddl_manner(const struct sql_stmt *stmt);
+
+#endif

@@ -1,0 +1,173 @@
+#include "gateway/session/txn/txn_snapshot.h"
+
+#include "gateway/schema/locked_read.h"
+#include "gateway/schema/pending_read.h"
+#include "gateway/session/txn/past_access.h"
+#include "gateway/session/txn/txn_nested.h"
+#include "sql/constraint/vanished.h"
+
+#define RESTARTS_MAX 8u
+
+/* Other utilities check constraints or copy tables, which takes the newest
+ * rows. */
+static bool
+is_query(const struct gw_portal *p)
+{
+	const struct sql_stmt *st = p->st->stmt;
+
+	return !p->plan->prepared->utility ||
+	       (st->kind == SQL_STMT_CREATE_TABLE && st->u.create_table->as);
+}
+
+/* Whether running it a second time cannot be noticed. */
+static bool
+may_restart(const struct gw_session *s, const struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+	enum sql_stmt_kind kind = p->st->stmt->kind;
+
+	if (!p->restartable || p->restarts || pr->calls_volatile)
+		return false;
+	if (!pr->writes)
+		return kind == SQL_STMT_SELECT;
+	return (kind == SQL_STMT_UPDATE || kind == SQL_STMT_DELETE) &&
+	       !pr->returns_rows && !pr->indivisible &&
+	       gw_settings_derived(s->settings)->statement_atomicity;
+}
+
+/* A stamp far ahead would keep the session from writing to other groups. */
+static void
+forget_future(struct gw_session *s)
+{
+	cl_stamp now =
+	    gw_clock_now(gw_peers_clock(s->w->peers), world_mono_us(s->world));
+
+	if (s->ops.seen > now + CL_STAMP_OF_MS(CL_MAX_CLOCK_SKEW_MS))
+		s->ops.seen = 0;
+}
+
+static struct err *
+begin_block(struct gw_session *s, struct gw_portal *p)
+{
+	struct gw_snapshot *snap = gw_snapshot_new(s->txn_arena, s->w);
+	struct err *e = gw_snapshot_take(snap, &p->stmt, p->arena, 0);
+	struct cl_catalog *catalog;
+
+	if (e) {
+		gw_snapshot_unref(snap);
+		return e;
+	}
+	snap->lasting = true;
+	catalog = cl_catalog_ref(gw_catalog_now(s->w->catalog));
+	cl_catalog_keep(catalog, snap->arena);
+	snap->catalog = catalog;
+	s->snapshot = snap;
+	return NULL;
+}
+
+struct err *
+gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
+{
+	const struct gw_portal *caller = gw_nested_reads_as(s, p);
+
+	ASSERT(!p->snapshot);
+	if (!s->snapshot && !gw_snapshots_possible(s->w))
+		return NULL;
+	if (caller && caller->snapshot) {
+		p->snapshot = gw_snapshot_ref(caller->snapshot);
+		p->stmt.snapshot = p->snapshot;
+		p->stmt.consistency = caller->stmt.consistency;
+		return NULL;
+	}
+	if (!s->snapshot && s->overlay &&
+	    gw_settings_derived(s->settings)->serializable)
+		TRY(begin_block(s, p));
+	if (s->snapshot) {
+		p->stmt.snapshot = p->snapshot = gw_snapshot_ref(s->snapshot);
+		if (p->stmt.consistency == CL_ONE)
+			p->stmt.consistency = CL_QUORUM;
+		return NULL;
+	}
+	if (p->stmt.consistency == CL_ONE)
+		return NULL;
+	p->stmt.snapshot = p->snapshot = gw_snapshot_new(p->arena, s->w);
+	p->snapshot->lazy = may_restart(s, p);
+	p->snapshot->uncapped = p->restarts > 1;
+	/* A cursor shows the rows as of DECLARE. */
+	return p->st->for_cursor
+		   ? gw_snapshot_take(p->snapshot, &p->stmt, p->arena, 0)
+		   : NULL;
+}
+
+struct err *
+gw_txn_snapshot_check(struct gw_portal *p, const struct sql_prepared *query)
+{
+	TRY(gw_locked_read_note(&p->stmt, p->arena, query));
+	TRY(gw_txn_snapshot_partitions(p, query));
+	return p->snapshot && p->snapshot->past ? gw_past_access_check(p, query)
+						: NULL;
+}
+
+struct err *
+gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
+{
+	if (s->txn == GW_TXN_IDLE)
+		forget_future(s);
+	if (p->snapshot && p->snapshot->past)
+		return gw_txn_snapshot_check(p, p->plan->prepared);
+	gw_snapshot_unref(p->snapshot);
+	p->stmt.snapshot = p->snapshot = NULL;
+	if (!is_query(p))
+		return NULL;
+	TRY(gw_pending_before_read(&p->stmt, p->arena, p->plan->prepared));
+	TRY(gw_txn_snapshot_query(s, p));
+	return gw_txn_snapshot_check(p, p->plan->prepared);
+}
+
+struct err *
+gw_txn_snapshot_seal(struct gw_portal *p, struct arena *a)
+{
+	return gw_snapshot_seal(&p->stmt, a);
+}
+
+struct err *
+gw_txn_snapshot_error(struct gw_portal *p, struct err *e)
+{
+	const struct gw_session *s = p->session;
+
+	/* A snapshot that it shares is renewed by the calling statement. In a
+	 * transaction block, a row that has left its partition is an error, as
+	 * in PostgreSQL. */
+	if (sql_is_vanished(e) &&
+	    (!sql_is_moved(e) || s->txn == GW_TXN_IDLE || s->implicit))
+		p->stmt.again = !p->snapshot || (!p->snapshot->lasting &&
+						    p->snapshot->refs == 1);
+	if (!p->snapshot || !p->snapshot->lasting || !p->stmt.stale ||
+	    !err_is(e, ERRCODE_SERIALIZATION_FAILURE) ||
+	    p->plan->prepared->writes ||
+	    (s->overlay && gw_overlay_bytes(s->overlay)))
+		return e;
+	return err_hint(
+	    err_detail(
+		ERR(p->arena, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
+		"Another session changed the table while the query was open."),
+	    "Retry the transaction. LOCK TABLE makes schema changes wait.");
+}
+
+bool
+gw_txn_snapshot_again(struct gw_portal *p)
+{
+	const struct gw_snapshot *snap = p->snapshot;
+
+	if (!snap || !snap->outdated || snap->lasting || snap->past ||
+	    p->stmt.applied || p->spent || p->plan->prepared->utility ||
+	    p->restarts == RESTARTS_MAX)
+		return false;
+	/* It is the calling statement's, which is restarted instead. */
+	if (snap->refs > 1)
+		return false;
+	/* The rows of an open snapshot are still in the session's buffer. */
+	if (p->sent && !snap->open)
+		return false;
+	return !p->restarts++ || gw_stmt_backoff(&p->stmt, p->restarts);
+}

@@ -1,0 +1,25 @@
+/* Snapshots that the client chooses: AS OF SYSTEM TIME, pg_export_snapshot()
+ * and SET TRANSACTION SNAPSHOT (doc/manual/time-travel.md). */
+#ifndef GATEWAY_SESSION_TXN_TXN_TRAVEL_H
+#define GATEWAY_SESSION_TXN_TXN_TRAVEL_H
+
+#include "gateway/session/session_int.h"
+
+/* For a portal that is being opened and has its environment: if its statement
+ * has AS OF SYSTEM TIME, sets p->snapshot, and yields. */
+struct err *gw_travel_open(struct gw_session *s, struct gw_portal *p);
+/* Where a query with that clause reads. It bypasses the block's writes. */
+struct sql_source *gw_travel_source(struct gw_session *s, struct gw_portal *p);
+/* After BEGIN or SET TRANSACTION has set its modes: gives the block the
+ * snapshot of that statement's AS OF SYSTEM TIME, if it has the clause. */
+struct err *gw_travel_block(struct gw_session *s, struct gw_portal *p);
+/* Whether the block, or the running statement, is AS OF SYSTEM TIME. */
+bool gw_travel_active(const struct gw_session *s);
+
+/* pg_export_snapshot(). May yield. */
+struct err *gw_travel_export(
+    struct gw_session *s, struct arena *a, struct str *id);
+/* SET TRANSACTION SNAPSHOT. Yields. */
+struct err *gw_travel_import(struct gw_session *s, struct gw_portal *p);
+
+#endif

@@ -1,0 +1,88 @@
+/* The parameters that a session starts with. */
+#include "gateway/settings/settings_login.h"
+
+#include "base/conf.h"
+#include "base/tls.h"
+#include "cluster/options.h"
+#include "gateway/auth/auth.h"
+#include "gateway/schema/ddl_settings.h"
+#include "gateway/session/identity.h"
+#include "gateway/session/session_int.h"
+#include "gateway/settings/settings_identity.h"
+#include "gateway/settings/settings_info.h"
+#include "gateway/stats/timing.h"
+
+static void
+preset_authentication(struct gw_session *s, struct arena *a)
+{
+	const struct gw_auth_conf *c = gw_auth_conf(s->w->auth);
+	uint32_t seconds = (uint32_t)((c->timeout_us + 999999) / 1000000);
+
+	gw_setting_preset(s->settings, "max_connections",
+	    arena_printf(a, "%u", c->connections_max));
+	gw_setting_preset(s->settings, "superuser_reserved_connections",
+	    arena_printf(a, "%u", c->reserved));
+	gw_setting_preset(s->settings, "authentication_timeout",
+	    seconds % 60 ? arena_printf(a, "%us", seconds)
+			 : arena_printf(a, "%umin", seconds / 60));
+	gw_setting_preset(s->settings, "hba_file", c->hba_file);
+	gw_setting_preset(s->settings, "ident_file", c->ident_file);
+	gw_setting_preset(
+	    s->settings, "log_connections", c->log_connections ? "on" : "off");
+	gw_setting_preset(
+	    s->settings, "ssl", tls_process()->clients ? "on" : "off");
+}
+
+static void
+apply_presets(struct gw_session *s, struct arena *a)
+{
+	const struct gw_worker *w = s->w;
+	const char *port = strrchr(stream_own_addr(s->stream), ':');
+	int64_t number;
+
+	if (w->settings)
+		gw_setting_preset(s->settings, "listen_addresses",
+		    conf_text(w->settings, "listen"));
+	preset_authentication(s, a);
+	if (port && str_i64(str_c(port + 1), &number))
+		gw_setting_preset(s->settings, "port", port + 1);
+}
+
+/* A stored value can have become invalid, such as a time zone that this host
+ * lacks. That must not lock the role out. */
+static void
+apply_defaults(struct gw_session *s, struct arena *a,
+    struct gw_defaults_key key, const char *source)
+{
+	struct str list = gw_defaults_of(a, gw_worker_catalog(s->w), key);
+	struct str name, value;
+
+	gw_settings_source(s->settings, source);
+	while (cl_options_next(&list, &name, &value)) {
+		struct err *e = gw_setting_set(s->settings, a,
+		    arena_cstr(a, name), arena_cstr(a, value), GW_SET_DEFAULT);
+
+		if (e)
+			gw_session_warn(s, a, e->sqlstate, e->message);
+	}
+}
+
+void
+gw_settings_login(struct gw_session *s)
+{
+	struct arena *a = arena_new(s->arena, "stored settings");
+	uint32_t login = s->role;
+
+	gw_identity_start(s);
+	apply_presets(s, a);
+	gw_settings_trust(s->settings, true);
+	gw_timing_login(s, a);
+	apply_defaults(
+	    s, a, (struct gw_defaults_key){s->database, 0}, "database");
+	apply_defaults(s, a, (struct gw_defaults_key){0, login}, "user");
+	apply_defaults(s, a, (struct gw_defaults_key){s->database, login},
+	    "database user");
+	gw_settings_trust(s->settings, false);
+	gw_settings_source(s->settings, "client");
+	arena_free(a);
+}

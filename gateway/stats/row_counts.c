@@ -1,0 +1,97 @@
+#include "gateway/stats/row_counts.h"
+
+#include "gateway/session/session_int.h"
+#include "gateway/stats/activity.h"
+
+#define AWAITED_MAX 8u
+#define AWAIT_US    2000000u /* for all tables of a statement */
+
+struct gw_counts_cache {
+	struct arena *arena;
+	uint64_t statement;
+	uint64_t until_us;
+	struct map *counts; /* by id; NULL: to be fetched */
+	uint32_t awaited[AWAITED_MAX], n_awaited;
+};
+
+void
+gw_counts_forget(struct gw_counts_cache **cache)
+{
+	if (*cache)
+		arena_free((*cache)->arena);
+	*cache = NULL;
+}
+
+static struct gw_counts_cache *
+cache_of(struct gw_session *s)
+{
+	struct gw_counts_cache **cache = gw_activity_counts(s);
+	struct arena *a;
+
+	if (*cache && (*cache)->statement == s->statements_run)
+		return *cache;
+	gw_counts_forget(cache);
+	a = arena_new(s->arena, "row counts");
+	*cache = NEW(a, struct gw_counts_cache);
+	(*cache)->arena = a;
+	(*cache)->statement = s->statements_run;
+	(*cache)->until_us = world_mono_us(s->world) + AWAIT_US;
+	return *cache;
+}
+
+struct gw_table_count
+gw_counts_of(struct gw_session *s, uint32_t id)
+{
+	struct gw_counts_cache *c = cache_of(s);
+	struct gw_table_count *counts;
+	const struct gw_table_count *found;
+	uint32_t n, missing;
+
+	if (!c->counts) {
+		c->counts = map_new(c->arena);
+		/* It fails only for a cancel, which ends the statement. */
+		if (gw_counts(s->stmt, c->arena, &counts, &n, &missing))
+			n = 0;
+		for (uint32_t i = 0; i < n; i++)
+			map_put(
+			    c->counts, MAP_KEY(&counts[i].table), &counts[i]);
+	}
+	found = map_get(c->counts, MAP_KEY(&id));
+	return found ? *found : (struct gw_table_count){.table = id};
+}
+
+/* An ordered scan with CONSISTENCY ALL asks every group of the table, and waits
+ * for prepared transactions and for all replicas. One row is enough. */
+void
+gw_counts_await(struct gw_session *s, const struct cl_table *t)
+{
+	struct gw_counts_cache *c = cache_of(s);
+	struct sql_scan_req what = {.table = t, .limit = 1, .ordered = true};
+	struct gw_stmt *stmt;
+	struct sql_source *source;
+	struct sql_scan *scan;
+	struct sql_row row;
+	bool more;
+
+	if (!t || cl_id_is_temp(t->id) || c->n_awaited == AWAITED_MAX ||
+	    world_mono_us(s->world) >= c->until_us)
+		return;
+	for (uint32_t i = 0; i < c->n_awaited; i++)
+		if (c->awaited[i] == t->id)
+			return;
+	c->awaited[c->n_awaited++] = t->id;
+	c->counts = NULL;
+	stmt = arena_dup(c->arena, s->stmt, sizeof *stmt);
+	stmt->consistency = CL_ALL;
+	stmt->as_role = 0;
+	stmt->trace = NULL;
+	if (c->until_us < stmt->end_us)
+		gw_stmt_end_by(stmt, c->until_us);
+	source = gw_source_new(c->arena, stmt);
+	/* After an error the counts are merely older. */
+	if (source->ops->scan_open(source, c->arena, &what, &scan))
+		return;
+	if (source->ops->scan_next(scan, c->arena, &row, &more))
+		c->until_us = 0;
+	source->ops->scan_close(scan);
+}

@@ -1,0 +1,20 @@
+/* ACLs as the system relations show them. */
+#ifndef GATEWAY_SYSTEM_ACL_H
+#define GATEWAY_SYSTEM_ACL_H
+
+#include "cluster/privilege.h"
+#include "gateway/system/objects.h"
+
+/* Sets an aclitem[] column to a stored ACL. The default ACL leaves it NULL. */
+struct err *gw_set_acl(
+    struct gw_fill *f, const char *column, struct str stored);
+struct err *gw_set_acl_list(
+    struct gw_fill *f, const char *column, const struct cl_acl *acl);
+
+/* Describes a row of pg_class, also a system relation or an index. */
+struct cl_securable gw_class_securable(
+    struct arena *a, const struct sql_env *env, const struct gw_class *c);
+/* Whether env->role has the privileges of `role`. */
+bool gw_acts_for(const struct sql_env *env, uint32_t role);
+
+#endif

@@ -1,0 +1,208 @@
+#include "gateway/system/dump.h"
+
+#include "gateway/session/session_int.h"
+#include "gateway/session/txn/txn_travel.h"
+#include "gateway/system/caller.h"
+#include "gateway/system/objects.h"
+#include "sql/bind/modify/series_rules.h"
+#include "sql/parse/annotation.h"
+
+bool
+gw_session_dumps(const struct gw_session *s)
+{
+	return !strcmp(
+	    gw_setting_get(s->settings, "application_name"), "pg_dump");
+}
+
+static void
+put_columns(struct buf *b, const char *name, const struct cl_table *t,
+    const uint32_t *ids, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		sql_annotation_put(
+		    b, i ? NULL : name, cl_table_column_id(t, ids[i])->name);
+}
+
+static void
+put_placement(
+    struct buf *b, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(c, t->goes_to ? t->goes_to : t->placement);
+
+	if (p && p->kind == CL_PLACE_REPLICATION)
+		sql_annotation_put(b, "replication",
+		    str_c(arena_printf(b->arena, "%u", p->replication)));
+	for (uint32_t i = 0; p && p->kind == CL_PLACE_PINS && i < p->n_pins;
+	     i++) {
+		const struct cl_object *m = cl_find(c, CL_MEMBER, p->pins[i]);
+
+		sql_annotation_put(b, i ? NULL : "nodes",
+		    m && m->u.member.alias.len
+			? m->u.member.alias
+			: str_c(arena_printf(b->arena, "%u", p->pins[i])));
+	}
+	if (t->unmirrored)
+		sql_annotation_put(b, "witness", STR("false"));
+}
+
+static void
+put_duration(struct buf *b, const char *name, int64_t us)
+{
+	if (us)
+		sql_annotation_put(
+		    b, name, str_c(sql_series_duration(b->arena, us)));
+}
+
+static void
+put_series(struct buf *b, const struct cl_table *t)
+{
+	put_columns(b, "series_key", t, t->pkey, t->n_pkey - 1);
+	put_columns(b, "time_column", t, t->pkey + t->n_pkey - 1, 1);
+	put_duration(b, "retention", t->series.retention_us);
+	put_duration(b, "ooo", t->series.late_us);
+	put_duration(b, "chunk_interval", t->series.window_us);
+}
+
+static bool
+is_shown(const struct cl_column *c)
+{
+	return !(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED));
+}
+
+bool
+gw_dump_creates_key(const struct cl_table *t)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		n += is_shown(&t->columns[i]);
+	return t->open || t->series.window_us || n + 2 > CL_COLUMNS_MAX;
+}
+
+static void
+put_flagged(
+    struct buf *b, const char *name, const struct cl_table *t, uint32_t flag)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		if (!is_shown(&t->columns[i]) || !(t->columns[i].flags & flag))
+			continue;
+		sql_annotation_put(b, name, t->columns[i].name);
+		name = NULL;
+	}
+}
+
+static const char *
+annotation(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const char *distributes = "distribute_by", *untyped = "untyped";
+	struct buf b;
+
+	buf_init(&b, a);
+	if (gw_dump_creates_key(t) && cl_table_has_key(t)) {
+		put_columns(
+		    &b, t->open ? "open" : "key", t, t->pkey, t->n_pkey);
+		sql_annotation_put(&b, "constraint", t->pkey_name);
+	} else if (t->open) {
+		sql_annotation_put(&b, "keyless", STR("true"));
+	}
+	put_flagged(&b, "mixed", t, CL_COL_MIXED);
+	for (uint32_t i = 0; t->open && i < t->n_columns; i++) {
+		if (!is_shown(&t->columns[i]) ||
+		    t->columns[i].type != EX_UNKNOWN)
+			continue;
+		sql_annotation_put(&b, untyped, t->columns[i].name);
+		untyped = NULL;
+	}
+	if (t->series.window_us)
+		put_series(&b, t);
+	else if (cl_table_has_key(t))
+		put_columns(&b, distributes, t, t->pkey, t->n_distribute);
+	else
+		put_flagged(&b, distributes, t, CL_COL_DISTRIBUTES);
+	put_placement(&b, c, t);
+	return sql_annotation_text(&b);
+}
+
+static const struct cl_column *
+first_column(const struct cl_table *t)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (is_shown(&t->columns[i]))
+			return &t->columns[i];
+	return NULL;
+}
+
+int32_t
+gw_dump_typmod(struct arena *a, const struct cl_catalog *catalog,
+    const struct cl_table *t, const struct cl_column *c)
+{
+	if (c == first_column(t) && *annotation(a, catalog, t))
+		return -(int32_t)cl_table_oid(t);
+	return c->domain ? -1 : c->typmod;
+}
+
+uint32_t
+gw_dump_result_type(const struct gw_session *s,
+    const struct cl_catalog *catalog, uint32_t table, uint32_t type)
+{
+	const struct cl_object *o;
+
+	if (!table ||
+	    (type != EX_FLOAT4 && type != EX_FLOAT8 && type != EX_NUMERIC &&
+		type != EX_VARBIT) ||
+	    !gw_session_dumps(s))
+		return type;
+	o = cl_relation_by_oid(catalog, table);
+	return o && o->kind == CL_TABLE && o->u.table.open ? EX_TEXT : type;
+}
+
+struct str
+gw_dump_query(struct arena *a, const struct cl_catalog *catalog,
+    const struct cl_table *t, struct str query)
+{
+	return str_c(arena_printf(a, "%.*s%s;", (int)query.len - 1, query.p,
+	    annotation(a, catalog, t)));
+}
+
+/* pg_dump --jobs asks for one. */
+BODY(export_snapshot)
+{
+	struct gw_session *s;
+	struct str id;
+
+	UNUSED(args);
+	UNUSED(n);
+	TRY(gw_running_session(ctx, &s));
+	TRY(gw_travel_export(s, ctx->arena, &id));
+	*out = val_str(EX_TEXT, id);
+	return NULL;
+}
+
+static const struct ex_func funcs[] = {
+    FN_VOLATILE(3809, "pg_export_snapshot", export_snapshot, EX_TEXT),
+};
+GW_FUNCTIONS(dump);
+
+const char *
+gw_dump_type(void *session, struct arena *a, int32_t typmod)
+{
+	struct gw_session *s =
+	    TAKE(struct gw_session, session, GW_SESSION_MAGIC);
+	const struct cl_catalog *catalog =
+	    s->stmt ? s->stmt->catalog : gw_txn_catalog(s);
+	const struct cl_object *o =
+	    gw_session_dumps(s) ? cl_relation_by_oid(catalog, -(uint32_t)typmod)
+				: NULL;
+	const struct cl_column *c =
+	    o && o->kind == CL_TABLE ? first_column(&o->u.table) : NULL;
+
+	if (!c)
+		return NULL;
+	return arena_printf(a, "%s%s",
+	    c->domain               ? sql_print_type(a, c->domain, -1)
+	    : c->type == EX_UNKNOWN ? "text"
+				    : sql_print_type(a, c->type, c->typmod),
+	    annotation(a, catalog, &o->u.table));
+}

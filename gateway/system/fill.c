@@ -1,0 +1,255 @@
+/* Makes the rows of a system relation. */
+#include "expr/array/array.h"
+#include "expr/scalar/system_types.h"
+#include "gateway/session/session_int.h"
+#include "gateway/system/relation.h"
+#include "sql/access/need.h"
+
+#define ROWS_PER_BREATH 256u
+
+/* ---- columns ---- */
+
+/* The search starts at the column that was named last. */
+static uint32_t
+column_named(struct gw_fill *f, const char *name)
+{
+	const struct sql_virtual *t = &f->system->table;
+
+	for (uint32_t tried = 0; strcmp(t->columns[f->at].name, name) != 0;
+	     tried++) {
+		ASSERT(tried < t->n_columns);
+		f->at = f->at + 1 < t->n_columns ? f->at + 1 : 0;
+	}
+	return f->at;
+}
+
+static const struct val *
+key_of(const struct gw_fill *f, const char *column)
+{
+	const struct sql_virtual *t = &f->system->table;
+
+	return f->key && strcmp(t->columns[f->key_column].name, column) == 0
+		   ? f->key
+		   : NULL;
+}
+
+bool
+gw_key_oid(const struct gw_fill *f, const char *column, uint32_t *oid)
+{
+	const struct val *key = key_of(f, column);
+
+	*oid = key ? (uint32_t)key->u.i : 0;
+	return key != NULL;
+}
+
+bool
+gw_key_name(const struct gw_fill *f, const char *column, struct str *name)
+{
+	const struct val *key = key_of(f, column);
+
+	*name = key ? key->u.s : STR_NONE;
+	return key != NULL;
+}
+
+bool
+gw_wants(struct gw_fill *f, const char *column)
+{
+	return sql_virtual_wants(f->out, column_named(f, column));
+}
+
+/* ---- values ---- */
+
+void
+gw_set(struct gw_fill *f, const char *column, struct val v)
+{
+	struct val *to = &f->row[column_named(f, column)];
+
+	v.type = to->type;
+	*to = v;
+}
+
+void
+gw_set_int(struct gw_fill *f, const char *column, int64_t i)
+{
+	struct val *to = &f->row[column_named(f, column)];
+
+	*to = to->type == EX_FLOAT4   ? val_double(EX_FLOAT4, (float)i)
+	      : to->type == EX_FLOAT8 ? val_double(EX_FLOAT8, (double)i)
+				      : val_int(to->type, i);
+}
+
+void
+gw_set_bool(struct gw_fill *f, const char *column, bool b)
+{
+	gw_set(f, column, val_bool(b));
+}
+
+void
+gw_set_char(struct gw_fill *f, const char *column, char c)
+{
+	if (gw_wants(f, column))
+		gw_set_str(
+		    f, column, arena_str(f->scratch, str_of(&c, c != 0)));
+}
+
+void
+gw_set_str(struct gw_fill *f, const char *column, struct str s)
+{
+	gw_set(f, column, val_str(EX_TEXT, s));
+}
+
+void
+gw_set_text(struct gw_fill *f, const char *column, const char *s)
+{
+	if (s)
+		gw_set_str(f, column, str_c(s));
+}
+
+/* Leaves an array that exceeds the statement's memory NULL; gw_emit fails. */
+static void
+set_array(struct gw_fill *f, struct val *values, uint32_t n)
+{
+	struct val *to = &f->row[f->at];
+	uint32_t elem = ex_type_elem(to->type);
+
+	for (uint32_t i = 0; i < n; i++)
+		values[i].type = elem;
+	if (ex_type_is_vector(to->type)
+		? ex_vector_make(f->scratch, to->type, values, n, to)
+		: ex_array_make(f->scratch, elem, values, n, to))
+		*to = f->blank[f->at];
+}
+
+void
+gw_set_ints(
+    struct gw_fill *f, const char *column, const uint32_t *v, uint32_t n)
+{
+	struct val *values;
+
+	if (!gw_wants(f, column))
+		return;
+	values = NEW_N(f->scratch, struct val, n + 1);
+	for (uint32_t i = 0; i < n; i++)
+		values[i].u.i = v[i];
+	set_array(f, values, n);
+}
+
+void
+gw_set_strs(
+    struct gw_fill *f, const char *column, const struct str *v, uint32_t n)
+{
+	struct val *values;
+
+	if (!gw_wants(f, column))
+		return;
+	values = NEW_N(f->scratch, struct val, n + 1);
+	for (uint32_t i = 0; i < n; i++)
+		values[i].u.s = v[i];
+	set_array(f, values, n);
+}
+
+/* ---- rows ---- */
+
+static bool
+same_key(struct val x, struct val y)
+{
+	return !x.null && !y.null &&
+	       (val_has_bytes(x.type) ? str_eq(x.u.s, y.u.s) : x.u.i == y.u.i);
+}
+
+struct err *
+gw_emit(struct gw_fill *f)
+{
+	const struct ex_env *ex = f->env->ex;
+
+	if (!f->key || same_key(*f->key, f->row[f->key_column]))
+		sql_virtual_put(f->out, f->row);
+	memcpy(f->row, f->blank, f->system->table.n_columns * sizeof *f->row);
+	f->at = 0;
+	TRY(arena_check(f->arena));
+	arena_reset(f->scratch);
+	if (++f->emitted % ROWS_PER_BREATH)
+		return NULL;
+	return ex->breathe(ex->arg, f->arena);
+}
+
+static struct val *
+blank_row(struct arena *a, const struct gw_system *s)
+{
+	struct val *row = NEW_N(a, struct val, s->table.n_columns);
+
+	for (uint32_t i = 0; i < s->table.n_columns; i++) {
+		uint32_t type = s->table.columns[i].type;
+
+		row[i].type = type;
+		row[i].null = i >= 64 || !(s->not_null >> i & 1) ||
+			      ex_type(type)->tag == CL_TAG_ARRAY;
+		if (val_has_bytes(type))
+			row[i].u.s = STR("");
+	}
+	return row;
+}
+
+static struct err *
+fill_keys(struct gw_fill *f)
+{
+	const struct val *keys;
+	uint32_t n = sql_virtual_key(f->out, &f->key_column, &keys);
+
+	if (!n)
+		return f->system->def->fill(f);
+	for (uint32_t i = 0; i < n; i++) {
+		bool repeated = keys[i].null;
+
+		for (uint32_t k = 0; k < i && !repeated; k++)
+			repeated = same_key(keys[k], keys[i]);
+		f->key = &keys[i];
+		if (!repeated)
+			TRY(f->system->def->fill(f));
+	}
+	return NULL;
+}
+
+struct err *
+gw_system_fill(const struct sql_virtual *t, const struct sql_env *env,
+    struct sql_source *source, struct arena *a, struct sql_virtual_rows *out)
+{
+	struct gw_fill f = {
+	    .session = TAKE(struct gw_session, env->ex->arg, GW_SESSION_MAGIC),
+	    .env = env,
+	    .catalog = env->catalog,
+	    .source = source,
+	    .arena = a,
+	    .system = gw_system_by_oid(t->oid),
+	    .out = out};
+	struct err *e;
+
+	TRY(sql_require_virtual(a, env->catalog, env->role, t));
+	if (!f.system->def->fill)
+		return NULL;
+	f.scratch = arena_new(a, "catalog row");
+	f.blank = blank_row(a, f.system);
+	f.row = arena_dup(a, f.blank, t->n_columns * sizeof *f.row);
+	e = fill_keys(&f);
+	if (e)
+		e = err_copy(a, e);
+	arena_free(f.scratch);
+	return e;
+}
+
+/* ---- functions ---- */
+
+struct err *
+gw_caller_of(const struct ex_ctx *ctx, struct gw_caller *out)
+{
+	struct gw_session *s;
+
+	if (!ctx->env || !ctx->env->names)
+		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "system functions cannot be used in this context");
+	s = TAKE(struct gw_session, ctx->env->arg, GW_SESSION_MAGIC);
+	out->session = s;
+	out->catalog = s->stmt ? s->stmt->catalog : gw_txn_catalog(s);
+	gw_session_env(s, out->catalog, &out->ex, out->path, &out->env);
+	return NULL;
+}

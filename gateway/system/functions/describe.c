@@ -1,0 +1,185 @@
+/* pg_describe_object(): the objects that pg_depend names, in words. */
+#include "expr/scalar/reg.h"
+#include "gateway/system/functions/regclass.h"
+#include "gateway/system/pg_catalog/class.h"
+#include "gateway/system/pg_catalog/stored_routines.h"
+#include "sql/bind/user_type.h"
+#include "sql/routine/signature.h"
+
+/* Each function returns NULL if there is no such object. */
+
+static const char *
+named(struct arena *a, const char *kind, struct str name)
+{
+	return name.len ? arena_printf(a, "%s %.*s", kind, STR_FMT(name))
+			: NULL;
+}
+
+static struct str
+column_name(const struct gw_pg_class *c, uint32_t attnum)
+{
+	if (c->system && attnum - 1 < c->system->table.n_columns)
+		return str_c(c->system->table.columns[attnum - 1].name);
+	for (uint32_t i = 0; i < c->n_columns; i++)
+		if (!(c->columns[i].flags & CL_COL_HIDDEN) && !--attnum)
+			return c->columns[i].name;
+	return STR_NONE;
+}
+
+static const char *
+relation(
+    struct arena *a, const struct sql_env *env, uint32_t oid, uint32_t attnum)
+{
+	struct gw_pg_class c;
+	const char *whole, *column;
+
+	if (!gw_class_by_oid(env, oid, &c))
+		return NULL;
+	whole = named(a,
+	    c.kind == 'r' && c.table && c.table->query ? "materialized view"
+	    : c.kind == 'r'                            ? "table"
+	    : c.kind == 'v'                            ? "view"
+	    : c.kind == 'i'                            ? "index"
+	    : c.kind == 'S'                            ? "sequence"
+						       : "composite type",
+	    gw_regclass_text(a, env, oid));
+	if (!attnum)
+		return whole;
+	column = named(a, "column", column_name(&c, attnum));
+	return column ? arena_printf(a, "%s of %s", column, whole) : NULL;
+}
+
+static const char *
+constraint_on(
+    struct arena *a, const struct sql_env *env, struct str name, uint32_t table)
+{
+	const char *on = relation(a, env, table, 0);
+
+	return on ? arena_printf(a, "constraint %.*s on %s", STR_FMT(name), on)
+		  : NULL;
+}
+
+static const char *
+constraint(struct arena *a, const struct sql_env *env, uint32_t oid)
+{
+	const struct cl_object *o;
+	const struct cl_check *check = sql_check_by_oid(env->catalog, oid, &o);
+	const struct cl_table *t;
+	struct gw_pg_class c;
+
+	if (check)
+		return o->kind == CL_TYPE ? named(a, "constraint", check->name)
+					  : constraint_on(a, env, check->name,
+						cl_object_oid(o));
+	if (gw_class_by_oid(env, oid, &c) && c.kind == 'i' &&
+	    (!c.index || c.index->constraint))
+		return constraint_on(a, env, c.name, cl_table_oid(c.table));
+	for (size_t at = 0; (o = cl_each(env->catalog, CL_FOREIGN, &at));)
+		if (cl_object_oid(o) == oid && !o->unnamed &&
+		    (t = gw_shown_table(env, o->u.foreign.table)))
+			return constraint_on(
+			    a, env, o->u.foreign.name, cl_table_oid(t));
+	return NULL;
+}
+
+static const char *
+default_value(struct arena *a, const struct sql_env *env, uint32_t oid)
+{
+	uint32_t at = 0, table, attnum;
+	const char *column;
+
+	while (sql_part_each(oid, &at, &table, &attnum))
+		if (attnum && (column = relation(a, env, table, attnum)))
+			return named(a, "default value for", str_c(column));
+	return NULL;
+}
+
+static const char *
+object(
+    struct arena *a, const struct cl_catalog *c, enum cl_kind kind, uint32_t id)
+{
+	const struct cl_object *o = cl_find(c, kind, id);
+	struct str name;
+	uint32_t parent;
+
+	return o && cl_object_name(o, &parent, &name)
+		   ? named(a, cl_kind_name(kind), name)
+		   : NULL;
+}
+
+static const char *
+routine(struct arena *a, const struct sql_env *env, uint32_t oid)
+{
+	const struct cl_routine *f = gw_stored_routine(env, oid);
+	struct buf b;
+
+	if (f)
+		return named(a, "function",
+		    str_c(sql_routine_name(a, env->catalog, env, f)));
+	buf_init(&b, a);
+	ex_routine_put(&b, EX_REGPROCEDURE, oid);
+	return named(a, "function", buf_view(&b));
+}
+
+static const char *
+describe(struct arena *a, const struct sql_env *env, uint32_t catalog,
+    uint32_t oid, uint32_t attnum)
+{
+	struct gw_pg_class view;
+
+	switch (catalog) {
+	case GW_PG_CLASS:
+		return relation(a, env, oid, attnum);
+	case GW_PG_CONSTRAINT:
+		return constraint(a, env, oid);
+	case GW_PG_ATTRDEF:
+		return default_value(a, env, oid);
+	case GW_PG_REWRITE:
+		return gw_class_by_oid(env, oid, &view) &&
+			       (view.kind == 'v' ||
+				   (view.table && view.table->query))
+			   ? named(a, "rule _RETURN on",
+				 str_c(relation(a, env, oid, 0)))
+			   : NULL;
+	case GW_PG_TYPE:
+		return ex_type_exists(a, oid)
+			   ? named(a, "type", str_c(ex_type_format(a, oid, -1)))
+			   : NULL;
+	case GW_PG_PROC:
+		return routine(a, env, oid);
+	case GW_PG_NAMESPACE:
+		return named(a, "schema", sql_schema_name(env->catalog, oid));
+	case GW_PG_LANGUAGE:
+		return named(a, "language", str_c(gw_language_name(oid)));
+	case GW_PG_EXTENSION:
+		return oid == GW_PLPGSQL_EXTENSION
+			   ? "extension plpgsql"
+			   : object(a, env->catalog, CL_EXTENSION, oid);
+	case GW_PG_DATABASE:
+		return object(a, env->catalog, CL_DATABASE, oid);
+	case GW_PG_AUTHID:
+		return object(a, env->catalog, CL_ROLE, oid);
+	default:
+		return NULL;
+	}
+}
+
+BODY(describe_object)
+{
+	struct gw_caller caller;
+	const char *text;
+
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &caller));
+	text = describe(ctx->arena, &caller.env, (uint32_t)args[0].u.i,
+	    (uint32_t)args[1].u.i, (uint32_t)args[2].u.i);
+	if (text)
+		ex_set_str(out, str_c(text));
+	return NULL;
+}
+
+static const struct ex_func funcs[] = {
+    FN_STABLE(3537, "pg_describe_object", describe_object, EX_TEXT, EX_OID,
+	EX_OID, EX_INT4),
+};
+GW_FUNCTIONS(describe);

@@ -1,0 +1,152 @@
+/* pg_*_is_visible: whether the unqualified name of an object finds it. Each
+ * returns NULL for an OID that is not of its kind. */
+#include "expr/agg/agg.h"
+#include "gateway/system/objects.h"
+#include "gateway/system/pg_catalog/stored_routines.h"
+#include "sql/bind/extension.h"
+#include "sql/bind/user_type.h"
+#include "sql/routine/signature.h"
+
+static bool
+has_relation(const struct cl_catalog *c, uint32_t schema, struct str name)
+{
+	const struct cl_object *type;
+
+	if (sql_schema_is_system(schema))
+		return gw_system_by_name(schema, name) != NULL;
+	type = cl_find_name(c, CL_TYPE, schema, name);
+	return cl_find_relation(c, schema, name) ||
+	       (type && type->u.type.form == CL_COMPOSITE);
+}
+
+static bool
+has_type(const struct cl_catalog *c, uint32_t schema, struct str name)
+{
+	const struct ex_type *t = ex_type_by_name(name);
+
+	if (schema == SQL_SCHEMA_CATALOG)
+		return t && str_eq(str_c(t->name), name);
+	return sql_type_in_schema(c, schema, name) != 0;
+}
+
+/* Whether the path reaches `schema` before another schema that has the name. */
+static bool
+comes_first(const struct sql_env *env, uint32_t schema, struct str name,
+    bool (*has)(const struct cl_catalog *, uint32_t, struct str))
+{
+	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path);
+
+	for (uint32_t i = 0; i < n; i++) {
+		if (path[i] == schema)
+			return true;
+		if (has(env->catalog, path[i], name))
+			break;
+	}
+	return false;
+}
+
+BODY(table_is_visible)
+{
+	struct gw_caller call;
+	struct gw_class c;
+
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	c = gw_class_of(ctx->arena, &call.env, (uint32_t)args[0].u.i);
+	if (c.kind)
+		ex_set_bool(out,
+		    comes_first(&call.env, c.schema, c.name, has_relation));
+	return NULL;
+}
+
+/* The schema and name of a type, or of the elements of a user's array type. */
+static bool
+type_name(const struct cl_catalog *c, uint32_t oid, uint32_t *schema,
+    struct str *name)
+{
+	const struct cl_object *o = sql_type_object(c, oid);
+	const struct gw_system *s;
+
+	if (o)
+		return cl_object_name(o, schema, name);
+	*schema = SQL_SCHEMA_CATALOG;
+	if (ex_type_kind(oid) == EX_KIND_BUILTIN && ex_type(oid)) {
+		*name = str_c(ex_type(oid)->name);
+		return true;
+	}
+	for (size_t i = 0; oid && (s = gw_system_at(i)); i++)
+		if (s->def->row_type == oid || s->def->array_type == oid) {
+			*schema = s->schema;
+			*name = str_c(s->def->name);
+			return true;
+		}
+	return false;
+}
+
+BODY(type_is_visible)
+{
+	struct gw_caller call;
+	uint32_t schema;
+	struct str name;
+
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	if (type_name(call.catalog, (uint32_t)args[0].u.i, &schema, &name))
+		ex_set_bool(
+		    out, comes_first(&call.env, schema, name, has_type));
+	return NULL;
+}
+
+/* A function outside pg_catalog has its schema or extension in its name. */
+BODY(function_is_visible)
+{
+	const struct ex_func *f = ex_func((uint32_t)args[0].u.i);
+	const struct sql_extension_def *x = f ? sql_extension_of(f) : NULL;
+	const struct cl_routine *stored;
+	const struct cl_object *o;
+	struct gw_caller call;
+
+	UNUSED(n);
+	if (!x && (f || ex_agg((uint32_t)args[0].u.i))) {
+		ex_set_bool(out, !f || !strchr(f->name, '.'));
+		return NULL;
+	}
+	TRY(gw_caller_of(ctx, &call));
+	stored = gw_stored_routine(&call.env, (uint32_t)args[0].u.i);
+	if (stored)
+		ex_set_bool(out, sql_routine_is_visible(&call.env, stored));
+	o = x ? sql_extension_installed(&call.env, x) : NULL;
+	if (o)
+		ex_set_bool(out, sql_extension_visible(&call.env, o));
+	return NULL;
+}
+
+/* For the kinds of objects that exist only in pg_catalog, which every search
+ * path includes. */
+BODY(builtin_is_visible)
+{
+	UNUSED(ctx);
+	UNUSED(n);
+	if (args[0].u.i)
+		ex_set_bool(out, true);
+	return NULL;
+}
+
+#define VISIBLE(id, kind, body)                                                \
+	FN_STABLE(id, "pg_" kind "_is_visible", body, EX_BOOL, EX_OID)
+static const struct ex_func funcs[] = {
+    VISIBLE(2079, "table", table_is_visible),
+    VISIBLE(2080, "type", type_is_visible),
+    VISIBLE(2081, "function", function_is_visible),
+    VISIBLE(2082, "operator", builtin_is_visible),
+    VISIBLE(2083, "opclass", builtin_is_visible),
+    VISIBLE(3829, "opfamily", builtin_is_visible),
+    VISIBLE(3815, "collation", builtin_is_visible),
+    VISIBLE(2093, "conversion", gw_no_such_object),
+    VISIBLE(3403, "statistics_obj", gw_no_such_object),
+    VISIBLE(3756, "ts_parser", builtin_is_visible),
+    VISIBLE(3757, "ts_dict", builtin_is_visible),
+    VISIBLE(3758, "ts_config", builtin_is_visible),
+    VISIBLE(3768, "ts_template", builtin_is_visible),
+};
+GW_FUNCTIONS(visibility);

@@ -1,0 +1,110 @@
+/* The views of features that skaidb lacks. Tools read them to find out that a
+ * database has no such objects. */
+#include "gateway/system/information_schema/standard.h"
+
+static const struct gw_relation relations[] = {
+    {.oid = 12023,
+	.name = "pg_rules",
+	.columns = "schemaname name, tablename name, rulename name, definition "
+		   "text"},
+    {.oid = 12053,
+	.name = "pg_stats",
+	.columns = "schemaname name, tablename name, attname name, inherited "
+		   "bool, null_frac float4, avg_width int4, n_distinct float4, "
+		   "most_common_vals text[], most_common_freqs float4[], "
+		   "histogram_bounds text[], correlation float4, "
+		   "most_common_elems text[], most_common_elem_freqs float4[], "
+		   "elem_count_histogram float4[]"},
+    {.oid = 12058,
+	.name = "pg_stats_ext",
+	.columns =
+	    "schemaname name, tablename name, statistics_schemaname name,"
+	    " statistics_name name, statistics_owner name, attnames "
+	    "name[], exprs text[], kinds char[], inherited bool, "
+	    "n_distinct pg_ndistinct, dependencies pg_dependencies, "
+	    "most_common_vals text[], most_common_val_nulls bool[], "
+	    "most_common_freqs float8[], most_common_base_freqs float8[]"},
+    {.oid = 12063,
+	.name = "pg_stats_ext_exprs",
+	.columns =
+	    "schemaname name, tablename name, statistics_schemaname name,"
+	    " statistics_name name, statistics_owner name, expr text, "
+	    "inherited bool, null_frac float4, avg_width int4, n_distinct"
+	    " float4, most_common_vals text[], most_common_freqs "
+	    "float4[], histogram_bounds text[], correlation float4, "
+	    "most_common_elems text[], most_common_elem_freqs float4[], "
+	    "elem_count_histogram float4[]"},
+    {.oid = 12068,
+	.name = "pg_publication_tables",
+	.columns = "pubname name, schemaname name, tablename name, attnames "
+		   "name[], rowfilter text"},
+    {.oid = 12090,
+	.name = "pg_prepared_xacts",
+	.columns =
+	    "transaction xid, gid text, prepared timestamptz, owner name,"
+	    " database name"},
+    {.oid = 12099,
+	.name = "pg_seclabels",
+	.columns = "objoid oid, classoid oid, objsubid int4, objtype text, "
+		   "objnamespace oid, objname text, provider text, label text"},
+    {.oid = 12327,
+	.name = "pg_user_mappings",
+	.columns =
+	    "umid oid, srvid oid, srvname name, umuser oid, usename name,"
+	    " umoptions text[]"},
+    {.oid = 13503,
+	.schema = INFORMATION,
+	.name = "column_options",
+	.columns = NAMED("table") "column_name name, option_name name, "
+				  "option_value varchar"},
+    {.oid = 13511,
+	.schema = INFORMATION,
+	.name = "foreign_data_wrapper_options",
+	.columns =
+	    "foreign_data_wrapper_catalog name, foreign_data_wrapper_name"
+	    " name, option_name name, option_value varchar"},
+    {.oid = 13515,
+	.schema = INFORMATION,
+	.name = "foreign_data_wrappers",
+	.columns =
+	    "foreign_data_wrapper_catalog name, foreign_data_wrapper_name"
+	    " name, authorization_identifier name, library_name varchar, "
+	    "foreign_data_wrapper_language varchar"},
+    {.oid = 13524,
+	.schema = INFORMATION,
+	.name = "foreign_server_options",
+	.columns = "foreign_server_catalog name, foreign_server_name name, "
+		   "option_name name, option_value varchar"},
+    {.oid = 13528,
+	.schema = INFORMATION,
+	.name = "foreign_servers",
+	.columns =
+	    "foreign_server_catalog name, foreign_server_name name, "
+	    "foreign_data_wrapper_catalog name, foreign_data_wrapper_name"
+	    " name, foreign_server_type varchar, foreign_server_version "
+	    "varchar, authorization_identifier name"},
+    {.oid = 13537,
+	.schema = INFORMATION,
+	.name = "foreign_table_options",
+	.columns =
+	    NAMED("foreign_table") "option_name name, option_value varchar"},
+    {.oid = 13541,
+	.schema = INFORMATION,
+	.name = "foreign_tables",
+	.columns = NAMED("foreign_table") "foreign_server_catalog name, "
+					  "foreign_server_name name"},
+    {.oid = 13550,
+	.schema = INFORMATION,
+	.name = "user_mapping_options",
+	.columns =
+	    "authorization_identifier name, foreign_server_catalog name, "
+	    "foreign_server_name name, option_name name, option_value "
+	    "varchar"},
+    {.oid = 13555,
+	.schema = INFORMATION,
+	.name = "user_mappings",
+	.columns =
+	    "authorization_identifier name, foreign_server_catalog name, "
+	    "foreign_server_name name"},
+};
+GW_RELATIONS(absent);

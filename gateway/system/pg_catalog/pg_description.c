@@ -1,0 +1,113 @@
+/* pg_description and pg_shdescription. Built-in objects have no comments. */
+#include "gateway/system/pg_catalog/class.h"
+#include "gateway/system/pg_catalog/triggers.h"
+#include "sql/bind/user_type.h"
+
+static struct err *
+emit_comment(struct gw_fill *f, uint32_t catalog, uint32_t oid, uint32_t attnum,
+    struct str text)
+{
+	if (!text.len)
+		return NULL;
+	gw_set_int(f, "objoid", oid);
+	gw_set_int(f, "classoid", catalog);
+	if (attnum)
+		gw_set_int(f, "objsubid", attnum);
+	gw_set_str(f, "description", text);
+	return gw_emit(f);
+}
+
+static struct err *
+emit_checks(struct gw_fill *f, const struct cl_object *o,
+    const struct cl_check *checks, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		TRY(emit_comment(f, GW_PG_CONSTRAINT, sql_check_oid(o, i), 0,
+		    checks[i].comment));
+	return NULL;
+}
+
+static struct err *
+emit_of_class(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	const struct cl_table *t = c->table;
+	uint32_t attnum = 0;
+
+	if (c->kind == 'i') {
+		TRY(emit_comment(f, GW_PG_CLASS, c->oid, 0,
+		    c->index ? c->object->comment : t->pkey_index_comment));
+		return emit_comment(f, GW_PG_CONSTRAINT, c->oid, 0,
+		    c->index ? c->index->constraint_comment : t->pkey_comment);
+	}
+	if (c->object && c->kind != 'c')
+		TRY(emit_comment(
+		    f, GW_PG_CLASS, c->oid, 0, c->object->comment));
+	for (uint32_t i = 0; i < c->n_columns; i++) {
+		attnum += !(c->columns[i].flags & CL_COL_HIDDEN);
+		if (!(c->columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED)))
+			TRY(emit_comment(f, GW_PG_CLASS, c->oid, attnum,
+			    c->columns[i].comment));
+	}
+	return t ? emit_checks(f, c->object, t->checks, t->n_checks) : NULL;
+}
+
+static struct err *
+emit_of_object(struct gw_fill *f, const struct cl_object *o)
+{
+	if (o->kind == CL_SCHEMA && gw_schema_is_local(f->env, o->id))
+		return emit_comment(f, GW_PG_NAMESPACE, o->id, 0, o->comment);
+	if (o->kind == CL_ROUTINE &&
+	    gw_schema_is_local(f->env, o->u.routine.schema))
+		return emit_comment(f, GW_PG_PROC, o->id, 0, o->comment);
+	if (o->kind == CL_EXTENSION &&
+	    o->u.extension.database == f->env->database)
+		return emit_comment(f, GW_PG_EXTENSION, o->id, 0, o->comment);
+	if (o->kind == CL_POLICY && gw_policy_table(f->env, o))
+		return emit_comment(f, GW_PG_POLICY, o->id, 0, o->comment);
+	if (o->kind == CL_FOREIGN && gw_shown_table(f->env, o->u.foreign.table))
+		return emit_comment(
+		    f, GW_PG_CONSTRAINT, cl_object_oid(o), 0, o->comment);
+	if (o->kind == CL_TRIGGER && gw_trigger_relation(f->env, o))
+		return emit_comment(f, GW_PG_TRIGGER, o->id, 0, o->comment);
+	if (o->kind != CL_TYPE || !gw_schema_is_local(f->env, o->u.type.schema))
+		return NULL;
+	TRY(emit_comment(f, GW_PG_TYPE, sql_type_oid(o), 0, o->comment));
+	return emit_checks(f, o, o->u.type.checks, o->u.type.n_checks);
+}
+
+static struct err *
+fill_description(struct gw_fill *f)
+{
+	static const enum cl_kind kinds[] = {CL_ROUTINE, CL_SCHEMA,
+	    CL_EXTENSION, CL_FOREIGN, CL_TRIGGER, CL_POLICY, CL_TYPE};
+	const struct cl_object *o;
+
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+		for (size_t at = 0; (o = cl_each(f->catalog, kinds[i], &at));)
+			if (!o->unnamed)
+				TRY(emit_of_object(f, o));
+	return gw_each_class(f, NULL, emit_of_class);
+}
+
+static struct err *
+fill_shared(struct gw_fill *f)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_DATABASE, &at));)
+		TRY(emit_comment(f, GW_PG_DATABASE, o->id, 0, o->comment));
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_ROLE, &at));)
+		TRY(emit_comment(f, GW_PG_AUTHID, o->id, 0, o->comment));
+	return NULL;
+}
+
+static const struct gw_relation relations[] = {
+    {GW_TABLE(2609, "pg_description", 10041, 10040), .fill = fill_description,
+	.rows = 300,
+	.columns = "objoid oid!, classoid oid!, objsubid int4!, "
+		   "description text!"},
+    {GW_TABLE(2396, "pg_shdescription", 10062, 10061), .fill = fill_shared,
+	.rows = 2, .shared = true,
+	.columns = "objoid oid!, classoid oid!, description text!"},
+};
+GW_RELATIONS(description);

@@ -1,0 +1,230 @@
+/* pg_locks and pg_blocking_pids(), from the lock tables of all nodes. */
+#include "cluster/oid.h"
+#include "expr/array/array.h"
+#include "expr/datetime/datetime.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/session/session_int.h"
+#include "gateway/system/relation.h"
+#include "gateway/system/skaidb/facts.h"
+#include "gateway/system/skaidb/pages.h"
+
+#include <stdlib.h>
+
+#define INT4_ARRAY 1007u
+
+struct locks {
+	struct arena *arena;
+	const struct cl_catalog *catalog;
+	struct cl_lock_info *items;
+	uint32_t n, cap;
+};
+
+/* Nodes know tables by id; the lock manager and clients know them by OID. */
+static void
+name_relation(const struct cl_catalog *c, struct cl_lock_info *l)
+{
+	const struct cl_object *o = cl_relation_by_id(c, (uint32_t)l->id);
+	const struct cl_object *schema = NULL;
+	uint32_t parent;
+	struct str name;
+
+	o = o ? o : cl_relation_by_oid(c, (uint32_t)l->id);
+	if (o && cl_object_name(o, &parent, &name))
+		schema = cl_find(c, CL_SCHEMA, parent);
+	l->id = o ? cl_object_oid(o) : l->id;
+	l->database = schema ? schema->u.schema.database : 0;
+}
+
+static bool
+is_advisory(const struct cl_lock_info *l)
+{
+	return l->kind == CL_LOCK_ON_BIGINT || l->kind == CL_LOCK_ON_PAIR;
+}
+
+static bool
+take_page(void *arg, uint32_t member, const void *answer, void *next)
+{
+	const struct cl_lock_list *page = answer;
+	struct cl_lock_list_get *from = next;
+	struct locks *all = arg;
+
+	(void)member;
+	for (uint32_t i = 0; i < page->n_locks; i++) {
+		struct cl_lock_info l = page->locks[i];
+
+		if (l.mode >
+		    (l.kind == CL_LOCK_ON_ROW ? CL_ROW_UPDATE : CL_MAINTENANCE))
+			continue;
+		if (l.mode == CL_SCHEMA_CHANGE)
+			l.mode = CL_ACCESS_EXCLUSIVE;
+		if (l.mode == CL_MAINTENANCE)
+			l.mode = CL_SHARE_UPDATE_EXCLUSIVE;
+		if (!is_advisory(&l))
+			name_relation(all->catalog, &l);
+		/* Rows of internal tables. */
+		if (!l.database && l.granted)
+			continue;
+		all->items = arena_more(
+		    all->arena, all->items, all->n, &all->cap, sizeof l);
+		all->items[all->n++] = l;
+	}
+	from->skip += page->n_locks;
+	return page->more && page->n_locks;
+}
+
+static int
+compare(const void *x, const void *y)
+{
+	const struct cl_lock_info *a = x, *b = y;
+	const uint64_t fields[][2] = {{a->pid, b->pid}, {a->kind, b->kind},
+	    {a->database, b->database}, {a->id, b->id}, {a->mode, b->mode},
+	    {a->granted, b->granted}};
+
+	for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+		if (fields[i][0] != fields[i][1])
+			return fields[i][0] < fields[i][1] ? -1 : 1;
+	return 0;
+}
+
+/* Returns the entries sorted.  Several nodes may report the same lock. */
+static struct err *
+collect(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
+    struct locks *out)
+{
+	struct cl_lock_list_get first = {.skip = 0};
+	struct gw_pages what = {.ask = CL_MSG_LOCK_LIST_GET,
+	    .answer = CL_MSG_LOCK_LIST,
+	    .first = &first,
+	    .size = sizeof first,
+	    .take = take_page,
+	    .arg = out};
+
+	*out = (struct locks){.arena = a, .catalog = c};
+	if (!s->stmt)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "pg_locks cannot be read in this context");
+	TRY(gw_locks_require(s->stmt, a, "pg_locks"));
+	gw_stmt_progress(s->stmt);
+	gw_pages_ask(s->w, a, gw_facts_deadline(s->stmt), &what);
+	TRY(gw_stmt_check(s->stmt, a));
+	if (out->n)
+		qsort(out->items, out->n, sizeof *out->items, compare);
+	return NULL;
+}
+
+static const char *
+mode_name(const struct cl_lock_info *l)
+{
+	static const char *const names[] = {"", "AccessShareLock",
+	    "RowShareLock", "RowExclusiveLock", "ShareUpdateExclusiveLock",
+	    "ShareLock", "ShareRowExclusiveLock", "ExclusiveLock",
+	    "AccessExclusiveLock"};
+	static const uint8_t of_row_lock[] = {CL_ACCESS_SHARE,
+	    CL_ROW_SHARE_MODE, CL_EXCLUSIVE, CL_ACCESS_EXCLUSIVE};
+
+	return names[l->kind == CL_LOCK_ON_ROW ? of_row_lock[l->mode]
+					       : l->mode];
+}
+
+static struct err *
+emit_lock(struct gw_fill *f, const struct cl_lock_info *l)
+{
+	int64_t now =
+	    (int64_t)world_wall_us(f->session->world) - DT_UNIX_DAYS * DT_DAY;
+
+	gw_set_text(f, "locktype",
+	    is_advisory(l)              ? "advisory"
+	    : l->kind == CL_LOCK_ON_ROW ? "tuple"
+					: "relation");
+	if (l->database)
+		gw_set_int(f, "database", l->database);
+	if (is_advisory(l)) {
+		gw_set_int(f, "classid", (uint32_t)(l->id >> 32));
+		gw_set_int(f, "objid", (uint32_t)l->id);
+		gw_set_int(f, "objsubid", l->kind == CL_LOCK_ON_PAIR ? 2 : 1);
+	} else {
+		gw_set_int(f, "relation", (uint32_t)l->id);
+	}
+	gw_set_text(
+	    f, "virtualtransaction", arena_printf(f->scratch, "%u/0", l->pid));
+	gw_set_int(f, "pid", (int32_t)l->pid);
+	gw_set_text(f, "mode", mode_name(l));
+	gw_set_bool(f, "granted", l->granted);
+	gw_set_bool(f, "fastpath", false);
+	if (!l->granted)
+		gw_set_int(
+		    f, "waitstart", now - (int64_t)(l->waited_us & INT64_MAX));
+	return gw_emit(f);
+}
+
+static struct err *
+fill_locks(struct gw_fill *f)
+{
+	struct locks all;
+
+	TRY(collect(f->session, f->arena, f->catalog, &all));
+	for (uint32_t i = 0; i < all.n; i++)
+		if (!i || compare(&all.items[i - 1], &all.items[i]) != 0)
+			TRY(emit_lock(f, &all.items[i]));
+	return NULL;
+}
+
+static const struct gw_relation relations[] = {
+    {.oid = 12073,
+	.name = "pg_locks",
+	.columns = "locktype text, database oid, relation oid, page int4, "
+		   "tuple int2, virtualxid text, transactionid xid, "
+		   "classid oid, objid oid, objsubid int2, "
+		   "virtualtransaction text, pid int4, mode text, "
+		   "granted bool, fastpath bool, waitstart timestamptz",
+	.fill = fill_locks,
+	.row_type = 12075,
+	.array_type = 12074,
+	.rows = 100},
+};
+GW_RELATIONS(locks);
+
+struct pids {
+	struct val *items;
+	uint32_t n, cap;
+};
+
+static void
+add_pids(struct arena *a, struct pids *pids, struct str packed)
+{
+	struct cur c = cur_of(packed);
+
+	for (size_t left = packed.len / 4; left > 0; left--) {
+		int32_t pid = (int32_t)cur_be32(&c);
+		uint32_t i = 0;
+
+		while (i < pids->n && pids->items[i].u.i != pid)
+			i++;
+		/* 0: a write in flight whose session the node does not know. */
+		if (!pid || i < pids->n)
+			continue;
+		pids->items = arena_more(
+		    a, pids->items, pids->n, &pids->cap, sizeof *pids->items);
+		pids->items[pids->n++] = val_int(EX_INT4, pid);
+	}
+}
+
+BODY(blocking_pids)
+{
+	struct pids pids = {.items = NULL};
+	struct gw_caller call;
+	struct locks all;
+
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	TRY(collect(call.session, ctx->arena, call.catalog, &all));
+	for (uint32_t i = 0; i < all.n; i++)
+		if ((int32_t)all.items[i].pid == args[0].u.i)
+			add_pids(ctx->arena, &pids, all.items[i].blockers);
+	return ex_array_make(ctx->arena, EX_INT4, pids.items, pids.n, out);
+}
+
+static const struct ex_func funcs[] = {
+    FN_VOLATILE(2561, "pg_blocking_pids", blocking_pids, INT4_ARRAY, EX_INT4),
+};
+GW_FUNCTIONS(locks);

@@ -1,0 +1,182 @@
+/* pg_am, pg_opclass, pg_opfamily and pg_collation. */
+#include "base/map.h"
+#include "expr/scalar/reg.h"
+#include "expr/scalar/system_types.h"
+#include "expr/text/collation.h"
+#include "gateway/system/pg_catalog/class.h"
+#include "sql/constraint/opclass.h"
+
+#define ENCODING_ANY  (-1)
+#define ENCODING_UTF8 6
+
+/* ---- access methods ---- */
+
+static struct err *
+emit_am(struct gw_fill *f, uint32_t oid, const char *name, char type)
+{
+	gw_set_int(f, "oid", oid);
+	gw_set_text(f, "amname", name);
+	gw_set_char(f, "amtype", type);
+	return gw_emit(f);
+}
+
+static struct err *
+fill_am(struct gw_fill *f)
+{
+	const struct sql_index_method *m;
+
+	TRY(emit_am(f, GW_AM_HEAP, "heap", 't'));
+	for (size_t i = 0; (m = sql_index_method_at(i)); i++)
+		TRY(emit_am(f, m->oid, m->name, 'i'));
+	return NULL;
+}
+
+/* ---- operator classes ---- */
+
+static struct err *
+fill_opclass(struct gw_fill *f)
+{
+	const struct sql_opclass *c;
+
+	for (size_t i = 0; (c = sql_opclass_at(i)); i++) {
+		gw_set_int(f, "oid", c->oid);
+		gw_set_int(f, "opcmethod", c->method);
+		gw_set_text(f, "opcname", c->name);
+		gw_set_int(f, "opcnamespace", SQL_SCHEMA_CATALOG);
+		gw_set_int(f, "opcowner", CL_ROLE_POSTGRES);
+		gw_set_int(f, "opcfamily", c->family);
+		gw_set_int(f, "opcintype", c->type);
+		gw_set_bool(f, "opcdefault", c->is_default);
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
+static struct err *
+fill_opfamily(struct gw_fill *f)
+{
+	const struct sql_opclass *c;
+
+	for (size_t i = 0; (c = sql_opclass_at(i)); i++) {
+		if (i && sql_opclass_at(i - 1)->family == c->family)
+			continue;
+		gw_set_int(f, "oid", c->family);
+		gw_set_int(f, "opfmethod", c->method);
+		gw_set_text(f, "opfname", c->family_name);
+		gw_set_int(f, "opfnamespace", SQL_SCHEMA_CATALOG);
+		gw_set_int(f, "opfowner", CL_ROLE_POSTGRES);
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
+/* ---- collations ---- */
+
+static struct err *
+emit_collation(struct gw_fill *f, struct map *seen, uint32_t number)
+{
+	static const struct str icu = STR("-x-icu");
+	struct str name, locale;
+	bool is_icu;
+
+	if (map_get(seen, MAP_KEY(&number)))
+		return NULL;
+	map_put(seen, MAP_KEY(&number), seen);
+	locale = name = str_c(ex_collation_name(f->scratch, number));
+	is_icu = name.len > icu.len &&
+		 str_eq(str_skip(name, name.len - icu.len), icu);
+	gw_set_int(f, "oid", ex_collation_oid(number));
+	gw_set_str(f, "collname", name);
+	gw_set_int(f, "collnamespace", SQL_SCHEMA_CATALOG);
+	gw_set_int(f, "collowner", CL_ROLE_POSTGRES);
+	gw_set_char(f, "collprovider", !number ? 'd' : is_icu ? 'i' : 'c');
+	gw_set_bool(f, "collisdeterministic", true);
+	gw_set_int(f, "collencoding",
+	    is_icu || ex_collation_oid(number) < CL_ID_FIRST ? ENCODING_ANY
+							     : ENCODING_UTF8);
+	if (str_eq(name, STR("ucs_basic")))
+		locale = STR("C");
+	if (is_icu) {
+		gw_set_str(
+		    f, "colliculocale", str_of(name.p, name.len - icu.len));
+	} else if (number) {
+		gw_set_str(f, "collcollate", locale);
+		gw_set_str(f, "collctype", locale);
+	}
+	return gw_emit(f);
+}
+
+static struct err *
+emit_used(struct gw_fill *f, struct map *seen, const struct cl_column *columns,
+    uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (columns[i].collation)
+			TRY(emit_collation(f, seen, columns[i].collation));
+	return NULL;
+}
+
+static struct err *
+emit_used_by_objects(struct gw_fill *f, struct map *seen)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_TABLE, &at));)
+		TRY(emit_used(
+		    f, seen, o->u.table.columns, o->u.table.n_columns));
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_VIEW, &at));)
+		TRY(emit_used(f, seen, o->u.view.columns, o->u.view.n_columns));
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_TYPE, &at));) {
+		TRY(emit_used(f, seen, o->u.type.fields, o->u.type.n_fields));
+		TRY(emit_used(f, seen, &o->u.type.base, 1));
+	}
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_INDEX, &at));)
+		for (uint32_t i = 0; i < o->u.index.n_columns; i++)
+			TRY(emit_collation(
+			    f, seen, o->u.index.columns[i].collation));
+	return NULL;
+}
+
+/* Every locale of ICU has collations. The common ones, those in use and one
+ * that the query names are listed. */
+static struct err *
+fill_collation(struct gw_fill *f)
+{
+	static const char *const common[] = {"default", "C", "POSIX",
+	    "ucs_basic", "C.utf8", "en_US.utf8", "und-x-icu", "en-x-icu",
+	    "en-US-x-icu"};
+	struct map *seen = map_new(f->arena);
+	uint32_t number;
+	struct str name;
+
+	if (gw_key_name(f, "collname", &name))
+		return ex_collation_find(name, &number)
+			   ? emit_collation(f, seen, number)
+			   : NULL;
+	for (size_t i = 0; i < sizeof common / sizeof *common; i++)
+		if (ex_collation_find(str_c(common[i]), &number))
+			TRY(emit_collation(f, seen, number));
+	return emit_used_by_objects(f, seen);
+}
+
+static const struct gw_relation relations[] = {
+    {GW_TABLE(2601, "pg_am", 10015, 10014), .fill = fill_am, .rows = 7,
+	.columns = "oid oid!, amname name!, amhandler regproc!, amtype char!"},
+    {GW_TABLE(2616, "pg_opclass", 10013, 10012), .fill = fill_opclass,
+	.rows = 100,
+	.columns = "oid oid!, opcmethod oid!, opcname name!, "
+		   "opcnamespace oid!, opcowner oid!, opcfamily oid!, "
+		   "opcintype oid!, opcdefault bool!, opckeytype oid!"},
+    {GW_TABLE(2753, "pg_opfamily", 10011, 10010), .fill = fill_opfamily,
+	.rows = 70,
+	.columns = "oid oid!, opfmethod oid!, opfname name!, "
+		   "opfnamespace oid!, opfowner oid!"},
+    {GW_TABLE(3456, "pg_collation", 10095, 10094), .fill = fill_collation,
+	.rows = 10,
+	.columns = "oid oid!, collname name!*, collnamespace oid!, "
+		   "collowner oid!, collprovider char!, "
+		   "collisdeterministic bool!, collencoding int4!, "
+		   "collcollate text, collctype text, colliculocale text, "
+		   "collversion text"},
+};
+GW_RELATIONS(opclass);

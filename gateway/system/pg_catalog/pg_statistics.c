@@ -1,0 +1,332 @@
+/* The statistics views of relations and of server processes. skaidb counts
+ * rows; the counters that it does not keep are NULL, and the views of features
+ * that it lacks are empty. */
+#include "expr/scalar/system_types.h"
+#include "gateway/system/functions/sizes.h"
+#include "gateway/system/pg_catalog/class.h"
+
+static void
+set_relation(struct gw_fill *f, uint32_t oid, uint32_t schema, struct str name)
+{
+	gw_set_int(f, "relid", oid);
+	gw_set_str(f, "schemaname", sql_schema_name(f->catalog, schema));
+	gw_set_str(f, "relname", name);
+}
+
+static struct err *
+emit_table(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	if (c->kind != 'r' || !c->object)
+		return NULL;
+	set_relation(f, c->oid, c->schema, c->name);
+	return gw_emit(f);
+}
+
+static struct err *
+emit_table_rows(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	uint64_t rows, bytes;
+
+	if (c->kind == 'r' && c->object && gw_wants(f, "n_live_tup")) {
+		gw_relation_estimate(f->session, c->object, &rows, &bytes);
+		gw_set_int(f, "n_live_tup", (int64_t)rows);
+	}
+	return emit_table(f, c);
+}
+
+static struct err *
+emit_index(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	if (c->kind != 'i' || !c->table)
+		return NULL;
+	set_relation(f, cl_table_oid(c->table), c->schema, c->table->name);
+	gw_set_int(f, "indexrelid", c->oid);
+	gw_set_str(f, "indexrelname", c->name);
+	return gw_emit(f);
+}
+
+static struct err *
+emit_sequence(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	if (c->kind != 'S')
+		return NULL;
+	set_relation(f, c->oid, c->schema, c->name);
+	return gw_emit(f);
+}
+
+static struct err *
+fill_tables(struct gw_fill *f)
+{
+	return gw_each_class(f, "relid", emit_table);
+}
+
+static struct err *
+fill_table_rows(struct gw_fill *f)
+{
+	return gw_each_class(f, "relid", emit_table_rows);
+}
+
+static struct err *
+fill_indexes(struct gw_fill *f)
+{
+	return gw_each_class(f, "indexrelid", emit_index);
+}
+
+static struct err *
+fill_sequences(struct gw_fill *f)
+{
+	return gw_each_class(f, "relid", emit_sequence);
+}
+
+/* Queries expect exactly one row of these views. */
+static struct err *
+fill_nulls(struct gw_fill *f)
+{
+	return gw_emit(f);
+}
+
+static const char table_columns[] =
+    "relid oid*, schemaname name, relname name, "
+    "seq_scan int8, seq_tup_read int8, idx_scan int8, "
+    "idx_tup_fetch int8, n_tup_ins int8, n_tup_upd int8, "
+    "n_tup_del int8, n_tup_hot_upd int8, n_live_tup int8, "
+    "n_dead_tup int8, n_mod_since_analyze int8, "
+    "n_ins_since_vacuum int8, last_vacuum timestamptz, "
+    "last_autovacuum timestamptz, last_analyze timestamptz, "
+    "last_autoanalyze timestamptz, vacuum_count int8, "
+    "autovacuum_count int8, analyze_count int8, "
+    "autoanalyze_count int8";
+static const char xact_columns[] =
+    "relid oid*, schemaname name, relname name, "
+    "seq_scan int8, seq_tup_read int8, idx_scan int8, "
+    "idx_tup_fetch int8, n_tup_ins int8, n_tup_upd int8, "
+    "n_tup_del int8, n_tup_hot_upd int8";
+static const char table_io_columns[] =
+    "relid oid*, schemaname name, relname name, "
+    "heap_blks_read int8, heap_blks_hit int8, "
+    "idx_blks_read int8, idx_blks_hit int8, "
+    "toast_blks_read int8, toast_blks_hit int8, "
+    "tidx_blks_read int8, tidx_blks_hit int8";
+static const char index_columns[] =
+    "relid oid, indexrelid oid*, schemaname name, "
+    "relname name, indexrelname name, idx_scan int8, "
+    "idx_tup_read int8, idx_tup_fetch int8";
+static const char index_io_columns[] =
+    "relid oid, indexrelid oid*, schemaname name, "
+    "relname name, indexrelname name, idx_blks_read int8, "
+    "idx_blks_hit int8";
+static const char sequence_io_columns[] =
+    "relid oid*, schemaname name, relname name, "
+    "blks_read int8, blks_hit int8";
+
+#define VIEW(oid_, name_, fill_, columns_)                                     \
+	{                                                                      \
+		.oid = oid_, .name = name_, .fill = fill_, .columns = columns_ \
+	}
+
+static const struct gw_relation relations[] = {
+    VIEW(12142, "pg_stat_all_tables", fill_table_rows, table_columns),
+    VIEW(12152, "pg_stat_sys_tables", NULL, table_columns),
+    VIEW(12161, "pg_stat_user_tables", fill_table_rows, table_columns),
+    VIEW(12147, "pg_stat_xact_all_tables", fill_tables, xact_columns),
+    VIEW(12157, "pg_stat_xact_sys_tables", NULL, xact_columns),
+    VIEW(12166, "pg_stat_xact_user_tables", fill_tables, xact_columns),
+    VIEW(12170, "pg_statio_all_tables", fill_tables, table_io_columns),
+    VIEW(12175, "pg_statio_sys_tables", NULL, table_io_columns),
+    VIEW(12179, "pg_statio_user_tables", fill_tables, table_io_columns),
+    VIEW(12183, "pg_stat_all_indexes", fill_indexes, index_columns),
+    VIEW(12188, "pg_stat_sys_indexes", NULL, index_columns),
+    VIEW(12192, "pg_stat_user_indexes", fill_indexes, index_columns),
+    VIEW(12196, "pg_statio_all_indexes", fill_indexes, index_io_columns),
+    VIEW(12201, "pg_statio_sys_indexes", NULL, index_io_columns),
+    VIEW(12205, "pg_statio_user_indexes", fill_indexes, index_io_columns),
+    VIEW(12209, "pg_statio_all_sequences", fill_sequences, sequence_io_columns),
+    VIEW(12214, "pg_statio_sys_sequences", NULL, sequence_io_columns),
+    VIEW(
+	12218, "pg_statio_user_sequences", fill_sequences, sequence_io_columns),
+    VIEW(12285, "pg_stat_archiver", fill_nulls,
+	"archived_count int8, last_archived_wal text, "
+	"last_archived_time timestamptz, failed_count int8, "
+	"last_failed_wal text, last_failed_time timestamptz, "
+	"stats_reset timestamptz"),
+    VIEW(12289, "pg_stat_bgwriter", fill_nulls,
+	"checkpoints_timed int8, checkpoints_req int8, "
+	"checkpoint_write_time float8, "
+	"checkpoint_sync_time float8, buffers_checkpoint int8, "
+	"buffers_clean int8, maxwritten_clean int8, "
+	"buffers_backend int8, buffers_backend_fsync int8, "
+	"buffers_alloc int8, stats_reset timestamptz"),
+    VIEW(12293, "pg_stat_wal", fill_nulls,
+	"wal_records int8, wal_fpi int8, wal_bytes numeric, "
+	"wal_buffers_full int8, wal_write int8, wal_sync int8, "
+	"wal_write_time float8, wal_sync_time float8, "
+	"stats_reset timestamptz"),
+    VIEW(12240, "pg_stat_recovery_prefetch", fill_nulls,
+	"stats_reset timestamptz, prefetch int8, hit int8, "
+	"skip_init int8, skip_new int8, skip_fpw int8, "
+	"skip_rep int8, wal_distance int4, block_distance int4, "
+	"io_depth int4"),
+    VIEW(12227, "pg_stat_replication", NULL,
+	"pid int4, usesysid oid, usename name, "
+	"application_name text, client_addr inet, "
+	"client_hostname text, client_port int4, "
+	"backend_start timestamptz, backend_xmin xid, "
+	"state text, sent_lsn pg_lsn, write_lsn pg_lsn, "
+	"flush_lsn pg_lsn, replay_lsn pg_lsn, "
+	"write_lag interval, flush_lag interval, "
+	"replay_lag interval, sync_priority int4, "
+	"sync_state text, reply_time timestamptz"),
+    VIEW(12232, "pg_stat_slru", NULL,
+	"name text, blks_zeroed int8, blks_hit int8, "
+	"blks_read int8, blks_written int8, blks_exists int8, "
+	"flushes int8, truncates int8, stats_reset timestamptz"),
+    VIEW(12236, "pg_stat_wal_receiver", NULL,
+	"pid int4, status text, receive_start_lsn pg_lsn, "
+	"receive_start_tli int4, written_lsn pg_lsn, "
+	"flushed_lsn pg_lsn, received_tli int4, "
+	"last_msg_send_time timestamptz, "
+	"last_msg_receipt_time timestamptz, "
+	"latest_end_lsn pg_lsn, latest_end_time timestamptz, "
+	"slot_name text, sender_host text, sender_port int4, "
+	"conninfo text"),
+    VIEW(12244, "pg_stat_subscription", NULL,
+	"subid oid, subname name, pid int4, relid oid, "
+	"received_lsn pg_lsn, last_msg_send_time timestamptz, "
+	"last_msg_receipt_time timestamptz, "
+	"latest_end_lsn pg_lsn, latest_end_time timestamptz"),
+    VIEW(12336, "pg_stat_subscription_stats", NULL,
+	"subid oid, subname name, apply_error_count int8, "
+	"sync_error_count int8, stats_reset timestamptz"),
+    VIEW(12257, "pg_replication_slots", NULL,
+	"slot_name name, plugin name, slot_type text, "
+	"datoid oid, database name, temporary bool, active bool, "
+	"active_pid int4, xmin xid, catalog_xmin xid, "
+	"restart_lsn pg_lsn, confirmed_flush_lsn pg_lsn, "
+	"wal_status text, safe_wal_size int8, two_phase bool"),
+    VIEW(12262, "pg_stat_replication_slots", NULL,
+	"slot_name text, spill_txns int8, spill_count int8, "
+	"spill_bytes int8, stream_txns int8, stream_count int8, "
+	"stream_bytes int8, total_txns int8, total_bytes int8, "
+	"stats_reset timestamptz"),
+    VIEW(12275, "pg_stat_user_functions", NULL,
+	"funcid oid, schemaname name, funcname name, calls int8, "
+	"total_time float8, self_time float8"),
+    VIEW(12280, "pg_stat_xact_user_functions", NULL,
+	"funcid oid, schemaname name, funcname name, calls int8, "
+	"total_time float8, self_time float8"),
+    VIEW(12297, "pg_stat_progress_analyze", NULL,
+	"pid int4, datid oid, datname name, relid oid, "
+	"phase text, sample_blks_total int8, "
+	"sample_blks_scanned int8, ext_stats_total int8, "
+	"ext_stats_computed int8, child_tables_total int8, "
+	"child_tables_done int8, current_child_table_relid oid"),
+    VIEW(12317, "pg_stat_progress_basebackup", NULL,
+	"pid int4, phase text, backup_total int8, "
+	"backup_streamed int8, tablespaces_total int8, "
+	"tablespaces_streamed int8"),
+    VIEW(12307, "pg_stat_progress_cluster", NULL,
+	"pid int4, datid oid, datname name, relid oid, "
+	"command text, phase text, cluster_index_relid oid, "
+	"heap_tuples_scanned int8, heap_tuples_written int8, "
+	"heap_blks_total int8, heap_blks_scanned int8, "
+	"index_rebuild_count int8"),
+    VIEW(12322, "pg_stat_progress_copy", NULL,
+	"pid int4, datid oid, datname name, relid oid, "
+	"command text, type text, bytes_processed int8, "
+	"bytes_total int8, tuples_processed int8, "
+	"tuples_excluded int8"),
+    VIEW(12312, "pg_stat_progress_create_index", NULL,
+	"pid int4, datid oid, datname name, relid oid, "
+	"index_relid oid, command text, phase text, "
+	"lockers_total int8, lockers_done int8, "
+	"current_locker_pid int8, blocks_total int8, "
+	"blocks_done int8, tuples_total int8, tuples_done int8, "
+	"partitions_total int8, partitions_done int8"),
+    VIEW(12302, "pg_stat_progress_vacuum", NULL,
+	"pid int4, datid oid, datname name, relid oid, "
+	"phase text, heap_blks_total int8, "
+	"heap_blks_scanned int8, heap_blks_vacuumed int8, "
+	"index_vacuum_count int8, max_dead_tuples int8, "
+	"num_dead_tuples int8"),
+};
+GW_RELATIONS(statistics);
+
+BODY(unknown)
+{
+	UNUSED(ctx);
+	UNUSED(args);
+	UNUSED(n);
+	out->null = true;
+	return NULL;
+}
+
+/* A gateway's temporary files have no names, so none can be listed. */
+SET_OPEN(no_files_open)
+{
+	UNUSED(ctx);
+	UNUSED(args);
+	UNUSED(n);
+	*state = NULL;
+	return NULL;
+}
+
+SET_NEXT(no_files_next)
+{
+	UNUSED(ctx);
+	UNUSED(state);
+	UNUSED(out);
+	*done = true;
+	return NULL;
+}
+
+static const struct ex_set no_files = {no_files_open, no_files_next, NULL};
+
+#define TMPDIR_COLUMNS                                                         \
+	.set = &no_files, .strict = true, .volatility = EX_VOLATILE,           \
+	FN_COLUMNS({"name", EX_TEXT, -1}, {"size", EX_INT8, -1},               \
+	    {"modification", EX_TIMESTAMPTZ, -1})
+#define COUNTER(id, name)                                                      \
+	FN_STABLE(id, "pg_stat_get_" name, unknown, EX_INT8, EX_OID)
+#define MOMENT(id, name)                                                       \
+	FN_STABLE(id, "pg_stat_get_" name, unknown, EX_TIMESTAMPTZ, EX_OID)
+
+static const struct ex_func funcs[] = {
+    COUNTER(3056, "analyze_count"),
+    COUNTER(3057, "autoanalyze_count"),
+    COUNTER(3055, "autovacuum_count"),
+    COUNTER(1934, "blocks_fetched"),
+    COUNTER(1935, "blocks_hit"),
+    COUNTER(1944, "db_blocks_fetched"),
+    COUNTER(1945, "db_blocks_hit"),
+    COUNTER(3152, "db_deadlocks"),
+    COUNTER(3151, "db_temp_bytes"),
+    COUNTER(3150, "db_temp_files"),
+    COUNTER(2762, "db_tuples_deleted"),
+    COUNTER(2759, "db_tuples_fetched"),
+    COUNTER(2760, "db_tuples_inserted"),
+    COUNTER(2758, "db_tuples_returned"),
+    COUNTER(2761, "db_tuples_updated"),
+    COUNTER(1942, "db_xact_commit"),
+    COUNTER(1943, "db_xact_rollback"),
+    COUNTER(2879, "dead_tuples"),
+    COUNTER(5053, "ins_since_vacuum"),
+    COUNTER(3177, "mod_since_analyze"),
+    COUNTER(1928, "numscans"),
+    COUNTER(1933, "tuples_deleted"),
+    COUNTER(1930, "tuples_fetched"),
+    COUNTER(1972, "tuples_hot_updated"),
+    COUNTER(1931, "tuples_inserted"),
+    COUNTER(1929, "tuples_returned"),
+    COUNTER(1932, "tuples_updated"),
+    COUNTER(3054, "vacuum_count"),
+    MOMENT(3074, "db_stat_reset_time"),
+    MOMENT(2783, "last_analyze_time"),
+    MOMENT(2784, "last_autoanalyze_time"),
+    MOMENT(2782, "last_autovacuum_time"),
+    MOMENT(2781, "last_vacuum_time"),
+    FN_VOLATILE(3820, "pg_last_wal_receive_lsn", unknown, EX_PG_LSN),
+    FN_VOLATILE(3821, "pg_last_wal_replay_lsn", unknown, EX_PG_LSN),
+    {FN_HEAD(5029, "pg_ls_tmpdir", EX_RECORD), TMPDIR_COLUMNS},
+    {FN_HEAD(5030, "pg_ls_tmpdir", EX_RECORD, EX_OID), TMPDIR_COLUMNS},
+};
+GW_FUNCTIONS(statistics);

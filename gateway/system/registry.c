@@ -1,0 +1,226 @@
+/* The relations and functions of the system schemas. The tables here are
+ * written before main and then only read. */
+#include <stdlib.h>
+
+#include "expr/register.h"
+#include "gateway/session/session_int.h"
+#include "gateway/system/relation.h"
+#include "gateway/system/skaidb/virtual.h"
+#include "sql/bind/extension.h"
+#include "sql/bind/stored.h"
+
+#define RELATIONS(x) extern const struct gw_relations gw_relations_##x;
+#define FUNCTIONS(x) extern const struct ex_funcs gw_functions_##x;
+#include "gateway/system/registry.def"
+#undef RELATIONS
+#undef FUNCTIONS
+
+#define SYSTEM_MAX     320
+#define COLUMNS_MAX    4096
+#define NAME_BYTES_MAX (COLUMNS_MAX * 20)
+
+static struct gw_system systems[SYSTEM_MAX]; /* by OID */
+static const struct gw_system *by_name[SYSTEM_MAX];
+static size_t n_systems;
+static struct sql_virtual_column columns[COLUMNS_MAX];
+static size_t n_columns;
+static char names[NAME_BYTES_MAX];
+static size_t name_bytes;
+
+/* ---- building ---- */
+
+static uint32_t
+type_named(struct str name)
+{
+	const struct ex_type *t;
+
+	for (size_t i = 0; (t = ex_type_at(i)); i++)
+		if (str_eq(name, str_c(t->name)))
+			return t->oid;
+	return 0;
+}
+
+/* Reads one column of gw_relation.columns and returns the rest. */
+static const char *
+add_column(struct gw_system *s, const char *p)
+{
+	struct sql_virtual_column *c = &columns[n_columns++];
+	uint32_t i = s->table.n_columns++;
+	uint64_t bit = i < 64 ? (uint64_t)1 << i : 0;
+	size_t len = strcspn(p, " ");
+
+	ASSERT(n_columns < COLUMNS_MAX && name_bytes + len < NAME_BYTES_MAX);
+	c->name = memcpy(names + name_bytes, p, len);
+	name_bytes += len + 1;
+	p += len + strspn(p + len, " ");
+	len = strcspn(p, "[!*, ");
+	c->type = type_named(str_of(p, len));
+	for (p += len; *p && *p != ','; p++) {
+		if (*p == '[')
+			c->type = ex_type_array(c->type);
+		s->not_null |= *p == '!' ? bit : 0;
+		s->table.keys |= *p == '*' ? bit : 0;
+	}
+	ASSERT(c->type);
+	return p + strspn(p, ", ");
+}
+
+static void
+add_relation(const struct gw_relation *def)
+{
+	struct gw_system *s = &systems[n_systems++];
+
+	ASSERT(n_systems < SYSTEM_MAX && def->oid && def->oid < CL_ID_FIRST);
+	s->def = def;
+	s->table = (struct sql_virtual){
+	    .schema = def->schema ? def->schema : "pg_catalog",
+	    .name = def->name,
+	    .columns = &columns[n_columns],
+	    .fill = gw_system_fill,
+	    .oid = def->oid,
+	    .is_table = def->is_table,
+	    .restricted = def->restricted,
+	    .query = def->query,
+	    .rows = def->fill ? def->rows : 1};
+	if (strcmp(s->table.schema, "pg_catalog") == 0)
+		s->schema = SQL_SCHEMA_CATALOG;
+	if (strcmp(s->table.schema, "information_schema") == 0)
+		s->schema = SQL_SCHEMA_INFORMATION;
+	for (const char *p = def->columns; *p;)
+		p = add_column(s, p);
+}
+
+static void
+add_relations(const struct gw_relations *list)
+{
+	for (size_t i = 0; i < list->n; i++)
+		add_relation(&list->p[i]);
+}
+
+static void
+add_functions(const struct ex_funcs *list)
+{
+	for (size_t i = 0; i < list->n; i++)
+		ex_func_register(&list->p[i]);
+}
+
+static int
+order_oids(const void *x, const void *y)
+{
+	const struct gw_system *p = x, *q = y;
+
+	return (p->table.oid > q->table.oid) - (p->table.oid < q->table.oid);
+}
+
+static int
+order_name(const struct gw_system *s, uint32_t schema, struct str name)
+{
+	if (s->schema != schema)
+		return s->schema < schema ? -1 : 1;
+	return str_cmp(str_c(s->table.name), name);
+}
+
+static int
+order_names(const void *x, const void *y)
+{
+	const struct gw_system *const *p = x, *const *q = y;
+
+	return order_name(*p, (*q)->schema, str_c((*q)->table.name));
+}
+
+__attribute__((constructor(EX_TYPES_READY))) static void
+register_all(void)
+{
+#define RELATIONS(x) add_relations(&gw_relations_##x);
+#define FUNCTIONS(x) add_functions(&gw_functions_##x);
+#include "gateway/system/registry.def"
+	qsort(systems, n_systems, sizeof *systems, order_oids);
+	for (size_t i = 0; i < n_systems; i++)
+		by_name[i] = &systems[i];
+	qsort(by_name, n_systems, sizeof *by_name, order_names);
+	for (size_t i = 1; i < n_systems; i++)
+		ASSERT(order_oids(&systems[i - 1], &systems[i]) &&
+		       order_names(&by_name[i - 1], &by_name[i]));
+}
+
+/* ---- finding ---- */
+
+const struct gw_system *
+gw_system_at(size_t n)
+{
+	return n < n_systems ? &systems[n] : NULL;
+}
+
+const struct gw_system *
+gw_system_by_oid(uint32_t oid)
+{
+	const struct gw_system key = {.table.oid = oid};
+
+	return bsearch(&key, systems, n_systems, sizeof *systems, order_oids);
+}
+
+const struct gw_system *
+gw_system_by_name(uint32_t schema, struct str name)
+{
+	size_t low = 0, high = n_systems;
+
+	while (low < high) {
+		size_t middle = (low + high) / 2;
+		int c = order_name(by_name[middle], schema, name);
+
+		if (c == 0)
+			return by_name[middle];
+		if (c < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return NULL;
+}
+
+const struct gw_system *
+gw_system_visible(const struct sql_env *env, struct str name)
+{
+	const struct gw_system *s = gw_system_by_name(SQL_SCHEMA_CATALOG, name);
+	uint32_t path[SQL_FULL_PATH_MAX], n;
+
+	if (!s)
+		s = gw_system_by_name(SQL_SCHEMA_INFORMATION, name);
+	/* Stored SQL has a note on each name that meant a user's relation. */
+	if (!s || (env->stored && !env->stored->recording))
+		return s;
+	n = sql_full_path(env, path);
+	for (uint32_t i = 0; i < n; i++) {
+		if (path[i] == s->schema)
+			return s;
+		if (cl_find_relation(env->catalog, path[i], name))
+			break;
+	}
+	return NULL;
+}
+
+const struct sql_virtual *
+gw_system_find(
+    struct arena *a, const struct sql_env *env, const struct sql_name *name)
+{
+	const struct gw_system *s = NULL;
+	uint32_t schema;
+
+	if (!name->schema) {
+		s = gw_system_visible(env, str_c(name->name));
+	} else {
+		schema = sql_schema_id(
+		    env->catalog, env->database, str_c(name->schema));
+		if (sql_extension_aliases(env, name))
+			schema = SQL_SCHEMA_CATALOG;
+		if (schema || strcmp(name->schema, "skaidb") == 0)
+			s = gw_system_by_name(schema, str_c(name->name));
+	}
+	if (!s)
+		return gw_virtual_find(a, env, name);
+	if (s->table.is_table || s->table.query ||
+	    s->schema == SQL_SCHEMA_INFORMATION)
+		TAKE(struct gw_session, env->ex->arg, GW_SESSION_MAGIC)
+		    ->names_catalog = true;
+	return &s->table;
+}

@@ -1,0 +1,130 @@
+#include "gateway/system/skaidb/counts.h"
+
+#include "base/map.h"
+#include "gateway/system/skaidb/facts.h"
+
+/* A node that does not answer holds SHOW TABLES no longer than this. */
+#define WAIT_US (2u * 1000000u)
+
+struct sums {
+	struct arena *arena;
+	struct gw_table_count *items;
+	uint32_t n, cap;
+	struct map *places; /* from a table's id to its index in `items` */
+};
+
+static void
+add(struct sums *s, const struct cl_table_count *c)
+{
+	uint32_t *at = map_get(s->places, MAP_KEY(&c->table));
+
+	if (at) {
+		s->items[*at].rows += c->rows;
+		s->items[*at].bytes += c->bytes;
+		return;
+	}
+	map_put(s->places, MAP_KEY(&c->table),
+	    arena_dup(s->arena, &s->n, sizeof s->n));
+	s->items =
+	    arena_more(s->arena, s->items, s->n, &s->cap, sizeof *s->items);
+	s->items[s->n++] = (struct gw_table_count){c->table, c->rows, c->bytes};
+}
+
+static bool
+is_heard(const uint32_t *heard, uint32_t n, uint32_t member)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		if (heard[i] == member)
+			return true;
+	}
+	return false;
+}
+
+uint64_t
+gw_counts_once(const struct cl_placement *p, const uint32_t *heard,
+    uint32_t n_heard, uint64_t sum)
+{
+	uint64_t copies = 0, slots = 0;
+
+	for (uint32_t s = 0; s < p->n_slots; s++) {
+		uint64_t before = copies;
+
+		for (unsigned i = 0; i < p->slots[s].n; i++)
+			copies +=
+			    is_heard(heard, n_heard, p->slots[s].members[i]) &&
+			    cl_placement_counts(p, s, p->slots[s].members[i]);
+		slots += copies > before;
+	}
+	if (copies == slots)
+		return sum;
+	/* Nearly always one division: copies are as many in every slot. */
+	return copies % slots == 0
+		   ? sum / (copies / slots)
+		   : (uint64_t)((double)sum * (double)slots / (double)copies);
+}
+
+/* Members counted every copy that they hold. */
+static void
+count_once(struct gw_stmt *s, struct sums *sums, const uint32_t *heard,
+    uint32_t n_heard)
+{
+	for (uint32_t i = 0; i < sums->n; i++) {
+		struct gw_table_count *c = &sums->items[i];
+		const struct cl_table *t =
+		    cl_catalog_table(s->catalog, c->table);
+		const struct cl_placement *p =
+		    t ? cl_catalog_placement(s->catalog, t->placement) : NULL;
+
+		if (!p)
+			continue;
+		c->rows = gw_counts_once(p, heard, n_heard, c->rows);
+		c->bytes = gw_counts_once(p, heard, n_heard, c->bytes);
+	}
+}
+
+struct err *
+gw_counts_by(struct gw_stmt *s, struct arena *a, uint64_t deadline_us,
+    struct gw_table_count **counts, uint32_t *n, uint32_t *missing)
+{
+	static const struct cl_counts_get all = {.table = 0};
+	struct gw_question q = {
+	    CL_MSG_COUNTS_GET, CL_MSG_COUNTS, &all, deadline_us};
+	struct sums sums = {.arena = a, .places = map_new(a)};
+	uint32_t *heard, n_heard = 0, members;
+	struct gw_asked *asked = gw_facts_ask(s->worker, a, &q, &members);
+
+	TRY(gw_stmt_check(s, a));
+	heard = NEW_N(a, uint32_t, members + 1);
+	*missing = 0;
+	for (uint32_t i = 0; i < members; i++) {
+		const struct cl_object *o =
+		    cl_find(s->catalog, CL_MEMBER, asked[i].member);
+		const struct cl_counts *reply = asked[i].call.reply;
+
+		/* No slot lists a witness, but for its own gateways. */
+		if (!o || (o->u.member.witness && members > 1))
+			continue;
+		if (!gw_facts_answered(&asked[i], &q)) {
+			++*missing;
+			continue;
+		}
+		heard[n_heard++] = o->id;
+		for (uint32_t k = 0; k < reply->n_tables; k++)
+			add(&sums, &reply->tables[k]);
+	}
+	count_once(s, &sums, heard, n_heard);
+	*counts = sums.items;
+	*n = sums.n;
+	return NULL;
+}
+
+struct err *
+gw_counts(struct gw_stmt *s, struct arena *a, struct gw_table_count **counts,
+    uint32_t *n, uint32_t *missing)
+{
+	uint64_t deadline_us = world_mono_us(s->worker->world) + WAIT_US;
+
+	return gw_counts_by(s, a,
+	    deadline_us < s->deadline_us ? deadline_us : s->deadline_us, counts,
+	    n, missing);
+}

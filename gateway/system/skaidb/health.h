@@ -1,0 +1,12 @@
+/* The gauges skaidb_cluster_...: the catalog's placements, judged by which
+ * nodes answer this gateway. */
+#ifndef GATEWAY_SYSTEM_SKAIDB_HEALTH_H
+#define GATEWAY_SYSTEM_SKAIDB_HEALTH_H
+
+#include "gateway/system/skaidb/facts.h"
+
+/* Sets the gauges. Only one thread of a process may call it. */
+void gw_health_measure(
+    const struct cl_catalog *c, const struct gw_member_fact *facts, uint32_t n);
+
+#endif

@@ -1,0 +1,143 @@
+/* skaidb.transitions: tables whose rows are on their way to other nodes. */
+#include "cluster/move_phase.h"
+#include "gateway/kv/source_int.h"
+#include "gateway/system/skaidb/counts.h"
+#include "gateway/system/skaidb/transition.h"
+#include "gateway/system/skaidb/virtual_int.h"
+
+/* Only ever appended. */
+enum {
+	DATABASE,
+	SCHEMA,
+	NAME,
+	PHASE,
+	SLOTS,
+	SLOTS_DONE,
+	COPIES_MISSING,
+	WAITS_FOR,
+	ROWS,
+	BYTES,
+	ETA,
+	INCOMPLETE
+};
+
+static const struct sql_virtual_column columns[] = {
+    [DATABASE] = {"database", EX_TEXT},
+    [SCHEMA] = {"schema", EX_TEXT},
+    [NAME] = {"name", EX_TEXT},
+    [PHASE] = {"phase", EX_TEXT},
+    [SLOTS] = {"slots", EX_INT8},
+    [SLOTS_DONE] = {"slots_done", EX_INT8},
+    [COPIES_MISSING] = {"copies_missing", EX_INT8},
+    [WAITS_FOR] = {"waits_for", EX_TEXT},
+    [ROWS] = {"rows", EX_INT8},
+    [BYTES] = {"bytes", EX_INT8},
+    [ETA] = {"eta_seconds", EX_INT8},
+    [INCOMPLETE] = {"incomplete", EX_TEXT},
+};
+
+/* What is asked once for all tables. */
+struct known {
+	const struct cl_catalog *catalog;
+	struct gw_group_facts groups;
+	struct gw_table_count *counts;
+	uint32_t n_counts;
+	uint64_t now_ms;
+};
+
+/* As long again for each slot as it has taken for those that are done. */
+static struct val
+eta(const struct known *k, const struct cl_object *placement, uint64_t slots,
+    uint64_t done)
+{
+	uint64_t begun = CL_STAMP_MS(placement->stamp);
+
+	if (!done || k->now_ms < begun)
+		return val_null(EX_INT8);
+	return gw_virtual_number(
+	    (k->now_ms - begun) * (slots - done) / done / 1000);
+}
+
+static struct val
+text_or_null(struct str s)
+{
+	return s.len ? val_str(EX_TEXT, s) : val_null(EX_TEXT);
+}
+
+static void
+count_slots(struct val *v, struct arena *a, const struct known *k,
+    const struct cl_placement *p)
+{
+	struct gw_transition t = gw_transition_of(a, k->catalog, p, &k->groups);
+
+	v[SLOTS] = gw_virtual_number(t.slots);
+	v[SLOTS_DONE] = gw_virtual_number(t.done);
+	v[COPIES_MISSING] = gw_virtual_number(t.missing);
+	v[WAITS_FOR] = text_or_null(t.waits_for);
+	v[INCOMPLETE] = text_or_null(t.incomplete);
+	v[ETA] = t.waits_for.len
+		     ? val_null(EX_INT8)
+		     : eta(k, cl_find(k->catalog, CL_PLACEMENT, p->id), t.slots,
+			   t.done);
+}
+
+static void
+count_rows(struct val *v, const struct known *k, uint32_t table)
+{
+	v[ROWS] = v[BYTES] = gw_virtual_number(0);
+	for (uint32_t i = 0; i < k->n_counts; i++)
+		if (k->counts[i].table == table) {
+			v[ROWS] = gw_virtual_number(k->counts[i].rows);
+			v[BYTES] = gw_virtual_number(k->counts[i].bytes);
+		}
+}
+
+static void
+add_table(struct sql_virtual_rows *out, struct arena *a, const struct known *k,
+    const struct cl_table *t)
+{
+	const struct cl_catalog *c = k->catalog;
+	const struct cl_placement *p =
+	    cl_catalog_placement(c, t->goes_to ? t->goes_to : t->placement);
+	const char *phase = cl_table_move_phase(c, t);
+	struct val *v;
+
+	if (!phase)
+		return;
+	v = sql_virtual_add(out);
+	v[DATABASE] = val_str(EX_TEXT,
+	    arena_str(
+		a, cl_find(c, CL_DATABASE, t->database)->u.database.name));
+	v[SCHEMA] = val_str(EX_TEXT,
+	    arena_str(a, cl_find(c, CL_SCHEMA, t->schema)->u.schema.name));
+	v[NAME] = val_str(EX_TEXT, arena_str(a, t->name));
+	v[PHASE] = val_str(EX_TEXT, str_c(phase));
+	count_slots(v, a, k, p);
+	count_rows(v, k, t->id);
+}
+
+static struct err *
+fill(const struct sql_virtual *t, const struct sql_env *env,
+    struct sql_source *s, struct arena *a, struct sql_virtual_rows *out)
+{
+	struct gw_stmt *stmt = gw_source_of(s)->stmt;
+	struct known k = {.catalog = stmt->catalog,
+	    .now_ms = world_wall_us(stmt->worker->world) / 1000};
+	const struct cl_object *o;
+	uint32_t missing;
+	size_t at = 0;
+
+	(void)t;
+	(void)env;
+	if (!cl_catalog_moves_tables(stmt->catalog))
+		return NULL;
+	gw_facts_groups(stmt->worker, a, gw_facts_deadline(stmt), &k.groups);
+	TRY(gw_stmt_check(stmt, a));
+	TRY(gw_counts(stmt, a, &k.counts, &k.n_counts, &missing));
+	while ((o = cl_each(stmt->catalog, CL_TABLE, &at)))
+		add_table(out, a, &k, &o->u.table);
+	return NULL;
+}
+
+const struct sql_virtual gw_virtual_transitions = {
+    "skaidb", "transitions", GW_COLUMNS(columns), fill};

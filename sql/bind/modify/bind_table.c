@@ -1,0 +1,260 @@
+/* Values on their way into columns: assignment, defaults, RETURNING. */
+#include "sql/bind/change.h"
+
+#include <stdarg.h>
+
+#include "expr/scalar/identity.h"
+#include "sql/bind/check.h"
+#include "sql/bind/modify/series_rules.h"
+#include "sql/bind/privilege.h"
+#include "sql/define/column_expr.h"
+#include "sql/rewrite/target.h"
+
+struct err *
+sql_query_of_table(struct sql_bind *b, const struct cl_table *t,
+    const char *alias, struct sql_query **out)
+{
+	struct sql_query *q = NEW(b->arena, struct sql_query);
+	struct sql_rel *r = sql_rel_table(b, t, alias);
+	uint32_t k = 0;
+
+	q->kind = SQL_SELECT_PLAIN;
+	q->width = t->n_columns;
+	TRY(sql_rel_add(b, q, r, 0));
+	r->used = NEW_N(b->arena, uint32_t, r->n_cols + 1);
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (sql_column_visible(&t->columns[i])) {
+			r->used[k] = k;
+			r->cols[k++].pos = i + 1;
+		}
+	r->n_used = r->used_cap = k;
+	q->from = NEW(b->arena, struct sql_join_node);
+	q->from->kind = SQL_FROM_REL;
+	q->from->rel = r;
+	*out = q;
+	return NULL;
+}
+
+/* ---- open tables ---- */
+
+static bool
+is_null_const(const struct expr *e)
+{
+	return e->node == EX_CONST && e->u.con.null;
+}
+
+static void
+note_new(struct sql_bind *b, const struct cl_table *t, const char *name,
+    uint32_t type)
+{
+	for (uint32_t i = 0; i < b->n_new; i++)
+		if (b->new_columns[i].table == t->id &&
+		    (b->new_columns[i].type == type || t->series.window_us) &&
+		    strcmp(b->new_columns[i].name, name) == 0)
+			return;
+	b->new_columns = arena_more(b->arena, b->new_columns, b->n_new,
+	    &b->new_cap, sizeof *b->new_columns);
+	b->new_columns[b->n_new++] = (struct sql_new_column){t->id, name, type};
+}
+
+uint32_t
+sql_open_type(uint32_t type)
+{
+	switch (type) {
+	case EX_INT2:
+	case EX_INT4:
+	case EX_OID:
+	case EX_REGCLASS:
+		return EX_INT8;
+	case EX_VARCHAR:
+	case EX_NAME:
+	case EX_CHAR:
+	case EX_UNKNOWN:
+		return EX_TEXT;
+	default:
+		return type;
+	}
+}
+
+/* A new column of a time-series table has one type for the whole statement. */
+static uint32_t
+new_column_type(const struct sql_bind *b, const struct cl_table *t,
+    const char *name, uint32_t type)
+{
+	if (!t->series.window_us)
+		return sql_open_type(type);
+	for (uint32_t i = 0; i < b->n_new; i++)
+		if (b->new_columns[i].table == t->id &&
+		    strcmp(b->new_columns[i].name, name) == 0)
+			return b->new_columns[i].type;
+	return sql_series_column_type(type);
+}
+
+struct err *
+sql_assign_new(struct sql_bind *b, const struct cl_table *t, const char *name,
+    struct expr **e)
+{
+	uint32_t type = new_column_type(b, t, name, (*e)->type);
+
+	/* A NULL needs no column to be read as NULL. */
+	if (is_null_const(*e))
+		return NULL;
+	TRY(sql_coerce(b, *e, type, -1, EX_ASSIGNMENT, e));
+	note_new(b, t, name, (*e)->type);
+	return NULL;
+}
+
+static struct err *
+assign_open(struct sql_bind *b, const struct cl_table *t,
+    const struct cl_column *col, struct expr *e, struct expr **out)
+{
+	bool mixed = col->flags & CL_COL_MIXED;
+	/* A key column that nobody wrote yet has no type of its own. */
+	uint32_t type = mixed || col->type == EX_UNKNOWN ? EX_TEXT : col->type;
+
+	*out = e;
+	if (is_null_const(e)) {
+		*out = ex_const(b->arena, val_null(EX_TEXT));
+		return NULL;
+	}
+	/* A literal or parameter without a type takes the column's, unless the
+	 * literal does not look like one. */
+	if (e->type == EX_UNKNOWN && ex_type(type) &&
+	    (e->node == EX_PARAM || !ex_coerce(b->arena, b->env->ex, e, type,
+					-1, EX_ASSIGNMENT, out)))
+		TRY(sql_coerce(b, e, type, -1, EX_ASSIGNMENT, out));
+	else
+		TRY(sql_coerce(
+		    b, e, sql_open_type(e->type), -1, EX_ASSIGNMENT, out));
+	if (!mixed && (*out)->type != col->type)
+		note_new(b, t, arena_cstr(b->arena, col->name), (*out)->type);
+	return NULL;
+}
+
+/* ---- assignment ---- */
+
+struct err *
+sql_assign(struct sql_bind *b, const struct cl_table *t, uint32_t index,
+    struct expr *e, struct expr **out)
+{
+	const struct cl_column *col = &t->columns[index];
+	const struct ex_func *f;
+	struct err *r;
+
+	TRY(sql_series_assign_time(b, t, col, &e));
+	/* A column of a time-series table keeps its first type. */
+	if (t->open && !(col->flags & CL_COL_HIDDEN) &&
+	    (!t->series.window_us || col->type == EX_UNKNOWN))
+		return assign_open(b, t, col, e, out);
+	if (e->type == EX_UNKNOWN || e->type == col->type ||
+	    ex_find_cast(e->type, col->type, EX_ASSIGNMENT, &f))
+		return sql_coerce(
+		    b, e, col->type, col->typmod, EX_ASSIGNMENT, out);
+	r = ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
+	    "column \"%.*s\" is of type %s but expression is of type %s",
+	    STR_FMT(col->name), ex_type_format(b->arena, col->type, -1),
+	    ex_type_format(b->arena, e->type, -1));
+	err_hint(r, "You will need to rewrite or cast the expression.");
+	return err_at(r, sql_leftmost(e));
+}
+
+bool
+sql_cast(struct arena *a, const struct ex_env *ex, struct val v, uint32_t type,
+    struct val *out)
+{
+	struct ex_ctx ctx = {.arena = a, .env = ex};
+	const struct ex_func *f;
+
+	*out = v;
+	if (!ex_find_cast(v.type, type, EX_EXPLICIT, &f))
+		return false;
+	if (f && !v.null) {
+		*out = val_null(type);
+		if (f->fn(&ctx, &v, 1, out))
+			return false;
+	}
+	out->type = type;
+	return !out->null;
+}
+
+struct err *
+sql_bind_default(struct sql_bind *b, const struct cl_table *t, uint32_t index,
+    struct expr **out)
+{
+	TRY(sql_default_bind(b, &t->columns[index], out));
+	if (*out && t->columns[index].flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
+		ex_draw_for_identity(b->arena, *out);
+	return *out ? sql_assign(b, t, index, *out, out) : NULL;
+}
+
+/* ---- errors ---- */
+
+struct err *
+sql_always_error(
+    struct arena *a, const struct cl_column *col, const char *fmt, ...)
+{
+	char *text;
+	va_list ap;
+
+	va_start(ap, fmt);
+	text = arena_vprintf(a, fmt, ap);
+	va_end(ap);
+	return err_detail(ERR(a, ERRCODE_GENERATED_ALWAYS, "%s", text),
+	    "Column \"%.*s\" is %s.", STR_FMT(col->name),
+	    col->generated ? "a generated column"
+			   : "an identity column defined as GENERATED ALWAYS");
+}
+
+struct err *
+sql_may_set(struct arena *a, const struct cl_column *col)
+{
+	if (!(col->flags & CL_COL_ALWAYS) && !col->generated)
+		return NULL;
+	return sql_always_error(a, col,
+	    "column \"%.*s\" can only be updated to DEFAULT",
+	    STR_FMT(col->name));
+}
+
+struct err *
+sql_no_such_column(struct sql_bind *b, const struct cl_table *t,
+    const char *name, int position)
+{
+	return err_at(ERR(b->arena, ERRCODE_UNDEFINED_COLUMN,
+			  "column \"%s\" of relation \"%.*s\" does not exist",
+			  name, STR_FMT(t->name)),
+	    position);
+}
+
+/* ---- RETURNING ---- */
+
+struct err *
+sql_bind_returning_over(struct sql_bind *b, struct sql_change *ch,
+    struct sql_query *q, const struct sql_targets *t)
+{
+	struct sql_scope scope = {.query = q};
+	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "RETURNING"};
+
+	if (t->n == 0)
+		return NULL;
+	TRY(sql_bind_targets(&c, t, &ch->returning, &ch->n_returning));
+	if (!ch->n_returning)
+		return err_at(ERR(b->arena, ERRCODE_SYNTAX_ERROR,
+				  "RETURNING must have at least one column"),
+		    sql_expr_position(t->items[0].expr));
+	for (uint32_t i = 0; i < ch->n_returning; i++)
+		TRY(sql_settle_text(
+		    b, ch->returning[i].expr, &ch->returning[i].expr));
+	return NULL;
+}
+
+struct err *
+sql_bind_returning(struct sql_bind *b, struct sql_change *ch, const char *alias,
+    const struct sql_targets *t)
+{
+	struct sql_query *q = NULL;
+
+	if (!t->n)
+		return NULL;
+	TRY(sql_target_query(b, ch, alias, &q));
+	return sql_bind_returning_over(b, ch, q, t);
+}

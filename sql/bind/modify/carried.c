@@ -1,0 +1,91 @@
+#include "sql/bind/modify/carried.h"
+
+#include "sql/bind/check.h"
+#include "sql/constraint/foreign.h"
+#include "sql/define/column_expr.h"
+
+struct uses {
+	const struct cl_table *table;
+	bool *read; /* by position */
+};
+
+static bool
+note_ev(const struct expr *e, void *arg)
+{
+	struct uses *u = arg;
+
+	if (e->node == EX_COLUMN && e->u.col < u->table->n_columns)
+		u->read[e->u.col] = true;
+	return false;
+}
+
+static void
+note_expr(struct uses *u, const struct expr *e)
+{
+	if (e)
+		(void)sql_expr_any(e, note_ev, u);
+}
+
+static void
+note_id(struct uses *u, uint32_t id)
+{
+	const struct cl_column *c = cl_table_column_id(u->table, id);
+
+	if (c)
+		u->read[c - u->table->columns] = true;
+}
+
+static struct err *
+note_table(struct uses *u, struct arena *a, const struct sql_env *env)
+{
+	const struct cl_table *t = u->table;
+	const struct cl_index *x;
+	struct expr *e;
+	size_t at = 0;
+
+	while ((x = cl_index_each(env->catalog, t->id, &at))) {
+		for (uint32_t i = 0; i < x->n_columns; i++)
+			note_id(u, x->columns[i].column);
+		for (uint32_t i = 0; i < x->n_inputs; i++)
+			note_id(u, x->inputs[i]);
+	}
+	for (uint32_t i = 0; i < t->n_checks; i++) {
+		TRY(sql_check_bind(a, env, t, &t->checks[i], &e));
+		note_expr(u, e);
+	}
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		if (!t->columns[i].generated)
+			continue;
+		TRY(sql_generated_bind(a, env, t, &t->columns[i], &e));
+		note_expr(u, e);
+	}
+	return NULL;
+}
+
+const uint32_t *
+sql_carried_columns(struct arena *a, const struct sql_env *env,
+    const struct sql_change *ch, uint32_t *n)
+{
+	const struct cl_table *t = ch->table;
+	struct uses u = {t, NEW_N(a, bool, t->n_columns + 1)};
+	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns + 1);
+
+	*n = 0;
+	/* Chunks are found by their row's key. An error in binding is reported
+	 * with the first row. */
+	if (ch->key_set || t->open || ch->row_checks || note_table(&u, a, env))
+		return ids;
+	note_expr(&u, ch->query->where);
+	for (uint32_t i = 0; i < ch->n_set; i++)
+		note_expr(&u, ch->set[i].expr);
+	for (uint32_t i = 0; i < ch->n_returning; i++)
+		note_expr(&u, ch->returning[i].expr);
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		const struct cl_column *c = &t->columns[i];
+
+		if (!u.read[i] && !c->domain && val_has_bytes(c->type) &&
+		    !sql_foreign_needs(env->catalog, t, c->id))
+			ids[(*n)++] = c->id;
+	}
+	return ids;
+}

@@ -1,0 +1,320 @@
+#include "sql/define/column_expr.h"
+
+#include "expr/table.h"
+#include "sql/ast/columns.h"
+#include "sql/bind/bind_int.h"
+#include "sql/bind/check.h"
+#include "sql/bind/stored.h"
+
+static struct err *
+bind_over_row(struct sql_bind *b, const struct cl_table *t,
+    const struct sql_expr *e, const char *clause, struct expr **out)
+{
+	struct sql_scope scope = {0};
+	struct sql_ectx c = {.b = b, .scope = &scope, .clause = clause};
+
+	TRY(sql_query_of_table(b, t, NULL, &scope.query));
+	return sql_bind_expr(&c, e, out);
+}
+
+static bool
+is_assignable(uint32_t from, uint32_t to)
+{
+	const struct ex_func *cast;
+
+	return from == EX_UNKNOWN || from == to ||
+	       ex_find_cast(from, to, EX_ASSIGNMENT, &cast);
+}
+
+static struct err *
+assign(struct sql_bind *b, const struct cl_column *column, struct expr **e)
+{
+	return sql_coerce(
+	    b, *e, column->type, column->typmod, EX_ASSIGNMENT, e);
+}
+
+/* The column's type as messages name it. */
+static const char *
+type_name(struct arena *a, const struct cl_column *c, int32_t typmod)
+{
+	return c->domain ? ex_type_format(a, c->domain, -1)
+			 : ex_type_format(a, c->type, typmod);
+}
+
+/* ---- generated columns ---- */
+
+#define FN_TEXTANYCAT 2003u
+#define FN_ANYTEXTCAT 2004u
+
+#define GENERATION "column generation expressions"
+
+static struct err *
+check_inputs(
+    struct arena *a, const struct cl_table *t, const struct sql_expr *e)
+{
+	const struct sql_expr *found;
+
+	for (const struct cl_column *c = t->columns;
+	     c < t->columns + t->n_columns; c++) {
+		if (!c->generated || !(found = sql_expr_find_column(
+					   a, e, arena_cstr(a, c->name))))
+			continue;
+		return err_at(
+		    err_detail(ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
+				   "cannot use generated column \"%.*s\" in "
+				   "column generation expression",
+				   STR_FMT(c->name)),
+			"A generated column cannot reference another generated "
+			"column."),
+		    found->position);
+	}
+	return NULL;
+}
+
+/* With the named references excluded, only a whole row reads such a column. */
+static bool
+is_generated_ev(const struct expr *e, void *arg)
+{
+	const struct cl_table *const *t = arg;
+
+	return e->node == EX_COLUMN && (*t)->columns[e->u.col].generated;
+}
+
+/* Concatenation with text is as mutable as the other operand's cast to text. */
+static bool
+is_mutable_ev(const struct expr *e, void *arg)
+{
+	const struct ex_func *f = e->node == EX_CALL ? e->u.func : NULL;
+
+	(void)arg;
+	if (f && (f->id == FN_TEXTANYCAT || f->id == FN_ANYTEXTCAT) &&
+	    !ex_find_cast(e->args[f->id == FN_TEXTANYCAT]->type, EX_TEXT,
+		EX_EXPLICIT, &f))
+		return true;
+	return f && f->volatility != EX_IMMUTABLE;
+}
+
+struct err *
+sql_generated_define(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *column,
+    const struct sql_expr *e, struct cl_stored_sql *out)
+{
+	struct sql_bind b = {.arena = a, .env = sql_recording_env(a, env)};
+	struct expr *bound;
+
+	if (t->open)
+		return sql_unsupported_at(
+		    a, e->position, "generated columns of open tables");
+	TRY(sql_check_self_contained(a, e, "column generation expression"));
+	TRY(bind_over_row(&b, t, e, GENERATION, &bound));
+	TRY(check_inputs(a, t, e));
+	if (sql_expr_any(bound, is_generated_ev, &t))
+		return err_at(
+		    err_detail(ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
+				   "cannot use whole-row variable in column "
+				   "generation expression"),
+			"This would cause the generated column to depend on "
+			"its "
+			"own value."),
+		    sql_expr_position(e));
+	if (sql_expr_any(bound, is_mutable_ev, NULL))
+		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
+		    "generation expression is not immutable");
+	if (!is_assignable(bound->type, column->type))
+		return err_hint(
+		    ERR(a, ERRCODE_DATATYPE_MISMATCH,
+			"column \"%.*s\" is of type %s but default expression "
+			"is of type %s",
+			STR_FMT(column->name), type_name(a, column, -1),
+			ex_type_format(a, bound->type, -1)),
+		    "You will need to rewrite or cast the expression.");
+	TRY(assign(&b, column, &bound));
+	*out = sql_recorded(b.env,
+	    str_c(sql_deparse(a, sql_expr_rename_column(a, e, NULL, NULL))));
+	return NULL;
+}
+
+/* Binds in b->env, which it replaces by the stored text's own. */
+static struct err *
+bind_stored(struct sql_bind *b, const struct cl_table *t,
+    const struct cl_stored_sql *s, struct expr **out)
+{
+	const struct sql_expr *tree;
+
+	TRY(sql_stored_expr(b->arena, s->text, &tree));
+	b->env = sql_stored_env(b->arena, b->env, s);
+	return bind_over_row(b, t, tree, GENERATION, out);
+}
+
+struct err *
+sql_generated_bind(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *column, struct expr **out)
+{
+	struct sql_bind b = {.arena = a, .env = env};
+	struct err *e = bind_stored(&b, t, column->generated, out);
+
+	if (!e)
+		e = assign(&b, column, out);
+	if (e)
+		e->position = 0;
+	return e;
+}
+
+bool
+sql_generated_reads(
+    struct arena *a, const struct cl_column *column, struct str name)
+{
+	const struct sql_expr *tree;
+
+	return column->generated &&
+	       (sql_stored_expr(a, column->generated->text, &tree) ||
+		   sql_expr_find_column(a, tree, arena_cstr(a, name)));
+}
+
+/* ---- a new type ---- */
+
+static struct err *
+no_conversion(struct arena *a, const struct cl_column *to, bool using)
+{
+	const char *name = arena_cstr(a, to->name);
+	struct err *e = ERR(a, ERRCODE_DATATYPE_MISMATCH,
+	    "%scolumn \"%s\" cannot be cast automatically to type %s",
+	    using ? "result of USING clause for " : "", name,
+	    type_name(a, to, -1));
+	struct buf quoted;
+
+	buf_init(&quoted, a);
+	ex_quote_ident(&quoted, to->name, false);
+	if (using)
+		return err_hint(e, "You might need to add an explicit cast.");
+	return err_hint(e, "You might need to specify \"USING %s::%s\".",
+	    buf_cstr(&quoted), type_name(a, to, to->typmod));
+}
+
+struct err *
+sql_conversion_bind(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *to,
+    const struct sql_expr *using, struct expr **out)
+{
+	const struct cl_column *from = cl_table_column_id(t, to->id);
+	struct sql_bind b = {.arena = a, .env = env};
+
+	*out = ex_column(
+	    a, (uint32_t)(from - t->columns), from->type, from->typmod);
+	if (using) {
+		TRY(sql_check_self_contained(a, using, "transform expression"));
+		TRY(bind_over_row(&b, t, using, "transform expressions", out));
+	}
+	if (!is_assignable((*out)->type, to->type))
+		return no_conversion(a, to, using);
+	return assign(&b, to, out);
+}
+
+/* A default that is a bare literal was read as the column's old type, and gets
+ * a cast to that. An enum's label may have been renamed since. */
+static struct err *
+keep_literal_type(struct sql_bind *b, const struct cl_column *from,
+    const struct expr *bound, struct cl_column *to)
+{
+	const char *type = from->type == EX_BPCHAR ? "bpchar"
+			   : from->type == EX_BIT
+			       ? "\"bit\""
+			       : ex_type_format(b->arena, from->type, -1);
+	const struct sql_expr *literal, *cast;
+	struct sql_pinned none;
+	struct str text;
+
+	TRY(sql_stored_expr(b->arena, from->default_sql, &literal));
+	if (literal->kind != SQL_E_STRING)
+		return NULL;
+	text = str_c(literal->u.text);
+	if (bound->type != EX_UNKNOWN && bound->node == EX_CONST) {
+		struct val v = bound->u.con;
+
+		TRY(ex_table_as_text(b->arena, &v));
+		text = v.u.s;
+	}
+	TRY(sql_stored_expr(
+	    b->arena, str_c(arena_printf(b->arena, "''::%s", type)), &cast));
+	cast->args[0]->u.text = arena_cstr(b->arena, text);
+	return sql_default_define(b->arena, b->env, cast, to, &none);
+}
+
+struct err *
+sql_default_convert(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *from,
+    struct cl_column *to)
+{
+	struct sql_bind b = {.arena = a, .env = env};
+	struct expr *e;
+
+	if (from->generated)
+		TRY(bind_stored(&b, t, from->generated, &e));
+	else if (from->default_sql.len)
+		TRY(sql_default_bind(&b, from, &e));
+	else
+		return NULL;
+	if (e->type == EX_UNKNOWN && e->node == EX_CONST && e->u.con.null)
+		return NULL;
+	if (!is_assignable(
+		e->type == EX_UNKNOWN ? from->type : e->type, to->type))
+		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
+		    "%s for column \"%.*s\" cannot be cast automatically to "
+		    "type %s",
+		    from->generated ? "generation expression" : "default",
+		    STR_FMT(to->name), type_name(a, to, -1));
+	if (from->generated || from->type == to->type)
+		return NULL;
+	return keep_literal_type(&b, from, e, to);
+}
+
+/* ---- defaults ---- */
+
+struct err *
+sql_default_expr(struct arena *a, const struct sql_env *env,
+    const struct cl_column *column, struct expr **out, bool *is_volatile)
+{
+	struct sql_bind b = {.arena = a, .env = env};
+
+	TRY(sql_default_bind(&b, column, out));
+	*is_volatile = *out && sql_expr_volatile(*out);
+	return *out ? assign(&b, column, out) : NULL;
+}
+
+/* ---- a new name ---- */
+
+struct err *
+sql_text_rename_column(
+    struct arena *a, struct str *text, const char *from, const char *to)
+{
+	const struct sql_expr *tree;
+
+	if (!text->len)
+		return NULL;
+	TRY(sql_stored_expr(a, *text, &tree));
+	if (sql_expr_find_column(a, tree, from))
+		*text = str_c(
+		    sql_deparse(a, sql_expr_rename_column(a, tree, from, to)));
+	return NULL;
+}
+
+struct err *
+sql_checks_rename_table(struct arena *a, struct cl_table *t, struct str to)
+{
+	struct cl_check *checks = NEW_N(a, struct cl_check, t->n_checks + 1);
+	const char *bare =
+	    cl_table_column(t, t->name) ? NULL : arena_cstr(a, t->name);
+
+	for (uint32_t i = 0; i < t->n_checks; i++) {
+		const struct sql_expr *tree;
+
+		checks[i] = t->checks[i];
+		if (!sql_text_names(a, checks[i].condition.text, t->name))
+			continue;
+		TRY(sql_stored_expr(a, checks[i].condition.text, &tree));
+		checks[i].condition.text = str_c(sql_deparse(a,
+		    sql_expr_rename_table(a, tree, bare, arena_cstr(a, to))));
+	}
+	t->checks = checks;
+	return NULL;
+}

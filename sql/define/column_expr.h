@@ -1,0 +1,47 @@
+/* Expressions that compute a column from a row: generation expressions, and the
+ * USING clause of ALTER COLUMN TYPE. A bound one has the column's type and
+ * typmod, and reads the row by position in the table's columns. */
+#ifndef SQL_DEFINE_COLUMN_EXPR_H
+#define SQL_DEFINE_COLUMN_EXPR_H
+
+#include "sql/sql.h"
+
+/* Checks the generation expression of a column of t, and makes its stored form.
+ * Every generated column of t must have `generated` set already. */
+struct err *sql_generated_define(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *column,
+    const struct sql_expr *e, struct cl_stored_sql *out);
+struct err *sql_generated_bind(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *column,
+    struct expr **out);
+/* Whether a generated column's expression reads the column of that name. */
+bool sql_generated_reads(
+    struct arena *a, const struct cl_column *column, struct str name);
+
+/* Binds the conversion of a column of t to the definition `to`, by `using` or,
+ * if that is NULL, by an assignment cast. */
+struct err *sql_conversion_bind(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *to,
+    const struct sql_expr *using, struct expr **out);
+/* Gives `to` the default or generation expression of `from`. Returns 42804 if
+ * no assignment cast leads to the new type. */
+struct err *sql_default_convert(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *from,
+    struct cl_column *to);
+/* Binds the column's default, or that of its domain. *out is NULL if there is
+ * none. */
+struct err *sql_default_expr(struct arena *a, const struct sql_env *env,
+    const struct cl_column *column, struct expr **out, bool *is_volatile);
+
+/* The type that a value keeps in an open table: integers widen, strings are
+ * text. */
+uint32_t sql_open_type(uint32_t type);
+
+/* Renames a column in the text of a stored expression over its table. */
+struct err *sql_text_rename_column(
+    struct arena *a, struct str *text, const char *from, const char *to);
+/* Makes the checks of t that read the whole row call it by the name `to`. */
+struct err *sql_checks_rename_table(
+    struct arena *a, struct cl_table *t, struct str to);
+
+#endif

@@ -1,0 +1,267 @@
+#include "sql/exec/constraint/exec_check.h"
+
+#include "expr/domain.h"
+#include "sql/bind/check.h"
+#include "sql/define/column_expr.h"
+#include "sql/exec/exec_int.h"
+
+/* ---- rows that are written ---- */
+
+/* The bound checks of one table, for the run of a statement. */
+struct sql_table_checks {
+	const struct cl_table *table;
+	struct expr **conditions;
+	struct arena *scratch; /* reset for each row */
+	struct sql_table_checks *next;
+	struct expr **generated; /* by column; NULL: not bound yet */
+};
+
+static struct err *
+checks_of(
+    struct sql_exec *x, const struct cl_table *t, struct sql_table_checks **out)
+{
+	struct sql_table_checks *c = x->checks;
+
+	while (c && c->table != t)
+		c = c->next;
+	if (!c) {
+		c = NEW(x->arena, struct sql_table_checks);
+		*c = (struct sql_table_checks){t,
+		    NEW_N(x->arena, struct expr *, t->n_checks + 1),
+		    arena_new(x->arena, "checks"), .next = x->checks};
+		for (uint32_t i = 0; i < t->n_checks; i++)
+			TRY(sql_check_bind(x->arena, x->env, t, &t->checks[i],
+			    &c->conditions[i]));
+		x->checks = c;
+	}
+	arena_reset(c->scratch);
+	*out = c;
+	return NULL;
+}
+
+struct err *
+sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct val *vals)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		struct sql_table_checks *c;
+		struct ex_ctx ctx;
+		struct val v;
+		struct err *e;
+
+		if (!t->columns[i].generated)
+			continue;
+		TRY(checks_of(x, t, &c));
+		if (!c->generated)
+			c->generated =
+			    NEW_N(x->arena, struct expr *, t->n_columns);
+		if (!c->generated[i])
+			TRY(sql_generated_bind(x->arena, x->env, t,
+			    &t->columns[i], &c->generated[i]));
+		ctx = sql_ctx(x, a, vals, t->n_columns);
+		e = ex_eval(&ctx, c->generated[i], &v);
+		if (e)
+			return err_copy(x->arena, e);
+		vals[i] = v;
+	}
+	return NULL;
+}
+
+struct err *
+sql_check_domains(
+    struct sql_exec *x, const struct cl_table *t, const struct val *vals)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		struct sql_table_checks *c;
+		struct err *e;
+
+		if (!t->columns[i].domain)
+			continue;
+		TRY(checks_of(x, t, &c));
+		e = ex_domain_check(c->scratch, t->columns[i].domain, vals[i]);
+		if (e)
+			return err_copy(x->arena, e);
+	}
+	return NULL;
+}
+
+struct err *
+sql_check_conditions(struct sql_exec *x, const struct cl_table *t,
+    const struct val *vals, const struct cl_check **violated)
+{
+	struct sql_table_checks *c;
+	struct ex_ctx ctx;
+
+	*violated = NULL;
+	if (!t->n_checks)
+		return NULL;
+	TRY(checks_of(x, t, &c));
+	ctx = sql_ctx(x, c->scratch, vals, t->n_columns);
+	for (uint32_t i = 0; !*violated && i < t->n_checks; i++) {
+		bool fails;
+		struct err *e = sql_check_test(&ctx, c->conditions[i], &fails);
+
+		if (e)
+			return err_copy(x->arena, e);
+		if (fails)
+			*violated = &t->checks[i];
+	}
+	return NULL;
+}
+
+/* ---- policies and check options ---- */
+
+/* *failed is the first test that is not true for the row, or NULL. */
+static struct err *
+first_failure(struct sql_exec *x, const struct cl_table *t,
+    const struct sql_policy_tests *tests, struct arena *a, struct val *row,
+    const struct sql_policy_test **failed)
+{
+	struct ex_ctx ctx;
+
+	*failed = NULL;
+	if (!tests->n)
+		return NULL;
+	TRY(sql_row_shown(a, t, row, &row));
+	ctx = sql_ctx(x, a, row, t->n_columns);
+	for (uint32_t i = 0; !*failed && i < tests->n; i++) {
+		bool passes;
+
+		TRY(ex_test(&ctx, tests->items[i].condition, &passes));
+		if (!passes)
+			*failed = &tests->items[i];
+	}
+	return NULL;
+}
+
+struct err *
+sql_check_policies(struct sql_exec *x, const struct sql_change *ch,
+    enum sql_checked_row which, struct arena *a, struct val *row)
+{
+	const struct sql_policy_test *failed;
+
+	if (!ch->row_checks)
+		return NULL;
+	TRY(first_failure(
+	    x, ch->table, &ch->row_checks->policies[which], a, row, &failed));
+	if (!failed)
+		return NULL;
+	return ERR(x->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "%s row violates row-level security policy%s%s for table \"%.*s\"",
+	    which == SQL_CHECK_MERGED ? "target" : "new",
+	    failed->name ? arena_printf(a, " \"%s\"", failed->name) : "",
+	    which >= SQL_CHECK_CONFLICTING ? " (USING expression)" : "",
+	    STR_FMT(ch->table->name));
+}
+
+struct err *
+sql_check_conflicting(struct sql_exec *x, const struct sql_change *ch,
+    struct arena *a, struct val *row)
+{
+	const struct sql_policy_test *failed;
+
+	if (!ch->row_checks)
+		return NULL;
+	TRY(sql_check_policies(x, ch, SQL_CHECK_CONFLICTING, a, row));
+	TRY(first_failure(
+	    x, ch->table, &ch->row_checks->conflicting, a, row, &failed));
+	if (!failed)
+		return NULL;
+	return ERR(x->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "conflicting row is not visible through view \"%s\"", failed->name);
+}
+
+struct err *
+sql_check_options(struct sql_exec *x, const struct sql_change *ch,
+    struct arena *a, struct val *row)
+{
+	const struct sql_policy_test *failed;
+	struct err *e;
+
+	if (!ch->row_checks)
+		return NULL;
+	TRY(first_failure(
+	    x, ch->table, &ch->row_checks->views, a, row, &failed));
+	if (!failed)
+		return NULL;
+	e = sql_with_row(x, ch->table, row,
+	    ERR(x->arena, ERRCODE_WITH_CHECK_OPTION_VIOLATION,
+		"new row violates check option for view \"%s\"", failed->name));
+	e->schema = e->table = NULL;
+	return e;
+}
+
+/* ---- rows that are there ---- */
+
+struct validating {
+	const struct sql_validation *what;
+	struct sql_source *src;
+	struct sql_scan_req request;
+	struct sql_scan *scan;
+	struct ex_ctx ctx;
+	struct val *row;
+};
+
+static struct err *
+validate_row(struct validating *v, const struct val *vals, bool *violated)
+{
+	const struct cl_table *t = v->what->table;
+
+	if (!v->what->condition) {
+		*violated = vals[0].null;
+		return NULL;
+	}
+	for (uint32_t i = 0; i < v->request.n_columns; i++) {
+		const struct cl_column *c =
+		    cl_table_column_id(t, v->request.columns[i]);
+
+		v->row[v->what->column ? 0 : c - t->columns] = vals[i];
+	}
+	return sql_check_test(&v->ctx, v->what->condition, violated);
+}
+
+static struct err *
+validate_scan(struct validating *v, bool *violated)
+{
+	bool more = true;
+
+	while (more && !*violated) {
+		struct sql_row row;
+
+		arena_reset(v->ctx.arena);
+		TRY(v->src->ops->check(v->src, v->ctx.arena));
+		TRY(v->src->ops->scan_next(v->scan, v->ctx.arena, &row, &more));
+		if (more)
+			TRY(validate_row(v, row.vals, violated));
+	}
+	return NULL;
+}
+
+struct err *
+sql_validate_rows(struct arena *a, const struct sql_env *env,
+    struct sql_source *src, const struct sql_validation *what, bool *violated)
+{
+	const struct cl_table *t = what->table;
+	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns);
+	struct validating v = {.what = what,
+	    .src = src,
+	    .request = {.table = t, .columns = ids},
+	    .row = NEW_N(a, struct val, t->n_columns)};
+	struct err *e;
+
+	*violated = false;
+	v.ctx = (struct ex_ctx){.arena = arena_new(a, "row"),
+	    .env = env->ex,
+	    .row = v.row,
+	    .n_row = t->n_columns};
+	for (const struct cl_column *c = t->columns;
+	     c < t->columns + t->n_columns; c++)
+		if (what->column ? c == what->column : sql_column_visible(c))
+			ids[v.request.n_columns++] = c->id;
+	TRY(src->ops->scan_open(src, a, &v.request, &v.scan));
+	e = validate_scan(&v, violated);
+	if (e)
+		e = err_copy(a, e);
+	src->ops->scan_close(v.scan);
+	return e;
+}

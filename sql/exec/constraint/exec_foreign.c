@@ -1,0 +1,444 @@
+/* Foreign keys, as a statement that changes rows sees to them.  What its rows
+ * need, and whom they leave without a parent, is noted here as they are
+ * written, and looked at when it has written all: exec_ties_end.c. */
+#include "base/map.h"
+#include "cluster/oid.h"
+#include "expr/index.h"
+#include "expr/table.h"
+#include "sql/bind/change.h"
+#include "sql/exec/constraint/ties_int.h"
+
+/* ---- a table's ---- */
+
+static uint32_t
+oid_of(const struct cl_foreign *f)
+{
+	return f->oid ? f->oid : f->id;
+}
+
+static struct err *
+tie_of(struct sql_exec *x, const struct cl_foreign *f, struct sql_tie **out)
+{
+	struct sql_tie *t;
+
+	for (t = x->family->ties; t && t->k->f != f; t = t->next)
+		;
+	*out = t;
+	if (t)
+		return NULL;
+	t = NEW(x->arena, struct sql_tie);
+	TRY(sql_foreign_open(x->arena, x->env->ex, x->env->catalog, f, &t->k));
+	t->waits = f->deferrable && sql_deferred_waits(x->env->deferred,
+					oid_of(f), f->initially_deferred);
+	t->needed = map_new(x->family->arena);
+	t->next = x->family->ties;
+	x->family->ties = t;
+	*out = t;
+	return NULL;
+}
+
+/* Whoever has NO ACTION or RESTRICT may refer to rows that other parts of the
+ * statement would have deleted; and what the statement has yet to look at in
+ * its own table must be as it was when it began. */
+static bool
+only_others_act(const struct sql_exec *x, uint32_t table)
+{
+	struct map *seen = map_new(x->arena);
+	uint32_t *ids = NULL, n = 0, cap = 0;
+	const struct cl_foreign *f;
+
+	for (uint32_t i = 0; i <= n; i++) {
+		size_t at = 0;
+
+		while ((f = cl_foreign_to(
+			    x->env->catalog, i ? ids[i - 1] : table, &at))) {
+			if (!sql_acts(f) || f->table == table)
+				return false;
+			if (f->on_delete != CL_CASCADE ||
+			    map_get(seen, MAP_KEY(&f->table)))
+				continue;
+			map_put(seen, MAP_KEY(&f->table), seen);
+			ids = arena_more(x->arena, ids, n, &cap, sizeof *ids);
+			ids[n++] = f->table;
+		}
+	}
+	return true;
+}
+
+static struct err *
+open_late(struct sql_exec *x, struct sql_ties *ties)
+{
+	const struct cl_index *index;
+	uint32_t cap = 0;
+	size_t at = 0;
+
+	while ((index = cl_index_each(x->env->catalog, ties->table->id, &at))) {
+		struct sql_late_index *l;
+
+		if (!sql_unique_is_late(index))
+			continue;
+		ties->late = arena_more(x->arena, ties->late, ties->n_late,
+		    &cap, sizeof *ties->late);
+		l = &ties->late[ties->n_late++];
+		l->index = index;
+		l->waits = sql_deferred_waits(x->env->deferred,
+		    cl_index_original(index), index->initially_deferred);
+		TRY(ex_index_open(x->arena, ties->table, index, &l->open));
+	}
+	return NULL;
+}
+
+struct err *
+sql_ties_open(
+    struct sql_exec *x, const struct cl_table *t, struct sql_ties **out)
+{
+	const struct cl_catalog *c = x->env->catalog;
+	struct sql_ties found = {.table = t}, *ties;
+	const struct cl_foreign *f;
+	uint32_t up = 0, down = 0;
+	size_t at = 0;
+
+	*out = NULL;
+	while (!x->env->replica && (f = cl_foreign_of(c, t->id, &at)))
+		up += !f->child_disabled;
+	at = 0;
+	while (!x->env->replica && (f = cl_foreign_to(c, t->id, &at)))
+		down += !f->parent_disabled;
+	TRY(open_late(x, &found));
+	if (!up && !down && !found.n_late)
+		return NULL;
+	if (!x->family) {
+		x->family = NEW(x->arena, struct sql_family);
+		x->family->arena = arena_new(x->work, "foreign keys");
+		arena_spill(x->family->arena, x->env->spill);
+	}
+	ties = arena_dup(x->arena, &found, sizeof found);
+	ties->up = NEW_N(x->arena, struct sql_tie *, up + 1);
+	ties->down = NEW_N(x->arena, struct sql_tie *, down + 1);
+	at = 0;
+	while (up && (f = cl_foreign_of(c, t->id, &at)))
+		if (!f->child_disabled)
+			TRY(tie_of(x, f, &ties->up[ties->n_up++]));
+	at = 0;
+	while (down && (f = cl_foreign_to(c, t->id, &at)))
+		if (!f->parent_disabled)
+			TRY(tie_of(x, f, &ties->down[ties->n_down++]));
+	ties->apart = x->src->bit_by_bit && only_others_act(x, t->id);
+	*out = ties;
+	return NULL;
+}
+
+/* ---- noting ---- */
+
+struct err *
+sql_tie_defer(struct sql_exec *x, const struct sql_tie *t,
+    enum sql_check_kind kind, struct str key)
+{
+	const struct sql_deferred_check check = {kind, oid_of(t->k->f),
+	    cl_table_oid(kind == SQL_CHECK_PARENT ? t->k->child : t->k->parent),
+	    key};
+
+	return sql_deferred_add(x->env->deferred, x->arena, &check);
+}
+
+/* Do both rows of the child refer to the same key? */
+static bool
+refers_alike(
+    const struct sql_foreign *k, const struct val *x, const struct val *y)
+{
+	for (uint32_t i = 0; i < k->f->n_columns; i++) {
+		const struct val *v = &x[k->at[i]], *w = &y[k->at[i]];
+
+		if (v->null || w->null || v->type != w->type ||
+		    ex_type(v->type)->cmp(*v, *w) != 0)
+			return false;
+	}
+	return true;
+}
+
+static struct err *
+note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
+    const struct sql_edit *e)
+{
+	struct arena *kept = x->family->arena;
+	struct sql_need *need;
+	struct str key;
+
+	if (!e->next)
+		return NULL;
+	switch (sql_foreign_refers(t->k, e->next)) {
+	case SQL_REFERS_NOT:
+		return NULL;
+	case SQL_REFERS_IN_PART:
+		if (!t->waits)
+			return sql_orphan_error(
+			    x->arena, x->env, t->k, e->next);
+		break;
+	case SQL_REFERS:
+		break;
+	}
+	/* Under another key it is a new child to who looks for children. */
+	if (e->old && str_eq(e->key, e->next_key) &&
+	    refers_alike(t->k, e->old, e->next))
+		return NULL;
+	if (t->waits)
+		return sql_tie_defer(x, t, SQL_CHECK_PARENT, e->next_key);
+	TRY(sql_foreign_of_child(a, t->k, e->next, &key));
+	if (map_get(t->needed, key))
+		return NULL;
+	key = arena_str(kept, key);
+	map_put(t->needed, key, t);
+	t->needs = arena_more(kept, t->needs, t->n, &t->cap, sizeof *t->needs);
+	need = &t->needs[t->n++];
+	*need = (struct sql_need){key,
+	    sql_row_copy(kept, e->next, t->k->child->n_columns),
+	    x->family->n_needs++};
+	return sql_work_check(x);
+}
+
+/* Whether the rows being written are the statement's own, and it can both add
+ * children and remove parents. */
+static bool
+mixes_changes(const struct sql_exec *x)
+{
+	const struct sql_plan *p = x->plan;
+
+	return p && !x->family->n_rounds &&
+	       (p->writing_ctes ||
+		   (p->change && p->change->kind == SQL_STMT_MERGE));
+}
+
+/* PostgreSQL checks a new reference before it runs the action for a key that
+ * went later. That action must not hide the violation. */
+static struct err *
+note_reference(struct sql_exec *x, struct arena *a, struct sql_tie *t,
+    const struct sql_edit *e)
+{
+	struct arena *kept = x->family->arena;
+	struct str key;
+
+	if (t->waits || !e->next ||
+	    sql_foreign_refers(t->k, e->next) != SQL_REFERS ||
+	    (e->old && refers_alike(t->k, e->old, e->next)))
+		return NULL;
+	TRY(sql_foreign_of_child(a, t->k, e->next, &key));
+	if (!t->references)
+		t->references = map_new(kept);
+	if (!map_get(t->references, key))
+		map_put(t->references, key,
+		    sql_row_copy(kept, e->next, t->k->child->n_columns));
+	return sql_work_check(x);
+}
+
+/* The values of a parent's row that are referred to, by pair. */
+static struct val *
+referred(struct arena *a, const struct sql_foreign *k, const struct val *row)
+{
+	struct val *vals = NEW_N(a, struct val, k->f->n_columns);
+
+	for (uint32_t i = 0; i < k->f->n_columns; i++)
+		vals[i] = val_copy(a, row[k->ref_at[i]]);
+	return vals;
+}
+
+/* Is each value the same to the last digit?  1.0 and 1.00 are one key, and yet
+ * two values, of which children have the one that their parent has. */
+static bool
+stays_same(struct arena *a, const struct sql_foreign *k, const struct val *x,
+    const struct val *y)
+{
+	for (uint32_t i = 0; i < k->f->n_columns; i++) {
+		const struct val *v = &x[k->ref_at[i]], *w = &y[k->ref_at[i]];
+		const struct ex_type *t = ex_type(v->type);
+		struct buf was, is;
+
+		if (t->key_exact)
+			continue;
+		buf_init(&was, a);
+		buf_init(&is, a);
+		t->row_enc(&was, *v);
+		t->row_enc(&is, *w);
+		if (!str_eq(buf_view(&was), buf_view(&is)))
+			return false;
+	}
+	return true;
+}
+
+/* *noted: a key of this row has been. */
+static struct err *
+note_down(struct sql_exec *x, struct arena *a, struct sql_tie *t,
+    const struct sql_edit *e, bool *noted)
+{
+	struct sql_family *f = x->family;
+	struct str was, is = STR_NONE;
+	struct sql_gone g = {.tie = t, .same_row = *noted};
+
+	if (!e->old)
+		return NULL;
+	TRY(sql_foreign_of_parent(a, t->k, e->old, &was));
+	if (e->next)
+		TRY(sql_foreign_of_parent(a, t->k, e->next, &is));
+	if (!was.len ||
+	    (str_eq(was, is) && stays_same(a, t->k, e->old, e->next)))
+		return NULL;
+	g.key = arena_str(f->arena, was);
+	g.was = referred(f->arena, t->k, e->old);
+	if (t->references && mixes_changes(x))
+		g.new_child = map_get(t->references, was);
+	if (e->next) {
+		g.next = referred(f->arena, t->k, e->next);
+		g.to = arena_str(f->arena, is);
+	}
+	sql_gone_add(x, &g, e->old);
+	*noted = true;
+	return sql_work_check(x);
+}
+
+/* A row that keeps its key and its value has its entry or its check. */
+static struct err *
+note_late(struct sql_exec *x, struct arena *a, const struct cl_table *t,
+    const struct sql_late_index *l, const struct sql_edit *e)
+{
+	const struct sql_deferred_check check = {SQL_CHECK_UNIQUE,
+	    cl_index_original(l->index), cl_table_oid(t), e->next_key};
+	struct sql_family *f = x->family;
+	struct ex_entry was = {.in = false}, is;
+
+	TRY(ex_index_entry(a, l->open, e->next, e->next_key, &is));
+	if (e->old && str_eq(e->key, e->next_key))
+		TRY(ex_index_entry(a, l->open, e->old, e->key, &was));
+	if (!is.in || (was.in && str_eq(was.key, is.key)))
+		return NULL;
+	if (!l->waits && !f->claims)
+		f->claims = sql_deferred_new(f->arena, x->env->spill);
+	return sql_deferred_add(
+	    l->waits ? x->env->deferred : f->claims, x->arena, &check);
+}
+
+struct err *
+sql_ties_note(struct sql_exec *x, struct arena *a, const struct sql_ties *ties,
+    const struct sql_edit *e)
+{
+	bool noted = false;
+
+	for (uint32_t i = 0; i < ties->n_late && e->next; i++)
+		TRY(note_late(x, a, ties->table, &ties->late[i], e));
+	for (uint32_t i = 0; i < ties->n_up; i++)
+		TRY(note_up(x, a, ties->up[i], e));
+	for (uint32_t i = 0; i < ties->n_down; i++)
+		TRY(note_down(x, a, ties->down[i], e, &noted));
+	for (uint32_t i = 0; i < ties->n_up && mixes_changes(x); i++)
+		TRY(note_reference(x, a, ties->up[i], e));
+	return NULL;
+}
+
+bool
+sql_ties_up_only(const struct sql_ties *ties)
+{
+	return !ties->n_down && !ties->n_late;
+}
+
+/* Whether the row leaves the foreign key's children and parents as they are. */
+static bool
+keeps_key(
+    struct arena *a, const struct sql_foreign *k, const struct sql_edit *e)
+{
+	struct str was, is;
+
+	if (!e->old)
+		return k->child->id != k->parent->id;
+	return e->next && !sql_foreign_of_parent(a, k, e->old, &was) &&
+	       !sql_foreign_of_parent(a, k, e->next, &is) && str_eq(was, is) &&
+	       (!was.len || stays_same(a, k, e->old, e->next));
+}
+
+bool
+sql_ties_only_need(const struct sql_ties *ties, struct arena *a,
+    struct sql_edit *const *es, uint32_t n)
+{
+	for (uint32_t k = 0; k < ties->n_up; k++)
+		/* Only the parent's side of the constraint is disabled. */
+		if (ties->up[k]->k->f->parent_disabled &&
+		    ties->up[k]->k->parent->id == ties->table->id)
+			return false;
+	for (uint32_t k = 0; k < ties->n_down; k++)
+		for (uint32_t i = 0; i < n; i++)
+			if (!keeps_key(a, ties->down[k]->k, es[i]))
+				return false;
+	return !ties->n_late;
+}
+
+/* Returns false if the row cannot have a parent. *key is empty if the statement
+ * looks up none, as in note_up. */
+static bool
+parent_of(struct arena *a, const struct sql_tie *t, const struct sql_edit *e,
+    struct str *key)
+{
+	enum sql_refers refers = e->done && e->next && !t->waits
+				     ? sql_foreign_refers(t->k, e->next)
+				     : SQL_REFERS_NOT;
+
+	*key = STR_NONE;
+	if (refers != SQL_REFERS)
+		return refers == SQL_REFERS_NOT;
+	if (e->old && str_eq(e->key, e->next_key) &&
+	    refers_alike(t->k, e->old, e->next))
+		return true;
+	return !sql_foreign_of_child(a, t->k, e->next, key) && key->len;
+}
+
+bool
+sql_ties_parents(const struct sql_ties *ties, struct arena *a,
+    struct sql_edit *const *es, uint32_t n, struct sql_ahead *out)
+{
+	uint32_t cap = 0;
+
+	for (uint32_t k = 0; k < ties->n_up; k++) {
+		struct str last = STR_NONE, key;
+
+		for (uint32_t i = 0; i < n; i++) {
+			if (!parent_of(a, ties->up[k], es[i], &key))
+				return false;
+			if (!key.len || str_eq(key, last))
+				continue;
+			out->parents = arena_more(a, out->parents,
+			    out->n_parents, &cap, sizeof *out->parents);
+			out->parents[out->n_parents++] =
+			    (struct sql_parent){ties->up[k]->k->key, key};
+			last = key;
+		}
+	}
+	return true;
+}
+
+bool
+sql_ties_let_alone(
+    const struct sql_ties *ties, struct sql_edit *const *es, uint32_t n)
+{
+	bool deletes = ties->apart;
+
+	for (uint32_t i = 0; i < n && deletes; i++)
+		deletes = !es[i]->next;
+	return n && (deletes || sql_ties_up_only(ties));
+}
+
+bool
+sql_ties_noted(const struct sql_exec *x)
+{
+	return x->family->n_needs || x->family->any_gone || x->family->claims;
+}
+
+void
+sql_ties_forget(struct sql_exec *x)
+{
+	struct sql_family *f = x->family;
+
+	arena_reset(f->arena);
+	*f = (struct sql_family){.ties = f->ties, .arena = f->arena};
+	for (struct sql_tie *t = f->ties; t; t = t->next) {
+		t->needs = NULL;
+		t->references = NULL;
+		t->n = t->cap = t->round = 0;
+		t->needed = map_new(f->arena);
+	}
+}

@@ -1,0 +1,337 @@
+/* Foreign keys, when a statement has written all its rows, as PostgreSQL's
+ * triggers do: cascades first, whose rows may bring more to look at, then keys
+ * that must not have children any more, then parents.
+ *
+ * All of it is as the transaction sees its tables.  That it is still so when it
+ * is committed is the source's to see to: it relies on parents that were found
+ * (sql_scan_req.stays), and looks for children again once it has locked the
+ * keys that go. */
+#include "cluster/oid.h"
+#include "sql/exec/constraint/ties_int.h"
+#include "sql/trigger/fire.h"
+
+/* ---- parents ---- */
+
+/* Another foreign key may have taken the children away since. */
+static struct err *
+is_needed(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
+    const struct str *key, bool *needed)
+{
+	struct sql_children_req req = {.keys = key, .n_keys = 1, .fresh = true};
+
+	*needed = true;
+	return x->family->any_gone
+		   ? sql_children_any(k, x->src, a, &req, needed)
+		   : NULL;
+}
+
+/* Of the next needs, as many as are looked for at once: the first that is not
+ * met.  Nobody meets one without a key, and those behind it do not matter. */
+static struct err *
+first_of_batch(struct sql_exec *x, const struct sql_tie *t, struct arena *a,
+    uint32_t from, const struct sql_need **out)
+{
+	const struct sql_need *needs = &t->needs[from];
+	struct str *keys = NEW_N(a, struct str, SQL_GET_BATCH);
+	bool *found = NEW_N(a, bool, SQL_GET_BATCH);
+	uint32_t n = 0, left = t->n - from;
+
+	for (; n < left && n < SQL_GET_BATCH && needs[n].key.len; n++)
+		keys[n] = needs[n].key;
+	if (n)
+		TRY(sql_foreign_parents(t->k, x->src, a, keys, n, true, found));
+	for (uint32_t i = 0; i < n && !*out; i++) {
+		bool needed = false;
+
+		if (!found[i])
+			TRY(is_needed(x, t->k, a, &keys[i], &needed));
+		if (needed)
+			*out = &needs[i];
+	}
+	if (!*out && n < left && !needs[n].key.len)
+		*out = &needs[n];
+	return NULL;
+}
+
+/* Of all of the foreign key; NULL: all are met. */
+static struct err *
+first_unmet(struct sql_exec *x, struct sql_tie *t, const struct sql_need **out)
+{
+	struct arena *a = arena_new(x->arena, "parents");
+	struct err *e = NULL;
+
+	*out = NULL;
+	for (uint32_t from = 0; from < t->n && !*out && !e;
+	     from += SQL_GET_BATCH) {
+		arena_reset(a);
+		e = first_of_batch(x, t, a, from, out);
+		if (!e && from && x->src->ops->check)
+			e = x->src->ops->check(x->src, a);
+	}
+	if (e)
+		e = err_copy(x->arena, e);
+	arena_free(a);
+	return e;
+}
+
+static struct err *
+check_needs(struct sql_exec *x)
+{
+	const struct sql_foreign *k = NULL;
+	const struct sql_need *first = NULL;
+
+	for (struct sql_tie *t = x->family->ties; t; t = t->next) {
+		const struct sql_need *unmet;
+
+		TRY(first_unmet(x, t, &unmet));
+		if (unmet && (!first || unmet->seq < first->seq)) {
+			first = unmet;
+			k = t->k;
+		}
+	}
+	return first ? sql_orphan_error(x->arena, x->env, k, first->row) : NULL;
+}
+
+/* ---- children ---- */
+
+/* Those keys that no other row of the parent has taken. */
+static struct err *
+still_gone(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
+    struct sql_children_req *req)
+{
+	struct str *keys = NEW_N(a, struct str, req->n_keys);
+	bool *there = NEW_N(a, bool, req->n_keys);
+	uint32_t n = 0;
+
+	TRY(sql_foreign_parents(
+	    k, x->src, a, req->keys, req->n_keys, false, there));
+	for (uint32_t i = 0; i < req->n_keys; i++)
+		if (!there[i])
+			keys[n++] = req->keys[i];
+	req->keys = keys;
+	req->n_keys = n;
+	return NULL;
+}
+
+/* Has one of the keys, which are of one foreign key, children? */
+static struct err *
+find_left(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
+    bool at_once, bool *left)
+{
+	const struct sql_foreign *k = g->tie->k;
+	struct arena *a = arena_new(x->arena, "children");
+	struct sql_children_req req = {
+	    .keys = sql_gone_keys(a, g, n), .n_keys = n, .fresh = true};
+	struct err *e = at_once ? NULL : still_gone(x, k, a, &req);
+
+	*left = false;
+	if (!e && req.n_keys)
+		e = sql_children_any(k, x->src, a, &req, left);
+	if (e)
+		e = err_copy(x->arena, e);
+	arena_free(a);
+	return e;
+}
+
+/* 23503 for the first of the keys that has some. */
+static struct err *
+refuse_first(
+    struct sql_exec *x, const struct sql_gone *g, uint32_t n, bool at_once)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		bool left;
+
+		TRY(find_left(x, &g[i], 1, at_once, &left));
+		if (left)
+			return sql_referenced_error(
+			    x->arena, x->env, g[i].tie->k, g[i].was);
+	}
+	return NULL;
+}
+
+/* ---- the end of the statement ---- */
+
+/* No child may be left in the end. */
+static void
+note_left(struct sql_exec *x, const struct sql_gone *g)
+{
+	struct sql_family *f = x->family;
+
+	f->left = arena_more(
+	    f->arena, f->left, f->n_left, &f->cap_left, sizeof *f->left);
+	f->left[f->n_left++] = *g;
+}
+
+/* 23503 if the statement gave one of the keys a child before the key went. */
+static struct err *
+check_new_children(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		bool left = false;
+
+		if (g[i].new_child)
+			TRY(find_left(x, &g[i], 1, false, &left));
+		if (left)
+			return sql_orphan_error(
+			    x->arena, x->env, g[i].tie->k, g[i].new_child);
+	}
+	return NULL;
+}
+
+static struct err *
+defer_keys(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		TRY(sql_tie_defer(x, g[i].tie, SQL_CHECK_CHILDREN, g[i].key));
+	return NULL;
+}
+
+/* A partition inherits code from the table that declares the key, so the owner
+ * of that table counts. */
+struct err *
+sql_as_child_owner(struct sql_exec *x, const struct sql_tie *t,
+    struct err *(*action)(void *arg), void *arg)
+{
+	uint32_t owner = sql_declaring_table(x->env->catalog, t->k)->owner;
+
+	return x->env->cascade_as
+		   ? x->env->cascade_as(x->env, owner, action, arg)
+		   : action(arg);
+}
+
+struct action {
+	struct sql_exec *x;
+	const struct sql_gone *keys;
+	uint32_t n;
+};
+
+static struct err *
+action_ev(void *arg)
+{
+	const struct action *a = arg;
+
+	return sql_cascade(a->x, a->keys, a->n);
+}
+
+/* Keys that were taken together. */
+static struct err *
+follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
+{
+	const struct cl_foreign *k = g->tie->k->f;
+	enum cl_action what = g->next ? k->on_update : k->on_delete;
+	bool triggered = cl_trigger_each(
+	    x->env->catalog, cl_table_oid(g->tie->k->child), &(size_t){0});
+	bool left;
+
+	if (what == CL_NO_ACTION && g->tie->waits)
+		return defer_keys(x, g, n);
+	TRY(check_new_children(x, g, n));
+	/* A default may be the very key that goes, and a trigger may skip or
+	 * undo an action. */
+	for (uint32_t i = 0; i < n; i++)
+		if (what == CL_NO_ACTION || what == CL_SET_DEFAULT || triggered)
+			note_left(x, &g[i]);
+	switch (what) {
+	case CL_NO_ACTION:
+		return NULL;
+	case CL_RESTRICT:
+		TRY(find_left(x, g, n, true, &left));
+		return left ? refuse_first(x, g, n, true) : NULL;
+	case CL_SET_DEFAULT:
+	case CL_CASCADE:
+	case CL_SET_NULL:
+		return sql_as_child_owner(
+		    x, g->tie, action_ev, &(struct action){x, g, n});
+	}
+	UNREACHABLE();
+}
+
+/* No key that went may have children in the end. Looking changes nothing, so
+ * those of one foreign key go together, whatever is between them. */
+static struct err *
+check_left(struct sql_exec *x)
+{
+	struct sql_family *f = x->family;
+	struct sql_gone *g = NEW_N(f->arena, struct sql_gone, f->n_left + 1);
+	bool left = false;
+
+	for (struct sql_tie *t = f->ties; t && !left; t = t->next) {
+		struct str *keys;
+		uint32_t n = 0;
+
+		for (uint32_t i = 0; i < f->n_left; i++)
+			if (f->left[i].tie == t)
+				g[n++] = f->left[i];
+		keys = sql_gone_keys(f->arena, g, n);
+		for (uint32_t at = 0, most; at < n && !left; at += most) {
+			most = sql_children_most(&keys[at], n - at);
+			TRY(find_left(x, &g[at], most, false, &left));
+		}
+	}
+	return left ? refuse_first(x, f->left, f->n_left, false) : NULL;
+}
+
+static bool
+is_observed(struct sql_exec *x)
+{
+	struct sql_family *f = x->family;
+	uint32_t *parents = NULL, n = 0, cap = 0;
+
+	if (!x->plan || !x->plan->triggers_run_sql)
+		return false;
+	for (const struct sql_tie *t = f->ties; t; t = t->next) {
+		if (!t->released)
+			continue;
+		parents =
+		    arena_more(f->arena, parents, n, &cap, sizeof *parents);
+		parents[n++] = t->k->parent->id;
+	}
+	return sql_triggers_observe_actions(x, parents, n);
+}
+
+/* Fires the triggers that precede g's action. They must not hide a violation by
+ * an earlier row. */
+static struct err *
+fire_preceding(struct sql_exec *x, const struct sql_gone *g)
+{
+	if (g->position <= sql_events_fired(x))
+		return NULL;
+	TRY(check_left(x));
+	x->family->n_left = 0;
+	return sql_fire_until(x, g->position);
+}
+
+/* Children that change may be parents. Where foreign keys form a cycle that
+ * need not end: then time or memory does. */
+static struct err *
+follow_all(struct sql_exec *x)
+{
+	struct sql_alike g = {0};
+
+	x->family->alternates = is_observed(x);
+	for (bool first = true;; first = false) {
+		TRY(sql_gone_take(x, &g));
+		if (!g.n)
+			return check_left(x);
+		if (x->family->alternates)
+			TRY(fire_preceding(x, g.items));
+		else if (first)
+			TRY(sql_fire_early(x));
+		TRY(follow(x, g.items, g.n));
+		TRY(sql_tick(x));
+	}
+}
+
+struct err *
+sql_ties_end(struct sql_exec *x)
+{
+	struct sql_family *f = x->family;
+
+	if (!f)
+		return NULL;
+	if (f->any_gone)
+		TRY(follow_all(x));
+	if (f->claims)
+		TRY(sql_deferred_run(f->claims, x->arena, x->env, x->src, 0));
+	return check_needs(x);
+}

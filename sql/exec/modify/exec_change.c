@@ -1,0 +1,483 @@
+/* What INSERT, UPDATE and DELETE share: whole rows, their checks and errors,
+ * and the rows kept for RETURNING. */
+#include "base/map.h"
+#include "base/spill.h"
+#include "expr/guarded.h"
+#include "expr/index.h"
+#include "expr/large.h"
+#include "expr/record/record.h"
+#include "expr/table.h"
+#include "sql/access/need.h"
+#include "sql/exec/constraint/exec_check.h"
+#include "sql/exec/modify/modify.h"
+#include "sql/exec/partition/route.h"
+#include "sql/exec/spill/store.h"
+
+/* PostgreSQL shows no more of a value in "Failing row contains". */
+#define SHOWN_MAX 64
+
+struct err *
+sql_lost_race(struct arena *a)
+{
+	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+			    "could not serialize access due to concurrent "
+			    "update"),
+	    "Concurrent transactions kept changing the row. Retry the "
+	    "statement.");
+}
+
+struct map *
+sql_written_keys(struct sql_exec *x)
+{
+	struct arena *a = arena_new(x->work, "written keys");
+
+	arena_spill(a, x->env->spill);
+	return map_new(a);
+}
+
+bool
+sql_batch_must_end(const struct sql_exec *x, const struct arena *batch)
+{
+	const struct spill *spill = x->env->spill;
+
+	return spill && !x->src->bit_by_bit &&
+	       arena_bytes(batch) + arena_spilled(batch) > 4 * spill->memory;
+}
+
+struct err *
+sql_twice_error(struct arena *a)
+{
+	return err_hint(ERR(a, ERRCODE_CARDINALITY_VIOLATION,
+			    "ON CONFLICT DO UPDATE command cannot affect row a "
+			    "second time"),
+	    "Ensure that no rows proposed for insertion within the same "
+	    "command have duplicate constrained values.");
+}
+
+/* ---- errors with the row in them ---- */
+
+static void
+name_table(struct err *e, const struct sql_env *env, const struct cl_table *t)
+{
+	const struct cl_object *s = cl_find(env->catalog, CL_SCHEMA, t->schema);
+
+	if (s)
+		e->schema = arena_cstr(e->arena, s->u.schema.name);
+	e->table = arena_cstr(e->arena, t->name);
+}
+
+static void
+show_value(struct buf *b, const struct sql_env *env, struct val v)
+{
+	size_t from = b->len, cut;
+
+	if (v.null) {
+		buf_str(b, STR("null"));
+		return;
+	}
+	if (v.type == EX_CARRIED) {
+		buf_str(b, STR("..."));
+		return;
+	}
+	ex_out_in_message(b, env->ex, v);
+	cut = from + SHOWN_MAX;
+	if (b->len <= cut)
+		return;
+	/* Not in the middle of a character. */
+	while (cut > from && (b->p[cut] & 0xc0) == 0x80)
+		cut--;
+	b->len = cut;
+	buf_str(b, STR("..."));
+}
+
+/* Whether the statement itself gives column `index` of t its value. */
+static bool
+is_given(const struct sql_exec *x, const struct cl_table *t, uint32_t index)
+{
+	const struct sql_change *ch = x->plan ? x->plan->change : NULL;
+
+	if (!ch || ch->table->id != t->id || t->columns[index].generated ||
+	    sql_row_security_active(x->env->catalog, x->env->role, t))
+		return false;
+	for (uint32_t i = 0; i < ch->n_targets; i++)
+		if (ch->targets[i] == index)
+			return true;
+	for (uint32_t i = 0; i < ch->n_set; i++)
+		if (ch->set[i].index == index)
+			return true;
+	return false;
+}
+
+/* Adds the failing row and its table to the error of a constraint. The row has
+ * only the columns that the role may read or has assigned. */
+struct err *
+sql_with_row(struct sql_exec *x, const struct cl_table *t,
+    const struct val *vals, struct err *e)
+{
+	bool all = sql_may_see(x->env, t->id, NULL, 0);
+	struct buf names, b;
+
+	buf_init(&names, x->arena);
+	buf_init(&b, x->arena);
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		const struct cl_column *c = &t->columns[i];
+
+		if (!sql_column_visible(c) ||
+		    !(all || is_given(x, t, i) ||
+			sql_may_see(x->env, t->id, &c->id, 1)))
+			continue;
+		buf_str(&b, names.len ? STR(", ") : STR(""));
+		buf_str(&names, names.len ? STR(", ") : STR(""));
+		buf_str(&names, c->name);
+		show_value(&b, x->env, vals[i]);
+	}
+	if (all)
+		err_detail(e, "Failing row contains (%s).", buf_cstr(&b));
+	else if (names.len)
+		err_detail(e, "Failing row contains (%s) = (%s).",
+		    buf_cstr(&names), buf_cstr(&b));
+	name_table(e, x->env, t);
+	return e;
+}
+
+static struct err *
+not_null_error(struct sql_exec *x, const struct cl_table *t, uint32_t col,
+    const struct val *vals)
+{
+	struct err *e = ERR(x->arena, ERRCODE_NOT_NULL_VIOLATION,
+	    "null value in column \"%.*s\" of relation \"%.*s\" violates "
+	    "not-null constraint",
+	    STR_FMT(t->columns[col].name), STR_FMT(t->name));
+
+	e->column = arena_cstr(x->arena, t->columns[col].name);
+	return sql_with_row(x, t, vals, e);
+}
+
+static struct err *
+check_error(struct sql_exec *x, const struct cl_table *t,
+    const struct cl_check *check, const struct val *vals)
+{
+	struct err *e = ERR(x->arena, ERRCODE_CHECK_VIOLATION,
+	    "new row for relation \"%.*s\" violates check constraint \"%.*s\"",
+	    STR_FMT(t->name), STR_FMT(check->name));
+
+	e->constraint = arena_cstr(x->arena, check->name);
+	return sql_with_row(x, t, vals, e);
+}
+
+struct err *
+sql_check_not_null(
+    struct sql_exec *x, const struct cl_table *t, const struct val *vals)
+{
+	const struct cl_check *violated;
+
+	TRY(sql_check_domains(x, t, vals));
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		const struct cl_column *c = &t->columns[i];
+
+		if (!vals[i].null || !sql_column_visible(c))
+			continue;
+		if (c->flags & CL_COL_NOT_NULL || cl_table_in_key(t, c->id))
+			return not_null_error(x, t, i, vals);
+	}
+	TRY(sql_check_conditions(x, t, vals, &violated));
+	return violated ? check_error(x, t, violated, vals)
+			: sql_check_partition(x, t, vals);
+}
+
+static uint32_t
+column_index(const struct cl_table *t, uint32_t id)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (t->columns[i].id == id)
+			return i;
+	UNREACHABLE();
+}
+
+struct err *
+sql_duplicate_error(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct val *vals)
+{
+	struct err *e = ERR(a, ERRCODE_UNIQUE_VIOLATION,
+	    "duplicate key value violates unique constraint \"%.*s\"",
+	    STR_FMT(t->pkey_name));
+	struct buf names, values;
+
+	buf_init(&names, a);
+	buf_init(&values, a);
+	for (uint32_t i = 0; i < t->n_pkey; i++) {
+		uint32_t col = column_index(t, t->pkey[i]);
+
+		buf_str(&names, i ? STR(", ") : STR(""));
+		buf_str(&names, t->columns[col].name);
+		buf_str(&values, i ? STR(", ") : STR(""));
+		ex_out_in_message(&values, env->ex, vals[col]);
+	}
+	if (sql_may_see(env, t->id, t->pkey, t->n_pkey))
+		err_detail(e, "Key (%s)=(%s) already exists.", buf_cstr(&names),
+		    buf_cstr(&values));
+	name_table(e, env, t);
+	e->constraint = arena_cstr(a, t->pkey_name);
+	return e;
+}
+
+/* ---- whole rows ---- */
+
+struct err *
+sql_row_shown(struct arena *a, const struct cl_table *t, struct val *stored,
+    struct val **out)
+{
+	*out = stored;
+	return t->open ? ex_table_present(a, t, NULL, t->n_columns, stored, out)
+		       : NULL;
+}
+
+struct expr **
+sql_fold_set(struct sql_exec *x, const struct sql_change *ch)
+{
+	struct expr **set = NEW_N(x->arena, struct expr *, ch->n_set + 1);
+
+	for (uint32_t i = 0; i < ch->n_set; i++)
+		set[i] = sql_fold(x, ch->set[i].expr);
+	return set;
+}
+
+/* Makes the fields of a record the row of *fields. A subquery without a row
+ * gives NULL for each. */
+static struct err *
+spread_source(const struct ex_ctx *ctx, const struct sql_set_col *s,
+    const struct expr *folded, struct ex_ctx *fields)
+{
+	struct val *vals = NEW_N(ctx->arena, struct val, s->n_fields), record;
+
+	TRY(ex_eval(ctx, folded, &record));
+	fields->row = vals;
+	fields->n_row = s->n_fields;
+	return ex_record_spread(ctx->arena, record, s->expr->shape, vals);
+}
+
+struct err *
+sql_apply_set(const struct ex_ctx *ctx, const struct sql_change *ch,
+    struct expr *const *set, struct sql_edit *v)
+{
+	uint32_t n = ch->table->n_columns;
+	struct ex_ctx fields = *ctx;
+
+	v->next = NEW_N(ctx->arena, struct val, n + 1);
+	for (uint32_t i = 0; i < n; i++)
+		v->next[i] =
+		    v->old ? v->old[i] : val_null(ch->table->columns[i].type);
+	for (uint32_t i = 0; i < ch->n_set; i++) {
+		const struct sql_set_col *s = &ch->set[i];
+
+		if (s->source == SQL_ASSIGN_RECORD)
+			TRY(spread_source(ctx, s, set[i], &fields));
+		else if (s->source != SQL_ASSIGN_ITSELF)
+			TRY(ex_eval(
+			    s->source == SQL_ASSIGN_FIELD ? &fields : ctx,
+			    set[i], &v->next[s->index]));
+		else if (s->expr->u.col >= n)
+			v->next[s->index] = v->given[s->index];
+	}
+	return NULL;
+}
+
+struct err *
+sql_check_update(struct sql_exec *x, const struct sql_change *ch,
+    struct sql_indexes *ix, struct arena *a, struct sql_edit *e)
+{
+	size_t size;
+
+	if (ch->table->partitioning.strategy)
+		return sql_route_update(x, ch, a, e);
+	TRY(sql_compute_generated(x, ch->table, a, e->next));
+	TRY(sql_check_policies(x, ch, SQL_CHECK_UPDATED, a, e->next));
+	TRY(sql_check_not_null(x, ch->table, e->next));
+	TRY(sql_check_options(x, ch, a, e->next));
+	TRY(sql_check_size(x, ch->table, e->next, a, &size));
+	e->next_key = e->key;
+	if (ch->key_set)
+		TRY(sql_row_key(x, ch->table, e->next, a, &e->next_key));
+	return sql_check_indexes(x, ix, ch->table, e->next, e->next_key);
+}
+
+struct err *
+sql_row_key(struct sql_exec *x, const struct cl_table *t,
+    const struct val *vals, struct arena *a, struct str *out)
+{
+	struct val pk[CL_KEY_COLUMNS_MAX];
+	struct err *e;
+	struct buf b;
+
+	ASSERT(t->n_pkey <= CL_KEY_COLUMNS_MAX);
+	for (uint32_t i = 0; i < t->n_pkey; i++)
+		pk[i] = vals[column_index(t, t->pkey[i])];
+	buf_init(&b, a);
+	e = ex_table_key(x->arena, t, pk, &b);
+	*out = buf_view(&b);
+	return e;
+}
+
+/* Roughly what the row takes. */
+static size_t
+size_of(const struct val *vals, uint32_t n)
+{
+	size_t bytes = 0;
+
+	for (uint32_t i = 0; i < n; i++) {
+		const struct ex_type *t = ex_type(vals[i].type);
+
+		bytes += 16;
+		if (!vals[i].null && t && t->len < 0)
+			bytes += vals[i].u.s.len;
+	}
+	return bytes;
+}
+
+/* Only a row that might be too big is encoded to see. */
+struct err *
+sql_check_size(struct sql_exec *x, const struct cl_table *t,
+    const struct val *vals, struct arena *scratch, size_t *estimate)
+{
+	size_t max = x->env->row_max;
+	struct buf row;
+
+	*estimate = size_of(vals, t->n_columns);
+	if (!max || *estimate <= max / 2 ||
+	    ex_large_allowed(x->env->catalog, t))
+		return NULL;
+	buf_init(&row, scratch);
+	return ex_table_row(x->arena, t, vals, max, &row);
+}
+
+/* ---- indexes ---- */
+
+static struct err *
+open_indexes(
+    struct sql_exec *x, struct sql_indexes *ix, const struct cl_table *t)
+{
+	const struct cl_catalog *c = x->env->catalog;
+	const struct cl_index *index;
+	uint32_t n = 0;
+	size_t at = 0;
+
+	ix->open = true;
+	while (cl_index_each(c, t->id, &at))
+		n++;
+	if (!n)
+		return NULL;
+	ix->items = NEW_N(x->arena, struct ex_index *, n);
+	ix->scratch = arena_new(x->arena, "index keys");
+	at = 0;
+	/* One that is to be dropped holds nobody up any more. */
+	while ((index = cl_index_each(c, t->id, &at)))
+		if (index->state != CL_INDEX_FAILED)
+			TRY(ex_index_open(
+			    x->arena, t, index, &ix->items[ix->n++]));
+	return NULL;
+}
+
+struct err *
+sql_check_indexes(struct sql_exec *x, struct sql_indexes *ix,
+    const struct cl_table *t, const struct val *vals, struct str key)
+{
+	if (!ix->open)
+		TRY(open_indexes(x, ix, t));
+	for (uint32_t i = 0; i < ix->n; i++) {
+		struct buf out;
+		bool in;
+
+		arena_reset(ix->scratch);
+		buf_init(&out, ix->scratch);
+		TRY(ex_index_key(
+		    ix->scratch, ix->items[i], vals, key, &out, &in));
+	}
+	return NULL;
+}
+
+static bool
+is_set(const struct sql_change *ch, uint32_t id)
+{
+	for (uint32_t i = 0; i < ch->n_set; i++)
+		if (ch->set[i].source != SQL_ASSIGN_RECORD &&
+		    ch->table->columns[ch->set[i].index].id == id)
+			return true;
+	return false;
+}
+
+bool
+sql_index_is_set(const struct cl_index *index, const struct sql_change *ch)
+{
+	for (uint32_t i = 0; i < index->n_columns; i++)
+		if (is_set(ch, index->columns[i].column))
+			return true;
+	for (uint32_t i = 0; i < index->n_inputs; i++)
+		if (is_set(ch, index->inputs[i]))
+			return true;
+	return false;
+}
+
+/* ---- RETURNING ---- */
+
+static bool
+is_volatile_routine_ev(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL && e->u.func->stored &&
+	       e->u.func->volatility == EX_VOLATILE;
+}
+
+void
+sql_returning_init(
+    struct sql_returning *r, struct sql_exec *x, const struct sql_change *ch)
+{
+	*r = (struct sql_returning){.n = ch->n_returning};
+	r->es = NEW_N(x->arena, struct expr *, r->n + 1);
+	for (uint32_t i = 0; i < r->n; i++)
+		r->es[i] = sql_fold(x, ch->returning[i].expr);
+	/* Such a call must not see later rows, so it cannot follow a batch. */
+	for (uint32_t i = 0; x->src && x->plan->calls_routines && i < r->n; i++)
+		x->src->stepwise |=
+		    sql_expr_any(r->es[i], is_volatile_routine_ev, NULL);
+	/* Nor may a stable call see what the triggers of later rows set. */
+	for (uint32_t i = 0; x->src && x->plan->triggers_run_sql && i < r->n;
+	     i++)
+		x->src->stepwise |= sql_expr_mutable(r->es[i]);
+}
+
+struct err *
+sql_return_row(
+    struct sql_exec *x, struct sql_returning *r, const struct ex_ctx *ctx)
+{
+	struct val *vals;
+
+	if (r->n == 0)
+		return NULL;
+	if (!r->rows) {
+		r->rows = sql_store_new(sql_temp_of(x), x->work, r->n);
+		r->reader = sql_reader_new(r->rows);
+	}
+	vals = NEW_N(ctx->arena, struct val, r->n);
+	TRY(sql_eval_all(ctx, r->es, r->n, vals));
+	return sql_store_add(r->rows, vals);
+}
+
+struct err *
+sql_keep_returning(struct sql_exec *x, struct sql_returning *r,
+    const struct cl_table *t, struct arena *scratch, struct val *row)
+{
+	struct ex_ctx ctx;
+
+	if (r->n == 0)
+		return NULL;
+	TRY(sql_row_shown(scratch, t, row, &row));
+	ctx = sql_ctx(x, scratch, row, t->n_columns);
+	return sql_return_row(x, r, &ctx);
+}
+
+struct err *
+sql_next_returned(struct sql_returning *r, struct val **row)
+{
+	*row = NULL;
+	return r->reader ? sql_reader_next(r->reader, row) : NULL;
+}

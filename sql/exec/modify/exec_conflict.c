@@ -1,0 +1,214 @@
+/* ON CONFLICT: the rows that proposed ones meet, and what becomes of these. */
+#include "base/map.h"
+#include "sql/exec/constraint/exec_check.h"
+#include "sql/exec/modify/modify.h"
+#include "sql/exec/partition/route.h"
+#include "sql/trigger/fire.h"
+
+/* DO UPDATE: what becomes of the row that is there; *wanted false when WHERE
+ * or a trigger says no. */
+static struct err *
+update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
+{
+	struct sql_exec *x = b->x;
+	const struct sql_change *ch = b->ch;
+	uint32_t n = ch->table->n_columns;
+	struct val *base = NEW_N(b->arena, struct val, 2 * n + 1);
+	struct ex_ctx ctx = sql_ctx(x, b->arena, base, 2 * n);
+	struct val *old, *given;
+
+	*wanted = true;
+	TRY(sql_row_shown(b->arena, ch->table, v->old, &old));
+	TRY(sql_row_shown(b->arena, ch->table, v->given, &given));
+	memcpy(base, old, n * sizeof *base);
+	memcpy(base + n, given, n * sizeof *base);
+	v->next = v->old;
+	v->next_key = v->key;
+	TRY(sql_check_conflicting(x, ch, b->arena, v->old));
+	if (b->where)
+		TRY(ex_test(&ctx, b->where, wanted));
+	if (!*wanted)
+		return NULL;
+	TRY(sql_apply_set(&ctx, ch, b->set, v));
+	TRY(sql_fire_before_row(
+	    b->on_update, b->arena, v->old, v->next, wanted));
+	TRY(sql_route_triggers(x, ch, b->arena, v, wanted));
+	if (!*wanted) {
+		v->next = v->old;
+		return NULL;
+	}
+	return sql_check_update(x, ch, &b->indexes, b->arena, v);
+}
+
+/* How conflicts are looked for: rows that will be updated are locked, ... */
+static const struct sql_scan_req to_update = {.lock = SQL_ROW_NO_KEY_UPDATE};
+/* ... those that make an INSERT do nothing are not, though a block with one
+ * snapshot fails if they, or their index entries, are newer than it; ... */
+static const struct sql_scan_req to_see = {
+    .lock = SQL_ROW_FREE, .rewrites = true};
+/* ... but whoever has one locked may be about to give its key up. Then it is no
+ * conflict: the INSERT waits, and finds out. */
+static const struct sql_scan_req to_stay = {
+    .lock = SQL_ROW_KEY_SHARE, .lock_wait = SQL_ROW_PEEK, .always = true};
+
+/* The backfill of a unique index gives each row a new version. If it ran after
+ * the snapshot, versions do not show which rows have changed. */
+static bool
+has_later_unique_index(const struct sql_env *env, const struct cl_table *t)
+{
+	const struct cl_index *index;
+	size_t at = 0;
+
+	while ((index = cl_index_each(env->catalog, t->id, &at)))
+		if (index->unique && env->may_use_index &&
+		    !env->may_use_index(env->may_use_index_arg, index))
+			return true;
+	return false;
+}
+
+struct err *
+sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t n, const struct sql_scan_req *how)
+{
+	const struct sql_arbiters *on = es[0]->on;
+	struct sql_unique_row *rows = NEW_N(a, struct sql_unique_row, n);
+	struct sql_edit **met = NEW_N(a, struct sql_edit *, n + 1);
+	struct str *owners = NEW_N(a, struct str, n + 1);
+	const struct sql_unique *u;
+	uint32_t k = 0;
+
+	for (uint32_t i = 0; i < n; i++) {
+		es[i]->old = NULL;
+		es[i]->key = es[i]->next_key = es[i]->given_key;
+		es[i]->next = es[i]->given;
+	}
+	if (t->partitioning.strategy)
+		return sql_route_find_met(x, t, a, es, n, how);
+	if (on->all || on->pkey)
+		TRY(sql_read_edits(x, t, a, es, n, how));
+	TRY(sql_unique_of(x, t, &u));
+	for (uint32_t i = 0; i < n; i++)
+		rows[i] = (struct sql_unique_row){
+		    .vals = es[i]->old ? NULL : es[i]->given,
+		    .key = es[i]->key};
+	TRY(sql_unique_owners(u, x->src, a, on, rows, n, how, owners));
+	for (uint32_t i = 0; i < n; i++) {
+		if (!owners[i].len)
+			continue;
+		es[i]->key = owners[i];
+		/* For DO NOTHING it is enough that there is one, unless it has
+		 * to be in the transaction's snapshot. */
+		es[i]->old = es[i]->given;
+		if (es[i]->upsert || (x->src->repeatable && how == &to_see &&
+					 !has_later_unique_index(x->env, t)))
+			met[k++] = es[i];
+	}
+	return sql_read_edits(x, t, a, met, k, how);
+}
+
+/* Whether SET names a column that a foreign key could refer to. The row is
+ * locked before its new values are known. */
+static bool
+sets_key(const struct sql_batch *b)
+{
+	const struct cl_table *t = b->table;
+	const struct cl_index *index;
+	size_t at = 0;
+
+	for (uint32_t i = 0; i < b->ch->n_set; i++) {
+		const struct sql_set_col *s = &b->ch->set[i];
+
+		if (s->source != SQL_ASSIGN_RECORD &&
+		    cl_table_in_key(t, t->columns[s->index].id))
+			return true;
+	}
+	while ((index = cl_index_each(b->x->env->catalog, t->id, &at)))
+		if (index->unique && !index->n_inputs &&
+		    sql_index_is_set(index, b->ch))
+			return true;
+	return false;
+}
+
+static struct err *
+find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t n)
+{
+	struct sql_edit **met = NEW_N(b->arena, struct sql_edit *, n + 1);
+	struct sql_scan_req locking = to_update;
+	uint32_t k = 0;
+
+	if (sets_key(b))
+		locking.lock = SQL_ROW_UPDATE;
+	/* No write would wait for a row that WHERE or a trigger rejects. */
+	locking.always = b->where || sql_fires_before_row(b->on_update);
+	if (b->ch->conflict == SQL_DO_UPDATE)
+		return sql_find_met(b->x, b->table, b->arena, es, n, &locking);
+	TRY(sql_find_met(b->x, b->table, b->arena, es, n, &to_see));
+	for (uint32_t i = 0; i < n; i++)
+		if (es[i]->old)
+			met[k++] = es[i];
+	return k ? sql_find_met(b->x, b->table, b->arena, met, k, &to_stay)
+		 : NULL;
+}
+
+struct err *
+sql_conflicts_met(struct sql_batch *b, struct sql_edit *const *es, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		if (!es[i]->done || !es[i]->upsert)
+			continue;
+		map_put(b->touched, es[i]->next_key, b);
+		TRY(sql_work_check(b->x));
+	}
+	return NULL;
+}
+
+/* Whether another part of the statement may have written rows of the table. */
+static bool
+has_other_writers(const struct sql_batch *b)
+{
+	return b->x->plan->writing_ctes || b->x->src->stepwise ||
+	       sql_fires_stepwise(b->on_insert);
+}
+
+struct err *
+sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
+{
+	struct map *changing = map_new(b->arena);
+	uint32_t left = 0;
+	bool twice = false;
+
+	if (!*n)
+		return NULL;
+	TRY(find_conflicts(b, es, *n));
+	if (b->ch->conflict == SQL_DO_UPDATE && has_other_writers(b))
+		TRY(sql_any_written(
+		    b->x, b->table, b->arena, es, *n, true, &twice));
+	if (twice)
+		return sql_twice_error(b->x->arena);
+	for (uint32_t i = 0; i < *n; i++) {
+		struct sql_edit *v = es[i];
+		bool wanted = !v->old;
+
+		if (left && b->x->src->stepwise) {
+			b->postponed[b->n_postponed++] = v;
+			continue;
+		}
+		if (!v->old)
+			TRY(sql_check_options(b->x, b->ch, b->arena, v->next));
+		if (v->old && v->upsert) {
+			if (map_get(b->touched, v->key))
+				return sql_twice_error(b->x->arena);
+			TRY(update_row(b, v, &wanted));
+			/* What WHERE says counts once the row before has
+			 * changed it: for that it waits. */
+			wanted |= map_get(changing, v->key) != NULL;
+		}
+		if (!wanted)
+			continue;
+		if (v->upsert)
+			map_put(changing, v->key, v);
+		es[left++] = v;
+	}
+	*n = left;
+	return NULL;
+}

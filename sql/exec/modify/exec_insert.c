@@ -1,0 +1,625 @@
+/* INSERT: rows are collected and written in batches; conflicts are settled row
+ * by row after each. */
+#include "base/map.h"
+#include "expr/table.h"
+#include "sql/bind/modify/series_rules.h"
+#include "sql/exec/constraint/exec_check.h"
+#include "sql/exec/modify/modify.h"
+#include "sql/exec/partition/route.h"
+#include "sql/exec/spill/store.h"
+#include "sql/routine/effects.h"
+#include "sql/trigger/fire.h"
+
+void
+sql_batch_init(
+    struct sql_batch *b, struct sql_exec *x, const struct sql_change *ch)
+{
+	*b = (struct sql_batch){.x = x, .ch = ch, .table = ch->table};
+	b->arena = arena_new(x->arena, "batch");
+	/* The source knows what earlier batches wrote. */
+	b->keys = map_new(b->arena);
+	b->touched = ch->conflict == SQL_DO_UPDATE ? sql_written_keys(x)
+						   : map_new(x->work);
+	b->bytes_max =
+	    x->env->batch_bytes ? x->env->batch_bytes : SQL_INSERT_BYTES;
+	if (ch->where)
+		b->where = sql_fold(x, ch->where);
+	b->set = sql_fold_set(x, ch);
+	sql_returning_init(&b->returning, x, ch);
+}
+
+/* ---- triggers ---- */
+
+struct err *
+sql_batch_triggers(struct sql_batch *b)
+{
+	const struct sql_change *ch = b->ch;
+
+	TRY(sql_triggers_open(
+	    b->x, b->table, CL_TRIGGER_INSERT, NULL, 0, &b->on_insert));
+	if (ch->conflict == SQL_DO_UPDATE)
+		TRY(sql_triggers_open(b->x, b->table, CL_TRIGGER_UPDATE,
+		    ch->set, ch->n_set, &b->on_update));
+	b->ch = sql_change_under(b->on_update, ch);
+	return NULL;
+}
+
+struct err *
+sql_batch_begin(struct sql_batch *b)
+{
+	if (b->begun)
+		return NULL;
+	b->begun = true;
+	TRY(sql_fire_before_statement(b->on_insert));
+	return sql_fire_before_statement(b->on_update);
+}
+
+static bool
+is_stepwise(const struct sql_batch *b)
+{
+	return (b->x->src && b->x->src->stepwise) ||
+	       sql_fires_stepwise(b->on_insert) ||
+	       sql_fires_stepwise(b->on_update);
+}
+
+/* ---- batches ---- */
+
+static struct err *
+keep_returning(struct sql_batch *b)
+{
+	for (uint32_t i = 0; i < b->n; i++) {
+		const struct sql_edit *e = &b->rows[i];
+
+		if (!e->done)
+			continue;
+		b->done++;
+		TRY(sql_fire_after_row(
+		    e->old ? b->on_update : b->on_insert, e->old, e->next));
+		TRY(sql_keep_returning(
+		    b->x, &b->returning, b->table, b->arena, e->next));
+	}
+	return NULL;
+}
+
+/* After a lost race, so that the next round does not lose again. */
+static struct err *
+lock_rows(struct sql_batch *b, struct sql_edit **es, uint32_t n)
+{
+	static const struct sql_scan_req how = {
+	    .lock = SQL_ROW_NO_KEY_UPDATE, .always = true};
+
+	return sql_read_edits(b->x, b->table, b->arena, es, n, &how);
+}
+
+static bool
+is_repeated(struct sql_batch *b, const struct sql_edit *e)
+{
+	for (uint32_t i = 0; i < b->table->n_columns; i++)
+		if (!(e->old[i].null && e->next[i].null) &&
+		    !ex_equal(ex_const(b->arena, e->old[i]),
+			ex_const(b->arena, e->next[i])))
+			return false;
+	return true;
+}
+
+/* For a role that may not replace samples. An exact repeat counts as inserted,
+ * so that a load can be retried. The others are written as with ON CONFLICT,
+ * on the condition that their keys are still free. */
+static struct err *
+protect_samples(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
+{
+	static const struct sql_arbiters by_key = {.pkey = true};
+	static const struct sql_scan_req unlocked;
+	uint32_t left = 0;
+
+	TRY(sql_read_edits(b->x, b->table, b->arena, es, *n, &unlocked));
+	for (uint32_t i = 0; i < *n; i++) {
+		struct sql_edit *e = es[i];
+
+		if (e->old && !is_repeated(b, e))
+			return err_hint(sql_duplicate_error(b->x->arena,
+					    b->x->env, b->table, e->next),
+			    "Replacing a sample requires the UPDATE "
+			    "privilege.");
+		e->done = e->old != NULL;
+		e->old = NULL;
+		e->on = &by_key;
+		if (!e->done)
+			es[left++] = e;
+	}
+	*n = left;
+	return NULL;
+}
+
+/* A row that meets another one waits for the next round, so there may be as
+ * many rounds as rows; those that write nothing were lost to others. */
+static struct err *
+write_edits(struct sql_batch *b, struct sql_edit **left, uint32_t n, bool last)
+{
+	struct sql_edit **round = NEW_N(b->arena, struct sql_edit *, n + 1);
+
+	for (int lost = 0; lost < SQL_RETRY_MAX;) {
+		uint32_t before = n, tried;
+
+		if (b->ch->conflict != SQL_DO_ERROR)
+			TRY(sql_conflicts(b, left, &n));
+		else if (b->table->series.window_us &&
+			 !sql_series_may_replace(b->x->env, b->ch))
+			TRY(protect_samples(b, left, &n));
+		tried = n;
+		memcpy(round, left, n * sizeof *left);
+		TRY(sql_write_batch(b->x, b->table, b->arena, left, &n,
+		    last && !b->n_postponed));
+		TRY(sql_conflicts_met(b, round, tried));
+		if (!n)
+			return NULL;
+		lost = n < before ? 0 : lost + 1;
+		if (lost == 1 && b->ch->conflict == SQL_DO_UPDATE)
+			TRY(lock_rows(b, left, n));
+	}
+	return sql_lost_race(b->x->arena);
+}
+
+static struct err *
+write_rows(struct sql_batch *b, bool last)
+{
+	struct sql_edit **all = NEW_N(b->arena, struct sql_edit *, b->n + 1);
+	uint32_t n;
+
+	for (uint32_t i = 0; i < b->n; i++)
+		all[i] = &b->rows[i];
+	if (b->ch->conflict != SQL_DO_ERROR)
+		b->postponed = NEW_N(b->arena, struct sql_edit *, b->n + 1);
+	TRY(write_edits(b, all, b->n, last));
+	n = b->n_postponed;
+	b->n_postponed = 0;
+	for (uint32_t i = 0; i < n; i++)
+		TRY(write_edits(b, &b->postponed[i], 1, last && i + 1 == n));
+	return keep_returning(b);
+}
+
+static struct err *
+write_batch(struct sql_batch *b, bool last)
+{
+	bool handled = false;
+
+	if (last && b->ch->conflict == SQL_DO_UPDATE && !b->on_update)
+		TRY(sql_upsert_at_leader(b, &handled));
+	if (!handled && (b->n || last))
+		TRY(write_rows(b, last));
+	b->n = 0;
+	arena_reset(b->arena);
+	b->keys = map_new(b->arena);
+	return NULL;
+}
+
+static void
+fill_hidden(struct sql_exec *x, const struct cl_table *t, struct val *vals)
+{
+	uint64_t block = 0;
+	uint32_t counter = 0;
+
+	if (t->n_pkey != 2)
+		return;
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		if (!(t->columns[i].flags & CL_COL_HIDDEN))
+			continue;
+		if (t->columns[i].id == t->pkey[0]) {
+			x->src->ops->hidden_key(x->src, t, &block, &counter);
+			vals[i] = val_int(EX_INT8, (int64_t)block);
+		} else if (t->columns[i].id == t->pkey[1]) {
+			vals[i] = val_int(EX_INT4, (int32_t)counter);
+		}
+	}
+}
+
+struct err *
+sql_check_insert(struct sql_exec *x, const struct sql_change *ch,
+    struct sql_indexes *ix, struct arena *a, struct sql_edit *e)
+{
+	const struct cl_table *t = ch->table;
+	size_t bytes;
+
+	if (t->partitioning.strategy)
+		return sql_route_insert(x, ch, a, e);
+	fill_hidden(x, t, e->next);
+	TRY(sql_compute_generated(x, t, a, e->next));
+	TRY(sql_check_policies(x, ch, SQL_CHECK_INSERTED, a, e->next));
+	TRY(sql_check_not_null(x, t, e->next));
+	/* With ON CONFLICT, only once the row is known to be inserted. */
+	if (ch->conflict == SQL_DO_ERROR)
+		TRY(sql_check_options(x, ch, a, e->next));
+	TRY(sql_check_size(x, t, e->next, a, &bytes));
+	TRY(sql_row_key(x, t, e->next, a, &e->key));
+	e->next_key = e->key;
+	return sql_check_indexes(x, ix, t, e->next, e->key);
+}
+
+static struct err *
+add_row(struct sql_batch *b, const struct val *given)
+{
+	struct val *vals = sql_row_copy(b->arena, given, b->table->n_columns);
+	struct sql_edit e = {.next = vals};
+	struct str key;
+	bool keep;
+
+	TRY(sql_fire_before_row(b->on_insert, b->arena, NULL, vals, &keep));
+	TRY(sql_route_triggers(b->x, b->ch, b->arena, &e, &keep));
+	if (!keep)
+		return arena_bytes(b->arena) >= b->bytes_max
+			   ? write_batch(b, false)
+			   : NULL;
+	TRY(sql_check_insert(b->x, b->ch, &b->indexes, b->arena, &e));
+	key = e.key;
+	/* A sample replaces an earlier one of the same time. The keys of
+	 * partitions are compared when they are written. */
+	if (b->ch->conflict == SQL_DO_ERROR && !b->table->series.window_us &&
+	    !b->table->partitioning.strategy) {
+		if (map_get(b->keys, key))
+			return sql_duplicate_error(
+			    b->x->arena, b->x->env, b->table, vals);
+		map_put(b->keys, key, b);
+	}
+	b->rows =
+	    arena_more(b->x->arena, b->rows, b->n, &b->cap, sizeof *b->rows);
+	b->rows[b->n++] = (struct sql_edit){.key = key,
+	    .next = vals,
+	    .next_key = key,
+	    .given = vals,
+	    .given_key = key,
+	    .on = b->ch->conflict == SQL_DO_ERROR ? NULL : &b->ch->arbiters,
+	    .upsert = b->ch->conflict == SQL_DO_UPDATE};
+	if (b->n == SQL_INSERT_BATCH || arena_bytes(b->arena) >= b->bytes_max ||
+	    is_stepwise(b))
+		return write_batch(b, false);
+	return NULL;
+}
+
+/* ---- values of sequences ---- */
+
+/* All volatile ones wait if one does: a row's keep their order. */
+void
+sql_batch_defaults(struct sql_batch *b, struct expr **defaults)
+{
+	uint32_t n = b->table->n_columns, draws = 0;
+
+	for (uint32_t i = 0; i < n; i++)
+		draws += defaults[i] && ex_draws(defaults[i]);
+	if (!draws || is_stepwise(b) ||
+	    b->x->plan->effects & (SQL_SETS_CONFIG | SQL_USES_SEQUENCE_STATE))
+		return;
+	b->late = NEW_N(b->x->arena, struct expr *, n);
+	b->late_arena = arena_new(b->x->arena, "waiting rows");
+	for (uint32_t i = 0; i < n; i++) {
+		if (!defaults[i] || !sql_expr_volatile(defaults[i]))
+			continue;
+		b->late[i] = defaults[i];
+		defaults[i] = NULL;
+	}
+}
+
+/* Tells each sequence how many values are going to be asked for. */
+static struct err *
+reserve(struct sql_batch *b, uint32_t column)
+{
+	const struct ex_env *env = b->x->env->ex;
+	uint32_t id = ex_draws(b->late[column]);
+	struct ex_sequence s = {.op = EX_RESERVE, .id = id};
+
+	if (!id || !env->sequence)
+		return NULL;
+
+	for (uint32_t i = 0; i < b->table->n_columns; i++) {
+		if (!b->late[i] || ex_draws(b->late[i]) != id)
+			continue;
+		if (i < column)
+			return NULL; /* told with that one */
+		s.value += b->n_waiting;
+	}
+	return env->sequence(env->arg, b->x->arena, &s);
+}
+
+/* Rows keep their order, and so do the values they get. */
+static struct err *
+add_waiting(struct sql_batch *b)
+{
+	struct ex_ctx ctx = sql_ctx(b->x, b->late_arena, NULL, 0);
+	uint32_t n = b->n_waiting;
+
+	for (uint32_t i = 0; n && i < b->table->n_columns; i++)
+		if (b->late[i])
+			TRY(reserve(b, i));
+	for (uint32_t r = 0; r < n; r++) {
+		struct val *vals = b->waiting[r];
+
+		for (uint32_t i = 0; i < b->table->n_columns; i++)
+			if (b->late[i])
+				TRY(ex_eval(&ctx, b->late[i], &vals[i]));
+		TRY(add_row(b, vals));
+	}
+	b->n_waiting = 0;
+	if (n)
+		arena_reset(b->late_arena);
+	return NULL;
+}
+
+/* A row that will be refused is so while its line of a COPY is known. */
+static bool
+will_fail(const struct sql_batch *b, const struct val *vals)
+{
+	for (uint32_t i = 0; i < b->table->n_columns; i++)
+		if (vals[i].null && !b->late[i] &&
+		    sql_column_visible(&b->table->columns[i]) &&
+		    b->table->columns[i].flags & CL_COL_NOT_NULL)
+			return true;
+	return false;
+}
+
+static struct err *
+wait_row(struct sql_batch *b, const struct val *vals)
+{
+	uint32_t n = b->table->n_columns;
+	size_t bytes;
+
+	TRY(sql_check_size(b->x, b->table, vals, b->late_arena, &bytes));
+	b->waiting = arena_more(b->x->arena, b->waiting, b->n_waiting,
+	    &b->waiting_cap, sizeof *b->waiting);
+	b->waiting[b->n_waiting++] = sql_row_copy(b->late_arena, vals, n);
+	if (b->n_waiting < SQL_INSERT_BATCH &&
+	    arena_bytes(b->late_arena) < b->bytes_max && !will_fail(b, vals) &&
+	    !is_stepwise(b))
+		return NULL;
+	return add_waiting(b);
+}
+
+struct err *
+sql_batch_add(struct sql_batch *b, const struct val *vals)
+{
+	TRY(sql_batch_begin(b));
+	return b->late ? wait_row(b, vals) : add_row(b, vals);
+}
+
+struct err *
+sql_batch_flush(struct sql_batch *b)
+{
+	TRY(sql_batch_begin(b));
+	if (b->late)
+		TRY(add_waiting(b));
+	TRY(write_batch(b, sql_change_ends_writes(b->x)));
+	TRY(sql_fire_after_statement(b->on_update));
+	return sql_fire_after_statement(b->on_insert);
+}
+
+/* ---- the node ---- */
+
+struct insert {
+	struct sql_node node;
+	const struct sql_change *ch;
+	struct sql_batch batch;
+	struct expr **defaults; /* of columns that the source does not give */
+	struct expr **values;
+	/* `defaults` also has the only row of VALUES, so that all columns are
+	 * computed in the table's order: currval() may follow a serial column.
+	 */
+	bool merged;
+	/* It reads the table it writes to: all rows come before the first is
+	 * written, or it would meet its own. */
+	bool spools;
+	struct sql_reader *spool;
+	struct sql_steps steps;
+};
+
+static struct err *
+insert_row(struct insert *in, const struct val *src)
+{
+	const struct sql_change *ch = in->ch;
+	struct sql_exec *x = in->node.x;
+	uint32_t n = ch->table->n_columns;
+	struct ex_ctx ctx;
+	struct val *vals;
+
+	arena_reset(in->node.scratch);
+	ctx = sql_ctx(x, in->node.scratch, src, ch->n_targets);
+	vals = NEW_N(in->node.scratch, struct val, n + 1);
+	for (uint32_t i = 0; i < n; i++) {
+		vals[i] = val_null(ch->table->columns[i].type);
+		if (in->defaults[i])
+			TRY(ex_eval(&ctx, in->defaults[i], &vals[i]));
+	}
+	for (uint32_t i = 0; src && i < ch->n_targets; i++) {
+		uint32_t to = ch->targets[i];
+
+		if (to == UINT32_MAX)
+			continue;
+		vals[to] = src[i];
+		if (in->values)
+			TRY(ex_eval(&ctx, in->values[i], &vals[to]));
+	}
+	return sql_batch_add(&in->batch, vals);
+}
+
+static struct err *
+spool_all(struct insert *in)
+{
+	struct sql_exec *x = in->node.x;
+	struct sql_store *rows =
+	    sql_store_new(sql_temp_of(x), x->work, in->ch->n_targets);
+	struct val *row;
+
+	in->spool = sql_reader_new(rows);
+	for (;;) {
+		TRY(sql_pull(in->node.left, &row));
+		if (!row)
+			return NULL;
+		TRY(sql_store_add(rows, row));
+		TRY(sql_tick(x));
+	}
+}
+
+static struct err *
+next_source(struct insert *in, struct val **row)
+{
+	return in->spools ? sql_reader_next(in->spool, row)
+			  : sql_pull(in->node.left, row);
+}
+
+static struct err *
+insert_begin(struct sql_node *n)
+{
+	struct insert *in = (struct insert *)(void *)n;
+
+	TRY(sql_batch_begin(&in->batch));
+	if (in->merged)
+		return insert_row(in, NULL);
+	return in->spools ? spool_all(in) : NULL;
+}
+
+static struct err *
+insert_step(struct sql_node *n)
+{
+	struct insert *in = (struct insert *)(void *)n;
+	struct val *row = NULL;
+
+	if (!in->merged)
+		TRY(next_source(in, &row));
+	in->steps.ended = !row;
+	if (!row)
+		return sql_batch_flush(&in->batch);
+	TRY(insert_row(in, row));
+	return sql_tick(in->node.x);
+}
+
+static struct err *
+insert_next(struct sql_node *n, struct val **row)
+{
+	struct insert *in = (struct insert *)(void *)n;
+
+	return sql_change_next(n, &in->steps, &in->batch.returning, row);
+}
+
+static bool
+is_one_volatile_row(const struct sql_change *ch)
+{
+	const struct sql_query *q = ch->query;
+	bool found = false;
+
+	if (q->kind != SQL_SELECT_VALUES || q->outs || q->n_rows != 1 ||
+	    ch->values)
+		return false;
+	for (uint32_t i = 0; i < ch->n_targets; i++) {
+		if (ch->targets[i] == UINT32_MAX)
+			return false;
+		found |= sql_expr_volatile(q->rows[0][i]);
+	}
+	return found;
+}
+
+static bool
+draws_from_ev(const struct expr *e, void *sequence)
+{
+	return e->node == EX_CALL && ex_draws(e) == *(const uint32_t *)sequence;
+}
+
+/* Whether the source calls nextval() on the sequence of a column that it leaves
+ * to its default. */
+static bool
+shares_sequence(const struct insert *in)
+{
+	const struct sql_query *q = in->ch->query;
+
+	for (uint32_t c = 0; c < in->ch->table->n_columns; c++) {
+		uint32_t id = in->defaults[c] ? ex_draws(in->defaults[c]) : 0;
+
+		for (uint32_t i = 0; id && q->outs && i < q->n_outs; i++)
+			if (sql_expr_any(q->outs[i].expr, draws_from_ev, &id))
+				return true;
+		for (uint32_t i = 0; id && i < q->n_rows * q->width; i++)
+			if (sql_expr_any(q->rows[i / q->width][i % q->width],
+				draws_from_ev, &id))
+				return true;
+	}
+	return false;
+}
+
+static bool
+in_table_order(const struct sql_change *ch)
+{
+	for (uint32_t i = 1; i < ch->n_targets; i++)
+		if (ch->targets[i] < ch->targets[i - 1])
+			return false;
+	return true;
+}
+
+/* Decides when the defaults are computed. */
+static void
+order_defaults(struct insert *in)
+{
+	const struct sql_change *ch = in->ch;
+	struct sql_exec *x = in->node.x;
+	bool shares = shares_sequence(in);
+
+	in->merged = (shares || x->plan->effects || x->plan->calls_routines ||
+			 !in_table_order(ch)) &&
+		     is_one_volatile_row(ch);
+	for (uint32_t i = 0; in->merged && i < ch->n_targets; i++)
+		in->defaults[ch->targets[i]] =
+		    sql_fold(x, ch->query->rows[0][i]);
+	if (!in->merged && !shares)
+		sql_batch_defaults(&in->batch, in->defaults);
+}
+
+static void
+fold_insert(struct insert *in)
+{
+	const struct sql_change *ch = in->ch;
+	struct sql_exec *x = in->node.x;
+
+	in->defaults = NEW_N(x->arena, struct expr *, ch->table->n_columns + 1);
+	for (uint32_t i = 0; i < ch->table->n_columns; i++)
+		if (ch->defaults[i])
+			in->defaults[i] = sql_fold(x, ch->defaults[i]);
+	for (uint32_t i = 0; i < ch->n_targets; i++)
+		if (ch->targets[i] != UINT32_MAX)
+			in->defaults[ch->targets[i]] = NULL;
+	order_defaults(in);
+	if (!ch->values)
+		return;
+	in->values = NEW_N(x->arena, struct expr *, ch->n_targets + 1);
+	for (uint32_t i = 0; i < ch->n_targets; i++)
+		in->values[i] = sql_fold(x, ch->values[i]);
+}
+
+struct err *
+sql_insert_node(
+    struct sql_exec *x, const struct sql_change *ch, struct sql_node **out)
+{
+	struct insert *in = sql_node_new(x, sizeof *in,
+	    arena_printf(x->arena, "Insert on %.*s", STR_FMT(ch->table->name)),
+	    insert_next);
+
+	in->ch = ch;
+	/* A routine has to see the rows before its own. Its statement is
+	 * atomic, so the scans read the write buffer as it was at the start. */
+	in->spools = sql_also_reads(x, ch->table) &&
+		     (!(x->plan->calls_routines || x->plan->effects) ||
+			 (x->src && x->src->bit_by_bit));
+	in->steps =
+	    (struct sql_steps){.begin = insert_begin, .step = insert_step};
+	in->node.changed = &in->batch.done;
+	sql_batch_init(&in->batch, x, ch);
+	TRY(sql_batch_triggers(&in->batch));
+	fold_insert(in);
+	if (x->plan->explain && ch->conflict != SQL_DO_ERROR)
+		sql_node_prop(&in->node, "Conflict Resolution",
+		    ch->conflict == SQL_DO_UPDATE ? "UPDATE" : "NOTHING");
+	*out = &in->node;
+	if (x->src && x->src->ops->reach)
+		TRY(x->src->ops->reach(x->src, x->arena,
+		    &(struct sql_bounds){.table = ch->table}));
+	/* Plain VALUES have no outputs of their own: see bind_insert.c. */
+	if (ch->query->kind == SQL_SELECT_VALUES && !ch->query->outs) {
+		in->node.left = sql_values_node(x, ch->query);
+		return NULL;
+	}
+	return sql_plan_query(x, ch->query, &in->node.left);
+}

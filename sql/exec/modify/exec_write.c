@@ -1,0 +1,487 @@
+/* Edits: rows on their way from what they were to what they are to be, written
+ * together.  Who is told that somebody else was faster reads the rows again,
+ * judges them again, and writes what is left. */
+#include "base/map.h"
+#include "expr/table.h"
+#include "sql/exec/constraint/ties_int.h"
+#include "sql/exec/modify/modify.h"
+#include "sql/exec/partition/route.h"
+#include "sql/trigger/fire.h"
+
+/* ---- rows as they are now ---- */
+
+struct err *
+sql_any_written(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit *const *es, uint32_t n, bool fresh, bool *out)
+{
+	struct sql_scan_req req = {
+	    .table = t, .fresh = true, .untouched = true};
+	struct sql_row *rows = NEW_N(a, struct sql_row, n + 1);
+	struct str *keys = NEW_N(a, struct str, n + 1);
+	cl_stamp *stamps = NEW_N(a, cl_stamp, n + 1);
+	bool *found = NEW_N(a, bool, n + 1);
+	uint32_t k = 0, missing = 0;
+
+	*out = false;
+	for (uint32_t i = 0; i < n; i++)
+		if (es[i]->old) {
+			keys[k] = es[i]->key;
+			stamps[k++] = es[i]->stamp;
+		}
+	if (k)
+		TRY(sql_get_rows(x, a, &req, keys, k, rows, found));
+	for (uint32_t i = 0; i < k; i++)
+		if (!found[i]) {
+			keys[missing] = keys[i];
+			stamps[missing++] = stamps[i];
+		}
+	/* Another transaction may have deleted these instead. */
+	req = (struct sql_scan_req){.table = t, .fresh = fresh};
+	if (missing)
+		TRY(sql_get_rows(x, a, &req, keys, missing, rows, found));
+	for (uint32_t i = 0; i < missing; i++)
+		*out |= found[i] && rows[i].stamp == stamps[i];
+	return NULL;
+}
+
+/* ---- writing them ---- */
+
+/* Writes, and whose each one is. */
+struct gathered {
+	struct sql_write *w;
+	struct sql_edit **of;
+	uint32_t n, cap, of_cap;
+};
+
+/* A table that the statement changes, and what goes with its rows. */
+struct sql_changed {
+	const struct cl_table *table;
+	struct sql_unique *unique;
+	struct sql_ties *ties;
+	struct sql_changed *next;
+};
+
+struct writing {
+	struct sql_exec *x;
+	const struct cl_table *table;
+	const struct sql_unique *unique;
+	const struct sql_ties *ties;
+	struct arena *arena;
+	/* What may take a key or a value comes after who gives it up or keeps
+	 * it. */
+	struct gathered first, then;
+	struct gathered all; /* both, in that order */
+	/* What ON CONFLICT's rows touch in this call; of others, the values
+	 * that they take while an index is being built. */
+	struct map *claims;
+};
+
+static bool
+moves(const struct sql_edit *e)
+{
+	return e->old && e->next && !str_eq(e->key, e->next_key);
+}
+
+static void
+add(struct writing *wr, struct gathered *g, struct sql_edit *e,
+    const struct sql_write *w)
+{
+	g->w = arena_more(wr->arena, g->w, g->n, &g->cap, sizeof *g->w);
+	g->of = arena_more(
+	    wr->arena, g->of, g->n, &g->of_cap, sizeof(struct sql_edit *));
+	g->w[g->n] = *w;
+	/* A row and its values, or its old place and its new one; and what is
+	 * known of its parents and children is known of the row as read. */
+	g->w[g->n].tied = wr->unique || wr->ties || moves(e) || e->leaves;
+	g->w[g->n].whole = wr->ties != NULL;
+	g->of[g->n++] = e;
+}
+
+static void
+add_row(struct writing *wr, struct sql_edit *e, bool key_stays)
+{
+	struct sql_write w = {
+	    .table = wr->table, .key = e->key, .stamp = e->stamp};
+
+	if (e->old && (!e->next || moves(e))) {
+		struct sql_write gone = w;
+
+		gone.kind = SQL_DELETE;
+		gone.leaves = e->leaves;
+		gone.moves_to = e->next ? e->next_key : STR_NONE;
+		add(wr, &wr->first, e, &gone);
+	}
+	if (!e->next)
+		return;
+	w.vals = e->next;
+	w.kind = SQL_UPDATE;
+	w.key_stays = key_stays;
+	if (!e->old || moves(e)) {
+		w.kind = SQL_INSERT;
+		w.key = e->next_key;
+		w.stamp = 0;
+		/* Where DO UPDATE moves a row to, nobody has looked. */
+		w.looked = !e->old && e->on && (e->on->all || e->on->pkey);
+		w.upsert = !e->old && e->upsert;
+		w.distinct = !e->old;
+	}
+	add(wr, w.kind == SQL_INSERT ? &wr->then : &wr->first, e, &w);
+}
+
+/* False: a row before has it. */
+static bool
+claim(struct writing *wr, const struct cl_table *t, struct str key)
+{
+	struct buf b;
+
+	if (!wr->claims)
+		wr->claims = map_new(wr->arena);
+	buf_init(&b, wr->arena);
+	buf_be32(&b, t->id);
+	buf_str(&b, key);
+	if (map_get(wr->claims, buf_view(&b)))
+		return false;
+	map_put(wr->claims, buf_view(&b), wr);
+	return true;
+}
+
+/* Rows of ON CONFLICT are judged one after the other, as far as they have to do
+ * with each other: the same row, or one value. The second waits until the first
+ * is written, and so does who meets the second. */
+static bool
+meets_other(
+    struct writing *wr, const struct sql_edit *e, const struct sql_writes *ws)
+{
+	bool alone = claim(wr, wr->table, e->key);
+
+	if (moves(e))
+		alone &= claim(wr, wr->table, e->next_key);
+	for (uint32_t i = 0; i < ws->n; i++)
+		alone &= claim(wr, ws->items[i].table, ws->items[i].key);
+	return !alone;
+}
+
+/* A row that a build has not reached takes the entry of the value that it keeps
+ * only if that is free. When a row before it in this call has taken it, reading
+ * again would not help: it goes without, and the build finds the duplicate. */
+static bool
+goes_without(struct writing *wr, const struct sql_write *w)
+{
+	return !claim(wr, w->table, w->key) && w->looked;
+}
+
+static struct err *
+add_edit(
+    struct writing *wr, struct sql_edit *e, const struct sql_unique_row *was)
+{
+	struct sql_unique_row is = {.vals = e->next, .key = e->next_key};
+	struct sql_writes ws = {0};
+
+	if (wr->unique)
+		TRY(sql_unique_writes(wr->unique, wr->arena, was, &is, &ws));
+	e->met = false;
+	e->done = !(e->on && meets_other(wr, e, &ws));
+	if (!e->done)
+		return NULL;
+	add_row(wr, e, !ws.n);
+	for (uint32_t i = 0; i < ws.n; i++) {
+		struct sql_write *w = &ws.items[i];
+		bool takes = w->kind == SQL_INSERT;
+
+		if (takes && was->held && !e->on && goes_without(wr, w))
+			continue;
+		w->looked |= takes && !e->old && e->on &&
+			     sql_is_arbiter(e->on, w->table->index);
+		add(wr, takes ? &wr->then : &wr->first, e, w);
+	}
+	return NULL;
+}
+
+static struct err *
+add_edits(struct writing *wr, struct sql_edit *const *es, uint32_t n)
+{
+	struct sql_unique_row *was =
+	    NEW_N(wr->arena, struct sql_unique_row, n + 1);
+
+	for (uint32_t i = 0; i < n; i++)
+		was[i] = (struct sql_unique_row){
+		    .vals = es[i]->old, .key = es[i]->key};
+	if (wr->unique)
+		TRY(sql_unique_held(wr->unique, wr->x->src, wr->arena, was, n));
+	for (uint32_t i = 0; i < n; i++)
+		TRY(add_edit(wr, es[i], &was[i]));
+	return NULL;
+}
+
+static void
+gather(struct writing *wr)
+{
+	uint32_t n = wr->first.n + wr->then.n;
+	struct gathered *all = &wr->all;
+
+	if (!wr->first.n || !wr->then.n) {
+		*all = wr->first.n ? wr->first : wr->then;
+		return;
+	}
+	*all = (struct gathered){.n = n,
+	    .w = NEW_N(wr->arena, struct sql_write, n),
+	    .of = NEW_N(wr->arena, struct sql_edit *, n)};
+	for (uint32_t i = 0; i < n; i++) {
+		bool first = i < wr->first.n;
+		const struct gathered *g = first ? &wr->first : &wr->then;
+		uint32_t k = first ? i : i - wr->first.n;
+
+		all->w[i] = g->w[k];
+		all->of[i] = g->of[k];
+	}
+}
+
+/* `last`: the parents are looked up right before or after the writes. */
+static void
+announce(struct writing *wr, struct sql_edit *const *es, uint32_t n, bool last,
+    bool retries)
+{
+	struct sql_ahead next = {.writes = wr->all.w, .n_writes = wr->all.n};
+	struct sql_source *src = wr->x->src;
+
+	if (!src->ops->ahead)
+		return;
+	if (last && wr->ties)
+		next.retries =
+		    sql_ties_parents(wr->ties, wr->arena, es, n, &next) &&
+		    retries;
+	src->ops->ahead(src, wr->arena, &next);
+}
+
+static struct err *
+write_all(struct writing *wr, bool last)
+{
+	struct sql_source *src = wr->x->src;
+
+	if (!wr->all.n && !last)
+		return NULL;
+	return (last ? src->ops->finish : src->ops->write)(
+	    src, wr->arena, wr->all.w, wr->all.n);
+}
+
+/* Those that were not done stay in the list, in their order. */
+static struct err *
+settle(struct writing *wr, struct sql_edit **es, uint32_t *n)
+{
+	const struct gathered *all = &wr->all;
+	struct sql_exec *x = wr->x;
+	uint32_t left = 0;
+
+	/* What ON CONFLICT is about comes before other keys. */
+	for (uint32_t i = 0; i < all->n; i++)
+		if (all->w[i].result == SQL_WRITE_EXISTS && all->w[i].looked)
+			all->of[i]->met = true;
+	for (uint32_t i = 0; i < all->n; i++) {
+		const struct sql_write *w = &all->w[i];
+
+		if (w->result == SQL_WRITE_EXISTS && !w->looked &&
+		    !all->of[i]->met)
+			return w->table->index ? sql_unique_error(x->arena,
+						     x->env, w->table, w->vals)
+					       : sql_duplicate_error(x->arena,
+						     x->env, w->table, w->vals);
+		if (w->result != SQL_WRITE_DONE)
+			all->of[i]->done = false;
+	}
+	for (uint32_t i = 0; i < *n; i++)
+		if (!es[i]->done)
+			es[left++] = es[i];
+	*n = left;
+	return NULL;
+}
+
+static struct err *
+changed_of(
+    struct sql_exec *x, const struct cl_table *t, struct sql_changed **out)
+{
+	struct sql_changed *c = x->changed;
+
+	while (c && c->table != t)
+		c = c->next;
+	*out = c;
+	if (c)
+		return NULL;
+	c = NEW(x->arena, struct sql_changed);
+	c->table = t;
+	TRY(sql_unique_open(x->arena, x->env->catalog, t, &c->unique));
+	if (!x->no_ties)
+		TRY(sql_ties_open(x, t, &c->ties));
+	c->next = x->changed;
+	x->changed = c;
+	*out = c;
+	return NULL;
+}
+
+struct err *
+sql_unique_of(
+    struct sql_exec *x, const struct cl_table *t, const struct sql_unique **out)
+{
+	struct sql_changed *c;
+
+	TRY(changed_of(x, t, &c));
+	*out = c->unique;
+	return NULL;
+}
+
+struct err *
+sql_ties_of(
+    struct sql_exec *x, const struct cl_table *t, const struct sql_ties **out)
+{
+	struct sql_changed *c;
+
+	TRY(changed_of(x, t, &c));
+	*out = c->ties;
+	return NULL;
+}
+
+static struct err *
+note_done(struct writing *wr, struct sql_edit *const *es, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (es[i]->done)
+			TRY(sql_ties_note(wr->x, wr->arena, wr->ties, es[i]));
+	return NULL;
+}
+
+/* Writes what has been added; *taken: the source took it. With foreign keys it
+ * takes all or nothing. */
+static struct err *
+write_tied(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last,
+    bool *taken)
+{
+	TRY(write_all(wr, last));
+	*taken = true;
+	for (uint32_t i = 0; i < wr->all.n; i++)
+		*taken = *taken && wr->all.w[i].result == SQL_WRITE_DONE;
+	return settle(wr, es, n);
+}
+
+/* Parents are looked for before the rows are written, which saves a look at
+ * these: that keys are taken is then told by the commit. */
+static struct err *
+parents_first(struct writing *wr, struct sql_edit **es, uint32_t *n)
+{
+	struct err *e = note_done(wr, es, *n);
+	bool taken;
+
+	if (!e)
+		e = sql_ties_end(wr->x);
+	if (e && !err_is(e, ERRCODE_FOREIGN_KEY_VIOLATION))
+		return e;
+	/* A duplicate is to be told first. */
+	TRY(write_tied(wr, es, n, !e, &taken));
+	if (taken)
+		return e;
+	/* The rows are judged again, and may have other parents then. */
+	sql_ties_forget(wr->x);
+	return NULL;
+}
+
+/* All has been written, and is applied. What is done alone may find that it
+ * came too late, as when a parent has got another child: then nothing of it
+ * was, and it is all to be looked at again. */
+static struct err *
+apply(struct writing *wr, struct sql_edit *const *given, uint32_t count,
+    struct sql_edit **es, uint32_t *n)
+{
+	struct sql_source *src = wr->x->src;
+	struct err *e = src->ops->finish(src, wr->arena, NULL, 0);
+
+	if (!e || !wr->x->alone || !err_is(e, ERRCODE_SERIALIZATION_FAILURE))
+		return e;
+	for (uint32_t i = 0; i < count; i++) {
+		es[i] = given[i];
+		es[i]->done = false;
+	}
+	*n = count;
+	return NULL;
+}
+
+static struct err *
+rows_first(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
+{
+	struct sql_edit **given = NEW_N(wr->arena, struct sql_edit *, *n + 1);
+	uint32_t count = *n;
+	bool taken;
+
+	if (count)
+		memcpy(given, es, count * sizeof *given);
+	TRY(write_tied(wr, es, n, false, &taken));
+	TRY(note_done(wr, given, count));
+	if (!last || !taken)
+		return NULL;
+	TRY(sql_ties_end(wr->x));
+	return apply(wr, given, count, es, n);
+}
+
+struct err *
+sql_write_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t *n, bool last)
+{
+	struct writing wr = {.x = x, .table = t, .arena = a};
+	struct sql_changed *c;
+	bool early;
+
+	TRY(changed_of(x, t, &c));
+	wr.unique = c->unique;
+	wr.ties = c->ties;
+	TRY(add_edits(&wr, es, *n));
+	gather(&wr);
+	/* Rows that wait for others are yet to come; of those that are alone,
+	 * each round is a transaction. */
+	for (uint32_t i = 0; i < *n && !x->alone; i++)
+		last = last && es[i]->done;
+	/* What parents_first may have to forget must be about its own rows. */
+	early = wr.ties && last && !sql_ties_noted(x) &&
+		sql_ties_only_need(wr.ties, a, es, *n);
+	announce(&wr, es, *n, last, early);
+	if (early)
+		return parents_first(&wr, es, n);
+	if (wr.ties)
+		return rows_first(&wr, es, n, last);
+	TRY(write_all(&wr, last));
+	return settle(&wr, es, n);
+}
+
+struct err *
+sql_end_writes(struct sql_exec *x)
+{
+	TRY(sql_ties_end(x));
+	TRY(sql_fire_queued(x));
+	return x->src->ops->finish(x->src, x->arena, NULL, 0);
+}
+
+struct err *
+sql_write_alone(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t *n)
+{
+	struct err *e;
+
+	TRY(sql_cascade_ahead(x, t, es, *n));
+	ASSERT(!sql_ties_noted(x));
+	x->alone = true;
+	e = sql_write_edits(x, t, a, es, n, true);
+	x->alone = false;
+	/* All that was written has been applied, or given up. */
+	sql_ties_forget(x);
+	return e;
+}
+
+struct err *
+sql_write_batch(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t *n, bool last)
+{
+	const struct sql_ties *ties;
+
+	if (t->partitioning.strategy)
+		return sql_route_write(x, t, a, es, n, last);
+	TRY(sql_ties_of(x, t, &ties));
+	return x->src->bit_by_bit && ties && sql_ties_let_alone(ties, es, *n)
+		   ? sql_write_alone(x, t, a, es, n)
+		   : sql_write_edits(x, t, a, es, n, last);
+}

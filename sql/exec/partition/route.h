@@ -1,0 +1,55 @@
+/* Reads and writes of partitioned tables (doc/internals/partitioning.md).
+ *
+ * The executor handles a row of a partitioned table in that table's layout,
+ * under a *routed key*: the id of the partition, then the row's key there. */
+#ifndef SQL_EXEC_PARTITION_ROUTE_H
+#define SQL_EXEC_PARTITION_ROUTE_H
+
+#include "sql/exec/exec_int.h"
+
+/* ---- append.c ---- */
+struct str sql_routed_key(
+    struct arena *a, const struct cl_table *partition, struct str key);
+/* The id of the partition in a routed key, and the key within it. */
+uint32_t sql_routed_table(struct str routed);
+struct str sql_routed_rest(struct str routed);
+/* As sql_scan_node, for the partitions of r that the conditions leave. */
+struct err *sql_append_node(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_rel *r, struct sql_conjs *conjs, struct val *flat,
+    struct sql_node **out);
+/* As the source's `get`; the keys of a partitioned table are routed keys. */
+struct err *sql_get_rows(struct sql_exec *x, struct arena *a,
+    const struct sql_scan_req *req, const struct str *keys, size_t n,
+    struct sql_row *rows, bool *found);
+
+/* ---- route.c, route_write.c ---- */
+/* 23514 unless the row satisfies the partition constraint of t. */
+struct err *sql_check_partition(
+    struct sql_exec *x, const struct cl_table *t, const struct val *vals);
+/* Whether a partition of t has triggers. */
+struct err *sql_route_has_triggers(
+    struct sql_exec *x, const struct cl_table *t, bool *out);
+/* Fires the BEFORE ROW triggers of the partitions that an edit of ch->table
+ * concerns, if that is partitioned. Clears *keep if one of them skips the row.
+ */
+struct err *sql_route_triggers(struct sql_exec *x, const struct sql_change *ch,
+    struct arena *a, struct sql_edit *e, bool *keep);
+/* What sql_check_insert, sql_check_update, sql_find_met and sql_write_batch do
+ * for a partitioned table. */
+struct err *sql_route_insert(struct sql_exec *x, const struct sql_change *ch,
+    struct arena *a, struct sql_edit *e);
+struct err *sql_route_update(struct sql_exec *x, const struct sql_change *ch,
+    struct arena *a, struct sql_edit *e);
+struct err *sql_route_find_met(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit **es, uint32_t n,
+    const struct sql_scan_req *how);
+struct err *sql_route_write(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit **es, uint32_t *n, bool last);
+
+/* ---- exec_conflict.c ---- */
+/* Finds the rows that n > 0 proposed ones meet on the keys of es[0]->on. */
+struct err *sql_find_met(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit **es, uint32_t n,
+    const struct sql_scan_req *how);
+
+#endif

@@ -1,0 +1,343 @@
+/* Writes edits of a partitioned table as edits of its partitions. A row that
+ * moves is deleted first, and inserted only if that has succeeded. */
+#include "cluster/oid.h"
+#include "sql/constraint/vanished.h"
+#include "sql/exec/modify/modify.h"
+#include "sql/exec/partition/route_int.h"
+#include "sql/trigger/fire.h"
+
+/* The edits of one partition. */
+struct group {
+	struct sql_leaf *leaf;
+	struct sql_edit **es;
+	uint32_t n, cap;
+	struct group *next;
+};
+
+struct groups {
+	struct sql_exec *x;
+	const struct cl_table *root;
+	struct arena *arena;
+	struct map *by_table;
+	struct group *first, *last;
+};
+
+/* What an edit is in one partition; `leaf` is NULL if it is nothing. */
+struct piece {
+	struct sql_edit edit;
+	const struct sql_leaf *leaf;
+};
+
+/* ---- arbiters ---- */
+
+static bool
+descends_from(
+    const struct cl_catalog *c, const struct cl_index *x, uint32_t oid)
+{
+	while (x->inherited_from && x->inherited_from != oid) {
+		const struct cl_object *o =
+		    cl_relation_by_oid(c, x->inherited_from);
+
+		if (!o)
+			return false;
+		x = &o->u.index;
+	}
+	return x->inherited_from == oid;
+}
+
+/* A key that was added with ONLY may be missing in the partition. */
+static struct err *
+map_arbiters(
+    struct sql_exec *x, const struct sql_arbiters *on, struct sql_leaf *l)
+{
+	const struct cl_catalog *c = x->env->catalog;
+	struct sql_arbiters *own = &l->arbiters;
+	const struct cl_table *t = l->table;
+	bool same_key = cl_table_has_key(t) && t->n_pkey == l->root->n_pkey;
+
+	if (l->on == on)
+		return NULL;
+	for (uint32_t i = 0; same_key && i < t->n_pkey; i++)
+		same_key = sql_part_column(l->root, l->root->pkey[i], t) ==
+			   cl_table_column_id(t, t->pkey[i]);
+	*own = (struct sql_arbiters){on->all, on->pkey,
+	    NEW_N(x->arena, const struct cl_index *, on->n + 1), 0};
+	for (uint32_t i = 0; i < on->n; i++) {
+		const struct cl_index *index;
+		size_t at = 0;
+
+		while ((index = cl_index_each(c, t->id, &at)) &&
+		       !descends_from(c, index, cl_index_oid(on->indexes[i])))
+			continue;
+		if (index)
+			own->indexes[own->n++] = index;
+	}
+	if (!on->all && (own->n < on->n || (on->pkey && !same_key)))
+		return ERR(x->arena, ERRCODE_INVALID_COLUMN_REFERENCE,
+		    "there is no unique or exclusion constraint matching the "
+		    "ON CONFLICT specification");
+	l->on = on;
+	return NULL;
+}
+
+/* ---- groups ---- */
+
+static struct str
+rest_of(struct str routed)
+{
+	return routed.len ? sql_routed_rest(routed) : routed;
+}
+
+/* Adds e to the group of its key, as *out. */
+static struct err *
+add_piece(struct groups *gs, const struct sql_edit *e, struct piece *out)
+{
+	struct arena *a = gs->arena;
+	uint32_t id = sql_routed_table(e->key);
+	struct group *g = map_get(gs->by_table, MAP_KEY(&id));
+
+	if (!g) {
+		g = NEW(a, struct group);
+		TRY(sql_leaf_of_key(gs->x, gs->root, e->key, &g->leaf));
+		map_put(gs->by_table, MAP_KEY(&id), g);
+		*(gs->last ? &gs->last->next : &gs->first) = g;
+		gs->last = g;
+	}
+	if (e->on)
+		TRY(map_arbiters(gs->x, e->on, g->leaf));
+	out->leaf = g->leaf;
+	out->edit = *e;
+	out->edit.key = rest_of(e->key);
+	out->edit.next_key = rest_of(e->next_key);
+	out->edit.given_key = rest_of(e->given_key);
+	out->edit.old = sql_row_to_leaf(a, g->leaf, e->old);
+	out->edit.next = sql_row_to_leaf(a, g->leaf, e->next);
+	out->edit.given = e->given == e->next
+			      ? out->edit.next
+			      : sql_row_to_leaf(a, g->leaf, e->given);
+	out->edit.on = e->on ? &g->leaf->arbiters : NULL;
+	g->es = arena_more(a, g->es, g->n, &g->cap, sizeof e);
+	g->es[g->n++] = &out->edit;
+	return NULL;
+}
+
+/* ---- ON CONFLICT ---- */
+
+struct err *
+sql_route_find_met(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit **es, uint32_t n,
+    const struct sql_scan_req *how)
+{
+	struct groups gs = {x, t, a, .by_table = map_new(a)};
+	struct piece *pieces = NEW_N(a, struct piece, n);
+
+	for (uint32_t i = 0; i < n; i++)
+		TRY(add_piece(&gs, es[i], &pieces[i]));
+	for (const struct group *g = gs.first; g; g = g->next)
+		TRY(sql_find_met(x, g->leaf->table, a, g->es, g->n, how));
+	for (uint32_t i = 0; i < n; i++) {
+		const struct piece *p = &pieces[i];
+
+		es[i]->key = sql_routed_key(a, p->leaf->table, p->edit.key);
+		es[i]->stamp = p->edit.stamp;
+		if (!p->edit.old)
+			continue;
+		es[i]->old = NEW_N(a, struct val, t->n_columns + 1);
+		sql_row_from_leaf(p->leaf, p->edit.old, es[i]->old);
+	}
+	return NULL;
+}
+
+/* ---- writing ---- */
+
+static bool
+changes_partition(const struct sql_edit *e)
+{
+	return e->old && e->next &&
+	       sql_routed_table(e->key) != sql_routed_table(e->next_key);
+}
+
+static bool
+changes_key(const struct sql_edit *e)
+{
+	return e->old && e->next && !str_eq(e->key, e->next_key);
+}
+
+/* The source relies on the inserts of one call having distinct keys. */
+static struct err *
+check_distinct(const struct groups *gs, const struct group *g)
+{
+	struct map *keys = map_new(gs->arena);
+
+	for (uint32_t i = 0; i < g->n; i++) {
+		struct sql_edit *e = g->es[i];
+
+		if (e->old || e->on)
+			continue;
+		if (map_get(keys, e->key))
+			return sql_duplicate_error(
+			    gs->x->arena, gs->x->env, g->leaf->table, e->next);
+		map_put(keys, e->key, e);
+	}
+	return NULL;
+}
+
+/* Leaves in each group the edits that were not done. */
+static struct err *
+write_groups(const struct groups *gs, bool last, bool *complete)
+{
+	*complete = true;
+	for (struct group *g = gs->first; g; g = g->next) {
+		if (!g->n)
+			continue;
+		if (g->n > 1)
+			TRY(check_distinct(gs, g));
+		TRY(sql_write_batch(
+		    gs->x, g->leaf->table, gs->arena, g->es, &g->n, last));
+		*complete = *complete && !g->n;
+	}
+	return NULL;
+}
+
+/* Outside a block a delete is verified only by the commit. Without the lock,
+ * the insert could meet the row that a concurrent move has made of this one.
+ * stale[i] is set if the row of edit i has changed since it was read. */
+static struct err *
+lock_moving(const struct groups *gs, struct sql_edit *const *es, uint32_t n,
+    bool *stale)
+{
+	const struct sql_scan_req req = {.table = gs->root,
+	    .fresh = true,
+	    .untouched = true,
+	    .lock = SQL_ROW_UPDATE,
+	    .always = true};
+	struct sql_row *rows;
+	struct str *keys = NULL;
+	uint32_t k = 0, cap = 0;
+	bool *found;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (changes_key(es[i])) {
+			keys =
+			    arena_more(gs->arena, keys, k, &cap, sizeof *keys);
+			keys[k++] = es[i]->key;
+		}
+	if (!k)
+		return NULL;
+	rows = NEW_N(gs->arena, struct sql_row, k);
+	found = NEW_N(gs->arena, bool, k);
+	TRY(sql_get_rows(gs->x, gs->arena, &req, keys, k, rows, found));
+	for (uint32_t i = k = 0; i < n; i++)
+		if (changes_key(es[i])) {
+			stale[i] = !found[k] || rows[k].stamp != es[i]->stamp;
+			k++;
+		}
+	return NULL;
+}
+
+static struct err *
+insert_moved(struct groups *gs, struct sql_edit *const *es, uint32_t n,
+    struct piece *arrivals)
+{
+	bool complete = false;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (es[i]->done && changes_partition(es[i]))
+			TRY(add_piece(gs,
+			    &(struct sql_edit){.key = es[i]->next_key,
+				.next = es[i]->next,
+				.next_key = es[i]->next_key},
+			    &arrivals[i]));
+	for (int tries = 0; !complete; tries++) {
+		if (tries == SQL_RETRY_MAX)
+			return sql_lost_race(gs->x->arena);
+		TRY(write_groups(gs, false, &complete));
+	}
+	return NULL;
+}
+
+static struct err *
+fire_after(const struct piece *p)
+{
+	const struct sql_edit *e = &p->edit;
+
+	if (!p->leaf || !p->leaf->has_triggers || !e->done)
+		return NULL;
+	return sql_fire_after_row(!e->old   ? p->leaf->on_insert
+				  : e->next ? p->leaf->on_update
+					    : p->leaf->on_delete,
+	    e->old, e->next);
+}
+
+static struct err *
+write_routed(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t *n, bool last)
+{
+	struct groups gs = {x, t, a, .by_table = map_new(a)};
+	struct piece *pieces = NEW_N(a, struct piece, *n + 1), *arrivals = NULL;
+	uint32_t left = 0;
+	bool *stale = NEW_N(a, bool, *n + 1);
+	bool complete, ends;
+
+	TRY(lock_moving(&gs, es, *n, stale));
+	for (uint32_t i = 0; i < *n; i++) {
+		struct sql_edit e = *es[i];
+
+		if (changes_partition(&e)) {
+			e.next = NULL;
+			e.leaves = true;
+			if (!arrivals)
+				arrivals = NEW_N(a, struct piece, *n);
+		}
+		if (!stale[i])
+			TRY(add_piece(&gs, &e, &pieces[i]));
+	}
+	/* The rows of one partition commit in the same round trip. */
+	ends = last && gs.first && gs.first == gs.last && !arrivals;
+	TRY(write_groups(&gs, ends, &complete));
+	for (uint32_t i = 0; i < *n; i++) {
+		es[i]->done = pieces[i].edit.done;
+		es[i]->met = pieces[i].edit.met;
+	}
+	gs = (struct groups){x, t, a, .by_table = map_new(a)};
+	if (arrivals)
+		TRY(insert_moved(&gs, es, *n, arrivals));
+	for (uint32_t i = 0; i < *n; i++) {
+		TRY(fire_after(&pieces[i]));
+		if (arrivals)
+			TRY(fire_after(&arrivals[i]));
+		if (!es[i]->done)
+			es[left++] = es[i];
+	}
+	*n = left;
+	return last && !ends && !left ? sql_end_writes(x) : NULL;
+}
+
+/* Returns sql_vanished_error if another transaction has changed or deleted the
+ * row of t that the statement has read with `stamp`. May yield. */
+static struct err *
+check_vanished(struct sql_exec *x, struct arena *a, const struct cl_table *t,
+    struct str key, cl_stamp stamp)
+{
+	const struct sql_scan_req without_own_writes = {.table = t};
+	struct sql_row row;
+	bool found;
+
+	TRY(sql_get_rows(x, a, &without_own_writes, &key, 1, &row, &found));
+	return found && row.stamp == stamp ? NULL
+					   : sql_vanished_error(x->arena, true);
+}
+
+/* A row's lock is lost with its leader. The duplicate may then be the row
+ * itself, which another transaction has moved to the same key. */
+struct err *
+sql_route_write(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t *n, bool last)
+{
+	struct err *e = write_routed(x, t, a, es, n, last);
+
+	for (uint32_t i = 0; err_is(e, ERRCODE_UNIQUE_VIOLATION) && i < *n; i++)
+		if (changes_key(es[i]) && !es[i]->on)
+			TRY(check_vanished(x, a, t, es[i]->key, es[i]->stamp));
+	return e;
+}

@@ -1,0 +1,364 @@
+/* EXPLAIN: the tree of nodes as lines of text, or as JSON. */
+#include "sql/explain/explain.h"
+
+#include "expr/json/to_json.h"
+#include "sql/exec/nested.h"
+
+struct explain {
+	struct sql_node node;
+	struct sql_node *root;
+	struct buf text;
+	size_t at;
+	struct val line;
+	bool done;
+	bool json;
+	int open;            /* JSON: nodes whose objects are not closed yet */
+	const char *subplan; /* JSON: the name of the next node's plan */
+};
+
+static void
+indent(struct buf *b, int depth, bool arrow)
+{
+	int blanks = depth == 0 ? (arrow ? 0 : 2)
+		     : arrow    ? 6 * depth - 4
+				: 6 * depth + 2;
+
+	for (int i = 0; i < blanks; i++)
+		buf_u8(b, ' ');
+	if (arrow && depth > 0)
+		buf_str(b, STR("->  "));
+}
+
+/* ---- plans that run many times ---- */
+
+static bool
+same_title(const struct sql_node *x, const struct sql_node *y)
+{
+	return x->title && y->title ? strcmp(x->title, y->title) == 0
+				    : x->title == y->title;
+}
+
+static struct sql_node *
+copy_of(struct arena *a, const struct sql_node *n)
+{
+	struct sql_node *copy = NEW(a, struct sql_node);
+	struct sql_prop **to = &copy->props;
+
+	copy->title = n->title ? arena_strdup(a, n->title) : NULL;
+	for (const struct sql_prop *p = n->props; p; p = p->next) {
+		if (!p->text)
+			continue;
+		*to = NEW(a, struct sql_prop);
+		(*to)->name = p->name;
+		(*to)->text = arena_strdup(a, p->text);
+		to = &(*to)->next;
+	}
+	return copy;
+}
+
+/* Runs whose plans differ at one place are kept there as siblings. Each shows
+ * the conditions of its first run. */
+void
+sql_explain_keep(
+    struct sql_exec *x, struct sql_node **shown, const struct sql_node *plan)
+{
+	for (; x->plan->analyze && plan; plan = plan->right) {
+		struct sql_node **at = shown;
+
+		if (sql_check_stack(x->arena, 0))
+			return;
+		sql_explain_keep(x, shown, plan->sibling);
+		while (*at && !same_title(*at, plan))
+			at = &(*at)->sibling;
+		if (!*at)
+			*at = copy_of(x->arena, plan);
+		(*at)->rows += plan->rows;
+		(*at)->loops += plan->loops;
+		(*at)->round_trips += plan->round_trips;
+		sql_explain_keep(x, &(*at)->left, plan->left);
+		shown = &(*at)->right;
+	}
+}
+
+/* ---- text ---- */
+
+/* Round trips depend on the cluster, so COSTS OFF leaves them out. */
+static void
+show_counts(struct buf *b, const struct sql_node *n, const struct sql_plan *p)
+{
+	buf_printf(b, " (actual rows=%llu", (unsigned long long)n->rows);
+	if (n->loops > 1)
+		buf_printf(b, " loops=%llu", (unsigned long long)n->loops);
+	if (p->costs && n->round_trips)
+		buf_printf(
+		    b, " round trips=%llu", (unsigned long long)n->round_trips);
+	buf_u8(b, ')');
+}
+
+static void
+show_node(struct buf *b, const struct sql_node *n, int depth,
+    const struct sql_plan *plan)
+{
+	indent(b, depth, true);
+	buf_str(b, str_c(n->title));
+	if (plan->analyze)
+		show_counts(b, n, plan);
+	buf_u8(b, '\n');
+	for (const struct sql_prop *p = n->props; p; p = p->next) {
+		if (!p->text)
+			continue;
+		indent(b, depth, false);
+		buf_printf(b, "%s: %s\n", p->name, p->text);
+	}
+}
+
+/* ---- JSON ---- */
+
+static void
+json_line(struct buf *b, int level, const char *text)
+{
+	buf_printf(b, "\n%*s%s", 2 * level, "", text);
+}
+
+/* Starts a member, other than the first, of the innermost open node. */
+static void
+json_key(struct explain *e, const char *key)
+{
+	buf_u8(&e->text, ',');
+	json_line(&e->text, 2 * e->open + 1, "");
+	json_quote(&e->text, str_c(key));
+	buf_str(&e->text, STR(": "));
+}
+
+static void
+json_text(struct explain *e, const char *key, const char *text)
+{
+	json_key(e, key);
+	json_quote(&e->text, str_c(text));
+}
+
+static void
+json_count(struct explain *e, const char *key, uint64_t count)
+{
+	json_key(e, key);
+	buf_printf(&e->text, "%llu", (unsigned long long)count);
+}
+
+/* Closes the open nodes at `depth` and below. The list of plans that holds the
+ * node at `depth` stays open. */
+static void
+json_close(struct explain *e, int depth)
+{
+	while (e->open > depth) {
+		json_line(&e->text, 2 * e->open--, "}");
+		if (e->open > depth)
+			json_line(&e->text, 2 * e->open + 1, "]");
+	}
+	if (depth == 0)
+		json_line(&e->text, 1, "}");
+}
+
+/* Opens the object of a node. Nodes arrive in preorder. */
+static void
+json_open(struct explain *e, int depth)
+{
+	if (e->open > depth) {
+		json_close(e, depth);
+		buf_u8(&e->text, ',');
+	} else if (e->open > 0) {
+		json_key(e, "Plans");
+		buf_u8(&e->text, '[');
+	}
+	if (e->open++ == 0)
+		json_line(&e->text, 1, "{");
+	json_line(&e->text, 2 * e->open, e->open == 1 ? "\"Plan\": {" : "{");
+}
+
+/* A title without the relation and the index that it names. */
+static struct str
+node_type(const char *title)
+{
+	const char *end = title;
+
+	while (*end && strncmp(end, " on ", 4) != 0 &&
+	       strncmp(end, " using ", 7) != 0)
+		end++;
+	return str_of(title, (size_t)(end - title));
+}
+
+static void
+json_node(struct explain *e, const struct sql_node *n, int depth)
+{
+	const struct sql_plan *plan = e->node.x->plan;
+	uint64_t loops = n->loops ? n->loops : 1;
+
+	json_open(e, depth);
+	json_line(&e->text, 2 * e->open + 1, "\"Node Type\": ");
+	json_quote(&e->text, node_type(n->title));
+	json_text(e, "Description", n->title);
+	if (e->subplan && depth == 1)
+		json_text(e, "Subplan Name", e->subplan);
+	if (plan->analyze) {
+		/* Programs that read this key expect the mean of the loops. */
+		json_count(e, "Actual Rows", (n->rows + loops / 2) / loops);
+		json_count(e, "Actual Loops", n->loops);
+		if (plan->costs)
+			json_count(e, "Round Trips", n->round_trips);
+	}
+	for (const struct sql_prop *p = n->props; p; p = p->next)
+		if (p->text)
+			json_text(e, p->name, p->text);
+}
+
+/* ---- the plan in either format ---- */
+
+/* Nodes without a title show through. */
+static struct err *
+show(struct explain *e, const struct sql_node *n, int depth)
+{
+	TRY(sql_check_stack(e->node.x->arena, 0));
+	for (; n; n = n->sibling ? n->sibling : n->right) {
+		int below = depth + (n->title != NULL);
+
+		if (n->title && e->json)
+			json_node(e, n, depth);
+		else if (n->title)
+			show_node(&e->text, n, depth, e->node.x->plan);
+		TRY(show(e, n->left, below));
+		if (n->sibling)
+			TRY(show(e, n->right, below));
+		else
+			depth = below;
+	}
+	return NULL;
+}
+
+static struct err *
+show_subplan(struct explain *e, const char *name, const struct sql_node *n)
+{
+	if (e->json)
+		e->subplan = name;
+	else
+		buf_printf(&e->text, "  %s\n", name);
+	return show(e, n, 1);
+}
+
+/* Lists the WITH queries and subqueries under the plan: those that have run, or
+ * without ANALYZE all that may. */
+static struct err *
+show_nested(struct explain *e)
+{
+	struct sql_exec *x = e->node.x;
+	const struct sql_nested *nested = &x->plan->nested;
+	struct sql_states *states = sql_states_of(x);
+
+	for (uint32_t i = 0; i < nested->n_subs; i++) {
+		const struct sql_sub *sub = nested->subs[i];
+
+		if (x->explain && !sub->joined)
+			TRY(sql_plan_query(
+			    x, sub->query, &states->shown_subs[i]));
+	}
+	for (uint32_t i = 0; i < nested->n_ctes; i++) {
+		if (!states->shown_ctes[i])
+			continue;
+		TRY(show_subplan(e,
+		    arena_printf(
+			x->arena, "CTE %s", nested->ctes[i]->ast->name),
+		    states->shown_ctes[i]));
+	}
+	for (uint32_t i = 0; i < nested->n_subs; i++) {
+		const char *name;
+
+		if (!states->shown_subs[i])
+			continue;
+		name = arena_printf(x->arena, "SubPlan %u", i + 1);
+		if (x->explain && !nested->subs[i]->boundary->n_captures &&
+		    !nested->subs[i]->n_left)
+			name = arena_printf(x->arena, "%s (returns $%u)", name,
+			    x->n_params + i + 1);
+		TRY(show_subplan(e, name, states->shown_subs[i]));
+	}
+	return NULL;
+}
+
+static struct err *
+make(struct explain *e)
+{
+	struct sql_exec *x = e->node.x;
+	struct val *row;
+
+	if (x->plan->analyze) {
+		do
+			TRY(sql_pull(e->root, &row));
+		while (row);
+		/* Nested runs that are still open report when they close. */
+		sql_close_nodes(x);
+	}
+	buf_init(&e->text, x->arena);
+	if (e->json)
+		buf_u8(&e->text, '[');
+	TRY(show(e, e->root, 0));
+	e->done = true;
+	TRY(show_nested(e));
+	if (e->open)
+		json_close(e, 0);
+	if (e->json)
+		json_line(&e->text, 0, "]");
+	return NULL;
+}
+
+static struct err *
+explain_next(struct sql_node *n, struct val **row)
+{
+	struct explain *e = (struct explain *)(void *)n;
+	const char *line, *end;
+
+	*row = NULL;
+	if (!e->done)
+		TRY(make(e));
+	if (e->at == e->text.len)
+		return NULL;
+	*row = &e->line;
+	if (e->json) {
+		e->line = val_str(EX_JSON, buf_view(&e->text));
+		e->at = e->text.len;
+		return NULL;
+	}
+	line = (const char *)e->text.p + e->at;
+	end = memchr(line, '\n', e->text.len - e->at);
+	ASSERT(end != NULL);
+	e->line = val_str(EX_TEXT, str_of(line, (size_t)(end - line)));
+	e->at += (size_t)(end - line) + 1;
+	return NULL;
+}
+
+struct err *
+sql_explain_node(struct sql_exec *x, struct sql_node **out)
+{
+	struct explain *e = sql_node_new(x, sizeof *e, NULL, explain_next);
+
+	*out = &e->node;
+	return sql_plan_root(x, &e->root);
+}
+
+void
+sql_explain_as_json(struct sql_node *n)
+{
+	((struct explain *)(void *)n)->json = true;
+}
+
+uint32_t
+sql_explain_type(struct arena *a, const struct sql_stmt *stmt)
+{
+	const struct sql_options *o = &stmt->u.explain.options;
+	const char *format;
+
+	/* The last FORMAT counts. sql_prepare reports invalid ones. */
+	for (uint32_t i = o->n; i-- > 0;)
+		if (strcmp(o->items[i].name, "format") == 0 &&
+		    !sql_option_text(a, &o->items[i], &format))
+			return str_ieq(str_c(format), STR("json")) ? EX_JSON
+								   : EX_TEXT;
+	return EX_TEXT;
+}

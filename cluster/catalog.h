@@ -777,6 +777,10 @@ struct cl_catalog *cl_catalog_apply(const struct cl_catalog *base,
  * while they are remembered; stops after max. Returns how many. */
 size_t cl_catalog_changes(const struct cl_catalog *c, uint64_t since,
     const struct cl_object **out, size_t max);
+/* The same one at a time, for one kind; *at as for cl_each. */
+const struct cl_object *cl_catalog_next_change(
+    const struct cl_catalog *c, enum cl_kind kind, uint64_t since, size_t *at);
+size_t cl_kind_count(const struct cl_catalog *c, enum cl_kind kind);
 
 const struct cl_object *cl_find(
     const struct cl_catalog *c, enum cl_kind kind, uint32_t id);
@@ -802,7 +806,8 @@ cl_table_row_type(const struct cl_table *t)
 /* The table or view whose row type has this id; NULL: none. */
 const struct cl_object *cl_row_type_owner(
     const struct cl_catalog *c, uint32_t id);
-/* All of a kind, by id; *at from 0. */
+/* All of a kind, by id; *at is the lowest id that may follow, from 0. Frequent
+ * callers use catalog_link.h instead. */
 const struct cl_object *cl_each(
     const struct cl_catalog *c, enum cl_kind kind, size_t *at);
 

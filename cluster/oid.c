@@ -1,5 +1,7 @@
 #include "cluster/oid.h"
 
+#include "cluster/catalog_link.h"
+
 uint32_t
 cl_object_oid(const struct cl_object *o)
 {
@@ -19,17 +21,15 @@ cl_object_oid(const struct cl_object *o)
 const struct cl_object *
 cl_relation_by_oid(const struct cl_catalog *c, uint32_t oid)
 {
-	static const enum cl_kind kinds[] = {CL_TABLE, CL_INDEX, CL_SEQUENCE};
 	const struct cl_object *o = cl_relation_by_id(c, oid);
 
 	if (o && !o->unnamed && cl_object_oid(o) == oid)
 		return o;
 	if (oid < CL_ID_FIRST)
 		return NULL;
-	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-		for (size_t at = 0; (o = cl_each(c, kinds[i], &at));)
-			if (!o->unnamed && cl_object_oid(o) == oid)
-				return o;
+	for (size_t at = 0; (o = cl_linked(c, CL_LINK_OID, oid, &at));)
+		if (!o->unnamed && o->kind != CL_FOREIGN)
+			return o;
 	return NULL;
 }
 

@@ -1,0 +1,285 @@
+/* Nodes split when they are full and disappear when they are empty. They never
+ * merge, so the height is logarithmic in the number of insertions. */
+#include "base/tree.h"
+
+#include "base/arena.h"
+#include "base/err.h"
+
+/* A node and its arena fit in the arena's first block. */
+#define WIDTH 48u
+
+union slot {
+	struct tree *child;
+	struct tree_item *item;
+};
+
+struct tree {
+	struct arena *arena;
+	size_t refs;
+	size_t count;    /* of the items in this subtree */
+	uint64_t newest; /* none of them has a higher version */
+	uint32_t n;      /* between calls, from 1 to WIDTH - 1 */
+	bool leaf;
+	uint64_t keys[WIDTH]; /* of the item, or the child's highest one */
+	union slot slots[WIDTH];
+};
+
+/* Returns the first slot whose key is not below `key`; may be t->n. */
+static uint32_t
+position(const struct tree *t, uint64_t key)
+{
+	uint32_t low = 0, high = t->n;
+
+	while (low < high) {
+		uint32_t middle = (low + high) / 2;
+
+		if (t->keys[middle] < key)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+static uint64_t
+last_key(const struct tree *t)
+{
+	return t->keys[t->n - 1];
+}
+
+/* ---- sharing ---- */
+
+static struct tree *
+node_new(bool leaf, uint64_t newest)
+{
+	struct arena *a = arena_new(NULL, "tree");
+	struct tree *t = NEW(a, struct tree);
+
+	t->arena = a;
+	t->refs = 1;
+	t->leaf = leaf;
+	t->newest = newest;
+	return t;
+}
+
+static void
+item_unref(struct tree_item *item)
+{
+	ASSERT(item->refs);
+	if (!--item->refs)
+		item->release(item);
+}
+
+struct tree *
+tree_copy(struct tree *t)
+{
+	if (t)
+		t->refs++;
+	return t;
+}
+
+void
+tree_free(struct tree *t)
+{
+	if (!t)
+		return;
+	ASSERT(t->refs);
+	if (--t->refs)
+		return;
+	for (uint32_t i = 0; i < t->n; i++)
+		if (t->leaf)
+			item_unref(t->slots[i].item);
+		else
+			tree_free(t->slots[i].child);
+	arena_free(t->arena);
+}
+
+/* Makes *at a node that no other tree reaches. Its parent must be one. */
+static struct tree *
+make_private(struct tree **at)
+{
+	struct tree *shared = *at, *t;
+
+	if (shared->refs == 1)
+		return shared;
+	t = node_new(shared->leaf, shared->newest);
+	t->count = shared->count;
+	t->n = shared->n;
+	for (uint32_t i = 0; i < t->n; i++) {
+		t->keys[i] = shared->keys[i];
+		t->slots[i] = shared->slots[i];
+		if (t->leaf)
+			t->slots[i].item->refs++;
+		else
+			t->slots[i].child->refs++;
+	}
+	shared->refs--;
+	return *at = t;
+}
+
+/* ---- changes ---- */
+
+static void
+insert_slot(struct tree *t, uint32_t i, uint64_t key, union slot slot)
+{
+	ASSERT(i <= t->n && t->n < WIDTH);
+	memmove(t->keys + i + 1, t->keys + i, (t->n - i) * sizeof key);
+	memmove(t->slots + i + 1, t->slots + i, (t->n - i) * sizeof slot);
+	t->keys[i] = key;
+	t->slots[i] = slot;
+	t->n++;
+}
+
+static void
+remove_slot(struct tree *t, uint32_t i)
+{
+	t->n--;
+	memmove(t->keys + i, t->keys + i + 1, (t->n - i) * sizeof *t->keys);
+	memmove(t->slots + i, t->slots + i + 1, (t->n - i) * sizeof *t->slots);
+}
+
+static void
+split_child(struct tree *parent, uint32_t at)
+{
+	struct tree *left = parent->slots[at].child;
+	struct tree *right = node_new(left->leaf, left->newest);
+
+	for (uint32_t i = WIDTH / 2; i < WIDTH; i++) {
+		insert_slot(right, right->n, left->keys[i], left->slots[i]);
+		right->count += left->leaf ? 1 : left->slots[i].child->count;
+	}
+	left->n = WIDTH / 2;
+	left->count -= right->count;
+	parent->keys[at] = last_key(left);
+	insert_slot(parent, at + 1, last_key(right), (union slot){right});
+}
+
+/* Returns whether the key is new. The caller splits `t` if it becomes full. */
+static bool
+put(struct tree *t, uint64_t key, struct tree_item *item)
+{
+	uint32_t i = position(t, key);
+	bool added = i == t->n || t->keys[i] != key;
+
+	if (item->version > t->newest)
+		t->newest = item->version;
+	if (!t->leaf) {
+		if (i == t->n)
+			t->keys[--i] = key;
+		added = put(make_private(&t->slots[i].child), key, item);
+		if (t->slots[i].child->n == WIDTH)
+			split_child(t, i);
+	} else if (added) {
+		insert_slot(t, i, key, (union slot){.item = item});
+	} else {
+		item_unref(t->slots[i].item);
+		t->slots[i].item = item;
+	}
+	t->count += added;
+	return added;
+}
+
+void
+tree_put(struct tree **t, uint64_t key, struct tree_item *item)
+{
+	struct tree *root;
+
+	if (!*t)
+		*t = node_new(true, 0);
+	item->refs++;
+	(void)put(make_private(t), key, item);
+	if ((*t)->n < WIDTH)
+		return;
+	root = node_new(false, (*t)->newest);
+	root->count = (*t)->count;
+	insert_slot(root, 0, last_key(*t), (union slot){*t});
+	split_child(root, 0);
+	*t = root;
+}
+
+static void
+remove_present(struct tree **at, uint64_t key)
+{
+	struct tree *t = make_private(at);
+	uint32_t i = position(t, key);
+
+	ASSERT(i < t->n);
+	if (t->leaf)
+		item_unref(t->slots[i].item);
+	else
+		remove_present(&t->slots[i].child, key);
+	if (t->leaf || !t->slots[i].child)
+		remove_slot(t, i);
+	else
+		t->keys[i] = last_key(t->slots[i].child);
+	if (!--t->count) {
+		tree_free(t);
+		*at = NULL;
+	}
+}
+
+void
+tree_remove(struct tree **t, uint64_t key)
+{
+	if (!tree_get(*t, key))
+		return;
+	remove_present(t, key);
+	while (*t && !(*t)->leaf && (*t)->n == 1) {
+		struct tree *only = tree_copy((*t)->slots[0].child);
+
+		tree_free(*t);
+		*t = only;
+	}
+}
+
+/* ---- lookups ---- */
+
+struct tree_item *
+tree_get(const struct tree *t, uint64_t key)
+{
+	for (uint32_t i; t && (i = position(t, key)) < t->n;
+	     t = t->slots[i].child)
+		if (t->leaf)
+			return t->keys[i] == key ? t->slots[i].item : NULL;
+	return NULL;
+}
+
+struct tree_item *
+tree_next(const struct tree *t, uint64_t *key, uint64_t version)
+{
+	if (!t || t->newest < version)
+		return NULL;
+	for (uint32_t i = position(t, *key); i < t->n; i++) {
+		struct tree_item *item;
+
+		if (!t->leaf) {
+			item = tree_next(t->slots[i].child, key, version);
+			if (item)
+				return item;
+		} else if (!version || t->slots[i].item->version >= version) {
+			*key = t->keys[i];
+			return t->slots[i].item;
+		}
+	}
+	return NULL;
+}
+
+size_t
+tree_count(const struct tree *t)
+{
+	return t ? t->count : 0;
+}
+
+size_t
+tree_count_below(const struct tree *t, uint64_t key)
+{
+	uint32_t at = t ? position(t, key) : 0;
+	size_t count = 0;
+
+	if (!t || t->leaf)
+		return at;
+	for (uint32_t i = 0; i < at; i++)
+		count += t->slots[i].child->count;
+	return at < t->n ? count + tree_count_below(t->slots[at].child, key)
+			 : count;
+}

@@ -1,0 +1,129 @@
+#include "cluster/catalog_link.h"
+
+#include <xxhash.h>
+
+#include "cluster/catalog_int.h"
+#include "cluster/oid.h"
+
+/* An object's links follow from that object alone. So the code that added them
+ * also finds them for removal, whatever else has changed. */
+struct update {
+	struct cl_catalog *catalog;
+	struct tree_item *item;
+	uint32_t id;
+	bool add;
+};
+
+static void
+link_from(const struct update *u, enum cl_link link, uint32_t key)
+{
+	struct tree **t = &u->catalog->links[link];
+
+	if (u->add)
+		tree_put(t, cl_pair_key(key, u->id), u->item);
+	else
+		tree_remove(t, cl_pair_key(key, u->id));
+}
+
+static void
+link_if_set(const struct update *u, enum cl_link link, uint32_t key)
+{
+	if (key)
+		link_from(u, link, key);
+}
+
+/* Some kinds number their objects separately, so the key includes the kind. A
+ * signature is the routine's name, a zero byte and the argument types. */
+uint32_t
+cl_name_hash(enum cl_kind kind, uint32_t parent, struct str name)
+{
+	size_t len = name.len ? strnlen(name.p, name.len) : 0;
+
+	return (uint32_t)XXH3_64bits_withSeed(name.p, len, parent) *
+		   (CL_KIND_MAX + 1) +
+	       cl_name_kind(kind);
+}
+
+static void
+link_table(const struct update *u, const struct cl_object *o)
+{
+	const struct cl_table *t = &o->u.table;
+
+	link_if_set(u, CL_LINK_ROW_TYPE, t->row_type);
+	if (!o->unnamed)
+		link_if_set(u, CL_LINK_PARTITIONS, t->partitioning.parent);
+	link_from(u, CL_LINK_PLACED_TABLES, t->placement);
+	link_if_set(u, CL_LINK_PLACED_TABLES, t->goes_to);
+	if (t->goes_to)
+		link_from(u, CL_LINK_MOVING_TABLES, 0);
+	if (t->series.window_us)
+		link_from(u, CL_LINK_SERIES_TABLES, 0);
+}
+
+static void
+link_index(const struct update *u, const struct cl_index *x)
+{
+	link_from(u, CL_LINK_INDEXES, x->table);
+	if (x->state != CL_INDEX_PUBLIC)
+		link_from(u, CL_LINK_INDEX_STATE, x->state);
+}
+
+static void
+link_foreign(const struct update *u, const struct cl_foreign *f)
+{
+	link_from(u, CL_LINK_FOREIGN_OF, f->table);
+	link_from(u, CL_LINK_FOREIGN_TO, f->parent);
+	link_from(u, CL_LINK_FOREIGN_TO_KEY, f->key ? f->key : f->parent);
+}
+
+void
+cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add)
+{
+	const struct cl_object *o = &((struct cl_catalog_entry *)item)->o;
+	struct update u = {c, item, o->id, add};
+	uint32_t parent;
+	struct str name;
+
+	if (cl_object_name(o, &parent, &name)) {
+		link_from(
+		    &u, CL_LINK_NAME, cl_name_hash(o->kind, parent, name));
+		link_if_set(&u, CL_LINK_CHILDREN, parent);
+	}
+	if (cl_object_oid(o) != o->id)
+		link_from(&u, CL_LINK_OID, cl_object_oid(o));
+	if (o->kind == CL_TABLE)
+		link_table(&u, o);
+	else if (o->kind == CL_INDEX)
+		link_index(&u, &o->u.index);
+	else if (o->kind == CL_FOREIGN)
+		link_foreign(&u, &o->u.foreign);
+	else if (o->kind == CL_SEQUENCE)
+		link_if_set(&u, CL_LINK_SEQUENCES, o->u.sequence.table);
+	else if (o->kind == CL_TRIGGER)
+		link_from(&u, CL_LINK_TRIGGERS, o->u.trigger.relation);
+	else if (o->kind == CL_POLICY)
+		link_from(&u, CL_LINK_POLICIES, o->u.policy.table);
+}
+
+const struct cl_object *
+cl_linked(
+    const struct cl_catalog *c, enum cl_link link, uint32_t key, size_t *at)
+{
+	uint64_t next = cl_pair_key(key, (uint32_t)*at);
+	const struct tree_item *item;
+
+	if (!c->links[link] || *at > UINT32_MAX)
+		return NULL;
+	item = tree_next(c->links[link], &next, 0);
+	if (!item || next >> 32 != key)
+		return NULL;
+	*at = (size_t)(uint32_t)next + 1;
+	return cl_item_object(item);
+}
+
+size_t
+cl_linked_count(const struct cl_catalog *c, enum cl_link link, uint32_t key)
+{
+	return tree_count_below(c->links[link], cl_pair_key(key, UINT32_MAX)) -
+	       tree_count_below(c->links[link], cl_pair_key(key, 0));
+}

@@ -1,0 +1,41 @@
+/* The secondary indexes of a catalog snapshot. A link leads from a 32-bit key
+ * to live objects, in the order of their ids. Code that runs for each
+ * statement, connection or catalog change follows a link and does not scan with
+ * cl_each, so that its cost does not depend on the size of the catalog. */
+#ifndef CLUSTER_CATALOG_LINK_H
+#define CLUSTER_CATALOG_LINK_H
+
+#include "cluster/catalog.h"
+
+/* Each comment names the key. The numbers are not stored. */
+enum cl_link {
+	CL_LINK_NAME,     /* a hash; use cl_find_name */
+	CL_LINK_CHILDREN, /* the parent of their name, such as a schema */
+	CL_LINK_OID,      /* the object's OID, if that is not its id */
+	CL_LINK_ROW_TYPE, /* cl_table.row_type, if set */
+
+	CL_LINK_INDEXES,        /* the table's id */
+	CL_LINK_SEQUENCES,      /* the id of the table that owns them */
+	CL_LINK_FOREIGN_OF,     /* the referencing table's id */
+	CL_LINK_FOREIGN_TO,     /* the referenced table's id */
+	CL_LINK_FOREIGN_TO_KEY, /* the same, or the referenced index's id */
+	CL_LINK_TRIGGERS,       /* the relation's OID */
+	CL_LINK_POLICIES,       /* the table's OID */
+	CL_LINK_PARTITIONS,     /* the partitioned table's OID */
+
+	CL_LINK_PLACED_TABLES, /* the placement that they are in or move to */
+	CL_LINK_MOVING_TABLES, /* 0 */
+	CL_LINK_SERIES_TABLES, /* 0 */
+	CL_LINK_INDEX_STATE,   /* CL_INDEX_BUILDING or CL_INDEX_FAILED */
+
+	CL_LINKS
+};
+
+/* Returns the next object, or NULL. As for cl_each, *at is the lowest id that
+ * may follow, so it starts at 0 and stays valid in another snapshot. */
+const struct cl_object *cl_linked(
+    const struct cl_catalog *c, enum cl_link link, uint32_t key, size_t *at);
+size_t cl_linked_count(
+    const struct cl_catalog *c, enum cl_link link, uint32_t key);
+
+#endif

@@ -1,0 +1,93 @@
+/* The columns and the primary key of a table. */
+#include "cluster/catalog.h"
+
+const struct cl_column *
+cl_table_column(const struct cl_table *t, struct str name)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		const struct cl_column *k = &t->columns[i];
+
+		if (!(k->flags & (CL_COL_DROPPED | CL_COL_HIDDEN)) &&
+		    str_eq(k->name, name))
+			return k;
+	}
+	return NULL;
+}
+
+const struct cl_column *
+cl_table_column_id(const struct cl_table *t, uint32_t id)
+{
+	uint32_t lo = 0, hi = t->n_columns;
+
+	while (lo < hi) {
+		uint32_t mid = lo + (hi - lo) / 2;
+
+		if (t->columns[mid].id == id)
+			return &t->columns[mid];
+		if (t->columns[mid].id < id)
+			lo = mid + 1;
+		else
+			hi = mid;
+	}
+	return NULL;
+}
+
+bool
+cl_table_has_key(const struct cl_table *t)
+{
+	const struct cl_column *first =
+	    t->n_pkey ? cl_table_column_id(t, t->pkey[0]) : NULL;
+
+	return first && !(first->flags & CL_COL_HIDDEN);
+}
+
+static const struct cl_index *
+primary_index(const struct cl_catalog *c, uint32_t table)
+{
+	const struct cl_index *x;
+	size_t at = 0;
+
+	while ((x = cl_index_each(c, table, &at)) && !x->primary)
+		continue;
+	return x;
+}
+
+bool
+cl_table_primary(const struct cl_catalog *c, const struct cl_table *t,
+    struct cl_primary *out)
+{
+	const struct cl_index *x;
+
+	*out = (struct cl_primary){.name = t->pkey_name};
+	if (cl_table_has_key(t)) {
+		out->n = t->n_pkey;
+		memcpy(out->columns, t->pkey, t->n_pkey * sizeof *t->pkey);
+		return true;
+	}
+	x = primary_index(c, t->id);
+	if (!x)
+		return false;
+	out->index = x;
+	out->name = x->name;
+	out->n = x->n_columns;
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		out->columns[i] = x->columns[i].column;
+	return true;
+}
+
+bool
+cl_table_in_key(const struct cl_table *t, uint32_t column)
+{
+	for (uint32_t i = 0; i < t->n_pkey; i++)
+		if (t->pkey[i] == column)
+			return true;
+	return false;
+}
+
+uint32_t
+cl_table_placing(const struct cl_table *t)
+{
+	if (!cl_table_has_key(t))
+		return 0;
+	return t->n_distribute ? t->n_distribute : t->n_pkey;
+}

@@ -1,5 +1,6 @@
 #include "cluster/adoption.h"
 
+#include "cluster/catalog_link.h"
 #include "cluster/shape.h"
 
 /* A move that can still be cancelled would take the adopted table along. */
@@ -45,7 +46,7 @@ cl_adoption_is_quiet(const struct cl_catalog *c, const struct cl_placement *p)
 
 	if (!may_adopt(p) || p->splits_to || cl_placement_moves(p))
 		return false;
-	while ((o = cl_each(c, CL_TABLE, &at)))
+	while ((o = cl_linked(c, CL_LINK_MOVING_TABLES, 0, &at)))
 		if (o->u.table.goes_to && (o->u.table.goes_to == p->id ||
 					      o->u.table.placement == p->id))
 			return false;
@@ -112,7 +113,7 @@ cl_adoption_next(const struct cl_catalog *c, const struct cl_placement *target,
 	    !is_on_same_nodes(target, source) ||
 	    has_schema_change(c, source->id))
 		return NULL;
-	while ((o = cl_each(c, CL_TABLE, &at)))
+	while ((o = cl_linked(c, CL_LINK_PLACED_TABLES, source->id, &at)))
 		if (o->u.table.placement == source->id &&
 		    !builds_index(c, o->id))
 			return &o->u.table;

@@ -64,6 +64,8 @@ static void
 link_index(const struct update *u, const struct cl_index *x)
 {
 	link_from(u, CL_LINK_INDEXES, x->table);
+	if (x->version)
+		link_from(u, CL_LINK_ADDED_INDEXES, 0);
 	if (x->state != CL_INDEX_PUBLIC)
 		link_from(u, CL_LINK_INDEX_STATE, x->state);
 }

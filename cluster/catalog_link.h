@@ -26,6 +26,7 @@ enum cl_link {
 	CL_LINK_PLACED_TABLES, /* the placement that they are in or move to */
 	CL_LINK_MOVING_TABLES, /* 0 */
 	CL_LINK_SERIES_TABLES, /* 0 */
+	CL_LINK_ADDED_INDEXES, /* 0; those that are younger than their table */
 	CL_LINK_INDEX_STATE,   /* CL_INDEX_BUILDING or CL_INDEX_FAILED */
 
 	CL_LINKS

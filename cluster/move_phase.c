@@ -1,5 +1,7 @@
 #include "cluster/move_phase.h"
 
+#include "cluster/catalog_link.h"
+
 const char *
 cl_table_move_phase(const struct cl_catalog *c, const struct cl_table *t)
 {
@@ -21,8 +23,9 @@ cl_catalog_moves_tables(const struct cl_catalog *c)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_TABLE, &at)))
-		if (cl_table_move_phase(c, &o->u.table))
+	while ((o = cl_each(c, CL_PLACEMENT, &at)))
+		if (cl_placement_moves(&o->u.placement) &&
+		    cl_placement_tables(c, o->id))
 			return true;
-	return false;
+	return cl_linked_count(c, CL_LINK_MOVING_TABLES, 0) > 0;
 }

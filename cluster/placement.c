@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "cluster/adoption.h"
+#include "cluster/catalog_link.h"
 #include "cluster/shape.h"
 #include "cluster/spread.h"
 
@@ -421,14 +422,7 @@ move_slot(struct cl_slot_map *s, const struct cl_slot_map *all)
 uint32_t
 cl_placement_tables(const struct cl_catalog *c, uint32_t placement)
 {
-	const struct cl_object *o;
-	uint32_t n = 0;
-	size_t at = 0;
-
-	while ((o = cl_each(c, CL_TABLE, &at)))
-		n += o->u.table.placement == placement ||
-		     o->u.table.goes_to == placement;
-	return n;
+	return (uint32_t)cl_linked_count(c, CL_LINK_PLACED_TABLES, placement);
 }
 
 /* Is a table passing out of these groups, or into them? The other groups have
@@ -439,7 +433,7 @@ is_left(const struct cl_catalog *c, uint32_t placement)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_TABLE, &at)))
+	while ((o = cl_linked(c, CL_LINK_MOVING_TABLES, 0, &at)))
 		if ((o->u.table.placement == placement && o->u.table.goes_to) ||
 		    (o->u.table.goes_to == placement &&
 			cl_table_is_adopted(c, &o->u.table)))

@@ -1,5 +1,6 @@
 /* Groups without a majority: who asks one again and again is told so, and does
  * not wait for the deadline. */
+#include "cluster/catalog_link.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/stmt.h"
 #include "gateway/worker/worker.h"
@@ -63,7 +64,8 @@ table_of(const struct cl_catalog *c, const struct gw_away *away)
 
 	if (away->table)
 		return cl_catalog_table(c, away->table);
-	while ((o = cl_each(c, CL_TABLE, &at))) {
+	while (
+	    (o = cl_linked(c, CL_LINK_PLACED_TABLES, away->placement, &at))) {
 		if (o->u.table.placement != away->placement)
 			continue;
 		if (only)

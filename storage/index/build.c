@@ -1,6 +1,7 @@
 #include "storage/index/build.h"
 
 #include "base/log.h"
+#include "cluster/catalog_link.h"
 #include "cluster/ddl.h"
 #include "storage/index/fill.h"
 #include "storage/index/unique.h"
@@ -177,8 +178,8 @@ next_in_state(
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_INDEX, &at)))
-		if (o->id > after && o->u.index.state == state)
+	while ((o = cl_linked(c, CL_LINK_INDEX_STATE, state, &at)))
+		if (o->id > after)
 			return o->id;
 	return 0;
 }

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/raft/catalog.h"
@@ -545,6 +546,12 @@ fill_slots(struct st_node *n, const struct cl_placement *p,
 		}
 }
 
+static bool
+is_complete(const struct st_seen *s, uint64_t slots_version)
+{
+	return s && s->whole && s->slots_version == slots_version;
+}
+
 /* `slots_version` is that of the catalog `c`. Returns false if there was
  * nothing to look at. */
 static bool
@@ -555,7 +562,7 @@ fill_index(struct st_node *n, const struct cl_catalog *c,
 	const struct cl_placement *p;
 	const struct cl_table *t;
 
-	if ((s && s->whole && s->slots_version == slots_version) ||
+	if (is_complete(s, slots_version) ||
 	    !cl_catalog_index(n->catalog.snap, def->id))
 		return false;
 	t = cl_catalog_table(c, def->table);
@@ -584,9 +591,10 @@ fill_building(struct st_node *n)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_INDEX, &at)) && n->state == ST_NODE_SERVING)
-		if (o->u.index.state == CL_INDEX_BUILDING)
-			(void)fill_index(n, c, slots_version, &o->u.index);
+	while (
+	    (o = cl_linked(c, CL_LINK_INDEX_STATE, CL_INDEX_BUILDING, &at)) &&
+	    n->state == ST_NODE_SERVING)
+		(void)fill_index(n, c, slots_version, &o->u.index);
 	arena_free(a);
 }
 
@@ -599,17 +607,31 @@ fill_all(struct st_node *n)
 	const struct cl_catalog *c = st_catalog_pin(n, a);
 	uint64_t slots_version = n->catalog.slots_version;
 	const struct cl_object *o;
-	size_t at = 0, indexes = 0;
+	uint64_t since = slots_version == n->fill.slots_version
+			     ? n->fill.complete_version
+			     : 0;
+	size_t at = 0;
 
+	n->fill.complete_version = cl_catalog_version(c);
+	n->fill.slots_version = slots_version;
 	fill_building(n);
-	while ((o = cl_each(c, CL_INDEX, &at)) && n->state == ST_NODE_SERVING) {
-		indexes++;
-		if (o->u.index.state == CL_INDEX_PUBLIC &&
+	while ((o = cl_catalog_next_change(c, CL_INDEX, since, &at))) {
+		const struct st_seen *s;
+
+		if (o->deleted && (s = map_del(n->fill.seen, MAP_KEY(&o->id))))
+			arena_free(s->arena);
+		if (o->deleted || o->u.index.state != CL_INDEX_PUBLIC)
+			continue;
+		if (n->state == ST_NODE_SERVING &&
 		    fill_index(n, c, slots_version, &o->u.index) &&
 		    n->fill.wanted)
 			fill_building(n);
+		s = map_get(n->fill.seen, MAP_KEY(&o->id));
+		if (!is_complete(s, slots_version) &&
+		    o->version <= n->fill.complete_version)
+			n->fill.complete_version = o->version - 1;
 	}
-	if (map_count(n->fill.seen) > indexes)
+	if (map_count(n->fill.seen) > cl_kind_count(c, CL_INDEX))
 		forget_dropped(n);
 	arena_free(a);
 }
@@ -671,6 +693,7 @@ st_fill_note_cleared(struct st_group *g, uint32_t index)
 	if (s && g->gid.slot < s->n_slots) {
 		s->slots[g->gid.slot] = SLOT_ROWS;
 		s->whole = false;
+		g->node->fill.complete_version = 0;
 	}
 	st_fill_wake(g->node);
 }

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
 #include "storage/member/witness.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/lease.h"
@@ -134,7 +135,7 @@ st_mirrored_catalog(struct st_node *n, bool removed)
 	while ((o = cl_each(n->catalog.snap, CL_PLACEMENT, &at)))
 		continued += o->u.placement.adoptions.done;
 	at = 0;
-	while ((o = cl_each(n->catalog.snap, CL_INDEX, &at)))
+	while ((o = cl_linked(n->catalog.snap, CL_LINK_ADDED_INDEXES, 0, &at)))
 		if (o->u.index.state == CL_INDEX_PUBLIC && o->u.index.version &&
 		    o->version > indexed)
 			indexed = o->version;

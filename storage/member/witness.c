@@ -55,19 +55,35 @@ is_mirrored(const struct st_node *n, const struct cl_catalog *c,
 	return false;
 }
 
+/* Tables up to the returned version were in the previous view already. */
+static uint64_t
+viewed_version(const struct cl_catalog *previous, const struct cl_catalog *c)
+{
+	uint64_t version = previous ? cl_catalog_version(previous) : 0;
+	size_t at = 0;
+
+	return version < cl_catalog_floor(c) ||
+		       cl_catalog_next_change(c, CL_DATABASE, version, &at)
+		   ? 0
+		   : version;
+}
+
 struct cl_catalog *
-st_witness_view(const struct st_node *n, struct cl_catalog *c)
+st_witness_view(const struct st_node *n, const struct cl_catalog *previous,
+    struct cl_catalog *c)
 {
 	struct arena *a = arena_new(n->arena, "witness");
 	const struct cl_object **list = NULL, *o;
 	struct cl_catalog *view = c;
+	uint64_t since = viewed_version(previous, c);
 	uint32_t count = 0, cap = 0;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_TABLE, &at))) {
+	while ((o = cl_catalog_next_change(c, CL_TABLE, since, &at))) {
 		struct cl_object *x;
 
-		if (o->u.table.placement == CL_PLACEMENT_NOWHERE ||
+		if (o->deleted ||
+		    o->u.table.placement == CL_PLACEMENT_NOWHERE ||
 		    is_mirrored(n, c, &o->u.table))
 			continue;
 		x = arena_dup(a, o, sizeof *o);
@@ -102,8 +118,8 @@ struct cl_catalog *
 st_witness_alone(struct st_node *n, struct arena *a)
 {
 	struct cl_catalog *c = st_catalog_pin(n, a);
-	const struct cl_object **list =
-	    NEW_N(a, const struct cl_object *, cl_catalog_count(c) + 1);
+	const struct cl_object **list = NEW_N(a, const struct cl_object *,
+	    cl_kind_count(c, CL_MEMBER) + cl_kind_count(c, CL_PLACEMENT) + 1);
 	const struct cl_object *o;
 	size_t at = 0, count = 0;
 

@@ -20,9 +20,10 @@
 void st_witness_feed(struct st_group *g);
 
 /* The catalog as this node goes by it: a witness has no rows of tables that are
- * not for it. Takes over the reference, gives one. */
-struct cl_catalog *st_witness_view(
-    const struct st_node *n, struct cl_catalog *c);
+ * not for it. Takes over the reference, gives one.
+ * `previous` is its last view, or NULL. */
+struct cl_catalog *st_witness_view(const struct st_node *n,
+    const struct cl_catalog *previous, struct cl_catalog *c);
 /* What gateways are to see of it at a witness: as if this node were the only
  * one. Alive until `a` is freed. */
 struct cl_catalog *st_witness_alone(struct st_node *n, struct arena *a);

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/adoption.h"
+#include "cluster/catalog_link.h"
 #include "storage/placement/leave.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
@@ -320,7 +321,7 @@ view_tables(struct kv *kv, struct view *v)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(v->catalog, CL_TABLE, &at))) {
+	while ((o = cl_linked(v->catalog, CL_LINK_MOVING_TABLES, 0, &at))) {
 		const struct cl_table *t = &o->u.table;
 		struct cl_object *gone;
 

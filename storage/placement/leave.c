@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/adoption.h"
+#include "cluster/catalog_link.h"
 #include "cluster/ddl.h"
 #include "storage/placement/handover.h"
 #include "storage/placement/rounds.h"
@@ -352,7 +353,7 @@ next_leaving(const struct cl_catalog *c, uint32_t after)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_TABLE, &at)))
+	while ((o = cl_linked(c, CL_LINK_MOVING_TABLES, 0, &at)))
 		if (o->id > after && o->u.table.goes_to &&
 		    !cl_table_is_adopted(c, &o->u.table))
 			return o->id;

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
 #include "cluster/ddl.h"
 #include "storage/placement/handover.h"
 #include "storage/placement/rounds.h"
@@ -289,7 +290,8 @@ st_split_sweep(struct st_node *n, struct arena *a)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_INDEX, &at)) && n->state == ST_NODE_SERVING) {
+	while ((o = cl_linked(c, CL_LINK_ADDED_INDEXES, 0, &at)) &&
+	       n->state == ST_NODE_SERVING) {
 		const struct cl_table *t =
 		    cl_catalog_table(c, o->u.index.table);
 		const struct cl_placement *p =

@@ -72,6 +72,8 @@ placements_gone(const struct cl_catalog *c)
 static void
 set(struct st_node *n, struct cl_catalog *c)
 {
+	const struct cl_catalog *last_view =
+	    n->witness ? n->catalog.snap : NULL;
 	const struct cl_object *own;
 	bool removed = placements_gone(c) != placements_gone(n->catalog.snap);
 	uint64_t slots, members;
@@ -80,7 +82,7 @@ set(struct st_node *n, struct cl_catalog *c)
 	own = cl_find(c, CL_MEMBER, n->id.member);
 	n->witness = own && own->u.member.witness && !n->id.rebuilds;
 	if (n->witness)
-		c = st_witness_view(n, c);
+		c = st_witness_view(n, last_view, c);
 	st_dropped_note(n, n->catalog.snap, c);
 	cl_catalog_unref(n->catalog.snap);
 	n->catalog.snap = c;
@@ -351,11 +353,23 @@ st_catalog_adopt(struct st_node *n, struct arena *a, uint64_t version,
 	return NULL;
 }
 
+/* Returns false if the page is full. A page is one frame, whatever it holds. */
 static bool
-is_after(const struct cl_object *o, uint8_t kind, uint32_t id)
+page_add(struct arena *a, struct cl_catalog_page *out, uint32_t *cap,
+    size_t *bytes, const struct cl_object *o)
 {
-	return (unsigned)o->kind > kind ||
-	       ((unsigned)o->kind == kind && o->id > id);
+	struct cl_object_change change;
+
+	if (out->n_objects == CL_OBJECTS_MAX || *bytes >= PAGE_BYTES)
+		return false;
+	cl_change_of(a, o, &change);
+	if (out->n_objects && *bytes + change.body.len > NET_FRAME_MAX / 2)
+		return false;
+	out->objects =
+	    arena_more(a, out->objects, out->n_objects, cap, sizeof change);
+	out->objects[out->n_objects++] = change;
+	*bytes += change.body.len + 32;
+	return true;
 }
 
 /* One page of the snapshot's objects above `since`, behind (kind, id). */
@@ -363,35 +377,17 @@ static void
 fill_page(struct arena *a, const struct cl_catalog *c, uint64_t since,
     const struct cl_catalog_get *m, struct cl_catalog_page *out)
 {
-	size_t all = cl_catalog_count(c), bytes = 0;
-	const struct cl_object **objects =
-	    NEW_N(a, const struct cl_object *, all + 1);
 	bool first = m->version != out->version;
+	size_t at = first ? 0 : (size_t)m->after_id + 1, bytes = 0;
+	const struct cl_object *o;
+	uint32_t cap = 0;
 
-	all = cl_catalog_changes(c, since, objects, all);
-	out->objects = NEW_N(a, struct cl_object_change, CL_OBJECTS_MAX);
-	for (size_t i = 0; i < all; i++) {
-		struct cl_object_change *change;
-
-		if ((out->full && objects[i]->deleted) ||
-		    (!first &&
-			!is_after(objects[i], m->after_kind, m->after_id)))
-			continue;
-		if (out->n_objects == CL_OBJECTS_MAX || bytes >= PAGE_BYTES) {
-			out->more = 1;
-			return;
-		}
-		change = &out->objects[out->n_objects];
-		cl_change_of(a, objects[i], change);
-		/* A page is one frame, whatever it holds. */
-		if (out->n_objects &&
-		    bytes + change->body.len > NET_FRAME_MAX / 2) {
-			out->more = 1;
-			return;
-		}
-		bytes += change->body.len + 32;
-		out->n_objects++;
-	}
+	for (unsigned kind = first ? 0 : m->after_kind; kind <= CL_KIND_MAX;
+	     kind++, at = 0)
+		while (!out->more &&
+		       (o = cl_catalog_next_change(c, kind, since, &at)))
+			if (!out->full || !o->deleted)
+				out->more = !page_add(a, out, &cap, &bytes, o);
 }
 
 struct err *

@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
 #include "cluster/shape.h"
 #include "storage/raft/catalog.h"
 #include "storage/read/series_plan.h"
@@ -254,12 +255,11 @@ serve_tables(struct st_node *n, struct arena *a, struct map *old, bool *busy)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while (n->state == ST_NODE_SERVING && (o = cl_each(c, CL_TABLE, &at))) {
+	while (n->state == ST_NODE_SERVING &&
+	       (o = cl_linked(c, CL_LINK_SERIES_TABLES, 0, &at))) {
 		const struct progress *was = map_get(old, MAP_KEY(&o->id));
 		struct progress *p;
 
-		if (!ex_is_series(&o->u.table))
-			continue;
 		p = was ? arena_dup(a, was, sizeof *was)
 			: NEW(a, struct progress);
 		buf_init(&p->at, a);
@@ -298,13 +298,8 @@ compactor(void *arg)
 bool
 st_series_start(struct st_node *n)
 {
-	const struct cl_object *o;
-	size_t at = 0;
-
-	while ((o = cl_each(n->catalog.snap, CL_TABLE, &at)))
-		if (ex_is_series(&o->u.table)) {
-			st_background(n, "compaction", compactor, n);
-			return true;
-		}
-	return false;
+	if (!cl_linked_count(n->catalog.snap, CL_LINK_SERIES_TABLES, 0))
+		return false;
+	st_background(n, "compaction", compactor, n);
+	return true;
 }

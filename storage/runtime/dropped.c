@@ -81,30 +81,32 @@ add(struct st_node *n, struct record r)
 	return true;
 }
 
-/* Versions share the objects that they have in common, so one pass over both
- * finds those that have changed. */
+static void
+note_if_dropped(struct st_node *n, const struct cl_catalog *before,
+    const struct cl_catalog *after, uint32_t id)
+{
+	const struct cl_table *t = cl_catalog_table(before, id);
+	struct record r = {.table = id, .moving = t && t->goes_to};
+	uint32_t placement;
+
+	if (cl_catalog_rows_of(before, id, &r.placement) &&
+	    !cl_catalog_rows_of(after, id, &placement))
+		(void)add(n, r);
+}
+
+/* A snapshot that was fetched whole does not know what was deleted. */
 static void
 note_kind(struct st_node *n, const struct cl_catalog *before,
     const struct cl_catalog *after, enum cl_kind kind)
 {
-	size_t at_before = 0, at_after = 0;
-	const struct cl_object *was, *is = cl_each(after, kind, &at_after);
+	uint64_t since = cl_catalog_version(before);
+	const struct cl_object *o;
+	size_t at = 0;
 
-	while ((was = cl_each(before, kind, &at_before))) {
-		struct record r = {.table = was->id};
-		const struct cl_table *t;
-		uint32_t placement;
-
-		while (is && is->id < was->id)
-			is = cl_each(after, kind, &at_after);
-		if (is == was ||
-		    !cl_catalog_rows_of(before, was->id, &r.placement) ||
-		    cl_catalog_rows_of(after, was->id, &placement))
-			continue;
-		t = cl_catalog_table(before, was->id);
-		r.moving = t && t->goes_to;
-		(void)add(n, r);
-	}
+	while ((o = since < cl_catalog_floor(after)
+			? cl_each(before, kind, &at)
+			: cl_catalog_next_change(after, kind, since, &at)))
+		note_if_dropped(n, before, after, o->id);
 }
 
 static uint32_t

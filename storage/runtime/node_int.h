@@ -79,6 +79,9 @@ struct st_fill {
 	struct cond done; /* a slot was filled in, or failed */
 	bool wanted;      /* something may be to do */
 	struct map *seen; /* by index */
+	/* Every public index up to this catalog version is complete, as long as
+	 * the slots have that version. */
+	uint64_t complete_version, slots_version;
 };
 
 /* Filling in unique indexes: unique.h. */

@@ -27,9 +27,6 @@ void st_facts_txns(struct st_node *n, struct arena *a,
 void st_facts_locks(struct st_node *n, struct arena *a,
     const struct cl_locks_get *from, struct cl_locks *out);
 
-/* The request has to wait, or to come again: if that is for a key that a
- * foreign key refers to, it is counted. */
-void st_facts_wait(const struct st_node *n, const struct st_lock_req *req);
 /* Sets the gauges; the second one, those about transactions. */
 void st_facts_measure(struct st_node *n);
 void st_facts_measure_txns(struct st_node *n);

@@ -348,28 +348,6 @@ st_facts_locks(struct st_node *n, struct arena *a,
 
 /* ---- metrics ---- */
 
-void
-st_facts_wait(const struct st_node *n, const struct st_lock_req *req)
-{
-	uint32_t last = 0;
-
-	for (uint32_t i = 0; i < req->n; i++) {
-		const struct st_lock_want *w = &req->wants[i];
-		uint32_t table;
-		uint16_t slot;
-		struct str pk;
-
-		if (!w->blocked || !cl_key_split(w->key, &table, &slot, &pk) ||
-		    table == last)
-			continue;
-		if (cl_is_referred(n->catalog.snap, table)) {
-			metric_inc(M_NODE_FK_WAITS);
-			return;
-		}
-		last = table;
-	}
-}
-
 static uint32_t
 rows_locked(const struct st_node *n)
 {

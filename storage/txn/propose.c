@@ -6,7 +6,6 @@
 #include "cluster/chunk.h"
 #include "cluster/ddl.h"
 #include "cluster/row.h"
-#include "storage/facts.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
@@ -19,6 +18,7 @@
 #include "storage/txn/full.h"
 #include "storage/txn/probe.h"
 #include "storage/txn/propose_int.h"
+#include "storage/txn/rowlocks.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/watch.h"
 
@@ -347,7 +347,7 @@ wait_granted(struct st_prop *p)
 	uint64_t begun = world_mono_us(n->world);
 
 	metric_inc(M_NODE_LOCK_WAITS);
-	st_facts_wait(n, &p->locks);
+	st_count_lock_wait(n, &p->locks);
 	while (p->locks.n_blocked) {
 		uint64_t look = world_mono_us(n->world) + ST_SETTLE_PAUSE_US;
 		bool last = look >= p->deadline_us;
@@ -451,7 +451,7 @@ st_prop_lock(struct st_prop *p)
 			  ? ST_LOCKS_GRANTED
 			  : ST_LOCKS_WAITS;
 	if (got == ST_LOCKS_BUSY)
-		st_facts_wait(p->node, &p->locks);
+		st_count_lock_wait(p->node, &p->locks);
 	return got == ST_LOCKS_WAITS ? wait_granted(p) : got;
 }
 

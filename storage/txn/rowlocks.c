@@ -1,7 +1,7 @@
 #include "storage/txn/rowlocks.h"
 
 #include "base/metrics.h"
-#include "storage/facts.h"
+#include "cluster/key.h"
 #include "storage/raft/serving.h"
 #include "storage/read/read.h"
 #include "storage/txn/deadlock.h"
@@ -239,7 +239,7 @@ wait_granted(struct st_node *n, struct st_lock_req *req, struct cond *granted,
 	enum cl_refusal why;
 
 	metric_inc(M_NODE_ROW_LOCK_WAITS);
-	st_facts_wait(n, req);
+	st_count_lock_wait(n, req);
 	why = look_and_wait(n, req, granted, until_us, x);
 	metric_time(M_NODE_ROW_LOCK_WAIT_TIME, world_mono_us(n->world) - begun);
 	return why;
@@ -917,4 +917,26 @@ st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended)
 	/* Table locks last until UNLOCK: a schema change commits in steps. */
 	if (has && !h->n_barriers)
 		holder_end(n, h);
+}
+
+void
+st_count_lock_wait(const struct st_node *n, const struct st_lock_req *req)
+{
+	uint32_t last = 0;
+
+	for (uint32_t i = 0; i < req->n; i++) {
+		const struct st_lock_want *w = &req->wants[i];
+		uint32_t table;
+		uint16_t slot;
+		struct str pk;
+
+		if (!w->blocked || !cl_key_split(w->key, &table, &slot, &pk) ||
+		    table == last)
+			continue;
+		if (cl_is_referred(n->catalog.snap, table)) {
+			metric_inc(M_NODE_FK_WAITS);
+			return;
+		}
+		last = table;
+	}
 }

@@ -27,10 +27,12 @@ static void *const *abort_message;
 struct err *
 crash_error(struct arena *a, int signal_number)
 {
-	return err_hint(signal_number
+	struct err *e = signal_number
 			    ? ERR(a, ERRCODE_INTERNAL_ERROR,
 				  MESSAGE " with signal %d", signal_number)
-			    : ERR(a, ERRCODE_INTERNAL_ERROR, MESSAGE),
+			    : ERR(a, ERRCODE_INTERNAL_ERROR, MESSAGE);
+
+	return err_hint(err_because(e, ERR_REASON_CRASH),
 	    "This is a bug in skaidb. Please report it, together with the "
 	    "statement.");
 }
@@ -38,8 +40,7 @@ crash_error(struct arena *a, int signal_number)
 bool
 crash_is_error(const struct err *e)
 {
-	return e && err_is(e, ERRCODE_INTERNAL_ERROR) &&
-	       str_has_prefix(str_c(e->message), STR(MESSAGE));
+	return err_has_reason(e, ERR_REASON_CRASH);
 }
 
 /* A read, a null pointer and a stack overflow are harmless. Any other write may

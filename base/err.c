@@ -108,3 +108,16 @@ err_is(const struct err *e, const char *sqlstate)
 {
 	return e && strcmp(e->sqlstate, sqlstate) == 0;
 }
+
+struct err *
+err_because(struct err *e, enum err_reason reason)
+{
+	e->reason = (uint8_t)reason;
+	return e;
+}
+
+bool
+err_has_reason(const struct err *e, enum err_reason reason)
+{
+	return e && e->reason == reason;
+}

@@ -15,10 +15,23 @@
 
 enum err_severity { ERR_ERROR, ERR_FATAL, ERR_WARNING, ERR_NOTICE, ERR_INFO };
 
+/* Distinguishes errors that share a SQLSTATE, for code that handles one of
+ * them. No code examines an error's text. Neither clients nor other nodes
+ * receive the reason, so SQL cannot raise an error that has one. */
+enum err_reason {
+	ERR_REASON_NONE,
+	ERR_REASON_CRASH,        /* base/crash.h */
+	ERR_REASON_NO_OPERATOR,  /* as opposed to a missing function */
+	ERR_REASON_ROW_VANISHED, /* sql/constraint/vanished.h */
+	ERR_REASON_ROW_MOVED,    /* the same, to another partition */
+	ERR_REASON_UNPOPULATED   /* a materialized view has no data */
+};
+
 struct err {
 	struct arena *arena;
 	enum err_severity severity;
 	char sqlstate[6];
+	uint8_t reason; /* an enum err_reason */
 	const char *message;
 	const char *detail; /* may be NULL, as all below */
 	const char *hint;
@@ -53,6 +66,8 @@ struct err *err_context(struct err *e, const char *fmt, ...)
 struct err *err_at(struct err *e, int position);
 struct err *err_copy(struct arena *a, const struct err *e);
 bool err_is(const struct err *e, const char *sqlstate);
+struct err *err_because(struct err *e, enum err_reason reason);
+bool err_has_reason(const struct err *e, enum err_reason reason);
 
 #define TRY(call)                                                              \
 	do {                                                                   \

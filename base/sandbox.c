@@ -92,6 +92,7 @@ sandbox_put_error(struct buf *reply, const struct err *e)
 	buf_u8(reply, e != NULL);
 	if (!e)
 		return;
+	buf_u8(reply, e->reason);
 	buf_put(reply, e->sqlstate, sizeof e->sqlstate - 1);
 	buf_lenstr(reply, str_c(e->message));
 }
@@ -100,14 +101,17 @@ struct err *
 sandbox_get_error(struct arena *a, struct cur *reply)
 {
 	struct str state, message;
+	enum err_reason reason;
 
 	if (!cur_u8(reply))
 		return NULL;
+	reason = cur_u8(reply);
 	state = cur_bytes(reply, 5);
 	message = cur_lenstr(reply);
 	if (!cur_ok(reply) || memchr(state.p, 0, state.len))
 		return crash_error(a, 0);
-	return ERR(a, arena_cstr(a, state), "%.*s", STR_FMT(message));
+	return err_because(
+	    ERR(a, arena_cstr(a, state), "%.*s", STR_FMT(message)), reason);
 }
 
 /* ---- the child ---- */

@@ -71,19 +71,16 @@ first_of(struct str op)
 static struct err *
 no_operator(struct arena *a, struct str op, uint32_t left, uint32_t right)
 {
-	const char *r = ex_type_format(a, right, -1);
+	struct err *e = ERR(a, ERRCODE_UNDEFINED_FUNCTION,
+	    "operator does not exist: %s%s%.*s %s",
+	    left ? ex_type_format(a, left, -1) : "", left ? " " : "",
+	    STR_FMT(op), ex_type_format(a, right, -1));
 
-	if (!left)
-		return err_hint(
-		    ERR(a, ERRCODE_UNDEFINED_FUNCTION,
-			"operator does not exist: %.*s %s", STR_FMT(op), r),
-		    "No operator matches the given name and argument type. "
-		    "You might need to add an explicit type cast.");
-	return err_hint(ERR(a, ERRCODE_UNDEFINED_FUNCTION,
-			    "operator does not exist: %s %.*s %s",
-			    ex_type_format(a, left, -1), STR_FMT(op), r),
-	    "No operator matches the given name and argument types. You might "
-	    "need to add explicit type casts.");
+	return err_hint(err_because(e, ERR_REASON_NO_OPERATOR),
+	    "No operator matches the given name and argument %s. You might "
+	    "need to add %s.",
+	    left ? "types" : "type",
+	    left ? "explicit type casts" : "an explicit type cast");
 }
 
 static struct err *

@@ -348,7 +348,7 @@ is_missing(const struct err *e)
 	       err_is(e, ERRCODE_UNDEFINED_COLUMN) ||
 	       err_is(e, ERRCODE_UNDEFINED_OBJECT) ||
 	       (err_is(e, ERRCODE_UNDEFINED_FUNCTION) &&
-		   !str_has_prefix(str_c(e->message), STR("operator"))) ||
+		   !err_has_reason(e, ERR_REASON_NO_OPERATOR)) ||
 	       err_is(e, ERRCODE_INVALID_SCHEMA_NAME);
 }
 

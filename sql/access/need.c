@@ -95,14 +95,13 @@ check_populated(struct arena *a, const struct cl_table *t)
 			 "materialized view \"%.*s\" has not been populated",
 			 STR_FMT(t->name)),
 	    "Use the REFRESH MATERIALIZED VIEW command.");
-	e->table = arena_cstr(a, t->name);
-	return e;
+	return err_because(e, ERR_REASON_UNPOPULATED);
 }
 
 bool
 sql_is_unpopulated(const struct err *e)
 {
-	return err_is(e, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE) && e->table;
+	return err_has_reason(e, ERR_REASON_UNPOPULATED);
 }
 
 struct err *

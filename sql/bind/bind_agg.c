@@ -529,7 +529,6 @@ bind_grouping(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	    .args = args,
 	    .n_args = n,
 	    .position = e->position};
-	struct err *r;
 
 	if (e->u.call->form != SQL_CALL_GROUPING)
 		return err_at(ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
@@ -539,11 +538,7 @@ bind_grouping(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		return err_at(ERR(c->b->arena, ERRCODE_TOO_MANY_ARGUMENTS,
 				  "GROUPING must have fewer than 32 arguments"),
 		    e->position);
-	r = sql_place_aggregate(c, &call, out);
-	if (r && str_has_prefix(str_c(r->message), STR("aggregate functions ")))
-		r->message = arena_printf(r->arena, "grouping operations %s",
-		    r->message + strlen("aggregate functions "));
-	return r;
+	return sql_place_aggregate(c, &call, out);
 }
 
 /* `stored` is a user's aggregate, whose arguments are coerced; or NULL. */

@@ -77,9 +77,10 @@ check_schema(struct sql_bind *b, const struct sql_expr *e)
 
 	if (!op->schema || strcmp(op->schema, "pg_catalog") == 0)
 		return NULL;
-	return err_at(
-	    ERR(b->arena, ERRCODE_UNDEFINED_FUNCTION,
-		"operator does not exist: %s.%s", op->schema, op->name),
+	return err_at(err_because(ERR(b->arena, ERRCODE_UNDEFINED_FUNCTION,
+				      "operator does not exist: %s.%s",
+				      op->schema, op->name),
+			  ERR_REASON_NO_OPERATOR),
 	    e->position);
 }
 

@@ -234,9 +234,12 @@ sql_place_aggregate(
 		    "subqueries in an aggregate of an outer query");
 	x = level_of(b, &inputs);
 	if (x ? !x->aggs : !c->aggs)
-		return err_at(ERR(b->arena, ERRCODE_GROUPING_ERROR,
-				  "aggregate functions are not allowed in %s",
-				  x ? x->clause : c->clause),
+		return err_at(
+		    ERR(b->arena, ERRCODE_GROUPING_ERROR,
+			"%s are not allowed in %s",
+			call->agg == &ex_agg_grouping ? "grouping operations"
+						      : "aggregate functions",
+			x ? x->clause : c->clause),
 		    call->position);
 	if (!x)
 		return sql_add_aggregate(b, c->scope->query, call, out);

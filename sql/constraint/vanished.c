@@ -1,41 +1,39 @@
 #include "sql/constraint/vanished.h"
 
-#define VANISHED "could not serialize access due to concurrent update of a key"
-/* Clients know this text from PostgreSQL. */
-#define MOVED                                                                  \
-	"tuple to be locked was already moved to another partition due to "    \
-	"concurrent update"
-#define RESTART_HINT                                                           \
-	"Retry the transaction. A new snapshot shows the row where it is now."
-
 static struct err *
-failure(struct arena *a, const char *message, bool restart)
+failure(struct arena *a, enum err_reason reason, bool restart, const char *text)
 {
-	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE, "%s", message),
-	    "%s", restart ? RESTART_HINT : "Retry the transaction.");
+	struct err *e = ERR(a, ERRCODE_SERIALIZATION_FAILURE, "%s", text);
+
+	return err_hint(restart ? err_because(e, reason) : e,
+	    "Retry the transaction.%s",
+	    restart ? " A new snapshot shows the row where it is now." : "");
 }
 
 struct err *
 sql_vanished_error(struct arena *a, bool restart)
 {
-	return failure(a, VANISHED, restart);
+	return failure(a, ERR_REASON_ROW_VANISHED, restart,
+	    "could not serialize access due to concurrent update of a key");
 }
 
 struct err *
 sql_moved_error(struct arena *a, bool restart)
 {
-	return failure(a, MOVED, restart);
+	/* Clients know this text from PostgreSQL. */
+	return failure(a, ERR_REASON_ROW_MOVED, restart,
+	    "tuple to be locked was already moved to another partition due to "
+	    "concurrent update");
 }
 
 bool
 sql_is_vanished(const struct err *e)
 {
-	return err_is(e, ERRCODE_SERIALIZATION_FAILURE) && e->hint &&
-	       !strcmp(e->hint, RESTART_HINT);
+	return err_has_reason(e, ERR_REASON_ROW_VANISHED) || sql_is_moved(e);
 }
 
 bool
 sql_is_moved(const struct err *e)
 {
-	return sql_is_vanished(e) && !strcmp(e->message, MOVED);
+	return err_has_reason(e, ERR_REASON_ROW_MOVED);
 }

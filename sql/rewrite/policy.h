@@ -1,4 +1,5 @@
-/* Row-level security: binds the policies of a table (doc/internals/rewrite.md).
+/* Row-level security: binds the policies of a table
+ * (doc/internals/policies-and-view-updates.md).
  *
  * A *table row* is a base row that has the columns of one table in table order.
  * Policies are bound over it. */

@@ -1,4 +1,5 @@
-/* The target of a data change, which may be a view (doc/internals/rewrite.md).
+/* The target of a data change, which may be a view
+ * (doc/internals/policies-and-view-updates.md).
  *
  * A change to an automatically updatable view becomes a change to the relation
  * below it, until that is a table or a view with an INSTEAD OF trigger. This

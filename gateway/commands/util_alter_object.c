@@ -4,7 +4,7 @@
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/commands/target.h"
-#include "gateway/stats/activity.h"
+#include "gateway/session/activity.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 

@@ -4,7 +4,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
-#include "gateway/stats/activity.h"
+#include "gateway/session/activity.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 

@@ -5,8 +5,8 @@
  * limit, the session then lists itself as a candidate and counts the sessions
  * of all gateways. Of two candidates, only the later one counts the other. */
 #include "cluster/roles.h"
+#include "gateway/session/activity.h"
 #include "gateway/session/login.h"
-#include "gateway/stats/activity.h"
 #include "gateway/worker/access.h"
 
 /* A client that reconnects can overtake the end of its previous session, so a

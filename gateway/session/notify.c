@@ -1,8 +1,8 @@
 #include "gateway/session/notify.h"
 
+#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_nested.h"
-#include "gateway/stats/activity.h"
 
 #define CHANNEL_MAX 63u
 #define PAYLOAD_MAX 7999u

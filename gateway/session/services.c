@@ -3,8 +3,8 @@
 #include "cluster/oid.h"
 #include "gateway/lock/registration.h"
 #include "gateway/relay/marker.h"
+#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
-#include "gateway/stats/activity.h"
 #include "gateway/stats/statement_stats.h"
 #include "sql/access/need.h"
 

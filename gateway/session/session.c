@@ -1,10 +1,10 @@
 #include "gateway/lock/rowlocks.h"
+#include "gateway/session/activity.h"
 #include "gateway/session/login.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_prepare.h"
 #include "gateway/session/txn/txn_schema.h"
-#include "gateway/stats/activity.h"
 
 #include "gateway/kv/trace.h"
 

@@ -1,10 +1,10 @@
 /* The extended protocol: Parse, Bind, Describe, Execute, Close, Flush, Sync.
  * After an error everything up to Sync is skipped. */
 #include "expr/guarded.h"
+#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_names.h"
 #include "gateway/session/session_prepare.h"
-#include "gateway/stats/activity.h"
 #include "gateway/stats/timing.h"
 #include "wire/oversize.h"
 

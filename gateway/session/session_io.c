@@ -1,9 +1,9 @@
 #include "base/arena_room.h"
 #include "base/memory.h"
 #include "base/metrics.h"
+#include "gateway/session/activity.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
-#include "gateway/stats/activity.h"
 #include "wire/oversize.h"
 
 /* Bytes read per step of a large message: what a client must send before more

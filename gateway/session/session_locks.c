@@ -2,8 +2,8 @@
 
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
-#include "gateway/stats/activity.h"
 
 void
 gw_session_locks_open(struct gw_session *s)

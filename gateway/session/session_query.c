@@ -1,6 +1,6 @@
 /* Simple queries: a string of statements, each run to its end. */
+#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
-#include "gateway/stats/activity.h"
 #include "gateway/stats/timing.h"
 
 static struct err *

@@ -1,7 +1,7 @@
 #include "gateway/stats/row_counts.h"
 
+#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
-#include "gateway/stats/activity.h"
 
 #define AWAITED_MAX 8u
 #define AWAIT_US    2000000u /* for all tables of a statement */

@@ -1,5 +1,5 @@
 /* What portals and transactions need of nested statements
- * (gateway/routine/nested.c). */
+ * (gateway/session/nested.c). */
 #ifndef GATEWAY_SESSION_TXN_TXN_NESTED_H
 #define GATEWAY_SESSION_TXN_TXN_NESTED_H
 

@@ -2,9 +2,9 @@
  * about the session's own connection. */
 #include "cluster/roles.h"
 #include "expr/scalar/system_types.h"
+#include "gateway/session/activity.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
-#include "gateway/stats/activity.h"
 #include "gateway/system/caller.h"
 
 /* ---- addresses ---- */

@@ -1,4 +1,4 @@
-#include "gateway/stats/activity.h"
+#include "gateway/session/activity.h"
 
 #include <stdlib.h>
 

@@ -5,9 +5,9 @@
 #include "base/conf.h"
 #include "base/log_text.h"
 #include "base/metrics.h"
+#include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/settings/settings_info.h"
-#include "gateway/stats/activity.h"
 #include "gateway/stats/statement_stats.h"
 #include "sql/parse/normalize.h"
 

@@ -1,8 +1,8 @@
 /* What each session is doing, as pg_stat_activity shows it, and signals to
  * sessions anywhere in the cluster. A session only updates its own record;
  * messages are sent when a statement asks. */
-#ifndef GATEWAY_STATS_ACTIVITY_H
-#define GATEWAY_STATS_ACTIVITY_H
+#ifndef GATEWAY_SESSION_ACTIVITY_H
+#define GATEWAY_SESSION_ACTIVITY_H
 
 #include "gateway/session/services.h"
 

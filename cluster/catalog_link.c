@@ -44,6 +44,61 @@ cl_name_hash(enum cl_kind kind, uint32_t parent, struct str name)
 	       cl_name_kind(kind);
 }
 
+static uint32_t
+any_name_hash(struct str name)
+{
+	return (uint32_t)XXH3_64bits(
+	    name.p, name.len ? strnlen(name.p, name.len) : 0);
+}
+
+static void
+link_name(const struct update *u, struct str name)
+{
+	if (name.len)
+		link_from(u, CL_LINK_ANY_NAME, any_name_hash(name));
+}
+
+static void
+link_names(const struct update *u, const struct cl_object *o, struct str name)
+{
+	/* Members are numbered separately, and a link has one object per id. */
+	if (o->kind != CL_MEMBER)
+		link_name(u, name);
+	if (o->kind == CL_TABLE) {
+		link_name(u, o->u.table.pkey_name);
+		for (uint32_t i = 0; i < o->u.table.n_checks; i++)
+			link_name(u, o->u.table.checks[i].name);
+	} else if (o->kind == CL_TYPE) {
+		link_name(u, o->u.type.multirange);
+		for (uint32_t i = 0; i < o->u.type.n_checks; i++)
+			link_name(u, o->u.type.checks[i].name);
+	}
+}
+
+static void
+link_collated(const struct update *u, const struct cl_column *c, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		link_if_set(u, CL_LINK_COLLATION, c[i].collation);
+}
+
+static void
+link_collations(const struct update *u, const struct cl_object *o)
+{
+	if (o->kind == CL_TABLE) {
+		link_collated(u, o->u.table.columns, o->u.table.n_columns);
+	} else if (o->kind == CL_VIEW) {
+		link_collated(u, o->u.view.columns, o->u.view.n_columns);
+	} else if (o->kind == CL_TYPE) {
+		link_collated(u, o->u.type.fields, o->u.type.n_fields);
+		link_collated(u, &o->u.type.base, 1);
+	} else if (o->kind == CL_INDEX) {
+		for (uint32_t i = 0; i < o->u.index.n_columns; i++)
+			link_if_set(u, CL_LINK_COLLATION,
+			    o->u.index.columns[i].collation);
+	}
+}
+
 static void
 link_table(const struct update *u, const struct cl_object *o)
 {
@@ -90,7 +145,9 @@ cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add)
 		link_from(
 		    &u, CL_LINK_NAME, cl_name_hash(o->kind, parent, name));
 		link_if_set(&u, CL_LINK_CHILDREN, parent);
+		link_names(&u, o, name);
 	}
+	link_collations(&u, o);
 	if (cl_object_oid(o) != o->id)
 		link_from(&u, CL_LINK_OID, cl_object_oid(o));
 	if (o->kind == CL_TABLE)
@@ -121,6 +178,23 @@ cl_linked(
 		return NULL;
 	*at = (size_t)(uint32_t)next + 1;
 	return cl_item_object(item);
+}
+
+bool
+cl_link_next_key(const struct cl_catalog *c, enum cl_link link, uint32_t *key)
+{
+	uint64_t next = cl_pair_key(*key + 1, 0);
+
+	if (*key == UINT32_MAX || !tree_next(c->links[link], &next, 0))
+		return false;
+	*key = (uint32_t)(next >> 32);
+	return true;
+}
+
+const struct cl_object *
+cl_each_with_name(const struct cl_catalog *c, struct str name, size_t *at)
+{
+	return cl_linked(c, CL_LINK_ANY_NAME, any_name_hash(name), at);
 }
 
 size_t

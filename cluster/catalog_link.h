@@ -10,9 +10,12 @@
 /* Each comment names the key. The numbers are not stored. */
 enum cl_link {
 	CL_LINK_NAME,     /* a hash; use cl_find_name */
+	CL_LINK_ANY_NAME, /* a hash; use cl_each_with_name */
 	CL_LINK_CHILDREN, /* the parent of their name, such as a schema */
 	CL_LINK_OID,      /* the object's OID, if that is not its id */
 	CL_LINK_ROW_TYPE, /* cl_table.row_type, if set */
+
+	CL_LINK_COLLATION, /* that of a column, unless it is the default */
 
 	CL_LINK_INDEXES,        /* the table's id */
 	CL_LINK_SEQUENCES,      /* the id of the table that owns them */
@@ -38,5 +41,16 @@ const struct cl_object *cl_linked(
     const struct cl_catalog *c, enum cl_link link, uint32_t key, size_t *at);
 size_t cl_linked_count(
     const struct cl_catalog *c, enum cl_link link, uint32_t key);
+
+/* Raises *key to the next key that leads to an object. False: there is none. */
+bool cl_link_next_key(
+    const struct cl_catalog *c, enum cl_link link, uint32_t *key);
+
+/* Lists candidates for a name, of any kind and in any schema or database: the
+ * objects with that name, and those whose primary key, CHECK constraint or
+ * multirange type has it. Hashes collide, so the caller compares the name.
+ * Unnamed objects are left out. */
+const struct cl_object *cl_each_with_name(
+    const struct cl_catalog *c, struct str name, size_t *at);
 
 #endif

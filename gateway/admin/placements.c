@@ -3,7 +3,7 @@
 #include "base/http.h"
 #include "base/map.h"
 #include "cluster/move_phase.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/context.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/counts.h"
 #include "gateway/system/skaidb/transition.h"
@@ -191,7 +191,7 @@ emit_table(struct listing *l, const struct cl_table *t)
 	const struct cl_object *schema =
 	    cl_find(l->catalog, CL_SCHEMA, t->schema);
 	struct gw_fill *f = l->fill;
-	uint32_t role = f->session->stmt->as_role;
+	uint32_t role = gw_session_stmt(f->session)->as_role;
 	struct cl_primary key;
 
 	if (t->placement == CL_PLACEMENT_NOWHERE || cl_id_is_temp(t->id) ||
@@ -225,7 +225,7 @@ fill_placements(struct gw_fill *f)
 	    .catalog = f->catalog,
 	    .counts = map_new(f->arena),
 	    .layouts = map_new(f->arena)};
-	struct gw_stmt *stmt = f->session->stmt;
+	struct gw_stmt *stmt = gw_session_stmt(f->session);
 	struct gw_table_count *counts;
 	const struct cl_object *o;
 	uint32_t n, silent;

@@ -2,6 +2,7 @@
 
 #include "expr/text/collation.h"
 #include "gateway/routine/as_owner.h"
+#include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/system.h"
@@ -13,7 +14,8 @@
 static bool
 path_starts_with_temp(const struct gw_session *s)
 {
-	const char *path = gw_settings_derived(s->settings)->search_path;
+	const char *path =
+	    gw_settings_derived(gw_session_settings(s))->search_path;
 	size_t start = strspn(path, " \"");
 
 	return str_eq(str_of(path + start, strcspn(path + start, " ,\"")),
@@ -27,7 +29,8 @@ named_schema(
 	const struct cl_catalog *c = p->env.catalog;
 	uint32_t id = p->env.n_path ? p->env.path[0] : 0;
 
-	if (n->catalog && !str_eq(p->session->database_name, str_c(n->catalog)))
+	if (n->catalog && !str_eq(gw_session_info(p->session).database_name,
+			      str_c(n->catalog)))
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "cross-database references are not implemented: "
 		    "\"%s.%s.%s\"",
@@ -61,8 +64,10 @@ gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
 			    strcmp(n->schema, SQL_TEMP_SCHEMA_NAME) == 0
 		      : temporary || path_starts_with_temp(s)) {
 		TRY(gw_restricted_refuse(p, "create temporary table"));
-		TRY(gw_may_create_temp(&p->stmt, p->arena, s->database));
-		gw_temp_open_schema(s->temp, s->database);
+		TRY(gw_may_create_temp(
+		    &p->stmt, p->arena, gw_session_info(s).database));
+		gw_temp_open_schema(
+		    gw_txn_info(s).temp, gw_session_info(s).database);
 		*schema = CL_SCHEMA_TEMP;
 		return NULL;
 	}
@@ -158,7 +163,8 @@ gw_cleanup_begin(struct gw_portal *p, struct gw_cleanup *c)
 	c->stmt = p->stmt;
 	c->stmt.cancel = NULL;
 	c->stmt.settle = NULL;
-	gw_stmt_end_by(&c->stmt, world_mono_us(p->session->world) + CLEANUP_US);
+	gw_stmt_end_by(&c->stmt,
+	    world_mono_us(gw_session_worker(p->session)->world) + CLEANUP_US);
 	fiber_uncancel(fiber_self());
 }
 

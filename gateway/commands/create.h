@@ -2,8 +2,8 @@
 #ifndef GATEWAY_COMMANDS_CREATE_H
 #define GATEWAY_COMMANDS_CREATE_H
 
+#include "gateway/commands/table/table.h"
 #include "gateway/schema/ddl.h"
-#include "gateway/session/session_int.h"
 
 /* The schema in which an object of that name is created, after checking the
  * privilege; pg_temp is created if it is needed.  Errors have no position. */
@@ -111,6 +111,7 @@ struct err *gw_column_read(struct gw_portal *p, const struct cl_table *t,
 
 /* ---- util_sequence.c ---- */
 
+gw_command gw_util_sequence;
 /* Applies the options of ALTER SEQUENCE. */
 struct err *gw_sequence_alter(struct gw_portal *p, const struct cl_sequence *q,
     const struct sql_options *options);

@@ -196,7 +196,7 @@ gw_new_owner(
 	const struct gw_session *s = p->session;
 	struct gw_target t;
 
-	*role = s->role;
+	*role = gw_session_info(s).role;
 	if (special && (!name || strcmp(name, "session_user") != 0))
 		return NULL;
 	if (special)

@@ -2,28 +2,23 @@
  * leaves a tag, rows, or an inner portal behind. */
 #include "gateway/commands/access/policy.h"
 #include "gateway/commands/access/role_commands.h"
-#include "gateway/commands/access/util_grant.h"
-#include "gateway/commands/cluster/util_backup.h"
+#include "gateway/commands/cluster/cluster.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
-#include "gateway/commands/utility/util_lock.h"
+#include "gateway/commands/utility/utility.h"
 #include "gateway/commands/view/matview.h"
-#include "gateway/lock/objlocks.h"
 #include "gateway/plpgsql/plpgsql.h"
 #include "gateway/routine/as_owner.h"
 #include "gateway/routine/routine.h"
-#include "gateway/session/identity.h"
-#include "gateway/session/login.h"
 #include "gateway/session/txn/txn_deferred.h"
 #include "sql/explain/explain.h"
 
 #include <stdarg.h>
 
+#include "gateway/commands/command.h"
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/routine/trigger.h"
-#include "gateway/commands/util_session.h"
-#include "gateway/session/notify.h"
 
 void
 gw_util_notice(struct gw_portal *p, const char *sqlstate, const char *fmt, ...)
@@ -54,35 +49,6 @@ gw_util_find(struct gw_portal *p, const struct sql_name *n, bool if_exists,
 	return NULL;
 }
 
-static struct err *
-unsupported(struct gw_portal *p)
-{
-	return err_copy(p->arena, p->st->stmt->u.unsupported.error);
-}
-
-/* The part of a statement that is not there: its tag alone would say that all
- * of ALTER ROLE is missing. */
-static const char *
-missing_part(const struct sql_stmt *stmt)
-{
-	switch (stmt->kind) {
-	case SQL_STMT_RENAME:
-		return " ... RENAME";
-	default:
-		return "";
-	}
-}
-
-struct err *
-gw_util_not_yet(struct gw_session *s, struct gw_portal *p)
-{
-	const struct sql_stmt *stmt = p->st->stmt;
-
-	(void)s;
-	return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "%s%s is not supported yet", sql_tag(stmt), missing_part(stmt));
-}
-
 /* No buffers to write: the engine does it by itself. */
 static struct err *
 no_op(struct gw_session *s, struct gw_portal *p)
@@ -92,47 +58,7 @@ no_op(struct gw_session *s, struct gw_portal *p)
 	return NULL;
 }
 
-static struct err *
-use(struct gw_session *s, struct gw_portal *p)
-{
-	struct str name = str_c(p->st->stmt->u.use);
-	const struct cl_object *o =
-	    cl_find_name(p->plan->catalog, CL_DATABASE, 0, name);
-
-	if (!o)
-		return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
-		    "database \"%.*s\" does not exist", STR_FMT(name));
-	TRY(gw_login_use(s, p->arena, name));
-	s->database_name = arena_str(s->arena, name);
-	s->uses++;
-	if (gw_temp_in_use(s->temp))
-		gw_temp_open_schema(s->temp, s->database);
-	return NULL;
-}
-
-static struct err *
-discard(struct gw_session *s, struct gw_portal *p)
-{
-	enum sql_discard what = p->st->stmt->u.discard;
-
-	if (what == SQL_DISCARD_SEQUENCES)
-		gw_session_sequences_discard(s);
-	if (what == SQL_DISCARD_TEMP || what == SQL_DISCARD_ALL)
-		gw_temp_discard(s->temp);
-	if (what != SQL_DISCARD_ALL)
-		return NULL;
-	gw_session_drop_portals(s, p, true);
-	gw_session_deallocate_all(s);
-	gw_objects_unlock_all(s->ops.objects);
-	gw_session_sequences_discard(s);
-	gw_settings_reset_all(s->settings);
-	TRY(gw_identity_reset(s, p->arena));
-	return gw_notify_unlisten(s, p->arena, STR_NONE);
-}
-
-typedef struct err *handler(struct gw_session *s, struct gw_portal *p);
-
-static handler *const handlers[] = {
+static gw_command *const handlers[] = {
     [SQL_STMT_CREATE_TABLE] = gw_util_table,
     [SQL_STMT_CREATE_INDEX] = gw_util_index,
     [SQL_STMT_CREATE_DATABASE] = gw_util_object,
@@ -166,7 +92,7 @@ static handler *const handlers[] = {
     [SQL_STMT_DECLARE] = gw_util_cursor,
     [SQL_STMT_FETCH] = gw_util_cursor,
     [SQL_STMT_CLOSE] = gw_util_cursor,
-    [SQL_STMT_DISCARD] = discard,
+    [SQL_STMT_DISCARD] = gw_util_discard,
     [SQL_STMT_LOCK] = gw_util_lock,
     [SQL_STMT_VACUUM] = gw_util_vacuum,
     [SQL_STMT_LISTEN] = gw_util_notify,
@@ -184,7 +110,7 @@ static handler *const handlers[] = {
     [SQL_STMT_GRANT] = gw_util_grant,
     [SQL_STMT_GRANT_ROLE] = gw_util_grant_role,
     [SQL_STMT_OWNED] = gw_util_owned,
-    [SQL_STMT_USE] = use,
+    [SQL_STMT_USE] = gw_util_use,
     [SQL_STMT_SHOW_LIST] = gw_util_list,
     [SQL_STMT_DESCRIBE] = gw_util_list,
     [SQL_STMT_REPAIR_CLUSTER] = gw_util_repair,
@@ -200,7 +126,7 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 	enum sql_stmt_kind kind = p->st->stmt->kind;
 
 	if (kind == SQL_STMT_UNSUPPORTED)
-		return unsupported(p);
+		return err_copy(p->arena, p->st->stmt->u.unsupported.error);
 	ASSERT(kind < sizeof handlers / sizeof *handlers && handlers[kind]);
 	TRY(gw_restricted_check(p));
 	TRY(gw_deferred_allow(s, p));
@@ -277,40 +203,11 @@ show_columns(
 		*n = 3;
 		return show_all;
 	}
-	spelt = gw_setting_name(s->settings, name);
+	spelt = gw_setting_name(gw_session_settings(s), name);
 	c = NEW(a, struct sql_column_out);
 	*c = (struct sql_column_out){
 	    arena_strdup(a, spelt ? spelt : name), EX_TEXT, -1, 0, 0, 0};
 	*n = 1;
-	return c;
-}
-
-/* The columns of the statement behind EXECUTE or FETCH; none when it is
- * missing, which running it will say. */
-static const struct sql_column_out *
-columns_behind(struct gw_session *s, const struct sql_stmt *stmt,
-    struct arena *a, uint32_t *n)
-{
-	struct gw_statement *st = gw_util_behind(s, stmt);
-	const struct gw_portal *cursor =
-	    stmt->kind == SQL_STMT_FETCH
-		? map_get(s->portals, str_c(stmt->u.fetch.cursor))
-		: NULL;
-	const struct gw_plan *plan;
-	struct sql_column_out *c;
-
-	/* An open cursor goes on as it was planned. */
-	if (!st || (!(cursor && cursor->opened) && gw_statement_plan(s, st, a)))
-		return NULL;
-	plan = cursor && cursor->opened ? cursor->plan : st->plan;
-	if (!plan || !plan->columns)
-		return NULL;
-	*n = plan->n_columns;
-	c = NEW_N(a, struct sql_column_out, *n + 1);
-	for (uint32_t i = 0; i < *n; i++) {
-		c[i] = plan->columns[i];
-		c[i].name = arena_strdup(a, c[i].name);
-	}
 	return c;
 }
 
@@ -335,10 +232,10 @@ gw_utility_columns(struct gw_session *s, const struct sql_stmt *stmt,
 		*n = 1;
 		return &query_plan[sql_explain_type(a, stmt) == EX_JSON];
 	case SQL_STMT_EXECUTE:
-		return columns_behind(s, stmt, a, n);
+		return gw_columns_behind(s, stmt, a, n);
 	case SQL_STMT_FETCH:
 		return stmt->u.fetch.move ? NULL
-					  : columns_behind(s, stmt, a, n);
+					  : gw_columns_behind(s, stmt, a, n);
 	default:
 		return NULL;
 	}

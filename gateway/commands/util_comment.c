@@ -85,9 +85,9 @@ static struct err *
 may_comment_role(struct gw_portal *p, const struct cl_role *role)
 {
 	const struct cl_object *self =
-	    cl_find(p->env.catalog, CL_ROLE, p->session->role);
+	    cl_find(p->env.catalog, CL_ROLE, gw_session_info(p->session).role);
 
-	if (p->session->superuser ||
+	if (gw_session_info(p->session).superuser ||
 	    (!role->superuser && self && self->u.role.createrole))
 		return NULL;
 	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE, "%s",

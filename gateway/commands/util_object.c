@@ -197,7 +197,8 @@ static struct err *
 create_database(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_create_database *cd = &p->st->stmt->u.create_database;
-	struct cl_database db = {.owner = s->role, .name = str_c(cd->name)};
+	struct cl_database db = {
+	    .owner = gw_session_info(s).role, .name = str_c(cd->name)};
 
 	for (uint32_t i = 0; i < cd->options.n; i++) {
 		TRY(check_once(p->arena, &cd->options, &cd->options.items[i]));
@@ -290,8 +291,8 @@ no_schema(struct dropping *x, struct str name)
 {
 	struct arena *a = x->p->arena;
 
-	if (sql_schema_is_system(
-		sql_schema_id(x->p->env.catalog, x->s->database, name)))
+	if (sql_schema_is_system(sql_schema_id(
+		x->p->env.catalog, gw_session_info(x->s).database, name)))
 		return ERR(a, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
 		    "cannot drop schema %.*s because it is required by the "
 		    "database system",
@@ -333,7 +334,8 @@ look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
 		break;
 	case SQL_OBJ_SCHEMA:
 		*kind = CL_SCHEMA;
-		o = cl_find_name(c, CL_SCHEMA, x->s->database, name);
+		o = cl_find_name(
+		    c, CL_SCHEMA, gw_session_info(x->s).database, name);
 		e = no_schema(x, name);
 		break;
 	case SQL_OBJ_DATABASE:
@@ -368,7 +370,7 @@ must_own(struct dropping *x, enum cl_kind kind, uint32_t id)
 	if (t.object && cl_name_kind(kind) == CL_TABLE &&
 	    cl_object_name(t.object, &parent, &name) && !cl_id_is_temp(parent))
 		schema = cl_find(x->p->env.catalog, CL_SCHEMA, parent);
-	if (schema && gw_owns(&x->p->stmt, x->s->database,
+	if (schema && gw_owns(&x->p->stmt, gw_session_info(x->s).database,
 			  gw_object_owner(x->p->env.catalog, schema)))
 		return NULL;
 	return t.object ? gw_target_must_own(x->p, &t) : NULL;
@@ -379,7 +381,7 @@ check_drop(struct dropping *x, enum cl_kind kind, uint32_t id)
 {
 	struct arena *a = x->p->arena;
 
-	if (kind == CL_DATABASE && id == x->s->database)
+	if (kind == CL_DATABASE && id == gw_session_info(x->s).database)
 		return ERR(a, ERRCODE_OBJECT_IN_USE,
 		    "cannot drop the currently open database");
 	if (kind == CL_SCHEMA && cl_id_is_temp(id))

@@ -1,6 +1,7 @@
 /* CREATE SCHEMA, and the statements inside it. */
 #include "gateway/commands/target.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/nested.h"
 #include "gateway/settings/settings_info.h"
 #include "gateway/worker/access.h"
 #include "sql/ast/ast_trigger.h"
@@ -87,31 +88,6 @@ element_texts(struct arena *a, struct str text, uint32_t n)
 }
 
 static struct err *
-run_element(
-    struct gw_portal *p, const struct sql_stmt *element, struct str text)
-{
-	struct gw_session *s = p->session;
-	struct gw_statement *st = gw_statement_new(s);
-	struct sql_stmt *stmt = arena_dup(st->arena, element, sizeof *stmt);
-	struct err *e;
-
-	stmt->text = text;
-	st->stmt = stmt;
-	e = gw_statement_plan(s, st, p->arena);
-	if (!e) {
-		gw_portal_add_inner(p, st);
-		p->inner->end_us = p->stmt.end_us;
-		e = gw_portal_open(s, p->inner);
-	}
-	if (e)
-		e = err_copy(p->arena, e);
-	gw_portal_drop_inner(p);
-	gw_statement_unref(st);
-	s->stmt = &p->stmt;
-	return e;
-}
-
-static struct err *
 run_elements(struct gw_portal *p, const struct sql_create_schema *cs)
 {
 	struct str *texts =
@@ -121,7 +97,8 @@ run_elements(struct gw_portal *p, const struct sql_create_schema *cs)
 	     k++)
 		for (uint32_t i = 0; i < cs->n_elements; i++)
 			if (cs->elements[i]->kind == element_order[k])
-				TRY(run_element(p, cs->elements[i], texts[i]));
+				TRY(gw_portal_run_part(
+				    p, cs->elements[i], texts[i]));
 	return NULL;
 }
 
@@ -148,19 +125,19 @@ create_elements(struct gw_portal *p, const char *schema, uint32_t owner)
 {
 	struct gw_session *s = p->session;
 	const char *path = arena_strdup(
-	    p->arena, gw_settings_derived(s->settings)->search_path);
+	    p->arena, gw_settings_derived(gw_session_settings(s))->search_path);
 	const char *saved =
-	    gw_setting_save(s->settings, p->arena, "search_path");
+	    gw_setting_save(gw_session_settings(s), p->arena, "search_path");
 	struct err *e, *restoring;
 
 	p->spent = true;
-	TRY(gw_setting_set(s->settings, p->arena, "search_path",
+	TRY(gw_setting_set(gw_session_settings(s), p->arena, "search_path",
 	    path_with(p->arena, schema, path), GW_SET_LOCAL));
 	gw_identity_act_as(s, owner);
 	e = run_elements(p, &p->st->stmt->u.create_schema);
 	gw_identity_act_as(s, 0);
-	restoring = gw_setting_set(
-	    s->settings, p->arena, "search_path", saved, GW_SET_LOCAL);
+	restoring = gw_setting_set(gw_session_settings(s), p->arena,
+	    "search_path", saved, GW_SET_LOCAL);
 	return e ? e : restoring;
 }
 
@@ -172,7 +149,7 @@ special_name(struct gw_portal *p, const char *word)
 {
 	return arena_cstr(p->arena, strcmp(word, "session_user") == 0
 					? gw_identity_session_user(p->session)
-					: p->session->user);
+					: gw_session_info(p->session).user);
 }
 
 struct err *
@@ -180,11 +157,11 @@ gw_util_create_schema(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_create_schema *cs = &p->st->stmt->u.create_schema;
 	const struct cl_object *db =
-	    cl_find(p->env.catalog, CL_DATABASE, s->database);
+	    cl_find(p->env.catalog, CL_DATABASE, gw_session_info(s).database);
 	const char *name = cs->name      ? cs->name
 			   : cs->special ? special_name(p, cs->owner)
 					 : cs->owner;
-	struct gw_schema_def def = {.database = s->database,
+	struct gw_schema_def def = {.database = gw_session_info(s).database,
 	    .name = str_c(name),
 	    .if_not_exists = cs->if_not_exists};
 	bool created = false;
@@ -192,7 +169,8 @@ gw_util_create_schema(struct gw_session *s, struct gw_portal *p)
 	struct err *e;
 
 	TRY(gw_new_owner(p, cs->owner, cs->special || !cs->owner, &owner));
-	TRY(gw_may(&p->stmt, p->arena, CL_DATABASE, s->database, CL_CREATE));
+	TRY(gw_may(&p->stmt, p->arena, CL_DATABASE, gw_session_info(s).database,
+	    CL_CREATE));
 	for (uint32_t i = 0; i < cs->n_elements; i++)
 		TRY(check_element(p->arena, cs->elements[i], name));
 	/* Below feature level 3 every schema is its database's owner's. */

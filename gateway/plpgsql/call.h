@@ -2,7 +2,7 @@
 #ifndef GATEWAY_PLPGSQL_CALL_H
 #define GATEWAY_PLPGSQL_CALL_H
 
-#include "gateway/session/session_int.h"
+#include "gateway/session/portal.h"
 
 struct sql_trigger_data;
 

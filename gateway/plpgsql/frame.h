@@ -8,6 +8,7 @@
 #define GATEWAY_PLPGSQL_FRAME_H
 
 #include "gateway/plpgsql/call.h"
+#include "gateway/session/cursor.h"
 #include "gateway/session/nested.h"
 #include "sql/plpgsql/program.h"
 
@@ -273,9 +274,6 @@ struct err *gw_pl_walk_adopt(struct pl_frame *f, struct arena *a,
 /* Whether the loop could notice that its query runs to its end first. */
 bool gw_pl_loop_observes(struct pl_frame *f, const struct pl_stmt *loop,
     const struct gw_plan *query);
-/* *vals is NULL after the last row. */
-struct err *gw_pl_walk_next(
-    struct pl_walk *w, struct arena *a, struct val **vals);
 void gw_pl_walk_end(
     struct pl_frame *f, const struct pl_stmt *s, struct pl_walk *w);
 

@@ -13,11 +13,13 @@
 struct gw_pl_state *
 gw_pl_state(struct gw_session *s)
 {
-	if (!s->plpgsql) {
-		s->plpgsql = NEW(s->arena, struct gw_pl_state);
-		list_init(&s->plpgsql->idle);
+	struct gw_session_caches *c = gw_session_caches(s);
+
+	if (!c->plpgsql) {
+		c->plpgsql = NEW(c->arena, struct gw_pl_state);
+		list_init(&c->plpgsql->idle);
 	}
-	return s->plpgsql;
+	return c->plpgsql;
 }
 
 static void
@@ -52,7 +54,7 @@ bool
 gw_pl_setting_is(
     const struct gw_session *s, const char *name, const char *value)
 {
-	const char *now = gw_setting_get(s->settings, name);
+	const char *now = gw_setting_get(gw_session_settings(s), name);
 
 	return now && str_ieq(str_c(now), str_c(value));
 }
@@ -67,14 +69,15 @@ read_options(const struct gw_session *s, struct pl_function *fn)
 		fn->conflict = SQL_NAME_VARIABLE;
 	if (gw_pl_setting_is(s, conflict, "use_column"))
 		fn->conflict = SQL_NAME_COLUMN;
-	fn->print_strict_params = gw_setting_flag(s->settings, print, false);
+	fn->print_strict_params =
+	    gw_setting_flag(gw_session_settings(s), print, false);
 }
 
 struct err *
 gw_pl_compile(struct gw_session *s, struct arena *a,
     const struct pl_function *fn, struct pl_instance **out)
 {
-	struct arena *own = arena_new(s->arena, "PL/pgSQL");
+	struct arena *own = arena_new(gw_session_caches(s)->arena, "PL/pgSQL");
 	struct pl_instance *in = NEW(own, struct pl_instance);
 	struct err *e;
 
@@ -82,7 +85,7 @@ gw_pl_compile(struct gw_session *s, struct arena *a,
 	in->refs = 1;
 	in->function = sql_pl_function_copy(own, fn);
 	read_options(s, &in->function);
-	e = gw_check_body_quotes(s->settings, own, str_c(fn->body));
+	e = gw_check_body_quotes(gw_session_settings(s), own, str_c(fn->body));
 	if (!e)
 		e = sql_pl_parse(own, &in->function, &in->program);
 	if (e) {
@@ -147,7 +150,8 @@ void
 gw_pl_put_back(struct gw_session *s, struct pl_instance *in)
 {
 	struct gw_pl_state *state = gw_pl_state(s);
-	size_t max = gw_worker_session_memory(s->w) / MEMORY_DIVISOR;
+	size_t max =
+	    gw_worker_session_memory(gw_session_worker(s)) / MEMORY_DIVISOR;
 
 	if (in->resized)
 		shrink(in);

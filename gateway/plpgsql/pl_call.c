@@ -1,6 +1,7 @@
 /* Entering and leaving programs: calls and DO. */
 #include "gateway/plpgsql/frame.h"
 #include "gateway/plpgsql/plpgsql.h"
+#include "gateway/schema/pending.h"
 
 #define NO_RETURN "2F005"
 
@@ -74,19 +75,19 @@ gw_pl_invoke(struct gw_session *s, struct arena *a, struct pl_instance *in,
 	struct pl_frame f;
 	struct err *e;
 
-	if (!s->stmt)
+	if (!gw_session_stmt(s))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "PL/pgSQL is not supported in this statement");
-	if (!gw_pending_possible(s->stmt))
+	if (!gw_pending_possible(gw_session_stmt(s)))
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "PL/pgSQL needs feature level %u",
 		    (unsigned)CL_LEVEL_QUERY);
 	gw_pl_frame_init(&f, s, in, call);
 	f.scratch = arena_new(in->arena, "PL/pgSQL statement");
 	f.result_arena = a;
-	s->plpgsql->innermost = &f;
+	gw_pl_state(s)->innermost = &f;
 	e = run_body(&f);
-	s->plpgsql->innermost = f.outer;
+	gw_pl_state(s)->innermost = f.outer;
 	if (e)
 		e = err_copy(a, e);
 	else if (f.has_result)

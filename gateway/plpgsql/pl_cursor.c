@@ -57,17 +57,9 @@ unused_name(struct gw_session *s, struct arena *a)
 
 	do
 		name = str_c(arena_printf(a, "<unnamed portal %llu>",
-		    (unsigned long long)++s->plpgsql->unnamed_cursors));
-	while (map_get(s->portals, name));
+		    (unsigned long long)++gw_pl_state(s)->unnamed_cursors));
+	while (gw_cursor_find(s, name));
 	return name;
-}
-
-static struct err *
-check_room(const struct gw_session *s, struct arena *a)
-{
-	if (map_count(s->portals) < GW_PORTALS_MAX)
-		return NULL;
-	return ERR(a, ERRCODE_OUT_OF_MEMORY, "too many portals in one session");
 }
 
 static struct err *
@@ -77,16 +69,15 @@ choose_name(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 	struct gw_session *s = f->session;
 
 	TRY(name_in(f, a, var, name));
-	if (name->p && map_get(s->portals, *name))
+	if (name->p && gw_cursor_find(s, *name))
 		return ERR(a, ERRCODE_DUPLICATE_CURSOR,
 		    "cursor \"%s\" already in use", name->p);
 	if (!name->p && var->constant)
 		return ERR(a, "22005", "variable \"%s\" is declared CONSTANT",
 		    var->name);
-	TRY(check_room(s, a));
 	if (!name->p)
 		*name = unused_name(s, a);
-	return NULL;
+	return gw_cursor_may_add(s, a, *name);
 }
 
 static struct err *
@@ -109,29 +100,6 @@ check_query(struct pl_frame *f, struct arena *a, const struct gw_statement *st,
 	return gw_pl_check_writes(f, a, st);
 }
 
-/* Opens c, or reads all of its rows, while the session's statement waits. */
-static struct err *
-beside(struct gw_portal *c, struct arena *a,
-    struct err *(*work)(struct gw_session *s, struct gw_portal *p))
-{
-	struct gw_session *s = c->session;
-	struct gw_stmt *outer = s->stmt;
-	struct err *e;
-
-	c->end_us = outer->end_us;
-	c->outer = s->nesting.portal;
-	c->depth = (uint16_t)(c->outer->depth + 1);
-	s->nesting.portal = c;
-	e = work(s, c);
-	s->nesting.portal = c->outer;
-	c->outer = NULL;
-	c->end_us = 0;
-	c->failed |= e != NULL;
-	s->stmt = outer;
-	gw_stmt_progress(outer);
-	return e ? err_copy(a, e) : NULL;
-}
-
 static struct err *
 open_portal(struct pl_frame *f, struct arena *a, struct gw_statement *st,
     const struct val *params, enum pl_scroll scroll, struct gw_portal **out)
@@ -142,21 +110,16 @@ open_portal(struct pl_frame *f, struct arena *a, struct gw_statement *st,
 	TRY(gw_statement_plan(f->session, st, a));
 	TRY(check_query(f, a, st, scroll));
 	TRY(arena_room(a, sql_row_bytes(params, st->n_given)));
-	c = *out = gw_portal_new(f->session, st);
-	c->is_cursor = true;
-	if (scroll != PL_NO_SCROLL && !c->plan->prepared->locks)
-		c->scroll =
-		    scroll == PL_SCROLL ? GW_SCROLL_ALWAYS : GW_SCROLL_IF_SMALL;
-	c->n_params = st->n_given;
-	c->params = NEW_N(c->arena, struct val, c->n_params + 1);
-	for (uint32_t i = 0; i < c->n_params; i++)
-		c->params[i] = val_copy(c->arena, params[i]);
+	c = *out = gw_cursor_new(f->session, st,
+	    scroll == PL_NO_SCROLL ? GW_SCROLL_NEVER
+	    : scroll == PL_SCROLL  ? GW_SCROLL_ALWAYS
+				   : GW_SCROLL_IF_SMALL);
+	gw_portal_bind(c, params, st->n_given);
 	/* The plan refers to the program's tree. */
 	f->in->refs++;
 	arena_cleanup(c->arena, gw_pl_unref_ev, f->in);
-	TRY(beside(c, a, gw_portal_open));
 	/* Transition tables end with the call. */
-	return f->call->trigger ? beside(c, a, gw_portal_keep) : NULL;
+	return gw_cursor_open(c, a, f->call->trigger != NULL);
 }
 
 static struct err *
@@ -213,7 +176,7 @@ open_query(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 
 static struct err *
 open_named(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
-    struct str *name, struct gw_portal **out)
+    bool for_loop, struct str *name, struct gw_portal **out)
 {
 	struct err *e;
 
@@ -227,10 +190,9 @@ open_named(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 		e = choose_name(f, a, s->cursor, name);
 	if (!e && f->values[s->cursor->index].null)
 		e = gw_pl_store(f, a, s->cursor, val_str(EX_REFCURSOR, *name));
-	if (e)
-		gw_portal_free(*out);
-	else
-		map_put(f->session->portals, *name, *out);
+	if (!e)
+		gw_cursor_add(*out, *name, for_loop);
+	gw_portal_free(*out);
 	return e;
 }
 
@@ -240,7 +202,7 @@ gw_pl_open(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	struct gw_portal *c;
 	struct str name;
 
-	return open_named(f, a, s, &name, &c);
+	return open_named(f, a, s, false, &name, &c);
 }
 
 /* ---- FETCH, MOVE and CLOSE ---- */
@@ -250,7 +212,7 @@ find(struct pl_frame *f, struct arena *a, const struct pl_var *var,
     const char **name)
 {
 	TRY(gw_pl_cursor_name(f, a, var, name));
-	if (map_get(f->session->portals, str_c(*name)))
+	if (gw_cursor_find(f->session, str_c(*name)))
 		return NULL;
 	return ERR(a, ERRCODE_INVALID_CURSOR_NAME,
 	    "cursor \"%s\" does not exist", *name);
@@ -313,11 +275,9 @@ gw_pl_walk_begin(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 	struct gw_portal *c;
 
 	w->unnamed = f->values[s->cursor->index].null;
-	TRY(open_named(f, a, s, &w->name, &c));
+	TRY(open_named(f, a, s, true, &w->name, &c));
 	w->portal = c;
-	c->refs++;
 	w->shape = gw_pl_shape(a, c->plan);
-	c->in_loop = true;
 	return NULL;
 }
 
@@ -325,40 +285,19 @@ struct err *
 gw_pl_walk_adopt(
     struct pl_frame *f, struct arena *a, struct gw_portal *p, struct pl_walk *w)
 {
-	TRY(check_room(f->session, a));
-	w->portal = p;
 	w->name = unused_name(f->session, p->arena);
-	map_put(f->session->portals, w->name, p);
-	p->refs += 2; /* the name's and the loop's */
-	p->in_loop = p->is_cursor = true;
+	TRY(gw_cursor_may_add(f->session, a, w->name));
+	gw_cursor_add(p, w->name, true);
+	w->portal = p;
 	return NULL;
-}
-
-struct err *
-gw_pl_walk_next(struct pl_walk *w, struct arena *a, struct val **vals)
-{
-	struct gw_portal *p = w->portal;
-	struct err *e;
-
-	if (p->cursor) {
-		gw_portal_load_settings(p);
-		sql_ask(p->cursor, 1);
-	}
-	e = gw_portal_next(p, a, vals);
-	return e ? err_copy(a, e) : NULL;
 }
 
 void
 gw_pl_walk_end(struct pl_frame *f, const struct pl_stmt *s, struct pl_walk *w)
 {
-	struct map *portals = f->session->portals;
-
 	if (!w->portal)
 		return;
-	if (map_get(portals, w->name) == w->portal) {
-		map_del(portals, w->name);
-		gw_portal_free(w->portal);
-	}
+	gw_cursor_remove(w->portal, w->name);
 	gw_portal_free(w->portal);
 	if (w->unnamed)
 		f->values[s->cursor->index].null = true;

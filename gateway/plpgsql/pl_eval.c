@@ -8,16 +8,17 @@ gw_pl_invalidate(struct pl_frame *f)
 	const struct gw_session *s = f->session;
 	struct pl_instance *in = f->in;
 	/* Each of these only grows. */
-	uint64_t names = gw_catalog_version(s->w->catalog) +
-			 s->columns.version + gw_session_names_version(s);
+	uint64_t names = gw_catalog_version(gw_session_worker(s)->catalog) +
+			 gw_session_names_version(s);
 
 	f->has_settings = false;
-	if (in->epoch && in->names == names && in->role == s->role &&
-	    in->statement_role == s->stmt->as_role)
+	if (in->epoch && in->names == names &&
+	    in->role == gw_session_info(s).role &&
+	    in->statement_role == gw_session_stmt(s)->as_role)
 		return;
 	in->names = names;
-	in->role = s->role;
-	in->statement_role = s->stmt->as_role;
+	in->role = gw_session_info(s).role;
+	in->statement_role = gw_session_stmt(s)->as_role;
 	in->epoch++;
 }
 
@@ -105,11 +106,12 @@ static bool
 may_evaluate(struct pl_frame *f, struct arena *a, const struct pl_cached *c)
 {
 	const struct gw_session *s = f->session;
-	uint32_t role = s->superuser ? 0 : s->role;
+	uint32_t role =
+	    gw_session_info(s).superuser ? 0 : gw_session_info(s).role;
 	const struct sql_need *needs = c->plan->prepared->needs;
 
 	if (!c->simple.expr ||
-	    (c->simple.mutable && s->stmt->as_role != role) ||
+	    (c->simple.mutable && gw_session_stmt(s)->as_role != role) ||
 	    (c->simple.needs_snapshot && !f->function->read_only))
 		return false;
 	return !needs ||

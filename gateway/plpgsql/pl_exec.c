@@ -39,8 +39,9 @@ static const struct pl_branch *
 find_handler(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
     const struct err *e)
 {
-	if (e->severity != ERR_ERROR || f->session->broken ||
-	    gw_stmt_breathe(f->session->stmt, a))
+	if (e->severity != ERR_ERROR ||
+	    gw_session_info(f->session).disconnected ||
+	    gw_stmt_breathe(gw_session_stmt(f->session), a))
 		return NULL;
 	for (const struct pl_branch *h = s->branches; h; h = h->next)
 		for (uint32_t i = 0; i < h->n_conditions; i++)
@@ -224,11 +225,11 @@ gw_pl_tick(struct pl_frame *f)
 {
 	struct gw_session *s = f->session;
 
-	if (++s->plpgsql->ticks % TICKS &&
+	if (++gw_pl_state(s)->ticks % TICKS &&
 	    arena_bytes(f->scratch) <= SCRATCH_MAX)
 		return NULL;
 	arena_reset(f->scratch);
-	TRY(gw_stmt_breathe(s->stmt, f->scratch));
+	TRY(gw_stmt_breathe(gw_session_stmt(s), f->scratch));
 	return arena_check(f->scratch);
 }
 

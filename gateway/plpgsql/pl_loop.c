@@ -47,7 +47,7 @@ open_range(struct pl_frame *f, struct arena *a, struct loop *l)
 static uint64_t
 batch_size(const struct pl_frame *f, uint64_t usual)
 {
-	const struct gw_activation *routine = f->session->nesting.routine;
+	const struct gw_activation *routine = gw_nested_routine(f->session);
 
 	return routine && routine->may_commit ? 1 : usual;
 }
@@ -192,7 +192,7 @@ advance(struct pl_frame *f, struct arena *a, struct loop *l, bool *more)
 		f->values[s->var->index] = v;
 		return NULL;
 	case PL_FOR_CURSOR:
-		TRY(gw_pl_walk_next(&l->walk, a, &vals));
+		TRY(gw_cursor_next(l->walk.portal, a, &vals));
 		*more = vals != NULL;
 		if (!vals)
 			return NULL;

@@ -14,7 +14,7 @@ gw_pl_rows(const struct gw_session *s, struct arena *a)
 {
 	struct pl_rows r = {.arena = arena_new(a, "PL/pgSQL rows")};
 
-	arena_spill(r.arena, &s->w->conf->spill);
+	arena_spill(r.arena, &gw_session_worker(s)->conf->spill);
 	return r;
 }
 
@@ -155,7 +155,7 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 
 	TRY(check_kind(a, st->stmt));
 	TRY(gw_pl_enter(f, a));
-	TRY(gw_stmt_breathe(s->stmt, a));
+	TRY(gw_stmt_breathe(gw_session_stmt(s), a));
 	TRY(gw_statement_plan(s, st, a));
 	TRY(gw_pl_check_writes(f, a, st));
 	pr = st->plan->prepared;
@@ -169,9 +169,7 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 		limit = rows->batch;
 		p->pauses = true;
 		/* The loop may assign the variables. */
-		p->params = NEW_N(p->arena, struct val, p->n_params + 1);
-		for (uint32_t i = 0; i < p->n_params; i++)
-			p->params[i] = val_copy(p->arena, params[i]);
+		gw_portal_bind(p, params, st->n_given);
 	}
 	/* A statement that writes runs to its end, however few rows matter. */
 	e = gw_portal_run_nested(

@@ -154,7 +154,7 @@ gw_pl_assert(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	bool holds;
 
 	if (!gw_setting_flag(
-		f->session->settings, "plpgsql.check_asserts", true))
+		gw_session_settings(f->session), "plpgsql.check_asserts", true))
 		return NULL;
 	TRY(gw_pl_test(f, a, s->sql, &holds));
 	if (holds)
@@ -168,7 +168,7 @@ gw_pl_assert(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 static bool
 lists(const struct gw_session *s, const char *setting, const char *check)
 {
-	const char *list = gw_setting_get(s->settings, setting);
+	const char *list = gw_setting_get(gw_session_settings(s), setting);
 
 	while (list && *list) {
 		struct str word = str_of(list, strcspn(list, ", "));

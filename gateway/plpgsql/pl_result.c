@@ -151,7 +151,7 @@ gw_pl_return_query(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 		struct val v = row->vals[0];
 
 		arena_reset(scratch);
-		TRY(gw_stmt_breathe(f->session->stmt, scratch));
+		TRY(gw_stmt_breathe(gw_session_stmt(f->session), scratch));
 		if (ex_type_is_record(type.type))
 			TRY(ex_record_make(scratch, type.type, &shape,
 			    row->vals, shape.n, &v));

@@ -39,7 +39,7 @@ gw_pl_load_settings(struct pl_frame *f)
 		f->ex.schema = f->in->schema;
 	if (caller)
 		f->ex.statement_us = caller->statement_us;
-	if (caller && f->session->txn == GW_TXN_IDLE)
+	if (caller && !gw_txn_info(f->session).in_block)
 		f->ex.now_us = caller->now_us;
 }
 

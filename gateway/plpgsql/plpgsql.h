@@ -2,7 +2,7 @@
 #ifndef GATEWAY_PLPGSQL_PLPGSQL_H
 #define GATEWAY_PLPGSQL_PLPGSQL_H
 
-#include "gateway/session/session_int.h"
+#include "gateway/session/portal.h"
 
 struct err *gw_pl_do(struct gw_session *s, struct gw_portal *p);
 

@@ -13,9 +13,9 @@ follow_role(struct gw_session *s, const struct sql_env *shared)
 	struct ex_env *ex = (struct ex_env *)(uintptr_t)env->ex;
 	uint32_t *path = (uint32_t *)(uintptr_t)env->path;
 
-	env->role = s->superuser ? 0 : s->role;
+	env->role = gw_session_info(s).superuser ? 0 : gw_session_info(s).role;
 	env->n_path = gw_identity_search_path(s, env->catalog, path);
-	ex->user = s->user;
+	ex->user = gw_session_info(s).user;
 	ex->schema =
 	    env->n_path ? sql_schema_name(env->catalog, path[0]) : STR_NONE;
 }
@@ -24,8 +24,7 @@ static struct err *
 run_as(const struct sql_env *env, uint32_t owner, enum gw_context context,
     gw_owner_action *action, void *arg)
 {
-	struct gw_session *s =
-	    TAKE(struct gw_session, env->ex->arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(env->ex->arg);
 	uint32_t definer = gw_identity_set_definer(s, owner);
 	unsigned outer = gw_identity_context(s);
 	struct err *e;
@@ -52,10 +51,11 @@ gw_run_restricted(
     struct gw_portal *p, uint32_t owner, gw_owner_action *action, void *arg)
 {
 	struct gw_session *s = p->session;
-	const struct gw_setting_was *settings = gw_settings_mark(s->settings);
+	const struct gw_setting_was *settings =
+	    gw_settings_mark(gw_session_settings(s));
 	struct err *e = run_as(&p->env, owner, GW_RESTRICTED, action, arg);
 
-	gw_settings_back(s->settings, settings);
+	gw_settings_back(gw_session_settings(s), settings);
 	follow_role(s, &p->env);
 	/* This also opens the queue again for the caller's statements. */
 	p->env.deferred = gw_deferred_of(s);

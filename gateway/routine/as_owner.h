@@ -7,7 +7,7 @@
 #ifndef GATEWAY_ROUTINE_AS_OWNER_H
 #define GATEWAY_ROUTINE_AS_OWNER_H
 
-#include "gateway/session/session_int.h"
+#include "gateway/session/portal.h"
 
 typedef struct err *gw_owner_action(void *arg);
 

@@ -9,8 +9,7 @@ invocation_of(const struct ex_ctx *ctx, const struct val *args)
 {
 	const struct sql_callable *f = sql_callable_of(ctx->call);
 
-	return (struct gw_invocation){
-	    .session = TAKE(struct gw_session, ctx->env->arg, GW_SESSION_MAGIC),
+	return (struct gw_invocation){.session = gw_session_of(ctx->env->arg),
 	    .routine = f->routine,
 	    .env = ctx->env,
 	    .callable = f,
@@ -39,7 +38,8 @@ open_ev(
 	in.results = NEW(ctx->arena, struct gw_results);
 	*state = arena_dup(ctx->arena, &in, sizeof in);
 	in.results->arena = arena_new(ctx->arena, "function results");
-	arena_spill(in.results->arena, &in.session->w->conf->spill);
+	arena_spill(
+	    in.results->arena, &gw_session_worker(in.session)->conf->spill);
 	e = gw_invoke(&in, ctx->arena, &unused);
 	if (e)
 		gw_sql_body_close(in.results);
@@ -86,9 +86,9 @@ struct err *
 gw_routine_trigger(void *arg, struct arena *a,
     const struct sql_trigger_data *data, struct val *out)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
-	const struct cl_object *o =
-	    cl_find(s->stmt->catalog, CL_ROUTINE, data->trigger->routine);
+	struct gw_session *s = gw_session_of(arg);
+	const struct cl_object *o = cl_find(
+	    gw_session_stmt(s)->catalog, CL_ROUTINE, data->trigger->routine);
 	struct gw_invocation in = {.session = s, .trigger = data};
 
 	if (!o)

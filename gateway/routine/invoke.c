@@ -76,8 +76,8 @@ run_body(struct gw_invocation *in, struct arena *a, struct val *out)
 		call.columns = f->shape;
 		call.collation = f->collation;
 	}
-	if (in->session->nesting.portal)
-		call.env = &in->session->nesting.portal->ex;
+	if (gw_nested_portal(in->session))
+		call.env = &gw_nested_portal(in->session)->ex;
 	return gw_pl_call(in->session, a, &call, out);
 }
 
@@ -102,7 +102,8 @@ apply_settings(struct gw_session *s, struct arena *a, struct str list,
 		    .local = true};
 
 		*was = (struct saved_setting){set.name,
-		    gw_setting_save(s->settings, a, set.name), *saved};
+		    gw_setting_save(gw_session_settings(s), a, set.name),
+		    *saved};
 		TRY(gw_session_setting(s, a, &set));
 		*saved = was;
 	}
@@ -117,16 +118,17 @@ restore_settings(
 {
 	struct err *first = NULL;
 
-	gw_settings_trust(s->settings, true);
+	gw_settings_trust(gw_session_settings(s), true);
 	for (; was; was = was->older) {
-		struct err *e = gw_settings_span_has_set(s->settings, was->name)
-				    ? NULL
-				    : gw_setting_set(s->settings, a, was->name,
-					  was->value, GW_SET_LOCAL);
+		struct err *e =
+		    gw_settings_span_has_set(gw_session_settings(s), was->name)
+			? NULL
+			: gw_setting_set(gw_session_settings(s), a, was->name,
+			      was->value, GW_SET_LOCAL);
 
 		first = first ? first : e;
 	}
-	gw_settings_trust(s->settings, false);
+	gw_settings_trust(gw_session_settings(s), false);
 	return first;
 }
 
@@ -142,7 +144,7 @@ run_with_settings(struct gw_invocation *in, struct arena *a, struct val *out)
 		e = run_body(in, a, out);
 	restoring = restore_settings(s, a, saved);
 	/* No statement is there to end the transaction of the settings. */
-	if (saved && !s->nesting.portal && !s->nesting.routine->outer)
+	if (saved && !gw_nested_portal(s) && !gw_nested_routine(s)->outer)
 		gw_session_settings_end(s, !e);
 	return e ? e : restoring;
 }
@@ -165,7 +167,7 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 	struct err *e;
 
 	TRY(gw_activation_begin(s, a, &act));
-	gw_settings_span_begin(s->settings, &span);
+	gw_settings_span_begin(gw_session_settings(s), &span);
 	if (definer)
 		before = gw_identity_set_definer(s, r->owner);
 	e = r->settings.len ? run_with_settings(in, a, out)
@@ -173,7 +175,7 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 	if (definer)
 		(void)gw_identity_set_definer(s, before);
 	gw_activation_end(s, &act);
-	if (gw_settings_span_end(s->settings))
+	if (gw_settings_span_end(gw_session_settings(s)))
 		gw_session_settings_changed(s);
 	return e;
 }
@@ -188,12 +190,9 @@ run_between_statements(
 	struct gw_stmt stmt = {0};
 	struct err *e;
 
-	gw_stmt_begin(&stmt, s->w, &s->ops, catalog,
-	    gw_settings_derived(s->settings)->statement_timeout_us);
-	s->stmt = &stmt;
+	gw_nested_idle_begin(s, &stmt, catalog);
 	e = run_activation(in, a, out);
-	s->stmt = NULL;
-	fiber_uncancel(s->fiber);
+	gw_nested_idle_end(s);
 	cl_catalog_unref(catalog);
 	return e;
 }
@@ -201,6 +200,7 @@ run_between_statements(
 struct err *
 gw_invoke(struct gw_invocation *in, struct arena *a, struct val *out)
 {
-	return in->session->stmt ? run_activation(in, a, out)
-				 : run_between_statements(in, a, out);
+	return gw_session_stmt(in->session)
+		   ? run_activation(in, a, out)
+		   : run_between_statements(in, a, out);
 }

@@ -3,7 +3,7 @@
 #ifndef GATEWAY_ROUTINE_ROUTINE_H
 #define GATEWAY_ROUTINE_ROUTINE_H
 
-#include "gateway/session/session_int.h"
+#include "gateway/session/portal.h"
 
 /* ex_env.routines and sql_env.run_trigger. */
 extern const struct ex_routines gw_routines;

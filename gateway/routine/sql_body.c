@@ -51,15 +51,17 @@ static struct err *
 body_new(struct gw_session *s, struct arena *a, const struct cl_routine *r,
     struct body **out)
 {
-	struct arena *own = arena_new(s->arena, "SQL function");
+	struct arena *own =
+	    arena_new(gw_session_caches(s)->arena, "SQL function");
 	struct body *b = NEW(own, struct body);
 	struct cl_routine copy = *r;
 	struct err *e;
 
 	/* The trees point into the text. */
 	b->text = copy.body.text = arena_str(own, r->body.text);
-	e = r->standard_body ? NULL
-			     : gw_check_body_quotes(s->settings, own, b->text);
+	e = r->standard_body
+		? NULL
+		: gw_check_body_quotes(gw_session_settings(s), own, b->text);
 	if (!e)
 		e = sql_body_parse(own, &copy, &b->trees, &b->n);
 	if (e) {
@@ -105,8 +107,9 @@ key_of(struct arena *a, const struct sql_callable *f)
 static void
 forget_bodies(struct gw_session *s)
 {
-	struct gw_bodies *cache = s->nesting.bodies;
-	struct arena *a = arena_new(s->arena, "SQL functions");
+	struct gw_bodies *cache = gw_session_caches(s)->bodies;
+	struct arena *a =
+	    arena_new(gw_session_caches(s)->arena, "SQL functions");
 	struct str key;
 	void *value;
 	size_t at = 0;
@@ -115,8 +118,8 @@ forget_bodies(struct gw_session *s)
 		body_unref(value);
 	if (cache)
 		arena_free(cache->arena);
-	s->nesting.bodies = NEW(a, struct gw_bodies);
-	*s->nesting.bodies = (struct gw_bodies){a, map_new(a)};
+	gw_session_caches(s)->bodies = NEW(a, struct gw_bodies);
+	*gw_session_caches(s)->bodies = (struct gw_bodies){a, map_new(a)};
 }
 
 /* *out has a reference for the caller. */
@@ -124,7 +127,7 @@ static struct err *
 body_of(struct gw_session *s, struct arena *a, const struct sql_callable *f,
     struct body **out)
 {
-	const struct gw_bodies *cache = s->nesting.bodies;
+	const struct gw_bodies *cache = gw_session_caches(s)->bodies;
 	struct str key = key_of(a, f);
 	struct body *old = cache ? map_get(cache->by_key, key) : NULL;
 
@@ -134,7 +137,7 @@ body_of(struct gw_session *s, struct arena *a, const struct sql_callable *f,
 		TRY(body_new(s, a, f->routine, out));
 		if (!cache || (!old && map_count(cache->by_key) >= BODIES_MAX))
 			forget_bodies(s);
-		map_put(s->nesting.bodies->by_key, key, *out);
+		map_put(gw_session_caches(s)->bodies->by_key, key, *out);
 		body_unref(old);
 	}
 	(*out)->refs++;
@@ -196,35 +199,17 @@ body_of_portal(const struct gw_portal *p)
 	return (struct body *)(uintptr_t)p->st->prepare_arg;
 }
 
-static void
-suspend(struct gw_results *r, struct gw_portal *p)
-{
-	struct gw_nesting *n = &p->session->nesting;
-
-	/* ROLLBACK TO asks when a portal's view of the write buffer began. */
-	if (n->routine->reads_as)
-		p->number = n->routine->reads_as->number;
-	body_of_portal(p)->refs++;
-	p->refs++;
-	p->next_suspended = n->suspended;
-	r->rest = n->suspended = p;
-}
-
 void
 gw_sql_body_close(struct gw_results *r)
 {
-	struct gw_portal *p = r->rest, **at;
+	struct gw_portal *p = r->rest;
 	struct body *b;
 
 	if (!p)
 		return;
-	at = &p->session->nesting.suspended;
-	while (*at != p)
-		at = &(*at)->next_suspended;
-	*at = p->next_suspended;
 	r->rest = NULL;
 	b = body_of_portal(p);
-	gw_portal_free(p);
+	gw_portal_release(p);
 	body_unref(b);
 }
 
@@ -238,7 +223,7 @@ run_statement(struct running *r, struct gw_statement *st)
 	struct err *e;
 	bool one_row;
 
-	TRY(gw_stmt_breathe(s->stmt, r->arena));
+	TRY(gw_stmt_breathe(gw_session_stmt(s), r->arena));
 	TRY(gw_statement_plan(s, st, r->arena));
 	pr = st->plan->prepared;
 	TRY(check_statement(r->arena, r->in->routine, pr));
@@ -257,8 +242,11 @@ run_statement(struct running *r, struct gw_statement *st)
 	e = gw_portal_run_nested(s, p, one_row, &sink);
 	if (e)
 		e = err_copy(r->arena, e);
-	else if (p->pauses && !p->done)
-		suspend(r->in->results, p);
+	if (!e && p->pauses && !p->done) {
+		body_of_portal(p)->refs++;
+		r->in->results->rest = p;
+		gw_portal_suspend(p);
+	}
 	gw_portal_free(p);
 	return e;
 }
@@ -284,7 +272,7 @@ in_function(struct err *e, const struct cl_routine *r, size_t statement)
 static struct err *
 check_empty(const struct gw_invocation *in, struct arena *a)
 {
-	struct gw_portal *p = in->session->nesting.portal;
+	struct gw_portal *p = gw_nested_portal(in->session);
 	struct sql_prepared *none;
 
 	return sql_body_prepare(a, &p->env, in->callable, NULL, 0, 0, &none);

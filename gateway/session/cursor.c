@@ -2,6 +2,86 @@
  * the protocol, as in PostgreSQL. */
 #include "gateway/session/session_int.h"
 
+struct gw_portal *
+gw_cursor_find(const struct gw_session *s, struct str name)
+{
+	return map_get(s->portals, name);
+}
+
+struct err *
+gw_cursor_may_add(const struct gw_session *s, struct arena *a, struct str name)
+{
+	if (gw_cursor_find(s, name))
+		return ERR(a, ERRCODE_DUPLICATE_CURSOR,
+		    "cursor \"%.*s\" already exists", STR_FMT(name));
+	if (map_count(s->portals) < GW_PORTALS_MAX)
+		return NULL;
+	return ERR(a, ERRCODE_OUT_OF_MEMORY, "too many portals in one session");
+}
+
+struct gw_portal *
+gw_cursor_new(
+    struct gw_session *s, struct gw_statement *st, enum gw_scroll scroll)
+{
+	struct gw_portal *c = gw_portal_new(s, st);
+
+	c->is_cursor = true;
+	c->scroll = c->plan->prepared->locks ? GW_SCROLL_NEVER : scroll;
+	return c;
+}
+
+struct err *
+gw_cursor_open(struct gw_portal *c, struct arena *a, bool keep)
+{
+	struct gw_session *s = c->session;
+	struct gw_stmt *outer = s->stmt;
+	struct err *e;
+
+	c->end_us = outer->end_us;
+	c->outer = s->nesting.portal;
+	c->depth = (uint16_t)(c->outer->depth + 1);
+	s->nesting.portal = c;
+	e = gw_portal_open(s, c);
+	if (!e && keep)
+		e = gw_portal_keep(s, c);
+	s->nesting.portal = c->outer;
+	c->outer = NULL;
+	c->end_us = 0;
+	c->failed |= e != NULL;
+	s->stmt = outer;
+	gw_stmt_progress(outer);
+	return e ? err_copy(a, e) : NULL;
+}
+
+void
+gw_cursor_add(struct gw_portal *c, struct str name, bool for_loop)
+{
+	map_put(c->session->portals, name, c);
+	c->refs += for_loop ? 2 : 1;
+	c->is_cursor = true;
+	c->in_loop = for_loop;
+}
+
+void
+gw_cursor_remove(struct gw_portal *c, struct str name)
+{
+	if (gw_cursor_find(c->session, name) == c)
+		gw_portal_free(map_del(c->session->portals, name));
+}
+
+struct err *
+gw_cursor_next(struct gw_portal *p, struct arena *a, struct val **vals)
+{
+	struct err *e;
+
+	if (p->cursor) {
+		gw_portal_load_settings(p);
+		sql_ask(p->cursor, 1);
+	}
+	e = gw_portal_next(p, a, vals);
+	return e ? err_copy(a, e) : NULL;
+}
+
 /* DECLARE's query is a tree of its own kind: it becomes a SELECT. */
 static const struct sql_stmt *
 cursor_query(struct gw_statement *st)
@@ -48,23 +128,7 @@ check_declare(
 	if (s->txn == GW_TXN_IDLE && !d->hold)
 		return ERR(p->arena, ERRCODE_NO_ACTIVE_SQL_TRANSACTION,
 		    "DECLARE CURSOR can only be used in transaction blocks");
-	if (map_get(s->portals, str_c(d->name)))
-		return ERR(p->arena, ERRCODE_DUPLICATE_CURSOR,
-		    "cursor \"%s\" already exists", d->name);
-	if (map_count(s->portals) >= GW_PORTALS_MAX)
-		return ERR(p->arena, ERRCODE_OUT_OF_MEMORY,
-		    "too many portals in one session");
-	return NULL;
-}
-
-/* What the client has bound to DECLARE is for the query. */
-static void
-bind_cursor(const struct gw_portal *p, struct gw_portal *c)
-{
-	c->n_params = p->n_params;
-	c->params = NEW_N(c->arena, struct val, p->n_params + 1);
-	for (uint32_t i = 0; i < p->n_params; i++)
-		c->params[i] = val_copy(c->arena, p->params[i]);
+	return gw_cursor_may_add(s, p->arena, str_c(d->name));
 }
 
 static struct err *
@@ -90,14 +154,13 @@ declare(struct gw_session *s, struct gw_portal *p)
 		    "DECLARE CURSOR must not contain data-modifying statements "
 		    "in WITH");
 	if (!e) {
-		c = gw_portal_new(s, st);
+		c = gw_cursor_new(s, st,
+		    d->no_scroll ? GW_SCROLL_NEVER
+		    : d->scroll  ? GW_SCROLL_ALWAYS
+				 : GW_SCROLL_IF_SMALL);
 		c->hold = d->hold;
-		c->is_cursor = true;
 		c->binary = d->binary;
-		if (!d->no_scroll && !c->plan->prepared->locks)
-			c->scroll =
-			    d->scroll ? GW_SCROLL_ALWAYS : GW_SCROLL_IF_SMALL;
-		bind_cursor(p, c);
+		gw_portal_bind(c, p->params, p->n_params);
 		e = gw_portal_open(s, c);
 	}
 	/* Its transaction ends with this very statement. */
@@ -278,8 +341,7 @@ close_cursor(struct gw_session *s, struct gw_portal *p)
 	c = map_get(s->portals, str_c(name));
 	if (!c || c == p)
 		return no_cursor(p, name);
-	map_del(s->portals, str_c(name));
-	gw_portal_free(c);
+	gw_cursor_remove(c, str_c(name));
 	return NULL;
 }
 

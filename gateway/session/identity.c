@@ -269,7 +269,7 @@ static struct err *
 resolve(void *arg, struct arena *a, enum gw_role_setting which,
     const char *name, uint32_t *role)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	struct err *e;
 
 	(void)recompute(s);
@@ -283,7 +283,7 @@ resolve(void *arg, struct arena *a, enum gw_role_setting which,
 static void
 changed(void *arg)
 {
-	(void)recompute(TAKE(struct gw_session, arg, GW_SESSION_MAGIC));
+	(void)recompute(gw_session_of(arg));
 }
 
 void

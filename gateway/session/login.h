@@ -58,4 +58,8 @@ struct err *gw_login_may_visit(
 struct err *gw_login_use(
     struct gw_session *s, struct arena *a, struct str database);
 
+/* Applies the gateway's configuration and the defaults that are stored for the
+ * session's database and role. The startup packet's values come after these. */
+void gw_settings_login(struct gw_session *s);
+
 #endif

@@ -189,8 +189,7 @@ gw_login_enter(struct gw_session *s, struct arena *a, struct str database)
 struct err *
 gw_login_may_visit(void *session, struct arena *a, const struct cl_database *db)
 {
-	struct gw_session *s =
-	    TAKE(struct gw_session, session, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(session);
 
 	TRY(gw_login_recheck(s, a, db->name));
 	return check_open(a, db);

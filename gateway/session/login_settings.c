@@ -1,5 +1,5 @@
 /* The parameters that a session starts with. */
-#include "gateway/settings/settings_login.h"
+#include "gateway/session/login.h"
 
 #include "base/conf.h"
 #include "base/tls.h"

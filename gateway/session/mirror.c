@@ -5,7 +5,7 @@
 struct err *
 gw_session_mirrored(void *arg, struct arena *a, int64_t *upto_us)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	const struct cl_mirrored_get get = {.unused = 0};
 	struct gw_question q = {.kind = CL_MSG_MIRRORED_GET,
 	    .expect = CL_MSG_MIRRORED,

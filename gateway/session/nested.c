@@ -5,6 +5,7 @@
  * place, takes over the statement's writes and locks, and commits when the
  * statement ends. */
 #include "gateway/kv/snapshot.h"
+#include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_deferred.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "sql/access/need.h"
@@ -84,6 +85,95 @@ gw_nested_reads_as(const struct gw_session *s, const struct gw_portal *p)
 	return s->nesting.routine && !p->st->for_cursor
 		   ? s->nesting.routine->reads_as
 		   : NULL;
+}
+
+const struct gw_activation *
+gw_nested_routine(const struct gw_session *s)
+{
+	return s->nesting.routine;
+}
+
+struct gw_portal *
+gw_nested_portal(const struct gw_session *s)
+{
+	return s->nesting.portal;
+}
+
+void
+gw_nested_idle_begin(
+    struct gw_session *s, struct gw_stmt *stmt, const struct cl_catalog *c)
+{
+	ASSERT(!s->stmt);
+	gw_stmt_begin(stmt, s->w, &s->ops, c,
+	    gw_settings_derived(s->settings)->statement_timeout_us);
+	s->stmt = stmt;
+}
+
+void
+gw_nested_idle_end(struct gw_session *s)
+{
+	s->stmt = NULL;
+	fiber_uncancel(s->fiber);
+}
+
+/* ---- nested portals ---- */
+
+void
+gw_portal_bind(struct gw_portal *p, const struct val *params, uint32_t n)
+{
+	p->n_params = n;
+	p->params = NEW_N(p->arena, struct val, n + 1);
+	for (uint32_t i = 0; i < n; i++)
+		p->params[i] = val_copy(p->arena, params[i]);
+}
+
+struct err *
+gw_portal_run_part(
+    struct gw_portal *p, const struct sql_stmt *part, struct str text)
+{
+	struct gw_session *s = p->session;
+	struct gw_statement *st = gw_statement_new(s);
+	struct sql_stmt *stmt = arena_dup(st->arena, part, sizeof *stmt);
+	struct err *e;
+
+	stmt->text = text;
+	st->stmt = stmt;
+	e = gw_statement_plan(s, st, p->arena);
+	if (!e) {
+		gw_portal_add_inner(p, st);
+		p->inner->end_us = p->stmt.end_us;
+		e = gw_portal_open(s, p->inner);
+	}
+	if (e)
+		e = err_copy(p->arena, e);
+	gw_portal_drop_inner(p);
+	gw_statement_unref(st);
+	s->stmt = &p->stmt;
+	return e;
+}
+
+void
+gw_portal_suspend(struct gw_portal *p)
+{
+	struct gw_nesting *n = &p->session->nesting;
+
+	/* ROLLBACK TO asks when a portal's view of the write buffer began. */
+	if (n->routine->reads_as)
+		p->number = n->routine->reads_as->number;
+	p->refs++;
+	p->next_suspended = n->suspended;
+	n->suspended = p;
+}
+
+void
+gw_portal_release(struct gw_portal *p)
+{
+	struct gw_portal **at = &p->session->nesting.suspended;
+
+	while (*at != p)
+		at = &(*at)->next_suspended;
+	*at = p->next_suspended;
+	gw_portal_free(p);
 }
 
 /* ---- what the outer statements use ---- */

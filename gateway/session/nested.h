@@ -3,7 +3,7 @@
 #ifndef GATEWAY_SESSION_NESTED_H
 #define GATEWAY_SESSION_NESTED_H
 
-#include "gateway/session/session_int.h"
+#include "gateway/session/portal.h"
 
 /* One run of a routine or DO block; it lies on the stack of its caller. */
 struct gw_activation {
@@ -33,6 +33,58 @@ struct err *gw_nested_enter(struct gw_session *s, struct arena *a);
 struct err *gw_nested_end_transaction(
     struct gw_session *s, struct arena *a, bool commit, bool chain);
 
+/* The innermost running routine and portal; each may be NULL. */
+const struct gw_activation *gw_nested_routine(const struct gw_session *s);
+struct gw_portal *gw_nested_portal(const struct gw_session *s);
+/* Between two statements, makes `stmt` the running one until the second call.
+ */
+void gw_nested_idle_begin(
+    struct gw_session *s, struct gw_stmt *stmt, const struct cl_catalog *c);
+void gw_nested_idle_end(struct gw_session *s);
+/* What a statement that runs outside of blocks only is called; or NULL. */
+const char *gw_txn_runs_alone(const struct sql_stmt *stmt);
+/* ex_env.setting; arg is the session. */
+struct err *gw_session_setting(
+    void *arg, struct arena *a, struct ex_setting *call);
+/* Gives the running statement the parameters that its call has changed. */
+void gw_session_settings_changed(struct gw_session *s);
+/* Ends what set_config() began in a statement outside a block. */
+void gw_session_settings_end(struct gw_session *s, bool succeeded);
+
+/* sql_parse; a long text is parsed while other sessions run. */
+struct err *gw_session_parse(struct gw_session *s, struct arena *a,
+    struct str text, struct sql_stmt **stmts, size_t *n);
+/* A statement with one reference, its text parsed into its own arena. */
+struct gw_statement *gw_statement_new(struct gw_session *s);
+void gw_statement_unref(struct gw_statement *st);
+/* st->plan bound against the newest catalog, anew when that has changed. Does
+ * nothing for an empty query. */
+struct err *gw_statement_plan(
+    struct gw_session *s, struct gw_statement *st, struct arena *a);
+struct gw_plan *gw_plan_ref(struct gw_plan *p);
+void gw_plan_unref(struct gw_plan *p);
+struct gw_portal *gw_portal_new(struct gw_session *s, struct gw_statement *st);
+/* Gives up one reference; with the last one it goes. NULL is fine. */
+void gw_portal_free(struct gw_portal *p);
+/* The same for the inner one, if there is one. */
+void gw_portal_drop_inner(struct gw_portal *p);
+/* Gives p an inner portal of its own, not yet open. When that fails so that st
+ * would be run again, p is. */
+void gw_portal_add_inner(struct gw_portal *p, struct gw_statement *st);
+/* Binds and starts it, without rows yet; and its next row, *vals NULL at the
+ * end. */
+struct err *gw_portal_open(struct gw_session *s, struct gw_portal *p);
+struct err *gw_portal_next(
+    struct gw_portal *p, struct arena *row, struct val **vals);
+/* Gives p its own copy of the parameters. */
+void gw_portal_bind(struct gw_portal *p, const struct val *params, uint32_t n);
+/* Runs a utility statement as a part of p's statement. */
+struct err *gw_portal_run_part(
+    struct gw_portal *p, const struct sql_stmt *part, struct str text);
+/* Holds a reference to the open query of an SQL function between its rows. */
+void gw_portal_suspend(struct gw_portal *p);
+void gw_portal_release(struct gw_portal *p);
+
 /* Receives result rows in place of the client. */
 struct gw_sink {
 	/* The values are valid during the call; errors go into `a`. */
@@ -41,7 +93,7 @@ struct gw_sink {
 	void *arg;
 };
 
-/* Runs p for at most max_rows rows (0: all) while s->stmt waits. A statement
+/* Runs p for at most max_rows rows (0: all) while its caller waits. A statement
  * that fails has no effect. */
 struct err *gw_portal_run_nested(struct gw_session *s, struct gw_portal *p,
     uint64_t max_rows, const struct gw_sink *sink);

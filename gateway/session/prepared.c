@@ -200,18 +200,34 @@ gw_util_prepared(struct gw_session *s, struct gw_portal *p)
 	}
 }
 
-struct gw_statement *
-gw_util_behind(struct gw_session *s, const struct sql_stmt *stmt)
+const struct sql_column_out *
+gw_columns_behind(struct gw_session *s, const struct sql_stmt *stmt,
+    struct arena *a, uint32_t *n)
 {
 	bool fetch = stmt->kind == SQL_STMT_FETCH;
-	struct gw_portal *c =
-	    fetch ? map_get(s->portals, str_c(stmt->u.fetch.cursor)) : NULL;
+	const struct gw_portal *c =
+	    fetch ? gw_cursor_find(s, str_c(stmt->u.fetch.cursor)) : NULL;
 	struct gw_statement *st = c ? c->st : NULL;
+	bool open = c && c->opened;
+	const struct gw_plan *plan;
+	struct sql_column_out *out;
 
 	if (!fetch)
 		st = map_get(s->statements, str_c(stmt->u.execute.name));
-	if (!st || !st->stmt || st->stmt->kind == SQL_STMT_FETCH)
+	/* Another FETCH or EXECUTE might lead back to this statement. */
+	if (!st || !st->stmt || st->stmt->kind == SQL_STMT_FETCH ||
+	    st->stmt->kind == stmt->kind ||
+	    (!open && gw_statement_plan(s, st, a)))
 		return NULL;
-	/* It might be the one that is asked for. */
-	return st->stmt->kind == SQL_STMT_EXECUTE && !fetch ? NULL : st;
+	/* An open cursor goes on as it was planned. */
+	plan = open ? c->plan : st->plan;
+	if (!plan || !plan->columns)
+		return NULL;
+	*n = plan->n_columns;
+	out = NEW_N(a, struct sql_column_out, *n + 1);
+	for (uint32_t i = 0; i < *n; i++) {
+		out[i] = plan->columns[i];
+		out[i].name = arena_strdup(a, out[i].name);
+	}
+	return out;
 }

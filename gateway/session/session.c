@@ -7,6 +7,9 @@
 #include "gateway/session/txn/txn_schema.h"
 
 #include "gateway/kv/trace.h"
+#include "gateway/lock/objlocks.h"
+#include "gateway/session/identity.h"
+#include "gateway/session/session_locks.h"
 
 /* How long a draining worker waits for the next request of an idle session. */
 #define NEXT_REQUEST_US 250000u
@@ -23,7 +26,7 @@ session_new(struct gw_worker *w, struct stream *stream)
 	s->world = world;
 	s->stream = stream;
 	s->fiber = fiber_self();
-	s->arena = a;
+	s->arena = s->caches.arena = a;
 	arena_limit(a, gw_worker_session_memory(w));
 	s->txn_arena = arena_new(a, "transactions");
 	s->temp = gw_temp_new(w, s->txn_arena);
@@ -369,4 +372,42 @@ gw_session_serve_http(struct gw_worker *w, struct stream *stream,
 	gw_worker_joined(w);
 	stream_set_peer(stream, client->peer, "");
 	spawn(w, stream, client);
+}
+
+struct err *
+gw_util_use(struct gw_session *s, struct gw_portal *p)
+{
+	struct str name = str_c(p->st->stmt->u.use);
+	const struct cl_object *o =
+	    cl_find_name(p->plan->catalog, CL_DATABASE, 0, name);
+
+	if (!o)
+		return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
+		    "database \"%.*s\" does not exist", STR_FMT(name));
+	TRY(gw_login_use(s, p->arena, name));
+	s->database_name = arena_str(s->arena, name);
+	s->uses++;
+	if (gw_temp_in_use(s->temp))
+		gw_temp_open_schema(s->temp, s->database);
+	return NULL;
+}
+
+struct err *
+gw_util_discard(struct gw_session *s, struct gw_portal *p)
+{
+	enum sql_discard what = p->st->stmt->u.discard;
+
+	if (what == SQL_DISCARD_SEQUENCES)
+		gw_session_sequences_discard(s);
+	if (what == SQL_DISCARD_TEMP || what == SQL_DISCARD_ALL)
+		gw_temp_discard(s->temp);
+	if (what != SQL_DISCARD_ALL)
+		return NULL;
+	gw_session_drop_portals(s, p, true);
+	gw_session_deallocate_all(s);
+	gw_session_advisory_unlock_all(s);
+	gw_session_sequences_discard(s);
+	gw_settings_reset_all(s->settings);
+	TRY(gw_identity_reset(s, p->arena));
+	return gw_notify_unlisten(s, p->arena, STR_NONE);
 }

@@ -7,7 +7,6 @@
 #include "gateway/session/activity.h"
 #include "gateway/session/login.h"
 #include "gateway/session/session_proxy.h"
-#include "gateway/settings/settings_login.h"
 
 /* How long a client waits for a gateway that has just started. */
 #define CATALOG_WAIT_US (10 * UINT64_C(1000000))

@@ -1,7 +1,8 @@
-#include "gateway/session/session_charset.h"
+#include "gateway/session/session_io.h"
 
 #include "expr/guarded.h"
 #include "expr/json/jsonpath.h"
+#include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "wire/msg.h"
 #include "wire/notice.h"

@@ -148,7 +148,7 @@ struct err *
 gw_session_current_of(void *arg, struct arena *a, const char *cursor,
     const struct cl_table *t, struct str *key)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	struct gw_portal *c = map_get(s->portals, str_c(cursor));
 	const struct sql_prepared *pr;
 	const struct val *keys;

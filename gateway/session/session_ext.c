@@ -221,12 +221,8 @@ do_bind(struct gw_session *s, struct str body)
 	if (st->stmt)
 		TRY(gw_txn_allow(s, s->msg_arena, st->stmt));
 	TRY(gw_statement_plan(s, st, s->msg_arena));
-	if (m.portal.len && map_get(s->portals, m.portal))
-		return ERR(s->msg_arena, ERRCODE_DUPLICATE_CURSOR,
-		    "cursor \"%.*s\" already exists", STR_FMT(m.portal));
-	if (m.portal.len && map_count(s->portals) >= GW_PORTALS_MAX)
-		return ERR(s->msg_arena, ERRCODE_OUT_OF_MEMORY,
-		    "too many portals in one session");
+	if (m.portal.len)
+		TRY(gw_cursor_may_add(s, s->msg_arena, m.portal));
 	if (!m.portal.len) {
 		gw_portal_free(s->unnamed_portal);
 		s->unnamed_portal = NULL;

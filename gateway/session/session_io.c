@@ -239,8 +239,7 @@ gw_session_error(struct gw_session *s, const struct err *e)
 void
 gw_session_notice(void *session, struct err *e)
 {
-	struct gw_session *s =
-	    TAKE(struct gw_session, session, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(session);
 	enum err_severity least =
 	    gw_settings_derived(s->settings)->min_messages;
 	bool wanted = e->severity == ERR_INFO || least == ERR_NOTICE ||
@@ -263,7 +262,7 @@ gw_session_warn(struct gw_session *s, struct arena *a, const char *sqlstate,
 static void
 send_parameter(void *arg, const char *name, const char *value)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	struct str sent = ex_charset_encode_lossy(
 	    s->msg_arena, gw_session_charset(s), str_c(value));
 
@@ -286,4 +285,64 @@ gw_session_ready(struct gw_session *s)
 	gw_session_report(s);
 	wire_ready(&s->out, (char)s->txn);
 	gw_session_flush(s);
+}
+
+struct buf *
+gw_session_output(struct gw_session *s)
+{
+	return &s->out;
+}
+
+struct err *
+gw_session_copy_read(struct gw_portal *p, struct gw_copy_input *out)
+{
+	struct gw_session *s = p->session;
+	struct arena *a = p->arena;
+	uint8_t type;
+	struct str body;
+	struct err *e;
+
+	*out = (struct gw_copy_input){STR(""), s->msg_arena, false};
+	/* How long the client takes is its own affair. */
+	switch (gw_session_read(s, p->stmt.end_us, &type, &body, &e)) {
+	case GW_READ_OK:
+		gw_stmt_progress(&p->stmt);
+		break;
+	case GW_READ_GONE:
+		return ERR(a, ERRCODE_CONNECTION_FAILURE,
+		    "unexpected EOF on client connection with an open "
+		    "transaction");
+	case GW_READ_IDLE:
+		return ERR(a, ERRCODE_QUERY_CANCELED,
+		    "canceling statement due to statement timeout");
+	case GW_READ_STOP:
+		return ERR(a, ERRCODE_QUERY_CANCELED,
+		    "canceling statement due to user request");
+	}
+	if (e) {
+		s->out_of_step = true;
+		return err_copy(a, e);
+	}
+	switch (type) {
+	case WIRE_COPY_DATA:
+		out->data = body;
+		return NULL;
+	case WIRE_COPY_DONE:
+		out->last = true;
+		return NULL;
+	case WIRE_COPY_FAIL:
+		TRY(wire_copy_fail_read(a, body, &body));
+		TRY(gw_session_decode(s, &body));
+		return ERR(a, ERRCODE_QUERY_CANCELED,
+		    "COPY from stdin failed: %.*s", STR_FMT(body));
+	case WIRE_FLUSH:
+	case WIRE_SYNC:
+		/* Allowed inside a copy, and without meaning there. */
+		return NULL;
+	default:
+		s->out_of_step = true;
+		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+		    "unexpected message type 0x%02X during COPY from stdin",
+		    type);
+	}
 }

@@ -16,8 +16,7 @@ gw_session_locks_open(struct gw_session *s)
 static void
 terminate(void *arg)
 {
-	gw_activity_terminate(TAKE(struct gw_session, arg, GW_SESSION_MAGIC),
-	    ERRCODE_CONNECTION_FAILURE,
+	gw_activity_terminate(gw_session_of(arg), ERRCODE_CONNECTION_FAILURE,
 	    "terminating connection because its locks could not be renewed",
 	    "The catalog leader did not confirm the session's advisory and "
 	    "table locks in time, so other sessions may hold them now.");
@@ -74,4 +73,10 @@ gw_session_advisory_unlock(
 
 	return p ? gw_objects_unlock_at(s->ops.objects, p->depth, lock)
 		 : gw_objects_unlock(s->ops.objects, lock);
+}
+
+void
+gw_session_advisory_unlock_all(struct gw_session *s)
+{
+	gw_objects_unlock_all(s->ops.objects);
 }

@@ -19,5 +19,6 @@ struct err *gw_session_advisory_lock(struct gw_session *s, struct arena *a,
 /* Returns false if the session does not hold the lock. */
 bool gw_session_advisory_unlock(
     struct gw_session *s, const struct cl_object_lock *lock);
+void gw_session_advisory_unlock_all(struct gw_session *s);
 
 #endif

@@ -119,7 +119,7 @@ find_once(struct gw_session *s, struct arena *a, uint32_t reg, struct str text,
 static struct err *
 find(void *arg, struct arena *a, uint32_t reg, struct str text, uint32_t *id)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	uint64_t version = gw_catalog_version(s->w->catalog);
 	struct err *e = find_once(s, a, reg, text, id);
 
@@ -163,7 +163,7 @@ row_type_name(uint32_t oid)
 static struct str
 name_of(void *arg, uint32_t reg, uint32_t id)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	const struct cl_object *o = cl_find(gw_txn_catalog(s), CL_SCHEMA, id);
 	struct str name;
 	uint32_t parent;
@@ -184,7 +184,7 @@ static unsigned
 in_extension(void *arg, struct arena *a, const char *schema, const char *name,
     const uint32_t *types, uint32_t n, uint32_t *id)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	const struct sql_name written = {.schema = schema, .name = name};
 	struct sql_extension_call call;
 	const struct ex_func *f;
@@ -224,7 +224,7 @@ static unsigned
 in_schemas(void *arg, struct arena *a, const char *schema, const char *name,
     const uint32_t *types, uint32_t n, uint32_t *id)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	const struct sql_name written = {.schema = schema, .name = name};
 	uint64_t version = gw_catalog_version(s->w->catalog);
 	unsigned count = in_catalog(s, &written, types, n, id);
@@ -242,7 +242,7 @@ in_schemas(void *arg, struct arena *a, const char *schema, const char *name,
 static const char *
 routine_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	const struct cl_routine *f;
 	struct sql_name bare;
 	struct sql_env env;

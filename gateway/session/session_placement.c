@@ -81,7 +81,7 @@ route_json(struct arena *a, const struct gw_route *to, uint32_t slots)
 struct err *
 gw_session_placement(void *arg, struct arena *a, struct ex_placement *p)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	const struct cl_catalog *now;
 	const struct cl_table *t;
 	struct gw_route to;

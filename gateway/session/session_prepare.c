@@ -3,7 +3,7 @@
 struct err *
 gw_session_breathe(void *arg, struct arena *a)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 
 	return s->stmt ? gw_stmt_breathe(s->stmt, a) : NULL;
 }

@@ -58,7 +58,7 @@ struct err *
 gw_session_relation_id(
     void *arg, struct arena *a, struct str text, uint32_t *id)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	uint64_t version = gw_catalog_version(s->w->catalog);
 	struct err *e = find(s, a, text, id);
 
@@ -85,7 +85,7 @@ qualified(struct arena *a, struct str schema, struct str name)
 struct str
 gw_session_relation_name(void *arg, struct arena *a, uint32_t id)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	struct sql_env env;
 	struct ex_env ex;
 	uint32_t path[16];
@@ -118,7 +118,7 @@ struct err *
 gw_session_serial(void *arg, struct arena *a, struct str table,
     struct str column, struct str *name)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	const struct cl_object *o, *schema;
 	const struct cl_catalog *c;
 	const struct cl_column *col;
@@ -494,7 +494,7 @@ may_be_replaced(struct gw_session *s, uint32_t oid, struct err *e)
 struct err *
 gw_session_sequence(void *arg, struct arena *a, struct ex_sequence *call)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 
 	if (!s->stmt)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,

@@ -86,7 +86,7 @@ gw_session_settings_changed(struct gw_session *s)
 struct err *
 gw_session_setting(void *arg, struct arena *a, struct ex_setting *call)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	const char *value;
 
 	if (call->set && s->txn == GW_TXN_IDLE && !s->sets_config) {

@@ -105,7 +105,7 @@ gw_plan_unref(struct gw_plan *p)
 static int64_t
 wall_clock(void *arg)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 
 	return (int64_t)world_wall_us(s->world) - DT_UNIX_DAYS * DT_DAY;
 }
@@ -113,7 +113,7 @@ wall_clock(void *arg)
 static int64_t
 mono_clock(void *arg)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 
 	return (int64_t)world_mono_us(s->world);
 }
@@ -121,7 +121,7 @@ mono_clock(void *arg)
 static void
 random_bytes(void *arg, void *p, size_t n)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 
 	world_random(s->world, p, n);
 }
@@ -130,7 +130,7 @@ random_bytes(void *arg, void *p, size_t n)
 static struct err *
 sleep_for(void *arg, double seconds)
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	uint64_t until = world_mono_us(s->world);
 
 	if (!s->stmt)
@@ -243,7 +243,7 @@ other_columns(struct arena *a)
 uint64_t
 gw_session_names_version(const struct gw_session *s)
 {
-	return s->uses + gw_temp_version(s->temp) +
+	return s->uses + s->columns.version + gw_temp_version(s->temp) +
 	       ((uint64_t)gw_identity_definer(s) << 32) +
 	       ((uint64_t)(gw_identity_context(s) & GW_IN_CASCADE) << 62) +
 	       ((uint64_t)gw_settings_derived(s->settings)->row_security
@@ -255,7 +255,6 @@ static bool
 is_current(struct gw_session *s, const struct gw_plan *p)
 {
 	return p && p->names_version == gw_session_names_version(s) &&
-	       p->columns_version == s->columns.version &&
 	       cl_catalog_version(p->catalog) ==
 		   gw_catalog_version(s->w->catalog);
 }
@@ -292,7 +291,6 @@ plan_new(struct gw_session *s)
 	p->catalog = cl_catalog_ref(gw_txn_catalog(s));
 	cl_catalog_keep(p->catalog, a);
 	p->names_version = gw_session_names_version(s);
-	p->columns_version = s->columns.version;
 	return p;
 }
 

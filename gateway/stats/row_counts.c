@@ -1,7 +1,8 @@
 #include "gateway/stats/row_counts.h"
 
+#include "gateway/kv/source.h"
 #include "gateway/session/activity.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/context.h"
 
 #define AWAITED_MAX 8u
 #define AWAIT_US    2000000u /* for all tables of a statement */
@@ -28,14 +29,15 @@ cache_of(struct gw_session *s)
 	struct gw_counts_cache **cache = gw_activity_counts(s);
 	struct arena *a;
 
-	if (*cache && (*cache)->statement == s->statements_run)
+	if (*cache && (*cache)->statement == gw_session_info(s).statements_run)
 		return *cache;
 	gw_counts_forget(cache);
-	a = arena_new(s->arena, "row counts");
+	a = arena_new(gw_session_caches(s)->arena, "row counts");
 	*cache = NEW(a, struct gw_counts_cache);
 	(*cache)->arena = a;
-	(*cache)->statement = s->statements_run;
-	(*cache)->until_us = world_mono_us(s->world) + AWAIT_US;
+	(*cache)->statement = gw_session_info(s).statements_run;
+	(*cache)->until_us =
+	    world_mono_us(gw_session_worker(s)->world) + AWAIT_US;
 	return *cache;
 }
 
@@ -50,7 +52,8 @@ gw_counts_of(struct gw_session *s, uint32_t id)
 	if (!c->counts) {
 		c->counts = map_new(c->arena);
 		/* It fails only for a cancel, which ends the statement. */
-		if (gw_counts(s->stmt, c->arena, &counts, &n, &missing))
+		if (gw_counts(
+			gw_session_stmt(s), c->arena, &counts, &n, &missing))
 			n = 0;
 		for (uint32_t i = 0; i < n; i++)
 			map_put(
@@ -74,14 +77,14 @@ gw_counts_await(struct gw_session *s, const struct cl_table *t)
 	bool more;
 
 	if (!t || cl_id_is_temp(t->id) || c->n_awaited == AWAITED_MAX ||
-	    world_mono_us(s->world) >= c->until_us)
+	    world_mono_us(gw_session_worker(s)->world) >= c->until_us)
 		return;
 	for (uint32_t i = 0; i < c->n_awaited; i++)
 		if (c->awaited[i] == t->id)
 			return;
 	c->awaited[c->n_awaited++] = t->id;
 	c->counts = NULL;
-	stmt = arena_dup(c->arena, s->stmt, sizeof *stmt);
+	stmt = arena_dup(c->arena, gw_session_stmt(s), sizeof *stmt);
 	stmt->consistency = CL_ALL;
 	stmt->as_role = 0;
 	stmt->trace = NULL;

@@ -2,8 +2,8 @@
 
 #include <math.h>
 
+#include "gateway/session/portal.h"
 #include "gateway/session/services.h"
-#include "gateway/session/session_int.h"
 #include "sql/parse/normalize.h"
 
 #define TEXT_MAX   (CL_TEXT_MAX - sizeof SQL_REDACTED)
@@ -173,8 +173,10 @@ void
 gw_statement_stats_count(
     struct gw_session *s, struct gw_statement *st, uint64_t us, uint64_t rows)
 {
-	const struct gw_derived *d = gw_settings_derived(s->settings);
-	struct gw_statement_stats *t = s->w->services->statements;
+	const struct gw_derived *d =
+	    gw_settings_derived(gw_session_settings(s));
+	struct gw_statement_stats *t =
+	    gw_session_worker(s)->services->statements;
 	enum sql_stmt_kind kind = st->stmt->kind;
 	struct entry *e;
 	struct key key;
@@ -186,7 +188,8 @@ gw_statement_stats_count(
 		return;
 	if (!st->query_id)
 		st->query_id = query_id_of(st->stmt);
-	key = (struct key){st->query_id, s->database, s->role};
+	key = (struct key){
+	    st->query_id, gw_session_info(s).database, gw_session_info(s).role};
 	e = map_get(t->entries, MAP_KEY(&key));
 	if (e)
 		list_del(&e->link);
@@ -267,15 +270,15 @@ static struct err *
 ask(struct gw_session *s, struct arena *a, struct gw_letter letter,
     const struct cl_relay_sent **out)
 {
-	struct gw_relay *relay = s->w->services->relay;
+	struct gw_relay *relay = gw_session_worker(s)->services->relay;
 
-	ASSERT(s->stmt);
+	ASSERT(gw_session_stmt(s));
 	TRY(gw_relay_need(relay, a, "pg_stat_statements"));
-	letter.deadline_us = s->stmt->deadline_us;
+	letter.deadline_us = gw_session_stmt(s)->deadline_us;
 	*out = gw_relay_send(relay, a, &letter);
 	if (!*out)
-		return gw_relay_unreached(s->stmt, a);
-	gw_stmt_progress(s->stmt);
+		return gw_relay_unreached(gw_session_stmt(s), a);
+	gw_stmt_progress(gw_session_stmt(s));
 	return NULL;
 }
 
@@ -367,7 +370,7 @@ gw_statement_stats_reset(
 {
 	const struct cl_relay_sent *sent;
 
-	which->at = world_wall_us(s->world);
+	which->at = world_wall_us(gw_session_worker(s)->world);
 	return ask(s, a,
 	    (struct gw_letter){.kind = CL_MSG_STATEMENTS_RESET, .msg = which},
 	    &sent);

@@ -3,7 +3,7 @@
 #define GATEWAY_SYSTEM_CALLER_H
 
 #include "expr/datetime/datetime.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/context.h"
 #include "gateway/system/relation.h"
 
 /* The session of a function that needs a running statement, to wait in it. */
@@ -15,7 +15,7 @@ gw_running_session(const struct ex_ctx *ctx, struct gw_session **out)
 	*out = NULL;
 	TRY(gw_caller_of(ctx, &call));
 	*out = call.session;
-	return call.session->stmt
+	return gw_session_stmt(*out)
 		   ? NULL
 		   : ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 			 "this function cannot be called in this context");
@@ -27,5 +27,9 @@ gw_timestamp_of(uint64_t wall_us)
 {
 	return (int64_t)(wall_us - (uint64_t)(DT_UNIX_DAYS * DT_DAY));
 }
+
+#ifndef GW_NARROW
+#include <gateway/session/context.h>
+#endif
 
 #endif

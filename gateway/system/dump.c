@@ -1,6 +1,6 @@
 #include "gateway/system/dump.h"
 
-#include "gateway/session/session_int.h"
+#include "gateway/session/context.h"
 #include "gateway/session/txn/txn_travel.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/objects.h"
@@ -11,7 +11,8 @@ bool
 gw_session_dumps(const struct gw_session *s)
 {
 	return !strcmp(
-	    gw_setting_get(s->settings, "application_name"), "pg_dump");
+	    gw_setting_get(gw_session_settings(s), "application_name"),
+	    "pg_dump");
 }
 
 static void
@@ -188,10 +189,10 @@ GW_FUNCTIONS(dump);
 const char *
 gw_dump_type(void *session, struct arena *a, int32_t typmod)
 {
-	struct gw_session *s =
-	    TAKE(struct gw_session, session, GW_SESSION_MAGIC);
-	const struct cl_catalog *catalog =
-	    s->stmt ? s->stmt->catalog : gw_txn_catalog(s);
+	struct gw_session *s = gw_session_of(session);
+	const struct cl_catalog *catalog = gw_session_stmt(s)
+					       ? gw_session_stmt(s)->catalog
+					       : gw_txn_catalog(s);
 	const struct cl_object *o =
 	    gw_session_dumps(s) ? cl_relation_by_oid(catalog, -(uint32_t)typmod)
 				: NULL;

@@ -1,7 +1,7 @@
 /* Makes the rows of a system relation. */
 #include "expr/array/array.h"
 #include "expr/scalar/system_types.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/context.h"
 #include "gateway/system/relation.h"
 #include "sql/access/need.h"
 
@@ -214,8 +214,7 @@ struct err *
 gw_system_fill(const struct sql_virtual *t, const struct sql_env *env,
     struct sql_source *source, struct arena *a, struct sql_virtual_rows *out)
 {
-	struct gw_fill f = {
-	    .session = TAKE(struct gw_session, env->ex->arg, GW_SESSION_MAGIC),
+	struct gw_fill f = {.session = gw_session_of(env->ex->arg),
 	    .env = env,
 	    .catalog = env->catalog,
 	    .source = source,
@@ -247,9 +246,10 @@ gw_caller_of(const struct ex_ctx *ctx, struct gw_caller *out)
 	if (!ctx->env || !ctx->env->names)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "system functions cannot be used in this context");
-	s = TAKE(struct gw_session, ctx->env->arg, GW_SESSION_MAGIC);
+	s = gw_session_of(ctx->env->arg);
 	out->session = s;
-	out->catalog = s->stmt ? s->stmt->catalog : gw_txn_catalog(s);
+	out->catalog = gw_session_stmt(s) ? gw_session_stmt(s)->catalog
+					  : gw_txn_catalog(s);
 	gw_session_env(s, out->catalog, &out->ex, out->path, &out->env);
 	return NULL;
 }

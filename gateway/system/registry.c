@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "expr/register.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/context.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/virtual.h"
 #include "sql/bind/extension.h"
@@ -220,7 +220,6 @@ gw_system_find(
 		return gw_virtual_find(a, env, name);
 	if (s->table.is_table || s->table.query ||
 	    s->schema == SQL_SCHEMA_INFORMATION)
-		TAKE(struct gw_session, env->ex->arg, GW_SESSION_MAGIC)
-		    ->names_catalog = true;
+		gw_session_reads_catalog(gw_session_of(env->ex->arg));
 	return &s->table;
 }

@@ -134,7 +134,7 @@ gw_roles_run(
 	struct running r = {{.p = p,
 				.stmt = p->st->stmt,
 				.arena = p->arena,
-				.actor = p->session->role,
+				.actor = gw_session_info(p->session).role,
 				.arg = arg},
 	    decide};
 	struct err *e = gw_change_run(&p->stmt, p->arena, attempt, &r);

@@ -1,9 +1,12 @@
-/* The statements about roles. gw_util_role runs CREATE ROLE and ALTER ROLE. */
+/* The statements about roles and privileges. */
 #ifndef GATEWAY_COMMANDS_ACCESS_ROLE_COMMANDS_H
 #define GATEWAY_COMMANDS_ACCESS_ROLE_COMMANDS_H
 
-#include "gateway/session/session_int.h"
+#include "gateway/commands/command.h"
 
+/* CREATE and ALTER ROLE; ALTER ROLE or DATABASE ... SET; GRANT and REVOKE on
+ * objects, and ALTER DEFAULT PRIVILEGES. */
+gw_command gw_util_role, gw_util_set_default, gw_util_grant;
 struct err *gw_util_rename_role(struct gw_portal *p);
 struct err *gw_util_drop_role(struct gw_portal *p);
 /* GRANT role TO role, and REVOKE role FROM role. */

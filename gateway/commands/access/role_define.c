@@ -43,7 +43,7 @@ set_password(struct gw_session *s, struct arena *a, struct cl_role *role,
 			"Specify the password in plain text or as a "
 			"SCRAM-SHA-256 verifier."),
 		    o->position);
-	world_random(s->world, salt, sizeof salt);
+	world_random(gw_session_worker(s)->world, salt, sizeof salt);
 	verifier = wire_scram_verifier(a, str_c(text), salt);
 	if (!verifier)
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,

@@ -1,6 +1,7 @@
 /* ALTER ROLE ... SET and ALTER DATABASE ... SET, and their RESET. */
-#include "gateway/commands/util_session.h"
+#include "gateway/commands/command.h"
 
+#include "gateway/commands/access/role_commands.h"
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"
 #include "gateway/settings/settings_info.h"
@@ -11,7 +12,8 @@ find_role(struct gw_portal *p, const struct sql_alter_set *x, uint32_t *id)
 {
 	const struct gw_session *s = p->session;
 	const char *name = x->role;
-	const struct cl_object *me = cl_find(p->env.catalog, CL_ROLE, s->role);
+	const struct cl_object *me =
+	    cl_find(p->env.catalog, CL_ROLE, gw_session_info(s).role);
 	const struct cl_object *o =
 	    !x->special ? cl_find_name(p->env.catalog, CL_ROLE, 0, str_c(name))
 	    : strcmp(name, "session_user") == 0
@@ -26,7 +28,7 @@ find_role(struct gw_portal *p, const struct sql_alter_set *x, uint32_t *id)
 		return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
 		    "role \"%s\" does not exist", name);
 	*id = o->id;
-	if (s->superuser)
+	if (gw_session_info(s).superuser)
 		return NULL;
 	if (o->u.role.superuser)
 		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
@@ -71,7 +73,8 @@ gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 	switch (x->set.kind) {
 	case SQL_SET_RESET_ALL:
 		return gw_ddl_reset_defaults(&p->stmt, p->arena, key,
-		    s->superuser ? NULL : gw_setting_needs_superuser);
+		    gw_session_info(s).superuser ? NULL
+						 : gw_setting_needs_superuser);
 	case SQL_SET_VALUE:
 		TRY(gw_setting_text(p->arena, name, &x->set.args, &value));
 		break;
@@ -86,8 +89,8 @@ gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 		    "this form of SET cannot be stored as a default for a role "
 		    "or database");
 	}
-	TRY(gw_setting_validate(s->settings, p->arena, name, value));
-	if (gw_setting_name(s->settings, name))
-		name = gw_setting_name(s->settings, name);
+	TRY(gw_setting_validate(gw_session_settings(s), p->arena, name, value));
+	if (gw_setting_name(gw_session_settings(s), name))
+		name = gw_setting_name(gw_session_settings(s), name);
 	return gw_ddl_set_default(&p->stmt, p->arena, key, name, value);
 }

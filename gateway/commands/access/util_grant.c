@@ -1,4 +1,4 @@
-#include "gateway/commands/access/util_grant.h"
+#include "gateway/commands/access/role_commands.h"
 
 #include "cluster/roles.h"
 #include "gateway/commands/routine/routine.h"
@@ -43,7 +43,7 @@ find_role(
 
 	*id = CL_PUBLIC;
 	if (r->kind == SQL_GRANTEE_CURRENT_USER) {
-		*id = c->p->session->role;
+		*id = gw_session_info(c->p->session).role;
 	} else if (r->kind == SQL_GRANTEE_SESSION_USER) {
 		*id = gw_identity_session_role(c->p->session);
 	} else if (r->kind != SQL_GRANTEE_PUBLIC || !public) {
@@ -368,7 +368,7 @@ gw_util_grant(struct gw_session *s, struct gw_portal *p)
 	    .grant = {.revoke = tree->revoke,
 		.grant_option = tree->grant_option,
 		.cascade = tree->cascade,
-		.role = s->role}};
+		.role = gw_session_info(s).role}};
 
 	if (tree->target == SQL_GRANT_DEFAULTS)
 		return alter_defaults(&c);

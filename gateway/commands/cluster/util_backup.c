@@ -1,4 +1,4 @@
-#include "gateway/commands/cluster/util_backup.h"
+#include "gateway/commands/cluster/cluster.h"
 
 #include "gateway/backup/backup.h"
 #include "gateway/backup/job.h"
@@ -43,12 +43,12 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 	struct gw_backup_result done;
 	struct val *v;
 
-	if (!s->superuser)
+	if (!gw_session_info(s).superuser)
 		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "must be superuser to take a backup");
-	TRY(gw_snapshots_check(s->w, p->arena, "BACKUP"));
+	TRY(gw_snapshots_check(gw_session_worker(s), p->arena, "BACKUP"));
 	d.arena = arena_new(NULL, "backup");
-	fiber_compute(s->world, open_directory, &d);
+	fiber_compute(gw_session_worker(s)->world, open_directory, &d);
 	arena_adopt(p->arena, d.arena);
 	if (d.e) {
 		gw_backup_refused(&p->stmt, d.arena, d.path, d.e);

@@ -1,7 +1,7 @@
 /* ALTER CLUSTER and ALTER NODE. */
+#include "gateway/commands/cluster/cluster.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/schema/ddl.h"
-#include "gateway/session/session_int.h"
 #include "gateway/worker/worker.h"
 
 /* ---- SET ---- */
@@ -134,9 +134,10 @@ add_node(struct gw_portal *p, const struct sql_alter_cluster *c)
 static struct err *
 check_superuser(const struct gw_session *s, struct gw_portal *p)
 {
-	return s->superuser ? NULL
-			    : ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-				  "permission denied to alter the cluster");
+	return gw_session_info(s).superuser
+		   ? NULL
+		   : ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+			 "permission denied to alter the cluster");
 }
 
 static struct err *

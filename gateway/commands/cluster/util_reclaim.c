@@ -1,5 +1,5 @@
 /* RECLAIM: each node removes the copies that have moved away from it. */
-#include "gateway/session/session_int.h"
+#include "gateway/commands/cluster/cluster.h"
 #include "gateway/system/skaidb/facts.h"
 
 #define I(name)                                                                \
@@ -31,7 +31,7 @@ gw_util_reclaim(struct gw_session *s, struct gw_portal *p)
 	struct val *v;
 	uint32_t n;
 
-	if (!s->superuser)
+	if (!gw_session_info(s).superuser)
 		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "permission denied to reclaim space of the cluster");
 	if (name->name) {

@@ -1,7 +1,7 @@
 /* REPAIR CLUSTER: the copies of all groups are compared, and those that differ
  * made anew.  Members compare the groups that they lead; what nobody led is
  * given to the first member of its group that is there, which makes it lead. */
-#include "gateway/session/session_int.h"
+#include "gateway/commands/cluster/cluster.h"
 #include "gateway/worker/worker.h"
 
 #define I(name)                                                                \
@@ -202,7 +202,7 @@ gw_util_repair(struct gw_session *s, struct gw_portal *p)
 	struct repair r = {.arena = p->arena, .stmt = &p->stmt};
 	struct val *v;
 
-	if (!s->superuser)
+	if (!gw_session_info(s).superuser)
 		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "permission denied to repair the cluster");
 	cond_init(&r.wake, p->stmt.worker->world);

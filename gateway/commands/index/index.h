@@ -43,6 +43,7 @@ struct err *gw_util_alter_index(struct gw_session *s, struct gw_portal *p);
 
 /* ---- util_reindex.c ---- */
 
+gw_command gw_util_index;
 struct err *gw_util_reindex(struct gw_session *s, struct gw_portal *p);
 
 /* ---- util_extension.c ---- */

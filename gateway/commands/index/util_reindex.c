@@ -105,9 +105,10 @@ rebuild(const struct reindexing *x, uint32_t table)
 		e = gw_rewrite_run(&p->stmt, r, &table);
 		/* The block reads the copy from now on, which has the newest
 		 * rows. */
-		if (!e && p->session->snapshot && !cl_id_is_temp(t->id))
+		if (!e && gw_txn_info(p->session).snapshot &&
+		    !cl_id_is_temp(t->id))
 			e = gw_conflict_table(
-			    &p->stmt, a, p->session->snapshot, t);
+			    &p->stmt, a, gw_txn_info(p->session).snapshot, t);
 	}
 	e = e ? err_copy(p->arena, e) : NULL;
 	arena_free(a);
@@ -293,6 +294,6 @@ gw_util_reindex(struct gw_session *s, struct gw_portal *p)
 
 	TRY(read_options(&x, &p->st->stmt->u.reindex.options));
 	x.concurrently &=
-	    s->txn == GW_TXN_IDLE && gw_has_level(&p->stmt, CL_LEVEL_SAFETY);
+	    !gw_txn_info(s).in_block && gw_has_level(&p->stmt, CL_LEVEL_SAFETY);
 	return reindex_object(&x);
 }

@@ -392,7 +392,7 @@ gw_create_aggregate(struct gw_session *s, struct gw_portal *p)
 	const struct sql_routine *tree = p->st->stmt->u.routine;
 	const struct sql_name *name = &tree->signatures->name;
 	struct definition d = {p, p->arena, tree,
-	    .f = {.owner = s->role,
+	    .f = {.owner = gw_session_info(s).role,
 		.name = str_c(name->name),
 		.form = CL_AGGREGATE,
 		.language = CL_LANGUAGE_SQL,

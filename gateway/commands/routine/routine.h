@@ -2,7 +2,7 @@
 #ifndef GATEWAY_COMMANDS_ROUTINE_ROUTINE_H
 #define GATEWAY_COMMANDS_ROUTINE_ROUTINE_H
 
-#include "gateway/session/session_int.h"
+#include "gateway/commands/command.h"
 #include "sql/routine/signature.h"
 
 struct err *gw_util_create_routine(struct gw_session *s, struct gw_portal *p);

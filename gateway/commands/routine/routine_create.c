@@ -170,7 +170,7 @@ check_body(
 {
 	struct gw_session *s = p->session;
 	const char *wanted =
-	    gw_setting_get(s->settings, "check_function_bodies");
+	    gw_setting_get(gw_session_settings(s), "check_function_bodies");
 	struct sql_stmt *stmts;
 	size_t n;
 
@@ -178,7 +178,8 @@ check_body(
 		return gw_pl_check(s, p->arena, f);
 	if (strcmp(wanted, "on") != 0 || f->standard_body)
 		return NULL;
-	TRY(gw_check_body_quotes(s->settings, p->arena, f->body.text));
+	TRY(gw_check_body_quotes(
+	    gw_session_settings(s), p->arena, f->body.text));
 	/* The SET clauses may change what the body's names mean. */
 	return in_body(p, f,
 	    f->settings.len ? sql_parse(p->arena, f->body.text, &stmts, &n)
@@ -190,7 +191,7 @@ gw_util_create_routine(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_routine *tree = p->st->stmt->u.routine;
 	const struct sql_signature *sig = tree->signatures;
-	struct cl_routine f = {.owner = s->role,
+	struct cl_routine f = {.owner = gw_session_info(s).role,
 	    .name = str_c(sig->name.name),
 	    .form =
 		tree->word == SQL_WORD_PROCEDURE ? CL_PROCEDURE : CL_FUNCTION,

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 
 #include "cluster/options.h"
+#include "gateway/commands/command.h"
 #include "gateway/commands/routine/routine.h"
-#include "gateway/commands/util_session.h"
 #include "gateway/settings/settings_info.h"
 
 static struct err *
@@ -56,7 +56,8 @@ read_option(
 	else if (strcmp(o->name, "leakproof") != 0)
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "user-defined window functions are not supported");
-	else if ((f->leakproof = o->integer) && !p->session->superuser)
+	else if ((f->leakproof = o->integer) &&
+		 !gw_session_info(p->session).superuser)
 		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "only superuser can define a leakproof function");
 	return NULL;
@@ -79,9 +80,9 @@ read_set(struct gw_portal *p, const struct sql_set *set, struct cl_routine *f)
 		TRY(gw_setting_text(p->arena, name, &set->args, &value));
 	if (set->kind == SQL_SET_CURRENT)
 		TRY(gw_util_current_value(s, p->arena, name, &value));
-	TRY(gw_setting_validate(s->settings, p->arena, name, value));
-	if (gw_setting_name(s->settings, name))
-		name = gw_setting_name(s->settings, name);
+	TRY(gw_setting_validate(gw_session_settings(s), p->arena, name, value));
+	if (gw_setting_name(gw_session_settings(s), name))
+		name = gw_setting_name(gw_session_settings(s), name);
 	f->settings =
 	    value ? cl_options_set(
 			p->arena, f->settings, str_c(name), str_c(value))

@@ -2,8 +2,8 @@
 #ifndef GATEWAY_COMMANDS_ROUTINE_TRIGGER_H
 #define GATEWAY_COMMANDS_ROUTINE_TRIGGER_H
 
+#include "gateway/commands/command.h"
 #include "gateway/schema/ddl.h"
-#include "gateway/session/session_int.h"
 
 struct gw_change;
 

@@ -1,7 +1,9 @@
 /* CREATE and ALTER SEQUENCE. */
 #include "gateway/commands/create.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/schema/pending.h"
 #include "gateway/sequence/sequence.h"
+#include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 
 /* ---- OWNED BY ---- */
@@ -50,8 +52,9 @@ static struct err *
 create(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_sequence *cs = &p->st->stmt->u.sequence;
-	struct cl_sequence q = {
-	    .owner = s->role, .name = str_c(cs->name.name), .type = EX_INT8};
+	struct cl_sequence q = {.owner = gw_session_info(s).role,
+	    .name = str_c(cs->name.name),
+	    .type = EX_INT8};
 	struct gw_sequence_def def = {&q, cs->if_exists};
 	struct gw_sequence_change owner;
 	struct gw_seq_options o;
@@ -151,9 +154,10 @@ alter_in_block(struct gw_session *s, struct gw_portal *p,
 	TRY(gw_ddl_alter_sequence(&p->stmt, p->arena, c));
 	if (c->options->restart)
 		return gw_sequence_own_begin(
-		    &p->stmt, p->arena, s->overlay, q, to);
+		    &p->stmt, p->arena, gw_txn_info(s).overlay, q, to);
 	return changes_values(c->options)
-		   ? gw_sequence_own_take(&p->stmt, p->arena, s->overlay, q)
+		   ? gw_sequence_own_take(
+			 &p->stmt, p->arena, gw_txn_info(s).overlay, q)
 		   : NULL;
 }
 
@@ -169,7 +173,7 @@ gw_sequence_alter(struct gw_portal *p, const struct cl_sequence *q,
 	TRY(gw_seq_options_read(p->arena, options, false, &o));
 	if (changes_values(&o))
 		TRY(gw_table_await_writers(&p->stmt, p->arena, q->id,
-		    gw_settings_derived(s->settings)->ddl_wait_us));
+		    gw_settings_derived(gw_session_settings(s))->ddl_wait_us));
 	TRY(check_value(p, &o, q, &to.last));
 	TRY(check_identity(p, &o, q));
 	TRY(find_owner(p, &o, q, &c));
@@ -177,11 +181,11 @@ gw_sequence_alter(struct gw_portal *p, const struct cl_sequence *q,
 	c.options = &o;
 	gw_session_sequence_forget(s, c.id);
 	if (cl_id_is_temp(q->id))
-		gw_temp_save_value(s->temp, q);
+		gw_temp_save_value(gw_txn_info(s).temp, q);
 	/* Alone it is part of a block: no definition changes. */
-	if (only_restart(options) && s->overlay)
+	if (only_restart(options) && gw_txn_info(s).overlay)
 		return gw_sequence_own_begin(
-		    &p->stmt, p->arena, s->overlay, q, to);
+		    &p->stmt, p->arena, gw_txn_info(s).overlay, q, to);
 	if (gw_pending_in_block(&p->stmt) && !cl_id_is_temp(q->id))
 		return alter_in_block(s, p, &c, q, to);
 	if (!only_restart(options))

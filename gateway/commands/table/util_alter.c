@@ -932,5 +932,7 @@ gw_util_rename(struct gw_session *s, struct gw_portal *p)
 	for (size_t i = 0; i < sizeof renames / sizeof *renames; i++)
 		if (renames[i].object == p->st->stmt->u.rename.object)
 			return renames[i].run(p);
-	return gw_util_not_yet(s, p);
+	(void)s;
+	return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "%s ... RENAME is not supported yet", sql_tag(p->st->stmt));
 }

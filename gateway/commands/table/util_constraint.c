@@ -1,8 +1,8 @@
 /* UNIQUE and FOREIGN KEY as they are written, in CREATE TABLE and ALTER
  * TABLE. */
 #include "gateway/commands/index/index.h"
+#include "gateway/commands/table/table.h"
 #include "gateway/schema/ddl.h"
-#include "gateway/session/session_int.h"
 
 static struct err *
 unsupported(

@@ -1011,7 +1011,7 @@ describe(struct making *m)
 	m->t->foreigns = m->foreigns;
 	m->t->name = str_c(ct->table.name);
 	m->t->open = ct->open && (ct->constraints.n || series || ct->n_columns);
-	m->t->owner = m->s->role;
+	m->t->owner = gw_session_info(m->s).role;
 	m->t->if_not_exists = ct->if_not_exists;
 	for (uint32_t i = 0; i < ct->n_columns; i++) {
 		TRY(add_likes(m, i));
@@ -1056,7 +1056,8 @@ create(struct making *m, bool *created)
 		TRY(gw_partition_created(m->p, m->ct, id));
 	if (!*created || !as || as->no_data)
 		return NULL;
-	return as->materialized ? gw_matview_fill(m->p, id, m->s->role, &query)
+	return as->materialized ? gw_matview_fill(m->p, id,
+				      gw_session_info(m->s).role, &query)
 				: gw_table_query_run(m->p, &query, id);
 }
 

@@ -1,10 +1,12 @@
 /* TRUNCATE is a change of the catalog (ddl_truncate.c).  In a block below
  * CL_LEVEL_QUERY, which could not roll that back, it deletes the rows.  A block
  * restarts sequences in its write set, so that other sessions wait for them. */
+#include "gateway/commands/table/table.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/txn/txn_schema.h"
+#include "gateway/txn/temp.h"
 #include "sql/trigger/fire.h"
 
 static struct err *
@@ -21,8 +23,9 @@ restart_sequences(
 			continue;
 		gw_session_sequence_forget(s, q->id);
 		if (cl_id_is_temp(q->id))
-			gw_temp_save_value(s->temp, q);
-		TRY(gw_sequence_own_begin(&p->stmt, p->arena, s->overlay, q,
+			gw_temp_save_value(gw_txn_info(s).temp, q);
+		TRY(gw_sequence_own_begin(&p->stmt, p->arena,
+		    gw_txn_info(s).overlay, q,
 		    (struct gw_seq_value){q->start, false}));
 	}
 	return NULL;
@@ -116,7 +119,7 @@ gw_util_truncate(struct gw_session *s, struct gw_portal *p)
 
 	if (fires_triggers(p, t))
 		TRY(gw_nested_enter(s, p->arena));
-	if (s->txn == GW_TXN_IDLE)
+	if (!gw_txn_info(s).in_block)
 		return gw_ddl_truncate(&p->stmt, p->arena, &t);
 	TRY(gw_truncate_list(&p->stmt, p->arena, p->env.catalog, &t, &list));
 	t.told = true;

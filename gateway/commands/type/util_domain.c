@@ -5,6 +5,7 @@
 #include "gateway/commands/create.h"
 #include "gateway/commands/ddl_define.h"
 #include "gateway/schema/checks.h"
+#include "gateway/txn/temp.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
 

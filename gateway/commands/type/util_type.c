@@ -314,7 +314,8 @@ struct err *
 gw_util_create_type(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_create_type *ct = p->st->stmt->u.create_type;
-	struct cl_type t = {.owner = s->role, .name = str_c(ct->name.name)};
+	struct cl_type t = {
+	    .owner = gw_session_info(s).role, .name = str_c(ct->name.name)};
 
 	TRY(gw_creation_schema(p, &ct->name, false, &t.schema));
 	switch (ct->form) {

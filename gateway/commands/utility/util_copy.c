@@ -3,8 +3,10 @@
 #include "expr/datetime/func_bucket.h"
 #include "expr/guarded.h"
 #include "gateway/commands/utility/copy_options.h"
+#include "gateway/commands/utility/utility.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
+#include "gateway/session/session_io.h"
 #include "gateway/session/txn/txn_series.h"
 #include "sql/access/need.h"
 #include "sql/bind/modify/series_rules.h"
@@ -284,11 +286,11 @@ drain_lines(struct copy_from *c)
 /* Text is converted before it is split: in some encodings the second byte of a
  * character may look like a delimiter or a backslash. */
 static struct err *
-copy_data(struct copy_from *c, struct str data, bool last)
+copy_data(struct copy_from *c, struct gw_copy_input in)
 {
 	const struct ex_charset *charset = c->format.charset;
-	struct arena *a = c->s->msg_arena;
-	struct str text = data;
+	struct arena *a = in.arena;
+	struct str data = in.data, text = data;
 	struct err *bad = NULL;
 
 	if (!c->format.opts.binary) {
@@ -305,77 +307,16 @@ copy_data(struct copy_from *c, struct str data, bool last)
 		ASSERT(c->n_partial <= sizeof c->partial);
 		if (c->n_partial)
 			memcpy(c->partial, data.p, data.len);
-		if (c->n_partial && last)
+		if (c->n_partial && in.last)
 			bad = ex_charset_decode(a, charset, data, &data);
 	}
 	wire_copy_in_feed(c->in, text);
-	if (last && !bad)
+	if (in.last && !bad)
 		wire_copy_in_end(c->in);
 	TRY(drain_lines(c));
 	return bad && !wire_copy_in_finished(c->in)
 		   ? at_line(c, err_copy(c->p->arena, bad))
 		   : NULL;
-}
-
-static struct err *
-copy_fail(struct copy_from *c, struct str body)
-{
-	struct str why;
-
-	TRY(wire_copy_fail_read(c->p->arena, body, &why));
-	TRY(gw_session_decode(c->s, &why));
-	return ERR(c->p->arena, ERRCODE_QUERY_CANCELED,
-	    "COPY from stdin failed: %.*s", STR_FMT(why));
-}
-
-/* The next message of the copy; *done at its end. */
-static struct err *
-copy_message(struct copy_from *c, bool *done)
-{
-	struct gw_session *s = c->s;
-	struct arena *a = c->p->arena;
-	uint8_t type;
-	struct str body;
-	struct err *e;
-
-	/* How long the client takes is its own affair. */
-	switch (gw_session_read(s, c->p->stmt.end_us, &type, &body, &e)) {
-	case GW_READ_OK:
-		gw_stmt_progress(&c->p->stmt);
-		break;
-	case GW_READ_GONE:
-		return ERR(a, ERRCODE_CONNECTION_FAILURE,
-		    "unexpected EOF on client connection with an open "
-		    "transaction");
-	case GW_READ_IDLE:
-		return ERR(a, ERRCODE_QUERY_CANCELED,
-		    "canceling statement due to statement timeout");
-	case GW_READ_STOP:
-		return ERR(a, ERRCODE_QUERY_CANCELED,
-		    "canceling statement due to user request");
-	}
-	if (e) {
-		s->out_of_step = true;
-		return err_copy(a, e);
-	}
-	switch (type) {
-	case WIRE_COPY_DATA:
-		return copy_data(c, body, false);
-	case WIRE_COPY_DONE:
-		*done = true;
-		return copy_data(c, STR(""), true);
-	case WIRE_COPY_FAIL:
-		return copy_fail(c, body);
-	case WIRE_FLUSH:
-	case WIRE_SYNC:
-		/* Allowed inside a copy, and without meaning there. */
-		return NULL;
-	default:
-		s->out_of_step = true;
-		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
-		    "unexpected message type 0x%02X during COPY from stdin",
-		    type);
-	}
 }
 
 static struct err *
@@ -417,7 +358,7 @@ copy_from(
 {
 	struct copy_from c = {.s = s, .p = p, .copy = copy};
 	struct arena *a = p->arena;
-	bool done = false;
+	struct gw_copy_input in = {0};
 	uint64_t rows;
 
 	TRY(find_table(p, copy, &c.table));
@@ -436,10 +377,14 @@ copy_from(
 	if (copy->where)
 		TRY(sql_insert_where(c.ins, copy->where));
 	p->spent = true;
-	wire_copy_in(&s->out, c.format.opts.binary, c.n + c.with_types);
+	wire_copy_in(
+	    gw_session_output(s), c.format.opts.binary, c.n + c.with_types);
 	gw_session_flush(s);
-	while (!done)
-		TRY(copy_message(&c, &done));
+	while (!in.last) {
+		TRY(gw_session_copy_read(p, &in));
+		if (in.data.len || in.last)
+			TRY(copy_data(&c, in));
+	}
 	TRY(sql_insert_end(c.ins, &rows));
 	p->tag = arena_printf(a, "COPY %llu", (unsigned long long)rows);
 	return NULL;
@@ -477,9 +422,9 @@ put_line(struct copy_to *c, const struct wire_copy_field *f, uint32_t n)
 		return NULL;
 	if (!o->binary)
 		TRY(ex_charset_encode(c->row, c->format.charset, data, &data));
-	at = wire_begin(&c->s->out, 'd');
-	buf_str(&c->s->out, data);
-	wire_end(&c->s->out, at);
+	at = wire_begin(gw_session_output(c->s), 'd');
+	buf_str(gw_session_output(c->s), data);
+	wire_end(gw_session_output(c->s), at);
 	return gw_session_push(c->s, c->row);
 }
 
@@ -493,7 +438,8 @@ put_start(struct copy_to *c)
 	const bool *force_quote = c->format.opts.force_quote;
 
 	c->p->spent = true;
-	wire_copy_out(&c->s->out, c->format.opts.binary, plan->n_columns);
+	wire_copy_out(
+	    gw_session_output(c->s), c->format.opts.binary, plan->n_columns);
 	if (!c->format.opts.header)
 		return NULL;
 	for (uint32_t i = 0; i < plan->n_columns; i++)
@@ -628,10 +574,11 @@ copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy)
 	for (uint32_t i = 0; i < cols.n; i++)
 		cols.names[i] = in->plan->columns[i].name;
 	TRY(gw_copy_options(p->arena, copy, &cols, &c.format));
-	TRY(gw_settings_check_charset(s->settings, p->arena, c.format.charset));
+	TRY(gw_settings_check_charset(
+	    gw_session_settings(s), p->arena, c.format.charset));
 	c.row = arena_new(in->arena, "copy row");
 	TRY(put_rows(&c));
-	wire_copy_done(&s->out);
+	wire_copy_done(gw_session_output(s));
 	p->tag =
 	    arena_printf(p->arena, "COPY %llu", (unsigned long long)c.count);
 	return NULL;

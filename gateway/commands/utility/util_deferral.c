@@ -1,5 +1,6 @@
 /* SET CONSTRAINTS. */
 #include "cluster/oid.h"
+#include "gateway/commands/utility/utility.h"
 #include "gateway/schema/checks.h"
 #include "gateway/session/txn/txn_deferred.h"
 #include "sql/constraint/deferred_trigger.h"

@@ -1,7 +1,7 @@
 /* SHOW TABLES, INDEXES, DATABASES, CLUSTER; DESCRIBE. Columns are only ever
  * appended: scripts rely on their order. */
 #include "expr/index_libraries.h"
-#include "gateway/session/session_int.h"
+#include "gateway/commands/utility/utility.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/counts.h"
 #include "gateway/system/skaidb/facts.h"
@@ -389,8 +389,8 @@ list_cluster(struct listing *p)
 	uint32_t n;
 	size_t at = 0;
 
-	gw_facts_infos(
-	    p->session->w, p->arena, gw_facts_deadline(p->stmt), &infos, &n);
+	gw_facts_infos(gw_session_worker(p->session), p->arena,
+	    gw_facts_deadline(p->stmt), &infos, &n);
 	TRY(gw_stmt_check(p->stmt, p->arena));
 	while ((o = cl_each(p->env->catalog, CL_MEMBER, &at))) {
 		struct cl_member_seen seen;
@@ -516,8 +516,8 @@ fill_view(struct gw_fill *f, enum sql_show_list what)
 	    .kind = SQL_STMT_SHOW_LIST, .u.show_list = what};
 	uint32_t n;
 	const struct sql_column_out *columns = gw_list_columns(&show, &n);
-	struct listing l = {f->session, f->session->stmt, f->env, f->arena,
-	    gw_rows_new(f->arena, n)};
+	struct listing l = {f->session, gw_session_stmt(f->session), f->env,
+	    f->arena, gw_rows_new(f->arena, n)};
 
 	ASSERT(l.stmt && n == f->system->table.n_columns);
 	TRY(list(&l, what));

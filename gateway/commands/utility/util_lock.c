@@ -1,4 +1,4 @@
-#include "gateway/commands/utility/util_lock.h"
+#include "gateway/commands/utility/utility.h"
 
 #include "cluster/oid.h"
 #include "gateway/lock/tablelock.h"
@@ -146,16 +146,17 @@ static struct err *
 lock_name(struct gw_session *s, struct gw_portal *p, const struct sql_name *n)
 {
 	for (uint32_t id = 0;;) {
-		uint64_t begun = world_mono_us(s->world);
+		uint64_t begun = world_mono_us(gw_session_worker(s)->world);
 		uint32_t locked = id;
 		struct cl_catalog *newest;
 
 		TRY(lock_once(p, n, &id));
 		if (id == locked)
 			return NULL;
-		if (world_mono_us(s->world) > begun + WAITED_US)
+		if (world_mono_us(gw_session_worker(s)->world) >
+		    begun + WAITED_US)
 			(void)gw_catalog_confirm(
-			    s->w->catalog, p->stmt.deadline_us);
+			    gw_session_worker(s)->catalog, p->stmt.deadline_us);
 		newest = gw_txn_catalog(s);
 		if (newest == p->env.catalog)
 			return NULL;
@@ -185,13 +186,13 @@ gw_util_lock(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_lock *l = &p->st->stmt->u.lock;
 
-	if (s->txn == GW_TXN_IDLE)
+	if (!gw_txn_info(s).in_block)
 		return ERR(p->arena, ERRCODE_NO_ACTIVE_SQL_TRANSACTION,
 		    "LOCK TABLE can only be used in transaction blocks");
-	if (s->atomic)
+	if (gw_txn_info(s).atomic)
 		return ERR(p->arena, ERRCODE_ACTIVE_SQL_TRANSACTION,
 		    "LOCK TABLE cannot run inside BEGIN ATOMIC");
-	if (gw_settings_derived(s->settings)->standby)
+	if (gw_settings_derived(gw_session_settings(s))->standby)
 		return lock_on_witness(p, l);
 	TRY(gw_session_locks_begin(s, p->arena, "LOCK TABLE"));
 	for (uint32_t i = 0; i < l->tables.n; i++)

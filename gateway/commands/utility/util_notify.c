@@ -1,6 +1,7 @@
 /* LISTEN, UNLISTEN and NOTIFY. */
-#include "gateway/commands/util_session.h"
+#include "gateway/commands/command.h"
 
+#include "gateway/commands/utility/utility.h"
 #include "gateway/session/notify.h"
 
 struct err *

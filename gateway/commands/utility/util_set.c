@@ -1,5 +1,6 @@
 /* SET, RESET, SHOW. */
-#include "gateway/commands/util_session.h"
+#include "gateway/commands/command.h"
+#include "gateway/commands/utility/utility.h"
 #include "gateway/session/txn/txn_travel.h"
 
 /* Outside a block a LOCAL value would end with its own statement. */
@@ -7,7 +8,7 @@ static struct err *
 assign(struct gw_session *s, struct gw_portal *p, const char *name,
     const char *value, bool local)
 {
-	if (local && s->txn == GW_TXN_IDLE) {
+	if (local && !gw_txn_info(s).in_block) {
 		gw_session_warn(s, p->arena, ERRCODE_NO_ACTIVE_SQL_TRANSACTION,
 		    "SET LOCAL can only be used in transaction blocks");
 		return NULL;
@@ -40,7 +41,7 @@ gw_util_set(struct gw_session *s, struct gw_portal *p)
 	case SQL_SET_SNAPSHOT:
 		return gw_travel_import(s, p);
 	case SQL_SET_RESET_ALL:
-		gw_settings_reset_all(s->settings);
+		gw_settings_reset_all(gw_session_settings(s));
 		return NULL;
 	case SQL_SET_CURRENT:
 		TRY(gw_util_current_value(s, p->arena, set->name, &text));
@@ -68,7 +69,8 @@ show_all(struct gw_session *s, struct gw_portal *p)
 	const char *name, *value, *help;
 
 	p->rows = gw_rows_new(p->arena, 3);
-	for (size_t i = 0; gw_setting_at(s->settings, i, &name, &value, &help);
+	for (size_t i = 0;
+	     gw_setting_at(gw_session_settings(s), i, &name, &value, &help);
 	     i++) {
 		struct val *v = gw_rows_add(p->rows);
 

@@ -4,11 +4,11 @@
  * table is compacted instead. */
 #include "cluster/oid.h"
 #include "gateway/commands/table/rewrite.h"
+#include "gateway/commands/utility/utility.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_series.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/pending.h"
-#include "gateway/session/session_int.h"
 #include "gateway/stats/row_counts.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
@@ -74,7 +74,7 @@ refresh(struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
 		    gw_source_new(p->arena, &p->stmt), p->arena, t));
 	}
 	gw_counts_await(s, t);
-	gw_stats_expire(s->w->stats, t->id);
+	gw_stats_expire(gw_session_worker(s)->stats, t->id);
 	return NULL;
 }
 
@@ -82,7 +82,7 @@ refresh(struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
  * its old rows do not wait for the tables after it. `table` is gone if the
  * statement has rewritten it already. */
 static struct err *
-rewrite(struct gw_session *s, struct gw_portal *p, uint32_t table)
+rewrite(struct gw_portal *p, uint32_t table)
 {
 	struct arena *a = arena_new(p->arena, "vacuum");
 	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
@@ -97,7 +97,7 @@ rewrite(struct gw_session *s, struct gw_portal *p, uint32_t table)
 
 		gw_rewrite_force(r);
 		e = gw_rewrite_run(&p->stmt, r, &table);
-		e = gw_pending_commit(s->pending, a, e);
+		e = gw_pending_commit(p->stmt.pending, a, e);
 	}
 	e = e ? err_copy(p->arena, e) : NULL;
 	arena_free(a);
@@ -120,7 +120,7 @@ rewrite_all(struct gw_session *s, struct gw_portal *p)
 		    t->database != p->env.database || !is_owner(p, t) ||
 		    !gw_counts_of(s, t->id).rows)
 			continue;
-		e = rewrite(s, p, t->id);
+		e = rewrite(p, t->id);
 		if (!err_is(e, ERRCODE_OBJECT_IN_USE))
 			TRY(e);
 		else
@@ -182,9 +182,8 @@ process(
 
 	TRY(await_table(p, t, &why_not));
 	if (!why_not)
-		return full && !t->series.window_us
-			   ? rewrite(p->session, p, t->id)
-			   : refresh(p->session, p, t);
+		return full && !t->series.window_us ? rewrite(p, t->id)
+						    : refresh(p->session, p, t);
 	gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
 	    arena_printf(p->arena, "skipping %s of \"%.*s\" --- %s", verb,
 		STR_FMT(t->name), why_not));

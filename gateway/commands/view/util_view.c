@@ -31,7 +31,8 @@ gw_util_view(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_create_view *cv = p->st->stmt->u.create_view;
 	struct cl_object o = {.kind = CL_VIEW,
-	    .u.view = {.owner = s->role, .name = str_c(cv->name.name)}};
+	    .u.view = {.owner = gw_session_info(s).role,
+		.name = str_c(cv->name.name)}};
 	struct cl_view *v = &o.u.view;
 	bool temporary = cv->temporary;
 

@@ -2,6 +2,7 @@
 
 #include "cluster/oid.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_nested.h"
 
 struct sql_deferred *

@@ -2,7 +2,7 @@
 #ifndef GATEWAY_SESSION_TXN_TXN_DEFERRED_H
 #define GATEWAY_SESSION_TXN_TXN_DEFERRED_H
 
-#include "gateway/session/session_int.h"
+#include "gateway/session/portal.h"
 #include "sql/constraint/deferred.h"
 
 /* The queue of the open transaction; NULL outside of one. */

@@ -6,6 +6,7 @@
  * write.  So an Execute has to know whether Sync follows.  It may wait for
  * that, since a client learns nothing of it before it has sent Sync or Flush.
  */
+#include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_schema.h"
 
 /* Runs BEGIN, COMMIT or ROLLBACK as a client would. */

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/pending.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/session/session_int.h"
 #include "gateway/worker/view.h"
 #include "sql/partition/tree.h"
 

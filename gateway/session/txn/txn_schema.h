@@ -4,7 +4,14 @@
 #ifndef GATEWAY_SESSION_TXN_TXN_SCHEMA_H
 #define GATEWAY_SESSION_TXN_TXN_SCHEMA_H
 
-#include "gateway/session/session_int.h"
+#include "gateway/schema/pending.h"
+#include "gateway/session/portal.h"
+
+/* How far a block's schema changes have come. */
+struct gw_schema_mark {
+	uint32_t changes; /* gw_pending_mark */
+	uint32_t columns; /* gw_txn_columns.recorded */
+};
 
 /* Whether the statement takes effect at once even in a block. */
 bool gw_txn_changes_cluster(const struct sql_stmt *stmt);

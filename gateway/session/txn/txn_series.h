@@ -2,7 +2,7 @@
 #ifndef GATEWAY_SESSION_TXN_TXN_SERIES_H
 #define GATEWAY_SESSION_TXN_TXN_SERIES_H
 
-#include "gateway/session/session_int.h"
+#include "gateway/session/portal.h"
 
 /* Returns 25001 if the session may not write the table now. */
 struct err *gw_txn_may_write(

@@ -15,7 +15,7 @@
 struct err *
 gw_session_txn_id(void *arg, struct arena *a, uint8_t id[16])
 {
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 
 	if (!s->overlay || !s->stmt)
 		return ERR(a, ERRCODE_NO_ACTIVE_SQL_TRANSACTION,
@@ -68,7 +68,7 @@ gw_session_txn_status(
 	    [GW_OUTCOME_COMMITTED] = "committed",
 	    [GW_OUTCOME_ABORTED] = "aborted",
 	    [GW_OUTCOME_RUNNING] = "in progress"};
-	struct gw_session *s = TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+	struct gw_session *s = gw_session_of(arg);
 	uint64_t now = world_wall_us(s->world) / 1000;
 	uint64_t begun = gw_outcome_ms(id);
 	bool standby = gw_settings_derived(s->settings)->standby;

@@ -3,6 +3,7 @@
 #include "cluster/token.h"
 #include "expr/datetime/datetime.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/session/session_int.h"
 #include "sql/system_time.h"
 
 #define UNIX_EPOCH_US (DT_UNIX_DAYS * DT_DAY)

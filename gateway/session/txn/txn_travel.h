@@ -3,7 +3,7 @@
 #ifndef GATEWAY_SESSION_TXN_TXN_TRAVEL_H
 #define GATEWAY_SESSION_TXN_TXN_TRAVEL_H
 
-#include "gateway/session/session_int.h"
+#include "gateway/session/portal.h"
 
 /* For a portal that is being opened and has its environment: if its statement
  * has AS OF SYSTEM TIME, sets p->snapshot, and yields. */

@@ -1,5 +1,5 @@
 /* The advisory lock functions. */
-#include "gateway/session/session_int.h"
+#include "gateway/session/context.h"
 #include "gateway/session/session_locks.h"
 #include "gateway/system/relation.h"
 
@@ -11,7 +11,7 @@ lock_of(const struct gw_session *s, const struct val *args, uint32_t n,
 {
 	struct cl_object_lock lock = {.kind = CL_LOCK_ON_BIGINT,
 	    .mode = flags & SHARED ? CL_SHARE : CL_EXCLUSIVE,
-	    .database = s->database,
+	    .database = gw_session_info(s).database,
 	    .id = (uint64_t)args[0].u.i};
 
 	if (n == 2) {
@@ -84,7 +84,7 @@ BODY(unlock_all)
 	UNUSED(args);
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
-	gw_objects_unlock_all(call.session->ops.objects);
+	gw_session_advisory_unlock_all(call.session);
 	ex_set_str(out, STR(""));
 	return NULL;
 }

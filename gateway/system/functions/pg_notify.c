@@ -23,7 +23,8 @@ BODY(queue_usage)
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
 	ex_set_double(
-	    out, (double)gw_inbox_bytes(call.session->w->services->inbox) /
+	    out, (double)gw_inbox_bytes(
+		     gw_session_worker(call.session)->services->inbox) /
 		     GW_INBOX_BYTES);
 	return NULL;
 }

@@ -4,6 +4,7 @@
 #include "cluster/oid.h"
 #include "gateway/stats/row_counts.h"
 #include "gateway/system/caller.h"
+#include "gateway/txn/temp.h"
 
 #define TABLESPACE_DEFAULT 1663u
 #define TABLESPACE_GLOBAL  1664u
@@ -19,7 +20,7 @@ count_rows(struct gw_session *s, uint32_t id)
 
 	if (!cl_id_is_temp(id))
 		return gw_counts_of(s, id);
-	cursor = gw_temp_cursor(s->temp, id);
+	cursor = gw_temp_cursor(gw_txn_info(s).temp, id);
 	while (gw_temp_next(&cursor, &row)) {
 		sum.rows++;
 		sum.bytes += row.key.len + row.value.len;
@@ -33,7 +34,8 @@ count_rows(struct gw_session *s, uint32_t id)
 static struct gw_table_count
 estimate_local_index(struct gw_session *s, const struct cl_index *x)
 {
-	const struct cl_table *t = cl_catalog_table(s->stmt->catalog, x->table);
+	const struct cl_table *t =
+	    cl_catalog_table(gw_session_stmt(s)->catalog, x->table);
 	struct gw_table_count c = count_rows(s, x->table);
 
 	if (!t || !t->n_columns)
@@ -56,9 +58,9 @@ gw_relation_estimate(struct gw_session *s, const struct cl_object *o,
 {
 	struct gw_table_count c = {0};
 
-	if (s->stmt && o->kind == CL_TABLE)
+	if (gw_session_stmt(s) && o->kind == CL_TABLE)
 		c = count_rows(s, o->id);
-	if (s->stmt && o->kind == CL_INDEX)
+	if (gw_session_stmt(s) && o->kind == CL_INDEX)
 		c = count_index(s, &o->u.index);
 	*rows = c.rows;
 	*bytes = c.bytes;
@@ -71,7 +73,7 @@ index_bytes(struct gw_session *s, uint32_t table)
 	uint64_t sum = 0;
 	size_t at = 0;
 
-	while ((x = cl_index_each(s->stmt->catalog, table, &at)))
+	while ((x = cl_index_each(gw_session_stmt(s)->catalog, table, &at)))
 		sum += count_index(s, x).bytes;
 	return sum;
 }
@@ -84,7 +86,7 @@ index_bytes(struct gw_session *s, uint32_t table)
 static void
 await_replicas(struct gw_session *s, const struct cl_object *o, unsigned parts)
 {
-	const struct cl_catalog *c = s->stmt->catalog;
+	const struct cl_catalog *c = gw_session_stmt(s)->catalog;
 	const struct cl_index *x;
 	size_t at = 0;
 
@@ -110,7 +112,7 @@ relation_size(
 	uint64_t rows, bytes = 0;
 
 	TRY(gw_running_session(ctx, &s));
-	o = cl_relation_by_oid(s->stmt->catalog, oid);
+	o = cl_relation_by_oid(gw_session_stmt(s)->catalog, oid);
 	if (o)
 		await_replicas(s, o, parts);
 	if (o && (parts & OWN))
@@ -119,9 +121,10 @@ relation_size(
 		bytes += index_bytes(s, o->id);
 	ex_set_int(out, (int64_t)bytes);
 	out->null = !o && !gw_system_by_oid(oid) &&
-		    !cl_find(s->stmt->catalog, CL_TYPE, oid) &&
-		    !cl_relation_by_oid(s->stmt->catalog, sql_pkey_table(oid));
-	return gw_stmt_breathe(s->stmt, ctx->arena);
+		    !cl_find(gw_session_stmt(s)->catalog, CL_TYPE, oid) &&
+		    !cl_relation_by_oid(
+			gw_session_stmt(s)->catalog, sql_pkey_table(oid));
+	return gw_stmt_breathe(gw_session_stmt(s), ctx->arena);
 }
 
 BODY(own_size)
@@ -159,7 +162,8 @@ BODY(live_tuples)
 
 	UNUSED(n);
 	TRY(gw_running_session(ctx, &s));
-	o = cl_relation_by_oid(s->stmt->catalog, (uint32_t)args[0].u.i);
+	o = cl_relation_by_oid(
+	    gw_session_stmt(s)->catalog, (uint32_t)args[0].u.i);
 	if (o)
 		gw_relation_estimate(s, o, &rows, &bytes);
 	ex_set_int(out, (int64_t)rows);
@@ -176,7 +180,7 @@ database_bytes(struct gw_session *s, uint32_t database)
 	uint64_t sum = 0;
 	size_t at = 0;
 
-	while ((o = cl_each(s->stmt->catalog, CL_TABLE, &at)))
+	while ((o = cl_each(gw_session_stmt(s)->catalog, CL_TABLE, &at)))
 		if (!database || o->u.table.database == database)
 			sum +=
 			    count_rows(s, o->id).bytes + index_bytes(s, o->id);
@@ -191,15 +195,16 @@ BODY(database_size)
 
 	UNUSED(n);
 	TRY(gw_running_session(ctx, &s));
-	o = named
-		? cl_find_name(s->stmt->catalog, CL_DATABASE, 0, args[0].u.s)
-		: cl_find(s->stmt->catalog, CL_DATABASE, (uint32_t)args[0].u.i);
+	o = named ? cl_find_name(gw_session_stmt(s)->catalog, CL_DATABASE, 0,
+			args[0].u.s)
+		  : cl_find(gw_session_stmt(s)->catalog, CL_DATABASE,
+			(uint32_t)args[0].u.i);
 	if (!o && named)
 		return ERR(ctx->arena, ERRCODE_INVALID_CATALOG_NAME,
 		    "database \"%.*s\" does not exist", STR_FMT(args[0].u.s));
 	*out =
 	    o ? val_int(EX_INT8, database_bytes(s, o->id)) : val_null(EX_INT8);
-	return gw_stmt_breathe(s->stmt, ctx->arena);
+	return gw_stmt_breathe(gw_session_stmt(s), ctx->arena);
 }
 
 BODY(tablespace_size)
@@ -218,7 +223,7 @@ BODY(tablespace_size)
 		    "tablespace \"%.*s\" does not exist", STR_FMT(args[0].u.s));
 	ex_set_int(out, all ? database_bytes(s, 0) : 0);
 	out->null = !all && !global;
-	return gw_stmt_breathe(s->stmt, ctx->arena);
+	return gw_stmt_breathe(gw_session_stmt(s), ctx->arena);
 }
 
 /* ---- values ---- */

@@ -1,5 +1,6 @@
 /* pg_stat_activity and the other views of sessions, signals, and the functions
  * about the session's own connection. */
+#include "base/stream.h"
 #include "cluster/roles.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/session/activity.h"
@@ -45,7 +46,7 @@ own_address(const struct ex_ctx *ctx, bool server, bool port, struct val *out)
 	struct address at;
 
 	TRY(gw_caller_of(ctx, &call));
-	stream = call.session->stream;
+	stream = gw_session_info(call.session).stream;
 	at = address_of(ctx->arena,
 	    str_c(server ? stream_own_addr(stream) : stream_peer(stream)));
 	if (!port)
@@ -297,9 +298,9 @@ signal_backend(struct gw_session *s, struct arena *a, enum gw_signal action,
 {
 	struct gw_sessions found = {0};
 
-	if (pid == s->pid) {
+	if (pid == gw_session_info(s).pid) {
 		ex_set_bool(out, true);
-		return gw_activity_signal(s, a, action, s->pid);
+		return gw_activity_signal(s, a, action, gw_session_info(s).pid);
 	}
 	if (pid > 0)
 		TRY(gw_activity_list(s, a, 0, (uint32_t)pid, &found));
@@ -361,7 +362,8 @@ BODY(start_time)
 	UNUSED(args);
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
-	ex_set_int(out, gw_timestamp_of(call.session->w->started_us));
+	ex_set_int(
+	    out, gw_timestamp_of(gw_session_worker(call.session)->started_us));
 	return NULL;
 }
 
@@ -409,7 +411,7 @@ BODY(trigger_depth)
 	UNUSED(args);
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
-	routine = call.session->nesting.routine;
+	routine = gw_nested_routine(call.session);
 	*out = val_int(EX_INT4, routine ? routine->trigger_depth : 0);
 	return NULL;
 }
@@ -431,7 +433,7 @@ transaction_id(const struct ex_ctx *ctx, bool assign, struct val *out)
 	uint64_t id;
 
 	TRY(gw_running_session(ctx, &s));
-	if (assign && gw_settings_derived(s->settings)->standby)
+	if (assign && gw_settings_derived(gw_session_settings(s))->standby)
 		return ERR(ctx->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
 		    "cannot execute pg_current_xact_id() during recovery");
 	id = gw_activity_xid(s, assign);

@@ -72,7 +72,8 @@ read_lines(struct gw_fill *f, const char *path, struct gw_lines *out)
 static struct err *
 fill_rules(struct gw_fill *f)
 {
-	const struct gw_auth_conf *c = gw_auth_conf(f->session->w->auth);
+	const struct gw_auth_conf *c =
+	    gw_auth_conf(gw_session_worker(f->session)->auth);
 	struct gw_lines lines;
 	struct gw_hba hba;
 
@@ -105,8 +106,9 @@ fill_mappings(struct gw_fill *f)
 	struct gw_lines lines;
 	struct gw_ident ident;
 
-	TRY(read_lines(
-	    f, gw_auth_conf(f->session->w->auth)->ident_file, &lines));
+	TRY(read_lines(f,
+	    gw_auth_conf(gw_session_worker(f->session)->auth)->ident_file,
+	    &lines));
 	gw_ident_parse(f->arena, &lines, &ident);
 	for (uint32_t i = 0; i < ident.n; i++) {
 		const struct gw_ident_entry *m = &ident.entries[i];
@@ -149,7 +151,7 @@ BODY(reload_conf)
 	UNUSED(args);
 	UNUSED(n);
 	TRY(gw_running_session(ctx, &s));
-	if (!s->superuser)
+	if (!gw_session_info(s).superuser)
 		return ERR(ctx->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "permission denied for function pg_reload_conf");
 	program_request_reload();
@@ -165,8 +167,10 @@ BODY(conf_load_time)
 	UNUSED(args);
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
-	us = gw_auth_reloaded_us(call.session->w->auth);
-	ex_set_int(out, gw_timestamp_of(us ? us : call.session->w->started_us));
+	us = gw_auth_reloaded_us(gw_session_worker(call.session)->auth);
+	ex_set_int(
+	    out, gw_timestamp_of(
+		     us ? us : gw_session_worker(call.session)->started_us));
 	return NULL;
 }
 

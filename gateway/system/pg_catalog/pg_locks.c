@@ -3,7 +3,7 @@
 #include "expr/array/array.h"
 #include "expr/datetime/datetime.h"
 #include "gateway/lock/tablelock.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/context.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/facts.h"
 #include "gateway/system/skaidb/pages.h"
@@ -100,13 +100,14 @@ collect(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 	    .arg = out};
 
 	*out = (struct locks){.arena = a, .catalog = c};
-	if (!s->stmt)
+	if (!gw_session_stmt(s))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "pg_locks cannot be read in this context");
-	TRY(gw_locks_require(s->stmt, a, "pg_locks"));
-	gw_stmt_progress(s->stmt);
-	gw_pages_ask(s->w, a, gw_facts_deadline(s->stmt), &what);
-	TRY(gw_stmt_check(s->stmt, a));
+	TRY(gw_locks_require(gw_session_stmt(s), a, "pg_locks"));
+	gw_stmt_progress(gw_session_stmt(s));
+	gw_pages_ask(gw_session_worker(s), a,
+	    gw_facts_deadline(gw_session_stmt(s)), &what);
+	TRY(gw_stmt_check(gw_session_stmt(s), a));
 	if (out->n)
 		qsort(out->items, out->n, sizeof *out->items, compare);
 	return NULL;
@@ -130,7 +131,8 @@ static struct err *
 emit_lock(struct gw_fill *f, const struct cl_lock_info *l)
 {
 	int64_t now =
-	    (int64_t)world_wall_us(f->session->world) - DT_UNIX_DAYS * DT_DAY;
+	    (int64_t)world_wall_us(gw_session_worker(f->session)->world) -
+	    DT_UNIX_DAYS * DT_DAY;
 
 	gw_set_text(f, "locktype",
 	    is_advisory(l)              ? "advisory"

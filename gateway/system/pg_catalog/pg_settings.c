@@ -2,6 +2,7 @@
 #include "cluster/options.h"
 #include "expr/array/array.h"
 #include "gateway/schema/ddl_settings.h"
+#include "gateway/session/portal.h"
 #include "gateway/settings/settings_info.h"
 #include "gateway/system/caller.h"
 
@@ -44,7 +45,7 @@ setting_row(const struct gw_session *s, struct arena *a, size_t i,
 {
 	struct gw_setting_info x;
 
-	*done = !gw_setting_describe(s->settings, a, i, &x);
+	*done = !gw_setting_describe(gw_session_settings(s), a, i, &x);
 	if (!*done) {
 		const char *texts[N_COLUMNS] = {x.name, x.value, x.unit,
 		    x.category, x.help, NULL, x.context, x.type, x.source,
@@ -128,7 +129,8 @@ fill_prepared(struct gw_fill *f)
 	void *value;
 	size_t at = 0;
 
-	while (map_next(f->session->statements, &at, &name, &value)) {
+	while (map_next(
+	    gw_session_info(f->session).prepared, &at, &name, &value)) {
 		const struct gw_statement *st = value;
 		const struct sql_prepared *pr =
 		    st->plan ? st->plan->prepared : NULL;

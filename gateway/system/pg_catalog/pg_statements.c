@@ -53,9 +53,10 @@ static struct err *
 reading_start(
     struct reading *r, struct gw_session *s, struct arena *a, bool texts)
 {
-	*r = (struct reading){.role = s->role,
+	*r = (struct reading){.role = gw_session_info(s).role,
 	    .sees_all = cl_role_has_privileges_of(
-		gw_worker_catalog(s->w), s->role, CL_ROLE_READ_ALL_STATS),
+		gw_worker_catalog(gw_session_worker(s)),
+		gw_session_info(s).role, CL_ROLE_READ_ALL_STATS),
 	    .texts = texts};
 	return gw_statement_stats_collect(s, a,
 	    texts ? GW_STATEMENTS_TEXTS : GW_STATEMENTS_COUNTERS, &r->all);
@@ -172,7 +173,7 @@ BODY(reset)
 
 	UNUSED(n);
 	TRY(gw_running_session(ctx, &s));
-	if (!s->superuser)
+	if (!gw_session_info(s).superuser)
 		return ERR(ctx->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "permission denied for function pg_stat_statements_reset");
 	ex_set_str(out, STR(""));

@@ -1,6 +1,6 @@
 /* The views of sequences, and the functions that read their state. */
 #include "gateway/sequence/sequence.h"
-#include "gateway/session/session_int.h"
+#include "gateway/session/context.h"
 #include "gateway/system/information_schema/standard.h"
 #include "gateway/system/information_schema/standard_types.h"
 #include "gateway/worker/access.h"
@@ -12,8 +12,8 @@ read_state(struct gw_session *s, struct arena *a, const struct cl_sequence *q,
 {
 	bool own;
 
-	TRY(gw_sequence_own_get(a, s->overlay, q, out, &own));
-	return own ? NULL : gw_sequence_get(s->stmt, a, q->id, out);
+	TRY(gw_sequence_own_get(a, gw_txn_info(s).overlay, q, out, &own));
+	return own ? NULL : gw_sequence_get(gw_session_stmt(s), a, q->id, out);
 }
 
 /* ---- functions ---- */

@@ -1,0 +1,13 @@
+/* The commands that administer the cluster. */
+#ifndef GATEWAY_COMMANDS_CLUSTER_CLUSTER_H
+#define GATEWAY_COMMANDS_CLUSTER_CLUSTER_H
+
+#include "gateway/commands/command.h"
+
+gw_command gw_util_cluster, gw_util_node, gw_util_backup, gw_util_repair,
+    gw_util_reclaim;
+const struct sql_column_out *gw_backup_columns(uint32_t *n);
+const struct sql_column_out *gw_repair_columns(uint32_t *n);
+const struct sql_column_out *gw_reclaim_columns(uint32_t *n);
+
+#endif

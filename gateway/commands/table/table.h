@@ -1,0 +1,35 @@
+/* The commands on tables, and the clauses that CREATE and ALTER share. */
+#ifndef GATEWAY_COMMANDS_TABLE_TABLE_H
+#define GATEWAY_COMMANDS_TABLE_TABLE_H
+
+#include "gateway/commands/command.h"
+#include "gateway/schema/ddl.h"
+
+gw_command gw_util_table, gw_util_alter, gw_util_rename, gw_util_truncate;
+
+/* Reads an option of placement, or one that is accepted without effect. */
+struct err *gw_table_option(
+    struct arena *a, const struct sql_option *o, struct gw_placing *place);
+/* WITH (...) and TABLESPACE of an index, or of a key. */
+struct err *gw_check_index(
+    struct arena *a, const struct sql_options *o, const char *tablespace);
+/* What follows the columns of UNIQUE and PRIMARY KEY. */
+struct err *gw_check_key(struct arena *a, const struct sql_constraint *c);
+/* UNIQUE as written, for one column that it stands with, or (NULL) for those
+ * that it names. */
+struct err *gw_unique_read(struct arena *a, const struct sql_constraint *c,
+    const char *column, struct gw_unique_def *out);
+/* Adds u to t->uniques, which `list` is, unless it says what another or the
+ * primary key says: then only its name is taken over. */
+void gw_uniques_add(struct gw_table_def *t, struct gw_unique_def *list,
+    const struct gw_unique_def *u);
+/* FOREIGN KEY as written; `made`: the table that is being made, or NULL. */
+struct gw_made_name {
+	const char *name;
+	uint32_t schema;
+};
+struct err *gw_foreign_read(struct gw_portal *p, const struct sql_constraint *c,
+    const char *column, const struct gw_made_name *made,
+    struct gw_foreign_def *out);
+
+#endif

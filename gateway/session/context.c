@@ -1,0 +1,52 @@
+#include "gateway/session/session_int.h"
+
+struct gw_session *
+gw_session_of(void *arg)
+{
+	return TAKE(struct gw_session, arg, GW_SESSION_MAGIC);
+}
+
+struct gw_worker *
+gw_session_worker(const struct gw_session *s)
+{
+	return s->w;
+}
+
+struct gw_settings *
+gw_session_settings(const struct gw_session *s)
+{
+	return s->settings;
+}
+
+struct gw_stmt *
+gw_session_stmt(const struct gw_session *s)
+{
+	return s->stmt;
+}
+
+struct gw_session_info
+gw_session_info(const struct gw_session *s)
+{
+	return (struct gw_session_info){s->pid, s->role, s->database, s->user,
+	    s->database_name, s->superuser, s->broken, s->statements_run,
+	    s->stream, s->statements};
+}
+
+struct gw_txn_info
+gw_txn_info(const struct gw_session *s)
+{
+	return (struct gw_txn_info){
+	    s->txn != GW_TXN_IDLE, s->atomic, s->overlay, s->snapshot, s->temp};
+}
+
+struct gw_session_caches *
+gw_session_caches(struct gw_session *s)
+{
+	return &s->caches;
+}
+
+void
+gw_session_reads_catalog(struct gw_session *s)
+{
+	s->names_catalog = true;
+}

@@ -4,6 +4,10 @@
 
 #include "cluster/catalog.h"
 
+/* An object is written in the lowest format that says all of it, so that builds
+ * which read no higher one stop only where they must. */
+#define OBJECT_FORMAT 1u
+
 /* Reading: the cursor, and the arena for lists. */
 struct reader {
 	struct cur c;
@@ -121,16 +125,8 @@ void cl_policy_read(struct reader *r, struct cl_object *o);
 /* Set in the format byte when optional fields follow the kind's encoding. */
 #define FORMAT_OPTIONAL 0x80u
 
-bool cl_optional_any(const struct cl_object *o);
-/* Whether the object has a field that needs CL_LEVEL_ROUTINES. */
-bool cl_optional_any_routines(const struct cl_object *o);
-bool cl_optional_any_safety(const struct cl_object *o);
-/* Whether the object has a field that needs CL_LEVEL_CONTENT. */
-bool cl_optional_any_content(const struct cl_object *o);
-/* Whether the object has a field that needs CL_LEVEL_RANGES. */
-bool cl_optional_any_ranges(const struct cl_object *o);
-/* Whether the object has a field that needs CL_LEVEL_ACCESS. */
-bool cl_optional_any_access(const struct cl_object *o);
+/* The feature level that its optional fields need; 0 if it has none. */
+uint32_t cl_optional_level(const struct cl_object *o);
 void cl_optional_put(struct buf *b, const struct cl_object *o);
 void cl_optional_read(struct reader *r, struct cl_object *o);
 

@@ -1,814 +1,28 @@
-/* Catalog objects as bytes, and their rows and keys.  Each kind has one entry
- * in `kinds`: its name, the name objects of it are found by, and a pair of
- * functions that mirror each other field by field. */
+/* Catalog objects of any kind: their common fields, feature level, encoding,
+ * rows and keys. The descriptors of catalog_kind.c supply what differs. */
 #include "cluster/catalog_codec.h"
+#include "cluster/catalog_kind.h"
 #include "cluster/key.h"
 #include "cluster/level.h"
 #include "cluster/msg.h"
+#include "cluster/oid.h"
 #include "cluster/row.h"
-
-/* An object is written in the lowest format that says all of it, so that builds
- * which read no higher one stop only where they must. */
-#define OBJECT_FORMAT 1u
 
 /* Row columns of both system tables. */
 #define COL_BODY 1
 
-#define ROLE_SUPERUSER  1u
-#define ROLE_LOGIN      2u
-#define ROLE_CREATEDB   4u
-#define ROLE_CREATEROLE 8u
-#define ROLE_FLAGS      15u
-
-#define TABLE_OPEN       1u
-#define TABLE_UNMIRRORED 2u
-#define TABLE_FLAGS      3u
-/* Only of temporary tables, which are never stored. */
-#define TABLE_DELETE_ROWS 4u
-#define TABLE_DROP        8u
-#define TABLE_TEMP_FLAGS  15u
-
-#define SEQUENCE_CYCLE    1u
-#define SEQUENCE_IDENTITY 2u
-#define SEQUENCE_FLAGS    3u
-
-static void
-put_u32s(struct buf *b, const uint32_t *v, uint32_t n)
-{
-	buf_varint(b, n);
-	for (uint32_t i = 0; i < n; i++)
-		buf_varint(b, v[i]);
-}
-
-static const uint32_t *
-read_u32s(struct reader *r, uint32_t max, uint32_t *n)
-{
-	uint32_t *v;
-
-	*n = read_count(r, max, 1);
-	if (!*n)
-		return NULL;
-	v = NEW_N(r->arena, uint32_t, *n);
-	for (uint32_t i = 0; i < *n; i++)
-		v[i] = read_u32(r);
-	return v;
-}
-
-static void
-put_counter(struct buf *b, const struct cl_object *o)
-{
-	buf_varint(b, o->u.counter.next_id);
-	buf_varint(b, o->u.counter.next_member);
-	buf_varint(b, o->u.counter.next_placement);
-}
-
-static void
-read_counter(struct reader *r, struct cl_object *o)
-{
-	o->u.counter.next_id = read_u32(r);
-	o->u.counter.next_member = read_u32(r);
-	o->u.counter.next_placement = read_u32(r);
-}
-
-static bool
-slots_valid(uint32_t slots)
-{
-	return slots && slots <= CL_SLOTS_MAX && !(slots & (slots - 1));
-}
-
-/* Format 2: flags. */
-#define CLUSTER_FORMAT_FLAGS 2u
-#define CLUSTER_CLOSED       1u
-
-static unsigned
-cluster_format(const struct cl_object *o)
-{
-	return o->u.cluster.closed ? CLUSTER_FORMAT_FLAGS : OBJECT_FORMAT;
-}
-
-static void
-put_cluster(struct buf *b, const struct cl_object *o)
-{
-	const struct cl_cluster *k = &o->u.cluster;
-
-	ASSERT(slots_valid(k->slots));
-	ASSERT(k->replication && k->replication <= CL_COPIES_MAX);
-	buf_put(b, k->id, sizeof k->id);
-	buf_varint(b, k->slots);
-	buf_varint(b, k->replication);
-	buf_varint(b, k->level);
-	if (k->closed)
-		buf_varint(b, CLUSTER_CLOSED);
-}
-
-static void
-read_cluster(struct reader *r, struct cl_object *o)
-{
-	struct cl_cluster *k = &o->u.cluster;
-	struct str id = cur_bytes(&r->c, sizeof k->id);
-
-	if (cur_ok(&r->c))
-		memcpy(k->id, id.p, sizeof k->id);
-	k->slots = read_u32(r);
-	k->replication = read_u32(r);
-	k->level = read_u32(r);
-	if (r->format >= CLUSTER_FORMAT_FLAGS) {
-		k->closed = read_flags(r, CLUSTER_CLOSED);
-		if (!k->closed)
-			r->c.bad = true; /* a lower format says it */
-	}
-	if (!slots_valid(k->slots) || !k->replication ||
-	    k->replication > CL_COPIES_MAX)
-		r->c.bad = true;
-}
-
-/* Format 2: flags. */
-#define MEMBER_FORMAT_FLAGS 2u
-#define MEMBER_LEAVES       1u
-#define MEMBER_WITNESS      2u
-
-static uint32_t
-member_flags(const struct cl_member *m)
-{
-	return (m->leaves ? MEMBER_LEAVES : 0) |
-	       (m->witness ? MEMBER_WITNESS : 0);
-}
-
-static unsigned
-member_format(const struct cl_object *o)
-{
-	return member_flags(&o->u.member) ? MEMBER_FORMAT_FLAGS : OBJECT_FORMAT;
-}
-
-static void
-put_member(struct buf *b, const struct cl_object *o)
-{
-	const struct cl_member *m = &o->u.member;
-
-	buf_varint(b, m->incarnation);
-	buf_lenstr(b, m->alias);
-	buf_lenstr(b, m->addr);
-	buf_lenstr(b, m->zone);
-	buf_varint(b, m->level);
-	if (member_flags(m))
-		buf_varint(b, member_flags(m));
-}
-
-static void
-read_member(struct reader *r, struct cl_object *o)
-{
-	struct cl_member *m = &o->u.member;
-	uint32_t flags;
-
-	m->id = o->id;
-	m->incarnation = read_u32(r);
-	m->alias = cur_lenstr(&r->c);
-	m->addr = cur_lenstr(&r->c);
-	m->zone = cur_lenstr(&r->c);
-	m->level = read_u32(r);
-	if (r->format < MEMBER_FORMAT_FLAGS)
-		return;
-	flags = read_flags(r, MEMBER_LEAVES | MEMBER_WITNESS);
-	m->leaves = flags & MEMBER_LEAVES;
-	m->witness = flags & MEMBER_WITNESS;
-	if (!flags)
-		r->c.bad = true; /* a lower format says it */
-}
-
-/* Format 2: some slot moves, or it has flags. Format 3: a move can be
- * called off. */
-#define PLACEMENT_FORMAT_MOVES  2u
-#define PLACEMENT_FORMAT_FORMER 3u
-#define PLACEMENT_WAITS         1u
-#define PLACEMENT_FINALIZED     2u
-#define PLACEMENT_RETIRED       4u
-#define PLACEMENT_FLAGS         7u
-
-static uint32_t
-placement_flags(const struct cl_placement *p)
-{
-	return (p->waits ? PLACEMENT_WAITS : 0) |
-	       (p->finalized ? PLACEMENT_FINALIZED : 0) |
-	       (p->retired ? PLACEMENT_RETIRED : 0);
-}
-
-static unsigned
-placement_format(const struct cl_object *o)
-{
-	struct cl_placement p = o->u.placement;
-
-	p.splits_to = 0; /* an optional field, which is read later */
-	if (p.former)
-		return PLACEMENT_FORMAT_FORMER;
-	return placement_flags(&p) || cl_placement_moves(&p)
-		   ? PLACEMENT_FORMAT_MOVES
-		   : OBJECT_FORMAT;
-}
-
-static void
-put_wish(struct buf *b, const struct cl_placement *p)
-{
-	ASSERT(p->n_pins <= CL_COPIES_MAX);
-	buf_u8(b, (uint8_t)p->kind);
-	buf_varint(b, p->replication);
-	put_u32s(b, p->pins, p->n_pins);
-}
-
-static void
-read_wish(struct reader *r, struct cl_placement *p)
-{
-	uint8_t kind = cur_u8(&r->c);
-
-	if (kind < CL_PLACE_CLUSTER || kind > CL_PLACE_PINS)
-		r->c.bad = true;
-	p->kind = (enum cl_placement_kind)kind;
-	p->replication = read_u32(r);
-	p->pins = read_u32s(r, CL_COPIES_MAX, &p->n_pins);
-	for (uint32_t i = 1; i < p->n_pins; i++)
-		if (p->pins[i - 1] >= p->pins[i])
-			r->c.bad = true;
-}
-
-/* Of the listed members some were there before, and some are to be. */
-static bool
-moves_sound(const struct cl_slot_map *s)
-{
-	unsigned all = (1u << s->n) - 1;
-
-	return (!s->from && !s->to) ||
-	       (s->from && s->to && !((s->from | s->to) & ~all));
-}
-
-static void
-put_slot(struct buf *b, const struct cl_slot_map *s, unsigned format)
-{
-	ASSERT(s->n && s->n <= CL_COPIES_MAX && moves_sound(s));
-	buf_varint(b, s->epoch);
-	put_u32s(b, s->members, s->n);
-	if (format < PLACEMENT_FORMAT_MOVES)
-		return;
-	buf_varint(b, s->from);
-	buf_varint(b, s->to);
-}
-
-static void
-read_slot(struct reader *r, struct cl_slot_map *s)
-{
-	s->epoch = read_u32(r);
-	s->n = (uint8_t)read_count(r, CL_COPIES_MAX, 1);
-	for (unsigned i = 0; i < s->n; i++)
-		s->members[i] = read_u32(r);
-	if (r->format >= PLACEMENT_FORMAT_MOVES) {
-		uint32_t from = read_u32(r), to = read_u32(r);
-
-		if ((from | to) > UINT16_MAX)
-			r->c.bad = true;
-		s->from = (uint16_t)from;
-		s->to = (uint16_t)to;
-	}
-	if (!s->n || !moves_sound(s))
-		r->c.bad = true;
-}
-
-static void
-put_placement(struct buf *b, const struct cl_object *o)
-{
-	const struct cl_placement *p = &o->u.placement;
-	unsigned format = placement_format(o);
-
-	ASSERT(p->n_slots <= CL_SLOTS_MAX);
-	ASSERT(!p->former || format == PLACEMENT_FORMAT_FORMER);
-	put_wish(b, p);
-	buf_varint(b, p->n_slots);
-	for (uint32_t i = 0; i < p->n_slots; i++)
-		put_slot(b, &p->slots[i], format);
-	if (format >= PLACEMENT_FORMAT_MOVES)
-		buf_varint(b, placement_flags(p));
-	if (p->former)
-		put_wish(b, p->former);
-}
-
-static void
-read_placement(struct reader *r, struct cl_object *o)
-{
-	struct cl_placement *p = &o->u.placement, *former;
-	struct cl_slot_map *slots = NULL;
-
-	p->id = o->id;
-	read_wish(r, p);
-	p->n_slots = read_count(r, CL_SLOTS_MAX, 3);
-	if (p->n_slots)
-		slots = NEW_N(r->arena, struct cl_slot_map, p->n_slots);
-	for (uint32_t i = 0; i < p->n_slots && cur_ok(&r->c); i++)
-		read_slot(r, &slots[i]);
-	p->slots = slots;
-	if (r->format >= PLACEMENT_FORMAT_MOVES) {
-		uint32_t flags = read_flags(r, PLACEMENT_FLAGS);
-
-		p->waits = flags & PLACEMENT_WAITS;
-		p->finalized = flags & PLACEMENT_FINALIZED;
-		p->retired = flags & PLACEMENT_RETIRED;
-	}
-	if (r->format >= PLACEMENT_FORMAT_FORMER) {
-		former = NEW(r->arena, struct cl_placement);
-		read_wish(r, former);
-		p->former = former;
-	}
-	if (cur_ok(&r->c) && placement_format(o) != r->format)
-		r->c.bad = true; /* a lower one says it */
-}
-
-static void
-put_role(struct buf *b, const struct cl_object *o)
-{
-	const struct cl_role *k = &o->u.role;
-
-	buf_lenstr(b, k->name);
-	buf_varint(b, (k->superuser ? ROLE_SUPERUSER : 0) |
-			  (k->login ? ROLE_LOGIN : 0) |
-			  (k->createdb ? ROLE_CREATEDB : 0) |
-			  (k->createrole ? ROLE_CREATEROLE : 0));
-	buf_lenstr(b, k->verifier);
-}
-
-static void
-read_role(struct reader *r, struct cl_object *o)
-{
-	struct cl_role *k = &o->u.role;
-	uint32_t flags;
-
-	k->id = o->id;
-	k->name = cur_lenstr(&r->c);
-	flags = read_flags(r, ROLE_FLAGS);
-	k->superuser = flags & ROLE_SUPERUSER;
-	k->login = flags & ROLE_LOGIN;
-	k->createdb = flags & ROLE_CREATEDB;
-	k->createrole = flags & ROLE_CREATEROLE;
-	k->verifier = cur_lenstr(&r->c);
-}
-
-static void
-put_database(struct buf *b, const struct cl_object *o)
-{
-	buf_varint(b, o->u.database.owner);
-	buf_lenstr(b, o->u.database.name);
-}
-
-static void
-read_database(struct reader *r, struct cl_object *o)
-{
-	o->u.database.id = o->id;
-	o->u.database.owner = read_u32(r);
-	o->u.database.name = cur_lenstr(&r->c);
-}
-
-static void
-put_schema(struct buf *b, const struct cl_object *o)
-{
-	buf_varint(b, o->u.schema.database);
-	buf_lenstr(b, o->u.schema.name);
-}
-
-static void
-read_schema(struct reader *r, struct cl_object *o)
-{
-	o->u.schema.id = o->id;
-	o->u.schema.database = read_u32(r);
-	o->u.schema.name = cur_lenstr(&r->c);
-}
-
-/* Column ids rise and lie below the next one; key columns exist. */
-static bool
-table_sound(const struct cl_table *t)
-{
-	uint32_t last = 0;
-
-	for (uint32_t i = 0; i < t->n_columns; i++) {
-		if (t->columns[i].id <= last)
-			return false;
-		last = t->columns[i].id;
-	}
-	for (uint32_t i = 0; i < t->n_pkey; i++)
-		if (!cl_table_column_id(t, t->pkey[i]))
-			return false;
-	return last < t->next_column && t->n_columns <= CL_COLUMNS_MAX &&
-	       t->n_pkey <= CL_KEY_COLUMNS_MAX && t->n_distribute <= t->n_pkey;
-}
-
-/* Format 2: it goes to another placement. */
-#define TABLE_FORMAT_GOES 2u
-/* Format 3: domains, collations, user types in defaults, checks, or a kept row
- * type. */
-#define TABLE_FORMAT_EXTRAS 3u
-
-static unsigned
-table_format(const struct cl_object *o)
-{
-	if (cl_table_has_extras(&o->u.table))
-		return TABLE_FORMAT_EXTRAS;
-	return o->u.table.goes_to ? TABLE_FORMAT_GOES : OBJECT_FORMAT;
-}
-
-static void
-put_table(struct buf *b, const struct cl_object *o)
-{
-	const struct cl_table *t = &o->u.table;
-
-	ASSERT(table_sound(t) && !t->index);
-	buf_varint(b, t->database);
-	buf_varint(b, t->schema);
-	buf_varint(b, t->owner);
-	buf_lenstr(b, t->name);
-	buf_varint(
-	    b, (t->open ? TABLE_OPEN : 0) |
-		   (t->unmirrored ? TABLE_UNMIRRORED : 0) |
-		   (t->on_commit == CL_DELETE_ROWS ? TABLE_DELETE_ROWS : 0) |
-		   (t->on_commit == CL_DROP_TABLE ? TABLE_DROP : 0));
-	buf_varint(b, t->version);
-	buf_varint(b, t->placement);
-	buf_lenstr(b, t->pkey_name);
-	buf_varint(b, t->n_columns);
-	for (uint32_t i = 0; i < t->n_columns; i++)
-		put_column(b, &t->columns[i]);
-	put_u32s(b, t->pkey, t->n_pkey);
-	buf_varint(b, t->n_distribute);
-	buf_varint(b, t->next_column);
-	if (table_format(o) >= TABLE_FORMAT_GOES)
-		buf_varint(b, t->goes_to);
-	if (table_format(o) >= TABLE_FORMAT_EXTRAS)
-		cl_table_extras_put(b, t);
-}
-
-static struct cl_column *
-read_columns(struct reader *r, struct cl_table *t)
-{
-	struct cl_column *columns;
-
-	t->n_columns = read_count(r, CL_COLUMNS_MAX, COLUMN_MIN);
-	if (!t->n_columns)
-		return NULL;
-	columns = NEW_N(r->arena, struct cl_column, t->n_columns);
-	for (uint32_t i = 0; i < t->n_columns && cur_ok(&r->c); i++)
-		read_column(r, &columns[i]);
-	t->columns = columns;
-	return columns;
-}
-
-static void
-read_table(struct reader *r, struct cl_object *o)
-{
-	struct cl_table *t = &o->u.table;
-	struct cl_column *columns;
-	uint32_t flags;
-
-	t->id = o->id;
-	t->database = read_u32(r);
-	t->schema = read_u32(r);
-	t->owner = read_u32(r);
-	t->name = cur_lenstr(&r->c);
-	flags = read_flags(
-	    r, cl_id_is_temp(o->id) ? TABLE_TEMP_FLAGS : TABLE_FLAGS);
-	if (flags & TABLE_DELETE_ROWS && flags & TABLE_DROP)
-		r->c.bad = true;
-	if (flags & (TABLE_DELETE_ROWS | TABLE_DROP))
-		t->on_commit =
-		    flags & TABLE_DROP ? CL_DROP_TABLE : CL_DELETE_ROWS;
-	t->open = flags & TABLE_OPEN;
-	t->unmirrored = flags & TABLE_UNMIRRORED;
-	t->version = read_u32(r);
-	t->placement = read_u32(r);
-	t->pkey_name = cur_lenstr(&r->c);
-	columns = read_columns(r, t);
-	t->pkey = read_u32s(r, CL_KEY_COLUMNS_MAX, &t->n_pkey);
-	t->n_distribute = read_u32(r);
-	t->next_column = read_u32(r);
-	if (r->format >= TABLE_FORMAT_GOES)
-		t->goes_to = read_u32(r);
-	if (r->format >= TABLE_FORMAT_EXTRAS)
-		cl_table_extras_read(r, t, columns);
-	if (cur_ok(&r->c) && (!table_sound(t) || table_format(o) != r->format))
-		r->c.bad = true;
-}
-
-/* A draw can be computed: it moves, within bounds, by whole caches. */
-static bool
-sequence_sound(const struct cl_sequence *s)
-{
-	return s->increment && s->min < s->max && s->cache >= 1 &&
-	       s->start >= s->min && s->start <= s->max &&
-	       !s->table == !s->column;
-}
-
-static void
-put_sequence(struct buf *b, const struct cl_object *o)
-{
-	const struct cl_sequence *s = &o->u.sequence;
-
-	ASSERT(sequence_sound(s));
-	buf_varint(b, s->schema);
-	buf_varint(b, s->owner);
-	buf_lenstr(b, s->name);
-	buf_varint(b, s->type);
-	put_i64(b, s->increment);
-	put_i64(b, s->min);
-	put_i64(b, s->max);
-	put_i64(b, s->start);
-	put_i64(b, s->cache);
-	put_i64(b, s->first);
-	buf_varint(b, (s->cycle ? SEQUENCE_CYCLE : 0) |
-			  (s->identity ? SEQUENCE_IDENTITY : 0));
-	buf_varint(b, s->table);
-	buf_varint(b, s->column);
-}
-
-static void
-read_sequence(struct reader *r, struct cl_object *o)
-{
-	struct cl_sequence *s = &o->u.sequence;
-	uint32_t flags;
-
-	s->id = o->id;
-	s->schema = read_u32(r);
-	s->owner = read_u32(r);
-	s->name = cur_lenstr(&r->c);
-	s->type = read_u32(r);
-	s->increment = read_i64(r);
-	s->min = read_i64(r);
-	s->max = read_i64(r);
-	s->start = read_i64(r);
-	s->cache = read_i64(r);
-	s->first = read_i64(r);
-	flags = read_flags(r, SEQUENCE_FLAGS);
-	s->cycle = flags & SEQUENCE_CYCLE;
-	s->identity = flags & SEQUENCE_IDENTITY;
-	s->table = read_u32(r);
-	s->column = read_u32(r);
-	if (cur_ok(&r->c) && !sequence_sound(s))
-		r->c.bad = true;
-}
-
-#define INDEX_DESC        1u
-#define INDEX_NULLS_FIRST 2u
-#define INDEX_ORDERS      3u
-#define INDEX_COLUMN_MIN  5u /* bytes */
-
-/* Format 2. */
-#define INDEX_UNIQUE             1u
-#define INDEX_NULLS_NOT_DISTINCT 2u
-#define INDEX_CONSTRAINT         4u
-#define INDEX_FORMAT             2u
-/* Format 3. */
-#define INDEX_PRIMARY        8u
-#define INDEX_FORMAT_PRIMARY 3u
-/* Format 4. */
-#define INDEX_GLOBAL        16u
-#define INDEX_FLAGS         31u
-#define INDEX_FORMAT_GLOBAL 4u
-
-static uint32_t
-index_flags(const struct cl_index *x)
-{
-	return (x->unique ? INDEX_UNIQUE : 0) |
-	       (x->nulls_not_distinct ? INDEX_NULLS_NOT_DISTINCT : 0) |
-	       (x->constraint ? INDEX_CONSTRAINT : 0) |
-	       (x->primary ? INDEX_PRIMARY : 0) |
-	       (x->global ? INDEX_GLOBAL : 0);
-}
-
-static unsigned
-index_format(const struct cl_object *o)
-{
-	if (o->u.index.global)
-		return INDEX_FORMAT_GLOBAL;
-	if (o->u.index.primary)
-		return INDEX_FORMAT_PRIMARY;
-	return index_flags(&o->u.index) ? INDEX_FORMAT : OBJECT_FORMAT;
-}
-
-static bool
-index_column_sound(const struct cl_index_column *c)
-{
-	bool computed = c->expr.len > 0;
-
-	return computed == (c->column == 0) &&
-	       computed == (c->expr_sql.len > 0);
-}
-
-/* It is ordered by something; what is computed has its text. */
-static bool
-index_sound(const struct cl_index *x)
-{
-	if (!x->table || !x->n_columns || x->n_columns > CL_INDEX_COLUMNS_MAX ||
-	    x->n_inputs > CL_COLUMNS_MAX || x->state < CL_INDEX_BUILDING ||
-	    x->state > CL_INDEX_FAILED ||
-	    (x->where.len > 0) != (x->where_sql.len > 0) ||
-	    (!x->unique && index_flags(x) && index_flags(x) != INDEX_GLOBAL) ||
-	    (x->unique && x->global) ||
-	    (x->primary && (!x->constraint || x->state != CL_INDEX_PUBLIC)))
-		return false;
-	for (uint32_t i = 0; i < x->n_columns; i++)
-		if (!index_column_sound(&x->columns[i]))
-			return false;
-	return true;
-}
-
-static void
-put_index(struct buf *b, const struct cl_object *o)
-{
-	const struct cl_index *x = &o->u.index;
-
-	ASSERT(index_sound(x));
-	buf_varint(b, x->schema);
-	buf_varint(b, x->table);
-	buf_lenstr(b, x->name);
-	buf_varint(b, x->state);
-	buf_varint(b, x->version);
-	buf_varint(b, x->n_columns);
-	for (uint32_t i = 0; i < x->n_columns; i++) {
-		const struct cl_index_column *c = &x->columns[i];
-
-		buf_varint(b, c->column);
-		buf_varint(b, c->type);
-		buf_varint(b, (c->desc ? INDEX_DESC : 0) |
-				  (c->nulls_first ? INDEX_NULLS_FIRST : 0));
-		buf_lenstr(b, c->expr_sql);
-		buf_lenstr(b, c->expr);
-	}
-	put_u32s(b, x->inputs, x->n_inputs);
-	buf_lenstr(b, x->where_sql);
-	buf_lenstr(b, x->where);
-	buf_lenstr(b, x->failure);
-	if (index_format(o) > OBJECT_FORMAT)
-		buf_varint(b, index_flags(x));
-}
-
-static void
-read_index_columns(struct reader *r, struct cl_index *x)
-{
-	struct cl_index_column *columns;
-
-	x->n_columns = read_count(r, CL_INDEX_COLUMNS_MAX, INDEX_COLUMN_MIN);
-	if (!x->n_columns)
-		return;
-	columns = NEW_N(r->arena, struct cl_index_column, x->n_columns);
-	for (uint32_t i = 0; i < x->n_columns && cur_ok(&r->c); i++) {
-		uint32_t flags;
-
-		columns[i].column = read_u32(r);
-		columns[i].type = read_u32(r);
-		flags = read_flags(r, INDEX_ORDERS);
-		columns[i].desc = flags & INDEX_DESC;
-		columns[i].nulls_first = flags & INDEX_NULLS_FIRST;
-		columns[i].expr_sql = cur_lenstr(&r->c);
-		columns[i].expr = cur_lenstr(&r->c);
-	}
-	x->columns = columns;
-}
-
-static void
-read_index_flags(struct reader *r, struct cl_object *o)
-{
-	struct cl_index *x = &o->u.index;
-	uint32_t flags = read_flags(r, INDEX_FLAGS);
-
-	x->unique = flags & INDEX_UNIQUE;
-	x->nulls_not_distinct = flags & INDEX_NULLS_NOT_DISTINCT;
-	x->constraint = flags & INDEX_CONSTRAINT;
-	x->primary = flags & INDEX_PRIMARY;
-	x->global = flags & INDEX_GLOBAL;
-	if (index_format(o) != r->format) /* a lower one says it */
-		r->c.bad = true;
-}
-
-static void
-read_index(struct reader *r, struct cl_object *o)
-{
-	struct cl_index *x = &o->u.index;
-
-	x->id = o->id;
-	x->schema = read_u32(r);
-	x->table = read_u32(r);
-	x->name = cur_lenstr(&r->c);
-	x->state = (enum cl_index_state)read_u32(r);
-	x->version = read_u32(r);
-	read_index_columns(r, x);
-	x->inputs = read_u32s(r, CL_COLUMNS_MAX, &x->n_inputs);
-	x->where_sql = cur_lenstr(&r->c);
-	x->where = cur_lenstr(&r->c);
-	x->failure = cur_lenstr(&r->c);
-	if (r->format > OBJECT_FORMAT)
-		read_index_flags(r, o);
-	if (cur_ok(&r->c) && !index_sound(x))
-		r->c.bad = true;
-}
-
-#define FOREIGN_FULL      1u
-#define FOREIGN_VALIDATED 2u
-#define FOREIGN_FLAGS     3u
-
-static bool
-foreign_sound(const struct cl_foreign *f)
-{
-	return f->table && f->parent && f->n_columns && f->name.len &&
-	       f->n_columns <= CL_KEY_COLUMNS_MAX && f->n_set <= f->n_columns &&
-	       f->on_delete <= CL_SET_DEFAULT && f->on_update <= CL_SET_DEFAULT;
-}
-
-static void
-put_foreign(struct buf *b, const struct cl_object *o)
-{
-	const struct cl_foreign *f = &o->u.foreign;
-
-	ASSERT(foreign_sound(f));
-	buf_varint(b, f->table);
-	buf_lenstr(b, f->name);
-	buf_varint(b, f->parent);
-	buf_varint(b, f->key);
-	put_u32s(b, f->columns, f->n_columns);
-	put_u32s(b, f->refs, f->n_columns);
-	buf_varint(b, (f->full ? FOREIGN_FULL : 0) |
-			  (f->validated ? FOREIGN_VALIDATED : 0));
-	buf_varint(b, f->on_delete);
-	buf_varint(b, f->on_update);
-	put_u32s(b, f->set, f->n_set);
-	buf_varint(b, f->index);
-}
-
-static void
-read_foreign(struct reader *r, struct cl_object *o)
-{
-	struct cl_foreign *f = &o->u.foreign;
-	uint32_t flags, refs;
-
-	f->id = o->id;
-	f->table = read_u32(r);
-	f->name = cur_lenstr(&r->c);
-	f->parent = read_u32(r);
-	f->key = read_u32(r);
-	f->columns = read_u32s(r, CL_KEY_COLUMNS_MAX, &f->n_columns);
-	f->refs = read_u32s(r, CL_KEY_COLUMNS_MAX, &refs);
-	flags = read_flags(r, FOREIGN_FLAGS);
-	f->full = flags & FOREIGN_FULL;
-	f->validated = flags & FOREIGN_VALIDATED;
-	f->on_delete = (enum cl_action)read_u32(r);
-	f->on_update = (enum cl_action)read_u32(r);
-	f->set = read_u32s(r, CL_KEY_COLUMNS_MAX, &f->n_set);
-	f->index = read_u32(r);
-	if (cur_ok(&r->c) && (refs != f->n_columns || !foreign_sound(f)))
-		r->c.bad = true;
-}
-
-/* By kind. Names: the parent within which they are unique, and the text. */
-static const struct kind {
-	const char *name;
-	void (*put)(struct buf *b, const struct cl_object *o);
-	void (*read)(struct reader *r, struct cl_object *o);
-	/* Of kinds with several: the one that an object needs, the highest. */
-	unsigned (*format)(const struct cl_object *o);
-	unsigned format_max;
-	unsigned format_2; /* from this one on feature level 2; 0: none */
-} kinds[] = {
-    [CL_COUNTER] = {"counter", put_counter, read_counter, NULL, 0, 0},
-    [CL_CLUSTER] = {"cluster", put_cluster, read_cluster, cluster_format,
-	CLUSTER_FORMAT_FLAGS, CLUSTER_FORMAT_FLAGS},
-    [CL_MEMBER] = {"member", put_member, read_member, member_format,
-	MEMBER_FORMAT_FLAGS, MEMBER_FORMAT_FLAGS},
-    [CL_PLACEMENT] = {"placement", put_placement, read_placement,
-	placement_format, PLACEMENT_FORMAT_FORMER, PLACEMENT_FORMAT_MOVES},
-    [CL_ROLE] = {"role", put_role, read_role, NULL, 0, 0},
-    [CL_DATABASE] = {"database", put_database, read_database, NULL, 0, 0},
-    [CL_SCHEMA] = {"schema", put_schema, read_schema, NULL, 0, 0},
-    [CL_TABLE] = {"table", put_table, read_table, table_format,
-	TABLE_FORMAT_EXTRAS, TABLE_FORMAT_GOES},
-    [CL_INDEX] = {"index", put_index, read_index, index_format,
-	INDEX_FORMAT_GLOBAL, INDEX_FORMAT_GLOBAL},
-    [CL_SEQUENCE] = {"sequence", put_sequence, read_sequence, NULL, 0, 0},
-    [CL_FOREIGN] = {"foreign key", put_foreign, read_foreign, NULL, 0, 0},
-    [CL_VIEW] = {"view", cl_view_put, cl_view_read, NULL, 0, 0},
-    [CL_TYPE] = {"type", cl_type_put, cl_type_read, NULL, 0, 0},
-    [CL_PENDING] = {"pending change", cl_record_put, cl_record_read, NULL, 0,
-	0},
-    [CL_HOLD] = {"hold", cl_record_put, cl_record_read, NULL, 0, 0},
-    [CL_EXTENSION] = {"extension", cl_extension_put, cl_extension_read, NULL, 0,
-	0},
-    [CL_ROUTINE] = {"function", cl_routine_put, cl_routine_read, NULL, 0, 0},
-    [CL_TRIGGER] = {"trigger", cl_trigger_put, cl_trigger_read, NULL, 0, 0},
-    [CL_POLICY] = {"policy", cl_policy_put, cl_policy_read, NULL, 0, 0},
-};
-
-#define N_KINDS (sizeof kinds / sizeof kinds[0])
-
 /* NULL for kinds that this build does not know. */
-static const struct kind *
+static const struct cl_kind_info *
 kind_of(unsigned kind)
 {
-	return kind < N_KINDS && kinds[kind].name ? &kinds[kind] : NULL;
+	return kind <= CL_KIND_MAX && cl_kinds[kind].name ? &cl_kinds[kind]
+							  : NULL;
 }
 
 const char *
 cl_kind_name(enum cl_kind kind)
 {
-	const struct kind *k = kind_of(kind);
+	const struct cl_kind_info *k = kind_of(kind);
 
 	return k ? k->name : NULL;
 }
@@ -816,9 +30,38 @@ cl_kind_name(enum cl_kind kind)
 enum cl_kind
 cl_name_kind(enum cl_kind kind)
 {
-	return kind == CL_SEQUENCE || kind == CL_INDEX || kind == CL_VIEW
-		   ? CL_TABLE
-		   : kind;
+	return kind_of(kind) && cl_kinds[kind].is_relation ? CL_TABLE : kind;
+}
+
+struct err *
+cl_undefined(struct arena *a, enum cl_kind kind, struct str name)
+{
+	const struct cl_kind_info *k = &cl_kinds[kind];
+
+	return ERR(a, k->undefined ? k->undefined : ERRCODE_UNDEFINED_OBJECT,
+	    "%s \"%.*s\" does not exist", k->name, STR_FMT(name));
+}
+
+/* ---- common fields ---- */
+
+/* Gives zero if the kind has no such field. */
+#define GET(type, o, at)                                                       \
+	(kind_of((o)->kind) && cl_kinds[(o)->kind].at                          \
+		? *(type const *)(const void *)((const char *)(o) +            \
+						cl_kinds[(o)->kind].at)        \
+		: (type){0})
+
+void *
+cl_object_field(struct cl_object *o, size_t at)
+{
+	ASSERT(at);
+	return (char *)o + at;
+}
+
+struct str
+cl_object_label(const struct cl_object *o)
+{
+	return GET(struct str, o, name_at);
 }
 
 bool
@@ -826,98 +69,129 @@ cl_object_name(const struct cl_object *o, uint32_t *parent, struct str *name)
 {
 	*parent = 0;
 	*name = STR_NONE;
-	if (o->deleted || o->unnamed)
+	if (o->deleted || o->unnamed || !kind_of(o->kind))
 		return false;
-	switch (o->kind) {
-	case CL_MEMBER:
-		*name = o->u.member.alias;
-		break;
-	case CL_ROLE:
-		*name = o->u.role.name;
-		break;
-	case CL_DATABASE:
-		*name = o->u.database.name;
-		break;
-	case CL_SCHEMA:
-		*parent = o->u.schema.database;
-		*name = o->u.schema.name;
-		break;
-	case CL_TABLE:
-		*parent = o->u.table.schema;
-		*name = o->u.table.name;
-		break;
-	case CL_INDEX:
-		*parent = o->u.index.schema;
-		*name = o->u.index.name;
-		break;
-	case CL_SEQUENCE:
-		*parent = o->u.sequence.schema;
-		*name = o->u.sequence.name;
-		break;
-	case CL_VIEW:
-		*parent = o->u.view.schema;
-		*name = o->u.view.name;
-		break;
-	case CL_TYPE:
-		*parent = o->u.type.schema;
-		*name = o->u.type.name;
-		break;
-	case CL_FOREIGN:
-		*parent = o->u.foreign.table;
-		*name = o->u.foreign.name;
-		break;
-	case CL_EXTENSION:
-		*parent = o->u.extension.database;
-		*name = o->u.extension.name;
-		break;
-	case CL_ROUTINE:
-		*parent = o->u.routine.schema;
-		*name = o->u.routine.signature;
-		break;
-	case CL_TRIGGER:
-		*parent = o->u.trigger.relation;
-		*name = o->u.trigger.name;
-		break;
-	case CL_POLICY:
-		*parent = o->u.policy.table;
-		*name = o->u.policy.name;
-		break;
-	default:
-		break;
-	}
+	*parent = cl_object_parent_id(o);
+	*name = cl_kinds[o->kind].key_at ? GET(struct str, o, key_at)
+					 : cl_object_label(o);
 	return name->len > 0;
 }
 
+const char *
+cl_object_noun(const struct cl_object *o)
+{
+	return o->kind == CL_TABLE && o->u.table.query ? "materialized view"
+						       : cl_kind_name(o->kind);
+}
+
+uint32_t
+cl_object_oid(const struct cl_object *o)
+{
+	uint32_t oid = GET(uint32_t, o, oid_at);
+
+	return oid ? oid : o->id;
+}
+
+uint32_t
+cl_object_parent_id(const struct cl_object *o)
+{
+	return GET(uint32_t, o, parent_at);
+}
+
+const struct cl_object *
+cl_object_parent(const struct cl_catalog *c, const struct cl_object *o)
+{
+	const struct cl_kind_info *k = &cl_kinds[o->kind];
+
+	return k->attached ? cl_relation_by_oid(c, cl_object_parent_id(o))
+			   : cl_find(c, k->parent, cl_object_parent_id(o));
+}
+
+const struct cl_object *
+cl_object_relation(const struct cl_catalog *c, const struct cl_object *o)
+{
+	return cl_kinds[o->kind].attached ? cl_object_parent(c, o) : NULL;
+}
+
+uint32_t
+cl_object_database(const struct cl_catalog *c, const struct cl_object *o)
+{
+	for (; o; o = cl_object_parent(c, o)) {
+		if (o->kind == CL_TABLE)
+			return o->u.table.database;
+		if (cl_kinds[o->kind].parent == CL_DATABASE)
+			return cl_object_parent_id(o);
+	}
+	return 0;
+}
+
+uint32_t
+cl_object_stored_owner(const struct cl_object *o)
+{
+	return GET(uint32_t, o, owner_at);
+}
+
+uint32_t
+cl_object_owner(const struct cl_catalog *c, const struct cl_object *o)
+{
+	while (o && !cl_object_stored_owner(o))
+		o = o->kind == CL_INDEX ? cl_find(c, CL_TABLE, o->u.index.table)
+					: cl_object_parent(c, o);
+	return o ? cl_object_stored_owner(o) : 0;
+}
+
+struct str
+cl_object_acl(const struct cl_object *o)
+{
+	return GET(struct str, o, acl_at);
+}
+
+const struct cl_column *
+cl_object_columns(const struct cl_object *o, uint32_t *n)
+{
+	*n = GET(uint32_t, o, columns.n);
+	return GET(const struct cl_column *, o, columns.items);
+}
+
+const struct cl_check *
+cl_object_checks(const struct cl_object *o, uint32_t *n)
+{
+	*n = GET(uint32_t, o, checks.n);
+	return GET(const struct cl_check *, o, checks.items);
+}
+
+const uint32_t *
+cl_object_roles(const struct cl_object *o, uint32_t *n)
+{
+	*n = GET(uint32_t, o, roles.n);
+	return GET(const uint32_t *, o, roles.items);
+}
+
+const struct cl_column *
+cl_object_column(const struct cl_object *o, struct str name)
+{
+	struct cl_table shape = {0};
+
+	shape.columns = cl_object_columns(o, &shape.n_columns);
+	return cl_table_column(&shape, name);
+}
+
+/* ---- encoding ---- */
+
 static unsigned
-format_of(const struct kind *k, const struct cl_object *o)
+format_of(const struct cl_kind_info *k, const struct cl_object *o)
 {
 	return k->format ? k->format(o) : OBJECT_FORMAT;
 }
 
-/* Whether builds of feature level 2 lack the object's kind, its format or
- * something that it uses. */
-static bool
-needs_query_level(const struct kind *k, const struct cl_object *o)
+static unsigned
+highest_format(const struct cl_kind_info *k)
 {
-	/* The highest format of each kind that those builds read. */
-	static const uint8_t known[CL_KIND_MAX + 1] = {[CL_COUNTER] = 1,
-	    [CL_CLUSTER] = 2,
-	    [CL_MEMBER] = 2,
-	    [CL_PLACEMENT] = 3,
-	    [CL_ROLE] = 1,
-	    [CL_DATABASE] = 1,
-	    [CL_SCHEMA] = 1,
-	    [CL_TABLE] = 2,
-	    [CL_INDEX] = 4,
-	    [CL_SEQUENCE] = 1,
-	    [CL_FOREIGN] = 1};
+	unsigned format = sizeof k->format_levels - 1;
 
-	if (format_of(k, o) > known[o->kind] || cl_optional_any(o))
-		return true;
-	if (o->kind == CL_TABLE)
-		return cl_table_level(&o->u.table) > CL_LEVEL_MOVES;
-	return o->kind == CL_INDEX &&
-	       cl_index_level(&o->u.index) > CL_LEVEL_MOVES;
+	while (format > OBJECT_FORMAT && !k->format_levels[format])
+		format--;
+	return format;
 }
 
 /* The highest level among the types and expressions that the object uses. */
@@ -934,33 +208,25 @@ level_of_parts(const struct cl_object *o)
 uint32_t
 cl_object_level(const struct cl_object *o)
 {
-	const struct kind *k = kind_of(o->kind);
-	uint32_t parts = level_of_parts(o);
+	const struct cl_kind_info *k = kind_of(o->kind);
+	/* `unmirrored` is a flag without a format of its own. */
+	const uint32_t needs[] = {k ? k->level : 1,
+	    k ? k->format_levels[format_of(k, o)] : 1, cl_optional_level(o),
+	    level_of_parts(o),
+	    o->kind == CL_TABLE && o->u.table.unmirrored ? CL_LEVEL_MOVES : 1};
+	uint32_t level = 1;
 
-	if (cl_optional_any_safety(o) || parts >= CL_LEVEL_SAFETY)
-		return CL_LEVEL_SAFETY;
-	if ((k && o->kind >= CL_ROUTINE) || cl_optional_any_routines(o) ||
-	    parts >= CL_LEVEL_ROUTINES)
-		return CL_LEVEL_ROUTINES;
-	if (cl_optional_any_content(o) || parts >= CL_LEVEL_CONTENT)
-		return CL_LEVEL_CONTENT;
-	if (cl_optional_any_ranges(o))
-		return CL_LEVEL_RANGES;
-	if (cl_optional_any_access(o))
-		return CL_LEVEL_ACCESS;
-	if (k && needs_query_level(k, o))
-		return CL_LEVEL_QUERY;
-	/* A flag without a format of its own. */
-	if (o->kind == CL_TABLE && o->u.table.unmirrored)
-		return 2;
-	return k && k->format_2 && format_of(k, o) >= k->format_2 ? 2 : 1;
+	for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)
+		if (needs[i] > level)
+			level = needs[i];
+	return level;
 }
 
 void
 cl_object_encode(struct buf *b, const struct cl_object *o)
 {
-	const struct kind *k = kind_of(o->kind);
-	bool optional = cl_optional_any(o);
+	const struct cl_kind_info *k = kind_of(o->kind);
+	bool optional = cl_optional_level(o) != 0;
 
 	ASSERT(k && !o->deleted);
 	buf_u8(
@@ -975,9 +241,9 @@ static struct err *
 object_decode(struct arena *a, enum cl_kind kind, uint32_t id, struct str bytes,
     struct cl_object *o)
 {
-	const struct kind *k = kind_of(kind);
+	const struct cl_kind_info *k = kind_of(kind);
 	struct reader r = {cur_of(bytes), a, 0};
-	unsigned most = k && k->format_max ? k->format_max : OBJECT_FORMAT;
+	unsigned most = k ? highest_format(k) : OBJECT_FORMAT;
 	unsigned first = cur_u8(&r.c);
 
 	r.format = first & ~FORMAT_OPTIONAL;

@@ -162,11 +162,13 @@ static const struct field fields[] = {
     [115] = {CL_INDEX, NUMBER, IN_OBJECT(u.index.copy_of), 0},
 };
 
-#define FIRST_ACCESS_TAG   44
-#define FIRST_RANGES_TAG   61
-#define FIRST_CONTENT_TAG  70
-#define FIRST_ROUTINES_TAG 77
-#define FIRST_SAFETY_TAG   113
+/* By feature level: the first tag that needs it. */
+static const uint16_t first_tags[] = {[CL_LEVEL_QUERY] = 1,
+    [CL_LEVEL_ACCESS] = 44,
+    [CL_LEVEL_RANGES] = 61,
+    [CL_LEVEL_CONTENT] = 70,
+    [CL_LEVEL_ROUTINES] = 77,
+    [CL_LEVEL_SAFETY] = 113};
 
 #define N_TAGS (sizeof fields / sizeof *fields)
 
@@ -238,53 +240,21 @@ is_set(const struct field *f, struct holders h, uint32_t element)
 	}
 }
 
-static bool
-any_from(const struct cl_object *o, size_t tag)
+uint32_t
+cl_optional_level(const struct cl_object *o)
 {
-	for (const struct field *f = fields + tag; f < fields + N_TAGS; f++) {
-		struct holders h = holders_of(o, f->holder);
+	uint32_t level = sizeof first_tags / sizeof *first_tags - 1;
 
+	for (size_t tag = N_TAGS - 1; tag; tag--) {
+		struct holders h = holders_of(o, fields[tag].holder);
+
+		while (!first_tags[level] || first_tags[level] > tag)
+			level--;
 		for (uint32_t i = 0; i < h.n; i++)
-			if (is_set(f, h, i))
-				return true;
+			if (is_set(&fields[tag], h, i))
+				return level;
 	}
-	return false;
-}
-
-bool
-cl_optional_any(const struct cl_object *o)
-{
-	return any_from(o, 1);
-}
-
-bool
-cl_optional_any_access(const struct cl_object *o)
-{
-	return any_from(o, FIRST_ACCESS_TAG);
-}
-
-bool
-cl_optional_any_ranges(const struct cl_object *o)
-{
-	return any_from(o, FIRST_RANGES_TAG);
-}
-
-bool
-cl_optional_any_content(const struct cl_object *o)
-{
-	return any_from(o, FIRST_CONTENT_TAG);
-}
-
-bool
-cl_optional_any_routines(const struct cl_object *o)
-{
-	return any_from(o, FIRST_ROUTINES_TAG);
-}
-
-bool
-cl_optional_any_safety(const struct cl_object *o)
-{
-	return any_from(o, FIRST_SAFETY_TAG);
+	return 0;
 }
 
 static void

@@ -2,22 +2,6 @@
 
 #include "cluster/catalog_link.h"
 
-uint32_t
-cl_object_oid(const struct cl_object *o)
-{
-	uint32_t oid = 0;
-
-	if (o->kind == CL_TABLE)
-		oid = o->u.table.oid;
-	else if (o->kind == CL_INDEX)
-		oid = o->u.index.oid;
-	else if (o->kind == CL_SEQUENCE)
-		oid = o->u.sequence.oid;
-	else if (o->kind == CL_FOREIGN)
-		oid = o->u.foreign.oid;
-	return oid ? oid : o->id;
-}
-
 const struct cl_object *
 cl_relation_by_oid(const struct cl_catalog *c, uint32_t oid)
 {

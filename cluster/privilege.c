@@ -1,16 +1,9 @@
 #include "cluster/privilege.h"
 
+#include "cluster/catalog_kind.h"
 #include "cluster/roles.h"
 
 /* ---- objects ---- */
-
-static uint32_t
-database_of(const struct cl_catalog *c, uint32_t schema)
-{
-	const struct cl_object *o = cl_find(c, CL_SCHEMA, schema);
-
-	return o ? o->u.schema.database : 0;
-}
 
 static uint32_t
 database_owner(const struct cl_catalog *c, uint32_t database)
@@ -29,101 +22,45 @@ schema_owner(const struct cl_catalog *c, const struct cl_schema *s)
 					      : database_owner(c, s->database);
 }
 
-static struct cl_securable
-routine_securable(const struct cl_catalog *c, const struct cl_routine *f)
-{
-	const char *what = f->form == CL_PROCEDURE   ? "procedure"
-			   : f->form == CL_AGGREGATE ? "aggregate"
-						     : "function";
-
-	return (struct cl_securable){{c, database_of(c, f->schema), f->owner},
-	    CL_ACL_FUNCTION, what, f->name, .stored = f->acl};
-}
-
 bool
 cl_securable_of(const struct cl_catalog *c, const struct cl_object *o,
     struct cl_securable *out)
 {
-	const struct cl_sequence *q = &o->u.sequence;
-	const struct cl_schema *s = &o->u.schema;
-	const struct cl_table *t = &o->u.table;
-	const struct cl_view *v = &o->u.view;
-	const struct cl_type *y = &o->u.type;
+	enum cl_acl_kind kind = cl_kinds[o->kind].acl_kind;
 
-	switch (o->kind) {
-	case CL_DATABASE:
-		*out = (struct cl_securable){{c, o->id, o->u.database.owner},
-		    CL_ACL_DATABASE, "database", o->u.database.name,
-		    .stored = o->u.database.acl};
-		return true;
-	case CL_SCHEMA:
-		*out =
-		    (struct cl_securable){{c, s->database, schema_owner(c, s)},
-			CL_ACL_SCHEMA, "schema", s->name, .stored = s->acl};
-		return true;
-	case CL_TABLE:
-		*out = (struct cl_securable){{c, t->database, t->owner},
-		    CL_ACL_RELATION, t->query ? "materialized view" : "table",
-		    t->name, t->acl, t->columns, t->n_columns};
-		return true;
-	case CL_VIEW:
-		*out = (struct cl_securable){
-		    {c, database_of(c, v->schema), v->owner}, CL_ACL_RELATION,
-		    "view", v->name, v->acl, v->columns, v->n_columns};
-		return true;
-	case CL_SEQUENCE:
-		*out = (struct cl_securable){
-		    {c, database_of(c, q->schema), q->owner}, CL_ACL_SEQUENCE,
-		    "sequence", q->name, .stored = q->acl};
-		return true;
-	case CL_TYPE:
-		*out = (struct cl_securable){
-		    {c, database_of(c, y->schema), y->owner}, CL_ACL_TYPE,
-		    "type", y->name, .stored = y->acl};
-		return true;
-	case CL_ROUTINE:
-		*out = routine_securable(c, &o->u.routine);
-		return true;
-	default:
+	if (!kind)
 		return false;
-	}
+	*out = (struct cl_securable){
+	    {c, cl_object_database(c, o), cl_object_stored_owner(o)}, kind,
+	    cl_object_noun(o), cl_object_label(o), .stored = cl_object_acl(o)};
+	if (kind == CL_ACL_RELATION)
+		out->columns = cl_object_columns(o, &out->n_columns);
+	else if (o->kind == CL_DATABASE)
+		out->context.database = o->id;
+	else if (o->kind == CL_SCHEMA)
+		out->context.owner = schema_owner(c, &o->u.schema);
+	else if (o->kind == CL_ROUTINE && o->u.routine.form != CL_FUNCTION)
+		out->what = o->u.routine.form == CL_PROCEDURE ? "procedure"
+							      : "aggregate";
+	return true;
 }
 
 struct str *
 cl_acl_field(struct cl_object *o)
 {
-	switch (o->kind) {
-	case CL_DATABASE:
-		return &o->u.database.acl;
-	case CL_SCHEMA:
-		return &o->u.schema.acl;
-	case CL_TABLE:
-		return &o->u.table.acl;
-	case CL_VIEW:
-		return &o->u.view.acl;
-	case CL_SEQUENCE:
-		return &o->u.sequence.acl;
-	case CL_ROUTINE:
-		return &o->u.routine.acl;
-	default:
-		ASSERT(o->kind == CL_TYPE);
-		return &o->u.type.acl;
-	}
+	return &CL_FIELD(struct str, o, acl_at);
 }
 
 struct cl_column *
 cl_acl_columns(struct arena *a, struct cl_object *o)
 {
-	bool view = o->kind == CL_VIEW;
-	const struct cl_column **list =
-	    view ? &o->u.view.columns : &o->u.table.columns;
-	uint32_t n = view ? o->u.view.n_columns : o->u.table.n_columns;
+	uint32_t n;
+	const struct cl_column *list = cl_object_columns(o, &n);
 	struct cl_column *copy = NEW_N(a, struct cl_column, n + 1);
 
-	ASSERT(view || o->kind == CL_TABLE);
 	for (uint32_t i = 0; i < n; i++)
-		copy[i] = (*list)[i];
-	*list = copy;
+		copy[i] = list[i];
+	CL_FIELD(const struct cl_column *, o, columns.items) = copy;
 	return copy;
 }
 

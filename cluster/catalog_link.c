@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include "cluster/catalog_int.h"
+#include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
 
 /* An object's links follow from that object alone. So the code that added them
@@ -99,6 +100,43 @@ link_collations(const struct update *u, const struct cl_object *o)
 	}
 }
 
+/* Built-in roles cannot be dropped, so their objects need no link. */
+static void
+link_role(const struct update *u, uint32_t role)
+{
+	if (role >= CL_ID_FIRST)
+		link_from(u, CL_LINK_ROLE, role);
+}
+
+static void
+link_acl(const struct update *u, struct str acl)
+{
+	struct cl_grant g;
+
+	for (uint32_t i = 0; cl_acl_entry(acl, i, &g); i++) {
+		link_role(u, g.grantee);
+		link_role(u, g.grantor);
+	}
+}
+
+static void
+link_roles(const struct update *u, const struct cl_object *o)
+{
+	uint32_t n_roles, n_columns;
+	const uint32_t *roles = cl_object_roles(o, &n_roles);
+	const struct cl_column *columns = cl_object_columns(o, &n_columns);
+
+	link_role(u, cl_object_stored_owner(o));
+	link_acl(u, cl_object_acl(o));
+	for (uint32_t i = 0; i < n_columns; i++)
+		link_acl(u, columns[i].acl);
+	for (uint32_t i = 0; i < n_roles; i++)
+		link_role(u, roles[i]);
+	if ((o->kind == CL_ROLE && o->u.role.default_acl.len) ||
+	    (o->kind == CL_SCHEMA && !o->u.schema.owner))
+		link_from(u, CL_LINK_ROLE, 0);
+}
+
 static void
 link_table(const struct update *u, const struct cl_object *o)
 {
@@ -148,6 +186,7 @@ cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add)
 		link_names(&u, o, name);
 	}
 	link_collations(&u, o);
+	link_roles(&u, o);
 	if (cl_object_oid(o) != o->id)
 		link_from(&u, CL_LINK_OID, cl_object_oid(o));
 	if (o->kind == CL_TABLE)
@@ -195,6 +234,25 @@ const struct cl_object *
 cl_each_with_name(const struct cl_catalog *c, struct str name, size_t *at)
 {
 	return cl_linked(c, CL_LINK_ANY_NAME, any_name_hash(name), at);
+}
+
+const struct cl_object *
+cl_each_of_roles(
+    const struct cl_catalog *c, const uint32_t *roles, uint32_t n, size_t *at)
+{
+	const struct cl_object *first = NULL;
+
+	for (uint32_t i = 0; i <= n; i++) {
+		size_t from = *at;
+		const struct cl_object *o =
+		    cl_linked(c, CL_LINK_ROLE, i < n ? roles[i] : 0, &from);
+
+		if (o && (!first || o->id < first->id))
+			first = o;
+	}
+	if (first)
+		*at = (size_t)first->id + 1;
+	return first;
 }
 
 size_t

@@ -15,6 +15,7 @@ enum cl_link {
 	CL_LINK_OID,      /* the object's OID, if that is not its id */
 	CL_LINK_ROW_TYPE, /* cl_table.row_type, if set */
 
+	CL_LINK_ROLE,      /* use cl_each_of_roles */
 	CL_LINK_COLLATION, /* that of a column, unless it is the default */
 
 	CL_LINK_INDEXES,        /* the table's id */
@@ -45,6 +46,12 @@ size_t cl_linked_count(
 /* Raises *key to the next key that leads to an object. False: there is none. */
 bool cl_link_next_key(
     const struct cl_catalog *c, enum cl_link link, uint32_t *key);
+
+/* Lists candidates for the objects that depend on any of the roles, which are
+ * not built in: as owner, in an ACL or as a target. Roles with default
+ * privileges and schemas without a stored owner are always listed. */
+const struct cl_object *cl_each_of_roles(
+    const struct cl_catalog *c, const uint32_t *roles, uint32_t n, size_t *at);
 
 /* Lists candidates for a name, of any kind and in any schema or database: the
  * objects with that name, and those whose primary key, CHECK constraint or

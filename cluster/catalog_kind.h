@@ -59,6 +59,9 @@ const struct cl_object *cl_object_relation(
 /* The database that contains it. */
 uint32_t cl_object_database(
     const struct cl_catalog *c, const struct cl_object *o);
+/* Whether the object and its parents have names, and lie in the database. */
+bool cl_object_shown_in(
+    const struct cl_catalog *c, const struct cl_object *o, uint32_t database);
 uint32_t cl_object_stored_owner(const struct cl_object *o);
 /* The stored owner, or else the owner of its table or database. */
 uint32_t cl_object_owner(const struct cl_catalog *c, const struct cl_object *o);

@@ -125,6 +125,16 @@ cl_object_database(const struct cl_catalog *c, const struct cl_object *o)
 	return 0;
 }
 
+bool
+cl_object_shown_in(
+    const struct cl_catalog *c, const struct cl_object *o, uint32_t database)
+{
+	for (; o && !o->unnamed; o = cl_object_parent(c, o))
+		if (cl_kinds[o->kind].parent == CL_DATABASE)
+			return cl_object_parent_id(o) == database;
+	return false;
+}
+
 uint32_t
 cl_object_stored_owner(const struct cl_object *o)
 {

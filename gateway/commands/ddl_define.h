@@ -33,8 +33,4 @@ struct err *gw_ddl_alter_type(
 bool gw_column_has_domain(
     const struct cl_catalog *c, const struct cl_column *column, uint32_t id);
 
-/* Renames a view or a type.  42P07 or 42710 if the name is taken. */
-struct err *gw_ddl_rename_defined(struct gw_stmt *s, struct arena *a,
-    const struct cl_object *o, struct str name);
-
 #endif

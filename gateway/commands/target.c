@@ -1,5 +1,6 @@
 #include "gateway/commands/target.h"
 
+#include "cluster/catalog_link.h"
 #include "cluster/roles.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/depend.h"
@@ -7,6 +8,34 @@
 #include "gateway/worker/access.h"
 #include "sql/access/need.h"
 #include "sql/bind/system.h"
+
+/* DROP, COMMENT, RENAME and OWNER TO find their object by this table. */
+static const enum cl_kind kinds[SQL_OBJ_OTHER + 1] = {
+    [SQL_OBJ_TABLE] = CL_TABLE,
+    [SQL_OBJ_MATERIALIZED_VIEW] = CL_TABLE,
+    [SQL_OBJ_INDEX] = CL_INDEX,
+    [SQL_OBJ_VIEW] = CL_VIEW,
+    [SQL_OBJ_SEQUENCE] = CL_SEQUENCE,
+    [SQL_OBJ_TYPE] = CL_TYPE,
+    [SQL_OBJ_DOMAIN] = CL_TYPE,
+    [SQL_OBJ_SCHEMA] = CL_SCHEMA,
+    [SQL_OBJ_DATABASE] = CL_DATABASE,
+    [SQL_OBJ_ROLE] = CL_ROLE,
+    [SQL_OBJ_EXTENSION] = CL_EXTENSION,
+};
+
+enum cl_kind
+gw_target_kind(enum sql_object kind)
+{
+	return kinds[kind];
+}
+
+const char *
+gw_target_noun(enum sql_object kind)
+{
+	return kind == SQL_OBJ_MATERIALIZED_VIEW ? "materialized view"
+						 : cl_kind_name(kinds[kind]);
+}
 
 /* ---- relations ---- */
 
@@ -16,8 +45,8 @@ table_of_key(const struct cl_catalog *c, uint32_t schema, struct str name)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_TABLE, &at)))
-		if (o->u.table.schema == schema && !o->unnamed &&
+	while ((o = cl_each_with_name(c, name, &at)))
+		if (o->kind == CL_TABLE && o->u.table.schema == schema &&
 		    cl_table_has_key(&o->u.table) &&
 		    str_eq(o->u.table.pkey_name, name))
 			return o;
@@ -69,24 +98,13 @@ struct err *
 gw_target_check_kind(struct gw_portal *p, const struct gw_target *t,
     const char *name, enum sql_object kind)
 {
-	static const struct {
-		enum cl_kind kind;
-		const char *words;
-	} kinds[] = {
-	    [SQL_OBJ_TABLE] = {CL_TABLE, "a table"},
-	    [SQL_OBJ_INDEX] = {CL_INDEX, "an index"},
-	    [SQL_OBJ_VIEW] = {CL_VIEW, "a view"},
-	    [SQL_OBJ_MATERIALIZED_VIEW] = {CL_TABLE, "a materialized view"},
-	    [SQL_OBJ_SEQUENCE] = {CL_SEQUENCE, "a sequence"},
-	};
-
-	ASSERT(kind < sizeof kinds / sizeof *kinds && kinds[kind].words);
-	if (kinds[kind].kind ==
+	ASSERT(gw_target_is_relation(kind));
+	if (kinds[kind] ==
 		(t->part == GW_TARGET_KEY_INDEX ? CL_INDEX : t->object->kind) &&
 	    gw_is_matview(t->object) == (kind == SQL_OBJ_MATERIALIZED_VIEW))
 		return NULL;
-	return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE, "\"%s\" is not %s",
-	    name, kinds[kind].words);
+	return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE, "\"%s\" is not %s %s",
+	    name, kind == SQL_OBJ_INDEX ? "an" : "a", gw_target_noun(kind));
 }
 
 bool
@@ -129,34 +147,22 @@ struct err *
 gw_target_named(struct gw_portal *p, enum sql_object kind,
     const struct sql_name *n, struct gw_target *out)
 {
-	static const struct {
-		enum cl_kind kind;
-		bool local; /* to a database */
-		const char *missing;
-	} kinds[SQL_OBJ_OTHER + 1] = {
-	    [SQL_OBJ_SCHEMA] = {CL_SCHEMA, true, ERRCODE_INVALID_SCHEMA_NAME},
-	    [SQL_OBJ_DATABASE] = {CL_DATABASE, false,
-		ERRCODE_INVALID_CATALOG_NAME},
-	    [SQL_OBJ_ROLE] = {CL_ROLE, false, ERRCODE_UNDEFINED_OBJECT},
-	    [SQL_OBJ_EXTENSION] = {CL_EXTENSION, true,
-		ERRCODE_UNDEFINED_OBJECT},
-	};
+	enum cl_kind parent = cl_kinds[kinds[kind]].parent;
 
 	*out = (struct gw_target){.part = GW_TARGET_WHOLE};
 	if (kind == SQL_OBJ_TYPE || kind == SQL_OBJ_DOMAIN)
 		return gw_find_own_type(
 		    p, n, kind == SQL_OBJ_DOMAIN, &out->object);
-	ASSERT(kinds[kind].missing);
-	out->object = cl_find_name(p->env.catalog, kinds[kind].kind,
-	    kinds[kind].local ? p->env.database : 0, str_c(n->name));
+	ASSERT(kinds[kind] && (!parent || parent == CL_DATABASE));
+	out->object = cl_find_name(p->env.catalog, kinds[kind],
+	    parent ? p->env.database : 0, str_c(n->name));
 	if (out->object && !cl_id_is_temp(out->object->id))
 		return NULL;
 	if (is_built_in(p, kind, n->name))
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s \"%s\" is built in and cannot be changed",
-		    cl_kind_name(kinds[kind].kind), n->name);
-	return ERR(p->arena, kinds[kind].missing, "%s \"%s\" does not exist",
-	    cl_kind_name(kinds[kind].kind), n->name);
+		    cl_kind_name(kinds[kind]), n->name);
+	return cl_undefined(p->arena, kinds[kind], str_c(n->name));
 }
 
 /* ---- privileges ---- */
@@ -168,7 +174,7 @@ gw_target_owns(const struct gw_portal *p, const struct cl_object *o)
 	const struct gw_stmt *s = &p->stmt;
 	uint32_t database = p->env.database;
 
-	return gw_owns(s, database, gw_object_owner(p->env.catalog, o)) ||
+	return gw_owns(s, database, cl_object_owner(p->env.catalog, o)) ||
 	       (o->kind == CL_SCHEMA && !o->u.schema.acl.len &&
 		   gw_owns(s, o->u.schema.database, CL_ROLE_DATABASE_OWNER));
 }
@@ -178,15 +184,12 @@ gw_target_must_own(struct gw_portal *p, const struct gw_target *t)
 {
 	const struct cl_object *o = t->object;
 	bool key = t->part == GW_TARGET_KEY_INDEX;
-	struct str name = STR_NONE;
-	uint32_t parent;
 
 	if (gw_target_owns(p, o))
 		return NULL;
-	(void)cl_object_name(o, &parent, &name);
 	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-	    "must be owner of %s %.*s", key ? "index" : gw_object_kind(o),
-	    STR_FMT(key ? o->u.table.pkey_name : name));
+	    "must be owner of %s %.*s", key ? "index" : cl_object_noun(o),
+	    STR_FMT(key ? o->u.table.pkey_name : cl_object_label(o)));
 }
 
 struct err *

@@ -6,6 +6,16 @@
 #include "gateway/commands/create.h"
 #include "gateway/schema/ddl_object.h"
 
+/* The catalog kind that a statement's keyword names; 0: none. */
+enum cl_kind gw_target_kind(enum sql_object kind);
+const char *gw_target_noun(enum sql_object kind);
+
+static inline bool
+gw_target_is_relation(enum sql_object kind)
+{
+	return cl_kinds[gw_target_kind(kind)].is_relation;
+}
+
 /* A table, view, sequence or index, or the index of a primary key.  With
  * if_exists a missing one gives a notice, and out->object is NULL. */
 struct err *gw_target_relation(struct gw_portal *p, const struct sql_name *n,

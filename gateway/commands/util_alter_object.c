@@ -8,25 +8,17 @@
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 
-static bool
-is_relation(enum sql_object kind)
-{
-	return kind == SQL_OBJ_TABLE || kind == SQL_OBJ_INDEX ||
-	       kind == SQL_OBJ_VIEW || kind == SQL_OBJ_MATERIALIZED_VIEW ||
-	       kind == SQL_OBJ_SEQUENCE;
-}
-
 /* Finds an object that the session owns.  ALTER TABLE takes any relation. */
 static struct err *
 find(struct gw_portal *p, enum sql_object kind, const struct sql_name *n,
     bool if_exists, struct gw_target *t)
 {
-	TRY(is_relation(kind) ? gw_target_relation(p, n, if_exists, t)
-			      : gw_target_named(p, kind, n, t));
+	TRY(gw_target_is_relation(kind) ? gw_target_relation(p, n, if_exists, t)
+					: gw_target_named(p, kind, n, t));
 	if (!t->object)
 		return NULL;
 	TRY(gw_target_must_own(p, t));
-	return is_relation(kind) && kind != SQL_OBJ_TABLE
+	return gw_target_is_relation(kind) && kind != SQL_OBJ_TABLE
 		   ? gw_target_check_kind(p, t, n->name, kind)
 		   : NULL;
 }
@@ -80,9 +72,6 @@ rename_relation(struct gw_portal *p, const struct sql_rename *r)
 	case CL_SEQUENCE:
 		sequence.id = t.object->id;
 		return gw_ddl_alter_sequence(&p->stmt, p->arena, &sequence);
-	case CL_VIEW:
-		return gw_ddl_rename_defined(
-		    &p->stmt, p->arena, t.object, key.name);
 	default:
 		return gw_ddl_rename(&p->stmt, p->arena, t.object, key.name);
 	}
@@ -130,8 +119,8 @@ gw_util_rename_object(struct gw_session *s, struct gw_portal *p)
 	case SQL_OBJ_ROLE:
 		return gw_util_rename_role(p);
 	default:
-		return is_relation(r->object) ? rename_relation(p, r)
-					      : gw_util_rename(s, p);
+		return gw_target_is_relation(r->object) ? rename_relation(p, r)
+							: gw_util_rename(s, p);
 	}
 }
 
@@ -174,7 +163,7 @@ set_owner(struct gw_portal *p, const struct sql_alter_object *ao,
 	struct err *e;
 
 	TRY(gw_new_owner(p, ao->to, ao->special, &role));
-	if (role == gw_object_owner(p->env.catalog, t->object))
+	if (role == cl_object_owner(p->env.catalog, t->object))
 		return NULL;
 	if (!is_index(t)) {
 		TRY(check_unlinked(p, t->object,

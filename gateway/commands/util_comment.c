@@ -9,25 +9,12 @@ written(struct arena *a, const struct sql_name *n)
 			 : n->name;
 }
 
-static struct cl_table
-columns_of(const struct cl_object *o)
-{
-	if (o->kind == CL_VIEW)
-		return (struct cl_table){.columns = o->u.view.columns,
-		    .n_columns = o->u.view.n_columns};
-	if (o->kind == CL_TYPE)
-		return (struct cl_table){.columns = o->u.type.fields,
-		    .n_columns = o->u.type.n_fields};
-	return o->u.table;
-}
-
 /* A composite type counts as a relation here. */
 static struct err *
 find_column(
     struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
 {
 	struct err *e = gw_target_relation(p, &c->name, false, t);
-	struct cl_table shape;
 
 	if (e && (gw_target_named(p, SQL_OBJ_TYPE, &c->name, t) ||
 		     t->object->u.type.form != CL_COMPOSITE))
@@ -42,8 +29,7 @@ find_column(
 		    t->object->kind == CL_SEQUENCE ? "sequences" : "indexes");
 	t->part = GW_TARGET_COLUMN;
 	t->name = str_c(c->part);
-	shape = columns_of(t->object);
-	if (cl_table_column(&shape, t->name))
+	if (cl_object_column(t->object, t->name))
 		return NULL;
 	return ERR(p->arena, ERRCODE_UNDEFINED_COLUMN,
 	    "column \"%s\" of relation \"%s\" does not exist", c->part,

@@ -216,25 +216,16 @@ struct dropping {
 	const struct sql_drop *d;
 };
 
-static const struct kind_words {
-	enum cl_kind kind;
-	const char *article, *name, *noun;
-} kind_words[] = {
-    {CL_TABLE, "a", "TABLE", "table"},
-    {CL_TABLE, "a", "MATERIALIZED VIEW", "materialized view"},
-    {CL_SEQUENCE, "a", "SEQUENCE", "sequence"},
-    {CL_INDEX, "an", "INDEX", "index"},
-    {CL_VIEW, "a", "VIEW", "view"},
-};
-
-static const struct kind_words *
-words_of(enum cl_kind kind, bool materialized)
+static struct err *
+hint_drop(struct err *e, const struct cl_object *o)
 {
-	const struct kind_words *w = kind_words;
+	char *keyword = arena_strdup(e->arena, cl_object_noun(o));
 
-	while (w->kind != kind)
-		w++;
-	return w + materialized;
+	for (char *c = keyword; *c; c++)
+		if (*c != ' ')
+			*c = (char)(*c - 'a' + 'A');
+	return err_hint(e, "Use DROP %s to remove %s %s.", keyword,
+	    o->kind == CL_INDEX ? "an" : "a", cl_object_noun(o));
 }
 
 static struct err *
@@ -257,9 +248,6 @@ look_up_relation(struct dropping *x, const struct sql_name *n,
 	struct arena *a = x->p->arena;
 	const struct cl_object *o;
 	struct err *e = sql_find_relation(a, &x->p->env, n, &o);
-	const struct kind_words *wanted = words_of(kind,
-				    x->d->object == SQL_OBJ_MATERIALIZED_VIEW),
-				*found;
 	struct gw_target key;
 
 	if (e && kind == CL_INDEX && !gw_target_relation(x->p, n, false, &key))
@@ -272,14 +260,12 @@ look_up_relation(struct dropping *x, const struct sql_name *n,
 		return ERR(a,
 		    kind == CL_INDEX ? ERRCODE_UNDEFINED_OBJECT
 				     : ERRCODE_UNDEFINED_TABLE,
-		    "%s \"%s\" does not exist", wanted->noun, n->name);
-	found = words_of(o->kind, gw_is_matview(o));
-	if (found != wanted)
-		return err_hint(
-		    ERR(a, ERRCODE_WRONG_OBJECT_TYPE, "\"%s\" is not %s %s",
-			n->name, wanted->article, wanted->noun),
-		    "Use DROP %s to remove %s %s.", found->name, found->article,
-		    found->noun);
+		    "%s \"%s\" does not exist", gw_target_noun(x->d->object),
+		    n->name);
+	e = gw_target_check_kind(
+	    x->p, &(struct gw_target){.object = o}, n->name, x->d->object);
+	if (e)
+		return hint_drop(e, o);
 	if (x->d->search)
 		TRY(gw_search_index_expected(a, &o->u.index, n->name));
 	*id = o->id;
@@ -297,8 +283,7 @@ no_schema(struct dropping *x, struct str name)
 		    "cannot drop schema %.*s because it is required by the "
 		    "database system",
 		    STR_FMT(name));
-	return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
-	    "schema \"%.*s\" does not exist", STR_FMT(name));
+	return cl_undefined(a, CL_SCHEMA, name);
 }
 
 /* One name: the object, or NULL with the error that says it is not there. */
@@ -306,55 +291,25 @@ static struct err *
 look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
     uint32_t *id)
 {
-	struct arena *a = x->p->arena;
-	const struct cl_catalog *c = x->p->env.catalog;
-	const struct cl_object *o = NULL;
-	struct err *e = NULL;
-	struct str name = str_c(n->name);
-	struct gw_target target;
+	const struct sql_env *env = &x->p->env;
+	struct gw_target t;
 
 	*id = 0;
-	switch (x->d->object) {
-	case SQL_OBJ_TABLE:
-	case SQL_OBJ_SEQUENCE:
-	case SQL_OBJ_INDEX:
-		*kind = x->d->object == SQL_OBJ_TABLE      ? CL_TABLE
-			: x->d->object == SQL_OBJ_SEQUENCE ? CL_SEQUENCE
-							   : CL_INDEX;
-		return look_up_relation(x, n, *kind, id);
-	case SQL_OBJ_VIEW:
-	case SQL_OBJ_MATERIALIZED_VIEW:
-		*kind = x->d->object == SQL_OBJ_VIEW ? CL_VIEW : CL_TABLE;
-		return look_up_relation(x, n, *kind, id);
-	case SQL_OBJ_TYPE:
-	case SQL_OBJ_DOMAIN:
-		*kind = CL_TYPE;
-		TRY(gw_find_own_type(
-		    x->p, n, x->d->object == SQL_OBJ_DOMAIN, &o));
-		break;
-	case SQL_OBJ_SCHEMA:
-		*kind = CL_SCHEMA;
-		o = cl_find_name(
-		    c, CL_SCHEMA, gw_session_info(x->s).database, name);
-		e = no_schema(x, name);
-		break;
-	case SQL_OBJ_DATABASE:
-		*kind = CL_DATABASE;
-		o = cl_find_name(c, CL_DATABASE, 0, name);
-		e = ERR(a, ERRCODE_INVALID_CATALOG_NAME,
-		    "database \"%s\" does not exist", n->name);
-		break;
-	case SQL_OBJ_EXTENSION:
-		*kind = CL_EXTENSION;
-		TRY(gw_target_named(x->p, SQL_OBJ_EXTENSION, n, &target));
-		o = target.object;
-		break;
-	default:
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	*kind = gw_target_kind(x->d->object);
+	if (!*kind)
+		return ERR(x->p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "DROP %s is not supported yet", x->d->other);
-	}
-	*id = o ? o->id : 0;
-	return o ? NULL : e;
+	if (cl_kinds[*kind].is_relation)
+		return look_up_relation(x, n, *kind, id);
+	if (*kind == CL_SCHEMA)
+		t.object = cl_find_name(
+		    env->catalog, CL_SCHEMA, env->database, str_c(n->name));
+	else
+		TRY(gw_target_named(x->p, x->d->object, n, &t));
+	if (!t.object)
+		return no_schema(x, str_c(n->name));
+	*id = t.object->id;
+	return NULL;
 }
 
 static struct err *
@@ -371,7 +326,7 @@ must_own(struct dropping *x, enum cl_kind kind, uint32_t id)
 	    cl_object_name(t.object, &parent, &name) && !cl_id_is_temp(parent))
 		schema = cl_find(x->p->env.catalog, CL_SCHEMA, parent);
 	if (schema && gw_owns(&x->p->stmt, gw_session_info(x->s).database,
-			  gw_object_owner(x->p->env.catalog, schema)))
+			  cl_object_owner(x->p->env.catalog, schema)))
 		return NULL;
 	return t.object ? gw_target_must_own(x->p, &t) : NULL;
 }

@@ -1,58 +1,14 @@
+#include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
 
 /* ---- dropping ---- */
 
-static struct err *
-drop_missing(struct gw_change *ch, const struct gw_drop *d, uint32_t i)
-{
-	struct str name = d->names[i];
-
-	switch (d->kind) {
-	case CL_TABLE:
-		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
-		    "table \"%.*s\" does not exist", STR_FMT(name));
-	case CL_SEQUENCE:
-		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
-		    "sequence \"%.*s\" does not exist", STR_FMT(name));
-	case CL_VIEW:
-		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
-		    "view \"%.*s\" does not exist", STR_FMT(name));
-	case CL_SCHEMA:
-		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
-		    "schema \"%.*s\" does not exist", STR_FMT(name));
-	case CL_DATABASE:
-		return ERR(ch->arena, ERRCODE_INVALID_CATALOG_NAME,
-		    "database \"%.*s\" does not exist", STR_FMT(name));
-	default:
-		return ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
-		    "%s \"%.*s\" does not exist", cl_kind_name(d->kind),
-		    STR_FMT(name));
-	}
-}
-
 uint32_t
 gw_owner_of(const struct cl_object *o)
 {
-	switch (o->kind) {
-	case CL_DATABASE:
-		return o->u.database.owner;
-	case CL_SCHEMA:
-		return o->u.schema.owner;
-	case CL_TABLE:
-		return o->u.table.owner;
-	case CL_SEQUENCE:
-		return o->u.sequence.owner;
-	case CL_VIEW:
-		return o->u.view.owner;
-	case CL_TYPE:
-		return o->u.type.owner;
-	case CL_ROUTINE:
-		return o->u.routine.owner;
-	default:
-		return 0;
-	}
+	return cl_object_stored_owner(o);
 }
 
 /* An index goes with the constraint or the partitioned index that needs it. */
@@ -102,7 +58,7 @@ decide_drop(struct gw_change *ch, void *arg)
 				TRY(check_constraint(ch, d->ids[i]));
 			ch->nothing = false;
 		} else if (!d->if_exists || may_be_renumbered(d)) {
-			return drop_missing(ch, d, i);
+			return cl_undefined(ch->arena, d->kind, d->names[i]);
 		}
 	}
 	return ch->nothing ? NULL : gw_drop_objects(ch, d);

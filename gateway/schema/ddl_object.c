@@ -1,5 +1,7 @@
 #include "gateway/schema/ddl_object.h"
 
+#include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
@@ -43,36 +45,36 @@ decide(struct gw_change *ch, void *arg)
 /* ---- RENAME ---- */
 
 static struct err *
-rename_table(struct gw_change *ch, struct cl_table *t, struct str name)
+check_name(struct gw_change *ch, const struct cl_object *o, struct str name)
 {
-	struct err *e;
+	uint32_t parent = cl_object_parent_id(o);
 
-	if (gw_name_taken(ch, t->schema, name))
-		return gw_taken_error(ch, name);
-	TRY(sql_checks_rename_table(ch->arena, t, name));
-	t->name = name;
-	e = gw_row_type_name_free(ch, t->schema, name);
-	if (e)
-		e->hint = NULL;
-	return e;
+	if (cl_kinds[o->kind].is_relation)
+		return gw_name_taken(ch, parent, name)
+			   ? gw_taken_error(ch, name)
+			   : gw_row_type_name_free(ch, parent, name);
+	if (o->kind == CL_TYPE
+		? !sql_type_in_schema(ch->catalog, parent, name)
+		: !cl_find_name(ch->catalog, o->kind, parent, name))
+		return NULL;
+	return ERR(ch->arena,
+	    o->kind == CL_SCHEMA     ? ERRCODE_DUPLICATE_SCHEMA
+	    : o->kind == CL_DATABASE ? ERRCODE_DUPLICATE_DATABASE
+				     : ERRCODE_DUPLICATE_OBJECT,
+	    "%s \"%.*s\" already exists", cl_kind_name(o->kind), STR_FMT(name));
 }
 
 static struct err *
 apply_name(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 {
-	bool schema = o->kind == CL_SCHEMA;
+	struct err *taken = check_name(ch, o, e->text);
 
+	if (taken && o->kind == CL_TABLE)
+		taken->hint = NULL;
+	TRY(taken);
 	if (o->kind == CL_TABLE)
-		return rename_table(ch, &o->u.table, e->text);
-	ASSERT(schema || o->kind == CL_DATABASE);
-	if (cl_find_name(ch->catalog, o->kind,
-		schema ? o->u.schema.database : 0, e->text))
-		return ERR(ch->arena,
-		    schema ? ERRCODE_DUPLICATE_SCHEMA
-			   : ERRCODE_DUPLICATE_DATABASE,
-		    "%s \"%.*s\" already exists", cl_kind_name(o->kind),
-		    STR_FMT(e->text));
-	*(schema ? &o->u.schema.name : &o->u.database.name) = e->text;
+		TRY(sql_checks_rename_table(ch->arena, &o->u.table, e->text));
+	CL_FIELD(struct str, o, name_at) = e->text;
 	return NULL;
 }
 
@@ -117,43 +119,30 @@ type_fits(struct gw_change *ch, struct str name, const struct cl_schema *to)
 }
 
 static struct err *
-move_table_parts(
-    struct gw_change *ch, const struct cl_table *t, const struct cl_schema *to)
+move_linked(struct gw_change *ch, enum cl_link link, uint32_t table,
+    const struct cl_schema *to)
 {
 	const struct cl_object *old;
-	struct cl_object o;
-	size_t at = 0;
 
-	if (cl_table_has_key(t))
-		TRY(relation_fits(ch, t->pkey_name, to));
-	while ((old = cl_each(ch->catalog, CL_INDEX, &at))) {
-		if (old->u.index.table != t->id)
-			continue;
-		TRY(relation_fits(ch, old->u.index.name, to));
-		o = *old;
-		o.u.index.schema = to->id;
-		cl_ddl_replace(ch->ddl, &o);
-	}
-	for (at = 0; (old = cl_each(ch->catalog, CL_SEQUENCE, &at));) {
-		if (old->u.sequence.table != t->id)
-			continue;
-		TRY(relation_fits(ch, old->u.sequence.name, to));
-		o = *old;
-		o.u.sequence.schema = to->id;
+	for (size_t at = 0; (old = cl_linked(ch->catalog, link, table, &at));) {
+		struct cl_object o = *old;
+
+		TRY(relation_fits(ch, cl_object_label(old), to));
+		CL_FIELD(uint32_t, &o, parent_at) = to->id;
 		cl_ddl_replace(ch->ddl, &o);
 	}
 	return NULL;
 }
 
 static struct err *
-move_type(struct gw_change *ch, struct cl_type *t, const struct cl_schema *to)
+user_type_fits(
+    struct gw_change *ch, const struct cl_type *t, const struct cl_schema *to)
 {
 	TRY(type_fits(ch, t->name, to));
 	if (t->form == CL_COMPOSITE)
 		TRY(relation_fits(ch, t->name, to));
 	if (t->form == CL_RANGE)
 		TRY(type_fits(ch, t->multirange, to));
-	t->schema = to->id;
 	return NULL;
 }
 
@@ -176,20 +165,18 @@ apply_schema(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 	if (ch->nothing)
 		return NULL;
 	cl_ddl_require(ch->ddl, CL_SCHEMA, to->id);
+	CL_FIELD(uint32_t, o, parent_at) = to->id;
 	if (o->kind == CL_TYPE)
-		return move_type(ch, &o->u.type, to);
+		return user_type_fits(ch, &o->u.type, to);
+	if (!cl_kinds[o->kind].is_relation)
+		return check_name(ch, o, name);
 	TRY(relation_fits(ch, name, to));
-	if (o->kind == CL_SEQUENCE) {
-		o->u.sequence.schema = to->id;
-		return NULL;
-	}
-	TRY(type_fits(ch, name, to));
-	if (o->kind == CL_VIEW) {
-		o->u.view.schema = to->id;
-		return NULL;
-	}
-	o->u.table.schema = to->id;
-	return move_table_parts(ch, &o->u.table, to);
+	if (o->kind != CL_SEQUENCE)
+		TRY(type_fits(ch, name, to));
+	if (o->kind == CL_TABLE && cl_table_has_key(&o->u.table))
+		TRY(relation_fits(ch, o->u.table.pkey_name, to));
+	TRY(move_linked(ch, CL_LINK_INDEXES, o->id, to));
+	return move_linked(ch, CL_LINK_SEQUENCES, o->id, to);
 }
 
 struct err *
@@ -204,58 +191,11 @@ gw_ddl_set_schema(struct gw_stmt *s, struct arena *a, const struct cl_object *o,
 
 /* ---- OWNER TO ---- */
 
-static uint32_t *
-owner_field(struct cl_object *o)
-{
-	switch (o->kind) {
-	case CL_DATABASE:
-		return &o->u.database.owner;
-	case CL_SCHEMA:
-		return &o->u.schema.owner;
-	case CL_TABLE:
-		return &o->u.table.owner;
-	case CL_SEQUENCE:
-		return &o->u.sequence.owner;
-	case CL_VIEW:
-		return &o->u.view.owner;
-	case CL_TYPE:
-		return &o->u.type.owner;
-	case CL_ROUTINE:
-		return &o->u.routine.owner;
-	default:
-		return NULL;
-	}
-}
-
-uint32_t
-gw_object_owner(const struct cl_catalog *c, const struct cl_object *o)
-{
-	struct cl_object holder;
-	const uint32_t *field;
-
-	if (o->kind == CL_INDEX)
-		o = cl_find(c, CL_TABLE, o->u.index.table);
-	else if (o->kind == CL_FOREIGN)
-		o = cl_find(c, CL_TABLE, o->u.foreign.table);
-	else if (o->kind == CL_EXTENSION)
-		o = cl_find(c, CL_DATABASE, o->u.extension.database);
-	else if (o->kind == CL_SCHEMA && !o->u.schema.owner)
-		o = cl_find(c, CL_DATABASE, o->u.schema.database);
-	if (!o)
-		return 0;
-	holder = *o;
-	field = owner_field(&holder);
-	return field ? *field : 0;
-}
-
 static void
 set_owner(struct gw_change *ch, struct cl_object *o, uint32_t role)
 {
-	uint32_t *field = owner_field(o);
-
-	ASSERT(field);
 	cl_object_acls_give(ch->own, ch->catalog, o, role);
-	*field = role;
+	CL_FIELD(uint32_t, o, owner_at) = role;
 }
 
 static struct err *
@@ -282,9 +222,8 @@ give_sequences(struct gw_change *ch, uint32_t table, uint32_t role)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(ch->catalog, CL_SEQUENCE, &at)))
-		if (o->u.sequence.table == table)
-			give(ch, o, role);
+	while ((o = cl_linked(ch->catalog, CL_LINK_SEQUENCES, table, &at)))
+		give(ch, o, role);
 }
 
 /* Only schema public passes to a database's next owner. */
@@ -294,8 +233,8 @@ keep_schemas(struct gw_change *ch, const struct cl_database *db)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(ch->catalog, CL_SCHEMA, &at)))
-		if (o->u.schema.database == db->id && !o->u.schema.owner &&
+	while ((o = cl_linked(ch->catalog, CL_LINK_CHILDREN, db->id, &at)))
+		if (o->kind == CL_SCHEMA && !o->u.schema.owner &&
 		    !cl_id_is_temp(o->id) &&
 		    !str_eq(o->u.schema.name, STR("public")))
 			give(ch, o, db->owner);
@@ -304,7 +243,7 @@ keep_schemas(struct gw_change *ch, const struct cl_database *db)
 static struct err *
 apply_owner(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 {
-	ch->nothing = gw_object_owner(ch->catalog, o) == e->id;
+	ch->nothing = cl_object_owner(ch->catalog, o) == e->id;
 	if (ch->nothing)
 		return NULL;
 	TRY(require_role(ch, e->id));
@@ -357,33 +296,34 @@ const struct gw_alter_op gw_alter_owner = {.change = alter_owner};
 /* ---- COMMENT ---- */
 
 static struct err *
-comment_column(struct gw_change *ch, const struct cl_column **list, uint32_t n,
-    const struct edit *e)
+comment_column(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 {
-	const struct cl_table shape = {.columns = *list, .n_columns = n};
-	const struct cl_column *c = cl_table_column(&shape, e->target.name);
+	uint32_t n;
+	const struct cl_column *list = cl_object_columns(o, &n);
+	const struct cl_column *c = cl_object_column(o, e->target.name);
 	struct cl_column *copy;
 
 	if (!c)
 		return dropped(ch, "column");
-	copy = arena_dup(ch->own, *list, n * sizeof *copy);
-	copy[c - *list].comment = e->text;
-	*list = copy;
+	copy = arena_dup(ch->own, list, n * sizeof *copy);
+	copy[c - list].comment = e->text;
+	CL_FIELD(const struct cl_column *, o, columns.items) = copy;
 	return NULL;
 }
 
 static struct err *
-comment_check(struct gw_change *ch, const struct cl_check **list, uint32_t n,
-    const struct edit *e)
+comment_check(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 {
-	const struct cl_check *c = gw_checks_find(*list, n, e->target.name);
+	uint32_t n;
+	const struct cl_check *list = cl_object_checks(o, &n);
+	const struct cl_check *c = gw_checks_find(list, n, e->target.name);
 	struct cl_check *copy;
 
 	if (!c)
 		return dropped(ch, "constraint");
-	copy = arena_dup(ch->own, *list, n * sizeof *copy);
-	copy[c - *list].comment = e->text;
-	*list = copy;
+	copy = arena_dup(ch->own, list, n * sizeof *copy);
+	copy[c - list].comment = e->text;
+	CL_FIELD(const struct cl_check *, o, checks.items) = copy;
 	return NULL;
 }
 
@@ -391,24 +331,15 @@ static struct err *
 apply_comment(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 {
 	struct cl_table *t = &o->u.table;
-	struct cl_type *type = &o->u.type;
 
 	switch (e->target.part) {
 	case GW_TARGET_WHOLE:
 		o->comment = e->text;
 		break;
 	case GW_TARGET_COLUMN:
-		if (o->kind == CL_VIEW)
-			return comment_column(
-			    ch, &o->u.view.columns, o->u.view.n_columns, e);
-		return o->kind == CL_TYPE
-			   ? comment_column(
-				 ch, &type->fields, type->n_fields, e)
-			   : comment_column(ch, &t->columns, t->n_columns, e);
+		return comment_column(ch, o, e);
 	case GW_TARGET_CHECK:
-		return o->kind == CL_TYPE
-			   ? comment_check(ch, &type->checks, type->n_checks, e)
-			   : comment_check(ch, &t->checks, t->n_checks, e);
+		return comment_check(ch, o, e);
 	case GW_TARGET_CONSTRAINT:
 		o->u.index.constraint_comment = e->text;
 		break;

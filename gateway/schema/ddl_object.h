@@ -3,6 +3,7 @@
 #ifndef GATEWAY_SCHEMA_DDL_OBJECT_H
 #define GATEWAY_SCHEMA_DDL_OBJECT_H
 
+#include "cluster/catalog_kind.h"
 #include "gateway/schema/ddl.h"
 
 /* An object, or a part of one that has no id of its own. */
@@ -19,8 +20,8 @@ struct gw_target {
 	struct str name;
 };
 
-/* Renames a table, schema or database.  42P07, 42710, 42P06 or 42P04 if the
- * name is taken. */
+/* Renames any object but an index, sequence or routine.  42P07, 42710, 42P06
+ * or 42P04 if the name is taken. */
 struct err *gw_ddl_rename(struct gw_stmt *s, struct arena *a,
     const struct cl_object *o, struct str name);
 /* Moves a table with its indexes and sequences, or a view, sequence or type.
@@ -37,10 +38,6 @@ struct err *gw_change_owner(
 /* An empty text removes the comment. */
 struct err *gw_ddl_comment(struct gw_stmt *s, struct arena *a,
     const struct gw_target *t, struct str text);
-
-/* The role that owns an object.  That of an index or foreign key is its
- * table's, and that of an extension its database's.  0: it has none. */
-uint32_t gw_object_owner(const struct cl_catalog *c, const struct cl_object *o);
 
 /* OWNER TO among other sub-commands of ALTER TABLE; the argument is the role's
  * id, a uint32_t. */

@@ -132,13 +132,7 @@ apply_clauses(struct gw_change *ch, const struct command *c,
 static const struct cl_object *
 find_policy(const struct cl_catalog *c, uint32_t table, const char *name)
 {
-	const struct cl_policy *p;
-	size_t at = 0;
-
-	while ((p = cl_policy_each(c, table, &at)))
-		if (str_eq(p->name, str_c(name)))
-			return cl_find(c, CL_POLICY, p->id);
-	return NULL;
+	return cl_find_name(c, CL_POLICY, table, str_c(name));
 }
 
 static struct err *

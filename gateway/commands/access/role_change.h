@@ -54,9 +54,6 @@ void gw_roles_disband(struct gw_roles *x, uint32_t role);
 
 /* ---- role_owned.c ---- */
 
-/* The database that holds an object; 0 for a database or a role. */
-uint32_t gw_roles_database_of(
-    const struct cl_catalog *c, const struct cl_object *o);
 /* The role that owns an object by itself. It is 0 for objects without an owner,
  * and for a schema public that follows the owner of its database. */
 uint32_t gw_roles_owner_of(

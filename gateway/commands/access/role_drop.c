@@ -1,10 +1,11 @@
 /* DROP ROLE, and the list of the objects that prevent it. */
 #include <stdlib.h>
 
+#include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "cluster/privilege.h"
 #include "gateway/commands/access/role_change.h"
-#include "gateway/schema/depend.h"
 #include "gateway/session/identity.h"
 #include "sql/bind/user_type.h"
 
@@ -37,34 +38,35 @@ add(struct dependents *d, uint32_t database, uint32_t oid, const char *why,
 	d->n++;
 }
 
-static const char *
-describe(const struct gw_roles *x, const struct cl_object *o, struct str name)
+static bool
+applies_to(const struct cl_object *o, uint32_t role)
 {
-	struct gw_change *ch = x->ch;
+	uint32_t n;
+	const uint32_t *roles = cl_object_roles(o, &n);
 
-	if (o->kind == CL_DATABASE || o->kind == CL_SCHEMA)
-		return arena_printf(
-		    ch->own, "%s %.*s", cl_kind_name(o->kind), STR_FMT(name));
-	return arena_printf(ch->own, "%s %s", gw_object_kind(o),
-	    sql_object_name(ch->own, ch->catalog, &x->p->env, o));
+	while (n && roles[n - 1] != role)
+		n--;
+	return n > 0;
 }
 
 static void
 add_object(struct dependents *d, const struct cl_object *o)
 {
 	const struct cl_catalog *c = d->x->ch->catalog;
-	uint32_t database = gw_roles_database_of(c, o), oid = cl_object_oid(o);
+	uint32_t database = cl_object_database(c, o), oid = cl_object_oid(o);
 	bool owns = gw_roles_owner_of(c, o) == d->role;
 	struct cl_securable s;
-	const char *what;
+	const char *what =
+	    sql_describe_object(d->x->ch->own, c, &d->x->p->env, o);
 
+	if (applies_to(o, d->role) && cl_object_parent(c, o))
+		add(d, database, oid, "target of", what);
 	if (!cl_securable_of(c, o, &s) ||
 	    !(owns || cl_object_acls_name(c, o, d->role)))
 		return;
 	/* PostgreSQL creates the sequence of a column before the table. */
 	if (o->kind == CL_SEQUENCE && o->u.sequence.table)
 		oid = o->u.sequence.table - 1;
-	what = describe(d->x, o, s.name);
 	if (owns) {
 		add(d, database, oid, "owner of", what);
 		return;
@@ -76,22 +78,6 @@ add_object(struct dependents *d, const struct cl_object *o)
 			add(d, database, oid, "privileges for",
 			    arena_printf(d->x->ch->own, "column %.*s of %s",
 				STR_FMT(s.columns[i].name), what));
-}
-
-static void
-add_policy(struct dependents *d, const struct cl_policy *p)
-{
-	const struct cl_object *table =
-	    cl_relation_by_oid(d->x->ch->catalog, p->table);
-
-	for (uint32_t i = 0; table && i < p->n_roles; i++)
-		if (p->roles[i] == d->role) {
-			add(d, table->u.table.database, p->id, "target of",
-			    arena_printf(d->x->ch->own, "policy %.*s on %s",
-				STR_FMT(p->name),
-				describe(d->x, table, STR_NONE)));
-			return;
-		}
 }
 
 static const char *
@@ -186,13 +172,11 @@ check_dependents(struct gw_roles *x, const struct cl_role *role)
 	struct dependents d = {.x = x, .role = role->id};
 	const struct cl_object *o;
 
-	for (enum cl_kind kind = CL_DATABASE; kind <= CL_ROUTINE; kind++)
-		for (size_t at = 0; (o = cl_each(c, kind, &at));)
+	for (size_t at = 0; (o = cl_each_of_roles(c, &role->id, 1, &at));)
+		if (o->kind == CL_ROLE)
+			add_defaults(&d, &o->u.role);
+		else
 			add_object(&d, o);
-	for (size_t at = 0; (o = cl_each(c, CL_POLICY, &at));)
-		add_policy(&d, &o->u.policy);
-	for (size_t at = 0; (o = cl_each(c, CL_ROLE, &at));)
-		add_defaults(&d, &o->u.role);
 	if (!d.n)
 		return NULL;
 	return err_detail(ERR(x->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,

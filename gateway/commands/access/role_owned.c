@@ -1,5 +1,6 @@
 /* REASSIGN OWNED and DROP OWNED. Both work on the objects of the current
  * database, and on the databases themselves. */
+#include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
 #include "gateway/commands/access/policy.h"
 #include "gateway/commands/access/role_change.h"
@@ -8,23 +9,13 @@
 #include "gateway/session/txn/txn_deferred.h"
 
 uint32_t
-gw_roles_database_of(const struct cl_catalog *c, const struct cl_object *o)
-{
-	struct cl_securable s;
-
-	return o->kind != CL_DATABASE && cl_securable_of(c, o, &s)
-		   ? s.context.database
-		   : 0;
-}
-
-uint32_t
 gw_roles_owner_of(const struct cl_catalog *c, const struct cl_object *o)
 {
 	if (o->kind != CL_SCHEMA || o->u.schema.owner)
-		return gw_owner_of(o);
+		return cl_object_stored_owner(o);
 	return cl_id_is_temp(o->id) || str_eq(o->u.schema.name, STR("public"))
 		   ? 0
-		   : gw_object_owner(c, o);
+		   : cl_object_owner(c, o);
 }
 
 struct owners {
@@ -60,10 +51,21 @@ find_owners(struct gw_roles *x, struct owners *out)
 	return NULL;
 }
 
+static const struct cl_object *
+next_of(const struct owners *w, enum cl_kind kind, size_t *at)
+{
+	const struct cl_object *o;
+
+	do
+		o = cl_each_of_roles(w->x->ch->catalog, w->ids, w->n, at);
+	while (o && o->kind != kind);
+	return o;
+}
+
 static bool
 is_in_reach(const struct gw_roles *x, const struct cl_object *o)
 {
-	uint32_t database = gw_roles_database_of(x->ch->catalog, o);
+	uint32_t database = cl_object_database(x->ch->catalog, o);
 
 	return !database || database == x->p->env.database;
 }
@@ -113,8 +115,10 @@ reassign(struct gw_roles *x, const struct owners *w)
 	if (!cl_role_has_privileges_of(ch->catalog, x->actor, to->id))
 		return gw_roles_denied(
 		    x, "permission denied to reassign objects");
-	for (enum cl_kind kind = CL_ROUTINE; kind >= CL_DATABASE; kind--) {
-		for (size_t at = 0; (o = cl_each(ch->catalog, kind, &at));) {
+	for (enum cl_kind kind = CL_KIND_MAX; kind; kind--) {
+		if (!cl_kinds[kind].owner_at)
+			continue;
+		for (size_t at = 0; (o = next_of(w, kind, &at));) {
 			if (!is_owned(w, o) ||
 			    gw_roles_owner_of(ch->catalog, o) == to->id)
 				continue;
@@ -140,9 +144,9 @@ drop_objects(struct gw_roles *x, const struct owners *w)
 	const struct cl_object **owned = NULL, *o;
 	uint32_t cap = 0;
 
-	for (enum cl_kind kind = CL_SCHEMA; kind <= CL_ROUTINE; kind++)
-		for (size_t at = 0; (o = cl_each(ch->catalog, kind, &at));) {
-			if (!is_owned(w, o))
+	CL_EACH_KIND (kind)
+		for (size_t at = 0; (o = next_of(w, kind, &at));) {
+			if (kind == CL_DATABASE || !is_owned(w, o))
 				continue;
 			if (kind == CL_TABLE)
 				TRY(gw_deferred_allow_drop(x->p, &o->u.table));
@@ -166,20 +170,18 @@ revoke_all(struct gw_roles *x, const struct owners *w)
 	struct gw_change *ch = x->ch;
 	const struct cl_object *old;
 
-	for (enum cl_kind kind = CL_ROLE; kind <= CL_ROUTINE; kind++)
-		for (size_t at = 0; (old = cl_each(ch->catalog, kind, &at));) {
-			struct cl_object o = *old;
-			bool changed = false;
+	for (size_t at = 0;
+	     (old = cl_each_of_roles(ch->catalog, w->ids, w->n, &at));) {
+		struct cl_object o = *old;
+		bool changed = false;
 
-			for (uint32_t i = 0; i < w->n && is_in_reach(x, old);
-			     i++)
-				changed |=
-				    cl_object_acls_forget(ch->own, ch->catalog,
-					&o, w->ids[i], x->p->env.database);
-			if (changed)
-				cl_ddl_replace(ch->ddl, &o);
-			ch->nothing &= !changed;
-		}
+		for (uint32_t i = 0; i < w->n && is_in_reach(x, old); i++)
+			changed |= cl_object_acls_forget(ch->own, ch->catalog,
+			    &o, w->ids[i], x->p->env.database);
+		if (changed)
+			cl_ddl_replace(ch->ddl, &o);
+		ch->nothing &= !changed;
+	}
 }
 
 static struct err *

@@ -1,5 +1,6 @@
 #include "gateway/commands/access/role_commands.h"
 
+#include "cluster/catalog_link.h"
 #include "cluster/roles.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
@@ -235,12 +236,11 @@ static void
 add_all(struct command *c, enum cl_kind kind, uint32_t schema)
 {
 	const struct cl_object *o;
-	uint32_t parent;
-	struct str name;
 	size_t at = 0;
 
-	while ((o = cl_each(c->p->env.catalog, kind, &at)))
-		if (cl_object_name(o, &parent, &name) && parent == schema)
+	while (
+	    (o = cl_linked(c->p->env.catalog, CL_LINK_CHILDREN, schema, &at)))
+		if (o->kind == kind)
 			add_object(c, o);
 }
 
@@ -251,8 +251,9 @@ add_all_routines(struct command *c, uint32_t schema)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c->p->env.catalog, CL_ROUTINE, &at)))
-		if (o->u.routine.schema == schema &&
+	while (
+	    (o = cl_linked(c->p->env.catalog, CL_LINK_CHILDREN, schema, &at)))
+		if (o->kind == CL_ROUTINE &&
 		    (word == SQL_WORD_ROUTINE ||
 			(word == SQL_WORD_PROCEDURE) ==
 			    (o->u.routine.form == CL_PROCEDURE)))

@@ -3,6 +3,7 @@
 #include "expr/func.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/ddl_define.h"
+#include "gateway/schema/ddl_object.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/system.h"
@@ -407,5 +408,5 @@ gw_util_rename_type(struct gw_portal *p)
 	const struct cl_object *o;
 
 	TRY(gw_find_own_type(p, &r->name, r->object == SQL_OBJ_DOMAIN, &o));
-	return gw_ddl_rename_defined(&p->stmt, p->arena, o, str_c(r->to));
+	return gw_ddl_rename(&p->stmt, p->arena, o, str_c(r->to));
 }

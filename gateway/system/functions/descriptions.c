@@ -1,4 +1,5 @@
 /* obj_description, col_description and shobj_description. */
+#include "cluster/catalog_kind.h"
 #include "gateway/system/objects.h"
 #include "sql/bind/user_type.h"
 
@@ -34,32 +35,26 @@ of_constraint(struct arena *a, const struct sql_env *env, uint32_t oid)
 }
 
 static struct str
-of_type(struct arena *a, const struct sql_env *env, uint32_t oid)
+of_type(const struct sql_env *env, uint32_t oid)
 {
 	const struct cl_object *o = sql_type_object(env->catalog, oid);
 
-	(void)a;
 	return o && o->kind == CL_TYPE && sql_type_oid(o) == oid ? o->comment
 								 : STR_NONE;
 }
 
-static const struct source {
-	const char *catalog;
-	bool shared;
-	enum cl_kind kind; /* of an object whose id is its OID, or: */
-	struct str (*find)(struct arena *, const struct sql_env *, uint32_t);
-} sources[] = {
-    {"pg_class", .find = of_class},
-    {"pg_constraint", .find = of_constraint},
-    {"pg_type", .find = of_type},
-    {"pg_proc", .kind = CL_ROUTINE},
-    {"pg_namespace", .kind = CL_SCHEMA},
-    {"pg_extension", .kind = CL_EXTENSION},
-    {"pg_policy", .kind = CL_POLICY},
-    {"pg_trigger", .kind = CL_TRIGGER},
-    {"pg_database", true, CL_DATABASE, NULL},
-    {"pg_authid", true, CL_ROLE, NULL},
-};
+/* Three catalogs also have rows that are no objects of their own. */
+static struct str
+of_kind(
+    struct arena *a, const struct sql_env *env, enum cl_kind kind, uint32_t oid)
+{
+	if (kind == CL_TABLE)
+		return of_class(a, env, oid);
+	if (kind == CL_FOREIGN)
+		return of_constraint(a, env, oid);
+	return kind == CL_TYPE ? of_type(env, oid)
+			       : comment_of(cl_find(env->catalog, kind, oid));
+}
 
 /* Without a second argument, any catalog may have the OID. */
 static struct err *
@@ -70,17 +65,15 @@ describe(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	struct gw_caller call;
 
 	TRY(gw_caller_of(ctx, &call));
-	for (size_t i = 0; out->null && i < sizeof sources / sizeof *sources;
-	     i++) {
-		const struct source *s = &sources[i];
+	CL_EACH_KIND (kind) {
+		const struct cl_kind_info *k = &cl_kinds[kind];
 		struct str text;
 
-		if (s->shared != shared ||
-		    (n == 2 && !str_eq(args[1].u.s, str_c(s->catalog))))
+		if (!out->null || !k->catalog || cl_name_kind(kind) != kind ||
+		    shared != !k->parent ||
+		    (n == 2 && !str_eq(args[1].u.s, str_c(k->catalog_name))))
 			continue;
-		text = s->find
-			   ? s->find(ctx->arena, &call.env, oid)
-			   : comment_of(cl_find(call.catalog, s->kind, oid));
+		text = of_kind(ctx->arena, &call.env, kind, oid);
 		if (text.len)
 			ex_set_str(out, arena_str(ctx->arena, text));
 	}

@@ -1,6 +1,6 @@
 /* pg_description and pg_shdescription. Built-in objects have no comments. */
+#include "cluster/catalog_kind.h"
 #include "gateway/system/pg_catalog/class.h"
-#include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/user_type.h"
 
 static struct err *
@@ -18,9 +18,11 @@ emit_comment(struct gw_fill *f, uint32_t catalog, uint32_t oid, uint32_t attnum,
 }
 
 static struct err *
-emit_checks(struct gw_fill *f, const struct cl_object *o,
-    const struct cl_check *checks, uint32_t n)
+emit_checks(struct gw_fill *f, const struct cl_object *o)
 {
+	uint32_t n;
+	const struct cl_check *checks = cl_object_checks(o, &n);
+
 	for (uint32_t i = 0; i < n; i++)
 		TRY(emit_comment(f, GW_PG_CONSTRAINT, sql_check_oid(o, i), 0,
 		    checks[i].comment));
@@ -48,44 +50,31 @@ emit_of_class(struct gw_fill *f, const struct gw_pg_class *c)
 			TRY(emit_comment(f, GW_PG_CLASS, c->oid, attnum,
 			    c->columns[i].comment));
 	}
-	return t ? emit_checks(f, c->object, t->checks, t->n_checks) : NULL;
+	return t ? emit_checks(f, c->object) : NULL;
 }
 
 static struct err *
 emit_of_object(struct gw_fill *f, const struct cl_object *o)
 {
-	if (o->kind == CL_SCHEMA && gw_schema_is_local(f->env, o->id))
-		return emit_comment(f, GW_PG_NAMESPACE, o->id, 0, o->comment);
-	if (o->kind == CL_ROUTINE &&
-	    gw_schema_is_local(f->env, o->u.routine.schema))
-		return emit_comment(f, GW_PG_PROC, o->id, 0, o->comment);
-	if (o->kind == CL_EXTENSION &&
-	    o->u.extension.database == f->env->database)
-		return emit_comment(f, GW_PG_EXTENSION, o->id, 0, o->comment);
-	if (o->kind == CL_POLICY && gw_policy_table(f->env, o))
-		return emit_comment(f, GW_PG_POLICY, o->id, 0, o->comment);
-	if (o->kind == CL_FOREIGN && gw_shown_table(f->env, o->u.foreign.table))
-		return emit_comment(
-		    f, GW_PG_CONSTRAINT, cl_object_oid(o), 0, o->comment);
-	if (o->kind == CL_TRIGGER && gw_trigger_relation(f->env, o))
-		return emit_comment(f, GW_PG_TRIGGER, o->id, 0, o->comment);
-	if (o->kind != CL_TYPE || !gw_schema_is_local(f->env, o->u.type.schema))
+	if (!cl_object_shown_in(f->catalog, o, f->env->database))
 		return NULL;
-	TRY(emit_comment(f, GW_PG_TYPE, sql_type_oid(o), 0, o->comment));
-	return emit_checks(f, o, o->u.type.checks, o->u.type.n_checks);
+	TRY(emit_comment(f, cl_kinds[o->kind].catalog,
+	    o->kind == CL_TYPE ? sql_type_oid(o) : cl_object_oid(o), 0,
+	    o->comment));
+	return emit_checks(f, o);
 }
 
 static struct err *
 fill_description(struct gw_fill *f)
 {
-	static const enum cl_kind kinds[] = {CL_ROUTINE, CL_SCHEMA,
-	    CL_EXTENSION, CL_FOREIGN, CL_TRIGGER, CL_POLICY, CL_TYPE};
 	const struct cl_object *o;
 
-	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-		for (size_t at = 0; (o = cl_each(f->catalog, kinds[i], &at));)
-			if (!o->unnamed)
-				TRY(emit_of_object(f, o));
+	CL_EACH_KIND (k) {
+		if (!cl_kinds[k].parent || cl_kinds[k].is_relation)
+			continue;
+		for (size_t at = 0; (o = cl_each(f->catalog, k, &at));)
+			TRY(emit_of_object(f, o));
+	}
 	return gw_each_class(f, NULL, emit_of_class);
 }
 

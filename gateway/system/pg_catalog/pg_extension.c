@@ -22,7 +22,7 @@ fill_extension(struct gw_fill *f)
 		gw_set_int(f, "oid", o ? o->id : GW_PLPGSQL_EXTENSION);
 		gw_set_text(f, "extname", x->name);
 		gw_set_int(f, "extowner",
-		    o ? gw_object_owner(f->catalog, o) : CL_ROLE_POSTGRES);
+		    o ? cl_object_owner(f->catalog, o) : CL_ROLE_POSTGRES);
 		gw_set_int(f, "extnamespace",
 		    o ? o->u.extension.schema : SQL_SCHEMA_CATALOG);
 		gw_set_bool(f, "extrelocatable", !x->always);

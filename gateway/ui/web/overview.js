@@ -71,7 +71,8 @@ function overview(cluster, stale) {
     h('div', { class: 'stack', id: 'health', role: 'status' }, !stale && health(cluster)),
     figures([
       ['Nodes up', `${members.length - down} of ${members.length}`, down ? `${down} down` : 'None down'],
-      ['Replication factor', count(cluster.replication_factor), plural(cluster.slots, 'shard')],
+      ['Replication factor', count(cluster.replication_factor),
+        plural(cluster.slots, 'hash slot')],
       ['Data stored', bytes(stored), down ? 'On the nodes that answer' : 'Counting all replicas'],
       ['This gateway', service, plural(gateway.sessions, 'session')],
       ['Version', gateway.version, `Feature level ${cluster.level}`],

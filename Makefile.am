@@ -16,7 +16,8 @@ EXTRA_PROGRAMS =
 nodist_man_MANS =
 BUILT_SOURCES =
 CLEANFILES =
-EXTRA_DIST = COPYING NEWS README.md .ci/run .clang-format .clang-tidy \
+EXTRA_DIST = CONTRIBUTING.md COPYING NEWS README.md .ci/run \
+    .clang-format .clang-tidy \
     .flake8 .shellcheckrc debian/changelog debian/control debian/copyright \
     debian/rules debian/skaidb.docs debian/skaidb.postinst debian/skaidb.postrm \
     debian/skaidb.prerm debian/source

@@ -13,6 +13,8 @@
 #include "sql/bind/from.h"
 #include "sql/bind/select.h"
 #include "sql/sql.h"
+#include "sql/value.h"
+#include "sql/constraint/unique.h"
 
 /* How deep queries may stand in each other: each level takes stack. */
 #define SQL_QUERY_DEPTH_MAX 32
@@ -90,13 +92,6 @@ struct sql_set_col {
 
 enum sql_conflict_do { SQL_DO_ERROR, SQL_DO_NOTHING, SQL_DO_UPDATE };
 
-/* The unique keys that ON CONFLICT speaks of. */
-struct sql_arbiters {
-	bool all;                        /* no target: whichever */
-	bool pkey;                       /* this alone */
-	const struct cl_index **indexes; /* these, each of them */
-	uint32_t n;
-};
 
 /* Data changes. The base row of UPDATE, DELETE and RETURNING is the table's
  * columns in table order; DO UPDATE has the excluded row behind it. */
@@ -338,10 +333,6 @@ struct err *sql_always_error(struct arena *a, const struct cl_column *col,
     const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 /* That, unless a change may give the column another value than its default. */
 struct err *sql_may_set(struct arena *a, const struct cl_column *col);
-/* v as a value of another type, by a cast; false: that has none, or there is no
- * such cast. */
-bool sql_cast(struct arena *a, const struct ex_env *ex, struct val v,
-    uint32_t type, struct val *out);
 /* The default of a column, or NULL. */
 struct err *sql_bind_default(struct sql_bind *b, const struct cl_table *t,
     uint32_t index, struct expr **out);

@@ -10,7 +10,7 @@
 #include "expr/index.h"
 #include "expr/table.h"
 #include "sql/constraint/vanished.h"
-#include "sql/exec/exec_int.h"
+#include "sql/value.h"
 
 /* ---- opening ---- */
 

@@ -6,7 +6,6 @@
 #include "cluster/oid.h"
 #include "expr/index.h"
 #include "expr/index_libraries.h"
-#include "sql/bind/bind_int.h"
 
 struct sql_unique {
 	uint32_t n;

@@ -87,7 +87,13 @@ struct sql_claims {
 struct err *sql_unique_claim(struct arena *a, const struct sql_env *env,
     struct sql_source *src, const struct cl_index *index, struct sql_claims *c);
 
-struct sql_arbiters;
+/* The unique keys that ON CONFLICT speaks of. */
+struct sql_arbiters {
+	bool all;                        /* no target: whichever */
+	bool pkey;                       /* this alone */
+	const struct cl_index **indexes; /* these, each of them */
+	uint32_t n;
+};
 bool sql_is_arbiter(const struct sql_arbiters *on, const struct cl_index *x);
 /* Which rows of the table have a value, in one of these indexes, that a row to
  * be inserted has: by primary key, empty where there is none. As the statement

@@ -37,3 +37,13 @@ sql_is_moved(const struct err *e)
 {
 	return err_has_reason(e, ERR_REASON_ROW_MOVED);
 }
+
+struct err *
+sql_lost_race(struct arena *a)
+{
+	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+			    "could not serialize access due to concurrent "
+			    "update"),
+	    "Concurrent transactions kept changing the row. Retry the "
+	    "statement.");
+}

@@ -7,6 +7,8 @@
 
 #include "sql/source.h"
 
+/* For a row that changed again at each of many attempts. */
+struct err *sql_lost_race(struct arena *a);
 /* `restart` says that a new snapshot would let the statement find the row. The
  * first error is for SQL_FATE_UNKNOWN, the second for SQL_FATE_LEFT. */
 struct err *sql_vanished_error(struct arena *a, bool restart);

@@ -149,16 +149,6 @@ sql_eval_all(const struct ex_ctx *ctx, struct expr *const *es, uint32_t n,
 	return arena_room(ctx->arena, sql_row_bytes(vals, n));
 }
 
-struct val *
-sql_row_copy(struct arena *a, const struct val *row, uint32_t n)
-{
-	struct val *copy = NEW_N(a, struct val, n ? n : 1);
-
-	for (uint32_t i = 0; i < n; i++)
-		copy[i] = val_copy(a, row[i]);
-	return copy;
-}
-
 /* ---- a run ---- */
 
 /* Whether a call could tell that rows are written in batches. Only a plain

@@ -9,7 +9,7 @@
 
 #include "sql/bind/bind_int.h"
 #include "sql/constraint/foreign.h"
-#include "sql/constraint/unique.h"
+#include "sql/constraint/vanished.h"
 #include "sql/exec/select_nodes.h"
 
 #define SQL_MEMORY_DEFAULT (256u << 20)
@@ -100,7 +100,6 @@ struct err *sql_work_check(struct sql_exec *x);
 /* Evaluates n expressions into vals. */
 struct err *sql_eval_all(const struct ex_ctx *ctx, struct expr *const *es,
     uint32_t n, struct val *vals);
-struct val *sql_row_copy(struct arena *a, const struct val *row, uint32_t n);
 /* Starts a run; ends it. */
 struct err *sql_exec_new(struct arena *a, const struct sql_env *env,
     const struct sql_plan *plan, const struct val *params,
@@ -294,7 +293,6 @@ struct err *sql_check_indexes(struct sql_exec *x, struct sql_indexes *ix,
 /* Whether an index looks at one of the columns that SET changes. */
 bool sql_index_is_set(
     const struct cl_index *index, const struct sql_change *ch);
-struct err *sql_lost_race(struct arena *a);
 struct err *sql_twice_error(struct arena *a);
 
 /* ---- exec_write.c ---- */

@@ -158,25 +158,6 @@ sql_assign(struct sql_bind *b, const struct cl_table *t, uint32_t index,
 	return err_at(r, sql_leftmost(e));
 }
 
-bool
-sql_cast(struct arena *a, const struct ex_env *ex, struct val v, uint32_t type,
-    struct val *out)
-{
-	struct ex_ctx ctx = {.arena = a, .env = ex};
-	const struct ex_func *f;
-
-	*out = v;
-	if (!ex_find_cast(v.type, type, EX_EXPLICIT, &f))
-		return false;
-	if (f && !v.null) {
-		*out = val_null(type);
-		if (f->fn(&ctx, &v, 1, out))
-			return false;
-	}
-	out->type = type;
-	return !out->null;
-}
-
 struct err *
 sql_bind_default(struct sql_bind *b, const struct cl_table *t, uint32_t index,
     struct expr **out)

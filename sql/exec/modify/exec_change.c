@@ -16,16 +16,6 @@
 /* PostgreSQL shows no more of a value in "Failing row contains". */
 #define SHOWN_MAX 64
 
-struct err *
-sql_lost_race(struct arena *a)
-{
-	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
-			    "could not serialize access due to concurrent "
-			    "update"),
-	    "Concurrent transactions kept changing the row. Retry the "
-	    "statement.");
-}
-
 struct map *
 sql_written_keys(struct sql_exec *x)
 {

@@ -1,0 +1,30 @@
+#include "sql/value.h"
+
+bool
+sql_cast(struct arena *a, const struct ex_env *ex, struct val v, uint32_t type,
+    struct val *out)
+{
+	struct ex_ctx ctx = {.arena = a, .env = ex};
+	const struct ex_func *f;
+
+	*out = v;
+	if (!ex_find_cast(v.type, type, EX_EXPLICIT, &f))
+		return false;
+	if (f && !v.null) {
+		*out = val_null(type);
+		if (f->fn(&ctx, &v, 1, out))
+			return false;
+	}
+	out->type = type;
+	return !out->null;
+}
+
+struct val *
+sql_row_copy(struct arena *a, const struct val *row, uint32_t n)
+{
+	struct val *copy = NEW_N(a, struct val, n ? n : 1);
+
+	for (uint32_t i = 0; i < n; i++)
+		copy[i] = val_copy(a, row[i]);
+	return copy;
+}

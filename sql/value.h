@@ -4,7 +4,8 @@
 
 #include "expr/func.h"
 
-/* Casts v. Returns false if there is no such cast, or it fails or gives NULL. */
+/* Casts v. Returns false if there is no such cast, or it fails or gives NULL.
+ */
 bool sql_cast(struct arena *a, const struct ex_env *ex, struct val v,
     uint32_t type, struct val *out);
 struct val *sql_row_copy(struct arena *a, const struct val *row, uint32_t n);

@@ -233,14 +233,10 @@ fill_placements(struct gw_fill *f)
 
 	TRY(gw_counts_by(
 	    stmt, f->arena, gw_facts_deadline(stmt), &counts, &n, &silent));
-	if (silent) {
-		struct err *e = ERR(f->arena, ERRCODE_WARNING,
+	if (silent)
+		gw_session_warn(f->session, f->arena, ERRCODE_WARNING,
 		    "row and byte counts omit %u unreachable node%s", silent,
 		    silent == 1 ? "" : "s");
-
-		e->severity = ERR_WARNING;
-		gw_session_notice(f->session, e);
-	}
 	for (uint32_t i = 0; i < n; i++)
 		map_put(l.counts, MAP_KEY(&counts[i].table), &counts[i]);
 	if (cl_catalog_moves_tables(l.catalog))

@@ -64,10 +64,8 @@ gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
 			    strcmp(n->schema, SQL_TEMP_SCHEMA_NAME) == 0
 		      : temporary || path_starts_with_temp(s)) {
 		TRY(gw_restricted_refuse(p, "create temporary table"));
-		TRY(gw_may_create_temp(
-		    &p->stmt, p->arena, gw_session_info(s).database));
-		gw_temp_open_schema(
-		    gw_txn_info(s).temp, gw_session_info(s).database);
+		TRY(gw_may_create_temp(&p->stmt, p->arena, p->env.database));
+		gw_temp_open_schema(p->stmt.temp, p->env.database);
 		*schema = CL_SCHEMA_TEMP;
 		return NULL;
 	}
@@ -163,8 +161,8 @@ gw_cleanup_begin(struct gw_portal *p, struct gw_cleanup *c)
 	c->stmt = p->stmt;
 	c->stmt.cancel = NULL;
 	c->stmt.settle = NULL;
-	gw_stmt_end_by(&c->stmt,
-	    world_mono_us(gw_session_worker(p->session)->world) + CLEANUP_US);
+	gw_stmt_end_by(
+	    &c->stmt, world_mono_us(p->stmt.worker->world) + CLEANUP_US);
 	fiber_uncancel(fiber_self());
 }
 

@@ -45,8 +45,7 @@ void gw_cleanup_end(const struct gw_cleanup *c);
 
 /* ---- util_type.c, util_domain.c ---- */
 
-struct err *gw_util_create_type(struct gw_session *s, struct gw_portal *p);
-struct err *gw_util_alter_type(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_create_type, gw_util_alter_type;
 struct err *gw_util_rename_type(struct gw_portal *p);
 /* The type that DROP or ALTER names, which with `domain` must be one.  42704
  * or 3F000 if there is none; 42809 or 2BP01 if it is of another sort. */
@@ -59,7 +58,7 @@ struct err *gw_alter_domain(struct gw_portal *p,
 
 /* ---- util_view.c ---- */
 
-struct err *gw_util_view(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_view;
 
 /* ---- util_table_as.c ---- */
 

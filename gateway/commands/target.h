@@ -45,18 +45,18 @@ struct err *gw_may_give(
 struct err *gw_check_schema_name(struct arena *a, const char *name);
 
 /* ---- util_comment.c, util_schema.c, util_object.c ---- */
-struct err *gw_util_comment(struct gw_session *s, struct gw_portal *p);
-struct err *gw_util_create_schema(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_comment;
+gw_command gw_util_create_schema;
 /* ALTER DATABASE ... WITH. */
 struct err *gw_alter_database(
     struct gw_portal *p, uint32_t id, const struct sql_options *options);
 
 /* ---- util_alter_object.c ---- */
 /* SET SCHEMA, OWNER TO of what is no relation, and ALTER DATABASE. */
-struct err *gw_util_alter_object(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_alter_object;
 /* OWNER TO of a relation; passes other forms of ALTER TABLE on. */
-struct err *gw_util_alter_relation(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_alter_relation;
 /* RENAME TO; passes on the kinds that have a command of their own. */
-struct err *gw_util_rename_object(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_rename_object;
 
 #endif

@@ -8,7 +8,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/commands/view/matview.h"
-#include "gateway/plpgsql/plpgsql.h"
+#include "gateway/plpgsql/call.h"
 #include "gateway/routine/as_owner.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/txn/txn_deferred.h"
@@ -16,7 +16,6 @@
 
 #include <stdarg.h>
 
-#include "gateway/commands/command.h"
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/routine/trigger.h"
 
@@ -58,66 +57,69 @@ no_op(struct gw_session *s, struct gw_portal *p)
 	return NULL;
 }
 
-static gw_command *const handlers[] = {
-    [SQL_STMT_CREATE_TABLE] = gw_util_table,
-    [SQL_STMT_CREATE_INDEX] = gw_util_index,
-    [SQL_STMT_CREATE_DATABASE] = gw_util_object,
-    [SQL_STMT_CREATE_SCHEMA] = gw_util_object,
-    [SQL_STMT_CREATE_ROLE] = gw_util_role,
-    [SQL_STMT_CREATE_SEQUENCE] = gw_util_sequence,
-    [SQL_STMT_CREATE_VIEW] = gw_util_view,
-    [SQL_STMT_POLICY] = gw_util_policy,
-    [SQL_STMT_CREATE_TRIGGER] = gw_util_create_trigger,
-    [SQL_STMT_CREATE_TYPE] = gw_util_create_type,
-    [SQL_STMT_ALTER_TYPE] = gw_util_alter_type,
-    [SQL_STMT_ALTER_SEQUENCE] = gw_util_sequence,
-    [SQL_STMT_ALTER_ROLE] = gw_util_role,
-    [SQL_STMT_ALTER_ROLE_SET] = gw_util_set_default,
-    [SQL_STMT_ALTER_DATABASE_SET] = gw_util_set_default,
-    [SQL_STMT_ALTER_TABLE] = gw_util_alter_relation,
-    [SQL_STMT_ALTER_OBJECT] = gw_util_alter_object,
-    [SQL_STMT_RENAME] = gw_util_rename_object,
-    [SQL_STMT_DROP] = gw_util_object,
-    [SQL_STMT_TRUNCATE] = gw_util_truncate,
-    [SQL_STMT_COMMENT] = gw_util_comment,
-    [SQL_STMT_SET] = gw_util_set,
-    [SQL_STMT_SET_CONSTRAINTS] = gw_util_set_constraints,
-    [SQL_STMT_SHOW] = gw_util_show,
-    [SQL_STMT_TRANSACTION] = gw_txn_statement,
-    [SQL_STMT_COPY] = gw_util_copy,
-    [SQL_STMT_PREPARE] = gw_util_prepared,
-    [SQL_STMT_EXECUTE] = gw_util_prepared,
-    [SQL_STMT_EXPLAIN] = gw_util_prepared, /* of EXECUTE */
-    [SQL_STMT_DEALLOCATE] = gw_util_prepared,
-    [SQL_STMT_DECLARE] = gw_util_cursor,
-    [SQL_STMT_FETCH] = gw_util_cursor,
-    [SQL_STMT_CLOSE] = gw_util_cursor,
-    [SQL_STMT_DISCARD] = gw_util_discard,
-    [SQL_STMT_LOCK] = gw_util_lock,
-    [SQL_STMT_VACUUM] = gw_util_vacuum,
-    [SQL_STMT_LISTEN] = gw_util_notify,
-    [SQL_STMT_UNLISTEN] = gw_util_notify,
-    [SQL_STMT_NOTIFY] = gw_util_notify,
-    [SQL_STMT_CHECKPOINT] = no_op,
-    [SQL_STMT_REINDEX] = gw_util_reindex,
-    [SQL_STMT_EXTENSION] = gw_util_extension,
-    [SQL_STMT_CALL] = gw_routine_call,
-    [SQL_STMT_DO] = gw_pl_do,
-    [SQL_STMT_CREATE_FUNCTION] = gw_util_create_routine,
-    [SQL_STMT_DROP_FUNCTION] = gw_util_drop_routine,
-    [SQL_STMT_ALTER_FUNCTION] = gw_util_alter_routine,
-    [SQL_STMT_REFRESH] = gw_util_refresh,
-    [SQL_STMT_GRANT] = gw_util_grant,
-    [SQL_STMT_GRANT_ROLE] = gw_util_grant_role,
-    [SQL_STMT_OWNED] = gw_util_owned,
-    [SQL_STMT_USE] = gw_util_use,
-    [SQL_STMT_SHOW_LIST] = gw_util_list,
-    [SQL_STMT_DESCRIBE] = gw_util_list,
-    [SQL_STMT_REPAIR_CLUSTER] = gw_util_repair,
-    [SQL_STMT_RECLAIM] = gw_util_reclaim,
-    [SQL_STMT_BACKUP] = gw_util_backup,
-    [SQL_STMT_ALTER_CLUSTER] = gw_util_cluster,
-    [SQL_STMT_ALTER_NODE] = gw_util_node,
+static const struct {
+	gw_command *run;
+	bool writes; /* refused in a read-only transaction */
+} handlers[] = {
+    [SQL_STMT_CREATE_TABLE] = {gw_util_table, true},
+    [SQL_STMT_CREATE_INDEX] = {gw_util_index, true},
+    [SQL_STMT_CREATE_DATABASE] = {gw_util_object, true},
+    [SQL_STMT_CREATE_SCHEMA] = {gw_util_object, true},
+    [SQL_STMT_CREATE_ROLE] = {gw_util_role, true},
+    [SQL_STMT_CREATE_SEQUENCE] = {gw_util_sequence, true},
+    [SQL_STMT_CREATE_VIEW] = {gw_util_view, true},
+    [SQL_STMT_POLICY] = {gw_util_policy, true},
+    [SQL_STMT_CREATE_TRIGGER] = {gw_util_create_trigger, true},
+    [SQL_STMT_CREATE_TYPE] = {gw_util_create_type, true},
+    [SQL_STMT_ALTER_TYPE] = {gw_util_alter_type, true},
+    [SQL_STMT_ALTER_SEQUENCE] = {gw_util_sequence, true},
+    [SQL_STMT_ALTER_ROLE] = {gw_util_role, true},
+    [SQL_STMT_ALTER_ROLE_SET] = {gw_util_set_default, true},
+    [SQL_STMT_ALTER_DATABASE_SET] = {gw_util_set_default, true},
+    [SQL_STMT_ALTER_TABLE] = {gw_util_alter_relation, true},
+    [SQL_STMT_ALTER_OBJECT] = {gw_util_alter_object, true},
+    [SQL_STMT_RENAME] = {gw_util_rename_object, true},
+    [SQL_STMT_DROP] = {gw_util_object, true},
+    [SQL_STMT_TRUNCATE] = {gw_util_truncate, true},
+    [SQL_STMT_COMMENT] = {gw_util_comment, true},
+    [SQL_STMT_SET] = {gw_util_set, false},
+    [SQL_STMT_SET_CONSTRAINTS] = {gw_util_set_constraints, false},
+    [SQL_STMT_SHOW] = {gw_util_show, false},
+    [SQL_STMT_TRANSACTION] = {gw_txn_statement, false},
+    [SQL_STMT_COPY] = {gw_util_copy, false},
+    [SQL_STMT_PREPARE] = {gw_util_prepared, false},
+    [SQL_STMT_EXECUTE] = {gw_util_prepared, false},
+    [SQL_STMT_EXPLAIN] = {gw_util_prepared, false}, /* of EXECUTE */
+    [SQL_STMT_DEALLOCATE] = {gw_util_prepared, false},
+    [SQL_STMT_DECLARE] = {gw_util_cursor, false},
+    [SQL_STMT_FETCH] = {gw_util_cursor, false},
+    [SQL_STMT_CLOSE] = {gw_util_cursor, false},
+    [SQL_STMT_DISCARD] = {gw_util_discard, false},
+    [SQL_STMT_LOCK] = {gw_util_lock, false},
+    [SQL_STMT_VACUUM] = {gw_util_vacuum, false},
+    [SQL_STMT_LISTEN] = {gw_util_notify, false},
+    [SQL_STMT_UNLISTEN] = {gw_util_notify, false},
+    [SQL_STMT_NOTIFY] = {gw_util_notify, false},
+    [SQL_STMT_CHECKPOINT] = {no_op, false},
+    [SQL_STMT_REINDEX] = {gw_util_reindex, true},
+    [SQL_STMT_EXTENSION] = {gw_util_extension, true},
+    [SQL_STMT_CALL] = {gw_routine_call, false},
+    [SQL_STMT_DO] = {gw_pl_do, false},
+    [SQL_STMT_CREATE_FUNCTION] = {gw_util_create_routine, true},
+    [SQL_STMT_DROP_FUNCTION] = {gw_util_drop_routine, true},
+    [SQL_STMT_ALTER_FUNCTION] = {gw_util_alter_routine, true},
+    [SQL_STMT_REFRESH] = {gw_util_refresh, true},
+    [SQL_STMT_GRANT] = {gw_util_grant, true},
+    [SQL_STMT_GRANT_ROLE] = {gw_util_grant_role, true},
+    [SQL_STMT_OWNED] = {gw_util_owned, true},
+    [SQL_STMT_USE] = {gw_util_use, false},
+    [SQL_STMT_SHOW_LIST] = {gw_util_list, false},
+    [SQL_STMT_DESCRIBE] = {gw_util_list, false},
+    [SQL_STMT_REPAIR_CLUSTER] = {gw_util_repair, false},
+    [SQL_STMT_RECLAIM] = {gw_util_reclaim, false},
+    [SQL_STMT_BACKUP] = {gw_util_backup, false},
+    [SQL_STMT_ALTER_CLUSTER] = {gw_util_cluster, true},
+    [SQL_STMT_ALTER_NODE] = {gw_util_node, true},
 };
 
 struct err *
@@ -127,56 +129,21 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 
 	if (kind == SQL_STMT_UNSUPPORTED)
 		return err_copy(p->arena, p->st->stmt->u.unsupported.error);
-	ASSERT(kind < sizeof handlers / sizeof *handlers && handlers[kind]);
+	ASSERT(kind < sizeof handlers / sizeof *handlers && handlers[kind].run);
 	TRY(gw_restricted_check(p));
 	TRY(gw_deferred_allow(s, p));
 	if (gw_is_trigger_command(p->st->stmt))
 		return gw_util_trigger(s, p);
-	return handlers[kind](s, p);
+	return handlers[kind].run(s, p);
 }
 
 bool
 gw_utility_writes(const struct sql_stmt *stmt)
 {
-	switch (stmt->kind) {
-	case SQL_STMT_CREATE_TABLE:
-	case SQL_STMT_CREATE_INDEX:
-	case SQL_STMT_CREATE_DATABASE:
-	case SQL_STMT_CREATE_SCHEMA:
-	case SQL_STMT_CREATE_ROLE:
-	case SQL_STMT_CREATE_SEQUENCE:
-	case SQL_STMT_CREATE_VIEW:
-	case SQL_STMT_POLICY:
-	case SQL_STMT_CREATE_TRIGGER:
-	case SQL_STMT_CREATE_TYPE:
-	case SQL_STMT_ALTER_TYPE:
-	case SQL_STMT_ALTER_SEQUENCE:
-	case SQL_STMT_ALTER_ROLE:
-	case SQL_STMT_ALTER_ROLE_SET:
-	case SQL_STMT_ALTER_DATABASE_SET:
-	case SQL_STMT_ALTER_TABLE:
-	case SQL_STMT_ALTER_OBJECT:
-	case SQL_STMT_RENAME:
-	case SQL_STMT_DROP:
-	case SQL_STMT_TRUNCATE:
-	case SQL_STMT_COMMENT:
-	case SQL_STMT_REINDEX:
-	case SQL_STMT_EXTENSION:
-	case SQL_STMT_CREATE_FUNCTION:
-	case SQL_STMT_DROP_FUNCTION:
-	case SQL_STMT_ALTER_FUNCTION:
-	case SQL_STMT_REFRESH:
-	case SQL_STMT_GRANT:
-	case SQL_STMT_GRANT_ROLE:
-	case SQL_STMT_OWNED:
-	case SQL_STMT_ALTER_CLUSTER:
-	case SQL_STMT_ALTER_NODE:
-		return true;
-	case SQL_STMT_COPY:
+	if (stmt->kind == SQL_STMT_COPY)
 		return stmt->u.copy.from;
-	default:
-		return false;
-	}
+	return stmt->kind < sizeof handlers / sizeof *handlers &&
+	       handlers[stmt->kind].writes;
 }
 
 /* ---- columns ---- */

@@ -129,7 +129,7 @@ gw_util_comment(struct gw_session *s, struct gw_portal *p)
 			return find(p, c, &t); /* the caller tries again */
 		if (!err_is(e, ERRCODE_INVALID_CATALOG_NAME))
 			return e;
-		gw_session_warn(s, p->arena, e->sqlstate, e->message);
+		gw_session_warn(s, p->arena, e->sqlstate, "%s", e->message);
 		return NULL;
 	}
 	/* Dumps of older PostgreSQL versions repeat this comment. */

@@ -42,5 +42,6 @@ struct err *gw_pl_call(struct gw_session *s, struct arena *a,
 /* Checks the argument types, the result type and the syntax of the body. */
 struct err *gw_pl_check(
     struct gw_session *s, struct arena *a, const struct cl_routine *routine);
+gw_command gw_pl_do;
 
 #endif

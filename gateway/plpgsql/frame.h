@@ -101,13 +101,6 @@ struct pl_rows {
 
 enum pl_flow { PL_FLOW_NEXT, PL_FLOW_EXIT, PL_FLOW_CONTINUE, PL_FLOW_RETURN };
 
-/* The session's current settings and catalog; valid until the next wait. */
-struct pl_env {
-	struct sql_env sql;
-	struct ex_env ex;
-	uint32_t path[16];
-};
-
 struct pl_running {
 	const char *text; /* NULL: nothing */
 	bool is_expression;

@@ -1,6 +1,6 @@
 /* Entering and leaving programs: calls and DO. */
+#include "gateway/plpgsql/call.h"
 #include "gateway/plpgsql/frame.h"
-#include "gateway/plpgsql/plpgsql.h"
 #include "gateway/schema/pending.h"
 
 #define NO_RETURN "2F005"

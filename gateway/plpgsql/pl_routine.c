@@ -79,9 +79,9 @@ fits_ev(const struct pl_instance *in, const void *arg)
 static struct str
 qualifier(struct gw_session *s, struct arena *a, const struct cl_routine *r)
 {
-	struct pl_env env;
+	struct gw_env env;
 
-	gw_session_env(s, gw_txn_catalog(s), &env.ex, env.path, &env.sql);
+	gw_env_now(s, &env);
 	for (uint32_t i = 0; i < env.sql.n_path; i++)
 		if (env.path[i] == r->schema)
 			return STR_NONE;

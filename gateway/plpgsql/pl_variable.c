@@ -14,20 +14,13 @@ struct pl_shape {
 	struct pl_shape *next;
 };
 
-static void
-current_env(const struct pl_frame *f, struct pl_env *env)
-{
-	gw_session_env(f->session, gw_txn_catalog(f->session), &env->ex,
-	    env->path, &env->sql);
-}
-
 void
 gw_pl_load_settings(struct pl_frame *f)
 {
 	const struct ex_env *caller = f->call->env;
-	struct pl_env env;
+	struct gw_env env;
 
-	current_env(f, &env);
+	gw_env_now(f->session, &env);
 	f->ex = env.ex;
 	f->has_settings = true;
 	/* The name is in the catalog, which a wait may replace. */
@@ -85,10 +78,10 @@ type_of_relation(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 {
 	struct sql_typename name = {.name = var->table};
 	struct ex_user_type row;
-	struct pl_env env;
+	struct gw_env env;
 	uint32_t oid;
 
-	current_env(f, &env);
+	gw_env_now(f->session, &env);
 	TRY(sql_user_type_find(a, &env.sql, &name.name, &oid));
 	if (!ex_type_is_record(oid))
 		return ERR(a, ERRCODE_UNDEFINED_TABLE,
@@ -114,11 +107,11 @@ static struct err *
 resolve_type(struct pl_frame *f, struct arena *a, const struct pl_var *var,
     struct sql_declared *out)
 {
-	struct pl_env env;
+	struct gw_env env;
 
 	switch (var->kind) {
 	case PL_TYPE_NAMED:
-		current_env(f, &env);
+		gw_env_now(f->session, &env);
 		return sql_type_find(a, &env.sql, var->type_name, out);
 	case PL_TYPE_VARIABLE:
 		*out = f->slots[var->like->index].type;

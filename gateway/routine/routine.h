@@ -11,6 +11,6 @@ struct err *gw_routine_trigger(void *arg, struct arena *a,
     const struct sql_trigger_data *data, struct val *out);
 
 /* The CALL statement. */
-struct err *gw_routine_call(struct gw_session *s, struct gw_portal *p);
+gw_command gw_routine_call;
 
 #endif

@@ -50,3 +50,16 @@ gw_session_reads_catalog(struct gw_session *s)
 {
 	s->names_catalog = true;
 }
+
+const struct cl_catalog *
+gw_session_catalog(struct gw_session *s)
+{
+	return s->stmt ? s->stmt->catalog : gw_txn_catalog(s);
+}
+
+struct sql_env *
+gw_env_now(struct gw_session *s, struct gw_env *room)
+{
+	gw_session_env(s, gw_txn_catalog(s), &room->ex, room->path, &room->sql);
+	return &room->sql;
+}

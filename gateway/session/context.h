@@ -48,12 +48,22 @@ struct gw_session_caches *gw_session_caches(struct gw_session *s);
 /* What statements are planned with: the newest catalog, the columns that the
  * block has brought along, and temporary objects. The session's reference. */
 struct cl_catalog *gw_txn_catalog(struct gw_session *s);
+/* That of the running statement, or else gw_txn_catalog. */
+const struct cl_catalog *gw_session_catalog(struct gw_session *s);
 /* Notes that the statement being bound reads a system catalog. */
 void gw_session_reads_catalog(struct gw_session *s);
 /* Changes when names may mean other objects, apart from catalog changes. */
 uint64_t gw_session_names_version(const struct gw_session *s);
 void gw_session_env(struct gw_session *s, const struct cl_catalog *c,
     struct ex_env *ex, uint32_t path[16], struct sql_env *env);
+/* An environment outside a portal. It is valid until the fiber yields. */
+struct gw_env {
+	struct sql_env sql;
+	struct ex_env ex;
+	uint32_t path[16];
+};
+/* Fills `room` for the catalog of gw_txn_catalog, and returns &room->sql. */
+struct sql_env *gw_env_now(struct gw_session *s, struct gw_env *room);
 /* e said, by a catalog of that version, that something does not exist: NULL
  * when there is a newer one, so that it is worth another try; else the error to
  * give, which is e unless the catalog could not be asked. */
@@ -62,7 +72,8 @@ struct err *gw_session_missing(
 void gw_session_notice(void *session, struct err *e); /* sql_env.notice */
 /* A warning that is made in `a`. */
 void gw_session_warn(struct gw_session *s, struct arena *a,
-    const char *sqlstate, const char *message);
+    const char *sqlstate, const char *fmt, ...)
+    __attribute__((format(printf, 4, 5)));
 /* As SHOW; NULL if there is no such parameter. */
 const char *gw_session_show(
     const struct gw_session *s, struct arena *a, const char *name);

@@ -63,7 +63,7 @@ apply_defaults(struct gw_session *s, struct arena *a,
 		    arena_cstr(a, name), arena_cstr(a, value), GW_SET_DEFAULT);
 
 		if (e)
-			gw_session_warn(s, a, e->sqlstate, e->message);
+			gw_session_warn(s, a, e->sqlstate, "%s", e->message);
 	}
 }
 

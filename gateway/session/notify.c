@@ -190,8 +190,8 @@ available(struct gw_session *s, struct arena *a, const char *verb)
 	return gw_relay_need(s->w->services->relay, a, verb);
 }
 
-struct err *
-gw_notify_listen(struct gw_session *s, struct arena *a, struct str channel)
+static struct err *
+listen_on(struct gw_session *s, struct arena *a, struct str channel)
 {
 	struct gw_notify *y = notify_of(s);
 
@@ -470,4 +470,19 @@ gw_notify_close(struct gw_session *s)
 		return;
 	gw_notify_end(s, false, NULL);
 	stop_listening(s->notify);
+}
+
+struct err *
+gw_util_notify(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+	const struct sql_notify *n = &stmt->u.notify;
+	struct str channel = str_c(n->channel ? n->channel : "");
+
+	if (stmt->kind == SQL_STMT_LISTEN)
+		return listen_on(s, p->arena, channel);
+	if (stmt->kind == SQL_STMT_UNLISTEN)
+		return gw_notify_unlisten(s, p->arena, channel);
+	return gw_notify_send(
+	    s, p->arena, channel, str_c(n->payload ? n->payload : ""));
 }

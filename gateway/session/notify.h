@@ -10,8 +10,6 @@
 struct gw_session;
 
 /* Each is called by a running statement. An empty channel to unlisten: all. */
-struct err *gw_notify_listen(
-    struct gw_session *s, struct arena *a, struct str channel);
 struct err *gw_notify_unlisten(
     struct gw_session *s, struct arena *a, struct str channel);
 struct err *gw_notify_send(struct gw_session *s, struct arena *a,

@@ -137,7 +137,7 @@ typedef struct err *gw_command(struct gw_session *s, struct gw_portal *p);
 /* The commands on the session's own state, for the dispatcher. gw_txn_set runs
  * SET TRANSACTION and SET SESSION CHARACTERISTICS. */
 gw_command gw_util_prepared, gw_util_cursor, gw_util_use, gw_util_discard,
-    gw_txn_statement, gw_txn_set;
+    gw_util_notify, gw_txn_statement, gw_txn_set;
 /* The columns of EXECUTE or FETCH; NULL if there are none or it will fail. */
 const struct sql_column_out *gw_columns_behind(struct gw_session *s,
     const struct sql_stmt *stmt, struct arena *a, uint32_t *n);

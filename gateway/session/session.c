@@ -3,7 +3,6 @@
 #include "gateway/session/login.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
-#include "gateway/session/session_prepare.h"
 #include "gateway/session/txn/txn_schema.h"
 
 #include "gateway/kv/trace.h"

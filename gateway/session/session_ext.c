@@ -3,8 +3,6 @@
 #include "expr/guarded.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
-#include "gateway/session/session_names.h"
-#include "gateway/session/session_prepare.h"
 #include "gateway/stats/timing.h"
 #include "wire/oversize.h"
 

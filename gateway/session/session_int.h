@@ -4,11 +4,12 @@
 #define GATEWAY_SESSION_SESSION_INT_H
 
 #include "base/fiber.h"
+#include "base/guard.h"
+#include "expr/scalar/reg.h"
 #include "gateway/session/cursor.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/session.h"
 #include "gateway/session/session_io.h"
-#include "gateway/session/session_types.h"
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/txn/overlay_source.h"
 #include "gateway/txn/temp.h"
@@ -204,9 +205,35 @@ struct err *gw_session_relation_id(
 struct str gw_session_relation_name(void *arg, struct arena *a, uint32_t id);
 struct err *gw_session_serial(void *arg, struct arena *a, struct str table,
     struct str column, struct str *name);
+void gw_session_sequences_discard(struct gw_session *s);
+
+/* ---- session_types.c: user-defined types (expr/user_type.h) ---- */
+/* Installs the hook for the calling fiber; lives as long as the session. */
+struct gw_types *gw_types_new(struct gw_session *s);
+/* Output functions cannot fail.  This returns the error of one that found no
+ * label for an enum value since the last call. */
+struct err *gw_types_check(struct gw_types *t, struct arena *a);
+
+/* ---- session_names.c: lookups for the reg* types ---- */
+/* The functions take a struct gw_session as their argument. */
+extern const struct ex_names gw_session_names;
+
+/* ---- session_prepare.c: interruptible binding ---- */
+/* Binds `st` into p->prepared.  Can yield, and fails with 57014 on a cancel or
+ * after statement_timeout, even if no statement is running yet. */
+struct err *gw_session_prepare(struct gw_session *s, const struct sql_env *env,
+    const struct gw_statement *st, struct gw_plan *p);
+/* Runs fn(arg) in a guard, and is interrupted in the same way. */
+struct err *gw_session_guarded(struct gw_session *s,
+    const struct cl_catalog *catalog, struct guard g,
+    struct err *(*fn)(void *arg), void *arg);
+/* Makes the running statement of `s` interrupt the calling fiber's ambient
+ * guards. NULL ends that. */
+void gw_session_guard_fiber(struct gw_session *s);
+/* gw_stmt_breathe for the running statement, if any, of the session `arg`. */
+struct err *gw_session_breathe(void *arg, struct arena *a);
 
 /* ---- mirror.c ---- */
-
 /* Unix time up to which the witness that the gateway reads has everything; 0:
  * it reads none, or that cannot say. */
 struct err *gw_session_mirrored(void *arg, struct arena *a, int64_t *upto_us);
@@ -226,9 +253,6 @@ struct err *gw_session_txn_status(
 /* ---- session_placement.c ---- */
 struct err *gw_session_placement(
     void *arg, struct arena *a, struct ex_placement *p);
-
-/* ---- session_sequence.c ---- */
-void gw_session_sequences_discard(struct gw_session *s);
 
 /* ---- portal.c ---- */
 /* Runs for at most max_rows rows (0: all), writing DataRows; *more when it

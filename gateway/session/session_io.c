@@ -251,10 +251,14 @@ gw_session_notice(void *session, struct err *e)
 
 void
 gw_session_warn(struct gw_session *s, struct arena *a, const char *sqlstate,
-    const char *message)
+    const char *fmt, ...)
 {
-	struct err *e = ERR(a, sqlstate, "%s", message);
+	struct err *e;
+	va_list ap;
 
+	va_start(ap, fmt);
+	e = ERR(a, sqlstate, "%s", arena_vprintf(a, fmt, ap));
+	va_end(ap);
 	e->severity = ERR_WARNING;
 	gw_session_notice(s, e);
 }

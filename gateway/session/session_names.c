@@ -1,5 +1,4 @@
-#include "gateway/session/session_names.h"
-
+/* Looks up the names of types, roles and schemas for the reg* types. */
 #include "expr/func.h"
 #include "expr/register.h"
 #include "expr/scalar/crypto.h"
@@ -51,9 +50,7 @@ find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 {
 	const struct sql_expr *cast;
 	struct sql_stmt *stmts;
-	struct sql_env env;
-	struct ex_env ex;
-	uint32_t path[16];
+	struct gw_env env;
 	struct sql_declared type;
 	struct err *e;
 	size_t n;
@@ -67,11 +64,11 @@ find_type(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 	ASSERT(n == 1 && stmts->kind == SQL_STMT_SELECT);
 	cast = stmts->u.select->targets.items[0].expr;
 	ASSERT(cast->kind == SQL_E_CAST);
-	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
-	e = sql_type_find(a, &env, cast->u.type, &type);
+	gw_env_now(s, &env);
+	e = sql_type_find(a, &env.sql, cast->u.type, &type);
 	*id = type.domain ? type.domain : type.type;
 	if (e)
-		*id = system_row_type(a, &env, cast->u.type);
+		*id = system_row_type(a, &env.sql, cast->u.type);
 	return *id ? NULL : e;
 }
 
@@ -189,12 +186,10 @@ in_extension(void *arg, struct arena *a, const char *schema, const char *name,
 	struct sql_extension_call call;
 	const struct ex_func *f;
 	unsigned count = 0;
-	struct sql_env env;
-	struct ex_env ex;
-	uint32_t path[16];
+	struct gw_env env;
 
-	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
-	if (sql_extension_call(a, &env, &written, &call) || !call.extension)
+	if (sql_extension_call(a, gw_env_now(s, &env), &written, &call) ||
+	    !call.extension)
 		return 0;
 	for (size_t i = 0; (f = ex_extension_func_at(i)); i++) {
 		if (!str_eq(call.function, str_c(f->name)) ||
@@ -211,12 +206,9 @@ static unsigned
 in_catalog(struct gw_session *s, const struct sql_name *name,
     const uint32_t *types, uint32_t n, uint32_t *id)
 {
-	struct sql_env env;
-	struct ex_env ex;
-	uint32_t path[16];
+	struct gw_env env;
 
-	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
-	return sql_routine_count(&env, name, types, n, id);
+	return sql_routine_count(gw_env_now(s, &env), name, types, n, id);
 }
 
 /* A name that the cached catalog lacks is looked up again in a fresh one. */
@@ -245,21 +237,21 @@ routine_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
 	struct gw_session *s = gw_session_of(arg);
 	const struct cl_routine *f;
 	struct sql_name bare;
-	struct sql_env env;
-	struct ex_env ex;
-	uint32_t path[16], found = 0;
+	struct gw_env env;
+	uint32_t found = 0;
 
 	if (!cl_find(gw_txn_catalog(s), CL_ROUTINE, id))
 		return NULL;
-	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
-	f = gw_stored_routine(&env, id);
+	gw_env_now(s, &env);
+	f = gw_stored_routine(&env.sql, id);
 	if (!f || reg == EX_REGPROCEDURE)
-		return f ? sql_routine_name(a, env.catalog, &env, f) : NULL;
+		return f ? sql_routine_name(a, env.sql.catalog, &env.sql, f)
+			 : NULL;
 	bare = (struct sql_name){.name = arena_cstr(a, f->name)};
-	if (sql_routine_count(&env, &bare, NULL, 0, &found) == 1 &&
+	if (sql_routine_count(&env.sql, &bare, NULL, 0, &found) == 1 &&
 	    found == id && !ex_func_count(f->name))
 		return sql_print_ident(a, f->name);
-	return gw_qualified_name(a, env.catalog, f->schema, f->name);
+	return gw_qualified_name(a, env.sql.catalog, f->schema, f->name);
 }
 
 const struct ex_names gw_session_names = {split, find, name_of, gw_dump_type,

@@ -1,4 +1,5 @@
-#include "gateway/session/session_prepare.h"
+/* Binding a statement, which can take long and so must be interruptible. */
+#include "gateway/session/session_int.h"
 
 struct err *
 gw_session_breathe(void *arg, struct arena *a)

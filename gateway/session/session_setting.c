@@ -25,7 +25,7 @@ warn_if_invalid(
 	if (!e)
 		e = gw_check_plpgsql_setting(a, name, value);
 	if (e)
-		gw_session_warn(s, a, e->sqlstate, e->message);
+		gw_session_warn(s, a, e->sqlstate, "%s", e->message);
 }
 
 struct err *

@@ -1,5 +1,4 @@
 /* The hook through which expressions learn about the session's user types. */
-#include "gateway/session/session_types.h"
 
 #include "gateway/session/session_int.h"
 #include "sql/bind/check.h"
@@ -15,25 +14,13 @@ struct gw_types {
 	uint32_t lost; /* the enum of a value that had no label; 0: none */
 };
 
-struct session_env {
-	struct sql_env sql;
-	struct ex_env ex;
-	uint32_t path[16];
-};
-
-static void
-current_env(struct gw_session *s, struct session_env *out)
-{
-	gw_session_env(s, gw_txn_catalog(s), &out->ex, out->path, &out->sql);
-}
-
 static bool
 describe_ev(void *arg, struct arena *a, uint32_t oid, struct ex_user_type *out)
 {
 	const struct gw_types *t = arg;
-	struct session_env env;
+	struct gw_env env;
 
-	current_env(t->session, &env);
+	gw_env_now(t->session, &env);
 	return sql_user_type_describe(a, &env.sql, oid, out);
 }
 
@@ -41,12 +28,12 @@ static struct err *
 check_domain_ev(void *arg, struct arena *a, uint32_t domain, struct val v)
 {
 	const struct gw_types *t = arg;
-	struct session_env env;
+	struct gw_env env;
 	/* The constraints may yield. */
 	struct cl_catalog *pinned = cl_catalog_ref(gw_txn_catalog(t->session));
 	struct err *e;
 
-	current_env(t->session, &env);
+	gw_env_now(t->session, &env);
 	e = sql_domains_check(t->domains, a, &env.sql, domain, v);
 	cl_catalog_unref(pinned);
 	return e;

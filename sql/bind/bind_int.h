@@ -12,9 +12,9 @@
 #include "expr/func.h"
 #include "sql/bind/from.h"
 #include "sql/bind/select.h"
+#include "sql/constraint/unique.h"
 #include "sql/sql.h"
 #include "sql/value.h"
-#include "sql/constraint/unique.h"
 
 /* How deep queries may stand in each other: each level takes stack. */
 #define SQL_QUERY_DEPTH_MAX 32
@@ -91,7 +91,6 @@ struct sql_set_col {
 };
 
 enum sql_conflict_do { SQL_DO_ERROR, SQL_DO_NOTHING, SQL_DO_UPDATE };
-
 
 /* Data changes. The base row of UPDATE, DELETE and RETURNING is the table's
  * columns in table order; DO UPDATE has the excluded row behind it. */

@@ -6,8 +6,8 @@
  * that type's tag.  So where either table is open, a value refers only to a key
  * with the same tag. */
 #include "expr/table.h"
-#include "sql/value.h"
 #include "sql/constraint/foreign.h"
+#include "sql/value.h"
 
 /* ---- types ---- */
 

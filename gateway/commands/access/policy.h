@@ -5,7 +5,7 @@
 #include "gateway/commands/table/alter.h"
 
 /* CREATE, ALTER, DROP and COMMENT ON POLICY. */
-struct err *gw_util_policy(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_policy;
 /* ENABLE, DISABLE, FORCE and NO FORCE ROW LEVEL SECURITY. */
 gw_alter_binder gw_alter_row_security;
 /* For DROP OWNED: takes the roles out of the policies of one database, and

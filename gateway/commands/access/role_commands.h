@@ -10,8 +10,8 @@ gw_command gw_util_role, gw_util_set_default, gw_util_grant;
 struct err *gw_util_rename_role(struct gw_portal *p);
 struct err *gw_util_drop_role(struct gw_portal *p);
 /* GRANT role TO role, and REVOKE role FROM role. */
-struct err *gw_util_grant_role(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_grant_role;
 /* REASSIGN OWNED and DROP OWNED. */
-struct err *gw_util_owned(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_owned;
 
 #endif

@@ -1,6 +1,4 @@
 /* ALTER ROLE ... SET and ALTER DATABASE ... SET, and their RESET. */
-#include "gateway/commands/command.h"
-
 #include "gateway/commands/access/role_commands.h"
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"

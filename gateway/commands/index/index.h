@@ -39,15 +39,14 @@ struct gw_named_index {
 struct err *gw_index_find(struct gw_portal *p, const struct sql_name *name,
     bool if_exists, struct gw_named_index *out);
 /* ALTER INDEX, except for RENAME and OWNER TO. */
-struct err *gw_util_alter_index(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_alter_index;
 
 /* ---- util_reindex.c ---- */
 
-gw_command gw_util_index;
-struct err *gw_util_reindex(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_index, gw_util_reindex;
 
 /* ---- util_extension.c ---- */
 
-struct err *gw_util_extension(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_extension;
 
 #endif

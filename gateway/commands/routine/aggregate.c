@@ -412,6 +412,6 @@ gw_create_aggregate(struct gw_session *s, struct gw_portal *p)
 	/* Earlier releases accepted any SORTOP, and no result depends on it. */
 	e = read_sort_operator(&d, &m);
 	if (e)
-		gw_session_warn(s, p->arena, e->sqlstate, e->message);
+		gw_session_warn(s, p->arena, e->sqlstate, "%s", e->message);
 	return gw_routine_store(p, &d.f, tree->replace, NULL);
 }

@@ -5,11 +5,10 @@
 #include "gateway/commands/command.h"
 #include "sql/routine/signature.h"
 
-struct err *gw_util_create_routine(struct gw_session *s, struct gw_portal *p);
-struct err *gw_create_aggregate(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_create_routine, gw_create_aggregate;
 /* ALTER and COMMENT ON. */
-struct err *gw_util_alter_routine(struct gw_session *s, struct gw_portal *p);
-struct err *gw_util_drop_routine(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_alter_routine;
+gw_command gw_util_drop_routine;
 
 /* The routine that a command names; 0A000 for a built-in function. */
 struct err *gw_routine_find(struct gw_portal *p,

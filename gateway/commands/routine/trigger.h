@@ -8,12 +8,12 @@
 struct gw_change;
 
 /* ---- trigger_create.c ---- */
-struct err *gw_util_create_trigger(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_create_trigger;
 
 /* ---- trigger.c ---- */
 /* Whether the statement is DROP, ALTER or COMMENT ON TRIGGER. */
 bool gw_is_trigger_command(const struct sql_stmt *stmt);
-struct err *gw_util_trigger(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_trigger;
 
 /* Adds a trigger to a change, or with `replace` redefines the one of its name.
  * Partitions get copies of a row trigger. */

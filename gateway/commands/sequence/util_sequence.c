@@ -181,7 +181,7 @@ gw_sequence_alter(struct gw_portal *p, const struct cl_sequence *q,
 	c.options = &o;
 	gw_session_sequence_forget(s, c.id);
 	if (cl_id_is_temp(q->id))
-		gw_temp_save_value(gw_txn_info(s).temp, q);
+		gw_temp_save_value(p->stmt.temp, q);
 	/* Alone it is part of a block: no definition changes. */
 	if (only_restart(options) && gw_txn_info(s).overlay)
 		return gw_sequence_own_begin(

@@ -196,14 +196,10 @@ list_tables(struct listing *p)
 	size_t at = 0;
 
 	TRY(gw_counts(p->stmt, p->arena, &counts, &n, &missing));
-	if (missing) {
-		struct err *e = ERR(p->arena, ERRCODE_WARNING,
+	if (missing)
+		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
 		    "row counts and sizes do not include %u unreachable nodes",
 		    missing);
-
-		e->severity = ERR_WARNING;
-		gw_session_notice(p->session, e);
-	}
 	while ((o = cl_each(p->env->catalog, CL_TABLE, &at)))
 		if (o->u.table.database == p->env->database &&
 		    o->u.table.placement != CL_PLACEMENT_NOWHERE &&

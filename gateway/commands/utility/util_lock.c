@@ -146,17 +146,16 @@ static struct err *
 lock_name(struct gw_session *s, struct gw_portal *p, const struct sql_name *n)
 {
 	for (uint32_t id = 0;;) {
-		uint64_t begun = world_mono_us(gw_session_worker(s)->world);
+		uint64_t begun = world_mono_us(p->stmt.worker->world);
 		uint32_t locked = id;
 		struct cl_catalog *newest;
 
 		TRY(lock_once(p, n, &id));
 		if (id == locked)
 			return NULL;
-		if (world_mono_us(gw_session_worker(s)->world) >
-		    begun + WAITED_US)
+		if (world_mono_us(p->stmt.worker->world) > begun + WAITED_US)
 			(void)gw_catalog_confirm(
-			    gw_session_worker(s)->catalog, p->stmt.deadline_us);
+			    p->stmt.worker->catalog, p->stmt.deadline_us);
 		newest = gw_txn_catalog(s);
 		if (newest == p->env.catalog)
 			return NULL;

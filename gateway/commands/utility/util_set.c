@@ -1,5 +1,4 @@
 /* SET, RESET, SHOW. */
-#include "gateway/commands/command.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/session/txn/txn_travel.h"
 

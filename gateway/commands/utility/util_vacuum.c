@@ -46,11 +46,8 @@ check_options(struct gw_portal *p, const struct sql_vacuum *v)
 static void
 skip(struct gw_portal *p, const char *name, const char *why)
 {
-	struct err *e =
-	    ERR(p->arena, ERRCODE_WARNING, "skipping \"%s\" --- %s", name, why);
-
-	e->severity = ERR_WARNING;
-	gw_session_notice(p->session, e);
+	gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+	    "skipping \"%s\" --- %s", name, why);
 }
 
 static bool
@@ -185,8 +182,7 @@ process(
 		return full && !t->series.window_us ? rewrite(p, t->id)
 						    : refresh(p->session, p, t);
 	gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
-	    arena_printf(p->arena, "skipping %s of \"%.*s\" --- %s", verb,
-		STR_FMT(t->name), why_not));
+	    "skipping %s of \"%.*s\" --- %s", verb, STR_FMT(t->name), why_not);
 	return NULL;
 }
 

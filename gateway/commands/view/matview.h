@@ -6,7 +6,7 @@
 
 /* Adds the query of CREATE MATERIALIZED VIEW to the table's definition. */
 struct err *gw_matview_define(struct gw_portal *p, struct gw_table_def *def);
-struct err *gw_util_refresh(struct gw_session *s, struct gw_portal *p);
+gw_command gw_util_refresh;
 /* 42809 if ALTER has an action that a materialized view does not allow, or
  * says MATERIALIZED VIEW of another relation. */
 struct err *gw_matview_check_alter(struct gw_portal *p,

@@ -35,7 +35,7 @@ static struct gw_table_count
 estimate_local_index(struct gw_session *s, const struct cl_index *x)
 {
 	const struct cl_table *t =
-	    cl_catalog_table(gw_session_stmt(s)->catalog, x->table);
+	    cl_catalog_table(gw_session_catalog(s), x->table);
 	struct gw_table_count c = count_rows(s, x->table);
 
 	if (!t || !t->n_columns)
@@ -73,7 +73,7 @@ index_bytes(struct gw_session *s, uint32_t table)
 	uint64_t sum = 0;
 	size_t at = 0;
 
-	while ((x = cl_index_each(gw_session_stmt(s)->catalog, table, &at)))
+	while ((x = cl_index_each(gw_session_catalog(s), table, &at)))
 		sum += count_index(s, x).bytes;
 	return sum;
 }
@@ -86,7 +86,7 @@ index_bytes(struct gw_session *s, uint32_t table)
 static void
 await_replicas(struct gw_session *s, const struct cl_object *o, unsigned parts)
 {
-	const struct cl_catalog *c = gw_session_stmt(s)->catalog;
+	const struct cl_catalog *c = gw_session_catalog(s);
 	const struct cl_index *x;
 	size_t at = 0;
 
@@ -112,7 +112,7 @@ relation_size(
 	uint64_t rows, bytes = 0;
 
 	TRY(gw_running_session(ctx, &s));
-	o = cl_relation_by_oid(gw_session_stmt(s)->catalog, oid);
+	o = cl_relation_by_oid(gw_session_catalog(s), oid);
 	if (o)
 		await_replicas(s, o, parts);
 	if (o && (parts & OWN))
@@ -120,10 +120,10 @@ relation_size(
 	if (o && (parts & INDEXES) && o->kind == CL_TABLE)
 		bytes += index_bytes(s, o->id);
 	ex_set_int(out, (int64_t)bytes);
-	out->null = !o && !gw_system_by_oid(oid) &&
-		    !cl_find(gw_session_stmt(s)->catalog, CL_TYPE, oid) &&
-		    !cl_relation_by_oid(
-			gw_session_stmt(s)->catalog, sql_pkey_table(oid));
+	out->null =
+	    !o && !gw_system_by_oid(oid) &&
+	    !cl_find(gw_session_catalog(s), CL_TYPE, oid) &&
+	    !cl_relation_by_oid(gw_session_catalog(s), sql_pkey_table(oid));
 	return gw_stmt_breathe(gw_session_stmt(s), ctx->arena);
 }
 
@@ -162,8 +162,7 @@ BODY(live_tuples)
 
 	UNUSED(n);
 	TRY(gw_running_session(ctx, &s));
-	o = cl_relation_by_oid(
-	    gw_session_stmt(s)->catalog, (uint32_t)args[0].u.i);
+	o = cl_relation_by_oid(gw_session_catalog(s), (uint32_t)args[0].u.i);
 	if (o)
 		gw_relation_estimate(s, o, &rows, &bytes);
 	ex_set_int(out, (int64_t)rows);
@@ -180,7 +179,7 @@ database_bytes(struct gw_session *s, uint32_t database)
 	uint64_t sum = 0;
 	size_t at = 0;
 
-	while ((o = cl_each(gw_session_stmt(s)->catalog, CL_TABLE, &at)))
+	while ((o = cl_each(gw_session_catalog(s), CL_TABLE, &at)))
 		if (!database || o->u.table.database == database)
 			sum +=
 			    count_rows(s, o->id).bytes + index_bytes(s, o->id);
@@ -195,9 +194,9 @@ BODY(database_size)
 
 	UNUSED(n);
 	TRY(gw_running_session(ctx, &s));
-	o = named ? cl_find_name(gw_session_stmt(s)->catalog, CL_DATABASE, 0,
-			args[0].u.s)
-		  : cl_find(gw_session_stmt(s)->catalog, CL_DATABASE,
+	o = named ? cl_find_name(
+			gw_session_catalog(s), CL_DATABASE, 0, args[0].u.s)
+		  : cl_find(gw_session_catalog(s), CL_DATABASE,
 			(uint32_t)args[0].u.i);
 	if (!o && named)
 		return ERR(ctx->arena, ERRCODE_INVALID_CATALOG_NAME,

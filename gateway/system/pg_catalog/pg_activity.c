@@ -307,9 +307,9 @@ signal_backend(struct gw_session *s, struct arena *a, enum gw_signal action,
 	ex_set_bool(out, found.n > 0);
 	if (!found.n) {
 		gw_session_warn(s, a, ERRCODE_WARNING,
-		    arena_printf(a,
-			"PID %lld is not a PostgreSQL backend process",
-			(long long)pid));
+
+		    "PID %lld is not a PostgreSQL backend process",
+		    (long long)pid);
 		return NULL;
 	}
 	TRY(gw_activity_may_signal(s, a, &found.items[0], action));
@@ -346,10 +346,10 @@ BODY(terminate_backend)
 	ex_set_bool(out, !left);
 	if (left)
 		gw_session_warn(s, a, ERRCODE_WARNING,
-		    arena_printf(a,
-			"backend with PID %lld did not terminate within %lld "
-			"millisecond%s",
-			(long long)pid, (long long)ms, ms == 1 ? "" : "s"));
+
+		    "backend with PID %lld did not terminate within %lld "
+		    "millisecond%s",
+		    (long long)pid, (long long)ms, ms == 1 ? "" : "s");
 	return NULL;
 }
 

@@ -4,6 +4,7 @@
 
 #include "cluster/catalog_int.h"
 #include "cluster/catalog_kind.h"
+#include "cluster/needs.h"
 #include "cluster/oid.h"
 
 /* An object's links follow from that object alone. So the code that added them
@@ -171,6 +172,43 @@ link_foreign(const struct update *u, const struct cl_foreign *f)
 	link_from(u, CL_LINK_FOREIGN_TO_KEY, f->key ? f->key : f->parent);
 }
 
+/* Stored SQL finds a relation by name if the id that it has noted is gone. */
+static void
+link_need(void *arg, const struct cl_need *need)
+{
+	const struct cl_reference *r = need->reference;
+
+	link_from(arg, CL_LINK_DEPENDENTS, *need->number & CL_TYPE_ID_MASK);
+	if (r && cl_name_kind(r->kind) == CL_TABLE)
+		link_from(arg, CL_LINK_DEPENDENTS,
+		    cl_name_hash(r->kind, r->schema, r->name));
+}
+
+const struct cl_object *
+cl_next_dependent(
+    const struct cl_catalog *c, const struct cl_object *o, size_t *at)
+{
+	uint32_t keys[4] = {o->id, cl_object_oid(o)}, n = 2, parent;
+	const struct cl_object *first = NULL;
+	struct str name;
+
+	if (o->kind == CL_TABLE)
+		keys[n++] = cl_table_row_type(&o->u.table);
+	if (cl_object_name(o, &parent, &name))
+		keys[n++] = cl_name_hash(o->kind, parent, name);
+	while (n--) {
+		size_t from = *at;
+		const struct cl_object *next =
+		    cl_linked(c, CL_LINK_DEPENDENTS, keys[n], &from);
+
+		if (next && (!first || next->id < first->id))
+			first = next;
+	}
+	if (first)
+		*at = (size_t)first->id + 1;
+	return first;
+}
+
 void
 cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add)
 {
@@ -187,6 +225,7 @@ cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add)
 	}
 	link_collations(&u, o);
 	link_roles(&u, o);
+	cl_each_need(o, link_need, &u);
 	if (cl_object_oid(o) != o->id)
 		link_from(&u, CL_LINK_OID, cl_object_oid(o));
 	if (o->kind == CL_TABLE)

@@ -25,7 +25,6 @@ struct victim_key {
 struct dropping {
 	struct gw_change *ch;
 	const struct gw_drop *d;
-	struct gw_dependencies all;
 	struct map *seen;        /* struct victim_key -> struct victim */
 	struct victim **victims; /* dependents before what they depend on */
 	uint32_t n, cap;
@@ -34,8 +33,8 @@ struct dropping {
 /* ---- what goes ---- */
 
 static struct victim *
-find_victim(
-    const struct dropping *x, uint32_t id, enum gw_part part, uint32_t index)
+find_victim(const struct dropping *x, uint32_t id, enum cl_subobject part,
+    uint32_t index)
 {
 	const struct victim_key key = {id, part, index};
 
@@ -45,7 +44,7 @@ find_victim(
 static bool
 goes(const struct dropping *x, const struct gw_dependency *d)
 {
-	return find_victim(x, d->object->id, GW_WHOLE, 0) ||
+	return find_victim(x, d->object->id, CL_SUB_WHOLE, 0) ||
 	       find_victim(x, d->object->id, d->part, d->index);
 }
 
@@ -53,24 +52,16 @@ static void
 find_dependents(const struct dropping *x, struct victim *v)
 {
 	const struct gw_dependency *d = &v->cause;
-	uint32_t first = gw_dependencies_on(&x->all, d->object->id);
+	struct sql_env env = x->d->env ? *x->d->env : (struct sql_env){0};
+	struct gw_dependencies found = {0};
 
-	if (d->part == GW_COLUMN && d->object->kind == CL_TABLE) {
-		struct sql_env env =
-		    x->d->env ? *x->d->env : (struct sql_env){0};
-		struct gw_dependencies users;
-
-		env.catalog = x->ch->catalog;
-		users = gw_column_users(
-		    x->ch->own, &x->all, &env, d->object, d->index);
-		v->next = users.items;
-		v->left = users.n;
-		return;
-	}
-	while (d->part == GW_WHOLE && first + v->left < x->all.n &&
-	       x->all.items[first + v->left].on->id == d->object->id)
-		v->left++;
-	v->next = v->left ? &x->all.items[first] : NULL;
+	env.catalog = x->ch->catalog;
+	if (d->part == CL_SUB_WHOLE)
+		found = gw_dependents(x->ch->own, env.catalog, d->object);
+	else if (d->part == CL_SUB_COLUMN && d->object->kind == CL_TABLE)
+		found = gw_column_users(x->ch->own, &env, d->object, d->index);
+	v->next = found.items;
+	v->left = found.n;
 }
 
 /* Returns the new victim; NULL if it was found before. */
@@ -86,6 +77,9 @@ visit(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
 	}
 	v = NEW(x->ch->own, struct victim);
 	*v = (struct victim){.cause = *d, .silent = d->owned, .caller = caller};
+	/* The report names what is dropped, not the column that is needed. */
+	if (caller && caller->cause.part == CL_SUB_WHOLE)
+		v->cause.on_column = 0;
 	find_dependents(x, v);
 	map_put(x->seen, MAP_KEY(&key), v);
 	return v;
@@ -93,8 +87,8 @@ visit(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
 
 /* A depth-first search without recursion: chains of views have no bound. */
 static void
-collect(struct dropping *x, const struct cl_object *named, enum gw_part part,
-    uint32_t index)
+collect(struct dropping *x, const struct cl_object *named,
+    enum cl_subobject part, uint32_t index)
 {
 	const struct gw_dependency start = {
 	    .object = named, .part = part, .index = index, .owned = true};
@@ -121,10 +115,10 @@ collect(struct dropping *x, const struct cl_object *named, enum gw_part part,
 static bool
 is_covered(const struct dropping *x, const struct gw_dependency *d)
 {
-	return d->part != GW_WHOLE &&
-	       (find_victim(x, d->object->id, GW_WHOLE, 0) ||
-		   (d->part == GW_DEFAULT &&
-		       find_victim(x, d->object->id, GW_COLUMN, d->index)));
+	return d->part != CL_SUB_WHOLE &&
+	       (find_victim(x, d->object->id, CL_SUB_WHOLE, 0) ||
+		   (d->part == CL_SUB_DEFAULT &&
+		       find_victim(x, d->object->id, CL_SUB_COLUMN, d->index)));
 }
 
 /* ---- messages ---- */
@@ -169,23 +163,23 @@ describe(const struct dropping *x, const struct gw_dependency *d)
 	const struct cl_object *o = d->object;
 	struct arena *a = x->ch->own;
 
-	if (d->part == GW_WHOLE)
+	if (d->part == CL_SUB_WHOLE)
 		return describe_object(x, o);
 	if (o->kind == CL_VIEW)
 		return arena_printf(a,
 		    "default value for column %.*s of view %s",
 		    STR_FMT(o->u.view.columns[d->index].name), name_of(x, o));
-	if (o->kind == CL_TYPE && d->part == GW_CHECK)
+	if (o->kind == CL_TYPE && d->part == CL_SUB_CHECK)
 		return arena_printf(a, "constraint %.*s",
 		    STR_FMT(o->u.type.checks[d->index].name));
 	if (o->kind == CL_TYPE)
 		return arena_printf(a, "column %.*s of composite type %s",
 		    STR_FMT(o->u.type.fields[d->index].name), name_of(x, o));
-	if (d->part == GW_CHECK)
+	if (d->part == CL_SUB_CHECK)
 		return arena_printf(a, "constraint %.*s on table %s",
 		    STR_FMT(o->u.table.checks[d->index].name), name_of(x, o));
 	return arena_printf(a, "%scolumn %.*s of table %s",
-	    d->part == GW_DEFAULT ? "default value for " : "",
+	    d->part == CL_SUB_DEFAULT ? "default value for " : "",
 	    STR_FMT(o->u.table.columns[d->index].name), name_of(x, o));
 }
 
@@ -281,6 +275,8 @@ static struct err *
 check_column(const struct dropping *x, const struct gw_dependency *d)
 {
 	const struct cl_object *o = d->object;
+	struct gw_dependencies all =
+	    gw_dependents(x->ch->own, x->ch->catalog, o);
 
 	if (o->kind == CL_TABLE &&
 	    cl_table_in_key(&o->u.table, o->u.table.columns[d->index].id))
@@ -289,13 +285,11 @@ check_column(const struct dropping *x, const struct gw_dependency *d)
 			"cannot drop %s because it is part of the primary key",
 			describe(x, d)),
 		    "Drop the table first.");
-	for (uint32_t i = gw_dependencies_on(&x->all, o->id);
-	     i < x->all.n && x->all.items[i].on->id == o->id; i++)
-		if (gw_stores_type(&x->all.items[i]) &&
-		    !goes(x, &x->all.items[i]))
+	for (uint32_t i = 0; i < all.n; i++)
+		if (gw_stores_type(&all.items[i]) && !goes(x, &all.items[i]))
 			return ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "cannot drop %s because %s uses its row type",
-			    describe(x, d), describe(x, &x->all.items[i]));
+			    describe(x, d), describe(x, &all.items[i]));
 	return NULL;
 }
 
@@ -307,11 +301,11 @@ remaining_columns(const struct dropping *x, uint32_t id,
 	struct cl_column *columns = arena_dup(x->ch->own, old, n * sizeof *old);
 
 	for (uint32_t i = 0; i < n; i++) {
-		if (find_victim(x, id, GW_DEFAULT, i)) {
+		if (find_victim(x, id, CL_SUB_DEFAULT, i)) {
 			columns[i].default_sql = STR_NONE;
 			columns[i].n_default_types = 0;
 		}
-		if (find_victim(x, id, GW_COLUMN, i))
+		if (find_victim(x, id, CL_SUB_COLUMN, i))
 			columns[i] = (struct cl_column){.id = old[i].id,
 			    .type = EX_BYTEA,
 			    .typmod = -1,
@@ -329,7 +323,7 @@ remaining_checks(const struct dropping *x, const struct cl_object *o,
 
 	*n = 0;
 	for (uint32_t i = 0; i < all; i++)
-		if (!find_victim(x, o->id, GW_CHECK, i))
+		if (!find_victim(x, o->id, CL_SUB_CHECK, i))
 			checks[(*n)++] = old[i];
 	return checks;
 }
@@ -357,7 +351,7 @@ drop_parts(const struct dropping *x, const struct cl_object *old)
 		return;
 	}
 	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (find_victim(x, o.id, GW_COLUMN, i))
+		if (find_victim(x, o.id, CL_SUB_COLUMN, i))
 			t->version = old->u.table.version + 1;
 	t->columns = remaining_columns(x, o.id, t->columns, t->n_columns);
 	t->checks = remaining_checks(x, old, t->checks, &t->n_checks);
@@ -374,7 +368,7 @@ raise_version(const struct dropping *x, const struct cl_trigger *t)
 	    cl_relation_by_oid(x->ch->catalog, t->relation);
 	struct cl_object o;
 
-	if (on->kind != CL_TABLE || find_victim(x, on->id, GW_WHOLE, 0))
+	if (on->kind != CL_TABLE || find_victim(x, on->id, CL_SUB_WHOLE, 0))
 		return;
 	o = *cl_ddl_find(x->ch->ddl, CL_TABLE, on->id);
 	o.u.table.version++;
@@ -392,7 +386,7 @@ touch_parent(const struct dropping *x, const struct cl_table *t)
 		: NULL;
 	struct cl_object o;
 
-	if (!parent || find_victim(x, parent->id, GW_WHOLE, 0))
+	if (!parent || find_victim(x, parent->id, CL_SUB_WHOLE, 0))
 		return;
 	o = *cl_ddl_find(x->ch->ddl, CL_TABLE, parent->id);
 	cl_ddl_replace(x->ch->ddl, &o);
@@ -407,11 +401,11 @@ remove_all(const struct dropping *x)
 
 		if (is_covered(x, d) || d->object->kind == CL_FOREIGN)
 			continue;
-		if (d->part == GW_COLUMN)
+		if (d->part == CL_SUB_COLUMN)
 			TRY(check_column(x, d));
-		if (d->part == GW_WHOLE && d->object->kind == CL_TABLE)
+		if (d->part == CL_SUB_WHOLE && d->object->kind == CL_TABLE)
 			touch_parent(x, &d->object->u.table);
-		if (d->part == GW_WHOLE)
+		if (d->part == CL_SUB_WHOLE)
 			cl_ddl_drop(x->ch->ddl, d->object->kind, d->object->id);
 		else
 			drop_parts(x, d->object);
@@ -446,10 +440,7 @@ check_identity(struct gw_change *ch, const struct cl_sequence *q)
 struct err *
 gw_drop_objects(struct gw_change *ch, const struct gw_drop *d)
 {
-	struct dropping x = {.ch = ch,
-	    .d = d,
-	    .all = gw_dependencies_of(ch->own, ch->catalog),
-	    .seen = map_new(ch->own)};
+	struct dropping x = {.ch = ch, .d = d, .seen = map_new(ch->own)};
 
 	if (d->notice)
 		*d->notice = NULL;
@@ -460,7 +451,7 @@ gw_drop_objects(struct gw_change *ch, const struct gw_drop *d)
 		if (o && o->kind == CL_SEQUENCE)
 			TRY(check_identity(ch, &o->u.sequence));
 		if (o)
-			collect(&x, o, GW_WHOLE, 0);
+			collect(&x, o, CL_SUB_WHOLE, 0);
 	}
 	TRY(report(&x));
 	return remove_all(&x);
@@ -470,13 +461,10 @@ struct err *
 gw_drop_listed(struct gw_change *ch, const struct gw_drop *how,
     const struct cl_object *const *objects)
 {
-	struct dropping x = {.ch = ch,
-	    .d = how,
-	    .all = gw_dependencies_of(ch->own, ch->catalog),
-	    .seen = map_new(ch->own)};
+	struct dropping x = {.ch = ch, .d = how, .seen = map_new(ch->own)};
 
 	for (uint32_t i = 0; i < how->n; i++)
-		collect(&x, objects[i], GW_WHOLE, 0);
+		collect(&x, objects[i], CL_SUB_WHOLE, 0);
 	TRY(report(&x));
 	return remove_all(&x);
 }
@@ -496,8 +484,7 @@ gw_drop_column(struct gw_change *ch, struct cl_table *t, uint32_t column,
 	o.u.table = *t;
 	cl_ddl_replace(ch->ddl, &o);
 	gw_change_see(ch);
-	x.all = gw_dependencies_of(ch->own, ch->catalog);
-	collect(&x, cl_find(ch->catalog, CL_TABLE, t->id), GW_COLUMN,
+	collect(&x, cl_find(ch->catalog, CL_TABLE, t->id), CL_SUB_COLUMN,
 	    (uint32_t)(cl_table_column_id(t, column) - t->columns));
 	TRY(report(&x));
 	TRY(remove_all(&x));

@@ -1,22 +1,14 @@
-/* The dependencies between catalog objects.  They are not stored: each follows
- * from the fields of the dependent object, so the two cannot disagree. */
+/* The dependencies between the objects of a snapshot: the needs that
+ * cluster/needs.h lists, resolved. Each call costs what it finds. */
 #ifndef GATEWAY_SCHEMA_DEPEND_H
 #define GATEWAY_SCHEMA_DEPEND_H
 
-#include "cluster/catalog.h"
-
-/* What goes when the object that it depends on is dropped. */
-enum gw_part {
-	GW_WHOLE,
-	GW_COLUMN,  /* of a table, or a field of a composite type */
-	GW_DEFAULT, /* of a table's column */
-	GW_CHECK
-};
+#include "cluster/needs.h"
 
 struct gw_dependency {
 	const struct cl_object *object; /* the dependent one */
-	enum gw_part part;
-	uint32_t index; /* of the column or check */
+	enum cl_subobject part;         /* what is dropped with `on` */
+	uint32_t index;                 /* of the column or check */
 	/* What it needs: all kinds that take part share one range of ids. */
 	const struct cl_object *on;
 	uint32_t type; /* if not 0: it needs `on` as the type with this OID */
@@ -50,22 +42,44 @@ gw_object_kind(const struct cl_object *o)
 	return gw_is_matview(o) ? "materialized view" : cl_kind_name(o->kind);
 }
 
-/* All dependencies in a snapshot, in `a`, ordered by the id of what is needed
- * and then in the reverse of the order in which DROP reports them. */
-struct gw_dependencies gw_dependencies_of(
-    struct arena *a, const struct cl_catalog *c);
-/* The position of the first one on the object with this id; the others follow.
- */
-uint32_t gw_dependencies_on(const struct gw_dependencies *all, uint32_t id);
+/* The object that a need means, or NULL. */
+const struct cl_object *gw_need_target(
+    const struct cl_catalog *c, const struct cl_need *need);
+/* What depends directly on `on`, in `a`, in the reverse of the order in which
+ * DROP reports it. */
+struct gw_dependencies gw_dependents(
+    struct arena *a, const struct cl_catalog *c, const struct cl_object *on);
+
+/* A search through indirect dependents. It returns the dependencies on its
+ * start, and on each object that the caller follows. */
+struct gw_depend_walk;
+struct gw_depend_walk *gw_depend_walk(
+    struct arena *a, const struct cl_catalog *c, const struct cl_object *start);
+const struct gw_dependency *gw_depend_next(struct gw_depend_walk *w);
+/* Returns false, and does nothing, if `o` was followed before. */
+bool gw_depend_follow(struct gw_depend_walk *w, const struct cl_object *o);
+
+/* Sorts by kind and id, removes duplicates, and returns how many are left. */
+uint32_t gw_sort_objects(const struct cl_object **objects, uint32_t n);
 
 /* What depends on the column at `position` of a table: its indexes, checks,
  * sequences and foreign keys, which are `owned`, and the views, generated
- * columns and foreign keys that refer to it.  `all` and env->catalog are those
- * of the table's snapshot. */
+ * columns and foreign keys that refer to it.  env->catalog is the
+ * table's snapshot. */
 struct sql_env;
 struct gw_dependencies gw_column_users(struct arena *a,
-    const struct gw_dependencies *all, const struct sql_env *env,
-    const struct cl_object *table, uint32_t position);
+    const struct sql_env *env, const struct cl_object *table,
+    uint32_t position);
+/* Whether the stored SQL of `o` reads a column of a table; both are ids. */
+bool gw_reads_column(struct arena *a, const struct sql_env *env,
+    const struct cl_object *o, uint32_t table, uint32_t column);
+/* Sets *out for a view or materialized view; false for any other object. */
+bool gw_as_view(
+    struct arena *a, const struct cl_object *o, struct cl_view *out);
+/* Lists the ids of the tables whose primary key makes a GROUP BY of `o` valid,
+ * and returns how many. */
+uint32_t gw_grouping_keys(struct arena *a, const struct sql_env *env,
+    const struct cl_object *o, uint32_t **tables);
 
 /* For an object that is about to be created or replaced: 42704 if something
  * that it needs is gone from the snapshot, and 0A000 if it is permanent and

@@ -1,14 +1,14 @@
-/* The dependencies on one column of a table. */
+/* The dependencies on one column or on the key of a table. The catalog does not
+ * record them for stored SQL, so that is bound again. */
 #include "gateway/schema/depend.h"
+#include "sql/bind/stored.h"
 
 #include "base/map.h"
-#include "cluster/oid.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/view.h"
 #include "sql/define/column_expr.h"
 #include "sql/print/print.h"
 #include "sql/rewrite/policy.h"
-#include "sql/routine/trigger_bind.h"
 
 struct search {
 	struct arena *arena;
@@ -19,7 +19,7 @@ struct search {
 };
 
 static void
-add(struct search *x, const struct cl_object *o, enum gw_part part,
+add(struct search *x, const struct cl_object *o, enum cl_subobject part,
     uint32_t index, bool owned)
 {
 	struct gw_dependencies *l = &x->found;
@@ -34,92 +34,45 @@ add(struct search *x, const struct cl_object *o, enum gw_part part,
 	    .owned = owned};
 }
 
-static bool
-among(const uint32_t *ids, uint32_t n, uint32_t id)
+bool
+gw_as_view(struct arena *a, const struct cl_object *o, struct cl_view *out)
 {
-	for (uint32_t i = 0; i < n; i++)
-		if (ids[i] == id)
-			return true;
-	return false;
+	if (o->kind != CL_VIEW && !gw_is_matview(o))
+		return false;
+	*out = o->kind == CL_VIEW ? o->u.view
+				  : sql_matview_as_view(a, &o->u.table);
+	return true;
 }
 
-static bool
-index_uses(const struct cl_index *index, uint32_t column)
+bool
+gw_reads_column(struct arena *a, const struct sql_env *env,
+    const struct cl_object *o, uint32_t table, uint32_t column)
 {
-	for (uint32_t i = 0; i < index->n_columns; i++)
-		if (index->columns[i].column == column)
-			return true;
-	return among(index->inputs, index->n_inputs, column) ||
-	       among(index->include, index->n_include, column);
+	struct cl_view v;
+
+	if (o->kind == CL_POLICY)
+		return sql_policy_reads_column(
+		    a, env, &o->u.policy, table, column);
+	if (o->kind == CL_ROUTINE)
+		return sql_body_reads_column(
+		    a, env, &o->u.routine, table, column);
+	return gw_as_view(a, o, &v) &&
+	       sql_view_reads_column(a, env, &v, table, column);
 }
 
-static bool
-trigger_uses(const struct cl_trigger *t, uint32_t column)
+uint32_t
+gw_grouping_keys(struct arena *a, const struct sql_env *env,
+    const struct cl_object *o, uint32_t **tables)
 {
-	const struct cl_reference *read =
-	    t->when ? sql_when_columns(t->when) : NULL;
+	const struct sql_print how = {a, env, false};
+	struct cl_view v;
+	uint32_t n;
 
-	for (uint32_t i = 0; read && i < read->n_columns; i++)
-		if (read->columns[i].id == column)
-			return true;
-	return among(t->columns, t->n_columns, column);
-}
-
-/* `o` depends on the table as a whole. */
-static void
-add_if_user(struct search *x, const struct cl_object *o)
-{
-	const struct cl_foreign *f = &o->u.foreign;
-	uint32_t table = x->table->id;
-	struct cl_view view;
-
-	switch (o->kind) {
-	case CL_SEQUENCE:
-		if (o->u.sequence.column == x->id)
-			add(x, o, GW_WHOLE, 0, true);
-		break;
-	case CL_INDEX:
-		if (o->u.index.table == table && index_uses(&o->u.index, x->id))
-			add(x, o, GW_WHOLE, 0, true);
-		break;
-	case CL_FOREIGN:
-		if (f->table == table && among(f->columns, f->n_columns, x->id))
-			add(x, o, GW_WHOLE, 0, true);
-		else if (f->parent == table &&
-			 among(f->refs, f->n_columns, x->id))
-			add(x, o, GW_WHOLE, 0, false);
-		break;
-	case CL_TRIGGER:
-		if (o->u.trigger.relation == cl_object_oid(x->table) &&
-		    trigger_uses(&o->u.trigger, x->id))
-			add(x, o, GW_WHOLE, 0, o->u.trigger.inherited_from);
-		break;
-	case CL_POLICY:
-		if (sql_policy_reads_column(
-			x->arena, &x->env, &o->u.policy, table, x->id))
-			add(x, o, GW_WHOLE, 0, false);
-		break;
-	case CL_VIEW:
-		if (sql_view_reads_column(
-			x->arena, &x->env, &o->u.view, table, x->id))
-			add(x, o, GW_WHOLE, 0, false);
-		break;
-	case CL_TABLE:
-		if (!o->u.table.query)
-			break;
-		view = sql_matview_as_view(x->arena, &o->u.table);
-		if (sql_view_reads_column(
-			x->arena, &x->env, &view, table, x->id))
-			add(x, o, GW_WHOLE, 0, false);
-		break;
-	case CL_ROUTINE:
-		if (sql_body_reads_column(
-			x->arena, &x->env, &o->u.routine, table, x->id))
-			add(x, o, GW_WHOLE, 0, false);
-		break;
-	default:
-		break;
-	}
+	if (!gw_as_view(a, o, &v) ||
+	    !sql_text_names(a, v.definition.text, STR("group")) ||
+	    sql_view_keys(&how, &v, tables, &n))
+		return 0;
+	return n;
 }
 
 static void
@@ -130,33 +83,39 @@ add_own_parts(struct search *x)
 	for (uint32_t i = 0; i < t->n_checks; i++)
 		if (sql_check_reads_column(
 			x->arena, &x->env, t, &t->checks[i], x->position))
-			add(x, x->table, GW_CHECK, i, true);
+			add(x, x->table, CL_SUB_CHECK, i, true);
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (sql_generated_reads(
 			x->arena, &t->columns[i], t->columns[x->position].name))
-			add(x, x->table, GW_COLUMN, i, false);
+			add(x, x->table, CL_SUB_COLUMN, i, false);
 }
 
 struct gw_dependencies
-gw_column_users(struct arena *a, const struct gw_dependencies *all,
-    const struct sql_env *env, const struct cl_object *table, uint32_t position)
+gw_column_users(struct arena *a, const struct sql_env *env,
+    const struct cl_object *table, uint32_t position)
 {
 	struct search x = {.arena = a,
 	    .env = *env,
 	    .table = table,
 	    .position = position,
 	    .id = table->u.table.columns[position].id};
-	struct map *seen = map_new(a);
+	struct gw_dependencies all = gw_dependents(a, env->catalog, table);
+	struct map *bound = map_new(a);
 
 	x.env.role = 0;
-	for (uint32_t i = gw_dependencies_on(all, table->id);
-	     i < all->n && all->items[i].on->id == table->id; i++) {
-		const struct cl_object *o = all->items[i].object;
+	for (uint32_t i = 0; i < all.n; i++) {
+		const struct cl_object *o = all.items[i].object;
+		/* DROP reports the partitioned table's trigger in its place. */
+		bool clone =
+		    o->kind == CL_TRIGGER && o->u.trigger.inherited_from;
 
-		if (map_get(seen, MAP_KEY(&o->id)))
-			continue;
-		map_put(seen, MAP_KEY(&o->id), seen);
-		add_if_user(&x, o);
+		if (all.items[i].on_column == x.id)
+			add(&x, o, CL_SUB_WHOLE, 0,
+			    all.items[i].owned || clone);
+		else if (!map_get(bound, MAP_KEY(&o->id)) &&
+			 gw_reads_column(a, &x.env, o, table->id, x.id))
+			add(&x, o, CL_SUB_WHOLE, 0, false);
+		map_put(bound, MAP_KEY(&o->id), bound);
 	}
 	add_own_parts(&x);
 	return x.found;

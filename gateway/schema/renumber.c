@@ -1,12 +1,16 @@
 #include "gateway/schema/renumber.h"
 
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
+#include "gateway/schema/depend.h"
 
 struct gw_renumbering {
 	struct gw_change *ch;
-	struct map *ids;                 /* old -> new */
-	const struct cl_sequence **seqs; /* that restart */
-	uint32_t n_seqs, seqs_cap;
+	struct map *ids; /* old -> new */
+	/* The renumbered ones; gw_renumber_apply adds their dependents. */
+	const struct cl_object **objects;
+	uint32_t n, cap;
+	bool changed; /* the object that is being updated */
 };
 
 struct gw_renumbering *
@@ -19,16 +23,20 @@ gw_renumbering_new(struct gw_change *ch)
 	return m;
 }
 
+static void
+note(struct gw_renumbering *m, const struct cl_object *o)
+{
+	m->objects = arena_more(
+	    m->ch->own, m->objects, m->n, &m->cap, sizeof(struct cl_object *));
+	m->objects[m->n++] = o;
+}
+
 void
 gw_renumber(struct gw_renumbering *m, const struct cl_object *old, uint32_t id)
 {
 	map_put(
 	    m->ids, MAP_KEY(&old->id), arena_dup(m->ch->own, &id, sizeof id));
-	if (old->kind != CL_SEQUENCE)
-		return;
-	m->seqs = arena_more(m->ch->own, m->seqs, m->n_seqs, &m->seqs_cap,
-	    sizeof(const struct cl_sequence *));
-	m->seqs[m->n_seqs++] = &old->u.sequence;
+	note(m, old);
 }
 
 uint32_t
@@ -118,138 +126,49 @@ successor(const struct gw_renumbering *m, const struct cl_object *old)
 
 /* ---- references ---- */
 
-/* Defaults name the sequences that they draw from by OID. */
-static bool
-renumber_default(struct gw_renumbering *m, struct cl_column *c)
+/* Both change a private copy of an object, in which nothing is constant. */
+static void
+follow_id(struct gw_renumbering *m, const uint32_t *id)
 {
-	bool changed = false;
+	uint32_t to = gw_renumbered(m, *id);
 
-	for (uint32_t k = 0; k < m->n_seqs; k++) {
-		uint32_t id = m->seqs[k]->id;
-
-		if (keeps_oid(m, id) || !sql_default_needs(c->default_sql, id))
-			continue;
-		c->default_sql = sql_default_renumber(
-		    m->ch->own, c->default_sql, id, gw_renumbered(m, id));
-		changed = true;
-	}
-	return changed;
-}
-
-/* This and the next two return whether they changed anything. */
-static bool
-put_defaults(struct gw_renumbering *m, struct cl_table *t)
-{
-	struct cl_column *columns =
-	    arena_dup(m->ch->own, t->columns, t->n_columns * sizeof *columns);
-	bool changed = false;
-
-	for (uint32_t i = 0; i < t->n_columns; i++)
-		changed |= renumber_default(m, &columns[i]);
-	t->columns = columns;
-	return changed;
-}
-
-static bool
-renumber_references(struct gw_renumbering *m, struct cl_stored_sql *s)
-{
-	struct cl_reference *list = arena_dup(
-	    m->ch->own, s->references, s->n_references * sizeof *list);
-	bool changed = false;
-
-	for (uint32_t i = 0; i < s->n_references; i++) {
-		changed |= gw_renumbered(m, list[i].id) != list[i].id;
-		list[i].id = gw_renumbered(m, list[i].id);
-	}
-	s->references = list;
-	return changed;
-}
-
-static bool
-renumber_checks(
-    struct gw_renumbering *m, const struct cl_check **checks, uint32_t n)
-{
-	struct cl_check *list =
-	    arena_dup(m->ch->own, *checks, n * sizeof *list);
-	bool changed = false;
-
-	for (uint32_t i = 0; i < n; i++)
-		changed |= renumber_references(m, &list[i].condition);
-	*checks = list;
-	return changed;
+	m->changed |= to != *id;
+	*(uint32_t *)(uintptr_t)id = to;
 }
 
 static void
-put_views_and_types(struct gw_renumbering *m)
+follow_default(struct gw_renumbering *m, const struct cl_column *c)
 {
-	const struct cl_object *old;
-	size_t at = 0;
+	struct str old = c->default_sql, text = old;
+	uint32_t id;
 
-	while ((old = cl_each(m->ch->catalog, CL_VIEW, &at))) {
-		struct cl_object o = *old;
-
-		if (renumber_references(m, &o.u.view.definition))
-			put(m, &o);
-	}
-	for (at = 0; (old = cl_each(m->ch->catalog, CL_ROUTINE, &at));) {
-		struct cl_object o = *old;
-
-		if (renumber_references(m, &o.u.routine.body))
-			put(m, &o);
-	}
-	for (at = 0; (old = cl_each(m->ch->catalog, CL_TYPE, &at));) {
-		struct cl_object o = *old;
-		bool drawn = renumber_default(m, &o.u.type.base);
-
-		if (renumber_checks(m, &o.u.type.checks, o.u.type.n_checks) ||
-		    drawn)
-			put(m, &o);
-	}
-}
-
-static bool
-renumber_optional(struct gw_renumbering *m, const struct cl_stored_sql **sql)
-{
-	struct cl_stored_sql *copy;
-
-	if (!*sql)
-		return false;
-	*sql = copy = arena_dup(m->ch->own, *sql, sizeof *copy);
-	return renumber_references(m, copy);
+	for (size_t at = 0; (id = sql_default_next_sequence(old, &at));)
+		if (!keeps_oid(m, id) &&
+		    cl_catalog_sequence(m->ch->catalog, id))
+			text = sql_default_renumber(
+			    m->ch->own, text, id, gw_renumbered(m, id));
+	m->changed |= !str_eq(text, old);
+	((struct cl_column *)(uintptr_t)c)->default_sql = text;
 }
 
 static void
-put_policies(struct gw_renumbering *m)
+follow_need(void *arg, const struct cl_need *need)
 {
-	const struct cl_object *old;
-
-	for (size_t at = 0; (old = cl_each(m->ch->catalog, CL_POLICY, &at));) {
-		struct cl_object o = *old;
-		bool changed = renumber_optional(m, &o.u.policy.visible);
-
-		if (renumber_optional(m, &o.u.policy.check) || changed)
-			put(m, &o);
-	}
+	if (need->kind != CL_TYPE && !(need->flags & CL_NEED_OID))
+		follow_id(arg, need->number);
 }
 
+/* Makes `o` independent of the snapshot that it points into. */
 static void
-put_tables(struct gw_renumbering *m)
+make_private(struct arena *a, struct cl_object *o)
 {
-	const struct cl_object *old;
-	size_t at = 0;
+	struct buf b;
+	struct err *e;
 
-	while ((old = cl_each(m->ch->catalog, CL_TABLE, &at))) {
-		struct cl_object o = successor(m, old);
-		bool drawn;
-
-		if (old->unnamed)
-			continue;
-		drawn = m->n_seqs && put_defaults(m, &o.u.table);
-		drawn |= renumber_optional(m, &o.u.table.query);
-		if (renumber_checks(m, &o.u.table.checks, o.u.table.n_checks) ||
-		    drawn || gw_renumbered(m, o.id) != o.id)
-			put(m, &o);
-	}
+	buf_init(&b, a);
+	cl_object_encode(&b, o);
+	e = cl_object_decode(a, o->kind, o->id, buf_view(&b), o);
+	ASSERT(!e);
 }
 
 /* An index that was rebuilt on the same table keeps its name and its roles, and
@@ -273,74 +192,63 @@ rebuilt_index(const struct cl_object *old, const struct cl_index *copy)
 
 /* Version 0: every writer of the new table knows the index. */
 static void
-put_indexes(struct gw_renumbering *m)
+put_index(struct gw_renumbering *m, const struct cl_object *old)
 {
-	const struct cl_object *old;
-	size_t at = 0;
+	struct cl_object o = successor(m, old);
 
-	while ((old = cl_each(m->ch->catalog, CL_INDEX, &at))) {
-		struct cl_object o;
-
-		if (gw_renumbered(m, old->id) == old->id)
-			continue;
-		o = successor(m, old);
-		o.u.index.table = gw_renumbered(m, old->u.index.table);
-		if (o.u.index.table == old->u.index.table)
-			o = rebuilt_index(old, &o.u.index);
-		else
-			o.u.index.version = 0;
-		put(m, &o);
-	}
+	o.u.index.table = gw_renumbered(m, old->u.index.table);
+	if (o.u.index.table == old->u.index.table)
+		o = rebuilt_index(old, &o.u.index);
+	else
+		o.u.index.version = 0;
+	put(m, &o);
 }
 
+/* An index that is not renumbered stays with the rows that it was built for. */
 static void
-put_sequences(struct gw_renumbering *m)
+update(struct gw_renumbering *m, const struct cl_object *old)
 {
-	const struct cl_object *old;
-	size_t at = 0;
+	struct cl_object o = successor(m, old);
 
-	while ((old = cl_each(m->ch->catalog, CL_SEQUENCE, &at))) {
-		struct cl_object o = *old;
-		struct cl_sequence *q = &o.u.sequence;
-
-		if (gw_renumbered(m, q->table) == q->table)
-			continue;
-		q->table = gw_renumbered(m, q->table);
-		if (gw_renumbered(m, o.id) != o.id)
-			q->first = q->start;
+	m->changed = gw_renumbered(m, o.id) != o.id;
+	if (o.kind == CL_INDEX && m->changed)
+		put_index(m, old);
+	if (o.kind == CL_INDEX || (o.kind == CL_TABLE && o.unnamed))
+		return;
+	make_private(m->ch->own, &o);
+	if (o.kind == CL_SEQUENCE && m->changed)
+		o.u.sequence.first = o.u.sequence.start;
+	if (o.kind == CL_FOREIGN)
+		follow_id(m, &o.u.foreign.index);
+	for (uint32_t i = 0; o.kind == CL_TABLE && i < o.u.table.n_columns; i++)
+		follow_default(m, &o.u.table.columns[i]);
+	if (o.kind == CL_TYPE)
+		follow_default(m, &o.u.type.base);
+	cl_each_need(&o, follow_need, m);
+	if (m->changed)
 		put(m, &o);
-	}
 }
 
-static void
-put_foreigns(struct gw_renumbering *m)
-{
-	const struct cl_object *old;
-	size_t at = 0;
-
-	while ((old = cl_each(m->ch->catalog, CL_FOREIGN, &at))) {
-		struct cl_object o = *old;
-		struct cl_foreign *f = &o.u.foreign;
-
-		f->table = gw_renumbered(m, f->table);
-		f->parent = gw_renumbered(m, f->parent);
-		f->key = gw_renumbered(m, f->key);
-		f->index = gw_renumbered(m, f->index);
-		if (f->table != old->u.foreign.table ||
-		    f->parent != old->u.foreign.parent ||
-		    f->key != old->u.foreign.key ||
-		    f->index != old->u.foreign.index)
-			put(m, &o);
-	}
-}
-
+/* A foreign key does not need the index that was made for it, but has its id.
+ */
 void
 gw_renumber_apply(struct gw_renumbering *m)
 {
-	put_tables(m);
-	put_views_and_types(m);
-	put_policies(m);
-	put_indexes(m);
-	put_sequences(m);
-	put_foreigns(m);
+	const struct cl_catalog *c = m->ch->catalog;
+	const struct cl_object *o;
+
+	for (uint32_t i = 0, n = m->n; i < n; i++) {
+		const struct cl_object *old = m->objects[i];
+
+		for (size_t at = 0; (o = cl_next_dependent(c, old, &at));)
+			note(m, o);
+		for (size_t at = 0; old->kind == CL_INDEX &&
+				    (o = cl_linked(c, CL_LINK_FOREIGN_OF,
+					 old->u.index.table, &at));)
+			note(m, o);
+	}
+	m->n = gw_sort_objects(m->objects, m->n);
+	for (uint32_t i = 0; i < m->n; i++)
+		if ((o = cl_find(c, m->objects[i]->kind, m->objects[i]->id)))
+			update(m, o);
 }

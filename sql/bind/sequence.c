@@ -1,8 +1,8 @@
 /* Defaults that name sequences.  In the catalog they name them by OID, as
  * '16390'::regclass, so that a sequence may be renamed or hidden by another of
  * its name; what is shown has the names in it. */
-#include <ctype.h>
 
+#include "cluster/needs.h"
 #include "cluster/oid.h"
 #include "sql/bind/bind_int.h"
 
@@ -117,32 +117,6 @@ sql_pin_sequences(struct arena *a, const struct sql_env *env,
 
 /* ---- from ids to names ---- */
 
-/* The next '123'::regclass in text from *at on: its id, *at behind it, *from
- * where it starts; 0 when there is none. */
-static uint32_t
-next_id(struct str text, size_t *at, size_t *from)
-{
-	static const struct str tail = {"'::regclass", 11};
-
-	for (size_t i = *at; i < text.len; i++) {
-		size_t k = i + 1;
-		uint64_t id;
-
-		if (text.p[i] != '\'')
-			continue;
-		while (k < text.len && isdigit((unsigned char)text.p[k]))
-			k++;
-		if (!str_has_prefix(str_skip(text, k), tail) ||
-		    !str_u64(str_of(text.p + i + 1, k - i - 1), &id) || !id ||
-		    id > UINT32_MAX)
-			continue;
-		*from = i;
-		*at = k + tail.len;
-		return (uint32_t)id;
-	}
-	return 0;
-}
-
 char *
 sql_default_sequence(struct arena *a, uint32_t id)
 {
@@ -155,7 +129,7 @@ sql_default_needs(struct str text, uint32_t id)
 	size_t at = 0, from;
 	uint32_t found;
 
-	while ((found = next_id(text, &at, &from)))
+	while ((found = cl_default_next_oid(text, &at, &from)))
 		if (found == id)
 			return true;
 	return false;
@@ -166,7 +140,7 @@ sql_default_next_sequence(struct str text, size_t *at)
 {
 	size_t from;
 
-	return next_id(text, at, &from);
+	return cl_default_next_oid(text, at, &from);
 }
 
 struct str
@@ -178,7 +152,7 @@ sql_default_renumber(
 	struct buf b;
 
 	buf_init(&b, a);
-	while ((id = next_id(text, &at, &start))) {
+	while ((id = cl_default_next_oid(text, &at, &start))) {
 		if (id != from)
 			continue;
 		buf_put(&b, text.p + last, start - last);
@@ -198,7 +172,7 @@ sql_default_shown(struct arena *a, const struct sql_env *env, struct str text)
 	struct buf b;
 
 	buf_init(&b, a);
-	while ((id = next_id(text, &at, &from))) {
+	while ((id = cl_default_next_oid(text, &at, &from))) {
 		struct str name = ex->relation_name
 				      ? ex->relation_name(ex->arg, a, id)
 				      : STR_NONE;

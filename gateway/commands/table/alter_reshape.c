@@ -97,13 +97,13 @@ used_by(struct gw_change *ch, const struct cl_object *o,
 /* Returns an object whose SQL text or keys rest on the fields of the values in
  * a column, or NULL. */
 static const struct cl_object *
-column_reader(struct gw_change *ch, const struct gw_dependencies *all,
-    const struct sql_env *env, const struct gw_dependency *column)
+column_reader(struct gw_change *ch, const struct sql_env *env,
+    const struct gw_dependency *column)
 {
 	const struct cl_column *c =
 	    &column->object->u.table.columns[column->index];
 	struct gw_dependencies users =
-	    gw_column_users(ch->own, all, env, column->object, column->index);
+	    gw_column_users(ch->own, env, column->object, column->index);
 
 	if (c->default_sql.len || c->generated)
 		return column->object;
@@ -118,13 +118,13 @@ column_reader(struct gw_change *ch, const struct gw_dependencies *all,
 
 /* Returns the object that prevents a change because of this use of a type. */
 static const struct cl_object *
-obstacle(struct gw_change *ch, const struct gw_dependencies *all,
-    const struct sql_env *env, const struct gw_dependency *d)
+obstacle(struct gw_change *ch, const struct sql_env *env,
+    const struct gw_dependency *d)
 {
 	const struct cl_type *type = &d->object->u.type;
 
-	if (d->object->kind == CL_TABLE && d->part == GW_COLUMN)
-		return column_reader(ch, all, env, d);
+	if (d->object->kind == CL_TABLE && d->part == CL_SUB_COLUMN)
+		return column_reader(ch, env, d);
 	if (d->object->kind == CL_TYPE && type->form != CL_RANGE &&
 	    !type->n_checks && !type->base.default_sql.len)
 		return NULL;
@@ -145,32 +145,23 @@ static struct err *
 find_columns(struct gw_change *ch, const struct sql_env *env,
     const struct cl_object *o, struct gw_reshaping *r)
 {
-	struct gw_dependencies all = gw_dependencies_of(ch->own, ch->catalog);
-	uint32_t *pending = NEW_N(ch->own, uint32_t, all.n + 1), n = 1;
-	struct map *seen = map_new(ch->own);
+	struct gw_depend_walk *w = gw_depend_walk(ch->own, ch->catalog, o);
+	const struct gw_dependency *d;
 
-	for (pending[0] = o->id; n;) {
-		uint32_t id = pending[--n];
+	while ((d = gw_depend_next(w))) {
+		const struct cl_object *user;
 
-		for (uint32_t i = gw_dependencies_on(&all, id);
-		     i < all.n && all.items[i].on->id == id; i++) {
-			const struct gw_dependency *d = &all.items[i];
-			const struct cl_object *user;
-
-			/* A view's whole row follows its table by itself. */
-			if (!gw_stores_type(d) ||
-			    (o->kind == CL_TABLE && id == o->id &&
-				d->object->kind == CL_VIEW))
-				continue;
-			user = obstacle(ch, &all, env, d);
-			if (user)
-				return used_by(ch, o, user);
-			if (d->object->kind == CL_TABLE)
-				note_column(r, ch->arena, d);
-			if (!map_get(seen, MAP_KEY(&d->object->id)))
-				pending[n++] = d->object->id;
-			map_put(seen, MAP_KEY(&d->object->id), seen);
-		}
+		/* A view's whole row follows its table by itself. */
+		if (!gw_stores_type(d) ||
+		    (o->kind == CL_TABLE && d->on->id == o->id &&
+			d->object->kind == CL_VIEW))
+			continue;
+		user = obstacle(ch, env, d);
+		if (user)
+			return used_by(ch, o, user);
+		if (d->object->kind == CL_TABLE)
+			note_column(r, ch->arena, d);
+		gw_depend_follow(w, d->object);
 	}
 	return NULL;
 }

@@ -254,26 +254,16 @@ struct err *
 gw_row_type_unstored(
     struct arena *a, const struct cl_catalog *c, const struct cl_object *o)
 {
-	struct gw_dependencies all = gw_dependencies_of(a, c);
-	uint32_t *containers = NEW_N(a, uint32_t, all.n + 1), n = 1;
-	struct map *seen = map_new(a);
+	struct gw_depend_walk *w = gw_depend_walk(a, c, o);
+	const struct gw_dependency *d;
 
-	for (containers[0] = o->id; n;) {
-		uint32_t id = containers[--n];
-
-		for (uint32_t i = gw_dependencies_on(&all, id);
-		     i < all.n && all.items[i].on->id == id; i++) {
-			const struct gw_dependency *d = &all.items[i];
-
-			if (!d->type || d->part == GW_DEFAULT ||
-			    d->part == GW_CHECK ||
-			    map_get(seen, MAP_KEY(&d->object->id)))
-				continue;
-			if (d->object->kind == CL_TABLE)
-				return stored_in(a, o, d);
-			map_put(seen, MAP_KEY(&d->object->id), seen);
-			containers[n++] = d->object->id;
-		}
+	while ((d = gw_depend_next(w))) {
+		if (!d->type || d->part == CL_SUB_DEFAULT ||
+		    d->part == CL_SUB_CHECK)
+			continue;
+		if (d->object->kind == CL_TABLE)
+			return stored_in(a, o, d);
+		gw_depend_follow(w, d->object);
 	}
 	return NULL;
 }

@@ -113,9 +113,8 @@ check_users(struct gw_alter_run *x, const struct cl_column *c)
 	const struct sql_env *env = &x->p->env;
 	const struct cl_object *table =
 	    cl_find(env->catalog, CL_TABLE, x->t->id);
-	struct gw_dependencies all = gw_dependencies_of(x->a, env->catalog);
-	struct gw_dependencies users = gw_column_users(
-	    x->a, &all, env, table, (uint32_t)(c - x->t->columns));
+	struct gw_dependencies users =
+	    gw_column_users(x->a, env, table, (uint32_t)(c - x->t->columns));
 
 	for (uint32_t i = 0; i < users.n; i++) {
 		const struct gw_dependency *d = &users.items[i];
@@ -159,7 +158,7 @@ check_users(struct gw_alter_run *x, const struct cl_column *c)
 				cl_relation_by_oid(
 				    env->catalog, d->object->u.policy.table)),
 			    STR_FMT(c->name));
-		if (d->part == GW_COLUMN)
+		if (d->part == CL_SUB_COLUMN)
 			return err_detail(
 			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				"cannot alter type of a column used by a "

@@ -3,10 +3,9 @@
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/commands/table/rewrite_int.h"
-#include "sql/bind/stored.h"
+#include "gateway/schema/depend.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
-#include "sql/bind/view.h"
 
 struct keying {
 	struct gw_change *ch;
@@ -117,57 +116,32 @@ add_dependent(struct keying *k, const char *dependent, const char *needed)
 		    &k->dependents, "%s depends on %s", dependent, needed);
 }
 
-/* Whether the view reads the table, and relies on its key for GROUP BY: then it
- * no longer binds in `env`, where the table has no key. */
 static bool
-groups_by_key(
-    const struct keying *k, const struct sql_env *env, const struct cl_view *v)
+groups_by_key(const struct keying *k, const struct cl_object *o)
 {
-	const struct cl_stored_sql *sql = &v->definition;
-	struct sql_stmt *stmts, select = {.kind = SQL_STMT_SELECT};
-	struct arena *a = k->ch->own;
-	struct sql_prepared *query;
-	bool reads = false;
-	size_t n;
+	struct sql_env env = *k->r->env;
+	uint32_t *tables = NULL;
 
-	for (uint32_t i = 0; i < sql->n_references; i++)
-		reads |= sql->references[i].kind == CL_TABLE &&
-			 sql->references[i].id == k->t->id;
-	if (!reads || sql_parse(a, sql->text, &stmts, &n) || n != 1 ||
-	    stmts[0].kind != SQL_STMT_CREATE_VIEW)
-		return false;
-	select.u.select = stmts[0].u.create_view->query;
-	return err_is(sql_prepare(a, sql_stored_env(a, env, sql), &select, NULL,
-			  0, &query),
-	    ERRCODE_GROUPING_ERROR);
+	env.role = 0;
+	env.catalog = k->ch->catalog;
+	for (uint32_t n = gw_grouping_keys(k->ch->own, &env, o, &tables); n--;)
+		if (tables[n] == k->t->id)
+			return true;
+	return false;
 }
 
 static struct err *
 drop_views(struct keying *k, enum cl_kind kind)
 {
 	struct gw_change *ch = k->ch;
-	struct cl_object keyless = *cl_find(ch->catalog, CL_TABLE, k->t->id);
+	const struct cl_object *o,
+	    *t = cl_find(ch->catalog, CL_TABLE, k->t->id);
 	struct gw_drop drop = {.kind = kind, .cascade = true};
-	const struct cl_object *o = &keyless;
-	struct sql_env env = *k->r->env;
-	struct cl_catalog *without;
 	uint32_t *ids = NULL, cap = 0;
-	size_t at = 0;
 
-	keyless.u.table = *k->t;
-	env.role = 0;
-	env.catalog = without = cl_catalog_apply(
-	    ch->catalog, cl_catalog_version(ch->catalog), &o, 1);
-	cl_catalog_keep(without, ch->own);
-	while ((o = cl_each(ch->catalog, kind, &at))) {
-		struct cl_view v;
-
-		if ((kind == CL_TABLE && !o->u.table.query) ||
-		    !cl_ddl_find(ch->ddl, kind, o->id))
-			continue;
-		v = kind == CL_VIEW ? o->u.view
-				    : sql_matview_as_view(ch->own, &o->u.table);
-		if (!groups_by_key(k, &env, &v))
+	for (size_t at = 0; (o = cl_next_dependent(ch->catalog, t, &at));) {
+		if (o->kind != kind || !cl_ddl_find(ch->ddl, kind, o->id) ||
+		    !groups_by_key(k, o))
 			continue;
 		add_dependent(k,
 		    arena_printf(ch->own, "%sview %s",

@@ -61,26 +61,14 @@ names_field(struct arena *a, const struct cl_object *o, struct str field)
 static const struct cl_object *
 find_user(struct gw_change *ch, const struct cl_object *o, struct str field)
 {
-	struct gw_dependencies all = gw_dependencies_of(ch->own, ch->catalog);
-	uint32_t *pending = NEW_N(ch->own, uint32_t, all.n + 1), n = 1;
-	struct map *seen = map_new(ch->own);
+	struct gw_depend_walk *w = gw_depend_walk(ch->own, ch->catalog, o);
+	const struct gw_dependency *d;
 
-	for (pending[0] = o->id; n;) {
-		uint32_t id = pending[--n];
-
-		for (uint32_t i = gw_dependencies_on(&all, id);
-		     i < all.n && all.items[i].on->id == id; i++) {
-			const struct gw_dependency *d = &all.items[i];
-
-			if ((id == o->id && !d->type) ||
-			    map_get(seen, MAP_KEY(&d->object->id)))
-				continue;
-			if (names_field(ch->own, d->object, field))
-				return d->object;
-			map_put(seen, MAP_KEY(&d->object->id), seen);
-			pending[n++] = d->object->id;
-		}
-	}
+	while ((d = gw_depend_next(w)))
+		if ((d->type || d->on->id != o->id) &&
+		    gw_depend_follow(w, d->object) &&
+		    names_field(ch->own, d->object, field))
+			return d->object;
 	return NULL;
 }
 
@@ -155,32 +143,19 @@ apply(struct changing *x, const struct sql_alter_cmd *cmd, bool *skipped)
 	return NULL;
 }
 
-/* Whether a value of the type has a value of the type with this id inside. Each
- * type is searched once. */
+/* Whether a value of the type has a value of type `inner` inside. */
 static bool
 contains(struct arena *a, const struct cl_catalog *catalog,
-    const struct cl_object *type, uint32_t id)
+    const struct cl_object *type, const struct cl_object *inner)
 {
-	struct gw_dependencies all = gw_dependencies_of(a, catalog);
-	uint32_t *pending = NEW_N(a, uint32_t, all.n + 1), n = 1;
-	struct map *seen = map_new(a);
+	struct gw_depend_walk *w = gw_depend_walk(a, catalog, inner);
+	const struct gw_dependency *d;
 
-	for (pending[0] = id; n;) {
-		uint32_t inner = pending[--n];
-
-		if (inner == type->id)
+	while ((d = gw_depend_next(w)))
+		if (d->type && gw_depend_follow(w, d->object) &&
+		    d->object->id == type->id)
 			return true;
-		for (uint32_t i = gw_dependencies_on(&all, inner);
-		     i < all.n && all.items[i].on->id == inner; i++) {
-			const uint32_t *outer = &all.items[i].object->id;
-
-			if (!all.items[i].type || map_get(seen, MAP_KEY(outer)))
-				continue;
-			map_put(seen, MAP_KEY(outer), seen);
-			pending[n++] = *outer;
-		}
-	}
-	return false;
+	return inner->id == type->id;
 }
 
 struct err *
@@ -191,12 +166,13 @@ gw_check_not_recursive(struct arena *a, const struct cl_catalog *catalog,
 	    sql_type_object(catalog, c->domain ? c->domain : c->type);
 	const struct cl_object *o = cl_find(catalog, CL_TYPE, owner);
 
-	if (!type || !contains(a, catalog, type, owner))
+	if (!o)
+		o = cl_find(catalog, CL_TABLE, owner);
+	if (!type || !o || !contains(a, catalog, type, o))
 		return NULL;
 	return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
 	    "composite type %s cannot be made a member of itself",
-	    sql_object_name(
-		a, catalog, NULL, o ? o : cl_find(catalog, CL_TABLE, owner)));
+	    sql_object_name(a, catalog, NULL, o));
 }
 
 static struct err *

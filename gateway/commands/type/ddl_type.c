@@ -61,66 +61,41 @@ gw_column_has_domain(
 
 /* A table that stores the domain's values inside arrays, records or ranges
  * could not be validated; 0A000, as in PostgreSQL. */
-struct search {
-	struct gw_change *ch;
-	struct gw_dependencies all;
-	const struct cl_object *domain;
-	struct map *seen;
-	uint32_t *pending; /* ids of the types that contain the domain */
-	uint32_t n, cap;
-};
-
-static void
-look_into(struct search *x, uint32_t id)
-{
-	if (map_get(x->seen, MAP_KEY(&id)))
-		return;
-	map_put(x->seen, MAP_KEY(&id), x);
-	x->pending = arena_more(
-	    x->ch->own, x->pending, x->n, &x->cap, sizeof *x->pending);
-	x->pending[x->n++] = id;
-}
-
 static struct err *
-follow(struct search *x, const struct gw_dependency *d)
+raise_table(struct gw_change *ch, const struct cl_object *domain,
+    const struct gw_dependency *d)
 {
 	const struct cl_table *t = &d->object->u.table;
 	const struct cl_object *now;
 	struct cl_object raised;
 
-	if (!d->type || d->part == GW_DEFAULT || d->part == GW_CHECK)
-		return NULL;
-	look_into(x, d->object->id);
-	if (d->object->kind != CL_TABLE)
-		return NULL;
 	if (!gw_column_has_domain(
-		x->ch->catalog, &t->columns[d->index], x->domain->id))
-		return ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		ch->catalog, &t->columns[d->index], domain->id))
+		return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "cannot alter type \"%.*s\" because column \"%.*s.%.*s\" "
 		    "uses it",
-		    STR_FMT(x->domain->u.type.name), STR_FMT(t->name),
+		    STR_FMT(domain->u.type.name), STR_FMT(t->name),
 		    STR_FMT(t->columns[d->index].name));
-	now = cl_ddl_find(x->ch->ddl, CL_TABLE, t->id);
+	now = cl_ddl_find(ch->ddl, CL_TABLE, t->id);
 	raised = *now;
 	raised.u.table.version = t->version + 1;
-	cl_ddl_replace(x->ch->ddl, &raised);
+	cl_ddl_replace(ch->ddl, &raised);
 	return NULL;
 }
 
 static struct err *
 raise_tables(struct gw_change *ch, const struct cl_object *domain)
 {
-	struct search x = {.ch = ch,
-	    .all = gw_dependencies_of(ch->own, ch->catalog),
-	    .domain = domain,
-	    .seen = map_new(ch->own)};
+	struct gw_depend_walk *w = gw_depend_walk(ch->own, ch->catalog, domain);
+	const struct gw_dependency *d;
 
-	for (look_into(&x, domain->id); x.n;) {
-		uint32_t id = x.pending[--x.n];
-
-		for (uint32_t i = gw_dependencies_on(&x.all, id);
-		     i < x.all.n && x.all.items[i].on->id == id; i++)
-			TRY(follow(&x, &x.all.items[i]));
+	while ((d = gw_depend_next(w))) {
+		if (!d->type || d->part == CL_SUB_DEFAULT ||
+		    d->part == CL_SUB_CHECK)
+			continue;
+		if (d->object->kind == CL_TABLE)
+			TRY(raise_table(ch, domain, d));
+		gw_depend_follow(w, d->object);
 	}
 	return NULL;
 }

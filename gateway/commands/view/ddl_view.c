@@ -68,10 +68,10 @@ check_same_column(
 static struct err *
 check_row_type_unused(struct gw_change *ch, const struct cl_view *v)
 {
-	struct gw_dependencies all = gw_dependencies_of(ch->own, ch->catalog);
+	struct gw_dependencies all = gw_dependents(
+	    ch->own, ch->catalog, cl_find(ch->catalog, CL_VIEW, v->id));
 
-	for (uint32_t i = gw_dependencies_on(&all, v->id);
-	     i < all.n && all.items[i].on->id == v->id; i++)
+	for (uint32_t i = 0; i < all.n; i++)
 		if (gw_stores_type(&all.items[i]) &&
 		    all.items[i].object->kind != CL_VIEW)
 			return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,

@@ -1,16 +1,25 @@
-/* pg_depend and pg_shdepend. As in PostgreSQL, a dependency on a built-in
- * object has no row. */
+/* pg_depend and pg_shdepend. pg_depend shows the needs that DROP follows
+ * (cluster/needs.h), and ties each object to those of its parts that are
+ * objects in PostgreSQL. A dependency on a built-in object has no row. */
+#include "base/map.h"
+#include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
 #include "expr/scalar/crypto.h"
+#include "gateway/schema/depend.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
-#include "sql/bind/view.h"
 #include "sql/print/print.h"
 
-enum { NORMAL = 'n', AUTOMATIC = 'a', INTERNAL = 'i', EXTENSION = 'e' };
+enum {
+	NORMAL = 'n',
+	AUTOMATIC = 'a',
+	INTERNAL = 'i',
+	EXTENSION = 'e',
+	PARTITION = 'P'
+};
 
 struct address {
 	uint32_t catalog, oid, attnum;
@@ -41,72 +50,6 @@ depend(struct gw_fill *f, struct address x, struct address on, char kind)
 	return gw_emit(f);
 }
 
-/* ---- what columns and expressions need ---- */
-
-static struct err *
-on_type(struct gw_fill *f, struct address x, uint32_t type)
-{
-	if (ex_type_kind(type) == EX_KIND_BUILTIN)
-		return NULL;
-	return depend(f, x, object(GW_PG_TYPE, type), NORMAL);
-}
-
-static struct err *
-on_column_type(struct gw_fill *f, struct address x, const struct cl_column *c)
-{
-	return on_type(f, x, c->domain ? c->domain : c->type);
-}
-
-/* On the columns of t that an expression reads. */
-static struct err *
-on_columns(struct gw_fill *f, struct address x, const struct cl_table *t,
-    const struct cl_stored_sql *sql)
-{
-	uint32_t *attnums,
-	    n = gw_used_columns(f->arena, f->env, t, sql, &attnums);
-	bool check = x.catalog == GW_PG_CONSTRAINT;
-
-	if (check && !n)
-		return depend(f, x, relation(cl_table_oid(t), 0), AUTOMATIC);
-	for (uint32_t i = 0; i < n; i++) {
-		struct address column = relation(cl_table_oid(t), attnums[i]);
-
-		if (check)
-			TRY(depend(f, x, column, AUTOMATIC));
-		TRY(depend(f, x, column, NORMAL));
-	}
-	return NULL;
-}
-
-static struct err *
-on_references(struct gw_fill *f, struct address x,
-    const struct cl_reference *references, uint32_t n)
-{
-	for (uint32_t i = 0; i < n; i++) {
-		const struct cl_reference *r = &references[i];
-		const struct cl_object *o =
-		    cl_relation_by_id(f->catalog, r->id);
-
-		if (r->kind == CL_TYPE && !cl_reference_is_label(r))
-			TRY(on_type(f, x, r->id));
-		else if (r->kind == CL_ROUTINE)
-			TRY(depend(f, x, object(GW_PG_PROC, r->id), NORMAL));
-		else if (r->kind == CL_EXTENSION)
-			TRY(depend(
-			    f, x, object(GW_PG_EXTENSION, r->id), NORMAL));
-		else if (r->kind != CL_TYPE && o)
-			TRY(depend(
-			    f, x, relation(cl_object_oid(o), 0), NORMAL));
-	}
-	return NULL;
-}
-
-static struct err *
-on_stored(struct gw_fill *f, struct address x, const struct cl_stored_sql *s)
-{
-	return on_references(f, x, s->references, s->n_references);
-}
-
 /* Binding stored SQL is slow, and is skipped if its rows are not wanted. */
 static bool
 is_wanted(const struct gw_fill *f, uint32_t catalog)
@@ -116,331 +59,316 @@ is_wanted(const struct gw_fill *f, uint32_t catalog)
 	return !gw_key_oid(f, "classid", &key) || key == catalog;
 }
 
-static struct err *
-on_default(struct gw_fill *f, struct address x, const struct cl_column *c)
-{
-	size_t at = 0;
-	uint32_t oid;
+/* The rows of one catalog object. */
+struct listing {
+	struct gw_fill *f;
+	struct arena *arena;
+	struct sql_env env; /* checks no privileges */
+	const struct cl_object *o;
+	struct map *listed;
+	struct sql_column_use *uses; /* by its query, if it is a view */
+	uint32_t n_uses;
+	struct err *err; /* the first one; no row follows it */
+};
 
-	while ((oid = sql_default_next_sequence(c->default_sql, &at)))
-		TRY(depend(f, x, relation(oid, 0), NORMAL));
-	if (c->generated)
-		return on_stored(f, x, c->generated);
-	return on_references(f, x, c->default_types, c->n_default_types);
+static void
+add(struct listing *l, struct address x, struct address on, char kind)
+{
+	const struct address row[] = {x, on, {.catalog = (uint32_t)kind}};
+
+	if (l->err || map_get(l->listed, MAP_KEY(&row)))
+		return;
+	map_put(l->listed, MAP_KEY(&row), l);
+	l->err = depend(l->f, x, on, kind);
 }
 
-/* ---- relations ---- */
-
-static struct err *
-of_columns(struct gw_fill *f, const struct gw_pg_class *c)
+/* `column` is an id, or 0 for the whole object. */
+static struct address
+address_of(const struct cl_object *o, uint32_t column)
 {
-	uint32_t attnum = 0;
+	static const uint32_t catalogs[CL_KIND_MAX + 1] = {
+	    [CL_SCHEMA] = GW_PG_NAMESPACE,
+	    [CL_FOREIGN] = GW_PG_CONSTRAINT,
+	    [CL_EXTENSION] = GW_PG_EXTENSION,
+	    [CL_ROUTINE] = GW_PG_PROC,
+	    [CL_TRIGGER] = GW_PG_TRIGGER,
+	    [CL_POLICY] = GW_PG_POLICY};
 
-	for (uint32_t i = 0; i < c->n_columns; i++) {
-		const struct cl_column *column = &c->columns[i];
-		struct address value;
-
-		attnum += !(column->flags & CL_COL_HIDDEN);
-		if (column->flags & (CL_COL_HIDDEN | CL_COL_DROPPED))
-			continue;
-		TRY(on_column_type(f, relation(c->oid, attnum), column));
-		if (!gw_has_default(column))
-			continue;
-		value = object(GW_PG_ATTRDEF, sql_part_oid(c->oid, attnum));
-		TRY(depend(f, value, relation(c->oid, attnum),
-		    column->generated ? INTERNAL : AUTOMATIC));
-		TRY(on_default(f, value, column));
-		if (column->generated && is_wanted(f, GW_PG_ATTRDEF))
-			TRY(on_columns(f, value, c->table, column->generated));
-	}
-	return NULL;
+	if (o->kind == CL_TYPE && !column)
+		return object(GW_PG_TYPE, sql_type_oid(o));
+	if (catalogs[o->kind])
+		return object(catalogs[o->kind], cl_object_oid(o));
+	return relation(cl_object_oid(o), o->kind == CL_TABLE && column
+					      ? gw_attnum(&o->u.table, column)
+					      : column);
 }
 
-static struct err *
-of_checks(struct gw_fill *f, const struct cl_object *o,
-    const struct cl_check *checks, uint32_t n)
+/* The OID is 0 for a default that pg_attrdef does not show. */
+static struct address
+part_address(const struct cl_object *o, enum cl_subobject part, uint32_t i)
 {
-	for (uint32_t i = 0; i < n && is_wanted(f, GW_PG_CONSTRAINT); i++) {
-		struct address x =
-		    object(GW_PG_CONSTRAINT, sql_check_oid(o, i));
+	const struct cl_column *c = o->kind == CL_TABLE  ? o->u.table.columns
+				    : o->kind == CL_VIEW ? o->u.view.columns
+							 : o->u.type.fields;
+	struct address x;
 
-		if (o->kind == CL_TABLE)
-			TRY(on_columns(
-			    f, x, &o->u.table, &checks[i].condition));
-		else
-			TRY(depend(f, x, object(GW_PG_TYPE, sql_type_oid(o)),
-			    AUTOMATIC));
-		TRY(on_stored(f, x, &checks[i].condition));
-	}
-	return NULL;
+	if (part == CL_SUB_CHECK)
+		return object(GW_PG_CONSTRAINT, sql_check_oid(o, i));
+	x = address_of(o, o->kind == CL_TABLE ? c[i].id : i + 1);
+	if (part == CL_SUB_COLUMN)
+		return x;
+	return object(GW_PG_ATTRDEF,
+	    gw_has_default(&c[i]) ? sql_part_oid(x.oid, x.attnum) : 0);
 }
 
-/* The index of a constraint is part of it, and the constraint has the columns.
- */
-static struct err *
-of_index(struct gw_fill *f, const struct gw_pg_class *c)
+/* ---- needs ---- */
+
+/* A view's rule has its query, and a constraint has its index's columns. */
+static struct address
+dependent(const struct cl_object *o, const struct cl_need *need)
 {
-	struct address x = relation(c->oid, 0);
-	uint32_t table = cl_table_oid(c->table);
-	bool whole = false;
-
-	if (!c->index || c->index->constraint) {
-		TRY(depend(f, x, object(GW_PG_CONSTRAINT, c->oid), INTERNAL));
-		x.catalog = GW_PG_CONSTRAINT;
-	}
-	for (uint32_t i = 0; i < gw_index_n_columns(c); i++) {
-		uint32_t attnum = gw_index_column(c, i).attnum;
-
-		if (attnum || !whole)
-			TRY(depend(f, x, relation(table, attnum), AUTOMATIC));
-		whole |= !attnum;
-	}
-	return c->index ? on_references(f, x, c->index->references,
-			      c->index->n_references)
-			: NULL;
+	if (need->part != CL_SUB_WHOLE)
+		return part_address(o, need->part, need->index);
+	if (need->reference && (o->kind == CL_VIEW || gw_is_matview(o)))
+		return object(GW_PG_REWRITE, cl_object_oid(o));
+	if (o->kind == CL_INDEX && o->u.index.constraint && need->column)
+		return object(GW_PG_CONSTRAINT, cl_object_oid(o));
+	return address_of(o, 0);
 }
 
-static struct err *
-of_sequence(struct gw_fill *f, uint32_t oid, const struct cl_sequence *q)
+/* Adds the columns of `on` that stored SQL reads. Returns whether they replace
+ * the row for the whole relation. */
+static bool
+on_read_columns(struct listing *l, struct address x, const struct cl_object *on)
 {
-	const struct cl_table *t = cl_catalog_table(f->catalog, q->table);
-
-	if (!t)
-		return NULL;
-	return depend(f, relation(oid, 0),
-	    relation(cl_table_oid(t), gw_attnum(t, q->column)),
-	    q->identity ? INTERNAL : AUTOMATIC);
-}
-
-/* On the columns of one relation that a view reads, or else on the relation. */
-static struct err *
-on_used(struct gw_fill *f, struct address x, const struct cl_object *o,
-    const struct sql_column_use *uses, uint32_t n)
-{
+	const struct cl_table *t = &on->u.table;
 	bool any = false;
 
-	for (uint32_t i = 0; i < n; i++) {
-		uint32_t attnum = uses[i].column;
-
-		if (uses[i].relation != o->id)
-			continue;
-		if (o->kind == CL_TABLE)
-			attnum = gw_attnum(&o->u.table, attnum);
-		TRY(depend(f, x, relation(cl_object_oid(o), attnum), NORMAL));
-		any = true;
+	if (x.catalog == GW_PG_REWRITE) {
+		for (uint32_t i = 0; i < l->n_uses; i++)
+			if (l->uses[i].relation == on->id) {
+				add(l, x, address_of(on, l->uses[i].column),
+				    NORMAL);
+				any = true;
+			}
+		return any;
 	}
-	return any ? NULL : depend(f, x, relation(cl_object_oid(o), 0), NORMAL);
+	for (uint32_t i = 0; on->kind == CL_TABLE && i < t->n_columns; i++)
+		if (sql_column_visible(&t->columns[i]) &&
+		    gw_reads_column(
+			l->arena, &l->env, l->o, t->id, t->columns[i].id))
+			add(l, x, address_of(on, t->columns[i].id), NORMAL);
+	return l->o->kind == CL_POLICY &&
+	       l->o->u.policy.table == cl_object_oid(on);
 }
 
-static struct err *
-of_references(struct gw_fill *f, const struct cl_view *v,
-    const struct sql_column_use *uses, uint32_t n)
+static char
+dependency_type(const struct cl_object *o, const struct cl_need *need)
 {
-	const struct cl_reference *all = v->definition.references;
-	struct address x = object(GW_PG_REWRITE, v->id);
-
-	for (uint32_t i = 0; i < v->definition.n_references; i++) {
-		const struct cl_object *o =
-		    cl_relation_by_id(f->catalog, all[i].id);
-		bool skip = cl_reference_is_label(&all[i]);
-
-		for (uint32_t k = 0; k < i; k++)
-			skip |= all[k].id == all[i].id &&
-				!cl_reference_is_label(&all[k]);
-		if (skip)
-			continue;
-		if (o && all[i].kind != CL_TYPE)
-			TRY(on_used(f, x, o, uses, n));
-		else
-			TRY(on_references(f, x, &all[i], 1));
-	}
-	return NULL;
+	if (!(need->flags & CL_NEED_OWNED))
+		return NORMAL;
+	if (o->kind == CL_SEQUENCE && o->u.sequence.identity)
+		return INTERNAL;
+	return o->kind == need->kind && o->kind != CL_TABLE ? PARTITION
+							    : AUTOMATIC;
 }
 
-/* On each primary key that makes the view's GROUP BY valid. */
-static struct err *
-of_grouping(
-    struct gw_fill *f, const struct sql_print *how, const struct cl_view *v)
+static void
+of_need(void *arg, const struct cl_need *need)
 {
-	uint32_t *tables = NULL, n;
+	struct listing *l = arg;
+	const struct cl_object *on = gw_need_target(l->f->catalog, need);
+	struct address x = dependent(l->o, need);
 
-	if (!sql_text_names(how->arena, v->definition.text, STR("group")) ||
-	    sql_view_keys(how, v, &tables, &n))
-		return NULL;
+	if (!on || on->kind == CL_DATABASE || !x.oid ||
+	    !is_wanted(l->f, x.catalog))
+		return;
+	if (need->kind == CL_TYPE)
+		add(l, x, object(GW_PG_TYPE, *need->number), NORMAL);
+	else if (!need->reference || need->part != CL_SUB_WHOLE ||
+		 !on_read_columns(l, x, on))
+		add(l, x, address_of(on, need->column),
+		    dependency_type(l->o, need));
+}
+
+/* ---- parts ---- */
+
+/* On the columns of its own table that an expression reads. */
+static void
+on_own_columns(
+    struct listing *l, struct address x, const struct cl_stored_sql *sql)
+{
+	bool check = x.catalog == GW_PG_CONSTRAINT;
+	uint32_t *attnums = NULL, n = 0, table = cl_object_oid(l->o);
+
+	if (!sql || !is_wanted(l->f, x.catalog))
+		return;
+	if (l->o->kind == CL_TABLE)
+		n = gw_used_columns(
+		    l->arena, &l->env, &l->o->u.table, sql, &attnums);
+	if (check && !n)
+		add(l, x, address_of(l->o, 0), AUTOMATIC);
 	for (uint32_t i = 0; i < n; i++) {
-		const struct cl_table *t =
-		    cl_catalog_table(f->catalog, tables[i]);
-		struct cl_primary key;
-
-		if (t && cl_table_primary(f->catalog, t, &key))
-			TRY(depend(f, object(GW_PG_REWRITE, v->id),
-			    object(GW_PG_CONSTRAINT,
-				key.index ? cl_index_oid(key.index)
-					  : sql_pkey_oid(cl_table_oid(t))),
-			    NORMAL));
+		if (check)
+			add(l, x, relation(table, attnums[i]), AUTOMATIC);
+		add(l, x, relation(table, attnums[i]), NORMAL);
 	}
-	return NULL;
+}
+
+static void
+of_checks(struct listing *l, const struct cl_check *checks, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		on_own_columns(l, part_address(l->o, CL_SUB_CHECK, i),
+		    &checks[i].condition);
+}
+
+static void
+of_array(struct listing *l, struct address type)
+{
+	add(l, object(GW_PG_TYPE, type.oid | EX_USER_ARRAY), type, INTERNAL);
 }
 
 /* A view whose query cannot be bound depends on whole relations. */
-static struct err *
-of_rule(struct gw_fill *f, const struct cl_view *v)
+static void
+of_rule(struct listing *l, const struct cl_view *v)
 {
-	struct sql_print how = {arena_new(f->arena, "view"), f->env, false};
-	struct sql_column_use *uses = NULL;
-	struct err *e;
-	uint32_t n;
+	const struct sql_print how = {l->arena, &l->env, false};
+	struct address x = object(GW_PG_REWRITE, v->id);
+	uint32_t *tables = NULL;
+	uint32_t n = gw_grouping_keys(l->arena, &l->env, l->o, &tables);
 
-	if (sql_view_usage(&how, v, &uses, &n))
-		n = 0;
-	e = of_references(f, v, uses, n);
-	if (!e)
-		e = of_grouping(f, &how, v);
-	arena_free(how.arena);
-	return e;
+	add(l, x, address_of(l->o, 0), INTERNAL);
+	if (sql_view_usage(&how, v, &l->uses, &l->n_uses))
+		l->n_uses = 0;
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_table *t =
+		    cl_catalog_table(l->f->catalog, tables[i]);
+		struct cl_primary key;
+
+		if (t && cl_table_primary(l->f->catalog, t, &key))
+			add(l, x,
+			    object(GW_PG_CONSTRAINT,
+				key.index ? cl_index_oid(key.index)
+					  : sql_pkey_oid(cl_table_oid(t))),
+			    NORMAL);
+	}
 }
 
-static struct err *
-of_array(struct gw_fill *f, uint32_t type)
+static void
+of_relation(struct listing *l, const struct cl_column *columns, uint32_t n)
 {
-	return depend(f, object(GW_PG_TYPE, type | EX_USER_ARRAY),
-	    object(GW_PG_TYPE, type), INTERNAL);
+	struct address type = object(GW_PG_TYPE, sql_type_oid(l->o));
+	struct cl_view v;
+
+	add(l, type, address_of(l->o, 0), INTERNAL);
+	of_array(l, type);
+	for (uint32_t i = 0; i < n; i++) {
+		struct address x = part_address(l->o, CL_SUB_DEFAULT, i);
+
+		if (!x.oid)
+			continue;
+		add(l, x, part_address(l->o, CL_SUB_COLUMN, i),
+		    columns[i].generated ? INTERNAL : AUTOMATIC);
+		on_own_columns(l, x, columns[i].generated);
+	}
+	if (is_wanted(l->f, GW_PG_REWRITE) && gw_as_view(l->arena, l->o, &v))
+		of_rule(l, &v);
 }
 
+static void
+of_type(struct listing *l, struct address x, const struct cl_type *t)
+{
+	struct address multi = object(GW_PG_TYPE, ex_range_multirange(x.oid));
+
+	of_array(l, x);
+	if (multi.oid) {
+		add(l, multi, x, INTERNAL);
+		of_array(l, multi);
+	}
+	if (t->form == CL_COMPOSITE)
+		add(l, relation(t->id, 0), x, INTERNAL);
+	of_checks(l, t->checks, t->n_checks);
+}
+
+static void
+of_parts(struct listing *l, const struct cl_object *o)
+{
+	struct address x = address_of(o, 0);
+
+	if (o->kind == CL_TABLE) {
+		of_relation(l, o->u.table.columns, o->u.table.n_columns);
+		of_checks(l, o->u.table.checks, o->u.table.n_checks);
+	}
+	if (o->kind == CL_VIEW)
+		of_relation(l, o->u.view.columns, o->u.view.n_columns);
+	if (o->kind == CL_TYPE)
+		of_type(l, x, &o->u.type);
+	if (o->kind == CL_INDEX && o->u.index.constraint)
+		add(l, x, object(GW_PG_CONSTRAINT, x.oid), INTERNAL);
+	if (o->kind == CL_FOREIGN)
+		add(l, x,
+		    relation(
+			gw_referenced_index(l->f->catalog, &o->u.foreign), 0),
+		    NORMAL);
+	if (o->kind == CL_ROUTINE &&
+	    o->u.routine.language == CL_LANGUAGE_PLPGSQL)
+		add(l, x, object(GW_PG_LANGUAGE, GW_PLPGSQL_LANGUAGE), NORMAL);
+	if (o->kind == CL_TRIGGER && o->u.trigger.constraint)
+		add(l,
+		    object(GW_PG_CONSTRAINT,
+			gw_trigger_constraint_oid(&o->u.trigger)),
+		    x, INTERNAL);
+}
+
+/* ---- objects ---- */
+
+static struct err *
+of_object(struct gw_fill *f, const struct cl_object *o)
+{
+	struct arena *a = arena_new(f->arena, "dependencies");
+	struct listing l = {f, a, *f->env, o, map_new(a), NULL, 0, NULL};
+
+	l.env.role = 0;
+	of_parts(&l, o);
+	cl_each_need(o, of_need, &l);
+	arena_free(a);
+	return l.err;
+}
+
+/* The key that orders a table's rows is no catalog object. */
 static struct err *
 of_class(struct gw_fill *f, const struct gw_pg_class *c)
 {
-	struct address x = relation(c->oid, 0), type;
-	struct cl_view view;
+	struct address key = object(GW_PG_CONSTRAINT, c->oid);
 
-	if (c->system)
-		return NULL;
-	if (c->kind == 'i')
-		return of_index(f, c);
-	if (c->kind != 'c')
-		TRY(depend(f, x, object(GW_PG_NAMESPACE, c->schema), NORMAL));
-	if (c->kind == 'S')
-		return of_sequence(f, c->oid, &c->object->u.sequence);
-	type = object(GW_PG_TYPE, sql_type_oid(c->object));
-	TRY(of_columns(f, c));
-	if (c->kind == 'c')
-		return depend(f, x, type, INTERNAL);
-	TRY(depend(f, type, x, INTERNAL));
-	TRY(of_array(f, type.oid));
-	if (c->table && !c->table->query)
-		return of_checks(
-		    f, c->object, c->table->checks, c->table->n_checks);
-	if (!is_wanted(f, GW_PG_REWRITE))
-		return NULL;
-	TRY(depend(f, object(GW_PG_REWRITE, c->oid), x, INTERNAL));
-	view = c->table ? sql_matview_as_view(f->arena, c->table)
-			: c->object->u.view;
-	return of_rule(f, &view);
-}
-
-/* ---- other objects ---- */
-
-static struct err *
-of_foreign(struct gw_fill *f, const struct cl_object *o)
-{
-	const struct cl_foreign *k = &o->u.foreign;
-	const struct cl_table *child = gw_shown_table(f->env, k->table);
-	const struct cl_table *parent = cl_catalog_table(f->catalog, k->parent);
-	struct address x = object(GW_PG_CONSTRAINT, cl_object_oid(o));
-
-	if (o->unnamed || !child || !parent)
-		return NULL;
-	for (uint32_t i = 0; i < k->n_columns; i++) {
-		TRY(depend(f, x,
+	if (c->kind != 'i' || c->index)
+		return c->system ? NULL : of_object(f, c->object);
+	for (uint32_t i = 0; i < gw_index_n_columns(c); i++)
+		TRY(depend(f, key,
 		    relation(
-			cl_table_oid(child), gw_attnum(child, k->columns[i])),
+			cl_table_oid(c->table), gw_index_column(c, i).attnum),
 		    AUTOMATIC));
-		TRY(depend(f, x,
-		    relation(
-			cl_table_oid(parent), gw_attnum(parent, k->refs[i])),
-		    NORMAL));
+	return depend(f, relation(c->oid, 0), key, INTERNAL);
+}
+
+/* Lists the named objects below a database, schema or relation, except for
+ * those of pg_class. */
+static struct err *
+of_children(struct gw_fill *f, uint32_t parent)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0;
+	     (o = cl_linked(f->catalog, CL_LINK_CHILDREN, parent, &at));) {
+		if (cl_name_kind(o->kind) != CL_TABLE &&
+		    (o->kind != CL_TYPE || o->u.type.form != CL_COMPOSITE))
+			TRY(of_object(f, o));
+		TRY(of_children(f, o->id));
+		if (cl_object_oid(o) != o->id)
+			TRY(of_children(f, cl_object_oid(o)));
 	}
-	return depend(
-	    f, x, relation(gw_referenced_index(f->catalog, k), 0), NORMAL);
-}
-
-static struct err *
-of_type(struct gw_fill *f, const struct cl_object *o)
-{
-	const struct cl_type *t = &o->u.type;
-	struct address x = object(GW_PG_TYPE, sql_type_oid(o));
-	uint32_t multirange = ex_range_multirange(x.oid);
-
-	if (o->unnamed || !gw_schema_is_local(f->env, t->schema))
-		return NULL;
-	TRY(depend(f, x, object(GW_PG_NAMESPACE, t->schema), NORMAL));
-	TRY(of_array(f, x.oid));
-	if (multirange) {
-		TRY(depend(f, object(GW_PG_TYPE, multirange), x, INTERNAL));
-		TRY(of_array(f, multirange));
-	}
-	if (t->subtype_diff >= CL_ID_FIRST)
-		TRY(depend(f, x, object(GW_PG_PROC, t->subtype_diff), NORMAL));
-	TRY(on_column_type(f, x, &t->base));
-	TRY(on_default(f, x, &t->base));
-	return of_checks(f, o, t->checks, t->n_checks);
-}
-
-/* The first reference of a condition is to the policy's own table. */
-static struct err *
-of_policy(struct gw_fill *f, const struct cl_object *o)
-{
-	const struct cl_stored_sql *parts[] = {
-	    o->u.policy.visible, o->u.policy.check};
-	struct address x = object(GW_PG_POLICY, o->id);
-
-	if (!gw_policy_table(f->env, o))
-		return NULL;
-	for (size_t i = 0; i < 2; i++)
-		if (parts[i] && parts[i]->n_references)
-			TRY(on_references(f, x, parts[i]->references + 1,
-			    parts[i]->n_references - 1));
-	return depend(f, x, relation(o->u.policy.table, 0), AUTOMATIC);
-}
-
-/* On the columns of a table that a standard body reads. */
-static struct err *
-on_read_columns(
-    struct gw_fill *f, const struct cl_routine *r, const struct cl_table *t)
-{
-	for (uint32_t i = 0; t && i < t->n_columns; i++)
-		if (sql_column_visible(&t->columns[i]) &&
-		    sql_body_reads_column(
-			f->arena, f->env, r, t->id, t->columns[i].id))
-			TRY(depend(f, object(GW_PG_PROC, r->id),
-			    relation(cl_table_oid(t),
-				gw_attnum(t, t->columns[i].id)),
-			    NORMAL));
 	return NULL;
-}
-
-static struct err *
-of_routine(struct gw_fill *f, const struct cl_routine *r)
-{
-	struct address x = object(GW_PG_PROC, r->id);
-
-	TRY(depend(f, x, object(GW_PG_NAMESPACE, r->schema), NORMAL));
-	if (r->language == CL_LANGUAGE_PLPGSQL)
-		TRY(depend(
-		    f, x, object(GW_PG_LANGUAGE, GW_PLPGSQL_LANGUAGE), NORMAL));
-	TRY(on_type(f, x, r->returns));
-	for (uint32_t i = 0; i < r->n_args; i++) {
-		TRY(on_type(f, x, r->args[i].type));
-		if (r->args[i].default_value)
-			TRY(on_stored(f, x, r->args[i].default_value));
-	}
-	for (uint32_t i = 0; i < r->body.n_references; i++)
-		if (r->body.references[i].kind == CL_TABLE &&
-		    is_wanted(f, GW_PG_PROC))
-			TRY(on_read_columns(f, r,
-			    cl_catalog_table(
-				f->catalog, r->body.references[i].id)));
-	return on_stored(f, x, &r->body);
 }
 
 static struct err *
@@ -460,49 +388,12 @@ of_extension_functions(struct gw_fill *f)
 }
 
 static struct err *
-of_trigger(struct gw_fill *f, const struct cl_object *o)
-{
-	const struct cl_trigger *t = &o->u.trigger;
-	struct address x = object(GW_PG_TRIGGER, o->id);
-
-	if (!gw_trigger_relation(f->env, o))
-		return NULL;
-	if (t->routine >= CL_ID_FIRST)
-		TRY(depend(f, x, object(GW_PG_PROC, t->routine), NORMAL));
-	if (t->constraint)
-		TRY(depend(f,
-		    object(GW_PG_CONSTRAINT, gw_trigger_constraint_oid(t)), x,
-		    INTERNAL));
-	if (t->inherited_from)
-		TRY(depend(
-		    f, x, object(GW_PG_TRIGGER, t->inherited_from), 'P'));
-	return depend(f, x, relation(t->relation, 0), AUTOMATIC);
-}
-
-static struct err *
 fill_depend(struct gw_fill *f)
 {
-	const struct cl_object *o;
-
 	TRY(of_extension_functions(f));
 	TRY(depend(f, object(GW_PG_LANGUAGE, GW_PLPGSQL_LANGUAGE),
 	    object(GW_PG_EXTENSION, GW_PLPGSQL_EXTENSION), EXTENSION));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_EXTENSION, &at));)
-		if (!o->unnamed &&
-		    gw_schema_is_local(f->env, o->u.extension.schema))
-			TRY(depend(f, object(GW_PG_EXTENSION, o->id),
-			    object(GW_PG_NAMESPACE, o->u.extension.schema),
-			    NORMAL));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_TYPE, &at));)
-		TRY(of_type(f, o));
-	for (size_t at = 0; (o = gw_each_stored_routine(f->env, &at));)
-		TRY(of_routine(f, &o->u.routine));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_FOREIGN, &at));)
-		TRY(of_foreign(f, o));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_POLICY, &at));)
-		TRY(of_policy(f, o));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_TRIGGER, &at));)
-		TRY(of_trigger(f, o));
+	TRY(of_children(f, f->env->database));
 	return gw_each_class(f, NULL, of_class);
 }
 

@@ -1,0 +1,237 @@
+#include "cluster/needs.h"
+
+#include <ctype.h>
+
+struct walk {
+	cl_need_visit *visit;
+	void *arg;
+	struct cl_need next;
+};
+
+uint32_t
+cl_default_next_oid(struct str text, size_t *at, size_t *from)
+{
+	static const struct str tail = {"'::regclass", 11};
+
+	for (size_t i = *at; i < text.len; i++) {
+		size_t k = i + 1;
+		uint64_t id;
+
+		if (text.p[i] != '\'')
+			continue;
+		while (k < text.len && isdigit((unsigned char)text.p[k]))
+			k++;
+		if (!str_has_prefix(str_skip(text, k), tail) ||
+		    !str_u64(str_of(text.p + i + 1, k - i - 1), &id) || !id ||
+		    id > UINT32_MAX)
+			continue;
+		*from = i;
+		*at = k + tail.len;
+		return (uint32_t)id;
+	}
+	return 0;
+}
+
+static void
+need(struct walk *w, enum cl_kind kind, const uint32_t *number, unsigned flags)
+{
+	if (!*number || (kind == CL_TYPE && *number <= CL_TYPE_ID_MASK) ||
+	    (kind == CL_ROUTINE && *number < CL_ID_FIRST))
+		return;
+	w->next.kind = kind;
+	w->next.number = number;
+	w->next.flags = flags;
+	w->visit(w->arg, &w->next);
+}
+
+static void
+need_columns(struct walk *w, const uint32_t *table, const uint32_t *columns,
+    uint32_t n, unsigned flags)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		w->next.column = columns[i];
+		need(w, CL_TABLE, table, flags);
+	}
+	w->next.column = 0;
+}
+
+static void
+need_references(struct walk *w, const struct cl_reference *r, uint32_t n)
+{
+	for (; n; r++, n--) {
+		w->next.reference = r;
+		if (!cl_reference_is_label(r))
+			need(w, r->kind, &r->id, 0);
+	}
+	w->next.reference = NULL;
+}
+
+static void
+of_sql(struct walk *w, const struct cl_stored_sql *sql)
+{
+	if (sql)
+		need_references(w, sql->references, sql->n_references);
+}
+
+/* A sequence that is created with the table is not in the snapshot yet. */
+static void
+of_column(struct walk *w, const struct cl_column *c)
+{
+	size_t at = 0, from;
+	uint32_t oid;
+
+	need(w, CL_TYPE, c->domain ? &c->domain : &c->type, 0);
+	if (w->next.part == CL_SUB_COLUMN)
+		w->next.part = CL_SUB_DEFAULT;
+	while ((oid = cl_default_next_oid(c->default_sql, &at, &from)))
+		need(w, CL_SEQUENCE, &oid, CL_NEED_OID | CL_NEED_OPTIONAL);
+	need_references(w, c->default_types, c->n_default_types);
+	of_sql(w, c->generated);
+}
+
+static void
+of_parts(struct walk *w, const struct cl_column *columns, uint32_t n_columns,
+    const struct cl_check *checks, uint32_t n_checks)
+{
+	for (uint32_t i = 0; i < n_columns; i++) {
+		w->next = (struct cl_need){.part = CL_SUB_COLUMN, .index = i};
+		of_column(w, &columns[i]);
+	}
+	for (uint32_t i = 0; i < n_checks; i++) {
+		w->next = (struct cl_need){.part = CL_SUB_CHECK, .index = i};
+		of_sql(w, &checks[i].condition);
+	}
+	w->next = (struct cl_need){.part = CL_SUB_WHOLE};
+}
+
+/* ---- by kind ---- */
+
+static void
+of_table(struct walk *w, const struct cl_table *t)
+{
+	need(w, CL_SCHEMA, &t->schema, 0);
+	need(w, CL_TABLE, &t->partitioning.parent, CL_NEED_OID | CL_NEED_OWNED);
+	of_sql(w, t->partitioning.key);
+	of_sql(w, t->query);
+	of_parts(w, t->columns, t->n_columns, t->checks, t->n_checks);
+}
+
+static void
+of_index(struct walk *w, const struct cl_index *x)
+{
+	if (!x->n_columns)
+		need(w, CL_TABLE, &x->table, CL_NEED_OWNED);
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		need_columns(
+		    w, &x->table, &x->columns[i].column, 1, CL_NEED_OWNED);
+		if (!x->columns[i].column)
+			need(w, CL_TYPE, &x->columns[i].type, 0);
+	}
+	need_columns(w, &x->table, x->inputs, x->n_inputs, CL_NEED_OWNED);
+	need_columns(w, &x->table, x->include, x->n_include, CL_NEED_OWNED);
+	need(w, CL_INDEX, &x->inherited_from,
+	    CL_NEED_OID | CL_NEED_OWNED | CL_NEED_OPTIONAL);
+	need_references(w, x->references, x->n_references);
+}
+
+static void
+of_foreign(struct walk *w, const struct cl_foreign *f)
+{
+	need_columns(w, &f->table, f->columns, f->n_columns, CL_NEED_OWNED);
+	need_columns(w, &f->parent, f->refs, f->n_columns, 0);
+	need(w, CL_INDEX, &f->key, 0);
+}
+
+static void
+of_type(struct walk *w, const struct cl_type *t)
+{
+	need(w, CL_SCHEMA, &t->schema, 0);
+	need(w, CL_ROUTINE, &t->subtype_diff, 0);
+	of_column(w, &t->base);
+	of_parts(w, t->fields, t->n_fields, t->checks, t->n_checks);
+}
+
+static void
+of_routine(struct walk *w, const struct cl_routine *f)
+{
+	need(w, CL_SCHEMA, &f->schema, 0);
+	need(w, CL_TYPE, &f->returns, 0);
+	for (uint32_t i = 0; i < f->n_args; i++) {
+		need(w, CL_TYPE, &f->args[i].type, 0);
+		of_sql(w, f->args[i].default_value);
+	}
+	of_sql(w, &f->body);
+}
+
+/* The first reference of a WHEN condition lists the columns that it reads. */
+static void
+of_trigger(struct walk *w, const struct cl_trigger *t)
+{
+	const struct cl_reference *when =
+	    t->when && t->when->n_references ? t->when->references : NULL;
+
+	need(w, CL_TABLE, &t->relation, CL_NEED_OID | CL_NEED_OWNED);
+	need(w, CL_TABLE, &t->referenced, CL_NEED_OID | CL_NEED_OWNED);
+	need(w, CL_TRIGGER, &t->inherited_from, CL_NEED_OWNED);
+	need(w, CL_ROUTINE, &t->routine, 0);
+	need_columns(w, &t->relation, t->columns, t->n_columns, CL_NEED_OID);
+	for (uint32_t i = 0; when && i < when->n_columns; i++)
+		need_columns(
+		    w, &t->relation, &when->columns[i].id, 1, CL_NEED_OID);
+	if (when)
+		need_references(w, when + 1, t->when->n_references - 1);
+}
+
+void
+cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
+{
+	struct walk w = {.visit = visit, .arg = arg};
+
+	switch (o->kind) {
+	case CL_SCHEMA:
+		if (!cl_id_is_temp(o->id))
+			need(&w, CL_DATABASE, &o->u.schema.database,
+			    CL_NEED_OWNED);
+		break;
+	case CL_TABLE:
+		of_table(&w, &o->u.table);
+		break;
+	case CL_INDEX:
+		of_index(&w, &o->u.index);
+		break;
+	case CL_SEQUENCE:
+		need(&w, CL_SCHEMA, &o->u.sequence.schema, 0);
+		need_columns(&w, &o->u.sequence.table, &o->u.sequence.column, 1,
+		    CL_NEED_OWNED);
+		break;
+	case CL_FOREIGN:
+		of_foreign(&w, &o->u.foreign);
+		break;
+	case CL_VIEW:
+		need(&w, CL_SCHEMA, &o->u.view.schema, 0);
+		of_sql(&w, &o->u.view.definition);
+		of_parts(&w, o->u.view.columns, o->u.view.n_columns, NULL, 0);
+		break;
+	case CL_TYPE:
+		of_type(&w, &o->u.type);
+		break;
+	case CL_EXTENSION: /* its schema may be pg_catalog */
+		need(&w, CL_DATABASE, &o->u.extension.database, CL_NEED_OWNED);
+		need(&w, CL_SCHEMA, &o->u.extension.schema, CL_NEED_OPTIONAL);
+		break;
+	case CL_ROUTINE:
+		of_routine(&w, &o->u.routine);
+		break;
+	case CL_TRIGGER:
+		of_trigger(&w, &o->u.trigger);
+		break;
+	case CL_POLICY:
+		need(&w, CL_TABLE, &o->u.policy.table,
+		    CL_NEED_OID | CL_NEED_OWNED);
+		of_sql(&w, o->u.policy.visible);
+		of_sql(&w, o->u.policy.check);
+		break;
+	default:
+		break;
+	}
+}

@@ -132,29 +132,7 @@ name_of(const struct dropping *x, const struct cl_object *o)
 static const char *
 describe_object(const struct dropping *x, const struct cl_object *o)
 {
-	const struct cl_catalog *c = x->ch->catalog;
-
-	if (o->kind == CL_FOREIGN)
-		return arena_printf(x->ch->own, "constraint %.*s on table %s",
-		    STR_FMT(o->u.foreign.name),
-		    name_of(x, cl_find(c, CL_TABLE, o->u.foreign.table)));
-	if (o->kind == CL_TRIGGER)
-		return arena_printf(x->ch->own, "trigger %.*s on %s",
-		    STR_FMT(o->u.trigger.name),
-		    describe_object(
-			x, cl_relation_by_oid(c, o->u.trigger.relation)));
-	if (o->kind == CL_POLICY)
-		return arena_printf(x->ch->own, "policy %.*s on table %s",
-		    STR_FMT(o->u.policy.name),
-		    name_of(x, cl_relation_by_oid(c, o->u.policy.table)));
-	if (o->kind == CL_EXTENSION)
-		return arena_printf(
-		    x->ch->own, "extension %.*s", STR_FMT(o->u.extension.name));
-	if (o->kind == CL_SCHEMA)
-		return arena_printf(
-		    x->ch->own, "schema %.*s", STR_FMT(o->u.schema.name));
-	return arena_printf(
-	    x->ch->own, "%s %s", gw_object_kind(o), name_of(x, o));
+	return sql_describe_object(x->ch->own, x->ch->catalog, x->d->env, o);
 }
 
 static const char *

@@ -35,13 +35,6 @@ gw_is_matview(const struct cl_object *o)
 	return o->kind == CL_TABLE && o->u.table.query;
 }
 
-/* As cl_kind_name, which calls a materialized view a table. */
-static inline const char *
-gw_object_kind(const struct cl_object *o)
-{
-	return gw_is_matview(o) ? "materialized view" : cl_kind_name(o->kind);
-}
-
 /* The object that a need means, or NULL. */
 const struct cl_object *gw_need_target(
     const struct cl_catalog *c, const struct cl_need *need);

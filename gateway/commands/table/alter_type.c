@@ -1,5 +1,6 @@
 /* ALTER COLUMN TYPE. If every stored value is a valid value of the new type as
  * it is, only the catalog changes. Otherwise the table is rewritten. */
+#include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/depend.h"
@@ -118,45 +119,22 @@ check_users(struct gw_alter_run *x, const struct cl_column *c)
 
 	for (uint32_t i = 0; i < users.n; i++) {
 		const struct gw_dependency *d = &users.items[i];
+		const struct cl_object *o = d->object;
+		bool view = o->kind == CL_VIEW || gw_is_matview(o);
+		const char *use = view ? "by a view or rule" : NULL;
 
-		if (d->object->kind == CL_ROUTINE)
+		if (o->kind == CL_ROUTINE)
+			use = "by a function or procedure";
+		if (cl_kinds[o->kind].attached)
+			use = arena_printf(
+			    x->a, "in a %s definition", cl_object_noun(o));
+		if (use)
 			return err_detail(
 			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				"cannot alter type of a column used by a "
-				"function or procedure"),
-			    "function %s depends on column \"%.*s\"",
-			    sql_object_name(x->a, env->catalog, env, d->object),
-			    STR_FMT(c->name));
-		if (d->object->kind == CL_VIEW || gw_is_matview(d->object))
-			return err_detail(
-			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				"cannot alter type of a column used by a view "
-				"or rule"),
-			    "rule _RETURN on %s %s depends on column "
-			    "\"%.*s\"",
-			    gw_object_kind(d->object),
-			    sql_object_name(x->a, env->catalog, env, d->object),
-			    STR_FMT(c->name));
-		if (d->object->kind == CL_TRIGGER)
-			return err_detail(
-			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				"cannot alter type of a column used in a "
-				"trigger definition"),
-			    "trigger %.*s on table %.*s depends on column "
-			    "\"%.*s\"",
-			    STR_FMT(d->object->u.trigger.name),
-			    STR_FMT(x->t->name), STR_FMT(c->name));
-		if (d->object->kind == CL_POLICY)
-			return err_detail(
-			    ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				"cannot alter type of a column used in a "
-				"policy definition"),
-			    "policy %.*s on table %s depends on column "
-			    "\"%.*s\"",
-			    STR_FMT(d->object->u.policy.name),
-			    sql_object_name(x->a, env->catalog, env,
-				cl_relation_by_oid(
-				    env->catalog, d->object->u.policy.table)),
+				"cannot alter type of a column used %s", use),
+			    "%s%s depends on column \"%.*s\"",
+			    view ? "rule _RETURN on " : "",
+			    sql_describe_object(x->a, env->catalog, env, o),
 			    STR_FMT(c->name));
 		if (d->part == CL_SUB_COLUMN)
 			return err_detail(

@@ -2,6 +2,7 @@
  * (cluster/needs.h), and ties each object to those of its parts that are
  * objects in PostgreSQL. A dependency on a built-in object has no row. */
 #include "base/map.h"
+#include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
 #include "expr/scalar/crypto.h"
@@ -86,30 +87,19 @@ add(struct listing *l, struct address x, struct address on, char kind)
 static struct address
 address_of(const struct cl_object *o, uint32_t column)
 {
-	static const uint32_t catalogs[CL_KIND_MAX + 1] = {
-	    [CL_SCHEMA] = GW_PG_NAMESPACE,
-	    [CL_FOREIGN] = GW_PG_CONSTRAINT,
-	    [CL_EXTENSION] = GW_PG_EXTENSION,
-	    [CL_ROUTINE] = GW_PG_PROC,
-	    [CL_TRIGGER] = GW_PG_TRIGGER,
-	    [CL_POLICY] = GW_PG_POLICY};
-
-	if (o->kind == CL_TYPE && !column)
-		return object(GW_PG_TYPE, sql_type_oid(o));
-	if (catalogs[o->kind])
-		return object(catalogs[o->kind], cl_object_oid(o));
-	return relation(cl_object_oid(o), o->kind == CL_TABLE && column
-					      ? gw_attnum(&o->u.table, column)
-					      : column);
+	if (!column)
+		return object(cl_kinds[o->kind].catalog,
+		    o->kind == CL_TYPE ? sql_type_oid(o) : cl_object_oid(o));
+	return relation(cl_object_oid(o),
+	    o->kind == CL_TABLE ? gw_attnum(&o->u.table, column) : column);
 }
 
 /* The OID is 0 for a default that pg_attrdef does not show. */
 static struct address
 part_address(const struct cl_object *o, enum cl_subobject part, uint32_t i)
 {
-	const struct cl_column *c = o->kind == CL_TABLE  ? o->u.table.columns
-				    : o->kind == CL_VIEW ? o->u.view.columns
-							 : o->u.type.fields;
+	uint32_t n;
+	const struct cl_column *c = cl_object_columns(o, &n);
 	struct address x;
 
 	if (part == CL_SUB_CHECK)
@@ -158,8 +148,7 @@ on_read_columns(struct listing *l, struct address x, const struct cl_object *on)
 		    gw_reads_column(
 			l->arena, &l->env, l->o, t->id, t->columns[i].id))
 			add(l, x, address_of(on, t->columns[i].id), NORMAL);
-	return l->o->kind == CL_POLICY &&
-	       l->o->u.policy.table == cl_object_oid(on);
+	return cl_object_relation(l->f->catalog, l->o) == on;
 }
 
 static char
@@ -216,14 +205,6 @@ on_own_columns(
 }
 
 static void
-of_checks(struct listing *l, const struct cl_check *checks, uint32_t n)
-{
-	for (uint32_t i = 0; i < n; i++)
-		on_own_columns(l, part_address(l->o, CL_SUB_CHECK, i),
-		    &checks[i].condition);
-}
-
-static void
 of_array(struct listing *l, struct address type)
 {
 	add(l, object(GW_PG_TYPE, type.oid | EX_USER_ARRAY), type, INTERNAL);
@@ -256,8 +237,10 @@ of_rule(struct listing *l, const struct cl_view *v)
 }
 
 static void
-of_relation(struct listing *l, const struct cl_column *columns, uint32_t n)
+of_relation(struct listing *l)
 {
+	uint32_t n;
+	const struct cl_column *columns = cl_object_columns(l->o, &n);
 	struct address type = object(GW_PG_TYPE, sql_type_oid(l->o));
 	struct cl_view v;
 
@@ -288,20 +271,20 @@ of_type(struct listing *l, struct address x, const struct cl_type *t)
 	}
 	if (t->form == CL_COMPOSITE)
 		add(l, relation(t->id, 0), x, INTERNAL);
-	of_checks(l, t->checks, t->n_checks);
 }
 
 static void
 of_parts(struct listing *l, const struct cl_object *o)
 {
 	struct address x = address_of(o, 0);
+	uint32_t n;
+	const struct cl_check *checks = cl_object_checks(o, &n);
 
-	if (o->kind == CL_TABLE) {
-		of_relation(l, o->u.table.columns, o->u.table.n_columns);
-		of_checks(l, o->u.table.checks, o->u.table.n_checks);
-	}
-	if (o->kind == CL_VIEW)
-		of_relation(l, o->u.view.columns, o->u.view.n_columns);
+	for (uint32_t i = 0; i < n; i++)
+		on_own_columns(
+		    l, part_address(o, CL_SUB_CHECK, i), &checks[i].condition);
+	if (o->kind == CL_TABLE || o->kind == CL_VIEW)
+		of_relation(l);
 	if (o->kind == CL_TYPE)
 		of_type(l, x, &o->u.type);
 	if (o->kind == CL_INDEX && o->u.index.constraint)
@@ -323,50 +306,54 @@ of_parts(struct listing *l, const struct cl_object *o)
 
 /* ---- objects ---- */
 
+/* The key that orders a table's rows is no catalog object. */
+static void
+of_primary_key(struct listing *l, uint32_t table)
+{
+	struct address key = object(GW_PG_CONSTRAINT, sql_pkey_oid(table));
+	struct gw_pg_class c;
+
+	if (!gw_class_by_oid(&l->env, key.oid, &c))
+		return;
+	add(l, relation(key.oid, 0), key, INTERNAL);
+	for (uint32_t i = 0; i < gw_index_n_columns(&c); i++)
+		add(l, key, relation(table, gw_index_column(&c, i).attnum),
+		    AUTOMATIC);
+}
+
 static struct err *
 of_object(struct gw_fill *f, const struct cl_object *o)
 {
-	struct arena *a = arena_new(f->arena, "dependencies");
-	struct listing l = {f, a, *f->env, o, map_new(a), NULL, 0, NULL};
+	struct listing l = {.f = f, .env = *f->env, .o = o};
+	struct gw_pg_class shown;
 
+	if (o->kind == CL_INDEX &&
+	    !gw_class_by_oid(f->env, cl_object_oid(o), &shown))
+		return NULL;
+	l.arena = arena_new(f->arena, "dependencies");
+	l.listed = map_new(l.arena);
 	l.env.role = 0;
 	of_parts(&l, o);
+	if (o->kind == CL_TABLE)
+		of_primary_key(&l, cl_object_oid(o));
 	cl_each_need(o, of_need, &l);
-	arena_free(a);
+	arena_free(l.arena);
 	return l.err;
 }
 
-/* The key that orders a table's rows is no catalog object. */
+/* Visits the named objects below a database, schema or relation. */
 static struct err *
-of_class(struct gw_fill *f, const struct gw_pg_class *c)
-{
-	struct address key = object(GW_PG_CONSTRAINT, c->oid);
-
-	if (c->kind != 'i' || c->index)
-		return c->system ? NULL : of_object(f, c->object);
-	for (uint32_t i = 0; i < gw_index_n_columns(c); i++)
-		TRY(depend(f, key,
-		    relation(
-			cl_table_oid(c->table), gw_index_column(c, i).attnum),
-		    AUTOMATIC));
-	return depend(f, relation(c->oid, 0), key, INTERNAL);
-}
-
-/* Lists the named objects below a database, schema or relation, except for
- * those of pg_class. */
-static struct err *
-of_children(struct gw_fill *f, uint32_t parent)
+each_below(struct gw_fill *f, uint32_t parent,
+    struct err *(*visit)(struct gw_fill *, const struct cl_object *))
 {
 	const struct cl_object *o;
 
 	for (size_t at = 0;
 	     (o = cl_linked(f->catalog, CL_LINK_CHILDREN, parent, &at));) {
-		if (cl_name_kind(o->kind) != CL_TABLE &&
-		    (o->kind != CL_TYPE || o->u.type.form != CL_COMPOSITE))
-			TRY(of_object(f, o));
-		TRY(of_children(f, o->id));
+		TRY(visit(f, o));
+		TRY(each_below(f, o->id, visit));
 		if (cl_object_oid(o) != o->id)
-			TRY(of_children(f, cl_object_oid(o)));
+			TRY(each_below(f, cl_object_oid(o), visit));
 	}
 	return NULL;
 }
@@ -393,8 +380,7 @@ fill_depend(struct gw_fill *f)
 	TRY(of_extension_functions(f));
 	TRY(depend(f, object(GW_PG_LANGUAGE, GW_PLPGSQL_LANGUAGE),
 	    object(GW_PG_EXTENSION, GW_PLPGSQL_EXTENSION), EXTENSION));
-	TRY(of_children(f, f->env->database));
-	return gw_each_class(f, NULL, of_class);
+	return each_below(f, f->env->database, of_object);
 }
 
 /* ---- pg_shdepend: owners, and the roles in ACLs ---- */
@@ -430,11 +416,16 @@ needs_grantees(struct gw_fill *f, struct address x, uint32_t column,
 }
 
 static struct err *
-needs_roles(struct gw_fill *f, struct address x, const struct cl_object *o)
+needs_roles(struct gw_fill *f, const struct cl_object *o)
 {
+	struct address x = address_of(o, 0);
 	struct cl_securable s;
+	uint32_t n;
+	const uint32_t *roles = cl_object_roles(o, &n);
 
-	if (!o || !cl_securable_of(f->catalog, o, &s))
+	for (uint32_t i = 0; i < n; i++)
+		TRY(needs_role(f, x, 0, roles[i], 'r'));
+	if (o->id == CL_SCHEMA_TEMP || !cl_securable_of(f->catalog, o, &s))
 		return NULL;
 	TRY(needs_role(f, x, 0, s.context.owner, 'o'));
 	TRY(needs_grantees(f, x, 0, s.context.owner, s.stored));
@@ -449,35 +440,13 @@ needs_roles(struct gw_fill *f, struct address x, const struct cl_object *o)
 }
 
 static struct err *
-class_needs_roles(struct gw_fill *f, const struct gw_pg_class *c)
-{
-	return c->kind == 'i' || c->kind == 'c'
-		   ? NULL
-		   : needs_roles(f, relation(c->oid, 0), c->object);
-}
-
-static struct err *
 fill_shdepend(struct gw_fill *f)
 {
 	const struct cl_object *o;
 
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_DATABASE, &at));)
-		TRY(needs_roles(f, object(GW_PG_DATABASE, o->id), o));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_SCHEMA, &at));)
-		if (gw_schema_is_local(f->env, o->id) && !cl_id_is_temp(o->id))
-			TRY(needs_roles(f, object(GW_PG_NAMESPACE, o->id), o));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_TYPE, &at));)
-		if (gw_schema_is_local(f->env, o->u.type.schema))
-			TRY(needs_roles(
-			    f, object(GW_PG_TYPE, sql_type_oid(o)), o));
-	for (size_t at = 0; (o = gw_each_stored_routine(f->env, &at));)
-		TRY(needs_roles(f, object(GW_PG_PROC, o->id), o));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_POLICY, &at));)
-		for (uint32_t i = 0;
-		     i < o->u.policy.n_roles && gw_policy_table(f->env, o); i++)
-			TRY(needs_role(f, object(GW_PG_POLICY, o->id), 0,
-			    o->u.policy.roles[i], 'r'));
-	return gw_each_class(f, NULL, class_needs_roles);
+		TRY(needs_roles(f, o));
+	return each_below(f, f->env->database, needs_roles);
 }
 
 static const struct gw_relation relations[] = {

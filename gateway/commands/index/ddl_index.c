@@ -1,10 +1,11 @@
 /* Indexes: making them, which takes until every member has filled its own in,
  * and changing their names. */
+#include "gateway/commands/index/ddl_index.h"
 #include "base/fiber.h"
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "expr/index_libraries.h"
 #include "expr/inverted/inverted.h"
-#include "gateway/commands/index/ddl_index.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/checks.h"
@@ -35,8 +36,8 @@ is_key_name(const struct cl_catalog *c, uint32_t schema, struct str name)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_TABLE, &at)))
-		if (o->u.table.schema == schema &&
+	while ((o = cl_each_with_name(c, name, &at)))
+		if (o->kind == CL_TABLE && o->u.table.schema == schema &&
 		    str_eq(o->u.table.pkey_name, name))
 			return true;
 	return false;
@@ -56,22 +57,33 @@ gw_taken_error(struct gw_change *ch, struct str name)
 	    "relation \"%.*s\" already exists", STR_FMT(name));
 }
 
+static bool
+is_foreign_key_name(
+    const struct cl_catalog *c, uint32_t schema, struct str name)
+{
+	const struct cl_object *o;
+	const struct cl_table *t;
+
+	for (size_t at = 0; (o = cl_each_with_name(c, name, &at));)
+		if (o->kind == CL_FOREIGN && str_eq(o->u.foreign.name, name) &&
+		    (t = cl_catalog_table(c, o->u.foreign.table)) &&
+		    t->schema == schema)
+			return true;
+	return false;
+}
+
 struct str
 gw_constraint_name(struct gw_change *ch, const struct cl_table *t,
     struct str columns, const char *label)
 {
-	struct map *taken = map_new(ch->own);
-	const struct cl_object *o;
-	size_t at = 0;
+	struct str name = gw_object_name(ch->own, t->name, columns, label);
 
-	while ((o = cl_each(ch->catalog, CL_FOREIGN, &at))) {
-		const struct cl_table *child =
-		    cl_catalog_table(ch->catalog, o->u.foreign.table);
-
-		if (child && child->schema == t->schema)
-			map_put(taken, o->u.foreign.name, ch);
-	}
-	return gw_relation_name(ch, t->schema, t->name, columns, label, taken);
+	for (unsigned i = 1; gw_name_taken(ch, t->schema, name) ||
+			     is_foreign_key_name(ch->catalog, t->schema, name);
+	     i++)
+		name = gw_object_name(ch->own, t->name, columns,
+		    arena_printf(ch->own, "%s%u", label, i));
+	return name;
 }
 
 bool

@@ -1,4 +1,5 @@
 /* ADD, SET and DROP of a column's identity. */
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/ddl_grant.h"
@@ -10,9 +11,8 @@ gw_identity_sequence(
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_SEQUENCE, &at)))
-		if (o->u.sequence.identity && o->u.sequence.table == table &&
-		    o->u.sequence.column == column)
+	while ((o = cl_linked(c, CL_LINK_SEQUENCES, table, &at)))
+		if (o->u.sequence.identity && o->u.sequence.column == column)
 			return &o->u.sequence;
 	return NULL;
 }

@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "cluster/options.h"
 #include "gateway/commands/table/alter.h"
@@ -347,10 +348,11 @@ set_unlogged(struct gw_edit *e, bool unlogged)
 	e->table->unlogged = unlogged;
 	if (cl_catalog_cluster(c)->level < CL_LEVEL_SAFETY)
 		return;
-	for (size_t at = 0; (o = cl_each(c, CL_SEQUENCE, &at));) {
+	for (size_t at = 0;
+	     (o = cl_linked(c, CL_LINK_SEQUENCES, e->table->id, &at));) {
 		struct cl_object changed = *o;
 
-		if (o->u.sequence.table != e->table->id || o->unnamed)
+		if (o->unnamed)
 			continue;
 		changed.u.sequence.unlogged = unlogged;
 		cl_ddl_replace(e->ch->ddl, &changed);

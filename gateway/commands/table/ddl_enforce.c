@@ -1,5 +1,6 @@
 #include "gateway/commands/table/ddl_enforce.h"
 
+#include "cluster/needs.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/ddl_int.h"
 
@@ -32,15 +33,17 @@ static struct err *
 change_triggers(struct gw_altering *x, void *arg)
 {
 	const struct gw_triggers *t = arg;
-	const struct cl_object *old;
+	const struct cl_object *old,
+	    *table = cl_find(x->ch->catalog, CL_TABLE, x->table->id);
 	bool changed = false;
 	size_t at = 0;
 
-	while ((old = cl_each(x->ch->catalog, CL_FOREIGN, &at))) {
+	while ((old = cl_next_dependent(x->ch->catalog, table, &at))) {
 		struct cl_object o = *old;
 		struct cl_foreign *f = &o.u.foreign;
 
-		if (f->table != x->table->id && f->parent != x->table->id)
+		if (o.kind != CL_FOREIGN ||
+		    (f->table != table->id && f->parent != table->id))
 			continue;
 		if (x->ch->stmt->as_role)
 			return ERR(x->ch->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,

@@ -4,6 +4,7 @@
  * again: so whoever is still at work on the old rows cannot touch the new
  * table, and the nodes sweep those rows as they do those of a dropped one. */
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/schema/depend.h"
@@ -116,10 +117,11 @@ static struct err *
 check_sequences(const struct listing *l)
 {
 	const struct cl_object *o;
-	size_t at = 0;
 
-	while (l->stmt->as_role && (o = cl_each(l->catalog, CL_SEQUENCE, &at)))
-		if (is_listed(l->out, o->u.sequence.table))
+	for (uint32_t i = 0; l->stmt->as_role && i < l->out->n; i++)
+		for (size_t at = 0;
+		     (o = cl_linked(l->catalog, CL_LINK_SEQUENCES,
+			  l->out->tables[i]->id, &at));)
 			TRY(gw_must_own(l->stmt, l->arena, o->u.sequence.owner,
 			    "sequence", o->u.sequence.name));
 	return NULL;
@@ -176,10 +178,11 @@ restart_sequences(struct gw_change *ch, struct gw_renumbering *m,
     const struct gw_truncated *list)
 {
 	const struct cl_object *o;
-	size_t at = 0;
 
-	while ((o = cl_each(ch->catalog, CL_SEQUENCE, &at)))
-		if (o->u.sequence.table && is_listed(list, o->u.sequence.table))
+	for (uint32_t i = 0; i < list->n; i++)
+		for (size_t at = 0;
+		     (o = cl_linked(ch->catalog, CL_LINK_SEQUENCES,
+			  list->tables[i]->id, &at));)
 			gw_renumber(m, o, cl_ddl_ids_in(ch->ddl, o->id, 1));
 }
 

@@ -1,4 +1,5 @@
 /* CREATE TABLE: from the tree to a table of the catalog. */
+#include "cluster/catalog_link.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/partition/partition.h"
@@ -717,10 +718,11 @@ copy_identity(struct making *m, const struct gw_like *like, uint32_t from)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(m->p->env.catalog, CL_SEQUENCE, &at))) {
+	while ((o = cl_linked(
+		    m->p->env.catalog, CL_LINK_SEQUENCES, like->id, &at))) {
 		struct cl_sequence q = o->u.sequence;
 
-		if (!q.identity || q.table != like->id || q.column != from)
+		if (!q.identity || q.column != from)
 			continue;
 		q.first = q.start;
 		q.name = q.acl = STR_NONE;

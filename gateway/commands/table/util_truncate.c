@@ -1,6 +1,7 @@
 /* TRUNCATE is a change of the catalog (ddl_truncate.c).  In a block below
  * CL_LEVEL_QUERY, which could not roll that back, it deletes the rows.  A block
  * restarts sequences in its write set, so that other sessions wait for them. */
+#include "cluster/catalog_link.h"
 #include "gateway/commands/table/table.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/sequence/sequence.h"
@@ -16,11 +17,9 @@ restart_sequences(
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(p->env.catalog, CL_SEQUENCE, &at))) {
+	while ((o = cl_linked(p->env.catalog, CL_LINK_SEQUENCES, t->id, &at))) {
 		const struct cl_sequence *q = &o->u.sequence;
 
-		if (q->table != t->id)
-			continue;
 		gw_session_sequence_forget(s, q->id);
 		if (cl_id_is_temp(q->id))
 			gw_temp_save_value(gw_txn_info(s).temp, q);

@@ -5,6 +5,7 @@
 #include "gateway/commands/create.h"
 #include "gateway/commands/ddl_define.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/depend.h"
 #include "gateway/txn/temp.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
@@ -253,6 +254,28 @@ validate_table(struct gw_portal *p, const struct sql_env *env, uint32_t domain,
 	return NULL;
 }
 
+/* Lists the tables that use the domain, or a type that is built on it. */
+static uint32_t
+tables_using(struct arena *a, const struct cl_catalog *c, uint32_t id,
+    const struct cl_object ***out)
+{
+	const struct cl_object *domain = cl_find(c, CL_TYPE, id);
+	struct gw_depend_walk *w = domain ? gw_depend_walk(a, c, domain) : NULL;
+	const struct gw_dependency *d;
+	uint32_t n = 0, cap = 0;
+
+	*out = NULL;
+	while (w && (d = gw_depend_next(w))) {
+		if (d->object->kind == CL_TYPE)
+			gw_depend_follow(w, d->object);
+		if (d->object->kind != CL_TABLE)
+			continue;
+		*out = arena_more(a, *out, n, &cap, sizeof(struct cl_object *));
+		(*out)[n++] = d->object;
+	}
+	return gw_sort_objects(*out, n);
+}
+
 /* Tests all stored values against a check, or (NULL) against NOT NULL. */
 static struct err *
 validate(struct gw_portal *p, const struct cl_type *t, const struct cl_check *c)
@@ -260,16 +283,17 @@ validate(struct gw_portal *p, const struct cl_type *t, const struct cl_check *c)
 	struct cl_catalog *now = cl_catalog_ref(gw_temp_newest(&p->stmt));
 	struct sql_env env = p->env;
 	struct expr *condition = NULL;
-	const struct cl_object *o;
-	size_t at = 0;
+	const struct cl_object **tables;
+	uint32_t n = tables_using(p->arena, now, t->id, &tables);
 
 	cl_catalog_keep(now, p->arena);
 	env.catalog = now;
 	if (c)
 		TRY(sql_check_bind(p->arena, &env,
 		    sql_domain_table(p->arena, &t->base), c, &condition));
-	while ((o = cl_each(now, CL_TABLE, &at))) {
-		struct sql_validation v = {&o->u.table, NULL, condition};
+	for (uint32_t i = 0; i < n; i++) {
+		struct sql_validation v = {
+		    &tables[i]->u.table, NULL, condition};
 
 		TRY(validate_table(p, &env, t->id, &v));
 	}

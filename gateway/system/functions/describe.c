@@ -1,8 +1,11 @@
 /* pg_describe_object(): the objects that pg_depend names, in words. */
+#include "cluster/catalog_kind.h"
 #include "expr/scalar/reg.h"
 #include "gateway/system/functions/regclass.h"
+#include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
+#include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/signature.h"
 
@@ -74,11 +77,14 @@ constraint(struct arena *a, const struct sql_env *env, uint32_t oid)
 	if (gw_class_by_oid(env, oid, &c) && c.kind == 'i' &&
 	    (!c.index || c.index->constraint))
 		return constraint_on(a, env, c.name, cl_table_oid(c.table));
-	for (size_t at = 0; (o = cl_each(env->catalog, CL_FOREIGN, &at));)
-		if (cl_object_oid(o) == oid && !o->unnamed &&
-		    (t = gw_shown_table(env, o->u.foreign.table)))
-			return constraint_on(
-			    a, env, o->u.foreign.name, cl_table_oid(t));
+	if ((o = gw_foreign_by_oid(env->catalog, oid)) && !o->unnamed &&
+	    (t = gw_shown_table(env, o->u.foreign.table)))
+		return constraint_on(
+		    a, env, o->u.foreign.name, cl_table_oid(t));
+	if ((o = cl_find(env->catalog, CL_TRIGGER, oid - 1)) &&
+	    gw_trigger_constraint_oid(&o->u.trigger) == oid)
+		return constraint_on(
+		    a, env, o->u.trigger.name, o->u.trigger.relation);
 	return NULL;
 }
 
@@ -96,15 +102,22 @@ default_value(struct arena *a, const struct sql_env *env, uint32_t oid)
 
 static const char *
 object(
-    struct arena *a, const struct cl_catalog *c, enum cl_kind kind, uint32_t id)
+    struct arena *a, const struct sql_env *env, uint32_t catalog, uint32_t id)
 {
-	const struct cl_object *o = cl_find(c, kind, id);
-	struct str name;
-	uint32_t parent;
+	const struct cl_catalog *c = env->catalog;
 
-	return o && cl_object_name(o, &parent, &name)
-		   ? named(a, cl_kind_name(kind), name)
-		   : NULL;
+	CL_EACH_KIND (k) {
+		const struct cl_object *o =
+		    catalog && cl_kinds[k].catalog == catalog
+			? cl_find(c, k, id)
+			: NULL;
+
+		if (o && !o->unnamed &&
+		    (!cl_kinds[k].parent ||
+			cl_object_shown_in(c, o, env->database)))
+			return sql_describe_object(a, c, env, o);
+	}
+	return NULL;
 }
 
 static const char *
@@ -154,13 +167,9 @@ describe(struct arena *a, const struct sql_env *env, uint32_t catalog,
 	case GW_PG_EXTENSION:
 		return oid == GW_PLPGSQL_EXTENSION
 			   ? "extension plpgsql"
-			   : object(a, env->catalog, CL_EXTENSION, oid);
-	case GW_PG_DATABASE:
-		return object(a, env->catalog, CL_DATABASE, oid);
-	case GW_PG_AUTHID:
-		return object(a, env->catalog, CL_ROLE, oid);
+			   : object(a, env, catalog, oid);
 	default:
-		return NULL;
+		return object(a, env, catalog, oid);
 	}
 }
 

@@ -7,6 +7,7 @@
 #include "cluster/privilege.h"
 #include "expr/scalar/crypto.h"
 #include "gateway/schema/depend.h"
+#include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "gateway/system/pg_catalog/triggers.h"
@@ -53,11 +54,13 @@ depend(struct gw_fill *f, struct address x, struct address on, char kind)
 
 /* Binding stored SQL is slow, and is skipped if its rows are not wanted. */
 static bool
-is_wanted(const struct gw_fill *f, uint32_t catalog)
+is_wanted(const struct gw_fill *f, struct address x)
 {
 	uint32_t key;
 
-	return !gw_key_oid(f, "classid", &key) || key == catalog;
+	if (gw_key_oid(f, "objid", &key))
+		return key == x.oid;
+	return !gw_key_oid(f, "classid", &key) || key == x.catalog;
 }
 
 /* The rows of one catalog object. */
@@ -169,8 +172,7 @@ of_need(void *arg, const struct cl_need *need)
 	const struct cl_object *on = gw_need_target(l->f->catalog, need);
 	struct address x = dependent(l->o, need);
 
-	if (!on || on->kind == CL_DATABASE || !x.oid ||
-	    !is_wanted(l->f, x.catalog))
+	if (!on || on->kind == CL_DATABASE || !x.oid || !is_wanted(l->f, x))
 		return;
 	if (need->kind == CL_TYPE)
 		add(l, x, object(GW_PG_TYPE, *need->number), NORMAL);
@@ -190,7 +192,7 @@ on_own_columns(
 	bool check = x.catalog == GW_PG_CONSTRAINT;
 	uint32_t *attnums = NULL, n = 0, table = cl_object_oid(l->o);
 
-	if (!sql || !is_wanted(l->f, x.catalog))
+	if (!sql || !is_wanted(l->f, x))
 		return;
 	if (l->o->kind == CL_TABLE)
 		n = gw_used_columns(
@@ -255,7 +257,8 @@ of_relation(struct listing *l)
 		    columns[i].generated ? INTERNAL : AUTOMATIC);
 		on_own_columns(l, x, columns[i].generated);
 	}
-	if (is_wanted(l->f, GW_PG_REWRITE) && gw_as_view(l->arena, l->o, &v))
+	if (is_wanted(l->f, object(GW_PG_REWRITE, cl_object_oid(l->o))) &&
+	    gw_as_view(l->arena, l->o, &v))
 		of_rule(l, &v);
 }
 
@@ -358,6 +361,72 @@ each_below(struct gw_fill *f, uint32_t parent,
 	return NULL;
 }
 
+/* The objects that may have rows with one OID. */
+struct lookup {
+	struct gw_fill *f;
+	struct arena *arena;
+	bool referenced; /* the OID is a refobjid */
+	const struct cl_object **objects;
+	uint32_t n, cap;
+};
+
+static void
+note(struct lookup *k, const struct cl_object *o)
+{
+	if (!cl_object_shown_in(k->f->catalog, o, k->f->env->database))
+		return;
+	k->objects = arena_more(
+	    k->arena, k->objects, k->n, &k->cap, sizeof(struct cl_object *));
+	k->objects[k->n++] = o;
+}
+
+/* `o`, which may be NULL, has the OID or a part with it. A view that groups by
+ * a primary key is a dependent of the key's table. */
+static void
+note_owner(struct lookup *k, const struct cl_object *o)
+{
+	const struct cl_catalog *c = k->f->catalog;
+	const struct cl_object *next;
+
+	note(k, o);
+	if (!o || !k->referenced)
+		return;
+	for (size_t at = 0; (next = cl_next_dependent(c, o, &at));)
+		note(k, next);
+	if (o->kind == CL_INDEX && o->u.index.primary)
+		note_owner(k, cl_find(c, CL_TABLE, o->u.index.table));
+}
+
+static struct err *
+look_up(struct gw_fill *f, uint32_t oid, bool referenced)
+{
+	struct lookup k = {.f = f,
+	    .arena = arena_new(f->arena, "lookup"),
+	    .referenced = referenced};
+	const struct cl_catalog *c = f->catalog;
+	uint32_t at = 0, owner, number;
+	struct err *e = NULL;
+
+	CL_EACH_KIND (kind) {
+		if (cl_kinds[kind].parent)
+			note_owner(&k, cl_find(c, kind, oid));
+	}
+	note_owner(&k, cl_relation_by_oid(c, oid));
+	note_owner(&k, cl_relation_by_oid(c, sql_pkey_table(oid)));
+	note_owner(&k, sql_type_object(c, oid));
+	note(&k, gw_foreign_by_oid(c, oid));
+	note(&k, cl_find(c, CL_TRIGGER, oid - 1)); /* its constraint */
+	while (!referenced && sql_part_each(oid, &at, &owner, &number)) {
+		note(&k, cl_relation_by_oid(c, owner));
+		note(&k, cl_find(c, CL_TYPE, owner));
+	}
+	k.n = gw_sort_objects(k.objects, k.n);
+	for (uint32_t i = 0; !e && i < k.n; i++)
+		e = of_object(f, k.objects[i]);
+	arena_free(k.arena);
+	return e;
+}
+
 static struct err *
 of_extension_functions(struct gw_fill *f)
 {
@@ -377,9 +446,15 @@ of_extension_functions(struct gw_fill *f)
 static struct err *
 fill_depend(struct gw_fill *f)
 {
+	uint32_t oid;
+
 	TRY(of_extension_functions(f));
 	TRY(depend(f, object(GW_PG_LANGUAGE, GW_PLPGSQL_LANGUAGE),
 	    object(GW_PG_EXTENSION, GW_PLPGSQL_EXTENSION), EXTENSION));
+	if (gw_key_oid(f, "objid", &oid))
+		return look_up(f, oid, false);
+	if (gw_key_oid(f, "refobjid", &oid) && oid != GW_PLPGSQL_LANGUAGE)
+		return look_up(f, oid, true);
 	return each_below(f, f->env->database, of_object);
 }
 
@@ -452,8 +527,8 @@ fill_shdepend(struct gw_fill *f)
 static const struct gw_relation relations[] = {
     {GW_TABLE(2608, "pg_depend", 10051, 10050), .fill = fill_depend,
 	.rows = 10000,
-	.columns = "classid oid!*, objid oid!, objsubid int4!, "
-		   "refclassid oid!, refobjid oid!, refobjsubid int4!, "
+	.columns = "classid oid!*, objid oid!*, objsubid int4!, "
+		   "refclassid oid!, refobjid oid!*, refobjsubid int4!, "
 		   "deptype char!"},
     {GW_TABLE(1214, "pg_shdepend", 10060, 10059), .fill = fill_shdepend,
 	.rows = 10, .shared = true,

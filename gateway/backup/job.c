@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/log_text.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/worker/retry.h"
 
 #define RENEW_US   1000000u
 #define LOGGED_MAX 300u /* bytes of a directory or a message */
@@ -168,9 +169,8 @@ gw_job_take_stamp(
 		TRY(one_round(j, a, at_least, out));
 		if (*out)
 			return NULL;
-		if (!gw_stmt_backoff(j->stmt, n))
-			return gw_stmt_unreached(j->stmt, a,
-			    "Most replicas of a Raft group do not answer.");
+		TRY(gw_retry(j->stmt, a, n,
+		    "Most replicas of a Raft group do not answer."));
 	}
 }
 

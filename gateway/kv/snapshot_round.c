@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "gateway/kv/everyone.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/worker/retry.h"
 
 /* For a node that is up and needed. */
 #define ANSWER_US 3000000u
@@ -126,15 +127,13 @@ gw_snapshot_round(struct gw_snapshot *snap, struct gw_stmt *s, struct arena *a,
 		ask_once(snap, s, out);
 		if (gw_stmt_cancelled(s))
 			return gw_stmt_check(s, a);
-		if (out->answers &&
-		    (!out->outdated || news++ == CATALOG_ROUNDS))
+		if (!out->answers)
+			TRY(gw_retry(s, a, tries,
+			    "No node answered the request for a snapshot."));
+		else if (!out->outdated || news++ == CATALOG_ROUNDS ||
+			 !gw_catalog_wait(w->catalog, out->catalog,
+			     world_mono_us(w->world) + CATALOG_US))
 			break;
-		if (out->answers && !gw_catalog_wait(w->catalog, out->catalog,
-					world_mono_us(w->world) + CATALOG_US))
-			break;
-		if (!out->answers && !gw_stmt_backoff(s, tries))
-			return gw_stmt_unreached(s, a,
-			    "No node answered the request for a snapshot.");
 	}
 	gw_stmt_progress(s);
 	return NULL;

@@ -6,6 +6,7 @@
 #include "cluster/pending.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/worker/retry.h"
 #include "gateway/worker/view.h"
 
 /* What the statement's own transaction has done to a table. */
@@ -51,63 +52,6 @@ gw_snapshot_has_index(void *stmt, const struct cl_index *index)
 
 /* ---- a table's object as of the snapshot ---- */
 
-struct lookup {
-	struct gw_stmt *stmt;
-	struct arena *arena;
-	struct str key;
-	struct gw_aim aim;
-	const struct cl_rows *reply; /* once the leader has answered */
-	const char *why;             /* the last failure */
-};
-
-/* Asks one replica of the catalog. Returns true if no pause is needed. */
-static bool
-ask_catalog(struct lookup *l)
-{
-	struct gw_worker *w = l->stmt->worker;
-	struct cl_point point = {
-	    .placement = CL_PLACEMENT_CATALOG, .key = l->key};
-	struct cl_read read = {.points = &point,
-	    .n_points = 1,
-	    .snapshot = l->stmt->snapshot->kept.stamp};
-	struct gw_call_opts call = {.kind = CL_MSG_READ,
-	    .msg = &read,
-	    .expect = CL_MSG_ROWS,
-	    .deadline_us = l->stmt->deadline_us,
-	    .arena = l->arena};
-	uint64_t patience = world_mono_us(w->world) + w->conf->answer_us;
-	enum gw_result result = GW_NOT_SENT;
-	const struct cl_rows *rows;
-	struct gw_peer *peer;
-	struct gw_route to;
-	void *reply = NULL;
-
-	if (!gw_route_slot(gw_catalog_now(w->catalog), point.placement, 0, &to))
-		return false;
-	point.epoch = to.epoch;
-	if (to.n > 1 && patience < call.deadline_us)
-		call.deadline_us = patience;
-	peer = gw_peers_member(w->peers, gw_catalog_now(w->catalog),
-	    gw_aim_at(&l->aim, w->leaders, &to));
-	if (peer && !(to.n > 1 && gw_peer_lost(peer, CL_MSG_READ)))
-		result = gw_call(peer, &call, &reply, &l->why);
-	if (!gw_route_slot(gw_catalog_now(w->catalog), point.placement, 0, &to))
-		return false;
-	if (result != GW_OK)
-		return gw_aim_missed(&l->aim, w->leaders, &to,
-		    peer && gw_peer_lost(peer, CL_MSG_READ));
-	rows = reply;
-	if (rows->reason == CL_REFUSE_TOO_OLD ||
-	    (!rows->reason && rows->n_rows == 1)) {
-		gw_aim_served(&l->aim, w->leaders, &to);
-		l->reply = rows;
-		return true;
-	}
-	l->why = gw_refusal_text((enum cl_refusal)rows->reason);
-	return gw_aim_refused(&l->aim, w->leaders, &to,
-	    rows->n_elsewhere == 1 ? rows->elsewhere[0].leader : 0);
-}
-
 static struct err *
 too_old(struct arena *a, const struct cl_table *t, const char *what)
 {
@@ -124,14 +68,17 @@ static struct err *
 read_then(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
     struct str key, struct str *row)
 {
-	struct lookup l = {
-	    .stmt = s, .arena = a, .key = key, .why = "no node answered"};
+	struct gw_catalog_read l = {.key = key,
+	    .snapshot = s->snapshot->kept.stamp,
+	    .patience_us = s->worker->conf->answer_us,
+	    .why = "no node answered"};
 
 	for (unsigned pauses = 0; !l.reply;)
-		if (!ask_catalog(&l) && !gw_stmt_backoff(s, ++pauses))
-			return gw_stmt_unreached(s, a,
+		if (!gw_attempt_read(s->worker, a, &l, s->deadline_us))
+			TRY(gw_retry(s, a, ++pauses,
 			    arena_printf(a,
-				"The catalog could not be read: %s.", l.why));
+				"The catalog could not be read: %s.",
+				l.why ? l.why : gw_refusal_text(l.refusal))));
 	if (l.reply->reason)
 		return gw_snapshot_refused(s, a, t, CL_REFUSE_TOO_OLD);
 	*row = l.reply->rows[0].value;

@@ -14,7 +14,7 @@
 #include "gateway/kv/trace.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
-#include "gateway/worker/worker.h"
+#include "gateway/worker/retry.h"
 
 #include <stdlib.h>
 
@@ -528,12 +528,9 @@ get_pause(struct get *g)
 	}
 	for (size_t i = 0; i < g->n; i++)
 		g->wants[i].paused = false;
-	if (!get_away(g) && gw_stmt_backoff(stmt, pace) &&
-	    world_mono_us(stmt->worker->world) < stmt->deadline_us)
-		return gw_stmt_check(stmt, g->arena);
-	if (g->why)
+	if (get_away(g) && g->why)
 		return gw_stmt_unreached(stmt, g->arena, g->why);
-	return gw_stmt_check(stmt, g->arena);
+	return gw_retry(stmt, g->arena, pace, g->why);
 }
 
 /* What is only about to be written is left to the write. */

@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "expr/large.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/worker/retry.h"
 
 #define SEEN_MAX       65536u
 #define CHUNKS_PER_GET 64u
@@ -212,8 +213,8 @@ gw_large_fill(struct gw_source *src, struct arena *a, struct gw_row_in *in,
 			in->filter = in->what->filter;
 		else if (s->consistency != CL_ONE)
 			return missing(a, t);
-		else if (!gw_stmt_backoff(s, tries))
-			TRY(gw_stmt_check(s, a));
+		else
+			TRY(gw_retry(s, a, tries, NULL));
 	}
 	in->value = *stored;
 	return NULL;

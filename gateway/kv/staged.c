@@ -4,7 +4,7 @@
 #include "cluster/chunk.h"
 #include "cluster/key.h"
 #include "gateway/kv/snapshot.h"
-#include "gateway/worker/worker.h"
+#include "gateway/worker/retry.h"
 
 /* How long until it is given up by the nodes, when this gateway is gone: for
  * what is small, and for each megabyte. Nodes have a limit of their own. */
@@ -653,12 +653,12 @@ bool
 gw_staged_again(struct gw_staged *t)
 {
 	struct gw_stmt *s = t->stmt;
+	const char *why = "The commit timed out after repeated conflicts with "
+			  "other transactions or changes of the coordinator's "
+			  "leader.";
 
-	if (world_mono_us(s->worker->world) < t->until_us &&
-	    gw_stmt_backoff(s, ++t->tries))
-		return true;
-	t->err = gw_stmt_unreached(s, t->arena,
-	    "The commit timed out after repeated conflicts with other "
-	    "transactions or changes of the coordinator's leader.");
-	return false;
+	t->err = world_mono_us(s->worker->world) < t->until_us
+		     ? gw_retry(s, t->arena, ++t->tries, why)
+		     : gw_stmt_unreached(s, t->arena, why);
+	return !t->err;
 }

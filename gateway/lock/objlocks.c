@@ -3,7 +3,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "gateway/kv/propose.h"
-#include "gateway/worker/worker.h"
+#include "gateway/worker/retry.h"
 
 #include <stdio.h>
 
@@ -284,39 +284,26 @@ static const struct cl_objects_locked *
 ask_manager(
     struct gw_object_locks *l, struct arena *a, const struct cl_objects_lock *m)
 {
-	struct gw_worker *w = l->worker;
+	struct gw_attempt t = {
+	    .worker = l->worker, .aim = &l->aim, .kind = CL_MSG_OBJECTS_LOCK};
 	struct gw_call call = {.arena = a, .wake = &l->wake};
 	const struct cl_objects_locked *in = NULL;
 	uint64_t changes = l->changes;
-	struct gw_peer *peer = NULL;
 	const char *why;
-	struct gw_route to;
-	bool at_once = false;
+	bool at_once;
 
-	if (gw_route_slot(
-		gw_catalog_now(w->catalog), CL_PLACEMENT_CATALOG, 0, &to))
-		peer = gw_peers_member(w->peers, gw_catalog_now(w->catalog),
-		    gw_aim_at(&l->aim, w->leaders, &to));
-	if (peer && !(to.n > 1 && gw_peer_lost(peer, CL_MSG_OBJECTS_LOCK)))
-		call_manager(l, peer, &call, m);
+	if (gw_attempt_begin(&t))
+		call_manager(l, t.peer, &call, m);
 	if (call.state == GW_CALL_DONE && call.result == GW_OK &&
 	    call.reply_kind == CL_MSG_OBJECTS_LOCKED)
 		in = call.reply;
 	if (!in && m->n_wanted && l->changes != changes)
 		return NULL;
 	why = in ? gw_refusal_text((enum cl_refusal)in->reason) : call.why;
-	if (gw_route_slot(
-		gw_catalog_now(w->catalog), CL_PLACEMENT_CATALOG, 0, &to)) {
-		if (in && !in->reason) {
-			gw_aim_served(&l->aim, w->leaders, &to);
-			l->aim = (struct gw_aim){.any = false};
-			return in;
-		}
-		at_once =
-		    in ? gw_aim_refused(&l->aim, w->leaders, &to, in->leader)
-		       : gw_aim_missed(&l->aim, w->leaders, &to,
-			     !peer || gw_peer_lost(peer, CL_MSG_OBJECTS_LOCK));
-	}
+	at_once =
+	    gw_attempt_end(&t, in, in ? in->reason : 0, in ? in->leader : 0);
+	if (in && !in->reason)
+		return in;
 	snprintf(l->why, sizeof l->why, "%s",
 	    gw_stmt_at_node(a, l->aim.asked, why ? why : "is not reachable"));
 	if (!at_once)

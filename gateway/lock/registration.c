@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/relay/relay.h"
+#include "gateway/worker/retry.h"
 
 /* A worker cannot wait while it handles a letter, so the sender asks again. */
 struct err *
@@ -26,9 +27,8 @@ gw_registration_await(struct gw_stmt *s, struct arena *a)
 			return gw_relay_unreached(s, a);
 		if (done)
 			break;
-		if (!gw_stmt_backoff(s, tries))
-			return gw_stmt_unreached(s, a,
-			    "A gateway did not register its open writers.");
+		TRY(gw_retry(s, a, tries,
+		    "A gateway did not register its open writers."));
 	}
 	gw_stmt_progress(s);
 	return NULL;

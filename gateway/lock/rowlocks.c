@@ -9,7 +9,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/tablelock.h"
-#include "gateway/worker/worker.h"
+#include "gateway/worker/retry.h"
 
 /* Nodes forget a session that they do not hear of for three times as long. */
 #define KEEP_US    5000000u
@@ -759,9 +759,6 @@ gw_rowlocks_await(
 		what.lock =
 		    (enum sql_row_lock)(SQL_ROW_KEY_SHARE + held->failed);
 	if (!what.table || !gw_rowlocks_of(s))
-		return gw_stmt_backoff(s, 1)
-			   ? NULL
-			   : gw_stmt_unreached(
-				 s, a, gw_refusal_text(CL_REFUSE_LOCKED));
+		return gw_retry(s, a, 1, gw_refusal_text(CL_REFUSE_LOCKED));
 	return get_held(s, a, &what, pk, &found);
 }

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/catalog_lease.h"
+#include "gateway/worker/retry.h"
 
 /* How long the relay holds a poll, and how much later its reply may come. The
  * sum is less than the time for which a new relay waits for a known worker. */
@@ -248,51 +249,34 @@ call_poll(struct gw_relay *r, struct arena *a, struct gw_peer *p,
 		   : NULL;
 }
 
-static bool
-catalog_route(const struct gw_relay *r, struct gw_route *to)
-{
-	return gw_route_slot(
-	    gw_worker_catalog(r->w), CL_PLACEMENT_CATALOG, 0, to);
-}
-
 /* One poll. Returns false if the next one is due only after a pause. */
 static bool
 poll_once(struct gw_relay *r, struct arena *a)
 {
-	struct gw_leaders *leaders = r->w->leaders;
+	struct gw_attempt t = {.worker = r->w,
+	    .aim = &r->aim,
+	    .kind = CL_MSG_RELAY_POLL,
+	    .peer = r->peer};
 	struct cl_relay_poll poll = next_poll(r);
 	const struct cl_relay_mail *mail = NULL;
-	struct gw_peer *p = r->peer;
 	uint64_t sent_us = now_us(r);
-	struct gw_route to;
+	bool at_once;
 
-	if (!catalog_route(r, &to))
-		return false;
-	if (!p)
-		p = gw_peers_member(r->w->peers, gw_worker_catalog(r->w),
-		    gw_aim_at(&r->aim, leaders, &to));
-	if (p && !(to.n > 1 && gw_peer_lost(p, CL_MSG_RELAY_POLL)))
-		mail = call_poll(r, a, p, &poll);
-	if (r->stop || !catalog_route(r, &to))
+	if (gw_attempt_begin(&t))
+		mail = call_poll(r, a, t.peer, &poll);
+	if (r->stop)
 		return false;
 	if (!mail && r->interrupt && poll.wait_us)
 		return true;
-	if (mail && !mail->reason) {
-		if (poll.attach)
-			gw_aim_served(&r->aim, leaders, &to);
-		r->aim = (struct gw_aim){0};
-		r->peer = p;
+	at_once =
+	    !poll.attach || gw_attempt_end(&t, mail, mail ? mail->reason : 0,
+				mail ? mail->leader : 0);
+	r->peer = mail && !mail->reason ? t.peer : NULL;
+	if (r->peer) {
 		renew_lease(r, sent_us);
 		take_mail(r, a, &poll, mail);
-		return true;
 	}
-	r->peer = NULL;
-	if (!poll.attach)
-		return true;
-	if (mail)
-		return gw_aim_refused(&r->aim, leaders, &to, mail->leader);
-	return gw_aim_missed(
-	    &r->aim, leaders, &to, p && gw_peer_lost(p, CL_MSG_RELAY_POLL));
+	return at_once;
 }
 
 static void

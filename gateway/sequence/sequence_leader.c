@@ -2,8 +2,8 @@
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
 #include "gateway/sequence/sequence_int.h"
+#include "gateway/worker/retry.h"
 #include "gateway/worker/route.h"
-#include "gateway/worker/worker.h"
 
 struct sending {
 	struct gw_errand errand;
@@ -102,10 +102,8 @@ gw_sequence_ask(struct gw_stmt *s, struct arena *a, const struct cl_sequence *q,
 			    "sequence \"%.*s\" is being changed by another "
 			    "transaction",
 			    STR_FMT(q->name));
-		gw_catalog_refresh(s->worker->catalog);
-		if (!gw_stmt_backoff(s, ++tries))
-			return gw_stmt_unreached(
-			    s, a, gw_stmt_at_node(a, p.aim.asked, p.why));
+		TRY(gw_retry(
+		    s, a, ++tries, gw_stmt_at_node(a, p.aim.asked, p.why)));
 	}
 	if (e)
 		return e;

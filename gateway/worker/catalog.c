@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "gateway/worker/pin.h"
+#include "gateway/worker/retry.h"
 
 #define CATALOG_MAGIC 0x63617467u
 /* How long a node holds a poll without news. */
@@ -19,7 +20,7 @@ struct gw_catalog {
 	uint32_t magic;
 	struct world *world;
 	struct gw_peers *peers;
-	struct gw_leaders *leaders;
+	struct gw_worker *worker;
 	struct cl_catalog *now;
 	struct str *seeds;
 	size_t n_seeds;
@@ -78,7 +79,8 @@ gw_catalog_leader(const struct gw_catalog *c)
 {
 	struct gw_route to;
 
-	return catalog_route(c, &to) ? gw_leaders_find(c->leaders, &to) : 0;
+	return catalog_route(c, &to) ? gw_leaders_find(c->worker->leaders, &to)
+				     : 0;
 }
 
 /* ---- whom to ask ---- */
@@ -273,7 +275,7 @@ catalog_install(struct gw_catalog *c, const struct fetch *f)
 	LOG(c->world, LOG_TRACE, "catalog", "installed",
 	    "version=%llu objects=%u full=%d", (unsigned long long)f->version,
 	    f->n, f->full);
-	gw_leaders_trim(c->leaders, c->now);
+	gw_leaders_trim(c->worker->leaders, c->now);
 	cond_broadcast(&c->changed);
 }
 
@@ -376,22 +378,22 @@ catalog_cleanup(void *arg)
 }
 
 struct gw_catalog *
-gw_catalog_start(struct world *w, struct gw_peers *peers,
-    struct gw_leaders *leaders, const char *seeds)
+gw_catalog_start(struct gw_worker *worker, const char *seeds)
 {
+	struct world *w = worker->world;
 	struct gw_catalog *c = NEW(w->arena, struct gw_catalog);
 
 	c->magic = CATALOG_MAGIC;
 	c->world = w;
-	c->peers = peers;
-	c->leaders = leaders;
+	c->peers = worker->peers;
+	c->worker = worker;
 	c->now = cl_catalog_new();
 	arena_cleanup(w->arena, catalog_cleanup, c);
 	cond_init(&c->changed, w);
 	seeds_read(c, seeds);
 	/* Gateways started together begin with different seeds. */
 	c->turn = (size_t)world_random_below(w, c->n_seeds);
-	gw_peers_on_catalog(peers, catalog_seen, c);
+	gw_peers_on_catalog(c->peers, catalog_seen, c);
 	(void)fiber_spawn(w, "catalog", FIBER_STACK_GATEWAY, catalog_fiber, c);
 	return c;
 }
@@ -420,68 +422,25 @@ gw_catalog_wait(struct gw_catalog *c, uint64_t version, uint64_t deadline_us)
 /* Between rounds that found no leader. */
 #define CONFIRM_PAUSE_US 30000u
 
-/* One read of the catalog's group. The leader answers it only while it leads,
- * and the answer's frame says its version: see catalog_seen. *again: another
- * member, or after a pause, may answer. */
-static bool
-confirm_ask(struct gw_catalog *c, struct arena *a, struct gw_aim *aim,
-    uint64_t deadline_us, bool *at_once)
-{
-	struct gw_route to;
-	struct cl_point point = {.placement = CL_PLACEMENT_CATALOG};
-	struct cl_read read = {.points = &point, .n_points = 1};
-	struct gw_call_opts o = {.kind = CL_MSG_READ,
-	    .msg = &read,
-	    .expect = CL_MSG_ROWS,
-	    .deadline_us = deadline_us,
-	    .arena = a};
-	struct gw_peer *p;
-	enum gw_result r = GW_NOT_SENT;
-	const struct cl_rows *rows;
-	const char *why;
-	struct buf key;
-	void *reply = NULL;
-
-	*at_once = false;
-	if (!catalog_route(c, &to))
-		return false;
-	p = gw_peers_member(c->peers, c->now, gw_aim_at(aim, c->leaders, &to));
-	buf_init(&key, a);
-	cl_object_key(&key, CL_COUNTER, 0);
-	point.key = buf_view(&key);
-	point.epoch = to.epoch;
-	if (to.n > 1 && world_mono_us(c->world) + CONFIRM_US < deadline_us)
-		o.deadline_us = world_mono_us(c->world) + CONFIRM_US;
-	if (p && !(to.n > 1 && gw_peer_lost(p, CL_MSG_READ)))
-		r = gw_call(p, &o, &reply, &why);
-	rows = reply;
-	if (!catalog_route(c, &to))
-		return false;
-	if (r == GW_OK && !rows->reason) {
-		gw_aim_served(aim, c->leaders, &to);
-		return true;
-	}
-	if (r == GW_OK)
-		*at_once = gw_aim_refused(aim, c->leaders, &to,
-		    rows->n_elsewhere == 1 ? rows->elsewhere[0].leader : 0);
-	else
-		*at_once = gw_aim_missed(
-		    aim, c->leaders, &to, p && gw_peer_lost(p, CL_MSG_READ));
-	return false;
-}
-
+/* Only the leader answers the read, and the reply's frame carries its catalog
+ * version: see catalog_seen. */
 static bool
 confirm_run(struct gw_catalog *c, struct arena *a, uint64_t deadline_us)
 {
-	struct gw_aim aim = {.any = false};
+	struct gw_catalog_read read = {.patience_us = CONFIRM_US};
+	struct buf key;
 
+	buf_init(&key, a);
+	cl_object_key(&key, CL_COUNTER, 0);
+	read.key = buf_view(&key);
 	while (!c->stop) {
 		uint64_t now = world_mono_us(c->world);
 		bool at_once;
 
 		if (now >= deadline_us)
 			return false;
-		if (confirm_ask(c, a, &aim, deadline_us, &at_once))
+		at_once = gw_attempt_read(c->worker, a, &read, deadline_us);
+		if (read.reply)
 			return true;
 		now = world_mono_us(c->world);
 		if (!at_once && fiber_sleep(c->world, now + CONFIRM_PAUSE_US) !=

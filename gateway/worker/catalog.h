@@ -8,11 +8,11 @@
 #include "gateway/worker/peer.h"
 
 struct gw_catalog;
+struct gw_worker;
 
 /* Starts following, in a fiber of its own. `seeds` are addresses separated by
  * commas or blanks (at least one). */
-struct gw_catalog *gw_catalog_start(struct world *w, struct gw_peers *peers,
-    struct gw_leaders *leaders, const char *seeds);
+struct gw_catalog *gw_catalog_start(struct gw_worker *w, const char *seeds);
 /* The fiber ends on its next step; snapshots stay good. */
 void gw_catalog_stop(struct gw_catalog *c);
 

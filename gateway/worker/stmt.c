@@ -4,9 +4,6 @@
 #include "base/memory.h"
 #include "gateway/worker/worker.h"
 
-/* Pauses between tries of something refused: doubling, with jitter. */
-#define RETRY_MIN_US 4000u
-#define RETRY_MAX_US 500000u
 /* How long a statement computes before others have a turn. */
 #define TURN_US        2000u
 #define CLOCK_AHEAD_US 500000u
@@ -174,32 +171,4 @@ gw_stmt_at_node(struct arena *a, uint32_t member, const char *why)
 {
 	return member ? arena_printf(a, "Node %u: %s.", member, why)
 		      : arena_strdup(a, why);
-}
-
-uint64_t
-gw_stmt_retry_at(struct gw_stmt *s, unsigned n)
-{
-	struct world *w = s->worker->world;
-	uint64_t step = RETRY_MIN_US;
-
-	for (unsigned i = 1; i < n && step < RETRY_MAX_US; i++)
-		step *= 2;
-	if (step > RETRY_MAX_US)
-		step = RETRY_MAX_US;
-	return world_mono_us(w) + step / 2 +
-	       world_random_below(w, step / 2 + 1);
-}
-
-bool
-gw_stmt_backoff(struct gw_stmt *s, unsigned n)
-{
-	struct world *w = s->worker->world;
-	uint64_t at = gw_stmt_retry_at(s, n);
-
-	if (world_mono_us(w) >= s->deadline_us)
-		return false;
-	gw_catalog_refresh(s->worker->catalog);
-	if (at > s->deadline_us)
-		at = s->deadline_us;
-	return fiber_sleep(w, at) == WAKE_DEADLINE;
 }

@@ -78,7 +78,7 @@ gw_worker_new(
 	secret_make(k);
 	k->peers = gw_peers_new(w, &conf->peer);
 	k->leaders = gw_leaders_new(w->arena);
-	k->catalog = gw_catalog_start(w, k->peers, k->leaders, conf->seeds);
+	k->catalog = gw_catalog_start(k, conf->seeds);
 	k->view = gw_view_new(w->arena);
 	k->stats = gw_stats_new(w->arena);
 	k->sequences = gw_sequences_new(k);

@@ -5,6 +5,7 @@
 #include "gateway/schema/ddl.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
+#include "gateway/session/restart.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_route.h"
 #include "gateway/session/txn/txn_schema.h"
@@ -15,7 +16,6 @@
 #include "gateway/txn/reads.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
-#include "sql/constraint/vanished.h"
 #include "sql/plan/timing.h"
 
 struct gw_portal *
@@ -236,32 +236,19 @@ set_env(struct gw_session *s, struct gw_portal *p)
 	p->env.n_formats = p->n_formats;
 }
 
-#define UTILITY_RETRIES    8u
-#define INNER_RESTARTS_MAX 8u
 #define TABLE_RESTARTS_MAX 2u
 
-/* Utilities look names up themselves, before they change anything. They do so
- * again if a table has got a new id or definition since, as by a rewrite. */
 static struct err *
 try_utility(struct gw_session *s, struct gw_portal *p)
 {
-	for (unsigned tries = 0;; tries++) {
-		struct err *e = gw_utility(s, p);
+	struct err *e;
 
-		if (!e || p->spent || p->stmt.remains ||
-		    tries == UTILITY_RETRIES)
-			return e;
-		if (!p->stmt.stale || p->st->stmt->kind != SQL_STMT_ALTER_TABLE)
-			TRY(gw_session_missing(s, p->arena, e,
-			    cl_catalog_version(p->plan->catalog)));
-		if (s->nesting.portal == p &&
-		    !gw_objects_rewind(s->ops.objects, p->depth))
-			return e;
-		p->stmt.stale = false;
-		gw_portal_drop_inner(p);
+	for (unsigned tries = 0; (e = gw_utility(s, p)); tries++) {
+		TRY(gw_restart_utility(p, e, tries));
 		TRY(renew_plan(s, p));
 		set_env(s, p);
 	}
+	return NULL;
 }
 
 /* COPY FROM cannot be run again once it has read data, so it waits for schema
@@ -554,231 +541,18 @@ out:
 	return e;
 }
 
-/* How long news are waited for before a statement is planned anew. */
-#define NEWS_US 3000000u
-
-/* A node that refused what the statement was planned with may know more than
- * this gateway does. */
-static void
-catch_up(struct gw_session *s, const struct gw_portal *p)
-{
-	struct gw_catalog *c = s->w->catalog;
-	uint64_t until = world_mono_us(s->world) + NEWS_US;
-
-	if (p->stmt.stale &&
-	    gw_catalog_version(c) == cl_catalog_version(p->plan->catalog))
-		(void)gw_catalog_confirm(c,
-		    until < p->stmt.deadline_us ? until : p->stmt.deadline_us);
-}
-
-/* Most statements that fail because the catalog moved, or others changed their
- * rows, have applied nothing: they are bound again and run from the start,
- * which the client cannot tell from having sent them a little later. */
-static bool
-may_retry(struct gw_session *s, struct gw_portal *p, unsigned tries)
-{
-	uint64_t now = world_mono_us(s->world);
-	struct gw_portal *at = doer(p);
-
-	if (!at->plan || !(at->stmt.stale || at->stmt.again) ||
-	    at->stmt.applied || p->sent || at->plan->prepared->utility)
-		return false;
-	if (!at->stmt.again)
-		return tries < 8;
-	if (!p->contended_us)
-		p->contended_us = now;
-	return now - p->contended_us < s->w->conf->statement_timeout_us &&
-	       gw_stmt_backoff(&at->stmt, tries + 1);
-}
-
-static void
-rewind_portal(struct gw_session *s, struct gw_portal *p)
-{
-	p->end_us = p->stmt.end_us;
-	catch_up(s, doer(p));
-	s->stmt = &p->stmt;
-	s->nesting.own_source = NULL;
-	gw_portal_drop_inner(p);
-	if (p->cursor)
-		sql_close(p->cursor);
-	p->cursor = NULL;
-	p->opened = false;
-}
-
-/* What the client is yet to get of a statement that is restarted. */
-struct output {
-	size_t len;
-	bool untold;
-	uint64_t flushes, calls, portals; /* the session's counts */
-};
-
-static void
-retract(struct gw_session *s, struct gw_portal *p, struct output from)
-{
-	ASSERT(s->out.len >= from.len);
-	s->out.len = from.len;
-	p->untold = from.untold;
-	p->sent = p->taken = p->position = 0;
-}
-
-/* Returns whether the statement is to run again with a new snapshot. */
-static bool
-take_back_rows(struct gw_session *s, struct gw_portal *p, struct output from)
-{
-	if ((p->owns_inner && p->sent) || !doer(p)->plan ||
-	    !gw_txn_snapshot_again(doer(p)))
-		return false;
-	if (p->owns_inner)
-		return p->restarts++ < INNER_RESTARTS_MAX;
-	if (!p->sent)
-		return true;
-	ASSERT(p->restartable);
-	retract(s, p, from);
-	return true;
-}
-
-/* The transaction whose hold on a table has stopped the statement before it had
- * any effect; or 0. */
-static uint32_t
-take_blocker(struct gw_session *s, struct gw_portal *p)
-{
-	struct gw_view *view = gw_pending_view(s->pending);
-	const struct gw_portal *at = doer(p);
-	uint32_t blocker = view->blocker;
-
-	view->blocker = 0;
-	return at->stmt.applied || p->sent || p->spent || at->spent ? 0
-								    : blocker;
-}
-
-static void
-release_rows(struct gw_stmt *stmt, uint32_t locks_before)
-{
-	if (stmt->alone) {
-		gw_rowlocks_end(stmt->ops->locks);
-		stmt->locks = stmt->ops->locks = NULL;
-	} else if (stmt->locks) {
-		gw_rowlocks_back(stmt->locks, locks_before);
-	}
-}
-
-/* The blocker may need the rows that the statement has locked. */
 static struct err *
-await_blocker(struct gw_portal *p, uint32_t blocker, uint32_t locks_before)
+attempt(struct gw_portal *p, const void *request, bool *more)
 {
-	struct gw_stmt *stmt = &doer(p)->stmt;
+	struct gw_session *s = p->session;
 
-	if (!p->before_wait) {
-		p->before_wait = cl_catalog_ref(gw_txn_catalog(p->session));
-		cl_catalog_keep(p->before_wait, p->arena);
-	}
-	stmt->stale = false;
-	/* BEGIN ATOMIC also waits as its session, which may have advisory
-	 * locks. */
-	if (p->session->atomic)
-		stmt->locks = p->session->locks;
-	release_rows(stmt, locks_before);
-	return gw_pending_await(stmt, p->arena, blocker);
-}
-
-/* Commits the block that began for the statement. If that surely applied
- * nothing, the statement is retried like any other outside a block. */
-static struct err *
-commit_promoted(struct gw_session *s, struct gw_portal *p, struct output from)
-{
-	struct err *e = gw_nested_commit(s, p->arena);
-	struct gw_portal *at = doer(p);
-
-	if (e && err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN))
-		memcpy(e->sqlstate, ERRCODE_STATEMENT_COMPLETION_UNKNOWN,
-		    sizeof e->sqlstate);
-	/* An error with a context is that of a deferred trigger. */
-	if (!e || !err_is(e, ERRCODE_SERIALIZATION_FAILURE) || e->context ||
-	    p->spent || at->plan->prepared->utility || !p->restartable)
-		return e;
-	if (s->flushes == from.flushes)
-		retract(s, p, from);
-	p->done = p->exhausted = false;
-	at->stmt.again = true;
-	return e;
-}
-
-static struct err *
-attempt(struct gw_session *s, struct gw_portal *p, const struct request *r,
-    struct output from, bool *more)
-{
 	if (p->opened) {
 		TRY(gw_identity_check(s, p->arena, p->st->stmt));
 		gw_session_begin(s, p);
 	} else {
 		TRY(gw_portal_open(s, p));
 	}
-	TRY(run_rows(s, p, r, more));
-	return s->nesting.promoted && !p->outer && p->done
-		   ? commit_promoted(s, p, from)
-		   : NULL;
-}
-
-static struct err *
-give_up(struct gw_portal *p, struct err *e)
-{
-	struct gw_stmt *stmt = &doer(p)->stmt;
-	struct err *late = stmt->again ? gw_stmt_check(stmt, p->arena) : NULL;
-
-	return late ? late : e;
-}
-
-static struct err *
-run(struct gw_session *s, struct gw_portal *p, const struct request *r,
-    bool *more)
-{
-	uint32_t locks = s->locks ? gw_rowlocks_savepoint_now(s->locks) : 0;
-	struct gw_txn_mark before = gw_txn_mark(s);
-	/* FETCH may have taken rows of it, which would come once more. */
-	bool resumed = p->opened;
-	struct output from = {s->out.len, p->untold, s->flushes,
-	    s->nesting.calls, s->portals_made};
-
-	p->restartable = !resumed && !r->max_rows && !r->sink &&
-			 p->scroll == GW_SCROLL_NEVER;
-	p->end_us = doer(p)->end_us = r->end_us;
-	for (unsigned tries = 0;; tries++) {
-		struct err *e = attempt(s, p, r, from, more);
-		bool called = s->nesting.calls != from.calls;
-		uint32_t blocker;
-
-		if (!e)
-			return NULL;
-		gw_txn_cut(s, &before);
-		blocker = take_blocker(s, p);
-		/* A routine's notices may have taken rows to the client. */
-		if (resumed ||
-		    (called && p->sent && s->flushes != from.flushes))
-			return give_up(p, e);
-		/* Others may move rows back to the keys that it has locked. It
-		 * has waited its turn, so its pause does not grow. */
-		if (sql_is_vanished(e)) {
-			release_rows(&doer(p)->stmt, locks);
-			tries = 0;
-		}
-		if (blocker) {
-			TRY(await_blocker(p, blocker, locks));
-			tries = 0;
-		} else if (!take_back_rows(s, p, from) &&
-			   !may_retry(s, p, tries)) {
-			return give_up(p, e);
-		}
-		if (!gw_objects_rewind(s->ops.objects, p->depth))
-			return give_up(p, e);
-		if (called && s->flushes == from.flushes)
-			retract(s, p, from);
-		if (called)
-			gw_session_drop_newer(s, p, from.portals);
-		if (before.blocks_ended != s->blocks_ended)
-			before = gw_txn_mark(s);
-		gw_settings_span_undo(s->settings);
-		rewind_portal(s, p);
-	}
+	return run_rows(s, p, request, more);
 }
 
 /* Whoever asked for a statement to be applied bit by bit wants to know. */
@@ -822,7 +596,11 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	p->depth = p->outer ? (uint16_t)(p->outer->depth + 1) : 0;
 	s->nesting.portal = p;
 	gw_settings_span_begin(s->settings, &span);
-	e = gw_txn_statement_end(s, p, partly(p, run(s, p, r, more)));
+	p->restartable = !p->opened && !r->max_rows && !r->sink &&
+			 p->scroll == GW_SCROLL_NEVER;
+	p->end_us = doer(p)->end_us = r->end_us;
+	e = gw_restart_run(p, attempt, r, more);
+	e = gw_txn_statement_end(s, p, partly(p, e));
 	(void)gw_settings_span_end(s->settings);
 	gw_objects_statement_end(s->ops.objects, p->depth);
 	s->nesting.portal = p->outer;

@@ -6,8 +6,6 @@
 #include "gateway/session/txn/txn_nested.h"
 #include "sql/constraint/vanished.h"
 
-#define RESTARTS_MAX 8u
-
 /* Other utilities check constraints or copy tables, which takes the newest
  * rows. */
 static bool
@@ -152,22 +150,4 @@ gw_txn_snapshot_error(struct gw_portal *p, struct err *e)
 		ERR(p->arena, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
 		"Another session changed the table while the query was open."),
 	    "Retry the transaction. LOCK TABLE makes schema changes wait.");
-}
-
-bool
-gw_txn_snapshot_again(struct gw_portal *p)
-{
-	const struct gw_snapshot *snap = p->snapshot;
-
-	if (!snap || !snap->outdated || snap->lasting || snap->past ||
-	    p->stmt.applied || p->spent || p->plan->prepared->utility ||
-	    p->restarts == RESTARTS_MAX)
-		return false;
-	/* It is the calling statement's, which is restarted instead. */
-	if (snap->refs > 1)
-		return false;
-	/* The rows of an open snapshot are still in the session's buffer. */
-	if (p->sent && !snap->open)
-		return false;
-	return !p->restarts++ || gw_stmt_backoff(&p->stmt, p->restarts);
 }

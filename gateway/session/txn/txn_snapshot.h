@@ -26,8 +26,6 @@ struct err *gw_txn_snapshot_seal(struct gw_portal *p, struct arena *a);
  * only reads gets 72000 for a schema change under its query, and not 40001.
  * Marks the statement for a retry if a row of a partitioned table vanished. */
 struct err *gw_txn_snapshot_error(struct gw_portal *p, struct err *e);
-/* After an error: whether to run the statement again with a new snapshot. */
-bool gw_txn_snapshot_again(struct gw_portal *p);
 
 /* Checks that the query may read the portal's snapshot: its partitions, and for
  * a snapshot of the past the role's access to the rows. May yield. */

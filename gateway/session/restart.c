@@ -1,0 +1,242 @@
+#include "gateway/session/restart.h"
+
+#include "gateway/kv/snapshot.h"
+#include "gateway/lock/objlocks.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/session/txn/txn_nested.h"
+#include "gateway/session/txn/txn_schema.h"
+#include "gateway/worker/view.h"
+#include "sql/constraint/vanished.h"
+
+#define RESTARTS_MAX 8u       /* for a newer catalog, or a newer snapshot */
+#define CATALOG_US   3000000u /* the longest wait for a newer catalog */
+
+struct restart {
+	struct gw_portal *doer; /* of EXECUTE and COPY TO, the inner portal */
+	unsigned tries;
+	/* The state before the first attempt. */
+	struct gw_txn_mark mark;
+	uint32_t locks;
+	size_t out_len;
+	bool untold, resumed;
+	uint64_t flushes, calls, portals;
+};
+
+static void
+retract_output(struct gw_portal *p, const struct restart *r)
+{
+	ASSERT(p->session->out.len >= r->out_len);
+	p->session->out.len = r->out_len;
+	p->untold = r->untold;
+	p->sent = p->taken = p->position = 0;
+}
+
+static void
+release_rows(struct gw_stmt *stmt, uint32_t locks_before)
+{
+	if (stmt->alone) {
+		gw_rowlocks_end(stmt->ops->locks);
+		stmt->locks = stmt->ops->locks = NULL;
+	} else if (stmt->locks) {
+		gw_rowlocks_back(stmt->locks, locks_before);
+	}
+}
+
+/* Waits for a schema change, which may need the statement's locked rows. */
+static struct err *
+await_blocker(struct gw_portal *p, struct restart *r, uint32_t blocker)
+{
+	struct gw_stmt *stmt = &r->doer->stmt;
+
+	if (!p->before_wait) {
+		p->before_wait = cl_catalog_ref(gw_txn_catalog(p->session));
+		cl_catalog_keep(p->before_wait, p->arena);
+	}
+	stmt->stale = false;
+	/* BEGIN ATOMIC waits as its session, which may have advisory locks. */
+	if (p->session->atomic)
+		stmt->locks = p->session->locks;
+	release_rows(stmt, r->locks);
+	r->tries = 0;
+	return gw_pending_await(stmt, p->arena, blocker);
+}
+
+/* If the snapshot is shared, the calling statement restarts instead. */
+static bool
+for_snapshot(struct gw_portal *p, const struct restart *r)
+{
+	struct gw_portal *at = r->doer;
+	const struct gw_snapshot *snap = at->snapshot;
+
+	if (!snap || !snap->outdated || snap->lasting || snap->past ||
+	    snap->refs > 1 || at->spent || at->restarts == RESTARTS_MAX)
+		return false;
+	/* The rows of an open snapshot are still in the session's buffer. */
+	if ((p->owns_inner && p->sent) || (at->sent && !snap->open))
+		return false;
+	if (at->restarts++ && !gw_stmt_backoff(&at->stmt, at->restarts))
+		return false;
+	if (p->owns_inner)
+		return p->restarts++ < RESTARTS_MAX;
+	ASSERT(!p->sent || p->restartable);
+	if (p->sent)
+		retract_output(p, r);
+	return true;
+}
+
+/* A write conflict is limited by time, and a stale plan by count. */
+static bool
+may_restart(struct gw_session *s, struct gw_portal *p, const struct restart *r)
+{
+	struct gw_portal *at = r->doer;
+	uint64_t now;
+
+	if (!at->plan || at->plan->prepared->utility || at->stmt.applied)
+		return false;
+	if (for_snapshot(p, r))
+		return true;
+	if (p->sent)
+		return false;
+	if (!at->stmt.again)
+		return at->stmt.stale && r->tries < RESTARTS_MAX;
+	now = world_mono_us(s->world);
+	if (!p->contended_us)
+		p->contended_us = now;
+	return now - p->contended_us < s->w->conf->statement_timeout_us &&
+	       gw_stmt_backoff(&at->stmt, r->tries + 1);
+}
+
+static struct err *
+give_up(struct gw_portal *p, struct gw_stmt *stmt, struct err *e)
+{
+	struct err *late = stmt->again ? gw_stmt_check(stmt, p->arena) : NULL;
+
+	return late ? late : e;
+}
+
+/* Returns NULL, after any wait, if the statement is to restart. */
+static struct err *
+decide(struct gw_portal *p, struct restart *r, struct err *e)
+{
+	struct gw_session *s = p->session;
+	struct gw_stmt *stmt = &r->doer->stmt;
+	uint32_t blocker = gw_pending_view(s->pending)->blocker;
+
+	gw_pending_view(s->pending)->blocker = 0;
+	/* FETCH or a routine's notices may have taken rows to the client. */
+	if (r->resumed || (s->nesting.calls != r->calls && p->sent &&
+			      s->flushes != r->flushes))
+		return give_up(p, stmt, e);
+	/* Other sessions may move rows back to the locked keys. The statement
+	 * has waited its turn, so its pause does not grow. */
+	if (sql_is_vanished(e)) {
+		release_rows(stmt, r->locks);
+		r->tries = 0;
+	}
+	if (blocker && !stmt->applied && !p->sent && !p->spent &&
+	    !r->doer->spent)
+		TRY(await_blocker(p, r, blocker));
+	else if (!may_restart(s, p, r))
+		return give_up(p, stmt, e);
+	return gw_objects_rewind(s->ops.objects, p->depth)
+		   ? NULL
+		   : give_up(p, stmt, e);
+}
+
+static void
+rewind_portal(struct gw_session *s, struct gw_portal *p, struct restart *r)
+{
+	const struct gw_portal *at = r->doer;
+	struct gw_catalog *c = s->w->catalog;
+	uint64_t until = world_mono_us(s->world) + CATALOG_US;
+
+	if (s->nesting.calls != r->calls) {
+		if (s->flushes == r->flushes)
+			retract_output(p, r);
+		gw_session_drop_newer(s, p, r->portals);
+	}
+	if (r->mark.blocks_ended != s->blocks_ended)
+		r->mark = gw_txn_mark(s);
+	gw_settings_span_undo(s->settings);
+	p->end_us = p->stmt.end_us;
+	/* The node that refused the plan may have a newer catalog. */
+	if (at->stmt.stale &&
+	    gw_catalog_version(c) == cl_catalog_version(at->plan->catalog))
+		(void)gw_catalog_confirm(c, until < at->stmt.deadline_us
+						? until
+						: at->stmt.deadline_us);
+	s->stmt = &p->stmt;
+	s->nesting.own_source = NULL;
+	gw_portal_drop_inner(p);
+	if (p->cursor)
+		sql_close(p->cursor);
+	p->cursor = NULL;
+	p->opened = false;
+}
+
+/* Commits the block that began for the statement. If that surely applied
+ * nothing, the statement restarts like any other outside a block. */
+static struct err *
+commit_promoted(struct gw_portal *p, const struct restart *r)
+{
+	struct err *e = gw_nested_commit(p->session, p->arena);
+
+	if (e && err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN))
+		memcpy(e->sqlstate, ERRCODE_STATEMENT_COMPLETION_UNKNOWN,
+		    sizeof e->sqlstate);
+	/* An error with a context is that of a deferred trigger. */
+	if (!e || !err_is(e, ERRCODE_SERIALIZATION_FAILURE) || e->context ||
+	    p->spent || r->doer->plan->prepared->utility || !p->restartable)
+		return e;
+	if (p->session->flushes == r->flushes)
+		retract_output(p, r);
+	p->done = p->exhausted = false;
+	r->doer->stmt.again = true;
+	return e;
+}
+
+struct err *
+gw_restart_run(
+    struct gw_portal *p, gw_run_fn *attempt, const void *arg, bool *more)
+{
+	struct gw_session *s = p->session;
+	struct restart r = {.mark = gw_txn_mark(s),
+	    .locks = s->locks ? gw_rowlocks_savepoint_now(s->locks) : 0,
+	    .out_len = s->out.len,
+	    .untold = p->untold,
+	    .resumed = p->opened,
+	    .flushes = s->flushes,
+	    .calls = s->nesting.calls,
+	    .portals = s->portals_made};
+
+	for (;; r.tries++) {
+		struct err *e = attempt(p, arg, more);
+
+		r.doer = p->owns_inner ? p->inner : p;
+		if (!e && s->nesting.promoted && !p->outer && p->done)
+			e = commit_promoted(p, &r);
+		if (!e)
+			return NULL;
+		gw_txn_cut(s, &r.mark);
+		TRY(decide(p, &r, e));
+		rewind_portal(s, p, &r);
+	}
+}
+
+struct err *
+gw_restart_utility(struct gw_portal *p, struct err *e, unsigned tries)
+{
+	struct gw_session *s = p->session;
+
+	if (p->spent || p->stmt.remains || tries == RESTARTS_MAX)
+		return e;
+	if (!p->stmt.stale || p->st->stmt->kind != SQL_STMT_ALTER_TABLE)
+		TRY(gw_session_missing(
+		    s, p->arena, e, cl_catalog_version(p->plan->catalog)));
+	if (s->nesting.portal == p &&
+	    !gw_objects_rewind(s->ops.objects, p->depth))
+		return e;
+	p->stmt.stale = false;
+	gw_portal_drop_inner(p);
+	return NULL;
+}

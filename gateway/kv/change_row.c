@@ -13,18 +13,6 @@ struct sending {
 	struct cl_change_row m;
 };
 
-/* A table with a hold has uncommitted schema changes. */
-bool
-gw_changes_rows(const struct gw_stmt *s, const struct cl_table *t)
-{
-	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
-	const struct cl_cluster *cluster = cl_catalog_cluster(now);
-
-	return cluster && cluster->level >= CL_LEVEL_RANGES && !s->locks &&
-	       !s->within && !t->open && t->version && !cl_id_is_temp(t->id) &&
-	       !cl_find(now, CL_HOLD, t->id);
-}
-
 static const void *
 message_ev(struct gw_errand *e, const struct cl_propose *p,
     const struct cl_catalog *now)

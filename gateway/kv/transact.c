@@ -1,16 +1,15 @@
 #include "gateway/kv/transact.h"
 
 #include "base/mutate.h"
+#include "gateway/kv/commit_path.h"
 #include "gateway/kv/staged.h"
 #include "gateway/lock/rowlocks.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
-
-/* With more keys, one would too often share its mark with another write's. */
-#define WATCHED_MAX 1024u
 
 /* A precondition failure that names no row. */
 static const struct cl_proposed no_rows;
+
+static void attempt(struct gw_stmt *s, struct arena *a, struct gw_transact *c);
 
 cl_stamp
 gw_transact_age(const struct gw_stmt *s)
@@ -20,49 +19,6 @@ gw_transact_age(const struct gw_stmt *s)
 	/* Of the same age as another, each would give way to the other. */
 	return gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world)) +
 	       world_random_below(w->world, 1u << 16);
-}
-
-/* ---- how large it is ---- */
-
-struct size {
-	uint64_t conds, writes;
-	size_t bytes;   /* of a message, a little more than it takes */
-	size_t largest; /* of a part */
-};
-
-static struct size
-size_of(const struct gw_transact *c)
-{
-	struct size all = {.bytes = 256};
-
-	for (uint32_t i = 0; i < c->n_parts; i++) {
-		const struct gw_transact_part *p = &c->parts[i];
-		size_t bytes = 128;
-
-		for (uint32_t k = 0; k < p->n_conds; k++)
-			bytes += p->conds[k].key.len + 16;
-		for (uint32_t k = 0; k < p->n_writes; k++)
-			bytes +=
-			    p->writes[k].key.len + p->writes[k].value.len + 16;
-		all.conds += p->n_conds;
-		all.writes += p->n_writes;
-		all.bytes += bytes;
-		if (bytes > all.largest)
-			all.largest = bytes;
-	}
-	return all;
-}
-
-/* In one message, and each part in one entry. */
-static bool
-fits(const struct gw_stmt *s, const struct gw_transact *c)
-{
-	struct size size = size_of(c);
-
-	return c->n_parts <= CL_PARTS_MAX && size.conds <= CL_CONDS_MAX &&
-	       size.writes <= CL_WRITES_MAX && size.largest <= CL_PART_MAX &&
-	       size.bytes <= CL_BODY_MAX &&
-	       size.bytes <= s->worker->conf->transact_bytes;
 }
 
 /* ---- one group ---- */
@@ -165,7 +121,7 @@ commit_group(
 static void
 make_message(struct arena *a, const struct gw_transact *c, struct cl_commit *m)
 {
-	struct size size = size_of(c);
+	struct gw_commit_size size = gw_commit_size(c);
 
 	m->parts = NEW_N(a, struct cl_part_head, c->n_parts);
 	m->n_parts = c->n_parts;
@@ -205,17 +161,6 @@ run_several(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 	if (c->last && s->locks && p.outcome == GW_END_APPLIED &&
 	    p.answer->failed == CL_COMMIT_UNLOCKED)
 		gw_rowlocks_released(s->locks, p.aim.asked);
-}
-
-/* A COMMIT of one group is a proposal that also releases the row locks. */
-static void
-run_message(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
-{
-	if (c->n_parts == 1 &&
-	    !(c->last && s->locks && gw_rowlocks_any(s->locks)))
-		run_one(s, a, c);
-	else
-		run_several(s, a, c);
 }
 
 /* ---- one group, with parent keys that go (storage/txn/watch.h) ---- */
@@ -269,16 +214,6 @@ watch(struct gw_stmt *s, struct arena *a, const struct gw_transact_part *keys,
 	return true;
 }
 
-static bool
-may_watch(const struct gw_stmt *s, const struct gw_transact *c)
-{
-	/* These mutants break rules of the commit in stages. */
-	if (mutate("children_read_first") || mutate("own_group_unlocked"))
-		return false;
-	return c->n_parts == 1 && c->first->n_writes <= WATCHED_MAX &&
-	       gw_has_level(s, CL_LEVEL_RANGES);
-}
-
 /* Returns false if nothing was applied and the write set has to be committed in
  * stages, which lock the keys instead. */
 static bool
@@ -291,7 +226,9 @@ run_watched(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 	enum gw_staged_end end;
 
 	one.parts = &part;
-	if (!may_watch(s, c) || !watch(s, a, c->first, &part) || !fits(s, &one))
+	one.n_first = 0;
+	if (!watch(s, a, c->first, &part) ||
+	    gw_commit_path(s, &one) == GW_PATH_STAGED)
 		return false;
 	end = gw_staged_look(&reader, &c->look);
 	if (end == GW_STAGED_FALSE) {
@@ -302,10 +239,11 @@ run_watched(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 	if (end != GW_STAGED_DONE)
 		return false;
 	gw_stmt_progress(s);
-	run_message(s, a, &one);
+	attempt(s, a, &one);
 	if (one.outcome == GW_END_FALSE && !one.answer->n_rows)
 		return false;
 	one.parts = c->parts;
+	one.n_first = c->n_first;
 	*c = one;
 	return true;
 }
@@ -368,8 +306,12 @@ prepare_all(struct gw_staged *t, const struct gw_transact *c)
 {
 	bool only_early = mutate("looked_before_prepared");
 	enum gw_staged_end end =
-	    only_early || t->tries ? look_again(t, c, false) : GW_STAGED_DONE;
+	    gw_staged_open(t, c->parts[0].placement, c->parts[0].slot);
 
+	if (end == GW_STAGED_DONE)
+		end = run_first(t, c);
+	if (end == GW_STAGED_DONE && (only_early || t->tries))
+		end = look_again(t, c, false);
 	if (end == GW_STAGED_DONE)
 		end = gw_staged_prepare(t, c->parts, c->n_parts);
 	if (end == GW_STAGED_DONE && !only_early)
@@ -383,17 +325,13 @@ run_staged(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 	struct gw_staged t = {.stmt = s,
 	    .arena = a,
 	    .age = c->age,
-	    .bytes = size_of(c).bytes + c->looks_at,
+	    .bytes = (c->slices ? 0 : gw_commit_size(c).bytes) + c->looks_at,
 	    .unknown_sqlstate = c->unknown_sqlstate};
 	enum gw_staged_end end;
 
 	do {
-		end =
-		    gw_staged_open(&t, c->parts[0].placement, c->parts[0].slot);
-		if (end == GW_STAGED_DONE)
-			end = run_first(&t, c);
-		if (end == GW_STAGED_DONE)
-			end = prepare_all(&t, c);
+		end = c->slices ? c->slices(c->slices_arg, &t)
+				: prepare_all(&t, c);
 		if (end == GW_STAGED_DONE)
 			end = gw_staged_commit(&t);
 	} while (end == GW_STAGED_AGAIN && gw_staged_again(&t));
@@ -408,7 +346,7 @@ run_staged(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 static bool
 await_row(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 {
-	if (gw_rowlocks_parent_missing(s, a, c->held)) {
+	if (!c->slices && gw_rowlocks_parent_missing(s, a, c->held)) {
 		c->outcome = GW_END_FALSE;
 		c->answer = &no_rows;
 		c->err = NULL;
@@ -420,18 +358,26 @@ await_row(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 	return !c->err;
 }
 
+static void
+attempt(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
+{
+	enum gw_commit_path path = gw_commit_path(s, c);
+
+	c->answer = c->held = NULL;
+	c->err = NULL;
+	if (path == GW_PATH_PROPOSAL)
+		run_one(s, a, c);
+	else if (path == GW_PATH_MESSAGE)
+		run_several(s, a, c);
+	else if (path == GW_PATH_STAGED || !run_watched(s, a, c))
+		run_staged(s, a, c);
+}
+
 void
 gw_transact_run(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 {
 	ASSERT(c->n_parts);
-	do {
-		c->answer = NULL;
-		c->err = NULL;
-		c->held = NULL;
-		if (c->look_again.look || !fits(s, c) ||
-		    (c->n_first && !run_watched(s, a, c)))
-			run_staged(s, a, c);
-		else if (!c->n_first)
-			run_message(s, a, c);
-	} while (c->held && await_row(s, a, c));
+	do
+		attempt(s, a, c);
+	while (c->held && await_row(s, a, c));
 }

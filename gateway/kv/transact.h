@@ -1,7 +1,4 @@
-/* A write set as one operation, all or nothing (CONSENSUS 3.5, 5).  How it goes
- * is for its size to say: of one group, as one proposal; of several, as one
- * message to the group of the first part, which coordinates; what is too large
- * for either, in stages (staged.h). */
+/* Commits a write set atomically, by the path that commit_path.h chooses. */
 #ifndef GATEWAY_KV_TRANSACT_H
 #define GATEWAY_KV_TRANSACT_H
 
@@ -47,7 +44,10 @@ struct gw_transact {
 	/* With all prepared, says whether it may be committed; .look NULL: it
 	 * may. */
 	struct gw_staged_look look_again;
-	size_t looks_at; /* by both, in bytes or what takes as long */
+	/* If set, opens and prepares the transaction in place of the above. */
+	enum gw_staged_end (*slices)(void *arg, struct gw_staged *t);
+	void *slices_arg;
+	size_t looks_at; /* by all these, in bytes or what takes as long */
 	cl_stamp age;    /* when its transaction began, or 0: now */
 	bool last;       /* its transaction needs no row locks after it */
 	/* What an unknown outcome is called: NULL = a statement's. */

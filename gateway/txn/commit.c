@@ -3,8 +3,8 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "expr/table.h"
+#include "gateway/kv/commit_path.h"
 #include "gateway/kv/source.h"
-#include "gateway/kv/transact.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/txn/chunking.h"
 #include "gateway/txn/fence.h"
@@ -252,7 +252,8 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
 	    .view = v,
 	    .samples = gw_series_conditional(v)};
 	TRY(gw_chunking_run(s, a, &out->view));
-	out->large = gw_large_needed(s, out->view);
+	out->large = gw_commit_in_slices(
+	    s, gw_overlay_view_bytes(out->view), gw_overlay_size(out->view));
 	if (out->large)
 		return gw_large_begin(s, a, out);
 	/* What was only relied on needs no commit. */

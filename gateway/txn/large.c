@@ -1,14 +1,12 @@
 #include "gateway/txn/large.h"
 
+#include "gateway/kv/commit_path.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/staged.h"
-#include "gateway/lock/rowlocks.h"
 #include "gateway/txn/later_index.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 
-/* The size of a change that is only a precondition, without its key. */
-#define CONDITION_BYTES 64u
 /* Children are searched for with their parents' keys locked, which takes far
  * longer than a write. A deleted key therefore counts as this many bytes. */
 #define DELETION_BYTES 256u
@@ -20,16 +18,6 @@
 /* Attempts that made progress may run past the statement's first deadline. */
 #define LONG_TRIES_MAX 8u
 #define CHECK_KEYS     4096u
-
-bool
-gw_large_needed(const struct gw_stmt *s, struct gw_overlay_view v)
-{
-	size_t bytes = gw_overlay_view_bytes(v);
-	size_t most = s->worker->conf->staged_bytes;
-
-	return bytes > most ||
-	       (bytes && gw_overlay_size(v) * CONDITION_BYTES > most);
-}
 
 /* ---- slices ---- */
 
@@ -46,7 +34,7 @@ measure_ev(void *arg, const struct gw_row_change *c)
 {
 	struct slicing *x = arg;
 	size_t bytes =
-	    c->idle ? c->key.len + CONDITION_BYTES
+	    c->idle ? c->key.len + GW_CONDITION_BYTES
 		    : gw_change_bytes(c) + (c->value.len ? 0 : DELETION_BYTES);
 
 	x->end++;
@@ -85,7 +73,8 @@ gw_large_begin(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
 struct large {
 	struct gw_stmt *stmt;
 	struct gw_commit *commit;
-	struct gw_staged staged;
+	const struct gw_staged_look *validate;
+	struct arena *arena;
 	struct arena *slice; /* of the commit's parts */
 	/* A written key of each slice of this attempt. */
 	const struct gw_row_change **marks;
@@ -94,7 +83,7 @@ struct large {
 
 /* Replaces the commit's parts, routed by the newest catalog. */
 static enum gw_staged_end
-load_slice(struct large *l, size_t *at)
+load_slice(struct large *l, struct gw_staged *staged, size_t *at)
 {
 	struct gw_commit *c = l->commit;
 	struct slicing x = slice_at(l->stmt, c->view, *at, *at ? c->n : 0);
@@ -103,13 +92,13 @@ load_slice(struct large *l, size_t *at)
 	arena_reset(l->slice);
 	e = gw_commit_share(l->stmt, l->slice, *at, x.end, c);
 	if (e) {
-		l->staged.err = err_copy(l->staged.arena, e);
+		staged->err = err_copy(l->arena, e);
 		return GW_STAGED_FAILED;
 	}
 	gw_overlay_paged_in(gw_overlay_at(c->view, *at)->table->owner, x.bytes);
 	*at = x.end;
 	if (x.last_write) {
-		l->marks = arena_more(l->staged.arena, l->marks, l->n_marks,
+		l->marks = arena_more(l->arena, l->marks, l->n_marks,
 		    &l->cap_marks, sizeof(const struct gw_row_change *));
 		l->marks[l->n_marks++] = x.last_write;
 	}
@@ -118,74 +107,47 @@ load_slice(struct large *l, size_t *at)
 
 /* The keys that go are locked before their children are searched for. */
 static enum gw_staged_end
-prepare_slice(struct large *l)
+prepare_slice(struct large *l, struct gw_staged *staged)
 {
 	struct gw_transact t =
 	    gw_commit_transact(l->stmt, l->slice, l->commit, NULL);
 	enum gw_staged_end end = GW_STAGED_DONE;
 
 	if (t.n_first)
-		end = gw_staged_prepare(&l->staged, t.first, t.n_first);
+		end = gw_staged_prepare(staged, t.first, t.n_first);
 	if (t.n_first && end == GW_STAGED_DONE)
-		end = gw_staged_look(&l->staged, &t.look);
+		end = gw_staged_look(staged, &t.look);
 	return end == GW_STAGED_DONE
-		   ? gw_staged_prepare(&l->staged, t.parts, t.n_parts)
+		   ? gw_staged_prepare(staged, t.parts, t.n_parts)
 		   : end;
 }
 
 static enum gw_staged_end
-prepare_all(struct large *l, const struct gw_transact *t)
+prepare_all(void *arg, struct gw_staged *staged)
 {
+	struct large *l = arg;
 	const struct gw_commit *c = l->commit;
 	size_t at = 0, size = gw_overlay_size(c->view);
 	enum gw_staged_end end;
 
 	l->n_marks = 0;
-	end = load_slice(l, &at);
+	end = load_slice(l, staged, &at);
 	if (end == GW_STAGED_DONE)
-		end = gw_staged_open(&l->staged, c->parts[0].msg.placement,
-		    c->parts[0].msg.slot);
+		end = gw_staged_open(
+		    staged, c->parts[0].msg.placement, c->parts[0].msg.slot);
 	while (end == GW_STAGED_DONE) {
-		end = prepare_slice(l);
+		end = prepare_slice(l, staged);
 		if (end != GW_STAGED_DONE || at == size)
 			break;
-		if (l->staged.tries < LONG_TRIES_MAX)
-			l->staged.until_us = l->stmt->deadline_us;
-		end = load_slice(l, &at);
+		if (staged->tries < LONG_TRIES_MAX)
+			staged->until_us = l->stmt->deadline_us;
+		end = load_slice(l, staged, &at);
 	}
-	if (end == GW_STAGED_DONE && t->look_again.look)
-		end = gw_staged_validate(&l->staged, &t->look_again);
+	if (end == GW_STAGED_DONE && l->validate->look)
+		end = gw_staged_validate(staged, l->validate);
+	if (end != GW_STAGED_DONE)
+		gw_staged_abort(staged);
 	return end;
-}
-
-static enum gw_staged_end
-attempt(struct large *l, const struct gw_transact *t)
-{
-	enum gw_staged_end end;
-
-	l->staged.held = NULL;
-	end = prepare_all(l, t);
-	if (end == GW_STAGED_DONE)
-		return gw_staged_commit(&l->staged);
-	gw_staged_abort(&l->staged);
-	return end;
-}
-
-/* Returns whether to make another attempt. */
-static bool
-may_retry(struct large *l, enum gw_staged_end end)
-{
-	struct gw_staged *t = &l->staged;
-	struct gw_stmt *s = l->stmt;
-
-	if (end == GW_STAGED_AGAIN)
-		return gw_staged_again(t);
-	if (end != GW_STAGED_FAILED || !t->held)
-		return false;
-	t->err = gw_rowlocks_await(s, t->arena, t->held);
-	if (s->locks)
-		t->age = gw_rowlocks_age(s->locks);
-	return !t->err;
 }
 
 static void
@@ -210,7 +172,7 @@ static void
 await_applied(struct large *l)
 {
 	struct gw_stmt *s = l->stmt, saved = *s;
-	struct arena *a = arena_new(l->staged.arena, "applied");
+	struct arena *a = arena_new(l->arena, "applied");
 	uint64_t begun = world_mono_us(s->worker->world);
 	struct err *e = NULL;
 
@@ -245,21 +207,16 @@ gw_large_run(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
 {
 	struct large l = {.stmt = s,
 	    .commit = c,
-	    .staged = {.stmt = s,
-		.arena = a,
-		.age = t->age,
-		.bytes = gw_overlay_view_bytes(c->view) + t->looks_at,
-		.unknown_sqlstate = t->unknown_sqlstate},
+	    .validate = &t->look_again,
+	    .arena = a,
 	    .slice = arena_new(a, "slice")};
-	enum gw_staged_end end;
 
-	do
-		end = attempt(&l, t);
-	while (may_retry(&l, end));
-	t->outcome = gw_staged_action(&l.staged, end);
-	t->answer = l.staged.answer;
-	t->err = l.staged.err;
-	if (end != GW_STAGED_DONE)
+	t->slices = prepare_all;
+	t->slices_arg = &l;
+	t->looks_at += gw_overlay_view_bytes(c->view);
+	gw_transact_run(s, a, t);
+	t->slices_arg = NULL;
+	if (t->outcome != GW_END_APPLIED)
 		return;
 	count_writes(s, c->view);
 	await_applied(&l);

@@ -8,8 +8,6 @@
 #include "gateway/kv/transact.h"
 #include "gateway/txn/commit.h"
 
-/* Returns whether the write set is more than one slice. */
-bool gw_large_needed(const struct gw_stmt *s, struct gw_overlay_view v);
 /* Makes the parts of the first slice of c->view, in `a`. */
 struct err *gw_large_begin(
     struct gw_stmt *s, struct arena *a, struct gw_commit *c);

@@ -3,11 +3,12 @@
 #include "gateway/kv/source_large.h"
 
 #include "base/map.h"
+#include "gateway/kv/change_row.h"
+#include "gateway/kv/commit_path.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/txn/ahead.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/later_index.h"
-#include "gateway/txn/overlay_change.h"
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/series_view.h"
@@ -816,6 +817,24 @@ overlay_table_rows(struct sql_source *s, const struct cl_table *t)
 		   gw_overlay_source_of(s)->view, t->id, STR_NONE, STR_NONE);
 }
 
+/* The leader commits the change at once, so it must be all that the transaction
+ * does. */
+static bool
+changes_rows(struct sql_source *s, const struct cl_table *t)
+{
+	const struct gw_overlay_source *os = gw_overlay_source_of(s);
+
+	return os->rules.applied != GW_AT_COMMIT && !os->wrote &&
+	       gw_commit_at_leader(os->src.stmt, t);
+}
+
+static struct err *
+change_at_leader(
+    struct sql_source *s, struct arena *a, struct sql_row_change *c)
+{
+	return gw_change_row(gw_source_of(s)->stmt, a, c);
+}
+
 static const struct sql_source_ops overlay_ops = {
     .get = overlay_get,
     .trace = gw_conflict_trace,
@@ -834,8 +853,8 @@ static const struct sql_source_ops overlay_ops = {
     .term_statistics = gw_source_statistics,
     .runs_programs = overlay_runs_programs,
     .table_rows = overlay_table_rows,
-    .changes_rows = gw_overlay_changes_rows,
-    .change_row = gw_overlay_change_row,
+    .changes_rows = changes_rows,
+    .change_row = change_at_leader,
 };
 
 static void

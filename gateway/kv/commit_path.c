@@ -1,0 +1,84 @@
+#include "gateway/kv/commit_path.h"
+
+#include "base/mutate.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/worker/worker.h"
+
+/* With more keys, one would too often share its mark with another write's. */
+#define WATCHED_MAX 1024u
+
+/* A table with a hold has uncommitted schema changes. */
+bool
+gw_commit_at_leader(const struct gw_stmt *s, const struct cl_table *t)
+{
+	return gw_has_level(s, CL_LEVEL_RANGES) && !s->locks && !s->within &&
+	       !t->open && t->version && !cl_id_is_temp(t->id) &&
+	       !cl_find(gw_catalog_now(s->worker->catalog), CL_HOLD, t->id);
+}
+
+bool
+gw_commit_in_slices(const struct gw_stmt *s, size_t bytes, size_t changes)
+{
+	size_t most = s->worker->conf->staged_bytes;
+
+	return bytes > most || (bytes && changes * GW_CONDITION_BYTES > most);
+}
+
+struct gw_commit_size
+gw_commit_size(const struct gw_transact *c)
+{
+	struct gw_commit_size all = {.bytes = 256};
+
+	for (uint32_t i = 0; i < c->n_parts; i++) {
+		const struct gw_transact_part *p = &c->parts[i];
+		size_t bytes = 128;
+
+		for (uint32_t k = 0; k < p->n_conds; k++)
+			bytes += p->conds[k].key.len + 16;
+		for (uint32_t k = 0; k < p->n_writes; k++)
+			bytes +=
+			    p->writes[k].key.len + p->writes[k].value.len + 16;
+		all.conds += p->n_conds;
+		all.writes += p->n_writes;
+		all.bytes += bytes;
+		if (bytes > all.largest)
+			all.largest = bytes;
+	}
+	return all;
+}
+
+/* In one message, and each part in one entry. */
+static bool
+fits(const struct gw_stmt *s, const struct gw_transact *c)
+{
+	struct gw_commit_size size = gw_commit_size(c);
+
+	return c->n_parts <= CL_PARTS_MAX && size.conds <= CL_CONDS_MAX &&
+	       size.writes <= CL_WRITES_MAX && size.largest <= CL_PART_MAX &&
+	       size.bytes <= CL_BODY_MAX &&
+	       size.bytes <= s->worker->conf->transact_bytes;
+}
+
+static bool
+may_watch(const struct gw_stmt *s, const struct gw_transact *c)
+{
+	/* These mutants break rules of the commit in stages. */
+	if (mutate("children_read_first") || mutate("own_group_unlocked"))
+		return false;
+	return c->n_parts == 1 && c->first->n_writes <= WATCHED_MAX &&
+	       gw_has_level(s, CL_LEVEL_RANGES);
+}
+
+enum gw_commit_path
+gw_commit_path(const struct gw_stmt *s, const struct gw_transact *c)
+{
+	/* Unlike a proposal, a COMMIT message also releases the row locks. */
+	bool unlocks = c->last && s->locks && gw_rowlocks_any(s->locks);
+
+	if (c->slices || c->look_again.look || !fits(s, c))
+		return GW_PATH_STAGED;
+	if (c->n_first)
+		return may_watch(s, c) ? GW_PATH_WATCH : GW_PATH_STAGED;
+	return c->n_parts == 1 && !unlocks ? GW_PATH_PROPOSAL : GW_PATH_MESSAGE;
+}

@@ -96,6 +96,11 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	if (!*out->worker.spill.dir)
 		out->worker.spill.dir = NULL;
 	out->worker.insert_batch = (size_t)conf_int(c, "insert_batch");
+	out->worker.fast.at_leader = conf_bool(c, "fast_path.at_leader");
+	out->worker.fast.proposal = conf_bool(c, "fast_path.proposal");
+	out->worker.fast.message = conf_bool(c, "fast_path.message");
+	out->worker.fast.watch = conf_bool(c, "fast_path.watch");
+	out->worker.fast.batches = conf_bool(c, "fast_path.batches");
 	out->worker.row_size_max = (size_t)conf_int(c, "row_size_max");
 	out->worker.statement_timeout_us =
 	    (uint64_t)conf_int(c, "storage.statement_timeout_secs") * 1000000;

@@ -61,6 +61,21 @@ struct gw_server_conf {
 	    {"insert_batch", CONF_BYTES, "8MB", 1 << 16, 1 << 28, "SIZE",      \
 		"Amount of row data that COPY and INSERT buffer before they "  \
 		"write it as one batch."},                                     \
+	    {"fast_path.at_leader", CONF_BOOL, "on", 0, 0, NULL,               \
+		"A leader evaluates and commits a change of one row. Turn "    \
+		"off only for diagnosis."},                                    \
+	    {"fast_path.proposal", CONF_BOOL, "on", 0, 0, NULL,                \
+		"Writes to one Raft group commit as one proposal. Turn off "   \
+		"only for diagnosis."},                                        \
+	    {"fast_path.message", CONF_BOOL, "on", 0, 0, NULL,                 \
+		"A node coordinates the two-phase commit of a small "          \
+		"transaction. Turn off only for diagnosis."},                  \
+	    {"fast_path.watch", CONF_BOOL, "on", 0, 0, NULL,                   \
+		"A deletion of parent rows in one Raft group avoids "          \
+		"two-phase commit. Turn off only for diagnosis."},             \
+	    {"fast_path.batches", CONF_BOOL, "on", 0, 0, NULL,                 \
+		"A non-atomic statement writes to each Raft group "            \
+		"separately. Turn off only for diagnosis."},                   \
 	    {"row_size_max", CONF_BYTES, "1MB", 1024, 2 << 20, "SIZE",         \
 		"Maximum size of one row, without its values that are "        \
 		"stored in chunks. A larger row fails with SQLSTATE 54000."},  \

@@ -12,9 +12,17 @@
 bool
 gw_commit_at_leader(const struct gw_stmt *s, const struct cl_table *t)
 {
-	return gw_has_level(s, CL_LEVEL_RANGES) && !s->locks && !s->within &&
+	return s->worker->conf->fast.at_leader &&
+	       gw_has_level(s, CL_LEVEL_RANGES) && !s->locks && !s->within &&
 	       !t->open && t->version && !cl_id_is_temp(t->id) &&
 	       !cl_find(gw_catalog_now(s->worker->catalog), CL_HOLD, t->id);
+}
+
+/* A row and its chunks must commit together. */
+bool
+gw_commit_by_group(const struct gw_stmt *s, bool has_chunks)
+{
+	return s->worker->conf->fast.batches && !has_chunks;
 }
 
 bool
@@ -73,12 +81,16 @@ may_watch(const struct gw_stmt *s, const struct gw_transact *c)
 enum gw_commit_path
 gw_commit_path(const struct gw_stmt *s, const struct gw_transact *c)
 {
+	const struct gw_fast_paths *on = &s->worker->conf->fast;
 	/* Unlike a proposal, a COMMIT message also releases the row locks. */
 	bool unlocks = c->last && s->locks && gw_rowlocks_any(s->locks);
 
 	if (c->slices || c->look_again.look || !fits(s, c))
 		return GW_PATH_STAGED;
 	if (c->n_first)
-		return may_watch(s, c) ? GW_PATH_WATCH : GW_PATH_STAGED;
-	return c->n_parts == 1 && !unlocks ? GW_PATH_PROPOSAL : GW_PATH_MESSAGE;
+		return on->watch && may_watch(s, c) ? GW_PATH_WATCH
+						    : GW_PATH_STAGED;
+	if (on->proposal && c->n_parts == 1 && !(unlocks && on->message))
+		return GW_PATH_PROPOSAL;
+	return on->message ? GW_PATH_MESSAGE : GW_PATH_STAGED;
 }

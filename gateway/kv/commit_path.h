@@ -23,6 +23,8 @@ struct gw_commit_size gw_commit_size(const struct gw_transact *c);
 
 /* Before a transaction's only change: whether the leader may evaluate it. */
 bool gw_commit_at_leader(const struct gw_stmt *s, const struct cl_table *t);
+/* For a non-atomic batch: whether each Raft group commits its rows alone. */
+bool gw_commit_by_group(const struct gw_stmt *s, bool has_chunks);
 /* Before a write set is routed: whether it is too large to route at once. */
 bool gw_commit_in_slices(const struct gw_stmt *s, size_t bytes, size_t changes);
 /* Returns the path of a routed write set. */

@@ -4,6 +4,7 @@
 #include "cluster/pending.h"
 #include "cluster/row.h"
 #include "expr/large.h"
+#include "gateway/kv/commit_path.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
@@ -839,9 +840,9 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
 		os->rules.applied = GW_AT_ITS_END;
 	applied = os->rules.applied;
 	if (applied == GW_BATCH_BY_BATCH && !tied)
-		return any_large(os, w, n)
-			   ? write_large(os, a, w, n)
-			   : os->below->ops->write(os->below, a, w, n);
+		return gw_commit_by_group(os->src.stmt, any_large(os, w, n))
+			   ? os->below->ops->write(os->below, a, w, n)
+			   : write_large(os, a, w, n);
 	last = last || applied == GW_BATCH_BY_BATCH;
 	TRY((tied ? keep_tied : keep)(os, a, w, n, last));
 	if (applied == GW_AT_COMMIT || !all_done(w, n))

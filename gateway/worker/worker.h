@@ -31,6 +31,10 @@ struct gw_conf {
 	uint32_t read_points;  /* keys of one READ */
 	uint32_t draws_max;    /* statements waiting for one sequence */
 	uint32_t reads_max;    /* rows and scans that COMMIT looks at again */
+	/* The fast paths of a commit that are enabled (kv/commit_path.h). */
+	struct gw_fast_paths {
+		bool at_leader, proposal, message, watch, batches;
+	} fast;
 };
 /* Fills everything but seeds and the cluster key. */
 void gw_conf_defaults(struct gw_conf *c);

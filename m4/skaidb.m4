@@ -69,13 +69,23 @@ AC_CHECK_LIB([$2], [$3], [$1_LIBS="-l$2"],
 LIBS=$sk_save
 AC_SUBST([$1_LIBS])])
 
+dnl The headers that describe libpg_query's parse trees. Version 17 comes with
+dnl them, and version 15 needs those of the PostgreSQL server.
 AC_DEFUN([SK_PG_SERVER_HEADERS], [
-AC_PATH_PROGS([PG_CONFIG], [pg_config], [],
-    [/usr/lib/postgresql/15/bin$PATH_SEPARATOR$PATH])
-AS_IF([test -z "$PG_CONFIG"],
-    [AC_MSG_ERROR([pg_config is missing (Debian: postgresql-server-dev-15)])])
-sk_dir=`$PG_CONFIG --includedir-server`
-AS_IF([test -f "$sk_dir/nodes/parsenodes.h"], [],
-    [AC_MSG_ERROR([$sk_dir lacks server headers (Debian: postgresql-server-dev-15)])])
+AC_ARG_VAR([PG_QUERY_HEADERS], [directory with the postgres.h of libpg_query])
+AC_MSG_CHECKING([for the version of libpg_query])
+AC_COMPUTE_INT([sk_major], [PG_VERSION_NUM / 10000], [#include <pg_query.h>],
+    [sk_major=unknown])
+AC_MSG_RESULT([$sk_major])
+AS_CASE([$sk_major],
+    [15], [AC_PATH_PROGS([PG_CONFIG], [pg_config], [false],
+               [/usr/lib/postgresql/15/bin$PATH_SEPARATOR$PATH])
+           sk_dir=`$PG_CONFIG --includedir-server`
+           sk_package=postgresql-server-dev-15],
+    [17], [sk_dir=/usr/include/pg_query/postgres sk_package=libpg-query-dev],
+    [AC_MSG_ERROR([libpg_query must be version 15 or 17, but is $sk_major])])
+sk_dir=${PG_QUERY_HEADERS:-$sk_dir}
+AS_IF([grep "define PG_MAJORVERSION_NUM $sk_major" "$sk_dir/pg_config.h" >/dev/null 2>&1], [],
+    [AC_MSG_ERROR(["$sk_dir" lacks the headers of PostgreSQL $sk_major (Debian: $sk_package); see PG_QUERY_HEADERS])])
 PG_SERVER_CFLAGS="-isystem $sk_dir"
 AC_SUBST([PG_SERVER_CFLAGS])])

@@ -84,7 +84,7 @@ parse_time(struct arena *a, const struct sql_piece *p, struct sql_lexer *x,
 	in.sql = arena_printf(
 	    a, "%s%.*s", lead, (int)(x->at - start), x->text.p + start);
 	e = sql_pg_parse(a, &in, &s, &n);
-	if (e && strcmp(e->message, "syntax error at end of input") == 0)
+	if (e && in.failure == SQL_PG_INCOMPLETE)
 		return sql_piece_error(a, p, next);
 	TRY(e);
 	if (n == 1 && s->kind == SQL_STMT_UNSUPPORTED)

@@ -99,10 +99,9 @@ skip_quoted(struct sql_lexer *x, char quote, bool backslash)
 }
 
 static enum sql_token_kind
-quoted(
-    struct sql_lexer *x, char quote, bool backslash, enum sql_token_kind kind)
+quoted(struct sql_lexer *x, char quote, enum sql_token_kind kind)
 {
-	return skip_quoted(x, quote, backslash) ? kind : SQL_TOK_BROKEN;
+	return skip_quoted(x, quote, false) ? kind : SQL_TOK_BROKEN;
 }
 
 /* $tag$ ... $tag$; false when what is here is no such tag. */
@@ -163,6 +162,23 @@ number(struct sql_lexer *x)
 	return SQL_TOK_NUMBER;
 }
 
+/* E'...' with its continuations on later lines, which have escapes too. */
+static enum sql_token_kind
+escape_string(struct sql_lexer *x)
+{
+	while (skip_quoted(x, '\'', true)) {
+		bool newline = false;
+		size_t n = 0;
+
+		for (; is_blank(peek(x, n)) && peek(x, n) != '\v'; n++)
+			newline |= peek(x, n) == '\n' || peek(x, n) == '\r';
+		if (!newline || peek(x, n) != '\'')
+			return SQL_TOK_LITERAL;
+		x->at += n;
+	}
+	return SQL_TOK_BROKEN;
+}
+
 /* A word, or the prefix of a string. */
 static enum sql_token_kind
 word(struct sql_lexer *x)
@@ -172,12 +188,13 @@ word(struct sql_lexer *x)
 	if (peek(x, 1) == '\'' &&
 	    (c == 'e' || c == 'b' || c == 'x' || c == 'n')) {
 		x->at++;
-		return quoted(x, '\'', c == 'e', SQL_TOK_LITERAL);
+		return c == 'e' ? escape_string(x)
+				: quoted(x, '\'', SQL_TOK_LITERAL);
 	}
 	if (c == 'u' && peek(x, 1) == '&' &&
 	    (peek(x, 2) == '\'' || peek(x, 2) == '"')) {
 		x->at += 2;
-		return quoted(x, peek(x, 0), false,
+		return quoted(x, peek(x, 0),
 		    peek(x, 0) == '"' ? SQL_TOK_QUOTED : SQL_TOK_LITERAL);
 	}
 	while (is_word(peek(x, 0)))
@@ -202,9 +219,9 @@ sql_lex_next(struct sql_lexer *x)
 	else if (is_word_start(c))
 		t.kind = word(x);
 	else if (c == '\'')
-		t.kind = quoted(x, c, false, SQL_TOK_STRING);
+		t.kind = quoted(x, c, SQL_TOK_STRING);
 	else if (c == '"')
-		t.kind = quoted(x, c, false, SQL_TOK_QUOTED);
+		t.kind = quoted(x, c, SQL_TOK_QUOTED);
 	else if (c == '$')
 		t.kind = dollar(x);
 	else if (is_digit(c) || (c == '.' && is_digit(peek(x, 1))))

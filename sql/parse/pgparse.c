@@ -2,6 +2,7 @@
  * so its text lives in parts, each included once, below, and nowhere else:
  *
  *   pgparse_conv.inc   the conversion's context, names, lists, types, options
+ *   pgparse_version.inc all that differs between libpg_query 15 and 17
  *   pgparse_expr.inc   expressions
  *   pgparse_query.inc  SELECT
  *   pgparse_change.inc INSERT, UPDATE, DELETE, MERGE
@@ -23,6 +24,8 @@
 #include "sql/ast/ast_routine.h"
 #include "sql/ast/ast_trigger.h"
 #include "sql/parse/duration.h"
+#include "sql/parse/grammar_error.h"
+#include "sql/parse/newer_syntax.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
 
@@ -31,11 +34,8 @@
 
 /* The server headers define ERRCODE_ names as numbers: keep ours. */
 static const char SYNTAX_ERROR[] = ERRCODE_SYNTAX_ERROR;
-static const char NO_MEMORY[] = ERRCODE_OUT_OF_MEMORY;
 static const char NOT_SUPPORTED[] = ERRCODE_FEATURE_NOT_SUPPORTED;
 static const char TOO_COMPLEX[] = ERRCODE_STATEMENT_TOO_COMPLEX;
-static const char BAD_CHARACTER[] = ERRCODE_CHARACTER_NOT_IN_REPERTOIRE;
-static const char BAD_ESCAPE[] = ERRCODE_INVALID_ESCAPE_SEQUENCE;
 static const char BAD_VALUE[] = ERRCODE_INVALID_PARAMETER_VALUE;
 static const char NO_PARAMETER[] = ERRCODE_UNDEFINED_PARAMETER;
 
@@ -48,32 +48,9 @@ static const char NO_PARAMETER[] = ERRCODE_UNDEFINED_PARAMETER;
 #include <nodes/primnodes.h>
 #include <nodes/value.h>
 
-#if PG_VERSION_NUM / 10000 != 15
-#error "libpg_query 15 needs the server headers of PostgreSQL 15"
-#endif
-
-/* Not from pg_query.h, which redefines what postgres.h defines. */
-typedef struct {
-	char *message;
-	char *funcname;
-	char *filename;
-	int lineno;
-	int cursorpos;
-	char *context;
-} PgQueryError;
-
-typedef struct {
-	List *tree;
-	char *stderr_buffer;
-	PgQueryError *error;
-} PgQueryInternalParsetreeAndError;
-
-extern PgQueryInternalParsetreeAndError pg_query_raw_parse(const char *input);
-extern MemoryContext pg_query_enter_memory_context(void);
-extern void pg_query_exit_memory_context(MemoryContext ctx);
-extern void pg_query_free_error(PgQueryError *error);
-
 #include "sql/parse/pgparse_conv.inc"
+#include "sql/parse/pgparse_version.inc"
+
 #include "sql/parse/pgparse_partition.inc"
 #include "sql/parse/pgparse_window.inc"
 
@@ -90,90 +67,6 @@ extern void pg_query_free_error(PgQueryError *error);
 #include "sql/parse/pgparse_trigger.inc"
 
 #include "sql/parse/pgparse_stmt.inc"
-
-/* The library reports text and position only; what PostgreSQL's own report
- * says besides is looked up by the words of the message. */
-static const struct known_error {
-	const char *words; /* somewhere in the message */
-	const char *sqlstate;
-	const char *hint;
-} known_errors[] = {
-    {"not yet implemented", NOT_SUPPORTED, NULL},
-    {"not implemented", NOT_SUPPORTED, NULL},
-    {"memory exhausted", TOO_COMPLEX, NULL},
-    {"invalid byte sequence", BAD_CHARACTER, NULL},
-    {"invalid Unicode escape value", SYNTAX_ERROR, NULL},
-    {"invalid Unicode escape character", SYNTAX_ERROR, NULL},
-    {"unsafe use of string constant with Unicode escapes", NOT_SUPPORTED,
-	"String constants with Unicode escapes cannot be used when "
-	"standard_conforming_strings is off."},
-    {"cannot be marked", NOT_SUPPORTED, NULL},
-    {"WITH CHECK OPTION not supported", NOT_SUPPORTED, NULL},
-    {"current database cannot be changed", NOT_SUPPORTED, NULL},
-    {"aggregates cannot", NOT_SUPPORTED, NULL},
-    {"precision for type float", BAD_VALUE, NULL},
-    {"column number must be in range", BAD_VALUE, NULL},
-    {"VALUES in FROM must have an alias", SYNTAX_ERROR,
-	"For example, FROM (VALUES ...) [AS] foo."},
-    {"subquery in FROM must have an alias", SYNTAX_ERROR,
-	"For example, FROM (SELECT ...) [AS] foo."},
-};
-
-/* E'\u12' and U&'\12' are refused with the same words and yet differently. */
-static const struct known_error *
-unicode_escape(const char *sql, size_t at)
-{
-	static const struct known_error in_e = {
-	    "", BAD_ESCAPE, "Unicode escapes must be \\uXXXX or \\UXXXXXXXX."};
-	static const struct known_error in_u = {
-	    "", SYNTAX_ERROR, "Unicode escapes must be \\XXXX or \\+XXXXXX."};
-	struct sql_lexer x = {str_c(sql), 0};
-	struct sql_token t;
-
-	do
-		t = sql_lex_next(&x);
-	while (t.kind != SQL_TOK_END && t.end <= at);
-	return sql[t.start] == 'U' || sql[t.start] == 'u' ? &in_u : &in_e;
-}
-
-static const struct known_error *
-known_error(const char *sql, const char *message, size_t at)
-{
-	if (strcmp(message, "invalid Unicode escape") == 0)
-		return unicode_escape(sql, at);
-	for (size_t i = 0; i < lengthof(known_errors); i++)
-		if (strstr(message, known_errors[i].words))
-			return &known_errors[i];
-	return NULL;
-}
-
-static struct err *
-syntax_error(
-    struct arena *a, const struct sql_pg_input *in, const PgQueryError *pe)
-{
-	/* Its position counts characters of what it parsed. */
-	size_t at = pe->cursorpos > 0 ? sql_text_offset(str_c(in->sql),
-					    (size_t)pe->cursorpos - 1)
-				      : 0;
-	const struct known_error *k = known_error(in->sql, pe->message, at);
-	const char *message = pe->message;
-	size_t valid;
-	struct err *e;
-
-	if (k && k->sqlstate == TOO_COMPLEX)
-		message = "stack depth limit exceeded";
-	/* The token at the end of a message may stop inside a character. */
-	if (!str_utf8(str_c(message), &valid))
-		message = arena_printf(a, "%.*s\"", (int)valid, message);
-	if (strcmp(message, "out of memory") == 0)
-		return ERR(a, NO_MEMORY, "out of memory");
-	e = ERR(a, k ? k->sqlstate : SYNTAX_ERROR, "%s", message);
-	if (k && k->hint)
-		err_hint(e, "%s", k->hint);
-	if (pe->cursorpos > 0)
-		err_at(e, sql_text_position(in->text, in->base + at));
-	return e;
-}
 
 /* ---- the run ---- */
 
@@ -194,6 +87,8 @@ run_tasks(struct conv *c)
 		}
 		if (c->n_done++ % 256 == 0)
 			c->err = arena_check(c->arena);
+		if (reject_newer(c, t.node))
+			return;
 		switch (t.kind) {
 		case TASK_EXPR:
 			convert_expr(c, t.node, t.out);
@@ -297,35 +192,16 @@ depth_bound(struct str sql)
 	return levels;
 }
 
-struct raw_call {
-	const char *sql;
-	PgQueryInternalParsetreeAndError result;
-};
-
-static void
-call_library(void *arg)
-{
-	struct raw_call *call = arg;
-
-	call->result = pg_query_raw_parse(call->sql);
-}
-
 /* Returns false if there is no memory for the stack. */
 static bool
-parse_raw(const char *sql, PgQueryInternalParsetreeAndError *out)
+parse_raw(struct raw_call *call)
 {
-	struct raw_call call = {.sql = sql};
-	struct str text = str_c(sql);
-	bool ran = true;
-
-	if (text.len <= SHALLOW_TEXT)
-		call_library(&call);
-	else
-		ran = stack_call(
-		    STACK_KEPT_BYTES / 16 + LEVEL_BYTES * depth_bound(text),
-		    call_library, &call);
-	*out = call.result;
-	return ran;
+	if (call->sql.len > SHALLOW_TEXT)
+		return stack_call(STACK_KEPT_BYTES / 16 +
+				      LEVEL_BYTES * depth_bound(call->sql),
+		    call_library, call);
+	call_library(call);
+	return true;
 }
 
 /* `sql` is c->in->sql, or that with its durations lifted. */
@@ -335,21 +211,25 @@ parse_text(struct conv *c, const char *sql, struct sql_stmt **stmts, size_t *n)
 	/* The library keeps its state in the thread. */
 	struct guard_frame *guard = guard_suspend();
 	MemoryContext ctx = pg_query_enter_memory_context();
-	PgQueryInternalParsetreeAndError r;
+	struct raw_call r = {.sql = str_c(sql)};
 	struct err *e;
 
 	*stmts = NULL;
 	*n = 0;
-	if (!parse_raw(sql, &r)) {
+	c->in->failure = SQL_PG_OTHER;
+	c->parsed = r.sql;
+	if (!parse_raw(&r)) {
 		e = ERR(c->arena, TOO_COMPLEX, "stack depth limit exceeded");
-	} else if (r.error) {
-		e = syntax_error(c->arena, c->in, r.error);
-		pg_query_free_error(r.error);
+	} else if (r.message) {
+		e = sql_grammar_error(c->arena, c->in, r.message,
+		    r.cursor > 0
+			? (int)sql_text_offset(r.sql, (size_t)r.cursor - 1)
+			: -1);
 	} else {
 		e = guard_run(&(struct guard){.arena = c->arena}, convert_all,
 		    &(struct conversion){c, r.tree, stmts, n});
 	}
-	free(r.stderr_buffer);
+	release_call(&r);
 	pg_query_exit_memory_context(ctx);
 	guard_resume(guard);
 	return e;
@@ -379,7 +259,7 @@ sql_pg_parse(struct arena *a, struct sql_pg_input *in, struct sql_stmt **stmts,
 	struct conv c = {
 	    .arena = a, .in = in, .scratch = arena_new(a, "parse")};
 	struct err *e = parse_text(&c, in->sql, stmts, n), *misplaced;
-	const char *lifted = e && strstr(e->message, "junk after numeric")
+	const char *lifted = e && in->failure == SQL_PG_JUNK
 				 ? sql_durations_lift(a, in->sql, &c.durations)
 				 : NULL;
 
@@ -397,12 +277,15 @@ sql_pg_needs_quotes(const char *word)
 {
 	int k = ScanKeywordLookup(word, &ScanKeywords);
 
-	return k >= 0 && ScanKeywordCategories[k] != UNRESERVED_KEYWORD;
+	return k >= 0 && !is_newer_keyword(k) &&
+	       ScanKeywordCategories[k] != UNRESERVED_KEYWORD;
 }
 
 const char *
 sql_pg_keyword(int i, int *category)
 {
+	for (int k = 0; k <= i && k < ScanKeywords.num_keywords; k++)
+		i += is_newer_keyword(k);
 	if (i >= ScanKeywords.num_keywords)
 		return NULL;
 	*category = ScanKeywordCategories[i];

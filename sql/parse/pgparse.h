@@ -15,6 +15,13 @@ struct sql_lifted {
 	struct sql_option value;
 };
 
+/* The syntax errors that callers treat specially. */
+enum sql_pg_failure {
+	SQL_PG_OTHER,
+	SQL_PG_INCOMPLETE, /* the text ends too early */
+	SQL_PG_JUNK        /* a number or parameter runs into a word */
+};
+
 struct sql_pg_input {
 	const struct sql_text *text; /* what positions are counted in */
 	const char *sql; /* what is parsed: the text, or a piece of it, with
@@ -22,8 +29,9 @@ struct sql_pg_input {
 	size_t base;     /* where in the text that piece starts */
 	const struct sql_lifted *lifted;
 	size_t n_lifted;
-	struct sql_exprs *columns; /* if set, gets all column references */
-	size_t used_lifted;        /* out: how many found their option */
+	struct sql_exprs *columns;   /* if set, gets all column references */
+	size_t used_lifted;          /* out: how many found their option */
+	enum sql_pg_failure failure; /* out */
 };
 
 /* Syntax errors have SQLSTATE, hint and position as PostgreSQL's. Deeper trees

@@ -174,7 +174,7 @@ static struct sql_delete *delete (struct conv *c, const DeleteStmt *q)
 static void
 merge_when(struct conv *c, const MergeWhenClause *w, struct sql_when *out)
 {
-	out->matched = w->matched;
+	out->matched = merge_matched(w);
 	defer_expr(c, w->condition, &out->condition);
 	if (w->commandType == CMD_UPDATE) {
 		out->action = SQL_ACTION_UPDATE;

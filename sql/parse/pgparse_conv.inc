@@ -20,6 +20,7 @@ struct conv {
 	struct arena *arena;
 	struct arena *scratch; /* of the task list */
 	struct sql_pg_input *in;
+	struct str parsed; /* the text that locations refer to */
 	struct task *tasks;
 	size_t n_tasks;
 	size_t cap_tasks;

@@ -6,7 +6,7 @@ partition_by(struct conv *c, const PartitionSpec *q)
 	struct sql_partition_by *s = NEW(c->arena, struct sql_partition_by);
 	const ListCell *lc;
 
-	s->strategy = dup(c, q->strategy);
+	s->strategy = dup(c, partition_strategy(q));
 	s->elements = NEW_N(c->arena, struct sql_index_elem,
 	    (size_t)list_length(q->partParams));
 	foreach (lc, q->partParams) {

@@ -284,10 +284,6 @@ set_operation(struct conv *c, const SelectStmt *q, struct sql_select *s)
 	defer_select(c, q->larg, &s->left);
 }
 
-/* The library's PostgreSQL 15.1 numbers LimitOption as DEFAULT, COUNT,
- * WITH_TIES; the server headers of later minor versions put DEFAULT last. */
-#define LIBRARY_WITH_TIES 2
-
 /* LIMIT ALL comes as a NULL constant. */
 static bool
 is_null_const(const Node *n)

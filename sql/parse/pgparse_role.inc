@@ -47,7 +47,7 @@ grant_role(struct conv *c, const GrantRoleStmt *q)
 	const ListCell *lc;
 
 	s->revoke = !q->is_grant;
-	s->admin_option = q->admin_opt;
+	s->admin_option = has_admin_option(q);
 	s->roles = NEW_N(
 	    c->arena, const char *, (size_t)list_length(q->granted_roles));
 	foreach (lc, q->granted_roles) {
@@ -61,7 +61,7 @@ grant_role(struct conv *c, const GrantRoleStmt *q)
 	}
 	s->members = grantees(c, q->grantee_roles);
 	s->grantor.kind = SQL_GRANTEE_CURRENT_USER;
-	if (q->grantor)
+	if (q->is_grant && q->grantor)
 		s->grantor = grantee(c, q->grantor);
 	return s;
 }

@@ -96,7 +96,7 @@ parse_list(struct rewrite *r, size_t open, size_t close, struct sql_exprs *out)
 	ASSERT(open + 1 >= sizeof select - 1);
 	in.sql = arena_printf(r->arena, "%s%.*s", select, STR_FMT(inside));
 	e = sql_pg_parse(r->arena, &in, &s, &n);
-	if (e && strcmp(e->message, "syntax error at end of input") == 0) {
+	if (e && in.failure == SQL_PG_INCOMPLETE) {
 		e = ERR(r->arena, ERRCODE_SYNTAX_ERROR,
 		    "syntax error at or near \"%c\"", whole(r).p[close]);
 		err_at(e, sql_text_position(r->piece->text, close));

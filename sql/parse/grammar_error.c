@@ -1,0 +1,127 @@
+#include "sql/parse/grammar_error.h"
+#include "sql/parse/lex.h"
+#include "sql/parse/newer_syntax.h"
+
+/* The library reports text and position only; what PostgreSQL's own report
+ * says besides is looked up by the words of the message. */
+static const struct known_error {
+	const char *words; /* somewhere in the message */
+	const char *sqlstate;
+	const char *hint;
+} known_errors[] = {
+    {"not yet implemented", ERRCODE_FEATURE_NOT_SUPPORTED, NULL},
+    {"not implemented", ERRCODE_FEATURE_NOT_SUPPORTED, NULL},
+    {"invalid byte sequence", ERRCODE_CHARACTER_NOT_IN_REPERTOIRE, NULL},
+    {"invalid Unicode escape value", ERRCODE_SYNTAX_ERROR, NULL},
+    {"invalid Unicode escape character", ERRCODE_SYNTAX_ERROR, NULL},
+    {"unsafe use of string constant with Unicode escapes",
+	ERRCODE_FEATURE_NOT_SUPPORTED,
+	"String constants with Unicode escapes cannot be used when "
+	"standard_conforming_strings is off."},
+    {"cannot be marked", ERRCODE_FEATURE_NOT_SUPPORTED, NULL},
+    {"WITH CHECK OPTION not supported", ERRCODE_FEATURE_NOT_SUPPORTED, NULL},
+    {"current database cannot be changed", ERRCODE_FEATURE_NOT_SUPPORTED, NULL},
+    {"aggregates cannot", ERRCODE_FEATURE_NOT_SUPPORTED, NULL},
+    {"precision for type float", ERRCODE_INVALID_PARAMETER_VALUE, NULL},
+    {"column number must be in range", ERRCODE_INVALID_PARAMETER_VALUE, NULL},
+    {"unrecognized partitioning strategy", ERRCODE_INVALID_PARAMETER_VALUE,
+	NULL},
+};
+
+/* E'\u12' and U&'\12' are refused with the same words and yet differently. */
+static const struct known_error *
+unicode_escape(const char *sql, size_t at)
+{
+	static const struct known_error in_e = {"",
+	    ERRCODE_INVALID_ESCAPE_SEQUENCE,
+	    "Unicode escapes must be \\uXXXX or \\UXXXXXXXX."};
+	static const struct known_error in_u = {"", ERRCODE_SYNTAX_ERROR,
+	    "Unicode escapes must be \\XXXX or \\+XXXXXX."};
+	struct sql_lexer x = {str_c(sql), 0};
+	struct sql_token t;
+
+	do
+		t = sql_lex_next(&x);
+	while (t.kind != SQL_TOK_END && t.end <= at);
+	return sql[t.start] == 'U' || sql[t.start] == 'u' ? &in_u : &in_e;
+}
+
+static const struct known_error *
+known_error(const char *sql, const char *message, size_t at)
+{
+	if (strcmp(message, "invalid Unicode escape") == 0)
+		return unicode_escape(sql, at);
+	for (size_t i = 0; i < sizeof known_errors / sizeof *known_errors; i++)
+		if (strstr(message, known_errors[i].words))
+			return &known_errors[i];
+	return NULL;
+}
+
+static bool
+begins(const char *message, const char *words)
+{
+	return strncmp(message, words, strlen(words)) == 0;
+}
+
+/* The message for a number or parameter that runs into a word. The versions of
+ * the library quote different amounts of that word. */
+static const char *
+junk_message(struct arena *a, const char *token)
+{
+	struct sql_lexer x = {str_c(token), 0};
+	bool number = sql_lex_next(&x).kind == SQL_TOK_NUMBER;
+	const char *junk = token + x.at;
+	bool sign = number && (*junk | 0x20) == 'e' &&
+		    (junk[1] == '+' || junk[1] == '-');
+
+	return arena_printf(a, "trailing junk after %s at or near \"%.*s\"",
+	    number ? "numeric literal" : "parameter", (int)x.at + 1 + sign,
+	    token);
+}
+
+static struct err *
+translate(
+    struct arena *a, struct sql_pg_input *in, const char *message, size_t at)
+{
+	const struct known_error *k = known_error(in->sql, message, at);
+	struct err *e = NULL;
+	size_t valid;
+
+	if (begins(message, "memory exhausted"))
+		return ERR(a, ERRCODE_STATEMENT_TOO_COMPLEX,
+		    "stack depth limit exceeded");
+	if (begins(message, "out of memory"))
+		return ERR(a, ERRCODE_OUT_OF_MEMORY, "out of memory");
+	if (begins(message, "subquery in FROM must") ||
+	    begins(message, "VALUES in FROM must"))
+		return sql_newer_error(a, SQL_NEWER_NO_ALIAS);
+	if (begins(message, "syntax error at end of input"))
+		in->failure = SQL_PG_INCOMPLETE;
+	if (begins(message, "trailing junk after")) {
+		in->failure = SQL_PG_JUNK;
+		message = junk_message(a, in->sql + at);
+		e = sql_newer_number(a, in->sql + at);
+	} else if (begins(message, "syntax error") ||
+		   begins(message, "dropping an enum value")) {
+		e = sql_newer_clause(a, in->sql, at);
+	}
+	if (e)
+		return e;
+	/* The token at the end of a message may stop inside a character. */
+	if (!str_utf8(str_c(message), &valid))
+		message = arena_printf(a, "%.*s\"", (int)valid, message);
+	e = ERR(a, k ? k->sqlstate : ERRCODE_SYNTAX_ERROR, "%s", message);
+	return k && k->hint ? err_hint(e, "%s", k->hint) : e;
+}
+
+struct err *
+sql_grammar_error(
+    struct arena *a, struct sql_pg_input *in, const char *message, int location)
+{
+	size_t at = location < 0 ? 0 : (size_t)location;
+	struct err *e = translate(a, in, message, at);
+
+	return location < 0
+		   ? e
+		   : err_at(e, sql_text_position(in->text, in->base + at));
+}

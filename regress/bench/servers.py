@@ -10,11 +10,11 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 "..", "cluster"))
-from lib import Cluster, Failed, TOP, free_ports, wait_for  # noqa: E402
+from lib import Cluster, Failed, PG_BIN, TOP, free_ports, wait_for  # noqa: E402
 
 import psycopg2  # noqa: E402
 
-BIN = "/usr/lib/postgresql/15/bin/"
+BIN = PG_BIN
 TICK = os.sysconf("SC_CLK_TCK")
 
 

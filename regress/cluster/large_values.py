@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 from urllib.request import ProxyHandler, build_opener
 
-from lib import Cluster, free_ports, main
+from lib import PG_BIN, Cluster, free_ports, main
 from claims import check, claim, equal, wait_for
 from restored import Restored, Source
 
@@ -20,7 +20,6 @@ MB = 1 << 20
 FILE = "create table file (id int primary key, hits int default 0, body bytea%s)"
 SUMS = "select id, hits, md5(body) from file order by id"
 BY_SUM = "select id from file where md5(body) = '%s'"
-PG_BIN = "/usr/lib/postgresql/15/bin/"
 
 
 def noise(size, seed=1):

@@ -272,4 +272,22 @@ def interrupting_it_stops_everything():
     wait_for(lambda: all(gone(pid) for pid in pids), 10, "its programs end")
 
 
+@claim
+def a_package_that_the_system_lacks_is_named():
+    # An arm64 system on which nothing is installed.
+    commands = {"dpkg": "echo arm64", "dpkg-query": "false", "pkg-config": "false",
+                "sudo": '"$@"', "apt-get": '[ "$1" = update ]',
+                "apt-cache": '[ "$2" = libwiredtiger-dev ] || echo "Candidate: 1"'}
+    for name, body in commands.items():
+        with open(os.path.join(place, name), "w") as f:
+            f.write("#!/bin/sh\n%s\n" % body)
+        os.chmod(f.name, 0o700)
+    p = subprocess.run([START, "--detach", "--dir", place, "--port", str(port)],
+                       env={**os.environ, "PATH": place + ":" + os.environ["PATH"]},
+                       capture_output=True, text=True)
+    equal(p.returncode, 1)
+    check("arm64 lack: libwiredtiger-dev\n" in p.stderr and "install.md" in p.stderr,
+          p.stderr)
+
+
 main(before, after)

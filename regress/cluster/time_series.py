@@ -10,11 +10,10 @@ import tempfile
 
 from psycopg2 import errors
 
-from lib import Cluster, main
+from lib import PG_BIN, Cluster, main
 from claims import check, claim, equal, wait_for
 from restored import Restored
 
-BIN = "/usr/lib/postgresql/15/bin/"
 COLUMNS = "site text, meter int, ts timestamptz, v float8"
 START_MS = 1700000000000
 # {t} is the table. {time} and {series} are the arguments that a time-series table
@@ -203,7 +202,7 @@ def a_statement_warns_once_of_samples_beyond_the_retention():
 
 
 def client(name, port, *more):
-    subprocess.run([BIN + name, "-h", "127.0.0.1", "-p", str(port), "-U", "postgres",
+    subprocess.run([PG_BIN + name, "-h", "127.0.0.1", "-p", str(port), "-U", "postgres",
                     *more], check=True, stdout=subprocess.DEVNULL)
 
 

@@ -1,10 +1,10 @@
-# Sourced by test runners, after cluster.sh: a private PostgreSQL 15 under the
+# Sourced by test runners, after cluster.sh: a private PostgreSQL under the
 # test's directory, ended when the test ends.
 #
 #   postgres_start NAME [postgres options]   sets PGHOST, PGPORT, PGUSER ...
 #   postgres_stop NAME
 
-postgres_bin=/usr/lib/postgresql/15/bin
+postgres_bin=/usr/lib/postgresql/$("$cluster_top/contrib/system-version" postgresql)/bin
 declare -A postgres_dirs=()
 
 # PostgreSQL refuses to run as root.

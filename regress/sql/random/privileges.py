@@ -15,6 +15,7 @@ from claims import claim, equal, main  # noqa: E402
 SEEDS = 30 if os.environ.get("SKAIDB_LONG") == "1" else 1
 STEPS = 150
 ROLES = ["rp_owner", "rp_a", "rp_b", "rp_c"]
+TABLE_PRIVILEGES = "SELECT, INSERT, UPDATE, DELETE, TRUNCATE, REFERENCES, TRIGGER"
 SETUP = """
     CREATE SCHEMA rp AUTHORIZATION rp_owner; GRANT ALL ON SCHEMA rp TO PUBLIC;
     SET ROLE rp_owner; CREATE TABLE rp.t (k int PRIMARY KEY, x int, y int);
@@ -94,8 +95,16 @@ def answer(cursor, sql):
 
 def compare(seed, servers):
     r = random.Random(seed)
+    # PostgreSQL 17 added the table privilege MAINTAIN. No role gets it here.
+    maintain = servers[0].connection.server_version >= 170000
+    if maintain:
+        servers[0].execute("REVOKE MAINTAIN ON rp.t, rp.v FROM rp_owner, rp_a")
+        # That replaces the null ACLs by explicit ones, and so does this.
+        servers[1].execute("REVOKE SELECT ON rp.t, rp.v FROM PUBLIC")
     for step in range(STEPS):
         sql = statement(r)
+        if maintain and "SEQUENCE" not in sql:
+            sql = sql.replace("ALL ON", TABLE_PRIVILEGES + " ON")
         for text in [sql, "RESET ROLE;" + ACLS] if " ON " in sql else [sql]:
             theirs, ours = (answer(server, text) for server in servers)
             equal(ours, theirs, "seed %d, step %d: %s" % (seed, step, sql))

@@ -16,12 +16,63 @@
 
 #define PAGE_BYTES  (2u << 20)
 #define WAIT_MAX_US 30000000u
+#define PAGED_MAX   64u
+#define PAGED_US    10000000u /* between the requests for two pages */
+
+/* A snapshot of several pages is kept for the requests that follow the first,
+ * so that a fetch ends however often the catalog changes. */
+struct st_paged_catalog {
+	struct cl_catalog *snap; /* NULL: the slot is free */
+	bool alone;              /* from st_witness_alone */
+	uint64_t until_us;
+};
+
+static void
+paged_expire(struct st_catalog_state *c, uint64_t now_us)
+{
+	for (uint32_t i = 0; i < PAGED_MAX; i++)
+		if (c->paged[i].snap && c->paged[i].until_us <= now_us) {
+			cl_catalog_unref(c->paged[i].snap);
+			c->paged[i].snap = NULL;
+		}
+}
+
+static struct st_paged_catalog *
+paged_find(struct st_node *n, uint64_t version, bool alone)
+{
+	for (uint32_t i = 0; version && i < PAGED_MAX; i++) {
+		struct st_paged_catalog *p = &n->catalog.paged[i];
+
+		if (p->snap && p->alone == alone &&
+		    cl_catalog_version(p->snap) == version)
+			return p;
+	}
+	return NULL;
+}
+
+/* Evicts nothing: without a free slot, the newest fetch may start again. */
+static void
+paged_keep(struct st_node *n, struct cl_catalog *c, bool alone)
+{
+	struct st_paged_catalog *p =
+	    paged_find(n, cl_catalog_version(c), alone);
+
+	for (uint32_t i = 0; !p && i < PAGED_MAX; i++)
+		if (!n->catalog.paged[i].snap) {
+			p = &n->catalog.paged[i];
+			p->snap = cl_catalog_ref(c);
+			p->alone = alone;
+		}
+	if (p)
+		p->until_us = world_mono_us(n->world) + PAGED_US;
+}
 
 static void
 drop_ev(void *arg)
 {
 	struct st_catalog_state *c = arg;
 
+	paged_expire(c, WORLD_FOREVER);
 	cl_catalog_unref(c->snap);
 	c->snap = NULL;
 }
@@ -30,6 +81,7 @@ void
 st_catalog_init(struct st_node *n)
 {
 	n->catalog.snap = cl_catalog_new();
+	n->catalog.paged = NEW_N(n->arena, struct st_paged_catalog, PAGED_MAX);
 	cond_init(&n->catalog.changed, n->world);
 	arena_cleanup(n->arena, drop_ev, &n->catalog);
 }
@@ -395,8 +447,10 @@ st_catalog_get(struct st_node *n, struct arena *a,
     const struct cl_catalog_get *m, bool member, struct cl_catalog_page *out)
 {
 	uint64_t wait = m->wait_us < WAIT_MAX_US ? m->wait_us : WAIT_MAX_US;
-	const struct cl_catalog *c;
+	const struct st_paged_catalog *kept;
+	struct cl_catalog *c;
 	uint64_t since = m->since;
+	bool alone;
 
 	memset(out, 0, sizeof *out);
 	if (wait)
@@ -404,8 +458,13 @@ st_catalog_get(struct st_node *n, struct arena *a,
 		    n, m->since + 1, world_mono_us(n->world) + wait);
 	else if (!m->version && !(n->witness && !member))
 		TRY(st_catalog_fresh(n, a, !member));
-	c = n->witness && !member ? st_witness_alone(n, a)
-				  : st_catalog_pin(n, a);
+	alone = n->witness && !member;
+	paged_expire(&n->catalog, world_mono_us(n->world));
+	kept = paged_find(n, m->version, alone);
+	if (kept)
+		c = kept->snap;
+	else
+		c = alone ? st_witness_alone(n, a) : st_catalog_pin(n, a);
 	out->version = cl_catalog_version(c);
 	if (out->version == 0)
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
@@ -414,6 +473,8 @@ st_catalog_get(struct st_node *n, struct arena *a,
 		return NULL;
 	out->full = since == 0 || since < cl_catalog_floor(c);
 	fill_page(a, c, out->full ? 0 : since, m, out);
+	if (out->more)
+		paged_keep(n, c, alone);
 	return NULL;
 }
 

@@ -65,6 +65,7 @@ struct st_catalog_state {
 	struct cl_catalog *snap; /* never NULL once started */
 	uint64_t slots_version;  /* highest of a placement; it may fall */
 	uint64_t members_version;
+	struct st_paged_catalog *paged; /* snapshots that are being fetched */
 	struct cond changed;
 	/* Of those who may know the catalog, by their order. */
 	uint32_t asked_first;

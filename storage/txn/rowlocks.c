@@ -18,7 +18,8 @@ st_rowlocks_open(struct st_node *n)
 	st_locks_init(&r->locks, n->arena);
 	for (size_t i = 0; i < ST_HOLDER_LISTS; i++)
 		list_init(&r->holders[i]);
-	list_init(&r->barriers);
+	for (size_t i = 0; i < ST_BARRIER_LISTS; i++)
+		list_init(&r->barriers[i]);
 	cond_init(&r->barrier_removed, n->world);
 	r->manager = st_lockmgr_new(n);
 	r->watches = st_watches_new(n->arena);
@@ -166,6 +167,7 @@ st_holder_enter(struct st_node *n, const uint8_t *session, uint64_t age)
 		h->number = ++n->rowlocks->last_holder;
 		list_init(&h->held);
 		list_init(&h->tables);
+		list_init(&h->barriers);
 		list_push(list_of(n, session), &h->link);
 	}
 	h->until_us = world_mono_us(n->world) + ST_SESSION_GONE_US;
@@ -868,7 +870,7 @@ pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
 {
 	struct st_lock_want *wants;
 
-	if (!st_rowlocks_count(n) && list_empty(&n->rowlocks->barriers))
+	if (!st_rowlocks_count(n) && !n->rowlocks->n_barriers)
 		return true;
 	wants =
 	    NEW_N(a, struct st_lock_want, (size_t)m->n_conds + m->n_writes + 1);

@@ -6,7 +6,8 @@
 #include "storage/txn/deadlock.h"
 #include "storage/txn/rowlocks.h"
 
-#define ST_HOLDER_LISTS 64u
+#define ST_HOLDER_LISTS  64u
+#define ST_BARRIER_LISTS 4093u /* a prime, since table ids have strides */
 /* deadlock_timeout: who waits so long looks for a circle, again and again. */
 #define ST_DEADLOCK_LOOK_US 1000000u
 
@@ -47,8 +48,12 @@ struct st_holder {
 	uint64_t until_us; /* then it is gone, unless it is heard of */
 	struct list held;
 	struct list tables; /* struct st_table_use */
+	uint32_t n_tables;
+	struct map
+	    *table_index; /* by table and mode; NULL while they are few */
 	struct st_table_wait wait;
 	uint64_t waits_since_us;
+	struct list barriers;
 	uint32_t n_barriers;
 	bool was_barred; /* it has waited at a barrier, and has not been told */
 	uint32_t n;      /* rows */
@@ -63,10 +68,11 @@ struct st_holder {
 struct st_rowlocks {
 	struct st_locks locks;
 	struct list holders[ST_HOLDER_LISTS];
-	uint64_t last_holder;            /* st_holder.number */
-	size_t n_hashes;                 /* in all key sets */
-	uint32_t turns[ST_HOLDER_LISTS]; /* deadlock.c, by session */
-	struct list barriers;            /* tablelocks.c */
+	uint64_t last_holder;                   /* st_holder.number */
+	size_t n_hashes;                        /* in all key sets */
+	uint32_t turns[ST_HOLDER_LISTS];        /* deadlock.c, by session */
+	struct list barriers[ST_BARRIER_LISTS]; /* tablelocks.c, by table */
+	size_t n_barriers;
 	struct cond barrier_removed;
 	struct st_lockmgr *manager;
 	struct st_watches *watches;

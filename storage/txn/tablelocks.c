@@ -8,9 +8,11 @@
 #define POLL_MAX_US 20000u
 /* A session's wait stays visible between two of its requests. */
 #define WAIT_GAP_US 200000u
+#define FEW_TABLES  8u
 
 struct barrier {
 	struct list link; /* st_rowlocks.barriers */
+	struct list of_holder;
 	struct st_holder *holder;
 	uint32_t table;
 	enum cl_table_mode mode;
@@ -30,6 +32,12 @@ st_table_of_key(struct str key)
 	return key.len >= 4 ? cur_be32(&c) : 0;
 }
 
+static struct list *
+barriers_of(struct st_node *n, uint32_t table)
+{
+	return &n->rowlocks->barriers[table % ST_BARRIER_LISTS];
+}
+
 static struct st_table_wait
 wait_of(const struct barrier *b)
 {
@@ -39,34 +47,64 @@ wait_of(const struct barrier *b)
 
 /* ---- the tables in which a session has row locks ---- */
 
+static struct st_table_use *
+find_use(const struct st_holder *h, uint32_t table, enum cl_table_mode mode)
+{
+	const uint32_t key[] = {table, mode};
+
+	if (h->table_index)
+		return map_get(h->table_index, MAP_KEY(&key));
+	LIST_FOREACH(at, &h->tables)
+	{
+		struct st_table_use *u =
+		    LIST_ENTRY(at, struct st_table_use, link);
+
+		if (u->table == table && u->mode == mode)
+			return u;
+	}
+	return NULL;
+}
+
+static void
+index_use(struct st_holder *h, struct st_table_use *u)
+{
+	const uint32_t key[] = {u->table, u->mode};
+
+	map_put(h->table_index, MAP_KEY(&key), u);
+}
+
 struct st_table_use *
 st_table_use(struct st_holder *h, uint32_t table, enum cl_table_mode mode)
 {
-	struct st_table_use *u;
+	struct st_table_use *u = find_use(h, table, mode);
 
-	LIST_FOREACH(at, &h->tables)
-	{
-		u = LIST_ENTRY(at, struct st_table_use, link);
-		if (u->table == table && u->mode == mode)
-			return u;
+	if (u)
+		return u;
+	if (h->n_tables++ == FEW_TABLES) {
+		h->table_index = map_new(h->arena);
+		LIST_FOREACH(at, &h->tables)
+		{
+			index_use(h, LIST_ENTRY(at, struct st_table_use, link));
+		}
 	}
 	u = NEW(h->arena, struct st_table_use);
 	u->table = table;
 	u->mode = mode;
 	list_push(&h->tables, &u->link);
+	if (h->table_index)
+		index_use(h, u);
 	return u;
 }
 
 static bool
 uses_against(const struct st_holder *h, uint32_t table, enum cl_table_mode mode)
 {
-	LIST_FOREACH(at, &h->tables)
-	{
-		const struct st_table_use *u =
-		    LIST_ENTRY(at, struct st_table_use, link);
+	for (enum cl_table_mode m = CL_ROW_SHARE_MODE; m <= CL_ROW_EXCLUSIVE;
+	     m++) {
+		const struct st_table_use *u = find_use(h, table, m);
 
-		if (u->table == table && u->requests &&
-		    (cl_mode_conflicts(mode) & CL_MODE_BIT(u->mode)))
+		if (u && u->requests &&
+		    (cl_mode_conflicts(mode) & CL_MODE_BIT(m)))
 			return true;
 	}
 	return false;
@@ -122,7 +160,7 @@ find_barriers(struct st_node *n, const struct st_lock_owner *by,
 {
 	bool found = false;
 
-	LIST_FOREACH(at, &n->rowlocks->barriers)
+	LIST_FOREACH(at, barriers_of(n, what->table))
 	{
 		const struct barrier *b = LIST_ENTRY(at, struct barrier, link);
 
@@ -225,7 +263,7 @@ barrier_set(
 {
 	struct barrier *b;
 
-	LIST_FOREACH(at, &n->rowlocks->barriers)
+	LIST_FOREACH(at, barriers_of(n, m->table))
 	{
 		b = LIST_ENTRY(at, struct barrier, link);
 		if (b->holder == h && b->table == m->table &&
@@ -243,7 +281,9 @@ barrier_set(
 	    .savepoint = m->savepoint};
 	if (m->step == CL_AWAIT_WRITERS)
 		b->last_holder = n->rowlocks->last_holder;
-	list_push(&n->rowlocks->barriers, &b->link);
+	list_push(barriers_of(n, m->table), &b->link);
+	list_push(&h->barriers, &b->of_holder);
+	n->rowlocks->n_barriers++;
 	h->n_barriers++;
 	return b;
 }
@@ -254,13 +294,15 @@ st_barriers_remove(struct st_node *n, struct st_holder *h, uint32_t savepoint)
 	h->wait.until_us = 0;
 	if (!h->n_barriers)
 		return;
-	LIST_FOREACH_SAFE(at, &n->rowlocks->barriers)
+	LIST_FOREACH_SAFE(at, &h->barriers)
 	{
-		struct barrier *b = LIST_ENTRY(at, struct barrier, link);
+		struct barrier *b = LIST_ENTRY(at, struct barrier, of_holder);
 
-		if (b->holder != h || b->savepoint < savepoint)
+		if (b->savepoint < savepoint)
 			continue;
 		list_del(&b->link);
+		list_del(&b->of_holder);
+		n->rowlocks->n_barriers--;
 		h->n_barriers--;
 	}
 	cond_broadcast(&n->rowlocks->barrier_removed);

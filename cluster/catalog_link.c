@@ -6,6 +6,7 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/needs.h"
 #include "cluster/oid.h"
+#include "cluster/pending.h"
 
 /* An object's links follow from that object alone. So the code that added them
  * also finds them for removal, whatever else has changed. */
@@ -165,6 +166,25 @@ link_index(const struct update *u, const struct cl_index *x)
 }
 
 static void
+link_hold(const struct update *u, const struct cl_object *o)
+{
+	struct arena *a = arena_new(NULL, "hold");
+	struct cl_hold h;
+
+	if (cl_hold_read(a, o, &h)) {
+		link_from(u, CL_LINK_HOLDS,
+		    cl_hold_step_key(h.txn, cl_hold_step(&h)));
+		for (uint32_t i = 0; i < h.n_names; i++)
+			link_from(u, CL_LINK_HELD_NAMES,
+			    cl_hold_name_key(h.txn, h.names[i]));
+		for (uint32_t i = 0; i < h.n_uses; i++)
+			link_from(u, CL_LINK_HELD_USES,
+			    cl_hold_use_key(h.txn, h.uses[i]));
+	}
+	arena_free(a);
+}
+
+static void
 link_foreign(const struct update *u, const struct cl_foreign *f)
 {
 	link_from(u, CL_LINK_FOREIGN_OF, f->table);
@@ -232,6 +252,8 @@ cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add)
 		link_table(&u, o);
 	else if (o->kind == CL_INDEX)
 		link_index(&u, &o->u.index);
+	else if (o->kind == CL_HOLD)
+		link_hold(&u, o);
 	else if (o->kind == CL_FOREIGN)
 		link_foreign(&u, &o->u.foreign);
 	else if (o->kind == CL_SEQUENCE)

@@ -27,6 +27,11 @@ enum cl_link {
 	CL_LINK_POLICIES,       /* the table's OID */
 	CL_LINK_PARTITIONS,     /* the partitioned table's OID */
 
+	/* Holds, by the keys of cluster/pending.h. */
+	CL_LINK_HOLDS,
+	CL_LINK_HELD_NAMES,
+	CL_LINK_HELD_USES,
+
 	CL_LINK_PLACED_TABLES, /* the placement that they are in or move to */
 	CL_LINK_MOVING_TABLES, /* 0 */
 	CL_LINK_SERIES_TABLES, /* 0 */

@@ -6,6 +6,8 @@
 #include "cluster/roles.h"
 #include "cluster/row.h"
 
+#define WRITE_BYTES 32u /* the framing of a write and of its condition */
+
 struct cl_ddl {
 	struct arena *arena;
 	const struct cl_catalog *catalog;
@@ -14,6 +16,7 @@ struct cl_ddl {
 	struct map *objects;   /* object key -> struct cl_object, as written */
 	struct map *temp_keys; /* of temporary objects and their names */
 	uint32_t *next_temp;
+	size_t bytes;
 	struct cl_counter counter;
 	bool counted;          /* the counter is among the writes */
 	const char *exhausted; /* what there are no more ids of */
@@ -86,7 +89,13 @@ add_write(
     struct cl_ddl *d, enum cl_write_kind kind, struct str key, struct str value)
 {
 	struct cl_write *w = NEW(d->arena, struct cl_write);
+	const struct cl_write *old = map_get(d->writes, key);
 
+	d->bytes += value.len;
+	if (old)
+		d->bytes -= old->value.len;
+	else
+		d->bytes += WRITE_BYTES + 2 * key.len;
 	*w = (struct cl_write){(uint8_t)kind, key, value};
 	map_put(d->writes, key, w);
 }
@@ -431,6 +440,13 @@ cl_ddl_in_turn(struct cl_ddl *d)
 	(void)counter(d);
 }
 
+void
+cl_ddl_out_of_turn(struct cl_ddl *d)
+{
+	ASSERT(!d->counted);
+	map_del(d->conds, object_key(d, CL_COUNTER, 0));
+}
+
 static uint32_t
 take_ids(struct cl_ddl *d, uint32_t *next, uint32_t n, const char *what)
 {
@@ -479,6 +495,12 @@ cl_ddl_placement_ids(struct cl_ddl *d, uint32_t n)
 }
 
 /* ---- the proposal ---- */
+
+size_t
+cl_ddl_bytes(const struct cl_ddl *d)
+{
+	return d->bytes;
+}
 
 static void
 put_counter(struct cl_ddl *d)

@@ -57,6 +57,11 @@ void cl_ddl_require(struct cl_ddl *d, enum cl_kind kind, uint32_t id);
  * rest on what no condition could name: that nothing refers to an index, that a
  * table has no other ones. */
 void cl_ddl_in_turn(struct cl_ddl *d);
+/* Removes the condition on the id counter that drops have added. The caller
+ * must have holds that keep other changes away from the dropped objects. */
+void cl_ddl_out_of_turn(struct cl_ddl *d);
+/* An upper bound of what the writes so far add to the proposal. */
+size_t cl_ddl_bytes(const struct cl_ddl *d);
 /* The object after what the change has done so far; NULL: there is none. */
 const struct cl_object *cl_ddl_find(
     struct cl_ddl *d, enum cl_kind kind, uint32_t id);

@@ -1,6 +1,11 @@
 #include "cluster/pending.h"
 
+#include <xxhash.h>
+
+#include "base/map.h"
+#include "base/mutate.h"
 #include "cluster/catalog_codec.h"
+#include "cluster/catalog_link.h"
 
 #define FORMAT 1u
 
@@ -13,7 +18,8 @@ enum {
 	HOLD_FLAGS = 31
 };
 
-enum { COMMITTING = 1, CONCURRENT = 2, PENDING_FLAGS = 3 };
+enum { COMMITTING = 1, CONCURRENT = 2, RESERVED = 4, PENDING_FLAGS = 31 };
+#define DECISION_SHIFT 3
 
 /* ---- records ---- */
 
@@ -34,7 +40,9 @@ cl_pending_object(struct arena *a, const struct cl_pending *p)
 	buf_put(&b, p->outcome, sizeof p->outcome);
 	buf_varint(&b, p->database);
 	buf_varint(&b, (p->committing ? COMMITTING : 0) |
-			   (p->concurrent ? CONCURRENT : 0));
+			   (p->concurrent ? CONCURRENT : 0) |
+			   (p->reserved ? RESERVED : 0) |
+			   (uint32_t)p->decision << DECISION_SHIFT);
 	return record(CL_PENDING, p->id, &b);
 }
 
@@ -53,7 +61,9 @@ cl_pending_read(const struct cl_object *o, struct cl_pending *out)
 	flags = read_flags(&r, PENDING_FLAGS);
 	out->committing = flags & COMMITTING;
 	out->concurrent = flags & CONCURRENT;
-	if (!cur_done(&r.c))
+	out->reserved = flags & RESERVED;
+	out->decision = (enum cl_pending_decision)(flags >> DECISION_SHIFT);
+	if (!cur_done(&r.c) || out->decision > CL_UNDONE)
 		return false;
 	memcpy(out->outcome, outcome.p, sizeof out->outcome);
 	return true;
@@ -153,6 +163,75 @@ cl_pending_find(const struct cl_catalog *c, const uint8_t outcome[16],
 	return false;
 }
 
+bool
+cl_pending_is_open(const struct cl_catalog *c, uint32_t txn)
+{
+	struct cl_pending p;
+
+	return cl_pending_read(cl_find(c, CL_PENDING, txn), &p) && !p.decision;
+}
+
+/* ---- finding holds ---- */
+
+/* A container has its name before its contents, and is dropped after them.
+ * Writers return to a table with its release, so its foreign keys, indexes and
+ * sequences are final by then. A relation is dropped after its replacement has
+ * the name, so that a running statement finds one of the two. */
+uint32_t
+cl_hold_step(const struct cl_hold *h)
+{
+	switch (h->kind) {
+	case CL_ROLE:
+		return h->dropped ? 11 : 0;
+	case CL_DATABASE:
+		return h->dropped ? 10 : 1;
+	case CL_SCHEMA:
+		return h->dropped ? 9 : 2;
+	case CL_FOREIGN:
+		return 3;
+	case CL_INDEX:
+		return 4;
+	case CL_TABLE:
+		return h->dropped ? 8 : 7;
+	default:
+		return h->dropped ? 6 : 5;
+	}
+}
+
+uint32_t
+cl_hold_step_key(uint32_t txn, uint32_t step)
+{
+	_Static_assert(
+	    CL_ID_TEMP < UINT32_MAX / CL_HOLD_STEPS, "keys are unique");
+	return txn * CL_HOLD_STEPS + step;
+}
+
+uint32_t
+cl_hold_name_key(uint32_t txn, struct str name)
+{
+	return (uint32_t)XXH3_64bits_withSeed(name.p, name.len, txn);
+}
+
+uint32_t
+cl_hold_use_key(uint32_t txn, uint32_t id)
+{
+	return txn * 0x9e3779b1u + id;
+}
+
+bool
+cl_hold_next(struct arena *a, const struct cl_catalog *c, uint32_t txn,
+    struct cl_hold_cursor *cursor, struct cl_hold *out)
+{
+	for (; cursor->step < CL_HOLD_STEPS; cursor->step++, cursor->at = 0) {
+		uint32_t key = cl_hold_step_key(txn, cursor->step);
+
+		if (cl_hold_read(
+			a, cl_linked(c, CL_LINK_HOLDS, key, &cursor->at), out))
+			return true;
+	}
+	return false;
+}
+
 /* ---- views ---- */
 
 bool
@@ -204,50 +283,148 @@ committed_table(
 	return o;
 }
 
-/* What replaces the stored object in the view of `txn`; NULL: it stays. */
+/* The transaction's record if it is published, or NULL. */
 static const struct cl_object *
-shown(struct arena *a, const struct cl_catalog *c, const struct cl_hold *h,
-    uint32_t txn)
+publication(const struct cl_catalog *c, uint32_t txn)
 {
-	struct cl_object *o = NULL;
+	const struct cl_object *o = cl_find(c, CL_PENDING, txn);
+	struct cl_pending p;
 
-	if (h->txn == txn || h->exposed)
-		o = cl_hold_image(a, c, h, h->after);
-	else if (h->before.len && h->kind == CL_TABLE && !h->passive)
-		o = committed_table(a, c, h);
-	else if (!h->created)
-		return NULL;
-	if (o || !cl_find(c, h->kind, h->id))
+	return cl_pending_read(o, &p) && p.decision == CL_PUBLISHED &&
+		       !mutate("ddl_published_hidden")
+		   ? o
+		   : NULL;
+}
+
+/* Collects the objects in which a view differs from the snapshot `base`. */
+struct deriving {
+	struct arena *arena;
+	struct cl_catalog *base, *stored;
+	uint32_t txn;
+	struct map *seen; /* by kind and id */
+	const struct cl_object **changed;
+	uint32_t n, cap;
+};
+
+/* The object as the view has it, or NULL. */
+static const struct cl_object *
+shown(const struct deriving *d, enum cl_kind kind, uint32_t id)
+{
+	const struct cl_catalog *c = d->stored;
+	const struct cl_object *published;
+	struct cl_object *o;
+	struct cl_hold h;
+
+	if (!cl_hold_read(d->arena, cl_find(c, CL_HOLD, id), &h) ||
+	    h.kind != kind)
+		return cl_find(c, kind, id);
+	published = publication(c, h.txn);
+	if (published || h.txn == d->txn || h.exposed) {
+		o = cl_hold_image(d->arena, c, &h, h.after);
+		/* Older snapshots must notice that the definition is new. */
+		if (o && published && o->stamp < published->stamp) {
+			o->stamp = published->stamp;
+			o->version = published->version;
+		}
 		return o;
-	o = NEW(a, struct cl_object);
-	*o = (struct cl_object){.kind = h->kind,
-	    .id = h->id,
-	    .version = cl_catalog_version(c),
-	    .deleted = true};
-	return o;
+	}
+	if (h.before.len && kind == CL_TABLE && !h.passive)
+		return committed_table(d->arena, c, &h);
+	return h.created ? NULL : cl_find(c, kind, id);
+}
+
+static void
+derive(struct deriving *d, enum cl_kind kind, uint32_t id)
+{
+	const uint32_t key[] = {kind, id};
+	const struct cl_object *o, gone = {.kind = kind,
+				       .id = id,
+				       .version = cl_catalog_version(d->stored),
+				       .deleted = true};
+
+	if (map_get(d->seen, MAP_KEY(&key)))
+		return;
+	map_put(d->seen, MAP_KEY(&key), d);
+	o = shown(d, kind, id);
+	if (o == cl_find(d->base, kind, id))
+		return;
+	d->changed = arena_more(d->arena, d->changed, d->n, &d->cap,
+	    sizeof(const struct cl_object *));
+	d->changed[d->n++] = o ? o : arena_dup(d->arena, &gone, sizeof gone);
+}
+
+static void
+derive_held(struct deriving *d, const struct cl_object *hold)
+{
+	struct cl_hold h;
+
+	if (cl_hold_read(d->arena, hold, &h))
+		derive(d, h.kind, h.id);
+}
+
+static void
+derive_transaction(struct deriving *d, uint32_t txn)
+{
+	struct cl_hold_cursor cursor = {0};
+	struct cl_hold h;
+
+	while (cl_hold_next(d->arena, d->stored, txn, &cursor, &h))
+		derive(d, h.kind, h.id);
+}
+
+/* An object's place in a view depends only on the stored object, its hold, and
+ * the decision of the hold's transaction. */
+static void
+derive_changes(struct deriving *d, const struct cl_derived *from)
+{
+	uint64_t since = cl_catalog_version(from->stored);
+	const struct cl_object *o;
+
+	for (enum cl_kind kind = CL_COUNTER; kind <= CL_KIND_MAX; kind++)
+		for (size_t at = 0; (o = cl_catalog_next_change(
+					 d->stored, kind, since, &at));) {
+			derive(d, kind, o->id);
+			if (kind == CL_HOLD)
+				derive_held(
+				    d, o->deleted
+					   ? cl_find(from->stored, kind, o->id)
+					   : o);
+			if (kind == CL_PENDING && publication(d->stored, o->id))
+				derive_transaction(d, o->id);
+		}
+	if (from->txn != d->txn) {
+		derive_transaction(d, from->txn);
+		derive_transaction(d, d->txn);
+	}
+}
+
+struct cl_catalog *
+cl_pending_view_from(
+    const struct cl_derived *from, struct cl_catalog *c, uint32_t txn)
+{
+	struct arena *a = arena_new(NULL, "catalog view");
+	struct deriving d = {
+	    .arena = a, .base = c, .stored = c, .txn = txn, .seen = map_new(a)};
+	const struct cl_object *o;
+	struct cl_catalog *view;
+
+	if (from->view &&
+	    cl_catalog_version(from->stored) >= cl_catalog_floor(c)) {
+		d.base = from->view;
+		derive_changes(&d, from);
+	} else {
+		for (size_t at = 0; (o = cl_each(c, CL_HOLD, &at));)
+			derive_held(&d, o);
+	}
+	view = d.n || d.base != c ? cl_catalog_apply(d.base,
+					cl_catalog_version(c), d.changed, d.n)
+				  : cl_catalog_ref(c);
+	arena_free(a);
+	return view;
 }
 
 struct cl_catalog *
 cl_pending_view(struct cl_catalog *c, uint32_t txn)
 {
-	struct arena *a = arena_new(NULL, "catalog view");
-	const struct cl_object **changed = NULL, *o;
-	struct cl_catalog *view;
-	uint32_t n = 0, cap = 0;
-	size_t at = 0;
-
-	while ((o = cl_each(c, CL_HOLD, &at))) {
-		struct cl_hold h;
-
-		o = cl_hold_read(a, o, &h) ? shown(a, c, &h, txn) : NULL;
-		if (!o)
-			continue;
-		changed = arena_more(
-		    a, changed, n, &cap, sizeof(const struct cl_object *));
-		changed[n++] = o;
-	}
-	view = n ? cl_catalog_apply(c, cl_catalog_version(c), changed, n)
-		 : cl_catalog_ref(c);
-	arena_free(a);
-	return view;
+	return cl_pending_view_from(&(struct cl_derived){0}, c, txn);
 }

@@ -10,6 +10,15 @@
 
 #include "cluster/catalog.h"
 
+/* From CL_LEVEL_SAFETY on, a transaction that is too large for one catalog
+ * entry records its decision first. Later entries release its holds, and the
+ * record does not change again. The numbers are on disk. */
+enum cl_pending_decision {
+	CL_PENDING_OPEN = 0,
+	CL_PUBLISHED = 1,
+	CL_UNDONE = 2
+};
+
 struct cl_pending {
 	uint32_t id;
 	uint8_t outcome[16]; /* the key of the transaction's outcome row */
@@ -19,6 +28,10 @@ struct cl_pending {
 	/* A CONCURRENTLY statement asks writers without row locks to register.
 	 * From CL_LEVEL_SAFETY on. */
 	bool concurrent;
+	/* A statement stores its holds in several entries, and other DDL waits.
+	 * From CL_LEVEL_SAFETY on. */
+	bool reserved;
+	enum cl_pending_decision decision;
 };
 
 struct cl_hold {
@@ -58,6 +71,25 @@ bool cl_pending_any_concurrent(const struct cl_catalog *c);
 bool cl_pending_find(const struct cl_catalog *c, const uint8_t outcome[16],
     struct cl_pending *out);
 
+/* Whether the transaction has a record without a decision. */
+bool cl_pending_is_open(const struct cl_catalog *c, uint32_t txn);
+
+/* Holds are released in ascending steps, and stored in descending ones. Every
+ * stored catalog in between is then one that the nodes can serve. */
+#define CL_HOLD_STEPS 12u
+uint32_t cl_hold_step(const struct cl_hold *h);
+/* Returns a transaction's holds by step. The cursor starts as zeros. */
+struct cl_hold_cursor {
+	uint32_t step;
+	size_t at;
+};
+bool cl_hold_next(struct arena *a, const struct cl_catalog *c, uint32_t txn,
+    struct cl_hold_cursor *cursor, struct cl_hold *out);
+/* The keys of the links to holds. The last two are hashes, and may collide. */
+uint32_t cl_hold_step_key(uint32_t txn, uint32_t step);
+uint32_t cl_hold_name_key(uint32_t txn, struct str name);
+uint32_t cl_hold_use_key(uint32_t txn, uint32_t id);
+
 /* Whether nodes need objects of this kind before their transaction commits. */
 bool cl_kind_reaches_nodes(enum cl_kind kind);
 /* Decodes `before` or `after` of a hold, and adds what the cluster has changed
@@ -66,9 +98,19 @@ bool cl_kind_reaches_nodes(enum cl_kind kind);
 struct cl_object *cl_hold_image(struct arena *a, const struct cl_catalog *c,
     const struct cl_hold *h, struct str image);
 
-/* The catalog as one transaction sees it: with its own changes, and without
- * those of others. Transaction 0 has no changes. The caller owns the reference.
- */
+/* The catalog as one transaction sees it: with its own changes and the
+ * published ones, and without the others. Transaction 0 has no changes. The
+ * caller owns the reference. */
 struct cl_catalog *cl_pending_view(struct cl_catalog *c, uint32_t txn);
+
+/* A view, and the arguments that it was made from. */
+struct cl_derived {
+	struct cl_catalog *view, *stored;
+	uint32_t txn;
+};
+/* Returns the same as cl_pending_view, at the cost of the difference from an
+ * earlier view. `from` may be zeros. */
+struct cl_catalog *cl_pending_view_from(
+    const struct cl_derived *from, struct cl_catalog *c, uint32_t txn);
 
 #endif

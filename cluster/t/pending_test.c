@@ -1,8 +1,11 @@
 /* The records of uncommitted schema changes, and the views that they give. */
+#include <stdlib.h>
+
 #include "cluster/pending.h"
 #include "cluster/t/vec.h"
 
-#define PENDING "01 0102030405060708090a0b0c0d0e0f10 05 01"
+#define RECORD  "01 0102030405060708090a0b0c0d0e0f10 05 "
+#define PENDING RECORD "01"
 #define HOLD    "01 09 08 05 0162 0161 01 03373a74 02 07 0a"
 
 static void
@@ -12,7 +15,7 @@ records_have_their_vectors(void)
 	static const uint32_t uses[] = {7, 10};
 	const struct cl_pending p = {9,
 	    {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}, 5, true,
-	    false};
+	    false, false, CL_PENDING_OPEN};
 	const struct cl_hold h = {20, 9, CL_TABLE, true, false, true, false,
 	    false, STR("b"), STR("a"), 1, 2, &name, uses};
 	struct arena *a = vec_arena();
@@ -28,6 +31,14 @@ records_have_their_vectors(void)
 	o = cl_pending_object(a, &p2);
 	CHECK(o.u.record.body.p[o.u.record.body.len - 1] == 0x02);
 	CHECK(cl_pending_read(&o, &p2) && p2.concurrent && !p2.committing);
+	p2.reserved = true;
+	p2.decision = CL_PUBLISHED;
+	o = cl_pending_object(a, &p2);
+	CHECK(o.u.record.body.p[o.u.record.body.len - 1] == 0x0e);
+	o.u.record.body = vec_unhex(RECORD "10");
+	CHECK(cl_pending_read(&o, &p2) && p2.decision == CL_UNDONE);
+	o.u.record.body = vec_unhex(RECORD "18");
+	CHECK(!cl_pending_read(&o, &p2));
 	o = cl_hold_object(a, &h);
 	CHECK(str_eq(o.u.record.body, vec_unhex(HOLD)));
 	CHECK(cl_hold_read(a, &o, &h2));
@@ -126,7 +137,70 @@ only_its_transaction_sees_a_change(void)
 	cl_catalog_unref(none);
 }
 
-CU_MAIN("pending", {"records_have_their_vectors", records_have_their_vectors},
+/* Any change of one of four tables or holds, or the publication of a record. */
+static struct cl_object
+random_change(struct arena *a, unsigned *seed, uint32_t version)
+{
+	uint32_t id = 20 + (uint32_t)rand_r(seed) % 4,
+		 bits = (uint32_t)rand_r(seed) % 256;
+	struct cl_hold h = {id, 8 + (bits & 1), CL_TABLE, .created = bits & 2,
+	    .dropped = bits & 4, .passive = bits & 8};
+	struct cl_object o = table(id, "stored", version);
+
+	if (!h.created)
+		h.before = image(a, table(id, "before", version));
+	if (!h.dropped)
+		h.after = image(a, table(id, "after", version));
+	if (bits & 16)
+		o = cl_hold_object(a, &h);
+	o.deleted = bits < 64;
+	if (version % 200 == 0)
+		o = cl_pending_object(
+		    a, &(struct cl_pending){
+			   .id = 7 + version / 200, .decision = CL_PUBLISHED});
+	o.stamp = o.version = version;
+	return o;
+}
+
+static void
+an_advanced_view_equals_a_new_one(void)
+{
+	struct arena *a = vec_arena();
+	struct cl_catalog *c = cl_catalog_new(), *fresh;
+	struct cl_derived last = {0};
+	unsigned seed = 1;
+
+	cl_catalog_keep(c, a);
+	for (uint32_t version = 1; version < 500; version++) {
+		const struct cl_object o = random_change(a, &seed, version),
+				       *list = &o;
+		uint32_t txn = 7 + version / 7 % 3;
+
+		c = cl_catalog_apply(c, version, &list, 1);
+		cl_catalog_keep(c, a);
+		if (rand_r(&seed) % 2)
+			continue;
+		last = (struct cl_derived){
+		    cl_pending_view_from(&last, c, txn), c, txn};
+		cl_catalog_keep(last.view, a);
+		fresh = cl_pending_view(c, txn);
+		for (uint32_t id = 20; id < 24; id++) {
+			const struct cl_object *x =
+						   cl_find(fresh, CL_TABLE, id),
+					       *y = cl_find(
+						   last.view, CL_TABLE, id);
+
+			CHECK(x && y ? x->stamp == y->stamp &&
+					   str_eq(image(a, *x), image(a, *y))
+				     : x == y);
+		}
+		cl_catalog_unref(fresh);
+	}
+}
+
+CU_MAIN("pending",
+    {"an_advanced_view_equals_a_new_one", an_advanced_view_equals_a_new_one},
+    {"records_have_their_vectors", records_have_their_vectors},
     {"a_damaged_hold_is_refused_or_encodes_the_same",
 	a_damaged_hold_is_refused_or_encodes_the_same},
     {"only_its_transaction_sees_a_change", only_its_transaction_sees_a_change})

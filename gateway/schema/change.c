@@ -1,6 +1,7 @@
 /* The loop that every catalog change runs in: decide, wait for what is in the
  * way, propose, and decide again if another change came first. */
 #include "base/fiber.h"
+#include "base/mutate.h"
 #include "gateway/kv/propose.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
@@ -190,9 +191,11 @@ lock_tables(struct gw_change *ch, const struct gw_claims *claims, bool staged,
 }
 
 static struct err *
-carry_out(struct gw_change *ch, struct table_locks *own, enum result *result)
+carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
+    enum result *result)
 {
 	bool only_temp = cl_ddl_only_temp(ch->ddl), again = false, staged;
+	bool reserved, excluded;
 	struct cl_propose m = {.placement = 0};
 	struct gw_claims claims = {0};
 	uint32_t blocker;
@@ -213,12 +216,31 @@ carry_out(struct gw_change *ch, struct table_locks *own, enum result *result)
 	if (blocker) {
 		*result = DECIDE_AGAIN;
 		unlock_tables(own);
+		gw_pending_unreserve(ch->stmt->pending);
 		return gw_pending_await(ch->stmt, ch->arena, blocker);
 	}
+	excluded = gw_reservation(ch->stored, ch->stmt->pending, &reserved) &&
+		   !reserved;
+	if (excluded && claims.n && !ch->apart &&
+	    !mutate("ddl_reservation_ignored")) {
+		*result = DECIDE_AGAIN;
+		unlock_tables(own);
+		return gw_reservation_await(ch->stmt, ch->arena);
+	}
 	TRY(gw_stmt_settle(ch->stmt, ch->arena));
+	claims.large = gw_pending_is_large(ch, &claims, losing);
+	if (claims.large) {
+		ch->online = false;
+		TRY(gw_pending_begin(ch->stmt, ch->arena));
+	}
 	staged = gw_pending_takes(ch, &claims);
 	mark_passive(ch, &claims);
 	TRY(lock_tables(ch, &claims, staged, own));
+	/* Other DDL does not have to wait while this waits for writers. */
+	if (claims.large && !reserved) {
+		*result = DECIDE_AGAIN;
+		return gw_pending_reserve(ch->stmt, ch->arena);
+	}
 	TRY(staged ? gw_pending_stage(ch, &m, &claims, &again)
 		   : propose(ch, &m, &again));
 	if (again)
@@ -246,10 +268,11 @@ is_behind(const struct gw_stmt *s, uint64_t version)
 	       gw_catalog_version(catalog) > version;
 }
 
-/* Waits until this worker knows the change that came first. After several lost
- * races it no longer pauses, since growing pauses would favour newcomers. */
-static struct err *
-after_loss(struct gw_stmt *s, struct arena *a, unsigned tries, uint64_t version)
+/* After several lost races it no longer pauses, since growing pauses would
+ * favour newcomers. */
+struct err *
+gw_change_await_winner(
+    struct gw_stmt *s, struct arena *a, unsigned tries, uint64_t version)
 {
 	struct gw_catalog *catalog = s->worker->catalog;
 
@@ -308,12 +331,12 @@ run(struct gw_stmt *s, struct arena *a, struct table_locks *own,
 			}
 		}
 		if (result == DONE && !e && !ch.nothing)
-			e = carry_out(&ch, own, &result);
+			e = carry_out(&ch, own, tries > PAUSES, &result);
 		arena_free(ch.own);
 		if (e || result == DONE)
 			return e;
 		if (result == LOST_RACE)
-			TRY(after_loss(s, a, tries, version));
+			TRY(gw_change_await_winner(s, a, tries, version));
 	}
 }
 
@@ -324,6 +347,7 @@ gw_change_run(struct gw_stmt *s, struct arena *a,
 	struct table_locks own = {0};
 	struct err *e = run(s, a, &own, decide, arg);
 
+	gw_pending_unreserve(s->pending);
 	unlock_tables(&own);
 	return e;
 }

@@ -2,6 +2,7 @@
 #include "cluster/oid.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
+#include "gateway/schema/pending.h"
 
 /* ---- dropping ---- */
 
@@ -68,8 +69,14 @@ struct err *
 gw_ddl_drop(struct gw_stmt *s, struct arena *a, const struct gw_drop *drop)
 {
 	struct gw_drop d = *drop;
+	struct err *e = gw_change_run(s, a, decide_drop, &d);
 
-	return gw_change_run(s, a, decide_drop, &d);
+	/* A large drop is pending. The caller ends the database's sessions
+	 * next, and no login may succeed after that. */
+	if (d.kind == CL_DATABASE && gw_pending_active(s) &&
+	    !gw_pending_in_block(s))
+		return gw_pending_commit(s->pending, a, e);
+	return e;
 }
 
 /* ---- databases and schemas ---- */

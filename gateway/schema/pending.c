@@ -11,9 +11,6 @@
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
 
-/* How long a session tries to undo or publish its changes. */
-#define FINISH_US 10000000u
-
 struct gw_pending *
 gw_pending_new(struct gw_worker *w, struct arena *a, struct gw_ops *ops)
 {
@@ -81,6 +78,18 @@ gw_chore_end(struct gw_chore *c)
 	arena_free(c->arena);
 	if (c->cancelled)
 		fiber_cancel(fiber_self());
+}
+
+struct gw_stmt
+gw_stmt_without_view(const struct gw_stmt *s)
+{
+	struct gw_stmt own = *s;
+
+	own.view = NULL;
+	own.pending = NULL;
+	own.temp = NULL;
+	own.settle = NULL;
+	return own;
 }
 
 /* ---- statements ---- */
@@ -190,18 +199,25 @@ gw_pending_lost(struct arena *a)
 struct err *
 gw_pending_check(const struct gw_pending *p, struct arena *a)
 {
-	if (!p->view->txn || cl_find(gw_catalog_now(p->worker->catalog),
-				 CL_PENDING, p->view->txn))
+	if (!p->view->txn ||
+	    cl_pending_is_open(
+		gw_catalog_now(p->worker->catalog), p->view->txn))
 		return NULL;
 	return gw_pending_lost(a);
 }
 
 void
-gw_pending_follow(
-    struct gw_pending *p, const struct cl_catalog *from, struct cl_catalog *to)
+gw_pending_follow(struct gw_pending *p, const struct gw_undo *changed,
+    uint32_t n, const struct cl_catalog *from, struct cl_catalog *to)
 {
-	if (p->block)
-		gw_overlay_follow(p->block, from, to);
+	for (uint32_t i = 0; p->block && i < n; i++) {
+		const struct cl_index *x;
+		size_t at = 0;
+
+		gw_overlay_follow(p->block, changed[i].id, from, to);
+		while ((x = cl_index_each(to, changed[i].id, &at)))
+			gw_overlay_follow(p->block, x->id, from, to);
+	}
 	if (p->reads)
 		gw_reads_follow(p->reads, from, to);
 }
@@ -217,20 +233,14 @@ gw_pending_mark(const struct gw_pending *p)
 struct err *
 gw_pending_cut(struct gw_pending *p, struct arena *a, uint32_t mark)
 {
-	struct gw_chore chore;
-
 	if (p->doomed)
 		return gw_pending_lost(a);
 	if (mark >= p->n_undo)
 		return NULL;
 	p->drained = NULL; /* writers return to a table whose hold is undone */
-	gw_chore_begin(&chore, p->worker, p->ops, FINISH_US);
-	/* Without time left, this worker's catalog may not show the change. */
-	p->doomed = gw_pending_undo(&chore.stmt, chore.arena, p, mark) ||
-		    gw_stmt_check(&chore.stmt, chore.arena);
+	p->doomed = !gw_pending_undo(p, mark);
 	if (!p->doomed)
 		p->n_undo = mark;
-	gw_chore_end(&chore);
 	return p->doomed ? gw_pending_lost(a) : NULL;
 }
 
@@ -272,11 +282,13 @@ gw_pending_abort(struct gw_pending *p)
 	bool found;
 
 	if (p->proposed) {
-		gw_chore_begin(&chore, p->worker, p->ops, FINISH_US);
+		gw_chore_begin(&chore, p->worker, p->ops, GW_CHORE_US);
 		(void)gw_pending_finish(
 		    &chore.stmt, chore.arena, p->outcome, false, &found);
 		gw_chore_end(&chore);
 	}
+	if (p->identified)
+		gw_pending_release(p->worker, p->ops, p->outcome, false);
 	reset(p);
 }
 
@@ -288,7 +300,7 @@ publish(struct gw_pending *p, struct arena *a)
 	struct err *e;
 	bool found;
 
-	gw_chore_begin(&chore, p->worker, p->ops, FINISH_US);
+	gw_chore_begin(&chore, p->worker, p->ops, GW_CHORE_US);
 	e = gw_pending_finish(
 	    &chore.stmt, chore.arena, p->outcome, true, &found);
 	if (p->by_rows)

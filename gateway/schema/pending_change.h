@@ -14,7 +14,14 @@ struct gw_claim {
 struct gw_claims {
 	struct gw_claim *items;
 	uint32_t n, cap;
+	bool large; /* the holds are stored in batches, under a reservation */
 };
+
+/* ---- change.c ---- */
+
+/* Waits until this worker knows the change that came after `version`. */
+struct err *gw_change_await_winner(
+    struct gw_stmt *s, struct arena *a, unsigned tries, uint64_t version);
 
 /* ---- pending_conflict.c ---- */
 
@@ -30,6 +37,10 @@ uint32_t gw_claims_blocker(
 
 /* Whether gw_pending_stage is to take the change. */
 bool gw_pending_takes(struct gw_change *ch, const struct gw_claims *claims);
+/* Whether the change needs a reservation: it does not fit one entry, or it
+ * takes so long to decide that it is `losing` its races. */
+bool gw_pending_is_large(
+    struct gw_change *ch, const struct gw_claims *claims, bool losing);
 /* Records the change as pending. *again: another change came first. */
 struct err *gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
     const struct gw_claims *claims, bool *again);
@@ -39,5 +50,18 @@ struct err *gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
 /* Writes a hold, and the object as the nodes need it. */
 void gw_hold_store(
     struct cl_ddl *d, struct arena *a, const struct cl_hold *h, bool is_undo);
+/* These remove a hold, and leave the old or the new definition. */
+void gw_hold_undo(struct cl_ddl *d, struct arena *a, const struct cl_hold *h);
+void gw_hold_publish(struct gw_change *ch, const struct cl_hold *h);
+/* The other object that has the name of `o` in the catalog, or NULL. */
+const struct cl_object *gw_namesake(
+    const struct cl_catalog *c, const struct cl_object *o);
+
+/* The size of a batch of holds, in bytes; unlimited below CL_LEVEL_SAFETY. */
+#define GW_BATCH_BYTES_MIN 2048u
+size_t gw_batch_bytes(const struct gw_stmt *s);
+/* Whether the hold belongs in the next batch. A batch takes at least one. */
+bool gw_batch_is_full(
+    const struct cl_ddl *d, size_t limit, const struct cl_hold *next);
 
 #endif

@@ -3,6 +3,7 @@
  * one changes an object that the other needs.  Without conflicts, publishing a
  * transaction cannot fail. */
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending_change.h"
@@ -169,71 +170,121 @@ disturbs_users(enum cl_kind kind, bool dropped)
 	       (kind != CL_ROLE && kind != CL_DATABASE && kind != CL_SCHEMA);
 }
 
-/* The keys and ids of a change, for looking up those of other holds. */
-struct footprint {
-	struct map *held, *disturbed, *names, *uses;
+/* Another transaction, whose holds are looked up and never scanned. */
+struct rival {
+	struct arena *arena;
+	const struct cl_catalog *stored;
+	struct cl_pending record;
 };
 
-static struct footprint
-footprint_of(struct gw_change *ch, const struct gw_claims *claims)
+static bool
+holds_object(const struct rival *r, uint32_t id, struct cl_hold *h)
 {
-	const struct cl_catalog *after = cl_ddl_outcome(ch->ddl);
-	struct footprint f = {map_new(ch->own), map_new(ch->own),
-	    map_new(ch->own), map_new(ch->own)};
-
-	for (uint32_t i = 0; i < claims->n; i++) {
-		const struct cl_object *o = claims->items[i].after;
-		struct cl_hold h = {.kind = o->kind};
-
-		map_put(f.held, MAP_KEY(&o->id), ch);
-		/* New columns of an open table disturb nothing. */
-		if (ch->apart || !claims->items[i].changed)
-			continue;
-		if (disturbs_users(o->kind, o->deleted))
-			map_put(f.disturbed, MAP_KEY(&o->id), ch);
-		gw_hold_note(ch->own, after, o, &h);
-		for (uint32_t k = 0; k < h.n_names; k++)
-			map_put(f.names, h.names[k], ch);
-		for (uint32_t k = 0; k < h.n_uses; k++)
-			map_put(f.uses, MAP_KEY(&h.uses[k]), ch);
-	}
-	return f;
+	return cl_hold_read(r->arena, cl_find(r->stored, CL_HOLD, id), h) &&
+	       h->txn == r->record.id;
 }
 
 static bool
-conflicts(const struct footprint *f, const struct cl_hold *h)
+holds_name(const struct rival *r, struct str name)
 {
-	if (map_get(f->held, MAP_KEY(&h->id)))
-		return true;
-	if (disturbs_users(h->kind, h->dropped) &&
-	    map_get(f->uses, MAP_KEY(&h->id)))
-		return true;
-	for (uint32_t i = 0; i < h->n_names; i++)
-		if (map_get(f->names, h->names[i]))
-			return !mutate("ddl_names_unheld");
-	for (uint32_t i = 0; i < h->n_uses; i++)
-		if (map_get(f->disturbed, MAP_KEY(&h->uses[i])))
+	uint32_t key = cl_hold_name_key(r->record.id, name);
+	struct cl_hold h;
+	size_t at = 0;
+
+	while (cl_hold_read(
+	    r->arena, cl_linked(r->stored, CL_LINK_HELD_NAMES, key, &at), &h))
+		for (uint32_t i = 0; i < h.n_names; i++)
+			if (h.txn == r->record.id && str_eq(h.names[i], name))
+				return !mutate("ddl_names_unheld");
+	return false;
+}
+
+/* Within one transaction, different ids have different keys. */
+static bool
+needs_object(const struct rival *r, uint32_t id)
+{
+	uint32_t key = cl_hold_use_key(r->record.id, id);
+	struct cl_hold h;
+	size_t at = 0;
+
+	while (cl_hold_read(
+	    r->arena, cl_linked(r->stored, CL_LINK_HELD_USES, key, &at), &h))
+		if (h.txn == r->record.id)
 			return true;
 	return false;
+}
+
+/* Until the holds of a published transaction are released, the stored catalog
+ * has names and contents of containers that no view shows. */
+static bool
+meets_remains(const struct rival *r, const struct cl_object *o)
+{
+	const struct cl_object *other = gw_namesake(r->stored, o);
+	struct cl_hold h;
+
+	return (other && holds_object(r, other->id, &h)) ||
+	       (o->deleted && !disturbs_users(o->kind, false));
+}
+
+/* `wanted` has the names and needs of the changed object `o`. */
+static bool
+conflicts(const struct rival *r, const struct cl_object *o,
+    const struct cl_hold *wanted)
+{
+	bool published = r->record.decision == CL_PUBLISHED;
+	struct cl_hold h;
+
+	for (uint32_t i = 0; i < wanted->n_uses; i++)
+		if (holds_object(r, wanted->uses[i], &h) &&
+		    (published || disturbs_users(h.kind, h.dropped)))
+			return true;
+	for (uint32_t i = 0; i < wanted->n_names; i++)
+		if (holds_name(r, wanted->names[i]))
+			return true;
+	return (disturbs_users(o->kind, o->deleted) &&
+		   needs_object(r, o->id)) ||
+	       (published && meets_remains(r, o));
+}
+
+static struct cl_hold *
+wanted_by(struct gw_change *ch, const struct gw_claims *claims)
+{
+	const struct cl_catalog *after = cl_ddl_outcome(ch->ddl);
+	struct cl_hold *all = NEW_N(ch->own, struct cl_hold, claims->n);
+
+	for (uint32_t i = 0; i < claims->n; i++) {
+		all[i].kind = claims->items[i].after->kind;
+		gw_hold_note(ch->own, after, claims->items[i].after, &all[i]);
+	}
+	return all;
 }
 
 uint32_t
 gw_claims_blocker(struct gw_change *ch, const struct gw_claims *claims)
 {
-	uint32_t own = ch->stmt->view ? ch->stmt->view->txn : 0;
-	struct footprint f = {0};
+	const struct gw_pending *own = ch->stmt->pending;
+	struct rival r = {.arena = ch->own, .stored = ch->stored};
+	struct cl_hold *wanted = NULL, h;
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while (claims->n && (o = cl_each(ch->stored, CL_HOLD, &at))) {
-		struct cl_hold h;
-
-		if (!cl_hold_read(ch->own, o, &h) || h.txn == own)
+	while (claims->n && (o = cl_each(ch->stored, CL_PENDING, &at))) {
+		if (!cl_pending_read(o, &r.record) ||
+		    (ch->stmt->view && o->id == ch->stmt->view->txn) ||
+		    (own && !memcmp(own->outcome, r.record.outcome,
+				sizeof own->outcome)))
 			continue;
-		if (!f.held)
-			f = footprint_of(ch, claims);
-		if (conflicts(&f, &h))
-			return h.txn;
+		/* New columns of an open table disturb nothing. */
+		if (!wanted && !ch->apart)
+			wanted = wanted_by(ch, claims);
+		for (uint32_t i = 0; i < claims->n; i++) {
+			const struct gw_claim *c = &claims->items[i];
+
+			if (holds_object(&r, c->after->id, &h) ||
+			    (wanted && c->changed &&
+				conflicts(&r, c->after, &wanted[i])))
+				return o->id;
+		}
 	}
 	return 0;
 }

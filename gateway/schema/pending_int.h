@@ -7,6 +7,9 @@
 #include "gateway/schema/pending.h"
 #include "gateway/worker/view.h"
 
+/* How long a session tries to store one entry that cleans up. */
+#define GW_CHORE_US 10000000u
+
 /* What a change replaced, for ROLLBACK TO. */
 struct gw_undo {
 	uint32_t id;
@@ -28,6 +31,7 @@ struct gw_pending {
 	uint8_t outcome[16];
 	bool proposed;    /* the catalog may have a record of it */
 	bool announced;   /* by gw_pending_announce */
+	bool reserved;    /* by gw_pending_reserve, unless it was revoked */
 	bool doomed;      /* the catalog may differ from what `undo` says */
 	bool by_rows;     /* the commit of its rows decides it */
 	bool moved;       /* gw_pending_has_moved */
@@ -50,26 +54,48 @@ struct gw_chore {
 void gw_chore_begin(struct gw_chore *c, struct gw_worker *w, struct gw_ops *ops,
     uint64_t timeout_us);
 void gw_chore_end(struct gw_chore *c);
+/* A copy of the statement that changes the stored catalog directly. */
+struct gw_stmt gw_stmt_without_view(const struct gw_stmt *s);
 struct err *gw_pending_lost(struct arena *a); /* 40001 */
 /* After a change from one stored catalog to the next: the rows that the block
  * has written are now written with the new versions of their tables. */
-void gw_pending_follow(
-    struct gw_pending *p, const struct cl_catalog *from, struct cl_catalog *to);
+void gw_pending_follow(struct gw_pending *p, const struct gw_undo *changed,
+    uint32_t n, const struct cl_catalog *from, struct cl_catalog *to);
 
-/* ---- pending_store.c ---- */
+/* ---- pending_record.c ---- */
 
-/* Takes the stored holds back to a mark, in a statement without a view. */
-struct err *gw_pending_undo(
-    struct gw_stmt *s, struct arena *a, struct gw_pending *p, uint32_t mark);
 /* Marks the transaction's record as concurrent, or stores one without holds
  * until the statement ends. Writers without row locks then register with a
  * node, and this waits until they have. */
 struct err *gw_pending_announce(struct gw_stmt *s, struct arena *a);
 /* Marks the transaction's record as committing. */
 struct err *gw_pending_seal(struct gw_stmt *s, struct arena *a);
-/* Publishes or undoes a transaction. *found: it still had a record. */
+/* Reserves the catalog: other DDL waits, so that a change stays valid while
+ * several entries store it. */
+struct err *gw_pending_reserve(struct gw_stmt *s, struct arena *a);
+/* Ends the reservation, if `p` is not NULL and has one. */
+void gw_pending_unreserve(struct gw_pending *p);
+/* Returns the record that has reserved the catalog, or NULL. *own: it is that
+ * of `p`, which may be NULL. */
+const struct cl_object *gw_reservation(
+    const struct cl_catalog *c, const struct gw_pending *p, bool *own);
+/* Waits until the reservation ends, and revokes it if it makes no progress. */
+struct err *gw_reservation_await(struct gw_stmt *s, struct arena *a);
+
+/* ---- pending_finish.c ---- */
+
+/* Takes the stored holds back to a mark. Returns false if that has failed,
+ * perhaps half way. */
+bool gw_pending_undo(struct gw_pending *p, uint32_t mark);
+/* Publishes or undoes a transaction in one entry, unless it is decided already.
+ * *found: it still had a record, and has this decision. A large transaction
+ * keeps its record and holds for gw_pending_release. */
 struct err *gw_pending_finish(struct gw_stmt *s, struct arena *a,
     const uint8_t outcome[16], bool committed, bool *found);
+/* Releases the holds of a decided transaction in batches. A sweeper continues
+ * after a failure. With `yields`, it also stops when it loses a race. */
+void gw_pending_release(struct gw_worker *w, struct gw_ops *ops,
+    const uint8_t outcome[16], bool yields);
 
 /* ---- pending_index.c ---- */
 

@@ -2,18 +2,24 @@
  * the stored catalog. */
 #include "base/mutate.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/worker/worker.h"
 
-/* One catalog entry publishes a transaction. This bounds its size, in which a
- * hold costs its object, its keys and their conditions. */
+/* Below CL_LEVEL_SAFETY, one catalog entry publishes a transaction. This bounds
+ * its size, in which a hold costs its object, its keys and their conditions. */
 #define PUBLISH_BYTES_MAX (3u << 20)
 #define HOLD_BYTES        320u
+/* One entry takes a change of up to so many batches. */
+#define ENTRY_BATCHES 6u
+/* A change of so many objects may lose every race against small ones. */
+#define SLOW_CLAIMS 64u
 
 struct staging {
 	struct gw_change *ch;
 	struct gw_pending *pending;
 	const struct cl_catalog *after; /* the transaction's view to be */
+	const struct cl_propose *as;    /* the change as it was decided */
 	struct cl_ddl *ddl;             /* against the stored catalog */
 	uint32_t txn;
 	struct cl_hold *holds; /* one for each claim */
@@ -57,8 +63,9 @@ take_ids(struct staging *x, const struct cl_counter *to)
 /* Ids and placements are not transactional. A placement that goes with a
  * dropped table goes when that is published. */
 static void
-pass_through(struct staging *x, const struct cl_propose *as)
+pass_through(struct staging *x)
 {
+	const struct cl_propose *as = x->as;
 	size_t n;
 	const struct cl_object **changed = cl_ddl_objects(x->ch->ddl, &n);
 
@@ -245,22 +252,25 @@ make_holds(struct staging *x, const struct gw_claims *claims)
 static struct err *
 check_size(const struct staging *x)
 {
-	const struct cl_object *o;
-	size_t bytes = 0, at = 0;
+	struct cl_hold_cursor cursor = {0};
+	size_t bytes = 0;
 	struct cl_hold h;
 
+	if (gw_has_level(x->ch->stmt, CL_LEVEL_SAFETY))
+		return NULL;
 	for (uint32_t i = 0; i < x->n; i++)
 		bytes += HOLD_BYTES + x->holds[i].after.len;
-	while ((o = cl_each(x->ch->stored, CL_HOLD, &at)))
-		if (cl_hold_read(x->ch->own, o, &h) && h.txn == x->txn)
-			bytes += HOLD_BYTES + (h.after.len > h.before.len
-						      ? h.after.len
-						      : h.before.len);
+	while (cl_hold_next(x->ch->own, x->ch->stored, x->txn, &cursor, &h))
+		bytes +=
+		    HOLD_BYTES +
+		    (h.after.len > h.before.len ? h.after.len : h.before.len);
 	if (bytes <= PUBLISH_BYTES_MAX)
 		return NULL;
 	return err_hint(ERR(x->ch->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 			    "too many schema changes in one transaction"),
-	    "Split it into several transactions.");
+	    "Split it into several transactions, or use ALTER CLUSTER SET "
+	    "FEATURE LEVEL %u.",
+	    CL_LEVEL_SAFETY);
 }
 
 /* ---- the change ---- */
@@ -274,10 +284,10 @@ find_record(struct staging *x)
 
 	x->txn = p->view->txn;
 	if (x->txn)
-		return cl_find(x->ch->stored, CL_PENDING, x->txn)
+		return cl_pending_is_open(x->ch->stored, x->txn)
 			   ? NULL
 			   : gw_pending_lost(x->ch->arena);
-	/* gw_pending_announce may have stored it. */
+	/* gw_pending_announce or gw_pending_reserve may have stored it. */
 	if (cl_pending_find(x->ch->stored, p->outcome, &announced)) {
 		x->txn = announced.id;
 		return NULL;
@@ -289,14 +299,21 @@ find_record(struct staging *x)
 	return NULL;
 }
 
+/* One entry, with some of the holds. `ch` has its own arena and catalog. */
+struct batch {
+	struct gw_change ch;
+	uint32_t first, end;
+};
+
 static void
-remember(struct staging *x)
+remember(struct staging *x, const struct batch *b)
 {
 	struct gw_pending *p = x->pending;
+	uint32_t mark = p->n_undo;
 
 	if (!p->undo_arena)
 		p->undo_arena = arena_new(p->arena, "schema undo");
-	for (uint32_t i = 0; i < x->n; i++) {
+	for (uint32_t i = b->first; i < b->end; i++) {
 		const struct cl_object *old =
 		    cl_find(x->ch->stored, CL_HOLD, x->holds[i].id);
 
@@ -308,8 +325,9 @@ remember(struct staging *x)
 	}
 	p->view->txn = x->txn;
 	p->moved |= x->moves;
-	if (p->block)
-		gw_pending_follow(p, x->ch->stored, cl_ddl_outcome(x->ddl));
+	if (p->block && p->n_undo > mark)
+		gw_pending_follow(p, p->undo + mark, p->n_undo - mark,
+		    b->ch.stored, cl_ddl_outcome(b->ch.ddl));
 }
 
 /* Whatever became of the proposal, the transaction will not commit. */
@@ -322,21 +340,191 @@ unanswered(struct gw_change *ch)
 }
 
 static struct err *
-propose(struct staging *x, bool *again)
+propose(struct staging *x, struct batch *b, bool *again)
 {
-	struct gw_change *ch = x->ch;
+	struct gw_change *ch = &b->ch;
 	struct err *e;
 
 	x->pending->proposed = true;
-	e = gw_change_propose(ch, x->ddl, again);
+	e = gw_change_propose(ch, ch->ddl, again);
 	if (err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
 		return unanswered(ch);
 	if (e || *again)
 		return e;
-	remember(x);
+	remember(x, b);
 	ch->stmt->remains = true;
-	if (ch->unseen)
-		return unanswered(ch);
+	return ch->unseen ? unanswered(ch) : NULL;
+}
+
+/* Proposes the ids, placements and record, with the first `n` holds. */
+static struct err *
+store_first(struct staging *x, uint32_t n, bool *again)
+{
+	struct batch b = {.ch = *x->ch, .end = n};
+
+	b.ch.ddl = x->ddl;
+	for (uint32_t i = 0; i < n; i++)
+		gw_hold_store(x->ddl, x->ch->own, &x->holds[i], false);
+	return propose(x, &b, again);
+}
+
+/* ---- a change of several entries ---- */
+
+/* A hold of a table has both definitions, and the table is stored too. */
+static size_t
+staged_bytes(struct gw_change *ch, const struct gw_claims *claims)
+{
+	size_t bytes = 2 * cl_ddl_bytes(ch->ddl);
+
+	for (uint32_t i = 0; i < claims->n; i++) {
+		uint32_t id = claims->items[i].after->id;
+		const struct cl_object *table =
+					   cl_find(ch->stored, CL_TABLE, id),
+				       *hold = cl_find(ch->stored, CL_HOLD, id);
+
+		bytes += HOLD_BYTES + (hold ? hold->u.record.body.len : 0) +
+			 (table ? 3 * encoded(ch->own, table).len : 0);
+	}
+	return bytes;
+}
+
+bool
+gw_pending_is_large(
+    struct gw_change *ch, const struct gw_claims *claims, bool losing)
+{
+	struct gw_stmt *s = ch->stmt;
+	size_t bytes;
+
+	if (claims->n < 2 || ch->apart || !s->pending ||
+	    !(s->locks || s->alone) || !gw_has_level(s, CL_LEVEL_SAFETY))
+		return false;
+	if (losing && claims->n >= SLOW_CLAIMS && !ch->online)
+		return true;
+	bytes = gw_pending_active(s) ? staged_bytes(ch, claims)
+				     : cl_ddl_bytes(ch->ddl);
+	return bytes > ENTRY_BATCHES * gw_batch_bytes(s);
+}
+
+static void
+sort_holds(struct staging *x)
+{
+	struct cl_hold *sorted = NEW_N(x->ch->own, struct cl_hold, x->n);
+	uint32_t n = 0;
+
+	for (uint32_t step = CL_HOLD_STEPS; step-- > 0;)
+		for (uint32_t i = 0; i < x->n; i++)
+			if (cl_hold_step(&x->holds[i]) == step)
+				sorted[n++] = x->holds[i];
+	x->holds = sorted;
+}
+
+static bool
+is_unchanged(const struct staging *x, const struct batch *b, enum cl_kind kind,
+    uint32_t id)
+{
+	const struct cl_object *then = cl_find(x->ch->stored, kind, id),
+			       *now = cl_find(b->ch.stored, kind, id);
+
+	return then && now ? then->stamp == now->stamp : then == now;
+}
+
+/* Requires that the placements which the change has used stay as it left them.
+ */
+static bool
+keeps_placements(const struct staging *x, struct batch *b)
+{
+	const struct cl_object *then, *now;
+	enum cl_kind kind;
+	uint32_t id;
+
+	for (uint32_t i = 0; i < x->as->n_conds; i++) {
+		if (!cl_object_key_read(x->as->conds[i].key, &kind, &id) ||
+		    kind != CL_PLACEMENT ||
+		    !(then = cl_find(x->after, kind, id)))
+			continue;
+		now = cl_find(b->ch.stored, kind, id);
+		if (!now ||
+		    !str_eq(encoded(b->ch.own, then), encoded(b->ch.own, now)))
+			return false;
+		cl_ddl_require(b->ch.ddl, kind, id);
+	}
+	return true;
+}
+
+/* Returns false if the change must be decided again. The reservation stops
+ * other DDL, but nodes still move tables, and inserts add columns to open
+ * tables. */
+static bool
+fill_batch(const struct staging *x, struct batch *b)
+{
+	struct gw_change *ch = &b->ch;
+	size_t limit = gw_batch_bytes(ch->stmt);
+	struct cl_pending record;
+	struct cl_object o;
+
+	if (!cl_pending_read(
+		cl_find(ch->stored, CL_PENDING, x->txn), &record) ||
+	    !record.reserved || !keeps_placements(x, b))
+		return false;
+	for (b->end = b->first; b->end < x->n; b->end++) {
+		const struct cl_hold *h = &x->holds[b->end];
+
+		if (gw_batch_is_full(ch->ddl, limit, h))
+			break;
+		if (!is_unchanged(x, b, CL_TABLE, h->id) ||
+		    !is_unchanged(x, b, CL_HOLD, h->id))
+			return false;
+		gw_hold_store(ch->ddl, ch->own, h, false);
+	}
+	record.reserved = b->end < x->n;
+	o = cl_pending_object(ch->own, &record);
+	cl_ddl_replace(ch->ddl, &o);
+	cl_ddl_in_turn(ch->ddl);
+	return true;
+}
+
+static struct err *
+store_batches(struct staging *x, bool *again)
+{
+	struct gw_stmt *s = x->ch->stmt;
+	uint32_t mark = gw_pending_mark(x->pending);
+	struct batch b = {.ch = *x->ch};
+	unsigned losses = 0;
+
+	sort_holds(x);
+	while (b.first < x->n) {
+		uint64_t version = gw_catalog_version(s->worker->catalog);
+		bool lost = false;
+		struct err *e;
+
+		b.ch.own = arena_new(x->ch->own, "batch of holds");
+		b.ch.stored = gw_catalog_now(s->worker->catalog);
+		b.ch.ddl = cl_ddl_new(b.ch.own, b.ch.stored);
+		*again = !fill_batch(x, &b);
+		e = *again ? gw_pending_cut(x->pending, b.ch.arena, mark)
+			   : propose(x, &b, &lost);
+		arena_free(b.ch.own);
+		if (!lost)
+			gw_stmt_progress(s);
+		if (e || *again)
+			return e;
+		if (lost)
+			TRY(gw_change_await_winner(
+			    s, b.ch.arena, ++losses, version));
+		else
+			b.first = b.end;
+	}
+	x->pending->reserved = false;
+	return NULL;
+}
+
+/* ---- all steps ---- */
+
+static struct err *
+fill_indexes(const struct staging *x)
+{
+	struct gw_change *ch = x->ch;
+
 	for (uint32_t i = 0; i < x->n_indexes; i++) {
 		const struct cl_index *index = &x->indexes[i];
 
@@ -355,6 +543,7 @@ gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
 	struct gw_pending *p = ch->stmt->pending;
 	struct staging x = {.ch = ch,
 	    .pending = p,
+	    .as = as,
 	    .after = cl_ddl_outcome(ch->ddl),
 	    .ddl = cl_ddl_new(ch->own, ch->stored),
 	    .holds = NEW_N(ch->own, struct cl_hold, claims->n + 1),
@@ -365,11 +554,12 @@ gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
 		return gw_pending_lost(ch->arena);
 	TRY(gw_pending_identify(
 	    p, ch->stmt, ch->arena, gw_rowlocks_of(ch->stmt), p->outcome));
-	pass_through(&x, as);
+	pass_through(&x);
 	TRY(find_record(&x));
 	make_holds(&x, claims);
 	TRY(check_size(&x));
-	for (uint32_t i = 0; i < x.n; i++)
-		gw_hold_store(x.ddl, ch->own, &x.holds[i], false);
-	return propose(&x, again);
+	TRY(store_first(&x, claims->large ? 0 : x.n, again));
+	if (claims->large && !*again)
+		TRY(store_batches(&x, again));
+	return *again ? NULL : fill_indexes(&x);
 }

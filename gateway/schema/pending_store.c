@@ -2,7 +2,7 @@
  * object that a transaction creates is stored at once without a name, if nodes
  * need it.  A table that it changes is stored with the columns of both the old
  * and the new definition.  Everything else is stored when it is published. */
-#include "gateway/lock/registration.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/worker/worker.h"
 
@@ -134,8 +134,10 @@ gw_hold_store(
 	put(d, &o);
 }
 
-static void
-release(struct cl_ddl *d, struct arena *a, const struct cl_hold *h)
+/* ---- when it ends ---- */
+
+void
+gw_hold_undo(struct cl_ddl *d, struct arena *a, const struct cl_hold *h)
 {
 	cl_ddl_drop(d, CL_HOLD, h->id);
 	if (h->created)
@@ -144,218 +146,69 @@ release(struct cl_ddl *d, struct arena *a, const struct cl_hold *h)
 		restore_table(d, a, h);
 }
 
-struct cutting {
-	struct gw_pending *pending;
-	uint32_t mark;
-	struct arena *arena; /* keeps the catalogs of the last attempt */
-	struct cl_catalog *from, *to;
-};
-
-static struct cl_catalog *
-kept(struct arena *a, struct cl_catalog *c)
+const struct cl_object *
+gw_namesake(const struct cl_catalog *c, const struct cl_object *o)
 {
-	cl_catalog_keep(cl_catalog_ref(c), a);
-	return c;
-}
+	const struct cl_object *other;
+	uint32_t parent;
+	struct str name;
 
-static struct err *
-undo_one(struct gw_change *ch, const struct gw_undo *u, uint32_t txn)
-{
-	const struct cl_object old = {
-	    .kind = CL_HOLD, .id = u->id, .u.record = {u->id, u->hold}};
-	struct cl_hold h;
-
-	if (!cl_hold_read(ch->own, cl_find(ch->catalog, CL_HOLD, u->id), &h) ||
-	    h.txn != txn)
-		return gw_pending_lost(ch->arena);
-	if (cl_hold_read(ch->own, &old, &h))
-		gw_hold_store(ch->ddl, ch->own, &h, true);
-	else
-		release(ch->ddl, ch->own, &h);
-	return NULL;
-}
-
-/* The first entry of an object after the mark has its state at the mark. */
-static struct err *
-decide_cut(struct gw_change *ch, void *arg)
-{
-	struct cutting *c = arg;
-	const struct gw_pending *p = c->pending;
-	struct map *done = map_new(ch->own);
-
-	ch->unchecked = true;
-	for (uint32_t i = c->mark; i < p->n_undo; i++) {
-		if (map_get(done, MAP_KEY(&p->undo[i].id)))
-			continue;
-		map_put(done, MAP_KEY(&p->undo[i].id), done);
-		TRY(undo_one(ch, &p->undo[i], p->view->txn));
-	}
-	c->from = kept(c->arena, ch->catalog);
-	c->to = kept(c->arena, cl_ddl_outcome(ch->ddl));
-	return NULL;
-}
-
-struct err *
-gw_pending_undo(
-    struct gw_stmt *s, struct arena *a, struct gw_pending *p, uint32_t mark)
-{
-	struct cutting c = {.pending = p, .mark = mark, .arena = a};
-
-	TRY(gw_change_run(s, a, decide_cut, &c));
-	gw_pending_follow(p, c.from, c.to);
-	return NULL;
-}
-
-/* ---- when it ends ---- */
-
-static struct gw_stmt
-without_view(const struct gw_stmt *s)
-{
-	struct gw_stmt own = *s;
-
-	own.view = NULL;
-	own.pending = NULL;
-	own.temp = NULL;
-	own.settle = NULL;
-	return own;
-}
-
-static struct err *
-decide_announce(struct gw_change *ch, void *arg)
-{
-	const struct gw_pending *p = arg;
-	struct cl_pending record;
-	struct cl_object o;
-
-	ch->unchecked = true;
-	if (!cl_pending_find(ch->catalog, p->outcome, &record)) {
-		if (p->view->txn)
-			return gw_pending_lost(ch->arena);
-		record = (struct cl_pending){
-		    .id = cl_ddl_ids(ch->ddl, 1), .database = p->database};
-		memcpy(record.outcome, p->outcome, sizeof record.outcome);
-	}
-	record.concurrent = true;
-	o = cl_pending_object(ch->own, &record);
-	put(ch->ddl, &o);
-	return NULL;
-}
-
-struct err *
-gw_pending_announce(struct gw_stmt *s, struct arena *a)
-{
-	struct gw_pending *p = s->pending;
-	struct gw_stmt own = without_view(s);
-
-	if (p->announced)
+	if (!cl_object_name(o, &parent, &name))
 		return NULL;
-	TRY(gw_pending_identify(p, s, a, s->locks, p->outcome));
-	p->proposed = true;
-	TRY(gw_change_run(&own, a, decide_announce, p));
-	TRY(gw_registration_await(s, a));
-	p->announced = true;
-	return gw_stmt_check(s, a);
+	other = cl_name_kind(o->kind) == CL_TABLE
+		    ? cl_find_relation(c, parent, name)
+		    : cl_find_name(c, o->kind, parent, name);
+	return other && other->id != o->id ? other : NULL;
 }
 
-static struct err *
-decide_committing(struct gw_change *ch, void *arg)
-{
-	const struct gw_pending *p = arg;
-	struct cl_pending record;
-	struct cl_object o;
-
-	ch->unchecked = true;
-	if (!cl_pending_find(ch->catalog, p->outcome, &record))
-		return gw_pending_lost(ch->arena);
-	record.committing = true;
-	o = cl_pending_object(ch->own, &record);
-	cl_ddl_replace(ch->ddl, &o);
-	return NULL;
-}
-
-struct err *
-gw_pending_seal(struct gw_stmt *s, struct arena *a)
-{
-	struct gw_stmt own = without_view(s);
-
-	return gw_change_run(&own, a, decide_committing, s->pending);
-}
-
-/* Objects may exchange names, so all give theirs up before any takes one. */
+/* Objects may exchange names. One that is still held loses its name here, and
+ * gets its new one when it is published. */
 static void
-publish(struct gw_change *ch, const struct cl_hold *holds, uint32_t n)
+vacate_name(struct gw_change *ch, const struct cl_object *o)
 {
-	for (uint32_t i = 0; i < n; i++) {
-		const struct cl_hold *h = &holds[i];
-		const struct cl_object *stored =
-		    cl_find(ch->catalog, h->kind, h->id);
-		struct cl_object o;
+	const struct cl_object *other = gw_namesake(ch->stored, o);
+	struct cl_object unnamed;
 
-		cl_ddl_drop(ch->ddl, CL_HOLD, h->id);
-		if (h->dropped) {
-			drop(ch->ddl, h->kind, h->id);
-		} else if (stored && !stored->unnamed) {
-			o = *stored;
-			o.unnamed = true;
-			cl_ddl_replace(ch->ddl, &o);
-		}
-	}
-	for (uint32_t i = 0; i < n; i++) {
-		struct cl_object *o = cl_hold_image(
-		    ch->own, ch->catalog, &holds[i], holds[i].after);
-
-		if (!o)
-			continue;
-		if (o->kind == CL_INDEX)
-			o->u.index.entries_supplied = false;
-		put(ch->ddl, o);
-	}
+	if (!other || !cl_ddl_find(ch->ddl, CL_HOLD, other->id))
+		return;
+	unnamed = *other;
+	unnamed.unnamed = true;
+	cl_ddl_replace(ch->ddl, &unnamed);
 }
 
-struct finishing {
-	const uint8_t *outcome;
-	bool committed, found;
-};
-
-/* An undo is proposed even if it finds no record: it takes its turn, so a
- * change of the transaction that is still on its way cannot apply after it. */
-static struct err *
-decide_finish(struct gw_change *ch, void *arg)
+void
+gw_hold_publish(struct gw_change *ch, const struct cl_hold *h)
 {
-	struct finishing *f = arg;
-	struct cl_hold *holds = NULL, h;
-	const struct cl_object *o;
-	struct cl_pending record;
-	uint32_t n = 0, cap = 0;
-	size_t at = 0;
+	struct cl_object *o = cl_hold_image(ch->own, ch->stored, h, h->after);
 
-	ch->unchecked = true;
-	f->found = cl_pending_find(ch->catalog, f->outcome, &record);
-	ch->nothing = !f->found && f->committed;
-	if (!f->found)
-		return NULL;
-	while ((o = cl_each(ch->catalog, CL_HOLD, &at))) {
-		if (!cl_hold_read(ch->own, o, &h) || h.txn != record.id)
-			continue;
-		holds = arena_more(ch->own, holds, n, &cap, sizeof *holds);
-		holds[n++] = h;
-	}
-	cl_ddl_drop(ch->ddl, CL_PENDING, record.id);
-	if (f->committed)
-		publish(ch, holds, n);
-	for (uint32_t i = 0; i < n && !f->committed; i++)
-		release(ch->ddl, ch->own, &holds[i]);
-	return NULL;
+	cl_ddl_drop(ch->ddl, CL_HOLD, h->id);
+	if (h->dropped)
+		drop(ch->ddl, h->kind, h->id);
+	if (!o)
+		return;
+	if (o->kind == CL_INDEX)
+		o->u.index.entries_supplied = false;
+	vacate_name(ch, o);
+	put(ch->ddl, o);
 }
 
-struct err *
-gw_pending_finish(struct gw_stmt *s, struct arena *a, const uint8_t outcome[16],
-    bool committed, bool *found)
-{
-	struct finishing f = {.outcome = outcome, .committed = committed};
-	struct gw_stmt own = without_view(s);
-	struct err *e = gw_change_run(&own, a, decide_finish, &f);
+/* ---- batches ---- */
 
-	*found = f.found;
-	return e;
+size_t
+gw_batch_bytes(const struct gw_stmt *s)
+{
+	size_t bytes = s->worker->conf->proposal_bytes / 2;
+
+	if (!gw_has_level(s, CL_LEVEL_SAFETY))
+		return SIZE_MAX;
+	return bytes > GW_BATCH_BYTES_MIN ? bytes : GW_BATCH_BYTES_MIN;
+}
+
+bool
+gw_batch_is_full(
+    const struct cl_ddl *d, size_t limit, const struct cl_hold *next)
+{
+	size_t bytes = cl_ddl_bytes(d);
+
+	return bytes && bytes + next->before.len + next->after.len > limit;
 }

@@ -10,6 +10,8 @@
 #define SWEEP_US    5000000u /* between probes of a running transaction */
 #define SLICE_US    100000u
 
+static void start_sweeper(struct gw_worker *w);
+
 static bool
 find(const struct gw_worker *w, uint32_t txn, struct cl_pending *out)
 {
@@ -41,7 +43,7 @@ await_once(struct gw_stmt *s, struct arena *a, const struct cl_pending *record)
 
 	TRY(gw_outcome_await(s, a, record->outcome));
 	(void)gw_catalog_confirm(w->catalog, s->deadline_us);
-	if (find(w, record->id, &still))
+	if (cl_pending_is_open(gw_catalog_now(w->catalog), record->id))
 		TRY(resolve(s, a, record));
 	if (find(w, record->id, &still))
 		(void)gw_catalog_wait(w->catalog,
@@ -59,6 +61,9 @@ gw_pending_await(struct gw_stmt *s, struct arena *a, uint32_t txn)
 	while (!e && find(s->worker, txn, &record)) {
 		struct arena *own = arena_new(a, "schema wait");
 
+		/* It releases the holds of an abandoned large transaction. */
+		if (record.decision)
+			start_sweeper(s->worker);
 		e = await_once(s, own, &record);
 		if (e)
 			e = err_copy(a, e);
@@ -113,16 +118,26 @@ sweep_fiber(void *arg)
 			gw_chore_begin(&chore, w, &ops, SWEEP_US);
 			(void)resolve(&chore.stmt, chore.arena, &record);
 			gw_chore_end(&chore);
+			gw_pending_release(w, &ops, record.outcome, true);
 		}
 	}
 	w->sweeping = false;
+}
+
+static void
+start_sweeper(struct gw_worker *w)
+{
+	if (w->sweeping)
+		return;
+	w->sweeping = true;
+	fiber_spawn(
+	    w->world, "schema sweeper", FIBER_STACK_GATEWAY, sweep_fiber, w);
 }
 
 static bool
 publish_if_committed(struct gw_pending *p, const struct cl_pending *record)
 {
 	enum gw_outcome outcome = GW_OUTCOME_NONE;
-	struct cl_pending still;
 	struct gw_chore chore;
 	bool known, found;
 
@@ -132,7 +147,8 @@ publish_if_committed(struct gw_pending *p, const struct cl_pending *record)
 	if (outcome == GW_OUTCOME_COMMITTED) {
 		(void)gw_pending_finish(
 		    &chore.stmt, chore.arena, record->outcome, true, &found);
-		known = !find(p->worker, record->id, &still);
+		known = !cl_pending_is_open(
+		    gw_catalog_now(p->worker->catalog), record->id);
 	}
 	gw_chore_end(&chore);
 	return known;
@@ -148,14 +164,10 @@ gw_pending_catch_up(struct gw_pending *p, uint32_t database)
 	if (!cl_pending_any(gw_catalog_now(w->catalog)) ||
 	    cl_catalog_is_mirror(gw_catalog_now(w->catalog)))
 		return true;
-	if (!w->sweeping) {
-		w->sweeping = true;
-		fiber_spawn(w->world, "schema sweeper", FIBER_STACK_GATEWAY,
-		    sweep_fiber, w);
-	}
+	start_sweeper(w);
 	while (next_record(w, &record))
-		if (record.committing && record.database == database &&
-		    record.id != p->view->txn)
+		if (record.committing && !record.decision &&
+		    record.database == database && record.id != p->view->txn)
 			current &= publish_if_committed(p, &record);
 	return current;
 }

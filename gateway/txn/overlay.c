@@ -4,6 +4,7 @@
 #include "gateway/txn/overlay.h"
 
 #include "base/arena_evict.h"
+#include "base/map.h"
 #include "cluster/chunk.h"
 #include "expr/series/layout.h"
 #include "gateway/txn/departure.h"
@@ -19,6 +20,7 @@
  * of the whole, which bounds the cost of mapping them again. */
 #define EVICT_MIN      (32u << 20)
 #define EVICT_FRACTION 16u
+#define FEW_TABLES     8u
 
 struct gw_overlay {
 	struct arena *arena;
@@ -27,6 +29,8 @@ struct gw_overlay {
 	struct arena *index_arena;
 	uint32_t refs;
 	struct gw_overlay_table *tables;
+	uint32_t n_tables;
+	struct map *table_index; /* by id; NULL while they are few */
 	struct gw_overlay_node *root;
 	const struct gw_row_change *newest;
 	struct gw_overlay_index *indexes;
@@ -90,14 +94,32 @@ gw_overlay_arena(struct gw_overlay *o)
 
 /* ---- tables ---- */
 
-const struct gw_overlay_table *
-gw_overlay_table(const struct gw_overlay *o, uint32_t id)
+static struct gw_overlay_table *
+find_table(const struct gw_overlay *o, uint32_t id)
 {
-	const struct gw_overlay_table *t = o->tables;
+	struct gw_overlay_table *t = o->tables;
 
+	if (o->table_index)
+		return map_get(o->table_index, MAP_KEY(&id));
 	while (t && t->t->id != id)
 		t = t->next;
 	return t;
+}
+
+const struct gw_overlay_table *
+gw_overlay_table(const struct gw_overlay *o, uint32_t id)
+{
+	return find_table(o, id);
+}
+
+static void
+index_tables(struct gw_overlay *o)
+{
+	struct map *index = map_new(o->arena);
+
+	for (const struct gw_overlay_table *t = o->tables; t; t = t->next)
+		map_put(index, MAP_KEY(&t->t->id), find_table(o, t->t->id));
+	o->table_index = index;
 }
 
 static void
@@ -120,24 +142,27 @@ gw_overlay_add_table(
 	arena_cleanup(o->arena, release_table, mine);
 	mine->next = o->tables;
 	o->tables = mine;
+	if (o->table_index)
+		map_put(o->table_index, MAP_KEY(&t->id), mine);
+	else if (++o->n_tables > FEW_TABLES)
+		index_tables(o);
 	return mine;
 }
 
 void
-gw_overlay_follow(
-    struct gw_overlay *o, const struct cl_catalog *from, struct cl_catalog *to)
+gw_overlay_follow(struct gw_overlay *o, uint32_t table,
+    const struct cl_catalog *from, struct cl_catalog *to)
 {
-	for (struct gw_overlay_table *t = o->tables; t; t = t->next) {
-		const struct cl_table *then = cl_catalog_table(from, t->t->id);
-		const struct cl_table *now = cl_catalog_table(to, t->t->id);
+	struct gw_overlay_table *t = find_table(o, table);
+	const struct cl_table *then = cl_catalog_table(from, table);
+	const struct cl_table *now = cl_catalog_table(to, table);
 
-		if (!then || !now || now == then ||
-		    then->version != t->t->version)
-			continue;
-		cl_catalog_unref(t->held);
-		t->held = cl_catalog_ref(to);
-		t->t = now;
-	}
+	if (!t || !then || !now || now == then ||
+	    then->version != t->t->version)
+		return;
+	cl_catalog_unref(t->held);
+	t->held = cl_catalog_ref(to);
+	t->t = now;
 }
 
 void

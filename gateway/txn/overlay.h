@@ -71,11 +71,12 @@ const struct gw_overlay_table *gw_overlay_table(
 const struct gw_overlay_table *gw_overlay_add_table(
     struct gw_overlay *o, const struct cl_table *t, struct cl_catalog *held);
 
-/* The transaction itself has changed the catalog `from` into `to`. Tables that
- * it wrote with their version in the first take their version in the second. */
-void gw_overlay_follow(
-    struct gw_overlay *o, const struct cl_catalog *from, struct cl_catalog *to);
-/* The same for one table, which `to` must have. */
+/* The transaction itself has changed the catalog `from` into `to`. If it wrote
+ * the table with its version in the first, that becomes the one in the second.
+ */
+void gw_overlay_follow(struct gw_overlay *o, uint32_t table,
+    const struct cl_catalog *from, struct cl_catalog *to);
+/* The same whatever the version was; `to` must have the table. */
 void gw_overlay_follow_table(
     const struct gw_overlay_table *which, struct cl_catalog *to);
 

@@ -1,6 +1,5 @@
 #include "gateway/worker/view.h"
 
-#include "cluster/pending.h"
 #include "gateway/worker/worker.h"
 
 static void
@@ -8,9 +7,23 @@ forget(void *arg)
 {
 	struct gw_view *v = arg;
 
-	cl_catalog_unref(v->shown);
-	cl_catalog_unref(v->stored);
-	v->shown = v->stored = NULL;
+	cl_catalog_unref(v->cached.view);
+	cl_catalog_unref(v->cached.stored);
+	v->cached = (struct cl_derived){0};
+}
+
+static struct cl_catalog *
+advance(
+    struct gw_view *v, const struct gw_view *from, struct cl_catalog *stored)
+{
+	struct cl_catalog *next;
+
+	if (v->cached.stored == stored && v->cached.txn == v->txn)
+		return v->cached.view;
+	next = cl_pending_view_from(&from->cached, stored, v->txn);
+	forget(v);
+	v->cached = (struct cl_derived){next, cl_catalog_ref(stored), v->txn};
+	return next;
 }
 
 struct gw_view *
@@ -25,7 +38,7 @@ gw_view_new(struct arena *a)
 struct cl_catalog *
 gw_view_now(struct gw_view *v, struct gw_worker *w)
 {
-	struct cl_catalog *stored = gw_catalog_now(w->catalog);
+	struct cl_catalog *stored = gw_catalog_now(w->catalog), *shared;
 
 	if (!v)
 		return stored;
@@ -34,15 +47,13 @@ gw_view_now(struct gw_view *v, struct gw_worker *w)
 		forget(w->view);
 		return stored;
 	}
-	if (!v->txn)
-		v = w->view;
-	if (v->stored != stored || v->shown_txn != v->txn) {
+	if (v->txn && v->cached.txn == v->txn)
+		return advance(v, v, stored);
+	if (v != w->view)
 		forget(v);
-		v->stored = cl_catalog_ref(stored);
-		v->shown = cl_pending_view(stored, v->txn);
-		v->shown_txn = v->txn;
-	}
-	return v->shown;
+	/* A new transaction starts from the view that the others share. */
+	shared = advance(w->view, w->view, stored);
+	return v->txn ? advance(v, w->view, stored) : shared;
 }
 
 struct err *

@@ -3,15 +3,14 @@
 #ifndef GATEWAY_WORKER_VIEW_H
 #define GATEWAY_WORKER_VIEW_H
 
+#include "cluster/pending.h"
 #include "gateway/worker/stmt.h"
 
 struct gw_view {
 	uint32_t txn; /* whose changes it shows: a CL_PENDING record, or 0 */
 	/* The transaction whose hold made gw_view_may_write fail, or 0. */
 	uint32_t blocker;
-	/* The cached snapshot, and what it was made from. */
-	struct cl_catalog *shown, *stored;
-	uint32_t shown_txn;
+	struct cl_derived cached;
 };
 
 /* A view without a transaction, which lives as long as `a`. */

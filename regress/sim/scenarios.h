@@ -29,6 +29,7 @@ extern const struct scenario scenario_consistency;
 extern const struct scenario scenario_ddl_race;
 extern const struct scenario scenario_failover;
 extern const struct scenario scenario_migration;
+extern const struct scenario scenario_large_migration;
 extern const struct scenario scenario_online;
 extern const struct scenario scenario_forward;
 extern const struct scenario scenario_acknowledged;

@@ -148,7 +148,7 @@ plan(struct gw_job *j, struct arena *a, struct versions *v, struct gw_copy *c)
 		c->tables = gw_raw_tables(a, c->catalog, &c->n_tables);
 	if (!c->since && mutate("backup_current_catalog"))
 		c->tables = gw_raw_tables(
-		    a, gw_worker_catalog(j->worker), &c->n_tables);
+		    a, gw_catalog_now(j->worker->catalog), &c->n_tables);
 	return NULL;
 }
 

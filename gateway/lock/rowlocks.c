@@ -18,6 +18,7 @@
 #define KNOWN_ROWS_MAX 200000u
 /* Of the locked rows that a transaction remembers. */
 #define VALUES_BYTES (256u << 10)
+#define FEW_TABLES   8u
 
 struct gw_rowlocks {
 	struct gw_worker *worker;
@@ -33,6 +34,8 @@ struct gw_rowlocks {
 	uint32_t n, cap;
 	struct table *tables;
 	uint32_t n_tables, cap_tables;
+	/* By id, the position of its newest entry; NULL while they are few. */
+	struct map *table_index;
 	bool blocks_reads;
 	bool had_barrier, barriers_in_doubt;
 	struct gw_object_locks *objects; /* NULL: the transaction has none */
@@ -51,6 +54,7 @@ struct gw_rowlocks {
 
 struct table {
 	uint32_t id;
+	uint32_t older; /* position of the same id, from 1; 0: none */
 	enum cl_table_mode mode;
 	uint32_t savepoint;
 	bool implied; /* only by row locks */
@@ -355,13 +359,55 @@ is_confirmed(const struct table *t)
 			     CL_LOCKS_OK);
 }
 
+static const struct table *
+newest(const struct gw_rowlocks *l, uint32_t table)
+{
+	uintptr_t at = l->table_index
+			   ? (uintptr_t)map_get(l->table_index, MAP_KEY(&table))
+			   : l->n_tables;
+
+	while (at && l->tables[at - 1].id != table)
+		at--;
+	return at ? &l->tables[at - 1] : NULL;
+}
+
+static const struct table *
+older(const struct gw_rowlocks *l, const struct table *t)
+{
+	return t->older ? &l->tables[t->older - 1] : NULL;
+}
+
+static void
+index_table(struct gw_rowlocks *l, uint32_t table, uintptr_t position)
+{
+	if (l->table_index && position)
+		map_put(l->table_index, MAP_KEY(&table), (void *)position);
+	else if (l->table_index)
+		map_del(l->table_index, MAP_KEY(&table));
+}
+
+/* The array must have room. */
+static void
+append_table(struct gw_rowlocks *l, struct table t)
+{
+	const struct table *last = newest(l, t.id);
+
+	if (!l->table_index && l->n_tables == FEW_TABLES) {
+		l->table_index = map_new(l->arena);
+		for (uint32_t i = 0; i < l->n_tables; i++)
+			index_table(l, l->tables[i].id, i + 1);
+	}
+	t.older = last ? (uint32_t)(last - l->tables) + 1 : 0;
+	l->tables[l->n_tables++] = t;
+	index_table(l, t.id, l->n_tables);
+}
+
 static bool
 has_table(const struct gw_rowlocks *l, uint32_t table, enum cl_table_mode mode,
     bool implied)
 {
-	for (uint32_t i = l->n_tables; i-- > 0;)
-		if (l->tables[i].id == table && l->tables[i].mode == mode &&
-		    l->tables[i].implied == implied && !l->tables[i].note)
+	for (const struct table *t = newest(l, table); t; t = older(l, t))
+		if (t->mode == mode && t->implied == implied && !t->note)
 			return true;
 	return false;
 }
@@ -376,8 +422,8 @@ gw_rowlocks_has_table(
 bool
 gw_rowlocks_in_table(const struct gw_rowlocks *l, uint32_t table)
 {
-	for (uint32_t i = 0; i < l->n_tables; i++)
-		if (l->tables[i].id == table && l->tables[i].implied)
+	for (const struct table *t = newest(l, table); t; t = older(l, t))
+		if (t->implied)
 			return true;
 	return false;
 }
@@ -390,7 +436,7 @@ add_table(struct gw_rowlocks *l, struct table t)
 	l->tables = arena_more(l->arena, l->tables, l->n_tables, &l->cap_tables,
 	    sizeof *l->tables);
 	t.savepoint = l->savepoint;
-	l->tables[l->n_tables++] = t;
+	append_table(l, t);
 }
 
 void
@@ -478,9 +524,8 @@ gw_rowlocks_note_insert(
 
 	if (!l || !gw_locks_available(s))
 		return;
-	for (uint32_t i = 0; i < l->n_tables; i++)
-		if (l->tables[i].id == t->id &&
-		    l->tables[i].mode >= CL_ROW_EXCLUSIVE)
+	for (const struct table *x = newest(l, t->id); x; x = older(l, x))
+		if (x->mode >= CL_ROW_EXCLUSIVE)
 			return;
 	if (!gw_route_row(c, t, key, &to))
 		return;
@@ -581,9 +626,9 @@ gw_rowlocks_passes(const struct gw_rowlocks *l, uint32_t table)
 	uint32_t conflicts = 0;
 	uint8_t passes = 0;
 
-	for (uint32_t i = 0; i < l->n_tables; i++)
-		if (l->tables[i].id == table && is_confirmed(&l->tables[i]))
-			conflicts |= cl_mode_conflicts(l->tables[i].mode);
+	for (const struct table *t = newest(l, table); t; t = older(l, t))
+		if (is_confirmed(t))
+			conflicts |= cl_mode_conflicts(t->mode);
 	for (int mode = CL_SHARE; mode <= CL_ACCESS_EXCLUSIVE; mode++)
 		if (conflicts & CL_MODE_BIT(mode))
 			passes |= cl_lock_passes((enum cl_table_mode)mode);
@@ -599,12 +644,16 @@ gw_rowlocks_blocks_reads(const struct gw_rowlocks *l)
 static void
 forget_tables(struct gw_rowlocks *l, uint32_t savepoint)
 {
-	uint32_t kept = 0;
+	uint32_t n = l->n_tables, first = 0;
 
-	for (uint32_t i = 0; i < l->n_tables; i++)
+	while (first < n && l->tables[first].savepoint < savepoint)
+		first++;
+	for (uint32_t i = n; i-- > first;)
+		index_table(l, l->tables[i].id, l->tables[i].older);
+	l->n_tables = first;
+	for (uint32_t i = first; i < n; i++)
 		if (l->tables[i].savepoint < savepoint)
-			l->tables[kept++] = l->tables[i];
-	l->n_tables = kept;
+			append_table(l, l->tables[i]);
 }
 
 /* ---- savepoints ---- */

@@ -183,16 +183,18 @@ fetch_page(struct fetch *f, const struct cl_catalog_page *page)
 }
 
 /* Waits for the answer to a poll; NULL when there is none, or something else
- * is to be done first. */
+ * is to be done first. A refresh does not interrupt a fetch that has `begun`,
+ * or frequent ones would never let a long fetch end. */
 static const struct cl_catalog_page *
-poll_wait(struct gw_catalog *c, struct gw_call *call, uint64_t deadline_us)
+poll_wait(struct gw_catalog *c, struct gw_call *call, bool begun,
+    uint64_t deadline_us)
 {
 	while (call->state != GW_CALL_DONE) {
 		enum wake w = cond_wait(&c->changed, deadline_us);
 
 		if (call->state == GW_CALL_DONE)
 			break;
-		if (w != WAKE_EVENT || c->stop || c->refresh) {
+		if (w != WAKE_EVENT || c->stop || (c->refresh && !begun)) {
 			gw_call_abandon(call, "poll given up");
 			break;
 		}
@@ -214,7 +216,7 @@ fetch_run(struct gw_catalog *c, struct gw_peer *p, struct fetch *f, bool *ok)
 		struct gw_call call = {.arena = f->arena, .wake = &c->changed};
 
 		gw_call_begin(p, &call, CL_MSG_CATALOG_GET, &get);
-		page = poll_wait(c, &call,
+		page = poll_wait(c, &call, get.version != 0,
 		    world_mono_us(c->world) + get.wait_us + POLL_GRACE_US);
 		if (!page)
 			return NULL;

@@ -36,7 +36,7 @@ gw_view_new(struct arena *a)
 }
 
 struct cl_catalog *
-gw_view_now(struct gw_view *v, struct gw_worker *w)
+gw_view_now(struct gw_view *v, const struct gw_worker *w)
 {
 	struct cl_catalog *stored = gw_catalog_now(w->catalog), *shared;
 

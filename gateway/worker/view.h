@@ -17,7 +17,7 @@ struct gw_view {
 struct gw_view *gw_view_new(struct arena *a);
 /* The newest snapshot; without a view, the stored one. It is borrowed until the
  * next call or wait. */
-struct cl_catalog *gw_view_now(struct gw_view *v, struct gw_worker *w);
+struct cl_catalog *gw_view_now(struct gw_view *v, const struct gw_worker *w);
 
 /* Fails with 40001 if another transaction holds the table against writers. The
  * statement is then stale, and its view names the blocker to wait for. */

@@ -208,10 +208,11 @@ gw_worker_secret(const struct gw_worker *w)
 	return str_c(w->secret);
 }
 
+/* The stored catalog may have only a part of a published transaction. */
 const struct cl_catalog *
 gw_worker_catalog(const struct gw_worker *w)
 {
-	return gw_catalog_now(w->catalog);
+	return gw_view_now(w->view, w);
 }
 
 /* ---- cancel requests ---- */

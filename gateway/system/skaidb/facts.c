@@ -359,7 +359,7 @@ probe_once(struct gw_probe *p)
 	p->arena = a;
 	p->facts = facts;
 	p->n = n;
-	gw_health_measure(gw_worker_catalog(p->worker), facts, n);
+	gw_health_measure(gw_catalog_now(p->worker->catalog), facts, n);
 	for (uint32_t i = 0; i < n && p->counted; i++)
 		if (facts[i].up)
 			sum_up(p, &facts[i]);

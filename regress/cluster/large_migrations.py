@@ -12,7 +12,8 @@ from restored import Restored, Source
 
 # Without --long, a comment makes few tables as large as many.
 TABLES, PADDING = (10000, 0) if LONG else (300, 20000)
-STATE = """select count(*), count(relacl), count(*) filter (where relnatts = 3)
+STATE = """select count(*), count(relacl),
+        count(*) filter (where relkind = 'r' and relnatts = 3)
     from pg_class c join pg_namespace n on n.oid = relnamespace
     where nspname = 'big'"""
 ABSENT, CREATED = (0, 0, 0), (4 * TABLES, 0, 0)
@@ -170,7 +171,7 @@ def a_large_database_is_fetched_and_dropped_beside_steady_ddl():
             wait_for(lambda: not cluster.refusal("select 1"), 60,
                      "the gateway has fetched the catalog")
             cluster.query("drop database other with (force)")
-        equal(cluster.query("select from pg_database where datname = 'other'"), [])
+        equal(cluster.query("select 1 from pg_database where datname = 'other'"), [])
         cluster.query("create database other")
 
 

@@ -10,6 +10,7 @@
 #define SECOND 1000000ull
 /* Long enough for a delayed COMMIT to arrive and for lost locks to expire. */
 #define STRAY_US (45 * SECOND)
+#define ROUND_US (15 * SECOND)
 #define TABLES   10u
 
 /* The life of a schema. One transaction leads from each stage to the next. */
@@ -17,7 +18,7 @@ enum stage { ABSENT, CREATED, ALTERED, DROPPED };
 
 struct schema {
 	uint64_t id;
-	bool has_rows;
+	bool has_rows, committing;
 	enum stage least, most; /* by what its client has sent and received */
 };
 
@@ -105,6 +106,7 @@ advance(struct client *c, struct schema *s, const char *body, const char *last)
 {
 	struct sim_pg_result r;
 	uint64_t started;
+	bool sent;
 
 	if (!client_query(c, &r, &started, "%s", body) ||
 	    !client_went_well(c, &r))
@@ -115,7 +117,10 @@ advance(struct client *c, struct schema *s, const char *body, const char *last)
 	if (!rng_below(&c->rng, 8))
 		return false;
 	s->most++;
-	if (!client_in_block(c, c->connects, &r, last))
+	s->committing = true;
+	sent = client_in_block(c, c->connects, &r, last);
+	s->committing = false;
+	if (!sent)
 		return false;
 	if (client_went_well(c, &r))
 		s->least++;
@@ -181,11 +186,15 @@ work(struct client *c)
 
 	if (c->index <= 2) {
 		migrate(c);
+		/* Both begin at the same moment. */
+		client_sleep(c, ROUND_US - sim_now(c->run->sim) % ROUND_US);
 		return;
 	}
 	if (!all->n)
 		return;
 	s = all->all[all->n - 1 - rng_below(&c->rng, all->n > 1 ? 2 : 1)];
+	if (!s->committing && rng_below(&c->rng, 60))
+		return; /* mostly look while a commit is in flight */
 	if (c->index == 3 && s->most == DROPPED)
 		(void)client_query(c, &r, &started,
 		    "CREATE VIEW s%" PRIu64 ".x%" PRIu64 " AS SELECT 1", s->id,
@@ -225,7 +234,7 @@ check_schema(struct client *c, const struct schema *s)
 	struct sim_pg_result r;
 	uint32_t stage;
 
-	client_insist(c, &r, stage_query(c, s));
+	client_insist(c, &r, "%s", stage_query(c, s));
 	stage = r.n_rows;
 	check_whole(c, s, stage);
 	if (stage < s->least && (stage || s->most != DROPPED))
@@ -233,9 +242,8 @@ check_schema(struct client *c, const struct schema *s)
 		    "schema s%" PRIu64 " has lost a committed change", s->id);
 	if (stage == ABSENT)
 		return;
-	client_insist(c, &r,
-	    arena_printf(c->arena, "SELECT k FROM s%" PRIu64 ".t%u WHERE u = 1",
-		s->id, stage));
+	client_insist(
+	    c, &r, "SELECT k FROM s%" PRIu64 ".t%u WHERE u = 1", s->id, stage);
 	if (r.n_rows != s->has_rows)
 		run_fail(
 		    c->run, "schema s%" PRIu64 " has the wrong rows", s->id);
@@ -264,7 +272,7 @@ const struct scenario scenario_large_migration = {
     .claim = "a schema change of many catalog entries is atomic",
     .clients = 4,
     .faults_not = CHAOS_APART,
-    .think_us = 60000,
+    .think_us = 30000,
     .shape = shape,
     .setup = setup,
     .work = work,

@@ -96,7 +96,7 @@ def until_visible(cluster):
 
 
 def write_last_table(server, **more):
-    equal(server.query("insert into big.t%d (u) values (1) returning id" %
+    equal(server.query("insert into big.t%d (u) values (1) returning u" %
                        (TABLES - 1), **more), [(1,)])
 
 

@@ -1,5 +1,5 @@
 /* Two clients create, alter and drop schemas whose changes need many catalog
- * entries. The others look for a half-applied change, and add views to schemas
+ * entries. The others look for a half-applied change, and add views of tables
  * that are being dropped. Gateways and nodes are killed between the entries. */
 #include <inttypes.h>
 
@@ -197,8 +197,8 @@ work(struct client *c)
 		return; /* mostly look while a commit is in flight */
 	if (c->index == 3 && s->most == DROPPED)
 		(void)client_query(c, &r, &started,
-		    "CREATE VIEW s%" PRIu64 ".x%" PRIu64 " AS SELECT 1", s->id,
-		    client_value(c));
+		    "CREATE VIEW x%" PRIu64 " AS SELECT k FROM s%" PRIu64 ".t0",
+		    client_value(c), s->id);
 	else if (c->index == 3)
 		(void)client_query(c, &r, &started,
 		    "INSERT INTO s%" PRIu64 ".t5 DEFAULT VALUES", s->id);
@@ -219,6 +219,11 @@ check_stored(struct client *c, const struct cl_catalog *stored)
 	if (cl_pending_any(stored) || cl_kind_count(stored, CL_HOLD))
 		run_fail(
 		    c->run, "an abandoned transaction still has its holds");
+	for (size_t at = 0; (o = cl_each(stored, CL_VIEW, &at));)
+		if (!cl_find(
+			stored, CL_TABLE, o->u.view.definition.references->id))
+			run_fail(
+			    c->run, "view %u has outlived its table", o->id);
 	for (enum cl_kind k = CL_TABLE; k <= CL_VIEW; k++)
 		for (size_t at = 0; (o = cl_each(stored, k, &at));)
 			if (!cl_object_name(o, &parent, &name) ||

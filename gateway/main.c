@@ -9,7 +9,7 @@
 #include "cluster/secrets.h"
 #include "gateway/auth/auth.h"
 #include "gateway/server.h"
-#include "gateway/stats/timing.h"
+#include "gateway/session/timing.h"
 #include "gateway/worker/pin.h"
 
 #define KEY_FILE_MAX 4096

@@ -17,7 +17,7 @@
 #include "gateway/server_http.h"
 #include "gateway/session/services.h"
 #include "gateway/session/session_proxy.h"
-#include "gateway/stats/timing.h"
+#include "gateway/session/timing.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/threads.h"
 #include "sql/parse/parse.h"

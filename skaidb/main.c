@@ -12,7 +12,7 @@
 #include "cluster/secrets.h"
 #include "gateway/auth/auth.h"
 #include "gateway/server.h"
-#include "gateway/stats/timing.h"
+#include "gateway/session/timing.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/engine/sizing.h"

@@ -8,9 +8,9 @@
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/timing.h"
 #include "gateway/settings/settings_identity.h"
 #include "gateway/settings/settings_info.h"
-#include "gateway/stats/timing.h"
 
 static void
 preset_authentication(struct gw_session *s, struct arena *a)

@@ -3,7 +3,7 @@
 #include "expr/guarded.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
-#include "gateway/stats/timing.h"
+#include "gateway/session/timing.h"
 #include "wire/oversize.h"
 
 static struct err *

@@ -1,7 +1,7 @@
 /* Simple queries: a string of statements, each run to its end. */
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
-#include "gateway/stats/timing.h"
+#include "gateway/session/timing.h"
 
 static struct err *
 run_one(struct gw_session *s, struct gw_timing *t, struct gw_statement *st)

@@ -1,4 +1,4 @@
-#include "gateway/stats/timing.h"
+#include "gateway/session/timing.h"
 
 #include <inttypes.h>
 

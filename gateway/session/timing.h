@@ -1,7 +1,7 @@
 /* Times the statements of clients for the latency histograms,
  * pg_stat_statements and the slow-statement log. Nothing here waits. */
-#ifndef GATEWAY_STATS_TIMING_H
-#define GATEWAY_STATS_TIMING_H
+#ifndef GATEWAY_SESSION_TIMING_H
+#define GATEWAY_SESSION_TIMING_H
 
 #include "base/err.h"
 

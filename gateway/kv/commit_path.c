@@ -2,7 +2,6 @@
 
 #include "base/mutate.h"
 #include "gateway/lock/rowlocks.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
 
 /* With more keys, one would too often share its mark with another write's. */

@@ -6,7 +6,6 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_int.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
 
 /* Reads the newest records. An absent one has stamp 0. */

@@ -6,28 +6,18 @@
 bool
 gw_snapshots_possible(const struct gw_worker *w)
 {
-	const struct cl_catalog *c = gw_worker_catalog(w);
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
-
-	return cluster && cluster->level >= CL_LEVEL_SNAPSHOTS &&
-	       !cl_catalog_is_mirror(c);
+	return gw_level(w) >= CL_LEVEL_SNAPSHOTS &&
+	       !cl_catalog_is_mirror(gw_worker_catalog(w));
 }
 
 struct err *
 gw_snapshots_check(const struct gw_worker *w, struct arena *a, const char *what)
 {
-	if (gw_snapshots_possible(w))
-		return NULL;
 	if (cl_catalog_is_mirror(gw_worker_catalog(w)))
 		return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				    "%s is not supported on a witness", what),
 		    "Use a gateway of the cluster's voting nodes.");
-	return err_hint(
-	    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		"%s needs feature level %u", what, CL_LEVEL_SNAPSHOTS),
-	    "Upgrade all nodes, and then use ALTER CLUSTER SET FEATURE LEVEL "
-	    "%u.",
-	    CL_LEVEL_SNAPSHOTS);
+	return gw_need_level(w, a, CL_LEVEL_SNAPSHOTS, what);
 }
 
 static void

@@ -413,7 +413,7 @@ lock_flags(const struct get *g)
 {
 	bool for_update = g->what->relies && g->what->untouched;
 
-	if (!gw_locks_available(g->src->stmt))
+	if (!gw_has_level(g->src->stmt, CL_LEVEL_QUERY))
 		return 0;
 	return (uint8_t)(gw_rowlocks_passes(g->locks, g->what->table->id) |
 			 (for_update ? CL_LOCK_EVERY_ROW : 0));

@@ -247,13 +247,11 @@ feed_suspect(struct feed *st)
 {
 	struct sql_scan *sc = st->scan;
 	struct gw_stmt *stmt = sc->src->stmt;
-	const struct cl_cluster *cluster;
 
 	if (st->call.result != GW_UNKNOWN || mutate("scan_retry_trusted") ||
 	    (!sc->filter.len && !sc->program.len))
 		return;
-	cluster = cl_catalog_cluster(gw_catalog_now(stmt->worker->catalog));
-	sc->suspect = cluster && cluster->level >= CL_LEVEL_SAFETY;
+	sc->suspect = gw_has_level(stmt, CL_LEVEL_SAFETY);
 	st->tried = 0;
 }
 

@@ -416,8 +416,7 @@ extend(struct gw_staged *t)
 	enum gw_staged_end end;
 
 	if (!t->span || now + t->span < old + t->span / 4 ||
-	    cl_catalog_cluster(gw_catalog_now(w->catalog))->level <
-		CL_LEVEL_RANGES)
+	    gw_level(w) < CL_LEVEL_RANGES)
 		return GW_STAGED_DONE;
 	t->id.opened.deadline = now + t->span;
 	end = run_wave(t, &r);

@@ -522,7 +522,7 @@ gw_rowlocks_note_insert(
 	struct gw_route to;
 	uint32_t member;
 
-	if (!l || !gw_locks_available(s))
+	if (!l || !gw_has_level(s, CL_LEVEL_QUERY))
 		return;
 	for (const struct table *x = newest(l, t->id); x; x = older(l, x))
 		if (x->mode >= CL_ROW_EXCLUSIVE)

@@ -26,32 +26,6 @@ struct step {
 	uint32_t granted; /* out: by so many nodes */
 };
 
-bool
-gw_has_level(const struct gw_stmt *s, uint32_t level)
-{
-	const struct cl_cluster *c =
-	    cl_catalog_cluster(gw_catalog_now(s->worker->catalog));
-
-	return c && c->level >= level;
-}
-
-bool
-gw_locks_available(const struct gw_stmt *s)
-{
-	return gw_has_level(s, CL_LEVEL_QUERY);
-}
-
-struct err *
-gw_locks_require(const struct gw_stmt *s, struct arena *a, const char *what)
-{
-	if (gw_locks_available(s))
-		return NULL;
-	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			    "%s needs feature level %u", what, CL_LEVEL_QUERY),
-	    "Upgrade all nodes, then use ALTER CLUSTER SET FEATURE LEVEL %u.",
-	    CL_LEVEL_QUERY);
-}
-
 static uint64_t
 now_us(const struct gw_stmt *s)
 {
@@ -290,7 +264,7 @@ gw_table_lock(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	k.has_rows = mode != CL_MAINTENANCE;
 	if (mode == CL_MAINTENANCE && !gw_has_level(s, CL_LEVEL_SAFETY))
 		return NULL;
-	return gw_locks_available(s) ? lock(&k) : NULL;
+	return gw_has_level(s, CL_LEVEL_QUERY) ? lock(&k) : NULL;
 }
 
 struct err *
@@ -316,7 +290,7 @@ gw_relation_lock(struct gw_stmt *s, struct arena *a, uint32_t id,
 
 	k.nowait = nowait;
 	k.has_rows = false;
-	return gw_locks_available(s) ? lock(&k) : NULL;
+	return gw_has_level(s, CL_LEVEL_QUERY) ? lock(&k) : NULL;
 }
 
 struct err *
@@ -328,7 +302,7 @@ gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
 	k.oid = cl_table_oid(t);
 	if (writers_us < WORLD_FOREVER - now_us(s))
 		k.writers_until_us = now_us(s) + writers_us;
-	return gw_locks_available(s) ? lock(&k) : NULL;
+	return gw_has_level(s, CL_LEVEL_QUERY) ? lock(&k) : NULL;
 }
 
 /* ---- waiting without stopping writers ---- */

@@ -34,14 +34,6 @@ struct err *gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
 struct err *gw_table_await_read(
     struct gw_stmt *s, struct arena *a, uint32_t table, uint32_t member);
 
-/* Returns whether the cluster's feature level has table and advisory locks. */
-bool gw_locks_available(const struct gw_stmt *s);
-/* Returns whether the cluster has at least that feature level. */
-bool gw_has_level(const struct gw_stmt *s, uint32_t level);
-/* Fails with 55000 unless it has; `what` names the feature. */
-struct err *gw_locks_require(
-    const struct gw_stmt *s, struct arena *a, const char *what);
-
 /* Call it after a wait for a table lock. At READ COMMITTED the statement must
  * see what the holder has written, so this returns an error that restarts it,
  * if it has a snapshot already and can be restarted. */

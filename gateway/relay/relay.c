@@ -79,36 +79,17 @@ gw_relay_in_roster(const struct gw_relay *r, uint64_t worker)
 	return false;
 }
 
-static uint32_t
-feature_level(const struct gw_relay *r)
-{
-	const struct cl_cluster *c =
-	    cl_catalog_cluster(gw_worker_catalog(r->w));
-
-	return c ? c->level : 0;
-}
-
 bool
 gw_relay_possible(const struct gw_relay *r)
 {
-	return feature_level(r) >= CL_LEVEL_QUERY;
+	return gw_level(r->w) >= CL_LEVEL_QUERY;
 }
 
 bool
 gw_relay_is_strict(const struct gw_relay *r)
 {
-	return feature_level(r) >= CL_LEVEL_SAFETY &&
+	return gw_level(r->w) >= CL_LEVEL_SAFETY &&
 	       !cl_catalog_is_mirror(gw_worker_catalog(r->w));
-}
-
-struct err *
-gw_relay_need(const struct gw_relay *r, struct arena *a, const char *what)
-{
-	if (gw_relay_possible(r))
-		return NULL;
-	return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-	    "%s needs feature level %u, and the cluster is at level %u", what,
-	    CL_LEVEL_QUERY, feature_level(r));
 }
 
 struct err *

@@ -30,9 +30,6 @@ uint64_t gw_relay_id(const struct gw_relay *r);
 bool gw_relay_in_roster(const struct gw_relay *r, uint64_t worker);
 /* False below feature level 3, whose nodes have no relay. */
 bool gw_relay_possible(const struct gw_relay *r);
-/* 55000 in that case; `what` names the feature. */
-struct err *gw_relay_need(
-    const struct gw_relay *r, struct arena *a, const char *what);
 /* Waits briefly for the first attempt to attach, which settles w->number. */
 void gw_relay_await_number(struct gw_relay *r);
 

@@ -14,10 +14,9 @@ bool
 gw_sequence_at_leader(const struct gw_stmt *s)
 {
 	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
-	const struct cl_cluster *cluster = cl_catalog_cluster(now);
 
-	return cluster && cluster->level >= CL_LEVEL_RANGES &&
-	       s->consistency != CL_ONE && !cl_catalog_is_mirror(now);
+	return gw_has_level(s, CL_LEVEL_RANGES) && s->consistency != CL_ONE &&
+	       !cl_catalog_is_mirror(now);
 }
 
 static const void *

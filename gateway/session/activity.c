@@ -322,7 +322,7 @@ ask(struct gw_session *s, struct arena *a, struct gw_letter *letter,
 	struct gw_relay *relay = s->w->services->relay;
 
 	ASSERT(s->stmt);
-	TRY(gw_relay_need(relay, a, "access to other sessions"));
+	TRY(gw_need_level(s->w, a, CL_LEVEL_QUERY, "access to other sessions"));
 	letter->deadline_us = s->stmt->deadline_us;
 	*out = gw_relay_send(relay, a, letter);
 	return *out ? NULL : gw_relay_unreached(s->stmt, a);

@@ -187,7 +187,7 @@ available(struct gw_session *s, struct arena *a, const char *verb)
 	if (gw_settings_derived(s->settings)->standby)
 		return ERR(a, ERRCODE_READ_ONLY_SQL_TRANSACTION,
 		    "cannot execute %s during recovery", verb);
-	return gw_relay_need(s->w->services->relay, a, verb);
+	return gw_need_level(s->w, a, CL_LEVEL_QUERY, verb);
 }
 
 static struct err *

@@ -273,7 +273,8 @@ ask(struct gw_session *s, struct arena *a, struct gw_letter letter,
 	struct gw_relay *relay = gw_session_worker(s)->services->relay;
 
 	ASSERT(gw_session_stmt(s));
-	TRY(gw_relay_need(relay, a, "pg_stat_statements"));
+	TRY(gw_need_level(
+	    gw_session_worker(s), a, CL_LEVEL_QUERY, "pg_stat_statements"));
 	letter.deadline_us = gw_session_stmt(s)->deadline_us;
 	*out = gw_relay_send(relay, a, &letter);
 	if (!*out)

@@ -5,7 +5,6 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source.h"
-#include "gateway/lock/tablelock.h"
 
 /* Whether the transaction's own write explains why the row is not as read. */
 static bool

@@ -2,7 +2,6 @@
 
 #include "expr/index.h"
 #include "gateway/kv/source_large.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
 
 struct checking {

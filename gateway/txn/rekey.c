@@ -8,7 +8,6 @@
 #include "cluster/row.h"
 #include "expr/outcome_row.h"
 #include "gateway/kv/forward.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/txn/departure.h"
 #include "gateway/worker/worker.h"
 

@@ -172,3 +172,29 @@ gw_stmt_at_node(struct arena *a, uint32_t member, const char *why)
 	return member ? arena_printf(a, "Node %u: %s.", member, why)
 		      : arena_strdup(a, why);
 }
+
+uint32_t
+gw_level(const struct gw_worker *w)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(gw_worker_catalog(w));
+
+	return c ? c->level : 0;
+}
+
+bool
+gw_has_level(const struct gw_stmt *s, uint32_t level)
+{
+	return gw_level(s->worker) >= level;
+}
+
+struct err *
+gw_need_level(const struct gw_worker *w, struct arena *a, uint32_t level,
+    const char *what)
+{
+	if (gw_level(w) >= level)
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "%s needs feature level %u", what, level),
+	    "Upgrade all nodes, then use ALTER CLUSTER SET FEATURE LEVEL %u.",
+	    level);
+}

@@ -117,6 +117,14 @@ void gw_stmt_end_by(struct gw_stmt *s, uint64_t end_us);
  * allows, within the statement's own. */
 void gw_stmt_progress(struct gw_stmt *s);
 
+/* Whether the newest known catalog has at least that feature level. */
+bool gw_has_level(const struct gw_stmt *s, uint32_t level);
+/* Fails with 55000 unless it has; `what` names the feature. */
+struct err *gw_need_level(const struct gw_worker *w, struct arena *a,
+    uint32_t level, const char *what);
+/* The level itself; 0 before the first catalog arrives. */
+uint32_t gw_level(const struct gw_worker *w);
+
 /* Below CL_LEVEL_QUERY, DDL in a block takes effect at once. This first commits
  * what the block has written. After an error the statement has done nothing. */
 struct err *gw_stmt_settle(struct gw_stmt *s, struct arena *a);

@@ -6,7 +6,6 @@
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/routine/trigger.h"
 #include "gateway/commands/target.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/schema/pending_read.h"

@@ -1,7 +1,6 @@
 /* CREATE FUNCTION and CREATE PROCEDURE. */
 #include "gateway/commands/create.h"
 #include "gateway/commands/routine/routine.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/plpgsql/call.h"
 #include "gateway/settings/settings_checks.h"
 #include "sql/bind/stored.h"
@@ -202,7 +201,8 @@ gw_util_create_routine(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_creation_schema(p, &sig->name, false, &f.schema));
 	TRY(read_language(p, tree, &f));
 	if (f.language == CL_LANGUAGE_SQL)
-		TRY(gw_locks_require(&p->stmt, p->arena, "LANGUAGE sql"));
+		TRY(gw_need_level(
+		    p->stmt.worker, p->arena, CL_LEVEL_QUERY, "LANGUAGE sql"));
 	TRY(gw_routine_read_args(p, sig, &f));
 	TRY(gw_routine_read_result(p, tree->returns, &f));
 	TRY(gw_routine_read_options(p, tree, &f));

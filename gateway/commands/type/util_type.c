@@ -292,11 +292,9 @@ define_range(
 		    "range subtype cannot be %s",
 		    ex_type_format(a, t->base.type, -1));
 	/* Older gateways would not test the bounds. */
-	if (t->base.domain &&
-	    cl_catalog_cluster(p->env.catalog)->level < CL_LEVEL_ROUTINES)
-		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		    "ranges over domains need feature level %u",
-		    CL_LEVEL_ROUTINES);
+	if (t->base.domain)
+		TRY(gw_need_level(p->stmt.worker, a, CL_LEVEL_ROUTINES,
+		    "a range over a domain"));
 	if (str_eq(t->multirange, t->name))
 		return ERR(a, ERRCODE_DUPLICATE_OBJECT,
 		    "type \"%s\" already exists", ct->name.name);

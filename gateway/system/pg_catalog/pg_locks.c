@@ -1,8 +1,8 @@
 /* pg_locks and pg_blocking_pids(), from the lock tables of all nodes. */
+#include "cluster/locks.h"
 #include "cluster/oid.h"
 #include "expr/array/array.h"
 #include "expr/datetime/datetime.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/session/context.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/facts.h"
@@ -103,7 +103,7 @@ collect(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 	if (!gw_session_stmt(s))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "pg_locks cannot be read in this context");
-	TRY(gw_locks_require(gw_session_stmt(s), a, "pg_locks"));
+	TRY(gw_need_level(gw_session_worker(s), a, CL_LEVEL_QUERY, "pg_locks"));
 	gw_stmt_progress(gw_session_stmt(s));
 	gw_pages_ask(gw_session_worker(s), a,
 	    gw_facts_deadline(gw_session_stmt(s)), &what);

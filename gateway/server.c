@@ -16,6 +16,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/server_http.h"
 #include "gateway/session/services.h"
+#include "gateway/session/session.h"
 #include "gateway/session/session_proxy.h"
 #include "gateway/session/timing.h"
 #include "gateway/worker/stats.h"
@@ -123,7 +124,7 @@ handed_ev(void *arg)
 	int fd = h->fd;
 
 	arena_free(h->arena);
-	gw_worker_serve(seat->worker, stream_of_fd(seat->world, fd));
+	gw_session_serve(seat->worker, stream_of_fd(seat->world, fd), NULL);
 }
 
 static void

@@ -238,7 +238,7 @@ gw_admin_connect(struct gw_admin_client *c, const struct http_login *login,
 	buf_init(&c->out, c->arena);
 	buf_init(&c->notices, c->arena);
 	stream_pair(c->worker->world, &c->stream, &far);
-	gw_session_serve_http(c->worker, far,
+	gw_session_serve(c->worker, far,
 	    &(struct gw_http_client){
 		.peer = r->peer, .encrypted = r->encrypted});
 	put_startup(c, login->user, database, settings);

@@ -151,7 +151,7 @@ gw_pl_put_back(struct gw_session *s, struct pl_instance *in)
 {
 	struct gw_pl_state *state = gw_pl_state(s);
 	size_t max =
-	    gw_worker_session_memory(gw_session_worker(s)) / MEMORY_DIVISOR;
+	    gw_session_worker(s)->conf->session_memory / MEMORY_DIVISOR;
 
 	if (in->resized)
 		shrink(in);

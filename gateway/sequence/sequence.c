@@ -454,11 +454,45 @@ gave_up(struct seq *q, struct waiter *w, struct gw_stmt *s, struct arena *a)
 	return gw_stmt_check(s, a);
 }
 
+/* Draws in flight end on their next step. */
+static void
+stop_all(struct gw_sequences *all)
+{
+	struct str key;
+	size_t at = 0;
+	void *v;
+
+	all->stopping = true;
+	while (map_next(all->map, &at, &key, &v)) {
+		struct seq *q = v;
+
+		if (q->fiber)
+			fiber_cancel(q->fiber);
+	}
+}
+
+static struct gw_sequences *
+sequences_of(struct gw_worker *w)
+{
+	struct gw_sequences *all = w->sequences;
+
+	if (all)
+		return all;
+	all = w->sequences = NEW(w->world->arena, struct gw_sequences);
+	w->stop_sequences = stop_all;
+	all->magic = SEQUENCES_MAGIC;
+	all->worker = w;
+	all->stopping = w->stopping;
+	all->map = map_new(w->world->arena);
+	list_init(&all->idle);
+	return all;
+}
+
 struct err *
 gw_sequence_draw(struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t want,
     struct gw_draw *out)
 {
-	struct gw_sequences *all = s->worker->sequences;
+	struct gw_sequences *all = sequences_of(s->worker);
 	struct seq *q = seq_of(all, id);
 	struct waiter w = {.arena = a, .want = want};
 	enum wake wake = WAKE_EVENT;
@@ -487,34 +521,4 @@ gw_sequence_draw(struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t want,
 		gw_stmt_saw(s, w.logged);
 	*out = w.out;
 	return w.err;
-}
-
-/* ---- all of them ---- */
-
-struct gw_sequences *
-gw_sequences_new(struct gw_worker *w)
-{
-	struct gw_sequences *all = NEW(w->world->arena, struct gw_sequences);
-
-	all->magic = SEQUENCES_MAGIC;
-	all->worker = w;
-	all->map = map_new(w->world->arena);
-	list_init(&all->idle);
-	return all;
-}
-
-void
-gw_sequences_stop(struct gw_sequences *all)
-{
-	struct str key;
-	size_t at = 0;
-	void *v;
-
-	all->stopping = true;
-	while (map_next(all->map, &at, &key, &v)) {
-		struct seq *q = v;
-
-		if (q->fiber)
-			fiber_cancel(q->fiber);
-	}
 }

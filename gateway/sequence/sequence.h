@@ -9,13 +9,6 @@
 
 #include "gateway/worker/stmt.h"
 
-struct gw_sequences;
-
-/* Of one worker. */
-struct gw_sequences *gw_sequences_new(struct gw_worker *w);
-/* Draws under way end on their next step. */
-void gw_sequences_stop(struct gw_sequences *all);
-
 /* Values first, first + increment, ... last are the caller's alone. */
 struct gw_draw {
 	int64_t first, last, increment;

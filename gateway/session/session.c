@@ -26,7 +26,7 @@ session_new(struct gw_worker *w, struct stream *stream)
 	s->stream = stream;
 	s->fiber = fiber_self();
 	s->arena = s->caches.arena = a;
-	arena_limit(a, gw_worker_session_memory(w));
+	arena_limit(a, w->conf->session_memory);
 	s->txn_arena = arena_new(a, "transactions");
 	s->temp = gw_temp_new(w, s->txn_arena);
 	s->pending = gw_pending_new(w, s->txn_arena, &s->ops);
@@ -344,33 +344,21 @@ session_fiber(void *arg)
 	session_close(s);
 }
 
-static void
-spawn(struct gw_worker *w, struct stream *stream,
+void
+gw_session_serve(struct gw_worker *w, struct stream *stream,
     const struct gw_http_client *http)
 {
-	struct world *world = gw_worker_world(w);
+	struct world *world = w->world;
 	struct arena *a = arena_new(world->arena, "session start");
 	struct start *st = NEW(a, struct start);
 
+	gw_worker_joined(w);
+	if (http)
+		stream_set_peer(stream, http->peer, "");
 	*st = (struct start){
 	    w, stream, a, http ? arena_dup(a, http, sizeof *http) : NULL};
 	(void)fiber_spawn(
 	    world, "session", FIBER_STACK_SESSION, session_fiber, st);
-}
-
-void
-gw_session_serve(struct gw_worker *w, struct stream *stream)
-{
-	spawn(w, stream, NULL);
-}
-
-void
-gw_session_serve_http(struct gw_worker *w, struct stream *stream,
-    const struct gw_http_client *client)
-{
-	gw_worker_joined(w);
-	stream_set_peer(stream, client->peer, "");
-	spawn(w, stream, client);
 }
 
 struct err *

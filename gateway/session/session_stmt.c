@@ -51,7 +51,7 @@ gw_session_parse(struct gw_session *s, struct arena *a, struct str text,
 	if (text.len < PARSE_HERE_MAX)
 		return sql_parse(a, text, stmts, n);
 	p.arena = arena_new(NULL, "long statement");
-	arena_limit(p.arena, gw_worker_session_memory(s->w));
+	arena_limit(p.arena, s->w->conf->session_memory);
 	arena_spill(p.arena, &s->w->conf->spill);
 	fiber_compute(s->world, parse_run, &p);
 	arena_adopt(a, p.arena);

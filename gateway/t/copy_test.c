@@ -204,7 +204,7 @@ boot(void *arg, struct world *w)
 	r->conf.insert_batch = 64u << 10;
 	r->worker = gw_worker_new(w, &r->conf, 0, 1);
 	stream_pair(w, &r->stream, &server);
-	gw_worker_serve(r->worker, server);
+	gw_session_serve(r->worker, server, NULL);
 	fiber_spawn(w, "client", FIBER_STACK_GATEWAY, client_fiber, r);
 }
 

@@ -6,8 +6,6 @@
 #include "base/stream.h"
 #include "cluster/handshake.h"
 #include "gateway/auth/auth.h"
-#include "gateway/sequence/sequence.h"
-#include "gateway/session/session.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/view.h"
 
@@ -82,7 +80,6 @@ gw_worker_new(
 	k->catalog = gw_catalog_start(k, conf->seeds);
 	k->view = gw_view_new(w->arena);
 	k->stats = gw_stats_new(w->arena);
-	k->sequences = gw_sequences_new(k);
 	return k;
 }
 
@@ -92,7 +89,8 @@ gw_worker_stop(struct gw_worker *w)
 	w->stopping = true;
 	if (w->services)
 		w->stop_services(w->services);
-	gw_sequences_stop(w->sequences);
+	if (w->sequences)
+		w->stop_sequences(w->sequences);
 	gw_catalog_stop(w->catalog);
 	gw_peers_close(w->peers);
 }
@@ -112,13 +110,6 @@ gw_worker_joined(struct gw_worker *w)
 	w->sessions++;
 	metric_move(M_GW_SESSIONS, 1);
 	metric_inc(M_GW_SESSIONS_TOTAL);
-}
-
-void
-gw_worker_serve(struct gw_worker *w, struct stream *s)
-{
-	gw_worker_joined(w);
-	gw_session_serve(w, s);
 }
 
 void
@@ -182,18 +173,6 @@ gw_worker_admit(struct gw_worker *w, struct arena *a, uint64_t deadline_us)
 	return err_detail(ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 			      "the database system is starting up"),
 	    "The gateway has not reached a node of its cluster yet.");
-}
-
-struct world *
-gw_worker_world(const struct gw_worker *w)
-{
-	return w->world;
-}
-
-size_t
-gw_worker_session_memory(const struct gw_worker *w)
-{
-	return w->conf->session_memory;
 }
 
 bool

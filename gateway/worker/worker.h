@@ -46,7 +46,8 @@ struct gw_worker {
 	struct gw_peers *peers;
 	struct gw_leaders *leaders;
 	struct gw_catalog *catalog;
-	struct gw_sequences *sequences;
+	struct gw_sequences *sequences; /* NULL before the first draw */
+	void (*stop_sequences)(struct gw_sequences *all);
 	struct gw_stats *stats;
 	struct gw_snapshots *snapshots; /* kv/holds.c; NULL before the first */
 	struct gw_auth *auth;
@@ -100,9 +101,7 @@ bool gw_worker_ready(const struct gw_worker *w);
 
 /* ---- for sessions ---- */
 
-/* Serves a client connection, by gw_session_serve, whose fiber says
- * gw_worker_left at its end. */
-void gw_worker_serve(struct gw_worker *w, struct stream *s);
+/* A session begins; it ends. */
 void gw_worker_joined(struct gw_worker *w);
 void gw_worker_left(struct gw_worker *w);
 
@@ -120,9 +119,6 @@ void gw_handshake_end(struct gw_worker *w, struct gw_handshake *h);
  * gateway stops, 53300 when no process id is left. */
 struct err *gw_worker_admit(
     struct gw_worker *w, struct arena *a, uint64_t deadline_us);
-struct world *gw_worker_world(const struct gw_worker *w);
-/* Cap of a session's arena, in bytes. */
-size_t gw_worker_session_memory(const struct gw_worker *w);
 /* Sessions end: between statements, with 57P01. */
 bool gw_worker_stopping(const struct gw_worker *w);
 /* Text that only this cluster knows, the same in all its gateways: for the

@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "base/stream.h"
 #include "cluster/msg.h"
+#include "gateway/session/session.h"
 #include "gateway/worker/worker.h"
 #include "regress/sim/invariants.h"
 #include "regress/sim/tunnel.h"
@@ -378,7 +379,7 @@ client_ev(void *owner, struct stream *s)
 {
 	struct fleet_gateway *g = owner;
 
-	gw_worker_serve(g->worker, s);
+	gw_session_serve(g->worker, s, NULL);
 }
 
 static void

@@ -30,8 +30,4 @@ struct err *gw_check_tablespace(struct arena *a, const char *name);
 struct err *gw_check_method(
     struct arena *a, const char *name, const char *type);
 
-#ifndef GW_NARROW
-#include <gateway/commands/command.h>
-#endif
-
 #endif

@@ -25,8 +25,8 @@ gw_cursor_new(
 {
 	struct gw_portal *c = gw_portal_new(s, st);
 
-	c->is_cursor = true;
-	c->scroll = c->plan->prepared->locks ? GW_SCROLL_NEVER : scroll;
+	c->run->is_cursor = true;
+	c->run->scroll = c->plan->prepared->locks ? GW_SCROLL_NEVER : scroll;
 	return c;
 }
 
@@ -37,16 +37,16 @@ gw_cursor_open(struct gw_portal *c, struct arena *a, bool keep)
 	struct gw_stmt *outer = s->stmt;
 	struct err *e;
 
-	c->end_us = outer->end_us;
+	c->run->end_us = outer->end_us;
 	c->outer = s->nesting.portal;
-	c->depth = (uint16_t)(c->outer->depth + 1);
+	c->run->depth = (uint16_t)(c->outer->run->depth + 1);
 	s->nesting.portal = c;
 	e = gw_portal_open(s, c);
 	if (!e && keep)
 		e = gw_portal_keep(s, c);
 	s->nesting.portal = c->outer;
 	c->outer = NULL;
-	c->end_us = 0;
+	c->run->end_us = 0;
 	c->failed |= e != NULL;
 	s->stmt = outer;
 	gw_stmt_progress(outer);
@@ -57,9 +57,9 @@ void
 gw_cursor_add(struct gw_portal *c, struct str name, bool for_loop)
 {
 	map_put(c->session->portals, name, c);
-	c->refs += for_loop ? 2 : 1;
-	c->is_cursor = true;
-	c->in_loop = for_loop;
+	c->run->refs += for_loop ? 2 : 1;
+	c->run->is_cursor = true;
+	c->run->in_loop = for_loop;
 }
 
 void
@@ -74,9 +74,9 @@ gw_cursor_next(struct gw_portal *p, struct arena *a, struct val **vals)
 {
 	struct err *e;
 
-	if (p->cursor) {
+	if (p->run->cursor) {
 		gw_portal_load_settings(p);
-		sql_ask(p->cursor, 1);
+		sql_ask(p->run->cursor, 1);
 	}
 	e = gw_portal_next(p, a, vals);
 	return e ? err_copy(a, e) : NULL;
@@ -158,8 +158,8 @@ declare(struct gw_session *s, struct gw_portal *p)
 		    d->no_scroll ? GW_SCROLL_NEVER
 		    : d->scroll  ? GW_SCROLL_ALWAYS
 				 : GW_SCROLL_IF_SMALL);
-		c->hold = d->hold;
-		c->binary = d->binary;
+		c->run->hold = d->hold;
+		c->run->binary = d->binary;
 		gw_portal_bind(c, p->params, p->n_params);
 		e = gw_portal_open(s, c);
 	}
@@ -195,7 +195,7 @@ open_cursor(struct gw_session *s, struct gw_portal *p, struct gw_portal *c,
 	    c->st->stmt->kind == SQL_STMT_FETCH)
 		return ERR(p->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "portal \"%s\" cannot be run", name);
-	if (c->opened)
+	if (c->run->opened)
 		return NULL;
 	e = gw_portal_open(s, c);
 	c->failed = e != NULL;
@@ -214,7 +214,7 @@ struct span {
 static struct err *
 need_scroll(struct gw_portal *p, const struct gw_portal *c)
 {
-	if (c->scroll != GW_SCROLL_NEVER)
+	if (c->run->scroll != GW_SCROLL_NEVER)
 		return NULL;
 	return err_hint(ERR(p->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			    "cursor can only scan forward"),
@@ -226,7 +226,7 @@ seek(struct gw_portal *p, struct gw_portal *c, uint64_t position)
 {
 	struct err *e;
 
-	if (position < c->position)
+	if (position < c->run->position)
 		TRY(need_scroll(p, c));
 	e = gw_portal_seek(c, position);
 	c->failed = e != NULL;
@@ -237,20 +237,21 @@ static struct err *
 seek_back(struct gw_portal *p, struct gw_portal *c, uint64_t rows)
 {
 	TRY(need_scroll(p, c));
-	return seek(
-	    p, c, c->position - (rows < c->position ? rows : c->position));
+	return seek(p, c,
+	    c->run->position -
+		(rows < c->run->position ? rows : c->run->position));
 }
 
 static struct err *
 seek_ahead(struct gw_portal *p, struct gw_portal *c, uint64_t rows)
 {
-	return seek(p, c, rows == UINT64_MAX ? rows : c->position + rows);
+	return seek(p, c, rows == UINT64_MAX ? rows : c->run->position + rows);
 }
 
 static bool
 on_row(const struct gw_portal *c)
 {
-	return c->position && c->position <= c->taken;
+	return c->run->position && c->run->position <= c->run->taken;
 }
 
 static struct err *
@@ -288,9 +289,10 @@ move(struct gw_portal *p, struct gw_portal *c, const struct sql_fetch *f)
 
 	if (f->count || f->dir == SQL_FETCH_ABSOLUTE) {
 		TRY(position_cursor(p, c, f, &span));
-		from = c->position;
+		from = c->run->position;
 		TRY((span.backward ? seek_back : seek_ahead)(p, c, span.count));
-		n = span.backward ? from - c->position : c->position - from;
+		n = span.backward ? from - c->run->position
+				  : c->run->position - from;
 		n -= n && !on_row(c);
 	}
 	p->tag = arena_printf(p->arena, "MOVE %llu", (unsigned long long)n);
@@ -309,20 +311,20 @@ fetch(struct gw_session *s, struct gw_portal *p)
 	TRY(open_cursor(s, p, c, f->cursor));
 	p->spent = true;
 	gw_session_begin(s, c);
-	rows = c->owns_inner ? c->inner : c;
+	rows = c->run->owns_inner ? c->inner : c;
 	if (f->move)
 		return move(p, rows, f);
 	TRY(position_cursor(p, rows, f, &span));
-	c->refs++;
+	c->run->refs++;
 	p->inner = c;
-	p->inner_backward = span.backward;
-	p->inner_limited = span.count != UINT64_MAX;
-	p->inner_left = span.count;
+	p->run->inner_backward = span.backward;
+	p->run->inner_limited = span.count != UINT64_MAX;
+	p->run->inner_left = span.count;
 	/* In the extended protocol, Bind has chosen the formats. */
-	if (c->binary && p->untold) {
-		p->formats = NEW(p->arena, uint16_t);
-		p->formats[0] = 1;
-		p->n_formats = 1;
+	if (c->run->binary && p->run->untold) {
+		p->run->formats = NEW(p->arena, uint16_t);
+		p->run->formats[0] = 1;
+		p->run->n_formats = 1;
 	}
 	return NULL;
 }

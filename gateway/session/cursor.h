@@ -4,6 +4,13 @@
 
 #include "gateway/session/portal.h"
 
+/* Whether a cursor can move backward. */
+enum gw_scroll {
+	GW_SCROLL_NEVER,
+	GW_SCROLL_IF_SMALL, /* declared with neither SCROLL nor NO SCROLL */
+	GW_SCROLL_ALWAYS
+};
+
 /* Returns NULL if no cursor has that name. */
 struct gw_portal *gw_cursor_find(const struct gw_session *s, struct str name);
 /* Fails with 42P03 if the name is taken, or 53200 if there are too many. */

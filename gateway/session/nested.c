@@ -141,7 +141,7 @@ gw_portal_run_part(
 	e = gw_statement_plan(s, st, p->arena);
 	if (!e) {
 		gw_portal_add_inner(p, st);
-		p->inner->end_us = p->stmt.end_us;
+		p->inner->run->end_us = p->stmt.end_us;
 		e = gw_portal_open(s, p->inner);
 	}
 	if (e)
@@ -159,9 +159,9 @@ gw_portal_suspend(struct gw_portal *p)
 
 	/* ROLLBACK TO asks when a portal's view of the write buffer began. */
 	if (n->routine->reads_as)
-		p->number = n->routine->reads_as->number;
-	p->refs++;
-	p->next_suspended = n->suspended;
+		p->run->number = n->routine->reads_as->run->number;
+	p->run->refs++;
+	p->run->next_suspended = n->suspended;
 	n->suspended = p;
 }
 
@@ -171,8 +171,8 @@ gw_portal_release(struct gw_portal *p)
 	struct gw_portal **at = &p->session->nesting.suspended;
 
 	while (*at != p)
-		at = &(*at)->next_suspended;
-	*at = p->next_suspended;
+		at = &(*at)->run->next_suspended;
+	*at = p->run->next_suspended;
 	gw_portal_free(p);
 }
 
@@ -185,7 +185,7 @@ gw_nested_is_active(const struct gw_portal *p)
 
 	while (running && running != p)
 		running = running->outer;
-	return running || p->stepping;
+	return running || p->run->stepping;
 }
 
 struct err *
@@ -224,7 +224,7 @@ gw_nested_uses_table(struct gw_portal *p, uint32_t table)
 	const struct gw_portal *nested = p->session->nesting.portal;
 
 	for (const struct gw_portal *q = p->session->nesting.suspended; q;
-	     q = q->next_suspended)
+	     q = q->run->next_suspended)
 		if (nested->outer && uses_table(q, p->arena, table))
 			return true;
 	for (const struct gw_portal *top = nested->outer; top; top = top->outer)
@@ -269,9 +269,10 @@ gw_nested_flush(struct gw_session *s, struct arena *a)
 {
 	/* Rows in the buffer leave with them. */
 	for (struct gw_portal *p = s->nesting.portal; p; p = p->outer)
-		if (p->sent)
+		if (p->run->sent)
 			TRY(gw_snapshot_seal(
-			    p->owns_inner ? &p->inner->stmt : &p->stmt, a));
+			    p->run->owns_inner ? &p->inner->stmt : &p->stmt,
+			    a));
 	gw_session_flush(s);
 	return s->broken ? ERR(a, ERRCODE_CONNECTION_FAILURE,
 			       "connection to client lost")
@@ -287,7 +288,7 @@ flush_if_due(struct gw_session *s, struct arena *a)
 	for (const struct gw_portal *p = s->nesting.portal; p; p = p->outer)
 		if (!p->spent) {
 			const struct gw_portal *doer =
-			    p->owns_inner ? p->inner : p;
+			    p->run->owns_inner ? p->inner : p;
 
 			writes |= doer->plan->prepared->writes;
 			young = now - p->stmt.begun_us < HOLD_NOTICES_US;
@@ -456,7 +457,7 @@ keep_loop_rows(struct gw_session *s, struct arena *a)
 	for (size_t at = 0; !e && map_next(s->portals, &at, &name, &value);) {
 		struct gw_portal *p = value;
 
-		if (p->in_loop)
+		if (p->run->in_loop)
 			e = gw_portal_keep(s, p);
 	}
 	s->stmt = running;

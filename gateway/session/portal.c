@@ -25,8 +25,9 @@ gw_portal_new(struct gw_session *s, struct gw_statement *st)
 	struct gw_portal *p = NEW(a, struct gw_portal);
 
 	p->arena = a;
-	p->refs = 1;
-	p->number = ++s->portals_made;
+	p->run = NEW(a, struct gw_portal_run);
+	p->run->refs = 1;
+	p->run->number = ++s->portals_made;
 	p->session = s;
 	p->st = st;
 	st->refs++;
@@ -37,15 +38,15 @@ gw_portal_new(struct gw_session *s, struct gw_statement *st)
 void
 gw_portal_free(struct gw_portal *p)
 {
-	if (!p || --p->refs)
+	if (!p || --p->run->refs)
 		return;
 	gw_timing_close(p);
 	if (p->source)
 		p->session->nesting.own_source = NULL;
-	if (p->cursor)
-		sql_close(p->cursor);
+	if (p->run->cursor)
+		sql_close(p->run->cursor);
 	gw_portal_drop_inner(p);
-	gw_snapshot_unref(p->snapshot);
+	gw_snapshot_unref(p->run->snapshot);
 	gw_plan_unref(p->plan);
 	gw_statement_unref(p->st);
 	arena_free(p->arena);
@@ -55,10 +56,10 @@ void
 gw_portal_add_inner(struct gw_portal *p, struct gw_statement *st)
 {
 	p->inner = gw_portal_new(p->session, st);
-	p->owns_inner = true;
+	p->run->owns_inner = true;
 	/* This may not be the first try. */
-	p->inner->contended_us = p->contended_us;
-	p->inner->end_us = p->end_us;
+	p->inner->run->contended_us = p->run->contended_us;
+	p->inner->run->end_us = p->run->end_us;
 }
 
 void
@@ -66,7 +67,7 @@ gw_portal_drop_inner(struct gw_portal *p)
 {
 	gw_portal_free(p->inner);
 	p->inner = NULL;
-	p->owns_inner = false;
+	p->run->owns_inner = false;
 }
 
 /* Closes the portals with a name that were made after the first n of the
@@ -82,8 +83,8 @@ drop_named(
 	while (map_next(s->portals, &at, &name, &value)) {
 		struct gw_portal *p = value;
 
-		if (p == keep || p->number <= n || (p->hold && !held) ||
-		    gw_nested_is_active(p))
+		if (p == keep || p->run->number <= n ||
+		    (p->run->hold && !held) || gw_nested_is_active(p))
 			continue;
 		map_del(s->portals, name);
 		gw_portal_free(p);
@@ -114,7 +115,7 @@ gw_session_drop_newer(
 static struct gw_portal *
 doer(struct gw_portal *p)
 {
-	return p->owns_inner ? p->inner : p;
+	return p->run->owns_inner ? p->inner : p;
 }
 
 /* ---- starting ---- */
@@ -232,8 +233,8 @@ set_env(struct gw_session *s, struct gw_portal *p)
 	p->env.may_use_index = may_use_index;
 	p->env.may_use_index_arg = p;
 	p->env.may_route = gw_txn_may_route;
-	p->env.formats = p->formats;
-	p->env.n_formats = p->n_formats;
+	p->env.formats = p->run->formats;
+	p->env.n_formats = p->run->n_formats;
 }
 
 #define TABLE_RESTARTS_MAX 2u
@@ -280,7 +281,7 @@ run_utility(struct gw_session *s, struct gw_portal *p)
 		e = gw_travel_block(s, p);
 	if (!e)
 		gw_txn_schema_end(s, p);
-	if (e && p->committed && !e->detail)
+	if (e && p->run->committed && !e->detail)
 		err_detail(
 		    e, "The transaction's earlier writes have been committed.");
 	return e;
@@ -317,7 +318,7 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	TRY(authorize(s, p));
 	gw_session_begin(s, p);
 	/* Whoever has lost a race locks its rows, as a block does. */
-	if (p->contended_us)
+	if (p->run->contended_us)
 		(void)gw_rowlocks_of(&p->stmt);
 	TRY(register_columns(s, p));
 	pr = p->plan->prepared;
@@ -328,10 +329,11 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 		TRY(gw_nested_block(s, p->arena));
 	TRY(gw_travel_open(s, p));
 	TRY(gw_txn_snapshot(s, p));
-	if (p->snapshot && p->snapshot->refs == 1 && s->nesting.portal == p)
-		p->snapshot->renewable =
-		    !pr->utility && p->restarts < TABLE_RESTARTS_MAX;
-	p->opened = true;
+	if (p->run->snapshot && p->run->snapshot->refs == 1 &&
+	    s->nesting.portal == p)
+		p->run->snapshot->renewable =
+		    !pr->utility && p->run->restarts < TABLE_RESTARTS_MAX;
+	p->run->opened = true;
 	if (s->nesting.routine)
 		gw_nested_opened(p);
 	if (pr->utility)
@@ -340,10 +342,10 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 			      : gw_txn_source(s, p, pr->writes);
 	/* Access to past rows was checked with the present parameters. */
 	if (p->st->for_cursor ||
-	    (p->pauses && !(p->snapshot && p->snapshot->past)))
+	    (p->pauses && !(p->run->snapshot && p->run->snapshot->past)))
 		pr = sql_with_pauses(p->arena, pr);
 	return sql_open(p->arena, &p->env, pr, p->params, p->n_params,
-	    p->source, &p->cursor);
+	    p->source, &p->run->cursor);
 }
 
 /* ---- sending ---- */
@@ -375,7 +377,7 @@ send_row(struct gw_session *s, struct gw_portal *p, struct arena *row,
 	buf_be16(&s->out, (uint16_t)n);
 	for (uint32_t i = 0; i < n; i++) {
 		struct err *e = put_value(s, p, row, vals[i],
-		    wire_format_of(p->formats, p->n_formats, i));
+		    wire_format_of(p->run->formats, p->run->n_formats, i));
 
 		if (e) {
 			s->out.len = start;
@@ -383,7 +385,7 @@ send_row(struct gw_session *s, struct gw_portal *p, struct arena *row,
 		}
 	}
 	wire_end(&s->out, at);
-	p->sent++;
+	p->run->sent++;
 	if (s->out.len >= GW_OUT_CHUNK)
 		TRY(gw_txn_snapshot_seal(p, row));
 	return gw_session_push(s, row);
@@ -394,13 +396,13 @@ inner_next(struct gw_portal *p, struct arena *row, struct val **vals)
 {
 	struct err *e;
 
-	if (p->inner_limited && !p->inner_left)
+	if (p->run->inner_limited && !p->run->inner_left)
 		return NULL;
-	e = p->inner_backward ? gw_portal_backward(p->inner, vals)
-			      : gw_portal_next(p->inner, row, vals);
+	e = p->run->inner_backward ? gw_portal_backward(p->inner, vals)
+				   : gw_portal_next(p->inner, row, vals);
 	p->inner->failed |= e != NULL;
-	if (*vals && p->inner_limited)
-		p->inner_left--;
+	if (*vals && p->run->inner_limited)
+		p->run->inner_left--;
 	return e;
 }
 
@@ -439,7 +441,7 @@ gw_portal_tag(const struct gw_portal *p, uint64_t n)
 	const struct sql_stmt *stmt = p->st->stmt;
 	bool counts = !pr->utility && stmt->kind != SQL_STMT_EXPLAIN;
 
-	if (p->owns_inner)
+	if (p->run->owns_inner)
 		return gw_portal_tag(p->inner, n);
 	if (!counts && !p->inner)
 		return p->tag ? p->tag : sql_tag(stmt);
@@ -453,15 +455,15 @@ finish(struct gw_portal *p, uint64_t n)
 {
 	struct gw_portal *at = doer(p);
 
-	if (at->cursor) {
-		p->idle = !sql_rows(at->cursor);
+	if (at->run->cursor) {
+		p->run->idle = !sql_rows(at->run->cursor);
 		if (!p->plan->columns)
-			n = sql_rows(at->cursor);
-		sql_close(at->cursor);
-		at->cursor = NULL;
+			n = sql_rows(at->run->cursor);
+		sql_close(at->run->cursor);
+		at->run->cursor = NULL;
 	}
-	gw_snapshot_unref(at->snapshot);
-	at->stmt.snapshot = at->snapshot = NULL;
+	gw_snapshot_unref(at->run->snapshot);
+	at->stmt.snapshot = at->run->snapshot = NULL;
 	at->done = p->done = true;
 	p->tag = gw_portal_tag(p, n);
 }
@@ -470,11 +472,11 @@ finish(struct gw_portal *p, uint64_t n)
 static struct err *
 tell_columns(struct gw_session *s, struct gw_portal *p)
 {
-	bool due = p->untold && p->plan->columns;
+	bool due = p->run->untold && p->plan->columns;
 
-	p->untold = false;
+	p->run->untold = false;
 	return due ? gw_session_describe_rows(
-			 s, p->plan, p->formats, p->n_formats)
+			 s, p->plan, p->run->formats, p->run->n_formats)
 		   : NULL;
 }
 
@@ -483,12 +485,14 @@ static void
 ask(struct gw_portal *p, uint64_t rows)
 {
 	for (; p->inner; p = p->inner)
-		if (p->inner_limited && (!rows || p->inner_left < rows))
-			rows = p->inner_left;
-	if (p->cursor && (p->is_cursor || (p->pauses && p->taken)))
+		if (p->run->inner_limited &&
+		    (!rows || p->run->inner_left < rows))
+			rows = p->run->inner_left;
+	if (p->run->cursor &&
+	    (p->run->is_cursor || (p->pauses && p->run->taken)))
 		gw_portal_load_settings(p);
-	if (p->cursor)
-		sql_ask(p->cursor, rows);
+	if (p->run->cursor)
+		sql_ask(p->run->cursor, rows);
 }
 
 /* What one run of a portal is to do. */
@@ -502,11 +506,11 @@ static struct err *
 deliver(struct gw_portal *p, const struct gw_sink *sink, struct arena *row,
     const struct val *vals)
 {
-	if (p->snapshot)
-		p->snapshot->renewable = false;
+	if (p->run->snapshot)
+		p->run->snapshot->renewable = false;
 	if (!sink)
 		return send_row(p->session, p, row, vals);
-	p->sent++;
+	p->run->sent++;
 	return sink->row(sink->arg, row, p->plan, vals);
 }
 
@@ -546,7 +550,7 @@ attempt(struct gw_portal *p, const void *request, bool *more)
 {
 	struct gw_session *s = p->session;
 
-	if (p->opened) {
+	if (p->run->opened) {
 		TRY(gw_identity_check(s, p->arena, p->st->stmt));
 		gw_session_begin(s, p);
 	} else {
@@ -593,22 +597,22 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	struct err *e;
 
 	p->outer = s->nesting.portal;
-	p->depth = p->outer ? (uint16_t)(p->outer->depth + 1) : 0;
+	p->run->depth = p->outer ? (uint16_t)(p->outer->run->depth + 1) : 0;
 	s->nesting.portal = p;
 	gw_settings_span_begin(s->settings, &span);
-	p->restartable = !p->opened && !r->max_rows && !r->sink &&
-			 p->scroll == GW_SCROLL_NEVER;
-	p->end_us = doer(p)->end_us = r->end_us;
+	p->run->restartable = !p->run->opened && !r->max_rows && !r->sink &&
+			      p->run->scroll == GW_SCROLL_NEVER;
+	p->run->end_us = doer(p)->run->end_us = r->end_us;
 	e = gw_restart_run(p, attempt, r, more);
 	e = gw_txn_statement_end(s, p, partly(p, e));
 	(void)gw_settings_span_end(s->settings);
-	gw_objects_statement_end(s->ops.objects, p->depth);
+	gw_objects_statement_end(s->ops.objects, p->run->depth);
 	s->nesting.portal = p->outer;
 	p->outer = NULL;
 	if (e && !s->snapshot && gw_reads_scans(s->reads) > scans)
 		e = gw_reads_blame(s->reads, &p->stmt, p->arena, e);
 	p->failed = e != NULL;
-	if (!e && p->idle && wants_none(p) && locks && locks == s->locks &&
+	if (!e && p->run->idle && wants_none(p) && locks && locks == s->locks &&
 	    nested == s->nesting.statements)
 		gw_rowlocks_back(locks, before);
 	return e;

@@ -5,7 +5,6 @@
 
 #include "gateway/kv/source.h"
 #include "gateway/session/context.h"
-#include "gateway/txn/overlay_source.h"
 
 /* A statement bound against one catalog: shared by the statement and the
  * portals that run it. */
@@ -53,82 +52,29 @@ struct gw_rows {
 struct gw_rows *gw_rows_new(struct arena *a, uint32_t n_columns);
 struct val *gw_rows_add(struct gw_rows *r);
 
-/* Whether a cursor can move backward. */
-enum gw_scroll {
-	GW_SCROLL_NEVER,
-	GW_SCROLL_IF_SMALL, /* declared with neither SCROLL nor NO SCROLL */
-	GW_SCROLL_ALWAYS
-};
-
 struct gw_portal {
 	struct arena *arena;
-	uint32_t refs;   /* its name's, or who made it; each FETCH from it */
-	uint64_t number; /* in the order in which they were made */
 	struct gw_session *session;
+	struct gw_portal_run *run; /* private to session/ */
+	/* While it runs: the portal that it runs inside, or NULL. */
+	struct gw_portal *outer;
 	struct gw_statement *st;
 	struct gw_plan *plan; /* NULL: an empty query */
+	struct val *params;
+	uint32_t n_params;
+	bool pauses; /* other statements may run between its rows */
 	struct ex_env ex;
 	uint32_t path[16];
 	struct sql_env env;
 	struct gw_stmt stmt;
 	struct sql_source *source;
-	/* Its own or its block's, with a reference; or NULL (txn_snapshot.h).
-	 */
-	struct gw_snapshot *snapshot;
-	/* While it runs: the portal that it runs inside, or NULL. */
-	struct gw_portal *outer;
-	uint16_t depth;              /* the length of that chain */
-	struct gw_overlay_view view; /* the write buffer when it was opened */
-	bool restartable; /* it runs to its end, and its rows can be taken back
-			   */
-	uint8_t restarts; /* for a newer snapshot */
-	/* The catalog when it first waited for a schema change, or NULL. */
-	struct cl_catalog *before_wait;
-	struct val *params;
-	uint32_t n_params;
-	uint16_t *formats; /* result formats as bound */
-	uint32_t n_formats;
-	/* Where rows come from: one of these, or none. */
-	struct sql_cursor *cursor;
+
+	/* The outcome. */
 	struct gw_rows *rows;
 	struct gw_portal *inner; /* its own, or (FETCH) the cursor's */
-	bool owns_inner;         /* EXECUTE, COPY TO */
-	bool inner_limited;      /* FETCH: at most inner_left more rows */
-	uint64_t inner_left;
-	bool inner_backward; /* FETCH: toward the first row */
-	/* Rows are numbered from 1. Position 0 is before the first row, and
-	 * taken + 1 after the last. */
-	uint64_t position;
-	uint64_t taken; /* from `cursor` or `rows` */
-	bool exhausted; /* they have no more */
-	enum gw_scroll scroll;
-	struct gw_stored *stored; /* portal_rows.c; may be NULL */
-	/* sql_prepared.row_keys of the row taken last, and their arena. */
-	struct val *keys;
-	struct arena *keys_arena;
-	bool binary;   /* DECLARE ... BINARY */
-	uint64_t sent; /* rows sent so far */
-	/* Running time that pg_stat_statements has not counted yet. */
-	uint64_t uncounted_us;
-	bool untold; /* of a simple query: columns come before the rows */
-	bool opened;
-	bool stepping; /* its executor is computing a row */
-	bool done;
-	bool failed;     /* it cannot be run any more */
-	bool idle;       /* done, without any row */
-	const char *tag; /* when done */
-	bool spent; /* it has used up what a second run would need: its block,
-		     * the data of a COPY, rows of a cursor */
-	bool committed; /* it has, what its block had written before */
-	/* Outside of blocks: others were faster than all of it, since then. */
-	uint64_t contended_us;
-	uint64_t end_us; /* of all tries; 0: there was none yet */
-	bool kept;       /* it reads what a transaction has not committed */
-	bool hold;       /* DECLARE ... WITH HOLD: outlives its transaction */
-	bool in_loop;    /* a FOR loop of PL/pgSQL is fetching from it */
-	bool is_cursor;  /* made by DECLARE */
-	bool pauses;     /* other statements may run between its rows */
-	struct gw_portal *next_suspended; /* see gw_nesting.suspended */
+	const char *tag;
+	bool spent; /* a restart would lack its block, COPY data or rows */
+	bool done, failed;
 };
 
 /* Runs a utility statement, and leaves a tag, rows or an inner portal in p. */

@@ -1,5 +1,6 @@
 /* The rows of a portal: its position among them, and those that it stores for
  * moving backward or for outliving its transaction. */
+#include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "sql/exec/spill/store.h"
@@ -55,7 +56,7 @@ copy_keys(struct arena *a, const struct gw_portal *p)
 	struct val *keys = NEW_N(a, struct val, n);
 
 	for (uint32_t i = 0; i < n; i++)
-		keys[i] = val_copy(a, p->keys[i]);
+		keys[i] = val_copy(a, p->run->keys[i]);
 	return keys;
 }
 
@@ -69,22 +70,22 @@ start_storing(struct gw_portal *p)
 	st->store = sql_store_new(
 	    sql_temp_new(a, &p->env), a, p->plan->n_columns + key_values(p));
 	st->reader = sql_reader_new(st->store);
-	st->first = p->taken;
-	if (p->keys)
+	st->first = p->run->taken;
+	if (p->run->keys)
 		st->first_keys = copy_keys(a, p);
 	buf_init(&st->packed, a);
-	p->stored = st;
+	p->run->stored = st;
 }
 
 static struct err *
 store_row(struct gw_portal *p, const struct val *vals)
 {
-	struct gw_stored *st = p->stored;
+	struct gw_stored *st = p->run->stored;
 
 	st->packed.len = 0;
 	sql_row_pack(&st->packed, vals, p->plan->n_columns);
-	if (p->keys)
-		sql_row_pack(&st->packed, p->keys, key_values(p));
+	if (p->run->keys)
+		sql_row_pack(&st->packed, p->run->keys, key_values(p));
 	st->bytes += st->packed.len + 1;
 	return sql_store_add_bytes(st->store, buf_view(&st->packed));
 }
@@ -94,12 +95,12 @@ store_row(struct gw_portal *p, const struct val *vals)
 static void
 limit_history(struct gw_portal *p)
 {
-	if (p->scroll != GW_SCROLL_IF_SMALL || !p->stored ||
-	    p->stored->bytes < p->env.work_mem / 2)
+	if (p->run->scroll != GW_SCROLL_IF_SMALL || !p->run->stored ||
+	    p->run->stored->bytes < p->env.work_mem / 2)
 		return;
-	arena_free(p->stored->arena);
-	p->stored = NULL;
-	p->scroll = GW_SCROLL_NEVER;
+	arena_free(p->run->stored->arena);
+	p->run->stored = NULL;
+	p->run->scroll = GW_SCROLL_NEVER;
 }
 
 static void
@@ -109,13 +110,14 @@ note_keys(struct gw_portal *p, const struct val *vals)
 
 	if (!pr->n_row_keys)
 		return;
-	if (!p->keys_arena)
-		p->keys_arena = arena_new(p->arena, "current row");
-	arena_reset(p->keys_arena);
-	p->keys = NEW_N(p->keys_arena, struct val, key_values(p));
+	if (!p->run->keys_arena)
+		p->run->keys_arena = arena_new(p->arena, "current row");
+	arena_reset(p->run->keys_arena);
+	p->run->keys = NEW_N(p->run->keys_arena, struct val, key_values(p));
 	for (uint32_t i = 0; i < pr->n_row_keys; i++) {
-		p->keys[i] = val_copy(p->keys_arena, vals[pr->row_keys[i].at]);
-		p->keys[pr->n_row_keys + i] = vals[pr->row_keys[i].at + 1];
+		p->run->keys[i] =
+		    val_copy(p->run->keys_arena, vals[pr->row_keys[i].at]);
+		p->run->keys[pr->n_row_keys + i] = vals[pr->row_keys[i].at + 1];
 	}
 }
 
@@ -126,26 +128,26 @@ take_row(struct gw_portal *p, struct arena *row, struct val **vals)
 	struct err *e = NULL;
 
 	*vals = NULL;
-	if (p->exhausted || p->done)
+	if (p->run->exhausted || p->done)
 		return NULL;
-	if (p->stepping)
+	if (p->run->stepping)
 		return gw_nested_check_idle(p, p->arena);
-	p->stepping = true;
-	if (p->cursor)
-		e = sql_next(p->cursor, row, vals);
-	else if (p->rows && p->taken < p->rows->n)
-		*vals = p->rows->rows[p->taken];
-	p->stepping = false;
+	p->run->stepping = true;
+	if (p->run->cursor)
+		e = sql_next(p->run->cursor, row, vals);
+	else if (p->rows && p->run->taken < p->rows->n)
+		*vals = p->rows->rows[p->run->taken];
+	p->run->stepping = false;
 	if (e)
 		return gw_txn_snapshot_error(p, e);
-	p->exhausted = !*vals;
+	p->run->exhausted = !*vals;
 	if (!*vals)
 		return NULL;
-	if (!p->stored && p->scroll != GW_SCROLL_NEVER)
+	if (!p->run->stored && p->run->scroll != GW_SCROLL_NEVER)
 		start_storing(p);
-	p->taken++;
+	p->run->taken++;
 	note_keys(p, *vals);
-	return p->stored ? store_row(p, *vals) : NULL;
+	return p->run->stored ? store_row(p, *vals) : NULL;
 }
 
 /* ---- moving ---- */
@@ -153,24 +155,25 @@ take_row(struct gw_portal *p, struct arena *row, struct val **vals)
 static struct err *
 read_current(struct gw_portal *p, struct val **vals)
 {
-	struct gw_stored *st = p->stored;
+	struct gw_stored *st = p->run->stored;
 
-	ASSERT(st && p->position > st->first && p->position <= p->taken);
-	sql_reader_seek(st->reader, p->position - st->first - 1);
+	ASSERT(st && p->run->position > st->first &&
+	       p->run->position <= p->run->taken);
+	sql_reader_seek(st->reader, p->run->position - st->first - 1);
 	return sql_reader_next(st->reader, vals);
 }
 
 struct err *
 gw_portal_forward(struct gw_portal *p, struct arena *row, struct val **vals)
 {
-	if (p->position < p->taken) {
-		p->position++;
+	if (p->run->position < p->run->taken) {
+		p->run->position++;
 		return read_current(p, vals);
 	}
-	if (!p->exhausted)
+	if (!p->run->exhausted)
 		limit_history(p);
 	TRY(take_row(p, row, vals));
-	p->position = p->taken + !*vals;
+	p->run->position = p->run->taken + !*vals;
 	return NULL;
 }
 
@@ -178,9 +181,9 @@ struct err *
 gw_portal_backward(struct gw_portal *p, struct val **vals)
 {
 	*vals = NULL;
-	if (p->position)
-		p->position--;
-	return p->position ? read_current(p, vals) : NULL;
+	if (p->run->position)
+		p->run->position--;
+	return p->run->position ? read_current(p, vals) : NULL;
 }
 
 struct err *
@@ -188,11 +191,11 @@ gw_portal_current_keys(struct gw_portal *p, const struct val **keys)
 {
 	struct val *row;
 
-	*keys = p->position == p->taken ? p->keys : NULL;
-	if (!p->position || p->position >= p->taken)
+	*keys = p->run->position == p->run->taken ? p->run->keys : NULL;
+	if (!p->run->position || p->run->position >= p->run->taken)
 		return NULL;
-	*keys = p->stored->first_keys;
-	if (p->position == p->stored->first)
+	*keys = p->run->stored->first_keys;
+	if (p->run->position == p->run->stored->first)
 		return NULL;
 	TRY(read_current(p, &row));
 	*keys = row + p->plan->n_columns;
@@ -206,20 +209,20 @@ gw_portal_seek(struct gw_portal *p, uint64_t position)
 	struct val *vals;
 	struct err *e = NULL;
 
-	if (position <= p->taken) {
-		p->position = position;
+	if (position <= p->run->taken) {
+		p->run->position = position;
 		return NULL;
 	}
-	if (p->cursor) {
+	if (p->run->cursor) {
 		gw_portal_load_settings(p);
-		sql_ask(p->cursor, position - p->taken);
+		sql_ask(p->run->cursor, position - p->run->taken);
 	}
 	row = arena_new(p->arena, "row");
-	p->position = p->taken;
+	p->run->position = p->run->taken;
 	do {
 		arena_reset(row);
 		e = gw_portal_forward(p, row, &vals);
-	} while (!e && vals && p->position < position);
+	} while (!e && vals && p->run->position < position);
 	if (e)
 		e = err_copy(p->arena, e);
 	arena_free(row);
@@ -235,16 +238,16 @@ gw_portal_keep(struct gw_session *s, struct gw_portal *p)
 	struct val *vals;
 	struct err *e = NULL;
 
-	if (p->owns_inner)
+	if (p->run->owns_inner)
 		return gw_portal_keep(s, p->inner);
-	if (!p->cursor || gw_nested_is_active(p))
+	if (!p->run->cursor || gw_nested_is_active(p))
 		return NULL;
-	if (!p->stored)
+	if (!p->run->stored)
 		start_storing(p);
 	row = arena_new(p->arena, "row");
 	gw_session_begin(s, p);
 	gw_portal_load_settings(p);
-	sql_ask(p->cursor, 0);
+	sql_ask(p->run->cursor, 0);
 	do {
 		arena_reset(row);
 		e = take_row(p, row, &vals);
@@ -253,8 +256,8 @@ gw_portal_keep(struct gw_session *s, struct gw_portal *p)
 		e = err_copy(p->arena, e);
 	arena_free(row);
 	TRY(e);
-	sql_close(p->cursor);
-	p->cursor = NULL;
+	sql_close(p->run->cursor);
+	p->run->cursor = NULL;
 	return NULL;
 }
 
@@ -264,7 +267,7 @@ keep_held(struct gw_session *s, struct gw_portal *p, struct arena *a)
 {
 	struct err *e;
 
-	p->refs++;
+	p->run->refs++;
 	e = gw_portal_keep(s, p);
 	if (e)
 		e = err_copy(a, e);
@@ -283,7 +286,7 @@ gw_session_keep_rows(struct gw_session *s, struct gw_portal *now, bool all)
 	while (!e && map_next(s->portals, &at, &name, &value)) {
 		struct gw_portal *p = value;
 
-		if (p->kept && (all || p->hold))
+		if (p->run->kept && (all || p->run->hold))
 			e = keep_held(s, p, now->arena);
 	}
 	if (!e && all && s->unnamed_portal)

@@ -114,7 +114,7 @@ open_inner(
 	gw_portal_add_inner(p, st);
 	TRY(execute_params(p, ex, p->inner));
 	TRY(gw_portal_open(p->session, p->inner));
-	p->kept = p->inner->kept;
+	p->run->kept = p->inner->run->kept;
 	return NULL;
 }
 
@@ -208,7 +208,7 @@ gw_columns_behind(struct gw_session *s, const struct sql_stmt *stmt,
 	const struct gw_portal *c =
 	    fetch ? gw_cursor_find(s, str_c(stmt->u.fetch.cursor)) : NULL;
 	struct gw_statement *st = c ? c->st : NULL;
-	bool open = c && c->opened;
+	bool open = c && c->run->opened;
 	const struct gw_plan *plan;
 	struct sql_column_out *out;
 

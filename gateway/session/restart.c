@@ -27,8 +27,8 @@ retract_output(struct gw_portal *p, const struct restart *r)
 {
 	ASSERT(p->session->out.len >= r->out_len);
 	p->session->out.len = r->out_len;
-	p->untold = r->untold;
-	p->sent = p->taken = p->position = 0;
+	p->run->untold = r->untold;
+	p->run->sent = p->run->taken = p->run->position = 0;
 }
 
 static void
@@ -48,9 +48,10 @@ await_blocker(struct gw_portal *p, struct restart *r, uint32_t blocker)
 {
 	struct gw_stmt *stmt = &r->doer->stmt;
 
-	if (!p->before_wait) {
-		p->before_wait = cl_catalog_ref(gw_txn_catalog(p->session));
-		cl_catalog_keep(p->before_wait, p->arena);
+	if (!p->run->before_wait) {
+		p->run->before_wait =
+		    cl_catalog_ref(gw_txn_catalog(p->session));
+		cl_catalog_keep(p->run->before_wait, p->arena);
 	}
 	stmt->stale = false;
 	/* BEGIN ATOMIC waits as its session, which may have advisory locks. */
@@ -66,20 +67,22 @@ static bool
 for_snapshot(struct gw_portal *p, const struct restart *r)
 {
 	struct gw_portal *at = r->doer;
-	const struct gw_snapshot *snap = at->snapshot;
+	const struct gw_snapshot *snap = at->run->snapshot;
 
 	if (!snap || !snap->outdated || snap->lasting || snap->past ||
-	    snap->refs > 1 || at->spent || at->restarts == RESTARTS_MAX)
+	    snap->refs > 1 || at->spent || at->run->restarts == RESTARTS_MAX)
 		return false;
 	/* The rows of an open snapshot are still in the session's buffer. */
-	if ((p->owns_inner && p->sent) || (at->sent && !snap->open))
+	if ((p->run->owns_inner && p->run->sent) ||
+	    (at->run->sent && !snap->open))
 		return false;
-	if (at->restarts++ && !gw_stmt_backoff(&at->stmt, at->restarts))
+	if (at->run->restarts++ &&
+	    !gw_stmt_backoff(&at->stmt, at->run->restarts))
 		return false;
-	if (p->owns_inner)
-		return p->restarts++ < RESTARTS_MAX;
-	ASSERT(!p->sent || p->restartable);
-	if (p->sent)
+	if (p->run->owns_inner)
+		return p->run->restarts++ < RESTARTS_MAX;
+	ASSERT(!p->run->sent || p->run->restartable);
+	if (p->run->sent)
 		retract_output(p, r);
 	return true;
 }
@@ -95,14 +98,14 @@ may_restart(struct gw_session *s, struct gw_portal *p, const struct restart *r)
 		return false;
 	if (for_snapshot(p, r))
 		return true;
-	if (p->sent)
+	if (p->run->sent)
 		return false;
 	if (!at->stmt.again)
 		return at->stmt.stale && r->tries < RESTARTS_MAX;
 	now = world_mono_us(s->world);
-	if (!p->contended_us)
-		p->contended_us = now;
-	return now - p->contended_us < s->w->conf->statement_timeout_us &&
+	if (!p->run->contended_us)
+		p->run->contended_us = now;
+	return now - p->run->contended_us < s->w->conf->statement_timeout_us &&
 	       gw_stmt_backoff(&at->stmt, r->tries + 1);
 }
 
@@ -124,7 +127,7 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 
 	gw_pending_view(s->pending)->blocker = 0;
 	/* FETCH or a routine's notices may have taken rows to the client. */
-	if (r->resumed || (s->nesting.calls != r->calls && p->sent &&
+	if (r->resumed || (s->nesting.calls != r->calls && p->run->sent &&
 			      s->flushes != r->flushes))
 		return give_up(p, stmt, e);
 	/* Other sessions may move rows back to the locked keys. The statement
@@ -133,12 +136,12 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 		release_rows(stmt, r->locks);
 		r->tries = 0;
 	}
-	if (blocker && !stmt->applied && !p->sent && !p->spent &&
+	if (blocker && !stmt->applied && !p->run->sent && !p->spent &&
 	    !r->doer->spent)
 		TRY(await_blocker(p, r, blocker));
 	else if (!may_restart(s, p, r))
 		return give_up(p, stmt, e);
-	return gw_objects_rewind(s->ops.objects, p->depth)
+	return gw_objects_rewind(s->ops.objects, p->run->depth)
 		   ? NULL
 		   : give_up(p, stmt, e);
 }
@@ -158,7 +161,7 @@ rewind_portal(struct gw_session *s, struct gw_portal *p, struct restart *r)
 	if (r->mark.blocks_ended != s->blocks_ended)
 		r->mark = gw_txn_mark(s);
 	gw_settings_span_undo(s->settings);
-	p->end_us = p->stmt.end_us;
+	p->run->end_us = p->stmt.end_us;
 	/* The node that refused the plan may have a newer catalog. */
 	if (at->stmt.stale &&
 	    gw_catalog_version(c) == cl_catalog_version(at->plan->catalog))
@@ -168,10 +171,10 @@ rewind_portal(struct gw_session *s, struct gw_portal *p, struct restart *r)
 	s->stmt = &p->stmt;
 	s->nesting.own_source = NULL;
 	gw_portal_drop_inner(p);
-	if (p->cursor)
-		sql_close(p->cursor);
-	p->cursor = NULL;
-	p->opened = false;
+	if (p->run->cursor)
+		sql_close(p->run->cursor);
+	p->run->cursor = NULL;
+	p->run->opened = false;
 }
 
 /* Commits the block that began for the statement. If that surely applied
@@ -186,11 +189,12 @@ commit_promoted(struct gw_portal *p, const struct restart *r)
 		    sizeof e->sqlstate);
 	/* An error with a context is that of a deferred trigger. */
 	if (!e || !err_is(e, ERRCODE_SERIALIZATION_FAILURE) || e->context ||
-	    p->spent || r->doer->plan->prepared->utility || !p->restartable)
+	    p->spent || r->doer->plan->prepared->utility ||
+	    !p->run->restartable)
 		return e;
 	if (p->session->flushes == r->flushes)
 		retract_output(p, r);
-	p->done = p->exhausted = false;
+	p->done = p->run->exhausted = false;
 	r->doer->stmt.again = true;
 	return e;
 }
@@ -203,8 +207,8 @@ gw_restart_run(
 	struct restart r = {.mark = gw_txn_mark(s),
 	    .locks = s->locks ? gw_rowlocks_savepoint_now(s->locks) : 0,
 	    .out_len = s->out.len,
-	    .untold = p->untold,
-	    .resumed = p->opened,
+	    .untold = p->run->untold,
+	    .resumed = p->run->opened,
 	    .flushes = s->flushes,
 	    .calls = s->nesting.calls,
 	    .portals = s->portals_made};
@@ -212,7 +216,7 @@ gw_restart_run(
 	for (;; r.tries++) {
 		struct err *e = attempt(p, arg, more);
 
-		r.doer = p->owns_inner ? p->inner : p;
+		r.doer = p->run->owns_inner ? p->inner : p;
 		if (!e && s->nesting.promoted && !p->outer && p->done)
 			e = commit_promoted(p, &r);
 		if (!e)
@@ -234,7 +238,7 @@ gw_restart_utility(struct gw_portal *p, struct err *e, unsigned tries)
 		TRY(gw_session_missing(
 		    s, p->arena, e, cl_catalog_version(p->plan->catalog)));
 	if (s->nesting.portal == p &&
-	    !gw_objects_rewind(s->ops.objects, p->depth))
+	    !gw_objects_rewind(s->ops.objects, p->run->depth))
 		return e;
 	p->stmt.stale = false;
 	gw_portal_drop_inner(p);

@@ -131,8 +131,8 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	/* The hidden keys of nested statements continue the outer one's. */
 	if (s->nesting.routine)
 		s->ops.block_used = block_used;
-	if (p->end_us && p->end_us < p->stmt.end_us)
-		gw_stmt_end_by(&p->stmt, p->end_us);
+	if (p->run->end_us && p->run->end_us < p->stmt.end_us)
+		gw_stmt_end_by(&p->stmt, p->run->end_us);
 	p->stmt.cancel = NULL; /* a cancel is the fiber's */
 	p->stmt.as_role = s->superuser ? 0 : s->role;
 	p->stmt.temp = s->temp;
@@ -145,8 +145,8 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	}
 	p->stmt.row_max = s->w->conf->row_size_max;
 	p->stmt.consistency = consistency_of(d, p);
-	p->stmt.snapshot = p->snapshot;
-	if (p->snapshot && p->stmt.consistency == CL_ONE)
+	p->stmt.snapshot = p->run->snapshot;
+	if (p->run->snapshot && p->stmt.consistency == CL_ONE)
 		p->stmt.consistency = CL_QUORUM;
 	/* In the ATOMIC forms nobody waits: the last writer wins. */
 	p->stmt.locks = s->atomic ? NULL : s->locks;

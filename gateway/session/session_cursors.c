@@ -159,7 +159,7 @@ gw_session_current_of(void *arg, struct arena *a, const char *cursor,
 		    "cursor \"%s\" does not exist", cursor);
 	if (!c->plan || c->st->stmt->kind != SQL_STMT_SELECT)
 		return bad_state(a, cursor, "is not a SELECT query", NULL);
-	if (c->hold && !c->kept)
+	if (c->run->hold && !c->run->kept)
 		return bad_state(
 		    a, cursor, "is held from a previous transaction", NULL);
 	pr = c->plan->prepared;
@@ -198,10 +198,11 @@ list_cursors(struct gw_fill *f)
 		gw_set_str(f, "name", name);
 		gw_set_str(
 		    f, "statement", p->st->stmt ? p->st->stmt->text : STR(""));
-		gw_set_bool(f, "is_holdable", p->hold);
-		gw_set_bool(f, "is_binary", p->binary);
-		gw_set_bool(f, "is_scrollable", p->scroll != GW_SCROLL_NEVER);
-		if (p->opened)
+		gw_set_bool(f, "is_holdable", p->run->hold);
+		gw_set_bool(f, "is_binary", p->run->binary);
+		gw_set_bool(
+		    f, "is_scrollable", p->run->scroll != GW_SCROLL_NEVER);
+		if (p->run->opened)
 			gw_set_int(f, "creation_time", p->ex.statement_us);
 		TRY(gw_emit(f));
 	}

@@ -193,9 +193,9 @@ bind_into(struct gw_session *s, struct gw_portal *p, const struct wire_bind *m)
 	p->n_params = want;
 	for (uint32_t i = 0; i < want; i++)
 		TRY(read_param(p, i, m));
-	p->formats = arena_dup(
+	p->run->formats = arena_dup(
 	    p->arena, m->results, (m->n_results + 1) * sizeof *m->results);
-	p->n_formats = m->n_results;
+	p->run->n_formats = m->n_results;
 	if (m->n_results > 1 && m->n_results != n)
 		return ERR(s->msg_arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "bind message has %u result formats but query has %u "
@@ -254,7 +254,7 @@ do_describe(struct gw_session *s, struct str body)
 		if (p->st->stmt)
 			TRY(gw_txn_allow(s, s->msg_arena, p->st->stmt));
 		return gw_session_describe_rows(
-		    s, p->plan, p->formats, p->n_formats);
+		    s, p->plan, p->run->formats, p->run->n_formats);
 	}
 	TRY(find_statement(s, t.name, &st));
 	if (st->stmt)
@@ -303,7 +303,7 @@ do_execute(struct gw_session *s, struct str body)
 	TRY(gw_txn_pipeline(s, p->st->stmt));
 	t = gw_timing_start(s);
 	/* A routine that it calls may close it. */
-	p->refs++;
+	p->run->refs++;
 	e = gw_timing_run(&t, p, m.max_rows, &more);
 	gw_timing_log(&t, s, p->st->stmt->text, e);
 	if (e)

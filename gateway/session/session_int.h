@@ -28,6 +28,57 @@
  *   ^----COMMIT (as ROLLBACK), ROLLBACK'   ROLLBACK TO: back to BLOCK */
 enum gw_txn { GW_TXN_IDLE = 'I', GW_TXN_BLOCK = 'T', GW_TXN_FAILED = 'E' };
 
+/* The protocol, cursor and transaction state of a portal. */
+struct gw_portal_run {
+	uint32_t refs;   /* its name's, or who made it; each FETCH from it */
+	uint64_t number; /* in the order in which they were made */
+	/* Its own or its block's, with a reference; or NULL (txn_snapshot.h).
+	 */
+	struct gw_snapshot *snapshot;
+	uint16_t depth;              /* the length of the chain of `outer` */
+	struct gw_overlay_view view; /* the write buffer when it was opened */
+	bool restartable; /* it runs to its end, and its rows can be taken back
+			   */
+	uint8_t restarts; /* for a newer snapshot */
+	/* The catalog when it first waited for a schema change, or NULL. */
+	struct cl_catalog *before_wait;
+	uint16_t *formats; /* result formats as bound */
+	uint32_t n_formats;
+	/* Where rows come from: this, `rows`, `inner`, or none. */
+	struct sql_cursor *cursor;
+	bool owns_inner;    /* EXECUTE, COPY TO */
+	bool inner_limited; /* FETCH: at most inner_left more rows */
+	uint64_t inner_left;
+	bool inner_backward; /* FETCH: toward the first row */
+	/* Rows are numbered from 1. Position 0 is before the first row, and
+	 * taken + 1 after the last. */
+	uint64_t position;
+	uint64_t taken; /* from `cursor` or `rows` */
+	bool exhausted; /* they have no more */
+	enum gw_scroll scroll;
+	struct gw_stored *stored; /* portal_rows.c; may be NULL */
+	/* sql_prepared.row_keys of the row taken last, and their arena. */
+	struct val *keys;
+	struct arena *keys_arena;
+	bool binary;   /* DECLARE ... BINARY */
+	uint64_t sent; /* rows sent so far */
+	/* Running time that pg_stat_statements has not counted yet. */
+	uint64_t uncounted_us;
+	bool untold; /* of a simple query: columns come before the rows */
+	bool opened;
+	bool stepping;  /* its executor is computing a row */
+	bool idle;      /* done, without any row */
+	bool committed; /* it has, what its block had written before */
+	/* Outside of blocks: others were faster than all of it, since then. */
+	uint64_t contended_us;
+	uint64_t end_us; /* of all tries; 0: there was none yet */
+	bool kept;       /* it reads what a transaction has not committed */
+	bool hold;       /* DECLARE ... WITH HOLD: outlives its transaction */
+	bool in_loop;    /* a FOR loop of PL/pgSQL is fetching from it */
+	bool is_cursor;  /* made by DECLARE */
+	struct gw_portal *next_suspended; /* see gw_nesting.suspended */
+};
+
 struct gw_savepoint {
 	struct list link;
 	char name[64];

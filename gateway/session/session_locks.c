@@ -60,7 +60,7 @@ gw_session_advisory_lock(struct gw_session *s, struct arena *a,
 	TRY(gw_objects_acquire(s->stmt, a, r, granted));
 	if (*granted && !r->for_transaction && s->nesting.portal)
 		gw_objects_count(
-		    s->ops.objects, s->nesting.portal->depth, &r->lock, 1);
+		    s->ops.objects, s->nesting.portal->run->depth, &r->lock, 1);
 	return NULL;
 }
 
@@ -70,7 +70,7 @@ gw_session_advisory_unlock(
 {
 	const struct gw_portal *p = s->nesting.portal;
 
-	return p ? gw_objects_unlock_at(s->ops.objects, p->depth, lock)
+	return p ? gw_objects_unlock_at(s->ops.objects, p->run->depth, lock)
 		 : gw_objects_unlock(s->ops.objects, lock);
 }
 

@@ -14,7 +14,7 @@ run_one(struct gw_session *s, struct gw_timing *t, struct gw_statement *st)
 	TRY(gw_txn_allow(s, s->msg_arena, st->stmt));
 	TRY(gw_statement_plan(s, st, s->msg_arena));
 	p = gw_portal_new(s, st);
-	p->untold = true;
+	p->run->untold = true;
 	e = gw_timing_run(t, p, 0, &more);
 	if (e)
 		e = err_copy(s->msg_arena, e);

@@ -79,7 +79,7 @@ gw_session_settings_changed(struct gw_session *s)
 	if (s->nesting.routine && s->nesting.routine->stmt == s->stmt)
 		return;
 	for (struct gw_portal *p = s->nesting.portal; p; p = p->inner)
-		if (p->opened)
+		if (p->run->opened)
 			gw_portal_load_settings(p);
 }
 

@@ -112,10 +112,11 @@ statement_of(const struct gw_portal *p)
 static uint64_t
 rows_of(const struct gw_portal *p)
 {
-	const char *space = p->tag && !p->sent ? strrchr(p->tag, ' ') : NULL;
+	const char *space =
+	    p->tag && !p->run->sent ? strrchr(p->tag, ' ') : NULL;
 	uint64_t n;
 
-	return space && str_u64(str_c(space + 1), &n) ? n : p->sent;
+	return space && str_u64(str_c(space + 1), &n) ? n : p->run->sent;
 }
 
 static void
@@ -123,7 +124,7 @@ count(struct gw_portal *p, uint64_t us, bool succeeded)
 {
 	struct gw_statement *st = statement_of(p);
 
-	p->uncounted_us = 0;
+	p->run->uncounted_us = 0;
 	metric_time(histogram_of(st->stmt), us);
 	if (succeeded)
 		gw_statement_stats_count(p->session, st, us, rows_of(p));
@@ -134,13 +135,13 @@ gw_timing_run(
     struct gw_timing *t, struct gw_portal *p, uint64_t max_rows, bool *more)
 {
 	struct gw_session *s = p->session;
-	uint64_t sent = p->sent, us;
+	uint64_t sent = p->run->sent, us;
 	struct err *e = gw_portal_run(s, p, max_rows, more);
 
-	us = p->uncounted_us + lap(t, s);
+	us = p->run->uncounted_us + lap(t, s);
 	t->rows += rows_of(p) - sent;
 	if (!e && *more)
-		p->uncounted_us = us ? us : 1;
+		p->run->uncounted_us = us ? us : 1;
 	else
 		count(p, us, !e);
 	return e;
@@ -149,8 +150,8 @@ gw_timing_run(
 void
 gw_timing_close(struct gw_portal *p)
 {
-	if (p->uncounted_us)
-		count(p, p->uncounted_us, !p->failed);
+	if (p->run->uncounted_us)
+		count(p, p->run->uncounted_us, !p->failed);
 }
 
 struct err *

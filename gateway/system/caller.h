@@ -28,8 +28,4 @@ gw_timestamp_of(uint64_t wall_us)
 	return (int64_t)(wall_us - (uint64_t)(DT_UNIX_DAYS * DT_DAY));
 }
 
-#ifndef GW_NARROW
-#include <gateway/session/context.h>
-#endif
-
 #endif

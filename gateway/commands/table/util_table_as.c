@@ -1,6 +1,7 @@
 /* CREATE TABLE AS and SELECT INTO: the query is bound first, so that it cannot
  * see the new table; then the table is created and filled by one write set. */
 #include "gateway/commands/create.h"
+#include "gateway/schema/pending.h"
 #include "gateway/schema/pending_read.h"
 #include "gateway/session/txn/txn_snapshot.h"
 
@@ -25,7 +26,7 @@ bind_execute(
     struct gw_portal *p, const struct sql_execute *ex, struct gw_table_query *q)
 {
 	const struct gw_statement *st =
-	    map_get(p->session->statements, str_c(ex->name));
+	    map_get(gw_session_info(p->session).prepared, str_c(ex->name));
 	struct sql_prepared *prepared;
 	struct val *params;
 

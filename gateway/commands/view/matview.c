@@ -263,12 +263,11 @@ gw_matview_fill(struct gw_portal *p, uint32_t view, uint32_t owner,
 static struct err *
 delete_rows(struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
 {
-	if (s->snapshot) {
+	if (gw_txn_info(s).snapshot) {
 		TRY(gw_txn_snapshot_query(s, p));
 		TRY(sql_delete_all(
 		    p->arena, &p->env, t, gw_txn_source(s, p, true)));
-		gw_snapshot_unref(p->snapshot);
-		p->stmt.snapshot = p->snapshot = NULL;
+		gw_txn_snapshot_drop(p);
 	}
 	return sql_delete_all(p->arena, &p->env, t, gw_txn_source(s, p, true));
 }

@@ -5,6 +5,7 @@
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "gateway/schema/pending.h"
+#include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
@@ -72,7 +73,7 @@ is_own(struct gw_portal *p, uint32_t table)
 static struct err *
 confirm_catalog(struct gw_portal *p)
 {
-	struct gw_snapshot *snap = p->snapshot;
+	struct gw_snapshot *snap = p->run->snapshot;
 
 	if (snap->confirmed == snap->kept.stamp ||
 	    mutate("partitions_unconfirmed"))
@@ -130,8 +131,8 @@ check_plan(struct gw_portal *p, const struct cl_table *t)
 {
 	struct gw_session *s = p->session;
 
-	if (!p->snapshot->kept.stamp)
-		TRY(gw_snapshot_take(p->snapshot, &p->stmt, p->arena, 0));
+	if (!p->run->snapshot->kept.stamp)
+		TRY(gw_snapshot_take(p->run->snapshot, &p->stmt, p->arena, 0));
 	TRY(confirm_catalog(p));
 	if (gw_txn_catalog(s) == p->env.catalog &&
 	    !cl_pending_any(gw_catalog_now(s->w->catalog)))
@@ -168,7 +169,7 @@ check_past(struct gw_portal *p, const struct cl_table *t)
 	for (uint32_t i = 0; i < tree.n; i++)
 		if (tree.tables[i]->partitioning.strategy &&
 		    cl_find(p->env.catalog, CL_TABLE, tree.tables[i]->id)
-			    ->stamp > p->snapshot->kept.stamp)
+			    ->stamp > p->run->snapshot->kept.stamp)
 			return too_old(p->arena, t);
 	return NULL;
 }
@@ -222,7 +223,7 @@ static struct err *
 check_repeatable(struct gw_portal *p, const struct cl_table *t)
 {
 	struct tree tree = tree_of(p->arena, p->env.catalog, t);
-	struct gw_snapshot *snap = p->snapshot;
+	struct gw_snapshot *snap = p->run->snapshot;
 	uint32_t oid = cl_table_oid(t);
 	const struct places *first;
 
@@ -244,7 +245,7 @@ struct err *
 gw_txn_snapshot_partitions(
     struct gw_portal *p, const struct sql_prepared *query)
 {
-	const struct gw_snapshot *snap = p->snapshot;
+	const struct gw_snapshot *snap = p->run->snapshot;
 
 	for (const struct sql_need *n = query->needs; snap && n; n = n->next) {
 		const struct cl_table *t = partitioned_table(p, n);

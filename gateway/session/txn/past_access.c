@@ -545,7 +545,7 @@ gw_past_access_check(struct gw_portal *p, const struct sql_prepared *query)
 	struct checking x = {.p = p,
 	    .catalog = p->env.catalog,
 	    .reader = gw_identity_caller(p->session)};
-	struct gw_snapshot *snap = p->snapshot;
+	struct gw_snapshot *snap = p->run->snapshot;
 	struct err *e;
 
 	/* In a routine, the clause is the choice of the routine's owner. */

@@ -8,8 +8,8 @@
 
 #include "gateway/session/session_int.h"
 
-/* Returns 42501 if that data differs between p->snapshot and the present. It
- * scans the deciding tables, once for each snapshot, and yields. */
+/* Returns 42501 if that data differs between p->run->snapshot and the present.
+ * It scans the deciding tables, once for each snapshot, and yields. */
 struct err *gw_past_access_check(
     struct gw_portal *p, const struct sql_prepared *query);
 

@@ -121,8 +121,8 @@ end_writes(struct gw_session *s, bool committed)
 	while (map_next(s->portals, &at, &name, &value)) {
 		struct gw_portal *p = value;
 
-		p->hold = p->hold && (committed || !p->kept);
-		p->kept = false;
+		p->run->hold = p->run->hold && (committed || !p->run->kept);
+		p->run->kept = false;
 	}
 	gw_pending_abort(s->pending);
 	gw_txn_columns_end(s);
@@ -193,7 +193,7 @@ static struct gw_overlay_rules
 block_rules(const struct gw_session *s, const struct gw_derived *d)
 {
 	return (struct gw_overlay_rules){.applied = GW_AT_COMMIT,
-	    .depth = s->nesting.portal->depth,
+	    .depth = s->nesting.portal->run->depth,
 	    .pins = s->pins,
 	    .validate = validates(s, d),
 	    .bytes_max = s->atomic ? d->transaction_bytes : d->statement_bytes,
@@ -221,10 +221,10 @@ shared_source(struct gw_session *s, struct gw_portal *p, bool writes)
 		return writes ? own_transaction(s, p, d)
 			      : gw_source_new(p->arena, &p->stmt);
 	rules = block_rules(s, d);
-	p->view = caller && is_of_block(s, caller->view)
-		      ? caller->view
-		      : gw_overlay_now(s->overlay);
-	rules.view = &p->view;
+	p->run->view = caller && is_of_block(s, caller->run->view)
+			   ? caller->run->view
+			   : gw_overlay_now(s->overlay);
+	rules.view = &p->run->view;
 	s->queried = true;
 	if (!s->reads && tracks_reads(s, d))
 		s->reads = gw_reads_new(s->txn_arena, s->w->conf->reads_max);
@@ -234,7 +234,7 @@ shared_source(struct gw_session *s, struct gw_portal *p, bool writes)
 	 */
 	if (s->reads && p->stmt.consistency == CL_ONE)
 		p->stmt.consistency = CL_QUORUM;
-	p->kept = true;
+	p->run->kept = true;
 	return gw_overlay_source_new(
 	    p->arena, &p->stmt, s->overlay, &rules, &p->env);
 }
@@ -246,8 +246,8 @@ gw_txn_source(struct gw_session *s, struct gw_portal *p, bool writes)
 	struct sql_source *source = gw_temp_source(
 	    p->arena, &p->stmt, shared_source(s, p, writes), &p->env);
 
-	gw_temp_source_nest(
-	    source, s->nesting.portal->depth, caller ? caller->source : NULL);
+	gw_temp_source_nest(source, s->nesting.portal->run->depth,
+	    caller ? caller->source : NULL);
 	return source;
 }
 
@@ -524,7 +524,7 @@ settle(struct gw_stmt *stmt, struct arena *a)
 		return err_copy(a, e);
 	begin_anew(s);
 	stmt->locks = s->locks;
-	p->committed = wrote;
+	p->run->committed = wrote;
 	if (!s->txn_stays && !s->implicit) {
 		s->txn_stays = true;
 		tell_that_it_stays(s, p);
@@ -649,9 +649,9 @@ roll_back(struct gw_session *s, struct arena *a, struct gw_savepoint *sp,
 	/* An older cursor may be reading a function that sees the undone rows.
 	 */
 	for (struct gw_portal *p = s->nesting.suspended; p;
-	     p = p->next_suspended)
-		p->failed |= p->number > sp->portals &&
-			     (p->view.root != sp->mark.view.root ||
+	     p = p->run->next_suspended)
+		p->failed |= p->run->number > sp->portals &&
+			     (p->run->view.root != sp->mark.view.root ||
 				 gw_temp_source_differs(p->source, &sp->temp));
 	gw_overlay_cut(s->overlay, sp->mark);
 	gw_txn_columns_cut(s, sp->columns);

@@ -2,6 +2,7 @@
 
 #include "cluster/oid.h"
 #include "cluster/pending.h"
+#include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "sql/partition/tree.h"
 
@@ -98,13 +99,13 @@ gw_txn_may_route(const struct sql_env *env, struct arena *a,
 	const struct gw_session *s = env->ex->arg;
 	const struct gw_portal *p = s->nesting.portal;
 
-	if (!cl_pending_any(env->catalog) && !(p && p->before_wait))
+	if (!cl_pending_any(env->catalog) && !(p && p->run->before_wait))
 		return NULL;
 	for (const struct cl_table *t = leaf; t && t->id != root->id;
 	     t = sql_part_parent(env->catalog, t)) {
 		TRY(check_detach(env, a, t));
-		if (p && p->before_wait)
-			TRY(check_attach(env, a, p->before_wait, t));
+		if (p && p->run->before_wait)
+			TRY(check_attach(env, a, p->run->before_wait, t));
 	}
 	return NULL;
 }

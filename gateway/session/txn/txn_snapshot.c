@@ -24,7 +24,7 @@ may_restart(const struct gw_session *s, const struct gw_portal *p)
 	const struct sql_prepared *pr = p->plan->prepared;
 	enum sql_stmt_kind kind = p->st->stmt->kind;
 
-	if (!p->restartable || p->restarts || pr->calls_volatile)
+	if (!p->run->restartable || p->run->restarts || pr->calls_volatile)
 		return false;
 	if (!pr->writes)
 		return kind == SQL_STMT_SELECT;
@@ -68,12 +68,12 @@ gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
 {
 	const struct gw_portal *caller = gw_nested_reads_as(s, p);
 
-	ASSERT(!p->snapshot);
+	ASSERT(!p->run->snapshot);
 	if (!s->snapshot && !gw_snapshots_possible(s->w))
 		return NULL;
-	if (caller && caller->snapshot) {
-		p->snapshot = gw_snapshot_ref(caller->snapshot);
-		p->stmt.snapshot = p->snapshot;
+	if (caller && caller->run->snapshot) {
+		p->run->snapshot = gw_snapshot_ref(caller->run->snapshot);
+		p->stmt.snapshot = p->run->snapshot;
 		p->stmt.consistency = caller->stmt.consistency;
 		return NULL;
 	}
@@ -81,19 +81,20 @@ gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
 	    gw_settings_derived(s->settings)->serializable)
 		TRY(begin_block(s, p));
 	if (s->snapshot) {
-		p->stmt.snapshot = p->snapshot = gw_snapshot_ref(s->snapshot);
+		p->stmt.snapshot = p->run->snapshot =
+		    gw_snapshot_ref(s->snapshot);
 		if (p->stmt.consistency == CL_ONE)
 			p->stmt.consistency = CL_QUORUM;
 		return NULL;
 	}
 	if (p->stmt.consistency == CL_ONE)
 		return NULL;
-	p->stmt.snapshot = p->snapshot = gw_snapshot_new(p->arena, s->w);
-	p->snapshot->lazy = may_restart(s, p);
-	p->snapshot->uncapped = p->restarts > 1;
+	p->stmt.snapshot = p->run->snapshot = gw_snapshot_new(p->arena, s->w);
+	p->run->snapshot->lazy = may_restart(s, p);
+	p->run->snapshot->uncapped = p->run->restarts > 1;
 	/* A cursor shows the rows as of DECLARE. */
 	return p->st->for_cursor
-		   ? gw_snapshot_take(p->snapshot, &p->stmt, p->arena, 0)
+		   ? gw_snapshot_take(p->run->snapshot, &p->stmt, p->arena, 0)
 		   : NULL;
 }
 
@@ -102,8 +103,9 @@ gw_txn_snapshot_check(struct gw_portal *p, const struct sql_prepared *query)
 {
 	TRY(gw_locked_read_note(&p->stmt, p->arena, query));
 	TRY(gw_txn_snapshot_partitions(p, query));
-	return p->snapshot && p->snapshot->past ? gw_past_access_check(p, query)
-						: NULL;
+	return p->run->snapshot && p->run->snapshot->past
+		   ? gw_past_access_check(p, query)
+		   : NULL;
 }
 
 struct err *
@@ -111,10 +113,10 @@ gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
 {
 	if (s->txn == GW_TXN_IDLE)
 		forget_future(s);
-	if (p->snapshot && p->snapshot->past)
+	if (p->run->snapshot && p->run->snapshot->past)
 		return gw_txn_snapshot_check(p, p->plan->prepared);
-	gw_snapshot_unref(p->snapshot);
-	p->stmt.snapshot = p->snapshot = NULL;
+	gw_snapshot_unref(p->run->snapshot);
+	p->stmt.snapshot = p->run->snapshot = NULL;
 	if (!is_query(p))
 		return NULL;
 	TRY(gw_pending_before_read(&p->stmt, p->arena, p->plan->prepared));
@@ -138,9 +140,10 @@ gw_txn_snapshot_error(struct gw_portal *p, struct err *e)
 	 * in PostgreSQL. */
 	if (sql_is_vanished(e) &&
 	    (!sql_is_moved(e) || s->txn == GW_TXN_IDLE || s->implicit))
-		p->stmt.again = !p->snapshot || (!p->snapshot->lasting &&
-						    p->snapshot->refs == 1);
-	if (!p->snapshot || !p->snapshot->lasting || !p->stmt.stale ||
+		p->stmt.again =
+		    !p->run->snapshot ||
+		    (!p->run->snapshot->lasting && p->run->snapshot->refs == 1);
+	if (!p->run->snapshot || !p->run->snapshot->lasting || !p->stmt.stale ||
 	    !err_is(e, ERRCODE_SERIALIZATION_FAILURE) ||
 	    p->plan->prepared->writes ||
 	    (s->overlay && gw_overlay_bytes(s->overlay)))
@@ -150,4 +153,11 @@ gw_txn_snapshot_error(struct gw_portal *p, struct err *e)
 		ERR(p->arena, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
 		"Another session changed the table while the query was open."),
 	    "Retry the transaction. LOCK TABLE makes schema changes wait.");
+}
+
+void
+gw_txn_snapshot_drop(struct gw_portal *p)
+{
+	gw_snapshot_unref(p->run->snapshot);
+	p->stmt.snapshot = p->run->snapshot = NULL;
 }

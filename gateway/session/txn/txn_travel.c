@@ -28,15 +28,15 @@ is_repeatable(const struct gw_session *s)
 static struct err *
 begin_snapshot(struct gw_session *s, struct gw_portal *p, cl_stamp *now)
 {
-	gw_snapshot_unref(p->snapshot);
+	gw_snapshot_unref(p->run->snapshot);
 	p->stmt.snapshot = NULL;
-	p->snapshot = gw_snapshot_new(s->txn_arena, s->w);
-	p->snapshot->lasting = p->snapshot->past = true;
-	TRY(gw_snapshot_take(p->snapshot, &p->stmt, p->arena, 0));
+	p->run->snapshot = gw_snapshot_new(s->txn_arena, s->w);
+	p->run->snapshot->lasting = p->run->snapshot->past = true;
+	TRY(gw_snapshot_take(p->run->snapshot, &p->stmt, p->arena, 0));
 	*now =
 	    gw_clock_now(gw_peers_clock(s->w->peers), world_mono_us(s->world));
-	if (*now < p->snapshot->kept.stamp)
-		*now = p->snapshot->kept.stamp;
+	if (*now < p->run->snapshot->kept.stamp)
+		*now = p->run->snapshot->kept.stamp;
 	return NULL;
 }
 
@@ -52,8 +52,8 @@ check_first(struct gw_session *s, struct arena *a, const char *what)
 static void
 give_to_block(struct gw_session *s, struct gw_portal *p)
 {
-	s->snapshot = p->snapshot;
-	p->stmt.snapshot = p->snapshot = NULL;
+	s->snapshot = p->run->snapshot;
+	p->stmt.snapshot = p->run->snapshot = NULL;
 	s->queried = true;
 }
 
@@ -78,7 +78,7 @@ check_time(struct gw_portal *p, int64_t time, int64_t now)
 {
 	int64_t latest = p->ex.clock_us(p->ex.arg);
 	int64_t tolerated = now + CL_MAX_CLOCK_SKEW_MS * 1000 / 2;
-	int64_t earliest = now - (int64_t)p->snapshot->retention_us;
+	int64_t earliest = now - (int64_t)p->run->snapshot->retention_us;
 
 	if (time > now && (time > latest || time > tolerated))
 		return err_hint(
@@ -159,9 +159,9 @@ gw_travel_open(struct gw_session *s, struct gw_portal *p)
 	stamp = cl_stamp_of_us((uint64_t)(time + UNIX_EPOCH_US));
 	if (!pr->utility)
 		TRY(check_query(s, p, stamp));
-	gw_snapshot_fix(p->snapshot, stamp);
-	p->snapshot->travels = true;
-	p->stmt.snapshot = p->snapshot;
+	gw_snapshot_fix(p->run->snapshot, stamp);
+	p->run->snapshot->travels = true;
+	p->stmt.snapshot = p->run->snapshot;
 	if (p->stmt.consistency == CL_ONE)
 		p->stmt.consistency = CL_QUORUM;
 	return NULL;
@@ -171,7 +171,7 @@ struct sql_source *
 gw_travel_source(struct gw_session *s, struct gw_portal *p)
 {
 	if (s->overlay)
-		s->queried = p->kept = true;
+		s->queried = p->run->kept = true;
 	return gw_temp_source(
 	    p->arena, &p->stmt, gw_source_new(p->arena, &p->stmt), &p->env);
 }
@@ -181,7 +181,8 @@ gw_travel_block(struct gw_session *s, struct gw_portal *p)
 {
 	struct sql_txn_modes modes = {.access = SQL_READ_ONLY};
 
-	if (!p->snapshot || !p->plan->prepared->as_of || s->txn == GW_TXN_IDLE)
+	if (!p->run->snapshot || !p->plan->prepared->as_of ||
+	    s->txn == GW_TXN_IDLE)
 		return NULL;
 	TRY(check_first(s, p->arena, "SET TRANSACTION AS OF SYSTEM TIME"));
 	if (!is_repeatable(s))
@@ -370,8 +371,8 @@ gw_travel_import(struct gw_session *s, struct gw_portal *p)
 		return gw_stmt_unreached(&p->stmt, a,
 		    "The snapshot is ahead of the cluster's time, as this "
 		    "gateway has last heard it.");
-	gw_snapshot_fix(p->snapshot, x.stamp);
-	p->snapshot->capped = x.flags & EXPORTED_STRICT;
+	gw_snapshot_fix(p->run->snapshot, x.stamp);
+	p->run->snapshot->capped = x.flags & EXPORTED_STRICT;
 	give_to_block(s, p);
 	return NULL;
 }

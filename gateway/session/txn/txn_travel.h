@@ -6,7 +6,7 @@
 #include "gateway/session/portal.h"
 
 /* For a portal that is being opened and has its environment: if its statement
- * has AS OF SYSTEM TIME, sets p->snapshot, and yields. */
+ * has AS OF SYSTEM TIME, sets p->run->snapshot, and yields. */
 struct err *gw_travel_open(struct gw_session *s, struct gw_portal *p);
 /* Where a query with that clause reads. It bypasses the block's writes. */
 struct sql_source *gw_travel_source(struct gw_session *s, struct gw_portal *p);

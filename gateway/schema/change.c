@@ -59,16 +59,13 @@ static bool
 drops_entries(
     const struct gw_change *ch, const struct gw_claims *claims, uint32_t table)
 {
-	for (uint32_t i = 0; i < claims->n; i++) {
-		const struct cl_object *o = claims->items[i].after;
+	const struct cl_index *x;
+	size_t at = 0;
 
-		if (o->kind != CL_INDEX || !o->deleted)
-			continue;
-		o = cl_find(ch->stored, CL_INDEX, o->id);
-		if (o && o->u.index.table == table &&
-		    cl_index_has_entries(&o->u.index))
+	while ((x = cl_index_each(ch->stored, table, &at)))
+		if (cl_index_has_entries(x) &&
+		    map_get(claims->dropped, MAP_KEY(&x->id)))
 			return true;
-	}
 	return false;
 }
 
@@ -231,6 +228,7 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 	claims.large = gw_pending_is_large(ch, &claims, losing);
 	if (claims.large) {
 		ch->online = false;
+		gw_stmt_progress(ch->stmt);
 		TRY(gw_pending_begin(ch->stmt, ch->arena));
 	}
 	staged = gw_pending_takes(ch, &claims);

@@ -14,6 +14,7 @@ struct gw_claim {
 struct gw_claims {
 	struct gw_claim *items;
 	uint32_t n, cap;
+	struct map *dropped; /* the ids of the deleted ones */
 	bool large; /* the holds are stored in batches, under a reservation */
 };
 

@@ -51,12 +51,14 @@ gw_claims_of(struct gw_change *ch)
 	size_t n;
 	const struct cl_object **changed = cl_ddl_objects(ch->ddl, &n);
 	struct map *seen = map_new(ch->own);
-	struct gw_claims all = {0};
+	struct gw_claims all = {.dropped = map_new(ch->own)};
 
 	for (size_t i = 0; i < n; i++) {
 		if (changed[i]->kind < CL_ROLE || cl_id_is_temp(changed[i]->id))
 			continue;
 		claim(ch->own, &all, changed[i])->changed = true;
+		if (changed[i]->deleted)
+			map_put(all.dropped, MAP_KEY(&changed[i]->id), ch);
 		map_put(seen, MAP_KEY(&changed[i]->id), seen);
 	}
 	for (uint32_t i = 0, direct = all.n; i < direct; i++) {

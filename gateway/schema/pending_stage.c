@@ -558,6 +558,8 @@ gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
 	TRY(find_record(&x));
 	make_holds(&x, claims);
 	TRY(check_size(&x));
+	if (claims->large)
+		gw_stmt_progress(ch->stmt);
 	TRY(store_first(&x, claims->large ? 0 : x.n, again));
 	if (claims->large && !*again)
 		TRY(store_batches(&x, again));

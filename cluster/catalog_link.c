@@ -54,6 +54,12 @@ any_name_hash(struct str name)
 	    name.p, name.len ? strnlen(name.p, name.len) : 0);
 }
 
+uint32_t
+cl_placing_key(uint32_t database, struct str column)
+{
+	return any_name_hash(column) + database;
+}
+
 static void
 link_name(const struct update *u, struct str name)
 {
@@ -144,6 +150,14 @@ link_table(const struct update *u, const struct cl_object *o)
 {
 	const struct cl_table *t = &o->u.table;
 
+	for (uint32_t i = 0;
+	     i < t->n_pkey && (!t->n_distribute || i < t->n_distribute); i++) {
+		const struct cl_column *c = cl_table_column_id(t, t->pkey[i]);
+
+		if (c)
+			link_from(u, CL_LINK_PLACING_COLUMN,
+			    cl_placing_key(t->database, c->name));
+	}
 	link_if_set(u, CL_LINK_ROW_TYPE, t->row_type);
 	if (!o->unnamed)
 		link_if_set(u, CL_LINK_PARTITIONS, t->partitioning.parent);
@@ -159,6 +173,8 @@ static void
 link_index(const struct update *u, const struct cl_index *x)
 {
 	link_from(u, CL_LINK_INDEXES, x->table);
+	if (x->term_libraries.len)
+		link_from(u, CL_LINK_LIBRARY_INDEXES, 0);
 	if (x->version)
 		link_from(u, CL_LINK_ADDED_INDEXES, 0);
 	if (x->state != CL_INDEX_PUBLIC)
@@ -256,6 +272,8 @@ cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add)
 		link_hold(&u, o);
 	else if (o->kind == CL_FOREIGN)
 		link_foreign(&u, &o->u.foreign);
+	else if (o->kind == CL_TYPE && o->u.type.form == CL_DOMAIN)
+		link_from(&u, CL_LINK_DOMAINS, 0);
 	else if (o->kind == CL_SEQUENCE)
 		link_if_set(&u, CL_LINK_SEQUENCES, o->u.sequence.table);
 	else if (o->kind == CL_TRIGGER)

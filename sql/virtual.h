@@ -39,10 +39,15 @@ struct val *sql_virtual_add(struct sql_virtual_rows *rows);
 void sql_virtual_put(struct sql_virtual_rows *rows, const struct val *vals);
 /* Whether the query reads the column. */
 bool sql_virtual_wants(const struct sql_virtual_rows *rows, uint32_t column);
-/* Returns n > 0 if the query needs only the rows that have one of n values in a
- * key column. The values may repeat or be NULL, and have any integer or string
- * type, as the column does. */
-uint32_t sql_virtual_key(
-    struct sql_virtual_rows *rows, uint32_t *column, const struct val **values);
+
+/* A key column and a value of any integer or string type, as the column is. */
+struct sql_virtual_key {
+	uint32_t column;
+	struct val value;
+};
+/* Returns n > 0 if the query needs only the rows that have one of n keys. Keys
+ * may repeat, be NULL, or be of different columns. */
+uint32_t sql_virtual_keys(
+    const struct sql_virtual_rows *rows, const struct sql_virtual_key **keys);
 
 #endif

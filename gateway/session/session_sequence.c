@@ -1,4 +1,5 @@
 /* Sequences as one session sees them: names, and the values it was given. */
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "expr/func.h"
@@ -134,10 +135,10 @@ gw_session_serial(void *arg, struct arena *a, struct str table,
 	if (!col)
 		return check_column(s, a, id, column);
 	id = o->id;
-	while ((o = cl_each(c, CL_SEQUENCE, &at))) {
+	while ((o = cl_linked(c, CL_LINK_SEQUENCES, id, &at))) {
 		const struct cl_sequence *q = &o->u.sequence;
 
-		if (q->table != id || q->column != col->id)
+		if (q->column != col->id)
 			continue;
 		schema = cl_find(c, CL_SCHEMA, q->schema);
 		*name = qualified(

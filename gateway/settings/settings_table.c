@@ -544,6 +544,9 @@ const struct setting gw_setting_table[] = {
     MS("skaidb.ddl_wait", "5s",
 	"Sets how long a schema change waits for open transactions that have "
 	"written to its table."),
+    ENUM("skaidb.dump_mode", "auto", 0, "auto,on,off",
+	"Makes the system catalogs describe tables in the form that pg_dump "
+	"needs; auto means on if application_name is pg_dump."),
     BOOL("skaidb.pushdown", "on",
 	"Lets storage nodes evaluate filters, aggregates, top-k and joins."),
     BOOL("skaidb.statement_atomicity", "on",

@@ -4,14 +4,18 @@
 #include "gateway/session/activity.h"
 #include "gateway/session/context.h"
 
-#define AWAITED_MAX 8u
-#define AWAIT_US    2000000u /* for all tables of a statement */
+#define SINGLES_MAX        8u
+#define TABLES_PER_REQUEST 256u /* their counts cost about one request */
+#define AWAITED_MAX        8u
+#define AWAIT_US           2000000u /* for all tables of a statement */
 
 struct gw_counts_cache {
 	struct arena *arena;
 	uint64_t statement;
 	uint64_t until_us;
 	struct map *counts; /* by id; NULL: to be fetched */
+	bool complete;      /* `counts` has all tables */
+	uint32_t singles;   /* requests for one table */
 	uint32_t awaited[AWAITED_MAX], n_awaited;
 };
 
@@ -41,24 +45,44 @@ cache_of(struct gw_session *s)
 	return *cache;
 }
 
+/* The first tables are fetched one by one, so that a question about one table
+ * does not pay for all. */
+static void
+fetch(struct gw_counts_cache *c, struct gw_stmt *stmt, uint32_t id)
+{
+	struct gw_table_count *counts,
+	    *none = NEW(c->arena, struct gw_table_count);
+	uint32_t n, missing = 0;
+
+	c->complete = c->singles == SINGLES_MAX ||
+		      c->singles > cl_kind_count(stmt->catalog, CL_TABLE) /
+				       TABLES_PER_REQUEST;
+	c->singles += !c->complete;
+	none->table = id;
+	map_put(c->counts, MAP_KEY(&id), none);
+	/* It fails only for a cancel, which ends the statement. */
+	if (gw_counts_for(
+		stmt, c->arena, c->complete ? 0 : id, &counts, &n, &missing))
+		n = 0;
+	/* Each further request would wait for the unreachable node again. */
+	if (missing)
+		c->singles = SINGLES_MAX;
+	for (uint32_t i = 0; i < n; i++)
+		map_put(c->counts, MAP_KEY(&counts[i].table), &counts[i]);
+}
+
 struct gw_table_count
 gw_counts_of(struct gw_session *s, uint32_t id)
 {
 	struct gw_counts_cache *c = cache_of(s);
-	struct gw_table_count *counts;
 	const struct gw_table_count *found;
-	uint32_t n, missing;
 
 	if (!c->counts) {
 		c->counts = map_new(c->arena);
-		/* It fails only for a cancel, which ends the statement. */
-		if (gw_counts(
-			gw_session_stmt(s), c->arena, &counts, &n, &missing))
-			n = 0;
-		for (uint32_t i = 0; i < n; i++)
-			map_put(
-			    c->counts, MAP_KEY(&counts[i].table), &counts[i]);
+		c->complete = false;
 	}
+	if (!c->complete && !map_get(c->counts, MAP_KEY(&id)))
+		fetch(c, gw_session_stmt(s), id);
 	found = map_get(c->counts, MAP_KEY(&id));
 	return found ? *found : (struct gw_table_count){.table = id};
 }

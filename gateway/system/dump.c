@@ -10,6 +10,11 @@
 bool
 gw_session_dumps(const struct gw_session *s)
 {
+	const char *mode =
+	    gw_setting_get(gw_session_settings(s), "skaidb.dump_mode");
+
+	if (strcmp(mode, "auto") != 0)
+		return strcmp(mode, "on") == 0;
 	return !strcmp(
 	    gw_setting_get(gw_session_settings(s), "application_name"),
 	    "pg_dump");

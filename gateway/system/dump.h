@@ -13,7 +13,7 @@
 
 struct gw_session;
 
-/* Whether the client is pg_dump, by its application_name. */
+/* Whether the client is to be treated as pg_dump, by skaidb.dump_mode. */
 bool gw_session_dumps(const struct gw_session *s);
 /* Whether a restore must create t with its primary key: t is open, a
  * time-series table, or too wide for a hidden key. */

@@ -28,8 +28,8 @@ key_of(const struct gw_fill *f, const char *column)
 {
 	const struct sql_virtual *t = &f->system->table;
 
-	return f->key && strcmp(t->columns[f->key_column].name, column) == 0
-		   ? f->key
+	return f->key && strcmp(t->columns[f->key->column].name, column) == 0
+		   ? &f->key->value
 		   : NULL;
 }
 
@@ -157,12 +157,23 @@ same_key(struct val x, struct val y)
 	       (val_has_bytes(x.type) ? str_eq(x.u.s, y.u.s) : x.u.i == y.u.i);
 }
 
+/* A row that has several of the keys belongs to the first of them. */
+static bool
+belongs_to_key(const struct gw_fill *f)
+{
+	for (const struct sql_virtual_key *k = f->keys; k < f->key; k++)
+		if (k->column != f->key->column &&
+		    same_key(k->value, f->row[k->column]))
+			return false;
+	return same_key(f->key->value, f->row[f->key->column]);
+}
+
 struct err *
 gw_emit(struct gw_fill *f)
 {
 	const struct ex_env *ex = f->env->ex;
 
-	if (!f->key || same_key(*f->key, f->row[f->key_column]))
+	if (!f->key || belongs_to_key(f))
 		sql_virtual_put(f->out, f->row);
 	memcpy(f->row, f->blank, f->system->table.n_columns * sizeof *f->row);
 	f->at = 0;
@@ -193,18 +204,18 @@ blank_row(struct arena *a, const struct gw_system *s)
 static struct err *
 fill_keys(struct gw_fill *f)
 {
-	const struct val *keys;
-	uint32_t n = sql_virtual_key(f->out, &f->key_column, &keys);
+	uint32_t n = sql_virtual_keys(f->out, &f->keys);
 
 	if (!n)
 		return f->system->def->fill(f);
-	for (uint32_t i = 0; i < n; i++) {
-		bool repeated = keys[i].null;
+	for (f->key = f->keys; f->key < f->keys + n; f->key++) {
+		bool skip = f->key->value.null;
 
-		for (uint32_t k = 0; k < i && !repeated; k++)
-			repeated = same_key(keys[k], keys[i]);
-		f->key = &keys[i];
-		if (!repeated)
+		for (const struct sql_virtual_key *k = f->keys;
+		     k < f->key && !skip; k++)
+			skip = k->column == f->key->column &&
+			       same_key(k->value, f->key->value);
+		if (!skip)
 			TRY(f->system->def->fill(f));
 	}
 	return NULL;

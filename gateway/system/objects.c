@@ -1,5 +1,6 @@
 #include "gateway/system/objects.h"
 
+#include "cluster/catalog_link.h"
 #include "cluster/roles.h"
 
 const struct cl_index *
@@ -108,8 +109,8 @@ gw_foreign_by_oid(const struct cl_catalog *c, uint32_t oid)
 
 	/* Only a key that a rewrite has replaced has another id. */
 	if (!o)
-		while ((o = cl_each(c, CL_FOREIGN, &at)) &&
-		       cl_object_oid(o) != oid)
+		while ((o = cl_linked(c, CL_LINK_OID, oid, &at)) &&
+		       o->kind != CL_FOREIGN)
 			continue;
 	return o && cl_object_oid(o) == oid ? o : NULL;
 }

@@ -90,15 +90,13 @@ struct gw_fill {
 	struct sql_source *source;
 	struct arena *arena;   /* lasts as long as the rows; for errors, too */
 	struct arena *scratch; /* gw_emit resets it */
-	/* What class.c computes once for all keys. */
-	struct map *state;
+	const struct sql_virtual_key *key; /* being looked up; NULL: a scan */
 	/* The rest belongs to fill.c. */
 	const struct gw_system *system;
 	struct sql_virtual_rows *out;
 	struct val *row, *blank;
 	uint32_t at;
-	const struct val *key;
-	uint32_t key_column;
+	const struct sql_virtual_key *keys;
 	uint32_t emitted;
 };
 

@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
 #include "expr/table.h"
 #include "gateway/kv/source.h"
 #include "gateway/worker/view.h"
@@ -53,8 +54,7 @@ table_of(struct gw_fence *f, uint32_t id, const struct fenced_table **out)
 {
 	struct fenced_table *t = map_get(f->tables, MAP_KEY(&id));
 	const struct cl_object *o;
-	uint32_t n = 0;
-	size_t at = 0;
+	size_t n, at = 0;
 
 	*out = t;
 	if (t)
@@ -62,16 +62,12 @@ table_of(struct gw_fence *f, uint32_t id, const struct fenced_table **out)
 	t = NEW(f->arena, struct fenced_table);
 	map_put(f->tables, MAP_KEY(&id), t);
 	*out = t;
-	if (!cl_is_referred(f->catalog, id))
-		return NULL;
-	while (cl_each(f->catalog, CL_FOREIGN, &at))
-		n++;
+	n = cl_linked_count(f->catalog, CL_LINK_FOREIGN_TO_KEY, id);
 	t->keys = NEW_N(f->arena, struct sql_foreign *, n + 1);
-	at = 0;
-	while ((o = cl_each(f->catalog, CL_FOREIGN, &at))) {
+	while ((o = cl_linked(f->catalog, CL_LINK_FOREIGN_TO_KEY, id, &at))) {
 		const struct cl_foreign *k = &o->u.foreign;
 
-		if ((k->key ? k->key : k->parent) == id && !k->parent_disabled)
+		if (!k->parent_disabled)
 			TRY(sql_foreign_open(
 			    f->arena, f->ex, f->catalog, k, &t->keys[t->n++]));
 	}

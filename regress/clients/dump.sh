@@ -86,6 +86,18 @@ claim_placement_and_open_tables_survive_a_dump() {
 	same "$(q dump_to -c "insert into event (id, new) values (2, true) returning new")" t
 }
 
+claim_a_setting_gives_the_same_dump_under_another_name() {
+	[[ -n ${CLIENTS_ORACLE:-} ]] && return
+	same "$(fresh dump_placed && q dump_placed -c 'create table event (primary key (id))
+		with (witness = false)' -c 'insert into event (id, size) values (1, 1.5)')" ''
+	local renamed
+	renamed=$(PGAPPNAME=nightly contents dump_placed)
+	same "$(grep -c '^WITH (witness' <<<"$renamed")" 1
+	same "$(PGOPTIONS='-c skaidb.dump_mode=off' contents dump_placed)" "$renamed"
+	same "$(PGAPPNAME=nightly PGOPTIONS='-c skaidb.dump_mode=on' contents dump_placed)" \
+		"$(contents dump_placed)"
+}
+
 claim_a_dump_with_all_identifiers_quoted_restores() {
 	source_is_ready
 	pg_dump -d dump_from --quote-all-identifiers -f "$dir/quoted.sql"

@@ -1,4 +1,5 @@
 /* The values of BEGIN ATOMIC PARTITION (column = value, ...). */
+#include "cluster/catalog_link.h"
 #include "sql/bind/bind_int.h"
 
 static bool
@@ -37,10 +38,11 @@ type_of(const struct sql_bind *b, const struct sql_transaction *begin,
     struct str column)
 {
 	const struct cl_object *o;
-	uint32_t type = 0;
+	uint32_t key = cl_placing_key(b->env->database, column), type = 0;
 	size_t at = 0;
 
-	while ((o = cl_each(b->env->catalog, CL_TABLE, &at))) {
+	while ((
+	    o = cl_linked(b->env->catalog, CL_LINK_PLACING_COLUMN, key, &at))) {
 		uint32_t here = o->u.table.database == b->env->database
 				    ? type_in(&o->u.table, begin, column)
 				    : 0;

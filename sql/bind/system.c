@@ -1,5 +1,6 @@
 #include "sql/bind/system.h"
 
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "expr/scalar/system_types.h"
 #include "sql/bind/system_column.h"
@@ -88,8 +89,8 @@ other_relation(const struct cl_catalog *c, uint32_t schema, struct str name)
 
 	if (o && o->u.type.form == CL_COMPOSITE)
 		return o->id;
-	for (size_t at = 0; (o = cl_each(c, CL_TABLE, &at));)
-		if (o->u.table.schema == schema && !o->unnamed &&
+	for (size_t at = 0; (o = cl_each_with_name(c, name, &at));)
+		if (o->kind == CL_TABLE && o->u.table.schema == schema &&
 		    str_eq(o->u.table.pkey_name, name) &&
 		    cl_table_has_key(&o->u.table))
 			return sql_pkey_oid(cl_object_oid(o));

@@ -2,6 +2,7 @@
 #include "sql/access/need.h"
 
 #include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
 #include "expr/domain.h"
 #include "expr/range/range.h"
 #include "sql/bind/standard_domain.h"
@@ -70,8 +71,9 @@ sql_type_in_schema(const struct cl_catalog *c, uint32_t schema, struct str name)
 	o = cl_find_relation(c, schema, name);
 	if (o && (o->kind == CL_TABLE || o->kind == CL_VIEW))
 		return sql_type_oid(o);
-	while ((o = cl_each(c, CL_TYPE, &at)))
-		if (o->u.type.schema == schema && o->u.type.form == CL_RANGE &&
+	while ((o = cl_each_with_name(c, name, &at)))
+		if (o->kind == CL_TYPE && o->u.type.schema == schema &&
+		    o->u.type.form == CL_RANGE &&
 		    str_eq(o->u.type.multirange, name))
 			return EX_USER_TYPE(EX_KIND_MULTIRANGE, o->id);
 	return 0;

@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/constraint/foreign.h"
@@ -147,7 +148,7 @@ check_foreign(struct group *g, const struct sql_deferred_check *c)
 	size_t at = 0;
 
 	while (!o || cl_object_oid(o) != c->constraint)
-		if (!(o = cl_each(catalog, CL_FOREIGN, &at)))
+		if (!(o = cl_linked(catalog, CL_LINK_OID, c->constraint, &at)))
 			return NULL; /* it was dropped */
 	TRY(sql_foreign_open(g->arena, g->env->ex, catalog, &o->u.foreign, &k));
 	return c->kind == SQL_CHECK_PARENT ? check_parents(g, k)

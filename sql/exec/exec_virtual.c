@@ -50,19 +50,11 @@ sql_virtual_wants(const struct sql_virtual_rows *r, uint32_t column)
 }
 
 uint32_t
-sql_virtual_key(
-    struct sql_virtual_rows *r, uint32_t *column, const struct val **values)
+sql_virtual_keys(
+    const struct sql_virtual_rows *r, const struct sql_virtual_key **keys)
 {
-	struct val *list = NEW_N(r->arena, struct val, r->by.n + 1);
-
-	for (uint32_t i = 0; i < r->by.n; i++) {
-		if (r->by.values[i]->node != EX_CONST)
-			return 0;
-		list[i] = r->by.values[i]->u.con;
-	}
-	*column = r->by.column;
-	*values = list;
-	return r->by.n;
+	*keys = r->by.keys;
+	return r->by.unknown ? 0 : r->by.n;
 }
 
 struct virtual_scan {
@@ -98,6 +90,25 @@ virtual_next(struct sql_node *n, struct val **row)
 	return NULL;
 }
 
+static const char *
+key_columns(struct arena *a, const struct sql_virtual *t,
+    const struct sql_virtual_lookup *by)
+{
+	const char *names = NULL;
+	uint64_t listed = 0;
+
+	for (uint32_t i = 0; i < by->n; i++) {
+		uint32_t column = by->keys[i].column;
+		const char *name = t->columns[column].name;
+
+		if (!(listed >> column & 1))
+			names = names ? arena_printf(a, "%s, %s", names, name)
+				      : name;
+		listed |= (uint64_t)1 << column;
+	}
+	return names;
+}
+
 struct err *
 sql_virtual_node(struct sql_exec *x, const struct sql_rel *r,
     const struct sql_conjs *conjs, struct val *flat, struct sql_node **out)
@@ -118,7 +129,7 @@ sql_virtual_node(struct sql_exec *x, const struct sql_rel *r,
 	s->rows.by = sql_virtual_lookup(x, r, conjs);
 	if (s->rows.by.n)
 		sql_node_prop(
-		    &s->node, "Lookup", t->columns[s->rows.by.column].name);
+		    &s->node, "Lookup", key_columns(x->arena, t, &s->rows.by));
 	*out = &s->node;
 	return NULL;
 }

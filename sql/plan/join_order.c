@@ -9,6 +9,7 @@
 #include "sql/exec/join.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/path.h"
+#include "sql/plan/virtual_key.h"
 #include "sql/rewrite/leakproof.h"
 
 #define STARTS_MAX        6u
@@ -232,6 +233,10 @@ set_up(struct problem *pr, const struct sql_part *part)
 		bool inner = o->join == SQL_FROM_INNER;
 
 		take_own(p->x, o, inner ? &pr->pool : &o->on);
+		if (o->part.tree->kind == SQL_FROM_REL &&
+		    o->part.tree->rel->kind == SQL_REL_VIRTUAL)
+			sql_virtual_derive(p->x, p->q, o->part.tree->rel,
+			    inner ? &pr->pool : &o->on, &o->part.conjs);
 		if (o->part.tree->kind == SQL_FROM_REL)
 			TRY(rel_path(p, &o->part, true, &o->path));
 		else if (inner)

@@ -275,14 +275,17 @@ copy_pays(const struct sql_planning *p, const struct sql_rel *r,
 }
 
 /* A virtual table is copied when it has to make all its rows a second time, or
- * after many lookups, unless the copy has no index for them. */
+ * after many lookups, unless the copy has no index for them. The cost of a copy
+ * grows with the number of tables. */
 static bool
 virtual_copy_pays(struct sql_exec *x, const struct sql_rel *r,
     const struct sql_conjs *conjs, const struct table_copy *c)
 {
 	if (!sql_virtual_lookup(x, r, conjs).n)
 		return c->reads > 1;
-	return c->reads > LOOKUPS_MIN && has_equality(r, conjs);
+	return c->reads >
+		   LOOKUPS_MIN + cl_kind_count(x->env->catalog, CL_TABLE) &&
+	       has_equality(r, conjs);
 }
 
 struct err *

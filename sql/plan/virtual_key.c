@@ -9,7 +9,9 @@
 #define ROWS_UNKNOWN 1000.0
 #define ROWS_PER_KEY 2.0
 /* With more values, one pass over the table is cheaper than a lookup each. */
-#define VALUES_MAX 256u
+#define VALUES_MAX  256u
+#define PATTERN_MAX 1024u /* bytes */
+#define DEPTH_MAX   16u   /* of AND and OR */
 
 /* Keys are OIDs, integers or names. Casts within a family keep equality. */
 static bool
@@ -70,25 +72,50 @@ is_equality(const struct expr *e)
 	return op && strcmp(op->name, "=") == 0;
 }
 
-/* A parameter stands for a value while a plan is only priced. */
+/* Each add function returns false if its condition may hold for a row without
+ * one of the keys that it added. */
+struct search {
+	struct arena *arena;
+	const struct sql_rel *rel;
+	struct sql_virtual_lookup by;
+};
+
 static bool
-are_values(struct expr *const *es, uint32_t n, uint32_t type)
+add_key(struct search *s, uint32_t column, struct val v)
 {
-	for (uint32_t i = 0; i < n; i++)
-		if ((es[i]->node != EX_CONST && es[i]->node != EX_PARAM) ||
-		    !(is_text(type) ? is_text(es[i]->type)
-				    : is_number(es[i]->type)))
+	struct sql_virtual_lookup *by = &s->by;
+
+	if (by->n == VALUES_MAX ||
+	    !(is_text(s->rel->cols[column].type) ? is_text(v.type)
+						 : is_number(v.type)))
+		return false;
+	by->keys =
+	    arena_more(s->arena, by->keys, by->n, &by->cap, sizeof *by->keys);
+	by->keys[by->n++] = (struct sql_virtual_key){column, v};
+	return true;
+}
+
+static bool
+add_values(
+    struct search *s, uint32_t column, struct expr *const *es, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		bool unknown = es[i]->node == EX_PARAM;
+
+		if ((!unknown && es[i]->node != EX_CONST) ||
+		    !add_key(s, column,
+			unknown ? val_null(es[i]->type) : es[i]->u.con))
 			return false;
+		s->by.unknown |= unknown;
+	}
 	return true;
 }
 
 /* key = ANY (constant array) */
-static void
-list_elements(
-    struct sql_exec *x, const struct expr *e, struct sql_virtual_lookup *out)
+static bool
+add_elements(struct search *s, uint32_t column, const struct expr *e)
 {
 	const struct expr *array = e->args[1], *test = e->args[2];
-	struct expr **values;
 	struct ex_array reader;
 	struct val v;
 
@@ -96,53 +123,197 @@ list_elements(
 	    !is_equality(test) ||
 	    without_casts(test->args[0])->node != EX_BOUND ||
 	    without_casts(test->args[1])->node != EX_BOUND)
-		return;
+		return false;
 	reader = ex_array_open(array->u.con);
-	if (reader.n > VALUES_MAX)
-		return;
-	out->values = values = NEW_N(x->arena, struct expr *, reader.n + 1);
+	if (!reader.n)
+		return add_key(s, column, val_null(s->rel->cols[column].type));
 	while (ex_array_next(&reader, &v))
-		values[out->n++] = ex_const(x->arena, v);
+		if (!add_key(s, column, v))
+			return false;
+	return true;
 }
 
-static struct sql_virtual_lookup
-lookup_of(struct sql_exec *x, const struct sql_rel *r, const struct expr *e)
-{
-	struct sql_virtual_lookup by = {0};
+/* ---- patterns that match only a list of names ---- */
 
-	if (e->node == EX_IN && is_key(r, e->args[0], &by.column)) {
-		by.values = e->args + 1;
-		by.n = e->n_args - 1;
-	} else if (e->node == EX_ANY_OF && is_key(r, e->args[0], &by.column)) {
-		list_elements(x, e, &by);
-	} else if (e->n_args == 2) {
-		for (uint32_t i = 0; i < 2 && !by.n; i++) {
-			by.values = e->args + !i;
-			by.n =
-			    is_key(r, e->args[i], &by.column) && is_equality(e);
-		}
+/* Removes the characters that stand for themselves from the start of a pattern,
+ * and returns them. `special` has the others, which a backslash quotes. */
+static struct val
+take_literal(struct arena *a, struct str *pattern, const char *special)
+{
+	char *text = NEW_N(a, char, pattern->len + 1);
+	size_t n = 0;
+
+	while (pattern->len) {
+		bool quoted = pattern->len > 1 && pattern->p[0] == '\\';
+
+		if (quoted != (strchr(special, pattern->p[quoted]) != NULL))
+			break;
+		text[n++] = pattern->p[quoted];
+		*pattern = str_skip(*pattern, 1 + quoted);
 	}
-	if (by.n > VALUES_MAX ||
-	    (by.n && !are_values(by.values, by.n, r->cols[by.column].type)))
-		by.n = 0;
-	return by;
+	return val_str(EX_TEXT, str_of(text, n));
+}
+
+static bool
+take(struct str *pattern, char c)
+{
+	if (!pattern->len || pattern->p[0] != c)
+		return false;
+	*pattern = str_skip(*pattern, 1);
+	return true;
+}
+
+/* ^name$ or ^(name|...)$ */
+static bool
+add_regex(struct search *s, uint32_t column, struct str pattern)
+{
+	bool group;
+
+	if (!take(&pattern, '^'))
+		return false;
+	group = take(&pattern, '(');
+	do {
+		if (!add_key(s, column,
+			take_literal(s->arena, &pattern, "\\^$.|?*+()[]{}")))
+			return false;
+	} while (group && take(&pattern, '|'));
+	return str_eq(pattern, str_c(group ? ")$" : "$"));
+}
+
+static bool
+add_matches(struct search *s, uint32_t column, const struct expr *e)
+{
+	const struct ex_op *op = ex_op_of(e->u.func);
+	const struct expr *right = e->args[1];
+	struct str pattern;
+
+	if (!op || right->node != EX_CONST || right->u.con.null ||
+	    !is_text(right->type))
+		return false;
+	pattern = right->u.con.u.s;
+	if (pattern.len > PATTERN_MAX)
+		return false;
+	if (strcmp(op->name, "~") == 0)
+		return add_regex(s, column, pattern);
+	return strcmp(op->name, "~~") == 0 &&
+	       add_key(s, column, take_literal(s->arena, &pattern, "\\%_")) &&
+	       !pattern.len;
+}
+
+/* ---- conditions ---- */
+
+static bool add_condition(
+    struct search *s, const struct expr *e, unsigned depth);
+
+/* Replaces the keys of `best` by those of e, if that has fewer. */
+static void
+consider(struct search *best, const struct expr *e, unsigned depth)
+{
+	struct search s = {.arena = best->arena, .rel = best->rel};
+
+	if (!add_condition(&s, e, depth) || !s.by.n)
+		return;
+	if (!best->by.n || s.by.n < best->by.n ||
+	    (s.by.n == best->by.n && s.by.keys->column < best->by.keys->column))
+		*best = s;
+}
+
+static bool
+add_conjunction(struct search *s, const struct expr *e, unsigned depth)
+{
+	struct search best = {.arena = s->arena, .rel = s->rel};
+
+	for (uint32_t i = 0; i < e->n_args; i++)
+		consider(&best, e->args[i], depth + 1);
+	for (uint32_t i = 0; i < best.by.n; i++)
+		if (!add_key(s, best.by.keys[i].column, best.by.keys[i].value))
+			return false;
+	s->by.unknown |= best.by.unknown;
+	return best.by.n > 0;
+}
+
+static bool
+add_condition(struct search *s, const struct expr *e, unsigned depth)
+{
+	uint32_t column;
+
+	if (depth > DEPTH_MAX)
+		return false;
+	switch (e->node) {
+	case EX_CONST: /* no row has a NULL key */
+		column = (uint32_t)__builtin_ctzll(s->rel->virtual->keys);
+		return (e->u.con.null || !e->u.con.u.b) &&
+		       add_key(s, column, val_null(s->rel->cols[column].type));
+	case EX_AND:
+		return add_conjunction(s, e, depth);
+	case EX_OR:
+		for (uint32_t i = 0; i < e->n_args; i++)
+			if (!add_condition(s, e->args[i], depth + 1))
+				return false;
+		return true;
+	case EX_IN:
+		return is_key(s->rel, e->args[0], &column) &&
+		       add_values(s, column, e->args + 1, e->n_args - 1);
+	case EX_ANY_OF:
+		return is_key(s->rel, e->args[0], &column) &&
+		       add_elements(s, column, e);
+	case EX_CALL:
+		for (uint32_t i = 0; e->n_args == 2 && i < 2; i++)
+			if (is_key(s->rel, e->args[i], &column))
+				return is_equality(e)
+					   ? add_values(
+						 s, column, e->args + !i, 1)
+					   : i == 0 &&
+						 add_matches(s, column, e);
+		return false;
+	default:
+		return false;
+	}
 }
 
 struct sql_virtual_lookup
 sql_virtual_lookup(
     struct sql_exec *x, const struct sql_rel *r, const struct sql_conjs *conjs)
 {
-	struct sql_virtual_lookup best = {0};
+	struct search best = {.arena = x->arena, .rel = r};
 
-	for (uint32_t i = 0; r->virtual->keys && i < conjs->n; i++) {
-		struct sql_virtual_lookup by =
-		    lookup_of(x, r, conjs->items[i].e);
+	for (uint32_t i = 0; r->virtual->keys && i < conjs->n; i++)
+		consider(&best, conjs->items[i].e, 0);
+	return best.by;
+}
 
-		if (by.n && (!best.n || by.n < best.n ||
-				(by.n == best.n && by.column < best.column)))
-			best = by;
+static struct expr *
+implied(
+    struct arena *a, const struct sql_rel *r, struct expr *e, unsigned depth)
+{
+	struct search s = {.arena = a, .rel = r};
+	struct expr **args;
+	uint32_t n = 0;
+
+	if (depth > DEPTH_MAX || (e->node != EX_AND && e->node != EX_OR))
+		return add_condition(&s, e, depth) ? e : NULL;
+	args = NEW_N(a, struct expr *, e->n_args);
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		args[n] = implied(a, r, e->args[i], depth + 1);
+		if (args[n])
+			n++;
+		else if (e->node == EX_OR)
+			return NULL;
 	}
-	return best;
+	return n > 1 ? ex_op(a, e->node, EX_BOOL, args, n) : args[0];
+}
+
+void
+sql_virtual_derive(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_rel *r, const struct sql_conjs *joined,
+    struct sql_conjs *own)
+{
+	for (uint32_t i = 0; r->virtual->keys && i < joined->n; i++) {
+		struct expr *e = joined->items[i].e;
+
+		if (e->node == EX_OR && (e = implied(x->arena, r, e, 0)))
+			sql_split_and(x, q, e, own);
+	}
 }
 
 double

@@ -4,6 +4,7 @@
 #include "sql/routine/effects.h"
 
 #include "base/map.h"
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "sql/access/need.h"
 #include "sql/parse/lex.h"
@@ -97,7 +98,8 @@ reach_row_routines(struct search *s, const struct cl_table *t)
 	}
 	for (uint32_t i = 0; i < t->n_checks; i++)
 		reach_stored(s, &t->checks[i].condition, false);
-	for (size_t at = 0; domains && (o = cl_each(c, CL_TYPE, &at));) {
+	for (size_t at = 0;
+	     domains && (o = cl_linked(c, CL_LINK_DOMAINS, 0, &at));) {
 		reach_references(s, o->u.type.base.default_types,
 		    o->u.type.base.n_default_types, false);
 		for (uint32_t i = 0; i < o->u.type.n_checks; i++)
@@ -165,8 +167,9 @@ reach_name(struct search *s, const char *qualifier, struct str name)
 			reach_in_schema(s, o->id, name);
 	} else if (s->any_schema) {
 		for (size_t at = 0;
-		     (o = cl_each(env->catalog, CL_SCHEMA, &at));)
-			if (o->u.schema.database == env->database)
+		     (o = cl_linked(
+			  env->catalog, CL_LINK_CHILDREN, env->database, &at));)
+			if (o->kind == CL_SCHEMA)
 				reach_in_schema(s, o->id, name);
 	} else {
 		reach_in_schema(s, CL_SCHEMA_TEMP, name);

@@ -1,6 +1,10 @@
 /* Finds the routines that a statement may run without naming them. */
+#include "base/map.h"
+#include "cluster/catalog_link.h"
+#include "cluster/oid.h"
 #include "sql/access/need.h"
 #include "sql/bind/user_type.h"
+#include "sql/partition/tree.h"
 #include "sql/routine/resolve.h"
 
 static bool
@@ -46,7 +50,7 @@ any_domain_calls(const struct cl_catalog *c)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_TYPE, &at)))
+	while ((o = cl_linked(c, CL_LINK_DOMAINS, 0, &at)))
 		if (checks_call(o->u.type.checks, o->u.type.n_checks) ||
 		    column_calls(&o->u.type.base))
 			return true;
@@ -76,25 +80,67 @@ sql_table_calls_routines(const struct cl_catalog *c, const struct cl_table *t)
 	       (user_types && any_domain_calls(c));
 }
 
+/* The tables that a write may change, in the order of their discovery. */
+struct written {
+	struct arena *arena;
+	struct map *seen;
+	const struct cl_table **tables;
+	uint32_t n, cap;
+};
+
+static void
+add_written(struct written *w, const struct cl_table *t)
+{
+	if (!t || map_get(w->seen, MAP_KEY(&t->id)))
+		return;
+	map_put(w->seen, MAP_KEY(&t->id), w);
+	w->tables =
+	    arena_more(w->arena, w->tables, w->n, &w->cap, sizeof *w->tables);
+	w->tables[w->n++] = t;
+}
+
+static bool
+changes_child(enum cl_action action)
+{
+	return action != CL_NO_ACTION && action != CL_RESTRICT;
+}
+
+/* An update may move a row to any other partition of its tree. */
+static void
+add_affected(
+    struct written *w, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_foreign *k;
+	const struct cl_table *part;
+
+	for (size_t at = 0; (k = cl_foreign_to(c, t->id, &at));)
+		if (changes_child(k->on_delete) || changes_child(k->on_update))
+			add_written(w, cl_catalog_table(c, k->table));
+	add_written(w, sql_part_parent(c, t));
+	for (size_t at = 0;
+	     (part = cl_partition_each(c, cl_table_oid(t), &at));)
+		add_written(w, part);
+}
+
 /* Whether writing the table may run a routine, also by a foreign key action. */
 static bool
-write_calls(const struct cl_catalog *c, uint32_t table)
+write_calls(struct arena *a, const struct cl_catalog *c, uint32_t table)
 {
-	const struct cl_object *o = cl_find(c, CL_TABLE, table);
-	size_t at = 0;
+	const struct cl_table *t = cl_catalog_table(c, table);
+	struct written w = {0};
+	bool calls = false;
 
-	if (o && sql_table_calls_routines(c, &o->u.table))
-		return true;
-	if (!cl_foreign_to(c, table, &at))
-		return false;
-	for (at = 0; (o = cl_each(c, CL_TABLE, &at));) {
-		size_t first = 0;
-
-		if (cl_foreign_of(c, o->id, &first) &&
-		    sql_table_calls_routines(c, &o->u.table))
-			return true;
+	if (!cl_foreign_to(c, table, &(size_t){0}))
+		return t && sql_table_calls_routines(c, t);
+	w.arena = arena_new(a, "written tables");
+	w.seen = map_new(w.arena);
+	add_written(&w, t);
+	for (uint32_t i = 0; i < w.n && !calls; i++) {
+		calls = sql_table_calls_routines(c, w.tables[i]);
+		add_affected(&w, c, w.tables[i]);
 	}
-	return false;
+	arena_free(w.arena);
+	return calls;
 }
 
 bool
@@ -106,7 +152,7 @@ sql_calls_indirectly(const struct sql_bind *b)
 		return false;
 	for (const struct sql_need *n = b->needs; n; n = n->next)
 		if (n->kind == CL_TABLE && n->privileges & ~CL_SELECT &&
-		    write_calls(c, n->id))
+		    write_calls(b->arena, c, n->id))
 			return true;
 	return any_domain_calls(c);
 }

@@ -1,4 +1,5 @@
 /* SET CONSTRAINTS. */
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/schema/checks.h"
@@ -27,29 +28,37 @@ note(struct search *x, uint32_t oid, bool deferrable)
 }
 
 static void
+search_object(struct search *x, uint32_t schema, const struct cl_object *o)
+{
+	const struct cl_object *table = o;
+	const struct cl_table *t;
+
+	if (o->kind == CL_FOREIGN)
+		table = cl_find(x->catalog, CL_TABLE, o->u.foreign.table);
+	if (o->kind == CL_TRIGGER && o->u.trigger.constraint)
+		table = cl_relation_by_oid(x->catalog, o->u.trigger.relation);
+	if (!table || table->kind != CL_TABLE || table->unnamed ||
+	    table->u.table.schema != schema)
+		return;
+	t = &table->u.table;
+	if (o->kind == CL_FOREIGN && str_eq(o->u.foreign.name, x->name))
+		note(x, cl_object_oid(o), o->u.foreign.deferrable);
+	if (o->kind == CL_TRIGGER && str_eq(o->u.trigger.name, x->name))
+		note(x, sql_trigger_constraint(x->catalog, &o->u.trigger),
+		    o->u.trigger.deferrable);
+	if (o == table &&
+	    (gw_checks_find(t->checks, t->n_checks, x->name) ||
+		(cl_table_has_key(t) && str_eq(t->pkey_name, x->name))))
+		note(x, 0, false);
+}
+
+static void
 search_schema(struct search *x, uint32_t schema)
 {
-	const struct cl_object *o, *f;
-	size_t at = 0;
+	const struct cl_object *o;
 
-	while ((o = cl_each(x->catalog, CL_TABLE, &at))) {
-		const struct cl_table *t = &o->u.table;
-
-		if (t->schema != schema || o->unnamed)
-			continue;
-		f = cl_find_name(x->catalog, CL_FOREIGN, t->id, x->name);
-		if (f)
-			note(x, cl_object_oid(f), f->u.foreign.deferrable);
-		f = cl_find_name(
-		    x->catalog, CL_TRIGGER, cl_table_oid(t), x->name);
-		if (f && f->u.trigger.constraint)
-			note(x,
-			    sql_trigger_constraint(x->catalog, &f->u.trigger),
-			    f->u.trigger.deferrable);
-		if (gw_checks_find(t->checks, t->n_checks, x->name) ||
-		    (cl_table_has_key(t) && str_eq(t->pkey_name, x->name)))
-			note(x, 0, false);
-	}
+	for (size_t at = 0; (o = cl_each_with_name(x->catalog, x->name, &at));)
+		search_object(x, schema, o);
 	o = cl_find_relation(x->catalog, schema, x->name);
 	if (o && o->kind == CL_INDEX && o->u.index.constraint)
 		note(x, cl_object_oid(o), o->u.index.deferrable);

@@ -1,5 +1,6 @@
 #include "gateway/system/information_schema/standard.h"
 
+#include "cluster/catalog_link.h"
 #include "gateway/system/acl.h"
 
 struct walk {
@@ -50,17 +51,25 @@ walk_classes(const struct walk *w, const char *key)
 	struct gw_fill *f = w->f;
 	struct str name = STR_NONE;
 	bool keyed = key && gw_key_name(f, key, &name);
+	struct gw_candidates list;
 	const struct gw_system *s;
 	const struct cl_object *o;
 
-	for (size_t at = 0; keyed && (o = cl_each(f->catalog, CL_SCHEMA, &at));)
-		TRY(visit_object(w, cl_find_relation(f->catalog, o->id, name)));
-	for (size_t i = 0; !keyed && i < sizeof kinds / sizeof *kinds; i++)
-		for (size_t at = 0; strchr(w->kinds, "rvSc"[i]) &&
-				    (o = cl_each(f->catalog, kinds[i], &at));)
+	if (keyed)
+		list = gw_with_name(f, name);
+	else if (gw_key_name(f, "constraint_name", &name))
+		list = gw_tables_with_constraint(f, name);
+	else if (gw_key_name(f, "table_name", &name))
+		list = gw_tables_around(f, name);
+	else
+		list = gw_in_database(f);
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+		for (size_t at = 0;
+		     strchr(w->kinds, "rvSc"[i]) &&
+		     (o = gw_next_candidate(&list, kinds[i], &at));)
 			TRY(visit_object(w, o));
 	for (size_t i = 0; (s = gw_system_at(i)); i++)
-		if (s->schema && (!keyed || str_eq(name, str_c(s->def->name))))
+		if (s->schema && (!f->key || str_eq(name, str_c(s->def->name))))
 			TRY(visit(
 			    w, gw_class_of(f->arena, f->env, s->def->oid)));
 	return NULL;
@@ -93,11 +102,11 @@ gw_each_domain(struct gw_fill *f, size_t *at)
 {
 	const struct cl_object *o;
 
-	while ((o = cl_each(f->catalog, CL_TYPE, at))) {
+	while ((o = cl_linked(f->catalog, CL_LINK_DOMAINS, 0, at))) {
 		const struct cl_object *schema =
 		    cl_find(f->catalog, CL_SCHEMA, o->u.type.schema);
 
-		if (o->u.type.form == CL_DOMAIN && !o->unnamed && schema &&
+		if (!o->unnamed && schema &&
 		    (gw_acts_for(f->env, o->u.type.owner) ||
 			cl_may(f->catalog, f->env->role, CL_TYPE, o->id,
 			    CL_USAGE)) &&

@@ -19,7 +19,8 @@
 typedef struct err *gw_class_fn(struct gw_fill *f, const struct gw_class *c);
 /* Calls fn for the relations whose relkind is in `kinds`: tables, views,
  * sequences or composite types. `key` is the key column that has their name, or
- * NULL. */
+ * NULL. A view of constraints may have two other keys: constraint_name, and a
+ * table_name that is the referenced table for a foreign key. */
 struct err *gw_each_relation(
     struct gw_fill *f, const char *kinds, const char *key, gw_class_fn *fn);
 /* The same for those on which the session's role has a privilege. */

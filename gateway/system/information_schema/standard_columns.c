@@ -1,4 +1,5 @@
 /* information_schema: columns, attributes, domains and their types. */
+#include "cluster/catalog_link.h"
 #include "expr/text/collation.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/information_schema/standard.h"
@@ -158,8 +159,9 @@ set_identity(
 	size_t at = 0;
 
 	gw_set_yes(f, "is_identity", identity);
-	while (identity && (o = cl_each(f->catalog, CL_SEQUENCE, &at)))
-		if (o->u.sequence.identity && o->u.sequence.table == t->id &&
+	while (identity &&
+	       (o = cl_linked(f->catalog, CL_LINK_SEQUENCES, t->id, &at)))
+		if (o->u.sequence.identity &&
 		    o->u.sequence.column == column->id)
 			break;
 	if (o) {

@@ -343,11 +343,15 @@ fill_domain_constraints(struct gw_fill *f)
 	return each_domain_check(f, emit_domain_constraint);
 }
 
+#define CONSTRAINT_KEY                                                         \
+	"constraint_catalog name, constraint_schema name, constraint_name "    \
+	"name*, "
+
 static const struct gw_relation relations[] = {
     {.oid = 13411,
 	.schema = INFORMATION,
 	.name = "table_constraints",
-	.columns = NAMED("constraint") TABLE_KEY
+	.columns = CONSTRAINT_KEY TABLE_KEY
 	"constraint_type varchar, is_deferrable varchar, "
 	"initially_deferred varchar, enforced varchar, nulls_distinct"
 	" varchar",
@@ -356,35 +360,35 @@ static const struct gw_relation relations[] = {
     {.oid = 13329,
 	.schema = INFORMATION,
 	.name = "key_column_usage",
-	.columns = NAMED("constraint") TABLE_KEY
-	"column_name name, ordinal_position int4, "
-	"position_in_unique_constraint int4",
+	.columns =
+	    CONSTRAINT_KEY TABLE_KEY "column_name name, ordinal_position int4, "
+				     "position_in_unique_constraint int4",
 	.fill = fill_key_columns,
 	.rows = 2000},
     {.oid = 13300,
 	.schema = INFORMATION,
 	.name = "constraint_column_usage",
-	.columns = NAMED("table") "column_name name, " NAMED("constraint"),
+	.columns = TABLE_KEY "column_name name, " CONSTRAINT_KEY,
 	.fill = fill_used_columns,
 	.rows = 2000},
     {.oid = 13305,
 	.schema = INFORMATION,
 	.name = "constraint_table_usage",
-	.columns = NAMED("table") NAMED("constraint"),
+	.columns = TABLE_KEY CONSTRAINT_KEY,
 	.fill = fill_used_tables,
 	.rows = 2000},
     {.oid = 13339,
 	.schema = INFORMATION,
 	.name = "referential_constraints",
-	.columns = NAMED("constraint")
-	    NAMED("unique_constraint") "match_option varchar, update_rule "
-				       "varchar, delete_rule "
-				       "varchar",
+	.columns = CONSTRAINT_KEY NAMED(
+	    "unique_constraint") "match_option varchar, update_rule "
+				 "varchar, delete_rule "
+				 "varchar",
 	.fill = fill_references},
     {.oid = 13260,
 	.schema = INFORMATION,
 	.name = "check_constraints",
-	.columns = NAMED("constraint") "check_clause varchar",
+	.columns = CONSTRAINT_KEY "check_clause varchar",
 	.fill = fill_checks,
 	.rows = 3000},
     {.oid = 13310,

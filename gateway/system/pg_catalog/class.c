@@ -1,6 +1,6 @@
 #include "gateway/system/pg_catalog/class.h"
 
-#include "base/map.h"
+#include "cluster/catalog_link.h"
 #include "cluster/options.h"
 
 /* ---- from objects ---- */
@@ -125,45 +125,33 @@ gw_class_by_oid(
 	return !c.index || !serves_foreign_key(env->catalog, c.index);
 }
 
-/* ---- traits ---- */
-
-static void
-add_trait(struct gw_fill *f, uint32_t id, enum gw_trait trait)
-{
-	unsigned *bits = map_get(f->state, MAP_KEY(&id));
-
-	if (!bits)
-		map_put(f->state, MAP_KEY(&id), bits = NEW(f->arena, unsigned));
-	*bits |= trait;
-}
-
-static void
-collect_traits(struct gw_fill *f)
+bool
+gw_has_index(const struct cl_catalog *c, uint32_t table)
 {
 	const struct cl_object *o;
 
-	f->state = map_new(f->arena);
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_FOREIGN, &at));) {
-		if (o->unnamed)
-			continue;
-		add_trait(f, o->u.foreign.table, GW_HAS_FOREIGN_KEY);
-		add_trait(f, o->u.foreign.parent, GW_HAS_FOREIGN_KEY);
-		add_trait(f, o->u.foreign.index, GW_IS_HIDDEN);
-	}
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_INDEX, &at));)
-		if (!o->unnamed && !gw_has_trait(f, o->id, GW_IS_HIDDEN))
-			add_trait(f, o->u.index.table, GW_HAS_INDEX);
+	for (size_t at = 0; (o = cl_linked(c, CL_LINK_INDEXES, table, &at));)
+		if (!o->unnamed && !serves_foreign_key(c, &o->u.index))
+			return true;
+	return false;
+}
+
+static bool
+links_named(const struct cl_catalog *c, enum cl_link link, uint32_t key)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_linked(c, link, key, &at));)
+		if (!o->unnamed)
+			return true;
+	return false;
 }
 
 bool
-gw_has_trait(struct gw_fill *f, uint32_t id, enum gw_trait trait)
+gw_has_foreign_key(const struct cl_catalog *c, uint32_t table)
 {
-	const unsigned *bits;
-
-	if (!f->state)
-		collect_traits(f);
-	bits = map_get(f->state, MAP_KEY(&id));
-	return bits && *bits & trait;
+	return links_named(c, CL_LINK_FOREIGN_OF, table) ||
+	       links_named(c, CL_LINK_FOREIGN_TO, table);
 }
 
 /* ---- walks ---- */
@@ -175,29 +163,43 @@ visit_object(
 	struct gw_pg_class c, key;
 
 	if (!class_of(f->env, o, &c) ||
-	    (c.index && gw_has_trait(f, o->id, GW_IS_HIDDEN)))
+	    (c.index && serves_foreign_key(f->catalog, c.index)))
 		return NULL;
 	TRY(visit(f, &c));
 	return key_index_of(&c, &key) ? visit(f, &key) : NULL;
 }
 
 struct err *
-gw_each_class(struct gw_fill *f, const char *key, gw_class_visit *visit)
+gw_each_class_in(
+    struct gw_fill *f, const struct gw_candidates *list, gw_class_visit *visit)
 {
 	static const enum cl_kind kinds[] = {
 	    CL_TYPE, CL_SEQUENCE, CL_TABLE, CL_INDEX, CL_VIEW};
 	const struct cl_object *o;
+
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+		for (size_t at = 0;
+		     (o = gw_next_candidate(list, kinds[i], &at));)
+			TRY(visit_object(f, o, visit));
+	return NULL;
+}
+
+struct err *
+gw_each_class(struct gw_fill *f, const char *key, gw_class_visit *visit)
+{
+	struct gw_candidates list;
 	const struct gw_system *s;
 	struct gw_pg_class c;
+	struct str name;
 	uint32_t oid;
+	bool named = gw_key_name(f, "relname", &name);
 
 	if (key && gw_key_oid(f, key, &oid))
 		return gw_class_by_oid(f->env, oid, &c) ? visit(f, &c) : NULL;
-	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-		for (size_t at = 0; (o = cl_each(f->catalog, kinds[i], &at));)
-			TRY(visit_object(f, o, visit));
+	list = named ? gw_with_name(f, name) : gw_in_database(f);
+	TRY(gw_each_class_in(f, &list, visit));
 	for (size_t i = 0; (s = gw_system_at(i)); i++)
-		if (system_class(s, &c))
+		if (system_class(s, &c) && (!named || str_eq(name, c.name)))
 			TRY(visit(f, &c));
 	return NULL;
 }

@@ -4,7 +4,7 @@
 #define GATEWAY_SYSTEM_PG_CATALOG_CLASS_H
 
 #include "cluster/oid.h"
-#include "gateway/system/relation.h"
+#include "gateway/system/candidates.h"
 
 /* The OIDs of relations of pg_catalog. */
 enum {
@@ -50,11 +50,15 @@ bool gw_class_by_oid(
     const struct sql_env *env, uint32_t oid, struct gw_pg_class *out);
 /* The table with this id, if the current database shows it; else NULL. */
 const struct cl_table *gw_shown_table(const struct sql_env *env, uint32_t id);
-/* Visits the relation that the key column names, or else all relations. */
+/* Visits the relation whose OID is in the key column, the candidates of a
+ * lookup by relname, or else all relations. */
 typedef struct err *gw_class_visit(
     struct gw_fill *f, const struct gw_pg_class *c);
 struct err *gw_each_class(
     struct gw_fill *f, const char *key, gw_class_visit *visit);
+/* Visits the relations among the candidates, and the indexes of their keys. */
+struct err *gw_each_class_in(
+    struct gw_fill *f, const struct gw_candidates *list, gw_class_visit *visit);
 /* Visits the indexes of a table, that of its key first. */
 struct err *gw_each_index_of(
     struct gw_fill *f, const struct gw_pg_class *table, gw_class_visit *visit);
@@ -62,9 +66,10 @@ struct err *gw_each_index_of(
 uint32_t gw_referenced_index(
     const struct cl_catalog *c, const struct cl_foreign *k);
 
-/* What other objects say about a table, by its id. */
-enum gw_trait { GW_HAS_INDEX = 1, GW_HAS_FOREIGN_KEY = 2, GW_IS_HIDDEN = 4 };
-bool gw_has_trait(struct gw_fill *f, uint32_t id, enum gw_trait trait);
+/* Whether the table with this id has an index besides its key; whether a
+ * foreign key leads from or to it. */
+bool gw_has_index(const struct cl_catalog *c, uint32_t table);
+bool gw_has_foreign_key(const struct cl_catalog *c, uint32_t table);
 
 /* The columns of an index, INCLUDE columns last. */
 struct gw_index_column {

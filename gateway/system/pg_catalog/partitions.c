@@ -121,7 +121,20 @@ emit_inherits(struct gw_fill *f, const struct gw_pg_class *c)
 static struct err *
 fill_inherits(struct gw_fill *f)
 {
-	return gw_each_class(f, "inhrelid", emit_inherits);
+	struct gw_pg_class parent, part;
+	const struct cl_table *t;
+	uint32_t oid;
+
+	if (!gw_key_oid(f, "inhparent", &oid))
+		return gw_each_class(f, "inhrelid", emit_inherits);
+	if (!gw_class_by_oid(f->env, oid, &parent) || !parent.table)
+		return NULL;
+	for (size_t at = 0; (t = next_partition(f->catalog, &parent, &at));)
+		if (gw_class_by_oid(f->env, cl_table_oid(t), &part))
+			TRY(parent.kind == 'i'
+				? gw_each_index_of(f, &part, emit_inherits)
+				: emit_inherits(f, &part));
+	return NULL;
 }
 
 static struct err *
@@ -170,7 +183,7 @@ fill_partitioned(struct gw_fill *f)
 static const struct gw_relation relations[] = {
     {GW_TABLE(2611, "pg_inherits", 10005, 10004), .fill = fill_inherits,
 	.rows = 100,
-	.columns = "inhrelid oid!*, inhparent oid!, inhseqno int4!, "
+	.columns = "inhrelid oid!*, inhparent oid!*, inhseqno int4!, "
 		   "inhdetachpending bool!"},
     {GW_TABLE(3350, "pg_partitioned_table", 10099, 10098),
 	.fill = fill_partitioned, .rows = 10,

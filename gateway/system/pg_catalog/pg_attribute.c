@@ -231,7 +231,9 @@ emit_defaults(struct gw_fill *f, const struct gw_pg_class *c)
 static struct err *
 fill_attrdef(struct gw_fill *f)
 {
-	return gw_each_class(f, "adrelid", emit_defaults);
+	struct gw_candidates list = gw_candidates(f);
+
+	return gw_each_class_in(f, &list, emit_defaults);
 }
 
 static const struct gw_relation relations[] = {
@@ -249,6 +251,7 @@ static const struct gw_relation relations[] = {
 		   "attfdwoptions text[], attmissingval anyarray"},
     {GW_TABLE(2604, "pg_attrdef", 10001, 10000), .fill = fill_attrdef,
 	.rows = 1000,
-	.columns = "oid oid!, adrelid oid!*, adnum int2!, adbin pg_node_tree!"},
+	.columns =
+	    "oid oid!*, adrelid oid!*, adnum int2!, adbin pg_node_tree!"},
 };
 GW_RELATIONS(attribute);

@@ -168,8 +168,7 @@ describe_table(struct gw_fill *f, const struct cl_table *t)
 {
 	if (gw_wants(f, "relhasindex"))
 		gw_set_bool(f, "relhasindex",
-		    cl_table_has_key(t) ||
-			gw_has_trait(f, t->id, GW_HAS_INDEX));
+		    cl_table_has_key(t) || gw_has_index(f->catalog, t->id));
 	if (t->query) {
 		gw_set_char(f, "relkind", 'm');
 		gw_set_bool(f, "relhasrules", true);
@@ -179,7 +178,7 @@ describe_table(struct gw_fill *f, const struct cl_table *t)
 	gw_set_bool(f, "relrowsecurity", t->row_security);
 	gw_set_bool(f, "relforcerowsecurity", t->force_row_security);
 	if (gw_wants(f, "relhastriggers") &&
-	    gw_has_trait(f, t->id, GW_HAS_FOREIGN_KEY))
+	    gw_has_foreign_key(f->catalog, t->id))
 		gw_set_bool(f, "relhastriggers", true);
 	gw_set_char(f, "relreplident",
 	    t->replica_identity ? (char)t->replica_identity : 'd');
@@ -211,10 +210,7 @@ emit_class(struct gw_fill *f, const struct gw_pg_class *c)
 {
 	bool shared = c->system && c->system->def->shared;
 	struct cl_securable s;
-	struct str name;
 
-	if (gw_key_name(f, "relname", &name) && !str_eq(name, c->name))
-		return NULL;
 	gw_set_int(f, "oid", c->oid);
 	gw_set_str(f, "relname", c->name);
 	gw_set_int(f, "relnamespace", c->schema);
@@ -387,7 +383,10 @@ emit_rule(struct gw_fill *f, const struct gw_pg_class *c)
 static struct err *
 fill_rewrite(struct gw_fill *f)
 {
-	return gw_each_class(f, "ev_class", emit_rule);
+	uint32_t oid;
+
+	return gw_each_class(
+	    f, gw_key_oid(f, "oid", &oid) ? "oid" : "ev_class", emit_rule);
 }
 
 static const struct gw_relation relations[] = {
@@ -423,7 +422,7 @@ static const struct gw_relation relations[] = {
 		   "seqcache int8!, seqcycle bool!"},
     {GW_TABLE(2618, "pg_rewrite", 10035, 10034), .fill = fill_rewrite,
 	.rows = 200,
-	.columns = "oid oid!, rulename name!, ev_class oid!*, ev_type char!, "
+	.columns = "oid oid!*, rulename name!, ev_class oid!*, ev_type char!, "
 		   "ev_enabled char!, is_instead bool!, "
 		   "ev_qual pg_node_tree!, ev_action pg_node_tree!"},
 };

@@ -1,4 +1,5 @@
 /* pg_constraint. */
+#include "cluster/catalog_link.h"
 #include "expr/scalar/reg.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/partitions.h"
@@ -175,20 +176,17 @@ emit_foreign(struct gw_fill *f, const struct cl_object *o)
 /* ---- constraint triggers ---- */
 
 static struct err *
-emit_triggers(struct gw_fill *f, const struct gw_pg_class *c)
+emit_trigger(struct gw_fill *f, const struct cl_trigger *t)
 {
-	const struct cl_trigger *t;
+	struct gw_pg_class c;
 
-	for (size_t at = 0; (t = cl_trigger_each(f->catalog, c->oid, &at));) {
-		if (!t->constraint)
-			continue;
-		begin(f, gw_trigger_constraint_oid(t), t->name, c->schema, 't');
-		gw_set_bool(f, "condeferrable", t->deferrable);
-		gw_set_bool(f, "condeferred", t->initially_deferred);
-		gw_set_int(f, "conrelid", c->oid);
-		TRY(gw_emit(f));
-	}
-	return NULL;
+	if (!t->constraint || !gw_class_by_oid(f->env, t->relation, &c))
+		return NULL;
+	begin(f, gw_trigger_constraint_oid(t), t->name, c.schema, 't');
+	gw_set_bool(f, "condeferrable", t->deferrable);
+	gw_set_bool(f, "condeferred", t->initially_deferred);
+	gw_set_int(f, "conrelid", c.oid);
+	return gw_emit(f);
 }
 
 /* ---- the relation ---- */
@@ -198,56 +196,79 @@ emit_of_class(struct gw_fill *f, const struct gw_pg_class *c)
 {
 	if (c->kind == 'i')
 		return emit_key(f, c);
-	TRY(emit_triggers(f, c));
 	return c->table ? emit_checks(f, c->object, c->schema, c->table->checks,
 			      c->table->n_checks)
 			: NULL;
+}
+
+static struct err *
+emit_linked(struct gw_fill *f, enum cl_link link, uint32_t key)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_linked(f->catalog, link, key, &at));)
+		TRY(o->kind == CL_FOREIGN ? emit_foreign(f, o)
+					  : emit_trigger(f, &o->u.trigger));
+	return NULL;
+}
+
+/* The constraints of a table that are no members of its schema. */
+static struct err *
+emit_attached(struct gw_fill *f, const struct cl_object *table)
+{
+	TRY(emit_linked(f, CL_LINK_TRIGGERS, cl_object_oid(table)));
+	return emit_linked(f, CL_LINK_FOREIGN_OF, table->id);
 }
 
 /* The constraints of a table, or else the foreign keys that refer to it. */
 static struct err *
 fill_of_table(struct gw_fill *f, uint32_t oid, bool own)
 {
-	const struct cl_object *o;
 	struct gw_pg_class c;
 
 	if (!gw_class_by_oid(f->env, oid, &c) || c.kind != 'r' || !c.table)
 		return NULL;
-	if (own) {
-		TRY(gw_each_index_of(f, &c, emit_key));
-		TRY(emit_of_class(f, &c));
-	}
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_FOREIGN, &at));)
-		if ((own ? o->u.foreign.table : o->u.foreign.parent) ==
-		    c.table->id)
-			TRY(emit_foreign(f, o));
-	return NULL;
+	if (!own)
+		return emit_linked(f, CL_LINK_FOREIGN_TO, c.table->id);
+	TRY(gw_each_index_of(f, &c, emit_key));
+	TRY(emit_of_class(f, &c));
+	return emit_attached(f, c.object);
 }
 
 static struct err *
 fill_constraint(struct gw_fill *f)
 {
-	const struct cl_object *o;
+	struct gw_candidates list;
 	uint32_t oid;
+	bool own = gw_key_oid(f, "conrelid", &oid);
+	bool by_table = own || gw_key_oid(f, "confrelid", &oid);
+	bool all = by_table || !f->key;
 
-	if (gw_key_oid(f, "conrelid", &oid) && oid)
-		return fill_of_table(f, oid, true);
-	if (gw_key_oid(f, "confrelid", &oid) && oid)
-		return fill_of_table(f, oid, false);
-	TRY(gw_each_class(f, NULL, emit_of_class));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_FOREIGN, &at));)
-		TRY(emit_foreign(f, o));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_TYPE, &at));)
-		if (!o->unnamed && gw_schema_is_local(f->env, o->u.type.schema))
+	if (by_table && oid)
+		return fill_of_table(f, oid, own);
+	list = all ? gw_in_database(f) : gw_candidates(f);
+	TRY(gw_each_class_in(f, &list, emit_of_class));
+	for (uint32_t i = 0; i < list.n; i++) {
+		const struct cl_object *o = list.items[i];
+
+		if (o->kind == CL_TABLE && all)
+			TRY(emit_attached(f, o));
+		if (o->kind == CL_FOREIGN)
+			TRY(emit_foreign(f, o));
+		if (o->kind == CL_TRIGGER)
+			TRY(emit_trigger(f, &o->u.trigger));
+		if (o->kind == CL_TYPE &&
+		    gw_schema_is_local(f->env, o->u.type.schema))
 			TRY(emit_checks(f, o, o->u.type.schema,
 			    o->u.type.checks, o->u.type.n_checks));
+	}
 	return NULL;
 }
 
 static const struct gw_relation relations[] = {
     {GW_TABLE(2606, "pg_constraint", 10003, 10002), .fill = fill_constraint,
 	.rows = 1500,
-	.columns = "oid oid!, conname name!, connamespace oid!, "
+	.columns = "oid oid!*, conname name!*, connamespace oid!, "
 		   "contype char!, condeferrable bool!, condeferred bool!, "
 		   "convalidated bool!, conrelid oid!*, contypid oid!, "
 		   "conindid oid!, conparentid oid!, confrelid oid!*, "

@@ -67,15 +67,18 @@ emit_of_object(struct gw_fill *f, const struct cl_object *o)
 static struct err *
 fill_description(struct gw_fill *f)
 {
+	struct gw_candidates list = gw_candidates(f);
 	const struct cl_object *o;
 
 	CL_EACH_KIND (k) {
 		if (!cl_kinds[k].parent || cl_kinds[k].is_relation)
 			continue;
-		for (size_t at = 0; (o = cl_each(f->catalog, k, &at));)
+		for (size_t at = 0;
+		     (o = f->key ? gw_next_candidate(&list, k, &at)
+				 : cl_each(f->catalog, k, &at));)
 			TRY(emit_of_object(f, o));
 	}
-	return gw_each_class(f, NULL, emit_of_class);
+	return gw_each_class_in(f, &list, emit_of_class);
 }
 
 static struct err *
@@ -93,7 +96,7 @@ fill_shared(struct gw_fill *f)
 static const struct gw_relation relations[] = {
     {GW_TABLE(2609, "pg_description", 10041, 10040), .fill = fill_description,
 	.rows = 300,
-	.columns = "objoid oid!, classoid oid!, objsubid int4!, "
+	.columns = "objoid oid!*, classoid oid!, objsubid int4!, "
 		   "description text!"},
     {GW_TABLE(2396, "pg_shdescription", 10062, 10061), .fill = fill_shared,
 	.rows = 2, .shared = true,

@@ -1,4 +1,5 @@
 /* pg_namespace, and the functions about the search path. */
+#include "cluster/catalog_link.h"
 #include "expr/array/array.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/system/acl.h"
@@ -18,31 +19,52 @@ emit_schema(struct gw_fill *f, uint32_t id, const struct cl_securable *s)
 }
 
 static struct err *
+emit_by_id(struct gw_fill *f, uint32_t id)
+{
+	const struct cl_catalog *c = f->catalog;
+	const struct cl_object *o = cl_find(c, CL_SCHEMA, id);
+	struct cl_securable s = {{c, 0, CL_ROLE_POSTGRES}, CL_ACL_SCHEMA,
+	    .stored = CL_ACL_MARKED_DEFAULT};
+	uint32_t database = f->env->database;
+	bool shown;
+
+	if (o)
+		shown = o->u.schema.database == database &&
+			cl_find(c, CL_DATABASE, database) &&
+			cl_securable_of(c, o, &s);
+	else
+		shown =
+		    sql_schema_is_system(id) &&
+		    sql_schema_id(c, database, sql_schema_name(c, id)) == id;
+	return shown ? emit_schema(f, id, &s) : NULL;
+}
+
+static struct err *
 fill_namespace(struct gw_fill *f)
 {
 	static const uint32_t system[] = {
 	    SQL_SCHEMA_TOAST, SQL_SCHEMA_CATALOG, SQL_SCHEMA_INFORMATION};
-	const struct cl_object *o,
-	    *database = cl_find(f->catalog, CL_DATABASE, f->env->database);
-	struct cl_securable s = {{f->catalog, 0, CL_ROLE_POSTGRES},
-	    CL_ACL_SCHEMA, .stored = CL_ACL_MARKED_DEFAULT};
+	uint32_t id, database = f->env->database;
+	const struct cl_object *o;
+	struct str name;
 	size_t at = 0;
 
+	if (gw_key_oid(f, "oid", &id))
+		return emit_by_id(f, id);
+	if (gw_key_name(f, "nspname", &name))
+		return emit_by_id(f, sql_schema_id(f->catalog, database, name));
 	for (size_t i = 0; i < sizeof system / sizeof *system; i++)
-		if (sql_schema_id(f->catalog, f->env->database,
-			sql_schema_name(f->catalog, system[i])) == system[i])
-			TRY(emit_schema(f, system[i], &s));
-	while (database && (o = cl_each(f->catalog, CL_SCHEMA, &at)))
-		if (o->u.schema.database == database->id &&
-		    cl_securable_of(f->catalog, o, &s))
-			TRY(emit_schema(f, o->id, &s));
+		TRY(emit_by_id(f, system[i]));
+	while ((o = cl_linked(f->catalog, CL_LINK_CHILDREN, database, &at)))
+		TRY(emit_by_id(f, o->id));
 	return NULL;
 }
 
 static const struct gw_relation relations[] = {
     {GW_TABLE(2615, "pg_namespace", 10047, 10046), .fill = fill_namespace,
 	.rows = 8,
-	.columns = "oid oid!, nspname name!, nspowner oid!, nspacl aclitem[]"},
+	.columns =
+	    "oid oid!*, nspname name!*, nspowner oid!, nspacl aclitem[]"},
 };
 GW_RELATIONS(namespace);
 

@@ -1,5 +1,6 @@
 /* pg_am, pg_opclass, pg_opfamily and pg_collation. */
 #include "base/map.h"
+#include "cluster/catalog_link.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
@@ -106,37 +107,6 @@ emit_collation(struct gw_fill *f, struct map *seen, uint32_t number)
 	return gw_emit(f);
 }
 
-static struct err *
-emit_used(struct gw_fill *f, struct map *seen, const struct cl_column *columns,
-    uint32_t n)
-{
-	for (uint32_t i = 0; i < n; i++)
-		if (columns[i].collation)
-			TRY(emit_collation(f, seen, columns[i].collation));
-	return NULL;
-}
-
-static struct err *
-emit_used_by_objects(struct gw_fill *f, struct map *seen)
-{
-	const struct cl_object *o;
-
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_TABLE, &at));)
-		TRY(emit_used(
-		    f, seen, o->u.table.columns, o->u.table.n_columns));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_VIEW, &at));)
-		TRY(emit_used(f, seen, o->u.view.columns, o->u.view.n_columns));
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_TYPE, &at));) {
-		TRY(emit_used(f, seen, o->u.type.fields, o->u.type.n_fields));
-		TRY(emit_used(f, seen, &o->u.type.base, 1));
-	}
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_INDEX, &at));)
-		for (uint32_t i = 0; i < o->u.index.n_columns; i++)
-			TRY(emit_collation(
-			    f, seen, o->u.index.columns[i].collation));
-	return NULL;
-}
-
 /* Every locale of ICU has collations. The common ones, those in use and one
  * that the query names are listed. */
 static struct err *
@@ -156,7 +126,10 @@ fill_collation(struct gw_fill *f)
 	for (size_t i = 0; i < sizeof common / sizeof *common; i++)
 		if (ex_collation_find(str_c(common[i]), &number))
 			TRY(emit_collation(f, seen, number));
-	return emit_used_by_objects(f, seen);
+	for (number = 0;
+	     cl_link_next_key(f->catalog, CL_LINK_COLLATION, &number);)
+		TRY(emit_collation(f, seen, number));
+	return NULL;
 }
 
 static const struct gw_relation relations[] = {

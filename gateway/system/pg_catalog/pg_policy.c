@@ -1,4 +1,5 @@
 /* pg_policy and pg_policies. */
+#include "cluster/catalog_link.h"
 #include "gateway/system/pg_catalog/class.h"
 
 static struct err *
@@ -6,8 +7,12 @@ fill_policy(struct gw_fill *f)
 {
 	static const uint32_t everybody = 0;
 	const struct cl_object *o;
+	uint32_t table;
+	bool keyed = gw_key_oid(f, "polrelid", &table);
+	size_t at = 0;
 
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_POLICY, &at));) {
+	while ((o = keyed ? cl_linked(f->catalog, CL_LINK_POLICIES, table, &at)
+			  : cl_each(f->catalog, CL_POLICY, &at))) {
 		const struct cl_policy *p = &o->u.policy;
 
 		if (!gw_policy_table(f->env, o))
@@ -39,7 +44,7 @@ gw_policy_table(const struct sql_env *env, const struct cl_object *policy)
 
 static const struct gw_relation relations[] = {
     {GW_TABLE(GW_PG_POLICY, "pg_policy", 10084, 10083),
-	.columns = "oid oid!, polname name!, polrelid oid!, polcmd char!, "
+	.columns = "oid oid!, polname name!, polrelid oid!*, polcmd char!, "
 		   "polpermissive bool!, polroles oid[]!, "
 		   "polqual pg_node_tree, polwithcheck pg_node_tree",
 	.fill = fill_policy, .rows = 20},

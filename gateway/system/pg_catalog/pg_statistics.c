@@ -86,7 +86,7 @@ fill_nulls(struct gw_fill *f)
 }
 
 static const char table_columns[] =
-    "relid oid*, schemaname name, relname name, "
+    "relid oid*, schemaname name, relname name*, "
     "seq_scan int8, seq_tup_read int8, idx_scan int8, "
     "idx_tup_fetch int8, n_tup_ins int8, n_tup_upd int8, "
     "n_tup_del int8, n_tup_hot_upd int8, n_live_tup int8, "
@@ -97,12 +97,12 @@ static const char table_columns[] =
     "autovacuum_count int8, analyze_count int8, "
     "autoanalyze_count int8";
 static const char xact_columns[] =
-    "relid oid*, schemaname name, relname name, "
+    "relid oid*, schemaname name, relname name*, "
     "seq_scan int8, seq_tup_read int8, idx_scan int8, "
     "idx_tup_fetch int8, n_tup_ins int8, n_tup_upd int8, "
     "n_tup_del int8, n_tup_hot_upd int8";
 static const char table_io_columns[] =
-    "relid oid*, schemaname name, relname name, "
+    "relid oid*, schemaname name, relname name*, "
     "heap_blks_read int8, heap_blks_hit int8, "
     "idx_blks_read int8, idx_blks_hit int8, "
     "toast_blks_read int8, toast_blks_hit int8, "
@@ -116,7 +116,7 @@ static const char index_io_columns[] =
     "relname name, indexrelname name, idx_blks_read int8, "
     "idx_blks_hit int8";
 static const char sequence_io_columns[] =
-    "relid oid*, schemaname name, relname name, "
+    "relid oid*, schemaname name, relname name*, "
     "blks_read int8, blks_hit int8";
 
 #define VIEW(oid_, name_, fill_, columns_)                                     \

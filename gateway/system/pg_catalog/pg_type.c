@@ -44,7 +44,10 @@ emit_type(struct gw_fill *f, const struct type_row *r)
 {
 	struct gw_type_form form = gw_type_form(r->like);
 	const struct ex_type *t = ex_type(r->oid);
+	struct str name;
 
+	if (gw_key_name(f, "typname", &name) && !str_eq(name, r->name))
+		return NULL;
 	gw_set_int(f, "oid", r->oid);
 	gw_set_str(f, "typname", r->name);
 	gw_set_int(f, "typnamespace", r->schema);
@@ -185,6 +188,7 @@ fill_type(struct gw_fill *f)
 	const struct cl_object *o;
 	const struct gw_system *s;
 	const struct ex_type *t;
+	struct gw_candidates list;
 	uint32_t oid;
 	bool keyed = gw_key_oid(f, "oid", &oid);
 
@@ -199,15 +203,26 @@ fill_type(struct gw_fill *f)
 		if (!keyed || s->def->row_type == oid ||
 		    s->def->array_type == oid)
 			TRY(emit_system(f, s));
-	for (size_t i = 0; !keyed && (o = sql_standard_domain_at(i)); i++)
+	if (keyed)
+		return NULL;
+	for (size_t i = 0; (o = sql_standard_domain_at(i)); i++)
 		TRY(emit_object(f, o));
-	for (size_t i = 0; !keyed && i < sizeof kinds / sizeof *kinds; i++)
-		for (size_t at = 0; (o = cl_each(f->catalog, kinds[i], &at));)
+	list = gw_candidates(f);
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+		for (size_t at = 0;
+		     (o = gw_next_candidate(&list, kinds[i], &at));)
 			TRY(emit_object(f, o));
 	return NULL;
 }
 
 /* ---- pg_enum, pg_range ---- */
+
+static bool
+is_shown(struct gw_fill *f, const struct cl_object *o, enum cl_type_form form)
+{
+	return o->kind == CL_TYPE && o->u.type.form == form && !o->unnamed &&
+	       gw_schema_is_local(f->env, o->u.type.schema);
+}
 
 static const struct cl_object *
 next_type(struct gw_fill *f, enum cl_type_form form, size_t *at)
@@ -215,29 +230,39 @@ next_type(struct gw_fill *f, enum cl_type_form form, size_t *at)
 	const struct cl_object *o;
 
 	while ((o = cl_each(f->catalog, CL_TYPE, at)))
-		if (o->u.type.form == form && !o->unnamed &&
-		    gw_schema_is_local(f->env, o->u.type.schema))
+		if (is_shown(f, o, form))
 			break;
 	return o;
+}
+
+static struct err *
+emit_labels(struct gw_fill *f, const struct cl_object *o)
+{
+	const struct cl_type *t = &o->u.type;
+
+	for (uint32_t i = 0; i < t->n_labels; i++) {
+		if (gw_wants(f, "oid"))
+			gw_set_int(f, "oid", sql_label_oid(t, i));
+		gw_set_int(f, "enumtypid", sql_type_oid(o));
+		gw_set_int(f, "enumsortorder", i + 1);
+		gw_set_str(f, "enumlabel", t->labels[i].name);
+		TRY(gw_emit(f));
+	}
+	return NULL;
 }
 
 static struct err *
 fill_enum(struct gw_fill *f)
 {
 	const struct cl_object *o;
+	uint32_t oid;
 
-	for (size_t at = 0; (o = next_type(f, CL_ENUM, &at));) {
-		const struct cl_type *t = &o->u.type;
-
-		for (uint32_t i = 0; i < t->n_labels; i++) {
-			if (gw_wants(f, "oid"))
-				gw_set_int(f, "oid", sql_label_oid(t, i));
-			gw_set_int(f, "enumtypid", sql_type_oid(o));
-			gw_set_int(f, "enumsortorder", i + 1);
-			gw_set_str(f, "enumlabel", t->labels[i].name);
-			TRY(gw_emit(f));
-		}
+	if (gw_key_oid(f, "enumtypid", &oid)) {
+		o = sql_type_object(f->catalog, oid);
+		return o && is_shown(f, o, CL_ENUM) ? emit_labels(f, o) : NULL;
 	}
+	for (size_t at = 0; (o = next_type(f, CL_ENUM, &at));)
+		TRY(emit_labels(f, o));
 	return NULL;
 }
 
@@ -299,7 +324,7 @@ fill_range(struct gw_fill *f)
 
 static const struct gw_relation relations[] = {
     {GW_TABLE(1247, "pg_type", 71, 210), .fill = fill_type, .rows = 2000,
-	.columns = "oid oid!*, typname name!, typnamespace oid!, "
+	.columns = "oid oid!*, typname name!*, typnamespace oid!, "
 		   "typowner oid!, typlen int2!, typbyval bool!, "
 		   "typtype char!, typcategory char!, typispreferred bool!, "
 		   "typisdefined bool!, typdelim char!, typrelid oid!, "
@@ -313,7 +338,7 @@ static const struct gw_relation relations[] = {
 		   "typdefaultbin pg_node_tree, typdefault text, "
 		   "typacl aclitem[]"},
     {GW_TABLE(3501, "pg_enum", 10045, 10044), .fill = fill_enum, .rows = 100,
-	.columns = "oid oid!, enumtypid oid!, enumsortorder float4!, "
+	.columns = "oid oid!, enumtypid oid!*, enumsortorder float4!, "
 		   "enumlabel name!"},
     {GW_TABLE(3541, "pg_range", 10101, 10100), .fill = fill_range, .rows = 8,
 	.columns = "rngtypid oid!, rngsubtype oid!, rngmultitypid oid!, "

@@ -1,6 +1,7 @@
 /* pg_trigger, pg_get_triggerdef, and the triggers in information_schema. */
 #include "gateway/system/pg_catalog/triggers.h"
 
+#include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "cluster/privilege.h"
 #include "gateway/system/acl.h"
@@ -191,14 +192,31 @@ typedef struct err *trigger_fn(struct gw_fill *f, const struct cl_table *table,
     const struct cl_trigger *t);
 
 static struct err *
+visit_trigger(struct gw_fill *f, const struct cl_object *o, trigger_fn *fn)
+{
+	const struct cl_object *on = gw_trigger_relation(f->env, o);
+
+	return on ? fn(f, sql_trigger_relation(f->arena, on), &o->u.trigger)
+		  : NULL;
+}
+
+/* A key is the name or OID of the trigger's relation. */
+static struct err *
 each_trigger(struct gw_fill *f, trigger_fn *fn)
 {
-	const struct cl_object *o, *on;
+	struct gw_candidates list;
+	const struct cl_object *o;
 
-	for (size_t at = 0; (o = cl_each(f->catalog, CL_TRIGGER, &at));)
-		if ((on = gw_trigger_relation(f->env, o)))
-			TRY(fn(f, sql_trigger_relation(f->arena, on),
-			    &o->u.trigger));
+	if (!f->key) {
+		for (size_t at = 0; (o = cl_each(f->catalog, CL_TRIGGER, &at));)
+			TRY(visit_trigger(f, o, fn));
+		return NULL;
+	}
+	list = gw_candidates(f);
+	for (uint32_t i = 0; i < list.n; i++)
+		for (size_t at = 0; (o = cl_linked(f->catalog, CL_LINK_TRIGGERS,
+					 cl_object_oid(list.items[i]), &at));)
+			TRY(visit_trigger(f, o, fn));
 	return NULL;
 }
 
@@ -345,12 +363,12 @@ fill_columns(struct gw_fill *f)
 
 #define EVENT_OBJECT                                                           \
 	"event_object_catalog name, event_object_schema name, "                \
-	"event_object_table name, "
+	"event_object_table name*, "
 
 static const struct gw_relation relations[] = {
     {GW_TABLE(GW_PG_TRIGGER, "pg_trigger", 10037, 10036), .fill = fill_trigger,
-	.rows = 100,
-	.columns = "oid oid!, tgrelid oid!, tgparentid oid!, tgname name!, "
+	.rows = 1000,
+	.columns = "oid oid!, tgrelid oid!*, tgparentid oid!, tgname name!, "
 		   "tgfoid oid!, tgtype int2!, tgenabled char!, "
 		   "tgisinternal bool!, tgconstrrelid oid!, "
 		   "tgconstrindid oid!, tgconstraint oid!, "

@@ -82,13 +82,13 @@ count_once(struct gw_stmt *s, struct sums *sums, const uint32_t *heard,
 	}
 }
 
-struct err *
-gw_counts_by(struct gw_stmt *s, struct arena *a, uint64_t deadline_us,
+static struct err *
+ask(struct gw_stmt *s, struct arena *a, uint32_t table, uint64_t deadline_us,
     struct gw_table_count **counts, uint32_t *n, uint32_t *missing)
 {
-	static const struct cl_counts_get all = {.table = 0};
+	const struct cl_counts_get get = {.table = table};
 	struct gw_question q = {
-	    CL_MSG_COUNTS_GET, CL_MSG_COUNTS, &all, deadline_us};
+	    CL_MSG_COUNTS_GET, CL_MSG_COUNTS, &get, deadline_us};
 	struct sums sums = {.arena = a, .places = map_new(a)};
 	uint32_t *heard, n_heard = 0, members;
 	struct gw_asked *asked = gw_facts_ask(s->worker, a, &q, &members);
@@ -119,12 +119,26 @@ gw_counts_by(struct gw_stmt *s, struct arena *a, uint64_t deadline_us,
 }
 
 struct err *
-gw_counts(struct gw_stmt *s, struct arena *a, struct gw_table_count **counts,
-    uint32_t *n, uint32_t *missing)
+gw_counts_for(struct gw_stmt *s, struct arena *a, uint32_t table,
+    struct gw_table_count **counts, uint32_t *n, uint32_t *missing)
 {
 	uint64_t deadline_us = world_mono_us(s->worker->world) + WAIT_US;
 
-	return gw_counts_by(s, a,
+	return ask(s, a, table,
 	    deadline_us < s->deadline_us ? deadline_us : s->deadline_us, counts,
 	    n, missing);
+}
+
+struct err *
+gw_counts_by(struct gw_stmt *s, struct arena *a, uint64_t deadline_us,
+    struct gw_table_count **counts, uint32_t *n, uint32_t *missing)
+{
+	return ask(s, a, 0, deadline_us, counts, n, missing);
+}
+
+struct err *
+gw_counts(struct gw_stmt *s, struct arena *a, struct gw_table_count **counts,
+    uint32_t *n, uint32_t *missing)
+{
+	return gw_counts_for(s, a, 0, counts, n, missing);
 }

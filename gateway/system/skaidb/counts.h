@@ -19,6 +19,10 @@ struct err *gw_counts_by(struct gw_stmt *s, struct arena *a,
     uint64_t deadline_us, struct gw_table_count **counts, uint32_t *n,
     uint32_t *missing);
 
+/* As gw_counts, for the table with this id; 0 means every table. */
+struct err *gw_counts_for(struct gw_stmt *s, struct arena *a, uint32_t table,
+    struct gw_table_count **counts, uint32_t *n, uint32_t *missing);
+
 /* What one copy has when the copies that these members hold of the placement
  * have `sum` together: exact where all copies are equal and all were heard. */
 uint64_t gw_counts_once(const struct cl_placement *p, const uint32_t *heard,

@@ -1,6 +1,7 @@
 #include "gateway/system/skaidb/health.h"
 
 #include "base/metrics.h"
+#include "cluster/catalog_link.h"
 #include "expr/index_libraries.h"
 
 struct health {
@@ -49,7 +50,8 @@ outdated_indexes(const struct cl_catalog *c)
 	const struct cl_object *o;
 	int64_t n = 0;
 
-	for (size_t at = 0; (o = cl_each(c, CL_INDEX, &at));)
+	for (size_t at = 0;
+	     (o = cl_linked(c, CL_LINK_LIBRARY_INDEXES, 0, &at));)
 		n += ex_index_check_libraries(a, &o->u.index) != NULL;
 	arena_free(a);
 	return n;

@@ -1,0 +1,167 @@
+#include "gateway/system/candidates.h"
+
+#include <stdlib.h>
+
+#include "cluster/catalog_link.h"
+#include "cluster/oid.h"
+#include "sql/bind/user_type.h"
+
+/* From this length on, the name of an array type may have lost the last
+ * character of its element's name. */
+#define ARRAY_NAME_CUT 60u
+
+static void
+add(struct gw_fill *f, struct gw_candidates *list, const struct cl_object *o)
+{
+	if (!o || o->unnamed)
+		return;
+	list->items = arena_more(
+	    f->arena, list->items, list->n, &list->cap, sizeof *list->items);
+	list->items[list->n++] = o;
+}
+
+static void
+add_linked(struct gw_fill *f, struct gw_candidates *list, enum cl_link link,
+    uint32_t key)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_linked(f->catalog, link, key, &at));)
+		add(f, list, o);
+}
+
+static void
+add_named(struct gw_fill *f, struct gw_candidates *list, struct str name)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each_with_name(f->catalog, name, &at));)
+		add(f, list, o);
+}
+
+static int
+order_ids(const void *x, const void *y)
+{
+	const struct cl_object *const *p = x, *const *q = y;
+
+	return ((*p)->id > (*q)->id) - ((*p)->id < (*q)->id);
+}
+
+static struct gw_candidates
+sorted(struct gw_candidates list)
+{
+	uint32_t n = 0;
+
+	if (list.n)
+		qsort(list.items, list.n, sizeof *list.items, order_ids);
+	for (uint32_t i = 0; i < list.n; i++)
+		if (!n || list.items[n - 1] != list.items[i])
+			list.items[n++] = list.items[i];
+	list.n = n;
+	return list;
+}
+
+struct gw_candidates
+gw_in_database(struct gw_fill *f)
+{
+	struct gw_candidates list = {0};
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((
+	    o = cl_linked(f->catalog, CL_LINK_CHILDREN, f->env->database, &at)))
+		if (o->kind == CL_SCHEMA)
+			add_linked(f, &list, CL_LINK_CHILDREN, o->id);
+	return sorted(list);
+}
+
+struct gw_candidates
+gw_with_name(struct gw_fill *f, struct str name)
+{
+	struct gw_candidates list = {0};
+
+	if (name.len && name.p[0] == '_') {
+		if (name.len >= ARRAY_NAME_CUT)
+			list = gw_in_database(f);
+		add_named(f, &list, str_skip(name, 1));
+	}
+	add_named(f, &list, name);
+	return sorted(list);
+}
+
+/* sql/bind/system.h says how the OIDs of parts are computed. */
+struct gw_candidates
+gw_with_oid(struct gw_fill *f, uint32_t oid)
+{
+	const struct cl_catalog *c = f->catalog;
+	struct gw_candidates list = {0};
+	uint32_t owner, number;
+
+	for (enum cl_kind kind = CL_SCHEMA; kind <= CL_KIND_MAX; kind++)
+		add(f, &list, cl_find(c, kind, oid));
+	add_linked(f, &list, CL_LINK_OID, oid);
+	add(f, &list, cl_relation_by_oid(c, sql_pkey_table(oid)));
+	add(f, &list, sql_type_object(c, oid));
+	add(f, &list, cl_find(c, CL_TRIGGER, oid - 1)); /* of its constraint */
+	for (uint32_t at = 0; sql_part_each(oid, &at, &owner, &number);) {
+		add(f, &list, cl_relation_by_oid(c, owner));
+		add(f, &list, cl_find(c, CL_TYPE, owner));
+	}
+	return sorted(list);
+}
+
+struct gw_candidates
+gw_candidates(struct gw_fill *f)
+{
+	if (!f->key)
+		return gw_in_database(f);
+	return val_has_bytes(f->key->value.type)
+		   ? gw_with_name(f, f->key->value.u.s)
+		   : gw_with_oid(f, (uint32_t)f->key->value.u.i);
+}
+
+struct gw_candidates
+gw_tables_with_constraint(struct gw_fill *f, struct str name)
+{
+	const char *number = strchr(arena_cstr(f->arena, name), '_');
+	const struct cl_catalog *c = f->catalog;
+	struct gw_candidates list = {0};
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each_with_name(c, name, &at));)
+		add(f, &list,
+		    cl_find(c, CL_TABLE,
+			o->kind == CL_INDEX     ? o->u.index.table
+			: o->kind == CL_FOREIGN ? o->u.foreign.table
+						: o->id));
+	/* NOT NULL is named SCHEMA_TABLE_COLUMN_not_null, by their numbers. */
+	if (number)
+		add(f, &list,
+		    cl_relation_by_oid(
+			c, (uint32_t)strtoul(number + 1, NULL, 10)));
+	return sorted(list);
+}
+
+struct gw_candidates
+gw_tables_around(struct gw_fill *f, struct str name)
+{
+	struct gw_candidates list = {0};
+	const struct cl_foreign *k;
+
+	add_named(f, &list, name);
+	for (uint32_t i = 0, n = list.n; i < n; i++)
+		for (size_t at = 0;
+		     (k = cl_foreign_to(f->catalog, list.items[i]->id, &at));)
+			add(f, &list, cl_find(f->catalog, CL_TABLE, k->table));
+	return sorted(list);
+}
+
+const struct cl_object *
+gw_next_candidate(
+    const struct gw_candidates *list, enum cl_kind kind, size_t *at)
+{
+	while (*at < list->n)
+		if (list->items[(*at)++]->kind == kind)
+			return list->items[*at - 1];
+	return NULL;
+}

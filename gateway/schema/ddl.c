@@ -6,12 +6,6 @@
 
 /* ---- dropping ---- */
 
-uint32_t
-gw_owner_of(const struct cl_object *o)
-{
-	return cl_object_stored_owner(o);
-}
-
 /* An index goes with the constraint or the partitioned index that needs it. */
 static struct err *
 check_constraint(struct gw_change *ch, uint32_t index)

@@ -38,8 +38,6 @@ struct err *gw_change_propose(
 /* From here on ch->catalog shows what the change has done so far. */
 void gw_change_see(struct gw_change *ch);
 
-/* The role that owns an object; 0 for kinds without an owner. */
-uint32_t gw_owner_of(const struct cl_object *o);
 /* By id or alias; NULL: there is none. */
 const struct cl_object *gw_member_find(
     const struct cl_catalog *c, struct str ref);

@@ -3,6 +3,7 @@
  * one changes an object that the other needs.  Without conflicts, publishing a
  * transaction cannot fail. */
 #include "base/mutate.h"
+#include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
 #include "gateway/schema/depend.h"
@@ -144,7 +145,8 @@ gw_hold_note(struct arena *a, const struct cl_catalog *c,
     const struct cl_object *o, struct cl_hold *h)
 {
 	struct gw_dependencies needs;
-	uint32_t parent;
+	uint32_t parent, n_roles;
+	const uint32_t *roles = cl_object_roles(o, &n_roles);
 	struct str name;
 
 	if (o->deleted)
@@ -154,8 +156,10 @@ gw_hold_note(struct arena *a, const struct cl_catalog *c,
 		if (o->kind == CL_TABLE && cl_table_has_key(&o->u.table))
 			note_name(a, h, parent, o->u.table.pkey_name);
 	}
-	if (gw_owner_of(o))
-		note_use(a, h, gw_owner_of(o));
+	if (cl_object_stored_owner(o))
+		note_use(a, h, cl_object_stored_owner(o));
+	for (uint32_t i = 0; i < n_roles; i++)
+		note_use(a, h, roles[i]);
 	note_acls(a, c, o, h);
 	needs = gw_dependencies_needed(a, c, o);
 	for (uint32_t i = 0; i < needs.n; i++)

@@ -602,6 +602,9 @@ const struct setting gw_setting_table[] = {
     KB("transaction_size_limit", "8MB", 0, 0x1p40,
 	"Sets the maximum size of the uncommitted writes of a BEGIN ATOMIC "
 	"transaction."),
+    /* pg_dump and pg_restore 17 set it, whatever the server's version. */
+    {"transaction_timeout", SETTING_MS, "0", 0, 0, INT32_MAX, NULL, check_fixed,
+	"Accepted only with its default value."},
     FIXED(BOOL, "transform_null_equals", "off"),
     UNUSED(MS, "vacuum_cost_delay", "0", 0, 100),
     UNUSED(INT, "vacuum_cost_limit", "200", 1, 10000),

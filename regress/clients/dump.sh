@@ -32,6 +32,11 @@ is_restored() { # DATABASE
 	same "$(contents "$1" | diff "$dir/expected" -)" ''
 }
 
+claim_the_timeout_that_pg_dump_17_disables_cannot_be_enabled() {
+	same "$(q postgres -c 'set transaction_timeout = 0')" ''
+	holds "$(q postgres -c "set transaction_timeout = '1s'")" '*can only be 0'
+}
+
 claim_a_plain_dump_restores_in_one_transaction() {
 	source_is_ready
 	pg_dump -d dump_from -f "$dir/plain.sql"

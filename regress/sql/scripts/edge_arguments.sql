@@ -25,7 +25,8 @@ select md5(normalize('a' || repeat(chr(769) || chr(803), 500)));
 select md5(normalize(s, nfc)), md5(normalize(s, nfd)), md5(normalize(s, nfkc)), md5(normalize(s, nfkd)),
        normalize(normalize(s, nfd)) = normalize(s)
   from (select string_agg(chr(i) || chr(768 + i % 70) || chr(768 + i % 41) || chr(i + 1), '') s
-        from generate_series(32, 45000, 3) i) t;
+        from generate_series(32, 45000, 3) i
+        where i + 1 <> 2199 /* U+0897 is a combining mark since Unicode 16 */) t;
 -- The canonical form of jsonb
 select '{"b": {"z": [], "y": {"k": 1, "k": {"b": 1, "a": 2}}}, "\n": [{}, {"b": "[", "a": 0}, "["], "\u0062b": 1,
          "a": {"x": 1}, "a": [-0, -0.00, -0.01, 1E2, 1.50e-1, 10]}'::jsonb;
@@ -47,7 +48,7 @@ select p, array_agg(to_char(x, p) order by x)
   group by p order by p;
 select to_char(i, 'J IYYY YY DD DDD MS') from unnest('{0,-10 mon -3 days -0.005 s,-100 years,14 mon}'::interval[]) i;
 -- Texts that reach libraries in pieces
-select md5(upper(s collate "el-x-icu")), md5(lower(s collate "tr-x-icu")), md5(initcap(s collate "nl-x-icu"))
+select md5(normalize(upper(s collate "el-x-icu"))), md5(lower(s collate "tr-x-icu")), md5(initcap(s collate "nl-x-icu"))
   from repeat('ΟΔΟΣ ή ß𐐨''s İIijx ijs ΆΣΑ😀', 20000) s;
 select array_agg(n || t order by repeat('é', n) || t collate "vi-x-icu", n)
   from unnest('{2046,2047,2048,2049}'::int[]) n, unnest('{"",a,B,é,E,éa,ﷺ}'::text[]) t;

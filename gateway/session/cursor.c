@@ -38,14 +38,14 @@ gw_cursor_open(struct gw_portal *c, struct arena *a, bool keep)
 	struct err *e;
 
 	c->run->end_us = outer->end_us;
-	c->outer = s->nesting.portal;
-	c->run->depth = (uint16_t)(c->outer->run->depth + 1);
+	c->run->outer = s->nesting.portal;
+	c->run->depth = (uint16_t)(c->run->outer->run->depth + 1);
 	s->nesting.portal = c;
 	e = gw_portal_open(s, c);
 	if (!e && keep)
 		e = gw_portal_keep(s, c);
-	s->nesting.portal = c->outer;
-	c->outer = NULL;
+	s->nesting.portal = c->run->outer;
+	c->run->outer = NULL;
 	c->run->end_us = 0;
 	c->failed |= e != NULL;
 	s->stmt = outer;

@@ -184,7 +184,7 @@ gw_nested_is_active(const struct gw_portal *p)
 	const struct gw_portal *running = p->session->nesting.portal;
 
 	while (running && running != p)
-		running = running->outer;
+		running = running->run->outer;
 	return running || p->run->stepping;
 }
 
@@ -225,9 +225,10 @@ gw_nested_uses_table(struct gw_portal *p, uint32_t table)
 
 	for (const struct gw_portal *q = p->session->nesting.suspended; q;
 	     q = q->run->next_suspended)
-		if (nested->outer && uses_table(q, p->arena, table))
+		if (nested->run->outer && uses_table(q, p->arena, table))
 			return true;
-	for (const struct gw_portal *top = nested->outer; top; top = top->outer)
+	for (const struct gw_portal *top = nested->run->outer; top;
+	     top = top->run->outer)
 		for (const struct gw_portal *q = top; q; q = q->inner)
 			if (!q->done && uses_table(q, p->arena, table))
 				return true;
@@ -268,7 +269,7 @@ struct err *
 gw_nested_flush(struct gw_session *s, struct arena *a)
 {
 	/* Rows in the buffer leave with them. */
-	for (struct gw_portal *p = s->nesting.portal; p; p = p->outer)
+	for (struct gw_portal *p = s->nesting.portal; p; p = p->run->outer)
 		if (p->run->sent)
 			TRY(gw_snapshot_seal(
 			    p->run->owns_inner ? &p->inner->stmt : &p->stmt,
@@ -285,7 +286,8 @@ flush_if_due(struct gw_session *s, struct arena *a)
 	uint64_t now = world_mono_us(s->world);
 	bool writes = false, young = false;
 
-	for (const struct gw_portal *p = s->nesting.portal; p; p = p->outer)
+	for (const struct gw_portal *p = s->nesting.portal; p;
+	     p = p->run->outer)
 		if (!p->spent) {
 			const struct gw_portal *doer =
 			    p->run->owns_inner ? p->inner : p;
@@ -324,7 +326,8 @@ gw_nested_log(
 static void
 rejoin(struct gw_session *s)
 {
-	for (struct gw_portal *top = s->nesting.portal; top; top = top->outer)
+	for (struct gw_portal *top = s->nesting.portal; top;
+	     top = top->run->outer)
 		for (struct gw_portal *p = top; p; p = p->inner) {
 			p->stmt.locks = s->locks;
 			p->stmt.alone = s->txn == GW_TXN_IDLE;

@@ -596,8 +596,9 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	struct gw_settings_span span;
 	struct err *e;
 
-	p->outer = s->nesting.portal;
-	p->run->depth = p->outer ? (uint16_t)(p->outer->run->depth + 1) : 0;
+	p->run->outer = s->nesting.portal;
+	p->run->depth =
+	    p->run->outer ? (uint16_t)(p->run->outer->run->depth + 1) : 0;
 	s->nesting.portal = p;
 	gw_settings_span_begin(s->settings, &span);
 	p->run->restartable = !p->run->opened && !r->max_rows && !r->sink &&
@@ -607,8 +608,8 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	e = gw_txn_statement_end(s, p, partly(p, e));
 	(void)gw_settings_span_end(s->settings);
 	gw_objects_statement_end(s->ops.objects, p->run->depth);
-	s->nesting.portal = p->outer;
-	p->outer = NULL;
+	s->nesting.portal = p->run->outer;
+	p->run->outer = NULL;
 	if (e && !s->snapshot && gw_reads_scans(s->reads) > scans)
 		e = gw_reads_blame(s->reads, &p->stmt, p->arena, e);
 	p->failed = e != NULL;

@@ -56,8 +56,6 @@ struct gw_portal {
 	struct arena *arena;
 	struct gw_session *session;
 	struct gw_portal_run *run; /* private to session/ */
-	/* While it runs: the portal that it runs inside, or NULL. */
-	struct gw_portal *outer;
 	struct gw_statement *st;
 	struct gw_plan *plan; /* NULL: an empty query */
 	struct val *params;

@@ -217,7 +217,7 @@ gw_restart_run(
 		struct err *e = attempt(p, arg, more);
 
 		r.doer = p->run->owns_inner ? p->inner : p;
-		if (!e && s->nesting.promoted && !p->outer && p->done)
+		if (!e && s->nesting.promoted && !p->run->outer && p->done)
 			e = commit_promoted(p, &r);
 		if (!e)
 			return NULL;

@@ -35,7 +35,9 @@ struct gw_portal_run {
 	/* Its own or its block's, with a reference; or NULL (txn_snapshot.h).
 	 */
 	struct gw_snapshot *snapshot;
-	uint16_t depth;              /* the length of the chain of `outer` */
+	/* While it runs: the portal that it runs inside, or NULL. */
+	struct gw_portal *outer;
+	uint16_t depth;              /* the length of that chain */
 	struct gw_overlay_view view; /* the write buffer when it was opened */
 	bool restartable; /* it runs to its end, and its rows can be taken back
 			   */

@@ -40,19 +40,17 @@ static struct err *
 find(struct gw_session *s, struct arena *a, struct str text, uint32_t *id)
 {
 	struct sql_name name;
-	struct sql_env env;
-	struct ex_env ex;
-	uint32_t path[16];
+	struct gw_env env;
 
 	TRY(sql_name_read(a, text, &name));
-	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
+	gw_env_now(s, &env);
 	if (name.schema && !name.catalog &&
-	    !sql_schema_id(env.catalog, s->database, str_c(name.schema)) &&
+	    !sql_schema_id(env.sql.catalog, s->database, str_c(name.schema)) &&
 	    strcmp(name.schema, "skaidb") != 0 &&
-	    !cl_find_name(env.catalog, CL_DATABASE, 0, str_c(name.schema)))
+	    !cl_find_name(env.sql.catalog, CL_DATABASE, 0, str_c(name.schema)))
 		return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
 		    "schema \"%s\" does not exist", name.schema);
-	return sql_relation_oid(a, &env, &name, id);
+	return sql_relation_oid(a, &env.sql, &name, id);
 }
 
 struct err *
@@ -87,12 +85,9 @@ struct str
 gw_session_relation_name(void *arg, struct arena *a, uint32_t id)
 {
 	struct gw_session *s = gw_session_of(arg);
-	struct sql_env env;
-	struct ex_env ex;
-	uint32_t path[16];
+	struct gw_env env;
 
-	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
-	return gw_regclass_text(a, &env, id);
+	return gw_regclass_text(a, gw_env_now(s, &env), id);
 }
 
 /* Fails with 42703 unless the relation, of any kind, has the column. */
@@ -100,13 +95,10 @@ static struct err *
 check_column(
     struct gw_session *s, struct arena *a, uint32_t oid, struct str column)
 {
-	struct sql_env env;
-	struct ex_env ex;
+	struct gw_env env;
 	struct gw_pg_class c;
-	uint32_t path[16];
 
-	gw_session_env(s, gw_txn_catalog(s), &ex, path, &env);
-	if (!gw_class_by_oid(&env, oid, &c))
+	if (!gw_class_by_oid(gw_env_now(s, &env), oid, &c))
 		return no_relation(a, oid);
 	if (gw_has_attribute(&c, column))
 		return NULL;
@@ -360,7 +352,7 @@ note_use(struct gw_session *s, struct arena *a, const struct cl_sequence *q)
 {
 	const struct gw_portal *p = s->nesting.portal;
 
-	if (s->txn == GW_TXN_BLOCK && !s->implicit && p && !p->outer &&
+	if (s->txn == GW_TXN_BLOCK && !s->implicit && p && !p->run->outer &&
 	    p->st->stmt->kind == SQL_STMT_SELECT &&
 	    !p->plan->prepared->writes && !cl_id_is_temp(q->id))
 		gw_sequence_note_use(s->stmt, a, q);

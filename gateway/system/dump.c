@@ -195,9 +195,7 @@ const char *
 gw_dump_type(void *session, struct arena *a, int32_t typmod)
 {
 	struct gw_session *s = gw_session_of(session);
-	const struct cl_catalog *catalog = gw_session_stmt(s)
-					       ? gw_session_stmt(s)->catalog
-					       : gw_txn_catalog(s);
+	const struct cl_catalog *catalog = gw_session_catalog(s);
 	const struct cl_object *o =
 	    gw_session_dumps(s) ? cl_relation_by_oid(catalog, -(uint32_t)typmod)
 				: NULL;

@@ -259,8 +259,7 @@ gw_caller_of(const struct ex_ctx *ctx, struct gw_caller *out)
 		    "system functions cannot be used in this context");
 	s = gw_session_of(ctx->env->arg);
 	out->session = s;
-	out->catalog = gw_session_stmt(s) ? gw_session_stmt(s)->catalog
-					  : gw_txn_catalog(s);
+	out->catalog = gw_session_catalog(s);
 	gw_session_env(s, out->catalog, &out->ex, out->path, &out->env);
 	return NULL;
 }

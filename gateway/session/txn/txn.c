@@ -369,7 +369,7 @@ gw_txn_mark(struct gw_session *s)
 	if (!s->overlay)
 		return m;
 	/* The statements that this one runs inside have marks, too. */
-	if (!s->n_savepoints && !s->nesting.portal->outer)
+	if (!s->n_savepoints && !s->nesting.portal->run->outer)
 		gw_overlay_tidy(s->overlay);
 	m.mark = gw_overlay_mark(s->overlay);
 	m.columns = s->columns.n;

@@ -104,7 +104,7 @@ gw_deferred_allow(struct gw_session *s, struct gw_portal *p)
 	const struct sql_stmt *stmt = p->st->stmt;
 	const struct sql_drop *d = &stmt->u.drop;
 
-	if (!sql_deferred_mark(s->deferred) && !p->outer)
+	if (!sql_deferred_mark(s->deferred) && !p->run->outer)
 		return NULL;
 	switch (stmt->kind) {
 	case SQL_STMT_ALTER_TABLE:

@@ -184,9 +184,12 @@ cl_trigger_each(const struct cl_catalog *c, uint32_t oid, size_t *at)
 const struct cl_policy *
 cl_policy_each(const struct cl_catalog *c, uint32_t oid, size_t *at)
 {
-	const struct cl_object *o = cl_linked(c, CL_LINK_POLICIES, oid, at);
+	const struct cl_object *o;
 
-	return o ? &o->u.policy : NULL;
+	while ((o = cl_linked(c, CL_LINK_ATTACHED, oid, at)))
+		if (o->kind == CL_POLICY)
+			return &o->u.policy;
+	return NULL;
 }
 
 const struct cl_table *

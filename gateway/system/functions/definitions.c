@@ -431,20 +431,6 @@ print_of_index(
 }
 
 /* A pg_node_tree is a handle, "{KIND id number}", for a stored expression. */
-static struct err *
-print_policy(
-    const struct sql_print *p, uint32_t id, bool with_check, struct str *out)
-{
-	const struct cl_object *o = cl_find(p->env->catalog, CL_POLICY, id);
-	const struct cl_table *t = o ? gw_policy_table(p->env, o) : NULL;
-	const struct cl_stored_sql *sql;
-
-	if (!t)
-		return NULL;
-	sql = with_check ? o->u.policy.check : o->u.policy.visible;
-	return sql ? sql_print_policy(p, t, sql, out) : NULL;
-}
-
 BODY(get_expr)
 {
 	struct gw_caller call;
@@ -461,7 +447,7 @@ BODY(get_expr)
 	if (str_eq(kind, STR("{DEFAULT")))
 		TRY(print_default(&p, id, number, &text));
 	else if (str_eq(kind, STR("{POLICY")))
-		TRY(print_policy(&p, id, number, &text));
+		TRY(gw_policy_expr(&p, id, number, &text));
 	else if (str_eq(kind, STR("{CHECK")))
 		TRY(print_check(&p, id, number, &text));
 	else if (str_eq(kind, STR("{BOUND")) || str_eq(kind, STR("{PARTITION")))

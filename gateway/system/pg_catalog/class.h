@@ -131,9 +131,10 @@ struct gw_type_form gw_type_form(uint32_t type);
 uint32_t gw_collation_oid(uint32_t type, uint32_t collation);
 
 /* ---- pg_policy.c ---- */
-#define GW_PG_POLICY 3256u
-/* The table of a policy; NULL if the session's catalogs do not show it. */
-const struct cl_table *gw_policy_table(
-    const struct sql_env *env, const struct cl_object *policy);
+
+/* Prints the USING or WITH CHECK condition of a policy, if there is one. */
+struct sql_print;
+struct err *gw_policy_expr(
+    const struct sql_print *p, uint32_t id, bool with_check, struct str *out);
 
 #endif

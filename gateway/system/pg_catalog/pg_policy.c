@@ -1,6 +1,8 @@
 /* pg_policy and pg_policies. */
+#include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "gateway/system/pg_catalog/class.h"
+#include "sql/print/print.h"
 
 static struct err *
 fill_policy(struct gw_fill *f)
@@ -11,11 +13,12 @@ fill_policy(struct gw_fill *f)
 	bool keyed = gw_key_oid(f, "polrelid", &table);
 	size_t at = 0;
 
-	while ((o = keyed ? cl_linked(f->catalog, CL_LINK_POLICIES, table, &at)
+	while ((o = keyed ? cl_linked(f->catalog, CL_LINK_ATTACHED, table, &at)
 			  : cl_each(f->catalog, CL_POLICY, &at))) {
 		const struct cl_policy *p = &o->u.policy;
 
-		if (!gw_policy_table(f->env, o))
+		if (o->kind != CL_POLICY ||
+		    !cl_object_shown_in(f->catalog, o, f->env->database))
 			continue;
 		gw_set_int(f, "oid", o->id);
 		gw_set_str(f, "polname", p->name);
@@ -33,17 +36,24 @@ fill_policy(struct gw_fill *f)
 	return NULL;
 }
 
-const struct cl_table *
-gw_policy_table(const struct sql_env *env, const struct cl_object *policy)
+struct err *
+gw_policy_expr(
+    const struct sql_print *p, uint32_t id, bool with_check, struct str *out)
 {
-	const struct cl_object *t =
-	    cl_relation_by_oid(env->catalog, policy->u.policy.table);
+	const struct cl_catalog *c = p->env->catalog;
+	const struct cl_object *o = cl_find(c, CL_POLICY, id);
+	const struct cl_stored_sql *sql;
 
-	return t && !policy->unnamed ? gw_shown_table(env, t->id) : NULL;
+	if (!cl_object_shown_in(c, o, p->env->database))
+		return NULL;
+	sql = with_check ? o->u.policy.check : o->u.policy.visible;
+	return sql ? sql_print_policy(
+			 p, &cl_object_parent(c, o)->u.table, sql, out)
+		   : NULL;
 }
 
 static const struct gw_relation relations[] = {
-    {GW_TABLE(GW_PG_POLICY, "pg_policy", 10084, 10083),
+    {GW_TABLE(3256, "pg_policy", 10084, 10083),
 	.columns = "oid oid!, polname name!, polrelid oid!*, polcmd char!, "
 		   "polpermissive bool!, polroles oid[]!, "
 		   "polqual pg_node_tree, polwithcheck pg_node_tree",

@@ -105,7 +105,9 @@ def scanned(sql, *params):
     if os.environ.get("CLIENTS_ORACLE"):
         return set()
     plan = "".join(line + "\n" for line, in rows("explain " + sql, *params))
-    return set(re.findall(r"Virtual Scan on (\w+).*\n(?! *Lookup:)", plan)) & set(KEYS)
+    reads = re.findall(r"Virtual Scan on (\w+).*\n(?: *Lookup: (\w+))?", plan)
+    return {name for name, key in reads
+            if name in KEYS and key not in KEYS[name].split()}
 
 
 @claim

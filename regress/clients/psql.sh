@@ -13,6 +13,24 @@ q() {
 		psql -X -A -t -q -v ON_ERROR_STOP=1 "$@" 2>&1
 }
 
+claim_roles_are_listed_with_attributes_and_memberships() {
+	local out
+	out=$(q <<-'SQL'
+		create role du_group;
+		create user du_user createdb connection limit 3 in role du_group;
+		\du du_user
+		-- psql 16 moved the memberships to a command of their own.
+		select :VERSION_NUM >= 160000 as moved \gset
+		\if :moved
+		\set memberships '\\drg du_user'
+		:memberships
+		\endif
+		drop role du_user, du_group;
+	SQL
+	)
+	holds "$out" 'du_user|Create DB?3 connections*du_group*'
+}
+
 claim_a_plain_psql_connects_as_the_invoking_user() {
 	[[ -n ${CLIENTS_ORACLE:-} ]] && return # has no such role
 	local me

@@ -7,7 +7,6 @@ create role rm_team role rm_ann admin rm_bob;
 create role rm_super superuser;
 create view memberships as select r.rolname as role, m.rolname as member, admin_option from pg_auth_members a join pg_roles r on r.oid = roleid join pg_roles m on m.oid = member where m.rolname like 'rm\_%' or m.rolname = 'pg_monitor';
 select * from memberships order by 1, 2;
-\du rm_*
 grant rm_ann to rm_top;
 grant rm_top to rm_top;
 grant rm_mid to rm_ann;

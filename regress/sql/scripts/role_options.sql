@@ -11,7 +11,7 @@ select rolname, rolreplication, rolbypassrls, rolinherit, left(rolpassword, 13) 
 select oid, rolname, rolcanlogin, rolinherit from pg_roles where rolname like 'pg\_%' order by 1;
 alter role ro_plain connection limit 0 valid until 'infinity';
 alter role ro_group valid until '2000-01-01 00:00+00';
-\du ro_*
+select rolname, rolconnlimit, rolvaliduntil from pg_roles where rolname like 'ro\_%' order by 1;
 alter role ro_plain connection limit -2;
 alter role ro_plain valid until 'soon';
 alter role ro_plain login nologin;

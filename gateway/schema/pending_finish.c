@@ -1,7 +1,6 @@
 /* Releases holds at COMMIT, ROLLBACK and ROLLBACK TO. One catalog entry decides
  * a transaction. If its holds do not fit that entry, batches follow, and these
  * change no session's view. */
-#include "base/mutate.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/worker/worker.h"
@@ -173,7 +172,7 @@ decide_finish(struct gw_change *ch, void *arg)
 	ch->nothing = !f->found && f->decision == CL_PUBLISHED;
 	if (!f->found)
 		return NULL;
-	if (record.decision && !mutate("ddl_decided_twice")) {
+	if (record.decision) {
 		f->found = record.decision == f->decision;
 		ch->nothing = true;
 		return NULL;

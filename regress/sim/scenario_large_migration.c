@@ -10,8 +10,8 @@
 #define SECOND 1000000ull
 /* Long enough for a delayed COMMIT to arrive and for lost locks to expire. */
 #define STRAY_US (45 * SECOND)
-#define ROUND_US (15 * SECOND)
-#define TABLES   10u
+#define ROUND_US (30 * SECOND)
+#define TABLES   16u /* with fewer, DROP SCHEMA fits one entry */
 
 /* The life of a schema. One transaction leads from each stage to the next. */
 enum stage { ABSENT, CREATED, ALTERED, DROPPED };
@@ -41,14 +41,38 @@ setup(struct client *c)
 
 /* ---- migrations ---- */
 
+/* Whether the client's gateway sees a change between two of its batches. */
+static bool
+is_half_way(const struct client *c)
+{
+	const struct gw_worker *w = c->run->fleet->gateways[c->gateway].worker;
+	struct cl_pending p;
+	size_t at = 0;
+
+	while (
+	    w && cl_pending_read(
+		     cl_each(gw_catalog_now(w->catalog), CL_PENDING, &at), &p))
+		if (p.reserved || p.decision)
+			return true;
+	return false;
+}
+
+static void
+await_half_way(struct client *c)
+{
+	for (int i = 0; i < 500 && !is_half_way(c); i++)
+		(void)fiber_sleep(c->world, world_mono_us(c->world) + 2000);
+}
+
 static void
 strike_fiber(void *arg)
 {
 	struct client *c = arg;
 	struct fleet *f = c->run->fleet;
 
+	await_half_way(c);
 	(void)fiber_sleep(
-	    c->world, world_mono_us(c->world) + rng_exp(&c->rng, 60000));
+	    c->world, world_mono_us(c->world) + rng_exp(&c->rng, 10000));
 	if (c->run->phase != RUN_WORK)
 		return;
 	if (rng_below(&c->rng, 2))
@@ -195,6 +219,8 @@ work(struct client *c)
 	s = all->all[all->n - 1 - rng_below(&c->rng, all->n > 1 ? 2 : 1)];
 	if (!s->committing && rng_below(&c->rng, 60))
 		return; /* mostly look while a commit is in flight */
+	if (c->index == 3 && s->committing)
+		await_half_way(c);
 	if (c->index == 3 && s->most == DROPPED)
 		(void)client_query(c, &r, &started,
 		    "CREATE VIEW x%" PRIu64 " AS SELECT k FROM s%" PRIu64 ".t0",

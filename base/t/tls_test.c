@@ -496,6 +496,19 @@ corrupts_a_record(void)
 	SURE(write(client_fd, record, sizeof record) == sizeof record);
 }
 
+/* The client answers the refusal with a fatal alert. The stream ends with an
+ * error under OpenSSL 3.0, and with EOF under 3.5. */
+static void
+reads_the_end(void)
+{
+	enum stream_status status;
+	char c;
+
+	accept_tls();
+	status = stream_read(server, &c, 1, until_us);
+	CHECK(status == STREAM_ERROR || status == STREAM_EOF);
+}
+
 static void
 renegotiates(void)
 {
@@ -509,7 +522,7 @@ corruption_and_renegotiation_end_the_stream(void)
 {
 	begin();
 	talk(reads_an_error, corrupts_a_record, (struct client){0});
-	talk(reads_an_error, renegotiates,
+	talk(reads_the_end, renegotiates,
 	    (struct client){.max_version = TLS1_2_VERSION});
 	end();
 }

@@ -4,6 +4,7 @@ PostgreSQL and on skaidb; see run. Results, SQLSTATEs, warnings and ACLs must
 be equal."""
 import os
 import random
+import re
 import sys
 
 import psycopg2
@@ -83,6 +84,12 @@ def connect(variable):
     return c.cursor()
 
 
+def as_in_15(warning):
+    """PostgreSQL 16 reworded this warning."""
+    return re.sub(r'has not been granted membership in (role "\w+") by role "\w+"',
+                  r"is not a member of \1", warning)
+
+
 def answer(cursor, sql):
     del cursor.connection.notices[:]
     try:
@@ -90,7 +97,7 @@ def answer(cursor, sql):
     except psycopg2.Error as e:
         return e.pgcode
     return (cursor.fetchall() if cursor.description else None,
-            [n for n in cursor.connection.notices if n.startswith("WARNING")])
+            [as_in_15(n) for n in cursor.connection.notices if n.startswith("WARNING")])
 
 
 def compare(seed, servers):

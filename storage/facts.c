@@ -110,13 +110,17 @@ st_facts_member(struct st_node *n, struct arena *a, struct cl_member_info *out)
 {
 	const struct cl_cluster *c;
 	struct cl_counts counts = {.n_tables = 0};
+	uint32_t after = 0;
 
 	*out = (struct cl_member_info){.serving = 0};
-	TRY(st_counts(n, a, 0, &counts));
-	for (uint32_t i = 0; i < counts.n_tables; i++) {
-		out->rows += counts.tables[i].rows;
-		out->bytes += counts.tables[i].bytes;
-	}
+	do {
+		TRY(st_counts(n, a, 0, after, &counts));
+		for (uint32_t i = 0; i < counts.n_tables; i++) {
+			out->rows += counts.tables[i].rows;
+			out->bytes += counts.tables[i].bytes;
+			after = counts.tables[i].table;
+		}
+	} while (counts.n_tables == CL_OBJECTS_MAX);
 	c = cl_catalog_cluster(n->catalog.snap);
 	out->serving = n->state == ST_NODE_SERVING;
 	out->level = c ? c->level : 0;

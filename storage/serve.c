@@ -387,7 +387,7 @@ serve_counts(struct st_request *r, void *msg)
 	const struct cl_counts_get *m = msg;
 	struct cl_counts out = {.n_tables = 0};
 
-	TRY(st_counts(r->node, r->arena, m->table, &out));
+	TRY(st_counts(r->node, r->arena, m->table, (uint32_t)m->after, &out));
 	st_reply(r, CL_MSG_COUNTS, &out);
 	return NULL;
 }

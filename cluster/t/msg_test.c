@@ -170,6 +170,7 @@ static const struct cl_read_within read_within = {.txn_placement = 4,
     .kind = CL_MSG_READ,
     .read = {"r", 1}};
 static const struct cl_counts_get counts_get = {.table = 16384};
+static const struct cl_counts_get counts_after = {.after = 16384};
 static const struct cl_counts counts = {.tables = tables, .n_tables = 1};
 static const struct cl_status_get status_get = {.unused = 0};
 static const struct cl_status status = {.json = {"{}", 2}};
@@ -525,6 +526,7 @@ static const struct sample {
 	"04000000 0500 06000000 0700000000000000 0c000000 "
 	"0800000000000000 1600 0172"},
     {CL_MSG_COUNTS_GET, &counts_get, "00400000"},
+    {CL_MSG_COUNTS_GET, &counts_after, "000000000040000000000000"},
     {CL_MSG_COUNTS, &counts,
 	"01 "
 	"00400000 0500000000000000 0600000000000000"},
@@ -779,6 +781,9 @@ the_table_has_no_message_without_a_sample(void)
 
 	for (unsigned kind = 0; kind <= UINT16_MAX; kind++)
 		known += cl_msg_name((uint16_t)kind) != NULL;
+	/* Further samples of a message follow its first one. */
+	for (size_t i = 1; i < N_SAMPLES; i++)
+		known += samples[i].kind == samples[i - 1].kind;
 	CHECK(known == N_SAMPLES);
 	CHECK_STR(cl_msg_name(CL_MSG_PROPOSE), "PROPOSE");
 	CHECK(cl_msg_name(999) == NULL);

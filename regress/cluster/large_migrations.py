@@ -176,6 +176,16 @@ def a_large_database_is_fetched_and_dropped_beside_steady_ddl():
 
 
 @claim
+def rows_are_counted_in_more_tables_than_one_reply_holds():
+    with Cluster(nodes=1, groups=1) as cluster:
+        for first in range(0, 4200, 100):
+            cluster.query(";".join("create table c%d as select 1" % i
+                                   for i in range(first, first + 100)))
+        equal(cluster.query("select count(*) from pg_stat_user_tables "
+                            "where relname like 'c%' and n_live_tup = 1"), [(4200,)])
+
+
+@claim
 def below_level_9_the_size_is_limited():
     with Cluster(nodes=1, gateways=1, level=8) as cluster:
         try:

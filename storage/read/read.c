@@ -192,7 +192,7 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 /* ---- counters ---- */
 
 struct counts_job {
-	uint32_t table; /* 0 = all */
+	uint32_t first, last; /* table ids */
 	const struct cl_catalog *catalog;
 	uint32_t member;
 	bool witness;
@@ -235,9 +235,9 @@ counts_job(struct kv *kv, void *arg)
 {
 	struct counts_job *j = arg;
 	struct kv_cur *c = kv_open(kv, KV_META);
-	uint8_t from[5] = {'C', (uint8_t)(j->table >> 24),
-	    (uint8_t)(j->table >> 16), (uint8_t)(j->table >> 8),
-	    (uint8_t)j->table};
+	uint8_t from[5] = {'C', (uint8_t)(j->first >> 24),
+	    (uint8_t)(j->first >> 16), (uint8_t)(j->first >> 8),
+	    (uint8_t)j->first};
 	struct str k, v;
 	bool more = kv_seek(c, str_of(from, sizeof from), &k, &v);
 
@@ -247,7 +247,7 @@ counts_job(struct kv *kv, void *arg)
 		uint32_t table = cur_be32(&at);
 		struct st_count count;
 
-		if (j->table && table != j->table)
+		if (table > j->last)
 			break;
 		if (st_count_get(v, &count) && is_copy(j, table, cur_be16(&at)))
 			add_count(j, table, &count);
@@ -257,15 +257,16 @@ counts_job(struct kv *kv, void *arg)
 }
 
 struct err *
-st_counts(
-    struct st_node *n, struct arena *a, uint32_t table, struct cl_counts *out)
+st_counts(struct st_node *n, struct arena *a, uint32_t table, uint32_t after,
+    struct cl_counts *out)
 {
-	struct counts_job j = {.table = table,
+	struct counts_job j = {.first = table ? table : after + 1,
+	    .last = table ? table : UINT32_MAX,
 	    .catalog = st_catalog_pin(n, a),
 	    .member = n->id.member,
 	    .witness = n->witness};
 
-	j.list = NEW_N(a, struct cl_table_count, CL_OBJECTS_MAX);
+	j.list = NEW_N(a, struct cl_table_count, table ? 1 : CL_OBJECTS_MAX);
 	engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, counts_job, &j);
 	out->tables = j.list;
 	out->n_tables = j.n;

@@ -49,8 +49,9 @@ struct err *st_scan(const struct st_scan_ask *ask, struct cl_page *out);
 struct err *st_scan_index(
     const struct st_scan_ask *ask, uint32_t index, struct cl_page *out);
 
-/* COUNTS_GET: what the counters of this member say. */
-struct err *st_counts(
-    struct st_node *n, struct arena *a, uint32_t table, struct cl_counts *out);
+/* COUNTS_GET: what the counters of this member say. For table 0, a page of the
+ * tables above `after`; more may follow a page of CL_OBJECTS_MAX. */
+struct err *st_counts(struct st_node *n, struct arena *a, uint32_t table,
+    uint32_t after, struct cl_counts *out);
 
 #endif

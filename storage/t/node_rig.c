@@ -487,7 +487,7 @@ bool
 nr_counts(struct node_rig *nr, uint32_t table, uint64_t *rows, uint64_t *bytes)
 {
 	struct cl_counts out;
-	struct err *e = st_counts(nr->node, nr->r.arena, table, &out);
+	struct err *e = st_counts(nr->node, nr->r.arena, table, 0, &out);
 
 	MUST(e == NULL);
 	*rows = *bytes = 0;

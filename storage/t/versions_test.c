@@ -443,7 +443,7 @@ has_rows(void)
 {
 	struct cl_counts counts;
 
-	MUST(!st_counts(nr.node, nr.r.arena, table.id, &counts));
+	MUST(!st_counts(nr.node, nr.r.arena, table.id, 0, &counts));
 	return counts.n_tables > 0;
 }
 

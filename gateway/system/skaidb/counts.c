@@ -82,6 +82,39 @@ count_once(struct gw_stmt *s, struct sums *sums, const uint32_t *heard,
 	}
 }
 
+/* Appends the member's further pages to its first one. Returns false if it
+ * does not deliver them. */
+static bool
+fetch_rest(struct gw_stmt *s, struct arena *a, uint32_t member,
+    uint64_t deadline_us, struct cl_counts *all)
+{
+	struct gw_peer *peer =
+	    gw_peers_member(s->worker->peers, s->catalog, member);
+	struct cl_counts page = *all;
+	struct cl_counts_get get = {0};
+	struct gw_call_opts call = {
+	    CL_MSG_COUNTS_GET, &get, CL_MSG_COUNTS, deadline_us, a};
+
+	while (page.n_tables == CL_OBJECTS_MAX &&
+	       gw_has_level(s, CL_LEVEL_SAFETY)) {
+		struct cl_table_count *both;
+		const char *why;
+		void *reply;
+
+		get.after = page.tables[page.n_tables - 1].table;
+		if (!peer || gw_call(peer, &call, &reply, &why) != GW_OK)
+			return false;
+		page = *(struct cl_counts *)reply;
+		both = NEW_N(
+		    a, struct cl_table_count, all->n_tables + page.n_tables);
+		memcpy(both, all->tables, all->n_tables * sizeof *both);
+		all->tables = both;
+		for (uint32_t i = 0; i < page.n_tables; i++)
+			both[all->n_tables++] = page.tables[i];
+	}
+	return true;
+}
+
 static struct err *
 ask(struct gw_stmt *s, struct arena *a, uint32_t table, uint64_t deadline_us,
     struct gw_table_count **counts, uint32_t *n, uint32_t *missing)
@@ -99,12 +132,14 @@ ask(struct gw_stmt *s, struct arena *a, uint32_t table, uint64_t deadline_us,
 	for (uint32_t i = 0; i < members; i++) {
 		const struct cl_object *o =
 		    cl_find(s->catalog, CL_MEMBER, asked[i].member);
-		const struct cl_counts *reply = asked[i].call.reply;
+		struct cl_counts *reply = asked[i].call.reply;
 
 		/* No slot lists a witness, but for its own gateways. */
 		if (!o || (o->u.member.witness && members > 1))
 			continue;
-		if (!gw_facts_answered(&asked[i], &q)) {
+		if (!gw_facts_answered(&asked[i], &q) ||
+		    !fetch_rest(s, a, o->id,
+			world_mono_us(s->worker->world) + WAIT_US, reply)) {
 			++*missing;
 			continue;
 		}

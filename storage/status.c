@@ -175,6 +175,8 @@ tables(const struct st_node *n, bool moving)
 	const struct cl_object *o;
 	size_t at = 0;
 
+	if (moving && !cl_catalog_moves_tables(n->catalog.snap))
+		return list;
 	while (json_array_size(list) < TABLES_SHOWN &&
 	       (o = cl_each(n->catalog.snap, CL_TABLE, &at))) {
 		const struct cl_table *t = &o->u.table;

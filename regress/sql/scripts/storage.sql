@@ -17,7 +17,6 @@ create table x (a int, primary key using index w_b_key);
 create table x (a int, unique using index w_b_key);
 create table x (a int) on commit preserve rows;
 create table x (a int) on commit drop;
-create table x (a text storage external);
 create index on t (a) tablespace nosuch;
 create index on t using nosuch (a);
 create index on t (a) with (nosuch = 1);

@@ -1,7 +1,6 @@
 /* Entering and leaving programs: calls and DO. */
 #include "gateway/plpgsql/call.h"
 #include "gateway/plpgsql/frame.h"
-#include "gateway/schema/pending.h"
 
 #define NO_RETURN "2F005"
 
@@ -78,10 +77,7 @@ gw_pl_invoke(struct gw_session *s, struct arena *a, struct pl_instance *in,
 	if (!gw_session_stmt(s))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "PL/pgSQL is not supported in this statement");
-	if (!gw_pending_possible(gw_session_stmt(s)))
-		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		    "PL/pgSQL needs feature level %u",
-		    (unsigned)CL_LEVEL_QUERY);
+	TRY(gw_need_level(gw_session_worker(s), a, CL_LEVEL_QUERY, "PL/pgSQL"));
 	gw_pl_frame_init(&f, s, in, call);
 	f.scratch = arena_new(in->arena, "PL/pgSQL statement");
 	f.result_arena = a;

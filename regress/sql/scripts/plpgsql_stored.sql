@@ -177,3 +177,12 @@ DROP FUNCTION twice, fib, field, molt, gauges, touch, log_dial, show_old, inner_
 DROP PROCEDURE divide, keep_one;
 DROP TYPE route, span;
 DROP SCHEMA east, west;
+
+-- A domain's constraint runs while the literal of a composite type is read.
+CREATE FUNCTION is_even(n int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN n % 2 = 0; END';
+CREATE DOMAIN even AS int CHECK (is_even(VALUE));
+CREATE TYPE box_of_even AS (n even);
+SELECT '(2)'::box_of_even, '{(4),(6)}'::box_of_even[];
+SELECT '(3)'::box_of_even;
+DROP TYPE box_of_even, even;
+DROP FUNCTION is_even;

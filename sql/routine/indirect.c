@@ -1,5 +1,6 @@
 /* Finds the routines that a statement may run without naming them. */
 #include "base/map.h"
+#include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "sql/access/need.h"
@@ -43,16 +44,19 @@ has_routines(const struct cl_catalog *c)
 }
 
 /* A domain is also checked inside composite types, arrays and other domains,
- * so any user type is taken to reach any domain. */
+ * so any user type is taken to reach any domain of the database; 0 means all.
+ */
 static bool
-any_domain_calls(const struct cl_catalog *c)
+any_domain_calls(const struct cl_catalog *c, uint32_t database)
 {
 	const struct cl_object *o;
 	size_t at = 0;
 
 	while ((o = cl_linked(c, CL_LINK_DOMAINS, 0, &at)))
-		if (checks_call(o->u.type.checks, o->u.type.n_checks) ||
-		    column_calls(&o->u.type.base))
+		if ((checks_call(o->u.type.checks, o->u.type.n_checks) ||
+			column_calls(&o->u.type.base)) &&
+		    (!database || cl_id_is_temp(o->id) ||
+			cl_object_database(c, o) == database))
 			return true;
 	return false;
 }
@@ -60,7 +64,7 @@ any_domain_calls(const struct cl_catalog *c)
 bool
 sql_type_calls_routines(const struct cl_catalog *c, uint32_t type)
 {
-	return ex_type_kind(type) > EX_KIND_ENUM && any_domain_calls(c);
+	return ex_type_kind(type) > EX_KIND_ENUM && any_domain_calls(c, 0);
 }
 
 bool
@@ -77,7 +81,7 @@ sql_table_calls_routines(const struct cl_catalog *c, const struct cl_table *t)
 		    col->domain || ex_type_kind(col->type) > EX_KIND_ENUM;
 	}
 	return checks_call(t->checks, t->n_checks) ||
-	       (user_types && any_domain_calls(c));
+	       (user_types && any_domain_calls(c, t->database));
 }
 
 /* The tables that a write may change, in the order of their discovery. */
@@ -154,5 +158,5 @@ sql_calls_indirectly(const struct sql_bind *b)
 		if (n->kind == CL_TABLE && n->privileges & ~CL_SELECT &&
 		    write_calls(b->arena, c, n->id))
 			return true;
-	return any_domain_calls(c);
+	return any_domain_calls(c, b->env->database);
 }

@@ -4,6 +4,7 @@
 #include "sql/bind/user_type.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/explain/explain.h"
+#include "sql/parse/newer_syntax.h"
 #include "sql/plan/timing.h"
 #include "sql/routine/call.h"
 #include "sql/routine/effects.h"
@@ -69,6 +70,7 @@ explain_options(
 		}
 		while (known[k] && strcmp(known[k], x->name) != 0)
 			k++;
+		TRY(sql_newer_option(a, "EXPLAIN", x->name));
 		if (!known[k])
 			return err_at(
 			    ERR(a, ERRCODE_SYNTAX_ERROR,

@@ -170,3 +170,33 @@ sql_newer_number(struct arena *a, const char *sql)
 		   ? sql_newer_error(a, SQL_NEWER_NUMBER)
 		   : NULL;
 }
+
+struct err *
+sql_newer_option(struct arena *a, const char *command, const char *name)
+{
+	static const char *const options[][2] = {
+	    {"ANALYZE", "buffer_usage_limit"},
+	    {"COPY", "default"},
+	    {"COPY", "log_verbosity"},
+	    {"COPY", "on_error"},
+	    {"CREATE DATABASE", "builtin_locale"},
+	    {"CREATE DATABASE", "icu_rules"},
+	    {"EXPLAIN", "memory"},
+	    {"EXPLAIN", "serialize"},
+	    {"GRANT", "maintain"},
+	    {"VACUUM", "buffer_usage_limit"},
+	    {"VACUUM", "only_database_stats"},
+	    {"VACUUM", "process_main"},
+	    {"VACUUM", "skip_database_stats"},
+	};
+
+	for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+		if (strcmp(options[i][0], command) == 0 &&
+		    strcmp(options[i][1], name) == 0)
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "%s \"%s\" is not supported",
+			    strcmp(command, "GRANT") == 0 ? "privilege"
+							  : "option",
+			    name);
+	return NULL;
+}

@@ -35,5 +35,9 @@ struct err *sql_newer_error(struct arena *a, enum sql_newer feature);
 struct err *sql_newer_clause(struct arena *a, const char *sql, size_t at);
 /* The error if the text begins with a number like 0x1F or 1_000, or NULL. */
 struct err *sql_newer_number(struct arena *a, const char *sql);
+/* The error if `name` is a newer option or privilege of the command, or NULL.
+ * The grammar accepts any name there. */
+struct err *sql_newer_option(
+    struct arena *a, const char *command, const char *name);
 
 #endif

@@ -11,6 +11,7 @@
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
+#include "sql/parse/newer_syntax.h"
 
 struct command {
 	struct gw_portal *p;
@@ -103,6 +104,7 @@ read_privilege(struct arena *a, const char *name, uint32_t allowed,
 			shown = bit == CL_TEMPORARY ? "TEMP" : word;
 		}
 	}
+	TRY(sql_newer_option(a, "GRANT", name));
 	if (!shown)
 		return ERR(a, ERRCODE_SYNTAX_ERROR,
 		    "unrecognized privilege type \"%s\"", name);

@@ -2,6 +2,8 @@
 
 #include <strings.h>
 
+#include "sql/parse/newer_syntax.h"
+
 enum option {
 	FORMAT,
 	FREEZE,
@@ -115,6 +117,7 @@ note_option(struct reading *r, const struct sql_option *o)
 
 	while (which < N_OPTIONS && strcmp(o->name, option_names[which]) != 0)
 		which++;
+	TRY(sql_newer_option(r->a, "COPY", o->name));
 	if (which == N_OPTIONS)
 		return err_at(ERR(r->a, ERRCODE_SYNTAX_ERROR,
 				  "option \"%s\" not recognized", o->name),

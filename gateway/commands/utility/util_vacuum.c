@@ -14,6 +14,7 @@
 #include "gateway/worker/access.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
+#include "sql/parse/newer_syntax.h"
 #include "sql/partition/tree.h"
 
 static struct err *
@@ -34,6 +35,7 @@ check_options(struct gw_portal *p, const struct sql_vacuum *v)
 		for (size_t k = 0; k < sizeof known / sizeof *known; k++)
 			found |= strcmp(known[k].name, o->name) == 0 &&
 				 (!v->analyze_only || known[k].of_analyze);
+		TRY(sql_newer_option(p->arena, sql_tag(p->st->stmt), o->name));
 		if (!found)
 			return err_at(ERR(p->arena, ERRCODE_SYNTAX_ERROR,
 					  "unrecognized %s option \"%s\"",

@@ -14,10 +14,10 @@ enum cl_subobject {
 	CL_SUB_CHECK
 };
 
-#define CL_NEED_OWNED    (1u << 0) /* dropped with its target, without CASCADE */
-#define CL_NEED_OID      (1u << 1) /* the number is the OID of any relation */
-#define CL_NEED_OPTIONAL (1u << 2) /* no need unless it exists, with the kind  \
-				    */
+#define CL_NEED_OWNED (1u << 0) /* dropped with its target, without CASCADE */
+#define CL_NEED_OID   (1u << 1) /* the number is the OID of any relation */
+/* It is needed only if it exists and has that kind. */
+#define CL_NEED_OPTIONAL (1u << 2)
 
 struct cl_need {
 	enum cl_subobject part;

@@ -148,7 +148,8 @@ convert_all(void *arg)
 
 	*x->stmts =
 	    NEW_N(x->c->arena, struct sql_stmt, (size_t)list_length(x->raw));
-	foreach (lc, x->raw) {
+	foreach(lc, x->raw)
+	{
 		TRY(convert_one(
 		    x->c, lfirst_node(RawStmt, lc), *x->stmts + *x->n));
 		++*x->n;

@@ -750,7 +750,7 @@ zone_argument(struct arena *a, struct str name, struct dt_zone *z)
 BODY(make_timestamptz)
 {
 	struct dt_zone z;
-	int64_t local;
+	int64_t local = 0;
 
 	if (n > 6)
 		TRY(zone_argument(ctx->arena, args[6].u.s, &z));

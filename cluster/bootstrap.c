@@ -68,7 +68,8 @@ cl_ddl_create_public(
 	struct cl_object o = {.kind = CL_SCHEMA, .id = id};
 
 	o.u.schema = (struct cl_schema){id, database, .name = STR("public")};
-	if (level >= CL_LEVEL_QUERY)
+	/* A comment would keep the cluster from returning to level 2. */
+	if (level >= CL_LEVEL_SAFETY)
 		o.comment = STR("standard public schema");
 	cl_ddl_create(d, &o);
 }

@@ -204,10 +204,10 @@ def what_a_dead_gateway_left_is_seen_until_it_is_given_up():
 @claim
 def duplicates_can_be_changed_while_a_unique_index_is_built():
     cluster.query("create table twins (id int primary key, u int, n int)")
-    cluster.query("insert into twins values (1, 5, 0), (2, 5, 0)")
+    cluster.query("insert into twins values (0, 0, 0), (1, 5, 0), (2, 5, 0)")
     holder, c = cluster.connect(), cluster.connect()
-    # The build cannot touch rows that are locked.
-    holder.cursor().execute("begin; select * from twins for update")
+    # A lock on another row delays the build, but not the update.
+    holder.cursor().execute("begin; select * from twins where id = 0 for update")
     build = Later(cluster.connect(1), "create unique index twin on twins (u)")
     cur = c.cursor()
 
@@ -218,7 +218,7 @@ def duplicates_can_be_changed_while_a_unique_index_is_built():
     cur.execute("set statement_timeout = '5s'")
     cur.execute("begin atomic")
     try:
-        cur.execute("update twins set n = 1")
+        cur.execute("update twins set n = 1 where id > 0")
         equal(cur.rowcount, 2)
     finally:
         c.close()

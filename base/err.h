@@ -16,7 +16,7 @@
 enum err_severity { ERR_ERROR, ERR_FATAL, ERR_WARNING, ERR_NOTICE, ERR_INFO };
 
 /* Distinguishes errors that share a SQLSTATE, for code that handles one of
- * them. No code examines an error's text. Neither clients nor other nodes
+ * them. Code never looks for a fixed text. Neither clients nor other nodes
  * receive the reason, so SQL cannot raise an error that has one. */
 enum err_reason {
 	ERR_REASON_NONE,

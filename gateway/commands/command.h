@@ -8,8 +8,8 @@ gw_command gw_util_object;
 
 void gw_util_notice(struct gw_portal *p, const char *sqlstate, const char *fmt,
     ...) __attribute__((format(printf, 3, 4)));
-/* The relation that a statement is to change; *out NULL: it is not there, which
- * was said and is fine. */
+/* Finds the relation that a statement changes. Sets *out to NULL, with a
+ * notice, if IF EXISTS finds nothing. */
 struct err *gw_util_find(struct gw_portal *p, const struct sql_name *n,
     bool if_exists, const struct cl_object **out);
 /* For SET ... FROM CURRENT: a copy of the parameter's value, or 42704. */

@@ -70,7 +70,7 @@ fits(const struct gw_stmt *s, const struct gw_transact *c)
 static bool
 may_watch(const struct gw_stmt *s, const struct gw_transact *c)
 {
-	/* These mutants break rules of the commit in stages. */
+	/* These mutants break gateway-coordinated two-phase commit. */
 	if (mutate("children_read_first") || mutate("own_group_unlocked"))
 		return false;
 	return c->n_parts == 1 && c->first->n_writes <= WATCHED_MAX &&

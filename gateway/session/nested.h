@@ -57,7 +57,7 @@ struct err *gw_session_parse(struct gw_session *s, struct arena *a,
 /* A statement with one reference, its text parsed into its own arena. */
 struct gw_statement *gw_statement_new(struct gw_session *s);
 void gw_statement_unref(struct gw_statement *st);
-/* st->plan bound against the newest catalog, anew when that has changed. Does
+/* Binds st->plan to the newest catalog, unless it is current already. Does
  * nothing for an empty query. */
 struct err *gw_statement_plan(
     struct gw_session *s, struct gw_statement *st, struct arena *a);

@@ -76,7 +76,7 @@ const struct gw_overlay_table *gw_overlay_add_table(
  */
 void gw_overlay_follow(struct gw_overlay *o, uint32_t table,
     const struct cl_catalog *from, struct cl_catalog *to);
-/* The same whatever the version was; `to` must have the table. */
+/* Adopts the table's version in `to`, which must contain it. */
 void gw_overlay_follow_table(
     const struct gw_overlay_table *which, struct cl_catalog *to);
 

@@ -551,7 +551,7 @@ meets_backfill(const struct writing *wr)
 	return false;
 }
 
-/* A touch would make the COMMIT of BEGIN ATOMIC fail. So beside a backfill it
+/* New row versions would fail BEGIN ATOMIC's COMMIT. So beside a backfill it
  * locks its rows as other blocks do, and the backfill waits. */
 static struct err *
 look_locked(struct writing *wr)

@@ -49,7 +49,7 @@ struct err *st_scan(const struct st_scan_ask *ask, struct cl_page *out);
 struct err *st_scan_index(
     const struct st_scan_ask *ask, uint32_t index, struct cl_page *out);
 
-/* COUNTS_GET: what the counters of this member say. For table 0, a page of the
+/* COUNTS_GET: returns this node's row counts. For table 0, a page of the
  * tables above `after`; more may follow a page of CL_OBJECTS_MAX. */
 struct err *st_counts(struct st_node *n, struct arena *a, uint32_t table,
     uint32_t after, struct cl_counts *out);

@@ -60,8 +60,7 @@ bool st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
 /* `ended`: it was the COMMIT of what the session has locked, if anything. */
 void st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended);
 
-/* The request has to wait, or to come again: if that is for a key that a
- * foreign key refers to, it is counted. */
+/* Counts a lock wait or retry on a key that a foreign key references. */
 void st_count_lock_wait(const struct st_node *n, const struct st_lock_req *req);
 
 #endif

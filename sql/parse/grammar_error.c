@@ -57,12 +57,6 @@ known_error(const char *sql, const char *message, size_t at)
 	return NULL;
 }
 
-static bool
-begins(const char *message, const char *words)
-{
-	return strncmp(message, words, strlen(words)) == 0;
-}
-
 /* The message for a number or parameter that runs into a word. The versions of
  * the library quote different amounts of that word. */
 static const char *
@@ -87,22 +81,24 @@ translate(
 	struct err *e = NULL;
 	size_t valid;
 
-	if (begins(message, "memory exhausted"))
+	if (str_has_prefix(str_c(message), str_c("memory exhausted")))
 		return ERR(a, ERRCODE_STATEMENT_TOO_COMPLEX,
 		    "stack depth limit exceeded");
-	if (begins(message, "out of memory"))
+	if (str_has_prefix(str_c(message), str_c("out of memory")))
 		return ERR(a, ERRCODE_OUT_OF_MEMORY, "out of memory");
-	if (begins(message, "subquery in FROM must") ||
-	    begins(message, "VALUES in FROM must"))
+	if (str_has_prefix(str_c(message), str_c("subquery in FROM must")) ||
+	    str_has_prefix(str_c(message), str_c("VALUES in FROM must")))
 		return sql_newer_error(a, SQL_NEWER_NO_ALIAS);
-	if (begins(message, "syntax error at end of input"))
+	if (str_has_prefix(
+		str_c(message), str_c("syntax error at end of input")))
 		in->failure = SQL_PG_INCOMPLETE;
-	if (begins(message, "trailing junk after")) {
+	if (str_has_prefix(str_c(message), str_c("trailing junk after"))) {
 		in->failure = SQL_PG_JUNK;
 		message = junk_message(a, in->sql + at);
 		e = sql_newer_number(a, in->sql + at);
-	} else if (begins(message, "syntax error") ||
-		   begins(message, "dropping an enum value")) {
+	} else if (str_has_prefix(str_c(message), str_c("syntax error")) ||
+		   str_has_prefix(
+		       str_c(message), str_c("dropping an enum value"))) {
 		e = sql_newer_clause(a, in->sql, at);
 	}
 	if (e)

@@ -5,6 +5,7 @@
 #include "expr/array/array.h"
 #include "expr/op.h"
 #include "sql/plan/condition.h"
+#include "sql/plan/timing.h"
 
 #define ROWS_UNKNOWN 1000.0
 #define ROWS_PER_KEY 2.0
@@ -242,7 +243,7 @@ add_condition(struct search *s, const struct expr *e, unsigned depth)
 	switch (e->node) {
 	case EX_CONST: /* no row has a NULL key */
 		column = (uint32_t)__builtin_ctzll(s->rel->virtual->keys);
-		return (e->u.con.null || !e->u.con.u.b) &&
+		return sql_is_never_true(e) &&
 		       add_key(s, column, val_null(s->rel->cols[column].type));
 	case EX_AND:
 		return add_conjunction(s, e, depth);

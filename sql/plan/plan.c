@@ -367,7 +367,7 @@ sql_plan_from(
 	TRY(sql_best_path(&b.p, &part, &path));
 	TRY(try_order(&b, &part, &path));
 	TRY(build(&b, path, out));
-	if (!x->plan->explain && must_stay_unread(q, &part.conjs))
+	if (!x->explain && must_stay_unread(q, &part.conjs))
 		*out = sql_limit_node(x, *out, 0, 0, NULL, 0);
 	(*out)->sorted = b.ordered != NULL;
 	return NULL;

@@ -105,7 +105,7 @@ plan_group(struct planning *p)
 	if (!q->having)
 		return NULL;
 	having = sql_fold(p->x, q->having);
-	p->node = sql_is_never_true(having) && !p->x->plan->explain
+	p->node = sql_is_never_true(having) && !p->x->explain
 		      ? sql_limit_node(p->x, p->node, 0, 0, NULL, 0)
 		      : sql_filter_node(p->x, q, p->node, having, p->width);
 	return NULL;

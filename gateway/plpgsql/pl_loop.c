@@ -52,21 +52,9 @@ batch_size(const struct pl_frame *f, uint64_t usual)
 	return routine && routine->may_commit ? 1 : usual;
 }
 
-/* DDL makes an open query read and lock its remaining rows. If an exception
- * block then rolls back, those locks are lost, so the loop takes them first.
- * Dynamic SQL is no reason for that if the query may be serving a job queue. */
-static bool
-locks_first(const struct sql_prepared *pr, struct sql_body_effects body)
-{
-	const struct sql_select *q = pr->stmt->u.select;
-	bool queue = pr->calls_volatile || q->order.n ||
-		     (q->n_locking && q->locking[0].wait != SQL_LOCK_BLOCK);
-
-	return body.catches && (body.has_ddl || (body.dynamic && !queue));
-}
-
-/* An open query fails if another session rewrites its table, and tests stable
- * conditions in the gateway. So a query stays open only where it must. */
+/* An open query may fail if another session rewrites its table, and tests
+ * stable conditions in the gateway. So a query stays open only where it must.
+ */
 bool
 gw_pl_loop_observes(
     struct pl_frame *f, const struct pl_stmt *loop, const struct gw_plan *query)
@@ -74,21 +62,17 @@ gw_pl_loop_observes(
 	const struct sql_prepared *pr = query->prepared;
 	struct sql_env env = {0};
 	struct ex_env ex = {0};
-	struct sql_body_effects body;
 	uint32_t path[16];
 
-	if (pr->calls_volatile && !pr->locks)
+	if (pr->calls_volatile || pr->locks)
 		return true;
-	if (!pr->locks && !pr->calls_routines && !sql_reads_settings(pr->plan))
+	if (!pr->calls_routines && !sql_reads_settings(pr->plan))
 		return false;
 	gw_session_env(f->session, query->catalog, &ex, path, &env);
-	body = sql_body_effects(f->scratch, &env, loop->body_text);
-	if (pr->locks)
-		return !locks_first(pr, body);
 	if (pr->calls_routines &&
 	    sql_routine_effects(f->scratch, &env, pr->needs))
 		return true;
-	return body.sets_config;
+	return sql_body_sets_config(f->scratch, &env, loop->body_text);
 }
 
 /* The query runs to its end at once, unless the loop could notice that. */

@@ -167,7 +167,7 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	p->n_params = st->n_given;
 	if (pauses) {
 		limit = rows->batch;
-		p->pauses = true;
+		p->pauses = p->for_loop = true;
 		/* The loop may assign the variables. */
 		gw_portal_bind(p, params, st->n_given);
 	}

@@ -340,10 +340,10 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 		return run_utility(s, p);
 	p->source = pr->as_of ? gw_travel_source(s, p)
 			      : gw_txn_source(s, p, pr->writes);
-	/* Access to past rows was checked with the present parameters. */
-	if (p->st->for_cursor ||
-	    (p->pauses && !(p->run->snapshot && p->run->snapshot->past)))
-		pr = sql_with_pauses(p->arena, pr);
+	/* Conditions keep the values that access to past rows was checked with.
+	 */
+	if (p->st->for_cursor || (p->pauses && !p->run->checked_settings))
+		pr = sql_with_pauses(p->arena, pr, p->for_loop);
 	return sql_open(p->arena, &p->env, pr, p->params, p->n_params,
 	    p->source, &p->run->cursor);
 }

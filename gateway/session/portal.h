@@ -60,7 +60,8 @@ struct gw_portal {
 	struct gw_plan *plan; /* NULL: an empty query */
 	struct val *params;
 	uint32_t n_params;
-	bool pauses; /* other statements may run between its rows */
+	bool pauses;   /* other statements may run between its rows */
+	bool for_loop; /* a FOR loop runs them */
 	struct ex_env ex;
 	uint32_t path[16];
 	struct sql_env env;

@@ -132,6 +132,12 @@ take_row(struct gw_portal *p, struct arena *row, struct val **vals)
 		return NULL;
 	if (p->run->stepping)
 		return gw_nested_check_idle(p, p->arena);
+	if (p->run->settings_differ)
+		return err_hint(ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				    "cannot continue a query of past rows "
+				    "after a parameter has changed"),
+		    "Access to the rows was checked with the earlier "
+		    "parameters. Run the query again.");
 	p->run->stepping = true;
 	if (p->run->cursor)
 		e = sql_next(p->run->cursor, row, vals);

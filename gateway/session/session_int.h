@@ -68,9 +68,10 @@ struct gw_portal_run {
 	uint64_t uncounted_us;
 	bool untold; /* of a simple query: columns come before the rows */
 	bool opened;
-	bool stepping;  /* its executor is computing a row */
-	bool idle;      /* done, without any row */
-	bool committed; /* it has, what its block had written before */
+	bool stepping;        /* its executor is computing a row */
+	bool idle;            /* done, without any row */
+	bool committed;       /* it has, what its block had written before */
+	bool settings_differ; /* from checked_settings */
 	/* Outside of blocks: others were faster than all of it, since then. */
 	uint64_t contended_us;
 	uint64_t end_us; /* of all tries; 0: there was none yet */
@@ -78,6 +79,9 @@ struct gw_portal_run {
 	bool hold;       /* DECLARE ... WITH HOLD: outlives its transaction */
 	bool in_loop;    /* a FOR loop of PL/pgSQL is fetching from it */
 	bool is_cursor;  /* made by DECLARE */
+	/* gw_settings_digest, if its access to past rows depends on it; or 0.
+	 */
+	uint32_t checked_settings;
 	struct gw_portal *next_suspended; /* see gw_nesting.suspended */
 };
 

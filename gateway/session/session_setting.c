@@ -54,6 +54,9 @@ gw_portal_load_settings(struct gw_portal *p)
 	struct sql_env env;
 	uint32_t path[16];
 
+	p->run->settings_differ = p->run->checked_settings &&
+				  p->run->checked_settings !=
+				      gw_settings_digest(p->session->settings);
 	gw_session_env(p->session, p->plan->catalog, &now, path, &env);
 	ex->datestyle = now.datestyle;
 	ex->dateorder = now.dateorder;

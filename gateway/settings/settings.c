@@ -1,6 +1,7 @@
 #include "gateway/settings/settings_int.h"
 
 #include <strings.h>
+#include <xxhash.h>
 
 #include "base/buf.h"
 #include "base/conf.h"
@@ -676,6 +677,29 @@ gw_setting_at(const struct gw_settings *s, size_t i, const char **name,
 	*value = s->values[i].now.p;
 	*help = gw_setting_table[i].help;
 	return true;
+}
+
+static uint64_t
+hash_value(const struct value *v, uint64_t seed)
+{
+	return v->now.p ? XXH3_64bits_withSeed(v->now.p, strlen(v->now.p), seed)
+			: 0;
+}
+
+uint32_t
+gw_settings_digest(const struct gw_settings *s)
+{
+	uint64_t sum = 0;
+	struct str name;
+	void *value;
+
+	for (size_t i = 0; i < gw_setting_count; i++)
+		sum += hash_value(&s->values[i], i);
+	for (size_t i = 0; i < GW_ROLE_SETTINGS; i++)
+		sum += hash_value(&s->roles[i], gw_setting_count + i);
+	for (size_t at = 0; map_next(s->custom, &at, &name, &value);)
+		sum += hash_value(value, XXH3_64bits(name.p, name.len));
+	return (uint32_t)sum | 1;
 }
 
 void

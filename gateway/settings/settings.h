@@ -76,6 +76,8 @@ struct err *gw_setting_set(struct gw_settings *s, struct arena *a,
 /* As SHOW: NULL when there is no such parameter. Valid until the next change.
  */
 const char *gw_setting_get(const struct gw_settings *s, const char *name);
+/* A hash of all present values; never 0. */
+uint32_t gw_settings_digest(const struct gw_settings *s);
 void gw_settings_reset_all(struct gw_settings *s);
 /* Every parameter in alphabetical order; false past the end. */
 bool gw_setting_at(const struct gw_settings *s, size_t i, const char **name,

@@ -12,6 +12,7 @@
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/series_view.h"
+#include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 
 /* A scan with a limit up to GUESS_LIMIT_MAX first assumes that the transaction
@@ -178,6 +179,22 @@ get_unless_abandoned(const struct getting *g, struct sql_row *rows, bool *found)
 	return NULL;
 }
 
+/* DDL of its own transaction, even if rolled back, gives the table of an open
+ * cursor a new version. The cursor cannot be planned again, and a row lock
+ * means the same under any version. */
+static const struct cl_table *
+locked_table(const struct getting *g)
+{
+	const struct gw_stmt *s = g->os->src.stmt;
+	const struct cl_table *t = g->what->table, *newest;
+
+	if (!s->view || !s->view->txn ||
+	    (s->snapshot && s->snapshot->renewable))
+		return t;
+	newest = cl_catalog_table(gw_catalog_now(s->worker->catalog), t->id);
+	return newest ? newest : t;
+}
+
 static struct err *
 get_below(const struct getting *g)
 {
@@ -203,7 +220,7 @@ get_below(const struct getting *g)
 		g->rows[g->at[i]] = rows[i];
 		g->found[g->at[i]] = found[i];
 		if (found[i] && relies(g) && !only_key)
-			TRY(gw_overlay_rely(g->os, g->arena, g->what->table,
+			TRY(gw_overlay_rely(g->os, g->arena, locked_table(g),
 			    &rows[i], g->what->lock));
 		if (found[i] && (g->what->stays || only_key))
 			TRY(gw_overlay_stays(

@@ -98,12 +98,11 @@ sql_fold_now(struct sql_exec *x, struct expr *e)
 	return fold(x, e, false);
 }
 
-/* A search query is compiled once. */
 bool
 sql_filters_vary(const struct sql_plan *p)
 {
 	return p->effects & SQL_OTHERS_SET_CONFIG &&
-	       !(p->effects & SQL_SETS_CONFIG) && !p->nested.n_searches;
+	       !(p->effects & SQL_SETS_CONFIG);
 }
 
 struct expr *

@@ -10,6 +10,7 @@
 #include "sql/exec/partition/route.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/timing.h"
 #include "sql/rewrite/value_types.h"
 
 /* Keys per call of the source: one batch of a lookup join. */
@@ -652,6 +653,10 @@ plan_scan(struct scan *s, const struct sql_query *q, struct sql_conjs *conjs,
 	s->req.terms = s->access.terms;
 	s->req.places = s->access.places;
 	s->req.n_places = s->access.n_places;
+	/* These rows cannot be sorted before they are locked (plan_query.c). */
+	if (sql_locks_in_steps(x->plan, q) && !q->n_sort &&
+	    sql_input_varies(x->plan, q))
+		s->req.ordered = !s->access.n_candidates && !s->access.inverted;
 	set_filters(s, q, mine, n);
 	return NULL;
 }
@@ -716,6 +721,18 @@ sql_scan_order(struct sql_node *n, const struct sql_query *q)
 	if (q->limit)
 		sql_scan_expect_few(n);
 	set_title(s);
+	return true;
+}
+
+bool
+sql_scan_take_filter(struct sql_node *n, struct expr **filter)
+{
+	struct scan *s = scan_of(n);
+
+	if (s->access.probe || s->req.lock)
+		return false;
+	*filter = s->residual;
+	s->residual = NULL;
 	return true;
 }
 

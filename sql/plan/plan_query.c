@@ -388,6 +388,67 @@ plan_select_list(struct planning *p)
 		project_early(p);
 }
 
+/* ---- readers that pause ---- */
+
+/* Such a reader locks a few rows at a time. Shards answer in varying order, so
+ * two readers would deadlock unless the keys decide what ORDER BY leaves open.
+ * The base row starts at column `base`. */
+static void
+sort_for_locks(struct planning *p, uint32_t base)
+{
+	const struct sql_query *q = p->q;
+	struct sql_sort_key *keys =
+	    NEW_N(p->x->arena, struct sql_sort_key, q->n_sort + q->n_rels);
+	uint32_t n;
+
+	for (n = 0; n < q->n_sort; n++)
+		keys[n] = q->sort[n];
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i]->lock && q->rels[i]->lock_wait == SQL_ROW_WAIT)
+			keys[n++].out = base + q->rels[i]->lock_pos;
+	p->node = sql_sort_node(p->x, p->node, p->width, keys, n, 0);
+}
+
+/* The order of an index has to do if only a few rows may be wanted. */
+static bool
+scan_orders_locks(struct planning *p)
+{
+	if (!sql_is_scan(p->node) || !sql_scan_order(p->node, p->q))
+		return false;
+	return !sql_scan_index(p->node) || wanted(p) ||
+	       !(p->x->plan->effects & SQL_READS_AHEAD);
+}
+
+/* Reads the base rows at the first fetch: to sort them for locking, or so that
+ * a loop outlasts a concurrent TRUNCATE. The select list, and the conditions
+ * that a scan tests in the gateway, are still computed on demand. */
+static void
+read_ahead(struct planning *p)
+{
+	const struct sql_query *q = p->q;
+	const struct sql_plan *plan = p->x->plan;
+	bool sorts =
+	    !q->n_sort && sql_locks_in_steps(plan, q) && !scan_orders_locks(p);
+	bool buffers = plan->effects & SQL_READS_AHEAD && q == plan->query &&
+		       p->sorted && !q->n_locked && !q->grouped && !q->windows;
+	struct expr *filter = NULL;
+	bool one_to_one;
+
+	if (!sorts && !buffers)
+		return;
+	if (sql_is_scan(p->node) ? !sql_scan_take_filter(p->node, &filter)
+				 : sql_input_varies(plan, q))
+		return;
+	one_to_one =
+	    !filter && !q->distinct && !q->n_distinct_on && !q->returns_sets;
+	if (sorts)
+		sort_for_locks(p, 0);
+	else if (one_to_one || !wanted(p))
+		p->node = sql_buffer_node(p->x, p->node, p->width, wanted(p));
+	if (filter)
+		p->node = sql_filter_node(p->x, q, p->node, filter, p->width);
+}
+
 /* ---- the query ---- */
 
 static void
@@ -403,7 +464,9 @@ plan_order(struct planning *p)
 		if (p->sorted)
 			sql_distinct_keep_order(p->node, q->sort, q->n_sort);
 	}
-	if (!p->sorted) {
+	if (!p->sorted && sql_locks_in_steps(p->x->plan, q)) {
+		sort_for_locks(p, q->n_outs - q->width);
+	} else if (!p->sorted) {
 		p->node = sql_sort_node(p->x, p->node, p->width, q->sort,
 		    q->n_sort, bounded ? wanted(p) : 0);
 		if (p->x->plan->explain)
@@ -419,42 +482,12 @@ plan_order(struct planning *p)
 	project(p, p->late, q->n_outs);
 }
 
-/* A reader that pauses locks a few rows at a time. Shards answer in varying
- * order, so two such readers would deadlock unless the rows are ordered. `base`
- * is the node below the select list. */
-static void
-order_locks(struct planning *p, struct sql_node *base)
-{
-	const struct sql_query *q = p->q;
-	unsigned effects = p->x->plan->effects;
-	struct sql_sort_key *keys;
-	uint32_t n = 0;
-
-	if (!(effects & SQL_READER_PAUSES) || q->n_sort)
-		return;
-	keys = NEW_N(p->x->arena, struct sql_sort_key, q->n_rels);
-	for (uint32_t i = 0; i < q->n_rels; i++)
-		if (q->rels[i]->lock && q->rels[i]->lock_wait == SQL_ROW_WAIT)
-			keys[n++].out =
-			    q->n_outs - q->width + q->rels[i]->lock_pos;
-	if (!n || (sql_is_scan(base) && sql_scan_order(base, q)))
-		return;
-	/* A sort would compute all rows before the first is returned. */
-	if (effects & SQL_OTHERS_SET_CONFIG || sql_input_is_volatile(q))
-		return;
-	for (uint32_t i = 0; i < q->n_visible; i++)
-		if (sql_expr_volatile(q->outs[i].expr))
-			return;
-	p->node = sql_sort_node(p->x, p->node, p->width, keys, n, 0);
-}
-
 struct err *
 sql_plan_query(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 {
 	struct planning p = {
 	    .x = x, .q = q, .count = UINT64_MAX, .sorted = q->n_sort == 0};
-	struct sql_node *base;
 
 	TRY(eval_count(x, q->offset, "OFFSET",
 	    ERRCODE_INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE, &p.skip));
@@ -462,15 +495,13 @@ sql_plan_query(
 	    ERRCODE_INVALID_ROW_COUNT_IN_LIMIT_CLAUSE, &p.count));
 	TRY(q->grouped ? plan_group(&p) : plan_rows(&p));
 	push_into_scan(&p);
-	base = p.node;
+	read_ahead(&p);
 	if (q->windows)
 		plan_windows(&p);
 	plan_select_list(&p);
 	plan_order(&p);
-	if (q->n_locked) {
-		order_locks(&p, base);
+	if (q->n_locked)
 		p.node = sql_lock_node(x, q, p.node, wanted(&p));
-	}
 	if (q->limit || q->offset)
 		p.node = sql_limit_node(
 		    x, p.node, p.skip, p.count, q->sort, q->n_ties);

@@ -3,6 +3,8 @@
 #include "base/map.h"
 #include "expr/fold.h"
 #include "sql/bind/change.h"
+#include "sql/bind/match.h"
+#include "sql/exec/exec_int.h"
 #include "sql/exec/nested.h"
 #include "sql/partition/tree.h"
 #include "sql/plan/condition.h"
@@ -100,17 +102,23 @@ walk_part(
 }
 
 static bool
-walk_plan(struct walk *w, const struct sql_plan *p)
+walk_nested(struct walk *w, const struct sql_plan *p)
 {
 	const struct sql_nested *n = &p->nested;
 
-	walk_part(w, p->query, p->change);
 	for (uint32_t i = 0; i < n->n_ctes; i++)
 		walk_part(w, n->ctes[i]->query, n->ctes[i]->change);
 	for (uint32_t i = 0; i < n->n_subs; i++)
 		if (!n->subs[i]->joined)
 			walk_part(w, n->subs[i]->query, NULL);
 	return w->found;
+}
+
+static bool
+walk_plan(struct walk *w, const struct sql_plan *p)
+{
+	walk_part(w, p->query, p->change);
+	return walk_nested(w, p);
 }
 
 static bool
@@ -125,6 +133,30 @@ bool
 sql_reads_settings(const struct sql_plan *p)
 {
 	return walk_plan(&(struct walk){.test = reads_setting}, p);
+}
+
+bool
+sql_input_varies(const struct sql_plan *p, const struct sql_query *q)
+{
+	struct walk w = {.test = reads_setting};
+
+	if (sql_input_is_volatile(q))
+		return true;
+	walk_expr(&w, q->where);
+	if (q->from)
+		walk_from(&w, q->from);
+	return walk_nested(&w, p);
+}
+
+bool
+sql_locks_in_steps(const struct sql_plan *p, const struct sql_query *q)
+{
+	if (!(p->effects & SQL_READER_PAUSES) || !q->n_locked)
+		return false;
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i]->lock && q->rels[i]->lock_wait == SQL_ROW_WAIT)
+			return true;
+	return false;
 }
 
 static bool
@@ -160,7 +192,7 @@ sql_parts_share_sequence(struct arena *a, const struct sql_plan *p)
 }
 
 const struct sql_prepared *
-sql_with_pauses(struct arena *a, const struct sql_prepared *pr)
+sql_with_pauses(struct arena *a, const struct sql_prepared *pr, bool for_loop)
 {
 	struct sql_prepared *copy;
 
@@ -169,6 +201,8 @@ sql_with_pauses(struct arena *a, const struct sql_prepared *pr)
 	copy = arena_dup(a, pr, sizeof *pr);
 	copy->plan = arena_dup(a, pr->plan, sizeof *pr->plan);
 	copy->plan->effects |= SQL_READER_PAUSES;
+	if (for_loop && !pr->calls_volatile)
+		copy->plan->effects |= SQL_READS_AHEAD;
 	if (sql_reads_settings(pr->plan)) {
 		copy->plan->effects |= SQL_OTHERS_SET_CONFIG;
 		copy->plan->settings_vary = true;
@@ -281,7 +315,8 @@ sql_compute_early(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 
 	if (!varies && !observed)
 		return sql_run_ahead(x, e);
-	once = !sql_rels_of(q, e) || sql_expr_any(e, compares_key, &o);
+	once = !sql_rels_of(q, e) || sql_has_search(e) ||
+	       sql_expr_any(e, compares_key, &o);
 	if (!observed || (once && !wants_no_rows(x, q)))
 		e = sql_run_ahead(x, e);
 	/* Grouping reads its whole input before the reader can pause. */

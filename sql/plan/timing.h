@@ -7,6 +7,7 @@
 #include "sql/sql.h"
 
 struct sql_exec;
+struct sql_node;
 struct sql_query;
 
 /* Whether a folded condition is false or NULL, so that its input need not run.
@@ -19,7 +20,11 @@ bool sql_parts_share_sequence(struct arena *a, const struct sql_plan *p);
 /* Returns the form of a query whose reader runs other statements between its
  * rows. It refers to pr. */
 const struct sql_prepared *sql_with_pauses(
-    struct arena *a, const struct sql_prepared *pr);
+    struct arena *a, const struct sql_prepared *pr, bool for_loop);
+/* Whether it matters when the FROM and WHERE clauses of q are computed. */
+bool sql_input_varies(const struct sql_plan *p, const struct sql_query *q);
+/* Whether q waits for row locks while it holds those of earlier fetches. */
+bool sql_locks_in_steps(const struct sql_plan *p, const struct sql_query *q);
 /* Returns a folded conjunct of q with the values that may be computed before
  * the first row is read. */
 struct expr *sql_compute_early(
@@ -30,5 +35,16 @@ struct expr *sql_compute_early(
 bool sql_filters_vary(const struct sql_plan *p);
 /* Folds e with the present values of the parameters. */
 struct expr *sql_fold_now(struct sql_exec *x, struct expr *e);
+
+/* ---- exec/exec_scan.c ---- */
+/* Leaves to the caller the condition that the scan would test in the gateway,
+ * which may be NULL. Returns false if the scan has to test it. */
+bool sql_scan_take_filter(struct sql_node *n, struct expr **filter);
+
+/* ---- exec/constraint/exec_reserve.c ---- */
+/* Reads its child to the end, or up to a `limit` other than 0, before it
+ * returns a row. */
+struct sql_node *sql_buffer_node(
+    struct sql_exec *x, struct sql_node *child, uint32_t width, uint64_t limit);
 
 #endif

@@ -24,7 +24,6 @@ struct search {
 	bool any_volatile;
 	bool cascades; /* follow foreign key actions, defaults and checks */
 	unsigned effects;
-	struct sql_body_effects body;
 };
 
 static bool
@@ -200,17 +199,6 @@ keyword_effects(const char *word, bool first)
 }
 
 static void
-note_keyword(struct sql_body_effects *b, const char *word, bool first)
-{
-	static const char *const ddl[] = {"create", "alter", "drop", "truncate",
-	    "refresh", "reindex", "comment", "grant", "revoke", NULL};
-
-	b->catches |= first && strcmp(word, "exception") == 0;
-	b->has_ddl |= first && is_one_of(word, ddl);
-	b->dynamic |= keyword_effects(word, first) == ANYTHING;
-}
-
-static void
 visit_text(struct search *s, struct str text)
 {
 	static const char *const openers[] = {
@@ -226,7 +214,6 @@ visit_text(struct search *s, struct str text)
 		} else if (t.kind == SQL_TOK_WORD || t.kind == SQL_TOK_QUOTED) {
 			name = sql_token_name(s->arena, text, t);
 			s->effects |= keyword_effects(name, first);
-			note_keyword(&s->body, name, first);
 			reach_name(s, qualifier, str_c(name));
 			first = is_one_of(name, openers);
 		} else {
@@ -333,8 +320,9 @@ sql_triggers_set_config(
 	return s.effects & SQL_SETS_CONFIG;
 }
 
-struct sql_body_effects
-sql_body_effects(struct arena *a, const struct sql_env *env, struct str text)
+bool
+sql_body_sets_config(
+    struct arena *a, const struct sql_env *env, struct str text)
 {
 	struct search s = {
 	    .arena = arena_new(a, "effects"), .env = env, .cascades = true};
@@ -344,8 +332,7 @@ sql_body_effects(struct arena *a, const struct sql_env *env, struct str text)
 	for (uint32_t i = 0; i < s.n; i++)
 		visit(&s, s.found[i]);
 	arena_free(s.arena);
-	s.body.sets_config = s.effects & SQL_SETS_CONFIG;
-	return s.body;
+	return s.effects & SQL_SETS_CONFIG;
 }
 
 bool

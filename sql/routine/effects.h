@@ -15,7 +15,8 @@ enum sql_effect {
 	/* A trigger or the reader may set a parameter that the statement reads.
 	 */
 	SQL_OTHERS_SET_CONFIG = 16,
-	SQL_READER_PAUSES = 32 /* see sql_with_pauses */
+	SQL_READER_PAUSES = 32, /* see sql_with_pauses */
+	SQL_READS_AHEAD = 64    /* its reader is expected to take all rows */
 };
 
 /* Both return a set of sql_effect. */
@@ -27,13 +28,8 @@ unsigned sql_routine_effects(
 /* Whether a trigger that fires between the written rows may set a parameter. */
 bool sql_triggers_set_config(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs);
-/* What PL/pgSQL statements may do, with the routines that they run. */
-struct sql_body_effects {
-	bool sets_config, has_ddl;
-	bool catches; /* an exception handler */
-	bool dynamic; /* a statement whose text is unknown */
-};
-struct sql_body_effects sql_body_effects(
+/* Whether PL/pgSQL statements, or routines that they run, may set one. */
+bool sql_body_sets_config(
     struct arena *a, const struct sql_env *env, struct str text);
 /* Whether the routine may read or write one of the tables, a set of ids. */
 struct map;

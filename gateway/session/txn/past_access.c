@@ -4,6 +4,7 @@
 #include "cluster/oid.h"
 #include "cluster/roles.h"
 #include "cluster/row.h"
+#include "expr/fold.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_versions.h"
@@ -328,8 +329,15 @@ require_admitted(struct checking *x, const struct sql_bind *b,
 	struct sql_rewrite how = {
 	    .before = place_column, .arg = &(struct placing){x->arena, &rows}};
 
-	if (x->steady && !b->calls_routines)
-		condition = ex_fold(&ctx, condition);
+	if (x->steady && !b->calls_routines) {
+		struct expr *folded = ex_fold(&ctx, condition);
+
+		if (x->p->pauses &&
+		    !ex_equal(folded, ex_fold_invariant(&ctx, condition)))
+			x->p->run->checked_settings =
+			    gw_settings_digest(x->p->session->settings);
+		condition = folded;
+	}
 	TRY(sql_expr_rewrite(x->arena, condition, &how, &condition));
 	if (!rows.n_columns)
 		return NULL;

@@ -92,15 +92,14 @@ gw_txn_ddl_manner(const struct sql_stmt *stmt)
 	return concurrently ? GW_DDL_CONCURRENT : GW_DDL_EXCLUSIVE;
 }
 
-/* Open cursors read their remaining rows while their tables are unchanged. The
- * statement may refer to columns that the block has brought to an open table,
- * so these become schema changes of the block. */
+/* The statement may refer to columns that the block has brought to an open
+ * table, so these become schema changes of the block. Open cursors need
+ * nothing: the rows and definitions that they read stay until COMMIT. */
 struct err *
 gw_txn_schema_begin(struct gw_session *s, struct gw_portal *p)
 {
 	struct gw_txn_columns *c = &s->columns;
 
-	TRY(gw_session_keep_rows(s, p, true));
 	if (c->recorded == c->n)
 		return NULL;
 	TRY(gw_pending_register(

@@ -5,6 +5,7 @@
  * it uses are drawn. */
 #include "sql/exec/exec_int.h"
 #include "sql/exec/spill/store.h"
+#include "sql/plan/timing.h"
 
 #define BATCH_MAX 50000u
 
@@ -74,6 +75,7 @@ struct reserve {
 	struct ex_sequence *draws; /* `value` is the number of calls per row */
 	uint32_t n_draws, width;
 	uint64_t left; /* rows that may still be read ahead */
+	uint64_t batch_max;
 	bool to_client, ended;
 	struct sql_store *batch;
 	struct sql_reader *reader;
@@ -84,7 +86,7 @@ read_batch(struct reserve *r)
 {
 	struct sql_exec *x = r->node.x;
 	const struct ex_env *env = x->env->ex;
-	uint64_t n = 0, most = r->left < BATCH_MAX ? r->left : BATCH_MAX;
+	uint64_t n = 0, most = r->left < r->batch_max ? r->left : r->batch_max;
 
 	if (r->to_client && x->asked && x->asked < most)
 		most = x->asked;
@@ -148,7 +150,20 @@ sql_reserve_node(struct sql_exec *x, struct sql_node *child, uint32_t width,
 		return child;
 	r->width = width;
 	r->left = limit ? limit : UINT64_MAX;
+	r->batch_max = BATCH_MAX;
 	r->to_client = to_client;
+	r->node.left = child;
+	return &r->node;
+}
+
+struct sql_node *
+sql_buffer_node(
+    struct sql_exec *x, struct sql_node *child, uint32_t width, uint64_t limit)
+{
+	struct reserve *r = sql_node_new(x, sizeof *r, NULL, reserve_next);
+
+	r->width = width;
+	r->left = r->batch_max = limit ? limit : UINT64_MAX;
 	r->node.left = child;
 	return &r->node;
 }

@@ -138,8 +138,8 @@ struct sql_write {
 	const struct val *vals; /* by position in table->columns; not DELETE */
 	cl_stamp stamp;         /* DELETE: 0 = whatever is there, if anything */
 	bool upsert; /* INSERT: a row that is there would be updated */
-	/* INSERT: the key was looked for, and the statement does something else
-	 * when it is taken: that it is now is a lost race, no duplicate. */
+	/* INSERT: the key was looked up, so finding it taken is a lost race and
+	 * no duplicate. DELETE: only a precondition (sql_unique_is_guard). */
 	bool looked;
 	bool key_stays; /* UPDATE: and so do the values of its unique keys */
 	bool distinct;  /* surely the only one of its call with that key */

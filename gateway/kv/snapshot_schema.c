@@ -35,7 +35,8 @@ own_change(const struct gw_stmt *s, uint32_t table)
 }
 
 /* An index has no entries for row versions that were replaced before it was
- * built. The stamp of its object is at or after the end of the build. */
+ * built. Once it is public, its object's stamp is after the end of the build.
+ */
 bool
 gw_snapshot_has_index(void *stmt, const struct cl_index *index)
 {
@@ -45,7 +46,8 @@ gw_snapshot_has_index(void *stmt, const struct cl_index *index)
 	if (!s->snapshot || !s->snapshot->lasting || cl_id_is_temp(index->id))
 		return true;
 	o = cl_find(s->catalog, CL_INDEX, index->id);
-	return (o && o->stamp <= s->snapshot->kept.stamp) ||
+	return (o && o->stamp <= s->snapshot->kept.stamp &&
+		   index->state != CL_INDEX_BUILDING) ||
 	       own_change(s, index->table) == OWN_CREATED ||
 	       mutate("later_index_used");
 }

@@ -18,6 +18,7 @@
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
+#include "sql/constraint/unique.h"
 
 /* A call with this many writes is part of a bulk load. */
 #define BULK_WRITES 1024u
@@ -105,6 +106,8 @@ must_look(const struct writing *wr, const struct sql_write *w)
 	enum sql_row_lock has =
 	    locks ? gw_rowlocks_has(locks, w->table->id, w->key) : SQL_ROW_FREE;
 
+	if (sql_unique_is_guard(w))
+		return !touched;
 	if (w->kind == SQL_INSERT && !touched && must_pass_barrier(wr, w))
 		return true;
 	if (w->kind == SQL_INSERT && !touched)
@@ -162,7 +165,8 @@ look_below(struct writing *wr, size_t from)
 		    !must_look(wr, &wr->w[i]))
 			continue;
 		/* This makes the leader answer, not the row that was kept. */
-		what.relies |= was_taken(wr, &wr->w[i]);
+		what.relies |=
+		    was_taken(wr, &wr->w[i]) || sql_unique_is_guard(&wr->w[i]);
 		keys[n] = wr->w[i].key;
 		at[n++] = i;
 	}
@@ -184,6 +188,8 @@ look_below(struct writing *wr, size_t from)
 		else if (w->stamp)
 			wr->changed[at[i]] =
 			    !found[i] || rows[i].stamp != w->stamp;
+		else if (sql_unique_is_guard(w))
+			wr->changed[at[i]] = found[i];
 		if (wr->taken[at[i]])
 			TRY(gw_conflict_unseen(
 			    wr->os, wr->arena, w->table, rows[i].stamp));
@@ -355,6 +361,12 @@ asks_for_row(const struct gw_row_change *c)
 	return c->cond == GW_IF_STAMP || c->cond == GW_IF_PRESENT;
 }
 
+static bool
+is_backfilled(const struct cl_table *t)
+{
+	return t->index && t->index->state == CL_INDEX_BUILDING;
+}
+
 /* c takes the place of an idle change, if there is one. What was done since
  * rests on that, and its lock may have been lost: so c has to ask as much. */
 static void
@@ -365,6 +377,13 @@ keep_asking(const struct gw_overlay *o, struct gw_row_change *c)
 
 	if (!old || !old->idle || !gw_change_matters(old))
 		return;
+	/* An insert replaces a guard. If the guard found no entry, one that has
+	 * appeared since may be the backfill's, and so no duplicate. */
+	if (c->cond == GW_IF_ABSENT && is_backfilled(old->table->t)) {
+		if (old->cond == GW_IF_NEVER_THERE)
+			c->cond = GW_IF_STILL_ABSENT;
+		return;
+	}
 	c->locked |= c->idle && old->locked;
 	if (c->cond != GW_IF_ANY && asks_for_row(c) != asks_for_row(old)) {
 		/* There and not there: COMMIT finds no row with this stamp. */
@@ -467,6 +486,48 @@ run_again(struct gw_overlay_source *os, struct arena *a)
 	    "Nothing was applied; the statement may be retried.");
 }
 
+/* A guard that fails is no conflict with the snapshot: the executor only looks
+ * the entry up again. An earlier change of the entry makes the guard needless,
+ * since its precondition, or that of the owning row, excludes the backfill. */
+static struct err *
+guard_entry(struct writing *wr, struct sql_write *w)
+{
+	const struct gw_row_change *old =
+	    gw_overlay_any(wr->os->overlay, w->table->id, w->key);
+	struct gw_row_change c = {.key = w->key,
+	    .cond = w->stamp ? GW_IF_STAMP : GW_IF_NEVER_THERE,
+	    .stamp = w->stamp,
+	    .idle = true,
+	    .guarded = w->stamp != 0};
+
+	if (old && gw_change_matters(old) && old->cond != GW_IF_PRESENT)
+		return NULL;
+	if (wr->changed[w - wr->w]) {
+		w->result = SQL_WRITE_CHANGED;
+		return NULL;
+	}
+	TRY(table_of(wr, w->table, &c.table));
+	keep_asking(wr->os->overlay, &c);
+	return gw_overlay_put(wr->os->overlay, &c);
+}
+
+/* w has found its key taken. If a guard had found that entry absent, it may
+ * belong to a row version that the transaction replaces: 23505 would be false.
+ */
+static struct err *
+check_guard(struct writing *wr, const struct sql_write *w)
+{
+	struct gw_overlay_source *os = wr->os;
+	const struct gw_row_change *c =
+	    gw_overlay_any(os->overlay, w->table->id, w->key);
+
+	if (!c || !c->idle || c->cond != GW_IF_NEVER_THERE ||
+	    !is_backfilled(c->table->t))
+		return NULL;
+	return os->rules.applied == GW_AT_COMMIT ? gw_reads_changed(wr->arena)
+						 : run_again(os, wr->arena);
+}
+
 static struct err *
 write_one(struct writing *wr, struct sql_write *w)
 {
@@ -479,6 +540,10 @@ write_one(struct writing *wr, struct sql_write *w)
 	w->result = SQL_WRITE_DONE;
 	if (gw_entries_abandoned(os->src.stmt, w->table))
 		return NULL;
+	if (sql_unique_is_guard(w))
+		return guard_entry(wr, w);
+	if (wr->taken[w - wr->w])
+		TRY(check_guard(wr, w));
 	/* A row that the transaction had inserted leaves no change if it goes.
 	 */
 	if (!fits || (!old && w->kind != SQL_INSERT &&
@@ -532,7 +597,7 @@ look_early(struct writing *wr)
 	return look_all(&sample);
 }
 
-/* Whether the call changes a row that the backfill of an index may touch. */
+/* Whether the call changes a row that the backfill of an index may reach. */
 static bool
 meets_backfill(const struct writing *wr)
 {
@@ -551,7 +616,7 @@ meets_backfill(const struct writing *wr)
 	return false;
 }
 
-/* New row versions would fail BEGIN ATOMIC's COMMIT. So beside a backfill it
+/* A backfilled entry would fail BEGIN ATOMIC's COMMIT. So beside a backfill it
  * locks its rows as other blocks do, and the backfill waits. */
 static struct err *
 look_locked(struct writing *wr)

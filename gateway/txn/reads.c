@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/staged.h"
 #include "gateway/worker/view.h"
@@ -96,6 +97,7 @@ gw_reads_row(struct gw_reads *r, struct arena *a, const struct cl_table *t,
 		return NULL;
 	row = NEW(r->arena, struct gw_read_row);
 	row->table = t->id;
+	row->origin = gw_read_origin(t, NULL);
 	row->key = arena_str(r->arena, key);
 	row->stamp = stamp;
 	list_push(&r->rows, &row->link);
@@ -115,6 +117,7 @@ gw_reads_range(struct gw_reads *r, const struct sql_scan_req *what)
 		return NULL;
 	x = NEW(r->arena, struct gw_read_range);
 	x->table = what->table->id;
+	x->origin = gw_read_origin(what->table, what->index);
 	x->version = what->table->version;
 	x->index = what->index ? what->index->id : 0;
 	x->start = arena_str(r->arena, what->start);
@@ -171,13 +174,58 @@ gw_reads_filter_failed(const struct sql_scan_req *what, const struct err *e)
 /* ---- looking again ---- */
 
 struct looking {
+	const struct gw_reads *reads;
 	struct gw_stmt *stmt;
 	struct arena *arena;
 	struct sql_source *src;
 	struct cl_catalog *catalog;
-	struct map *gaps; /* tables where something was not there */
+	struct map *gaps;  /* tables where something was not there */
+	struct map *whole; /* tables that look_at_table has compared */
 	bool same;
 };
+
+/* Stands in for all reads through an index that no longer exists. */
+static struct err *
+look_at_table(struct looking *l, struct arena *a, uint32_t table)
+{
+	if (!l->whole)
+		l->whole = map_new(l->arena);
+	if (map_get(l->whole, MAP_KEY(&table)))
+		return NULL;
+	map_put(l->whole, MAP_KEY(&table), l);
+	return gw_reads_same_table(l->reads, a, table, &l->same);
+}
+
+static bool
+has_lost_index(const struct cl_catalog *c, const struct gw_read_row *row)
+{
+	return row->origin.index && !cl_catalog_table(c, row->table);
+}
+
+static struct err *
+look_at_lost_entry(struct looking *l, const struct gw_read_row *row)
+{
+	const struct gw_reads *r = l->reads;
+	struct arena *a = arena_new(l->arena, "entry");
+	struct err *e = NULL;
+
+	l->same = gw_reads_can_repeat(r, a, row->origin.table) &&
+		  row->stamp <= r->snapshot->kept.stamp;
+	if (l->same) {
+		const struct cl_index *x = gw_reads_successor(r, row->origin);
+		const struct sql_scan_req key = {
+		    .start = row->key, .end = cl_key_after(a, row->key)};
+
+		e = x ? gw_reads_same_entries(
+			    r, a, x, key, row->stamp != 0, &l->same)
+		      : look_at_table(l, a, row->origin.table);
+	}
+	if (e)
+		e = err_copy(l->arena, e);
+	arena_free(a);
+	gw_stmt_progress(l->stmt);
+	return e;
+}
 
 /* Rows of one table, from *at on; leaves it at the first one of another. */
 static struct err *
@@ -216,6 +264,18 @@ look_at_rows(struct looking *l, const struct gw_reads *r, struct list **at)
 	return e;
 }
 
+/* Narrows a scan to the part that the transaction has consumed. */
+static struct sql_scan_req
+consumed(
+    struct arena *a, const struct gw_read_range *r, struct sql_scan_req what)
+{
+	if (!r->whole && r->reverse)
+		what.start = buf_view(&r->last);
+	else if (!r->whole)
+		what.end = cl_key_after(a, buf_view(&r->last));
+	return what;
+}
+
 /* The rows that came, once more. If the filter fails now, it is on a row that
  * was not so then. */
 static struct err *
@@ -225,10 +285,7 @@ same_rows(struct looking *l, struct arena *a, const struct gw_read_range *r,
 	uint64_t digest = 0;
 	struct err *e = NULL;
 
-	if (!r->whole && r->reverse)
-		what.start = buf_view(&r->last);
-	else if (!r->whole)
-		what.end = cl_key_after(a, buf_view(&r->last));
+	what = consumed(a, r, what);
 	if (r->whole || r->n)
 		e = gw_scan_digest(l->src, a, &what, &digest);
 	l->same = !e && digest == r->digest;
@@ -298,10 +355,22 @@ look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 	/* Opened, and nothing was taken from it. */
 	if (!r->whole && !r->n && !r->failed)
 		return NULL;
-	l->same = what.table && has_version(l, what.table, r->version) &&
-		  (what.index || !r->index);
-	if (!l->same)
-		return NULL;
+	if (!what.table || !has_version(l, what.table, r->version) ||
+	    (r->index && !what.index)) {
+		const struct cl_index *x;
+
+		l->same = gw_reads_can_repeat(l->reads, a, r->origin.table);
+		if (!l->same)
+			return NULL;
+		x = gw_reads_successor(l->reads, r->origin);
+		if (!what.table && x && !r->filter.len)
+			return gw_reads_same_entries(l->reads, a, x,
+			    consumed(a, r, what), r->n, &l->same);
+		if (r->index && !what.index)
+			what.index = x;
+		if (!what.table || (r->index && !what.index))
+			return look_at_table(l, a, r->origin.table);
+	}
 	if (r->filter.len)
 		TRY(ex_decode(a, r->filter, &filter));
 	what.filter = filter;
@@ -454,8 +523,17 @@ look_once(struct looking *l, const struct gw_reads *r)
 {
 	struct list *at = r->rows.next;
 
-	while (at != &r->rows && l->same)
-		TRY(look_at_rows(l, r, &at));
+	while (at != &r->rows && l->same) {
+		const struct gw_read_row *row =
+		    LIST_ENTRY(at, struct gw_read_row, link);
+
+		if (has_lost_index(l->catalog, row)) {
+			TRY(look_at_lost_entry(l, row));
+			at = at->next;
+		} else {
+			TRY(look_at_rows(l, r, &at));
+		}
+	}
 	if (l->same)
 		TRY(look_at_ranges(l, r));
 	return l->same ? look_at_shapes(l, r) : NULL;
@@ -492,8 +570,11 @@ static struct err *
 look_at_all(struct gw_reads *r, struct gw_stmt *s, struct arena *a, bool *same)
 {
 	const struct cl_catalog *planned = s->catalog;
-	struct looking l = {
-	    .stmt = s, .arena = a, .src = gw_source_new(a, s), .same = true};
+	struct looking l = {.reads = r,
+	    .stmt = s,
+	    .arena = a,
+	    .src = gw_source_new(a, s),
+	    .same = true};
 	struct err *e;
 
 	take_catalog(&l);
@@ -621,6 +702,10 @@ gw_reads_rely(struct gw_reads *r, struct gw_stmt *s, struct arena *a,
 {
 	r->stmt = s;
 	*look = !only_rows(r) || r->has_samples || r->n_rows > RELY_MAX;
+	for (struct list *at = r->rows.next; at != &r->rows && !*look;
+	     at = at->next)
+		*look = has_lost_index(gw_catalog_now(s->worker->catalog),
+		    LIST_ENTRY(at, struct gw_read_row, link));
 	if (*look)
 		return NULL;
 	LIST_FOREACH(at, &r->rows)

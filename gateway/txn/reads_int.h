@@ -1,5 +1,6 @@
 /* The inside of what a transaction has read: reads.c (looking again),
- * reads_source.c (remembering), reads_open.c (the columns of open tables). */
+ * reads_source.c (remembering), reads_open.c (the columns of open tables),
+ * reads_schema.c (schema changes). */
 #ifndef GATEWAY_TXN_READS_INT_H
 #define GATEWAY_TXN_READS_INT_H
 
@@ -7,10 +8,17 @@
 #include "base/map.h"
 #include "gateway/txn/reads.h"
 
+/* What identifies a read after its index has been rebuilt or dropped. */
+struct gw_read_origin {
+	uint32_t table; /* the id of the indexed table */
+	uint32_t index; /* an OID; 0: the read used no index */
+};
+
 /* A row that was read by key. */
 struct gw_read_row {
 	struct list link;
 	uint32_t table;
+	struct gw_read_origin origin;
 	struct str key;
 	cl_stamp stamp; /* 0: it was not there */
 };
@@ -22,6 +30,7 @@ struct gw_read_range {
 	uint64_t version;      /* of the table */
 	uint32_t *columns;     /* that the filter looks at */
 	uint32_t n_columns;
+	struct gw_read_origin origin;
 	struct str start, end;
 	struct cl_key_range *among;
 	uint32_t n_among;
@@ -49,7 +58,8 @@ struct gw_read_shape {
 struct gw_reads {
 	struct arena *arena;
 	unsigned refs;
-	struct gw_stmt *stmt; /* that commits it */
+	struct gw_stmt *stmt;         /* that commits it */
+	struct gw_snapshot *snapshot; /* of the reads; set at COMMIT */
 	uint32_t max;
 	uint32_t n_rows, n_ranges;
 	bool full;
@@ -78,5 +88,22 @@ struct sql_scan_req gw_shape_news(
 /* *fits: that scan ends before its limit, and no row has what is new. */
 struct err *gw_shape_fits(const struct gw_read_shape *x, struct sql_source *src,
     struct arena *a, const struct sql_scan_req *news, bool *fits);
+
+struct gw_read_origin gw_read_origin(
+    const struct cl_table *t, const struct cl_index *index);
+/* Whether reads of the table mean the same under its present definition. The
+ * functions below require this, and read at the commit timestamp. */
+bool gw_reads_can_repeat(
+    const struct gw_reads *r, struct arena *a, uint32_t table);
+/* Returns the index that REINDEX has put in the place of of.index, or NULL. */
+const struct cl_index *gw_reads_successor(
+    const struct gw_reads *r, struct gw_read_origin of);
+/* *same: no row of the table differs from the snapshot's. */
+struct err *gw_reads_same_table(
+    const struct gw_reads *r, struct arena *a, uint32_t table, bool *same);
+/* *same: x has in the range the n entry rows that its predecessor had there. */
+struct err *gw_reads_same_entries(const struct gw_reads *r, struct arena *a,
+    const struct cl_index *x, struct sql_scan_req range, uint64_t n,
+    bool *same);
 
 #endif

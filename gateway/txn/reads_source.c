@@ -35,6 +35,17 @@ gw_reads_queried(const struct gw_reads *r, const struct cl_table *t)
 	return map_get(r->queried, MAP_KEY(id_of(t))) != NULL;
 }
 
+/* A writer's lookup of its row's entry during a build. The backfill may change
+ * the answer, and the write has its own precondition. */
+static bool
+races_backfill(const struct sql_scan_req *what)
+{
+	const struct cl_index *x = what->table->index;
+
+	return x && x->state == CL_INDEX_BUILDING && !what->lock &&
+	       !what->in_snapshot;
+}
+
 static struct err *
 reads_get(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, const struct str *keys, size_t n,
@@ -47,6 +58,8 @@ reads_get(struct sql_source *s, struct arena *a,
 	for (size_t i = 0; i < n; i++)
 		rows[i].stamp = 0;
 	TRY(rs->below->ops->get(rs->below, a, what, keys, n, rows, found));
+	if (races_backfill(what))
+		return NULL;
 	for (size_t i = 0; i < n; i++) {
 		/* Whether it is there was not looked at. */
 		if ((what->lock_wait == SQL_ROW_SKIP ||

@@ -142,7 +142,7 @@ def a_locked_table_is_discarded_only_if_its_reads_saw_all_rows():
     run(session(), "insert into xl_copy values (98, 1)")
     run(a, "lock xl_copy")
     equal(one(a, "select count(*) from xl_copy"), 5)
-    # The backfill gives the rows new versions.
+    # The transaction's own backfill is no change.
     run(a, "create unique index on xl_copy ((id + n))", "truncate xl_copy", "commit")
     equal(one(a, "select count(*) from xl_copy"), 0)
 

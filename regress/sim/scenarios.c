@@ -672,7 +672,8 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_large_values, &scenario_large_values_move, &scenario_series,
     &scenario_absent, &scenario_search, &scenario_search_resync,
     &scenario_poison, &scenario_forward, &scenario_acknowledged,
-    &scenario_concurrently, &scenario_reindex, &scenario_witness_crash, NULL};
+    &scenario_concurrently, &scenario_reindex, &scenario_witness_crash,
+    &scenario_backfill, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

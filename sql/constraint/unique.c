@@ -97,6 +97,18 @@ add_unheld(struct arena *a, struct sql_writes *out,
 	taken->in = false;
 }
 
+static void
+add_guard(struct arena *a, struct sql_writes *out,
+    const struct cl_table *entries, const struct ex_entry *e, cl_stamp seen)
+{
+	if (entries->index->state != CL_INDEX_BUILDING ||
+	    mutate("unique_unguarded"))
+		return;
+	add(a, out, SQL_DELETE, entries, e);
+	out->items[out->n - 1].looked = true;
+	out->items[out->n - 1].stamp = seen;
+}
+
 static struct err *
 entry_of(const struct sql_unique *u, uint32_t i, struct arena *a,
     const struct sql_unique_row *row, struct ex_entry *out)
@@ -154,7 +166,10 @@ sql_unique_writes(const struct sql_unique *u, struct arena *a,
 		TRY(entry_of(u, i, a, is, &taken[i]));
 		same = old.in && taken[i].in && str_eq(old.key, taken[i].key);
 		if (old.in && held != SQL_HELD) {
-			if (same && !moves && may_catch_up(u, i, was->held))
+			if (!same || moves)
+				add_guard(
+				    a, out, u->entries[i], &old, was->seen[i]);
+			else if (may_catch_up(u, i, was->held))
 				add_unheld(
 				    a, out, u->entries[i], &taken[i], held);
 			continue;
@@ -210,11 +225,12 @@ sql_is_arbiter(const struct sql_arbiters *on, const struct cl_index *x)
 	return on->all && x->unique;
 }
 
-/* In the i-th index, of rows that have met none yet. */
+/* In the i-th index, of rows that have met none yet. `seen`, if given, gets the
+ * versions of the entries, by row and index. */
 static struct err *
 owners_in(const struct sql_unique *u, uint32_t i, struct sql_source *src,
     struct arena *a, const struct sql_unique_row *rows, uint32_t n,
-    const struct sql_scan_req *how, struct str *owners)
+    const struct sql_scan_req *how, struct str *owners, cl_stamp *seen)
 {
 	uint32_t column =
 	    u->entries[i]->n_columns; /* the last: ids are places */
@@ -243,8 +259,11 @@ owners_in(const struct sql_unique *u, uint32_t i, struct sql_source *src,
 	if (k)
 		TRY(src->ops->get(src, a, &what, keys, k, got, found));
 	for (uint32_t r = 0; r < k; r++)
-		if (found[r])
+		if (found[r]) {
 			owners[at[r]] = got[r].vals[0].u.s;
+			if (seen)
+				seen[at[r] * u->n + i] = got[r].stamp;
+		}
 	return NULL;
 }
 
@@ -257,7 +276,8 @@ sql_unique_owners(const struct sql_unique *u, struct sql_source *src,
 	memset(owners, 0, n * sizeof *owners);
 	for (uint32_t i = 0; u && i < u->n; i++)
 		if (sql_is_arbiter(on, u->entries[i]->index))
-			TRY(owners_in(u, i, src, a, rows, n, how, owners));
+			TRY(owners_in(
+			    u, i, src, a, rows, n, how, owners, NULL));
 	return NULL;
 }
 
@@ -279,22 +299,27 @@ sql_unique_held(const struct sql_unique *u, struct sql_source *src,
 	static const struct sql_scan_req unlocked = {.lock = SQL_ROW_FREE};
 	struct str *owners = NULL;
 	enum sql_held *held = NULL;
+	cl_stamp *seen = NULL;
 
 	for (uint32_t i = 0; i < u->n; i++) {
 		if (!may_be_others(u, i))
 			continue;
-		if (!held)
+		if (!held) {
 			held = NEW_N(a, enum sql_held, (size_t)n * u->n + 1);
+			seen = NEW_N(a, cl_stamp, (size_t)n * u->n + 1);
+		}
 		owners = NEW_N(a, struct str, n + 1);
-		TRY(owners_in(u, i, src, a, rows, n, &unlocked, owners));
+		TRY(owners_in(u, i, src, a, rows, n, &unlocked, owners, seen));
 		for (uint32_t r = 0; r < n; r++)
 			held[r * u->n + i] = !owners[r].len ? SQL_HELD_BY_NONE
 					     : str_eq(owners[r], rows[r].key)
 						 ? SQL_HELD
 						 : SQL_HELD_BY_OTHER;
 	}
-	for (uint32_t r = 0; held && r < n; r++)
+	for (uint32_t r = 0; held && r < n; r++) {
 		rows[r].held = held + (size_t)r * u->n;
+		rows[r].seen = seen + (size_t)r * u->n;
+	}
 	return NULL;
 }
 
@@ -316,8 +341,9 @@ sql_unique_claim(struct arena *a, const struct sql_env *env,
 	TRY(ex_index_open(
 	    a, cl_catalog_table(env->catalog, index->table), index, &open));
 	for (uint32_t i = 0; i < c->n; i++)
-		rows[i] = (struct sql_unique_row){c->rows[i], c->keys[i], NULL};
-	TRY(owners_in(&u, 0, src, a, rows, c->n, &unlocked, owners));
+		rows[i] = (struct sql_unique_row){
+		    .vals = c->rows[i], .key = c->keys[i]};
+	TRY(owners_in(&u, 0, src, a, rows, c->n, &unlocked, owners, NULL));
 	for (uint32_t i = 0; i < c->n; i++) {
 		struct ex_entry e;
 

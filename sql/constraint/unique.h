@@ -15,9 +15,10 @@
  * While an index is being built a row may not have its entry yet, and another
  * row with the same value may have one.  Then whoever changes the row looks,
  * after it has read the row (sql_unique_held), gives back only what is the
- * row's, and leaves it with an entry.  A row that gets its entry from the build
- * gets a new stamp with it, so that what was seen holds as long as the row's
- * condition.
+ * row's, and leaves it with an entry.  The backfill may add the entry after
+ * that lookup, without changing the row's version.  So a writer that takes the
+ * value away from such a row adds a guard: a precondition that the entry is
+ * still as it was read.
  *
  * A deferrable index gives a row its entry only when the constraint is checked
  * (sql_unique_claim), in the same transaction.  Until then writers treat the
@@ -57,11 +58,20 @@ struct sql_unique_row {
 	const struct val *vals;
 	struct str key;
 	const enum sql_held *held; /* by index; NULL: it has all its entries */
+	const cl_stamp *seen; /* with held: the entry's version, 0 if absent */
 };
 /* Sets `held` of rows that were read before, if an index is being built or
  * is deferrable. */
 struct err *sql_unique_held(const struct sql_unique *u, struct sql_source *src,
     struct arena *a, struct sql_unique_row *rows, uint32_t n);
+
+/* A guard writes nothing. Its entry must have the version w->stamp, or be
+ * absent if that is 0. Otherwise its result is SQL_WRITE_CHANGED. */
+static inline bool
+sql_unique_is_guard(const struct sql_write *w)
+{
+	return w->kind == SQL_DELETE && w->looked;
+}
 
 struct sql_writes {
 	struct sql_write *items;

@@ -78,9 +78,11 @@ changes(struct bench *b, struct sql_unique_row was, struct sql_unique_row is)
 	for (uint32_t i = 0; i < w.n; i++) {
 		const struct sql_write *x = &w.items[i];
 
-		CHECK((x->kind == SQL_DELETE) == !x->vals && !x->stamp);
+		CHECK((x->kind == SQL_DELETE) == !x->vals);
+		CHECK(!x->stamp || sql_unique_is_guard(x));
 		buf_printf(&out, "%s%c%.*s", i ? " " : "",
-		    x->kind == SQL_DELETE   ? '-'
+		    sql_unique_is_guard(x)  ? '?'
+		    : x->kind == SQL_DELETE ? '-'
 		    : x->kind == SQL_INSERT ? '+'
 					    : '=',
 		    STR_FMT(x->table->index->name));
@@ -209,22 +211,23 @@ what_a_build_has_not_reached_is_not_given_back(void)
 	CHECK(rows[0].held[0] == SQL_HELD);
 	CHECK(rows[1].held[0] == SQL_HELD_BY_OTHER);
 	CHECK(rows[2].held[0] == SQL_HELD_BY_NONE);
+	CHECK(rows[1].seen[0] && !rows[2].seen[0]);
 
 	/* To another value: only the first one has something to give back. */
 	is = row_of(&b, 1, 9, NULL);
 	CHECK_STR(changes(&b, rows[0], is), "-i +i");
 	is = row_of(&b, 2, 9, NULL);
-	CHECK_STR(changes(&b, rows[1], is), "+i");
+	CHECK_STR(changes(&b, rows[1], is), "?i +i");
 	is = row_of(&b, 3, 9, NULL);
-	CHECK_STR(changes(&b, rows[2], is), "+i");
-	CHECK_STR(changes(&b, rows[2], none), "");
+	CHECK_STR(changes(&b, rows[2], is), "?i +i");
+	CHECK_STR(changes(&b, rows[2], none), "?i");
 	/* As before: who has no entry gets one, if nobody has it. */
 	CHECK_STR(changes(&b, rows[0], rows[0]), "");
 	CHECK_STR(changes(&b, rows[1], rows[1]), "");
 	CHECK_STR(changes(&b, rows[2], rows[2]), "+i");
 	/* To another place: it must have one there. */
 	CHECK_STR(changes(&b, rows[0], row_of(&b, 4, 5, NULL)), "=i");
-	CHECK_STR(changes(&b, rows[1], row_of(&b, 4, 5, NULL)), "+i");
+	CHECK_STR(changes(&b, rows[1], row_of(&b, 4, 5, NULL)), "?i +i");
 	fixture_fini(&b.f);
 }
 

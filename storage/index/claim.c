@@ -64,6 +64,11 @@ add_rows(struct asking *x, uint32_t first)
 {
 	const struct cl_table *t = x->c->table;
 	uint16_t slot = x->of[first]->row_slot;
+	/* Gateways of earlier levels set no guards. They notice the entry only
+	 * by a new version of the row. */
+	bool touch =
+	    cl_catalog_cluster(x->c->catalog)->level < CL_LEVEL_SAFETY ||
+	    mutate("unique_rows_touched");
 	struct buf id;
 
 	buf_init(&id, x->c->arena);
@@ -74,8 +79,9 @@ add_rows(struct asking *x, uint32_t first)
 		const struct st_claim *k = x->of[i];
 
 		add_cond(&x->m, CL_COND_STAMP, k->key, k->stamp);
-		if (x->to == CLAIM && !mutate("unique_untouched"))
-			add_write(&x->m, CL_WRITE_TOUCH, k->key, STR_NONE);
+		if (x->to == CLAIM)
+			add_write(&x->m, touch ? CL_WRITE_TOUCH : CL_WRITE_LOCK,
+			    k->key, STR_NONE);
 	}
 }
 

@@ -3,10 +3,10 @@
  * derived by each replica as local entries are (fill.h).  So the leader of a
  * shard reads its rows in batches and commits an ordinary transaction:
  *
- *     each table row is as it was read, and is touched;
+ *     each table row is as it was read, and is locked;
  *     each value is free, and now belongs to its row.
  *
- * The row's new version makes a writer that read it earlier start again
+ * The row keeps its version.  A writer notices the new entry by its guard
  * (sql/constraint/unique.h).
  *
  * A batch covers several shards that this node leads.  After each batch the

@@ -183,7 +183,7 @@ a_shard_with_a_row_in_flight_is_not_empty(void)
 /* ---- resumption ---- */
 
 static enum { KEEP_POSITIONS, LOSE_POSITIONS, DUPLICATE } variant;
-static cl_stamp crash_stamp;
+static cl_stamp build_stamp;
 static int64_t early_id;
 
 /* The lowest or highest id in a shard. */
@@ -210,6 +210,7 @@ first_batch(void)
 		put(i, i);
 	if (variant == DUPLICATE)
 		put(id_in(SLOTS - 1, false), early_id);
+	build_stamp = nr_stamp(&nr, table, early_id);
 	slow = true; /* keeps the second batch away */
 	index_id = nr_index(&nr, &x);
 	while (!records(KV_META, 0))
@@ -220,7 +221,6 @@ first_batch(void)
 	if (variant == KEEP_POSITIONS)
 		(void)records(KV_ROWS, 1);
 	engine_sync(nr.node->engine);
-	crash_stamp = st_now(nr.node);
 }
 
 static void
@@ -235,7 +235,7 @@ rest_of_build(void)
 	lane_jobs = 0;
 	CHECK(nr_index_built(&nr, index_id) ==
 	      (variant == DUPLICATE ? CL_INDEX_FAILED : CL_INDEX_PUBLIC));
-	CHECK(nr_stamp(&nr, table, early_id) < crash_stamp);
+	CHECK(nr_stamp(&nr, table, early_id) == build_stamp);
 	/* Neither rows nor shards are retried one by one. */
 	CHECK(lane_jobs < 150);
 	if (variant == DUPLICATE)

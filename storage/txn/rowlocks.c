@@ -797,12 +797,31 @@ st_unlock_serve(struct st_node *n, const struct cl_unlock *m)
 
 /* ---- writers ---- */
 
+/* Whether the proposal's CL_WRITE_LOCKs are those of an index backfill, which
+ * checks row versions. The locks on parent keys that are being removed come
+ * without such preconditions. */
+static bool
+checks_versions(const struct cl_propose *m)
+{
+	for (uint32_t i = 0; i < m->n_conds; i++)
+		if (m->conds[i].kind == CL_COND_STAMP)
+			return true;
+	return false;
+}
+
+static bool
+keeps_values(const struct cl_write *w, bool backfill)
+{
+	return w->kind == CL_WRITE_TOUCH ||
+	       (w->kind == CL_WRITE_LOCK && backfill);
+}
+
 /* What is put under a key that is there leaves that as it is; unique values
  * have rows of their own, which are made and deleted. */
 static enum cl_row_lock
-lock_of(const struct cl_write *w)
+lock_of(const struct cl_write *w, bool backfill)
 {
-	return w->kind == CL_WRITE_PUT || w->kind == CL_WRITE_TOUCH
+	return w->kind == CL_WRITE_PUT || keeps_values(w, backfill)
 		   ? CL_ROW_NO_KEY_UPDATE
 		   : CL_ROW_UPDATE;
 }
@@ -811,6 +830,7 @@ lock_of(const struct cl_write *w)
 static uint32_t
 wants_of(const struct cl_propose *m, struct st_lock_want *wants)
 {
+	bool backfill = checks_versions(m);
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < m->n_conds; i++)
@@ -819,23 +839,23 @@ wants_of(const struct cl_propose *m, struct st_lock_want *wants)
 			wants[n++].key = m->conds[i].key;
 		}
 	for (uint32_t i = 0; i < m->n_writes; i++) {
-		wants[n].lock = lock_of(&m->writes[i]);
+		wants[n].lock = lock_of(&m->writes[i], backfill);
 		wants[n++].key = m->writes[i].key;
 	}
 	return n;
 }
 
-/* A unique index's backfill touches the rows of a table that the transaction
+/* A unique index's backfill locks the rows of a table that the transaction
  * which creates the index may have locked. That changes no value. */
 static bool
 only_touches(const struct cl_propose *m, uint32_t table)
 {
-	bool touches = false;
+	bool touches = false, backfill = checks_versions(m);
 
 	for (uint32_t i = 0; i < m->n_writes; i++) {
 		if (st_table_of_key(m->writes[i].key) != table)
 			continue;
-		if (m->writes[i].kind != CL_WRITE_TOUCH)
+		if (!keeps_values(&m->writes[i], backfill))
 			return false;
 		touches = true;
 	}

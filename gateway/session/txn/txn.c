@@ -19,6 +19,7 @@
 #include "gateway/session/txn/txn_series.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "gateway/txn/commit.h"
+#include "gateway/txn/reads_schema.h"
 #include "gateway/txn/temp_nested.h"
 #include "sql/access/need.h"
 
@@ -451,6 +452,7 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	TRY(gw_pending_prepare(&p->stmt, a));
 	if (reads && !full) {
 		*open = false;
+		gw_reads_set_snapshot(reads, s->snapshot);
 		TRY(gw_reads_rely(reads, &p->stmt, a, s->overlay, &look));
 		*open = true;
 	}

@@ -51,21 +51,6 @@ static const struct sql_scan_req to_see = {
 static const struct sql_scan_req to_stay = {
     .lock = SQL_ROW_KEY_SHARE, .lock_wait = SQL_ROW_PEEK, .always = true};
 
-/* The backfill of a unique index gives each row a new version. If it ran after
- * the snapshot, versions do not show which rows have changed. */
-static bool
-has_later_unique_index(const struct sql_env *env, const struct cl_table *t)
-{
-	const struct cl_index *index;
-	size_t at = 0;
-
-	while ((index = cl_index_each(env->catalog, t->id, &at)))
-		if (index->unique && env->may_use_index &&
-		    !env->may_use_index(env->may_use_index_arg, index))
-			return true;
-	return false;
-}
-
 struct err *
 sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit **es, uint32_t n, const struct sql_scan_req *how)
@@ -99,8 +84,7 @@ sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		/* For DO NOTHING it is enough that there is one, unless it has
 		 * to be in the transaction's snapshot. */
 		es[i]->old = es[i]->given;
-		if (es[i]->upsert || (x->src->repeatable && how == &to_see &&
-					 !has_later_unique_index(x->env, t)))
+		if (es[i]->upsert || (x->src->repeatable && how == &to_see))
 			met[k++] = es[i];
 	}
 	return sql_read_edits(x, t, a, met, k, how);

@@ -157,7 +157,9 @@ meets_other(
 	if (moves(e))
 		alone &= claim(wr, wr->table, e->next_key);
 	for (uint32_t i = 0; i < ws->n; i++)
-		alone &= claim(wr, ws->items[i].table, ws->items[i].key);
+		if (!sql_unique_is_guard(&ws->items[i]))
+			alone &=
+			    claim(wr, ws->items[i].table, ws->items[i].key);
 	return !alone;
 }
 

@@ -1,0 +1,162 @@
+#include "gateway/txn/reads_schema.h"
+
+#include "cluster/oid.h"
+#include "gateway/kv/source_int.h"
+#include "gateway/txn/reads_int.h"
+#include "sql/partition/tree.h"
+
+void
+gw_reads_set_snapshot(struct gw_reads *r, struct gw_snapshot *snap)
+{
+	r->snapshot = snap;
+}
+
+struct gw_read_origin
+gw_read_origin(const struct cl_table *t, const struct cl_index *index)
+{
+	const struct cl_index *x = index ? index : t->index;
+
+	return x ? (struct gw_read_origin){x->table, cl_index_oid(x)}
+		 : (struct gw_read_origin){t->id, 0};
+}
+
+/* reads_open.c validates the new columns and types of an open table. */
+static bool
+same_columns(const struct cl_table *was, const struct cl_table *t)
+{
+	for (uint32_t i = 0; i < was->n_columns; i++) {
+		const struct cl_column *old = &was->columns[i];
+		const struct cl_column *c = cl_table_column_id(t, old->id);
+
+		if (!c || !str_eq(c->name, old->name) ||
+		    (!t->open && c->type != old->type))
+			return false;
+	}
+	return t->open || t->n_columns == was->n_columns;
+}
+
+/* A new partition takes keys from a default partition, where a repeated scan
+ * would not find their rows. */
+static bool
+tree_has_grown(struct arena *a, const struct cl_catalog *then,
+    const struct cl_catalog *now, const struct cl_table *t)
+{
+	const struct cl_table **all;
+	uint32_t n;
+
+	while (t->partitioning.parent) {
+		const struct cl_object *o =
+		    cl_relation_by_oid(now, t->partitioning.parent);
+
+		if (!o)
+			return true;
+		t = &o->u.table;
+	}
+	all = sql_part_tables(a, now, t, &n);
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_partitioning *p = &all[i]->partitioning;
+		const struct cl_table *was = cl_catalog_table(then, all[i]->id);
+
+		if (p->parent &&
+		    (!was || was->partitioning.parent != p->parent ||
+			!str_eq(was->partitioning.bound->text, p->bound->text)))
+			return true;
+	}
+	return false;
+}
+
+bool
+gw_reads_can_repeat(const struct gw_reads *r, struct arena *a, uint32_t table)
+{
+	const struct cl_table *was, *t;
+
+	if (!r->snapshot || !r->snapshot->catalog || !r->stmt->snapshot)
+		return false;
+	was = cl_catalog_table(r->snapshot->catalog, table);
+	t = cl_catalog_table(r->stmt->catalog, table);
+	return was && t && same_columns(was, t) &&
+	       !tree_has_grown(a, r->snapshot->catalog, r->stmt->catalog, t);
+}
+
+const struct cl_index *
+gw_reads_successor(const struct gw_reads *r, struct gw_read_origin of)
+{
+	const struct gw_stmt *s = r->stmt;
+	const struct cl_index *x;
+
+	for (size_t at = 0; (x = cl_index_each(s->catalog, of.table, &at));)
+		if (cl_index_oid(x) == of.index &&
+		    x->state == CL_INDEX_PUBLIC &&
+		    cl_find(s->catalog, CL_INDEX, x->id)->stamp <=
+			s->snapshot->kept.stamp)
+			return x;
+	return NULL;
+}
+
+struct err *
+gw_reads_same_table(
+    const struct gw_reads *r, struct arena *a, uint32_t table, bool *same)
+{
+	struct gw_stmt *s = r->stmt;
+	const struct sql_scan_req all = {
+	    .table = cl_catalog_table(s->catalog, table), .in_snapshot = true};
+	struct sql_source *src = gw_source_new(a, s);
+	struct gw_snapshot *commit = s->snapshot;
+	uint64_t then, now;
+	struct err *e;
+
+	s->snapshot = r->snapshot;
+	e = gw_scan_digest(src, a, &all, &then);
+	s->snapshot = commit;
+	TRY(e);
+	TRY(gw_scan_digest(src, a, &all, &now));
+	*same = then == now;
+	return NULL;
+}
+
+/* The versions of entries in two indexes are unrelated. But an owner that has
+ * not changed since the snapshot had its entry when the transaction read. */
+static struct err *
+same_owner(const struct gw_reads *r, struct arena *a, const struct cl_index *x,
+    const struct sql_row *entry, bool *same)
+{
+	struct sql_source *src = gw_source_new(a, r->stmt);
+	const struct sql_scan_req rows = {
+	    .table = cl_catalog_table(r->stmt->catalog, x->table),
+	    .in_snapshot = true};
+	struct sql_row owner = {0};
+	bool found;
+
+	TRY(src->ops->get(
+	    src, a, &rows, &entry->vals[0].u.s, 1, &owner, &found));
+	*same = found && owner.stamp <= r->snapshot->kept.stamp;
+	return NULL;
+}
+
+struct err *
+gw_reads_same_entries(const struct gw_reads *r, struct arena *a,
+    const struct cl_index *x, struct sql_scan_req range, uint64_t n, bool *same)
+{
+	struct sql_source *src = gw_source_new(a, r->stmt);
+	uint32_t owner = x->entries->n_columns;
+	struct sql_scan *scan;
+	struct sql_row entry;
+	bool more = true;
+	struct err *e;
+
+	range.table = x->entries;
+	range.columns = &owner;
+	range.n_columns = 1;
+	range.in_snapshot = true;
+	TRY(src->ops->scan_open(src, a, &range, &scan));
+	do {
+		e = src->ops->scan_next(scan, a, &entry, &more);
+		*same = !e && more == (n-- > 0);
+		if (*same && more)
+			e = same_owner(r, a, x, &entry, same);
+	} while (!e && *same && more);
+	if (e)
+		e = err_copy(a, e);
+	src->ops->scan_close(scan);
+	return e;
+}

@@ -6,6 +6,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/settings/settings_identity.h"
 #include "gateway/settings/settings_info.h"
+#include "gateway/worker/view.h"
 
 struct err *
 gw_results_add(struct gw_results *r, struct arena *a, struct val v)
@@ -197,10 +198,48 @@ run_between_statements(
 	return e;
 }
 
+/* A replacement may add or move an OUT argument. */
+static bool
+same_arguments(const struct cl_routine *x, const struct cl_routine *y)
+{
+	if (x->n_args != y->n_args)
+		return false;
+	for (uint32_t i = 0; i < x->n_args; i++)
+		if (cl_arg_is_input(&x->args[i]) !=
+		    cl_arg_is_input(&y->args[i]))
+			return false;
+	return true;
+}
+
+/* The transaction may have replaced the function since its caller, such as an
+ * open cursor, was planned. PostgreSQL then runs the new PL/pgSQL body. */
+static __attribute__((noinline)) struct err *
+run_newest(struct gw_invocation *in, struct arena *a, struct val *out)
+{
+	struct cl_catalog *now = cl_catalog_ref(gw_txn_catalog(in->session));
+	const struct cl_routine *planned = in->routine;
+	const struct cl_object *o = cl_find(now, CL_ROUTINE, planned->id);
+	struct err *e;
+
+	if (o && o->u.routine.language == planned->language &&
+	    o->u.routine.volatility == planned->volatility &&
+	    same_arguments(&o->u.routine, planned))
+		in->routine = &o->u.routine;
+	e = run_activation(in, a, out);
+	in->routine = planned;
+	cl_catalog_unref(now);
+	return e;
+}
+
 struct err *
 gw_invoke(struct gw_invocation *in, struct arena *a, struct val *out)
 {
-	return gw_session_stmt(in->session)
-		   ? run_activation(in, a, out)
-		   : run_between_statements(in, a, out);
+	const struct gw_stmt *stmt = gw_session_stmt(in->session);
+
+	if (!stmt)
+		return run_between_statements(in, a, out);
+	if (stmt->view && stmt->view->txn &&
+	    in->routine->language == CL_LANGUAGE_PLPGSQL)
+		return run_newest(in, a, out);
+	return run_activation(in, a, out);
 }

@@ -527,6 +527,7 @@ run_rows(struct gw_session *s, struct gw_portal *p, const struct request *r,
 
 		if (r->max_rows && n == r->max_rows) {
 			*more = true;
+			e = gw_portal_pause(s, p);
 			break;
 		}
 		arena_reset(row);

@@ -267,6 +267,17 @@ gw_portal_keep(struct gw_session *s, struct gw_portal *p)
 	return NULL;
 }
 
+struct err *
+gw_portal_pause(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_prepared *pr =
+	    p->run->owns_inner ? p->inner->plan->prepared : NULL;
+
+	return pr && (pr->locks || pr->calls_volatile || pr->calls_routines)
+		   ? gw_portal_keep(s, p)
+		   : NULL;
+}
+
 /* A routine that the portal calls may close it. */
 static struct err *
 keep_held(struct gw_session *s, struct gw_portal *p, struct arena *a)

@@ -414,5 +414,8 @@ struct err *gw_portal_keep(struct gw_session *s, struct gw_portal *p);
  * cursors WITH HOLD, or all. */
 struct err *gw_session_keep_rows(
     struct gw_session *s, struct gw_portal *now, bool all);
+/* The portal has reached its row limit. As in PostgreSQL, that of EXECUTE takes
+ * all its locks and has all its effects now. */
+struct err *gw_portal_pause(struct gw_session *s, struct gw_portal *p);
 
 #endif

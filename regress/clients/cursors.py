@@ -68,6 +68,18 @@ def a_loop_that_catches_failed_ddl_locks_each_row_that_it_returns() -> None:
     run(c, "rollback")
 
 
+@claim
+def a_cursor_calls_the_body_that_its_transaction_has_replaced() -> None:
+    c = w.Conn()
+    define = """create or replace function cu_body(k int) returns int
+        language plpgsql as 'begin return %s; end';"""
+    run(c, define % "k")
+    equal(numbers(c, """begin;
+        declare c cursor for select cu_body(g) from generate_series(1, 3) g;
+        fetch c; savepoint p; %s fetch c; rollback to p; fetch c;
+        rollback""" % (define % "-k")), [1, -2, 3])
+
+
 CHANGES = ["truncate @", "drop table @", "drop index @_n",
            "alter table @ drop n", "alter table @ alter n type text",
            "alter table @ add x int default 1 check (x > 0)",

@@ -28,7 +28,10 @@ sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../lib"))
 import pgwire  # noqa: E402
 import races  # noqa: E402
 
-SEEDS = [*range(2000 if os.environ.get("SKAIDB_FULL") == "1" else 100), 346308566]
+FULL = os.environ.get("SKAIDB_FULL") == "1"
+FAILED_ONCE = [346308566, 72149131, 65821, 191980]
+SEEDS = [*range(2000 if FULL else 100), *FAILED_ONCE,
+         *(races.FIRST_VARIED_SEED + i for i in range(600 if FULL else 30))]
 ABORTS = ("40001", "40P01")
 PATIENCE = 60  # seconds
 
@@ -181,8 +184,8 @@ def serial_orders(steps, txns):
 def check(seed, skaidb, oracle, seen):
     """Returns a report if PostgreSQL cannot explain the seed's race."""
     txns, ddl = races.transactions(seed), races.schema(seed).ddl
-    for server in skaidb, oracle:
-        server.prepare(ddl)
+    skaidb.prepare(ddl)
+    oracle.prepare(races.schema(seed, oracle=True).ddl)
     race = Race(skaidb, races.script(seed, txns))
     seen.update(s.answer.error for s in race.steps if s.answer.error)
     seen["waits"] += sum(s.ended != s.began for s in race.steps)
@@ -205,7 +208,8 @@ def check(seed, skaidb, oracle, seen):
 
 
 def fresh(seconds):
-    deadline, first = time.monotonic() + seconds, random.randrange(10 ** 9)
+    deadline = time.monotonic() + seconds
+    first = races.FIRST_VARIED_SEED + random.randrange(10 ** 9)
     print("interleavings from seed", first, flush=True)
     return itertools.takewhile(lambda _: time.monotonic() < deadline,
                                itertools.count(first))

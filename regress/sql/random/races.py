@@ -1,4 +1,5 @@
 """Generates schemas, and short transactions that compete for the same few rows."""
+import functools
 import itertools
 import random
 from collections import namedtuple
@@ -7,14 +8,17 @@ ROLE = "racer"
 # Consecutive seeds share a schema, because creating it takes longer than a race.
 SEEDS_PER_SCHEMA = 10
 LEVELS = (None, "read committed", "repeatable read", "serializable")
+# Lower seeds have only plain tables, so that recorded seeds keep their races.
+FIRST_VARIED_SEED = 10 ** 9
+KINDS = ("plain", "plain", "open", "distributed")
 
-Schema = namedtuple("Schema", "ddl partitioned keyed unique")
+Schema = namedtuple("Schema", "ddl partitioned keyed unique kind")
 
 ROWS = """delete from part; delete from item; delete from shelf;
 insert into shelf values (1), (2), (3);
 insert into item values (1, 1, 1, 10), (2, 2, 1, 20), (3, 3, 2, 30);
 insert into part values (1, 1), (2, 2); delete from audit"""
-STATE = " union all ".join(f"select '{t}' || {t}::text from {t}"
+STATE = " union all ".join(f"select '{t}' || row({t}.*)::text from {t}"
                            for t in ("shelf", "item", "part", "audit"))
 
 AUDIT = "insert into audit values (tg_op, old.id, old.n); return coalesce(new, old)"
@@ -28,24 +32,47 @@ TRIGGERS = (
      "if old.n = 20 and new.n > 20 then return null; end if; return new"))
 
 
-def schema(seed):
+def create_table(kind, oracle, name, columns, keyed=True, reference="", more=""):
+    """Returns the statements for a table of `id` and `columns`. `reference` is a parent
+    table with options, and the referencing column has the parent's name."""
+    parent = reference.partition(" ")[0]
+    tenant = "tenant, " * (kind == "distributed")
+    constraints = [f"primary key ({tenant}id)"] * keyed
+    if tenant:
+        # The rows of all tables share one shard.
+        columns = [*columns, "tenant int default 1"]
+        reference = reference.replace("set null", f"set null ({parent})")
+        more += " with (distribute_by = (tenant))" * (not oracle)
+    if parent:
+        constraints.append(f"foreign key ({tenant}{parent}) references {reference}")
+    if kind == "open" and not oracle:
+        return [f"create table {name} ({constraints[0]})",
+                f"insert into {name} (id) values (0)", f"delete from {name}",
+                *(f"alter table {name} add {c}" for c in columns + constraints[1:])]
+    return [f"create table {name} ({', '.join(['id int', *columns, *constraints])})"
+            + more]
+
+
+def schema(seed, oracle=False):
+    """With `oracle`, the statements leave out what PostgreSQL does not have."""
     r = random.Random(f"schema {seed // SEEDS_PER_SCHEMA}")
-    partitioned, keyed = r.random() < .3, r.random() < .85
+    kind = r.choice(KINDS) if seed >= FIRST_VARIED_SEED else "plain"
+    partitioned = r.random() < .3 and kind != "open"
+    keyed = r.random() < .85 or kind != "plain"
     unique = not partitioned and r.random() < .4
+    create = functools.partial(create_table, kind, oracle)
 
-    def references(table):
-        return r.choice(["", f"references {table}",
-                         f"references {table} deferrable initially deferred",
-                         f"references {table} on update cascade on delete cascade",
-                         f"references {table} on update cascade on delete set null"])
+    def reference(table):
+        return r.choice(["", table, f"{table} deferrable initially deferred",
+                         f"{table} on update cascade on delete cascade",
+                         f"{table} on update cascade on delete set null"])
 
-    ddl = ["create table shelf (id int primary key)",
+    ddl = [*create("shelf", []),
            "create table audit (op text, id int, n int)",
-           f"create table item (id int {'primary key' * keyed},"
-           f" code int {'unique' * unique}, shelf int {references('shelf')}, n int)"
-           + " partition by range (id)" * partitioned,
-           "create table part (id int primary key,"
-           f" item int {references('item') * (keyed and not partitioned)})",
+           *create("item", ["code int" + " unique" * unique, "shelf int", "n int"],
+                   keyed, reference("shelf"), " partition by range (id)" * partitioned),
+           *create("part", ["item int"],
+                   reference=reference("item") * (keyed and not partitioned)),
            "create view stocked as select * from item where n > 0"]
     if partitioned:
         ddl += ["create table low partition of item"
@@ -53,7 +80,7 @@ def schema(seed):
                 "create table high partition of item default"]
     if r.random() < .3:
         ddl.append("create index on item (n)")
-    if trigger := r.choice(TRIGGERS):
+    if kind != "open" and (trigger := r.choice(TRIGGERS)):
         ddl += ["create function fire() returns trigger language plpgsql"
                 f" as 'begin {trigger[1]}; end'",
                 f"create trigger fire {trigger[0]} on item"
@@ -62,7 +89,7 @@ def schema(seed):
         ddl += ["alter table item enable row level security",
                 "create policy positive on item using (n > 0) with check (true)"]
     ddl.append(f"grant all on all tables in schema races to {ROLE}")
-    return Schema(ddl, partitioned, keyed, unique)
+    return Schema(ddl, partitioned, keyed, unique, kind)
 
 
 class Statements:
@@ -70,6 +97,7 @@ class Statements:
 
     def __init__(self, r, layout):
         self.r, self.layout = r, layout
+        self.distributed = layout.kind == "distributed"
         self.hot = r.randint(1, 3)
         self.offsets = (10 << i for i in itertools.count())
 
@@ -82,11 +110,11 @@ class Statements:
 
     def where(self):
         k = self.key()
-        return self.r.choice([f"id = {k}", f"code = {k}", f"code = {k}",
-                              f"n = {k * 10}",
-                              f"id in ({k}, {k - 10}, {k + 10})",
-                              f"shelf = {(k + 1) // 2}",
-                              f"id = {k} and n = {k * 10}", "n > 0"])
+        tenant = "tenant = 1 and " * (self.distributed and self.r.random() < .8)
+        return tenant + self.r.choice([
+            f"id = {k}", f"code = {k}", f"code = {k}", f"n = {k * 10}",
+            f"id in ({k}, {k - 10}, {k + 10})", f"shelf = {(k + 1) // 2}",
+            f"id = {k} and n = {k * 10}", "n > 0"])
 
     def new_key(self):
         step = self.r.choice(["+", "-", "+ 10000 +"])
@@ -122,7 +150,8 @@ class Statements:
 
     def insert(self):
         clauses = ["", "on conflict do nothing"]
-        for column in ["id"] * self.layout.keyed + ["code"] * self.layout.unique:
+        key = "tenant, " * self.distributed + "id"
+        for column in [key] * self.layout.keyed + ["code"] * self.layout.unique:
             update = f"on conflict ({column}) do update set n = item.n + 3"
             clauses += [update, update + " where item.n % 10 <> 0"]
         k = self.key()

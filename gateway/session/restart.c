@@ -5,6 +5,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_schema.h"
+#include "gateway/txn/conflict.h"
 #include "gateway/worker/view.h"
 #include "sql/constraint/vanished.h"
 
@@ -117,6 +118,28 @@ give_up(struct gw_portal *p, struct gw_stmt *stmt, struct err *e)
 	return late ? late : e;
 }
 
+/* Outside a block, only the commit waits for row locks. A statement that fails
+ * earlier may have used a row version that another transaction is replacing. It
+ * then restarts as after a write conflict, and locks its rows. */
+static void
+recheck_error(struct gw_portal *p, const struct restart *r, const struct err *e)
+{
+	struct gw_session *s = p->session;
+	struct gw_portal *at = r->doer;
+
+	if (!s->nesting.own_source || !sql_is_about_row(e) || !at->stmt.alone ||
+	    at->stmt.applied || p->spent || at->spent || !at->plan ||
+	    at->plan->prepared->utility)
+		return;
+	if (!gw_conflict_unlocked(s->nesting.own_source) ||
+	    (p->run->sent &&
+		(!p->run->restartable || s->flushes != r->flushes)))
+		return;
+	if (p->run->sent)
+		retract_output(p, r);
+	at->stmt.again = true;
+}
+
 /* Returns NULL, after any wait, if the statement is to restart. */
 static struct err *
 decide(struct gw_portal *p, struct restart *r, struct err *e)
@@ -130,6 +153,7 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 	if (r->resumed || (s->nesting.calls != r->calls && p->run->sent &&
 			      s->flushes != r->flushes))
 		return give_up(p, stmt, e);
+	recheck_error(p, r, e);
 	/* Other sessions may move rows back to the locked keys. The statement
 	 * has waited its turn, so its pause does not grow. */
 	if (sql_is_vanished(e)) {

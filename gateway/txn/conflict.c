@@ -6,6 +6,8 @@
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source.h"
 
+#define PEEK_BATCH 1024u
+
 /* Whether the transaction's own write explains why the row is not as read. */
 static bool
 is_own(const struct gw_overlay_source *os, const struct sql_row_trace *r)
@@ -69,6 +71,71 @@ gw_conflict_trace(
 	return NULL;
 }
 
+static bool
+replaces_row(const struct gw_row_change *c)
+{
+	const struct cl_table *t = c->table->t;
+
+	return c->cond == GW_IF_STAMP && !c->idle && !t->index &&
+	       !t->series.window_us;
+}
+
+/* Examines the next changes that share a table, and advances
+ * *at past them. */
+static struct err *
+peek_batch(struct gw_overlay_source *os, struct arena *a,
+    const struct gw_row_change **at, bool *contended)
+{
+	struct sql_scan_req what = {
+	    .lock = SQL_ROW_UPDATE, .lock_wait = SQL_ROW_PEEK, .always = true};
+	struct str *keys = NEW_N(a, struct str, PEEK_BATCH);
+	cl_stamp *read = NEW_N(a, cl_stamp, PEEK_BATCH);
+	struct sql_row *rows;
+	size_t n = 0;
+	bool *found;
+
+	for (size_t i = 0; *at && i < PEEK_BATCH; i++, *at = (*at)->older) {
+		const struct gw_row_change *c = *at;
+
+		gw_overlay_paged_in(
+		    os->overlay, sizeof *c + gw_change_bytes(c));
+		if (!replaces_row(c))
+			continue;
+		if (n && c->table->t != what.table)
+			break;
+		what.table = c->table->t;
+		keys[n] = c->key;
+		read[n++] = c->stamp;
+	}
+	gw_stmt_progress(os->src.stmt);
+	if (!n)
+		return gw_stmt_breathe(os->src.stmt, a);
+	rows = NEW_N(a, struct sql_row, n);
+	found = NEW_N(a, bool, n);
+	TRY(os->cluster->ops->get(os->cluster, a, &what, keys, n, rows, found));
+	for (size_t i = 0; i < n; i++)
+		*contended |= !found[i] || rows[i].stamp != read[i];
+	return NULL;
+}
+
+/* The list of changes includes those that a duplicate key has undone. */
+bool
+gw_conflict_unlocked(struct sql_source *s)
+{
+	struct gw_overlay_source *os = gw_overlay_source_of(s);
+	const struct gw_row_change *at = gw_overlay_newest(os->overlay);
+	bool contended = false;
+	struct arena *a;
+
+	if (s->locks_rows)
+		return false;
+	a = arena_new(os->src.arena, "unlocked rows");
+	while (at && !contended && !peek_batch(os, a, &at, &contended))
+		arena_reset(a);
+	arena_free(a);
+	return contended;
+}
+
 /* Gives the stamp as of which the block reads t, or 0 if there is none. */
 static struct err *
 snapshot_of(
@@ -123,6 +190,71 @@ check_owner(struct gw_overlay_source *os, struct arena *a,
 	return was.in && str_eq(was.key, key) ? NULL : gw_reads_changed(a);
 }
 
+/* Requests the columns, apart from t's own key, whose update conflicts with FOR
+ * KEY SHARE: those that a foreign key could refer to. Of an index entry, that
+ * is the primary key of its row. */
+static struct sql_scan_req
+key_columns(
+    struct gw_overlay_source *os, struct arena *a, const struct cl_table *t)
+{
+	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns);
+	bool *listed = NEW_N(a, bool, t->n_columns);
+	struct sql_scan_req what = {.table = t, .columns = ids};
+	const struct cl_index *x;
+
+	if (t->index) {
+		ids[what.n_columns++] = t->n_columns;
+		return what;
+	}
+	for (size_t at = 0;
+	     (x = cl_index_each(os->env->catalog, t->id, &at));) {
+		if (!x->unique || x->n_inputs || x->where.len ||
+		    x->state != CL_INDEX_PUBLIC ||
+		    !gw_snapshot_has_index(os->src.stmt, x))
+			continue;
+		for (uint32_t i = 0; i < x->n_columns; i++) {
+			const struct cl_column *c =
+			    cl_table_column_id(t, x->columns[i].column);
+
+			if (c && !listed[c - t->columns]) {
+				listed[c - t->columns] = true;
+				ids[what.n_columns++] = c->id;
+			}
+		}
+	}
+	return what;
+}
+
+/* Returns 40001 if a key column of these parents differs from the snapshot. */
+static struct err *
+check_keys_kept(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *t, const struct str *keys, size_t n)
+{
+	struct sql_scan_req what = key_columns(os, a, t);
+	struct sql_row *now = NEW_N(a, struct sql_row, n);
+	struct sql_row *then = NEW_N(a, struct sql_row, n);
+	bool *is = NEW_N(a, bool, n), *was = NEW_N(a, bool, n);
+	struct sql_source *src = os->cluster;
+
+	if (!what.n_columns)
+		return NULL;
+	TRY(src->ops->get(src, a, &what, keys, n, now, is));
+	what.in_snapshot = true;
+	TRY(src->ops->get(src, a, &what, keys, n, then, was));
+	for (size_t i = 0; i < n; i++) {
+		if (!is[i] || !was[i])
+			return gw_reads_changed(a);
+		for (uint32_t c = 0; c < what.n_columns; c++) {
+			struct val x = now[i].vals[c], y = then[i].vals[c];
+
+			if (!(x.null && y.null) &&
+			    !ex_equal(ex_const(a, x), ex_const(a, y)))
+				return gw_reads_changed(a);
+		}
+	}
+	return NULL;
+}
+
 struct err *
 gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct str *keys, size_t n,
@@ -131,7 +263,7 @@ gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
 	const struct sql_scan_req what = {.table = t, .in_snapshot = true};
 	struct str *changed;
 	cl_stamp snapshot = 0;
-	size_t *at, k = 0;
+	size_t *at, k = 0, updated = 0;
 	bool *then;
 
 	if (os->rules.repeatable)
@@ -157,8 +289,11 @@ gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
 			TRY(check_owner(os, a, t, changed[i]));
 		else
 			found[at[i]] = then[i];
+		/* A parent in the write buffer has passed this check before. */
+		if (then[i] && !gw_overlay_any(os->overlay, t->id, changed[i]))
+			changed[updated++] = changed[i];
 	}
-	return NULL;
+	return updated ? check_keys_kept(os, a, t, changed, updated) : NULL;
 }
 
 struct err *

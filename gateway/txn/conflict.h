@@ -8,9 +8,14 @@
 /* sql_source_ops.trace of a source with a write buffer. */
 struct err *gw_conflict_trace(struct sql_source *s, struct arena *a,
     struct sql_row_trace *rows, size_t n);
+/* Whether another transaction has locked or changed a row that the statement
+ * updated or deleted without a lock. False if the nodes do not answer. Neither
+ * takes row locks nor waits for them. */
+bool gw_conflict_unlocked(struct sql_source *s);
 /* Compares the parents that a foreign key check has looked up with the block's
  * snapshot, if it has one. Clears found[i] for a parent that was inserted
- * since, and returns 40001 for one that was deleted since. */
+ * since, and returns 40001 for one that was deleted or got another unique
+ * value. */
 struct err *gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct str *keys, size_t n,
     const struct sql_row *rows, bool *found);

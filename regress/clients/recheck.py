@@ -226,10 +226,45 @@ def constraints_respect_the_snapshot():
              f"set constraints all deferred; {child} (3); commit", "23503"),
             ("delete from rck", child + "(1)", "40001"),
             ("update rck set n = 1", child + "(1); commit", None),
+            ("update rck set tag = tag", child + "(1); commit", None),
+            ("update rck set tag = -tag", child + "(1)", "40001"),
+            ("update rck set tag = null",
+             f"set constraints all deferred; {child} (1); commit", "40001"),
             (child + "(1)", "delete from rck", "40001"),
             ("update rck set n = 1",
              "insert into rck values (3, 1) on conflict do nothing", "40001")):
         equal(after(SNAPSHOT, change, sql), wanted, f"{sql} after {change}")
+    run(A, "alter table rck_other add tag int references rck (tag)")
+    for change, wanted in ("update rck set n = 1", None), (move((1, 5)), "40001"):
+        equal(after(SNAPSHOT, change, child + "(null, 1)"), wanted, change)
+
+
+@claim
+def an_error_outside_a_block_comes_from_the_newest_version():
+    create("; alter table rck add unique (tag), add check (n >= 0);"
+           "create table rck_other (k int references rck)")
+    old = "id = 1 and n = 0"
+    for sql, error, rows in (
+            (f"delete from rck where {old} returning id", "23503", []),
+            ("merge into rck using (select) s on id = 1"
+             " when matched and n = 0 then delete", "23503", None),
+            (f"update rck set id = 2 where {old} returning id", "23505", []),
+            (f"update rck set tag = 2 where {old} returning -id", "23505", []),
+            ("update rck set n = n where id = 1 returning 1 / n", "22012", [(1,)]),
+            ("insert into rck values (1) on conflict (id)"
+             " do update set n = rck.n - 1 returning n", "23514", [(0,)])):
+        run(A, f"delete from rck_other; {ROWS}; insert into rck_other values (1)")
+        equal(behind("update rck set n = 0", sql), error, sql)
+        equal(behind("update rck set n = 1", sql), rows, sql)
+
+
+@claim
+def a_statement_that_fails_without_contention_runs_once():
+    create("; create sequence rck_runs owned by rck.n")
+    run(A, ROWS)
+    equal(result(Later(B, "update rck set id = 2, n = nextval('rck_runs')"
+                       " where id = 1")), "23505")
+    equal(one(B, "select currval('rck_runs')"), 1)
 
 
 main()

@@ -38,6 +38,19 @@ sql_is_moved(const struct err *e)
 	return err_has_reason(e, ERR_REASON_ROW_MOVED);
 }
 
+/* Cardinality and data exceptions, violations of constraints, check options and
+ * policies, and RAISE. */
+bool
+sql_is_about_row(const struct err *e)
+{
+	static const char *const classes[] = {"21", "22", "23", "44", "P0"};
+
+	for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
+		if (!strncmp(e->sqlstate, classes[i], 2))
+			return true;
+	return err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE);
+}
+
 struct err *
 sql_lost_race(struct arena *a)
 {

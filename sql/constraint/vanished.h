@@ -16,5 +16,8 @@ struct err *sql_moved_error(struct arena *a, bool restart);
 /* Whether e is one of the two with `restart`; and whether it is the second. */
 bool sql_is_vanished(const struct err *e);
 bool sql_is_moved(const struct err *e);
+/* Whether e may depend on a row's values, so that a newer version of the row
+ * might not cause it. */
+bool sql_is_about_row(const struct err *e);
 
 #endif

@@ -91,6 +91,41 @@ lock_rows(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 	return sql_read_edits(b->x, b->table, b->arena, es, n, &how);
 }
 
+/* Outside a block, DO UPDATE computes rows before it has their locks. An error
+ * then counts only if the rows are unchanged once they are locked. */
+static struct err *
+resolve_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
+{
+	struct sql_exec *x = b->x;
+	struct sql_edit **all, **met;
+	uint32_t k = 0;
+	cl_stamp *read;
+	struct err *e;
+
+	/* A routine that has run or failed must not run again. */
+	if (!*n || b->ch->conflict != SQL_DO_UPDATE || x->src->locks_rows ||
+	    x->plan->calls_routines || is_stepwise(b))
+		return sql_conflicts(b, es, n);
+	all = arena_dup(b->arena, es, *n * sizeof *es);
+	e = sql_conflicts(b, es, n);
+	if (!e || !sql_is_about_row(e) || is_stepwise(b))
+		return e;
+	met = NEW_N(b->arena, struct sql_edit *, *n);
+	read = NEW_N(b->arena, cl_stamp, *n);
+	for (uint32_t i = 0; i < *n; i++) {
+		es[i] = all[i];
+		if (es[i]->old) {
+			read[k] = es[i]->stamp;
+			met[k++] = es[i];
+		}
+	}
+	TRY(lock_rows(b, met, k));
+	for (uint32_t i = 0; i < k; i++)
+		if (!met[i]->old || met[i]->stamp != read[i])
+			return sql_conflicts(b, es, n);
+	return e;
+}
+
 static bool
 is_repeated(struct sql_batch *b, const struct sql_edit *e)
 {
@@ -142,7 +177,7 @@ write_edits(struct sql_batch *b, struct sql_edit **left, uint32_t n, bool last)
 		uint32_t before = n, tried;
 
 		if (b->ch->conflict != SQL_DO_ERROR)
-			TRY(sql_conflicts(b, left, &n));
+			TRY(resolve_conflicts(b, left, &n));
 		else if (b->table->series.window_us &&
 			 !sql_series_may_replace(b->x->env, b->ch))
 			TRY(protect_samples(b, left, &n));

@@ -10,6 +10,7 @@
 #include "expr/table.h"
 #include "sql/access/need.h"
 #include "sql/bind/check.h"
+#include "sql/constraint/vanished.h"
 #include "sql/define/column_expr.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route.h"
@@ -168,16 +169,6 @@ write_set_rows(struct update *u, struct sql_edit **left, uint32_t n, bool last)
 	}
 }
 
-/* Data exceptions, violations of constraints and policies, and RAISE. */
-static bool
-is_about_row(const struct err *e)
-{
-	return !strncmp(e->sqlstate, "22", 2) ||
-	       !strncmp(e->sqlstate, "23", 2) ||
-	       !strncmp(e->sqlstate, "P0", 2) ||
-	       err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE);
-}
-
 /* Computes es[0]. If a trigger has seen it without its lock, and it is skipped
  * or rejected, no write would notice that it is outdated. So that row and the
  * *rest after it are then locked, and it is computed again if it has changed.
@@ -192,7 +183,8 @@ set_first(struct update *u, struct sql_edit **es, uint32_t *rest, bool *locked,
 
 	/* A routine that has run or failed must not run again. */
 	if (*locked || !sql_fires_before_row(u->triggers) ||
-	    (e ? u->node.x->plan->calls_routines || !is_about_row(e) : *keep))
+	    (e ? u->node.x->plan->calls_routines || !sql_is_about_row(e)
+	       : *keep))
 		return e;
 	*locked = true;
 	*keep = false;

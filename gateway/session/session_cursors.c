@@ -1,11 +1,9 @@
 /* What statements can learn about the session's cursors: the current row for
  * WHERE CURRENT OF, and the view pg_cursors. */
-#include "cluster/row.h"
-#include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
-#include "gateway/kv/source_large.h"
 #include "gateway/session/session_int.h"
 #include "gateway/system/relation.h"
+#include "gateway/txn/conflict.h"
 #include "gateway/txn/departure.h"
 #include "gateway/txn/temp.h"
 #include "sql/exec/partition/route.h"
@@ -22,54 +20,6 @@ bad_state(struct arena *a, const char *cursor, const char *why,
 		    cursor, why);
 	return ERR(a, ERRCODE_INVALID_CURSOR_STATE,
 	    "cursor \"%s\" %s table \"%.*s\"", cursor, why, STR_FMT(t->name));
-}
-
-/* Replaces *stamp by that of the key's version at that time. *kept is false if
- * the key had no row or had just passed to another row, or if the history is
- * lost. */
-static struct err *
-read_version(struct gw_stmt *s, struct arena *a, const struct sql_row_trace *r,
-    cl_stamp *stamp, bool *kept)
-{
-	struct arena *scratch = arena_new(a, "row version");
-	struct gw_snapshot *own = s->snapshot;
-	enum cl_consistency consistency = s->consistency;
-	struct cl_row_head head = {0};
-	struct str row;
-	struct err *e;
-
-	s->snapshot = gw_snapshot_new(scratch, s->worker);
-	s->consistency = CL_QUORUM;
-	gw_snapshot_fix(s->snapshot, *stamp);
-	e = gw_get_stored(s, scratch, r->table, true, &r->key, 1, &row);
-	s->snapshot = own;
-	s->consistency = consistency;
-	*kept = !e && cl_row_head(row, &head) &&
-		(head.stamp == r->stamp || !cl_row_is_newcomer(row));
-	*stamp = head.stamp;
-	e = e && !err_is(e, ERRCODE_SNAPSHOT_TOO_OLD) ? err_copy(a, e) : NULL;
-	arena_free(scratch);
-	return e;
-}
-
-/* *same: only updates lead from the fetched version to that of `stamp`. The
- * cursor's snapshot keeps the versions in between from being pruned. */
-static struct err *
-is_same_row(struct gw_stmt *s, struct arena *a, const struct sql_row_trace *r,
-    cl_stamp stamp, bool *same)
-{
-	/* Without snapshots, a row is identified by its key alone. */
-	*same = true;
-	if (stamp == r->stamp || !gw_snapshots_possible(s->worker))
-		return NULL;
-	for (uint32_t n = 0; n <= UPDATES_MAX && stamp >= r->stamp;
-	     n++, stamp--) {
-		TRY(read_version(s, a, r, &stamp, same));
-		if (!*same || stamp == r->stamp)
-			return NULL;
-	}
-	*same = false;
-	return NULL;
 }
 
 /* Locks the key of a committed row, and returns 40001 if another row may have
@@ -96,7 +46,8 @@ check_committed(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
 	cluster = gw_source_new(a, s);
 	TRY(cluster->ops->get(cluster, a, &what, &r->key, 1, &now, &found));
 	if (found)
-		TRY(is_same_row(s, a, r, now.stamp, &same));
+		TRY(gw_conflict_same_row(
+		    s, a, r, now.stamp, UPDATES_MAX, &same));
 	if (same)
 		return NULL;
 	return err_hint(

@@ -1,10 +1,12 @@
 #include "gateway/txn/conflict.h"
 
+#include "cluster/row.h"
 #include "expr/index.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source.h"
+#include "gateway/kv/source_large.h"
 
 #define PEEK_BATCH 1024u
 
@@ -136,6 +138,54 @@ gw_conflict_unlocked(struct sql_source *s)
 	return contended;
 }
 
+/* Replaces *stamp by that of the key's version at that time. *kept is false if
+ * the key had no row or had just passed to another row, or if the history is
+ * lost. */
+static struct err *
+read_version(struct gw_stmt *s, struct arena *a, const struct sql_row_trace *r,
+    cl_stamp *stamp, bool *kept)
+{
+	struct arena *scratch = arena_new(a, "row version");
+	struct gw_snapshot *own = s->snapshot;
+	enum cl_consistency consistency = s->consistency;
+	struct cl_row_head head = {0};
+	struct str row;
+	struct err *e;
+
+	s->snapshot = gw_snapshot_new(scratch, s->worker);
+	s->consistency = CL_QUORUM;
+	gw_snapshot_fix(s->snapshot, *stamp);
+	e = gw_get_stored(s, scratch, r->table, true, &r->key, 1, &row);
+	s->snapshot = own;
+	s->consistency = consistency;
+	*kept = !e && cl_row_head(row, &head) &&
+		(head.stamp == r->stamp || !cl_row_is_newcomer(row));
+	*stamp = head.stamp;
+	e = e && !err_is(e, ERRCODE_SNAPSHOT_TOO_OLD) ? err_copy(a, e) : NULL;
+	arena_free(scratch);
+	return e;
+}
+
+struct err *
+gw_conflict_same_row(struct gw_stmt *s, struct arena *a,
+    const struct sql_row_trace *r, cl_stamp stamp, uint64_t updates_max,
+    bool *same)
+{
+	/* Without snapshots, a row is identified by its key alone. */
+	*same = true;
+	if (stamp == r->stamp || !gw_snapshots_possible(s->worker))
+		return NULL;
+	for (uint64_t n = 0; n <= updates_max && stamp >= r->stamp;
+	     n++, stamp--) {
+		TRY(read_version(s, a, r, &stamp, same));
+		gw_stmt_progress(s);
+		if (!*same || stamp == r->stamp)
+			return NULL;
+	}
+	*same = false;
+	return NULL;
+}
+
 /* Gives the stamp as of which the block reads t, or 0 if there is none. */
 static struct err *
 snapshot_of(
@@ -255,6 +305,21 @@ check_keys_kept(struct gw_overlay_source *os, struct arena *a,
 	return NULL;
 }
 
+/* Returns 40001 if another row has taken the parent's primary key. The number
+ * of updates has no limit, or a long transaction could never use a busy parent.
+ */
+static struct err *
+check_not_replaced(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    struct str key, cl_stamp then, cl_stamp now)
+{
+	const struct sql_row_trace r = {.table = t, .key = key, .stamp = then};
+	bool same = true;
+
+	if (!t->index)
+		TRY(gw_conflict_same_row(s, a, &r, now, UINT64_MAX, &same));
+	return same ? NULL : gw_reads_changed(a);
+}
+
 struct err *
 gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct str *keys, size_t n,
@@ -262,6 +327,7 @@ gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
 {
 	const struct sql_scan_req what = {.table = t, .in_snapshot = true};
 	struct str *changed;
+	struct sql_row *old;
 	cl_stamp snapshot = 0;
 	size_t *at, k = 0, updated = 0;
 	bool *then;
@@ -278,9 +344,10 @@ gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
 			changed[k] = keys[i];
 			at[k++] = i;
 		}
+	old = NEW_N(a, struct sql_row, k + 1);
 	if (k)
-		TRY(os->cluster->ops->get(os->cluster, a, &what, changed, k,
-		    NEW_N(a, struct sql_row, k), then));
+		TRY(os->cluster->ops->get(
+		    os->cluster, a, &what, changed, k, old, then));
 	for (size_t i = 0; i < k; i++) {
 		if (then[i] && !found[at[i]])
 			return gw_reads_changed(a);
@@ -290,8 +357,11 @@ gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
 		else
 			found[at[i]] = then[i];
 		/* A parent in the write buffer has passed this check before. */
-		if (then[i] && !gw_overlay_any(os->overlay, t->id, changed[i]))
-			changed[updated++] = changed[i];
+		if (!then[i] || gw_overlay_any(os->overlay, t->id, changed[i]))
+			continue;
+		TRY(check_not_replaced(os->src.stmt, a, t, changed[i],
+		    old[i].stamp, rows[at[i]].stamp));
+		changed[updated++] = changed[i];
 	}
 	return updated ? check_keys_kept(os, a, t, changed, updated) : NULL;
 }

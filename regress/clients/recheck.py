@@ -226,6 +226,10 @@ def constraints_respect_the_snapshot():
              f"set constraints all deferred; {child} (3); commit", "23503"),
             ("delete from rck", child + "(1)", "40001"),
             ("update rck set n = 1", child + "(1); commit", None),
+            (ROWS, child + "(1)", "40001"),
+            (f"begin; delete from rck; commit; begin; {ROWS}; commit;"
+             " update rck set n = 1", child + "(1)", "40001"),
+            ("begin; update rck set n = 1; commit;" * 3, child + "(1); commit", None),
             ("update rck set tag = tag", child + "(1); commit", None),
             ("update rck set tag = -tag", child + "(1)", "40001"),
             ("update rck set tag = null",

@@ -150,6 +150,29 @@ def a_fatal_request_ends_one_node_and_no_gateway():
 
 @claim
 @with_faults
+def a_fatal_scan_of_all_leaders_ends_no_node_twice():
+    with loaded() as cluster, ThreadPoolExecutor() as pool:
+        cluster.query("update t set bad = 1")
+        scan = pool.submit(cluster.refusal, having(SCANS[0], "node overrun"))
+        ended = []
+
+        def supervise():
+            done = scan.done()
+            for node in cluster.nodes:
+                if not node.alive():
+                    ended.append(node.name)
+                    node.start()
+            return done
+
+        wait_for(supervise, 60, "the scan ends")
+        check(scan.result().pgcode in ("XX000", "57P03"), scan.result())
+        check(ended and len(ended) == len(set(ended)), "these ended:", ended)
+        cluster.wait_works()
+        equal(cluster.query("select sum(v) from t"), [(40,)])
+
+
+@claim
+@with_faults
 def an_innocent_request_survives_its_node():
     with loaded(groups=1) as cluster, ThreadPoolExecutor() as pool:
         for sql in ("select sum(skaidb_fault('node stall', 600 * bad)) - 598 from t",

@@ -25,6 +25,7 @@ struct guard_frame {
 	const struct guard *guard;
 	struct guard_state before;
 	size_t charged;
+	bool tolerant;
 	struct err *volatile error;
 	jump_target target;
 };
@@ -54,6 +55,7 @@ guard_run(const struct guard *g, struct err *(*fn)(void *arg), void *arg)
 	f.before.undo = guard_state.undo;
 	memcpy(f.before.depth, guard_state.depth, sizeof f.before.depth);
 	f.charged = 0;
+	f.tolerant = false;
 	f.error = NULL;
 	if (JUMP_SET(f.target) == 0) {
 		guard_state.top = &f;
@@ -72,6 +74,33 @@ guard_run_ambient(struct arena *a, struct err *(*fn)(void *arg), void *arg)
 		g = *guard_state.ambient;
 	g.arena = a;
 	return guard_run(&g, fn, arg);
+}
+
+struct call {
+	struct err *(*fn)(void *arg);
+	void *arg;
+};
+
+/* The frame may be that of an enclosing guard. */
+static struct err *
+tolerate(void *arg)
+{
+	const struct call *c = arg;
+	struct guard_frame *f = guard_state.top;
+	bool before = f->tolerant;
+	struct err *e;
+
+	f->tolerant = true;
+	e = c->fn(c->arg);
+	f->tolerant = before;
+	return e;
+}
+
+struct err *
+guard_run_tolerant(struct arena *a, struct err *(*fn)(void *arg), void *arg)
+{
+	return guard_run(
+	    &(struct guard){.arena = a}, tolerate, &(struct call){fn, arg});
 }
 
 struct guard_frame *
@@ -134,7 +163,7 @@ guard_fail(const struct err *e)
 {
 	struct guard_frame *f = guard_suspend();
 
-	if (f && !f->guard->last_resort)
+	if (f && !f->guard->last_resort && !f->tolerant)
 		guard_abandon(f, err_copy(f->guard->arena, e));
 	guard_resume(f);
 }

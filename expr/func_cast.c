@@ -1,5 +1,6 @@
 /* Conversions through the text form, and the casts that have functions. Those
  * between numbers are beside their arithmetic. */
+#include "base/utf8.h"
 #include "expr/array/array.h"
 #include "expr/cast_int.h"
 #include "expr/corrected.h"
@@ -64,12 +65,7 @@ BODY(text_name)
 
 	UNUSED(ctx);
 	UNUSED(n);
-	if (s.len > NAME_MAX_LEN) {
-		s.len = NAME_MAX_LEN;
-		/* Not in the middle of a character. */
-		while (s.len && ((uint8_t)s.p[s.len] & 0xc0) == 0x80)
-			s.len--;
-	}
+	s = utf8_clip(s, NAME_MAX_LEN);
 	while (args[0].type == EX_BPCHAR && s.len && s.p[s.len - 1] == ' ')
 		s.len--;
 	ex_set_str(out, s);

@@ -1,5 +1,8 @@
 #include "expr/guarded.h"
 
+#include "base/guard_int.h"
+#include "base/utf8.h"
+
 #define MESSAGE_VALUE_MAX (64u << 10)
 
 struct call {
@@ -117,20 +120,15 @@ void
 ex_out_in_message(struct buf *b, const struct ex_env *env, struct val v)
 {
 	struct arena *own = arena_new(b->arena, "value text");
-	/* Outside an ordinary guard, money needs no supported locale. */
-	struct guard g = {.arena = own, .last_resort = v.type == EX_MONEY};
 	struct buf text;
 	struct output o = {&text, env, &v, false};
 	size_t len = 0;
 	struct err *e;
 
 	buf_init(&text, own);
-	e = guard_run(&g, write_value, &o);
+	e = guard_run_tolerant(own, write_value, &o);
 	if (!e)
-		len =
-		    text.len < MESSAGE_VALUE_MAX ? text.len : MESSAGE_VALUE_MAX;
-	while (len && len < text.len && (text.p[len] & 0xc0) == 0x80)
-		len--;
+		len = utf8_clip(buf_view(&text), MESSAGE_VALUE_MAX).len;
 	buf_put(b, text.p, len);
 	if (e || len < text.len)
 		buf_str(b, STR("..."));

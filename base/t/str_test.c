@@ -1,4 +1,5 @@
 #include "base/str.h"
+#include "base/utf8.h"
 
 #include "regress/lib/cu.h"
 
@@ -151,7 +152,20 @@ a_bad_byte_is_found_at_every_place_of_a_long_text(void)
 		}
 }
 
+static void
+clipping_keeps_whole_characters(void)
+{
+	static const size_t kept[] = {0, 0, 2, 3, 3, 3, 3, 7, 7};
+
+	for (size_t max = 0; max < sizeof kept / sizeof *kept; max++)
+		CHECK(utf8_clip(STR("\xc3\x9fx\xf0\x9f\x98\x80"), max).len ==
+		      kept[max]);
+	CHECK(utf8_clip(STR("\x80\x80\x80"), 2).len == 0);
+	CHECK(utf8_clip(STR_NONE, 0).len == 0);
+}
+
 CU_MAIN("str",
+    {"clipping_keeps_whole_characters", clipping_keeps_whole_characters},
     {"order_is_memcmp_with_prefixes_first",
 	order_is_memcmp_with_prefixes_first},
     {"only_ascii_letters_fold", only_ascii_letters_fold},

@@ -1,21 +1,11 @@
 /* Cursor variables. A cursor is a named portal of the session, so SQL's FETCH
  * and CLOSE work on it too. */
 #include "base/arena_room.h"
+#include "base/utf8.h"
 #include "gateway/plpgsql/frame.h"
 #include "sql/exec/row_key.h"
 
 #define INVALID_CURSOR_DEFINITION "42P11"
-
-static struct str
-clip(struct str name)
-{
-	if (name.len < PL_NAME_SIZE)
-		return name;
-	name.len = PL_NAME_SIZE - 1;
-	while (((uint8_t)name.p[name.len] & 0xc0) == 0x80)
-		name.len--;
-	return name;
-}
 
 /* *name is STR_NONE if the variable is NULL. */
 static struct err *
@@ -30,7 +20,8 @@ name_in(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 		    "variable \"%s\" must be of type cursor or refcursor",
 		    var->name);
 	if (!v.null)
-		*name = str_c(arena_cstr(a, clip(v.u.s)));
+		*name =
+		    str_c(arena_cstr(a, utf8_clip(v.u.s, PL_NAME_SIZE - 1)));
 	return NULL;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/metrics.h"
 #include "base/tls.h"
+#include "base/utf8.h"
 #include "cluster/roles.h"
 #include "expr/datetime/datetime.h"
 #include "gateway/session/identity.h"
@@ -64,23 +65,12 @@ gw_activity_end(struct gw_session *s)
 		list_del(&s->activity->link);
 }
 
-/* At most `max` bytes of UTF-8 text, in whole characters. */
-static struct str
-clip(struct str text, size_t max)
-{
-	if (text.len <= max)
-		return text;
-	while (max && ((uint8_t)text.p[max] & 0xc0) == 0x80)
-		max--;
-	return str_of(text.p, max);
-}
-
 void
 gw_activity_query(struct gw_session *s, struct str text)
 {
 	struct gw_activity *t = s->activity;
 
-	text = clip(text, QUERY_MAX);
+	text = utf8_clip(text, QUERY_MAX);
 	if (text.len)
 		memcpy(t->query, text.p, text.len);
 	t->query_len = text.len;
@@ -189,8 +179,8 @@ describe(struct arena *a, const struct gw_activity *t)
 	    .started = t->started_us,
 	    .query_started = t->query_us,
 	    .state_changed = t->changed_us,
-	    .application = clip(str_c(application), 63),
-	    .client = clip(str_c(stream_peer(s->stream)), CL_NAME_MAX),
+	    .application = utf8_clip(str_c(application), 63),
+	    .client = utf8_clip(str_c(stream_peer(s->stream)), CL_NAME_MAX),
 	    .query = shown_query(a, t)};
 
 	if (s->txn == GW_TXN_BLOCK)
@@ -251,11 +241,11 @@ describe_tls(const struct gw_session *s)
 		return (struct cl_session_tls){.pid = s->pid};
 	return (struct cl_session_tls){.pid = s->pid,
 	    .bits = (uint16_t)tls->bits,
-	    .version = clip(str_c(tls->version), CL_NAME_MAX),
-	    .cipher = clip(str_c(tls->cipher), CL_NAME_MAX),
-	    .client_dn = clip(str_c(tls->peer_dn), CL_NAME_MAX),
-	    .client_serial = clip(str_c(tls->peer_serial), CL_NAME_MAX),
-	    .issuer_dn = clip(str_c(tls->issuer_dn), CL_NAME_MAX)};
+	    .version = utf8_clip(str_c(tls->version), CL_NAME_MAX),
+	    .cipher = utf8_clip(str_c(tls->cipher), CL_NAME_MAX),
+	    .client_dn = utf8_clip(str_c(tls->peer_dn), CL_NAME_MAX),
+	    .client_serial = utf8_clip(str_c(tls->peer_serial), CL_NAME_MAX),
+	    .issuer_dn = utf8_clip(str_c(tls->issuer_dn), CL_NAME_MAX)};
 }
 
 void

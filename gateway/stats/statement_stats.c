@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "base/utf8.h"
 #include "gateway/session/portal.h"
 #include "gateway/session/services.h"
 #include "sql/parse/normalize.h"
@@ -95,25 +96,14 @@ is_utility(const struct sql_stmt *stmt)
 	return stmt->kind >= SQL_STMT_EXPLAIN;
 }
 
-static struct str
-clip(struct str text)
-{
-	size_t n = TEXT_MAX;
-
-	if (text.len <= n)
-		return text;
-	while (n && ((uint8_t)text.p[n] & 0xc0) == 0x80)
-		n--;
-	return str_of(text.p, n);
-}
-
 /* As in PostgreSQL, a utility is identified by its text with the constants. A
  * password stays out of the id, against which guesses could be tested. */
 static uint64_t
 query_id_of(const struct sql_stmt *stmt)
 {
 	uint64_t id = is_utility(stmt)
-			  ? sql_hash_text(sql_before_password(clip(stmt->text)))
+			  ? sql_hash_text(sql_before_password(
+				utf8_clip(stmt->text, TEXT_MAX)))
 			  : sql_normalize(stmt->text, stmt->n_params, NULL);
 
 	return id ? id : 1;
@@ -132,7 +122,7 @@ text_of(struct arena *a, const struct sql_stmt *stmt)
 		(void)sql_normalize(text, stmt->n_params, &normal);
 		text = buf_view(&normal);
 	}
-	sql_put_redacted(&shown, clip(text));
+	sql_put_redacted(&shown, utf8_clip(text, TEXT_MAX));
 	text = arena_str(a, buf_view(&shown));
 	arena_free(scratch);
 	return text;

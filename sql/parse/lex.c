@@ -1,5 +1,7 @@
 #include "sql/parse/lex.h"
 
+#include "base/utf8.h"
+
 #define NAME_MAX_BYTES 63u
 
 static bool
@@ -273,14 +275,7 @@ sql_token_string(struct arena *a, struct str text, struct sql_token t)
 void
 sql_name_cut(char *name)
 {
-	size_t n = strlen(name);
-
-	if (n <= NAME_MAX_BYTES)
-		return;
-	/* Never in the middle of a character. */
-	for (n = NAME_MAX_BYTES; ((unsigned char)name[n] & 0xc0) == 0x80;)
-		n--;
-	name[n] = 0;
+	name[utf8_clip(str_c(name), NAME_MAX_BYTES).len] = 0;
 }
 
 char *

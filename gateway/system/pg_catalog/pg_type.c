@@ -1,4 +1,5 @@
 /* pg_type, pg_enum and pg_range. */
+#include "base/utf8.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/pg_catalog/class.h"
@@ -87,12 +88,9 @@ emit_with_array(struct gw_fill *f, const struct type_row *r)
 	    .like = ex_type_elem(r->like) ? r->like : ex_type_array(r->like),
 	    .element = r->oid,
 	    .collation = r->collation};
-	size_t len = r->name.len;
+	size_t len = utf8_clip(r->name, NAME_MAX_BYTES - 1).len;
 
 	TRY(emit_type(f, r));
-	while (len >= NAME_MAX_BYTES ||
-	       (len < r->name.len && (r->name.p[len] & 0xc0) == 0x80))
-		len--;
 	array.name =
 	    str_c(arena_printf(f->scratch, "_%.*s", (int)len, r->name.p));
 	return r->array ? emit_type(f, &array) : NULL;

@@ -32,6 +32,8 @@ copy price to stdout;
 update price set id = id + length(m::text);
 insert into price values (5, 1.5) returning m;
 insert into price values (6, 9000.5);
+create temp table prices (m money[] check (m is null));
+insert into prices values (array[1.5::money]);
 select pg_get_constraintdef(oid) from pg_constraint where conname = 'price_m_check';
 select id, m::numeric from price order by id;
 set lc_monetary = 'ja_JP.UTF-8';

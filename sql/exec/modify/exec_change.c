@@ -2,6 +2,7 @@
  * and the rows kept for RETURNING. */
 #include "base/map.h"
 #include "base/spill.h"
+#include "base/utf8.h"
 #include "expr/guarded.h"
 #include "expr/index.h"
 #include "expr/large.h"
@@ -73,10 +74,7 @@ show_value(struct buf *b, const struct sql_env *env, struct val v)
 	cut = from + SHOWN_MAX;
 	if (b->len <= cut)
 		return;
-	/* Not in the middle of a character. */
-	while (cut > from && (b->p[cut] & 0xc0) == 0x80)
-		cut--;
-	b->len = cut;
+	b->len = utf8_clip(buf_view(b), cut).len;
 	buf_str(b, STR("..."));
 }
 

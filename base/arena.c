@@ -35,6 +35,11 @@
 /* When the process is short of memory, the sessions and requests that hold this
  * much fail. The smaller ones go on. */
 #define CULPRIT_MIN (16u << 20)
+/* The same bound once many small ones have used up the reserve. */
+#define CRITICAL_CULPRIT_MIN (1u << 20)
+/* A block that grows to this size becomes a mapping, which grows further
+ * without a copy. */
+#define REMAP_MIN (16u << 20)
 
 struct block {
 	struct block *next;
@@ -189,23 +194,68 @@ cache_put(struct block *b)
 }
 #endif
 
+static struct block *
+map_block(size_t size)
+{
+	struct block *b = mmap(NULL, size, PROT_READ | PROT_WRITE,
+	    MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+	if (b == MAP_FAILED)
+		return NULL;
+	b->mapped = true;
+	return b;
+}
+
 /* Where the address space is limited, large blocks bypass the allocator. It
  * would keep their addresses, and leave none for stacks and other threads. */
+static void *
+try_block(size_t size)
+{
+	struct block *b =
+	    size >= LARGE && memory_limits_mappings() ? map_block(size) : NULL;
+
+	if (!b && (b = malloc(size)))
+		b->mapped = false;
+	return b;
+}
+
+/* After a failure, a guarded region ends. Other code goes on with the reserve
+ * until its next arena_check. */
 static struct block *
 system_block(size_t size)
 {
-	struct block *b = MAP_FAILED;
-	bool mapped;
+	struct block *b = try_block(size);
 
-	if (size >= LARGE && memory_limits_mappings())
-		b = mmap(NULL, size, PROT_READ | PROT_WRITE,
-		    MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-	mapped = b != MAP_FAILED;
-	if (!mapped)
-		b = malloc(size);
+	if (b)
+		return b;
+	guard_allocation_failed(size);
+	b = memory_reserve_spend(try_block, size);
 	if (!b)
 		out_of_memory(size);
-	b->mapped = mapped;
+	return b;
+}
+
+static struct block *
+system_resize(struct block *old, size_t size)
+{
+	struct block *b = NULL;
+
+	if (old->mapped)
+		b = mremap(old, old->size, size, MREMAP_MAYMOVE);
+	else if (size < REMAP_MIN || old->size >= REMAP_MIN || WITH_ASAN ||
+		 WITH_TSAN)
+		b = realloc(old, size);
+	if (b && b != MAP_FAILED)
+		return b;
+	b = map_block(size);
+	if (!b)
+		b = system_block(size);
+	b->next = old->next;
+	b->prev = old->prev;
+	b->on_disk = false;
+	memcpy(
+	    b + 1, old + 1, (size < old->size ? size : old->size) - sizeof *b);
+	system_free(old);
 	return b;
 }
 
@@ -257,7 +307,10 @@ limit_error(struct arena *errors, const struct arena *full, size_t more)
 static bool
 is_culprit(const struct arena *a, size_t more)
 {
-	while (a && !(a->limit && a->bytes + more >= CULPRIT_MIN))
+	size_t least =
+	    memory_is_critical() ? CRITICAL_CULPRIT_MIN : CULPRIT_MIN;
+
+	while (a && !(a->limit && a->bytes + more >= least))
 		a = a->parent;
 	return a != NULL;
 }
@@ -312,10 +365,7 @@ regrow(struct arena *a, void *p, size_t n)
 
 	if (sizeof *b + n > before)
 		admit(a, sizeof *b + n - before);
-	b = old->mapped ? mremap(old, before, sizeof *b + n, MREMAP_MAYMOVE)
-			: realloc(old, sizeof *b + n);
-	if (!b || b == MAP_FAILED)
-		out_of_memory(n);
+	b = system_resize(old, sizeof *b + n);
 	b->size = sizeof *b + n;
 	account(a, b->size, before);
 	if (prev)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/memory.h"
 #include "base/sanitize.h"
 
 #if WITH_ASAN
@@ -172,11 +173,19 @@ coro_stack_try(size_t size)
 	return p + page;
 }
 
+static void *
+retry_stack(size_t size)
+{
+	return coro_stack_try(size);
+}
+
 char *
 coro_stack_map(size_t size)
 {
 	char *low = coro_stack_try(size);
 
+	if (!low)
+		low = memory_reserve_spend(retry_stack, size);
 	if (!low) {
 		fprintf(stderr, "out of memory mapping a stack of %zu bytes\n",
 		    size);

@@ -24,5 +24,19 @@ bool memory_take(size_t bytes);
 bool memory_is_short(void);
 /* Whether the address space is limited (ulimit -v or -d). */
 bool memory_limits_mappings(void);
+/* That limit in bytes, or 0. */
+uint64_t memory_mapping_limit(void);
+/* Whether the last measurement found the reserve nearly used up too. */
+bool memory_is_critical(void);
+
+/* Sets address space aside for code that cannot survive a failed allocation. */
+void memory_reserve_start(void);
+/* Releases the reserve, and returns retry(bytes) unless retry is NULL. Memory
+ * is short until a measurement has restored the reserve. */
+void *memory_reserve_spend(void *(*retry)(size_t bytes), size_t bytes);
+/* The size of the reserve while it is released, otherwise 0. */
+size_t memory_reserve_missing(void);
+/* Returns false if the system refuses. */
+bool memory_reserve_restore(void);
 
 #endif

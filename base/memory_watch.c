@@ -19,7 +19,7 @@ enum { MAPPED, RESIDENT, FILE_BACKED, DATA = 5, FIELDS };
 
 static int statm = -1;
 static uint64_t resident_max;
-static atomic_bool was_short, limits_mappings;
+static atomic_bool was_short, was_critical, limits_mappings;
 
 static uint64_t
 resource_limit(int resource)
@@ -31,11 +31,24 @@ resource_limit(int resource)
 		   : r.rlim_cur;
 }
 
-static bool
-fits(uint64_t bytes, uint64_t limit)
+uint64_t
+memory_mapping_limit(void)
 {
-	return !limit ||
-	       bytes + (limit / 8 < HEADROOM ? limit / 8 : HEADROOM) <= limit;
+	uint64_t mapped = resource_limit(RLIMIT_AS);
+	uint64_t data = resource_limit(RLIMIT_DATA);
+
+	return mapped && (!data || mapped < data) ? mapped : data;
+}
+
+/* The bytes that may still be taken; negative within the headroom. */
+static int64_t
+left(uint64_t bytes, uint64_t limit)
+{
+	uint64_t headroom = limit / 8 < HEADROOM ? limit / 8 : HEADROOM;
+
+	return !limit || limit > INT64_MAX
+		   ? INT64_MAX
+		   : (int64_t)(limit - headroom) - (int64_t)bytes;
 }
 
 /* Resource limits are read each time, because prlimit can change them. */
@@ -46,15 +59,24 @@ has_room(uint64_t more)
 	uint64_t data_max = resource_limit(RLIMIT_DATA);
 	uint64_t size[FIELDS];
 	char line[160] = "", *at = line;
+	int64_t mappable, missing = (int64_t)memory_reserve_missing();
 	bool room;
 
 	if (pread(statm, line, sizeof line - 1, 0) <= 0)
 		return true;
 	for (int i = 0; i < FIELDS; i++)
 		size[i] = strtoull(at, &at, 10) * (uint64_t)getpagesize();
-	room = fits(size[MAPPED] + more, mapped_max) &&
-	       fits(size[DATA] + more, data_max) &&
-	       fits(size[RESIDENT] - size[FILE_BACKED] + more, resident_max);
+	mappable = left(size[MAPPED], mapped_max);
+	if (mappable > left(size[DATA], data_max))
+		mappable = left(size[DATA], data_max);
+	/* Libraries do not retry, so they get the reserve in advance. */
+	if (mappable < 0)
+		(void)memory_reserve_spend(NULL, 0);
+	room = mappable - missing >= (int64_t)more &&
+	       left(size[RESIDENT] - size[FILE_BACKED], resident_max) >=
+		   (int64_t)more &&
+	       (!missing || memory_reserve_restore());
+	atomic_store(&was_critical, missing && mappable < 0);
 	atomic_store(&limits_mappings, mapped_max || data_max);
 	atomic_store(&was_short, !room);
 	return room;
@@ -83,7 +105,14 @@ memory_take(size_t bytes)
 bool
 memory_is_short(void)
 {
-	return atomic_load(&was_short) && !has_room(0);
+	return (atomic_load(&was_short) || memory_reserve_missing()) &&
+	       !has_room(0);
+}
+
+bool
+memory_is_critical(void)
+{
+	return atomic_load(&was_critical);
 }
 
 bool

@@ -1,9 +1,11 @@
 #include "base/program.h"
 
 #include <errno.h>
+#include <event2/event.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/crash.h"
@@ -145,12 +147,23 @@ has_item(const struct program *p, const char *name)
 	return false;
 }
 
+/* For the buffers of sockets. */
+static void *
+allocate(size_t bytes)
+{
+	void *p = malloc(bytes);
+
+	return p ? p : memory_reserve_spend(malloc, bytes);
+}
+
 static struct err *
 start(struct program *p, struct arena *a, const struct conf *c)
 {
 	/* Until there is a loop to handle it, SIGHUP must not end the process.
 	 */
 	(void)signal(SIGHUP, SIG_IGN);
+	memory_reserve_start();
+	event_set_mem_functions(allocate, realloc, free);
 	memory_watch();
 	guard_catch_assertions();
 	crash_catch();

@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include "base/err.h"
+#include "base/guard_copy.h"
 #include "cluster/chunk.h"
 
 #define ROW_FLAGS    (CL_ROW_TOMBSTONE | CL_ROW_LARGE | CL_ROW_NEWCOMER)
@@ -24,7 +25,8 @@ cl_row_col(struct buf *b, uint32_t id, enum cl_tag tag, struct str v)
 	ASSERT(id && tag <= CL_TAG_MAX);
 	buf_varint(b, id);
 	buf_u8(b, (uint8_t)tag);
-	buf_lenstr(b, v);
+	buf_varint(b, v.len);
+	guard_append(b, v);
 }
 
 void

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "base/guard_copy.h"
 #include "cluster/msg.h"
 #include "expr/array/array.h"
 #include "expr/datetime/datetime.h"
@@ -431,7 +432,7 @@ ex_key_dec_bytes(
 void
 ex_row_enc_bytes(struct buf *b, struct val v)
 {
-	buf_str(b, v.u.s);
+	guard_append(b, v.u.s);
 }
 
 bool
@@ -445,14 +446,14 @@ ex_row_dec_bytes(struct arena *a, struct str bytes, struct val *v)
 void
 ex_send_bytes(struct buf *b, struct val v)
 {
-	buf_str(b, v.u.s);
+	guard_append(b, v.u.s);
 }
 
 void
 ex_out_bytes(struct buf *b, const struct ex_env *env, struct val v)
 {
 	(void)env;
-	buf_str(b, v.u.s);
+	guard_append(b, v.u.s);
 }
 
 int

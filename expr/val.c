@@ -1,3 +1,4 @@
+#include "base/guard_copy.h"
 #include "expr/type.h"
 
 bool
@@ -30,6 +31,6 @@ struct val
 val_copy(struct arena *a, struct val v)
 {
 	if (!v.null && val_has_bytes(v.type))
-		v.u.s = arena_str(a, v.u.s);
+		v.u.s = guard_copy(arena_alloc_raw(a, v.u.s.len), v.u.s);
 	return v;
 }

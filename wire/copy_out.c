@@ -1,3 +1,4 @@
+#include "base/guard_copy.h"
 #include "wire/copy.h"
 
 static void
@@ -6,6 +7,7 @@ text_value(struct buf *b, char delimiter, struct str v)
 	for (size_t i = 0; i < v.len; i++) {
 		char c = v.p[i], e = 0;
 
+		guard_poll();
 		switch (c) {
 		case '\b':
 			e = 'b';
@@ -46,10 +48,12 @@ csv_needs_quotes(const struct wire_copy_opts *o, struct str v, bool alone)
 {
 	if (str_eq(v, o->null) || (alone && str_eq(v, STR("\\."))))
 		return true;
-	for (size_t i = 0; i < v.len; i++)
+	for (size_t i = 0; i < v.len; i++) {
+		guard_poll();
 		if (v.p[i] == o->delimiter || v.p[i] == o->quote ||
 		    v.p[i] == '\n' || v.p[i] == '\r')
 			return true;
+	}
 	return false;
 }
 
@@ -58,11 +62,12 @@ csv_value(
     struct buf *b, const struct wire_copy_opts *o, struct str v, bool quotes)
 {
 	if (!quotes) {
-		buf_str(b, v);
+		guard_append(b, v);
 		return;
 	}
 	buf_u8(b, (uint8_t)o->quote);
 	for (size_t i = 0; i < v.len; i++) {
+		guard_poll();
 		if (v.p[i] == o->quote || v.p[i] == o->escape)
 			buf_u8(b, (uint8_t)o->escape);
 		buf_u8(b, (uint8_t)v.p[i]);
@@ -94,7 +99,7 @@ binary_row(struct buf *b, const struct wire_copy_field *fields, uint32_t n)
 	for (const struct wire_copy_field *f = fields; f < fields + n; f++) {
 		buf_be32(b, f->null ? UINT32_MAX : (uint32_t)f->bytes.len);
 		if (!f->null)
-			buf_str(b, f->bytes);
+			guard_append(b, f->bytes);
 	}
 }
 

@@ -1,12 +1,17 @@
 #include "base/guard_int.h"
 
 #include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/fiber.h"
+#include "base/guard_copy.h"
 #include "base/guard_offload.h"
+#include "base/memory.h"
+#include "base/sanitize.h"
 #include "base/t/fake_world.h"
 #include "regress/lib/cu.h"
 
@@ -213,6 +218,70 @@ checks_run_beside_an_offloaded_call(void)
 	arena_free(g.arena);
 }
 
+static void
+an_unguarded_copy_runs_checks_and_completes(void)
+{
+	struct guard g = {
+	    .arena = arena_new(NULL, "test"), .check = count_and_cancel};
+	size_t n = GUARD_COPY_AT_ONCE + 5;
+	char *from = arena_alloc(g.arena, n), *to = arena_alloc(g.arena, n);
+
+	for (size_t i = 0; i < n; i++)
+		from[i] = (char)(i % 251);
+	checks = 0;
+	guard_ticks++;
+	guard_state.ambient = &g;
+	(void)guard_copy(to, str_of(from, GUARD_COPY_AT_ONCE));
+	CHECK(checks == 0);
+	memset(to, 0, n);
+	CHECK(str_eq(guard_copy(to, str_of(from, n)), str_of(from, n)));
+	CHECK(checks > 1);
+	checks = 0;
+	guard_state.ambient = NULL;
+	arena_free(g.arena);
+}
+
+/* Lets the address space grow by `room` bytes. */
+static void
+limit_address_space(size_t room)
+{
+	FILE *f = fopen("/proc/self/statm", "r");
+	char line[160];
+	struct rlimit r;
+
+	MUST(f && fgets(line, sizeof line, f) && fclose(f) == 0);
+	MUST(getrlimit(RLIMIT_AS, &r) == 0);
+	r.rlim_cur = strtoul(line, NULL, 10) * (size_t)getpagesize() + room;
+	MUST(setrlimit(RLIMIT_AS, &r) == 0);
+}
+
+static void
+an_unguarded_allocation_fails_at_the_next_check(void)
+{
+	struct arena *a = arena_new(NULL, "large"),
+		     *b = arena_new(NULL, "small");
+	struct rlimit before;
+
+	arena_limit(a, 1u << 30);
+	arena_limit(b, 1u << 30);
+	memory_reserve_start();
+	memory_watch();
+	MUST(getrlimit(RLIMIT_AS, &before) == 0);
+	limit_address_space(150u << 20);
+	/* The sanitizers' malloc does not return from a failure. */
+	if (WITH_ASAN || WITH_TSAN)
+		(void)memory_reserve_spend(NULL, 0);
+	(void)arena_alloc_raw(a, 200u << 20);
+	CHECK(memory_reserve_missing() > 0);
+	CHECK(err_is(arena_check(a), ERRCODE_OUT_OF_MEMORY));
+	CHECK(!arena_check(b));
+	arena_reset(a);
+	CHECK(!memory_is_short() && !memory_reserve_missing());
+	MUST(setrlimit(RLIMIT_AS, &before) == 0);
+	arena_free(a);
+	arena_free(b);
+}
+
 static int
 by_first(const void *x, const void *y)
 {
@@ -249,4 +318,8 @@ CU_MAIN("guard",
     {"each_fiber_has_its_own_guards", each_fiber_has_its_own_guards},
     {"checks_run_beside_an_offloaded_call",
 	checks_run_beside_an_offloaded_call},
-    {"the_sort_is_stable", the_sort_is_stable})
+    {"the_sort_is_stable", the_sort_is_stable},
+    {"an_unguarded_copy_runs_checks_and_completes",
+	an_unguarded_copy_runs_checks_and_completes},
+    {"an_unguarded_allocation_fails_at_the_next_check",
+	an_unguarded_allocation_fails_at_the_next_check})

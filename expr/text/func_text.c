@@ -1,6 +1,7 @@
 /* Text: cutting, padding, searching, case.  Case mapping follows the default
  * collation C: ASCII only, as PostgreSQL's does there. */
 #include "base/guard.h"
+#include "base/guard_copy.h"
 #include "expr/func_int.h"
 #include "expr/text/text_int.h"
 
@@ -49,10 +50,8 @@ BODY(text_cat)
 	UNUSED(n);
 	TRY(ex_room(ctx, x.len + y.len));
 	p = arena_alloc_raw(ctx->arena, x.len + y.len + 1);
-	if (x.len)
-		memcpy(p, x.p, x.len);
-	if (y.len)
-		memcpy(p + x.len, y.p, y.len);
+	(void)guard_copy(p, x);
+	(void)guard_copy(p + x.len, y);
 	ex_set_str(out, str_of(p, x.len + y.len));
 	return NULL;
 }

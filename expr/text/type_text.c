@@ -1,5 +1,7 @@
 /* text, varchar, bpchar, name, "char", unknown; void and record, which are
  * never stored. */
+#include "base/guard_copy.h"
+#include "base/utf8.h"
 #include "expr/type_impl.h"
 
 #define NAME_MAX_LEN 63
@@ -81,7 +83,7 @@ static struct err *
 plain(struct arena *a, uint32_t type, struct str text, struct val *out)
 {
 	TRY(ex_check_utf8(a, text));
-	*out = val_str(type, arena_str(a, text));
+	*out = val_str(type, guard_copy(arena_alloc_raw(a, text.len), text));
 	return NULL;
 }
 
@@ -129,12 +131,7 @@ name_in(struct arena *a, const struct ex_env *env, struct str text,
 	(void)env;
 	(void)typmod;
 	TRY(plain(a, EX_NAME, text, out));
-	if (out->u.s.len > NAME_MAX_LEN) {
-		out->u.s.len = NAME_MAX_LEN;
-		while (
-		    out->u.s.len && (out->u.s.p[out->u.s.len] & 0xc0) == 0x80)
-			out->u.s.len--;
-	}
+	out->u.s = utf8_clip(out->u.s, NAME_MAX_LEN);
 	return NULL;
 }
 

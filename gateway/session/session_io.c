@@ -9,6 +9,8 @@
 /* Bytes read per step of a large message: what a client must send before more
  * memory is taken for it. */
 #define STEP (256u * 1024)
+/* libevent rounds a piece and its header up to a power of two. */
+#define OUT_PIECE ((4u << 20) - 1024)
 /* How far ahead Sync is looked for. */
 #define LOOK_MAX 4096u
 
@@ -36,6 +38,15 @@ peek(struct gw_session *s, size_t need, uint64_t deadline_us, struct str *data)
 	return status(s, stream_peek(s->stream, need, deadline_us, data));
 }
 
+/* Whether the message is skipped, with 53200, when memory is lacking. */
+static bool
+may_skip(uint8_t type, size_t n)
+{
+	return n >= ARENA_ROOM_MIN &&
+	       (type == WIRE_QUERY || type == WIRE_PARSE || type == WIRE_BIND ||
+		   type == WIRE_COPY_DATA);
+}
+
 /* Begins a body of n bytes in the message arena. */
 static void
 begin_body(struct gw_session *s, uint8_t type, size_t n)
@@ -43,10 +54,7 @@ begin_body(struct gw_session *s, uint8_t type, size_t n)
 	s->in.open = true;
 	s->in.type = type;
 	s->in.len = n;
-	s->in.no_memory =
-	    n >= ARENA_ROOM_MIN &&
-	    (type == WIRE_QUERY || type == WIRE_PARSE || type == WIRE_BIND) &&
-	    !memory_take(n);
+	s->in.no_memory = may_skip(type, n) && !memory_take(n);
 	if (s->in.no_memory)
 		s->in.type |= WIRE_OVERSIZE;
 	buf_init(&s->in.body, s->msg_arena);
@@ -72,7 +80,11 @@ take_body(
 			return r;
 		buf_put(b, data.p, k);
 		stream_consume(s->stream, k);
-		if (wire_is_oversize(s->in.type, s->in.len, buf_view(b)))
+		/* Other sessions may have taken the room since it began. */
+		if (may_skip(s->in.type, b->len) && memory_is_short())
+			s->in.no_memory = true;
+		if (s->in.no_memory ||
+		    wire_is_oversize(s->in.type, s->in.len, buf_view(b)))
 			s->in.type |= WIRE_OVERSIZE;
 		/* Such a message is skipped. */
 		if (s->in.type & WIRE_OVERSIZE) {
@@ -82,6 +94,9 @@ take_body(
 	}
 	s->in.open = false;
 	*type = s->in.type;
+	/* After a COPY has failed, its data is ignored at any size. */
+	if (*type == (WIRE_COPY_DATA | WIRE_OVERSIZE))
+		*type = WIRE_COPY_DATA;
 	*out = buf_view(b);
 	return GW_READ_OK;
 }
@@ -134,6 +149,7 @@ gw_session_read(struct gw_session *s, uint64_t deadline_us, uint8_t *type,
 	if (s->in.open)
 		return take_body(s, deadline_us, type, body);
 	arena_reset(s->msg_arena);
+	s->in.no_memory = false;
 	r = peek(s, 5, deadline_us, &data);
 	if (r != GW_READ_OK)
 		return r;
@@ -163,10 +179,11 @@ gw_session_read(struct gw_session *s, uint64_t deadline_us, uint8_t *type,
 }
 
 static void
-give(struct gw_session *s)
+give(struct gw_session *s, size_t from)
 {
 	if (s->out.len && !s->broken)
-		stream_write(s->stream, buf_view(&s->out));
+		stream_write(s->stream, from ? str_skip(buf_view(&s->out), from)
+					     : buf_view(&s->out));
 	s->flushes++;
 	arena_reset(s->out_arena);
 	buf_init(&s->out, s->out_arena);
@@ -177,12 +194,26 @@ gw_session_flush(struct gw_session *s)
 {
 	enum stream_status st;
 
-	give(s);
+	give(s, 0);
 	if (s->broken)
 		return;
 	st = stream_flush(s->stream, WORLD_FOREVER);
 	if (st == STREAM_EOF || st == STREAM_ERROR)
 		s->broken = true;
+}
+
+/* Passes all but the last piece of a large row to the stream, and lets other
+ * sessions run in between. A cancel has to wait for the end of the message. */
+static size_t
+give_in_pieces(struct gw_session *s)
+{
+	size_t at = 0;
+
+	for (; !s->broken && s->out.len - at > OUT_PIECE; at += OUT_PIECE) {
+		stream_write(s->stream, str_of(s->out.p + at, OUT_PIECE));
+		fiber_yield(s->world);
+	}
+	return at;
 }
 
 struct err *
@@ -192,7 +223,7 @@ gw_session_push(struct gw_session *s, struct arena *a)
 
 	if (s->out.len < GW_OUT_CHUNK)
 		return NULL;
-	give(s);
+	give(s, give_in_pieces(s));
 	st = s->broken ? STREAM_ERROR : stream_flush(s->stream, WORLD_FOREVER);
 	switch (st) {
 	case STREAM_OK:
@@ -329,8 +360,10 @@ gw_session_copy_read(struct gw_portal *p, struct gw_copy_input *out)
 	}
 	switch (type) {
 	case WIRE_COPY_DATA:
+		if (s->in.no_memory)
+			return ERR(a, ERRCODE_OUT_OF_MEMORY, "out of memory");
 		out->data = body;
-		return NULL;
+		return memory_is_short() ? arena_check(a) : NULL;
 	case WIRE_COPY_DONE:
 		out->last = true;
 		return NULL;

@@ -4,6 +4,7 @@
 #include "gateway/txn/overlay.h"
 
 #include "base/arena_evict.h"
+#include "base/guard_copy.h"
 #include "base/map.h"
 #include "cluster/chunk.h"
 #include "expr/series/layout.h"
@@ -230,10 +231,8 @@ store(struct gw_overlay *o, const struct gw_row_change *c, uint64_t seq)
 	*mine = *c;
 	if (c->key.len)
 		memcpy(key, c->key.p, c->key.len);
-	if (c->value.len)
-		memcpy(value, c->value.p, c->value.len);
 	mine->key = str_of(key, c->key.len);
-	mine->value = str_of(value, c->value.len);
+	mine->value = guard_copy(value, c->value);
 	mine->seq = seq;
 	mine->older = o->newest;
 	o->newest = mine;

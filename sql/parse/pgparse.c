@@ -220,7 +220,7 @@ parse_text(struct conv *c, const char *sql, struct sql_stmt **stmts, size_t *n)
 	c->in->failure = SQL_PG_OTHER;
 	c->parsed = r.sql;
 	if (!parse_raw(&r)) {
-		e = ERR(c->arena, TOO_COMPLEX, "stack depth limit exceeded");
+		e = sql_grammar_error(c->arena, c->in, "out of memory", -1);
 	} else if (r.message) {
 		e = sql_grammar_error(c->arena, c->in, r.message,
 		    r.cursor > 0

@@ -23,13 +23,23 @@ st_default_cache(uint64_t memory, uint32_t nodes)
 	return share > CACHE_MIN ? share : CACHE_MIN;
 }
 
+/* The engine cannot survive a failed allocation, so its cache has to fit into a
+ * limited address space too. */
+static uint64_t
+usable_memory(void)
+{
+	uint64_t memory = memory_limit(""), mappable = memory_mapping_limit();
+
+	return mappable && mappable < memory ? mappable : memory;
+}
+
 uint64_t
 st_conf_cache(const struct conf *c)
 {
 	uint64_t set = (uint64_t)conf_int(c, "storage.cache");
 
 	return set ? set
-		   : st_default_cache(memory_limit(""),
+		   : st_default_cache(usable_memory(),
 			 (uint32_t)conf_int(c, "storage.nodes_per_machine"));
 }
 

@@ -1,4 +1,6 @@
 /* COPY table FROM STDIN, COPY table or (query) TO STDOUT. */
+#include "base/guard_copy.h"
+#include "base/utf8.h"
 #include "cluster/roles.h"
 #include "expr/datetime/func_bucket.h"
 #include "expr/guarded.h"
@@ -98,11 +100,8 @@ struct copy_from {
 static void
 put_shown(struct buf *b, struct str text)
 {
-	size_t n = text.len < CONTEXT_TEXT_MAX ? text.len : CONTEXT_TEXT_MAX;
+	size_t n = utf8_clip(text, CONTEXT_TEXT_MAX).len;
 
-	/* Not in the middle of a character. */
-	while (n && n < text.len && ((uint8_t)text.p[n] & 0xc0) == 0x80)
-		n--;
 	buf_printf(b, ": \"%.*s%s\"", STR_FMT(str_of(text.p, n)),
 	    n < text.len ? "..." : "");
 }
@@ -400,11 +399,17 @@ struct copy_to {
 	uint64_t count;
 };
 
-/* Sends one CopyData message. The header of the binary format goes with the
- * first one, as PostgreSQL sends it; `f` is NULL for the trailer. */
+struct line {
+	struct copy_to *to;
+	const struct wire_copy_field *fields;
+	uint32_t n;
+};
+
 static struct err *
-put_line(struct copy_to *c, const struct wire_copy_field *f, uint32_t n)
+encode_line(void *arg)
 {
+	const struct line *l = arg;
+	struct copy_to *c = l->to;
 	const struct wire_copy_opts *o = &c->format.opts;
 	struct str data;
 	struct buf b;
@@ -413,8 +418,8 @@ put_line(struct copy_to *c, const struct wire_copy_field *f, uint32_t n)
 	buf_init(&b, c->row);
 	if (!c->count)
 		wire_copy_out_begin(&b, o);
-	if (f)
-		wire_copy_out_line(&b, o, f, n);
+	if (l->fields)
+		wire_copy_out_line(&b, o, l->fields, l->n);
 	else
 		wire_copy_out_end(&b, o);
 	data = buf_view(&b);
@@ -423,9 +428,24 @@ put_line(struct copy_to *c, const struct wire_copy_field *f, uint32_t n)
 	if (!o->binary)
 		TRY(ex_charset_encode(c->row, c->format.charset, data, &data));
 	at = wire_begin(gw_session_output(c->s), 'd');
-	buf_str(gw_session_output(c->s), data);
+	guard_append(gw_session_output(c->s), data);
 	wire_end(gw_session_output(c->s), at);
-	return gw_session_push(c->s, c->row);
+	return NULL;
+}
+
+/* Sends one CopyData message. The header of the binary format goes with the
+ * first one, as PostgreSQL sends it; `f` is NULL for the trailer. */
+static struct err *
+put_line(struct copy_to *c, const struct wire_copy_field *f, uint32_t n)
+{
+	struct buf *out = gw_session_output(c->s);
+	size_t start = out->len;
+	struct err *e =
+	    guard_run_ambient(c->row, encode_line, &(struct line){c, f, n});
+
+	if (e)
+		out->len = start;
+	return e ? e : gw_session_push(c->s, c->row);
 }
 
 /* As late as can be: until then the query may be run again. */

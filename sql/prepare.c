@@ -5,7 +5,7 @@
 #include "sql/exec/modify/modify.h"
 #include "sql/explain/explain.h"
 #include "sql/parse/newer_syntax.h"
-#include "sql/plan/timing.h"
+#include "sql/plan/session_use.h"
 #include "sql/routine/call.h"
 #include "sql/routine/effects.h"
 #include "sql/routine/resolve.h"

@@ -2,7 +2,7 @@
 #include "expr/array/array.h"
 #include "expr/record/record.h"
 #include "gateway/plpgsql/frame.h"
-#include "sql/plan/timing.h"
+#include "sql/plan/session_use.h"
 #include "sql/routine/effects.h"
 
 /* PostgreSQL reads so many rows ahead, except in a routine that may commit. */

@@ -16,7 +16,7 @@
 #include "gateway/txn/reads.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
-#include "sql/plan/timing.h"
+#include "sql/plan/session_use.h"
 
 struct gw_portal *
 gw_portal_new(struct gw_session *s, struct gw_statement *st)

@@ -10,6 +10,7 @@
 #include "sql/exec/partition/route.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/session_use.h"
 #include "sql/plan/timing.h"
 #include "sql/rewrite/value_types.h"
 

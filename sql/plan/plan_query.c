@@ -5,6 +5,7 @@
 #include "sql/bind/match.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/pushdown.h"
+#include "sql/plan/session_use.h"
 #include "sql/plan/timing.h"
 #include "sql/routine/effects.h"
 

@@ -1,0 +1,206 @@
+#include "sql/plan/session_use.h"
+
+#include "base/map.h"
+#include "expr/fold.h"
+#include "sql/bind/change.h"
+#include "sql/exec/exec_int.h"
+#include "sql/exec/nested.h"
+#include "sql/plan/plan_int.h"
+#include "sql/routine/effects.h"
+
+struct walk {
+	bool (*test)(const struct expr *e, void *walk);
+	bool found;
+	/* The query, change or RETURNING list that is being visited. */
+	const void *part;
+	struct map *parts; /* by the sequence that they draw from */
+};
+
+static void walk_query(struct walk *w, const struct sql_query *q);
+
+static void
+walk_expr(struct walk *w, const struct expr *e)
+{
+	if (e && !w->found)
+		w->found = sql_expr_any(e, w->test, w);
+}
+
+static void
+walk_list(struct walk *w, struct expr *const *es, uint32_t n)
+{
+	for (uint32_t i = 0; es && i < n; i++)
+		walk_expr(w, es[i]);
+}
+
+static void
+walk_from(struct walk *w, const struct sql_join_node *j)
+{
+	for (; j->kind != SQL_FROM_REL; j = j->left) {
+		walk_expr(w, j->on);
+		walk_from(w, j->right);
+	}
+	walk_expr(w, j->rel->security);
+	for (uint32_t i = 0; i < j->rel->n_calls; i++)
+		walk_expr(w, j->rel->calls[i].call);
+	if (j->rel->kind == SQL_REL_QUERY)
+		walk_query(w, j->rel->query);
+}
+
+static void
+walk_query(struct walk *w, const struct sql_query *q)
+{
+	if (!q || q->absorbed)
+		return;
+	for (uint32_t i = 0; q->outs && i < q->n_outs; i++)
+		walk_expr(w, q->outs[i].expr);
+	walk_expr(w, q->where);
+	walk_expr(w, q->having);
+	walk_expr(w, q->limit);
+	walk_expr(w, q->offset);
+	walk_list(w, q->groups, q->n_groups);
+	for (uint32_t i = 0; i < q->n_aggs; i++) {
+		walk_list(w, q->aggs[i].args, q->aggs[i].n_args);
+		walk_expr(w, q->aggs[i].filter);
+	}
+	if (q->windows)
+		walk_list(w, q->windows->inputs, q->windows->n_inputs);
+	for (uint32_t i = 0; i < q->n_rows; i++)
+		walk_list(w, q->rows[i], q->width);
+	for (uint32_t i = 0; q->setop && i < q->setop->n; i++)
+		walk_query(w, q->setop->branches[i]);
+	if (q->from)
+		walk_from(w, q->from);
+}
+
+static void
+walk_set(struct walk *w, const struct sql_change *ch)
+{
+	for (uint32_t i = 0; ch && i < ch->n_set; i++)
+		walk_expr(w, ch->set[i].expr);
+}
+
+static void
+walk_part(
+    struct walk *w, const struct sql_query *q, const struct sql_change *ch)
+{
+	w->part = ch ? (const void *)ch : q;
+	walk_query(w, ch ? ch->query : q);
+	if (!ch)
+		return;
+	walk_list(w, ch->defaults, ch->table->n_columns);
+	walk_set(w, ch);
+	for (uint32_t i = 0; ch->joining && i < ch->joining->n_actions; i++)
+		walk_set(w, ch->joining->actions[i].change);
+	w->part = ch->returning;
+	for (uint32_t i = 0; i < ch->n_returning; i++)
+		walk_expr(w, ch->returning[i].expr);
+}
+
+static bool
+walk_nested(struct walk *w, const struct sql_plan *p)
+{
+	const struct sql_nested *n = &p->nested;
+
+	for (uint32_t i = 0; i < n->n_ctes; i++)
+		walk_part(w, n->ctes[i]->query, n->ctes[i]->change);
+	for (uint32_t i = 0; i < n->n_subs; i++)
+		if (!n->subs[i]->joined)
+			walk_part(w, n->subs[i]->query, NULL);
+	return w->found;
+}
+
+static bool
+walk_plan(struct walk *w, const struct sql_plan *p)
+{
+	walk_part(w, p->query, p->change);
+	return walk_nested(w, p);
+}
+
+static bool
+reads_setting(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL && !sql_sub_of(e) &&
+	       ex_may_read_settings(e->u.func);
+}
+
+bool
+sql_reads_settings(const struct sql_plan *p)
+{
+	return walk_plan(&(struct walk){.test = reads_setting}, p);
+}
+
+bool
+sql_input_varies(const struct sql_plan *p, const struct sql_query *q)
+{
+	struct walk w = {.test = reads_setting};
+
+	if (sql_input_is_volatile(q))
+		return true;
+	walk_expr(&w, q->where);
+	if (q->from)
+		walk_from(&w, q->from);
+	return walk_nested(&w, p);
+}
+
+bool
+sql_locks_in_steps(const struct sql_plan *p, const struct sql_query *q)
+{
+	if (!(p->effects & SQL_READER_PAUSES) || !q->n_locked)
+		return false;
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i]->lock && q->rels[i]->lock_wait == SQL_ROW_WAIT)
+			return true;
+	return false;
+}
+
+static bool
+draws_in_second_part(const struct expr *e, void *arg)
+{
+	struct walk *w = arg;
+	uint32_t id = ex_draws(e);
+	const void *first = id ? map_get(w->parts, MAP_KEY(&id)) : NULL;
+
+	if (id && !first)
+		map_put(w->parts, MAP_KEY(&id), (void *)(uintptr_t)w->part);
+	return first && first != w->part;
+}
+
+bool
+sql_parts_share_sequence(struct arena *a, const struct sql_plan *p)
+{
+	struct walk w = {.test = draws_in_second_part};
+	bool returns = false;
+
+	for (uint32_t i = 0; p->change && i < p->change->n_returning; i++)
+		returns |= sql_expr_volatile(p->change->returning[i].expr);
+	for (uint32_t i = 0; i < p->nested.n_ctes; i++) {
+		const struct sql_change *ch = p->nested.ctes[i]->change;
+
+		returns |= ch && ch->n_returning;
+	}
+	if (!returns)
+		return false;
+	w.parts = map_new(a);
+	return (p->calls_routines && p->effects & SQL_ROUTINE_DRAWS) ||
+	       walk_plan(&w, p);
+}
+
+const struct sql_prepared *
+sql_with_pauses(struct arena *a, const struct sql_prepared *pr, bool for_loop)
+{
+	struct sql_prepared *copy;
+
+	if (pr->writes || pr->plan->explain)
+		return pr;
+	copy = arena_dup(a, pr, sizeof *pr);
+	copy->plan = arena_dup(a, pr->plan, sizeof *pr->plan);
+	copy->plan->effects |= SQL_READER_PAUSES;
+	if (for_loop && !pr->calls_volatile)
+		copy->plan->effects |= SQL_READS_AHEAD;
+	if (sql_reads_settings(pr->plan)) {
+		copy->plan->effects |= SQL_OTHERS_SET_CONFIG;
+		copy->plan->settings_vary = true;
+	}
+	return copy;
+}

@@ -1,0 +1,23 @@
+/* Finds the session state that a bound statement uses: parameters and
+ * sequences. Such a statement can observe the order in which its calls run. */
+#ifndef SQL_PLAN_SESSION_USE_H
+#define SQL_PLAN_SESSION_USE_H
+
+#include "sql/sql.h"
+
+struct sql_query;
+
+/* Whether a call in the statement may depend on a parameter. */
+bool sql_reads_settings(const struct sql_plan *p);
+/* Whether a change and a reader of its RETURNING rows may use one sequence. */
+bool sql_parts_share_sequence(struct arena *a, const struct sql_plan *p);
+/* Returns the form of a query whose reader runs other statements between its
+ * rows. It refers to pr. */
+const struct sql_prepared *sql_with_pauses(
+    struct arena *a, const struct sql_prepared *pr, bool for_loop);
+/* Whether it matters when the FROM and WHERE clauses of q are computed. */
+bool sql_input_varies(const struct sql_plan *p, const struct sql_query *q);
+/* Whether q waits for row locks while it holds those of earlier fetches. */
+bool sql_locks_in_steps(const struct sql_plan *p, const struct sql_query *q);
+
+#endif

@@ -5,6 +5,7 @@
 #include "gateway/schema/depend.h"
 #include "gateway/schema/depend_drop.h"
 #include "sql/bind/user_type.h"
+#include "sql/print/print_object.h"
 
 /* More dependents than this are counted but not listed. */
 #define REPORTED_MAX 100u

@@ -26,9 +26,6 @@ struct err *sql_user_type_find(struct arena *a, const struct sql_env *env,
  * unless the search path finds it.  env may be NULL. */
 const char *sql_object_name(struct arena *a, const struct cl_catalog *c,
     const struct sql_env *env, const struct cl_object *o);
-/* Any object with its kind, such as "policy p on table t". */
-const char *sql_describe_object(struct arena *a, const struct cl_catalog *c,
-    const struct sql_env *env, const struct cl_object *o);
 /* The name of a user type by OID, such as "mood[]"; NULL if it is gone. */
 const char *sql_user_type_name(struct arena *a, const struct cl_catalog *c,
     const struct sql_env *env, uint32_t oid);

@@ -8,6 +8,7 @@
 #include "gateway/commands/access/role_change.h"
 #include "gateway/session/identity.h"
 #include "sql/bind/user_type.h"
+#include "sql/print/print_object.h"
 
 /* More dependents than this are counted but not listed. */
 #define REPORTED_MAX 100u

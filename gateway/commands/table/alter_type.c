@@ -7,6 +7,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
+#include "sql/print/print_object.h"
 
 struct retyping {
 	const struct cl_column *from;

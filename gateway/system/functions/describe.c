@@ -7,6 +7,7 @@
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/user_type.h"
+#include "sql/print/print_object.h"
 #include "sql/routine/signature.h"
 
 /* Each function returns NULL if there is no such object. */

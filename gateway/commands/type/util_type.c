@@ -181,9 +181,8 @@ builtin_function(
 		   : NULL;
 }
 
-/* The function is recorded and never called: only GiST indexes would use it. */
 static struct err *
-set_subtype_diff(
+find_subtype_diff(
     struct gw_portal *p, const struct sql_option *o, struct cl_type *t)
 {
 	struct arena *a = p->arena;
@@ -229,6 +228,22 @@ set_subtype_diff(
 	    "range subtype diff function %s must %s", shown,
 	    returns == EX_FLOAT8 ? "be immutable"
 				 : "return type double precision");
+}
+
+/* The function is recorded and never called: only GiST indexes would use it.
+ * Earlier releases accept any name, so an invalid one is only a warning. */
+static void
+set_subtype_diff(
+    struct gw_portal *p, const struct sql_option *o, struct cl_type *t)
+{
+	struct err *e = find_subtype_diff(p, o, t);
+
+	if (!e)
+		return;
+	t->subtype_diff = 0;
+	e->severity = ERR_WARNING;
+	gw_session_notice(
+	    p->session, err_detail(e, "SUBTYPE_DIFF is ignored."));
 }
 
 static struct err *
@@ -298,8 +313,7 @@ define_range(
 	if (str_eq(t->multirange, t->name))
 		return ERR(a, ERRCODE_DUPLICATE_OBJECT,
 		    "type \"%s\" already exists", ct->name.name);
-	TRY(set_subtype_diff(
-	    p, sql_option_find(&ct->options, "subtype_diff"), t));
+	set_subtype_diff(p, sql_option_find(&ct->options, "subtype_diff"), t);
 	e = sql_check_ordered(a, t->base.type);
 	return e ? err_hint(e,
 		       "You must specify an operator class for the range type "

@@ -34,9 +34,6 @@ select int4range_subdiff(2147483647, -5), int8range_subdiff(1, 3), numrange_subd
     tsrange_subdiff('2024-01-01 0:1:0.5', '2024-01-01'), tstzrange_subdiff('-infinity', '2024-01-01'),
     int4range_canonical('(1,3]'), int8range_canonical('empty'), daterange_canonical('(2024-01-01,)');
 create function parts.gap(time, time) returns float8 language sql as 'select extract(epoch from $1 - $2)';
-create type hours as range (subtype = time, subtype_diff = gap);
-create type hours as range (subtype = time, subtype_diff = parts.gap);
-create type counts as range (subtype = int, subtype_diff = int4mi);
 alter function parts.gap immutable;
 create type hours as range (subtype = time, subtype_diff = parts.gap);
 create type reals as range (subtype = float8, subtype_diff = float8mi);

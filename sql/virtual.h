@@ -31,6 +31,9 @@ struct sql_virtual {
 	const char *query; /* a view in SQL text; `fill` is not called */
 	uint64_t keys;     /* columns that `fill` can look up, as bits */
 	uint32_t rows;     /* typical number; 0: unknown */
+	/* Columns with few values. One constant for such a column is passed as
+	 * a key if the query gives no other key. */
+	uint64_t coarse_keys;
 };
 
 /* A new row, all NULL: its values, by column. */

@@ -53,13 +53,14 @@ add_column(struct gw_system *s, const char *p)
 	c->name = memcpy(names + name_bytes, p, len);
 	name_bytes += len + 1;
 	p += len + strspn(p + len, " ");
-	len = strcspn(p, "[!*, ");
+	len = strcspn(p, "[!*+, ");
 	c->type = type_named(str_of(p, len));
 	for (p += len; *p && *p != ','; p++) {
 		if (*p == '[')
 			c->type = ex_type_array(c->type);
 		s->not_null |= *p == '!' ? bit : 0;
 		s->table.keys |= *p == '*' ? bit : 0;
+		s->table.coarse_keys |= *p == '+' ? bit : 0;
 	}
 	ASSERT(c->type);
 	return p + strspn(p, ", ");

@@ -30,7 +30,8 @@ struct gw_relation {
 	const char *name;
 	/* "name type, ...", with the names of pg_type and [] for arrays. After
 	 * the type, ! means NOT NULL and * marks a key: an OID, integer or name
-	 * that `fill` can look up (gw_key_oid, gw_key_name). */
+	 * that `fill` can look up (gw_key_oid, gw_key_name). + marks a coarse
+	 * key (sql/virtual.h). */
 	const char *columns;
 	/* Emits the rows; it may wait. NULL: there are none, or `query` has
 	 * them. */

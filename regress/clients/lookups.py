@@ -126,6 +126,16 @@ def every_key_finds_the_rows_of_a_scan():
                   (relation, key, set(), len(everything)))
 
 
+@claim
+def a_class_finds_its_dependencies():
+    select = "select classid, d::text from pg_depend d"
+    everything = rows(select)
+    check(everything, "pg_depend is empty")
+    for catalog in {row[0] for row in everything}:
+        equal(sorted(rows(select + " where classid = %s", catalog)),
+              sorted(row for row in everything if row[0] == catalog))
+
+
 def agrees_with_scan(relation, condition):
     select = f"select oid from {relation} where "
     equal((condition, rows(f"{select} {condition} order by 1")),

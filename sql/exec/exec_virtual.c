@@ -130,6 +130,8 @@ sql_virtual_node(struct sql_exec *x, const struct sql_rel *r,
 	if (s->rows.by.n)
 		sql_node_prop(
 		    &s->node, "Lookup", key_columns(x->arena, t, &s->rows.by));
+	else
+		s->rows.by = sql_virtual_coarse_lookup(x, r, conjs);
 	*out = &s->node;
 	return NULL;
 }

@@ -45,17 +45,24 @@ without_casts(const struct expr *e)
 	return e;
 }
 
-/* Whether e is a key column of r, and which. */
+/* Whether e is one of these columns of r, and which. */
 static bool
-is_key(const struct sql_rel *r, const struct expr *e, uint32_t *column)
+is_among(const struct sql_rel *r, uint64_t keys, const struct expr *e,
+    uint32_t *column)
 {
 	e = without_casts(e);
 	for (uint32_t i = 0; e->node == EX_COLUMN && i < r->n_used; i++) {
 		*column = r->used[i];
 		if (r->cols[*column].pos == e->u.col + 1)
-			return *column < 64 && r->virtual->keys >> *column & 1;
+			return *column < 64 && keys >> *column & 1;
 	}
 	return false;
+}
+
+static bool
+is_key(const struct sql_rel *r, const struct expr *e, uint32_t *column)
+{
+	return is_among(r, r->virtual->keys, e, column);
 }
 
 static bool
@@ -281,6 +288,26 @@ sql_virtual_lookup(
 	for (uint32_t i = 0; r->virtual->keys && i < conjs->n; i++)
 		consider(&best, conjs->items[i].e, 0);
 	return best.by;
+}
+
+struct sql_virtual_lookup
+sql_virtual_coarse_lookup(
+    struct sql_exec *x, const struct sql_rel *r, const struct sql_conjs *conjs)
+{
+	struct search s = {.arena = x->arena, .rel = r};
+	uint64_t keys = r->virtual->coarse_keys;
+	uint32_t column;
+
+	for (uint32_t i = 0; keys && i < conjs->n; i++) {
+		const struct expr *e = conjs->items[i].e;
+
+		for (uint32_t k = 0; is_equality(e) && k < 2; k++)
+			if (is_among(r, keys, e->args[k], &column) &&
+			    e->args[!k]->node == EX_CONST &&
+			    add_key(&s, column, e->args[!k]->u.con))
+				return s.by;
+	}
+	return s.by;
 }
 
 static struct expr *

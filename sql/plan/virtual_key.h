@@ -24,5 +24,9 @@ double sql_virtual_estimate(
 /* Reads the rows that the conditions may hold for, and tests none of them. */
 struct err *sql_virtual_node(struct sql_exec *x, const struct sql_rel *r,
     const struct sql_conjs *conjs, struct val *flat, struct sql_node **out);
+/* Finds a constant for a coarse key. It only makes a scan cheaper, so the
+ * planner does not count it as a lookup. */
+struct sql_virtual_lookup sql_virtual_coarse_lookup(
+    struct sql_exec *x, const struct sql_rel *r, const struct sql_conjs *conjs);
 
 #endif

@@ -58,6 +58,8 @@ is_wanted(const struct gw_fill *f, struct address x)
 {
 	uint32_t key;
 
+	if (gw_key_oid(f, "classid", &key))
+		return key == x.catalog;
 	return !gw_key_oid(f, "objid", &key) || key == x.oid;
 }
 
@@ -78,7 +80,7 @@ add(struct listing *l, struct address x, struct address on, char kind)
 {
 	const struct address row[] = {x, on, {.catalog = (uint32_t)kind}};
 
-	if (l->err || map_get(l->listed, MAP_KEY(&row)))
+	if (l->err || !is_wanted(l->f, x) || map_get(l->listed, MAP_KEY(&row)))
 		return;
 	map_put(l->listed, MAP_KEY(&row), l);
 	l->err = depend(l->f, x, on, kind);
@@ -522,11 +524,10 @@ fill_shdepend(struct gw_fill *f)
 	return each_below(f, f->env->database, needs_roles);
 }
 
-/* classid is no key, because the planner would prefer it to objid. */
 static const struct gw_relation relations[] = {
     {GW_TABLE(2608, "pg_depend", 10051, 10050), .fill = fill_depend,
 	.rows = 10000,
-	.columns = "classid oid!, objid oid!*, objsubid int4!, "
+	.columns = "classid oid!+, objid oid!*, objsubid int4!, "
 		   "refclassid oid!, refobjid oid!*, refobjsubid int4!, "
 		   "deptype char!"},
     {GW_TABLE(1214, "pg_shdepend", 10060, 10059), .fill = fill_shdepend,

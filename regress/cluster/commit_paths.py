@@ -75,6 +75,13 @@ def before():
         cluster = Cluster(nodes=1, gateways=1)
 
 
+def session(database):
+    c = psycopg2.connect(host="127.0.0.1", port=cluster.port, user="postgres",
+                         dbname=database)
+    c.autocommit = True
+    return c.cursor()
+
+
 def result(cur, sql):
     try:
         cur.execute(sql)
@@ -103,6 +110,31 @@ def run_without(*off):
         taken = request in traces[sql] and not (
             path == "message" and "prepare at" in traces[sql])
         check(taken == (path not in off), path, "without", off, traces[sql])
+
+
+@claim
+def a_domain_of_another_database_leaves_the_write_path_alone():
+    domain = """create function ok(int) returns bool language plpgsql
+                as 'begin return $1 > 0; end';
+                create domain checked as int check (ok(value))"""
+    cluster.query("create database here")
+    cluster.query("create database elsewhere")
+    here, elsewhere = session("here"), session("elsewhere")
+    here.execute("create domain plain as int;"
+                 "create table t (k int primary key, n plain)")
+    here.execute("set skaidb.statement_atomicity = off; set skaidb.trace = on")
+
+    def writes_in_batches():
+        request, sql = PATHS["batches"]
+        here.execute("delete from t")
+        here.connection.notices.clear()
+        here.execute(sql)
+        return request in "".join(here.connection.notices)
+
+    elsewhere.execute(domain)
+    check(writes_in_batches(), here.connection.notices)
+    here.execute(domain)
+    check(not writes_in_batches(), here.connection.notices)
 
 
 @claim

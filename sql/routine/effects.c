@@ -4,6 +4,7 @@
 #include "sql/routine/effects.h"
 
 #include "base/map.h"
+#include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "sql/access/need.h"
@@ -99,6 +100,9 @@ reach_row_routines(struct search *s, const struct cl_table *t)
 		reach_stored(s, &t->checks[i].condition, false);
 	for (size_t at = 0;
 	     domains && (o = cl_linked(c, CL_LINK_DOMAINS, 0, &at));) {
+		if (!cl_id_is_temp(o->id) &&
+		    cl_object_database(c, o) != t->database)
+			continue;
 		reach_references(s, o->u.type.base.default_types,
 		    o->u.type.base.n_default_types, false);
 		for (uint32_t i = 0; i < o->u.type.n_checks; i++)

@@ -119,6 +119,22 @@ def an_uncommitted_grant_is_invisible_and_holds_its_grantee():
 
 
 @claim
+def an_uncommitted_policy_holds_its_roles():
+    cluster.query("create role kept; create role freed; create table memo (n int)")
+    owner, other = session("postgres"), session("postgres", 1)
+    other.execute("set lock_timeout = '100ms'")
+    owner.execute("begin; create policy p on memo to kept using (true)")
+    equal(state(other, "drop role kept"), "55P03")
+    owner.execute("commit")
+    owner.execute("begin; alter policy p on memo to freed")
+    equal(state(other, "drop role freed"), "55P03")
+    owner.execute("rollback")
+    other.execute("reset lock_timeout")
+    equal(state(other, "drop role kept"), "2BP01")
+    equal(state(other, "drop role freed"), "00000")
+
+
+@claim
 def only_a_table_privilege_adds_columns_to_an_open_table():
     cluster.query("create role sensor login")
     cluster.query("create table reading (primary key (id))")

@@ -1,6 +1,7 @@
 /* Binds joins: their conditions and the columns that they show. */
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/column_use.h"
 #include "sql/bind/stored.h"
 
 /* A join whose two sides are bound. */
@@ -54,6 +55,7 @@ using_column(struct joining *j, int side, const char *name, struct expr **out)
 			    "common column name \"%s\" appears more than once "
 			    "in %s table",
 			    name, which);
+		sql_note_named_column(j->b->env, &it->cols[i]);
 		*out = sql_item_expr(j->b, j->q, &it->cols[i], 0);
 		j->merged[side][i] = true;
 	}

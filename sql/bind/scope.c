@@ -1,4 +1,5 @@
 /* Names of columns and relations. */
+#include "sql/bind/column_use.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/routine.h"
 #include "sql/bind/stored.h"
@@ -303,6 +304,7 @@ found_column(
     struct sql_ectx *c, const struct found *f, int position, struct expr **out)
 {
 	sql_trace_column(c->b, position, f->scope->query, f->item, f->col);
+	sql_note_named_column(c->b->env, f->col);
 	return bring_in(c, f->scope,
 	    sql_item_expr(c->b, f->scope->query, f->col, position), out);
 }

@@ -1,5 +1,6 @@
 #include "sql/bind/stored.h"
 
+#include "base/map.h"
 #include "cluster/oid.h"
 #include "expr/numeric/currency.h"
 #include "sql/bind/bind_int.h"
@@ -236,14 +237,76 @@ sql_stored_note_routine(const struct sql_env *env, const struct sql_name *n,
 	note->schema = r->schema;
 }
 
+struct sql_column_uses *
+sql_collect_columns(struct arena *a, const struct sql_env *env)
+{
+	struct sql_column_uses *u = NEW(a, struct sql_column_uses);
+
+	*u = (struct sql_column_uses){.arena = a, .all = map_new(a)};
+	return env->stored->uses = u;
+}
+
+bool
+sql_uses_column(
+    const struct sql_column_uses *uses, uint32_t table, uint32_t column)
+{
+	struct sql_column_use use = {table, column};
+
+	return map_get(uses->all, MAP_KEY(&use)) != NULL;
+}
+
+static void
+note_use(struct sql_column_uses *u, struct sql_column_use use, bool named)
+{
+	bool *listed = map_get(u->all, MAP_KEY(&use));
+
+	if (!listed) {
+		listed = NEW(u->arena, bool);
+		map_put(u->all, MAP_KEY(&use), listed);
+	}
+	if (!named || *listed)
+		return;
+	*listed = true;
+	u->named =
+	    arena_more(u->arena, u->named, u->n_named, &u->cap, sizeof use);
+	u->named[u->n_named++] = use;
+}
+
 void
 sql_stored_note_column(
     const struct sql_env *env, const struct cl_table *t, uint32_t column)
 {
-	struct sql_column_probe *p = env->stored ? env->stored->probe : NULL;
+	if (env->stored && env->stored->uses && t)
+		note_use(env->stored->uses,
+		    (struct sql_column_use){t->id, column}, false);
+}
 
-	if (p && t && t->id == p->table && column == p->column)
-		p->found = true;
+static struct sql_column_use
+origin_of(const struct cl_catalog *catalog, const struct sql_item_col *c)
+{
+	const struct sql_rel *r = c ? c->rel : NULL;
+	const struct cl_object *o = NULL;
+
+	if (r && r->kind == SQL_REL_TABLE)
+		o = cl_find(catalog, CL_TABLE, r->table->id);
+	else if (r && r->kind == SQL_REL_QUERY)
+		o = sql_type_object(catalog, r->row_type);
+	if (!o)
+		return (struct sql_column_use){0, 0};
+	return (struct sql_column_use){
+	    o->id, o->kind == CL_TABLE ? r->cols[c->col].id : c->col + 1};
+}
+
+void
+sql_note_named_column(const struct sql_env *env, const struct sql_item_col *c)
+{
+	struct sql_column_use use;
+
+	if (!env || !env->stored || !env->stored->uses)
+		return;
+	use = origin_of(env->catalog, c);
+	if (use.relation)
+		note_use(env->stored->uses, use, true);
 }
 
 /* A note on a type without a name lists the fields that the type had. */

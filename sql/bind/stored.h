@@ -9,19 +9,13 @@
 
 #include "sql/sql.h"
 
-/* A column whose use by the text is to be detected (column_use.h). */
-struct sql_column_probe {
-	uint32_t table, column;
-	bool found;
-};
-
 struct sql_stored_names {
 	struct arena *arena;
 	const struct sql_env *session; /* the environment of the statement */
 	const struct sql_stored_names *up; /* of the text that uses this one */
 	uint32_t view;                     /* whose text this is, or 0 */
 	bool recording;
-	struct sql_column_probe *probe; /* or NULL */
+	struct sql_column_uses *uses; /* column_use.h; or NULL */
 	const struct cl_reference *references;
 	uint32_t n, cap;
 	struct sql_trace *trace; /* trace.h; NULL: none is kept */
@@ -50,7 +44,7 @@ void sql_stored_note_relation(const struct sql_env *env,
 void sql_stored_note_extension(const struct sql_env *env, uint32_t id);
 void sql_stored_note_type(const struct sql_env *env, const struct sql_name *n,
     uint32_t oid, uint32_t schema);
-/* The text reads this column of `t`, which may be NULL. */
+/* The text depends on this column of `t`, which may be NULL. */
 void sql_stored_note_column(
     const struct sql_env *env, const struct cl_table *t, uint32_t column);
 /* How many of the n fields of a record type the text sees when it expands a

@@ -318,32 +318,39 @@ could_see(const struct cl_catalog *c, const struct cl_stored_sql *s,
 	return false;
 }
 
+struct err *
+sql_view_column_uses(struct arena *a, const struct sql_env *env,
+    const struct cl_view *v, struct sql_column_uses **out)
+{
+	struct sql_bind b = {
+	    .arena = a, .env = sql_stored_env(a, env, &v->definition)};
+	struct sql_stmt *stmts;
+	struct sql_query *q;
+	size_t n;
+
+	*out = sql_collect_columns(a, b.env);
+	TRY(sql_parse(a, v->definition.text, &stmts, &n));
+	if (n != 1 || stmts[0].kind != SQL_STMT_CREATE_VIEW)
+		return ERR(a, ERRCODE_DATA_CORRUPTED,
+		    "malformed definition of view \"%.*s\"", STR_FMT(v->name));
+	return sql_bind_select(&b, NULL, stmts[0].u.create_view->query, &q);
+}
+
 bool
 sql_view_reads_column(struct arena *a, const struct sql_env *env,
     const struct cl_view *v, uint32_t table, uint32_t column)
 {
-	struct sql_column_probe probe = {.table = table, .column = column};
-	struct sql_stmt select = {.kind = SQL_STMT_SELECT}, *stmts;
-	struct sql_prepared *query;
-	struct sql_env *stored;
+	struct sql_column_uses *uses;
 	struct arena *own;
-	size_t n;
+	bool reads;
 
 	if (!could_see(env->catalog, &v->definition, table, column))
 		return false;
 	if (!env->ex)
 		return true;
 	own = arena_new(a, "view");
-	stored = sql_stored_env(own, env, &v->definition);
-	stored->stored->probe = &probe;
-	if (sql_parse(own, v->definition.text, &stmts, &n) || n != 1 ||
-	    stmts[0].kind != SQL_STMT_CREATE_VIEW) {
-		probe.found = true;
-	} else {
-		select.u.select = stmts[0].u.create_view->query;
-		if (sql_prepare(own, stored, &select, NULL, 0, &query))
-			probe.found = true;
-	}
+	reads = sql_view_column_uses(own, env, v, &uses) ||
+		sql_uses_column(uses, table, column);
 	arena_free(own);
-	return probe.found;
+	return reads;
 }

@@ -8,6 +8,7 @@
 #ifndef SQL_PRINT_PRINT_H
 #define SQL_PRINT_PRINT_H
 
+#include "sql/bind/column_use.h"
 #include "sql/sql.h"
 
 struct sql_print {
@@ -55,10 +56,7 @@ struct err *sql_print_argument_default(const struct sql_print *p,
 bool sql_body_reads_column(struct arena *a, const struct sql_env *env,
     const struct cl_routine *f, uint32_t table, uint32_t column);
 
-/* A column of a table or view that a view reads. */
-struct sql_column_use {
-	uint32_t relation, column; /* ids */
-};
+/* The columns of tables and views that a view names. */
 struct err *sql_view_usage(const struct sql_print *p, const struct cl_view *v,
     struct sql_column_use **out, uint32_t *n);
 /* The ids of the tables by whose primary key the view groups, and of which it

@@ -175,20 +175,20 @@ bool
 sql_body_reads_column(struct arena *a, const struct sql_env *env,
     const struct cl_routine *f, uint32_t table, uint32_t column)
 {
-	struct sql_column_probe probe = {.table = table, .column = column};
 	struct arena *own = arena_new(a, "body");
 	struct sql_stmt *stmts;
 	size_t n = 0;
+	bool reads = f->standard_body &&
+		     (!env->ex || sql_body_parse(own, f, &stmts, &n));
 
-	probe.found = f->standard_body &&
-		      (!env->ex || sql_body_parse(own, f, &stmts, &n));
-	for (size_t i = 0; i < n && !probe.found; i++) {
+	for (size_t i = 0; i < n && !reads; i++) {
 		struct sql_printer p = start(own, env, f);
+		const struct sql_column_uses *uses =
+		    sql_collect_columns(own, p.bind.env);
 
-		p.bind.env->stored->probe = &probe;
-		if (prepare(&p, &stmts[i]))
-			probe.found = true;
+		reads = prepare(&p, &stmts[i]) ||
+			sql_uses_column(uses, table, column);
 	}
 	arena_free(own);
-	return probe.found;
+	return reads;
 }

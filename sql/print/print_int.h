@@ -211,9 +211,6 @@ void sql_print_name_target(
 bool sql_print_is_cte(const struct sql_printer *p, const char *name);
 struct sql_phrase *sql_print_column(
     struct sql_printer *p, const struct sql_traced_column *c);
-/* Its `relation` is 0 unless the column is one of a table or view. */
-struct sql_column_use sql_print_use(
-    const struct sql_printer *p, const struct sql_traced_column *c);
 /* The printed name of the item in scope that the stored text calls `name`. */
 const char *sql_print_item_name(const struct sql_printer *p, const char *name);
 

@@ -444,18 +444,6 @@ sql_print_item_name(const struct sql_printer *p, const char *name)
 	return name;
 }
 
-struct sql_column_use
-sql_print_use(const struct sql_printer *p, const struct sql_traced_column *c)
-{
-	const struct sql_rel *r = c->col ? c->col->rel : NULL;
-	const struct cl_object *o = relation_of(p, r);
-
-	if (!r || !o)
-		return (struct sql_column_use){0, 0};
-	return (struct sql_column_use){o->id,
-	    o->kind == CL_TABLE ? r->cols[c->col->col].id : c->col->col + 1};
-}
-
 static bool
 names_any_item(const struct sql_printer *p, const char *name)
 {

@@ -317,27 +317,14 @@ sql_print_view_wrapped(const struct sql_print *how, const struct cl_view *v,
 /* Lists them unless binding has failed with `e`, and frees the printer. */
 static struct err *
 list_usage(const struct sql_print *how, struct sql_printer *p, struct err *e,
-    struct sql_column_use **out, uint32_t *n)
+    const struct sql_column_uses *uses, struct sql_column_use **out,
+    uint32_t *n)
 {
-	struct map *seen = map_new(p->arena);
-	struct str key, none = STR_NONE;
-	uint32_t cap = 0;
-	size_t at = 0;
-	void *list;
+	struct str none = STR_NONE;
 
-	*out = NULL;
-	*n = 0;
-	while (!e && map_next(p->trace->columns, &at, &key, &list))
-		for (const struct sql_traced_column *c = list; c; c = c->next) {
-			struct sql_column_use use = sql_print_use(p, c);
-
-			if (!use.relation || map_get(seen, MAP_KEY(&use)))
-				continue;
-			map_put(seen, MAP_KEY(&use), seen);
-			*out =
-			    arena_more(how->arena, *out, *n, &cap, sizeof use);
-			(*out)[(*n)++] = use;
-		}
+	*n = e ? 0 : uses->n_named;
+	*out =
+	    *n ? arena_dup(how->arena, uses->named, *n * sizeof **out) : NULL;
 	return finish(how, p, e, &none);
 }
 
@@ -346,9 +333,10 @@ sql_view_usage(const struct sql_print *how, const struct cl_view *v,
     struct sql_column_use **out, uint32_t *n)
 {
 	struct sql_printer p = start(how, &v->definition);
-	const struct sql_select *query;
-	struct err *e = list_usage(how, &p, bind_view(&p, v, &query), out, n);
+	struct sql_column_uses *uses;
+	struct err *e = sql_view_column_uses(p.arena, p.session, v, &uses);
 
+	e = list_usage(how, &p, e, uses, out, n);
 	/* The placeholder of an invalid view reads no columns. */
 	return sql_view_is_invalid(how, v, e) ? NULL : e;
 }
@@ -395,7 +383,9 @@ sql_expression_usage(const struct sql_print *how, const struct cl_table *t,
 {
 	struct expression e = {.sql = *sql, .table = t};
 	struct sql_printer p = start(how, sql);
+	struct sql_column_uses *uses = sql_collect_columns(p.arena, p.bind.env);
 	struct str text;
 
-	return list_usage(how, &p, print_expression(&p, &e, &text), out, n);
+	return list_usage(
+	    how, &p, print_expression(&p, &e, &text), uses, out, n);
 }

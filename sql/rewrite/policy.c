@@ -6,6 +6,7 @@
 #include "cluster/roles.h"
 #include "sql/access/need.h"
 #include "sql/bind/check.h"
+#include "sql/bind/column_use.h"
 #include "sql/bind/stored.h"
 
 /* The first note of a stored condition is on the policy's own table. It has
@@ -129,7 +130,7 @@ static bool
 is_inspected(const struct sql_env *env)
 {
 	for (const struct sql_stored_names *s = env->stored; s; s = s->up)
-		if (s->recording || s->probe || s->trace)
+		if (s->recording || s->uses || s->trace)
 			return true;
 	return false;
 }
@@ -338,12 +339,13 @@ is_column_ev(const struct expr *e, void *position)
 static bool
 reads_column(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_stored_sql *sql,
-    struct sql_column_probe probe)
+    struct sql_column_use use)
 {
 	const struct cl_column *c =
-	    t->id == probe.table ? cl_table_column_id(t, probe.column) : NULL;
+	    t->id == use.relation ? cl_table_column_id(t, use.column) : NULL;
 	uint32_t position = c ? (uint32_t)(c - t->columns) : UINT32_MAX;
 	struct sql_bind b = {.arena = a};
+	const struct sql_column_uses *uses;
 	const struct sql_expr *tree;
 	struct expr *bound;
 
@@ -352,9 +354,10 @@ reads_column(struct arena *a, const struct sql_env *env,
 	if (!env->ex)
 		return true;
 	b.env = sql_stored_env(a, env, sql);
-	b.env->stored->probe = &probe;
+	uses = sql_collect_columns(a, b.env);
 	return sql_stored_expr(a, sql->text, &tree) ||
-	       bind_tree(&b, t, tree, &bound) || probe.found ||
+	       bind_tree(&b, t, tree, &bound) ||
+	       sql_uses_column(uses, use.relation, use.column) ||
 	       sql_expr_any(bound, is_column_ev, &position);
 }
 
@@ -363,11 +366,11 @@ sql_policy_reads_column(struct arena *a, const struct sql_env *env,
     const struct cl_policy *p, uint32_t table, uint32_t column)
 {
 	const struct cl_object *o = cl_relation_by_oid(env->catalog, p->table);
-	struct sql_column_probe probe = {.table = table, .column = column};
+	struct sql_column_use use = {table, column};
 	struct arena *own = arena_new(a, "policy");
 	bool reads =
-	    o && (reads_column(own, env, &o->u.table, p->visible, probe) ||
-		     reads_column(own, env, &o->u.table, p->check, probe));
+	    o && (reads_column(own, env, &o->u.table, p->visible, use) ||
+		     reads_column(own, env, &o->u.table, p->check, use));
 
 	arena_free(own);
 	return reads;

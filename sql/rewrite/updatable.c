@@ -1,5 +1,6 @@
 /* Decides whether one view is automatically updatable, and binds its query. */
 #include "cluster/options.h"
+#include "sql/bind/column_use.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/rewrite/policy.h"
@@ -229,7 +230,7 @@ inspect(struct arena *a, const struct sql_env *env, const struct cl_view *v,
 	static const struct cl_stored_sql none;
 	struct sql_bind b = {.arena = a, .env = sql_stored_env(a, env, &none)};
 
-	b.env->stored->probe = NEW(a, struct sql_column_probe);
+	(void)sql_collect_columns(a, b.env);
 	return sql_bind_view_query(&b, v, out);
 }
 

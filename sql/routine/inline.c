@@ -47,7 +47,8 @@ may_inline(const struct sql_bind *b, const struct sql_callable *f)
 	    f->func.columns.n || ex_type_is_record(f->result.type) ||
 	    f->result.type == EX_VOID)
 		return false;
-	if (!b->inline_all && stored && (stored->recording || stored->trace))
+	if (!b->inline_all && stored &&
+	    (stored->recording || stored->trace || stored->uses))
 		return false;
 	for (const struct sql_body *x = b->env->body; x; x = x->up)
 		if (x->callable->routine->id == r->id || ++depth == DEPTH_MAX)

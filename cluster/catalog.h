@@ -655,6 +655,7 @@ struct cl_trigger {
 	bool constraint, deferrable, initially_deferred;
 	uint32_t referenced;     /* FROM: an OID, or 0 */
 	uint32_t inherited_from; /* a partitioned table's trigger, or 0 */
+	struct str constraint_comment;
 };
 
 /* Names are unique within the table. */
@@ -667,6 +668,15 @@ struct cl_policy {
 	uint32_t n_roles; /* none: PUBLIC */
 	const uint32_t *roles;
 	const struct cl_stored_sql *visible, *check; /* USING, WITH CHECK */
+};
+
+/* The types that an object brings along, which have no object of their own. */
+enum cl_derived_type {
+	CL_ARRAY_TYPE, /* of a type or a row type */
+	CL_ROW_TYPE,
+	CL_MULTIRANGE_TYPE,
+	CL_MULTIRANGE_ARRAY_TYPE,
+	CL_DERIVED_TYPES
 };
 
 struct cl_object {
@@ -696,6 +706,7 @@ struct cl_object {
 		struct cl_record record;
 	} u;
 	struct str comment; /* COMMENT ON; empty: none */
+	struct str type_comments[CL_DERIVED_TYPES];
 	bool unnamed; /* it has no name row, and no lookup by name finds it */
 };
 

@@ -258,6 +258,7 @@ object_decode(struct arena *a, enum cl_kind kind, uint32_t id, struct str bytes,
 
 	r.format = first & ~FORMAT_OPTIONAL;
 	o->comment = STR_NONE;
+	memset(o->type_comments, 0, sizeof o->type_comments);
 	o->unnamed = false;
 	memset(&o->u, 0, sizeof o->u);
 	o->kind = kind;

@@ -160,6 +160,12 @@ static const struct field fields[] = {
     [113] = {CL_SEQUENCE, FLAG, IN_OBJECT(u.sequence.unlogged), 0},
     [114] = {CL_TYPE, NUMBER, IN_OBJECT(u.type.subtype_diff), 0},
     [115] = {CL_INDEX, NUMBER, IN_OBJECT(u.index.copy_of), 0},
+    [120] = {CL_TRIGGER, TEXT, IN_OBJECT(u.trigger.constraint_comment), 0},
+    [121] = {ANY_OBJECT, TEXT, IN_OBJECT(type_comments[CL_ARRAY_TYPE]), 0},
+    [122] = {ANY_OBJECT, TEXT, IN_OBJECT(type_comments[CL_ROW_TYPE]), 0},
+    [123] = {ANY_OBJECT, TEXT, IN_OBJECT(type_comments[CL_MULTIRANGE_TYPE]), 0},
+    [124] = {ANY_OBJECT, TEXT,
+	IN_OBJECT(type_comments[CL_MULTIRANGE_ARRAY_TYPE]), 0},
 };
 
 /* By feature level: the first tag that needs it. */

@@ -85,6 +85,19 @@ static const struct sample {
 	     .base = {.type = 23, .typmod = -1}, .multirange = STR("m"),
 	     .subtype_diff = 219}},
 	"81 07 0a 0172 04 00 00 17 00 00 00 00 00 00 016d  72 00 db01  00"},
+    {{.kind = CL_TYPE,
+	 .u.type = {0, 7, 10, STR("r"), CL_RANGE,
+	     .base = {.type = 23, .typmod = -1}, .multirange = STR("m")},
+	 .type_comments = {STR("a"), STR("b"), STR("c"), STR("d")}},
+	"81 07 0a 0172 04 00 00 17 00 00 00 00 00 00 016d"
+	"79 00 0161  7a 00 0162  7b 00 0163  7c 00 0164  00"},
+    {{.kind = CL_TRIGGER,
+	 .u.trigger = {.relation = 20,
+	     .name = STR("t"),
+	     .routine = 21,
+	     .type = CL_TRIGGER_ROW | CL_TRIGGER_UPDATE,
+	     .constraint_comment = STR("c")}},
+	"81 14 0174 15 11 00  78 00 0163  00"},
     {{.kind = CL_SCHEMA,
 	 .u.schema = {0, 5, STR("s"), .owner = 10},
 	 .comment = STR("c"),
@@ -122,6 +135,8 @@ static uint32_t
 level_of(const struct cl_object *o)
 {
 	if ((o->kind == CL_SEQUENCE && o->u.sequence.unlogged) ||
+	    (o->kind == CL_TRIGGER && o->u.trigger.constraint_comment.len) ||
+	    o->type_comments[CL_ARRAY_TYPE].len ||
 	    (o->kind == CL_TYPE && o->u.type.subtype_diff))
 		return CL_LEVEL_SAFETY;
 	return CL_LEVEL_QUERY;

@@ -1,6 +1,7 @@
 #include "gateway/commands/target.h"
 
 #include "cluster/catalog_link.h"
+#include "cluster/oid.h"
 #include "cluster/roles.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/depend.h"
@@ -114,15 +115,21 @@ gw_target_constraint(const struct cl_catalog *c, const struct cl_object *table,
 	const struct cl_table *t = &table->u.table;
 	const struct cl_object *o = cl_find_name(c, CL_FOREIGN, t->id, name);
 
-	*out = (struct gw_target){o, GW_TARGET_WHOLE, name};
+	*out = (struct gw_target){
+	    .object = o, .part = GW_TARGET_WHOLE, .name = name};
 	if (o)
 		return true;
 	o = cl_find_relation(c, t->schema, name);
-	*out = (struct gw_target){o, GW_TARGET_CONSTRAINT, name};
+	*out = (struct gw_target){
+	    .object = o, .part = GW_TARGET_CONSTRAINT, .name = name};
 	if (o && o->kind == CL_INDEX && o->u.index.table == t->id &&
 	    o->u.index.constraint)
 		return true;
-	*out = (struct gw_target){table, GW_TARGET_CHECK, name};
+	out->object = cl_find_name(c, CL_TRIGGER, cl_object_oid(table), name);
+	if (out->object && out->object->u.trigger.constraint)
+		return true;
+	*out = (struct gw_target){
+	    .object = table, .part = GW_TARGET_CHECK, .name = name};
 	if (gw_checks_find(t->checks, t->n_checks, name))
 		return true;
 	out->part = GW_TARGET_KEY;

@@ -1,6 +1,9 @@
 /* COMMENT ON. */
 #include "gateway/commands/target.h"
 #include "gateway/schema/checks.h"
+#include "gateway/worker/access.h"
+#include "sql/bind/standard_domain.h"
+#include "sql/bind/user_type.h"
 
 static const char *
 written(struct arena *a, const struct sql_name *n)
@@ -58,13 +61,42 @@ find_constraint(
     struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
 {
 	TRY(gw_target_relation(p, &c->name, false, t));
-	TRY(gw_target_must_own(p, t));
+	TRY(gw_must_own(&p->stmt, p->arena,
+	    cl_object_owner(p->env.catalog, t->object), "relation",
+	    str_c(c->name.name)));
 	if (t->part == GW_TARGET_WHOLE && t->object->kind == CL_TABLE &&
 	    gw_target_constraint(p->env.catalog, t->object, str_c(c->part), t))
 		return NULL;
 	return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
 	    "constraint \"%s\" for table \"%s\" does not exist", c->part,
 	    c->name.name);
+}
+
+/* An array, row or multirange type is a part of the object that it is derived
+ * from. */
+static struct err *
+find_type(struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
+{
+	const struct sql_typename name = {.name = c->name, .dims = c->array};
+	const struct cl_object *o;
+	struct sql_declared found;
+	uint32_t oid;
+
+	TRY(gw_without_position(
+	    sql_type_find(p->arena, &p->env, &name, &found)));
+	oid = found.domain ? found.domain : found.type;
+	o = sql_standard_domain(oid) ? NULL
+				     : sql_type_object(p->env.catalog, oid);
+	for (enum cl_derived_type d = 0; o && d < CL_DERIVED_TYPES; d++) {
+		if (sql_derived_type(o, d) != oid)
+			continue;
+		*t = (struct gw_target){
+		    .object = o, .part = GW_TARGET_TYPE, .derived = d};
+		return gw_must_own(&p->stmt, p->arena,
+		    cl_object_stored_owner(o), "type",
+		    str_c(ex_type_format(p->arena, oid & ~EX_USER_ARRAY, -1)));
+	}
+	return gw_target_named(p, SQL_OBJ_TYPE, &c->name, t);
 }
 
 static struct err *
@@ -90,6 +122,16 @@ find(struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
 	case SQL_OBJ_CONSTRAINT:
 		return c->of_domain ? find_domain_check(p, c, t)
 				    : find_constraint(p, c, t);
+	case SQL_OBJ_TYPE:
+		return find_type(p, c, t);
+	case SQL_OBJ_DOMAIN:
+		TRY(find_type(p, c, t));
+		if (t->part == GW_TARGET_WHOLE &&
+		    t->object->u.type.form == CL_DOMAIN)
+			return NULL;
+		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
+		    "\"%s%s\" is not a domain", written(p->arena, &c->name),
+		    c->array ? "[]" : "");
 	case SQL_OBJ_TABLE:
 	case SQL_OBJ_INDEX:
 	case SQL_OBJ_VIEW:
@@ -99,14 +141,7 @@ find(struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
 		TRY(gw_target_check_kind(p, t, c->name.name, c->object));
 		return gw_target_must_own(p, t);
 	default:
-		TRY(gw_target_named(p,
-		    c->object == SQL_OBJ_DOMAIN ? SQL_OBJ_TYPE : c->object,
-		    &c->name, t));
-		if (c->object == SQL_OBJ_DOMAIN &&
-		    t->object->u.type.form != CL_DOMAIN)
-			return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
-			    "\"%s\" is not a domain",
-			    written(p->arena, &c->name));
+		TRY(gw_target_named(p, c->object, &c->name, t));
 		return c->object == SQL_OBJ_ROLE
 			   ? may_comment_role(p, &t->object->u.role)
 			   : gw_target_must_own(p, t);
@@ -140,5 +175,8 @@ gw_util_comment(struct gw_session *s, struct gw_portal *p)
 		return NULL;
 	}
 	TRY(e);
+	if (t.part == GW_TARGET_TYPE || t.object->kind == CL_TRIGGER)
+		TRY(gw_need_level(p->stmt.worker, p->arena, CL_LEVEL_SAFETY,
+		    "a comment on this object"));
 	return gw_ddl_comment(&p->stmt, p->arena, &t, str_c(c->text));
 }

@@ -341,7 +341,13 @@ apply_comment(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 	case GW_TARGET_CHECK:
 		return comment_check(ch, o, e);
 	case GW_TARGET_CONSTRAINT:
-		o->u.index.constraint_comment = e->text;
+		if (o->kind == CL_TRIGGER)
+			o->u.trigger.constraint_comment = e->text;
+		else
+			o->u.index.constraint_comment = e->text;
+		break;
+	case GW_TARGET_TYPE:
+		o->type_comments[e->target.derived] = e->text;
 		break;
 	case GW_TARGET_KEY:
 		t->pkey_comment = e->text;

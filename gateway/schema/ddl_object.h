@@ -13,11 +13,13 @@ struct gw_target {
 		GW_TARGET_WHOLE,
 		GW_TARGET_COLUMN,     /* `name`: of a table, view or type */
 		GW_TARGET_CHECK,      /* `name`: of a table or domain */
-		GW_TARGET_CONSTRAINT, /* that an index stands behind */
+		GW_TARGET_CONSTRAINT, /* of an index or a trigger */
+		GW_TARGET_TYPE,       /* `derived` */
 		GW_TARGET_KEY,        /* a table's primary key constraint */
 		GW_TARGET_KEY_INDEX   /* the index of that key */
 	} part;
 	struct str name;
+	enum cl_derived_type derived;
 };
 
 /* Renames any object but an index, sequence or routine.  42P07, 42710, 42P06

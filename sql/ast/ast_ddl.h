@@ -405,6 +405,7 @@ struct sql_comment {
 	struct sql_name name;
 	const char *part; /* column or constraint */
 	bool of_domain;   /* the constraint is a domain's */
+	bool array;       /* the type is written with [] */
 	const char *text; /* NULL removes it */
 };
 

@@ -24,6 +24,23 @@ sql_type_oid(const struct cl_object *o)
 	    o->kind == CL_TABLE ? cl_table_row_type(&o->u.table) : o->id);
 }
 
+uint32_t
+sql_derived_type(const struct cl_object *o, enum cl_derived_type which)
+{
+	bool has_rows = o->kind == CL_TABLE || o->kind == CL_VIEW;
+
+	if (!has_rows && o->kind != CL_TYPE)
+		return 0;
+	if (which == CL_ARRAY_TYPE)
+		return sql_type_oid(o) | EX_USER_ARRAY;
+	if (which == CL_ROW_TYPE)
+		return has_rows ? sql_type_oid(o) : 0;
+	if (has_rows || o->u.type.form != CL_RANGE)
+		return 0;
+	return EX_USER_TYPE(EX_KIND_MULTIRANGE, o->id) |
+	       (which == CL_MULTIRANGE_ARRAY_TYPE ? EX_USER_ARRAY : 0);
+}
+
 const struct cl_object *
 sql_type_object(const struct cl_catalog *c, uint32_t oid)
 {

@@ -22,6 +22,10 @@ uint32_t sql_type_in_schema(
 struct err *sql_user_type_find(struct arena *a, const struct sql_env *env,
     const struct sql_name *name, uint32_t *oid);
 
+/* Returns the OID of a type that `o` brings along, or 0 if it has none. */
+uint32_t sql_derived_type(
+    const struct cl_object *o, enum cl_derived_type which);
+
 /* The name of a type or relation for messages: quoted as needed, and qualified
  * unless the search path finds it.  env may be NULL. */
 const char *sql_object_name(struct arena *a, const struct cl_catalog *c,

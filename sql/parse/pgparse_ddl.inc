@@ -173,6 +173,8 @@ comment(struct conv *c, const CommentStmt *q, struct sql_comment *s)
 		if (s->object == SQL_OBJ_OTHER)
 			refuse(c, -1, feature_of(c, "COMMENT ON", q->objtype));
 		s->name = object_name(c, q->object);
+		s->array = IsA(q->object, TypeName) &&
+			   ((const TypeName *)q->object)->arrayBounds;
 		return;
 	}
 	s->part = dup(c, strVal(llast(l)));

@@ -129,6 +129,7 @@ gw_trigger_store(struct gw_change *ch, const struct cl_trigger *t, bool replace)
 	o.id = old ? old->id
 		   : cl_ddl_ids_in(ch->ddl, on->id, t->constraint ? 2 : 1);
 	o.u.trigger.id = o.id;
+	o.u.trigger.constraint_comment = STR_NONE; /* not inherited */
 	o.comment = old ? old->comment : STR_NONE;
 	(old ? cl_ddl_replace : cl_ddl_create)(ch->ddl, &o);
 	touch_relation(ch, on);

@@ -1,6 +1,7 @@
 /* obj_description, col_description and shobj_description. */
 #include "cluster/catalog_kind.h"
 #include "gateway/system/objects.h"
+#include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/user_type.h"
 
 static struct str
@@ -29,6 +30,9 @@ of_constraint(struct arena *a, const struct sql_env *env, uint32_t oid)
 	if (c.kind == 'i')
 		return sql_pkey_table(oid) ? c.table->pkey_comment
 					   : c.index->constraint_comment;
+	owner = cl_find(env->catalog, CL_TRIGGER, oid - 1);
+	if (owner && gw_trigger_constraint_oid(&owner->u.trigger) == oid)
+		return owner->u.trigger.constraint_comment;
 	check = sql_check_by_oid(env->catalog, oid, &owner);
 	return check ? check->comment
 		     : comment_of(gw_foreign_by_oid(env->catalog, oid));
@@ -39,6 +43,9 @@ of_type(const struct sql_env *env, uint32_t oid)
 {
 	const struct cl_object *o = sql_type_object(env->catalog, oid);
 
+	for (enum cl_derived_type d = 0; o && d < CL_DERIVED_TYPES; d++)
+		if (sql_derived_type(o, d) == oid)
+			return o->type_comments[d];
 	return o && o->kind == CL_TYPE && sql_type_oid(o) == oid ? o->comment
 								 : STR_NONE;
 }

@@ -1,6 +1,7 @@
 /* pg_description and pg_shdescription. Built-in objects have no comments. */
 #include "cluster/catalog_kind.h"
 #include "gateway/system/pg_catalog/class.h"
+#include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/user_type.h"
 
 static struct err *
@@ -30,6 +31,15 @@ emit_checks(struct gw_fill *f, const struct cl_object *o)
 }
 
 static struct err *
+emit_derived_types(struct gw_fill *f, const struct cl_object *o)
+{
+	for (enum cl_derived_type d = 0; d < CL_DERIVED_TYPES; d++)
+		TRY(emit_comment(f, GW_PG_TYPE, sql_derived_type(o, d), 0,
+		    o->type_comments[d]));
+	return NULL;
+}
+
+static struct err *
 emit_of_class(struct gw_fill *f, const struct gw_pg_class *c)
 {
 	const struct cl_table *t = c->table;
@@ -41,9 +51,11 @@ emit_of_class(struct gw_fill *f, const struct gw_pg_class *c)
 		return emit_comment(f, GW_PG_CONSTRAINT, c->oid, 0,
 		    c->index ? c->index->constraint_comment : t->pkey_comment);
 	}
-	if (c->object && c->kind != 'c')
+	if (c->object && c->kind != 'c') {
 		TRY(emit_comment(
 		    f, GW_PG_CLASS, c->oid, 0, c->object->comment));
+		TRY(emit_derived_types(f, c->object));
+	}
 	for (uint32_t i = 0; i < c->n_columns; i++) {
 		attnum += !(c->columns[i].flags & CL_COL_HIDDEN);
 		if (!(c->columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED)))
@@ -61,6 +73,11 @@ emit_of_object(struct gw_fill *f, const struct cl_object *o)
 	TRY(emit_comment(f, cl_kinds[o->kind].catalog,
 	    o->kind == CL_TYPE ? sql_type_oid(o) : cl_object_oid(o), 0,
 	    o->comment));
+	if (o->kind == CL_TRIGGER)
+		TRY(emit_comment(f, GW_PG_CONSTRAINT,
+		    gw_trigger_constraint_oid(&o->u.trigger), 0,
+		    o->u.trigger.constraint_comment));
+	TRY(emit_derived_types(f, o));
 	return emit_checks(f, o);
 }
 

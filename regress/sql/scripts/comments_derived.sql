@@ -1,0 +1,46 @@
+-- Comments on array, row and multirange types, and on the constraint of a trigger.
+create table t (k int primary key, n int);
+create view v as select 1 as a;
+create type mood as enum ('low');
+create type pair as (a int);
+create domain d as int;
+create type span as range (subtype = int8);
+create function f() returns trigger language plpgsql as 'begin return new; end';
+create constraint trigger late after insert on t for each row execute function f();
+create trigger plain after insert on t for each row execute function f();
+create view notes as select description, pg_describe_object(classoid, objoid, 0),
+    obj_description(objoid, classoid::regclass::name) = description as by_function
+    from pg_description where description like '#%' order by 1;
+comment on table t is '#table t';
+comment on type t is '#type t';
+comment on type t[] is '#type t[]';
+comment on type v is '#type v';
+comment on type mood is '#type mood';
+comment on type mood[] is '#type mood[]';
+comment on type _pair is '#type _pair';
+comment on type d[] is '#type d[]';
+comment on type span is '#type span';
+comment on type span[] is '#type span[]';
+comment on type span_multirange is '#type span_multirange';
+comment on type span_multirange[] is '#type span_multirange[]';
+comment on trigger late on t is '#trigger late on t';
+comment on constraint late on t is '#constraint late on t';
+comment on constraint plain on t is '#constraint plain on t';
+comment on domain d[] is '#domain d[]';
+comment on domain t is '#domain t';
+truncate t;
+alter table t alter n type text;
+create or replace view v as select 2 as a;
+alter type mood add value 'high';
+table notes;
+select description from pg_description where objoid = 't[]'::regtype;
+create role type_commenter;
+set role type_commenter;
+comment on type t is null;
+comment on constraint late on t is null;
+reset role;
+drop role type_commenter;
+comment on type mood[] is null;
+drop table t;
+drop type span;
+table notes;

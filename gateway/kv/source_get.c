@@ -12,6 +12,7 @@
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source_series.h"
 #include "gateway/kv/trace.h"
+#include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/worker/retry.h"

@@ -1,9 +1,13 @@
 #include "gateway/lock/registration.h"
 
 #include "base/mutate.h"
+#include "cluster/oid.h"
+#include "cluster/pending.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/relay/relay.h"
 #include "gateway/worker/retry.h"
+#include "gateway/worker/worker.h"
 
 /* A worker cannot wait while it handles a letter, so the sender asks again. */
 struct err *
@@ -45,4 +49,44 @@ gw_registration_serve(
 
 	if (!registered || !current)
 		buf_u8(answer, 1);
+}
+
+/* Returns the next parent whose referenced index has a copy, or 0. */
+static uint32_t
+next_reindexed(const struct cl_catalog *c, uint32_t table, size_t *at)
+{
+	const struct cl_foreign *f;
+
+	while ((f = cl_foreign_of(c, table, at))) {
+		const struct cl_index *key = cl_catalog_index(c, f->key), *x;
+		size_t i = 0;
+
+		while (key && (x = cl_index_each(c, f->parent, &i)))
+			if (x->copy_of == cl_index_oid(key))
+				return f->parent;
+	}
+	return 0;
+}
+
+bool
+gw_table_parent_reindexed(const struct gw_stmt *s, uint32_t table)
+{
+	size_t at = 0;
+
+	return cl_pending_any_concurrent(gw_catalog_now(s->worker->catalog)) &&
+	       next_reindexed(s->catalog, table, &at);
+}
+
+struct err *
+gw_table_register_child(struct gw_stmt *s, struct arena *a, uint32_t table)
+{
+	uint32_t parent;
+	size_t at = 0;
+	bool waited;
+
+	if (!gw_table_parent_reindexed(s, table))
+		return NULL;
+	while ((parent = next_reindexed(s->catalog, table, &at)))
+		TRY(gw_table_register_writer(s, a, parent, &waited));
+	return NULL;
 }

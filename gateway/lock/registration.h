@@ -18,4 +18,13 @@ struct err *gw_registration_await(struct gw_stmt *s, struct arena *a);
 void gw_registration_serve(
     struct gw_worker *w, const struct cl_catalog_get *m, struct buf *answer);
 
+/* REINDEX CONCURRENTLY of a referenced index needs a moment without writers of
+ * the parent and its children. So a transaction registers with that parent
+ * before its first lock in a child, and the parent's barrier stops both kinds.
+ */
+struct err *gw_table_register_child(
+    struct gw_stmt *s, struct arena *a, uint32_t table);
+/* Returns whether that call may have something to do. */
+bool gw_table_parent_reindexed(const struct gw_stmt *s, uint32_t table);
+
 #endif

@@ -53,14 +53,6 @@ struct err *gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
  * Sets *waited if it has yielded; the catalog may then be newer. */
 struct err *gw_table_register_writer(
     struct gw_stmt *s, struct arena *a, uint32_t table, bool *waited);
-/* REINDEX CONCURRENTLY of a referenced index needs a moment without writers of
- * the parent and its children. So a transaction registers with that parent
- * before its first lock in a child, and the parent's barrier stops both kinds.
- */
-struct err *gw_table_register_child(
-    struct gw_stmt *s, struct arena *a, uint32_t table);
-/* Returns whether that call may have something to do. */
-bool gw_table_parent_reindexed(const struct gw_stmt *s, uint32_t table);
 /* Waits for the locks that conflict with SHARE UPDATE EXCLUSIVE, and keeps no
  * lock. */
 struct err *gw_table_await_maintenance(

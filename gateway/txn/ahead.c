@@ -6,8 +6,8 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/trace.h"
+#include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
 
 /* A statement with more keys gains little from saving a few requests. */

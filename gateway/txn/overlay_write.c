@@ -6,6 +6,7 @@
 #include "expr/large.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/source_large.h"
+#include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/txn/commit.h"

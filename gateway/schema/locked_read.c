@@ -64,6 +64,19 @@ gw_locked_read_begin(
 	l->mode = mode;
 }
 
+bool
+gw_locked_read_needs_leader(const struct gw_stmt *s)
+{
+	const struct gw_pending *p = s->pending;
+
+	if (!p || mutate("locked_read_stale"))
+		return false;
+	for (const struct gw_locked_table *l = p->locked; l; l = l->next)
+		if (is_locked(s, l->id))
+			return true;
+	return p->n_undo > 0;
+}
+
 /* A timestamp that one leader chooses could be below another group's commits
  * from before the lock, so the snapshot is taken here. */
 static struct err *

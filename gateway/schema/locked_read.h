@@ -13,6 +13,10 @@
 /* Call it before LOCK TABLE takes a mode that blocks writers. */
 void gw_locked_read_begin(
     struct gw_stmt *s, const struct cl_table *t, enum cl_table_mode mode);
+/* Whether the transaction has locked a table against writers, or has changed a
+ * definition. It may then discard a table that it has copied, so its queries
+ * must not read a stale replica. */
+bool gw_locked_read_needs_leader(const struct gw_stmt *s);
 /* Records the query's snapshot for the locked tables that it reads. Yields if
  * the snapshot has no timestamp yet. */
 struct err *gw_locked_read_note(

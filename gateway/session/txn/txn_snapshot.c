@@ -87,8 +87,11 @@ gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
 			p->stmt.consistency = CL_QUORUM;
 		return NULL;
 	}
-	if (p->stmt.consistency == CL_ONE)
-		return NULL;
+	if (p->stmt.consistency == CL_ONE) {
+		if (!gw_locked_read_needs_leader(&p->stmt))
+			return NULL;
+		p->stmt.consistency = CL_QUORUM;
+	}
 	p->stmt.snapshot = p->run->snapshot = gw_snapshot_new(p->arena, s->w);
 	p->run->snapshot->lazy = may_restart(s, p);
 	p->run->snapshot->uncapped = p->run->restarts > 1;

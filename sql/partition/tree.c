@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cluster/oid.h"
+#include "cluster/pending.h"
 
 /* ---- the catalog ---- */
 
@@ -16,6 +17,24 @@ sql_part_parent(const struct cl_catalog *c, const struct cl_table *t)
 		: NULL;
 
 	return o && o->kind == CL_TABLE ? &o->u.table : NULL;
+}
+
+/* The hold is passive until the writers have ended. */
+bool
+sql_part_is_detaching(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_object *after;
+	struct cl_pending record;
+	struct cl_hold h;
+
+	if (!t->partitioning.parent ||
+	    !cl_hold_read(a, cl_find(c, CL_HOLD, t->id), &h) ||
+	    !cl_pending_read(cl_find(c, CL_PENDING, h.txn), &record) ||
+	    record.decision || !(h.passive || record.concurrent))
+		return false;
+	after = cl_hold_image(a, c, &h, h.after);
+	return after && !after->u.table.partitioning.parent;
 }
 
 const struct cl_table **

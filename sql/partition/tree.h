@@ -94,6 +94,9 @@ uint64_t sql_part_hash(struct arena *a, const struct val *key, uint32_t n);
 /* The table that t is a partition of, or NULL. */
 const struct cl_table *sql_part_parent(
     const struct cl_catalog *c, const struct cl_table *t);
+/* Whether another transaction's DETACH CONCURRENTLY of t has begun. */
+bool sql_part_is_detaching(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t);
 /* Lists t and all partitions below it, each before its own partitions. */
 const struct cl_table **sql_part_tables(struct arena *a,
     const struct cl_catalog *c, const struct cl_table *t, uint32_t *n);

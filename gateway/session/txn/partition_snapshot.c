@@ -6,6 +6,7 @@
 #include "cluster/pending.h"
 #include "gateway/schema/pending.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/txn/txn_route.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
@@ -118,6 +119,9 @@ has_same_partitions(struct gw_portal *p, const struct cl_table *t)
 	for (uint32_t i = 0; i < is.n; i++)
 		if (was.tables[i]->id != is.tables[i]->id ||
 		    was.tables[i]->version != is.tables[i]->version ||
+		    sql_part_is_detaching(
+			p->arena, p->env.catalog, was.tables[i]) !=
+			sql_part_is_detaching(p->arena, now, is.tables[i]) ||
 		    meets_commit(p, is.tables[i]))
 			return false;
 	return true;
@@ -179,6 +183,7 @@ struct place {
 	uint32_t id, oid, parent;
 	uint64_t version;
 	struct str bound;
+	bool hidden; /* by DETACH CONCURRENTLY */
 };
 
 struct places {
@@ -187,7 +192,7 @@ struct places {
 };
 
 static struct places *
-places_of(struct arena *a, struct tree tree)
+places_of(struct gw_portal *p, struct arena *a, struct tree tree)
 {
 	struct places *all = NEW(a, struct places);
 
@@ -197,21 +202,39 @@ places_of(struct arena *a, struct tree tree)
 
 		all->items[all->n++] = (struct place){t->id, cl_table_oid(t),
 		    t->partitioning.parent, t->version,
-		    arena_str(a, t->partitioning.bound->text)};
+		    arena_str(a, t->partitioning.bound->text),
+		    gw_txn_hides_partition(
+			&p->env, p->arena, tree.tables[0], t)};
 	}
 	return all;
+}
+
+static bool
+is_visible(
+    struct gw_portal *p, const struct cl_table *root, const struct cl_table *t)
+{
+	const struct cl_table *above = t;
+
+	while (above && above->id != root->id)
+		above = sql_part_parent(p->env.catalog, above);
+	return above && !gw_txn_hides_partition(&p->env, p->arena, root, t);
 }
 
 /* Whether a query of its root still finds the rows that a partition had. When
  * the tree has `grown`, a default partition has a new version, and is skipped
  * for the keys that it has lost. */
 static bool
-keeps_place(const struct cl_catalog *c, const struct place *was, bool grown)
+keeps_place(struct gw_portal *p, const struct cl_table *root,
+    const struct place *was, bool grown)
 {
-	const struct cl_object *o = cl_relation_by_oid(c, was->oid);
+	const struct cl_object *o =
+	    cl_relation_by_oid(p->env.catalog, was->oid);
 	const struct cl_table *t = o ? &o->u.table : NULL;
 
-	return t && t->partitioning.parent == was->parent &&
+	if (was->hidden)
+		return !is_visible(p, root, t);
+	return t && !gw_txn_hides_partition(&p->env, p->arena, root, t) &&
+	       t->partitioning.parent == was->parent &&
 	       str_eq(t->partitioning.bound->text, was->bound) &&
 	       (!grown || t->partitioning.strategy ||
 		   t->version == was->version);
@@ -231,11 +254,11 @@ check_repeatable(struct gw_portal *p, const struct cl_table *t)
 		snap->trees = map_new(snap->arena);
 	first = map_get(snap->trees, MAP_KEY(&oid));
 	if (!first)
-		map_put(
-		    snap->trees, MAP_KEY(&oid), places_of(snap->arena, tree));
+		map_put(snap->trees, MAP_KEY(&oid),
+		    places_of(p, snap->arena, tree));
 	for (uint32_t i = 0; first && i < first->n; i++)
-		if (!keeps_place(p->env.catalog, &first->items[i],
-			tree.n - 1 > first->n) &&
+		if (!keeps_place(
+			p, t, &first->items[i], tree.n - 1 > first->n) &&
 		    !is_own(p, first->items[i].id))
 			return too_old(p->arena, t);
 	return NULL;

@@ -20,24 +20,33 @@ find_default(const struct sql_env *env, struct arena *a,
 	return NULL;
 }
 
-/* A transaction whose snapshot is older than the DETACH keeps the partition.
- * So does a table with a default partition, which will take the same rows. */
+/* AS OF SYSTEM TIME keeps a partition that is being detached. So does a block
+ * with an older snapshot, as long as the DETACH waits for writers. */
+static bool
+predates_detach(const struct sql_env *env, struct arena *a, uint32_t id)
+{
+	const struct gw_session *s = env->ex->arg;
+	const struct gw_portal *p = s->nesting.portal;
+	const struct cl_object *o = cl_find(env->catalog, CL_HOLD, id);
+	struct cl_hold h;
+
+	if (p && p->run->snapshot && p->run->snapshot->travels)
+		return true;
+	return s->snapshot && s->snapshot->kept.stamp &&
+	       s->snapshot->kept.stamp < o->stamp && cl_hold_read(a, o, &h) &&
+	       h.passive;
+}
+
+/* A table with a default partition, which will take the same rows, keeps the
+ * partition until the DETACH ends. */
 static struct err *
 check_detach(
     const struct sql_env *env, struct arena *a, const struct cl_table *t)
 {
-	const struct gw_session *s = env->ex->arg;
-	const struct cl_object *o = cl_find(env->catalog, CL_HOLD, t->id),
-			       *after;
 	const struct cl_table *parent = sql_part_parent(env->catalog, t), *rest;
-	struct cl_hold h;
 
-	if (!cl_hold_read(a, o, &h) || !h.passive ||
-	    (s->snapshot && s->snapshot->kept.stamp &&
-		s->snapshot->kept.stamp < o->stamp))
-		return NULL;
-	after = cl_hold_image(a, env->catalog, &h, h.after);
-	if (!after || after->u.table.partitioning.parent)
+	if (!sql_part_is_detaching(a, env->catalog, t) ||
+	    predates_detach(env, a, t->id))
 		return NULL;
 	TRY(find_default(env, a, parent, &rest));
 	if (rest)
@@ -46,6 +55,18 @@ check_detach(
 			      "no partition of relation \"%.*s\" found for row",
 			      STR_FMT(parent->name)),
 	    "Partition \"%.*s\" is being detached.", STR_FMT(t->name));
+}
+
+bool
+gw_txn_hides_partition(const struct sql_env *env, struct arena *a,
+    const struct cl_table *root, const struct cl_table *t)
+{
+	if (!cl_pending_any(env->catalog))
+		return false;
+	for (; t && t->id != root->id; t = sql_part_parent(env->catalog, t))
+		if (check_detach(env, a, t))
+			return true;
+	return false;
 }
 
 /* Whether t is held passively, and no table above it is held against writers.

@@ -165,6 +165,17 @@ add_branch(struct append *p, const struct cl_table *t)
 	return NULL;
 }
 
+/* DETACH CONCURRENTLY hides a partition from the same statements that may not
+ * route rows to it. */
+static bool
+is_hidden(const struct sql_exec *x, const struct cl_table *parent,
+    const struct cl_table *t)
+{
+	return sql_part_is_detaching(x->arena, x->env->catalog, t) &&
+	       x->env->may_route &&
+	       x->env->may_route(x->env, x->arena, parent, t) != NULL;
+}
+
 static struct err *
 add_branches(struct append *p, const struct sql_part_node *node)
 {
@@ -175,7 +186,8 @@ add_branches(struct append *p, const struct sql_part_node *node)
 	wanted = sql_part_prune(
 	    p->node.x->arena, node, p->columns, p->conditions, p->conjs.n);
 	for (uint32_t i = 0; i < node->n_children; i++)
-		if (wanted[i])
+		if (wanted[i] && !is_hidden(p->node.x, node->table,
+				     node->children[i]->table))
 			TRY(add_branches(p, node->children[i]));
 	return NULL;
 }

@@ -8,6 +8,7 @@
 #include "gateway/relay/relay.h"
 #include "gateway/worker/retry.h"
 #include "gateway/worker/worker.h"
+#include "sql/partition/tree.h"
 
 /* A worker cannot wait while it handles a letter, so the sender asks again. */
 struct err *
@@ -68,13 +69,28 @@ next_reindexed(const struct cl_catalog *c, uint32_t table, size_t *at)
 	return 0;
 }
 
+/* Returns the ancestor of a partition that is being detached, or 0. */
+static uint32_t
+detaching_ancestor(const struct gw_stmt *s, struct arena *a, uint32_t table)
+{
+	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
+	const struct cl_table *t = cl_catalog_table(c, table);
+
+	while (t && (t = sql_part_parent(c, t)))
+		if (sql_part_is_detaching(a, c, t))
+			return t->id;
+	return 0;
+}
+
 bool
-gw_table_parent_reindexed(const struct gw_stmt *s, uint32_t table)
+gw_table_child_must_register(
+    const struct gw_stmt *s, struct arena *a, uint32_t table)
 {
 	size_t at = 0;
 
 	return cl_pending_any_concurrent(gw_catalog_now(s->worker->catalog)) &&
-	       next_reindexed(s->catalog, table, &at);
+	       (next_reindexed(s->catalog, table, &at) ||
+		   detaching_ancestor(s, a, table));
 }
 
 struct err *
@@ -84,8 +100,11 @@ gw_table_register_child(struct gw_stmt *s, struct arena *a, uint32_t table)
 	size_t at = 0;
 	bool waited;
 
-	if (!gw_table_parent_reindexed(s, table))
+	if (!gw_table_child_must_register(s, a, table))
 		return NULL;
+	parent = detaching_ancestor(s, a, table);
+	if (parent)
+		TRY(gw_table_register_writer(s, a, parent, &waited));
 	while ((parent = next_reindexed(s->catalog, table, &at)))
 		TRY(gw_table_register_writer(s, a, parent, &waited));
 	return NULL;

@@ -21,10 +21,11 @@ void gw_registration_serve(
 /* REINDEX CONCURRENTLY of a referenced index needs a moment without writers of
  * the parent and its children. So a transaction registers with that parent
  * before its first lock in a child, and the parent's barrier stops both kinds.
- */
+ * The same holds for the partitions of a table that is being detached. */
 struct err *gw_table_register_child(
     struct gw_stmt *s, struct arena *a, uint32_t table);
 /* Returns whether that call may have something to do. */
-bool gw_table_parent_reindexed(const struct gw_stmt *s, uint32_t table);
+bool gw_table_child_must_register(
+    const struct gw_stmt *s, struct arena *a, uint32_t table);
 
 #endif

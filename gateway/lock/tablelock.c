@@ -159,7 +159,7 @@ struct locking {
 	uint32_t oid; /* names the lock at the manager; survives TRUNCATE */
 	struct str name;
 	enum cl_table_mode mode;
-	bool has_rows, nowait;
+	bool has_rows, nowait, partitioned;
 	uint64_t timeout_at_us;
 	uint64_t writers_until_us; /* then proceed in spite of them */
 	bool writers_remain;       /* out: that has happened */
@@ -332,6 +332,13 @@ gw_table_await_writers(
 static struct err *
 try_pause(struct locking *ks, uint32_t n, uint64_t pause_us, uint32_t *idle)
 {
+	/* An open barrier waits for the writers that were there when it was
+	 * set. Setting all first makes these waits overlap. */
+	for (uint32_t i = 1; i < n; i++) {
+		ks[i].timeout_at_us = WORLD_FOREVER;
+		ks[i].writers_until_us = 0;
+		TRY(set_barriers(&ks[i], CL_AWAIT_WRITERS));
+	}
 	for (uint32_t i = 0; i < n; i++) {
 		ks[i].timeout_at_us = gw_lock_timeout_at(ks->stmt);
 		ks[i].writers_until_us = WORLD_FOREVER;
@@ -349,6 +356,18 @@ try_pause(struct locking *ks, uint32_t n, uint64_t pause_us, uint32_t *idle)
 	return NULL;
 }
 
+/* Moves ks[i] to the front, but keeps partitioned tables before the others:
+ * their barriers stop the writers of all their partitions (registration.h). */
+static void
+move_forward(struct locking *ks, uint32_t i)
+{
+	struct locking k = ks[i];
+
+	for (; i && (k.partitioned || !ks[i - 1].partitioned); i--)
+		ks[i] = ks[i - 1];
+	ks[i] = k;
+}
+
 /* The pause grows, or transactions that always overlap would starve the change.
  * But the writers of a later table may be waiting at an earlier table's
  * barrier, and no pause is long enough for that. Their table goes first next
@@ -358,17 +377,15 @@ pause_until_idle(struct gw_stmt *s, struct locking *ks, uint32_t n)
 {
 	for (uint64_t us = PAUSE_US;;) {
 		uint32_t before = gw_rowlocks_savepoint(s->locks), idle;
-		struct locking busy;
 
 		TRY(try_pause(ks, n, us, &idle));
 		if (idle == n)
 			return NULL;
 		gw_rowlocks_back(s->locks, before);
-		busy = ks[idle];
-		memmove(&ks[1], &ks[0], idle * sizeof *ks);
-		ks[0] = busy;
-		if (!idle)
+		if (!idle ||
+		    (ks[idle - 1].partitioned && !ks[idle].partitioned))
 			us += us / 2;
+		move_forward(ks, idle);
 	}
 }
 
@@ -389,8 +406,12 @@ gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
 		at_manager.oid = cl_table_oid(t);
 		at_manager.has_rows = false;
 		TRY(lock(&at_manager));
-		ks[missing++] =
+		ks[missing] =
 		    locking_of(s, a, t->id, t->name, CL_SCHEMA_CHANGE);
+		ks[missing].partitioned = t->partitioning.strategy != 0;
+		if (ks[missing].partitioned)
+			move_forward(ks, missing);
+		missing++;
 	}
 	if (missing)
 		TRY(pause_until_idle(s, ks, missing));

@@ -267,7 +267,8 @@ gw_ahead_lock(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
 	for (size_t i = 0; i < next->n_writes; i++)
 		if ((!i ||
 			next->writes[i].table != next->writes[i - 1].table) &&
-		    gw_table_parent_reindexed(s, next->writes[i].table->id))
+		    gw_table_child_must_register(
+			s, a, next->writes[i].table->id))
 			return;
 	w.wants = NEW_N(a, struct want, most);
 	for (uint32_t i = 0; i < next->n_parents; i++)

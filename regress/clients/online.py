@@ -3,6 +3,7 @@
 import io
 import os
 import queue
+import random
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
@@ -389,6 +390,67 @@ def a_partition_that_is_being_detached_gets_no_new_rows():
     run(old, "commit")
     run(a, "insert into p values (5)")
     equal(one(a, "select count(*) from p"), 5)
+
+
+@claim
+def a_partition_that_is_being_detached_is_hidden_from_new_statements():
+    count, begin = "select count(*) from p", "begin isolation level repeatable read"
+    for cancel in False, True:
+        a = fresh("create table p (like t) partition by range (id)",
+                  "alter table p attach partition t for values from (0) to (9)")
+        b = writer("prepare q as " + count, "execute q")
+        old = writer(begin, "insert into p values (3, 3)")
+        past = one(b, "select clock_timestamp()::text")
+        detach = blocked(a, "alter table p detach partition t concurrently", old)
+        new = user(begin)
+        equal([one(old, count), one(new, count), one(b, "execute q")], [3, 0, 0])
+        if one(b, "select current_setting('skaidb.consistency', true)"):
+            equal(one(b, count + " as of system time '%s'" % past), 2)
+        else:
+            cancel = False  # PostgreSQL would leave the partition half detached.
+        run(b, "update p set n = 0", "delete from p where id = 1")
+        if cancel:
+            a.cancel()
+            equal(detach.end().pgcode, "57014")
+            fails(new, count, errors.SnapshotTooOld)
+        run(old, "commit")
+        if not cancel:
+            equal(detach.end(), None)
+            equal(one(new, count), 0)
+        equal(one(b, "select sum(n) from t"), 6)
+        close_all()
+
+
+@slow_claim
+def detaching_ends_beside_writers_that_span_many_partitions():
+    a = fresh("create table p (like t including all) partition by range (id)",
+              "create table m partition of p for values from (0) to (80) "
+              "partition by range (id)",
+              *("create table m%d partition of m for values from (%d) to (%d)"
+                % (i, i, i + 10) for i in range(0, 80, 10)),
+              "insert into m select generate_series(0, 79), 0",
+              "set statement_timeout = '40s'")
+    done = []
+
+    def update(k):
+        c, rng, n = writer(), random.Random(k), 0
+        while not done:
+            run(c, "begin")
+            for i in rng.sample(range(0, 80, 10), 4):
+                run(c, "update m%d set n = n + 1 where id = %d" % (i, i + k),
+                    "select pg_sleep(0.02)")
+            run(c, "commit")
+            n += 4
+        return n
+
+    with ThreadPoolExecutor(10) as pool:
+        counts = pool.map(update, range(10))
+        try:
+            await_row("select from m having sum(n) > 80")
+            run(a, "alter table p detach partition m concurrently")
+        finally:
+            done.append(True)
+    equal(sum(counts), one(a, "select sum(n) from m"))
 
 
 @claim

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/dropped.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/trace.h"
 #include "gateway/worker/worker.h"
@@ -105,6 +106,8 @@ proposal_stale(const struct run *r, const struct gw_proposal *p)
 		struct cur id = cur_of(key);
 		const struct cl_table *t = cl_catalog_table(now, cur_be32(&id));
 
+		if (c && cl_cond_marks_drop(c))
+			return cl_placement_gone(now, p->msg.placement);
 		if (here &&
 		    gw_route_elsewhere(now, key, p->msg.placement, p->msg.slot))
 			return true;

@@ -5,6 +5,7 @@
 #include "gateway/kv/propose.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/schema/drop_fence.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
@@ -42,6 +43,7 @@ propose(struct gw_change *ch, const struct cl_propose *m, bool *again)
 	 * meanwhile does not undo it. */
 	ch->unseen = !gw_catalog_wait(
 	    ch->stmt->worker->catalog, p.answer->index, ch->stmt->deadline_us);
+	gw_drop_fence(ch, m, p.answer->index);
 	return NULL;
 }
 

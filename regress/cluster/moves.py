@@ -166,7 +166,10 @@ def who_asks_for_a_table_without_its_node_need_not_wait():
     cluster.query("alter table stuck set (replication = 2)")
     e = cluster.refusal("alter table stuck reset (replication)")
     check(e and e.pgcode == "55006", e)
-    cluster.query("drop table stuck")
+    c = cluster.connect()
+    c.cursor().execute("drop table stuck")
+    check("not all of their shards" in "".join(c.notices), c.notices)
+    c.close()
     cluster.nodes[1].start()
     cluster.wait_works()
     wait_for(lambda: not cluster.refusal("insert into gone values (1)"), 60,

@@ -5,6 +5,7 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/ddl.h"
+#include "cluster/dropped.h"
 #include "cluster/row.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
@@ -131,6 +132,8 @@ st_prop_message(struct arena *a, const struct cl_propose *m)
 			return malformed(a, "unknown kind of condition");
 		if (c->kind == CL_COND_SCHEMA && c->key.len != 4)
 			return malformed(a, "a table id has four bytes");
+		if (cl_cond_marks_drop(c) && m->n_writes)
+			return malformed(a, "a write to a dropped table");
 		if (c->kind != CL_COND_SCHEMA)
 			TRY(check_key(a, m, c->key));
 	}
@@ -276,7 +279,7 @@ check_schemas(const struct st_prop *p)
 		const struct cl_cond *c = &p->m->conds[i];
 		const struct cl_table *t;
 
-		if (c->kind != CL_COND_SCHEMA)
+		if (c->kind != CL_COND_SCHEMA || cl_cond_marks_drop(c))
 			continue;
 		t = cl_catalog_table(p->node->catalog.snap, schema_table(c));
 		if (!t)

@@ -1,0 +1,19 @@
+/* The mark that closes a Raft group for a dropped table
+ * (doc/internals/schema-changes.md). From CL_LEVEL_SAFETY on. */
+#ifndef CLUSTER_DROPPED_H
+#define CLUSTER_DROPPED_H
+
+#include "cluster/msg.h"
+
+/* A schema version that no table reaches. It is on disk. */
+#define CL_SCHEMA_DROPPED (UINT32_MAX - 2)
+
+/* A gateway sends such a condition only after the drop has committed, so it
+ * holds whatever the node's catalog says. */
+static inline bool
+cl_cond_marks_drop(const struct cl_cond *c)
+{
+	return c->kind == CL_COND_SCHEMA && c->arg == CL_SCHEMA_DROPPED;
+}
+
+#endif

@@ -1,0 +1,40 @@
+/*
+ * DROP TABLE beside a gateway with an old catalog
+ * (doc/internals/schema-changes.md).  Any replica may lead the table's group.
+ * The model claims that no leader accepts a write after DROP has returned.
+ *
+ * Each rule has a name here and is in force unless the model is made with -D
+ * and that name; README.md explains the names.
+ */
+
+#define NODES 3
+
+bit informed[NODES];	/* the node's catalog has the drop */
+bit dropped, returned;
+bit marked;		/* committed in the group's log, so every leader has it */
+
+active [NODES] proctype node()
+{
+end:	do
+	:: atomic { dropped && !informed[_pid] -> informed[_pid] = 1 }
+	:: atomic { !informed[_pid] && !marked -> assert(!returned) }
+	od
+}
+
+active proctype drop()
+{
+	dropped = 1;
+	if
+#ifdef MAJORITY_INFORMED
+	:: informed[0] && informed[1]
+#else
+	:: informed[0] && informed[1] && informed[2]
+#endif
+#ifdef UNMARKED
+	:: skip
+#else
+	:: marked = 1
+#endif
+	fi;
+	returned = 1
+}

@@ -101,6 +101,36 @@ migrate_locked(struct client *c)
 	client_leave(c);
 }
 
+/* The client copies the rows itself, with a query at CONSISTENCY ONE. */
+static void
+migrate_by_client(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (client_query(c, &r, &started,
+		"BEGIN; SET LOCAL skaidb.consistency = one; LOCK t IN SHARE "
+		"MODE; "
+		"SELECT coalesce(array_agg(id), '{}') FROM t") &&
+	    r.status == SIM_PG_OK && r.n_rows == 1) {
+		const char *ids = arena_cstr(c->arena, sim_pg_value(&r, 0, 0));
+
+		/* SAVEPOINT fails if the block was lost with its connection. */
+		(void)client_query(c, &r, &started,
+		    "SAVEPOINT s; SELECT pg_sleep(1); TRUNCATE t; "
+		    "INSERT INTO t SELECT unnest('%s'::bigint[]); COMMIT",
+		    ids);
+	}
+	client_leave(c);
+}
+
+static void
+work_one(struct client *c)
+{
+	client_sleep(c, ROUND_US - sim_now(c->run->sim) % ROUND_US);
+	(c->index == 1 ? migrate_by_client : insert)(c);
+}
+
 static void
 work_locked(struct client *c)
 {
@@ -148,6 +178,21 @@ const struct scenario scenario_swap_locked = {
     .shape = shape,
     .setup = setup,
     .work = work_locked,
+    .check = check,
+    .apart = true,
+};
+
+const struct scenario scenario_swap_one = {
+    .name = "swap_one",
+    .claim = "CONSISTENCY ONE under LOCK TABLE misses no acknowledged row",
+    .clients = 5,
+    .faults_not = CHAOS_APART,
+    .faults = CHAOS_BREAK | CHAOS_ONE_WAY | CHAOS_NODE_KILL,
+    .think_us = 1000,
+    .replication = 3,
+    .shape = shape,
+    .setup = setup,
+    .work = work_one,
     .check = check,
     .apart = true,
 };

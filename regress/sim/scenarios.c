@@ -1,5 +1,6 @@
 #include <inttypes.h>
 
+#include "cluster/msg.h"
 #include "regress/sim/rows.h"
 #include "regress/sim/scenarios.h"
 
@@ -402,6 +403,9 @@ struct ddl_row {
 struct ddl {
 	uint64_t generation; /* of the last CREATE */
 	bool stands;         /* it was done, and no DROP was sent since */
+	uint64_t
+	    dropped; /* the last one whose DROP returned without a warning */
+	bool fenced; /* the feature level refuses writes after that */
 	struct ddl_row *rows;
 	uint32_t n_rows, cap_rows;
 	/* Highest generation seen at a gateway's present process. */
@@ -433,6 +437,10 @@ ddl_until(struct client *c, const char *sql, const char *as_good)
 		uint64_t started;
 
 		if (client_query(c, &r, &started, "%s", sql)) {
+			if (r.status == SIM_PG_OK && !r.n_notices &&
+			    str_has_prefix(str_c(sql), STR("DROP")))
+				ddl_of(c->run)->dropped =
+				    ddl_of(c->run)->generation;
 			if (r.status == SIM_PG_OK ||
 			    strcmp(r.sqlstate, as_good) == 0)
 				return true;
@@ -508,7 +516,7 @@ static void
 ddl_insert(struct client *c)
 {
 	struct ddl *d = ddl_of(c->run);
-	uint64_t v = client_value(c), floor, started;
+	uint64_t v = client_value(c), dropped = d->dropped, floor, started;
 	struct ddl_row row = {.value = v};
 	struct sim_pg_result r;
 
@@ -533,6 +541,10 @@ ddl_insert(struct client *c)
 			return;
 		}
 		row.end = sim_now(c->run->sim);
+		if (row.generation <= dropped && d->fenced)
+			run_fail(c->run,
+			    "row %" PRIu64 " was written to a dropped table",
+			    v);
 		if (started)
 			ddl_check_floor(c, floor, row.generation);
 	}
@@ -647,6 +659,58 @@ static const struct scenario ddl = {
     .check = ddl_check,
 };
 
+static void
+drop_shape(struct fleet_conf *f)
+{
+	f->level = 0; /* the newest */
+	f->nodes = 5;
+	f->gateways = 3;
+}
+
+/* In every other second, only the first gateway gets catalog changes. */
+static bool
+drop_gate_ev(
+    void *arg, struct sim_host *from, struct sim_host *to, struct str frame)
+{
+	const struct run *run = arg;
+	struct cur head = cur_of(frame);
+
+	(void)from;
+	(void)cur_le32(&head);
+	return cur_le16(&head) != CL_MSG_CATALOG || run->phase != RUN_WORK ||
+	       to == run->fleet->gateways[0].host ||
+	       sim_now(run->sim) / SECOND % 2;
+}
+
+static void
+drop_work(struct client *c)
+{
+	if (c->index == 1)
+		c->by_gateway = 1;
+	ddl_work(c);
+}
+
+static void
+drop_setup(struct client *c)
+{
+	ddl_of(c->run)->fenced = true;
+	sim_net_gate(c->run->sim, drop_gate_ev, c->run);
+}
+
+static const struct scenario drop = {
+    .name = "drop",
+    .claim = "no write to a table is acknowledged after its DROP",
+    .clients = 8,
+    .faults_not = CHAOS_APART,
+    .think_us = 40000,
+    .replication = 3,
+    .shape = drop_shape,
+    .setup = drop_setup,
+    .work = drop_work,
+    .check = ddl_check,
+    .apart = true,
+};
+
 /* ---- all of them ---- */
 
 const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
@@ -659,12 +723,13 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_stale, &scenario_index, &scenario_atomic, &scenario_bank,
     &scenario_bank_takeover, &scenario_block, &scenario_family,
     &scenario_deferred, &scenario_routines, &scenario_partitions,
-    &scenario_swap, &scenario_swap_locked, &scenario_reuse, &scenario_pages,
-    &scenario_pushdown, &scenario_serial, &scenario_staged,
-    &scenario_staged_takeover, &scenario_unique, &scenario_truncate,
-    &scenario_rewrite, &scenario_move, &scenario_bank_move, &scenario_bank_wide,
-    &scenario_bank_witness, &scenario_bank_witness_move, &scenario_atomic_move,
-    &scenario_retire, &scenario_advisory, &scenario_replace, &scenario_finalize,
+    &scenario_swap, &scenario_swap_locked, &scenario_swap_one, &drop,
+    &scenario_drop_missed, &scenario_reuse, &scenario_pages, &scenario_pushdown,
+    &scenario_serial, &scenario_staged, &scenario_staged_takeover,
+    &scenario_unique, &scenario_truncate, &scenario_rewrite, &scenario_move,
+    &scenario_bank_move, &scenario_bank_wide, &scenario_bank_witness,
+    &scenario_bank_witness_move, &scenario_atomic_move, &scenario_retire,
+    &scenario_advisory, &scenario_replace, &scenario_finalize,
     &scenario_bank_replace, &scenario_serial_open, &scenario_return,
     &scenario_bank_return, &scenario_snapshot, &scenario_snapshot_clocks,
     &scenario_snapshot_takeover, &scenario_snapshot_move, &scenario_backup,

@@ -54,6 +54,8 @@ extern const struct scenario scenario_pages;
 extern const struct scenario scenario_partitions;
 extern const struct scenario scenario_swap;
 extern const struct scenario scenario_swap_locked;
+extern const struct scenario scenario_swap_one;
+extern const struct scenario scenario_drop_missed;
 extern const struct scenario scenario_reuse;
 extern const struct scenario scenario_pushdown;
 extern const struct scenario scenario_poison;

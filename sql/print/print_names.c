@@ -3,6 +3,7 @@
  * The binder sees each relation under the names that it had when the text was
  * stored. The printed text uses the current ones and qualifies every column, so
  * items get names that are unique in their scope. */
+#include "base/utf8.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
@@ -49,11 +50,10 @@ static const char *
 numbered(struct arena *a, const char *name, uint32_t k)
 {
 	const char *suffix = arena_printf(a, "_%u", k);
-	size_t len = strnlen(name, NAME_BYTES_MAX - strlen(suffix));
+	struct str kept =
+	    utf8_clip(str_c(name), NAME_BYTES_MAX - strlen(suffix));
 
-	while (len && ((uint8_t)name[len] & 0xc0) == 0x80)
-		len--;
-	return arena_printf(a, "%.*s%s", (int)len, name, suffix);
+	return arena_printf(a, "%.*s%s", STR_FMT(kept), suffix);
 }
 
 static bool

@@ -1,4 +1,5 @@
 /* Sequences: making and changing them, and what goes with them. */
+#include "base/utf8.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
 
@@ -16,9 +17,7 @@ gw_object_name(
 	while (table.len + column.len > most) {
 		struct str *cut = table.len > column.len ? &table : &column;
 
-		do
-			cut->len--;
-		while (cut->len && ((uint8_t)cut->p[cut->len] & 0xc0) == 0x80);
+		*cut = utf8_clip(*cut, cut->len - 1);
 	}
 	return str_c(arena_printf(
 	    a, "%.*s%s%.*s_%s", STR_FMT(table), link, STR_FMT(column), label));

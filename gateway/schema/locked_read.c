@@ -151,8 +151,8 @@ scan_digest(struct gw_stmt *s, struct arena *a, struct gw_raw_request what,
 	return NULL;
 }
 
-/* Normally there is no newer version. But an index backfill of the transaction
- * itself gives rows new timestamps, so then the contents decide. */
+/* Normally there is no newer version. But a touch, as by FOR UPDATE, gives a
+ * row a new timestamp without changing it, so then the contents decide. */
 static struct err *
 compare(struct gw_stmt *s, struct arena *a, struct gw_raw_table t,
     cl_stamp then, bool *same)

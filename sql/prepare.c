@@ -556,6 +556,12 @@ sql_rows(const struct sql_cursor *c)
 	return c->root && c->root->changed ? *c->root->changed : c->rows;
 }
 
+bool
+sql_cursor_skipped(const struct sql_cursor *c)
+{
+	return c->exec && sql_triggers_skipped(c->exec);
+}
+
 void
 sql_close(struct sql_cursor *c)
 {

@@ -17,6 +17,7 @@
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
 #include "sql/plan/session_use.h"
+#include "sql/trigger/fire.h"
 
 struct gw_portal *
 gw_portal_new(struct gw_session *s, struct gw_statement *st)
@@ -456,7 +457,8 @@ finish(struct gw_portal *p, uint64_t n)
 	struct gw_portal *at = doer(p);
 
 	if (at->run->cursor) {
-		p->run->idle = !sql_rows(at->run->cursor);
+		p->run->idle = !sql_rows(at->run->cursor) &&
+			       !sql_cursor_skipped(at->run->cursor);
 		if (!p->plan->columns)
 			n = sql_rows(at->run->cursor);
 		sql_close(at->run->cursor);

@@ -271,4 +271,17 @@ def a_statement_that_fails_without_contention_runs_once():
     equal(one(B, "select currval('rck_runs')"), 1)
 
 
+@claim
+def a_row_that_a_trigger_skipped_stays_locked():
+    create("; create trigger same before update on rck for each row"
+           " execute function suppress_redundant_updates_trigger()")
+    run(A, ROWS)
+    for where, wanted in (("id = 1", [(2,)]), ("tag = 1", [(2,)]),
+                          ("id = 1 and n = 9", [(1,), (2,)])):
+        run(A, f"begin; update rck set n = n where {where}")
+        equal(result(Later(B, "select id from rck order by id for update skip locked")),
+              wanted, where)
+        run(A, "rollback")
+
+
 main()

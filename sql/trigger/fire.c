@@ -471,9 +471,16 @@ sql_fire_before_row(struct sql_triggers *ts, struct arena *a,
 		e = fire_row(&ts->before_row.items[i], call, old, next, keep);
 	if (e)
 		return err_copy(ts->x->arena, e);
+	ts->x->firing->skipped |= old && !*keep;
 	for (uint32_t i = 0; next && i < ts->n_fields; i++)
 		next[ts->fields[i]] = val_copy(a, next[ts->fields[i]]);
 	return NULL;
+}
+
+bool
+sql_triggers_skipped(const struct sql_exec *x)
+{
+	return x->firing && x->firing->skipped;
 }
 
 struct err *

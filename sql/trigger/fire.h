@@ -66,6 +66,11 @@ struct err *sql_triggers_of_action(struct sql_exec *x,
 struct err *sql_check_untriggered(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit *const *es, uint32_t n, bool deletes);
 
+/* Whether a BEFORE ROW trigger has skipped an update or a delete of the
+ * statement. Such a row stays locked. */
+bool sql_triggers_skipped(const struct sql_exec *x);
+bool sql_cursor_skipped(const struct sql_cursor *c);
+
 /* Fires the BEFORE or the AFTER TRUNCATE triggers of a table. */
 struct err *sql_fire_truncate(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, bool before);

@@ -56,6 +56,7 @@ struct sql_firing {
 	struct sql_reader *reader;
 	uint64_t early;        /* entries that sql_fire_early has seen */
 	struct arena *scratch; /* for queueing one row */
+	bool skipped; /* a BEFORE ROW trigger skipped an existing row */
 };
 
 /* ---- fire.c ---- */

@@ -29,7 +29,7 @@ import pgwire  # noqa: E402
 import races  # noqa: E402
 
 FULL = os.environ.get("SKAIDB_FULL") == "1"
-FAILED_ONCE = [346308566, 72149131, 65821, 191980, 1821988769]
+FAILED_ONCE = [346308566, 72149131, 65821, 191980, 1821988769, 1330976894]
 SEEDS = [*range(2000 if FULL else 100), *FAILED_ONCE,
          *(races.FIRST_VARIED_SEED + i for i in range(600 if FULL else 30))]
 ABORTS = ("40001", "40P01")

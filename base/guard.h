@@ -34,6 +34,11 @@ struct err *guard_run(
 struct err *guard_run_ambient(
     struct arena *a, struct err *(*fn)(void *arg), void *arg) MUST_USE;
 
+/* As guard_run without a check, but guard_fail returns, so that its caller goes
+ * on with a substitute. For the text of a message about another error. */
+struct err *guard_run_tolerant(
+    struct arena *a, struct err *(*fn)(void *arg), void *arg) MUST_USE;
+
 /* Abandons the region with a copy of e, for code that cannot return an error.
  * Returns if there is no region, or only one of last resort. */
 void guard_fail(const struct err *e);

@@ -10,11 +10,6 @@ void guard_catch_assertions(void);
 /* Abandons the region. Returns only if there is none. */
 void guard_assertion_failed(const char *what, const char *file, int line);
 
-/* As guard_run without a check, but guard_fail returns, so that its caller goes
- * on with a substitute. For the text of a message about another error. */
-struct err *guard_run_tolerant(
-    struct arena *a, struct err *(*fn)(void *arg), void *arg) MUST_USE;
-
 /* Notes a request for memory. If limits apply to it, returns the arena for the
  * error, which the caller passes to guard_abandon. Otherwise returns NULL. */
 struct arena *guard_charge(size_t bytes);

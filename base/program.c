@@ -1,11 +1,9 @@
 #include "base/program.h"
 
 #include <errno.h>
-#include <event2/event.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/crash.h"
@@ -14,6 +12,7 @@
 #include "base/memory.h"
 #include "base/metrics.h"
 #include "base/sandbox.h"
+#include "base/stream.h"
 #include "base/supervisor.h"
 #include "base/tls.h"
 #include "base/world_real.h"
@@ -147,15 +146,6 @@ has_item(const struct program *p, const char *name)
 	return false;
 }
 
-/* For the buffers of sockets. */
-static void *
-allocate(size_t bytes)
-{
-	void *p = malloc(bytes);
-
-	return p ? p : memory_reserve_spend(malloc, bytes);
-}
-
 static struct err *
 start(struct program *p, struct arena *a, const struct conf *c)
 {
@@ -163,7 +153,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	 */
 	(void)signal(SIGHUP, SIG_IGN);
 	memory_reserve_start();
-	event_set_mem_functions(allocate, realloc, free);
+	stream_use_reserve();
 	memory_watch();
 	guard_catch_assertions();
 	crash_catch();

@@ -78,6 +78,9 @@ struct err *stream_listen_fd(struct world *w, struct arena *a, const char *addr,
 void stream_unlisten(struct stream_listener *l);
 /* Real: takes over a connected socket (a worker thread's share). */
 struct stream *stream_of_fd(struct world *w, int fd);
+/* Real: lets the buffers of sockets use the memory reserve (memory.h). Call it
+ * before the first world is created. */
+void stream_use_reserve(void);
 /* Two ends of one in-memory stream; either world. */
 void stream_pair(struct world *w, struct stream **a, struct stream **b);
 

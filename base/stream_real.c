@@ -1,6 +1,9 @@
 #include <event2/buffer.h>
+#include <event2/event.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 
+#include "base/memory.h"
 #include "base/metrics.h"
 #include "base/real_int.h"
 #include "base/stream_int.h"
@@ -329,4 +332,18 @@ stream_unlisten(struct stream_listener *l)
 	listener_close(l->listener);
 	l->magic = 0;
 	world_post(l->world, reap, l->arena);
+}
+
+static void *
+allocate(size_t bytes)
+{
+	void *p = malloc(bytes);
+
+	return p ? p : memory_reserve_spend(malloc, bytes);
+}
+
+void
+stream_use_reserve(void)
+{
+	event_set_mem_functions(allocate, realloc, free);
 }

@@ -1,6 +1,5 @@
 #include "expr/guarded.h"
 
-#include "base/guard_int.h"
 #include "base/utf8.h"
 
 #define MESSAGE_VALUE_MAX (64u << 10)

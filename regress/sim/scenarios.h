@@ -55,6 +55,7 @@ extern const struct scenario scenario_partitions;
 extern const struct scenario scenario_swap;
 extern const struct scenario scenario_swap_locked;
 extern const struct scenario scenario_swap_one;
+extern const struct scenario scenario_swap_prepared;
 extern const struct scenario scenario_drop_missed;
 extern const struct scenario scenario_reuse;
 extern const struct scenario scenario_pushdown;

@@ -1,0 +1,57 @@
+/* A write is prepared before a migration renames its table, and commits while
+ * the migration copies the rows. */
+#include "regress/sim/scenarios.h"
+#include "regress/sim/script.h"
+
+static void
+play(struct script *s)
+{
+	struct script_session *writer = script_session(s),
+			      *migration = script_session(s);
+	uint32_t coordinator = script_leader(s);
+
+	if (s->abandoned)
+		return;
+	/* This commit connects the coordinator to the participant. */
+	script_run(s, writer, "UPDATE three SET v = 0; UPDATE fast SET v = 0");
+	/* Row locks would make the migration wait. */
+	script_run(s, writer,
+	    "BEGIN ATOMIC; UPDATE three SET v = 1 WHERE k = 1; "
+	    "UPDATE fast SET v = 1 WHERE k = 1");
+	/* The coordinator cannot decide without the participant's vote. */
+	s->held.from = SCRIPT_FAST;
+	s->held.to[coordinator] = true;
+	script_send(s, writer, "COMMIT");
+	client_sleep(s->client, 30 * SCRIPT_MS);
+	/* With two tables, the snapshot is fixed before the write commits. */
+	script_send(s, migration,
+	    "BEGIN; ALTER TABLE fast RENAME TO old; "
+	    "INSERT INTO one SELECT k + 1, (SELECT v FROM old) FROM one");
+	client_sleep(s->client, 700 * SCRIPT_MS);
+	s->held.to[coordinator] = false;
+	script_await(s, writer);
+	script_await(s, migration);
+	script_expect(s,
+	    script_run(s, migration, "SELECT v FROM one WHERE k = 2"), "1",
+	    "a migration must copy a write that was prepared before it");
+	script_run(s, migration, "ROLLBACK");
+}
+
+static void
+work(struct client *c)
+{
+	(void)script_play(c, "copy beside a prepared write", play);
+}
+
+const struct scenario scenario_swap_prepared = {
+    .name = "swap_prepared",
+    .claim = "a migration copies a write that was prepared before it",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = 1000,
+    .shape = script_shape,
+    .setup = script_setup,
+    .work = work,
+    .check = work,
+    .apart = true,
+};

@@ -62,8 +62,7 @@ void gw_place_wait(struct gw_stmt *s, uint32_t table);
 struct err *gw_place_copy(struct gw_change *ch, uint32_t *id);
 /* The default placement, with its slots handed out: sequences live there. */
 struct err *gw_place_default(struct gw_change *ch);
-/* Whether a relation, primary key or composite type of the schema has the name
- * by now. */
+/* Whether a relation or a primary key of the schema has the name by now. */
 bool gw_name_taken(struct gw_change *ch, uint32_t schema, struct str name);
 struct err *gw_taken_error(struct gw_change *ch, struct str name); /* 42P07 */
 /* A name for what belongs to a table or column, as PostgreSQL makes it

@@ -53,9 +53,6 @@ check_name(struct gw_change *ch, const struct cl_object *o, struct str name)
 		return gw_name_taken(ch, parent, name)
 			   ? gw_taken_error(ch, name)
 			   : gw_row_type_name_free(ch, parent, name);
-	if (o->kind == CL_TYPE && o->u.type.form == CL_COMPOSITE &&
-	    gw_name_taken(ch, parent, name))
-		return gw_taken_error(ch, name);
 	if (o->kind == CL_TYPE
 		? !sql_type_in_schema(ch->catalog, parent, name)
 		: !cl_find_name(ch->catalog, o->kind, parent, name))
@@ -105,7 +102,10 @@ taken_there(struct gw_change *ch, bool type, struct str name,
 static struct err *
 relation_fits(struct gw_change *ch, struct str name, const struct cl_schema *to)
 {
-	if (gw_name_taken(ch, to->id, name))
+	uint32_t type = sql_type_in_schema(ch->catalog, to->id, name);
+
+	if (gw_name_taken(ch, to->id, name) ||
+	    (type && ex_type_kind(type) == EX_KIND_COMPOSITE))
 		return taken_there(ch, false, name, to);
 	return NULL;
 }

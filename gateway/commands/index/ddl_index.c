@@ -38,7 +38,6 @@ is_key_name(const struct cl_catalog *c, uint32_t schema, struct str name)
 
 	while ((o = cl_each_with_name(c, name, &at)))
 		if (o->kind == CL_TABLE && o->u.table.schema == schema &&
-		    cl_table_has_key(&o->u.table) &&
 		    str_eq(o->u.table.pkey_name, name))
 			return true;
 	return false;
@@ -47,11 +46,7 @@ is_key_name(const struct cl_catalog *c, uint32_t schema, struct str name)
 bool
 gw_name_taken(struct gw_change *ch, uint32_t schema, struct str name)
 {
-	const struct cl_object *type =
-	    cl_find_name(ch->catalog, CL_TYPE, schema, name);
-
 	return cl_ddl_named(ch->ddl, schema, name) ||
-	       (type && type->u.type.form == CL_COMPOSITE) ||
 	       is_key_name(ch->catalog, schema, name);
 }
 

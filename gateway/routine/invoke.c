@@ -221,11 +221,17 @@ run_newest(struct gw_invocation *in, struct arena *a, struct val *out)
 	const struct cl_object *o = cl_find(now, CL_ROUTINE, planned->id);
 	struct err *e;
 
-	if (o && o->u.routine.language == planned->language &&
-	    o->u.routine.volatility == planned->volatility &&
-	    same_arguments(&o->u.routine, planned))
+	if (o)
 		in->routine = &o->u.routine;
-	e = run_activation(in, a, out);
+	if (in->routine->language == planned->language &&
+	    in->routine->volatility == planned->volatility &&
+	    same_arguments(in->routine, planned))
+		e = run_activation(in, a, out);
+	else
+		e = ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "the language, volatility or arguments of function "
+		    "\"%.*s\" changed while a query that calls it was open",
+		    STR_FMT(planned->name));
 	in->routine = planned;
 	cl_catalog_unref(now);
 	return e;

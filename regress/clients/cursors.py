@@ -78,6 +78,12 @@ def a_cursor_calls_the_body_that_its_transaction_has_replaced() -> None:
         declare c cursor for select cu_body(g) from generate_series(1, 3) g;
         fetch c; savepoint p; %s fetch c; rollback to p; fetch c;
         rollback""" % (define % "-k")), [1, -2, 3])
+    answer = c.query("""begin;
+        declare c cursor for select cu_body(g) from generate_series(1, 3) g;
+        fetch c; %s alter function cu_body stable; fetch c""" % (define % "-k"))
+    # PostgreSQL runs the new body. The old body's result is never right.
+    check("0A000" in str(w.error(answer)) or int(w.rows(answer)[-1][0]) == -2, answer)
+    run(c, "rollback")
 
 
 CHANGES = ["truncate @", "drop table @", "drop index @_n",

@@ -185,7 +185,14 @@ struct sql_row_change {
 	struct str returned; /* done: a row value with the columns asked for */
 };
 
+struct sql_network {
+	uint32_t round_trip_us; /* measured; 0: not yet */
+	uint32_t nodes;         /* that a scan of the whole table asks */
+	uint32_t slots;         /* in each of which such a scan seeks */
+};
+
 struct sql_term_statistics; /* of an inverted index, for ranking */
+struct sql_statistics;      /* of a table, for planning */
 struct sql_scan;
 struct sql_source;
 
@@ -262,6 +269,13 @@ struct sql_source_ops {
 	/* Estimates how many rows a table has, usually without a round trip.
 	 * May be NULL. */
 	uint64_t (*table_rows)(struct sql_source *s, const struct cl_table *t);
+	/* Returns the table's statistics, which stay valid until the statement
+	 * ends, or NULL if it has none. It may yield. May be NULL. */
+	const struct sql_statistics *(*statistics)(
+	    struct sql_source *s, const struct cl_table *t);
+	/* Describes the nodes that serve a table's reads. May be NULL. */
+	void (*network)(struct sql_source *s, const struct cl_table *t,
+	    struct sql_network *out);
 };
 
 struct sql_source {

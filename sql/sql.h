@@ -71,6 +71,8 @@ struct sql_env {
 	const struct spill *spill; /* temporary files; NULL: none */
 	size_t batch_bytes; /* rows that are inserted together; 0: 8 MiB */
 	bool no_pushdown;   /* nodes evaluate no filter, aggregate or top-k */
+	uint32_t disabled;  /* bits of enum sql_method (plan/methods.h) */
+	uint32_t join_collapse_limit; /* 1: joins keep their written order */
 	/* The checks that wait for COMMIT (constraint/deferred.h). NULL: all
 	 * are made when the statement ends. */
 	struct sql_deferred *deferred;

@@ -207,6 +207,9 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->work_mem = gw_settings_derived(s->settings)->work_mem;
 	env->spill = &s->w->conf->spill;
 	env->no_pushdown = !gw_settings_derived(s->settings)->pushdown;
+	env->disabled = gw_settings_derived(s->settings)->disabled;
+	env->join_collapse_limit =
+	    gw_settings_derived(s->settings)->join_collapse_limit;
 	if (gw_session_charset(s)->form != EX_FORM_UTF8)
 		env->client_charset = gw_session_charset(s);
 	env->deferred = gw_deferred_of(s);

@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "expr/numeric/currency.h"
 #include "gateway/settings/settings_identity.h"
+#include "sql/plan/methods.h"
 
 /* A text that is written over in place while it fits, so that a session that
  * sets the same parameter a million times does not grow. */
@@ -197,6 +198,39 @@ nodes_agree(const struct ex_env *ex)
 }
 
 static void
+derive_planning(const struct gw_settings *s, struct gw_derived *d)
+{
+	static const struct {
+		const char *name;
+		enum sql_method method;
+	} methods[] = {
+	    {"enable_seqscan", SQL_METHOD_SEQSCAN},
+	    {"enable_indexscan", SQL_METHOD_INDEXSCAN},
+	    {"enable_indexonlyscan", SQL_METHOD_INDEXONLYSCAN},
+	    {"enable_bitmapscan", SQL_METHOD_BITMAPSCAN},
+	    {"enable_hashjoin", SQL_METHOD_HASHJOIN},
+	    {"enable_nestloop", SQL_METHOD_NESTLOOP},
+	    {"enable_hashagg", SQL_METHOD_HASHAGG},
+	    {"enable_sort", SQL_METHOD_SORT},
+	    {"enable_incremental_sort", SQL_METHOD_INCREMENTAL_SORT},
+	    {"enable_material", SQL_METHOD_MATERIAL},
+	    {"enable_memoize", SQL_METHOD_MEMOIZE},
+	    {"enable_partition_pruning", SQL_METHOD_PARTITION_PRUNING},
+	    {"enable_async_append", SQL_METHOD_ASYNC_APPEND},
+	};
+	int64_t limit = 0;
+
+	d->disabled = 0;
+	for (size_t i = 0; i < sizeof methods / sizeof *methods; i++)
+		if (!on(s, methods[i].name))
+			d->disabled |= methods[i].method;
+	d->inverted_scans =
+	    !(d->disabled & (SQL_METHOD_INDEXSCAN | SQL_METHOD_BITMAPSCAN));
+	str_i64(str_c(now(s, "join_collapse_limit")), &limit);
+	d->join_collapse_limit = (uint32_t)limit;
+}
+
+static void
 derive(struct gw_settings *s)
 {
 	struct gw_derived *d = &s->derived;
@@ -241,8 +275,7 @@ derive(struct gw_settings *s)
 	d->replica = strcmp(now(s, "session_replication_role"), "replica") == 0;
 	d->row_security = on(s, "row_security");
 	d->pushdown = on(s, "skaidb.pushdown") && nodes_agree(&d->ex);
-	d->inverted_scans =
-	    on(s, "enable_indexscan") && on(s, "enable_bitmapscan");
+	derive_planning(s, d);
 	d->trace = on(s, "skaidb.trace");
 	d->validate_writes = now(s, "skaidb.validate_writes");
 	d->transaction_bytes = bytes(s, "transaction_size_limit");

@@ -34,6 +34,8 @@ struct gw_derived {
 	const char *consistency; /* "one", "quorum", "all" */
 	bool pushdown;
 	bool inverted_scans; /* enable_indexscan and enable_bitmapscan */
+	uint32_t disabled;   /* as in sql_env */
+	uint32_t join_collapse_limit;
 	bool row_security;
 	bool replica; /* session_replication_role */
 	bool trace;

@@ -62,6 +62,14 @@ struct sql_prop {
 	struct sql_prop *next;
 };
 
+/* The planner's estimates for one run of a node, in the units of estimate.h.
+ * EXPLAIN derives them from the children where `total` is 0. */
+struct sql_node_estimate {
+	double startup, total; /* cost of the first row, and of all */
+	double rows;
+	uint32_t width; /* bytes of a row */
+};
+
 struct sql_node {
 	struct err *(*next)(struct sql_node *n, struct val **row);
 	void (*close)(struct sql_node *n); /* may be NULL */
@@ -77,6 +85,7 @@ struct sql_node {
 	const struct sql_query *query; /* for column names in EXPLAIN */
 	uint64_t rows;                 /* returned: EXPLAIN ANALYZE */
 	const uint64_t *changed;       /* rows changed; NULL: not a change */
+	struct sql_node_estimate estimate;
 };
 
 /* ---- exec.c ---- */

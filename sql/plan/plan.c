@@ -1,20 +1,15 @@
 /* Plans FROM and WHERE: from the best path to executor nodes. */
 #include "sql/exec/join.h"
-#include "sql/plan/path.h"
+#include "sql/plan/driver.h"
 #include "sql/plan/timing.h"
 #include "sql/plan/virtual_key.h"
 
 #define FIRST_BATCH_LIMITED 32u /* outer rows, if the query may stop early */
-/* Without ORDER BY, so many tables are tried as the first under a LIMIT. */
-#define DRIVERS_MAX 4u
 
 /* Makes the nodes of one path. */
 struct building {
 	struct sql_planning p;
-	/* The node of the first table, if it is made already. The joins above
-	 * it then keep its order. */
-	const struct sql_path *ordered;
-	struct sql_node *ordered_node;
+	struct sql_driver driver;
 };
 
 static struct err *build(const struct building *b, const struct sql_path *path,
@@ -196,7 +191,7 @@ build_join(
 	    .flat = p->flat,
 	    .kind = j->join,
 	    .keeps_inner = j->keeps_inner,
-	    .in_order = b->ordered != NULL,
+	    .in_order = b->driver.path != NULL,
 	    .plan_inner = plan_inner,
 	    .arg = side,
 	    .first_batch = p->q->limit ? FIRST_BATCH_LIMITED : SQL_LOOKUP_BATCH,
@@ -234,8 +229,8 @@ build(const struct building *b, const struct sql_path *path,
     struct sql_node **out)
 {
 	TRY(sql_check_stack(b->p.x->arena, 0));
-	if (path == b->ordered) {
-		*out = b->ordered_node;
+	if (path == b->driver.path) {
+		*out = b->driver.node;
 		return NULL;
 	}
 	if (path->kind == SQL_PATH_REL)
@@ -243,93 +238,6 @@ build(const struct building *b, const struct sql_path *path,
 	TRY(path->kind == SQL_PATH_UNIQUE ? build_unique(b, path, out)
 					  : build_join(b, path, out));
 	*out = filtered(&b->p, *out, &path->filter);
-	return NULL;
-}
-
-/* ---- LIMIT through joins ---- */
-
-/* Whether the query ends after a known number of joined rows. */
-static bool
-is_limited(const struct sql_planning *p, double *wanted)
-{
-	const struct sql_query *q = p->q;
-	struct expr *const counts[2] = {q->limit, q->offset};
-
-	if (q->n_rels < 2 || !q->limit || q->distinct ||
-	    !sql_select_is_projection(q))
-		return false;
-	*wanted = 0;
-	for (int i = 0; i < 2 && counts[i]; i++) {
-		const struct expr *e = sql_fold(p->x, counts[i]);
-
-		if (e->node != EX_CONST || e->u.con.null)
-			return false;
-		*wanted += (double)e->u.con.u.i;
-	}
-	return true;
-}
-
-/* Sets *out to the cheapest path that streams a table and stops early, if it is
- * cheaper than `best`. All sort keys must be about that table. */
-static struct err *
-early_path(const struct sql_planning *p, const struct sql_part *part,
-    const struct sql_path *best, struct sql_path **out)
-{
-	const struct sql_query *q = p->q;
-	uint64_t sorted = 0;
-	double wanted;
-
-	*out = NULL;
-	if (!is_limited(p, &wanted))
-		return NULL;
-	for (uint32_t i = 0; i < q->n_sort; i++)
-		sorted |= sql_rels_of(q, q->outs[q->sort[i].out].expr);
-	for (uint32_t i = 0; i < q->n_rels; i++) {
-		const struct sql_rel *r = q->rels[i];
-		struct sql_path *path;
-
-		if (r->kind != SQL_REL_TABLE || r->mark.pos ||
-		    (q->n_sort ? sorted != (uint64_t)1 << i : i >= DRIVERS_MAX))
-			continue;
-		TRY(sql_ordered_path(p, part, r, wanted, best, &path));
-		if (path && (!*out || path->cost < (*out)->cost))
-			*out = path;
-	}
-	return NULL;
-}
-
-/* Replaces *path by one that reads its first table in the order of ORDER BY, if
- * there is one, and stops early, if that is possible and cheaper. */
-static struct err *
-try_order(
-    struct building *b, const struct sql_part *part, struct sql_path **path)
-{
-	struct sql_exec *x = b->p.x;
-	struct sql_path *ordered, *first;
-	struct sql_query *alone;
-	struct sql_conjs conjs;
-	struct sql_node *scan;
-
-	TRY(early_path(&b->p, part, *path, &ordered));
-	if (!ordered)
-		return NULL;
-	for (first = ordered; first->outer;)
-		first = first->outer;
-	/* The choice of an index weighs ORDER BY in a query of one table. */
-	alone = arena_dup(x->arena, b->p.q, sizeof *alone);
-	alone->rels = &first->rel;
-	alone->n_rels = 1;
-	conjs = conjs_copy(x, &first->filter);
-	for (uint32_t i = 0; i < conjs.n; i++)
-		conjs.items[i].rels = conjs.items[i].rels != 0;
-	TRY(sql_scan_node(x, alone, first->rel, &conjs, b->p.flat, &scan));
-	if (!sql_is_scan(scan) ||
-	    (alone->n_sort && !sql_scan_order(scan, alone)))
-		return NULL;
-	sql_scan_expect_few(scan);
-	b->ordered = first;
-	b->ordered_node = scan;
-	*path = ordered;
 	return NULL;
 }
 
@@ -365,10 +273,10 @@ sql_plan_from(
 		return NULL;
 	}
 	TRY(sql_best_path(&b.p, &part, &path));
-	TRY(try_order(&b, &part, &path));
+	TRY(sql_choose_driver(&b.p, &part, &path, &b.driver));
 	TRY(build(&b, path, out));
 	if (!x->explain && must_stay_unread(q, &part.conjs))
 		*out = sql_limit_node(x, *out, 0, 0, NULL, 0);
-	(*out)->sorted = b.ordered != NULL;
+	(*out)->sorted = b.driver.path != NULL;
 	return NULL;
 }

@@ -1,0 +1,19 @@
+/* The driving relation of a join: the first one, whose order the joins above it
+ * keep, so that LIMIT can stop them early. */
+#ifndef SQL_PLAN_DRIVER_H
+#define SQL_PLAN_DRIVER_H
+
+#include "sql/plan/path.h"
+
+struct sql_driver {
+	const struct sql_path *path; /* NULL: the joins keep no order */
+	struct sql_node *node;       /* made already */
+};
+
+/* Replaces *path by one with a driving relation, and sets *out, if that is
+ * possible and cheaper. */
+struct err *sql_choose_driver(const struct sql_planning *p,
+    const struct sql_part *part, struct sql_path **path,
+    struct sql_driver *out);
+
+#endif

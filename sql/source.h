@@ -66,6 +66,7 @@ struct sql_scan_req {
 	 * The ranges of one index are consecutive, in order and disjoint. */
 	const struct cl_index_range *candidates;
 	uint32_t n_candidates; /* CL_RANGES_MAX at most */
+	uint32_t hints;        /* cluster/scan_hints.h */
 	/* Another such hint: every wanted row satisfies `terms` in this
 	 * inverted index. NULL: none. */
 	const struct cl_index *inverted;

@@ -177,6 +177,8 @@ struct sql_reach {
 	const struct cl_index *inverted; /* this and the next: likewise */
 	const struct ex_term_query *terms;
 	const struct sql_probe *probe; /* tried before the ranges; or NULL */
+	uint32_t hints;                /* as in sql_scan_req */
+	struct sql_node_estimate estimate; /* only for EXPLAIN */
 };
 /* For qsort, of struct str. */
 int sql_by_bytes(const void *x, const void *y);

@@ -249,7 +249,7 @@ sql_key_estimate(const struct sql_key *k, const struct sql_key *pkey,
 	double ranges = 1, nodes = sql_nodes_asked(k->x->env->catalog);
 	uint32_t n = 0;
 
-	*out = (struct sql_estimate){table_rows, 1, 0, SQL_ACCESS_NONE};
+	*out = (struct sql_estimate){table_rows, 1, 0, SQL_ACCESS_NONE, 0};
 	if (k->empty)
 		return;
 	if (k->n_arms) {
@@ -350,4 +350,83 @@ sql_estimate_scan(struct sql_exec *x, const struct sql_query *q,
 {
 	(void)q;
 	sql_estimate_lookup(x, r, conjs, n, NULL, out);
+}
+
+bool
+sql_estimate_ordered(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_rel *r, const struct sql_conj *conjs, uint32_t n,
+    double wanted, struct sql_estimate *out)
+{
+	struct sql_query alone = {
+	    .sort = q->sort, .n_sort = q->n_sort, .outs = q->outs, .n_rels = 1};
+	struct sql_choice c = {.query = &alone, .rel = r};
+
+	c.conjs = NEW_N(x->arena, struct sql_conj, n + 1);
+	for (uint32_t i = 0; i < n; i++)
+		if (!conjs[i].taken)
+			c.conjs[c.n++] = conjs[i];
+	sql_choose_key(x, &c);
+	if (!c.sorted)
+		return false;
+	sql_key_estimate(c.sorted, c.pkey, out);
+	out->rows = fmax(1, out->rows * sql_key_passing(c.sorted, &c));
+	out->cost += SQL_COST_ROW_SENT * out->rows;
+	out->startup = sql_round_trip_cost(x, r->table);
+	if (wanted > 0 && wanted < out->rows)
+		out->cost = out->startup + out->cost * wanted / out->rows;
+	return true;
+}
+
+double
+sql_sort_cost(double rows, double wanted)
+{
+	return rows * log2(2 + (wanted > 0 ? fmin(rows, wanted) : rows)) / 4;
+}
+
+double
+sql_round_trip_cost(struct sql_exec *x, const struct cl_table *t)
+{
+	(void)t;
+	return SQL_COST_ROUND_TRIP * sql_nodes_asked(x->env->catalog);
+}
+
+void
+sql_estimate_values(struct sql_exec *x, const struct sql_rel *r,
+    const struct expr *e, struct sql_values_estimate *out)
+{
+	double distinct = sql_distinct_values(x, r, e);
+
+	*out = (struct sql_values_estimate){distinct, 0, 1 / distinct, false};
+}
+
+double
+sql_equality_selectivity(struct sql_exec *x, const struct sql_rel *ra,
+    const struct expr *a, const struct sql_rel *rb, const struct expr *b)
+{
+	return 1 / fmax(sql_distinct_values(x, ra, a),
+		       sql_distinct_values(x, rb, b));
+}
+
+double
+sql_group_count(struct sql_exec *x, const struct sql_query *q,
+    struct expr *const *es, uint32_t n, double rows)
+{
+	const struct sql_rel_col *col;
+	const struct sql_rel *r;
+	double groups = 1;
+
+	for (uint32_t i = 0; i < n; i++)
+		groups *= es[i]->node == EX_COLUMN &&
+				  sql_query_column(q, es[i]->u.col, &r, &col) &&
+				  r->kind == SQL_REL_TABLE
+			      ? sql_distinct_values(x, r, es[i])
+			      : DISTINCT_MIN;
+	return fmax(1, fmin(groups, rows));
+}
+
+uint32_t
+sql_row_width(struct sql_exec *x, const struct sql_rel *r)
+{
+	(void)x;
+	return r->n_used * (uint32_t)sizeof(int64_t);
 }

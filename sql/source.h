@@ -81,6 +81,9 @@ struct sql_scan_req {
 	bool few;       /* a hint: the reader will probably stop early */
 	bool ordered;   /* by key */
 	bool reverse;
+	/* A hint: scan_open is to request the first rows without waiting for
+	 * them, because the reader opens several scans before it reads one. */
+	bool eager;
 	bool count_only; /* rows have no values; one row per match is not
 			  * sent: see scan_count */
 	/* get, fresh: one that the transaction has written since the statement

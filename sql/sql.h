@@ -63,6 +63,7 @@ struct sql_env {
 	 * `leaf`. NULL: they may. */
 	struct err *(*may_route)(const struct sql_env *env, struct arena *a,
 	    const struct cl_table *root, const struct cl_table *leaf);
+	struct sql_part_cache *partitions; /* partition/cache.h; may be NULL */
 	bool for_cursor;   /* a query gets sql_prepared.row_keys */
 	size_t row_max;    /* row_size_max */
 	bool no_params;    /* a simple query: $1 does not exist */

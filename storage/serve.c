@@ -353,7 +353,7 @@ serve_newest(struct st_request *r, void *msg)
 {
 	const struct st_node *n = r->node;
 	struct cl_newest out = {n->newest_write, n->conf.history_retention_us,
-	    n->catalog.snap ? cl_catalog_version(n->catalog.snap) : 0};
+	    n->catalog.snap ? cl_catalog_version(n->catalog.snap) : 0, 0};
 
 	(void)msg;
 	st_reply(r, CL_MSG_NEWEST, &out);

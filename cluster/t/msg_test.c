@@ -741,7 +741,7 @@ static const struct sample {
 	"02 01 0700000000000000 02 0000000000000000"},
     {CL_MSG_INVITE, &invite, "03683a31 0162 07613a312c633a32"},
     {CL_MSG_NEWEST_GET, &(const struct cl_newest_get){0}, "00"},
-    {CL_MSG_NEWEST, &(const struct cl_newest){1, 2, 3},
+    {CL_MSG_NEWEST, &(const struct cl_newest){1, 2, 3, 0},
 	"0100000000000000 0200000000000000 0300000000000000"},
     {CL_MSG_HOLD, &(const struct cl_history_hold){1, 2, 3, 1, {"n", 1}},
 	"0100000000000000 0200000000000000 0300000000000000 01 016e"},

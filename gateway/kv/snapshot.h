@@ -95,6 +95,9 @@ struct gw_round {
 	uint64_t retention_us;
 	uint64_t catalog; /* the newest version that they have, ... */
 	bool outdated;    /* ... which the gateway did not */
+	/* The gateway's catalog has every change that was committed before
+	 * this stamp was logged; 0: the answers do not show that. */
+	cl_stamp confirmed;
 };
 /* Asks them, and sets snap->uncovered. */
 struct err *gw_snapshot_round(struct gw_snapshot *snap, struct gw_stmt *s,

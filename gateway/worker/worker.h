@@ -51,6 +51,8 @@ struct gw_worker {
 	struct gw_stats *stats;
 	struct gw_snapshots *snapshots; /* kv/holds.c; NULL before the first */
 	struct gw_auth *auth;
+	/* sql/partition/cache.h; NULL before the first statement. */
+	struct sql_part_cache *partitions;
 	struct list handshakes; /* struct gw_handshake, oldest first */
 	uint32_t n_handshakes;
 	/* struct gw_rowlocks of transactions that write without row locks */

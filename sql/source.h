@@ -78,8 +78,11 @@ struct sql_scan_req {
 	 * the program would make of it. */
 	const struct ex_program *program;
 	uint64_t limit; /* 0 = none; a promise not to want more */
-	bool few;       /* a hint: the reader will probably stop early */
-	bool ordered;   /* by key */
+	/* A hint for an ordered scan without a limit: only the first rows of
+	 * each key prefix are wanted (cluster/skip.h). 0: all are. */
+	uint64_t skip;
+	bool few;     /* a hint: the reader will probably stop early */
+	bool ordered; /* by key */
 	bool reverse;
 	/* A hint: scan_open is to request the first rows without waiting for
 	 * them, because the reader opens several scans before it reads one. */

@@ -6,7 +6,8 @@
  * with varints for numbers and ex_encode with a length for expressions:
  *
  *   format (1) kind (1) limit
- *   n_keys { expression order (1: desc | nulls_first << 1) }
+ *   n_keys { expression order (1: desc | nulls_first << 1 |
+ *            group key << 2 | ties << 3) }
  *   n_aggs { id result_type n_args { expression } filter (empty: none) }
  *   joined table (0: none, and the end)
  *   n_columns { id } n_prefix { expression } condition (empty: none) left (1)
@@ -57,6 +58,10 @@ struct ex_program_join {
 struct ex_program {
 	enum ex_program_kind kind;
 	uint32_t limit;
+	/* TOP, from CL_LEVEL_SAFETY on: the limit holds for each value of so
+	 * many leading keys, and rows that equal the last one are kept too. */
+	uint32_t n_group_keys;
+	bool ties;
 	struct ex_program_key *keys;
 	uint32_t n_keys;
 	struct ex_program_agg *aggs;

@@ -73,6 +73,8 @@ struct sql_query {
 	bool locking;      /* it has a FOR UPDATE clause or its like */
 	bool barrier;      /* only leakproof conditions may move into it */
 	bool absorbed;     /* another query has taken its relations */
+	/* Only in a planner's copy: what its reader needs (plan/demand.h). */
+	struct sql_demand *demand;
 };
 
 enum sql_set_source {

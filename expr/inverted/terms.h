@@ -22,7 +22,9 @@ enum ex_term_op {
 	EX_TERM_IS,     /* the column has the term */
 	EX_TERM_PREFIX, /* the column has a term that begins with it */
 	EX_TERM_AND,
-	EX_TERM_OR
+	EX_TERM_OR,
+	/* The column has a range within the box that `term` encodes (box.h). */
+	EX_TERM_BOX
 };
 
 #define EX_TERM_DEPTH_MAX 32u

@@ -71,6 +71,7 @@ enum cl_kind { /* numbers are on disk */
 	CL_ROUTINE = 17, /* a function, procedure or aggregate */
 	CL_TRIGGER = 18,
 	CL_POLICY = 19, /* of row-level security */
+	CL_STATISTICS = 20,
 	CL_KIND_MAX = 31
 };
 
@@ -314,8 +315,8 @@ struct cl_column {
 	 * NULL for an ordinary column. */
 	const struct cl_stored_sql *generated;
 	struct str comment;
-	/* Kept for the catalog views only. */
-	uint32_t statistics;  /* SET STATISTICS plus 1; 0: the default */
+	uint32_t statistics; /* SET STATISTICS plus 1; 0: the default */
+	/* The next two are kept for the catalog views only. */
 	uint32_t storage;     /* 'p', 'e', 'm' or 'x'; 0: that of the type */
 	uint32_t compression; /* 'p' or 'l'; 0: the default */
 	struct str options;
@@ -670,6 +671,27 @@ struct cl_policy {
 	const struct cl_stored_sql *visible, *check; /* USING, WITH CHECK */
 };
 
+/* The kinds of extended statistics; the bits are on disk. */
+#define CL_STATISTICS_DISTINCT     1u
+#define CL_STATISTICS_DEPENDENCIES 2u
+#define CL_STATISTICS_COMMON       4u
+#define CL_STATISTICS_KINDS        7u
+#define CL_STATISTICS_KEYS_MAX     8u
+
+/* What CREATE STATISTICS defines. Names are unique within the schema. */
+struct cl_statistics {
+	uint32_t id;
+	uint32_t schema;
+	uint32_t owner;
+	struct str name;
+	uint32_t table; /* its OID, which a rewrite preserves */
+	uint32_t kinds;
+	uint32_t target; /* SET STATISTICS plus 1; 0: the default */
+	/* Its columns by id, and then its expressions, in the form of an index.
+	 * Only the columns, inputs and references are set. */
+	struct cl_index keys;
+};
+
 /* The types that an object brings along, which have no object of their own. */
 enum cl_derived_type {
 	CL_ARRAY_TYPE, /* of a type or a row type */
@@ -703,6 +725,7 @@ struct cl_object {
 		struct cl_routine routine;
 		struct cl_trigger trigger;
 		struct cl_policy policy;
+		struct cl_statistics statistics;
 		struct cl_record record;
 	} u;
 	struct str comment; /* COMMENT ON; empty: none */
@@ -842,11 +865,13 @@ const struct cl_foreign *cl_foreign_of(
     const struct cl_catalog *c, uint32_t table, size_t *at);
 const struct cl_foreign *cl_foreign_to(
     const struct cl_catalog *c, uint32_t parent, size_t *at);
-/* The triggers, policies and partitions of the relation with this OID, by id;
- * *at from 0. NULL: no more. */
+/* The triggers, policies, statistics objects and partitions of the relation
+ * with this OID, by id; *at from 0. NULL: no more. */
 const struct cl_trigger *cl_trigger_each(
     const struct cl_catalog *c, uint32_t oid, size_t *at);
 const struct cl_policy *cl_policy_each(
+    const struct cl_catalog *c, uint32_t oid, size_t *at);
+const struct cl_statistics *cl_statistics_each(
     const struct cl_catalog *c, uint32_t oid, size_t *at);
 const struct cl_table *cl_partition_each(
     const struct cl_catalog *c, uint32_t oid, size_t *at);

@@ -739,6 +739,35 @@ static const struct sample {
 	"02 01000000 0200 03000000 04000000 01000000 0500 06000000 00000000"},
     {CL_MSG_COMMITTED, &committed,
 	"02 01 0700000000000000 02 0000000000000000"},
+    {CL_MSG_SAMPLE_GET,
+	&(const struct cl_sample_get){
+	    1, (struct cl_slot_ref[]){{2, 3}}, 1, 4, 5, 6, 7, {"r", 1}},
+	"01000000 01 0200 03000000 0400000000000000 05000000 06000000 07000000 "
+	"01 72"},
+    {CL_MSG_SAMPLE,
+	&(const struct cl_sample){1, 2, 3, 4, {"r", 1},
+	    (struct cl_sampled_row[]){{5, {"k", 1}, {"v", 1}}}, 1,
+	    (struct cl_column_sketch[]){{6, 7, {"r", 1}}}, 1},
+	"0100000000000000 0200000000000000 0300000000000000 0400000000000000 "
+	"01 72 01 0500000000000000 01 6b 01 76 01 06000000 0700000000000000 01 "
+	"72"},
+    {CL_MSG_ANALYSES_GET,
+	&(const struct cl_analyses_get){(struct cl_table_ref[]){{1}}, 1, 2, 3},
+	"01 01000000 0200000000000000 0300000000000000"},
+    {CL_MSG_ANALYSES,
+	&(const struct cl_analyses){
+	    (struct cl_analysis[]){{1, 2, 3, 4, 5, 6, 7, 8, 1}}, 1, 1,
+	    {"b", 1}},
+	"01 01000000 0200000000000000 0300000000000000 0400000000000000 "
+	"0500000000000000 0600000000000000 07000000 08000000 01 01 01 62"},
+    {CL_MSG_ANALYSIS_PUT,
+	&(const struct cl_analysis_put){
+	    (struct cl_analysis[]){{1, 2, 3, 4, 5, 6, 7, 8, 1}}, 1, {"b", 1}},
+	"01 01000000 0200000000000000 0300000000000000 0400000000000000 "
+	"0500000000000000 0600000000000000 07000000 08000000 01 01 62"},
+    {CL_MSG_ANALYZED,
+	&(const struct cl_analyzed){(struct cl_table_ref[]){{1}}, 1},
+	"01 01000000"},
     {CL_MSG_INVITE, &invite, "03683a31 0162 07613a312c633a32"},
     {CL_MSG_NEWEST_GET, &(const struct cl_newest_get){0}, "00"},
     {CL_MSG_NEWEST, &(const struct cl_newest){1, 2, 3, 0},

@@ -49,6 +49,8 @@ struct gw_worker {
 	struct gw_sequences *sequences; /* NULL before the first draw */
 	void (*stop_sequences)(struct gw_sequences *all);
 	struct gw_stats *stats;
+	struct gw_analyzer *analyzer; /* analyze/; NULL before its first use */
+	void (*stop_analyzer)(struct gw_analyzer *z);
 	struct gw_snapshots *snapshots; /* kv/holds.c; NULL before the first */
 	struct gw_auth *auth;
 	/* sql/partition/cache.h; NULL before the first statement. */

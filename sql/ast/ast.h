@@ -26,6 +26,7 @@ enum sql_stmt_kind {
 	SQL_STMT_CREATE_SEQUENCE,
 	SQL_STMT_CREATE_VIEW,
 	SQL_STMT_POLICY, /* CREATE and ALTER */
+	SQL_STMT_STATISTICS,
 	SQL_STMT_CREATE_TRIGGER,
 	SQL_STMT_CREATE_TYPE, /* DOMAIN too */
 	SQL_STMT_ALTER_TYPE,  /* DOMAIN too */
@@ -249,6 +250,10 @@ struct sql_vacuum {
 	bool analyze_only; /* ANALYZE */
 	struct sql_options options;
 	struct sql_names tables; /* none: all */
+	struct sql_vacuum_columns {
+		const char **names;
+		uint32_t n; /* 0: all */
+	} * columns;        /* for each table */
 };
 
 struct sql_reindex {
@@ -333,6 +338,7 @@ struct sql_stmt {
 		struct sql_create_view *create_view;
 		struct sql_policy *policy;                 /* ast_policy.h */
 		struct sql_create_trigger *create_trigger; /* ast_trigger.h */
+		struct sql_statistics_stmt *statistics; /* ast_statistics.h */
 		struct sql_create_type *create_type;
 		struct sql_alter_type *alter_type;
 		struct sql_create_database create_database;

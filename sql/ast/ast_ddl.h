@@ -125,7 +125,7 @@ struct sql_like {
 	struct sql_name table;
 	uint32_t before; /* index of the column definition that follows it */
 	bool constraints, defaults, identity, indexes;
-	bool generated, comments, storage, compression;
+	bool generated, comments, storage, compression, statistics;
 };
 
 /* The query of CREATE TABLE AS or SELECT INTO. */

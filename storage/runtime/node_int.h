@@ -125,6 +125,7 @@ struct st_node {
 	struct st_log log;
 	struct map *groups; /* by placement and slot */
 	struct st_rowlocks *rowlocks;
+	struct st_analyses *analyses;   /* runtime/analyses.h */
 	struct st_row_heads *row_heads; /* change_row.c; NULL before its use */
 	struct st_sequences *sequences; /* draw.c; NULL before its use */
 	uint32_t n_leading;

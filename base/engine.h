@@ -73,6 +73,9 @@ bool kv_seek_before(
     struct kv_cur *c, struct str key, struct str *k, struct str *v);
 bool kv_next(struct kv_cur *c, struct str *k, struct str *v);
 bool kv_prev(struct kv_cur *c, struct str *k, struct str *v);
+/* As kv_put, but without a search: `key` is the one that the cursor is at, and
+ * neither argument is a view into the cursor. The cursor stays there. */
+void kv_replace(struct kv_cur *c, struct str key, struct str val);
 void kv_close(struct kv_cur *c);
 /* The job's changes are dropped; done gets ENGINE_ABORT. */
 void kv_abort(struct kv *kv);

@@ -64,9 +64,12 @@ enum cl_peer_role {
 enum cl_cond_kind {
 	CL_COND_ABSENT = 1,
 	CL_COND_PRESENT = 2,
-	CL_COND_STAMP = 3,  /* the key's live row has this stamp */
-	CL_COND_SCHEMA = 4, /* table at this schema version */
-	CL_COND_WATCHED = 5 /* no write has relied on the key since a WATCH */
+	CL_COND_STAMP = 3,   /* the key's live row has this stamp */
+	CL_COND_SCHEMA = 4,  /* table at this schema version */
+	CL_COND_WATCHED = 5, /* no write has relied on the key since a WATCH */
+	/* The key is absent, and was not deleted above this stamp. From
+	 * CL_LEVEL_SAFETY on. */
+	CL_COND_VACANT = 6
 };
 
 enum cl_write_kind {

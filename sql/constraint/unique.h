@@ -18,7 +18,8 @@
  * row's, and leaves it with an entry.  The backfill may add the entry after
  * that lookup, without changing the row's version.  So a writer that takes the
  * value away from such a row adds a guard: a precondition that the entry is
- * still as it was read.
+ * still as it was read.  An absent entry also gets a tombstone, which keeps a
+ * later bulk load from adding it.
  *
  * A deferrable index gives a row its entry only when the constraint is checked
  * (sql_unique_claim), in the same transaction.  Until then writers treat the
@@ -65,7 +66,7 @@ struct sql_unique_row {
 struct err *sql_unique_held(const struct sql_unique *u, struct sql_source *src,
     struct arena *a, struct sql_unique_row *rows, uint32_t n);
 
-/* A guard writes nothing. Its entry must have the version w->stamp, or be
+/* A guard changes no row. Its entry must have the version w->stamp, or be
  * absent if that is 0. Otherwise its result is SQL_WRITE_CHANGED. */
 static inline bool
 sql_unique_is_guard(const struct sql_write *w)

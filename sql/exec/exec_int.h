@@ -53,6 +53,8 @@ struct sql_exec {
 	struct sql_states *states;     /* of subqueries and WITH queries */
 	struct sql_node *nodes;        /* all, newest first, for closing */
 	struct sql_rankings *rankings; /* plan_match.c */
+	/* Set in a trial run, which reads no table (batch/prefetch.h). */
+	struct sql_prefetch *trial;
 };
 
 /* A line of EXPLAIN under a node: "Filter: (a > 1)". */

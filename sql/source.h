@@ -196,6 +196,9 @@ struct sql_network {
 	uint32_t round_trip_us; /* measured; 0: not yet */
 	uint32_t nodes;         /* that a scan of the whole table asks */
 	uint32_t slots;         /* in each of which such a scan seeks */
+	bool one_snapshot; /* all scans of the statement see the same rows */
+	bool takes_candidates; /* this and the next: of struct sql_scan_req */
+	bool takes_hints;
 };
 
 struct sql_term_statistics; /* of an inverted index, for ranking */

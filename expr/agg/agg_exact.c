@@ -2,7 +2,7 @@
  * intervals. These are exact, so a row can also be removed from a state. */
 #include "expr/agg/agg_int.h"
 #include "expr/datetime/interval_int.h"
-#include "expr/numeric/numeric.h"
+#include "expr/numeric/small.h"
 
 /* ---- count ---- */
 
@@ -133,62 +133,43 @@ static const struct ex_agg_ops ints = {sizeof(struct ints), 1, ints_add,
 
 /* ---- sums of numerics ---- */
 
-/* Values of one scale whose magnitude fits in 64 bits are added as integers.
- * All others go to an arbitrary-precision sum. */
+/* Values are added in a machine integer while they fit. All others go to an
+ * arbitrary-precision sum. */
 struct decimal_sum {
 	__int128 small;
 	struct num_sum *large; /* or NULL */
 	int32_t small_scale;
-	bool has_small;
 };
 
-/* Splits the packed form of numeric.h, if it has a one-byte head. */
-static bool
-is_small(struct str x, int32_t *scale, __int128 *value)
-{
-	const uint8_t *p = (const uint8_t *)x.p;
-	uint64_t magnitude = 0;
-
-	if (x.len > 9 || p[0] < 4 || p[0] >= 0x80)
-		return false;
-	for (size_t i = x.len - 1; i > 0; i--)
-		magnitude = magnitude << 8 | p[i];
-	*scale = (p[0] - 4) / 2;
-	*value = p[0] & 1 ? -(__int128)magnitude : (__int128)magnitude;
-	return true;
-}
-
-static void
+/* Returns the scale of x, as num_scale does. */
+static int
 decimal_add(const struct ex_agg_ctx *c, struct decimal_sum *s, struct str x)
 {
-	int32_t scale;
-	__int128 value;
+	const __int128 bound = (__int128)1 << NUM_SMALL_BITS;
+	struct num_small sum = {s->small, s->small_scale}, term;
 
-	if (is_small(x, &scale, &value) &&
-	    (!s->has_small || scale == s->small_scale)) {
-		s->small += value;
-		s->small_scale = scale;
-		s->has_small = true;
-		return;
+	if (num_small_load(x, &term) && sum.m < bound && sum.m > -bound) {
+		int scale = term.scale;
+
+		if (num_small_widen(&sum, scale) &&
+		    num_small_widen(&term, sum.scale)) {
+			s->small = sum.m + term.m;
+			s->small_scale = sum.scale;
+			return scale;
+		}
 	}
 	if (!s->large)
 		s->large = num_sum_new(c->keep);
 	num_sum_add(s->large, x);
+	return num_scale(x);
 }
 
 static struct err *
 decimal_get(struct arena *a, const struct decimal_sum *s, struct str *out)
 {
-	unsigned __int128 magnitude =
-	    (unsigned __int128)(s->small < 0 ? -s->small : s->small);
-	uint8_t *p = arena_alloc_raw(a, 1 + sizeof magnitude);
-	size_t n = 0;
 	struct str large;
 
-	p[n++] = (uint8_t)(4 + 2 * s->small_scale + (s->small < 0));
-	for (; magnitude; magnitude >>= 8)
-		p[n++] = (uint8_t)magnitude;
-	*out = str_of(p, n);
+	*out = num_small_pack(a, s->small, s->small_scale);
 	if (!s->large)
 		return NULL;
 	TRY(num_sum_get(a, s->large, &large));
@@ -220,7 +201,7 @@ AGG_ADD(decimals_add)
 {
 	struct decimals *s = state;
 	struct str x = as_numeric(c, args[0]), square;
-	int scale = num_scale(x);
+	int scale = decimal_add(c, &s->sum, x);
 
 	s->count++;
 	if (scale > s->scale) {
@@ -228,7 +209,6 @@ AGG_ADD(decimals_add)
 		s->at_scale = 0;
 	}
 	s->at_scale += scale == s->scale;
-	decimal_add(c, &s->sum, x);
 	if (!has_squares(c))
 		return NULL;
 	TRY(num_mul(c->ex.arena, x, x, &square));

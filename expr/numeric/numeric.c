@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "expr/numeric/numeric_int.h"
+#include "expr/numeric/small.h"
 
 #define HEAD_FINITE 4u
 
@@ -60,6 +61,9 @@ num_check(struct str x)
 	bool neg, ok;
 	int scale;
 
+	/* The usual case: a finite value with a head of one byte. */
+	if (x.len >= 2 && x.len <= 16 && (int8_t)x.p[0] >= (int8_t)HEAD_FINITE)
+		return x.p[x.len - 1] != 0;
 	if (!unpack(x, &cls, &scale, &neg, &mag))
 		return false;
 	if (!mag.len)
@@ -431,13 +435,37 @@ num_parse(struct arena *a, struct str text, struct str *out)
 	return num_store(a, &n, out);
 }
 
+static void
+small_text(struct buf *b, const struct num_small *x)
+{
+	char text[NUM_SMALL_SCALE_MAX + 1], *end = text + sizeof text;
+	size_t scale = (size_t)x->scale, len;
+
+	memset(text, '0', sizeof text);
+	len = num_small_digits(x, end).len;
+	if (len <= scale)
+		len = scale + 1;
+	if (x->m < 0)
+		buf_u8(b, '-');
+	buf_put(b, end - len, len - scale);
+	if (scale) {
+		buf_u8(b, '.');
+		buf_put(b, end - scale, scale);
+	}
+}
+
 void
 num_text(struct buf *b, struct str x)
 {
+	struct num_small small;
 	size_t len, cut;
 	struct num n;
 	char *p;
 
+	if (num_small_load(x, &small)) {
+		small_text(b, &small);
+		return;
+	}
 	num_load(&n, x);
 	if (n.cls != NUM_FINITE) {
 		buf_str(b, n.cls == NUM_NAN      ? STR("NaN")
@@ -494,22 +522,13 @@ num_of_scaled(struct arena *a, int64_t mag, int scale)
 struct str
 num_of_i64(struct arena *a, int64_t v)
 {
-	return num_of_scaled(a, v, 0);
+	return num_small_pack(a, v, 0);
 }
 
 struct str
 num_of_i128(struct arena *a, __int128 v)
 {
-	unsigned __int128 m =
-	    v < 0 ? -(unsigned __int128)v : (unsigned __int128)v;
-	struct buf b;
-
-	buf_init(&b, a);
-	buf_reserve(&b, 18);
-	buf_u8(&b, (uint8_t)(HEAD_FINITE + (v < 0)));
-	for (; m; m >>= 8)
-		buf_u8(&b, (uint8_t)m);
-	return buf_view(&b);
+	return num_small_pack(a, v, 0);
 }
 
 static struct str
@@ -584,8 +603,16 @@ struct err *
 num_to_double(struct arena *a, struct str x, uint32_t type, double *out)
 {
 	struct buf b;
+	struct num_small s;
 	char *text;
 
+	/* Both operands are exact as doubles, so the result is rounded once. */
+	if (type == EX_FLOAT8 && num_small_load(x, &s) &&
+	    num_small_bits(s.m) <= 53 && s.scale <= 18) {
+		*out = (double)(int64_t)s.m /
+		       (double)(int64_t)num_small_pow10[s.scale];
+		return NULL;
+	}
 	buf_init(&b, a);
 	num_text(&b, x);
 	text = buf_cstr(&b);
@@ -687,9 +714,12 @@ class_rank(enum num_cls cls)
 int
 num_cmp(struct str x, struct str y)
 {
+	struct num_small sx, sy;
 	struct num p, q;
 	int r;
 
+	if (num_small_pair(x, y, &sx, &sy))
+		return (sx.m > sy.m) - (sx.m < sy.m);
 	if (str_eq(x, y))
 		return 0;
 	num_load(&p, x);
@@ -724,11 +754,22 @@ field_overflow(struct arena *a, int precision, int scale)
 	    precision, scale, room ? "10^" : "", room ? room : 1);
 }
 
+static int
+typmod_precision(int32_t typmod)
+{
+	return ((typmod - 4) >> 16) & 0xffff;
+}
+
+static int
+typmod_scale(int32_t typmod)
+{
+	return (((typmod - 4) & 0x7ff) ^ 1024) - 1024;
+}
+
 struct err *
 num_coerce(struct arena *a, struct num *n, int32_t typmod, struct str *out)
 {
-	int precision = ((typmod - 4) >> 16) & 0xffff;
-	int scale = (((typmod - 4) & 0x7ff) ^ 1024) - 1024;
+	int precision = typmod_precision(typmod), scale = typmod_scale(typmod);
 
 	if (typmod < 4)
 		return num_store(a, n, out);
@@ -753,22 +794,47 @@ num_coerce(struct arena *a, struct num *n, int32_t typmod, struct str *out)
 struct err *
 num_typmod(struct arena *a, struct str x, int32_t typmod, struct str *out)
 {
+	struct num_small s;
 	struct num n;
 
+	if (typmod >= 4 && typmod_precision(typmod) <= NUM_SMALL_DIGITS &&
+	    num_small_load(x, &s) &&
+	    num_small_round(&s, typmod_scale(typmod)) &&
+	    (__int128)num_small_abs(s.m) <
+		num_small_pow10[typmod_precision(typmod)]) {
+		*out = num_small_pack(a, s.m, s.scale);
+		return NULL;
+	}
 	num_load(&n, x);
 	return num_coerce(a, &n, typmod, out);
 }
 
 /* ---- keys ---- */
 
+static void
+set_key_digits(struct cl_num *key, struct str digits, int scale)
+{
+	key->exp = (int32_t)((long)digits.len - scale);
+	while (digits.p[digits.len - 1] == '0')
+		digits.len--;
+	key->digits = digits;
+}
+
 void
 num_to_key(struct arena *a, struct str x, struct cl_num *out)
 {
+	struct num_small s;
 	struct num n;
 	char *text;
-	size_t len;
 
 	*out = (struct cl_num){.cls = CL_NUM_FINITE};
+	if (num_small_load(x, &s) && s.m) {
+		text = arena_alloc_raw(a, NUM_SMALL_DIGITS);
+		out->sign = s.m < 0 ? -1 : 1;
+		set_key_digits(out,
+		    num_small_digits(&s, text + NUM_SMALL_DIGITS), s.scale);
+		return;
+	}
 	num_load(&n, x);
 	if (n.cls != NUM_FINITE) {
 		out->cls = n.cls == NUM_NAN      ? CL_NUM_NAN
@@ -779,11 +845,7 @@ num_to_key(struct arena *a, struct str x, struct cl_num *out)
 		mpz_abs(n.m, n.m);
 		text = arena_alloc_raw(a, mpz_sizeinbase(n.m, 10) + 2);
 		mpz_get_str(text, 10, n.m);
-		len = strlen(text);
-		out->exp = (int32_t)((long)len - n.scale);
-		while (text[len - 1] == '0')
-			len--;
-		out->digits = str_of(text, len);
+		set_key_digits(out, str_c(text), n.scale);
 	}
 	num_fini(&n);
 }

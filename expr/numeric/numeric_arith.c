@@ -1,5 +1,6 @@
 /* The four operations, rounding, and sums. */
 #include "expr/numeric/numeric_int.h"
+#include "expr/numeric/small.h"
 
 #define SIG_DIGITS_MIN 16 /* of a quotient */
 
@@ -86,7 +87,12 @@ struct err *
 num_add(struct arena *a, struct str x, struct str y, struct str *out)
 {
 	struct num p, q;
+	struct num_small sx, sy;
 
+	if (num_small_pair(x, y, &sx, &sy)) {
+		*out = num_small_pack(a, sx.m + sy.m, sx.scale);
+		return NULL;
+	}
 	num_load(&p, x);
 	num_load(&q, y);
 	return add_signed(a, &p, &q, out);
@@ -96,7 +102,12 @@ struct err *
 num_sub(struct arena *a, struct str x, struct str y, struct str *out)
 {
 	struct num p, q;
+	struct num_small sx, sy;
 
+	if (num_small_pair(x, y, &sx, &sy)) {
+		*out = num_small_pack(a, sx.m - sy.m, sx.scale);
+		return NULL;
+	}
 	num_load(&p, x);
 	num_load(&q, y);
 	mpz_neg(q.m, q.m);
@@ -109,8 +120,14 @@ struct err *
 num_mul(struct arena *a, struct str x, struct str y, struct str *out)
 {
 	struct num p, q;
+	struct num_small sx, sy;
 	int sign;
 
+	if (num_small_load(x, &sx) && num_small_load(y, &sy) &&
+	    num_small_mul(&sx, sy.m, sy.scale)) {
+		*out = num_small_pack(a, sx.m, sx.scale);
+		return NULL;
+	}
 	num_load(&p, x);
 	num_load(&q, y);
 	if (!both_finite(&p, &q)) {
@@ -160,19 +177,18 @@ div_special(struct arena *a, struct num *p, struct num *q, struct str *out)
 /* The scale of a quotient: at least 16 significant digits and no fewer places
  * than either operand, counted in groups of four as PostgreSQL does. */
 static int
-div_scale(const struct num *x, const struct num *y)
+div_scale(struct num_head hx, int x_scale, struct num_head hy, int y_scale)
 {
-	struct num_head hx = num_head(x), hy = num_head(y);
 	int weight = hx.weight - hy.weight;
 	int scale;
 
 	if (hx.d[0] <= hy.d[0])
 		weight--;
 	scale = SIG_DIGITS_MIN - weight * 4;
-	if (scale < x->scale)
-		scale = x->scale;
-	if (scale < y->scale)
-		scale = y->scale;
+	if (scale < x_scale)
+		scale = x_scale;
+	if (scale < y_scale)
+		scale = y_scale;
 	if (scale < 0)
 		scale = 0;
 	return scale > NUM_DISPLAY_MAX ? NUM_DISPLAY_MAX : scale;
@@ -213,7 +229,9 @@ divide(struct arena *a, struct str x, struct str y, bool whole, struct str *out)
 	if (whole)
 		div_to(&p, &q, 0, NUM_TRUNC);
 	else
-		div_to(&p, &q, div_scale(&p, &q), NUM_HALF_AWAY);
+		div_to(&p, &q,
+		    div_scale(num_head(&p), p.scale, num_head(&q), q.scale),
+		    NUM_HALF_AWAY);
 	num_fini(&q);
 	return num_store(a, &p, out);
 }
@@ -221,6 +239,18 @@ divide(struct arena *a, struct str x, struct str y, bool whole, struct str *out)
 struct err *
 num_div(struct arena *a, struct str x, struct str y, struct str *out)
 {
+	struct num_head hx = {0}, hy = {0};
+	struct num_small sx, sy;
+
+	if (num_small_load(x, &sx) && num_small_load(y, &sy)) {
+		hx.d[0] = num_small_lead(&sx, &hx.weight);
+		hy.d[0] = num_small_lead(&sy, &hy.weight);
+		if (num_small_div(
+			&sx, &sy, div_scale(hx, sx.scale, hy, sy.scale))) {
+			*out = num_small_pack(a, sx.m, sx.scale);
+			return NULL;
+		}
+	}
 	return divide(a, x, y, false, out);
 }
 
@@ -274,6 +304,12 @@ clamp_scale(int scale)
 struct err *
 num_round(struct arena *a, struct str x, int scale, struct str *out)
 {
+	struct num_small s;
+
+	if (num_small_load(x, &s) && num_small_round(&s, scale)) {
+		*out = num_small_pack(a, s.m, s.scale);
+		return NULL;
+	}
 	return rescaled(a, x, clamp_scale(scale), NUM_HALF_AWAY, out);
 }
 

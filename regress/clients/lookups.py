@@ -104,7 +104,8 @@ def scanned(sql, *params):
     """The relations with keys that the plan reads in full."""
     if os.environ.get("CLIENTS_ORACLE"):
         return set()
-    plan = "".join(line + "\n" for line, in rows("explain " + sql, *params))
+    plan = "".join(line + "\n"
+                   for line, in rows("explain (costs off) " + sql, *params))
     reads = re.findall(r"Virtual Scan on (\w+).*\n(?: *Lookup: (\w+))?", plan)
     return {name for name, key in reads
             if name in KEYS and key not in KEYS[name].split()}

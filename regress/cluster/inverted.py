@@ -203,9 +203,9 @@ def reindex_makes_a_recorded_gin_index_real():
         cluster.start()
         wait_for(lambda: not cluster.refusal("alter cluster set feature level 9"), 60,
                  "the feature level is raised")
-        equal(cluster.query("explain " + sql)[0], ("Seq Scan on t",))
+        equal(cluster.query("explain (costs off) " + sql)[0], ("Seq Scan on t",))
         cluster.query("reindex index t_tags")
-        equal(cluster.query("explain " + sql)[0],
+        equal(cluster.query("explain (costs off) " + sql)[0],
               ("Inverted Index Scan using t_tags on t",))
         equal(cluster.query(sql), [(2,)])
 

@@ -3,6 +3,7 @@
 
 #include "expr/json/to_json.h"
 #include "sql/exec/nested.h"
+#include "sql/explain/explain_cost.h"
 
 struct explain {
 	struct sql_node node;
@@ -45,6 +46,7 @@ copy_of(struct arena *a, const struct sql_node *n)
 	struct sql_prop **to = &copy->props;
 
 	copy->title = n->title ? arena_strdup(a, n->title) : NULL;
+	copy->estimate = n->estimate;
 	for (const struct sql_prop *p = n->props; p; p = p->next) {
 		if (!p->text)
 			continue;
@@ -99,8 +101,13 @@ static void
 show_node(struct buf *b, const struct sql_node *n, int depth,
     const struct sql_plan *plan)
 {
+	struct sql_node_estimate e = sql_explain_costs(n);
+
 	indent(b, depth, true);
 	buf_str(b, str_c(n->title));
+	if (plan->costs)
+		buf_printf(b, "  (cost=%.2f..%.2f rows=%.0f width=%u)",
+		    e.startup, e.total, e.rows, e.width);
 	if (plan->analyze)
 		show_counts(b, n, plan);
 	buf_u8(b, '\n');
@@ -142,6 +149,19 @@ json_count(struct explain *e, const char *key, uint64_t count)
 {
 	json_key(e, key);
 	buf_printf(&e->text, "%llu", (unsigned long long)count);
+}
+
+static void
+json_costs(struct explain *e, const struct sql_node *n)
+{
+	struct sql_node_estimate costs = sql_explain_costs(n);
+
+	json_key(e, "Startup Cost");
+	buf_printf(&e->text, "%.2f", costs.startup);
+	json_key(e, "Total Cost");
+	buf_printf(&e->text, "%.2f", costs.total);
+	json_count(e, "Plan Rows", (uint64_t)costs.rows);
+	json_count(e, "Plan Width", costs.width);
 }
 
 /* Closes the open nodes at `depth` and below. The list of plans that holds the
@@ -198,6 +218,8 @@ json_node(struct explain *e, const struct sql_node *n, int depth)
 	json_text(e, "Description", n->title);
 	if (e->subplan && depth == 1)
 		json_text(e, "Subplan Name", e->subplan);
+	if (plan->costs)
+		json_costs(e, n);
 	if (plan->analyze) {
 		/* Programs that read this key expect the mean of the loops. */
 		json_count(e, "Actual Rows", (n->rows + loops / 2) / loops);
@@ -234,8 +256,9 @@ show(struct explain *e, const struct sql_node *n, int depth)
 }
 
 static struct err *
-show_subplan(struct explain *e, const char *name, const struct sql_node *n)
+show_subplan(struct explain *e, const char *name, struct sql_node *n)
 {
+	TRY(sql_explain_estimate(e->node.x->arena, n));
 	if (e->json)
 		e->subplan = name;
 	else
@@ -298,6 +321,7 @@ make(struct explain *e)
 	buf_init(&e->text, x->arena);
 	if (e->json)
 		buf_u8(&e->text, '[');
+	TRY(sql_explain_estimate(x->arena, e->root));
 	TRY(show(e, e->root, 0));
 	e->done = true;
 	TRY(show_nested(e));

@@ -525,8 +525,9 @@ virtual_tables_are_read_like_others(void)
 			"INSERT INTO t VALUES (1), (7777)");
 	for (size_t i = 0; i < sizeof claims / sizeof *claims; i++)
 		CHECK_STR(fixture_run(&f, claims[i].sql), claims[i].want);
-	CHECK(strstr(fixture_run(&f, "EXPLAIN SELECT name FROM sky.planets x "
-				     "WHERE moons > 1"),
+	CHECK(strstr(fixture_run(&f,
+			 "EXPLAIN (COSTS OFF) SELECT name FROM sky.planets x "
+			 "WHERE moons > 1"),
 		  "Virtual Scan on planets x") != NULL);
 	fixture_fini(&f);
 }

@@ -39,8 +39,8 @@ run(struct fixture *f, const char *sql)
 static bool
 plan_has(struct fixture *f, const char *sql, const char *text)
 {
-	const char *plan =
-	    fixture_run(f, arena_printf(f->arena, "EXPLAIN %s", sql));
+	const char *plan = fixture_run(
+	    f, arena_printf(f->arena, "EXPLAIN (COSTS OFF) %s", sql));
 
 	if (strstr(plan, text))
 		return true;
@@ -450,7 +450,8 @@ same(struct fixture *plain, struct fixture *indexed, const char *sql,
 	if (strcmp(want, got) == 0)
 		return true;
 	printf("%s\n%s\nwithout:\n%swith:\n%s", sql,
-	    fixture_run(indexed, arena_printf(plain->arena, "EXPLAIN %s", sql)),
+	    fixture_run(indexed,
+		arena_printf(plain->arena, "EXPLAIN (COSTS OFF) %s", sql)),
 	    want, got);
 	return false;
 }

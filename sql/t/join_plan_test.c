@@ -32,8 +32,8 @@ setup(struct library *l)
 static const char *
 steps(struct library *l, const char *sql)
 {
-	const char *line =
-	    fixture_run(&l->f, arena_printf(l->f.arena, "EXPLAIN %s", sql));
+	const char *line = fixture_run(
+	    &l->f, arena_printf(l->f.arena, "EXPLAIN (COSTS OFF) %s", sql));
 	struct buf b;
 
 	buf_init(&b, l->f.arena);

@@ -131,10 +131,12 @@ the_primary_key_gives_order_for_nothing(void)
 			  "1"),
 	    "|10\nSELECT 1\n");
 	CHECK(f.mem.rows_scanned == 1);
-	got = fixture_run(&f, "EXPLAIN SELECT * FROM k ORDER BY a, b DESC");
+	got = fixture_run(
+	    &f, "EXPLAIN (COSTS OFF) SELECT * FROM k ORDER BY a, b DESC");
 	CHECK(strstr(got, "Sort") != NULL);
-	got = fixture_run(&f, "EXPLAIN SELECT * FROM k ORDER BY a DESC, b "
-			      "DESC, c DESC, v");
+	got = fixture_run(&f,
+	    "EXPLAIN (COSTS OFF) SELECT * FROM k ORDER BY a DESC, b "
+	    "DESC, c DESC, v");
 	CHECK(strstr(got, "Sort") == NULL);
 	fixture_fini(&f);
 }
@@ -198,7 +200,7 @@ subqueries_do_not_double_with_each_level(void)
 		buf_printf(&b, ") s%d WHERE x * x > -1", i);
 	sql = buf_cstr(&b);
 	CHECK_STR(run(&f, sql), "|1\n|1\nSELECT 2\n");
-	sql = run(&f, arena_printf(f.arena, "EXPLAIN %s", sql));
+	sql = run(&f, arena_printf(f.arena, "EXPLAIN (COSTS OFF) %s", sql));
 	CHECK(strlen(sql) < 20000);
 	fixture_fini(&f);
 }
@@ -249,8 +251,9 @@ explain_names_nodes_as_postgresql_does(void)
 	    "|  Index Cond: (id = 5)\n"
 	    "|  Filter: (n > 1)\n"
 	    "EXPLAIN 3\n");
-	CHECK_STR(fixture_run(&f, "EXPLAIN SELECT n, count(*) FROM t WHERE s "
-				  "LIKE 'x%' GROUP BY n ORDER BY n LIMIT 5"),
+	CHECK_STR(fixture_run(&f,
+		      "EXPLAIN (COSTS OFF) SELECT n, count(*) FROM t WHERE s "
+		      "LIKE 'x%' GROUP BY n ORDER BY n LIMIT 5"),
 	    "|Limit\n"
 	    "|  ->  Sort\n"
 	    "|        Sort Key: n\n"
@@ -259,15 +262,18 @@ explain_names_nodes_as_postgresql_does(void)
 	    "|              ->  Seq Scan on t\n"
 	    "|                    Filter: (s ~~ 'x%'::text)\n"
 	    "EXPLAIN 7\n");
-	CHECK_STR(fixture_run(&f, "EXPLAIN SELECT 1"), "|Result\nEXPLAIN 1\n");
-	CHECK_STR(fixture_run(&f, "EXPLAIN DELETE FROM t WHERE id > 5"),
+	CHECK_STR(fixture_run(&f, "EXPLAIN (COSTS OFF) SELECT 1"),
+	    "|Result\nEXPLAIN 1\n");
+	CHECK_STR(
+	    fixture_run(&f, "EXPLAIN (COSTS OFF) DELETE FROM t WHERE id > 5"),
 	    "|Delete on t\n"
 	    "|  ->  Index Scan using t_pkey on t\n"
 	    "|        Index Cond: (id > 5)\n"
 	    "EXPLAIN 3\n");
 	CHECK(memsource_rows(&f.mem, fixture_table(&f, "t")) == 1000);
-	CHECK_STR(fixture_run(&f, "EXPLAIN ANALYZE DELETE FROM t WHERE id > "
-				  "995"),
+	CHECK_STR(fixture_run(&f,
+		      "EXPLAIN (ANALYZE, COSTS OFF) DELETE FROM t WHERE id > "
+		      "995"),
 	    "|Delete on t (actual rows=0)\n"
 	    "|  ->  Index Scan using t_pkey on t (actual rows=5)\n"
 	    "|        Index Cond: (id > 995)\n"

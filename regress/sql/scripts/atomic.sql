@@ -37,7 +37,7 @@ select * from org where tenant_id = 't1' and id = 1 union all select * from org 
 insert into audit values (1, 'x');
 select * from audit;
 insert into org select 't1', id, what from audit;
-explain select * from org;
+explain (costs off) select * from org;
 copy org from stdin;
 t1	5	copied
 t2	5	not

@@ -8,12 +8,12 @@ INSERT INTO po_line SELECT g % 40, g, g % 5, g % 100, NULL FROM generate_series(
 -- The matches of cart 45 are too large for a page, so that the gateway joins them.
 INSERT INTO po_line SELECT 45, g, 1, -1, repeat('x', 30000) FROM generate_series(1, 10) g;
 ANALYZE;
-EXPLAIN SELECT c.owner, l.qty FROM po_cart c JOIN po_line l ON l.cart = c.id WHERE c.id = 7 AND l.qty > 1;
-EXPLAIN SELECT c.owner, sum(l.qty) FROM po_cart c LEFT JOIN po_line l ON l.cart = c.id GROUP BY 1;
-EXPLAIN SELECT qty, count(*) FROM po_line WHERE n > 3 GROUP BY qty;
-EXPLAIN SELECT n FROM po_line ORDER BY qty DESC LIMIT 5;
-EXPLAIN SELECT n FROM po_line WHERE cart = 3 OR tag = 5;
-EXPLAIN SELECT max(tag) FROM po_line;
+EXPLAIN (COSTS OFF) SELECT c.owner, l.qty FROM po_cart c JOIN po_line l ON l.cart = c.id WHERE c.id = 7 AND l.qty > 1;
+EXPLAIN (COSTS OFF) SELECT c.owner, sum(l.qty) FROM po_cart c LEFT JOIN po_line l ON l.cart = c.id GROUP BY 1;
+EXPLAIN (COSTS OFF) SELECT qty, count(*) FROM po_line WHERE n > 3 GROUP BY qty;
+EXPLAIN (COSTS OFF) SELECT n FROM po_line ORDER BY qty DESC LIMIT 5;
+EXPLAIN (COSTS OFF) SELECT n FROM po_line WHERE cart = 3 OR tag = 5;
+EXPLAIN (COSTS OFF) SELECT max(tag) FROM po_line;
 PREPARE po_checks AS
     SELECT 'grouped', sum(s * length(owner)) FROM (SELECT c.owner, sum(l.qty) s FROM po_cart c JOIN po_line l ON l.cart = c.id GROUP BY 1) x
     UNION ALL SELECT 'left', count(*) FROM po_cart c LEFT JOIN po_line l ON l.cart = c.id AND l.qty > 3
@@ -27,9 +27,9 @@ PREPARE po_checks AS
 EXECUTE po_checks;
 SET skaidb.pushdown = off;
 EXECUTE po_checks;
-EXPLAIN SELECT qty, count(*) FROM po_line WHERE n > 3 GROUP BY qty;
+EXPLAIN (COSTS OFF) SELECT qty, count(*) FROM po_line WHERE n > 3 GROUP BY qty;
 RESET skaidb.pushdown;
 BEGIN ISOLATION LEVEL SERIALIZABLE;
-EXPLAIN SELECT sum(qty) FROM po_line;
+EXPLAIN (COSTS OFF) SELECT sum(qty) FROM po_line;
 COMMIT;
 DROP TABLE po_cart, po_line;

@@ -3,9 +3,15 @@
 #include <stdlib.h>
 
 #include "expr/pushdown/filter.h"
+#include "expr/pushdown/ranked.h"
 
 /* Replaced rows are garbage until this much has gathered. */
 #define GARBAGE_MAX (256u << 10)
+/* A page that ends early returns its groups again with the next one. So groups
+ * may fill so many pages with their rows, and so many with their memory. */
+#define GROUP_PAGES        3u
+#define GROUP_MEMORY_PAGES 24u
+#define ROW_OVERHEAD       8u
 
 struct entry {
 	struct str order; /* the keys and the arrival, comparable as bytes */
@@ -24,6 +30,9 @@ struct ex_top {
 	uint32_t arrivals;
 	struct buf order; /* of the row that was admitted last */
 	struct val first;
+	/* With groups or ties, in place of the heap. */
+	struct ex_ranked *ranked;
+	const struct cl_row *ranked_rows;
 };
 
 struct ex_top *
@@ -37,7 +46,29 @@ ex_top_new(struct arena *a, const struct ex_program *p)
 	t->p = p;
 	t->int_first = ex_is_int_ordered(p->keys[0].e->type);
 	buf_init(&t->order, a);
+	if (p->n_group_keys || p->ties)
+		t->ranked = ex_ranked_new(t->rows, p->limit, p->ties);
 	return t;
+}
+
+static struct err *
+group_admits(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
+{
+	const struct ex_program *p = t->p;
+	size_t group = 0;
+
+	t->order.len = 0;
+	for (uint32_t i = 0; i < p->n_keys; i++) {
+		struct val v;
+
+		TRY(ex_program_eval(ctx, p->keys[i].e, &v));
+		ex_key_put(&t->order, CL_TAG_NONE, p->keys[i].order, v);
+		if (i < p->n_group_keys)
+			group = t->order.len;
+	}
+	*yes = ex_ranked_admits(t->ranked, str_of(t->order.p, group),
+	    str_skip(buf_view(&t->order), group));
+	return NULL;
 }
 
 /* Most rows lose by their first key alone. */
@@ -60,6 +91,8 @@ ex_top_admits(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
 	const struct ex_program *p = t->p;
 
 	*yes = false;
+	if (t->ranked)
+		return group_admits(t, ctx, yes);
 	TRY(ex_program_eval(ctx, p->keys[0].e, &t->first));
 	if (loses_at_once(t))
 		return NULL;
@@ -138,6 +171,10 @@ ex_top_keep(struct ex_top *t, struct cl_row row)
 {
 	struct entry e = {buf_view(&t->order), t->first, row};
 
+	if (t->ranked) {
+		ex_ranked_keep(t->ranked, row);
+		return;
+	}
 	copy_into(t->rows, &e);
 	t->bytes += size_of(&e);
 	(t->n < t->p->limit ? push : replace_root)(t, &e);
@@ -148,13 +185,21 @@ ex_top_keep(struct ex_top *t, struct cl_row row)
 size_t
 ex_top_bytes(const struct ex_top *t)
 {
-	return t->bytes;
+	size_t rows, memory;
+
+	if (!t->ranked)
+		return t->bytes;
+	rows = ex_ranked_bytes(t->ranked) +
+	       (size_t)ROW_OVERHEAD * ex_ranked_count(t->ranked);
+	rows /= GROUP_PAGES;
+	memory = arena_bytes(t->rows) / GROUP_MEMORY_PAGES;
+	return rows > memory ? rows : memory;
 }
 
 uint32_t
 ex_top_count(const struct ex_top *t)
 {
-	return t->n;
+	return t->ranked ? ex_ranked_count(t->ranked) : t->n;
 }
 
 const struct val *
@@ -173,13 +218,15 @@ by_order(const void *x, const void *y)
 void
 ex_top_finish(struct ex_top *t)
 {
-	if (t->n > 1)
+	if (t->ranked)
+		t->ranked_rows = ex_ranked_rows(t->ranked);
+	else if (t->n > 1)
 		qsort(t->heap, t->n, sizeof *t->heap, by_order);
 }
 
 struct cl_row
 ex_top_row(const struct ex_top *t, uint32_t i)
 {
-	ASSERT(i < t->n);
-	return t->heap[i].row;
+	ASSERT(i < ex_top_count(t));
+	return t->ranked ? t->ranked_rows[i] : t->heap[i].row;
 }

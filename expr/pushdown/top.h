@@ -14,7 +14,7 @@ struct err *ex_top_admits(
     struct ex_top *t, const struct ex_ctx *ctx, bool *yes);
 /* Copies the row that was admitted last. */
 void ex_top_keep(struct ex_top *t, struct cl_row row);
-/* Returns the size of the rows that are kept. */
+/* Returns how much of a page's size the kept rows use up. */
 size_t ex_top_bytes(const struct ex_top *t);
 uint32_t ex_top_count(const struct ex_top *t);
 /* The first key of the last row, if no further row has room; else NULL. It is

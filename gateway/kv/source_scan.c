@@ -494,7 +494,7 @@ feed_failed(struct feed *st)
 		return e;
 	sc->local_filter = true;
 	st->msg.filter = STR_NONE;
-	st->msg.limit = 0;
+	st->msg.limit = st->msg.skip = 0;
 	st->msg.flags = gw_scan_flags(sc);
 	feed_retry(st,
 	    "a node could not evaluate the filter that was pushed down to it",

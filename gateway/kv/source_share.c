@@ -31,6 +31,17 @@ struct share {
 	struct str start, end, after;
 };
 
+/* Without a snapshot an index keeps the full page, because rows may move in it
+ * between two pages. SKIP LOCKED does not promise to find every row. */
+static bool
+may_start_small(const struct sql_scan *sc)
+{
+	const struct sql_scan_req *what = sc->what;
+
+	return !what->index || what->lock_wait == SQL_ROW_SKIP ||
+	       (what->ordered && what->in_snapshot && sc->src->stmt->snapshot);
+}
+
 static struct feed *
 feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 {
@@ -51,10 +62,11 @@ feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 	st->msg.filter = sc->local_filter ? STR_NONE : sc->filter;
 	st->msg.limit = sc->local_filter ? 0 : what->limit;
 	st->msg.bytes = (uint32_t)sc->src->stmt->worker->conf->page_bytes;
-	/* An index keeps the full page, since only one page is read at one
-	 * moment. SKIP LOCKED does not promise to find every row. */
-	if (what->few && (!what->index || what->lock_wait == SQL_ROW_SKIP) &&
-	    !st->msg.limit && st->msg.bytes > FEW_PAGE_BYTES)
+	if (what->skip && !sc->local_filter &&
+	    gw_has_level(sc->src->stmt, CL_LEVEL_SAFETY))
+		st->msg.skip = what->skip;
+	if (what->few && may_start_small(sc) && !st->msg.limit &&
+	    st->msg.bytes > FEW_PAGE_BYTES)
 		st->msg.bytes = FEW_PAGE_BYTES;
 	st->msg.columns =
 	    NEW_N(sc->arena, struct cl_column_ref, what->n_columns + 1);

@@ -1,5 +1,6 @@
 #include "gateway/txn/overlay_source.h"
 #include "cluster/key.h"
+#include "cluster/skip.h"
 #include "gateway/kv/source_large.h"
 
 #include "base/map.h"
@@ -400,6 +401,7 @@ limit_below(struct sql_scan *sc, size_t hidden)
 {
 	uint64_t limit = sc->what->limit;
 
+	sc->req.skip = cl_skip_widen(sc->what->skip, hidden);
 	if (!limit || __builtin_add_overflow(limit, hidden, &sc->safe_limit))
 		sc->safe_limit = 0;
 	sc->req.limit = sc->safe_limit;
@@ -444,7 +446,7 @@ index_begin(struct sql_scan *sc, struct arena *a, const struct gw_pinned *p)
 	sc->through = !p && !touched;
 	if (!sc->through) {
 		sc->prefix = p ? p->prefix : STR_NONE;
-		sc->req.limit = 0;
+		sc->req.limit = sc->req.skip = 0;
 		if (!p)
 			limit_below(sc, touched);
 		sc->held_arena = arena_new(sc->arena, "row");
@@ -671,8 +673,9 @@ merge_next(
 			give_held(sc, a, row);
 			return NULL;
 		}
-		TRY(next_own(sc, a));
 		TRY(change_row(sc->os, a, sc->what, c, row, more));
+		row->order = arena_str(a, sc->next_order);
+		TRY(next_own(sc, a));
 		if (*more)
 			return NULL;
 	}

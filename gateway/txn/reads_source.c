@@ -112,6 +112,7 @@ reads_scan_open(struct sql_source *s, struct arena *a,
 	/* Its reader may stop anywhere: the first rows are some that can be
 	 * asked for again. */
 	sc->req.ordered = true;
+	sc->req.skip = 0;
 	sc->req.candidates = NULL;
 	sc->req.n_candidates = 0;
 	e = rs->below->ops->scan_open(rs->below, a, &sc->req, &sc->below);

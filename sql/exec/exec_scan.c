@@ -7,6 +7,7 @@
 #include "sql/bind/match.h"
 #include "sql/bind/modify/carried.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/ordered.h"
 #include "sql/exec/partition/route.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/plan_int.h"
@@ -25,9 +26,10 @@ struct scan {
 	struct expr *residual; /* what the source does not test; or NULL */
 	struct val *flat;      /* the base row */
 	uint32_t width;
-	uint32_t *pos; /* of each column asked for */
-	bool identity; /* they are the base row, in order */
-	uint32_t next; /* key or range */
+	uint32_t *pos;   /* of each column asked for */
+	bool identity;   /* they are the base row, in order */
+	uint32_t next;   /* key or range */
+	uint64_t offset; /* rows that are still to be omitted */
 	struct sql_scan *open;
 	struct expr
 	    *whole; /* all conditions, if rows are looked for by entries */
@@ -159,9 +161,14 @@ static struct err *
 range_open(struct scan *s)
 {
 	struct sql_exec *x = s->node.x;
+	bool left = true;
 
 	take_ranges(s);
-	return x->src->ops->scan_open(x->src, x->arena, &s->req, &s->open);
+	if (s->offset)
+		TRY(sql_pass_offset(x, &s->req, &s->offset, &left));
+	return left
+		   ? x->src->ops->scan_open(x->src, x->arena, &s->req, &s->open)
+		   : NULL;
 }
 
 static struct err *
@@ -170,7 +177,7 @@ ranges_next(struct scan *s, bool *more)
 	const struct sql_source_ops *ops = s->node.x->src->ops;
 
 	for (;;) {
-		if (!s->open) {
+		while (!s->open) {
 			*more = s->next < s->access.n_ranges;
 			if (!*more)
 				return NULL;
@@ -836,6 +843,41 @@ sql_scan_limit(struct sql_node *n, uint64_t limit)
 		s->req.limit = limit;
 }
 
+const struct sql_key *
+sql_scan_plain_key(const struct sql_node *scan)
+{
+	const struct scan *s = scan_of(scan);
+	const struct sql_reach *r = &s->access;
+
+	return r->empty || r->points || r->probe || r->n_candidates ||
+		       r->inverted || s->residual
+		   ? NULL
+		   : r->key;
+}
+
+void
+sql_scan_skip(struct sql_node *scan, uint64_t skip, bool reverse)
+{
+	struct scan *s = scan_of(scan);
+
+	ASSERT(sql_scan_plain_key(scan) && !s->req.limit);
+	s->req.ordered = true;
+	s->req.reverse = reverse;
+	s->req.skip = skip;
+	set_title(s);
+}
+
+bool
+sql_scan_offset(struct sql_node *scan, uint64_t offset)
+{
+	struct scan *s = scan_of(scan);
+
+	if (!sql_scan_plain_key(scan) || !s->req.ordered || s->req.skip)
+		return false;
+	s->offset = offset;
+	return true;
+}
+
 static struct ex_program *
 localise_program(struct localising *l, const struct ex_program *base)
 {
@@ -864,7 +906,9 @@ static const char *
 program_text(struct arena *a, const struct ex_program *p)
 {
 	if (p->kind == EX_PROGRAM_TOP)
-		return arena_printf(a, "top %u", p->limit);
+		return arena_printf(a, "top %u%s%s", p->limit,
+		    p->n_group_keys ? " of each group" : "",
+		    p->ties ? ", with ties" : "");
 	if (p->kind == EX_PROGRAM_ROWS)
 		return "join";
 	return p->join.table ? "join, partial aggregates"

@@ -16,4 +16,12 @@ struct err *sql_choose_driver(const struct sql_planning *p,
     const struct sql_part *part, struct sql_path **path,
     struct sql_driver *out);
 
+/* ---- plan.c ---- */
+/* The steps of sql_plan_from before and after the choice of a path. */
+void sql_begin_from(struct sql_exec *x, const struct sql_query *q,
+    struct sql_planning *p, struct sql_part *part);
+struct err *sql_build_from(const struct sql_planning *p,
+    const struct sql_part *part, const struct sql_path *path,
+    struct sql_driver driver, struct sql_node **out);
+
 #endif

@@ -255,28 +255,49 @@ must_stay_unread(const struct sql_query *q, const struct sql_conjs *where)
 	return false;
 }
 
+void
+sql_begin_from(struct sql_exec *x, const struct sql_query *q,
+    struct sql_planning *p, struct sql_part *part)
+{
+	ASSERT(!q->absorbed);
+	*p = (struct sql_planning){
+	    .x = x, .q = q, .flat = NEW_N(x->arena, struct val, q->width + 1)};
+	*part = (struct sql_part){.tree = q->from};
+	if (q->where)
+		sql_split_and(
+		    x, q, sql_fold_condition(x, q->where), &part->conjs);
+}
+
+struct err *
+sql_build_from(const struct sql_planning *p, const struct sql_part *part,
+    const struct sql_path *path, struct sql_driver driver,
+    struct sql_node **out)
+{
+	struct building b = {.p = *p, .driver = driver};
+
+	TRY(build(&b, path, out));
+	if (!p->x->explain && must_stay_unread(p->q, &part->conjs))
+		*out = sql_limit_node(p->x, *out, 0, 0, NULL, 0);
+	return NULL;
+}
+
 struct err *
 sql_plan_from(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 {
-	struct building b = {
-	    .p = {x, q, NEW_N(x->arena, struct val, q->width + 1), 0}};
-	struct sql_part part = {.tree = q->from};
+	struct sql_driver driver = {0};
+	struct sql_planning p;
+	struct sql_part part;
 	struct sql_path *path;
 
-	ASSERT(!q->absorbed);
-	if (q->where)
-		sql_split_and(
-		    x, q, sql_fold_condition(x, q->where), &part.conjs);
+	sql_begin_from(x, q, &p, &part);
 	if (!q->from) {
-		*out = filtered(&b.p, sql_once_node(x), &part.conjs);
+		*out = filtered(&p, sql_once_node(x), &part.conjs);
 		return NULL;
 	}
-	TRY(sql_best_path(&b.p, &part, &path));
-	TRY(sql_choose_driver(&b.p, &part, &path, &b.driver));
-	TRY(build(&b, path, out));
-	if (!x->explain && must_stay_unread(q, &part.conjs))
-		*out = sql_limit_node(x, *out, 0, 0, NULL, 0);
-	(*out)->sorted = b.driver.path != NULL;
+	TRY(sql_best_path(&p, &part, &path));
+	TRY(sql_choose_driver(&p, &part, &path, &driver));
+	TRY(sql_build_from(&p, &part, path, driver, out));
+	(*out)->sorted |= driver.path != NULL;
 	return NULL;
 }

@@ -34,6 +34,8 @@ st_scan_program_begin(struct st_scan *s)
 bool
 st_scan_program_is_large(const struct st_scan *s)
 {
+	if (s->sink->top && s->program->n_group_keys)
+		return ex_top_bytes(s->sink->top) > s->bytes_max / 4;
 	return s->sink->groups &&
 	       ex_groups_bytes(s->sink->groups) > 2 * (size_t)s->bytes_max;
 }

@@ -5,8 +5,11 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/key.h"
+#include "storage/read/scan_skip.h"
 
 #define EXPENSIVE_US 50000u
+/* A skip scan takes so many steps before it seeks, which costs more. */
+#define SKIP_STEPS 2u
 
 bool
 st_scan_page_ends(const struct st_scan *s)
@@ -170,6 +173,27 @@ st_scan_range_next(struct st_scan *s, struct st_scan_range *r)
 		skip_unwanted(s, r);
 }
 
+/* Moves a skip scan past the prefix of an unwanted key. */
+static void
+pass_prefix(struct st_scan *s, const struct st_skipper *skipper,
+    struct st_scan_range *r)
+{
+	struct str bound;
+
+	s->tombstones = 0;
+	for (unsigned i = 0; i < SKIP_STEPS; i++) {
+		st_scan_range_next(s, r);
+		if (!r->live || !st_skipper_passes(skipper, r->key))
+			return;
+	}
+	bound = st_skipper_bound(skipper);
+	r->live = bound.len &&
+		  (s->m->flags & CL_SCAN_REVERSE ? kv_seek_before : kv_seek)(
+		      r->cur, range_key(s, r->slot, bound), &r->key, &r->value);
+	check_bounds(s, r);
+	skip_unwanted(s, r);
+}
+
 /* ---- slices ---- */
 
 bool
@@ -236,9 +260,14 @@ walk_slot(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 {
 	struct st_scan *s = sl->scan;
 	struct st_scan_range r = {.slot = s->at.slot};
+	struct st_skipper *skipper = st_skipper_new(s, sl->arena);
 
 	st_scan_range_open(kv, sl, &r, s->at.begun ? &s->at.key : NULL, true);
 	while (r.live) {
+		if (skipper && !st_skipper_wants(skipper, r.key)) {
+			pass_prefix(s, skipper, &r);
+			continue;
+		}
 		if (!s->series || !st_scan_series_take(sl, &r, looked))
 			st_scan_take(s, kv, r.key, r.value);
 		if (st_scan_slice_ends(sl, ++*looked) || !advance(s, &r)) {
@@ -396,18 +425,23 @@ slice_merged(struct kv *kv, struct st_scan_slice *sl)
 	struct st_scan *s = sl->scan;
 	struct st_scan_range **heap =
 	    NEW_N(sl->arena, struct st_scan_range *, s->m->n_slots + 1);
+	struct st_skipper *skipper = st_skipper_new(s, sl->arena);
 	uint32_t n = open_ranges(kv, sl, heap);
 	uint64_t looked = 0;
 
 	while (n && !kv_failed(kv)) {
 		struct st_scan_range *r = heap[0];
 
-		st_scan_take(s, kv, r->key, r->value);
-		if (st_scan_slice_ends(sl, ++looked)) {
-			st_scan_stand_at(s, r->slot, r->key);
-			return;
+		if (skipper && !st_skipper_wants(skipper, r->key)) {
+			pass_prefix(s, skipper, r);
+		} else {
+			st_scan_take(s, kv, r->key, r->value);
+			if (st_scan_slice_ends(sl, ++looked)) {
+				st_scan_stand_at(s, r->slot, r->key);
+				return;
+			}
+			st_scan_range_next(s, r);
 		}
-		st_scan_range_next(s, r);
 		if (!r->live)
 			heap[0] = heap[--n];
 		if (n)

@@ -40,6 +40,7 @@ enum engine_kind { ENGINE_READ, ENGINE_WRITE };
 struct engine_config {
 	const char *dir;
 	uint64_t cache_bytes;
+	uint64_t scan_cache_bytes; /* storage/engine/segments.h; 0 = none */
 	uint64_t log_file_bytes;
 	uint64_t checkpoint_log_bytes;
 	int threads;           /* engine threads; 0 = run inline on the loop */

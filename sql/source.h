@@ -111,6 +111,9 @@ struct sql_scan_req {
 	 * source may return EX_CARRIED (expr/large.h) for their values. */
 	const uint32_t *carried;
 	uint32_t n_carried;
+	/* Bit i: only `filter` reads columns[i], so that the source may return
+	 * any value of its type for it. */
+	uint64_t unsent;
 };
 
 /* All that a statement may reach of a table: primary keys, and ranges of them.
@@ -233,10 +236,13 @@ struct sql_source_ops {
 	 * rows that have each of some terms. May be NULL. */
 	struct err *(*term_statistics)(struct sql_source *s, struct arena *a,
 	    const struct sql_scan_req *what, struct sql_term_statistics *stats);
-	/* Whether nodes may run a program over the table: they have all the
-	 * rows that the statement is to see, and the transaction need not know
-	 * which these are. May be NULL: they may not. */
+	/* Whether nodes may run a program over the table: the transaction has
+	 * written few of its rows, and need not know which rows it reads. May
+	 * be NULL: they may not. */
 	bool (*runs_programs)(struct sql_source *s, const struct cl_table *t);
+	/* Whether the statement sees uncommitted writes to the table, which a
+	 * program therefore cannot join to. May be NULL: it sees none. */
+	bool (*has_written)(struct sql_source *s, const struct cl_table *t);
 	/* Another number than the last time if others have, or may have,
 	 * written to the table in these places since. Not if the source lags.
 	 */

@@ -93,10 +93,14 @@ op_put(struct kv *base, enum kv_file f, struct str key, struct str val)
 
 	if (base->failed)
 		return;
-	set_key(c, key);
+	/* Without a new key the cursor keeps its place, and does not search. */
+	if (base->at_key)
+		c = wt_cur(base->at_key)->c;
+	else
+		set_key(c, key);
 	c->set_value(c, &item);
 	kv->churn.written += key.len + val.len;
-	fine(kv, "insert", c->insert(c));
+	fine(kv, "insert", base->at_key ? c->update(c) : c->insert(c));
 }
 
 static void

@@ -109,6 +109,7 @@ kv_open(struct kv *kv, enum kv_file f)
 	ASSERT(f < KV_FILES);
 	c = kv->ops->open(kv, f);
 	c->kv = kv;
+	c->file = f;
 	c->has_slots = has_slots(kv, f);
 	c->key = (struct buf){.len = 0};
 	return c;
@@ -161,6 +162,14 @@ bool
 kv_prev(struct kv_cur *c, struct str *k, struct str *v)
 {
 	return c->ops->prev(c, k, v) && restore(c, k, v);
+}
+
+void
+kv_replace(struct kv_cur *c, struct str key, struct str val)
+{
+	c->kv->at_key = c;
+	kv_put(c->kv, c->file, key, val);
+	c->kv->at_key = NULL;
 }
 
 void

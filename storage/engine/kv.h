@@ -34,6 +34,8 @@ struct kv {
 	bool freed; /* see kv_freed */
 	/* It lies over another one, and gets keys with their slots. */
 	bool is_view;
+	/* During a put: a cursor that is at its key, or NULL. */
+	struct kv_cur *at_key;
 	/* Bytes of dropped tables and indexes that the job has removed. The job
 	 * counts them, so that the engine knows when to shrink its files. */
 	uint64_t dropped;
@@ -47,6 +49,7 @@ struct kv {
 struct kv_cur {
 	const struct kv_ops *ops;
 	struct kv *kv;
+	enum kv_file file;
 	bool has_slots; /* its file may have interleaved keys */
 	struct buf key; /* the present key with its slot */
 };

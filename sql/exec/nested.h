@@ -15,7 +15,12 @@ struct sql_states {
 	struct sql_cte_state **ctes;
 	/* Of an iteration: the rows of the iteration before it. */
 	struct sql_store *working;
-	struct map *copies; /* of the outermost run: plan/table_copy.c */
+	struct map *laterals; /* struct sql_memo, by boundary */
+	/* Of the outermost run: */
+	struct map *copies;             /* plan/table_copy.c */
+	uint8_t *traits;                /* batch/traits.c */
+	uint64_t batches;               /* begun so far */
+	struct sql_node *shown_batches; /* their reads, for EXPLAIN ANALYZE */
 	/* Of the outermost run, for EXPLAIN ANALYZE; by number. */
 	struct sql_node **shown_subs, **shown_ctes;
 };

@@ -259,7 +259,8 @@ static bool
 is_worthwhile(struct eager *g, struct expr *where)
 {
 	const struct sql_query *sub = g->subquery->query;
-	struct sql_lookup lookup = {sub->groups, sub->n_groups, 1};
+	struct sql_lookup lookup = {
+	    .exprs = sub->groups, .n_exprs = sub->n_groups, .n_values = 1};
 	struct sql_estimate scan, looked_up;
 	double groups = 1, partners = 0;
 

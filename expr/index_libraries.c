@@ -74,7 +74,7 @@ ex_index_libraries(struct arena *a, const struct cl_index *x)
 {
 	unsigned libraries = of_encoded(a, x->where);
 
-	ASSERT(ex_index_is_stored(x));
+	ASSERT(ex_index_is_stored(x) || x->inverted);
 	for (uint32_t i = 0; i < x->n_columns; i++)
 		libraries |= of_encoded(a, x->columns[i].expr);
 	return ex_library_versions(a, libraries);

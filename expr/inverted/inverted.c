@@ -6,7 +6,9 @@
 #include "expr/func.h"
 #include "expr/index_libraries.h"
 #include "expr/inverted/gin.h"
+#include "expr/inverted/gist.h"
 #include "expr/inverted/request.h"
+#include "expr/op.h"
 #include "expr/search/search.h"
 
 /* ---- postings ---- */
@@ -74,6 +76,8 @@ find_postings(struct arena *a, const struct ex_index *x,
 		if (ex_index_is_search(index)) {
 			TRY(ex_search_terms(a, c->analyzer, v[i], &terms[i]));
 			out->lengths[i] = terms[i].length;
+		} else if (!v[i].null && ex_index_is_gist(index)) {
+			terms[i] = ex_gist_terms(a, index, v, i);
 		} else if (!v[i].null) {
 			TRY(ex_gin_terms(a, c, v[i], &terms[i]));
 		}
@@ -211,6 +215,38 @@ ex_inverted_search(struct arena *a, const struct cl_index *index,
 	return s;
 }
 
+/* `left op right` in a gist index. */
+static struct ex_term_query
+query_of_comparison(const struct indexed *x, const struct expr *left,
+    const char *op, const struct expr *right)
+{
+	bool flipped = left->node == EX_CONST;
+	const struct expr *e = flipped ? right : left;
+	const struct expr *value = flipped ? left : right;
+
+	/* varchar is compared as text. */
+	if (e->node == EX_TYPMOD && e->typmod < 0 && e->type == EX_TEXT &&
+	    e->args[0]->type == EX_VARCHAR)
+		e = e->args[0];
+	for (uint32_t i = 0; i < x->index->n_columns; i++)
+		if (value->node == EX_CONST && is_column(x, i, e))
+			return ex_gist_query(
+			    x->arena, x->index, i, op, value->u.con, flipped);
+	return (struct ex_term_query){.op = EX_TERM_ANY};
+}
+
+static struct ex_term_query
+query_of_list(const struct indexed *x, const struct expr *e)
+{
+	struct ex_term_query *args =
+	    NEW_N(x->arena, struct ex_term_query, e->n_args);
+
+	for (uint32_t i = 1; i < e->n_args; i++)
+		args[i - 1] =
+		    query_of_comparison(x, e->args[0], "=", e->args[i]);
+	return ex_term_combine(EX_TERM_OR, args, e->n_args - 1);
+}
+
 static struct ex_term_query
 query_of_call(const struct indexed *x, const struct expr *e)
 {
@@ -221,6 +257,14 @@ query_of_call(const struct indexed *x, const struct expr *e)
 		s = ex_inverted_search(
 		    x->arena, x->index, x->columns, e, EX_FN_SEARCH_MATCH);
 		return s ? ex_search_term_query(x->arena, s) : any;
+	}
+	if (ex_index_is_gist(x->index)) {
+		const struct ex_op *op =
+		    e->n_args == 2 ? ex_op_of(e->u.func) : NULL;
+
+		return op ? query_of_comparison(
+				x, e->args[0], op->name, e->args[1])
+			  : any;
 	}
 	for (uint32_t side = 0; e->n_args == 2 && side < 2; side++)
 		for (uint32_t i = 0; i < x->index->n_columns; i++)
@@ -238,12 +282,17 @@ query_of(const struct indexed *x, const struct expr *e, uint32_t depth)
 
 	if (e->node == EX_CALL)
 		return query_of_call(x, e);
+	if (e->node == EX_IN && e->n_args <= EX_TERM_NODES_MAX &&
+	    ex_index_is_gist(x->index))
+		return query_of_list(x, e);
 	if ((e->node != EX_AND && e->node != EX_OR && e->node != EX_IS_TRUE) ||
 	    depth == EX_TERM_DEPTH_MAX)
 		return (struct ex_term_query){.op = EX_TERM_ANY};
 	args = NEW_N(x->arena, struct ex_term_query, e->n_args + 1);
 	for (uint32_t i = 0; i < e->n_args; i++)
 		args[i] = query_of(x, e->args[i], depth + 1);
+	if (e->node == EX_AND && ex_index_is_gist(x->index))
+		ex_gist_narrow(x->arena, x->index, args, e->n_args);
 	return ex_term_combine(
 	    e->node == EX_OR ? EX_TERM_OR : EX_TERM_AND, args, e->n_args);
 }

@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include "cluster/catalog.h"
+#include "expr/inverted/box.h"
 
 #define FORMAT 1u
 #define ESCAPE 1u
@@ -11,7 +12,7 @@
 static bool
 is_leaf(enum ex_term_op op)
 {
-	return op == EX_TERM_IS || op == EX_TERM_PREFIX;
+	return op == EX_TERM_IS || op == EX_TERM_PREFIX || op == EX_TERM_BOX;
 }
 
 static bool
@@ -116,6 +117,16 @@ ex_term_key(struct buf *b, const struct ex_term_query *leaf)
 	b->len += (size_t)(out - first);
 }
 
+struct str
+ex_term_unescape(struct cur *key, uint8_t room[EX_TERM_BYTES_MAX])
+{
+	size_t n = 0;
+
+	for (uint8_t c; (c = cur_u8(key)) && n < EX_TERM_BYTES_MAX;)
+		room[n++] = c == ESCAPE ? (uint8_t)(cur_u8(key) - 1) : c;
+	return str_of(room, n);
+}
+
 /* ---- the codec ---- */
 
 static void
@@ -155,7 +166,7 @@ get_query(struct decoder *d, uint32_t depth, struct ex_term_query *q)
 	unsigned op = cur_u8(&d->in);
 	uint64_t n;
 
-	if (op > EX_TERM_OR || depth == EX_TERM_DEPTH_MAX)
+	if (op > EX_TERM_BOX || depth == EX_TERM_DEPTH_MAX)
 		return false;
 	*q = (struct ex_term_query){.op = (enum ex_term_op)op};
 	if (!is_leaf(q->op) && !has_args(q->op))
@@ -164,6 +175,8 @@ get_query(struct decoder *d, uint32_t depth, struct ex_term_query *q)
 	if (is_leaf(q->op)) {
 		q->column = (uint32_t)n;
 		q->term = cur_lenstr(&d->in);
+		if (q->op == EX_TERM_BOX && q->term.len != EX_BOX_BYTES)
+			return false;
 		return n < CL_INDEX_COLUMNS_MAX &&
 		       q->term.len <= (q->op == EX_TERM_IS ? EX_TERM_BYTES_MAX
 							   : EX_TERM_KEPT);
@@ -185,7 +198,7 @@ fits_kind(const struct ex_term_query *q, unsigned kind)
 	if (kind != EX_TERM_ROWS)
 		return kind == EX_TERM_CANDIDATES || kind == EX_TERM_TOTALS;
 	for (uint32_t i = 0; i < q->n_args; i++)
-		if (!is_leaf(q->args[i].op))
+		if (!is_leaf(q->args[i].op) || q->args[i].op == EX_TERM_BOX)
 			return false;
 	return q->op == EX_TERM_OR;
 }

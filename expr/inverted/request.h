@@ -3,7 +3,7 @@
  * Format 1 (golden vectors in expr/t/inverted_test.c), with varints:
  *
  *   format (1) kind (1) from_rows (1) query
- *   query:  op (1), and for IS and PREFIX: column, term with its length;
+ *   query:  op (1); for IS, PREFIX and BOX: column, term with its length;
  *           for AND and OR: n { query }
  *
  * A page of statistics has rows with an empty key. The value of each is a list
@@ -52,5 +52,7 @@ struct err *ex_term_request_decode(
  * EX_TERM_PREFIX, those of all terms that have the prefix. They are the column,
  * the term with 0 and 1 escaped as 1 1 and 1 2, and for EX_TERM_IS a 0. */
 void ex_term_key(struct buf *b, const struct ex_term_query *leaf);
+/* Reads the rest of a term from such a key, and its final 0. */
+struct str ex_term_unescape(struct cur *key, uint8_t room[EX_TERM_BYTES_MAX]);
 
 #endif

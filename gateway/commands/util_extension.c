@@ -59,9 +59,11 @@ decide_create(struct gw_change *ch, void *arg)
 		!cl_find(ch->catalog, CL_SCHEMA, r->def.schema)))
 		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
 		    "the schema was dropped while the statement ran");
-	/* Earlier releases do not know this extension. */
+	/* Earlier releases do not know these extensions. */
 	if (str_eq(r->def.name, STR("pg_stat_statements")))
 		TRY(cl_ddl_need(ch->ddl, CL_LEVEL_ACCESS));
+	if (str_eq(r->def.name, STR("btree_gist")))
+		TRY(cl_ddl_need(ch->ddl, CL_LEVEL_SAFETY));
 	o.id = o.u.extension.id = cl_ddl_ids(ch->ddl, 1);
 	cl_ddl_create(ch->ddl, &o);
 	return NULL;

@@ -5,6 +5,7 @@
 #include "sql/bind/system.h"
 
 static const struct sql_extension_def extensions[] = {
+    {"btree_gist", "1.7", "scalar columns in gist indexes", false},
     {"pg_stat_statements", "1.10", "execution statistics of SQL statements",
 	false},
     {"pgcrypto", "1.3", "hashes, HMAC and random bytes", false},

@@ -1,8 +1,10 @@
 /* CREATE INDEX: columns, expressions and predicate against a table. */
 #include "expr/index.h"
+#include "expr/inverted/gist.h"
 #include "expr/search/search.h"
 #include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/literal.h"
 #include "sql/bind/stored.h"
 #include "sql/constraint/opclass.h"
@@ -172,6 +174,14 @@ check_searchable(struct indexing *x, const struct sql_index_elem *el,
 	    "name.");
 }
 
+static bool
+is_btree_gist(const struct indexing *x, uint32_t type)
+{
+	return str_eq(x->out->method, STR("gist")) && ex_gist_is_scalar(type) &&
+	       sql_extension_installed(
+		   x->b.env, sql_extension_named(STR("btree_gist")));
+}
+
 /* COLLATE, the operator class and the order. */
 static struct err *
 bind_options(struct indexing *x, const struct sql_index_elem *el,
@@ -189,6 +199,8 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 	/* The values of an open table's column may be of any type. */
 	if (is_search(x))
 		TRY(check_searchable(x, el, out));
+	else if (!el->opclass && is_btree_gist(x, out->type))
+		out->opclass = STR_NONE;
 	else if (!x->t->open || el->opclass || !ex_index_is_stored(x->out))
 		TRY(sql_check_opclass(
 		    a, x->method, el->opclass, out->type, &out->opclass));

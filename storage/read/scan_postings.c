@@ -10,6 +10,7 @@
 
 #include "base/mutate.h"
 #include "cluster/chunk.h"
+#include "expr/inverted/box.h"
 
 /* Entries that one slice may read for lists, on the loop and in a thread. */
 #define LISTED_LOOP   4096u
@@ -101,6 +102,85 @@ list_prefix(struct st_postings *p, struct st_cursor *c)
 	}
 	kv_close(cur);
 	list_end(p, c);
+}
+
+/* Returns the key of a box's group in this walk, with *at unless that is NULL.
+ */
+static struct str
+box_key(struct st_postings *p, const struct ex_term_query *leaf,
+    const struct ex_box_point *at)
+{
+	struct ex_term_query head = {EX_TERM_PREFIX, leaf->column,
+	    .term = str_of(leaf->term.p, EX_BOX_GROUP_BYTES)};
+	struct buf term;
+
+	if (at) {
+		buf_init(&term, p->slice->arena);
+		ex_box_put_term(&term, ex_box_decode(leaf->term).group, *at);
+		head.term = buf_view(&term);
+	}
+	p->scratch.len = 0;
+	ex_term_key(&p->scratch, &head);
+	return key_prefix(p, buf_view(&p->scratch));
+}
+
+/* Steps over a few terms outside the box, and then seeks past the others. */
+static void
+list_box(struct st_postings *p, struct st_cursor *c, struct kv_cur *cur,
+    const struct ex_term_query *leaf)
+{
+	const struct ex_box box = ex_box_decode(leaf->term);
+	struct str group = box_key(p, leaf, NULL), k, v;
+	struct ex_box_point at = {.scale = 0};
+	bool more = ex_box_advance(&box, &at) &&
+		    kv_seek(cur, box_key(p, leaf, &at), &k, &v);
+	unsigned misses = 0;
+
+	while (more && is_under(p->slice->scan, k, group) &&
+	       p->listed <= listed_max(p)) {
+		struct cur rest = cur_of(str_skip(k, group.len));
+		uint8_t room[EX_TERM_BYTES_MAX];
+		bool valid =
+		    ex_box_get_point(ex_term_unescape(&rest, room), &at) &&
+		    cur_ok(&rest) && rest.left;
+
+		if (valid && ex_box_has(&box, at)) {
+			list_add(
+			    p, c, cl_key_slot_of(k), str_of(rest.p, rest.left));
+			misses = 0;
+		} else if (valid && ++misses % STEPS_A_SEEK == 0) {
+			p->listed += STEPS_A_SEEK;
+			more = ex_box_advance(&box, &at) &&
+			       kv_seek(cur, box_key(p, leaf, &at), &k, &v);
+			continue;
+		}
+		more = kv_next(cur, &k, &v);
+	}
+}
+
+/* Returns one list for the OR of the boxes among n queries; NULL if there is no
+ * box. */
+static struct st_cursor *
+list_boxes(struct st_postings *p, const struct ex_term_query *qs, uint32_t n)
+{
+	struct st_cursor *c = NULL;
+	struct kv_cur *cur = NULL;
+
+	for (uint32_t i = 0; i < n; i++) {
+		if (qs[i].op != EX_TERM_BOX)
+			continue;
+		if (!c) {
+			c = NEW(p->slice->arena, struct st_cursor);
+			c->op = EX_TERM_BOX;
+			cur = kv_open(p->kv, KV_INDEX);
+		}
+		list_box(p, c, cur, &qs[i]);
+	}
+	if (c) {
+		kv_close(cur);
+		list_end(p, c);
+	}
+	return c;
 }
 
 static bool
@@ -331,8 +411,10 @@ static struct st_cursor *
 cursor_of(struct st_postings *p, const struct ex_term_query *q, enum place at)
 {
 	struct arena *a = p->slice->arena;
-	struct st_cursor *c;
+	struct st_cursor *c, *boxes = NULL;
 
+	if (q->op == EX_TERM_BOX)
+		return list_boxes(p, q, 1);
 	if (q->op == EX_TERM_IS || q->op == EX_TERM_PREFIX) {
 		c = leaf_new(p, q->op, leaf_prefix(p, q));
 		c->shared = at != IN_AND_IN_OR;
@@ -345,8 +427,14 @@ cursor_of(struct st_postings *p, const struct ex_term_query *q, enum place at)
 	if (at == (q->op == EX_TERM_OR ? AT_TOP : IN_OR))
 		at = at == AT_TOP ? IN_OR : IN_AND_IN_OR;
 	for (uint32_t i = 0; i < q->n_args; i++) {
-		struct st_cursor *arg = cursor_of(p, &q->args[i], at);
+		struct st_cursor *arg;
 
+		if (q->op != EX_TERM_OR || q->args[i].op != EX_TERM_BOX)
+			arg = cursor_of(p, &q->args[i], at);
+		else if (!boxes)
+			arg = boxes = list_boxes(p, q->args, q->n_args);
+		else
+			continue;
 		if (arg->op != EX_TERM_ANY)
 			c->args[c->n_args++] = arg;
 		else if (q->op == EX_TERM_OR)

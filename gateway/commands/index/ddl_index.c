@@ -5,6 +5,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "expr/index_libraries.h"
+#include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
@@ -133,6 +134,8 @@ gw_index_define_terms(
 {
 	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_CONTENT)
 		ex_inverted_define(ch->arena, t, x);
+	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_SAFETY)
+		ex_gist_define(ch->arena, t, x);
 	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_SAFETY &&
 	    ex_index_is_stored(x))
 		x->term_libraries = ex_index_libraries(ch->arena, x);

@@ -4,6 +4,7 @@
 #include "cluster/oid.h"
 #include "expr/index.h"
 #include "expr/inverted/gin.h"
+#include "expr/inverted/gist.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/table/rewrite_int.h"
@@ -61,7 +62,7 @@ report(const struct reindexing *x, struct str index)
 	gw_session_notice(x->p->session, e);
 }
 
-/* A gin index that is only recorded may become an inverted one. */
+/* An index that is only recorded may become an inverted one. */
 static bool
 is_rebuilt(const struct cl_index *x)
 {
@@ -69,7 +70,8 @@ is_rebuilt(const struct cl_index *x)
 
 	for (uint32_t i = 0; i < x->n_columns; i++)
 		terms = terms && ex_gin_has_terms(&x->columns[i]);
-	return ex_index_is_stored(x) || x->inverted || terms;
+	return ex_index_is_stored(x) || x->inverted || terms ||
+	       ex_gist_has_terms(x);
 }
 
 /* A primary key has no entries of its own: the rows are stored by it. */

@@ -13,6 +13,7 @@
 #include "storage/placement/retire.h"
 #include "storage/placement/rounds.h"
 #include "storage/placement/split.h"
+#include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/follow.h"
@@ -353,7 +354,8 @@ serve_newest(struct st_request *r, void *msg)
 {
 	const struct st_node *n = r->node;
 	struct cl_newest out = {n->newest_write, n->conf.history_retention_us,
-	    n->catalog.snap ? cl_catalog_version(n->catalog.snap) : 0, 0};
+	    n->catalog.snap ? cl_catalog_version(n->catalog.snap) : 0,
+	    st_logged_catalog(r->node)};
 
 	(void)msg;
 	st_reply(r, CL_MSG_NEWEST, &out);

@@ -72,6 +72,7 @@ gw_snapshot_take(struct gw_snapshot *snap, struct gw_stmt *s, struct arena *a,
 	TRY(gw_snapshot_round(snap, s, a, &r));
 	snap->retention_us = r.retention_us;
 	snap->capped = r.capped;
+	snap->confirmed = r.confirmed;
 	snap->open = false;
 	set_stamp(snap, r.stamp > at_least ? r.stamp : at_least, false);
 	return NULL;

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "gateway/kv/everyone.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/snapshot_catalog.h"
 #include "gateway/worker/retry.h"
 
 /* For a node that is up and needed. */
@@ -90,7 +91,7 @@ ask_once(struct gw_snapshot *snap, struct gw_stmt *s, struct gw_round *out)
 	uint32_t cap = 0;
 	uint64_t until;
 	size_t at;
-	cl_stamp now;
+	cl_stamp now, seen = s->ops ? s->ops->seen : 0;
 
 	gw_everyone_ask(&all, w, a, CL_MSG_NEWEST_GET, &get);
 	until = all.begun_us + ANSWER_US;
@@ -113,6 +114,14 @@ ask_once(struct gw_snapshot *snap, struct gw_stmt *s, struct gw_round *out)
 	if ((snap->n_uncovered || out->capped) && now > out->stamp)
 		out->stamp = now;
 	out->outdated = out->catalog > cl_catalog_version(all.catalog);
+	/* A replica that has answered before the stamp existed says nothing
+	 * about the catalog changes below it. */
+	if (!out->capped &&
+	    gw_replicas_confirm(
+		&all, out->stamp <= seen || mutate("catalog_before_stamp")
+			  ? 0
+			  : out->stamp))
+		out->confirmed = out->stamp;
 	arena_free(a);
 }
 

@@ -1,5 +1,6 @@
 /* Scripts (script.h) in which a statement begins after a commit was
  * acknowledged, and reaches only processes that have not learned of it yet. */
+#include "cluster/pending.h"
 #include "regress/sim/net_sim.h"
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
@@ -71,29 +72,156 @@ isolate_reader(struct script *s)
 	}
 }
 
+#define COUNT  "SELECT count(*) FROM tree"
+#define ATTACH "ALTER TABLE tree ATTACH PARTITION added FOR VALUES IN (1)"
+/* This is longer than a round waits for unreachable nodes. */
+#define ROUND_US (4000 * MS)
+
+/* Creates the table `added` with one row. Returns a session at the first
+ * gateway. */
+static struct script_session *
+prepare_attach(struct script *s, struct script_session *reader)
+{
+	struct script_session *owner = script_session(s);
+
+	owner->client.by_gateway = 1;
+	script_run(s, reader, "DROP TABLE IF EXISTS added");
+	script_run(
+	    s, reader, "INSERT INTO tree VALUES (0, 0) ON CONFLICT DO NOTHING");
+	script_create(s, "added", SCRIPT_ONE, 1);
+	script_expect(s, script_run(s, reader, COUNT), "1",
+	    "the second partition is not attached yet");
+	return owner;
+}
+
 /* The only node that answers the reader's round has the old catalog, and all
  * rows of the old partitions. */
 static void
 read_after_attach(struct script *s)
 {
-	static const char count[] = "SELECT count(*) FROM tree";
 	struct script_session *reader = script_session(s);
-	struct script_session *owner = script_session(s);
+	struct script_session *owner = prepare_attach(s, reader);
 
-	owner->client.by_gateway = 1;
-	script_run(s, reader, "DROP TABLE IF EXISTS added");
-	script_create(s, "added", SCRIPT_ONE, 1);
-	script_expect(s, script_run(s, reader, count), "1",
-	    "the second partition is not attached yet");
 	isolate_reader(s);
-	script_run(s, owner,
-	    "ALTER TABLE tree ATTACH PARTITION added FOR VALUES IN (1)");
-	script_send(s, reader, count);
-	/* This is longer than a round waits for unreachable nodes. */
-	client_sleep(s->client, 4000 * MS);
+	script_run(s, owner, ATTACH);
+	script_send(s, reader, COUNT);
+	client_sleep(s->client, ROUND_US);
 	sim_net_heal(s->fleet->sim);
 	script_expect(s, script_await(s, reader), "2",
 	    "a read must find the rows of an acknowledged ATTACH");
+}
+
+static const struct st_group *
+catalog_at(const struct script *s, uint32_t node)
+{
+	return st_group_find(
+	    s->fleet->nodes[node].node, CL_PLACEMENT_CATALOG, 0);
+}
+
+static bool
+is_between_nodes(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->from < SCRIPT_NODES && f->to < SCRIPT_NODES;
+}
+
+/* The entry that publishes a schema change deletes its holds. */
+static bool
+awaits_publication(const struct st_group *g)
+{
+	for (uint64_t i = g->committed + 1; i <= g->last; i++) {
+		const struct st_entry *e = &st_group_pending(g, i)->entry;
+
+		for (uint32_t k = 0; k < e->n_writes; k++)
+			if (e->writes[k].kind == CL_WRITE_DELETE)
+				return !st_group_is_leader(g);
+	}
+	return false;
+}
+
+static bool
+has_attached(const struct script *s, uint32_t node)
+{
+	const struct cl_catalog *c = s->fleet->nodes[node].node->catalog.snap;
+	const struct cl_table *t =
+	    cl_catalog_table(c, script_table_id(c, "added"));
+
+	return t && t->partitioning.parent && !cl_pending_any(c);
+}
+
+static bool
+reveals_publication(const struct script *s, const struct script_frame *f)
+{
+	if (is_between_nodes(s, f))
+		return awaits_publication(catalog_at(s, f->to));
+	return f->second_gateway && f->from < SCRIPT_NODES &&
+	       has_attached(s, f->from);
+}
+
+/* The followers have logged the ATTACH, and do not learn that it is committed.
+ */
+static void
+read_before_apply(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+	struct script_session *owner = prepare_attach(s, reader);
+
+	s->held.when = reveals_publication;
+	script_run(s, owner, ATTACH);
+	script_send(s, reader, COUNT);
+	client_sleep(s->client, ROUND_US);
+	s->held.when = NULL;
+	script_expect(s, script_await(s, reader), "2",
+	    "a read must notice an ATTACH that only the leader has applied");
+}
+
+static bool
+brings_catalog(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->second_gateway && f->kind == CL_MSG_CATALOG;
+}
+
+static bool
+completes_round(const struct script *s, const struct script_frame *f)
+{
+	return brings_catalog(s, f) ||
+	       (f->second_gateway && f->to == SCRIPT_FAST &&
+		   f->kind == CL_MSG_NEWEST_GET);
+}
+
+/* Four nodes answer the round before the transaction, and one after it. */
+static void
+attach_during_round(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+	struct script_session *owner = prepare_attach(s, reader);
+
+	s->held.when = completes_round;
+	script_send(s, reader, COUNT);
+	client_sleep(s->client, 20 * MS);
+	script_run(s, owner, "DELETE FROM leaf; " ATTACH);
+	s->held.when = brings_catalog;
+	client_sleep(s->client, ROUND_US);
+	s->held.when = NULL;
+	script_expect(s, script_await(s, reader), "1",
+	    "a snapshot with a transaction's rows must have its partitions");
+}
+
+/* No node can verify that it leads the catalog. Each partition has one replica.
+ */
+static void
+read_without_leader(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+
+	script_run(s, prepare_attach(s, reader), ATTACH);
+	script_run(s, reader, COUNT);
+	s->held.when = is_between_nodes;
+	client_sleep(s->client, ROUND_US);
+	script_run(s, NULL, "UPDATE one SET v = 1 WHERE k = 1");
+	script_expect(s, script_run(s, reader, COUNT), "2",
+	    "a read must not need the catalog's leader");
 }
 
 /* ---- the scenario ---- */
@@ -137,6 +265,9 @@ work(struct client *c)
 {
 	play(c, "overwrite_unresolved", overwrite_unresolved);
 	play(c, "read_after_attach", read_after_attach);
+	play(c, "read_before_apply", read_before_apply);
+	play(c, "attach_during_round", attach_during_round);
+	play(c, "read_without_leader", read_without_leader);
 	while (c->run->phase == RUN_WORK)
 		client_sleep(c, 1000 * MS);
 }

@@ -92,14 +92,19 @@ gate_ev(void *arg, struct sim_host *from, struct sim_host *to, struct str frame)
 	struct script *s = arg;
 	uint32_t x = node_at(s, from), y = node_at(s, to);
 	struct cur head = cur_of(frame);
+	const struct sim_host *second = s->fleet->gateways[1].host;
 	uint16_t kind;
 
+	(void)cur_le32(&head);
+	kind = cur_le16(&head);
+	if (s->held.when && (x < SCRIPT_NODES || y < SCRIPT_NODES) &&
+	    s->held.when(s, &(struct script_frame){
+				x, y, from == second || to == second, kind}))
+		return false;
 	if (x < SCRIPT_NODES && y < SCRIPT_NODES)
 		return !(x == s->held.from && s->held.to[y]) &&
 		       !(y == SCRIPT_FAST && s->held.resolves &&
 			   fast_has_part(s));
-	(void)cur_le32(&head);
-	kind = cur_le16(&head);
 	if (y < SCRIPT_NODES && kind == CL_MSG_DRAW)
 		s->drawn_at = y;
 	if (!s->held.round || x != SCRIPT_FAST ||

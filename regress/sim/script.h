@@ -30,6 +30,12 @@ struct script_session {
 	bool busy;
 };
 
+struct script_frame {
+	uint32_t from, to;   /* SCRIPT_NODES: the host is no node */
+	bool second_gateway; /* it is the sender or the receiver */
+	uint16_t kind;
+};
+
 struct script {
 	struct client *client;
 	struct fleet *fleet;
@@ -47,6 +53,9 @@ struct script {
 		bool resolves;
 		/* its answers to a round of the first gateway */
 		bool round;
+		/* those for which this returns true; may be NULL */
+		bool (*when)(
+		    const struct script *s, const struct script_frame *f);
 	} held;
 	bool round_waits;  /* such an answer is waiting */
 	uint32_t drawn_at; /* the node that got the last DRAW */

@@ -379,6 +379,23 @@ changes_catalog(const struct st_group *g, const struct st_entry *e)
 	return false;
 }
 
+uint64_t
+st_logged_catalog(struct st_node *n)
+{
+	const struct st_group *g = st_group_find(n, CL_PLACEMENT_CATALOG, 0);
+	const struct cl_cluster *c =
+	    n->catalog.snap ? cl_catalog_cluster(n->catalog.snap) : NULL;
+
+	if (!c || c->level < CL_LEVEL_SAFETY || !g || !st_group_loaded(g) ||
+	    !st_group_complete(g))
+		return 0;
+	for (uint64_t i = g->last; i > g->applied; i--)
+		if (changes_catalog(g, &st_group_pending(g, i)->entry) &&
+		    !mutate("catalog_log_ignored"))
+			return i;
+	return g->catalog_version;
+}
+
 static void
 add_step(struct job *j, const struct st_entry *e, struct str record)
 {

@@ -21,4 +21,9 @@ bool st_group_record_get(struct str bytes, struct st_group_record *r);
  * the disk is full: then it returns the old one. */
 uint64_t st_apply(struct st_group *g, uint64_t upto);
 
+/* Returns a catalog version above which this node's log has no catalog change,
+ * committed or not. Returns 0 without a complete replica of the catalog, and
+ * below CL_LEVEL_SAFETY. */
+uint64_t st_logged_catalog(struct st_node *n);
+
 #endif

@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
+#include "gateway/kv/snapshot_catalog.h"
 #include "gateway/schema/pending.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_route.h"
@@ -69,8 +70,8 @@ is_own(struct gw_portal *p, uint32_t table)
 
 /* ---- a plan that is older than its snapshot ---- */
 
-/* Makes the gateway's catalog at least as new as the snapshot. A round does
- * not: the nodes that answer it may have a commit and lack its catalog. */
+/* Makes the gateway's catalog at least as new as the snapshot. Usually the
+ * round that took the snapshot has shown that already. */
 static struct err *
 confirm_catalog(struct gw_portal *p)
 {
@@ -79,9 +80,9 @@ confirm_catalog(struct gw_portal *p)
 	if (snap->confirmed == snap->kept.stamp ||
 	    mutate("partitions_unconfirmed"))
 		return NULL;
-	if (!gw_catalog_confirm(p->session->w->catalog, p->stmt.deadline_us))
+	if (!gw_snapshot_confirm_catalog(&p->stmt, p->arena))
 		return gw_stmt_unreached(&p->stmt, p->arena,
-		    "The catalog leader did not confirm the table's "
+		    "The catalog's replicas did not confirm the table's "
 		    "partitions.");
 	snap->confirmed = snap->kept.stamp;
 	return NULL;

@@ -1,0 +1,96 @@
+#include "gateway/kv/snapshot_catalog.h"
+
+#include "base/mutate.h"
+
+#define ROUNDS  3u
+#define WAIT_US 1000000u /* for answers, and for a catalog that a node has */
+
+static bool
+confirms(const struct gw_everyone *all, uint32_t member, cl_stamp stamp)
+{
+	for (uint32_t i = 0; i < all->n; i++) {
+		const struct cl_newest *in =
+		    gw_everyone_reply(all, i, CL_MSG_NEWEST);
+
+		if (in && all->members[i] == member)
+			return in->logged && in->stamp >= stamp &&
+			       in->logged <= cl_catalog_version(all->catalog);
+	}
+	return false;
+}
+
+/* A move of the catalog begins with a catalog change. So the first change that
+ * the gateway lacks was committed by replicas that it knows. */
+bool
+gw_replicas_confirm(const struct gw_everyone *all, cl_stamp stamp)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(all->catalog, CL_PLACEMENT_CATALOG);
+	uint32_t others = 0;
+
+	if (!p || !p->n_slots)
+		return false;
+	for (uint32_t i = 0; i < p->slots->n; i++)
+		others += !confirms(all, p->slots->members[i], stamp);
+	return others <= cl_placement_fewest_voters(p, 0) / 2 ||
+	       (others < p->slots->n && mutate("catalog_by_minority"));
+}
+
+static bool
+shows_change(const struct gw_everyone *all)
+{
+	for (uint32_t i = 0; i < all->n; i++) {
+		const struct cl_newest *in =
+		    gw_everyone_reply(all, i, CL_MSG_NEWEST);
+
+		if (in && in->catalog > cl_catalog_version(all->catalog))
+			return true;
+	}
+	return false;
+}
+
+static uint64_t
+wait_until(const struct gw_stmt *s)
+{
+	uint64_t until = world_mono_us(s->worker->world) + WAIT_US;
+
+	return until < s->deadline_us ? until : s->deadline_us;
+}
+
+static bool
+ask_replicas(struct gw_stmt *s, struct arena *parent)
+{
+	static const struct cl_newest_get get;
+	struct arena *a = arena_new(parent, "catalog round");
+	uint64_t until = wait_until(s);
+	struct gw_everyone all;
+	bool confirmed;
+
+	gw_everyone_ask(&all, s->worker, a, CL_MSG_NEWEST_GET, &get);
+	while (!(confirmed = gw_replicas_confirm(&all, 0)) &&
+	       !shows_change(&all) && gw_everyone_wait(&all, until))
+		continue;
+	gw_everyone_end(&all);
+	arena_free(a);
+	return confirmed;
+}
+
+bool
+gw_snapshot_confirm_catalog(struct gw_stmt *s, struct arena *a)
+{
+	struct gw_catalog *c = s->worker->catalog;
+
+	for (unsigned i = 0; i < ROUNDS && gw_has_level(s, CL_LEVEL_SAFETY);
+	     i++) {
+		uint64_t known = gw_catalog_version(c);
+
+		if (ask_replicas(s, a))
+			return true;
+		/* Only a leader can decide a change that no node has applied.
+		 */
+		if (gw_catalog_shown(c) <= known ||
+		    !gw_catalog_wait(c, gw_catalog_shown(c), wait_until(s)))
+			break;
+	}
+	return gw_catalog_confirm(c, s->deadline_us);
+}

@@ -1,0 +1,18 @@
+/* Confirms that a gateway's catalog has every committed change, by a quorum of
+ * the catalog's replicas (doc/internals/partitioning.md). */
+#ifndef GATEWAY_KV_SNAPSHOT_CATALOG_H
+#define GATEWAY_KV_SNAPSHOT_CATALOG_H
+
+#include "gateway/kv/everyone.h"
+#include "gateway/worker/stmt.h"
+
+/* Takes the answers to NEWEST_GET. Returns whether every quorum of the catalog
+ * has a replica that has logged a write at or above `stamp`, and no catalog
+ * change that all->catalog lacks. */
+bool gw_replicas_confirm(const struct gw_everyone *all, cl_stamp stamp);
+/* Brings the gateway's catalog up to date with all changes that were committed
+ * before the call. It asks the leader only if the replicas leave that open.
+ * Yields. Returns false at the statement's deadline. */
+bool gw_snapshot_confirm_catalog(struct gw_stmt *s, struct arena *a);
+
+#endif

@@ -13,6 +13,7 @@
 #include "gateway/system/relation.h"
 #include "gateway/txn/temp_fields.h"
 #include "sql/access/need.h"
+#include "sql/partition/cache.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */
@@ -202,6 +203,9 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->current_of = gw_session_current_of;
 	env->may_visit = gw_login_may_visit;
 	env->ex = ex;
+	if (!s->w->partitions)
+		s->w->partitions = sql_part_cache_new(s->w->world->arena);
+	env->partitions = s->w->partitions;
 	env->row_max = s->w->conf->row_size_max;
 	env->batch_bytes = batch_bytes(s->w->conf);
 	env->work_mem = gw_settings_derived(s->settings)->work_mem;

@@ -5,6 +5,7 @@
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/spill/store.h"
+#include "sql/partition/tree.h"
 #include "sql/rewrite/target.h"
 #include "sql/trigger/instead.h"
 
@@ -28,8 +29,12 @@ sql_also_reads(const struct sql_exec *x, const struct cl_table *t)
 {
 	struct map *tables = x->plan->nested.tables;
 
-	return tables &&
-	       (t->partitioning.strategy || map_get(tables, MAP_KEY(&t->id)));
+	if (tables && t->partitioning.strategy)
+		return true;
+	for (; tables && t; t = sql_part_parent(x->env->catalog, t))
+		if (map_get(tables, MAP_KEY(&t->id)))
+			return true;
+	return false;
 }
 
 /* The client's encoding may lack a character, and lc_monetary a format. */

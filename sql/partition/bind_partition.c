@@ -1,6 +1,7 @@
 /* Binds partitioned tables: their partitions, tableoid and the partition
  * constraint. The last two are calls that search for the row's partition. */
 #include "cluster/oid.h"
+#include "sql/partition/cache.h"
 #include "sql/partition/tree.h"
 
 struct sql_part_call {
@@ -14,19 +15,16 @@ struct sql_part_call {
 struct err *
 sql_part_expand(struct sql_bind *b, struct sql_rel *r)
 {
-	const struct cl_table *t, **all;
-	uint32_t n;
+	const struct cl_table *t;
 
 	if (r->kind != SQL_REL_TABLE || !r->table->partitioning.strategy)
 		return NULL;
 	/* Stored SQL may know the columns by former names. */
 	t = cl_catalog_table(b->env->catalog, r->table->id);
-	all = sql_part_tables(b->arena, b->env->catalog, t, &n);
 	if (!b->nest.found.tables)
 		b->nest.found.tables = map_new(b->arena);
-	for (uint32_t i = 1; i < n; i++)
-		map_put(b->nest.found.tables, MAP_KEY(&all[i]->id), r);
-	return sql_part_load(b->arena, b->env, t, &r->partitions);
+	map_put(b->nest.found.tables, MAP_KEY(&t->id), r);
+	return sql_part_cached(b->arena, b->env, t, &r->partitions);
 }
 
 static struct err *

@@ -187,9 +187,16 @@ fill_tree(struct arena *a, const struct sql_env *env,
 {
 	TRY(sql_check_stack(a, 0));
 	TRY(fill_level(a, env, node, layout, NULL));
-	for (uint32_t i = 0; i < node->n_children; i++)
-		if (node->children[i]->table->partitioning.strategy)
-			TRY(fill_tree(a, env, node->children[i], layout));
+	for (uint32_t i = 0; i < node->n_children; i++) {
+		struct sql_part_node *child = node->children[i];
+		size_t at = 0;
+
+		if (child->table->partitioning.strategy)
+			TRY(fill_tree(a, env, child, layout));
+		node->has_triggers |=
+		    child->has_triggers || cl_trigger_each(env->catalog,
+					       cl_table_oid(child->table), &at);
+	}
 	return NULL;
 }
 

@@ -48,6 +48,7 @@ struct sql_part_node {
 	uint32_t n_children, n_bounded;
 	struct sql_part_value *values; /* sorted, with NULL last */
 	uint32_t n_values;
+	bool has_triggers; /* a table below it has; set by sql_part_load */
 	struct sql_part_call *tableoid; /* of a root, once it is bound */
 };
 

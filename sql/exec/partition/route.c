@@ -7,13 +7,13 @@
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route_int.h"
+#include "sql/partition/cache.h"
 #include "sql/trigger/fire.h"
 
 /* A partitioned table or a partition that the statement writes to. */
 struct target {
 	const struct sql_part_node *tree; /* NULL: not loaded yet */
 	struct map *leaves;
-	bool has_triggers; /* one of the partitions has */
 	bool constraint_bound;
 	struct expr *constraint;
 };
@@ -54,16 +54,10 @@ has_triggers(const struct sql_exec *x, const struct cl_table *t)
 static struct err *
 load_target(struct sql_exec *x, const struct cl_table *t, struct target **out)
 {
-	const struct cl_table **all;
-	uint32_t n;
-
 	*out = target_of(x, t);
-	if ((*out)->tree)
-		return NULL;
-	all = sql_part_tables(x->arena, x->env->catalog, t, &n);
-	for (uint32_t i = 1; i < n; i++)
-		(*out)->has_triggers |= has_triggers(x, all[i]);
-	return sql_part_load(x->arena, x->env, t, &(*out)->tree);
+	return (*out)->tree
+		   ? NULL
+		   : sql_part_cached(x->arena, x->env, t, &(*out)->tree);
 }
 
 /* ---- the partition constraint ---- */
@@ -432,7 +426,7 @@ sql_route_has_triggers(struct sql_exec *x, const struct cl_table *t, bool *out)
 	struct target *target;
 
 	TRY(load_target(x, t, &target));
-	*out = target->has_triggers;
+	*out = target->tree->has_triggers;
 	return NULL;
 }
 
@@ -446,7 +440,7 @@ sql_route_triggers(struct sql_exec *x, const struct sql_change *ch,
 	if (!ch->table->partitioning.strategy || !*keep)
 		return NULL;
 	TRY(load_target(x, ch->table, &target));
-	if (!target->has_triggers)
+	if (!target->tree->has_triggers)
 		return NULL;
 	if (!e->old) {
 		TRY(route(x, ch->table, e->next, &l));

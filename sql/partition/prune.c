@@ -5,6 +5,8 @@
 #include "sql/partition/tree.h"
 
 #define DEPTH_MAX 16 /* of AND and OR */
+/* A shorter list is not worth dividing among the partitions. */
+#define DIVIDED_MIN 8u
 
 struct pruning {
 	struct arena *arena;
@@ -296,16 +298,122 @@ is_unread(const struct expr *e, void *arg)
 	return e->node == EX_COLUMN && !(*(struct expr *const **)arg)[e->u.col];
 }
 
+static struct expr *
+fold(struct arena *a, struct expr *e)
+{
+	return ex_fold(&(struct ex_ctx){.arena = a, .env = &ex_env_default}, e);
+}
+
+struct expr *
+sql_part_key_over(struct arena *a, const struct sql_part_node *node,
+    struct expr *const *columns, uint32_t i)
+{
+	return sql_expr_any(node->key.orders[i], is_unread, &columns)
+		   ? NULL
+		   : fold(a, sql_substitute(a, node->key.orders[i], columns));
+}
+
+static struct pruning
+pruning_of(struct arena *a, const struct sql_part_node *node,
+    struct expr *const *columns)
+{
+	struct pruning p = {.arena = a, .node = node};
+
+	for (uint32_t i = 0; i < node->key.n; i++)
+		p.keys[i] = sql_part_key_over(a, node, columns, i);
+	return p;
+}
+
 const bool *
 sql_part_prune(struct arena *a, const struct sql_part_node *node,
     struct expr *const *columns, struct expr *const *conditions, uint32_t n)
 {
-	const struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
-	struct pruning p = {.arena = a, .node = node};
+	const struct pruning p = pruning_of(a, node, columns);
 
-	for (uint32_t i = 0; i < node->key.n; i++)
-		if (!sql_expr_any(node->key.orders[i], is_unread, &columns))
-			p.keys[i] = ex_fold(&ctx,
-			    sql_substitute(a, node->key.orders[i], columns));
 	return matches_of_all(&p, conditions, n, 0);
+}
+
+/* ---- dividing a list among the partitions ---- */
+
+struct division {
+	struct pruning pruning;
+	const struct expr *whole;
+	struct expr **parts;
+	uint32_t *caps;
+};
+
+static void
+give(const struct division *d, uint32_t child, uint32_t arg)
+{
+	struct arena *a = d->pruning.arena;
+	struct expr *part = d->parts[child];
+
+	if (!part) {
+		part = d->parts[child] = arena_dup(a, d->whole, sizeof *part);
+		part->args = NULL;
+		part->n_args = 0;
+		part->site = NULL;
+		if (part->node == EX_IN)
+			give(d, child, 0);
+	}
+	part->args = arena_more(
+	    a, part->args, part->n_args, &d->caps[child], sizeof part);
+	part->args[part->n_args++] = d->whole->args[arg];
+}
+
+static bool
+divide_values(const struct division *d)
+{
+	const struct pruning *p = &d->pruning;
+	struct expr *const *args = d->whole->args;
+	uint32_t column;
+
+	if (p->node->key.n > 1 || !is_key(p, args[0], &column))
+		return false;
+	for (uint32_t i = 1; i < d->whole->n_args; i++) {
+		if (!is_value_for(args[i], args[0]))
+			return false;
+		give(d, sql_part_find(p->arena, p->node, &args[i]->u.con), i);
+	}
+	for (uint32_t i = 0; i < p->node->n_children; i++)
+		if (d->parts[i])
+			d->parts[i] = fold(p->arena, d->parts[i]);
+	return true;
+}
+
+static bool
+divide_arms(const struct division *d)
+{
+	uint32_t n = d->pruning.node->n_children;
+
+	for (uint32_t i = 0; i < d->whole->n_args; i++) {
+		const bool *set = matches_of(&d->pruning, d->whole->args[i], 1);
+
+		if (!set || !memchr(set, false, n))
+			return false;
+		for (uint32_t k = 0; k < n; k++)
+			if (set[k])
+				give(d, k, i);
+	}
+	/* An OR needs two arms. A further one changes nothing. */
+	for (uint32_t k = 0; k < n; k++)
+		if (d->parts[k] && d->parts[k]->n_args == 1)
+			give(d, k, d->parts[k]->args[0] == d->whole->args[0]);
+	return true;
+}
+
+struct expr **
+sql_part_divide(struct arena *a, const struct sql_part_node *node,
+    struct expr *const *columns, const struct expr *e)
+{
+	struct division d;
+
+	if ((e->node != EX_IN && e->node != EX_OR) || e->n_args < DIVIDED_MIN ||
+	    sql_expr_volatile(e))
+		return NULL;
+	d = (struct division){pruning_of(a, node, columns), e,
+	    NEW_N(a, struct expr *, node->n_children + 1),
+	    NEW_N(a, uint32_t, node->n_children + 1)};
+	return (e->node == EX_IN ? divide_values : divide_arms)(&d) ? d.parts
+								    : NULL;
 }

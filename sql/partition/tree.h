@@ -146,5 +146,13 @@ struct err *sql_part_constraint(struct arena *a, const struct sql_env *env,
  * conditions have it, or NULL. */
 const bool *sql_part_prune(struct arena *a, const struct sql_part_node *node,
     struct expr *const *columns, struct expr *const *conditions, uint32_t n);
+/* Returns key.orders[i] over `columns`; NULL if they lack one that it reads. */
+struct expr *sql_part_key_over(struct arena *a,
+    const struct sql_part_node *node, struct expr *const *columns, uint32_t i);
+/* If e is a long IN list or OR that restricts the key, returns for each child
+ * the part of e that its rows can satisfy, or NULL for no part. Otherwise
+ * returns NULL. */
+struct expr **sql_part_divide(struct arena *a, const struct sql_part_node *node,
+    struct expr *const *columns, const struct expr *e);
 
 #endif

@@ -1,229 +1,206 @@
-/* Reads a partitioned table: one partition after the other, each by the scan
- * that suits its own keys and indexes. */
+/* Reads the partitions of a table in turn, or merges them. The scans of the
+ * next partitions are in flight while one is read. */
+#include "sql/exec/partition/append_int.h"
 #include "sql/exec/partition/route.h"
-#include "sql/partition/tree.h"
-#include "sql/plan/condition.h"
+#include "sql/exec/spill/sorter.h"
+#include "sql/plan/methods.h"
 
-/* ---- routed keys ---- */
+/* The window grows with each partition that is opened, so a reader that stops
+ * early wastes requests only in proportion to those that it needs. */
+#define WINDOW_FIRST 4u
+#define WINDOW_MAX   32u
 
-struct str
-sql_routed_key(
-    struct arena *a, const struct cl_table *partition, struct str key)
+/* ---- requests ---- */
+
+static void
+widen_window(struct append *p)
 {
-	struct buf b;
-
-	buf_init(&b, a);
-	buf_be32(&b, partition->id);
-	buf_str(&b, key);
-	return buf_view(&b);
+	if (p->window)
+		p->window = p->window < WINDOW_MAX ? 2 * p->window : WINDOW_MAX;
+	else if (p->program)
+		p->window = WINDOW_MAX;
+	else
+		p->window = p->limit || p->few ? 1 : WINDOW_FIRST;
 }
 
-uint32_t
-sql_routed_table(struct str routed)
-{
-	struct cur in = cur_of(routed);
-
-	return cur_be32(&in);
-}
-
-struct str
-sql_routed_rest(struct str routed)
-{
-	return str_skip(routed, sizeof(uint32_t));
-}
-
-/* Gets the rows of all keys that are in the partition of keys[0]. */
+/* Plans and starts the branches before `end`, which are about to be read. The
+ * window is refilled by halves, so that requests share packets. */
 static struct err *
-get_of_partition(struct sql_exec *x, struct arena *a, struct sql_scan_req req,
-    const struct str *keys, size_t n, struct sql_row *rows, bool *found)
+open_until(struct append *p, uint32_t end)
 {
-	const struct cl_catalog *c = x->env->catalog;
-	const struct cl_table *parent = cl_catalog_table(c, req.table->id);
-	uint32_t *ids = NEW_N(a, uint32_t, req.n_columns + 1);
-	uint32_t id = sql_routed_table(keys[0]);
-	struct sql_row *got;
-	struct str *own;
-	size_t k = 0;
-	bool *there;
-
-	req.table = cl_catalog_table(c, id);
-	if (!req.table)
+	p->opened = end;
+	if (p->leaves.n == 1 ||
+	    p->node.x->env->disabled & SQL_METHOD_ASYNC_APPEND)
+		return sql_append_plan(p, end);
+	widen_window(p);
+	if (p->started >= end + p->window / 2)
 		return NULL;
-	for (uint32_t i = 0; i < req.n_columns; i++)
-		ids[i] = sql_part_column(parent, req.columns[i], req.table)->id;
-	req.columns = ids;
-	for (size_t i = 0; i < n; i++)
-		k += sql_routed_table(keys[i]) == id;
-	own = NEW_N(a, struct str, k);
-	got = NEW_N(a, struct sql_row, k);
-	there = NEW_N(a, bool, k);
-	for (size_t i = k = 0; i < n; i++)
-		if (sql_routed_table(keys[i]) == id)
-			own[k++] = sql_routed_rest(keys[i]);
-	TRY(x->src->ops->get(x->src, a, &req, own, k, got, there));
-	for (size_t i = k = 0; i < n; i++)
-		if (sql_routed_table(keys[i]) == id) {
-			found[i] = there[k];
-			rows[i] = got[k++];
-			rows[i].key = keys[i];
-		}
+	end += p->window - 1;
+	end = end < p->leaves.n ? end : p->leaves.n;
+	TRY(sql_append_plan(p, end));
+	/* One scan by itself gains nothing from an early start. */
+	if (end == 1)
+		p->started = 1;
+	for (; p->started < end; p->started++)
+		TRY(sql_scan_start(p->branches[p->started]->scan));
 	return NULL;
 }
 
-struct err *
-sql_get_rows(struct sql_exec *x, struct arena *a,
-    const struct sql_scan_req *req, const struct str *keys, size_t n,
-    struct sql_row *rows, bool *found)
+/* *row is NULL at the end of the branch, which then releases its pages. */
+static struct err *
+pull(const struct branch *b, struct val **row)
 {
-	struct map *done;
+	TRY(sql_pull(b->top, row));
+	if (!*row)
+		b->scan->close(b->scan);
+	return NULL;
+}
 
-	if (!req->table->partitioning.strategy)
-		return x->src->ops->get(x->src, a, req, keys, n, rows, found);
-	done = map_new(a);
-	memset(found, false, n);
-	for (size_t i = 0; i < n; i++) {
-		uint32_t id = sql_routed_table(keys[i]);
-
-		if (map_get(done, MAP_KEY(&id)))
-			continue;
-		map_put(done, MAP_KEY(&id), done);
-		TRY(get_of_partition(
-		    x, a, *req, keys + i, n - i, rows + i, found + i));
+static struct err *
+next_in_turn(struct append *p, struct val **row)
+{
+	for (; p->current < p->leaves.n; p->current++) {
+		if (p->opened == p->current)
+			TRY(open_until(p, p->current + 1));
+		TRY(pull(p->branches[p->current], row));
+		if (*row)
+			break;
 	}
+	return NULL;
+}
+
+/* ---- merging ---- */
+
+static bool
+precedes(const struct append *p, uint32_t x, uint32_t y)
+{
+	int order = str_cmp(
+	    buf_view(&p->branches[x]->key), buf_view(&p->branches[y]->key));
+
+	return order ? order < 0 : x < y;
+}
+
+static bool
+is_staged(const struct append *p, uint32_t branch)
+{
+	return p->leaves.items[branch].stage != SQL_STAGE_ANY;
+}
+
+/* Puts the branch on the heap if it has another row. */
+static struct err *
+push(struct append *p, uint32_t branch)
+{
+	struct branch *b = p->branches[branch];
+	uint32_t at = p->n_heap;
+	struct val *row;
+
+	TRY(pull(b, &row));
+	if (!row)
+		return NULL;
+	b->row = row;
+	b->key.len = 0;
+	if (p->leaves.merged > 1)
+		TRY(sql_sort_key_put(&b->key, p->keys, p->query->n_sort, row));
+	for (; at && precedes(p, branch, p->heap[(at - 1) / 2]);
+	     at = (at - 1) / 2)
+		p->heap[at] = p->heap[(at - 1) / 2];
+	p->heap[at] = branch;
+	p->n_heap++;
+	p->n_staged += is_staged(p, branch);
+	return NULL;
+}
+
+static void
+pop(struct append *p)
+{
+	uint32_t last = p->heap[--p->n_heap], at = 0, child;
+
+	p->n_staged -= is_staged(p, p->heap[0]);
+	for (; (child = 2 * at + 1) < p->n_heap; at = child) {
+		child += child + 1 < p->n_heap &&
+			 precedes(p, p->heap[child + 1], p->heap[child]);
+		if (!precedes(p, p->heap[child], last))
+			break;
+		p->heap[at] = p->heap[child];
+	}
+	p->heap[at] = last;
+}
+
+/* The partitions of SQL_STAGE_ANY are opened with the first stage. */
+static struct err *
+open_stage(struct append *p)
+{
+	const struct sql_scanned_leaf *leaves = p->leaves.items;
+	uint32_t first = p->opened, end = first + 1;
+
+	while (end < p->leaves.n &&
+	       (!is_staged(p, end - 1) ||
+		   leaves[end].stage == leaves[end - 1].stage))
+		end++;
+	TRY(open_until(p, end));
+	for (uint32_t i = first; i < end; i++)
+		TRY(push(p, i));
+	return NULL;
+}
+
+/* While the heap has a row of some stage, no later stage has an earlier row. */
+static struct err *
+next_in_order(struct append *p, struct val **row)
+{
+	const struct val *least;
+
+	if (p->n_heap) {
+		pop(p);
+		TRY(push(p, p->current));
+	}
+	while (!p->n_staged && p->opened < p->leaves.n)
+		TRY(open_stage(p));
+	if (!p->n_heap)
+		return NULL;
+	p->current = p->heap[0];
+	least = p->branches[p->current]->row;
+	for (uint32_t i = p->query->n_sort; i < p->n_outs; i++)
+		p->flat[p->outs[i]->u.col] = least[i];
+	*row = p->flat;
 	return NULL;
 }
 
 /* ---- the node ---- */
 
-struct branch {
-	const struct cl_table *table;
-	struct sql_node *scan;
-};
-
-struct append {
-	struct sql_node node;
-	const struct sql_query *q;
-	const struct sql_rel *rel;
-	struct val *flat;
-	struct sql_conjs conjs;
-	struct expr **conditions, **columns; /* for sql_part_prune */
-	struct branch *branches;
-	uint32_t n, cap, at;
-};
-
 static struct err *
 append_next(struct sql_node *n, struct val **row)
 {
-	struct append *p = (struct append *)(void *)n;
+	struct append *p = append_of(n);
+	const struct sql_rel *r = p->leaves.rel;
 
-	for (*row = NULL; !*row && p->at < p->n; p->at += !*row)
-		TRY(sql_pull(p->branches[p->at].scan, row));
-	if (*row && p->rel->lock) {
-		struct val *key = &(*row)[p->rel->lock_pos];
+	*row = NULL;
+	TRY(p->outs ? next_in_order(p, row) : next_in_turn(p, row));
+	if (*row && r->lock) {
+		struct val *key = &(*row)[r->lock_pos];
 
 		arena_reset(n->scratch);
 		key->u.s = sql_routed_key(
-		    n->scratch, p->branches[p->at].table, key->u.s);
+		    n->scratch, p->leaves.items[p->current].table, key->u.s);
 	}
 	return NULL;
 }
 
-/* The partition takes the place of its ancestor in a copy of the query. */
-static struct err *
-add_branch(struct append *p, const struct cl_table *t)
+struct append *
+sql_append_new(struct sql_exec *x)
 {
-	struct sql_exec *x = p->node.x;
-	struct arena *a = x->arena;
-	struct sql_query *q = arena_dup(a, p->q, sizeof *q);
-	struct sql_rel *r = arena_dup(a, p->rel, sizeof *r);
-	struct sql_conjs conjs = {0};
-	struct sql_node *scan;
-
-	r->table = t;
-	r->partitions = NULL;
-	r->cols = arena_dup(a, r->cols, (r->n_cols + 1) * sizeof *r->cols);
-	for (uint32_t i = 0; i < r->n_cols; i++) {
-		const struct cl_column *c;
-
-		TRY(sql_part_match(
-		    a, p->rel->partitions->table, r->cols[i].id, t, &c));
-		r->cols[i].id = c ? c->id : 0;
-	}
-	q->rels = arena_dup(a, q->rels, q->n_rels * sizeof r);
-	for (uint32_t i = 0; i < q->n_rels; i++)
-		q->rels[i] = q->rels[i] == p->rel ? r : q->rels[i];
-	/* The rows are sorted above this node. */
-	q->n_sort = 0;
-	q->limit = q->offset = NULL;
-	for (uint32_t i = 0; i < p->conjs.n; i++)
-		sql_conjs_add(x, &conjs, p->conjs.items[i]);
-	TRY(sql_scan_node(x, q, r, &conjs, p->flat, &scan));
-	*(p->n ? &p->branches[p->n - 1].scan->sibling : &p->node.left) = scan;
-	p->branches =
-	    arena_more(a, p->branches, p->n, &p->cap, sizeof *p->branches);
-	p->branches[p->n++] = (struct branch){t, scan};
-	return NULL;
+	return sql_node_new(x, sizeof(struct append), "Append", append_next);
 }
 
-/* DETACH CONCURRENTLY hides a partition from the same statements that may not
- * route rows to it. */
-static bool
-is_hidden(const struct sql_exec *x, const struct cl_table *parent,
-    const struct cl_table *t)
+bool
+sql_is_append(const struct sql_node *n)
 {
-	return sql_part_is_detaching(x->arena, x->env->catalog, t) &&
-	       x->env->may_route &&
-	       x->env->may_route(x->env, x->arena, parent, t) != NULL;
+	return n->next == append_next;
 }
 
-static struct err *
-add_branches(struct append *p, const struct sql_part_node *node)
+const struct sql_row *
+sql_append_row(const struct sql_node *n)
 {
-	const bool *wanted;
+	const struct append *p = append_of(n);
 
-	if (!node->key.strategy)
-		return add_branch(p, node->table);
-	wanted = sql_part_prune(
-	    p->node.x->arena, node, p->columns, p->conditions, p->conjs.n);
-	for (uint32_t i = 0; i < node->n_children; i++)
-		if (wanted[i] && !is_hidden(p->node.x, node->table,
-				     node->children[i]->table))
-			TRY(add_branches(p, node->children[i]));
-	return NULL;
-}
-
-struct err *
-sql_append_node(struct sql_exec *x, const struct sql_query *q,
-    const struct sql_rel *r, struct sql_conjs *conjs, struct val *flat,
-    struct sql_node **out)
-{
-	struct append *p = sql_node_new(x, sizeof *p, "Append", append_next);
-	const struct cl_table *t = r->partitions->table;
-	uint64_t mine = sql_rel_bit(q, r);
-
-	p->q = q;
-	p->rel = r;
-	p->flat = flat;
-	p->conditions = NEW_N(x->arena, struct expr *, conjs->n + 1);
-	p->columns = NEW_N(x->arena, struct expr *, t->n_columns);
-	for (uint32_t i = 0; i < conjs->n; i++) {
-		struct sql_conj *c = &conjs->items[i];
-
-		if (c->taken || c->rels & ~mine)
-			continue;
-		p->conditions[p->conjs.n] = c->e;
-		sql_conjs_add(x, &p->conjs, *c);
-		c->taken = true;
-	}
-	for (uint32_t i = 0; i < r->n_used; i++) {
-		const struct sql_rel_col *c = &r->cols[r->used[i]];
-
-		p->columns[cl_table_column_id(t, c->id) - t->columns] =
-		    ex_column(x->arena, c->pos - 1, c->type, c->typmod);
-	}
-	*out = &p->node;
-	TRY(add_branches(p, r->partitions));
-	if (p->n < 2)
-		p->node.title = p->n ? NULL : "Result";
-	return NULL;
+	return sql_scan_row(p->branches[p->current]->scan);
 }

@@ -7,16 +7,12 @@
 
 #include "sql/exec/exec_int.h"
 
-/* ---- append.c ---- */
+/* ---- routed_key.c ---- */
 struct str sql_routed_key(
     struct arena *a, const struct cl_table *partition, struct str key);
 /* The id of the partition in a routed key, and the key within it. */
 uint32_t sql_routed_table(struct str routed);
 struct str sql_routed_rest(struct str routed);
-/* As sql_scan_node, for the partitions of r that the conditions leave. */
-struct err *sql_append_node(struct sql_exec *x, const struct sql_query *q,
-    const struct sql_rel *r, struct sql_conjs *conjs, struct val *flat,
-    struct sql_node **out);
 /* As the source's `get`; the keys of a partitioned table are routed keys. */
 struct err *sql_get_rows(struct sql_exec *x, struct arena *a,
     const struct sql_scan_req *req, const struct str *keys, size_t n,

@@ -1,0 +1,26 @@
+/* Scans of partitioned tables (doc/internals/partitioning.md). */
+#ifndef SQL_EXEC_PARTITION_APPEND_H
+#define SQL_EXEC_PARTITION_APPEND_H
+
+#include "sql/exec/pushdown.h"
+
+/* As sql_scan_node, for the partitions of r that the conditions leave. If q
+ * sorts the rows of r alone, the node may do that and set its `sorted`. */
+struct err *sql_append_node(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_rel *r, struct sql_conjs *conjs, struct val *flat,
+    struct sql_node **out);
+bool sql_is_append(const struct sql_node *n);
+
+/* sql_scan_limit, sql_scan_expect_few, sql_scan_run, sql_scan_row and
+ * sql_count_node accept such a node too, and call these. */
+void sql_append_limit(struct sql_node *n, uint64_t limit);
+void sql_append_expect_few(struct sql_node *n);
+bool sql_append_run(struct sql_node *n, const struct ex_program *program);
+const struct sql_row *sql_append_row(const struct sql_node *n);
+struct sql_node *sql_append_count(struct sql_node *n);
+
+/* ---- exec_scan.c ---- */
+/* Requests the first rows of a scan that has not begun, without waiting. */
+struct err *sql_scan_start(struct sql_node *n);
+
+#endif

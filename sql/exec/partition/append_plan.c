@@ -1,0 +1,263 @@
+/* Plans the scan of a partitioned table. Each partition is read by its own keys
+ * and indexes, and is usually planned only when the reader gets near it. */
+#include "sql/exec/partition/append_int.h"
+#include "sql/plan/condition.h"
+#include "sql/plan/timing.h"
+
+/* ---- branches ---- */
+
+/* Returns a node with the rows that a merge takes. */
+static struct sql_node *
+merge_input(const struct append *p, const struct branch *b)
+{
+	struct sql_exec *x = p->node.x;
+	const struct sql_query *q = b->query;
+	struct sql_node *n =
+	    sql_select_node(x, b->scan, q->width, p->outs, p->n_outs);
+
+	if (b->ordered)
+		return n;
+	sql_push_top(b->scan, q, p->limit);
+	n = sql_sort_node(x, n, p->n_outs, p->keys, q->n_sort, p->limit);
+	if (x->plan->explain)
+		sql_explain_sort(n, q, p->outs, p->keys, q->n_sort);
+	return n;
+}
+
+/* Passes on to branch i what the reader has asked for so far. */
+static void
+complete_branch(struct append *p, uint32_t i)
+{
+	const struct ex_program *program = p->program;
+	struct branch *b = p->branches[i];
+
+	b->scan->sibling = NULL;
+	b->top = p->outs ? merge_input(p, b) : b->scan;
+	if (p->few && (b->ordered || !p->outs))
+		sql_scan_expect_few(b->scan);
+	if (p->limit && (b->ordered || !p->outs))
+		sql_scan_limit(b->scan, p->limit);
+	if (program && !b->ordered) {
+		(void)sql_scan_run(b->scan, program, NULL);
+	} else if (program && program->kind == EX_PROGRAM_TOP &&
+		   !program->n_group_keys && !program->ties) {
+		sql_scan_limit(b->scan, program->limit);
+		b->top = sql_limit_node(
+		    p->node.x, b->scan, 0, program->limit, NULL, 0);
+	}
+	*(i ? &p->branches[i - 1]->top->sibling : &p->node.left) = b->top;
+}
+
+static void
+complete_branches(struct append *p)
+{
+	for (uint32_t i = 0; i < p->planned; i++)
+		complete_branch(p, i);
+}
+
+static struct err *
+plan_branch(struct append *p, uint32_t i)
+{
+	struct sql_exec *x = p->node.x;
+	struct sql_query *q = arena_dup(x->arena, p->query, sizeof *q);
+	struct branch *b = p->branches[i] = NEW(x->arena, struct branch);
+	struct sql_conjs conjs;
+	struct sql_rel *r;
+
+	TRY(sql_leaves_bind(x, &p->leaves, i, &r, &conjs));
+	q->rels = arena_dup(x->arena, q->rels, q->n_rels * sizeof r);
+	for (uint32_t k = 0; k < q->n_rels; k++)
+		q->rels[k] = q->rels[k] == p->leaves.rel ? r : q->rels[k];
+	if (!p->wants_order) {
+		q->n_sort = 0;
+		q->limit = q->offset = NULL;
+	}
+	b->query = q;
+	buf_init(&b->key, x->arena);
+	TRY(sql_scan_node(x, q, r, &conjs, p->flat, &b->scan));
+	b->ordered = p->wants_order && sql_scan_order(b->scan, q);
+	complete_branch(p, i);
+	return NULL;
+}
+
+struct err *
+sql_append_plan(struct append *p, uint32_t n)
+{
+	for (; p->planned < n; p->planned++)
+		TRY(plan_branch(p, p->planned));
+	return NULL;
+}
+
+/* ---- order ---- */
+
+/* Readers that lock rows in steps sort by the rows' keys too (plan_query.c). */
+static bool
+wants_order(const struct sql_exec *x, const struct sql_query *q)
+{
+	return q->n_sort && q->n_rels == 1 && !q->grouped && !q->windows &&
+	       !q->returns_sets && !sql_locks_in_steps(x->plan, q);
+}
+
+/* Only such keys can be computed here without errors or side effects. */
+static bool
+sorts_by_columns(const struct sql_query *q, uint32_t from)
+{
+	for (uint32_t i = from; i < q->n_sort; i++)
+		if (q->outs[q->sort[i].out].expr->node != EX_COLUMN)
+			return false;
+	return true;
+}
+
+static bool
+has_volatile_key(const struct sql_query *q)
+{
+	for (uint32_t i = 0; i < q->n_sort; i++)
+		if (sql_expr_volatile(q->outs[q->sort[i].out].expr))
+			return true;
+	return false;
+}
+
+static void
+make_merge(struct append *p)
+{
+	const struct sql_query *q = p->query;
+	const struct sql_rel *r = p->leaves.rel;
+	struct sql_exec *x = p->node.x;
+	struct arena *a = x->arena;
+
+	p->outs = NEW_N(a, struct expr *, q->n_sort + r->n_used + 2);
+	p->keys = arena_dup(a, q->sort, q->n_sort * sizeof *q->sort);
+	p->heap = NEW_N(a, uint32_t, p->leaves.merged);
+	for (uint32_t i = 0; i < q->n_sort; i++) {
+		p->outs[p->n_outs++] =
+		    sql_fold(x, q->outs[q->sort[i].out].expr);
+		p->keys[i].out = i;
+	}
+	for (uint32_t i = 0; i < r->n_used; i++) {
+		const struct sql_rel_col *c = &r->cols[r->used[i]];
+
+		p->outs[p->n_outs++] =
+		    ex_column(a, c->pos - 1, c->type, c->typmod);
+	}
+	if (r->lock) {
+		p->outs[p->n_outs++] = ex_column(a, r->lock_pos, EX_BYTEA, -1);
+		p->outs[p->n_outs++] =
+		    ex_column(a, r->lock_pos + 1, EX_INT8, -1);
+	}
+	p->few = q->limit != NULL;
+	complete_branches(p);
+	if (p->leaves.merged == 1 || !x->plan->explain)
+		return;
+	p->node.title = "Merge Append";
+	sql_explain_sort(&p->node, q, p->outs, p->keys, q->n_sort);
+}
+
+/* If the bounds order the partitions, a limit saves the later ones even if each
+ * has to be sorted; the first sort key is then the partition key. Otherwise a
+ * merge needs scans that return the order. */
+static struct err *
+choose_order(struct append *p)
+{
+	const struct sql_leaves *all = &p->leaves;
+	const struct sql_query *q = p->query;
+	bool staged = all->n_stages > 1 && sorts_by_columns(q, 1);
+	uint32_t checked = !staged ? all->n : !q->limit && all->n;
+
+	if (!sql_leaves_can_merge(all, q->limit) || has_volatile_key(q))
+		return NULL;
+	for (uint32_t i = 0; i < checked; i++) {
+		TRY(sql_append_plan(p, i + 1));
+		if (!p->branches[i]->ordered)
+			return NULL;
+	}
+	p->node.sorted = true;
+	if (all->n > 1 || (all->n && !checked))
+		make_merge(p);
+	return NULL;
+}
+
+/* ---- the node ---- */
+
+/* A source that restricts a statement's reach has to know all of it at once. */
+static bool
+plans_lazily(const struct sql_exec *x)
+{
+	return !x->plan->explain && x->src &&
+	       (!x->src->ops->reach || x->src->ignores_reach);
+}
+
+struct err *
+sql_append_node(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_rel *r, struct sql_conjs *conjs, struct val *flat,
+    struct sql_node **out)
+{
+	struct append *p = sql_append_new(x);
+	uint64_t bit = sql_rel_bit(q, r);
+	struct sql_query *own = arena_dup(x->arena, q, sizeof *q);
+	struct sql_conjs mine = {0};
+
+	*out = &p->node;
+	for (uint32_t i = 0; i < conjs->n; i++) {
+		struct sql_conj *c = &conjs->items[i];
+
+		if (c->taken || c->rels & ~bit)
+			continue;
+		sql_conjs_add(x, &mine, *c);
+		c->taken = true;
+	}
+	/* The caller's query may be gone when a later branch is planned. */
+	own->rels = arena_dup(x->arena, q->rels, q->n_rels * sizeof r);
+	p->query = own;
+	p->flat = flat;
+	p->wants_order = wants_order(x, q);
+	sql_leaves_find(
+	    x, r, mine.items, mine.n, p->wants_order ? q : NULL, &p->leaves);
+	p->branches = NEW_N(x->arena, struct branch *, p->leaves.n + 1);
+	if (p->leaves.n < 2)
+		p->node.title = p->leaves.n ? NULL : "Result";
+	if (p->wants_order)
+		TRY(choose_order(p));
+	return p->leaves.n > 1 && plans_lazily(x)
+		   ? NULL
+		   : sql_append_plan(p, p->leaves.n);
+}
+
+/* ---- what the planner asks of it ---- */
+
+void
+sql_append_limit(struct sql_node *n, uint64_t limit)
+{
+	append_of(n)->limit = limit;
+	if (limit)
+		complete_branches(append_of(n));
+}
+
+void
+sql_append_expect_few(struct sql_node *n)
+{
+	append_of(n)->few = true;
+	complete_branches(append_of(n));
+}
+
+/* A partition whose nodes cannot run the program returns plain rows. */
+bool
+sql_append_run(struct sql_node *n, const struct ex_program *program)
+{
+	struct append *p = append_of(n);
+
+	if (n->sorted || p->limit || !p->leaves.n || p->leaves.rel->lock ||
+	    n->x->env->no_pushdown || program->join.table)
+		return false;
+	p->program = arena_dup(n->x->arena, program, sizeof *program);
+	complete_branches(p);
+	return true;
+}
+
+/* Several partitions are counted by a program, whose requests can overlap. */
+struct sql_node *
+sql_append_count(struct sql_node *n)
+{
+	const struct append *p = append_of(n);
+
+	return p->leaves.n == 1 ? sql_count_node(p->branches[0]->scan) : NULL;
+}

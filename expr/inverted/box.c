@@ -1,5 +1,7 @@
 #include "expr/inverted/box.h"
 
+#include "base/err.h"
+
 #define CLASS_MAX 32u
 
 static uint64_t

@@ -66,7 +66,7 @@ terms_and_boxes_keep_their_format(void)
 
 	MUST(t.n == 2);
 	CHECK_STR(hex(a, t.list[0].bytes),
-	    "GROUPHEX0280000000000000018000000000000006");
+	    "64b467410280000000000000018000000000000006");
 	CHECK_STR(hex(a, t.list[1].bytes),
 	    "ffffffff0280000000000000018000000000000006");
 	buf_init(&b, a);

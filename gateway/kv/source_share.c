@@ -68,6 +68,8 @@ feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 	if (what->few && may_start_small(sc) && !st->msg.limit &&
 	    st->msg.bytes > FEW_PAGE_BYTES)
 		st->msg.bytes = FEW_PAGE_BYTES;
+	if (what->few && what->eager && st->msg.bytes > FEW_PAGE_BYTES)
+		st->msg.bytes = FEW_PAGE_BYTES;
 	st->msg.columns =
 	    NEW_N(sc->arena, struct cl_column_ref, what->n_columns + 1);
 	st->msg.n_columns = what->n_columns;

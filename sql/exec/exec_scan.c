@@ -8,7 +8,7 @@
 #include "sql/bind/modify/carried.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/ordered.h"
-#include "sql/exec/partition/route.h"
+#include "sql/exec/partition/append.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/session_use.h"
@@ -64,7 +64,7 @@ sql_is_scan(const struct sql_node *n)
 const struct sql_row *
 sql_scan_row(const struct sql_node *n)
 {
-	return &scan_of(n)->cur;
+	return sql_is_scan(n) ? &scan_of(n)->cur : sql_append_row(n);
 }
 
 struct val *
@@ -629,6 +629,24 @@ points_to_ranges(struct arena *a, struct sql_reach *r)
 	r->points = false;
 	r->places = r->keys;
 	r->n_places = r->n_ranges = r->n_keys;
+}
+
+/* Only a scan can be in flight beside others, so it replaces points and probes.
+ */
+struct err *
+sql_scan_start(struct sql_node *n)
+{
+	struct scan *s = scan_of(n);
+
+	if (s->access.points) {
+		points_to_ranges(n->x->arena, &s->access);
+		s->req.places = s->access.places;
+		s->req.n_places = s->access.n_places;
+	}
+	if (s->access.empty || s->access.points || !s->access.n_ranges)
+		return NULL;
+	s->probed = s->req.eager = true;
+	return range_open(s);
 }
 
 static struct err *

@@ -3,6 +3,7 @@
  * For each aggregate the plan reads one row, as ORDER BY ... LIMIT 1 would. All
  * these rows satisfy WHERE, so the usual aggregation over them is the result.
  */
+#include "sql/exec/partition/append.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/plan_int.h"
 
@@ -95,9 +96,12 @@ sql_plan_extremes(
 		struct sql_node *n;
 
 		TRY(sql_plan_from(x, one, &n));
-		if (!sql_is_scan(n) || !sql_scan_order(n, one))
+		if (sql_is_append(n) && n->sorted)
+			sql_append_take_limit(n, one, 1);
+		else if (sql_is_scan(n) && sql_scan_order(n, one))
+			sql_scan_limit(n, 1);
+		else
 			return NULL;
-		sql_scan_limit(n, 1);
 		n = sql_limit_node(x, n, 0, 1, NULL, 0);
 		all = all ? both_node(all, n) : n;
 	}

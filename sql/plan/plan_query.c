@@ -4,6 +4,7 @@
 #include "expr/search/search.h"
 #include "sql/bind/match.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/partition/append.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/timing.h"
@@ -79,6 +80,8 @@ push_into_scan(struct planning *p)
 	    q->returns_sets)
 		return;
 	p->sorted |= p->node->sorted;
+	if (sql_is_append(p->node))
+		sql_append_take_limit(p->node, q, wanted(p));
 	if (!sql_is_scan(p->node))
 		return;
 	if (!p->sorted && q->n_rels == 1)

@@ -11,9 +11,15 @@ struct err *sql_append_node(struct sql_exec *x, const struct sql_query *q,
     struct sql_node **out);
 bool sql_is_append(const struct sql_node *n);
 
-/* sql_scan_limit, sql_scan_expect_few, sql_scan_run, sql_scan_row and
- * sql_count_node accept such a node too, and call these. */
-void sql_append_limit(struct sql_node *n, uint64_t limit);
+/* Tells the node that its query q reads at most `wanted` of its rows, after
+ * sorting them; 0: all. */
+void sql_append_take_limit(
+    struct sql_node *n, const struct sql_query *q, uint64_t wanted);
+/* Returns the partial aggregates of q over the node's rows, or NULL if the
+ * storage nodes are not to compute them. */
+struct sql_node *sql_append_groups(
+    struct sql_node *n, const struct sql_query *q);
+/* As sql_scan_expect_few, sql_scan_run, sql_scan_row and sql_count_node. */
 void sql_append_expect_few(struct sql_node *n);
 bool sql_append_run(struct sql_node *n, const struct ex_program *program);
 const struct sql_row *sql_append_row(const struct sql_node *n);

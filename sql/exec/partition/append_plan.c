@@ -2,7 +2,7 @@
  * and indexes, and is usually planned only when the reader gets near it. */
 #include "sql/exec/partition/append_int.h"
 #include "sql/plan/condition.h"
-#include "sql/plan/timing.h"
+#include "sql/plan/session_use.h"
 
 /* ---- branches ---- */
 
@@ -225,11 +225,22 @@ sql_append_node(struct sql_exec *x, const struct sql_query *q,
 /* ---- what the planner asks of it ---- */
 
 void
-sql_append_limit(struct sql_node *n, uint64_t limit)
+sql_append_take_limit(
+    struct sql_node *n, const struct sql_query *q, uint64_t wanted)
 {
-	append_of(n)->limit = limit;
-	if (limit)
+	bool streams = n->sorted || !q->n_sort;
+
+	if (!wanted)
+		return;
+	if (q->distinct || q->n_distinct_on || q->n_locked) {
+		if (streams)
+			sql_append_expect_few(n);
+	} else if (streams) {
+		append_of(n)->limit = wanted;
 		complete_branches(append_of(n));
+	} else {
+		sql_push_top(n, q, wanted);
+	}
 }
 
 void
@@ -243,14 +254,29 @@ sql_append_expect_few(struct sql_node *n)
 bool
 sql_append_run(struct sql_node *n, const struct ex_program *program)
 {
+	struct sql_source *src = n->x->src;
 	struct append *p = append_of(n);
 
 	if (n->sorted || p->limit || !p->leaves.n || p->leaves.rel->lock ||
-	    n->x->env->no_pushdown || program->join.table)
+	    n->x->env->no_pushdown || program->join.table || !src ||
+	    !src->ops->runs_programs ||
+	    !src->ops->runs_programs(src, p->leaves.rel->table))
 		return false;
 	p->program = arena_dup(n->x->arena, program, sizeof *program);
 	complete_branches(p);
 	return true;
+}
+
+struct sql_node *
+sql_append_groups(struct sql_node *n, const struct sql_query *q)
+{
+	const struct ex_program *program =
+	    sql_agg_is_partial(q) ? sql_group_program(n->x, q) : NULL;
+
+	return program && ex_program_can_travel(n->x->arena, program) &&
+		       sql_append_run(n, program)
+		   ? sql_partial_node(n, n, program, q->width)
+		   : NULL;
 }
 
 /* Several partitions are counted by a program, whose requests can overlap. */

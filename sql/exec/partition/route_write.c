@@ -1,10 +1,14 @@
 /* Writes edits of a partitioned table as edits of its partitions. A row that
  * moves is deleted first, and inserted only if that has succeeded. */
 #include "cluster/oid.h"
+#include "sql/constraint/ahead.h"
 #include "sql/constraint/vanished.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route_int.h"
 #include "sql/trigger/fire.h"
+
+/* Rows of several partitions that are locked together. */
+#define ANNOUNCED_MAX 256u
 
 /* The edits of one partition. */
 struct group {
@@ -182,12 +186,67 @@ check_distinct(const struct groups *gs, const struct group *g)
 	return NULL;
 }
 
+/* The lock that an update needs depends on the unique keys that it changes. */
+static bool
+has_unique_index(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_index *index;
+	size_t at = 0;
+
+	while ((index = cl_index_each(c, t->id, &at)) && !index->unique)
+		continue;
+	return index != NULL;
+}
+
+/* Lets the source lock the rows of g and the next groups with one request.
+ * Returns the first group that it leaves out. */
+static const struct group *
+announce(const struct groups *gs, const struct group *g)
+{
+	struct sql_source *src = gs->x->src;
+	struct sql_write *writes = NULL;
+	uint32_t n = 0, cap = 0;
+
+	if (!src->ops->ahead || !g->next || g->n + g->next->n > ANNOUNCED_MAX)
+		return g->next;
+	for (; g && n + g->n <= ANNOUNCED_MAX; g = g->next) {
+		const struct cl_table *t = g->leaf->table;
+		bool unique = has_unique_index(gs->x->env->catalog, t);
+
+		for (uint32_t i = 0; i < g->n; i++) {
+			const struct sql_edit *e = g->es[i];
+
+			if (e->on || changes_key(e) || (unique && e->next))
+				continue;
+			writes = arena_more(
+			    gs->arena, writes, n, &cap, sizeof *writes);
+			writes[n++] =
+			    (struct sql_write){.kind = !e->old   ? SQL_INSERT
+						       : e->next ? SQL_UPDATE
+								 : SQL_DELETE,
+				.table = t,
+				.key = e->old ? e->key : e->next_key,
+				.vals = e->next,
+				.stamp = e->old ? e->stamp : 0,
+				.key_stays = true};
+		}
+	}
+	if (n)
+		src->ops->ahead(src, gs->arena,
+		    &(struct sql_ahead){.writes = writes, .n_writes = n});
+	return g;
+}
+
 /* Leaves in each group the edits that were not done. */
 static struct err *
 write_groups(const struct groups *gs, bool last, bool *complete)
 {
+	const struct group *unannounced = gs->first;
+
 	*complete = true;
 	for (struct group *g = gs->first; g; g = g->next) {
+		if (g == unannounced)
+			unannounced = announce(gs, g);
 		if (!g->n)
 			continue;
 		if (g->n > 1)

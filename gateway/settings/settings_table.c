@@ -370,9 +370,11 @@ const struct setting gw_setting_table[] = {
 	"Lets queries use gin and search indexes, if enable_indexscan is on "
 	"too."),
     UNUSED_BOOL("enable_gathermerge", "on"),
-    UNUSED_BOOL("enable_hashagg", "on"),
+    BOOL("enable_hashagg", "on",
+	"Lets the gateway group rows and remove duplicates by hashing."),
     UNUSED_BOOL("enable_hashjoin", "on"),
-    UNUSED_BOOL("enable_incremental_sort", "on"),
+    BOOL("enable_incremental_sort", "on",
+	"Lets a sort use an order by its first keys."),
     UNUSED_BOOL("enable_indexonlyscan", "on"),
     BOOL("enable_indexscan", "on",
 	"Lets queries use gin and search indexes, if enable_bitmapscan is on "
@@ -388,7 +390,8 @@ const struct setting gw_setting_table[] = {
     UNUSED_BOOL("enable_partitionwise_aggregate", "off"),
     UNUSED_BOOL("enable_partitionwise_join", "off"),
     UNUSED_BOOL("enable_seqscan", "on"),
-    UNUSED_BOOL("enable_sort", "on"),
+    BOOL("enable_sort", "on",
+	"Lets queries sort rows that a key could return in order."),
     UNUSED_BOOL("enable_tidscan", "on"),
     BOOL("escape_string_warning", "on",
 	"Warn about backslash escapes in ordinary string literals."),

@@ -890,8 +890,13 @@ sql_scan_offset(struct sql_node *scan, uint64_t offset)
 {
 	struct scan *s = scan_of(scan);
 
-	if (!sql_scan_plain_key(scan) || !s->req.ordered || s->req.skip)
+	if (!sql_scan_plain_key(scan) || !s->req.ordered || s->req.skip ||
+	    !sql_may_pass_offset(scan->x, s->rel->table))
 		return false;
+	if (scan->x->plan->explain)
+		sql_node_prop(scan, "Rows Skipped By Key",
+		    arena_printf(
+			scan->x->arena, "%llu", (unsigned long long)offset));
 	s->offset = offset;
 	return true;
 }

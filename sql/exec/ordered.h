@@ -54,10 +54,12 @@ const struct sql_key *sql_scan_plain_key(const struct sql_node *scan);
 /* Makes such a scan a skip scan (cluster/skip.h). */
 void sql_scan_skip(struct sql_node *scan, uint64_t skip, bool reverse);
 /* Makes an ordered scan omit its first rows, of which it reads only the keys.
- * Returns false if it cannot. The statement must read a snapshot. */
+ * Returns false if it cannot. */
 bool sql_scan_offset(struct sql_node *scan, uint64_t offset);
 
 /* ---- scan_offset.c ---- */
+/* Whether two scans of the table see the same rows under the same keys. */
+bool sql_may_pass_offset(struct sql_exec *x, const struct cl_table *t);
 /* Narrows the bounds of an ordered request by up to *offset matching rows, and
  * lowers *offset by their number. *left is false if no row can be left. */
 struct err *sql_pass_offset(

@@ -3,6 +3,16 @@
  */
 #include "sql/exec/ordered.h"
 
+bool
+sql_may_pass_offset(struct sql_exec *x, const struct cl_table *t)
+{
+	struct sql_network net = {0};
+
+	if (x->src && x->src->ops->network)
+		x->src->ops->network(x->src, t, &net);
+	return net.one_snapshot && !t->series.window_us;
+}
+
 struct narrowing {
 	struct arena *arena;
 	const struct sql_scan_req *wide;

@@ -1,15 +1,27 @@
 #include "expr/pushdown/program.h"
 
 #include "cluster/catalog.h"
+#include "cluster/msg.h"
 
-#define PROGRAM_FORMAT 1
+#define FORMAT_BASIC    1
+#define FORMAT_EXTENDED 2
+
+static uint32_t
+side_exprs_max(const struct ex_program *p)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < p->n_sides; i++)
+		n += p->sides[i].n_keys + 2;
+	return n;
+}
 
 const struct expr **
 ex_program_exprs(struct arena *a, const struct ex_program *p, uint32_t *n)
 {
 	const struct expr **all = NEW_N(a, const struct expr *,
 	    p->n_keys + p->n_aggs * (EX_AGG_ARGS_MAX + 1) + p->join.n_prefix +
-		1);
+		side_exprs_max(p) + 1);
 
 	*n = 0;
 	for (uint32_t i = 0; i < p->n_keys; i++)
@@ -24,7 +36,44 @@ ex_program_exprs(struct arena *a, const struct ex_program *p, uint32_t *n)
 		all[(*n)++] = p->join.prefix[i];
 	if (p->join.cond)
 		all[(*n)++] = p->join.cond;
+	for (uint32_t i = 0; i < p->n_sides; i++) {
+		const struct ex_program_side *s = &p->sides[i];
+
+		for (uint32_t k = 0; k < s->n_keys; k++)
+			all[(*n)++] = s->keys[k];
+		if (s->cond)
+			all[(*n)++] = s->cond;
+		if (s->filter)
+			all[(*n)++] = s->filter;
+	}
 	return all;
+}
+
+uint32_t
+ex_program_joined_columns(const struct ex_program *p)
+{
+	uint32_t n = p->join.n_columns;
+
+	for (uint32_t i = 0; i < p->n_sides; i++)
+		n += p->sides[i].n_columns;
+	return n;
+}
+
+bool
+ex_program_leaves_plain(const struct ex_program *p, struct str pk)
+{
+	for (uint32_t low = 0, high = p->n_plain; low < high;) {
+		uint32_t at = low + (high - low) / 2;
+		int order = str_cmp(p->plain[at], pk);
+
+		if (order == 0)
+			return true;
+		if (order < 0)
+			low = at + 1;
+		else
+			high = at;
+	}
+	return false;
 }
 
 /* ---- rules ---- */
@@ -38,11 +87,11 @@ has_key_form(const struct expr *e)
 }
 
 static bool
-has_row_form(const struct expr *e)
+has_row_form(uint32_t type)
 {
-	const struct ex_type *t = ex_type(e->type);
+	const struct ex_type *t = ex_type(type);
 
-	return t && t->row_enc && t->row_dec && e->type != EX_RECORD;
+	return t && t->row_enc && t->row_dec && type != EX_RECORD;
 }
 
 static bool
@@ -63,6 +112,21 @@ is_sound_agg(const struct ex_program_agg *call)
 }
 
 static bool
+is_sound_side(const struct ex_program_side *s)
+{
+	for (uint32_t i = 0; i < s->n_keys; i++)
+		if (!has_key_form(s->keys[i]) ||
+		    !has_row_form(s->keys[i]->type))
+			return false;
+	for (uint32_t i = 0; i < s->n_columns; i++)
+		if (!has_row_form(s->types[i]))
+			return false;
+	return s->n_keys && s->n_keys <= CL_KEY_COLUMNS_MAX &&
+	       s->n_columns <= EX_PROGRAM_LIST_MAX && is_condition(s->cond) &&
+	       is_condition(s->filter);
+}
+
+static bool
 is_sound(const struct ex_program *p)
 {
 	const struct ex_program_join *j = &p->join;
@@ -79,13 +143,17 @@ is_sound(const struct ex_program *p)
 	for (uint32_t i = 0; i < p->n_keys; i++)
 		if ((p->kind != EX_PROGRAM_ROWS &&
 			!has_key_form(p->keys[i].e)) ||
-		    (!top && !has_row_form(p->keys[i].e)))
+		    (!top && !has_row_form(p->keys[i].e->type)))
 			return false;
 	for (uint32_t i = 0; i < p->n_aggs; i++)
 		if (!is_sound_agg(&p->aggs[i]))
 			return false;
 	for (uint32_t i = 0; i < j->n_prefix; i++)
 		if (!has_key_form(j->prefix[i]))
+			return false;
+	for (uint32_t i = 0; i < p->n_sides; i++)
+		if (top || j->table || i == EX_PROGRAM_SIDES_MAX ||
+		    !is_sound_side(&p->sides[i]))
 			return false;
 	return true;
 }
@@ -95,6 +163,7 @@ ex_program_can_travel(struct arena *a, const struct ex_program *p)
 {
 	uint32_t n;
 	const struct expr **all = ex_program_exprs(a, p, &n);
+	size_t rows = 0;
 	struct buf b;
 
 	for (uint32_t i = 0; i < n; i++)
@@ -104,7 +173,10 @@ ex_program_can_travel(struct arena *a, const struct ex_program *p)
 		return false;
 	buf_init(&b, a);
 	ex_program_encode(&b, p);
-	return b.len <= EX_PROGRAM_BYTES_MAX;
+	for (uint32_t i = 0; i < p->n_sides; i++)
+		rows += p->sides[i].rows.len;
+	return rows <= EX_PROGRAM_SIDE_BYTES &&
+	       b.len - rows <= EX_PROGRAM_BYTES_MAX;
 }
 
 /* ---- encoding ---- */
@@ -120,12 +192,44 @@ put_expr(struct buf *b, const struct expr *e)
 	buf_lenstr(b, buf_view(&tree));
 }
 
+static void
+put_join(struct buf *b, const struct ex_program_join *j)
+{
+	buf_varint(b, j->table);
+	if (!j->table)
+		return;
+	buf_varint(b, j->n_columns);
+	for (uint32_t i = 0; i < j->n_columns; i++)
+		buf_varint(b, j->columns[i]);
+	buf_varint(b, j->n_prefix);
+	for (uint32_t i = 0; i < j->n_prefix; i++)
+		put_expr(b, j->prefix[i]);
+	put_expr(b, j->cond);
+	buf_u8(b, j->left);
+}
+
+static void
+put_side(struct buf *b, const struct ex_program_side *s)
+{
+	buf_varint(b, s->kind);
+	buf_varint(b, s->n_keys);
+	for (uint32_t i = 0; i < s->n_keys; i++)
+		put_expr(b, s->keys[i]);
+	buf_varint(b, s->n_columns);
+	for (uint32_t i = 0; i < s->n_columns; i++)
+		buf_varint(b, s->types[i]);
+	put_expr(b, s->cond);
+	put_expr(b, s->filter);
+	buf_varint(b, s->n_rows);
+	buf_lenstr(b, s->rows);
+}
+
 void
 ex_program_encode(struct buf *b, const struct ex_program *p)
 {
-	const struct ex_program_join *j = &p->join;
+	bool extended = p->n_plain || p->n_sides;
 
-	buf_u8(b, PROGRAM_FORMAT);
+	buf_u8(b, extended ? FORMAT_EXTENDED : FORMAT_BASIC);
 	buf_u8(b, (uint8_t)p->kind);
 	buf_varint(b, p->limit);
 	buf_varint(b, p->n_keys);
@@ -144,17 +248,15 @@ ex_program_encode(struct buf *b, const struct ex_program *p)
 			put_expr(b, p->aggs[i].args[k]);
 		put_expr(b, p->aggs[i].filter);
 	}
-	buf_varint(b, j->table);
-	if (!j->table)
+	put_join(b, &p->join);
+	if (!extended)
 		return;
-	buf_varint(b, j->n_columns);
-	for (uint32_t i = 0; i < j->n_columns; i++)
-		buf_varint(b, j->columns[i]);
-	buf_varint(b, j->n_prefix);
-	for (uint32_t i = 0; i < j->n_prefix; i++)
-		put_expr(b, j->prefix[i]);
-	put_expr(b, j->cond);
-	buf_u8(b, j->left);
+	buf_varint(b, p->n_plain);
+	for (uint32_t i = 0; i < p->n_plain; i++)
+		buf_lenstr(b, p->plain[i]);
+	buf_varint(b, p->n_sides);
+	for (uint32_t i = 0; i < p->n_sides; i++)
+		put_side(b, &p->sides[i]);
 }
 
 /* ---- decoding ---- */
@@ -225,6 +327,46 @@ get_join(struct arena *a, struct cur *c, struct ex_program_join *j)
 	return NULL;
 }
 
+static struct err *
+get_side(struct arena *a, struct cur *c, struct ex_program_side *s)
+{
+	s->kind = (enum ex_side_kind)get_number(c, EX_SIDE_ANTI);
+	s->n_keys = get_number(c, CL_KEY_COLUMNS_MAX);
+	s->keys = NEW_N(a, struct expr *, s->n_keys + 1);
+	for (uint32_t i = 0; i < s->n_keys; i++)
+		TRY(get_expr(a, c, &s->keys[i]));
+	s->n_columns = get_number(c, EX_PROGRAM_LIST_MAX);
+	s->types = NEW_N(a, uint32_t, s->n_columns + 1);
+	for (uint32_t i = 0; i < s->n_columns; i++)
+		s->types[i] = get_number(c, UINT32_MAX);
+	TRY(get_optional(a, c, &s->cond));
+	TRY(get_optional(a, c, &s->filter));
+	s->n_rows = get_number(c, EX_PROGRAM_SIDE_BYTES);
+	s->rows = cur_lenstr(c);
+	return NULL;
+}
+
+static struct err *
+get_extension(struct arena *a, struct cur *c, struct ex_program *p)
+{
+	size_t rows = 0;
+
+	p->n_plain = get_number(c, EX_PROGRAM_PLAIN_BYTES);
+	p->plain = NEW_N(a, struct str, p->n_plain + 1);
+	for (uint32_t i = 0; i < p->n_plain && cur_ok(c); i++) {
+		p->plain[i] = cur_lenstr(c);
+		c->bad |= i && str_cmp(p->plain[i - 1], p->plain[i]) >= 0;
+	}
+	p->n_sides = get_number(c, EX_PROGRAM_SIDES_MAX);
+	p->sides = NEW_N(a, struct ex_program_side, p->n_sides + 1);
+	for (uint32_t i = 0; i < p->n_sides; i++) {
+		TRY(get_side(a, c, &p->sides[i]));
+		rows += p->sides[i].rows.len;
+	}
+	c->bad |= rows > EX_PROGRAM_SIDE_BYTES || (!p->n_plain && !p->n_sides);
+	return NULL;
+}
+
 struct err *
 ex_program_decode(struct arena *a, struct str bytes, struct ex_program **out)
 {
@@ -233,9 +375,12 @@ ex_program_decode(struct arena *a, struct str bytes, struct ex_program **out)
 	unsigned format = cur_u8(&c), kind = cur_u8(&c);
 
 	*out = NULL;
-	if (!cur_ok(&c) || bytes.len > EX_PROGRAM_BYTES_MAX)
+	if (!cur_ok(&c) ||
+	    bytes.len >
+		(format == FORMAT_BASIC ? EX_PROGRAM_BYTES_MAX : CL_EXPR_MAX))
 		return malformed(a, "scan program");
-	if (format != PROGRAM_FORMAT || kind > EX_PROGRAM_ROWS)
+	if (format < FORMAT_BASIC || format > FORMAT_EXTENDED ||
+	    kind > EX_PROGRAM_ROWS)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "scan programs of format %u and kind %u are not supported "
 		    "by this node",
@@ -259,6 +404,8 @@ ex_program_decode(struct arena *a, struct str bytes, struct ex_program **out)
 	for (uint32_t i = 0; i < p->n_aggs; i++)
 		TRY(get_agg(a, &c, &p->aggs[i]));
 	TRY(get_join(a, &c, &p->join));
+	if (format == FORMAT_EXTENDED)
+		TRY(get_extension(a, &c, p));
 	if (!cur_done(&c) || !is_sound(p))
 		return malformed(a, "scan program");
 	*out = p;

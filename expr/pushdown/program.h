@@ -11,15 +11,25 @@
  *   n_aggs { id result_type n_args { expression } filter (empty: none) }
  *   joined table (0: none, and the end)
  *   n_columns { id } n_prefix { expression } condition (empty: none) left (1)
+ *
+ * Format 2, from CL_LEVEL_SAFETY on, is for programs that need what it appends:
+ *
+ *   n_plain { length key }
+ *   n_sides { kind n_keys { expression } n_columns { type }
+ *             condition filter n_rows length { value: length + 1 or 0, bytes }
+ * }
  */
 #ifndef EXPR_PUSHDOWN_PROGRAM_H
 #define EXPR_PUSHDOWN_PROGRAM_H
 
 #include "expr/agg/agg.h"
 
-#define EX_PROGRAM_LIST_MAX  1664u
-#define EX_PROGRAM_LIMIT_MAX 10000u
-#define EX_PROGRAM_BYTES_MAX (256u << 10)
+#define EX_PROGRAM_LIST_MAX    1664u
+#define EX_PROGRAM_LIMIT_MAX   10000u
+#define EX_PROGRAM_BYTES_MAX   (256u << 10) /* apart from the next two */
+#define EX_PROGRAM_SIDE_BYTES  (640u << 10) /* the rows of all sides */
+#define EX_PROGRAM_PLAIN_BYTES (120u << 10) /* the keys, with their lengths */
+#define EX_PROGRAM_SIDES_MAX   16u
 
 enum ex_program_kind { /* numbers travel */
 	/* One computed row per group: the keys, then partial states. */
@@ -55,6 +65,29 @@ struct ex_program_join {
 	bool left;         /* a row without a match is joined to NULLs */
 };
 
+enum ex_side_kind { /* numbers travel */
+	EX_SIDE_INNER,
+	EX_SIDE_LEFT,
+	EX_SIDE_SEMI,
+	EX_SIDE_ANTI
+};
+
+/* Rows from the gateway, to which each row is joined by equal keys. Their
+ * columns follow those of the scan and of the earlier sides. */
+struct ex_program_side {
+	enum ex_side_kind kind;
+	struct expr **keys; /* over those earlier columns */
+	uint32_t n_keys;
+	uint32_t *types; /* of the columns */
+	uint32_t n_columns;
+	/* At the gateway: where the columns are in the base row. Else NULL. */
+	uint32_t *positions;
+	struct expr *cond;   /* what else a match satisfies; or NULL */
+	struct expr *filter; /* of the rows that result; or NULL */
+	struct str rows;     /* each has its key values, then its columns */
+	uint32_t n_rows;
+};
+
 struct ex_program {
 	enum ex_program_kind kind;
 	uint32_t limit;
@@ -67,6 +100,12 @@ struct ex_program {
 	struct ex_program_agg *aggs;
 	uint32_t n_aggs;
 	struct ex_program_join join;
+	struct ex_program_side *sides; /* not with `join`, and not for TOP */
+	uint32_t n_sides;
+	/* The rows with these primary keys, which are in order, are returned as
+	 * they are. The transaction has its own versions of them. */
+	struct str *plain;
+	uint32_t n_plain;
 };
 
 /* Whether the program is well-formed, within the limits, and made of nothing
@@ -80,6 +119,10 @@ struct err *ex_program_decode(
 /* Returns all expressions of the program, in `a`. */
 const struct expr **ex_program_exprs(
     struct arena *a, const struct ex_program *p, uint32_t *n);
+
+/* Returns the number of columns that its joins add to the scan's. */
+uint32_t ex_program_joined_columns(const struct ex_program *p);
+bool ex_program_leaves_plain(const struct ex_program *p, struct str pk);
 
 /* Appends the key values to a computed row. */
 void ex_program_put_keys(

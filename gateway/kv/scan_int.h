@@ -9,7 +9,8 @@
 struct page {
 	struct arena *arena; /* NULL: no page */
 	const struct cl_page *in;
-	uint32_t at; /* next row */
+	uint32_t at;   /* next row */
+	bool filtered; /* by the node, so that rows may lack unsent columns */
 };
 
 /* Where the part of the scan for a slot, or a range of slots, goes. */
@@ -58,6 +59,7 @@ struct feed {
 struct small_row {
 	struct str order;
 	const struct cl_row *row;
+	bool filtered;
 };
 
 struct sql_scan {

@@ -13,6 +13,7 @@
 #include "cluster/row.h"
 #include "cluster/shape.h"
 #include "expr/inverted/request.h"
+#include "expr/pushdown/filter.h"
 #include "expr/pushdown/program.h"
 #include "expr/series/layout.h"
 #include "gateway/kv/propose.h"
@@ -306,6 +307,7 @@ feed_ask(struct feed *st)
 	}
 	++*sc->src->base.round_trips;
 	st->msg.suspect = sc->suspect && st->tried < SUSPECT_ROWS;
+	st->msg.unsent = sc->local_filter ? 0 : sc->what->unsent;
 	feed_as_of(st);
 	feed_begin(st, peer);
 }
@@ -610,7 +612,7 @@ feed_snapshot(struct feed *st, const struct cl_page *in)
 static struct err *
 feed_take(struct feed *st, const struct cl_page *in)
 {
-	struct page page = {st->call_arena, in, 0};
+	struct page page = {st->call_arena, in, 0, st->msg.filter.len > 0};
 
 	TRY(page_check(st, st->scan->arena, in));
 	TRY(feed_snapshot(st, in));
@@ -895,7 +897,13 @@ scan_prepare(struct sql_scan *sc)
 
 	if (what->filter) {
 		buf_init(&b, sc->arena);
-		ex_encode(&b, what->filter);
+		/* Searches and time series need the whole condition as a tree.
+		 */
+		if (what->terms || t->series.window_us ||
+		    !gw_has_level(sc->src->stmt, CL_LEVEL_SAFETY))
+			ex_encode(&b, what->filter);
+		else
+			ex_filter_encode(&b, what->filter);
 		sc->filter = buf_view(&b);
 		sc->local_filter = sc->filter.len > CL_EXPR_MAX / 2;
 	}
@@ -997,12 +1005,12 @@ emit_computed(struct sql_scan *sc, struct arena *a, const struct cl_row *in,
 
 static struct err *
 emit_stored(struct sql_scan *sc, struct arena *a, const struct cl_row *in,
-    struct sql_row *row, bool *found)
+    bool filtered, struct sql_row *row, bool *found)
 {
 	struct str order = arena_str(a, row_order(sc, in->key));
 	size_t pk = sc->what->index ? row_pk(sc, in->key).len : order.len;
 	struct gw_row_in copy = {sc->what, str_skip(order, order.len - pk),
-	    arena_str(a, in->value), sc->local_filter ? sc->what->filter : NULL,
+	    arena_str(a, in->value), filtered ? NULL : sc->what->filter,
 	    sc->reader};
 
 	row->order = order;
@@ -1018,7 +1026,7 @@ scan_emit(
 	const struct cl_row *in = &st->cur.in->rows[st->cur.at];
 
 	*found = true;
-	TRY(in->key.len ? emit_stored(sc, a, in, row, found)
+	TRY(in->key.len ? emit_stored(sc, a, in, st->cur.filtered, row, found)
 			: emit_computed(sc, a, in, row));
 	if (*found && ++sc->emitted % TURN_ROWS == 0 && sc->waiting)
 		sc->look = true;
@@ -1042,9 +1050,11 @@ static struct err *
 small_next(
     struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 {
-	while (!*more && sc->small_at < sc->n_small)
-		TRY(emit_stored(
-		    sc, a, sc->small[sc->small_at++].row, row, more));
+	while (!*more && sc->small_at < sc->n_small) {
+		const struct small_row *next = &sc->small[sc->small_at++];
+
+		TRY(emit_stored(sc, a, next->row, next->filtered, row, more));
+	}
 	return NULL;
 }
 

@@ -54,8 +54,9 @@ sort_rows(struct sql_scan *sc, uint32_t n)
 		for (uint32_t k = 0; page->arena && k < page->in->n_rows; k++) {
 			const struct cl_row *row = &page->in->rows[k];
 
-			sc->small[sc->n_small++] = (struct small_row){
-			    gw_scan_row_order(sc, row->key), row};
+			sc->small[sc->n_small++] =
+			    (struct small_row){gw_scan_row_order(sc, row->key),
+				row, page->filtered};
 		}
 	}
 	if (!is_sorted(sc->small, n))

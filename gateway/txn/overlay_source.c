@@ -4,6 +4,7 @@
 #include "gateway/kv/source_large.h"
 
 #include "base/map.h"
+#include "expr/pushdown/program.h"
 #include "gateway/kv/change_row.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/snapshot.h"
@@ -20,6 +21,8 @@
  * hides at most GUESS_HIDDEN of the cluster's rows. */
 #define GUESS_LIMIT_MAX 4096u
 #define GUESS_HIDDEN    16u
+/* Nodes run programs over a table with at most so many uncommitted writes. */
+#define PROGRAM_WRITES_MAX 8192u
 
 struct gw_overlay_source *
 gw_overlay_source_of(struct sql_source *s)
@@ -411,6 +414,35 @@ limit_below(struct sql_scan *sc, size_t hidden)
 	sc->seen = map_new(sc->arena);
 }
 
+/* Returns the scan's program, changed so that it leaves the rows that the
+ * transaction has written for `untouched` to drop; or NULL. A search omits rows
+ * that lose against others, among which these may be. */
+static const struct ex_program *
+program_around_writes(const struct sql_scan *sc)
+{
+	const struct sql_scan_req *what = sc->what;
+	const struct gw_row_change *c = NULL;
+	struct str from = what->index ? STR_NONE : what->start;
+	struct ex_program *p;
+	size_t bytes = 0;
+	uint32_t cap = 0;
+
+	if (!what->program || what->terms)
+		return NULL;
+	p = arena_dup(sc->arena, what->program, sizeof *p);
+	while (
+	    (c = gw_overlay_from(sc->view, what->table->id, from, c != NULL)) &&
+	    (what->index || in_range(sc, c->key))) {
+		bytes += c->key.len + 2;
+		if (bytes > EX_PROGRAM_PLAIN_BYTES)
+			return NULL;
+		p->plain = arena_more(
+		    sc->arena, p->plain, p->n_plain, &cap, sizeof *p->plain);
+		p->plain[p->n_plain++] = from = c->key;
+	}
+	return p;
+}
+
 static struct err *
 scan_begin(struct sql_scan *sc, struct arena *a)
 {
@@ -424,6 +456,7 @@ scan_begin(struct sql_scan *sc, struct arena *a)
 	if (!sc->through) {
 		limit_below(sc, mine);
 		sc->req.count_only = false;
+		sc->req.program = program_around_writes(sc);
 		TRY(next_own(sc, a));
 		sc->held_arena = arena_new(sc->arena, "row");
 	}
@@ -447,6 +480,7 @@ index_begin(struct sql_scan *sc, struct arena *a, const struct gw_pinned *p)
 	if (!sc->through) {
 		sc->prefix = p ? p->prefix : STR_NONE;
 		sc->req.limit = sc->req.skip = 0;
+		sc->req.program = program_around_writes(sc);
 		if (!p)
 			limit_below(sc, touched);
 		sc->held_arena = arena_new(sc->arena, "row");
@@ -592,7 +626,7 @@ untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 		const struct gw_row_change *c;
 
 		TRY(below_all(sc, a, row, more));
-		if (!*more)
+		if (!*more || row->computed)
 			return NULL;
 		c = gw_overlay_find(sc->view, sc->what->table->id, row->key);
 		if (c && may_hide_entry(sc->os, sc->what, c))
@@ -816,16 +850,26 @@ overlay_check(struct sql_source *s, struct arena *a)
 	return below->ops->check(below, a);
 }
 
-/* Nodes know nothing of uncommitted writes or of a pinned partition, and a
- * serializable transaction has to see every row that it reads. */
+/* Nodes know nothing of a pinned partition, and a serializable transaction has
+ * to see every row that it reads. */
 static bool
 overlay_runs_programs(struct sql_source *s, const struct cl_table *t)
 {
 	const struct gw_overlay_source *os = gw_overlay_source_of(s);
+	size_t written = gw_overlay_count(os->view, t->id, STR_NONE, STR_NONE);
 
+	if (written && (written > PROGRAM_WRITES_MAX || t->series.window_us ||
+			   !gw_has_level(os->src.stmt, CL_LEVEL_SAFETY)))
+		return false;
 	return !os->rules.pins && !os->rules.reads &&
-	       !gw_overlay_count(os->view, t->id, STR_NONE, STR_NONE) &&
 	       gw_source_runs_programs(s, t);
+}
+
+static bool
+overlay_has_written(struct sql_source *s, const struct cl_table *t)
+{
+	return gw_overlay_count(gw_overlay_source_of(s)->view, t->id, STR_NONE,
+		   STR_NONE) > 0;
 }
 
 /* Each uncommitted write counts as a new row. */
@@ -872,6 +916,7 @@ static const struct sql_source_ops overlay_ops = {
     .scan_sample = gw_scan_sample,
     .term_statistics = gw_source_statistics,
     .runs_programs = overlay_runs_programs,
+    .has_written = overlay_has_written,
     .table_rows = overlay_table_rows,
     .changes_rows = changes_rows,
     .change_row = change_at_leader,

@@ -203,6 +203,15 @@ route_runs_programs(struct sql_source *s, const struct cl_table *t)
 	return !cl_id_is_temp(t->id) && shared->ops->runs_programs(shared, t);
 }
 
+static bool
+route_has_written(struct sql_source *s, const struct cl_table *t)
+{
+	struct sql_source *shared = router_of(s)->shared;
+
+	return cl_id_is_temp(t->id) || (shared->ops->has_written &&
+					   shared->ops->has_written(shared, t));
+}
+
 /* ---- writes ---- */
 
 static bool
@@ -360,6 +369,7 @@ static const struct sql_source_ops router_ops = {
     .scan_sample = route_scan_sample,
     .term_statistics = route_statistics,
     .runs_programs = route_runs_programs,
+    .has_written = route_has_written,
     .table_rows = route_table_rows,
     .changes_rows = route_changes_rows,
     .change_row = route_change_row,

@@ -7,7 +7,9 @@
 #include "regress/sim/mem_map.h"
 #include "storage/engine/kv.h"
 
-#define ENGINE_MAGIC 0x454e4d4du
+/* So small that a few hundred rows take several segments. */
+#define SCAN_CACHE_BYTES (384u << 10)
+#define ENGINE_MAGIC     0x454e4d4du
 
 /* One change of a transaction, with what it takes to undo it. */
 struct undo {
@@ -75,6 +77,7 @@ struct engine_mem {
 	struct arena *arena;
 	struct engine_mem_disk *disk;
 	struct engine_mem_hooks hooks;
+	struct st_segments *segments;
 	struct map *lanes;
 	struct lane *spare_lane;
 	struct flush *spare_flush;
@@ -319,10 +322,12 @@ attempt(struct mem_kv *kv, struct engine_mem *e, const struct engine_job *job)
 {
 	*kv = (struct mem_kv){
 	    .kv = {.ops = &mem_ops, .world = e->base.world}, .disk = e->disk};
+	st_segments_begin(&kv->kv.cached, e->segments);
 	job->run(&kv->kv, job->arg);
 	while (kv->cursors)
 		op_close(&kv->cursors->cur);
 	kv_end(&kv->kv);
+	st_segments_end(&kv->kv.cached);
 }
 
 static void
@@ -610,6 +615,7 @@ engine_mem_open(struct world *w, struct arena *a, struct engine_mem_disk *disk,
 	e->disk = disk;
 	if (hooks)
 		e->hooks = *hooks;
+	e->segments = st_segments_new(own, SCAN_CACHE_BYTES);
 	e->lanes = map_new(own);
 	list_init(&e->waiting);
 	list_init(&e->flushing);

@@ -22,6 +22,8 @@ void sql_push_top(
     struct sql_node *scan, const struct sql_query *q, uint64_t top);
 /* Whether nodes may run programs over the relation. */
 bool sql_can_push(struct sql_exec *x, const struct sql_rel *r);
+/* Whether the statement sees uncommitted writes to the table of r. */
+bool sql_has_written(struct sql_exec *x, const struct sql_rel *r);
 
 /* Returns the GROUP program of a query whose aggregates are all partial. */
 struct ex_program *sql_group_program(

@@ -92,6 +92,8 @@ find_prefix(struct pair *p)
 	const struct cl_table *t = p->inner.rel->table;
 	uint32_t placing = cl_table_placing(t), n = 0;
 
+	if (sql_has_written(p->x, p->inner.rel))
+		return false;
 	for (uint32_t i = 0; i < p->on.n; i++) {
 		struct sql_conj *conj = &p->on.items[i];
 		const char *op = conj->e->node == EX_CALL

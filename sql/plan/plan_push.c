@@ -13,6 +13,13 @@ sql_can_push(struct sql_exec *x, const struct sql_rel *r)
 	       x->src->ops->runs_programs(x->src, r->table);
 }
 
+bool
+sql_has_written(struct sql_exec *x, const struct sql_rel *r)
+{
+	return x->src->ops->has_written &&
+	       x->src->ops->has_written(x->src, r->table);
+}
+
 struct err *
 sql_plan_base(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)

@@ -40,6 +40,7 @@ struct st_wt {
 	/* Bytes committed since the last mark; at least one for each job. */
 	_Atomic uint64_t committed;
 	struct st_prefill *prefill;
+	struct st_segments *segments; /* or NULL */
 	/* Has KV_ROWS and KV_INDEX to itself; usually NULL. */
 	struct st_wt_bulk *bulk;
 };

@@ -304,9 +304,8 @@ close_cursors(struct wt_kv *kv)
 	memset(kv->has_read, 0, sizeof kv->has_read);
 }
 
-/* One attempt; false = an engine conflict, run it again. */
 static bool
-attempt(struct wt_kv *kv, const struct engine_job *job)
+transact(struct wt_kv *kv, const struct engine_job *job)
 {
 	WT_SESSION *s = kv->session;
 	int r = s->begin_transaction(s, NULL);
@@ -343,6 +342,18 @@ attempt(struct wt_kv *kv, const struct engine_job *job)
 	if (kv->kv.freed)
 		st_space_freed(kv->store->space);
 	return true;
+}
+
+/* One attempt; false = an engine conflict, run it again. */
+static bool
+attempt(struct wt_kv *kv, const struct engine_job *job)
+{
+	bool done;
+
+	st_segments_begin(&kv->kv.cached, kv->store->segments);
+	done = transact(kv, job);
+	st_segments_end(&kv->kv.cached);
+	return done;
 }
 
 /* A job may apply a committed entry, so it can neither fail nor be skipped. It

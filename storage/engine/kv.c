@@ -61,6 +61,9 @@ kv_get(struct kv *kv, enum kv_file f, struct str key, struct str *val)
 	*val = STR_NONE;
 	if (!has_slots(kv, f) || !cl_key_is_interleaved(key))
 		return kv->ops->get(kv, f, key, val);
+	if (f == KV_ROWS && kv->cached.serves_gets &&
+	    st_segments_get(&kv->cached, key, val))
+		return true;
 	if (!kv->ops->get(kv, f, stored_key(kv, &kv->key, key), val))
 		return false;
 	*val = without_slot(*val);
@@ -71,6 +74,8 @@ void
 kv_put(struct kv *kv, enum kv_file f, struct str key, struct str val)
 {
 	ASSERT(f < KV_FILES && key.len > 0);
+	if (f == KV_ROWS)
+		st_segments_write(&kv->cached, key, key);
 	if (has_slots(kv, f) && cl_key_is_interleaved(key)) {
 		buf_be16(emptied(kv, &kv->value), cl_key_slot_of(key));
 		buf_str(&kv->value, val);
@@ -86,6 +91,8 @@ kv_del(struct kv *kv, enum kv_file f, struct str key)
 	ASSERT(f < KV_FILES && key.len > 0);
 	if (has_slots(kv, f) && cl_key_is_interleaved(key))
 		key = stored_key(kv, &kv->key, key);
+	if (f == KV_ROWS)
+		st_segments_write(&kv->cached, key, key);
 	kv->ops->del(kv, f, key);
 }
 
@@ -97,6 +104,8 @@ kv_del_range(struct kv *kv, enum kv_file f, struct str from, struct str to)
 		from = stored_key(kv, &kv->key, from);
 	if (has_slots(kv, f) && cl_key_is_interleaved(to))
 		to = stored_key(kv, &kv->value, to);
+	if (f == KV_ROWS)
+		st_segments_write(&kv->cached, from, to);
 	if (str_cmp(from, to) < 0)
 		kv->ops->del_range(kv, f, from, to);
 }

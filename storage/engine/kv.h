@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "base/engine.h"
+#include "storage/engine/segments.h"
 
 struct kv_ops {
 	bool (*get)(
@@ -44,6 +45,7 @@ struct kv {
 	 */
 	struct arena *scratch;
 	struct buf key, value;
+	struct st_segment_job cached; /* not of a view */
 };
 
 struct kv_cur {

@@ -12,6 +12,10 @@
 	 "shared_buffers. 0: a third of the machine's memory, or of the "      \
 	 "cgroup's limit if that is less, divided by "                         \
 	 "storage.nodes_per_machine."},                                        \
+	{"storage.scan_cache_percent", CONF_INT, "30", 0, 400, "PERCENT",      \
+	 "Memory for decoded copies of recently scanned rows, in addition "    \
+	 "to storage.cache and as a percentage of it. 0 turns the scan "       \
+	 "cache off."},                                                        \
 	{"storage.nodes_per_machine", CONF_INT, "1", 1, 4096, "N",             \
 	 "Number of nodes that share this machine's memory. It divides the "   \
 	 "default of storage.cache."},                                         \

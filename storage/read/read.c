@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
+#include "storage/engine/kv.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/read/snapshot.h"
@@ -46,6 +47,7 @@ read_job(struct kv *kv, void *arg)
 	struct kv *view = NULL;
 	size_t bytes = 0;
 
+	kv->cached.serves_gets = j->n > 1;
 	j->n_rows = 0;
 	j->as_of.why = CL_REFUSE_NONE;
 	while (j->n_rows < j->n && !kv_failed(kv)) {

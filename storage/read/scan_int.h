@@ -4,7 +4,7 @@
  * key), scan_candidates.c (rows that several indexes name), scan_list.c (the
  * keys that these two collect), scan_row.c (what becomes of a row),
  * scan_program.c and scan_join.c (pushed-down work), scan_versions.c (raw rows
- * for backups). */
+ * for backups), scan_cached.c (the scan cache). */
 #ifndef STORAGE_READ_SCAN_INT_H
 #define STORAGE_READ_SCAN_INT_H
 
@@ -32,6 +32,7 @@ struct st_scan_wanted {
 	uint32_t *types;
 	uint32_t n;
 	uint64_t bits[CL_COLUMNS_MAX / 64 + 1]; /* ids to return */
+	uint32_t last_id;                       /* the highest of these */
 };
 
 /* The run of tombstones in which a scan stands. */
@@ -80,10 +81,12 @@ struct st_scan {
 	/* With an inverted index as the only entry of `candidates`. */
 	const struct st_scan_terms *terms;
 	const struct ex_filter *filter;
-	const struct expr *filter_tree;
+	const struct expr *filter_tree; /* may be weaker: ex_filter_decode */
 	const struct ex_program *program;
 	struct str program_bytes;
 	const struct st_scan_join *join;
+	struct ex_sides *sides;
+	uint32_t width; /* of a row with the columns of all joins */
 	const struct ex_reader *reader; /* NULL: rows are not decoded */
 	uint64_t calls;      /* of filter and program: ex_untrusted_calls */
 	bool on_trial;       /* they have trial runs (expr/pushdown/trial.h) */
@@ -120,6 +123,7 @@ struct st_scan {
 	uint32_t n_rows, cap_rows;
 	uint64_t bytes;
 	uint64_t count, scanned;
+	uint64_t skimmed;    /* the part of `scanned` that counts as no work */
 	uint64_t astray;     /* entries of an index without a row */
 	uint32_t tombstones; /* since the last live row */
 	bool pooled;         /* its slices run in the engine's threads */
@@ -208,6 +212,20 @@ struct st_scan_found {
 /* Copies the row into `a`, in the form that a page has. */
 struct cl_row st_scan_page_row(
     const struct st_scan *s, struct arena *a, const struct st_scan_found *f);
+/* Takes in a row that has passed the filter. Errors live in s->row. */
+struct err *st_scan_accept(
+    struct st_scan *s, struct kv *kv, const struct st_scan_found *f);
+
+/* Ends a page that has read enough. */
+static inline void
+st_scan_check_full(struct st_scan *s)
+{
+	s->full |= s->n_rows && s->scanned >= s->scanned_max;
+	/* One row may have many matches. */
+	if (s->join)
+		s->full |= s->scanned - s->skimmed >= s->bytes_max;
+}
+
 /* Appends a row, which lives as long as the page. */
 void st_scan_add(struct st_scan *s, struct cl_row row);
 /* Runs the program over the rows that were gathered since the page had `first`
@@ -298,6 +316,12 @@ bool st_scan_slice_ends(const struct st_scan_slice *sl, uint64_t looked);
 /* All up to that key, which has its prefix, is done. */
 void st_scan_stand_at(struct st_scan *s, uint32_t slot, struct str key);
 
+/* Goes on in the order of the file's keys; true when the walk is done. */
+bool st_scan_walk_cursor(
+    struct kv *kv, struct st_scan_slice *sl, uint64_t *looked);
+/* The same, through the scan cache where that is possible. */
+bool st_scan_walk_keys(
+    struct kv *kv, struct st_scan_slice *sl, uint64_t *looked);
 /* Goes on in the slot where an unordered scan by an index stands; true when
  * that slot is done. */
 bool st_scan_by_keys(struct kv *kv, struct st_scan_slice *sl);

@@ -1,4 +1,5 @@
 /* Checks what a scan request asks for, and prepares it for many rows. */
+#include "expr/pushdown/sides.h"
 #include "expr/pushdown/trial.h"
 #include "expr/series/layout.h"
 #include "storage/read/scan_series.h"
@@ -73,7 +74,10 @@ read_columns(struct st_scan *s, uint32_t width, enum cl_refusal *why)
 		if (id > CL_COLUMNS_MAX)
 			return st_scan_malformed(s->arena, "a column id");
 		w->ids[i] = id;
-		w->bits[id / 64] |= 1ull << (id % 64);
+		if (i >= 64 || !(s->m->unsent >> i & 1)) {
+			w->bits[id / 64] |= 1ull << (id % 64);
+			w->last_id = id > w->last_id ? id : w->last_id;
+		}
 		if (s->table && !cl_table_column_id(s->table, id))
 			*why = CL_REFUSE_CATALOG;
 	}
@@ -101,6 +105,25 @@ wants_all(const struct st_scan *s)
 	return true;
 }
 
+/* The expressions of a side may read no column of a later one. */
+static struct err *
+read_sides(struct st_scan *s)
+{
+	uint32_t width = s->wanted.n;
+
+	for (uint32_t i = 0; i < s->program->n_sides; i++) {
+		const struct ex_program_side *side = &s->program->sides[i];
+
+		for (uint32_t k = 0; k < side->n_keys; k++)
+			TRY(note_columns(s, side->keys[k], width));
+		for (uint32_t k = 0; k < side->n_columns; k++)
+			s->wanted.types[width++] = side->types[k];
+		TRY(note_columns(s, side->cond, width));
+		TRY(note_columns(s, side->filter, width));
+	}
+	return ex_sides_new(s->arena, s->program, s->wanted.n, &s->sides);
+}
+
 static struct err *
 read_program(struct st_scan *s, const struct cl_catalog *c, uint32_t width)
 {
@@ -109,9 +132,12 @@ read_program(struct st_scan *s, const struct cl_catalog *c, uint32_t width)
 	const struct expr **all = ex_program_exprs(s->arena, s->program, &n);
 
 	if ((s->m->flags & ~CL_SCAN_SOME) || s->m->limit ||
-	    (s->table->open && !ex_is_series(s->table)))
+	    (ex_is_series(s->table) ? s->program->n_sides || s->program->n_plain
+				    : s->table->open))
 		return st_scan_malformed(
 		    s->arena, "a program does not fit the scan");
+	if (s->program->n_sides)
+		TRY(read_sides(s));
 	for (uint32_t i = 0; i < n; i++) {
 		TRY(note_columns(s, all[i], width));
 		s->calls |= ex_untrusted_calls(all[i]);
@@ -189,6 +215,7 @@ prepare_decoding(struct st_scan *s, uint32_t width)
 	env->breathe = check_time;
 	env->arg = s;
 	s->env = env;
+	s->width = width;
 	s->vals = NEW_N(s->arena, struct val, width + 1);
 	s->reader = ex_reader_new(s->arena, s->table, w->ids, w->n, w->types);
 	s->check_types = s->table->open;
@@ -205,7 +232,8 @@ st_scan_open(
 {
 	const struct cl_scan *m = s->m;
 	uint32_t width =
-	    m->n_columns + (s->program ? s->program->join.n_columns : 0);
+	    m->n_columns +
+	    (s->program ? ex_program_joined_columns(s->program) : 0);
 	struct expr *filter = NULL;
 
 	*why = CL_REFUSE_NONE;
@@ -236,13 +264,9 @@ st_scan_open(
 		return ERR(s->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "filters on system tables are not supported");
 	if (m->filter.len) {
-		TRY(ex_decode(s->arena, m->filter, &filter));
-		if (filter->type != EX_BOOL)
-			return st_scan_malformed(
-			    s->arena, "the filter is no condition");
+		TRY(ex_filter_decode(s->arena, m->filter, &s->filter, &filter));
 		TRY(note_columns(s, filter, m->n_columns));
 		s->filter_tree = filter;
-		s->filter = ex_filter_new(s->arena, filter);
 	}
 	if (s->program)
 		TRY(read_program(s, c, width));

@@ -3,8 +3,10 @@
  * A page's groups cover exactly the rows between its first position and its
  * resume key, and nothing is kept between pages. So a page that is requested
  * twice, or from another replica, is computed again and counted once. */
+#include "base/mutate.h"
 #include "cluster/row.h"
 #include "expr/pushdown/groups.h"
+#include "expr/pushdown/sides.h"
 #include "expr/pushdown/top.h"
 #include "storage/read/scan_series.h"
 
@@ -111,12 +113,37 @@ offer_top(struct st_scan *s, const struct st_scan_found *f)
 	return NULL;
 }
 
+static struct err *
+join_sides(struct st_scan *s)
+{
+	struct ex_ctx ctx = {
+	    .arena = s->row, .env = s->env, .row = s->vals, .n_row = s->width};
+	bool found;
+
+	ex_sides_begin(s->sides);
+	/* st_scan_program_end refuses a page that has grown beyond this. */
+	while (s->bytes <= ST_SCAN_BYTES_MAX) {
+		TRY(ex_sides_next(s->sides, &ctx, s->vals, &found));
+		if (!found)
+			break;
+		TRY(st_scan_program_row(s, s->vals, s->width));
+	}
+	return NULL;
+}
+
 struct err *
 st_scan_program_take(
     struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
 {
+	if (s->program->n_plain && ex_program_leaves_plain(s->program, f->pk) &&
+	    !mutate("written_row_computed")) {
+		st_scan_add(s, st_scan_page_row(s, s->job, f));
+		return NULL;
+	}
 	if (s->sink->top)
 		return offer_top(s, f);
+	if (s->sides)
+		return join_sides(s);
 	if (s->join)
 		return st_scan_join(s, kv, f);
 	return st_scan_program_row(s, s->vals, s->wanted.n);

@@ -32,7 +32,8 @@ project(const struct st_scan *s, struct arena *a, struct str value)
 	/* A large row may leave little. */
 	out = arena_alloc_raw(value.len > IN_PLACE_MAX ? s->row : a, value.len);
 	memcpy(out, value.p, len);
-	for (; cl_row_step(&it, &col); from = it.c.p) {
+	for (; it.last_id < s->wanted.last_id && cl_row_step(&it, &col);
+	     from = it.c.p) {
 		if (!is_wanted(&s->wanted, col.id))
 			continue;
 		memcpy(out + len, from, (size_t)(it.c.p - from));
@@ -191,9 +192,26 @@ malformed(struct st_scan *s, const char *what)
 	    "%s of table %u is malformed", what, s->m->table);
 }
 
+struct err *
+st_scan_accept(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
+{
+	struct cl_row_head h;
+
+	s->at.returned++;
+	if (s->program && !s->tentative)
+		return st_scan_program_take(s, kv, f);
+	if (!(s->m->flags & CL_SCAN_COUNT))
+		st_scan_add(s, st_scan_page_row(s, s->job, f));
+	else if (s->m->flags & CL_SCAN_DIGEST && cl_row_head(f->value, &h))
+		s->count += cl_row_digest(f->pk, 0, h.stamp);
+	else
+		s->count++;
+	s->end |= s->m->limit && s->at.returned >= s->m->limit;
+	return NULL;
+}
+
 static inline struct err *
-take_live(struct st_scan *s, struct kv *kv, const struct st_scan_found *f,
-    cl_stamp stamp)
+take_live(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
 {
 	bool yes = true;
 
@@ -207,19 +225,7 @@ take_live(struct st_scan *s, struct kv *kv, const struct st_scan_found *f,
 
 		TRY(ex_filter_test(s->filter, &ctx, &yes));
 	}
-	if (!yes || s->mismatch)
-		return NULL;
-	s->at.returned++;
-	if (s->program && !s->tentative)
-		return st_scan_program_take(s, kv, f);
-	if (s->m->flags & CL_SCAN_COUNT)
-		s->count += s->m->flags & CL_SCAN_DIGEST
-				? cl_row_digest(f->pk, 0, stamp)
-				: 1;
-	else
-		st_scan_add(s, st_scan_page_row(s, s->job, f));
-	s->end |= s->m->limit && s->at.returned >= s->m->limit;
-	return NULL;
+	return yes && !s->mismatch ? st_scan_accept(s, kv, f) : NULL;
 }
 
 /* `key` is the row's own, or that of the entry by which it was found; `pk` is
@@ -247,13 +253,10 @@ take_row(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
 		f.value = arena_str(s->row, value);
 	if (s->on_trial)
 		st_scan_trial_row(s, kv, &f);
-	e = take_live(s, kv, &f, h.stamp);
+	e = take_live(s, kv, &f);
 	if (e)
 		s->err = err_copy(s->job, e);
-	s->full |= s->n_rows && s->scanned >= s->scanned_max;
-	/* One row may have many matches. */
-	if (s->join)
-		s->full |= s->scanned >= s->bytes_max;
+	st_scan_check_full(s);
 }
 
 bool

@@ -125,10 +125,17 @@ run_slice(struct st_scan *s, uint64_t rows_max)
 	return sl.finished || s->end;
 }
 
+/* The page's work so far, in rows that are read one by one. */
+static uint64_t
+work_done(const struct st_scan *s)
+{
+	return s->scanned - s->skimmed;
+}
+
 static bool
 may_go_on(const struct st_scan *s, uint64_t rows_max, uint64_t until_us)
 {
-	return !st_scan_page_ends(s) && s->scanned < rows_max &&
+	return !st_scan_page_ends(s) && work_done(s) < rows_max &&
 	       world_mono_us(s->node->world) < until_us;
 }
 
@@ -271,7 +278,7 @@ place_sections(struct st_scan *s, struct str start, struct sections *all)
 	if (!scale_by_column(s, &e, &x))
 		x = scale_by_bytes(s, &e);
 	width = (x.last - x.now) / all->n;
-	for_rows = (double)(x.now - x.first) / (double)s->scanned *
+	for_rows = (double)(x.now - x.first) / (double)work_done(s) *
 		   (double)page_rows(s) / 2;
 	if (for_rows < (double)width)
 		width = (uint64_t)for_rows;
@@ -442,7 +449,7 @@ st_scan_run(struct st_scan *s)
 		if (!may_go_on(s, rows_max, until_us))
 			return false;
 		if (s->pooled || !may_be_long(s) ||
-		    s->scanned < rows_max / LONG_SHARE)
+		    work_done(s) < rows_max / LONG_SHARE)
 			continue;
 		s->pooled = true;
 		all = NEW(s->arena, struct sections);

@@ -89,7 +89,7 @@ st_scan_trial_row(
 	const struct str *tried;
 
 	if (!ex_trials || s->index || s->n_candidates || s->n_among ||
-	    s->join || s->series ||
+	    s->join || s->sides || s->series ||
 	    (s->n_walks > 1 && s->m->flags & CL_SCAN_ORDERED))
 		return;
 	if (!s->batch || !map_get(s->batch->rows, f->key)) {

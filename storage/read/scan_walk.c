@@ -5,6 +5,7 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/key.h"
+#include "storage/engine/kv.h"
 #include "storage/read/scan_skip.h"
 
 #define EXPENSIVE_US 50000u
@@ -254,9 +255,8 @@ advance(struct st_scan *s, struct st_scan_range *r)
 	return passed != ST_SCAN_PAUSE;
 }
 
-/* In the order of the file's keys; true when the slot is done. */
-static bool
-walk_slot(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
+bool
+st_scan_walk_cursor(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 {
 	struct st_scan *s = sl->scan;
 	struct st_scan_range r = {.slot = s->at.slot};
@@ -288,7 +288,7 @@ walk_index(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 	uint64_t rows_max = sl->rows_max, until_us = sl->until_us;
 
 	if (mutate("index_walked_in_pages"))
-		return walk_slot(kv, sl, looked);
+		return st_scan_walk_cursor(kv, sl, looked);
 	if (s->pooled && s->entries_only && !s->at.begun) {
 		sl->rows_max = ST_SCAN_STEPS_MAX;
 		sl->until_us = WORLD_FOREVER;
@@ -299,7 +299,7 @@ walk_index(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 		bool done;
 
 		s->tentative = s->program != NULL;
-		done = walk_slot(kv, sl, &own);
+		done = st_scan_walk_cursor(kv, sl, &own);
 		*looked += own;
 		if (done && s->tentative)
 			st_scan_confirm(s, kv, before.n_rows, before.bytes);
@@ -331,7 +331,7 @@ walk(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 		if (!s->at.by_rows || s->err)
 			return done;
 	}
-	return walk_slot(kv, sl, looked);
+	return st_scan_walk_keys(kv, sl, looked);
 }
 
 /* Slot by slot, in the order they were asked for. */
@@ -463,8 +463,9 @@ slice_ordered(struct kv *kv, struct st_scan_slice *sl)
 	if (!s->ranged)
 		slice_merged(kv, sl);
 	else if (is_ready(s, kv, 0))
-		sl->finished = (s->terms ? walk : walk_slot)(kv, sl, &looked) &&
-			       !kv_failed(kv);
+		sl->finished =
+		    (s->terms ? walk : st_scan_walk_keys)(kv, sl, &looked) &&
+		    !kv_failed(kv);
 }
 
 /* Answers count(*) of a whole table from the row counters, if it can. */
@@ -529,6 +530,7 @@ st_scan_slice(struct kv *kv, void *arg)
 		return;
 	arena_reset(sl->arena);
 	arena_reset(s->row);
+	kv->cached.serves_gets = !(s->m->flags & CL_SCAN_VERSIONS);
 	kv = snapshot_view(kv, sl);
 	if (s->err)
 		return;

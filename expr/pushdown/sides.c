@@ -1,0 +1,212 @@
+#include "expr/pushdown/sides.h"
+
+#include "expr/pushdown/filter.h"
+#include "expr/pushdown/keymap.h"
+
+#define END UINT32_MAX
+
+struct chain {
+	uint32_t first, last, length;
+};
+
+struct side {
+	const struct ex_program_side *def;
+	uint32_t *positions;
+	struct ex_keymap *map;
+	struct chain *chains; /* by the number of the key */
+	uint32_t longest;
+	uint32_t *next;   /* by row */
+	struct val *vals; /* the columns of all rows */
+	const struct ex_filter *cond, *filter;
+	/* Of the present row. */
+	struct val *keys;
+	uint32_t at;
+	bool started, matched;
+};
+
+struct ex_sides {
+	struct side *list;
+	uint32_t n;
+	uint32_t depth; /* the sides that may have more matches */
+};
+
+void
+ex_side_put(struct buf *rows, struct buf *scratch, struct val v)
+{
+	scratch->len = 0;
+	if (!v.null)
+		ex_type(v.type)->row_enc(scratch, v);
+	buf_varint(rows, v.null ? 0 : scratch->len + 1);
+	buf_str(rows, buf_view(scratch));
+}
+
+static bool
+get_values(struct arena *a, struct cur *c, const uint32_t *types, uint32_t n,
+    struct val *out)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		uint64_t size = cur_varint(c);
+		struct str body = cur_bytes(c, size ? size - 1 : 0);
+
+		out[i] = (struct val){.type = types[i], .null = !size};
+		if (!cur_ok(c) ||
+		    (size && !ex_type(types[i])->row_dec(a, body, &out[i])))
+			return false;
+	}
+	return true;
+}
+
+static bool
+stops_at_match(const struct ex_program_side *d)
+{
+	return d->kind == EX_SIDE_SEMI || d->kind == EX_SIDE_ANTI;
+}
+
+static bool
+hash_rows(struct arena *a, struct side *s)
+{
+	const struct ex_program_side *d = s->def;
+	uint32_t *types = NEW_N(a, uint32_t, d->n_keys);
+	struct cur c = cur_of(d->rows);
+
+	/* A value takes at least one byte. */
+	if ((uint64_t)d->n_rows * (d->n_keys + d->n_columns) > d->rows.len)
+		return false;
+	for (uint32_t i = 0; i < d->n_keys; i++)
+		types[i] = d->keys[i]->type;
+	s->map = ex_keymap_new(a, types, d->n_keys, d->n_rows);
+	s->keys = NEW_N(a, struct val, d->n_keys);
+	s->chains = NEW_N(a, struct chain, d->n_rows + 1);
+	s->next = NEW_N(a, uint32_t, d->n_rows + 1);
+	s->vals = NEW_N(a, struct val, d->n_rows * d->n_columns + 1);
+	s->longest = 1;
+	for (uint32_t i = 0; i < d->n_rows; i++) {
+		struct chain *k;
+
+		if (!get_values(a, &c, types, d->n_keys, s->keys) ||
+		    !get_values(a, &c, d->types, d->n_columns,
+			s->vals + i * d->n_columns))
+			return false;
+		k = &s->chains[ex_keymap_add(s->map, s->keys)];
+		*(k->length++ ? &s->next[k->last] : &k->first) = i;
+		s->next[k->last = i] = END;
+		if (k->length > s->longest && (d->cond || !stops_at_match(d)))
+			s->longest = k->length;
+	}
+	return cur_done(&c);
+}
+
+struct err *
+ex_sides_new(struct arena *a, const struct ex_program *p, uint32_t first,
+    struct ex_sides **out)
+{
+	struct ex_sides *all = NEW(a, struct ex_sides);
+	uint64_t fanout = 1;
+
+	all->n = p->n_sides;
+	all->list = NEW_N(a, struct side, p->n_sides);
+	for (uint32_t i = 0; i < p->n_sides; i++) {
+		const struct ex_program_side *d = &p->sides[i];
+		struct side *s = &all->list[i];
+
+		s->def = d;
+		s->positions = NEW_N(a, uint32_t, d->n_columns + 1);
+		for (uint32_t k = 0; k < d->n_columns; k++)
+			s->positions[k] =
+			    d->positions ? d->positions[k] : first++;
+		s->cond = d->cond ? ex_filter_new(a, d->cond) : NULL;
+		s->filter = d->filter ? ex_filter_new(a, d->filter) : NULL;
+		if (!hash_rows(a, s))
+			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+			    "malformed rows in a scan program");
+		fanout *= s->longest;
+		if (fanout > EX_SIDES_FANOUT_MAX)
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "a row has too many matches to be joined at a "
+			    "storage node");
+	}
+	*out = all;
+	return NULL;
+}
+
+/* ---- joining ---- */
+
+static inline struct err *
+look_up(struct side *s, const struct ex_ctx *ctx)
+{
+	uint32_t key;
+
+	s->started = true;
+	s->matched = false;
+	s->at = END;
+	for (uint32_t i = 0; i < s->def->n_keys; i++) {
+		TRY(ex_program_eval(ctx, s->def->keys[i], &s->keys[i]));
+		if (s->keys[i].null)
+			return NULL;
+	}
+	key = ex_keymap_find(s->map, ctx->arena, s->keys);
+	if (key != EX_KEYMAP_NONE)
+		s->at = s->chains[key].first;
+	return NULL;
+}
+
+/* The next row of one join, before its filter. */
+static inline struct err *
+step(struct side *s, const struct ex_ctx *ctx, struct val *row, bool *found)
+{
+	const struct ex_program_side *d = s->def;
+
+	while (s->at != END) {
+		const struct val *match = s->vals + s->at * d->n_columns;
+
+		for (uint32_t i = 0; i < d->n_columns; i++)
+			row[s->positions[i]] = match[i];
+		s->at = s->next[s->at];
+		*found = true;
+		if (s->cond)
+			TRY(ex_filter_test(s->cond, ctx, found));
+		if (!*found)
+			continue;
+		s->matched = true;
+		if (stops_at_match(d))
+			s->at = END;
+		*found = d->kind != EX_SIDE_ANTI;
+		return NULL;
+	}
+	*found =
+	    !s->matched && (d->kind == EX_SIDE_LEFT || d->kind == EX_SIDE_ANTI);
+	s->matched = true;
+	for (uint32_t i = 0; *found && i < d->n_columns; i++)
+		row[s->positions[i]] = val_null(d->types[i]);
+	return NULL;
+}
+
+void
+ex_sides_begin(struct ex_sides *all)
+{
+	all->depth = 1;
+	all->list[0].started = false;
+}
+
+struct err *
+ex_sides_next(struct ex_sides *all, const struct ex_ctx *ctx, struct val *row,
+    bool *found)
+{
+	*found = false;
+	while (all->depth) {
+		struct side *s = &all->list[all->depth - 1];
+
+		if (!s->started)
+			TRY(look_up(s, ctx));
+		TRY(step(s, ctx, row, found));
+		if (!*found)
+			all->depth--;
+		else if (s->filter)
+			TRY(ex_filter_test(s->filter, ctx, found));
+		if (*found && all->depth == all->n)
+			return NULL;
+		if (*found)
+			all->list[all->depth++].started = false;
+	}
+	return NULL;
+}

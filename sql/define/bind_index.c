@@ -174,12 +174,18 @@ check_searchable(struct indexing *x, const struct sql_index_elem *el,
 	    "name.");
 }
 
+/* If btree_gist accepts the column, this also records the dependency on it. */
 static bool
-is_btree_gist(const struct indexing *x, uint32_t type)
+takes_btree_gist(const struct indexing *x, uint32_t type)
 {
-	return str_eq(x->out->method, STR("gist")) && ex_gist_is_scalar(type) &&
-	       sql_extension_installed(
-		   x->b.env, sql_extension_named(STR("btree_gist")));
+	const struct cl_object *extension = sql_extension_installed(
+	    x->b.env, sql_extension_named(STR("btree_gist")));
+
+	if (!extension || !str_eq(x->out->method, STR("gist")) ||
+	    !ex_gist_is_scalar(type))
+		return false;
+	sql_stored_note_extension(x->b.env, extension->id);
+	return true;
 }
 
 /* COLLATE, the operator class and the order. */
@@ -199,7 +205,7 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 	/* The values of an open table's column may be of any type. */
 	if (is_search(x))
 		TRY(check_searchable(x, el, out));
-	else if (!el->opclass && is_btree_gist(x, out->type))
+	else if (!el->opclass && takes_btree_gist(x, out->type))
 		out->opclass = STR_NONE;
 	else if (!x->t->open || el->opclass || !ex_index_is_stored(x->out))
 		TRY(sql_check_opclass(

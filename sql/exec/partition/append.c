@@ -17,7 +17,7 @@ widen_window(struct append *p)
 {
 	if (p->window)
 		p->window = p->window < WINDOW_MAX ? 2 * p->window : WINDOW_MAX;
-	else if (p->program)
+	else if (p->program || p->top)
 		p->window = WINDOW_MAX;
 	else
 		p->window = p->limit || p->few ? 1 : WINDOW_FIRST;

@@ -25,6 +25,7 @@ struct append {
 
 	/* What the reader has asked for. */
 	uint64_t limit;
+	uint64_t top; /* it sorts the rows itself, and keeps so many */
 	bool few;
 	const struct ex_program *program;
 

@@ -28,7 +28,6 @@ merge_input(const struct append *p, const struct branch *b)
 static void
 complete_branch(struct append *p, uint32_t i)
 {
-	const struct ex_program *program = p->program;
 	struct branch *b = p->branches[i];
 
 	b->scan->sibling = NULL;
@@ -37,13 +36,13 @@ complete_branch(struct append *p, uint32_t i)
 		sql_scan_expect_few(b->scan);
 	if (p->limit && (b->ordered || !p->outs))
 		sql_scan_limit(b->scan, p->limit);
-	if (program && !b->ordered) {
-		(void)sql_scan_run(b->scan, program, NULL);
-	} else if (program && program->kind == EX_PROGRAM_TOP &&
-		   !program->n_group_keys && !program->ties) {
-		sql_scan_limit(b->scan, program->limit);
-		b->top = sql_limit_node(
-		    p->node.x, b->scan, 0, program->limit, NULL, 0);
+	if (p->program)
+		(void)sql_scan_run(b->scan, p->program, NULL);
+	if (p->top && b->ordered) {
+		sql_scan_limit(b->scan, p->top);
+		b->top = sql_limit_node(p->node.x, b->scan, 0, p->top, NULL, 0);
+	} else if (p->top) {
+		sql_push_top(b->scan, b->query, p->top);
 	}
 	*(i ? &p->branches[i - 1]->top->sibling : &p->node.left) = b->top;
 }
@@ -98,14 +97,16 @@ wants_order(const struct sql_exec *x, const struct sql_query *q)
 	       !q->returns_sets && !sql_locks_in_steps(x->plan, q);
 }
 
-/* Only such keys can be computed here without errors or side effects. */
+/* A negative limit is the planner's demand for the order. */
 static bool
-sorts_by_columns(const struct sql_query *q, uint32_t from)
+stops_early(struct sql_exec *x, const struct sql_query *q)
 {
-	for (uint32_t i = from; i < q->n_sort; i++)
-		if (q->outs[q->sort[i].out].expr->node != EX_COLUMN)
-			return false;
-	return true;
+	const struct expr *e = q->limit ? sql_fold(x, q->limit) : NULL;
+
+	if (!e || e->node != EX_CONST)
+		return e != NULL;
+	return !e->u.con.null && e->u.con.u.i >= -SQL_MERGE_LIMIT_MAX &&
+	       e->u.con.u.i <= SQL_MERGE_LIMIT_MAX;
 }
 
 static bool
@@ -144,7 +145,7 @@ make_merge(struct append *p)
 		p->outs[p->n_outs++] =
 		    ex_column(a, r->lock_pos + 1, EX_INT8, -1);
 	}
-	p->few = q->limit != NULL;
+	p->few = stops_early(x, q);
 	complete_branches(p);
 	if (p->leaves.merged == 1 || !x->plan->explain)
 		return;
@@ -153,17 +154,17 @@ make_merge(struct append *p)
 }
 
 /* If the bounds order the partitions, a limit saves the later ones even if each
- * has to be sorted; the first sort key is then the partition key. Otherwise a
- * merge needs scans that return the order. */
+ * has to be sorted. Otherwise a merge needs scans that return the order. */
 static struct err *
 choose_order(struct append *p)
 {
 	const struct sql_leaves *all = &p->leaves;
 	const struct sql_query *q = p->query;
-	bool staged = all->n_stages > 1 && sorts_by_columns(q, 1);
-	uint32_t checked = !staged ? all->n : !q->limit && all->n;
+	bool limited = stops_early(p->node.x, q);
+	uint32_t checked =
+	    sql_leaves_can_sort(all, q) ? !limited && all->n : all->n;
 
-	if (!sql_leaves_can_merge(all, q->limit) || has_volatile_key(q))
+	if (!sql_leaves_can_merge(all, limited) || has_volatile_key(q))
 		return NULL;
 	for (uint32_t i = 0; i < checked; i++) {
 		TRY(sql_append_plan(p, i + 1));
@@ -238,8 +239,10 @@ sql_append_take_limit(
 	} else if (streams) {
 		append_of(n)->limit = wanted;
 		complete_branches(append_of(n));
-	} else {
-		sql_push_top(n, q, wanted);
+	} else if (append_of(n)->wants_order &&
+		   append_of(n)->query->sort == q->sort) {
+		append_of(n)->top = wanted;
+		complete_branches(append_of(n));
 	}
 }
 
@@ -257,9 +260,9 @@ sql_append_run(struct sql_node *n, const struct ex_program *program)
 	struct sql_source *src = n->x->src;
 	struct append *p = append_of(n);
 
-	if (n->sorted || p->limit || !p->leaves.n || p->leaves.rel->lock ||
-	    n->x->env->no_pushdown || program->join.table || !src ||
-	    !src->ops->runs_programs ||
+	if (n->sorted || p->limit || p->top || !p->leaves.n ||
+	    p->leaves.rel->lock || n->x->env->no_pushdown ||
+	    program->join.table || !src || !src->ops->runs_programs ||
 	    !src->ops->runs_programs(src, p->leaves.rel->table))
 		return false;
 	p->program = arena_dup(n->x->arena, program, sizeof *program);

@@ -235,3 +235,13 @@ sql_leaves_can_merge(const struct sql_leaves *all, bool limited)
 {
 	return all->merged <= (limited ? MERGED_LIMITED_MAX : MERGED_MAX);
 }
+
+/* With several stages, the first sort key is a partition key. */
+bool
+sql_leaves_can_sort(const struct sql_leaves *all, const struct sql_query *q)
+{
+	for (uint32_t i = 1; i < q->n_sort; i++)
+		if (q->outs[q->sort[i].out].expr->node != EX_COLUMN)
+			return false;
+	return all->n_stages > 1;
+}

@@ -6,6 +6,8 @@
 
 /* The stage of a partition whose rows may sort anywhere among the others. */
 #define SQL_STAGE_ANY 0u
+/* A reader that wants more rows does not count as one that stops early. */
+#define SQL_MERGE_LIMIT_MAX 100000
 
 struct sql_scanned_leaf {
 	const struct cl_table *table;
@@ -36,5 +38,9 @@ struct err *sql_leaves_bind(struct sql_exec *x, const struct sql_leaves *all,
 /* Whether few enough partitions overlap in the order to merge them. `limited`
  * says that the reader stops early. */
 bool sql_leaves_can_merge(const struct sql_leaves *all, bool limited);
+/* Whether there are several stages, and a partition's rows can be sorted for q
+ * without errors or side effects. */
+bool sql_leaves_can_sort(
+    const struct sql_leaves *all, const struct sql_query *q);
 
 #endif

@@ -25,6 +25,8 @@
 #define TURN_ROWS 256u
 /* Each next page of a scan that will probably stop early is so much larger. */
 #define FEW_PAGE_GROWTH 8u
+/* Hundreds of eager ones may be open at once, so their pages stay small. */
+#define MERGED_PAGE_BYTES 32768u
 /* A feed stays suspect for as many rows as a lost page is likely to cover. */
 #define SUSPECT_ROWS       450000u
 #define SUSPECT_RESTART_US 1000000u
@@ -173,6 +175,9 @@ feed_begin(struct feed *st, struct gw_peer *peer)
 		uint64_t grown = (uint64_t)st->msg.bytes * FEW_PAGE_GROWTH;
 		uint64_t full = stmt->worker->conf->page_bytes;
 
+		if (st->scan->what->eager && st->scan->what->few &&
+		    full > MERGED_PAGE_BYTES)
+			full = MERGED_PAGE_BYTES;
 		st->msg.bytes = (uint32_t)(grown < full ? grown : full);
 	}
 	if (st->scan->raw)
@@ -978,7 +983,12 @@ struct err *
 gw_scan_open(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, struct sql_scan **out)
 {
-	return gw_scan_open_some(s, a, what, 1, out);
+	TRY(gw_scan_open_some(s, a, what, 1, out));
+	/* Only one request at a time may choose the snapshot. */
+	if (what->eager && (*out)->as_of.snapshot != CL_SNAPSHOT_NEW)
+		for (size_t i = 0; i < (*out)->n; i++)
+			feed_pull((*out)->feeds[i]);
+	return NULL;
 }
 
 void

@@ -1,4 +1,5 @@
 /* Decides which aggregates and which top-k the nodes compute. */
+#include "sql/exec/partition/append.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/estimate.h"
 
@@ -108,6 +109,10 @@ push_groups(
 	struct sql_node *scan = join ? join->scan : base;
 	struct ex_program *p;
 
+	if (sql_is_append(base) && q->n_rels == 1)
+		return is_grouped_by_key(q, q->rels[0])
+			   ? NULL
+			   : sql_append_groups(base, q);
 	if (!sql_agg_is_partial(q) ||
 	    (!join && (!sql_is_scan(base) || q->n_rels != 1 ||
 			  is_grouped_by_key(q, q->rels[0]))))
@@ -170,6 +175,8 @@ sql_plan_groups(
 		*out = base && only_counts(q) && sql_is_scan(base)
 			   ? sql_count_node(base)
 			   : NULL;
+		if (base && only_counts(q) && sql_is_append(base))
+			*out = sql_append_count(base);
 		if (*out)
 			return NULL;
 		if (base)

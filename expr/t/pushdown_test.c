@@ -279,6 +279,56 @@ top_keeps_what_a_sort_puts_first(void)
 	}
 }
 
+static void
+check_top_of_groups(const struct ex_program *p)
+{
+	enum { ROWS = 300 };
+	struct ex_top *top = ex_top_new(calc_arena(), p);
+	uint32_t groups[ROWS], keys[ROWS], kept = 0;
+
+	for (uint32_t i = 0; i < ROWS; i++) {
+		struct val row[2];
+		struct ex_ctx ctx = context(row, 2);
+		bool admitted;
+
+		row[0] = val_int(EX_INT4, groups[i] = below(1 + below(20)));
+		row[1] = val_int(EX_INT4, keys[i] = below(12));
+		MUST(!ex_top_admits(top, &ctx, &admitted));
+		if (admitted)
+			ex_top_keep(top, (struct cl_row){str_of(&i, sizeof i),
+					     str_of(keys, i)});
+	}
+	ex_top_finish(top);
+	for (uint32_t i = 0; i < ROWS; i++) {
+		uint32_t before = 0;
+
+		for (uint32_t k = 0; k < ROWS; k++)
+			before += groups[k] == groups[i] &&
+				  keys[k] < keys[i] + (k < i && !p->ties);
+		if (before >= p->limit)
+			continue;
+		MUST(kept < ex_top_count(top));
+		CHECK(
+		    str_eq(ex_top_row(top, kept++).key, str_of(&i, sizeof i)));
+	}
+	CHECK(kept == ex_top_count(top));
+}
+
+static void
+top_keeps_the_first_rows_of_each_group(void)
+{
+	struct ex_program p = first_rows(1, CL_KEY_ASC);
+
+	state = cu_seed();
+	p.n_group_keys = 1;
+	for (uint32_t i = 0; i < 10; i++) {
+		p.limit = 1 + i / 2;
+		p.ties = i % 2;
+		check_top_of_groups(&p);
+	}
+	check_golden(p, "010205020501021700000c050102170001080000");
+}
+
 static const int64_t edges[] = {INT64_MIN, INT64_MIN + 1, INT32_MIN, -65, -1, 0,
     1, 64, INT32_MAX, INT64_MAX};
 #define N_EDGES (sizeof edges / sizeof *edges)
@@ -361,6 +411,8 @@ CU_MAIN("pushdown", {"programs keep their bytes", programs_keep_their_bytes},
     {"groups add up", groups_add_up},
     {"computed rows keep their bytes", computed_rows_keep_their_bytes},
     {"top keeps what a sort puts first", top_keeps_what_a_sort_puts_first},
+    {"top keeps the first rows of each group",
+	top_keeps_the_first_rows_of_each_group},
     {"filters agree with evaluation", filters_agree_with_evaluation},
     {"the column map reads what was written",
 	the_column_map_reads_what_was_written})

@@ -80,7 +80,8 @@ run(struct arena *a, const struct ex_program *p, const uint32_t *types)
 		if (admitted)
 			ex_top_keep(top, (struct cl_row){STR("k"), STR("v")});
 	}
-	ASSERT(!top || ex_top_count(top) <= p->limit);
+	ASSERT(!top || p->n_group_keys || p->ties ||
+	       ex_top_count(top) <= p->limit);
 	for (uint32_t i = 0; g && i < ex_groups_count(g); i++) {
 		struct buf b;
 

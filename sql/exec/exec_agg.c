@@ -7,19 +7,31 @@
  *   single  there is only one group
  *   hashed  all groups are built at once, in a hash table that spills
  *   sorted  the tuples are sorted by group, and one group is built at a time;
- *           for aggregates that sort their input or that grow with it */
-#include "sql/exec/exec_int.h"
+ *           for aggregates that sort their input or that grow with it
+ *
+ * If the input is sorted by some of the group values, the node does this for
+ * one run of equal values at a time. */
+#include <stdlib.h>
+
+#include "sql/exec/ordered.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/hasher.h"
 #include "sql/exec/spill/sorter.h"
 #include "sql/exec/spill/temp.h"
+#include "sql/plan/methods.h"
 
 enum strategy { SINGLE, HASHED, SORTED };
 
 struct group {
 	struct val *vals; /* of q->groups */
 	uint32_t set;
+	uint32_t number; /* in agg.listed */
 	_Alignas(16) char states[];
+};
+
+struct listed {
+	struct str key;
+	struct group *group;
 };
 
 struct call {
@@ -29,6 +41,7 @@ struct call {
 	uint32_t at;                           /* of its values in the tuple */
 	size_t offset;                         /* of its state in the group */
 	struct sql_sorter *sorter;             /* with ORDER BY or DISTINCT */
+	bool hashes; /* DISTINCT by agg.seen, without a sorter */
 };
 
 struct agg {
@@ -53,6 +66,16 @@ struct agg {
 	struct val *next_tuple;
 	bool started, drained, any_input;
 	uint32_t next_empty; /* the next set to report if there was no input */
+	/* The values of DISTINCT calls, by group and call; may be NULL. */
+	struct sql_hasher *seen;
+	struct buf seen_key;
+	struct listed *listed; /* with `seen`: the groups in the hash table */
+	uint32_t n_listed, listed_cap, next_listed;
+	/* Presorted input. */
+	struct expr **run_keys;
+	uint32_t n_run_keys;
+	struct buf run;
+	struct val *next_run; /* its first row, which the child has returned */
 };
 
 /* ---- adding tuples ---- */
@@ -102,6 +125,36 @@ add_to_sorter(struct agg *g, struct call *c, const struct val *args)
 	return sql_sorter_add(c->sorter, buf_view(&g->key), args);
 }
 
+/* The start of a key in agg.seen. */
+struct seen_head {
+	uint32_t group, call;
+};
+
+static struct err *
+add_unless_seen(struct agg *g, struct call *c, struct group *r, struct str key,
+    const struct val *arg)
+{
+	void *entry;
+	bool added;
+
+	TRY(sql_hasher_find(g->seen, key, arg, &entry, &added));
+	return added ? ex_agg_add(&c->ctx, r->states + c->offset, arg) : NULL;
+}
+
+static struct err *
+add_distinct(
+    struct agg *g, struct call *c, struct group *r, const struct val *arg)
+{
+	struct seen_head head = {r->number, (uint32_t)(c - g->calls)};
+
+	if (ex_agg_skips(c->ctx.agg, arg))
+		return NULL;
+	g->seen_key.len = 0;
+	buf_put(&g->seen_key, &head, sizeof head);
+	TRY(sql_hash_key(&g->seen_key, arg, 1));
+	return add_unless_seen(g, c, r, buf_view(&g->seen_key), arg);
+}
+
 static struct err *
 add_tuple(struct agg *g, struct group *r, const struct val *tuple)
 {
@@ -113,6 +166,8 @@ add_tuple(struct agg *g, struct group *r, const struct val *tuple)
 			TRY(ex_agg_combine(&c->ctx, state, args->u.s));
 		else if (c->filter && !args[c->bound->n_args].u.b)
 			continue;
+		else if (c->hashes)
+			TRY(add_distinct(g, c, r, args));
 		else if (c->sorter)
 			TRY(add_to_sorter(g, c, args));
 		else if (c->ctx.agg->ops)
@@ -145,6 +200,16 @@ set_of_key(const struct agg *g, struct str key)
 	return g->n_sets > 1 ? cur_be32(&c) % g->n_sets : 0;
 }
 
+static void
+list_group(struct agg *g, struct group *r, struct str key)
+{
+	g->listed = arena_more(g->arena, g->listed, g->n_listed, &g->listed_cap,
+	    sizeof *g->listed);
+	r->number = g->n_listed++;
+	g->listed[r->number] =
+	    (struct listed){arena_str(sql_hasher_arena(g->hasher), key), r};
+}
+
 static struct err *
 add_hashed(struct agg *g, struct str key, const struct val *tuple)
 {
@@ -158,6 +223,8 @@ add_hashed(struct agg *g, struct str key, const struct val *tuple)
 		r->set = set_of_key(g, key);
 		r->vals = sql_row_copy(
 		    sql_hasher_arena(g->hasher), tuple, g->query->n_groups);
+		if (g->seen)
+			list_group(g, r, key);
 	}
 	return r ? add_tuple(g, r, tuple) : NULL;
 }
@@ -174,6 +241,81 @@ breathe(struct agg *g)
 }
 
 static struct err *
+add_deferred(struct agg *g, struct str key, const struct val *arg)
+{
+	struct seen_head head = {.call = UINT32_MAX};
+
+	if (key.len >= sizeof head)
+		memcpy(&head, key.p, sizeof head);
+	if (head.call >= g->query->n_aggs ||
+	    (g->hasher && head.group >= g->n_listed))
+		return sql_temp_corrupt(sql_temp_of(g->node.x));
+	TRY(add_unless_seen(g, &g->calls[head.call],
+	    g->hasher ? g->listed[head.group].group : g->current, key, arg));
+	return breathe(g);
+}
+
+static int
+by_key(const void *x, const void *y)
+{
+	return str_cmp(
+	    ((const struct listed *)x)->key, ((const struct listed *)y)->key);
+}
+
+/* Completes the DISTINCT calls of the groups in memory with the values that
+ * have spilled. The groups are then returned in order, as if they had been
+ * sorted, because queries with such calls often omit ORDER BY. */
+static struct err *
+end_distinct(struct agg *g)
+{
+	for (bool found = g->seen != NULL; found;) {
+		struct str key;
+		struct val *arg;
+
+		TRY(sql_hasher_next_partition(g->seen, &found));
+		while (found) {
+			TRY(sql_hasher_next_row(g->seen, &key, &arg));
+			if (!arg)
+				break;
+			TRY(add_deferred(g, key, arg));
+		}
+	}
+	if (g->n_listed > 1)
+		qsort(g->listed, g->n_listed, sizeof *g->listed, by_key);
+	return NULL;
+}
+
+/* Returns the next input row of the current run, or *row NULL. */
+static struct err *
+pull_in_run(struct agg *g, struct ex_ctx *ctx, struct val **row)
+{
+	*row = g->next_run;
+	g->next_run = NULL;
+	if (*row)
+		return NULL;
+	TRY(sql_pull(g->node.left, row));
+	if (!*row)
+		return NULL;
+	ctx->row = *row;
+	g->key.len = 0;
+	for (uint32_t i = 0; i < g->n_run_keys; i++) {
+		struct val v;
+
+		TRY(eval(ctx, g->run_keys[i], &v));
+		TRY(sql_hash_key(&g->key, &v, 1));
+	}
+	if (str_eq(buf_view(&g->key), buf_view(&g->run)))
+		return NULL;
+	g->run.len = 0;
+	buf_str(&g->run, buf_view(&g->key));
+	if (g->any_input) {
+		g->next_run = *row;
+		*row = NULL;
+	}
+	return NULL;
+}
+
+static struct err *
 read_input(struct agg *g)
 {
 	struct sql_node *n = &g->node;
@@ -182,7 +324,8 @@ read_input(struct agg *g)
 	for (;;) {
 		struct val *tuple;
 
-		TRY(sql_pull(n->left, &tuple));
+		TRY(g->n_run_keys ? pull_in_run(g, &ctx, &tuple)
+				  : sql_pull(n->left, &tuple));
 		if (!tuple)
 			return NULL;
 		g->any_input = true;
@@ -191,6 +334,9 @@ read_input(struct agg *g)
 			TRY(make_tuple(g, &ctx));
 			tuple = g->tuple;
 		}
+		if (g->n_run_keys && g->strategy == SINGLE && !g->current->vals)
+			g->current->vals =
+			    sql_row_copy(g->memory, tuple, g->query->n_groups);
 		for (uint32_t i = 0; i < g->n_sets; i++) {
 			if (g->strategy != SINGLE)
 				TRY(group_key(g, i, tuple));
@@ -349,10 +495,21 @@ begin_group(struct agg *g, uint32_t set)
 	}
 }
 
+static struct group *
+next_in_table(struct agg *g)
+{
+	if (!g->seen)
+		return sql_hasher_next_entry(g->hasher);
+	if (g->next_listed < g->n_listed)
+		return g->listed[g->next_listed++].group;
+	g->next_listed = g->n_listed = 0;
+	return NULL;
+}
+
 static struct err *
 next_hashed(struct agg *g, struct group **out)
 {
-	while (!(*out = sql_hasher_next_entry(g->hasher))) {
+	while (!(*out = next_in_table(g))) {
 		struct str key;
 		struct val *tuple;
 		bool found;
@@ -367,6 +524,7 @@ next_hashed(struct agg *g, struct group **out)
 			TRY(add_hashed(g, key, tuple));
 			TRY(breathe(g));
 		}
+		TRY(end_distinct(g));
 	}
 	return NULL;
 }
@@ -404,6 +562,31 @@ next_without_input(struct agg *g)
 }
 
 static struct err *
+read_run(struct agg *g)
+{
+	if (g->strategy == SINGLE)
+		begin_group(g, 0);
+	if (g->strategy == SORTED)
+		sql_sorter_reset(g->sorter);
+	TRY(read_input(g));
+	return g->strategy == SORTED
+		   ? sql_sorter_next(g->sorter, &g->next_key, &g->next_tuple)
+		   : end_distinct(g);
+}
+
+static struct err *
+next_in_run(struct agg *g, struct group **out)
+{
+	if (g->strategy == HASHED)
+		return next_hashed(g, out);
+	if (g->strategy == SORTED)
+		return next_sorted(g, out);
+	*out = g->current;
+	g->current = NULL;
+	return NULL;
+}
+
+static struct err *
 start(struct agg *g)
 {
 	struct sql_exec *x = g->node.x;
@@ -414,10 +597,14 @@ start(struct agg *g)
 	g->memory = arena_new(g->arena, "group");
 	buf_init(&g->key, g->arena);
 	buf_init(&g->previous, g->arena);
-	for (struct call *c = g->calls; c < end; c++)
-		if (c->bound->n_order && !g->combines)
+	buf_init(&g->seen_key, g->arena);
+	buf_init(&g->run, g->arena);
+	for (struct call *c = g->calls; c < end; c++) {
+		if (c->bound->n_order && !g->combines && !c->hashes)
 			c->sorter = sql_sorter_new(x, c->bound->n_args, 0);
-	begin_group(g, 0);
+		if (c->hashes && !g->seen)
+			g->seen = sql_hasher_new(x, 0, 1);
+	}
 	if (g->strategy == SORTED)
 		g->sorter = sql_sorter_new(x, g->width, 0);
 	if (g->strategy == HASHED) {
@@ -425,10 +612,7 @@ start(struct agg *g)
 		for (struct call *c = g->calls; c < end; c++)
 			c->ctx.keep = sql_hasher_arena(g->hasher);
 	}
-	TRY(read_input(g));
-	if (g->strategy == SORTED)
-		TRY(sql_sorter_next(g->sorter, &g->next_key, &g->next_tuple));
-	return NULL;
+	return read_run(g);
 }
 
 static void
@@ -439,6 +623,7 @@ release(struct agg *g)
 		sql_sorter_free(g->calls[i].sorter);
 	sql_sorter_free(g->sorter);
 	sql_hasher_free(g->hasher);
+	sql_hasher_free(g->seen);
 	arena_free(g->arena);
 }
 
@@ -454,15 +639,13 @@ agg_next(struct sql_node *n, struct val **row)
 	if (!g->started)
 		TRY(start(g));
 	TRY(breathe(g));
-	if (!g->any_input) {
+	if (g->any_input)
+		TRY(next_in_run(g, &r));
+	else
 		r = next_without_input(g);
-	} else if (g->strategy == HASHED) {
-		TRY(next_hashed(g, &r));
-	} else if (g->strategy == SORTED) {
-		TRY(next_sorted(g, &r));
-	} else {
-		r = g->current;
-		g->current = NULL;
+	if (!r && g->next_run) {
+		TRY(read_run(g));
+		TRY(next_in_run(g, &r));
 	}
 	if (!r) {
 		release(g);
@@ -538,6 +721,20 @@ is_partial(const struct sql_agg_call *c)
 	return ex_agg_is_partial(c->agg) && !c->n_order;
 }
 
+/* Whether the call has DISTINCT, and the order of its input does not matter. */
+static bool
+hashes_distinct(const struct sql_agg_call *c)
+{
+	return c->distinct && c->n_args == 1 && ex_agg_is_partial(c->agg) &&
+	       c->type != EX_FLOAT4 && c->type != EX_FLOAT8;
+}
+
+static bool
+may_hash(const struct agg *g)
+{
+	return !(g->node.x->env->disabled & SQL_METHOD_HASHAGG);
+}
+
 static enum strategy
 choose_strategy(const struct agg *g)
 {
@@ -547,9 +744,9 @@ choose_strategy(const struct agg *g)
 		return SINGLE;
 	for (uint32_t i = 0; i < q->n_aggs && !g->combines; i++)
 		if (q->aggs[i].agg->kind != EX_AGG_GROUPING &&
-		    !is_partial(&q->aggs[i]))
+		    !is_partial(&q->aggs[i]) && !hashes_distinct(&q->aggs[i]))
 			return SORTED;
-	return HASHED;
+	return may_hash(g) ? HASHED : SORTED;
 }
 
 static void
@@ -558,7 +755,8 @@ explain(struct agg *g)
 	struct arena *a = g->node.x->arena;
 	const struct sql_query *q = g->query;
 
-	for (uint32_t k = 0; k < g->n_sets && g->strategy != SINGLE; k++) {
+	for (uint32_t k = 0; k < g->n_sets && (q->n_groups || g->n_sets > 1);
+	     k++) {
 		const struct sql_grouping_set *s = &g->sets[k];
 		struct buf b;
 
@@ -579,7 +777,7 @@ agg_node(struct sql_exec *x, const struct sql_query *q, struct sql_node *child,
 	static const char *const titles[][2] = {
 	    [SINGLE] = {"Aggregate", "Finalize Aggregate"},
 	    [HASHED] = {"HashAggregate", "Finalize HashAggregate"},
-	    [SORTED] = {"GroupAggregate", NULL}};
+	    [SORTED] = {"GroupAggregate", "Finalize GroupAggregate"}};
 	struct agg *g = sql_node_new(x, sizeof *g, NULL, agg_next);
 
 	g->query = q;
@@ -594,6 +792,9 @@ agg_node(struct sql_exec *x, const struct sql_query *q, struct sql_node *child,
 	plan_calls(g);
 	plan_sets(g);
 	g->strategy = choose_strategy(g);
+	for (uint32_t i = 0; i < q->n_aggs; i++)
+		g->calls[i].hashes = g->strategy != SORTED && may_hash(g) &&
+				     hashes_distinct(&q->aggs[i]);
 	g->node.title = titles[g->strategy][combines];
 	g->tuple = NEW_N(x->arena, struct val, g->width + 1);
 	g->row = NEW_N(x->arena, struct val, q->n_aggs + q->n_groups + 1);
@@ -607,6 +808,29 @@ sql_agg_node(
     struct sql_exec *x, const struct sql_query *q, struct sql_node *child)
 {
 	return agg_node(x, q, child, false);
+}
+
+struct sql_node *
+sql_agg_runs_node(struct sql_exec *x, const struct sql_query *q,
+    struct sql_node *child, struct expr **keys, uint32_t n, bool complete)
+{
+	struct agg *g = (struct agg *)(void *)agg_node(x, q, child, false);
+	struct buf b = {.arena = x->arena};
+
+	ASSERT(n && q->n_groups && !q->n_sets);
+	g->run_keys = keys;
+	g->n_run_keys = n;
+	if (complete) {
+		g->strategy = SINGLE;
+		g->node.title = "GroupAggregate";
+	}
+	if (!x->plan->explain)
+		return &g->node;
+	for (uint32_t i = 0; i < n; i++)
+		buf_printf(&b, "%s%s", i ? ", " : "",
+		    sql_expr_text(x->arena, q, keys[i], false));
+	sql_node_prop(&g->node, "Presorted Key", buf_cstr(&b));
+	return &g->node;
 }
 
 /* Whether each page of the query's only scan gives the call its rows in order,

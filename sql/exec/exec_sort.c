@@ -1,92 +1,11 @@
 /* ORDER BY, DISTINCT, DISTINCT ON and LIMIT. */
-#include "sql/exec/exec_int.h"
+#include "base/arena_room.h"
+#include "expr/pushdown/ranked.h"
+#include "sql/exec/ordered.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/hasher.h"
 #include "sql/exec/spill/sorter.h"
-
-/* ---- ORDER BY ---- */
-
-struct sort {
-	struct sql_node node;
-	const struct sql_sort_key *keys;
-	uint32_t n_keys, width;
-	uint64_t top;
-	bool started;
-	struct sql_sorter *sorter; /* NULL after the last row */
-};
-
-static struct err *
-sort_input(struct sort *s)
-{
-	struct sql_node *n = &s->node;
-	struct buf key;
-	struct val *row;
-
-	TRY(sql_check_stack(n->x->arena, 0));
-	s->started = true;
-	s->sorter = sql_sorter_new(n->x, s->width, s->top);
-	buf_init(&key, n->scratch);
-	for (;;) {
-		TRY(sql_pull(n->left, &row));
-		if (!row)
-			return NULL;
-		key.len = 0;
-		TRY(sql_sort_key_put(&key, s->keys, s->n_keys, row));
-		TRY(sql_sorter_add(s->sorter, buf_view(&key), row));
-		TRY(sql_tick(n->x));
-	}
-}
-
-static struct err *
-sort_next(struct sql_node *n, struct val **row)
-{
-	struct sort *s = (struct sort *)(void *)n;
-	struct str key;
-
-	*row = NULL;
-	if (!s->started)
-		TRY(sort_input(s));
-	if (!s->sorter)
-		return NULL;
-	TRY(sql_sorter_next(s->sorter, &key, row));
-	if (!*row) {
-		sql_sorter_free(s->sorter);
-		s->sorter = NULL;
-	}
-	return sql_tick(n->x);
-}
-
-struct sql_node *
-sql_sort_node(struct sql_exec *x, struct sql_node *child, uint32_t width,
-    const struct sql_sort_key *keys, uint32_t n, uint64_t top)
-{
-	struct sort *s = sql_node_new(x, sizeof *s, "Sort", sort_next);
-
-	s->keys = keys;
-	s->n_keys = n;
-	s->width = width;
-	s->top = top;
-	s->node.left = child;
-	return &s->node;
-}
-
-void
-sql_explain_sort(struct sql_node *n, const struct sql_query *q,
-    struct expr *const *es, const struct sql_sort_key *keys, uint32_t n_keys)
-{
-	struct arena *a = n->x->arena;
-	struct buf b;
-
-	buf_init(&b, a);
-	for (const struct sql_sort_key *k = keys; k < keys + n_keys; k++)
-		buf_printf(&b, "%s%s%s%s", k > keys ? ", " : "",
-		    sql_expr_text(a, q, es[k->out], q->grouped),
-		    k->desc ? " DESC" : "",
-		    k->nulls_first == k->desc ? ""
-		    : k->nulls_first          ? " NULLS FIRST"
-					      : " NULLS LAST");
-	sql_node_prop(n, "Sort Key", buf_cstr(&b));
-}
+#include "sql/exec/spill/store.h"
 
 /* ---- comparing adjacent rows ---- */
 
@@ -114,6 +33,225 @@ repeats(struct neighbors *t, const struct val *row, bool *out)
 	TRY(sql_sort_key_put(&t->present, t->keys, t->n_keys, row));
 	*out = str_eq(buf_view(&t->present), buf_view(&t->previous));
 	return NULL;
+}
+
+/* ---- ORDER BY ---- */
+
+struct sort {
+	struct sql_node node;
+	const struct sql_sort_key *keys;
+	uint32_t n_keys, width;
+	uint64_t top;
+	bool started;
+	struct sql_sorter *sorter; /* NULL after the last row */
+	struct buf key;
+	struct neighbors runs;
+	struct val *next_run; /* its first row, which the child has returned */
+	/* The first rows of each group are selected before they are sorted. */
+	uint32_t n_group;
+	uint64_t per_group; /* 0: they are not */
+	bool ties;
+	struct arena *ranked_arena;
+	struct ex_ranked *ranked; /* NULL: it is empty */
+	uint64_t offered;
+	struct buf packed;
+};
+
+/* Moves the selected rows to the sorter. */
+static struct err *
+flush_ranked(struct sort *s)
+{
+	const struct cl_row *rows = ex_ranked_rows(s->ranked);
+
+	for (uint32_t i = 0; i < ex_ranked_count(s->ranked); i++) {
+		TRY(sql_sorter_add_packed(
+		    s->sorter, rows[i].key, rows[i].value));
+		TRY(sql_tick(s->node.x));
+	}
+	arena_free(s->ranked_arena);
+	s->ranked = NULL;
+	return NULL;
+}
+
+/* s->key has the row's sort key, of which `group` bytes name its group. */
+static struct err *
+offer_ranked(struct sort *s, size_t group, const struct val *row)
+{
+	struct sql_temp *temp = sql_temp_of(s->node.x);
+	struct str key = buf_view(&s->key);
+
+	if (!s->ranked) {
+		s->ranked_arena = arena_new(s->node.x->work, "first rows");
+		s->ranked =
+		    ex_ranked_new(s->ranked_arena, s->per_group, s->ties);
+		s->offered = 0;
+	}
+	s->offered++;
+	if (!ex_ranked_admits(
+		s->ranked, str_of(key.p, group), str_skip(key, group)))
+		return NULL;
+	TRY(arena_room(
+	    s->ranked_arena, 2 * key.len + sql_row_bytes(row, s->width)));
+	s->packed.len = 0;
+	sql_row_pack(&s->packed, row, s->width);
+	ex_ranked_keep(s->ranked, (struct cl_row){key, buf_view(&s->packed)});
+	if (arena_bytes(s->ranked_arena) <= sql_temp_work_mem(temp) &&
+	    !sql_temp_should_spill(temp, arena_bytes(s->ranked_arena)))
+		return sql_temp_check(temp, s->ranked_arena);
+	if (ex_ranked_count(s->ranked) > s->offered / 2)
+		s->per_group = 0; /* there are too many groups to gain */
+	return flush_ranked(s);
+}
+
+static struct err *
+sort_add(struct sort *s, const struct val *row)
+{
+	uint32_t at = s->runs.n_keys;
+	size_t group = 0;
+
+	s->key.len = 0;
+	if (at < s->n_group) {
+		TRY(sql_sort_key_put(
+		    &s->key, s->keys + at, s->n_group - at, row));
+		at = s->n_group;
+		group = s->key.len;
+	}
+	TRY(sql_sort_key_put(&s->key, s->keys + at, s->n_keys - at, row));
+	return s->per_group ? offer_ranked(s, group, row)
+			    : sql_sorter_add(s->sorter, buf_view(&s->key), row);
+}
+
+/* Sets s->next_run to the child's next row; *same: it continues the run. */
+static struct err *
+sort_pull(struct sort *s, bool *same)
+{
+	TRY(sql_pull(s->node.left, &s->next_run));
+	*same = s->next_run != NULL;
+	if (*same && s->runs.n_keys)
+		TRY(repeats(&s->runs, s->next_run, same));
+	return sql_tick(s->node.x);
+}
+
+static struct err *
+sort_run(struct sort *s)
+{
+	for (bool same = s->next_run != NULL; same;) {
+		TRY(sort_add(s, s->next_run));
+		TRY(sort_pull(s, &same));
+	}
+	return s->ranked ? flush_ranked(s) : NULL;
+}
+
+static struct err *
+sort_start(struct sort *s)
+{
+	struct sql_node *n = &s->node;
+	bool same;
+
+	TRY(sql_check_stack(n->x->arena, 0));
+	s->started = true;
+	/* A run is within one group, so the sorter's own bound does. */
+	if (s->per_group && !s->ties && s->n_group <= s->runs.n_keys) {
+		s->top = s->per_group;
+		s->per_group = 0;
+	}
+	s->sorter = sql_sorter_new(n->x, s->width, s->top);
+	buf_init(&s->key, n->scratch);
+	buf_init(&s->packed, n->scratch);
+	TRY(sort_pull(s, &same));
+	return sort_run(s);
+}
+
+static struct err *
+sort_next(struct sql_node *n, struct val **row)
+{
+	struct sort *s = (struct sort *)(void *)n;
+	struct str key;
+
+	*row = NULL;
+	if (!s->started)
+		TRY(sort_start(s));
+	if (!s->sorter)
+		return NULL;
+	TRY(sql_sorter_next(s->sorter, &key, row));
+	if (!*row && s->next_run) {
+		sql_sorter_reset(s->sorter);
+		TRY(sort_run(s));
+		TRY(sql_sorter_next(s->sorter, &key, row));
+	}
+	if (!*row) {
+		sql_sorter_free(s->sorter);
+		s->sorter = NULL;
+	}
+	return sql_tick(n->x);
+}
+
+struct sql_node *
+sql_sort_node(struct sql_exec *x, struct sql_node *child, uint32_t width,
+    const struct sql_sort_key *keys, uint32_t n, uint64_t top)
+{
+	struct sort *s = sql_node_new(x, sizeof *s, "Sort", sort_next);
+
+	s->keys = keys;
+	s->n_keys = n;
+	s->width = width;
+	s->top = top;
+	s->node.left = child;
+	return &s->node;
+}
+
+static struct sort *
+sort_of(struct sql_node *n)
+{
+	ASSERT(n->next == sort_next);
+	return (struct sort *)(void *)n;
+}
+
+void
+sql_sort_presorted(struct sql_node *sort, uint32_t n)
+{
+	struct sort *s = sort_of(sort);
+
+	ASSERT(n < s->n_keys);
+	s->runs = neighbors_of(sort->scratch, s->keys, n);
+	sort->title = n ? "Incremental Sort" : "Sort";
+}
+
+void
+sql_sort_per_group(struct sql_node *sort, uint32_t n, uint64_t rows, bool ties)
+{
+	struct sort *s = sort_of(sort);
+
+	ASSERT(n <= s->n_keys && !s->top);
+	s->n_group = n;
+	s->per_group = rows;
+	s->ties = ties;
+}
+
+void
+sql_explain_sort(struct sql_node *n, const struct sql_query *q,
+    struct expr *const *es, const struct sql_sort_key *keys, uint32_t n_keys)
+{
+	uint32_t n_presorted =
+	    n->next == sort_next ? sort_of(n)->runs.n_keys : 0;
+	struct arena *a = n->x->arena;
+	struct buf all = {.arena = a}, presorted = {.arena = a};
+
+	for (const struct sql_sort_key *k = keys; k < keys + n_keys; k++) {
+		const char *comma = k > keys ? ", " : "";
+		const char *text = sql_expr_text(a, q, es[k->out], q->grouped);
+
+		buf_printf(&all, "%s%s%s%s", comma, text,
+		    k->desc ? " DESC" : "",
+		    k->nulls_first == k->desc ? ""
+		    : k->nulls_first          ? " NULLS FIRST"
+					      : " NULLS LAST");
+		if (k < keys + n_presorted)
+			buf_printf(&presorted, "%s%s", comma, text);
+	}
+	sql_node_prop(n, "Sort Key", buf_cstr(&all));
+	if (n_presorted)
+		sql_node_prop(n, "Presorted Key", buf_cstr(&presorted));
 }
 
 /* ---- DISTINCT ---- */
@@ -213,32 +351,43 @@ sql_distinct_keep_order(
 struct unique {
 	struct sql_node node;
 	struct neighbors rows;
+	uint64_t per_run, seen;
 };
 
 static struct err *
 unique_next(struct sql_node *n, struct val **row)
 {
 	struct unique *u = (struct unique *)(void *)n;
+	bool same;
 
-	for (bool same = true; same;) {
+	do {
 		TRY(sql_pull(n->left, row));
 		if (!*row)
 			break;
 		TRY(repeats(&u->rows, *row, &same));
-	}
+		u->seen = same ? u->seen + 1 : 1;
+	} while (u->seen > u->per_run);
 	return NULL;
+}
+
+struct sql_node *
+sql_run_limit_node(struct sql_exec *x, struct sql_node *child,
+    const struct sql_sort_key *keys, uint32_t n, uint64_t rows)
+{
+	struct unique *u = sql_node_new(
+	    x, sizeof *u, rows == 1 ? "Unique" : "Group Limit", unique_next);
+
+	u->rows = neighbors_of(u->node.scratch, keys, n);
+	u->per_run = rows;
+	u->node.left = child;
+	return &u->node;
 }
 
 struct sql_node *
 sql_unique_node(struct sql_exec *x, struct sql_node *child,
     const struct sql_sort_key *keys, uint32_t n)
 {
-	struct unique *u = sql_node_new(x, sizeof *u, "Unique", unique_next);
-
-	ASSERT(n > 0);
-	u->rows = neighbors_of(u->node.scratch, keys, n);
-	u->node.left = child;
-	return &u->node;
+	return sql_run_limit_node(x, child, keys, n, 1);
 }
 
 /* ---- LIMIT ---- */

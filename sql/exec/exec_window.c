@@ -6,6 +6,7 @@
  * rows that leave. It starts over if it cannot remove a row, and for each frame
  * that EXCLUDE splits. */
 #include "sql/exec/frame.h"
+#include "sql/exec/ordered.h"
 #include "sql/exec/spill/sorter.h"
 #include "sql/routine/aggregate.h"
 
@@ -35,7 +36,9 @@ struct window {
 	struct arena *arena; /* NULL: not started */
 	bool done;
 	struct sql_partition partition;
-	struct val *next_row; /* of the child; first of the next partition */
+	struct val *next_row; /* of the child, and not stored yet */
+	bool continues;       /* that row belongs to the current partition */
+	uint64_t reach;       /* rows to store beyond the current one */
 	struct buf keys[2];   /* of this row and the one before it */
 	size_t partition_len; /* of keys[0] */
 };
@@ -62,24 +65,35 @@ compare_keys(
 	return NULL;
 }
 
+/* Stores the rows that the calls need for the row at `position`. It stores
+ * whole peer groups, because frame.c takes the last row for the end of one. */
+static struct err *
+read_rows(struct window *w, uint64_t position)
+{
+	struct sql_partition *p = &w->partition;
+	bool peer = false;
+
+	while (w->continues && (peer || p->n_rows - position <= w->reach)) {
+		TRY(sql_partition_add(p, w->next_row, peer));
+		TRY(sql_pull(w->node.left, &w->next_row));
+		w->continues = false;
+		if (w->next_row)
+			TRY(compare_keys(w, w->next_row, &w->continues, &peer));
+		TRY(sql_tick(w->node.x));
+	}
+	return NULL;
+}
+
 static struct err *
 read_partition(struct window *w)
 {
-	bool same = true, peer = false;
-
 	sql_partition_clear(&w->partition);
 	for (struct call *c = w->calls; c < w->calls + w->n_calls; c++) {
 		c->state = NULL;
 		c->buckets = val_null(EX_INT4);
 	}
-	while (w->next_row && same) {
-		TRY(sql_partition_add(&w->partition, w->next_row, peer));
-		TRY(sql_pull(w->node.left, &w->next_row));
-		if (w->next_row)
-			TRY(compare_keys(w, w->next_row, &same, &peer));
-		TRY(sql_tick(w->node.x));
-	}
-	return NULL;
+	w->continues = true;
+	return read_rows(w, 0);
 }
 
 /* ---- aggregates ---- */
@@ -396,6 +410,8 @@ window_next(struct sql_node *n, struct val **row)
 		return NULL;
 	if (!w->arena)
 		TRY(start(w));
+	if (w->continues)
+		TRY(read_rows(w, p->position + 1));
 	TRY(sql_partition_next(p));
 	if (!p->row && !w->next_row) {
 		w->done = true;
@@ -452,6 +468,7 @@ sql_window_node(struct sql_exec *x, const struct sql_windows *all,
 
 	buf_init(&w->keys[0], x->arena);
 	buf_init(&w->keys[1], x->arena);
+	w->reach = SQL_WHOLE_PARTITION;
 	w->spec = &all->specs[window];
 	w->width = all->n_inputs + all->n_calls;
 	for (uint32_t i = 0; i < all->n_calls; i++) {
@@ -471,4 +488,61 @@ sql_window_node(struct sql_exec *x, const struct sql_windows *all,
 		w->node.next = stream_next;
 	w->node.left = child;
 	return &w->node;
+}
+
+/* ---- reading no further than needed ---- */
+
+static uint64_t
+offset_reach(struct sql_exec *x, struct expr *offset)
+{
+	const struct expr *e = sql_fold(x, offset);
+
+	return e->node == EX_CONST && !e->u.con.null && e->u.con.u.i >= 0
+		   ? (uint64_t)e->u.con.u.i
+		   : SQL_WHOLE_PARTITION;
+}
+
+static uint64_t
+frame_reach(struct sql_exec *x, const struct sql_window_spec *s)
+{
+	if (s->frame.bounds[1] == SQL_BOUND_CURRENT)
+		return 0;
+	return s->frame.unit == SQL_FRAME_ROWS && s->offsets[1]
+		   ? offset_reach(x, s->offsets[1])
+		   : SQL_WHOLE_PARTITION;
+}
+
+static uint64_t
+call_reach(struct sql_exec *x, const struct sql_windows *all,
+    const struct sql_window_call *c)
+{
+	if (c->agg->kind != EX_AGG_WINDOW || c->agg->variant >= EX_FIRST_VALUE)
+		return frame_reach(x, &all->specs[c->spec]);
+	if (c->agg->variant == EX_LAG || c->agg->variant == EX_LEAD)
+		return c->n_args > 1
+			   ? offset_reach(x, all->inputs[c->inputs[1]])
+			   : 1;
+	return c->agg->variant <= EX_DENSE_RANK ? 0 : SQL_WHOLE_PARTITION;
+}
+
+uint64_t
+sql_window_reach(
+    struct sql_exec *x, const struct sql_windows *all, uint32_t window)
+{
+	uint64_t most = 0;
+
+	for (uint32_t i = 0; i < all->n_calls; i++) {
+		const struct sql_window_call *c = &all->calls[i];
+		uint64_t reach = c->spec == window ? call_reach(x, all, c) : 0;
+
+		most = reach > most ? reach : most;
+	}
+	return most;
+}
+
+void
+sql_window_read_lazily(struct sql_node *window, uint64_t reach)
+{
+	ASSERT(window->next == window_next || window->next == stream_next);
+	((struct window *)(void *)window)->reach = reach;
 }

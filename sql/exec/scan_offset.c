@@ -53,6 +53,7 @@ keys_request(struct arena *a, const struct sql_scan_req *req, uint64_t offset)
 	keys->n_columns = c.n;
 	keys->limit = offset;
 	keys->few = false;
+	keys->unsent = UINT64_MAX;
 	return keys;
 }
 

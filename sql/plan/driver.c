@@ -1,89 +1,640 @@
-/* Chooses the driving relation of a join whose reader stops early. */
-#include "sql/plan/driver.h"
+/* Chooses a driving relation for a goal. The relation gets its order from a
+ * key, from its own plan if it is a subquery, or from a sort below the joins.
+ * It is priced for the share of its rows that the goal will probably read. */
+#include <math.h>
 
-/* Without ORDER BY, so many tables are tried as the first under a LIMIT. */
+#include "expr/text/collation.h"
+#include "sql/bind/match.h"
+#include "sql/exec/nested.h"
+#include "sql/exec/ordered.h"
+#include "sql/exec/partition/append.h"
+#include "sql/exec/pushdown.h"
+#include "sql/plan/estimate.h"
+#include "sql/plan/goal.h"
+#include "sql/plan/join_facts.h"
+#include "sql/plan/methods.h"
+#include "sql/plan/step_cost.h"
+#include "sql/rewrite/leakproof.h"
+
+/* Without an order, so many relations are tried. */
 #define DRIVERS_MAX 4u
+#define TERMS_MAX   8u
+/* A subquery is planned in order to price it, so each level doubles the work.
+ */
+#define HEIGHT_MAX 5u
+/* Matches are rarely spread evenly, so a join reads more than its share. */
+#define SHARE_MARGIN       2.0
+#define FILTER_SELECTIVITY 0.3
+/* The first stage of a sort has so many times the rows that are expected. */
+#define STAGE_MARGIN   8.0
+#define STAGE_ROWS_MAX 2000.0
+#define FEW_ROWS_MAX   2000.0
 
-/* Whether the query ends after a known number of joined rows. */
+struct search {
+	struct sql_planning p;
+	struct sql_part part;
+	const struct sql_goal *goal;
+	struct sql_conjs equalities;
+	struct sql_path *plain;
+	double rows_wanted; /* of the plain path, if they were in order */
+};
+
+struct candidate {
+	enum { NONE, BY_KEY, BY_SORT, BY_SUBQUERY } method;
+	const struct sql_path *rel;
+	enum sql_fanout fanout;
+	/* The order, as the goal names it and over the relation alone. */
+	struct sql_term *terms, *local;
+	uint32_t n;
+	double share, cost;
+	struct sql_node *node; /* BY_SUBQUERY */
+	struct sql_path *path; /* with the joins */
+};
+
 static bool
-is_limited(const struct sql_planning *p, double *wanted)
+is_join(const struct search *s)
 {
-	const struct sql_query *q = p->q;
-	struct expr *const counts[2] = {q->limit, q->offset};
+	return s->part.tree->kind != SQL_FROM_REL;
+}
 
-	if (q->n_rels < 2 || !q->limit || q->distinct ||
-	    !sql_select_is_projection(q))
+/* ---- how much is read ---- */
+
+static bool
+is_useful(const struct search *s, uint32_t n)
+{
+	const struct sql_goal *g = s->goal;
+
+	if (n >= g->n_terms)
+		return n || !g->aggregates;
+	return n && !g->exact &&
+	       !(s->p.x->env->disabled & SQL_METHOD_INCREMENTAL_SORT);
+}
+
+/* Estimates the rows of a run that the goal has to read to its end. */
+static double
+run_length(const struct search *s, const struct candidate *c)
+{
+	const struct sql_goal *g = s->goal;
+	struct expr **es = NEW_N(s->p.x->arena, struct expr *, c->n + 1);
+	uint32_t n =
+	    g->n_blocking && g->n_blocking < c->n ? g->n_blocking : c->n;
+
+	if (n >= g->n_terms && !g->n_blocking && !g->aggregates)
+		return 0;
+	for (uint32_t i = 0; i < n; i++)
+		es[i] = c->local[i].e;
+	return s->plain->rows /
+	       sql_values_under(&s->p, &c->rel->filter, es, n, c->rel->rows);
+}
+
+/* Sets the share, and as the cost that of the work left for the gateway. */
+static void
+price_reader(const struct search *s, struct candidate *c)
+{
+	double run = run_length(s, c);
+	double rows = fmin(s->plain->rows, s->rows_wanted + run);
+
+	c->share =
+	    fmin(1, rows / s->plain->rows *
+			(c->fanout == SQL_FANOUT_ANY ? SHARE_MARGIN : 1));
+	c->cost = s->goal->n_groups ? rows * SQL_COST_GROUP_ROW : 0;
+	if (c->n < s->goal->n_terms)
+		c->cost += sql_sort_cost(rows, run);
+}
+
+static double
+rows_read(const struct candidate *c)
+{
+	return fmax(1, c->share * c->rel->rows);
+}
+
+/* Returns how many rows of the relation are enough for the goal; 0: unknown. */
+static uint64_t
+hard_limit(const struct search *s, const struct candidate *c)
+{
+	const struct sql_goal *g = s->goal;
+
+	return c->fanout != SQL_FANOUT_ANY && c->n == g->n_terms &&
+		       !g->n_groups && !g->ties
+		   ? g->first
+		   : 0;
+}
+
+/* The joins are not priced yet, so the plain plan stands in for them. */
+static void
+offer(const struct search *s, const struct candidate *c, struct candidate *best)
+{
+	double joins = is_join(s) ? s->plain->cost : 0;
+
+	if (!best->method ||
+	    c->cost + joins * c->share <= best->cost + joins * best->share)
+		*best = *c;
+}
+
+/* ---- by a key ---- */
+
+/* Appends a term, if it can be computed from the relation. */
+static bool
+add_term(const struct search *s, struct candidate *c, struct sql_term t)
+{
+	c->terms[c->n] = t;
+	t.e = sql_equated_in(&s->p, &s->equalities, t.e, c->rel->rels);
+	c->local[c->n] = t;
+	c->n += t.e != NULL;
+	return t.e != NULL;
+}
+
+static bool
+price_key(const struct search *s, struct candidate *c)
+{
+	const struct sql_path *rel = c->rel;
+	const struct sql_query *q =
+	    sql_sorted_query(&s->p, rel->rel, c->local, c->n, 0);
+	struct sql_estimate e;
+
+	price_reader(s, c);
+	if (!q->n_sort)
+		e.cost = fmin(rel->cost,
+		    rel->cost * c->share +
+			sql_round_trip_cost(s->p.x, rel->rel->table));
+	else if (!sql_estimate_ordered(s->p.x, q, rel->rel, rel->filter.items,
+		     rel->filter.n, c->share < 1 ? rows_read(c) : 0, &e))
 		return false;
-	*wanted = 0;
-	for (int i = 0; i < 2 && counts[i]; i++) {
-		const struct expr *e = sql_fold(p->x, counts[i]);
-
-		if (e->node != EX_CONST || e->u.con.null)
-			return false;
-		*wanted += (double)e->u.con.u.i;
-	}
+	c->cost += e.cost;
 	return true;
 }
 
-/* Sets *out to the cheapest path that streams a table and stops early, if it is
- * cheaper than `best`. All sort keys must be about that table. */
-static struct err *
-early_path(const struct sql_planning *p, const struct sql_part *part,
-    const struct sql_path *best, struct sql_path **out)
+/* Appends a term, if some key has the longer order too. */
+static bool
+extend_key(const struct search *s, struct candidate *c, struct sql_term t)
 {
-	const struct sql_query *q = p->q;
-	uint64_t sorted = 0;
-	double wanted;
+	struct candidate longer = *c;
 
-	*out = NULL;
-	if (!is_limited(p, &wanted))
-		return NULL;
-	for (uint32_t i = 0; i < q->n_sort; i++)
-		sorted |= sql_rels_of(q, q->outs[q->sort[i].out].expr);
-	for (uint32_t i = 0; i < q->n_rels; i++) {
-		const struct sql_rel *r = q->rels[i];
-		struct sql_path *path;
+	if (!add_term(s, &longer, t) ||
+	    (!c->n && !sql_may_be_keyed(
+			  s->p.x, s->p.q, c->rel->rel, longer.local[0].e)) ||
+	    !price_key(s, &longer))
+		return false;
+	*c = longer;
+	return true;
+}
 
-		if (r->kind != SQL_REL_TABLE || r->mark.pos ||
-		    (q->n_sort ? sorted != (uint64_t)1 << i : i >= DRIVERS_MAX))
-			continue;
-		TRY(sql_ordered_path(p, part, r, wanted, best, &path));
-		if (path && (!*out || path->cost < (*out)->cost))
-			*out = path;
+/* Grouping takes its keys in any sequence and direction. */
+static bool
+extend_by_group(const struct search *s, struct candidate *c)
+{
+	const struct sql_goal *g = s->goal;
+	bool desc = c->n && c->terms[c->n - 1].desc;
+
+	for (uint32_t i = 0; g->aggregates && i < g->n_groups && i < TERMS_MAX;
+	     i++) {
+		uint32_t at = 0;
+
+		while (at < c->n && !ex_equal(c->terms[at].e, g->groups[i]))
+			at++;
+		if (at == c->n &&
+		    extend_key(
+			s, c, (struct sql_term){g->groups[i], desc, desc}))
+			return true;
 	}
+	return false;
+}
+
+static void
+try_keys(const struct search *s, struct candidate c, struct candidate *best)
+{
+	const struct sql_goal *g = s->goal;
+
+	c.method = BY_KEY;
+	if (is_useful(s, 0) && price_key(s, &c))
+		offer(s, &c, best);
+	if (g->needs_snapshot &&
+	    !sql_rel_network(s->p.x, c.rel->rel).one_snapshot)
+		return;
+	while (c.n < g->n_terms ? extend_key(s, &c, g->terms[c.n])
+				: extend_by_group(s, &c))
+		if (is_useful(s, c.n))
+			offer(s, &c, best);
+}
+
+/* Sets *out to NULL if the scan has no such order after all. */
+static struct err *
+build_key(
+    const struct search *s, const struct candidate *c, struct sql_node **out)
+{
+	bool few = c->share < 1 && rows_read(c) < FEW_ROWS_MAX;
+	struct sql_query *q = sql_sorted_query(&s->p, c->rel->rel, c->local,
+	    c->n, c->share < 1 ? rows_read(c) : 0);
+	struct sql_query unlimited = *q;
+
+	unlimited.limit = NULL;
+	TRY(sql_goal_scan(&s->p, c->rel, q, out));
+	if (q->n_sort && !(sql_is_scan(*out) ? sql_scan_order(*out, &unlimited)
+					     : (*out)->sorted))
+		*out = NULL;
+	else if (sql_is_scan(*out) && (few || s->p.q->n_locked))
+		sql_scan_expect_few(*out);
+	else if (sql_is_append(*out) && few && !hard_limit(s, c))
+		sql_append_expect_few(*out);
+	else if (sql_is_append(*out))
+		sql_append_take_limit(*out, q, hard_limit(s, c));
 	return NULL;
 }
 
-struct err *
-sql_choose_driver(const struct sql_planning *p, const struct sql_part *part,
-    struct sql_path **path, struct sql_driver *out)
-{
-	struct sql_exec *x = p->x;
-	struct sql_path *ordered, *first;
-	struct sql_query *alone;
-	struct sql_conjs conjs = {0};
-	struct sql_node *scan;
+/* ---- by a sort below the joins ---- */
 
-	TRY(early_path(p, part, *path, &ordered));
-	if (!ordered)
-		return NULL;
-	for (first = ordered; first->outer;)
-		first = first->outer;
-	/* The choice of an index weighs ORDER BY in a query of one table. */
-	alone = arena_dup(x->arena, p->q, sizeof *alone);
-	alone->rels = &first->rel;
-	alone->n_rels = 1;
-	for (uint32_t i = 0; i < first->filter.n; i++)
-		sql_conjs_add(x, &conjs, first->filter.items[i]);
-	for (uint32_t i = 0; i < conjs.n; i++)
-		conjs.items[i].rels = conjs.items[i].rels != 0;
-	TRY(sql_scan_node(x, alone, first->rel, &conjs, p->flat, &scan));
-	if (!sql_is_scan(scan) ||
-	    (alone->n_sort && !sql_scan_order(scan, alone)))
-		return NULL;
-	sql_scan_expect_few(scan);
-	out->path = first;
-	out->node = scan;
-	*path = ordered;
+static bool
+never_fails(const struct expr *e)
+{
+	return !sql_has_subquery(e) &&
+	       sql_is_leakproof(
+		   sql_is_call_of(e, EX_FN_COLLATION_KEY) ? e->args[0] : e);
+}
+
+/* Adds the goal's first terms. Unless `all_rows` of the relation reach the
+ * goal, a term must not fail for one that does not. */
+static void
+add_safe_terms(const struct search *s, struct candidate *c, bool all_rows)
+{
+	const struct sql_goal *g = s->goal;
+
+	while (c->n < g->n_terms && (all_rows || never_fails(g->terms[c->n].e)))
+		if (!add_term(s, c, g->terms[c->n]))
+			break;
+}
+
+/* The goal of the sort's first stage; its `first` is 0 if there is none. */
+static struct sql_goal
+first_stage(const struct search *s, const struct candidate *c)
+{
+	struct sql_goal g = {.terms = c->local,
+	    .n_terms = c->n,
+	    .first = hard_limit(s, c),
+	    .n_inputs = 1};
+	double rows = STAGE_MARGIN * rows_read(c);
+
+	g.ties = !g.first &&
+		 sql_rel_network(s->p.x, c->rel->rel).one_snapshot &&
+		 rows <= STAGE_ROWS_MAX && STAGE_MARGIN * rows <= c->rel->rows;
+	if (g.ties)
+		g.first = (uint64_t)rows;
+	return g;
+}
+
+static void
+try_sort(const struct search *s, struct candidate c, struct candidate *best)
+{
+	struct sql_goal stage;
+
+	c.method = BY_SORT;
+	add_safe_terms(s, &c, c.fanout != SQL_FANOUT_ANY);
+	if (!is_join(s) || !c.n || !is_useful(s, c.n) || s->goal->exact)
+		return;
+	price_reader(s, &c);
+	stage = first_stage(s, &c);
+	c.cost += sql_plain_cost(&s->p, &stage, c.rel);
+	if (c.share <= 1 / SHARE_MARGIN)
+		offer(s, &c, best);
+}
+
+/* The rows of a sort: the relation's part of the base row, then the terms. */
+struct layout {
+	uint32_t *positions;
+	uint32_t n;
+	struct expr **es;
+	struct sql_sort_key *keys;
+};
+
+static void
+carry(struct arena *a, struct layout *l, uint32_t position, uint32_t type)
+{
+	l->positions[l->n] = position;
+	l->es[l->n++] = ex_column(a, position, type, -1);
+}
+
+static struct layout
+lay_out(struct sql_exec *x, const struct candidate *c)
+{
+	const struct sql_rel *r = c->rel->rel;
+	struct arena *a = x->arena;
+	struct layout l = {NEW_N(a, uint32_t, r->n_used + 2), 0,
+	    NEW_N(a, struct expr *, r->n_used + 2 + c->n),
+	    NEW_N(a, struct sql_sort_key, c->n)};
+
+	for (uint32_t i = 0; i < r->n_used; i++)
+		carry(a, &l, r->cols[r->used[i]].pos - 1,
+		    r->cols[r->used[i]].type);
+	if (r->lock) {
+		carry(a, &l, r->lock_pos, EX_BYTEA);
+		carry(a, &l, r->lock_pos + 1, EX_INT8);
+	}
+	for (uint32_t i = 0; i < c->n; i++) {
+		l.es[l.n + i] = sql_fold(x, c->local[i].e);
+		l.keys[i] = (struct sql_sort_key){.out = l.n + i,
+		    .desc = c->local[i].desc,
+		    .nulls_first = c->local[i].nulls_first};
+	}
+	return l;
+}
+
+static struct sql_node *
+sorted(const struct search *s, const struct candidate *c,
+    const struct layout *l, struct sql_node *n)
+{
+	struct sql_exec *x = s->p.x;
+	struct sql_query base = *s->p.q;
+
+	n = sql_select_node(x, n, base.width, l->es, l->n + c->n);
+	n = sql_sort_node(x, n, l->n + c->n, l->keys, c->n, hard_limit(s, c));
+	sql_cost_sort(n, hard_limit(s, c), false);
+	base.grouped = false;
+	if (x->plan->explain)
+		sql_explain_sort(n, &base, l->es, l->keys, c->n);
+	return n;
+}
+
+static struct err *
+build_sort(
+    const struct search *s, const struct candidate *c, struct sql_node **out)
+{
+	struct sql_goal stage = first_stage(s, c);
+	struct layout l = lay_out(s->p.x, c);
+	struct sql_driver none = {0};
+	struct sql_node *n, *all;
+	bool pushed;
+
+	TRY(sql_build_from(&s->p, &s->part, c->rel, none, &n));
+	pushed = sql_push_first_rows(n, s->p.q, &stage);
+	n = sorted(s, c, &l, n);
+	if (pushed && stage.ties) {
+		TRY(sql_build_from(&s->p, &s->part, c->rel, none, &all));
+		n = sql_limit_node(s->p.x, n, 0, stage.first, l.keys, c->n);
+		sql_cost_limit(n, 0, stage.first);
+		n = sql_staged_node(n, sorted(s, c, &l, all), stage.first);
+	}
+	*out = sql_scatter_node(n, l.positions, l.n, s->p.flat);
 	return NULL;
+}
+
+/* ---- by a subquery ---- */
+
+static bool
+is_shallow(const struct sql_query *q, unsigned height)
+{
+	for (uint32_t i = 0; height && q->setop && i < q->setop->n; i++)
+		if (!is_shallow(q->setop->branches[i], height - 1))
+			return false;
+	for (uint32_t i = 0; height && i < q->n_rels; i++)
+		if (q->rels[i]->kind == SQL_REL_QUERY &&
+		    !is_shallow(q->rels[i]->query, height - 1))
+			return false;
+	return height > 0;
+}
+
+/* Returns the candidate's terms over the outputs of its subquery. */
+static struct sql_term *
+over_outputs(const struct search *s, const struct candidate *c)
+{
+	struct arena *a = s->p.x->arena;
+	struct expr **outs = NEW_N(a, struct expr *, s->p.q->width + 1);
+	struct sql_term *terms =
+	    arena_dup(a, c->local, (c->n + 1) * sizeof *terms);
+	const struct sql_rel *r = c->rel->rel;
+
+	for (uint32_t i = 0; i < r->n_used; i++) {
+		const struct sql_rel_col *col = &r->cols[r->used[i]];
+
+		outs[col->pos - 1] =
+		    ex_column(a, r->used[i], col->type, col->typmod);
+	}
+	for (uint32_t i = 0; i < c->n; i++)
+		terms[i].e = sql_substitute(a, terms[i].e, outs);
+	return terms;
+}
+
+static struct err *
+try_subquery(const struct search *s, struct candidate c, struct candidate *best)
+{
+	const struct sql_rel *r = c.rel->rel;
+	struct sql_exec *x = s->p.x;
+	struct sql_conjs conjs = {0};
+	const struct sql_query *q;
+	struct expr *filter;
+
+	c.method = BY_SUBQUERY;
+	for (uint32_t i = 0; i < c.rel->filter.n; i++)
+		sql_conjs_add(x, &conjs, c.rel->filter.items[i]);
+	q = sql_push_down(x, s->p.q, r, &conjs);
+	filter = sql_conjs_expr(x, &conjs);
+	add_safe_terms(s, &c, !filter && c.fanout != SQL_FANOUT_ANY);
+	if (!is_useful(s, c.n) || !is_shallow(q, HEIGHT_MAX))
+		return NULL;
+	price_reader(s, &c);
+	q = sql_demand_of(x, q, over_outputs(s, &c), &c.n,
+	    rows_read(&c) / (filter ? FILTER_SELECTIVITY : 1),
+	    filter ? 0 : hard_limit(s, &c));
+	if (!q || !is_useful(s, c.n))
+		return NULL;
+	TRY(sql_subquery_node(x, s->p.q, r, q, s->p.flat, &c.node));
+	if (filter)
+		c.node =
+		    sql_filter_node(x, s->p.q, c.node, filter, s->p.q->width);
+	/* Unless it has got a sort without a bound, it costs no more than
+	 * before. */
+	c.cost += q->limit || q->n_sort == r->query->n_sort
+		      ? fmin(q->demand->cost, c.rel->cost)
+		      : q->demand->cost;
+	offer(s, &c, best);
+	return NULL;
+}
+
+/* ---- the choice ---- */
+
+static const struct sql_path *
+find_rel(const struct sql_path *path, uint64_t rel)
+{
+	while (path && path->kind != SQL_PATH_REL)
+		path = path->outer->rels & rel ? path->outer : path->inner;
+	return path && path->rels == rel ? path : NULL;
+}
+
+static const struct sql_path *
+first_rel(const struct sql_path *path)
+{
+	while (path->outer)
+		path = path->outer;
+	return path;
+}
+
+/* The driver is planned with the conditions that the plain path gives it. */
+static bool
+has_filter(const struct sql_path *rel, const struct sql_conjs *filter)
+{
+	for (uint32_t i = 0; i < filter->n && i < rel->filter.n; i++)
+		if (!ex_equal(rel->filter.items[i].e, filter->items[i].e))
+			return false;
+	return rel->filter.n == filter->n;
+}
+
+/* A quick test, before any path is priced. */
+static bool
+may_drive(const struct search *s, uint32_t i)
+{
+	const struct sql_rel *r = s->p.q->rels[i];
+	const struct sql_goal *g = s->goal;
+	uint32_t n = g->n_terms ? 1 : g->aggregates ? g->n_groups : 0;
+
+	if (r->mark.pos || r->lateral ||
+	    (r->kind != SQL_REL_TABLE && r->kind != SQL_REL_QUERY))
+		return false;
+	for (uint32_t k = 0; k < n; k++) {
+		struct expr *e = sql_equated_in(&s->p, &s->equalities,
+		    g->n_terms ? g->terms[0].e : g->groups[k],
+		    UINT64_C(1) << i);
+
+		if (e &&
+		    (r->kind == SQL_REL_QUERY || (g->n_terms && is_join(s)) ||
+			sql_may_be_keyed(s->p.x, s->p.q, r, e)))
+			return true;
+	}
+	return !n && i < DRIVERS_MAX && g->wanted > 0;
+}
+
+/* Sets best->path, unless the relation cannot drive. */
+static struct err *
+price_driver(const struct search *s, uint32_t i, struct candidate *best)
+{
+	uint32_t room = s->goal->n_terms + s->goal->n_groups + 1;
+	struct sql_path any = {.rows = s->plain->rows, .cost = INFINITY};
+	const struct sql_rel *r = s->p.q->rels[i];
+	struct candidate c = {.rel = find_rel(s->plain, UINT64_C(1) << i),
+	    .fanout = sql_fanout_of(&s->p, &s->part, r),
+	    .terms = NEW_N(s->p.x->arena, struct sql_term, room),
+	    .local = NEW_N(s->p.x->arena, struct sql_term, room)};
+
+	if (!c.rel)
+		return NULL;
+	if (r->kind != SQL_REL_TABLE || !r->table->open)
+		try_sort(s, c, best);
+	if (r->kind == SQL_REL_TABLE)
+		try_keys(s, c, best);
+	else
+		TRY(try_subquery(s, c, best));
+	best->path = best->method ? s->plain : NULL;
+	if (!best->path || !is_join(s))
+		return NULL;
+	TRY(sql_ordered_path(
+	    &s->p, &s->part, r, best->share * any.rows / 2, &any, &best->path));
+	if (best->path && !has_filter(first_rel(best->path), &c.rel->filter))
+		best->path = NULL;
+	if (best->path)
+		best->cost += best->path->cost - first_rel(best->path)->cost;
+	return NULL;
+}
+
+/* Applies LIMIT and OFFSET below the joins, as far as they allow it. */
+static struct sql_node *
+limited(const struct search *s, const struct candidate *c, struct sql_node *n,
+    bool *offset_done)
+{
+	uint64_t limit = hard_limit(s, c), offset = 0;
+	struct sql_exec *x = s->p.x;
+
+	if (!limit)
+		return n;
+	if (c->fanout == SQL_FANOUT_ONE && s->goal->offset < limit)
+		offset = s->goal->offset;
+	if (offset >= SQL_OFFSET_BY_KEYS_MIN && sql_is_scan(n) &&
+	    sql_scan_offset(n, offset)) {
+		*offset_done = true;
+		limit -= offset;
+		offset = 0;
+	}
+	if (sql_is_scan(n))
+		sql_scan_limit(n, limit);
+	if (!is_join(s))
+		return n;
+	*offset_done |= offset > 0;
+	return sql_cost_limit(
+	    sql_limit_node(x, n, offset, limit - offset, NULL, 0), offset,
+	    limit - offset);
+}
+
+static struct err *
+build(const struct search *s, const struct candidate *c, struct sql_input *in)
+{
+	struct sql_driver driver = {first_rel(c->path), c->node};
+
+	if (c->method == BY_KEY)
+		TRY(build_key(s, c, &driver.node));
+	else if (c->method == BY_SORT)
+		TRY(build_sort(s, c, &driver.node));
+	if (!driver.node)
+		return NULL;
+	*in = (struct sql_input){
+	    .cost = c->cost, .terms = c->terms, .n_sorted = c->n};
+	driver.node = limited(s, c, driver.node, &in->offset_done);
+	return sql_build_from(&s->p, &s->part, c->path, driver, &in->node);
+}
+
+static struct err *
+price_plain(struct search *s, struct sql_input *in)
+{
+	const struct sql_goal *g = s->goal;
+	double rows;
+
+	TRY(sql_best_path(&s->p, &s->part, &s->plain));
+	if (!is_join(s))
+		TRY(sql_price_rel(&s->p, s->plain));
+	rows = s->plain->rows;
+	s->rows_wanted = g->wanted > 0 ? g->wanted : rows;
+	if (g->wanted > 0 && g->n_groups)
+		s->rows_wanted *= rows / sql_values_under(&s->p, &s->part.conjs,
+					     g->groups, g->n_groups, rows);
+	if (!(in->cost > 0))
+		in->cost = sql_plain_cost(&s->p, g, s->plain);
+	return NULL;
+}
+
+/* If all rows are read, an order can only replace the sort of one table. */
+static bool
+may_gain(
+    struct sql_exec *x, const struct sql_query *q, const struct sql_goal *g)
+{
+	const struct sql_rel *r = q->from->rel;
+
+	if (x->env->disabled & (SQL_METHOD_SORT | SQL_METHOD_HASHAGG))
+		return true;
+	if (q->from->kind != SQL_FROM_REL || r->kind != SQL_REL_TABLE)
+		return g->wanted > 0;
+	if (!(g->wanted > 0) &&
+	    (x->parent || (g->aggregates && sql_agg_is_partial(q))))
+		return false;
+	return r->partitions ||
+	       sql_table_rows(x, r->table) >= SQL_GOAL_ROWS_MIN;
+}
+
+struct err *
+sql_try_driver(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_goal *g, struct sql_input *in)
+{
+	struct candidate best = {.cost = INFINITY};
+	struct search s = {.goal = g};
+
+	if (!may_gain(x, q, g))
+		return NULL;
+	sql_begin_from(x, q, &s.p, &s.part);
+	s.equalities = sql_equated_columns(&s.p, &s.part);
+	for (uint32_t i = 0; i < q->n_rels; i++) {
+		struct candidate c = {.method = NONE};
+
+		if (!may_drive(&s, i))
+			continue;
+		if (!s.plain)
+			TRY(price_plain(&s, in));
+		TRY(price_driver(&s, i, &c));
+		if (c.path && c.cost < best.cost)
+			best = c;
+	}
+	return best.path && best.cost < in->cost ? build(&s, &best, in) : NULL;
 }

@@ -10,12 +10,6 @@ struct sql_driver {
 	struct sql_node *node;       /* made already */
 };
 
-/* Replaces *path by one with a driving relation, and sets *out, if that is
- * possible and cheaper. */
-struct err *sql_choose_driver(const struct sql_planning *p,
-    const struct sql_part *part, struct sql_path **path,
-    struct sql_driver *out);
-
 /* ---- plan.c ---- */
 /* The steps of sql_plan_from before and after the choice of a path. */
 void sql_begin_from(struct sql_exec *x, const struct sql_query *q,

@@ -285,7 +285,6 @@ struct err *
 sql_plan_from(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 {
-	struct sql_driver driver = {0};
 	struct sql_planning p;
 	struct sql_part part;
 	struct sql_path *path;
@@ -296,8 +295,5 @@ sql_plan_from(
 		return NULL;
 	}
 	TRY(sql_best_path(&p, &part, &path));
-	TRY(sql_choose_driver(&p, &part, &path, &driver));
-	TRY(sql_build_from(&p, &part, path, driver, out));
-	(*out)->sorted |= driver.path != NULL;
-	return NULL;
+	return sql_build_from(&p, &part, path, (struct sql_driver){0}, out);
 }

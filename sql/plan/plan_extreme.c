@@ -1,15 +1,20 @@
-/* min and max from the ends of keys.
+/* Aggregates that a few rows decide: min and max, and calls with DISTINCT.
  *
- * For each aggregate the plan reads one row, as ORDER BY ... LIMIT 1 would. All
- * these rows satisfy WHERE, so the usual aggregation over them is the result.
+ * For each aggregate the plan reads these rows: from an end of a key, as ORDER
+ * BY
+ * ... LIMIT 1 would, or by a skip scan. All of them satisfy WHERE and no
+ * aggregate counts duplicates, so the usual aggregation over them is the
+ * result.
  */
 #include "sql/exec/partition/append.h"
 #include "sql/exec/pushdown.h"
+#include "sql/plan/goal.h"
 #include "sql/plan/plan_int.h"
+#include "sql/rewrite/leakproof.h"
 
 #define EXTREMES_MAX 8u
 
-/* Both children end after one row, and then keep returning none. */
+/* A child that has ended keeps returning no row. */
 static struct err *
 both_next(struct sql_node *n, struct val **row)
 {
@@ -52,6 +57,7 @@ first_row_query(
 	one->grouped = one->distinct = false;
 	one->n_aggs = one->n_distinct_on = one->n_ties = 0;
 	one->windows = NULL;
+	one->demand = NULL;
 	one->outs = NEW(a, struct sql_out);
 	one->outs->expr = args[2];
 	one->sort = NEW(a, struct sql_sort_key);
@@ -63,48 +69,201 @@ first_row_query(
 }
 
 static bool
-is_eligible(const struct sql_query *q)
+is_stable(struct expr *const *es, uint32_t n)
 {
-	if (q->n_groups || q->n_sets || !q->n_aggs ||
-	    q->n_aggs > EXTREMES_MAX || q->n_rels != 1 ||
-	    q->rels[0]->kind != SQL_REL_TABLE ||
-	    (q->where && sql_expr_volatile(q->where)))
+	for (uint32_t i = 0; i < n; i++)
+		if (sql_expr_volatile(es[i]) || sql_expr_returns_set(es[i]) ||
+		    ex_type_is_record(es[i]->type))
+			return false;
+	return true;
+}
+
+/* Whether duplicates of rows cannot change the result. *n_extremes is the
+ * number of calls of min and max. */
+static bool
+is_eligible(const struct sql_query *q, uint32_t *n_extremes)
+{
+	*n_extremes = 0;
+	if (!q->from || q->n_sets || q->partial || q->n_aggs > EXTREMES_MAX)
 		return false;
 	for (uint32_t i = 0; i < q->n_aggs; i++) {
 		const struct sql_agg_call *c = &q->aggs[i];
 
-		if (!ex_agg_extreme(c->agg) || c->filter ||
-		    ex_type_is_record(c->args[0]->type) ||
-		    sql_expr_volatile(c->args[0]))
+		if (!(ex_agg_extreme(c->agg) || c->distinct) || c->filter ||
+		    !is_stable(c->args, c->n_args))
 			return false;
+		*n_extremes += ex_agg_extreme(c->agg) != 0;
 	}
-	return true;
+	return is_stable(q->groups, q->n_groups) && !sql_input_is_volatile(q);
+}
+
+static bool
+reads_one_table(const struct sql_query *q)
+{
+	return q->n_rels == 1 && q->rels[0]->kind == SQL_REL_TABLE;
+}
+
+/* The first row of each group in the order of a call of min or max. */
+static struct sql_goal
+extreme_goal(
+    struct arena *a, const struct sql_query *q, const struct sql_agg_call *call)
+{
+	struct sql_term t = {sorted_value(call->args[0]),
+	    ex_agg_extreme(call->agg) == EX_MAX, false};
+
+	return (struct sql_goal){.terms = arena_dup(a, &t, sizeof t),
+	    .n_terms = 1,
+	    .groups = q->groups,
+	    .n_groups = q->n_groups - q->n_dependent,
+	    .wanted = !q->n_groups,
+	    .first = 1,
+	    .n_inputs = q->n_aggs};
+}
+
+/* ---- min and max without groups ---- */
+
+static struct err *
+plan_key_end(
+    struct sql_exec *x, const struct sql_query *one, struct sql_node **out)
+{
+	TRY(sql_plan_from(x, one, out));
+	if (sql_is_append(*out) && (*out)->sorted)
+		sql_append_take_limit(*out, one, 1);
+	else if (sql_is_scan(*out) && sql_scan_order(*out, one))
+		sql_scan_limit(*out, 1);
+	else
+		*out = NULL;
+	return NULL;
+}
+
+static struct err *
+plan_extreme(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_agg_call *call, struct sql_node **out)
+{
+	struct sql_query *one = first_row_query(x->arena, q, call);
+	struct sql_goal g = extreme_goal(x->arena, q, call);
+	struct sql_input in = {0};
+
+	*out = NULL;
+	if (reads_one_table(q))
+		TRY(plan_key_end(x, one, out));
+	/* IS NOT NULL is also tested for rows that the joins remove. */
+	if (!*out && sql_is_leakproof(g.terms->e)) {
+		g.exact = true;
+		TRY((reads_one_table(q) ? sql_try_skip_scan : sql_try_driver)(
+		    x, one, &g, &in));
+		*out = in.node;
+	}
+	if (*out && (!in.node || in.n_sorted))
+		*out = sql_limit_node(x, *out, 0, 1, NULL, 0);
+	return NULL;
 }
 
 struct err *
 sql_plan_extremes(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 {
-	struct sql_node *all = NULL;
+	struct sql_node *all = NULL, *n;
+	uint32_t n_extremes;
 
 	*out = NULL;
-	if (!is_eligible(q))
+	if (q->n_groups || !is_eligible(q, &n_extremes) ||
+	    n_extremes < q->n_aggs)
 		return NULL;
 	for (uint32_t i = 0; i < q->n_aggs; i++) {
-		struct sql_query *one =
-		    first_row_query(x->arena, q, &q->aggs[i]);
-		struct sql_node *n;
-
-		TRY(sql_plan_from(x, one, &n));
-		if (sql_is_append(n) && n->sorted)
-			sql_append_take_limit(n, one, 1);
-		else if (sql_is_scan(n) && sql_scan_order(n, one))
-			sql_scan_limit(n, 1);
-		else
+		TRY(plan_extreme(x, q, &q->aggs[i], &n));
+		if (!n)
 			return NULL;
-		n = sql_limit_node(x, n, 0, 1, NULL, 0);
 		all = all ? both_node(all, n) : n;
 	}
 	*out = all;
+	return NULL;
+}
+
+/* ---- groups, and calls with DISTINCT ---- */
+
+/* One row for each value of the groups and of the arguments of n calls. */
+static struct sql_goal
+distinct_goal(struct arena *a, const struct sql_query *q,
+    const struct sql_agg_call *calls, uint32_t n)
+{
+	struct sql_goal g = {.first = 1, .n_inputs = q->n_aggs ? q->n_aggs : 1};
+	uint32_t room = q->n_groups + 1;
+
+	for (uint32_t i = 0; i < n; i++)
+		room += calls[i].n_args;
+	g.groups = NEW_N(a, struct expr *, room);
+	for (; g.n_groups < q->n_groups - q->n_dependent; g.n_groups++)
+		g.groups[g.n_groups] = q->groups[g.n_groups];
+	for (uint32_t i = 0; i < n; i++)
+		for (uint32_t k = 0; k < calls[i].n_args; k++)
+			g.groups[g.n_groups++] = calls[i].args[k];
+	return g;
+}
+
+/* Adds a skip scan to *all. *found is false if there is none that pays. */
+static struct err *
+add_skip_scan(struct sql_exec *x, const struct sql_query *q, struct sql_goal g,
+    struct sql_input *all, bool *found)
+{
+	struct sql_input in = {0};
+
+	TRY(sql_try_skip_scan(x, q, &g, &in));
+	*found = in.node != NULL;
+	if (!in.node)
+		return NULL;
+	all->node = all->node ? both_node(all->node, in.node) : in.node;
+	all->cost += in.cost;
+	return NULL;
+}
+
+/* If a key has its NULLs at the wanted end, a filter passes over them. It also
+ * hides the groups that have only NULLs, which another scan has to find. */
+static struct err *
+plan_skip_scans(
+    struct sql_exec *x, const struct sql_query *q, struct sql_input *in)
+{
+	bool found = true, has_all_groups = !q->n_groups;
+	struct sql_input all = {0};
+	struct arena *a = x->arena;
+
+	for (uint32_t i = 0; i < q->n_aggs && found; i++) {
+		const struct sql_agg_call *c = &q->aggs[i];
+		struct sql_goal g = ex_agg_extreme(c->agg)
+					? extreme_goal(a, q, c)
+					: distinct_goal(a, q, c, 1);
+
+		TRY(add_skip_scan(x, q, g, &all, &found));
+		has_all_groups |= found;
+		if (!found && g.n_terms && sql_is_leakproof(g.terms->e))
+			TRY(add_skip_scan(
+			    x, first_row_query(a, q, c), g, &all, &found));
+	}
+	if (found && !has_all_groups)
+		TRY(add_skip_scan(
+		    x, q, distinct_goal(a, q, NULL, 0), &all, &found));
+	if (found)
+		*in = all;
+	return NULL;
+}
+
+struct err *
+sql_try_deciding_rows(
+    struct sql_exec *x, const struct sql_query *q, struct sql_input *in)
+{
+	struct sql_node *scan;
+	uint32_t n_extremes;
+	struct sql_goal g;
+
+	if (x->trial || !reads_one_table(q) || !is_eligible(q, &n_extremes) ||
+	    (!q->n_groups && n_extremes == q->n_aggs))
+		return NULL;
+	TRY(plan_skip_scans(x, q, in));
+	if (in->node || n_extremes == q->n_aggs || !sql_can_push(x, q->rels[0]))
+		return NULL;
+	g = distinct_goal(x->arena, q, q->aggs, q->n_aggs);
+	TRY(sql_plan_from(x, q, &scan));
+	if (sql_push_first_rows(scan, q, &g))
+		in->node = scan;
 	return NULL;
 }

@@ -1,12 +1,19 @@
 /* Plans the steps of a query above FROM and WHERE, in this order: grouping,
  * HAVING, windows, the select list, DISTINCT, ORDER BY, DISTINCT ON, the
  * postponed part of the select list, row locks, and LIMIT. */
+#include <math.h>
+
 #include "expr/search/search.h"
 #include "sql/bind/match.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/ordered.h"
 #include "sql/exec/partition/append.h"
 #include "sql/exec/pushdown.h"
+#include "sql/plan/estimate.h"
+#include "sql/plan/goal.h"
+#include "sql/plan/methods.h"
 #include "sql/plan/session_use.h"
+#include "sql/plan/step_cost.h"
 #include "sql/plan/timing.h"
 #include "sql/routine/effects.h"
 
@@ -21,7 +28,13 @@ struct planning {
 	uint32_t width;        /* of its rows */
 	uint64_t skip, count;  /* OFFSET and LIMIT */
 	bool sorted;           /* its rows are in the order of q->sort */
-	struct expr **outs;    /* folded */
+	uint32_t
+	    presorted; /* keys of the next sort that they are in order of */
+	struct sql_demand demand;
+	bool has_goal;
+	struct sql_goal goal;
+	struct sql_input input;
+	struct expr **outs; /* folded */
 	/* The outputs over the sorted rows; NULL if none is postponed. */
 	struct expr **late;
 };
@@ -55,47 +68,174 @@ wanted(const struct planning *p)
 
 /* ---- FROM and GROUP BY ---- */
 
-static struct err *
-plan_rows(struct planning *p)
+/* Returns how many rows LIMIT reads apart from ties; 0: no bound is known. */
+static uint64_t
+untied(const struct planning *p)
 {
-	p->width = p->q->width;
-	switch (p->q->kind) {
-	case SQL_SELECT_PLAIN:
-		return sql_plan_base(p->x, p->q, &p->node);
-	case SQL_SELECT_VALUES:
-		p->node = sql_values_node(p->x, p->q);
-		return NULL;
-	default:
-		return sql_plan_setop(p->x, p->q, &p->node);
-	}
+	return p->count == UINT64_MAX ? 0 : p->skip + p->count;
 }
 
-/* Lets a scan take over ORDER BY and LIMIT. */
+static struct err *
+try_goal(struct planning *p)
+{
+	TRY(sql_try_skip_scan(p->x, p->q, &p->goal, &p->input));
+	return sql_try_driver(p->x, p->q, &p->goal, &p->input);
+}
+
+/* Continues with p->input in place of the plain plan. */
+static void
+take_input(struct planning *p)
+{
+	p->node = p->input.node;
+	p->presorted = p->input.n_sorted;
+	if (p->has_goal && p->presorted > p->goal.n_terms)
+		p->presorted = p->goal.n_terms;
+	p->sorted =
+	    !p->q->n_sort || (!p->q->windows && p->presorted == p->q->n_sort);
+	if (p->input.offset_done)
+		p->skip = 0;
+}
+
+static bool
+may_push(const struct sql_query *q)
+{
+	return !q->windows && !q->returns_sets;
+}
+
+/* Plans FROM and WHERE, and lets a scan take over ORDER BY. */
+static struct err *
+plan_plain(struct planning *p)
+{
+	const struct sql_query *q = p->q;
+
+	TRY(sql_plan_base(p->x, q, &p->node));
+	if (may_push(q) && !p->sorted && q->n_rels == 1)
+		p->sorted = sql_is_scan(p->node) ? sql_scan_order(p->node, q)
+						 : p->node->sorted;
+	return NULL;
+}
+
+/* Lets the scan of the plain plan omit the rows that the query discards. */
 static void
 push_into_scan(struct planning *p)
 {
 	const struct sql_query *q = p->q;
+	const struct sql_goal *g = &p->goal;
 
-	if (q->kind != SQL_SELECT_PLAIN || q->grouped || q->windows ||
-	    q->returns_sets)
-		return;
-	p->sorted |= p->node->sorted;
-	if (sql_is_append(p->node))
+	if (p->has_goal && (g->n_groups || g->ties || q->windows))
+		sql_push_first_rows(p->node, q, g);
+	if (may_push(q) && sql_is_append(p->node))
 		sql_append_take_limit(p->node, q, wanted(p));
-	if (!sql_is_scan(p->node))
+	if (!may_push(q) || !sql_is_scan(p->node))
 		return;
-	if (!p->sorted && q->n_rels == 1)
-		p->sorted = sql_scan_order(p->node, q);
 	if (q->n_locked && p->sorted && wanted(p))
 		sql_scan_expect_few(p->node);
 	if (q->n_locked && q->n_rels == 1)
 		sql_scan_lock_key(p->node);
 	if (q->distinct || q->n_distinct_on || q->n_locked)
 		return;
+	if (p->sorted && p->has_goal && g->offset >= SQL_OFFSET_BY_KEYS_MIN &&
+	    sql_scan_offset(p->node, g->offset))
+		p->skip = 0;
 	if (p->sorted)
 		sql_scan_limit(p->node, wanted(p));
 	else
 		sql_push_top(p->node, q, wanted(p));
+}
+
+static bool
+is_list(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_IN || e->node == EX_ANY_OF;
+}
+
+/* Whether the plain plan weighs the goal itself, as a scan does for ORDER BY
+ * and LIMIT. Such statements are the most frequent, and are planned only once.
+ */
+static bool
+is_simple_goal(const struct planning *p)
+{
+	const struct sql_query *q = p->q;
+
+	return q->n_rels == 1 && q->rels[0]->kind == SQL_REL_TABLE &&
+	       !q->windows && !p->goal.n_groups && !(p->demand.rows > 0);
+}
+
+/* Looks for what a scan does not consider. */
+static struct err *
+improve_scan(struct planning *p)
+{
+	const struct sql_query *q = p->q;
+
+	if (p->goal.exact || !(sql_is_scan(p->node) || sql_is_append(p->node)))
+		return NULL;
+	if (!p->sorted || (q->where && sql_expr_any(q->where, is_list, NULL)))
+		TRY(sql_try_skip_scan(p->x, q, &p->goal, &p->input));
+	if (p->input.node ||
+	    (!p->sorted &&
+		(q->n_sort > 1 || p->goal.offset >= SQL_OFFSET_BY_KEYS_MIN ||
+		    p->x->env->disabled & SQL_METHOD_SORT)))
+		TRY(sql_try_driver(p->x, q, &p->goal, &p->input));
+	return NULL;
+}
+
+static struct err *
+plan_base_rows(struct planning *p)
+{
+	bool simple = p->has_goal && is_simple_goal(p);
+
+	if (p->has_goal && !simple)
+		TRY(try_goal(p));
+	if (!p->input.node)
+		TRY(plan_plain(p));
+	if (simple)
+		TRY(improve_scan(p));
+	if (p->input.node)
+		take_input(p);
+	else
+		push_into_scan(p);
+	return NULL;
+}
+
+static struct err *
+plan_rows(struct planning *p)
+{
+	double rows = p->demand.rows > 0 ? p->demand.rows + (double)p->skip
+					 : (double)untied(p);
+
+	p->width = p->q->width;
+	if (p->q->kind == SQL_SELECT_PLAIN)
+		return plan_base_rows(p);
+	if (p->q->kind == SQL_SELECT_VALUES) {
+		p->node = sql_values_node(p->x, p->q);
+		return NULL;
+	}
+	TRY(sql_try_branches(p->x, p->q, rows, wanted(p), &p->input));
+	if (!p->input.node)
+		return sql_plan_setop(p->x, p->q, &p->node);
+	take_input(p);
+	return NULL;
+}
+
+/* Groups the rows of p->input, one run at a time if they have an order. */
+static void
+group_input(struct planning *p)
+{
+	const struct sql_query *q = p->q;
+	uint32_t n = p->input.n_sorted;
+	struct expr **keys = NEW_N(p->x->arena, struct expr *, n + 1);
+	bool complete = true;
+
+	take_input(p);
+	for (uint32_t i = 0; i < n; i++)
+		keys[i] = p->input.terms[i].e;
+	for (uint32_t i = 0; i < q->n_groups - q->n_dependent; i++)
+		complete &= sql_is_among(q->groups[i], keys, n);
+	for (uint32_t i = 0; i < n; i++)
+		keys[i] = sql_fold(p->x, keys[i]);
+	p->node = n ? sql_agg_runs_node(p->x, q, p->node, keys, n, complete)
+		    : sql_agg_node(p->x, q, p->node);
 }
 
 static struct err *
@@ -104,7 +244,15 @@ plan_group(struct planning *p)
 	const struct sql_query *q = p->q;
 	struct expr *having;
 
-	TRY(sql_plan_groups(p->x, q, &p->node));
+	TRY(sql_try_deciding_rows(p->x, q, &p->input));
+	if (p->has_goal)
+		TRY(sql_try_driver(p->x, q, &p->goal, &p->input));
+	if (p->input.node)
+		group_input(p);
+	else
+		TRY(sql_plan_groups(p->x, q, &p->node));
+	sql_cost_groups(p->node, q, q->groups, q->n_groups - q->n_dependent,
+	    p->input.n_sorted > 0);
 	p->width = q->n_aggs + q->n_groups;
 	if (!q->having)
 		return NULL;
@@ -124,58 +272,35 @@ project(struct planning *p, struct expr **es, uint32_t n)
 
 /* ---- windows ---- */
 
-static uint32_t
-n_keys(const struct sql_window_spec *s)
+static void
+sort(struct planning *p, const struct sql_sort_key *keys, uint32_t n,
+    uint64_t top)
 {
-	return s->n_partition + s->n_order;
+	if (p->x->env->disabled & SQL_METHOD_INCREMENTAL_SORT)
+		p->presorted = 0;
+	p->node = sql_sort_node(p->x, p->node, p->width, keys, n, top);
+	sql_sort_presorted(p->node, p->presorted);
+	sql_cost_sort(p->node, top, p->presorted > 0);
 }
 
-/* A window runs before those whose keys are a prefix of its own, so that they
- * need no sort. Otherwise the window with the later keys runs first. */
+/* Gives the rows the order of a window. They have that of `last`, or else of
+ * the goal. Returns whether they get a new order. */
 static bool
-runs_before(const struct sql_window_spec *s, const struct sql_window_spec *t)
+sort_for_window(struct planning *p, const struct sql_window_spec *s,
+    const struct sql_window_spec *last)
 {
-	for (uint32_t i = 0; i < n_keys(s) && i < n_keys(t); i++) {
-		const struct sql_sort_key *x = &s->keys[i], *y = &t->keys[i];
+	uint32_t n = s->n_partition + s->n_order;
 
-		if (x->out != y->out)
-			return x->out > y->out;
-		if (x->desc != y->desc)
-			return x->desc;
-		if (x->nulls_first != y->nulls_first)
-			return x->nulls_first;
-	}
-	return n_keys(s) > n_keys(t);
-}
-
-/* The pending window to run next; n_specs if there is none. */
-static uint32_t
-next_window(const struct sql_windows *w, const bool *pending)
-{
-	uint32_t best = w->n_specs;
-
-	for (uint32_t i = 0; i < w->n_specs; i++)
-		if (pending[i] &&
-		    (best == w->n_specs ||
-			runs_before(&w->specs[i], &w->specs[best])))
-			best = i;
-	return best;
-}
-
-/* Whether rows in the order of a window's keys satisfy ORDER BY. */
-static bool
-gives_order(const struct sql_query *q, const struct sql_window_spec *s)
-{
-	for (uint32_t i = 0; i < q->n_sort; i++) {
-		const struct expr *e = q->outs[q->sort[i].out].expr;
-		struct sql_sort_key k = q->sort[i];
-
-		if (i == n_keys(s) || e->node != EX_COLUMN)
-			return false;
-		k.out = e->u.col;
-		if (!sql_same_keys(&k, &s->keys[i], 1))
-			return false;
-	}
+	if (last)
+		p->presorted = sql_shared_window_keys(s, last);
+	if (p->presorted >= n)
+		return !last && n;
+	sort(p, s->keys, n, 0);
+	sql_sort_per_group(
+	    p->node, s->n_partition, p->demand.rank, p->demand.ties);
+	if (p->x->plan->explain)
+		sql_explain_sort(
+		    p->node, p->q, p->q->windows->inputs, s->keys, n);
 	return true;
 }
 
@@ -198,23 +323,27 @@ plan_windows(struct planning *p)
 		pending[w->calls[i].spec] = true;
 	}
 	project(p, row, w->n_inputs + w->n_calls);
-	while ((i = next_window(w, pending)) < w->n_specs) {
+	while ((i = sql_next_window(w, pending)) < w->n_specs) {
 		const struct sql_window_spec *s = &w->specs[i];
 
 		pending[i] = false;
-		if (n_keys(s) &&
-		    (!order || n_keys(order) < n_keys(s) ||
-			!sql_same_keys(order->keys, s->keys, n_keys(s)))) {
+		if (sort_for_window(p, s, order))
 			order = s;
-			p->node = sql_sort_node(
-			    x, p->node, p->width, s->keys, n_keys(s), 0);
-			if (x->plan->explain)
-				sql_explain_sort(p->node, p->q, w->inputs,
-				    s->keys, n_keys(s));
-		}
-		p->node = sql_window_node(x, w, i, p->node);
+		if (p->demand.rank && !s->n_partition &&
+		    (s->n_order || !p->demand.ties))
+			p->node = sql_cost_limit(
+			    sql_limit_node(x, p->node, 0, p->demand.rank,
+				s->keys, p->demand.ties ? s->n_order : 0),
+			    0, p->demand.rank);
+		p->node = sql_cost_window(sql_window_node(x, w, i, p->node));
+		if (p->input.node)
+			sql_window_read_lazily(
+			    p->node, sql_window_reach(x, w, i));
 	}
-	p->sorted |= order && gives_order(p->q, order);
+	p->presorted = order ? sql_window_presorts(p->q, order) : 0;
+	p->sorted = p->presorted == p->q->n_sort;
+	if (!p->has_goal)
+		p->presorted = 0;
 }
 
 /* For EXPLAIN: replaces a column of the window row by what it stands for. */
@@ -247,19 +376,22 @@ name_window_column(struct expr *e, void *arg, struct expr **out)
 }
 
 static void
-explain_order(struct planning *p)
+explain_order(struct planning *p, const struct sql_sort_key *keys, uint32_t n)
 {
 	const struct sql_query *q = p->q;
 	struct arena *a = p->x->arena;
-	struct expr **es = NEW_N(a, struct expr *, q->n_outs);
+	struct expr **es;
 	struct sql_rewrite how = {.before = name_window_column, .arg = p};
 
+	if (!p->x->plan->explain)
+		return;
+	es = NEW_N(a, struct expr *, q->n_outs);
 	for (uint32_t i = 0; i < q->n_outs; i++) {
 		es[i] = q->outs[i].expr;
 		if (q->windows)
 			ASSERT(!sql_expr_rewrite(a, es[i], &how, &es[i]));
 	}
-	sql_explain_sort(p->node, q, es, q->sort, q->n_sort);
+	sql_explain_sort(p->node, q, es, keys, n);
 }
 
 /* ---- the select list ---- */
@@ -455,35 +587,122 @@ read_ahead(struct planning *p)
 
 /* ---- the query ---- */
 
+/* The top node returns one row for each value of n outputs: those of the keys,
+ * or else the first ones. */
+static void
+cost_distinct(struct planning *p, const struct sql_sort_key *keys, uint32_t n)
+{
+	struct expr **es;
+
+	if (!p->x->plan->explain)
+		return;
+	es = NEW_N(p->x->arena, struct expr *, n + 1);
+	for (uint32_t i = 0; i < n && p->q->from; i++)
+		es[i] = sql_base_output(p->x, p->q, keys ? keys[i].out : i);
+	sql_cost_groups(p->node, p->q, es, n, true);
+}
+
+/* Sorts by ORDER BY and then by the other outputs, so that duplicates meet. */
+static void
+distinct_by_sorting(struct planning *p)
+{
+	const struct sql_query *q = p->q;
+	struct sql_sort_key *keys = NEW_N(
+	    p->x->arena, struct sql_sort_key, q->n_sort + q->n_visible + 1);
+	uint32_t n;
+
+	for (n = 0; n < q->n_sort; n++)
+		keys[n] = q->sort[n];
+	for (uint32_t i = 0; i < q->n_visible; i++)
+		if (!sql_sorts_by(q->sort, q->n_sort, i))
+			keys[n++].out = i;
+	if (p->presorted < n) {
+		sort(p, keys, n, 0);
+		explain_order(p, keys, n);
+	}
+	p->node = sql_unique_node(p->x, p->node, keys, n);
+	p->sorted = true;
+}
+
+static void
+plan_distinct(struct planning *p)
+{
+	const struct sql_query *q = p->q;
+
+	if (p->sorted)
+		p->presorted = q->n_sort;
+	/* A recursive query may have no end, and a sort would wait for it. */
+	if (p->x->env->disabled & SQL_METHOD_HASHAGG &&
+	    !(q->setop && q->setop->recursion)) {
+		distinct_by_sorting(p);
+	} else {
+		p->node =
+		    sql_distinct_node(p->x, p->node, p->width, q->n_visible);
+		sql_distinct_keep_order(p->node, q->sort, p->presorted);
+	}
+	cost_distinct(p, NULL, q->n_visible);
+}
+
 static void
 plan_order(struct planning *p)
 {
 	const struct sql_query *q = p->q;
 	bool bounded =
 	    !q->n_locked && !q->n_distinct_on && !(p->late && q->returns_sets);
+	uint64_t per_group = p->demand.per_group ? p->demand.per_group : 1;
 
-	if (q->distinct) {
-		p->node =
-		    sql_distinct_node(p->x, p->node, p->width, q->n_visible);
-		if (p->sorted)
-			sql_distinct_keep_order(p->node, q->sort, q->n_sort);
-	}
+	if (q->distinct)
+		plan_distinct(p);
 	if (!p->sorted && sql_locks_in_steps(p->x->plan, q)) {
 		sort_for_locks(p, q->n_outs - q->width);
 	} else if (!p->sorted) {
-		p->node = sql_sort_node(p->x, p->node, p->width, q->sort,
-		    q->n_sort, bounded ? wanted(p) : 0);
-		if (p->x->plan->explain)
-			explain_order(p);
+		sort(p, q->sort, q->n_sort, bounded ? wanted(p) : 0);
+		if (q->n_distinct_on)
+			sql_sort_per_group(
+			    p->node, q->n_distinct_on, per_group, false);
+		else if (bounded && q->n_ties)
+			sql_sort_per_group(p->node, 0, untied(p), true);
+		explain_order(p, q->sort, q->n_sort);
 	}
-	if (q->n_distinct_on)
-		p->node =
-		    sql_unique_node(p->x, p->node, q->sort, q->n_distinct_on);
+	if (q->n_distinct_on) {
+		p->node = sql_run_limit_node(
+		    p->x, p->node, q->sort, q->n_distinct_on, per_group);
+		cost_distinct(p, q->sort, q->n_distinct_on);
+	}
 	if (!p->late)
 		return;
 	p->sorted = true;
 	reserve_draws(p, p->late, q->n_outs, false);
 	project(p, p->late, q->n_outs);
+}
+
+/* Returns the cost of the rows that the reader demands. */
+static double
+demanded_cost(const struct planning *p)
+{
+	const struct sql_query *q = p->q;
+	const struct sql_rel *r = q->n_rels == 1 ? q->rels[0] : NULL;
+
+	if (p->input.cost > 0)
+		return p->input.cost;
+	if (r && r->kind == SQL_REL_TABLE)
+		return sql_round_trip_cost(p->x, r->table) +
+		       (1 + SQL_COST_ROW_SENT) * sql_table_rows(p->x, r->table);
+	return q->from || q->setop ? INFINITY : 1.0 + q->n_rows;
+}
+
+/* A step that takes one run at a time replaces one that read all rows at the
+ * first fetch. A reader that relies on this gets its rows buffered. */
+static bool
+must_buffer_result(const struct planning *p)
+{
+	const struct sql_query *q = p->q;
+
+	return p->x->plan->effects & SQL_READS_AHEAD &&
+	       q == p->x->plan->query && p->input.node && !q->n_locked &&
+	       (!p->sorted || q->grouped || q->windows || q->distinct ||
+		   q->n_distinct_on) &&
+	       !sql_has_volatile_output(q);
 }
 
 struct err *
@@ -492,13 +711,20 @@ sql_plan_query(
 {
 	struct planning p = {
 	    .x = x, .q = q, .count = UINT64_MAX, .sorted = q->n_sort == 0};
+	bool buffers;
 
 	TRY(eval_count(x, q->offset, "OFFSET",
 	    ERRCODE_INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE, &p.skip));
 	TRY(eval_count(x, q->limit, "LIMIT",
 	    ERRCODE_INVALID_ROW_COUNT_IN_LIMIT_CLAUSE, &p.count));
+	if (q->demand)
+		p.demand = *q->demand;
+	p.has_goal = !x->trial &&
+		     sql_goal_of(x, q, &p.demand, untied(&p), p.skip, &p.goal);
 	TRY(q->grouped ? plan_group(&p) : plan_rows(&p));
-	push_into_scan(&p);
+	if (q->demand && p.demand.rows > 0)
+		q->demand->cost = demanded_cost(&p);
+	buffers = must_buffer_result(&p);
 	read_ahead(&p);
 	if (q->windows)
 		plan_windows(&p);
@@ -507,8 +733,11 @@ sql_plan_query(
 	if (q->n_locked)
 		p.node = sql_lock_node(x, q, p.node, wanted(&p));
 	if (q->limit || q->offset)
-		p.node = sql_limit_node(
-		    x, p.node, p.skip, p.count, q->sort, q->n_ties);
+		p.node = sql_cost_limit(sql_limit_node(x, p.node, p.skip,
+					    p.count, q->sort, q->n_ties),
+		    p.skip, p.count);
+	if (buffers)
+		p.node = sql_buffer_node(x, p.node, p.width, 0);
 	p.node->query = q;
 	*out = p.node;
 	return NULL;

@@ -1,6 +1,7 @@
 /* Pushes conditions into the subqueries of FROM that were not merged. The bound
  * query stays as it is; the plan gets a shallow copy. */
 #include "sql/plan/condition.h"
+#include "sql/plan/goal.h"
 #include "sql/rewrite/leakproof.h"
 
 #define SETOP_DEPTH_MAX 8
@@ -36,23 +37,59 @@ mapping_new(struct sql_exec *x, uint32_t n)
 	return (struct mapping){NEW_N(x->arena, struct expr *, n + 1), n};
 }
 
+/* Whether equal values of the type are the same in every respect. A condition
+ * could split a partition between others, such as 1.0 and 1.00. */
+static bool
+has_one_form(uint32_t type)
+{
+	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8 ||
+	       type == EX_BOOL || type == EX_TEXT || type == EX_VARCHAR ||
+	       type == EX_UUID || type == EX_BYTEA || type == EX_DATE ||
+	       type == EX_TIMESTAMP || type == EX_TIMESTAMPTZ;
+}
+
+/* A condition on the keys of every PARTITION BY removes whole partitions. */
+static struct expr *
+below_windows(struct sql_exec *x, const struct sql_windows *w, struct expr *e)
+{
+	struct mapping inputs = mapping_new(x, w->n_inputs);
+
+	for (uint32_t i = 0; i < w->n_inputs; i++) {
+		inputs.to[i] =
+		    has_one_form(w->inputs[i]->type) ? w->inputs[i] : NULL;
+		for (uint32_t k = 0; k < w->n_specs; k++)
+			if (!sql_sorts_by(
+				w->specs[k].keys, w->specs[k].n_partition, i))
+				inputs.to[i] = NULL;
+	}
+	return map_expr(x, e, inputs);
+}
+
 /* Returns e, which is over the outputs of q, over its base row; or NULL. */
 static struct expr *
 below_select(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 {
 	struct mapping outs = mapping_new(x, q->n_visible), groups;
 
-	if (q->windows || q->returns_sets || q->n_distinct_on || q->n_sets ||
-	    (q->grouped && !q->n_groups))
+	if (q->returns_sets || q->n_sets || (q->grouped && !q->n_groups))
+		return NULL;
+	/* The condition would also be tested for rows that WHERE removes. */
+	if ((q->windows || q->n_distinct_on) &&
+	    (!sql_is_leakproof(e) || sql_has_volatile_output(q)))
 		return NULL;
 	for (uint32_t i = 0; i < q->n_visible; i++)
-		outs.to[i] = q->outs[i].expr;
+		if (!q->n_distinct_on ||
+		    (sql_sorts_by(q->sort, q->n_distinct_on, i) &&
+			has_one_form(q->outs[i].expr->type)))
+			outs.to[i] = q->outs[i].expr;
 	e = map_expr(x, e, outs);
+	if (q->windows)
+		e = below_windows(x, q->windows, e);
 	if (!q->grouped)
 		return e;
 	groups = mapping_new(x, q->n_aggs + q->n_groups);
 	for (uint32_t i = 0; i < q->n_groups; i++)
-		groups.to[q->n_aggs + i] = q->groups[i];
+		groups.to[q->partial ? i : q->n_aggs + i] = q->groups[i];
 	return map_expr(x, e, groups);
 }
 
@@ -86,6 +123,74 @@ push(struct sql_exec *x, struct sql_query **q, struct expr *e, unsigned depth)
 	return complete;
 }
 
+/* ---- bounds on ranks ---- */
+
+/* Whether a row's results depend only on the rows before it in one window. */
+static bool
+only_ranks(const struct sql_query *q)
+{
+	const struct sql_windows *w = q->windows;
+
+	if (!w || q->limit || q->offset || q->n_distinct_on ||
+	    sql_has_volatile_output(q))
+		return false;
+	for (uint32_t i = 0; i < w->n_calls; i++)
+		if (w->calls[i].spec != w->calls[0].spec ||
+		    w->calls[i].agg->kind != EX_AGG_WINDOW ||
+		    w->calls[i].agg->variant > EX_DENSE_RANK)
+			return false;
+	return true;
+}
+
+/* Returns k if e implies `column <= k` for an integer k > 0; else 0. */
+static uint64_t
+upper_bound(const struct expr *e, uint32_t *column)
+{
+	const char *op = e->node == EX_CALL && e->n_args == 2
+			     ? sql_op_name(e->u.func)
+			     : NULL;
+	const struct expr *bound;
+	bool flipped;
+
+	if (!op)
+		return 0;
+	flipped = e->args[0]->node == EX_CONST;
+	bound = e->args[!flipped];
+	if (e->args[flipped]->node != EX_COLUMN || bound->node != EX_CONST ||
+	    (bound->type != EX_INT2 && bound->type != EX_INT4 &&
+		bound->type != EX_INT8) ||
+	    bound->u.con.null || bound->u.con.u.i < 1)
+		return 0;
+	*column = e->args[flipped]->u.col;
+	if (strcmp(op, flipped ? ">" : "<") == 0)
+		return (uint64_t)bound->u.con.u.i - 1;
+	return strcmp(op, "=") == 0 || strcmp(op, flipped ? ">=" : "<=") == 0
+		   ? (uint64_t)bound->u.con.u.i
+		   : 0;
+}
+
+/* Replaces *q by a copy that may omit rows whose rank fails the condition e
+ * over its outputs. The caller still tests e. */
+static void
+bound_rank(struct sql_exec *x, struct sql_query **q, const struct expr *e)
+{
+	const struct sql_windows *w = (*q)->windows;
+	uint32_t column = 0, kind;
+	uint64_t rank = only_ranks(*q) ? upper_bound(e, &column) : 0;
+
+	if (!rank || ((*q)->demand && (*q)->demand->rank <= rank))
+		return;
+	e = (*q)->outs[column].expr;
+	if (e->node != EX_COLUMN || e->u.col < w->n_inputs)
+		return;
+	kind = w->calls[e->u.col - w->n_inputs].agg->variant;
+	if (kind == EX_DENSE_RANK && rank > 1)
+		return;
+	*q = sql_with_demand(x->arena, *q);
+	(*q)->demand->rank = rank;
+	(*q)->demand->ties = kind != EX_ROW_NUMBER;
+}
+
 const struct sql_query *
 sql_push_down(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, struct sql_conjs *conjs)
@@ -108,6 +213,8 @@ sql_push_down(struct sql_exec *x, const struct sql_query *q,
 		    sql_expr_volatile(c->e) ? NULL : map_expr(x, c->e, outputs);
 
 		c->taken = e && push(x, &query, e, 0);
+		if (e && !c->taken)
+			bound_rank(x, &query, e);
 	}
 	return query;
 }

@@ -439,6 +439,7 @@ nr_scan(struct node_rig *nr, struct nr_scan *s)
 	    .columns = columns,
 	    .n_columns = s->n_columns,
 	    .limit = s->limit,
+	    .skip = s->skip,
 	    .snapshot = s->snapshot,
 	    .bytes = s->bytes};
 	struct str resume = STR_NONE;

@@ -96,7 +96,7 @@ struct nr_scan {
 	struct str filter, start, end;
 	const struct cl_key_range *among;
 	uint32_t n_among;
-	uint64_t limit;
+	uint64_t limit, skip;
 	cl_stamp snapshot;
 	uint32_t bytes;
 	const uint32_t *columns;

@@ -5,6 +5,7 @@
 #include "base/metrics.h"
 #include "cluster/resume.h"
 #include "cluster/shape.h"
+#include "cluster/skip.h"
 #include "expr/func.h"
 #include "regress/lib/cu.h"
 #include "storage/rows/gaps.h"
@@ -414,6 +415,75 @@ a_row_that_moves_in_the_index_is_met_once(void)
 	on_filled(moving_rows);
 }
 
+/* ---- skip scans ---- */
+
+#define PREFIX_ROWS 100
+
+/* Expects the first `rows` live rows of each hundred, and no other key read. */
+static void
+check_skip_scan(struct nr_scan s, struct cl_skip skip, uint32_t rows)
+{
+	uint64_t before = metric_total(M_NODE_ROWS_SCANNED);
+	uint32_t n, at = 0, taken = 0;
+
+	s.skip = cl_skip_pack(skip);
+	s.bytes = 1024;
+	n = nr_scan(&nr, &s);
+	for (int64_t i = 0; i < ROWS; i++) {
+		int64_t id = s.flags & CL_SCAN_REVERSE ? ROWS - 1 - i : i;
+
+		taken = i % PREFIX_ROWS ? taken : 0;
+		if (live[id] && taken++ < rows)
+			MUST(at < n && ids[at++] == id);
+	}
+	CHECK(at == n);
+	CHECK(!s.index || metric_total(M_NODE_ROWS_SCANNED) - before == n);
+}
+
+static void
+skip_scans(void)
+{
+	struct cl_index_column column = {.column = 3, .type = EX_INT8};
+	struct cl_index x = {.table = table->id,
+	    .name = STR("t_n"),
+	    .n_columns = 1,
+	    .columns = &column};
+	struct cl_key_range among[ROWS / PREFIX_ROWS];
+	uint32_t index;
+
+	for (int64_t id = 0; id < ROWS; id++)
+		put(id, id / PREFIX_ROWS);
+	for (int64_t id = 0; id < ROWS; id += PREFIX_ROWS)
+		among[id / PREFIX_ROWS] =
+		    (struct cl_key_range){bound(id), bound(id + PREFIX_ROWS)};
+	delete_from(102, 430);
+	index = nr_index(&nr, &x);
+	MUST(nr_index_built(&nr, index) == CL_INDEX_PUBLIC);
+	for (int back = 0; back < 2; back++) {
+		struct nr_scan s = scan_of(back ? BACK : FORWARD);
+
+		s.among = among;
+		s.n_among = ROWS / PREFIX_ROWS;
+		check_skip_scan(s, (struct cl_skip){0, 0, 3}, 3);
+		s.n_among = 0;
+		s.index = index;
+		check_skip_scan(s, (struct cl_skip){1, 0, 1}, 1);
+		/* A prefix takes several pages. */
+		check_skip_scan(s, (struct cl_skip){1, 2, 60}, 60);
+		check_skip_scan(s, (struct cl_skip){1, 1, 1}, PREFIX_ROWS);
+		/* The key has only two columns. */
+		check_skip_scan(s, (struct cl_skip){3, 0, 1}, PREFIX_ROWS);
+	}
+}
+
+static void
+a_skip_scan_reads_the_first_rows_of_each_prefix(void)
+{
+	CHECK(cl_skip_pack((struct cl_skip){1, 2, 3}) == 0x030201);
+	CHECK(cl_skip_widen(0x030201, CL_SKIP_ROWS_MAX) == 0);
+	on_filled(skip_scans);
+}
+
 static void
 the_resume_key_has_two_formats(void)
 {
@@ -449,4 +519,6 @@ CU_MAIN("ranged_scan",
     {"sections_of_a_long_scan_add_up", sections_of_a_long_scan_add_up},
     {"a_row_that_moves_in_the_index_is_met_once",
 	a_row_that_moves_in_the_index_is_met_once},
+    {"a_skip_scan_reads_the_first_rows_of_each_prefix",
+	a_skip_scan_reads_the_first_rows_of_each_prefix},
     {"the_resume_key_has_two_formats", the_resume_key_has_two_formats})

@@ -362,20 +362,28 @@ sql_sorter_reset(struct sql_sorter *s)
 	s->bounded = s->reading = false;
 }
 
-struct err *
-sql_sorter_add(struct sql_sorter *s, struct str key, const struct val *row)
+/* Counts a row, and returns whether it may be among the top k. */
+static bool
+admits(struct sql_sorter *s, struct str key)
+{
+	ASSERT(!s->reading);
+	s->count++;
+	return !s->bounded || str_cmp(key, buf_view(&s->bound)) < 0;
+}
+
+static void
+begin_record(struct sql_sorter *s, struct str key)
 {
 	uint32_t key_len = (uint32_t)key.len;
 
-	ASSERT(!s->reading);
-	s->count++;
-	if (s->bounded && str_cmp(key, buf_view(&s->bound)) >= 0)
-		return NULL;
-	TRY(arena_room(s->arena, key.len + sql_row_bytes(row, s->width)));
 	s->record.len = 0;
 	buf_put(&s->record, &key_len, KEY_LEN);
 	buf_str(&s->record, key);
-	sql_row_pack(&s->record, row, s->width);
+}
+
+static struct err *
+add_record(struct sql_sorter *s)
+{
 	TRY(arena_room(s->arena, s->record.len));
 	if (s->record.len > s->longest)
 		s->longest = s->record.len;
@@ -388,6 +396,28 @@ sql_sorter_add(struct sql_sorter *s, struct str key, const struct val *row)
 	if (s->top && s->n >= 2 * s->top + TOP_SLACK)
 		return cut_to_top(s);
 	return sql_temp_check(s->temp, s->arena);
+}
+
+struct err *
+sql_sorter_add(struct sql_sorter *s, struct str key, const struct val *row)
+{
+	if (!admits(s, key))
+		return NULL;
+	TRY(arena_room(s->arena, key.len + sql_row_bytes(row, s->width)));
+	begin_record(s, key);
+	sql_row_pack(&s->record, row, s->width);
+	return add_record(s);
+}
+
+struct err *
+sql_sorter_add_packed(struct sql_sorter *s, struct str key, struct str row)
+{
+	if (!admits(s, key))
+		return NULL;
+	TRY(arena_room(s->arena, key.len + row.len));
+	begin_record(s, key);
+	buf_str(&s->record, row);
+	return add_record(s);
 }
 
 uint64_t

@@ -25,6 +25,9 @@ void sql_sorter_reset(struct sql_sorter *s);
 /* Adds copies of the key and the row. May yield. */
 struct err *sql_sorter_add(
     struct sql_sorter *s, struct str key, const struct val *row);
+/* Adds a row in the form of sql_row_pack. */
+struct err *sql_sorter_add_packed(
+    struct sql_sorter *s, struct str key, struct str row);
 /* The number of rows added. */
 uint64_t sql_sorter_count(const struct sql_sorter *s);
 /* Returns the next row in key order, or *row NULL at the end. The first call

@@ -1,0 +1,400 @@
+/* Reads only the first rows of each group: by a skip scan, or by letting the
+ * nodes rank the rows. Both may return more, so the steps above do not change.
+ *
+ * The prefix of a skip scan may be finer than a group, because the first rows
+ * of a group are among the first rows of its parts. */
+#include "sql/plan/first_rows.h"
+
+#include <inttypes.h>
+#include <math.h>
+
+#include "cluster/skip.h"
+#include "sql/exec/ordered.h"
+#include "sql/exec/partition/append.h"
+#include "sql/exec/pushdown.h"
+#include "sql/plan/goal.h"
+#include "sql/plan/methods.h"
+#include "sql/plan/plan_int.h"
+
+#define NOWHERE UINT32_MAX
+/* Ranking at the nodes pays if it drops most rows, and a page holds the rest.
+ */
+#define RANKED_SHARE_MAX 0.3
+#define RANKED_BYTES_MAX 700e3
+#define ROW_OVERHEAD     36.0
+
+struct err *
+sql_plan_first_rows(struct sql_exec *x, const struct sql_query *q,
+    uint32_t n_group, uint64_t k, struct sql_node **out)
+{
+	struct sql_query *copy = sql_with_demand(x->arena, q);
+
+	ASSERT(k && n_group <= q->n_sort && !q->n_distinct_on);
+	copy->n_distinct_on = n_group;
+	copy->demand->per_group = k;
+	if (!n_group)
+		copy->limit = ex_const(x->arena, val_int(EX_INT8, (int64_t)k));
+	return sql_plan_query(x, copy, out);
+}
+
+static bool
+nodes_select_rows(const struct sql_exec *x)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(x->env->catalog);
+
+	return c && c->level >= CL_LEVEL_SAFETY && !x->env->no_pushdown;
+}
+
+/* ---- matching a key ---- */
+
+struct match {
+	const struct sql_key *key;
+	struct cl_skip skip;
+	bool reverse;
+	uint32_t n_columns; /* those of the prefix, and those that rank rows */
+};
+
+static uint32_t
+column_of(const struct sql_key *k, const struct expr *e)
+{
+	const struct expr *inner = sql_behind_cast(e);
+
+	for (uint32_t i = 0; i < k->n_all; i++)
+		if (sql_key_is(k, &k->cols[i], inner ? inner : e))
+			return i;
+	return NOWHERE;
+}
+
+static bool
+has_order(const struct sql_key_col *c, const struct sql_term *t, bool reverse)
+{
+	bool has_nulls =
+	    c->nullable && !c->not_null && !c->has_lo && !c->has_hi;
+
+	return t->desc == (c->order.desc != reverse) &&
+	       (!has_nulls ||
+		   t->nulls_first == (c->order.nulls_first != reverse));
+}
+
+/* Matches the terms that vary within the first `prefix` columns. The first of
+ * them decides where the prefix really ends. */
+static bool
+match_terms(const struct sql_goal *g, uint32_t prefix, struct match *m)
+{
+	const struct sql_key *k = m->key;
+	bool ties = g->ties;
+
+	m->n_columns = prefix;
+	for (uint32_t i = 0; i < g->n_terms && m->n_columns < k->n_all; i++) {
+		const struct sql_term *t = &g->terms[i];
+		uint32_t at = column_of(k, t->e);
+
+		if (at < m->n_columns || t->e->node == EX_CONST)
+			continue;
+		if (at != NOWHERE && m->n_columns == prefix) {
+			m->n_columns = prefix = at;
+			m->reverse = t->desc != k->cols[at].order.desc;
+		}
+		if (at != m->n_columns ||
+		    !has_order(&k->cols[at], t, m->reverse)) {
+			ties = true;
+			break;
+		}
+		m->n_columns++;
+	}
+	m->skip = (struct cl_skip){
+	    (uint8_t)prefix, (uint8_t)(ties ? m->n_columns : 0), g->first};
+	return prefix < k->n_all && (!ties || m->n_columns > prefix) &&
+	       prefix > (g->n_groups ? 0 : sql_key_pinned(k));
+}
+
+static bool
+match_key(const struct sql_key *k, const struct sql_goal *g, struct match *m)
+{
+	uint32_t prefix = sql_key_pinned(k);
+
+	*m = (struct match){.key = k};
+	for (uint32_t i = 0; i < g->n_terms; i++)
+		if (column_of(k, g->terms[i].e) == prefix)
+			m->reverse =
+			    g->terms[i].desc != k->cols[prefix].order.desc;
+	for (uint32_t i = 0; i < g->n_groups; i++) {
+		uint32_t at = column_of(k, g->groups[i]);
+
+		if (at == NOWHERE && g->groups[i]->node != EX_CONST)
+			return false;
+		if (at != NOWHERE && at >= prefix)
+			prefix = at + 1;
+	}
+	return match_terms(g, prefix, m);
+}
+
+/* Returns how many terms the order of the skip scan satisfies. */
+static uint32_t
+sorted_terms(const struct match *m, const struct sql_goal *g)
+{
+	const struct sql_key *k = m->key;
+	uint32_t next = sql_key_pinned(k);
+
+	for (uint32_t i = 0; i < g->n_terms && next < k->n_all; i++) {
+		uint32_t at = column_of(k, g->terms[i].e);
+
+		if (at < next)
+			continue;
+		if (at != next ||
+		    !has_order(&k->cols[at], &g->terms[i], m->reverse))
+			return next > sql_key_pinned(k) ? i : 0;
+		next++;
+	}
+	return g->n_terms;
+}
+
+/* Returns NULL if the query does not read the column. */
+static struct expr *
+column_expr(const struct sql_key *k, uint32_t at)
+{
+	const struct sql_key_col *c = &k->cols[at];
+
+	for (uint32_t i = 0; c->col && i < k->rel->n_used; i++) {
+		const struct sql_rel_col *used = &k->rel->cols[k->rel->used[i]];
+
+		if (used->id == c->col->id)
+			return ex_column(k->x->arena, used->pos - 1, used->type,
+			    used->typmod);
+	}
+	return (struct expr *)(uintptr_t)c->tree;
+}
+
+/* Returns a query whose order selects the key, or NULL. */
+static struct sql_query *
+key_query(const struct sql_planning *p, const struct match *m, double wanted)
+{
+	struct sql_term *terms =
+	    NEW_N(p->x->arena, struct sql_term, m->n_columns);
+
+	for (uint32_t i = 0; i < m->n_columns; i++) {
+		struct cl_key_order order = m->key->cols[i].order;
+
+		terms[i] = (struct sql_term){
+		    column_expr(m->key, i), order.desc, order.nulls_first};
+		if (!terms[i].e)
+			return NULL;
+	}
+	return sql_sorted_query(p, p->q->rels[0], terms, m->n_columns, wanted);
+}
+
+/* ---- skip scans ---- */
+
+/* Estimates the distinct values of the key's first n columns. */
+static double
+count_prefixes(const struct sql_planning *p, const struct sql_key *k,
+    uint32_t n, double rows)
+{
+	struct expr **others = NEW_N(p->x->arena, struct expr *, n);
+	uint32_t n_others = 0;
+	double count = 1;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (k->cols[i].has_eq)
+			count *= k->cols[i].n_eq;
+		else
+			others[n_others++] = column_expr(k, i);
+	if (n_others)
+		count *= sql_group_count(p->x, p->q, others, n_others, rows);
+	return fmax(1, fmin(count, rows));
+}
+
+/* Estimates the whole skip scan. Each node returns its own first rows. */
+static bool
+price_skip(const struct sql_planning *p, const struct sql_path *table,
+    const struct match *m, struct sql_estimate *e)
+{
+	const struct sql_query *sorted = key_query(p, m, 0);
+	struct sql_network net = sql_rel_network(p->x, table->rel);
+	double prefixes, rows = (double)m->skip.rows;
+
+	if (!sorted || !sql_estimate_ordered(p->x, sorted, table->rel,
+			   table->filter.items, table->filter.n, 0, e))
+		return false;
+	prefixes = count_prefixes(p, m->key, m->skip.columns, e->rows);
+	if (m->skip.tie_columns)
+		rows += e->rows / count_prefixes(
+				      p, m->key, m->skip.tie_columns, e->rows) -
+			1;
+	rows = fmin(e->rows, rows * prefixes * fmax(1, net.nodes));
+	e->cost = e->startup + (e->cost - e->startup) * rows / e->rows +
+		  prefixes * fmax(net.nodes, net.slots) * SQL_COST_SEEK;
+	e->rows = rows;
+	return true;
+}
+
+static bool
+stops_early(const struct sql_goal *g, const struct match *m)
+{
+	return g->wanted > 0 && g->n_groups &&
+	       (!g->n_terms || sorted_terms(m, g));
+}
+
+static double
+goal_cost(const struct sql_exec *x, const struct sql_goal *g,
+    const struct match *m, const struct sql_estimate *e)
+{
+	bool sorts = g->n_terms && !sorted_terms(m, g);
+
+	if (stops_early(g, m))
+		return e->startup +
+		       (e->cost - e->startup) *
+			   fmin(1, g->wanted * (double)g->first / e->rows);
+	if (sorts && x->env->disabled & SQL_METHOD_SORT)
+		return e->cost + SQL_COST_DISABLED;
+	return e->cost + (sorts ? sql_sort_cost(e->rows, g->wanted) : 0);
+}
+
+static void
+explain_skip(struct sql_node *scan, const struct sql_query *q,
+    const struct match *m, const struct sql_estimate *e)
+{
+	struct buf b = {.arena = scan->x->arena};
+
+	buf_printf(&b, "first %" PRIu64 "%s of each", m->skip.rows,
+	    m->skip.tie_columns ? " with ties" : "");
+	for (uint32_t i = 0; i < m->skip.columns; i++)
+		buf_printf(&b, "%s %s", i ? "," : "",
+		    sql_expr_text(b.arena, q, column_expr(m->key, i), false));
+	sql_node_prop(scan, "Skip Scan", buf_cstr(&b));
+	scan->estimate = (struct sql_node_estimate){
+	    e->startup, e->cost, e->rows, scan->estimate.width};
+}
+
+static struct err *
+try_key(const struct sql_planning *p, const struct sql_path *table,
+    const struct sql_goal *g, struct match m, struct sql_input *in)
+{
+	const struct sql_key *key;
+	struct sql_estimate e;
+	struct sql_node *scan;
+
+	if (!price_skip(p, table, &m, &e) ||
+	    goal_cost(p->x, g, &m, &e) >= in->cost)
+		return NULL;
+	TRY(sql_goal_scan(p, table, key_query(p, &m, 0), &scan));
+	/* The scan may have chosen another key with the same order. */
+	key = sql_is_scan(scan) ? sql_scan_plain_key(scan) : NULL;
+	if (!key || !match_key(key, g, &m) || !key_query(p, &m, 0))
+		return NULL;
+	sql_scan_skip(scan, cl_skip_pack(m.skip), m.reverse);
+	if (stops_early(g, &m))
+		sql_scan_expect_few(scan);
+	if (p->x->plan->explain)
+		explain_skip(scan, p->q, &m, &e);
+	*in = (struct sql_input){scan, goal_cost(p->x, g, &m, &e), g->terms,
+	    sorted_terms(&m, g), false};
+	return NULL;
+}
+
+static bool
+may_skip(
+    struct sql_exec *x, const struct sql_query *q, const struct sql_goal *g)
+{
+	const struct sql_rel *r = q->from->rel;
+
+	return g->first && (g->n_groups || g->n_terms) && q->n_rels == 1 && r &&
+	       r->kind == SQL_REL_TABLE && !r->partitions && !r->lock &&
+	       !r->table->series.window_us && nodes_select_rows(x) &&
+	       sql_may_be_keyed(
+		   x, q, r, g->n_groups ? g->groups[0] : g->terms[0].e) &&
+	       sql_table_rows(x, r->table) >= SQL_GOAL_ROWS_MIN;
+}
+
+struct err *
+sql_try_skip_scan(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_goal *g, struct sql_input *in)
+{
+	struct sql_conjs conjs = {0};
+	struct sql_planning p;
+	struct sql_path *table;
+	struct sql_network net;
+	struct sql_choice c;
+	struct sql_part part;
+	struct match m;
+
+	if (!may_skip(x, q, g))
+		return NULL;
+	net = sql_rel_network(x, q->rels[0]);
+	if (!net.one_snapshot || !net.takes_hints)
+		return NULL;
+	sql_begin_from(x, q, &p, &part);
+	TRY(sql_best_path(&p, &part, &table));
+	for (uint32_t i = 0; i < table->filter.n; i++)
+		sql_conjs_add(x, &conjs, table->filter.items[i]);
+	c = (struct sql_choice){
+	    .rel = table->rel, .conjs = conjs.items, .n = conjs.n};
+	sql_choose_key(x, &c);
+	for (uint32_t i = 0; i < c.n_keys; i++) {
+		if (!match_key(c.keys[i], g, &m))
+			continue;
+		if (!(in->cost > 0)) {
+			TRY(sql_price_rel(&p, table));
+			in->cost = sql_plain_cost(&p, g, table);
+		}
+		TRY(try_key(&p, table, g, m, in));
+	}
+	return NULL;
+}
+
+/* ---- ranking at the nodes ---- */
+
+static bool
+ranking_pays(
+    struct sql_exec *x, const struct sql_query *q, const struct sql_goal *g)
+{
+	const struct sql_rel *r = q->rels[0];
+	struct sql_estimate e;
+	struct sql_planning p;
+	struct sql_part part;
+	double kept;
+
+	if (r->kind != SQL_REL_TABLE ||
+	    sql_table_rows(x, r->table) < SQL_GOAL_ROWS_MIN)
+		return false;
+	sql_begin_from(x, q, &p, &part);
+	sql_estimate_scan(x, q, r, part.conjs.items, part.conjs.n, &e);
+	kept = (double)g->first * sql_values_under(&p, &part.conjs, g->groups,
+				      g->n_groups, e.rows);
+	/* Without ORDER BY, the first few rows may have enough groups. */
+	if (!g->n_terms && g->wanted > 0 && g->wanted < kept / 2)
+		return false;
+	return kept < RANKED_SHARE_MAX * e.rows &&
+	       kept * (sql_row_width(x, r) + ROW_OVERHEAD) < RANKED_BYTES_MAX;
+}
+
+bool
+sql_push_first_rows(
+    struct sql_node *scan, const struct sql_query *q, const struct sql_goal *g)
+{
+	struct sql_exec *x = scan->x;
+	struct ex_program p = {.kind = EX_PROGRAM_TOP,
+	    .limit = (uint32_t)g->first,
+	    .n_group_keys = g->n_groups,
+	    .ties = g->ties};
+
+	if (!(sql_is_scan(scan) ||
+		(sql_is_append(scan) && !scan->sorted && !g->ties)) ||
+	    !g->first || g->first > EX_PROGRAM_LIMIT_MAX ||
+	    ((g->n_groups || g->ties) && !nodes_select_rows(x)) ||
+	    (g->n_groups && (q->n_rels != 1 || !ranking_pays(x, q, g))))
+		return false;
+	p.keys = NEW_N(
+	    x->arena, struct ex_program_key, g->n_groups + g->n_terms + 1);
+	for (; p.n_keys < g->n_groups; p.n_keys++)
+		p.keys[p.n_keys].e = sql_fold(x, g->groups[p.n_keys]);
+	for (uint32_t i = 0; i < g->n_terms; i++) {
+		const struct sql_term *t = &g->terms[i];
+
+		if (!sql_is_among(t->e, g->groups, g->n_groups))
+			p.keys[p.n_keys++] = (struct ex_program_key){
+			    sql_fold(x, t->e), {t->desc, t->nulls_first}};
+	}
+	return sql_is_scan(scan) ? sql_scan_run(scan, &p, NULL)
+				 : sql_append_run(scan, &p);
+}

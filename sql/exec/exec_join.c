@@ -5,37 +5,24 @@
  * the inner rows with their keys. A table that exceeds work_mem sends both
  * sides of its pass to partitions on disk; each partition then gets one pass
  * for each piece of its inner rows that fits in memory. */
-#include "sql/exec/join.h"
-#include "sql/exec/row_key.h"
+#include <math.h>
+
+#include "sql/exec/join_index.h"
+#include "sql/exec/join_lookup.h"
 #include "sql/exec/spill/store.h"
-#include "sql/plan/condition.h"
+#include "sql/plan/estimate.h"
 
 #define PARTITIONS 32u
-/* Lookups on several columns ask for all combinations of their values. */
-#define COMBINATIONS_MAX 4096.0
-
-struct kept {
-	struct kept *same_key, *next;
-	bool matched;
-	struct val vals[];
-};
-
-struct chain {
-	struct kept *first, *last;
-};
-
-struct table {
-	struct arena *arena;
-	struct map *chains;
-	struct kept *first, *last;
-};
+/* So many values beyond the estimate are looked up without asking their cost.
+ */
+#define VALUES_SLACK 16
 
 struct batch {
 	struct arena *arena;
 	struct val **rows;
 	uint32_t n, at, size;
 	struct val *resume; /* the outer node's last row, as it left it */
-	double lookups;
+	double spent;       /* on all batches */
 };
 
 struct partitions {
@@ -52,7 +39,8 @@ struct join {
 	struct sql_node node;
 	struct sql_join_spec spec;
 	enum phase phase;
-	struct table table;
+	struct sql_join_table table;
+	struct sql_join_index *index; /* of the table, with spec.by_terms */
 	struct batch batch;
 	struct arena *spill_arena;
 	struct partitions *spilled; /* NULL: the pass is in memory */
@@ -60,56 +48,86 @@ struct join {
 	bool outer_done;            /* the outer node has ended */
 	bool pending; /* the base row has an outer row that is still to join */
 	bool matched;
-	struct kept *at;
+	bool outer_once, inner_once; /* one match settles a row of that side */
+	bool one_per_key;            /* further inner rows change nothing */
+	/* The next and the last row with the key of the outer row. */
+	struct sql_join_row *at, *last;
+	size_t
+	    checked; /* the table's bytes when it was last within its limits */
 	struct buf key;
+	struct val *key_vals;
 	struct val *row; /* room for the columns of either side */
 };
 
 /* ---- the table ---- */
 
-static void
-table_reset(struct table *t)
+/* Computes the key of a side; *null if it has a NULL, which equals nothing. */
+static inline struct err *
+key_of(struct join *j, const struct sql_side *side, struct sql_hashed_key *key,
+    bool *null)
 {
-	arena_reset(t->arena);
-	t->chains = map_new(t->arena);
-	t->first = t->last = NULL;
-}
+	const struct sql_join_spec *s = &j->spec;
+	const struct val *v = j->key_vals;
+	struct ex_ctx ctx;
 
-/* Adds the inner row in the base row. A NULL key equals nothing. */
-static struct err *
-table_add(struct join *j)
-{
-	const struct sql_side *side = &j->spec.inner;
-	struct table *t = &j->table;
-	struct chain *c;
-	struct kept *k;
-	bool null;
-
-	TRY(sql_side_key(&j->spec, side, &j->node, &j->key, &null));
-	if (null && !j->spec.keeps_inner)
+	if (s->n_keys == 1 && side->keys[0]->node == EX_COLUMN) {
+		v = &s->flat[side->keys[0]->u.col];
+		*key = (struct sql_hashed_key){0};
+		*null = v->null;
+		if (!*null && !sql_hashes_as_int(v->type))
+			return sql_hash_values(&j->key, v, 1, key);
+		key->hash = *null ? 0 : sql_hash_int((uint64_t)v->u.i);
 		return NULL;
-	k = arena_alloc(t->arena, sizeof *k + side->n * sizeof *k->vals);
-	for (uint32_t i = 0; i < side->n; i++)
-		k->vals[i] = val_copy(t->arena, j->spec.flat[side->cols[i]]);
-	*(t->last ? &t->last->next : &t->first) = k;
-	t->last = k;
-	if (!null) {
-		c = map_get(t->chains, buf_view(&j->key));
-		if (!c)
-			map_put(t->chains, buf_view(&j->key),
-			    c = NEW(t->arena, struct chain));
-		*(c->last ? &c->last->same_key : &c->first) = k;
-		c->last = k;
 	}
-	return sql_temp_check(sql_temp_of(j->node.x), t->arena);
+	ctx = sql_ctx(j->node.x, j->node.scratch, s->flat, s->query->width);
+	arena_reset(j->node.scratch);
+	*key = (struct sql_hashed_key){0};
+	*null = false;
+	for (uint32_t i = 0; i < s->n_keys && !*null; i++) {
+		TRY(ex_eval(&ctx, side->keys[i], &j->key_vals[i]));
+		*null = v[i].null;
+	}
+	return *null ? NULL : sql_hash_values(&j->key, v, s->n_keys, key);
 }
 
-static bool
-table_is_full(struct join *j)
+static void
+table_reset(struct join *j)
 {
-	return !j->spec.in_order &&
-	       sql_temp_should_spill(
-		   sql_temp_of(j->node.x), arena_bytes(j->table.arena));
+	arena_reset(j->table.arena);
+	sql_join_table_init(&j->table, j->table.arena, j->spec.inner.n);
+	if (j->spec.by_terms)
+		j->index =
+		    sql_join_index_new(j->table.arena, &j->node, &j->spec);
+	j->checked = 0;
+}
+
+/* Adds the inner row in the base row; *full if the table should spill now. */
+static struct err *
+table_add(struct join *j, bool *full)
+{
+	const struct sql_join_spec *s = &j->spec;
+	struct sql_join_table *t = &j->table;
+	struct sql_hashed_key key = {0};
+	struct sql_temp *temp;
+	bool null = false;
+
+	*full = false;
+	if (!j->index)
+		TRY(key_of(j, &s->inner, &key, &null));
+	if (null ? !s->keeps_inner
+		 : j->one_per_key && sql_join_table_find(t, &key)->last)
+		return NULL;
+	sql_side_save(&s->inner, s->flat, j->row);
+	sql_join_table_add(t, null || j->index ? NULL : &key, j->row);
+	if (j->index)
+		TRY(sql_join_index_add(j->index, t->last));
+	if (arena_bytes(t->arena) == j->checked)
+		return NULL;
+	j->checked = arena_bytes(t->arena);
+	temp = sql_temp_of(j->node.x);
+	*full = !s->in_order &&
+		sql_temp_should_spill(temp, j->checked / SQL_HASH_MEM_FACTOR);
+	return sql_temp_check(temp, t->arena);
 }
 
 /* ---- outer rows ---- */
@@ -164,14 +182,13 @@ next_outer(struct join *j, bool *more)
 static struct err *
 spill_row(struct join *j, const struct sql_side *side, struct sql_store **to)
 {
-	uint32_t hash = 0;
+	struct sql_hashed_key key;
 	bool null;
 
 	TRY(sql_tick(j->node.x));
-	TRY(sql_side_key(&j->spec, side, &j->node, &j->key, &null));
-	for (size_t i = 0; i < j->key.len; i++)
-		hash = (hash ^ j->key.p[i]) * 16777619u;
-	to += (hash * 2654435761u >> 16) % j->spilled->n;
+	TRY(key_of(j, side, &key, &null));
+	/* The table of a partition uses the low bits. */
+	to += (key.hash >> 48) % j->spilled->n;
 	if (!*to)
 		*to = sql_store_on_disk(
 		    sql_temp_of(j->node.x), j->spill_arena, side->n);
@@ -185,19 +202,23 @@ static struct err *
 spill(struct join *j, struct sql_node *inner)
 {
 	const struct sql_join_spec *s = &j->spec;
-	struct partitions *p = NEW(j->spill_arena, struct partitions);
-	struct val *resume = NEW_N(j->spill_arena, struct val, s->inner.n + 1);
+	struct partitions *p;
+	struct val *resume;
 	bool more = true;
 
+	if (!j->spill_arena)
+		j->spill_arena = arena_new(j->node.x->work, "join partitions");
+	p = NEW(j->spill_arena, struct partitions);
+	resume = NEW_N(j->spill_arena, struct val, s->inner.n + 1);
 	p->n = s->n_keys ? PARTITIONS : 1;
 	j->spilled = p;
 	sql_side_save(&s->inner, s->flat, resume);
-	for (const struct kept *k = j->table.first; k; k = k->next) {
+	for (const struct sql_join_row *k = j->table.first; k; k = k->next) {
 		sql_side_load(&s->inner, k->vals, s->flat);
 		TRY(spill_row(j, &s->inner, p->inner));
 	}
 	sql_side_load(&s->inner, resume, s->flat);
-	table_reset(&j->table);
+	table_reset(j);
 	for (;;) {
 		TRY(sql_pull_side(s, &s->inner, inner, &more));
 		if (!more)
@@ -207,6 +228,8 @@ spill(struct join *j, struct sql_node *inner)
 	for (uint32_t i = 0; i < p->n; i++)
 		if (p->inner[i])
 			TRY(sql_store_flush(p->inner[i]));
+	if (s->plan_outer)
+		TRY(s->plan_outer(s->arg, NULL, 0, &j->node.left));
 	for (;;) {
 		TRY(next_unspilled(j, &more));
 		if (!more)
@@ -237,6 +260,7 @@ load_piece(struct join *j)
 {
 	struct partitions *p = j->spilled;
 	struct val *row;
+	bool full;
 
 	if (p->last_piece) {
 		sql_store_free(p->inner[p->at]);
@@ -251,7 +275,7 @@ load_piece(struct join *j)
 	if (!p->inner_reader)
 		open_partition(j);
 	sql_reader_seek(p->outer_reader, 0);
-	table_reset(&j->table);
+	table_reset(j);
 	do {
 		TRY(sql_tick(j->node.x));
 		TRY(sql_reader_next(p->inner_reader, &row));
@@ -259,86 +283,138 @@ load_piece(struct join *j)
 		if (!row)
 			break;
 		sql_side_load(&j->spec.inner, row, j->spec.flat);
-		TRY(table_add(j));
-	} while (!table_is_full(j));
+		TRY(table_add(j, &full));
+	} while (!full);
 	return NULL;
 }
 
 /* ---- building ---- */
 
+/* Reads inner rows until the table has `keys` different keys. */
 static struct err *
-build(struct join *j, struct sql_node *inner)
+build(struct join *j, struct sql_node *inner, size_t keys)
 {
-	bool more;
+	bool more, full = false;
 
-	while (!table_is_full(j)) {
+	while (!full) {
+		if (j->table.n_keys == keys)
+			return NULL;
 		TRY(sql_pull_side(&j->spec, &j->spec.inner, inner, &more));
 		if (!more)
 			return NULL;
-		TRY(table_add(j));
+		TRY(table_add(j, &full));
 	}
 	TRY(spill(j, inner));
 	return load_piece(j);
 }
 
-/* The distinct values of one lookup key in a batch: key IN (args...). */
-struct value_list {
-	struct map *seen;
-	struct expr **args;
-	uint32_t n, cap;
-};
-
-static void
-list_add(struct arena *a, struct value_list *l, struct expr *e)
+static struct err *
+build_whole(struct join *j)
 {
-	l->args = arena_more(a, l->args, l->n, &l->cap, sizeof *l->args);
-	l->args[l->n++] = e;
+	j->whole = true;
+	return build(j, j->node.right, SIZE_MAX);
 }
 
-/* Notes the keys of the outer row; *combinations is their number so far. */
 static struct err *
-note_keys(struct join *j, struct value_list *lists, double *combinations)
+build_with_key_filters(struct join *j)
 {
 	const struct sql_join_spec *s = &j->spec;
-	struct arena *a = j->batch.arena;
-	struct ex_ctx ctx = sql_ctx(j->node.x, a, s->flat, s->query->width);
-	struct val v;
+	struct expr **conds = NEW_N(j->node.x->arena, struct expr *, s->n_keys);
+	uint32_t n = 0;
 
-	*combinations = 1;
-	for (uint32_t i = 0; i < s->n_lookup; i++) {
-		TRY(ex_eval(&ctx, s->outer.keys[i], &v));
-		j->key.len = 0;
-		TRY(sql_hash_key(&j->key, &v, 1));
-		if (sql_value_as(s->inner.keys[i]->type, &v) &&
-		    !map_get(lists[i].seen, buf_view(&j->key))) {
-			map_put(lists[i].seen, buf_view(&j->key), j);
-			list_add(a, &lists[i], ex_const(a, val_copy(a, v)));
-		}
-		*combinations *= lists[i].n - 1;
+	TRY(build_whole(j));
+	if (j->spilled || !j->table.first)
+		return NULL;
+	for (uint32_t i = 0; i < s->n_keys; i++) {
+		TRY(sql_key_filter(
+		    &j->node, s, &j->table, i, s->filter_max[i], &conds[n]));
+		n += conds[n] != NULL;
 	}
-	return NULL;
+	return s->plan_outer(s->arg, conds, n, &j->node.left);
 }
 
 static struct err *
-fill_batch(struct join *j, struct value_list *lists, double *combinations)
+fill_batch(struct join *j, struct sql_sought *sought)
 {
 	const struct sql_side *side = &j->spec.outer;
 	size_t work_mem = sql_temp_work_mem(sql_temp_of(j->node.x));
 	struct batch *b = &j->batch;
+	uint32_t cap = 0;
 	bool more;
 
-	b->rows = NEW_N(b->arena, struct val *, b->size);
+	arena_reset(b->arena);
+	sql_sought_init(sought, j->node.x, b->arena, &j->spec);
+	b->rows = NULL;
 	do {
 		TRY(pull_outer(j, &more));
 		if (!more)
 			break;
 		sql_side_save(side, j->spec.flat, b->resume);
+		b->rows =
+		    arena_more(b->arena, b->rows, b->n, &cap, sizeof *b->rows);
 		b->rows[b->n++] = sql_row_copy(b->arena, b->resume, side->n);
-		TRY(note_keys(j, lists, combinations));
-	} while (b->n < b->size && *combinations < COMBINATIONS_MAX &&
+		TRY(sql_sought_add(sought));
+	} while (b->n < b->size && !sought->full &&
 		 arena_bytes(b->arena) < work_mem);
-	b->size =
-	    b->size < SQL_LOOKUP_BATCH / 4 ? 4 * b->size : SQL_LOOKUP_BATCH;
+	return NULL;
+}
+
+/* Batches grow, unless the partners of the last one nearly filled the memory.
+ */
+static void
+size_next_batch(struct join *j)
+{
+	double room = (double)sql_temp_work_mem(sql_temp_of(j->node.x));
+	double growth =
+	    j->spilled ? 0.25 : room / (double)arena_bytes(j->table.arena);
+	struct batch *b = &j->batch;
+
+	b->size = (uint32_t)fmin(
+	    SQL_LOOKUP_BATCH, fmax(VALUES_SLACK, b->size * fmin(4, growth)));
+}
+
+/* Decides whether to read the inner side whole instead of looking up a batch.
+ */
+static struct err *
+weigh_batch(
+    struct join *j, struct sql_exec *run, const struct sql_sought *sought)
+{
+	const struct sql_join_spec *s = &j->spec;
+	double cost = 0;
+
+	j->whole = sought->everything || (!s->looks_up && !j->outer_done);
+	if (j->whole || isinf(s->budget) ||
+	    (s->looks_up && j->outer_done && j->batch.spent == 0 &&
+		j->batch.n <= 2 * s->expected_rows + VALUES_SLACK))
+		return NULL;
+	TRY(s->price_lookup(s->arg, run, &s->arms, sought->n_values, &cost));
+	j->batch.spent += cost;
+	j->whole = j->batch.spent >= s->budget;
+	return NULL;
+}
+
+static struct err *
+read_partners(struct join *j, struct sql_exec *run,
+    const struct sql_sought *sought, struct sql_node **inner)
+{
+	const struct sql_join_spec *s = &j->spec;
+	struct expr *cond;
+
+	TRY(weigh_batch(j, run, sought));
+	if (j->whole && !s->looks_up)
+		return build_whole(j);
+	if (!s->looks_up)
+		j->node.right = NULL;
+	if (j->whole == s->looks_up && run->plan->explain)
+		sql_node_prop(&j->node, "Switched To",
+		    j->whole ? "reading all rows" : "a lookup");
+	cond = j->whole ? NULL : sql_sought_condition(sought, run);
+	TRY(s->plan_inner(s->arg, run, &cond, cond != NULL, inner));
+	TRY(build(j, *inner,
+	    cond && j->one_per_key && s->n_keys == 1 ? sought->n_values
+						     : SIZE_MAX));
+	/* The price knows neither the width of ranges nor skewed keys. */
+	j->batch.spent += SQL_COST_ROW_SENT * (double)(*inner)->rows;
 	return NULL;
 }
 
@@ -346,34 +422,17 @@ fill_batch(struct join *j, struct value_list *lists, double *combinations)
 static struct err *
 look_up(struct join *j)
 {
-	const struct sql_join_spec *s = &j->spec;
-	struct arena *a = j->batch.arena;
-	struct value_list *lists;
 	struct sql_node *inner = NULL;
-	struct expr **conds;
+	struct sql_sought sought;
 	struct sql_exec *run;
-	double combinations = 0;
 	struct err *e;
 
-	arena_reset(a);
-	lists = NEW_N(a, struct value_list, s->n_lookup);
-	conds = NEW_N(a, struct expr *, s->n_lookup);
-	for (uint32_t i = 0; i < s->n_lookup; i++) {
-		lists[i].seen = map_new(a);
-		list_add(a, &lists[i], s->inner.keys[i]);
-	}
-	TRY(fill_batch(j, lists, &combinations));
-	if (combinations == 0)
+	TRY(fill_batch(j, &sought));
+	if (!sought.n_values && !sought.everything)
 		return NULL;
-	j->batch.lookups += combinations;
-	j->whole = j->batch.lookups > s->lookups_max;
-	for (uint32_t i = 0; i < s->n_lookup; i++)
-		conds[i] = ex_op(a, EX_IN, EX_BOOL, lists[i].args, lists[i].n);
 	run = sql_nested_open(j->node.x, NULL, NULL);
-	e = s->plan_inner(
-	    s->arg, run, conds, j->whole ? 0 : s->n_lookup, &inner);
-	if (!e)
-		e = build(j, inner);
+	e = read_partners(j, run, &sought, &inner);
+	size_next_batch(j);
 	return sql_nested_end(run, inner, &j->node.right, e);
 }
 
@@ -392,19 +451,20 @@ next_pass(struct join *j)
 		j->phase = DONE;
 		return NULL;
 	}
-	table_reset(&j->table);
-	if (s->n_lookup) {
+	table_reset(j);
+	if (s->price_lookup) {
 		TRY(look_up(j));
+	} else if (s->plan_outer) {
+		TRY(build_with_key_filters(j));
 	} else {
 		/* Without outer rows the inner side need not be read. */
-		j->whole = true;
 		TRY(pull_outer(j, &more));
 		j->pending = more;
 		if (more || s->keeps_inner)
-			TRY(build(j, j->node.right));
+			TRY(build_whole(j));
 	}
 	if (j->whole && !j->spilled && !j->table.first &&
-	    (s->kind == SQL_FROM_INNER || s->kind == SQL_FROM_SEMI))
+	    sql_drops_outer(s->kind, s->keeps_inner))
 		j->phase = DONE;
 	return NULL;
 }
@@ -423,25 +483,62 @@ matched_bit(struct join *j, uint8_t *bit)
 }
 
 static struct err *
+find_key(struct join *j)
+{
+	struct sql_hashed_key key;
+	bool null;
+
+	TRY(key_of(j, &j->spec.outer, &key, &null));
+	j->last = null ? NULL : sql_join_table_find(&j->table, &key)->last;
+	j->at = j->last ? j->last->same_key : NULL;
+	/* Settled rows leave the list, so that later probes do not visit them.
+	 */
+	while (j->inner_once && j->at != j->last && j->at->matched)
+		j->at = j->last->same_key = j->at->same_key;
+	return NULL;
+}
+
+static struct err *
 start_outer(struct join *j)
 {
 	const struct sql_join_spec *s = &j->spec;
-	const struct chain *c;
-	bool more, null;
 	uint8_t bit;
+	bool more;
 
 	TRY(next_outer(j, &more));
 	if (!more) {
 		j->phase = UNMATCHED_INNER;
-		j->at = s->keeps_inner ? j->table.first : NULL;
+		j->at = s->keeps_inner && s->kind != SQL_FROM_SEMI
+			    ? j->table.first
+			    : NULL;
 		return NULL;
 	}
-	TRY(sql_side_key(s, &s->outer, &j->node, &j->key, &null));
-	c = null ? NULL : map_get(j->table.chains, buf_view(&j->key));
-	j->at = c ? c->first : NULL;
 	j->matched = j->spilled && (*matched_bit(j, &bit) & bit);
 	j->phase = MATCHES;
-	return NULL;
+	return j->index ? sql_join_index_probe(j->index) : find_key(j);
+}
+
+static struct sql_join_row *
+next_candidate(struct join *j)
+{
+	struct sql_join_row *row = j->at;
+
+	if (j->outer_once && j->matched)
+		return NULL;
+	if (j->index)
+		return sql_join_index_next(j->index);
+	j->at = row && row != j->last ? row->same_key : NULL;
+	return row;
+}
+
+static struct err *
+test(struct join *j, const struct expr *cond, bool *holds)
+{
+	struct ex_ctx ctx = sql_ctx(
+	    j->node.x, j->node.scratch, j->spec.flat, j->spec.query->width);
+
+	arena_reset(j->node.scratch);
+	return ex_test(&ctx, cond, holds);
 }
 
 /* Tries one inner row against the outer row; *emit if a row results. */
@@ -449,29 +546,26 @@ static struct err *
 try_match(struct join *j, bool *emit)
 {
 	const struct sql_join_spec *s = &j->spec;
-	bool once = s->kind == SQL_FROM_SEMI || s->kind == SQL_FROM_ANTI;
-	struct kept *k = j->at;
-	struct ex_ctx ctx;
+	struct sql_join_row *k = next_candidate(j);
 	uint8_t bit, *byte;
 
-	if (!k || (once && j->matched)) {
+	if (!k) {
 		j->phase = NEXT_OUTER;
 		*emit = !j->matched &&
 			(!j->spilled || j->spilled->last_piece) &&
-			(s->kind == SQL_FROM_LEFT || s->kind == SQL_FROM_ANTI);
+			!sql_drops_outer(s->kind, s->keeps_inner);
 		if (*emit)
 			sql_side_load(&s->inner, NULL, s->flat);
 		return NULL;
 	}
-	j->at = k->same_key;
+	if (j->inner_once && k->matched)
+		return NULL;
 	sql_side_load(&s->inner, k->vals, s->flat);
 	*emit = true;
-	if (s->cond) {
-		arena_reset(j->node.scratch);
-		ctx = sql_ctx(
-		    j->node.x, j->node.scratch, s->flat, s->query->width);
-		TRY(ex_test(&ctx, s->cond, emit));
-	}
+	if (s->key_cond)
+		TRY(test(j, s->key_cond, emit));
+	if (s->cond && *emit)
+		TRY(test(j, s->cond, emit));
 	if (!*emit)
 		return NULL;
 	j->matched = k->matched = true;
@@ -479,6 +573,8 @@ try_match(struct join *j, bool *emit)
 		byte = matched_bit(j, &bit);
 		*byte |= bit;
 	}
+	if (!j->index && !j->at)
+		j->phase = NEXT_OUTER;
 	*emit = s->kind != SQL_FROM_ANTI;
 	return NULL;
 }
@@ -486,7 +582,7 @@ try_match(struct join *j, bool *emit)
 static bool
 next_unmatched_inner(struct join *j)
 {
-	const struct kept *k = j->at;
+	const struct sql_join_row *k = j->at;
 
 	if (!k) {
 		j->phase = NEXT_PASS;
@@ -516,7 +612,9 @@ join_next(struct sql_node *n, struct val **row)
 			break;
 		case NEXT_OUTER:
 			TRY(start_outer(j));
-			break;
+			if (j->phase != MATCHES)
+				break;
+			/* FALLTHROUGH */
 		case MATCHES:
 			TRY(try_match(j, &emit));
 			break;
@@ -531,39 +629,35 @@ join_next(struct sql_node *n, struct val **row)
 	return NULL;
 }
 
-/* The plan of one lookup, for EXPLAIN without ANALYZE. */
-static struct err *
-plan_sample(struct join *j)
-{
-	const struct sql_join_spec *s = &j->spec;
-	struct sql_exec *x = j->node.x;
-	struct expr **conds = NEW_N(x->arena, struct expr *, s->n_lookup);
-
-	for (uint32_t i = 0; i < s->n_lookup; i++)
-		conds[i] = sql_sample_condition(x, s->inner.keys[i]);
-	return s->plan_inner(s->arg, x, conds, s->n_lookup, &j->node.right);
-}
-
 struct err *
 sql_hash_join_node(struct sql_exec *x, struct sql_node *outer,
     const struct sql_join_spec *spec, struct sql_node **out)
 {
 	struct join *j = sql_node_new(x, sizeof *j, "Join", join_next);
+	bool once = spec->kind == SQL_FROM_SEMI || spec->kind == SQL_FROM_ANTI;
+	struct expr *sample;
 
-	ASSERT(spec->n_lookup <= spec->n_keys);
-	ASSERT(!spec->n_lookup || !spec->keeps_inner);
+	ASSERT(
+	    !spec->price_lookup || (!spec->keeps_inner && !spec->plan_outer));
+	ASSERT(spec->arms.n || (!spec->price_lookup && !spec->by_terms));
 	*out = &j->node;
 	j->node.left = outer;
 	j->spec = *spec;
+	j->outer_once = once && !spec->keeps_inner;
+	j->inner_once = once && spec->keeps_inner;
+	j->one_per_key = j->outer_once && !spec->cond && !spec->by_terms;
 	j->table.arena = arena_new(x->work, "join");
-	j->batch.arena = arena_new(x->work, "join batch");
-	j->spill_arena = arena_new(x->work, "join partitions");
+	if (spec->price_lookup)
+		j->batch.arena = arena_new(x->work, "join batch");
 	j->batch.size = spec->first_batch;
 	j->batch.resume = NEW_N(x->arena, struct val, spec->outer.n + 1);
 	j->row = NEW_N(x->arena, struct val, spec->outer.n + spec->inner.n + 1);
+	j->key_vals = NEW_N(x->arena, struct val, spec->n_keys + 1);
 	buf_init(&j->key, x->arena);
 	sql_explain_join(&j->node, spec);
-	if (!spec->n_lookup)
-		return spec->plan_inner(spec->arg, x, NULL, 0, &j->node.right);
-	return x->explain ? plan_sample(j) : NULL;
+	if (spec->looks_up && !x->explain)
+		return NULL;
+	sample = spec->looks_up ? sql_arms_sample(x, &spec->arms) : NULL;
+	return spec->plan_inner(
+	    spec->arg, x, &sample, sample != NULL, &j->node.right);
 }

@@ -10,6 +10,7 @@
 #include "sql/exec/ordered.h"
 #include "sql/exec/partition/append.h"
 #include "sql/exec/pushdown.h"
+#include "sql/plan/condition.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/timing.h"
@@ -585,7 +586,7 @@ set_filters(struct scan *s, const struct sql_query *q, struct sql_conj *mine,
 	struct expr *filter;
 
 	for (uint32_t i = 0; i < n; i++) {
-		if (mine[i].taken)
+		if (mine[i].taken || sql_is_hint(mine[i].e))
 			continue;
 		all[n_all++] = mine[i].e;
 		if (!s->access.points && !x->env->no_pushdown &&

@@ -55,6 +55,12 @@ sql_side_key(const struct sql_join_spec *spec, const struct sql_side *side,
 	return NULL;
 }
 
+bool
+sql_is_data_error(const struct err *e)
+{
+	return e->sqlstate[0] != '5' && e->sqlstate[0] != 'X';
+}
+
 /* ---- EXPLAIN ---- */
 
 static const char *
@@ -71,25 +77,37 @@ keys_text(struct arena *a, const struct sql_join_spec *s)
 			     : buf_cstr(&b);
 }
 
+static const char *
+kind_text(const struct sql_join_spec *s)
+{
+	switch (s->kind) {
+	case SQL_FROM_SEMI:
+		return s->keeps_inner ? " Right Semi" : " Semi";
+	case SQL_FROM_ANTI:
+		return s->keeps_inner ? " Right Anti" : " Anti";
+	case SQL_FROM_LEFT:
+		return s->keeps_inner ? " Full" : " Left";
+	default:
+		return s->keeps_inner ? " Right" : "";
+	}
+}
+
 void
 sql_explain_join(struct sql_node *n, const struct sql_join_spec *s)
 {
 	struct arena *a = n->x->arena;
-	const char *method = s->n_lookup ? "Lookup"
-			     : s->n_keys ? "Hash"
-					 : "Nested Loop";
-	const char *kind = s->kind == SQL_FROM_SEMI   ? " Semi"
-			   : s->kind == SQL_FROM_ANTI ? " Anti"
-			   : s->kind == SQL_FROM_LEFT
-			       ? (s->keeps_inner ? " Full" : " Left")
-			       : (s->keeps_inner ? " Right" : "");
+	const char *method = s->looks_up   ? "Lookup"
+			     : s->n_keys   ? "Hash"
+			     : s->by_terms ? "Search"
+					   : "Nested Loop";
+	const char *kind = kind_text(s);
 
 	if (!n->x->plan->explain)
 		return;
-	n->title = arena_printf(
-	    a, "%s%s%s", method, kind, s->n_keys || *kind ? " Join" : "");
+	n->title = arena_printf(a, "%s%s%s", method, kind,
+	    s->n_keys || s->by_terms || *kind ? " Join" : "");
 	if (s->n_keys)
-		sql_node_prop(n, s->n_lookup ? "Lookup Cond" : "Hash Cond",
+		sql_node_prop(n, s->looks_up ? "Lookup Cond" : "Hash Cond",
 		    keys_text(a, s));
 	if (s->cond)
 		sql_node_prop(n, "Join Filter",

@@ -25,7 +25,7 @@ sql_conjs_expr(struct sql_exec *x, const struct sql_conjs *conjs)
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < conjs->n; i++)
-		if (!conjs->items[i].taken)
+		if (!conjs->items[i].taken && !sql_is_hint(conjs->items[i].e))
 			es[n++] = conjs->items[i].e;
 	return sql_join_and(x, es, n);
 }
@@ -37,6 +37,39 @@ sql_rel_bit(const struct sql_query *q, const struct sql_rel *r)
 		if (q->rels[i] == r)
 			return UINT64_C(1) << i;
 	UNREACHABLE();
+}
+
+const struct sql_rel *
+sql_only_table(const struct sql_query *q, uint64_t rels)
+{
+	const struct sql_rel *r;
+
+	if (!rels || (rels & (rels - 1)))
+		return NULL;
+	r = q->rels[__builtin_ctzll(rels)];
+	return r->kind == SQL_REL_TABLE ? r : NULL;
+}
+
+uint32_t
+sql_column_id(const struct sql_rel *r, const struct expr *e)
+{
+	const struct expr *inner = sql_behind_cast(e);
+
+	e = inner ? inner : e;
+	for (uint32_t i = 0; e->node == EX_COLUMN && i < r->n_cols; i++)
+		if (r->cols[i].pos == e->u.col + 1)
+			return r->cols[i].id;
+	return 0;
+}
+
+bool
+sql_is_mixed(const struct sql_query *q, const struct expr *e)
+{
+	const struct sql_rel_col *col;
+	const struct sql_rel *r;
+
+	return e->node == EX_COLUMN &&
+	       sql_query_column(q, e->u.col, &r, &col) && col->mixed;
 }
 
 struct reading {
@@ -84,6 +117,13 @@ split(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 		return;
 	}
 	e = sql_compute_early(x, q, e);
+	if (e->node == EX_OR && !sql_is_hint(e) &&
+	    depth < REASONING_DEPTH_MAX) {
+		struct sql_operands common = sql_factor_or(x->arena, q, &e);
+
+		for (uint32_t i = 0; i < common.n; i++)
+			split(x, q, common.items[i], depth + 1, out);
+	}
 	sql_conjs_add(
 	    x, out, (struct sql_conj){.e = e, .rels = sql_rels_of(q, e)});
 }
@@ -206,7 +246,8 @@ pin_other(struct sql_exec *x, const struct expr *pin, uint32_t at,
 	    !ex_find_op(x->arena, STR("="), column->type, column->type, &f) &&
 	    f->args[0] == column->type && f->args[1] == column->type)
 		return ex_call(x->arena, f, args, 2);
-	return ex_op(x->arena, EX_IN, EX_BOOL, args, n);
+	/* Folding sorts the list, for searching. */
+	return sql_fold(x, ex_op(x->arena, EX_IN, EX_BOOL, args, n));
 }
 
 static const struct expr *
@@ -220,6 +261,14 @@ find_pin(const struct sql_conjs *conjs, const struct expr *column)
 			return e;
 	}
 	return NULL;
+}
+
+uint32_t
+sql_pinned_values(const struct sql_conjs *conjs, const struct expr *e)
+{
+	const struct expr *pin = find_pin(conjs, e);
+
+	return pin ? pin->n_args - 1 : 0;
 }
 
 static bool
@@ -296,6 +345,11 @@ fails_with(const struct sql_query *q, const struct expr *e, uint64_t rels,
 	if (e->node == EX_IS_NOT_NULL || e->node == EX_IS_TRUE ||
 	    e->node == EX_IS_FALSE)
 		return is_null_with(q, e->args[0], rels, 0);
+	if (e->node == EX_ANY_OF)
+		return is_null_with(q, e->args[1], rels, 0) ||
+		       (is_equality(e->args[2]) &&
+			   e->args[2]->args[0]->node == EX_BOUND &&
+			   is_null_with(q, e->args[0], rels, 0));
 	if (e->node != EX_AND && e->node != EX_OR)
 		return is_null_with(q, e, rels, 0);
 	for (uint32_t i = 0; i < e->n_args; i++) {

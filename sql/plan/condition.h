@@ -7,6 +7,27 @@
 /* Returns the relations of q that e reads, as bits by their index. */
 uint64_t sql_rels_of(const struct sql_query *q, const struct expr *e);
 uint64_t sql_rel_bit(const struct sql_query *q, const struct sql_rel *r);
+/* Returns the table that `rels` consists of, or NULL. */
+const struct sql_rel *sql_only_table(const struct sql_query *q, uint64_t rels);
+/* Returns the id of the column of table r that e is, perhaps behind a cast; or
+ * 0. */
+uint32_t sql_column_id(const struct sql_rel *r, const struct expr *e);
+/* Whether e is a column with values of several types. A key on it finds more
+ * values than are equal as text. */
+bool sql_is_mixed(const struct sql_query *q, const struct expr *e);
+/* Returns the number of constants that the conditions restrict e to, or 0. */
+uint32_t sql_pinned_values(const struct sql_conjs *conjs, const struct expr *e);
+
+/* A *hint* is a condition that may select key ranges but need not be tested,
+ * because the reader ignores the rows that fail it. Its mark is a position that
+ * no query text has, so that it survives a move into a subquery. */
+#define SQL_HINT_POSITION INT32_MIN
+static inline bool
+sql_is_hint(const struct expr *e)
+{
+	return e->node == EX_OR && e->position == SQL_HINT_POSITION;
+}
+
 void sql_conjs_add(struct sql_exec *x, struct sql_conjs *to, struct sql_conj c);
 /* Returns the conjunction of all of them, or NULL. */
 struct expr *sql_conjs_expr(struct sql_exec *x, const struct sql_conjs *conjs);
@@ -28,6 +49,34 @@ bool sql_rejects_nulls(
  * `known` or `to`, adds the same condition on b to `to`. */
 void sql_derive_equalities(struct sql_exec *x, const struct sql_query *q,
     const struct sql_conjs *known, struct sql_conjs *to);
+
+/* ---- condition_or.c ---- */
+struct sql_operands {
+	struct expr **items;
+	uint32_t n, cap;
+};
+void sql_operands_add(struct arena *a, struct sql_operands *to, struct expr *e);
+/* Lists the operands of nested EX_AND or EX_OR nodes; e itself if it is none.
+ */
+struct sql_operands sql_operands_of(
+    struct arena *a, struct expr *e, enum ex_node node);
+/* Combines the operands by EX_AND or EX_OR. Returns NULL if there are none. */
+struct expr *sql_operands_expr(
+    struct arena *a, const struct sql_operands *all, enum ex_node node);
+/* Whether a name is among `names`, which spaces separate. */
+bool sql_is_one_of(const char *name, const char *names);
+/* Whether e may be evaluated for any row, as a filter or as the bound of a key:
+ * it has no effects, cannot fail and reads no column of several types. */
+bool sql_may_test_early(const struct sql_query *q, const struct expr *e);
+/* As ex_equal, but the sides of an equality may be swapped. */
+bool sql_same_condition(const struct expr *x, const struct expr *y);
+/* Returns the conjuncts that all arms of the OR *e have, and replaces *e by
+ * what remains to be tested. */
+struct sql_operands sql_factor_or(
+    struct arena *a, const struct sql_query *q, struct expr **e);
+/* Returns a condition on these relations alone that e implies, or NULL. */
+struct expr *sql_restriction_of(
+    struct arena *a, const struct sql_query *q, struct expr *e, uint64_t rels);
 
 /* ---- push_down.c ---- */
 /* Returns the query of r with the conditions on r's columns added to it, as far

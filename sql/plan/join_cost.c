@@ -1,17 +1,22 @@
-/* Estimates of rows and costs for join planning, in the units of estimate.h. */
+/* The rows and costs of the relations of a join, and of lookups in them, in the
+ * units of estimate.h. */
 #include <math.h>
 
+#include "expr/array/array.h"
 #include "sql/exec/nested.h"
 #include "sql/plan/estimate.h"
+#include "sql/plan/join_terms.h"
 #include "sql/plan/path.h"
 #include "sql/plan/virtual_key.h"
 
 #define ROWS_FUNCTION   100.0
-#define ROWS_UNKNOWN    1000.0
+#define ROWS_ARRAY      10.0
 #define SEL_FILTER      0.3
-#define SEL_GROUPS      0.1
-#define LOOKUP_SAMPLE   100u /* values in the batch that is priced */
+#define SEL_EQUAL       0.05
 #define TRIAL_DEPTH_MAX 2u
+#define DAY_US          86400e6
+/* A row costs this many times more by lookup than in a scan. */
+#define LOOKUP_PENALTY 3.0
 
 uint64_t
 sql_tree_rels(const struct sql_query *q, const struct sql_join_node *j)
@@ -46,6 +51,66 @@ price_from(const struct sql_planning *outer, const struct sql_query *q,
 	return NULL;
 }
 
+/* Estimates how many of the base rows grouping and DISTINCT leave. */
+static double
+rows_left(struct sql_exec *x, const struct sql_query *q, double rows)
+{
+	uint32_t n = q->distinct ? q->n_visible : q->n_distinct_on;
+	struct expr **keys;
+
+	if (q->grouped && !q->n_groups)
+		return 1;
+	if (q->grouped)
+		return sql_group_count(x, q, q->groups,
+			   q->n_groups - q->n_dependent, rows) *
+		       (q->having ? SEL_FILTER : 1);
+	if (!n || !q->from || q->windows || q->returns_sets)
+		return rows;
+	keys = NEW_N(x->arena, struct expr *, n);
+	for (uint32_t i = 0; i < n; i++)
+		keys[i] = q->outs[q->distinct ? i : q->sort[i].out].expr;
+	return sql_group_count(x, q, keys, n, rows);
+}
+
+/* Reads a constant as a number, and a date or an interval as microseconds. */
+static bool
+as_number(const struct expr *e, double *out)
+{
+	const struct val *v = &e->u.con;
+
+	if (e->node != EX_CONST || e->position < 0 || v->null)
+		return false;
+	if (v->type == EX_INTERVAL)
+		*out = (double)v->u.iv.us +
+		       (v->u.iv.days + 30.0 * v->u.iv.months) * DAY_US;
+	else
+		*out = (double)v->u.i;
+	return !val_has_bytes(v->type);
+}
+
+static double
+call_rows(struct sql_exec *x, struct expr *call)
+{
+	const struct expr *e = sql_fold(x, call), *first;
+	double from, to, step = 1;
+
+	if (e->node != EX_CALL || !e->u.func->set)
+		return 1;
+	if (e->u.func->stored || !e->n_args)
+		return ROWS_FUNCTION;
+	first = e->args[0];
+	if (strcmp(e->u.func->name, "generate_series") == 0 &&
+	    as_number(first, &from) && as_number(e->args[1], &to) &&
+	    (e->n_args < 3 || as_number(e->args[2], &step)) && step != 0)
+		return floor((to - from) / step) + 1;
+	if (strcmp(e->u.func->name, "unnest") != 0 ||
+	    ex_type(first->type)->tag != CL_TAG_ARRAY)
+		return ROWS_FUNCTION;
+	if (first->node != EX_CONST || first->position < 0)
+		return ROWS_ARRAY;
+	return first->u.con.null ? 0 : ex_array_open(first->u.con).n;
+}
+
 static struct err *
 price_query(const struct sql_planning *outer, const struct sql_query *q,
     struct sql_path *out)
@@ -53,6 +118,7 @@ price_query(const struct sql_planning *outer, const struct sql_query *q,
 	const struct expr *limit =
 	    q->limit ? sql_fold(outer->x, q->limit) : NULL;
 	struct sql_path branch;
+	double per_row = 1;
 
 	TRY(sql_check_stack(outer->x->arena, 0));
 	out->rows = q->kind == SQL_SELECT_VALUES ? q->n_rows : !q->setop;
@@ -61,11 +127,13 @@ price_query(const struct sql_planning *outer, const struct sql_query *q,
 		TRY(price_from(outer, q, out));
 	for (uint32_t i = 0; q->setop && i < q->setop->n; i++) {
 		TRY(price_query(outer, q->setop->branches[i], &branch));
-		out->rows += branch.rows;
+		if (i == 0 || q->kind == SQL_SELECT_UNION)
+			out->rows += branch.rows;
 		out->cost += branch.cost;
 	}
-	if (q->grouped)
-		out->rows = q->n_groups ? out->rows * SEL_GROUPS : 1;
+	for (uint32_t i = 0; q->returns_sets && i < q->n_outs; i++)
+		per_row = fmax(per_row, call_rows(outer->x, q->outs[i].expr));
+	out->rows = rows_left(outer->x, q, out->rows) * per_row;
 	if (limit && limit->node == EX_CONST && !limit->u.con.null)
 		out->rows = fmin(out->rows, (double)limit->u.con.u.i);
 	out->rows = fmax(1, out->rows);
@@ -85,19 +153,18 @@ price_subquery(const struct sql_planning *p, const struct sql_query *q,
 	return sql_nested_close(dry.x, price_query(&dry, q, out));
 }
 
-static double
-function_rows(struct sql_exec *x, const struct sql_rel *r)
+/* A chain of WITH queries may refer to each one several times, so only its last
+ * links are priced. */
+static struct err *
+price_cte(const struct sql_planning *p, const struct sql_bound_cte *cte,
+    struct sql_path *path)
 {
-	const struct expr *e = sql_fold(x, r->calls[0].call);
+	struct sql_planning deeper = *p;
 
-	if (e->node != EX_CALL || !e->u.func->set)
-		return 1;
-	if (e->n_args == 2 && strcmp(e->u.func->name, "generate_series") == 0 &&
-	    (e->type == EX_INT4 || e->type == EX_INT8) &&
-	    e->args[0]->node == EX_CONST && e->args[1]->node == EX_CONST)
-		return (double)e->args[1]->u.con.u.i -
-		       (double)e->args[0]->u.con.u.i + 1;
-	return ROWS_FUNCTION;
+	path->rows = ROWS_FUNCTION;
+	if (cte->change || cte->working || ++deeper.trials > TRIAL_DEPTH_MAX)
+		return NULL;
+	return price_subquery(&deeper, cte->query, path);
 }
 
 struct err *
@@ -105,182 +172,174 @@ sql_price_rel(const struct sql_planning *p, struct sql_path *path)
 {
 	const struct sql_rel *r = path->rel;
 	struct sql_conjs left = path->filter;
+	struct sql_virtual_lookup by;
 	struct sql_estimate e;
 
-	if (r->kind == SQL_REL_TABLE) {
+	switch (r->kind) {
+	case SQL_REL_TABLE:
 		sql_estimate_scan(p->x, p->q, r, left.items, left.n, &e);
 		path->rows = e.rows;
 		path->cost = e.cost;
+		path->stream_cost = fmin(e.cost, SQL_COST_ROW_SENT * e.rows);
 		return NULL;
-	}
-	path->rows = r->kind == SQL_REL_FUNCTION ? function_rows(p->x, r)
-		     : r->kind == SQL_REL_WORKING
-			 ? (double)sql_working_rows(p->x, r)
-		     : r->kind == SQL_REL_CTE ? ROWS_FUNCTION
-					      : ROWS_UNKNOWN;
-	if (r->kind == SQL_REL_VIRTUAL) {
-		struct sql_virtual_lookup by =
-		    sql_virtual_lookup(p->x, r, &left);
-
-		path->rows = sql_virtual_estimate(r, &by);
-	}
-	path->cost = fmax(1, path->rows);
-	if (r->kind == SQL_REL_QUERY) {
+	case SQL_REL_QUERY:
 		if (left.n)
 			left.items = arena_dup(p->x->arena, left.items,
 			    left.n * sizeof *left.items);
 		TRY(price_subquery(
 		    p, sql_push_down(p->x, p->q, r, &left), path));
+		break;
+	case SQL_REL_VIRTUAL:
+		by = sql_virtual_lookup(p->x, r, &left);
+		path->rows = sql_virtual_estimate(r, &by);
+		break;
+	case SQL_REL_FUNCTION:
+		for (uint32_t i = 0; i < r->n_calls; i++)
+			path->rows =
+			    fmax(path->rows, call_rows(p->x, r->calls[i].call));
+		break;
+	case SQL_REL_CTE:
+		TRY(price_cte(p, r->with, path));
+		break;
+	case SQL_REL_WORKING:
+		path->rows = (double)sql_working_rows(p->x, r);
+		break;
 	}
+	if (r->kind != SQL_REL_QUERY)
+		path->cost = fmax(1, path->rows) * SQL_COST_ROW_SENT;
 	for (uint32_t i = 0; i < left.n; i++)
-		path->rows *= left.items[i].taken ? 1 : SEL_FILTER;
+		if (!left.items[i].taken)
+			path->rows *=
+			    !r->virtual && sql_is_hashable(left.items[i].e)
+				? SEL_EQUAL
+				: SEL_FILTER;
 	path->rows = fmax(1, path->rows);
 	return NULL;
 }
 
-/* ---- joins ---- */
+/* ---- lookups ---- */
 
-static const struct sql_rel *
-only_table(const struct sql_query *q, uint64_t rels)
-{
-	const struct sql_rel *r;
-
-	if (__builtin_popcountll(rels) != 1)
-		return NULL;
-	r = q->rels[__builtin_ctzll(rels)];
-	return r->kind == SQL_REL_TABLE ? r : NULL;
-}
-
-static double
-distinct_values(const struct sql_planning *p, const struct expr *e,
-    const struct sql_path *in)
-{
-	const struct sql_rel *r = only_table(p->q, sql_rels_of(p->q, e));
-
-	return r ? sql_distinct_values(p->x, r, e) : in->rows;
-}
-
-/* Whether the side has been narrowed to one value of e. */
+/* Whether the table has an inverted or gist index that may serve the term. */
 static bool
-is_pinned(const struct sql_path *side, const struct expr *e)
+has_set_index(
+    struct sql_exec *x, const struct sql_rel *r, const struct sql_join_term *t)
 {
-	for (uint32_t i = 0; i < side->filter.n; i++) {
-		const struct expr *c = side->filter.items[i].e;
+	const struct expr *e = t->written[SQL_INNER];
+	const struct cl_index *index;
+	size_t at = 0;
 
-		if (c->n_args == 2 && c->args[1]->node == EX_CONST &&
-		    sql_is_hashable(c) && ex_equal(c->args[0], e))
-			return true;
+	while (t->cond->node == EX_CALL &&
+	       (index = cl_index_each(x->env->catalog, r->table->id, &at))) {
+		if (index->state != CL_INDEX_PUBLIC ||
+		    !(index->inverted || str_eq(index->method, STR("gist"))))
+			continue;
+		for (uint32_t i = 0; i < index->n_columns; i++)
+			if (index->columns[i].column == sql_column_id(r, e) &&
+			    index->columns[i].type == e->type)
+				return true;
 	}
 	return false;
 }
 
-double
-sql_join_selectivity(const struct sql_planning *p, const struct sql_conjs *on,
-    const struct sql_path *outer, const struct sql_path *inner)
+/* A bound is priced like an equality, which gives the cost of finding the start
+ * of each range. The caller adds the rows within the ranges. */
+static double
+price_arm(struct sql_exec *x, const struct sql_rel *r,
+    const struct sql_conjs *filter, const struct sql_join_arm *arm, uint32_t n)
 {
-	double least = 1, all = 1, others = 1;
-	struct expr *sides[2];
+	struct expr **exprs = NEW_N(x->arena, struct expr *, arm->n_terms + 1);
+	struct sql_lookup lookup = {.exprs = exprs, .n_values = n};
+	double by_sets = INFINITY;
+	struct sql_estimate all, one;
 
-	for (uint32_t i = 0; i < on->n; i++) {
-		double one;
+	for (uint32_t i = 0; i < arm->n_terms; i++) {
+		const struct sql_join_term *t = &arm->terms[i];
 
-		if (!sql_join_key(p->q, &on->items[i], inner->rels, sides)) {
-			others *= SEL_FILTER;
+		if (!t->sought)
 			continue;
-		}
-		if (is_pinned(inner, sides[1]))
-			continue;
-		one = 1 / fmax(distinct_values(p, sides[0], outer),
-			      distinct_values(p, sides[1], inner));
-		least = fmin(least, one);
-		all *= one;
+		if (t->listed || (t->kind <= SQL_TERM_ABOVE && !r->table->open))
+			exprs[lookup.n_exprs++] = t->written[SQL_INNER];
+		else if (has_set_index(x, r, t))
+			by_sets = sql_round_trip_cost(x, r->table) +
+				  n * LOOKUP_PENALTY * SQL_COST_POINT;
 	}
-	/* The columns of a composite key are not independent: expect no fewer
-	 * matches than a foreign key has. */
-	return others *
-	       fmax(all, fmin(least, 1 / fmax(outer->rows, inner->rows)));
+	/* Few outer rows are expected to reach an arm such as `x IS NULL`. */
+	if (!arm->n_terms && arm->own[SQL_OUTER].n)
+		return 0;
+	if (!lookup.n_exprs)
+		filter = &arm->own[SQL_INNER];
+	sql_estimate_lookup(x, r, filter->items, filter->n,
+	    lookup.n_exprs ? &lookup : NULL, &all);
+	one = all;
+	lookup.n_values = 1;
+	if (all.access == SQL_ACCESS_FULL && n > 1 && lookup.n_exprs)
+		sql_estimate_lookup(
+		    x, r, filter->items, filter->n, &lookup, &one);
+	return one.access == SQL_ACCESS_FULL ? by_sets
+					     : fmin(by_sets, all.cost);
 }
 
-/* ---- lookups ---- */
-
-/* Returns whether a value leads to its rows without a scan. */
-static bool
-price_table_lookup(const struct sql_planning *p, const struct sql_rel *r,
-    const struct sql_conjs *conjs, struct sql_lookup *lookup,
-    struct sql_lookup_cost *out)
+static double
+price_table_lookup(struct sql_exec *x, const struct sql_path *whole,
+    const struct sql_join_arms *arms, uint32_t n)
 {
-	struct sql_estimate one, many;
+	const struct sql_rel *r = whole->rel;
+	double cost = price_arm(x, r, &whole->filter, arms->items, n);
 
-	lookup->n_values = 1;
-	sql_estimate_lookup(p->x, r, conjs->items, conjs->n, lookup, &one);
-	lookup->n_values = LOOKUP_SAMPLE;
-	sql_estimate_lookup(p->x, r, conjs->items, conjs->n, lookup, &many);
-	out->per_value = fmax(1, (many.cost - one.cost) / (LOOKUP_SAMPLE - 1));
-	out->fixed = fmax(0, one.cost - out->per_value);
-	return one.access == SQL_ACCESS_POINTS;
+	if (arms->n > 1 && r->table->open)
+		return INFINITY;
+	/* The arms share their requests. */
+	for (uint32_t i = 1; i < arms->n; i++)
+		cost += fmax(
+		    0, price_arm(x, r, &whole->filter, &arms->items[i], n) -
+			   (cost > 0 ? sql_round_trip_cost(x, r->table) : 0));
+	return cost;
 }
 
 /* Prices a join or a subquery by planning it for one value. */
 static struct err *
 price_part_lookup(const struct sql_planning *p, const struct sql_part *part,
-    const struct sql_lookup *lookup, struct sql_lookup_cost *out)
+    const struct sql_path *whole, const struct sql_join_arms *arms, uint32_t n,
+    double *cost)
 {
-	struct sql_planning trial = *p;
+	struct expr *sample = sql_arms_sample(p->x, arms);
 	struct sql_part narrowed = {.tree = part->tree};
-	struct sql_path *path;
+	struct sql_planning trial = *p;
+	double values = 0, per_value;
+	struct sql_path *one;
 
-	trial.trials++;
+	if (!sample || ++trial.trials > TRIAL_DEPTH_MAX)
+		return NULL;
 	for (uint32_t i = 0; i < part->conjs.n; i++)
 		sql_conjs_add(p->x, &narrowed.conjs, part->conjs.items[i]);
-	for (uint32_t i = 0; i < lookup->n_exprs; i++)
-		sql_split_and(p->x, p->q,
-		    sql_sample_condition(p->x, lookup->exprs[i]),
-		    &narrowed.conjs);
-	TRY(sql_best_path(&trial, &narrowed, &path));
-	out->fixed = path->cost;
-	out->per_value = path->cost / 8;
+	sql_split_and(p->x, p->q, sample, &narrowed.conjs);
+	TRY(sql_best_path(&trial, &narrowed, &one));
+	for (uint32_t i = 0; i < arms->items->n_terms; i++)
+		values = fmax(
+		    values, sql_domain_size(p,
+				arms->items->terms[i].written[SQL_INNER], 0));
+	per_value = values
+			? SQL_COST_POINT + LOOKUP_PENALTY * whole->cost / values
+			: one->cost / 8;
+	/* Without a key or an index, each batch would read all rows. */
+	if (one->cost < whole->cost / 2)
+		*cost = one->cost + (n - 1) * fmin(per_value, one->cost);
 	return NULL;
-}
-
-/* Keys of several types are found by more values than equal them. */
-static bool
-is_mixed(const struct sql_query *q, const struct expr *e)
-{
-	const struct sql_rel_col *col;
-	const struct sql_rel *r;
-
-	return e->node == EX_COLUMN &&
-	       sql_query_column(q, e->u.col, &r, &col) && col->mixed;
 }
 
 struct err *
 sql_price_lookup(const struct sql_planning *p, const struct sql_part *part,
-    const struct sql_path *whole, const struct sql_conjs *on,
-    struct sql_lookup_cost *out)
+    const struct sql_path *whole, const struct sql_join_arms *arms,
+    uint32_t n_values, double *cost)
 {
-	struct expr **exprs = NEW_N(p->x->arena, struct expr *, on->n + 1);
-	struct sql_lookup lookup = {.exprs = exprs};
-	const struct sql_rel *table = only_table(p->q, whole->rels);
-	struct expr *sides[2];
-	bool direct = false;
+	const struct sql_rel *r = whole->rel;
 
-	*out = (struct sql_lookup_cost){0};
-	for (uint32_t i = 0; i < on->n; i++) {
-		if (!sql_join_key(p->q, &on->items[i], whole->rels, sides))
-			continue;
-		if (is_mixed(p->q, sides[1]))
-			return NULL;
-		exprs[lookup.n_exprs++] = sides[1];
-	}
-	if (lookup.n_exprs == 0 || (!table && p->trials >= TRIAL_DEPTH_MAX))
+	*cost = INFINITY;
+	if (!arms->n)
 		return NULL;
-	if (table)
-		direct =
-		    price_table_lookup(p, table, &part->conjs, &lookup, out);
-	else
-		TRY(price_part_lookup(p, part, &lookup, out));
-	/* Without a key or an index, each batch would read all rows. */
-	if (direct || out->fixed + out->per_value < whole->cost / 2)
-		out->rels = whole->rels;
+	if (r && r->kind == SQL_REL_TABLE)
+		*cost = price_table_lookup(p->x, whole, arms, n_values);
+	else if (!r || r->kind == SQL_REL_QUERY || r->kind == SQL_REL_VIRTUAL)
+		return price_part_lookup(p, part, whole, arms, n_values, cost);
 	return NULL;
 }

@@ -4,6 +4,12 @@
 
 #include "sql/plan/condition.h"
 
+/* Costs at the gateway, in the units of estimate.h. */
+#define SQL_COST_HASH_ROW   (0.5 * SQL_COST_ROW_SENT) /* adding it to a table */
+#define SQL_COST_HASH_PROBE (0.2 * SQL_COST_ROW_SENT)
+
+struct sql_join_arms;
+
 /* The FROM clause that is being planned. */
 struct sql_planning {
 	struct sql_exec *x;
@@ -33,17 +39,24 @@ struct sql_path {
 	double rows, cost;
 	struct sql_rel *rel;
 	struct sql_conjs filter; /* of the rows that result */
+	uint32_t columns;        /* that it fills in */
+	/* The relation whose rows stream through all its joins, or NULL; and
+	 * the part of the cost that is proportional to these rows. */
+	const struct sql_path *stream;
+	double stream_cost;
 	/* Joins: */
 	struct sql_path *outer, *inner;
-	enum sql_join_kind join; /* INNER, LEFT, SEMI or ANTI */
+	/* As `kind` and `keeps_inner` of sql_join_spec. */
+	enum sql_join_kind join;
 	bool keeps_inner;
 	struct sql_conjs on;
-	/* Lookup joins: the inner side, to be planned for each batch,. */
+	bool by_terms; /* more than the keys lead to partners (join_terms.h) */
+	bool filters_outer; /* the cost assumes a key filter (exec/join.h) */
+	/* The inner side, to be planned for each batch of lookups; or NULL. */
 	const struct sql_part *part;
-	double lookups_max;
 };
 
-/* ---- join_order.c ---- */
+/* ---- join_order.c, join_graph.c ---- */
 /* Chooses the order and the methods of the joins of a part. */
 struct err *sql_best_path(const struct sql_planning *p,
     const struct sql_part *part, struct sql_path **out);
@@ -52,29 +65,43 @@ struct err *sql_best_path(const struct sql_planning *p,
 struct err *sql_ordered_path(const struct sql_planning *p,
     const struct sql_part *part, const struct sql_rel *r, double wanted,
     const struct sql_path *best, struct sql_path **out);
+/* Returns the path of a part that is one relation. */
+struct err *sql_rel_path(const struct sql_planning *p,
+    const struct sql_part *part, bool priced, struct sql_path **out);
 /* Whether c is a hashable equality between the relations `inner` and others.
  * Then sides[1] is over `inner`, and sides[0] over the others. */
 bool sql_join_key(const struct sql_query *q, const struct sql_conj *c,
     uint64_t inner, struct expr *sides[2]);
 
 /* ---- join_cost.c ---- */
-/* The cost of looking up n values in one batch is fixed + n * per_value. */
-struct sql_lookup_cost {
-	uint64_t rels; /* whose keys serve; 0: no lookup is possible */
-	double fixed, per_value;
-};
 uint64_t sql_tree_rels(
     const struct sql_query *q, const struct sql_join_node *j);
 /* Prices one relation under path->filter. */
 struct err *sql_price_rel(const struct sql_planning *p, struct sql_path *path);
-/* Prices lookups in a part by the equalities among `on`. */
+/* Prices one batch of lookups in a part, for so many distinct outer values.
+ * `whole` is the part's path. The cost is infinite if no key or index serves.
+ */
 struct err *sql_price_lookup(const struct sql_planning *p,
     const struct sql_part *part, const struct sql_path *whole,
-    const struct sql_conjs *on, struct sql_lookup_cost *out);
-/* Returns the fraction of the pairs of rows that satisfy `on`. */
-double sql_join_selectivity(const struct sql_planning *p,
-    const struct sql_conjs *on, const struct sql_path *outer,
-    const struct sql_path *inner);
+    const struct sql_join_arms *arms, uint32_t n_values, double *cost);
+
+/* ---- join_selectivity.c ---- */
+/* Returns the number of distinct values in the table column that e comes from,
+ * also through subqueries; `otherwise` if there is no such column. */
+double sql_domain_size(
+    const struct sql_planning *p, const struct expr *e, double otherwise);
+
+/* ---- join_method.c ---- */
+/* Whether a side is small enough for a join that keeps order, and cannot spill.
+ */
+bool sql_may_hash_in_order(const struct sql_path *inner);
+/* Returns the relation in `path` whose scan can apply a key filter on `key`, an
+ * expression over `rels`; or NULL. */
+const struct sql_path *sql_filter_target(const struct sql_query *q,
+    const struct sql_path *path, const struct expr *key, uint64_t rels);
+/* Returns the largest number of keys for which such a filter pays, if the key
+ * has so many distinct values. */
+double sql_filter_keys_max(const struct sql_path *target, double distinct);
 
 /* ---- table_copy.c ---- */
 /* Sets *out to a node that reads table r from a copy in memory, if nested runs

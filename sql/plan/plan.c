@@ -1,15 +1,28 @@
 /* Plans FROM and WHERE: from the best path to executor nodes. */
+#include <math.h>
+
 #include "sql/exec/join.h"
 #include "sql/plan/driver.h"
+#include "sql/plan/estimate.h"
+#include "sql/plan/methods.h"
 #include "sql/plan/timing.h"
 #include "sql/plan/virtual_key.h"
 
 #define FIRST_BATCH_LIMITED 32u /* outer rows, if the query may stop early */
+#define ADAPTING_ROWS_MIN   200.0
+#define COLUMN_WIDTH        8u /* bytes, outside tables */
+
+/* A key filter on its way from a join to the scan of one relation. */
+struct key_filter {
+	const struct key_filter *next;
+	struct sql_conj conj;
+};
 
 /* Makes the nodes of one path. */
 struct building {
 	struct sql_planning p;
 	struct sql_driver driver;
+	const struct key_filter *filters;
 };
 
 static struct err *build(const struct building *b, const struct sql_path *path,
@@ -55,9 +68,6 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 		bool marked =
 		    r->mark.pos && sql_expr_any(c.e, reads_mark, &r->mark.pos);
 
-		/* Folding sorts the list of a lookup join, for searching. */
-		if (r->virtual && c.e->node == EX_IN && !p->x->explain)
-			c.e = sql_fold_condition(p->x, c.e);
 		sql_conjs_add(p->x, marked ? &late : &conjs, c);
 	}
 	switch (r->kind) {
@@ -90,6 +100,19 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 		*out =
 		    filtered(p, sql_mark_node(p->x, r, p->flat, *out), &late);
 	return NULL;
+}
+
+static struct err *
+build_filtered_rel(const struct building *b, const struct sql_path *path,
+    struct sql_node **out)
+{
+	struct sql_path narrowed = *path;
+
+	narrowed.filter = conjs_copy(b->p.x, &path->filter);
+	for (const struct key_filter *f = b->filters; f; f = f->next)
+		if (f->conj.rels == path->rels)
+			sql_conjs_add(b->p.x, &narrowed.filter, f->conj);
+	return build_rel(&b->p, &narrowed, out);
 }
 
 /* ---- joins ---- */
@@ -131,23 +154,55 @@ list_conditions(const struct sql_planning *p, const struct sql_path *j,
 			sql_conjs_add(p->x, &rest, j->on.items[i]);
 			continue;
 		}
+		if (s->by_terms)
+			s->key_cond = sql_both(
+			    p->x->arena, s->key_cond, j->on.items[i].e);
 		s->outer.keys[s->n_keys] = sides[0];
 		s->inner.keys[s->n_keys++] = sides[1];
 	}
 	s->cond = sql_conjs_expr(p->x, &rest);
 }
 
-struct inner_side {
-	struct sql_planning p;
+/* What a join needs to plan its sides while it runs. */
+struct sides {
+	struct building b;
 	const struct sql_path *join;
 };
+
+static struct err *
+plan_outer(const void *arg, struct expr *const *conds, uint32_t n,
+    struct sql_node **out)
+{
+	const struct sides *side = arg;
+	struct building b = side->b;
+
+	for (uint32_t i = 0; i < n; i++) {
+		struct key_filter f = {b.filters,
+		    {.e = conds[i], .rels = sql_rels_of(b.p.q, conds[i])}};
+
+		b.filters = arena_dup(b.p.x->arena, &f, sizeof f);
+	}
+	return build(&b, side->join->outer, out);
+}
+
+static struct err *
+price_lookup(const void *arg, struct sql_exec *run,
+    const struct sql_join_arms *arms, uint32_t n, double *cost)
+{
+	const struct sides *side = arg;
+	struct sql_planning p = side->b.p;
+
+	p.x = run;
+	return sql_price_lookup(
+	    &p, side->join->part, side->join->inner, arms, n, cost);
+}
 
 static struct err *
 plan_inner(const void *arg, struct sql_exec *run, struct expr *const *conds,
     uint32_t n, struct sql_node **out)
 {
-	const struct inner_side *side = arg;
-	struct building b = {.p = side->p};
+	const struct sides *side = arg;
+	struct building b = {.p = side->b.p, .filters = side->b.filters};
 	struct sql_path *path = side->join->inner;
 	struct sql_part part;
 
@@ -158,7 +213,9 @@ plan_inner(const void *arg, struct sql_exec *run, struct expr *const *conds,
 	part.conjs = conjs_copy(run, &side->join->part->conjs);
 	for (uint32_t i = 0; i < n; i++)
 		sql_split_and(run, b.p.q, conds[i], &part.conjs);
-	TRY(sql_best_path(&b.p, &part, &path));
+	TRY(part.tree->kind == SQL_FROM_REL
+		? sql_rel_path(&b.p, &part, run->plan->explain, &path)
+		: sql_best_path(&b.p, &part, &path));
 	return build(&b, path, out);
 }
 
@@ -181,12 +238,86 @@ tell_reach(const struct sql_planning *p, const struct sql_path *path)
 	return sql_tell_reach(p->x, path->rel, conjs.items, conjs.n - 1);
 }
 
+static uint32_t
+first_batch(const struct building *b, const struct sql_path *j)
+{
+	const struct sql_query *q = b->p.q;
+
+	if (b->driver.path)
+		return (uint32_t)fmin(SQL_LOOKUP_BATCH,
+		    fmax(FIRST_BATCH_LIMITED, j->outer->rows));
+	return q->limit && !q->n_sort && !q->grouped ? FIRST_BATCH_LIMITED
+						     : SQL_LOOKUP_BATCH;
+}
+
+/* Lets the join look up its partners until that has cost as much as hashing the
+ * whole inner side, or twice as much as planned. */
+static void
+allow_lookups(const struct sql_planning *p, const struct sql_path *j,
+    struct sql_join_spec *s)
+{
+	if (!s->arms.n)
+		s->arms =
+		    sql_join_arms(p->x, p->q, &j->on, j->inner->rels, true);
+	s->price_lookup = price_lookup;
+	s->budget = j->inner->cost + SQL_COST_HASH_ROW * j->inner->rows;
+	if (!s->looks_up)
+		return;
+	s->budget = fmax(s->budget, 2 * (j->cost - j->outer->cost));
+	if ((s->in_order && !sql_may_hash_in_order(j->inner)) ||
+	    p->x->env->disabled & SQL_METHOD_HASHJOIN)
+		s->budget = INFINITY;
+}
+
+static void
+allow_key_filters(const struct sql_planning *p, const struct sql_path *j,
+    struct sql_join_spec *s)
+{
+	double *most = NEW_N(p->x->arena, double, s->n_keys + 1);
+
+	for (uint32_t i = 0; i < s->n_keys; i++) {
+		struct expr *key = s->outer.keys[i];
+		const struct sql_path *target = sql_filter_target(
+		    p->q, j->outer, key, sql_rels_of(p->q, key));
+
+		if (!target || sql_pinned_values(&target->filter, key))
+			continue;
+		most[i] = sql_filter_keys_max(
+		    target, sql_domain_size(p, key, target->rows));
+		s->plan_outer = plan_outer;
+	}
+	s->filter_max = most;
+}
+
+/* Either side of a hash join may prove much smaller than its estimate, and can
+ * then restrict the other. The join starts with the side for which that is more
+ * likely: the size of a whole table is known. */
+static void
+allow_adapting(const struct sql_planning *p, const struct sql_path *j,
+    struct sql_join_spec *s)
+{
+	const struct sql_path *inner = j->inner;
+	bool known = sql_only_table(p->q, inner->rels) && !inner->filter.n;
+
+	if (fmax(j->outer->rows, inner->rows) < ADAPTING_ROWS_MIN ||
+	    sql_input_is_volatile(p->q))
+		return;
+	if (!s->in_order && sql_drops_outer(s->kind, s->keeps_inner) &&
+	    (j->filters_outer || !j->part ||
+		(!known && inner->cost <= j->outer->cost)))
+		allow_key_filters(p, j, s);
+	if (!s->plan_outer && j->part && (s->n_keys || s->by_terms) &&
+	    inner->rows >= SQL_LOOKUP_BATCH &&
+	    !(p->x->env->disabled & SQL_METHOD_NESTLOOP))
+		allow_lookups(p, j, s);
+}
+
 static struct err *
 build_join(
     const struct building *b, const struct sql_path *j, struct sql_node **out)
 {
 	const struct sql_planning *p = &b->p;
-	struct inner_side *side = NEW(p->x->arena, struct inner_side);
+	struct sides *side = NEW(p->x->arena, struct sides);
 	struct sql_join_spec s = {.query = p->q,
 	    .flat = p->flat,
 	    .kind = j->join,
@@ -194,21 +325,61 @@ build_join(
 	    .in_order = b->driver.path != NULL,
 	    .plan_inner = plan_inner,
 	    .arg = side,
-	    .first_batch = p->q->limit ? FIRST_BATCH_LIMITED : SQL_LOOKUP_BATCH,
-	    .lookups_max = j->lookups_max};
-	struct sql_node *outer;
+	    .looks_up = j->kind == SQL_PATH_LOOKUP,
+	    .first_batch = first_batch(b, j),
+	    .expected_rows = j->outer->rows};
+	struct sql_node *outer = NULL;
 
-	*side = (struct inner_side){*p, j};
-	TRY(build(b, j->outer, &outer));
+	*side = (struct sides){*b, j};
+	if (j->by_terms)
+		s.arms =
+		    sql_join_arms(p->x, p->q, &j->on, j->inner->rels, false);
+	s.by_terms = s.arms.n > 0;
 	list_columns(p, j->outer->rels, &s.outer);
 	list_columns(p, j->inner->rels, &s.inner);
 	list_conditions(p, j, j->inner->rels, &s);
+	if (s.looks_up)
+		allow_lookups(p, j, &s);
+	else if (j->kind == SQL_PATH_HASH)
+		allow_adapting(p, j, &s);
+	TRY(s.plan_outer && !p->x->plan->explain ? tell_reach(p, j->outer)
+						 : build(b, j->outer, &outer));
 	if (j->kind != SQL_PATH_HASH)
 		TRY(tell_reach(p, j->inner));
 	if (j->kind == SQL_PATH_LATERAL)
 		return sql_lateral_join_node(p->x, outer, &s, out);
-	s.n_lookup = j->kind == SQL_PATH_LOOKUP ? s.n_keys : 0;
-	return sql_hash_join_node(p->x, outer, &s, out);
+	TRY(sql_hash_join_node(p->x, outer, &s, out));
+	if (s.plan_outer && j->filters_outer && p->x->plan->explain)
+		sql_node_prop(*out, "Key Filter", "sent to the nodes");
+	return NULL;
+}
+
+/* EXPLAIN shows a filter as part of the node below. A scan has its own
+ * estimate. */
+static void
+set_estimate(const struct sql_planning *p, const struct sql_path *path,
+    struct sql_node *n)
+{
+	double startup = 0;
+
+	while (!n->title && n->left)
+		n = n->left;
+	if (n->estimate.total || !path->rows)
+		return;
+	if (path->inner && n->left)
+		startup = n->left->estimate.startup;
+	if (path->kind == SQL_PATH_HASH)
+		startup += path->inner->cost;
+	n->estimate = (struct sql_node_estimate){
+	    fmin(startup, path->cost), path->cost, path->rows, 0};
+	for (uint32_t i = 0; i < p->q->n_rels; i++) {
+		const struct sql_rel *r = p->q->rels[i];
+
+		if (path->rels >> i & 1)
+			n->estimate.width += r->kind == SQL_REL_TABLE
+						 ? sql_row_width(p->x, r)
+						 : COLUMN_WIDTH * r->n_used;
+	}
 }
 
 static struct err *
@@ -233,11 +404,16 @@ build(const struct building *b, const struct sql_path *path,
 		*out = b->driver.node;
 		return NULL;
 	}
-	if (path->kind == SQL_PATH_REL)
-		return build_rel(&b->p, path, out);
-	TRY(path->kind == SQL_PATH_UNIQUE ? build_unique(b, path, out)
-					  : build_join(b, path, out));
-	*out = filtered(&b->p, *out, &path->filter);
+	if (path->kind == SQL_PATH_REL) {
+		TRY(b->filters ? build_filtered_rel(b, path, out)
+			       : build_rel(&b->p, path, out));
+	} else {
+		TRY(path->kind == SQL_PATH_UNIQUE ? build_unique(b, path, out)
+						  : build_join(b, path, out));
+		*out = filtered(&b->p, *out, &path->filter);
+	}
+	if (b->p.x->plan->explain)
+		set_estimate(&b->p, path, *out);
 	return NULL;
 }
 

@@ -5,6 +5,7 @@
  * as in PostgreSQL, so that its tables take part in join planning and in FOR
  * UPDATE. The planner pushes conditions into the subqueries that remain. */
 #include "sql/bind/bind_int.h"
+#include "sql/rewrite/join_removal.h"
 
 static struct err *close_gaps(struct sql_bind *b, struct sql_query *q);
 
@@ -310,7 +311,7 @@ note_column(const struct expr *e, void *arg)
 	uint32_t *to = arg;
 
 	if (e->node == EX_COLUMN)
-		to[e->u.col] = 1;
+		to[e->u.col]++;
 	return false;
 }
 
@@ -348,6 +349,18 @@ close_gaps(struct sql_bind *b, struct sql_query *q)
 			to[i] = width++;
 	q->width = width;
 	return move_all(b, q, to);
+}
+
+static struct err *
+remove_unused_joins(struct sql_bind *b, struct sql_query *q)
+{
+	uint32_t *uses = NEW_N(b->arena, uint32_t, q->width + 1);
+
+	do {
+		memset(uses, 0, q->width * sizeof *uses);
+		TRY(visit(q, note_columns, uses));
+	} while (sql_remove_join(b, q, uses));
+	return NULL;
 }
 
 /* ---- the statement ---- */
@@ -390,6 +403,8 @@ rewrite_query(struct sql_bind *b, struct sql_query *q)
 	if (!sql_query_locks(q))
 		TRY(sql_make_semi_joins(b, q));
 	TRY(merge_all(b, q, q->from, (struct place){.condition = &q->where}));
+	if (q->n_rels > 1)
+		TRY(remove_unused_joins(b, q));
 	return q->rels == rels ? NULL : close_gaps(b, q);
 }
 

@@ -91,7 +91,7 @@ exists_becomes_a_join(void)
 	    "Hash Semi Join, Seq Scan on book b, Seq Scan on author a");
 	CHECK_STR(steps(&l, "SELECT id FROM author a WHERE NOT EXISTS "
 			    "(SELECT FROM book b WHERE b.author = a.id)"),
-	    "Hash Anti Join, Seq Scan on author a, Seq Scan on book b");
+	    "Hash Right Anti Join, Seq Scan on book b, Seq Scan on author a");
 	fixture_fini(&l.f);
 }
 

@@ -1,6 +1,6 @@
 /* A record is a 32-bit key length, the key and the packed row. In memory,
  * records are sorted through an array of items that carry the first 16 key
- * bytes, so that most comparisons touch no record.
+ * bytes in which keys differ, so that most comparisons touch no record.
  *
  * For a top-k sort, the sorter cuts the items down to k whenever it has 2k, and
  * from then on rejects keys that are not below the k-th. */
@@ -16,6 +16,7 @@
 #define KEY_LEN       sizeof(uint32_t)
 #define INSERTION_MAX 8u  /* items that insertion sort orders */
 #define TOP_SLACK     64u /* fewest items between two top-k cuts */
+#define READ_AHEAD    8u  /* records that are prefetched */
 #define MERGE_MIN     6u  /* runs merged at once */
 #define MERGE_MAX     500u
 #define RUN_BUFFER    32768u /* memory for reading one run */
@@ -82,17 +83,53 @@ key_of(const struct item *x)
 	return str_of(x->record + KEY_LEN, len);
 }
 
-static struct item
-item_of(struct str record)
+/* Takes the key's bytes from `from` on, padded with zeros. */
+static inline void
+abbreviate(struct item *x, size_t from)
 {
-	struct item x = {.record = record.p, .len = record.len};
-	struct str key = key_of(&x);
+	struct str key = str_skip(key_of(x), from);
+	uint64_t words[2] = {0, 0};
 
-	memcpy(x.prefix, key.p,
-	    key.len < sizeof x.prefix ? key.len : sizeof x.prefix);
-	x.prefix[0] = be64toh(x.prefix[0]);
-	x.prefix[1] = be64toh(x.prefix[1]);
-	return x;
+	/* A copy of fixed size is much faster, and the row follows the key. */
+	if (KEY_LEN + from + sizeof words <= x->len)
+		memcpy(words, key.p, sizeof words);
+	else
+		memcpy(words, key.p, key.len);
+	for (size_t i = 0; i < 2; i++) {
+		size_t len = key.len > 8 * i ? key.len - 8 * i : 0;
+
+		x->prefix[i] =
+		    be64toh(words[i]) &
+		    (len < 8 ? ~(UINT64_MAX >> 8 * len) : UINT64_MAX);
+	}
+}
+
+/* Returns how many leading bytes all keys share. */
+static size_t
+common_length(const struct item *items, size_t n)
+{
+	struct str common = n ? key_of(items) : STR_NONE;
+
+	for (size_t i = 1; i < n && common.len; i++) {
+		struct str key = key_of(&items[i]);
+		size_t k = 0;
+
+		while (k < common.len && k < key.len && key.p[k] == common.p[k])
+			k++;
+		common.len = k;
+	}
+	return common.len;
+}
+
+/* Sorted records lie scattered in memory. */
+static inline void
+prefetch_after(const struct sql_sorter *s, const struct item *x)
+{
+	if (s->items + s->n - x <= READ_AHEAD)
+		return;
+	x += READ_AHEAD;
+	__builtin_prefetch(x->record);
+	__builtin_prefetch(x->record + x->len - 1);
 }
 
 static inline bool
@@ -151,6 +188,10 @@ merge_sort(struct sql_exec *x, struct item *items, size_t n, struct item *spare)
 static struct err *
 sort_items(struct sql_sorter *s)
 {
+	size_t common = common_length(s->items, s->n);
+
+	for (uint32_t i = 0; i < s->n; i++)
+		abbreviate(&s->items[i], common);
 	TRY(merge_sort(s->x, s->items, s->n,
 	    arena_alloc_raw(s->records, s->n / 2 * sizeof *s->items)));
 	if (!s->top || s->n < s->top)
@@ -188,6 +229,7 @@ write_run(struct sql_sorter *s)
 		s->disk = arena_new(s->arena, "sort runs");
 	store = sql_store_on_disk(s->temp, s->disk, 0);
 	for (struct item *x = s->items; x < s->items + s->n; x++) {
+		prefetch_after(s, x);
 		TRY(sql_store_add_bytes(store, str_of(x->record, x->len)));
 		TRY(sql_tick(s->x));
 	}
@@ -213,7 +255,8 @@ advance(struct sql_sorter *s, struct run *r)
 	}
 	if (record.len < KEY_LEN || key_of(&r->head).len > record.len - KEY_LEN)
 		return sql_temp_corrupt(s->temp);
-	r->head = item_of(record);
+	r->head.len = record.len;
+	abbreviate(&r->head, 0);
 	return NULL;
 }
 
@@ -389,7 +432,9 @@ add_record(struct sql_sorter *s)
 		s->longest = s->record.len;
 	s->items =
 	    arena_more(s->arena, s->items, s->n, &s->cap, sizeof *s->items);
-	s->items[s->n++] = item_of(arena_str(s->records, buf_view(&s->record)));
+	s->items[s->n++] = (struct item){
+	    .record = arena_str(s->records, buf_view(&s->record)).p,
+	    .len = s->record.len};
 	if (sql_temp_should_spill(s->temp,
 		arena_bytes(s->records) + s->n * sizeof *s->items * 3 / 2))
 		return write_run(s);
@@ -437,7 +482,7 @@ sql_sorter_next(struct sql_sorter *s, struct str *key, struct val **row)
 	if (s->merge)
 		TRY(merge_next(s, &x));
 	else if (s->at < s->n)
-		x = &s->items[s->at++];
+		prefetch_after(s, x = &s->items[s->at++]);
 	if (!x)
 		return NULL;
 	*key = key_of(x);

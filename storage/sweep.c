@@ -23,6 +23,7 @@
 #include "storage/txn/settle.h"
 
 #define SLICE_ROWS         1000u
+#define SLICE_LIST_BYTES   (64u << 10)
 #define LEAD_WAIT_US       5000000u
 #define BULKY_NODE_LOG     (4u << 20)
 #define BULKY_LOG          (16u << 10)
@@ -43,11 +44,11 @@ struct stones {
 };
 
 static bool
-read_stone(struct str k, struct st_gid *gid, struct st_forget *f)
+read_stone(char letter, struct str k, struct st_gid *gid, struct st_forget *f)
 {
 	struct cur c = cur_of(k);
 
-	if (cur_u8(&c) != 'T' || !st_gid_get(&c, gid))
+	if (cur_u8(&c) != (uint8_t)letter || !st_gid_get(&c, gid))
 		return false;
 	f->stamp = cur_be64(&c);
 	f->key = cur_bytes(&c, c.left);
@@ -68,7 +69,7 @@ stones_job(struct kv *kv, void *arg)
 		struct st_forget f;
 		struct st_gid gid;
 
-		if (!read_stone(k, &gid, &f))
+		if (!read_stone('T', k, &gid, &f))
 			break;
 		if (!s->any)
 			s->gid = gid;
@@ -177,14 +178,105 @@ forget(struct st_node *n, const struct stones *s)
 }
 
 static struct str
-stones_of(struct arena *a, struct st_gid gid)
+stones_of(struct arena *a, char letter, struct st_gid gid)
 {
 	struct buf b;
 
 	buf_init(&b, a);
-	buf_u8(&b, 'T');
+	buf_u8(&b, (uint8_t)letter);
 	st_gid_put(&b, gid);
 	return buf_view(&b);
+}
+
+/* One pass over the first lists (tombstones.h) of a group that are due. */
+struct lists {
+	struct stones stones;
+	const struct cl_catalog *catalog; /* NULL: too old for refiling */
+	bool removed;                     /* a list */
+};
+
+/* Adds the tombstones of a list. Returns false if it is no longer needed. */
+static bool
+take_list(struct kv *kv, struct lists *l, struct str value, cl_stamp stamp)
+{
+	struct stones *s = &l->stones;
+	uint32_t end =
+	    s->n + st_tombstones_left(kv, value, stamp, s->list + s->n);
+	bool keep = end > s->n;
+
+	for (uint32_t i = s->n; i < end && keep && l->catalog; i++)
+		keep = !is_misfiled(l->catalog, s, i);
+	for (uint32_t i = s->n; i < end && !keep; i++)
+		st_books_refile(
+		    kv, s->arena, l->catalog, s->list[i].key, stamp);
+	if (keep)
+		s->n = end;
+	return keep;
+}
+
+static void
+lists_job(struct kv *kv, void *arg)
+{
+	struct lists *l = arg;
+	struct stones *s = &l->stones;
+	struct kv_cur *c = kv_open(kv, KV_META);
+	size_t bytes = 0;
+	struct str k, v;
+
+	s->n = 0;
+	s->any = l->removed = false;
+	for (bool more = kv_seek(c, s->from, &k, &v);
+	     more && s->n < SLICE_ROWS && bytes < SLICE_LIST_BYTES;
+	     more = kv_next(c, &k, &v)) {
+		struct st_forget f;
+		struct st_gid gid;
+
+		if (!read_stone(ST_TOMBSTONE_LIST, k, &gid, &f))
+			break;
+		if (!s->any)
+			s->gid = gid;
+		s->any = true;
+		if (!st_gid_eq(gid, s->gid) || f.stamp >= s->before)
+			break;
+		bytes += v.len;
+		if (take_list(kv, l, arena_str(s->arena, v), f.stamp))
+			continue;
+		kv_del(kv, KV_META, arena_str(s->arena, k));
+		l->removed = true;
+	}
+	/* An idle node writes nothing. */
+	if (!l->removed)
+		kv_abort(kv);
+}
+
+/* A pass removes the lists whose tombstones the previous one had dropped. If it
+ * finds none, the group has to wait for the next sweep. */
+static void
+drop_listed(struct st_node *n, struct arena *a, cl_stamp before)
+{
+	struct str from = stones_of(a, ST_TOMBSTONE_LIST, (struct st_gid){0});
+	bool any = true, dropped = false;
+
+	while (any && n->state == ST_NODE_SERVING) {
+		struct st_scratch *scratch = st_scratch_new(n, "tombstones");
+		struct lists l = {.stones = {.arena = scratch->arena,
+				      .from = from,
+				      .before = before}};
+		struct stones *s = &l.stones;
+
+		if (n->catalog.followed)
+			l.catalog = st_catalog_pin(n, s->arena);
+		s->list = NEW_N(s->arena, struct st_forget,
+		    SLICE_ROWS + ST_TOMBSTONE_LIST_KEYS);
+		engine_run(
+		    n->engine, ST_LANE_META, ENGINE_WRITE, lists_job, &l);
+		dropped = s->n && (l.removed || !dropped) && forget(n, s);
+		any = s->any;
+		if (any && !dropped && !l.removed)
+			from = cl_key_after_prefix(
+			    a, stones_of(a, ST_TOMBSTONE_LIST, s->gid));
+		st_scratch_free(scratch);
+	}
 }
 
 static void
@@ -203,6 +295,7 @@ drop_tombstones(struct st_node *n, struct arena *a)
 	/* The history of a deleted row is found through its tombstone. */
 	if (st_has_snapshots(n) && now - age > st_holds_cut(n))
 		age = now - st_holds_cut(n);
+	drop_listed(n, a, now - age);
 	while (n->state == ST_NODE_SERVING) {
 		struct st_scratch *scratch = st_scratch_new(n, "tombstones");
 		struct stones s = {
@@ -216,7 +309,7 @@ drop_tombstones(struct st_node *n, struct arena *a)
 		more = s.n &&
 		       (refile(n, &s) || (forget(n, &s) && s.n == SLICE_ROWS));
 		if (!more && s.any)
-			from = cl_key_after_prefix(a, stones_of(a, s.gid));
+			from = cl_key_after_prefix(a, stones_of(a, 'T', s.gid));
 		st_scratch_free(scratch);
 		if (!s.any)
 			return;

@@ -899,6 +899,7 @@ take_history(void *arg, struct str key, struct str val)
 		(void)cur_be16(&c);
 		break;
 	case 'C':
+	case 'P':
 		break;
 	default:
 		return true;

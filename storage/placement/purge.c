@@ -188,7 +188,8 @@ tombstones_job(struct kv *kv, void *arg)
 	struct str k, v;
 	bool more = kv_seek(c, p->from, &k, &v);
 
-	for (uint32_t i = 0; more && k.p[0] == 'T' && i < SLICE_ROWS; i++) {
+	for (uint32_t i = 0;
+	     more && k.p[0] == p->what->letter && i < SLICE_ROWS; i++) {
 		struct cur at = cur_of(str_skip(k, 1));
 		struct st_gid gid;
 		uint32_t table;
@@ -203,7 +204,7 @@ tombstones_job(struct kv *kv, void *arg)
 		}
 		more = kv_next(c, &k, &v);
 	}
-	p->done = !more || k.p[0] != 'T';
+	p->done = !more || k.p[0] != p->what->letter;
 	if (!p->done)
 		p->next = arena_str(p->arena, k);
 }
@@ -243,11 +244,15 @@ purge_kind(struct st_node *n, struct purge like, const struct leavings *what)
 {
 	static const struct leavings tombstones = {
 	    .file = KV_META, .letter = 'T'};
+	static const struct leavings lists = {
+	    .file = KV_META, .letter = ST_TOMBSTONE_LIST};
 
 	like.what = what;
 	if (!run_slices(n, purge_job, &like) || what->file != KV_ROWS)
 		return;
 	like.what = &tombstones;
+	(void)run_slices(n, tombstones_job, &like);
+	like.what = &lists;
 	(void)run_slices(n, tombstones_job, &like);
 }
 

@@ -53,6 +53,20 @@ st_group_record_get(struct str bytes, struct st_group_record *r)
 	return cur_done(&c);
 }
 
+cl_stamp
+st_apply_floor(const struct st_group *g)
+{
+	cl_stamp floor = g->floor;
+
+	for (uint64_t i = g->applied + 1; i <= g->committed; i++) {
+		const struct st_entry *e = &st_group_pending(g, i)->entry;
+
+		if (e->kind == ST_ENTRY_FORGET && e->floor > floor)
+			floor = e->floor;
+	}
+	return floor;
+}
+
 /* ---- the job: runs on an engine thread, over what was prepared ---- */
 
 /* An entry, or a part of what it does. */
@@ -118,6 +132,7 @@ apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
 {
 	if (e->op.outcome != CL_APPLIED)
 		return;
+	st_books_begin_run(b, e->n_writes);
 	for (uint32_t i = 0; i < e->n_writes && !kv_failed(b->kv); i++) {
 		const struct cl_write *w = &e->writes[i];
 
@@ -131,6 +146,7 @@ apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
 		else if (w->kind == CL_WRITE_PUT)
 			st_books_put(b, w->key, w->value);
 	}
+	st_books_end_run(b);
 }
 
 static void

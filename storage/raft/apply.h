@@ -26,4 +26,8 @@ uint64_t st_apply(struct st_group *g, uint64_t upto);
  * below CL_LEVEL_SAFETY. */
 uint64_t st_logged_catalog(struct st_node *n);
 
+/* The highest tombstone that may be gone. A read can see the effect of an entry
+ * before the group counts it as applied. */
+cl_stamp st_apply_floor(const struct st_group *g);
+
 #endif

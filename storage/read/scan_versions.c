@@ -6,6 +6,7 @@
  * snapshot] of consecutive primary keys. The keys come from the change lists,
  * or from the rows themselves where the lists are incomplete or too long. */
 #include "base/mutate.h"
+#include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/read/scan_int.h"
 #include "storage/rows/history.h"
@@ -332,22 +333,6 @@ st_scan_versions_run(struct st_scan *s)
 
 /* ---- the page ---- */
 
-/* The highest tombstone that may be gone. A read can see the effect of an entry
- * before the group counts it as applied. */
-static cl_stamp
-floor_of(const struct st_group *g)
-{
-	cl_stamp floor = g->floor;
-
-	for (uint64_t i = g->applied + 1; i <= g->committed; i++) {
-		const struct st_entry *e = &st_group_pending(g, i)->entry;
-
-		if (e->kind == ST_ENTRY_FORGET && e->floor > floor)
-			floor = e->floor;
-	}
-	return floor;
-}
-
 void
 st_scan_versions_end(
     const struct st_scan *s, const struct st_serving *on, struct cl_page *out)
@@ -355,7 +340,7 @@ st_scan_versions_end(
 	const struct st_scan_versions *v = s->versions;
 
 	for (size_t i = 0; i < on->n; i++) {
-		cl_stamp floor = floor_of(on->groups[i]);
+		cl_stamp floor = st_apply_floor(on->groups[i]);
 
 		if (floor > s->m->since &&
 		    !mutate("versions_without_tombstones")) {

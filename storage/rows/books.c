@@ -7,6 +7,9 @@
 /* After so many ascending new keys, one seek replaces the lookups of the rest.
  */
 #define ASCENT_MIN 16u
+/* The shortest runs that share records, and that use a cursor. */
+#define PACKED_RUN_MIN 8u
+#define CURSOR_RUN_MIN 48u
 
 bool
 st_count_get(struct str bytes, struct st_count *n)
@@ -126,7 +129,28 @@ st_books_history(struct st_books *b, struct st_history *h, uint64_t index)
 	buf_init(&b->scratch, b->arena);
 }
 
-static struct st_count *
+void
+st_books_begin_run(struct st_books *b, uint32_t n)
+{
+	const struct cl_cluster *c =
+	    n >= PACKED_RUN_MIN ? cl_catalog_cluster(b->catalog) : NULL;
+
+	b->packs = c && c->level >= CL_LEVEL_SAFETY &&
+		   b->gid.placement != CL_PLACEMENT_CATALOG;
+	if (n >= CURSOR_RUN_MIN)
+		st_probe_open(&b->probe, b->kv, n);
+}
+
+void
+st_books_end_run(struct st_books *b)
+{
+	for (uint32_t i = 0; b->packs && i < b->n; i++)
+		st_tombstones_flush(&b->deltas[i].tombstones, b->kv);
+	st_probe_close(&b->probe);
+	b->packs = false;
+}
+
+static struct st_tally *
 tally_of(struct st_books *b, uint32_t table, uint16_t slot)
 {
 	struct st_tally **bucket =
@@ -136,11 +160,12 @@ tally_of(struct st_books *b, uint32_t table, uint16_t slot)
 	while (t && (t->table != table || t->slot != slot))
 		t = t->next;
 	if (t)
-		return &t->n;
+		return t;
 	t = NEW(b->arena, struct st_tally);
-	*t = (struct st_tally){.table = table, .slot = slot, .next = *bucket};
-	*bucket = t;
-	return &t->n;
+	*t = (struct st_tally){
+	    .table = table, .slot = slot, .next = *bucket, .older = b->newest};
+	*bucket = b->newest = t;
+	return t;
 }
 
 static struct st_delta *
@@ -167,6 +192,7 @@ delta_of(struct st_books *b, struct str key)
 	d = &b->deltas[b->n++];
 	*d = (struct st_delta){.table = table};
 	buf_init(&d->ascent.last, b->arena);
+	st_tombstones_init(&d->tombstones, b->arena, b->gid);
 	if (b->index)
 		buf_init(&d->changes.list, b->arena);
 	st_indexes_open(&d->indexes, b->arena, b->catalog, table, b->gid.slot);
@@ -185,18 +211,23 @@ tombstone_key(struct st_books *b, struct buf *k, cl_stamp s, struct str key)
  * is it as long as no other row is read, empty for a tombstone. */
 static bool
 take_out(
-    struct st_books *b, struct str key, struct st_count *n, struct str *live)
+    struct st_books *b, struct str key, struct st_tally *t, struct str *live)
 {
+	struct st_count *n = &t->n;
 	struct cl_row_head h;
 	struct str old;
 	struct buf k;
 
 	*live = STR_NONE;
-	if (!kv_get(b->kv, KV_ROWS, key, &old))
+	if (b->probe.cursor ? !st_probe_get(&b->probe, key, &old)
+			    : !kv_get(b->kv, KV_ROWS, key, &old))
 		return false;
 	if (!cl_row_head(old, &h))
 		return true;
-	if (b->replacing > h.stamp)
+	if (b->replacing > h.stamp && b->packs)
+		st_history_pack_add(&t->versions, b->kv, &b->scratch,
+		    &(struct cl_row){key, old}, b->replacing);
+	else if (b->replacing > h.stamp)
 		st_history_put_row(b->kv, &b->scratch, key, old, b->replacing);
 	n->digest -= cl_row_digest(key, h.flags, h.stamp);
 	if (h.flags & CL_ROW_TOMBSTONE) {
@@ -226,11 +257,16 @@ next_stored(struct st_books *b, struct str key)
 /* As take_out, before the key is written. Only this group writes the keys of
  * its table and slots, so none lies between the last and the next of a run. */
 static void
-make_room(struct st_books *b, struct st_delta *d, struct st_count *n,
+make_room(struct st_books *b, struct st_delta *d, struct st_tally *t,
     struct str key, struct str *live)
 {
 	struct st_ascent *run = &d->ascent;
 
+	if (b->probe.cursor) {
+		run->n = 0;
+		(void)take_out(b, key, t, live);
+		return;
+	}
 	if (cl_key_cmp(key, buf_view(&run->last)) <= 0)
 		run->n = 0;
 	if (run->n == ASCENT_MIN)
@@ -238,7 +274,7 @@ make_room(struct st_books *b, struct st_delta *d, struct st_count *n,
 	*live = STR_NONE;
 	if (run->n >= ASCENT_MIN && cl_key_cmp(key, run->next) < 0)
 		run->n = ASCENT_MIN + 1;
-	else if (take_out(b, key, n, live) || run->n >= ASCENT_MIN)
+	else if (take_out(b, key, t, live) || run->n >= ASCENT_MIN)
 		run->n = 0;
 	else
 		run->n++;
@@ -259,7 +295,9 @@ store(struct st_books *b, struct st_delta *d, struct str key, struct str value,
 		st_chunks_change_row(&d->indexes, b->kv, key, was, is);
 	else if (was.len && !is.len)
 		st_chunks_change_chunk(&d->indexes, b->kv, key, false);
-	if (value.len)
+	if (b->probe.cursor)
+		st_probe_put(&b->probe, value);
+	else if (value.len)
 		kv_put(b->kv, KV_ROWS, key, value);
 	else
 		kv_del(b->kv, KV_ROWS, key);
@@ -275,29 +313,29 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 	struct st_delta *d = delta_of(b, key);
 	struct cl_row_head h;
 	struct str was;
-	struct st_count *n;
-	struct buf k;
+	struct st_tally *t;
 	bool dead;
 
 	if (!d || !cl_row_head(value, &h))
 		return;
 	dead = h.flags & CL_ROW_TOMBSTONE;
-	n = tally_of(b, d->table, cl_key_slot_of(key));
+	t = tally_of(b, d->table, cl_key_slot_of(key));
 	b->replacing = b->index ? h.stamp : 0;
 	st_history_note(&d->changes, key, h.stamp);
-	make_room(b, d, n, key, &was);
+	make_room(b, d, t, key, &was);
 	if (!dead && !was.len)
 		st_gaps_insert(b->gaps, key);
 	store(b, d, key, value, was, dead ? STR_NONE : value);
-	n->digest += cl_row_digest(key, h.flags, h.stamp);
+	t->n.digest += cl_row_digest(key, h.flags, h.stamp);
 	if (dead) {
 		kv_freed(b->kv);
-		tombstone_key(b, &k, h.stamp, key);
-		kv_put(b->kv, KV_META, buf_view(&k), STR_NONE);
+		st_tombstones_add(&d->tombstones, b->kv, key, h.stamp);
+		if (!b->packs)
+			st_tombstones_flush(&d->tombstones, b->kv);
 		return;
 	}
-	n->rows += st_row_weight(key, value);
-	n->bytes += (int64_t)(key.len + value.len);
+	t->n.rows += st_row_weight(key, value);
+	t->n.bytes += (int64_t)(key.len + value.len);
 }
 
 /* A restore loads a row before its chunks, so an index that reads them is
@@ -334,7 +372,7 @@ st_books_count(
 		    &(struct cl_row){key, value}, entries);
 	if (cl_row_is_large(value))
 		st_history_note_large(b->history, b->kv);
-	add_count(tally_of(b, d->table, cl_key_slot_of(key)),
+	add_count(&tally_of(b, d->table, cl_key_slot_of(key))->n,
 	    &(struct st_count){st_row_weight(key, value),
 		(int64_t)(key.len + value.len),
 		cl_row_digest(key, h.flags, h.stamp)});
@@ -343,12 +381,10 @@ st_books_count(
 void
 st_books_delete(struct st_books *b, struct str key, cl_stamp stamp)
 {
-	struct buf row;
+	uint8_t row[CL_ROW_HEADER] = {CL_ROW_FORMAT, CL_ROW_TOMBSTONE};
 
-	buf_init(&row, b->arena);
-	cl_row_begin(&row, CL_ROW_TOMBSTONE);
-	cl_row_set_stamp(row.p, stamp);
-	st_books_put(b, key, buf_view(&row));
+	cl_row_set_stamp(row, stamp);
+	st_books_put(b, key, str_of(row, sizeof row));
 }
 
 void
@@ -372,6 +408,7 @@ st_books_drop(struct st_books *b, struct str key)
 	struct st_delta *d = delta_of(b, key);
 	struct str was;
 
+	ASSERT(!b->probe.cursor);
 	b->replacing = 0;
 	if (!d ||
 	    !take_out(b, key, tally_of(b, d->table, cl_key_slot_of(key)), &was))
@@ -409,8 +446,9 @@ st_books_close(struct st_books *b)
 			    b->gid.slot, b->index);
 	}
 	buf_init(&value, b->arena);
-	for (uint32_t i = 0; i < ST_TALLY_BUCKETS; i++)
-		for (const struct st_tally *t = b->tallies[i];
-		     t && !kv_failed(b->kv); t = t->next)
-			write_tally(b, t, &value);
+	for (struct st_tally *t = b->newest; t && !kv_failed(b->kv);
+	     t = t->older) {
+		st_history_pack_flush(&t->versions, b->kv, &b->scratch);
+		write_tally(b, t, &value);
+	}
 }

@@ -8,8 +8,10 @@
 #include "base/engine.h"
 #include "cluster/shape.h"
 #include "storage/rows/gaps.h"
-#include "storage/rows/history.h"
+#include "storage/rows/history_pack.h"
 #include "storage/rows/index.h"
+#include "storage/rows/probe.h"
+#include "storage/rows/tombstones.h"
 
 /* Of a table in a slot. Equal content has equal digests, in whatever order it
  * came to be. Format 2, without a format byte. */
@@ -46,6 +48,7 @@ struct st_delta {
 	struct st_indexes indexes;
 	struct st_ascent ascent;
 	struct st_changes changes;
+	struct st_tombstones tombstones;
 };
 
 /* The change of one counter. */
@@ -53,10 +56,12 @@ struct st_tally {
 	uint32_t table;
 	uint16_t slot;
 	struct st_count n;
-	struct st_tally *next; /* in its bucket */
+	struct st_history_pack versions;
+	struct st_tally *next;  /* in its bucket */
+	struct st_tally *older; /* of all */
 };
 
-#define ST_TALLY_BUCKETS 64u
+#define ST_TALLY_BUCKETS 256u
 
 struct st_books {
 	struct kv *kv;
@@ -72,6 +77,9 @@ struct st_books {
 	cl_stamp replacing; /* the stamp being written, if history is kept */
 	struct st_postings_budget *budget; /* may be set after st_books_open */
 	struct buf scratch;
+	struct st_probe probe; /* has a cursor within a long run */
+	bool packs; /* the run shares records of history and tombstones */
+	struct st_tally *newest;
 	struct st_tally *tallies[ST_TALLY_BUCKETS];
 };
 
@@ -82,6 +90,11 @@ void st_books_open(struct st_books *b, struct kv *kv, struct arena *a,
 /* Before the first write: the node's history is to know of the writes. With an
  * `index` of 0 it keeps no old versions (st_history_end). */
 void st_books_history(struct st_books *b, struct st_history *h, uint64_t index);
+/* Between these two the caller puts, deletes or touches about `n` rows of one
+ * transaction, which is faster if their keys ascend. The keys stay valid until
+ * st_books_close. */
+void st_books_begin_run(struct st_books *b, uint32_t n);
+void st_books_end_run(struct st_books *b);
 /* Writes a row, live or tombstone, whose value has its stamp. */
 void st_books_put(struct st_books *b, struct str key, struct str value);
 /* As st_books_put for a live row with a new key, but the caller stores the row

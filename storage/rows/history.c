@@ -5,6 +5,7 @@
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "storage/engine/kv.h"
+#include "storage/rows/history_pack.h"
 
 #define CHANGES_FORMAT 1u
 #define ID_BYTES       4u
@@ -238,24 +239,26 @@ st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
 	struct str k;
 
 	row_record_key(scratch, key, upto, after + 1);
-	return kv_seek(c, buf_view(scratch), &k, row) &&
-	       k.len == scratch->len &&
-	       memcmp(k.p, scratch->p, k.len - STAMP_BYTES) == 0 &&
-	       stamp_at(k, k.len - STAMP_BYTES) <= upto;
+	if (kv_seek(c, buf_view(scratch), &k, row) && k.len == scratch->len &&
+	    memcmp(k.p, scratch->p, k.len - STAMP_BYTES) == 0 &&
+	    stamp_at(k, k.len - STAMP_BYTES) <= upto)
+		return true;
+	return st_history_pack_find(c, scratch, key, upto, row);
 }
 
 bool
 st_history_before(struct kv *kv, struct arena *a, struct str key,
     cl_stamp stamp, struct str *row)
 {
+	struct kv_cur *c = kv_open(kv, KV_HISTORY);
 	struct buf b;
+	bool found;
 
 	buf_init(&b, a);
-	row_record_key(&b, key, stamp, stamp);
-	if (!kv_get(kv, KV_HISTORY, buf_view(&b), row))
-		return false;
-	*row = arena_str(a, *row);
-	return true;
+	found = st_history_find(c, &b, key, stamp - 1, stamp, row);
+	*row = found ? arena_str(a, *row) : STR_NONE;
+	kv_close(c);
+	return found;
 }
 
 uint32_t

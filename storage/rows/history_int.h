@@ -1,4 +1,4 @@
-/* The keys of the history (history.h), for history.c and view.c. */
+/* The keys of the history (history.h), for the files that read and write it. */
 #ifndef STORAGE_ROWS_HISTORY_INT_H
 #define STORAGE_ROWS_HISTORY_INT_H
 
@@ -8,6 +8,7 @@ enum st_history_kind {
 	ST_HISTORY_CHANGES = 'C',
 	ST_HISTORY_HORIZON = 'H',
 	ST_HISTORY_ENTRY = 'I',
+	ST_HISTORY_PACK = 'P',
 	ST_HISTORY_ROW = 'R'
 };
 
@@ -32,7 +33,8 @@ void st_history_head(
 uint32_t st_history_next_epoch(
     struct kv_cur *c, struct buf *scratch, uint32_t id, uint32_t epoch);
 /* Finds the row's oldest record with a stamp in (after, upto], in the period of
- * `upto`. *row is good until the cursor moves. */
+ * `upto`, or else the packed one of `upto`. *row is good until the cursor
+ * moves. */
 bool st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
     cl_stamp after, cl_stamp upto, struct str *row);
 

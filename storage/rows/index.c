@@ -10,7 +10,6 @@
 #include "storage/engine/kv.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/culprit.h"
-#include "storage/rows/history.h"
 #include "storage/rows/index_terms.h"
 #include "storage/rows/slice.h"
 
@@ -240,19 +239,17 @@ note_errors(struct st_indexes *x, struct st_index *i, struct kv *kv,
 }
 
 static void
-replace_entry(struct st_indexes *x, struct st_index *i, struct kv *kv,
-    struct entry old, struct entry new, cl_stamp replacing)
+replace_entry(struct st_indexes *x, struct st_index *i, struct entry old,
+    struct entry new, cl_stamp replacing)
 {
 	if (old.key.len && new.key.len && str_eq(old.key, new.key))
 		return;
-	if (old.key.len && replacing) {
-		struct buf scratch;
-
-		buf_init(&scratch, x->row);
-		st_history_put_entry(kv, &scratch, old.key,
+	if (mutate("index_old_key_kept"))
+		old.key = STR_NONE;
+	if (old.key.len && replacing)
+		st_index_writes_retire(&i->writes, x->arena, old.key,
 		    entry_value(x, old.columns), replacing);
-	}
-	if (old.key.len && !mutate("index_old_key_kept"))
+	else if (old.key.len)
 		st_index_writes_add(&i->writes, x->arena, old.key, STR_NONE);
 	if (new.key.len)
 		st_index_writes_add(
@@ -267,7 +264,7 @@ change_one(struct st_indexes *x, struct st_index *i, struct kv *kv,
 	struct err *of_old = entry_of(x, i, key, was, &old);
 
 	note_errors(x, i, kv, of_old, entry_of(x, i, key, is, &new));
-	replace_entry(x, i, kv, old, new, x->replacing);
+	replace_entry(x, i, old, new, x->replacing);
 }
 
 /* ---- computed indexes ---- */
@@ -299,7 +296,7 @@ finish_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
 	if (i->faulted)
 		return;
 	if (!i->def->inverted)
-		replace_entry(x, i, kv, derived_entry(x, i, c->key, old),
+		replace_entry(x, i, derived_entry(x, i, c->key, old),
 		    derived_entry(x, i, c->key, new), c->replacing);
 	else if (!new->error)
 		st_terms_change(
@@ -434,6 +431,17 @@ st_indexes_flush(struct st_indexes *x, struct kv *kv)
 	}
 }
 
+/* A bulk load sorts its entries itself. */
+static void
+add_entry(
+    struct st_indexes *x, struct st_index *i, struct str key, struct str value)
+{
+	if (i->loaded)
+		kv_put(i->loaded, KV_INDEX, key, value);
+	else
+		st_index_writes_add(&i->writes, x->arena, key, value);
+}
+
 struct err *
 st_index_add(struct st_indexes *x, struct st_index *i, struct kv *kv,
     struct str key, struct str value)
@@ -447,8 +455,7 @@ st_index_add(struct st_indexes *x, struct st_index *i, struct kv *kv,
 	}
 	TRY(entry_of(x, i, key, value, &entry));
 	if (entry.key.len)
-		kv_put(i->loaded ? i->loaded : kv, KV_INDEX, entry.key,
-		    entry_value(x, entry.columns));
+		add_entry(x, i, entry.key, entry_value(x, entry.columns));
 	return NULL;
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cluster/key.h"
+#include "storage/rows/history.h"
 
 static uint64_t
 head_of(struct str key)
@@ -25,6 +26,15 @@ st_index_writes_add(struct st_index_writes *w, struct arena *a, struct str key,
 	    .value = arena_str(a, value),
 	    .order = w->n};
 	w->n++;
+	w->arena = a;
+}
+
+void
+st_index_writes_retire(struct st_index_writes *w, struct arena *a,
+    struct str key, struct str value, cl_stamp stamp)
+{
+	st_index_writes_add(w, a, key, value);
+	w->list[w->n - 1].removed = stamp;
 }
 
 /* One job writes to one group, whose keys have one slot or are interleaved. So
@@ -42,15 +52,30 @@ by_key(const void *left, const void *right)
 	return order ? order : (a->order > b->order) - (a->order < b->order);
 }
 
+static bool
+is_sorted(const struct st_index_writes *w)
+{
+	for (uint32_t i = 1; i < w->n; i++)
+		if (by_key(&w->list[i - 1], &w->list[i]) > 0)
+			return false;
+	return true;
+}
+
 void
 st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 {
-	if (w->n > 1)
+	struct buf scratch;
+
+	buf_init(&scratch, w->arena);
+	if (!is_sorted(w))
 		qsort(w->list, w->n, sizeof *w->list, by_key);
 	for (uint32_t i = 0; i < w->n && !kv_failed(kv); i++) {
 		const struct st_index_write *x = &w->list[i];
 
-		if (x->value.len)
+		if (x->removed)
+			st_history_put_entry(
+			    kv, &scratch, x->key, x->value, x->removed);
+		if (x->value.len && !x->removed)
 			kv_put(kv, KV_INDEX, x->key, x->value);
 		else
 			kv_del(kv, KV_INDEX, x->key);

@@ -8,16 +8,17 @@
 #include "cluster/dropped.h"
 #include "cluster/row.h"
 #include "storage/raft/adopted.h"
+#include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
+#include "storage/rows/probe.h"
 #include "storage/runtime/clock.h"
 #include "storage/txn/announce.h"
 #include "storage/txn/blind.h"
 #include "storage/txn/full.h"
-#include "storage/txn/probe.h"
 #include "storage/txn/propose_int.h"
 #include "storage/txn/rowlocks.h"
 #include "storage/txn/settle.h"
@@ -29,6 +30,8 @@
 /* A repeated send without keys has no lock to wait for. */
 #define REPEAT_WAIT_US  1000u
 #define SESSION_WAIT_US 50000u /* for a row lock */
+/* More preconditions are not checked on the loop. */
+#define INLINE_CONDS 1024u
 
 void
 st_prop_refuse(struct st_prop *p, enum cl_refusal why)
@@ -128,7 +131,7 @@ st_prop_message(struct arena *a, const struct cl_propose *m)
 	for (uint32_t i = 0; i < m->n_conds; i++) {
 		const struct cl_cond *c = &m->conds[i];
 
-		if (c->kind < CL_COND_ABSENT || c->kind > CL_COND_WATCHED)
+		if (c->kind < CL_COND_ABSENT || c->kind > CL_COND_VACANT)
 			return malformed(a, "unknown kind of condition");
 		if (c->kind == CL_COND_SCHEMA && c->key.len != 4)
 			return malformed(a, "a table id has four bytes");
@@ -478,6 +481,9 @@ holds(const struct cl_cond *c, bool live, cl_stamp stamp)
 		return live;
 	case CL_COND_STAMP:
 		return live && stamp == c->arg;
+	case CL_COND_VACANT:
+		return !live &&
+		       (stamp <= c->arg || mutate("vacant_after_delete"));
 	default:
 		return true; /* schema: checked elsewhere */
 	}
@@ -532,6 +538,24 @@ give_rows(struct st_prop *p, const struct cond_read *r)
 	}
 }
 
+/* A key is not known to be vacant if its tombstone may have been dropped. */
+static void
+check_floor(const struct st_prop *p, struct cond_read *r)
+{
+	cl_stamp floor = st_apply_floor(p->group);
+
+	for (uint32_t i = 0; i < p->m->n_conds; i++) {
+		const struct cl_cond *c = &p->m->conds[i];
+
+		if (c->kind != CL_COND_VACANT || c->arg >= floor ||
+		    !r->holds[i])
+			continue;
+		r->holds[i] = false;
+		if (!r->n_false++ || i < r->first_false)
+			r->first_false = i;
+	}
+}
+
 /* True when all hold; else the answer has the rows. */
 bool
 st_prop_conditions(struct st_prop *p)
@@ -539,19 +563,26 @@ st_prop_conditions(struct st_prop *p)
 	struct st_scratch *s;
 	struct cond_read r;
 	uint32_t n_keys = 0;
+	bool vacant = false;
 
 	st_full_compare(p);
 	if (!st_watch_holds(p) || !st_blind_writes_hold(p))
 		return false;
-	for (uint32_t i = 0; i < p->m->n_conds; i++)
+	for (uint32_t i = 0; i < p->m->n_conds; i++) {
 		n_keys += p->m->conds[i].kind != CL_COND_SCHEMA;
+		vacant |= p->m->conds[i].kind == CL_COND_VACANT;
+	}
 	if (!n_keys)
 		return true;
 	s = st_scratch_new(p->node, "conditions");
 	r = (struct cond_read){.arena = s->arena, .m = p->m};
 	r.holds = NEW_N(s->arena, bool, p->m->n_conds);
 	r.rows = NEW_N(s->arena, struct str, p->m->n_conds);
-	engine_run(p->node->engine, ENGINE_LANE_ANY, ENGINE_READ, cond_job, &r);
+	engine_run(p->node->engine,
+	    n_keys > INLINE_CONDS ? ENGINE_LANE_POOL : ENGINE_LANE_ANY,
+	    ENGINE_READ, cond_job, &r);
+	if (vacant && !mutate("vacant_below_floor"))
+		check_floor(p, &r);
 	if (r.n_false)
 		give_rows(p, &r);
 	st_scratch_free(s);

@@ -1,8 +1,8 @@
 /* Looks up many rows in one engine job. For keys in ascending order one cursor
  * replaces the searches: all keys in a gap between two stored rows cost one
- * seek together, and consecutive rows a step each. */
-#ifndef STORAGE_TXN_PROBE_H
-#define STORAGE_TXN_PROBE_H
+ * seek together, and nearby rows a few steps each. */
+#ifndef STORAGE_ROWS_PROBE_H
+#define STORAGE_ROWS_PROBE_H
 
 #include "base/engine.h"
 
@@ -13,12 +13,20 @@ struct st_probe {
 	/* The first stored row at or above that key, unless `ended`. */
 	struct str key, value;
 	bool ended;
+	bool found, written; /* the previous key */
+	/* After steps that fell short, so many lookups seek at once. */
+	uint32_t pause, backoff;
 };
 
-/* Prepares for about `n` lookups. The cursor ends with the job. */
+/* Prepares for about `n` lookups. The cursor ends with the job, or with
+ * st_probe_close. */
 void st_probe_open(struct st_probe *p, struct kv *kv, uint32_t n);
 /* As kv_get on KV_ROWS, for keys in any order. The key must stay valid, and the
  * value is valid, until the next call. */
 bool st_probe_get(struct st_probe *p, struct str key, struct str *value);
+/* As kv_put for the key of the previous lookup. While a probe is open, its job
+ * must write rows in no other way. */
+void st_probe_put(struct st_probe *p, struct str value);
+void st_probe_close(struct st_probe *p);
 
 #endif

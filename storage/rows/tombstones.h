@@ -1,0 +1,40 @@
+/* Lists of tombstones. The sweeper finds a tombstone by a record in KV_META. A
+ * bulk delete writes one record for many rows of a table, from CL_LEVEL_SAFETY
+ * on:
+ *
+ *   'Q' | group 10 | stamp 8 | first row key
+ *        -> format 1 | { row key, with a varint length }
+ *
+ * Unlike a record 'T', a list is not updated when a row changes. Each node
+ * compares its lists with the rows when they are due, and removes those that
+ * name no tombstone any more. All functions run in a job. */
+#ifndef STORAGE_ROWS_TOMBSTONES_H
+#define STORAGE_ROWS_TOMBSTONES_H
+
+#include "base/engine.h"
+#include "storage/state/entry.h"
+
+#define ST_TOMBSTONE_LIST      'Q'
+#define ST_TOMBSTONE_LIST_KEYS 250u
+
+/* The list that a job is filling for one table. */
+struct st_tombstones {
+	struct st_gid gid;
+	struct buf value;
+	cl_stamp stamp;
+	uint32_t n;
+};
+
+void st_tombstones_init(
+    struct st_tombstones *t, struct arena *a, struct st_gid gid);
+void st_tombstones_add(
+    struct st_tombstones *t, struct kv *kv, struct str key, cl_stamp stamp);
+void st_tombstones_flush(struct st_tombstones *t, struct kv *kv);
+
+/* Gives the keys of a stored list whose rows are still tombstones of its stamp,
+ * as views into `value`. Returns their number, at most ST_TOMBSTONE_LIST_KEYS.
+ */
+uint32_t st_tombstones_left(
+    struct kv *kv, struct str value, cl_stamp stamp, struct st_forget *out);
+
+#endif

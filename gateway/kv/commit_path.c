@@ -6,6 +6,8 @@
 
 /* With more keys, one would too often share its mark with another write's. */
 #define WATCHED_MAX 1024u
+/* Replacing so many rows takes a replica longer than two more round trips. */
+#define BULK_ROWS 2048u
 
 /* A table with a hold has uncommitted schema changes. */
 bool
@@ -67,6 +69,23 @@ fits(const struct gw_stmt *s, const struct gw_transact *c)
 	       size.bytes <= s->worker->conf->transact_bytes;
 }
 
+/* One entry would make the client and the group's other writers wait until all
+ * of its rows are applied. Prepared parts are applied after the reply, in
+ * steps. New rows are cheap to apply, and do not count. */
+static bool
+is_bulk_change(const struct gw_transact_part *p)
+{
+	uint32_t deleted = 0, read = 0;
+
+	if (p->n_writes < BULK_ROWS)
+		return false;
+	for (uint32_t i = 0; i < p->n_writes; i++)
+		deleted += p->writes[i].kind == CL_WRITE_DELETE;
+	for (uint32_t i = 0; i < p->n_conds; i++)
+		read += p->conds[i].kind == CL_COND_STAMP;
+	return deleted >= BULK_ROWS || read >= BULK_ROWS;
+}
+
 static bool
 may_watch(const struct gw_stmt *s, const struct gw_transact *c)
 {
@@ -84,7 +103,8 @@ gw_commit_path(const struct gw_stmt *s, const struct gw_transact *c)
 	/* Unlike a proposal, a COMMIT message also releases the row locks. */
 	bool unlocks = c->last && s->locks && gw_rowlocks_any(s->locks);
 
-	if (c->slices || c->look_again.look || !fits(s, c))
+	if (c->slices || c->look_again.look || is_bulk_change(c->parts) ||
+	    !fits(s, c))
 		return GW_PATH_STAGED;
 	if (c->n_first)
 		return on->watch && may_watch(s, c) ? GW_PATH_WATCH

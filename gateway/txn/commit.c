@@ -133,6 +133,18 @@ part_schemas(struct arena *a, const struct group *g, struct gw_commit_part *p)
 	p->n_schemas = p->msg.n_conds;
 }
 
+/* The backfill may have read the row before this transaction took the value
+ * away. A tombstone keeps it from loading the entry (storage/index/load.c). */
+static bool
+blocks_backfill(const struct gw_row_change *c)
+{
+	const struct cl_index *x = c->table->t->index;
+
+	return c->cond == GW_IF_NEVER_THERE && x &&
+	       x->state == CL_INDEX_BUILDING &&
+	       !mutate("guard_without_tombstone");
+}
+
 static void
 part_change(
     struct gw_commit_part *p, const struct gw_row_change *c, struct str key)
@@ -155,11 +167,10 @@ part_change(
 		m->conds[m->n_conds++] =
 		    (struct cl_cond){(uint8_t)kind, key, c->stamp};
 	}
-	if (c->idle && !c->locked)
-		return;
-	if (c->idle) {
-		m->writes[m->n_writes++] =
-		    (struct cl_write){CL_WRITE_TOUCH, key, STR_NONE};
+	if (c->idle && !blocks_backfill(c)) {
+		if (c->locked)
+			m->writes[m->n_writes++] =
+			    (struct cl_write){CL_WRITE_TOUCH, key, STR_NONE};
 		return;
 	}
 	m->writes[m->n_writes++] = (struct cl_write){

@@ -618,7 +618,7 @@ meets_backfill(const struct writing *wr)
 }
 
 /* A backfilled entry would fail BEGIN ATOMIC's COMMIT. So beside a backfill it
- * locks its rows as other blocks do, and the backfill waits. */
+ * locks its rows and entries as other blocks do, and the backfill waits. */
 static struct err *
 look_locked(struct writing *wr)
 {
@@ -678,6 +678,18 @@ judge_again(struct sql_write *w, size_t n)
 			w[i].result = SQL_WRITE_CHANGED;
 }
 
+/* If only an absent entry has appeared, the executor evaluates nothing again.
+ */
+static bool
+any_row_changed(const struct writing *wr)
+{
+	for (size_t i = 0; i < wr->n; i++)
+		if (wr->changed[i] &&
+		    (!sql_unique_is_guard(&wr->w[i]) || wr->w[i].stamp))
+			return true;
+	return false;
+}
+
 static struct err *
 keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
     size_t n, bool last)
@@ -700,7 +712,7 @@ keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 		e = gw_rekey_note(os, own, w, n);
 	/* Evaluating rows again would repeat the writes of their routines. The
 	 * rows are locked now, so a second run gets further. */
-	if (!e && any(wr.changed, n) && has_nested_writes(os) &&
+	if (!e && any_row_changed(&wr) && has_nested_writes(os) &&
 	    !mutate("routine_repeated"))
 		e = run_again(os, own);
 	judge_again(w, n);

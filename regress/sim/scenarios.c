@@ -738,7 +738,7 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_absent, &scenario_search, &scenario_search_resync,
     &scenario_poison, &scenario_forward, &scenario_acknowledged,
     &scenario_concurrently, &scenario_reindex, &scenario_witness_crash,
-    &scenario_backfill, NULL};
+    &scenario_backfill, &scenario_bulk, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

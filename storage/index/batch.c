@@ -1,5 +1,7 @@
 /* Reads a batch of the unique backfill: table rows, and their existing entries.
  */
+#include <stdlib.h>
+
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
@@ -21,6 +23,7 @@ struct reading {
 	struct st_claims *c;
 	struct ex_index *index;
 	struct map *values; /* entry keys of the batch */
+	uint32_t slots;     /* of the cluster */
 	uint32_t rows, skipped;
 	size_t bytes;
 	bool full;
@@ -55,7 +58,7 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 	const struct cl_table *entries = c->def->entries;
 	struct cl_row_head h;
 	struct ex_entry e;
-	uint32_t slots = cl_catalog_cluster(c->catalog)->slots;
+	uint32_t slots = r->slots;
 	uint16_t key_slot;
 	struct buf out;
 
@@ -129,11 +132,35 @@ read_span(struct reading *r, struct kv_cur *cur, struct st_span *s)
 	return NULL;
 }
 
+static int
+by_shard_and_key(const void *left, const void *right)
+{
+	const struct st_claim *x = *(struct st_claim *const *)left;
+	const struct st_claim *y = *(struct st_claim *const *)right;
+
+	if (x->slot != y->slot)
+		return x->slot < y->slot ? -1 : 1;
+	return str_cmp(str_skip(x->entry_key, CL_KEY_PREFIX),
+	    str_skip(y->entry_key, CL_KEY_PREFIX));
+}
+
+static void
+sort_claims(struct st_claims *c)
+{
+	c->sorted = NEW_N(c->arena, struct st_claim *, c->n + 1);
+	for (uint32_t i = 0; i < c->n; i++)
+		c->sorted[i] = &c->list[i];
+	qsort(c->sorted, c->n, sizeof(struct st_claim *), by_shard_and_key);
+}
+
 static void
 read_job(struct kv *kv, void *arg)
 {
 	struct st_claims *c = arg;
-	struct reading r = {.kv = kv, .c = c, .values = map_new(c->arena)};
+	struct reading r = {.kv = kv,
+	    .c = c,
+	    .values = map_new(c->arena),
+	    .slots = cl_catalog_cluster(c->catalog)->slots};
 	struct kv_cur *cur = kv_open(kv, KV_ROWS);
 	struct err *e = ex_index_open(c->arena, c->table, c->def, &r.index);
 
@@ -149,6 +176,8 @@ read_job(struct kv *kv, void *arg)
 	}
 	c->why = e ? st_index_failure(c->arena, e) : STR_NONE;
 	kv_close(cur);
+	if (c->loads)
+		sort_claims(c);
 }
 
 bool
@@ -159,7 +188,7 @@ st_claims_read(struct st_claims *c)
 	if (st_index_is_computed(c->def))
 		return engine_run_slow(c->node->engine, ENGINE_LANE_POOL,
 			   ENGINE_READ, read_job, c) == ENGINE_OK;
-	return engine_run(c->node->engine, ENGINE_LANE_ANY, ENGINE_READ,
+	return engine_run(c->node->engine, ENGINE_LANE_POOL, ENGINE_READ,
 		   read_job, c) == ENGINE_OK;
 }
 
@@ -178,6 +207,14 @@ st_claim_owns(struct st_claims *c, const struct st_claim *k, struct str entry)
 		   str_skip(k->entry_key, CL_KEY_PREFIX), entry, &last, 1,
 		   &owner) &&
 	       !owner.null && str_eq(owner.u.s, k->pk);
+}
+
+bool
+st_claim_found(struct st_claims *c, struct st_claim *k, struct str entry)
+{
+	k->done = entry.len && (st_claim_owns(c, k, entry) ||
+				   mutate("unique_lookup_any_owner"));
+	return k->done;
 }
 
 /* This node if it has a replica of the shard, or else a reachable one. */
@@ -264,14 +301,8 @@ lookup_at(struct st_claims *c, uint32_t *members, uint32_t from)
 	rows = read_at(c, member, &m);
 	if (!rows || rows->reason)
 		return false;
-	for (uint32_t i = 0; i < rows->n_rows && i < m.n_points; i++) {
-		struct str entry = rows->rows[i].value;
-
-		of[i]->done =
-		    entry.len && (st_claim_owns(c, of[i], entry) ||
-				     mutate("unique_lookup_any_owner"));
-		found |= of[i]->done;
-	}
+	for (uint32_t i = 0; i < rows->n_rows && i < m.n_points; i++)
+		found |= st_claim_found(c, of[i], rows->rows[i].value);
 	return found;
 }
 

@@ -15,6 +15,7 @@
 #define CALL_US 8000000u
 #define WAIT_US 1000000u /* for a slot to be filled in, per question */
 
+#define LOOK_US 50000u
 /* The least wait of a question. It is enough for a table without rows. */
 #define WAIT_MIN_US 5000u
 /* A failed index stays so long for its statement to read the reason. */
@@ -133,6 +134,18 @@ find(struct serving *s, uint64_t catalog, uint64_t deadline_us)
 	return p != NULL;
 }
 
+/* Returns false at the deadline. A shard that ends while `look` reads the
+ * records signals no waiter, so one wait is short. */
+static bool
+wait_for_shard(struct st_node *n, uint64_t until_us)
+{
+	uint64_t next_us = world_mono_us(n->world) + LOOK_US;
+
+	if (next_us >= until_us)
+		return st_fill_wait(n, until_us);
+	return st_fill_wait(n, next_us) || world_mono_us(n->world) >= next_us;
+}
+
 void
 st_build_serve(struct st_node *n, struct arena *a, const void *msg,
     uint64_t catalog, uint64_t deadline_us, struct cl_progress *out)
@@ -159,7 +172,7 @@ st_build_serve(struct st_node *n, struct arena *a, const void *msg,
 	version = cl_catalog_version(n->catalog.snap);
 	while (!look(&s) && n->state == ST_NODE_SERVING &&
 	       cl_catalog_version(n->catalog.snap) == version &&
-	       st_fill_wait(n, until))
+	       wait_for_shard(n, until))
 		continue;
 }
 

@@ -248,6 +248,8 @@ st_claim_all(struct st_claims *c)
 
 	if (c->resumed)
 		c->resumed = st_claims_lookup(c);
+	if (c->loads)
+		st_claims_load(c);
 	if (c->again)
 		peek_first(c);
 	for (;;) {
@@ -258,6 +260,7 @@ st_claim_all(struct st_claims *c)
 		take_left(&x, most);
 		if (!x.n)
 			return ST_CLAIMED;
+		c->locked = true;
 		outcome = ask(&x, &out);
 		if (outcome == CL_APPLIED) {
 			for (uint32_t i = 0; i < x.n; i++)

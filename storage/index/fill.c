@@ -6,13 +6,16 @@
 #include "cluster/catalog_link.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
+#include "storage/index/read_ahead.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/history.h"
 #include "storage/rows/slice.h"
 
-#define SLICE_ROWS  500u
+#define SLICE_ROWS 500u
+/* Of a group without recent writes, which a long slice does not delay. */
+#define QUIET_ROWS  8192u
 #define TURN_SLICES 16u /* of one index, before the next one has its turn */
 #define OPEN_US     1000000u
 #define FULL_US     100000u
@@ -38,6 +41,9 @@ struct st_seen {
 	 */
 	cl_stamp since;
 	uint32_t slice_rows; /* of a computed index */
+	/* The group of the previous slice, and its last log entry before it. */
+	uint16_t last_slot;
+	uint64_t last_entry;
 };
 
 void
@@ -184,6 +190,7 @@ struct slice {
 	size_t bytes_max;         /* of rows: as many as a page of a resync */
 	struct st_index_record r; /* as it is afterwards */
 	struct map *known;        /* of struct st_index */
+	const struct st_read_ahead *ahead; /* or NULL */
 	uint32_t rows, rows_max;
 	size_t bytes;
 };
@@ -279,6 +286,32 @@ fill_some(
 	kv_close(c);
 }
 
+/* As fill_some; returns false if the rows have to be read again. Large values
+ * may end the slice early. */
+static bool
+fill_read_ahead(
+    struct kv *kv, struct slice *s, struct st_indexes *x, struct st_index *i)
+{
+	const struct st_ahead_group *g = &s->ahead->groups[s->gid.slot];
+
+	if (!st_read_ahead_holds(s->ahead, kv, s->gid.slot,
+		st_slice_span(s->catalog, s->gid), &s->r))
+		return false;
+	s->r = s->ahead->end;
+	while (s->rows < g->n) {
+		const struct cl_row *row = &g->rows[s->rows++];
+
+		if (!fill_row(kv, s, x, i, row->key, row->value))
+			break;
+		if (s->bytes >= s->bytes_max) {
+			s->r = (struct st_index_record){.state = ST_INDEX_FILL,
+			    .upto = str_skip(row->key, CL_KEY_PREFIX)};
+			break;
+		}
+	}
+	return true;
+}
+
 static void
 slice_job(struct kv *kv, void *arg)
 {
@@ -298,7 +331,7 @@ slice_job(struct kv *kv, void *arg)
 		x.list[i].known = s->known;
 		if (s->r.state == ST_INDEX_CLEAR)
 			clear_some(kv, s);
-		else
+		else if (!s->ahead || !fill_read_ahead(kv, s, &x, &x.list[i]))
 			fill_some(kv, s, &x, &x.list[i]);
 		st_indexes_flush(&x, kv);
 		if (x.list[i].failure.len)
@@ -385,9 +418,22 @@ run_computed(
 	return engine_run_slow(n->engine, lane, ENGINE_WRITE, slice_job, s);
 }
 
+/* A slice writes its entries in key order, so a longer one is cheaper. */
+static uint32_t
+slice_rows(const struct st_group *g, struct st_seen *seen)
+{
+	bool quiet =
+	    seen->last_slot == g->gid.slot && seen->last_entry == g->last;
+
+	seen->last_slot = g->gid.slot;
+	seen->last_entry = g->last;
+	return quiet ? QUIET_ROWS : SLICE_ROWS;
+}
+
 /* True when there is nothing left to do in it. */
 static bool
-one_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen)
+one_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
+    const struct st_read_ahead *ahead)
 {
 	struct st_node *n = g->node;
 	struct st_scratch *scratch = st_scratch_new(n, "fill");
@@ -397,7 +443,8 @@ one_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen)
 	    .table = def->table,
 	    .index = def->id,
 	    .since = seen->since,
-	    .rows_max = SLICE_ROWS,
+	    .ahead = ahead,
+	    .rows_max = slice_rows(g, seen),
 	    .bytes_max = n->conf.resync_page};
 	uint64_t lane = mutate("index_fill_out_of_lane")
 			    ? ST_LANE_META
@@ -520,30 +567,80 @@ fill_empty_slots(struct st_node *n, const struct cl_placement *p,
 
 /* ---- all of them ---- */
 
-/* Runs at most TURN_SLICES slices, so that a large table does not delay the
+/* Runs a slice in each group that is at the position of group `first`. Returns
+ * their number, or 0 if there is no second one. */
+static uint32_t
+fill_together(struct st_node *n, const struct cl_placement *p,
+    const struct cl_index *def, struct st_seen *s, uint32_t first)
+{
+	struct st_scratch *scratch = st_scratch_new(n, "read ahead");
+	struct st_read_ahead r = {.arena = scratch->arena,
+	    .placement = p,
+	    .table = def->table,
+	    .index = def->id,
+	    .rows_max = QUIET_ROWS / 2,
+	    .bytes_max = n->conf.resync_page,
+	    .groups = NEW_N(scratch->arena, struct st_ahead_group, p->n_slots)};
+	uint32_t wanted = 0, slices = 0;
+
+	for (uint32_t i = first; i < p->n_slots; i++) {
+		r.groups[i].wanted =
+		    s->slots[i] != SLOT_DONE &&
+		    st_catalog_is_member(n,
+			(struct st_gid){p->id, (uint16_t)i, p->slots[i].epoch});
+		wanted += r.groups[i].wanted;
+	}
+	if (wanted > 1)
+		engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ,
+		    st_read_ahead_job, &r);
+	for (uint32_t i = first; r.shared && i < p->n_slots; i++) {
+		struct st_group *g =
+		    r.groups[i].read ? open_slot(n, p, i, def->id) : NULL;
+
+		slices += g != NULL;
+		if (g && one_slice(g, def, s, &r))
+			s->slots[i] = SLOT_DONE;
+	}
+	st_scratch_free(scratch);
+	return slices;
+}
+
+/* Runs about TURN_SLICES slices, so that a large table does not delay the
  * indexes of small ones. */
 static void
 fill_slots(struct st_node *n, const struct cl_placement *p,
     const struct cl_index *def, struct st_seen *s)
 {
 	uint64_t until_us = world_mono_us(n->world) + TURN_US;
+	bool shares = !st_index_is_computed(def) &&
+		      (cl_group_span(p, 0).first & CL_SLOT_INTERLEAVED);
 	uint32_t slices = 0;
 
-	for (uint32_t i = 0; i < p->n_slots; i++)
+	for (uint32_t i = 0; i < p->n_slots; i++) {
+		bool together = shares;
+
 		while (s->slots[i] == SLOT_ROWS) {
 			struct st_group *g = open_slot(n, p, i, def->id);
 
 			if (!g)
 				break;
-			if (slices++ == TURN_SLICES ||
-			    (slices > 1 &&
-				world_mono_us(n->world) > until_us)) {
+			if (slices >= TURN_SLICES ||
+			    (slices && world_mono_us(n->world) > until_us)) {
 				n->fill.wanted = true;
 				return;
 			}
-			if (one_slice(g, def, s))
+			if (together) {
+				uint32_t ran = fill_together(n, p, def, s, i);
+
+				slices += ran;
+				together = ran > 0;
+				continue;
+			}
+			slices++;
+			if (one_slice(g, def, s, NULL))
 				s->slots[i] = SLOT_DONE;
 		}
+	}
 }
 
 static bool

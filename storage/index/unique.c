@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/map.h"
+#include "base/mutate.h"
 #include "expr/enum.h"
 #include "expr/table.h"
 #include "storage/index/unique_int.h"
@@ -11,15 +12,18 @@
 
 #define BATCH_ROWS_MIN 256u
 #define LATER_US       50000u
+#define FENCE_US       2000u /* the first wait for prepared writes */
 #define PAUSE_MAX_US   50000u
 
 /* The progress in one shard. */
 struct walk {
 	bool wanted; /* the catalog leader has asked for it */
 	bool whole;
-	uint64_t fence;  /* writes prepared up to this entry end first; 0: not
-			  * known yet */
-	bool clear;      /* they have ended */
+	uint64_t fence; /* writes prepared up to this entry end first; 0: not
+			 * known yet */
+	bool guarded;   /* all later writers leave tombstones for load.c */
+	struct st_ballot ballot; /* in which the batch is read */
+	bool clear;              /* they have ended */
 	struct buf upto; /* the whole key of the last row that is done */
 };
 
@@ -32,6 +36,7 @@ struct backfill {
 	bool loaded;        /* the stored positions have been read */
 	bool wanted;        /* some walk is */
 	uint64_t next_us;   /* no batch before this time */
+	uint64_t wait_us;   /* after the last batch that had to wait */
 	uint32_t batch_rows;
 	bool again, resumed; /* as in struct st_claims */
 	struct str why;      /* not empty: the index has failed */
@@ -218,46 +223,106 @@ advance_all(const struct st_claims *c, struct backfill *b)
 
 /* ---- a batch ---- */
 
+/* Returns the shard's group if this node leads it, and it has the rows that the
+ * batch's catalog assigns to it. */
+static struct st_group *
+source_of(const struct st_claims *c, uint16_t slot)
+{
+	struct st_group *g = st_group_find(c->node, c->placement->id, slot);
+
+	if (!g || g->state != ST_GROUP_LEADING ||
+	    slot >= c->placement->n_slots || st_group_left(g, c->table->id))
+		return NULL;
+	return cl_span_covers(
+		   st_group_span(g), cl_group_span(c->placement, slot))
+		   ? g
+		   : NULL;
+}
+
+static const struct st_entry *
+oldest_prepare(const struct st_group *g)
+{
+	const struct list *parts = g->txns ? st_txns_parts(g->txns) : NULL;
+
+	return parts && !list_empty(parts)
+		   ? &LIST_ENTRY(parts->next, struct st_part, link)->e
+		   : NULL;
+}
+
 /* From the index's schema version on, every writer knows the index, except for
  * writes that were prepared earlier. */
 static bool
-may_begin(struct st_claims *c, uint16_t slot, struct walk *w)
+may_begin(const struct st_claims *c, struct st_group *g, struct walk *w)
 {
-	struct st_group *g = st_group_find(c->node, c->placement->id, slot);
-	const struct list *parts;
+	const struct st_entry *oldest = oldest_prepare(g);
 
-	if (!g || g->state != ST_GROUP_LEADING || slot >= c->placement->n_slots)
-		return false;
 	if (w->clear)
 		return true;
 	if (st_group_applied_schema(g, c->table->id) < c->def->version)
 		return false;
-	if (!w->fence)
+	if (!w->fence) {
 		w->fence = g->applied;
-	parts = g->txns ? st_txns_parts(g->txns) : NULL;
-	w->clear =
-	    !parts || list_empty(parts) ||
-	    LIST_ENTRY(parts->next, struct st_part, link)->e.index > w->fence;
+		w->guarded =
+		    cl_catalog_cluster(c->catalog)->level >= CL_LEVEL_SAFETY;
+	}
+	w->clear = !oldest || oldest->index > w->fence;
 	if (!w->clear)
 		st_settle_old(g);
 	return w->clear;
 }
 
-/* A shard that cannot begin waits until the catalog leader asks again. */
+/* A prepared write commits at or above the stamp of its Prepare. */
+static void
+lower_as_of(struct st_claims *c, const struct st_group *g)
+{
+	const struct st_entry *oldest = oldest_prepare(g);
+
+	if (g->applied_stamp < c->as_of)
+		c->as_of = g->applied_stamp;
+	if (oldest && oldest->stamp <= c->as_of)
+		c->as_of = oldest->stamp - 1;
+}
+
+/* A shard that is not led here waits until the catalog leader asks again. The
+ * check of a deferrable constraint relies on its row locks to keep the backfill
+ * away, so the copy of such an index is not loaded in bulk. */
 static void
 choose_spans(struct st_claims *c, struct backfill *b)
 {
 	c->spans = NEW_N(c->arena, struct st_span, b->n_slots);
+	c->as_of = UINT64_MAX;
+	c->loads = !(c->def->deferrable && c->def->copy_of) &&
+		   !mutate("unique_rows_touched");
+	b->wanted = false;
 	for (uint32_t i = 0; i < b->n_slots; i++) {
 		struct walk *w = &b->walks[i];
+		struct st_group *g =
+		    w->wanted && !w->whole ? source_of(c, (uint16_t)i) : NULL;
 
-		w->wanted =
-		    w->wanted && !w->whole && may_begin(c, (uint16_t)i, w);
-		if (w->wanted)
-			c->spans[c->n_spans++] = (struct st_span){
-			    .slot = (uint16_t)i,
-			    .after = arena_str(c->arena, buf_view(&w->upto))};
+		w->wanted = g != NULL;
+		b->wanted |= w->wanted;
+		if (!g || !may_begin(c, g, w))
+			continue;
+		w->ballot = g->ballot;
+		lower_as_of(c, g);
+		c->loads &= w->guarded;
+		c->spans[c->n_spans++] = (struct st_span){.slot = (uint16_t)i,
+		    .after = arena_str(c->arena, buf_view(&w->upto))};
 	}
+}
+
+/* Whether the groups have kept their rows during the read. */
+static bool
+is_steady(const struct st_claims *c, const struct backfill *b)
+{
+	for (uint32_t i = 0; i < c->n_spans; i++) {
+		uint16_t slot = c->spans[i].slot;
+		const struct st_group *g = source_of(c, slot);
+
+		if (!g || !st_group_leads(g, &b->walks[slot].ballot))
+			return false;
+	}
+	return true;
 }
 
 /* In PostgreSQL's words; what follows the line is the detail. */
@@ -335,14 +400,13 @@ run_batch(struct st_claims *c, struct backfill *b)
 	if (!b->loaded)
 		load_positions(c, b);
 	choose_spans(c, b);
-	b->wanted = c->n_spans > 0;
-	if (!b->wanted)
-		return true;
-	return st_claims_read(c) && commit_batch(c, b);
+	if (!c->n_spans)
+		return !b->wanted;
+	return st_claims_read(c) && is_steady(c, b) && commit_batch(c, b);
 }
 
-/* After a batch the backfill pauses for a quarter of the time that it took, so
- * that waiting writers get their turn. */
+/* After a batch that has locked rows, the backfill pauses for a quarter of the
+ * time that it took, so that waiting writers get their turn. */
 static void
 one_batch(struct st_node *n, struct backfill *b)
 {
@@ -361,7 +425,10 @@ one_batch(struct st_node *n, struct backfill *b)
 
 	if (pause > PAUSE_MAX_US)
 		pause = PAUSE_MAX_US;
-	b->next_us = now + (on ? pause : LATER_US) + 1;
+	b->wait_us = on ? 0 : 2 * b->wait_us + FENCE_US;
+	if (b->wait_us > LATER_US || (!on && c.n_spans))
+		b->wait_us = LATER_US;
+	b->next_us = now + (on && c.locked ? pause : b->wait_us);
 	st_scratch_free(s);
 }
 

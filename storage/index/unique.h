@@ -1,10 +1,12 @@
 /* Backfill of unique and global indexes: creates the rows of cl_index.entries
  * for table rows that are older than the index.  Entry rows are replicated, not
  * derived by each replica as local entries are (fill.h).  So the leader of a
- * shard reads its rows in batches and commits an ordinary transaction:
+ * shard reads its rows in batches, sorts their entries, and loads them with one
+ * log entry for each shard (load.c).  An entry that this leaves out takes an
+ * ordinary transaction (claim.c):
  *
- *     each table row is as it was read, and is locked;
- *     each value is free, and now belongs to its row.
+ *     its table row is as it was read, and is locked;
+ *     its value is free, and now belongs to that row.
  *
  * The row keeps its version.  A writer notices the new entry by its guard
  * (sql/constraint/unique.h).

@@ -1,12 +1,13 @@
 /* Shared by the parts of the unique backfill: unique.c schedules batches,
- * batch.c reads their rows, and claim.c commits their entries. */
+ * batch.c reads their rows, load.c writes their entries in bulk, and claim.c
+ * commits the rest in transactions. */
 #ifndef STORAGE_INDEX_UNIQUE_INT_H
 #define STORAGE_INDEX_UNIQUE_INT_H
 
 #include "storage/index/unique.h"
 
-/* Limits of one transaction. Its cost is mostly per shard and not per row, but
- * writers of its rows wait for it. */
+/* Limits of one batch. Its cost is mostly per shard and not per row, but
+ * writers of its entries wait for it. */
 #define ST_CLAIMS_MAX   8192u
 #define ST_CLAIMS_BYTES (1u << 20)
 
@@ -46,6 +47,11 @@ struct st_claims {
 	uint32_t rows_max;     /* to read */
 	struct st_claim *list; /* by span and key */
 	uint32_t n;
+	struct st_claim **sorted; /* by the entry's shard and key */
+	/* A write that the batch has not seen commits above this stamp. */
+	cl_stamp as_of;
+	bool loads;     /* st_claims_load may be used */
+	bool locked;    /* out: a transaction has locked table rows */
 	struct str why; /* the row after the last claim has no valid key */
 	bool again;     /* the previous batch stopped at the first claim */
 	bool resumed;   /* in and out: some entries probably exist already */
@@ -53,6 +59,10 @@ struct st_claims {
 
 /* In a fiber: fills the spans and `list`. Returns false if the read failed. */
 bool st_claims_read(struct st_claims *c);
+
+/* In a fiber: writes the entries whose keys are vacant, and marks the claims as
+ * done that then have their entries. */
+void st_claims_load(struct st_claims *c);
 
 enum st_claimed {
 	ST_CLAIMED,
@@ -70,5 +80,8 @@ bool st_claims_lookup(struct st_claims *c);
 /* Whether `entry`, a stored entry row, names the claim's row as its owner. */
 bool st_claim_owns(
     struct st_claims *c, const struct st_claim *k, struct str entry);
+/* Marks the claim as done if it owns `entry`, which may be empty, and returns
+ * whether it does. */
+bool st_claim_found(struct st_claims *c, struct st_claim *k, struct str entry);
 
 #endif

@@ -190,6 +190,7 @@ st_rounds_run(struct st_rounds *r)
 	/* It takes some questions to find a leader that the catalog does not
 	 * tell: they are no lack of progress. */
 	uint32_t left, hints, detours = CL_COPIES_MAX;
+	bool first;
 
 	r->slots_version = r->node->catalog.slots_version;
 	r->left = r->placement->n_slots;
@@ -204,6 +205,7 @@ st_rounds_run(struct st_rounds *r)
 			return ST_ROUNDS_OVER;
 		left = r->left;
 		hints = r->hints;
+		first = !wait_us;
 		ask_round(r, wait_us);
 		if (!r->together || r->heard == left)
 			wait_us = r->waits ? LOOK_US : WAIT_US;
@@ -211,7 +213,7 @@ st_rounds_run(struct st_rounds *r)
 			break;
 		if (!r->heard && !r->waits)
 			st_rounds_pause(r->node);
-		else if (r->left == left)
+		else if (r->left == left && !(first && wait_us))
 			fiber_sleep(w, world_mono_us(w) + AGAIN_US);
 		if (r->left < left || (r->hints > hints && detours)) {
 			detours -= r->left == left;
@@ -232,6 +234,7 @@ drive(void *arg)
 	const struct driver *d = arg;
 	const struct st_rounds_work *w = d->work;
 	struct st_node *n = d->node;
+	uint64_t begun_us = 0; /* the first turn of this cycle; 0: none */
 	uint32_t id = 0;
 
 	while (n->state <= ST_NODE_SERVING) {
@@ -241,11 +244,16 @@ drive(void *arg)
 			continue;
 		}
 		id = w->next(n->catalog.snap, id);
-		/* Once all had their turn. */
-		if (!id || !st_leads_catalog(n))
-			st_rounds_pause(n);
-		else
+		if (id && st_leads_catalog(n)) {
+			if (!begun_us)
+				begun_us = world_mono_us(n->world);
 			w->work(n, id);
+			continue;
+		}
+		/* All had their turn. A long cycle has waited by itself. */
+		if (!begun_us || world_mono_us(n->world) < begun_us + TURN_US)
+			st_rounds_pause(n);
+		begun_us = 0;
 	}
 	st_background_end(n);
 }

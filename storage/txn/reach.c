@@ -5,6 +5,7 @@
 #include "storage/runtime/peer.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/prepare.h"
+#include "storage/txn/propose.h"
 
 #define CALL_US  3000000u
 #define PAUSE_US 30000u
@@ -81,10 +82,14 @@ ask_here(struct reach *r)
 	struct cl_resolved *resolved;
 
 	switch (r->kind) {
+	case CL_MSG_PROPOSE:
 	case CL_MSG_PREPARE:
 		proposed = NEW(r->arena, struct cl_proposed);
 		r->out->kind = CL_MSG_PROPOSED;
 		r->out->msg = proposed;
+		if (r->kind == CL_MSG_PROPOSE)
+			return st_propose(
+			    n, r->arena, r->msg, catalog, proposed);
 		return st_prepare_serve(n, r->arena, r->msg, catalog, proposed);
 	case CL_MSG_RESOLVE:
 		resolved = NEW(r->arena, struct cl_resolved);

@@ -923,6 +923,13 @@ st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
 	return true;
 }
 
+bool
+st_rowlocks_blocks(struct st_node *n, struct str key)
+{
+	return st_rowlocks_count(n) && !st_locks_free(&n->rowlocks->locks, NULL,
+					   key, CL_ROW_NO_KEY_UPDATE);
+}
+
 void
 st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended)
 {

@@ -63,4 +63,7 @@ void st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended);
 /* Counts a lock wait or retry on a key that a foreign key references. */
 void st_count_lock_wait(const struct st_node *n, const struct st_lock_req *req);
 
+/* Whether a change of the row would have to wait for a row lock. */
+bool st_rowlocks_blocks(struct st_node *n, struct str key);
+
 #endif

@@ -74,6 +74,7 @@ struct writing {
 	/* What ON CONFLICT's rows touch in this call; of others, the values
 	 * that they take while an index is being built. */
 	struct map *claims;
+	struct sql_unique_row *was; /* by edit */
 };
 
 static bool
@@ -202,7 +203,7 @@ add_edit(
 static struct err *
 add_edits(struct writing *wr, struct sql_edit *const *es, uint32_t n)
 {
-	struct sql_unique_row *was =
+	struct sql_unique_row *was = wr->was =
 	    NEW_N(wr->arena, struct sql_unique_row, n + 1);
 
 	for (uint32_t i = 0; i < n; i++)
@@ -421,33 +422,73 @@ rows_first(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
 	return apply(wr, given, count, es, n);
 }
 
-struct err *
-sql_write_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
-    struct sql_edit **es, uint32_t *n, bool last)
+static struct err *
+write_once(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
 {
-	struct writing wr = {.x = x, .table = t, .arena = a};
-	struct sql_changed *c;
+	struct sql_exec *x = wr->x;
 	bool early;
 
-	TRY(changed_of(x, t, &c));
-	wr.unique = c->unique;
-	wr.ties = c->ties;
-	TRY(add_edits(&wr, es, *n));
-	gather(&wr);
+	TRY(add_edits(wr, es, *n));
+	gather(wr);
 	/* Rows that wait for others are yet to come; of those that are alone,
 	 * each round is a transaction. */
 	for (uint32_t i = 0; i < *n && !x->alone; i++)
 		last = last && es[i]->done;
 	/* What parents_first may have to forget must be about its own rows. */
-	early = wr.ties && last && !sql_ties_noted(x) &&
-		sql_ties_only_need(wr.ties, a, es, *n);
-	announce(&wr, es, *n, last, early);
+	early = wr->ties && last && !sql_ties_noted(x) &&
+		sql_ties_only_need(wr->ties, wr->arena, es, *n);
+	announce(wr, es, *n, last, early);
 	if (early)
-		return parents_first(&wr, es, n);
-	if (wr.ties)
-		return rows_first(&wr, es, n, last);
-	TRY(write_all(&wr, last));
-	return settle(&wr, es, n);
+		return parents_first(wr, es, n);
+	if (wr->ties)
+		return rows_first(wr, es, n, last);
+	TRY(write_all(wr, last));
+	return settle(wr, es, n);
+}
+
+/* Sets *out if one of the rows has got an entry since add_edits. */
+static struct err *
+was_backfilled(struct writing *wr, uint32_t n, bool *out)
+{
+	const enum sql_held *before = wr->was->held;
+	const struct cl_index *index;
+	size_t entries = 0, at = 0;
+
+	while ((index = cl_index_each(wr->x->env->catalog, wr->table->id, &at)))
+		entries += index->entries ? n : 0;
+	TRY(sql_unique_held(wr->unique, wr->x->src, wr->arena, wr->was, n));
+	for (size_t i = 0; i < entries && !*out; i++)
+		*out = before[i] == SQL_HELD_BY_NONE &&
+		       wr->was->held[i] != SQL_HELD_BY_NONE;
+	return NULL;
+}
+
+/* The backfill of an index may add the entry of a row that was just locked. The
+ * same edits are then written again, so that their triggers and functions run
+ * only once.
+ */
+struct err *
+sql_write_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t *n, bool last)
+{
+	uint32_t given = *n;
+	struct sql_changed *c;
+	bool again = true;
+
+	TRY(changed_of(x, t, &c));
+	for (int tries = 0; again && tries < SQL_RETRY_MAX; tries++) {
+		struct writing wr = {.x = x,
+		    .table = t,
+		    .unique = c->unique,
+		    .ties = c->ties,
+		    .arena = a};
+
+		TRY(write_once(&wr, es, n, last));
+		again = false;
+		if (*n == given && wr.was->held && !x->alone)
+			TRY(was_backfilled(&wr, given, &again));
+	}
+	return NULL;
 }
 
 struct err *

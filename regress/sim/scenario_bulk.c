@@ -1,0 +1,131 @@
+/* Statements change the signs of values and keys, of one row or of many, while
+ * unique and global indexes are loaded and dropped repeatedly. No two rows ever
+ * share a value, so 23505 shows an entry that has outlived its value. A reader
+ * finds the same rows twice in one snapshot. */
+#include "regress/sim/scenarios.h"
+
+#define ROWS    64u
+#define SUMMARY "SELECT count(*), sum(k * 1000 + v * abs(v)) FROM t"
+
+static void
+shape(struct fleet_conf *f)
+{
+	f->level = 0; /* the newest */
+}
+
+static void
+setup(struct client *c)
+{
+	struct sim_pg_result r;
+
+	client_insist(
+	    c, &r, "CREATE TABLE IF NOT EXISTS t (k int PRIMARY KEY, v int)");
+	client_insist(c, &r,
+	    "INSERT INTO t SELECT g, g FROM generate_series(1, %u) g ON "
+	    "CONFLICT DO NOTHING",
+	    ROWS);
+}
+
+/* A statement with a lost answer may still create or drop the index. */
+static void
+run_statement(struct client *c, const char *sql)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (client_query(c, &r, &started, "%s", sql) &&
+	    strcmp(r.sqlstate, ERRCODE_UNDEFINED_OBJECT) != 0)
+		(void)client_went_well(c, &r);
+}
+
+static void
+rebuild(struct client *c)
+{
+	run_statement(c, "DROP INDEX CONCURRENTLY IF EXISTS i");
+	run_statement(
+	    c, rng_below(&c->rng, 4)
+		   ? "CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS i ON t (v)"
+		   : "CREATE GLOBAL INDEX IF NOT EXISTS i ON t (v)");
+	run_statement(c, "UPDATE t SET v = -v");
+	run_statement(c, "UPDATE t SET k = -k WHERE v > 0");
+}
+
+/* A snapshot may have become too old. */
+static bool
+summarize(struct client *c, uint64_t connection, struct str *sum)
+{
+	struct sim_pg_result r;
+	uint64_t rows = 0;
+
+	if (!client_in_block(c, connection, &r, SUMMARY) ||
+	    strcmp(r.sqlstate, ERRCODE_SNAPSHOT_TOO_OLD) == 0 ||
+	    !client_went_well(c, &r))
+		return false;
+	if (!str_u64(sim_pg_value(&r, 0, 0), &rows) || rows != ROWS)
+		run_fail(c->run, "a snapshot has %u rows", (unsigned)rows);
+	*sum = sim_pg_value(&r, 0, 1);
+	return true;
+}
+
+static void
+read_twice(struct client *c)
+{
+	struct sim_pg_result r;
+	struct str first, second;
+	uint64_t connection;
+
+	if (!client_connect(c))
+		return;
+	connection = c->connects;
+	if (client_in_block(
+		c, connection, &r, "BEGIN ISOLATION LEVEL REPEATABLE READ") &&
+	    client_went_well(c, &r) && summarize(c, connection, &first)) {
+		client_sleep(c, rng_below(&c->rng, 1000000));
+		if (summarize(c, connection, &second) && !str_eq(first, second))
+			run_fail(c->run, "the rows of a snapshot have changed");
+	}
+	client_leave(c);
+}
+
+static void
+work(struct client *c)
+{
+	unsigned k = 1 + (unsigned)rng_below(&c->rng, ROWS);
+
+	if (c->index == 1)
+		rebuild(c);
+	else if (c->index == 2)
+		read_twice(c);
+	else
+		run_statement(
+		    c, arena_printf(c->arena,
+			   "UPDATE t SET %s WHERE k IN (%u, -%u)",
+			   rng_below(&c->rng, 4) ? "v = -v" : "k = -k", k, k));
+}
+
+static void
+check(struct client *c)
+{
+	struct sim_pg_result r;
+
+	client_insist(c, &r, "UPDATE t SET v = -v");
+	for (unsigned v = 1; v <= ROWS; v++)
+		if (client_insist(
+			c, &r, "SELECT k FROM t WHERE v IN (%u, -%u)", v, v) &&
+		    r.n_rows != 1)
+			run_fail(c->run, "%u rows have value %u", r.n_rows, v);
+}
+
+const struct scenario scenario_bulk = {
+    .name = "bulk",
+    .claim = "bulk writes keep old snapshots, and indexes that are loaded "
+	     "beside them match the rows",
+    .clients = 7,
+    .faults_not = CHAOS_APART,
+    .think_us = 30000,
+    .shape = shape,
+    .setup = setup,
+    .work = work,
+    .check = check,
+    .apart = true,
+};

@@ -36,6 +36,7 @@
 #include "storage/relay.h"
 #include "storage/repair/resync.h"
 #include "storage/repair/scrub.h"
+#include "storage/runtime/analyses.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/identity.h"
@@ -363,6 +364,7 @@ init_node(struct st_node *n)
 
 	list_init(&n->scratches);
 	n->gaps = st_gaps_new(n->arena);
+	n->analyses = st_analyses_new(n->arena);
 	n->history = st_history_new(n->arena);
 	list_init(&n->listeners);
 	list_init(&n->conns);

@@ -19,10 +19,12 @@
 #include "storage/raft/follow.h"
 #include "storage/raft/link.h"
 #include "storage/read/read.h"
+#include "storage/read/sample.h"
 #include "storage/relay.h"
 #include "storage/repair/reclaim.h"
 #include "storage/repair/scrub.h"
 #include "storage/repair/source.h"
+#include "storage/runtime/analyses.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/holds.h"
 #include "storage/txn/change_row.h"
@@ -841,6 +843,9 @@ static const struct {
     {CL_MSG_GROUPS_GET, serve_groups},
     {CL_MSG_TXNS_GET, serve_txns},
     {CL_MSG_LOCKS_GET, serve_locks},
+    {CL_MSG_SAMPLE_GET, st_sample_serve},
+    {CL_MSG_ANALYSES_GET, st_analyses_get},
+    {CL_MSG_ANALYSIS_PUT, st_analyses_put},
     {CL_MSG_PING, serve_ping},
     {CL_MSG_JOIN, serve_join},
     {CL_MSG_INVITE, serve_invite},

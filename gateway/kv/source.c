@@ -3,6 +3,7 @@
 #include "cluster/chunk.h"
 #include "cluster/row.h"
 #include "expr/table.h"
+#include "gateway/analyze/analyze.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
@@ -322,6 +323,14 @@ source_hidden_key(struct sql_source *s, const struct cl_table *t,
 	*counter = ops->block_used++;
 }
 
+static const struct sql_statistics *
+source_statistics(struct sql_source *s, const struct cl_table *t)
+{
+	struct gw_source *src = gw_source_of(s);
+
+	return gw_statistics_for_plan(src->stmt, src->arena, t, NULL);
+}
+
 static struct err *
 source_check(struct sql_source *s, struct arena *a)
 {
@@ -356,6 +365,7 @@ static const struct sql_source_ops source_ops = {
     .write = gw_source_write,
     .finish = gw_source_write, /* each call is applied by itself */
     .hidden_key = source_hidden_key,
+    .statistics = source_statistics,
     .check = source_check,
     .scan_sample = gw_scan_sample,
     .term_statistics = gw_source_statistics,

@@ -1,6 +1,7 @@
 #include "gateway/session/services.h"
 
 #include "cluster/oid.h"
+#include "gateway/analyze/analyze.h"
 #include "gateway/lock/registration.h"
 #include "gateway/relay/marker.h"
 #include "gateway/session/activity.h"
@@ -33,6 +34,8 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_statement_stats_serve_reset(v->statements, msg);
 	else if (kind == CL_MSG_SESSIONS_TLS_GET)
 		gw_activity_serve_tls(v, msg, answer);
+	else if (kind == CL_MSG_ANALYZED)
+		gw_analyze_receive(v->w, msg);
 	else if (kind == CL_MSG_SIGNAL)
 		gw_activity_serve_signal(v, msg);
 }

@@ -5,6 +5,7 @@
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_schema.h"
 
+#include "gateway/analyze/analyze.h"
 #include "gateway/kv/trace.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/session/identity.h"
@@ -42,6 +43,7 @@ session_new(struct gw_worker *w, struct stream *stream)
 	list_init(&s->savepoints);
 	list_init(&s->free_savepoints);
 	gw_ops_init(&s->ops, w);
+	gw_analyze_attach(w, a, &s->ops);
 	s->ops.notice = gw_session_notice;
 	s->ops.notice_arg = s;
 	return s;

@@ -13,6 +13,7 @@
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
+#include "gateway/txn/own_rows.h"
 #include "gateway/txn/series_view.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -912,6 +913,7 @@ static const struct sql_source_ops overlay_ops = {
     .ahead = overlay_ahead,
     .hidden_key = overlay_hidden_key,
     .reach = overlay_reach,
+    .statistics = gw_overlay_statistics,
     .check = overlay_check,
     .scan_sample = gw_scan_sample,
     .term_statistics = gw_source_statistics,

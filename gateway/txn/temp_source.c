@@ -158,6 +158,14 @@ route_reach(
 	return shared->ops->reach(shared, a, what);
 }
 
+static const struct sql_statistics *
+route_table_statistics(struct sql_source *s, const struct cl_table *t)
+{
+	struct sql_source *to = source_for(s, t);
+
+	return to->ops->statistics(to, t);
+}
+
 static struct err *
 route_check(struct sql_source *s, struct arena *a)
 {
@@ -365,6 +373,7 @@ static const struct sql_source_ops router_ops = {
     .ahead = route_ahead,
     .hidden_key = route_hidden_key,
     .reach = route_reach,
+    .statistics = route_table_statistics,
     .check = route_check,
     .scan_sample = route_scan_sample,
     .term_statistics = route_statistics,

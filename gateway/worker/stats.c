@@ -16,9 +16,10 @@
 #define AGE_MAX_US     60000000u
 #define AGE_PER_ROW_US 100u
 /* A count expires after this many writes plus a fraction of the count. */
-#define WRITES_MIN     20u
-#define WRITES_DIVISOR 4u
-#define WRITES_EXPIRE  (UINT64_C(1) << 48)
+#define WRITES_MIN      20u
+#define WRITES_DIVISOR  4u
+#define WRITES_EXPIRE   (UINT64_C(1) << 48)
+#define WRITES_REPORTED 32u /* to the watcher, at a time */
 /* The estimate for a table that no node has reported on. */
 #define ROWS_UNKNOWN 1000u
 
@@ -36,6 +37,9 @@ struct entry {
 struct gw_stats {
 	struct gw_write_counts *writes;
 	struct entry entries[ENTRIES];
+	void (*watcher)(void *arg, uint32_t table);
+	void *watcher_arg;
+	uint64_t unreported[ENTRIES];
 };
 
 /* A request for one member's count. */
@@ -71,6 +75,27 @@ gw_stats_wrote(struct gw_stats *st, uint32_t table, uint64_t n)
 {
 	atomic_fetch_add_explicit(
 	    &st->writes->rows[table % ENTRIES], n, memory_order_relaxed);
+	st->unreported[table % ENTRIES] += n % WRITES_EXPIRE;
+	if (st->watcher && st->unreported[table % ENTRIES] >= WRITES_REPORTED) {
+		st->unreported[table % ENTRIES] = 0;
+		st->watcher(st->watcher_arg, table);
+	}
+}
+
+uint64_t
+gw_stats_written(const struct gw_stats *st, uint32_t table)
+{
+	return atomic_load_explicit(
+		   &st->writes->rows[table % ENTRIES], memory_order_relaxed) %
+	       WRITES_EXPIRE;
+}
+
+void
+gw_stats_watch(
+    struct gw_stats *st, void (*fn)(void *arg, uint32_t table), void *arg)
+{
+	st->watcher = fn;
+	st->watcher_arg = arg;
 }
 
 void

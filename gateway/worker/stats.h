@@ -20,6 +20,11 @@ void gw_stats_share(struct gw_stats *st, struct gw_write_counts *shared);
 
 /* Records that n rows of a table were inserted, updated or deleted. */
 void gw_stats_wrote(struct gw_stats *st, uint32_t table, uint64_t n);
+/* Returns the rows that the gateway has written to the table, or more. */
+uint64_t gw_stats_written(const struct gw_stats *st, uint32_t table);
+/* Has fn called whenever this worker has written some more rows of a table. */
+void gw_stats_watch(
+    struct gw_stats *st, void (*fn)(void *arg, uint32_t table), void *arg);
 /* Makes all workers fetch the table's count again when they next need it. */
 void gw_stats_expire(struct gw_stats *st, uint32_t table);
 /* Returns the estimated number of committed rows. May yield. */

@@ -91,6 +91,8 @@ gw_worker_stop(struct gw_worker *w)
 		w->stop_services(w->services);
 	if (w->sequences)
 		w->stop_sequences(w->sequences);
+	if (w->analyzer)
+		w->stop_analyzer(w->analyzer);
 	gw_catalog_stop(w->catalog);
 	gw_peers_close(w->peers);
 }

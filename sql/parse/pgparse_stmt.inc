@@ -26,7 +26,8 @@ txn_modes(const List *list, struct sql_txn_modes *m)
 {
 	const ListCell *lc;
 
-	foreach (lc, list) {
+	foreach(lc, list)
+	{
 		const DefElem *d = lfirst_node(DefElem, lc);
 		const A_Const *k = castNode(A_Const, d->arg);
 
@@ -145,11 +146,12 @@ copy(struct conv *c, const CopyStmt *q, struct sql_copy *s)
 		s->table = relation(c, q->relation);
 	s->columns = NEW_N(
 	    c->arena, struct sql_column_name, (size_t)list_length(q->attlist));
-	foreach (lc, q->attlist)
-		s->columns[s->n_columns++].name = dup(c, strVal(lfirst(lc)));
+	foreach(lc, q->attlist) s->columns[s->n_columns++].name =
+	    dup(c, strVal(lfirst(lc)));
 	if (q->query && IsA(q->query, SelectStmt) &&
 	    leftmost_select(q->query)->intoClause)
-		fail(c, -1, NOT_SUPPORTED, "COPY (SELECT INTO) is not supported");
+		fail(c, -1, NOT_SUPPORTED,
+		    "COPY (SELECT INTO) is not supported");
 	if (q->query)
 		s->query = inner(c, q->query);
 	s->options = options(c, q->options);
@@ -164,9 +166,8 @@ prepare(struct conv *c, const PrepareStmt *q, struct sql_prepare_stmt *s)
 	s->name = dup(c, q->name);
 	s->types = NEW_N(
 	    c->arena, struct sql_typename, (size_t)list_length(q->argtypes));
-	foreach (lc, q->argtypes)
-		type_into(
-		    c, lfirst_node(TypeName, lc), &s->types[s->n_types++]);
+	foreach(lc, q->argtypes)
+	    type_into(c, lfirst_node(TypeName, lc), &s->types[s->n_types++]);
 	s->stmt = inner(c, q->query);
 }
 
@@ -207,9 +208,14 @@ vacuum(struct conv *c, const VacuumStmt *q, struct sql_vacuum *s)
 	s->options = options(c, q->options);
 	s->tables.items =
 	    NEW_N(c->arena, struct sql_name, (size_t)list_length(q->rels));
-	foreach (lc, q->rels) {
+	s->columns = NEW_N(
+	    c->arena, struct sql_vacuum_columns, (size_t)list_length(q->rels));
+	foreach(lc, q->rels)
+	{
 		const VacuumRelation *r = lfirst_node(VacuumRelation, lc);
+		struct sql_vacuum_columns *columns = &s->columns[s->tables.n];
 
+		columns->names = strings(c, r->va_cols, &columns->n);
 		if (r->relation)
 			s->tables.items[s->tables.n++] =
 			    relation(c, r->relation);

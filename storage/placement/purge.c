@@ -77,6 +77,7 @@ static const struct leavings leavings[] = {
     /* Of an index without entries. */
     {KV_META, 'X', index_dropped, 0, 0},
     {KV_META, 'U', backfill_over, 0, 0},
+    {KV_META, 'F', table_dropped, 0, 0},
 };
 
 static struct str

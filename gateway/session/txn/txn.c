@@ -5,6 +5,7 @@
  * ROLLBACK, as in PostgreSQL; in BEGIN ATOMIC it leaves the block as it was,
  * and open.  Outside of blocks each statement is a transaction by itself. */
 #include "base/mutate.h"
+#include "gateway/analyze/analyze.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/locked_read.h"
@@ -414,6 +415,7 @@ gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 	gw_services_announce(s, !e);
 	gw_temp_end(s->temp, !e);
 	gw_notify_end(s, !e, e);
+	gw_analyze_end(s->w, &s->ops, !e);
 	return e;
 }
 
@@ -889,6 +891,7 @@ finish(
 	}
 	end_block(s, p, commit && !e);
 	gw_notify_end(s, commit && !e, e);
+	gw_analyze_end(s->w, &s->ops, commit && !e);
 	TRY(e);
 	return t->chain ? start(s, p, &k) : NULL;
 }

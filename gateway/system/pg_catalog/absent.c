@@ -7,14 +7,6 @@ static const struct gw_relation relations[] = {
 	.name = "pg_rules",
 	.columns = "schemaname name, tablename name, rulename name, definition "
 		   "text"},
-    {.oid = 12053,
-	.name = "pg_stats",
-	.columns = "schemaname name, tablename name, attname name, inherited "
-		   "bool, null_frac float4, avg_width int4, n_distinct float4, "
-		   "most_common_vals text[], most_common_freqs float4[], "
-		   "histogram_bounds text[], correlation float4, "
-		   "most_common_elems text[], most_common_elem_freqs float4[], "
-		   "elem_count_histogram float4[]"},
     {.oid = 12058,
 	.name = "pg_stats_ext",
 	.columns =

@@ -6,6 +6,7 @@
 #include "gateway/system/acl.h"
 #include "gateway/system/dump.h"
 #include "gateway/system/pg_catalog/class.h"
+#include "gateway/system/pg_catalog/pg_stats.h"
 #include "sql/rewrite/value_types.h"
 
 /* ---- pg_attribute ---- */
@@ -122,8 +123,8 @@ expression_name(struct str sql)
 	return i == sql.len ? str_of(sql.p, len) : STR("expr");
 }
 
-static struct str
-index_column_name(struct gw_index_column x)
+struct str
+gw_index_column_name(struct gw_index_column x)
 {
 	return x.column ? x.column->name
 			: expression_name(x.key ? x.key->expr_sql : STR_NONE);
@@ -134,8 +135,9 @@ emit_index_columns(struct gw_fill *f, const struct gw_pg_class *index)
 {
 	for (uint32_t i = 0; i < gw_index_n_columns(index); i++) {
 		struct gw_index_column x = gw_index_column(index, i);
-		struct cl_column c = {
-		    .name = index_column_name(x), .type = x.type, .typmod = -1};
+		struct cl_column c = {.name = gw_index_column_name(x),
+		    .type = x.type,
+		    .typmod = -1};
 
 		if (x.column) {
 			c.typmod = x.column->typmod;
@@ -158,7 +160,7 @@ gw_has_attribute(const struct gw_pg_class *c, struct str name)
 	const struct gw_system *s = c->system;
 
 	for (uint32_t i = 0; c->kind == 'i' && i < gw_index_n_columns(c); i++)
-		if (str_eq(index_column_name(gw_index_column(c, i)), name))
+		if (str_eq(gw_index_column_name(gw_index_column(c, i)), name))
 			return true;
 	for (uint32_t i = 0; c->kind != 'i' && i < c->n_columns; i++)
 		if (!(c->columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED)) &&

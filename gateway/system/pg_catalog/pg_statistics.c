@@ -2,8 +2,10 @@
  * rows; the counters that it does not keep are NULL, and the views of features
  * that it lacks are empty. */
 #include "expr/scalar/system_types.h"
+#include "gateway/system/caller.h"
 #include "gateway/system/functions/sizes.h"
 #include "gateway/system/pg_catalog/class.h"
+#include "gateway/system/pg_catalog/pg_stats.h"
 
 static void
 set_relation(struct gw_fill *f, uint32_t oid, uint32_t schema, struct str name)
@@ -35,6 +37,38 @@ emit_table_rows(struct gw_fill *f, const struct gw_pg_class *c)
 }
 
 static struct err *
+emit_analyzed(struct gw_fill *f, const struct cl_object *o,
+    const struct cl_analysis *latest)
+{
+	struct gw_pg_class c;
+
+	if (!gw_class_by_oid(f->env, cl_object_oid(o), &c) || c.kind != 'r')
+		return NULL;
+	if (!latest)
+		return emit_table_rows(f, &c);
+	gw_set_int(f, "n_mod_since_analyze", (int64_t)latest->changes);
+	if (latest->manual_us)
+		gw_set_int(
+		    f, "last_analyze", gw_timestamp_of(latest->manual_us));
+	if (latest->automatic_us)
+		gw_set_int(f, "last_autoanalyze",
+		    gw_timestamp_of(latest->automatic_us));
+	gw_set_int(f, "analyze_count", latest->manual_count);
+	gw_set_int(f, "autoanalyze_count", latest->automatic_count);
+	return emit_table_rows(f, &c);
+}
+
+static struct err *
+emit_one_analyzed(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	if (c->kind != 'r' || !c->object)
+		return NULL;
+	return emit_analyzed(f, c->object,
+	    gw_analyses_of(
+		gw_session_stmt(f->session), f->scratch, &c->table, 1));
+}
+
+static struct err *
 emit_index(struct gw_fill *f, const struct gw_pg_class *c)
 {
 	if (c->kind != 'i' || !c->table)
@@ -63,7 +97,16 @@ fill_tables(struct gw_fill *f)
 static struct err *
 fill_table_rows(struct gw_fill *f)
 {
-	return gw_each_class(f, "relid", emit_table_rows);
+	struct gw_candidates all;
+
+	if (!gw_wants(f, "n_mod_since_analyze") &&
+	    !gw_wants(f, "last_analyze") && !gw_wants(f, "last_autoanalyze") &&
+	    !gw_wants(f, "analyze_count") && !gw_wants(f, "autoanalyze_count"))
+		return gw_each_class(f, "relid", emit_table_rows);
+	if (f->key)
+		return gw_each_class(f, "relid", emit_one_analyzed);
+	all = gw_in_database(f);
+	return gw_each_analysis(f, &all, emit_analyzed);
 }
 
 static struct err *
@@ -291,8 +334,6 @@ static const struct ex_set no_files = {no_files_open, no_files_next, NULL};
 	FN_STABLE(id, "pg_stat_get_" name, unknown, EX_TIMESTAMPTZ, EX_OID)
 
 static const struct ex_func funcs[] = {
-    COUNTER(3056, "analyze_count"),
-    COUNTER(3057, "autoanalyze_count"),
     COUNTER(3055, "autovacuum_count"),
     COUNTER(1934, "blocks_fetched"),
     COUNTER(1935, "blocks_hit"),
@@ -310,7 +351,6 @@ static const struct ex_func funcs[] = {
     COUNTER(1943, "db_xact_rollback"),
     COUNTER(2879, "dead_tuples"),
     COUNTER(5053, "ins_since_vacuum"),
-    COUNTER(3177, "mod_since_analyze"),
     COUNTER(1928, "numscans"),
     COUNTER(1933, "tuples_deleted"),
     COUNTER(1930, "tuples_fetched"),
@@ -320,8 +360,6 @@ static const struct ex_func funcs[] = {
     COUNTER(1932, "tuples_updated"),
     COUNTER(3054, "vacuum_count"),
     MOMENT(3074, "db_stat_reset_time"),
-    MOMENT(2783, "last_analyze_time"),
-    MOMENT(2784, "last_autoanalyze_time"),
     MOMENT(2782, "last_autovacuum_time"),
     MOMENT(2781, "last_vacuum_time"),
     FN_VOLATILE(3820, "pg_last_wal_receive_lsn", unknown, EX_PG_LSN),

@@ -1,0 +1,61 @@
+/* The planner's statistics at a gateway (doc/internals/statistics.md). Any of
+ * these calls may yield, unless it says otherwise. */
+#ifndef GATEWAY_ANALYZE_ANALYZE_H
+#define GATEWAY_ANALYZE_ANALYZE_H
+
+#include "gateway/worker/stmt.h"
+#include "sql/analyze/analyze.h"
+
+/* The rows that only one session sees: its uncommitted writes, or the rows of
+ * its temporary tables. */
+struct gw_own_rows {
+	uint64_t size; /* keys in all tables */
+	uint64_t (*count)(const struct gw_own_rows *own, uint32_t table);
+	/* Whether the session has changed or deleted a stored row. */
+	bool (*replaces)(
+	    const struct gw_own_rows *own, uint32_t table, struct str key);
+	/* Advances to the row above row->key, or returns false. */
+	bool (*next)(
+	    const struct gw_own_rows *own, uint32_t table, struct cl_row *row);
+};
+
+/* Starts the worker's automatic analysis if necessary, and gives a new session
+ * its state, in `a`. It does not yield. */
+void gw_analyze_attach(
+    struct gw_worker *w, struct arena *a, struct gw_ops *ops);
+/* Handles the letter ANALYZED. It does not yield. */
+void gw_analyze_receive(struct gw_worker *w, const struct cl_analyzed *m);
+
+/* ---- reading ---- */
+
+/* For sql_source_ops.statistics. The result lives as long as `a`. `own` may be
+ * NULL. */
+const struct sql_statistics *gw_statistics_for_plan(struct gw_stmt *s,
+    struct arena *a, const struct cl_table *t, const struct gw_own_rows *own);
+/* For views: the newest statistics, or NULL. It starts no analysis. */
+const struct sql_statistics *gw_statistics_newest(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t);
+/* Returns the latest analysis of each of up to CL_OBJECTS_MAX tables, or NULL
+ * if no node answers. */
+const struct cl_analysis *gw_analyses_of(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *const *tables, uint32_t n);
+
+/* ---- ANALYZE ---- */
+
+/* Analyzes the table, and with `partitions` also each table below it. If the
+ * result rests on uncommitted rows or `uncommitted` definitions, only the
+ * session sees it, and gw_analyze_end repeats the analysis. */
+struct gw_analyze {
+	struct sql_analyze how; /* without `previous` and `check` */
+	const struct gw_own_rows *own;
+	bool partitions, uncommitted;
+	uint64_t rows, sampled; /* out */
+};
+struct err *gw_analyze(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, struct gw_analyze *job);
+/* Tells the other workers which tables this one has analyzed. */
+void gw_analyze_announce(struct gw_worker *w);
+/* To be called when a transaction has ended and released its locks. */
+void gw_analyze_end(struct gw_worker *w, struct gw_ops *ops, bool committed);
+
+#endif

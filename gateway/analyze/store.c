@@ -1,0 +1,232 @@
+/* Statistics are written to the nodes that have rows of the table. They are
+ * read from all nodes, so that they follow a table that has moved. */
+#include "gateway/analyze/analyze_int.h"
+
+#include "base/mutate.h"
+
+#define ANSWER_US    2000000u
+#define STRAGGLER_US 250000u /* after the first answer */
+
+static const struct cl_placement *
+placement_of(const struct gw_store *st, uint32_t i)
+{
+	const struct cl_placement *p = cl_catalog_placement(
+	    st->catalog, gw_route_placement(st->catalog, st->tables[i]));
+
+	return p && p->n_slots ? p : NULL;
+}
+
+const struct cl_placement *
+gw_store_placement(const struct gw_store *st)
+{
+	return placement_of(st, 0);
+}
+
+static bool
+is_holder(const struct gw_store *st, const struct gw_store_node *node)
+{
+	const struct cl_placement *p = placement_of(st, 0);
+
+	return node->heads && (!p || cl_placement_has(p, node->member));
+}
+
+static bool
+has_replied(const struct gw_call *c, uint16_t kind)
+{
+	return c->state == GW_CALL_DONE && c->result == GW_OK &&
+	       c->reply_kind == kind;
+}
+
+static void
+send_to(struct gw_store *st, struct gw_store_node *node, uint16_t kind,
+    const void *msg)
+{
+	struct gw_peer *peer =
+	    gw_peers_member(st->worker->peers, st->catalog, node->member);
+
+	if (peer && !gw_peer_lost(peer, kind))
+		gw_call_begin(peer, &node->call, kind, msg);
+}
+
+static void
+clear_calls(struct gw_store *st, struct arena *a)
+{
+	struct cond *wake = NEW(a, struct cond);
+
+	cond_init(wake, st->worker->world);
+	for (uint32_t i = 0; i < st->n_nodes; i++)
+		st->nodes[i].call = (struct gw_call){.arena = a, .wake = wake};
+}
+
+/* Ends all calls, and returns whether any got a reply of that kind. */
+static bool
+await_calls(struct gw_store *st, uint16_t kind, uint64_t deadline_us)
+{
+	struct world *w = st->worker->world;
+	bool any = false;
+
+	for (;;) {
+		struct cond *wake = NULL;
+		uint64_t limit;
+
+		for (uint32_t i = 0; i < st->n_nodes; i++) {
+			const struct gw_call *c = &st->nodes[i].call;
+
+			any |= has_replied(c, kind);
+			if (c->state != GW_CALL_NEW && c->state != GW_CALL_DONE)
+				wake = c->wake;
+		}
+		limit = world_mono_us(w) + (any ? STRAGGLER_US : ANSWER_US);
+		deadline_us = limit < deadline_us ? limit : deadline_us;
+		if (!wake || cond_wait(wake, deadline_us) != WAKE_EVENT)
+			break;
+	}
+	for (uint32_t i = 0; i < st->n_nodes; i++)
+		gw_call_abandon(&st->nodes[i].call, "no answer in time");
+	return any;
+}
+
+/* A node counts the changes of all its replicas. Followers may be behind, so
+ * each node contributes for the groups that it leads. */
+static double
+led_share(
+    const struct gw_store *st, const struct cl_placement *p, uint32_t member)
+{
+	uint32_t held = 0, led = 0;
+	struct gw_route r;
+
+	if (!p)
+		return 1.0 / st->n_nodes;
+	for (uint32_t slot = 0; slot < p->n_slots; slot++)
+		if (cl_slot_has(&p->slots[slot], member) &&
+		    gw_route_slot(st->catalog, p->id, (uint16_t)slot, &r)) {
+			held++;
+			led +=
+			    gw_leaders_find(st->worker->leaders, &r) == member;
+		}
+	return held ? (double)led / held : 0;
+}
+
+static void
+summarize(struct gw_store *st, uint32_t i)
+{
+	const struct gw_store_node *end = st->nodes + st->n_nodes, *node;
+	struct cl_analysis *newest = &st->newest[i];
+	double changes = 0;
+
+	for (node = st->nodes; node < end; node++)
+		if (node->heads && node->heads[i].version > newest->version &&
+		    !(newest->version && mutate("statistics_of_first_node")))
+			*newest = node->heads[i];
+	for (node = st->nodes; node < end; node++)
+		if (node->heads && node->heads[i].changes &&
+		    node->heads[i].version == newest->version)
+			changes +=
+			    (uint32_t)node->heads[i].changes *
+			    led_share(st, placement_of(st, i), node->member);
+	newest->table = st->tables[i]->id;
+	newest->changes = (uint64_t)(changes + 0.5);
+}
+
+struct gw_store *
+gw_store_survey(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *const *tables, uint32_t n)
+{
+	struct cl_catalog *c =
+	    cl_catalog_ref(gw_catalog_now(s->worker->catalog));
+	struct cl_analyses_get m = {
+	    NEW_N(a, struct cl_table_ref, n), n, UINT64_MAX, 0};
+	struct gw_store *st = NEW(a, struct gw_store);
+	const struct cl_object *o;
+
+	cl_catalog_keep(c, a);
+	if (!gw_has_level(s, CL_LEVEL_SAFETY))
+		return NULL;
+	*st = (struct gw_store){s->worker, c,
+	    arena_dup(a, tables, n * sizeof *tables),
+	    NEW_N(a, struct gw_store_node, cl_kind_count(c, CL_MEMBER) + 1), 0,
+	    NEW_N(a, struct cl_analysis, n)};
+	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));)
+		if (o->u.member.witness == cl_catalog_is_mirror(c))
+			st->nodes[st->n_nodes++].member = o->id;
+	for (uint32_t i = 0; i < n; i++)
+		m.tables[i].id = tables[i]->id;
+	clear_calls(st, a);
+	for (uint32_t i = 0; i < st->n_nodes; i++)
+		send_to(st, &st->nodes[i], CL_MSG_ANALYSES_GET, &m);
+	if (!await_calls(st, CL_MSG_ANALYSES, s->end_us))
+		return NULL;
+	for (uint32_t i = 0; i < st->n_nodes; i++) {
+		const struct cl_analyses *in = st->nodes[i].call.reply;
+
+		if (has_replied(&st->nodes[i].call, CL_MSG_ANALYSES) &&
+		    in->n_tables == n)
+			st->nodes[i].heads = in->tables;
+	}
+	for (uint32_t i = 0; i < n; i++)
+		summarize(st, i);
+	return st;
+}
+
+static const struct cl_analyses *
+ask(struct gw_store *st, struct arena *a, struct gw_store_node *node,
+    uint64_t known, uint64_t claim_us)
+{
+	struct cl_analyses_get m = {
+	    &(struct cl_table_ref){st->newest->table}, 1, known, claim_us};
+
+	clear_calls(st, a);
+	send_to(st, node, CL_MSG_ANALYSES_GET, &m);
+	return await_calls(st, CL_MSG_ANALYSES, WORLD_FOREVER)
+		   ? node->call.reply
+		   : NULL;
+}
+
+struct str
+gw_store_fetch(struct gw_store *st, struct arena *a)
+{
+	uint64_t version = st->newest->version;
+
+	for (uint32_t i = 0; version && i < st->n_nodes; i++) {
+		struct gw_store_node *node = &st->nodes[i];
+		const struct cl_analyses *in =
+		    node->heads && node->heads->version == version
+			? ask(st, a, node, version - 1, 0)
+			: NULL;
+
+		if (!in || !in->n_tables || !in->body.len)
+			continue;
+		if (in->tables->version > version)
+			*st->newest = *in->tables;
+		return in->body;
+	}
+	return STR_NONE;
+}
+
+bool
+gw_store_put(struct gw_store *st, struct arena *a, struct str body)
+{
+	struct cl_analysis_put m = {st->newest, 1, body};
+
+	clear_calls(st, a);
+	for (uint32_t i = 0; i < st->n_nodes; i++)
+		if (is_holder(st, &st->nodes[i]) &&
+		    st->nodes[i].heads->version < st->newest->version)
+			send_to(st, &st->nodes[i], CL_MSG_ANALYSIS_PUT, &m);
+	return await_calls(st, CL_MSG_PONG, WORLD_FOREVER);
+}
+
+bool
+gw_store_claim(struct gw_store *st, struct arena *a, uint64_t for_us)
+{
+	for (uint32_t i = 0; i < st->n_nodes; i++) {
+		const struct cl_analyses *in =
+		    is_holder(st, &st->nodes[i])
+			? ask(st, a, &st->nodes[i], st->newest->version, for_us)
+			: NULL;
+
+		if (in)
+			return in->claimed;
+	}
+	return true;
+}

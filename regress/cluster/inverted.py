@@ -14,8 +14,11 @@ ROWS = 3000
 WORDS = ["w%d" % i for i in range(300)]
 TABLE = """create table doc (tenant int, id int, body text, tags int[], j jsonb,
     primary key (tenant, id))"""
+SPAN = "int4range(id + tags[1], id + tags[1] + tags[2] * tags[2])"
 INDEXES = ["create index on doc using gin (tags, j)",
            "create index on doc using gin (to_tsvector('simple', body))",
+           "create extension if not exists btree_gist",
+           f"create index on doc using gist (tenant, {SPAN})",
            "create search index doc_search on doc (body)"]
 
 
@@ -53,10 +56,17 @@ def query(draw):
             f"tags @> '{{{x}}}'", f"tags && '{{{x},{y}}}'", f"tags <@ '{{{x},{y}}}'",
             f"j ? '{word(draw)}'", "j @> '{\"%s\": [1]}'" % word(draw)])
 
+    def overlap():
+        x = draw.randrange(ROWS)
+        return "%s %s int4range(%d, %d)" % (
+            SPAN, draw.choice("&& @> <@ << >> -|-".split()), x, x + draw.randrange(300))
+
     keys = draw.choice(["", "", "and tenant = 3", "and tenant in (1, 5) and id > 900"])
-    kind = draw.randrange(3)
+    kind = draw.randrange(4)
     if kind == 0:
         where = tree(draw, operator, " and ", " or ")
+    elif kind == 3:
+        where = tree(draw, overlap, " and ", " or ")
     elif kind == 1:
         where = "to_tsvector('simple', body) @@ to_tsquery('simple', '%s')" % tree(
             draw, lexeme, " & ", " | ")
@@ -208,6 +218,27 @@ def reindex_makes_a_recorded_gin_index_real():
         equal(cluster.query("explain (costs off) " + sql)[0],
               ("Inverted Index Scan using t_tags on t",))
         equal(cluster.query(sql), [(2,)])
+
+
+@claim
+def a_recorded_gist_index_is_used_only_after_reindex():
+    with Cluster(1, 1, level=8) as cluster:
+        cluster.query("create table t (id int primary key, r int4range); "
+                      "create index t_r on t using gist (r); "
+                      "create index t_e on t using spgist (int8range(id, id + 1)); "
+                      "insert into t values (1, '[1,2)'), (2, '[2,)')")
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 9"), 60,
+                 "the feature level is raised")
+        for index, how, test in [("t_r", "concurrently", "r @> 2"),
+                                 ("t_e", "", "int8range(id, id + 1) && '[2,9]'")]:
+            sql = "set enable_seqscan = off; %s select id from t where " + test
+            for scan in "Seq Scan", "Inverted Index Scan using " + index:
+                equal(cluster.query(sql % "explain (costs off)")[0], (scan + " on t",))
+                equal(cluster.query(sql % ""), [(2,)])
+                cluster.query(f"reindex index {how} {index}")
 
 
 main()

@@ -2,6 +2,7 @@
 """Partitioned tables under concurrent writers on several gateways."""
 import itertools
 import threading
+from collections import deque
 from concurrent.futures import ThreadPoolExecutor
 
 import psycopg2
@@ -339,6 +340,44 @@ def a_lock_on_the_parent_covers_its_partitions():
     writer.execute("set lock_timeout = 100")
     equal(attempt(writer, "insert into l values (1)", "55P03"), False)
     holder.execute("commit")
+
+
+def traced(cur, sql):
+    """Returns the kinds of the statement's requests, apart from refused ones."""
+    cur.connection.notices = deque()
+    cur.execute("set skaidb.trace = on")
+    cur.execute(sql)
+    return [line.split()[2] for line in cur.connection.notices if "refused" not in line]
+
+
+@claim
+def a_query_asks_only_the_partitions_that_it_needs():
+    cur = cluster.connect(0).cursor()
+    cur.execute(
+        "create table ev (day date, id int, primary key (id, day))"
+        " partition by range (day) with (nodes = '1');" + "".join(
+            f"create table ev{m} partition of ev for values"
+            f" from ('2024-{m}-01') to ('2024-{m + 1}-01');" for m in range(1, 7)) +
+        "insert into ev select date '2024-01-01' + g, g from generate_series(0, 179) g")
+    june = "select from ev where day > timestamptz '2024-06-09'"
+    for sql, scans in [("select id from ev order by day desc limit 3", 1),
+                       ("select min(day), max(day) from ev", 2),
+                       ("select from ev limit 1", 1), (june, 1),
+                       ("select from ev where id = 1", 6),
+                       ("set local enable_partition_pruning = off;" + june, 6)]:
+        cur.execute(sql)  # The first plan may fetch statistics.
+        equal(traced(cur, sql).count("scan"), scans, sql)
+    for sql, line in [("select id from ev order by id limit 3", "Merge Append"),
+                      ("select sum(id) from ev", "Nodes: partial aggregates"),
+                      ("select id from ev order by id % 7 limit 3", "Nodes: top 3")]:
+        cur.execute("explain (costs off) " + sql)
+        equal(line in str(cur.fetchall()), True, sql)
+    keys = "select from ev where id = 1 and day in ('2024-01-02', '2024-02-02')"
+    equal(traced(cur, keys), ["scan", "scan"], "key reads overlap as scans")
+    equal(traced(cur, "set local enable_async_append = off;" + keys), ["read", "read"])
+    cur.execute("begin")
+    equal(traced(cur, "delete from ev where id % 30 = 5").count("lock"), 1)
+    cur.execute("rollback")
 
 
 cluster = Cluster(nodes=3, gateways=2)

@@ -7,9 +7,11 @@
 #define DEPTH_MAX 16 /* of AND and OR */
 /* A shorter list is not worth dividing among the partitions. */
 #define DIVIDED_MIN 8u
+#define DAY_US      INT64_C(86400000000)
 
 struct pruning {
 	struct arena *arena;
+	const struct ex_env *env; /* may be NULL */
 	const struct sql_part_node *node;
 	struct expr *keys[SQL_PART_KEY_MAX]; /* NULL: not in the conditions */
 };
@@ -72,6 +74,40 @@ is_value_for(const struct expr *e, const struct expr *key)
 	return e->node == EX_CONST && same_order(e->type, key->type);
 }
 
+/* Of two such types, a comparison converts to the one with the higher rank. */
+static int
+time_rank(uint32_t type)
+{
+	return type == EX_DATE          ? 1
+	       : type == EX_TIMESTAMP   ? 2
+	       : type == EX_TIMESTAMPTZ ? 3
+					: 0;
+}
+
+/* Turns a comparison with another type of date or timestamp into one with the
+ * key's type that follows from it. */
+static bool
+convert_time(const struct pruning *p, uint32_t type, struct atom *t)
+{
+	uint32_t from = t->value.type;
+	int64_t day = type == EX_DATE ? 1 : DAY_US;
+
+	if (!p->env || !time_rank(type) || !time_rank(from) ||
+	    !sql_cast(p->arena, p->env, t->value, type, &t->value))
+		return false;
+	if (time_rank(from) < time_rank(type))
+		return true;
+	if (t->op[0] == '=')
+		return from != EX_TIMESTAMPTZ;
+	if (strcmp(t->op, "<>") == 0)
+		return false;
+	t->op = t->op[0] == '<' ? "<=" : ">=";
+	/* Local time can jump by up to a day in either direction. */
+	return from != EX_TIMESTAMPTZ ||
+	       !__builtin_add_overflow(
+		   t->value.u.i, t->op[0] == '<' ? day : -day, &t->value.u.i);
+}
+
 static bool
 read_comparison(const struct pruning *p, const struct expr *e, struct atom *out)
 {
@@ -81,14 +117,14 @@ read_comparison(const struct pruning *p, const struct expr *e, struct atom *out)
 	bool flip = op && e->args[0]->node == EX_CONST;
 
 	if (!op || !is_key(p, e->args[flip], &out->column) ||
-	    !is_value_for(e->args[!flip], e->args[flip]) ||
-	    e->args[!flip]->u.con.null)
+	    e->args[!flip]->node != EX_CONST || e->args[!flip]->u.con.null)
 		return false;
 	out->value = e->args[!flip]->u.con;
 	for (size_t i = 0; i < sizeof ops / sizeof *ops; i++)
 		if (strcmp(op->name, ops[i][0]) == 0)
 			out->op = ops[i][flip];
-	return out->op != NULL;
+	return out->op && (is_value_for(e->args[!flip], e->args[flip]) ||
+			      convert_time(p, e->args[flip]->type, out));
 }
 
 static bool
@@ -325,11 +361,13 @@ pruning_of(struct arena *a, const struct sql_part_node *node,
 }
 
 const bool *
-sql_part_prune(struct arena *a, const struct sql_part_node *node,
-    struct expr *const *columns, struct expr *const *conditions, uint32_t n)
+sql_part_prune(struct arena *a, const struct ex_env *env,
+    const struct sql_part_node *node, struct expr *const *columns,
+    struct expr *const *conditions, uint32_t n)
 {
-	const struct pruning p = pruning_of(a, node, columns);
+	struct pruning p = pruning_of(a, node, columns);
 
+	p.env = env;
 	return matches_of_all(&p, conditions, n, 0);
 }
 

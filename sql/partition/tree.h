@@ -143,9 +143,11 @@ struct err *sql_part_constraint(struct arena *a, const struct sql_env *env,
 
 /* Returns which children may have rows that satisfy all n conditions.
  * `columns` gives the expression for each column of the layout as the
- * conditions have it, or NULL. */
-const bool *sql_part_prune(struct arena *a, const struct sql_part_node *node,
-    struct expr *const *columns, struct expr *const *conditions, uint32_t n);
+ * conditions have it, or NULL. `env` has the time zone; NULL if it may change.
+ */
+const bool *sql_part_prune(struct arena *a, const struct ex_env *env,
+    const struct sql_part_node *node, struct expr *const *columns,
+    struct expr *const *conditions, uint32_t n);
 /* Returns key.orders[i] over `columns`; NULL if they lack one that it reads. */
 struct expr *sql_part_key_over(struct arena *a,
     const struct sql_part_node *node, struct expr *const *columns, uint32_t i);

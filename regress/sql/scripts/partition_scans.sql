@@ -71,3 +71,16 @@ MOVE 470 c;
 FETCH 2 c;
 COMMIT;
 TABLE digest;
+
+-- Pruning by another type of time, around the end of daylight saving time
+SET timezone = 'Europe/Berlin';
+CREATE TABLE tm (d date, t timestamp) PARTITION BY RANGE (d);
+CREATE TABLE tm_0 PARTITION OF tm FOR VALUES FROM (MINVALUE) TO ('2024-10-27');
+CREATE TABLE tm_1 PARTITION OF tm FOR VALUES FROM ('2024-10-27') TO (MAXVALUE) PARTITION BY RANGE (t);
+CREATE TABLE tm_1a PARTITION OF tm_1 FOR VALUES FROM (MINVALUE) TO ('2024-10-27 02:30');
+CREATE TABLE tm_1b PARTITION OF tm_1 DEFAULT;
+INSERT INTO tm VALUES ('2024-10-26', NULL), ('2024-10-27', '2024-10-27 02:10'), ('infinity', 'infinity');
+SELECT d FROM tm WHERE d < timestamp '2024-10-27 00:01' ORDER BY d;
+SELECT d FROM tm WHERE d >= timestamptz '2024-10-25 22:00+00' ORDER BY d;
+SELECT d FROM tm WHERE d <= timestamptz 'infinity' AND t > date '2024-10-27' ORDER BY d;
+SELECT d FROM tm WHERE t > timestamptz '2024-10-27 02:50+02' ORDER BY d;

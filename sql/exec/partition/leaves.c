@@ -37,8 +37,9 @@ remaining(const struct search *s, const struct sql_part_node *node,
 {
 	struct sql_exec *x = s->x;
 	bool prunes = !(x->env->disabled & SQL_METHOD_PARTITION_PRUNING);
-	const bool *wanted = sql_part_prune(x->arena, node, s->columns,
-	    conditions, prunes ? s->out->conjs.n : 0);
+	const bool *wanted =
+	    sql_part_prune(x->arena, x->plan->settings_vary ? NULL : x->env->ex,
+		node, s->columns, conditions, prunes ? s->out->conjs.n : 0);
 	uint32_t *list = NULL, cap = 0;
 
 	*n = 0;

@@ -4,6 +4,9 @@
 #include "expr/func_define.h"
 #include "expr/op.h"
 
+#define FN_LIKE     850u
+#define FN_NOT_LIKE 851u
+#define PATTERN_MAX 64u
 #define NESTING_MAX 4u
 /* An IN list becomes a bitmap if that takes no more bits for each value. */
 #define BITS_PER_VALUE 1024u
@@ -215,6 +218,27 @@ as_list(struct arena *a, const struct expr *e, struct test *t)
 /* ---- conditions ---- */
 
 static bool
+as_like(const struct expr *e, struct test *t)
+{
+	struct str pattern;
+
+	if (e->node != EX_CALL ||
+	    (e->u.func->id != FN_LIKE && e->u.func->id != FN_NOT_LIKE) ||
+	    e->args[1]->node != EX_CONST || e->args[1]->u.con.null)
+		return false;
+	pattern = e->args[1]->u.con.u.s;
+	if (!pattern.len || pattern.len > PATTERN_MAX ||
+	    memchr(pattern.p, '_', pattern.len) ||
+	    memchr(pattern.p, '\\', pattern.len) ||
+	    !as_column(e->args[0], &t->column))
+		return false;
+	t->kind = TEST_LIKE;
+	t->negated ^= e->u.func->id == FN_NOT_LIKE;
+	t->constant = e->args[1]->u.con;
+	return true;
+}
+
+static bool
 as_simple(struct arena *a, const struct expr *e, unsigned depth, struct test *t)
 {
 	*t = (struct test){.negated = e->node == EX_NOT};
@@ -244,7 +268,7 @@ as_simple(struct arena *a, const struct expr *e, unsigned depth, struct test *t)
 				return false;
 		return true;
 	default:
-		return !t->negated && as_comparison(e, t);
+		return as_like(e, t) || (!t->negated && as_comparison(e, t));
 	}
 }
 

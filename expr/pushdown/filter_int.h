@@ -11,6 +11,7 @@ enum test_kind {
 	TEST_BITMAP,  /* the same, and bit column - min is set */
 	TEST_HASHED,  /* the column is in `set` */
 	TEST_COMPARE, /* the column against `constant` */
+	TEST_LIKE,    /* `constant` is a pattern whose only wildcard is % */
 	TEST_NULL,
 	TEST_PAIR, /* two integer columns */
 	TEST_AND,
@@ -23,7 +24,7 @@ enum { LESS = 1, EQUAL = 2, GREATER = 4 };
 struct test {
 	enum test_kind kind;
 	uint32_t column, other;
-	bool negated;     /* RANGE, BITMAP, HASHED, NULL */
+	bool negated;     /* RANGE, BITMAP, HASHED, LIKE, NULL */
 	unsigned accepts; /* COMPARE, PAIR: outcomes */
 	int64_t min, max;
 	const uint8_t *bits;

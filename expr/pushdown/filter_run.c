@@ -3,6 +3,8 @@
 #include "expr/pushdown/filter_int.h"
 #include "expr/pushdown/vector.h"
 
+#define SHORT_STRING 64u
+
 static inline bool
 accepts(unsigned outcomes, int64_t x, int64_t y)
 {
@@ -26,6 +28,63 @@ in_bitmap(const struct test *t, int64_t v)
 	return t->bits[bit / 8] >> bit % 8 & 1;
 }
 
+/* Takes the characters up to the next %, and that too. */
+static inline struct str
+next_piece(struct str *pattern, bool *last)
+{
+	struct str piece = str_of(pattern->p, 0);
+
+	while (piece.len < pattern->len && piece.p[piece.len] != '%')
+		piece.len++;
+	*last = piece.len == pattern->len;
+	*pattern = str_skip(*pattern, piece.len + !*last);
+	return piece;
+}
+
+/* Passes the first occurrence of a piece. memmem takes longer to start than a
+ * short string takes to search. */
+static inline bool
+pass_piece(struct str *s, struct str piece)
+{
+	size_t tail = piece.len - 1;
+
+	if (s->len > SHORT_STRING) {
+		const char *at = memmem(s->p, s->len, piece.p, piece.len);
+
+		if (at)
+			*s = str_skip(*s, (size_t)(at - s->p) + piece.len);
+		return at != NULL;
+	}
+	for (size_t i = 0; i + tail < s->len; i++)
+		if (!((s->p[i] ^ piece.p[0]) |
+			(s->p[i + tail] ^ piece.p[tail])) &&
+		    memcmp(s->p + i, piece.p, tail) == 0) {
+			*s = str_skip(*s, i + piece.len);
+			return true;
+		}
+	return false;
+}
+
+/* In UTF-8, equal bytes are equal characters. */
+static bool
+is_like(struct str s, struct str pattern)
+{
+	bool last;
+	struct str piece = next_piece(&pattern, &last);
+
+	if (last || !str_has_prefix(s, piece))
+		return last && str_eq(s, piece);
+	s = str_skip(s, piece.len);
+	for (;;) {
+		piece = next_piece(&pattern, &last);
+		if (last)
+			return s.len >= piece.len &&
+			       str_eq(str_skip(s, s.len - piece.len), piece);
+		if (piece.len && !pass_piece(&s, piece))
+			return false;
+	}
+}
+
 /* For the tests of one column. */
 static inline bool
 holds_for(const struct test *t, struct arena *scratch, const struct val *v)
@@ -41,6 +100,8 @@ holds_for(const struct test *t, struct arena *scratch, const struct val *v)
 	if (t->kind == TEST_HASHED)
 		return (ex_keymap_find(t->set, scratch, v) == EX_KEYMAP_NONE) ==
 		       t->negated;
+	if (t->kind == TEST_LIKE)
+		return is_like(v->u.s, t->constant.u.s) != t->negated;
 	if (t->cmp)
 		return accepts(t->accepts, t->cmp(*v, t->constant), 0);
 	if (t->accepts == EQUAL)

@@ -1,17 +1,25 @@
 #include "expr/pushdown/groups.h"
 
+#include "expr/pushdown/batch.h"
 #include "expr/pushdown/keymap.h"
 #include "expr/series/aggregate.h"
+
+/* Of a computed row: a key that points to no bytes, and the framing. */
+#define KEY_BYTES 12u
+#define ROW_BYTES 8u
 
 struct call {
 	const struct ex_program_agg *def;
 	struct ex_agg_ctx ctx;
 	size_t offset;   /* of its state */
 	uint32_t column; /* 1 + its only argument, if a column and no FILTER */
+	const struct val *batch_args;
 };
 
 struct ex_groups {
-	struct arena *arena;
+	struct arena *parent;
+	struct arena *arena; /* of what keys and states point to */
+	struct arena *table; /* its child, of the rest */
 	const struct ex_program *p;
 	struct call *calls;
 	size_t states_size;
@@ -20,7 +28,11 @@ struct ex_groups {
 	uint32_t n, cap;
 	struct val *keys; /* of the present row */
 	struct val args[EX_AGG_ARGS_MAX];
-	uint8_t *states; /* of the last row's group */
+	uint8_t *states;  /* of the last row's group */
+	uint64_t returns; /* rows that went to another group than the newest */
+	bool has_bytes;   /* a key may point to some */
+	const struct val **batch_keys; /* NULL until batches are considered */
+	struct ex_batch *batch;        /* NULL: they are not possible */
 };
 
 struct ex_groups *
@@ -31,7 +43,9 @@ ex_groups_new(struct arena *parent, const struct ex_program *p)
 	uint32_t *types = NEW_N(parent, uint32_t, p->n_keys + 1);
 
 	ASSERT(p->kind == EX_PROGRAM_GROUP);
+	g->parent = parent;
 	g->arena = a;
+	g->table = arena_new(a, "partial groups");
 	g->p = p;
 	g->calls = NEW_N(parent, struct call, p->n_aggs + 1);
 	for (uint32_t i = 0; i < p->n_aggs; i++) {
@@ -45,9 +59,11 @@ ex_groups_new(struct arena *parent, const struct ex_program *p)
 			g->calls[i].column = p->aggs[i].args[0]->u.col + 1;
 		g->states_size += ex_agg_size(p->aggs[i].agg);
 	}
-	for (uint32_t i = 0; i < p->n_keys; i++)
+	for (uint32_t i = 0; i < p->n_keys; i++) {
 		types[i] = p->keys[i].e->type;
-	g->map = ex_keymap_new(a, types, p->n_keys, 0);
+		g->has_bytes |= val_has_bytes(types[i]);
+	}
+	g->map = ex_keymap_new(g->table, types, p->n_keys, 0);
 	g->keys = NEW_N(parent, struct val, p->n_keys + 1);
 	return g;
 }
@@ -63,14 +79,16 @@ find_group(struct ex_groups *g)
 {
 	uint32_t i = ex_keymap_add(g->map, g->keys), n_keys = g->p->n_keys;
 
+	g->returns += i + 1 < g->n;
 	if (i < g->n)
 		return g->groups[i];
 	g->groups =
-	    arena_more(g->arena, g->groups, i, &g->cap, sizeof *g->groups);
+	    arena_more(g->table, g->groups, i, &g->cap, sizeof *g->groups);
 	g->groups[i] =
-	    arena_alloc(g->arena, g->states_size + n_keys * sizeof *g->keys);
+	    arena_alloc(g->table, g->states_size + n_keys * sizeof *g->keys);
 	for (uint32_t k = 0; k < n_keys; k++)
-		keys_of(g, i)[k] = val_copy(g->arena, g->keys[k]);
+		keys_of(g, i)[k] =
+		    g->has_bytes ? val_copy(g->arena, g->keys[k]) : g->keys[k];
 	return g->groups[g->n++];
 }
 
@@ -131,6 +149,72 @@ ex_groups_add_numbers(struct ex_groups *g, const struct ex_numbers *args)
 		TRY(ex_agg_add_numbers(&g->calls[i].ctx,
 		    g->states + g->calls[i].offset, &args[i]));
 	return NULL;
+}
+
+bool
+ex_groups_take_batches(struct ex_groups *g)
+{
+	const struct ex_program *p = g->p;
+	struct ex_batch *b;
+
+	if (g->batch_keys)
+		return g->batch != NULL;
+	g->batch_keys = NEW_N(g->parent, const struct val *, p->n_keys + 1);
+	b = ex_batch_new(g->parent);
+	for (uint32_t i = 0; i < p->n_keys; i++)
+		if (!(g->batch_keys[i] = ex_batch_add(b, p->keys[i].e)))
+			return false;
+	for (struct call *c = g->calls; c < g->calls + p->n_aggs; c++)
+		if (c->def->filter || c->def->n_args > 1 ||
+		    (c->def->n_args &&
+			!(c->batch_args = ex_batch_add(b, c->def->args[0]))))
+			return false;
+	g->batch = b;
+	return true;
+}
+
+struct err *
+ex_groups_add_batch(struct ex_groups *g, const struct ex_ctx *ctx,
+    const struct ex_selection *rows)
+{
+	uint32_t n = rows->n, n_keys = g->p->n_keys;
+	uint8_t *states[EX_BATCH_ROWS];
+
+	TRY(ex_batch_run(g->batch, ctx, rows));
+	for (uint32_t i = 0; i < n; i++) {
+		for (uint32_t k = 0; k < n_keys; k++)
+			g->keys[k] = g->batch_keys[k][i];
+		if (n_keys || !g->n)
+			g->states = find_group(g);
+		states[i] = g->states;
+		__builtin_prefetch(states[i]);
+	}
+	for (struct call *c = g->calls; c < g->calls + g->p->n_aggs; c++) {
+		const struct ex_agg_ops *ops = c->ctx.agg->ops;
+		const struct val *arg = c->batch_args ? c->batch_args : g->args;
+		bool strict = c->batch_args && ops->strict;
+
+		c->ctx.ex =
+		    (struct ex_ctx){.arena = ctx->arena, .env = ctx->env};
+		for (uint32_t i = 0; i < n; i++, arg += c->def->n_args)
+			if (!strict || !arg->null)
+				TRY(ops->add(
+				    &c->ctx, states[i] + c->offset, arg));
+	}
+	return NULL;
+}
+
+bool
+ex_groups_recur(const struct ex_groups *g)
+{
+	return g->returns >= g->n / 32;
+}
+
+size_t
+ex_groups_result_bytes(const struct ex_groups *g)
+{
+	return arena_bytes(g->arena) - arena_bytes(g->table) +
+	       g->n * (ROW_BYTES + g->p->n_keys * KEY_BYTES + g->states_size);
 }
 
 size_t

@@ -6,6 +6,7 @@
 
 struct ex_groups;
 struct ex_numbers;
+struct ex_selection;
 
 struct ex_groups *ex_groups_new(struct arena *a, const struct ex_program *p);
 /* Adds ctx->row to its group. ctx->env is the same for all rows. */
@@ -16,6 +17,15 @@ struct err *ex_groups_add_again(struct ex_groups *g, const struct ex_ctx *ctx);
  * has a FILTER or several arguments. */
 struct err *ex_groups_add_numbers(
     struct ex_groups *g, const struct ex_numbers *args);
+/* Whether ex_groups_add_batch can compute the program's expressions. */
+bool ex_groups_take_batches(struct ex_groups *g);
+/* Adds rows of vectors, under the conditions of ex_batch_run. */
+struct err *ex_groups_add_batch(struct ex_groups *g, const struct ex_ctx *ctx,
+    const struct ex_selection *rows);
+/* Whether rows return to earlier groups, so that a larger table would help. */
+bool ex_groups_recur(const struct ex_groups *g);
+/* Returns about the most that the groups take as computed rows. */
+size_t ex_groups_result_bytes(const struct ex_groups *g);
 /* Returns the memory that the groups hold. */
 size_t ex_groups_bytes(const struct ex_groups *g);
 /* Without rows there is no group, even if the program has no keys. */

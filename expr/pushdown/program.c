@@ -59,21 +59,28 @@ ex_program_joined_columns(const struct ex_program *p)
 	return n;
 }
 
-bool
-ex_program_leaves_plain(const struct ex_program *p, struct str pk)
+uint32_t
+ex_program_plain_from(const struct ex_program *p, struct str pk)
 {
-	for (uint32_t low = 0, high = p->n_plain; low < high;) {
-		uint32_t at = low + (high - low) / 2;
-		int order = str_cmp(p->plain[at], pk);
+	uint32_t low = 0, high = p->n_plain;
 
-		if (order == 0)
-			return true;
-		if (order < 0)
+	while (low < high) {
+		uint32_t at = low + (high - low) / 2;
+
+		if (str_cmp(p->plain[at], pk) < 0)
 			low = at + 1;
 		else
 			high = at;
 	}
-	return false;
+	return low;
+}
+
+bool
+ex_program_leaves_plain(const struct ex_program *p, struct str pk)
+{
+	uint32_t at = ex_program_plain_from(p, pk);
+
+	return at < p->n_plain && str_eq(p->plain[at], pk);
 }
 
 /* ---- rules ---- */

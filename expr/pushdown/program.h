@@ -122,6 +122,8 @@ const struct expr **ex_program_exprs(
 
 /* Returns the number of columns that its joins add to the scan's. */
 uint32_t ex_program_joined_columns(const struct ex_program *p);
+/* Returns the index of the first of p->plain that is not below pk. */
+uint32_t ex_program_plain_from(const struct ex_program *p, struct str pk);
 bool ex_program_leaves_plain(const struct ex_program *p, struct str pk);
 
 /* Appends the key values to a computed row. */

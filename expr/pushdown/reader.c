@@ -9,6 +9,8 @@ struct column {
 	uint32_t oid;
 	uint32_t at; /* in the result */
 	uint8_t tag;
+	bool is_text;
+	uint8_t key_zero[2]; /* of a number in the key: 0 in its key form */
 	/* Numbers within these bounds are stored as zigzag varints and need no
 	 * other check. Both are 0 for other types. */
 	int64_t min, max;
@@ -49,6 +51,7 @@ column_of(const struct cl_column *c, uint32_t at)
 		  : c->type == EX_INT2 ? INT16_MAX
 		  : c->type == EX_DATE ? DATE_SAFE
 				       : 0;
+	out.is_text = c->type == EX_TEXT || c->type == EX_VARCHAR;
 	out.min = -out.max;
 	return out;
 }
@@ -57,6 +60,7 @@ static void
 map_key(struct ex_reader *r, struct arena *a)
 {
 	const struct cl_table *t = r->table;
+	struct buf zero = {.arena = a};
 
 	r->key = NEW_N(a, struct column, t->n_pkey + 1);
 	for (uint32_t i = 0; i < t->n_pkey; i++) {
@@ -65,6 +69,13 @@ map_key(struct ex_reader *r, struct arena *a)
 			continue;
 		r->key[i] = r->by_id[t->pkey[i]];
 		r->n_key = i + 1;
+		if (!r->key[i].max)
+			continue;
+		zero.len = 0;
+		ex_key_put(
+		    &zero, CL_TAG_NONE, CL_KEY_ASC, val_int(r->key[i].oid, 0));
+		ASSERT(zero.len == sizeof r->key[i].key_zero);
+		memcpy(r->key[i].key_zero, zero.p, zero.len);
 	}
 }
 
@@ -121,6 +132,30 @@ ex_reader_new(struct arena *a, const struct cl_table *t, const uint32_t *ids,
 	return r;
 }
 
+/* Reads a number from 1 to 2^56 - 1: a marker, a byte that rises with the
+ * length, and the bytes. */
+static inline bool
+read_key_number(const struct column *col, struct cur *c, struct val *v)
+{
+	size_t len;
+	int64_t n = 0;
+
+	if (!col->key_zero[0] || c->left < 3 || c->p[0] != col->key_zero[0])
+		return false;
+	len = (size_t)(c->p[1] - col->key_zero[1]);
+	if (len - 1 >= sizeof n - 1 || len > c->left - 2 || !c->p[2])
+		return false;
+	for (size_t i = 0; i < len; i++)
+		n = n << 8 | c->p[2 + i];
+	if (n > col->max)
+		return false;
+	v->null = false;
+	v->u.i = n;
+	c->p += 2 + len;
+	c->left -= 2 + len;
+	return true;
+}
+
 static bool
 read_key(
     const struct ex_reader *r, struct arena *a, struct str pk, struct val *vals)
@@ -131,7 +166,8 @@ read_key(
 		const struct column *col = &r->key[i];
 		struct val skipped, *v = col->type ? &vals[col->at] : &skipped;
 
-		if (!ex_key_get(&c, CL_KEY_ASC, a, col->oid, v))
+		if (!read_key_number(col, &c, v) &&
+		    !ex_key_get(&c, CL_KEY_ASC, a, col->oid, v))
 			return false;
 		v->type = col->oid;
 	}
@@ -167,6 +203,21 @@ read_number(const struct column *col, struct str bytes, int64_t *out)
 	return *out >= col->min && *out <= col->max;
 }
 
+/* Whether it has one to eight bytes from 1 to 127; loaded as in read_number. */
+static inline bool
+is_short_ascii(struct str bytes)
+{
+	const uint64_t ones = UINT64_C(0x0101010101010101);
+	unsigned unused = 8 * (8 - (unsigned)bytes.len);
+	uint64_t u;
+
+	if (bytes.len - 1 >= sizeof u)
+		return false;
+	memcpy(&u, bytes.p + bytes.len - sizeof u, sizeof u);
+	u = le64toh(u) >> unused;
+	return !((u | (u - (ones >> unused))) & ones << 7);
+}
+
 static bool
 read_value(const struct ex_reader *r, struct arena *a, struct str value,
     struct val *vals)
@@ -190,8 +241,10 @@ read_value(const struct ex_reader *r, struct arena *a, struct str value,
 			continue;
 		}
 		v->null = false;
-		if (!(col->max && read_number(col, rc.v, &v->u.i)) &&
-		    !col->type->row_dec(a, rc.v, v))
+		if (col->is_text && is_short_ascii(rc.v))
+			v->u.s = rc.v;
+		else if (!(col->max && read_number(col, rc.v, &v->u.i)) &&
+			 !col->type->row_dec(a, rc.v, v))
 			return false;
 	}
 	return !it.c.bad;

@@ -1,11 +1,15 @@
 /* Scan programs, and the prepared forms of rows and conditions. */
 #include <stdio.h>
 
+#include "base/map.h"
 #include "cluster/row.h"
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/groups.h"
+#include "expr/pushdown/keymap.h"
 #include "expr/pushdown/reader.h"
+#include "expr/pushdown/sides.h"
 #include "expr/pushdown/top.h"
+#include "expr/pushdown/vector.h"
 #include "expr/t/calc.h"
 #include "regress/lib/cu.h"
 
@@ -406,7 +410,198 @@ the_column_map_reads_what_was_written(void)
 	}
 }
 
-CU_MAIN("pushdown", {"programs keep their bytes", programs_keep_their_bytes},
+static void
+sides_and_plain_keys_keep_their_bytes(void)
+{
+	struct ex_program p = joining();
+	struct str plain[] = {STR("a"), STR("b")};
+	uint32_t type = EX_TEXT;
+	struct ex_program_side side = {.kind = EX_SIDE_LEFT,
+	    .keys = &p.keys->e,
+	    .n_keys = 1,
+	    .types = &type,
+	    .n_columns = 1,
+	    .n_rows = 1};
+	struct buf rows = {.arena = calc_arena()}, scratch = rows;
+	struct ex_sides *sides;
+
+	ex_side_put(&rows, &scratch, val_int(EX_INT4, 7));
+	ex_side_put(&rows, &scratch, val_null(EX_TEXT));
+	side.rows = buf_view(&rows);
+	p.sides = &side;
+	p.n_sides = 1;
+	CHECK(is_refused(p, ERRCODE_PROTOCOL_VIOLATION));
+	p.join = (struct ex_program_join){0};
+	p.plain = plain;
+	p.n_plain = 2;
+	check_golden(p, "020300010501021700000000000201610162"
+			"010101050102170000011900000103020e00");
+	CHECK(!ex_sides_new(calc_arena(), &p, 1, &sides));
+	side.n_rows++;
+	CHECK(ex_sides_new(calc_arena(), &p, 1, &sides) != NULL);
+	plain[1] = plain[0];
+	CHECK(is_refused(p, ERRCODE_PROTOCOL_VIOLATION));
+}
+
+static void
+packed_lists_keep_their_bytes(void)
+{
+	struct expr *args[17] = {column(0, EX_INT4)}, *weaker;
+	struct buf b = {.arena = calc_arena()};
+	const struct ex_filter *f;
+
+	for (int i = 1; i < 17; i++)
+		args[i] = ex_const(b.arena, val_int(EX_INT4, i % 16 * 2));
+	ex_filter_encode(&b, ex_op(b.arena, EX_IN, EX_BOOL, args, 17));
+	CHECK_STR(hex(buf_view(&b)), "810901091000010217000010"
+				     "0404040404040404040404040404043b");
+	b.len--;
+	CHECK(ex_filter_decode(b.arena, buf_view(&b), &f, &weaker) != NULL);
+}
+
+static struct val
+random_value(uint32_t type)
+{
+	static const char *const letters[] = {"a", "b", "%", "\xc3\xa4"};
+	struct buf text = {.arena = calc_arena()};
+	int64_t small = (int64_t)below(9) - 4;
+	struct val v;
+
+	if (!below(30))
+		return val_null(type);
+	if (type == EX_INT8)
+		return val_int(type, below(8) ? small : edges[below(N_EDGES)]);
+	if (type == EX_DATE)
+		return val_int(type, below(20) ? small : EX_DATE_MAX);
+	if (type == EX_TIMESTAMP)
+		return val_int(type, small * INT64_C(43200000000));
+	if (type == EX_NUMERIC)
+		buf_printf(&text, "%.*f", (int)below(3), (double)small / 2);
+	for (uint32_t n = below(below(9) ? 7 : 90); type == EX_TEXT && n--;)
+		buf_str(&text, str_c(letters[below(4)]));
+	ASSERT(!ex_in(
+	    text.arena, &ex_env_default, type, -1, str_c(buf_cstr(&text)), &v));
+	return v;
+}
+
+/* Columns 2i and 2i + 1 can be compared. */
+static const uint32_t mixed[] = {EX_INT8, EX_INT8, EX_DATE, EX_TIMESTAMP,
+    EX_NUMERIC, EX_NUMERIC, EX_TEXT, EX_TEXT};
+#define N_MIXED 8u
+
+static struct expr *
+random_condition(unsigned depth)
+{
+	static const char *const ops[] = {
+	    "<", "<=", "=", ">=", ">", "<>", "~~", "!~~", "~~", "~~"};
+	struct arena *a = calc_arena();
+	uint32_t at = below(N_MIXED), kind = below(depth ? 10 : 6);
+	uint32_t n = 2 + below(20), side = !below(4);
+	struct expr **args = NEW_N(a, struct expr *, n), *e;
+
+	args[0] = column(at, mixed[at]);
+	if (kind >= 6) {
+		args[0] = random_condition(depth - 1);
+		args[1] = random_condition(depth - 1);
+		return kind == 6 ? ex_op(a, EX_NOT, EX_BOOL, args, 1)
+				 : ex_op(a, kind == 7 ? EX_OR : EX_AND, EX_BOOL,
+				       args, 2);
+	}
+	if (kind == 0)
+		return ex_op(
+		    a, side ? EX_IS_NULL : EX_IS_NOT_NULL, EX_BOOL, args, 1);
+	for (uint32_t i = 1; kind == 1 && i < n; i++)
+		args[i] = ex_const(a, random_value(mixed[at]));
+	if (kind == 1)
+		return ex_op(a, EX_IN, EX_BOOL, args, n);
+	args[side] = args[0];
+	args[!side] = kind == 2
+			  ? column(at ^ 1, mixed[at ^ 1])
+			  : ex_const(a, random_value(mixed[at ^ below(2)]));
+	ASSERT(
+	    !calc_bind(ops[below(mixed[at] == EX_TEXT ? 10 : 6)], args, 2, &e));
+	return e;
+}
+
+static void
+vectors_agree_with_evaluation(void)
+{
+	enum { N = 600 };
+	static struct val rows[N][N_MIXED], one[N];
+	const struct ex_vector *columns[N_MIXED];
+	uint16_t kept[N];
+	uint32_t wrong = 0;
+
+	state = 1;
+	for (uint32_t c = 0; c < N_MIXED; c++) {
+		for (uint32_t i = 0; i < N; i++)
+			rows[i][c] = one[i] = c % 2 && i >= 40
+						  ? one[below(40)]
+						  : random_value(mixed[c]);
+		columns[c] = ex_vector_new(calc_arena(), mixed[c], one, N);
+	}
+	CHECK(columns[6]->payloads && columns[7]->codes);
+	for (int round = 0; round < 500; round++) {
+		struct expr *cond = random_condition(2), *weaker;
+		struct ex_selection s = {columns, kept, N};
+		struct buf b = {.arena = calc_arena()};
+		const struct ex_filter *f;
+
+		ex_filter_encode(&b, cond);
+		MUST(!ex_filter_decode(b.arena, buf_view(&b), &f, &weaker));
+		for (uint16_t i = 0; i < N; i++)
+			kept[i] = i;
+		ex_filter_select(f, b.arena, &s);
+		for (uint32_t i = 0, next = 0; i < N; i++) {
+			struct ex_ctx ctx = context(rows[i], N_MIXED);
+			bool selected = next < s.n && kept[next] == i;
+			bool plain, prepared, rest;
+
+			next += selected;
+			wrong += ex_test(&ctx, cond, &plain) ||
+				 ex_filter_test(f, &ctx, &prepared) ||
+				 ex_filter_test_rest(f, &ctx, &rest) ||
+				 prepared != plain ||
+				 (selected && rest) != plain;
+		}
+	}
+	CHECK(wrong == 0);
+}
+
+static void
+tuples_are_numbered_by_their_key_forms(void)
+{
+	static const uint32_t types[] = {EX_TEXT, EX_INT8, EX_NUMERIC};
+	struct ex_keymap *m = ex_keymap_new(calc_arena(), types, 3, 0);
+	struct map *numbers = map_new(calc_arena());
+
+	state = 2;
+	for (int i = 0; i < 20000; i++) {
+		struct buf key = {.arena = calc_arena()};
+		uint32_t next = (uint32_t)map_count(numbers), *known;
+		struct val tuple[3];
+
+		for (int k = 0; k < 3; k++)
+			ex_key_put(&key, CL_TAG_NONE, CL_KEY_ASC,
+			    tuple[k] = random_value(types[k]));
+		known = map_get(numbers, buf_view(&key));
+		MUST(ex_keymap_find(m, key.arena, tuple) ==
+		     (known ? *known : EX_KEYMAP_NONE));
+		MUST(ex_keymap_add(m, tuple) == (known ? *known : next));
+		if (!known)
+			map_put(numbers, buf_view(&key),
+			    arena_dup(key.arena, &next, sizeof next));
+	}
+}
+
+CU_MAIN("pushdown",
+    {"sides and plain keys keep their bytes",
+	sides_and_plain_keys_keep_their_bytes},
+    {"packed lists keep their bytes", packed_lists_keep_their_bytes},
+    {"vectors agree with evaluation", vectors_agree_with_evaluation},
+    {"tuples are numbered by their key forms",
+	tuples_are_numbered_by_their_key_forms},
+    {"programs keep their bytes", programs_keep_their_bytes},
     {"unsound programs are refused", unsound_programs_are_refused},
     {"groups add up", groups_add_up},
     {"computed rows keep their bytes", computed_rows_keep_their_bytes},

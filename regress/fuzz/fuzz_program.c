@@ -1,11 +1,13 @@
 /* Scan programs as they come from the network: decoded, encoded again, and run
  * over a few rows. The same bytes also stand for a computed row and for a
  * stored row, which the column map must read as ex_table_read does, and for a
- * row change. */
+ * row change and a filter. */
 #include "cluster/row.h"
 #include "expr/pushdown/change.h"
+#include "expr/pushdown/filter.h"
 #include "expr/pushdown/groups.h"
 #include "expr/pushdown/reader.h"
+#include "expr/pushdown/sides.h"
 #include "expr/pushdown/top.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -100,6 +102,7 @@ try_program(struct arena *a, struct str bytes)
 	uint32_t types[COLUMNS] = {0}, n;
 	const struct expr **all;
 	struct ex_program *p;
+	struct ex_sides *sides;
 	struct buf b;
 
 	if (ex_program_decode(a, bytes, &p))
@@ -110,12 +113,34 @@ try_program(struct arena *a, struct str bytes)
 	ASSERT(str_eq(buf_view(&b), bytes));
 	if (p->kind != EX_PROGRAM_TOP)
 		(void)take_computed(a, p, bytes);
+	if (p->n_sides && ex_sides_new(a, p, 0, &sides))
+		return;
 	all = ex_program_exprs(a, p, &n);
 	for (uint32_t i = 0; i < n; i++)
 		if (!note_types(all[i], types))
 			return;
 	if (p->n_keys + p->n_aggs)
 		run(a, p, types);
+}
+
+static void
+try_filter(struct arena *a, struct str bytes)
+{
+	uint32_t types[COLUMNS] = {0};
+	struct val row[COLUMNS];
+	struct ex_ctx ctx = {
+	    .arena = a, .env = &ex_env_default, .row = row, .n_row = COLUMNS};
+	const struct ex_filter *f;
+	struct expr *weaker;
+	bool passes, may_pass;
+
+	if (ex_filter_decode(a, bytes, &f, &weaker) ||
+	    !note_types(weaker, types))
+		return;
+	make_row(a, types, "1", row);
+	if (!ex_filter_test(f, &ctx, &passes) &&
+	    !ex_test(&ctx, weaker, &may_pass))
+		ASSERT(may_pass || !passes);
 }
 
 static void
@@ -177,6 +202,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (size <= 1u << 14) {
 		try_program(a, str_of(data, size));
+		try_filter(a, str_of(data, size));
 		try_row(a, str_of(data, size));
 		try_change(a, str_of(data, size));
 	}

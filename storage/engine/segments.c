@@ -318,7 +318,7 @@ st_segments_write(struct st_segment_job *j, struct str first, struct str last)
 static bool
 is_current(const struct st_segment_job *j, const struct range *r)
 {
-	return r->writer <= j->ended;
+	return r->writer <= j->ended || mutate("segment_of_other_moment");
 }
 
 static const struct st_segment *

@@ -7,9 +7,11 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "expr/guarded.h"
+#include "expr/pushdown/batch.h"
+#include "expr/pushdown/groups.h"
 #include "expr/pushdown/vector.h"
 #include "storage/engine/kv.h"
-#include "storage/read/scan_int.h"
+#include "storage/read/scan_series.h"
 
 #define SEGMENT_BYTES (512u << 10)
 #define FILL_STEPS    (8 * ST_SEGMENT_ROWS)
@@ -18,7 +20,8 @@
 /* So many rows that vectors reject count as the work of reading one. */
 #define SKIMMED_PER_ROW 16u
 /* The first batch of a scan that may stop early. */
-#define BATCH_FEW 64u
+#define BATCH_FEW     64u
+#define PREFETCH_ROWS 4u
 
 struct walk {
 	struct st_scan *scan;
@@ -204,6 +207,57 @@ find_vectors(struct walk *w)
 
 /* ---- batches ---- */
 
+static inline void
+prefetch(const struct st_segment *g, uint32_t row)
+{
+	__builtin_prefetch(st_segment_key(g, row).p);
+	__builtin_prefetch(st_segment_key(g, row).p + 64);
+}
+
+/* Whether the selected rows go straight into groups. */
+static bool
+only_groups(const struct walk *w)
+{
+	const struct st_scan *s = w->scan;
+	const struct ex_program *p = s->program;
+	uint32_t plain;
+
+	if (!p || p->kind != EX_PROGRAM_GROUP || s->join || s->sides ||
+	    (s->filter && !ex_filter_is_simple(s->filter)))
+		return false;
+	plain = ex_program_plain_from(p, w->segment->start);
+	return (plain == p->n_plain ||
+		   str_cmp(p->plain[plain], w->segment->end) >= 0) &&
+	       ex_groups_take_batches(st_scan_program_groups(s));
+}
+
+static struct err *
+group_selected(void *arg)
+{
+	struct walk *w = arg;
+	struct st_scan *s = w->scan;
+	struct ex_ctx ctx = {.arena = s->row, .env = s->env};
+
+	while (w->taken < w->selected.n && !w->ended) {
+		struct ex_selection some = {w->columns,
+		    w->selected.rows + w->taken, w->selected.n - w->taken};
+
+		some.n = some.n < EX_BATCH_ROWS ? some.n : EX_BATCH_ROWS;
+		arena_reset(s->row);
+		TRY(ex_groups_add_batch(
+		    st_scan_program_groups(s), &ctx, &some));
+		w->taken += some.n;
+		*w->looked += some.n;
+		s->scanned += some.n;
+		s->at.returned += some.n;
+		s->full |= st_scan_program_is_full(s);
+		w->ended = s->full || (some.n == EX_BATCH_ROWS &&
+					  world_mono_us(s->node->world) >=
+					      w->slice->until_us);
+	}
+	return NULL;
+}
+
 static struct err *
 take_selected(void *arg)
 {
@@ -223,6 +277,10 @@ take_selected(void *arg)
 
 		arena_reset(s->row);
 		s->scanned++;
+		if (w->taken + PREFETCH_ROWS < w->selected.n &&
+		    (tests || !s->program))
+			prefetch(w->segment,
+			    w->selected.rows[w->taken + PREFETCH_ROWS]);
 		for (uint32_t i = 0; i < width; i++)
 			if (w->columns[i])
 				ex_vector_get(w->columns[i], row, &s->vals[i]);
@@ -255,7 +313,8 @@ take_by_vectors(struct walk *w)
 		s->at.returned += w->selected.n;
 	} else if (s->reader && !s->join) {
 		/* One guard saves each evaluation its own. */
-		e = ex_guarded(s->row, s->env, take_selected, w);
+		e = ex_guarded(s->row, s->env,
+		    only_groups(w) ? group_selected : take_selected, w);
 	} else {
 		e = take_selected(w);
 	}

@@ -10,8 +10,13 @@
 #include "expr/pushdown/top.h"
 #include "storage/read/scan_series.h"
 
-/* Groups take this many times more memory than they take in a page. */
-#define GROUP_MEMORY_FACTOR 8u
+/* In multiples of the page size: the memory of groups, and the size of their
+ * result. The last two hold while rows keep returning to earlier groups. */
+#define GROUP_MEMORY_FACTOR     4u
+#define RECURRING_MEMORY_FACTOR 48u
+#define RECURRING_RESULT_FACTOR 9u
+/* It leaves room for the matches of the last row. */
+#define RECURRING_ROWS_FULL (CL_PAGE_ROWS_MAX - 2 * EX_SIDES_FANOUT_MAX)
 
 struct st_scan_sink {
 	struct ex_groups *groups;
@@ -67,10 +72,16 @@ bool
 st_scan_program_is_full(const struct st_scan *s)
 {
 	const struct ex_groups *g = s->sink->groups;
+	size_t page = s->bytes_max, result;
 
-	return ex_groups_bytes(g) >=
-		   (size_t)s->bytes_max * GROUP_MEMORY_FACTOR ||
-	       ex_groups_count(g) >= ST_SCAN_ROWS_FULL;
+	if (ex_groups_bytes(g) < page * GROUP_MEMORY_FACTOR)
+		return false;
+	result = s->bytes + ex_groups_result_bytes(g);
+	return !ex_groups_recur(g) ||
+	       ex_groups_bytes(g) >= page * RECURRING_MEMORY_FACTOR ||
+	       result >= page * RECURRING_RESULT_FACTOR ||
+	       result >= ST_SCAN_BYTES_MAX / 4 * 3 ||
+	       s->n_rows + ex_groups_count(g) >= RECURRING_ROWS_FULL;
 }
 
 struct err *

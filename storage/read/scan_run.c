@@ -9,10 +9,12 @@
  */
 #include "base/fiber.h"
 #include "base/mutate.h"
+#include "expr/pushdown/groups.h"
 #include "expr/pushdown/trial.h"
 #include "expr/table.h"
 #include "storage/read/scan_int.h"
 #include "storage/read/scan_postings.h"
+#include "storage/read/scan_series.h"
 
 #define SLICE_ROWS 1000u
 /* Of a scan that sends few of the rows that it reads. */
@@ -332,6 +334,16 @@ section_fiber(void *arg)
 	run_section(arg);
 }
 
+/* The rows that the end of the program will add to the page. */
+static uint32_t
+own_groups(const struct st_scan *s)
+{
+	const struct ex_groups *g =
+	    s->program ? st_scan_program_groups(s) : NULL;
+
+	return g ? ex_groups_count(g) : 0;
+}
+
 /* Adds a section's result to the page, if it fits. */
 static bool
 take_section(struct st_scan *s, struct st_scan *more)
@@ -341,7 +353,7 @@ take_section(struct st_scan *s, struct st_scan *more)
 	if (!e && more->program && !more->mismatch && !more->spoiled)
 		e = st_scan_program_end(more);
 	if (s->bytes + more->bytes > 2 * (uint64_t)s->bytes_max ||
-	    s->n_rows + more->n_rows >= ST_SCAN_ROWS_FULL)
+	    s->n_rows + more->n_rows + own_groups(s) >= ST_SCAN_ROWS_FULL)
 		return false;
 	for (uint32_t i = 0; i < more->n_rows; i++)
 		st_scan_add(s, more->rows[i]);

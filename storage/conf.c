@@ -246,8 +246,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->replication = (uint32_t)conf_int(c, "replication");
 	out->bootstrap_user = conf_text(c, "bootstrap_user");
 	out->cache_bytes = st_conf_cache(c);
-	out->scan_cache_percent =
-	    (uint64_t)conf_int(c, "storage.scan_cache_percent");
+	out->scan_cache_percent = st_conf_scan_cache(c);
 	out->log_file_bytes = (uint64_t)conf_int(c, "storage.log_file");
 	out->checkpoint_log_bytes =
 	    (uint64_t)conf_int(c, "storage.checkpoint_log");

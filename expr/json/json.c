@@ -7,10 +7,10 @@
 static bool
 is_blank(char c)
 {
-	return c == ' ' || c == '\n' || c == '\t' || c == '\r';
+	return c <= ' ' && (c == ' ' || c == '\n' || c == '\t' || c == '\r');
 }
 
-static struct str
+static inline struct str
 skip_blanks(struct str s)
 {
 	while (s.len && is_blank(s.p[0]))
@@ -56,7 +56,8 @@ static size_t
 string_len(struct str s)
 {
 	for (size_t i = 1; i < s.len; i++) {
-		guard_poll();
+		if (i % 256 < 2)
+			guard_poll();
 		if (s.p[i] == '"')
 			return i + 1;
 		if (s.p[i] == '\\')

@@ -88,6 +88,7 @@ run_call(const struct step *s, const struct ex_ctx *ctx, uint32_t n_rows)
 
 		out->type = e->type;
 		out->null = true;
+		memset(&out->u, 0, sizeof out->u);
 		if (args[0].null || args[1].null)
 			continue;
 		guard_poll();

@@ -49,6 +49,52 @@ ex_program_exprs(struct arena *a, const struct ex_program *p, uint32_t *n)
 	return all;
 }
 
+struct ex_program *
+ex_program_rewrite(struct arena *a, const struct ex_program *from,
+    struct expr *(*fn)(void *arg, struct expr *e), void *arg)
+{
+	struct ex_program *p = arena_dup(a, from, sizeof *p);
+	struct ex_program_join *j = &p->join;
+
+	p->keys = arena_dup(a, p->keys, p->n_keys * sizeof *p->keys);
+	p->aggs = arena_dup(a, p->aggs, p->n_aggs * sizeof *p->aggs);
+	p->sides = arena_dup(a, p->sides, p->n_sides * sizeof *p->sides);
+	j->prefix =
+	    arena_dup(a, j->prefix, j->n_prefix * sizeof(struct expr *));
+	for (uint32_t i = 0; i < p->n_keys; i++)
+		p->keys[i].e = fn(arg, p->keys[i].e);
+	for (uint32_t i = 0; i < p->n_aggs; i++) {
+		for (uint32_t k = 0; k < p->aggs[i].n_args; k++)
+			p->aggs[i].args[k] = fn(arg, p->aggs[i].args[k]);
+		p->aggs[i].filter = fn(arg, p->aggs[i].filter);
+	}
+	for (uint32_t i = 0; i < j->n_prefix; i++)
+		j->prefix[i] = fn(arg, j->prefix[i]);
+	j->cond = fn(arg, j->cond);
+	for (uint32_t i = 0; i < p->n_sides; i++) {
+		struct ex_program_side *s = &p->sides[i];
+
+		s->keys =
+		    arena_dup(a, s->keys, s->n_keys * sizeof(struct expr *));
+		for (uint32_t k = 0; k < s->n_keys; k++)
+			s->keys[k] = fn(arg, s->keys[k]);
+		s->cond = fn(arg, s->cond);
+		s->filter = fn(arg, s->filter);
+	}
+	return p;
+}
+
+uint32_t
+ex_program_side_column(
+    const struct ex_program *p, uint32_t first, uint32_t position)
+{
+	for (uint32_t i = 0; i < p->n_sides; i++)
+		for (uint32_t k = 0; k < p->sides[i].n_columns; k++, first++)
+			if (p->sides[i].positions[k] == position)
+				return first;
+	return UINT32_MAX;
+}
+
 uint32_t
 ex_program_joined_columns(const struct ex_program *p)
 {

@@ -120,6 +120,14 @@ struct err *ex_program_decode(
 const struct expr **ex_program_exprs(
     struct arena *a, const struct ex_program *p, uint32_t *n);
 
+/* Returns a copy with fn(arg, e) in place of each expression, NULL included. */
+struct ex_program *ex_program_rewrite(struct arena *a,
+    const struct ex_program *p, struct expr *(*fn)(void *arg, struct expr *e),
+    void *arg);
+/* Returns the column that a position of the base row is at a node, where the
+ * sides' columns begin at `first`; UINT32_MAX if no side has it. */
+uint32_t ex_program_side_column(
+    const struct ex_program *p, uint32_t first, uint32_t position);
 /* Returns the number of columns that its joins add to the scan's. */
 uint32_t ex_program_joined_columns(const struct ex_program *p);
 /* Returns the index of the first of p->plain that is not below pk. */

@@ -23,6 +23,7 @@ static const struct {
     {"SELECT sum(c.v * p.w) FROM p JOIN c ON c.p = p.id", 2 * SUM(ROWS)},
     {"SELECT sum(DISTINCT c.v * p.w) + count(*) FROM p JOIN c ON c.p = p.id",
 	2 * SUM(ROWS) + ROWS},
+    {"SELECT sum(c.v * p.w) FROM c JOIN p ON p.id = c.v % 20", 2 * SUM(ROWS)},
     /* Rows that come to the gateway, and counts. */
     {"SELECT sum(DISTINCT v) + count(*) FROM c", SUM(ROWS) + ROWS},
     {"SELECT sum(DISTINCT v) + count(*) FROM c WHERE k < 100",
@@ -104,6 +105,22 @@ move_row(struct client *c)
 		client_expect_fair(c, &r);
 }
 
+/* The row is then both at the nodes and in the write buffer. */
+static void
+query_after_write(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (!client_query(c, &r, &started,
+		"BEGIN; UPDATE c SET k = 0 WHERE p = %u AND v = %u",
+		ROWS % PARENTS, ROWS))
+		return;
+	if (r.status == SIM_PG_OK)
+		run_query(c);
+	client_query(c, &r, &started, "ROLLBACK");
+}
+
 static void
 pushdown_work(struct client *c)
 {
@@ -113,6 +130,8 @@ pushdown_work(struct client *c)
 		move_somewhere(c, what, 3);
 	else if (c->index == 2)
 		move_row(c);
+	else if (c->index == 3 && rng_below(&c->rng, 2))
+		query_after_write(c);
 	else
 		run_query(c);
 }

@@ -109,6 +109,8 @@ colocated_next(struct sql_node *n, struct val **row)
 		}
 		if (c->passes)
 			return NULL;
+		for (uint32_t i = 0; i < c->spec.query->width; i++)
+			c->spec.flat[i].null = true;
 		for (uint32_t i = 0; i < p->n_keys; i++)
 			c->spec.flat[p->keys[i].e->u.col] = (*row)[i];
 		break;
@@ -118,11 +120,13 @@ colocated_next(struct sql_node *n, struct val **row)
 }
 
 static void
-add_columns(struct arena *a, const struct sql_rel *r, struct ex_program *p)
+add_columns(const struct sql_colocated *s, const struct sql_rel *r,
+    struct ex_program *p)
 {
 	for (uint32_t i = 0; i < r->n_used; i++)
-		p->keys[p->n_keys++].e =
-		    ex_column(a, position(r, i), r->cols[r->used[i]].type, -1);
+		if (s->read[position(r, i)])
+			p->keys[p->n_keys++].e = ex_column(s->scan->x->arena,
+			    position(r, i), r->cols[r->used[i]].type, -1);
 }
 
 static void
@@ -156,8 +160,8 @@ sql_colocated_node(const struct sql_colocated *spec)
 	*p = (struct ex_program){.kind = EX_PROGRAM_ROWS, .join = spec->join};
 	p->keys = NEW_N(x->arena, struct ex_program_key,
 	    spec->outer->n_used + spec->inner->n_used + 1);
-	add_columns(x->arena, spec->outer, p);
-	add_columns(x->arena, spec->inner, p);
+	add_columns(spec, spec->outer, p);
+	add_columns(spec, spec->inner, p);
 	if (!sql_scan_run(spec->scan, p, spec->inner))
 		return NULL;
 	c->node.left = spec->scan;
@@ -175,17 +179,9 @@ sql_colocated_node(const struct sql_colocated *spec)
 	return &c->node;
 }
 
-const struct sql_colocated *
-sql_colocated_of(const struct sql_node *n)
-{
-	return n->next == colocated_next
-		   ? &((const struct colocated *)(const void *)n)->spec
-		   : NULL;
-}
-
 void
 sql_colocated_pass(struct sql_node *n)
 {
-	ASSERT(sql_colocated_of(n));
+	ASSERT(n->next == colocated_next);
 	((struct colocated *)(void *)n)->passes = true;
 }

@@ -1,7 +1,7 @@
 /* Partial aggregates. The nodes compute them; rows that the source returns as
  * they are get aggregated here in the same way. */
 #include "expr/pushdown/groups.h"
-#include "sql/exec/pushdown.h"
+#include "sql/exec/broadcast.h"
 
 #define LOCAL_BYTES_MAX (1u << 20)
 
@@ -48,6 +48,13 @@ drain(struct partial *p, struct val **row)
 	return NULL;
 }
 
+static bool
+is_computed(const struct sql_node *scan)
+{
+	return sql_is_broadcast(scan) ? sql_broadcast_computed(scan)
+				      : sql_scan_row(scan)->computed;
+}
+
 static struct err *
 partial_next(struct sql_node *n, struct val **row)
 {
@@ -62,7 +69,7 @@ partial_next(struct sql_node *n, struct val **row)
 			return NULL;
 		TRY(sql_pull(n->left, row));
 		p->ended = !*row;
-		if (*row && p->scan && sql_scan_row(p->scan)->computed)
+		if (*row && p->scan && is_computed(p->scan))
 			return NULL;
 		if (*row)
 			TRY(add_row(p, *row));

@@ -389,6 +389,7 @@ struct localising {
 	const struct scan *scan;
 	const struct sql_rel
 	    *joined; /* its columns follow the scan's; or NULL */
+	const struct ex_program *program; /* or those of its sides do */
 	bool missing;
 };
 
@@ -409,6 +410,9 @@ localise_node(struct expr *e, void *arg, struct expr **out)
 	for (uint32_t i = 0; j && i < j->n_used; i++)
 		if (j->cols[j->used[i]].pos == e->u.col + 1)
 			at = s->req.n_columns + i;
+	if (at == UINT32_MAX && l->program)
+		at = ex_program_side_column(
+		    l->program, s->req.n_columns, e->u.col);
 	l->missing |= at == UINT32_MAX;
 	*out = arena_dup(s->node.x->arena, e, sizeof *e);
 	(*out)->u.col = at;
@@ -902,28 +906,10 @@ sql_scan_offset(struct sql_node *scan, uint64_t offset)
 	return true;
 }
 
-static struct ex_program *
-localise_program(struct localising *l, const struct ex_program *base)
+static struct expr *
+localise_in_program(void *l, struct expr *e)
 {
-	struct arena *a = l->scan->node.x->arena;
-	struct ex_program *p = arena_dup(a, base, sizeof *p);
-	struct ex_program_join *j = &p->join;
-
-	p->keys = arena_dup(a, p->keys, p->n_keys * sizeof *p->keys);
-	p->aggs = arena_dup(a, p->aggs, p->n_aggs * sizeof *p->aggs);
-	j->prefix =
-	    arena_dup(a, j->prefix, j->n_prefix * sizeof(struct expr *));
-	for (uint32_t i = 0; i < p->n_keys; i++)
-		p->keys[i].e = localise(l, p->keys[i].e);
-	for (uint32_t i = 0; i < p->n_aggs; i++) {
-		for (uint32_t k = 0; k < p->aggs[i].n_args; k++)
-			p->aggs[i].args[k] = localise(l, p->aggs[i].args[k]);
-		p->aggs[i].filter = localise(l, p->aggs[i].filter);
-	}
-	for (uint32_t i = 0; i < j->n_prefix; i++)
-		j->prefix[i] = localise(l, j->prefix[i]);
-	j->cond = localise(l, j->cond);
-	return p;
+	return localise(l, e);
 }
 
 static const char *
@@ -935,8 +921,8 @@ program_text(struct arena *a, const struct ex_program *p)
 		    p->ties ? ", with ties" : "");
 	if (p->kind == EX_PROGRAM_ROWS)
 		return "join";
-	return p->join.table ? "join, partial aggregates"
-			     : "partial aggregates";
+	return p->join.table || p->n_sides ? "join, partial aggregates"
+					   : "partial aggregates";
 }
 
 bool
@@ -944,14 +930,14 @@ sql_scan_run(struct sql_node *scan, const struct ex_program *base,
     const struct sql_rel *joined)
 {
 	struct scan *s = scan_of(scan);
-	struct localising l = {.scan = s, .joined = joined};
+	struct localising l = {.scan = s, .joined = joined, .program = base};
 	const struct ex_program *p;
 
 	if (s->access.empty || s->access.points || s->access.probe ||
 	    s->residual || s->req.ordered || s->req.limit ||
 	    !sql_can_push(scan->x, s->rel) || gathers_search(s))
 		return false;
-	p = localise_program(&l, base);
+	p = ex_program_rewrite(scan->x->arena, base, localise_in_program, &l);
 	if (l.missing || !ex_program_can_travel(scan->x->arena, p))
 		return false;
 	s->req.program = p;
@@ -962,6 +948,25 @@ sql_scan_run(struct sql_node *scan, const struct ex_program *base,
 	if (s->pushed)
 		s->pushed->text = program_text(scan->x->arena, p);
 	return true;
+}
+
+bool
+sql_scan_may_omit(const struct sql_node *n)
+{
+	const struct scan *s = sql_is_scan(n) ? scan_of(n) : NULL;
+
+	return s && !s->access.empty && !s->access.points && !s->access.probe &&
+	       !s->residual && !s->req.table->series.window_us &&
+	       sql_can_push(n->x, s->rel) && sql_has_extended_programs(n->x);
+}
+
+void
+sql_scan_send_only(struct sql_node *scan, const struct expr **read)
+{
+	struct scan *s = scan_of(scan);
+
+	for (uint32_t i = 0; i < s->req.n_columns && i < 64; i++)
+		s->req.unsent |= (uint64_t)!read[s->pos[i]] << i;
 }
 
 /* ---- counting ---- */

@@ -1,5 +1,5 @@
 /* Work that storage nodes do for a query: partial aggregates, top-k, and joins
- * within partitions. See doc/internals/pushdown.md.
+ * within partitions or with small sides. See doc/internals/pushdown.md.
  *
  * A source may return a table row in place of what a program would make of it,
  * so each executor node here can also do the work itself. */
@@ -22,6 +22,8 @@ void sql_push_top(
     struct sql_node *scan, const struct sql_query *q, uint64_t top);
 /* Whether nodes may run programs over the relation. */
 bool sql_can_push(struct sql_exec *x, const struct sql_rel *r);
+/* Whether the cluster has the feature level for programs of format 2. */
+bool sql_has_extended_programs(const struct sql_exec *x);
 /* Whether the statement sees uncommitted writes to the table of r. */
 bool sql_has_written(struct sql_exec *x, const struct sql_rel *r);
 
@@ -29,22 +31,10 @@ bool sql_has_written(struct sql_exec *x, const struct sql_rel *r);
 struct ex_program *sql_group_program(
     struct sql_exec *x, const struct sql_query *q);
 
-/* ---- plan_eager.c ---- */
-/* *out returns the rows that sql_agg_combine_node takes, with the aggregates
- * computed below the joins; NULL if that is not possible, or not worthwhile. */
-struct err *sql_plan_eager(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
-
 /* ---- plan_extreme.c ---- */
 /* If all aggregates of q are min or max of the leading column of a key, *out
  * returns the base rows at these ends of the keys. Otherwise it is NULL. */
 struct err *sql_plan_extremes(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
-
-/* ---- plan_colocated.c ---- */
-/* *out joins the two tables of q at the nodes; NULL if that is not possible, or
- * not worthwhile. */
-struct err *sql_plan_colocated(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
 
 /* ---- exec_scan.c ---- */
@@ -59,6 +49,11 @@ struct err *sql_range_scan_node(struct sql_exec *x, const struct sql_query *q,
  * as they are, and sql_scan_row tells them from base rows. */
 bool sql_scan_run(struct sql_node *scan, const struct ex_program *p,
     const struct sql_rel *joined);
+/* Whether the node is a scan of ranges whose rows the nodes may reduce. */
+bool sql_scan_may_omit(const struct sql_node *n);
+/* Lets such a scan return any value for the columns of the base row whose entry
+ * in `read` is NULL. */
+void sql_scan_send_only(struct sql_node *scan, const struct expr **read);
 
 /* ---- exec_partial.c ---- */
 /* Returns the computed rows of a GROUP program over the rows of `child`, which
@@ -74,11 +69,10 @@ struct sql_colocated {
 	struct sql_node *scan;       /* of the outer table */
 	struct ex_program_join join; /* over the base row */
 	struct val *flat;
+	const struct expr **read; /* as for sql_scan_send_only */
 };
 /* Returns NULL if nodes cannot run the join. */
 struct sql_node *sql_colocated_node(const struct sql_colocated *spec);
-/* Returns the description of such a node; NULL for other nodes. */
-const struct sql_colocated *sql_colocated_of(const struct sql_node *n);
 /* Makes the node pass computed rows on, since its scan has got another program.
  */
 void sql_colocated_pass(struct sql_node *n);

@@ -6,7 +6,7 @@
 #include "sql/exec/nested.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/join_terms.h"
-#include "sql/plan/path.h"
+#include "sql/plan/push_choice.h"
 #include "sql/plan/virtual_key.h"
 
 #define ROWS_FUNCTION   100.0
@@ -48,6 +48,9 @@ price_from(const struct sql_planning *outer, const struct sql_query *q,
 	TRY(sql_best_path(&p, &part, &path));
 	out->rows = path->rows;
 	out->cost = path->cost;
+	if (q->grouped && q->n_rels == 1 && sql_agg_is_partial(q) &&
+	    sql_can_push(x, q->rels[0]))
+		sql_price_partial(x, q, out);
 	return NULL;
 }
 
@@ -58,6 +61,8 @@ rows_left(struct sql_exec *x, const struct sql_query *q, double rows)
 	uint32_t n = q->distinct ? q->n_visible : q->n_distinct_on;
 	struct expr **keys;
 
+	if (q->partial)
+		return rows;
 	if (q->grouped && !q->n_groups)
 		return 1;
 	if (q->grouped)

@@ -17,6 +17,8 @@ struct sql_planning {
 	struct val *flat; /* the base row */
 	/* How many enclosing plans are only being priced for a lookup. */
 	unsigned trials;
+	/* The columns that scans have to return (push_choice.h); NULL: all. */
+	const struct expr **sent;
 };
 
 /* A part of FROM with the conditions that its rows must satisfy. */

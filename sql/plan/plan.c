@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "sql/exec/join.h"
+#include "sql/exec/pushdown.h"
 #include "sql/plan/driver.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/methods.h"
@@ -75,6 +76,8 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 		TRY(sql_copy_node(p, r, &conjs, out));
 		if (!*out)
 			TRY(sql_scan_node(p->x, p->q, r, &conjs, p->flat, out));
+		if (p->sent && conjs.n && !late.n && sql_scan_may_omit(*out))
+			sql_scan_send_only(*out, p->sent);
 		break;
 	case SQL_REL_QUERY:
 		TRY(sql_subquery_node(p->x, p->q, r,

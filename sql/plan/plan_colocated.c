@@ -4,21 +4,25 @@
  * columns that place their rows. Matching rows then lie in the same slot. The
  * node scans the outer table and finds each row's matches by a prefix of the
  * inner table's primary key. */
-#include "sql/exec/pushdown.h"
-#include "sql/plan/plan_int.h"
+#include <math.h>
 
-/* The gateway joins if the inner table has this many times fewer rows left. */
-#define INNER_ADVANTAGE 10
+#include "sql/plan/methods.h"
+#include "sql/plan/push_choice.h"
+
+/* At a node: finding the matches of a row, and reading one of them. */
+#define COST_SEARCH (0.6 * SQL_COST_ROW_SENT)
+#define COST_MATCH  (0.4 * SQL_COST_ROW_SENT)
 
 struct side {
 	struct sql_rel *rel;
 	uint64_t mask;
-	struct sql_estimate estimate;
 };
 
 struct pair {
 	struct sql_exec *x;
 	const struct sql_query *q;
+	const struct ex_program *groups; /* or NULL */
+	double cost, rows;
 	struct side outer, inner;
 	bool left;
 	struct sql_conjs where, on; /* an inner join has all in `on` */
@@ -117,47 +121,35 @@ find_prefix(struct pair *p)
 	return true;
 }
 
-static void
-estimate_side(struct pair *p, struct side *s)
-{
-	struct sql_conj *own = NEW_N(p->x->arena, struct sql_conj, p->on.n + 1);
-	uint32_t n = 0;
-
-	for (uint32_t i = 0; i < p->on.n; i++)
-		if (p->on.items[i].rels == s->mask)
-			own[n++] = p->on.items[i];
-	sql_estimate_scan(p->x, p->q, s->rel, own, n, &s->estimate);
-}
-
+/* Returns the cost of the work at the nodes; infinite if they cannot do it. */
 static double
-cost_from(const struct side *outer)
+price(struct pair *p)
 {
-	return outer->estimate.cost + outer->estimate.rows * SQL_COST_POINT;
-}
+	const struct sql_conjs *all = p->left ? &p->where : &p->on;
+	const struct sql_rel *inner = p->inner.rel;
+	struct expr *keys[CL_KEY_COLUMNS_MAX];
+	struct sql_conjs own = {0};
+	struct sql_estimate outer;
+	double matches = 1;
 
-/* Chooses the outer table of an inner join. */
-static bool
-choose_direction(struct pair *p)
-{
-	struct pair other = *p;
-	bool as_written, swapped;
+	if (!find_prefix(p))
+		return INFINITY;
+	for (uint32_t i = 0; i < all->n; i++)
+		if (all->items[i].rels == p->outer.mask)
+			sql_conjs_add(p->x, &own, all->items[i]);
+	sql_estimate_scan(p->x, p->q, p->outer.rel, own.items, own.n, &outer);
+	for (uint32_t i = 0; i < p->n_prefix; i++) {
+		struct expr *const *args = p->equal[i]->e->args;
 
-	other.outer = p->inner;
-	other.inner = p->outer;
-	as_written = find_prefix(p);
-	swapped = find_prefix(&other);
-	if (!as_written && !swapped)
-		return false;
-	estimate_side(p, &p->outer);
-	estimate_side(p, &p->inner);
-	other.outer = p->inner;
-	other.inner = p->outer;
-	if (!as_written ||
-	    (swapped && cost_from(&other.outer) < cost_from(&p->outer)))
-		*p = other;
-	return p->inner.estimate.rows * INNER_ADVANTAGE >=
-		   p->outer.estimate.rows ||
-	       p->inner.estimate.access == SQL_ACCESS_FULL;
+		keys[i] = args[is_column_of(inner, without_relabel(args[1]))];
+	}
+	if (p->n_prefix < inner->table->n_pkey) {
+		matches = sql_table_rows(p->x, inner->table);
+		matches /=
+		    sql_group_count(p->x, p->q, keys, p->n_prefix, matches);
+	}
+	return outer.cost + outer.rows * (COST_SEARCH + matches * COST_MATCH -
+					     SQL_COST_ROW_SENT);
 }
 
 static struct expr *
@@ -172,9 +164,24 @@ take_rest(struct sql_exec *x, const struct sql_conjs *conjs)
 	return sql_join_and(x, rest, n);
 }
 
-static struct err *
-build(struct pair *p, struct sql_node **out)
+static struct sql_node *
+push_groups(const struct pair *p, const struct sql_colocated *spec,
+    struct sql_node *join)
 {
+	struct ex_program *groups =
+	    arena_dup(p->x->arena, p->groups, sizeof *groups);
+
+	groups->join = spec->join;
+	if (!sql_scan_run(spec->scan, groups, spec->inner))
+		return NULL;
+	sql_colocated_pass(join);
+	return sql_partial_node(join, spec->scan, groups, p->q->width);
+}
+
+static struct err *
+build(void *plan, struct sql_pushed *out)
+{
+	struct pair *p = plan;
 	struct sql_exec *x = p->x;
 	const struct sql_rel *inner = p->inner.rel;
 	struct sql_colocated spec = {.query = p->q,
@@ -187,6 +194,7 @@ build(struct pair *p, struct sql_node **out)
 		.prefix = arena_dup(x->arena, p->prefix, sizeof p->prefix),
 		.n_prefix = p->n_prefix,
 		.left = p->left}};
+	struct sql_node *join;
 	struct expr *above;
 
 	for (uint32_t i = 0; i < inner->n_used; i++)
@@ -196,10 +204,19 @@ build(struct pair *p, struct sql_node **out)
 	TRY(sql_range_scan_node(x, p->q, p->outer.rel,
 	    p->left ? &p->where : &p->on, spec.flat, &spec.scan));
 	spec.join.cond = take_rest(x, &p->on);
-	*out = sql_colocated_node(&spec);
 	above = take_rest(x, &p->where);
-	if (*out && above)
-		*out = sql_filter_node(x, p->q, *out, above, p->q->width);
+	spec.read = sql_columns_above(x, p->q);
+	sql_note_columns(spec.read, above);
+	join = sql_colocated_node(&spec);
+	if (!join)
+		return NULL;
+	join->estimate =
+	    (struct sql_node_estimate){.total = p->cost, .rows = p->rows};
+	if (above)
+		join = sql_filter_node(x, p->q, join, above, p->q->width);
+	else if (p->groups)
+		out->partial = push_groups(p, &spec, join);
+	out->base = out->partial ? NULL : join;
 	return NULL;
 }
 
@@ -225,27 +242,46 @@ split(struct pair *p, struct expr *cond, struct sql_conjs *out)
 	return ex_can_travel(cond);
 }
 
-struct err *
-sql_plan_colocated(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+static void
+offer(struct sql_push_choice *c, struct pair p)
 {
-	const struct sql_join_node *j = q->from;
-	struct pair p = {.x = x, .q = q};
+	p.cost = price(&p);
+	if (p.cost < c->cost)
+		p.cost += sql_pushed_result_cost(c, p.outer.rel);
+	if (p.cost >= c->cost)
+		return;
+	c->cost = p.cost;
+	c->build = build;
+	c->plan = arena_dup(p.x->arena, &p, sizeof p);
+}
 
-	*out = NULL;
-	/* Under LIMIT, lookups from the gateway can stop early. */
-	if (q->n_rels != 2 || q->n_locked || (q->limit && !q->grouped) ||
+void
+sql_offer_colocated(struct sql_push_choice *c)
+{
+	struct sql_exec *x = c->planning.x;
+	const struct sql_query *q = c->planning.q;
+	const struct sql_join_node *j = q->from;
+	struct pair p = {
+	    .x = x, .q = q, .groups = c->groups, .rows = c->path->rows};
+	struct side first;
+
+	if (q->n_rels != 2 || x->env->disabled & SQL_METHOD_NESTLOOP ||
 	    (j->kind != SQL_FROM_INNER && j->kind != SQL_FROM_LEFT) ||
 	    j->left->kind != SQL_FROM_REL || j->right->kind != SQL_FROM_REL ||
 	    !are_colocated(x, j->left->rel, j->right->rel))
-		return NULL;
+		return;
 	p.left = j->kind == SQL_FROM_LEFT;
 	p.outer = (struct side){
 	    .rel = j->left->rel, .mask = q->rels[0] == j->left->rel ? 1 : 2};
 	p.inner = (struct side){.rel = j->right->rel, .mask = 3 - p.outer.mask};
 	if (!split(&p, j->on, &p.on) ||
-	    !split(&p, q->where, p.left ? &p.where : &p.on) ||
-	    !(p.left ? find_prefix(&p) : choose_direction(&p)))
-		return NULL;
-	return build(&p, out);
+	    !split(&p, q->where, p.left ? &p.where : &p.on))
+		return;
+	offer(c, p);
+	if (p.left)
+		return;
+	first = p.outer;
+	p.outer = p.inner;
+	p.inner = first;
+	offer(c, p);
 }

@@ -6,13 +6,12 @@
  * The plan is that of a rewritten copy of the query, in which a subquery stands
  * in place of the table. */
 #include "expr/pushdown/groups.h"
-#include "sql/exec/pushdown.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/push_choice.h"
 
 /* The least expected number of rows per partial group. */
-#define REDUCTION_MIN 4
-/* Another table with fewer than one in so many rows left may drive lookups. */
-#define SELECTIVE 10
+#define REDUCTION_MIN   2
+#define JOINED_ROWS_MIN 100
 
 struct eager {
 	struct sql_exec *x;
@@ -23,6 +22,11 @@ struct eager {
 	struct sql_conjs below; /* conditions on the table alone */
 	bool *is_key;           /* by position in the base row */
 	bool refused;
+	const struct ex_program *groups; /* of q */
+	/* Of the rewritten query. */
+	struct sql_planning planning;
+	struct sql_part part;
+	struct sql_path *path;
 };
 
 /* ---- the aggregates ---- */
@@ -234,52 +238,31 @@ make_subquery(struct eager *g, const struct sql_conjs *below)
 
 /* ---- the cost ---- */
 
-/* Whether conditions leave few rows of another table. */
-static bool
-has_selective_partner(struct eager *g, struct expr *where)
+void
+sql_price_partial(
+    struct sql_exec *x, const struct sql_query *q, struct sql_path *path)
 {
-	struct sql_conjs all = {0};
+	double rows = path->rows;
 
-	if (where)
-		sql_split_and(g->x, g->q, where, &all);
-	for (uint32_t i = 0; i < g->q->n_rels; i++) {
-		double fraction = 1;
-
-		for (uint32_t k = 0; i != g->at && k < all.n; k++)
-			if (all.items[k].rels == UINT64_C(1) << i)
-				fraction *= sql_selectivity(
-				    g->x, g->q->rels[i], all.items[k].e);
-		if (fraction * SELECTIVE < 1)
-			return true;
-	}
-	return false;
+	path->cost += sql_node_grouping_cost(x, q, q->rels[0],
+			  sql_group_program(x, q), rows, &path->rows) -
+		      rows * SQL_COST_ROW_SENT;
 }
 
+/* Saves the search for a second join order where it cannot pay. */
 static bool
-is_worthwhile(struct eager *g, struct expr *where)
+reduces_rows(struct eager *g)
 {
 	const struct sql_query *sub = g->subquery->query;
-	struct sql_lookup lookup = {
-	    .exprs = sub->groups, .n_exprs = sub->n_groups, .n_values = 1};
-	struct sql_estimate scan, looked_up;
-	double groups = 1, partners = 0;
+	struct sql_estimate scan;
+	struct sql_path grouped;
 
 	sql_estimate_scan(
 	    g->x, sub, g->table, g->below.items, g->below.n, &scan);
-	for (uint32_t i = 0; i < sub->n_groups; i++)
-		groups *= sql_distinct_values(g->x, g->table, sub->groups[i]);
-	if (scan.access == SQL_ACCESS_POINTS ||
-	    groups * REDUCTION_MIN > scan.rows)
-		return false;
-	/* Lookups by the other tables' rows may read little of this one. */
-	sql_estimate_lookup(
-	    g->x, g->table, g->below.items, g->below.n, &lookup, &looked_up);
-	for (uint32_t i = 0; i < g->q->n_rels; i++)
-		if (i != g->at)
-			partners += sql_table_rows(g->x, g->q->rels[i]->table);
-	return looked_up.cost * 2 > scan.cost ||
-	       (partners * SELECTIVE > groups &&
-		   !has_selective_partner(g, where));
+	grouped = (struct sql_path){.rows = scan.rows};
+	if (scan.access != SQL_ACCESS_POINTS)
+		sql_price_partial(g->x, sub, &grouped);
+	return grouped.rows * REDUCTION_MIN <= scan.rows;
 }
 
 /* ---- the plan ---- */
@@ -331,19 +314,29 @@ select_states(
 	return NULL;
 }
 
-struct err *
-sql_plan_eager(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+static struct err *
+build(void *plan, struct sql_pushed *out)
 {
-	struct eager g = {.x = x, .q = q};
+	struct eager *g = plan;
+
+	TRY(sql_build_from(&g->planning, &g->part, g->path,
+	    (struct sql_driver){0}, &out->partial));
+	return select_states(g, g->groups, &out->partial);
+}
+
+struct err *
+sql_offer_eager(struct sql_push_choice *c)
+{
+	struct sql_exec *x = c->planning.x;
+	const struct sql_query *q = c->planning.q;
+	const struct ex_program *p = c->groups;
+	struct eager g = {.x = x, .q = q, .groups = p};
 	struct sql_query *copy;
-	struct ex_program *p;
+	double cost;
 	bool has;
 
-	*out = NULL;
-	if (q->n_rels < 2 || !sql_agg_is_partial(q))
+	if (!p || !sql_agg_is_partial(q) || c->path->rows < JOINED_ROWS_MIN)
 		return NULL;
-	p = sql_group_program(x, q);
 	if (!choose_table(&g, p) || g.table->mark.pos)
 		return NULL;
 	g.subquery = NEW(x->arena, struct sql_rel);
@@ -358,10 +351,17 @@ sql_plan_eager(
 	for (uint32_t i = 0; i < p->n_keys; i++)
 		keep_above(&g, p->keys[i].e);
 	make_subquery(&g, &g.below);
-	if (g.refused || !is_worthwhile(&g, copy->where) ||
+	if (g.refused || !reduces_rows(&g) ||
 	    !ex_program_can_travel(
 		x->arena, sql_group_program(x, g.subquery->query)))
 		return NULL;
-	TRY(sql_plan_from(x, copy, out));
-	return select_states(&g, p, out);
+	sql_begin_from(x, copy, &g.planning, &g.part);
+	TRY(sql_best_path(&g.planning, &g.part, &g.path));
+	cost = g.path->cost + g.path->rows * SQL_COST_GATEWAY_GROUP;
+	if (cost < c->cost) {
+		c->cost = cost;
+		c->build = build;
+		c->plan = arena_dup(x->arena, &g, sizeof g);
+	}
+	return NULL;
 }

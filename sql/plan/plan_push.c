@@ -1,10 +1,19 @@
-/* Decides which aggregates and which top-k the nodes compute. */
+/* Decides which joins, aggregates and top-k the nodes compute. */
+#include <math.h>
+
 #include "sql/exec/partition/append.h"
-#include "sql/exec/pushdown.h"
-#include "sql/plan/estimate.h"
+#include "sql/plan/push_choice.h"
 
 /* Beyond this a page of the first rows saves little over a page of all. */
 #define TOP_MAX 2000u
+/* What one page of a GROUP program holds and reads, roughly. */
+#define PAGE_GROUPS     40000.0
+#define PAGE_ROWS       200000.0
+#define COST_GROUP_SENT (1.5 * SQL_COST_ROW_SENT)
+/* Duplicates are removed at the nodes if there are so many rows for each value.
+ */
+#define DUPLICATES_MIN    2.0
+#define DISTINCT_ROWS_MIN 500.0
 
 bool
 sql_can_push(struct sql_exec *x, const struct sql_rel *r)
@@ -21,13 +30,153 @@ sql_has_written(struct sql_exec *x, const struct sql_rel *r)
 	       x->src->ops->has_written(x->src, r->table);
 }
 
+bool
+sql_has_extended_programs(const struct sql_exec *x)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(x->env->catalog);
+
+	return c && c->level >= CL_LEVEL_SAFETY;
+}
+
+/* ---- costs ---- */
+
+double
+sql_nodes_of(struct sql_exec *x, const struct sql_rel *r)
+{
+	struct sql_network net = {0};
+
+	if (x->src->ops->network)
+		x->src->ops->network(x->src, r->table, &net);
+	return net.nodes ? net.nodes : 1;
+}
+
+static bool
+is_column(const struct sql_rel *r, uint32_t id, const struct expr *e)
+{
+	for (uint32_t k = 0; e->node == EX_COLUMN && k < r->n_cols; k++)
+		if (r->cols[k].id == id && r->cols[k].pos == e->u.col + 1)
+			return true;
+	return false;
+}
+
+double
+sql_node_grouping_cost(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_rel *r, const struct ex_program *p, double rows,
+    double *sent)
+{
+	struct expr **keys = NEW_N(x->arena, struct expr *, p->n_keys + 1);
+	double groups = 1, pages = sql_nodes_of(x, r);
+	bool adjacent = false; /* the rows of a group are */
+
+	for (uint32_t i = 0; i < p->n_keys; i++) {
+		keys[i] = p->keys[i].e;
+		adjacent |= is_column(r, r->table->pkey[0], keys[i]);
+	}
+	if (p->n_keys)
+		groups = sql_group_count(x, q, keys, p->n_keys, rows);
+	if (!adjacent)
+		pages = fmax(pages,
+		    rows / (groups > PAGE_GROUPS ? PAGE_GROUPS : PAGE_ROWS));
+	else if (cl_table_placing(r->table) == 1)
+		pages = 1;
+	/* Each page has those groups that one of its rows falls into. */
+	*sent = fmax(groups, -expm1(-rows / pages / groups) * groups * pages);
+	return rows * SQL_COST_NODE_HASH + *sent * COST_GROUP_SENT;
+}
+
+double
+sql_pushed_result_cost(const struct sql_push_choice *c, const struct sql_rel *r)
+{
+	double sent, cost;
+
+	if (!c->groups)
+		return c->path->rows * SQL_COST_ROW_SENT;
+	cost = sql_node_grouping_cost(
+	    c->planning.x, c->planning.q, r, c->groups, c->path->rows, &sent);
+	return cost + sent * SQL_COST_GATEWAY_GROUP;
+}
+
+/* Whether grouping so many rows by the keys of p leaves much fewer. */
+static bool
+removes_duplicates(struct sql_exec *x, const struct sql_query *q,
+    const struct ex_program *p, double rows)
+{
+	struct expr **keys = NEW_N(x->arena, struct expr *, p->n_keys + 1);
+
+	for (uint32_t i = 0; i < p->n_keys; i++)
+		keys[i] = p->keys[i].e;
+	return rows >= DISTINCT_ROWS_MIN &&
+	       sql_group_count(x, q, keys, p->n_keys, rows) * DUPLICATES_MIN <=
+		   rows;
+}
+
+/* The same for the only table of q. Its conditions are ignored, because little
+ * is lost on few rows. */
+static bool
+scan_has_duplicates(
+    struct sql_exec *x, const struct sql_query *q, const struct ex_program *p)
+{
+	return q->n_rels == 1 && q->rels[0]->kind == SQL_REL_TABLE &&
+	       !q->rels[0]->table->series.window_us &&
+	       removes_duplicates(
+		   x, q, p, sql_table_rows(x, q->rels[0]->table));
+}
+
+/* ---- FROM and WHERE ---- */
+
+static struct err *
+plan_one(struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+{
+	TRY(sql_plan_from(x, q, out));
+	if (q->where && sql_scan_may_omit(*out))
+		sql_scan_send_only(*out, sql_columns_above(x, q));
+	return NULL;
+}
+
+/* `groups` may be NULL. */
+static struct err *
+plan_join(struct sql_exec *x, const struct sql_query *q,
+    const struct ex_program *groups, struct sql_pushed *out)
+{
+	struct sql_push_choice c = {.groups = groups};
+	/* A join at the gateway can stop early. */
+	bool stops = (q->limit || q->demand) && !q->grouped && !q->n_sort;
+
+	sql_begin_from(x, q, &c.planning, &c.part);
+	TRY(sql_best_path(&c.planning, &c.part, &c.path));
+	c.planning.sent = sql_columns_sent(&c.planning, &c.part, c.path);
+	if (groups && groups->n_keys > q->n_groups &&
+	    !removes_duplicates(x, q, groups, c.path->rows))
+		c.groups = NULL;
+	c.cost = c.path->cost +
+		 (c.groups ? c.path->rows * SQL_COST_GATEWAY_GROUP : 0);
+	if (!stops && !q->n_locked) {
+		sql_offer_colocated(&c);
+		sql_offer_broadcast(&c);
+		TRY(sql_offer_eager(&c));
+	}
+	if (c.build)
+		TRY(c.build(c.plan, out));
+	if (out->base || out->partial)
+		return NULL;
+	return sql_build_from(
+	    &c.planning, &c.part, c.path, (struct sql_driver){0}, &out->base);
+}
+
 struct err *
 sql_plan_base(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 {
-	TRY(sql_plan_colocated(x, q, out));
-	return *out ? NULL : sql_plan_from(x, q, out);
+	struct sql_pushed rows = {0};
+
+	if (q->n_rels < 2)
+		return plan_one(x, q, out);
+	TRY(plan_join(x, q, NULL, &rows));
+	*out = rows.base;
+	return NULL;
 }
+
+/* ---- the first rows ---- */
 
 void
 sql_push_top(struct sql_node *scan, const struct sql_query *q, uint64_t top)
@@ -82,11 +231,8 @@ static bool
 is_grouped_by(const struct sql_query *q, const struct sql_rel *r, uint32_t id)
 {
 	for (uint32_t i = 0; i < q->n_groups; i++)
-		for (uint32_t k = 0; k < r->n_cols; k++)
-			if (r->cols[k].id == id &&
-			    q->groups[i]->node == EX_COLUMN &&
-			    r->cols[k].pos == q->groups[i]->u.col + 1)
-				return true;
+		if (is_column(r, id, q->groups[i]))
+			return true;
 	return false;
 }
 
@@ -100,31 +246,22 @@ is_grouped_by_key(const struct sql_query *q, const struct sql_rel *r)
 	return true;
 }
 
-/* Returns a node of partial results over `base`, or NULL. */
+/* Returns a node of partial results if `base` is a scan, or NULL. */
 static struct sql_node *
-push_groups(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node *base)
+push_groups(struct sql_exec *x, const struct sql_query *q,
+    const struct ex_program *p, struct sql_node *base)
 {
-	const struct sql_colocated *join = sql_colocated_of(base);
-	struct sql_node *scan = join ? join->scan : base;
-	struct ex_program *p;
+	bool append = sql_is_append(base);
 
-	if (sql_is_append(base) && q->n_rels == 1)
-		return is_grouped_by_key(q, q->rels[0])
-			   ? NULL
-			   : sql_append_groups(base, q);
-	if (!sql_agg_is_partial(q) ||
-	    (!join && (!sql_is_scan(base) || q->n_rels != 1 ||
-			  is_grouped_by_key(q, q->rels[0]))))
+	if (!p || !(append || sql_is_scan(base)) ||
+	    (q->n_rels == 1 && is_grouped_by_key(q, q->rels[0])) ||
+	    (p->n_keys > q->n_groups && !scan_has_duplicates(x, q, p)))
 		return NULL;
-	p = sql_group_program(x, q);
-	if (join)
-		p->join = join->join;
-	if (!sql_scan_run(scan, p, join ? join->inner : NULL))
-		return NULL;
-	if (join)
-		sql_colocated_pass(base);
-	return sql_partial_node(base, scan, p, q->width);
+	if (append && p->n_keys == q->n_groups)
+		return q->n_rels == 1 ? sql_append_groups(base, q) : NULL;
+	return (append ? sql_append_run(base, p) : sql_scan_run(base, p, NULL))
+		   ? sql_partial_node(base, base, p, q->width)
+		   : NULL;
 }
 
 static bool
@@ -134,55 +271,57 @@ only_counts(const struct sql_query *q)
 	       q->aggs[0].agg->id == EX_AGG_COUNT_STAR && !q->aggs[0].filter;
 }
 
-/* The subquery of plan_eager.c. */
-static struct err *
-plan_partial(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+/* The nodes' plain count cannot leave out the rows that the transaction has
+ * written, but a program can. */
+static struct sql_node *
+push_count(struct sql_exec *x, const struct sql_query *q, struct sql_node *base)
 {
-	struct sql_node *base;
-
-	TRY(sql_plan_from(x, q, &base));
-	*out = push_groups(x, q, base);
-	if (!*out)
-		*out = sql_partial_node(
-		    base, NULL, sql_group_program(x, q), q->width);
-	return NULL;
+	if (!only_counts(q) || q->partial)
+		return NULL;
+	if (sql_is_append(base))
+		return sql_append_count(base);
+	if (!sql_is_scan(base) || (q->n_rels == 1 && sql_scan_may_omit(base) &&
+				      sql_has_written(x, q->rels[0])))
+		return NULL;
+	return sql_count_node(base);
 }
 
-/* Sets *partial, or else *base. */
-static struct err *
-plan_input(struct sql_exec *x, const struct sql_query *q,
-    struct sql_node **base, struct sql_node **partial)
+/* Returns the first step of the aggregates of q, or NULL if they have none. */
+static const struct ex_program *
+first_step(struct sql_exec *x, const struct sql_query *q)
 {
-	*partial = NULL;
-	TRY(sql_plan_colocated(x, q, base));
-	if (!*base)
-		TRY(sql_plan_eager(x, q, partial));
-	return *base || *partial ? NULL : sql_plan_from(x, q, base);
+	return sql_agg_is_partial(q) ? sql_group_program(x, q)
+				     : sql_distinct_program(x, q);
 }
 
 struct err *
 sql_plan_groups(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 {
-	struct sql_node *base, *partial = NULL;
+	const struct ex_program *p = NULL;
+	struct sql_pushed rows = {0};
 
-	if (q->partial)
-		return plan_partial(x, q, out);
-	TRY(sql_plan_extremes(x, q, &base));
-	if (!base) {
-		TRY(plan_input(x, q, &base, &partial));
-		*out = base && only_counts(q) && sql_is_scan(base)
-			   ? sql_count_node(base)
-			   : NULL;
-		if (base && only_counts(q) && sql_is_append(base))
-			*out = sql_append_count(base);
+	if (!q->partial)
+		TRY(sql_plan_extremes(x, q, &rows.base));
+	if (!rows.base) {
+		p = first_step(x, q);
+		TRY(q->n_rels < 2 ? plan_one(x, q, &rows.base)
+				  : plan_join(x, q, p, &rows));
+		*out = rows.base ? push_count(x, q, rows.base) : NULL;
 		if (*out)
 			return NULL;
-		if (base)
-			partial = push_groups(x, q, base);
+		if (rows.base)
+			rows.partial = push_groups(x, q, p, rows.base);
 	}
-	*out = partial ? sql_agg_combine_node(x, q, partial)
-		       : sql_agg_node(x, q, base);
+	if (q->partial) /* the subquery of plan_eager.c */
+		*out = rows.partial
+			   ? rows.partial
+			   : sql_partial_node(rows.base, NULL, p, q->width);
+	else if (!rows.partial)
+		*out = sql_agg_node(x, q, rows.base);
+	else if (p->n_keys > q->n_groups)
+		*out = sql_distinct_finish(x, q, p, rows.partial);
+	else
+		*out = sql_agg_combine_node(x, q, rows.partial);
 	return NULL;
 }

@@ -11,6 +11,9 @@
 #define CHECKPOINT_MIN (32 * MB)
 #define CHECKPOINT_MAX (256 * MB) /* recovery replays it in some seconds */
 
+#define SCAN_CACHE_PERCENT 30u
+#define SCAN_CACHE_SMALL   (32 * MB)
+
 /* The rest is for the operating system's cache, which holds the compressed
  * pages, for the node's other needs, and for a gateway. */
 uint64_t
@@ -41,6 +44,20 @@ st_conf_cache(const struct conf *c)
 	return set ? set
 		   : st_default_cache(usable_memory(),
 			 (uint32_t)conf_int(c, "storage.nodes_per_machine"));
+}
+
+/* An operator that sets storage.cache expects the node to take little more. */
+uint64_t
+st_conf_scan_cache(const struct conf *c)
+{
+	int64_t percent = conf_int(c, "storage.scan_cache_percent");
+	uint64_t cache = (uint64_t)conf_int(c, "storage.cache");
+
+	if (percent >= 0)
+		return (uint64_t)percent;
+	return cache / 100 * SCAN_CACHE_PERCENT > SCAN_CACHE_SMALL
+		   ? SCAN_CACHE_SMALL * 100 / cache
+		   : SCAN_CACHE_PERCENT;
 }
 
 /* A checkpoint writes every changed page, so a larger cache needs rarer ones.

@@ -12,10 +12,10 @@
 	 "shared_buffers. 0: a third of the machine's memory, or of the "      \
 	 "cgroup's limit if that is less, divided by "                         \
 	 "storage.nodes_per_machine."},                                        \
-	{"storage.scan_cache_percent", CONF_INT, "30", 0, 400, "PERCENT",      \
+	{"storage.scan_cache_percent", CONF_INT, "-1", -1, 400, "PERCENT",     \
 	 "Memory for decoded copies of recently scanned rows, in addition "    \
-	 "to storage.cache and as a percentage of it. 0 turns the scan "       \
-	 "cache off."},                                                        \
+	 "to storage.cache and as a percentage of it. 0: none. -1: 30, but "   \
+	 "at most 32MB if storage.cache is set."},                             \
 	{"storage.nodes_per_machine", CONF_INT, "1", 1, 4096, "N",             \
 	 "Number of nodes that share this machine's memory. It divides the "   \
 	 "default of storage.cache."},                                         \
@@ -34,6 +34,8 @@
 uint64_t st_default_cache(uint64_t memory, uint32_t nodes);
 /* storage.cache, or its default on this machine. */
 uint64_t st_conf_cache(const struct conf *c);
+/* storage.scan_cache_percent, or its default. */
+uint64_t st_conf_scan_cache(const struct conf *c);
 /* storage.compression for a node of this feature level. A node that behaves
  * like an older release leaves a directory that such a release can open. */
 const char *st_compression_mode(const struct conf *c, uint32_t level);

@@ -85,6 +85,7 @@ struct st_scan {
 	const struct ex_program *program;
 	struct str program_bytes;
 	const struct st_scan_join *join;
+	struct st_scan_matcher *matcher; /* of `join`, in one slice */
 	struct ex_sides *sides;
 	uint32_t width; /* of a row with the columns of all joins */
 	const struct ex_reader *reader; /* NULL: rows are not decoded */

@@ -9,12 +9,22 @@
 
 #define MATCHES_MAX     4096u
 #define MATCH_BYTES_MAX (256u << 10)
+/* So many steps of a cursor cost less than a seek. */
+#define STEPS_MAX 6u
 
 struct st_scan_join {
 	const struct cl_table *table;
 	const struct ex_reader *reader;
 	const struct ex_filter *cond; /* or NULL */
 	uint32_t width;               /* of a joined row */
+};
+
+/* A cursor on the joined table, which the end of the slice closes. */
+struct st_scan_matcher {
+	struct kv_cur *cur;
+	struct str key, value;
+	bool live;
+	struct buf passed; /* it has passed no key above this prefix */
 };
 
 struct matches {
@@ -59,22 +69,46 @@ st_scan_join_open(struct st_scan *s, const struct cl_catalog *c)
 	return NULL;
 }
 
+/* A scan by primary key asks for rising prefixes, as a merge join does. */
+static struct st_scan_matcher *
+move_to(struct st_scan *s, struct kv *kv, struct str prefix)
+{
+	struct st_scan_matcher *c = s->matcher;
+	bool rising;
+
+	if (!c) {
+		c = s->matcher = NEW(s->slice, struct st_scan_matcher);
+		c->cur = kv_open(kv, KV_ROWS);
+		buf_init(&c->passed, s->slice);
+	}
+	rising = !s->index && c->passed.len &&
+		 cl_key_cmp(buf_view(&c->passed), prefix) < 0;
+	c->passed.len = 0;
+	for (uint32_t i = 0; rising && c->live && i < STEPS_MAX; i++) {
+		if (cl_key_cmp(c->key, prefix) >= 0)
+			return c;
+		c->live = kv_next(c->cur, &c->key, &c->value);
+	}
+	c->live = kv_seek(c->cur, prefix, &c->key, &c->value);
+	return c;
+}
+
 /* Copies the live rows whose keys begin with the prefix. */
 static struct err *
 find_matches(
     struct st_scan *s, struct kv *kv, struct str prefix, struct matches *m)
 {
-	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	struct st_scan_matcher *c = move_to(s, kv, prefix);
 	struct cl_row_head h = {0};
-	struct str key, value;
 	size_t bytes = 0, seen = 0;
 	bool sound = true;
 
-	for (bool more = kv_seek(c, prefix, &key, &value);
-	     more && st_scan_same_walk(s, key, prefix) &&
-	     str_has_prefix(
-		 str_skip(key, CL_KEY_PREFIX), str_skip(prefix, CL_KEY_PREFIX));
-	     more = kv_next(c, &key, &value)) {
+	for (; c->live && st_scan_same_walk(s, c->key, prefix) &&
+	       str_has_prefix(str_skip(c->key, CL_KEY_PREFIX),
+		   str_skip(prefix, CL_KEY_PREFIX));
+	     c->live = kv_next(c->cur, &c->key, &c->value)) {
+		struct str key = c->key, value = c->value;
+
 		sound = cl_row_head(value, &h);
 		bytes += key.len + value.len;
 		m->too_many = ++seen > MATCHES_MAX || bytes > MATCH_BYTES_MAX;
@@ -91,7 +125,7 @@ find_matches(
 		    arena_str(s->row, str_skip(key, CL_KEY_PREFIX)),
 		    arena_str(s->row, value)};
 	}
-	kv_close(c);
+	buf_str(&c->passed, prefix);
 	s->scanned += seen;
 	return sound
 		   ? NULL

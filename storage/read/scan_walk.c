@@ -528,6 +528,7 @@ st_scan_slice(struct kv *kv, void *arg)
 	s->spoiled = sl->attempts++ && s->program;
 	if (s->spoiled)
 		return;
+	s->matcher = NULL;
 	arena_reset(sl->arena);
 	arena_reset(s->row);
 	kv->cached.serves_gets = !(s->m->flags & CL_SCAN_VERSIONS);

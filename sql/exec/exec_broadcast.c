@@ -1,0 +1,297 @@
+/* The broadcast join. It returns no row before it has read all sides, so it can
+ * still change to the ordinary plan. A row that the source returns as it is
+ * gets joined here, by the code that the nodes use. */
+#include "expr/pushdown/keymap.h"
+#include "expr/pushdown/sides.h"
+#include "sql/exec/broadcast.h"
+#include "sql/plan/push_choice.h"
+
+/* The distinct values of one key, as the arguments of IN. */
+struct key_list {
+	struct ex_keymap *seen; /* NULL: they are too many */
+	struct val *vals;
+	uint32_t n, cap;
+};
+
+struct broadcast {
+	struct sql_node node;
+	struct sql_broadcast spec;
+	enum { UNSTARTED, AT_NODES, ORDINARY, EMPTY } state;
+	struct sql_node **inputs; /* of the sides */
+	struct arena *arena;
+	struct sql_conjs conjs; /* of the scan */
+	size_t bytes;           /* of the sides that have been read */
+	struct buf value;
+	struct ex_sides *local;
+	bool joining; /* a row of the scan, here */
+	bool computed;
+	bool has_leftovers; /* in the base row, of a row that was joined here */
+};
+
+/* ---- reading the sides ---- */
+
+static void
+note_key(struct arena *a, struct key_list *l, uint32_t max, struct val v)
+{
+	if (!l->seen || ex_keymap_add(l->seen, &v) < l->n)
+		return;
+	l->vals = arena_more(a, l->vals, l->n, &l->cap, sizeof v);
+	l->vals[l->n++] = val_copy(a, v);
+	if (l->n > max)
+		l->seen = NULL;
+}
+
+static void
+add_key_condition(
+    struct broadcast *b, struct expr *key, const struct key_list *l)
+{
+	struct sql_exec *x = b->node.x;
+	struct expr **args = NEW_N(b->arena, struct expr *, l->n + 1);
+
+	args[0] = key;
+	for (uint32_t i = 0; i < l->n; i++)
+		args[i + 1] = ex_const(b->arena, l->vals[i]);
+	sql_conjs_add(x, &b->conjs,
+	    (struct sql_conj){.rels = b->spec.table->rels,
+		.e = sql_fold_condition(
+		    x, ex_op(b->arena, EX_IN, EX_BOOL, args, l->n + 1))});
+}
+
+/* A row whose key can equal nothing is left out. */
+static struct err *
+add_row(struct broadcast *b, uint32_t i, const struct val *row,
+    struct key_list *lists, struct buf *rows)
+{
+	const struct sql_broadcast_side *own = &b->spec.sides[i];
+	struct ex_program_side *side = &b->spec.program.sides[i];
+	struct ex_ctx ctx =
+	    sql_ctx(b->node.x, b->node.scratch, row, b->spec.planning.q->width);
+	struct val keys[CL_KEY_COLUMNS_MAX];
+
+	arena_reset(ctx.arena);
+	TRY(sql_eval_all(&ctx, own->keys, side->n_keys, keys));
+	for (uint32_t k = 0; k < side->n_keys; k++)
+		if (!sql_value_as(side->keys[k]->type, &keys[k]))
+			return NULL;
+	for (uint32_t k = 0; k < side->n_keys; k++) {
+		ex_side_put(rows, &b->value, keys[k]);
+		note_key(b->arena, &lists[k], own->list_max[k], keys[k]);
+	}
+	for (uint32_t k = 0; k < side->n_columns; k++)
+		ex_side_put(rows, &b->value, row[side->positions[k]]);
+	side->n_rows++;
+	return sql_tick(b->node.x);
+}
+
+static struct err *
+read_side(struct broadcast *b, uint32_t i)
+{
+	struct ex_program_side *side = &b->spec.program.sides[i];
+	struct key_list *lists = NEW_N(b->arena, struct key_list, side->n_keys);
+	struct val *row;
+	struct buf rows;
+
+	buf_init(&rows, b->arena);
+	for (uint32_t k = 0; k < side->n_keys; k++)
+		if (b->spec.sides[i].list_max[k])
+			lists[k].seen =
+			    ex_keymap_new(b->arena, &side->keys[k]->type, 1, 0);
+	do {
+		TRY(sql_pull(b->inputs[i], &row));
+		if (row)
+			TRY(add_row(b, i, row, lists, &rows));
+	} while (row && b->bytes + rows.len <= EX_PROGRAM_SIDE_BYTES);
+	side->rows = buf_view(&rows);
+	b->bytes += rows.len;
+	if (row)
+		b->state = ORDINARY;
+	else if (!side->n_rows &&
+		 (side->kind == EX_SIDE_INNER || side->kind == EX_SIDE_SEMI))
+		b->state = EMPTY;
+	for (uint32_t k = 0; b->state == AT_NODES && k < side->n_keys; k++)
+		if (lists[k].seen)
+			add_key_condition(b, side->keys[k], &lists[k]);
+	return NULL;
+}
+
+/* ---- starting ---- */
+
+static struct err *
+build_path(
+    struct broadcast *b, const struct sql_path *path, struct sql_node **out)
+{
+	return sql_build_from(&b->spec.planning, &(struct sql_part){0}, path,
+	    (struct sql_driver){0}, out);
+}
+
+static struct err *
+plan_scan(struct broadcast *b)
+{
+	const struct sql_planning *p = &b->spec.planning;
+
+	TRY(sql_scan_node(
+	    p->x, p->q, b->spec.table->rel, &b->conjs, p->flat, &b->node.left));
+	/* If the scan refuses, all rows are joined here. */
+	(void)sql_scan_run(b->node.left, &b->spec.program, NULL);
+	return NULL;
+}
+
+static struct err *
+start(struct broadcast *b)
+{
+	b->state = AT_NODES;
+	for (uint32_t i = 0;
+	     i < b->spec.program.n_sides && b->state == AT_NODES; i++)
+		TRY(read_side(b, i));
+	sql_clear_row(&b->spec.planning);
+	if (b->state == EMPTY)
+		return NULL;
+	if (b->state == AT_NODES &&
+	    !ex_sides_new(b->arena, &b->spec.program, 0, &b->local))
+		return plan_scan(b);
+	if (b->node.x->plan->explain)
+		sql_node_prop(&b->node, "Joined At Gateway",
+		    b->state == ORDINARY ? "a side is too large"
+					 : "a key has too many rows");
+	b->state = ORDINARY;
+	arena_reset(b->arena);
+	return build_path(b, b->spec.ordinary, &b->node.left);
+}
+
+/* ---- rows ---- */
+
+static struct err *
+next_joined(struct broadcast *b, struct val **row)
+{
+	const struct ex_program *p = &b->spec.program;
+	struct val *flat = b->spec.planning.flat;
+	struct sql_node *n = &b->node;
+
+	for (;;) {
+		if (b->joining) {
+			struct ex_ctx ctx = sql_ctx(
+			    n->x, n->scratch, flat, b->spec.planning.q->width);
+
+			arena_reset(n->scratch);
+			TRY(sql_tick(n->x));
+			TRY(ex_sides_next(b->local, &ctx, flat, &b->joining));
+		}
+		if (b->joining)
+			break;
+		TRY(sql_pull(n->left, row));
+		b->computed = *row && sql_scan_row(n->left)->computed;
+		if (!*row || (b->computed && p->kind == EX_PROGRAM_GROUP))
+			return NULL;
+		if (b->computed)
+			break;
+		ASSERT(*row == flat);
+		ex_sides_begin(b->local);
+		b->joining = b->has_leftovers = true;
+	}
+	/* A reader may copy the whole row, with values of rows that are gone.
+	 */
+	if (b->computed && b->has_leftovers)
+		sql_clear_row(&b->spec.planning);
+	b->has_leftovers &= !b->computed;
+	for (uint32_t i = 0; b->computed && i < p->n_keys; i++)
+		flat[p->keys[i].e->u.col] = (*row)[i];
+	b->computed = false;
+	*row = flat;
+	return NULL;
+}
+
+static struct err *
+broadcast_next(struct sql_node *n, struct val **row)
+{
+	struct broadcast *b = CONTAINER(n, struct broadcast, node);
+
+	if (b->state == UNSTARTED)
+		TRY(start(b));
+	if (b->state == EMPTY)
+		return NULL;
+	return b->state == ORDINARY ? sql_pull(n->left, row)
+				    : next_joined(b, row);
+}
+
+bool
+sql_is_broadcast(const struct sql_node *n)
+{
+	return n->next == broadcast_next;
+}
+
+bool
+sql_broadcast_computed(const struct sql_node *n)
+{
+	ASSERT(sql_is_broadcast(n));
+	return ((const struct broadcast *)(const void *)n)->computed;
+}
+
+/* ---- the plan ---- */
+
+static struct err *
+side_next(struct sql_node *n, struct val **row)
+{
+	return sql_pull(n->left, row);
+}
+
+/* Returns a node that only describes side i. */
+static struct sql_node *
+explain_side(struct broadcast *b, uint32_t i)
+{
+	static const char *const titles[] = {[EX_SIDE_INNER] = "Broadcast",
+	    [EX_SIDE_LEFT] = "Broadcast Left",
+	    [EX_SIDE_SEMI] = "Broadcast Semi",
+	    [EX_SIDE_ANTI] = "Broadcast Anti"};
+	const struct ex_program_side *side = &b->spec.program.sides[i];
+	const struct sql_query *q = b->spec.planning.q;
+	struct arena *a = b->node.x->arena;
+	struct sql_node *n =
+	    sql_node_new(b->node.x, sizeof *n, titles[side->kind], side_next);
+	struct buf keys;
+
+	n->left = b->inputs[i];
+	buf_init(&keys, a);
+	for (uint32_t k = 0; k < side->n_keys; k++)
+		buf_printf(&keys, "%s(%s = %s)", k ? " AND " : "",
+		    sql_expr_text(a, q, side->keys[k], false),
+		    sql_expr_text(a, q, b->spec.sides[i].keys[k], false));
+	sql_node_prop(n, "Hash Cond", buf_cstr(&keys));
+	if (side->cond)
+		sql_node_prop(
+		    n, "Join Filter", sql_expr_text(a, q, side->cond, false));
+	if (side->filter)
+		sql_node_prop(
+		    n, "Filter", sql_expr_text(a, q, side->filter, false));
+	return n;
+}
+
+struct err *
+sql_broadcast_node(const struct sql_broadcast *spec, struct sql_node **out)
+{
+	struct sql_exec *x = spec->planning.x;
+	struct broadcast *b =
+	    sql_node_new(x, sizeof *b, "Broadcast Join", broadcast_next);
+	struct sql_node *last = *out = &b->node;
+
+	b->spec = *spec;
+	b->arena = arena_new(x->work, "broadcast join");
+	buf_init(&b->value, b->arena);
+	for (uint32_t i = 0; i < spec->table->filter.n; i++)
+		sql_conjs_add(x, &b->conjs, spec->table->filter.items[i]);
+	b->inputs = NEW_N(x->arena, struct sql_node *, spec->program.n_sides);
+	for (uint32_t i = 0; i < spec->program.n_sides; i++) {
+		TRY(build_path(b, spec->sides[i].path, &b->inputs[i]));
+		if (!x->plan->explain)
+			continue;
+		/* Nodes without a title make the sides children of the join. */
+		last->right = sql_node_new(x, sizeof *last, NULL, side_next);
+		last = last->right;
+		last->left = b->inputs[i] = explain_side(b, i);
+	}
+	if (!x->explain)
+		return NULL;
+	if (spec->indexed_key)
+		sql_split_and(x, spec->planning.q,
+		    sql_sample_condition(x, spec->indexed_key), &b->conjs);
+	return plan_scan(b);
+}

@@ -603,16 +603,8 @@ index_sound(const struct cl_index *x)
 }
 
 static void
-put_index(struct buf *b, const struct cl_object *o)
+put_index_columns(struct buf *b, const struct cl_index *x)
 {
-	const struct cl_index *x = &o->u.index;
-
-	ASSERT(index_sound(x));
-	buf_varint(b, x->schema);
-	buf_varint(b, x->table);
-	buf_lenstr(b, x->name);
-	buf_varint(b, x->state);
-	buf_varint(b, x->version);
 	buf_varint(b, x->n_columns);
 	for (uint32_t i = 0; i < x->n_columns; i++) {
 		const struct cl_index_column *c = &x->columns[i];
@@ -624,6 +616,20 @@ put_index(struct buf *b, const struct cl_object *o)
 		buf_lenstr(b, c->expr_sql);
 		buf_lenstr(b, c->expr);
 	}
+}
+
+static void
+put_index(struct buf *b, const struct cl_object *o)
+{
+	const struct cl_index *x = &o->u.index;
+
+	ASSERT(index_sound(x));
+	buf_varint(b, x->schema);
+	buf_varint(b, x->table);
+	buf_lenstr(b, x->name);
+	buf_varint(b, x->state);
+	buf_varint(b, x->version);
+	put_index_columns(b, x);
 	put_u32s(b, x->inputs, x->n_inputs);
 	buf_lenstr(b, x->where_sql);
 	buf_lenstr(b, x->where);
@@ -748,6 +754,46 @@ read_foreign(struct reader *r, struct cl_object *o)
 		r->c.bad = true;
 }
 
+/* ---- statistics objects ---- */
+
+static void
+put_statistics(struct buf *b, const struct cl_object *o)
+{
+	const struct cl_statistics *s = &o->u.statistics;
+
+	buf_varint(b, s->schema);
+	buf_varint(b, s->owner);
+	buf_lenstr(b, s->name);
+	buf_varint(b, s->table);
+	buf_varint(b, s->kinds);
+	buf_varint(b, s->target);
+	put_index_columns(b, &s->keys);
+	put_u32s(b, s->keys.inputs, s->keys.n_inputs);
+	cl_references_put(b, s->keys.references, s->keys.n_references);
+}
+
+static void
+read_statistics(struct reader *r, struct cl_object *o)
+{
+	struct cl_statistics *s = &o->u.statistics;
+	struct cl_index *keys = &s->keys;
+
+	s->id = o->id;
+	s->schema = read_u32(r);
+	s->owner = read_u32(r);
+	s->name = cur_lenstr(&r->c);
+	s->table = read_u32(r);
+	s->kinds = read_flags(r, CL_STATISTICS_KINDS);
+	s->target = read_u32(r);
+	read_index_columns(r, keys);
+	keys->inputs = read_u32s(r, CL_COLUMNS_MAX, &keys->n_inputs);
+	keys->references = cl_references_read(r, &keys->n_references);
+	r->c.bad |=
+	    !keys->n_columns || keys->n_columns > CL_STATISTICS_KEYS_MAX;
+	for (uint32_t i = 0; i < keys->n_columns; i++)
+		r->c.bad |= !index_column_sound(&keys->columns[i]);
+}
+
 /* ---- the descriptors ---- */
 
 /* A field of another type does not compile. */
@@ -833,4 +879,9 @@ const struct cl_kind_info cl_kinds[CL_KIND_MAX + 1] = {
     [CL_POLICY] = {"policy", CL_LEVEL_ROUTINES, cl_policy_put, cl_policy_read,
 	NAME(policy.name), ON_RELATION(policy.table),
 	SHOWN_IN(3256, "pg_policy"), .roles = LIST(uint32_t, policy, roles)},
+    [CL_STATISTICS] = {"statistics object", CL_LEVEL_SAFETY, put_statistics,
+	read_statistics, NAME(statistics.name),
+	IN(CL_SCHEMA, statistics.schema),
+	.owner_at = AT(uint32_t, statistics.owner),
+	SHOWN_IN(3381, "pg_statistic_ext")},
 };

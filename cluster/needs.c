@@ -182,6 +182,19 @@ of_trigger(struct walk *w, const struct cl_trigger *t)
 		need_references(w, when + 1, t->when->n_references - 1);
 }
 
+static void
+of_statistics(struct walk *w, const struct cl_statistics *s)
+{
+	const unsigned flags = CL_NEED_OID | CL_NEED_OWNED;
+
+	need(w, CL_SCHEMA, &s->schema, 0);
+	for (uint32_t i = 0; i < s->keys.n_columns; i++)
+		need_columns(
+		    w, &s->table, &s->keys.columns[i].column, 1, flags);
+	need_columns(w, &s->table, s->keys.inputs, s->keys.n_inputs, flags);
+	need_references(w, s->keys.references, s->keys.n_references);
+}
+
 void
 cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 {
@@ -224,6 +237,9 @@ cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 		break;
 	case CL_TRIGGER:
 		of_trigger(&w, &o->u.trigger);
+		break;
+	case CL_STATISTICS:
+		of_statistics(&w, &o->u.statistics);
 		break;
 	case CL_POLICY:
 		need(&w, CL_TABLE, &o->u.policy.table,

@@ -8,6 +8,8 @@ static const struct cl_routine_arg args[] = {
     {STR("a"), 23, CL_ARG_IN, &one}, {STR(""), 25, CL_ARG_OUT, NULL}};
 static const struct str words[] = {STR("x"), STR("")};
 static const uint32_t ids[] = {3};
+static const struct cl_index_column keys[] = {{.column = 2, .type = 23},
+    {.type = 25, .expr_sql = STR("x"), .expr = STR("y")}};
 
 #define ONE "0131 00 00 00 00 00"
 
@@ -48,6 +50,19 @@ static const struct sample {
 	     .roles = ids,
 	     .visible = &one}},
 	"81 14 0170 2a  63 00 01 03  64 00" ONE "00"},
+    {{.kind = CL_STATISTICS,
+	 .u.statistics = {.schema = 7,
+	     .owner = 10,
+	     .name = STR("s"),
+	     .table = 20,
+	     .kinds = CL_STATISTICS_COMMON,
+	     .target = 6,
+	     .keys = {.n_columns = 2,
+		 .columns = keys,
+		 .n_inputs = 1,
+		 .inputs = ids}}},
+	"01 07 0a 0173 14 04 06  02 02 17 00 00 00  00 19 00 0178 0179  01 03 "
+	"00"},
     {{.kind = CL_TABLE,
 	 .u.table = {.name = STR("t"),
 	     .next_column = 1,
@@ -73,7 +88,9 @@ objects_match_their_vectors(void)
 		GOLDEN(&b, s->hex);
 		MUST(!cl_object_decode(
 		    arena, s->o.kind, 1, vec_unhex(s->hex), &back));
-		CHECK(cl_object_level(&back) == CL_LEVEL_ROUTINES);
+		CHECK(cl_object_level(&back) == (back.kind == CL_STATISTICS
+							? CL_LEVEL_SAFETY
+							: CL_LEVEL_ROUTINES));
 		vec_hostile_object(s->o.kind, vec_unhex(s->hex));
 	}
 }

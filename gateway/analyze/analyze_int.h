@@ -60,7 +60,7 @@ struct gw_cached {
 	uint64_t version;
 	bool current; /* no letter has come since the last check began */
 	bool busy;    /* statements wait for a check */
-	uint64_t checked_us, rest_until_us;
+	uint64_t checked_us, counted_us, rest_until_us;
 	uint64_t rows, written; /* the counts at the last check */
 	struct list chain, use, queue;
 };

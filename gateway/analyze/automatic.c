@@ -22,12 +22,13 @@
 #define NAP_US        5000000u
 #define INTERVAL_US   15000000u /* between background analyses of a table */
 /* A pause after an analysis is so many times as long as the analysis. */
-#define REST_FACTOR   100u
+#define REST_FACTOR   50u
 #define REST_MAX_US   300000000u
 #define CLAIM_US      30000000u
 #define CLAIM_POLL_US 20000u
 #define CLAIM_POLLS   100u
 #define LETTER_US     1000000u
+#define RECOUNT_US    5000u
 
 struct check {
 	struct gw_analyzer *z;
@@ -122,21 +123,26 @@ has_outgrown(uint64_t rows, uint64_t before)
 	return rows > 2 * before + THRESHOLD;
 }
 
+/* Small tables of counters are left to the background. */
 static bool
-is_rewritten(uint64_t writes, uint64_t rows)
+is_rewritten(const struct cl_table *t, uint64_t writes, uint64_t rows)
 {
-	return writes >= URGENT_WRITES && writes > rows / 2;
+	return writes >= URGENT_WRITES && writes > rows / 2 &&
+	       (rows >= URGENT_WRITES || t->partitioning.strategy);
 }
 
-/* Whether a new index needs more than the statistics of the columns. */
+/* Whether the statistics are unreadable or describe a changed column, or a new
+ * index needs more than the statistics of its column. */
 static bool
-lacks_index(const struct cl_catalog *c, const struct gw_cached *e)
+is_incomplete(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, const struct gw_held *held)
 {
-	const struct sql_statistics *s = e->held ? e->held->statistics : NULL;
+	const struct sql_statistics *s = held->statistics;
 	const struct cl_index *x;
 
-	for (size_t at = 0;
-	     s && s->sampled && (x = cl_index_each(c, e->table, &at));)
+	if (!s || sql_statistics_fit(a, s, c, t) != s)
+		return true;
+	for (size_t at = 0; s->sampled && (x = cl_index_each(c, t->id, &at));)
 		if (x->state == CL_INDEX_PUBLIC &&
 		    (x->n_inputs || x->inverted || x->n_columns > 1) &&
 		    !sql_statistics_index(s, x->id))
@@ -167,12 +173,13 @@ judge(struct check *k, struct gw_stmt *s, const struct cl_table *t,
 	e = gw_cache_find(k->z, t->id, true);
 	if (fmax((double)head->changes,
 		fabs((double)rows - (double)head->rows)) <= limit)
-		return head->provisional || lacks_index(s->catalog, e) ||
-			       (e->held && !e->held->statistics)
+		return head->provisional ||
+			       (e->held && is_incomplete(k->arena, s->catalog,
+					       t, e->held))
 			   ? DUE
 			   : FRESH;
 	return !head->version || has_outgrown(rows, head->rows) ||
-		       (is_rewritten(head->changes, head->rows) &&
+		       (is_rewritten(t, head->changes, head->rows) &&
 			   now_us(k->z) >= e->rest_until_us)
 		   ? FAR_OFF
 		   : DUE;
@@ -202,7 +209,7 @@ static void
 analyze(struct check *k, struct gw_stmt *s, const struct cl_table *t)
 {
 	struct gw_analyze job = {
-	    .how = {.catalog = s->catalog, .target = SQL_STATISTICS_TARGET}};
+	    .how = {.catalog = s->catalog, .target = SQL_DEFAULT_TARGET}};
 	uint64_t begun_us = now_us(k->z), took_us;
 	struct err *e = gw_collect(
 	    s, k->arena, t, &job, k->urgent ? GW_FOR_PLAN : GW_IN_BACKGROUND);
@@ -245,8 +252,10 @@ run_check(struct check *k)
 			analyze(k, s, &o->u.table);
 			return;
 		}
-		if (!k->urgent)
+		if (!k->urgent) {
+			enqueue(k->z, k->table);
 			return;
+		}
 		(void)fiber_sleep(w, now_us(k->z) + CLAIM_POLL_US);
 	}
 }
@@ -368,20 +377,31 @@ start_check(struct gw_analyzer *z, struct gw_cached *e)
 	    urgent_fiber, arena_dup(a, &k, sizeof k));
 }
 
+/* Going through all partitions is too slow to do for each statement. */
+static uint64_t
+count_writes(
+    const struct gw_stmt *s, const struct cl_table *t, struct gw_cached *e)
+{
+	if (t->partitioning.strategy && e->current &&
+	    s->begun_us < e->counted_us + RECOUNT_US)
+		return e->written;
+	e->counted_us = s->begun_us;
+	return gw_sum_leaves(s->catalog, t, leaf_writes, s->worker->stats);
+}
+
 const struct sql_statistics *
 gw_shared_statistics(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 {
 	struct gw_analyzer *z = gw_analyzer_of(s->worker);
 	uint64_t rows = t->partitioning.strategy ? 0 : gw_stats_rows(s, t);
-	uint64_t written =
-	    gw_sum_leaves(s->catalog, t, leaf_writes, s->worker->stats);
 	uint64_t patience = (s->end_us - s->begun_us) / 4;
 	uint64_t until_us =
 	    s->begun_us + (patience < WAIT_US ? patience : WAIT_US);
 	struct gw_cached *e = gw_cache_find(z, t->id, true);
+	uint64_t written = count_writes(s, t, e);
 	bool wanted = !e->current || has_outgrown(rows, e->rows) ||
-		      (is_rewritten(written - e->written, e->rows) &&
+		      (is_rewritten(t, written - e->written, e->rows) &&
 			  s->begun_us >= e->rest_until_us);
 	/* Other statements go on with the old statistics, if there are any. */
 	bool waits = wanted || !e->held;

@@ -151,8 +151,8 @@ gw_statistics_for_plan(struct gw_stmt *s, struct arena *a,
 	guard = guard_suspend();
 	if (needs_own(s, t, own) && gw_analyzes_automatically(t)) {
 		struct gw_analyze job = {
-		    {.catalog = s->catalog, .target = SQL_STATISTICS_TARGET},
-		    own, .uncommitted = true};
+		    {.catalog = s->catalog, .target = SQL_DEFAULT_TARGET}, own,
+		    .uncommitted = true};
 
 		/* After a failure, the next plans do not try again. */
 		if (gw_collect(s, a, t, &job, GW_FOR_PLAN))

@@ -18,6 +18,7 @@
 
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/routine/trigger.h"
+#include "gateway/commands/table/statistics.h"
 
 void
 gw_util_notice(struct gw_portal *p, const char *sqlstate, const char *fmt, ...)
@@ -69,6 +70,7 @@ static const struct {
     [SQL_STMT_CREATE_SEQUENCE] = {gw_util_sequence, true},
     [SQL_STMT_CREATE_VIEW] = {gw_util_view, true},
     [SQL_STMT_POLICY] = {gw_util_policy, true},
+    [SQL_STMT_STATISTICS] = {gw_util_statistics, true},
     [SQL_STMT_CREATE_TRIGGER] = {gw_util_create_trigger, true},
     [SQL_STMT_CREATE_TYPE] = {gw_util_create_type, true},
     [SQL_STMT_ALTER_TYPE] = {gw_util_alter_type, true},

@@ -6,7 +6,7 @@
 #include "cluster/catalog.h"
 #include "sql/plan/statistics.h"
 
-#define SQL_STATISTICS_TARGET 100u /* the default */
+#define SQL_DEFAULT_TARGET 100u
 
 struct ex_row_sample;
 

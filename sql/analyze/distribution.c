@@ -231,7 +231,7 @@ count_distinct(const struct sql_analysis *x, struct arena *a,
 	/* Within the sketch's error, the sample knows better. */
 	counted = round(ex_sketch_count(v->sketch));
 	if (classes == v->n - nulls && counted > NEARLY_UNIQUE * total)
-		return fmax(total, classes ? 0 : counted);
+		return classes ? total : counted;
 	if (estimate == classes && classes > NEARLY_UNIQUE * counted)
 		return classes;
 	return fmax(classes, fmin(counted, total));

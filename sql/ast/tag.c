@@ -1,6 +1,7 @@
 #include "sql/ast/ast_policy.h"
 #include "sql/ast/ast_role.h"
 #include "sql/ast/ast_routine.h"
+#include "sql/ast/ast_statistics.h"
 
 static const char *const tags[] = {
     [SQL_STMT_SELECT] = "SELECT",
@@ -65,6 +66,16 @@ static const char *const discard_tags[] = {
     [SQL_DISCARD_PLANS] = "DISCARD PLANS",
     [SQL_DISCARD_SEQUENCES] = "DISCARD SEQUENCES",
     [SQL_DISCARD_TEMP] = "DISCARD TEMP",
+};
+
+static const char *const statistics_tags[] = {
+    [SQL_STATISTICS_CREATE] = "CREATE STATISTICS",
+    [SQL_STATISTICS_DROP] = "DROP STATISTICS",
+    [SQL_STATISTICS_COMMENT] = "COMMENT",
+    [SQL_STATISTICS_TARGET] = "ALTER STATISTICS",
+    [SQL_STATISTICS_RENAME] = "ALTER STATISTICS",
+    [SQL_STATISTICS_SCHEMA] = "ALTER STATISTICS",
+    [SQL_STATISTICS_OWNER] = "ALTER STATISTICS",
 };
 
 static const char *const policy_tags[] = {
@@ -180,6 +191,8 @@ sql_tag(const struct sql_stmt *s)
 		return s->u.grant_role->revoke ? "REVOKE ROLE" : "GRANT ROLE";
 	case SQL_STMT_POLICY:
 		return policy_tags[s->u.policy->action];
+	case SQL_STMT_STATISTICS:
+		return statistics_tags[s->u.statistics->action];
 	case SQL_STMT_OWNED:
 		return s->u.owned->reassign ? "REASSIGN OWNED" : "DROP OWNED";
 	case SQL_STMT_UNSUPPORTED:

@@ -22,6 +22,7 @@
 #include "sql/ast/ast_policy.h"
 #include "sql/ast/ast_role.h"
 #include "sql/ast/ast_routine.h"
+#include "sql/ast/ast_statistics.h"
 #include "sql/ast/ast_trigger.h"
 #include "sql/parse/duration.h"
 #include "sql/parse/grammar_error.h"
@@ -64,6 +65,7 @@ static const char NO_PARAMETER[] = ERRCODE_UNDEFINED_PARAMETER;
 #include "sql/parse/pgparse_grant.inc"
 #include "sql/parse/pgparse_policy.inc"
 #include "sql/parse/pgparse_role.inc"
+#include "sql/parse/pgparse_statistics.inc"
 #include "sql/parse/pgparse_trigger.inc"
 
 #include "sql/parse/pgparse_stmt.inc"

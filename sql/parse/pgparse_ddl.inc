@@ -117,8 +117,8 @@ drop(struct conv *c, const DropStmt *q, struct sql_drop *s)
 	s->concurrently = q->concurrent;
 	s->names.items =
 	    NEW_N(c->arena, struct sql_name, (size_t)list_length(q->objects));
-	foreach (lc, q->objects)
-		s->names.items[s->names.n++] = object_name(c, lfirst(lc));
+	foreach(lc, q->objects) s->names.items[s->names.n++] =
+	    object_name(c, lfirst(lc));
 }
 
 static void
@@ -131,7 +131,8 @@ drop_role(struct conv *c, const DropRoleStmt *q, struct sql_drop *s)
 	s->if_exists = q->missing_ok;
 	s->names.items =
 	    NEW_N(c->arena, struct sql_name, (size_t)list_length(q->roles));
-	foreach (lc, q->roles) {
+	foreach(lc, q->roles)
+	{
 		const RoleSpec *r = lfirst_node(RoleSpec, lc);
 
 		if (r->roletype != ROLESPEC_CSTRING)
@@ -238,7 +239,8 @@ alter_object(struct conv *c, const Node *n, struct sql_alter_object *s)
 
 	if (IsA(n, AlterObjectSchemaStmt)) {
 		object_to_alter(c, move->objectType,
-		    move->relation ? (const Node *)move->relation : move->object,
+		    move->relation ? (const Node *)move->relation
+				   : move->object,
 		    s);
 		s->action = SQL_OBJECT_SCHEMA;
 		s->to = dup(c, move->newschema);
@@ -331,7 +333,7 @@ constraint(struct conv *c, const Constraint *q, struct sql_constraint *s)
 /* Among a column's constraints, DEFERRABLE and its like speak of the one
  * before them. */
 struct attributes {
-	struct sql_constraint *of; /* NULL: of nothing */
+	struct sql_constraint *of;     /* NULL: of nothing */
 	bool deferrability, initially; /* said already */
 };
 
@@ -344,9 +346,9 @@ add_attribute(struct attributes *x, ConstrType type)
 	bool *said = initially ? &x->initially : &x->deferrability;
 	struct sql_constraint *s = x->of;
 
-	if (!s || (s->kind != SQL_CON_FOREIGN_KEY &&
-		      s->kind != SQL_CON_PRIMARY_KEY &&
-		      s->kind != SQL_CON_UNIQUE))
+	if (!s ||
+	    (s->kind != SQL_CON_FOREIGN_KEY && s->kind != SQL_CON_PRIMARY_KEY &&
+		s->kind != SQL_CON_UNIQUE))
 		return type == CONSTR_ATTR_DEFERRABLE
 			   ? "misplaced DEFERRABLE clause"
 		       : type == CONSTR_ATTR_NOT_DEFERRABLE
@@ -377,7 +379,8 @@ constraints(struct conv *c, const List *list)
 
 	cs.items =
 	    NEW_N(c->arena, struct sql_constraint, (size_t)list_length(list));
-	foreach (lc, list) {
+	foreach(lc, list)
+	{
 		const Constraint *q = lfirst_node(Constraint, lc);
 		const char *wrong;
 
@@ -421,6 +424,7 @@ like_clause(struct conv *c, const TableLikeClause *q, uint32_t before)
 	    .indexes = q->options & CREATE_TABLE_LIKE_INDEXES,
 	    .generated = q->options & CREATE_TABLE_LIKE_GENERATED,
 	    .comments = q->options & CREATE_TABLE_LIKE_COMMENTS,
+	    .statistics = q->options & CREATE_TABLE_LIKE_STATISTICS,
 	    .storage = q->options & CREATE_TABLE_LIKE_STORAGE,
 	    .compression = q->options & CREATE_TABLE_LIKE_COMPRESSION};
 }
@@ -447,7 +451,8 @@ table_elements(struct conv *c, const List *list, struct sql_create_table *s)
 	s->columns = NEW_N(c->arena, struct sql_column_def, n);
 	s->constraints.items = NEW_N(c->arena, struct sql_constraint, n);
 	s->likes = NEW_N(c->arena, struct sql_like, n);
-	foreach (lc, list) {
+	foreach(lc, list)
+	{
 		const Node *e = lfirst(lc);
 
 		if (IsA(e, ColumnDef))
@@ -536,7 +541,8 @@ create_view(struct conv *c, const ViewStmt *q)
 				      ? "local"
 				      : "cascaded";
 	if (leftmost_select(q->query)->intoClause)
-		fail(c, -1, NOT_SUPPORTED, "views must not contain SELECT INTO");
+		fail(
+		    c, -1, NOT_SUPPORTED, "views must not contain SELECT INTO");
 	defer_select(c, q->query, &s->query);
 	return s;
 }
@@ -553,9 +559,8 @@ composite_type(
 	s->name = relation(c, q->typevar);
 	s->fields = NEW_N(c->arena, struct sql_column_def,
 	    (size_t)list_length(q->coldeflist));
-	foreach (lc, q->coldeflist)
-		column_def(
-		    c, lfirst_node(ColumnDef, lc), &s->fields[s->n_fields++]);
+	foreach(lc, q->coldeflist) column_def(
+	    c, lfirst_node(ColumnDef, lc), &s->fields[s->n_fields++]);
 }
 
 static void
@@ -566,7 +571,8 @@ range_type(struct conv *c, const CreateRangeStmt *q, struct sql_create_type *s)
 	s->form = SQL_TYPE_RANGE;
 	s->name = name_of(c, q->typeName, -1);
 	s->options = options(c, q->params);
-	foreach (lc, q->params) {
+	foreach(lc, q->params)
+	{
 		const DefElem *d = lfirst_node(DefElem, lc);
 
 		if (strcmp(d->defname, "subtype") == 0 && d->arg &&
@@ -832,7 +838,8 @@ alter_cmd(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 		s->word = dup(c, strVal(q->def));
 		break;
 	case SQL_ALTER_REPLICA_IDENTITY:
-		s->number = castNode(ReplicaIdentityStmt, q->def)->identity_type;
+		s->number =
+		    castNode(ReplicaIdentityStmt, q->def)->identity_type;
 		s->name = dup(c, castNode(ReplicaIdentityStmt, q->def)->name);
 		break;
 	case SQL_ALTER_OWNER:
@@ -866,9 +873,8 @@ alter_table(struct conv *c, const AlterTableStmt *q, struct sql_alter_table *s)
 	s->if_exists = q->missing_ok;
 	s->cmds =
 	    NEW_N(c->arena, struct sql_alter_cmd, (size_t)list_length(q->cmds));
-	foreach (lc, q->cmds)
-		alter_cmd(
-		    c, lfirst_node(AlterTableCmd, lc), &s->cmds[s->n_cmds++]);
+	foreach(lc, q->cmds)
+	    alter_cmd(c, lfirst_node(AlterTableCmd, lc), &s->cmds[s->n_cmds++]);
 }
 
 /* ---- sequences ---- */
@@ -905,7 +911,8 @@ create_schema(
 	s->if_not_exists = q->if_not_exists;
 	s->elements = NEW_N(
 	    c->arena, struct sql_stmt *, (size_t)list_length(q->schemaElts));
-	foreach (lc, q->schemaElts) {
+	foreach(lc, q->schemaElts)
+	{
 		s->elements[s->n_elements] = NEW(c->arena, struct sql_stmt);
 		defer(c, TASK_STMT, lfirst(lc), s->elements[s->n_elements++]);
 	}

@@ -302,8 +302,6 @@ static const struct {
     {T_CreateSubscriptionStmt, "CREATE SUBSCRIPTION"},
     {T_AlterSubscriptionStmt, "ALTER SUBSCRIPTION"},
     {T_DropSubscriptionStmt, "DROP SUBSCRIPTION"},
-    {T_CreateStatsStmt, "CREATE STATISTICS"},
-    {T_AlterStatsStmt, "ALTER STATISTICS"},
     {T_RuleStmt, "CREATE RULE"},
     {T_SecLabelStmt, "SECURITY LABEL"},
     {T_AlterDatabaseRefreshCollStmt, "ALTER DATABASE"},
@@ -694,7 +692,7 @@ convert_view_or_type(struct conv *c, const Node *n, struct sql_stmt *s)
 static void
 convert_stmt(struct conv *c, const Node *n, struct sql_stmt *s)
 {
-	if (convert_trigger(c, n, s))
+	if (convert_trigger(c, n, s) || convert_statistics(c, n, s))
 		return;
 	if (convert_policy(c, n, s) || convert_table_as(c, n, s) ||
 	    convert_view_or_type(c, n, s) || convert_grant(c, n, s) ||

@@ -72,6 +72,7 @@ release_call(struct raw_call *call)
 #define merge_matched(when)      ((when)->matched)
 #define has_admin_option(grant)  ((grant)->admin_opt)
 #define partition_strategy(spec) ((spec)->strategy)
+#define statistics_target(q)     ((q)->stxstattarget)
 
 #elif PG_VERSION_NUM / 10000 == 17
 
@@ -85,6 +86,8 @@ release_call(struct raw_call *call)
 #define release_call(call)      ((void)0)
 #define merge_matched(when)     ((when)->matchKind == MERGE_WHEN_MATCHED)
 #define has_admin_option(grant) ((grant)->opt != NIL)
+#define statistics_target(q)                                                   \
+	((q)->stxstattarget ? intVal((q)->stxstattarget) : -1)
 
 static const char *
 partition_strategy(const PartitionSpec *spec)
@@ -393,6 +396,12 @@ newer_node(struct str sql, const void *n)
 	case T_AlterTableStmt:
 		return newer_in_list(
 		    ((const AlterTableStmt *)n)->cmds, newer_alter_cmd);
+	case T_CreateStatsStmt:
+		return newer_if(!((const CreateStatsStmt *)n)->defnames,
+		    SQL_NEWER_STATISTICS);
+	case T_AlterStatsStmt:
+		return newer_if(!((const AlterStatsStmt *)n)->stxstattarget,
+		    SQL_NEWER_SET_DEFAULT);
 	case T_AlterDomainStmt:
 		return newer_if(adds_not_null(n), SQL_NEWER_DOMAIN_NOT_NULL);
 	case T_CopyStmt:

@@ -1,5 +1,6 @@
 /* RENAME COLUMN. Rows, keys, foreign keys and views refer to a column by its
  * id. Only the texts of the table's own expressions have its name in them. */
+#include "cluster/oid.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/depend.h"
@@ -54,22 +55,26 @@ rename_in_table(struct gw_edit *e)
 	return NULL;
 }
 
+/* In an index or a statistics object. */
 static struct err *
-rename_in_index(struct gw_edit *e, const struct cl_index *old, uint32_t column)
+rename_in_keys(
+    struct gw_edit *e, enum cl_kind kind, uint32_t id, uint32_t column)
 {
-	struct cl_object o = *cl_find(e->ch->catalog, CL_INDEX, old->id);
+	struct cl_object o = *cl_find(e->ch->catalog, kind, id);
+	struct cl_index *keys =
+	    kind == CL_INDEX ? &o.u.index : &o.u.statistics.keys;
 	struct cl_index_column *columns = arena_dup(
-	    e->ch->own, old->columns, old->n_columns * sizeof *columns);
+	    e->ch->own, keys->columns, keys->n_columns * sizeof *columns);
 	bool reads = false;
 
-	for (uint32_t i = 0; i < old->n_inputs; i++)
-		reads |= old->inputs[i] == column;
+	for (uint32_t i = 0; i < keys->n_inputs; i++)
+		reads |= keys->inputs[i] == column;
 	if (!reads)
 		return NULL;
-	for (uint32_t i = 0; i < old->n_columns; i++)
+	for (uint32_t i = 0; i < keys->n_columns; i++)
 		TRY(rename_in(e, &columns[i].expr_sql));
-	TRY(rename_in(e, &o.u.index.where_sql));
-	o.u.index.columns = columns;
+	TRY(rename_in(e, &keys->where_sql));
+	keys->columns = columns;
 	cl_ddl_replace(e->ch->ddl, &o);
 	return NULL;
 }
@@ -79,6 +84,7 @@ rename_table_column(struct gw_edit *e)
 {
 	const struct sql_rename *r = &e->run->p->st->stmt->u.rename;
 	const struct cl_column *c = cl_table_column(e->table, str_c(r->part));
+	const struct cl_statistics *def;
 	const struct cl_index *index;
 	size_t at = 0;
 
@@ -90,7 +96,10 @@ rename_table_column(struct gw_edit *e)
 	TRY(gw_edit_claim_name(e, r->to));
 	e->columns[c - e->table->columns].name = str_c(r->to);
 	while ((index = cl_index_each(e->ch->catalog, e->table->id, &at)))
-		TRY(rename_in_index(e, index, c->id));
+		TRY(rename_in_keys(e, CL_INDEX, index->id, c->id));
+	for (at = 0; (def = cl_statistics_each(
+			  e->ch->catalog, cl_table_oid(e->table), &at));)
+		TRY(rename_in_keys(e, CL_STATISTICS, def->id, c->id));
 	TRY(rename_in_table(e));
 	return gw_field_unused(
 	    e->ch, cl_find(e->ch->catalog, CL_TABLE, e->table->id), r->part);

@@ -1,5 +1,6 @@
-/* Settings that steer PostgreSQL's heap and planner statistics. They have no
- * effect here, but are checked and kept, so that tools read back what they set.
+/* Settings that steer PostgreSQL's heap and the planner's statistics. Most have
+ * no effect here, but are checked and kept, so that tools read back what they
+ * set.
  */
 #include <float.h>
 #include <limits.h>

@@ -79,16 +79,23 @@ is_plain_using(struct gw_alter_run *x, const struct sql_expr *e,
 			     str_c(e->u.column.parts[e->u.column.n - 1])));
 }
 
-/* Index expressions are stored as trees, which have the old type in them. */
+/* The expressions of indexes and statistics objects are stored as trees, which
+ * have the old type in them. */
 static bool
 is_index_input(const struct gw_alter_run *x, uint32_t column)
 {
+	const struct cl_statistics *def;
 	const struct cl_index *index;
 	size_t at = 0;
 
 	while ((index = cl_index_each(x->p->env.catalog, x->t->id, &at)))
 		for (uint32_t i = 0; i < index->n_inputs; i++)
 			if (index->inputs[i] == column)
+				return true;
+	for (at = 0; (def = cl_statistics_each(
+			  x->p->env.catalog, cl_table_oid(x->t), &at));)
+		for (uint32_t i = 0; i < def->keys.n_inputs; i++)
+			if (def->keys.inputs[i] == column)
 				return true;
 	return false;
 }

@@ -1,4 +1,5 @@
 /* Tables: creating them. */
+#include "cluster/oid.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
@@ -198,28 +199,36 @@ copy_comments(struct gw_change *ch, const struct gw_like *like, uint32_t from,
 
 /* Expressions read `inputs` by position, so they stay as they are. */
 static void
+copy_keys(struct arena *a, const struct gw_like *like, const struct cl_table *t,
+    struct cl_index *x)
+{
+	struct cl_index_column *columns =
+	    arena_dup(a, x->columns, x->n_columns * sizeof *columns);
+	uint32_t *inputs = NEW_N(a, uint32_t, x->n_inputs + 1);
+
+	for (uint32_t i = 0; i < x->n_inputs; i++)
+		inputs[i] = copied_column(like, t, x->inputs[i]);
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (columns[i].column)
+			columns[i].column =
+			    copied_column(like, t, columns[i].column);
+	x->columns = columns;
+	x->inputs = inputs;
+}
+
+static void
 copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
     struct cl_index x)
 {
 	const uint32_t source = x.id;
-	struct cl_index_column *columns =
-	    arena_dup(ch->own, x.columns, x.n_columns * sizeof *columns);
-	uint32_t *inputs = NEW_N(ch->own, uint32_t, x.n_inputs + 1);
 	uint32_t *include = NEW_N(ch->own, uint32_t, x.n_include + 1);
 	const struct str *names;
 
-	for (uint32_t i = 0; i < x.n_inputs; i++)
-		inputs[i] = copied_column(like, t, x.inputs[i]);
-	for (uint32_t i = 0; i < x.n_columns; i++)
-		if (columns[i].column)
-			columns[i].column =
-			    copied_column(like, t, columns[i].column);
+	copy_keys(ch->own, like, t, &x);
 	for (uint32_t i = 0; i < x.n_include; i++)
 		include[i] = copied_column(like, t, x.include[i]);
 	x.include = include;
 	x.oid = x.inherited_from = x.copy_of = 0;
-	x.columns = columns;
-	x.inputs = inputs;
 	names = gw_index_name_parts(ch->own, t, &x);
 	x.name = gw_relation_name(ch, t->schema, t->name,
 	    gw_columns_name(ch->own, names, x.n_columns + x.n_include), "idx",
@@ -267,6 +276,56 @@ copy_key_comments(
 	cl_ddl_replace(ch->ddl, &o);
 }
 
+static struct str
+statistics_name(
+    struct gw_change *ch, const struct cl_table *t, const struct cl_index *keys)
+{
+	struct str parts[CL_STATISTICS_KEYS_MAX], name;
+	const char *label = "stat";
+
+	for (uint32_t i = 0; i < keys->n_columns; i++) {
+		const struct cl_column *c =
+		    cl_table_column_id(t, keys->columns[i].column);
+
+		parts[i] = c ? c->name : STR("expr");
+	}
+	gw_change_see(ch);
+	for (uint32_t n = 1;; label = arena_printf(ch->own, "stat%u", n++)) {
+		name = gw_object_name(ch->own, t->name,
+		    gw_columns_name(ch->own, parts, keys->n_columns), label);
+		if (!cl_find_name(ch->catalog, CL_STATISTICS, t->schema, name))
+			return name;
+	}
+}
+
+/* From the statement's snapshot, which also gave the columns. */
+static void
+copy_statistics(
+    struct gw_change *ch, const struct gw_like *like, const struct cl_table *t)
+{
+	const struct cl_catalog *c = ch->stmt->catalog;
+	const struct cl_table *source = cl_catalog_table(c, like->id);
+	const struct cl_statistics *from;
+
+	if (!source || !t->id || !like->clause->statistics)
+		return;
+	for (size_t at = 0;
+	     (from = cl_statistics_each(c, cl_table_oid(source), &at));) {
+		struct cl_object o = *cl_find(c, CL_STATISTICS, from->id);
+		struct cl_statistics *def = &o.u.statistics;
+
+		copy_keys(ch->own, like, t, &def->keys);
+		def->name = statistics_name(ch, t, &def->keys);
+		o.id = def->id = cl_ddl_ids_in(ch->ddl, t->schema, 1);
+		o.comment = like->clause->comments ? o.comment : STR_NONE;
+		def->schema = t->schema;
+		def->owner = t->owner;
+		def->table = cl_table_oid(t);
+		def->target = 0;
+		cl_ddl_create(ch->ddl, &o);
+	}
+}
+
 static void
 table_copied_indexes(
     struct gw_change *ch, const struct gw_table_def *def, struct cl_table *t)
@@ -277,6 +336,7 @@ table_copied_indexes(
 		copy_key_comments(ch, like, t);
 		for (uint32_t k = 0; k < like->n_indexes; k++)
 			copy_index(ch, like, t, *like->indexes[k]);
+		copy_statistics(ch, like, t);
 	}
 }
 

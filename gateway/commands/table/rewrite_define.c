@@ -1,5 +1,7 @@
 /* The requests of a table rewrite, and the table and indexes that they define.
  */
+#include "cluster/oid.h"
+#include "gateway/commands/create.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/renumber.h"
@@ -335,6 +337,26 @@ create_indexes(
 	return NULL;
 }
 
+static struct err *
+rebind_statistics(
+    struct gw_change *ch, struct gw_rewrite *r, const struct cl_table *t)
+{
+	const struct cl_statistics *def;
+
+	for (size_t at = 0; (def = cl_statistics_each(
+				 ch->catalog, cl_table_oid(r->bound), &at));) {
+		struct cl_object o =
+		    *cl_find(ch->catalog, CL_STATISTICS, def->id);
+
+		if (!reads_requested(r, &def->keys))
+			continue;
+		TRY(gw_without_position(
+		    rebind_index(ch->arena, r->env, t, &o.u.statistics.keys)));
+		cl_ddl_replace(ch->ddl, &o);
+	}
+	return NULL;
+}
+
 /* ---- the table ---- */
 
 struct err *
@@ -368,5 +390,6 @@ gw_rewrite_create(
 	t->pkey_name = STR_NONE;
 	o.unnamed = true;
 	cl_ddl_create(ch->ddl, &o);
+	TRY(rebind_statistics(ch, r, t));
 	return create_indexes(ch, r, t);
 }

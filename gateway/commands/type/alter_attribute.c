@@ -41,11 +41,14 @@ names_field(struct arena *a, const struct cl_object *o, struct str field)
 		       sql_text_names(a, o->u.routine.body.text, field);
 	if (o->kind == CL_VIEW)
 		return sql_text_names(a, o->u.view.definition.text, field);
-	if (o->kind == CL_INDEX) {
-		for (uint32_t i = 0; i < o->u.index.n_columns; i++)
-			found |= sql_text_names(
-			    a, o->u.index.columns[i].expr_sql, field);
-		return found || sql_text_names(a, o->u.index.where_sql, field);
+	if (o->kind == CL_INDEX || o->kind == CL_STATISTICS) {
+		const struct cl_index *x =
+		    o->kind == CL_INDEX ? &o->u.index : &o->u.statistics.keys;
+
+		for (uint32_t i = 0; i < x->n_columns; i++)
+			found |=
+			    sql_text_names(a, x->columns[i].expr_sql, field);
+		return found || sql_text_names(a, x->where_sql, field);
 	}
 	for (uint32_t i = 0; i < n; i++)
 		found |= sql_text_names(a, checks[i].condition.text, field);

@@ -233,7 +233,7 @@ analyze(struct gw_portal *p, uint32_t oid, struct sql_vacuum_columns columns)
 	    {c, .columns = columns.names, .n_columns = columns.n}, &rows.own,
 	    .uncommitted = p->st->stmt->u.vacuum.analyze_only &&
 			   p->stmt.ops->changed_catalog};
-	uint64_t target = SQL_STATISTICS_TARGET;
+	uint64_t target = SQL_DEFAULT_TARGET;
 	struct err *e;
 
 	cl_catalog_keep(c, a);

@@ -68,6 +68,7 @@ gw_txn_ddl_manner(const struct sql_stmt *stmt)
 	case SQL_STMT_GRANT:
 		return GW_DDL_UNLOCKED;
 	case SQL_STMT_COMMENT:
+	case SQL_STMT_STATISTICS:
 		return GW_DDL_PASSIVE;
 	case SQL_STMT_RENAME:
 		return stmt->u.rename.object == SQL_OBJ_INDEX

@@ -8,6 +8,7 @@
 #include "gateway/system/dump.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/partitions.h"
+#include "gateway/system/pg_catalog/pg_stats.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/check.h"
@@ -448,6 +449,8 @@ BODY(get_expr)
 		TRY(print_default(&p, id, number, &text));
 	else if (str_eq(kind, STR("{POLICY")))
 		TRY(gw_policy_expr(&p, id, number, &text));
+	else if (str_eq(kind, STR("{STATISTICS")))
+		TRY(gw_statistics_exprs(&p, id, &text));
 	else if (str_eq(kind, STR("{CHECK")))
 		TRY(print_check(&p, id, number, &text));
 	else if (str_eq(kind, STR("{BOUND")) || str_eq(kind, STR("{PARTITION")))

@@ -143,7 +143,6 @@ static const struct ex_func funcs[] = {
     VISIBLE(3829, "opfamily", builtin_is_visible),
     VISIBLE(3815, "collation", builtin_is_visible),
     VISIBLE(2093, "conversion", gw_no_such_object),
-    VISIBLE(3403, "statistics_obj", gw_no_such_object),
     VISIBLE(3756, "ts_parser", builtin_is_visible),
     VISIBLE(3757, "ts_dict", builtin_is_visible),
     VISIBLE(3758, "ts_config", builtin_is_visible),

@@ -7,25 +7,6 @@ static const struct gw_relation relations[] = {
 	.name = "pg_rules",
 	.columns = "schemaname name, tablename name, rulename name, definition "
 		   "text"},
-    {.oid = 12058,
-	.name = "pg_stats_ext",
-	.columns =
-	    "schemaname name, tablename name, statistics_schemaname name,"
-	    " statistics_name name, statistics_owner name, attnames "
-	    "name[], exprs text[], kinds char[], inherited bool, "
-	    "n_distinct pg_ndistinct, dependencies pg_dependencies, "
-	    "most_common_vals text[], most_common_val_nulls bool[], "
-	    "most_common_freqs float8[], most_common_base_freqs float8[]"},
-    {.oid = 12063,
-	.name = "pg_stats_ext_exprs",
-	.columns =
-	    "schemaname name, tablename name, statistics_schemaname name,"
-	    " statistics_name name, statistics_owner name, expr text, "
-	    "inherited bool, null_frac float4, avg_width int4, n_distinct"
-	    " float4, most_common_vals text[], most_common_freqs "
-	    "float4[], histogram_bounds text[], correlation float4, "
-	    "most_common_elems text[], most_common_elem_freqs float4[], "
-	    "elem_count_histogram float4[]"},
     {.oid = 12068,
 	.name = "pg_publication_tables",
 	.columns = "pubname name, schemaname name, tablename name, attnames "

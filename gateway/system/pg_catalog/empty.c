@@ -65,16 +65,6 @@ static const struct gw_relation relations[] = {
 		   "stanumbers5 float4[], stavalues1 anyarray, "
 		   "stavalues2 anyarray, stavalues3 anyarray, "
 		   "stavalues4 anyarray, stavalues5 anyarray"},
-    {GW_TABLE(3381, "pg_statistic_ext", 10031, 10030),
-	.columns = "oid oid!, stxrelid oid!, stxname name!, "
-		   "stxnamespace oid!, stxowner oid!, stxstattarget int4!, "
-		   "stxkeys int2vector!, stxkind char[]!, "
-		   "stxexprs pg_node_tree"},
-    {GW_TABLE(3429, "pg_statistic_ext_data", 10033, 10032), .restricted = true,
-	.columns = "stxoid oid!, stxdinherit bool!, "
-		   "stxdndistinct pg_ndistinct, "
-		   "stxddependencies pg_dependencies, stxdmcv pg_mcv_list, "
-		   "stxdexpr anyarray"},
     {GW_TABLE(6100, "pg_subscription", 6101, 10112), .shared = true,
 	.columns = "oid oid!, subdbid oid!, subskiplsn pg_lsn!, "
 		   "subname name!, subowner oid!, subenabled bool!, "

@@ -5,6 +5,7 @@
 #include <math.h>
 
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "cluster/oid.h"
 #include "cluster/shape.h"
 #include "expr/sample/sample.h"
@@ -12,9 +13,10 @@
 #include "gateway/worker/stats.h"
 
 #define SAMPLE_BYTES (16u << 20)
-#define ANALYSES_MAX 2u    /* with full samples, at one worker at a time */
-#define LEAF_ROWS    3000u /* sampled at least, for a partition's own statistics \
-			    */
+#define ANALYSES_MAX 2u /* with full samples, at one worker at a time */
+/* The smallest sample for a partition's own statistics. */
+#define LEAF_ROWS  3000u
+#define USUAL_ROWS 30000.0 /* a smaller sample takes less work */
 #define PLAN_ROWS  10000u
 #define BLOCKS     8192u /* of one request */
 #define BLOCKS_MIN 64u
@@ -170,8 +172,10 @@ static void
 plan_blocks(const struct collecting *x, const struct cl_table *t, double rows,
     double part, struct cl_sample_get *m)
 {
-	double blocks =
-	    fmax(BLOCKS_MIN, BLOCKS * fmin(1, rows / fmax(1, x->rows)));
+	double effort =
+	    fmin(1, sql_analyze_rows(&x->job->how, x->root) / USUAL_ROWS);
+	double blocks = fmax(
+	    BLOCKS_MIN, BLOCKS * effort * fmin(1, rows / fmax(1, x->rows)));
 
 	m->rounds = x->occasion == GW_FOR_PLAN ? 1 : ROUNDS;
 	if (rows <= blocks * m->rounds * ROWS_PER_BLOCK)
@@ -302,7 +306,7 @@ finish(struct collecting *x, struct arena *a, struct gw_store *st,
 	metric_inc(M_GW_ANALYSES);
 	x->job->rows = sample->total;
 	x->job->sampled = sample->n;
-	if (!st || x->job->uncommitted) {
+	if (!st || (x->job->uncommitted && !mutate("own_statistics_shared"))) {
 		gw_own_put(&x->stmt, t, x->job, x->occasion, body);
 		return NULL;
 	}

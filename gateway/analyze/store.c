@@ -2,8 +2,6 @@
  * read from all nodes, so that they follow a table that has moved. */
 #include "gateway/analyze/analyze_int.h"
 
-#include "base/mutate.h"
-
 #define ANSWER_US    2000000u
 #define STRAGGLER_US 250000u /* after the first answer */
 
@@ -115,8 +113,7 @@ summarize(struct gw_store *st, uint32_t i)
 	double changes = 0;
 
 	for (node = st->nodes; node < end; node++)
-		if (node->heads && node->heads[i].version > newest->version &&
-		    !(newest->version && mutate("statistics_of_first_node")))
+		if (node->heads && node->heads[i].version > newest->version)
 			*newest = node->heads[i];
 	for (node = st->nodes; node < end; node++)
 		if (node->heads && node->heads[i].changes &&

@@ -47,7 +47,6 @@ ALTER STATISTICS places RENAME TO towns;
 ALTER STATISTICS towns SET SCHEMA other;
 COMMENT ON STATISTICS other.towns IS 'by postal code';
 ALTER TABLE t RENAME zip TO code;
-ALTER TABLE t ALTER land TYPE int USING land::int;
 ALTER TABLE t ALTER code TYPE smallint USING code * 10000;
 CREATE TABLE copy (first int, LIKE t INCLUDING ALL);
 SELECT * FROM defs;

@@ -1,0 +1,188 @@
+#!/usr/bin/python3
+"""The planner's statistics across gateways, restarts and failures, their
+automatic collection, and their accuracy for large tables."""
+import subprocess
+
+from lib import Cluster, main
+from claims import check, claim, equal, wait_for
+
+cluster = None
+MANUAL = "with (autovacuum_enabled = false)"
+
+
+def before():
+    global cluster
+    if cluster is None:
+        cluster = Cluster(nodes=4, gateways=2, groups=4)
+    cluster.revive()
+    cluster.wait_works()
+
+
+def load(table, rows, options=""):
+    cluster.query(f"create table {table} (id int primary key, v int) {options}")
+    cluster.query(f"create index on {table} (v)")
+    cluster.query(f"insert into {table} select i, (i % 100 = 0)::int "
+                  f"from generate_series(1, {rows}) i")
+
+
+def stat(table, column, field, gateway=0):
+    found = cluster.query(f"select {field} from pg_stats where tablename = %s "
+                          "and attname = %s", (table, column), gateway)
+    return found[0][0] if found else None
+
+
+def estimate(rest, gateway=0, first=""):
+    plan = cluster.query(f"{first}; explain (format json) select * from {rest}",
+                         gateway=gateway)
+    return plan[0][0][0]["Plan"]["Plan Rows"]
+
+
+def near(got, wanted, factor=1.2):
+    check(1 / factor <= got / wanted <= factor, got, "is not near", wanted)
+
+
+def automatic_count(table):
+    return cluster.query("select autoanalyze_count from pg_stat_user_tables "
+                         "where relname = %s", (table,))[0][0]
+
+
+@claim
+def a_loaded_table_is_sampled_once_for_its_first_plans():
+    load("fresh", 5000)
+    for gateway in 1, 0, 1, 0:
+        near(estimate("fresh where v = 0", gateway), 4950)
+        near(estimate("fresh where v = 1", gateway), 50)
+    equal(automatic_count("fresh"), 1)
+    cluster.query("insert into fresh select -i, 2 from generate_series(1, 9000) i")
+    near(estimate("fresh where v = 2"), 9000)
+
+
+@claim
+def analyze_reaches_the_plans_of_other_gateways():
+    load("shared", 2000, MANUAL)
+    estimate("shared where v = 1", 1)
+    equal(stat("shared", "v", "n_distinct"), None)
+    cluster.query("analyze shared")
+    cluster.query("update shared set v = 1 - v")
+    near(estimate("shared where v = 1", 1), 20)
+    cluster.query("analyze shared")
+    near(estimate("shared where v = 1", 1), 1980)
+
+
+@claim
+def uncommitted_and_temporary_rows_shape_only_their_sessions_plans():
+    load("private", 0)
+    fill = "select i, 7 as v from generate_series(1, 2000) i"
+    for first, table in (f"begin; insert into private {fill}", "private"), \
+            (f"create temp table scratch as {fill}", "scratch"), \
+            (f"begin; create table made as {fill}", "made"):
+        near(estimate(table + " where v = 7", first=first), 2000)
+    with cluster.connect().cursor() as cur:
+        cur.execute(f"begin; insert into private {fill}; analyze private")
+        equal(stat("private", "v", "most_common_vals", 1), None)
+        cur.execute("commit")
+    equal(stat("private", "v", "most_common_vals", 1), ["7"])
+
+
+@claim
+def updates_cause_an_analysis_without_any_query():
+    for table, options in ("left_alone", MANUAL), ("updated", ""):
+        load(table, 900, options)
+        cluster.query("analyze " + table)
+        cluster.query(f"update {table} set v = 5")
+    wait_for(lambda: stat("updated", "v", "most_common_vals", 1) == ["5"], 120,
+             "an automatic analysis")
+    equal(stat("left_alone", "v", "most_common_vals"), ["0", "1"])
+    near(cluster.query("select n_mod_since_analyze from pg_stat_user_tables "
+                       "where relname = 'left_alone'")[0][0], 900)
+
+
+@claim
+def the_newest_statistics_survive_a_missing_node_and_a_crash_of_all():
+    load("kept", 2000, MANUAL)
+    cluster.query("analyze kept")
+    cluster.wait_voters(3)
+    cluster.nodes[0].kill()
+    cluster.wait_works()
+    cluster.query("update kept set v = 9")
+    cluster.query("analyze kept")
+    for process in cluster.nodes[1:] + cluster.gateways:
+        process.kill()
+    before()
+    equal(stat("kept", "v", "most_common_vals"), ["9"])
+    near(estimate("kept where v = 9", 1), 2000)
+
+
+@claim
+def planning_goes_on_while_a_tables_node_is_paused():
+    load("pinned", 2000, "with (nodes = ['4'])")
+    cluster.nodes[3].pause()
+    try:
+        check(estimate("pinned where v = 1", 1) > 0, "no plan")
+    finally:
+        cluster.nodes[3].resume()
+
+
+@claim
+def open_tables_and_time_series_have_statistics():
+    cluster.query("create table loose (primary key (id))")
+    cluster.query("insert into loose (id, a) select i, i / 8 from generate_series(0, 9) i")
+    cluster.query("analyze loose")
+    equal(stat("loose", "a", "most_common_vals"), ["0", "1"])
+    cluster.query("insert into loose (id, a) values (10, 'x'), (11, 'x'), (12, 'x')")
+    equal(stat("loose", "a", "most_common_vals"), None)
+    cluster.query("analyze loose")
+    equal(stat("loose", "a", "most_common_vals"), ["0", "x", "1"])
+    cluster.query("create timeseries table readings (site int, ts timestamptz, v float8, "
+                  "series key (site))")
+    cluster.query("insert into readings select (i > 1000)::int, to_timestamp(i * 60), i % 50 "
+                  "from generate_series(1, 50000) i")
+    cluster.query("analyze readings")
+    near(stat("readings", "site", "most_common_freqs")[1], 0.02)
+    equal(stat("readings", "v", "n_distinct"), 50)
+
+
+@claim
+def random_blocks_describe_a_skewed_and_clustered_table():
+    cluster.query("create table large (tenant int, id int, cart int, flag bool, "
+                  "primary key (tenant, id)) with (distribute_by = (tenant), replication = 1)")
+    cluster.query("insert into large select case when i <= 100000 then 77 else i / 500 end, "
+                  "i, i / 5, i % 10 = 0 from generate_series(1, 250000) i")
+    # A low target makes the table too large to be read in full.
+    cluster.query("set default_statistics_target = 5; analyze large")
+    equal(stat("large", "tenant", "most_common_vals[1]"), "77")
+    near(stat("large", "tenant", "most_common_freqs[1]"), 0.4, 1.5)
+    near(stat("large", "tenant", "n_distinct"), 301, 2)
+    near(stat("large", "flag", "most_common_freqs[2]"), 0.1, 1.4)
+    near(stat("large", "cart", "n_distinct"), -0.2, 2)
+    equal(stat("large", "id", "n_distinct"), -1)
+
+
+@claim
+def pg_dump_keeps_statistics_objects():
+    cluster.query("create table dumped (a int, b text);"
+                  "create statistics pair (mcv) on a, lower(b) from dumped;"
+                  "alter statistics pair set statistics 7")
+    dump = subprocess.check_output(
+        ["pg_dump", "-s", "-h", "127.0.0.1", "-p", str(cluster.gateways[0].port()),
+         "-U", "postgres"], text=True)
+    check("CREATE STATISTICS public.pair (mcv) ON a, lower(b) FROM public.dumped;\n"
+          "ALTER STATISTICS public.pair SET STATISTICS 7;" in dump, dump)
+
+
+@claim
+def statistics_begin_at_level_9_also_with_the_placements_of_level_4():
+    with Cluster(3, 1, level=4) as old:
+        old.wait_voters(3)
+        old.query("create table t (a int primary key, b int)")
+        old.query("insert into t select i, i % 7 from generate_series(1, 40000) i")
+        old.query("analyze t")
+        equal(old.query("select count(*) from pg_stats"), [(0,)])
+        equal(old.refusal("create statistics s on a, b from t").pgcode, "55000")
+        old.query("alter cluster set feature level 9")
+        old.query("analyze t")
+        equal(old.query("select n_distinct from pg_stats where tablename = 't' "
+                        "order by attname"), [(-1,), (7,)])
+
+
+main(before)

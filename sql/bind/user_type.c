@@ -6,6 +6,7 @@
 #include "expr/domain.h"
 #include "expr/range/range.h"
 #include "sql/bind/standard_domain.h"
+#include "sql/bind/statistics_name.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_value.h"
@@ -178,6 +179,17 @@ is_visible_type(const struct sql_env *env, uint32_t schema, struct str name)
 			   visible_type(env, name, &found) && found == schema);
 }
 
+const struct cl_object *
+sql_visible_statistics(const struct sql_env *env, struct str name)
+{
+	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path);
+	const struct cl_object *o = NULL;
+
+	for (uint32_t i = 0; i < n && !o; i++)
+		o = cl_find_name(env->catalog, CL_STATISTICS, path[i], name);
+	return o;
+}
+
 const char *
 sql_object_name(struct arena *a, const struct cl_catalog *c,
     const struct sql_env *env, const struct cl_object *o)
@@ -192,6 +204,11 @@ sql_object_name(struct arena *a, const struct cl_catalog *c,
 	if (o->kind == CL_TYPE)
 		return shown_name(
 		    a, c, schema, name, is_visible_type(env, schema, name));
+	if (env && o->kind == CL_STATISTICS) {
+		seen = sql_visible_statistics(env, name);
+		return shown_name(
+		    a, c, schema, name, seen && seen->id == o->id);
+	}
 	if (!env || cl_name_kind(o->kind) != CL_TABLE)
 		return shown_name(a, c, schema, name, true);
 	seen = sql_visible_relation(env, name);

@@ -12,6 +12,7 @@
 #include "storage/raft/config.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/analyses.h"
 #include "storage/state/pass.h"
 #include "storage/state/txns.h"
 
@@ -80,6 +81,7 @@ struct job {
 	struct st_gid gid;
 	const struct cl_catalog *catalog; /* pinned; says which indexes */
 	struct st_gaps *gaps;
+	struct st_analyses *analyses;
 	struct st_history *history;
 	uint64_t history_index; /* as for st_books_history */
 	struct step *steps;
@@ -132,6 +134,7 @@ apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
 {
 	if (e->op.outcome != CL_APPLIED)
 		return;
+	st_analyses_count(j->analyses, j->catalog, e->writes, e->n_writes);
 	st_books_begin_run(b, e->n_writes);
 	for (uint32_t i = 0; i < e->n_writes && !kv_failed(b->kv); i++) {
 		const struct cl_write *w = &e->writes[i];
@@ -615,6 +618,7 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 	/* A committed entry is applied whatever memory it takes. */
 	arena_limit(j->arena, 0);
 	j->gaps = n->gaps;
+	j->analyses = n->analyses;
 	j->postings_max =
 	    POSTINGS_LEAST + n->conf.cache_bytes / CACHE_A_POSTING;
 	j->with_rows = rows;

@@ -62,9 +62,6 @@ add_object(struct dependents *d, const struct cl_object *o)
 
 	if (applies_to(o, d->role) && cl_object_parent(c, o))
 		add(d, database, oid, "target of", what);
-	if (!cl_securable_of(c, o, &s) ||
-	    !(owns || cl_object_acls_name(c, o, d->role)))
-		return;
 	/* PostgreSQL creates the sequence of a column before the table. */
 	if (o->kind == CL_SEQUENCE && o->u.sequence.table)
 		oid = o->u.sequence.table - 1;
@@ -72,6 +69,8 @@ add_object(struct dependents *d, const struct cl_object *o)
 		add(d, database, oid, "owner of", what);
 		return;
 	}
+	if (!cl_securable_of(c, o, &s) || !cl_object_acls_name(c, o, d->role))
+		return;
 	if (cl_acl_names(s.stored, d->role))
 		add(d, database, oid, "privileges for", what);
 	for (uint32_t i = 0; i < s.n_columns; i++)

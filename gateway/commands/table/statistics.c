@@ -7,6 +7,7 @@
 #include "gateway/system/pg_catalog/pg_stats.h"
 #include "gateway/worker/access.h"
 #include "sql/ast/ast_statistics.h"
+#include "sql/bind/statistics_name.h"
 
 #define TARGET_MAX 10000
 
@@ -212,7 +213,7 @@ find(const struct command *c, const struct sql_name *n,
 
 	*out = n->schema ? cl_find_name(p->env.catalog, CL_STATISTICS, schema,
 			       str_c(n->name))
-			 : gw_visible_statistics(&p->env, str_c(n->name));
+			 : sql_visible_statistics(&p->env, str_c(n->name));
 	if (*out && schema && !cl_id_is_temp(schema))
 		TRY(gw_may(&p->stmt, p->arena, CL_SCHEMA, schema, CL_USAGE));
 	if (*out)

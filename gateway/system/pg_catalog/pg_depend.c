@@ -500,8 +500,12 @@ needs_roles(struct gw_fill *f, const struct cl_object *o)
 
 	for (uint32_t i = 0; i < n; i++)
 		TRY(needs_role(f, x, 0, roles[i], 'r'));
-	if (o->id == CL_SCHEMA_TEMP || !cl_securable_of(f->catalog, o, &s))
+	if (o->id == CL_SCHEMA_TEMP)
 		return NULL;
+	if (!cl_securable_of(f->catalog, o, &s))
+		return cl_kinds[o->kind].owner_at
+			   ? needs_role(f, x, 0, cl_object_stored_owner(o), 'o')
+			   : NULL;
 	TRY(needs_role(f, x, 0, s.context.owner, 'o'));
 	TRY(needs_grantees(f, x, 0, s.context.owner, s.stored));
 	for (uint32_t i = 0; i < s.n_columns; i++)

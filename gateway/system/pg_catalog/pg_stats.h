@@ -41,9 +41,6 @@ struct str gw_index_column_name(struct gw_index_column x);
 /* The names of the bits of cl_statistics.kinds. */
 #define GW_STATISTICS_KINDS 3u
 extern const char *const gw_statistics_kinds[GW_STATISTICS_KINDS];
-/* Returns the statistics object that an unqualified name means, or NULL. */
-const struct cl_object *gw_visible_statistics(
-    const struct sql_env *env, struct str name);
 /* Prints the expressions of a statistics object. */
 struct err *gw_statistics_exprs(
     const struct sql_print *p, uint32_t id, struct str *out);

@@ -4,6 +4,7 @@
 #include "cluster/catalog_kind.h"
 #include "expr/array/array.h"
 #include "gateway/system/caller.h"
+#include "sql/bind/statistics_name.h"
 #include "sql/bind/user_type.h"
 
 const char *const gw_statistics_kinds[GW_STATISTICS_KINDS] = {
@@ -30,17 +31,6 @@ find_object(const struct sql_env *env, uint32_t id, struct object *out)
 	       out->def->keys.columns[out->n_columns].column)
 		out->n_columns++;
 	return true;
-}
-
-const struct cl_object *
-gw_visible_statistics(const struct sql_env *env, struct str name)
-{
-	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path);
-	const struct cl_object *o = NULL;
-
-	for (uint32_t i = 0; i < n && !o; i++)
-		o = cl_find_name(env->catalog, CL_STATISTICS, path[i], name);
-	return o;
 }
 
 /* ---- definitions ---- */
@@ -161,7 +151,7 @@ BODY(is_visible)
 	TRY(gw_caller_of(ctx, &call));
 	if (!find_object(&call.env, (uint32_t)args[0].u.i, &x))
 		return NULL;
-	seen = gw_visible_statistics(&call.env, x.def->name);
+	seen = sql_visible_statistics(&call.env, x.def->name);
 	ex_set_bool(out, seen && seen->id == x.def->id);
 	return NULL;
 }

@@ -12,6 +12,7 @@ CREATE TYPE s.y AS (a int);
 CREATE FUNCTION s.f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
 CREATE TRIGGER g INSTEAD OF INSERT ON s.v FOR EACH ROW EXECUTE FUNCTION s.f();
 CREATE POLICY p ON s.t TO kinds_reader USING (n > 0);
+CREATE STATISTICS s.x ON id, up FROM s.t;
 GRANT SELECT (id) ON s.v TO kinds_reader;
 GRANT USAGE ON ALL SEQUENCES IN SCHEMA s TO kinds_reader;
 GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA s TO kinds_reader;
@@ -28,6 +29,7 @@ COMMENT ON TYPE s.y IS 'kind: type';
 COMMENT ON FUNCTION s.f IS 'kind: function';
 COMMENT ON TRIGGER g ON s.v IS 'kind: trigger';
 COMMENT ON POLICY p ON s.t IS 'kind: policy';
+COMMENT ON STATISTICS s.x IS 'kind: statistics';
 TRUNCATE s.t;
 SELECT classoid::regclass, pg_describe_object(classoid, objoid, 0),
        obj_description(objoid, classoid::regclass::name)

@@ -22,8 +22,9 @@ struct reading {
 	struct kv *kv;
 	struct st_claims *c;
 	struct ex_index *index;
-	struct map *values; /* entry keys of the batch */
-	uint32_t slots;     /* of the cluster */
+	struct st_span **span_of; /* by group; NULL: it is not read */
+	struct map *values;       /* entry keys of the batch */
+	uint32_t slots;           /* of the cluster */
 	uint32_t rows, skipped;
 	size_t bytes;
 	bool full;
@@ -97,39 +98,83 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 	return NULL;
 }
 
+/* Returns the key from which the spans' remaining rows begin. */
+static struct str
+start_of(struct st_claims *c, const struct st_span *spans, uint32_t n,
+    struct str prefix)
+{
+	struct str least = spans[0].after;
+
+	for (uint32_t i = 1; i < n; i++)
+		if (cl_key_cmp(spans[i].after, least) < 0)
+			least = spans[i].after;
+	return least.len ? cl_key_after(c->arena, least) : prefix;
+}
+
+/* Reads `n` spans whose rows are interleaved, in one pass. */
 static struct err *
-read_span(struct reading *r, struct kv_cur *cur, struct st_span *s)
+read_spans(
+    struct reading *r, struct kv_cur *cur, struct st_span *spans, uint32_t n)
 {
 	struct st_claims *c = r->c;
-	struct cl_span slots = cl_group_span(c->placement, s->slot);
-	struct buf prefix;
+	struct buf prefix, last;
+	struct err *e = NULL;
 	struct str k, v;
 	bool more;
 
+	buf_init(&last, c->arena);
 	buf_init(&prefix, c->arena);
-	cl_key_prefix(&prefix, c->table->id, slots.first);
-	s->first = c->n;
-	more = kv_seek(cur,
-	    s->after.len ? cl_key_after(c->arena, s->after) : buf_view(&prefix),
-	    &k, &v);
+	cl_key_prefix(&prefix, c->table->id,
+	    cl_group_span(c->placement, spans->slot).first);
+	more = kv_seek(cur, start_of(c, spans, n, buf_view(&prefix)), &k, &v);
 	while (more && cl_key_is_under(k, buf_view(&prefix)) &&
 	       !cl_key_is_chunk(k)) {
-		struct str key = arena_str(c->arena, k);
-		bool own = cl_span_has(slots, cl_key_slot_of(k));
+		const struct st_span *s = r->span_of[cl_group_of(
+		    cl_key_slot_of(k), c->placement->n_slots)];
+		bool own = s && cl_key_cmp(k, s->after) > 0;
 
 		r->full = own ? r->rows++ >= c->rows_max ||
 				    r->bytes >= ST_CLAIMS_BYTES
 			      : r->skipped++ >= 4 * ST_SLICE_SKIPS;
 		if (own && !r->full)
-			TRY(add_row(r, s->slot, key, v));
-		if (r->full)
-			return NULL;
-		s->upto = key;
-		s->n = c->n - s->first;
+			e = add_row(r, s->slot, arena_str(c->arena, k), v);
+		if (e || r->full)
+			break;
+		last.len = 0;
+		buf_str(&last, k);
 		more = kv_next(cur, &k, &v);
 	}
-	s->end = true;
-	return NULL;
+	for (struct st_span *s = spans; s < spans + n; s++) {
+		if (cl_key_cmp(buf_view(&last), s->after) > 0)
+			s->upto = buf_view(&last);
+		s->end = !e && !r->full;
+	}
+	return e;
+}
+
+/* A stable counting sort. */
+static void
+order_by_span(struct reading *r)
+{
+	struct st_claims *c = r->c;
+	struct st_claim *read = c->list;
+	uint32_t first = 0;
+
+	for (uint32_t i = 0; i < c->n; i++)
+		r->span_of[read[i].row_slot]->n++;
+	if (c->n_spans == 1 || !c->n)
+		return;
+	read = arena_dup(c->arena, read, c->n * sizeof *read);
+	for (struct st_span *s = c->spans; s < c->spans + c->n_spans; s++) {
+		s->first = first;
+		first += s->n;
+		s->n = 0;
+	}
+	for (uint32_t i = 0; i < c->n; i++) {
+		struct st_span *s = r->span_of[read[i].row_slot];
+
+		c->list[s->first + s->n++] = read[i];
+	}
 }
 
 static int
@@ -163,17 +208,21 @@ read_job(struct kv *kv, void *arg)
 	    .slots = cl_catalog_cluster(c->catalog)->slots};
 	struct kv_cur *cur = kv_open(kv, KV_ROWS);
 	struct err *e = ex_index_open(c->arena, c->table, c->def, &r.index);
+	uint32_t together = c->placement->ranged ? c->n_spans : 1;
 
 	if (!e)
 		e = ex_index_check_libraries(c->arena, c->def);
 	c->n = 0;
+	r.span_of = NEW_N(c->arena, struct st_span *, c->placement->n_slots);
 	for (uint32_t i = 0; i < c->n_spans; i++) {
 		struct st_span *s = &c->spans[i];
 
 		*s = (struct st_span){.slot = s->slot, .after = s->after};
-		if (!e && !r.full)
-			e = read_span(&r, cur, s);
+		r.span_of[s->slot] = s;
 	}
+	for (uint32_t i = 0; i < c->n_spans && !e && !r.full; i += together)
+		e = read_spans(&r, cur, &c->spans[i], together);
+	order_by_span(&r);
 	c->why = e ? st_index_failure(c->arena, e) : STR_NONE;
 	kv_close(cur);
 	if (c->loads)

@@ -17,9 +17,11 @@
 /* Of a group without recent writes, which a long slice does not delay. */
 #define QUIET_ROWS  8192u
 #define TURN_SLICES 16u /* of one index, before the next one has its turn */
-#define OPEN_US     1000000u
-#define FULL_US     100000u
-#define TURN_US     1000000u
+/* So long a node's leaders go before its followers. */
+#define LEADERS_FIRST_US 1000000u
+#define OPEN_US          1000000u
+#define FULL_US          100000u
+#define TURN_US          1000000u
 /* The slices of a computed index start small, and grow while they are short. */
 #define FIRST_ROWS    8u
 #define LONG_SLICE_US 200000u
@@ -44,6 +46,8 @@ struct st_seen {
 	/* The group of the previous slice, and its last log entry before it. */
 	uint16_t last_slot;
 	uint64_t last_entry;
+	uint64_t begun_us;
+	bool only_led; /* in this turn */
 };
 
 void
@@ -155,6 +159,7 @@ seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 	s->n_slots = n_slots;
 	s->since = n->newest_write;
 	s->slice_rows = FIRST_ROWS;
+	s->begun_us = world_mono_us(n->world);
 	map_put(n->fill.seen, MAP_KEY(&index), s);
 	load_seen(n, index, s);
 	return s;
@@ -567,6 +572,29 @@ fill_empty_slots(struct st_node *n, const struct cl_placement *p,
 
 /* ---- all of them ---- */
 
+static bool
+leads(struct st_node *n, const struct cl_placement *p, uint32_t slot)
+{
+	const struct st_group *g = st_group_find(n, p->id, (uint16_t)slot);
+
+	return g && g->state == ST_GROUP_LEADING;
+}
+
+/* The statement waits only for leaders, so a node puts their work first. Its
+ * followers must not fall far behind, because they may have to take over. */
+static bool
+puts_leaders_first(struct st_node *n, const struct cl_placement *p,
+    const struct cl_index *def, const struct st_seen *s)
+{
+	if (def->state != CL_INDEX_BUILDING ||
+	    world_mono_us(n->world) >= s->begun_us + LEADERS_FIRST_US)
+		return false;
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		if (leads(n, p, i))
+			return true;
+	return false;
+}
+
 /* Runs a slice in each group that is at the position of group `first`. Returns
  * their number, or 0 if there is no second one. */
 static uint32_t
@@ -586,6 +614,7 @@ fill_together(struct st_node *n, const struct cl_placement *p,
 	for (uint32_t i = first; i < p->n_slots; i++) {
 		r.groups[i].wanted =
 		    s->slots[i] != SLOT_DONE &&
+		    (!s->only_led || leads(n, p, i)) &&
 		    st_catalog_is_member(n,
 			(struct st_gid){p->id, (uint16_t)i, p->slots[i].epoch});
 		wanted += r.groups[i].wanted;
@@ -612,14 +641,14 @@ fill_slots(struct st_node *n, const struct cl_placement *p,
     const struct cl_index *def, struct st_seen *s)
 {
 	uint64_t until_us = world_mono_us(n->world) + TURN_US;
-	bool shares = !st_index_is_computed(def) &&
-		      (cl_group_span(p, 0).first & CL_SLOT_INTERLEAVED);
+	bool shares = !st_index_is_computed(def) && p->ranged;
 	uint32_t slices = 0;
 
 	for (uint32_t i = 0; i < p->n_slots; i++) {
 		bool together = shares;
 
-		while (s->slots[i] == SLOT_ROWS) {
+		while (s->slots[i] == SLOT_ROWS &&
+		       (!s->only_led || leads(n, p, i))) {
 			struct st_group *g = open_slot(n, p, i, def->id);
 
 			if (!g)
@@ -668,6 +697,7 @@ fill_index(struct st_node *n, const struct cl_catalog *c,
 		return false;
 	s = seen_of(n, def->id, p->n_slots);
 	fill_empty_slots(n, p, def, s);
+	s->only_led = puts_leaders_first(n, p, def, s);
 	fill_slots(n, p, def, s);
 	s->whole = true;
 	s->slots_version = slots_version;
@@ -733,6 +763,19 @@ fill_all(struct st_node *n)
 	arena_free(a);
 }
 
+/* During a build, followers may be waiting for their time. */
+static void
+await_work(struct st_node *n)
+{
+	uint64_t until_us = WORLD_FOREVER;
+
+	if (cl_linked_count(
+		n->catalog.snap, CL_LINK_INDEX_STATE, CL_INDEX_BUILDING))
+		until_us = world_mono_us(n->world) + LEADERS_FIRST_US;
+	if (cond_wait(&n->fill.wake, until_us) == WAKE_DEADLINE)
+		n->fill.wanted = true;
+}
+
 static void
 filler(void *arg)
 {
@@ -740,7 +783,7 @@ filler(void *arg)
 
 	while (n->state <= ST_NODE_SERVING) {
 		if (!n->fill.wanted) {
-			cond_wait(&n->fill.wake, WORLD_FOREVER);
+			await_work(n);
 			continue;
 		}
 		n->fill.wanted = false;

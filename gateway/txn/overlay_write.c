@@ -533,7 +533,9 @@ static struct err *
 write_one(struct writing *wr, struct sql_write *w)
 {
 	struct gw_overlay_source *os = wr->os;
-	const struct gw_row_change *old = change_now(wr, w);
+	const struct gw_row_change *known =
+	    gw_overlay_any(os->overlay, w->table->id, w->key);
+	const struct gw_row_change *old = known && !known->idle ? known : NULL;
 	struct gw_row_change c = {.key = w->key, .depth = os->rules.depth};
 	bool fits = old ? next_change(w, old, &c)
 			: !wr->changed[w - wr->w] && first_change(wr, w, &c);
@@ -566,7 +568,7 @@ write_one(struct writing *wr, struct sql_write *w)
 		TRY(table_of(wr, w->table, &wr->entry));
 	wr->recent = w->table;
 	c.table = wr->entry;
-	if (!old)
+	if (known && !old)
 		keep_asking(os->overlay, &c);
 	c.unfenced = w->kind == SQL_DELETE && is_unfenced(wr, w->table);
 	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));

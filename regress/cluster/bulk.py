@@ -92,6 +92,25 @@ def a_child_waits_for_a_bulk_delete_of_its_parent():
 
 
 @claim
+def an_old_snapshot_outlives_bulk_changes():
+    cluster.query("create table aged (id int primary key, u int, t text)")
+    cluster.query("insert into aged select g, g from generate_series(1, 9000) g")
+    cluster.query("create unique index on aged (u)")
+    totals = ("select count(*), sum(u), (select count(*) from aged"
+              " where u between 11 and 20) from aged")
+    old = cluster.connect().cursor()
+    old.execute("begin isolation level repeatable read; " + totals)
+    cluster.query("delete from aged where mod(id, 3) > 0")
+    cluster.query("update aged set u = -u")
+    equal(cluster.query(totals), [(3000, -3 * 1500 * 3001, 0)])
+    equal(failure("insert into aged values (1, 1), (2, -9000)"),
+          ("23505", "Key (u)=(-9000) already exists."))
+    old.execute(totals)
+    equal(old.fetchall(), [(9000, 4500 * 9001, 10)])
+    old.connection.close()
+
+
+@claim
 def statements_write_more_than_the_session_may_hold():
     rows = 2 * ROWS
     cluster.query("create table big (id int primary key, u int, t text)")

@@ -185,6 +185,10 @@ op_put(struct kv *base, enum kv_file f, struct str key, struct str val)
 		add_undo(kv, f, n)->kind = INSERTED;
 		return;
 	}
+	if (base->only_new) {
+		base->only_new = false;
+		return;
+	}
 	u = add_undo(kv, f, n);
 	u->kind = REPLACED;
 	u->val = n->val;

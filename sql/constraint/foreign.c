@@ -231,8 +231,11 @@ make_ranges(struct arena *a, struct sql_children *c,
 	if (!n)
 		return NULL;
 	qsort(r, n, sizeof *r, by_start);
+	/* Consecutive keys share a range. */
 	for (uint32_t i = 1; i < n; i++)
-		if (!str_eq(r[i].start, r[kept].start))
+		if (str_eq(r[i].start, r[kept].end))
+			r[kept].end = r[i].end;
+		else if (!str_eq(r[i].end, r[kept].end))
 			r[++kept] = r[i];
 	c->what.start = r[0].start;
 	c->what.end = r[kept].end;

@@ -84,6 +84,22 @@ op_get(struct kv *base, enum kv_file f, struct str key, struct str *val)
 	return true;
 }
 
+/* The flag is the cursor's option "overwrite", which reconfigure would parse.
+ */
+static void
+insert_new(struct wt_kv *kv, WT_CURSOR *c)
+{
+	int r;
+
+	c->flags &= ~(uint32_t)WT_CURSTD_OVERWRITE;
+	r = c->insert(c);
+	c->flags |= WT_CURSTD_OVERWRITE;
+	if (r == WT_DUPLICATE_KEY)
+		kv->kv.only_new = false;
+	else
+		fine(kv, "insert", r);
+}
+
 static void
 op_put(struct kv *base, enum kv_file f, struct str key, struct str val)
 {
@@ -100,7 +116,10 @@ op_put(struct kv *base, enum kv_file f, struct str key, struct str val)
 		set_key(c, key);
 	c->set_value(c, &item);
 	kv->churn.written += key.len + val.len;
-	fine(kv, "insert", base->at_key ? c->update(c) : c->insert(c));
+	if (base->only_new)
+		insert_new(kv, c);
+	else
+		fine(kv, "insert", base->at_key ? c->update(c) : c->insert(c));
 }
 
 static void

@@ -85,6 +85,18 @@ kv_put(struct kv *kv, enum kv_file f, struct str key, struct str val)
 	kv->ops->put(kv, f, key, val);
 }
 
+bool
+kv_put_new(struct kv *kv, enum kv_file f, struct str key, struct str val)
+{
+	bool is_new;
+
+	kv->only_new = true;
+	kv_put(kv, f, key, val);
+	is_new = kv->only_new;
+	kv->only_new = false;
+	return is_new;
+}
+
 void
 kv_del(struct kv *kv, enum kv_file f, struct str key)
 {

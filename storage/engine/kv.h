@@ -37,6 +37,9 @@ struct kv {
 	bool is_view;
 	/* During a put: a cursor that is at its key, or NULL. */
 	struct kv_cur *at_key;
+	/* During a put: a stored key is to stay, and the engine clears this
+	 * then. */
+	bool only_new;
 	/* Bytes of dropped tables and indexes that the job has removed. The job
 	 * counts them, so that the engine knows when to shrink its files. */
 	uint64_t dropped;
@@ -55,6 +58,10 @@ struct kv_cur {
 	bool has_slots; /* its file may have interleaved keys */
 	struct buf key; /* the present key with its slot */
 };
+
+/* As kv_put, but returns false and writes nothing if the key is stored. That
+ * takes one search, where kv_get and kv_put take two. */
+bool kv_put_new(struct kv *kv, enum kv_file f, struct str key, struct str val);
 
 /* An engine calls this after each attempt of a job. */
 void kv_end(struct kv *kv);

@@ -353,7 +353,8 @@ st_groups_lead(struct st_node *n, const struct st_gid *gids, size_t count,
 	cond_init(&o.ended, n->world);
 	for (size_t i = 0; i < count; i++) {
 		who[i] = (struct st_refusal){CL_REFUSE_NONE, 0};
-		closed += !leads_now(n, gids[i]);
+		if (!i || !st_gid_eq(gids[i], gids[i - 1]))
+			closed += !leads_now(n, gids[i]);
 	}
 	if (!closed)
 		return true;

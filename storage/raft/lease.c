@@ -117,7 +117,9 @@ st_groups_confirm(struct st_group *const *groups,
 
 		if (!st_group_leads(g, &ballots[i]))
 			return false;
-		if (st_lease_ok(g) || g->n_members == 1)
+		/* A read names its group once for each key. */
+		if ((i && g == groups[i - 1]) || st_lease_ok(g) ||
+		    g->n_members == 1)
 			continue;
 		all = false;
 		if (g->node->conf.leader_lease_us)

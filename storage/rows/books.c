@@ -307,12 +307,27 @@ store(struct st_books *b, struct st_delta *d, struct str key, struct str value,
 		st_history_note_large(b->history, b->kv);
 }
 
+/* As make_room and store, in one step, for a plain row of a run that adds keys.
+ * Returns false if it has done nothing. */
+static bool
+store_new(
+    struct st_books *b, struct st_delta *d, struct str key, struct str row)
+{
+	if (cl_key_is_chunk(key) || cl_row_is_large(row) ||
+	    !st_probe_insert(&b->probe, key, row))
+		return false;
+	d->ascent.n = 0;
+	d->indexes.replacing = b->replacing;
+	st_chunks_change_row(&d->indexes, b->kv, key, STR_NONE, row);
+	return true;
+}
+
 void
 st_books_put(struct st_books *b, struct str key, struct str value)
 {
 	struct st_delta *d = delta_of(b, key);
 	struct cl_row_head h;
-	struct str was;
+	struct str was = STR_NONE;
 	struct st_tally *t;
 	bool dead;
 
@@ -322,10 +337,12 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 	t = tally_of(b, d->table, cl_key_slot_of(key));
 	b->replacing = b->index ? h.stamp : 0;
 	st_history_note(&d->changes, key, h.stamp);
-	make_room(b, d, t, key, &was);
+	if (dead || !store_new(b, d, key, value)) {
+		make_room(b, d, t, key, &was);
+		store(b, d, key, value, was, dead ? STR_NONE : value);
+	}
 	if (!dead && !was.len)
 		st_gaps_insert(b->gaps, key);
-	store(b, d, key, value, was, dead ? STR_NONE : value);
 	t->n.digest += cl_row_digest(key, h.flags, h.stamp);
 	if (dead) {
 		kv_freed(b->kv);

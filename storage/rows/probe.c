@@ -1,10 +1,12 @@
 #include "storage/rows/probe.h"
 
 #include "cluster/key.h"
+#include "storage/engine/kv.h"
 
 #define CURSOR_KEYS_MIN 16u
-/* A seek costs about as much as half of these steps. */
-#define STEPS_MAX   24u
+/* A seek costs about as much as these steps. */
+#define STEPS_MAX   10u
+#define MISSES_MIN  3u
 #define BACKOFF_MAX 256u
 
 void
@@ -71,6 +73,7 @@ st_probe_get(struct st_probe *p, struct str key, struct str *value)
 		order = order_at(p, key);
 	}
 	*value = p->value;
+	p->misses = order ? p->misses + 1 : 0;
 	return p->found = order == 0;
 }
 
@@ -84,6 +87,15 @@ st_probe_put(struct st_probe *p, struct str value)
 	}
 	kv_replace(p->cursor, p->asked, value);
 	p->key = p->asked;
+}
+
+bool
+st_probe_insert(struct st_probe *p, struct str key, struct str value)
+{
+	if (!p->cursor || p->misses < MISSES_MIN)
+		return false;
+	p->asked = STR_NONE;
+	return kv_put_new(p->kv, KV_ROWS, key, value);
 }
 
 void

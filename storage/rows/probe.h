@@ -16,6 +16,7 @@ struct st_probe {
 	bool found, written; /* the previous key */
 	/* After steps that fell short, so many lookups seek at once. */
 	uint32_t pause, backoff;
+	uint32_t misses; /* of consecutive lookups */
 };
 
 /* Prepares for about `n` lookups. The cursor ends with the job, or with
@@ -27,6 +28,9 @@ bool st_probe_get(struct st_probe *p, struct str key, struct str *value);
 /* As kv_put for the key of the previous lookup. While a probe is open, its job
  * must write rows in no other way. */
 void st_probe_put(struct st_probe *p, struct str value);
+/* After several absent keys, stores the row without a lookup. Returns false,
+ * and writes nothing, if the key is stored or is likely to be. */
+bool st_probe_insert(struct st_probe *p, struct str key, struct str value);
 void st_probe_close(struct st_probe *p);
 
 #endif

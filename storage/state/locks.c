@@ -461,8 +461,8 @@ st_locks_hand_over(
 	to->n_blocked = 0;
 }
 
-struct st_lock_req *
-st_locks_prepared(struct st_locks *l, struct str key)
+static struct st_lock_req *
+find_prepared(struct st_locks *l, struct str key)
 {
 	struct st_lock_want want = {
 	    .key = key, .hash = XXH3_64bits(key.p, key.len)};
@@ -483,6 +483,12 @@ st_locks_prepared(struct st_locks *l, struct str key)
 			return x->req;
 	}
 	return NULL;
+}
+
+struct st_lock_req *
+st_locks_prepared(struct st_locks *l, struct str key)
+{
+	return l->n_wants ? find_prepared(l, key) : NULL;
 }
 
 /* Who stands before somebody in a queue: one, or several transactions. */

@@ -438,16 +438,17 @@ let_finish(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	for (uint32_t i = 0; i < m->n_points; i++) {
 		const struct cl_point *p = &m->points[i];
 		struct st_group *g = st_group_find(n, p->placement, p->slot);
-		struct st_lock_want *want = NEW(a, struct st_lock_want);
+		struct st_lock_want *want;
 		struct st_lock_req req = {0};
 		struct cond granted;
 		bool got;
 
 		/* A prepared write is waited for by the read. */
-		if (!g || !st_group_loaded(g) ||
+		if (!g || !st_group_loaded(g) || !g->locks.n_wants ||
 		    st_locks_prepared(&g->locks, p->key))
 			continue;
 		cond_init(&granted, n->world);
+		want = NEW(a, struct st_lock_want);
 		want->key = p->key;
 		st_lock_req_init(&req, want, 1);
 		req.granted = granted_ev;

@@ -300,13 +300,16 @@ must_wait(struct st_group *g, const struct cl_propose *m)
 	return false;
 }
 
+/* To examine more would cost more than a frame that leaves early. */
+#define EXAMINED_WRITES 512u
+
 void
 st_settle_for_write(struct st_node *n, const struct cl_propose *m)
 {
 	struct st_group *g = st_group_find(n, m->placement, m->slot);
 
 	if (g && g->txns && !list_empty(st_txns_parts(g->txns)) &&
-	    must_wait(g, m))
+	    (m->n_writes > EXAMINED_WRITES || must_wait(g, m)))
 		st_replicate_hurry(g);
 }
 

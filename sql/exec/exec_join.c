@@ -4,7 +4,8 @@
  * one pass. A lookup join has one for each batch of outer rows, and reads only
  * the inner rows with their keys. A table that exceeds work_mem sends both
  * sides of its pass to partitions on disk; each partition then gets one pass
- * for each piece of its inner rows that fits in memory. */
+ * for each piece of its inner rows that fits in memory. A batch needs no disk:
+ * it gets one pass for each piece of its partners, as they arrive. */
 #include <math.h>
 
 #include "sql/exec/join_index.h"
@@ -12,7 +13,8 @@
 #include "sql/exec/spill/store.h"
 #include "sql/plan/estimate.h"
 
-#define PARTITIONS 32u
+#define PARTITIONS       32u
+#define FIRST_PIECE_ROWS 64u /* at least, if the rest may not be needed */
 /* So many values beyond the estimate are looked up without asking their cost.
  */
 #define VALUES_SLACK 16
@@ -23,6 +25,19 @@ struct batch {
 	uint32_t n, at, size;
 	struct val *resume; /* the outer node's last row, as it left it */
 	double spent;       /* on all batches */
+};
+
+/* The reading of a batch's partners. */
+struct partners {
+	struct sql_exec *run; /* NULL: all have been read */
+	struct sql_node *node;
+	bool in_pieces;
+	size_t piece_rows;
+	size_t keys;        /* a table with so many keys is complete */
+	struct val *resume; /* the node's last row */
+	uint8_t
+	    *matched; /* a bit for each outer row; NULL: there is one piece */
+	uint32_t n_matched;
 };
 
 struct partitions {
@@ -42,6 +57,7 @@ struct join {
 	struct sql_join_table table;
 	struct sql_join_index *index; /* of the table, with spec.by_terms */
 	struct batch batch;
+	struct partners partners;
 	struct arena *spill_arena;
 	struct partitions *spilled; /* NULL: the pass is in memory */
 	bool whole;                 /* the inner side is read without lookups */
@@ -125,8 +141,11 @@ table_add(struct join *j, bool *full)
 		return NULL;
 	j->checked = arena_bytes(t->arena);
 	temp = sql_temp_of(j->node.x);
-	*full = !s->in_order &&
-		sql_temp_should_spill(temp, j->checked / SQL_HASH_MEM_FACTOR);
+	if (j->partners.in_pieces)
+		*full = j->checked > sql_temp_work_mem(temp);
+	else if (!s->in_order)
+		*full = sql_temp_should_spill(
+		    temp, j->checked / SQL_HASH_MEM_FACTOR);
 	return sql_temp_check(temp, t->arena);
 }
 
@@ -156,6 +175,8 @@ next_unspilled(struct join *j, bool *more)
 		sql_side_load(&j->spec.outer, b->rows[b->at++], j->spec.flat);
 		return NULL;
 	}
+	if (j->partners.run && j->partners.in_pieces)
+		return NULL;
 	if (b->n)
 		sql_side_load(&j->spec.outer, b->resume, j->spec.flat);
 	b->n = b->at = 0;
@@ -290,15 +311,12 @@ load_piece(struct join *j)
 
 /* ---- building ---- */
 
-/* Reads inner rows until the table has `keys` different keys. */
 static struct err *
-build(struct join *j, struct sql_node *inner, size_t keys)
+build(struct join *j, struct sql_node *inner)
 {
 	bool more, full = false;
 
 	while (!full) {
-		if (j->table.n_keys == keys)
-			return NULL;
 		TRY(sql_pull_side(&j->spec, &j->spec.inner, inner, &more));
 		if (!more)
 			return NULL;
@@ -312,7 +330,7 @@ static struct err *
 build_whole(struct join *j)
 {
 	j->whole = true;
-	return build(j, j->node.right, SIZE_MAX);
+	return build(j, j->node.right);
 }
 
 static struct err *
@@ -359,18 +377,17 @@ fill_batch(struct join *j, struct sql_sought *sought)
 	return NULL;
 }
 
-/* Batches grow, unless the partners of the last one nearly filled the memory.
+/* Batches grow, unless their partners must fit in memory and nearly fill it.
  */
 static void
 size_next_batch(struct join *j)
 {
 	double room = (double)sql_temp_work_mem(sql_temp_of(j->node.x));
-	double growth =
-	    j->spilled ? 0.25 : room / (double)arena_bytes(j->table.arena);
+	double growth = room / (double)arena_bytes(j->table.arena);
 	struct batch *b = &j->batch;
 
-	b->size = (uint32_t)fmin(
-	    SQL_LOOKUP_BATCH, fmax(VALUES_SLACK, b->size * fmin(4, growth)));
+	b->size = (uint32_t)fmin(SQL_LOOKUP_BATCH,
+	    fmax(1, b->size * (j->partners.in_pieces ? 4 : fmin(4, growth))));
 }
 
 /* Decides whether to read the inner side whole instead of looking up a batch.
@@ -394,46 +411,101 @@ weigh_batch(
 }
 
 static struct err *
-read_partners(struct join *j, struct sql_exec *run,
-    const struct sql_sought *sought, struct sql_node **inner)
+end_partners(struct join *j, struct err *e)
+{
+	struct partners *p = &j->partners;
+	struct sql_exec *run = p->run;
+
+	/* The price knows neither the width of ranges nor skewed keys. */
+	if (run && p->node)
+		j->batch.spent += SQL_COST_ROW_SENT * (double)p->node->rows;
+	p->run = NULL;
+	return sql_nested_end(run, p->node, &j->node.right, e);
+}
+
+static void
+join_close(struct sql_node *n)
+{
+	end_partners((struct join *)(void *)n, NULL);
+}
+
+/* Reads the next piece of partners into the empty table. */
+static struct err *
+read_piece(struct join *j)
 {
 	const struct sql_join_spec *s = &j->spec;
-	struct expr *cond;
+	struct partners *p = &j->partners;
+	bool more = !j->outer_once || p->n_matched < j->batch.n, full = false;
+	struct err *e = NULL;
 
-	TRY(weigh_batch(j, run, sought));
-	if (j->whole && !s->looks_up)
-		return build_whole(j);
-	if (!s->looks_up)
-		j->node.right = NULL;
-	if (j->whole == s->looks_up && run->plan->explain)
-		sql_node_prop(&j->node, "Switched To",
-		    j->whole ? "reading all rows" : "a lookup");
-	cond = j->whole ? NULL : sql_sought_condition(sought, run);
-	TRY(s->plan_inner(s->arg, run, &cond, cond != NULL, inner));
-	TRY(build(j, *inner,
-	    cond && j->one_per_key && s->n_keys == 1 ? sought->n_values
-						     : SIZE_MAX));
-	/* The price knows neither the width of ranges nor skewed keys. */
-	j->batch.spent += SQL_COST_ROW_SENT * (double)(*inner)->rows;
+	j->batch.at = 0;
+	if (p->resume)
+		sql_side_load(&s->inner, p->resume, s->flat);
+	while (!e && more && !full && j->table.n_rows < p->piece_rows) {
+		e = sql_pull_side(s, &s->inner, p->node, &more);
+		if (!e && more)
+			e = table_add(j, &full);
+		more &= j->table.n_keys < p->keys;
+	}
+	if (e || !more)
+		return end_partners(j, e);
+	if (!p->resume) {
+		p->resume = NEW_N(j->batch.arena, struct val, s->inner.n + 1);
+		p->matched = arena_alloc(j->batch.arena, j->batch.n / 8 + 1);
+	}
+	sql_side_save(&s->inner, s->flat, p->resume);
+	p->piece_rows = 4 * j->table.n_rows;
 	return NULL;
 }
 
-/* Builds the table for the next batch of a lookup join. */
+static struct err *
+plan_partners(struct join *j, const struct sql_sought *sought)
+{
+	const struct sql_join_spec *s = &j->spec;
+	struct partners *p = &j->partners;
+	struct expr *cond;
+
+	TRY(weigh_batch(j, p->run, sought));
+	if (j->whole && !s->looks_up)
+		return NULL;
+	if (!s->looks_up)
+		j->node.right = NULL;
+	if (j->whole == s->looks_up && p->run->plan->explain)
+		sql_node_prop(&j->node, "Switched To",
+		    j->whole ? "reading all rows" : "a lookup");
+	cond = j->whole ? NULL : sql_sought_condition(sought, p->run);
+	TRY(s->plan_inner(s->arg, p->run, &cond, cond != NULL, &p->node));
+	p->in_pieces = cond && (!s->in_order || s->any_order || j->outer_once ||
+				   j->batch.n == 1);
+	p->piece_rows = s->in_order || j->outer_once
+			    ? FIRST_PIECE_ROWS + 4 * j->batch.n
+			    : SIZE_MAX;
+	p->keys =
+	    j->one_per_key && s->n_keys == 1 ? sought->n_values : SIZE_MAX;
+	if (p->in_pieces && s->in_order && j->batch.n <= VALUES_SLACK &&
+	    sql_is_scan(p->node) && !s->query->n_locked)
+		sql_scan_expect_few(p->node);
+	return NULL;
+}
+
+/* Builds the first table for the next batch of a lookup join. */
 static struct err *
 look_up(struct join *j)
 {
-	struct sql_node *inner = NULL;
+	struct partners *p = &j->partners;
 	struct sql_sought sought;
-	struct sql_exec *run;
 	struct err *e;
 
+	*p = (struct partners){0};
 	TRY(fill_batch(j, &sought));
 	if (!sought.n_values && !sought.everything)
 		return NULL;
-	run = sql_nested_open(j->node.x, NULL, NULL);
-	e = read_partners(j, run, &sought, &inner);
-	size_next_batch(j);
-	return sql_nested_end(run, inner, &j->node.right, e);
+	p->run = sql_nested_open(j->node.x, NULL, NULL);
+	e = plan_partners(j, &sought);
+	if (!e && p->in_pieces)
+		return read_piece(j);
+	return end_partners(
+	    j, e ? e : build(j, p->node ? p->node : j->node.right));
 }
 
 static struct err *
@@ -447,6 +519,10 @@ next_pass(struct join *j)
 		TRY(load_piece(j));
 	if (j->spilled)
 		return NULL;
+	if (j->partners.run) {
+		table_reset(j);
+		return read_piece(j);
+	}
 	if (j->whole || j->outer_done) {
 		j->phase = DONE;
 		return NULL;
@@ -454,6 +530,7 @@ next_pass(struct join *j)
 	table_reset(j);
 	if (s->price_lookup) {
 		TRY(look_up(j));
+		size_next_batch(j);
 	} else if (s->plan_outer) {
 		TRY(build_with_key_filters(j));
 	} else {
@@ -471,15 +548,41 @@ next_pass(struct join *j)
 
 /* ---- probing ---- */
 
+static bool
+has_pieces(const struct join *j)
+{
+	return j->spilled || j->partners.matched;
+}
+
 /* Returns the byte and the bit that say whether the outer row had a match in an
- * earlier piece of its partition. */
+ * earlier piece. */
 static uint8_t *
 matched_bit(struct join *j, uint8_t *bit)
 {
-	uint64_t i = sql_reader_position(j->spilled->outer_reader) - 1;
+	const struct partitions *p = j->spilled;
+	uint64_t i =
+	    (p ? sql_reader_position(p->outer_reader) : j->batch.at) - 1;
 
 	*bit = (uint8_t)(1u << i % 8);
-	return &j->spilled->matched[i / 8];
+	return (p ? p->matched : j->partners.matched) + i / 8;
+}
+
+/* To keep its order, a semi join returns rows only with the last piece. */
+static bool
+defers_matches(const struct join *j)
+{
+	return j->partners.matched && j->spec.kind == SQL_FROM_SEMI &&
+	       j->spec.in_order && !j->spec.any_order;
+}
+
+/* Whether the outer row is returned alone, after its last candidate. */
+static bool
+returns_alone(const struct join *j)
+{
+	if (j->spilled ? !j->spilled->last_piece : j->partners.run != NULL)
+		return false;
+	return j->matched ? defers_matches(j)
+			  : !sql_drops_outer(j->spec.kind, j->spec.keeps_inner);
 }
 
 static struct err *
@@ -513,7 +616,7 @@ start_outer(struct join *j)
 			    : NULL;
 		return NULL;
 	}
-	j->matched = j->spilled && (*matched_bit(j, &bit) & bit);
+	j->matched = has_pieces(j) && (*matched_bit(j, &bit) & bit);
 	j->phase = MATCHES;
 	return j->index ? sql_join_index_probe(j->index) : find_key(j);
 }
@@ -551,9 +654,7 @@ try_match(struct join *j, bool *emit)
 
 	if (!k) {
 		j->phase = NEXT_OUTER;
-		*emit = !j->matched &&
-			(!j->spilled || j->spilled->last_piece) &&
-			!sql_drops_outer(s->kind, s->keeps_inner);
+		*emit = returns_alone(j);
 		if (*emit)
 			sql_side_load(&s->inner, NULL, s->flat);
 		return NULL;
@@ -568,14 +669,15 @@ try_match(struct join *j, bool *emit)
 		TRY(test(j, s->cond, emit));
 	if (!*emit)
 		return NULL;
-	j->matched = k->matched = true;
-	if (j->spilled) {
+	if (has_pieces(j)) {
 		byte = matched_bit(j, &bit);
 		*byte |= bit;
+		j->partners.n_matched += !j->matched;
 	}
-	if (!j->index && !j->at)
+	j->matched = k->matched = true;
+	*emit = s->kind != SQL_FROM_ANTI && !defers_matches(j);
+	if (*emit && !j->index && !j->at)
 		j->phase = NEXT_OUTER;
-	*emit = s->kind != SQL_FROM_ANTI;
 	return NULL;
 }
 
@@ -642,6 +744,7 @@ sql_hash_join_node(struct sql_exec *x, struct sql_node *outer,
 	ASSERT(spec->arms.n || (!spec->price_lookup && !spec->by_terms));
 	*out = &j->node;
 	j->node.left = outer;
+	j->node.close = join_close;
 	j->spec = *spec;
 	j->outer_once = once && !spec->keeps_inner;
 	j->inner_once = once && spec->keeps_inner;

@@ -33,6 +33,8 @@ struct sql_join_spec {
 	 * to the inner rows instead of the outer ones. */
 	bool keeps_inner;
 	bool in_order; /* rows must stay in the order of the outer side */
+	bool
+	    any_order; /* with in_order: but only so that the reader can stop */
 	struct sql_side outer, inner;
 	uint32_t n_keys;
 	struct expr *cond; /* beyond the keys; or NULL */

@@ -280,6 +280,23 @@ conjunction(struct sql_exec *run, const struct sql_join_arm *arm,
 	return sql_operands_expr(a, &all, EX_AND);
 }
 
+/* Returns a filter for a scan that has no use for the hint, or NULL. */
+static struct expr *
+longest_list(const struct sql_sought *s, struct sql_exec *run)
+{
+	const struct sql_join_arm *arm = s->spec->arms.items;
+	const struct sql_join_table *lists = s->arms->lists;
+	uint32_t at = 0;
+
+	for (uint32_t i = 1; i < arm->n_terms; i++)
+		at = lists[i].n_rows > lists[at].n_rows ? i : at;
+	if (s->spec->arms.n > 1 || !lists[at].n_rows)
+		return NULL;
+	return sql_fold_condition(
+	    run, list_condition(run->arena, arm->terms[at].written[SQL_INNER],
+		     &lists[at]));
+}
+
 struct expr *
 sql_sought_condition(const struct sql_sought *s, struct sql_exec *run)
 {
@@ -303,7 +320,8 @@ sql_sought_condition(const struct sql_sought *s, struct sql_exec *run)
 			    conjunction(run, arm, of, r->vals));
 	}
 	e = sql_operands_expr(run->arena, &any, EX_OR);
-	if (tuples > TUPLES_TESTED_MAX)
-		e->position = SQL_HINT_POSITION;
-	return e;
+	if (tuples <= TUPLES_TESTED_MAX)
+		return e;
+	e->position = SQL_HINT_POSITION;
+	return sql_both(run->arena, e, longest_list(s, run));
 }

@@ -304,6 +304,7 @@ start_path(const struct step *s, enum sql_path_kind kind, bool swapped,
 	j->join =
 	    swapped && s->join == SQL_FROM_LEFT ? SQL_FROM_INNER : s->join;
 	j->keeps_inner = swapped && s->join != SQL_FROM_INNER;
+	j->partners = s->pairs / j->outer->rows;
 	j->filters_outer = false;
 	j->stream = j->outer->stream;
 	j->stream_cost = j->outer->stream_cost;
@@ -378,6 +379,16 @@ batch_cost(const struct step *s, struct sql_operand *o, double n, double *cost)
 	return NULL;
 }
 
+/* Whether a lookup reads only one row of each key (join_semi.c). */
+static bool
+stops_at_first(const struct step *s)
+{
+	const struct sql_rel *r = sql_only_table(s->g->p->q, s->right->rels);
+
+	return (s->join == SQL_FROM_SEMI || s->join == SQL_FROM_ANTI) &&
+	       s->n_keys == s->n_edges && r && !r->partitions;
+}
+
 static struct err *
 price_lookup(const struct step *s, struct sql_operand *o, struct sql_path *j)
 {
@@ -391,6 +402,14 @@ price_lookup(const struct step *s, struct sql_operand *o, struct sql_path *j)
 	 * the join stops looking up if they prove wide, so the guess is low. */
 	if (s->uses_terms)
 		cost += fmin(found * SQL_COST_POINT, s->right->cost / 2);
+	if (stops_at_first(s) && found > 2 * n && cost < SQL_COST_DISABLED) {
+		double trip =
+		    sql_round_trip_cost(s->g->p->x, s->right->rel->table);
+
+		cost = fmin(
+		    cost, trip + n * SQL_COST_POINT + cost * 2 * n / found);
+		found = n;
+	}
 	if (isinf(cost) && s->n_keys && penalty(s, SQL_METHOD_HASHJOIN))
 		cost = s->right->cost;
 	start_path(s, SQL_PATH_LOOKUP, false, j);

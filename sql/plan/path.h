@@ -53,6 +53,7 @@ struct sql_path {
 	bool keeps_inner;
 	struct sql_conjs on;
 	bool by_terms; /* more than the keys lead to partners (join_terms.h) */
+	double partners;    /* inner rows that are tested for each outer row */
 	bool filters_outer; /* the cost assumes a key filter (exec/join.h) */
 	/* The inner side, to be planned for each batch of lookups; or NULL. */
 	const struct sql_part *part;
@@ -104,6 +105,13 @@ const struct sql_path *sql_filter_target(const struct sql_query *q,
 /* Returns the largest number of keys for which such a filter pays, if the key
  * has so many distinct values. */
 double sql_filter_keys_max(const struct sql_path *target, double distinct);
+
+/* ---- join_semi.c ---- */
+/* Lets the node of the right side of a semi or anti join omit rows that cannot
+ * change the result. It may replace the node by one with its own base row. */
+struct err *sql_thin_out(const struct sql_planning *p,
+    const struct sql_path *side, const struct sql_conjs *on,
+    struct sql_node **node);
 
 /* ---- table_copy.c ---- */
 /* Sets *out to a node that reads table r from a copy in memory, if nested runs

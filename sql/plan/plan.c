@@ -105,17 +105,19 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 	return NULL;
 }
 
-static struct err *
-build_filtered_rel(const struct building *b, const struct sql_path *path,
-    struct sql_node **out)
+static const struct sql_path *
+with_key_filters(const struct building *b, const struct sql_path *path)
 {
-	struct sql_path narrowed = *path;
+	struct sql_path *copy;
 
-	narrowed.filter = conjs_copy(b->p.x, &path->filter);
+	if (!b->filters)
+		return path;
+	copy = arena_dup(b->p.x->arena, path, sizeof *path);
+	copy->filter = conjs_copy(b->p.x, &path->filter);
 	for (const struct key_filter *f = b->filters; f; f = f->next)
 		if (f->conj.rels == path->rels)
-			sql_conjs_add(b->p.x, &narrowed.filter, f->conj);
-	return build_rel(&b->p, &narrowed, out);
+			sql_conjs_add(b->p.x, &copy->filter, f->conj);
+	return copy;
 }
 
 /* ---- joins ---- */
@@ -172,11 +174,18 @@ struct sides {
 	const struct sql_path *join;
 };
 
+static bool
+is_semi_or_anti(const struct sql_path *j)
+{
+	return j->join == SQL_FROM_SEMI || j->join == SQL_FROM_ANTI;
+}
+
 static struct err *
 plan_outer(const void *arg, struct expr *const *conds, uint32_t n,
     struct sql_node **out)
 {
 	const struct sides *side = arg;
+	const struct sql_path *j = side->join, *path = j->outer;
 	struct building b = side->b;
 
 	for (uint32_t i = 0; i < n; i++) {
@@ -185,7 +194,10 @@ plan_outer(const void *arg, struct expr *const *conds, uint32_t n,
 
 		b.filters = arena_dup(b.p.x->arena, &f, sizeof f);
 	}
-	return build(&b, side->join->outer, out);
+	TRY(build(&b, path, out));
+	return is_semi_or_anti(j) && j->keeps_inner
+		   ? sql_thin_out(&b.p, with_key_filters(&b, path), &j->on, out)
+		   : NULL;
 }
 
 static struct err *
@@ -206,20 +218,24 @@ plan_inner(const void *arg, struct sql_exec *run, struct expr *const *conds,
 {
 	const struct sides *side = arg;
 	struct building b = {.p = side->b.p, .filters = side->b.filters};
-	struct sql_path *path = side->join->inner;
+	const struct sql_path *j = side->join;
+	struct sql_path *path = j->inner;
 	struct sql_part part;
 
 	b.p.x = run;
-	if (n == 0)
-		return build(&b, path, out);
-	part.tree = side->join->part->tree;
-	part.conjs = conjs_copy(run, &side->join->part->conjs);
-	for (uint32_t i = 0; i < n; i++)
-		sql_split_and(run, b.p.q, conds[i], &part.conjs);
-	TRY(part.tree->kind == SQL_FROM_REL
-		? sql_rel_path(&b.p, &part, run->plan->explain, &path)
-		: sql_best_path(&b.p, &part, &path));
-	return build(&b, path, out);
+	if (n) {
+		part.tree = j->part->tree;
+		part.conjs = conjs_copy(run, &j->part->conjs);
+		for (uint32_t i = 0; i < n; i++)
+			sql_split_and(run, b.p.q, conds[i], &part.conjs);
+		TRY(part.tree->kind == SQL_FROM_REL
+			? sql_rel_path(&b.p, &part, run->plan->explain, &path)
+			: sql_best_path(&b.p, &part, &path));
+	}
+	TRY(build(&b, path, out));
+	return is_semi_or_anti(j) && !j->keeps_inner
+		   ? sql_thin_out(&b.p, path, &j->on, out)
+		   : NULL;
 }
 
 /* The source hears what a statement may reach of a table before the first read,
@@ -248,7 +264,8 @@ first_batch(const struct building *b, const struct sql_path *j)
 
 	if (b->driver.path)
 		return (uint32_t)fmin(SQL_LOOKUP_BATCH,
-		    fmax(FIRST_BATCH_LIMITED, j->outer->rows));
+		    fmax(FIRST_BATCH_LIMITED / fmax(1, j->partners),
+			j->outer->rows));
 	return q->limit && !q->n_sort && !q->grouped ? FIRST_BATCH_LIMITED
 						     : SQL_LOOKUP_BATCH;
 }
@@ -326,6 +343,7 @@ build_join(
 	    .kind = j->join,
 	    .keeps_inner = j->keeps_inner,
 	    .in_order = b->driver.path != NULL,
+	    .any_order = b->driver.any_order,
 	    .plan_inner = plan_inner,
 	    .arg = side,
 	    .looks_up = j->kind == SQL_PATH_LOOKUP,
@@ -345,8 +363,9 @@ build_join(
 		allow_lookups(p, j, &s);
 	else if (j->kind == SQL_PATH_HASH)
 		allow_adapting(p, j, &s);
-	TRY(s.plan_outer && !p->x->plan->explain ? tell_reach(p, j->outer)
-						 : build(b, j->outer, &outer));
+	TRY(s.plan_outer && !p->x->plan->explain
+		? tell_reach(p, j->outer)
+		: plan_outer(side, NULL, 0, &outer));
 	if (j->kind != SQL_PATH_HASH)
 		TRY(tell_reach(p, j->inner));
 	if (j->kind == SQL_PATH_LATERAL)
@@ -392,6 +411,7 @@ build_unique(const struct building *b, const struct sql_path *path,
 	struct sql_join_spec s = {.query = b->p.q, .flat = b->p.flat};
 
 	TRY(build(b, path->outer, out));
+	TRY(sql_thin_out(&b->p, path->outer, &path->on, out));
 	list_columns(&b->p, path->rels, &s.inner);
 	list_conditions(&b->p, path, path->rels, &s);
 	*out = sql_unique_keys_node(b->p.x, *out, &s);
@@ -408,8 +428,7 @@ build(const struct building *b, const struct sql_path *path,
 		return NULL;
 	}
 	if (path->kind == SQL_PATH_REL) {
-		TRY(b->filters ? build_filtered_rel(b, path, out)
-			       : build_rel(&b->p, path, out));
+		TRY(build_rel(&b->p, with_key_filters(b, path), out));
 	} else {
 		TRY(path->kind == SQL_PATH_UNIQUE ? build_unique(b, path, out)
 						  : build_join(b, path, out));

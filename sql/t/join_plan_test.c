@@ -1,5 +1,6 @@
 /* The join order and methods that the planner chooses for given table sizes. */
 #include "regress/lib/cu.h"
+#include "sql/plan/methods.h"
 #include "sql/t/fixture.h"
 
 struct library {
@@ -113,7 +114,126 @@ limit_stops_a_join_early(void)
 	fixture_fini(&l.f);
 }
 
-CU_MAIN("join_plan",
+static void
+ranges_and_ors_use_indexes(void)
+{
+	struct library l;
+
+	setup(&l);
+	CHECK_STR(
+	    steps(&l, "SELECT pages FROM generate_series(1, 9) g JOIN book "
+		      "ON author >= g AND author <= g + 5"),
+	    "Lookup Join, Function Scan on generate_series g, "
+	    "Index Scan using book_author_idx on book");
+	CHECK_STR(
+	    steps(&l, "SELECT b.pages FROM book k JOIN book b ON b.author "
+		      "= k.author OR b.author = k.pages WHERE k.id = 3"),
+	    "Lookup Join, Index Scan using book_pkey on book k, "
+	    "Index Scan using book_author_idx on book b");
+	CHECK_STR(steps(&l, "SELECT name FROM author a JOIN book b "
+			    "ON b.pages BETWEEN a.id + 1 AND a.id + 2"),
+	    "Search Join, Seq Scan on book b, Seq Scan on author a");
+	fixture_fini(&l.f);
+}
+
+static void
+conditions_follow_from_others(void)
+{
+	struct library l;
+
+	setup(&l);
+	CHECK_STR(steps(&l, "SELECT name FROM author a, book b WHERE "
+			    "a.id = b.author AND b.id = 1 AND name > 'k' OR "
+			    "b.author = a.id AND b.id = 2"),
+	    "Lookup Join, Index Scan using book_pkey on book b, "
+	    "Index Scan using author_pkey on author a");
+	CHECK_STR(steps(&l, "SELECT name FROM author a LEFT JOIN book b "
+			    "ON b.author = a.id WHERE b.id IS NULL"),
+	    "Hash Right Anti Join, Seq Scan on book b, Seq Scan on author a");
+	CHECK_STR(steps(&l, "SELECT n FROM chapter LEFT JOIN book b ON b.id = "
+			    "book LEFT JOIN author a ON a.id = b.author"),
+	    "Seq Scan on chapter");
+	fixture_fini(&l.f);
+}
+
+static void
+two_selective_ends_make_a_bushy_tree(void)
+{
+	struct library l;
+
+	setup(&l);
+	CHECK_STR(
+	    steps(&l, "SELECT 1 FROM book w, book x, book y, book z WHERE "
+		      "w.id = 1 AND x.author = w.author AND x.pages = "
+		      "y.pages AND y.author = z.author AND z.id = 2"),
+	    "Hash Join, Lookup Join, Index Scan using book_pkey on book w, "
+	    "Index Scan using book_author_idx on book x, "
+	    "Lookup Join, Index Scan using book_pkey on book z, "
+	    "Index Scan using book_author_idx on book y");
+	fixture_fini(&l.f);
+}
+
+static void
+parameters_override_costs(void)
+{
+	static const char one_book[] =
+	    "SELECT 1 FROM chapter c JOIN author a ON a.id = c.book "
+	    "JOIN book b ON b.author = a.id WHERE b.id = 12";
+	struct library l;
+
+	setup(&l);
+	CHECK(!strstr(steps(&l, one_book), "Seq Scan"));
+	l.f.env.disabled = SQL_METHOD_NESTLOOP;
+	CHECK(!strstr(steps(&l, one_book), "Lookup"));
+	l.f.env.disabled = SQL_METHOD_HASHJOIN;
+	CHECK(strstr(steps(&l,
+			 "SELECT 1 FROM author a JOIN book ON author = a.id"),
+		  "Lookup Join") != NULL);
+	l.f.env.disabled = 0;
+	l.f.env.join_collapse_limit = 1;
+	CHECK_STR(steps(&l, one_book),
+	    "Hash Join, Hash Join, Seq Scan on chapter c, "
+	    "Seq Scan on author a, Index Scan using book_pkey on book b");
+	fixture_fini(&l.f);
+}
+
+static bool
+run_shows(struct library *l, const char *sql, const char *text)
+{
+	const char *plan = fixture_run(&l->f,
+	    arena_printf(l->f.arena, "EXPLAIN (ANALYZE, COSTS OFF) %s", sql));
+
+	return strstr(plan, text) != NULL;
+}
+
+/* The planner believes table_rows, and the tables are far smaller. */
+static void
+joins_adapt_to_wrong_estimates(void)
+{
+	struct library l;
+
+	setup(&l);
+	fixture_run(&l.f, "INSERT INTO author VALUES (1, 'a'), (2, 'b');"
+			  "INSERT INTO book VALUES (1, 1, 2), (2, 1, 7)");
+	CHECK(run_shows(&l, "SELECT 1 FROM book JOIN author a ON a.id = author",
+	    "Switched To: a lookup"));
+	CHECK(run_shows(&l,
+	    "SELECT 1 FROM book JOIN author a ON a.id = pages WHERE name <> "
+	    "'c'",
+	    "Seq Scan on book (actual rows=1"));
+	CHECK(run_shows(&l,
+	    "SELECT count(name) FROM generate_series(1, (SELECT 30000)) g "
+	    "JOIN author ON id = g",
+	    "Switched To: reading all rows"));
+	fixture_fini(&l.f);
+}
+
+CU_MAIN("join_plan", {"ranges_and_ors_use_indexes", ranges_and_ors_use_indexes},
+    {"conditions_follow_from_others", conditions_follow_from_others},
+    {"two_selective_ends_make_a_bushy_tree",
+	two_selective_ends_make_a_bushy_tree},
+    {"parameters_override_costs", parameters_override_costs},
+    {"joins_adapt_to_wrong_estimates", joins_adapt_to_wrong_estimates},
     {"few_rows_look_up_their_partners", few_rows_look_up_their_partners},
     {"whole_tables_hash_the_smaller_one", whole_tables_hash_the_smaller_one},
     {"exists_becomes_a_join", exists_becomes_a_join},

@@ -8,7 +8,6 @@
 struct sql_driver {
 	const struct sql_path *path; /* NULL: the joins keep no order */
 	struct sql_node *node;       /* made already */
-	bool any_order; /* the reader only wants its first rows soon */
 };
 
 /* ---- plan.c ---- */

@@ -257,6 +257,16 @@ tell_reach(const struct sql_planning *p, const struct sql_path *path)
 	return sql_tell_reach(p->x, path->rel, conjs.items, conjs.n - 1);
 }
 
+/* Whether a table drives the joins only so that the reader can stop early. */
+static bool
+drives_without_order(const struct building *b)
+{
+	const struct sql_query *q = b->p.q;
+
+	return b->driver.path && sql_only_table(q, b->driver.path->rels) &&
+	       !q->n_sort && !q->distinct && sql_select_is_projection(q);
+}
+
 static uint32_t
 first_batch(const struct building *b, const struct sql_path *j)
 {
@@ -343,7 +353,7 @@ build_join(
 	    .kind = j->join,
 	    .keeps_inner = j->keeps_inner,
 	    .in_order = b->driver.path != NULL,
-	    .any_order = b->driver.any_order,
+	    .any_order = drives_without_order(b),
 	    .plan_inner = plan_inner,
 	    .arg = side,
 	    .looks_up = j->kind == SQL_PATH_LOOKUP,

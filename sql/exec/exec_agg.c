@@ -13,6 +13,7 @@
  * one run of equal values at a time. */
 #include <stdlib.h>
 
+#include "sql/exec/batch/lookahead.h"
 #include "sql/exec/ordered.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/hasher.h"
@@ -807,14 +808,15 @@ struct sql_node *
 sql_agg_node(
     struct sql_exec *x, const struct sql_query *q, struct sql_node *child)
 {
-	return agg_node(x, q, child, false);
+	return agg_node(x, q, sql_lookahead_groups(child, q, NULL, 0), false);
 }
 
 struct sql_node *
 sql_agg_runs_node(struct sql_exec *x, const struct sql_query *q,
     struct sql_node *child, struct expr **keys, uint32_t n, bool complete)
 {
-	struct agg *g = (struct agg *)(void *)agg_node(x, q, child, false);
+	struct agg *g = (struct agg *)(void *)agg_node(
+	    x, q, sql_lookahead_groups(child, q, keys, n), false);
 	struct buf b = {.arena = x->arena};
 
 	ASSERT(n && q->n_groups && !q->n_sets);

@@ -1,5 +1,6 @@
 /* Functions in FROM. Several advance in step, padded with NULLs. */
 #include "expr/set.h"
+#include "sql/exec/batch/prefetch.h"
 #include "sql/exec/nested.h"
 
 struct function_scan {
@@ -56,6 +57,8 @@ function_next(struct sql_node *n, struct val **row)
 
 	*row = NULL;
 	TRY(sql_tick(n->x));
+	if (n->x->trial)
+		TRY(sql_trial_spend(n->x));
 	if (!s->opened)
 		TRY(open_calls(s));
 	arena_reset(n->scratch);

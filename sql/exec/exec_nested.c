@@ -1,4 +1,5 @@
 /* Runs inside runs. */
+#include "sql/exec/batch/prefetch.h"
 #include "sql/exec/nested.h"
 
 struct sql_exec *
@@ -28,7 +29,7 @@ sql_nested_close(struct sql_exec *run, struct err *e)
 {
 	if (!run)
 		return e;
-	if (e)
+	if (e && !(run->trial && sql_trial_keeps(run, e)))
 		e = err_copy(run->parent->arena, e);
 	run->parent->ticks = run->ticks;
 	sql_exec_close(run);

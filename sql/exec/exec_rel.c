@@ -71,10 +71,12 @@ sql_subquery_node(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, const struct sql_query *query, struct val *flat,
     struct sql_node **out)
 {
-	struct subquery *s = sql_node_new(x, sizeof *s,
-	    arena_printf(x->arena, "Subquery Scan on %s", r->name),
-	    subquery_next);
+	struct subquery *s =
+	    sql_node_new(x, sizeof *s, "Subquery Scan", subquery_next);
 
+	if (x->plan->explain)
+		s->node.title =
+		    arena_printf(x->arena, "Subquery Scan on %s", r->name);
 	s->node.close = subquery_close;
 	s->rel = r;
 	s->query = query;
@@ -150,6 +152,7 @@ sql_values_node(struct sql_exec *x, const struct sql_query *q)
 	    q->n_rows == 1 ? "Result" : "Values Scan on \"*VALUES*\"",
 	    values_next);
 
+	v->node.estimate.rows = q->n_rows;
 	v->query = q;
 	v->row = NEW_N(x->arena, struct val, q->width + 1);
 	return &v->node;

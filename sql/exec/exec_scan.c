@@ -3,9 +3,11 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/skip.h"
 #include "expr/table.h"
 #include "sql/bind/match.h"
 #include "sql/bind/modify/carried.h"
+#include "sql/exec/batch/lookahead.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/ordered.h"
 #include "sql/exec/partition/append.h"
@@ -32,6 +34,7 @@ struct scan {
 	uint32_t next;   /* key or range */
 	uint64_t offset; /* rows that are still to be omitted */
 	struct sql_scan *open;
+	struct sql_scan_ahead *ahead; /* for subqueries in `residual` */
 	struct expr
 	    *whole; /* all conditions, if rows are looked for by entries */
 	bool probed;
@@ -340,6 +343,14 @@ probe(struct scan *s)
 /* ---- the node ---- */
 
 static struct err *
+source_next(struct sql_node *n, bool *more)
+{
+	struct scan *s = CONTAINER(n, struct scan, node);
+
+	return s->access.points ? points_next(s, more) : ranges_next(s, more);
+}
+
+static struct err *
 scan_next(struct sql_node *n, struct val **row)
 {
 	struct scan *s = scan_of(n);
@@ -354,8 +365,8 @@ scan_next(struct sql_node *n, struct val **row)
 		struct val *vals;
 
 		TRY(sql_tick(n->x));
-		TRY(s->access.points ? points_next(s, &more)
-				     : ranges_next(s, &more));
+		TRY(s->ahead ? sql_scan_ahead_next(s->ahead, &more)
+			     : source_next(n, &more));
 		if (!more)
 			return NULL;
 		vals = s->cur.computed ? s->cur.vals : place(s);
@@ -610,6 +621,11 @@ set_filters(struct scan *s, const struct sql_query *q, struct sql_conj *mine,
 	}
 	s->req.filter = filter;
 	s->residual = sql_join_and(x, keep, n_keep);
+	if (s->residual)
+		s->ahead = sql_scan_ahead_new(
+		    &(struct sql_scan_input){&s->node, source_next, &s->cur,
+			s->pos, s->req.n_columns, s->req.index != NULL},
+		    q, s->residual);
 	explain(s, q, sql_join_and(x, all, n_all));
 }
 
@@ -673,8 +689,10 @@ plan_scan(struct scan *s, const struct sql_query *q, struct sql_conjs *conjs,
 			mine[n++] = conjs->items[i];
 			conjs->items[i].taken = true;
 		}
-	TRY(sql_tell_reach(x, r, mine, n));
-	TRY(sql_plan_access(x, q, r, mine, n, &s->access));
+	if (!s->access.key) {
+		TRY(sql_tell_reach(x, r, mine, n));
+		TRY(sql_plan_access(x, q, r, mine, n, &s->access));
+	}
 	if (by_ranges && s->access.points)
 		points_to_ranges(x->arena, &s->access);
 	s->req.index = s->access.index;
@@ -722,6 +740,23 @@ sql_range_scan_node(struct sql_exec *x, const struct sql_query *q,
 	return plan_scan(scan_new(x, r, flat, out), q, conjs, true);
 }
 
+struct err *
+sql_reach_scan_node(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_reach *reach, struct sql_conjs *conjs, uint32_t each,
+    bool reverse, struct sql_node **out)
+{
+	struct scan *s = scan_new(
+	    x, q->rels[0], NEW_N(x->arena, struct val, q->width + 1), out);
+
+	s->access = *reach;
+	s->req.ordered = true;
+	s->req.reverse = reverse;
+	TRY(plan_scan(s, q, conjs, false));
+	if (!s->residual)
+		s->req.skip = cl_skip_pack((struct cl_skip){.rows = each});
+	return NULL;
+}
+
 /* ---- what the planner asks of it ---- */
 
 /* Only then do the nodes read candidates in the order of an ordered scan. */
@@ -764,6 +799,7 @@ sql_scan_take_filter(struct sql_node *n, struct expr **filter)
 		return false;
 	*filter = s->residual;
 	s->residual = NULL;
+	s->ahead = NULL;
 	return true;
 }
 

@@ -4,7 +4,7 @@
  * until all have ended. A call that has ended gives NULL. */
 #include "base/arena_room.h"
 #include "expr/set.h"
-#include "sql/exec/exec_int.h"
+#include "sql/exec/batch/prefetch.h"
 #include "sql/exec/row_key.h"
 #include "sql/routine/call.h"
 
@@ -51,6 +51,8 @@ advance_calls(struct project_set *p, bool *any)
 		p->rows[i] = NULL;
 		*v = val_null(p->calls[i]->type);
 	}
+	if (p->node.x->trial)
+		TRY(sql_trial_spend(p->node.x));
 	return sql_tick(p->node.x);
 }
 

@@ -1,7 +1,11 @@
 /* UNION, INTERSECT and EXCEPT. */
+#include <math.h>
+
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/hasher.h"
+#include "sql/explain/explain_cost.h"
+#include "sql/plan/estimate.h"
 
 /* ---- UNION ALL ---- */
 
@@ -39,6 +43,10 @@ append_node(
 		TRY(arena_check(x->arena));
 	}
 	a->link = a->node.left;
+	if (!x->plan->explain)
+		return NULL;
+	TRY(sql_explain_estimate(x->arena, a->link->left));
+	a->node.estimate.width = a->link->left->estimate.width;
 	return NULL;
 }
 
@@ -158,6 +166,22 @@ setop_next(struct sql_node *n, struct val **row)
 	return NULL;
 }
 
+static struct err *
+estimate_setop(struct setop *s)
+{
+	struct sql_node *n = &s->node;
+
+	TRY(sql_explain_estimate(n->x->arena, n));
+	n->estimate.total += SQL_COST_ROW_SENT / 2 * n->estimate.rows;
+	n->estimate.startup = n->estimate.total;
+	n->estimate.width = n->left->estimate.width;
+	n->estimate.rows = n->left->estimate.rows;
+	if (s->query->kind == SQL_SELECT_INTERSECT)
+		n->estimate.rows =
+		    fmin(n->estimate.rows, n->right->estimate.rows);
+	return NULL;
+}
+
 struct err *
 sql_plan_setop(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
@@ -181,5 +205,6 @@ sql_plan_setop(
 	s->tagged = NEW_N(x->arena, struct val, q->width + 1);
 	buf_init(&s->key, x->arena);
 	TRY(sql_plan_query(x, op->branches[0], &s->node.left));
-	return sql_plan_query(x, op->branches[1], &s->node.right);
+	TRY(sql_plan_query(x, op->branches[1], &s->node.right));
+	return x->plan->explain ? estimate_setop(s) : NULL;
 }

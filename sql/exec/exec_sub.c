@@ -2,17 +2,22 @@
  *
  * A subquery without captures runs once for each run of the boundary that it
  * needs. One with captures runs for each distinct set of values; its results
- * are cached within work_mem. */
+ * are memoized, often by a batch that ran ahead (batch/prefetch.h). */
 #include "base/arena_room.h"
 #include "expr/array/array.h"
+#include "sql/exec/batch/memo.h"
+#include "sql/exec/batch/prefetch.h"
 #include "sql/exec/key_set.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/store.h"
-#include "sql/plan/condition.h"
+#include "sql/plan/subquery.h"
 
 /* Of the long values that a subquery may copy into a list of constants. */
 #define AHEAD_BYTES_MAX (4u << 20)
+/* Of a list that may end up as a filter, which each request carries. */
+#define FILTER_VALUES_MAX 10000u
+#define ARMS_DEPTH_MAX    8u
 
 struct sql_sub_state {
 	struct sql_exec *home;
@@ -20,8 +25,10 @@ struct sql_sub_state {
 	struct expr *test; /* folded */
 	struct val *pair;  /* the row that it computes over */
 	struct arena *results;
-	struct map *cache; /* packed arguments -> struct val */
+	struct sql_memo *memo; /* with captures, unless it is volatile */
+	struct val *value;     /* without arguments; NULL: it has not run */
 	struct err *failed;
+	bool joined; /* see sql_note_joined */
 	/* The rows of a comparison without captures: */
 	struct sql_store *rows;
 	struct sql_reader *reader;
@@ -191,6 +198,9 @@ run_query(struct sql_sub_state *s, struct sql_exec *x, const struct val *args,
 		TRY(arena_room(
 		    x->arena, sql_row_bytes(args, sub->boundary->n_captures)));
 	run = sql_nested_open(x, sub->boundary, args);
+	/* Its outcome is kept for the whole home run, so it must be final. */
+	if (!sub->boundary->n_captures)
+		run->trial = s->home->trial;
 	e = sql_plan_query(run, query_to_run(run, sub), &n);
 	if (!e)
 		e = out ? consume(s, n, a, out) : keep_rows(s, n);
@@ -343,44 +353,43 @@ state_of(struct sql_exec *x, const struct sql_sub *sub)
 	s->test = sub->test ? sql_fold(home, sub->test) : NULL;
 	s->pair = NEW_N(home->arena, struct val, 2 * sub->n_left + 1);
 	s->results = arena_new(home->work, "subquery results");
+	if (sub->boundary->n_captures && sub->func.volatility != EX_VOLATILE)
+		s->memo = sql_memo_new(home);
 	return s;
 }
 
 /* The value of a subquery without arguments stays until its home run ends. */
 static struct err *
-cached_value(struct sql_sub_state *s, const struct ex_ctx *ctx,
+only_value(struct sql_sub_state *s, struct sql_exec *x, struct val *out)
+{
+	if (!s->value) {
+		struct err *e;
+
+		s->value = NEW(s->results, struct val);
+		e = run_query(s, x, NULL, s->results, s->value);
+		s->failed = e ? err_copy(s->home->arena, e) : NULL;
+	}
+	*out = *s->value;
+	return s->failed;
+}
+
+static struct err *
+correlated_value(struct sql_sub_state *s, const struct ex_ctx *ctx,
     const struct val *args, uint32_t n, struct val *out)
 {
 	struct sql_exec *x = ctx->executor;
-	bool caches = s->sub->func.volatility != EX_VOLATILE;
-	struct val *v;
-	struct buf key;
-	struct err *e;
+	struct str key = s->memo ? sql_memo_key(ctx->arena, args, n) : STR_NONE;
+	const struct val *known =
+	    s->memo ? sql_memo_get(s->memo, x, key) : NULL;
 
-	if (s->failed)
-		return s->failed;
-	if (!s->cache || (n && arena_bytes(s->results) >
-				   sql_temp_work_mem(sql_temp_of(x)))) {
-		arena_reset(s->results);
-		s->cache = map_new(s->results);
+	if (known) {
+		*out = val_copy(ctx->arena, *known);
+		return NULL;
 	}
-	buf_init(&key, ctx->arena);
-	buf_u8(&key, 0);
-	sql_row_pack(&key, args, n);
-	v = caches ? map_get(s->cache, buf_view(&key)) : NULL;
-	if (!v) {
-		v = NEW(s->results, struct val);
-		if (n)
-			memcpy(s->pair, args, s->sub->n_left * sizeof *args);
-		e = run_query(
-		    s, x, n ? args + s->sub->n_left : NULL, s->results, v);
-		if (e && !n)
-			s->failed = err_copy(s->home->arena, e);
-		TRY(e);
-		if (caches)
-			map_put(s->cache, buf_view(&key), v);
-	}
-	*out = n ? val_copy(ctx->arena, *v) : *v;
+	memcpy(s->pair, args, s->sub->n_left * sizeof *args);
+	TRY(run_query(s, x, args + s->sub->n_left, ctx->arena, out));
+	if (s->memo)
+		sql_memo_put(s->memo, x, key, *out);
 	return NULL;
 }
 
@@ -401,7 +410,8 @@ sql_run_subquery(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	s = state_of(x, sub);
 	if (sub->n_left && !sub->boundary->n_captures)
 		return compare_with_rows(s, x, args, out);
-	return cached_value(s, ctx, args, n, out);
+	return n ? correlated_value(s, ctx, args, n, out)
+		 : only_value(s, x, out);
 }
 
 /* ---- values for the planner ---- */
@@ -444,17 +454,16 @@ value_ahead(struct sql_exec *x, struct expr *e)
 
 /* Returns x IN (SELECT ...) as x IN (constants), if these are few enough. */
 static struct expr *
-list_ahead(struct sql_exec *x, struct expr *e, const struct sql_sub *sub)
+list_ahead(struct sql_exec *x, struct expr *e, uint32_t most)
 {
-	struct sql_sub_state *s = state_of(x, sub);
+	struct sql_sub_state *s = state_of(x, sql_sub_of(e));
 	struct ex_ctx ctx = sql_ctx(x, x->arena, s->pair, 2);
 	struct expr **args;
 	struct val *row, v;
 	size_t bytes = 0;
 	uint32_t n = 1;
 
-	if (load_rows(s, x) || !s->set ||
-	    sql_store_count(s->rows) > SQL_POINTS_MAX)
+	if (load_rows(s, x) || !s->set || sql_store_count(s->rows) > most)
 		return e;
 	args = NEW_N(x->arena, struct expr *, sql_store_count(s->rows) + 1);
 	args[0] = sql_substitute(x->arena, s->keys[0][0], e->args);
@@ -470,8 +479,18 @@ list_ahead(struct sql_exec *x, struct expr *e, const struct sql_sub *sub)
 		if (sql_value_as(args[0]->type, &v))
 			args[n++] = ex_const(x->arena, val_copy(x->arena, v));
 	}
-	return n > 1 ? ex_op(x->arena, EX_IN, EX_BOOL, args, n)
+	return n > 1 ? sql_fold_condition(
+			   x, ex_op(x->arena, EX_IN, EX_BOOL, args, n))
 		     : ex_const(x->arena, val_bool(false));
+}
+
+static bool
+is_list(const struct sql_exec *x, const struct expr *e)
+{
+	const struct sql_sub *sub = sql_sub_of(e);
+
+	return sub && sub->kind == SQL_SUB_ANY && e->n_args == 1 &&
+	       !x->explain && !sql_expr_volatile(e);
 }
 
 struct expr *
@@ -482,9 +501,8 @@ sql_run_ahead(struct sql_exec *x, struct expr *e)
 
 	if (!x->plan->nested.n_subs || !sql_has_subquery(e))
 		return e;
-	if (sub && sub->kind == SQL_SUB_ANY && e->n_args == 1 && !x->explain &&
-	    !sql_expr_volatile(e))
-		return list_ahead(x, e, sub);
+	if (is_list(x, e))
+		return list_ahead(x, e, SQL_POINTS_MAX);
 	if (sub || (e->node != EX_CALL && e->node != EX_IN &&
 		       (e->node != EX_ANY_OF || x->explain)))
 		return e;
@@ -493,4 +511,85 @@ sql_run_ahead(struct sql_exec *x, struct expr *e)
 	for (uint32_t i = 0; i < e->n_args; i++)
 		copy->args[i] = value_ahead(x, e->args[i]);
 	return sql_fold_condition(x, copy);
+}
+
+/* NOT IN is never true if the list has a NULL, and always if it is empty. */
+static struct expr *
+negated_list_ahead(struct sql_exec *x, struct expr *e)
+{
+	const struct sql_sub_state *s = state_of(x, sql_sub_of(e->args[0]));
+	struct expr *list = list_ahead(x, e->args[0], FILTER_VALUES_MAX);
+
+	if (s->failed || !s->set)
+		return e;
+	if (s->set_has_null || !sql_store_count(s->rows))
+		return ex_const(x->arena, val_bool(!s->set_has_null));
+	return list->node == EX_IN
+		   ? ex_op(x->arena, EX_NOT, EX_BOOL,
+			 arena_dup(x->arena, &list, sizeof list), 1)
+		   : e;
+}
+
+/* Only AND and OR are above e, so false may take the place of NULL. */
+static struct expr *
+arms_ahead(struct sql_exec *x, struct expr *e, unsigned depth)
+{
+	if (!sql_has_subquery(e) || depth == ARMS_DEPTH_MAX)
+		return e;
+	if (!sql_expr_any(e, is_column, NULL))
+		return value_ahead(x, e);
+	if (is_list(x, e))
+		return list_ahead(x, e, FILTER_VALUES_MAX);
+	if (e->node == EX_NOT && is_list(x, e->args[0]))
+		return negated_list_ahead(x, e);
+	if (e->node != EX_OR && e->node != EX_AND)
+		return sql_run_ahead(x, e);
+	e = arena_dup(x->arena, e, sizeof *e);
+	e->args = arena_dup(x->arena, e->args, e->n_args * sizeof *e->args);
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		struct expr *arm = e->args[i] =
+		    arms_ahead(x, e->args[i], depth + 1);
+
+		if (arm->node == EX_CONST && !arm->u.con.null &&
+		    arm->u.con.u.b == (e->node == EX_OR))
+			return arm;
+	}
+	return sql_fold_condition(x, e);
+}
+
+/* Whether it would show if the subquery ran although no row needs it. */
+static bool
+must_wait(const struct expr *e, void *arg)
+{
+	const struct sql_sub *sub = sql_sub_of(e);
+
+	return sub &&
+	       sql_query_traits(arg, sub->query) & ~(unsigned)SQL_READS_TABLE;
+}
+
+/* A few rows may never reach an arm, so its subquery waits for them. */
+struct expr *
+sql_run_arms_ahead(
+    struct sql_exec *x, const struct sql_query *q, struct expr *e)
+{
+	if (!x->plan->nested.n_subs ||
+	    (e->node != EX_OR && e->node != EX_NOT) || x->explain ||
+	    x->parent || !sql_has_subquery(e) ||
+	    sql_expr_any(e, must_wait, x) || sql_selects_few(x, q))
+		return sql_run_ahead(x, e);
+	return arms_ahead(x, e, 0);
+}
+
+void
+sql_note_joined(struct sql_exec *x, const struct sql_sub *sub)
+{
+	state_of(x, sub)->joined = true;
+}
+
+bool
+sql_is_joined(struct sql_exec *x, const struct sql_sub *sub)
+{
+	const struct sql_sub_state *s = sql_states_of(x)->subs[sub->number];
+
+	return sub->joined || (s && s->joined);
 }

@@ -1,8 +1,12 @@
 /* WITH queries that keep their rows, and recursion. */
+#include "sql/exec/batch/prefetch.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/store.h"
+#include "sql/explain/explain_cost.h"
+
+#define ITERATIONS_GUESS 10.0
 
 /* ---- stored rows ---- */
 
@@ -130,6 +134,10 @@ sql_cte_node(struct sql_exec *x, const struct sql_rel *r, struct val *flat,
 	*out = &s->node;
 	TRY(state_of(x, r->with, &s->state));
 	s->reader = sql_reader_new(s->state->rows);
+	if (!x->plan->explain)
+		return NULL;
+	TRY(sql_explain_estimate(x->arena, s->state->producer));
+	s->node.estimate = s->state->producer->estimate;
 	return NULL;
 }
 
@@ -154,6 +162,7 @@ sql_working_node(struct sql_exec *x, const struct sql_rel *r, struct val *flat)
 {
 	struct stored_scan *s = stored_scan_new(x, "WorkTable Scan", r, flat);
 
+	s->node.estimate.rows = (double)sql_working_rows(x, r);
 	if (!x->explain)
 		s->reader = sql_reader_new(working_of(x, r));
 	return &s->node;
@@ -219,6 +228,8 @@ recursion_next(struct sql_node *n, struct val **row)
 
 	while (!fresh) {
 		TRY(sql_tick(n->x));
+		if (n->x->trial)
+			TRY(sql_trial_spend(n->x));
 		*row = NULL;
 		if (!r->term && sql_store_count(r->next) == 0)
 			return NULL;
@@ -231,6 +242,19 @@ recursion_next(struct sql_node *n, struct val **row)
 			recursion_close(n);
 	}
 	return sql_store_add(r->next, *row);
+}
+
+static struct err *
+explain_recursion(struct recursion *r)
+{
+	struct sql_node *n = &r->node;
+
+	TRY(sql_plan_query(n->x, r->query->setop->branches[1], &n->right));
+	TRY(sql_explain_estimate(n->x->arena, n));
+	n->estimate = n->left->estimate;
+	n->estimate.rows *= 1 + ITERATIONS_GUESS * n->right->estimate.rows;
+	n->estimate.total += ITERATIONS_GUESS * n->right->estimate.total;
+	return NULL;
 }
 
 struct err *
@@ -248,7 +272,5 @@ sql_recursion_node(
 	r->seen = q->setop->all ? NULL : map_new(x->work);
 	TRY(sql_plan_query(x, q->setop->branches[0], &r->node.left));
 	r->term = r->node.left;
-	return x->explain
-		   ? sql_plan_query(x, q->setop->branches[1], &r->node.right)
-		   : NULL;
+	return x->explain ? explain_recursion(r) : NULL;
 }

@@ -77,9 +77,6 @@ sql_drops_outer(enum sql_join_kind kind, bool keeps_inner)
  * With spec->plan_outer, `outer` is only for EXPLAIN and may be NULL. */
 struct err *sql_hash_join_node(struct sql_exec *x, struct sql_node *outer,
     const struct sql_join_spec *spec, struct sql_node **out);
-/* A join whose inner side reads columns of the outer one. It has no keys. */
-struct err *sql_lateral_join_node(struct sql_exec *x, struct sql_node *outer,
-    const struct sql_join_spec *spec, struct sql_node **out);
 /* Passes on one row of `child` for each distinct value of side->keys. */
 struct sql_node *sql_unique_keys_node(struct sql_exec *x,
     struct sql_node *child, const struct sql_join_spec *spec);

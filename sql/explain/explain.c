@@ -4,6 +4,7 @@
 #include "expr/json/to_json.h"
 #include "sql/exec/nested.h"
 #include "sql/explain/explain_cost.h"
+#include "sql/plan/subquery.h"
 
 struct explain {
 	struct sql_node node;
@@ -278,7 +279,7 @@ show_nested(struct explain *e)
 	for (uint32_t i = 0; i < nested->n_subs; i++) {
 		const struct sql_sub *sub = nested->subs[i];
 
-		if (x->explain && !sub->joined)
+		if (x->explain && !sql_is_joined(x, sub))
 			TRY(sql_plan_query(
 			    x, sub->query, &states->shown_subs[i]));
 	}
@@ -302,7 +303,9 @@ show_nested(struct explain *e)
 			    x->n_params + i + 1);
 		TRY(show_subplan(e, name, states->shown_subs[i]));
 	}
-	return NULL;
+	return states->shown_batches
+		   ? show_subplan(e, "Batched Reads", states->shown_batches)
+		   : NULL;
 }
 
 static struct err *

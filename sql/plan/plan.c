@@ -1,11 +1,13 @@
 /* Plans FROM and WHERE: from the best path to executor nodes. */
 #include <math.h>
 
-#include "sql/exec/join.h"
+#include "sql/exec/batch/lookahead.h"
+#include "sql/exec/lateral.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/driver.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/methods.h"
+#include "sql/plan/subquery.h"
 #include "sql/plan/timing.h"
 #include "sql/plan/virtual_key.h"
 
@@ -41,12 +43,16 @@ conjs_copy(struct sql_exec *x, const struct sql_conjs *conjs)
 }
 
 static struct sql_node *
-filtered(const struct sql_planning *p, struct sql_node *n,
+filtered(const struct sql_planning *p, struct sql_node *n, uint64_t rels,
     const struct sql_conjs *conjs)
 {
 	struct expr *cond = conjs->n ? sql_conjs_expr(p->x, conjs) : NULL;
 
-	return cond ? sql_filter_node(p->x, p->q, n, cond, p->q->width) : n;
+	if (!cond)
+		return n;
+	n = sql_lookahead_rels(
+	    n, p->q, rels, p->flat, sql_sites_add(p->x, NULL, cond));
+	return sql_filter_node(p->x, p->q, n, cond, p->q->width);
 }
 
 /* ---- relations ---- */
@@ -92,16 +98,16 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 		*out = sql_function_node(p->x, p->q, r, p->flat);
 		break;
 	case SQL_REL_CTE:
-		TRY(sql_cte_node(p->x, r, p->flat, out));
+		TRY(sql_cte_reference(p, r, &conjs, out));
 		break;
 	case SQL_REL_WORKING:
 		*out = sql_working_node(p->x, r, p->flat);
 		break;
 	}
-	*out = filtered(p, *out, &conjs);
+	*out = filtered(p, *out, path->rels, &conjs);
 	if (r->mark.pos)
-		*out =
-		    filtered(p, sql_mark_node(p->x, r, p->flat, *out), &late);
+		*out = filtered(p, sql_mark_node(p->x, r, p->flat, *out),
+		    path->rels, &late);
 	return NULL;
 }
 
@@ -121,27 +127,6 @@ with_key_filters(const struct building *b, const struct sql_path *path)
 }
 
 /* ---- joins ---- */
-
-/* Lists the positions of the base row that these relations fill in. */
-static void
-list_columns(const struct sql_planning *p, uint64_t rels, struct sql_side *side)
-{
-	uint32_t *cols = NEW_N(p->x->arena, uint32_t, p->q->width + 1);
-
-	for (uint32_t i = 0; i < p->q->n_rels; i++) {
-		const struct sql_rel *r = p->q->rels[i];
-
-		if (!(rels >> i & 1))
-			continue;
-		for (uint32_t k = 0; k < r->n_used; k++)
-			cols[side->n++] = r->cols[r->used[k]].pos - 1;
-		for (uint32_t k = 0; r->lock && k < 2; k++)
-			cols[side->n++] = r->lock_pos + k;
-		if (r->mark.pos)
-			cols[side->n++] = r->mark.pos - 1;
-	}
-	side->cols = cols;
-}
 
 /* Divides the conditions of a join into keys and the rest. */
 static void
@@ -166,6 +151,23 @@ list_conditions(const struct sql_planning *p, const struct sql_path *j,
 		s->inner.keys[s->n_keys++] = sides[1];
 	}
 	s->cond = sql_conjs_expr(p->x, &rest);
+}
+
+/* Builds one side of join j, and batches the subqueries of ON that read only
+ * this side. */
+static struct err *
+build_side(const struct building *b, const struct sql_path *j,
+    const struct sql_path *side, struct sql_node **out)
+{
+	const struct sql_planning *p = &b->p;
+	struct sql_sites *sites = NULL;
+
+	TRY(build(b, side, out));
+	for (uint32_t i = 0; i < j->on.n; i++)
+		sites = sql_sites_within(
+		    p->x, sites, p->q, side->rels, j->on.items[i].e);
+	*out = sql_lookahead_rels(*out, p->q, side->rels, p->flat, sites);
+	return NULL;
 }
 
 /* What a join needs to plan its sides while it runs. */
@@ -194,7 +196,7 @@ plan_outer(const void *arg, struct expr *const *conds, uint32_t n,
 
 		b.filters = arena_dup(b.p.x->arena, &f, sizeof f);
 	}
-	TRY(build(&b, path, out));
+	TRY(build_side(&b, j, path, out));
 	return is_semi_or_anti(j) && j->keeps_inner
 		   ? sql_thin_out(&b.p, with_key_filters(&b, path), &j->on, out)
 		   : NULL;
@@ -232,7 +234,7 @@ plan_inner(const void *arg, struct sql_exec *run, struct expr *const *conds,
 			? sql_rel_path(&b.p, &part, run->plan->explain, &path)
 			: sql_best_path(&b.p, &part, &path));
 	}
-	TRY(build(&b, path, out));
+	TRY(build_side(&b, j, path, out));
 	return is_semi_or_anti(j) && !j->keeps_inner
 		   ? sql_thin_out(&b.p, path, &j->on, out)
 		   : NULL;
@@ -366,8 +368,8 @@ build_join(
 		s.arms =
 		    sql_join_arms(p->x, p->q, &j->on, j->inner->rels, false);
 	s.by_terms = s.arms.n > 0;
-	list_columns(p, j->outer->rels, &s.outer);
-	list_columns(p, j->inner->rels, &s.inner);
+	s.outer = sql_side_of(p->x->arena, p->q, j->outer->rels);
+	s.inner = sql_side_of(p->x->arena, p->q, j->inner->rels);
 	list_conditions(p, j, j->inner->rels, &s);
 	if (s.looks_up)
 		allow_lookups(p, j, &s);
@@ -379,7 +381,8 @@ build_join(
 	if (j->kind != SQL_PATH_HASH)
 		TRY(tell_reach(p, j->inner));
 	if (j->kind == SQL_PATH_LATERAL)
-		return sql_lateral_join_node(p->x, outer, &s, out);
+		return sql_lateral_node(
+		    outer, &s, j->inner->rel, &j->inner->filter, out);
 	TRY(sql_hash_join_node(p->x, outer, &s, out));
 	if (s.plan_outer && j->filters_outer && p->x->plan->explain)
 		sql_node_prop(*out, "Key Filter", "sent to the nodes");
@@ -422,7 +425,7 @@ build_unique(const struct building *b, const struct sql_path *path,
 
 	TRY(build(b, path->outer, out));
 	TRY(sql_thin_out(&b->p, path->outer, &path->on, out));
-	list_columns(&b->p, path->rels, &s.inner);
+	s.inner = sql_side_of(b->p.x->arena, b->p.q, path->rels);
 	list_conditions(&b->p, path, path->rels, &s);
 	*out = sql_unique_keys_node(b->p.x, *out, &s);
 	return NULL;
@@ -440,9 +443,10 @@ build(const struct building *b, const struct sql_path *path,
 	if (path->kind == SQL_PATH_REL) {
 		TRY(build_rel(&b->p, with_key_filters(b, path), out));
 	} else {
+		path = sql_postpone_subqueries(&b->p, path);
 		TRY(path->kind == SQL_PATH_UNIQUE ? build_unique(b, path, out)
 						  : build_join(b, path, out));
-		*out = filtered(&b->p, *out, &path->filter);
+		*out = filtered(&b->p, *out, path->rels, &path->filter);
 	}
 	if (b->p.x->plan->explain)
 		set_estimate(&b->p, path, *out);
@@ -499,7 +503,7 @@ sql_plan_from(
 
 	sql_begin_from(x, q, &p, &part);
 	if (!q->from) {
-		*out = filtered(&p, sql_once_node(x), &part.conjs);
+		*out = filtered(&p, sql_once_node(x), 0, &part.conjs);
 		return NULL;
 	}
 	TRY(sql_best_path(&p, &part, &path));

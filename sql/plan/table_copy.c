@@ -1,20 +1,23 @@
 /* Copies of tables that nested runs read again and again.
  *
- * Each read in a correlated subquery costs a round trip. Once the reads of one
- * relation have cost more than reading all of it, the statement reads all of it
+ * Each read in a recursion, or in a subquery that is not batched, costs a round
+ * trip. Once a copy would have saved more than it costs, the statement makes it
  * and answers the remaining runs from memory, through hash indexes that it
  * builds for the columns that they compare. */
 #include "sql/exec/nested.h"
 #include "sql/exec/spill/temp.h"
 #include "sql/plan/estimate.h"
+#include "sql/plan/methods.h"
 #include "sql/plan/path.h"
 #include "sql/plan/virtual_key.h"
 
-#define READS_MIN       16u /* before a copy is considered */
+#define READS_MIN       2u  /* before a copy is considered */
+#define BATCHES_MIN     16u /* the same for the batches of a join */
 #define LOOKUPS_MIN     64u /* the same for lookups in a virtual table */
 #define WORK_MEM_FACTOR 8u  /* a copy may be so many times work_mem */
 #define INDEXES_MAX     4u
-#define MATCHES_MAX     1000.0 /* per read; beyond, an index at the nodes wins */
+#define COST_COPIED_ROW SQL_COST_ROW_SENT /* keeping and indexing it */
+#define COST_TESTED_ROW (0.25 * SQL_COST_ROW_SENT)
 
 struct copied_row {
 	struct copied_row *next;
@@ -23,6 +26,7 @@ struct copied_row {
 
 struct row_list {
 	struct copied_row *first, *last;
+	uint32_t read; /* the last one that has listed it */
 };
 
 struct copy_index {
@@ -33,7 +37,7 @@ struct copy_index {
 struct table_copy {
 	struct arena *arena; /* NULL: there is no copy */
 	uint32_t reads;
-	double spent;
+	double saved; /* by a copy, in the reads so far */
 	bool impossible;
 	struct row_list all;
 	struct copy_index indexes[INDEXES_MAX];
@@ -52,10 +56,16 @@ append(struct arena *a, struct row_list *list, struct val *vals)
 
 /* ---- making the copy ---- */
 
+static size_t
+bytes_max(struct sql_exec *x)
+{
+	return WORK_MEM_FACTOR * sql_temp_work_mem(sql_temp_of(x));
+}
+
 static struct err *
 read_rows(struct table_copy *c, const struct sql_rel *r, struct sql_node *scan)
 {
-	size_t most = WORK_MEM_FACTOR * sql_temp_work_mem(sql_temp_of(scan->x));
+	size_t most = bytes_max(scan->x);
 	struct val *row, *vals;
 
 	for (;;) {
@@ -137,6 +147,9 @@ struct copy_scan {
 	const struct sql_rel *rel;
 	struct val *flat;
 	const struct copied_row *at;
+	/* The lists of further values, each of which is read once. */
+	const struct row_list **lists;
+	uint32_t n_lists;
 };
 
 static struct err *
@@ -145,6 +158,10 @@ copy_next(struct sql_node *n, struct val **row)
 	struct copy_scan *s = (struct copy_scan *)(void *)n;
 	const struct sql_rel *r = s->rel;
 
+	if (!s->at && s->n_lists) {
+		s->at = (*s->lists++)->first;
+		s->n_lists--;
+	}
 	*row = s->at ? s->flat : NULL;
 	if (!s->at)
 		return NULL;
@@ -154,24 +171,26 @@ copy_next(struct sql_node *n, struct val **row)
 	return sql_tick(n->x);
 }
 
-/* Returns the index in r->used of the column that e equates with one constant,
- * and that constant in the column's type; n_used if e is no such condition. */
+/* Returns the index in r->used of the column that e equates with constants;
+ * n_used if e is no such condition. */
 static uint32_t
-equated_column(const struct sql_rel *r, const struct expr *e, struct val *value)
+equated_column(const struct sql_rel *r, const struct expr *e)
 {
 	const struct expr *column;
 	uint32_t at, i = 0;
 
-	if (e->n_args != 2 || (e->node != EX_IN && !sql_is_hashable(e)))
+	if (e->node != EX_IN && !sql_is_hashable(e))
 		return r->n_used;
 	at = e->node == EX_CALL && e->args[0]->node == EX_CONST;
 	column = e->args[at];
 	if (column->node == EX_TYPMOD && column->typmod < 0 &&
 	    column->args[0]->type == EX_VARCHAR && column->type == EX_TEXT)
 		column = column->args[0];
-	if (column->node != EX_COLUMN || e->args[!at]->node != EX_CONST)
+	if (column->node != EX_COLUMN || (r->virtual && e->n_args != 2))
 		return r->n_used;
-	*value = e->args[!at]->u.con;
+	for (uint32_t k = 0; k < e->n_args; k++)
+		if (k != at && e->args[k]->node != EX_CONST)
+			return r->n_used;
 	while (i < r->n_used && r->cols[r->used[i]].pos != column->u.col + 1)
 		i++;
 	return i;
@@ -191,41 +210,57 @@ share_of_rows(const struct sql_planning *p, const struct sql_rel *r,
 	return 0.5 + column / (2.0 * r->n_cols);
 }
 
-/* Finds the rows of the most selective equality; all rows if there is none. */
+/* Returns the most selective equality, or NULL, and its share of the rows. */
+static const struct expr *
+best_equality(const struct sql_planning *p, const struct sql_rel *r,
+    const struct sql_conjs *conjs, double *least)
+{
+	const struct expr *best = NULL;
+
+	*least = 1;
+	for (uint32_t i = 0; i < conjs->n; i++) {
+		struct expr *e = conjs->items[i].e;
+		uint32_t k = equated_column(r, e);
+		double share =
+		    k < r->n_used ? share_of_rows(p, r, e, r->used[k]) : 2;
+
+		if (share > *least)
+			continue;
+		*least = share;
+		best = e;
+	}
+	return best;
+}
+
+/* Finds the rows of that equality; all rows if there is none. */
 static void
 find_rows(const struct sql_planning *p, const struct sql_rel *r,
-    const struct sql_conjs *conjs, struct table_copy *c,
-    const struct copied_row **out)
+    const struct sql_conjs *conjs, struct table_copy *c, struct copy_scan *s)
 {
-	const struct map *index = NULL;
-	const struct row_list *list;
-	uint32_t col = r->n_used;
-	struct val value, v;
-	double least = 2;
+	double share;
+	const struct expr *e = best_equality(p, r, conjs, &share);
+	const struct map *index = e ? index_on(c, equated_column(r, e)) : NULL;
 	struct buf key;
 
-	for (uint32_t i = 0; i < conjs->n; i++) {
-		uint32_t k = equated_column(r, conjs->items[i].e, &v);
-		double share =
-		    k < r->n_used
-			? share_of_rows(p, r, conjs->items[i].e, r->used[k])
-			: 2;
-
-		if (share >= least)
-			continue;
-		least = share;
-		col = k;
-		value = v;
-	}
-	if (col < r->n_used)
-		index = index_on(c, col);
-	*out = c->all.first;
-	if (!index)
+	if (!index) {
+		s->at = c->all.first;
 		return;
+	}
+	s->lists = NEW_N(p->x->arena, const struct row_list *, e->n_args);
 	buf_init(&key, p->x->arena);
-	ex_key_put(&key, CL_TAG_NONE, CL_KEY_ASC, value);
-	list = value.null ? NULL : map_get(index, buf_view(&key));
-	*out = list ? list->first : NULL;
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		struct row_list *list;
+
+		if (e->args[i]->node != EX_CONST || e->args[i]->u.con.null)
+			continue;
+		key.len = 0;
+		ex_key_put(&key, CL_TAG_NONE, CL_KEY_ASC, e->args[i]->u.con);
+		list = map_get(index, buf_view(&key));
+		if (!list || list->read == c->reads)
+			continue;
+		list->read = c->reads;
+		s->lists[s->n_lists++] = list;
+	}
 }
 
 static struct table_copy *
@@ -247,31 +282,52 @@ state_of(struct sql_exec *x, const struct sql_rel *r)
 static bool
 has_equality(const struct sql_rel *r, const struct sql_conjs *conjs)
 {
-	struct val v;
-
 	for (uint32_t i = 0; i < conjs->n; i++)
-		if (equated_column(r, conjs->items[i].e, &v) < r->n_used)
+		if (equated_column(r, conjs->items[i].e) < r->n_used)
 			return true;
 	return false;
 }
 
-/* Whether this read of a stored table should go to its copy. */
+/* Whether the run is part of a subquery or of an iteration. */
+static bool
+is_repeated(const struct sql_exec *x)
+{
+	while (x && !x->boundary)
+		x = x->parent;
+	return x != NULL;
+}
+
+/* Whether this read of a stored table should go to its copy. The nodes may stop
+ * at the first row under a LIMIT. */
 static bool
 copy_pays(const struct sql_planning *p, const struct sql_rel *r,
     const struct sql_conjs *conjs, struct table_copy *c)
 {
+	const struct sql_query *q = p->q;
 	struct sql_estimate read, whole;
+	double share, saving;
+	size_t row_bytes;
 
-	sql_estimate_scan(p->x, p->q, r, conjs->items, conjs->n, &read);
-	if (read.access == SQL_ACCESS_NONE ||
-	    (read.table_rows > MATCHES_MAX && read.access != SQL_ACCESS_FULL &&
-		(read.rows > MATCHES_MAX || !has_equality(r, conjs))))
+	if (c->reads <= (is_repeated(p->x) ? READS_MIN : BATCHES_MIN))
 		return false;
-	if (c->arena)
+	best_equality(p, r, conjs, &share);
+	saving = -COST_TESTED_ROW * share * sql_table_rows(p->x, r->table);
+	if (c->arena && sql_round_trip_cost(p->x, r->table) + saving > 0)
 		return true;
-	sql_estimate_scan(p->x, p->q, r, NULL, 0, &whole);
-	c->spent += read.cost;
-	return c->spent >= whole.cost;
+	sql_estimate_scan(p->x, q, r, conjs->items, conjs->n, &read);
+	saving += q->limit && read.access != SQL_ACCESS_FULL
+		      ? sql_round_trip_cost(p->x, r->table)
+		      : read.cost;
+	if (read.access == SQL_ACCESS_NONE || saving <= 0 || c->arena)
+		return c->arena && saving > 0;
+	row_bytes =
+	    (r->n_used + 2) * sizeof(struct val) + sql_row_width(p->x, r);
+	c->impossible =
+	    read.table_rows * (double)row_bytes > (double)bytes_max(p->x);
+	sql_estimate_scan(p->x, q, r, NULL, 0, &whole);
+	c->saved += saving;
+	return !c->impossible &&
+	       c->saved >= whole.cost + COST_COPIED_ROW * whole.rows;
 }
 
 /* A virtual table is copied when it has to make all its rows a second time, or
@@ -297,13 +353,14 @@ sql_copy_node(const struct sql_planning *p, struct sql_rel *r,
 	struct copy_scan *s;
 
 	*out = NULL;
-	if (!x->parent || x->explain || r->lock || (r->table && r->table->open))
+	if (!x->parent || x->explain ||
+	    x->env->disabled & SQL_METHOD_MATERIAL || r->lock ||
+	    (r->table && r->table->open))
 		return NULL;
 	c = state_of(x, r);
 	c->reads++;
-	if (c->impossible ||
-	    !(r->virtual ? virtual_copy_pays(x, r, conjs, c)
-			 : c->reads > READS_MIN && copy_pays(p, r, conjs, c)))
+	if (c->impossible || !(r->virtual ? virtual_copy_pays(x, r, conjs, c)
+					  : copy_pays(p, r, conjs, c)))
 		return NULL;
 	if (!c->arena)
 		TRY(make_copy(p, r, c));
@@ -315,7 +372,7 @@ sql_copy_node(const struct sql_planning *p, struct sql_rel *r,
 		    arena_printf(x->arena, "Copy Scan on %s", r->name);
 	s->rel = r;
 	s->flat = p->flat;
-	find_rows(p, r, conjs, c, &s->at);
+	find_rows(p, r, conjs, c, s);
 	*out = &s->node;
 	return NULL;
 }

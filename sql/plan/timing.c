@@ -7,6 +7,7 @@
 #include "sql/partition/tree.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/subquery.h"
 
 bool
 sql_is_never_true(const struct expr *e)
@@ -110,7 +111,7 @@ sql_compute_early(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 	bool once;
 
 	if (!varies && !observed)
-		return sql_run_ahead(x, e);
+		return sql_run_arms_ahead(x, q, e);
 	once = !sql_rels_of(q, e) || sql_has_search(e) ||
 	       sql_expr_any(e, compares_key, &o);
 	if (!observed || (once && !wants_no_rows(x, q)))

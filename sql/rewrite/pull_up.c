@@ -6,6 +6,7 @@
  * UPDATE. The planner pushes conditions into the subqueries that remain. */
 #include "sql/bind/bind_int.h"
 #include "sql/rewrite/join_removal.h"
+#include "sql/rewrite/leakproof.h"
 
 static struct err *close_gaps(struct sql_bind *b, struct sql_query *q);
 
@@ -189,8 +190,8 @@ may_merge(const struct sql_query *q, const struct sql_rel *r, struct place at)
 {
 	const struct sql_query *sub = r->query;
 
-	if (r->kind != SQL_REL_QUERY || r->lateral || r->mark.pos ||
-	    r->security || !sub->from || !sql_query_is_simple(sub) ||
+	if (r->kind != SQL_REL_QUERY || r->mark.pos || r->security ||
+	    !sub->from || !sql_query_is_simple(sub) ||
 	    q->n_rels + sub->n_rels > SQL_RELS_MAX)
 		return false;
 	if (sub->where && (!at.condition || sql_expr_volatile(sub->where)))
@@ -203,6 +204,20 @@ may_merge(const struct sql_query *q, const struct sql_rel *r, struct place at)
 			return false;
 	}
 	return true;
+}
+
+/* Returns e with the outer expressions in place of x's slots. x may be NULL. */
+static struct expr *
+without_slots(struct arena *a, const struct sql_boundary *x, struct expr *e)
+{
+	struct expr **args;
+
+	if (!x)
+		return e;
+	args = NEW_N(a, struct expr *, x->n_captures);
+	for (uint32_t i = 0; i < x->n_captures; i++)
+		args[i] = x->captures[i].expr;
+	return sql_fill_slots(a, x, args, e);
 }
 
 static struct err *
@@ -224,11 +239,14 @@ merge(struct sql_bind *b, struct sql_query *q, struct sql_join_node *leaf,
 	for (uint32_t i = 0; i < r->n_used; i++) {
 		const struct sql_rel_col *c = &r->cols[r->used[i]];
 
-		with[c->pos - 1] = sub->outs[c->id].expr;
+		with[c->pos - 1] =
+		    without_slots(b->arena, r->lateral, sub->outs[c->id].expr);
 	}
 	TRY(visit(q, rewrite, &substitution));
 	if (sub->where)
-		*at.condition = sql_both(b->arena, sub->where, *at.condition);
+		*at.condition = sql_both(b->arena,
+		    without_slots(b->arena, r->lateral, sub->where),
+		    *at.condition);
 	*leaf = *sub->from;
 	return NULL;
 }
@@ -256,13 +274,36 @@ is_text_query(const struct sql_join_node *j)
 	       sql_may_substitute(e) && !sql_expr_any(e, is_column, NULL);
 }
 
-/* Turns FROM t, to_tsquery(...) q into a scan of t, so that an index serves it.
- */
-static struct err *
-inline_text_query(struct sql_bind *b, struct sql_query *q,
-    struct sql_join_node *j, struct expr **condition)
+/* Whether the right side of j is LATERAL (SELECT expressions), so that the join
+ * only computes values for each left row. */
+static bool
+only_computes(struct sql_bind *b, const struct sql_join_node *j)
 {
-	bool right = is_text_query(j->right);
+	const struct sql_rel *r = j->right->rel;
+	bool always = !j->on || (j->on->node == EX_CONST &&
+				    !j->on->u.con.null && j->on->u.con.u.b);
+
+	if (j->kind != SQL_FROM_INNER && !(j->kind == SQL_FROM_LEFT && always))
+		return false;
+	if (j->right->kind != SQL_FROM_REL || !r->lateral ||
+	    r->lateral->needed || r->mark.pos || r->query->from ||
+	    r->query->where || !sql_query_is_simple(r->query) ||
+	    b->calls_routines || b->nest.found.n_searches)
+		return false;
+	for (uint32_t i = 0; i < r->query->n_outs; i++)
+		if (!sql_may_substitute(without_slots(
+			b->arena, r->lateral, r->query->outs[i].expr)))
+			return false;
+	return true;
+}
+
+/* Turns FROM t, to_tsquery(...) q into a scan of t, so that an index serves it.
+ * The same removes a join that only computes. */
+static struct err *
+inline_values(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j,
+    struct expr **condition)
+{
+	bool right = is_text_query(j->right) || only_computes(b, j);
 	const struct sql_rel *r = right ? j->right->rel : j->left->rel;
 	struct expr **with = NEW_N(b->arena, struct expr *, q->width + 1);
 	struct rewriting substitution = {.arena = b->arena, .with = with};
@@ -272,12 +313,52 @@ inline_text_query(struct sql_bind *b, struct sql_query *q,
 		if (q->rels[i] != r)
 			q->rels[n++] = q->rels[i];
 	q->n_rels = n;
-	if (r->cols[0].pos)
-		with[r->cols[0].pos - 1] = r->calls[0].call;
+	for (uint32_t i = 0; i < r->n_cols; i++)
+		if (r->cols[i].pos)
+			with[r->cols[i].pos - 1] =
+			    r->lateral ? without_slots(b->arena, r->lateral,
+					     r->query->outs[i].expr)
+				       : r->calls[0].call;
 	*condition = sql_both(b->arena, j->on, *condition);
 	*j = right ? *j->left : *j->right;
 	TRY(visit(q, rewrite, &substitution));
 	return close_gaps(b, q);
+}
+
+static bool
+has_rel(const struct sql_join_node *j, const struct sql_rel *r)
+{
+	return j->kind == SQL_FROM_REL
+		   ? j->rel == r
+		   : has_rel(j->left, r) || has_rel(j->right, r);
+}
+
+/* Whether the right side of j is a LATERAL subquery that only selects rows of
+ * one table by columns of the left side. As a join it may see other rows, so
+ * its conditions must be unable to fail. */
+static bool
+is_plain_join(const struct sql_bind *b, const struct sql_query *q,
+    const struct sql_join_node *j, struct place at)
+{
+	const struct sql_rel *r = j->right->rel, *from;
+	const struct sql_rel_col *col;
+
+	if (j->right->kind != SQL_FROM_REL || !r->lateral ||
+	    r->lateral->needed || !may_merge(q, r, at) ||
+	    r->query->n_rels != 1 || r->query->rels[0]->kind != SQL_REL_TABLE ||
+	    r->query->rels[0]->table->open || b->nest.found.n_searches)
+		return false;
+	for (uint32_t i = 0; i < r->lateral->n_captures; i++) {
+		const struct expr *e = r->lateral->captures[i].expr;
+
+		if (e->node != EX_COLUMN ||
+		    !sql_query_column(q, e->u.col, &from, &col) ||
+		    !has_rel(j->left, from))
+			return false;
+	}
+	return r->query->where && sql_is_leakproof(r->query->where) &&
+	       (!j->on || sql_is_leakproof(j->on)) &&
+	       (!q->where || sql_is_leakproof(q->where));
 }
 
 static struct err *
@@ -287,10 +368,12 @@ merge_all(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j,
 	struct place left = at, right = at;
 
 	if (j->kind == SQL_FROM_REL)
-		return may_merge(q, j->rel, at) ? merge(b, q, j, at) : NULL;
+		return !j->rel->lateral && may_merge(q, j->rel, at)
+			   ? merge(b, q, j, at)
+			   : NULL;
 	if (j->kind == SQL_FROM_INNER && at.condition && !at.nullable &&
 	    (is_text_query(j->left) || is_text_query(j->right))) {
-		TRY(inline_text_query(b, q, j, at.condition));
+		TRY(inline_values(b, q, j, at.condition));
 		return merge_all(b, q, j, at);
 	}
 	if (j->kind == SQL_FROM_FULL)
@@ -300,6 +383,12 @@ merge_all(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j,
 	else if (!at.condition)
 		left.condition = right.condition = &j->on;
 	TRY(merge_all(b, q, j->left, left));
+	if (at.condition == &q->where && !sql_query_locks(q)) {
+		if (only_computes(b, j))
+			return inline_values(b, q, j, at.condition);
+		if (is_plain_join(b, q, j, right))
+			return merge(b, q, j->right, right);
+	}
 	return merge_all(b, q, j->right, right);
 }
 
@@ -408,12 +497,45 @@ rewrite_query(struct sql_bind *b, struct sql_query *q)
 	return q->rels == rels ? NULL : close_gaps(b, q);
 }
 
+/* Replaces the outputs of a subquery that nothing reads by NULL, so that they
+ * are neither computed nor read from its tables. */
+static struct err *
+drop_unused_outputs(struct sql_bind *b, const struct sql_rel *r)
+{
+	struct sql_query *q = r->query;
+	bool dropped = false;
+
+	if (r->kind != SQL_REL_QUERY || !q->from || q->distinct ||
+	    q->returns_sets || sql_query_locks(q) || b->nest.found.n_searches)
+		return NULL;
+	for (uint32_t i = 0; i < r->n_cols; i++) {
+		uint32_t id = r->cols[i].id;
+		struct expr **e = &q->outs[id].expr;
+
+		if (r->cols[i].pos || sql_sorts_by(q->sort, q->n_sort, id) ||
+		    sql_expr_volatile(*e) ||
+		    sql_expr_any(*e, sql_is_volatile_subquery, NULL))
+			continue;
+		*e = ex_const(b->arena, val_null((*e)->type));
+		dropped = true;
+	}
+	if (dropped && q->n_rels > 1)
+		TRY(remove_unused_joins(b, q));
+	return dropped ? close_gaps(b, q) : NULL;
+}
+
 struct err *
 sql_rewrite_queries(struct sql_bind *b)
 {
 	for (uint32_t i = 0; i < b->nest.n_queries; i++) {
 		TRY(rewrite_query(b, b->nest.queries[i]));
 		TRY(arena_check(b->arena));
+	}
+	for (uint32_t i = b->nest.n_queries; i-- > 0;) {
+		const struct sql_query *q = b->nest.queries[i];
+
+		for (uint32_t k = 0; !q->absorbed && k < q->n_rels; k++)
+			TRY(drop_unused_outputs(b, q->rels[k]));
 	}
 	for (uint32_t i = 0; i < b->nest.n_queries; i++)
 		if (!b->nest.queries[i]->absorbed)

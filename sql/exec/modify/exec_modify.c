@@ -7,6 +7,7 @@
  * relations keep the values that were read. A joined row that matches no more
  * is NOT MATCHED. */
 #include "base/map.h"
+#include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route.h"
@@ -59,6 +60,7 @@ struct modify {
 	bool locks_first; /* BEFORE ROW triggers see the target rows */
 	struct sql_steps steps;
 	struct sql_reader *stored; /* of store_input, or NULL */
+	struct sql_sites *sites;   /* subqueries in the SET of an UPDATE */
 };
 
 static void
@@ -244,6 +246,14 @@ refresh(struct modify *m, const struct items *items, enum sql_row_lock lock)
 
 /* ---- batches ---- */
 
+static const struct val *
+matched_row(const void *items, uint32_t i)
+{
+	const struct item *it = ((const struct items *)items)->list[i];
+
+	return it->edit.old ? it->row : NULL;
+}
+
 /* Takes the items that can be written together, at most one for each target
  * row. The others wait in `later` for what becomes of that one. Once the source
  * goes stepwise, the remaining items go to `rest`. */
@@ -251,6 +261,8 @@ static struct err *
 sort_out(struct modify *m, struct items *now, struct items *later,
     struct items *rest)
 {
+	struct sql_held_rows held = {
+	    matched_row, &m->batch, m->joining->width, 0};
 	struct map *taken = map_new(m->arena);
 
 	for (uint32_t i = 0; i < m->batch.n; i++) {
@@ -272,6 +284,7 @@ sort_out(struct modify *m, struct items *now, struct items *later,
 		}
 		/* An insert that was not written yet keeps its values. */
 		if (!it->made) {
+			TRY(sql_sites_prepare(m->sites, &held, i, m->batch.n));
 			TRY(choose_action(m, it));
 			if (it->action)
 				TRY(make_edit(m, it));
@@ -557,6 +570,8 @@ sql_modify_node(
 	m->arena = arena_new(m->one_batch ? x->work : x->arena, "batch");
 	if (m->one_batch)
 		arena_spill(m->arena, x->env->spill);
+	if (ch->kind == SQL_STMT_UPDATE)
+		m->sites = sql_sites_of_set(x, ch);
 	sql_returning_init(&m->returning, x, ch);
 	return sql_plan_query(x, ch->query, &m->node.left);
 }

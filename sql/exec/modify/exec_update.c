@@ -12,6 +12,7 @@
 #include "sql/bind/check.h"
 #include "sql/constraint/vanished.h"
 #include "sql/define/column_expr.h"
+#include "sql/exec/batch/lookahead.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route.h"
 #include "sql/trigger/fire.h"
@@ -35,6 +36,8 @@ struct update {
 	 * before the first is written. */
 	bool reads_first;
 	struct sql_steps steps;
+	/* The correlated subqueries of SET and RETURNING; NULL: none. */
+	struct sql_sites *set_sites, *returning_sites;
 };
 
 /* ---- one row ---- */
@@ -137,9 +140,26 @@ judge_again(struct update *u, struct sql_edit **es, uint32_t *n)
 
 /* ---- batches ---- */
 
+static const struct val *
+old_row(const void *edits, uint32_t i)
+{
+	return ((struct sql_edit *const *)edits)[i]->old;
+}
+
+static const struct val *
+returned_row(const void *arg, uint32_t i)
+{
+	const struct update *u = arg;
+	const struct sql_edit *v = &u->rows[i];
+
+	return !v->done ? NULL : u->is_delete ? v->old : v->next;
+}
+
 static struct err *
 keep_returning(struct update *u)
 {
+	struct sql_held_rows held = {returned_row, u, u->table->n_columns, 0};
+
 	for (uint32_t i = 0; i < u->n; i++) {
 		const struct sql_edit *v = &u->rows[i];
 
@@ -147,6 +167,7 @@ keep_returning(struct update *u)
 			continue;
 		u->done++;
 		TRY(sql_fire_after_row(u->triggers, v->old, v->next));
+		TRY(sql_sites_prepare(u->returning_sites, &held, i, u->n));
 		TRY(sql_keep_returning(u->node.x, &u->returning, u->table,
 		    u->arena, u->is_delete ? v->old : v->next));
 	}
@@ -200,6 +221,7 @@ set_first(struct update *u, struct sql_edit **es, uint32_t *rest, bool *locked,
 static struct err *
 write_rows(struct update *u, struct sql_edit **es, uint32_t n, bool last)
 {
+	struct sql_held_rows held = {old_row, es, u->table->n_columns, 0};
 	uint32_t ready = 0;
 	bool locked = sql_fires_stepwise(u->triggers);
 
@@ -207,6 +229,7 @@ write_rows(struct update *u, struct sql_edit **es, uint32_t n, bool last)
 		uint32_t rest = n - i - 1;
 		bool keep;
 
+		TRY(sql_sites_prepare(u->set_sites, &held, i, n));
 		TRY(set_first(u, es + i, &rest, &locked, &keep));
 		n = i + 1 + rest;
 		if (keep)
@@ -616,6 +639,10 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 		    x, ch->query, sql_fold(x, ch->query->where), &conjs);
 	sql_returning_init(&u->returning, x, ch);
 	u->set = sql_fold_set(x, ch);
+	u->set_sites = sql_sites_of_set(x, ch);
+	for (uint32_t i = 0; i < ch->n_returning && !ch->table->open; i++)
+		u->returning_sites =
+		    sql_sites_add(x, u->returning_sites, ch->returning[i].expr);
 	if (ch->current_of) {
 		sql_node_prop(&u->node, "Current Of", ch->current_of);
 		u->arena = arena_new(x->arena, "batch");

@@ -1,0 +1,262 @@
+/* Finds what a part of a bound statement does, and what it depends on. */
+#include "sql/exec/batch/batch_int.h"
+
+#define KNOWN 0x80u /* in sql_states.traits */
+
+/* Visits a query and the subqueries of its FROM. */
+struct walk {
+	struct sql_exec *x;
+	bool (*expr)(const struct expr *e, void *walk);
+	void (*rel)(struct walk *w, const struct sql_rel *r);
+	unsigned found;
+};
+
+static void
+walk_expr(struct walk *w, const struct expr *e)
+{
+	if (e)
+		sql_expr_any(e, w->expr, w);
+}
+
+static void
+walk_list(struct walk *w, struct expr *const *es, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		walk_expr(w, es[i]);
+}
+
+static void
+walk_tree(struct walk *w, const struct sql_join_node *j)
+{
+	const struct sql_rel *r;
+
+	for (; j->kind != SQL_FROM_REL; j = j->left) {
+		walk_expr(w, j->on);
+		walk_tree(w, j->right);
+	}
+	r = j->rel;
+	walk_expr(w, r->security);
+	for (uint32_t i = 0; i < r->n_calls; i++)
+		walk_expr(w, r->calls[i].call);
+	for (uint32_t i = 0; r->lateral && i < r->lateral->n_captures; i++)
+		walk_expr(w, r->lateral->captures[i].expr);
+	w->rel(w, r);
+}
+
+static void
+walk_grouping(struct walk *w, const struct sql_query *q)
+{
+	walk_list(w, q->groups, q->n_groups);
+	for (uint32_t i = 0; i < q->n_aggs; i++) {
+		walk_list(w, q->aggs[i].args, q->aggs[i].n_args);
+		walk_list(w, q->aggs[i].direct, q->aggs[i].n_direct);
+		walk_expr(w, q->aggs[i].filter);
+	}
+}
+
+static void walk_query(struct walk *w, const struct sql_query *q);
+
+static void
+walk_input(struct walk *w, const struct sql_query *q)
+{
+	const struct sql_windows *windows = q->windows;
+
+	/* WITH queries can refer to each other to any depth. */
+	if (sql_check_stack(w->x->arena, 0)) {
+		w->found |= SQL_HAS_EFFECTS;
+		return;
+	}
+	if (q->from)
+		walk_tree(w, q->from);
+	walk_expr(w, q->where);
+	walk_grouping(w, q);
+	walk_expr(w, q->having);
+	for (uint32_t i = 0; i < q->n_rows; i++)
+		walk_list(w, q->rows[i], q->width);
+	for (uint32_t i = 0; q->setop && i < q->setop->n; i++)
+		walk_query(w, q->setop->branches[i]);
+	if (!windows)
+		return;
+	walk_list(w, windows->inputs, windows->n_inputs);
+	for (uint32_t i = 0; i < windows->n_specs; i++)
+		walk_list(w, windows->specs[i].offsets, 2);
+	for (uint32_t i = 0; i < windows->n_calls; i++)
+		walk_list(w, windows->calls[i].on_demand, EX_AGG_ARGS_MAX);
+}
+
+static void
+walk_query(struct walk *w, const struct sql_query *q)
+{
+	if (q->n_locked || q->locking)
+		w->found |= SQL_HAS_EFFECTS;
+	walk_input(w, q);
+	for (uint32_t i = 0; i < q->n_outs; i++)
+		walk_expr(w, q->outs[i].expr);
+	walk_expr(w, q->limit);
+	walk_expr(w, q->offset);
+}
+
+/* ---- traits ---- */
+
+/* Subqueries are numbered first, then WITH queries. */
+static unsigned
+cached_traits(struct sql_exec *x, uint32_t number, const struct sql_query *q)
+{
+	const struct sql_nested *n = &x->plan->nested;
+	struct sql_exec *top = sql_home(x, NULL);
+	struct sql_states *s = sql_states_of(top);
+
+	if (!s->traits)
+		s->traits = NEW_N(top->arena, uint8_t, n->n_subs + n->n_ctes);
+	if (!s->traits[number])
+		s->traits[number] = (uint8_t)(sql_query_traits(x, q) | KNOWN);
+	return s->traits[number] & ~KNOWN;
+}
+
+static bool
+is_column_or_slot(const struct expr *e, void *arg)
+{
+	const struct walk *w = arg;
+
+	return e->node == EX_COLUMN ||
+	       (e->node == EX_PARAM && e->u.param > w->x->plan->n_params);
+}
+
+/* The planner already runs uncorrelated subqueries and early calls ahead. */
+static bool
+note_call(const struct expr *e, void *arg)
+{
+	const struct sql_sub *sub = sql_sub_of(e);
+	struct walk *w = arg;
+
+	if (sub) {
+		unsigned traits = cached_traits(w->x, sub->number, sub->query);
+		bool once = !sub->boundary->n_captures && !sub->boundary->needs;
+
+		w->found |= once ? traits & SQL_HAS_EFFECTS : traits;
+	} else if (e->node == EX_CALL) {
+		if (e->u.func->volatility == EX_VOLATILE)
+			w->found |= SQL_HAS_EFFECTS;
+		if (e->u.func->stored &&
+		    (!e->u.func->early ||
+			sql_expr_any(e, is_column_or_slot, w)))
+			w->found |= SQL_CALLS_ROUTINE;
+	}
+	return false;
+}
+
+static void
+note_rel(struct walk *w, const struct sql_rel *r)
+{
+	if (r->kind == SQL_REL_TABLE)
+		w->found |= SQL_READS_TABLE;
+	else if (r->kind == SQL_REL_QUERY)
+		walk_query(w, r->query);
+	else if (r->kind == SQL_REL_CTE && r->with->change)
+		w->found |= SQL_HAS_EFFECTS;
+	else if (r->kind == SQL_REL_CTE)
+		w->found |= (r->with->working ? SQL_RECURSES : 0u) |
+			    cached_traits(w->x,
+				w->x->plan->nested.n_subs + r->with->number,
+				r->with->query);
+}
+
+unsigned
+sql_expr_traits(struct sql_exec *x, const struct expr *e)
+{
+	struct walk w = {x, note_call, note_rel, 0};
+
+	walk_expr(&w, e);
+	return w.found;
+}
+
+unsigned
+sql_input_traits(struct sql_exec *x, const struct sql_query *q)
+{
+	struct walk w = {x, note_call, note_rel, 0};
+
+	walk_input(&w, q);
+	return w.found;
+}
+
+unsigned
+sql_query_traits(struct sql_exec *x, const struct sql_query *q)
+{
+	struct walk w = {x, note_call, note_rel, 0};
+
+	walk_query(&w, q);
+	return w.found;
+}
+
+bool
+sql_suits_trial(unsigned traits)
+{
+	return (traits & ~(unsigned)SQL_RECURSES) == SQL_READS_TABLE;
+}
+
+/* ---- dependencies ---- */
+
+static bool
+is_running(const struct sql_exec *x, const struct sql_boundary *b)
+{
+	while (x && x->boundary != b)
+		x = x->parent;
+	return x || !b;
+}
+
+static bool
+note_varying(const struct expr *e, void *arg)
+{
+	const struct sql_sub *sub = sql_sub_of(e);
+	struct walk *w = arg;
+	const struct sql_exec *x = w->x;
+
+	if (sub) {
+		w->found |= !is_running(x, sub->boundary->needs);
+	} else if (e->node == EX_PARAM && e->u.param > x->plan->n_params) {
+		while (x && !(x->boundary && sql_reads_slots(x->boundary, e)))
+			x = x->parent;
+		w->found |= !x;
+	}
+	return w->found;
+}
+
+static void
+note_varying_rel(struct walk *w, const struct sql_rel *r)
+{
+	if (r->lateral)
+		w->found |= !is_running(w->x, r->lateral->needs);
+	else if (r->kind == SQL_REL_QUERY)
+		walk_query(w, r->query);
+	else if (r->kind == SQL_REL_CTE)
+		w->found |= !is_running(w->x, r->with->boundary->needs);
+	else if (r->kind == SQL_REL_WORKING)
+		w->found |= !is_running(w->x, r->with->iteration);
+}
+
+bool
+sql_expr_varies(struct sql_exec *x, const struct expr *e)
+{
+	struct walk w = {x, note_varying, note_varying_rel, 0};
+
+	walk_expr(&w, e);
+	return w.found;
+}
+
+bool
+sql_tree_varies(struct sql_exec *x, const struct sql_join_node *j)
+{
+	struct walk w = {x, note_varying, note_varying_rel, 0};
+
+	walk_tree(&w, j);
+	return w.found;
+}
+
+bool
+sql_grouping_varies(struct sql_exec *x, const struct sql_query *q)
+{
+	struct walk w = {x, note_varying, note_varying_rel, 0};
+
+	walk_grouping(&w, q);
+	return w.found;
+}

@@ -72,6 +72,10 @@ sql_fit(struct sql_exec *x, struct val v, uint32_t type, struct val *out)
 	if (!convert(x, *out, v.type, &back))
 		return SQL_FIT_UNKNOWN;
 	c = t->cmp(back, v);
+	/* In an hour that the clock repeats or skips, *out is not the nearest.
+	 */
+	if (c && is_moment(type) && type != EX_DATE)
+		return SQL_FIT_UNKNOWN;
 	return c == 0 ? SQL_FIT_EXACT : c < 0 ? SQL_FIT_BELOW : SQL_FIT_ABOVE;
 }
 

@@ -84,3 +84,6 @@ SELECT d FROM tm WHERE d < timestamp '2024-10-27 00:01' ORDER BY d;
 SELECT d FROM tm WHERE d >= timestamptz '2024-10-25 22:00+00' ORDER BY d;
 SELECT d FROM tm WHERE d <= timestamptz 'infinity' AND t > date '2024-10-27' ORDER BY d;
 SELECT d FROM tm WHERE t > timestamptz '2024-10-27 02:50+02' ORDER BY d;
+CREATE INDEX ON tm (t);
+SET enable_seqscan = off;
+SELECT d FROM tm WHERE t > timestamptz '2024-10-27 02:50+02' ORDER BY d;

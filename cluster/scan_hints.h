@@ -10,5 +10,15 @@
 /* The candidate ranges omit the key's first column, which may have any value.
  */
 #define CL_HINT_SKIP_FIRST 4u
+/* The ranges probably have more than CL_ENTRIES_MANY entries. */
+#define CL_HINT_MANY 8u
+
+/* A node reads so many index entries at once. Of more, it lists the keys. */
+#define CL_ENTRIES_MANY 1000u
+/* It reads the whole table instead of listing one in so many rows, or more keys
+ * than the maximum. A seek counts as several entries. */
+#define CL_LISTED_SHARE 3u
+#define CL_LISTED_MAX   (1u << 18)
+#define CL_SEEK_ENTRIES 2u
 
 #endif

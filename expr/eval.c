@@ -675,11 +675,17 @@ ex_eval(const struct ex_ctx *ctx, const struct expr *e, struct val *out)
 struct err *
 ex_test(const struct ex_ctx *ctx, const struct expr *e, bool *out)
 {
+	bool is_and = e->node == EX_AND;
 	struct val v;
 
 	*out = false;
-	TRY(ex_eval(ctx, e, &v));
-	ASSERT(v.type == EX_BOOL);
-	*out = !v.null && v.u.b;
+	/* A NULL conjunct shields the later ones, as it does in a key. */
+	for (uint32_t i = 0; i < (is_and ? e->n_args : 1); i++) {
+		TRY(ex_eval(ctx, is_and ? e->args[i] : e, &v));
+		ASSERT(v.type == EX_BOOL);
+		if (v.null || !v.u.b)
+			return NULL;
+	}
+	*out = true;
 	return NULL;
 }

@@ -225,9 +225,14 @@ static struct err *
 evaluate(void *arg)
 {
 	const struct evaluation *v = arg;
+	struct val in;
 
-	if (v->x->where)
-		TRY(ex_test(&v->ctx, v->x->where, v->in));
+	/* Not ex_test: all versions have to refuse the same rows. */
+	if (v->x->where) {
+		*v->in = false;
+		TRY(ex_eval(&v->ctx, v->x->where, &in));
+		*v->in = !in.null && in.u.b;
+	}
 	return *v->in ? eval_columns(v->ctx.arena, v->x, &v->ctx, v->out)
 		      : NULL;
 }

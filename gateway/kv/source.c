@@ -8,6 +8,7 @@
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_large.h"
+#include "gateway/kv/source_network.h"
 #include "gateway/kv/staged.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/worker/stats.h"
@@ -367,6 +368,7 @@ static const struct sql_source_ops source_ops = {
     .hidden_key = source_hidden_key,
     .statistics = source_statistics,
     .check = source_check,
+    .network = gw_source_network,
     .scan_sample = gw_scan_sample,
     .term_statistics = gw_source_statistics,
     .runs_programs = gw_source_runs_programs,

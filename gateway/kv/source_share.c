@@ -55,6 +55,7 @@ feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 	buf_init(&st->last, sc->arena);
 	st->msg.table = what->table->id;
 	st->msg.consistency = (uint8_t)sc->src->stmt->consistency;
+	st->msg.hints = what->hints;
 	st->msg.start = keys->start;
 	st->msg.end = keys->end;
 	st->msg.after = keys->after;

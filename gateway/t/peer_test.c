@@ -559,6 +559,27 @@ one_node_alone_is_believed(void)
 	bench_run(1, first_is_ahead, alone_body);
 }
 
+static void
+latency_ignores_load_and_follows_the_network(void)
+{
+	const uint64_t step = GW_LATENCY_PERIOD_US / 20;
+	struct gw_latency l = {0};
+	uint64_t now = step;
+
+	gw_latency_note(&l, now - 9000, now);
+	CHECK(gw_latency_us(&l) == 0);
+	for (int i = 0; i < 100; i++) {
+		now += step;
+		gw_latency_note(&l, now - (i % 10 ? 9000 : 100), now);
+		CHECK(i < 8 || gw_latency_us(&l) == 100);
+	}
+	for (int i = 0; i < 41; i++) {
+		now += step;
+		gw_latency_note(&l, now - 2000, now);
+	}
+	CHECK(gw_latency_us(&l) == 2000);
+}
+
 CU_MAIN("peer",
     {"back_off_doubles_up_to_its_maximum_with_jitter",
 	back_off_doubles_up_to_its_maximum_with_jitter},
@@ -570,6 +591,8 @@ CU_MAIN("peer",
 	late_frames_do_not_make_a_clock_slow},
     {"a_clock_that_was_set_right_is_believed_within_seconds",
 	a_clock_that_was_set_right_is_believed_within_seconds},
+    {"latency_ignores_load_and_follows_the_network",
+	latency_ignores_load_and_follows_the_network},
     {"the_middle_clock_counts", the_middle_clock_counts},
     {"one_wrong_clock_of_three_is_outvoted",
 	one_wrong_clock_of_three_is_outvoted},

@@ -8,6 +8,7 @@
 #include "gateway/kv/change_row.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/source_network.h"
 #include "gateway/txn/ahead.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/later_index.h"
@@ -882,6 +883,16 @@ overlay_table_rows(struct sql_source *s, const struct cl_table *t)
 		   gw_overlay_source_of(s)->view, t->id, STR_NONE, STR_NONE);
 }
 
+/* A read set needs the stamps of its rows, and takes them in key order. */
+static void
+overlay_network(
+    struct sql_source *s, const struct cl_table *t, struct sql_network *out)
+{
+	gw_source_network(s, t, out);
+	if (gw_overlay_source_of(s)->rules.reads)
+		out->takes_candidates = out->takes_hints = false;
+}
+
 /* The leader commits the change at once, so it must be all that the transaction
  * does. */
 static bool
@@ -915,6 +926,7 @@ static const struct sql_source_ops overlay_ops = {
     .reach = overlay_reach,
     .statistics = gw_overlay_statistics,
     .check = overlay_check,
+    .network = overlay_network,
     .scan_sample = gw_scan_sample,
     .term_statistics = gw_source_statistics,
     .runs_programs = overlay_runs_programs,

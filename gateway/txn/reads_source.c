@@ -115,6 +115,7 @@ reads_scan_open(struct sql_source *s, struct arena *a,
 	sc->req.skip = 0;
 	sc->req.candidates = NULL;
 	sc->req.n_candidates = 0;
+	sc->req.hints = 0;
 	e = rs->below->ops->scan_open(rs->below, a, &sc->req, &sc->below);
 	if (e) {
 		reads_scan_close(sc);

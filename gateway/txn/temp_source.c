@@ -185,6 +185,19 @@ route_table_rows(struct sql_source *s, const struct cl_table *t)
 	    gw_overlay_source_of(r->temp)->view, t->id, STR_NONE, STR_NONE);
 }
 
+static void
+route_network(
+    struct sql_source *s, const struct cl_table *t, struct sql_network *out)
+{
+	struct sql_source *shared = router_of(s)->shared;
+
+	if (cl_id_is_temp(t->id))
+		*out = (struct sql_network){
+		    .nodes = 1, .slots = 1, .one_snapshot = true};
+	else
+		shared->ops->network(shared, t, out);
+}
+
 static struct err *
 route_scan_sample(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint64_t *count)
@@ -375,6 +388,7 @@ static const struct sql_source_ops router_ops = {
     .reach = route_reach,
     .statistics = route_table_statistics,
     .check = route_check,
+    .network = route_network,
     .scan_sample = route_scan_sample,
     .term_statistics = route_statistics,
     .runs_programs = route_runs_programs,

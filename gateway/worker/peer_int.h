@@ -5,6 +5,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "cluster/handshake.h"
+#include "gateway/worker/latency.h"
 #include "gateway/worker/peer.h"
 
 /*        +-------------------- backoff over ------------------+
@@ -45,6 +46,8 @@ struct gw_link {
 	uint64_t ping_request; /* 0: none outstanding */
 	uint64_t heard_us;     /* last frame, or when waiting began; by
 				* world_watch_us */
+	uint64_t timed_request,
+	    timed_us; /* the latest short one, and when it was sent */
 	uint32_t inflight;
 	uint32_t n_waiting;
 	struct list sent[GW_LINK_BUCKETS]; /* by request id */
@@ -65,6 +68,7 @@ struct gw_peer {
 	bool foreign;         /* it was logged as a node of another cluster */
 	uint8_t vote[16];
 	struct gw_clock_node clock;
+	struct gw_latency latency;
 	struct gw_link links[GW_LANES];
 };
 

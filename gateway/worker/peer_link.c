@@ -227,6 +227,15 @@ gw_link_ask(struct gw_link *l)
 		gw_link_want(l);
 }
 
+/* Whether a node usually answers such a request at once. */
+static bool
+is_short(uint16_t kind)
+{
+	return kind == CL_MSG_READ || kind == CL_MSG_PING ||
+	       kind == CL_MSG_PROVE || kind == CL_MSG_NEWEST_GET ||
+	       kind == CL_MSG_COUNTS_GET;
+}
+
 void
 gw_link_send(
     struct gw_link *l, uint16_t kind, uint64_t request, const void *msg)
@@ -240,6 +249,10 @@ gw_link_send(
 	    .stamp = gw_clock_now(&all->clock, now)};
 	struct buf b;
 
+	if (is_short(kind)) {
+		l->timed_request = request;
+		l->timed_us = now;
+	}
 	arena_reset(all->out);
 	buf_init(&b, all->out);
 	cl_frame_begin(&b, &f);
@@ -414,6 +427,9 @@ link_note(struct gw_link *l, const struct cl_frame *f)
 	struct gw_peers *all = l->peer->all;
 
 	l->heard_us = world_watch_us(all->world);
+	if (f->request == l->timed_request)
+		gw_latency_note(
+		    &l->peer->latency, l->timed_us, world_mono_us(all->world));
 	gw_peer_said(l->peer, f->stamp);
 	if (all->on_catalog)
 		all->on_catalog(all->on_catalog_arg, f->catalog);

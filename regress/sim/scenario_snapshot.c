@@ -55,6 +55,7 @@ static const struct query {
 	"SELECT 2 * count(*), sum(a.v + b.v), sum(a.t + b.t) "
 	"FROM b JOIN a ON a.k / 2 = b.account - 8"},
     {IN_A, COUNT, "SELECT count(*) FROM a"},
+    {IN_A, COUNT, "SELECT count(k + u) FROM a WHERE u " ANY},
     {IN_B, COUNT, "SELECT count(*) FROM b WHERE u " ANY},
     {IN_BOTH, COUNT,
 	"SELECT (SELECT count(*) FROM b) + (SELECT count(*) FROM a)"},
@@ -225,8 +226,11 @@ read_in_block(struct reading *g)
 	const struct query *first = any_query(c);
 	struct sim_pg_result r;
 
+	/* With this setting even small tables get index-only scans. */
 	if (!ask(g, &r,
-		arena_printf(c->arena, "BEGIN ISOLATION LEVEL %s%s",
+		arena_printf(c->arena,
+		    "BEGIN ISOLATION LEVEL %s%s; SET LOCAL enable_seqscan = "
+		    "off",
 		    rng_below(&c->rng, 2) ? "REPEATABLE READ" : "SERIALIZABLE",
 		    rng_below(&c->rng, 2) ? " READ ONLY" : "")))
 		return false;

@@ -3,6 +3,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/scan_hints.h"
 #include "cluster/skip.h"
 #include "expr/table.h"
 #include "sql/bind/match.h"
@@ -480,9 +481,13 @@ set_title(struct scan *s)
 		s->node.title = arena_printf(a,
 		    "Inverted Index Scan using %.*s on %.*s%s",
 		    STR_FMT(s->access.inverted->name), STR_FMT(t->name), alias);
+	else if (s->access.n_candidates)
+		s->node.title = arena_printf(
+		    a, "Bitmap Heap Scan on %.*s%s", STR_FMT(t->name), alias);
 	else if (keyed && key.len)
 		s->node.title =
-		    arena_printf(a, "Index Scan %susing %.*s on %.*s%s",
+		    arena_printf(a, "Index %sScan %susing %.*s on %.*s%s",
+			s->req.hints & CL_HINT_INDEX_ONLY ? "Only " : "",
 			s->req.reverse ? "Backward " : "", STR_FMT(key),
 			STR_FMT(t->name), alias);
 	else
@@ -529,9 +534,14 @@ candidate_keys(const struct scan *s)
 
 		if (i && r[i].index == r[i - 1].index)
 			continue;
-		buf_str(&b, i ? STR(", ") : STR_NONE);
+		if (i)
+			buf_str(&b, s->req.hints & CL_HINT_INTERSECT
+					? STR(" AND ")
+					: STR(", "));
 		buf_str(&b, index ? index->name : s->rel->table->pkey_name);
 	}
+	if (s->req.hints & CL_HINT_SKIP_FIRST)
+		buf_str(&b, STR(" (skipping its first column)"));
 	return buf_cstr(&b);
 }
 
@@ -698,6 +708,8 @@ plan_scan(struct scan *s, const struct sql_query *q, struct sql_conjs *conjs,
 	s->req.index = s->access.index;
 	s->req.candidates = s->access.candidates;
 	s->req.n_candidates = s->access.n_candidates;
+	s->req.hints = s->access.hints;
+	s->node.estimate = s->access.estimate;
 	s->req.inverted = s->access.inverted;
 	s->req.terms = s->access.terms;
 	s->req.places = s->access.places;

@@ -1,15 +1,15 @@
 /* Estimates of what reading one table returns and costs.
  *
- * They rest on the table's row count, its keys, indexes and foreign keys, and
- * fixed selectivities; there are no histograms. No function here changes its
- * arguments or reads rows. Each may yield to refresh a cached row count. */
+ * They rest on the table's row count and statistics (selectivity.h). No
+ * function here changes its arguments. Each may yield to fetch a count or
+ * statistics. */
 #ifndef SQL_PLAN_ESTIMATE_H
 #define SQL_PLAN_ESTIMATE_H
 
 #include "sql/exec/exec_int.h"
 
-/* Costs are in units of one row that a sequential scan reads at a node. */
-#define SQL_COST_ROW_SENT   2.0   /* sending a row to the gateway */
+/* Costs are in units of one row that a cursor reads at a node. */
+#define SQL_COST_ROW_SENT   3.0   /* sending a row to the gateway */
 #define SQL_COST_SEEK       4.0   /* positioning a cursor at a node */
 #define SQL_COST_POINT      10.0  /* reading a row by its key */
 #define SQL_COST_ROUND_TRIP 400.0 /* one request to a node, and its reply */

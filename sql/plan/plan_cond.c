@@ -230,7 +230,7 @@ static void
 set_lower(struct sql_key_col *c, struct val v, bool incl, bool loose,
     struct sql_conj *conj)
 {
-	int order = c->has_lo ? ex_type(v.type)->cmp(v, c->lo) : 1;
+	int order = c->lo_conj ? ex_type(v.type)->cmp(v, c->lo) : 1;
 
 	if (order < 0 || (order == 0 && incl))
 		return;
@@ -245,7 +245,7 @@ static void
 set_upper(struct sql_key_col *c, struct val v, bool incl, bool loose,
     struct sql_conj *conj)
 {
-	int order = c->has_hi ? ex_type(v.type)->cmp(v, c->hi) : -1;
+	int order = c->hi_conj ? ex_type(v.type)->cmp(v, c->hi) : -1;
 
 	if (order > 0 || (order == 0 && incl))
 		return;
@@ -319,17 +319,16 @@ regex_prefix(struct str pattern, struct buf *out)
 }
 
 /* Texts with a prefix form a range, since keys order them by bytes. */
-static void
-note_pattern(struct sql_key *k, struct sql_key_col *c, struct sql_conj *conj)
+bool
+sql_pattern_range(
+    struct arena *a, const struct expr *e, struct val *lo, struct val *hi)
 {
-	const struct expr *e = conj->e;
-	struct str prefix, after;
+	struct str prefix;
 	struct buf b;
 
-	if (k->t->open || (c->type != EX_TEXT && c->type != EX_VARCHAR) ||
-	    e->args[1]->node != EX_CONST || e->args[1]->u.con.null)
-		return;
-	buf_init(&b, k->x->arena);
+	if (e->args[1]->node != EX_CONST || e->args[1]->u.con.null)
+		return false;
+	buf_init(&b, a);
 	if (e->u.func->id == FUNC_TEXTLIKE)
 		like_prefix(e->args[1]->u.con.u.s, &b);
 	else if (e->u.func->id == FUNC_TEXTREGEXEQ)
@@ -337,13 +336,26 @@ note_pattern(struct sql_key *k, struct sql_key_col *c, struct sql_conj *conj)
 	else if (e->u.func->id == FUNC_STARTS_WITH)
 		buf_str(&b, e->args[1]->u.con.u.s);
 	if (!b.len)
-		return;
+		return false;
 	prefix = str_of(
 	    b.p, b.len < PATTERN_PREFIX_MAX ? b.len : PATTERN_PREFIX_MAX);
-	after = cl_key_after_prefix(k->x->arena, prefix);
-	set_lower(c, val_str(c->type, prefix), true, true, conj);
-	if (after.len)
-		set_upper(c, val_str(c->type, after), false, true, conj);
+	*lo = val_str(EX_TEXT, prefix);
+	*hi = val_str(EX_TEXT, cl_key_after_prefix(a, prefix));
+	return true;
+}
+
+static void
+note_pattern(struct sql_key *k, struct sql_key_col *c, struct sql_conj *conj)
+{
+	struct val lo, hi;
+
+	if (k->t->open || (c->type != EX_TEXT && c->type != EX_VARCHAR) ||
+	    !sql_pattern_range(k->x->arena, conj->e, &lo, &hi))
+		return;
+	lo.type = hi.type = c->type;
+	set_lower(c, lo, true, true, conj);
+	if (hi.u.s.len)
+		set_upper(c, hi, false, true, conj);
 }
 
 /* ---- comparisons ---- */
@@ -356,8 +368,8 @@ swapped(const char *op)
 			      : op;
 }
 
-static bool
-is_comparison(const char *op)
+bool
+sql_is_comparison(const char *op)
 {
 	return op &&
 	       (!strcmp(op, "=") || !strcmp(op, "<") || !strcmp(op, "<=") ||
@@ -380,7 +392,7 @@ note_call(struct sql_key *k, struct sql_conj *conj)
 	if (!c)
 		return;
 	op = sql_op_name(e->u.func);
-	if (!is_comparison(op)) {
+	if (!sql_is_comparison(op)) {
 		note_pattern(k, c, conj);
 		return;
 	}
@@ -414,17 +426,24 @@ sql_key_note(struct sql_key *k, struct sql_conj *conj)
 void
 sql_key_note_lookup(struct sql_key *k, const struct sql_lookup *lookup)
 {
-	uint32_t n = lookup->n_values;
+	struct sql_key_col *c;
 
 	for (uint32_t i = 0; i < lookup->n_exprs; i++) {
-		struct sql_key_col *c = key_col(k, lookup->exprs[i]);
-
-		if (!c || c->has_eq)
+		c = key_col(k, lookup->exprs[i]);
+		if (!c || (c->has_eq && c->n_eq <= lookup->n_values))
 			continue;
-		c->has_eq = true;
-		c->n_eq = n;
-		n = 1;
+		c->has_eq = c->looked_up = true;
+		c->eq = NULL;
+		c->eq_conj = NULL;
+		c->n_eq = 1;
 	}
+	c = lookup->range && !k->t->open ? key_col(k, lookup->range) : NULL;
+	if (!c || c->has_eq)
+		return;
+	c->looked_up = true;
+	c->has_lo |= lookup->lower;
+	c->has_hi |= lookup->upper;
+	c->lo_conj = c->hi_conj = NULL;
 }
 
 /* ---- rows that are judged again ---- */

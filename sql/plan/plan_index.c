@@ -1,14 +1,17 @@
-/* Which key to reach a table's rows by: the primary key or an index.
+/* The keys of a table, and the plan of its scan.
  *
- * The access that pins most leading columns wins, then one with a range; an
- * index that leaves rows out goes before one that does not, and the primary
- * key, which needs no second look-up, before an index. Under ORDER BY ... LIMIT
- * a key in the wanted order may win by cost (plan_page.c). */
+ * Keys are first ranked by the columns that conditions bound. That settles a
+ * lookup by a unique key without any estimate. Where paths compete, their costs
+ * decide (plan_choice.c). */
+#include <math.h>
+
 #include "base/guard.h"
+#include "cluster/scan_hints.h"
 #include "expr/index.h"
 #include "expr/index_libraries.h"
 #include "expr/json/json_func.h"
 #include "sql/plan/plan_int.h"
+#include "sql/rewrite/leakproof.h"
 
 static void
 set_column(struct sql_key *k, struct sql_key_col *c, uint32_t id)
@@ -46,8 +49,8 @@ key_new(struct sql_exec *x, const struct sql_rel *r,
 	return k;
 }
 
-static struct sql_key *
-key_of_table(struct sql_exec *x, const struct sql_rel *r)
+struct sql_key *
+sql_key_of_table(struct sql_exec *x, const struct sql_rel *r)
 {
 	struct sql_key *k = key_new(x, r, NULL, r->table->n_pkey);
 
@@ -59,7 +62,10 @@ key_of_table(struct sql_exec *x, const struct sql_rel *r)
 /* ---- expressions of an index ---- */
 
 struct placing {
-	const struct sql_key *k;
+	struct arena *arena;
+	const struct sql_rel *rel;
+	const uint32_t *inputs;
+	uint32_t n_inputs;
 	bool missing; /* the query does not refer to a column of it */
 };
 
@@ -67,40 +73,45 @@ static struct err *
 place_column(struct expr *e, void *arg, struct expr **out)
 {
 	struct placing *p = arg;
-	const struct sql_key *k = p->k;
 	uint32_t id;
 
 	*out = NULL;
 	/* The tree was decoded for this plan alone. */
 	if (e->node == EX_CALL)
-		ex_json_renew_path(k->x->arena, e);
+		ex_json_renew_path(p->arena, e);
 	if (e->node != EX_COLUMN)
 		return NULL;
 	*out = e;
-	id = e->u.col < k->index->n_inputs ? k->index->inputs[e->u.col] : 0;
-	for (uint32_t i = 0; i < k->rel->n_cols; i++)
-		if (k->rel->cols[i].id == id && k->rel->cols[i].pos) {
-			*out = arena_dup(k->x->arena, e, sizeof *e);
-			(*out)->u.col = k->rel->cols[i].pos - 1;
+	id = e->u.col < p->n_inputs ? p->inputs[e->u.col] : 0;
+	for (uint32_t i = 0; i < p->rel->n_cols; i++)
+		if (p->rel->cols[i].id == id && p->rel->cols[i].pos) {
+			*out = arena_dup(p->arena, e, sizeof *e);
+			(*out)->u.col = p->rel->cols[i].pos - 1;
 			return NULL;
 		}
 	p->missing = true;
 	return NULL;
 }
 
-/* A tree of the index over the base row; NULL when the query cannot have it in
- * its conditions, or this build cannot read it. */
-static struct expr *
-placed(const struct sql_key *k, struct str tree)
+struct expr *
+sql_placed_tree(struct sql_exec *x, const struct sql_rel *r, struct str tree,
+    const uint32_t *inputs, uint32_t n_inputs)
 {
-	struct placing p = {.k = k};
+	struct placing p = {x->arena, r, inputs, n_inputs, false};
 	struct sql_rewrite how = {.before = place_column, .arg = &p};
 	struct expr *e;
 
-	if (ex_decode(k->x->arena, tree, &e) ||
-	    sql_expr_rewrite(k->x->arena, e, &how, &e) || p.missing)
+	if (ex_decode(x->arena, tree, &e) ||
+	    sql_expr_rewrite(x->arena, e, &how, &e) || p.missing)
 		return NULL;
 	return e;
+}
+
+static struct expr *
+placed(const struct sql_key *k, struct str tree)
+{
+	return sql_placed_tree(
+	    k->x, k->rel, tree, k->index->inputs, k->index->n_inputs);
 }
 
 /* ---- partial indexes ---- */
@@ -216,14 +227,14 @@ sql_key_order(const struct sql_key *k, uint32_t n_pinned,
 
 /* ---- choice ---- */
 
-/* Whether q, a query of this table alone, gets its rows sorted by the key. */
-static bool
-is_sorted_by(const struct sql_key *k, const struct sql_query *q)
+bool
+sql_key_sorts(const struct sql_key *k, const struct sql_query *q)
 {
 	bool reverse;
 
 	return q->n_sort && q->n_rels == 1 && !q->grouped && !q->windows &&
-	       sql_key_order(k, sql_key_pinned(k), q, &reverse);
+	       sql_key_order(k, sql_key_pinned(k), q, &reverse) &&
+	       !(reverse && sql_key_rank(k) == UINT32_MAX);
 }
 
 /* Whether k beats `best`. The wanted order decides between equals; alone it is
@@ -238,7 +249,7 @@ is_better(const struct sql_key *k, const struct sql_key *best,
 		return mine > other;
 	if (!q || (!best->index && !q->limit) || (mine == 0 && n_conjs > 0))
 		return false;
-	return is_sorted_by(k, q) && !is_sorted_by(best, q);
+	return sql_key_sorts(k, q) && !sql_key_sorts(best, q);
 }
 
 static void
@@ -249,13 +260,14 @@ consider(struct sql_key *k, struct sql_choice *c)
 	if (c->lookup)
 		sql_key_note_lookup(k, c->lookup);
 	for (uint32_t i = 0; i < c->n; i++)
-		sql_key_note_or(k, &c->conjs[i]);
+		if (c->conjs[i].e->node == EX_OR)
+			sql_key_note_or(k, &c->conjs[i]);
 	c->keys = arena_more(k->x->arena, c->keys, c->n_keys, &c->keys_cap,
 	    sizeof(struct sql_key *));
 	c->keys[c->n_keys++] = k;
 	if (!c->best || is_better(k, c->best, c->query, c->n))
 		c->best = k;
-	if (c->query && is_sorted_by(k, c->query) &&
+	if (c->query && sql_key_sorts(k, c->query) &&
 	    (!c->sorted || c->best == k ||
 		sql_key_rank(k) > sql_key_rank(c->sorted)))
 		c->sorted = k;
@@ -267,10 +279,10 @@ sql_choose_key(struct sql_exec *x, struct sql_choice *c)
 	const struct cl_index *index;
 	size_t at = 0;
 
-	c->pkey = key_of_table(x, c->rel);
+	c->pkey = sql_key_of_table(x, c->rel);
 	consider(c->pkey, c);
 	while (
-	    sql_key_rank(c->best) != UINT32_MAX &&
+	    (c->best->index || !sql_choice_is_final(c)) &&
 	    (index = cl_index_each(x->env->catalog, c->rel->table->id, &at))) {
 		struct sql_key *k;
 
@@ -296,21 +308,14 @@ struct keying {
 };
 
 static struct err *
-make_candidates(void *arg)
-{
-	const struct keying *k = arg;
-
-	sql_plan_candidates(k->choice, k->out);
-	return NULL;
-}
-
-static struct err *
 make_keys(void *arg)
 {
 	const struct keying *k = arg;
 
 	if (k->choice)
 		sql_key_places(k->choice->pkey, k->out);
+	if (k->choice && k->choice->chosen && k->choice->chosen->n_parts)
+		sql_plan_candidates(k->choice, k->out);
 	sql_key_reach(k->key, k->out);
 	return NULL;
 }
@@ -322,24 +327,134 @@ guarded(struct sql_exec *x, struct err *(*fn)(void *arg), struct keying k)
 	return guard_run(&(struct guard){.arena = x->arena}, fn, &k);
 }
 
+static bool
+constant_count(struct sql_exec *x, struct expr *e, double *out)
+{
+	e = sql_fold(x, e);
+	if (e->node != EX_CONST || e->u.con.null)
+		return false;
+	*out = (double)e->u.con.u.i;
+	return true;
+}
+
+/* A negative LIMIT comes from a planner step that relies on the order. */
+static void
+read_demand(struct sql_exec *x, struct sql_choice *c)
+{
+	const struct sql_query *q = c->query;
+	double limit, offset = 0;
+
+	if (!q || q->n_rels != 1 || q->grouped || q->windows)
+		return;
+	c->wants_order = q->n_sort > 0;
+	if (!q->limit || !constant_count(x, q->limit, &limit) ||
+	    (q->offset && !constant_count(x, q->offset, &offset)))
+		return;
+	c->omitted = offset;
+	c->needs_order = c->wants_order && limit < 0;
+	if (q->n_sort || !q->distinct)
+		c->wanted = fmax(1, fabs(limit) + offset);
+}
+
+static struct err *
+choose_by_cost(struct sql_exec *x, struct sql_choice *c, struct sql_reach *out)
+{
+	const struct sql_access_path *a;
+	double entries = 0;
+
+	sql_profile_open_roughly(&c->profile, x, c->rel);
+	c->profile.fetched |= c->profile.rows <= SQL_TABLE_TINY;
+	sql_choose_path(c, false);
+	TRY(sql_verify_path(c));
+	a = c->chosen;
+	out->hints = a->hints;
+	out->inverted = a->inverted ? a->inverted->index : NULL;
+	out->terms = a->inverted ? a->inverted->terms : NULL;
+	for (uint32_t i = 0; i < a->n_parts; i++)
+		entries += a->parts[i]->size.rows;
+	if (a->key->index && !a->sorted && !a->key->size.guessed)
+		entries = a->rows /
+			  ceil(fmax(1, a->key->size.ranges) / SQL_RANGES_MAX);
+	if (c->net.takes_hints && entries > CL_ENTRIES_MANY)
+		out->hints |= CL_HINT_MANY;
+	return NULL;
+}
+
+/* EXPLAIN shows the scan as if it were read to its end. */
+static void
+describe(struct sql_exec *x, const struct sql_choice *made,
+    struct sql_node_estimate *out)
+{
+	struct sql_choice c = *made;
+	struct sql_estimate whole;
+	struct sql_access_path a;
+
+	sql_estimate_scan(x, c.query, c.rel, c.conjs, c.n, &whole);
+	*out = (struct sql_node_estimate){
+	    whole.startup, whole.cost, whole.rows, sql_row_width(x, c.rel)};
+	if (!c.chosen)
+		return;
+	a = *c.chosen;
+	if (a.key->size.counted)
+		out->rows =
+		    fmax(1, a.key->size.rows * sql_key_passing(&c, a.key));
+	c.matches = out->rows;
+	c.wanted = 0;
+	c.wants_order = false;
+	sql_access_price(&c, &a);
+	out->startup = a.startup + a.disabled;
+	out->total = a.cost + a.disabled;
+}
+
+/* Whether a statement fails should not depend on statistics. So the conditions
+ * that a key could have answered are tested before others that may fail. */
+static void
+order_conditions(struct sql_exec *x, struct sql_choice *c)
+{
+	enum { SAFE, OF_PREDICATE, OF_KEY, OTHER, TURNS };
+	uint8_t *turn = NEW_N(x->arena, uint8_t, c->n);
+	struct sql_conj *was =
+	    arena_dup(x->arena, c->conjs, c->n * sizeof *was);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < c->n; i++) {
+		turn[i] = sql_key_uses(c->best, &c->conjs[i]) ? OF_KEY : OTHER;
+		for (uint32_t k = 0; k < c->best->n_implied; k++)
+			if (c->best->implied[k] == &c->conjs[i])
+				turn[i] = OF_PREDICATE;
+		if (was[i].taken || sql_is_leakproof(was[i].e))
+			turn[i] = SAFE;
+	}
+	for (unsigned t = SAFE; t < TURNS; t++)
+		for (uint32_t i = 0; i < c->n; i++)
+			if (turn[i] == t)
+				c->conjs[n++] = was[i];
+}
+
 struct err *
 sql_plan_access(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, struct sql_conj *conjs, uint32_t n,
     struct sql_reach *out)
 {
 	struct sql_choice c = {.query = q, .rel = r, .conjs = conjs, .n = n};
+	struct sql_key *key;
 
 	memset(out, 0, sizeof *out);
 	out->index_cond = NEW_N(x->arena, struct expr *, n + 1);
+	read_demand(x, &c);
 	sql_choose_key(x, &c);
-	sql_plan_inverted(&c, out);
-	if (!out->inverted && c.best == c.pkey && !c.best->n_arms &&
-	    !sql_key_is_exact(c.best) && !x->env->no_pushdown)
-		TRY(guarded(
-		    x, make_candidates, (struct keying){&c, NULL, out}));
-	if (!out->n_candidates && !out->inverted)
-		TRY(sql_choose_order(x, &c));
-	return guarded(x, make_keys, (struct keying){&c, c.best, out});
+	if (sql_choice_is_open(&c))
+		TRY(choose_by_cost(x, &c, out));
+	if (x->plan->explain && x->plan->costs)
+		describe(x, &c, &out->estimate);
+	key = c.chosen ? c.chosen->key : c.best;
+	TRY(guarded(x, make_keys, (struct keying){&c, key, out}));
+	if (out->probe)
+		out->hints = 0;
+	if (n > 1 && c.chosen &&
+	    (key != c.best || (!key->index && c.paths->next)))
+		order_conditions(x, &c);
+	return NULL;
 }
 
 struct err *
@@ -356,7 +471,7 @@ sql_tell_reach(struct sql_exec *x, const struct sql_rel *r,
 	/* Conditions get marked, and these are the access's. */
 	own = arena_dup(x->arena, conjs, (n + 1) * sizeof *own);
 	reach.index_cond = NEW_N(x->arena, struct expr *, n + 1);
-	k = key_of_table(x, r);
+	k = sql_key_of_table(x, r);
 	for (uint32_t i = 0; i < n; i++)
 		sql_key_note(k, &own[i]);
 	TRY(guarded(x, make_keys, (struct keying){NULL, k, &reach}));

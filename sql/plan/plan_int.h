@@ -7,6 +7,12 @@
 #define SQL_PLAN_PLAN_INT_H
 
 #include "sql/plan/estimate.h"
+#include "sql/plan/selectivity.h"
+
+/* The path to a table with up to so many rows is chosen without statistics. */
+#define SQL_TABLE_TINY 200.0
+/* With up to so many rows it is read by a key wherever conditions bound one. */
+#define SQL_TABLE_SMALL 1000.0
 
 /* A column of a key and what is known of it. */
 struct sql_key_col {
@@ -27,6 +33,18 @@ struct sql_key_col {
 	bool lo_loose, hi_loose; /* the condition remains a filter */
 	bool not_null;           /* by IS NOT NULL, which remains a filter */
 	struct sql_conj *lo_conj, *hi_conj;
+	bool looked_up; /* a lookup will bound it; there are no values yet */
+};
+
+/* Estimates of what lies within the bounds of a key. */
+struct sql_key_size {
+	double rows, ranges;
+	double postings;       /* that an inverted index passes */
+	double entry_fraction; /* that pass the conditions on index columns */
+	bool guessed;          /* no current statistics support `rows` */
+	bool counted;          /* the nodes have been asked */
+	bool unknown;          /* some bounds only stand in for values */
+	bool looked_up;
 };
 
 struct sql_key {
@@ -45,11 +63,33 @@ struct sql_key {
 	struct sql_key *arms;
 	uint32_t n_arms;
 	struct sql_conj *arms_conj;
+	bool arms_exact;  /* their ranges hold only rows that satisfy the OR */
+	bool long_list;   /* one list may make ranges for several requests */
+	bool by_ranges;   /* also where points would do */
+	bool skips_first; /* the ranges omit the first column */
+	const struct ex_term_query *terms; /* that bound an inverted index */
+	struct sql_key_size size;
 };
 
 struct sql_ranges {
 	struct cl_key_range *items;
 	uint32_t n, cap;
+};
+
+/* An access path: one way to read a table. */
+struct sql_access_path {
+	struct sql_access_path *next;
+	struct sql_key *key;    /* that the scan follows */
+	struct sql_key **parts; /* the keys that name candidates */
+	uint32_t n_parts;
+	const struct sql_key *inverted; /* or this one does */
+	uint32_t hints;                 /* cluster/scan_hints.h */
+	bool sorted;                    /* in the query's order */
+	double rows;                    /* that reach the filter */
+	enum sql_access_kind kind;
+	double startup, cost; /* of the wanted rows in the wanted order */
+	double disabled;      /* the cost of methods that are turned off */
+	double handicap;      /* counts only against other paths */
 };
 
 /* ---- plan_index.c ---- */
@@ -60,20 +100,46 @@ struct sql_choice {
 	struct sql_conj *conjs;
 	uint32_t n;
 	const struct sql_lookup *lookup; /* for estimates only; may be NULL */
-	/* Out. */
+	double wanted;    /* rows after which the reader stops; 0: all */
+	double omitted;   /* the first of these, for OFFSET */
+	bool wants_order; /* a path in another order pays for a sort */
+	bool needs_order; /* such a path is the last resort */
+	/* From sql_choose_key. `best` has the highest rank. */
 	struct sql_key **keys; /* all that were considered */
 	uint32_t n_keys, keys_cap;
 	struct sql_key **inverted; /* the inverted indexes that have the rows */
 	uint32_t n_inverted, inverted_cap;
 	struct sql_key *pkey, *best;
 	struct sql_key *sorted; /* the best in the query's order; or NULL */
+	/* For and from sql_choose_path. */
+	struct sql_profile profile;
+	struct sql_network net;
+	double *test_costs;        /* of each condition, for one row */
+	struct sql_key *unbounded; /* pkey without its bounds; may be NULL */
+	struct sql_access_path *paths, *last_path, *chosen;
+	double matches; /* rows that satisfy all conditions */
 };
+/* Notes the conditions against each key. It needs no estimates. */
 void sql_choose_key(struct sql_exec *x, struct sql_choice *c);
+struct sql_key *sql_key_of_table(struct sql_exec *x, const struct sql_rel *r);
+/* Whether q, a query of this table alone, gets its rows sorted by the key. */
+bool sql_key_sorts(const struct sql_key *k, const struct sql_query *q);
+/* Decodes a stored expression as one over the base row. Returns NULL if the
+ * query does not refer to all its columns, or this build cannot read it. */
+struct expr *sql_placed_tree(struct sql_exec *x, const struct sql_rel *r,
+    struct str tree, const uint32_t *inputs, uint32_t n_inputs);
 
-/* ---- plan_page.c ---- */
-/* Makes the sorted key the best if that is cheaper under the query's LIMIT. May
- * ask the nodes. */
-struct err *sql_choose_order(struct sql_exec *x, struct sql_choice *c);
+/* ---- plan_choice.c ---- */
+/* Whether c->best names so few rows that no other key needs a look. */
+bool sql_choice_is_final(const struct sql_choice *c);
+/* Whether any path competes with c->best. */
+bool sql_choice_is_open(const struct sql_choice *c);
+/* Sets c->chosen, once c->profile is open. Unless `wants_rows` is set, it
+ * estimates c->matches only if the choice depends on that. */
+void sql_choose_path(struct sql_choice *c, bool wants_rows);
+/* May ask the nodes to count, and then choose another path. */
+struct err *sql_verify_path(struct sql_choice *c);
+struct sql_access_path *sql_access_add(struct sql_choice *c, struct sql_key *k);
 
 /* ---- plan_or.c ---- */
 /* Gives the key arms if the condition is an OR all of whose arms bound it. Call
@@ -81,24 +147,46 @@ struct err *sql_choose_order(struct sql_exec *x, struct sql_choice *c);
 void sql_key_note_or(struct sql_key *k, struct sql_conj *conj);
 /* Sorts the ranges, and merges those that touch. */
 void sql_ranges_merge(struct sql_ranges *r);
-/* Sets out->candidates if the arms of an OR bound different keys. */
+/* Returns for each arm of an OR the key that it bounds best, sized; NULL if an
+ * arm bounds none. */
+struct sql_key **sql_keys_of_arms(
+    struct sql_choice *c, const struct sql_conj *conj, uint32_t *n);
+
+/* ---- plan_candidates.c ---- */
+void sql_list_candidates(struct sql_choice *c);
+/* Whether conditions bound the key's second column, and do not pin the first.
+ */
+bool sql_key_may_skip(const struct sql_key *k);
+/* Updates a->rows from its parts, if it is an intersection. */
+void sql_size_intersection(
+    const struct sql_choice *c, struct sql_access_path *a);
+/* Sets out->candidates from c->chosen, if a request can carry them. */
 void sql_plan_candidates(const struct sql_choice *c, struct sql_reach *out);
 
 /* ---- plan_inverted.c ---- */
-/* Sets out->inverted and out->terms, and makes the primary key the best, if an
- * inverted index serves the conditions. */
-void sql_plan_inverted(struct sql_choice *c, struct sql_reach *out);
+void sql_list_inverted(struct sql_choice *c);
+/* Returns a sized copy of an inverted index with the terms that n conditions
+ * ask for, or NULL if there are none. */
+struct sql_key *sql_key_with_terms(struct sql_choice *c,
+    const struct sql_key *k, const struct sql_conj *conjs, uint32_t n);
+/* As sql_key_passing, for the rows that a path's terms find. */
+double sql_inverted_passing(
+    struct sql_choice *c, const struct sql_access_path *a);
 
-/* ---- estimate.c ---- */
+/* ---- access_cost.c ---- */
 /* Returns the number of nodes whose work adds up in a scan's cost. */
 double sql_nodes_asked(const struct cl_catalog *c);
+struct sql_network sql_network_of(struct sql_exec *x, const struct cl_table *t);
+/* Returns the cost of one request to each of so many nodes. */
+double sql_trip_cost(const struct sql_network *net, double nodes);
+double sql_condition_cost(const struct expr *e);
+/* The first sets k->size, and the second adds its entry_fraction. */
+void sql_key_size(struct sql_choice *c, struct sql_key *k);
+void sql_key_size_entries(struct sql_choice *c, struct sql_key *k);
 /* Returns the fraction of the rows within the key's bounds that pass the other
- * conditions. */
-double sql_key_passing(const struct sql_key *k, const struct sql_choice *c);
-/* Estimates the rows within the key's bounds, and the cost of reading them at
- * the nodes. `pkey` tells the partitions. */
-void sql_key_estimate(const struct sql_key *k, const struct sql_key *pkey,
-    struct sql_estimate *out);
+ * conditions. With k NULL: of all rows. */
+double sql_key_passing(struct sql_choice *c, const struct sql_key *k);
+void sql_access_price(struct sql_choice *c, struct sql_access_path *a);
 
 /* ---- plan_fit.c ---- */
 enum sql_fit {
@@ -123,6 +211,12 @@ uint32_t sql_probes(struct sql_exec *x, const struct cl_column *col,
 void sql_key_note(struct sql_key *k, struct sql_conj *conj);
 /* Marks the columns that a lookup will pin, without values. */
 void sql_key_note_lookup(struct sql_key *k, const struct sql_lookup *lookup);
+/* Whether the operator, which may be NULL, is one of = < <= > >=. */
+bool sql_is_comparison(const char *op);
+/* Finds the texts between which those lie that match a constant pattern. *hi is
+ * excluded, and empty if there is no upper bound. */
+bool sql_pattern_range(
+    struct arena *a, const struct expr *call, struct val *lo, struct val *hi);
 /* Whether e is that column of the key. */
 bool sql_key_is(
     const struct sql_key *k, const struct sql_key_col *c, const struct expr *e);
@@ -136,8 +230,15 @@ bool sql_implied(struct sql_exec *x, const struct expr *want,
     const struct sql_conj *conjs, uint32_t n);
 
 /* ---- plan_key.c ---- */
-/* How good an access the key is: more is better, 0 is all rows. */
+/* How far conditions bound the key: more is narrower, 0 is all rows. */
 uint32_t sql_key_rank(const struct sql_key *k);
+/* Returns how many leading columns its points or ranges pin, and in *count the
+ * number of these. */
+uint32_t sql_key_prefix(const struct sql_key *k, uint64_t *count);
+/* Whether its bounds or its predicate rest on the condition. */
+bool sql_key_uses(const struct sql_key *k, const struct sql_conj *conj);
+/* Whether every row in its ranges satisfies the condition. */
+bool sql_key_answers(const struct sql_key *k, const struct sql_conj *conj);
 /* Leading columns of one value each. */
 uint32_t sql_key_pinned(const struct sql_key *k);
 /* Whether the conditions name single rows by a unique key, or none at all. */

@@ -1,11 +1,15 @@
-/* The choice of an inverted index. The scan goes by primary key, and all its
+/* Paths by inverted indexes. The scan goes by primary key, and all its
  * conditions remain filters: the index only saves the nodes from reading rows.
- *
- * There are no statistics of terms at this point. So an inverted index is used
- * whenever the conditions ask for terms, unless a key names single rows or a
- * join may be looking rows up by it. */
+ */
+#include <math.h>
+#include <stdlib.h>
+
 #include "expr/inverted/inverted.h"
+#include "expr/inverted/request.h"
 #include "sql/plan/plan_int.h"
+
+#define GUESS_TERM       0.002 /* of the rows, for want of statistics */
+#define TERMS_PER_PREFIX 10.0
 
 static struct ex_term_query
 query_of(const struct sql_key *k, struct expr *all)
@@ -27,50 +31,145 @@ query_of(const struct sql_key *k, struct expr *all)
 	return ex_inverted_query(k->x->arena, k->index, columns, all);
 }
 
-/* More is better: a search index may also rank, and each term of an AND leaves
- * fewer rows. */
-static uint32_t
-merit(const struct cl_index *index, const struct ex_term_query *q)
+struct term_size {
+	double rows, postings; /* both as fractions of the table's rows */
+};
+
+static double
+leaf_fraction(struct arena *a, const struct sql_index_statistics *s,
+    const struct ex_term_query *q)
 {
-	if (q->op == EX_TERM_ANY)
-		return 0;
-	if (q->op == EX_TERM_NONE)
-		return UINT32_MAX;
-	return (ex_index_is_search(index) ? 2 * EX_TERM_NODES_MAX : 0) +
-	       (q->op == EX_TERM_AND ? 2 * q->n_args
-				     : 1 + (q->op == EX_TERM_IS));
+	const struct str *found;
+	struct str key;
+	struct buf b;
+	double sum;
+
+	if (!s || (q->op != EX_TERM_IS && q->op != EX_TERM_PREFIX))
+		return GUESS_TERM *
+		       (q->op == EX_TERM_PREFIX ? TERMS_PER_PREFIX : 1);
+	buf_init(&b, a);
+	ex_term_key(&b, q);
+	key = buf_view(&b);
+	if (q->op == EX_TERM_IS) {
+		found = s->n_terms ? bsearch(&key, s->terms, s->n_terms,
+					 sizeof key, sql_by_bytes)
+				   : NULL;
+		return found ? (double)s->term_frequencies[found - s->terms]
+			     : s->other_term;
+	}
+	sum = s->other_term * TERMS_PER_PREFIX;
+	for (uint32_t i = 0; i < s->n_terms; i++)
+		if (str_has_prefix(s->terms[i], key))
+			sum += (double)s->term_frequencies[i];
+	return fmin(1, sum);
 }
 
-static bool
-key_is_preferred(const struct sql_choice *c)
+/* The terms of an AND tend to occur together, as the trigrams of a word do, so
+ * only the rarest one counts in full. The others are sought at its rows. */
+static struct term_size
+size_of(struct arena *a, const struct sql_index_statistics *s,
+    const struct ex_term_query *q)
 {
-	return sql_key_is_exact(c->best) || c->best->empty ||
-	       (c->best != c->pkey && c->best->cols[0].has_eq && c->query &&
-		   c->query->n_rels > 1);
+	double least = 1, second = 1, none = 1, postings = 0;
+
+	if (q->op == EX_TERM_ANY || q->op == EX_TERM_NONE)
+		return (struct term_size){q->op == EX_TERM_ANY, 0};
+	if (q->op != EX_TERM_AND && q->op != EX_TERM_OR) {
+		least = leaf_fraction(a, s, q);
+		return (struct term_size){least, least};
+	}
+	for (uint32_t i = 0; i < q->n_args; i++) {
+		struct term_size arg = size_of(a, s, &q->args[i]);
+
+		second = fmin(second, fmax(least, arg.rows));
+		least = fmin(least, arg.rows);
+		none *= 1 - arg.rows;
+		postings += arg.postings;
+	}
+	if (q->op == EX_TERM_OR)
+		return (struct term_size){1 - none, postings};
+	return (struct term_size){least * sqrt(second),
+	    fmin(postings, least * q->n_args * SQL_COST_SEEK)};
+}
+
+/* Returns the fraction of the conditions that the index serves, or of the rest.
+ */
+static double
+fraction_of(struct sql_profile *p, const struct sql_key *k,
+    const struct sql_conj *conjs, uint32_t n, bool served)
+{
+	struct sql_clauses some = {0};
+
+	for (uint32_t i = 0; i < n; i++)
+		if ((n == 1 || query_of(k, conjs[i].e).op != EX_TERM_ANY) ==
+		    served)
+			sql_clauses_add_condition(p, &some, conjs[i].e);
+	return sql_clauses_fraction(p, &some);
+}
+
+double
+sql_inverted_passing(struct sql_choice *c, const struct sql_access_path *a)
+{
+	return fraction_of(&c->profile, a->inverted, c->conjs, c->n, false) *
+	       c->profile.rows / a->key->size.rows;
+}
+
+struct sql_key *
+sql_key_with_terms(struct sql_choice *c, const struct sql_key *index,
+    const struct sql_conj *conjs, uint32_t n)
+{
+	struct sql_profile *p = &c->profile;
+	struct arena *a = index->x->arena;
+	struct expr **conds = NEW_N(a, struct expr *, n);
+	struct ex_term_query q;
+	struct term_size size;
+	struct sql_key *k;
+
+	for (uint32_t i = 0; i < n; i++)
+		conds[i] = conjs[i].e;
+	q = query_of(index, ex_op(a, EX_AND, EX_BOOL, conds, n));
+	if (q.op == EX_TERM_ANY)
+		return NULL;
+	k = arena_dup(a, index, sizeof *k);
+	k->terms = arena_dup(a, &q, sizeof q);
+	if (str_eq(k->index->method, STR("gist")))
+		size.rows = size.postings = fraction_of(p, k, conjs, n, true);
+	else
+		size = size_of(a,
+		    sql_statistics_index(
+			sql_profile_statistics(p), k->index->id),
+		    &q);
+	k->size = (struct sql_key_size){.rows = size.rows * p->rows,
+	    .ranges = 1,
+	    .postings = size.postings * p->rows};
+	return k;
+}
+
+static void
+add_path(struct sql_choice *c, const struct sql_key *k)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(k->x->env->catalog, k->t->placement);
+	struct sql_access_path *a =
+	    sql_access_add(c, c->unbounded ? c->unbounded : c->pkey);
+	bool reverse;
+
+	a->inverted = k;
+	a->sorted =
+	    c->wants_order && p && p->ranged &&
+	    sql_key_order(a->key, sql_key_pinned(a->key), c->query, &reverse) &&
+	    !reverse;
+	a->rows = k->size.rows * a->key->size.rows / c->profile.rows;
 }
 
 void
-sql_plan_inverted(struct sql_choice *c, struct sql_reach *out)
+sql_list_inverted(struct sql_choice *c)
 {
-	struct sql_exec *x = c->pkey->x;
-	struct expr **conds = NULL;
-	uint32_t best = 0;
+	const struct sql_key *k;
 
-	if (!c->n_inverted || !c->n || key_is_preferred(c))
+	if (!c->n || (!c->unbounded && sql_key_is_exact(c->pkey)))
 		return;
-	conds = NEW_N(x->arena, struct expr *, c->n);
-	for (uint32_t i = 0; i < c->n; i++)
-		conds[i] = c->conjs[i].e;
-	for (uint32_t i = 0; i < c->n_inverted; i++) {
-		const struct sql_key *k = c->inverted[i];
-		struct ex_term_query q =
-		    query_of(k, ex_op(x->arena, EX_AND, EX_BOOL, conds, c->n));
-
-		if (merit(k->index, &q) <= best)
-			continue;
-		best = merit(k->index, &q);
-		out->inverted = k->index;
-		out->terms = arena_dup(x->arena, &q, sizeof q);
-		c->best = c->pkey;
-	}
+	for (uint32_t i = 0; i < c->n_inverted; i++)
+		if ((k = sql_key_with_terms(c, c->inverted[i], c->conjs, c->n)))
+			add_path(c, k);
 }

@@ -11,11 +11,16 @@
 static uint32_t
 pinned(const struct sql_key *k, uint64_t max, uint64_t *count)
 {
-	uint32_t n = 0;
+	uint32_t n = k->skips_first;
 
-	*count = 1;
-	while (n < k->n && k->cols[n].has_eq && *count * k->cols[n].n_eq <= max)
-		*count *= k->cols[n++].n_eq;
+	for (*count = 1; n < k->n && k->cols[n].has_eq; n++) {
+		uint32_t values = k->cols[n].n_eq;
+
+		if (*count * values > max &&
+		    !(k->long_list && (*count == 1 || values == 1)))
+			break;
+		*count *= values;
+	}
 	return n;
 }
 
@@ -24,7 +29,7 @@ is_points(const struct sql_key *k)
 {
 	uint64_t count;
 
-	return !k->index && k->n > 0 &&
+	return !k->index && k->n > 0 && !k->by_ranges && !k->skips_first &&
 	       pinned(k, SQL_POINTS_MAX, &count) == k->n;
 }
 
@@ -72,10 +77,56 @@ sql_key_rank(const struct sql_key *k)
 uint32_t
 sql_key_pinned(const struct sql_key *k)
 {
+	uint32_t n = 0;
+
+	while (n < k->n && k->cols[n].has_eq && k->cols[n].n_eq == 1)
+		n++;
+	return n;
+}
+
+uint32_t
+sql_key_prefix(const struct sql_key *k, uint64_t *count)
+{
+	return pinned(k, is_points(k) ? SQL_POINTS_MAX : SQL_RANGES_MAX, count);
+}
+
+/* Whether the condition makes one of n pinned columns or the next one's bounds.
+ * With `exactly`, it must need no filter. */
+static bool
+bounds_by(const struct sql_key *k, uint32_t n, const struct sql_conj *conj,
+    bool exactly)
+{
+	const struct sql_key_col *next = &k->cols[n];
+
+	for (uint32_t i = 0; i < n; i++)
+		if (k->cols[i].eq_conj == conj)
+			return !exactly || !k->cols[i].eq_loose;
+	return n < k->n &&
+	       ((next->lo_conj == conj && (!exactly || !next->lo_loose)) ||
+		   (next->hi_conj == conj && (!exactly || !next->hi_loose)));
+}
+
+bool
+sql_key_uses(const struct sql_key *k, const struct sql_conj *conj)
+{
+	uint64_t count;
+
+	for (uint32_t i = 0; i < k->n_implied; i++)
+		if (k->implied[i] == conj)
+			return true;
+	if (k->n_arms && (k->arms_conj == conj || sql_key_uses(k->arms, conj)))
+		return true;
+	return bounds_by(k, sql_key_prefix(k, &count), conj, false);
+}
+
+bool
+sql_key_answers(const struct sql_key *k, const struct sql_conj *conj)
+{
 	uint64_t count;
 	uint32_t n = pinned(k, SQL_RANGES_MAX, &count);
 
-	return count == 1 ? n : 0;
+	/* With a list for the next column it may be read by points instead. */
+	return k->empty || (bounds_by(k, n, conj, true) && !k->cols[n].has_eq);
 }
 
 int
@@ -88,7 +139,12 @@ uint32_t
 sql_distinct_keys(struct str *keys, size_t n)
 {
 	uint32_t kept = 0;
+	size_t rising = 1;
 
+	while (rising < n && str_cmp(keys[rising - 1], keys[rising]) < 0)
+		rising++;
+	if (rising >= n)
+		return (uint32_t)n;
 	qsort(keys, n, sizeof *keys, sql_by_bytes);
 	for (size_t i = 0; i < n; i++)
 		if (kept == 0 || !str_eq(keys[kept - 1], keys[i]))
@@ -111,7 +167,7 @@ put_column(
 static void
 combine(const struct sql_key *k, uint32_t n, uint64_t i, struct val *vals)
 {
-	for (uint32_t c = n; c-- > 0;) {
+	for (uint32_t c = n; c-- > k->skips_first;) {
 		vals[c] = k->cols[c].eq[i % k->cols[c].n_eq];
 		i /= k->cols[c].n_eq;
 	}
@@ -126,9 +182,11 @@ combination(struct sql_key *k, uint32_t n, uint64_t i)
 
 	combine(k, n, i, vals);
 	buf_init(&b, k->x->arena);
-	if (!k->index)
+	if (!k->index && !k->skips_first) {
 		ex_table_key_prefix(&b, k->t, vals, n);
-	for (uint32_t c = 0; k->index && c < n; c++)
+		return buf_view(&b);
+	}
+	for (uint32_t c = k->skips_first; c < n; c++)
 		put_column(k, &b, c, &vals[c]);
 	return buf_view(&b);
 }
@@ -262,7 +320,8 @@ shorten(struct arena *a, struct cl_key_range *r)
 }
 
 /* Returns false if the ranges are wider than the conditions. Those of an index
- * are read by one scan, since a row may move from one of them to another. */
+ * are read by one scan, since a row may move from one of them to another.
+ * A long list is read within a snapshot, where none does. */
 static bool
 set_ranges(struct sql_key *k, struct sql_reach *out)
 {
@@ -274,7 +333,7 @@ set_ranges(struct sql_key *k, struct sql_reach *out)
 		loose |= shorten(k->x->arena, &r.items[i]);
 	if (k->n_arms || loose)
 		sql_ranges_merge(&r);
-	if (k->index && !sql_ranges_fit(r.items, r.n)) {
+	if (k->index && !k->long_list && !sql_ranges_fit(r.items, r.n)) {
 		r.items[0].end = r.items[r.n - 1].end;
 		r.n = 1;
 		loose = true;
@@ -332,15 +391,17 @@ arms_prefixes(struct sql_key *k, uint32_t n, uint32_t max, struct str **out,
 	return true;
 }
 
-/* All conditions remain filters. */
+/* The conditions other than the OR remain filters. */
 static void
 reach_by_arms(struct sql_key *k, struct sql_reach *out)
 {
+	bool exact = k->arms_exact;
+
 	out->points = !k->index && arms_prefixes(k, k->n, SQL_POINTS_MAX,
 				       &out->keys, &out->n_keys);
 	if (!out->points)
-		set_ranges(k, out);
-	take(out, k->arms_conj, true);
+		exact &= set_ranges(k, out);
+	take(out, k->arms_conj, !exact);
 }
 
 void

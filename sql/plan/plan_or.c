@@ -2,8 +2,7 @@
  *
  * If every arm of an OR bounds the same key, the scan reads the union of the
  * arms' points or ranges. If the arms bound different keys, the scan goes by
- * primary key and names the ranges as candidates (struct sql_scan_req). Either
- * way the OR remains a filter. */
+ * primary key and names the ranges as candidates (struct sql_scan_req). */
 #include <stdlib.h>
 
 #include "sql/plan/plan_int.h"
@@ -104,6 +103,7 @@ note_row_comparison(struct sql_key *k, struct sql_conj *conj)
 	c->has_eq = true;
 	c->eq = lower ? &k->cols[at].lo : &k->cols[at].hi;
 	c->n_eq = 1;
+	c->eq_conj = lower ? c->lo_conj : c->hi_conj;
 	for (uint32_t i = 0; i < rest.n; i++)
 		note_row_comparison(&keys[1], &rest.items[i]);
 	k->arms = keys;
@@ -118,18 +118,23 @@ sql_key_note_or(struct sql_key *k, struct sql_conj *conj)
 	uint32_t rank = sql_key_rank(k);
 	struct sql_key *keys;
 	struct arms arms;
+	bool exact = true;
 
-	if (rank == UINT32_MAX || conj->e->node != EX_OR ||
-	    note_row_comparison(k, conj) || !split_or(k, conj->e, &arms))
+	if (rank == UINT32_MAX || note_row_comparison(k, conj) ||
+	    !split_or(k, conj->e, &arms))
 		return;
 	keys = NEW_N(k->x->arena, struct sql_key, arms.n);
 	for (uint32_t i = 0; i < arms.n; i++) {
 		keys[i] = narrowed(k, &arms.items[i]);
 		if (sql_key_rank(&keys[i]) <= rank)
 			return;
+		for (uint32_t j = 0; exact && j < arms.items[i].n; j++)
+			exact =
+			    sql_key_answers(&keys[i], &arms.items[i].items[j]);
 	}
 	k->arms = keys;
 	k->n_arms = arms.n;
+	k->arms_exact = exact;
 	k->arms_conj = conj;
 }
 
@@ -165,73 +170,45 @@ sql_ranges_merge(struct sql_ranges *r)
 
 /* ---- several keys ---- */
 
-/* Adds the ranges of the key that the arm bounds best. Returns false if the arm
- * bounds no key better than the primary key is bounded without it. */
-static bool
-add_candidates(const struct sql_choice *c, const struct sql_conjs *arm,
-    struct sql_ranges *by_key)
+static struct sql_key *
+key_of_arm(struct sql_choice *c, const struct sql_conjs *arm)
 {
-	uint32_t best_rank = sql_key_rank(c->pkey), at = c->n_keys;
-	struct sql_key best = *c->pkey;
+	struct sql_key best = {.x = NULL};
 
 	for (uint32_t i = 0; i < c->n_keys; i++) {
 		struct sql_key k = narrowed(c->keys[i], arm);
+		bool bounded = k.empty;
 
-		if (sql_key_rank(&k) <= best_rank)
+		for (uint32_t j = 0; j < arm->n; j++)
+			bounded |= sql_key_uses(&k, &arm->items[j]);
+		if (!bounded)
 			continue;
-		best = k;
-		best_rank = sql_key_rank(&k);
-		at = i;
+		sql_key_size(c, &k);
+		if (!best.x || k.size.rows < best.size.rows)
+			best = k;
 	}
-	if (at == c->n_keys)
-		return false;
-	sql_key_ranges(&best, &by_key[at]);
-	return by_key[at].n <= SQL_RANGES_MAX;
+	for (uint32_t i = 0; c->net.takes_hints && i < c->n_inverted; i++) {
+		const struct sql_key *k =
+		    sql_key_with_terms(c, c->inverted[i], arm->items, arm->n);
+
+		if (k && (!best.x || k->size.rows < best.size.rows))
+			best = *k;
+	}
+	return best.x ? arena_dup(best.x->arena, &best, sizeof best) : NULL;
 }
 
-static bool
-find_candidates(
-    const struct sql_choice *c, const struct arms *arms, struct sql_reach *out)
+struct sql_key **
+sql_keys_of_arms(struct sql_choice *c, const struct sql_conj *conj, uint32_t *n)
 {
-	struct arena *a = c->pkey->x->arena;
-	struct sql_ranges *by_key = NEW_N(a, struct sql_ranges, c->n_keys);
-	struct cl_index_range *list = NULL;
-	uint32_t n = 0, cap = 0;
-	size_t bytes = 0;
-
-	for (uint32_t i = 0; i < arms->n; i++)
-		if (!add_candidates(c, &arms->items[i], by_key))
-			return false;
-	for (uint32_t i = 0; i < c->n_keys; i++) {
-		const struct cl_index *index = c->keys[i]->index;
-
-		sql_ranges_merge(&by_key[i]);
-		for (uint32_t k = 0; k < by_key[i].n; k++) {
-			const struct cl_key_range *r = &by_key[i].items[k];
-
-			if (r->start.len > CL_KEY_MAX ||
-			    r->end.len > CL_KEY_MAX)
-				return false;
-			list = arena_more(a, list, n, &cap, sizeof *list);
-			list[n++] = (struct cl_index_range){
-			    index ? index->id : 0, r->start, r->end};
-			bytes += r->start.len + r->end.len;
-		}
-	}
-	if (!n || n > SQL_RANGES_MAX || bytes >= SQL_AMONG_BYTES)
-		return false;
-	out->candidates = list;
-	out->n_candidates = n;
-	return true;
-}
-
-void
-sql_plan_candidates(const struct sql_choice *c, struct sql_reach *out)
-{
+	struct sql_key **keys;
 	struct arms arms;
 
-	for (uint32_t i = 0; i < c->n; i++)
-		if (split_or(c->pkey, c->conjs[i].e, &arms) &&
-		    find_candidates(c, &arms, out))
-			return;
+	if (!split_or(c->pkey, conj->e, &arms))
+		return NULL;
+	*n = arms.n;
+	keys = NEW_N(c->pkey->x->arena, struct sql_key *, arms.n);
+	for (uint32_t i = 0; i < arms.n; i++)
+		if (!(keys[i] = key_of_arm(c, &arms.items[i])))
+			return NULL;
+	return keys;
 }

@@ -6,11 +6,13 @@
 #include "base/metrics.h"
 #include "cluster/chunk.h"
 #include "cluster/key.h"
+#include "cluster/scan_hints.h"
 #include "expr/series/layout.h"
 #include "storage/index/fill.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/read/read.h"
+#include "storage/read/scan_entry.h"
 #include "storage/read/scan_postings.h"
 #include "storage/read/series_compact.h"
 #include "storage/read/snapshot.h"
@@ -341,7 +343,14 @@ prepare(struct st_scan *s, enum cl_refusal *why)
 	/* Candidates are a hint. */
 	if (!s->table || !has_candidate_indexes(s, c))
 		s->n_candidates = 0;
-	return st_scan_open(s, c, why);
+	TRY(st_scan_open(s, c, why));
+	s->entries = *why ? NULL : st_entry_reader_new(s);
+	/* An attempt on the loop would be thrown away, or hold it up. */
+	if (s->m->hints & CL_HINT_MANY && s->ranged && !s->entries_only &&
+	    !(s->m->flags & CL_SCAN_ORDERED) &&
+	    (s->n_candidates || !s->m->limit))
+		s->pooled = true;
+	return NULL;
 }
 
 /* Only a backup reads the chunks of large values, which follow all rows. */

@@ -41,7 +41,7 @@ struct st_scan_run {
 	unsigned records;       /* gaps that this page has recorded */
 };
 
-/* Row keys that are still to be read, as a heap. */
+/* Row keys that are still to be read. */
 struct st_scan_list {
 	struct arena *arena; /* a root; NULL: there is no list */
 	struct str *keys;
@@ -49,7 +49,9 @@ struct st_scan_list {
 	uint32_t walk;
 	struct str done; /* the primary key before the first one */
 	bool partial;    /* it had room only for the lowest keys */
-	bool sorted;     /* it is complete, with the lowest key on top */
+	bool sorted;     /* it is complete, and in ascending order */
+	/* Not 0: it also has the index entries of this snapshot. */
+	cl_stamp stamp;
 	/* Between two pages. */
 	uint64_t id, kept_us;
 	uint32_t table;
@@ -62,11 +64,12 @@ struct st_scan {
 	struct arena *row;   /* its child, emptied for each row */
 	struct arena *slice; /* another, emptied for each slice */
 	const struct cl_scan *m;
-	const struct cl_catalog *catalog; /* pinned by the request */
-	const struct cl_table *table;     /* NULL: a system table */
-	const struct cl_index *index;     /* NULL: by primary key */
-	const struct st_gid *gids;        /* of each of m->slots */
-	bool ranged;                      /* m->slots are ranges of slots */
+	const struct cl_catalog *catalog;      /* pinned by the request */
+	const struct cl_table *table;          /* NULL: a system table */
+	const struct cl_index *index;          /* NULL: by primary key */
+	const struct st_entry_reader *entries; /* scan_entry.h; may be NULL */
+	const struct st_gid *gids;             /* of each of m->slots */
+	bool ranged; /* m->slots are ranges of slots */
 	/* How many runs of keys it reads: one for each slot, or one in all. */
 	uint32_t n_walks;
 	/* By st_scan_slot_index; NULL: every key of a walk is asked for. */
@@ -372,6 +375,9 @@ void st_scan_list_begin(struct st_scan *s, uint32_t max);
 /* Returns a negative number if the key is done, a positive one if it is for a
  * later list, and 0 if it is kept or of a slot that is not asked for. */
 int st_scan_list_offer(struct st_scan *s, uint16_t slot, struct str pk);
+/* The same in a scan by an index, for a whole key of that. */
+int st_scan_list_offer_entry(
+    struct st_scan *s, struct str entry, struct str pk);
 /* Takes in the list's rows until the slice ends; true when the walk is done.
  * With `index`, only those that are still in the scan's ranges of it. */
 bool st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,

@@ -7,6 +7,7 @@
  * are left. Where that costs too much, the slot's rows are read instead, and
  * asked for their places. */
 #include "cluster/key.h"
+#include "cluster/scan_hints.h"
 #include "storage/read/scan_int.h"
 
 #define STEP_BYTES 128u /* of a key that is kept: one step more */
@@ -57,8 +58,11 @@ gather(struct st_scan *s, struct st_scan_range *r, struct lowest *l)
 			return false;
 		value = str_of(r->key.p + CL_KEY_PREFIX, columns);
 		pk = str_skip(r->key, CL_KEY_PREFIX + columns);
-		use = st_scan_list_offer(s, cl_key_slot_of(r->key), pk);
-		l->steps += 1 + (use ? 0 : pk.len / STEP_BYTES);
+		use = st_scan_list_offer_entry(s, r->key, pk);
+		l->steps +=
+		    1 + (use ? 0
+			     : (pk.len + (s->list->stamp ? r->key.len : 0)) /
+				    STEP_BYTES);
 		if (use && value.len && str_eq(value, buf_view(&l->value))) {
 			l->steps += ROWS_A_STEP;
 			skip_value(s, r, l, use > 0);
@@ -83,8 +87,9 @@ list_lowest(struct kv *kv, struct st_scan_slice *sl)
 	struct st_scan *s = sl->scan;
 	struct st_scan_range r = {.slot = s->at.slot};
 	struct lowest l = {.steps_max = at_most(
-			       st_scan_slot_rows(sl, kv, r.slot) / ROWS_A_STEP,
-			       ST_SCAN_STEPS_MAX)};
+			       st_scan_slot_rows(sl, kv, r.slot) /
+				   (s->ranged ? CL_LISTED_SHARE : ROWS_A_STEP),
+			       CL_LISTED_MAX)};
 	bool found;
 
 	buf_init(&l.value, sl->arena);

@@ -5,6 +5,7 @@
  * page whose list is gone collects the remaining keys again. */
 #include <endian.h>
 
+#include "storage/read/key_sort.h"
 #include "storage/read/scan_int.h"
 
 #define KEPT_MAX       8u
@@ -23,17 +24,17 @@ pk_of(struct str key)
 	return str_of(key.p + CL_KEY_PREFIX, key.len - CL_KEY_PREFIX);
 }
 
-/* `sign` is 1 in a heap with the lowest key on top, -1 with the highest. */
+/* A partial list is a heap with the highest key on top, until it is sorted. */
 static void
-sift_down(struct st_scan_list *l, uint32_t at, int sign)
+sift_down(struct st_scan_list *l, uint32_t at)
 {
 	struct str *keys = l->keys, key = keys[at];
 
 	for (uint32_t kid; (kid = 2 * at + 1) < l->n; at = kid) {
 		if (kid + 1 < l->n &&
-		    sign * str_cmp(pk_of(keys[kid + 1]), pk_of(keys[kid])) < 0)
+		    str_cmp(pk_of(keys[kid + 1]), pk_of(keys[kid])) > 0)
 			kid++;
-		if (sign * str_cmp(pk_of(keys[kid]), pk_of(key)) >= 0)
+		if (str_cmp(pk_of(keys[kid]), pk_of(key)) <= 0)
 			break;
 		keys[at] = keys[kid];
 	}
@@ -41,10 +42,10 @@ sift_down(struct st_scan_list *l, uint32_t at, int sign)
 }
 
 static void
-heapify(struct st_scan_list *l, int sign)
+heapify(struct st_scan_list *l)
 {
 	for (uint32_t i = l->n / 2; i-- > 0;)
-		sift_down(l, i, sign);
+		sift_down(l, i);
 }
 
 static void
@@ -68,6 +69,7 @@ st_scan_list_goes_on(const struct st_scan *s)
 	const struct st_scan_list *l = s->list;
 
 	return l->arena && l->sorted && l->walk == s->at.slot &&
+	       (!l->stamp || (s->index && l->stamp == s->as_of.stamp)) &&
 	       str_eq(l->done, position(s));
 }
 
@@ -80,24 +82,46 @@ st_scan_list_begin(struct st_scan *s, uint32_t max)
 	l->arena = arena_new(NULL, "key list");
 	l->walk = s->at.slot;
 	l->max = max;
+	l->stamp = s->index && !s->differs ? s->as_of.stamp : 0;
 	l->done = arena_str(l->arena, position(s));
 }
 
+/* In a list with a stamp, the entry's length and bytes follow each row key. */
 static struct str
-row_key(const struct st_scan *s, uint16_t slot, struct str pk)
+row_key(const struct st_scan *s, uint16_t slot, struct str pk, struct str entry)
 {
-	uint8_t *key = arena_alloc_raw(s->list->arena, CL_KEY_PREFIX + pk.len);
+	size_t len = CL_KEY_PREFIX + pk.len;
+	uint32_t entry_len = (uint32_t)entry.len;
+	uint8_t *key = arena_alloc_raw(s->list->arena,
+	    len + (s->list->stamp ? sizeof entry_len + entry.len : 0));
 	uint32_t table = htobe32(s->m->table);
 
 	slot = htobe16(slot);
 	memcpy(key, &table, sizeof table);
 	memcpy(key + sizeof table, &slot, sizeof slot);
 	memcpy(key + CL_KEY_PREFIX, pk.p, pk.len);
-	return str_of(key, CL_KEY_PREFIX + pk.len);
+	if (s->list->stamp) {
+		memcpy(key + len, &entry_len, sizeof entry_len);
+		memcpy(key + len + sizeof entry_len, entry.p, entry.len);
+	}
+	return str_of(key, len);
 }
 
-int
-st_scan_list_offer(struct st_scan *s, uint16_t slot, struct str pk)
+static void
+take_listed_entry(
+    struct st_scan *s, struct kv *kv, struct str key, struct buf *value)
+{
+	uint32_t len;
+
+	memcpy(&len, key.p + key.len, sizeof len);
+	value->len = 0;
+	st_index_value_put(value, len - key.len);
+	st_scan_take(
+	    s, kv, str_of(key.p + key.len + sizeof len, len), buf_view(value));
+}
+
+static int
+offer(struct st_scan *s, uint16_t slot, struct str pk, struct str entry)
 {
 	struct st_scan_list *l = s->list;
 
@@ -108,16 +132,29 @@ st_scan_list_offer(struct st_scan *s, uint16_t slot, struct str pk)
 	if (!st_scan_asks_for(s, slot))
 		return 0;
 	if (l->partial) {
-		l->keys[0] = row_key(s, slot, pk);
-		sift_down(l, 0, -1);
+		l->keys[0] = row_key(s, slot, pk, entry);
+		sift_down(l, 0);
 		return 0;
 	}
 	l->keys = arena_more(l->arena, l->keys, l->n, &l->cap, sizeof *l->keys);
-	l->keys[l->n++] = row_key(s, slot, pk);
+	l->keys[l->n++] = row_key(s, slot, pk, entry);
 	l->partial = l->n == l->max;
 	if (l->partial)
-		heapify(l, -1);
+		heapify(l);
 	return 0;
+}
+
+int
+st_scan_list_offer(struct st_scan *s, uint16_t slot, struct str pk)
+{
+	ASSERT(!s->list->stamp);
+	return offer(s, slot, pk, STR_NONE);
+}
+
+int
+st_scan_list_offer_entry(struct st_scan *s, struct str entry, struct str pk)
+{
+	return offer(s, cl_key_slot_of(entry), pk, entry);
 }
 
 bool
@@ -129,18 +166,21 @@ st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
 	bool fresh = !l->sorted; /* of this transaction */
 	struct str key = STR_NONE, row;
 	bool ends = false;
+	struct buf value;
 
+	buf_init(&value, sl->arena);
 	if (fresh)
-		heapify(l, 1);
+		st_sort_row_keys(l->arena, l->keys, l->n);
 	l->sorted = true;
 	while (l->n && !ends) {
-		key = l->keys[0];
-		l->keys[0] = l->keys[--l->n];
-		sift_down(l, 0, 1);
+		key = *l->keys++;
+		l->n--;
 		if (str_eq(pk_of(key), l->done))
 			continue;
 		l->done = pk_of(key);
-		if (!kv_get(kv, KV_ROWS, key, &row))
+		if (l->stamp)
+			take_listed_entry(s, kv, key, &value);
+		else if (!kv_get(kv, KV_ROWS, key, &row))
 			s->astray +=
 			    index && fresh && !kv_failed(kv) && !s->differs;
 		else if (index)

@@ -5,6 +5,7 @@
 #include "cluster/msg.h"
 #include "cluster/row.h"
 #include "expr/table.h"
+#include "storage/read/scan_entry.h"
 #include "storage/rows/chunks.h"
 
 #define IN_PLACE_MAX 128u
@@ -319,6 +320,14 @@ take_entry(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 	if (!st_scan_columns(s, key, value, &columns) ||
 	    !cl_key_split(key, &index, &slot, &rest))
 		return;
+	if (s->entries) {
+		enum st_entry_use use = st_entry_read(s, rest, &row);
+
+		if (use == ST_ENTRY_ROW)
+			take_row(s, kv, key, str_skip(rest, columns), row);
+		if (use != ST_ENTRY_FETCH)
+			return;
+	}
 	buf_init(&b, s->row);
 	cl_key_prefix(&b, s->m->table, slot);
 	buf_str(&b, str_skip(rest, columns));

@@ -1,0 +1,34 @@
+#include "gateway/worker/latency.h"
+
+#include "gateway/worker/peer_int.h"
+
+void
+gw_latency_note(struct gw_latency *l, uint64_t sent_us, uint64_t now_us)
+{
+	uint64_t us = now_us > sent_us ? now_us - sent_us : 1;
+
+	if (!l->samples || (l->samples >= GW_LATENCY_SAMPLES &&
+			       now_us - l->begun_us >= GW_LATENCY_PERIOD_US))
+		*l = (struct gw_latency){us, l->least_us, now_us, 0};
+	if (us < l->least_us)
+		l->least_us = us;
+	l->samples++;
+}
+
+uint32_t
+gw_latency_us(const struct gw_latency *l)
+{
+	uint64_t us = l->least_us;
+
+	if (!l->previous_us && l->samples < GW_LATENCY_SAMPLES)
+		return 0;
+	if (l->previous_us && l->previous_us < us)
+		us = l->previous_us;
+	return us < UINT32_MAX ? (uint32_t)us : UINT32_MAX;
+}
+
+const struct gw_latency *
+gw_peer_latency(const struct gw_peer *p)
+{
+	return &p->latency;
+}

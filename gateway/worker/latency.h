@@ -1,0 +1,27 @@
+/* The round-trip time to a node, for the planner.
+ *
+ * Load only ever adds to the time of a request. So the estimate is the least
+ * time of the current and the previous period, and plans do not change with the
+ * load. */
+#ifndef GATEWAY_WORKER_LATENCY_H
+#define GATEWAY_WORKER_LATENCY_H
+
+#include <stdint.h>
+
+/* A period lasts until it has both this length and so many samples. */
+#define GW_LATENCY_PERIOD_US 10000000u
+#define GW_LATENCY_SAMPLES   8u
+
+struct gw_latency {
+	uint64_t least_us, previous_us; /* 0: none */
+	uint64_t begun_us, samples;     /* of the current period */
+};
+
+void gw_latency_note(struct gw_latency *l, uint64_t sent_us, uint64_t now_us);
+/* Returns 0 until there are enough samples. */
+uint32_t gw_latency_us(const struct gw_latency *l);
+
+struct gw_peer;
+const struct gw_latency *gw_peer_latency(const struct gw_peer *p);
+
+#endif

@@ -1,0 +1,293 @@
+/* The fraction of the rows with some values or in a range, from common values
+ * and a histogram. Values are only compared, by their type's built-in order. */
+#include <math.h>
+
+#include "expr/numeric/numeric.h"
+#include "expr/pushdown/filter.h"
+#include "sql/plan/plan_int.h"
+
+/* Fractions for want of statistics. */
+#define GUESS_NULL       0.005
+#define GUESS_ONE_BOUND  (1.0 / 3)
+#define GUESS_TWO_BOUNDS 0.005
+/* A list is compared with fewer common values, the longer it is. */
+#define COMPARISONS_MAX 2000u
+/* From this correlation on, new rows are taken to continue the histogram. */
+#define ASCENDING 0.9
+/* So many rows that the statistics have not seen can spoil a plan. */
+#define UNSEEN_ROWS_MANY 500.0
+#define TEXT_BYTES       6u /* that place a text within a bucket */
+
+static double
+clamped(double fraction)
+{
+	return fmax(0, fmin(1, fraction));
+}
+
+/* Converts v to the nearest value of a type that has an order. */
+static bool
+convert(struct sql_exec *x, struct val v, uint32_t type, struct val *out)
+{
+	return sql_fit(x, v, type, out) < SQL_FIT_NONE && ex_type(type)->cmp;
+}
+
+/* The fraction of the rows that are neither NULL nor common. */
+static double
+uncommon(const struct sql_distribution *d)
+{
+	double rest = 1 - d->nulls;
+
+	for (uint32_t i = 0; i < d->n_common; i++)
+		rest -= (double)d->frequencies[i];
+	return clamped(rest);
+}
+
+/* Returns the fraction of the rows that the statistics have not seen. */
+static double
+unseen(struct sql_profile *p)
+{
+	double growth = sql_profile_growth(p);
+
+	p->guessed |= growth * p->rows > UNSEEN_ROWS_MANY;
+	return growth;
+}
+
+/* ---- values ---- */
+
+double
+sql_rare_fraction(const struct sql_distribution *d, double rows)
+{
+	double distinct = sql_distinct_count(d->distinct, rows);
+	double share = distinct > 0
+			   ? uncommon(d) / fmax(1, distinct - d->n_common)
+			   : uncommon(d) * GUESS_NULL;
+
+	return d->n_common
+		   ? fmin(share, (double)d->frequencies[d->n_common - 1])
+		   : share;
+}
+
+/* Returns the frequency of v among the first n common values, or 0. */
+static double
+frequency(struct sql_exec *x, const struct sql_distribution *d, uint32_t n,
+    struct val v)
+{
+	const struct ex_type *type;
+
+	if (!n || !convert(x, v, d->type, &v))
+		return 0;
+	type = ex_type(d->type);
+	for (uint32_t i = 0; i < n; i++)
+		if (type->cmp(v, d->common[i]) == 0)
+			return (double)d->frequencies[i];
+	return 0;
+}
+
+static double
+values_fraction(struct sql_profile *p, const struct sql_distribution *d,
+    const struct sql_clause *c)
+{
+	struct sql_distribution head = *d;
+	uint32_t rare = 0;
+	double sum = 0;
+
+	if (c->unknown)
+		return c->n_values * (1 - d->nulls) /
+		       sql_subject_distinct(p, c->subject);
+	if (c->n_values && head.n_common > COMPARISONS_MAX / c->n_values)
+		head.n_common = COMPARISONS_MAX / c->n_values + 1;
+	for (uint32_t i = 0; i < c->n_values; i++) {
+		double f = c->values[i].null ? d->nulls
+					     : frequency(p->x, d, head.n_common,
+						   c->values[i]);
+
+		sum += f;
+		rare += f <= 0 && !c->values[i].null;
+	}
+	if (rare)
+		sum += fmin(
+		    uncommon(&head), rare * sql_rare_fraction(&head, p->rows));
+	/* A value that the sample lacks may be frequent among newer rows. */
+	if (sum * p->rows < 1)
+		sum += unseen(p) / (1 + sql_subject_distinct(p, c->subject));
+	return sum;
+}
+
+/* ---- ranges ---- */
+
+static bool
+as_number(struct val v, double *out)
+{
+	if (ex_is_int_ordered(v.type))
+		*out = (double)v.u.i;
+	else if (v.type == EX_FLOAT4 || v.type == EX_FLOAT8)
+		*out = v.u.d;
+	else if (v.type == EX_NUMERIC)
+		*out = num_approx(v.u.s);
+	else
+		return false;
+	return isfinite(*out);
+}
+
+static double
+bytes_as_number(struct str s, size_t from)
+{
+	double n = 0;
+
+	for (size_t i = from; i < from + TEXT_BYTES; i++)
+		n = n * (UINT8_MAX + 1) + (i < s.len ? (uint8_t)s.p[i] : 0);
+	return n;
+}
+
+/* Returns where v lies on a scale on which lo is 0 and hi is 1, or NaN. */
+static double
+interpolate(struct val lo, struct val hi, struct val v)
+{
+	double from, to, at;
+	size_t same = 0;
+
+	if (as_number(lo, &from) && as_number(hi, &to) && as_number(v, &at))
+		return to > from ? (at - from) / (to - from) : (double)NAN;
+	if (v.type != EX_TEXT && v.type != EX_VARCHAR && v.type != EX_UUID &&
+	    v.type != EX_BYTEA)
+		return (double)NAN;
+	while (same < lo.u.s.len && same < hi.u.s.len && same < v.u.s.len &&
+	       lo.u.s.p[same] == hi.u.s.p[same] &&
+	       lo.u.s.p[same] == v.u.s.p[same])
+		same++;
+	from = bytes_as_number(lo.u.s, same);
+	to = bytes_as_number(hi.u.s, same);
+	return to > from ? (bytes_as_number(v.u.s, same) - from) / (to - from)
+			 : (double)NAN;
+}
+
+/* Returns the part of the histogram below v. Beyond its end the last bucket is
+ * extrapolated, so that the result may exceed 1. */
+static double
+histogram_below(const struct sql_distribution *d, struct val v)
+{
+	const struct ex_type *type = ex_type(d->type);
+	uint32_t lo = 0, hi = d->n_bounds, buckets = d->n_bounds - 1;
+	double within;
+
+	while (lo < hi) {
+		uint32_t mid = (lo + hi) / 2;
+
+		if (type->cmp(d->bounds[mid], v) < 0)
+			lo = mid + 1;
+		else
+			hi = mid;
+	}
+	if (!lo)
+		return 0;
+	hi = lo > buckets ? buckets : lo;
+	within = interpolate(d->bounds[hi - 1], d->bounds[hi], v);
+	if (isnan(within))
+		within = lo > buckets ? 1 : 0.5;
+	return (hi - 1 + within) / buckets;
+}
+
+/* `sign` is 1 for a lower bound, and -1 for an upper one. */
+static bool
+is_within(struct sql_exec *x, struct sql_clause_bound b, int sign, struct val v)
+{
+	struct val bound;
+	int order;
+
+	if (!b.v || !convert(x, *b.v, v.type, &bound))
+		return true;
+	order = ex_type(v.type)->cmp(v, bound);
+	return order ? (order > 0) == (sign > 0) : b.inclusive;
+}
+
+bool
+sql_clause_admits(struct sql_exec *x, const struct sql_clause *c, struct val v)
+{
+	struct val own;
+
+	if (c->kind == SQL_CLAUSE_RANGE)
+		return !v.null && is_within(x, c->lo, 1, v) &&
+		       is_within(x, c->hi, -1, v);
+	for (uint32_t i = 0; i < c->n_values; i++)
+		if (v.null || c->values[i].null
+			? v.null == c->values[i].null
+			: convert(x, c->values[i], v.type, &own) &&
+			      ex_type(v.type)->cmp(v, own) == 0)
+			return true;
+	return false;
+}
+
+/* Returns the part of the rows that are not common within the range. */
+static double
+histogram_fraction(struct sql_profile *p, const struct sql_distribution *d,
+    const struct sql_clause *c)
+{
+	double from = c->lo.v ? histogram_below(d, *c->lo.v) : 0;
+	double to = c->hi.v ? histogram_below(d, *c->hi.v) : (double)INFINITY;
+	double growth = to >= 1 || to <= 0 ? unseen(p) : sql_profile_growth(p);
+	double old = clamped(to) - clamped(from), continued;
+
+	continued = clamped(to * (1 - growth)) - clamped(from * (1 - growth));
+	if (from >= 1 || to <= 0)
+		return fmax(continued, growth * GUESS_TWO_BOUNDS);
+	return d->correlation >= ASCENDING ? continued : old;
+}
+
+static double
+guess_range(struct sql_profile *p, const struct sql_clause *c)
+{
+	p->guessed = true;
+	return c->lo.v && c->hi.v   ? GUESS_TWO_BOUNDS
+	       : c->lo.v || c->hi.v ? GUESS_ONE_BOUND
+				    : 1 - GUESS_NULL;
+}
+
+static double
+range_fraction(struct sql_profile *p, const struct sql_distribution *d,
+    struct sql_clause c)
+{
+	double sum = 0, one;
+	struct val lo, hi;
+
+	if (!c.lo.v && !c.hi.v)
+		return 1 - d->nulls;
+	if (c.unknown || (c.lo.v && !convert(p->x, *c.lo.v, d->type, &lo)) ||
+	    (c.hi.v && !convert(p->x, *c.hi.v, d->type, &hi)))
+		return guess_range(p, &c) * (1 - d->nulls);
+	c.lo.v = c.lo.v ? &lo : NULL;
+	c.hi.v = c.hi.v ? &hi : NULL;
+	for (uint32_t i = 0; i < d->n_common; i++)
+		if (sql_clause_admits(p->x, &c, d->common[i]))
+			sum += (double)d->frequencies[i];
+	if (!d->n_bounds || d->collation) {
+		double rest = uncommon(d) + (sum > 0 ? 0 : unseen(p));
+
+		return rest * p->rows < 1 ? sum
+					  : sum + rest * guess_range(p, &c);
+	}
+	one = sql_rare_fraction(d, p->rows);
+	return sum + fmax(one, uncommon(d) * histogram_fraction(p, d, &c) +
+				   one * ((c.hi.v && c.hi.inclusive) -
+					     (c.lo.v && !c.lo.inclusive)));
+}
+
+double
+sql_clause_fraction(struct sql_profile *p, const struct sql_clause *c)
+{
+	bool values = c->kind == SQL_CLAUSE_VALUES;
+	bool null = values && !c->unknown && c->n_values && c->values[0].null;
+	const struct sql_distribution *d;
+
+	if (values && !null && sql_subject_is_unique(p, c->subject))
+		return clamped(c->n_values / p->rows);
+	d = sql_profile_values(p, c->subject);
+	if (d)
+		return clamped(values ? values_fraction(p, d, c)
+				      : range_fraction(p, d, *c));
+	if (!values)
+		return guess_range(p, c);
+	p->guessed = true;
+	return null
+		   ? GUESS_NULL
+		   : clamped(c->n_values / sql_subject_distinct(p, c->subject));
+}

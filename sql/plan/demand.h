@@ -12,6 +12,9 @@ struct sql_demand {
 	bool ties;
 	uint64_t per_group; /* rows that DISTINCT ON keeps; 0: one */
 	double cost;        /* out: of `rows` rows; infinite if unknown */
+	/* It reads one of so many partitions that their parent's statistics
+	 * have to do. */
+	bool among_many;
 };
 
 /* Returns a copy of q with a demand of its own, which starts as that of q. */

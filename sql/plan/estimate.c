@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "sql/plan/condition.h"
+#include "sql/plan/partition_cost.h"
 #include "sql/plan/plan_int.h"
 
 #define GROUPS_DEFAULT 200.0 /* of an expression that is not over one table */
@@ -168,6 +169,11 @@ estimate(struct sql_exec *x, struct sql_choice *c, const struct sql_conj *conjs,
 	struct sql_exec trial = *x;
 	bool found = true;
 
+	if (c->rel->partitions)
+		return sql_estimate_partitions(x, c->rel, conjs, n,
+		    (struct sql_partition_demand){
+			c->lookup, c->needs_order ? c->query : NULL, c->wanted},
+		    out);
 	trial.arena = arena_new(x->arena, "estimate");
 	c->conjs = NEW_N(trial.arena, struct sql_conj, n + 1);
 	for (uint32_t i = 0; i < n; i++)

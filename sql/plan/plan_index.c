@@ -10,6 +10,7 @@
 #include "expr/index.h"
 #include "expr/index_libraries.h"
 #include "expr/json/json_func.h"
+#include "sql/plan/demand.h"
 #include "sql/plan/plan_int.h"
 #include "sql/rewrite/leakproof.h"
 
@@ -362,7 +363,10 @@ choose_by_cost(struct sql_exec *x, struct sql_choice *c, struct sql_reach *out)
 	const struct sql_access_path *a;
 	double entries = 0;
 
-	sql_profile_open_roughly(&c->profile, x, c->rel);
+	if (c->query && c->query->demand && c->query->demand->among_many)
+		sql_profile_open_roughly(&c->profile, x, c->rel);
+	else
+		sql_profile_open(&c->profile, x, c->rel);
 	c->profile.fetched |= c->profile.rows <= SQL_TABLE_TINY;
 	sql_choose_path(c, false);
 	TRY(sql_verify_path(c));

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
 #include "expr/inverted/request.h"
 #include "sql/plan/plan_int.h"
@@ -132,7 +133,7 @@ sql_key_with_terms(struct sql_choice *c, const struct sql_key *index,
 		return NULL;
 	k = arena_dup(a, index, sizeof *k);
 	k->terms = arena_dup(a, &q, sizeof q);
-	if (str_eq(k->index->method, STR("gist")))
+	if (ex_index_is_gist(k->index))
 		size.rows = size.postings = fraction_of(p, k, conjs, n, true);
 	else
 		size = size_of(a,

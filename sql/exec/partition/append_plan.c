@@ -2,7 +2,10 @@
  * and indexes, and is usually planned only when the reader gets near it. */
 #include "sql/exec/partition/append_int.h"
 #include "sql/plan/condition.h"
+#include "sql/plan/demand.h"
 #include "sql/plan/session_use.h"
+
+#define PARTITIONS_MANY 32u
 
 /* ---- branches ---- */
 
@@ -194,7 +197,7 @@ sql_append_node(struct sql_exec *x, const struct sql_query *q,
 {
 	struct append *p = sql_append_new(x);
 	uint64_t bit = sql_rel_bit(q, r);
-	struct sql_query *own = arena_dup(x->arena, q, sizeof *q);
+	struct sql_query *own = sql_with_demand(x->arena, q);
 	struct sql_conjs mine = {0};
 
 	*out = &p->node;
@@ -213,6 +216,7 @@ sql_append_node(struct sql_exec *x, const struct sql_query *q,
 	p->wants_order = wants_order(x, q);
 	sql_leaves_find(
 	    x, r, mine.items, mine.n, p->wants_order ? q : NULL, &p->leaves);
+	own->demand->among_many = p->leaves.n >= PARTITIONS_MANY;
 	p->branches = NEW_N(x->arena, struct branch *, p->leaves.n + 1);
 	if (p->leaves.n < 2)
 		p->node.title = p->leaves.n ? NULL : "Result";

@@ -10,6 +10,8 @@
 /* Expressions and inverted indexes make short values of long ones. */
 #define INDEXED_WIDTH_MAX (16u << 10)
 #define ROW_BYTES_MAX     (64u << 10)
+#define WEIGHT_UNIT       16.0
+#define WEIGHT_MAX        1e9
 #define SCRATCH_MAX       (256u << 10)
 
 static void
@@ -165,7 +167,7 @@ sketch(struct ex_row_sample *s, uint32_t column, struct str bytes)
 	uint8_t rank =
 	    (uint8_t)(1 + __builtin_clzll(hash | EX_SKETCH_REGISTERS));
 
-	k->repeats += s->follows && hash == k->previous;
+	k->repeats += hash == k->previous ? s->last_weight : 0;
 	k->previous = hash;
 	if (rank > *reg)
 		*reg = rank;
@@ -229,8 +231,10 @@ ex_sample_visit(
 		if (col.tag != CL_TAG_NONE && !s->in_key[col.id])
 			sketch(s, col.id, col.v);
 	s->total++;
-	s->pairs += s->follows;
-	s->follows = true;
+	s->pairs += s->last_weight;
+	s->last_weight =
+	    (uint64_t)((weight < WEIGHT_MAX ? weight : WEIGHT_MAX) *
+		       WEIGHT_UNIT);
 	/* Hashed twice, because the first hash may decide the slot. */
 	priority = XXH3_64bits(pk.p, pk.len);
 	priority = XXH3_64bits_withSeed(&priority, sizeof priority, s->seed);

@@ -37,9 +37,10 @@ struct ex_row_sample {
 	uint32_t n;
 	size_t bytes;
 	uint64_t total; /* the rows that the sample stands for */
-	uint64_t pairs; /* visited rows that had a predecessor */
 	bool partial;   /* the sketches are not of exactly `total` rows */
-	bool follows;   /* the next visited row comes right after the last */
+	/* Pairs of neighbors count by the weight of their first row, here and
+	 * in `repeats`. The caller clears `last_weight` when it skips rows. */
+	uint64_t pairs, last_weight;
 	struct ex_sketch *sketches[EX_SKETCH_COLUMNS];
 	/* Private. */
 	struct arena *arena, *kept, *scratch;

@@ -108,7 +108,9 @@ def the_newest_statistics_survive_a_missing_node_and_a_crash_of_all():
     cluster.query("analyze kept")
     for process in cluster.nodes[1:] + cluster.gateways:
         process.kill()
-    before()
+    for process in cluster.nodes + cluster.gateways:
+        process.start()
+    cluster.wait_works()
     equal(stat("kept", "v", "most_common_vals"), ["9"])
     near(estimate("kept where v = 9", 1), 2000)
 
@@ -179,7 +181,12 @@ def statistics_begin_at_level_9_also_with_the_placements_of_level_4():
         old.query("analyze t")
         equal(old.query("select count(*) from pg_stats"), [(0,)])
         equal(old.refusal("create statistics s on a, b from t").pgcode, "55000")
-        old.query("alter cluster set feature level 9")
+        old.stop()
+        old.settings = {}
+        old.start()
+        old.wait_works()
+        wait_for(lambda: not old.refusal("alter cluster set feature level 9"), 60,
+                 "the feature level is raised")
         old.query("analyze t")
         equal(old.query("select n_distinct from pg_stats where tablename = 't' "
                         "order by attname"), [(-1,), (7,)])

@@ -154,7 +154,7 @@ visit_block(struct sampling *x, struct kv_cur *c, const struct range *r)
 	struct str k, v;
 	bool more = kv_seek(c, r->from, &k, &v);
 
-	x->sample->follows = false;
+	x->sample->last_weight = 0;
 	for (; more && is_below(k, r); more = kv_next(c, &k, &v))
 		visit(x, k, v, x->weight);
 	if (more && cl_key_is_under(k, str_of(r->from.p, CL_KEY_PREFIX)))

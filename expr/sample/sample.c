@@ -5,7 +5,7 @@
 #include <math.h>
 #include <xxhash.h>
 
-#include "expr/table.h"
+#include "expr/pushdown/reader.h"
 
 /* Expressions and inverted indexes make short values of long ones. */
 #define INDEXED_WIDTH_MAX (16u << 10)
@@ -93,6 +93,7 @@ narrowed(struct ex_row_sample *s, struct str row)
 	struct buf out, size;
 
 	buf_init(&out, s->scratch);
+	buf_reserve(&out, row.len < ROW_BYTES_MAX ? row.len : ROW_BYTES_MAX);
 	buf_init(&size, s->scratch);
 	cl_row_begin(&out, 0);
 	while (cl_row_step(&it, &col)) {
@@ -118,14 +119,18 @@ narrowed(struct ex_row_sample *s, struct str row)
 }
 
 struct err *
-ex_sample_read(struct arena *a, const struct ex_sampled *r, const uint32_t *ids,
-    uint32_t n, struct val *vals)
+ex_sample_read(struct arena *a, const struct ex_sampled *r,
+    const struct ex_reader *reader, const uint32_t *ids, uint32_t n,
+    struct val *vals)
 {
 	struct str row = r->row.value;
+	struct cl_row_head head;
 	struct cl_row_cur it;
 	struct cl_row_col col;
 	struct buf rest;
 
+	if (reader && cl_row_head(row, &head) && !head.flags)
+		return ex_reader_read(reader, a, r->row.key, row, vals);
 	if (!cl_row_is_large(row))
 		return ex_table_read(
 		    a, r->table, r->row.key, row, ids, n, vals);
@@ -167,7 +172,7 @@ sketch(struct ex_row_sample *s, uint32_t column, struct str bytes)
 	uint8_t rank =
 	    (uint8_t)(1 + __builtin_clzll(hash | EX_SKETCH_REGISTERS));
 
-	k->repeats += hash == k->previous ? s->last_weight : 0;
+	k->repeats += (hash == k->previous) * s->last_weight;
 	k->previous = hash;
 	if (rank > *reg)
 		*reg = rank;

@@ -67,9 +67,12 @@ void ex_sample_merge(struct ex_row_sample *s, const struct cl_sample *in);
 void ex_sample_add_partition(
     struct ex_row_sample *s, const struct ex_row_sample *part);
 
-/* Decodes a sampled row as ex_table_read does. */
+/* Decodes a sampled row as ex_table_read does. `reader` is one for these
+ * columns, or NULL. */
+struct ex_reader;
 struct err *ex_sample_read(struct arena *a, const struct ex_sampled *r,
-    const uint32_t *ids, uint32_t n, struct val *vals);
+    const struct ex_reader *reader, const uint32_t *ids, uint32_t n,
+    struct val *vals);
 /* Estimates the distinct values, with a standard error of 2.3 %. */
 double ex_sketch_count(const struct ex_sketch *k);
 

@@ -24,7 +24,7 @@
 /* Finding a block costs about as much as walking so many rows. */
 #define ROWS_PER_BLOCK 128u
 /* In a time series, each seek decodes a chunk. */
-#define SERIES_SEEK_COST 8u
+#define SERIES_SEEK_COST 32u
 #define REPLY_US         20000000u
 #define BARRIER_US       2000000u
 #define PLAN_BARRIER_US  500000u

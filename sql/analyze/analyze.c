@@ -7,6 +7,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "cluster/options.h"
+#include "expr/pushdown/reader.h"
 #include "expr/type.h"
 
 #define ROWS_PER_TARGET  300u
@@ -131,15 +132,20 @@ decode_rows(struct run *r)
 	uint32_t *ids = NEW_N(r->arena, uint32_t, t->n_columns + 1), n = 0;
 	struct val *vals = NEW_N(r->arena, struct val, t->n_columns + 1);
 	struct ex_sampled *rows = r->sample->rows;
+	const struct ex_reader *reader = NULL;
 
 	if (r->sample->n)
 		guard_sort(rows, r->sample->n, sizeof *rows, by_key);
 	for (uint32_t i = 0; i < r->sample->n; i++) {
 		guard_poll();
-		if (!i || rows[i].table != rows[i - 1].table)
+		if (!i || rows[i].table != rows[i - 1].table) {
 			n = list_ids(t, rows[i].table, ids);
+			reader = t->open ? NULL
+					 : ex_reader_new(r->arena,
+					       rows[i].table, ids, n, NULL);
+		}
 		if (!n || (i && !by_key(&rows[i], &rows[i - 1])) ||
-		    ex_sample_read(r->arena, &rows[i], ids, n, vals))
+		    ex_sample_read(r->arena, &rows[i], reader, ids, n, vals))
 			continue;
 		for (uint32_t c = 0, k = 0; c < t->n_columns; c++) {
 			struct sql_vector *v = &r->x.columns[c];

@@ -114,6 +114,46 @@ abbreviate(struct item *items, uint32_t n)
 	}
 }
 
+/* A stable radix sort on the heads. Only long keys with equal heads are left to
+ * comparisons. Returns the sorted array, which may be a new one. */
+static struct item *
+sort_items(struct arena *a, struct item *items, uint32_t n)
+{
+	struct item *other = arena_alloc_raw(a, (n + 1) * sizeof *items), *swap;
+	uint64_t varying = 0;
+
+	for (uint32_t i = 0; i < n; i++)
+		varying |= items[i].head ^ items->head;
+	for (unsigned shift = 0; shift < 64; shift += 8) {
+		uint32_t starts[UINT8_MAX + 2] = {0};
+
+		if (!(uint8_t)(varying >> shift))
+			continue;
+		for (uint32_t i = 0; i < n; i++)
+			starts[1 + (uint8_t)(items[i].head >> shift)]++;
+		for (uint32_t byte = 0; byte < UINT8_MAX; byte++)
+			starts[byte + 1] += starts[byte];
+		for (uint32_t i = 0; i < n; i++)
+			other[starts[(uint8_t)(items[i].head >> shift)]++] =
+			    items[i];
+		swap = items;
+		items = other;
+		other = swap;
+	}
+	for (uint32_t i = 0, end; i < n; i = end) {
+		bool ordered = true;
+
+		for (end = i + 1; end < n && items[end].head == items[i].head;
+		     end++)
+			ordered = ordered && compare_items(&items[end - 1],
+						 &items[end]) <= 0;
+		if (!ordered)
+			guard_sort(
+			    items + i, end - i, sizeof *items, compare_items);
+	}
+	return items;
+}
+
 static struct err *
 sort_values(struct arena *a, const struct sql_vector *v, struct sorted *s)
 {
@@ -131,7 +171,7 @@ sort_values(struct arena *a, const struct sql_vector *v, struct sorted *s)
 		    0, arena_dup(a, key.p, key.len), (uint32_t)key.len, row};
 	}
 	abbreviate(s->items, s->n);
-	guard_sort(s->items, s->n, sizeof *s->items, compare_items);
+	s->items = sort_items(a, s->items, s->n);
 	for (uint32_t i = 0; i < s->n; i++) {
 		if (!i || compare_items(&s->items[i - 1], &s->items[i])) {
 			s->tallies[s->n_tallies] = (struct sql_tally){

@@ -22,6 +22,7 @@
 #define JOB_WORK       8192u /* rows; a long one counts as several */
 #define BYTES_PER_WORK 512u
 #define BLOCK_ROWS     32u
+#define SERIES_ROWS    256u /* of a block, where each seek decodes a chunk */
 #define BLOCKS_MAX     16384u
 #define LEVELS_MAX     256u
 #define LEVEL_BYTES    (8u << 20)
@@ -166,6 +167,7 @@ descend_job(struct kv *kv, void *arg)
 {
 	struct sampling *x = arg;
 	struct kv_cur *c = open_cursor(kv, x), *back = open_cursor(kv, x);
+	uint32_t block_rows = x->series.table ? SERIES_ROWS : BLOCK_ROWS;
 
 	for (; x->at < x->now.n && x->work < JOB_WORK; x->at++) {
 		const struct range *r = &x->now.ranges[x->at];
@@ -173,14 +175,14 @@ descend_job(struct kv *kv, void *arg)
 		bool more = kv_seek(c, r->from, &k, &v) && is_below(k, r);
 
 		first = more ? arena_str(x->now.arena, k) : STR_NONE;
-		for (uint32_t n = 0; more && n < BLOCK_ROWS; n++)
+		for (uint32_t n = 0; more && n < block_rows; n++)
 			more = kv_next(c, &k, &v) && is_below(k, r);
 		if (more && (!kv_seek_before(back, r->to, &last, &v) ||
 				cl_key_cmp(last, k) < 0))
 			last = k;
 		if (kv_failed(kv))
 			break;
-		x->work += 2 * BLOCK_ROWS;
+		x->work += 2 * block_rows;
 		if (more)
 			halve(x, first, last, r->to);
 		else

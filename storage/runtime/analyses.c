@@ -192,6 +192,7 @@ st_analyses_put(struct st_request *r, void *msg)
 	struct st_node *n = r->node;
 	struct job j = {.put = msg};
 	enum engine_result result = ENGINE_FULL;
+	const struct cl_table *t;
 	struct st_scratch *scratch;
 
 	TRY(check_request(r, j.put->n_analysis));
@@ -208,8 +209,10 @@ st_analyses_put(struct st_request *r, void *msg)
 		n->analyses->changes[j.put->analysis->table % COUNTERS] = 0;
 		n->analyses->claims[j.put->analysis->table % CLAIMS].table = 0;
 	}
-	/* The statistics of an empty table are not worth a flush. */
-	if (j.put->analysis->rows)
+	/* Many empty tables or partitions are not worth a flush each. The flush
+	 * for the partitioned table follows. */
+	t = cl_catalog_table(n->catalog.snap, j.put->analysis->table);
+	if (j.put->analysis->rows && !(t && t->partitioning.parent))
 		engine_sync(n->engine);
 	st_reply(r, CL_MSG_PONG, &(struct cl_pong){0});
 	return NULL;

@@ -48,6 +48,16 @@ struct sql_node *sql_staged_node(
 struct sql_node *sql_scatter_node(struct sql_node *child,
     const uint32_t *positions, uint32_t n, struct val *flat);
 
+/* ---- late_fetch.c ---- */
+/* Returns n folded expressions over each row of a scan, then its primary key.
+ */
+struct sql_node *sql_keyed_node(
+    struct sql_node *scan, uint32_t width, struct expr **es, uint32_t n);
+/* Reads the row of table r whose key is in column `key_at` of each child row.
+ */
+struct sql_node *sql_late_fetch_node(struct sql_node *child, uint32_t key_at,
+    const struct sql_rel *r, struct val *flat);
+
 /* ---- exec_scan.c ---- */
 /* Returns the key whose ranges the source reads and filters alone, or NULL. */
 const struct sql_key *sql_scan_plain_key(const struct sql_node *scan);
@@ -58,7 +68,7 @@ void sql_scan_skip(struct sql_node *scan, uint64_t skip, bool reverse);
 bool sql_scan_offset(struct sql_node *scan, uint64_t offset);
 
 /* ---- scan_offset.c ---- */
-/* Whether two scans of the table see the same rows under the same keys. */
+/* Whether the table may be read twice, first without its columns. */
 bool sql_may_pass_offset(struct sql_exec *x, const struct cl_table *t);
 /* Narrows the bounds of an ordered request by up to *offset matching rows, and
  * lowers *offset by their number. *left is false if no row can be left. */

@@ -1,7 +1,9 @@
 /* OFFSET in an ordered scan. A first scan reads only the keys of the rows to
  * omit, and the columns that the filter needs. The real scan starts behind it.
  */
+#include "cluster/scan_hints.h"
 #include "sql/exec/ordered.h"
+#include "sql/plan/methods.h"
 
 bool
 sql_may_pass_offset(struct sql_exec *x, const struct cl_table *t)
@@ -10,7 +12,7 @@ sql_may_pass_offset(struct sql_exec *x, const struct cl_table *t)
 
 	if (x->src && x->src->ops->network)
 		x->src->ops->network(x->src, t, &net);
-	return net.one_snapshot && !t->series.window_us;
+	return net.one_snapshot && net.takes_hints && !t->series.window_us;
 }
 
 struct narrowing {
@@ -38,8 +40,10 @@ keep_column(struct expr *e, void *arg, struct expr **out)
 }
 
 static struct sql_scan_req *
-keys_request(struct arena *a, const struct sql_scan_req *req, uint64_t offset)
+keys_request(
+    struct sql_exec *x, const struct sql_scan_req *req, uint64_t offset)
 {
+	struct arena *a = x->arena;
 	struct sql_scan_req *keys = arena_dup(a, req, sizeof *req);
 	struct narrowing c = {
 	    a, req, NEW_N(a, uint32_t, req->n_columns + 1), 0};
@@ -52,6 +56,8 @@ keys_request(struct arena *a, const struct sql_scan_req *req, uint64_t offset)
 	keys->columns = c.ids;
 	keys->n_columns = c.n;
 	keys->limit = offset;
+	if (req->index && !(x->env->disabled & SQL_METHOD_INDEXONLYSCAN))
+		keys->hints |= CL_HINT_INDEX_ONLY;
 	keys->few = false;
 	keys->unsent = UINT64_MAX;
 	return keys;
@@ -120,7 +126,7 @@ sql_pass_offset(
 	struct err *e;
 
 	TRY(x->src->ops->scan_open(
-	    x->src, x->arena, keys_request(x->arena, req, *offset), &scan));
+	    x->src, x->arena, keys_request(x, req, *offset), &scan));
 	e = read_keys(x, scan, offset, &last);
 	*left = !e && !*offset &&
 		start_after(x->arena, req, arena_str(x->arena, last));

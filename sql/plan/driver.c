@@ -70,6 +70,25 @@ is_useful(const struct search *s, uint32_t n)
 	       !(s->p.x->env->disabled & SQL_METHOD_INCREMENTAL_SORT);
 }
 
+/* Returns the expected share of the rows that have a term's first value, as far
+ * as NULLs and the most common value decide it. */
+static double
+first_value_share(
+    const struct search *s, const struct candidate *c, const struct sql_term *t)
+{
+	struct sql_values_estimate v;
+
+	if (c->rel->rel->kind != SQL_REL_TABLE || t->e->node != EX_COLUMN)
+		return 0;
+	sql_estimate_values(s->p.x, c->rel->rel, t->e, &v);
+	if (!t->nulls_first ||
+	    sql_conditions_read(&c->rel->filter, t->e->u.col))
+		v.null_fraction = 0;
+	return v.sampled
+		   ? fmax(v.null_fraction, v.top_fraction * v.top_fraction / 2)
+		   : 0;
+}
+
 /* Estimates the rows of a run that the goal has to read to its end. */
 static double
 run_length(const struct search *s, const struct candidate *c)
@@ -78,13 +97,17 @@ run_length(const struct search *s, const struct candidate *c)
 	struct expr **es = NEW_N(s->p.x->arena, struct expr *, c->n + 1);
 	uint32_t n =
 	    g->n_blocking && g->n_blocking < c->n ? g->n_blocking : c->n;
+	double skewed = 1;
 
 	if (n >= g->n_terms && !g->n_blocking && !g->aggregates)
 		return 0;
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
 		es[i] = c->local[i].e;
-	return s->plain->rows /
-	       sql_values_under(&s->p, &c->rel->filter, es, n, c->rel->rows);
+		skewed *= first_value_share(s, c, &c->local[i]);
+	}
+	return s->plain->rows *
+	       fmax(skewed, 1 / sql_values_under(&s->p, &c->rel->filter, es, n,
+				    c->rel->rows));
 }
 
 /* Sets the share, and as the cost that of the work left for the gateway. */
@@ -99,7 +122,9 @@ price_reader(const struct search *s, struct candidate *c)
 			(c->fanout == SQL_FANOUT_ANY ? SHARE_MARGIN : 1));
 	c->cost = s->goal->n_groups ? rows * SQL_COST_GROUP_ROW : 0;
 	if (c->n < s->goal->n_terms)
-		c->cost += sql_sort_cost(rows, run);
+		c->cost += run < s->plain->rows || s->goal->n_blocking
+			       ? sql_sort_cost(rows, run)
+			       : INFINITY;
 }
 
 static double
@@ -120,14 +145,26 @@ hard_limit(const struct search *s, const struct candidate *c)
 		   : 0;
 }
 
+/* Returns the share of the relation that reaches the joins. */
+static double
+joined_share(const struct search *s, const struct candidate *c)
+{
+	const struct sql_goal *g = s->goal;
+
+	return c->fanout == SQL_FANOUT_ONE && hard_limit(s, c) > g->offset
+		   ? fmin(c->share,
+			 (double)(g->first - g->offset) / c->rel->rows)
+		   : c->share;
+}
+
 /* The joins are not priced yet, so the plain plan stands in for them. */
 static void
 offer(const struct search *s, const struct candidate *c, struct candidate *best)
 {
 	double joins = is_join(s) ? s->plain->cost : 0;
 
-	if (!best->method ||
-	    c->cost + joins * c->share <= best->cost + joins * best->share)
+	if (!best->method || c->cost + joins * joined_share(s, c) <=
+				 best->cost + joins * joined_share(s, best))
 		*best = *c;
 }
 
@@ -144,20 +181,36 @@ add_term(const struct search *s, struct candidate *c, struct sql_term t)
 	return t.e != NULL;
 }
 
+/* Whether the scan reads most of its rows without their columns. */
+static bool
+passes_offset(const struct search *s, const struct candidate *c)
+{
+	const struct sql_goal *g = s->goal;
+	const struct sql_rel *r = c->rel->rel;
+
+	return g->offset >= SQL_OFFSET_BY_KEYS_MIN &&
+	       g->offset > g->first / 2 && hard_limit(s, c) &&
+	       c->fanout == SQL_FANOUT_ONE && r->n_used && !r->partitions &&
+	       sql_may_pass_offset(s->p.x, r->table);
+}
+
 static bool
 price_key(const struct search *s, struct candidate *c)
 {
 	const struct sql_path *rel = c->rel;
 	const struct sql_query *q =
 	    sql_sorted_query(&s->p, rel->rel, c->local, c->n, 0);
+	const struct sql_rel *read = rel->rel;
 	struct sql_estimate e;
 
 	price_reader(s, c);
+	if (passes_offset(s, c))
+		read = sql_narrowed_rel(s->p.x, rel, c->local, c->n);
 	if (!q->n_sort)
 		e.cost = fmin(rel->cost,
 		    rel->cost * c->share +
 			sql_round_trip_cost(s->p.x, rel->rel->table));
-	else if (!sql_estimate_ordered(s->p.x, q, rel->rel, rel->filter.items,
+	else if (!sql_estimate_ordered(s->p.x, q, read, rel->filter.items,
 		     rel->filter.n, c->share < 1 ? rows_read(c) : 0, &e))
 		return false;
 	c->cost += e.cost;
@@ -293,7 +346,7 @@ try_sort(const struct search *s, struct candidate c, struct candidate *best)
 	price_reader(s, &c);
 	stage = first_stage(s, &c);
 	c.cost += sql_plain_cost(&s->p, &stage, c.rel);
-	if (c.share <= 1 / SHARE_MARGIN)
+	if (joined_share(s, &c) <= 1 / SHARE_MARGIN)
 		offer(s, &c, best);
 }
 
@@ -523,8 +576,8 @@ price_driver(const struct search *s, uint32_t i, struct candidate *best)
 	best->path = best->method ? s->plain : NULL;
 	if (!best->path || !is_join(s))
 		return NULL;
-	TRY(sql_ordered_path(
-	    &s->p, &s->part, r, best->share * any.rows / 2, &any, &best->path));
+	TRY(sql_ordered_path(&s->p, &s->part, r,
+	    joined_share(s, best) * any.rows / 2, &any, &best->path));
 	if (best->path && !has_filter(first_rel(best->path), &c.rel->filter))
 		best->path = NULL;
 	if (best->path)

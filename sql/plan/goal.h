@@ -117,6 +117,16 @@ bool sql_push_first_rows(
 struct err *sql_try_driver(struct sql_exec *x, const struct sql_query *q,
     const struct sql_goal *g, struct sql_input *in);
 
+/* ---- deep_page.c ---- */
+bool sql_conditions_read(const struct sql_conjs *conjs, uint32_t position);
+/* Returns a copy of the path's table that reads only the columns of its
+ * conditions and of the terms. */
+struct sql_rel *sql_narrowed_rel(struct sql_exec *x,
+    const struct sql_path *table, const struct sql_term *terms, uint32_t n);
+/* Sets *in to a plan that sorts narrow rows of q's only table, if that pays. */
+struct err *sql_try_deep_page(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_goal *g, struct sql_input *in);
+
 /* ---- goal_subquery.c ---- */
 /* Returns a copy of q that is sorted by the first *n of the terms, which are
  * over its outputs, and lowers *n to those that it can sort by. The reader

@@ -12,11 +12,8 @@
 struct sql_network
 sql_rel_network(struct sql_exec *x, const struct sql_rel *r)
 {
-	struct sql_network net = {.nodes = 1, .slots = 1};
-
-	if (r->kind == SQL_REL_TABLE && x->src && x->src->ops->network)
-		x->src->ops->network(x->src, r->table, &net);
-	return net;
+	return r->kind == SQL_REL_TABLE ? sql_network_of(x, r->table)
+					: (struct sql_network){0};
 }
 
 static const struct expr *

@@ -177,6 +177,8 @@ improve_scan(struct planning *p)
 		(q->n_sort > 1 || p->goal.offset >= SQL_OFFSET_BY_KEYS_MIN ||
 		    p->x->env->disabled & SQL_METHOD_SORT)))
 		TRY(sql_try_driver(p->x, q, &p->goal, &p->input));
+	if (!p->input.node && !p->sorted)
+		TRY(sql_try_deep_page(p->x, q, &p->goal, &p->input));
 	return NULL;
 }
 

@@ -8,7 +8,7 @@ CREATE INDEX post_topic ON post (topic DESC, price DESC NULLS LAST);
 INSERT INTO author SELECT g, 'name ' || g * 37 % 41, g % 3 FROM generate_series(1, 25) g;
 INSERT INTO post SELECT g, nullif(g % 21, 0), CASE WHEN g % 21 <> 7 AND g % 500 > 0 THEN g / 50 END,
     nullif(g * 7919 % 997, 5), 't' || g % 5, nullif(g * 31 % 400, 9) FROM generate_series(1, 4000) g;
-INSERT INTO note SELECT g * 7 % 2999 + 1, g, 'b' || g % 11 FROM generate_series(1, 4000) g;
+INSERT INTO note SELECT g * 7 % 2999 + 1, g, md5((g % 11)::text) FROM generate_series(1, 4000) g;
 ANALYZE;
 CREATE TABLE queries (n serial PRIMARY KEY, query text);
 INSERT INTO queries (query) VALUES
@@ -20,6 +20,7 @@ INSERT INTO queries (query) VALUES
     ($$SELECT * FROM post WHERE score > 100 ORDER BY id DESC LIMIT 5 OFFSET 2000$$),
     ($$SELECT * FROM post WHERE author IN (1, 3, 4, 8) ORDER BY author DESC, day DESC, id DESC LIMIT 99 OFFSET 550$$),
     ($$SELECT * FROM post ORDER BY id LIMIT 5 OFFSET 5000$$),
+    ($$SELECT * FROM note WHERE post > 9 ORDER BY n DESC LIMIT 300 OFFSET 3000$$),
     ($$SELECT DISTINCT ON (author) * FROM post ORDER BY author DESC, day DESC, id DESC$$),
     ($$SELECT DISTINCT ON (author) * FROM post WHERE score > 200 ORDER BY author, day DESC, id$$),
     ($$SELECT DISTINCT ON (author) * FROM post ORDER BY author, day DESC NULLS LAST, id$$),

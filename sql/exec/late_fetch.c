@@ -1,0 +1,114 @@
+/* Late materialization: rows are sorted with only their primary keys, and those
+ * that are left after LIMIT and OFFSET are read again with their columns. */
+#include "sql/exec/ordered.h"
+
+struct keyed {
+	struct sql_node node;
+	uint32_t width;
+	struct val *row;
+};
+
+static struct err *
+keyed_next(struct sql_node *n, struct val **row)
+{
+	struct keyed *k = (struct keyed *)(void *)n;
+
+	TRY(sql_pull(n->left, row));
+	if (!*row)
+		return NULL;
+	memcpy(k->row, *row, k->width * sizeof *k->row);
+	k->row[k->width] = val_str(EX_BYTEA, sql_scan_row(n->left->left)->key);
+	*row = k->row;
+	return NULL;
+}
+
+struct sql_node *
+sql_keyed_node(
+    struct sql_node *scan, uint32_t width, struct expr **es, uint32_t n)
+{
+	struct sql_exec *x = scan->x;
+	struct keyed *k = sql_node_new(x, sizeof *k, NULL, keyed_next);
+
+	k->node.left = sql_select_node(x, scan, width, es, n);
+	ASSERT(k->node.left->left == scan);
+	k->width = n;
+	k->row = NEW_N(x->arena, struct val, n + 1);
+	return &k->node;
+}
+
+struct fetch {
+	struct sql_node node;
+	const struct sql_rel *rel;
+	struct sql_scan_req req;
+	struct val *flat;
+	uint32_t key_at;
+	struct str keys[SQL_GET_BATCH];
+	struct sql_row rows[SQL_GET_BATCH];
+	bool found[SQL_GET_BATCH];
+	uint32_t n, at;
+};
+
+static struct err *
+fetch_batch(struct fetch *f)
+{
+	struct sql_source *src = f->node.x->src;
+	struct arena *a = f->node.scratch;
+	struct val *row;
+
+	arena_reset(a);
+	for (f->at = f->n = 0; f->n < SQL_GET_BATCH; f->n++) {
+		TRY(sql_pull(f->node.left, &row));
+		if (!row)
+			break;
+		f->keys[f->n] = arena_str(a, row[f->key_at].u.s);
+	}
+	return f->n ? src->ops->get(
+			  src, a, &f->req, f->keys, f->n, f->rows, f->found)
+		    : NULL;
+}
+
+static struct err *
+fetch_next(struct sql_node *n, struct val **row)
+{
+	struct fetch *f = (struct fetch *)(void *)n;
+	const struct sql_rel *r = f->rel;
+
+	*row = NULL;
+	if (f->at == f->n)
+		TRY(fetch_batch(f));
+	if (!f->n)
+		return NULL;
+	if (!f->found[f->at])
+		return ERR(n->scratch, ERRCODE_DATA_CORRUPTED,
+		    "a row of table \"%.*s\" is missing from the statement's "
+		    "snapshot",
+		    STR_FMT(r->table->name));
+	for (uint32_t i = 0; i < r->n_used; i++)
+		f->flat[r->cols[r->used[i]].pos - 1] = f->rows[f->at].vals[i];
+	f->at++;
+	*row = f->flat;
+	return NULL;
+}
+
+struct sql_node *
+sql_late_fetch_node(struct sql_node *child, uint32_t key_at,
+    const struct sql_rel *r, struct val *flat)
+{
+	struct sql_exec *x = child->x;
+	struct fetch *f = sql_node_new(x, sizeof *f,
+	    arena_printf(x->arena, "Fetch from %.*s", STR_FMT(r->table->name)),
+	    fetch_next);
+	uint32_t *ids = NEW_N(x->arena, uint32_t, r->n_used + 1);
+
+	for (uint32_t i = 0; i < r->n_used; i++)
+		ids[i] = r->cols[r->used[i]].id;
+	f->req = (struct sql_scan_req){.table = r->table,
+	    .columns = ids,
+	    .n_columns = r->n_used,
+	    .in_snapshot = true};
+	f->rel = r;
+	f->flat = flat;
+	f->key_at = key_at;
+	f->node.left = child;
+	return &f->node;
+}

@@ -1,0 +1,112 @@
+/* A page at a large OFFSET of an order that no key has. The sort gets only the
+ * columns that it needs, and the page's rows are then read by key. */
+#include "sql/exec/ordered.h"
+#include "sql/plan/estimate.h"
+#include "sql/plan/goal.h"
+#include "sql/plan/step_cost.h"
+
+/* The plan must save so many bytes of each row, and fetch only few of them. */
+#define SAVED_BYTES_MIN 32u
+#define FETCHED_SHARE   10u
+
+static bool
+reads_position(const struct expr *e, void *arg)
+{
+	return e->node == EX_COLUMN && e->u.col == *(uint32_t *)arg;
+}
+
+bool
+sql_conditions_read(const struct sql_conjs *conjs, uint32_t position)
+{
+	for (uint32_t i = 0; i < conjs->n; i++)
+		if (sql_expr_any(conjs->items[i].e, reads_position, &position))
+			return true;
+	return false;
+}
+
+struct sql_rel *
+sql_narrowed_rel(struct sql_exec *x, const struct sql_path *table,
+    const struct sql_term *terms, uint32_t n)
+{
+	const struct sql_rel *wide = table->rel;
+	struct sql_rel *r = arena_dup(x->arena, wide, sizeof *r);
+
+	r->used = NEW_N(x->arena, uint32_t, wide->n_used + 1);
+	r->cols = arena_dup(x->arena, r->cols, r->n_cols * sizeof *r->cols);
+	r->n_used = 0;
+	for (uint32_t i = 0; i < wide->n_used; i++) {
+		uint32_t position = r->cols[wide->used[i]].pos - 1;
+		bool read = sql_conditions_read(&table->filter, position);
+
+		for (uint32_t k = 0; k < n && !read; k++)
+			read =
+			    sql_expr_any(terms[k].e, reads_position, &position);
+		if (read)
+			r->used[r->n_used++] = wide->used[i];
+		else
+			r->cols[wide->used[i]].pos = 0;
+	}
+	return r;
+}
+
+/* Returns the terms and the primary key of each row of the page. */
+static struct sql_node *
+page_keys(
+    struct sql_node *scan, const struct sql_query *q, const struct sql_goal *g)
+{
+	struct sql_exec *x = scan->x;
+	struct expr **es = NEW_N(x->arena, struct expr *, g->n_terms);
+	struct sql_sort_key *keys =
+	    NEW_N(x->arena, struct sql_sort_key, g->n_terms);
+	uint64_t count = g->first - g->offset;
+	struct sql_node *n;
+
+	for (uint32_t i = 0; i < g->n_terms; i++) {
+		es[i] = sql_fold(x, g->terms[i].e);
+		keys[i] = (struct sql_sort_key){.out = i,
+		    .desc = g->terms[i].desc,
+		    .nulls_first = g->terms[i].nulls_first};
+	}
+	n = sql_keyed_node(scan, q->width, es, g->n_terms);
+	n = sql_sort_node(x, n, g->n_terms + 1, keys, g->n_terms, g->first);
+	if (x->plan->explain)
+		sql_explain_sort(
+		    sql_cost_sort(n, g->first, false), q, es, keys, g->n_terms);
+	return sql_cost_limit(
+	    sql_limit_node(x, n, g->offset, count, NULL, 0), g->offset, count);
+}
+
+struct err *
+sql_try_deep_page(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_goal *g, struct sql_input *in)
+{
+	const struct sql_rel *r = q->rels[0];
+	struct sql_path *table;
+	struct sql_planning p;
+	struct sql_part part;
+	struct sql_node *scan;
+
+	if (g->offset < SQL_OFFSET_BY_KEYS_MIN || g->first <= g->offset ||
+	    g->ties || g->first - g->offset > g->offset / FETCHED_SHARE ||
+	    r->partitions || r->table->open || !r->n_used ||
+	    !sql_may_pass_offset(x, r->table))
+		return NULL;
+	sql_begin_from(x, q, &p, &part);
+	TRY(sql_best_path(&p, &part, &table));
+	table->rel = sql_narrowed_rel(x, table, g->terms, g->n_terms);
+	if (sql_row_width(x, r) <
+	    sql_row_width(x, table->rel) + SAVED_BYTES_MIN)
+		return NULL;
+	TRY(sql_goal_scan(
+	    &p, table, sql_sorted_query(&p, table->rel, NULL, 0, 0), &scan));
+	if (!sql_is_scan(scan))
+		return NULL;
+	sql_push_first_rows(scan, q, g);
+	*in = (struct sql_input){
+	    .node = sql_late_fetch_node(
+		page_keys(scan, q, g), g->n_terms, r, p.flat),
+	    .terms = g->terms,
+	    .n_sorted = g->n_terms,
+	    .offset_done = true};
+	return NULL;
+}

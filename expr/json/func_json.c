@@ -50,7 +50,10 @@ BODY(json_field)
 	struct str part;
 
 	UNUSED(n);
-	TRY(ex_json_member(ctx->arena, args[0].u.s, args[1].u.s, &part));
+	if (args[0].type != EX_JSONB ||
+	    !jsonb_find_member(args[0].u.s, args[1].u.s, &part))
+		TRY(ex_json_member(
+		    ctx->arena, args[0].u.s, args[1].u.s, &part));
 	return ex_json_part(ctx->arena, part, out);
 }
 

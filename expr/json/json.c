@@ -4,6 +4,8 @@
 #include "expr/json/json_lex.h"
 #include "expr/text/text_int.h"
 
+#define UNPOLLED_BYTES (64u << 10)
+
 static bool
 is_blank(char c)
 {
@@ -97,6 +99,43 @@ value_len(struct str s)
 		i += len;
 	}
 	return depth ? 0 : i;
+}
+
+/* Canonical text has each key once, with a colon and a blank after it. */
+bool
+jsonb_find_member(struct str v, struct str name, struct str *out)
+{
+	const char *end = v.p + v.len;
+	size_t depth = 0;
+
+	if (v.len > UNPOLLED_BYTES || name.len > UNPOLLED_BYTES)
+		return false;
+	for (size_t i = 0; i < name.len; i++)
+		if ((uint8_t)name.p[i] < ' ' || name.p[i] == '"' ||
+		    name.p[i] == '\\')
+			return false;
+	*out = STR_NONE;
+	for (const char *p = v.p, *text; p < end; p++) {
+		if (*p != '"') {
+			/* Brackets and braces differ in one bit. */
+			depth += (*p | ' ') == '{';
+			depth -= (*p | ' ') == '}';
+			continue;
+		}
+		for (text = ++p; p < end - 1 && *p != '"'; p++)
+			if (*p == '\\')
+				p++;
+		if (end - p <= 3)
+			break;
+		if (depth == 1 && p[1] == ':' &&
+		    str_eq(str_of(text, (size_t)(p - text)), name)) {
+			*out =
+			    skip_blanks(str_of(p + 2, (size_t)(end - p - 2)));
+			out->len = value_len(*out);
+			return out->len > 0;
+		}
+	}
+	return true;
 }
 
 struct json_iter

@@ -36,6 +36,9 @@ struct json_iter {
 struct json_iter json_iter(struct str v);
 /* *key is the raw string with its quotes (objects only); *val is trimmed. */
 bool json_next(struct json_iter *it, struct str *key, struct str *val);
+/* Finds a member of a jsonb value in one pass; out->p is NULL if there is none.
+ * Returns false if the value is too long, or the name would need escapes. */
+bool jsonb_find_member(struct str v, struct str name, struct str *out);
 
 /* The text of a raw string; false when malformed. */
 bool json_unquote(struct arena *a, struct str raw, struct str *out);

@@ -1,14 +1,16 @@
-/* A tuple is one word for each value, and a tail. An integer or a short string
- * is its word. Any other value has its length there and its bytes in the tail,
- * after its position. A NULL has only its position in the tail. */
+/* A tuple is one word for each value, two for a string, and a tail. An integer
+ * or a short string is in its words. Any other value has its length there and
+ * its bytes in the tail, after its position. A NULL has only its position in
+ * the tail. */
 #include "expr/pushdown/keymap.h"
 
+#include <endian.h>
 #include <xxhash.h>
 
 #include "expr/pushdown/filter.h"
 
 #define BUCKETS_MIN 32u
-#define SHORT_MAX   7u
+#define SHORT_MAX   15u
 #define IN_TAIL     (UINT64_C(1) << 63)
 #define MULTIPLIER  UINT64_C(0x9e3779b97f4a7c15)
 
@@ -26,7 +28,7 @@ struct tuple {
 
 struct ex_keymap {
 	struct arena *arena;
-	uint32_t width;
+	uint32_t width, n_words;
 	uint8_t *forms;
 	struct bucket *buckets;
 	uint32_t mask;
@@ -46,7 +48,7 @@ ex_is_bytewise(uint32_t type)
 static size_t
 tuple_size(const struct ex_keymap *m)
 {
-	return sizeof(struct tuple) + m->width * sizeof(uint64_t);
+	return sizeof(struct tuple) + m->n_words * sizeof(uint64_t);
 }
 
 static struct tuple *
@@ -68,22 +70,31 @@ ex_keymap_new(
 		m->forms[i] = ex_is_int_ordered(types[i]) ? FORM_INTEGER
 			      : ex_is_bytewise(types[i])  ? FORM_BYTES
 							  : FORM_ENCODED;
+	for (uint32_t i = 0; i < n; i++)
+		m->n_words += m->forms[i] == FORM_BYTES ? 2 : 1;
 	for (m->mask = BUCKETS_MIN - 1; m->mask / 2 < expected;)
 		m->mask = 2 * m->mask + 1;
 	m->buckets = NEW_N(a, struct bucket, m->mask + 1);
-	m->words = NEW_N(a, uint64_t, n + 1);
+	m->words = NEW_N(a, uint64_t, m->n_words + 1);
 	buf_init(&m->tail, a);
 	return m;
 }
 
 /* Overlapping loads avoid a loop whose length cannot be predicted. */
 static inline uint64_t
-short_word(struct str s)
+short_words(struct str s, uint64_t *second)
 {
 	const uint8_t *p = (const uint8_t *)s.p;
 	uint64_t word = (uint64_t)s.len << 56;
 	uint32_t first;
 
+	if (s.len >= sizeof word) {
+		uint64_t last;
+
+		memcpy(second, p, sizeof *second);
+		memcpy(&last, p + s.len - sizeof last, sizeof last);
+		return word | le64toh(last) >> 8;
+	}
 	if (!s.len)
 		return word;
 	word |= (uint64_t)p[s.len - 1] << 48;
@@ -114,20 +125,24 @@ put_in_tail(const struct ex_keymap *m, uint32_t i, const struct val *v,
 static inline uint32_t
 encode(struct ex_keymap *m, const struct val *keys, struct buf *tail)
 {
-	uint64_t hash = 0;
+	uint64_t hash = 0, *words = m->words;
 
 	for (uint32_t i = 0; i < m->width; i++) {
 		const struct val *v = &keys[i];
-		uint64_t word;
+		uint64_t word, second = 0;
 
 		if (!v->null && m->forms[i] == FORM_INTEGER)
 			word = (uint64_t)v->u.i;
 		else if (!v->null && m->forms[i] == FORM_BYTES &&
 			 v->u.s.len <= SHORT_MAX)
-			word = short_word(v->u.s);
+			word = short_words(v->u.s, &second);
 		else
 			word = put_in_tail(m, i, v, tail);
-		m->words[i] = word;
+		*words++ = word;
+		if (m->forms[i] == FORM_BYTES) {
+			*words++ = second;
+			hash += __builtin_bswap64(second * MULTIPLIER);
+		}
 		hash = (hash ^ word) * MULTIPLIER;
 		hash ^= hash >> 32;
 	}
@@ -150,7 +165,7 @@ probe(const struct ex_keymap *m, uint32_t hash, const struct buf *tail)
 		if (b->hash != hash)
 			continue;
 		t = tuple_at(m, b->tuple - 1);
-		for (uint32_t i = 0; i < m->width; i++)
+		for (uint32_t i = 0; i < m->n_words; i++)
 			differs |= t->words[i] ^ m->words[i];
 		if (!differs &&
 		    (t->tail ? str_eq(*t->tail, buf_view(tail)) : !tail->len))
@@ -203,7 +218,7 @@ ex_keymap_add(struct ex_keymap *m, const struct val *keys)
 	m->tuples =
 	    arena_more(m->arena, m->tuples, m->n, &m->cap, tuple_size(m));
 	t = tuple_at(m, m->n);
-	memcpy(t->words, m->words, m->width * sizeof *m->words);
+	memcpy(t->words, m->words, m->n_words * sizeof *m->words);
 	if (m->tail.len) {
 		struct str tail = arena_str(m->arena, buf_view(&m->tail));
 

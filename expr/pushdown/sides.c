@@ -4,6 +4,8 @@
 #include "expr/pushdown/keymap.h"
 
 #define END UINT32_MAX
+/* Integer keys index an array if it has no more entries for each row. */
+#define DIRECT_PER_ROW 8u
 
 struct chain {
 	uint32_t first, last, length;
@@ -15,6 +17,9 @@ struct side {
 	struct ex_keymap *map;
 	struct chain *chains; /* by the number of the key */
 	uint32_t longest;
+	/* For one integer key from `min` on: the first rows. May be NULL. */
+	uint32_t *direct;
+	uint64_t min, n_direct;
 	uint32_t *next;   /* by row */
 	struct val *vals; /* the columns of all rows */
 	const struct ex_filter *cond, *filter;
@@ -62,12 +67,32 @@ stops_at_match(const struct ex_program_side *d)
 	return d->kind == EX_SIDE_SEMI || d->kind == EX_SIDE_ANTI;
 }
 
+static void
+index_directly(struct arena *a, struct side *s, const int64_t *keys, uint32_t n)
+{
+	int64_t min = keys[0], max = min;
+
+	for (uint32_t i = 1; i < n; i++) {
+		min = keys[i] < min ? keys[i] : min;
+		max = keys[i] > max ? keys[i] : max;
+	}
+	s->min = (uint64_t)min;
+	if (((uint64_t)max - s->min) / DIRECT_PER_ROW > n)
+		return;
+	s->n_direct = (uint64_t)max - s->min + 1;
+	s->direct = NEW_N(a, uint32_t, s->n_direct);
+	memset(s->direct, 0xff, s->n_direct * sizeof *s->direct);
+	while (n-- > 0)
+		s->direct[(uint64_t)keys[n] - s->min] = n;
+}
+
 static bool
 hash_rows(struct arena *a, struct side *s)
 {
 	const struct ex_program_side *d = s->def;
 	uint32_t *types = NEW_N(a, uint32_t, d->n_keys);
 	struct cur c = cur_of(d->rows);
+	int64_t *integers = NULL;
 
 	/* A value takes at least one byte. */
 	if ((uint64_t)d->n_rows * (d->n_keys + d->n_columns) > d->rows.len)
@@ -80,6 +105,8 @@ hash_rows(struct arena *a, struct side *s)
 	s->next = NEW_N(a, uint32_t, d->n_rows + 1);
 	s->vals = NEW_N(a, struct val, d->n_rows * d->n_columns + 1);
 	s->longest = 1;
+	if (d->n_keys == 1 && d->n_rows && ex_is_int_ordered(*types))
+		integers = NEW_N(a, int64_t, d->n_rows);
 	for (uint32_t i = 0; i < d->n_rows; i++) {
 		struct chain *k;
 
@@ -87,12 +114,16 @@ hash_rows(struct arena *a, struct side *s)
 		    !get_values(a, &c, d->types, d->n_columns,
 			s->vals + i * d->n_columns))
 			return false;
+		if (integers)
+			integers[i] = s->keys->u.i;
 		k = &s->chains[ex_keymap_add(s->map, s->keys)];
 		*(k->length++ ? &s->next[k->last] : &k->first) = i;
 		s->next[k->last = i] = END;
 		if (k->length > s->longest && (d->cond || !stops_at_match(d)))
 			s->longest = k->length;
 	}
+	if (integers)
+		index_directly(a, s, integers, d->n_rows);
 	return cur_done(&c);
 }
 
@@ -143,6 +174,12 @@ look_up(struct side *s, const struct ex_ctx *ctx)
 		TRY(ex_program_eval(ctx, s->def->keys[i], &s->keys[i]));
 		if (s->keys[i].null)
 			return NULL;
+	}
+	if (s->direct) {
+		uint64_t at = (uint64_t)s->keys->u.i - s->min;
+
+		s->at = at < s->n_direct ? s->direct[at] : END;
+		return NULL;
 	}
 	key = ex_keymap_find(s->map, ctx->arena, s->keys);
 	if (key != EX_KEYMAP_NONE)
@@ -204,9 +241,11 @@ ex_sides_next(struct ex_sides *all, const struct ex_ctx *ctx, struct val *row,
 		else if (s->filter)
 			TRY(ex_filter_test(s->filter, ctx, found));
 		if (*found && all->depth == all->n)
-			return NULL;
+			break;
 		if (*found)
 			all->list[all->depth++].started = false;
 	}
+	while (all->depth && all->list[all->depth - 1].at == END)
+		all->depth--;
 	return NULL;
 }

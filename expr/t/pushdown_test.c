@@ -477,7 +477,10 @@ random_value(uint32_t type)
 		return val_int(type, small * INT64_C(43200000000));
 	if (type == EX_NUMERIC)
 		buf_printf(&text, "%.*f", (int)below(3), (double)small / 2);
-	for (uint32_t n = below(below(9) ? 7 : 90); type == EX_TEXT && n--;)
+	for (uint32_t n = below(below(3)   ? 7
+				: below(3) ? 16
+					   : 90);
+	     type == EX_TEXT && n--;)
 		buf_str(&text, str_c(letters[below(4)]));
 	ASSERT(!ex_in(
 	    text.arena, &ex_env_default, type, -1, str_c(buf_cstr(&text)), &v));

@@ -72,3 +72,7 @@ ALTER TABLE sale DROP COLUMN fee, ADD COLUMN fee text;
 SELECT count(fee), count(*) FROM sale WHERE fee IS NULL;
 TRUNCATE sale;
 TABLE summary;
+
+-- A member's name also occurs in values, in nested objects and beside escapes.
+SELECT j -> 'k', j ->> 'k', j ->> '', j ->> 'a"k' FROM (VALUES ('{"a": "k", "b": {"k": 1}, "c": ["k"], "k": "x\\"}'::jsonb),
+    ('{"": "\"k\": {", "a\"k": 2, "k": [{}]}'), ('[{"k": 1}, "k"]'), ('"k"'), ('{"k": 0}'), ('{"a": "\\", "k": null}')) v (j);

@@ -5,6 +5,7 @@
 
 #include "expr/search/search.h"
 #include "sql/bind/match.h"
+#include "sql/exec/batch/lookahead.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/ordered.h"
 #include "sql/exec/partition/append.h"
@@ -14,6 +15,7 @@
 #include "sql/plan/methods.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/step_cost.h"
+#include "sql/plan/subquery.h"
 #include "sql/plan/timing.h"
 #include "sql/routine/effects.h"
 
@@ -187,6 +189,11 @@ plan_base_rows(struct planning *p)
 {
 	bool simple = p->has_goal && is_simple_goal(p);
 
+	if (p->x->trial) {
+		TRY(sql_trial_from(p->x, p->q, wanted(p), &p->node));
+		p->sorted |= p->node->sorted;
+		return NULL;
+	}
 	if (p->has_goal && !simple)
 		TRY(try_goal(p));
 	if (!p->input.node)
@@ -213,7 +220,8 @@ plan_rows(struct planning *p)
 		p->node = sql_values_node(p->x, p->q);
 		return NULL;
 	}
-	TRY(sql_try_branches(p->x, p->q, rows, wanted(p), &p->input));
+	if (!p->x->trial)
+		TRY(sql_try_branches(p->x, p->q, rows, wanted(p), &p->input));
 	if (!p->input.node)
 		return sql_plan_setop(p->x, p->q, &p->node);
 	take_input(p);
@@ -251,6 +259,8 @@ plan_group(struct planning *p)
 		TRY(sql_try_driver(p->x, q, &p->goal, &p->input));
 	if (p->input.node)
 		group_input(p);
+	else if (p->x->trial)
+		TRY(sql_trial_groups(p->x, q, &p->node));
 	else
 		TRY(sql_plan_groups(p->x, q, &p->node));
 	sql_cost_groups(p->node, q, q->groups, q->n_groups - q->n_dependent,
@@ -259,6 +269,7 @@ plan_group(struct planning *p)
 	if (!q->having)
 		return NULL;
 	having = sql_fold(p->x, q->having);
+	p->node = sql_lookahead_having(p->node, q, having);
 	p->node = sql_is_never_true(having) && !p->x->explain
 		      ? sql_limit_node(p->x, p->node, 0, 0, NULL, 0)
 		      : sql_filter_node(p->x, q, p->node, having, p->width);
@@ -268,6 +279,7 @@ plan_group(struct planning *p)
 static void
 project(struct planning *p, struct expr **es, uint32_t n)
 {
+	p->node = sql_lookahead_exprs(p->node, p->q, p->width, es, n);
 	p->node = sql_select_node(p->x, p->node, p->width, es, n);
 	p->width = n;
 }
@@ -715,6 +727,8 @@ sql_plan_query(
 	    .x = x, .q = q, .count = UINT64_MAX, .sorted = q->n_sort == 0};
 	bool buffers;
 
+	TRY(sql_join_large_lists(x, &p.q));
+	q = p.q;
 	TRY(eval_count(x, q->offset, "OFFSET",
 	    ERRCODE_INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE, &p.skip));
 	TRY(eval_count(x, q->limit, "LIMIT",

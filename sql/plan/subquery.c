@@ -183,7 +183,8 @@ sql_join_large_lists(struct sql_exec *x, const struct sql_query **q)
 	uint32_t n, n_kept = 0;
 
 	if (!x->plan->nested.n_subs || x->parent || !x->src ||
-	    !x->src->ignores_reach || (*q)->n_locked || (*q)->locking)
+	    !x->src->ignores_reach || (*q)->n_locked || (*q)->locking ||
+	    x->plan->effects || x->env->for_cursor)
 		return NULL;
 	es = conjuncts(*q, &n);
 	kept = NEW_N(x->arena, struct expr *, n + 1);

@@ -108,8 +108,10 @@ choose_key(struct reading *g, bool in_order, bool *found)
 		list_conditions(g, g->rs->items[i]);
 		for (uint32_t k = g->fixed.n; k < g->n_conjs; k++)
 			g->conjs[k].e = generalize(a, g->conjs[k].e);
-		TRY(sql_plan_access(
-		    g->run, q, q->rels[0], g->conjs, g->n_conjs, r));
+		/* It may reorder the conditions. */
+		TRY(sql_plan_access(g->run, q, q->rels[0],
+		    arena_dup(a, g->conjs, g->n_conjs * sizeof *g->conjs),
+		    g->n_conjs, r));
 	}
 	*found =
 	    !r->empty && !r->n_candidates && !r->inverted && follows_inputs(g);

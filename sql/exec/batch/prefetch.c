@@ -27,7 +27,8 @@ sql_may_run_ahead(const struct sql_exec *x)
 bool
 sql_may_prefetch(const struct sql_exec *x)
 {
-	return x->trial != NULL;
+	return x->trial || (sql_may_run_ahead(x) &&
+			       !(x->env->disabled & SQL_METHOD_MATERIAL));
 }
 
 size_t

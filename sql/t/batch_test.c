@@ -209,7 +209,8 @@ repeated_values_run_once(void)
 		CHECK(t.gets == 58);
 	}
 	run(&t,
-	    "SELECT (SELECT random() FROM post WHERE id = a.boss) FROM author "
+	    "SELECT (SELECT coalesce(id, random()) FROM post WHERE id = "
+	    "a.boss) FROM author "
 	    "a WHERE id > 2",
 	    0);
 	CHECK(t.gets == 58);

@@ -250,6 +250,7 @@ mem_scan_next(
 		if (!cl_ranges_have(sc->req.among, sc->req.n_among, sc->last))
 			continue;
 		TRY(read_row(a, &sc->req, r, row));
+		row->order = arena_str(a, sc->last);
 		ctx.row = row->vals;
 		ctx.n_row = sc->req.n_columns;
 		if (sc->req.filter)

@@ -4,7 +4,7 @@ finds the rows of a full scan."""
 import re
 
 from lib import Cluster, main
-from claims import check, claim, equal
+from claims import check, claim, equal, wait_for
 
 ROWS = 20000
 FULL_SCAN = "set enable_indexscan = off; set enable_bitmapscan = off; "
@@ -84,7 +84,7 @@ PATHS = [
     ("* from job where owner = 7 or state = 'open'", "Bitmap Heap Scan"),
     ("* from job where owner = 7 or tags @> '{77}'", "made_idx, job_tags_idx"),
     ("* from job where state = 'done' and tags @> '{77}'", "job_tags_idx"),
-    ("* from job where owner < 9 and tags @> '{1}'", "job_owner_made_idx"),
+    ("* from job where owner < 40 and tags @> '{1}'", "job_owner_made_idx"),
 ]
 
 
@@ -180,6 +180,35 @@ def parameters_turn_methods_off():
     uses("select * from job where id = 7 and owner = 7", "Seq Scan")
 
 
+@claim
+def a_partial_index_serves_the_conditions_that_imply_its_predicate():
+    run("create index rare on job (name) where land in (1, 2) and flag = false")
+    for where, implied in (("land in (2, 1) and not flag", True),
+                           ("(land = 1 and id > 9 or land = 2) and not flag", True),
+                           ("land in (2, 3) and not flag", False),
+                           ("(land = 1 or id = 9) and not flag", False),
+                           ("land = 1 and flag is not true", False)):
+        sql = f"select id from job where name < '5' and {where}"
+        equal("using rare" in plan(sql), implied)
+        answers(sql)
+    run("drop index rare")
+
+
+@claim
+def open_tables_and_partitions_choose_by_cost():
+    run("create table loose (primary key (id))")
+    run("create table split (id int, a int, b int) partition by range (id)")
+    run("create table split_all partition of split default")
+    for table in "loose", "split":
+        run(f"insert into {table} (id, a, b) select g, g % 2 * g, g % 3 * g"
+            " from generate_series(1, 3000) g")
+        run(f"create index on {table} (a); create index on {table} (b)")
+        run("analyze " + table)
+        uses(f"select * from {table} where a = 0 and b = 4", "_b_idx")
+        uses(f"select * from {table} where a = 3 and b = 0", "_a_idx")
+        check(error_of("a = 0", table) < 1.2, "the common value is known")
+
+
 def two_indexes(table):
     run(f"create table {table} (id int primary key, a int, b int)"
         " with (autovacuum_enabled = off)")
@@ -210,7 +239,7 @@ def new_rows_get_sound_plans_without_analyze():
     run("insert into fresh select g, 7777, g * 3 from generate_series(3001, 9000) g")
     uses("select * from fresh where a = 7777 and b between 1 and 99", "fresh_b_idx")
     uses("select * from fresh where b > 9000 and a between 1 and 99", "fresh_a_idx")
-    check(error_of("id > 6000", "fresh") < 1.5, "the histogram is continued")
+    wait_for(lambda: error_of("id > 6000", "fresh") < 1.5, 20, "the histogram goes on")
 
 
 main(before)

@@ -10,6 +10,7 @@
 
 #define COST_RANGE      2.0  /* encoding a range, and sending it */
 #define COST_ENTRY      0.7  /* passing an index entry */
+#define COST_ENTRY_ROW  2.0  /* making a row of it */
 #define COST_LISTED     0.7  /* sorting its key among others */
 #define COST_FETCH      6.0  /* its row, far from the previous one */
 #define COST_FETCH_NEAR 2.5  /* its row, on the previous one's page */
@@ -370,7 +371,7 @@ index_cost(struct sql_choice *c, const struct sql_access_path *a, double share)
 		return most * COST_ENTRY + c->profile.rows * COST_REDERIVED +
 		       rows * COST_FETCH_NEAR;
 	if (a->hints & CL_HINT_INDEX_ONLY)
-		return rows * (1 + (lists ? COST_LISTED : 0));
+		return rows * (COST_ENTRY_ROW + (lists ? COST_LISTED : 0));
 	/* Rows before an OFFSET need only their keys (exec/scan_offset.c). */
 	if (a->sorted && c->net.takes_hints && c->omitted > CL_ENTRIES_MANY &&
 	    filter_cost(c, k, 1) <= 0)

@@ -13,6 +13,7 @@
 /* The same for a path that ignores all bounds. It passes deleted rows too, and
  * gets slower as the table grows. */
 #define GAIN_UNBOUNDED 2000.0
+#define ROWS_FEW       32.0
 #define COUNTS_MAX     4u
 /* Costs of a plan, in round trips, from which a count may pay: of a key whose
  * rows are guessed, and of one that has statistics. */
@@ -129,11 +130,39 @@ has_mixed_key(const struct sql_key *pkey)
 	return false;
 }
 
+/* Whether `other` rests on no condition that k does not use too. */
+static bool
+subsumes(const struct sql_choice *c, const struct sql_key *k,
+    const struct sql_key *other)
+{
+	for (uint32_t i = 0; i < c->n; i++)
+		if (sql_key_uses(other, &c->conjs[i]) &&
+		    !sql_key_uses(k, &c->conjs[i]))
+			return false;
+	return !other->where || other == k;
+}
+
+/* Whether the first path is so short that pricing others cannot pay. */
+static bool
+is_short(const struct sql_choice *c)
+{
+	const struct sql_key *k = c->best;
+
+	if (!sql_key_rank(k) || k->size.rows + k->size.ranges > ROWS_FEW ||
+	    c->lookup || k->x->env->disabled ||
+	    (c->sorted && !c->paths->sorted))
+		return false;
+	for (uint32_t i = 0; i < c->n; i++)
+		if (!sql_key_uses(k, &c->conjs[i]))
+			return false;
+	return true;
+}
+
 static void
 list_paths(struct sql_choice *c)
 {
 	add_key(c, c->best);
-	if (sql_choice_is_final(c) || has_mixed_key(c->pkey))
+	if (sql_choice_is_final(c) || is_short(c) || has_mixed_key(c->pkey))
 		return;
 	for (uint32_t i = 0; i < c->n_keys; i++) {
 		if (c->keys[i] != c->best)
@@ -351,7 +380,11 @@ doubtful(const struct sql_choice *c, double *enough)
 	bool walks = best->sorted && c->wanted > 0;
 
 	for (struct sql_access_path *a = c->paths; a; a = a->next) {
-		if (a == best)
+		/* Whatever a count says, such a key has no fewer rows. */
+		if (a == best ||
+		    (!a->n_parts && !a->inverted &&
+			(best->sorted || !a->sorted || c->wanted <= 0) &&
+			subsumes(c, best->key, a->key)))
 			continue;
 		if ((is_bounded(a) || a->sorted) &&
 		    (!rival || score(a) < score(rival)))

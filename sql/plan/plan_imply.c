@@ -1,8 +1,13 @@
 /* Whether conditions that hold imply another one: the predicate of a partial
  * index.  Simple proofs only: the same condition is there; a comparison says
  * that what it compares is not NULL, or bounds it more narrowly; a column that
- * equals a constant makes the rest constant. */
+ * has one of some constants makes the rest constant; each arm of an OR implies
+ * it. */
 #include "sql/plan/plan_int.h"
+
+/* Of nested ANDs and ORs, and of the arms or values that must all be proved. */
+#define DEPTH_MAX 3u
+#define CASES_MAX 100u
 
 /* ---- not NULL ---- */
 
@@ -82,7 +87,7 @@ is_identity(uint32_t type)
 	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8 ||
 	       type == EX_TEXT || type == EX_BOOL || type == EX_DATE ||
 	       type == EX_TIMESTAMP || type == EX_TIMESTAMPTZ ||
-	       type == EX_UUID;
+	       type == EX_UUID || type == EX_VARCHAR;
 }
 
 struct given {
@@ -99,38 +104,79 @@ put_value(struct expr *e, void *arg, struct expr **out)
 	return NULL;
 }
 
-/* `want` is true of the value that `have` says something has. */
 static bool
-is_true_of(struct sql_exec *x, const struct expr *have, const struct expr *want)
+is_true_with(struct sql_exec *x, struct given g, const struct expr *want)
 {
-	struct given g = {NULL, NULL};
 	struct sql_rewrite how = {.before = put_value, .arg = &g};
 	struct expr *e = (struct expr *)(uintptr_t)want;
-	struct bound b;
 
-	if (!read_bound(have, &b) || !b.lower || !b.upper ||
-	    !is_identity(b.v.type))
-		return false;
-	g = (struct given){b.x, have->args[1]};
-	if (sql_expr_rewrite(x->arena, e, &how, &e))
+	if (g.v->node != EX_CONST || g.v->type != g.x->type ||
+	    !is_identity(g.v->type) || sql_expr_rewrite(x->arena, e, &how, &e))
 		return false;
 	e = sql_fold_condition(x, e);
 	return e->node == EX_CONST && !e->u.con.null && e->u.con.u.b;
+}
+
+/* `want` is true of each value that `have` leaves to its operand. */
+static bool
+is_true_of(struct sql_exec *x, const struct expr *have, const struct expr *want)
+{
+	struct given g = {have->n_args ? have->args[0] : have, NULL};
+	struct bound b;
+
+	switch (have->node) {
+	case EX_COLUMN:
+	case EX_IS_TRUE:
+	case EX_IS_FALSE:
+	case EX_NOT:
+		g.v = ex_const(x->arena, val_bool(have->node == EX_COLUMN ||
+						  have->node == EX_IS_TRUE));
+		return is_true_with(x, g, want);
+	case EX_IN:
+		break;
+	default:
+		if (!read_bound(have, &b) || !b.lower || !b.upper)
+			return false;
+	}
+	for (uint32_t i = 1; i < have->n_args; i++) {
+		g.v = have->args[i];
+		if (i > CASES_MAX || !is_true_with(x, g, want))
+			return false;
+	}
+	return true;
+}
+
+static bool
+implies(struct sql_exec *x, const struct expr *have, const struct expr *want,
+    unsigned depth)
+{
+	bool all = have->node == EX_OR && have->n_args <= CASES_MAX;
+
+	if (ex_equal(have, want) || is_narrower(have, want) ||
+	    is_true_of(x, have, want) ||
+	    (want->node == EX_IS_NOT_NULL && is_strict_in(have, want->args[0])))
+		return true;
+	if (depth++ == DEPTH_MAX)
+		return false;
+	for (uint32_t i = 0; all && i < have->n_args; i++)
+		all = implies(x, have->args[i], want, depth);
+	if (have->node == EX_OR)
+		return all;
+	for (uint32_t i = 0; have->node == EX_AND && i < have->n_args; i++)
+		if (implies(x, have->args[i], want, depth))
+			return true;
+	for (uint32_t i = 0; want->node == EX_OR && i < want->n_args; i++)
+		if (implies(x, have, want->args[i], depth))
+			return true;
+	return false;
 }
 
 bool
 sql_implied(struct sql_exec *x, const struct expr *want,
     const struct sql_conj *conjs, uint32_t n)
 {
-	for (uint32_t i = 0; i < n; i++) {
-		const struct expr *have = conjs[i].e;
-
-		if (ex_equal(have, want) || is_narrower(have, want) ||
-		    is_true_of(x, have, want))
+	for (uint32_t i = 0; i < n; i++)
+		if (implies(x, conjs[i].e, want, 0))
 			return true;
-		if (want->node == EX_IS_NOT_NULL &&
-		    is_strict_in(have, want->args[0]))
-			return true;
-	}
 	return false;
 }

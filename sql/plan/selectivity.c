@@ -153,10 +153,23 @@ read_clause(
 	}
 }
 
+/* Whether `one` has a single value, which c does not admit. */
+static bool
+excludes(struct sql_exec *x, const struct sql_clause *c,
+    const struct sql_clause *one)
+{
+	return !c->unknown && !one->unknown && one->n_values == 1 &&
+	       !sql_clause_admits(x, c, one->values[0]);
+}
+
 /* Narrows a clause by another one with the same subject. */
 static void
 narrow(struct sql_exec *x, struct sql_clause *c, const struct sql_clause *by)
 {
+	if (excludes(x, c, by) || excludes(x, by, c)) {
+		*c = (struct sql_clause){.subject = c->subject};
+		return;
+	}
 	if (by->kind == SQL_CLAUSE_VALUES) {
 		if (c->kind == SQL_CLAUSE_RANGE || by->n_values < c->n_values)
 			*c = *by;

@@ -302,7 +302,8 @@ void st_scan_slice(struct kv *kv, void *arg);
 /* The keys of one walk, with a cursor on its next row. */
 struct st_scan_range {
 	struct kv_cur *cur;
-	uint32_t slot; /* the number of the walk */
+	uint32_t slot;     /* the number of the walk */
+	uint32_t among_at; /* forwards: all earlier ranges are passed */
 	struct str lo;
 	struct str key, value;
 	bool live;

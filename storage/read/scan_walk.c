@@ -102,6 +102,19 @@ is_elsewhere(const struct st_scan *s, const struct st_scan_range *r, uint32_t i)
 	       s->among_slots[i] != 1u + s->m->slots[r->slot].slot;
 }
 
+/* As cl_ranges_at. A forward cursor is mostly in the same range or the next. */
+static uint32_t
+range_at(const struct st_scan *s, struct st_scan_range *r, struct str key)
+{
+	if (s->m->flags & CL_SCAN_REVERSE)
+		return cl_ranges_at(s->among, s->n_among, key);
+	for (uint32_t i = r->among_at; i < r->among_at + 2 && i < s->n_among;
+	     i++)
+		if (str_cmp(key, s->among[i].end) < 0)
+			return r->among_at = i;
+	return r->among_at = cl_ranges_at(s->among, s->n_among, key);
+}
+
 /* On to the next key that is wanted: what lies between two ranges is not looked
  * at, and ranges without a key cost nothing. */
 static void
@@ -111,7 +124,7 @@ skip_unwanted(struct st_scan *s, struct st_scan_range *r)
 
 	while (s->n_among && r->live) {
 		struct str rest = str_skip(r->key, CL_KEY_PREFIX);
-		uint32_t i = cl_ranges_at(s->among, s->n_among, rest);
+		uint32_t i = range_at(s, r, rest);
 
 		if (i < s->n_among && str_cmp(s->among[i].start, rest) <= 0)
 			return;
@@ -151,6 +164,7 @@ st_scan_range_open(struct kv *kv, struct st_scan_slice *sl,
 	    s->series ? st_scan_series_cursor(kv, sl) : kv_open(kv, file_of(s));
 	r->lo = arena_str(sl->arena, range_key(s, r->slot, s->m->start));
 	r->live = false;
+	r->among_at = 0;
 	/* Where all rows are gone the engine passes by each deleted key, those
 	 * of the slots behind it too, to find that there is none. */
 	if (!s->ranged && !st_scan_slot_rows(sl, kv, r->slot))

@@ -100,7 +100,10 @@ key_of(struct join *j, const struct sql_side *side, struct sql_hashed_key *key,
 	*key = (struct sql_hashed_key){0};
 	*null = false;
 	for (uint32_t i = 0; i < s->n_keys && !*null; i++) {
-		TRY(ex_eval(&ctx, side->keys[i], &j->key_vals[i]));
+		if (side->keys[i]->node == EX_COLUMN)
+			j->key_vals[i] = s->flat[side->keys[i]->u.col];
+		else
+			TRY(ex_eval(&ctx, side->keys[i], &j->key_vals[i]));
 		*null = v[i].null;
 	}
 	return *null ? NULL : sql_hash_values(&j->key, v, s->n_keys, key);
@@ -370,7 +373,9 @@ fill_batch(struct join *j, struct sql_sought *sought)
 		sql_side_save(side, j->spec.flat, b->resume);
 		b->rows =
 		    arena_more(b->arena, b->rows, b->n, &cap, sizeof *b->rows);
-		b->rows[b->n++] = sql_row_copy(b->arena, b->resume, side->n);
+		b->rows[b->n] =
+		    arena_alloc_raw(b->arena, side->n * sizeof **b->rows);
+		sql_copy_values(b->arena, b->rows[b->n++], b->resume, side->n);
 		TRY(sql_sought_add(sought));
 	} while (b->n < b->size && !sought->full &&
 		 arena_bytes(b->arena) < work_mem);
@@ -622,14 +627,14 @@ start_outer(struct join *j)
 }
 
 static struct sql_join_row *
-next_candidate(struct join *j)
+next_candidate(struct join *j, bool *passes)
 {
 	struct sql_join_row *row = j->at;
 
 	if (j->outer_once && j->matched)
 		return NULL;
 	if (j->index)
-		return sql_join_index_next(j->index);
+		return sql_join_index_next(j->index, passes);
 	j->at = row && row != j->last ? row->same_key : NULL;
 	return row;
 }
@@ -649,7 +654,8 @@ static struct err *
 try_match(struct join *j, bool *emit)
 {
 	const struct sql_join_spec *s = &j->spec;
-	struct sql_join_row *k = next_candidate(j);
+	bool passes = false;
+	struct sql_join_row *k = next_candidate(j, &passes);
 	uint8_t bit, *byte;
 
 	if (!k) {
@@ -665,7 +671,7 @@ try_match(struct join *j, bool *emit)
 	*emit = true;
 	if (s->key_cond)
 		TRY(test(j, s->key_cond, emit));
-	if (s->cond && *emit)
+	if (s->cond && *emit && !passes)
 		TRY(test(j, s->cond, emit));
 	if (!*emit)
 		return NULL;

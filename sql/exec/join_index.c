@@ -52,6 +52,8 @@ struct sql_join_index {
 	struct sql_join_row *first, **failed;
 	uint32_t n_failed, failed_cap;
 	struct buf key;
+	bool
+	    only_bounds; /* the join filter says that the intervals intersect */
 	/* The current probe. */
 	uint64_t number;
 	struct sql_join_row *all; /* the next row, if all are candidates */
@@ -148,7 +150,10 @@ sign(struct sql_join_index *ix, const struct ex_ctx *ctx, uint32_t at,
 		const struct sql_join_term *t = &arm->terms[i];
 		struct val v;
 
-		TRY(ex_eval(ctx, t->compared[side], &v));
+		if (t->compared[side]->node == EX_COLUMN)
+			v = ctx->row[t->compared[side]->u.col];
+		else
+			TRY(ex_eval(ctx, t->compared[side], &v));
 		if (v.null) {
 			possible = false;
 		} else if (t->kind == SQL_TERM_EQUAL) {
@@ -191,6 +196,22 @@ sign_all(struct sql_join_index *ix, enum sql_join_side side, bool *failed)
 
 /* ---- building ---- */
 
+static bool
+tests_only_bounds(const struct sql_join_spec *s)
+{
+	const struct sql_join_arm *arm = s->arms.items;
+	uint32_t below = 0, above = 0;
+
+	if (s->arms.n > 1 || !s->cond)
+		return false;
+	for (uint32_t i = 0; i < arm->n_terms; i++) {
+		below += arm->terms[i].kind == SQL_TERM_BELOW;
+		above += arm->terms[i].kind == SQL_TERM_ABOVE;
+	}
+	return below <= 1 && above <= 1 &&
+	       below + above == (s->cond->node == EX_AND ? s->cond->n_args : 1);
+}
+
 struct sql_join_index *
 sql_join_index_new(struct arena *a, const struct sql_node *node,
     const struct sql_join_spec *spec)
@@ -201,6 +222,7 @@ sql_join_index_new(struct arena *a, const struct sql_node *node,
 	ix->probe_arena = arena_new(a, "join probe");
 	ix->node = node;
 	ix->spec = spec;
+	ix->only_bounds = tests_only_bounds(spec);
 	ix->arms = NEW_N(a, struct arm_index, spec->arms.n);
 	buf_init(&ix->key, a);
 	return ix;
@@ -348,11 +370,19 @@ sql_join_index_probe(struct sql_join_index *ix)
 	return NULL;
 }
 
+/* Equal bounds are left to the join filter, which knows whether they match. */
+static bool
+starts_before_end(const struct interval *x, const struct interval *y)
+{
+	return x->low.null || y->high.null || compare(&x->low, &y->high) < 0;
+}
+
 struct sql_join_row *
-sql_join_index_next(struct sql_join_index *ix)
+sql_join_index_next(struct sql_join_index *ix, bool *passes)
 {
 	struct sql_join_row *row = ix->all;
 
+	*passes = false;
 	if (row) {
 		ix->all = row->next;
 		return row;
@@ -362,10 +392,16 @@ sql_join_index_next(struct sql_join_index *ix)
 
 		ix->at = skip_ended(arm, ix->at, ix->end);
 		if (ix->at < ix->end) {
-			row = arm->entries[ix->at++].row;
+			const struct entry *e = &arm->entries[ix->at++];
+
+			row = e->row;
 			if (row->last_probe == ix->number)
 				continue;
 			row->last_probe = ix->number;
+			*passes =
+			    ix->only_bounds &&
+			    starts_before_end(e->span, &arm->probe.span) &&
+			    starts_before_end(&arm->probe.span, e->span);
 			return row;
 		}
 		if (ix->hash < arm->probe.n) {

@@ -17,7 +17,9 @@ struct err *sql_join_index_add(
     struct sql_join_index *ix, struct sql_join_row *row);
 /* Starts the search for the outer row in the base row. */
 struct err *sql_join_index_probe(struct sql_join_index *ix);
-/* Returns each candidate once, and then NULL. All partners are among them. */
-struct sql_join_row *sql_join_index_next(struct sql_join_index *ix);
+/* Returns each candidate once, and then NULL. All partners are among them.
+ * *passes if the candidate is known to satisfy spec->cond. */
+struct sql_join_row *sql_join_index_next(
+    struct sql_join_index *ix, bool *passes);
 
 #endif

@@ -28,11 +28,12 @@ void
 sql_side_load(
     const struct sql_side *side, const struct val *row, struct val *flat)
 {
-	for (uint32_t i = 0; i < side->n; i++) {
-		struct val *to = &flat[side->cols[i]];
+	const uint32_t *cols = side->cols, n = side->n;
 
-		*to = row ? row[i] : val_null(to->type);
-	}
+	for (uint32_t i = 0; row && i < n; i++)
+		flat[cols[i]] = row[i];
+	for (uint32_t i = 0; !row && i < n; i++)
+		flat[cols[i]] = val_null(flat[cols[i]].type);
 }
 
 struct err *

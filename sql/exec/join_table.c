@@ -85,10 +85,7 @@ sql_join_table_add(struct sql_join_table *t, const struct sql_hashed_key *key,
 	struct sql_join_slot *slot;
 
 	*row = (struct sql_join_row){.key_len = (uint32_t)len};
-	for (uint32_t i = 0; i < t->width; i++)
-		row->vals[i] = sql_hashes_as_int(vals[i].type)
-				   ? vals[i]
-				   : val_copy(t->arena, vals[i]);
+	sql_copy_values(t->arena, row->vals, vals, t->width);
 	*(t->last ? &t->last->next : &t->first) = row;
 	t->last = row;
 	t->n_rows++;

@@ -53,6 +53,18 @@ sql_hashes_as_int(uint32_t type)
 	       type == EX_TIMESTAMPTZ;
 }
 
+/* As val_copy for n values, without a call for the most common ones. */
+static inline void
+sql_copy_values(
+    struct arena *a, struct val *to, const struct val *from, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		to[i] = from[i];
+		if (!from[i].null && !sql_hashes_as_int(from[i].type))
+			to[i] = val_copy(a, from[i]);
+	}
+}
+
 uint64_t sql_hash_bytes(struct str bytes);
 /* Computes the key of n values, none of them NULL. Its bytes are in `b`. */
 struct err *sql_hash_values(struct buf *b, const struct val *vals, uint32_t n,

@@ -10,11 +10,13 @@
 
 #define COST_PAIR         (0.2 * SQL_COST_ROW_SENT) /* testing a join filter */
 #define COST_SPILL        (1.0 * SQL_COST_ROW_SENT) /* writing and reading a row */
-#define COST_KEY          (2.0 * SQL_COST_ROW_SENT) /* of a key filter */
+#define COST_KEY          (1.0 * SQL_COST_ROW_SENT) /* of a key filter */
+#define COST_KEY_RESENT   (0.4 * SQL_COST_ROW_SENT)
 #define COST_REPLAN       (10.0 * SQL_COST_ROW_SENT)
 #define TERMS_PENALTY     3.0 /* of sorting and searching, against hashing */
 #define FILTER_KEPT_MAX   0.5
 #define FILTER_KEYS_MAX   20000.0
+#define FILTER_PAGE_ROWS  8000.0 /* the request for each page has all keys */
 #define FILTER_ROWS_MIN   200.0
 #define PARTNERS_MAX      8.0 /* per key; beyond, other terms are used too */
 #define UNMATCHED_MIN     0.1 /* the share of the rows that an anti join keeps */
@@ -236,14 +238,26 @@ sql_filter_target(const struct sql_query *q, const struct sql_path *path,
 	return path;
 }
 
+/* Returns the cost of each key of a filter that so many rows pass. */
+static double
+key_cost(double rows)
+{
+	return COST_KEY + COST_KEY_RESENT * (1 + rows / FILTER_PAGE_ROWS);
+}
+
 double
 sql_filter_keys_max(const struct sql_path *target, double distinct)
 {
-	double saved =
-	    fmax(target->stream_cost, target->rows * SQL_COST_ROW_SENT);
+	double keys = fmin(FILTER_KEYS_MAX, FILTER_KEPT_MAX * distinct);
 
-	return fmin(fmin(FILTER_KEYS_MAX, FILTER_KEPT_MAX * distinct),
-	    saved / (COST_KEY + saved / distinct));
+	for (; keys >= 1; keys *= 0.75) {
+		double kept = target->rows * keys / distinct;
+
+		if (keys * key_cost(kept) <
+		    (target->rows - kept) * SQL_COST_ROW_SENT)
+			break;
+	}
+	return keys;
 }
 
 /* Returns the share of the outer rows that key filters keep, and adds their
@@ -275,8 +289,8 @@ price_key_filters(const struct step *s, struct sql_path *j)
 		    keys > sql_filter_keys_max(target, e->distinct[at]))
 			continue;
 		j->filters_outer = true;
-		j->cost +=
-		    COST_REPLAN + keys * COST_KEY - (1 - kept) * j->stream_cost;
+		j->cost += COST_REPLAN + keys * key_cost(kept * target->rows) -
+			   (1 - kept) * j->stream_cost;
 		j->stream_cost *= kept;
 		all *= kept;
 	}

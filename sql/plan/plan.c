@@ -115,14 +115,20 @@ static const struct sql_path *
 with_key_filters(const struct building *b, const struct sql_path *path)
 {
 	struct sql_path *copy;
+	uint32_t keys = 0;
 
 	if (!b->filters)
 		return path;
 	copy = arena_dup(b->p.x->arena, path, sizeof *path);
 	copy->filter = conjs_copy(b->p.x, &path->filter);
-	for (const struct key_filter *f = b->filters; f; f = f->next)
-		if (f->conj.rels == path->rels)
-			sql_conjs_add(b->p.x, &copy->filter, f->conj);
+	for (const struct key_filter *f = b->filters; f; f = f->next) {
+		/* All filters together must fit in one request. */
+		if (f->conj.rels != path->rels ||
+		    keys + f->conj.e->n_args > EX_NODES_MAX / 2)
+			continue;
+		keys += f->conj.e->n_args;
+		sql_conjs_add(b->p.x, &copy->filter, f->conj);
+	}
 	return copy;
 }
 

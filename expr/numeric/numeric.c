@@ -820,19 +820,28 @@ set_key_digits(struct cl_num *key, struct str digits, int scale)
 	key->digits = digits;
 }
 
+bool
+num_small_to_key(struct str x, char *room, struct cl_num *out)
+{
+	struct num_small s;
+
+	*out = (struct cl_num){.cls = CL_NUM_FINITE};
+	if (!num_small_load(x, &s) || !s.m)
+		return false;
+	out->sign = s.m < 0 ? -1 : 1;
+	set_key_digits(
+	    out, num_small_digits(&s, room + NUM_SMALL_DIGITS), s.scale);
+	return true;
+}
+
 void
 num_to_key(struct arena *a, struct str x, struct cl_num *out)
 {
-	struct num_small s;
+	char room[NUM_SMALL_DIGITS], *text;
 	struct num n;
-	char *text;
 
-	*out = (struct cl_num){.cls = CL_NUM_FINITE};
-	if (num_small_load(x, &s) && s.m) {
-		text = arena_alloc_raw(a, NUM_SMALL_DIGITS);
-		out->sign = s.m < 0 ? -1 : 1;
-		set_key_digits(out,
-		    num_small_digits(&s, text + NUM_SMALL_DIGITS), s.scale);
+	if (num_small_to_key(x, room, out)) {
+		out->digits = arena_str(a, out->digits);
 		return;
 	}
 	num_load(&n, x);

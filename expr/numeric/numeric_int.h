@@ -47,4 +47,8 @@ struct num_head {
 };
 struct num_head num_head(const struct num *n);
 
+/* As num_to_key, with the digits in NUM_SMALL_DIGITS bytes of `room`. Returns
+ * false if x is zero or not small. */
+bool num_small_to_key(struct str x, char *room, struct cl_num *out);
+
 #endif

@@ -1,4 +1,5 @@
 #include "expr/numeric/numeric_int.h"
+#include "expr/numeric/small.h"
 #include "expr/type_impl.h"
 
 static struct err *
@@ -200,9 +201,12 @@ static void
 numeric_key_enc(
     struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
 {
+	char room[NUM_SMALL_DIGITS];
 	struct cl_num n;
 
-	num_to_key(b->arena, v.u.s, &n);
+	/* A sort reuses b for all its rows, so garbage there would add up. */
+	if (!num_small_to_key(v.u.s, room, &n))
+		num_to_key(b->arena, v.u.s, &n);
 	cl_key_num(b, tag, o, &n);
 }
 

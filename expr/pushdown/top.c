@@ -11,6 +11,7 @@
  * may fill so many pages with their rows, and so many with their memory. */
 #define GROUP_PAGES        3u
 #define GROUP_MEMORY_PAGES 24u
+#define LOSER_BYTES_MAX    256u
 #define ROW_OVERHEAD       8u
 
 struct entry {
@@ -30,10 +31,24 @@ struct ex_top {
 	uint32_t arrivals;
 	struct buf order; /* of the row that was admitted last */
 	struct val first;
+	/* The first key of a row that was not admitted; NULL: none yet.
+	 * `compare` is set if comparing with it is cheaper than encoding a key.
+	 */
+	struct val loser;
+	char loser_bytes[LOSER_BYTES_MAX];
+	int (*compare)(struct val x, struct val y);
 	/* With groups or ties, in place of the heap. */
 	struct ex_ranked *ranked;
 	const struct cl_row *ranked_rows;
 };
+
+static bool
+compares_quickly(uint32_t type)
+{
+	return ex_is_int_ordered(type) || type == EX_NUMERIC ||
+	       type == EX_TEXT || type == EX_VARCHAR || type == EX_FLOAT8 ||
+	       type == EX_FLOAT4;
+}
 
 struct ex_top *
 ex_top_new(struct arena *a, const struct ex_program *p)
@@ -46,29 +61,12 @@ ex_top_new(struct arena *a, const struct ex_program *p)
 	t->p = p;
 	t->int_first = ex_is_int_ordered(p->keys[0].e->type);
 	buf_init(&t->order, a);
+	t->loser.null = true;
+	if (!p->n_group_keys && compares_quickly(p->keys[0].e->type))
+		t->compare = ex_type(p->keys[0].e->type)->cmp;
 	if (p->n_group_keys || p->ties)
 		t->ranked = ex_ranked_new(t->rows, p->limit, p->ties);
 	return t;
-}
-
-static struct err *
-group_admits(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
-{
-	const struct ex_program *p = t->p;
-	size_t group = 0;
-
-	t->order.len = 0;
-	for (uint32_t i = 0; i < p->n_keys; i++) {
-		struct val v;
-
-		TRY(ex_program_eval(ctx, p->keys[i].e, &v));
-		ex_key_put(&t->order, CL_TAG_NONE, p->keys[i].order, v);
-		if (i < p->n_group_keys)
-			group = t->order.len;
-	}
-	*yes = ex_ranked_admits(t->ranked, str_of(t->order.p, group),
-	    str_skip(buf_view(&t->order), group));
-	return NULL;
 }
 
 /* Most rows lose by their first key alone. */
@@ -85,16 +83,44 @@ loses_at_once(const struct ex_top *t)
 					 : t->first.u.i > last->u.i);
 }
 
+static bool
+follows_loser(const struct ex_top *t)
+{
+	int order;
+
+	if (t->loser.null)
+		return false;
+	if (t->first.null)
+		return !t->p->keys[0].order.nulls_first;
+	order = t->compare(t->first, t->loser);
+	return t->p->keys[0].order.desc ? order < 0 : order > 0;
+}
+
+static void
+note_loser(struct ex_top *t)
+{
+	bool bytes;
+
+	if (!t->compare || t->first.null)
+		return;
+	bytes = val_has_bytes(t->first.type);
+	if (bytes && (!t->first.u.s.len || t->first.u.s.len > LOSER_BYTES_MAX))
+		return;
+	t->loser = t->first;
+	if (bytes)
+		t->loser.u.s.p =
+		    memcpy(t->loser_bytes, t->first.u.s.p, t->first.u.s.len);
+}
+
 struct err *
 ex_top_admits(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
 {
 	const struct ex_program *p = t->p;
+	size_t group = 0;
 
 	*yes = false;
-	if (t->ranked)
-		return group_admits(t, ctx, yes);
 	TRY(ex_program_eval(ctx, p->keys[0].e, &t->first));
-	if (loses_at_once(t))
+	if (loses_at_once(t) || follows_loser(t))
 		return NULL;
 	t->order.len = 0;
 	for (uint32_t i = 0; i < p->n_keys; i++) {
@@ -103,10 +129,19 @@ ex_top_admits(struct ex_top *t, const struct ex_ctx *ctx, bool *yes)
 		if (i)
 			TRY(ex_program_eval(ctx, p->keys[i].e, &v));
 		ex_key_put(&t->order, CL_TAG_NONE, p->keys[i].order, v);
+		if (i < p->n_group_keys)
+			group = t->order.len;
 	}
-	buf_be32(&t->order, t->arrivals++);
-	*yes = t->n < p->limit ||
-	       str_cmp(buf_view(&t->order), t->heap[0].order) < 0;
+	if (t->ranked) {
+		*yes = ex_ranked_admits(t->ranked, str_of(t->order.p, group),
+		    str_skip(buf_view(&t->order), group));
+	} else {
+		buf_be32(&t->order, t->arrivals++);
+		*yes = t->n < p->limit ||
+		       str_cmp(buf_view(&t->order), t->heap[0].order) < 0;
+	}
+	if (!*yes)
+		note_loser(t);
 	return NULL;
 }
 

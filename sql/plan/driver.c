@@ -28,7 +28,7 @@
 /* The first stage of a sort has so many times the rows that are expected. */
 #define STAGE_MARGIN   8.0
 #define STAGE_ROWS_MAX 2000.0
-#define FEW_ROWS_MAX   2000.0
+#define FEW_ROWS_MAX   10000.0
 
 struct search {
 	struct sql_planning p;

@@ -16,7 +16,8 @@
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
 
-#define NOWHERE UINT32_MAX
+#define NOWHERE   UINT32_MAX
+#define COST_SKIP (2 * SQL_COST_SEEK) /* some steps, and a seek */
 /* Ranking at the nodes pays if it drops most rows, and a page holds the rest.
  */
 #define RANKED_SHARE_MAX 0.3
@@ -223,7 +224,7 @@ price_skip(const struct sql_planning *p, const struct sql_path *table,
 			1;
 	rows = fmin(e->rows, rows * prefixes * fmax(1, net.nodes));
 	e->cost = e->startup + (e->cost - e->startup) * rows / e->rows +
-		  prefixes * fmax(net.nodes, net.slots) * SQL_COST_SEEK;
+		  prefixes * fmax(net.nodes, net.slots) * COST_SKIP;
 	e->rows = rows;
 	return true;
 }

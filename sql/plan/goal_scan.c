@@ -6,8 +6,10 @@
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
 
-#define ALL_ROWS        1e15
-#define COST_REDUCE_ROW 0.5 /* grouping or ranking a row at a node */
+#define ALL_ROWS 1e15
+/* Of one row at a node. */
+#define COST_REDUCE_ROW 0.4 /* aggregating it, or offering it to a top-k */
+#define COST_RANK_ROW   1.2 /* ranking it in its group */
 
 struct sql_network
 sql_rel_network(struct sql_exec *x, const struct sql_rel *r)
@@ -149,7 +151,9 @@ double
 sql_plain_cost(const struct sql_planning *p, const struct sql_goal *g,
     const struct sql_path *path)
 {
-	bool reduces = g->aggregates ? sql_agg_is_partial(p->q) : g->first > 0;
+	bool reduces = g->first || (g->aggregates && sql_agg_is_partial(p->q));
+	double per_row =
+	    g->n_groups && !g->aggregates ? COST_RANK_ROW : COST_REDUCE_ROW;
 	double rows = path->rows, cost = path->cost, kept = rows;
 
 	if (reduces)
@@ -158,9 +162,8 @@ sql_plain_cost(const struct sql_planning *p, const struct sql_goal *g,
 					  g->groups, g->n_groups, rows));
 	if (reduces && path->kind == SQL_PATH_REL &&
 	    sql_can_push(p->x, path->rel))
-		cost = fmax(
-		    cost / 4, cost - (rows - kept) *
-					 (SQL_COST_ROW_SENT - COST_REDUCE_ROW));
+		cost = fmax(1, cost - (rows - kept) * SQL_COST_ROW_SENT) +
+		       rows * per_row;
 	else if (reduces)
 		cost += rows * SQL_COST_GROUP_ROW;
 	if (g->n_terms || (g->aggregates && !reduces))

@@ -115,6 +115,7 @@ extreme_goal(
 	    .n_terms = 1,
 	    .groups = q->groups,
 	    .n_groups = q->n_groups - q->n_dependent,
+	    .aggregates = q->n_groups > 0,
 	    .wanted = !q->n_groups,
 	    .first = 1,
 	    .n_inputs = q->n_aggs};
@@ -182,22 +183,20 @@ sql_plan_extremes(
 
 /* ---- groups, and calls with DISTINCT ---- */
 
-/* One row for each value of the groups and of the arguments of n calls. */
+/* One row for each value of the groups and of n arguments. */
 static struct sql_goal
 distinct_goal(struct arena *a, const struct sql_query *q,
-    const struct sql_agg_call *calls, uint32_t n)
+    struct expr *const *args, uint32_t n)
 {
-	struct sql_goal g = {.first = 1, .n_inputs = q->n_aggs ? q->n_aggs : 1};
-	uint32_t room = q->n_groups + 1;
+	struct sql_goal g = {.first = 1,
+	    .n_inputs = q->n_aggs ? q->n_aggs : 1,
+	    .aggregates = true};
 
-	for (uint32_t i = 0; i < n; i++)
-		room += calls[i].n_args;
-	g.groups = NEW_N(a, struct expr *, room);
+	g.groups = NEW_N(a, struct expr *, q->n_groups + n + 1);
 	for (; g.n_groups < q->n_groups - q->n_dependent; g.n_groups++)
 		g.groups[g.n_groups] = q->groups[g.n_groups];
 	for (uint32_t i = 0; i < n; i++)
-		for (uint32_t k = 0; k < calls[i].n_args; k++)
-			g.groups[g.n_groups++] = calls[i].args[k];
+		g.groups[g.n_groups++] = args[i];
 	return g;
 }
 
@@ -229,12 +228,14 @@ plan_skip_scans(
 
 	for (uint32_t i = 0; i < q->n_aggs && found; i++) {
 		const struct sql_agg_call *c = &q->aggs[i];
-		struct sql_goal g = ex_agg_extreme(c->agg)
-					? extreme_goal(a, q, c)
-					: distinct_goal(a, q, c, 1);
+		struct sql_goal g =
+		    ex_agg_extreme(c->agg)
+			? extreme_goal(a, q, c)
+			: distinct_goal(a, q, c->args, c->n_args);
 
 		TRY(add_skip_scan(x, q, g, &all, &found));
 		has_all_groups |= found;
+		g.n_inputs += !has_all_groups;
 		if (!found && g.n_terms && sql_is_leakproof(g.terms->e))
 			TRY(add_skip_scan(
 			    x, first_row_query(a, q, c), g, &all, &found));
@@ -251,19 +252,10 @@ struct err *
 sql_try_deciding_rows(
     struct sql_exec *x, const struct sql_query *q, struct sql_input *in)
 {
-	struct sql_node *scan;
 	uint32_t n_extremes;
-	struct sql_goal g;
 
 	if (x->trial || !reads_one_table(q) || !is_eligible(q, &n_extremes) ||
 	    (!q->n_groups && n_extremes == q->n_aggs))
 		return NULL;
-	TRY(plan_skip_scans(x, q, in));
-	if (in->node || n_extremes == q->n_aggs || !sql_can_push(x, q->rels[0]))
-		return NULL;
-	g = distinct_goal(x->arena, q, q->aggs, q->n_aggs);
-	TRY(sql_plan_from(x, q, &scan));
-	if (sql_push_first_rows(scan, q, &g))
-		in->node = scan;
-	return NULL;
+	return plan_skip_scans(x, q, in);
 }

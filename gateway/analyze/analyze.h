@@ -28,6 +28,9 @@ void gw_analyze_receive(struct gw_worker *w, const struct cl_analyzed *m);
 
 /* ---- reading ---- */
 
+/* As gw_stats_rows, but after a bulk write of this gateway it first waits until
+ * the leaders have applied that. */
+uint64_t gw_rows_for_plan(struct gw_stmt *s, const struct cl_table *t);
 /* For sql_source_ops.statistics. The result lives as long as `a`. `own` may be
  * NULL. */
 const struct sql_statistics *gw_statistics_for_plan(struct gw_stmt *s,

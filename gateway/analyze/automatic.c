@@ -394,7 +394,7 @@ gw_shared_statistics(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 {
 	struct gw_analyzer *z = gw_analyzer_of(s->worker);
-	uint64_t rows = t->partitioning.strategy ? 0 : gw_stats_rows(s, t);
+	uint64_t rows = t->partitioning.strategy ? 0 : gw_rows_for_plan(s, t);
 	uint64_t patience = (s->end_us - s->begun_us) / 4;
 	uint64_t until_us =
 	    s->begun_us + (patience < WAIT_US ? patience : WAIT_US);

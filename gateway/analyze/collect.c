@@ -31,7 +31,7 @@
 #define BREATHE_ROWS     1024u
 
 struct collecting {
-	struct gw_stmt stmt; /* a copy that reads the newest rows of anything */
+	struct gw_stmt stmt; /* a copy, with the job's catalog */
 	struct gw_analyze *job;
 	enum gw_occasion occasion;
 	const struct cl_table *root;
@@ -71,31 +71,52 @@ gw_committed_rows(struct gw_stmt *s, const struct cl_table *t)
 
 /* A commit can be acknowledged before its rows are applied. An ordered scan
  * waits for that at every group, and also finds the leaders. */
-static uint64_t
-await_commits(const void *arg, const struct cl_table *t)
+static bool
+await_commits(struct gw_stmt s, const struct cl_table *t, uint64_t wait_us)
 {
-	struct collecting *x = *(struct collecting *const *)arg;
 	struct sql_scan_req what = {.table = t, .limit = 1, .ordered = true};
-	struct gw_worker *w = x->stmt.worker;
-	struct arena *a = arena_new(w->world->arena, "barrier");
-	struct gw_stmt s = x->stmt;
-	struct sql_source *source = gw_source_new(a, &s);
-	uint64_t end_us =
-	    world_mono_us(w->world) +
-	    (x->occasion == GW_FOR_PLAN ? PLAN_BARRIER_US : BARRIER_US);
+	struct arena *a = arena_new(s.worker->world->arena, "barrier");
+	uint64_t end_us = world_mono_us(s.worker->world) + wait_us;
+	struct sql_source *source;
 	struct sql_scan *scan;
 	struct sql_row row;
-	bool more;
+	bool more, done = false;
 
+	s.consistency = CL_QUORUM;
+	s.snapshot = NULL;
+	s.trace = NULL;
+	s.as_role = 0;
 	gw_stmt_end_by(&s, end_us < s.end_us ? end_us : s.end_us);
-	if (!x->no_barrier &&
-	    !source->ops->scan_open(source, a, &what, &scan)) {
-		x->no_barrier =
-		    source->ops->scan_next(scan, a, &row, &more) != NULL;
+	source = gw_source_new(a, &s);
+	if (!source->ops->scan_open(source, a, &what, &scan)) {
+		done = !source->ops->scan_next(scan, a, &row, &more);
 		source->ops->scan_close(scan);
 	}
 	arena_free(a);
-	gw_stats_expire(w->stats, t->id);
+	return done;
+}
+
+uint64_t
+gw_rows_for_plan(struct gw_stmt *s, const struct cl_table *t)
+{
+	if (gw_stats_is_outrun(s->worker->stats, t->id) && !s->within &&
+	    s->consistency != CL_ONE && !t->partitioning.strategy) {
+		(void)await_commits(*s, t, BARRIER_US);
+		gw_stmt_progress(s);
+	}
+	return gw_stats_rows(s, t);
+}
+
+static uint64_t
+recount(const void *arg, const struct cl_table *t)
+{
+	struct collecting *x = *(struct collecting *const *)arg;
+
+	x->no_barrier =
+	    x->no_barrier ||
+	    !await_commits(x->stmt, t,
+		x->occasion == GW_FOR_PLAN ? PLAN_BARRIER_US : BARRIER_US);
+	gw_stats_expire(x->stmt.worker->stats, t->id);
 	gw_stmt_progress(&x->stmt);
 	return gw_committed_rows(&x->stmt, t);
 }
@@ -318,6 +339,8 @@ finish(struct collecting *x, struct arena *a, struct gw_store *st,
 	gw_cache_put(z, st->newest, body);
 	if (!gw_store_put(st, a, body))
 		return unreached(x, a, "no node could store the statistics");
+	/* Followers may have been behind when the rows were counted. */
+	gw_stats_expire(z->worker->stats, t->id);
 	if (z->n_news == CL_OBJECTS_MAX)
 		gw_analyze_announce(z->worker);
 	if (z->n_news < CL_OBJECTS_MAX)
@@ -417,10 +440,6 @@ gw_collect(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	struct err *e;
 
 	x.stmt.catalog = job->how.catalog;
-	x.stmt.consistency = CL_QUORUM;
-	x.stmt.snapshot = NULL;
-	x.stmt.trace = NULL;
-	x.stmt.as_role = 0;
 	while (occasion != GW_FOR_PLAN && z->analyses >= ANALYSES_MAX) {
 		(void)cond_wait(&z->changed, s->end_us);
 		TRY(breathe(s, a));
@@ -428,7 +447,7 @@ gw_collect(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	z->analyses++;
 	work = arena_new(z->arena, "analyze");
 	x.rows = (double)gw_sum_leaves(
-	    x.stmt.catalog, t, await_commits, &(struct collecting *){&x});
+	    x.stmt.catalog, t, recount, &(struct collecting *){&x});
 	e = analyze_table(&x, work, t, NULL);
 	e = e ? err_copy(a, e) : NULL;
 	arena_free(work);

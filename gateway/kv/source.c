@@ -352,7 +352,7 @@ gw_source_runs_programs(struct sql_source *s, const struct cl_table *t)
 uint64_t
 gw_source_table_rows(struct sql_source *s, const struct cl_table *t)
 {
-	return gw_stats_rows(gw_source_of(s)->stmt, t);
+	return gw_rows_for_plan(gw_source_of(s)->stmt, t);
 }
 
 static const struct sql_source_ops source_ops = {

@@ -19,6 +19,7 @@
 #define WRITES_MIN      20u
 #define WRITES_DIVISOR  4u
 #define WRITES_EXPIRE   (UINT64_C(1) << 48)
+#define WRITES_BULK     1000u
 #define WRITES_REPORTED 32u /* to the watcher, at a time */
 /* The estimate for a table that no node has reported on. */
 #define ROWS_UNKNOWN 1000u
@@ -194,6 +195,15 @@ is_fresh(const struct entry *e, uint64_t written, uint64_t now_us)
 	return written - e->written <= WRITES_MIN + e->rows / WRITES_DIVISOR &&
 	       now_us - e->fetched_us <
 		   (age_us < AGE_MAX_US ? age_us : AGE_MAX_US);
+}
+
+bool
+gw_stats_is_outrun(const struct gw_stats *st, uint32_t table)
+{
+	const struct entry *e = &st->entries[table % ENTRIES];
+
+	return (gw_stats_written(st, table) - e->written) % WRITES_EXPIRE >
+	       WRITES_BULK + (e->table == table ? e->rows : 0);
 }
 
 uint64_t

@@ -27,6 +27,8 @@ void gw_stats_watch(
     struct gw_stats *st, void (*fn)(void *arg, uint32_t table), void *arg);
 /* Makes all workers fetch the table's count again when they next need it. */
 void gw_stats_expire(struct gw_stats *st, uint32_t table);
+/* Whether the gateway has written far more rows than the cached count has. */
+bool gw_stats_is_outrun(const struct gw_stats *st, uint32_t table);
 /* Returns the estimated number of committed rows. May yield. */
 uint64_t gw_stats_rows(struct gw_stmt *s, const struct cl_table *t);
 

@@ -49,12 +49,23 @@ def automatic_count(table):
 @claim
 def a_loaded_table_is_sampled_once_for_its_first_plans():
     load("fresh", 5000)
-    for gateway in 1, 0, 1, 0:
+    for gateway in 0, 1, 0, 1:
         near(estimate("fresh where v = 0", gateway), 4950)
         near(estimate("fresh where v = 1", gateway), 50)
     equal(automatic_count("fresh"), 1)
     cluster.query("insert into fresh select -i, 2 from generate_series(1, 9000) i")
     near(estimate("fresh where v = 2"), 9000)
+
+
+@claim
+def statistics_objects_correct_the_estimate_for_correlated_columns():
+    cluster.query(f"create table pairs {MANUAL} as select i % 50 as a, i % 50 as b "
+                  "from generate_series(1, 20000) i")
+    for kind in "dependencies", "mcv":
+        cluster.query(f"create statistics ab ({kind}) on a, b from pairs")
+        cluster.query("analyze pairs")
+        near(estimate("pairs where a = 1 and b = 1", 1), 400)
+        cluster.query("drop statistics ab")
 
 
 @claim

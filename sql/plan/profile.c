@@ -113,6 +113,9 @@ sql_profile_statistics(struct sql_profile *p)
 			continue;
 		p->statistics = s;
 		p->described = t;
+		/* The count may have preceded the end of a bulk load. */
+		if (t == p->rel->table && p->rows < (double)s->rows)
+			p->rows = sql_table_rows(p->x, t);
 		break;
 	}
 	p->fetched = true;

@@ -139,16 +139,19 @@ def planning_goes_on_while_a_tables_node_is_paused():
 @claim
 def open_tables_and_time_series_have_statistics():
     cluster.query("create table loose (primary key (id))")
-    cluster.query("insert into loose (id, a) select i, i / 8 from generate_series(0, 9) i")
+    cluster.query("insert into loose (id, a) select i, i / 8 from "
+                  "generate_series(0, 9) i")
     cluster.query("analyze loose")
     equal(stat("loose", "a", "most_common_vals"), ["0", "1"])
     cluster.query("insert into loose (id, a) values (10, 'x'), (11, 'x'), (12, 'x')")
     equal(stat("loose", "a", "most_common_vals"), None)
     cluster.query("analyze loose")
     equal(stat("loose", "a", "most_common_vals"), ["0", "x", "1"])
-    cluster.query("create timeseries table readings (site int, ts timestamptz, v float8, "
+    cluster.query("create timeseries table readings (site int, ts "
+                  "timestamptz, v float8, "
                   "series key (site))")
-    cluster.query("insert into readings select (i > 1000)::int, to_timestamp(i * 60), i % 50 "
+    cluster.query("insert into readings select (i > 1000)::int, "
+                  "to_timestamp(i * 60), i % 50 "
                   "from generate_series(1, 50000) i")
     cluster.query("analyze readings")
     near(stat("readings", "site", "most_common_freqs")[1], 0.02)
@@ -158,8 +161,10 @@ def open_tables_and_time_series_have_statistics():
 @claim
 def random_blocks_describe_a_skewed_and_clustered_table():
     cluster.query("create table large (tenant int, id int, cart int, flag bool, "
-                  "primary key (tenant, id)) with (distribute_by = (tenant), replication = 1)")
-    cluster.query("insert into large select case when i <= 100000 then 77 else i / 500 end, "
+                  "primary key (tenant, id)) with (distribute_by = "
+                  "(tenant), replication = 1)")
+    cluster.query("insert into large select case when i <= 100000 "
+                  "then 77 else i / 500 end, "
                   "i, i / 5, i % 10 = 0 from generate_series(1, 250000) i")
     # A low target makes the table too large to be read in full.
     cluster.query("set default_statistics_target = 5; analyze large")

@@ -10,8 +10,8 @@ CREATE STATISTICS single ON half(zip) FROM t;
 CREATE VIEW defs AS
   SELECT pg_get_statisticsobjdef(oid), stxkeys, stxkind, stxstattarget,
          obj_description(oid, 'pg_statistic_ext'), pg_statistics_obj_is_visible(oid)
-    FROM pg_statistic_ext ORDER BY stxname;
-SELECT * FROM defs;
+    FROM pg_statistic_ext;
+SELECT * FROM defs ORDER BY 1;
 SELECT pg_get_statisticsobjdef_columns(oid), pg_get_statisticsobjdef_expressions(oid),
        pg_get_expr(stxexprs, stxrelid) FROM pg_statistic_ext ORDER BY stxname;
 SELECT count(*) FROM pg_stats_ext;
@@ -49,7 +49,7 @@ COMMENT ON STATISTICS other.towns IS 'by postal code';
 ALTER TABLE t RENAME zip TO code;
 ALTER TABLE t ALTER code TYPE smallint USING code * 10000;
 CREATE TABLE copy (first int, LIKE t INCLUDING ALL);
-SELECT * FROM defs;
+SELECT * FROM defs ORDER BY 1;
 DROP TABLE copy;
 ANALYZE t;
 SELECT most_common_vals FROM pg_stats_ext WHERE statistics_name = 'towns';

@@ -303,6 +303,40 @@ def a_backfill_waits_for_the_rows_of_begin_atomic():
 
 
 @slow_claim
+def triggers_fire_once_while_entries_are_loaded():
+    a = fresh("insert into t select g, g from generate_series(3, 3000) g",
+              "create table fired (id int)",
+              "create function note() returns trigger language plpgsql as $$ "
+              "begin insert into fired values (old.id); return new; end $$",
+              "create trigger k before update on t for each row "
+              "execute function note()")
+    done = []
+
+    def repeat(first):
+        c, rng, n = writer(), random.Random(first), 0
+        while not done:
+            update = "update t set n = %s where id = %d" % (
+                rng.choice(("n", "-n")), rng.randrange(first, 3000, 4))
+            run(c, *([update] if first % 2 else ["begin", update, "commit"]))
+            n += 1
+        return n
+
+    with ThreadPoolExecutor(4) as pool:
+        counts = pool.map(repeat, range(1, 5))
+        try:
+            for _ in range(15):
+                run(a, "drop index concurrently if exists u",
+                    "create unique index concurrently u on t (n)")
+        finally:
+            done.append(True)
+        updates = sum(counts)
+    equal(one(a, "select count(*) from fired"), updates)
+    equal(rows(a, "insert into t select -id, n from t on conflict do nothing "
+                  "returning id"), [])
+    run(a, "insert into t select -id, -n from t")
+
+
+@slow_claim
 def busy_writers_of_every_kind_survive_reindex():
     a = fresh("alter table t add unique (n), add d int unique deferrable",
               "insert into t select g, g, g from generate_series(3, 300) g",

@@ -4,6 +4,7 @@
 #include "expr/pushdown/keymap.h"
 #include "expr/pushdown/sides.h"
 #include "sql/exec/broadcast.h"
+#include "sql/exec/partition/append.h"
 #include "sql/plan/push_choice.h"
 
 /* The distinct values of one key, as the arguments of IN. */
@@ -132,7 +133,10 @@ plan_scan(struct broadcast *b)
 	TRY(sql_scan_node(
 	    p->x, p->q, b->spec.table->rel, &b->conjs, p->flat, &b->node.left));
 	/* If the scan refuses, all rows are joined here. */
-	(void)sql_scan_run(b->node.left, &b->spec.program, NULL);
+	if (sql_is_append(b->node.left))
+		(void)sql_append_run(b->node.left, &b->spec.program);
+	else
+		(void)sql_scan_run(b->node.left, &b->spec.program, NULL);
 	return NULL;
 }
 

@@ -4,6 +4,7 @@
 #include "sql/exec/pushdown.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
+#include "sql/plan/partition_cost.h"
 #include "sql/plan/plan_int.h"
 
 #define ALL_ROWS 1e15
@@ -161,7 +162,7 @@ sql_plain_cost(const struct sql_planning *p, const struct sql_goal *g,
 				      sql_values_under(p, &path->filter,
 					  g->groups, g->n_groups, rows));
 	if (reduces && path->kind == SQL_PATH_REL &&
-	    sql_can_push(p->x, path->rel))
+	    sql_can_push_to_partitions(p->x, path->rel))
 		cost = fmax(1, cost - (rows - kept) * SQL_COST_ROW_SENT) +
 		       rows * per_row;
 	else if (reduces)

@@ -6,6 +6,7 @@
 #include "sql/exec/nested.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/join_terms.h"
+#include "sql/plan/partition_cost.h"
 #include "sql/plan/push_choice.h"
 #include "sql/plan/virtual_key.h"
 
@@ -49,7 +50,7 @@ price_from(const struct sql_planning *outer, const struct sql_query *q,
 	out->rows = path->rows;
 	out->cost = path->cost;
 	if (q->grouped && q->n_rels == 1 && sql_agg_is_partial(q) &&
-	    sql_can_push(x, q->rels[0]))
+	    sql_can_push_to_partitions(x, q->rels[0]))
 		sql_price_partial(x, q, out);
 	return NULL;
 }

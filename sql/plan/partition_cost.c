@@ -6,13 +6,12 @@
 #include <math.h>
 
 #include "sql/exec/partition/leaves.h"
+#include "sql/exec/pushdown.h"
 #include "sql/partition/tree.h"
 #include "sql/plan/methods.h"
 
-#define COUNTED_MAX 8u /* partitions whose rows are counted */
-/* A request that overlaps others costs this share of a round trip. */
-#define OVERLAPPED 0.3
-#define ROWS_AHEAD 20.0 /* in the first page of a merged partition */
+#define COUNTED_MAX 8u   /* partitions whose rows are counted */
+#define ROWS_AHEAD  20.0 /* in the first page of a merged partition */
 
 struct pricing {
 	struct sql_exec *x;
@@ -59,7 +58,7 @@ cost_of(const struct pricing *p, double one, double scale, double n)
 	bool overlap = !(p->x->env->disabled & SQL_METHOD_ASYNC_APPEND);
 
 	return disabled + fmax(0, one - disabled - p->trip) * scale * n +
-	       p->trip * (1 + (n - 1) * (overlap ? OVERLAPPED : 1));
+	       p->trip * (1 + (n - 1) * (overlap ? SQL_OVERLAPPED_TRIP : 1));
 }
 
 static bool
@@ -164,4 +163,24 @@ sql_estimate_partitions(struct sql_exec *x, const struct sql_rel *r,
 	}
 	arena_free(trial.arena);
 	return found;
+}
+
+double
+sql_tables_read(
+    struct sql_exec *x, const struct sql_rel *r, const struct sql_conjs *conjs)
+{
+	struct sql_leaves leaves = {.n = 1};
+
+	if (r->partitions)
+		sql_leaves_find(x, r, conjs->items, conjs->n, NULL, &leaves);
+	return leaves.n;
+}
+
+bool
+sql_can_push_to_partitions(struct sql_exec *x, const struct sql_rel *r)
+{
+	struct sql_rel whole = *r;
+
+	whole.partitions = NULL;
+	return sql_can_push(x, &whole);
 }

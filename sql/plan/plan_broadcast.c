@@ -8,13 +8,15 @@
 #include "expr/pushdown/keymap.h"
 #include "sql/exec/broadcast.h"
 #include "sql/plan/methods.h"
+#include "sql/plan/partition_cost.h"
 #include "sql/plan/push_choice.h"
 #include "sql/plan/session_use.h"
 
 #define TABLE_ROWS_MIN 500.0
 /* Encoding or hashing one row of a side, and preparing the whole plan. */
-#define COST_SIDE_ROW (0.3 * SQL_COST_ROW_SENT)
-#define COST_SETUP    (200 * SQL_COST_ROW_SENT)
+#define COST_SIDE_ROW   (0.3 * SQL_COST_ROW_SENT)
+#define FULL_COPIES_MAX 8.0 /* of the largest sides, in the gateway */
+#define COST_SETUP      (200 * SQL_COST_ROW_SENT)
 /* A node hashes the sides again after so many rows. */
 #define ROWS_PER_HASHING 100000.0
 /* A side's keys become a condition of the scan if it rejects enough rows. */
@@ -214,7 +216,10 @@ price(struct plan *b)
 	for (uint32_t i = 0; i < p->n_sides; i++)
 		for (uint32_t k = 0; k < p->sides[i].n_keys; k++)
 			rows *= plan_key_list(b, i, k, &reading);
-	hashings = 2 + sql_nodes_of(b->x, t->rel) + rows / ROWS_PER_HASHING;
+	hashings = 2 +
+		   sql_nodes_of(b->x, t->rel) *
+		       sql_tables_read(b->x, t->rel, &t->filter) +
+		   rows / ROWS_PER_HASHING;
 	b->cost += reading + rows * SQL_COST_NODE_HASH;
 	for (uint32_t i = 0; i < p->n_sides; i++)
 		b->cost +=
@@ -246,7 +251,8 @@ may_receive(struct sql_exec *x, const struct sql_path *t)
 {
 	if (!t || t->rows < TABLE_ROWS_MIN || t->rel->security ||
 	    t->rel->mark.pos || t->rel->table->series.window_us ||
-	    !sql_can_push(x, t->rel) || !sql_has_extended_programs(x))
+	    !sql_can_push_to_partitions(x, t->rel) ||
+	    !sql_has_extended_programs(x))
 		return false;
 	for (uint32_t i = 0; i < t->filter.n; i++)
 		if (!ex_can_travel(t->filter.items[i].e))
@@ -282,7 +288,12 @@ sql_offer_broadcast(struct sql_push_choice *c)
 		return;
 	for (uint32_t i = 0; i < p->n_sides; i++)
 		b->cost += b->spec.sides[i].path->cost;
-	if (b->cost >= c->cost || set_columns(b) > EX_PROGRAM_SIDE_BYTES)
+	/* The scan of each partition has its own copy of the sides. */
+	if (b->cost >= c->cost ||
+	    set_columns(b) *
+		    fmax(1, sql_tables_read(x, table->rel, &table->filter) /
+				FULL_COPIES_MAX) >
+		EX_PROGRAM_SIDE_BYTES)
 		return;
 	price(b);
 	b->cost += sql_pushed_result_cost(c, table->rel);

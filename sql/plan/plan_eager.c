@@ -6,6 +6,7 @@
  * The plan is that of a rewritten copy of the query, in which a subquery stands
  * in place of the table. */
 #include "expr/pushdown/groups.h"
+#include "sql/plan/partition_cost.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/push_choice.h"
 
@@ -83,7 +84,8 @@ choose_table(struct eager *g, const struct ex_program *p)
 
 		if (r->kind != SQL_REL_TABLE || r->security)
 			return false;
-		if ((mask & ~(UINT64_C(1) << i)) || !sql_can_push(g->x, r))
+		if ((mask & ~(UINT64_C(1) << i)) ||
+		    !sql_can_push_to_partitions(g->x, r))
 			continue;
 		rows = sql_table_rows(g->x, r->table);
 		if (rows > most) {

@@ -130,6 +130,8 @@ plan_one(struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 	TRY(sql_plan_from(x, q, out));
 	if (q->where && sql_scan_may_omit(*out))
 		sql_scan_send_only(*out, sql_columns_above(x, q));
+	else if (q->where && sql_is_append(*out))
+		sql_append_send_only(*out, sql_columns_above(x, q));
 	return NULL;
 }
 

@@ -87,3 +87,26 @@ SELECT d FROM tm WHERE t > timestamptz '2024-10-27 02:50+02' ORDER BY d;
 CREATE INDEX ON tm (t);
 SET enable_seqscan = off;
 SELECT d FROM tm WHERE t > timestamptz '2024-10-27 02:50+02' ORDER BY d;
+RESET enable_seqscan;
+
+-- Skip scans and joins at the nodes, with a partition of another layout and with own writes
+CREATE TABLE hit (id int, site int, size int) PARTITION BY RANGE (id);
+CREATE TABLE hit_0 PARTITION OF hit FOR VALUES FROM (0) TO (4000);
+CREATE TABLE hit_1 (size int, site int, id int);
+ALTER TABLE hit ATTACH PARTITION hit_1 DEFAULT;
+CREATE INDEX ON hit (site, size);
+CREATE TABLE site AS SELECT g id, g % 2 kind FROM generate_series(0, 2) g;
+INSERT INTO hit SELECT g, nullif(g % 4, 3), g * 37 % 8009 FROM generate_series(1, 8000) g;
+ANALYZE hit, site;
+PREPARE smallest AS SELECT DISTINCT ON (site) site, id FROM hit ORDER BY site, size;
+PREPARE largest AS SELECT id, ARRAY(SELECT id FROM hit WHERE site = s.id ORDER BY size DESC LIMIT 2) FROM site s ORDER BY 1;
+PREPARE joined AS SELECT kind, sum(size * (s.id + 1)) FROM hit JOIN site s ON s.id = site GROUP BY 1 ORDER BY 1;
+EXECUTE smallest;
+EXECUTE largest;
+EXECUTE joined;
+BEGIN;
+UPDATE hit SET size = size + 9000 WHERE size < 9 AND id < 4000;
+EXECUTE smallest;
+EXECUTE largest;
+EXECUTE joined;
+COMMIT;

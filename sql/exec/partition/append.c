@@ -8,7 +8,6 @@
 /* The window grows with each partition that is opened, so a reader that stops
  * early wastes requests only in proportion to those that it needs. */
 #define WINDOW_FIRST 4u
-#define WINDOW_MAX   32u
 
 /* ---- requests ---- */
 
@@ -16,9 +15,11 @@ static void
 widen_window(struct append *p)
 {
 	if (p->window)
-		p->window = p->window < WINDOW_MAX ? 2 * p->window : WINDOW_MAX;
+		p->window = p->window < SQL_APPEND_WINDOW_MAX
+				? 2 * p->window
+				: SQL_APPEND_WINDOW_MAX;
 	else if (p->program || p->top)
-		p->window = WINDOW_MAX;
+		p->window = SQL_APPEND_WINDOW_MAX;
 	else
 		p->window = p->limit || p->few ? 1 : WINDOW_FIRST;
 }

@@ -11,6 +11,13 @@ struct err *sql_append_node(struct sql_exec *x, const struct sql_query *q,
     struct sql_node **out);
 bool sql_is_append(const struct sql_node *n);
 
+/* Whether n is such a node, and gets its order by sorting each partition. */
+bool sql_append_sorts(const struct sql_node *n);
+/* Makes the node read its partitions in turn, each still by the key that it has
+ * chosen for the order. *scans lists their scans, and ends with NULL. */
+struct err *sql_append_unmerged(struct sql_node *n, struct sql_node ***scans);
+/* As sql_scan_send_only, for the partitions whose scans allow it. */
+void sql_append_send_only(struct sql_node *n, const struct expr **read);
 /* Tells the node that its query q reads at most `wanted` of its rows, after
  * sorting them; 0: all. */
 void sql_append_take_limit(

@@ -5,6 +5,8 @@
 #include "sql/exec/partition/append.h"
 #include "sql/exec/partition/leaves.h"
 
+#define SQL_APPEND_WINDOW_MAX 32u /* scans that are started ahead */
+
 /* The plan of one partition. */
 struct branch {
 	const struct sql_query *query; /* with the partition for its ancestor */
@@ -22,12 +24,14 @@ struct append {
 	struct sql_leaves leaves;
 	struct branch **branches; /* the first `planned` are set */
 	bool wants_order;
+	bool limited; /* the query stops after few rows of that order */
 
 	/* What the reader has asked for. */
 	uint64_t limit;
 	uint64_t top; /* it sorts the rows itself, and keeps so many */
 	bool few;
 	const struct ex_program *program;
+	const struct expr **sent; /* NULL: all columns */
 
 	/* The rows of merged branches have the sort keys, and then the table's
 	 * columns of the base row. NULL: branches return base rows. */

@@ -1,8 +1,11 @@
 /* Plans the scan of a partitioned table. Each partition is read by its own keys
  * and indexes, and is usually planned only when the reader gets near it. */
+#include <math.h>
+
 #include "sql/exec/partition/append_int.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/demand.h"
+#include "sql/plan/partition_cost.h"
 #include "sql/plan/session_use.h"
 
 #define PARTITIONS_MANY 32u
@@ -39,6 +42,8 @@ complete_branch(struct append *p, uint32_t i)
 		sql_scan_expect_few(b->scan);
 	if (p->limit && (b->ordered || !p->outs))
 		sql_scan_limit(b->scan, p->limit);
+	if (p->sent && sql_scan_may_omit(b->scan))
+		sql_scan_send_only(b->scan, p->sent);
 	if (p->program)
 		(void)sql_scan_run(b->scan, p->program, NULL);
 	if (p->top && b->ordered) {
@@ -55,6 +60,14 @@ complete_branches(struct append *p)
 {
 	for (uint32_t i = 0; i < p->planned; i++)
 		complete_branch(p, i);
+}
+
+static void
+add_estimate(struct sql_node_estimate *sum, const struct sql_node_estimate *e)
+{
+	sum->startup = fmax(sum->startup, e->startup);
+	sum->total += e->total;
+	sum->rows += e->rows;
 }
 
 static struct err *
@@ -77,7 +90,11 @@ plan_branch(struct append *p, uint32_t i)
 	b->query = q;
 	buf_init(&b->key, x->arena);
 	TRY(sql_scan_node(x, q, r, &conjs, p->flat, &b->scan));
+	if (!p->limited)
+		q->limit = NULL;
 	b->ordered = p->wants_order && sql_scan_order(b->scan, q);
+	if (x->plan->explain)
+		add_estimate(&p->node.estimate, &b->scan->estimate);
 	complete_branch(p, i);
 	return NULL;
 }
@@ -148,7 +165,7 @@ make_merge(struct append *p)
 		p->outs[p->n_outs++] =
 		    ex_column(a, r->lock_pos + 1, EX_INT8, -1);
 	}
-	p->few = stops_early(x, q);
+	p->few = p->limited;
 	complete_branches(p);
 	if (p->leaves.merged == 1 || !x->plan->explain)
 		return;
@@ -163,7 +180,7 @@ choose_order(struct append *p)
 {
 	const struct sql_leaves *all = &p->leaves;
 	const struct sql_query *q = p->query;
-	bool limited = stops_early(p->node.x, q);
+	bool limited = p->limited = stops_early(p->node.x, q);
 	uint32_t checked =
 	    sql_leaves_can_sort(all, q) ? !limited && all->n : all->n;
 
@@ -177,7 +194,7 @@ choose_order(struct append *p)
 	p->node.sorted = true;
 	if (all->n > 1 || (all->n && !checked))
 		make_merge(p);
-	return NULL;
+	return sql_append_plan(p, all->n > 0);
 }
 
 /* ---- the node ---- */
@@ -229,6 +246,40 @@ sql_append_node(struct sql_exec *x, const struct sql_query *q,
 
 /* ---- what the planner asks of it ---- */
 
+bool
+sql_append_sorts(const struct sql_node *n)
+{
+	return sql_is_append(n) && append_of(n)->outs &&
+	       !append_of(n)->branches[0]->ordered;
+}
+
+struct err *
+sql_append_unmerged(struct sql_node *n, struct sql_node ***scans)
+{
+	struct append *p = append_of(n);
+
+	if (p->outs) {
+		n->title = "Append";
+		n->props = NULL;
+	}
+	n->sorted = false;
+	p->outs = NULL;
+	p->window = SQL_APPEND_WINDOW_MAX;
+	complete_branches(p);
+	TRY(sql_append_plan(p, p->leaves.n));
+	*scans = NEW_N(n->x->arena, struct sql_node *, p->leaves.n + 1);
+	for (uint32_t i = 0; i < p->leaves.n; i++)
+		(*scans)[i] = p->branches[i]->scan;
+	return NULL;
+}
+
+void
+sql_append_send_only(struct sql_node *n, const struct expr **read)
+{
+	append_of(n)->sent = read;
+	complete_branches(append_of(n));
+}
+
 void
 sql_append_take_limit(
     struct sql_node *n, const struct sql_query *q, uint64_t wanted)
@@ -261,13 +312,11 @@ sql_append_expect_few(struct sql_node *n)
 bool
 sql_append_run(struct sql_node *n, const struct ex_program *program)
 {
-	struct sql_source *src = n->x->src;
 	struct append *p = append_of(n);
 
 	if (n->sorted || p->limit || p->top || !p->leaves.n ||
-	    p->leaves.rel->lock || n->x->env->no_pushdown ||
-	    program->join.table || !src || !src->ops->runs_programs ||
-	    !src->ops->runs_programs(src, p->leaves.rel->table))
+	    program->join.table ||
+	    !sql_can_push_to_partitions(n->x, p->leaves.rel))
 		return false;
 	p->program = arena_dup(n->x->arena, program, sizeof *program);
 	complete_branches(p);

@@ -53,7 +53,7 @@ expect_no_rows(struct client *c, const char *failure, const char *sql)
 static void
 work(struct client *c)
 {
-	if (c->index == 0)
+	if (c->index == 1)
 		rewrite(c);
 	else if (rng_below(&c->rng, 2))
 		expect_no_rows(c, "a join has found a row that does not exist",
@@ -89,7 +89,7 @@ const struct scenario scenario_statistics = {
     .name = "statistics",
     .claim = "statistics count each row once, and show no value that was "
 	     "rolled back",
-    .clients = 3,
+    .clients = 4,
     .faults_not = CHAOS_APART,
     .think_us = 400000,
     .shape = shape,

@@ -1,7 +1,5 @@
-/* Settings that steer PostgreSQL's heap and the planner's statistics. Most have
- * no effect here, but are checked and kept, so that tools read back what they
- * set.
- */
+/* Settings for storage and statistics. Those of PostgreSQL's heap have no effect
+ * here, but are checked and kept, so that tools read back what they set. */
 #include <float.h>
 #include <limits.h>
 #include <stdlib.h>

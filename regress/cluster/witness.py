@@ -76,6 +76,17 @@ def shows(sql, what):
 
 
 @claim
+def a_witness_collects_its_own_statistics():
+    cluster.query("create table sampled as select i % 3 as a, i % 6 as b "
+                  "from generate_series(1, 600) i;"
+                  "create statistics pair (ndistinct) on a, b from sampled")
+    shows("select count(*) from sampled", [(600,)])
+    ask("explain select * from sampled x join sampled y using (a) where x.b = 1")
+    shows("select n_distinct::text from pg_stats_ext", [('{"1, 2": 6}',)])
+    cluster.query("drop table sampled")
+
+
+@claim
 def a_witness_shows_what_the_cluster_has():
     cluster.query("create table shown (id int primary key, v text unique)")
     cluster.query("insert into shown select g, 'v' || g "

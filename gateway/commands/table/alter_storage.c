@@ -1,5 +1,6 @@
-/* Settings for storage and statistics. Those of PostgreSQL's heap have no effect
- * here, but are checked and kept, so that tools read back what they set. */
+/* Settings for storage and statistics. Those of PostgreSQL's heap have no
+ * effect here, but are checked and kept, so that tools read back what they set.
+ */
 #include <float.h>
 #include <limits.h>
 #include <stdlib.h>

@@ -7,6 +7,8 @@
 #define FN_LIKE     850u
 #define FN_NOT_LIKE 851u
 #define PATTERN_MAX 64u
+/* Simple tests cannot be interrupted, so a filter has only so many. */
+#define TESTS_MAX   256u
 #define NESTING_MAX 4u
 /* An IN list becomes a bitmap if that takes no more bits for each value. */
 #define BITS_PER_VALUE 1024u
@@ -239,8 +241,11 @@ as_like(const struct expr *e, struct test *t)
 }
 
 static bool
-as_simple(struct arena *a, const struct expr *e, unsigned depth, struct test *t)
+as_simple(struct arena *a, const struct expr *e, unsigned depth,
+    uint32_t *n_tests, struct test *t)
 {
+	if (++*n_tests > TESTS_MAX)
+		return false;
 	*t = (struct test){.negated = e->node == EX_NOT};
 	if (t->negated)
 		e = e->args[0];
@@ -258,13 +263,14 @@ as_simple(struct arena *a, const struct expr *e, unsigned depth, struct test *t)
 		return as_column(e->args[0], &t->column);
 	case EX_AND:
 	case EX_OR:
-		if (t->negated || depth == NESTING_MAX)
+		if (t->negated || depth == NESTING_MAX || e->n_args > TESTS_MAX)
 			return false;
 		t->kind = e->node == EX_AND ? TEST_AND : TEST_OR;
 		t->n_args = e->n_args;
 		t->args = NEW_N(a, struct test, e->n_args);
 		for (uint32_t i = 0; i < e->n_args; i++)
-			if (!as_simple(a, e->args[i], depth + 1, &t->args[i]))
+			if (!as_simple(
+				a, e->args[i], depth + 1, n_tests, &t->args[i]))
 				return false;
 		return true;
 	default:
@@ -303,7 +309,7 @@ ex_filter_new(struct arena *a, const struct expr *cond)
 {
 	struct ex_filter *f = NEW(a, struct ex_filter);
 	struct test *all = &f->simple;
-	uint32_t n = n_conjuncts(cond);
+	uint32_t n = n_conjuncts(cond), n_tests = 0;
 
 	all->kind = TEST_AND;
 	all->args = NEW_N(a, struct test, n);
@@ -311,7 +317,7 @@ ex_filter_new(struct arena *a, const struct expr *cond)
 	for (uint32_t i = 0; i < n; i++) {
 		struct test *t = &all->args[all->n_args];
 
-		if (!as_simple(a, conjunct(cond, i), 0, t))
+		if (!as_simple(a, conjunct(cond, i), 0, &n_tests, t))
 			f->rest[f->n_rest++] = conjunct(cond, i);
 		else if (!all->n_args || !narrows(t - 1, t))
 			all->n_args++;
@@ -412,11 +418,28 @@ ex_filter_decode(struct arena *a, struct str bytes,
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed scan: the filter is no condition");
 	*out = f = ex_filter_new(a, *weaker);
-	for (uint32_t i = 0; packed && c.left; i++)
+	for (uint32_t i = 0; packed && c.left; i = ++f->n_packed)
 		if (i == f->simple.n_args || i == PACKED_LISTS ||
 		    !unpack_list(
 			a, &c, conjunct(*weaker, i), &f->simple.args[i]))
 			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 			    "malformed scan: a list of the filter");
 	return NULL;
+}
+
+struct ex_filter *
+ex_filter_of_part(
+    struct arena *a, const struct expr *part, const struct ex_filter *whole)
+{
+	struct ex_filter *f = ex_filter_new(a, part);
+
+	for (uint32_t i = 0; i < f->simple.n_args; i++) {
+		struct test *t = &f->simple.args[i];
+
+		for (uint32_t k = 0; k < whole->n_packed; k++)
+			if (t->kind == TEST_NULL && t->negated &&
+			    t->column == whole->simple.args[k].column)
+				*t = whole->simple.args[k];
+	}
+	return f;
 }

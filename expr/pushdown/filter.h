@@ -41,6 +41,10 @@ void ex_filter_encode(struct buf *b, const struct expr *cond);
  * holds for all rows that pass: it has IS NOT NULL in place of such lists. */
 struct err *ex_filter_decode(struct arena *a, struct str bytes,
     const struct ex_filter **out, struct expr **weaker);
+/* As ex_filter_new, for some conjuncts of *weaker, with their lists put back.
+ */
+struct ex_filter *ex_filter_of_part(
+    struct arena *a, const struct expr *part, const struct ex_filter *whole);
 
 /* Whether the condition is true exactly if an integer, date or timestamp column
  * lies between *min and *max, both included. */

@@ -37,6 +37,7 @@ struct test {
 
 struct ex_filter {
 	struct test simple; /* an AND */
+	uint32_t n_packed;  /* its first tests came as packed lists */
 	const struct expr **rest;
 	uint32_t n_rest;
 };

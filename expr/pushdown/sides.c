@@ -5,21 +5,21 @@
 
 #define END UINT32_MAX
 /* Integer keys index an array if it has no more entries for each row. */
-#define DIRECT_PER_ROW 8u
+#define DIRECT_PER_ROW 4u
 
 struct chain {
-	uint32_t first, last, length;
+	uint32_t first, length;
 };
 
 struct side {
 	const struct ex_program_side *def;
 	uint32_t *positions;
+	/* Numbers the keys. Without it there is one integer key, whose number
+	 * is its distance from `min`. */
 	struct ex_keymap *map;
-	struct chain *chains; /* by the number of the key */
+	uint64_t min, n_chains;
+	struct chain *chains; /* by that number */
 	uint32_t longest;
-	/* For one integer key from `min` on: the first rows. May be NULL. */
-	uint32_t *direct;
-	uint64_t min, n_direct;
 	uint32_t *next;   /* by row */
 	struct val *vals; /* the columns of all rows */
 	const struct ex_filter *cond, *filter;
@@ -67,8 +67,9 @@ stops_at_match(const struct ex_program_side *d)
 	return d->kind == EX_SIDE_SEMI || d->kind == EX_SIDE_ANTI;
 }
 
+/* Replaces the values of an integer key by their numbers. */
 static void
-index_directly(struct arena *a, struct side *s, const int64_t *keys, uint32_t n)
+number_integers(struct arena *a, struct side *s, int64_t *keys, uint32_t n)
 {
 	int64_t min = keys[0], max = min;
 
@@ -78,12 +79,32 @@ index_directly(struct arena *a, struct side *s, const int64_t *keys, uint32_t n)
 	}
 	s->min = (uint64_t)min;
 	if (((uint64_t)max - s->min) / DIRECT_PER_ROW > n)
-		return;
-	s->n_direct = (uint64_t)max - s->min + 1;
-	s->direct = NEW_N(a, uint32_t, s->n_direct);
-	memset(s->direct, 0xff, s->n_direct * sizeof *s->direct);
-	while (n-- > 0)
-		s->direct[(uint64_t)keys[n] - s->min] = n;
+		s->map = ex_keymap_new(a, &s->def->keys[0]->type, 1, n);
+	else
+		s->n_chains = (uint64_t)max - s->min + 1;
+	for (uint32_t i = 0; i < n; i++)
+		keys[i] = s->map ? ex_keymap_add(
+				       s->map, &(struct val){.u.i = keys[i]})
+				 : keys[i] - min;
+}
+
+/* Each chain has its rows in their order. */
+static void
+link_rows(struct arena *a, struct side *s, const int64_t *numbers)
+{
+	const struct ex_program_side *d = s->def;
+
+	s->chains = NEW_N(a, struct chain, s->n_chains + 1);
+	s->next = NEW_N(a, uint32_t, d->n_rows + 1);
+	s->longest = 1;
+	for (uint32_t i = d->n_rows; i-- > 0;) {
+		struct chain *k = &s->chains[numbers[i]];
+
+		s->next[i] = k->length++ ? k->first : END;
+		k->first = i;
+		if (k->length > s->longest && (d->cond || !stops_at_match(d)))
+			s->longest = k->length;
+	}
 }
 
 static bool
@@ -92,38 +113,30 @@ hash_rows(struct arena *a, struct side *s)
 	const struct ex_program_side *d = s->def;
 	uint32_t *types = NEW_N(a, uint32_t, d->n_keys);
 	struct cur c = cur_of(d->rows);
-	int64_t *integers = NULL;
+	int64_t *numbers;
 
 	/* A value takes at least one byte. */
 	if ((uint64_t)d->n_rows * (d->n_keys + d->n_columns) > d->rows.len)
 		return false;
 	for (uint32_t i = 0; i < d->n_keys; i++)
 		types[i] = d->keys[i]->type;
-	s->map = ex_keymap_new(a, types, d->n_keys, d->n_rows);
+	if (d->n_keys > 1 || !ex_is_int_ordered(*types))
+		s->map = ex_keymap_new(a, types, d->n_keys, d->n_rows);
+	s->n_chains = d->n_rows;
 	s->keys = NEW_N(a, struct val, d->n_keys);
-	s->chains = NEW_N(a, struct chain, d->n_rows + 1);
-	s->next = NEW_N(a, uint32_t, d->n_rows + 1);
 	s->vals = NEW_N(a, struct val, d->n_rows * d->n_columns + 1);
-	s->longest = 1;
-	if (d->n_keys == 1 && d->n_rows && ex_is_int_ordered(*types))
-		integers = NEW_N(a, int64_t, d->n_rows);
+	numbers = NEW_N(a, int64_t, d->n_rows + 1);
 	for (uint32_t i = 0; i < d->n_rows; i++) {
-		struct chain *k;
-
 		if (!get_values(a, &c, types, d->n_keys, s->keys) ||
 		    !get_values(a, &c, d->types, d->n_columns,
 			s->vals + i * d->n_columns))
 			return false;
-		if (integers)
-			integers[i] = s->keys->u.i;
-		k = &s->chains[ex_keymap_add(s->map, s->keys)];
-		*(k->length++ ? &s->next[k->last] : &k->first) = i;
-		s->next[k->last = i] = END;
-		if (k->length > s->longest && (d->cond || !stops_at_match(d)))
-			s->longest = k->length;
+		numbers[i] =
+		    s->map ? ex_keymap_add(s->map, s->keys) : s->keys->u.i;
 	}
-	if (integers)
-		index_directly(a, s, integers, d->n_rows);
+	if (!s->map)
+		number_integers(a, s, numbers, d->n_rows);
+	link_rows(a, s, numbers);
 	return cur_done(&c);
 }
 
@@ -165,7 +178,7 @@ ex_sides_new(struct arena *a, const struct ex_program *p, uint32_t first,
 static inline struct err *
 look_up(struct side *s, const struct ex_ctx *ctx)
 {
-	uint32_t key;
+	uint64_t key;
 
 	s->started = true;
 	s->matched = false;
@@ -175,14 +188,9 @@ look_up(struct side *s, const struct ex_ctx *ctx)
 		if (s->keys[i].null)
 			return NULL;
 	}
-	if (s->direct) {
-		uint64_t at = (uint64_t)s->keys->u.i - s->min;
-
-		s->at = at < s->n_direct ? s->direct[at] : END;
-		return NULL;
-	}
-	key = ex_keymap_find(s->map, ctx->arena, s->keys);
-	if (key != EX_KEYMAP_NONE)
+	key = s->map ? ex_keymap_find(s->map, ctx->arena, s->keys)
+		     : (uint64_t)s->keys->u.i - s->min;
+	if (key < s->n_chains && s->chains[key].length)
 		s->at = s->chains[key].first;
 	return NULL;
 }

@@ -175,6 +175,8 @@ vector_of(struct walk *w, const struct cl_column *c)
 		return found->data;
 	/* A few rows are cheaper to decode than a whole column. */
 	if (w->n_batch * SKIMMED_PER_ROW < w->segment->n ||
+	    world_mono_us(w->scan->node->world) >=
+		w->slice->until_us + ST_SCAN_SLICE_US ||
 	    !st_segment_has_room(w->job, w->segment))
 		return NULL;
 	a = arena_new(NULL, "column vector");

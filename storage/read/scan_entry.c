@@ -79,15 +79,15 @@ entry_filter(const struct st_scan *s)
 		return NULL;
 	if (all->node != EX_AND)
 		return all->node != EX_CONST && is_testable(s, all, 0)
-			   ? ex_filter_new(s->arena, all)
+			   ? ex_filter_of_part(s->arena, all, s->filter)
 			   : NULL;
 	args = NEW_N(s->arena, struct expr *, all->n_args);
 	for (uint32_t i = 0; i < all->n_args; i++)
 		if (is_testable(s, all->args[i], 0) &&
 		    (n == i || !ex_untrusted_calls(all->args[i])))
 			args[n++] = all->args[i];
-	return n ? ex_filter_new(
-		       s->arena, ex_op(s->arena, EX_AND, EX_BOOL, args, n))
+	return n ? ex_filter_of_part(s->arena,
+		       ex_op(s->arena, EX_AND, EX_BOOL, args, n), s->filter)
 		 : NULL;
 }
 

@@ -307,6 +307,8 @@ st_scan_copy(const struct st_scan *s, struct arena *a, const struct cl_scan *m)
 	    .ranged = s->ranged,
 	    .n_walks = s->n_walks,
 	    .asked = s->asked,
+	    .among = s->among,
+	    .n_among = s->n_among,
 	    .program = program,
 	    .as_of = s->as_of,
 	    .pooled = true};

@@ -429,8 +429,9 @@ run_sections(struct st_scan *s, struct sections *all)
 static bool
 may_be_long(const struct st_scan *s)
 {
-	return s->ranged && !s->index && !s->n_candidates && !s->n_among &&
-	       !s->m->limit && !(s->m->flags & CL_SCAN_REVERSE);
+	return s->ranged && !s->index && !s->n_candidates && !s->m->skip &&
+	       !(s->n_among && s->series) && !s->m->limit &&
+	       !(s->m->flags & CL_SCAN_REVERSE);
 }
 
 /* Whether the page will probably not be full before it has read its rows. */

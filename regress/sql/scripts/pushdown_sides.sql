@@ -23,14 +23,15 @@ SELECT count(*), sum(s.id * h.id) FROM sale s JOIN shop h ON h.id = s.shop WHERE
 SELECT sum(id) FROM sale s WHERE EXISTS (SELECT FROM shop h WHERE h.code = s.code AND h.id * 100 > s.id);
 SELECT sum(id) FROM sale s WHERE NOT EXISTS (SELECT FROM shop h WHERE h.code = s.code AND h.id * 100 > s.id);
 SELECT s.id, s.note, h.code FROM sale s JOIN shop h ON h.id = s.shop % 31 AND s.id + h.id = 2000 ORDER BY 1;
+SELECT count(h.id), sum(s.id * h.id) FROM sale s LEFT JOIN shop h ON h.rate = s.amount;
+SELECT count(h.id), sum(s.id + h.id) FROM sale s LEFT JOIN shop h ON h.id * 99 = s.id;
+SELECT count(h.id), sum(s.id + h.id) FROM sale s LEFT JOIN shop h ON h.id = s.shop AND h.code || '' = 'none';
 SELECT count(x.one), sum(s.id + x.one) FROM sale s LEFT JOIN (SELECT id, 1 AS one FROM shop) x ON x.id = s.shop;
 
 -- Sides that are larger than their estimates, in bytes or in rows of one key.
-CREATE FUNCTION numbers(n int) RETURNS SETOF int STABLE ROWS 5 LANGUAGE plpgsql
-    AS $$ BEGIN RETURN QUERY SELECT generate_series(1, n); END $$;
 SELECT count(*), sum(length(w.t) + s.id) FROM sale s
     JOIN (SELECT id, repeat(code, 15000) AS t FROM shop OFFSET 0) w ON w.id = s.shop AND s.id % 50 < w.id / 20;
-SELECT count(*), sum(n + s.id) FROM sale s LEFT JOIN numbers(5000) n ON n * 0 + 7 = s.id + 0;
+SELECT count(*), sum(n + s.id) FROM sale s LEFT JOIN regexp_split_to_table(repeat('7', 5000), '') WITH ORDINALITY r (t, n) ON t::int = s.id + 0;
 
 SELECT paid, count(DISTINCT shop), count(*), round(avg(amount), 3), max(note) FILTER (WHERE shop = 3) FROM sale GROUP BY 1 ORDER BY 1;
 SELECT count(DISTINCT 100 / shop) FILTER (WHERE shop <> 0), array_agg(DISTINCT paid) FILTER (WHERE paid IS NOT NULL) FROM sale;

@@ -11,7 +11,7 @@ INSERT INTO sale SELECT g, nullif(g % 41, 40), 'c' || g % 13, nullif(g % 700, 3)
 ANALYZE shop, region, sale;
 CREATE VIEW totals AS SELECT r.name, count(*), sum(s.amount * h.rate)::numeric(12,2) AS total
     FROM sale s JOIN shop h ON h.id = s.shop JOIN region r ON r.id = h.region GROUP BY 1 ORDER BY 1;
-TABLE totals;
+TABLE totals ORDER BY 1;
 SELECT h.region, count(*), sum(s.id + h.id) FROM sale s LEFT JOIN shop h ON h.id = s.shop AND h.rate < s.amount GROUP BY 1 ORDER BY 1;
 SELECT count(*), sum(s.id + coalesce(h.id, 0)) FROM shop h RIGHT JOIN sale s ON h.id = s.shop WHERE h.region IS NULL;
 SELECT count(*), count(s.id), sum(s.id + h.id) FROM shop h LEFT JOIN sale s ON h.id = s.shop;
@@ -47,7 +47,7 @@ UPDATE sale SET amount = 9000, shop = 1 WHERE id % 1000 = 5;
 DELETE FROM sale WHERE amount BETWEEN 174 AND 175;
 INSERT INTO sale VALUES (-1, 2, 'new', 9001, '2020-01-01', true, 'new');
 TABLE summary;
-TABLE totals;
+TABLE totals ORDER BY 1;
 SELECT count(*) FROM sale;
 SELECT count(DISTINCT code) FROM sale;
 SELECT id, amount FROM sale ORDER BY amount DESC NULLS LAST, id LIMIT 9;
@@ -59,7 +59,7 @@ TABLE summary;
 COMMIT;
 TABLE summary;
 TABLE summary;
-TABLE totals;
+TABLE totals ORDER BY 1;
 
 -- A cursor does not see later writes, and cached columns follow the schema.
 BEGIN;

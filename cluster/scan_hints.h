@@ -21,4 +21,8 @@
 #define CL_LISTED_MAX   (1u << 18)
 #define CL_SEEK_ENTRIES 2u
 
+/* The bits from this one up stay in the gateway. For a reader that will
+ * probably stop early, they add so many KiB to each node's first page. */
+#define CL_HINT_PAGE_UNIT (1u << 16)
+
 #endif

@@ -1,6 +1,7 @@
 /* Shares the slots of a scan out to feeds, one for each node that serves some
  * of them: at its start, and again when leaders change or groups split. */
 #include "base/mutate.h"
+#include "cluster/scan_hints.h"
 #include "cluster/shape.h"
 #include "expr/table.h"
 #include "gateway/kv/scan_int.h"
@@ -47,6 +48,8 @@ feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 {
 	const struct sql_scan_req *what = sc->what;
 	struct feed *st = NEW(sc->arena, struct feed);
+	uint32_t first_page =
+	    FEW_PAGE_BYTES + what->hints / CL_HINT_PAGE_UNIT * 1024;
 
 	st->scan = sc;
 	st->leader = leader;
@@ -55,7 +58,7 @@ feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 	buf_init(&st->last, sc->arena);
 	st->msg.table = what->table->id;
 	st->msg.consistency = (uint8_t)sc->src->stmt->consistency;
-	st->msg.hints = what->hints;
+	st->msg.hints = what->hints % CL_HINT_PAGE_UNIT;
 	st->msg.start = keys->start;
 	st->msg.end = keys->end;
 	st->msg.after = keys->after;
@@ -67,8 +70,8 @@ feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 	    gw_has_level(sc->src->stmt, CL_LEVEL_SAFETY))
 		st->msg.skip = what->skip;
 	if (what->few && may_start_small(sc) && !st->msg.limit &&
-	    st->msg.bytes > FEW_PAGE_BYTES)
-		st->msg.bytes = FEW_PAGE_BYTES;
+	    st->msg.bytes > first_page)
+		st->msg.bytes = first_page;
 	if (what->few && what->eager && st->msg.bytes > FEW_PAGE_BYTES)
 		st->msg.bytes = FEW_PAGE_BYTES;
 	st->msg.columns =

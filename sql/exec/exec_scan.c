@@ -927,6 +927,12 @@ sql_scan_plain_key(const struct sql_node *scan)
 }
 
 void
+sql_scan_expect_more(struct sql_node *scan, uint16_t kib)
+{
+	scan_of(scan)->req.hints |= kib * CL_HINT_PAGE_UNIT;
+}
+
+void
 sql_scan_skip(struct sql_node *scan, uint64_t skip, bool reverse)
 {
 	struct scan *s = scan_of(scan);

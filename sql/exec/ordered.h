@@ -61,7 +61,9 @@ struct sql_node *sql_late_fetch_node(struct sql_node *child, uint32_t key_at,
 /* ---- exec_scan.c ---- */
 /* Returns the key whose ranges the source reads and filters alone, or NULL. */
 const struct sql_key *sql_scan_plain_key(const struct sql_node *scan);
-/* Makes such a scan a skip scan (cluster/skip.h). */
+/* Enlarges the first pages of a scan whose reader will probably stop early. */
+void sql_scan_expect_more(struct sql_node *scan, uint16_t kib);
+/* Makes a scan with a plain key a skip scan (cluster/skip.h). */
 void sql_scan_skip(struct sql_node *scan, uint64_t skip, bool reverse);
 /* Makes an ordered scan omit its first rows, of which it reads only the keys.
  * Returns false if it cannot. */

@@ -26,9 +26,13 @@
 #define SHARE_MARGIN       2.0
 #define FILTER_SELECTIVITY 0.3
 /* The first stage of a sort has so many times the rows that are expected. */
-#define STAGE_MARGIN   8.0
-#define STAGE_ROWS_MAX 2000.0
-#define FEW_ROWS_MAX   10000.0
+#define STAGE_MARGIN       8.0
+#define STAGE_ROWS_MAX     2000.0
+#define FIRST_PAGE_KIB_MAX 30.0
+/* A plain plan of this cost for each relation is not worth a search. */
+#define COST_TRIVIAL (1.5 * SQL_COST_ROUND_TRIP)
+/* Nor is one of this cost worth planning again, with joins at the nodes. */
+#define COST_SMALL (8 * SQL_COST_ROUND_TRIP)
 
 struct search {
 	struct sql_planning p;
@@ -270,12 +274,32 @@ try_keys(const struct search *s, struct candidate c, struct candidate *best)
 			offer(s, &c, best);
 }
 
+/* Keeps a scan from reading far beyond the rows that the goal needs. */
+static void
+bound_scan(const struct search *s, const struct candidate *c,
+    const struct sql_query *sorted, struct sql_node *scan)
+{
+	const struct sql_goal *g = s->goal;
+	const struct sql_rel *r = c->rel->rel;
+	double bytes;
+
+	if (g->first && !g->n_groups && c->fanout != SQL_FANOUT_ANY &&
+	    !hard_limit(s, c) && sql_end_after_ties(scan, sorted, g->first))
+		return;
+	if (c->share >= 1 && !s->p.q->n_locked)
+		return;
+	bytes = rows_read(c) * (sql_row_width(s->p.x, r) + SQL_PAGE_ROW_BYTES) /
+		fmax(1, sql_rel_network(s->p.x, r).nodes);
+	sql_scan_expect_few(scan);
+	sql_scan_expect_more(
+	    scan, (uint16_t)fmin(bytes / 1024, FIRST_PAGE_KIB_MAX));
+}
+
 /* Sets *out to NULL if the scan has no such order after all. */
 static struct err *
 build_key(
     const struct search *s, const struct candidate *c, struct sql_node **out)
 {
-	bool few = c->share < 1 && rows_read(c) < FEW_ROWS_MAX;
 	struct sql_query *q = sql_sorted_query(&s->p, c->rel->rel, c->local,
 	    c->n, c->share < 1 ? rows_read(c) : 0);
 	struct sql_query unlimited = *q;
@@ -285,12 +309,12 @@ build_key(
 	if (q->n_sort && !(sql_is_scan(*out) ? sql_scan_order(*out, &unlimited)
 					     : (*out)->sorted))
 		*out = NULL;
-	else if (sql_is_scan(*out) && (few || s->p.q->n_locked))
-		sql_scan_expect_few(*out);
-	else if (sql_is_append(*out) && few && !hard_limit(s, c))
-		sql_append_expect_few(*out);
-	else if (sql_is_append(*out))
+	else if (sql_is_scan(*out))
+		bound_scan(s, c, q, *out);
+	else if (sql_is_append(*out) && hard_limit(s, c))
 		sql_append_take_limit(*out, q, hard_limit(s, c));
+	else if (sql_is_append(*out) && c->share < 1)
+		sql_append_expect_few(*out);
 	return NULL;
 }
 
@@ -329,6 +353,8 @@ first_stage(const struct search *s, const struct candidate *c)
 	g.ties = !g.first &&
 		 sql_rel_network(s->p.x, c->rel->rel).one_snapshot &&
 		 rows <= STAGE_ROWS_MAX && STAGE_MARGIN * rows <= c->rel->rows;
+	for (uint32_t i = 0; i < c->rel->filter.n; i++)
+		g.ties &= !sql_expr_volatile(c->rel->filter.items[i].e);
 	if (g.ties)
 		g.first = (uint64_t)rows;
 	return g;
@@ -667,6 +693,14 @@ may_gain(
 	       sql_table_rows(x, r->table) >= SQL_GOAL_ROWS_MIN;
 }
 
+/* Row locks and volatile outputs can tell how far a plan reads ahead. */
+static bool
+is_trivial(const struct search *s, const struct sql_input *in)
+{
+	return in->cost < COST_TRIVIAL * s->p.q->n_rels && !s->goal->exact &&
+	       !s->p.q->n_locked;
+}
+
 struct err *
 sql_try_driver(struct sql_exec *x, const struct sql_query *q,
     const struct sql_goal *g, struct sql_input *in)
@@ -685,9 +719,17 @@ sql_try_driver(struct sql_exec *x, const struct sql_query *q,
 			continue;
 		if (!s.plain)
 			TRY(price_plain(&s, in));
+		if (is_trivial(&s, in))
+			break;
 		TRY(price_driver(&s, i, &c));
 		if (c.path && c.cost < best.cost)
 			best = c;
 	}
-	return best.path && best.cost < in->cost ? build(&s, &best, in) : NULL;
+	if (best.path && best.cost < in->cost)
+		return build(&s, &best, in);
+	if (in->node || !s.plain || !is_join(&s) || g->aggregates || g->exact ||
+	    in->cost > COST_SMALL * q->n_rels)
+		return NULL;
+	return sql_build_from(
+	    &s.p, &s.part, s.plain, (struct sql_driver){0}, &in->node);
 }

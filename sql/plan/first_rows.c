@@ -22,7 +22,6 @@
  */
 #define RANKED_SHARE_MAX 0.3
 #define RANKED_BYTES_MAX 700e3
-#define ROW_OVERHEAD     36.0
 
 struct err *
 sql_plan_first_rows(struct sql_exec *x, const struct sql_query *q,
@@ -343,6 +342,33 @@ sql_try_skip_scan(struct sql_exec *x, const struct sql_query *q,
 	return NULL;
 }
 
+bool
+sql_end_after_ties(
+    struct sql_node *scan, const struct sql_query *sorted, uint64_t rows)
+{
+	const struct sql_key *k = sql_scan_plain_key(scan);
+	struct cl_skip skip = {.rows = rows};
+	uint64_t ranges;
+	bool reverse;
+
+	if (!k || k->n_arms || k->t->series.window_us || !sorted->n_sort ||
+	    !nodes_select_rows(scan->x) ||
+	    !sql_network_of(scan->x, k->t).takes_hints ||
+	    !sql_key_order(k, sql_key_pinned(k), sorted, &reverse))
+		return false;
+	for (uint32_t i = 0; i < sorted->n_outs; i++) {
+		uint32_t at = column_of(k, sorted->outs[i].expr);
+
+		if (at != NOWHERE && at >= skip.tie_columns)
+			skip.tie_columns = (uint8_t)(at + 1);
+	}
+	sql_key_prefix(k, &ranges);
+	if (ranges > 1 || !skip.tie_columns)
+		return false;
+	sql_scan_skip(scan, cl_skip_pack(skip), reverse);
+	return true;
+}
+
 /* ---- ranking at the nodes ---- */
 
 static bool
@@ -366,7 +392,8 @@ ranking_pays(
 	if (!g->n_terms && g->wanted > 0 && g->wanted < kept / 2)
 		return false;
 	return kept < RANKED_SHARE_MAX * e.rows &&
-	       kept * (sql_row_width(x, r) + ROW_OVERHEAD) < RANKED_BYTES_MAX;
+	       kept * (sql_row_width(x, r) + SQL_PAGE_ROW_BYTES) <
+		   RANKED_BYTES_MAX;
 }
 
 bool
@@ -379,8 +406,7 @@ sql_push_first_rows(
 	    .n_group_keys = g->n_groups,
 	    .ties = g->ties};
 
-	if (!(sql_is_scan(scan) ||
-		(sql_is_append(scan) && !scan->sorted && !g->ties)) ||
+	if (!(sql_is_scan(scan) || (sql_is_append(scan) && !scan->sorted)) ||
 	    !g->first || g->first > EX_PROGRAM_LIMIT_MAX ||
 	    ((g->n_groups || g->ties) && !nodes_select_rows(x)) ||
 	    (g->n_groups && (q->n_rels != 1 || !ranking_pays(x, q, g))))

@@ -7,7 +7,7 @@
 #include "sql/plan/session_use.h"
 #include "sql/routine/effects.h"
 
-#define HAVING_SELECTIVITY 0.1
+#define HAVING_SELECTIVITY 0.33
 
 struct sql_query *
 sql_with_demand(struct arena *a, const struct sql_query *q)
@@ -229,8 +229,26 @@ group_by_terms(struct sql_exec *x, uint32_t n, struct sql_goal *g)
 		g->groups[g->n_groups] = g->terms[g->n_groups].e;
 }
 
+/* LIMIT in the order of the only window needs just the rows that its calls
+ * reach. */
+static void
+limit_window(struct sql_exec *x, const struct sql_query *q, uint64_t limit,
+    struct sql_goal *g)
+{
+	const struct sql_windows *w = q->windows;
+	uint64_t reach;
+
+	if (!limit || limit > UINT32_MAX || w->n_specs > 1 || q->distinct ||
+	    q->n_distinct_on || q->n_ties ||
+	    sql_window_presorts(q, w->specs) < q->n_sort)
+		return;
+	reach = sql_window_reach(x, w, 0);
+	g->first = reach < UINT32_MAX ? limit + reach : 0;
+	g->ties = true;
+}
+
 static bool
-window_goal(struct sql_exec *x, const struct sql_query *q,
+window_goal(struct sql_exec *x, const struct sql_query *q, uint64_t limit,
     const struct sql_demand *demand, struct sql_goal *g)
 {
 	uint32_t first = sql_next_window(q->windows, NULL);
@@ -250,6 +268,8 @@ window_goal(struct sql_exec *x, const struct sql_query *q,
 		group_by_terms(x, s->n_partition, g);
 		g->first = demand->rank;
 		g->ties = demand->ties;
+	} else if (!q->grouped) {
+		limit_window(x, q, limit, g);
 	}
 	return g->n_terms > 0;
 }
@@ -326,7 +346,7 @@ sql_goal_of(struct sql_exec *x, const struct sql_query *q,
 		return projection_goal(x, q, demand, g);
 	if (!q->windows)
 		set_terms(x, q, q->sort, q->n_sort, g);
-	else if (!window_goal(x, q, demand, g))
+	else if (!window_goal(x, q, limit, demand, g))
 		return false;
 	return !q->grouped || group_goal(q, g);
 }

@@ -7,7 +7,8 @@
 #include "sql/plan/demand.h"
 #include "sql/plan/driver.h"
 
-#define SQL_COST_GROUP_ROW 1.0 /* adding a row to its group */
+#define SQL_COST_GROUP_ROW 1.0  /* adding a row to its group */
+#define SQL_PAGE_ROW_BYTES 36.0 /* of a row in a page, without its columns */
 /* Fewer rows of one table are not worth the search for a better plan. */
 #define SQL_GOAL_ROWS_MIN 200.0
 /* A smaller OFFSET is not worth a second scan. */
@@ -105,6 +106,10 @@ double sql_plain_cost(const struct sql_planning *p, const struct sql_goal *g,
 /* Replaces *in by a skip scan of q's only table, if that is cheaper. */
 struct err *sql_try_skip_scan(struct sql_exec *x, const struct sql_query *q,
     const struct sql_goal *g, struct sql_input *in);
+/* Ends a scan that has the order of `sorted` after so many rows and their ties.
+ * Returns false if the nodes cannot do that. */
+bool sql_end_after_ties(
+    struct sql_node *scan, const struct sql_query *sorted, uint64_t rows);
 /* Lets the nodes select the goal's first rows from an unordered scan. Returns
  * false if they cannot, or if it would save little. */
 bool sql_push_first_rows(
@@ -112,8 +117,7 @@ bool sql_push_first_rows(
 
 /* ---- driver.c ---- */
 /* Replaces *in by a plan that streams one relation in order, if that is
- * cheaper.
- */
+ * cheaper. It may also set *in to the plain plan, which it has had to find. */
 struct err *sql_try_driver(struct sql_exec *x, const struct sql_query *q,
     const struct sql_goal *g, struct sql_input *in);
 

@@ -310,8 +310,11 @@ sort_for_window(struct planning *p, const struct sql_window_spec *s,
 	if (p->presorted >= n)
 		return !last && n;
 	sort(p, s->keys, n, 0);
-	sql_sort_per_group(
-	    p->node, s->n_partition, p->demand.rank, p->demand.ties);
+	if (p->demand.rank)
+		sql_sort_per_group(
+		    p->node, s->n_partition, p->demand.rank, p->demand.ties);
+	else if (p->has_goal)
+		sql_sort_per_group(p->node, 0, p->goal.first, true);
 	if (p->x->plan->explain)
 		sql_explain_sort(
 		    p->node, p->q, p->q->windows->inputs, s->keys, n);

@@ -5,6 +5,7 @@
 
 #include "cluster/scan_hints.h"
 #include "expr/index_cover.h"
+#include "expr/inverted/inverted.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
 
@@ -246,17 +247,18 @@ estimate_matches(struct sql_choice *c)
 static double
 handicap(const struct sql_choice *c, const struct sql_access_path *a)
 {
-	bool any_bounded = false, gains_order = a->sorted;
+	bool any_bounded = false, gains_order = a->sorted, ranks = false;
 
 	for (const struct sql_access_path *b = c->paths; b; b = b->next) {
+		ranks |= b->inverted && ex_index_is_search(b->inverted->index);
 		any_bounded |= is_bounded(b);
 		gains_order &= !(is_bounded(b) && b->sorted) && c->wanted > 0;
 	}
 	if (is_bounded(a) || !any_bounded || gains_order)
 		return a == c->paths ? 0 : GAIN_MIN;
 	/* Locking scans claim the rows of queues, whose statistics are never
-	 * current. */
-	return c->profile.rows <= SQL_TABLE_SMALL || c->rel->lock
+	 * current. A search index can rank rows without reading them. */
+	return c->profile.rows <= SQL_TABLE_SMALL || c->rel->lock || ranks
 		   ? SQL_COST_DISABLED / 2
 		   : GAIN_UNBOUNDED;
 }

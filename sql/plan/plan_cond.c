@@ -389,15 +389,13 @@ note_call(struct sql_key *k, struct sql_conj *conj)
 		c = key_col(k, (con = e->args[1], e->args[0]));
 	else if (e->args[0]->node == EX_CONST)
 		c = key_col(k, (con = e->args[0], e->args[1]));
-	if (!c)
+	if (con && con->u.con.null && sql_is_comparison(sql_op_name(e->u.func)))
+		k->empty = true; /* never true */
+	if (!c || con->u.con.null)
 		return;
 	op = sql_op_name(e->u.func);
 	if (!sql_is_comparison(op)) {
 		note_pattern(k, c, conj);
-		return;
-	}
-	if (con->u.con.null) {
-		k->empty = true; /* never true */
 		return;
 	}
 	if (con == e->args[0])

@@ -562,18 +562,18 @@ one_node_alone_is_believed(void)
 static void
 latency_ignores_load_and_follows_the_network(void)
 {
-	const uint64_t step = GW_LATENCY_PERIOD_US / 20;
+	const uint64_t step = GW_LATENCY_PERIOD_US / 100;
 	struct gw_latency l = {0};
 	uint64_t now = step;
 
 	gw_latency_note(&l, now - 9000, now);
 	CHECK(gw_latency_us(&l) == 0);
-	for (int i = 0; i < 100; i++) {
+	for (int i = 0; i < 500; i++) {
 		now += step;
 		gw_latency_note(&l, now - (i % 10 ? 9000 : 100), now);
-		CHECK(i < 8 || gw_latency_us(&l) == 100);
+		CHECK(i < 16 || gw_latency_us(&l) == 100);
 	}
-	for (int i = 0; i < 41; i++) {
+	for (int i = 0; i < 201; i++) {
 		now += step;
 		gw_latency_note(&l, now - 2000, now);
 	}

@@ -20,7 +20,7 @@ gw_latency_us(const struct gw_latency *l)
 {
 	uint64_t us = l->least_us;
 
-	if (!l->previous_us && l->samples < GW_LATENCY_SAMPLES)
+	if (!l->previous_us && l->samples < GW_LATENCY_SAMPLES / 4)
 		return 0;
 	if (l->previous_us && l->previous_us < us)
 		us = l->previous_us;

@@ -8,9 +8,10 @@
 
 #include <stdint.h>
 
-/* A period lasts until it has both this length and so many samples. */
+/* A period lasts until it has both this length and so many samples. A quarter
+ * of these give the first estimate. */
 #define GW_LATENCY_PERIOD_US 10000000u
-#define GW_LATENCY_SAMPLES   8u
+#define GW_LATENCY_SAMPLES   64u
 
 struct gw_latency {
 	uint64_t least_us, previous_us; /* 0: none */

@@ -242,4 +242,14 @@ def new_rows_get_sound_plans_without_analyze():
     wait_for(lambda: error_of("id > 6000", "fresh") < 1.5, 20, "the histogram goes on")
 
 
+@claim
+def a_queue_that_has_run_empty_is_not_searched_in_order():
+    two_indexes("queue")
+    run("analyze queue")
+    sql = "select id from queue where a = 0 order by b limit 1 for update skip locked"
+    uses(sql, "using queue_b_idx")
+    run("update queue set a = 1 where a = 0")
+    uses(sql, "using queue_a_idx")
+
+
 main(before)

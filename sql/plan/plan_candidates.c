@@ -154,7 +154,9 @@ sql_list_candidates(struct sql_choice *c)
 {
 	bool hints = c->net.takes_hints && c->profile.rows > SQL_TABLE_SMALL;
 
-	if (!c->unbounded && (c->pkey->n_arms || sql_key_is_exact(c->pkey)))
+	/* Compacted samples have no keys of their own. */
+	if (c->pkey->t->series.window_us ||
+	    (!c->unbounded && (c->pkey->n_arms || sql_key_is_exact(c->pkey))))
 		return;
 	for (uint32_t i = 0; i < c->n; i++)
 		if (c->conjs[i].e->node == EX_OR)

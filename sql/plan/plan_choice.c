@@ -73,6 +73,9 @@ add_key(struct sql_choice *c, struct sql_key *k)
 		return;
 	sql_key_size(c, k);
 	sql_key_size_entries(c, k);
+	/* A queue may have run empty since it was sampled. */
+	k->size.guessed |=
+	    c->rel->lock && c->wanted > 0 && !sorted && k->size.rows > ROWS_FEW;
 	a = sql_access_add(c, k);
 	a->sorted = sorted;
 	a->hints = is_index_only(c, k) ? CL_HINT_INDEX_ONLY : 0;

@@ -232,7 +232,7 @@ an_index_gives_order(void)
 	CHECK(plan_has(&f, "SELECT id FROM t WHERE a = 1 ORDER BY c DESC",
 	    "Index Scan Backward using i on t"));
 	CHECK(plan_has(
-	    &f, "SELECT id FROM t ORDER BY a, c LIMIT 1", "Seq Scan on t"));
+	    &f, "SELECT id FROM t ORDER BY a, c LIMIT 1", "Presorted Key: a"));
 	CHECK(plan_has(&f, "SELECT id FROM t ORDER BY a NULLS FIRST LIMIT 1",
 	    "Seq Scan on t"));
 	CHECK(plan_has(&f, "SELECT id FROM t ORDER BY a", "Seq Scan on t"));

@@ -485,8 +485,9 @@ plan_partners(struct join *j, const struct sql_sought *sought)
 	p->piece_rows = s->in_order || j->outer_once
 			    ? FIRST_PIECE_ROWS + 4 * j->batch.n
 			    : SIZE_MAX;
-	p->keys =
-	    j->one_per_key && s->n_keys == 1 ? sought->n_values : SIZE_MAX;
+	p->keys = j->one_per_key && s->n_keys == 1 && sql_is_scan(p->node)
+		      ? sought->n_values
+		      : SIZE_MAX;
 	if (p->in_pieces && s->in_order && j->batch.n <= VALUES_SLACK &&
 	    sql_is_scan(p->node) && !s->query->n_locked)
 		sql_scan_expect_few(p->node);

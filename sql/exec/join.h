@@ -52,6 +52,7 @@ struct sql_join_spec {
 	 * looks up its partners, if the outer side ends within the first batch.
 	 */
 	bool looks_up;
+	bool scans; /* no index serves the lookup */
 	uint32_t first_batch;
 	double expected_rows; /* of the outer side */
 	/* Returns the cost of a batch with n values. May be NULL. */

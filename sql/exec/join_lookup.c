@@ -297,6 +297,33 @@ longest_list(const struct sql_sought *s, struct sql_exec *run)
 		     &lists[at]));
 }
 
+/* Returns the widest bound of each inequality among the tuples, or NULL. */
+static struct expr *
+widest_bounds(struct arena *a, const struct sql_join_arm *arm,
+    const struct sql_sought_arm *of)
+{
+	struct expr *all = NULL;
+
+	for (uint32_t i = 0; i < arm->n_terms; i++) {
+		const struct sql_join_term *t = &arm->terms[i];
+		const struct sql_join_row *r = of->tuples.first;
+		struct val widest = r->vals[i];
+
+		/* Adding a time zone does not always keep the order. */
+		if (!t->sought ||
+		    (t->kind != SQL_TERM_BELOW && t->kind != SQL_TERM_ABOVE) ||
+		    (widest.type == EX_TIMESTAMP &&
+			t->compared[SQL_OUTER]->type != EX_TIMESTAMP))
+			continue;
+		for (; r; r = r->next)
+			if ((ex_type(widest.type)->cmp(r->vals[i], widest) >
+				0) == (t->kind == SQL_TERM_BELOW))
+				widest = r->vals[i];
+		all = sql_both(a, all, sql_term_for(a, t, ex_const(a, widest)));
+	}
+	return all;
+}
+
 struct expr *
 sql_sought_condition(const struct sql_sought *s, struct sql_exec *run)
 {
@@ -313,6 +340,11 @@ sql_sought_condition(const struct sql_sought *s, struct sql_exec *run)
 		if (of->reached && !uses_tuples(arm, of)) {
 			sql_operands_add(
 			    run->arena, &any, conjunction(run, arm, of, NULL));
+			continue;
+		}
+		if (s->spec->scans && of->tuples.n_rows > TUPLES_TESTED_MAX &&
+		    (e = widest_bounds(run->arena, arm, of))) {
+			sql_operands_add(run->arena, &any, e);
 			continue;
 		}
 		for (; r; r = r->next, tuples++)

@@ -427,6 +427,13 @@ price_lookup(const struct step *s, struct sql_operand *o, struct sql_path *j)
 	if (isinf(cost) && s->n_keys && penalty(s, SQL_METHOD_HASHJOIN))
 		cost = s->right->cost;
 	start_path(s, SQL_PATH_LOOKUP, false, j);
+	/* In place of a key filter, which needs an equality. */
+	j->scans = isinf(cost) && !s->n_keys && !s->g->in_order &&
+		   2 * rows < fmin(SQL_LOOKUP_BATCH, s->right->rows) &&
+		   s->right->rows >= FILTER_ROWS_MIN &&
+		   sql_only_table(s->g->p->q, o->rels);
+	if (j->scans)
+		cost = s->right->cost - FILTER_KEPT_MAX * s->right->stream_cost;
 	cost += found * SQL_COST_HASH_ROW;
 	add_stream_cost(s, j,
 	    (batches > 1 ? (batches - 1) * cost : 0) +

@@ -53,7 +53,8 @@ struct sql_path {
 	bool keeps_inner;
 	struct sql_conjs on;
 	bool by_terms; /* more than the keys lead to partners (join_terms.h) */
-	double partners;    /* inner rows that are tested for each outer row */
+	double partners; /* inner rows that are tested for each outer row */
+	bool scans; /* its one lookup has no index, and only filters a scan */
 	bool filters_outer; /* the cost assumes a key filter (exec/join.h) */
 	/* The inner side, to be planned for each batch of lookups; or NULL. */
 	const struct sql_part *part;

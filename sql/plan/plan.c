@@ -11,9 +11,10 @@
 #include "sql/plan/timing.h"
 #include "sql/plan/virtual_key.h"
 
-#define FIRST_BATCH_LIMITED 32u /* outer rows, if the query may stop early */
-#define ADAPTING_ROWS_MIN   200.0
-#define COLUMN_WIDTH        8u /* bytes, outside tables */
+#define FIRST_BATCH_LIMITED  32u /* outer rows, if the query may stop early */
+#define ADAPTING_ROWS_MIN    200.0
+#define THINNED_PARTNERS_MIN 0.5 /* on average; some keys have many more */
+#define COLUMN_WIDTH         8u  /* bytes, outside tables */
 
 /* A key filter on its way from a join to the scan of one relation. */
 struct key_filter {
@@ -241,7 +242,8 @@ plan_inner(const void *arg, struct sql_exec *run, struct expr *const *conds,
 			: sql_best_path(&b.p, &part, &path));
 	}
 	TRY(build_side(&b, j, path, out));
-	return is_semi_or_anti(j) && !j->keeps_inner
+	return is_semi_or_anti(j) && !j->keeps_inner &&
+		       j->partners >= THINNED_PARTNERS_MIN
 		   ? sql_thin_out(&b.p, path, &j->on, out)
 		   : NULL;
 }
@@ -365,6 +367,7 @@ build_join(
 	    .plan_inner = plan_inner,
 	    .arg = side,
 	    .looks_up = j->kind == SQL_PATH_LOOKUP,
+	    .scans = j->scans,
 	    .first_batch = first_batch(b, j),
 	    .expected_rows = j->outer->rows};
 	struct sql_node *outer = NULL;
@@ -374,6 +377,7 @@ build_join(
 		s.arms =
 		    sql_join_arms(p->x, p->q, &j->on, j->inner->rels, false);
 	s.by_terms = s.arms.n > 0;
+	s.looks_up &= s.by_terms || !j->by_terms;
 	s.outer = sql_side_of(p->x->arena, p->q, j->outer->rels);
 	s.inner = sql_side_of(p->x->arena, p->q, j->inner->rels);
 	list_conditions(p, j, j->inner->rels, &s);

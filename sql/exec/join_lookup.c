@@ -9,11 +9,8 @@
 #define COMBINATIONS_MAX 4096.0
 /* A scan tests an OR of this many tuples. A longer one is only a hint. */
 #define TUPLES_TESTED_MAX 8u
-/* Of a query to an inverted index, and of one whose results are compared with
- * every row of the batch. */
-#define SETS_MAX     128u
-#define SEARCHES_MAX 16u
-#define BYTES_MAX    (CL_EXPR_MAX / 4)
+#define SETS_MAX          128u /* of one query to an inverted index */
+#define BYTES_MAX         (CL_EXPR_MAX / 4)
 
 struct sql_sought_arm {
 	struct sql_join_table *lists; /* by term */
@@ -124,7 +121,7 @@ sql_sought_init(struct sql_sought *s, struct sql_exec *x, struct arena *a,
 			to->row[k] = val_null(EX_BOOL);
 			if (t->sought && t->kind > SQL_TERM_ABOVE)
 				to->tuples_max = t->kind == SQL_TERM_SEARCH
-						     ? SEARCHES_MAX
+						     ? SQL_SEARCH_BATCH
 						     : SETS_MAX;
 		}
 	}

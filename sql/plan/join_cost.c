@@ -225,7 +225,8 @@ sql_price_rel(const struct sql_planning *p, struct sql_path *path)
 
 /* ---- lookups ---- */
 
-/* Whether the table has an inverted or gist index that may serve the term. */
+/* Whether the table has an inverted index, gin or gist, that may serve the
+ * term. */
 static bool
 has_set_index(
     struct sql_exec *x, const struct sql_rel *r, const struct sql_join_term *t)
@@ -236,8 +237,7 @@ has_set_index(
 
 	while (t->cond->node == EX_CALL &&
 	       (index = cl_index_each(x->env->catalog, r->table->id, &at))) {
-		if (index->state != CL_INDEX_PUBLIC ||
-		    !(index->inverted || str_eq(index->method, STR("gist"))))
+		if (index->state != CL_INDEX_PUBLIC || !index->inverted)
 			continue;
 		for (uint32_t i = 0; i < index->n_columns; i++)
 			if (index->columns[i].column == sql_column_id(r, e) &&
@@ -266,7 +266,10 @@ price_arm(struct sql_exec *x, const struct sql_rel *r,
 		if (t->listed || (t->kind <= SQL_TERM_ABOVE && !r->table->open))
 			exprs[lookup.n_exprs++] = t->written[SQL_INNER];
 		else if (has_set_index(x, r, t))
-			by_sets = sql_round_trip_cost(x, r->table) +
+			by_sets = sql_round_trip_cost(x, r->table) *
+				      (t->kind == SQL_TERM_SEARCH
+					      ? 1 + n / SQL_SEARCH_BATCH
+					      : 1) +
 				  n * LOOKUP_PENALTY * SQL_COST_POINT;
 	}
 	/* Few outer rows are expected to reach an arm such as `x IS NULL`. */

@@ -30,7 +30,8 @@ struct sql_edge {
 	/* The operand whose `on` has it; NULL for WHERE and inner joins. */
 	const struct sql_operand *owner;
 	double selectivity;
-	bool narrows; /* it is no hash key, but has terms (join_terms.h) */
+	bool narrows;     /* it is no hash key, but has terms (join_terms.h) */
+	bool needs_index; /* as sql_arms_need_index */
 	/* Of a hashable equality, by argument; else zero. */
 	uint64_t sides[2];
 	double distinct[2];

@@ -39,7 +39,7 @@ struct step {
 	uint32_t n_edges, n_keys, n_pinned;
 	/* Selectivities of the keys, other terms, the rest, and the filter. */
 	double by_keys, by_terms, by_others, after;
-	bool uses_terms;
+	bool uses_terms, needs_index;
 	double left_keys; /* distinct ones */
 	double covered;   /* the share of them that the right side can have */
 	double pairs;     /* that the join tests */
@@ -173,6 +173,7 @@ sum_up_edges(struct step *s)
 			*(e->narrows ? &s->by_terms : &s->by_others) *=
 			    e->selectivity;
 			s->uses_terms |= e->narrows;
+			s->needs_index |= e->needs_index;
 			continue;
 		}
 		s->n_keys++;
@@ -354,6 +355,9 @@ price_hash(const struct step *s, bool swapped, struct sql_path *j)
 	    j->inner->cost +
 	    j->inner->rows * (SQL_COST_HASH_ROW * factor + on_disk) +
 	    penalty(s, s->n_keys ? SQL_METHOD_HASHJOIN : SQL_METHOD_NESTLOOP);
+	if (s->needs_index && s->uses_terms)
+		j->cost += TERMS_PENALTY * COST_PAIR * s->left->rows *
+			   s->right->rows * s->by_keys;
 	if (s->g->in_order && !sql_may_hash_in_order(j->inner))
 		j->cost = INFINITY;
 }
@@ -428,7 +432,8 @@ price_lookup(const struct step *s, struct sql_operand *o, struct sql_path *j)
 		cost = s->right->cost;
 	start_path(s, SQL_PATH_LOOKUP, false, j);
 	/* In place of a key filter, which needs an equality. */
-	j->scans = isinf(cost) && !s->n_keys && !s->g->in_order &&
+	j->scans = isinf(cost) && !s->n_keys && (!s->needs_index || rows < 2) &&
+		   !s->g->in_order &&
 		   2 * rows < fmin(SQL_LOOKUP_BATCH, s->right->rows) &&
 		   s->right->rows >= FILTER_ROWS_MIN &&
 		   sql_only_table(s->g->p->q, o->rels);

@@ -199,11 +199,16 @@ estimate_other(const struct sql_join_graph *g, struct sql_edge *e)
 		return;
 	}
 	e->selectivity = fmin(1, e->selectivity * selectivity(g, e->conj.e, 0));
-	for (uint32_t i = 0; i < g->n && !e->narrows; i++)
-		e->narrows = (g->operands[i].rels & e->rels) &&
-			     sql_join_arms(g->p->x, g->p->q, &alone,
-				 g->operands[i].rels, false)
-				 .n;
+	for (uint32_t i = 0; i < g->n && !e->narrows; i++) {
+		uint64_t rels = g->operands[i].rels;
+		struct sql_join_arms arms = {0};
+
+		if (rels & e->rels)
+			arms = sql_join_arms(
+			    g->p->x, g->p->q, &alone, rels, false);
+		e->narrows = arms.n > 0;
+		e->needs_index = sql_arms_need_index(&arms);
+	}
 }
 
 /* The filters of the operands have already accounted for constants. */

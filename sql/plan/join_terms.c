@@ -81,11 +81,11 @@ has_spans(uint32_t type)
 
 /* Reads &&, @> and <@. */
 static void
-read_set_operator(const char *op, struct sql_join_term *t)
+read_set_operator(struct arena *a, const char *op, struct sql_join_term *t)
 {
 	uint32_t left = t->cond->args[0]->type, right = t->cond->args[1]->type;
 	int container = (op[0] == '@') == (t->outer_arg == 1);
-	uint32_t elem = ex_type_elem(t->written[container]->type);
+	uint32_t type = t->written[container]->type, elem = ex_type_elem(type);
 
 	t->role[container] = op[0] == '&' ? SQL_ROLE_SET : SQL_ROLE_CONTAINER;
 	t->role[!container] = op[0] == '&' ? SQL_ROLE_SET : SQL_ROLE_CONTAINED;
@@ -93,10 +93,11 @@ read_set_operator(const char *op, struct sql_join_term *t)
 	if (left == right && ex_type(left)->tag == CL_TAG_ARRAY &&
 	    are_alike(elem, elem))
 		t->kind = SQL_TERM_ELEMENTS;
-	if (!has_spans(t->written[container]->type))
+	if (!has_spans(type))
 		return;
-	if (ex_type(t->written[container]->type)->tag == CL_TAG_MULTIRANGE)
-		elem = ex_type_elem(elem);
+	if (ex_type(type)->tag == CL_TAG_MULTIRANGE)
+		type = ex_multirange_range(type);
+	elem = ex_range_subtype(a, type);
 	if (!are_alike(elem, elem))
 		return;
 	t->kind = SQL_TERM_SPANS;
@@ -145,7 +146,7 @@ sql_join_term(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 	if (sql_is_one_of(op, "= < <= > >="))
 		return read_comparison(x, op, out);
 	if (sql_is_one_of(op, "&& @> <@")) {
-		read_set_operator(op, out);
+		read_set_operator(x->arena, op, out);
 		return true;
 	}
 	out->kind = SQL_TERM_SEARCH;
@@ -362,6 +363,16 @@ sql_join_arms(struct sql_exec *x, const struct sql_query *q,
 	for (uint32_t i = 0; i < arms.n; i++)
 		choose_form(&r, &arms.items[i]);
 	return arms;
+}
+
+bool
+sql_arms_need_index(const struct sql_join_arms *arms)
+{
+	for (uint32_t i = 0; i < arms->n; i++)
+		for (uint32_t k = 0; k < arms->items[i].n_terms; k++)
+			if (arms->items[i].terms[k].kind == SQL_TERM_SEARCH)
+				return true;
+	return false;
 }
 
 struct expr *

@@ -10,6 +10,8 @@
 #include "sql/plan/condition.h"
 
 #define SQL_JOIN_ARMS_MAX 16u
+/* The partners of a batch of SQL_TERM_SEARCH are tested with all its rows. */
+#define SQL_SEARCH_BATCH 16u
 
 enum sql_join_side { SQL_OUTER, SQL_INNER };
 
@@ -75,6 +77,8 @@ bool sql_join_term(struct sql_exec *x, const struct sql_query *q,
 /* Returns the term as a condition on the inner side, for one outer value. */
 struct expr *sql_term_for(
     struct arena *a, const struct sql_join_term *t, struct expr *value);
+/* Whether the gateway would have to test some term on all pairs of rows. */
+bool sql_arms_need_index(const struct sql_join_arms *arms);
 /* Returns a condition like that of a lookup, with unknown values; NULL if it
  * would ask for all rows. */
 struct expr *sql_arms_sample(

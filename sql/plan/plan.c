@@ -305,6 +305,7 @@ allow_lookups(const struct sql_planning *p, const struct sql_path *j,
 		return;
 	s->budget = fmax(s->budget, 2 * (j->cost - j->outer->cost));
 	if ((s->in_order && !sql_may_hash_in_order(j->inner)) ||
+	    (!s->n_keys && !s->scans && sql_arms_need_index(&s->arms)) ||
 	    p->x->env->disabled & SQL_METHOD_HASHJOIN)
 		s->budget = INFINITY;
 }

@@ -62,6 +62,7 @@ select c as condition,
     'i.span && f.span',
     'i.span <@ f.span',
     'i.span @> f.id',
+    'int4multirange(int4range(i.id, i.id + 2), int4range(i.id + 9, i.id + 12)) @> f.span',
     'i.doc @> f.doc']) c;
 
 -- Several batches, spilled tables, larger joins and subqueries.

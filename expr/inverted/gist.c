@@ -17,6 +17,8 @@
 #define EXPONENT_MAX 500
 /* A multirange with more ranges is searched for as one interval. */
 #define SPANS_MAX 64u
+/* The boxes that a list of scalars may multiply those of a condition to. */
+#define BOXES_MAX 256u
 
 static const struct ex_term_query any = {.op = EX_TERM_ANY};
 static const struct ex_term_query none = {.op = EX_TERM_NONE};
@@ -352,21 +354,59 @@ ex_gist_query(struct arena *a, const struct cl_index *x, uint32_t column,
 	return (struct ex_term_query){EX_TERM_IS, column, .term = key_of(a, v)};
 }
 
-/* Returns whether q has only rows of the group afterwards. */
-static bool
-confine(struct arena *a, struct ex_term_query *q, uint32_t group)
+/* Returns the arms of an OR, or else q itself. */
+static const struct ex_term_query *
+arms_of(const struct ex_term_query *q, uint32_t *n)
 {
-	bool all = q->n_args > 0;
-	struct ex_box box;
+	*n = q->op == EX_TERM_OR ? q->n_args : 1;
+	return q->op == EX_TERM_OR ? q->args : q;
+}
 
-	for (uint32_t i = 0; i < q->n_args; i++)
-		all &= confine(a, &q->args[i], group);
-	if (q->op != EX_TERM_BOX)
-		return all;
-	box = ex_box_decode(q->term);
-	box.group = group;
-	q->term = ex_box_encode(a, &box);
+static bool
+lists_values(const struct ex_term_query *q, uint32_t column)
+{
+	uint32_t n;
+	const struct ex_term_query *arms = arms_of(q, &n);
+
+	for (uint32_t i = 0; i < n; i++)
+		if (arms[i].op != EX_TERM_IS || arms[i].column != column)
+			return false;
 	return true;
+}
+
+/* Replaces each box among the arms of q by one for each listed value. Returns
+ * whether q has only rows of their groups afterwards. */
+static bool
+confine(
+    struct arena *a, struct ex_term_query *q, const struct ex_term_query *list)
+{
+	uint32_t n_arms, n_values, n = 0;
+	const struct ex_term_query *arms = arms_of(q, &n_arms);
+	const struct ex_term_query *values = arms_of(list, &n_values);
+	size_t most = (size_t)n_arms * n_values;
+	struct ex_term_query *out;
+	bool all = true;
+
+	if (n_values > 1 && most > BOXES_MAX)
+		return false;
+	out = NEW_N(a, struct ex_term_query, most);
+	for (uint32_t i = 0; i < n_arms; i++) {
+		if (arms[i].op != EX_TERM_BOX ||
+		    ex_box_decode(arms[i].term).group != EX_BOX_ALL_ROWS) {
+			out[n++] = arms[i];
+			all = false;
+			continue;
+		}
+		for (uint32_t k = 0; k < n_values; k++) {
+			struct ex_box box = ex_box_decode(arms[i].term);
+
+			box.group = group_of(values[k].term);
+			out[n] = arms[i];
+			out[n++].term = ex_box_encode(a, &box);
+		}
+	}
+	*q = ex_term_combine(EX_TERM_OR, out, n);
+	return all;
 }
 
 void
@@ -376,10 +416,10 @@ ex_gist_narrow(struct arena *a, const struct cl_index *x,
 	uint32_t by = first_scalar(x), at = 0;
 	bool implied = false;
 
-	while (at < n && (args[at].op != EX_TERM_IS || args[at].column != by))
+	while (at < n && !lists_values(&args[at], by))
 		at++;
 	for (uint32_t i = 0; at < n && i < n; i++)
-		implied |= confine(a, &args[i], group_of(args[at].term));
+		implied |= i != at && confine(a, &args[i], &args[at]);
 	if (implied)
 		args[at] = any;
 }

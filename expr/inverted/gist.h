@@ -37,8 +37,8 @@ struct ex_terms ex_gist_terms(struct arena *a, const struct cl_index *x,
 /* Returns the term query of `column op v`, or of `v op column` if `flipped`. */
 struct ex_term_query ex_gist_query(struct arena *a, const struct cl_index *x,
     uint32_t column, const char *op, struct val v, bool flipped);
-/* Takes the n arguments of an AND. If they fix the first scalar column, it
- * confines their boxes to that value's group. */
+/* Takes the n arguments of an AND. If one lists the values of the first scalar
+ * column, it confines the boxes to their groups. */
 void ex_gist_narrow(struct arena *a, const struct cl_index *x,
     struct ex_term_query *args, uint32_t n);
 

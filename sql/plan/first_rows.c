@@ -4,6 +4,7 @@
  * The prefix of a skip scan may be finer than a group, because the first rows
  * of a group are among the first rows of its parts. */
 #include "sql/plan/first_rows.h"
+#include "sql/plan/partition_cost.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -292,6 +293,46 @@ try_key(const struct sql_planning *p, const struct sql_path *table,
 	return NULL;
 }
 
+/* Each partition returns its own first rows, so the result is in no order. A
+ * partition without such a key returns all its rows. */
+static struct err *
+try_partitions(const struct sql_planning *p, const struct sql_path *table,
+    const struct sql_goal *g, struct match m, struct sql_input *in)
+{
+	double n = sql_tables_read(p->x, table->rel, &table->filter);
+	struct sql_rel rel = *table->rel;
+	struct sql_path whole = *table;
+	struct sql_node *append, **scans;
+	struct sql_estimate e;
+	double cost;
+
+	rel.partitions = NULL;
+	whole.rel = &rel;
+	if (!price_skip(p, &whole, &m, &e))
+		return NULL;
+	cost = e.startup +
+	       n * (e.cost - e.startup + SQL_OVERLAPPED_TRIP * e.startup) +
+	       sql_sort_cost(n * e.rows, g->wanted);
+	if (cost >= in->cost)
+		return NULL;
+	TRY(sql_goal_scan(p, table, key_query(p, &m, 0), &append));
+	if (!sql_is_append(append))
+		return NULL;
+	TRY(sql_append_unmerged(append, &scans));
+	for (; *scans; scans++) {
+		const struct sql_key *key = sql_scan_plain_key(*scans);
+
+		if (!key || !match_key(key, g, &m) || !key_query(p, &m, 0))
+			continue;
+		sql_scan_skip(*scans, cl_skip_pack(m.skip), m.reverse);
+		if (p->x->plan->explain)
+			explain_skip(*scans, p->q, &m, &e);
+	}
+	*in =
+	    (struct sql_input){.node = append, .cost = cost, .terms = g->terms};
+	return NULL;
+}
+
 static bool
 may_skip(
     struct sql_exec *x, const struct sql_query *q, const struct sql_goal *g)
@@ -299,7 +340,7 @@ may_skip(
 	const struct sql_rel *r = q->from->rel;
 
 	return g->first && (g->n_groups || g->n_terms) && q->n_rels == 1 && r &&
-	       r->kind == SQL_REL_TABLE && !r->partitions && !r->lock &&
+	       r->kind == SQL_REL_TABLE && !r->lock &&
 	       !r->table->series.window_us && nodes_select_rows(x) &&
 	       sql_may_be_keyed(
 		   x, q, r, g->n_groups ? g->groups[0] : g->terms[0].e) &&
@@ -337,7 +378,8 @@ sql_try_skip_scan(struct sql_exec *x, const struct sql_query *q,
 			TRY(sql_price_rel(&p, table));
 			in->cost = sql_plain_cost(&p, g, table);
 		}
-		TRY(try_key(&p, table, g, m, in));
+		TRY((table->rel->partitions ? try_partitions : try_key)(
+		    &p, table, g, m, in));
 	}
 	return NULL;
 }

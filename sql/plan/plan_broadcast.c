@@ -12,11 +12,11 @@
 #include "sql/plan/push_choice.h"
 #include "sql/plan/session_use.h"
 
-#define TABLE_ROWS_MIN 500.0
-/* Encoding or hashing one row of a side, and preparing the whole plan. */
-#define COST_SIDE_ROW   (0.3 * SQL_COST_ROW_SENT)
+#define TABLE_ROWS_MIN  500.0
 #define FULL_COPIES_MAX 8.0 /* of the largest sides, in the gateway */
-#define COST_SETUP      (200 * SQL_COST_ROW_SENT)
+/* Encoding or hashing one row of a side, and preparing the whole plan. */
+#define COST_SIDE_ROW (0.3 * SQL_COST_ROW_SENT)
+#define COST_SETUP    (200 * SQL_COST_ROW_SENT)
 /* A node hashes the sides again after so many rows. */
 #define ROWS_PER_HASHING 100000.0
 /* A side's keys become a condition of the scan if it rejects enough rows. */

@@ -380,8 +380,12 @@ const struct setting gw_setting_table[] = {
 	"Lets nodes answer from index entries without reading their rows."),
     BOOL("enable_indexscan", "on",
 	"Lets the planner read a table by its primary key or an index."),
-    UNUSED_BOOL("enable_material", "on"),
-    UNUSED_BOOL("enable_memoize", "on"),
+    BOOL("enable_material", "on",
+	"Lets correlated subqueries read their rows in batches, or from a copy "
+	"of a table."),
+    BOOL("enable_memoize", "on",
+	"Lets a correlated subquery reuse its result for repeated outer "
+	"values."),
     UNUSED_BOOL("enable_mergejoin", "on"),
     BOOL("enable_nestloop", "on",
 	"Lets the planner use lookup joins and nested loops."),

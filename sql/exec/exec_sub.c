@@ -5,6 +5,7 @@
  * are memoized, often by a batch that ran ahead (batch/prefetch.h). */
 #include "base/arena_room.h"
 #include "expr/array/array.h"
+#include "sql/exec/batch/hashed_exists.h"
 #include "sql/exec/batch/memo.h"
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/key_set.h"
@@ -16,8 +17,9 @@
 /* Of the long values that a subquery may copy into a list of constants. */
 #define AHEAD_BYTES_MAX (4u << 20)
 /* Of a list that may end up as a filter, which each request carries. */
-#define FILTER_VALUES_MAX 10000u
-#define ARMS_DEPTH_MAX    8u
+#define FILTER_VALUES_MAX   10000u
+#define RUNS_BEFORE_HASHING 256u
+#define ARMS_DEPTH_MAX      8u
 
 struct sql_sub_state {
 	struct sql_exec *home;
@@ -27,6 +29,8 @@ struct sql_sub_state {
 	struct arena *results;
 	struct sql_memo *memo; /* with captures, unless it is volatile */
 	struct val *value;     /* without arguments; NULL: it has not run */
+	uint64_t runs;
+	struct sql_hashed_exists *hashed;
 	struct err *failed;
 	bool joined; /* see sql_note_joined */
 	/* The rows of a comparison without captures: */
@@ -169,12 +173,18 @@ keep_rows(struct sql_sub_state *s, struct sql_node *n)
 	}
 }
 
-/* EXISTS needs one row, and a limit tells the nodes so. */
+/* EXISTS needs one row, and a limit tells the nodes so. IN needs each value
+ * once. */
 static const struct sql_query *
 query_to_run(struct sql_exec *run, const struct sql_sub *sub)
 {
 	struct sql_query *q;
 
+	if (sub->n_left && !run->trial && sql_list_repeats(run, sub)) {
+		q = arena_dup(run->arena, sub->query, sizeof *q);
+		q->distinct = true;
+		return q;
+	}
 	if (sub->kind != SQL_SUB_EXISTS || sub->query->limit)
 		return sub->query;
 	q = arena_dup(run->arena, sub->query, sizeof *q);
@@ -386,6 +396,10 @@ correlated_value(struct sql_sub_state *s, const struct ex_ctx *ctx,
 		*out = val_copy(ctx->arena, *known);
 		return NULL;
 	}
+	if (++s->runs == RUNS_BEFORE_HASHING)
+		s->hashed = sql_hashed_exists_new(s->home, s->sub);
+	if (s->hashed)
+		TRY(sql_hashed_exists_count(s->hashed));
 	memcpy(s->pair, args, s->sub->n_left * sizeof *args);
 	TRY(run_query(s, x, args + s->sub->n_left, ctx->arena, out));
 	if (s->memo)
@@ -410,6 +424,8 @@ sql_run_subquery(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	s = state_of(x, sub);
 	if (sub->n_left && !sub->boundary->n_captures)
 		return compare_with_rows(s, x, args, out);
+	if (sql_hashed_exists_ready(s->hashed))
+		return sql_hashed_exists_test(s->hashed, ctx->arena, args, out);
 	return n ? correlated_value(s, ctx, args, n, out)
 		 : only_value(s, x, out);
 }

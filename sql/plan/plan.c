@@ -99,7 +99,7 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 		*out = sql_function_node(p->x, p->q, r, p->flat);
 		break;
 	case SQL_REL_CTE:
-		TRY(sql_cte_reference(p, r, &conjs, out));
+		TRY(sql_cte_node(p->x, r, p->flat, out));
 		break;
 	case SQL_REL_WORKING:
 		*out = sql_working_node(p->x, r, p->flat);

@@ -3,9 +3,10 @@
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/nested.h"
 #include "sql/plan/estimate.h"
-#include "sql/rewrite/leakproof.h"
 
 #define LIST_ROWS_MAX 1000.0 /* of a subquery that is always read first */
+#define REPEATS_MIN   8.0
+#define REFS_MAX      4u /* of a WITH query that each of them computes */
 #define FEW_ROWS      100.0
 
 static struct expr *const *
@@ -102,7 +103,13 @@ is_never_null(const struct sql_query *q, const struct expr *e)
 	const struct sql_rel *r = table_of(q, e, &c);
 	const struct cl_column *column =
 	    r ? cl_table_column_id(r->table, c->id) : NULL;
+	uint32_t n;
+	struct expr *const *es = conjuncts(q, &n);
 
+	for (uint32_t i = 0; r && i < n; i++)
+		if (es[i]->node == EX_IS_NOT_NULL &&
+		    ex_equal(es[i]->args[0], e))
+			return true;
 	return column && column->flags & CL_COL_NOT_NULL &&
 	       is_preserved(q->from, r);
 }
@@ -115,6 +122,26 @@ has_only_plain_tables(const struct sql_query *q)
 		    q->rels[i]->table->open)
 			return false;
 	return q->n_rels > 0;
+}
+
+bool
+sql_list_repeats(struct sql_exec *x, const struct sql_sub *sub)
+{
+	const struct sql_query *q = sub->query;
+	const struct sql_rel_col *c;
+	const struct sql_rel *r;
+	double rows;
+
+	if (sub->kind != SQL_SUB_ANY || sub->boundary->n_captures ||
+	    q->n_outs != 1 || !sql_query_is_simple(q) ||
+	    !has_only_plain_tables(q) || sql_query_locks(q) ||
+	    !sql_is_hashable(sub->test) ||
+	    sub->test->args[1]->node != EX_COLUMN ||
+	    !(r = table_of(q, q->outs[0].expr, &c)))
+		return false;
+	rows = sql_table_rows(x, r->table);
+	return rows > LIST_ROWS_MAX && !sql_selects_few(x, q) &&
+	       rows > REPEATS_MIN * sql_distinct_values(x, r, q->outs[0].expr);
 }
 
 /* The rows of a grouped subquery are too hard to estimate. NOT IN is an anti
@@ -173,19 +200,13 @@ with_join(struct arena *a, const struct sql_query *from,
 	return q;
 }
 
-/* A nested run reuses the list of the run before it. BEGIN ATOMIC PARTITION
- * needs the list, and a recheck of a locked row needs the condition. */
-struct err *
-sql_join_large_lists(struct sql_exec *x, const struct sql_query **q)
+static struct err *
+join_large_lists(struct sql_exec *x, const struct sql_query **q)
 {
 	struct sql_query *joined = NULL;
 	struct expr *const *es, **kept;
 	uint32_t n, n_kept = 0;
 
-	if (!x->plan->nested.n_subs || x->parent || !x->src ||
-	    !x->src->ignores_reach || (*q)->n_locked || (*q)->locking ||
-	    x->plan->effects || x->env->for_cursor)
-		return NULL;
 	es = conjuncts(*q, &n);
 	kept = NEW_N(x->arena, struct expr *, n + 1);
 	for (uint32_t i = 0; i < n; i++) {
@@ -232,27 +253,64 @@ is_repeatable(struct sql_exec *x, const struct sql_bound_cte *cte)
 	return sql_suits_trial(sql_query_traits(x, q));
 }
 
-/* Only leakproof conditions move into the query, since others could fail on the
- * rows that it leaves out. */
-struct err *
-sql_cte_reference(const struct sql_planning *p, const struct sql_rel *r,
-    const struct sql_conjs *conjs, struct sql_node **out)
+static struct sql_join_node *
+tree_with(struct arena *a, const struct sql_join_node *from,
+    const struct sql_rel *old, struct sql_rel *r)
 {
-	struct sql_exec *x = p->x;
-	struct sql_path whole = {0}, part = {0};
+	struct sql_join_node *j = arena_dup(a, from, sizeof *j);
 
-	if (!conjs->n || x->parent || !is_repeatable(x, r->with))
-		return sql_cte_node(x, r, p->flat, out);
-	whole.rel = part.rel = arena_dup(x->arena, r, sizeof *r);
-	part.rel->kind = SQL_REL_QUERY;
-	part.rel->query = r->with->query;
-	for (uint32_t i = 0; i < conjs->n; i++)
-		if (sql_is_leakproof(conjs->items[i].e))
-			sql_conjs_add(x, &part.filter, conjs->items[i]);
-	TRY(sql_price_rel(p, &whole));
-	TRY(sql_price_rel(p, &part));
-	if (2 * r->with->n_refs * part.cost > whole.cost)
-		return sql_cte_node(x, r, p->flat, out);
-	return sql_subquery_node(x, p->q, r,
-	    sql_push_down(x, p->q, part.rel, &part.filter), p->flat, out);
+	if (j->kind != SQL_FROM_REL) {
+		j->left = tree_with(a, j->left, old, r);
+		j->right = tree_with(a, j->right, old, r);
+	} else if (j->rel == old) {
+		j->rel = r;
+	}
+	return j;
+}
+
+/* Inlines relation i if most of its cost is that of sending its rows, which the
+ * conditions of q may avoid. It becomes a barrier, because these conditions
+ * could fail on the rows that it leaves out. */
+static struct err *
+inline_large_cte(struct sql_exec *x, const struct sql_query **q, uint32_t i)
+{
+	const struct sql_rel *old = (*q)->rels[i];
+	struct arena *a = x->arena;
+	struct sql_path path = {0};
+	struct sql_query *copy;
+
+	if (old->kind != SQL_REL_CTE || old->with->n_refs > REFS_MAX ||
+	    !(*q)->where || !is_repeatable(x, old->with))
+		return NULL;
+	path.rel = arena_dup(a, old, sizeof *old);
+	path.rel->kind = SQL_REL_QUERY;
+	path.rel->query = arena_dup(a, old->with->query, sizeof *copy);
+	path.rel->query->barrier = true;
+	copy = arena_dup(a, *q, sizeof *copy);
+	copy->rels =
+	    arena_dup(a, copy->rels, copy->n_rels * sizeof *copy->rels);
+	copy->rels[i] = path.rel;
+	copy->from = tree_with(a, copy->from, old, path.rel);
+	TRY(sql_price_rel(&(struct sql_planning){.x = x, .q = copy}, &path));
+	if (path.rows > LIST_ROWS_MAX &&
+	    path.cost < 4 * SQL_COST_ROW_SENT * path.rows)
+		*q = copy;
+	return NULL;
+}
+
+/* A nested run reuses the rows of the run before it. BEGIN ATOMIC PARTITION
+ * needs the values of a list, and a recheck of a locked row its condition. */
+struct err *
+sql_join_large_lists(struct sql_exec *x, const struct sql_query **q)
+{
+	const struct sql_nested *n = &x->plan->nested;
+
+	if ((!n->n_subs && !n->n_ctes) || n->n_searches || x->parent ||
+	    !x->src || (x->src->ops->reach && !x->src->ignores_reach) ||
+	    (*q)->n_locked || (*q)->locking || x->plan->effects ||
+	    x->env->for_cursor)
+		return NULL;
+	for (uint32_t i = 0; i < (*q)->n_rels; i++)
+		TRY(inline_large_cte(x, q, i));
+	return join_large_lists(x, q);
 }

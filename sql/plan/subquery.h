@@ -6,7 +6,8 @@
 #include "sql/plan/path.h"
 
 /* Replaces *q by a copy in which IN and NOT IN conditions with large subqueries
- * are semi and anti joins, if it has such conditions. */
+ * are semi and anti joins, and large WITH queries are inlined, if it has any.
+ */
 struct err *sql_join_large_lists(
     struct sql_exec *x, const struct sql_query **q);
 /* Whether an equality of WHERE leaves q only a few rows. */
@@ -15,11 +16,9 @@ bool sql_selects_few(struct sql_exec *x, const struct sql_query *q);
  * to its result, where they are batched; any other path as it is. */
 const struct sql_path *sql_postpone_subqueries(
     const struct sql_planning *p, const struct sql_path *j);
-/* Plans a reference to a WITH query: as a subquery under these conditions, if
- * that costs less than its share of computing all rows. */
-struct err *sql_cte_reference(const struct sql_planning *p,
-    const struct sql_rel *r, const struct sql_conjs *conjs,
-    struct sql_node **out);
+/* Whether an uncorrelated IN subquery probably returns each value many times.
+ */
+bool sql_list_repeats(struct sql_exec *x, const struct sql_sub *sub);
 
 /* ---- exec/exec_sub.c ---- */
 /* As sql_run_ahead, for a conjunct of q and also under its ORs. */

@@ -524,6 +524,38 @@ drop_unused_outputs(struct sql_bind *b, const struct sql_rel *r)
 	return dropped ? close_gaps(b, q) : NULL;
 }
 
+/* The same for the plain columns of a WITH query that keeps its rows. */
+static struct err *
+drop_unused_columns(struct sql_bind *b, const struct sql_bound_cte *cte)
+{
+	struct sql_rel all = {
+	    .kind = SQL_REL_QUERY, .query = cte->query, .n_cols = cte->n_cols};
+	uint32_t n_refs = 0;
+
+	if (cte->change || cte->working ||
+	    (cte->n_refs < 2 && !cte->ast->materialized))
+		return NULL;
+	all.cols = NEW_N(b->arena, struct sql_rel_col, cte->n_cols + 1);
+	for (uint32_t i = 0; i < cte->n_cols; i++) {
+		all.cols[i].id = i;
+		all.cols[i].pos = cte->query->outs[i].expr->node != EX_COLUMN;
+	}
+	for (uint32_t i = 0; i < b->nest.n_queries; i++) {
+		const struct sql_query *q = b->nest.queries[i];
+
+		for (uint32_t k = 0; !q->absorbed && k < q->n_rels; k++) {
+			const struct sql_rel *r = q->rels[k];
+
+			if (r->kind != SQL_REL_CTE || r->with != cte)
+				continue;
+			n_refs++;
+			for (uint32_t c = 0; c < r->n_used; c++)
+				all.cols[r->used[c]].pos = 1;
+		}
+	}
+	return n_refs == cte->n_refs ? drop_unused_outputs(b, &all) : NULL;
+}
+
 struct err *
 sql_rewrite_queries(struct sql_bind *b)
 {
@@ -537,6 +569,8 @@ sql_rewrite_queries(struct sql_bind *b)
 		for (uint32_t k = 0; !q->absorbed && k < q->n_rels; k++)
 			TRY(drop_unused_outputs(b, q->rels[k]));
 	}
+	for (uint32_t i = b->nest.found.n_ctes; i-- > 0;)
+		TRY(drop_unused_columns(b, b->nest.found.ctes[i]));
 	for (uint32_t i = 0; i < b->nest.n_queries; i++)
 		if (!b->nest.queries[i]->absorbed)
 			sql_lock_places(b, b->nest.queries[i]);

@@ -217,6 +217,34 @@ repeated_values_run_once(void)
 	fixture_fini(&t.f);
 }
 
+static uint64_t
+true_rows(struct sql_source *s, const struct cl_table *t)
+{
+	return memsource_rows(CONTAINER(s, struct memsource, source), t->id);
+}
+
+/* The second condition fails on a row that no outer row asks for. */
+static void
+frequent_exists_is_hashed(void)
+{
+	struct forum t;
+
+	setup(&t);
+	t.ops.table_rows = true_rows;
+	compare(&t,
+	    "SELECT count(*) FROM generate_series(2, 5000) g WHERE g = 99 OR "
+	    "EXISTS (SELECT FROM author WHERE id = g AND n > 2)",
+	    0);
+	CHECK(reads(&t) <= 2);
+	CHECK(!strstr(compare(&t,
+			  "SELECT count(*) FROM generate_series(2, 900) g "
+			  "WHERE g = 99 OR EXISTS (SELECT FROM author WHERE id "
+			  "= g AND 9 / (id - 1) > 2)",
+			  0),
+	    "ERROR"));
+	fixture_fini(&t.f);
+}
+
 /* ---- random queries ---- */
 
 static const char *const sources[] = {"post p", "post p", "post p",
@@ -296,4 +324,5 @@ CU_MAIN("batch", {"reads_do_not_grow_with_rows", reads_do_not_grow_with_rows},
     {"only_evaluated_rows_raise_errors", only_evaluated_rows_raise_errors},
     {"limit_bounds_the_first_batch", limit_bounds_the_first_batch},
     {"repeated_values_run_once", repeated_values_run_once},
+    {"frequent_exists_is_hashed", frequent_exists_is_hashed},
     {"random_queries_agree", random_queries_agree})

@@ -28,6 +28,8 @@ SELECT * FROM facts;
 RESET work_mem;
 SELECT sum(id * (SELECT max(day) FROM visit WHERE shop = s.id AND day < s.id)),
     sum(id * (SELECT n FROM mark WHERE shop = s.id ORDER BY n DESC LIMIT 1)) FROM shop s;
+SELECT count(*) FROM sale l WHERE day < 9 OR EXISTS (SELECT FROM shop WHERE parent = l.day AND id > 9);
+SELECT sum(id * (SELECT count(*) FROM visit WHERE id BETWEEN s.id AND s.id + 1 AND day > 9)) FROM shop s;
 
 -- The transaction's own writes.
 BEGIN ISOLATION LEVEL SERIALIZABLE;
@@ -92,6 +94,7 @@ SELECT count(*) FROM sale WHERE id > 0 OR day IN (SELECT 1 / (id - 9) FROM shop)
 SELECT count(*) FROM shop WHERE id IN (SELECT shop FROM sale) AND parent > 60;
 SELECT count(*) FROM shop WHERE id NOT IN (SELECT shop FROM sale);
 SELECT count(*) FROM shop WHERE id NOT IN (SELECT day FROM sale);
+SELECT count(*) FROM shop WHERE id NOT IN (SELECT day FROM sale WHERE day IS NOT NULL);
 SELECT count(*) FROM shop s LEFT JOIN shop p ON p.id = s.id + 200 WHERE p.id NOT IN (SELECT shop FROM sale);
 
 -- WITH queries: several references, unused columns, and a deep recursion.

@@ -147,10 +147,10 @@ struct err *sql_fetch_end(struct sql_exec *run, const struct sql_node *plan,
 /* Whether lists of values select just the rows that the requests need. */
 bool sql_lists_suffice(
     const struct sql_batch_fetch *f, const struct sql_requests *rs);
-/* Serves the requests by a query with a list of values for each equality.
- * Those that stay open remain in rs. */
+/* Serves the requests by a query with a list of values for each equality, or
+ * refuses them. */
 struct err *sql_fetch_by_values(
-    struct sql_batch_fetch *f, struct sql_requests *rs);
+    struct sql_batch_fetch *f, struct sql_requests rs);
 
 /* ---- fetch_ranges.c ---- */
 /* Serves the requests by one scan of their key ranges, or leaves them open.

@@ -124,10 +124,7 @@ serve_some(struct sql_batch_fetch *f, struct sql_requests rs)
 	if (!f->no_ranges && (!lists_suffice || rs.items[0]->wanted))
 		TRY(sql_fetch_by_ranges(f, &rs, lists_suffice));
 	sql_keep_open(&rs);
-	TRY(sql_fetch_by_values(f, &rs));
-	for (uint32_t i = 0; i < rs.n; i++)
-		rs.items[i]->state = SQL_REQUEST_REFUSED;
-	return NULL;
+	return sql_fetch_by_values(f, rs);
 }
 
 struct err *

@@ -13,6 +13,8 @@
 #include "sql/plan/path.h"
 
 #define KEYS_MAX 8u
+/* Requests without an equality share their rows, in groups of this size. */
+#define SHARING_MAX 32u
 /* A read that mostly returns rows for closed requests starts again without
  * them, at most so many times. */
 #define READS_MAX 4u
@@ -38,6 +40,7 @@ struct reading {
 	struct sql_requests *rs;
 	struct keys keys;
 	enum form form;
+	bool by_arms; /* the condition is an OR with an arm for each request */
 	struct sql_query query; /* its outputs are the row, then the keys */
 	uint32_t width;         /* of the row */
 	uint32_t limit;         /* rows that satisfy a request; 0: all */
@@ -195,6 +198,21 @@ weakest_bound(struct reading *g, struct expr *e)
 	return sql_fetch_fill(g->run, g->f, e, best ? best : g->rs->items[0]);
 }
 
+static struct expr *
+any_request(struct reading *g)
+{
+	struct arena *a = g->run->arena;
+	struct expr **arms = NEW_N(a, struct expr *, g->rs->n);
+
+	for (uint32_t i = 0; i < g->rs->n; i++)
+		for (uint32_t k = 0; k < g->f->templates.n; k++)
+			arms[i] = sql_both(a, arms[i],
+			    sql_fetch_fill(g->run, g->f,
+				g->f->templates.items[k], g->rs->items[i]));
+	return g->rs->n > 1 ? ex_op(a, EX_OR, EX_BOOL, arms, g->rs->n)
+			    : arms[0];
+}
+
 static struct err *
 add_conditions(struct reading *g)
 {
@@ -207,7 +225,8 @@ add_conditions(struct reading *g)
 			: sql_join_and(g->run, lists, g->keys.n);
 	for (uint32_t i = 0; i < g->f->templates.n; i++)
 		e = sql_both(a, e, weakest_bound(g, g->f->templates.items[i]));
-	g->query.where = sql_both(a, e, g->query.where);
+	g->query.where =
+	    sql_both(a, g->by_arms ? any_request(g) : e, g->query.where);
 	return NULL;
 }
 
@@ -286,6 +305,9 @@ plan_query(struct reading *g)
 	g->query = g->f->query;
 	g->query.n_outs = g->query.n_visible = g->query.n_sort = 0;
 	TRY(add_conditions(g));
+	if (!g->keys.n && !g->limit && g->form == ROWS)
+		g->query.limit =
+		    ex_const(g->run->arena, val_int(EX_INT8, g->rows_max + 1));
 	if (g->form == GROUPS)
 		select_groups(g);
 	else
@@ -391,9 +413,7 @@ price_run(struct reading *g, const struct sql_request *r)
 	       (2 * SQL_COST_ROW_SENT);
 	if (g->keys.exact && !r->wanted)
 		g->rows_max *= 8;
-	if (g->keys.n)
-		g->rows_max =
-		    (uint32_t)fmin(fmax(rows, g->rows_max), UINT16_MAX);
+	g->rows_max = (uint32_t)fmin(fmax(rows, g->rows_max), UINT16_MAX);
 	return NULL;
 }
 
@@ -403,7 +423,7 @@ give_row(struct reading *g, struct sql_request *r, struct val *row)
 	if (r->n && r->rows[r->n - 1] == row)
 		return NULL; /* through another arm */
 	sql_request_add_row(g->f->owner->arena, r, row);
-	if (r->n > g->rows_max && !g->priced)
+	if (r->n > g->rows_max && g->keys.n && !g->priced)
 		TRY(price_run(g, r));
 	if (r->n != g->limit && r->n <= g->rows_max)
 		return NULL;
@@ -488,14 +508,16 @@ choose_form(struct reading *g)
 	g->rows_max = SQL_ROWS_PER_RUN + limit;
 }
 
-struct err *
-sql_fetch_by_values(struct sql_batch_fetch *f, struct sql_requests *rs)
+static struct err *
+read_until_served(
+    struct sql_batch_fetch *f, struct sql_requests *rs, bool by_arms)
 {
 	for (uint32_t i = 0;
 	     i < READS_MAX && rs->n && !f->no_rows && !f->owner->full; i++) {
 		struct reading g = {.f = f, .rs = rs, .keys = keys_of(f)};
 		struct err *e;
 
+		g.by_arms = by_arms;
 		g.run = sql_nested_open(f->owner->x, NULL, NULL);
 		g.requests = map_new(g.run->arena);
 		buf_init(&g.key, g.run->arena);
@@ -504,6 +526,30 @@ sql_fetch_by_values(struct sql_batch_fetch *f, struct sql_requests *rs)
 		TRY(sql_fetch_end(g.run, g.plan, e,
 		    g.form == ROWS ? &f->no_rows : &f->no_summary));
 		sql_keep_open(rs);
+	}
+	for (uint32_t i = 0; i < rs->n; i++)
+		rs->items[i]->state = SQL_REQUEST_REFUSED;
+	return NULL;
+}
+
+struct err *
+sql_fetch_by_values(struct sql_batch_fetch *f, struct sql_requests rs)
+{
+	const struct sql_rel *r = sql_fetch_table(f);
+	bool by_arms =
+	    f->templates.n && !keys_of(f).n &&
+	    (!r || sql_table_rows(f->owner->x, r->table) > SQL_ROWS_PER_RUN);
+
+	while (rs.n) {
+		uint32_t n = by_arms && rs.n > SHARING_MAX ? SHARING_MAX : rs.n;
+		const struct sql_request *first = rs.items[0];
+
+		TRY(read_until_served(
+		    f, &(struct sql_requests){rs.items, n, n}, by_arms));
+		f->no_rows |= by_arms && !f->owner->full &&
+			      first->state == SQL_REQUEST_REFUSED;
+		rs.items += n;
+		rs.n -= n;
 	}
 	return NULL;
 }

@@ -1,0 +1,167 @@
+#include "sql/exec/batch/hashed_exists.h"
+
+#include "sql/exec/batch/batch_int.h"
+#include "sql/exec/key_set.h"
+#include "sql/exec/row_key.h"
+#include "sql/plan/estimate.h"
+#include "sql/plan/path.h"
+
+#define COST_RUN  (4 * SQL_COST_ROW_SENT) /* of one trial in a batch */
+#define KEY_BYTES 64.0
+
+struct sql_hashed_exists {
+	struct sql_exec *home;
+	struct sql_query query; /* returns the keys */
+	uint32_t *captures;     /* by key: the value that it equals */
+	double cost;            /* of the query, less that of the runs so far */
+	bool priced, failed;
+	struct sql_key_set *set;
+};
+
+/* Makes an output of the inner side of `inner = captured value`. */
+static bool
+take_key(struct sql_hashed_exists *h, const struct sql_boundary *b,
+    const struct expr *e)
+{
+	for (uint32_t i = 0; i < 2 * b->n_captures && sql_is_hashable(e); i++) {
+		const struct expr *outer = e->args[i % 2];
+		struct expr *inner = e->args[!(i % 2)];
+
+		/* varchar is compared as text. */
+		if (outer->node == EX_TYPMOD && outer->type == EX_TEXT &&
+		    outer->args[0]->type == EX_VARCHAR)
+			outer = outer->args[0];
+		if (outer->node != EX_PARAM ||
+		    outer->u.param != b->captures[i / 2].slot ||
+		    sql_expr_varies(h->home, inner))
+			continue;
+		h->captures[h->query.n_outs] = i / 2;
+		h->query.outs[h->query.n_outs++].expr = inner;
+		return true;
+	}
+	return false;
+}
+
+static bool
+is_eligible(struct sql_exec *home, const struct sql_sub *sub)
+{
+	struct sql_query q = *sub->query;
+
+	if (sub->kind != SQL_SUB_EXISTS || home->trial ||
+	    !sql_may_prefetch(home) || !q.from || !q.where ||
+	    sql_query_traits(home, &q) != SQL_READS_TABLE)
+		return false;
+	if (q.limit && !sql_expr_varies(home, q.limit)) {
+		const struct expr *n = sql_fold(home, q.limit);
+
+		if (n->node == EX_CONST && !n->u.con.null && n->u.con.u.i > 0)
+			q.limit = NULL;
+	}
+	for (uint32_t i = 0; i < q.n_rels; i++)
+		if (q.rels[i]->kind != SQL_REL_TABLE || q.rels[i]->table->open)
+			return false;
+	return sql_query_is_simple(&q) && !sql_tree_varies(home, q.from);
+}
+
+struct sql_hashed_exists *
+sql_hashed_exists_new(struct sql_exec *home, const struct sql_sub *sub)
+{
+	struct expr *where = sub->query->where;
+	struct sql_hashed_exists *h;
+	uint32_t n;
+
+	if (!is_eligible(home, sub))
+		return NULL;
+	n = where->node == EX_AND ? where->n_args : 1;
+	h = NEW(home->arena, struct sql_hashed_exists);
+	h->home = home;
+	h->captures = NEW_N(home->arena, uint32_t, n);
+	h->query = *sub->query;
+	h->query.where = h->query.limit = NULL;
+	h->query.outs = NEW_N(home->arena, struct sql_out, n);
+	h->query.n_outs = 0;
+	for (uint32_t i = 0; i < n; i++) {
+		struct expr *e = where->node == EX_AND ? where->args[i] : where;
+
+		if (!sql_expr_varies(home, e))
+			h->query.where =
+			    sql_both(home->arena, h->query.where, e);
+		else if (!take_key(h, sub->boundary, e))
+			return NULL;
+	}
+	h->query.n_visible = h->query.n_outs;
+	return h->query.n_outs ? h : NULL;
+}
+
+static struct err *
+price(struct sql_hashed_exists *h, struct sql_exec *run)
+{
+	struct sql_batch_fetch all = {.query = h->query};
+	struct sql_path *path;
+
+	h->priced = true;
+	TRY(sql_fetch_path(run, &all, NULL, &path));
+	h->cost = path->cost + SQL_COST_HASH_ROW * path->rows;
+	h->failed = KEY_BYTES * path->rows > (double)sql_batch_memory(run);
+	return NULL;
+}
+
+static struct err *
+hash_keys(
+    struct sql_hashed_exists *h, struct sql_exec *run, struct sql_node **plan)
+{
+	struct sql_key_set *set = sql_key_set_new(h->home);
+	struct val *row;
+	struct buf key;
+
+	buf_init(&key, run->arena);
+	TRY(sql_plan_query(run, &h->query, plan));
+	for (;;) {
+		TRY(sql_pull(*plan, &row));
+		if (!row)
+			break;
+		key.len = 0;
+		TRY(sql_hash_key(&key, row, h->query.n_outs));
+		TRY(sql_key_set_add(set, buf_view(&key)));
+	}
+	h->set = set;
+	return NULL;
+}
+
+/* An error in a row that no run would have read leaves the first plan. */
+struct err *
+sql_hashed_exists_count(struct sql_hashed_exists *h)
+{
+	struct sql_node *plan = NULL;
+	struct sql_exec *run;
+	struct err *e;
+
+	h->cost -= COST_RUN;
+	if (h->failed || h->cost > 0)
+		return NULL;
+	run = sql_nested_open(h->home, NULL, NULL);
+	e = h->priced ? hash_keys(h, run, &plan) : price(h, run);
+	return sql_fetch_end(run, plan, e, &h->failed);
+}
+
+bool
+sql_hashed_exists_ready(const struct sql_hashed_exists *h)
+{
+	return h && h->set;
+}
+
+struct err *
+sql_hashed_exists_test(struct sql_hashed_exists *h, struct arena *a,
+    const struct val *args, struct val *out)
+{
+	struct buf key;
+
+	*out = val_bool(false);
+	buf_init(&key, a);
+	for (uint32_t i = 0; i < h->query.n_outs; i++) {
+		if (args[h->captures[i]].null)
+			return NULL;
+		TRY(sql_hash_key(&key, &args[h->captures[i]], 1));
+	}
+	return sql_key_set_has(h->set, buf_view(&key), &out->u.b);
+}

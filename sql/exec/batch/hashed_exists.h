@@ -1,0 +1,22 @@
+/* An EXISTS subquery that is correlated only by equalities has a second plan:
+ * to hash the keys of all its rows once. It changes to that plan when its runs
+ * have cost as much. */
+#ifndef SQL_EXEC_BATCH_HASHED_EXISTS_H
+#define SQL_EXEC_BATCH_HASHED_EXISTS_H
+
+#include "sql/exec/exec_int.h"
+
+struct sql_hashed_exists;
+
+/* Returns NULL if the subquery has no such plan. */
+struct sql_hashed_exists *sql_hashed_exists_new(
+    struct sql_exec *home, const struct sql_sub *sub);
+/* Counts one run of the subquery, and may hash its keys. */
+struct err *sql_hashed_exists_count(struct sql_hashed_exists *h);
+/* Whether the keys are hashed. h may be NULL. */
+bool sql_hashed_exists_ready(const struct sql_hashed_exists *h);
+/* `args` are the captured values, and `a` is for temporary memory. */
+struct err *sql_hashed_exists_test(struct sql_hashed_exists *h, struct arena *a,
+    const struct val *args, struct val *out);
+
+#endif

@@ -730,7 +730,7 @@ sql_plan_query(
 	    .x = x, .q = q, .count = UINT64_MAX, .sorted = q->n_sort == 0};
 	bool buffers;
 
-	TRY(sql_join_large_lists(x, &p.q));
+	TRY(sql_unnest_large(x, &p.q));
 	q = p.q;
 	TRY(eval_count(x, q->offset, "OFFSET",
 	    ERRCODE_INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE, &p.skip));

@@ -3,6 +3,7 @@
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/nested.h"
 #include "sql/plan/estimate.h"
+#include "sql/rewrite/leakproof.h"
 
 #define LIST_ROWS_MAX 1000.0 /* of a subquery that is always read first */
 #define REPEATS_MIN   8.0
@@ -200,6 +201,43 @@ with_join(struct arena *a, const struct sql_query *from,
 	return q;
 }
 
+static bool
+is_column(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_COLUMN || e->node == EX_BOUND;
+}
+
+/* Whether this node, apart from its arguments, may fail for some row. */
+static bool
+may_fail(const struct expr *e, void *arg)
+{
+	static const char *const total[] = {
+	    "~~", "~~*", "!~~", "!~~*", "->", "->>", "lower", "upper"};
+	struct expr node = *e, columns[2], *args[2] = {columns, columns + 1};
+	const char *name;
+
+	if ((e->node != EX_CALL && e->node != EX_TYPMOD) ||
+	    !sql_expr_any(e, is_column, arg))
+		return false;
+	if (e->n_args > 2)
+		return true;
+	for (uint32_t i = 0; i < e->n_args; i++)
+		columns[i] =
+		    (struct expr){.node = EX_COLUMN, .type = e->args[i]->type};
+	node.args = args;
+	if (sql_is_leakproof(&node))
+		return false;
+	if (e->node != EX_CALL || e->u.func->stored)
+		return true;
+	name = sql_op_name(e->u.func);
+	for (size_t i = 0; i < sizeof total / sizeof *total; i++)
+		if (strcmp(name ? name : e->u.func->name, total[i]) == 0)
+			return false;
+	return true;
+}
+
+/* A list keeps rows from the other conditions, and a join may not. */
 static struct err *
 join_large_lists(struct sql_exec *x, const struct sql_query **q)
 {
@@ -216,7 +254,8 @@ join_large_lists(struct sql_exec *x, const struct sql_query **q)
 		struct sql_query *with;
 
 		kept[n_kept++] = es[i];
-		if (!may_join(x, *q, call, negated))
+		if (!may_join(x, *q, call, negated) ||
+		    sql_expr_any((*q)->where, may_fail, NULL))
 			continue;
 		with = with_join(x->arena, *q, call, negated);
 		path.rel = with->rels[with->n_rels - 1];
@@ -301,7 +340,7 @@ inline_large_cte(struct sql_exec *x, const struct sql_query **q, uint32_t i)
 /* A nested run reuses the rows of the run before it. BEGIN ATOMIC PARTITION
  * needs the values of a list, and a recheck of a locked row its condition. */
 struct err *
-sql_join_large_lists(struct sql_exec *x, const struct sql_query **q)
+sql_unnest_large(struct sql_exec *x, const struct sql_query **q)
 {
 	const struct sql_nested *n = &x->plan->nested;
 

@@ -8,8 +8,7 @@
 /* Replaces *q by a copy in which IN and NOT IN conditions with large subqueries
  * are semi and anti joins, and large WITH queries are inlined, if it has any.
  */
-struct err *sql_join_large_lists(
-    struct sql_exec *x, const struct sql_query **q);
+struct err *sql_unnest_large(struct sql_exec *x, const struct sql_query **q);
 /* Whether an equality of WHERE leaves q only a few rows. */
 bool sql_selects_few(struct sql_exec *x, const struct sql_query *q);
 /* Returns an inner join with the correlated subqueries of its join filter moved

@@ -274,12 +274,17 @@ is_text_query(const struct sql_join_node *j)
 	       sql_may_substitute(e) && !sql_expr_any(e, is_column, NULL);
 }
 
+static struct err *note_columns(struct expr **e, void *arg);
+
 /* Whether the right side of j is LATERAL (SELECT expressions), so that the join
- * only computes values for each left row. */
+ * only computes values for each left row. In a condition they would be
+ * computed for more rows, so there they must be unable to fail. */
 static bool
-only_computes(struct sql_bind *b, const struct sql_join_node *j)
+only_computes(
+    struct sql_bind *b, struct sql_query *q, const struct sql_join_node *j)
 {
 	const struct sql_rel *r = j->right->rel;
+	uint32_t *tested;
 	bool always = !j->on || (j->on->node == EX_CONST &&
 				    !j->on->u.con.null && j->on->u.con.u.b);
 
@@ -290,10 +295,18 @@ only_computes(struct sql_bind *b, const struct sql_join_node *j)
 	    r->query->where || !sql_query_is_simple(r->query) ||
 	    b->calls_routines || b->nest.found.n_searches)
 		return false;
-	for (uint32_t i = 0; i < r->query->n_outs; i++)
-		if (!sql_may_substitute(without_slots(
-			b->arena, r->lateral, r->query->outs[i].expr)))
+	tested = NEW_N(b->arena, uint32_t, q->width + 1);
+	ASSERT(!visit_joins(q->from, note_columns, tested));
+	ASSERT(!q->where || !note_columns(&q->where, tested));
+	for (uint32_t i = 0; i < r->n_cols; i++) {
+		const struct expr *e =
+		    without_slots(b->arena, r->lateral, r->query->outs[i].expr);
+
+		if (!sql_may_substitute(e) ||
+		    (r->cols[i].pos && tested[r->cols[i].pos - 1] &&
+			!sql_is_leakproof(e)))
 			return false;
+	}
 	return true;
 }
 
@@ -303,7 +316,7 @@ static struct err *
 inline_values(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j,
     struct expr **condition)
 {
-	bool right = is_text_query(j->right) || only_computes(b, j);
+	bool right = is_text_query(j->right) || only_computes(b, q, j);
 	const struct sql_rel *r = right ? j->right->rel : j->left->rel;
 	struct expr **with = NEW_N(b->arena, struct expr *, q->width + 1);
 	struct rewriting substitution = {.arena = b->arena, .with = with};
@@ -384,7 +397,7 @@ merge_all(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j,
 		left.condition = right.condition = &j->on;
 	TRY(merge_all(b, q, j->left, left));
 	if (at.condition == &q->where && !sql_query_locks(q)) {
-		if (only_computes(b, j))
+		if (only_computes(b, q, j))
 			return inline_values(b, q, j, at.condition);
 		if (is_plain_join(b, q, j, right))
 			return merge(b, q, j->right, right);

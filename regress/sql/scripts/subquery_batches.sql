@@ -51,6 +51,7 @@ SELECT count(*), count(l), sum(l.day) FROM shop s LEFT JOIN LATERAL (
 SELECT count(*), sum(l.day), sum(twice) FROM shop s
     LEFT JOIN LATERAL (SELECT day FROM sale WHERE shop = s.id AND price > 9) l ON l.day > s.id,
     LATERAL (SELECT 2 * l.day + s.id AS twice) t;
+SELECT count(*) FROM shop s, LATERAL (SELECT 100 / (s.id - 7) AS share) t WHERE share > 1 AND s.id <> 7;
 
 -- Rows that are only read ahead raise no error and have no effect.
 SELECT id FROM shop s WHERE (SELECT 10 / (id - 5) FROM sale WHERE id = s.id) < -2 ORDER BY id LIMIT 2;

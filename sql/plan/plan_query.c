@@ -175,7 +175,7 @@ improve_scan(struct planning *p)
 	if (!p->sorted || (q->where && sql_expr_any(q->where, is_list, NULL)))
 		TRY(sql_try_skip_scan(p->x, q, &p->goal, &p->input));
 	if (p->input.node ||
-	    (!p->sorted &&
+	    ((!p->sorted || sql_append_sorts(p->node)) &&
 		(q->n_sort > 1 || p->goal.offset >= SQL_OFFSET_BY_KEYS_MIN ||
 		    p->x->env->disabled & SQL_METHOD_SORT)))
 		TRY(sql_try_driver(p->x, q, &p->goal, &p->input));

@@ -24,6 +24,18 @@ static const struct {
     {"SELECT sum(DISTINCT c.v * p.w) + count(*) FROM p JOIN c ON c.p = p.id",
 	2 * SUM(ROWS) + ROWS},
     {"SELECT sum(c.v * p.w) FROM c JOIN p ON p.id = c.v % 20", 2 * SUM(ROWS)},
+    /* Skip scans, the first rows of groups, and an offset. */
+    {"SELECT sum(v) FROM (SELECT DISTINCT ON (p) v FROM c "
+     "ORDER BY p, v DESC) x",
+	SUM(ROWS) - SUM(ROWS - PARENTS)},
+    {"SELECT count(*) FROM (SELECT rank() OVER (PARTITION BY v % 3 "
+     "ORDER BY p) r FROM c) x WHERE r = 1",
+	ROWS / PARENTS},
+    {"SELECT sum(v) FROM (SELECT DISTINCT ON (p) v FROM c "
+     "ORDER BY p, v + 1) x",
+	SUM(PARENTS)},
+    {"SELECT count(*) FROM (SELECT v FROM c ORDER BY k OFFSET 550) x",
+	ROWS - 550},
     /* Rows that come to the gateway, and counts. */
     {"SELECT sum(DISTINCT v) + count(*) FROM c", SUM(ROWS) + ROWS},
     {"SELECT sum(DISTINCT v) + count(*) FROM c WHERE k < 100",
@@ -49,6 +61,7 @@ pushdown_setup(struct client *c)
 	    "TABLE IF NOT EXISTS c (p int, v int, k int, a int, b int, "
 	    "PRIMARY KEY (p, v)) WITH (distribute_by = 'p')",
 	    "INDEX IF NOT EXISTS ck ON c (k)",
+	    "INDEX IF NOT EXISTS cv ON c ((v % 3))",
 	    "INDEX IF NOT EXISTS ca ON c (a)",
 	    "INDEX IF NOT EXISTS cb ON c (b)"};
 	struct sim_pg_result r;

@@ -28,6 +28,7 @@
 /* The first stage of a sort has so many times the rows that are expected. */
 #define STAGE_MARGIN       8.0
 #define STAGE_ROWS_MAX     2000.0
+#define PAGE_ROWS          4000.0
 #define FIRST_PAGE_KIB_MAX 30.0
 /* A plain plan of this cost for each relation is not worth a search. */
 #define COST_TRIVIAL (1.5 * SQL_COST_ROUND_TRIP)
@@ -198,6 +199,18 @@ passes_offset(const struct search *s, const struct candidate *c)
 	       sql_may_pass_offset(s->p.x, r->table);
 }
 
+/* Each node may have all of a few wanted rows. Of many, it is asked only for
+ * its part and one more page. Returns 0 for all rows. */
+static double
+rows_of_each_node(const struct search *s, const struct candidate *c)
+{
+	double nodes = fmax(1, sql_rel_network(s->p.x, c->rel->rel).nodes);
+
+	return c->share < 1
+		   ? fmin(rows_read(c), rows_read(c) / nodes + PAGE_ROWS)
+		   : 0;
+}
+
 static bool
 price_key(const struct search *s, struct candidate *c)
 {
@@ -215,7 +228,7 @@ price_key(const struct search *s, struct candidate *c)
 		    rel->cost * c->share +
 			sql_round_trip_cost(s->p.x, rel->rel->table));
 	else if (!sql_estimate_ordered(s->p.x, q, read, rel->filter.items,
-		     rel->filter.n, c->share < 1 ? rows_read(c) : 0, &e))
+		     rel->filter.n, rows_of_each_node(s, c), &e))
 		return false;
 	c->cost += e.cost;
 	return true;

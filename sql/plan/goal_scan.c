@@ -161,7 +161,8 @@ sql_plain_cost(const struct sql_planning *p, const struct sql_goal *g,
 		kept = fmin(rows, fmax(1, (double)g->first) *
 				      sql_values_under(p, &path->filter,
 					  g->groups, g->n_groups, rows));
-	if (reduces && path->kind == SQL_PATH_REL &&
+	if (reduces && (g->aggregates || kept <= EX_PROGRAM_LIMIT_MAX) &&
+	    path->kind == SQL_PATH_REL &&
 	    sql_can_push_to_partitions(p->x, path->rel))
 		cost = fmax(1, cost - (rows - kept) * SQL_COST_ROW_SENT) +
 		       rows * per_row;

@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "expr/array/array.h"
+#include "sql/plan/condition.h"
 #include "sql/plan/plan_int.h"
 
 /* Fractions for want of statistics. */
@@ -13,7 +14,8 @@
 #define UNKNOWN_ARRAY_LENGTH 10u
 #define DEPTH_MAX            8u
 /* Of a longer OR or array, so many parts stand for all. */
-#define PARTS_MAX 16u
+#define PARTS_MAX      16u
+#define RANGE_ARMS_MAX 2u
 /* Further conditions are taken to remove no rows. */
 #define CLAUSES_MAX 64u
 
@@ -333,11 +335,23 @@ call_fraction(struct sql_profile *p, const struct expr *e)
 	    p, e, op[0] == '~' ? GUESS_PATTERN : GUESS_CALL);
 }
 
+/* Whether e is a join's batch of range tests, each of which needs a trial. */
+static bool
+is_batch_of_ranges(const struct expr *e)
+{
+	const struct expr *arm = e->args[0];
+
+	return sql_is_hint(e) && arm->node == EX_CALL && arm->n_args == 2 &&
+	       (ex_range_multirange(arm->args[0]->type) ||
+		   ex_range_multirange(arm->args[1]->type));
+}
+
 /* Arms that test the same operand are taken to exclude each other. */
 static double
 or_fraction(struct sql_profile *p, const struct expr *e, unsigned depth)
 {
-	uint32_t n = e->n_args < PARTS_MAX ? e->n_args : PARTS_MAX;
+	uint32_t most = is_batch_of_ranges(e) ? RANGE_ARMS_MAX : PARTS_MAX;
+	uint32_t n = e->n_args < most ? e->n_args : most;
 	double none = 1, sum = 0, scale = (double)e->n_args / n;
 	bool disjoint = true;
 

@@ -230,7 +230,7 @@ find_subtype_diff(
 				 : "return type double precision");
 }
 
-/* The function is recorded and never called: only GiST indexes would use it.
+/* The function is recorded and never called: gist indexes do not need it.
  * Earlier releases accept any name, so an invalid one is only a warning. */
 static void
 set_subtype_diff(

@@ -44,7 +44,7 @@ CREATE VIEW answers (name, answer) AS VALUES
   ('two columns', ARRAY(SELECT a * 10 + b FROM two ORDER BY a DESC, b DESC LIMIT 9)),
   ('two directions', ARRAY(SELECT a * 10 + b FROM two ORDER BY a, b DESC LIMIT 9)),
   ('points', ARRAY(SELECT a * 10 + b FROM two WHERE a IN (0, 1, 2) AND b IN (1, 3) ORDER BY a, b LIMIT 5));
-SELECT name, answer[:5], md5(answer::text) FROM answers;
+SELECT name, answer[:5], md5(answer::text) FROM answers ORDER BY name;
 CREATE VIEW digest AS SELECT md5(string_agg(answer::text, '' ORDER BY name)) FROM answers;
 TABLE digest;
 SET enable_partition_pruning = off;

@@ -1,6 +1,6 @@
 #include "sql/rewrite/join_removal.h"
 
-#include "sql/plan/condition.h"
+#include "expr/op.h"
 
 /* ---- uniqueness ---- */
 
@@ -92,7 +92,7 @@ sql_is_unique_on(const struct cl_catalog *c, const struct sql_rel *r,
 
 struct counting {
 	const struct sql_query *q;
-	uint64_t rel;
+	const struct sql_rel *rel;
 	uint32_t uses;
 };
 
@@ -100,9 +100,24 @@ static bool
 count_use(const struct expr *e, void *arg)
 {
 	struct counting *c = arg;
+	const struct sql_rel_col *col;
+	const struct sql_rel *r;
 
-	c->uses += e->node == EX_COLUMN && sql_rels_of(c->q, e) == c->rel;
+	c->uses += e->node == EX_COLUMN &&
+		   sql_query_column(c->q, e->u.col, &r, &col) && r == c->rel;
 	return false;
+}
+
+/* Counts the references to columns of r in e, which may be NULL. */
+static uint32_t
+uses_in(
+    const struct sql_query *q, const struct sql_rel *r, const struct expr *e)
+{
+	struct counting c = {q, r, 0};
+
+	if (e)
+		sql_expr_any(e, count_use, &c);
+	return c.uses;
 }
 
 static bool
@@ -110,33 +125,61 @@ is_read_elsewhere(const struct sql_query *q, const struct sql_join_node *j,
     const uint32_t *uses)
 {
 	const struct sql_rel *r = j->right->rel;
-	struct counting own = {q, sql_rel_bit(q, r), 0};
 	uint32_t all = r->mark.pos ? uses[r->mark.pos - 1] : 0;
 
 	for (uint32_t i = 0; i < r->n_used; i++)
 		all += uses[r->cols[r->used[i]].pos - 1];
-	sql_expr_any(j->on, count_use, &own);
-	if (r->security)
-		sql_expr_any(r->security, count_use, &own);
-	return all > own.uses;
+	return all > uses_in(q, r, j->on) + uses_in(q, r, r->security);
+}
+
+static bool
+is_volatile(const struct expr *e)
+{
+	return e && sql_expr_volatile(e);
 }
 
 static struct err *
 note_volatile(struct expr **e, void *arg)
 {
-	*(bool *)arg |= sql_expr_volatile(*e);
+	*(bool *)arg |= is_volatile(*e);
 	return NULL;
 }
 
 static bool
-has_effects(struct sql_query *q)
+only_joins_tables(const struct sql_join_node *j)
 {
-	bool found = sql_input_is_volatile(q) ||
-		     (q->having && sql_expr_volatile(q->having));
+	if (j->kind == SQL_FROM_REL)
+		return j->rel->kind == SQL_REL_TABLE;
+	return !is_volatile(j->on) && only_joins_tables(j->left) &&
+	       only_joins_tables(j->right);
+}
+
+static bool
+may_have_effects(struct sql_query *q)
+{
+	bool found = !q->from || !only_joins_tables(q->from) ||
+		     is_volatile(q->where) || is_volatile(q->having);
 
 	for (uint32_t i = 0; i < q->n_outs; i++)
-		found |= sql_expr_volatile(q->outs[i].expr);
+		found |= is_volatile(q->outs[i].expr);
 	return sql_visit_select(q, note_volatile, &found) || found;
+}
+
+static uint32_t
+widened(uint32_t type)
+{
+	return type == EX_INT2 || type == EX_INT4 ? EX_INT8 : type;
+}
+
+/* Between different types, one value may equal several keys. */
+static bool
+is_key_equality(const struct expr *e)
+{
+	const struct ex_op *op =
+	    e->node == EX_CALL && e->n_args == 2 ? ex_op_of(e->u.func) : NULL;
+
+	return op && strcmp(op->name, "=") == 0 &&
+	       widened(e->args[0]->type) == widened(e->args[1]->type);
 }
 
 static bool
@@ -144,21 +187,23 @@ is_removable(struct sql_bind *b, const struct sql_query *q,
     const struct sql_join_node *j, const uint32_t *uses)
 {
 	const struct sql_rel *r = j->right->rel;
-	struct sql_operands on, keys = {0};
+	struct expr *const *on = &j->on, **keys;
+	uint32_t n_on = 1, n_keys = 0;
 
 	if (j->kind != SQL_FROM_LEFT || j->right->kind != SQL_FROM_REL ||
-	    !j->on || is_read_elsewhere(q, j, uses) || sql_expr_volatile(j->on))
+	    !j->on || is_read_elsewhere(q, j, uses) || is_volatile(j->on))
 		return false;
-	on = sql_operands_of(b->arena, j->on, EX_AND);
-	for (uint32_t i = 0; i < on.n; i++) {
-		const struct expr *e = on.items[i];
-
-		for (int k = 0; k < 2 && sql_is_hashable(e); k++)
-			if (!(sql_rels_of(q, e->args[!k]) & sql_rel_bit(q, r)))
-				sql_operands_add(b->arena, &keys, e->args[k]);
+	if (j->on->node == EX_AND) {
+		on = j->on->args;
+		n_on = j->on->n_args;
 	}
-	return sql_is_unique_on(b->env->catalog, r, keys.items, keys.n) &&
-	       !(r->query && has_effects(r->query));
+	keys = NEW_N(b->arena, struct expr *, 2 * n_on);
+	for (uint32_t i = 0; i < n_on; i++)
+		for (int k = 0; k < 2 && is_key_equality(on[i]); k++)
+			if (!uses_in(q, r, on[i]->args[!k]))
+				keys[n_keys++] = on[i]->args[k];
+	return sql_is_unique_on(b->env->catalog, r, keys, n_keys) &&
+	       !(r->query && may_have_effects(r->query));
 }
 
 static bool

@@ -63,7 +63,7 @@ select c as condition,
     'i.span <@ f.span',
     'i.span @> f.id',
     'int4multirange(int4range(i.id, i.id + 2), int4range(i.id + 9, i.id + 12)) @> f.span',
-    'i.doc @> f.doc']) c;
+    'i.doc @> f.doc']) with ordinality u (c, n) order by n;
 
 -- Several batches, spilled tables, larger joins and subqueries.
 select answers(q) from unnest(array[
@@ -93,15 +93,21 @@ select answers(q) from unnest(array[
   'select f.id from few f left join item i on i.a = f.a',
   'select f.id from few f left join item i on i.id = i.a + f.b * 301',
   'select f.id from few f left join (select a, count(*) from item group by a) u on u.a = f.a',
-  'select f.id from few f left join (select a from item group by a, b) u on u.a = f.a']) q;
+  'select f.id from few f left join (select a from item group by a, b) u on u.a = f.a']) with ordinality u (q, n) order by n;
 
 -- Lookups and key filters see the writes of their own transaction.
 begin;
 update item set a = 3, day = '2024-01-03', name = '4' where id between 1000 and 1010;
 delete from item where id = 304;
 select answers('select i.id from few f join item i on ' || c)
-  from unnest(array['i.name = f.name', 'i.a = f.a and i.b = f.b', 'i.day between f.at and f.at', 'i.a = f.a or i.id = f.a']) c;
+  from unnest(array['i.name = f.name', 'i.a = f.a and i.b = f.b', 'i.day between f.at and f.at', 'i.a = f.a or i.id = f.a']) c order by c;
 rollback;
+
+-- Statements that change rows through a join which nothing reads.
+update few f set b = 0 from item i left join item k on k.id = i.a where i.id = f.id and i.a = 2;
+merge into few f using (values (1), (2)) v (id) on f.id = v.id when matched then update set a = 0;
+merge into item i using (values (1), (-1)) v (id) on i.id = v.id when not matched then insert values (v.id);
+select count(*), sum(f.a), sum(f.b) from item i left join few f using (id);
 
 set join_collapse_limit = 1;
 select count(*), sum(x.id) from item x join (item y join few f on f.id = y.a) on x.a = y.id left join few h on h.b = x.b;

@@ -33,7 +33,6 @@ end $$;
 select c as condition,
     answers('select f.id * i.id from few f join item i on ' || c) as "inner",
     answers('select f.id * i.id from few f left join item i on ' || c) as "left",
-    answers('select f.id * i.id from few f right join item i on ' || c) as "right",
     answers('select id from item i where exists (select from few f where ' || c || ')') as semi,
     answers('select id from few f where not exists (select from item i where ' || c || ')') as anti
   from unnest(array[

@@ -108,6 +108,20 @@ fraction_of(struct sql_profile *p, const struct sql_key *k,
 	return sql_clauses_fraction(p, &some);
 }
 
+/* Trying the whole sample would take longer than a selective scan. */
+static double
+gist_fraction(struct sql_profile *p, const struct sql_key *k,
+    const struct sql_conj *conjs, uint32_t n)
+{
+	uint32_t trials = p->trials;
+	double fraction;
+
+	p->trials = (uint32_t)fmin(trials, sqrt(p->rows));
+	fraction = fraction_of(p, k, conjs, n, true);
+	p->trials = trials;
+	return fraction;
+}
+
 double
 sql_inverted_passing(struct sql_choice *c, const struct sql_access_path *a)
 {
@@ -134,7 +148,7 @@ sql_key_with_terms(struct sql_choice *c, const struct sql_key *index,
 	k = arena_dup(a, index, sizeof *k);
 	k->terms = arena_dup(a, &q, sizeof q);
 	if (ex_index_is_gist(k->index))
-		size.rows = size.postings = fraction_of(p, k, conjs, n, true);
+		size.rows = size.postings = gist_fraction(p, k, conjs, n);
 	else
 		size = size_of(a,
 		    sql_statistics_index(

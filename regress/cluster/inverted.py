@@ -151,6 +151,7 @@ def nodes_read_only_candidates_and_the_best_rows():
             create index on doc using gin (tags); create search index on doc (body)""")
         tagged = "select count(*) from doc where tags @> '{0,12}'"
         best = "select id from doc where search('a') order by score() desc limit 10"
+        cur.execute(tagged)  # the first plan also fetches statistics
         equal(rows_read(http + 1, cur, tagged), 60)
         # A slice that runs out of time reads its own best rows.
         check(rows_read(http + 1, cur, best) < 1000, "a top 10 reads most rows")

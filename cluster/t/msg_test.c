@@ -772,6 +772,9 @@ static const struct sample {
     {CL_MSG_NEWEST_GET, &(const struct cl_newest_get){0}, "00"},
     {CL_MSG_NEWEST, &(const struct cl_newest){1, 2, 3, 0},
 	"0100000000000000 0200000000000000 0300000000000000"},
+    {CL_MSG_NEWEST, &(const struct cl_newest){1, 2, 3, 4},
+	"0100000000000000 0200000000000000 0300000000000000 "
+	"0400000000000000"},
     {CL_MSG_HOLD, &(const struct cl_history_hold){1, 2, 3, 1, {"n", 1}},
 	"0100000000000000 0200000000000000 0300000000000000 01 016e"},
     {CL_MSG_HOLDS_GET, &(const struct cl_holds_get){0}, "00"},

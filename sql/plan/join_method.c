@@ -485,6 +485,16 @@ may_swap(const struct step *s)
 	return s->join == SQL_FROM_INNER || s->n_keys || s->uses_terms;
 }
 
+/* In a near tie the side that is written later is hashed, so that the plan does
+ * not depend on where the search started. */
+static double
+swap_margin(const struct step *s)
+{
+	return s->join == SQL_FROM_INNER && s->left->rels > s->right->rels
+		   ? -COST_REPLAN
+		   : COST_REPLAN;
+}
+
 static struct err *
 choose_method(const struct step *s, struct sql_operand *o, struct sql_path *j)
 {
@@ -493,7 +503,7 @@ choose_method(const struct step *s, struct sql_operand *o, struct sql_path *j)
 	price_hash(s, false, j);
 	if (may_swap(s)) {
 		price_hash(s, true, &other);
-		if (other.cost + COST_REPLAN < j->cost)
+		if (other.cost + swap_margin(s) < j->cost)
 			*j = other;
 	}
 	if (o && may_look_up(s, j)) {

@@ -6,6 +6,7 @@
 #include "sql/explain/explain.h"
 #include "sql/parse/newer_syntax.h"
 #include "sql/plan/session_use.h"
+#include "sql/rewrite/old_snapshot.h"
 #include "sql/routine/call.h"
 #include "sql/routine/effects.h"
 #include "sql/routine/resolve.h"
@@ -433,8 +434,13 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 	    n_given);
 	if (stmt->kind == SQL_STMT_EXPLAIN)
 		inner = stmt->u.explain.stmt;
-	if (inner->as_of)
+	if (inner->as_of) {
+		struct sql_env *past = arena_dup(a, env, sizeof *env);
+
+		past->disabled |= SQL_METHOD_CONSTRAINTS;
+		b.env = past;
 		TRY(sql_bind_system_time(&b, inner->as_of, &p->as_of));
+	}
 	if (inner->kind == SQL_STMT_UNSUPPORTED || !is_query(inner)) {
 		if (inner != stmt && inner->kind != SQL_STMT_UNSUPPORTED &&
 		    inner->kind != SQL_STMT_EXECUTE)

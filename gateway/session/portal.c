@@ -17,6 +17,7 @@
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
 #include "sql/plan/session_use.h"
+#include "sql/rewrite/old_snapshot.h"
 #include "sql/trigger/fire.h"
 
 struct gw_portal *
@@ -330,6 +331,8 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 		TRY(gw_nested_block(s, p->arena));
 	TRY(gw_travel_open(s, p));
 	TRY(gw_txn_snapshot(s, p));
+	if (p->stmt.snapshot && p->stmt.snapshot->lasting)
+		p->env.disabled |= SQL_METHOD_CONSTRAINTS;
 	if (p->run->snapshot && p->run->snapshot->refs == 1 &&
 	    s->nesting.portal == p)
 		p->run->snapshot->renewable =

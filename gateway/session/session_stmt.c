@@ -1,5 +1,6 @@
 /* Prepared statements: parsed once, bound again whenever the catalog moved. */
 #include "expr/datetime/datetime.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/routine/as_owner.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
@@ -14,6 +15,7 @@
 #include "gateway/txn/temp_fields.h"
 #include "sql/access/need.h"
 #include "sql/partition/cache.h"
+#include "sql/rewrite/old_snapshot.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */
@@ -246,11 +248,18 @@ other_columns(struct arena *a)
 	    "cached plan must not change result type");
 }
 
+static bool
+reads_past(const struct gw_session *s)
+{
+	return s->snapshot && s->snapshot->past;
+}
+
 uint64_t
 gw_session_names_version(const struct gw_session *s)
 {
 	return s->uses + s->columns.version + gw_temp_version(s->temp) +
 	       ((uint64_t)gw_identity_definer(s) << 32) +
+	       ((uint64_t)reads_past(s) << 61) +
 	       ((uint64_t)(gw_identity_context(s) & GW_IN_CASCADE) << 62) +
 	       ((uint64_t)gw_settings_derived(s->settings)->row_security
 		   << 63) +
@@ -317,6 +326,8 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	gw_session_env(s, p->catalog, &ex, path, &env);
 	env.no_params = st->no_params;
 	env.for_cursor = st->for_cursor;
+	if (reads_past(s))
+		env.disabled |= SQL_METHOD_CONSTRAINTS;
 	s->names_catalog = false;
 	e = gw_session_prepare(s, &env, st, p);
 	if (!e)

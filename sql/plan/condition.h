@@ -65,6 +65,12 @@ struct expr *sql_operands_expr(
     struct arena *a, const struct sql_operands *all, enum ex_node node);
 /* Whether a name is among `names`, which spaces separate. */
 bool sql_is_one_of(const char *name, const char *names);
+/* Whether an output of q is *guarded*: it may fail for a row that the joins or
+ * conditions of q remove. A condition that is pushed into q could compute it
+ * for such a row, so the planner derives no condition on it. */
+bool sql_output_is_guarded(const struct sql_query *q, uint32_t out);
+/* Whether e, over the base row of q, reads a guarded output of a subquery. */
+bool sql_reads_guarded_output(const struct sql_query *q, const struct expr *e);
 /* Whether e may be evaluated for any row, as a filter or as the bound of a key:
  * it has no effects, cannot fail and reads no column of several types. */
 bool sql_may_test_early(const struct sql_query *q, const struct expr *e);

@@ -56,12 +56,11 @@ struct match {
 };
 
 static uint32_t
-column_of(const struct sql_key *k, const struct expr *e)
+column_of(const struct sql_key *k, struct expr *e)
 {
-	const struct expr *inner = sql_behind_cast(e);
-
+	e = sql_sorted_value(e);
 	for (uint32_t i = 0; i < k->n_all; i++)
-		if (sql_key_is(k, &k->cols[i], inner ? inner : e))
+		if (sql_key_is(k, &k->cols[i], e))
 			return i;
 	return NOWHERE;
 }

@@ -77,7 +77,7 @@ sql_sorted_query(const struct sql_planning *p, struct sql_rel *r,
 		q->sort[q->n_sort++] = (struct sql_sort_key){.out = q->n_outs,
 		    .desc = terms[i].desc,
 		    .nulls_first = terms[i].nulls_first};
-		q->outs[q->n_outs++].expr = sql_behind_cast(e) ? e->args[0] : e;
+		q->outs[q->n_outs++].expr = sql_sorted_value(e);
 	}
 	q->limit = ex_const(a, val_int(EX_INT8, q->n_sort ? -rows : rows));
 	return q;

@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "sql/exec/batch/prefetch.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/join_terms.h"
 #include "sql/plan/virtual_key.h"
@@ -509,6 +510,39 @@ plan_unique(struct sql_join_graph *g, struct sql_operand *o)
 	    .on = o->on};
 }
 
+static bool
+streams(const struct sql_query *q)
+{
+	return !q->grouped && !q->n_sort;
+}
+
+static bool
+may_be_endless(struct sql_exec *x, const struct sql_rel *r)
+{
+	const struct sql_query *q =
+	    r->kind == SQL_REL_CTE ? r->with->query : r->query;
+
+	if (r->kind == SQL_REL_CTE && (r->with->working || r->with->change))
+		return !r->with->change;
+	return q && streams(q) && !q->limit &&
+	       sql_input_traits(x, q) & SQL_RECURSES;
+}
+
+static void
+find_endless(struct sql_join_graph *g)
+{
+	const struct sql_query *q = g->p->q;
+	struct sql_exec *x = g->p->x;
+
+	if (!x->plan->nested.n_ctes || !streams(q) ||
+	    !(q->limit || q->demand || x->env->for_cursor))
+		return;
+	for (struct sql_operand *o = g->operands; o < g->operands + g->n; o++)
+		if (o->join == SQL_FROM_INNER && o->path->rel &&
+		    may_be_endless(x, o->path->rel))
+			g->endless |= o->rels;
+}
+
 struct err *
 sql_join_graph(struct sql_join_graph *g, const struct sql_part *part)
 {
@@ -524,6 +558,7 @@ sql_join_graph(struct sql_join_graph *g, const struct sql_part *part)
 	g->crossing = NEW_N(x->arena, const struct sql_edge *, g->n_edges + 1);
 	for (uint32_t i = 0; i < g->n; i++)
 		TRY(plan_operand(g, &g->operands[i]));
+	find_endless(g);
 	sql_estimate_edges(g);
 	for (struct sql_operand *o = g->operands; o < g->operands + g->n; o++)
 		if (o->join == SQL_FROM_SEMI && o->on.n && !o->lateral)

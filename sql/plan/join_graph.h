@@ -56,6 +56,8 @@ struct sql_join_graph {
 	/* With join_collapse_limit = 1: the relations of each written join. */
 	uint64_t *written;
 	uint32_t n_written, written_cap;
+	/* Recursive relations that only the reader's stopping may end. */
+	uint64_t endless;
 	bool in_order; /* joins must keep the order of their outer rows */
 };
 

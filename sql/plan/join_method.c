@@ -324,6 +324,9 @@ start_path(const struct step *s, enum sql_path_kind kind, bool swapped,
 	j->stream = j->outer->stream;
 	j->stream_cost = j->outer->stream_cost;
 	j->cost = j->outer->cost;
+	/* The inner side is read to its end. */
+	if (j->inner->rels & s->g->endless && kind != SQL_PATH_LATERAL)
+		j->cost += SQL_COST_DISABLED;
 }
 
 /* Adds the work for each outer row, and that for each pair. */

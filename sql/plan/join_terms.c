@@ -350,7 +350,9 @@ sql_join_arms(struct sql_exec *x, const struct sql_query *q,
 
 		if (sql_is_hashable(e) && find_sides(q, e, inner, &t)) {
 			t.listed = true;
-			t.sought = !sql_is_mixed(q, t.written[SQL_INNER]);
+			t.sought =
+			    !sql_is_mixed(q, t.written[SQL_INNER]) &&
+			    !sql_reads_guarded_output(q, t.written[SQL_INNER]);
 			add_term(x->arena, common, t);
 		} else if (!keys_only) {
 			add_conjunct(&r, common, e);

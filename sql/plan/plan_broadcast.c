@@ -269,8 +269,7 @@ sql_offer_broadcast(struct sql_push_choice *c)
 	struct ex_program *p;
 	struct plan *b;
 
-	if (x->env->disabled & SQL_METHOD_HASHJOIN || q->n_locked ||
-	    !may_receive(x, table))
+	if (x->env->disabled & SQL_METHOD_HASHJOIN || !may_receive(x, table))
 		return;
 	b = NEW(x->arena, struct plan);
 	*b = (struct plan){.x = x,

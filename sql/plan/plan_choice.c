@@ -8,6 +8,7 @@
 #include "expr/inverted/inverted.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
+#include "sql/rewrite/old_snapshot.h"
 
 /* A path must save this much to replace that of the best-ranked key. */
 #define GAIN_MIN 10.0
@@ -146,6 +147,12 @@ subsumes(const struct sql_choice *c, const struct sql_key *k,
 	return !other->where || other == k;
 }
 
+static bool
+has_disabled_method(const struct sql_exec *x)
+{
+	return x->env->disabled & ~SQL_METHOD_CONSTRAINTS;
+}
+
 /* Whether the first path is so short that pricing others cannot pay. */
 static bool
 is_short(const struct sql_choice *c)
@@ -153,7 +160,7 @@ is_short(const struct sql_choice *c)
 	const struct sql_key *k = c->best;
 
 	if (!sql_key_rank(k) || k->size.rows + k->size.ranges > ROWS_FEW ||
-	    c->lookup || k->x->env->disabled ||
+	    c->lookup || has_disabled_method(k->x) ||
 	    (c->sorted && !c->paths->sorted))
 		return false;
 	for (uint32_t i = 0; i < c->n; i++)
@@ -463,7 +470,7 @@ sql_choice_is_open(const struct sql_choice *c)
 	if (sql_choice_is_final(c))
 		return false;
 	sql_key_prefix(c->pkey, &ranges);
-	if (c->pkey->x->env->disabled || ranges > SQL_PLACES_MAX ||
+	if (has_disabled_method(c->pkey->x) || ranges > SQL_PLACES_MAX ||
 	    (c->n && c->n_inverted) || (c->sorted && c->sorted->index))
 		return true;
 	for (uint32_t i = 0; i < c->n_keys; i++) {

@@ -30,6 +30,19 @@ sql_behind_cast(const struct expr *e)
 	return NULL;
 }
 
+struct expr *
+sql_sorted_value(struct expr *e)
+{
+	if (!sql_behind_cast(e))
+		return e;
+	if (e->node == EX_TYPMOD)
+		return e->type == EX_BPCHAR ? e : e->args[0];
+	return e->type == EX_INT4 || e->type == EX_INT8 ||
+		       e->type == EX_NUMERIC || e->type == EX_TEXT
+		   ? e->args[0]
+		   : e;
+}
+
 bool
 sql_key_is(
     const struct sql_key *k, const struct sql_key_col *c, const struct expr *e)

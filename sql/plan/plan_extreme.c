@@ -33,14 +33,6 @@ both_node(struct sql_node *left, struct sql_node *right)
 	return n;
 }
 
-static struct expr *
-sorted_value(struct expr *arg)
-{
-	/* varchar is aggregated as text. */
-	return arg->node == EX_TYPMOD && sql_behind_cast(arg) ? arg->args[0]
-							      : arg;
-}
-
 /* SELECT arg FROM ... WHERE ... AND arg IS NOT NULL ORDER BY arg LIMIT 1 */
 static struct sql_query *
 first_row_query(
@@ -49,7 +41,7 @@ first_row_query(
 	struct sql_query *one = NEW(a, struct sql_query);
 	struct expr **args = NEW_N(a, struct expr *, 3);
 
-	args[2] = sorted_value(call->args[0]);
+	args[2] = sql_sorted_value(call->args[0]);
 	args[1] = ex_op(a, EX_IS_NOT_NULL, EX_BOOL, &args[2], 1);
 	args[0] = q->where;
 	*one = *q;
@@ -108,7 +100,7 @@ static struct sql_goal
 extreme_goal(
     struct arena *a, const struct sql_query *q, const struct sql_agg_call *call)
 {
-	struct sql_term t = {sorted_value(call->args[0]),
+	struct sql_term t = {sql_sorted_value(call->args[0]),
 	    ex_agg_extreme(call->agg) == EX_MAX, false};
 
 	return (struct sql_goal){.terms = arena_dup(a, &t, sizeof t),

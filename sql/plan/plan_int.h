@@ -220,9 +220,11 @@ bool sql_pattern_range(
 /* Whether e is that column of the key. */
 bool sql_key_is(
     const struct sql_key *k, const struct sql_key_col *c, const struct expr *e);
-/* The argument of a cast that keeps the order of values; NULL for other
- * expressions. */
+/* The argument of an implicit cast; NULL for other expressions. */
 const struct expr *sql_behind_cast(const struct expr *e);
+/* Returns e without a cast that changes neither the order nor the equality of
+ * values. Casts to char(n), floats and timestamptz can change them. */
+struct expr *sql_sorted_value(struct expr *e);
 
 /* ---- plan_imply.c ---- */
 /* Whether `want` is true wherever all the conditions are; false: not seen. */

@@ -135,6 +135,17 @@ plan_one(struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 	return NULL;
 }
 
+/* Whether the base row has the key and the stamp of a locked or changed row,
+ * which a join at the nodes does not return. */
+static bool
+has_row_keys(const struct sql_query *q)
+{
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i]->lock)
+			return true;
+	return false;
+}
+
 /* `groups` may be NULL. */
 static struct err *
 plan_join(struct sql_exec *x, const struct sql_query *q,
@@ -152,7 +163,7 @@ plan_join(struct sql_exec *x, const struct sql_query *q,
 		c.groups = NULL;
 	c.cost = c.path->cost +
 		 (c.groups ? c.path->rows * SQL_COST_GATEWAY_GROUP : 0);
-	if (!stops && !q->n_locked) {
+	if (!stops && !has_row_keys(q)) {
 		sql_offer_colocated(&c);
 		sql_offer_broadcast(&c);
 		TRY(sql_offer_eager(&c));

@@ -77,11 +77,15 @@ below_select(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 	if ((q->windows || q->n_distinct_on) &&
 	    (!sql_is_leakproof(e) || sql_has_volatile_output(q)))
 		return NULL;
-	for (uint32_t i = 0; i < q->n_visible; i++)
+	for (uint32_t i = 0; i < q->n_visible; i++) {
+		if ((q->windows || q->n_distinct_on) &&
+		    sql_output_is_guarded(q, i))
+			continue;
 		if (!q->n_distinct_on ||
 		    (sql_sorts_by(q->sort, q->n_distinct_on, i) &&
 			has_one_form(q->outs[i].expr->type)))
 			outs.to[i] = q->outs[i].expr;
+	}
 	e = map_expr(x, e, outs);
 	if (q->windows)
 		e = below_windows(x, q->windows, e);

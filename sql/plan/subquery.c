@@ -4,6 +4,7 @@
 #include "sql/exec/nested.h"
 #include "sql/plan/estimate.h"
 #include "sql/rewrite/leakproof.h"
+#include "sql/rewrite/old_snapshot.h"
 
 #define LIST_ROWS_MAX 1000.0 /* of a subquery that is always read first */
 #define REPEATS_MIN   8.0
@@ -98,7 +99,8 @@ is_preserved(const struct sql_join_node *j, const struct sql_rel *r)
 }
 
 static bool
-is_never_null(const struct sql_query *q, const struct expr *e)
+is_never_null(
+    const struct sql_exec *x, const struct sql_query *q, const struct expr *e)
 {
 	const struct sql_rel_col *c;
 	const struct sql_rel *r = table_of(q, e, &c);
@@ -112,6 +114,8 @@ is_never_null(const struct sql_query *q, const struct expr *e)
 		    ex_equal(es[i]->args[0], e))
 			return true;
 	return column && column->flags & CL_COL_NOT_NULL &&
+	       (!(x->env->disabled & SQL_METHOD_CONSTRAINTS) ||
+		   cl_table_in_key(r->table, c->id)) &&
 	       is_preserved(q->from, r);
 }
 
@@ -163,10 +167,11 @@ may_join(struct sql_exec *x, const struct sql_query *q, const struct expr *call,
 	r = table_of(q, call->args[0], &c);
 	if (!r || r->table->open || !has_only_plain_tables(s) || s->limit ||
 	    s->offset || !sql_select_is_projection(s) ||
+	    sql_output_is_guarded(s, 0) ||
 	    !sql_suits_trial(sql_query_traits(x, s)))
 		return false;
-	return !negated || (is_never_null(q, call->args[0]) &&
-			       is_never_null(s, s->outs[0].expr));
+	return !negated || (is_never_null(x, q, call->args[0]) &&
+			       is_never_null(x, s, s->outs[0].expr));
 }
 
 /* Returns a copy of q that joins the subquery as its last relation. */

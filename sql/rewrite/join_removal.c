@@ -1,6 +1,7 @@
 #include "sql/rewrite/join_removal.h"
 
 #include "expr/op.h"
+#include "sql/rewrite/old_snapshot.h"
 
 /* ---- uniqueness ---- */
 
@@ -39,7 +40,7 @@ covers_key(const struct cl_catalog *catalog, const struct columns *c)
 	for (uint32_t i = 0; all && i < t->n_pkey; i++)
 		all = has_column(c, t->pkey[i]);
 	/* An index of a partitioned table may be missing in a partition. */
-	while (!all && !c->rel->partitions &&
+	while (!all && catalog && !c->rel->partitions &&
 	       (index = cl_index_each(catalog, t->id, &at))) {
 		all = index->unique && index->state == CL_INDEX_PUBLIC &&
 		      !index->deferrable && !index->where.len;
@@ -187,6 +188,8 @@ is_removable(struct sql_bind *b, const struct sql_query *q,
     const struct sql_join_node *j, const uint32_t *uses)
 {
 	const struct sql_rel *r = j->right->rel;
+	const struct cl_catalog *catalog =
+	    b->env->disabled & SQL_METHOD_CONSTRAINTS ? NULL : b->env->catalog;
 	struct expr *const *on = &j->on, **keys;
 	uint32_t n_on = 1, n_keys = 0;
 
@@ -202,7 +205,7 @@ is_removable(struct sql_bind *b, const struct sql_query *q,
 		for (int k = 0; k < 2 && is_key_equality(on[i]); k++)
 			if (!uses_in(q, r, on[i]->args[!k]))
 				keys[n_keys++] = on[i]->args[k];
-	return sql_is_unique_on(b->env->catalog, r, keys, n_keys) &&
+	return sql_is_unique_on(catalog, r, keys, n_keys) &&
 	       !(r->query && may_have_effects(r->query));
 }
 

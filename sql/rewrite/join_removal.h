@@ -4,7 +4,8 @@
 
 #include "sql/bind/bind_int.h"
 
-/* Whether no two rows of r have equal, non-NULL values of these expressions. */
+/* Whether no two rows of r have equal, non-NULL values of these expressions.
+ * If c is NULL, unique indexes do not count. */
 bool sql_is_unique_on(const struct cl_catalog *c, const struct sql_rel *r,
     struct expr *const *es, uint32_t n);
 /* Removes one left join whose right side has at most one match for each row,

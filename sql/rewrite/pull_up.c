@@ -278,12 +278,14 @@ static struct err *note_columns(struct expr **e, void *arg);
 
 /* Whether the right side of j is LATERAL (SELECT expressions), so that the join
  * only computes values for each left row. In a condition they would be
- * computed for more rows, so there they must be unable to fail. */
+ * computed for more rows, so there they must be unable to fail. The query
+ * around q may add conditions later. */
 static bool
 only_computes(
     struct sql_bind *b, struct sql_query *q, const struct sql_join_node *j)
 {
 	const struct sql_rel *r = j->right->rel;
+	bool outermost = q == b->nest.queries[b->nest.n_queries - 1];
 	uint32_t *tested;
 	bool always = !j->on || (j->on->node == EX_CONST &&
 				    !j->on->u.con.null && j->on->u.con.u.b);
@@ -296,6 +298,8 @@ only_computes(
 	    b->calls_routines || b->nest.found.n_searches)
 		return false;
 	tested = NEW_N(b->arena, uint32_t, q->width + 1);
+	if (!outermost && !q->limit && !(q->grouped && !q->n_groups))
+		ASSERT(!sql_visit_select(q, note_columns, tested));
 	ASSERT(!visit_joins(q->from, note_columns, tested));
 	ASSERT(!q->where || !note_columns(&q->where, tested));
 	for (uint32_t i = 0; i < r->n_cols; i++) {
@@ -348,7 +352,7 @@ has_rel(const struct sql_join_node *j, const struct sql_rel *r)
 
 /* Whether the right side of j is a LATERAL subquery that only selects rows of
  * one table by columns of the left side. As a join it may see other rows, so
- * its conditions must be unable to fail. */
+ * its conditions and outputs must be unable to fail. */
 static bool
 is_plain_join(const struct sql_bind *b, const struct sql_query *q,
     const struct sql_join_node *j, struct place at)
@@ -369,6 +373,10 @@ is_plain_join(const struct sql_bind *b, const struct sql_query *q,
 		    !has_rel(j->left, from))
 			return false;
 	}
+	for (uint32_t i = 0; i < r->n_used; i++)
+		if (!sql_is_leakproof(
+			r->query->outs[r->cols[r->used[i]].id].expr))
+			return false;
 	return r->query->where && sql_is_leakproof(r->query->where) &&
 	       (!j->on || sql_is_leakproof(j->on)) &&
 	       (!q->where || sql_is_leakproof(q->where));

@@ -366,9 +366,7 @@ take_extreme(
 	if (q->n_groups || q->n_aggs != 1 || !ex_agg_extreme(c->agg) ||
 	    c->filter)
 		return false;
-	e = c->args[0];
-	if (e->node == EX_TYPMOD && sql_behind_cast(e))
-		e = e->args[0];
+	e = sql_sorted_value(c->args[0]);
 	if (e->node != EX_COLUMN || ex_type_is_record(e->type))
 		return false;
 	f->query.where = sql_both(a, f->query.where,

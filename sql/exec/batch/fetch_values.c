@@ -185,6 +185,10 @@ weakest_bound(struct reading *g, struct expr *e)
 	    !sql_can_sort(e->args[side]->type) ||
 	    ex_type_is_record(e->args[side]->type))
 		return NULL;
+	/* Adding a time zone does not always keep the order. */
+	if (e->args[side]->type == EX_TIMESTAMP &&
+	    e->args[!side]->type == EX_TIMESTAMPTZ)
+		return NULL;
 	at = e->args[side]->u.col - g->f->query.width;
 	sign = (op[0] == '<') == (side == 1) ? 1 : -1;
 	for (uint32_t i = 0; i < g->rs->n; i++) {

@@ -1,0 +1,31 @@
+-- skaidb: rewrites that the planner must leave out, beyond those of plan_limits
+CREATE TABLE kind (id int PRIMARY KEY, name text);
+CREATE TABLE fact (id int PRIMARY KEY, kind int, n int, value text);
+INSERT INTO kind VALUES (0, 'int'), (1, 'text');
+INSERT INTO fact SELECT g, g % 2, CASE WHEN g < 3 THEN 1 WHEN g > 3 THEN g END,
+    CASE WHEN g % 2 = 0 THEN g::text ELSE 'word' END FROM generate_series(1, 1500) g;
+
+-- The casts are computed only for joined rows.
+SELECT v FROM (SELECT DISTINCT ON (1) value::int AS v FROM fact JOIN kind ON kind.id = kind WHERE name = 'int') s
+    WHERE v = 4;
+SELECT count(*) FROM kind k, LATERAL (SELECT value::int AS v FROM fact WHERE kind = k.id) l
+    WHERE name = 'int' AND v > 10;
+SELECT count(*) FROM (SELECT v FROM fact JOIN kind ON kind.id = kind, LATERAL (SELECT value::int AS v) l
+    WHERE name = 'int') s WHERE v > 10;
+
+-- Past rows violate constraints that were added later.
+SELECT FROM pg_sleep(0.02);
+SELECT now() AS before \gset
+SELECT FROM pg_sleep(0.02);
+UPDATE fact SET n = id WHERE id <= 3;
+ALTER TABLE fact ADD UNIQUE (n), ALTER n SET NOT NULL;
+ANALYZE fact;
+PREPARE joined AS SELECT count(*) FROM kind LEFT JOIN fact ON n = kind.id;
+EXECUTE joined;
+SELECT count(*) FROM kind LEFT JOIN fact ON n = kind.id AS OF SYSTEM TIME :'before';
+SELECT count(*) FROM fact AS OF SYSTEM TIME :'before' WHERE id NOT IN (SELECT n FROM fact);
+BEGIN AS OF SYSTEM TIME :'before';
+EXECUTE joined;
+SELECT count(*) FROM fact WHERE id NOT IN (SELECT n FROM fact);
+COMMIT;
+EXPLAIN (COSTS OFF) EXECUTE joined;

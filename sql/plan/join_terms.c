@@ -1,8 +1,10 @@
 #include "sql/plan/join_terms.h"
 
 #include "sql/exec/nested.h"
+#include "sql/plan/goal.h"
 #include "sql/plan/path.h"
 #include "sql/plan/plan_int.h"
+#include "sql/rewrite/leakproof.h"
 
 /* ---- terms ---- */
 
@@ -336,6 +338,22 @@ choose_form(const struct reading *r, struct sql_join_arm *arm)
 		arm->form = SQL_FORM_COMPOSITE;
 }
 
+/* A lookup computes the key below the joins of the inner side, which may remove
+ * the rows that it fails for. An indexed expression fails for no row. */
+static bool
+may_seek_key(const struct reading *r, const struct expr *key)
+{
+	const struct sql_rel *table;
+
+	if (sql_is_mixed(r->q, key) || sql_reads_guarded_output(r->q, key))
+		return false;
+	if (!(r->inner & (r->inner - 1)) || sql_may_test_early(r->q, key) ||
+	    sql_is_leakproof(key))
+		return true;
+	table = sql_only_table(r->q, sql_rels_of(r->q, key));
+	return table && sql_may_be_keyed(r->x, r->q, table, key);
+}
+
 struct sql_join_arms
 sql_join_arms(struct sql_exec *x, const struct sql_query *q,
     const struct sql_conjs *on, uint64_t inner, bool keys_only)
@@ -350,9 +368,7 @@ sql_join_arms(struct sql_exec *x, const struct sql_query *q,
 
 		if (sql_is_hashable(e) && find_sides(q, e, inner, &t)) {
 			t.listed = true;
-			t.sought =
-			    !sql_is_mixed(q, t.written[SQL_INNER]) &&
-			    !sql_reads_guarded_output(q, t.written[SQL_INNER]);
+			t.sought = may_seek_key(&r, t.written[SQL_INNER]);
 			add_term(x->arena, common, t);
 		} else if (!keys_only) {
 			add_conjunct(&r, common, e);

@@ -25,15 +25,16 @@ ROLLBACK;
 -- A subquery's output fails for rows that the subquery removes.
 CREATE VIEW number AS SELECT value::int AS v FROM fact JOIN kind ON kind.id = fact.kind WHERE name = 'int';
 SELECT count(*) FROM kind WHERE id IN (SELECT v FROM number);
+SELECT count(*) FROM fact WHERE id < 5 AND n IN (SELECT v FROM number);
 SELECT count(*) FROM (SELECT v, count(*) FROM number GROUP BY v) s JOIN kind ON code = v WHERE family = 1;
 SELECT count(*) FROM (SELECT v FROM number UNION SELECT 48) s JOIN kind ON code = v WHERE family = 1;
 
 -- Only LIMIT ends the recursion.
 CREATE RECURSIVE VIEW counter (i) AS SELECT 1 UNION ALL SELECT i + 1 FROM counter;
 SET statement_timeout = '20s';
-SELECT i FROM counter JOIN kind ON id = i LIMIT 3;
-SELECT i, n FROM counter LEFT JOIN fact ON id = i LIMIT 3;
-SELECT i FROM counter WHERE i IN (SELECT id FROM fact) LIMIT 3;
+SELECT count(s.*) FROM (SELECT i FROM counter JOIN kind ON id = i LIMIT 3) s;
+SELECT count(s.*) FROM (SELECT i, n FROM counter LEFT JOIN fact ON id = i LIMIT 3) s;
+SELECT count(s.*) FROM (SELECT i FROM counter WHERE i IN (SELECT id FROM fact) LIMIT 3) s;
 RESET statement_timeout;
 
 -- Casts that make different values equal, or change their order.

@@ -217,6 +217,7 @@ derive_planning(const struct gw_settings *s, struct gw_derived *d)
 	    {"enable_memoize", SQL_METHOD_MEMOIZE},
 	    {"enable_partition_pruning", SQL_METHOD_PARTITION_PRUNING},
 	    {"enable_async_append", SQL_METHOD_ASYNC_APPEND},
+	    {"skaidb.network_costs", SQL_METHOD_NETWORK_COSTS},
 	};
 	int64_t limit = 0;
 

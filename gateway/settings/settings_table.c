@@ -560,6 +560,9 @@ const struct setting gw_setting_table[] = {
     ENUM("skaidb.dump_mode", "auto", 0, "auto,on,off",
 	"Makes the system catalogs describe tables in the form that pg_dump "
 	"needs; auto means on if application_name is pg_dump."),
+    BOOL("skaidb.network_costs", "on",
+	"Lets plans depend on the number of nodes and the measured latency; "
+	"with off, the planner assumes three nearby nodes."),
     BOOL("skaidb.pushdown", "on",
 	"Lets storage nodes evaluate filters, aggregates, top-k and joins."),
     BOOL("skaidb.statement_atomicity", "on",

@@ -21,7 +21,7 @@ def before():
     if cluster is None:
         cluster = Cluster(nodes=3, gateways=1, groups=2)
         cluster.wait_works()
-        cursor = cluster.connect().cursor()
+        cursor = cluster.connect(options="-c skaidb.network_costs=off").cursor()
         run("""create table job (id int primary key, state text, team int, owner int,
                made date, gone date, lane int, step int, city int, land int,
                name varchar(40), flag bool, tags int[], extra jsonb, span int4range)""")
@@ -240,6 +240,16 @@ def new_rows_get_sound_plans_without_analyze():
     uses("select * from fresh where a = 7777 and b between 1 and 99", "fresh_b_idx")
     uses("select * from fresh where b > 9000 and a between 1 and 99", "fresh_a_idx")
     wait_for(lambda: error_of("id > 6000", "fresh") < 1.5, 20, "the histogram goes on")
+
+
+@claim
+def new_rows_far_outside_the_histogram_are_expected():
+    two_indexes("gap")
+    run("analyze gap")
+    run("insert into gap select g, g + 90000, -90000 - g"
+        " from generate_series(3001, 3700) g")
+    for where in "a > 80000", "b < -80000", "a between 60000 and 99000":
+        wait_for(lambda: error_of(where, "gap") < 3, 20, where + " is estimated")
 
 
 @claim

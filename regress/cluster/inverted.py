@@ -239,6 +239,9 @@ def a_recorded_gist_index_is_used_only_after_reindex():
             for scan in "Seq Scan", "Inverted Index Scan using " + index:
                 equal(cluster.query(sql % "explain (costs off)")[0], (scan + " on t",))
                 equal(cluster.query(sql % ""), [(2,)])
+                failure, = [row[8] for row in cluster.query("show indexes")
+                            if row[0] == index]
+                equal("no entries" in (failure or ""), scan == "Seq Scan")
                 cluster.query(f"reindex index {how} {index}")
 
 

@@ -76,6 +76,12 @@ partial_next(struct sql_node *n, struct val **row)
 	}
 }
 
+bool
+sql_is_partial_node(const struct sql_node *n)
+{
+	return n->next == partial_next;
+}
+
 struct sql_node *
 sql_partial_node(struct sql_node *child, struct sql_node *scan,
     const struct ex_program *program, uint32_t width)

@@ -16,6 +16,7 @@
 #include "sql/plan/condition.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/session_use.h"
+#include "sql/plan/step_cost.h"
 #include "sql/plan/timing.h"
 #include "sql/rewrite/value_types.h"
 
@@ -994,6 +995,8 @@ sql_scan_run(struct sql_node *scan, const struct ex_program *base,
 	p = ex_program_rewrite(scan->x->arena, base, localise_in_program, &l);
 	if (l.missing || !ex_program_can_travel(scan->x->arena, p))
 		return false;
+	if (!s->req.program)
+		sql_cost_unsent(scan);
 	s->req.program = p;
 	if (s->search && p->kind != EX_PROGRAM_ROWS)
 		s->search->text = p->kind == EX_PROGRAM_TOP

@@ -61,6 +61,7 @@ void sql_scan_send_only(struct sql_node *scan, const struct expr **read);
  */
 struct sql_node *sql_partial_node(struct sql_node *child, struct sql_node *scan,
     const struct ex_program *p, uint32_t width);
+bool sql_is_partial_node(const struct sql_node *n);
 
 /* ---- exec_colocated.c ---- */
 struct sql_colocated {

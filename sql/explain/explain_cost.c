@@ -23,11 +23,12 @@ derive(struct sql_node *n)
 	}
 	if (!own->width)
 		own->width = sum.width;
+	if (n->left)
+		own->startup = fmax(own->startup, n->left->estimate.startup);
 	if (own->total > 0)
 		return;
 	if (!(own->rows > 0))
 		own->rows = fmax(sum.rows, 1);
-	own->startup = n->left ? n->left->estimate.startup : 0;
 	own->total = fmax(sum.total + (n->title ? ROW_COST * sum.rows : 0), 1);
 }
 

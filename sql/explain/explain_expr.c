@@ -9,6 +9,8 @@
 #define SHOWN_DEPTH 60
 /* So is the rest of a long text: shared values can make it exponential. */
 #define SHOWN_BYTES (1u << 20)
+/* A longer list that the query does not spell out is only counted. */
+#define SHOWN_ITEMS 4u
 
 /* An enclosing EX_LET, EX_ANY_OF or EX_ALL_OF. */
 struct scope {
@@ -221,13 +223,36 @@ show_named(
 	show_parts(b, s, e, ", ", "");
 }
 
+/* Whether e lists the values of a batch, a key filter or a subquery. */
+static bool
+is_long_batch(const struct expr *e, uint32_t from)
+{
+	if (e->n_args - from <= SHOWN_ITEMS || e->position > 0)
+		return false;
+	for (uint32_t i = from; e->node == EX_IN && i < e->n_args; i++)
+		if (e->args[i]->node != EX_CONST || e->args[i]->position > 0)
+			return false;
+	return true;
+}
+
+static void
+show_batch_of_arms(struct buf *b, struct shown *s, const struct expr *e)
+{
+	buf_u8(b, '(');
+	show(b, s, e->args[0]);
+	buf_printf(b, " OR %u more)", e->n_args - 1);
+}
+
 static void
 show_in(struct buf *b, struct shown *s, const struct expr *e)
 {
 	buf_u8(b, '(');
 	show(b, s, e->args[0]);
 	buf_str(b, STR(" IN ("));
-	list(b, s, e, 1, ", ");
+	if (is_long_batch(e, 1))
+		buf_printf(b, "%u values", e->n_args - 1);
+	else
+		list(b, s, e, 1, ", ");
 	buf_str(b, STR("))"));
 }
 
@@ -404,7 +429,10 @@ show_node(struct buf *b, struct shown *s, const struct expr *e)
 		show_parts(b, s, e, " AND ", "");
 		break;
 	case EX_OR:
-		show_parts(b, s, e, " OR ", "");
+		if (is_long_batch(e, 0))
+			show_batch_of_arms(b, s, e);
+		else
+			show_parts(b, s, e, " OR ", "");
 		break;
 	case EX_NOT:
 		buf_str(b, STR("(NOT "));

@@ -26,6 +26,7 @@
 #define COST_PER_US      5.0
 #define ROWS_PER_PAGE    50.0
 #define NODES_ASKED_MAX  3.0 /* further nodes work in parallel */
+#define NODES_ASSUMED    3u  /* with skaidb.network_costs off */
 #define TOP_AT_NODES_MAX 2000.0
 /* SQL_COST_ROUND_TRIP includes so much latency. */
 #define LOCAL_TRIP_US 256u
@@ -52,6 +53,10 @@ sql_network_of(struct sql_exec *x, const struct cl_table *t)
 	if (x->src && x->src->ops->network)
 		x->src->ops->network(x->src, t, &net);
 	net.takes_candidates &= !x->env->no_pushdown;
+	if (x->env->disabled & SQL_METHOD_NETWORK_COSTS) {
+		net.nodes = net.slots = NODES_ASSUMED;
+		net.round_trip_us = 0;
+	}
 	return net;
 }
 

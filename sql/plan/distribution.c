@@ -14,6 +14,8 @@
 #define COMPARISONS_MAX 2000u
 /* From this correlation on, new rows are taken to continue the histogram. */
 #define ASCENDING 0.9
+/* So many of the new rows are expected far beyond the histogram, at most. */
+#define OUTLYING 0.75
 /* So many rows that the statistics have not seen can spoil a plan. */
 #define UNSEEN_ROWS_MANY 500.0
 #define TEXT_BYTES       6u /* that place a text within a bucket */
@@ -161,8 +163,8 @@ interpolate(struct val lo, struct val hi, struct val v)
 			 : (double)NAN;
 }
 
-/* Returns the part of the histogram below v. Beyond its end the last bucket is
- * extrapolated, so that the result may exceed 1. */
+/* Returns the part of the histogram below v. Beyond its ends the outer buckets
+ * are extrapolated, so that the result may be negative or exceed 1. */
 static double
 histogram_below(const struct sql_distribution *d, struct val v)
 {
@@ -178,12 +180,14 @@ histogram_below(const struct sql_distribution *d, struct val v)
 		else
 			hi = mid;
 	}
-	if (!lo)
+	if (!lo && !type->cmp(d->bounds[0], v))
 		return 0;
-	hi = lo > buckets ? buckets : lo;
+	hi = lo > buckets ? buckets : lo ? lo : 1;
 	within = interpolate(d->bounds[hi - 1], d->bounds[hi], v);
 	if (isnan(within))
-		within = lo > buckets ? 1 : 0.5;
+		within = lo > buckets ? 1.0 + buckets
+			 : lo         ? 0.5
+				      : -1.0 * buckets;
 	return (hi - 1 + within) / buckets;
 }
 
@@ -217,20 +221,39 @@ sql_clause_admits(struct sql_exec *x, const struct sql_clause *c, struct val v)
 	return false;
 }
 
-/* Returns the part of the rows that are not common within the range. */
+/* Returns the part of the new rows in a range outside the histogram. Its bounds
+ * are `near` and `far` lengths of the histogram away. The further it lies
+ * beyond what the new rows would fill at the old density, the likelier it is
+ * that the query asks for them, and that they have left a gap. */
+static double
+outlying_share(double near, double far, double growth)
+{
+	double filled = growth / (1 - growth);
+
+	if (near <= filled || far <= near)
+		return GUESS_TWO_BOUNDS;
+	return fmax(GUESS_TWO_BOUNDS,
+	    OUTLYING * (1 - filled / near) * sqrt(1 - near / far));
+}
+
+/* Returns the fraction of the rows in the range, apart from common values. */
 static double
 histogram_fraction(struct sql_profile *p, const struct sql_distribution *d,
     const struct sql_clause *c)
 {
-	double from = c->lo.v ? histogram_below(d, *c->lo.v) : 0;
+	double from =
+	    c->lo.v ? histogram_below(d, *c->lo.v) : -(double)INFINITY;
 	double to = c->hi.v ? histogram_below(d, *c->hi.v) : (double)INFINITY;
 	double growth = to >= 1 || to <= 0 ? unseen(p) : sql_profile_growth(p);
 	double old = clamped(to) - clamped(from), continued;
 
 	continued = clamped(to * (1 - growth)) - clamped(from * (1 - growth));
-	if (from >= 1 || to <= 0)
-		return fmax(continued, growth * GUESS_TWO_BOUNDS);
-	return d->correlation >= ASCENDING ? continued : old;
+	if (from >= 1)
+		return fmax(uncommon(d) * continued,
+		    growth * outlying_share(from - 1, to - 1, growth));
+	if (to <= 0)
+		return growth * outlying_share(-to, -from, growth);
+	return uncommon(d) * (d->correlation >= ASCENDING ? continued : old);
 }
 
 static double
@@ -266,7 +289,7 @@ range_fraction(struct sql_profile *p, const struct sql_distribution *d,
 					  : sum + rest * guess_range(p, &c);
 	}
 	one = sql_rare_fraction(d, p->rows);
-	return sum + fmax(one, uncommon(d) * histogram_fraction(p, d, &c) +
+	return sum + fmax(one, histogram_fraction(p, d, &c) +
 				   one * ((c.hi.v && c.hi.inclusive) -
 					     (c.lo.v && !c.lo.inclusive)));
 }

@@ -460,7 +460,9 @@ build_sort(
 	n = sorted(s, c, &l, n);
 	if (pushed && stage.ties) {
 		TRY(sql_build_from(&s->p, &s->part, c->rel, none, &all));
-		n = sql_limit_node(s->p.x, n, 0, stage.first, l.keys, c->n);
+		n = sql_cost_limit(
+		    sql_limit_node(s->p.x, n, 0, stage.first, l.keys, c->n), 0,
+		    stage.first);
 		sql_cost_limit(n, 0, stage.first);
 		n = sql_staged_node(n, sorted(s, c, &l, all), stage.first);
 	}

@@ -5,7 +5,10 @@
 
 #include "sql/exec/ordered.h"
 #include "sql/plan/session_use.h"
+#include "sql/rewrite/leakproof.h"
 #include "sql/routine/effects.h"
+
+#define SUBQUERY_DEPTH_MAX 4u /* deeper outputs are taken to fail */
 
 #define HAVING_SELECTIVITY 0.33
 
@@ -317,6 +320,35 @@ observes_timing(const struct sql_plan *plan, const struct sql_query *q)
 	       (plan->settings_vary && plan->effects & SQL_READER_PAUSES);
 }
 
+/* Every plan computes the first sort key for all rows, or finds it in an index.
+ */
+static bool
+outputs_may_fail(const struct sql_query *q, unsigned depth)
+{
+	bool over_base = q->from && !q->grouped && !q->windows;
+
+	for (uint32_t i = 0; i < q->n_outs; i++) {
+		const struct expr *e = q->outs[i].expr;
+
+		if (!(!depth && q->n_sort && q->sort[0].out == i) &&
+		    !sql_is_leakproof(e) &&
+		    !(over_base && sql_may_test_early(q, e)))
+			return true;
+	}
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i]->kind == SQL_REL_QUERY &&
+		    (depth == SUBQUERY_DEPTH_MAX ||
+			outputs_may_fail(q->rels[i]->query, depth + 1)))
+			return true;
+	return false;
+}
+
+bool
+sql_may_skip_outputs(const struct sql_query *q)
+{
+	return !outputs_may_fail(q, 0);
+}
+
 bool
 sql_goal_of(struct sql_exec *x, const struct sql_query *q,
     const struct sql_demand *demand, uint64_t limit, uint64_t offset,
@@ -337,7 +369,7 @@ sql_goal_of(struct sql_exec *x, const struct sql_query *q,
 	if (one_to_one && !q->n_locked && !g->exact) {
 		g->first = limit;
 		g->ties = q->n_ties > 0;
-		g->offset = offset;
+		g->offset = offset && sql_may_skip_outputs(q) ? offset : 0;
 	}
 	g->needs_snapshot = !one_to_one;
 	if (!one_to_one && (g->exact || !x->src || x->src->lags))

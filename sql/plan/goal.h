@@ -57,6 +57,9 @@ struct sql_input {
 };
 
 /* ---- goal.c ---- */
+/* Whether the select list cannot fail, so that it need not be computed for the
+ * rows that OFFSET omits. */
+bool sql_may_skip_outputs(const struct sql_query *q);
 /* Derives the goal of a plain query. LIMIT reads `limit` rows, 0 if unknown,
  * and discards `offset` of them. Returns false if no plan can gain from a goal.
  */

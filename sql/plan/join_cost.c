@@ -148,8 +148,8 @@ price_query(const struct sql_planning *outer, const struct sql_query *q,
 
 /* Pricing must have no effects, and the slots of a LATERAL subquery have no
  * values yet. So the query is priced as EXPLAIN would plan it. */
-static struct err *
-price_subquery(const struct sql_planning *p, const struct sql_query *q,
+struct err *
+sql_price_subquery(const struct sql_planning *p, const struct sql_query *q,
     struct sql_path *out)
 {
 	struct sql_planning dry = *p;
@@ -170,7 +170,7 @@ price_cte(const struct sql_planning *p, const struct sql_bound_cte *cte,
 	path->rows = ROWS_FUNCTION;
 	if (cte->change || cte->working || ++deeper.trials > TRIAL_DEPTH_MAX)
 		return NULL;
-	return price_subquery(&deeper, cte->query, path);
+	return sql_price_subquery(&deeper, cte->query, path);
 }
 
 struct err *
@@ -192,7 +192,7 @@ sql_price_rel(const struct sql_planning *p, struct sql_path *path)
 		if (left.n)
 			left.items = arena_dup(p->x->arena, left.items,
 			    left.n * sizeof *left.items);
-		TRY(price_subquery(
+		TRY(sql_price_subquery(
 		    p, sql_push_down(p->x, p->q, r, &left), path));
 		break;
 	case SQL_REL_VIRTUAL:
@@ -228,31 +228,29 @@ sql_price_rel(const struct sql_planning *p, struct sql_path *path)
 /* Whether the table has an inverted index, gin or gist, that may serve the
  * term. */
 static bool
-has_set_index(
-    struct sql_exec *x, const struct sql_rel *r, const struct sql_join_term *t)
+has_set_index(struct sql_exec *x, const struct sql_path *table,
+    const struct sql_join_term *t)
 {
-	const struct expr *e = t->written[SQL_INNER];
 	const struct cl_index *index;
 	size_t at = 0;
 
-	while (t->cond->node == EX_CALL &&
-	       (index = cl_index_each(x->env->catalog, r->table->id, &at))) {
-		if (index->state != CL_INDEX_PUBLIC || !index->inverted)
-			continue;
-		for (uint32_t i = 0; i < index->n_columns; i++)
-			if (index->columns[i].column == sql_column_id(r, e) &&
-			    index->columns[i].type == e->type)
-				return true;
-	}
+	while (
+	    t->cond->node == EX_CALL && (index = cl_index_each(x->env->catalog,
+					     table->rel->table->id, &at)))
+		if (index->inverted &&
+		    sql_index_serves(x, table, index, t->written[SQL_INNER]))
+			return true;
 	return false;
 }
 
 /* A bound is priced like an equality, which gives the cost of finding the start
  * of each range. The caller adds the rows within the ranges. */
 static double
-price_arm(struct sql_exec *x, const struct sql_rel *r,
-    const struct sql_conjs *filter, const struct sql_join_arm *arm, uint32_t n)
+price_arm(struct sql_exec *x, const struct sql_path *table,
+    const struct sql_join_arm *arm, uint32_t n)
 {
+	const struct sql_conjs *filter = &table->filter;
+	const struct sql_rel *r = table->rel;
 	struct expr **exprs = NEW_N(x->arena, struct expr *, arm->n_terms + 1);
 	struct sql_lookup lookup = {.exprs = exprs, .n_values = n};
 	double by_sets = INFINITY;
@@ -265,7 +263,7 @@ price_arm(struct sql_exec *x, const struct sql_rel *r,
 			continue;
 		if (t->listed || (t->kind <= SQL_TERM_ABOVE && !r->table->open))
 			exprs[lookup.n_exprs++] = t->written[SQL_INNER];
-		else if (has_set_index(x, r, t))
+		else if (has_set_index(x, table, t))
 			by_sets = sql_round_trip_cost(x, r->table) *
 				      (t->kind == SQL_TERM_SEARCH
 					      ? 1 + n / SQL_SEARCH_BATCH
@@ -293,14 +291,14 @@ price_table_lookup(struct sql_exec *x, const struct sql_path *whole,
     const struct sql_join_arms *arms, uint32_t n)
 {
 	const struct sql_rel *r = whole->rel;
-	double cost = price_arm(x, r, &whole->filter, arms->items, n);
+	double cost = price_arm(x, whole, arms->items, n);
 
 	if (arms->n > 1 && r->table->open)
 		return INFINITY;
 	/* The arms share their requests. */
 	for (uint32_t i = 1; i < arms->n; i++)
 		cost += fmax(
-		    0, price_arm(x, r, &whole->filter, &arms->items[i], n) -
+		    0, price_arm(x, whole, &arms->items[i], n) -
 			   (cost > 0 ? sql_round_trip_cost(x, r->table) : 0));
 	return cost;
 }

@@ -251,7 +251,7 @@ full_path(const struct sql_planning *p, const struct sql_part *part,
 	path->join = SQL_FROM_LEFT;
 	path->keeps_inner = true;
 	path->by_terms =
-	    !sql_join_arms(p->x, p->q, &path->on, path->inner->rels, true).n;
+	    !sql_join_arms(p->x, p->q, &path->on, path->inner, true).n;
 	path->filter = part->conjs;
 	path->columns = path->outer->columns + path->inner->columns;
 	path->rels = path->outer->rels | path->inner->rels;

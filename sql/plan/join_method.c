@@ -392,7 +392,7 @@ batch_cost(const struct step *s, struct sql_operand *o, double n, double *cost)
 		    (struct sql_lookup_price){o->prices, s->fingerprint, n, 0};
 		o->prices = price;
 		list_conditions(s, &on, &filter);
-		arms = sql_join_arms(p->x, p->q, &on, o->rels, !s->uses_terms);
+		arms = sql_join_arms(p->x, p->q, &on, o->path, !s->uses_terms);
 		TRY(sql_price_lookup(
 		    p, &o->part, o->path, &arms, (uint32_t)n, &price->cost));
 	}

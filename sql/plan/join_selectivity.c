@@ -204,8 +204,8 @@ estimate_other(const struct sql_join_graph *g, struct sql_edge *e)
 		struct sql_join_arms arms = {0};
 
 		if (rels & e->rels)
-			arms = sql_join_arms(
-			    g->p->x, g->p->q, &alone, rels, false);
+			arms = sql_join_arms(g->p->x, g->p->q, &alone,
+			    g->operands[i].path, false);
 		e->narrows = arms.n > 0;
 		e->needs_index = sql_arms_need_index(&arms);
 	}

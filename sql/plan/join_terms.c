@@ -1,5 +1,6 @@
 #include "sql/plan/join_terms.h"
 
+#include "expr/index.h"
 #include "sql/exec/nested.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/path.h"
@@ -165,12 +166,73 @@ sql_term_for(struct arena *a, const struct sql_join_term *t, struct expr *value)
 	return e;
 }
 
+/* ---- indexes ---- */
+
+static bool
+has_rows_of(struct sql_exec *x, const struct sql_path *table,
+    const struct cl_index *index)
+{
+	const struct expr *where;
+
+	if (index->state != CL_INDEX_PUBLIC ||
+	    (x->env->may_use_index &&
+		!x->env->may_use_index(x->env->may_use_index_arg, index)))
+		return false;
+	if (!index->where.len)
+		return true;
+	where = sql_placed_tree(
+	    x, table->rel, index->where, index->inputs, index->n_inputs);
+	return where &&
+	       sql_implied(x, where, table->filter.items, table->filter.n);
+}
+
+bool
+sql_index_serves(struct sql_exec *x, const struct sql_path *table,
+    const struct cl_index *index, const struct expr *e)
+{
+	uint32_t id = sql_column_id(table->rel, e);
+
+	if (!index->inverted && !ex_index_is_stored(index))
+		return false;
+	for (uint32_t i = 0; i < index->n_columns; i++) {
+		const struct cl_index_column *c = &index->columns[i];
+		const struct expr *tree = NULL;
+
+		if (!c->column && c->type == e->type && e->node != EX_COLUMN)
+			tree = sql_placed_tree(x, table->rel, c->expr,
+			    index->inputs, index->n_inputs);
+		if (tree ? ex_equal(tree, e) : id && c->column == id)
+			return has_rows_of(x, table, index);
+	}
+	return false;
+}
+
+/* Whether an index has computed e for every row of the path, so that it cannot
+ * fail. Under a policy such an expression bounds no scan. */
+static bool
+is_indexed(
+    struct sql_exec *x, const struct sql_path *path, const struct expr *e)
+{
+	const struct sql_rel *r = path->rel;
+	const struct cl_index *index;
+	size_t at = 0;
+
+	if (!r || r->kind != SQL_REL_TABLE || r->table->open || r->security ||
+	    sql_column_id(r, e))
+		return false;
+	while ((index = cl_index_each(x->env->catalog, r->table->id, &at)))
+		if (sql_index_serves(x, path, index, e))
+			return true;
+	return false;
+}
+
 /* ---- arms ---- */
 
 struct reading {
 	struct sql_exec *x;
 	const struct sql_query *q;
 	uint64_t inner;
+	const struct sql_path *path; /* of these relations */
 };
 
 static void
@@ -189,7 +251,8 @@ add_conjunct(const struct reading *r, struct sql_join_arm *arm, struct expr *e)
 	struct sql_join_term t;
 
 	if (sql_join_term(r->x, r->q, e, r->inner, &t)) {
-		t.sought = sql_may_test_early(r->q, t.written[SQL_INNER]);
+		t.sought = sql_may_test_early(r->q, t.written[SQL_INNER]) ||
+			   is_indexed(r->x, r->path, t.written[SQL_INNER]);
 		add_term(r->x->arena, arm, t);
 		return true;
 	}
@@ -326,7 +389,8 @@ choose_form(const struct reading *r, struct sql_join_arm *arm)
 		if (alone.terms->listed)
 			continue;
 		/* A list can filter a scan, but a tuple needs an index. */
-		if (lists && (!table || !terms_covered(r->x, table, &alone)))
+		if (lists && (!table || !terms_covered(r->x, table, &alone)) &&
+		    !is_indexed(r->x, r->path, alone.terms->written[SQL_INNER]))
 			alone.terms->sought = false;
 		others += alone.terms->sought;
 	}
@@ -356,9 +420,9 @@ may_seek_key(const struct reading *r, const struct expr *key)
 
 struct sql_join_arms
 sql_join_arms(struct sql_exec *x, const struct sql_query *q,
-    const struct sql_conjs *on, uint64_t inner, bool keys_only)
+    const struct sql_conjs *on, const struct sql_path *inner, bool keys_only)
 {
-	const struct reading r = {x, q, inner};
+	const struct reading r = {x, q, inner->rels, inner};
 	struct sql_join_arm *common = NEW(x->arena, struct sql_join_arm);
 	struct sql_join_arms arms;
 
@@ -366,7 +430,7 @@ sql_join_arms(struct sql_exec *x, const struct sql_query *q,
 		struct expr *e = on->items[i].e;
 		struct sql_join_term t;
 
-		if (sql_is_hashable(e) && find_sides(q, e, inner, &t)) {
+		if (sql_is_hashable(e) && find_sides(q, e, r.inner, &t)) {
 			t.listed = true;
 			t.sought = may_seek_key(&r, t.written[SQL_INNER]);
 			add_term(x->arena, common, t);

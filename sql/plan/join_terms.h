@@ -66,11 +66,17 @@ struct sql_join_arms {
 	uint32_t n;
 };
 
-/* Returns the arms of a join whose inner side has these relations; none if the
+struct sql_path;
+
+/* Returns the arms of a join whose inner side is this path; none if the
  * condition has no term. `keys_only` restricts them to the hash keys. */
 struct sql_join_arms sql_join_arms(struct sql_exec *x,
-    const struct sql_query *q, const struct sql_conjs *on, uint64_t inner,
-    bool keys_only);
+    const struct sql_query *q, const struct sql_conjs *on,
+    const struct sql_path *inner, bool keys_only);
+/* Whether e is a column or an expression of an index of the path's table, and
+ * the index has all rows of the path. */
+bool sql_index_serves(struct sql_exec *x, const struct sql_path *table,
+    const struct cl_index *index, const struct expr *e);
 /* Whether e is a term; then sets *out. */
 bool sql_join_term(struct sql_exec *x, const struct sql_query *q,
     struct expr *e, uint64_t inner, struct sql_join_term *out);

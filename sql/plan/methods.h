@@ -17,7 +17,10 @@ enum sql_method {
 	SQL_METHOD_MATERIAL = 1 << 9,
 	SQL_METHOD_MEMOIZE = 1 << 10,
 	SQL_METHOD_PARTITION_PRUNING = 1 << 11,
-	SQL_METHOD_ASYNC_APPEND = 1 << 12
+	SQL_METHOD_ASYNC_APPEND = 1 << 12,
+	/* Not a method: prices that follow the size and latency of the cluster.
+	 */
+	SQL_METHOD_NETWORK_COSTS = 1 << 14
 };
 
 /* Added to the cost of a path whose method is turned off. */

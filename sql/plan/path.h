@@ -82,6 +82,10 @@ uint64_t sql_tree_rels(
     const struct sql_query *q, const struct sql_join_node *j);
 /* Prices one relation under path->filter. */
 struct err *sql_price_rel(const struct sql_planning *p, struct sql_path *path);
+/* Sets the rows and the cost of a whole query, without running any part of it.
+ */
+struct err *sql_price_subquery(const struct sql_planning *p,
+    const struct sql_query *q, struct sql_path *out);
 /* Prices one batch of lookups in a part, for so many distinct outer values.
  * `whole` is the part's path. The cost is infinite if no key or index serves.
  */

@@ -297,8 +297,7 @@ allow_lookups(const struct sql_planning *p, const struct sql_path *j,
     struct sql_join_spec *s)
 {
 	if (!s->arms.n)
-		s->arms =
-		    sql_join_arms(p->x, p->q, &j->on, j->inner->rels, true);
+		s->arms = sql_join_arms(p->x, p->q, &j->on, j->inner, true);
 	s->price_lookup = price_lookup;
 	s->budget = j->inner->cost + SQL_COST_HASH_ROW * j->inner->rows;
 	if (!s->looks_up)
@@ -375,8 +374,7 @@ build_join(
 
 	*side = (struct sides){*b, j};
 	if (j->by_terms)
-		s.arms =
-		    sql_join_arms(p->x, p->q, &j->on, j->inner->rels, false);
+		s.arms = sql_join_arms(p->x, p->q, &j->on, j->inner, false);
 	s.by_terms = s.arms.n > 0;
 	s.looks_up &= s.by_terms || !j->by_terms;
 	s.outer = sql_side_of(p->x->arena, p->q, j->outer->rels);

@@ -15,6 +15,7 @@
 /* The same for a path that ignores all bounds. It passes deleted rows too, and
  * gets slower as the table grows. */
 #define GAIN_UNBOUNDED 2000.0
+#define WIDE_SHARE     0.25
 #define ROWS_FEW       32.0
 #define COUNTS_MAX     4u
 /* Costs of a plan, in round trips, from which a count may pay: of a key whose
@@ -150,7 +151,8 @@ subsumes(const struct sql_choice *c, const struct sql_key *k,
 static bool
 has_disabled_method(const struct sql_exec *x)
 {
-	return x->env->disabled & ~SQL_METHOD_CONSTRAINTS;
+	return x->env->disabled &
+	       ~(SQL_METHOD_CONSTRAINTS | (unsigned)SQL_METHOD_NETWORK_COSTS);
 }
 
 /* Whether the first path is so short that pricing others cannot pay. */
@@ -254,6 +256,20 @@ estimate_matches(struct sql_choice *c)
 
 /* ---- choosing ---- */
 
+/* Whether only the predicate of a partial index bounds the path, and leaves
+ * much of the table. Small partitions add up, so they count as large. */
+static bool
+is_wide_partial(const struct sql_choice *c, const struct sql_access_path *a)
+{
+	const struct sql_key *k = a->key;
+
+	return k->where && sql_key_rank(k) == 1 && !k->size.guessed &&
+	       k->size.rows > WIDE_SHARE * c->profile.rows &&
+	       !(c->rel->lock && c->wanted > 0) &&
+	       c->profile.rows > (k->t->partitioning.parent ? SQL_TABLE_TINY
+							    : SQL_TABLE_SMALL);
+}
+
 static double
 handicap(const struct sql_choice *c, const struct sql_access_path *a)
 {
@@ -261,7 +277,7 @@ handicap(const struct sql_choice *c, const struct sql_access_path *a)
 
 	for (const struct sql_access_path *b = c->paths; b; b = b->next) {
 		ranks |= b->inverted && ex_index_is_search(b->inverted->index);
-		any_bounded |= is_bounded(b);
+		any_bounded |= is_bounded(b) && !is_wide_partial(c, b);
 		gains_order &= !(is_bounded(b) && b->sorted) && c->wanted > 0;
 	}
 	if (is_bounded(a) || !any_bounded || gains_order)

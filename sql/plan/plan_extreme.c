@@ -10,6 +10,7 @@
 #include "sql/exec/pushdown.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/step_cost.h"
 #include "sql/rewrite/leakproof.h"
 
 #define EXTREMES_MAX 8u
@@ -148,7 +149,8 @@ plan_extreme(struct sql_exec *x, const struct sql_query *q,
 		*out = in.node;
 	}
 	if (*out && (!in.node || in.n_sorted))
-		*out = sql_limit_node(x, *out, 0, 1, NULL, 0);
+		*out = sql_cost_limit(
+		    sql_limit_node(x, *out, 0, 1, NULL, 0), 0, 1);
 	return NULL;
 }
 

@@ -11,6 +11,8 @@
 #include "expr/index_libraries.h"
 #include "expr/json/json_func.h"
 #include "sql/plan/demand.h"
+#include "sql/plan/goal.h"
+#include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
 #include "sql/rewrite/leakproof.h"
 
@@ -198,6 +200,17 @@ is_pinned(const struct sql_key *k, uint32_t n_pinned, const struct expr *e)
 	return false;
 }
 
+/* A full scan that supplies an order counts as an index scan. */
+static bool
+is_order_disabled(const struct sql_key *k)
+{
+	unsigned rivals = SQL_METHOD_SEQSCAN | SQL_METHOD_SORT;
+
+	return (k->x->env->disabled & (SQL_METHOD_INDEXSCAN | rivals)) ==
+		   SQL_METHOD_INDEXSCAN &&
+	       !k->index && !sql_key_rank(k);
+}
+
 bool
 sql_key_order(const struct sql_key *k, uint32_t n_pinned,
     const struct sql_query *q, bool *reverse)
@@ -207,6 +220,8 @@ sql_key_order(const struct sql_key *k, uint32_t n_pinned,
 	*reverse = false;
 	if (k->t->open)
 		return false; /* keys of several types */
+	if (q->n_sort && is_order_disabled(k))
+		return false;
 	for (uint32_t i = 0; i < q->n_sort && at < k->n_all; i++) {
 		const struct sql_sort_key *s = &q->sort[i];
 		const struct expr *e = q->outs[s->out].expr;
@@ -351,7 +366,7 @@ read_demand(struct sql_exec *x, struct sql_choice *c)
 	if (!q->limit || !constant_count(x, q->limit, &limit) ||
 	    (q->offset && !constant_count(x, q->offset, &offset)))
 		return;
-	c->omitted = offset;
+	c->omitted = offset > 0 && sql_may_skip_outputs(q) ? offset : 0;
 	c->needs_order = c->wants_order && limit < 0;
 	if (q->n_sort || !q->distinct)
 		c->wanted = fmax(1, fabs(limit) + offset);

@@ -391,6 +391,19 @@ arms_prefixes(struct sql_key *k, uint32_t n, uint32_t max, struct str **out,
 	return true;
 }
 
+/* Lists a condition that bounds all arms, for EXPLAIN. */
+static void
+list_shared(
+    const struct sql_key *k, struct sql_conj *conj, struct sql_reach *out)
+{
+	if (!conj || conj == k->arms_conj || !sql_key_uses(k, conj))
+		return;
+	for (uint32_t i = 0; i < out->n_index_cond; i++)
+		if (out->index_cond[i] == conj->e)
+			return;
+	take(out, conj, true);
+}
+
 /* The conditions other than the OR remain filters. */
 static void
 reach_by_arms(struct sql_key *k, struct sql_reach *out)
@@ -401,6 +414,11 @@ reach_by_arms(struct sql_key *k, struct sql_reach *out)
 				       &out->keys, &out->n_keys);
 	if (!out->points)
 		exact &= set_ranges(k, out);
+	for (uint32_t i = 0; k->x->plan->explain && i < k->n; i++) {
+		list_shared(k, k->cols[i].eq_conj, out);
+		list_shared(k, k->cols[i].lo_conj, out);
+		list_shared(k, k->cols[i].hi_conj, out);
+	}
 	take(out, k->arms_conj, !exact);
 }
 

@@ -2,7 +2,9 @@
 #include <math.h>
 
 #include "sql/exec/partition/append.h"
+#include "sql/plan/goal.h"
 #include "sql/plan/push_choice.h"
+#include "sql/plan/step_cost.h"
 
 /* Beyond this a page of the first rows saves little over a page of all. */
 #define TOP_MAX 2000u
@@ -43,11 +45,7 @@ sql_has_extended_programs(const struct sql_exec *x)
 double
 sql_nodes_of(struct sql_exec *x, const struct sql_rel *r)
 {
-	struct sql_network net = {0};
-
-	if (x->src->ops->network)
-		x->src->ops->network(x->src, r->table, &net);
-	return net.nodes ? net.nodes : 1;
+	return fmax(1, sql_rel_network(x, r).nodes);
 }
 
 static bool
@@ -326,10 +324,12 @@ sql_plan_groups(
 		if (rows.base)
 			rows.partial = push_groups(x, q, p, rows.base);
 	}
+	if (q->partial && !rows.partial)
+		rows.partial = sql_partial_node(rows.base, NULL, p, q->width);
+	if (rows.partial && sql_is_partial_node(rows.partial))
+		sql_cost_partial(rows.partial, q, p);
 	if (q->partial) /* the subquery of plan_eager.c */
-		*out = rows.partial
-			   ? rows.partial
-			   : sql_partial_node(rows.base, NULL, p, q->width);
+		*out = rows.partial;
 	else if (!rows.partial)
 		*out = sql_agg_node(x, q, rows.base);
 	else if (p->n_keys > q->n_groups)

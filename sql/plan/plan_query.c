@@ -263,8 +263,9 @@ plan_group(struct planning *p)
 		TRY(sql_trial_groups(p->x, q, &p->node));
 	else
 		TRY(sql_plan_groups(p->x, q, &p->node));
-	sql_cost_groups(p->node, q, q->groups, q->n_groups - q->n_dependent,
-	    p->input.n_sorted > 0);
+	if (!q->partial)
+		sql_cost_groups(p->node, q, q->groups,
+		    q->n_groups - q->n_dependent, p->input.n_sorted > 0);
 	p->width = q->n_aggs + q->n_groups;
 	if (!q->having)
 		return NULL;

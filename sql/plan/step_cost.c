@@ -2,9 +2,11 @@
 
 #include <math.h>
 
+#include "sql/exec/partition/append.h"
 #include "sql/explain/explain_cost.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/goal.h"
+#include "sql/plan/push_choice.h"
 
 #define COST_WINDOW_ROW 0.5
 #define RUN_ROWS        4.0
@@ -50,6 +52,37 @@ sql_cost_groups(struct sql_node *n, const struct sql_query *q,
 			return n;
 	e->rows = count ? sql_group_count(n->x, q, es, count, e->rows) : 1;
 	return n;
+}
+
+struct sql_node *
+sql_cost_partial(
+    struct sql_node *n, const struct sql_query *q, const struct ex_program *p)
+{
+	struct sql_node_estimate *e = begin(n);
+	uint32_t i = 0;
+	double cost;
+
+	if (!e)
+		return n;
+	while (i < q->n_rels && q->rels[i]->kind != SQL_REL_TABLE)
+		i++;
+	if (i == q->n_rels)
+		return n;
+	cost =
+	    sql_node_grouping_cost(n->x, q, q->rels[i], p, e->rows, &e->rows);
+	/* The cost of a join at the nodes includes its grouping. */
+	if (sql_is_scan(n->left) || sql_is_append(n->left))
+		e->total += cost;
+	e->startup = e->total;
+	return n;
+}
+
+void
+sql_cost_unsent(struct sql_node *scan)
+{
+	struct sql_node_estimate *e = &scan->estimate;
+
+	e->total = fmax(e->startup, e->total - e->rows * SQL_COST_ROW_SENT);
 }
 
 struct sql_node *

@@ -6,10 +6,11 @@
 #include "sql/rewrite/leakproof.h"
 #include "sql/rewrite/old_snapshot.h"
 
-#define LIST_ROWS_MAX 1000.0 /* of a subquery that is always read first */
-#define REPEATS_MIN   8.0
-#define REFS_MAX      4u /* of a WITH query that each of them computes */
-#define FEW_ROWS      100.0
+#define LIST_ROWS_MAX  1000.0 /* of a subquery that is always read first */
+#define LIST_TRIPS_MAX 3.0    /* the cost of such a subquery, in round trips */
+#define REPEATS_MIN    8.0
+#define REFS_MAX       4u /* of a WITH query that each of them computes */
+#define FEW_ROWS       100.0
 
 static struct expr *const *
 conjuncts(const struct sql_query *q, uint32_t *n)
@@ -242,38 +243,86 @@ may_fail(const struct expr *e, void *arg)
 	return true;
 }
 
-/* A list keeps rows from the other conditions, and a join may not. */
+/* Removes the joined condition from WHERE. A list keeps rows from the other
+ * conditions, so those that may fail move into the join, behind its equality.
+ * Returns false if that is impossible. */
+static bool
+move_conditions(
+    struct sql_exec *x, struct sql_query *q, const struct expr *joined)
+{
+	struct expr *moved = NULL;
+	struct sql_join_node *j = q->from;
+	uint32_t n;
+	struct expr *const *es = conjuncts(q, &n);
+	struct sql_operands safe = {0};
+
+	for (uint32_t i = 0; i < n; i++) {
+		if (!sql_expr_any(es[i], may_fail, NULL)) {
+			if (es[i] != joined)
+				sql_operands_add(x->arena, &safe, es[i]);
+		} else if (j->kind != SQL_FROM_SEMI || q->n_rels > 2 ||
+			   sql_has_subquery(es[i]) ||
+			   sql_expr_volatile(es[i])) {
+			return false;
+		} else {
+			moved = sql_both(x->arena, moved, es[i]);
+		}
+	}
+	q->where = sql_join_and(x, safe.items, safe.n);
+	if (moved)
+		j->on = sql_behind(x->arena, j->on, moved);
+	return true;
+}
+
+/* Joins the subquery of a condition if it has many rows, or if lookups make the
+ * whole query cheaper than the subquery alone. */
+static struct err *
+try_join(struct sql_exec *x, const struct sql_query **q, const struct expr *e,
+    bool fallible)
+{
+	bool negated = e->node == EX_NOT, looks_up = false;
+	const struct expr *call = negated ? e->args[0] : e;
+	const struct sql_sub *sub = sql_sub_of(call);
+	const struct sql_planning p = {.x = x, .q = *q};
+	struct sql_path list = {0}, join = {0};
+	struct sql_query *with;
+	struct sql_rel *r;
+
+	if (!may_join(x, *q, call, negated))
+		return NULL;
+	with = with_join(x->arena, *q, call, negated);
+	if (!move_conditions(x, with, e))
+		return NULL;
+	r = with->rels[with->n_rels - 1];
+	TRY(sql_price_subquery(&p, r->query, &list));
+	if (list.cost >
+	    LIST_TRIPS_MAX * sql_round_trip_cost(x, r->query->rels[0]->table)) {
+		TRY(sql_price_subquery(&p, with, &join));
+		looks_up = join.cost < list.cost;
+	}
+	if (!looks_up && (fallible || list.rows <= LIST_ROWS_MAX))
+		return NULL;
+	/* A lookup can then skip all rows of a value but the first. */
+	if (looks_up && sql_list_repeats(x, sub)) {
+		r->query = arena_dup(x->arena, r->query, sizeof *r->query);
+		r->query->distinct = true;
+	}
+	sql_note_joined(x, sub);
+	*q = with;
+	return NULL;
+}
+
+/* Conditions that may fail can follow only one of several joins. */
 static struct err *
 join_large_lists(struct sql_exec *x, const struct sql_query **q)
 {
-	struct sql_query *joined = NULL;
-	struct expr *const *es, **kept;
-	uint32_t n, n_kept = 0;
+	const struct sql_query *written = *q;
+	uint32_t n;
+	struct expr *const *es = conjuncts(written, &n);
+	bool fallible = n && sql_expr_any(written->where, may_fail, NULL);
 
-	es = conjuncts(*q, &n);
-	kept = NEW_N(x->arena, struct expr *, n + 1);
-	for (uint32_t i = 0; i < n; i++) {
-		bool negated = es[i]->node == EX_NOT;
-		const struct expr *call = negated ? es[i]->args[0] : es[i];
-		struct sql_path path = {0};
-		struct sql_query *with;
-
-		kept[n_kept++] = es[i];
-		if (!may_join(x, *q, call, negated) ||
-		    sql_expr_any((*q)->where, may_fail, NULL))
-			continue;
-		with = with_join(x->arena, *q, call, negated);
-		path.rel = with->rels[with->n_rels - 1];
-		TRY(sql_price_rel(
-		    &(struct sql_planning){.x = x, .q = with}, &path));
-		if (path.rows <= LIST_ROWS_MAX)
-			continue;
-		sql_note_joined(x, sql_sub_of(call));
-		*q = joined = with;
-		n_kept--;
-	}
-	if (joined)
-		joined->where = sql_join_and(x, kept, n_kept);
+	for (uint32_t i = 0; i < n && !(fallible && *q != written); i++)
+		TRY(try_join(x, q, es[i], fallible));
 	return NULL;
 }
 

@@ -1,6 +1,8 @@
 /* SHOW TABLES, INDEXES, DATABASES, CLUSTER; DESCRIBE. Columns are only ever
  * appended: scripts rely on their order. */
 #include "expr/index_libraries.h"
+#include "expr/inverted/gist.h"
+#include "expr/inverted/inverted.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/counts.h"
@@ -236,6 +238,19 @@ primary_row(struct listing *p, const struct cl_table *t)
 	v[4] = v[5] = v[9] = val_bool(true);
 }
 
+/* Whether an earlier feature level only recorded an index that can have
+ * entries. */
+static bool
+lacks_entries(
+    struct arena *a, const struct cl_table *t, const struct cl_index *x)
+{
+	struct cl_index rebuilt = *x;
+
+	ex_inverted_define(a, t, &rebuilt);
+	ex_gist_define(a, t, &rebuilt);
+	return rebuilt.inverted && !x->inverted && !t->partitioning.strategy;
+}
+
 static void
 secondary_row(
     struct listing *p, const struct cl_table *t, const struct cl_index *x)
@@ -256,6 +271,9 @@ secondary_row(
 		v[8] = text(p, x->failure);
 	else if (mismatch)
 		v[8] = text(p, str_c(mismatch->message));
+	else if (lacks_entries(p->arena, t, x))
+		v[8] = text(p, STR("index has no entries; run REINDEX at the "
+				   "latest feature level"));
 	v[9] = val_bool(cl_index_has_entries(x));
 }
 

@@ -7,6 +7,7 @@
 #include "sql/plan/demand.h"
 #include "sql/plan/partition_cost.h"
 #include "sql/plan/session_use.h"
+#include "sql/plan/step_cost.h"
 
 #define PARTITIONS_MANY 32u
 
@@ -44,11 +45,16 @@ complete_branch(struct append *p, uint32_t i)
 		sql_scan_limit(b->scan, p->limit);
 	if (p->sent && sql_scan_may_omit(b->scan))
 		sql_scan_send_only(b->scan, p->sent);
-	if (p->program)
+	if (p->program) {
+		p->node.estimate.total -= b->scan->estimate.total;
 		(void)sql_scan_run(b->scan, p->program, NULL);
+		p->node.estimate.total += b->scan->estimate.total;
+	}
 	if (p->top && b->ordered) {
 		sql_scan_limit(b->scan, p->top);
-		b->top = sql_limit_node(p->node.x, b->scan, 0, p->top, NULL, 0);
+		b->top = sql_cost_limit(
+		    sql_limit_node(p->node.x, b->scan, 0, p->top, NULL, 0), 0,
+		    p->top);
 	} else if (p->top) {
 		sql_push_top(b->scan, b->query, p->top);
 	}

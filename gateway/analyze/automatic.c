@@ -35,6 +35,7 @@ struct check {
 	struct arena *arena;
 	uint32_t table;
 	bool urgent;      /* a statement waits */
+	bool stale_ok;    /* that statement needs no quorum */
 	uint64_t rest_us; /* out: the pause that its analysis calls for */
 };
 
@@ -233,6 +234,7 @@ run_check(struct check *k)
 
 	if (!o || o->unnamed)
 		return;
+	s->consistency = k->stale_ok ? CL_ONE : CL_QUORUM;
 	for (uint32_t polls = 0; !s->worker->stopping; polls++) {
 		struct gw_store *st = reconcile(k, s, &o->u.table);
 		enum verdict v =
@@ -365,10 +367,10 @@ urgent_fiber(void *arg)
 }
 
 static void
-start_check(struct gw_analyzer *z, struct gw_cached *e)
+start_check(struct gw_analyzer *z, struct gw_cached *e, bool stale_ok)
 {
 	struct arena *a = arena_new(z->arena, "check");
-	struct check k = {z, a, e->table, .urgent = true};
+	struct check k = {z, a, e->table, .urgent = true, .stale_ok = stale_ok};
 
 	e->busy = e->current = true;
 	e->checked_us = now_us(z);
@@ -411,7 +413,7 @@ gw_shared_statistics(
 			wanted = false;
 			e->rows = rows > e->rows ? rows : e->rows;
 			e->written = written;
-			start_check(z, e);
+			start_check(z, e, s->consistency == CL_ONE);
 		}
 		waits = cond_wait(&z->changed, until_us) == WAKE_EVENT;
 		gw_stmt_progress(s);

@@ -434,7 +434,9 @@ gw_collect(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
     struct gw_analyze *job, enum gw_occasion occasion)
 {
 	struct collecting x = {*s, job, occasion, t,
-	    .no_barrier = cl_id_is_temp(t->id) || occasion == GW_IN_BACKGROUND};
+	    .no_barrier =
+		cl_id_is_temp(t->id) || occasion == GW_IN_BACKGROUND ||
+		(occasion == GW_FOR_PLAN && s->consistency == CL_ONE)};
 	struct gw_analyzer *z = gw_analyzer_of(s->worker);
 	struct arena *work;
 	struct err *e;

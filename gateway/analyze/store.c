@@ -2,8 +2,10 @@
  * read from all nodes, so that they follow a table that has moved. */
 #include "gateway/analyze/analyze_int.h"
 
+#include "gateway/worker/latency.h"
+
 #define ANSWER_US    2000000u
-#define STRAGGLER_US 250000u /* after the first answer */
+#define STRAGGLER_US 250000u /* once every shard has an answer */
 
 static const struct cl_placement *
 placement_of(const struct gw_store *st, uint32_t i)
@@ -56,6 +58,23 @@ clear_calls(struct gw_store *st, struct arena *a)
 		st->nodes[i].call = (struct gw_call){.arena = a, .wake = wake};
 }
 
+/* Whether a replica of each shard of the first table has replied. */
+static bool
+covers_shards(const struct gw_store *st, uint16_t kind)
+{
+	const struct cl_placement *p = placement_of(st, 0);
+	bool found = true;
+
+	for (uint32_t slot = 0; p && found && slot < p->n_slots; slot++) {
+		found = false;
+		for (uint32_t i = 0; i < st->n_nodes && !found; i++)
+			found =
+			    has_replied(&st->nodes[i].call, kind) &&
+			    cl_placement_counts(p, slot, st->nodes[i].member);
+	}
+	return found;
+}
+
 /* Ends all calls, and returns whether any got a reply of that kind. */
 static bool
 await_calls(struct gw_store *st, uint16_t kind, uint64_t deadline_us)
@@ -65,22 +84,27 @@ await_calls(struct gw_store *st, uint16_t kind, uint64_t deadline_us)
 
 	for (;;) {
 		struct cond *wake = NULL;
+		bool enough, expected = false;
 		uint64_t limit;
 
 		for (uint32_t i = 0; i < st->n_nodes; i++) {
 			const struct gw_call *c = &st->nodes[i].call;
 
 			any |= has_replied(c, kind);
-			if (c->state != GW_CALL_NEW && c->state != GW_CALL_DONE)
-				wake = c->wake;
+			if (c->state == GW_CALL_NEW || c->state == GW_CALL_DONE)
+				continue;
+			wake = c->wake;
+			expected |= !gw_call_is_overdue(c);
 		}
-		limit = world_mono_us(w) + (any ? STRAGGLER_US : ANSWER_US);
+		enough = any && covers_shards(st, kind);
+		limit = world_mono_us(w) + (enough ? STRAGGLER_US : ANSWER_US);
 		deadline_us = limit < deadline_us ? limit : deadline_us;
-		if (!wake || cond_wait(wake, deadline_us) != WAKE_EVENT)
+		if (!wake || (enough && !expected) ||
+		    cond_wait(wake, deadline_us) != WAKE_EVENT)
 			break;
 	}
 	for (uint32_t i = 0; i < st->n_nodes; i++)
-		gw_call_abandon(&st->nodes[i].call, "no answer in time");
+		gw_call_time_out(&st->nodes[i].call);
 	return any;
 }
 

@@ -9,7 +9,8 @@ gw_latency_note(struct gw_latency *l, uint64_t sent_us, uint64_t now_us)
 
 	if (!l->samples || (l->samples >= GW_LATENCY_SAMPLES &&
 			       now_us - l->begun_us >= GW_LATENCY_PERIOD_US))
-		*l = (struct gw_latency){us, l->least_us, now_us, 0};
+		*l =
+		    (struct gw_latency){us, l->least_us, now_us, 0, l->overdue};
 	if (us < l->least_us)
 		l->least_us = us;
 	l->samples++;
@@ -31,4 +32,24 @@ const struct gw_latency *
 gw_peer_latency(const struct gw_peer *p)
 {
 	return &p->latency;
+}
+
+static bool
+is_pending(const struct gw_call *c)
+{
+	return c->state == GW_CALL_WAITING || c->state == GW_CALL_SENT;
+}
+
+void
+gw_call_time_out(struct gw_call *c)
+{
+	if (is_pending(c))
+		c->on->peer->latency.overdue = true;
+	gw_call_abandon(c, "did not answer in time");
+}
+
+bool
+gw_call_is_overdue(const struct gw_call *c)
+{
+	return is_pending(c) && c->on->peer->latency.overdue;
 }

@@ -6,6 +6,7 @@
 #ifndef GATEWAY_WORKER_LATENCY_H
 #define GATEWAY_WORKER_LATENCY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* A period lasts until it has both this length and so many samples. A quarter
@@ -16,6 +17,7 @@
 struct gw_latency {
 	uint64_t least_us, previous_us; /* 0: none */
 	uint64_t begun_us, samples;     /* of the current period */
+	bool overdue;
 };
 
 void gw_latency_note(struct gw_latency *l, uint64_t sent_us, uint64_t now_us);
@@ -24,5 +26,14 @@ uint32_t gw_latency_us(const struct gw_latency *l);
 
 struct gw_peer;
 const struct gw_latency *gw_peer_latency(const struct gw_peer *p);
+
+/* The planner's requests time out before a silent link breaks. So a node that
+ * misses one is overdue until its next frame, and the planner does not wait for
+ * it again if other nodes answer. */
+struct gw_call;
+/* Abandons a call that has not ended, and makes its node overdue. */
+void gw_call_time_out(struct gw_call *c);
+/* Whether the call has not ended, and its node is overdue. */
+bool gw_call_is_overdue(const struct gw_call *c);
 
 #endif

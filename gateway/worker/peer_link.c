@@ -427,6 +427,7 @@ link_note(struct gw_link *l, const struct cl_frame *f)
 	struct gw_peers *all = l->peer->all;
 
 	l->heard_us = world_watch_us(all->world);
+	l->peer->latency.overdue = false;
 	if (f->request == l->timed_request)
 		gw_latency_note(
 		    &l->peer->latency, l->timed_us, world_mono_us(all->world));

@@ -2,6 +2,7 @@
 
 #include <stdatomic.h>
 
+#include "gateway/worker/latency.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/worker.h"
 
@@ -131,17 +132,35 @@ list_members(struct arena *a, const struct cl_placement *p, uint32_t *n)
 }
 
 static bool
-reply_rows(struct request *r, uint64_t deadline_us, uint64_t *rows)
+reply_rows(const struct request *r, uint64_t *rows)
 {
 	const struct cl_counts *in;
 
-	if (r->call.state == GW_CALL_NEW ||
-	    gw_call_wait(&r->call, deadline_us) != GW_OK ||
+	if (r->call.state != GW_CALL_DONE || r->call.result != GW_OK ||
 	    r->call.reply_kind != CL_MSG_COUNTS)
 		return false;
 	in = r->call.reply;
 	*rows = in->n_tables ? in->tables[0].rows % WRITES_EXPIRE : 0;
 	return true;
+}
+
+static bool
+expects_reply(const struct request *list, uint32_t n)
+{
+	bool any = false, overdue = false;
+	uint64_t rows;
+
+	for (uint32_t i = 0; i < n; i++) {
+		const struct gw_call *c = &list[i].call;
+
+		if (c->state == GW_CALL_NEW || c->state == GW_CALL_DONE)
+			any |= reply_rows(&list[i], &rows);
+		else if (gw_call_is_overdue(c))
+			overdue = true;
+		else
+			return true;
+	}
+	return overdue && !any;
 }
 
 /* Scales what the members that answer hold to the whole placement. A follower
@@ -173,8 +192,12 @@ fetch(
 			gw_call_begin(
 			    peer, &list[i].call, CL_MSG_COUNTS_GET, &msg);
 	}
+	while (expects_reply(list, n) &&
+	       cond_wait(&wake, deadline_us) == WAKE_EVENT)
+		continue;
 	for (uint32_t i = 0; i < n; i++) {
-		if (!reply_rows(&list[i], deadline_us, &rows))
+		gw_call_time_out(&list[i].call);
+		if (!reply_rows(&list[i], &rows))
 			continue;
 		sum += rows;
 		replicas += list[i].slots;

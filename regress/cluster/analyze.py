@@ -1,12 +1,15 @@
 #!/usr/bin/python3
 """The planner's statistics across gateways, restarts and failures, their
 automatic collection, and their accuracy for large tables."""
+import contextlib
 import subprocess
+import time
 
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
 
 cluster = None
+COUNT_WAIT = 0.25  # seconds, for the row count of one table
 MANUAL = "with (autovacuum_enabled = false)"
 
 
@@ -132,6 +135,52 @@ def planning_goes_on_while_a_tables_node_is_paused():
     cluster.nodes[3].pause()
     try:
         check(estimate("pinned where v = 1", 1) > 0, "no plan")
+    finally:
+        cluster.nodes[3].resume()
+
+
+@claim
+def planning_does_not_wait_for_a_paused_replica_once_per_table():
+    tables = [f"joined{i}" for i in range(24)]
+    for table in tables:
+        cluster.query(f"create table {table} as select generate_series(1, 300) as v")
+    cluster.query("analyze " + ", ".join(tables))
+    query = "explain " + " union all ".join(
+        f"select from {t} a join {t} b using (v)" for t in tables)
+    with contextlib.closing(cluster.connect()) as session:
+        cursor = session.cursor()
+        cursor.execute(query)
+        # The writes expire the row counts, and leave the statistics current.
+        for table in tables:
+            cursor.execute(f"update {table} set v = v where v <= 100")
+        cluster.nodes[3].pause()
+        try:
+            begun = time.monotonic()
+            cursor.execute(query)
+            took = time.monotonic() - begun
+        finally:
+            cluster.nodes[3].resume()
+    check(took < len(tables) * COUNT_WAIT * 0.75, "planning took", took, "s")
+
+
+@claim
+def a_plan_at_consistency_one_gets_statistics_without_a_quorum():
+    tables = [f"stale{i}" for i in range(8)]
+    for table in tables:
+        cluster.query(f"create table {table} with (nodes = ['3', '4'], "
+                      "autovacuum_enabled = false) as "
+                      "select 0 as v from generate_series(1, 300)")
+        cluster.rows(table, "all")
+    cluster.query(";".join(f"alter table {t} reset (autovacuum_enabled)"
+                           for t in tables))
+    cluster.nodes[3].pause()
+    try:
+        wait_for(lambda: cluster.refusal("set statement_timeout = 2000; table stale0"),
+                 60, "the tables have lost their quorum")
+        # Waiting for a quorum at each table would use up the 3 s for statistics.
+        union = " union all ".join(f"select from {t} where v = 0" for t in tables)
+        near(estimate(f"({union}) u", 1, "set consistency one; "
+                      "set statement_timeout = '12s'"), 8 * 300, 1.05)
     finally:
         cluster.nodes[3].resume()
 

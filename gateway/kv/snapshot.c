@@ -35,6 +35,8 @@ gw_snapshot_new(struct arena *parent, struct gw_worker *w)
 	snap->arena = a;
 	snap->refs = 1;
 	snap->worker = w;
+	snap->created =
+	    gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world));
 	arena_cleanup(a, drop_ev, &snap->kept);
 	return snap;
 }

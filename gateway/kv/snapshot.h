@@ -16,6 +16,9 @@ struct gw_snapshot {
 	uint32_t refs;
 	struct gw_worker *worker;
 	struct gw_kept kept; /* with its stamp; 0: it has none yet */
+	/* Cluster time at its creation. The stamp is that of a write, and is
+	 * far older in an idle cluster. */
+	cl_stamp created;
 
 	/* By the owner, before the first read. */
 	/* The statement can be restarted, so its first leader may choose the

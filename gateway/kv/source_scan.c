@@ -235,6 +235,7 @@ static void
 feed_as_of(struct feed *st)
 {
 	const struct sql_scan *sc = st->scan;
+	const struct gw_snapshot *snap = sc->src->stmt->snapshot;
 	struct gw_route to = {.n = 0};
 	struct gw_as_of as_of;
 
@@ -244,6 +245,10 @@ feed_as_of(struct feed *st)
 	    feed_group(st, &to) ? to.slot : -1);
 	st->msg.snapshot = as_of.snapshot;
 	st->msg.strict = as_of.strict;
+	/* Samples expire also while nothing is written. */
+	if (sc->what->table->series.retention_us && snap && !snap->past &&
+	    !sc->raw && gw_has_level(sc->src->stmt, CL_LEVEL_SAFETY))
+		st->msg.since = snap->created;
 }
 
 /* A node that was lost during a call may have died of it. Nodes give the next

@@ -186,6 +186,26 @@ def a_shorter_retention_removes_old_samples():
 
 
 @claim
+def samples_expire_while_nothing_is_written():
+    with started(0) as cluster, contextlib.closing(cluster.connect()) as reader:
+        cluster.query("create timeseries table power (series key (site), retention 9d)")
+        # The second sample keeps the chunk from being deleted.
+        cluster.query("insert into power (site, ts) "
+                      "values ('a', now() - 9d + 1s), ('a', now() - 9d + 1m)")
+        count, cur = "select count(*), clock_timestamp() from power", reader.cursor()
+        cur.execute("begin isolation level repeatable read; " + count)
+        before, then = cur.fetchone()
+        left = cluster.query(count + " as of system time %s", (then,))[0][0]
+        wait_for(lambda: cluster.query("select now() > %s + 1100ms", (then,))[0][0],
+                 30, "the first sample is too old")
+        for first in "", "begin isolation level repeatable read; ":
+            equal(cluster.query(first + count)[0][0], 1)
+        cur.execute(count)
+        equal(cur.fetchone()[0], before, "in the older snapshot")
+        equal(cluster.query(count + " as of system time %s", (then,))[0][0], left)
+
+
+@claim
 def a_statement_warns_once_of_samples_beyond_the_retention():
     with started(0) as cluster:
         c = cluster.connect()

@@ -166,8 +166,8 @@ run_page(struct st_scan *s, uint64_t deadline_us, bool *finished)
 		*s = first;
 		if (s->program)
 			st_scan_program_begin(s);
-		*finished =
-		    s->m->since ? st_scan_versions_run(s) : st_scan_run(s);
+		*finished = s->m->since && !s->series ? st_scan_versions_run(s)
+						      : st_scan_run(s);
 		metric_add(M_NODE_ROWS_SCANNED, s->scanned);
 	} while (s->unready && st_fill_wait(s->node, until));
 	if (s->astray)

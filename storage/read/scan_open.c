@@ -237,6 +237,12 @@ st_scan_open(
 	struct expr *filter = NULL;
 
 	*why = CL_REFUSE_NONE;
+	/* In a scan of samples, `since` is the time that the retention counts
+	 * from. */
+	if (m->since && !(m->flags & CL_SCAN_VERSIONS) &&
+	    !(s->table && ex_is_series(s->table)))
+		return st_scan_malformed(
+		    s->arena, "a lower bound without row versions");
 	s->bytes_max = m->bytes ? m->bytes : PAGE_BYTES_DEFAULT;
 	if (s->bytes_max < PAGE_BYTES_MIN)
 		s->bytes_max = PAGE_BYTES_MIN;

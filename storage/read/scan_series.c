@@ -131,6 +131,8 @@ st_scan_series_open(struct st_scan *s, const struct expr *filter)
 	if (!ex_is_series(s->table))
 		return;
 	now = s->as_of.stamp ? s->as_of.stamp : st_now(s->node);
+	if (s->m->since > now)
+		now = s->m->since;
 	x = s->series = NEW(s->arena, struct st_scan_series);
 	x->view = (struct st_series_view){.table = s->table,
 	    .times = {ex_series_oldest(s->table, ex_series_time_of(now)),

@@ -41,9 +41,7 @@ st_scan_raw_check(const struct st_scan *s, uint32_t index)
 	const struct cl_scan *m = s->m;
 
 	if (!(m->flags & CL_SCAN_VERSIONS))
-		return m->since ? st_scan_malformed(s->arena,
-				      "a lower bound without row versions")
-				: NULL;
+		return NULL;
 	if (m->flags != CL_SCAN_VERSIONS || index || m->filter.len ||
 	    m->n_columns || m->limit || m->end.len || m->after.len ||
 	    s->n_among || s->n_candidates || s->program)

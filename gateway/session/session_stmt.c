@@ -248,10 +248,12 @@ other_columns(struct arena *a)
 	    "cached plan must not change result type");
 }
 
+/* Whether the rows that a statement reads may be older than its catalog. */
 static bool
 reads_past(const struct gw_session *s)
 {
-	return s->snapshot && s->snapshot->past;
+	return (s->snapshot && s->snapshot->past) ||
+	       gw_settings_derived(s->settings)->serializable;
 }
 
 uint64_t

@@ -181,4 +181,14 @@ def an_old_snapshot_writes_during_the_backfill():
         run(a, "insert into t values (94, 20000)")
 
 
+@claim
+def a_left_join_does_not_rely_on_a_later_unique_index():
+    join = "select count(*) from t a left join t b on b.n = a.id where a.id = 1"
+    for level in LEVELS:
+        a = fresh("update t set n = 1 where id = 2")
+        old = user("prepare j as " + join, "begin isolation level " + level, "table t")
+        run(a, "update t set n = 2 where id = 2", UNIQUE)
+        equal((one(old, join), one(old, "execute j"), one(a, join)), (2, 2, 1))
+
+
 main(after=close_all)

@@ -17,11 +17,15 @@
 #define AGE_MAX_US     60000000u
 #define AGE_PER_ROW_US 100u
 /* A count expires after this many writes plus a fraction of the count. */
-#define WRITES_MIN      20u
-#define WRITES_DIVISOR  4u
-#define WRITES_EXPIRE   (UINT64_C(1) << 48)
-#define WRITES_BULK     1000u
-#define WRITES_REPORTED 32u /* to the watcher, at a time */
+#define WRITES_MIN     20u
+#define WRITES_DIVISOR 4u
+/* A second such limit. A few new rows of a large table matter to the ranges
+ * beyond its histograms. */
+#define LARGE_WRITES_MIN     500u
+#define LARGE_WRITES_DIVISOR 32u
+#define WRITES_EXPIRE        (UINT64_C(1) << 48)
+#define WRITES_BULK          1000u
+#define WRITES_REPORTED      32u /* to the watcher, at a time */
 /* The estimate for a table that no node has reported on. */
 #define ROWS_UNKNOWN 1000u
 
@@ -216,6 +220,8 @@ is_fresh(const struct entry *e, uint64_t written, uint64_t now_us)
 	uint64_t age_us = AGE_MIN_US + e->rows * AGE_PER_ROW_US;
 
 	return written - e->written <= WRITES_MIN + e->rows / WRITES_DIVISOR &&
+	       written - e->written <=
+		   LARGE_WRITES_MIN + e->rows / LARGE_WRITES_DIVISOR &&
 	       now_us - e->fetched_us <
 		   (age_us < AGE_MAX_US ? age_us : AGE_MAX_US);
 }

@@ -552,8 +552,8 @@ vectors_agree_with_evaluation(void)
 
 		ex_filter_encode(&b, cond);
 		MUST(!ex_filter_decode(b.arena, buf_view(&b), &f, &weaker));
-		for (uint16_t i = 0; i < N; i++)
-			kept[i] = i;
+		for (uint32_t i = 0; i < N; i++)
+			kept[i] = (uint16_t)i;
 		ex_filter_select(f, b.arena, &s);
 		for (uint32_t i = 0, next = 0; i < N; i++) {
 			struct ex_ctx ctx = context(rows[i], N_MIXED);

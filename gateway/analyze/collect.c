@@ -215,8 +215,8 @@ sample_nodes(struct collecting *x, struct arena *a, struct gw_store *st,
 	uint32_t n = p ? p->n_slots : 0, *members = NEW_N(a, uint32_t, n + 1);
 	struct cl_slot_ref *slots = NEW_N(a, struct cl_slot_ref, n + 1);
 
-	for (uint16_t slot = 0; slot < n; slot++) {
-		members[slot] = choose_member(st, p, slot);
+	for (uint32_t slot = 0; slot < n; slot++) {
+		members[slot] = choose_member(st, p, (uint16_t)slot);
 		if (!members[slot])
 			return unreached(
 			    x, a, "no replica of a shard is available");
@@ -227,10 +227,11 @@ sample_nodes(struct collecting *x, struct arena *a, struct gw_store *st,
 		uint32_t member = st->nodes[i].member;
 		struct err *e;
 
-		for (uint16_t slot = 0; slot < n; slot++)
+		for (uint32_t slot = 0; slot < n; slot++)
 			if (members[slot] == member)
 				slots[m.n_slots++] = (struct cl_slot_ref){
-				    cl_range_id(p, slot), p->slots[slot].epoch};
+				    cl_range_id(p, (uint16_t)slot),
+				    p->slots[slot].epoch};
 		if (!m.n_slots)
 			continue;
 		plan_blocks(x, sample->table, rows, (double)m.n_slots / n, &m);

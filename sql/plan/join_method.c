@@ -251,12 +251,13 @@ sql_filter_keys_max(const struct sql_path *target, double distinct)
 {
 	double keys = fmin(FILTER_KEYS_MAX, FILTER_KEPT_MAX * distinct);
 
-	for (; keys >= 1; keys *= 0.75) {
+	while (keys >= 1) {
 		double kept = target->rows * keys / distinct;
 
 		if (keys * key_cost(kept) <
 		    (target->rows - kept) * SQL_COST_ROW_SENT)
 			break;
+		keys *= 0.75;
 	}
 	return keys;
 }

@@ -175,10 +175,11 @@ sql_trial_distinct(
 	for (uint32_t i = 0; i < t.n; i++)
 		n += evaluate(&t, e, i, &values[n]);
 	qsort(values, n, sizeof *values, by_value);
-	for (uint32_t i = 0, run; i < n; i += run, seen++) {
+	for (uint32_t i = 0, run; i < n; i += run) {
 		for (run = 1;
 		     i + run < n && !by_value(&values[i], &values[i + run]);)
 			run++;
+		seen++;
 		once += run == 1;
 		twice += run == 2;
 	}

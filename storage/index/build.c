@@ -166,6 +166,7 @@ st_build_serve(struct st_node *n, struct arena *a, const void *msg,
 	s.who = NEW_N(a, struct st_refusal, m->n_slots + 1);
 	st_groups_lead(n, gids, m->n_slots, catalog, deadline_us, s.who);
 	append_schemas(&s);
+	st_fill_wake(n); /* a new leader may have postponed its backfill */
 	if (until < world_mono_us(n->world) + WAIT_MIN_US)
 		until = world_mono_us(n->world) + WAIT_MIN_US;
 	/* A newer catalog may have another index for the catalog leader. */

@@ -17,7 +17,7 @@
 /* Of a group without recent writes, which a long slice does not delay. */
 #define QUIET_ROWS  8192u
 #define TURN_SLICES 16u /* of one index, before the next one has its turn */
-/* So long a node's leaders go before its followers. */
+/* Followers must not fall far behind, because they may have to take over. */
 #define LEADERS_FIRST_US 1000000u
 #define OPEN_US          1000000u
 #define FULL_US          100000u
@@ -580,19 +580,14 @@ leads(struct st_node *n, const struct cl_placement *p, uint32_t slot)
 	return g && g->state == ST_GROUP_LEADING;
 }
 
-/* The statement waits only for leaders, so a node puts their work first. Its
- * followers must not fall far behind, because they may have to take over. */
-static bool
-puts_leaders_first(struct st_node *n, const struct cl_placement *p,
-    const struct cl_index *def, const struct st_seen *s)
+bool
+st_fill_leaders_first(const struct st_node *n, uint32_t index)
 {
-	if (def->state != CL_INDEX_BUILDING ||
-	    world_mono_us(n->world) >= s->begun_us + LEADERS_FIRST_US)
-		return false;
-	for (uint32_t i = 0; i < p->n_slots; i++)
-		if (leads(n, p, i))
-			return true;
-	return false;
+	const struct cl_index *def = cl_catalog_index(n->catalog.snap, index);
+	const struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
+
+	return def && def->state == CL_INDEX_BUILDING && s && !n->witness &&
+	       world_mono_us(n->world) < s->begun_us + LEADERS_FIRST_US;
 }
 
 /* Runs a slice in each group that is at the position of group `first`. Returns
@@ -697,7 +692,7 @@ fill_index(struct st_node *n, const struct cl_catalog *c,
 		return false;
 	s = seen_of(n, def->id, p->n_slots);
 	fill_empty_slots(n, p, def, s);
-	s->only_led = puts_leaders_first(n, p, def, s);
+	s->only_led = st_fill_leaders_first(n, def->id);
 	fill_slots(n, p, def, s);
 	s->whole = true;
 	s->slots_version = slots_version;

@@ -1,5 +1,7 @@
 #include "storage/raft/pace.h"
 
+#include "storage/index/fill.h"
+
 /* While a frame is unanswered, the next one waits this long for the answer. */
 #define BUSY_US 2000u
 /* Entries for a follower that the quorum does not need wait so long. */
@@ -15,6 +17,10 @@
 #define CACHED_BYTES (8u << 20)
 /* Between two applies of a follower. */
 #define APPLY_US 10000u
+/* The most log entries of an index build that a follower postpones. */
+#define LOADS_MAX 32u
+/* After this wait for them, a read treats the follower as any that lags. */
+#define CATCH_UP_US 2000000u
 /* Of the committed entries that a follower has yet to apply, estimated from so
  * many of them. */
 #define BACKLOG_BYTES   (128u << 20)
@@ -27,6 +33,7 @@ struct st_pace {
 	 * log has finished with; item.ballot is that of the entry before. */
 	struct list kept;
 	uint64_t apply_after_us;
+	uint64_t last_load; /* the newest entry that has_only_loads accepted */
 	struct timer apply;
 	bool apply_set;
 };
@@ -307,6 +314,45 @@ can_wait(const struct st_group *g)
 	       g->applied >= g->moved_at;
 }
 
+static uint32_t
+table_of(const struct cl_write *w)
+{
+	struct cur key = cur_of(w->key);
+
+	return cur_be32(&key);
+}
+
+/* Whether the log entry only writes entry rows of an index whose followers
+ * wait. No query reads those rows before the index is public. */
+static bool
+is_load(const struct st_group *g, uint64_t index)
+{
+	const struct st_entry *e = &st_group_pending(g, index)->entry;
+	uint32_t table;
+
+	if (e->kind != ST_ENTRY_PROPOSAL || !e->n_writes)
+		return false;
+	table = table_of(e->writes);
+	if (!st_fill_leaders_first(g->node, table))
+		return false;
+	for (uint32_t i = 1; index > g->pace->last_load && i < e->n_writes; i++)
+		if (table_of(&e->writes[i]) != table)
+			return false;
+	return true;
+}
+
+static bool
+has_only_loads(struct st_group *g)
+{
+	if (g->committed - g->applied > LOADS_MAX)
+		return false;
+	for (uint64_t i = g->applied + 1; i <= g->committed; i++)
+		if (!is_load(g, i))
+			return false;
+	g->pace->last_load = g->committed;
+	return true;
+}
+
 bool
 st_pace_apply_later(struct st_group *g)
 {
@@ -319,13 +365,33 @@ st_pace_apply_later(struct st_group *g)
 	now = world_mono_us(g->node->world);
 	if (now >= p->apply_after_us) {
 		p->apply_after_us = now + APPLY_US;
-		return false;
+		if (!has_only_loads(g))
+			return false;
 	}
 	if (!p->apply_set)
 		timer_set(
 		    g->node->world, &p->apply, p->apply_after_us, apply_ev, g);
 	p->apply_set = true;
 	return true;
+}
+
+void
+st_pace_catch_up(struct st_group *g, uint64_t deadline_us)
+{
+	uint64_t index = g->committed, until;
+
+	if (!g->pace || g->applied >= g->pace->last_load)
+		return;
+	until = world_mono_us(g->node->world) + CATCH_UP_US;
+	if (g->state == ST_GROUP_FOLLOWING && g->want_all < index)
+		g->want_all = index;
+	st_group_committed(g);
+	while (g->applied < index &&
+	       cond_wait(&g->changed,
+		   until < deadline_us ? until : deadline_us) == WAKE_EVENT)
+		continue;
+	if (world_mono_us(g->node->world) >= until)
+		g->pace->last_load = 0;
 }
 
 /* A witness, or a copy that is being resynchronized, may need further entries

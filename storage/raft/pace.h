@@ -1,7 +1,7 @@
 /* When entries are sent and applied. A frame, a flush and an engine transaction
  * each cost far more than an entry, so a busy group works in batches. No rule
- * here affects safety, and none delays anything by more than 20 ms
- * (doc/internals/write-path.md). */
+ * here affects safety, and none delays anything but the load of a new index by
+ * more than 20 ms (doc/internals/write-path.md). */
 #ifndef STORAGE_RAFT_PACE_H
 #define STORAGE_RAFT_PACE_H
 
@@ -42,6 +42,9 @@ void st_pace_release(struct st_group *g);
 /* True if the group is to apply its committed entries later; a timer then calls
  * st_group_committed. */
 bool st_pace_apply_later(struct st_group *g);
+/* In a fiber, before a read: waits until the replica has applied the load of an
+ * index that it has postponed. A lookup would otherwise miss old rows. */
+void st_pace_catch_up(struct st_group *g, uint64_t deadline_us);
 /* True if so many committed entries wait in memory to be applied that the
  * follower is to accept no more for now. */
 bool st_pace_is_swamped(const struct st_group *g);

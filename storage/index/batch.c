@@ -21,9 +21,11 @@
 struct reading {
 	struct kv *kv;
 	struct st_claims *c;
+	/* Reset for each row, so that the claims' bytes lie close together. */
+	struct arena *row;
 	struct ex_index *index;
 	struct st_span **span_of; /* by group; NULL: it is not read */
-	struct map *values;       /* entry keys of the batch */
+	struct map *values;       /* entry keys of the batch; or NULL */
 	uint32_t slots;           /* of the cluster */
 	uint32_t rows, skipped;
 	size_t bytes;
@@ -65,34 +67,34 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 
 	if (!cl_row_head(row, &h) || (h.flags & CL_ROW_TOMBSTONE))
 		return NULL;
+	arena_reset(r->row);
 	k.stamp = h.stamp;
 	k.pk = str_skip(k.key, CL_KEY_PREFIX);
-	TRY(st_chunks_for_index(r->kv, c->arena, c->def, cl_key_slot_of(key),
+	TRY(st_chunks_for_index(r->kv, r->row, c->def, cl_key_slot_of(key),
 	    &(struct cl_row){k.pk, row}, &row));
 	/* A commit that is still being applied maintains the entry itself. */
 	if (!row.len)
 		return NULL;
 	TRY(ex_index_row_entry(
-	    c->arena, r->index, k.pk, arena_str(c->arena, row), &e));
-	r->bytes += row.len / 8; /* bounds the copies of wide rows */
+	    r->row, r->index, k.pk, arena_str(r->row, row), &e));
+	r->bytes += row.len / 8; /* bounds the work on wide rows */
 	if (!e.in)
 		return check_nulls(c, e.vals);
-	k.vals = e.vals;
 	key_slot = cl_key_slot(
 	    c->placement, ex_table_slot(entries, slots, e.key), slots);
 	k.slot = cl_group_of(key_slot, c->placement->n_slots);
-	buf_init(&out, c->arena);
+	buf_init(&out, r->row);
 	ex_table_row_key(&out, entries, key_slot, e.key);
-	k.entry_key = buf_view(&out);
+	k.entry_key = arena_str(c->arena, buf_view(&out));
 	/* The next batch finds the duplicate of an earlier row. */
-	r->full =
-	    map_get(r->values, k.entry_key) && !mutate("unique_batch_unlooked");
+	r->full = r->values && map_get(r->values, k.entry_key);
 	if (r->full)
 		return NULL;
-	map_put(r->values, k.entry_key, r);
-	buf_init(&out, c->arena);
-	TRY(ex_table_row(c->arena, entries, e.vals, CL_VALUE_MAX, &out));
-	k.entry = buf_view(&out);
+	if (r->values)
+		map_put(r->values, k.entry_key, r);
+	out.len = 0;
+	TRY(ex_table_row(r->row, entries, e.vals, CL_VALUE_MAX, &out));
+	k.entry = arena_str(c->arena, buf_view(&out));
 	r->bytes += k.key.len + k.entry_key.len + k.entry.len;
 	c->list[c->n++] = k;
 	return NULL;
@@ -199,12 +201,12 @@ sort_claims(struct st_claims *c)
 }
 
 static void
-read_job(struct kv *kv, void *arg)
+read_claims(struct kv *kv, struct st_claims *c, struct map *values)
 {
-	struct st_claims *c = arg;
 	struct reading r = {.kv = kv,
 	    .c = c,
-	    .values = map_new(c->arena),
+	    .row = arena_new(c->arena, "claim"),
+	    .values = values,
 	    .slots = cl_catalog_cluster(c->catalog)->slots};
 	struct kv_cur *cur = kv_open(kv, KV_ROWS);
 	struct err *e = ex_index_open(c->arena, c->table, c->def, &r.index);
@@ -225,8 +227,30 @@ read_job(struct kv *kv, void *arg)
 	order_by_span(&r);
 	c->why = e ? st_index_failure(c->arena, e) : STR_NONE;
 	kv_close(cur);
-	if (c->loads)
-		sort_claims(c);
+	arena_free(r.row);
+	sort_claims(c);
+}
+
+static bool
+has_duplicates(const struct st_claims *c)
+{
+	for (uint32_t i = 1; i < c->n; i++)
+		if (str_eq(
+			c->sorted[i - 1]->entry_key, c->sorted[i]->entry_key))
+			return true;
+	return false;
+}
+
+/* Duplicates are rare, so only a second read finds out where the first one is,
+ * and ends the batch there. */
+static void
+read_job(struct kv *kv, void *arg)
+{
+	struct st_claims *c = arg;
+
+	read_claims(kv, c, NULL);
+	if (has_duplicates(c) && !mutate("unique_batch_unlooked"))
+		read_claims(kv, c, map_new(c->arena));
 }
 
 bool

@@ -11,6 +11,7 @@
 #include "storage/txn/settle.h"
 
 #define BATCH_ROWS_MIN 256u
+#define TURN_BATCHES   8u /* of one index, before the next one has its turn */
 #define LATER_US       50000u
 #define FENCE_US       2000u /* the first wait for prepared writes */
 #define PAUSE_MAX_US   50000u
@@ -331,13 +332,23 @@ duplicate(struct arena *a, const struct cl_catalog *c,
     const struct cl_index *def, const struct st_claim *k)
 {
 	const struct ex_user_types labels = ex_enum_labels_of(c);
+	const struct cl_table *t = def->entries;
+	struct val *vals = NEW_N(a, struct val, t->n_columns);
+	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns);
 	struct buf b;
 
 	buf_init(&b, a);
-	buf_printf(&b, "%s could not create unique index \"%.*s\"\n",
+	buf_printf(&b, "%s could not create unique index \"%.*s\"",
 	    ERRCODE_UNIQUE_VIOLATION, STR_FMT(def->name));
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		ids[i] = t->columns[i].id;
+	if ((t->open ? ex_table_read_stored : ex_table_read)(a, t,
+		str_skip(k->entry_key, CL_KEY_PREFIX), k->entry, ids,
+		t->n_columns, vals))
+		return buf_view(&b);
+	buf_u8(&b, '\n');
 	ex_user_types_use(&labels);
-	ex_entry_text(&b, &ex_env_default, def->entries, k->vals);
+	ex_entry_text(&b, &ex_env_default, t, vals);
 	ex_user_types_use(NULL);
 	buf_str(&b, STR(" is duplicated."));
 	return buf_view(&b);
@@ -386,50 +397,154 @@ commit_batch(struct st_claims *c, struct backfill *b)
 	return got != ST_CLAIM_LATER;
 }
 
-/* Returns false if the next batch has to wait. */
-static bool
-run_batch(struct st_claims *c, struct backfill *b)
+/* ---- a turn: each batch is read while the previous one is committed ---- */
+
+struct batch {
+	struct st_scratch *scratch;
+	struct st_claims c;
+	bool reading, read;
+	struct cond ended; /* the reading */
+};
+
+/* The batch has no spans if no shard is ready. */
+static struct batch *
+batch_new(struct st_node *n, struct backfill *b)
 {
+	struct st_scratch *s = st_scratch_new(n, "unique");
+	struct batch *x = NEW(s->arena, struct batch);
+	struct st_claims *c = &x->c;
+
+	x->scratch = s;
+	cond_init(&x->ended, n->world);
+	*c = (struct st_claims){.node = n,
+	    .arena = s->arena,
+	    .catalog = st_catalog_pin(n, s->arena),
+	    .session = b->session,
+	    .sequence = &b->sequence,
+	    .rows_max = b->batch_rows};
 	c->def = cl_catalog_index(c->catalog, b->index);
 	c->table = cl_catalog_table(c->catalog, c->def->table);
 	c->placement = cl_catalog_placement(c->catalog, b->placement);
 	b->wanted = c->table && c->def->entries && c->placement &&
 		    c->table->placement == b->placement;
-	if (!b->wanted)
-		return false;
-	if (!b->loaded)
+	if (b->wanted && !b->loaded)
 		load_positions(c, b);
-	choose_spans(c, b);
-	if (!c->n_spans)
-		return !b->wanted;
-	return st_claims_read(c) && is_steady(c, b) && commit_batch(c, b);
+	if (b->wanted)
+		choose_spans(c, b);
+	return x;
+}
+
+/* Moves the spans past the rows of `before`. Both lists are in slot order. */
+static void
+continue_spans(struct st_claims *c, const struct st_claims *before)
+{
+	const struct st_span *was = before->spans;
+	const struct st_span *last = was + before->n_spans - 1;
+	uint32_t kept = 0;
+
+	for (struct st_span *s = c->spans; s < c->spans + c->n_spans; s++) {
+		while (was < last && was->slot < s->slot)
+			was++;
+		if (was->slot == s->slot && was->end)
+			continue;
+		if (was->slot == s->slot && was->upto.len)
+			s->after = arena_str(c->arena, was->upto);
+		c->spans[kept++] = *s;
+	}
+	c->n_spans = kept;
+}
+
+static void
+read_batch(void *arg)
+{
+	struct batch *x = arg;
+
+	x->read = x->c.n_spans && st_claims_read(&x->c);
+	x->reading = false;
+	cond_signal(&x->ended);
+}
+
+static bool
+is_current(const struct st_claims *c)
+{
+	return c->node->state == ST_NODE_SERVING &&
+	       cl_catalog_version(c->node->catalog.snap) ==
+		   cl_catalog_version(c->catalog);
+}
+
+/* Starts to read the rows after `c`. Returns NULL if conflicts are likely. */
+static struct batch *
+begin_next(const struct st_claims *c, struct backfill *b)
+{
+	struct batch *x;
+
+	if (!c->loads || c->why.len || b->again || !is_current(c))
+		return NULL;
+	x = batch_new(c->node, b);
+	if (x->c.n_spans)
+		continue_spans(&x->c, c);
+	x->reading = true;
+	fiber_spawn(
+	    c->node->world, "unique read", FIBER_STACK_NODE, read_batch, x);
+	return x;
+}
+
+/* Waits for the read. Unless the batch is `wanted` and valid, frees it and
+ * returns NULL. */
+static struct batch *
+await_next(struct batch *x, bool wanted)
+{
+	if (!x)
+		return NULL;
+	while (x->reading)
+		cond_wait_hard(&x->ended);
+	if (wanted && x->read && is_current(&x->c))
+		return x;
+	st_scratch_free(x->scratch);
+	return NULL;
 }
 
 /* After a batch that has locked rows, the backfill pauses for a quarter of the
  * time that it took, so that waiting writers get their turn. */
 static void
-one_batch(struct st_node *n, struct backfill *b)
+schedule(struct backfill *b, const struct st_claims *c, bool on, uint64_t from)
 {
-	struct st_scratch *s = st_scratch_new(n, "unique");
-	struct st_claims c = {.node = n,
-	    .arena = s->arena,
-	    .catalog = st_catalog_pin(n, s->arena),
-	    .session = b->session,
-	    .sequence = &b->sequence,
-	    .rows_max = b->batch_rows,
-	    .again = b->again,
-	    .resumed = b->resumed};
-	uint64_t from = world_mono_us(n->world);
-	bool on = run_batch(&c, b);
-	uint64_t now = world_mono_us(n->world), pause = (now - from) / 4;
+	uint64_t now = world_mono_us(c->node->world), pause = (now - from) / 4;
 
 	if (pause > PAUSE_MAX_US)
 		pause = PAUSE_MAX_US;
 	b->wait_us = on ? 0 : 2 * b->wait_us + FENCE_US;
-	if (b->wait_us > LATER_US || (!on && c.n_spans))
+	if (b->wait_us > LATER_US || (!on && c->n_spans))
 		b->wait_us = LATER_US;
-	b->next_us = now + (on && c.locked ? pause : b->wait_us);
-	st_scratch_free(s);
+	b->next_us = now + (on && c->locked ? pause : b->wait_us);
+}
+
+/* A batch that was read ahead counts only if the previous one was loaded whole.
+ * Otherwise the positions would pass rows that have no entries. */
+static void
+one_turn(struct st_node *n, struct backfill *b)
+{
+	uint64_t from = world_mono_us(n->world);
+	struct batch *x = batch_new(n, b);
+
+	read_batch(x);
+	for (uint32_t i = 1; x; i++) {
+		struct st_claims *c = &x->c;
+		struct batch *next = NULL;
+		bool on = !c->n_spans && !b->wanted, whole;
+
+		if (x->read && is_steady(c, b)) {
+			next = i < TURN_BATCHES ? begin_next(c, b) : NULL;
+			c->again = b->again;
+			c->resumed = b->resumed;
+			on = commit_batch(c, b);
+		}
+		schedule(b, c, on, from);
+		whole = on && !b->again && !c->locked;
+		st_scratch_free(x->scratch);
+		x = await_next(next, whole || mutate("unique_batch_skipped"));
+		from = world_mono_us(n->world);
+	}
 }
 
 /* ---- the fiber ---- */
@@ -470,7 +585,7 @@ filler(void *arg)
 		    n->state == ST_NODE_SERVING ? next_backfill(n) : NULL;
 
 		if (b && b->next_us <= world_mono_us(n->world))
-			one_batch(n, b);
+			one_turn(n, b);
 		else
 			cond_wait(
 			    &n->unique.wake, b ? b->next_us : WORLD_FOREVER);

@@ -19,7 +19,6 @@ struct st_claim {
 	uint16_t row_slot;
 	uint16_t slot; /* of the entry */
 	struct str entry_key, entry;
-	struct val *vals; /* the entry's columns */
 	bool done;
 	cl_stamp taken; /* the entry that another row has */
 };

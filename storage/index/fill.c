@@ -47,6 +47,7 @@ struct st_seen {
 	uint16_t last_slot;
 	uint64_t last_entry;
 	uint64_t begun_us;
+	bool outdated; /* rows that were read ahead have changed */
 	bool only_led; /* in this turn */
 };
 
@@ -196,6 +197,7 @@ struct slice {
 	struct st_index_record r; /* as it is afterwards */
 	struct map *known;        /* of struct st_index */
 	const struct st_read_ahead *ahead; /* or NULL */
+	bool held;                         /* the rows of `ahead` were used */
 	uint32_t rows, rows_max;
 	size_t bytes;
 };
@@ -303,6 +305,11 @@ fill_read_ahead(
 		st_slice_span(s->catalog, s->gid), &s->r))
 		return false;
 	s->r = s->ahead->end;
+	s->held = true;
+	if (g->entries && s->catalog == s->ahead->catalog) {
+		i->writes = *g->entries;
+		s->rows = g->n;
+	}
 	while (s->rows < g->n) {
 		const struct cl_row *row = &g->rows[s->rows++];
 
@@ -463,6 +470,7 @@ one_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
 
 	if (r == ENGINE_OK)
 		metric_add(M_NODE_INDEX_ROWS, s.rows);
+	seen->outdated |= ahead && !s.held;
 	if (ended)
 		note_end(g, &s);
 	st_scratch_free(scratch);
@@ -591,7 +599,7 @@ st_fill_leaders_first(const struct st_node *n, uint32_t index)
 }
 
 /* Runs a slice in each group that is at the position of group `first`. Returns
- * their number, or 0 if there is no second one. */
+ * their number, or 0 if reading ahead does not pay. */
 static uint32_t
 fill_together(struct st_node *n, const struct cl_placement *p,
     const struct cl_index *def, struct st_seen *s, uint32_t first)
@@ -599,6 +607,9 @@ fill_together(struct st_node *n, const struct cl_placement *p,
 	struct st_scratch *scratch = st_scratch_new(n, "read ahead");
 	struct st_read_ahead r = {.arena = scratch->arena,
 	    .placement = p,
+	    .catalog = st_catalog_pin(n, scratch->arena),
+	    .derives =
+		def->entries && def->state == CL_INDEX_BUILDING && !s->outdated,
 	    .table = def->table,
 	    .index = def->id,
 	    .rows_max = QUIET_ROWS / 2,
@@ -614,7 +625,7 @@ fill_together(struct st_node *n, const struct cl_placement *p,
 			(struct st_gid){p->id, (uint16_t)i, p->slots[i].epoch});
 		wanted += r.groups[i].wanted;
 	}
-	if (wanted > 1)
+	if (wanted > 1 || r.derives)
 		engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ,
 		    st_read_ahead_job, &r);
 	for (uint32_t i = first; r.shared && i < p->n_slots; i++) {

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/chunk.h"
+#include "cluster/row.h"
 
 /* Of one pass. */
 #define STEPS_MAX 65536u
@@ -55,6 +56,34 @@ add_row(struct st_read_ahead *r, struct str key, struct str value)
 	return g->n < r->rows_max && g->bytes < r->bytes_max;
 }
 
+/* Returns NULL if a row has large values or no valid key. */
+static const struct st_index_writes *
+derive_entries(struct st_read_ahead *r, struct kv *kv, uint16_t group)
+{
+	const struct st_ahead_group *g = &r->groups[group];
+	struct st_index *index = NULL;
+	struct st_indexes x;
+
+	st_indexes_open(&x, r->arena, r->catalog, r->table, group);
+	for (uint32_t i = 0; i < x.n; i++)
+		if (x.list[i].def->id == r->index)
+			index = &x.list[i];
+	if (!index || index->computed)
+		return NULL;
+	for (const struct cl_row *row = g->rows; row < g->rows + g->n; row++) {
+		struct cl_row_head h;
+
+		if (!cl_row_head(row->value, &h) ||
+		    (h.flags & CL_ROW_TOMBSTONE))
+			continue;
+		if (cl_row_is_large(row->value) ||
+		    st_index_add(&x, index, kv, row->key, row->value))
+			return NULL;
+	}
+	st_index_writes_sort(&index->writes);
+	return &index->writes;
+}
+
 void
 st_read_ahead_job(struct kv *kv, void *arg)
 {
@@ -64,7 +93,7 @@ st_read_ahead_job(struct kv *kv, void *arg)
 	struct buf from;
 	struct str k, v;
 
-	r->shared = choose_groups(r, kv) > 1;
+	r->shared = choose_groups(r, kv) >= (r->derives ? 1 : 2);
 	r->end = (struct st_index_record){.state = ST_INDEX_WHOLE};
 	buf_init(&from, r->arena);
 	cl_key_prefix(&from, r->table, CL_SLOT_INTERLEAVED);
@@ -82,6 +111,9 @@ st_read_ahead_job(struct kv *kv, void *arg)
 		    .upto = arena_str(r->arena, str_skip(k, CL_KEY_PREFIX))};
 		break;
 	}
+	for (uint16_t i = 0; r->derives && i < r->placement->n_slots; i++)
+		if (r->groups[i].n)
+			r->groups[i].entries = derive_entries(r, kv, i);
 }
 
 bool

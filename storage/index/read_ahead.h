@@ -14,11 +14,15 @@ struct st_ahead_group {
 	struct cl_row *rows;
 	uint32_t n, cap;
 	size_t bytes;
+	/* Of all its rows, sorted; NULL: the slice derives them. */
+	const struct st_index_writes *entries;
 };
 
 struct st_read_ahead {
 	struct arena *arena;                  /* a root */
 	const struct cl_placement *placement; /* ranged */
+	const struct cl_catalog *catalog;     /* pinned */
+	bool derives; /* the entries too, and even for a single group */
 	uint32_t table, index;
 	uint32_t rows_max; /* this and the next: of each group */
 	size_t bytes_max;

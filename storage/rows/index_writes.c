@@ -62,13 +62,19 @@ is_sorted(const struct st_index_writes *w)
 }
 
 void
+st_index_writes_sort(struct st_index_writes *w)
+{
+	if (!is_sorted(w))
+		qsort(w->list, w->n, sizeof *w->list, by_key);
+}
+
+void
 st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 {
 	struct buf scratch;
 
 	buf_init(&scratch, w->arena);
-	if (!is_sorted(w))
-		qsort(w->list, w->n, sizeof *w->list, by_key);
+	st_index_writes_sort(w);
 	for (uint32_t i = 0; i < w->n && !kv_failed(kv); i++) {
 		const struct st_index_write *x = &w->list[i];
 

@@ -29,6 +29,8 @@ void st_index_writes_add(struct st_index_writes *w, struct arena *a,
 /* Deletes an entry with that value, and keeps it in the history. */
 void st_index_writes_retire(struct st_index_writes *w, struct arena *a,
     struct str key, struct str value, cl_stamp stamp);
+/* Does the sorting of st_index_writes_flush in advance. */
+void st_index_writes_sort(struct st_index_writes *w);
 /* Writes them to KV_INDEX, those of one key in their order of arrival. */
 void st_index_writes_flush(struct st_index_writes *w, struct kv *kv);
 

@@ -5,6 +5,7 @@
 #include "storage/index/unique_int.h"
 #include "storage/runtime/clock.h"
 #include "storage/t/node_rig.h"
+#include "storage/txn/rowlocks.h"
 
 #define SLOTS 4
 #define ROWS  (ST_CLAIMS_MAX + 600u)
@@ -290,6 +291,45 @@ duplicates_fail_an_index_unless_its_entries_are_supplied(void)
 	nr_stop(&nr);
 }
 
+/* ---- reading ahead ---- */
+
+/* The first batch stops at a locked row, when the second has been read. */
+static void
+locked_row(void)
+{
+	struct cl_point row = {.placement = table->placement, .epoch = 1};
+	struct cl_lock lock = {.session = STR("0123456789abcdef"),
+	    .age = 1,
+	    .mode = CL_LOCK_WAIT,
+	    .strength = CL_ROW_UPDATE,
+	    .points = &row,
+	    .n_points = 1};
+	struct cl_index x = on_n(true);
+	struct cl_rows locked;
+
+	for (uint32_t i = 0; i < ROWS; i++)
+		put(i, i);
+	row.key = nr_key(&nr, table, 5, &row.slot);
+	MUST(!st_lock_serve(
+		 nr.node, nr.r.arena, &lock, 0, WORLD_FOREVER, &locked) &&
+	     !locked.reason);
+	index_id = nr_index(&nr, &x);
+	rig_sleep(&nr.r, 1000000);
+	CHECK(records(KV_ROWS, 0) == ST_CLAIMS_MAX - 1);
+	st_unlock_serve(nr.node,
+	    &(struct cl_unlock){.session = lock.session, .age = lock.age});
+	CHECK(nr_index_built(&nr, index_id) == CL_INDEX_PUBLIC);
+	CHECK(records(KV_ROWS, 0) == ROWS && records(KV_INDEX, 0) == ROWS);
+}
+
+static void
+a_batch_does_not_overtake_an_incomplete_one(void)
+{
+	start(1);
+	run(locked_row);
+	nr_stop(&nr);
+}
+
 /* ---- snapshots ---- */
 
 /* A follower can get here with a snapshot that is above the index's creation.
@@ -324,6 +364,8 @@ an_index_refuses_snapshots_from_before_its_backfill(void)
 CU_MAIN("backfill",
     {"an_index_refuses_snapshots_from_before_its_backfill",
 	an_index_refuses_snapshots_from_before_its_backfill},
+    {"a_batch_does_not_overtake_an_incomplete_one",
+	a_batch_does_not_overtake_an_incomplete_one},
     {"empty_shards_share_one_job", empty_shards_share_one_job},
     {"a_shard_with_a_row_in_flight_is_not_empty",
 	a_shard_with_a_row_in_flight_is_not_empty},

@@ -20,6 +20,7 @@
 struct walk {
 	bool wanted; /* the catalog leader has asked for it */
 	bool whole;
+	bool unsaved;   /* the stored position is older */
 	uint64_t fence; /* writes prepared up to this entry end first; 0: not
 			 * known yet */
 	bool guarded;   /* all later writers leave tombstones for load.c */
@@ -203,23 +204,34 @@ advance(const struct st_claims *c, const struct st_span *s, struct walk *w)
 static void
 advance_all(const struct st_claims *c, struct backfill *b)
 {
-	struct positions p = positions_new(c->arena, b);
+	for (const struct st_span *s = c->spans; s < c->spans + c->n_spans; s++)
+		if (advance(c, s, &b->walks[s->slot]))
+			b->walks[s->slot].unsaved = true;
+}
+
+static void
+save_positions(struct st_node *n, struct backfill *b)
+{
+	struct st_scratch *s = st_scratch_new(n, "positions");
+	struct positions p = positions_new(s->arena, b);
 	bool moved = false;
 
-	for (uint32_t i = 0; i < c->n_spans; i++) {
-		const struct st_span *s = &c->spans[i];
-		struct walk *w = &b->walks[s->slot];
+	for (uint32_t i = 0; i < b->n_slots; i++) {
+		struct walk *w = &b->walks[i];
 
-		if (!advance(c, s, w))
+		if (!w->unsaved)
 			continue;
+		w->unsaved = false;
 		moved = true;
-		p.records[s->slot] = (struct st_index_record){
+		p.records[i] = (struct st_index_record){
 		    .state = w->whole ? ST_INDEX_WHOLE : ST_INDEX_FILL,
-		    .upto = str_skip(buf_view(&w->upto), CL_KEY_PREFIX)};
+		    .upto = arena_str(
+			s->arena, str_skip(buf_view(&w->upto), CL_KEY_PREFIX))};
 	}
 	if (moved)
 		engine_run(
-		    c->node->engine, ST_LANE_META, ENGINE_WRITE, store_job, &p);
+		    n->engine, ST_LANE_META, ENGINE_WRITE, store_job, &p);
+	st_scratch_free(s);
 }
 
 /* ---- a batch ---- */
@@ -401,6 +413,7 @@ commit_batch(struct st_claims *c, struct backfill *b)
 
 struct batch {
 	struct st_scratch *scratch;
+	struct backfill *backfill;
 	struct st_claims c;
 	bool reading, read;
 	struct cond ended; /* the reading */
@@ -415,6 +428,7 @@ batch_new(struct st_node *n, struct backfill *b)
 	struct st_claims *c = &x->c;
 
 	x->scratch = s;
+	x->backfill = b;
 	cond_init(&x->ended, n->world);
 	*c = (struct st_claims){.node = n,
 	    .arena = s->arena,
@@ -431,6 +445,9 @@ batch_new(struct st_node *n, struct backfill *b)
 		load_positions(c, b);
 	if (b->wanted)
 		choose_spans(c, b);
+	if ((!c->loads || c->placement->n_slots == 1) &&
+	    c->rows_max > ST_CLAIMS_AT_ONCE)
+		c->rows_max = ST_CLAIMS_AT_ONCE;
 	return x;
 }
 
@@ -454,11 +471,14 @@ continue_spans(struct st_claims *c, const struct st_claims *before)
 	c->n_spans = kept;
 }
 
+/* The positions are saved here, where the wait for the engine delays no load.
+ */
 static void
 read_batch(void *arg)
 {
 	struct batch *x = arg;
 
+	save_positions(x->c.node, x->backfill);
 	x->read = x->c.n_spans && st_claims_read(&x->c);
 	x->reading = false;
 	cond_signal(&x->ended);
@@ -545,6 +565,7 @@ one_turn(struct st_node *n, struct backfill *b)
 		x = await_next(next, whole || mutate("unique_batch_skipped"));
 		from = world_mono_us(n->world);
 	}
+	save_positions(n, b);
 }
 
 /* ---- the fiber ---- */

@@ -8,8 +8,10 @@
 
 /* Limits of one batch. Its cost is mostly per shard and not per row, but
  * writers of its entries wait for it. */
-#define ST_CLAIMS_MAX   8192u
+#define ST_CLAIMS_MAX   16384u
 #define ST_CLAIMS_BYTES (1u << 20)
+/* Of a batch that is one proposal or one transaction. */
+#define ST_CLAIMS_AT_ONCE 8192u
 
 /* A row of the table, and the entry row that it needs. */
 struct st_claim {

@@ -305,9 +305,10 @@ locked_row(void)
 	    .points = &row,
 	    .n_points = 1};
 	struct cl_index x = on_n(true);
+	const uint32_t rows = ST_CLAIMS_AT_ONCE + 600;
 	struct cl_rows locked;
 
-	for (uint32_t i = 0; i < ROWS; i++)
+	for (uint32_t i = 0; i < rows; i++)
 		put(i, i);
 	row.key = nr_key(&nr, table, 5, &row.slot);
 	MUST(!st_lock_serve(
@@ -315,11 +316,11 @@ locked_row(void)
 	     !locked.reason);
 	index_id = nr_index(&nr, &x);
 	rig_sleep(&nr.r, 1000000);
-	CHECK(records(KV_ROWS, 0) == ST_CLAIMS_MAX - 1);
+	CHECK(records(KV_ROWS, 0) == ST_CLAIMS_AT_ONCE - 1);
 	st_unlock_serve(nr.node,
 	    &(struct cl_unlock){.session = lock.session, .age = lock.age});
 	CHECK(nr_index_built(&nr, index_id) == CL_INDEX_PUBLIC);
-	CHECK(records(KV_ROWS, 0) == ROWS && records(KV_INDEX, 0) == ROWS);
+	CHECK(records(KV_ROWS, 0) == rows && records(KV_INDEX, 0) == rows);
 }
 
 static void

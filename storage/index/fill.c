@@ -588,8 +588,11 @@ leads(struct st_node *n, const struct cl_placement *p, uint32_t slot)
 	return g && g->state == ST_GROUP_LEADING;
 }
 
-bool
-st_fill_leaders_first(const struct st_node *n, uint32_t index)
+/* Whether followers postpone their work on this index, as they do in the first
+ * second of its build. The statement waits only for leaders, which may share
+ * their processors with followers. */
+static bool
+puts_leaders_first(const struct st_node *n, uint32_t index)
 {
 	const struct cl_index *def = cl_catalog_index(n->catalog.snap, index);
 	const struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
@@ -703,7 +706,7 @@ fill_index(struct st_node *n, const struct cl_catalog *c,
 		return false;
 	s = seen_of(n, def->id, p->n_slots);
 	fill_empty_slots(n, p, def, s);
-	s->only_led = st_fill_leaders_first(n, def->id);
+	s->only_led = puts_leaders_first(n, def->id);
 	fill_slots(n, p, def, s);
 	s->whole = true;
 	s->slots_version = slots_version;

@@ -17,10 +17,6 @@ void st_fill_start(struct st_node *n);
 /* There may be something to fill in: news of the catalog, of a group's schema,
  * of a copy that is complete now. */
 void st_fill_wake(struct st_node *n);
-/* Whether followers postpone their work on this index, as they do in the first
- * second of its build. The statement waits only for leaders, which may share
- * their processors with followers. */
-bool st_fill_leaders_first(const struct st_node *n, uint32_t index);
 /* In a fiber: until some slot was filled in, or failed, here; false at the
  * deadline. */
 bool st_fill_wait(struct st_node *n, uint64_t deadline_us);

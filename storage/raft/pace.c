@@ -1,7 +1,5 @@
 #include "storage/raft/pace.h"
 
-#include "storage/index/fill.h"
-
 /* While a frame is unanswered, the next one waits this long for the answer. */
 #define BUSY_US 2000u
 /* Entries for a follower that the quorum does not need wait so long. */
@@ -19,6 +17,7 @@
 #define APPLY_US 10000u
 /* The most log entries of an index build that a follower postpones. */
 #define LOADS_MAX 32u
+#define LOADS_US  1000000u /* from the first one on */
 /* After this wait for them, a read treats the follower as any that lags. */
 #define CATCH_UP_US 2000000u
 /* Of the committed entries that a follower has yet to apply, estimated from so
@@ -33,7 +32,9 @@ struct st_pace {
 	 * log has finished with; item.ballot is that of the entry before. */
 	struct list kept;
 	uint64_t apply_after_us;
-	uint64_t last_load; /* the newest entry that has_only_loads accepted */
+	uint64_t last_load;  /* the newest entry that has_only_loads accepted */
+	uint32_t load_index; /* the newest index with such an entry */
+	uint64_t load_until_us;
 	struct timer apply;
 	bool apply_set;
 };
@@ -322,6 +323,23 @@ table_of(const struct cl_write *w)
 	return cur_be32(&key);
 }
 
+static bool
+is_young_build(const struct st_group *g, uint32_t id)
+{
+	const struct cl_catalog *c = g->node->catalog.snap;
+	const struct cl_index *def = c ? cl_catalog_index(c, id) : NULL;
+
+	if (!def || def->state != CL_INDEX_BUILDING)
+		return false;
+	if (id > g->pace->load_index) {
+		g->pace->load_index = id;
+		g->pace->load_until_us =
+		    world_mono_us(g->node->world) + LOADS_US;
+	}
+	return id == g->pace->load_index &&
+	       world_mono_us(g->node->world) < g->pace->load_until_us;
+}
+
 /* Whether the log entry only writes entry rows of an index whose followers
  * wait. No query reads those rows before the index is public. */
 static bool
@@ -333,7 +351,7 @@ is_load(const struct st_group *g, uint64_t index)
 	if (e->kind != ST_ENTRY_PROPOSAL || !e->n_writes)
 		return false;
 	table = table_of(e->writes);
-	if (!st_fill_leaders_first(g->node, table))
+	if (!is_young_build(g, table))
 		return false;
 	for (uint32_t i = 1; index > g->pace->last_load && i < e->n_writes; i++)
 		if (table_of(&e->writes[i]) != table)

@@ -56,8 +56,8 @@ on_n(bool unique)
 static void
 put(int64_t id, int64_t n)
 {
-	MUST(NR_DO(&nr, .table = table, .id = id, .v = "v", .n = n) ==
-	     CL_APPLIED);
+	MUST(NR_DO(&nr, .table = table, .id = id, .v = "v", .n = n,
+		 .answered = nr.sequence) == CL_APPLIED);
 }
 
 /* The records under a prefix. */

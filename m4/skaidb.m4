@@ -24,6 +24,9 @@ m4_foreach_w([sk_f], [-Wall -Wextra -Wshadow -Wconversion -Wno-sign-conversion
     -Wformat-signedness -ftrivial-auto-var-init=zero],
     [SK_FLAG([SK_CFLAGS], sk_f)
 ])
+dnl With this pass, gcc 12.2 on x86-64 can miscompile "a & *p ? a & *p : *p": it
+dnl moves the load behind the instruction that uses its value.
+SK_FLAG([SK_CFLAGS], [-fno-peephole2])
 AC_SUBST([SK_CFLAGS])])
 
 AC_DEFUN([SK_HARDENING], [

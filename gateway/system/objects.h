@@ -39,8 +39,8 @@ struct err *gw_class_named(
 
 const struct cl_object *gw_foreign_by_oid(
     const struct cl_catalog *c, uint32_t oid);
-/* The body of a function about a kind of object of which none exist, such as
- * statistics objects: it returns NULL, as for any unknown OID. */
+/* The body of a function about a kind of object of which none exist: it
+ * returns NULL, as for any unknown OID. */
 struct err *gw_no_such_object(const struct ex_ctx *ctx, const struct val *args,
     uint32_t n, struct val *out);
 

@@ -25,6 +25,7 @@
  *     R group                    -> the copy is incomplete: how far (pass.h)
  *     Z placement (4)            -> its groups were purged here (purge.c)
  *     C table (4) slot (2)       -> rows, bytes and digest (books.h)
+ *     F table (4) record (1)     -> its statistics (analyses.c)
  *     X index (4) slot (2)       -> how far the index is filled in (index.h)
  *     U index (4) slot (2)       -> position of the unique backfill (unique.c)
  *   KV_HISTORY as in rows/history.h
@@ -38,7 +39,7 @@
 #include "cluster/stamp.h"
 
 /* The letters of all records that a group has. */
-#define ST_GROUP_RECORDS "DEGMPRSTVY"
+#define ST_GROUP_RECORDS "DEGMPQRSTVY"
 
 struct st_gid {
 	uint32_t placement;

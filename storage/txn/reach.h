@@ -17,9 +17,9 @@ struct st_reached {
 	enum cl_refusal why;
 };
 
-/* In a fiber: PROPOSE, PREPARE, RESOLVE or OUTCOME_GET to the leader of that
- * very group, which is looked for until the deadline; this member may be it.
- * True: an answer of the leader, be it a refusal; *out lives in `a`. */
+/* Sends PROPOSE, PREPARE, RESOLVE or OUTCOME_GET to the group's leader, which
+ * may be this node, and retries until the deadline. It yields. Returns true if
+ * the leader replied, even with a refusal; *out is allocated in `a`. */
 bool st_reach(struct st_node *n, struct arena *a, struct st_gid gid,
     enum cl_msg_kind kind, const void *msg, uint64_t deadline_us,
     struct st_reached *out);

@@ -25,7 +25,7 @@ widen_window(struct append *p)
 }
 
 /* Plans and starts the branches before `end`, which are about to be read. The
- * window is refilled by halves, so that requests share packets. */
+ * gateway starts half a window at a time, so that requests share packets. */
 static struct err *
 open_until(struct append *p, uint32_t end)
 {

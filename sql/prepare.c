@@ -6,7 +6,6 @@
 #include "sql/explain/explain.h"
 #include "sql/parse/newer_syntax.h"
 #include "sql/plan/session_use.h"
-#include "sql/rewrite/old_snapshot.h"
 #include "sql/routine/call.h"
 #include "sql/routine/effects.h"
 #include "sql/routine/resolve.h"
@@ -437,7 +436,7 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 	if (inner->as_of) {
 		struct sql_env *past = arena_dup(a, env, sizeof *env);
 
-		past->disabled |= SQL_METHOD_CONSTRAINTS;
+		past->old_snapshot = true;
 		b.env = past;
 		TRY(sql_bind_system_time(&b, inner->as_of, &p->as_of));
 	}

@@ -74,6 +74,9 @@ struct sql_env {
 	bool no_pushdown;   /* nodes evaluate no filter, aggregate or top-k */
 	uint32_t disabled;  /* bits of enum sql_method (plan/methods.h) */
 	uint32_t join_collapse_limit; /* 1: joins keep their written order */
+	/* The snapshot may be older than the constraints, so rewrites rely
+	 * neither on unique indexes nor on NOT NULL. */
+	bool old_snapshot;
 	/* The checks that wait for COMMIT (constraint/deferred.h). NULL: all
 	 * are made when the statement ends. */
 	struct sql_deferred *deferred;

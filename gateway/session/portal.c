@@ -17,7 +17,6 @@
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
 #include "sql/plan/session_use.h"
-#include "sql/rewrite/old_snapshot.h"
 #include "sql/trigger/fire.h"
 
 struct gw_portal *
@@ -332,7 +331,7 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_travel_open(s, p));
 	TRY(gw_txn_snapshot(s, p));
 	if (p->stmt.snapshot && p->stmt.snapshot->lasting)
-		p->env.disabled |= SQL_METHOD_CONSTRAINTS;
+		p->env.old_snapshot = true;
 	if (p->run->snapshot && p->run->snapshot->refs == 1 &&
 	    s->nesting.portal == p)
 		p->run->snapshot->renewable =

@@ -15,7 +15,6 @@
 #include "gateway/txn/temp_fields.h"
 #include "sql/access/need.h"
 #include "sql/partition/cache.h"
-#include "sql/rewrite/old_snapshot.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */
@@ -328,8 +327,7 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	gw_session_env(s, p->catalog, &ex, path, &env);
 	env.no_params = st->no_params;
 	env.for_cursor = st->for_cursor;
-	if (reads_past(s))
-		env.disabled |= SQL_METHOD_CONSTRAINTS;
+	env.old_snapshot = reads_past(s);
 	s->names_catalog = false;
 	e = gw_session_prepare(s, &env, st, p);
 	if (!e)

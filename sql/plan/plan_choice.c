@@ -8,7 +8,6 @@
 #include "expr/inverted/inverted.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
-#include "sql/rewrite/old_snapshot.h"
 
 /* A path must save this much to replace that of the best-ranked key. */
 #define GAIN_MIN 10.0
@@ -151,8 +150,7 @@ subsumes(const struct sql_choice *c, const struct sql_key *k,
 static bool
 has_disabled_method(const struct sql_exec *x)
 {
-	return x->env->disabled &
-	       ~(SQL_METHOD_CONSTRAINTS | (unsigned)SQL_METHOD_NETWORK_COSTS);
+	return x->env->disabled & ~(unsigned)SQL_METHOD_NETWORK_COSTS;
 }
 
 /* Whether the first path is so short that pricing others cannot pay. */

@@ -4,7 +4,6 @@
 #include "sql/exec/nested.h"
 #include "sql/plan/estimate.h"
 #include "sql/rewrite/leakproof.h"
-#include "sql/rewrite/old_snapshot.h"
 
 #define LIST_ROWS_MAX  1000.0 /* of a subquery that is always read first */
 #define LIST_TRIPS_MAX 3.0    /* the cost of such a subquery, in round trips */
@@ -115,8 +114,7 @@ is_never_null(
 		    ex_equal(es[i]->args[0], e))
 			return true;
 	return column && column->flags & CL_COL_NOT_NULL &&
-	       (!(x->env->disabled & SQL_METHOD_CONSTRAINTS) ||
-		   cl_table_in_key(r->table, c->id)) &&
+	       (!x->env->old_snapshot || cl_table_in_key(r->table, c->id)) &&
 	       is_preserved(q->from, r);
 }
 

@@ -1,7 +1,6 @@
 #include "sql/rewrite/join_removal.h"
 
 #include "expr/op.h"
-#include "sql/rewrite/old_snapshot.h"
 
 /* ---- uniqueness ---- */
 
@@ -189,7 +188,7 @@ is_removable(struct sql_bind *b, const struct sql_query *q,
 {
 	const struct sql_rel *r = j->right->rel;
 	const struct cl_catalog *catalog =
-	    b->env->disabled & SQL_METHOD_CONSTRAINTS ? NULL : b->env->catalog;
+	    b->env->old_snapshot ? NULL : b->env->catalog;
 	struct expr *const *on = &j->on, **keys;
 	uint32_t n_on = 1, n_keys = 0;
 

@@ -51,6 +51,26 @@ convert(struct sql_exec *x, struct val v, uint32_t to, struct val *out)
 	return sql_cast(x->arena, x->env->ex, v, to, out);
 }
 
+/* Whether a local time that the clock has just skipped means this instant too.
+ * Such a time is read with the offset from before the change. */
+static bool
+has_skipped_alias(struct sql_exec *x, struct val instant)
+{
+	const int64_t longest_gap_us = INT64_C(25) * 3600 * 1000000;
+	struct val earlier = instant, local, alias, back;
+
+	if (instant.u.i == INT64_MIN || instant.u.i == INT64_MAX)
+		return false;
+	earlier.u.i -= longest_gap_us;
+	if (!convert(x, instant, EX_TIMESTAMP, &local) ||
+	    !convert(x, earlier, EX_TIMESTAMP, &alias))
+		return false;
+	alias.u.i += longest_gap_us;
+	return alias.u.i < local.u.i &&
+	       convert(x, alias, EX_TIMESTAMPTZ, &back) &&
+	       back.u.i == instant.u.i;
+}
+
 enum sql_fit
 sql_fit(struct sql_exec *x, struct val v, uint32_t type, struct val *out)
 {
@@ -65,7 +85,8 @@ sql_fit(struct sql_exec *x, struct val v, uint32_t type, struct val *out)
 		out->type = type;
 		return type == EX_NAME ? SQL_FIT_UNKNOWN : SQL_FIT_EXACT;
 	}
-	if (!may_convert(v.type, type))
+	if (!may_convert(v.type, type) ||
+	    (v.type == EX_TIMESTAMPTZ && has_skipped_alias(x, v)))
 		return SQL_FIT_UNKNOWN;
 	if (!convert(x, v, type, out))
 		return SQL_FIT_NONE;

@@ -50,7 +50,7 @@ bool sql_rejects_nulls(
 void sql_derive_equalities(struct sql_exec *x, const struct sql_query *q,
     const struct sql_conjs *known, struct sql_conjs *to);
 
-/* ---- condition_or.c ---- */
+/* ---- may_fail.c, condition_or.c ---- */
 struct sql_operands {
 	struct expr **items;
 	uint32_t n, cap;

@@ -463,7 +463,6 @@ build_sort(
 		n = sql_cost_limit(
 		    sql_limit_node(s->p.x, n, 0, stage.first, l.keys, c->n), 0,
 		    stage.first);
-		sql_cost_limit(n, 0, stage.first);
 		n = sql_staged_node(n, sorted(s, c, &l, all), stage.first);
 	}
 	*out = sql_scatter_node(n, l.positions, l.n, s->p.flat);

@@ -71,6 +71,8 @@ bool sql_is_one_of(const char *name, const char *names);
 bool sql_output_is_guarded(const struct sql_query *q, uint32_t out);
 /* Whether e, over the base row of q, reads a guarded output of a subquery. */
 bool sql_reads_guarded_output(const struct sql_query *q, const struct expr *e);
+/* Whether the top node of e, apart from its arguments, may raise an error. */
+bool sql_node_may_fail(const struct expr *e);
 /* Whether e may be evaluated for any row, as a filter or as the bound of a key:
  * it has no effects, cannot fail and reads no column of several types. */
 bool sql_may_test_early(const struct sql_query *q, const struct expr *e);

@@ -51,8 +51,8 @@ call_may_fail(const struct expr *e)
 	       !is_valid_pattern(e->args[1]);
 }
 
-static bool
-node_may_fail(const struct expr *e)
+bool
+sql_node_may_fail(const struct expr *e)
 {
 	return e->node == EX_CALL ? call_may_fail(e)
 				  : e->node == EX_TYPMOD && e->typmod >= 0;
@@ -91,7 +91,7 @@ node_is_guarded(const struct expr *e, void *arg)
 	if (++*d.visited > OUTPUT_NODES_MAX)
 		return true;
 	if (e->node != EX_COLUMN)
-		return node_may_fail(e) &&
+		return sql_node_may_fail(e) &&
 		       (q->where || q->having ||
 			   !sql_only_table(q, q->n_rels == 1));
 	if (d.above_windows) {
@@ -148,7 +148,7 @@ sql_reads_guarded_output(const struct sql_query *q, const struct expr *e)
 static bool
 must_stay(const struct expr *e, void *arg)
 {
-	return node_may_fail(e) ||
+	return sql_node_may_fail(e) ||
 	       sql_is_mixed(*(const struct sql_query **)arg, e) ||
 	       is_guarded_column(e, arg);
 }

@@ -2,6 +2,7 @@
 
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/nested.h"
+#include "sql/plan/condition.h"
 #include "sql/plan/estimate.h"
 #include "sql/rewrite/leakproof.h"
 
@@ -216,10 +217,7 @@ is_column(const struct expr *e, void *arg)
 static bool
 may_fail(const struct expr *e, void *arg)
 {
-	static const char *const total[] = {
-	    "~~", "~~*", "!~~", "!~~*", "->", "->>", "lower", "upper"};
 	struct expr node = *e, columns[2], *args[2] = {columns, columns + 1};
-	const char *name;
 
 	if ((e->node != EX_CALL && e->node != EX_TYPMOD) ||
 	    !sql_expr_any(e, is_column, arg))
@@ -230,15 +228,7 @@ may_fail(const struct expr *e, void *arg)
 		columns[i] =
 		    (struct expr){.node = EX_COLUMN, .type = e->args[i]->type};
 	node.args = args;
-	if (sql_is_leakproof(&node))
-		return false;
-	if (e->node != EX_CALL || e->u.func->stored)
-		return true;
-	name = sql_op_name(e->u.func);
-	for (size_t i = 0; i < sizeof total / sizeof *total; i++)
-		if (strcmp(name ? name : e->u.func->name, total[i]) == 0)
-			return false;
-	return true;
+	return !sql_is_leakproof(&node) && sql_node_may_fail(e);
 }
 
 /* Removes the joined condition from WHERE. A list keeps rows from the other

@@ -374,10 +374,12 @@ is_plain_join(const struct sql_bind *b, const struct sql_query *q,
 			return false;
 	}
 	for (uint32_t i = 0; i < r->n_used; i++)
-		if (!sql_is_leakproof(
-			r->query->outs[r->cols[r->used[i]].id].expr))
+		if (!sql_is_leakproof(without_slots(b->arena, r->lateral,
+			r->query->outs[r->cols[r->used[i]].id].expr)))
 			return false;
-	return r->query->where && sql_is_leakproof(r->query->where) &&
+	return r->query->where &&
+	       sql_is_leakproof(
+		   without_slots(b->arena, r->lateral, r->query->where)) &&
 	       (!j->on || sql_is_leakproof(j->on)) &&
 	       (!q->where || sql_is_leakproof(q->where));
 }

@@ -29,3 +29,18 @@ EXECUTE joined;
 SELECT count(*) FROM fact WHERE id NOT IN (SELECT n FROM fact);
 COMMIT;
 EXPLAIN (COSTS OFF) EXECUTE joined;
+
+-- A skipped local time means the same instant as the time an hour later.
+SET timezone = 'Europe/Berlin';
+CREATE TABLE clock (t timestamp PRIMARY KEY);
+INSERT INTO clock VALUES ('2024-03-31 01:30'), ('2024-03-31 02:30'), ('2024-03-31 03:30');
+SELECT t FROM clock WHERE t = timestamptz '2024-03-31 03:30+02' ORDER BY t;
+SELECT t FROM clock WHERE t > timestamptz '2024-03-31 03:10+02' ORDER BY t;
+SELECT t FROM clock WHERE t < timestamptz '2024-03-31 03:10+02' ORDER BY t;
+
+-- Only row 0 has an invalid pattern and a zero, and it has no partner.
+CREATE TABLE rule (id int PRIMARY KEY, s text, pattern text);
+INSERT INTO rule VALUES (0, 'ab', 'a\'), (1, 'ab', 'a%');
+SELECT id FROM rule WHERE id IN (SELECT id FROM fact) AND s LIKE pattern;
+SELECT l.id FROM rule r JOIN kind k ON k.id = r.id - 1,
+    LATERAL (SELECT f.id FROM fact f WHERE f.id = r.id AND 1 / r.id > 0 AND f.kind >= k.id) l;

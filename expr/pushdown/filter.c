@@ -3,6 +3,7 @@
 #include "expr/datetime/datetime.h"
 #include "expr/func_define.h"
 #include "expr/op.h"
+#include "expr/scalar/integer.h"
 
 #define FN_LIKE     850u
 #define FN_NOT_LIKE 851u
@@ -14,23 +15,18 @@
 #define BITS_PER_VALUE 1024u
 #define BITS_MAX       (1u << 24)
 
-static bool
-is_integer(uint32_t type)
-{
-	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8;
-}
-
 bool
 ex_is_int_ordered(uint32_t type)
 {
-	return is_integer(type) || type == EX_DATE || type == EX_TIME ||
+	return ex_is_integer(type) || type == EX_DATE || type == EX_TIME ||
 	       type == EX_TIMESTAMP || type == EX_TIMESTAMPTZ;
 }
 
 static bool
 compare_as_integers(uint32_t x, uint32_t y)
 {
-	return is_integer(x) ? is_integer(y) : ex_is_int_ordered(x) && x == y;
+	return ex_is_integer(x) ? ex_is_integer(y)
+				: ex_is_int_ordered(x) && x == y;
 }
 
 /* ---- comparisons ---- */

@@ -4,6 +4,7 @@
 #include "cluster/scan_hints.h"
 #include "sql/exec/ordered.h"
 #include "sql/plan/methods.h"
+#include "sql/rewrite/replace.h"
 
 bool
 sql_may_pass_offset(struct sql_exec *x, const struct cl_table *t)
@@ -51,7 +52,7 @@ keys_request(
 	struct expr *filter = (struct expr *)(uintptr_t)req->filter;
 
 	if (filter)
-		ASSERT(!sql_expr_rewrite(a, filter, &how, &filter));
+		filter = sql_rewritten(a, filter, &how);
 	keys->filter = filter;
 	keys->columns = c.ids;
 	keys->n_columns = c.n;

@@ -2,6 +2,7 @@
  * outer rows are constants. A condition that is not understood excludes no
  * partition. */
 #include "expr/op.h"
+#include "expr/scalar/integer.h"
 #include "sql/partition/tree.h"
 
 #define DEPTH_MAX 16 /* of AND and OR */
@@ -26,12 +27,6 @@ struct atom {
 /* ---- reading conditions ---- */
 
 static bool
-is_integer(uint32_t type)
-{
-	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8;
-}
-
-static bool
 is_text(uint32_t type)
 {
 	return type == EX_TEXT || type == EX_VARCHAR;
@@ -40,7 +35,7 @@ is_text(uint32_t type)
 static bool
 same_order(uint32_t x, uint32_t y)
 {
-	return x == y || (is_integer(x) && is_integer(y)) ||
+	return x == y || (ex_is_integer(x) && ex_is_integer(y)) ||
 	       (is_text(x) && is_text(y));
 }
 

@@ -1,5 +1,6 @@
 #include "sql/plan/condition.h"
 
+#include "expr/scalar/integer.h"
 #include "sql/exec/nested.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/timing.h"
@@ -138,12 +139,6 @@ sql_split_and(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 /* ---- equalities ---- */
 
 static bool
-is_integer(uint32_t t)
-{
-	return t == EX_INT2 || t == EX_INT4 || t == EX_INT8;
-}
-
-static bool
 is_equality(const struct expr *e)
 {
 	const char *op = e->node == EX_CALL && e->n_args == 2
@@ -165,7 +160,7 @@ sql_is_hashable(const struct expr *e)
 	/* Anonymous records may differ in their fields, which = reports. */
 	if (x == y)
 		return sql_can_sort(x) && x != EX_RECORD;
-	return is_integer(x) && is_integer(y);
+	return ex_is_integer(x) && ex_is_integer(y);
 }
 
 bool

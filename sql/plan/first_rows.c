@@ -41,9 +41,7 @@ sql_plan_first_rows(struct sql_exec *x, const struct sql_query *q,
 static bool
 nodes_select_rows(const struct sql_exec *x)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(x->env->catalog);
-
-	return c && c->level >= CL_LEVEL_SAFETY && !x->env->no_pushdown;
+	return sql_has_extended_programs(x) && !x->env->no_pushdown;
 }
 
 /* ---- matching a key ---- */

@@ -1,6 +1,7 @@
 #include "sql/plan/join_terms.h"
 
 #include "expr/index.h"
+#include "expr/scalar/integer.h"
 #include "sql/exec/nested.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/path.h"
@@ -9,18 +10,12 @@
 
 /* ---- terms ---- */
 
-static bool
-is_integer(uint32_t type)
-{
-	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8;
-}
-
 /* Whether values of the two types have one order and one hash key. */
 static bool
 are_alike(uint32_t x, uint32_t y)
 {
 	if (x != y)
-		return is_integer(x) && is_integer(y);
+		return ex_is_integer(x) && ex_is_integer(y);
 	return x && sql_can_sort(x) && !ex_type_is_record(x);
 }
 

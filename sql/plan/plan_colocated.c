@@ -6,6 +6,7 @@
  * inner table's primary key. */
 #include <math.h>
 
+#include "expr/scalar/integer.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/push_choice.h"
 
@@ -62,12 +63,6 @@ without_relabel(struct expr *e)
 		   : e;
 }
 
-static bool
-is_integer(uint32_t type)
-{
-	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8;
-}
-
 /* Notes an equality between the tables. Returns false unless it equates a
  * column of the inner key with an outer column whose values have the same keys:
  * the node would compare every pair of rows within a partition. */
@@ -81,7 +76,8 @@ note_equality(struct pair *p, struct sql_conj *conj)
 
 	if (at == UINT32_MAX || !is_column_of(p->outer.rel, outer) ||
 	    (args[0]->type != args[1]->type &&
-		!(is_integer(args[0]->type) && is_integer(args[1]->type))))
+		!(ex_is_integer(args[0]->type) &&
+		    ex_is_integer(args[1]->type))))
 		return false;
 	if (!p->equal[at] || key_place(p->outer.rel, outer) == at) {
 		p->equal[at] = conj;
@@ -152,18 +148,6 @@ price(struct pair *p)
 					     SQL_COST_ROW_SENT);
 }
 
-static struct expr *
-take_rest(struct sql_exec *x, const struct sql_conjs *conjs)
-{
-	struct expr **rest = NEW_N(x->arena, struct expr *, conjs->n + 1);
-	uint32_t n = 0;
-
-	for (uint32_t i = 0; i < conjs->n; i++)
-		if (!conjs->items[i].taken)
-			rest[n++] = conjs->items[i].e;
-	return sql_join_and(x, rest, n);
-}
-
 static struct sql_node *
 push_groups(const struct pair *p, const struct sql_colocated *spec,
     struct sql_node *join)
@@ -203,8 +187,8 @@ build(void *plan, struct sql_pushed *out)
 		p->equal[i]->taken = true;
 	TRY(sql_range_scan_node(x, p->q, p->outer.rel,
 	    p->left ? &p->where : &p->on, spec.flat, &spec.scan));
-	spec.join.cond = take_rest(x, &p->on);
-	above = take_rest(x, &p->where);
+	spec.join.cond = sql_conjs_expr(x, &p->on);
+	above = sql_conjs_expr(x, &p->where);
 	spec.read = sql_columns_above(x, p->q);
 	sql_note_columns(spec.read, above);
 	join = sql_colocated_node(&spec);

@@ -50,18 +50,6 @@ may_fail(const struct expr *e, void *arg)
 	       !(e->type == EX_NUMERIC && strchr("+-*", op[0]));
 }
 
-static uint64_t
-relations_in(struct sql_exec *x, const struct sql_query *q, struct expr *e)
-{
-	struct sql_conjs parts = {0};
-	uint64_t mask = 0;
-
-	sql_split_and(x, q, e, &parts);
-	for (uint32_t i = 0; i < parts.n; i++)
-		mask |= parts.items[i].rels;
-	return mask;
-}
-
 /* Finds the table that the aggregates read, or else the largest one. */
 static bool
 choose_table(struct eager *g, const struct ex_program *p)
@@ -76,7 +64,7 @@ choose_table(struct eager *g, const struct ex_program *p)
 	for (uint32_t i = 0; i < n; i++) {
 		if (sql_expr_any(all[i], may_fail, NULL))
 			return false;
-		mask |= relations_in(g->x, q, (struct expr *)(uintptr_t)all[i]);
+		mask |= sql_rels_of(q, all[i]);
 	}
 	for (uint32_t i = 0; i < q->n_rels; i++) {
 		struct sql_rel *r = q->rels[i];

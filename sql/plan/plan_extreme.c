@@ -1,11 +1,8 @@
 /* Aggregates that a few rows decide: min and max, and calls with DISTINCT.
  *
- * For each aggregate the plan reads these rows: from an end of a key, as ORDER
- * BY
- * ... LIMIT 1 would, or by a skip scan. All of them satisfy WHERE and no
- * aggregate counts duplicates, so the usual aggregation over them is the
- * result.
- */
+ * For each aggregate the plan reads these rows: from an end of a key, as a sort
+ * with LIMIT 1 would, or by a skip scan. All of them satisfy WHERE and no
+ * aggregate counts duplicates, so aggregating them gives the result. */
 #include "sql/exec/partition/append.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/goal.h"

@@ -17,6 +17,7 @@
 #include "sql/plan/step_cost.h"
 #include "sql/plan/subquery.h"
 #include "sql/plan/timing.h"
+#include "sql/rewrite/replace.h"
 #include "sql/routine/effects.h"
 
 /* With LIMIT, an output with more calls than this is computed after the sort.
@@ -407,7 +408,7 @@ explain_order(struct planning *p, const struct sql_sort_key *keys, uint32_t n)
 	for (uint32_t i = 0; i < q->n_outs; i++) {
 		es[i] = q->outs[i].expr;
 		if (q->windows)
-			ASSERT(!sql_expr_rewrite(a, es[i], &how, &es[i]));
+			es[i] = sql_rewritten(a, es[i], &how);
 	}
 	sql_explain_sort(p->node, q, es, keys, n);
 }
@@ -516,7 +517,7 @@ project_early(struct planning *p)
 			p->late = NEW_N(a, struct expr *, q->n_outs);
 			c.places = NEW_N(a, uint32_t, p->width + 1);
 		}
-		ASSERT(!sql_expr_rewrite(a, p->outs[i], &how, &p->late[i]));
+		p->late[i] = sql_rewritten(a, p->outs[i], &how);
 		p->outs[i] = ex_const(a, val_null(p->outs[i]->type));
 	}
 	for (uint32_t i = 0; p->late && i < q->n_outs; i++)

@@ -1,6 +1,7 @@
 #include "sql/rewrite/leakproof.h"
 
 #include "expr/op.h"
+#include "expr/scalar/integer.h"
 #include "expr/search/search.h"
 
 /* Deeper expressions count as leaking. */
@@ -13,12 +14,6 @@ is_column_ev(const struct expr *e, void *arg)
 	return e->node == EX_COLUMN || e->node == EX_BOUND;
 }
 
-static bool
-is_integer(uint32_t type)
-{
-	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8;
-}
-
 /* Casts that never fail. */
 static bool
 widens(const struct expr *e)
@@ -26,7 +21,7 @@ widens(const struct expr *e)
 	const char *name = e->u.func->name;
 	uint32_t from = e->n_args == 1 ? e->args[0]->type : 0;
 
-	if (!is_integer(from))
+	if (!ex_is_integer(from))
 		return strcmp(name, "text") == 0 &&
 		       (from == EX_NAME || from == EX_VARCHAR ||
 			   from == EX_BPCHAR);

@@ -228,8 +228,8 @@ sql_declaring_table(const struct cl_catalog *c, const struct sql_foreign *k)
 	return t;
 }
 
-static bool
-has_triggers(const struct sql_exec *x, const struct cl_table *t)
+bool
+sql_has_triggers(const struct sql_exec *x, const struct cl_table *t)
 {
 	size_t at = 0;
 
@@ -246,7 +246,7 @@ sql_triggers_of_action(struct sql_exec *x, const struct sql_foreign *k,
 	struct sql_firing *firing;
 
 	*out = NULL;
-	if (!has_triggers(x, k->child) && !has_triggers(x, top))
+	if (!sql_has_triggers(x, k->child) && !sql_has_triggers(x, top))
 		return NULL;
 	firing = firing_of(x);
 	if (!firing->cascades)

@@ -58,6 +58,8 @@ bool sql_fires_on_rows(const struct sql_triggers *ts);
 /* Returns ch, or a copy with key_set if triggers may change the key. */
 const struct sql_change *sql_change_under(
     const struct sql_triggers *ts, const struct sql_change *ch);
+/* Whether the table itself has any trigger, enabled or not. */
+bool sql_has_triggers(const struct sql_exec *x, const struct cl_table *t);
 /* The triggers that an action of the foreign key fires on its table. */
 struct err *sql_triggers_of_action(struct sql_exec *x,
     const struct sql_foreign *k, bool update, struct sql_triggers **out);

@@ -2,6 +2,7 @@
 
 #include "expr/datetime/datetime.h"
 #include "expr/datetime/func_bucket.h"
+#include "expr/scalar/integer.h"
 #include "sql/access/need.h"
 #include "sql/bind/change.h"
 #include "sql/bind/value.h"
@@ -105,17 +106,11 @@ sql_series_may_replace(const struct sql_env *env, const struct sql_change *ch)
 	return may_update(env, ch->need ? ch->need : &of_copy);
 }
 
-static bool
-is_integer(uint32_t type)
-{
-	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8;
-}
-
 struct err *
 sql_series_assign_time(struct sql_bind *b, const struct cl_table *t,
     const struct cl_column *c, struct expr **e)
 {
-	if (!sql_series_is_time(t, c) || !is_integer((*e)->type))
+	if (!sql_series_is_time(t, c) || !ex_is_integer((*e)->type))
 		return NULL;
 	TRY(sql_coerce(b, *e, EX_INT8, -1, EX_IMPLICIT, e));
 	*e = sql_call_of(b,
@@ -128,7 +123,7 @@ sql_series_assign_time(struct sql_bind *b, const struct cl_table *t,
 uint32_t
 sql_series_column_type(uint32_t type)
 {
-	return is_integer(type) || type == EX_NUMERIC || type == EX_FLOAT4
+	return ex_is_integer(type) || type == EX_NUMERIC || type == EX_FLOAT4
 		   ? EX_FLOAT8
 		   : sql_open_type(type);
 }

@@ -219,8 +219,7 @@ follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 {
 	const struct cl_foreign *k = g->tie->k->f;
 	enum cl_action what = g->next ? k->on_update : k->on_delete;
-	bool triggered = cl_trigger_each(
-	    x->env->catalog, cl_table_oid(g->tie->k->child), &(size_t){0});
+	bool triggered = sql_has_triggers(x, g->tie->k->child);
 	bool left;
 
 	if (what == CL_NO_ACTION && g->tie->waits)

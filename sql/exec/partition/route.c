@@ -43,14 +43,6 @@ target_of(struct sql_exec *x, const struct cl_table *t)
 	return target;
 }
 
-static bool
-has_triggers(const struct sql_exec *x, const struct cl_table *t)
-{
-	size_t at = 0;
-
-	return cl_trigger_each(x->env->catalog, cl_table_oid(t), &at) != NULL;
-}
-
 static struct err *
 load_target(struct sql_exec *x, const struct cl_table *t, struct target **out)
 {
@@ -123,7 +115,7 @@ leaf_of(struct sql_exec *x, const struct cl_table *root, uint32_t id,
 		TRY(sql_part_match(x->arena, root, root->columns[i].id, t, &c));
 		l->at[i] = c ? (uint32_t)(c - t->columns) : UINT32_MAX;
 	}
-	l->has_triggers = has_triggers(x, t);
+	l->has_triggers = sql_has_triggers(x, t);
 	map_put(leaves, MAP_KEY(&id), l);
 	if (!l->has_triggers)
 		return NULL;

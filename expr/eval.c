@@ -14,6 +14,7 @@
 #include "expr/array/item.h"
 #include "expr/expr_int.h"
 #include "expr/guarded.h"
+#include "expr/lenient.h"
 #include "expr/pushdown/trial.h"
 #include "expr/scalar/oid.h"
 
@@ -681,7 +682,12 @@ ex_test(const struct ex_ctx *ctx, const struct expr *e, bool *out)
 	*out = false;
 	/* A NULL conjunct shields the later ones, as it does in a key. */
 	for (uint32_t i = 0; i < (is_and ? e->n_args : 1); i++) {
-		TRY(ex_eval(ctx, is_and ? e->args[i] : e, &v));
+		const struct expr *conjunct = is_and ? e->args[i] : e;
+		struct err *failed = ex_eval(ctx, conjunct, &v);
+
+		if (failed && ex_tolerates(conjunct, failed))
+			continue;
+		TRY(failed);
 		ASSERT(v.type == EX_BOOL);
 		if (v.null || !v.u.b)
 			return NULL;

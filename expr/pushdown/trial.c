@@ -94,17 +94,19 @@ evaluate(struct arena *a, struct str batch, struct buf *reply)
 	while (c.left && !crash_is_error(e)) {
 		bool is_filter = cur_u8(&c);
 		struct str bytes = cur_lenstr(&c);
-		struct val v = val_null(EX_BOOL);
+		bool passes = true;
 		struct expr *tree;
+		struct val v;
 
 		if (rejected && !is_filter)
 			continue;
 		arena_reset(ctx.arena);
 		e = ex_decode(ctx.arena, bytes, &tree);
 		if (!e)
-			e = ex_eval(&ctx, tree, &v);
+			e = is_filter ? ex_test(&ctx, tree, &passes)
+				      : ex_eval(&ctx, tree, &v);
 		if (is_filter)
-			rejected = !e && (v.null || !v.u.b);
+			rejected = !e && !passes;
 	}
 	sandbox_put_error(reply, crash_is_error(e) ? e : NULL);
 }

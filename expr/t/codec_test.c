@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "expr/lenient.h"
 #include "expr/t/calc.h"
 #include "regress/lib/cu.h"
 
@@ -313,7 +314,30 @@ hostile_bytes_are_survived(void)
 	}
 }
 
-CU_MAIN("codec", {"bytes_never_change", bytes_never_change},
+static void
+lenient_mark_is_encoded(void)
+{
+	struct arena *a = calc_arena();
+	struct val zero = val_int(EX_INT4, 0);
+	struct ex_ctx ctx = {
+	    .arena = a, .env = &ex_env_default, .row = &zero, .n_row = 1};
+	struct expr *n = col(0, EX_INT4), *back;
+	struct expr *e = call("=", call("/", n, n), n);
+	bool passes;
+
+	CHECK(str_eq(encoded(ex_lenient(a, col(0, EX_BOOL))),
+	    unhex("010d1081808080040102100000")));
+	MUST(!ex_decode(a, encoded(ex_lenient(a, e)), &back));
+	CHECK(ex_equal(e, back));
+	CHECK(!ex_test(&ctx, back, &passes) && passes);
+	CHECK(err_is(ex_test(&ctx, e, &passes), ERRCODE_DIVISION_BY_ZERO));
+	ctx.n_row = 0;
+	CHECK(err_is(ex_test(&ctx, back, &passes), ERRCODE_INTERNAL_ERROR));
+	calc_fini();
+}
+
+CU_MAIN("codec", {"lenient_mark_is_encoded", lenient_mark_is_encoded},
+    {"bytes_never_change", bytes_never_change},
     {"what_is_decoded_is_what_was_encoded",
 	what_is_decoded_is_what_was_encoded},
     {"unknown_ids_are_named", unknown_ids_are_named},

@@ -14,6 +14,7 @@
 #include "sql/exec/partition/append.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/condition.h"
+#include "sql/plan/fallible.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/step_cost.h"
@@ -616,7 +617,7 @@ set_filters(struct scan *s, const struct sql_query *q, struct sql_conj *mine,
 			continue;
 		all[n_all++] = mine[i].e;
 		if (!s->access.points && !x->env->no_pushdown &&
-		    ex_can_travel(mine[i].e))
+		    sql_nodes_can_test(x, mine[i].e))
 			push[n_push++] = localise(&l, mine[i].e);
 		else
 			keep[n_keep++] = mine[i].e;

@@ -4,6 +4,7 @@
 
 #include "sql/exec/batch/prefetch.h"
 #include "sql/plan/estimate.h"
+#include "sql/plan/fallible.h"
 #include "sql/plan/join_terms.h"
 #include "sql/plan/virtual_key.h"
 #include "sql/rewrite/leakproof.h"
@@ -123,6 +124,28 @@ note_written(struct sql_join_graph *g, const struct sql_join_node *j)
 	g->written[g->n_written++] = sql_tree_rels(g->p->q, j);
 }
 
+/* Returns the right side of a join without the fallible conditions of its inner
+ * joins. They become conditions of that join, so that their checks follow it.
+ */
+static struct sql_join_node *
+lift_fallible(
+    const struct sql_planning *p, struct sql_join_node *j, struct sql_conjs *on)
+{
+	if (j->kind == SQL_FROM_REL || j->kind == SQL_FROM_FULL)
+		return j;
+	j = arena_dup(p->x->arena, j, sizeof *j);
+	j->left = lift_fallible(p, j->left, on);
+	if (j->kind != SQL_FROM_INNER)
+		return j;
+	j->right = lift_fallible(p, j->right, on);
+	if (j->on && sql_is_fallible(j->on) &&
+	    sql_may_test_twice(p->x, j->on)) {
+		add_conditions(p, j->on, on);
+		j->on = NULL;
+	}
+	return j;
+}
+
 static void
 flatten(struct sql_join_graph *g, const struct above *above,
     const struct sql_join_node *given)
@@ -138,10 +161,12 @@ flatten(struct sql_join_graph *g, const struct above *above,
 	add_conditions(
 	    g->p, j.on, j.kind == SQL_FROM_INNER ? &g->pool : &own.on);
 	flatten(g, j.kind == SQL_FROM_SEMI ? &own : above, j.left);
-	if (j.kind == SQL_FROM_INNER)
+	if (j.kind == SQL_FROM_INNER) {
 		flatten(g, above, j.right);
-	else
-		add_operand(g, j.kind, j.right)->on = own.on;
+		return;
+	}
+	j.right = lift_fallible(g->p, j.right, &own.on);
+	add_operand(g, j.kind, j.right)->on = own.on;
 }
 
 /* Whether a column of the operand has a value in every row that has a match. */
@@ -216,6 +241,8 @@ secured(const struct sql_planning *p, const struct sql_part *part)
 		if (sql_is_hint(c.e) && !sql_is_leakproof(c.e))
 			continue;
 		c.e = sql_guard(p->x->arena, security, c.e);
+		if (ex_is_lenient(part->conjs.items[i].e))
+			c.e = ex_lenient(p->x->arena, c.e);
 		sql_conjs_add(p->x, &all, c);
 	}
 	return all;
@@ -452,6 +479,7 @@ distribute_conditions(struct sql_join_graph *g)
 		if (o->join != SQL_FROM_INNER)
 			sql_derive_equalities(p->x, p->q, &g->pool, &o->on);
 	}
+	sql_defer_errors(g);
 	for (o = g->operands; o < end; o++) {
 		take_own(
 		    p->x, o, o->join == SQL_FROM_INNER ? &g->pool : &o->on);
@@ -560,6 +588,7 @@ sql_join_graph(struct sql_join_graph *g, const struct sql_part *part)
 		TRY(plan_operand(g, &g->operands[i]));
 	find_endless(g);
 	sql_estimate_edges(g);
+	sql_find_guards(g);
 	for (struct sql_operand *o = g->operands; o < g->operands + g->n; o++)
 		if (o->join == SQL_FROM_SEMI && o->on.n && !o->lateral)
 			plan_unique(g, o);

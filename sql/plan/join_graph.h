@@ -12,7 +12,8 @@
 struct sql_operand {
 	enum sql_join_kind join; /* INNER, LEFT, SEMI or ANTI */
 	struct sql_part part;
-	struct sql_conjs on; /* unless INNER */
+	struct sql_conjs on;     /* unless INNER */
+	struct sql_conjs checks; /* that its join tests last (fallible.h) */
 	uint64_t rels;
 	uint64_t lateral;  /* other relations that its rows depend on */
 	uint64_t required; /* those, and the ones that `on` reads */
@@ -49,7 +50,9 @@ struct sql_join_graph {
 	uint64_t rels;
 	struct sql_operand *operands;
 	uint32_t n, cap;
-	struct sql_conjs pool; /* of WHERE and inner joins */
+	struct sql_conjs pool;       /* of WHERE and inner joins */
+	struct sql_conjs checks;     /* that follow all joins (fallible.h) */
+	struct sql_guarded *guarded; /* the joins that have guards */
 	struct sql_edge *edges;
 	uint32_t n_edges, edges_cap;
 	const struct sql_edge **crossing; /* room for all edges */

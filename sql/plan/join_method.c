@@ -4,6 +4,7 @@
 #include "sql/exec/join.h"
 #include "sql/exec/spill/temp.h"
 #include "sql/plan/estimate.h"
+#include "sql/plan/fallible.h"
 #include "sql/plan/join_graph.h"
 #include "sql/plan/methods.h"
 #include "sql/rewrite/leakproof.h"
@@ -148,6 +149,10 @@ sql_finish_path(const struct sql_join_graph *g, struct sql_path *path)
 	}
 	find_edges(&s);
 	list_conditions(&s, &path->on, &path->filter);
+	for (uint32_t i = 0; s.owner && i < s.owner->checks.n; i++)
+		sql_conjs_add(g->p->x, &path->on, s.owner->checks.items[i]);
+	for (uint32_t i = 0; path->rels == g->rels && i < g->checks.n; i++)
+		sql_conjs_add(g->p->x, &path->filter, g->checks.items[i]);
 }
 
 /* ---- rows ---- */
@@ -547,6 +552,8 @@ sql_join_paths(const struct sql_join_graph *g, struct sql_path *left,
 		out->by_terms = s.uses_terms;
 		TRY(choose_method(&s, o, out));
 	}
-	out->cost += is_reordered(g, out->rels) ? SQL_COST_DISABLED : 0;
+	if (is_reordered(g, out->rels) ||
+	    sql_is_unguarded(g, left->rels, right->rels))
+		out->cost += SQL_COST_DISABLED;
 	return NULL;
 }

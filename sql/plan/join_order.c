@@ -7,6 +7,7 @@
 #include <math.h>
 
 #include "sql/plan/estimate.h"
+#include "sql/plan/fallible.h"
 #include "sql/plan/join_graph.h"
 
 #define STARTS_MAX     6u
@@ -219,6 +220,26 @@ search_exhaustively(const struct sql_join_graph *g, struct sql_path **best)
 
 /* ---- entry points ---- */
 
+static struct err *
+search(const struct sql_join_graph *g, struct sql_path **out)
+{
+	*out = NULL;
+	TRY(search_greedily(g, out));
+	ASSERT(*out != NULL);
+	if (g->n > 2 && g->n <= EXHAUSTIVE_MAX &&
+	    (*out)->cost > COST_PER_PAIR * pow(3, g->n))
+		TRY(search_exhaustively(g, out));
+	return NULL;
+}
+
+static bool
+lacks_guard(const struct sql_join_graph *g, const struct sql_path *j)
+{
+	return !sql_operand_of(g, j->rels) &&
+	       (sql_is_unguarded(g, j->outer->rels, j->inner->rels) ||
+		   lacks_guard(g, j->outer) || lacks_guard(g, j->inner));
+}
+
 struct err *
 sql_best_path(const struct sql_planning *p, const struct sql_part *part,
     struct sql_path **out)
@@ -234,11 +255,12 @@ sql_best_path(const struct sql_planning *p, const struct sql_part *part,
 			    part->tree->rel->kind == SQL_REL_FUNCTION),
 		    out);
 	TRY(sql_join_graph(&g, part));
-	TRY(search_greedily(&g, out));
-	ASSERT(*out != NULL);
-	if (g.n > 2 && g.n <= EXHAUSTIVE_MAX &&
-	    (*out)->cost > COST_PER_PAIR * pow(3, g.n))
-		TRY(search_exhaustively(&g, out));
+	TRY(search(&g, out));
+	/* Guards may contradict each other, and their penalty must not stay. */
+	if (g.guarded && lacks_guard(&g, *out)) {
+		g.guarded = NULL;
+		TRY(search(&g, out));
+	}
 	sql_finish_path(&g, *out);
 	for (uint32_t i = 0; g.n == 1 && i < g.pool.n; i++)
 		sql_conjs_add(p->x, &(*out)->filter, g.pool.items[i]);

@@ -13,6 +13,9 @@ add_condition(const struct sql_planning *p, struct expr *e, uint64_t inner,
 {
 	struct sql_join_term t;
 
+	/* A condition on this side alone is a check, which removes no rows. */
+	if (sql_rels_of(p->q, e) == inner)
+		return true;
 	if (!sql_join_term(p->x, p->q, e, inner, &t) ||
 	    t.compared[SQL_INNER] != t.written[SQL_INNER] ||
 	    !sql_may_test_early(p->q, t.written[SQL_INNER]))

@@ -3,6 +3,7 @@
 #include "expr/index.h"
 #include "expr/scalar/integer.h"
 #include "sql/exec/nested.h"
+#include "sql/plan/fallible.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/path.h"
 #include "sql/plan/plan_int.h"
@@ -202,10 +203,8 @@ sql_index_serves(struct sql_exec *x, const struct sql_path *table,
 	return false;
 }
 
-/* Whether an index has computed e for every row of the path, so that it cannot
- * fail. Under a policy such an expression bounds no scan. */
-static bool
-is_indexed(
+bool
+sql_is_indexed(
     struct sql_exec *x, const struct sql_path *path, const struct expr *e)
 {
 	const struct sql_rel *r = path->rel;
@@ -247,7 +246,7 @@ add_conjunct(const struct reading *r, struct sql_join_arm *arm, struct expr *e)
 
 	if (sql_join_term(r->x, r->q, e, r->inner, &t)) {
 		t.sought = sql_may_test_early(r->q, t.written[SQL_INNER]) ||
-			   is_indexed(r->x, r->path, t.written[SQL_INNER]);
+			   sql_is_indexed(r->x, r->path, t.written[SQL_INNER]);
 		add_term(r->x->arena, arm, t);
 		return true;
 	}
@@ -385,7 +384,8 @@ choose_form(const struct reading *r, struct sql_join_arm *arm)
 			continue;
 		/* A list can filter a scan, but a tuple needs an index. */
 		if (lists && (!table || !terms_covered(r->x, table, &alone)) &&
-		    !is_indexed(r->x, r->path, alone.terms->written[SQL_INNER]))
+		    !sql_is_indexed(
+			r->x, r->path, alone.terms->written[SQL_INNER]))
 			alone.terms->sought = false;
 		others += alone.terms->sought;
 	}

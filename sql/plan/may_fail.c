@@ -1,7 +1,13 @@
 /* Decides whether an expression can raise an error. A plan may evaluate only
  * those that cannot for rows that the query as written would not reach. */
+#include "expr/scalar/integer.h"
+#include "expr/search/search.h"
+#include "expr/text/collation.h"
+#include "sql/exec/pushdown.h"
 #include "sql/plan/condition.h"
+#include "sql/plan/fallible.h"
 #include "sql/plan/plan_int.h"
+#include "sql/routine/effects.h"
 
 /* The expression nodes that are visited behind a subquery's column. */
 #define OUTPUT_NODES_MAX 256u
@@ -157,4 +163,95 @@ bool
 sql_may_test_early(const struct sql_query *q, const struct expr *e)
 {
 	return !sql_expr_any(e, must_stay, &q);
+}
+
+/* ---- failures that depend on ordinary values ---- */
+
+static bool
+is_moment(uint32_t type)
+{
+	return type == EX_DATE || type == EX_TIMESTAMP ||
+	       type == EX_TIMESTAMPTZ;
+}
+
+static bool
+is_fallible_operator(const struct expr *e, const char *op, bool overflows)
+{
+	if (sql_is_one_of(op, "+ - *"))
+		return e->type == EX_JSONB ||
+		       (overflows && ex_is_integer(e->type));
+	/* A bad constant fails for every row. */
+	if (sql_is_one_of(op, "/ % ~ ~* !~ !~*"))
+		return e->args[1]->node != EX_CONST;
+	return !sql_is_one_of(op, "|| & | #> #>> @@ << >> <<= >>=");
+}
+
+static bool
+is_fallible_node(const struct expr *e, void *overflows)
+{
+	const struct ex_func *f = e->u.func, *cast;
+	const char *op;
+
+	if (!e->n_args || !sql_node_may_fail(e) || sql_behind_cast(e))
+		return false;
+	if (e->node != EX_CALL)
+		return e->type == EX_NUMERIC;
+	if (sql_sub_of(e) || f->id == EX_FN_SEARCH_MATCH ||
+	    f->id == EX_FN_COLLATION_KEY)
+		return false;
+	if (f->stored)
+		return true;
+	if ((op = sql_op_name(f)))
+		return is_fallible_operator(e, op, *(const bool *)overflows);
+	if (e->n_args == 1 &&
+	    ex_find_cast(e->args[0]->type, e->type, EX_EXPLICIT, &cast) &&
+	    cast == f)
+		return e->type != EX_TEXT && e->type != EX_VARCHAR &&
+		       !is_moment(e->args[0]->type);
+	if (sql_is_one_of(f->name, "date_part date_trunc extract timezone"))
+		return e->args[0]->node != EX_CONST;
+	if (sql_is_one_of(f->name, "split_part substr substring"))
+		return e->args[e->n_args - 1]->node != EX_CONST;
+	return !sql_is_one_of(f->name,
+	    "abs array_length btrim cardinality ceil char_length concat floor "
+	    "jsonb_typeof left length ltrim md5 position replace right round "
+	    "rtrim strpos to_tsvector unnest");
+}
+
+bool
+sql_is_fallible(const struct expr *e)
+{
+	return sql_expr_any(e, is_fallible_node, &(bool){true});
+}
+
+bool
+sql_is_fallible_in_join(const struct expr *e)
+{
+	return sql_expr_any(e, is_fallible_node, &(bool){false});
+}
+
+bool
+sql_may_test_twice(const struct sql_exec *x, const struct expr *e)
+{
+	if (x->plan->effects & (SQL_SETS_CONFIG | SQL_OTHERS_SET_CONFIG))
+		return ex_can_travel(e);
+	return !sql_expr_volatile(e) &&
+	       !sql_expr_any(e, sql_is_volatile_subquery, NULL);
+}
+
+/* A condition that is lenient already has its check further up. */
+bool
+sql_wants_check(const struct sql_exec *x, const struct sql_conj *c)
+{
+	return c->rels && !ex_is_lenient(c->e) && !sql_is_hint(c->e) &&
+	       (c->rels & (c->rels - 1) ? sql_is_fallible_in_join(c->e)
+					: sql_is_fallible(c->e)) &&
+	       sql_may_test_twice(x, c->e);
+}
+
+bool
+sql_nodes_can_test(const struct sql_exec *x, const struct expr *e)
+{
+	return ex_can_travel(e) &&
+	       (!ex_is_lenient(e) || sql_has_extended_programs(x));
 }

@@ -7,6 +7,7 @@
 #include <math.h>
 
 #include "expr/scalar/integer.h"
+#include "sql/plan/fallible.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/push_choice.h"
 
@@ -162,6 +163,19 @@ push_groups(const struct pair *p, const struct sql_colocated *spec,
 	return sql_partial_node(join, spec->scan, groups, p->q->width);
 }
 
+/* Makes the fallible conditions of the outer scan lenient, and returns their
+ * checks (fallible.h). */
+static struct expr *
+defer_errors(struct pair *p)
+{
+	struct sql_conjs checks = {0};
+
+	for (uint32_t i = 0; !p->left && i < p->on.n; i++)
+		if (p->on.items[i].rels == p->outer.mask)
+			sql_defer_error(p->x, &p->on.items[i], &checks);
+	return sql_conjs_expr(p->x, &checks);
+}
+
 static struct err *
 build(void *plan, struct sql_pushed *out)
 {
@@ -179,7 +193,7 @@ build(void *plan, struct sql_pushed *out)
 		.n_prefix = p->n_prefix,
 		.left = p->left}};
 	struct sql_node *join;
-	struct expr *above;
+	struct expr *above, *checks = defer_errors(p);
 
 	for (uint32_t i = 0; i < inner->n_used; i++)
 		spec.join.columns[i] = inner->cols[inner->used[i]].id;
@@ -187,7 +201,7 @@ build(void *plan, struct sql_pushed *out)
 		p->equal[i]->taken = true;
 	TRY(sql_range_scan_node(x, p->q, p->outer.rel,
 	    p->left ? &p->where : &p->on, spec.flat, &spec.scan));
-	spec.join.cond = sql_conjs_expr(x, &p->on);
+	spec.join.cond = sql_both(x->arena, sql_conjs_expr(x, &p->on), checks);
 	above = sql_conjs_expr(x, &p->where);
 	spec.read = sql_columns_above(x, p->q);
 	sql_note_columns(spec.read, above);
@@ -223,6 +237,9 @@ split(struct pair *p, struct expr *cond, struct sql_conjs *out)
 		return true;
 	cond = sql_fold_condition(p->x, cond);
 	sql_split_and(p->x, p->q, cond, out);
+	for (uint32_t i = 0; i < out->n; i++)
+		if (!sql_nodes_can_test(p->x, out->items[i].e))
+			return false;
 	return ex_can_travel(cond);
 }
 

@@ -6,6 +6,7 @@
  * The plan is that of a rewritten copy of the query, in which a subquery stands
  * in place of the table. */
 #include "expr/pushdown/groups.h"
+#include "sql/plan/fallible.h"
 #include "sql/plan/partition_cost.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/push_choice.h"
@@ -106,7 +107,7 @@ keep_above(struct eager *g, const struct expr *e)
 }
 
 /* Returns what stays of a condition. If `sinks`, its conjuncts on the table
- * alone go below. */
+ * alone go below, unless they have to be checked after the joins. */
 static struct expr *
 split_condition(struct eager *g, struct expr *cond, bool sinks)
 {
@@ -123,7 +124,7 @@ split_condition(struct eager *g, struct expr *cond, bool sinks)
 		struct expr *e = all.items[i].e;
 
 		if (sinks && all.items[i].rels == UINT64_C(1) << g->at &&
-		    ex_can_travel(e)) {
+		    ex_can_travel(e) && !sql_wants_check(x, &all.items[i])) {
 			sql_split_and(x, g->q, e, &g->below);
 			continue;
 		}

@@ -1,18 +1,19 @@
 /* VACUUM and ANALYZE. The engine reuses the space of deleted rows by itself, so
  * VACUUM only expires the planner's cached row counts. VACUUM FULL also
  * rewrites the table, and the nodes return the space of the old one. A
- * time-series table is compacted instead. */
+ * time-series table is compacted instead. util_analyze.c collects the
+ * statistics. */
 #include "cluster/oid.h"
+#include "gateway/analyze/analyze.h"
 #include "gateway/commands/table/rewrite.h"
+#include "gateway/commands/utility/util_analyze.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_series.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/pending.h"
 #include "gateway/stats/row_counts.h"
-#include "gateway/txn/own_rows.h"
 #include "gateway/txn/temp.h"
-#include "gateway/worker/access.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 #include "sql/parse/newer_syntax.h"
@@ -53,22 +54,12 @@ skip(struct gw_portal *p, const char *name, const char *why)
 	    "skipping \"%s\" --- %s", name, why);
 }
 
-static bool
-is_owner(const struct gw_portal *p, const struct cl_table *t)
-{
-	const struct cl_object *db =
-	    cl_find(p->env.catalog, CL_DATABASE, t->database);
-
-	return gw_owns(&p->stmt, t->database, t->owner) ||
-	       (db && gw_owns(&p->stmt, t->database, db->u.database.owner));
-}
-
 /* Afterwards pg_class.reltuples includes the table's latest commits. */
 static struct err *
 refresh(struct gw_session *s, struct gw_portal *p, const struct cl_table *t)
 {
 	if (t->series.window_us && t->database == p->env.database &&
-	    !p->st->stmt->u.vacuum.analyze_only && is_owner(p, t)) {
+	    !p->st->stmt->u.vacuum.analyze_only && gw_may_maintain(p, t)) {
 		p->stmt.consistency = CL_QUORUM;
 		TRY(gw_series_compact(
 		    gw_source_new(p->arena, &p->stmt), p->arena, t));
@@ -117,7 +108,7 @@ rewrite_all(struct gw_session *s, struct gw_portal *p)
 		struct err *e;
 
 		if (o->unnamed || t->series.window_us ||
-		    t->database != p->env.database || !is_owner(p, t) ||
+		    t->database != p->env.database || !gw_may_maintain(p, t) ||
 		    !gw_counts_of(s, t->id).rows)
 			continue;
 		e = rewrite(p, t->id);
@@ -151,15 +142,11 @@ is_full(struct gw_portal *p, const struct sql_vacuum *v, bool *full)
 static struct err *
 await_table(struct gw_portal *p, const struct cl_table *t, const char **why_not)
 {
-	const struct sql_option *o =
-	    sql_option_find(&p->st->stmt->u.vacuum.options, "skip_locked");
 	uint32_t n;
 	const struct cl_table **all =
 	    sql_part_tables(p->arena, p->env.catalog, t, &n);
-	bool nowait = false;
+	bool nowait = gw_maintenance_option(p, "skip_locked");
 
-	if (o)
-		TRY(sql_option_bool(p->arena, o, &nowait));
 	for (uint32_t i = 0; i < (nowait ? 1 : n); i++) {
 		struct err *e = gw_table_await_maintenance(
 		    &p->stmt, p->arena, all[i], nowait);
@@ -174,117 +161,12 @@ await_table(struct gw_portal *p, const struct cl_table *t, const char **why_not)
 	return NULL;
 }
 
-/* ---- statistics ---- */
-
-static bool
-has_option(struct gw_portal *p, const char *name)
-{
-	const struct sql_option *o =
-	    sql_option_find(&p->st->stmt->u.vacuum.options, name);
-	bool on = false;
-
-	return o && !sql_option_bool(p->arena, o, &on) && on;
-}
-
 static bool
 analyzes(struct gw_portal *p)
 {
-	return p->st->stmt->u.vacuum.analyze_only || has_option(p, "analyze");
+	return p->st->stmt->u.vacuum.analyze_only ||
+	       gw_maintenance_option(p, "analyze");
 }
-
-/* An open table may get the column later. */
-static struct err *
-check_columns(struct gw_portal *p, const struct cl_table *t,
-    const struct sql_vacuum_columns *columns)
-{
-	for (uint32_t i = 0; !t->open && i < columns->n; i++)
-		if (!cl_table_column(t, str_c(columns->names[i])))
-			return ERR(p->arena, ERRCODE_UNDEFINED_COLUMN,
-			    "column \"%s\" of relation \"%.*s\" does not exist",
-			    columns->names[i], STR_FMT(t->name));
-	return NULL;
-}
-
-static bool
-owns_tree(struct gw_portal *p, struct arena *a, const struct cl_table *t)
-{
-	uint32_t n;
-	const struct cl_table **all = sql_part_tables(a, p->env.catalog, t, &n);
-
-	while (n && is_owner(p, all[n - 1]))
-		n--;
-	return !n;
-}
-
-/* Statistics are not worth failing a migration for, so a table whose nodes are
- * unreachable is skipped. */
-static struct err *
-analyze(struct gw_portal *p, uint32_t oid, struct sql_vacuum_columns columns)
-{
-	struct arena *a = arena_new(p->arena, "analyze");
-	struct cl_catalog *c = cl_catalog_ref(gw_txn_catalog(p->session));
-	const struct cl_object *o = cl_relation_by_oid(c, oid);
-	struct gw_txn_info txn = gw_txn_info(p->session);
-	struct gw_overlay *overlay =
-	    cl_id_is_temp(oid) ? gw_temp_rows(txn.temp) : txn.overlay;
-	struct gw_buffered_rows rows = gw_buffered_rows(
-	    overlay ? gw_overlay_now(overlay) : (struct gw_overlay_view){NULL});
-	struct gw_analyze job = {
-	    {c, .columns = columns.names, .n_columns = columns.n}, &rows.own,
-	    .uncommitted = p->st->stmt->u.vacuum.analyze_only &&
-			   p->stmt.ops->changed_catalog};
-	uint64_t target = SQL_DEFAULT_TARGET;
-	struct err *e;
-
-	cl_catalog_keep(c, a);
-	if (!o || o->kind != CL_TABLE)
-		return NULL;
-	(void)str_u64(
-	    str_c(gw_session_show(p->session, a, "default_statistics_target")),
-	    &target);
-	job.how.target = (uint32_t)target;
-	job.partitions = owns_tree(p, a, &o->u.table);
-	e = gw_analyze(&p->stmt, a, &o->u.table, &job);
-	if (err_is(e, ERRCODE_QUERY_CANCELED))
-		return e;
-	if (e) {
-		gw_session_warn(p->session, a, ERRCODE_WARNING,
-		    "skipping analyze of \"%.*s\" --- %s",
-		    STR_FMT(o->u.table.name), e->message);
-	} else if (has_option(p, "verbose")) {
-		e = ERR(a, ERRCODE_SUCCESSFUL_COMPLETION,
-		    "\"%.*s\": %llu rows in sample, %llu estimated total rows",
-		    STR_FMT(o->u.table.name), (unsigned long long)job.sampled,
-		    (unsigned long long)job.rows);
-		e->severity = ERR_INFO;
-		gw_session_notice(p->session, e);
-	}
-	arena_free(a);
-	return NULL;
-}
-
-static struct err *
-analyze_all(struct gw_portal *p)
-{
-	struct arena *a = arena_new(p->arena, "partitions");
-	const struct cl_object *o;
-
-	for (size_t at = 0; (o = cl_each(p->env.catalog, CL_TABLE, &at));
-	     arena_reset(a)) {
-		const struct cl_table *t = &o->u.table;
-		const struct cl_table *parent =
-		    sql_part_parent(p->env.catalog, t);
-
-		if (!o->unnamed && t->database == p->env.database &&
-		    is_owner(p, t) &&
-		    !(parent && (!p->stmt.as_role || owns_tree(p, a, parent))))
-			TRY(analyze(p, cl_table_oid(t),
-			    (struct sql_vacuum_columns){NULL, 0}));
-	}
-	return NULL;
-}
-
-/* ---- the statement ---- */
 
 static struct err *
 process(struct gw_portal *p, const struct cl_table *t, const char *verb,
@@ -294,11 +176,9 @@ process(struct gw_portal *p, const struct cl_table *t, const char *verb,
 
 	TRY(await_table(p, t, &why_not));
 	if (!why_not) {
-		TRY(check_columns(p, t, columns));
 		TRY(full && !t->series.window_us ? rewrite(p, t->id)
 						 : refresh(p->session, p, t));
-		return analyzes(p) ? analyze(p, cl_table_oid(t), *columns)
-				   : NULL;
+		return analyzes(p) ? gw_util_analyze(p, t, columns) : NULL;
 	}
 	gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
 	    "skipping %s of \"%.*s\" --- %s", verb, STR_FMT(t->name), why_not);
@@ -321,7 +201,7 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 	if (!v->tables.n && full)
 		TRY(rewrite_all(s, p));
 	if (!v->tables.n && analyzes(p))
-		TRY(analyze_all(p));
+		TRY(gw_util_analyze_all(p));
 	for (uint32_t i = 0; i < v->tables.n; i++) {
 		const char *name = v->tables.items[i].name;
 		const struct sql_virtual *system =
@@ -337,7 +217,7 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 			    arena_printf(p->arena,
 				"cannot %s non-tables or special system tables",
 				verb));
-		else if (!is_owner(p, &o->u.table))
+		else if (!gw_may_maintain(p, &o->u.table))
 			skip(p, name,
 			    arena_printf(p->arena,
 				"only table or database owner can %s it",

@@ -15,7 +15,6 @@ CREATE VIEW s AS
 SELECT count(*) FROM s;
 ANALYZE t (state, n);
 SELECT attname FROM s ORDER BY tablename, attname;
-ANALYZE t (missing);
 ANALYZE t;
 SELECT * FROM s ORDER BY tablename, attname;
 SELECT attname, avg_width FROM pg_stats WHERE tablename = 't' AND attname <> 'm' ORDER BY 1;

@@ -4,6 +4,7 @@
 #include "base/guard.h"
 #include "cluster/msg.h"
 #include "expr/func.h"
+#include "expr/inverted/gist.h"
 #include "expr/table.h"
 
 _Static_assert(EX_INDEX_KEY_MAX + 64 <= CL_KEY_MAX, "a key travels");
@@ -260,14 +261,16 @@ check_inverted(
 {
 	struct val columns[CL_INDEX_COLUMNS_MAX];
 	size_t bytes = 0;
+	struct err *e;
 	bool in;
 
 	for (uint32_t i = 0; i < x->index->n_inputs; i++)
 		if (!vals[i].null && val_has_bytes(vals[i].type))
 			bytes += vals[i].u.s.len;
-	return x->may_fail || x->where || bytes > SHORT_BYTES
-		   ? ex_index_values(a, x, vals, columns, &in)
-		   : NULL;
+	if (!x->may_fail && !x->where && bytes <= SHORT_BYTES)
+		return NULL;
+	e = ex_index_values(a, x, vals, columns, &in);
+	return ex_gist_tolerates(x->index, e) ? NULL : e;
 }
 
 /* From the values of x->ids. */

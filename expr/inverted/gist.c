@@ -88,6 +88,19 @@ ex_gist_define(struct arena *a, const struct cl_table *t, struct cl_index *x)
 	x->term_libraries = x->inverted ? ex_index_libraries(a, x) : STR_NONE;
 }
 
+/* Every replica has to get the same postings, so the row alone must cause the
+ * error. */
+bool
+ex_gist_tolerates(const struct cl_index *x, const struct err *e)
+{
+	return e && ex_index_is_gist(x) &&
+	       (strncmp(e->sqlstate, "22", 2) == 0 ||
+		   strncmp(e->sqlstate, "23", 2) == 0 ||
+		   err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED) ||
+		   err_is(e, ERRCODE_SYNTAX_ERROR) ||
+		   err_is(e, ERRCODE_PROGRAM_LIMIT_EXCEEDED));
+}
+
 /* ---- coordinates ---- */
 
 static struct str

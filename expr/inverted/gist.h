@@ -28,6 +28,11 @@ bool ex_gist_has_terms(const struct cl_index *x);
  * CL_LEVEL_SAFETY on. */
 void ex_gist_define(
     struct arena *a, const struct cl_table *t, struct cl_index *x);
+/* Whether x is a gist or spgist index that takes a row although an expression
+ * or the predicate has failed with e, which may be NULL. Earlier releases
+ * evaluate neither, and accept such a row. It gets the posting
+ * EX_POSTING_ALWAYS. */
+bool ex_gist_tolerates(const struct cl_index *x, const struct err *e);
 /* Maps a value that is not NULL to a number that never falls as values rise. */
 uint64_t ex_gist_coordinate(struct arena *scratch, struct val v);
 /* Returns the terms of row[column], which is not NULL. `row` has the values of

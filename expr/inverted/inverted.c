@@ -57,18 +57,33 @@ list_postings(struct arena *a, const struct cl_index *index,
 		sort_again(out);
 }
 
+static void
+match_always(struct arena *a, struct ex_postings *out)
+{
+	static const uint8_t always[] = {EX_POSTING_ALWAYS};
+
+	out->in = true;
+	out->list = NEW(a, struct ex_posting);
+	out->list[out->n++].key = str_of(always, sizeof always);
+}
+
 static struct err *
 find_postings(struct arena *a, const struct ex_index *x,
     const struct val *inputs, struct ex_postings *out)
 {
-	static const uint8_t always[] = {EX_POSTING_ALWAYS};
 	const struct cl_index *index = ex_index_definition(x);
 	struct ex_terms terms[CL_INDEX_COLUMNS_MAX];
 	struct val v[CL_INDEX_COLUMNS_MAX];
 	uint64_t n = 0;
+	struct err *e;
 
 	*out = (struct ex_postings){.n = 0};
-	TRY(ex_index_values(a, x, inputs, v, &out->in));
+	e = ex_index_values(a, x, inputs, v, &out->in);
+	if (ex_gist_tolerates(index, e)) {
+		match_always(a, out);
+		return NULL;
+	}
+	TRY(e);
 	for (uint32_t i = 0; out->in && i < index->n_columns; i++) {
 		const struct cl_index_column *c = &index->columns[i];
 
@@ -84,8 +99,7 @@ find_postings(struct arena *a, const struct ex_index *x,
 		n += terms[i].n;
 	}
 	if (n > EX_POSTINGS_MAX) {
-		out->list = NEW(a, struct ex_posting);
-		out->list[out->n++].key = str_of(always, sizeof always);
+		match_always(a, out);
 	} else if (n) {
 		out->list = NEW_N(a, struct ex_posting, n);
 		list_postings(a, index, terms, out);

@@ -32,7 +32,7 @@ ex_index_is_search(const struct cl_index *x)
 }
 
 /* Computes a row's postings from the values of ex_index_inputs, in `a`. Fails
- * as an expression or the predicate does. */
+ * as an expression or the predicate does, unless ex_gist_tolerates that. */
 struct err *ex_postings_of(struct arena *a, const struct ex_index *x,
     const struct val *inputs, struct ex_postings *out);
 /* Adds the row to the counts of a request for statistics (request.h). */

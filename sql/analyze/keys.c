@@ -6,6 +6,7 @@
 
 #include "base/guard.h"
 #include "base/map.h"
+#include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
 
 #define COMPUTED_BYTES   (16u << 20) /* of the values of all expressions */
@@ -296,7 +297,7 @@ sql_analyze_index(const struct sql_analysis *x, struct arena *scratch,
 
 	*out = (struct sql_index_statistics){
 	    index->id, 1, index->n_columns, .expressions = k.expressions};
-	if (usable && index->inverted && !str_eq(index->method, STR("gist")))
+	if (usable && index->inverted && !ex_index_is_gist(index))
 		common_terms(&k, out);
 	else if (usable)
 		TRY(compute_keys(&k, x->how->target));

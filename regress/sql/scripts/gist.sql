@@ -63,7 +63,6 @@ DELETE FROM booking WHERE id = 62;
 SELECT array_agg(id ORDER BY id) FROM march WHERE live AND room = 2;
 COMMIT;
 SELECT array_agg(id ORDER BY id) FROM march WHERE live AND room = 2;
-INSERT INTO booking VALUES (0, 1, 'g', '2024-01-02', '2024-01-01', true);
 CREATE TABLE slot (room int, during tsrange);
 CREATE INDEX ON slot USING gist (room, during);
 REINDEX TABLE slot;

@@ -36,6 +36,22 @@ bool gw_store_put(struct gw_store *st, struct arena *a, struct str body);
 /* Returns false if another worker is analyzing the table, or just has. */
 bool gw_store_claim(struct gw_store *st, struct arena *a, uint64_t for_us);
 
+/* ---- probe.c ---- */
+
+#define GW_SAMPLE_WAIT_US 5000000u /* of a plan, at most */
+
+enum gw_shard_need {
+	GW_NEED_REPLICA,
+	GW_NEED_QUORUM /* and the last known leader does not hang */
+};
+
+/* Whether each shard of the table or its partitions answers promptly. */
+bool gw_shards_respond(
+    const struct gw_stmt *s, const struct cl_table *t, enum gw_shard_need need);
+/* Returns the end of a wait that takes at most a quarter of the statement's
+ * remaining time. */
+uint64_t gw_plan_deadline(const struct gw_stmt *s, uint64_t wait_us);
+
 /* ---- cache.c ---- */
 
 /* Decoded statistics with a reference count. */
@@ -80,6 +96,7 @@ struct gw_analyzer {
 	struct cond changed;       /* one of them has ended */
 	struct cl_table_ref news[CL_OBJECTS_MAX];
 	uint32_t n_news;
+	uint64_t doubt_until_us; /* set when a node misses a probe */
 };
 
 void gw_cache_init(struct gw_analyzer *z);
@@ -115,6 +132,9 @@ struct gw_analyzer *gw_analyzer_of(struct gw_worker *w);
 /* Makes a statement without a session, over the committed catalog. */
 struct gw_stmt *gw_analyzer_stmt(struct gw_worker *w, struct arena *a);
 bool gw_analyzes_automatically(const struct cl_table *t);
+/* Whether a table of so many rows has changed enough since that analysis. */
+bool gw_analysis_is_due(
+    const struct cl_table *t, const struct cl_analysis *head, uint64_t rows);
 /* As gw_statistics_for_plan, without the session's own rows. */
 const struct sql_statistics *gw_shared_statistics(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t);

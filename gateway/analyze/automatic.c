@@ -16,8 +16,9 @@
 #define SCALE_FACTOR 0.1
 /* Writes that make a statement wait, if they are also half of the rows. */
 #define URGENT_WRITES 1000u
-#define WAIT_US       5000000u /* of a statement, for all its tables */
-#define CHECKS_MAX    4u       /* that statements wait for, at a time */
+#define PROBE_US      500000u /* between the probes of a waiting statement */
+#define SURVEY_US     50000u  /* of a table with an unavailable shard */
+#define CHECKS_MAX    4u      /* that statements wait for, at a time */
 #define RECHECK_US    10000000u
 #define NAP_US        5000000u
 #define INTERVAL_US   15000000u /* between background analyses of a table */
@@ -153,15 +154,24 @@ is_incomplete(struct arena *a, const struct cl_catalog *c,
 
 /* A node forgets its count of changes when it restarts, so the row count is
  * compared too. */
-static enum verdict
-judge(struct check *k, struct gw_stmt *s, const struct cl_table *t,
-    const struct cl_analysis *head)
+bool
+gw_analysis_is_due(
+    const struct cl_table *t, const struct cl_analysis *head, uint64_t rows)
 {
 	double limit = sql_storage_number(t->options,
 			   "autovacuum_analyze_threshold", THRESHOLD) +
 		       sql_storage_number(t->options,
 			   "autovacuum_analyze_scale_factor", SCALE_FACTOR) *
 			   (double)head->rows;
+
+	return fmax((double)head->changes,
+		   fabs((double)rows - (double)head->rows)) > limit;
+}
+
+static enum verdict
+judge(struct check *k, struct gw_stmt *s, const struct cl_table *t,
+    const struct cl_analysis *head)
+{
 	const struct gw_cached *e;
 	uint64_t rows;
 
@@ -172,8 +182,7 @@ judge(struct check *k, struct gw_stmt *s, const struct cl_table *t,
 		   ? head->rows
 		   : gw_committed_rows(s, t);
 	e = gw_cache_find(k->z, t->id, true);
-	if (fmax((double)head->changes,
-		fabs((double)rows - (double)head->rows)) <= limit)
+	if (!gw_analysis_is_due(t, head, rows))
 		return head->provisional ||
 			       (e->held && is_incomplete(k->arena, s->catalog,
 					       t, e->held))
@@ -235,6 +244,13 @@ run_check(struct check *k)
 	if (!o || o->unnamed)
 		return;
 	s->consistency = k->stale_ok ? CL_ONE : CL_QUORUM;
+	if (k->urgent && !gw_shards_respond(s, &o->u.table, GW_NEED_REPLICA)) {
+		/* The other nodes may have statistics. */
+		gw_stmt_end_by(s, now_us(k->z) + SURVEY_US);
+		(void)reconcile(k, s, &o->u.table);
+		enqueue(k->z, k->table);
+		return;
+	}
 	for (uint32_t polls = 0; !s->worker->stopping; polls++) {
 		struct gw_store *st = reconcile(k, s, &o->u.table);
 		enum verdict v =
@@ -391,15 +407,31 @@ count_writes(
 	return gw_sum_leaves(s->catalog, t, leaf_writes, s->worker->stats);
 }
 
+/* Returns whether the statement is to wait on. Its limit is for all its tables
+ * together. A node can also fail during a check. */
+static bool
+await_check(
+    struct gw_analyzer *z, const struct gw_stmt *s, const struct cl_table *t)
+{
+	uint64_t patience = (s->end_us - s->begun_us) / 4;
+	uint64_t until_us =
+	    s->begun_us +
+	    (patience < GW_SAMPLE_WAIT_US ? patience : GW_SAMPLE_WAIT_US);
+	uint64_t probe_us = now_us(z) + PROBE_US;
+	enum wake why =
+	    cond_wait(&z->changed, probe_us < until_us ? probe_us : until_us);
+
+	return why == WAKE_EVENT ||
+	       (why != WAKE_CANCEL && probe_us < until_us &&
+		   gw_shards_respond(s, t, GW_NEED_REPLICA));
+}
+
 const struct sql_statistics *
 gw_shared_statistics(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 {
 	struct gw_analyzer *z = gw_analyzer_of(s->worker);
 	uint64_t rows = t->partitioning.strategy ? 0 : gw_rows_for_plan(s, t);
-	uint64_t patience = (s->end_us - s->begun_us) / 4;
-	uint64_t until_us =
-	    s->begun_us + (patience < WAIT_US ? patience : WAIT_US);
 	struct gw_cached *e = gw_cache_find(z, t->id, true);
 	uint64_t written = count_writes(s, t, e);
 	bool wanted = !e->current || has_outgrown(rows, e->rows) ||
@@ -415,7 +447,7 @@ gw_shared_statistics(
 			e->written = written;
 			start_check(z, e, s->consistency == CL_ONE);
 		}
-		waits = cond_wait(&z->changed, until_us) == WAKE_EVENT;
+		waits = await_check(z, s, t);
 		gw_stmt_progress(s);
 		e = gw_cache_find(z, t->id, true);
 	}

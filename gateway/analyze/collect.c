@@ -76,7 +76,6 @@ await_commits(struct gw_stmt s, const struct cl_table *t, uint64_t wait_us)
 {
 	struct sql_scan_req what = {.table = t, .limit = 1, .ordered = true};
 	struct arena *a = arena_new(s.worker->world->arena, "barrier");
-	uint64_t end_us = world_mono_us(s.worker->world) + wait_us;
 	struct sql_source *source;
 	struct sql_scan *scan;
 	struct sql_row row;
@@ -86,7 +85,7 @@ await_commits(struct gw_stmt s, const struct cl_table *t, uint64_t wait_us)
 	s.snapshot = NULL;
 	s.trace = NULL;
 	s.as_role = 0;
-	gw_stmt_end_by(&s, end_us < s.end_us ? end_us : s.end_us);
+	gw_stmt_end_by(&s, gw_plan_deadline(&s, wait_us));
 	source = gw_source_new(a, &s);
 	if (!source->ops->scan_open(source, a, &what, &scan)) {
 		done = !source->ops->scan_next(scan, a, &row, &more);
@@ -101,7 +100,8 @@ gw_rows_for_plan(struct gw_stmt *s, const struct cl_table *t)
 {
 	if (gw_stats_is_outrun(s->worker->stats, t->id) && !s->within &&
 	    s->consistency != CL_ONE && !t->partitioning.strategy) {
-		(void)await_commits(*s, t, BARRIER_US);
+		if (gw_shards_respond(s, t, GW_NEED_QUORUM))
+			(void)await_commits(*s, t, BARRIER_US);
 		gw_stmt_progress(s);
 	}
 	return gw_stats_rows(s, t);
@@ -335,7 +335,7 @@ finish(struct collecting *x, struct arena *a, struct gw_store *st,
 	/* The counts of a time series include replaced and expired samples. */
 	st->newest->rows = t->series.window_us ? gw_committed_rows(&x->stmt, t)
 					       : sample->total;
-	st->newest->provisional =
+	st->newest->provisional |=
 	    x->occasion == GW_FOR_PLAN && sample->n < sample->total;
 	gw_cache_put(z, st->newest, body);
 	if (!gw_store_put(st, a, body))
@@ -412,6 +412,12 @@ analyze_table(struct collecting *x, struct arena *a, const struct cl_table *t,
 		st = gw_store_survey(&x->stmt, a, &t, 1);
 		if (!st)
 			return unreached(x, a, "no node answers");
+		/* The columns that ANALYZE does not list stay due. */
+		st->newest->provisional =
+		    x->job->how.n_columns &&
+		    (st->newest->provisional ||
+			gw_analysis_is_due(
+			    t, st->newest, gw_committed_rows(&x->stmt, t)));
 		advance_head(x, st->newest);
 	}
 	for (bool again = true; again;) {
@@ -435,16 +441,20 @@ gw_collect(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
     struct gw_analyze *job, enum gw_occasion occasion)
 {
 	struct collecting x = {*s, job, occasion, t,
-	    .no_barrier =
-		cl_id_is_temp(t->id) || occasion == GW_IN_BACKGROUND ||
-		(occasion == GW_FOR_PLAN && s->consistency == CL_ONE)};
+	    .no_barrier = cl_id_is_temp(t->id) ||
+			  occasion == GW_IN_BACKGROUND ||
+			  (occasion == GW_FOR_PLAN &&
+			      (s->consistency == CL_ONE ||
+				  !gw_shards_respond(s, t, GW_NEED_QUORUM)))};
 	struct gw_analyzer *z = gw_analyzer_of(s->worker);
 	struct arena *work;
 	struct err *e;
 
 	x.stmt.catalog = job->how.catalog;
 	while (occasion != GW_FOR_PLAN && z->analyses >= ANALYSES_MAX) {
-		(void)cond_wait(&z->changed, s->end_us);
+		/* After COMMIT, only the fiber shows a cancel. */
+		if (cond_wait(&z->changed, s->end_us) == WAKE_CANCEL)
+			return unreached(&x, a, "the wait was canceled");
 		TRY(breathe(s, a));
 	}
 	z->analyses++;

@@ -134,6 +134,23 @@ needs_own(
 	       gw_committed_rows(s, t) >= OWN_ROWS_MIN;
 }
 
+/* After a failure, the next plans do not try again. */
+static void
+analyze_for_plan(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    const struct gw_own_rows *own)
+{
+	struct gw_analyze job = {
+	    {.catalog = s->catalog, .target = SQL_DEFAULT_TARGET}, own,
+	    .uncommitted = true};
+	struct gw_stmt bounded = *s;
+
+	gw_stmt_end_by(&bounded, gw_plan_deadline(s, GW_SAMPLE_WAIT_US));
+	if (!gw_shards_respond(&bounded, t, GW_NEED_REPLICA) ||
+	    gw_collect(&bounded, a, t, &job, GW_FOR_PLAN))
+		gw_own_put(s, t, &job, GW_FOR_PLAN, STR_NONE);
+	gw_stmt_progress(s);
+}
+
 const struct sql_statistics *
 gw_statistics_for_plan(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, const struct gw_own_rows *own)
@@ -149,15 +166,8 @@ gw_statistics_for_plan(struct gw_stmt *s, struct arena *a,
 		return NULL;
 	t = &o->u.table;
 	guard = guard_suspend();
-	if (needs_own(s, t, own) && gw_analyzes_automatically(t)) {
-		struct gw_analyze job = {
-		    {.catalog = s->catalog, .target = SQL_DEFAULT_TARGET}, own,
-		    .uncommitted = true};
-
-		/* After a failure, the next plans do not try again. */
-		if (gw_collect(s, a, t, &job, GW_FOR_PLAN))
-			gw_own_put(s, t, &job, GW_FOR_PLAN, STR_NONE);
-	}
+	if (needs_own(s, t, own) && gw_analyzes_automatically(t))
+		analyze_for_plan(s, a, t, own);
 	k = find(s, t->id);
 	if (k)
 		out = gw_held_pin(k->held, a, s->catalog, t);

@@ -10,6 +10,7 @@ from claims import check, claim, equal, wait_for
 
 cluster = None
 COUNT_WAIT = 0.25  # seconds, for the row count of one table
+SHARD_WAIT = 2  # seconds, after which one request for statistics times out
 MANUAL = "with (autovacuum_enabled = false)"
 
 
@@ -137,6 +138,40 @@ def planning_goes_on_while_a_tables_node_is_paused():
         check(estimate("pinned where v = 1", 1) > 0, "no plan")
     finally:
         cluster.nodes[3].resume()
+
+
+@claim
+def a_query_does_not_wait_for_a_sample_of_shards_that_it_does_not_read():
+    tables = [f"tenants{i}" for i in range(4)]
+    for table in tables:
+        cluster.query(f"create table {table} (tenant int, id int, v int, primary key "
+                      "(tenant, id)) with (distribute_by = (tenant), replication = 1)")
+        cluster.query(f"create index on {table} (v)")
+    for table in tables:
+        cluster.query(f"insert into {table} select i % 20, i, i % 7 "
+                      "from generate_series(1, 2000) i")
+    query = "explain " + " union all ".join(
+        f"select from {t} a join {t} b using (tenant, id) where tenant = 1"
+        for t in tables)
+    with contextlib.closing(cluster.connect()) as session:
+        cluster.nodes[3].pause()
+        try:
+            begun = time.monotonic()
+            session.cursor().execute(query)
+            took = time.monotonic() - begun
+        finally:
+            cluster.nodes[3].resume()
+    check(took < SHARD_WAIT, "planning took", took, "s")
+    wait_for(lambda: stat(tables[0], "v", "n_distinct") == 7, 120,
+             "an analysis in the background")
+
+
+@claim
+def analyze_of_one_column_leaves_the_others_to_automatic_analysis():
+    load("listed", 900)
+    cluster.query("analyze listed (id)")
+    wait_for(lambda: stat("listed", "v", "n_distinct") == 2, 120,
+             "an automatic analysis")
 
 
 @claim

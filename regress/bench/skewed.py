@@ -41,6 +41,7 @@ class Table:
         self.ref = name + "_id"  # the name of the columns that refer to it
         self.layout = r.choice(["plain"] * 4 + ["tenant", "range", "hash"]
                                if len(above) > 3 else ["plain"])
+        self.open = False  # a caller may set it if the layout is plain
         self.partitions = r.choice([4, 12, 24])
         self.powers = [r.choice([1, 1, 2, 5]) for _ in range(4)]
         self.rare = r.choice([0.002, 0.05, 0.4])
@@ -89,6 +90,17 @@ class Table:
                 for i in range(n)] + ["maxvalue"]
         return [f"for values from ({a}) to ({b})" for a, b in zip(cuts, cuts[1:])]
 
+    def open_definition(self, columns, storage):
+        """An open table has no indexes with expressions or predicates."""
+        yield f"create table {self.name} (primary key (id)) {storage}"
+        yield f"alter table {self.name} alter id type {self.key_type}"
+        yield f"alter table {self.name} " + ", ".join(
+            f"add {name} {kind}" for name, kind in columns.items() if name != "id")
+        for index in self.indexes:
+            if "where" not in index and "lower" not in index:
+                yield f"create index on {self.name} {index}"
+        yield f"create unique index on {self.name} (code)"
+
     def definition(self, distributed, options):
         columns = {"id": self.key_type, **COLUMNS,
                    **{p.ref: p.key_type for p in self.parents}}
@@ -98,6 +110,9 @@ class Table:
             options = options + [f"distribute_by = '{self.parents[0].ref}'"
                                  ] * distributed
         storage = "with (%s)" % ", ".join(options) if options else ""
+        if self.open and distributed:
+            yield from self.open_definition(columns, storage)
+            return
         yield "create table %s (%s, primary key (%s)) %s" % (
             self.name, ", ".join(map(" ".join, columns.items())), key,
             {"range": "partition by range (created)",

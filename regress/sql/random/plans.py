@@ -3,7 +3,8 @@
 
 The queries of regress/bench/application.py run with absent, stale and fresh
 statistics. Each must give PostgreSQL's answer with default settings and with some
-plan methods turned off, in one of several kinds of transaction."""
+plan methods turned off, in one of several kinds of transaction. The seed makes some
+tables open tables, and gives some others row triggers."""
 import itertools
 import os
 import random
@@ -21,9 +22,23 @@ import skewed  # noqa: E402
 
 FULL = os.environ.get("SKAIDB_FULL") == "1"
 QUERIES = 12  # in one transaction
+WRITES = 2  # among them, at least
 VARIANTS = 3  # of the settings, for each query
 OTHER_SETTINGS = ["work_mem = '64kB'", "skaidb.pushdown = off",
                   "join_collapse_limit = 1"]
+# The triggers skip some rows, change the others, and log what they have seen.
+AUDIT = """
+create table audit (entry text);
+create function audited() returns trigger language plpgsql as $$
+begin
+    if tg_when = 'AFTER' then
+        insert into audit values (concat_ws(' ', tg_op, old.id, old.score, new.score));
+    end if;
+    if old.kind = 7 then return null; end if;
+    if tg_op = 'DELETE' then return old; end if;
+    new.score = new.score + 2;
+    return new;
+end $$"""
 
 
 def connect(port):
@@ -46,7 +61,11 @@ def ask(cursor, query, setting=None):
     cursor.execute("savepoint s" + (f"; set local {setting}" if setting else ""))
     try:
         cursor.execute(query.sql)
-        return application.answer(cursor, query)
+        rows = application.answer(cursor, query)
+        if query.writes:
+            cursor.execute("select entry from audit")
+            rows += sorted(entry for entry, in cursor)
+        return rows
     except psycopg2.DatabaseError as error:
         return [f"{error.pgcode} {error}"]
     finally:
@@ -61,6 +80,9 @@ class Trial:
     def __init__(self, seed, rows):
         self.seed, self.name = seed, f"plans_{os.getpid()}"
         self.tables = skewed.tables(seed, rows)
+        r = random.Random(seed)
+        for table in self.tables:
+            table.open = table.layout == "plain" and r.random() < 0.35
         self.ours = connect(os.environ["PGPORT"])
         self.theirs = connect(os.environ["ORACLE_PORT"])
         self.numbers, self.failures = itertools.count(), 0
@@ -71,6 +93,7 @@ class Trial:
         for cursor in (self.ours, self.theirs):
             skewed.create(cursor, self.name, self.tables, cursor is self.ours,
                           ["autovacuum_enabled = false"])
+        self.add_triggers(t for t in self.tables if not t.open and r.random() < 0.5)
         self.both(f"set jit = off; create role {self.name};"
                   f" grant usage on schema {self.name} to public;"
                   f" grant all on all tables in schema {self.name} to public")
@@ -82,6 +105,12 @@ class Trial:
     def both(self, sql):
         self.theirs.execute(sql)
         self.ours.execute(sql)
+
+    def add_triggers(self, tables):
+        self.both(AUDIT)
+        for table, when in itertools.product(tables, ("before", "after")):
+            self.both(f"create trigger audit_{when} {when} update or delete on"
+                      f" {table.name} for each row execute function audited()")
 
     def load(self, wanted):
         for table, cursor in itertools.product(self.tables, (self.ours, self.theirs)):
@@ -96,8 +125,13 @@ class Trial:
                           " schemaname = %s order by 1, 2", (self.name,))
         return self.ours.fetchall()
 
-    def compare_query(self, context):
-        query = application.query(self.tables, f"{self.seed} {next(self.numbers)}")
+    def next_query(self, must_write):
+        seed = f"{self.seed} {next(self.numbers)}"
+        queries = (application.query(self.tables, f"{seed} {attempt}")
+                   for attempt in itertools.count())
+        return next(q for q in queries if q.writes or not must_write)
+
+    def compare_query(self, query, context):
         want = ask(self.theirs, query)
         for setting in (None, *itertools.islice(self.settings, VARIANTS)):
             got = ask(self.ours, query, setting)
@@ -112,8 +146,9 @@ class Trial:
     def compare(self, state, rounds):
         for begin in itertools.islice(self.begins, rounds):
             self.both(begin)
-            for _ in range(QUERIES):
-                self.compare_query(f"{state} statistics, {begin:.55}")
+            for i in range(QUERIES):
+                self.compare_query(self.next_query(must_write=i < WRITES),
+                                   f"{state} statistics, {begin:.55}")
             self.both("rollback")
 
 

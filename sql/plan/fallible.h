@@ -7,7 +7,9 @@
  *    Its *check*, the condition as written, follows the joins. A check removes
  *    no rows: it raises the error if a row that has failed is still there.
  * 2. A join that needs the value of a fallible expression follows its *guards*,
- *    the joins that may remove rows from the relations that it reads. */
+ *    the joins that may remove rows from the relations that it reads.
+ * 3. A relation that has guards, and cannot defer its errors, is preferably
+ *    read by a lookup. */
 #ifndef SQL_PLAN_FALLIBLE_H
 #define SQL_PLAN_FALLIBLE_H
 

@@ -61,6 +61,8 @@ struct sql_join_graph {
 	uint32_t n_written, written_cap;
 	/* Recursive relations that only the reader's stopping may end. */
 	uint64_t endless;
+	/* Relations that may fail for rows that a lookup would leave out. */
+	uint64_t raising;
 	bool in_order; /* joins must keep the order of their outer rows */
 };
 

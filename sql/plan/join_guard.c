@@ -10,6 +10,7 @@
 #define PARTNERS_FEW 8.0
 /* The search for guards takes quadratic time. */
 #define EDGES_MAX 256u
+#define DEPTH_MAX 3u /* of the subqueries that are inspected */
 
 /* The lowest join that has the relations `at` evaluates a fallible expression
  * over `input`, which must have been joined with `guards` before. */
@@ -185,6 +186,54 @@ calls_fallible(const struct sql_rel *r)
 	return false;
 }
 
+static bool
+any_fallible(struct expr *const *es, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		if (es[i] && sql_is_fallible_in_join(es[i]))
+			return true;
+	return false;
+}
+
+static bool
+query_raises(const struct sql_query *q, unsigned depth)
+{
+	bool found;
+
+	if (!q || depth == DEPTH_MAX || q->limit || q->offset)
+		return false;
+	found = any_fallible(&q->where, 1) || any_fallible(&q->having, 1) ||
+		any_fallible(q->groups, q->n_groups);
+	for (uint32_t i = 0; i < q->n_aggs; i++)
+		found |= any_fallible(q->aggs[i].args, q->aggs[i].n_args);
+	for (uint32_t i = 0; q->from && i < q->n_outs; i++)
+		found |= any_fallible(&q->outs[i].expr, 1);
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		found |= query_raises(q->rels[i]->query, depth + 1);
+	for (uint32_t i = 0; q->setop && i < q->setop->n; i++)
+		found |= query_raises(q->setop->branches[i], depth + 1);
+	return found;
+}
+
+static bool
+prefers_lookup(const struct sql_join_graph *g, const struct sql_operand *o)
+{
+	const struct sql_rel *r = o->path->rel;
+	uint64_t open = g->rels & ~o->rels;
+	bool found;
+
+	if (!r || o->lateral ||
+	    (r->kind != SQL_REL_TABLE && r->kind != SQL_REL_QUERY))
+		return false;
+	found = query_raises(r->query, 0);
+	for (uint32_t i = 0; i < o->part.conjs.n; i++) {
+		const struct expr *e = o->part.conjs.items[i].e;
+
+		found |= !sql_may_test_twice(g->p->x, e) && sql_is_fallible(e);
+	}
+	return found && (o->required || guards_of(g, o->rels, &open));
+}
+
 void
 sql_find_guards(struct sql_join_graph *g)
 {
@@ -193,9 +242,11 @@ sql_find_guards(struct sql_join_graph *g)
 	for (uint32_t i = 0; i < g->n_edges; i++)
 		if (raises(g, &g->edges[i]))
 			guard_edge(g, &g->edges[i]);
-	for (struct sql_operand *o = g->operands; o < g->operands + g->n; o++)
+	for (struct sql_operand *o = g->operands; o < g->operands + g->n; o++) {
+		g->raising |= prefers_lookup(g, o) ? o->rels : 0;
 		if (o->checks.n || (o->lateral && calls_fallible(o->path->rel)))
 			guard(g, o->rels | o->required, o->required);
+	}
 	/* The user has fixed the order. */
 	if (g->n_written)
 		g->guarded = NULL;

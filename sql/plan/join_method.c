@@ -314,6 +314,15 @@ spills(const struct step *s, const struct sql_path *hashed)
 			   (double)sql_temp_work_mem(sql_temp_of(s->g->p->x));
 }
 
+/* Returns the surcharge for reading a side whole (rule 3 of fallible.h). */
+static double
+risk_cost(const struct step *s, const struct sql_path *side)
+{
+	return side->inner || !(side->rels & s->g->raising)
+		   ? 0
+		   : side->cost + SQL_COST_ROUND_TRIP;
+}
+
 /* Starts the path of the join with the costs that all methods share. */
 static void
 start_path(const struct step *s, enum sql_path_kind kind, bool swapped,
@@ -329,7 +338,8 @@ start_path(const struct step *s, enum sql_path_kind kind, bool swapped,
 	j->filters_outer = false;
 	j->stream = j->outer->stream;
 	j->stream_cost = j->outer->stream_cost;
-	j->cost = j->outer->cost;
+	j->cost = j->outer->cost + risk_cost(s, j->outer) +
+		  (kind == SQL_PATH_HASH ? risk_cost(s, j->inner) : 0);
 	/* The inner side is read to its end. */
 	if (j->inner->rels & s->g->endless && kind != SQL_PATH_LATERAL)
 		j->cost += SQL_COST_DISABLED;
@@ -439,6 +449,10 @@ price_lookup(const struct step *s, struct sql_operand *o, struct sql_path *j)
 	}
 	if (isinf(cost) && s->n_keys && penalty(s, SQL_METHOD_HASHJOIN))
 		cost = s->right->cost;
+	/* At worst, the keys of a single batch filter a scan. */
+	if (o->rels & s->g->raising && s->n_keys && batches <= 1 &&
+	    !s->g->in_order)
+		cost = fmin(cost, s->right->cost);
 	start_path(s, SQL_PATH_LOOKUP, false, j);
 	/* In place of a key filter, which needs an equality. */
 	j->scans = isinf(cost) && !s->n_keys && (!s->needs_index || rows < 2) &&

@@ -61,6 +61,12 @@ insert into shape values
 select name, answers(replace(query, 'KIND', 'kind = ''number''')), answers(replace(query, 'KIND', 'kind > ''''')) as with_words
   from shape order by name;
 
+-- A relation that cannot defer its errors is read by a lookup.
+alter function number volatile;
+select count(*) from attr a join fact f on f.attr = a.id where kind = 'number' and number(value) > 40;
+select sum(n) from attr a join (select attr, sum(value::int) n from fact group by 1) f on f.attr = a.id where kind = 'number';
+select sum(n) from attr a left join (select attr, value::int n from fact) f on f.attr = a.id where kind = 'number';
+select count(*) from attr a join (select distinct attr from fact where value::int > 48) f on f.attr = a.id where kind = 'number';
 -- The nodes still filter, and the last join tests the condition again.
 explain (costs off) select f.id from attr a join fact f on f.attr = a.id where kind = 'number' and value::int > 47;
 -- Co-located joins.

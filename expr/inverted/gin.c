@@ -8,11 +8,14 @@
 #include "expr/func.h"
 #include "expr/inverted/request.h"
 #include "expr/json/json_lex.h"
+#include "expr/json/jsonpath.h"
 
 enum operator_function {
 	ARRAY_OVERLAP = 2747,
 	ARRAY_CONTAINS = 2748,
 	ARRAY_CONTAINED = 2749,
+	JSONB_PATH_EXISTS = 4010,
+	JSONB_PATH_MATCH = 4011,
 	JSONB_CONTAINS = 4046,
 	JSONB_EXISTS = 4047,
 	JSONB_EXISTS_ANY = 4048,
@@ -203,10 +206,11 @@ json_scalar(void *arg, enum js_tok tok, struct str value)
 	return NULL;
 }
 
+/* `path` is the hash of the keys that lead to the value; 0 for a document. */
 static struct err *
-add_json(struct gathered *g, struct str text, bool names)
+add_json(struct gathered *g, struct str text, bool names, uint64_t path)
 {
-	struct json_walk w = {.out = g, .names = names};
+	struct json_walk w = {.out = g, .names = names, .path = path};
 	const struct js_sink sink = {
 	    json_open, json_close, json_key, json_scalar, &w};
 
@@ -234,6 +238,101 @@ names_query(struct gathered *g, uint32_t func, struct val v, uint32_t column)
 	    g, func == JSONB_EXISTS_ANY ? EX_TERM_OR : EX_TERM_AND, column);
 }
 
+/* ---- SQL/JSON paths ---- */
+
+/* A place in the documents. Terms ignore arrays, so only keys move it. */
+struct place {
+	struct arena *arena;
+	uint32_t column, depth;
+	uint64_t path;
+	bool lost; /* a wildcard or a method has left the known keys */
+};
+
+static struct ex_term_query predicate_query(
+    struct place at, const struct jp_node *n);
+
+static struct ex_term_query
+pair_query(struct arena *a, enum ex_term_op op, struct ex_term_query x,
+    struct ex_term_query y)
+{
+	const struct ex_term_query both[2] = {x, y};
+
+	return ex_term_combine(op, arena_dup(a, both, sizeof both), 2);
+}
+
+/* Moves *at along a path, and returns what the filters on the way require. */
+static struct ex_term_query
+follow(struct place *at, const struct jp_node *n)
+{
+	struct ex_term_query q = any;
+
+	at->lost = n->kind != JP_ROOT && n->kind != JP_CURRENT;
+	if (n->kind == JP_ROOT)
+		at->path = 0;
+	while (!at->lost && (n = n->next)) {
+		if (n->kind == JP_MEMBER)
+			at->path = XXH3_64bits_withSeed(
+			    n->text.p, n->text.len, at->path);
+		else if (n->kind == JP_FILTER)
+			q = pair_query(at->arena, EX_TERM_AND, q,
+			    predicate_query(*at, n->left));
+		else
+			at->lost =
+			    n->kind != JP_ELEMENTS && n->kind != JP_ANY_ELEMENT;
+	}
+	return q;
+}
+
+static struct ex_term_query
+equality_query(
+    struct place at, const struct jp_node *path, const struct jp_node *value)
+{
+	struct gathered g = gathered_new(at.arena);
+	struct ex_term_query q = follow(&at, path);
+
+	if (at.lost || value->kind != JP_LITERAL || value->next ||
+	    add_json(&g, value->text, false, at.path))
+		return q;
+	return pair_query(
+	    at.arena, EX_TERM_AND, q, query_of(&g, EX_TERM_AND, at.column));
+}
+
+/* Returns what a document has if the predicate is true at this place. */
+static struct ex_term_query
+predicate_query(struct place at, const struct jp_node *n)
+{
+	if (n->next || ++at.depth == EX_TERM_DEPTH_MAX)
+		return any;
+	switch (n->kind) {
+	case JP_AND:
+	case JP_OR:
+		return pair_query(at.arena,
+		    n->kind == JP_OR ? EX_TERM_OR : EX_TERM_AND,
+		    predicate_query(at, n->left),
+		    predicate_query(at, n->right));
+	case JP_EXISTS:
+		return follow(&at, n->left);
+	case JP_EQ:
+		return n->left->kind == JP_LITERAL
+			   ? equality_query(at, n->right, n->left)
+			   : equality_query(at, n->left, n->right);
+	default:
+		return any;
+	}
+}
+
+static struct ex_term_query
+jsonpath_query(struct arena *a, uint32_t func, struct str text, uint32_t column)
+{
+	struct place root = {.arena = a, .column = column};
+	struct jp_path path;
+
+	if (ex_jsonpath_parse(a, text, &path))
+		return any;
+	return func == JSONB_PATH_MATCH ? predicate_query(root, path.root)
+					: follow(&root, path.root);
+}
+
 /* ---- all classes ---- */
 
 bool
@@ -258,7 +357,7 @@ ex_gin_terms(struct arena *a, const struct cl_index_column *c, struct val v,
 		return NULL;
 	}
 	if (c->type == EX_JSONB)
-		TRY(add_json(&g, v.u.s, has_names(c)));
+		TRY(add_json(&g, v.u.s, has_names(c), 0));
 	else if (!add_elements(&g, v) && !g.n)
 		add(&g);
 	*out = distinct(&g);
@@ -289,9 +388,12 @@ ex_gin_query(struct arena *a, const struct cl_index *index, uint32_t column,
 	case JSONB_CONTAINS:
 	case JSONB_CONTAINED:
 		if ((func == JSONB_CONTAINS) != (side == 0) ||
-		    add_json(&g, v.u.s, false))
+		    add_json(&g, v.u.s, false, 0))
 			return any;
 		return query_of(&g, EX_TERM_AND, column);
+	case JSONB_PATH_EXISTS:
+	case JSONB_PATH_MATCH:
+		return side ? any : jsonpath_query(a, func, v.u.s, column);
 	case JSONB_EXISTS:
 	case JSONB_EXISTS_ANY:
 	case JSONB_EXISTS_ALL:

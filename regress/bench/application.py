@@ -323,6 +323,45 @@ def siblings(w):
             f" and {w.where(other, 'o', 0)}")
 
 
+@shape(2)
+def wrapped(w):
+    """A condition in the forms that query builders give it."""
+    test, key = w.narrow(w.c, "c"), literal(w.value(w.p, "id"))
+    ref = json.loads(w.value(w.c, "meta"))["ref"]
+    return f"select c.id from {w.child} where " + w.pick(
+        f"({test}) = true", f"not (not ({test}) or {w.broad(w.c, 'c')})",
+        f"case when {key} is null then true else {test} end",
+        f"{w.ref} = coalesce({key}, {w.ref}) and c.score = coalesce(null, c.score)",
+        f"c.meta @? '$.ref ? (@ == {ref})'",
+        f"c.meta @> any (array[jsonb_build_object('ref', {ref})])",
+        f"exists (select from {w.parent} where p.id = {key} and not p.active)",
+        f"({w.ref}, c.status) = (select id, status from {w.parent} where id = {key})",
+        f"(c.id, c.kind) in (select id, kind from {w.child} {w.order('c')} limit 9)",
+        f"{test} or exists (select from {w.parent} where {w.link} and p.id = {key})")
+
+
+@shape(ordered=True)
+def chosen_order(w):
+    choice = w.pick(1, 2, 3)
+    return (f"select c.id, {w.pick('c.name', 'unnest(c.tags)')} from {w.child} where"
+            f" {w.of_child(0.2)} order by case when {choice} = 1 then c.created end"
+            f" desc, case when {choice} = 2 then c.name end, c.id {w.limit()}")
+
+
+@shape()
+def chosen_groups(w):
+    return (f"select {w.ref}, {w.aggregate('c')} from {w.child} group by 1"
+            f" having {w.ref} in ({w.values(w.p, 'id')}) and count(*) > 1")
+
+
+@shape()
+def union_report(w):
+    columns = "id::text, status, kind, score, created, amount, active"
+    return (f"select {w.aggregate('s')} from (select {columns} from {w.child} where"
+            f" {w.of_child(0.2)} union all select {columns} from {w.parent}) s"
+            f" {w.pick('', 'where s.active', 'group by s.status')}")
+
+
 @shape(2, writes=True)
 def change(w):
     batch = f"select c.id from {w.child} where {w.of_child()} {w.page('c')}"

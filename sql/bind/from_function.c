@@ -4,6 +4,7 @@
 #include "sql/bind/collate.h"
 #include "sql/bind/stored.h"
 #include "sql/routine/domains.h"
+#include "sql/routine/inline_set.h"
 #include "sql/routine/resolve.h"
 
 static struct err *
@@ -245,5 +246,7 @@ sql_bind_from_function(struct sql_bind *b, struct sql_scope *s,
 		add_column(b, r, &cap,
 		    (struct sql_rel_col){
 			.name = "ordinality", .type = EX_INT8, .typmod = -1});
+	else if (r->n_calls == 1)
+		sql_inline_set(b, s, r);
 	return NULL;
 }

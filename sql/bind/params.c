@@ -5,20 +5,26 @@
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/literal.h"
+#include "sql/routine/inline_set.h"
 #include "sql/routine/literal_input.h"
 #include "sql/routine/resolve.h"
 
 struct err *
 sql_param_ref(struct sql_bind *b, const struct sql_expr *e, struct expr **out)
 {
+	const struct expr *inlined = b->env->body ? b->env->body->call : NULL;
 	uint32_t n = e->u.param;
 	struct sql_param *p;
 	struct expr *x;
 
-	if (n == 0 || n > b->n_params)
+	if (n == 0 || n > (inlined ? inlined->n_args : b->n_params))
 		return err_at(ERR(b->arena, ERRCODE_UNDEFINED_PARAMETER,
 				  "there is no parameter $%u", n),
 		    e->position);
+	if (inlined) {
+		*out = sql_inlined_argument(b, n);
+		return NULL;
+	}
 	p = &b->params[n - 1];
 	x = NEW(b->arena, struct expr);
 	x->node = EX_PARAM;

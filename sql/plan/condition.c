@@ -3,6 +3,7 @@
 #include "expr/scalar/integer.h"
 #include "sql/exec/nested.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/simplify.h"
 #include "sql/plan/timing.h"
 
 /* Reasoning about deeper expressions gives up. */
@@ -112,12 +113,23 @@ static void
 split(struct sql_exec *x, const struct sql_query *q, struct expr *e,
     unsigned depth, struct sql_conjs *out)
 {
+	const struct expr *written = e;
+
 	if (e->node == EX_AND && depth < REASONING_DEPTH_MAX * 8) {
 		for (uint32_t i = 0; i < e->n_args; i++)
 			split(x, q, e->args[i], depth + 1, out);
 		return;
 	}
 	e = sql_compute_early(x, q, e);
+	if (e != written)
+		e = sql_simplify_condition(x, q, e);
+	/* A comparison of rows has become one condition for each column. */
+	if (e->node == EX_AND &&
+	    (sql_sub_of(written) || written->node == EX_LET)) {
+		for (uint32_t i = 0; i + 1 < e->n_args; i++)
+			split(x, q, e->args[i], depth + 1, out);
+		e = e->args[e->n_args - 1];
+	}
 	if (e->node == EX_OR && !sql_is_hint(e) &&
 	    depth < REASONING_DEPTH_MAX) {
 		struct sql_operands common = sql_factor_or(x->arena, q, &e);
@@ -133,7 +145,7 @@ void
 sql_split_and(struct sql_exec *x, const struct sql_query *q, struct expr *e,
     struct sql_conjs *out)
 {
-	split(x, q, e, 0, out);
+	split(x, q, sql_simplify_condition(x, q, e), 0, out);
 }
 
 /* ---- equalities ---- */

@@ -34,6 +34,18 @@ sql_has_volatile_output(const struct sql_query *q)
 }
 
 bool
+sql_sets_follow_sort(const struct sql_query *q)
+{
+	if (!q->returns_sets || q->grouped || q->windows || q->distinct ||
+	    q->n_distinct_on)
+		return false;
+	for (uint32_t i = 0; i < q->n_sort; i++)
+		if (sql_expr_returns_set(q->outs[q->sort[i].out].expr))
+			return false;
+	return true;
+}
+
+bool
 sql_is_among(const struct expr *e, struct expr *const *es, uint32_t n)
 {
 	for (uint32_t i = 0; i < n; i++)
@@ -361,12 +373,13 @@ sql_goal_of(struct sql_exec *x, const struct sql_query *q,
 	if (demand->rows > 0 &&
 	    (!limit || demand->rows + (double)offset < g->wanted))
 		g->wanted = demand->rows + (double)offset;
-	if (!q->from || q->returns_sets || q->n_sets || q->partial ||
-	    (q->grouped && !q->n_groups) ||
+	if (!q->from || (q->returns_sets && !sql_sets_follow_sort(q)) ||
+	    q->n_sets || q->partial || (q->grouped && !q->n_groups) ||
 	    (one_to_one && !q->n_sort && !(g->wanted > 0)))
 		return false;
 	g->exact = observes_timing(x->plan, q);
-	if (one_to_one && !q->n_locked && !g->exact) {
+	/* A set may be empty, so LIMIT does not bound the base rows. */
+	if (one_to_one && !q->returns_sets && !q->n_locked && !g->exact) {
 		g->first = limit;
 		g->ties = q->n_ties > 0;
 		g->offset = offset && sql_may_skip_outputs(q) ? offset : 0;

@@ -78,6 +78,8 @@ uint32_t sql_window_presorts(
  * or on a window function. */
 struct expr *sql_base_output(
     struct sql_exec *x, const struct sql_query *q, uint32_t out);
+/* Whether the select list returns sets, and only needs its input sorted. */
+bool sql_sets_follow_sort(const struct sql_query *q);
 bool sql_has_volatile_output(const struct sql_query *q);
 bool sql_is_among(const struct expr *e, struct expr *const *es, uint32_t n);
 

@@ -44,7 +44,7 @@ first_row_query(
 	args[0] = q->where;
 	*one = *q;
 	one->where = q->where ? ex_op(a, EX_AND, EX_BOOL, args, 2) : args[1];
-	one->grouped = one->distinct = false;
+	one->grouped = one->partial = one->distinct = false;
 	one->n_aggs = one->n_distinct_on = one->n_ties = 0;
 	one->windows = NULL;
 	one->demand = NULL;
@@ -74,7 +74,7 @@ static bool
 is_eligible(const struct sql_query *q, uint32_t *n_extremes)
 {
 	*n_extremes = 0;
-	if (!q->from || q->n_sets || q->partial || q->n_aggs > EXTREMES_MAX)
+	if (!q->from || q->n_sets || q->n_aggs > EXTREMES_MAX)
 		return false;
 	for (uint32_t i = 0; i < q->n_aggs; i++) {
 		const struct sql_agg_call *c = &q->aggs[i];
@@ -245,7 +245,8 @@ sql_try_deciding_rows(
 {
 	uint32_t n_extremes;
 
-	if (x->trial || !reads_one_table(q) || !is_eligible(q, &n_extremes) ||
+	if (x->trial || q->partial || !reads_one_table(q) ||
+	    !is_eligible(q, &n_extremes) ||
 	    (!q->n_groups && n_extremes == q->n_aggs))
 		return NULL;
 	return plan_skip_scans(x, q, in);

@@ -175,8 +175,13 @@ bool
 sql_implied(struct sql_exec *x, const struct expr *want,
     const struct sql_conj *conjs, uint32_t n)
 {
+	bool all = want->node == EX_AND;
+
 	for (uint32_t i = 0; i < n; i++)
 		if (implies(x, conjs[i].e, want, 0))
 			return true;
-	return false;
+	for (uint32_t i = 0; all && i < want->n_args; i++)
+		all = !sql_check_stack(x->arena, 0) &&
+		      sql_implied(x, want->args[i], conjs, n);
+	return all;
 }

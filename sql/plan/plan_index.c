@@ -14,6 +14,7 @@
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/simplify.h"
 #include "sql/rewrite/leakproof.h"
 
 static void
@@ -139,9 +140,10 @@ has_rows_wanted(struct sql_key *k, struct sql_conj *conjs, uint32_t n)
 
 	if (!k->index->where.len)
 		return true;
-	where = k->where = placed(k, k->index->where);
+	where = placed(k, k->index->where);
 	if (!where)
 		return false;
+	where = k->where = sql_simplify_condition(k->x, NULL, where);
 	if (where->node != EX_AND) {
 		k->implied = NEW_N(k->x->arena, struct sql_conj *, 1);
 		return is_implied(k, where, conjs, n);

@@ -5,6 +5,7 @@
 #include "sql/plan/goal.h"
 #include "sql/plan/push_choice.h"
 #include "sql/plan/step_cost.h"
+#include "sql/plan/union_groups.h"
 
 /* Beyond this a page of the first rows saves little over a page of all. */
 #define TOP_MAX 2000u
@@ -312,10 +313,12 @@ sql_plan_groups(
 	const struct ex_program *p = NULL;
 	struct sql_pushed rows = {0};
 
-	if (!q->partial)
+	TRY(sql_plan_union_groups(x, q, &rows.partial));
+	if (!rows.partial)
 		TRY(sql_plan_extremes(x, q, &rows.base));
-	if (!rows.base) {
+	if (!rows.base || q->partial)
 		p = first_step(x, q);
+	if (!rows.base && !rows.partial) {
 		TRY(q->n_rels < 2 ? plan_one(x, q, &rows.base)
 				  : plan_join(x, q, p, &rows));
 		*out = rows.base ? push_count(x, q, rows.base) : NULL;
@@ -328,7 +331,7 @@ sql_plan_groups(
 		rows.partial = sql_partial_node(rows.base, NULL, p, q->width);
 	if (rows.partial && sql_is_partial_node(rows.partial))
 		sql_cost_partial(rows.partial, q, p);
-	if (q->partial) /* the subquery of plan_eager.c */
+	if (q->partial) /* for plan_eager.c or union_groups.c */
 		*out = rows.partial;
 	else if (!rows.partial)
 		*out = sql_agg_node(x, q, rows.base);

@@ -14,6 +14,7 @@
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/session_use.h"
+#include "sql/plan/simplify.h"
 #include "sql/plan/step_cost.h"
 #include "sql/plan/subquery.h"
 #include "sql/plan/timing.h"
@@ -112,7 +113,8 @@ plan_plain(struct planning *p)
 	const struct sql_query *q = p->q;
 
 	TRY(sql_plan_base(p->x, q, &p->node));
-	if (may_push(q) && !p->sorted && q->n_rels == 1)
+	if ((may_push(q) || sql_sets_follow_sort(q)) && !p->sorted &&
+	    q->n_rels == 1)
 		p->sorted = sql_is_scan(p->node) ? sql_scan_order(p->node, q)
 						 : p->node->sorted;
 	return NULL;
@@ -728,12 +730,12 @@ struct err *
 sql_plan_query(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 {
-	struct planning p = {
-	    .x = x, .q = q, .count = UINT64_MAX, .sorted = q->n_sort == 0};
+	struct planning p = {.x = x, .q = q, .count = UINT64_MAX};
 	bool buffers;
 
 	TRY(sql_unnest_large(x, &p.q));
-	q = p.q;
+	q = p.q = sql_simplify_order(x, p.q);
+	p.sorted = q->n_sort == 0;
 	TRY(eval_count(x, q->offset, "OFFSET",
 	    ERRCODE_INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE, &p.skip));
 	TRY(eval_count(x, q->limit, "LIMIT",

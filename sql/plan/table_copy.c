@@ -297,8 +297,27 @@ is_repeated(const struct sql_exec *x)
 	return x != NULL;
 }
 
-/* Whether this read of a stored table should go to its copy. The nodes may stop
- * at the first row under a LIMIT. */
+/* Under a LIMIT the nodes may stop at the first row, of a range or of a key
+ * that has the order. */
+static double
+cost_of_read(const struct sql_planning *p, const struct sql_rel *r,
+    const struct sql_conjs *conjs, const struct sql_estimate *all)
+{
+	const struct sql_query *q = p->q;
+	struct sql_estimate first;
+
+	if (q->limit && all->access != SQL_ACCESS_FULL)
+		return sql_round_trip_cost(p->x, r->table);
+	if (q->limit && q->n_sort && q->n_rels == 1 &&
+	    sql_select_is_projection(q) &&
+	    sql_estimate_ordered(
+		p->x, q, r, conjs->items, conjs->n, 1, &first) &&
+	    first.cost < all->cost)
+		return first.cost;
+	return all->cost;
+}
+
+/* Whether this read of a stored table should go to its copy. */
 static bool
 copy_pays(const struct sql_planning *p, const struct sql_rel *r,
     const struct sql_conjs *conjs, struct table_copy *c)
@@ -315,9 +334,7 @@ copy_pays(const struct sql_planning *p, const struct sql_rel *r,
 	if (c->arena && sql_round_trip_cost(p->x, r->table) + saving > 0)
 		return true;
 	sql_estimate_scan(p->x, q, r, conjs->items, conjs->n, &read);
-	saving += q->limit && read.access != SQL_ACCESS_FULL
-		      ? sql_round_trip_cost(p->x, r->table)
-		      : read.cost;
+	saving += cost_of_read(p, r, conjs, &read);
 	if (read.access == SQL_ACCESS_NONE || saving <= 0 || c->arena)
 		return c->arena && saving > 0;
 	row_bytes =

@@ -5,6 +5,7 @@
  * as in PostgreSQL, so that its tables take part in join planning and in FOR
  * UPDATE. The planner pushes conditions into the subqueries that remain. */
 #include "sql/bind/bind_int.h"
+#include "sql/rewrite/having.h"
 #include "sql/rewrite/join_removal.h"
 #include "sql/rewrite/leakproof.h"
 
@@ -491,6 +492,16 @@ inline_cte(struct sql_rel *r)
 	r->query = cte->query;
 }
 
+/* See sql/routine/inline_set.h. */
+static void
+inline_function(struct sql_rel *r)
+{
+	if (r->kind != SQL_REL_FUNCTION || !r->query)
+		return;
+	r->kind = SQL_REL_QUERY;
+	r->n_calls = 0;
+}
+
 struct err *
 sql_query_bound(struct sql_bind *b, struct sql_query *q)
 {
@@ -509,12 +520,15 @@ rewrite_query(struct sql_bind *b, struct sql_query *q)
 
 	if (!q->from)
 		return NULL;
-	for (uint32_t i = 0; i < q->n_rels; i++)
+	for (uint32_t i = 0; i < q->n_rels; i++) {
 		inline_cte(q->rels[i]);
+		inline_function(q->rels[i]);
+	}
 	/* Before merging, which may copy one subquery to several places. */
 	if (!sql_query_locks(q))
 		TRY(sql_make_semi_joins(b, q));
 	TRY(merge_all(b, q, q->from, (struct place){.condition = &q->where}));
+	sql_move_having(b->arena, q);
 	if (q->n_rels > 1)
 		TRY(remove_unused_joins(b, q));
 	return q->rels == rels ? NULL : close_gaps(b, q);
@@ -545,6 +559,24 @@ drop_unused_outputs(struct sql_bind *b, const struct sql_rel *r)
 	if (dropped && q->n_rels > 1)
 		TRY(remove_unused_joins(b, q));
 	return dropped ? close_gaps(b, q) : NULL;
+}
+
+/* The same, and also in the branches if the subquery is a UNION ALL. */
+static struct err *
+narrow_subquery(struct sql_bind *b, const struct sql_rel *r)
+{
+	const struct sql_query *q = r->query;
+	struct sql_rel branch;
+
+	if (r->kind != SQL_REL_QUERY || q->kind != SQL_SELECT_UNION ||
+	    q->distinct || q->n_sort || q->setop->recursion)
+		return drop_unused_outputs(b, r);
+	branch = *r;
+	for (uint32_t i = 0; i < q->setop->n; i++) {
+		branch.query = q->setop->branches[i];
+		TRY(drop_unused_outputs(b, &branch));
+	}
+	return NULL;
 }
 
 /* The same for the plain columns of a WITH query that keeps its rows. */
@@ -590,7 +622,7 @@ sql_rewrite_queries(struct sql_bind *b)
 		const struct sql_query *q = b->nest.queries[i];
 
 		for (uint32_t k = 0; !q->absorbed && k < q->n_rels; k++)
-			TRY(drop_unused_outputs(b, q->rels[k]));
+			TRY(narrow_subquery(b, q->rels[k]));
 	}
 	for (uint32_t i = b->nest.found.n_ctes; i-- > 0;)
 		TRY(drop_unused_columns(b, b->nest.found.ctes[i]));

@@ -2,6 +2,8 @@
  * so that the planner can batch their lookups or hash their rows instead of
  * running a subquery for each row. */
 #include "sql/bind/bind_int.h"
+#include "sql/plan/condition.h"
+#include "sql/rewrite/truth_test.h"
 
 static bool
 reads_table(const struct sql_query *q)
@@ -16,6 +18,19 @@ reads_table(const struct sql_query *q)
 	return false;
 }
 
+/* A subquery of FROM reads the slots without a boundary of its own. */
+static bool
+may_read_slots(const struct sql_boundary *x, const struct sql_query *q)
+{
+	if (q->kind != SQL_SELECT_VALUES || q->n_sort || q->limit || q->offset)
+		return true;
+	for (uint32_t i = 0; i < q->n_rows; i++)
+		for (uint32_t k = 0; k < q->width; k++)
+			if (sql_reads_slots(x, q->rows[i][k]))
+				return true;
+	return false;
+}
+
 /* Whether a join condition or a function below j reads the slots of x. */
 static bool
 from_reads_slots(const struct sql_boundary *x, const struct sql_join_node *j)
@@ -27,8 +42,8 @@ from_reads_slots(const struct sql_boundary *x, const struct sql_join_node *j)
 	for (uint32_t i = 0; i < j->rel->n_calls; i++)
 		if (sql_reads_slots(x, j->rel->calls[i].call))
 			return true;
-	/* A subquery of FROM reads the slots without a boundary of its own. */
-	return j->rel->query != NULL && x->n_captures;
+	return j->rel->query && x->n_captures &&
+	       (j->rel->lateral || may_read_slots(x, j->rel->query));
 }
 
 static bool
@@ -147,12 +162,26 @@ is_list(const struct sql_query *q, const struct expr *call)
 	       (call->n_args == 1 && is_placing(q, call->args[0]));
 }
 
+/* A test that is asked to be false may differ from its operand in NULL, so it
+ * stays. */
+static const struct expr *
+without_truth_tests(const struct expr *e, bool *negated)
+{
+	const struct expr *inner;
+	bool wanted;
+
+	for (*negated = false;
+	     !*negated && (inner = sql_truth_test(e, &wanted)); e = inner)
+		*negated = !wanted;
+	return e;
+}
+
 /* Replaces a condition by a join, if it can be one. */
 static struct err *
 convert(struct sql_bind *b, struct sql_query *q, struct expr *e, bool *done)
 {
-	bool negated = e->node == EX_NOT;
-	const struct expr *call = negated ? e->args[0] : e;
+	bool negated;
+	const struct expr *call = without_truth_tests(e, &negated);
 	const struct sql_sub *sub = sql_sub_of(call);
 	struct sql_join_node j = {
 	    .kind = negated ? SQL_FROM_ANTI : SQL_FROM_SEMI, .left = q->from};
@@ -181,25 +210,18 @@ convert(struct sql_bind *b, struct sql_query *q, struct expr *e, bool *done)
 struct err *
 sql_make_semi_joins(struct sql_bind *b, struct sql_query *q)
 {
-	struct expr **kept, **all = &q->where;
-	uint32_t n = 0, n_all = 1;
+	struct sql_operands all, kept = {0};
 
 	if (!q->where || !b->nest.found.n_subs)
 		return NULL;
-	if (q->where->node == EX_AND) {
-		all = q->where->args;
-		n_all = q->where->n_args;
-	}
-	kept = NEW_N(b->arena, struct expr *, n_all);
-	for (uint32_t i = 0; i < n_all; i++) {
+	all = sql_operands_of(b->arena, q->where, EX_AND);
+	for (uint32_t i = 0; i < all.n; i++) {
 		bool done;
 
-		TRY(convert(b, q, all[i], &done));
+		TRY(convert(b, q, all.items[i], &done));
 		if (!done)
-			kept[n++] = all[i];
+			sql_operands_add(b->arena, &kept, all.items[i]);
 	}
-	if (n < n_all)
-		q->where =
-		    n > 1 ? ex_op(b->arena, EX_AND, EX_BOOL, kept, n) : kept[0];
+	q->where = sql_operands_expr(b->arena, &kept, EX_AND);
 	return NULL;
 }

@@ -383,16 +383,28 @@ mark_early(const struct expr *e, int depth)
 		mark_early(e->args[i], depth + 1);
 }
 
+/* Whether e has the usual form of a key: a, a::text, lower(a) or a ->> 'b'. */
+static bool
+starts_with_column(const struct expr *e)
+{
+	while (e->n_args)
+		e = e->args[0];
+	return e->node == EX_COLUMN;
+}
+
 void
 sql_routines_in_condition(const struct expr *e, int depth)
 {
 	bool compares = e->node == EX_IN || e->node == EX_ANY_OF ||
 			(e->node == EX_CALL && e->n_args == 2);
-	bool has_column = false;
+	bool has_column = false, by_rows = e->node == EX_OR;
 
+	/* An arm without a column may be what ends a recursion. */
+	for (uint32_t i = 0; by_rows && i < e->n_args; i++)
+		by_rows = starts_with_column(e->args[i]);
 	for (uint32_t i = 0; i < e->n_args; i++) {
-		has_column |= e->args[i]->node == EX_COLUMN;
-		if (e->node == EX_AND && depth < EARLY_DEPTH_MAX)
+		has_column |= starts_with_column(e->args[i]);
+		if ((e->node == EX_AND || by_rows) && depth < EARLY_DEPTH_MAX)
 			sql_routines_in_condition(e->args[i], depth + 1);
 	}
 	for (uint32_t i = 0; compares && has_column && i < e->n_args; i++)

@@ -1,10 +1,13 @@
 /* Inlining: the call of an SQL function whose body is a single expression is
- * replaced by that expression, so that the planner and the nodes can use it. */
+ * replaced by that expression, so that the planner and the nodes can use it.
+ * A set-returning function in FROM is replaced by its query likewise. */
 #include "expr/set.h"
 #include "sql/bind/check.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
+#include "sql/plan/condition.h"
 #include "sql/routine/effects.h"
+#include "sql/routine/inline_set.h"
 #include "sql/routine/resolve.h"
 
 #define DEPTH_MAX 16
@@ -14,19 +17,30 @@
 #define BODY_NODES_MAX     2000
 #define REPEATED_NODES_MAX 24
 
-/* The expression of `SELECT expression`; NULL for any other body. */
-static const struct sql_expr *
-single_expression(struct arena *a, const struct cl_routine *r)
+/* Sets are inlined only so deep in a statement, and only into so many queries.
+ */
+#define SET_DEPTH_MAX   8
+#define SET_QUERIES_MAX 200
+
+static const struct sql_select *
+single_query(struct arena *a, const struct cl_routine *r)
 {
-	const struct sql_select *s;
 	struct sql_stmt *stmts;
 	size_t n;
 
 	if (sql_body_parse(a, r, &stmts, &n) || n != 1 ||
 	    stmts->kind != SQL_STMT_SELECT || stmts->as_of)
 		return NULL;
-	s = stmts->u.select;
-	if (s->kind != SQL_SELECT_PLAIN || s->with || s->distinct ||
+	return stmts->u.select;
+}
+
+/* The expression of `SELECT expression`; NULL for any other body. */
+static const struct sql_expr *
+single_expression(struct arena *a, const struct cl_routine *r)
+{
+	const struct sql_select *s = single_query(a, r);
+
+	if (!s || s->kind != SQL_SELECT_PLAIN || s->with || s->distinct ||
 	    s->distinct_on.n || s->targets.n != 1 || s->n_from || s->where ||
 	    s->group.n || s->having || s->n_windows || s->order.n || s->limit ||
 	    s->offset || s->n_locking ||
@@ -43,9 +57,7 @@ may_inline(const struct sql_bind *b, const struct sql_callable *f)
 	uint32_t depth = 0;
 
 	if (r->language != CL_LANGUAGE_SQL || r->form != CL_FUNCTION ||
-	    r->returns_set || r->security_definer || r->settings.len ||
-	    f->func.columns.n || ex_type_is_record(f->result.type) ||
-	    f->result.type == EX_VOID)
+	    r->security_definer || r->settings.len || f->result.type == EX_VOID)
 		return false;
 	if (!b->inline_all && stored &&
 	    (stored->recording || stored->trace || stored->uses))
@@ -231,12 +243,16 @@ sql_inline(struct sql_bind *b, struct expr *call)
 	    .arena = b->arena, .inline_all = b->inline_all};
 	struct sql_rewrite how = {.before = substitute, .arg = call};
 	uint32_t budget = CALLS_MAX;
-	struct sql_body body = {f, env->body,
-	    env->body && env->body->budget ? env->body->budget : &budget};
+	struct sql_body body = {.callable = f,
+	    .up = env->body,
+	    .budget =
+		env->body && env->body->budget ? env->body->budget : &budget};
 	const struct sql_expr *tree;
 	struct expr *e;
 
-	if (!may_inline(b, f) || !*body.budget || b->effects & SQL_SETS_CONFIG)
+	if (f->routine->returns_set || f->func.columns.n ||
+	    ex_type_is_record(f->result.type) || !may_inline(b, f) ||
+	    !*body.budget || b->effects & SQL_SETS_CONFIG)
 		return call;
 	--*body.budget;
 	tree = single_expression(b->arena, f->routine);
@@ -252,4 +268,169 @@ sql_inline(struct sql_bind *b, struct expr *call)
 		return call;
 	adopt(b, &inner);
 	return in_place_of(b, call, e);
+}
+
+/* ---- sets ---- */
+
+static bool
+is_column(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_COLUMN;
+}
+
+static bool
+is_slot(const struct expr *e, void *arg)
+{
+	const struct sql_bind *b = arg;
+
+	return e->node == EX_PARAM && e->u.param > b->n_params;
+}
+
+struct expr *
+sql_inlined_argument(struct sql_bind *b, uint32_t n)
+{
+	const struct sql_body *body = b->env->body;
+	struct expr *arg = body->call->args[n - 1];
+
+	if (sql_expr_any(arg, is_column, NULL))
+		return sql_capture(b, body->lateral, arg);
+	return in_place_of(b, arg, arg);
+}
+
+/* A call tests domains and, if it is strict, NULLs. A subquery does neither. */
+static bool
+may_inline_set(struct sql_bind *b, const struct expr *call)
+{
+	const struct sql_callable *f = sql_callable_of(call);
+	const struct cl_routine *r = f->routine;
+	uint32_t n = 0;
+
+	if (!r->returns_set || r->volatility == CL_VOLATILE || r->strict ||
+	    f->collation || f->result.domain || b->effects & SQL_SETS_CONFIG ||
+	    b->query_depth > SET_DEPTH_MAX ||
+	    b->nest.n_queries > SET_QUERIES_MAX)
+		return false;
+	for (uint32_t k = 0; k < r->n_args; k++) {
+		const struct expr *arg =
+		    cl_arg_is_input(&r->args[k]) ? call->args[n++] : NULL;
+
+		if (f->args[k].domain)
+			return false;
+		if (arg && (arg->type != f->args[k].type || arg->collation.id ||
+			       arg->domain || ex_type_is_record(arg->type) ||
+			       !is_repeatable(b, arg) ||
+			       sql_expr_any(arg, is_slot, b)))
+			return false;
+	}
+	return may_inline(b, f);
+}
+
+/* Gives the outputs the types of r's columns. Returns false if it cannot. */
+static bool
+fit_outputs(struct sql_bind *b, const struct sql_rel *r, struct sql_query **q)
+{
+	if ((*q)->n_visible != r->n_cols || sql_wrap_query(b, q))
+		return false;
+	for (uint32_t i = 0; i < r->n_cols; i++) {
+		const struct sql_rel_col *c = &r->cols[i];
+		struct expr **e = &(*q)->outs[i].expr;
+
+		if (c->domain || ex_type_is_record((*e)->type))
+			return false;
+		if ((*e)->type != c->type &&
+		    (c->typmod >= 0 ||
+			sql_coerce(b, *e, c->type, -1, EX_ASSIGNMENT, e)))
+			return false;
+	}
+	return true;
+}
+
+/* Keeps the caller's conditions from computing an output for rows that q
+ * removes. Returns false if q reads an open table, whose keys compare
+ * differently from the function's results. */
+static bool
+isolate(struct sql_query *q)
+{
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i]->table && q->rels[i]->table->open)
+			return false;
+	for (uint32_t i = 0; i < q->n_visible; i++)
+		q->barrier |= sql_output_is_guarded(q, i);
+	return true;
+}
+
+/* `inner` continues the state of b. Returns NULL if the call has to stay. */
+static struct sql_query *
+bind_set(const struct sql_bind *b, struct sql_bind *inner,
+    const struct sql_select *tree, const struct sql_rel *r)
+{
+	struct sql_query *q;
+
+	if (sql_check_stack(b->arena, 0) ||
+	    sql_bind_select(inner, NULL, tree, &q) ||
+	    !fit_outputs(inner, r, &q) || inner->calls_volatile ||
+	    inner->locks ||
+	    inner->nest.found.n_searches > b->nest.found.n_searches)
+		return NULL;
+	for (uint32_t i = b->nest.n_queries; i < inner->nest.n_queries; i++)
+		if (!isolate(inner->nest.queries[i]))
+			return NULL;
+	q->barrier = true;
+	return q;
+}
+
+/* Binding the body may have moved the lists, so only their lengths go back. */
+static void
+discard_queries(struct sql_nesting *n, const struct sql_nesting *grown)
+{
+	struct sql_nested found = grown->found;
+
+	found.n_subs = n->found.n_subs;
+	found.n_ctes = n->found.n_ctes;
+	found.n_searches = n->found.n_searches;
+	n->found = found;
+	n->queries = grown->queries;
+	n->queries_cap = grown->queries_cap;
+}
+
+void
+sql_inline_set(struct sql_bind *b, struct sql_scope *s, struct sql_rel *r)
+{
+	const struct sql_ectx place = {
+	    .scope = s, .clause = "inlined functions"};
+	const struct expr *call = r->calls[0].call;
+	const struct sql_env *env = b->env;
+	/* The body has the caller's role, but not its WITH queries. */
+	struct sql_bind inner = {.arena = b->arena,
+	    .n_params = b->n_params,
+	    .params = b->params,
+	    .query_depth = b->query_depth,
+	    .nest = b->nest};
+	const struct sql_select *tree;
+	struct sql_body *body;
+
+	if (call->node != EX_CALL || !call->u.func->stored ||
+	    !call->u.func->set || !may_inline_set(b, call))
+		return;
+	body = NEW(b->arena, struct sql_body);
+	*body = (struct sql_body){sql_callable_of(call), env->body,
+	    NEW(b->arena, uint32_t), call, sql_boundary_open(&inner, &place)};
+	*body->budget = CALLS_MAX;
+	inner.env = sql_body_env(
+	    b->arena, env->stored ? env->stored->session : env, body);
+	tree = single_query(b->arena, body->callable->routine);
+	r->query = tree ? bind_set(b, &inner, tree, r) : NULL;
+	if (!r->query) {
+		discard_queries(&b->nest, &inner.nest);
+		return;
+	}
+	sql_boundary_close(&inner);
+	r->lateral = body->lateral->n_captures ? body->lateral : NULL;
+	b->nest = inner.nest;
+	b->n_subs += inner.n_subs;
+	b->effects |= inner.effects;
+	/* The list is not empty: the call itself needs EXECUTE. */
+	b->last_need->next = inner.needs;
+	b->last_need = inner.needs ? inner.last_need : b->last_need;
 }

@@ -69,6 +69,10 @@ struct sql_body {
 	const struct sql_callable *callable;
 	const struct sql_body *up; /* the body that it is inlined into */
 	uint32_t *budget;          /* how many more calls may be inlined */
+	/* Only if the body becomes a subquery (inline_set.h): the call, and the
+	 * boundary for those of its arguments that read columns. */
+	const struct expr *call;
+	struct sql_boundary *lateral;
 };
 
 /* A copy of env for binding the body of f. */

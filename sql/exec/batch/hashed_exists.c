@@ -8,6 +8,11 @@
 
 #define COST_RUN  (4 * SQL_COST_ROW_SENT) /* of one trial in a batch */
 #define KEY_BYTES 64.0
+/* Limits of a list of keys, and the least rows of a table that it filters. */
+#define LIST_ROWS_MAX     1000u
+#define LIST_BYTES_MAX    (256u << 10)
+#define LIST_TRIPS_MAX    4.0
+#define FILTERED_ROWS_MIN 1000.0
 
 struct sql_hashed_exists {
 	struct sql_exec *home;
@@ -16,6 +21,9 @@ struct sql_hashed_exists {
 	double cost;            /* of the query, less that of the runs so far */
 	bool priced, failed;
 	struct sql_key_set *set;
+	bool listed;
+	struct val *list; /* of the only key; NULL: there is none */
+	uint32_t n_list;
 };
 
 /* Makes an output of the inner side of `inner = captured value`. */
@@ -164,4 +172,70 @@ sql_hashed_exists_test(struct sql_hashed_exists *h, struct arena *a,
 		TRY(sql_hash_key(&key, &args[h->captures[i]], 1));
 	}
 	return sql_key_set_has(h->set, buf_view(&key), &out->u.b);
+}
+
+/* ---- the keys as a list ---- */
+
+static struct err *
+list_keys(
+    struct sql_hashed_exists *h, struct sql_exec *run, struct sql_node **plan)
+{
+	struct arena *a = h->home->arena;
+	struct val *row, *list;
+	size_t bytes = 0;
+
+	TRY(price(h, run));
+	if (h->cost >
+	    LIST_TRIPS_MAX * sql_round_trip_cost(run, h->query.rels[0]->table))
+		return NULL;
+	TRY(sql_plan_query(run, &h->query, plan));
+	list = NEW_N(a, struct val, LIST_ROWS_MAX);
+	for (;;) {
+		TRY(sql_pull(*plan, &row));
+		if (!row)
+			break;
+		bytes += sql_row_bytes(row, 1);
+		if (h->n_list == LIST_ROWS_MAX || bytes > LIST_BYTES_MAX)
+			return NULL;
+		list[h->n_list++] = val_copy(a, row[0]);
+	}
+	h->list = list;
+	return NULL;
+}
+
+struct expr *
+sql_exists_as_list(struct sql_hashed_exists *h, const struct sql_query *q,
+    const struct expr *call)
+{
+	struct expr *column = call->args[h->captures[0]], **args;
+	const struct sql_rel *r = sql_only_table(q, sql_rels_of(q, column));
+	struct arena *a = h->home->arena;
+	uint32_t n = 1;
+
+	if (h->query.n_outs > 1 || column->node != EX_COLUMN || !r ||
+	    r->table->open ||
+	    sql_table_rows(h->home, r->table) < FILTERED_ROWS_MIN)
+		return NULL;
+	if (!h->listed) {
+		struct sql_exec *run = sql_nested_open(h->home, NULL, NULL);
+		struct sql_node *plan = NULL;
+		struct err *e = list_keys(h, run, &plan);
+
+		h->listed = true;
+		/* An error is left to the runs that need those rows. */
+		if (sql_fetch_end(run, plan, e, &h->failed))
+			h->list = NULL;
+	}
+	if (!h->list)
+		return NULL;
+	args = NEW_N(a, struct expr *, h->n_list + 1);
+	args[0] = column;
+	for (uint32_t i = 0; i < h->n_list; i++) {
+		struct val v = h->list[i];
+
+		if (sql_value_as(column->type, &v))
+			args[n++] = ex_const(a, v);
+	}
+	return n > 1 ? ex_op(a, EX_IN, EX_BOOL, args, n)
+		     : ex_const(a, val_bool(false));
 }

@@ -18,5 +18,10 @@ bool sql_hashed_exists_ready(const struct sql_hashed_exists *h);
 /* `args` are the captured values, and `a` is for temporary memory. */
 struct err *sql_hashed_exists_test(struct sql_hashed_exists *h, struct arena *a,
     const struct val *args, struct val *out);
+/* Returns a call of the subquery in a condition of q as `column IN (keys)`, if
+ * the keys are few and cheap to read; else NULL. The list is NULL in place of
+ * false for a NULL column. */
+struct expr *sql_exists_as_list(struct sql_hashed_exists *h,
+    const struct sql_query *q, const struct expr *call);
 
 #endif

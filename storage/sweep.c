@@ -43,16 +43,24 @@ struct stones {
 	bool any; /* some group has tombstones at or behind `from` */
 };
 
+/* Reads the key of a record. Returns whether it is due, and belongs to the
+ * first group that the pass has met. */
 static bool
-read_stone(char letter, struct str k, struct st_gid *gid, struct st_forget *f)
+read_due(struct stones *s, char letter, struct str k, struct st_forget *f)
 {
 	struct cur c = cur_of(k);
+	struct st_gid gid;
 
-	if (cur_u8(&c) != (uint8_t)letter || !st_gid_get(&c, gid))
+	if (cur_u8(&c) != (uint8_t)letter || !st_gid_get(&c, &gid))
 		return false;
 	f->stamp = cur_be64(&c);
 	f->key = cur_bytes(&c, c.left);
-	return cur_ok(&c);
+	if (!cur_ok(&c))
+		return false;
+	if (!s->any)
+		s->gid = gid;
+	s->any = true;
+	return st_gid_eq(gid, s->gid) && f->stamp < s->before;
 }
 
 static void
@@ -67,14 +75,8 @@ stones_job(struct kv *kv, void *arg)
 	s->any = false;
 	while (more && s->n < SLICE_ROWS) {
 		struct st_forget f;
-		struct st_gid gid;
 
-		if (!read_stone('T', k, &gid, &f))
-			break;
-		if (!s->any)
-			s->gid = gid;
-		s->any = true;
-		if (!st_gid_eq(gid, s->gid) || f.stamp >= s->before)
+		if (!read_due(s, 'T', k, &f))
 			break;
 		f.key = arena_str(s->arena, f.key);
 		s->list[s->n++] = f;
@@ -229,14 +231,8 @@ lists_job(struct kv *kv, void *arg)
 	     more && s->n < SLICE_ROWS && bytes < SLICE_LIST_BYTES;
 	     more = kv_next(c, &k, &v)) {
 		struct st_forget f;
-		struct st_gid gid;
 
-		if (!read_stone(ST_TOMBSTONE_LIST, k, &gid, &f))
-			break;
-		if (!s->any)
-			s->gid = gid;
-		s->any = true;
-		if (!st_gid_eq(gid, s->gid) || f.stamp >= s->before)
+		if (!read_due(s, ST_TOMBSTONE_LIST, k, &f))
 			break;
 		bytes += v.len;
 		if (take_list(kv, l, arena_str(s->arena, v), f.stamp))

@@ -106,16 +106,26 @@ id_of(const struct leavings *what, struct str k, uint32_t *id)
 
 /* The table of a tombstone may have gone on in other groups. */
 static void
-keep_tombstone(struct kv *kv, struct purge *p, struct str record)
+keep_tombstones(
+    struct kv *kv, struct purge *p, struct str record, struct str value)
 {
-	struct cur c = cur_of(record);
+	struct cur c = cur_of(arena_str(p->arena, record));
+	struct st_forget left[ST_TOMBSTONE_LIST_KEYS];
+	uint32_t n = 1;
 	cl_stamp stamp;
 
 	(void)cur_bytes(&c, 1 + ST_GID_LEN);
 	stamp = cur_be64(&c);
-	if (cur_ok(&c))
-		st_books_refile(
-		    kv, p->arena, p->catalog, cur_bytes(&c, c.left), stamp);
+	if (!cur_ok(&c))
+		return;
+	left->key = cur_bytes(&c, c.left);
+	if (p->what->letter == ST_TOMBSTONE_LIST) {
+		n = st_tombstones_left(
+		    kv, arena_str(p->arena, value), stamp, left);
+		p->removed += n; /* bounds the slice */
+	}
+	for (uint32_t i = 0; i < n; i++)
+		st_books_refile(kv, p->arena, p->catalog, left[i].key, stamp);
 }
 
 /* Removes the keys of a dropped id from `k`, where the cursor is, up to the end
@@ -131,8 +141,8 @@ remove_some(struct kv *kv, struct purge *p, struct kv_cur *c, uint32_t id,
 	bool more;
 
 	do {
-		if (what->letter == 'T')
-			keep_tombstone(kv, p, arena_str(p->arena, k));
+		if (what->letter == 'T' || what->letter == ST_TOMBSTONE_LIST)
+			keep_tombstones(kv, p, k, v);
 		p->removed++;
 		p->bytes += k.len + v.len;
 		more = kv_next(c, &k, &v) && str_cmp(k, end) < 0;

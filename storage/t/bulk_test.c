@@ -3,6 +3,7 @@
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
 #include "storage/index/read_ahead.h"
+#include "storage/placement/purge.h"
 #include "storage/rows/view.h"
 #include "storage/runtime/clock.h"
 #include "storage/t/node_rig.h"
@@ -285,6 +286,41 @@ a_deleted_key_is_not_vacant_even_after_the_sweep(void)
 	run(RIG_MEM, 1, sweeping);
 }
 
+static void
+list_job(struct kv *kv, void *arg)
+{
+	struct st_tombstones *list = arg;
+
+	for (uint32_t k = 0; k < KEYS; k++)
+		st_tombstones_add(list, kv, keys[k], list->stamp);
+	st_tombstones_flush(list, kv);
+}
+
+/* The tombstones are also listed under a placement that the catalog lacks. */
+static void
+purging(void)
+{
+	cl_stamp deleted = delete_all();
+	struct cl_ddl *d = cl_ddl_new(nr.r.arena, nr.node->catalog.snap);
+	struct st_gid gone = {cl_ddl_placement_ids(d, 1), 0, 1};
+	struct st_tombstones list;
+
+	st_tombstones_init(&list, nr.r.arena, gone);
+	list.stamp = deleted;
+	run_job(list_job, &list);
+	CHECK(records(KV_META, STR("Q")) == 4);
+	nr_propose(&nr, d);
+	st_purge(nr.node, nr.r.arena);
+	CHECK(records(KV_META, STR("Q")) == 2);
+	CHECK(records(KV_META, STR("T")) == KEYS);
+}
+
+static void
+listed_tombstones_pass_to_the_new_group_of_their_table(void)
+{
+	run(RIG_MEM, 1, purging);
+}
+
 /* ---- reading ahead ---- */
 
 static uint16_t changed;
@@ -334,5 +370,7 @@ CU_MAIN("bulk", {"runs_keep_every_version", runs_keep_every_version},
 	records_have_their_vectors_and_may_be_damaged},
     {"a_deleted_key_is_not_vacant_even_after_the_sweep",
 	a_deleted_key_is_not_vacant_even_after_the_sweep},
+    {"listed_tombstones_pass_to_the_new_group_of_their_table",
+	listed_tombstones_pass_to_the_new_group_of_their_table},
     {"a_write_outdates_the_rows_read_for_its_group",
 	a_write_outdates_the_rows_read_for_its_group})

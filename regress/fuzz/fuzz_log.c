@@ -1,6 +1,12 @@
 /* A record of the Raft log, and the entries in it. The same bytes are also read
- * as the index entries that the sandbox derives for a row. */
+ * as the index entries that the sandbox derives for a row, as a pack of old row
+ * versions, and as a list of tombstones. */
+#include "cluster/key.h"
+#include "cluster/row.h"
+#include "storage/engine/kv.h"
 #include "storage/rows/derive.h"
+#include "storage/rows/history_pack.h"
+#include "storage/rows/tombstones.h"
 #include "storage/state/entry.h"
 #include "storage/state/logrun.h"
 
@@ -21,6 +27,89 @@ read_as_derived(struct str bytes)
 	arena_free(a);
 }
 
+/* An engine in which every seek finds its key, with the same value. */
+struct store {
+	struct kv kv;
+	struct kv_cur cursor;
+	struct str value;
+};
+
+static struct kv_cur *
+store_open(struct kv *kv, enum kv_file f)
+{
+	(void)f;
+	return &CONTAINER(kv, struct store, kv)->cursor;
+}
+
+static bool
+store_seek(struct kv_cur *c, struct str key, struct str *k, struct str *v)
+{
+	*k = key;
+	*v = CONTAINER(c, struct store, cursor)->value;
+	return true;
+}
+
+static bool
+store_next(struct kv_cur *c, struct str *k, struct str *v)
+{
+	(void)c, (void)k, (void)v;
+	return true;
+}
+
+static void
+store_close(struct kv_cur *c)
+{
+	(void)c;
+}
+
+static struct store
+store_of(struct str value)
+{
+	static const struct kv_ops ops = {.open = store_open,
+	    .seek = store_seek,
+	    .next = store_next,
+	    .close = store_close};
+
+	return (struct store){
+	    {.ops = &ops, .is_view = true}, {.ops = &ops}, value};
+}
+
+static bool
+is_within(struct str part, struct str all)
+{
+	return !part.len ||
+	       (part.p >= all.p && part.p + part.len <= all.p + all.len);
+}
+
+static void
+read_as_pack(struct str bytes)
+{
+	struct arena *a = arena_new(NULL, "fuzz");
+	struct store s = store_of(bytes);
+	struct buf scratch;
+	struct str row;
+
+	buf_init(&scratch, a);
+	if (st_history_pack_find(kv_open(&s.kv, KV_HISTORY), &scratch,
+		STR("\0\0\100\77\0\3c"), 1, &row))
+		ASSERT(is_within(row, bytes));
+	arena_free(a);
+}
+
+static void
+read_as_tombstones(struct str bytes)
+{
+	static const uint8_t row[CL_ROW_HEADER] = {
+	    CL_ROW_FORMAT, CL_ROW_TOMBSTONE};
+	struct store s = store_of(str_of(row, sizeof row));
+	struct st_forget left[ST_TOMBSTONE_LIST_KEYS];
+	uint32_t n = st_tombstones_left(&s.kv, bytes, 0, left);
+
+	for (uint32_t i = 0; i < n; i++)
+		ASSERT(left[i].key.len >= CL_KEY_PREFIX &&
+		       is_within(left[i].key, bytes));
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -31,6 +120,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct buf again;
 
 	read_as_derived(record);
+	read_as_pack(record);
+	read_as_tombstones(record);
 	if (!st_run_open(&run, LAST, record))
 		return 0;
 	a = arena_new(NULL, "fuzz");

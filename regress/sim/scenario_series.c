@@ -204,6 +204,27 @@ series_work(struct client *c)
 		client_expect_fair(c, &r);
 }
 
+/* The first sample expires while the cluster is idle. The second one keeps
+ * their chunk from being deleted. */
+static void
+check_expiry(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (!client_insist(c, &r,
+		"CREATE TABLE IF NOT EXISTS e (s int, ts timestamptz) "
+		"WITH (series_key = 's', retention = '9 days')") ||
+	    !client_insist(c, &r,
+		"INSERT INTO e VALUES (1, now() - 9d + 1s), (1, now() - 9d + "
+		"1m)"))
+		return;
+	client_sleep(c, 4000000);
+	if (client_insist(c, &r,
+		"SELECT ts FROM e WHERE s = 1 AND ts < now() - 9d - 2s") &&
+	    r.n_rows)
+		run_fail(c->run, "an expired sample was returned");
+}
+
 static void
 series_check(struct client *c)
 {
@@ -220,6 +241,7 @@ series_check(struct client *c)
 		if (!client_insist(c, &r, "VACUUM m"))
 			return;
 	}
+	check_expiry(c);
 }
 
 const struct scenario scenario_series = {

@@ -1,5 +1,6 @@
 #include "storage/read/scan_series.h"
 
+#include "base/mutate.h"
 #include "expr/func.h"
 #include "expr/pushdown/groups.h"
 #include "expr/series/aggregate.h"
@@ -131,7 +132,7 @@ st_scan_series_open(struct st_scan *s, const struct expr *filter)
 	if (!ex_is_series(s->table))
 		return;
 	now = s->as_of.stamp ? s->as_of.stamp : st_now(s->node);
-	if (s->m->since > now)
+	if (s->m->since > now && !mutate("series_expiry_by_write"))
 		now = s->m->since;
 	x = s->series = NEW(s->arena, struct st_scan_series);
 	x->view = (struct st_series_view){.table = s->table,

@@ -700,6 +700,11 @@ feed_refused(struct feed *st, enum cl_refusal reason)
 		    sc->src->stmt, sc->arena, sc->what->table, reason);
 	if (reason == CL_REFUSE_OLDER)
 		return gw_source_older(sc->arena);
+	/* A probe falls back on the local entries, which need no quorum. */
+	if (reason == CL_REFUSE_INDEX && sc->what->table->index)
+		return ERR(sc->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "the replica may lack entries of index \"%.*s\"",
+		    STR_FMT(sc->what->table->index->name));
 	if (reason == CL_REFUSE_LOCKED)
 		TRY(gw_table_await_read(sc->src->stmt, sc->arena,
 		    sc->what->table->id, gw_peer_member(st->peer)));

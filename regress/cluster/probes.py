@@ -112,4 +112,23 @@ def serializable_relies_on_values_that_nobody_had():
         check(False, "it was committed")
 
 
+@claim
+def consistency_one_finds_old_rows_by_a_new_index():
+    cur = cluster.connect().cursor()
+    cur.execute("create table old (id int primary key, n int)")
+    cur.execute("insert into old select i, -i from generate_series(1, 50) i")
+    cur.execute("create unique index on old (n)")
+    cur.execute("set consistency one")
+    for i in range(1, 51):
+        cur.execute("select %s from old where n = %d" % ("id" if i % 2 else "count(*)", -i))
+        equal(cur.fetchall(), [(i if i % 2 else 1,)])
+
+    def probes():
+        cur.execute("explain analyze select id from old where n = -1")
+        plan = str(cur.fetchall())
+        return "Probe: 1 value" in plan and "Given Up" not in plan
+
+    wait_for(lambda: all(probes() for _ in range(10)), 30, "idle replicas answer probes")
+
+
 main(before)

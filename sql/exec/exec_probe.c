@@ -65,6 +65,18 @@ look_end(const struct look *l, enum sql_probed *how)
 	return NULL;
 }
 
+/* A replica refuses the scan while it may still be applying the index's build.
+ */
+static struct err *
+look_failed(const struct look *l, struct err *e, enum sql_probed *how)
+{
+	*how = SQL_PROBE_WRITTEN;
+	return l->src->lags &&
+		       err_is(e, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE)
+		   ? NULL
+		   : e;
+}
+
 struct err *
 sql_probe_owners(struct sql_exec *x, struct arena *a, const struct sql_probe *p,
     struct sql_owners *out, enum sql_probed *how)
@@ -88,8 +100,10 @@ sql_probe_owners(struct sql_exec *x, struct arena *a, const struct sql_probe *p,
 		out->keys[out->n++] = arena_str(x->arena, entry.vals[0].u.s);
 	}
 	x->src->ops->scan_close(sc);
-	if (e || more)
-		return e;
+	if (e)
+		return look_failed(&l, e, how);
+	if (more)
+		return NULL;
 	out->n = sql_distinct_keys(out->keys, out->n);
 	return look_end(&l, how);
 }
@@ -99,9 +113,10 @@ sql_probe_count(struct sql_exec *x, struct arena *a, const struct sql_probe *p,
     uint64_t *count, enum sql_probed *how)
 {
 	struct look l = {.src = x->src, .arena = a};
+	struct err *e;
 
 	TRY(look_begin(&l, p));
 	l.req.count_only = true;
-	TRY(x->src->ops->scan_count(x->src, a, &l.req, count));
-	return look_end(&l, how);
+	e = x->src->ops->scan_count(x->src, a, &l.req, count);
+	return e ? look_failed(&l, e, how) : look_end(&l, how);
 }

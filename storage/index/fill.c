@@ -9,6 +9,7 @@
 #include "storage/index/read_ahead.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/pace.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/history.h"
 #include "storage/rows/slice.h"
@@ -17,11 +18,9 @@
 /* Of a group without recent writes, which a long slice does not delay. */
 #define QUIET_ROWS  8192u
 #define TURN_SLICES 16u /* of one index, before the next one has its turn */
-/* Followers must not fall far behind, because they may have to take over. */
-#define LEADERS_FIRST_US 1000000u
-#define OPEN_US          1000000u
-#define FULL_US          100000u
-#define TURN_US          1000000u
+#define OPEN_US     1000000u
+#define FULL_US     100000u
+#define TURN_US     1000000u
 /* The slices of a computed index start small, and grow while they are short. */
 #define FIRST_ROWS    8u
 #define LONG_SLICE_US 200000u
@@ -598,7 +597,7 @@ puts_leaders_first(const struct st_node *n, uint32_t index)
 	const struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&index));
 
 	return def && def->state == CL_INDEX_BUILDING && s && !n->witness &&
-	       world_mono_us(n->world) < s->begun_us + LEADERS_FIRST_US;
+	       world_mono_us(n->world) < s->begun_us + ST_LEADERS_FIRST_US;
 }
 
 /* Runs a slice in each group that is at the position of group `first`. Returns
@@ -615,7 +614,6 @@ fill_together(struct st_node *n, const struct cl_placement *p,
 		def->entries && def->state == CL_INDEX_BUILDING && !s->outdated,
 	    .table = def->table,
 	    .index = def->id,
-	    .rows_max = QUIET_ROWS / 2,
 	    .bytes_max = n->conf.resync_page,
 	    .groups = NEW_N(scratch->arena, struct st_ahead_group, p->n_slots)};
 	uint32_t wanted = 0, slices = 0;
@@ -628,6 +626,8 @@ fill_together(struct st_node *n, const struct cl_placement *p,
 			(struct st_gid){p->id, (uint16_t)i, p->slots[i].epoch});
 		wanted += r.groups[i].wanted;
 	}
+	/* The slices of a single group keep pace with its loads. */
+	r.rows_max = wanted > 1 ? QUIET_ROWS / 2 : QUIET_ROWS;
 	if (wanted > 1 || r.derives)
 		engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ,
 		    st_read_ahead_job, &r);
@@ -780,7 +780,7 @@ await_work(struct st_node *n)
 
 	if (cl_linked_count(
 		n->catalog.snap, CL_LINK_INDEX_STATE, CL_INDEX_BUILDING))
-		until_us = world_mono_us(n->world) + LEADERS_FIRST_US;
+		until_us = world_mono_us(n->world) + ST_LEADERS_FIRST_US;
 	if (cond_wait(&n->fill.wake, until_us) == WAKE_DEADLINE)
 		n->fill.wanted = true;
 }

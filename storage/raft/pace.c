@@ -17,9 +17,6 @@
 #define APPLY_US 10000u
 /* The most log entries of an index build that a follower postpones. */
 #define LOADS_MAX 32u
-#define LOADS_US  1000000u /* from the first one on */
-/* After this wait for them, a read treats the follower as any that lags. */
-#define CATCH_UP_US 2000000u
 /* Of the committed entries that a follower has yet to apply, estimated from so
  * many of them. */
 #define BACKLOG_BYTES   (128u << 20)
@@ -334,14 +331,14 @@ is_young_build(const struct st_group *g, uint32_t id)
 	if (id > g->pace->load_index) {
 		g->pace->load_index = id;
 		g->pace->load_until_us =
-		    world_mono_us(g->node->world) + LOADS_US;
+		    world_mono_us(g->node->world) + ST_LEADERS_FIRST_US;
 	}
 	return id == g->pace->load_index &&
 	       world_mono_us(g->node->world) < g->pace->load_until_us;
 }
 
 /* Whether the log entry only writes entry rows of an index whose followers
- * wait. No query reads those rows before the index is public. */
+ * wait. A replica that lacks them refuses probes (read/scan.c). */
 static bool
 is_load(const struct st_group *g, uint64_t index)
 {
@@ -391,25 +388,6 @@ st_pace_apply_later(struct st_group *g)
 		    g->node->world, &p->apply, p->apply_after_us, apply_ev, g);
 	p->apply_set = true;
 	return true;
-}
-
-void
-st_pace_catch_up(struct st_group *g, uint64_t deadline_us)
-{
-	uint64_t index = g->committed, until;
-
-	if (!g->pace || g->applied >= g->pace->last_load)
-		return;
-	until = world_mono_us(g->node->world) + CATCH_UP_US;
-	if (g->state == ST_GROUP_FOLLOWING && g->want_all < index)
-		g->want_all = index;
-	st_group_committed(g);
-	while (g->applied < index &&
-	       cond_wait(&g->changed,
-		   until < deadline_us ? until : deadline_us) == WAKE_EVENT)
-		continue;
-	if (world_mono_us(g->node->world) >= until)
-		g->pace->last_load = 0;
 }
 
 /* A witness, or a copy that is being resynchronized, may need further entries

@@ -39,12 +39,13 @@ void st_pace_release(struct st_group *g);
 
 /* ---- a follower's applies ---- */
 
+/* Followers postpone the backfill and the loads of a new index for so long.
+ * They must not fall far behind, because they may have to take over. */
+#define ST_LEADERS_FIRST_US 1000000u
+
 /* True if the group is to apply its committed entries later; a timer then calls
  * st_group_committed. */
 bool st_pace_apply_later(struct st_group *g);
-/* In a fiber, before a read: waits until the replica has applied the load of an
- * index that it has postponed. A lookup would otherwise miss old rows. */
-void st_pace_catch_up(struct st_group *g, uint64_t deadline_us);
 /* True if so many committed entries wait in memory to be applied that the
  * follower is to accept no more for now. */
 bool st_pace_is_swamped(const struct st_group *g);

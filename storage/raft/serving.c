@@ -5,7 +5,6 @@
 #include "storage/raft/adopted.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
-#include "storage/raft/pace.h"
 #include "storage/raft/replicate.h"
 
 static void
@@ -24,8 +23,6 @@ begin_any(struct st_serving *s, uint64_t catalog)
 		struct st_group *g = st_group_open(
 		    s->node, s->gids[i], catalog, s->deadline_us, &s->why);
 
-		if (g && st_group_complete(g))
-			st_pace_catch_up(g, s->deadline_us);
 		/* One that is to become a member may have nothing yet. */
 		if (g &&
 		    (!st_group_complete(g) ||

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/key.h"
 #include "cluster/scan_hints.h"
@@ -366,6 +367,21 @@ end_before_chunks(struct st_scan *s, uint32_t index)
 	m->end = CL_CHUNKS_FROM;
 }
 
+/* A replica that lags may have old rows without the entry rows that a build has
+ * added for them. Those are stamped below the index's publication. */
+static bool
+may_lack_entry_rows(const struct st_scan *s, const struct st_serving *on)
+{
+	const struct cl_object *o;
+
+	if (on->consistency != CL_ONE || s->node->witness || !s->table ||
+	    !s->table->index || mutate("probe_of_lagging_replica"))
+		return false;
+	o = cl_find(s->node->catalog.snap, CL_INDEX, s->table->id);
+	return !o || o->u.index.state != CL_INDEX_PUBLIC ||
+	       !st_snapshot_reached(on, o->stamp);
+}
+
 /* index 0: by primary key. */
 static struct err *
 scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
@@ -409,6 +425,8 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	why = find_table(s, ask->catalog, ask->deadline_us);
 	if (!why && s->ranged)
 		why = st_scan_check_owners(s, &on);
+	if (!why && may_lack_entry_rows(s, &on))
+		why = CL_REFUSE_INDEX;
 	if (!why && index)
 		why = find_index(s, index);
 	if (!why)

@@ -13,20 +13,26 @@ refuse(struct st_serving *on, enum cl_refusal why)
 	return false;
 }
 
+static void
+append_empty(struct st_group *g)
+{
+	const struct st_entry empty = {.kind = ST_ENTRY_EMPTY};
+	struct st_pending *p = engine_writable(g->node->engine)
+				   ? st_propose_begin(g, &empty)
+				   : NULL;
+
+	if (p)
+		st_pending_unref(p);
+}
+
 /* A successor stamps its entries more than CL_READ_BOUND above the last one in
  * its log. A leader that cannot append one has to rely on the clocks. */
 static void
 log_bound(struct st_group *g, cl_stamp stamp)
 {
-	const struct st_entry empty = {.kind = ST_ENTRY_EMPTY};
-	struct st_pending *p;
-
-	if (g->last_stamp + CL_READ_BOUND >= stamp ||
-	    !engine_writable(g->node->engine) || mutate("read_bound_unlogged"))
-		return;
-	p = st_propose_begin(g, &empty);
-	if (p)
-		st_pending_unref(p);
+	if (g->last_stamp + CL_READ_BOUND < stamp &&
+	    !mutate("read_bound_unlogged"))
+		append_empty(g);
 }
 
 static bool
@@ -87,6 +93,33 @@ st_snapshot_fence(struct st_serving *on, uint64_t snapshot, bool strict)
 		if (!await_fence(on, i, snapshot))
 			return refuse(on, CL_REFUSE_LEADER);
 	return true;
+}
+
+static bool
+has_applied(const struct st_group *g, cl_stamp stamp)
+{
+	const struct list *parts = g->txns ? st_txns_parts(g->txns) : NULL;
+
+	return g->applied_stamp >= stamp &&
+	       (!parts || list_empty(parts) ||
+		   LIST_ENTRY(parts->next, struct st_part, link)->e.stamp >
+		       stamp);
+}
+
+bool
+st_snapshot_reached(const struct st_serving *on, cl_stamp stamp)
+{
+	bool all = true;
+
+	for (size_t i = 0; i < on->n; i++) {
+		struct st_group *g = on->groups[i];
+
+		all = all && st_group_loaded(g) && has_applied(g, stamp);
+		if (g->state == ST_GROUP_LEADING && g->last_stamp < stamp &&
+		    st_clock_serve(on->node, stamp))
+			append_empty(g);
+	}
+	return all;
 }
 
 /* Its commit may have been acknowledged, with a stamp above this group's. */

@@ -20,4 +20,9 @@ struct st_as_of st_snapshot_begin(const struct st_serving *on,
 enum cl_refusal st_snapshot_end(
     const struct st_serving *on, const struct st_as_of *at);
 
+/* In a fiber, for CONSISTENCY ONE: whether these replicas are known to have
+ * applied every write up to the stamp. The leader of an idle group appends an
+ * empty entry, from which its replicas will know. */
+bool st_snapshot_reached(const struct st_serving *on, cl_stamp stamp);
+
 #endif

@@ -4,6 +4,7 @@
 #include "storage/raft/follow.h"
 
 #include "regress/lib/cu.h"
+#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
 #include "storage/raft/log.h"
@@ -557,7 +558,71 @@ the_engine_stays_open_for_what_is_applied_at_any_moment_of_a_stop(void)
 	}
 }
 
+/* ---- probes of a new index ---- */
+
+/* Counts the index's entry rows at one replica; -1 if the replica refuses. */
+static int64_t
+entries_at(struct st_node *n, uint32_t index)
+{
+	struct node_rig there = nr;
+	struct nr_scan s = {
+	    .table = cl_catalog_table(st_catalog_pin(n, nr.r.arena), index),
+	    .flags = CL_SCAN_COUNT,
+	    .consistency = CL_ONE};
+
+	there.node = n;
+	(void)nr_scan(&there, &s);
+	CHECK(!s.sqlstate[0] && (!s.reason || s.reason == CL_REFUSE_INDEX));
+	return s.reason ? -1 : (int64_t)s.count;
+}
+
+static int64_t
+entries_soon(struct st_node *n, uint32_t index)
+{
+	for (int i = 0; i < RIG_WAIT_MS && entries_at(n, index) < 0; i++)
+		rig_sleep(&nr.r, 1000);
+	return entries_at(n, index);
+}
+
+static void
+probed_while_behind(struct rig *r)
+{
+	static const struct cl_index_column n = {.column = 3, .type = EX_INT8};
+	struct cl_index x = {
+	    .name = STR("u_n"), .n_columns = 1, .columns = &n, .unique = true};
+	const struct cl_table *t;
+	struct st_group *behind;
+	struct st_gid gid;
+	struct second s;
+
+	(void)r;
+	nr.groups = 1;
+	gid = both_members(&s);
+	t = nr_table(&nr, "u");
+	MUST(first_leads(gid));
+	MUST(NR_DO(&nr, .table = t, .id = 1, .v = "v") == CL_APPLIED);
+	behind = group_at(s.node, gid);
+	st_group_hold(behind);
+	x.table = t->id;
+	MUST(nr_index_built(&nr, nr_index(&nr, &x)) == CL_INDEX_PUBLIC);
+	MUST(st_catalog_wait(s.node, st_node_catalog_version(nr.node), soon()));
+	CHECK(entries_soon(nr.node, x.id) == 1);
+	CHECK(entries_at(s.node, x.id) == -1);
+	st_group_release(behind);
+	CHECK(entries_soon(s.node, x.id) == 1);
+	stop_second(&s);
+	nr_node_stop(&nr);
+}
+
+static void
+a_follower_refuses_probes_until_it_has_applied_the_build(void)
+{
+	on_cluster(probed_while_behind);
+}
+
 CU_MAIN("follow",
+    {"a_follower_refuses_probes_until_it_has_applied_the_build",
+	a_follower_refuses_probes_until_it_has_applied_the_build},
     {"the_engine_stays_open_for_what_is_applied_at_any_moment_of_a_stop",
 	the_engine_stays_open_for_what_is_applied_at_any_moment_of_a_stop},
     {"a_commit_index_counts_in_its_own_ballot_only",

@@ -435,6 +435,7 @@ nr_scan(struct node_rig *nr, struct nr_scan *s)
 	    .start = s->start,
 	    .end = s->end,
 	    .flags = s->flags,
+	    .consistency = s->consistency,
 	    .filter = s->filter,
 	    .columns = columns,
 	    .n_columns = s->n_columns,

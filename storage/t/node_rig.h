@@ -92,7 +92,7 @@ struct nr_scan {
 	uint32_t index;         /* 0: by primary key */
 	const uint16_t *ranges; /* of slots, by id; none: all groups */
 	uint32_t n_ranges;
-	uint8_t flags;
+	uint8_t flags, consistency;
 	struct str filter, start, end;
 	const struct cl_key_range *among;
 	uint32_t n_among;

@@ -335,12 +335,15 @@ cl_key_prefix(struct buf *b, uint32_t table, uint16_t slot)
 bool
 cl_key_split(struct str key, uint32_t *table, uint16_t *slot, struct str *rest)
 {
-	struct cur c = cur_of(key);
+	static const uint8_t zeros[CL_KEY_PREFIX];
+	bool whole = key.len >= CL_KEY_PREFIX;
+	const uint8_t *p = whole ? (const uint8_t *)key.p : zeros;
 
-	*table = cur_be32(&c);
-	*slot = cur_be16(&c);
-	*rest = cur_ok(&c) ? str_skip(key, CL_KEY_PREFIX) : STR_NONE;
-	return cur_ok(&c);
+	*table = (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 |
+		 (uint32_t)p[2] << 8 | p[3];
+	*slot = (uint16_t)(p[4] << 8 | p[5]);
+	*rest = whole ? str_skip(key, CL_KEY_PREFIX) : STR_NONE;
+	return whole;
 }
 
 int

@@ -12,7 +12,9 @@
 
 #define ENGINE_MAGIC 0x454e5754u
 #define DONE_BATCH   64
-#define INLINE_MAX   8 /* light writes in one turn of the loop */
+/* A job that has written so much is reported before the next one runs. */
+#define BULK_BYTES (64u << 10)
+#define INLINE_MAX 8 /* light writes in one turn of the loop */
 /* The flush thread polls for POLL_US before it sleeps, if its last flush was of
  * at most LONE_BYTES and it had waited at most LONE_GAP_US for that. */
 #define POLL_US     250u
@@ -203,7 +205,8 @@ worker_main(void *arg)
 			}
 			st_wt_run(&w->kv, job);
 			list_push(&done, &job->link);
-			if (++n % DONE_BATCH == 0)
+			if (++n % DONE_BATCH == 0 ||
+			    w->kv.churn.written >= BULK_BYTES)
 				hand_back(w->engine, &done, NULL);
 		}
 		if (!list_empty(&done))

@@ -291,6 +291,8 @@ st_segments_write(struct st_segment_job *j, struct str first, struct str last)
 
 	if (!c || mutate("segment_outlives_write"))
 		return;
+	if (table && table == j->uncached && table == table_of(first))
+		return;
 	if (cl_key_is_interleaved(first))
 		from = str_skip(first, CL_KEY_PREFIX);
 	if (cl_key_is_interleaved(last))
@@ -310,6 +312,8 @@ st_segments_write(struct st_segment_job *j, struct str first, struct str last)
 		r->written = true;
 		drop_content(c, r);
 	}
+	if (!range_at(c, i, table) && !(i && range_at(c, i - 1, table)))
+		j->uncached = table;
 	pthread_mutex_unlock(&c->lock);
 }
 

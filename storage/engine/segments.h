@@ -54,6 +54,10 @@ struct st_segment_job {
 	struct st_segments *cache; /* NULL: there is none */
 	uint64_t ended; /* the writers up to this one precede the transaction */
 	uint64_t number; /* 0 until the job writes a row */
+	/* A table that had no range at one of its writes, or 0. Newer ranges
+	 * count as written by the job, so it reports no further writes to it.
+	 */
+	uint32_t uncached;
 	struct list link;
 	bool serves_gets;              /* kv_get may answer from the cache */
 	const struct st_segment *held; /* by the last such answer */

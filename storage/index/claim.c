@@ -248,7 +248,7 @@ st_claim_all(struct st_claims *c)
 
 	if (c->resumed)
 		c->resumed = st_claims_lookup(c);
-	if (c->loads)
+	if (c->loads && c->sorted)
 		st_claims_load(c);
 	if (c->again)
 		peek_first(c);

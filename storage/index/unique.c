@@ -42,7 +42,10 @@ struct backfill {
 	uint32_t batch_rows;
 	bool again, resumed; /* as in struct st_claims */
 	struct str why;      /* not empty: the index has failed */
-	uint8_t session[16];
+	/* Batches alternate between two sessions, because a group refuses an
+	 * operation that a later one of its session has overtaken. */
+	uint8_t sessions[2][16];
+	uint32_t batches;
 	uint64_t sequence;
 };
 
@@ -76,7 +79,7 @@ backfill_of(struct st_node *n, uint32_t index)
 	for (uint32_t i = 0; i < b->n_slots; i++)
 		buf_init(&b->walks[i].upto, a);
 	b->batch_rows = ST_CLAIMS_MAX;
-	world_random(n->world, b->session, sizeof b->session);
+	world_random(n->world, b->sessions, sizeof b->sessions);
 	map_put(n->unique.walks, MAP_KEY(&index), b);
 	return b;
 }
@@ -409,14 +412,20 @@ commit_batch(struct st_claims *c, struct backfill *b)
 	return got != ST_CLAIM_LATER;
 }
 
-/* ---- a turn: each batch is read while the previous one is committed ---- */
+/* ---- a turn ----
+ * Two batches are in flight, so that one is read and replicated while the other
+ * is applied. Loads are safe in any order; the positions advance in row order.
+ */
+
+enum stage { IDLE, LOADING, READING };
 
 struct batch {
 	struct st_scratch *scratch;
 	struct backfill *backfill;
 	struct st_claims c;
-	bool reading, read;
-	struct cond ended; /* the reading */
+	enum stage stage;
+	bool read;         /* its rows are valid */
+	struct cond ended; /* a stage */
 };
 
 /* The batch has no spans if no shard is ready. */
@@ -433,7 +442,7 @@ batch_new(struct st_node *n, struct backfill *b)
 	*c = (struct st_claims){.node = n,
 	    .arena = s->arena,
 	    .catalog = st_catalog_pin(n, s->arena),
-	    .session = b->session,
+	    .session = b->sessions[b->batches++ % 2],
 	    .sequence = &b->sequence,
 	    .rows_max = b->batch_rows};
 	c->def = cl_catalog_index(c->catalog, b->index);
@@ -471,17 +480,11 @@ continue_spans(struct st_claims *c, const struct st_claims *before)
 	c->n_spans = kept;
 }
 
-/* The positions are saved here, where the wait for the engine delays no load.
- */
 static void
-read_batch(void *arg)
+read_batch(struct batch *x)
 {
-	struct batch *x = arg;
-
-	save_positions(x->c.node, x->backfill);
-	x->read = x->c.n_spans && st_claims_read(&x->c);
-	x->reading = false;
-	cond_signal(&x->ended);
+	x->read = x->c.n_spans && st_claims_read(&x->c) &&
+		  is_steady(&x->c, x->backfill);
 }
 
 static bool
@@ -492,7 +495,28 @@ is_current(const struct st_claims *c)
 		   cl_catalog_version(c->catalog);
 }
 
-/* Starts to read the rows after `c`. Returns NULL if conflicts are likely. */
+static void
+read_and_load(void *arg)
+{
+	struct batch *x = arg;
+
+	read_batch(x);
+	x->stage = LOADING;
+	cond_signal(&x->ended);
+	if (x->read && x->c.loads && !x->backfill->resumed && is_current(&x->c))
+		st_claims_load(&x->c);
+	x->stage = IDLE;
+	cond_signal(&x->ended);
+}
+
+static void
+await_end_of(struct batch *x, enum stage stage)
+{
+	while (x->stage >= stage)
+		cond_wait_hard(&x->ended);
+}
+
+/* Starts the batch after `c`. Returns NULL if conflicts are likely. */
 static struct batch *
 begin_next(const struct st_claims *c, struct backfill *b)
 {
@@ -503,9 +527,9 @@ begin_next(const struct st_claims *c, struct backfill *b)
 	x = batch_new(c->node, b);
 	if (x->c.n_spans)
 		continue_spans(&x->c, c);
-	x->reading = true;
+	x->stage = READING;
 	fiber_spawn(
-	    c->node->world, "unique read", FIBER_STACK_NODE, read_batch, x);
+	    c->node->world, "unique batch", FIBER_STACK_NODE, read_and_load, x);
 	return x;
 }
 
@@ -516,10 +540,10 @@ await_next(struct batch *x, bool wanted)
 {
 	if (!x)
 		return NULL;
-	while (x->reading)
-		cond_wait_hard(&x->ended);
+	await_end_of(x, READING);
 	if (wanted && x->read && is_current(&x->c))
 		return x;
+	await_end_of(x, LOADING);
 	st_scratch_free(x->scratch);
 	return NULL;
 }
@@ -553,8 +577,10 @@ one_turn(struct st_node *n, struct backfill *b)
 		struct batch *next = NULL;
 		bool on = !c->n_spans && !b->wanted, whole;
 
-		if (x->read && is_steady(c, b)) {
+		if (x->read) {
 			next = i < TURN_BATCHES ? begin_next(c, b) : NULL;
+			save_positions(n, b);
+			await_end_of(x, LOADING);
 			c->again = b->again;
 			c->resumed = b->resumed;
 			on = commit_batch(c, b);

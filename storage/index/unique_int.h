@@ -48,7 +48,8 @@ struct st_claims {
 	uint32_t rows_max;     /* to read */
 	struct st_claim *list; /* by span and key */
 	uint32_t n;
-	struct st_claim **sorted; /* by the entry's shard and key */
+	/* By the entry's shard and key; NULL after the load. */
+	struct st_claim **sorted;
 	/* A write that the batch has not seen commits above this stamp. */
 	cl_stamp as_of;
 	bool loads;     /* st_claims_load may be used */

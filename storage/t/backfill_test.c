@@ -8,7 +8,7 @@
 #include "storage/txn/rowlocks.h"
 
 #define SLOTS 4
-#define ROWS  (ST_CLAIMS_MAX + 600u)
+#define ROWS  (2 * ST_CLAIMS_MAX + 600u) /* two batches are in flight */
 
 static struct node_rig nr;
 static void (*body)(void);
@@ -212,10 +212,12 @@ first_batch(void)
 	if (variant == DUPLICATE)
 		put(id_in(SLOTS - 1, false), early_id);
 	build_stamp = nr_stamp(&nr, table, early_id);
-	slow = true; /* keeps the second batch away */
+	slow = true; /* keeps the third batch away */
 	index_id = nr_index(&nr, &x);
-	while (!records(KV_META, 0))
+	for (int i = 0; !records(KV_META, 0); i++) {
+		MUST(i < 10000);
 		rig_sleep(&nr.r, 10000);
+	}
 	if (variant != KEEP_POSITIONS)
 		(void)records(KV_META, SLOTS);
 	/* Only a backfill that goes back would restore this entry. */
@@ -293,7 +295,7 @@ duplicates_fail_an_index_unless_its_entries_are_supplied(void)
 
 /* ---- reading ahead ---- */
 
-/* The first batch stops at a locked row, when the second has been read. */
+/* The first batch stops at a locked row, when the second has been loaded. */
 static void
 locked_row(void)
 {
@@ -316,7 +318,7 @@ locked_row(void)
 	     !locked.reason);
 	index_id = nr_index(&nr, &x);
 	rig_sleep(&nr.r, 1000000);
-	CHECK(records(KV_ROWS, 0) == ST_CLAIMS_AT_ONCE - 1);
+	CHECK(records(KV_ROWS, 0) == rows - 1);
 	st_unlock_serve(nr.node,
 	    &(struct cl_unlock){.session = lock.session, .age = lock.age});
 	CHECK(nr_index_built(&nr, index_id) == CL_INDEX_PUBLIC);

@@ -117,8 +117,8 @@ drop(struct conv *c, const DropStmt *q, struct sql_drop *s)
 	s->concurrently = q->concurrent;
 	s->names.items =
 	    NEW_N(c->arena, struct sql_name, (size_t)list_length(q->objects));
-	foreach(lc, q->objects) s->names.items[s->names.n++] =
-	    object_name(c, lfirst(lc));
+	foreach (lc, q->objects)
+		s->names.items[s->names.n++] = object_name(c, lfirst(lc));
 }
 
 static void
@@ -131,8 +131,7 @@ drop_role(struct conv *c, const DropRoleStmt *q, struct sql_drop *s)
 	s->if_exists = q->missing_ok;
 	s->names.items =
 	    NEW_N(c->arena, struct sql_name, (size_t)list_length(q->roles));
-	foreach(lc, q->roles)
-	{
+	foreach (lc, q->roles) {
 		const RoleSpec *r = lfirst_node(RoleSpec, lc);
 
 		if (r->roletype != ROLESPEC_CSTRING)
@@ -379,8 +378,7 @@ constraints(struct conv *c, const List *list)
 
 	cs.items =
 	    NEW_N(c->arena, struct sql_constraint, (size_t)list_length(list));
-	foreach(lc, list)
-	{
+	foreach (lc, list) {
 		const Constraint *q = lfirst_node(Constraint, lc);
 		const char *wrong;
 
@@ -451,8 +449,7 @@ table_elements(struct conv *c, const List *list, struct sql_create_table *s)
 	s->columns = NEW_N(c->arena, struct sql_column_def, n);
 	s->constraints.items = NEW_N(c->arena, struct sql_constraint, n);
 	s->likes = NEW_N(c->arena, struct sql_like, n);
-	foreach(lc, list)
-	{
+	foreach (lc, list) {
 		const Node *e = lfirst(lc);
 
 		if (IsA(e, ColumnDef))
@@ -559,8 +556,9 @@ composite_type(
 	s->name = relation(c, q->typevar);
 	s->fields = NEW_N(c->arena, struct sql_column_def,
 	    (size_t)list_length(q->coldeflist));
-	foreach(lc, q->coldeflist) column_def(
-	    c, lfirst_node(ColumnDef, lc), &s->fields[s->n_fields++]);
+	foreach (lc, q->coldeflist)
+		column_def(
+		    c, lfirst_node(ColumnDef, lc), &s->fields[s->n_fields++]);
 }
 
 static void
@@ -571,8 +569,7 @@ range_type(struct conv *c, const CreateRangeStmt *q, struct sql_create_type *s)
 	s->form = SQL_TYPE_RANGE;
 	s->name = name_of(c, q->typeName, -1);
 	s->options = options(c, q->params);
-	foreach(lc, q->params)
-	{
+	foreach (lc, q->params) {
 		const DefElem *d = lfirst_node(DefElem, lc);
 
 		if (strcmp(d->defname, "subtype") == 0 && d->arg &&
@@ -873,8 +870,9 @@ alter_table(struct conv *c, const AlterTableStmt *q, struct sql_alter_table *s)
 	s->if_exists = q->missing_ok;
 	s->cmds =
 	    NEW_N(c->arena, struct sql_alter_cmd, (size_t)list_length(q->cmds));
-	foreach(lc, q->cmds)
-	    alter_cmd(c, lfirst_node(AlterTableCmd, lc), &s->cmds[s->n_cmds++]);
+	foreach (lc, q->cmds)
+		alter_cmd(
+		    c, lfirst_node(AlterTableCmd, lc), &s->cmds[s->n_cmds++]);
 }
 
 /* ---- sequences ---- */
@@ -911,8 +909,7 @@ create_schema(
 	s->if_not_exists = q->if_not_exists;
 	s->elements = NEW_N(
 	    c->arena, struct sql_stmt *, (size_t)list_length(q->schemaElts));
-	foreach(lc, q->schemaElts)
-	{
+	foreach (lc, q->schemaElts) {
 		s->elements[s->n_elements] = NEW(c->arena, struct sql_stmt);
 		defer(c, TASK_STMT, lfirst(lc), s->elements[s->n_elements++]);
 	}

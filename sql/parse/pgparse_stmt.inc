@@ -26,8 +26,7 @@ txn_modes(const List *list, struct sql_txn_modes *m)
 {
 	const ListCell *lc;
 
-	foreach(lc, list)
-	{
+	foreach (lc, list) {
 		const DefElem *d = lfirst_node(DefElem, lc);
 		const A_Const *k = castNode(A_Const, d->arg);
 
@@ -146,8 +145,8 @@ copy(struct conv *c, const CopyStmt *q, struct sql_copy *s)
 		s->table = relation(c, q->relation);
 	s->columns = NEW_N(
 	    c->arena, struct sql_column_name, (size_t)list_length(q->attlist));
-	foreach(lc, q->attlist) s->columns[s->n_columns++].name =
-	    dup(c, strVal(lfirst(lc)));
+	foreach (lc, q->attlist)
+		s->columns[s->n_columns++].name = dup(c, strVal(lfirst(lc)));
 	if (q->query && IsA(q->query, SelectStmt) &&
 	    leftmost_select(q->query)->intoClause)
 		fail(c, -1, NOT_SUPPORTED,
@@ -166,8 +165,9 @@ prepare(struct conv *c, const PrepareStmt *q, struct sql_prepare_stmt *s)
 	s->name = dup(c, q->name);
 	s->types = NEW_N(
 	    c->arena, struct sql_typename, (size_t)list_length(q->argtypes));
-	foreach(lc, q->argtypes)
-	    type_into(c, lfirst_node(TypeName, lc), &s->types[s->n_types++]);
+	foreach (lc, q->argtypes)
+		type_into(
+		    c, lfirst_node(TypeName, lc), &s->types[s->n_types++]);
 	s->stmt = inner(c, q->query);
 }
 
@@ -210,8 +210,7 @@ vacuum(struct conv *c, const VacuumStmt *q, struct sql_vacuum *s)
 	    NEW_N(c->arena, struct sql_name, (size_t)list_length(q->rels));
 	s->columns = NEW_N(
 	    c->arena, struct sql_vacuum_columns, (size_t)list_length(q->rels));
-	foreach(lc, q->rels)
-	{
+	foreach (lc, q->rels) {
 		const VacuumRelation *r = lfirst_node(VacuumRelation, lc);
 		struct sql_vacuum_columns *columns = &s->columns[s->tables.n];
 

@@ -14,9 +14,22 @@ SELECT count(*) FROM (SELECT v FROM fact JOIN kind ON kind.id = kind, LATERAL (S
     WHERE name = 'int') s WHERE v > 10;
 
 -- Past rows violate constraints that were added later.
-SELECT FROM pg_sleep(0.02);
-SELECT now() AS before \gset
-SELECT FROM pg_sleep(0.02);
+-- Waits for a time that has all rows. Later writes commit after a time that was read.
+CREATE FUNCTION loaded_at() RETURNS timestamptz LANGUAGE plpgsql AS $$
+DECLARE
+    moment timestamptz;
+    seen bigint := 0;
+BEGIN
+    WHILE seen < 1500 LOOP
+        moment := clock_timestamp();
+        BEGIN
+            EXECUTE format('SELECT count(id) FROM fact AS OF SYSTEM TIME %L', moment) INTO seen;
+        EXCEPTION WHEN snapshot_too_old THEN
+        END;
+    END LOOP;
+    RETURN moment;
+END $$;
+SELECT loaded_at() AS before \gset
 UPDATE fact SET n = id WHERE id <= 3;
 ALTER TABLE fact ADD UNIQUE (n), ALTER n SET NOT NULL;
 ANALYZE fact;

@@ -6,6 +6,7 @@
 #include "cluster/oid.h"
 #include "expr/index.h"
 #include "expr/index_libraries.h"
+#include "sql/constraint/backfilled.h"
 
 struct sql_unique {
 	uint32_t n;
@@ -320,6 +321,20 @@ sql_unique_held(const struct sql_unique *u, struct sql_source *src,
 		rows[r].held = held + (size_t)r * u->n;
 		rows[r].seen = seen + (size_t)r * u->n;
 	}
+	return NULL;
+}
+
+struct err *
+sql_unique_backfilled(const struct sql_unique *u, struct sql_source *src,
+    struct arena *a, struct sql_unique_row *rows, uint32_t n, bool *out)
+{
+	const enum sql_held *before = rows->held;
+
+	TRY(sql_unique_held(u, src, a, rows, n));
+	*out = false;
+	for (size_t i = 0; i < (size_t)n * u->n && !*out; i++)
+		*out = before[i] == SQL_HELD_BY_NONE &&
+		       rows->held[i] != SQL_HELD_BY_NONE;
 	return NULL;
 }
 

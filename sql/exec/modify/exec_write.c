@@ -3,6 +3,7 @@
  * judges them again, and writes what is left. */
 #include "base/map.h"
 #include "expr/table.h"
+#include "sql/constraint/backfilled.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route.h"
@@ -446,23 +447,6 @@ write_once(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
 	return settle(wr, es, n);
 }
 
-/* Sets *out if one of the rows has got an entry since add_edits. */
-static struct err *
-was_backfilled(struct writing *wr, uint32_t n, bool *out)
-{
-	const enum sql_held *before = wr->was->held;
-	const struct cl_index *index;
-	size_t entries = 0, at = 0;
-
-	while ((index = cl_index_each(wr->x->env->catalog, wr->table->id, &at)))
-		entries += index->entries ? n : 0;
-	TRY(sql_unique_held(wr->unique, wr->x->src, wr->arena, wr->was, n));
-	for (size_t i = 0; i < entries && !*out; i++)
-		*out = before[i] == SQL_HELD_BY_NONE &&
-		       wr->was->held[i] != SQL_HELD_BY_NONE;
-	return NULL;
-}
-
 /* The backfill of an index may add the entry of a row that was just locked. The
  * same edits are then written again, so that their triggers and functions run
  * only once.
@@ -486,7 +470,8 @@ sql_write_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		TRY(write_once(&wr, es, n, last));
 		again = false;
 		if (*n == given && wr.was->held && !x->alone)
-			TRY(was_backfilled(&wr, given, &again));
+			TRY(sql_unique_backfilled(
+			    c->unique, x->src, a, wr.was, given, &again));
 	}
 	return NULL;
 }

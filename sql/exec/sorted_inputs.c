@@ -1,4 +1,5 @@
 /* Nodes that combine sorted inputs, or hand them to joins. */
+#include "base/heap.h"
 #include "sql/exec/ordered.h"
 #include "sql/exec/spill/sorter.h"
 
@@ -14,8 +15,9 @@ struct merge {
 	struct sql_node node;
 	const struct sql_sort_key *keys;
 	uint32_t n_keys;
-	struct input *inputs, **heap;
-	uint32_t n_inputs, n;
+	struct input *inputs;
+	uint32_t n_inputs;
+	struct heap heap; /* the inputs that have a row */
 	bool started;
 };
 
@@ -29,26 +31,12 @@ advance(const struct merge *m, struct input *in)
 }
 
 static bool
-precedes(const struct input *x, const struct input *y)
+precedes(const void *left, const void *right)
 {
+	const struct input *x = left, *y = right;
 	int order = str_cmp(buf_view(&x->key), buf_view(&y->key));
 
 	return order ? order < 0 : x < y;
-}
-
-static void
-sift_down(struct merge *m, uint32_t at)
-{
-	struct input *in = m->heap[at];
-
-	for (uint32_t kid; (kid = 2 * at + 1) < m->n; at = kid) {
-		if (kid + 1 < m->n && precedes(m->heap[kid + 1], m->heap[kid]))
-			kid++;
-		if (precedes(in, m->heap[kid]))
-			break;
-		m->heap[at] = m->heap[kid];
-	}
-	m->heap[at] = in;
 }
 
 static struct err *
@@ -58,10 +46,8 @@ merge_start(struct merge *m)
 	for (uint32_t i = 0; i < m->n_inputs; i++) {
 		TRY(advance(m, &m->inputs[i]));
 		if (m->inputs[i].row)
-			m->heap[m->n++] = &m->inputs[i];
+			heap_push(&m->heap, &m->inputs[i], precedes);
 	}
-	for (uint32_t i = m->n / 2; i-- > 0;)
-		sift_down(m, i);
 	return NULL;
 }
 
@@ -69,17 +55,17 @@ static struct err *
 merge_next(struct sql_node *n, struct val **row)
 {
 	struct merge *m = (struct merge *)(void *)n;
+	struct input *in = heap_top(&m->heap);
 
 	TRY(sql_check_stack(n->x->arena, 0));
 	if (!m->started) {
 		TRY(merge_start(m));
-	} else if (m->n) {
-		TRY(advance(m, m->heap[0]));
-		if (!m->heap[0]->row)
-			m->heap[0] = m->heap[--m->n];
-		sift_down(m, 0);
+	} else if (in) {
+		TRY(advance(m, in));
+		heap_replace_top(&m->heap, in->row ? in : NULL, precedes);
 	}
-	*row = m->n ? m->heap[0]->row : NULL;
+	in = heap_top(&m->heap);
+	*row = in ? in->row : NULL;
 	return NULL;
 }
 
@@ -94,7 +80,7 @@ sql_merge_sorted_node(struct sql_exec *x, struct sql_node *const *children,
 	m->keys = keys;
 	m->n_keys = n_keys;
 	m->inputs = NEW_N(x->arena, struct input, n);
-	m->heap = NEW_N(x->arena, struct input *, n);
+	heap_init(&m->heap, x->arena, n);
 	m->n_inputs = n;
 	for (uint32_t i = 0; i < n; i++, link = &(*link)->right) {
 		*link = &m->inputs[i].link;

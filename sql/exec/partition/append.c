@@ -73,12 +73,12 @@ next_in_turn(struct append *p, struct val **row)
 /* ---- merging ---- */
 
 static bool
-precedes(const struct append *p, uint32_t x, uint32_t y)
+precedes(const void *left, const void *right)
 {
-	int order = str_cmp(
-	    buf_view(&p->branches[x]->key), buf_view(&p->branches[y]->key));
+	const struct branch *x = left, *y = right;
+	int order = str_cmp(buf_view(&x->key), buf_view(&y->key));
 
-	return order ? order < 0 : x < y;
+	return order ? order < 0 : x->number < y->number;
 }
 
 static bool
@@ -87,44 +87,20 @@ is_staged(const struct append *p, uint32_t branch)
 	return p->leaves.items[branch].stage != SQL_STAGE_ANY;
 }
 
-/* Puts the branch on the heap if it has another row. */
+/* Reads the next row of a branch; b->row is NULL at its end. */
 static struct err *
-push(struct append *p, uint32_t branch)
+advance(struct append *p, struct branch *b)
 {
-	struct branch *b = p->branches[branch];
-	uint32_t at = p->n_heap;
 	struct val *row;
 
 	TRY(pull(b, &row));
-	if (!row)
-		return NULL;
 	b->row = row;
 	b->key.len = 0;
-	if (p->leaves.merged > 1)
+	if (!row)
+		p->n_staged -= is_staged(p, b->number);
+	else if (p->leaves.merged > 1)
 		TRY(sql_sort_key_put(&b->key, p->keys, p->query->n_sort, row));
-	for (; at && precedes(p, branch, p->heap[(at - 1) / 2]);
-	     at = (at - 1) / 2)
-		p->heap[at] = p->heap[(at - 1) / 2];
-	p->heap[at] = branch;
-	p->n_heap++;
-	p->n_staged += is_staged(p, branch);
 	return NULL;
-}
-
-static void
-pop(struct append *p)
-{
-	uint32_t last = p->heap[--p->n_heap], at = 0, child;
-
-	p->n_staged -= is_staged(p, p->heap[0]);
-	for (; (child = 2 * at + 1) < p->n_heap; at = child) {
-		child += child + 1 < p->n_heap &&
-			 precedes(p, p->heap[child + 1], p->heap[child]);
-		if (!precedes(p, p->heap[child], last))
-			break;
-		p->heap[at] = p->heap[child];
-	}
-	p->heap[at] = last;
 }
 
 /* The partitions of SQL_STAGE_ANY are opened with the first stage. */
@@ -139,8 +115,12 @@ open_stage(struct append *p)
 		   leaves[end].stage == leaves[end - 1].stage))
 		end++;
 	TRY(open_until(p, end));
-	for (uint32_t i = first; i < end; i++)
-		TRY(push(p, i));
+	for (uint32_t i = first; i < end; i++) {
+		p->n_staged += is_staged(p, i);
+		TRY(advance(p, p->branches[i]));
+		if (p->branches[i]->row)
+			heap_push(&p->heap, p->branches[i], precedes);
+	}
 	return NULL;
 }
 
@@ -148,20 +128,20 @@ open_stage(struct append *p)
 static struct err *
 next_in_order(struct append *p, struct val **row)
 {
-	const struct val *least;
+	struct branch *b = heap_top(&p->heap);
 
-	if (p->n_heap) {
-		pop(p);
-		TRY(push(p, p->current));
+	if (b) {
+		TRY(advance(p, b));
+		heap_replace_top(&p->heap, b->row ? b : NULL, precedes);
 	}
 	while (!p->n_staged && p->opened < p->leaves.n)
 		TRY(open_stage(p));
-	if (!p->n_heap)
+	b = heap_top(&p->heap);
+	if (!b)
 		return NULL;
-	p->current = p->heap[0];
-	least = p->branches[p->current]->row;
+	p->current = b->number;
 	for (uint32_t i = p->query->n_sort; i < p->n_outs; i++)
-		p->flat[p->outs[i]->u.col] = least[i];
+		p->flat[p->outs[i]->u.col] = b->row[i];
 	*row = p->flat;
 	return NULL;
 }

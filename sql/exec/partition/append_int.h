@@ -2,6 +2,7 @@
 #ifndef SQL_EXEC_PARTITION_APPEND_INT_H
 #define SQL_EXEC_PARTITION_APPEND_INT_H
 
+#include "base/heap.h"
 #include "sql/exec/partition/append.h"
 #include "sql/exec/partition/leaves.h"
 
@@ -9,6 +10,7 @@
 
 /* The plan of one partition. */
 struct branch {
+	uint32_t number;               /* in `branches` */
 	const struct sql_query *query; /* with the partition for its ancestor */
 	struct sql_node *scan, *top;
 	bool ordered; /* the scan returns the query's order */
@@ -42,10 +44,9 @@ struct append {
 	/* The numbers of branches that are planned, have requested rows, and
 	 * have been read from. */
 	uint32_t planned, started, opened;
-	uint32_t window;  /* branches that may be started and not yet read */
-	uint32_t current; /* the branch of the last row */
-	uint32_t *heap;   /* the branches of a merge that have a row */
-	uint32_t n_heap;
+	uint32_t window;   /* branches that may be started and not yet read */
+	uint32_t current;  /* the branch of the last row */
+	struct heap heap;  /* the branches of a merge that have a row */
 	uint32_t n_staged; /* of these, those not of SQL_STAGE_ANY */
 };
 

@@ -93,6 +93,7 @@ plan_branch(struct append *p, uint32_t i)
 		q->n_sort = 0;
 		q->limit = q->offset = NULL;
 	}
+	b->number = i;
 	b->query = q;
 	buf_init(&b->key, x->arena);
 	TRY(sql_scan_node(x, q, r, &conjs, p->flat, &b->scan));
@@ -154,7 +155,7 @@ make_merge(struct append *p)
 
 	p->outs = NEW_N(a, struct expr *, q->n_sort + r->n_used + 2);
 	p->keys = arena_dup(a, q->sort, q->n_sort * sizeof *q->sort);
-	p->heap = NEW_N(a, uint32_t, p->leaves.merged);
+	heap_init(&p->heap, a, p->leaves.merged);
 	for (uint32_t i = 0; i < q->n_sort; i++) {
 		p->outs[p->n_outs++] =
 		    sql_fold(x, q->outs[q->sort[i].out].expr);

@@ -9,6 +9,7 @@
 #include <endian.h>
 
 #include "base/arena_room.h"
+#include "base/heap.h"
 #include "sql/exec/exec_int.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/store.h"
@@ -33,10 +34,8 @@ struct run {
 	struct item head;
 };
 
-/* A binary min-heap of the runs that have records left. */
 struct merge {
-	struct run *heap[MERGE_MAX];
-	uint32_t n;
+	struct heap heap; /* the runs that have records left */
 	bool started;
 };
 
@@ -261,25 +260,12 @@ advance(struct sql_sorter *s, struct run *r)
 }
 
 /* Of equal keys, that of the earlier run comes first. */
-static bool
-run_less(const struct run *x, const struct run *y)
+static inline bool
+run_less(const void *left, const void *right)
 {
+	const struct run *x = left, *y = right;
+
 	return x < y ? !less(&y->head, &x->head) : less(&x->head, &y->head);
-}
-
-static void
-sift_down(struct merge *m, uint32_t i)
-{
-	struct run *r = m->heap[i];
-
-	for (uint32_t k; (k = 2 * i + 1) < m->n; i = k) {
-		if (k + 1 < m->n && run_less(m->heap[k + 1], m->heap[k]))
-			k++;
-		if (!run_less(m->heap[k], r))
-			break;
-		m->heap[i] = m->heap[k];
-	}
-	m->heap[i] = r;
 }
 
 static struct err *
@@ -287,17 +273,14 @@ merge_open(struct sql_sorter *s, struct run *runs, uint32_t n)
 {
 	struct merge *m = s->merge;
 
-	ASSERT(n <= MERGE_MAX);
-	m->n = 0;
+	ASSERT(m->heap.n == 0);
 	m->started = false;
 	for (struct run *r = runs; r < runs + n; r++) {
 		r->reader = sql_reader_new(r->store);
 		TRY(advance(s, r));
 		if (r->head.record)
-			m->heap[m->n++] = r;
+			heap_push(&m->heap, r, run_less);
 	}
-	for (uint32_t i = m->n / 2; i-- > 0;)
-		sift_down(m, i);
 	return sql_temp_check(s->temp, s->arena);
 }
 
@@ -305,16 +288,15 @@ static struct err *
 merge_next(struct sql_sorter *s, const struct item **out)
 {
 	struct merge *m = s->merge;
+	struct run *r = heap_top(&m->heap);
 
-	if (m->started && m->n) {
-		TRY(advance(s, m->heap[0]));
-		if (!m->heap[0]->head.record)
-			m->heap[0] = m->heap[--m->n];
-		if (m->n)
-			sift_down(m, 0);
+	if (m->started && r) {
+		TRY(advance(s, r));
+		heap_replace_top(&m->heap, r->head.record ? r : NULL, run_less);
+		r = heap_top(&m->heap);
 	}
 	m->started = true;
-	*out = m->n ? &m->heap[0]->head : NULL;
+	*out = r ? &r->head : NULL;
 	return sql_tick(s->x);
 }
 
@@ -359,6 +341,7 @@ end_input(struct sql_sorter *s)
 	if (fan_in > MERGE_MAX)
 		fan_in = MERGE_MAX;
 	s->merge = NEW(s->disk, struct merge);
+	heap_init(&s->merge->heap, s->disk, (uint32_t)fan_in);
 	while (s->n_runs > fan_in)
 		TRY(merge_pass(s, (uint32_t)fan_in));
 	return merge_open(s, s->runs, s->n_runs);

@@ -108,6 +108,8 @@ void sql_requests_add(
     struct arena *a, struct sql_requests *l, struct sql_request *r);
 
 /* ---- traits.c ---- */
+/* Whether e has an EX_BOUND node, and so may need the expression around it. */
+bool sql_reads_bound_value(const struct expr *e);
 /* Whether it reads a value that no run around x has fixed. e may be NULL. */
 bool sql_expr_varies(struct sql_exec *x, const struct expr *e);
 bool sql_tree_varies(struct sql_exec *x, const struct sql_join_node *j);

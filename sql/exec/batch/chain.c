@@ -186,13 +186,6 @@ struct templating {
 	uint64_t rels;
 };
 
-static bool
-is_bound_value(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_BOUND;
-}
-
 static struct err *
 take_input(struct expr *e, void *arg, struct expr **out)
 {
@@ -202,7 +195,7 @@ take_input(struct expr *e, void *arg, struct expr **out)
 
 	*out = rels & ~t->rels || sql_expr_varies(x, e) ? NULL : e;
 	if (*out || rels & t->rels || e->node == EX_SPREAD ||
-	    sql_expr_any(e, is_bound_value, NULL))
+	    sql_reads_bound_value(e))
 		return NULL;
 	*out = sql_column_for(x->arena, t->d->q->width + t->f->inputs.n, e);
 	sql_expr_list_add(x->arena, &t->f->inputs, e);

@@ -80,21 +80,13 @@ struct within {
 	uint64_t rels;
 };
 
-static bool
-is_bound_value(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_BOUND;
-}
-
 static struct err *
 add_if_within(struct expr *e, void *arg, struct expr **out)
 {
 	struct within *w = arg;
 
 	*out = sql_has_subquery(e) ? NULL : e;
-	if (*out || sql_rels_of(w->q, e) & ~w->rels ||
-	    sql_expr_any(e, is_bound_value, NULL))
+	if (*out || sql_rels_of(w->q, e) & ~w->rels || sql_reads_bound_value(e))
 		return NULL;
 	w->sites = sql_sites_add(w->x, w->sites, e);
 	*out = e;

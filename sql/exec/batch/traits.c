@@ -197,6 +197,19 @@ sql_suits_trial(unsigned traits)
 /* ---- dependencies ---- */
 
 static bool
+is_bound_value(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_BOUND;
+}
+
+bool
+sql_reads_bound_value(const struct expr *e)
+{
+	return sql_expr_any(e, is_bound_value, NULL);
+}
+
+static bool
 is_running(const struct sql_exec *x, const struct sql_boundary *b)
 {
 	while (x && x->boundary != b)

@@ -120,15 +120,16 @@ def consistency_one_finds_old_rows_by_a_new_index():
     cur.execute("create unique index on old (n)")
     cur.execute("set consistency one")
     for i in range(1, 51):
-        cur.execute("select %s from old where n = %d" % ("id" if i % 2 else "count(*)", -i))
-        equal(cur.fetchall(), [(i if i % 2 else 1,)])
+        column, want = ("id", i) if i % 2 else ("count(*)", 1)
+        cur.execute("select %s from old where n = %d" % (column, -i))
+        equal(cur.fetchall(), [(want,)])
 
     def probes():
         cur.execute("explain analyze select id from old where n = -1")
         plan = str(cur.fetchall())
         return "Probe: 1 value" in plan and "Given Up" not in plan
 
-    wait_for(lambda: all(probes() for _ in range(10)), 30, "idle replicas answer probes")
+    wait_for(lambda: all(probes() for _ in range(10)), 30, "idle replicas answer")
 
 
 main(before)

@@ -12,34 +12,10 @@
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/store.h"
+#include "sql/exec/sub_int.h"
 #include "sql/plan/subquery.h"
 
-/* Of the long values that a subquery may copy into a list of constants. */
-#define AHEAD_BYTES_MAX (4u << 20)
-/* Of a list that may end up as a filter, which each request carries. */
-#define FILTER_VALUES_MAX   10000u
 #define RUNS_BEFORE_HASHING 256u
-#define ARMS_DEPTH_MAX      8u
-
-struct sql_sub_state {
-	struct sql_exec *home;
-	const struct sql_sub *sub;
-	struct expr *test; /* folded */
-	struct val *pair;  /* the row that it computes over */
-	struct arena *results;
-	struct sql_memo *memo; /* with captures, unless it is volatile */
-	struct val *value;     /* without arguments; NULL: it has not run */
-	uint64_t runs;
-	struct sql_hashed_exists *hashed;
-	struct err *failed;
-	bool joined; /* see sql_note_joined */
-	/* The rows of a comparison without captures: */
-	struct sql_store *rows;
-	struct sql_reader *reader;
-	struct sql_key_set *set; /* their keys; NULL: they are not hashed */
-	bool set_has_null;
-	struct expr **keys[2]; /* left and right sides of the equalities */
-};
 
 /* ---- results ---- */
 
@@ -295,8 +271,8 @@ hash_rows(struct sql_sub_state *s)
 	}
 }
 
-static struct err *
-load_rows(struct sql_sub_state *s, struct sql_exec *x)
+struct err *
+sql_sub_load_rows(struct sql_sub_state *s, struct sql_exec *x)
 {
 	struct err *e;
 
@@ -320,7 +296,7 @@ compare_with_rows(struct sql_sub_state *s, struct sql_exec *x,
 	struct val *row;
 	struct str key;
 
-	TRY(load_rows(s, x));
+	TRY(sql_sub_load_rows(s, x));
 	*out = result_of_no_rows(sub);
 	if (sub->kind == SQL_SUB_COMPARE && sql_store_count(s->rows) > 1)
 		return too_many_rows(x->arena);
@@ -349,8 +325,8 @@ compare_with_rows(struct sql_sub_state *s, struct sql_exec *x,
 
 /* ---- the call ---- */
 
-static struct sql_sub_state *
-state_of(struct sql_exec *x, const struct sql_sub *sub)
+struct sql_sub_state *
+sql_sub_state_of(struct sql_exec *x, const struct sql_sub *sub)
 {
 	struct sql_exec *home = sql_home(x, sub->boundary->needs);
 	struct sql_sub_state **at = &sql_states_of(home)->subs[sub->number], *s;
@@ -421,7 +397,7 @@ sql_run_subquery(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 		    "cannot use subquery in this context");
 	if (x->explain)
 		return NULL;
-	s = state_of(x, sub);
+	s = sql_sub_state_of(x, sub);
 	if (sub->n_left && !sub->boundary->n_captures)
 		return compare_with_rows(s, x, args, out);
 	if (sql_hashed_exists_ready(s->hashed))
@@ -430,176 +406,10 @@ sql_run_subquery(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 		 : only_value(s, x, out);
 }
 
-/* ---- values for the planner ---- */
-
-static bool
-is_column(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN;
-}
-
-static struct err *
-sample_subquery(struct expr *e, void *arg, struct expr **out)
-{
-	struct sql_exec *x = arg;
-	const struct sql_sub *sub = sql_sub_of(e);
-
-	*out =
-	    sub ? sql_sample(x, e->type, x->n_params + sub->number + 1) : NULL;
-	return NULL;
-}
-
-/* Returns the value of an expression without columns as a constant. */
-static struct expr *
-value_ahead(struct sql_exec *x, struct expr *e)
-{
-	struct sql_rewrite how = {.before = sample_subquery, .arg = x};
-	struct ex_ctx ctx = sql_ctx(x, x->arena, NULL, 0);
-	struct val v;
-
-	if (!sql_has_subquery(e) || sql_expr_any(e, is_column, NULL) ||
-	    sql_expr_volatile(e))
-		return e;
-	if (x->explain)
-		return sql_expr_rewrite(x->arena, e, &how, &e)
-			   ? e
-			   : sql_fold_condition(x, e);
-	return ex_eval(&ctx, e, &v) ? e : ex_const(x->arena, v);
-}
-
-/* Returns x IN (SELECT ...) as x IN (constants), if these are few enough. */
-static struct expr *
-list_ahead(struct sql_exec *x, struct expr *e, uint32_t most)
-{
-	struct sql_sub_state *s = state_of(x, sql_sub_of(e));
-	struct ex_ctx ctx = sql_ctx(x, x->arena, s->pair, 2);
-	struct expr **args;
-	struct val *row, v;
-	size_t bytes = 0;
-	uint32_t n = 1;
-
-	if (load_rows(s, x) || !s->set || sql_store_count(s->rows) > most)
-		return e;
-	args = NEW_N(x->arena, struct expr *, sql_store_count(s->rows) + 1);
-	args[0] = sql_substitute(x->arena, s->keys[0][0], e->args);
-	for (sql_reader_seek(s->reader, 0);;) {
-		if (sql_reader_next(s->reader, &row))
-			return e;
-		if (!row)
-			break;
-		s->pair[1] = row[0];
-		if (ex_eval(&ctx, s->keys[1][0], &v) || bytes > AHEAD_BYTES_MAX)
-			return e;
-		bytes += sql_row_bytes(&v, 1);
-		if (sql_value_as(args[0]->type, &v))
-			args[n++] = ex_const(x->arena, val_copy(x->arena, v));
-	}
-	return n > 1 ? sql_fold_condition(
-			   x, ex_op(x->arena, EX_IN, EX_BOOL, args, n))
-		     : ex_const(x->arena, val_bool(false));
-}
-
-static bool
-is_list(const struct sql_exec *x, const struct expr *e)
-{
-	const struct sql_sub *sub = sql_sub_of(e);
-
-	return sub && sub->kind == SQL_SUB_ANY && e->n_args == 1 &&
-	       !x->explain && !sql_expr_volatile(e);
-}
-
-struct expr *
-sql_run_ahead(struct sql_exec *x, struct expr *e)
-{
-	const struct sql_sub *sub = sql_sub_of(e);
-	struct expr *copy;
-
-	if (!x->plan->nested.n_subs || !sql_has_subquery(e))
-		return e;
-	if (is_list(x, e))
-		return list_ahead(x, e, SQL_POINTS_MAX);
-	if (sub || (e->node != EX_CALL && e->node != EX_IN &&
-		       (e->node != EX_ANY_OF || x->explain)))
-		return e;
-	copy = arena_dup(x->arena, e, sizeof *e);
-	copy->args = arena_dup(x->arena, e->args, e->n_args * sizeof *e->args);
-	for (uint32_t i = 0; i < e->n_args; i++)
-		copy->args[i] = value_ahead(x, e->args[i]);
-	return sql_fold_condition(x, copy);
-}
-
-/* NOT IN is never true if the list has a NULL, and always if it is empty. */
-static struct expr *
-negated_list_ahead(struct sql_exec *x, struct expr *e)
-{
-	const struct sql_sub_state *s = state_of(x, sql_sub_of(e->args[0]));
-	struct expr *list = list_ahead(x, e->args[0], FILTER_VALUES_MAX);
-
-	if (s->failed || !s->set)
-		return e;
-	if (s->set_has_null || !sql_store_count(s->rows))
-		return ex_const(x->arena, val_bool(!s->set_has_null));
-	return list->node == EX_IN
-		   ? ex_op(x->arena, EX_NOT, EX_BOOL,
-			 arena_dup(x->arena, &list, sizeof list), 1)
-		   : e;
-}
-
-/* Only AND and OR are above e, so false may take the place of NULL. */
-static struct expr *
-arms_ahead(struct sql_exec *x, struct expr *e, unsigned depth)
-{
-	if (!sql_has_subquery(e) || depth == ARMS_DEPTH_MAX)
-		return e;
-	if (!sql_expr_any(e, is_column, NULL))
-		return value_ahead(x, e);
-	if (is_list(x, e))
-		return list_ahead(x, e, FILTER_VALUES_MAX);
-	if (e->node == EX_NOT && is_list(x, e->args[0]))
-		return negated_list_ahead(x, e);
-	if (e->node != EX_OR && e->node != EX_AND)
-		return sql_run_ahead(x, e);
-	e = arena_dup(x->arena, e, sizeof *e);
-	e->args = arena_dup(x->arena, e->args, e->n_args * sizeof *e->args);
-	for (uint32_t i = 0; i < e->n_args; i++) {
-		struct expr *arm = e->args[i] =
-		    arms_ahead(x, e->args[i], depth + 1);
-
-		if (arm->node == EX_CONST && !arm->u.con.null &&
-		    arm->u.con.u.b == (e->node == EX_OR))
-			return arm;
-	}
-	return sql_fold_condition(x, e);
-}
-
-/* Whether it would show if the subquery ran although no row needs it. */
-static bool
-must_wait(const struct expr *e, void *arg)
-{
-	const struct sql_sub *sub = sql_sub_of(e);
-
-	return sub &&
-	       sql_query_traits(arg, sub->query) & ~(unsigned)SQL_READS_TABLE;
-}
-
-/* A few rows may never reach an arm, so its subquery waits for them. */
-struct expr *
-sql_run_arms_ahead(
-    struct sql_exec *x, const struct sql_query *q, struct expr *e)
-{
-	if (!x->plan->nested.n_subs ||
-	    (e->node != EX_OR && e->node != EX_NOT) || x->explain ||
-	    x->parent || !sql_has_subquery(e) ||
-	    sql_expr_any(e, must_wait, x) || sql_selects_few(x, q))
-		return sql_run_ahead(x, e);
-	return arms_ahead(x, e, 0);
-}
-
 void
 sql_note_joined(struct sql_exec *x, const struct sql_sub *sub)
 {
-	state_of(x, sub)->joined = true;
+	sql_sub_state_of(x, sub)->joined = true;
 }
 
 bool

@@ -19,7 +19,7 @@ const struct sql_path *sql_postpone_subqueries(
  */
 bool sql_list_repeats(struct sql_exec *x, const struct sql_sub *sub);
 
-/* ---- exec/exec_sub.c ---- */
+/* ---- exec/sub_ahead.c, exec/exec_sub.c ---- */
 /* As sql_run_ahead, for a conjunct of q and also under its ORs. */
 struct expr *sql_run_arms_ahead(
     struct sql_exec *x, const struct sql_query *q, struct expr *e);

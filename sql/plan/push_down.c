@@ -1,6 +1,7 @@
 /* Pushes conditions into the subqueries of FROM that were not merged. The bound
  * query stays as it is; the plan gets a shallow copy. */
 #include "sql/plan/condition.h"
+#include "sql/plan/fallible.h"
 #include "sql/plan/goal.h"
 #include "sql/rewrite/leakproof.h"
 
@@ -216,6 +217,14 @@ sql_push_down(struct sql_exec *x, const struct sql_query *q,
 		struct expr *e =
 		    sql_expr_volatile(c->e) ? NULL : map_expr(x, c->e, outputs);
 
+		/* A WITH query with several references hides the rows that it
+		 * removes, whether it is inlined or not. */
+		if (e && r->with && r->with->n_refs > 1 &&
+		    (sql_is_fallible(e) || sql_reads_guarded_output(q, c->e))) {
+			if (sql_may_test_twice(x, e))
+				push(x, &query, ex_lenient(x->arena, e), 0);
+			continue;
+		}
 		c->taken = e && push(x, &query, e, 0);
 		if (e && !c->taken)
 			bound_rank(x, &query, e);

@@ -186,13 +186,20 @@ struct place {
 	bool nullable;           /* an outer join may set its columns to NULL */
 };
 
+/* Whether other references have the same query, so that it must not change. */
+static bool
+is_shared(const struct sql_rel *r)
+{
+	return r->with && r->with->n_refs > 1;
+}
+
 static bool
 may_merge(const struct sql_query *q, const struct sql_rel *r, struct place at)
 {
 	const struct sql_query *sub = r->query;
 
-	if (r->kind != SQL_REL_QUERY || r->mark.pos || r->security ||
-	    !sub->from || !sql_query_is_simple(sub) ||
+	if (r->kind != SQL_REL_QUERY || is_shared(r) || r->mark.pos ||
+	    r->security || !sub->from || !sql_query_is_simple(sub) ||
 	    q->n_rels + sub->n_rels > SQL_RELS_MAX)
 		return false;
 	if (sub->where && (!at.condition || sql_expr_volatile(sub->where)))
@@ -542,8 +549,9 @@ drop_unused_outputs(struct sql_bind *b, const struct sql_rel *r)
 	struct sql_query *q = r->query;
 	bool dropped = false;
 
-	if (r->kind != SQL_REL_QUERY || !q->from || q->distinct ||
-	    q->returns_sets || sql_query_locks(q) || b->nest.found.n_searches)
+	if (r->kind != SQL_REL_QUERY || is_shared(r) || !q->from ||
+	    q->distinct || q->returns_sets || sql_query_locks(q) ||
+	    b->nest.found.n_searches)
 		return NULL;
 	for (uint32_t i = 0; i < r->n_cols; i++) {
 		uint32_t id = r->cols[i].id;
@@ -579,7 +587,7 @@ narrow_subquery(struct sql_bind *b, const struct sql_rel *r)
 	return NULL;
 }
 
-/* The same for the plain columns of a WITH query that keeps its rows. */
+/* The same for the plain columns of a WITH query that is shared or stored. */
 static struct err *
 drop_unused_columns(struct sql_bind *b, const struct sql_bound_cte *cte)
 {
@@ -601,7 +609,7 @@ drop_unused_columns(struct sql_bind *b, const struct sql_bound_cte *cte)
 		for (uint32_t k = 0; !q->absorbed && k < q->n_rels; k++) {
 			const struct sql_rel *r = q->rels[k];
 
-			if (r->kind != SQL_REL_CTE || r->with != cte)
+			if (r->with != cte)
 				continue;
 			n_refs++;
 			for (uint32_t c = 0; c < r->n_used; c++)

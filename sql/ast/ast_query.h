@@ -107,7 +107,7 @@ struct sql_cte {
 	const char **columns;
 	uint32_t n_columns;
 	struct sql_stmt *query; /* SELECT, INSERT, UPDATE or DELETE */
-	bool materialized;
+	bool materialized, not_materialized;
 	struct sql_search *search; /* or NULL */
 	struct sql_cycle *cycle;   /* or NULL */
 };

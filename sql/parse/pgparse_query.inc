@@ -186,6 +186,7 @@ cte(struct conv *c, const CommonTableExpr *x, struct sql_cte *out)
 	if (x->cycle_clause)
 		out->cycle = cte_cycle(c, x->cycle_clause);
 	out->materialized = x->ctematerialized == CTEMaterializeAlways;
+	out->not_materialized = x->ctematerialized == CTEMaterializeNever;
 	defer(c, TASK_STMT, x->ctequery, out->query);
 }
 

@@ -100,7 +100,9 @@ sql_print_with(
 		add_names(g, cte->columns, cte->n_columns);
 		sql_phrase_add(p, g->out, "%s AS %s(",
 		    cte->n_columns ? ")" : "",
-		    cte->materialized ? "MATERIALIZED " : "");
+		    cte->materialized       ? "MATERIALIZED "
+		    : cte->not_materialized ? "NOT MATERIALIZED "
+					    : "");
 		sql_phrase_break(p, g->out, 0);
 		sql_phrase_add(
 		    p, g->out, "%p", sql_print_statement(p, cte->query, false));

@@ -485,13 +485,36 @@ remove_unused_joins(struct sql_bind *b, struct sql_query *q)
 
 /* ---- the statement ---- */
 
-/* A WITH query that has effects, or several references, keeps its rows. */
+/* In a chain of WITH queries the references multiply, so their product is
+ * limited. */
+#define INLINED_MAX 256u
+
+static bool
+inlines_each_reference(
+    const struct sql_bind *b, const struct sql_bound_cte *cte)
+{
+	uint64_t copies = 1;
+
+	if (!cte->ast->not_materialized || b->nest.found.n_searches)
+		return false;
+	for (uint32_t i = 0; i <= cte->number && copies <= INLINED_MAX; i++) {
+		const struct sql_bound_cte *earlier = b->nest.found.ctes[i];
+
+		if (earlier->ast->not_materialized && earlier->n_refs)
+			copies *= earlier->n_refs;
+	}
+	return copies <= INLINED_MAX;
+}
+
+/* A WITH query keeps its rows if it has effects, and by default if it has
+ * several references. */
 static void
-inline_cte(struct sql_rel *r)
+inline_cte(const struct sql_bind *b, struct sql_rel *r)
 {
 	const struct sql_bound_cte *cte = r->with;
 
-	if (r->kind != SQL_REL_CTE || cte->n_refs > 1 || cte->change ||
+	if (r->kind != SQL_REL_CTE ||
+	    (is_shared(r) && !inlines_each_reference(b, cte)) || cte->change ||
 	    cte->working || cte->ast->materialized ||
 	    cte->boundary->volatile_ || sql_query_locks(cte->query))
 		return;
@@ -528,7 +551,7 @@ rewrite_query(struct sql_bind *b, struct sql_query *q)
 	if (!q->from)
 		return NULL;
 	for (uint32_t i = 0; i < q->n_rels; i++) {
-		inline_cte(q->rels[i]);
+		inline_cte(b, q->rels[i]);
 		inline_function(q->rels[i]);
 	}
 	/* Before merging, which may copy one subquery to several places. */

@@ -69,6 +69,13 @@ select sum(n) from attr a left join (select attr, value::int n from fact) f on f
 select count(*) from attr a join (select distinct attr from fact where value::int > 48) f on f.attr = a.id where kind = 'number';
 -- The nodes still filter, and the last join tests the condition again.
 explain (costs off) select f.id from attr a join fact f on f.attr = a.id where kind = 'number' and value::int > 47;
+-- An inlined WITH query still hides the rows that it removes, and a long chain is not expanded.
+explain (costs off) with f as not materialized (table fact) select from f a, f b where a.id = 1 and b.id = 2;
+with f as not materialized (select value::int as n from fact where attr = any (select id from attr where kind = 'number' and id = attr offset 0))
+  select (select count(*) from f where n = 7), (select count(*) from f where n > 40);
+with f as not materialized (table fact) select count(*) from f where value::int = 7 and attr = 11 and id < 12 and exists (table f);
+select answers('with c0 as (select 1 as n)' || string_agg(format(', c%s as not materialized (table c%s union table c%2$s)', g, g - 1), '')
+  || ' table c24') from generate_series(1, 24) g;
 -- Co-located joins.
 explain (costs off) select count(*) from fact f join thing t using (id) where value::int = 7;
 select count(*) from fact f join thing t using (id) where value::int = 7;

@@ -48,3 +48,25 @@ select count(*), sum(v) from (select g % 7000 v from generate_series(1, 15000) g
   except all select g from generate_series(1, 5000) g) s;
 with big as (select g, repeat('x', 50) from generate_series(1, 5000) g)
   select count(*) from big a join big b using (g);
+-- NOT MATERIALIZED plans each reference separately, unless the query is volatile or recursive.
+create table chain (id int primary key, next int, note text);
+insert into chain select g, g + 1, 'n' || g from generate_series(1, 20) g;
+create function stores_rows(query text) returns boolean language plpgsql as $$
+declare line text;
+begin
+  for line in execute 'explain ' || query loop
+    if line like '%CTE Scan%' then return true; end if;
+  end loop;
+  return false;
+end $$;
+select stores_rows('with recursive c (id) as ' || body || ' select from c a join c b using (id)'), body
+  from unnest(array['(table chain)', 'not materialized (table chain)', 'not materialized (select random() from chain)',
+    'not materialized (select 1 union select id from c)']) body order by body;
+with chain as not materialized (select *, 100 / (id - 9) as share from chain)
+  select a.share, b.note from chain a, chain b where a.id = 4 and b.id = 5;
+select id, (with c as not materialized (select * from chain where id <= o.id) select count(*) from c a, c b where a.next = b.id)
+  from chain o where id < 4 order by id;
+with c as not materialized (select id, (select max(note) from chain where id < o.id) as note from chain o)
+  update chain t set note = (select note from c where id = t.next) where id in (select id from c where note = 'n2') returning *;
+create view twice as with c as not materialized (select id from chain) select a.id from c a join c b using (id);
+select pg_get_viewdef('twice') like '%c AS NOT MATERIALIZED (%', count(*) from twice;

@@ -63,7 +63,10 @@ struct sql_scan_req {
 	uint32_t n_places;
 	/* A hint for an unordered scan by primary key: every wanted row has a
 	 * key in one of these ranges, so that the source may omit other rows.
-	 * The ranges of one index are consecutive, in order and disjoint. */
+	 * The ranges of one index are consecutive, in order and disjoint.
+	 * `hints` can ask for a key in the ranges of every index instead, or
+	 * apply the ranges after the first column. For an inverted index,
+	 * `start` is a term request. */
 	const struct cl_index_range *candidates;
 	uint32_t n_candidates; /* CL_RANGES_MAX at most */
 	uint32_t hints;        /* cluster/scan_hints.h */

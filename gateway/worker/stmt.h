@@ -30,7 +30,7 @@ struct gw_ops {
 	struct gw_rowlocks *locks;
 	/* Its table and advisory locks; NULL before the first one. */
 	struct gw_object_locks *objects;
-	/* Statistics of rows that only it sees; NULL before the first. */
+	/* Statistics of rows that only it sees; NULL without a session. */
 	struct gw_own_statistics *statistics;
 	/* Hidden keys: a random block, for up to GW_HIDDEN_BLOCK rows of one
 	 * statement. */

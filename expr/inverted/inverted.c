@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/guard.h"
+#include "expr/array/array.h"
 #include "expr/func.h"
 #include "expr/index_libraries.h"
 #include "expr/inverted/gin.h"
@@ -289,6 +290,36 @@ query_of_call(const struct indexed *x, const struct expr *e)
 	return any;
 }
 
+/* `column op ANY (constants)` */
+static struct ex_term_query
+query_of_any(const struct indexed *x, const struct expr *e)
+{
+	const struct ex_term_query any = {.op = EX_TERM_ANY};
+	struct expr test = *e->args[2], *pair[2] = {e->args[0], e->args[1]};
+	struct ex_term_query *args;
+	struct ex_array array;
+	uint32_t n = 0;
+	struct val v;
+
+	if (test.node != EX_CALL || test.n_args != 2 ||
+	    pair[1]->node != EX_CONST || pair[1]->u.con.null ||
+	    ex_type(pair[1]->type)->tag != CL_TAG_ARRAY)
+		return any;
+	for (uint32_t i = 0; i < 2; i++)
+		if (test.args[i]->node != EX_BOUND || test.args[i]->u.col != i)
+			return any;
+	array = ex_array_open(pair[1]->u.con);
+	if (array.n >= EX_TERM_NODES_MAX)
+		return any;
+	args = NEW_N(x->arena, struct ex_term_query, array.n + 1);
+	test.args = pair;
+	while (ex_array_next(&array, &v)) {
+		pair[1] = ex_const(x->arena, v);
+		args[n++] = query_of_call(x, &test);
+	}
+	return ex_term_combine(EX_TERM_OR, args, n);
+}
+
 static struct ex_term_query
 query_of(const struct indexed *x, const struct expr *e, uint32_t depth)
 {
@@ -296,6 +327,8 @@ query_of(const struct indexed *x, const struct expr *e, uint32_t depth)
 
 	if (e->node == EX_CALL)
 		return query_of_call(x, e);
+	if (e->node == EX_ANY_OF && !ex_index_is_search(x->index))
+		return query_of_any(x, e);
 	if (e->node == EX_IN && e->n_args <= EX_TERM_NODES_MAX &&
 	    ex_index_is_gist(x->index))
 		return query_of_list(x, e);

@@ -164,6 +164,10 @@ query_to_run(struct sql_exec *run, const struct sql_sub *sub)
 	if (sub->kind != SQL_SUB_EXISTS || sub->query->limit)
 		return sub->query;
 	q = arena_dup(run->arena, sub->query, sizeof *q);
+	if (!run->trial && !q->offset && !sql_query_locks(q)) {
+		q->distinct = false;
+		q->n_sort = q->n_distinct_on = 0;
+	}
 	q->limit = ex_const(run->arena, val_int(EX_INT8, 1));
 	return q;
 }

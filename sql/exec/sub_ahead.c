@@ -1,5 +1,6 @@
 /* Runs uncorrelated subqueries while their statement is planned. Their results
  * become constants, which can select keys and be sent to the nodes. */
+#include "sql/exec/batch/hashed_exists.h"
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/store.h"
@@ -48,12 +49,13 @@ value_ahead(struct sql_exec *x, struct expr *e)
 	return ex_eval(&ctx, e, &v) ? e : ex_const(x->arena, v);
 }
 
-/* Returns x IN (SELECT ...) as x IN (constants), if these are few enough. */
+/* Returns one column of x IN (SELECT ...) as x IN (constants), if these are few
+ * enough; else e. */
 static struct expr *
-list_ahead(struct sql_exec *x, struct expr *e, uint32_t most)
+list_ahead(struct sql_exec *x, struct expr *e, uint32_t column, uint32_t most)
 {
 	struct sql_sub_state *s = sql_sub_state_of(x, sql_sub_of(e));
-	struct ex_ctx ctx = sql_ctx(x, x->arena, s->pair, 2);
+	struct ex_ctx ctx = sql_ctx(x, x->arena, s->pair, 2 * e->n_args);
 	struct expr **args;
 	struct val *row, v;
 	size_t bytes = 0;
@@ -63,14 +65,15 @@ list_ahead(struct sql_exec *x, struct expr *e, uint32_t most)
 	    sql_store_count(s->rows) > most)
 		return e;
 	args = NEW_N(x->arena, struct expr *, sql_store_count(s->rows) + 1);
-	args[0] = sql_substitute(x->arena, s->keys[0][0], e->args);
+	args[0] = sql_substitute(x->arena, s->keys[0][column], e->args);
 	for (sql_reader_seek(s->reader, 0);;) {
 		if (sql_reader_next(s->reader, &row))
 			return e;
 		if (!row)
 			break;
-		s->pair[1] = row[0];
-		if (ex_eval(&ctx, s->keys[1][0], &v) || bytes > AHEAD_BYTES_MAX)
+		s->pair[e->n_args + column] = row[column];
+		if (ex_eval(&ctx, s->keys[1][column], &v) ||
+		    bytes > AHEAD_BYTES_MAX)
 			return e;
 		bytes += sql_row_bytes(&v, 1);
 		if (sql_value_as(args[0]->type, &v))
@@ -82,12 +85,38 @@ list_ahead(struct sql_exec *x, struct expr *e, uint32_t most)
 }
 
 static bool
-is_list(const struct sql_exec *x, const struct expr *e)
+is_row_list(const struct sql_exec *x, const struct expr *e)
 {
 	const struct sql_sub *sub = sql_sub_of(e);
 
-	return sub && sub->kind == SQL_SUB_ANY && e->n_args == 1 &&
+	return sub && sub->kind == SQL_SUB_ANY && e->n_args == sub->n_left &&
 	       !x->explain && !sql_expr_volatile(e);
+}
+
+static bool
+is_list(const struct sql_exec *x, const struct expr *e)
+{
+	return e->n_args == 1 && is_row_list(x, e);
+}
+
+/* Puts a list for each column before (a, b) IN (SELECT ...). The lists select
+ * keys, and the subquery then rejects the other combinations. */
+static struct expr *
+row_list_ahead(struct sql_exec *x, struct expr *e)
+{
+	struct sql_operands all = {0};
+
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		struct expr *list =
+		    e->args[i]->node == EX_COLUMN
+			? list_ahead(x, e, i, FILTER_VALUES_MAX / e->n_args)
+			: e;
+
+		if (list != e)
+			sql_operands_add(x->arena, &all, list);
+	}
+	sql_operands_add(x->arena, &all, e);
+	return sql_operands_expr(x->arena, &all, EX_AND);
 }
 
 struct expr *
@@ -99,13 +128,16 @@ sql_run_ahead(struct sql_exec *x, struct expr *e)
 	if (!x->plan->nested.n_subs || !sql_has_subquery(e))
 		return e;
 	if (is_list(x, e))
-		return list_ahead(x, e, SQL_POINTS_MAX);
-	if (sub || (e->node != EX_CALL && e->node != EX_IN &&
-		       (e->node != EX_ANY_OF || x->explain)))
+		return list_ahead(x, e, 0, SQL_POINTS_MAX);
+	if (is_row_list(x, e))
+		return row_list_ahead(x, e);
+	if (sub ||
+	    (e->node != EX_CALL && e->node != EX_IN && e->node != EX_LET &&
+		(e->node != EX_ANY_OF || x->explain)))
 		return e;
 	copy = arena_dup(x->arena, e, sizeof *e);
 	copy->args = arena_dup(x->arena, e->args, e->n_args * sizeof *e->args);
-	for (uint32_t i = 0; i < e->n_args; i++)
+	for (uint32_t i = 0; i + (e->node == EX_LET) < e->n_args; i++)
 		copy->args[i] = value_ahead(x, e->args[i]);
 	return sql_fold_condition(x, copy);
 }
@@ -116,7 +148,7 @@ negated_list_ahead(struct sql_exec *x, struct expr *e)
 {
 	const struct sql_sub_state *s =
 	    sql_sub_state_of(x, sql_sub_of(e->args[0]));
-	struct expr *list = list_ahead(x, e->args[0], FILTER_VALUES_MAX);
+	struct expr *list = list_ahead(x, e->args[0], 0, FILTER_VALUES_MAX);
 
 	if (s->failed || !s->set)
 		return e;
@@ -128,16 +160,60 @@ negated_list_ahead(struct sql_exec *x, struct expr *e)
 		   : e;
 }
 
+/* Returns (a, b) = (SELECT ...) as a comparison with constants. */
+static struct expr *
+row_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e)
+{
+	struct sql_sub_state *s = sql_sub_state_of(x, sql_sub_of(e));
+	uint32_t n = e->n_args;
+	struct expr **pair = NEW_N(x->arena, struct expr *, 2 * n), *test;
+	struct val *row;
+
+	if (sql_sub_load_rows(s, x) || sql_store_count(s->rows) > 1)
+		return e;
+	sql_reader_seek(s->reader, 0);
+	if (sql_reader_next(s->reader, &row))
+		return e;
+	if (!row)
+		return ex_const(x->arena, val_bool(false));
+	for (uint32_t i = 0; i < n; i++) {
+		pair[i] = e->args[i];
+		pair[n + i] = ex_const(x->arena, val_copy(x->arena, row[i]));
+	}
+	test = sql_fold_condition(x, sql_substitute(x->arena, s->test, pair));
+	return sql_may_test_early(q, test) ? test : e;
+}
+
+static struct expr *
+exists_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e)
+{
+	struct sql_sub_state *s = sql_sub_state_of(x, sql_sub_of(e));
+	struct expr *list;
+
+	if (!s->listed)
+		s->listed = sql_hashed_exists_new(s->home, s->sub);
+	list = s->listed ? sql_exists_as_list(s->listed, q, e) : NULL;
+	return list ? sql_fold_condition(x, list) : e;
+}
+
 /* Only AND and OR are above e, so false may take the place of NULL. */
 static struct expr *
-arms_ahead(struct sql_exec *x, struct expr *e, unsigned depth)
+arms_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e,
+    unsigned depth)
 {
+	const struct sql_sub *sub = sql_sub_of(e);
+
 	if (!sql_has_subquery(e) || depth == ARMS_DEPTH_MAX)
 		return e;
 	if (!sql_expr_any(e, is_column, NULL))
 		return value_ahead(x, e);
 	if (is_list(x, e))
-		return list_ahead(x, e, FILTER_VALUES_MAX);
+		return list_ahead(x, e, 0, FILTER_VALUES_MAX);
+	if (sub && sub->kind == SQL_SUB_EXISTS)
+		return exists_ahead(x, q, e);
+	if (sub && sub->kind == SQL_SUB_COMPARE && e->n_args == sub->n_left &&
+	    !sql_expr_volatile(e))
+		return row_ahead(x, q, e);
 	if (e->node == EX_NOT && is_list(x, e->args[0]))
 		return negated_list_ahead(x, e);
 	if (e->node != EX_OR && e->node != EX_AND)
@@ -146,7 +222,7 @@ arms_ahead(struct sql_exec *x, struct expr *e, unsigned depth)
 	e->args = arena_dup(x->arena, e->args, e->n_args * sizeof *e->args);
 	for (uint32_t i = 0; i < e->n_args; i++) {
 		struct expr *arm = e->args[i] =
-		    arms_ahead(x, e->args[i], depth + 1);
+		    arms_ahead(x, q, e->args[i], depth + 1);
 
 		if (arm->node == EX_CONST && !arm->u.con.null &&
 		    arm->u.con.u.b == (e->node == EX_OR))
@@ -170,10 +246,9 @@ struct expr *
 sql_run_arms_ahead(
     struct sql_exec *x, const struct sql_query *q, struct expr *e)
 {
-	if (!x->plan->nested.n_subs ||
-	    (e->node != EX_OR && e->node != EX_NOT) || x->explain ||
+	if (!x->plan->nested.n_subs || is_list(x, e) || x->explain ||
 	    x->parent || !sql_has_subquery(e) ||
 	    sql_expr_any(e, must_wait, x) || sql_selects_few(x, q))
 		return sql_run_ahead(x, e);
-	return arms_ahead(x, e, 0);
+	return arms_ahead(x, q, e, 0);
 }

@@ -13,7 +13,7 @@ struct sql_sub_state {
 	struct sql_memo *memo; /* with captures, unless it is volatile */
 	struct val *value;     /* without arguments; NULL: it has not run */
 	uint64_t runs;
-	struct sql_hashed_exists *hashed;
+	struct sql_hashed_exists *hashed, *listed;
 	struct err *failed;
 	bool joined; /* see sql_note_joined */
 	/* The rows of a comparison without captures: */

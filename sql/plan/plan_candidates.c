@@ -192,6 +192,19 @@ add_ranges(struct sql_key *k, struct sql_ranges *to)
 	to->items[to->n++] = (struct cl_key_range){buf_view(&b), STR_NONE};
 }
 
+/* Numbers the keys, the inverted indexes, and then the chosen parts, which may
+ * add partial indexes. */
+static const struct cl_index *
+index_at(const struct sql_choice *c, uint32_t i)
+{
+	if (i < c->n_keys)
+		return c->keys[i]->index;
+	i -= c->n_keys;
+	return (i < c->n_inverted ? c->inverted[i]
+				  : c->chosen->parts[i - c->n_inverted])
+	    ->index;
+}
+
 void
 sql_plan_candidates(const struct sql_choice *c, struct sql_reach *out)
 {
@@ -200,16 +213,19 @@ sql_plan_candidates(const struct sql_choice *c, struct sql_reach *out)
 	uint32_t n = 0, cap = 0;
 	size_t bytes = 0;
 
-	for (uint32_t i = 0; i < c->n_keys + c->n_inverted; i++) {
-		const struct cl_index *index =
-		    (i < c->n_keys ? c->keys[i] : c->inverted[i - c->n_keys])
-			->index;
+	for (uint32_t i = 0; i < c->n_keys + c->n_inverted + a->n_parts; i++) {
+		const struct cl_index *index = index_at(c, i);
 		struct sql_ranges r = {0};
+		uint32_t first = 0;
 
+		while (index_at(c, first) != index)
+			first++;
+		if (first < i)
+			continue;
 		for (uint32_t k = 0; k < a->n_parts; k++)
 			if (a->parts[k]->index == index)
 				add_ranges(a->parts[k], &r);
-		if (i < c->n_keys)
+		if (!index || !index->inverted)
 			sql_ranges_merge(&r);
 		if (!sql_ranges_fit(r.items, r.n))
 			return;

@@ -296,7 +296,7 @@ note_bound(struct sql_key *k, struct sql_key_col *c, const char *op,
 /* ---- patterns ---- */
 
 #define FUNC_TEXTLIKE      850u
-#define FUNC_TEXTREGEXEQ   1254u
+#define FUNC_TEXTREGEXEQ   1420000u
 #define FUNC_STARTS_WITH   3696u
 #define PATTERN_PREFIX_MAX 256u
 

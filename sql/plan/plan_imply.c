@@ -3,6 +3,7 @@
  * that what it compares is not NULL, or bounds it more narrowly; a column that
  * has one of some constants makes the rest constant; each arm of an OR implies
  * it. */
+#include "expr/user_type.h"
 #include "sql/plan/plan_int.h"
 
 /* Of nested ANDs and ORs, and of the arms or values that must all be proved. */
@@ -87,7 +88,8 @@ is_identity(uint32_t type)
 	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8 ||
 	       type == EX_TEXT || type == EX_BOOL || type == EX_DATE ||
 	       type == EX_TIMESTAMP || type == EX_TIMESTAMPTZ ||
-	       type == EX_UUID || type == EX_VARCHAR;
+	       type == EX_UUID || type == EX_VARCHAR ||
+	       (ex_type_kind(type) == EX_KIND_ENUM && !ex_type_elem(type));
 }
 
 struct given {

@@ -162,6 +162,9 @@ key_of_index(struct sql_exec *x, const struct sql_rel *r,
 {
 	struct sql_key *k;
 
+	if (x->env->may_use_index &&
+	    !x->env->may_use_index(x->env->may_use_index_arg, index))
+		return NULL;
 	if (index->state != CL_INDEX_PUBLIC ||
 	    !(ex_index_is_stored(index) || index->inverted))
 		return NULL;
@@ -304,9 +307,6 @@ sql_choose_key(struct sql_exec *x, struct sql_choice *c)
 	    (index = cl_index_each(x->env->catalog, c->rel->table->id, &at))) {
 		struct sql_key *k;
 
-		if (x->env->may_use_index &&
-		    !x->env->may_use_index(x->env->may_use_index_arg, index))
-			continue;
 		k = key_of_index(x, c->rel, index, c->conjs, c->n);
 		if (k && !index->inverted) {
 			consider(k, c);
@@ -317,6 +317,28 @@ sql_choose_key(struct sql_exec *x, struct sql_choice *c)
 			c->inverted[c->n_inverted++] = k;
 		}
 	}
+}
+
+struct sql_key *
+sql_partial_key(const struct sql_choice *c, const struct cl_index *index,
+    const struct sql_conjs *arm)
+{
+	struct sql_exec *x = c->pkey->x;
+	struct sql_conj *all;
+	struct sql_key *k;
+
+	if (!index->where.len || index->inverted)
+		return NULL;
+	for (uint32_t i = 0; i < c->n_keys; i++)
+		if (c->keys[i]->index == index)
+			return NULL;
+	all = NEW_N(x->arena, struct sql_conj, arm->n + c->n);
+	memcpy(all, arm->items, arm->n * sizeof *all);
+	memcpy(all + arm->n, c->conjs, c->n * sizeof *all);
+	k = key_of_index(x, c->rel, index, all, arm->n + c->n);
+	for (uint32_t i = 0; k && i < arm->n + c->n; i++)
+		sql_key_note(k, &all[i]);
+	return k;
 }
 
 struct keying {

@@ -122,6 +122,10 @@ struct sql_choice {
 /* Notes the conditions against each key. It needs no estimates. */
 void sql_choose_key(struct sql_exec *x, struct sql_choice *c);
 struct sql_key *sql_key_of_table(struct sql_exec *x, const struct sql_rel *r);
+/* Returns the key of a partial index that is not among c->keys, if it has all
+ * rows that satisfy one arm of an OR; else NULL. */
+struct sql_key *sql_partial_key(const struct sql_choice *c,
+    const struct cl_index *index, const struct sql_conjs *arm);
 /* Whether q, a query of this table alone, gets its rows sorted by the key. */
 bool sql_key_sorts(const struct sql_key *k, const struct sql_query *q);
 /* Decodes a stored expression as one over the base row. Returns NULL if the

@@ -197,6 +197,26 @@ key_of_arm(struct sql_choice *c, const struct sql_conjs *arm)
 	return best.x ? arena_dup(best.x->arena, &best, sizeof best) : NULL;
 }
 
+static struct sql_key *
+partial_key_of_arm(struct sql_choice *c, const struct sql_conjs *arm)
+{
+	const struct cl_catalog *catalog = c->pkey->x->env->catalog;
+	const struct cl_index *index;
+	struct sql_key *best = NULL;
+
+	for (size_t at = 0;
+	     (index = cl_index_each(catalog, c->rel->table->id, &at));) {
+		struct sql_key *k = sql_partial_key(c, index, arm);
+
+		if (!k || !sql_key_rank(k))
+			continue;
+		sql_key_size(c, k);
+		if (!best || k->size.rows < best->size.rows)
+			best = k;
+	}
+	return best;
+}
+
 struct sql_key **
 sql_keys_of_arms(struct sql_choice *c, const struct sql_conj *conj, uint32_t *n)
 {
@@ -208,7 +228,8 @@ sql_keys_of_arms(struct sql_choice *c, const struct sql_conj *conj, uint32_t *n)
 	*n = arms.n;
 	keys = NEW_N(c->pkey->x->arena, struct sql_key *, arms.n);
 	for (uint32_t i = 0; i < arms.n; i++)
-		if (!(keys[i] = key_of_arm(c, &arms.items[i])))
+		if (!(keys[i] = key_of_arm(c, &arms.items[i])) &&
+		    !(keys[i] = partial_key_of_arm(c, &arms.items[i])))
 			return NULL;
 	return keys;
 }

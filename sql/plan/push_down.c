@@ -1,5 +1,6 @@
 /* Pushes conditions into the subqueries of FROM that were not merged. The bound
  * query stays as it is; the plan gets a shallow copy. */
+#include "expr/user_type.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/fallible.h"
 #include "sql/plan/goal.h"
@@ -46,7 +47,8 @@ has_one_form(uint32_t type)
 	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8 ||
 	       type == EX_BOOL || type == EX_TEXT || type == EX_VARCHAR ||
 	       type == EX_UUID || type == EX_BYTEA || type == EX_DATE ||
-	       type == EX_TIMESTAMP || type == EX_TIMESTAMPTZ;
+	       type == EX_TIMESTAMP || type == EX_TIMESTAMPTZ ||
+	       (ex_type_kind(type) == EX_KIND_ENUM && !ex_type_elem(type));
 }
 
 /* A condition on the keys of every PARTITION BY removes whole partitions. */
@@ -66,21 +68,37 @@ below_windows(struct sql_exec *x, const struct sql_windows *w, struct expr *e)
 	return map_expr(x, e, inputs);
 }
 
+static bool
+is_in_all_sets(const struct sql_query *q, uint32_t group)
+{
+	for (uint32_t i = 0; i < q->n_sets; i++)
+		if (!sql_set_has_group(&q->sets[i], group))
+			return false;
+	return true;
+}
+
 /* Returns e, which is over the outputs of q, over its base row; or NULL. */
 static struct expr *
 below_select(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 {
 	struct mapping outs = mapping_new(x, q->n_visible), groups;
+	bool only_safe =
+	    q->windows || q->n_distinct_on || q->returns_sets || q->n_sets;
 
-	if (q->returns_sets || q->n_sets || (q->grouped && !q->n_groups))
+	if (q->grouped && !q->n_groups)
+		return NULL;
+	/* An empty grouping set has a row even if WHERE is false. */
+	for (uint32_t i = 0; i < q->n_sets; i++)
+		if (!q->sets[i].n)
+			return NULL;
+	if (q->returns_sets && q->windows)
 		return NULL;
 	/* The condition would also be tested for rows that WHERE removes. */
-	if ((q->windows || q->n_distinct_on) &&
-	    (!sql_is_leakproof(e) || sql_has_volatile_output(q)))
+	if (only_safe && (!sql_is_leakproof(e) || sql_has_volatile_output(q)))
 		return NULL;
 	for (uint32_t i = 0; i < q->n_visible; i++) {
-		if ((q->windows || q->n_distinct_on) &&
-		    sql_output_is_guarded(q, i))
+		if (only_safe && (sql_output_is_guarded(q, i) ||
+				     sql_expr_returns_set(q->outs[i].expr)))
 			continue;
 		if (!q->n_distinct_on ||
 		    (sql_sorts_by(q->sort, q->n_distinct_on, i) &&
@@ -94,7 +112,9 @@ below_select(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 		return e;
 	groups = mapping_new(x, q->n_aggs + q->n_groups);
 	for (uint32_t i = 0; i < q->n_groups; i++)
-		groups.to[q->partial ? i : q->n_aggs + i] = q->groups[i];
+		if (is_in_all_sets(q, i) && !sql_expr_returns_set(q->groups[i]))
+			groups.to[q->partial ? i : q->n_aggs + i] =
+			    q->groups[i];
 	return map_expr(x, e, groups);
 }
 

@@ -156,19 +156,20 @@ binds_values(const struct expr *e, void *arg)
 	       e->node == EX_ALL_OF;
 }
 
-static struct expr *
-put_value(struct expr *e, void *arg)
+static struct err *
+put_value(struct expr *e, void *arg, struct expr **out)
 {
 	const struct expr *let = arg;
 
-	return e->node == EX_BOUND ? let->args[e->u.col] : e;
+	*out = e->node == EX_BOUND ? let->args[e->u.col] : NULL;
+	return NULL;
 }
 
 /* Returns the body of an EX_LET if its values are constants, or else e. */
 static struct expr *
 without_let(struct sql_exec *x, struct expr *e)
 {
-	struct sql_rewrite how = {.after = put_value, .arg = e};
+	struct sql_rewrite how = {.before = put_value, .arg = e};
 	struct expr *body = e->args[e->n_args - 1];
 
 	for (uint32_t i = 0; i + 1 < e->n_args; i++)

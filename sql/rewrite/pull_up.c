@@ -282,6 +282,31 @@ is_text_query(const struct sql_join_node *j)
 	       sql_may_substitute(e) && !sql_expr_any(e, is_column, NULL);
 }
 
+/* Whether a side of a join is (SELECT constants), as a list of a report's
+ * parameters is. The keys of an open table treat constants differently. */
+static bool
+is_constant_row(const struct sql_bind *b, const struct sql_query *q,
+    const struct sql_join_node *j)
+{
+	const struct sql_rel *r = j->rel;
+
+	if (j->kind != SQL_FROM_REL || r->kind != SQL_REL_QUERY ||
+	    r->query->from || r->query->where || r->mark.pos || r->security ||
+	    !sql_query_is_simple(r->query) || !q->n_visible ||
+	    sql_query_locks(q) || b->effects || b->calls_routines ||
+	    b->nest.found.n_searches)
+		return false;
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i]->lateral ||
+		    (q->rels[i]->table && q->rels[i]->table->open))
+			return false;
+	for (uint32_t i = 0; i < r->n_cols; i++)
+		if (!sql_may_substitute(r->query->outs[i].expr) ||
+		    sql_has_subquery(r->query->outs[i].expr))
+			return false;
+	return true;
+}
+
 static struct err *note_columns(struct expr **e, void *arg);
 
 /* Whether the right side of j is LATERAL (SELECT expressions), so that the join
@@ -323,12 +348,13 @@ only_computes(
 }
 
 /* Turns FROM t, to_tsquery(...) q into a scan of t, so that an index serves it.
- * The same removes a join that only computes. */
+ * The same removes a row of constants, and a join that only computes. */
 static struct err *
 inline_values(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j,
     struct expr **condition)
 {
-	bool right = is_text_query(j->right) || only_computes(b, q, j);
+	bool right = is_text_query(j->right) ||
+		     is_constant_row(b, q, j->right) || only_computes(b, q, j);
 	const struct sql_rel *r = right ? j->right->rel : j->left->rel;
 	struct expr **with = NEW_N(b->arena, struct expr *, q->width + 1);
 	struct rewriting substitution = {.arena = b->arena, .with = with};
@@ -341,9 +367,9 @@ inline_values(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j,
 	for (uint32_t i = 0; i < r->n_cols; i++)
 		if (r->cols[i].pos)
 			with[r->cols[i].pos - 1] =
-			    r->lateral ? without_slots(b->arena, r->lateral,
-					     r->query->outs[i].expr)
-				       : r->calls[0].call;
+			    r->query ? without_slots(b->arena, r->lateral,
+					   r->query->outs[i].expr)
+				     : r->calls[0].call;
 	*condition = sql_both(b->arena, j->on, *condition);
 	*j = right ? *j->left : *j->right;
 	TRY(visit(q, rewrite, &substitution));
@@ -403,7 +429,9 @@ merge_all(struct sql_bind *b, struct sql_query *q, struct sql_join_node *j,
 			   ? merge(b, q, j, at)
 			   : NULL;
 	if (j->kind == SQL_FROM_INNER && at.condition && !at.nullable &&
-	    (is_text_query(j->left) || is_text_query(j->right))) {
+	    (is_text_query(j->left) || is_text_query(j->right) ||
+		is_constant_row(b, q, j->left) ||
+		is_constant_row(b, q, j->right))) {
 		TRY(inline_values(b, q, j, at.condition));
 		return merge_all(b, q, j, at);
 	}

@@ -156,6 +156,17 @@ reset role;
 drop owned by rewrites_reader;
 drop role rewrites_reader;
 
+-- Prefixes of regular expressions, and a partial index for one arm of an OR.
+create index on t (v);
+set enable_seqscan = off;
+select count(*) from t where v ~ '^11';
+select count(*) from t where v ~ '^11?0$';
+select count(*) from t where v ~ '^11{0}2';
+select count(*) from t where v ~ '^11|x';
+select id from t where id = 9 or f > 0 and a >= 3 order by 1;
+select id from t where id = 9 or f = 1 or f = 4 and a >= 3 order by 1;
+reset enable_seqscan;
+
 -- gin indexes under ANY and SQL/JSON paths.
 create table doc (id int primary key, j jsonb);
 create index on doc using gin (j);

@@ -105,3 +105,20 @@ SELECT count(id) FROM (SELECT id, 1 / (id - 2) FROM shop ORDER BY id LIMIT 5) s;
 WITH RECURSIVE walk AS (SELECT id FROM shop WHERE id < 3
     UNION ALL SELECT s.id FROM walk w JOIN shop s ON s.id = w.id + 2)
 SELECT count(*), sum(id) FROM walk;
+
+-- Subqueries in changes see the rows from before the statement.
+CREATE TABLE tally (id int PRIMARY KEY, n bigint);
+INSERT INTO tally SELECT g, g FROM generate_series(1, 40) g;
+WITH w AS (INSERT INTO tally AS t SELECT g, g - 1 FROM generate_series(21, 60) g
+    ON CONFLICT (id) DO UPDATE SET n = (SELECT 900 / (n - 29) FROM tally WHERE id = excluded.n)
+    WHERE (SELECT n FROM tally WHERE id = t.id) <> 30
+    RETURNING id, n, (SELECT n FROM tally WHERE id = t.id - 1) AS previous)
+    SELECT count(*), sum(id * n), sum(previous), sum((SELECT n FROM tally WHERE id = w.id)) FROM w;
+MERGE INTO tally t USING generate_series(1, 80) g ON t.id = g
+    WHEN MATCHED AND (SELECT n FROM tally WHERE id = g + 1) = 8 THEN DO NOTHING
+    WHEN MATCHED AND EXISTS (SELECT FROM tally WHERE n = -10 * g) THEN DELETE
+    WHEN MATCHED THEN UPDATE SET n = (SELECT 99 / (n - 7) FROM tally WHERE id = g)
+    WHEN NOT MATCHED THEN INSERT VALUES (g, (SELECT n FROM tally WHERE id = g - 30));
+WITH w AS (UPDATE tally t SET n = g + 1 FROM generate_series(1, 70) g WHERE id = g
+    RETURNING g * (SELECT n FROM tally WHERE id = t.n) AS v) SELECT count(*), sum(v) FROM w;
+SELECT count(*), sum(id * n) FROM tally;

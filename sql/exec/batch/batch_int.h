@@ -115,6 +115,10 @@ bool sql_expr_varies(struct sql_exec *x, const struct expr *e);
 bool sql_tree_varies(struct sql_exec *x, const struct sql_join_node *j);
 bool sql_grouping_varies(struct sql_exec *x, const struct sql_query *q);
 
+/* ---- sites.c ---- */
+/* Returns CASE WHEN guard THEN e END, or e if `guard` is NULL. */
+struct expr *sql_only_if(struct arena *a, struct expr *guard, struct expr *e);
+
 /* ---- chain.c ---- */
 const struct sql_chain *sql_chain_of(
     struct sql_prefetch *p, const struct sql_query *q);

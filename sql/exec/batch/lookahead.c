@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "sql/exec/batch/batch_int.h"
+#include "sql/exec/rescan.h"
 #include "sql/exec/row_key.h"
 #include "sql/plan/demand.h"
 #include "sql/routine/effects.h"
@@ -53,7 +54,8 @@ fill(struct lookahead *l)
 		if (l->ended)
 			break;
 		sql_side_save(&l->side, row, l->last);
-		more = l->n + 1 < l->size &&
+		/* A trigger may have made a change below return single rows. */
+		more = l->n + 1 < l->size && !l->node.x->src->stepwise &&
 		       arena_bytes(a) + sql_row_bytes(l->last, l->side.n) <
 			   bytes_max;
 		l->rows =
@@ -80,6 +82,15 @@ lookahead_next(struct sql_node *n, struct val **row)
 	sql_side_load(&l->side, l->rows[l->at++], l->spec.row);
 	*row = l->spec.row;
 	return NULL;
+}
+
+bool
+sql_lookahead_rescan(struct sql_node *n)
+{
+	if (n->next != lookahead_next)
+		return false;
+	CONTAINER(n, struct lookahead, node)->ended = false;
+	return true;
 }
 
 /* Returns the rows that LIMIT and OFFSET read, or 1 if that is not known. */
@@ -208,15 +219,9 @@ sql_lookahead_groups(struct sql_node *child, const struct sql_query *q,
 
 		if (c->filter)
 			sql_expr_list_add(a, &es, c->filter);
-		for (uint32_t k = 0; k < c->n_args; k++) {
-			struct expr *arg = c->args[k],
-				    *arm[2] = {c->filter, arg};
-
-			if (c->filter)
-				arg = ex_op(a, EX_CASE, arg->type,
-				    arena_dup(a, arm, sizeof arm), 2);
-			sql_expr_list_add(a, &es, arg);
-		}
+		for (uint32_t k = 0; k < c->n_args; k++)
+			sql_expr_list_add(
+			    a, &es, sql_only_if(a, c->filter, c->args[k]));
 	}
 	return sql_lookahead_exprs(child, q, q->width, es.items, es.n);
 }

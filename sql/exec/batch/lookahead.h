@@ -21,8 +21,10 @@ struct sql_sites *sql_sites_add(
 /* Adds the subqueries in e that read only the columns of these relations. */
 struct sql_sites *sql_sites_within(struct sql_exec *x, struct sql_sites *sites,
     const struct sql_query *q, uint64_t rels, struct expr *e);
-/* Returns those of the assignments of SET. */
-struct sql_sites *sql_sites_of_set(
+/* Adds those of `guard`, which may be NULL, and of the SET that it guards. */
+struct sql_sites *sql_sites_of_set(struct sql_exec *x, struct sql_sites *sites,
+    const struct sql_change *ch, struct expr *guard);
+struct sql_sites *sql_sites_of_returning(
     struct sql_exec *x, const struct sql_change *ch);
 struct err *sql_sites_try(struct sql_sites *sites, struct sql_exec *trial,
     const struct val *row, uint32_t width);

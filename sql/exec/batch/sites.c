@@ -105,15 +105,45 @@ sql_sites_within(struct sql_exec *x, struct sql_sites *sites,
 	return w.sites;
 }
 
+struct expr *
+sql_only_if(struct arena *a, struct expr *guard, struct expr *e)
+{
+	struct expr *arm[2] = {guard, e};
+
+	return guard ? ex_op(a, EX_CASE, e->type, arena_dup(a, arm, sizeof arm),
+			   2)
+		     : e;
+}
+
+/* The rows of an open table are held with other types than expressions see. */
+static bool
+may_have_sites(const struct sql_exec *x, const struct sql_change *ch)
+{
+	return x->plan->nested.n_slots && !ch->table->open;
+}
+
 struct sql_sites *
-sql_sites_of_set(struct sql_exec *x, const struct sql_change *ch)
+sql_sites_of_set(struct sql_exec *x, struct sql_sites *sites,
+    const struct sql_change *ch, struct expr *guard)
+{
+	if (!may_have_sites(x, ch))
+		return sites;
+	sites = sql_sites_add(x, sites, guard);
+	for (uint32_t i = 0; i < ch->n_set; i++)
+		if (ch->set[i].source != SQL_ASSIGN_FIELD &&
+		    sql_has_subquery(ch->set[i].expr))
+			sites = sql_sites_add(x, sites,
+			    sql_only_if(x->arena, guard, ch->set[i].expr));
+	return sites;
+}
+
+struct sql_sites *
+sql_sites_of_returning(struct sql_exec *x, const struct sql_change *ch)
 {
 	struct sql_sites *sites = NULL;
 
-	/* The rows of an open table are held with other types than SET sees. */
-	for (uint32_t i = 0; i < ch->n_set && !ch->table->open; i++)
-		if (ch->set[i].source != SQL_ASSIGN_FIELD)
-			sites = sql_sites_add(x, sites, ch->set[i].expr);
+	for (uint32_t i = 0; i < ch->n_returning && may_have_sites(x, ch); i++)
+		sites = sql_sites_add(x, sites, ch->returning[i].expr);
 	return sites;
 }
 

@@ -161,6 +161,15 @@ note_rel(struct walk *w, const struct sql_rel *r)
 				r->with->query);
 }
 
+/* A change normally runs to its end before it returns a row. Only the functions
+ * of the statement could tell that it has started early. */
+static void
+note_input_rel(struct walk *w, const struct sql_rel *r)
+{
+	if (r->kind != SQL_REL_CTE || !r->with->change || w->x->plan->effects)
+		note_rel(w, r);
+}
+
 unsigned
 sql_expr_traits(struct sql_exec *x, const struct expr *e)
 {
@@ -173,7 +182,7 @@ sql_expr_traits(struct sql_exec *x, const struct expr *e)
 unsigned
 sql_input_traits(struct sql_exec *x, const struct sql_query *q)
 {
-	struct walk w = {x, note_call, note_rel, 0};
+	struct walk w = {x, note_call, note_input_rel, 0};
 
 	walk_input(&w, q);
 	return w.found;

@@ -1,7 +1,9 @@
 /* ON CONFLICT: the rows that proposed ones meet, and what becomes of these. */
 #include "base/map.h"
+#include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/nested.h"
 #include "sql/exec/partition/route.h"
 #include "sql/trigger/fire.h"
 
@@ -154,21 +156,40 @@ has_other_writers(const struct sql_batch *b)
 	       sql_fires_stepwise(b->on_insert);
 }
 
-struct err *
-sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
+struct pairs {
+	struct sql_edit *const *es;
+	uint32_t n_columns;
+	struct val *base;
+};
+
+/* Returns the base row of DO UPDATE: the existing row, then the proposed one.
+ */
+static const struct val *
+pair_row(const void *arg, uint32_t i)
 {
+	const struct pairs *p = arg;
+	const struct sql_edit *v = p->es[i];
+
+	if (!v->old)
+		return NULL;
+	memcpy(p->base, v->old, p->n_columns * sizeof *p->base);
+	memcpy(
+	    p->base + p->n_columns, v->given, p->n_columns * sizeof *p->base);
+	return p->base;
+}
+
+/* Leaves in the list the edits that insert or update a row. */
+static struct err *
+decide(struct sql_batch *b, struct sql_sites *sites, struct sql_edit **es,
+    uint32_t *n)
+{
+	struct pairs pairs = {es, b->table->n_columns, NULL};
+	struct sql_held_rows held = {pair_row, &pairs, 2 * pairs.n_columns, 0};
 	struct map *changing = map_new(b->arena);
 	uint32_t left = 0;
-	bool twice = false;
 
-	if (!*n)
-		return NULL;
-	TRY(find_conflicts(b, es, *n));
-	if (b->ch->conflict == SQL_DO_UPDATE && has_other_writers(b))
-		TRY(sql_any_written(
-		    b->x, b->table, b->arena, es, *n, true, &twice));
-	if (twice)
-		return sql_twice_error(b->x->arena);
+	if (sites)
+		pairs.base = NEW_N(b->arena, struct val, held.width + 1);
 	for (uint32_t i = 0; i < *n; i++) {
 		struct sql_edit *v = es[i];
 		bool wanted = !v->old;
@@ -182,6 +203,7 @@ sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 		if (v->old && v->upsert) {
 			if (map_get(b->touched, v->key))
 				return sql_twice_error(b->x->arena);
+			TRY(sql_sites_prepare(sites, &held, i, *n));
 			TRY(update_row(b, v, &wanted));
 			/* What WHERE says counts once the row before has
 			 * changed it: for that it waits. */
@@ -195,4 +217,26 @@ sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 	}
 	*n = left;
 	return NULL;
+}
+
+struct err *
+sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
+{
+	struct sql_exec *run;
+	bool twice = false;
+
+	if (!*n)
+		return NULL;
+	TRY(find_conflicts(b, es, *n));
+	if (b->ch->conflict == SQL_DO_UPDATE && has_other_writers(b))
+		TRY(sql_any_written(
+		    b->x, b->table, b->arena, es, *n, true, &twice));
+	if (twice)
+		return sql_twice_error(b->x->arena);
+	if (*n < 2 || b->ch->conflict != SQL_DO_UPDATE ||
+	    !sql_may_prefetch(b->x))
+		return decide(b, NULL, es, n);
+	run = sql_nested_open(b->x, NULL, NULL);
+	return sql_nested_close(run,
+	    decide(b, sql_sites_of_set(run, NULL, b->ch, b->ch->where), es, n));
 }

@@ -3,8 +3,10 @@
 #include "base/map.h"
 #include "expr/table.h"
 #include "sql/bind/modify/series_rules.h"
+#include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/nested.h"
 #include "sql/exec/partition/route.h"
 #include "sql/exec/spill/store.h"
 #include "sql/routine/effects.h"
@@ -64,9 +66,20 @@ is_stepwise(const struct sql_batch *b)
 
 /* ---- batches ---- */
 
-static struct err *
-keep_returning(struct sql_batch *b)
+static const struct val *
+written_row(const void *edits, uint32_t i)
 {
+	const struct sql_edit *e = (const struct sql_edit *)edits + i;
+
+	return e->done ? e->next : NULL;
+}
+
+static struct err *
+return_rows(struct sql_batch *b, struct sql_sites *sites)
+{
+	struct sql_held_rows held = {
+	    written_row, b->rows, b->table->n_columns, 0};
+
 	for (uint32_t i = 0; i < b->n; i++) {
 		const struct sql_edit *e = &b->rows[i];
 
@@ -75,10 +88,23 @@ keep_returning(struct sql_batch *b)
 		b->done++;
 		TRY(sql_fire_after_row(
 		    e->old ? b->on_update : b->on_insert, e->old, e->next));
+		TRY(sql_sites_prepare(sites, &held, i, b->n));
 		TRY(sql_keep_returning(
 		    b->x, &b->returning, b->table, b->arena, e->next));
 	}
 	return NULL;
+}
+
+static struct err *
+keep_returning(struct sql_batch *b)
+{
+	struct sql_exec *run;
+
+	if (b->n < 2 || !b->returning.n || !sql_may_prefetch(b->x))
+		return return_rows(b, NULL);
+	run = sql_nested_open(b->x, NULL, NULL);
+	return sql_nested_close(
+	    run, return_rows(b, sql_sites_of_returning(run, b->ch)));
 }
 
 /* After a lost race, so that the next round does not lose again. */

@@ -60,7 +60,9 @@ struct modify {
 	bool locks_first; /* BEFORE ROW triggers see the target rows */
 	struct sql_steps steps;
 	struct sql_reader *stored; /* of store_input, or NULL */
-	struct sql_sites *sites;   /* subqueries in the SET of an UPDATE */
+	/* The correlated subqueries of the actions for unmatched and for
+	 * matched rows, and of RETURNING; NULL: none. */
+	struct sql_sites *sites[2], *returning_sites;
 };
 
 static void
@@ -184,8 +186,6 @@ note_written(struct modify *m, struct item *it)
 	    it->action->triggers, it->edit.old, it->edit.next));
 	if (m->written && it->edit.old)
 		map_put(m->written, identity(m, it), m);
-	if (m->returning.n && it->edit.next)
-		TRY(place_target(m, it, it->edit.next));
 	TRY(sql_return_row(m->node.x, &m->returning, &ctx));
 	return sql_work_check(m->node.x);
 }
@@ -254,6 +254,22 @@ matched_row(const void *items, uint32_t i)
 	return it->edit.old ? it->row : NULL;
 }
 
+static const struct val *
+unmatched_row(const void *items, uint32_t i)
+{
+	const struct item *it = ((const struct items *)items)->list[i];
+
+	return it->edit.old ? NULL : it->row;
+}
+
+static const struct val *
+written_row(const void *items, uint32_t i)
+{
+	const struct item *it = ((const struct items *)items)->list[i];
+
+	return it->edit.done ? it->row : NULL;
+}
+
 /* Takes the items that can be written together, at most one for each target
  * row. The others wait in `later` for what becomes of that one. Once the source
  * goes stepwise, the remaining items go to `rest`. */
@@ -261,13 +277,15 @@ static struct err *
 sort_out(struct modify *m, struct items *now, struct items *later,
     struct items *rest)
 {
-	struct sql_held_rows held = {
-	    matched_row, &m->batch, m->joining->width, 0};
+	struct sql_held_rows held[2] = {
+	    {unmatched_row, &m->batch, m->joining->width, 0},
+	    {matched_row, &m->batch, m->joining->width, 0}};
 	struct map *taken = map_new(m->arena);
 
 	for (uint32_t i = 0; i < m->batch.n; i++) {
 		struct item *it = m->batch.list[i];
-		bool may_repeat = m->written && it->edit.old;
+		bool matched = it->edit.old != NULL;
+		bool may_repeat = m->written && matched;
 
 		TRY(sql_tick(m->node.x));
 		if (now->n && m->node.x->src->stepwise) {
@@ -284,7 +302,8 @@ sort_out(struct modify *m, struct items *now, struct items *later,
 		}
 		/* An insert that was not written yet keeps its values. */
 		if (!it->made) {
-			TRY(sql_sites_prepare(m->sites, &held, i, m->batch.n));
+			TRY(sql_sites_prepare(
+			    m->sites[matched], &held[matched], i, m->batch.n));
 			TRY(choose_action(m, it));
 			if (it->action)
 				TRY(make_edit(m, it));
@@ -303,6 +322,7 @@ static struct err *
 write_items(struct modify *m, const struct items *now)
 {
 	struct sql_edit **es = NEW_N(m->arena, struct sql_edit *, now->n + 1);
+	struct sql_held_rows held = {written_row, now, m->joining->width, 0};
 	uint32_t n = now->n;
 
 	for (uint32_t i = 0; i < n; i++)
@@ -311,11 +331,19 @@ write_items(struct modify *m, const struct items *now)
 		TRY(sql_write_batch(
 		    m->node.x, m->ch->table, m->arena, es, &n, false));
 	m->batch.n = 0;
-	for (uint32_t i = 0; i < now->n; i++)
+	for (uint32_t i = 0; m->returning.n && i < now->n; i++) {
+		struct item *it = now->list[i];
+
+		if (it->edit.done && it->edit.next)
+			TRY(place_target(m, it, it->edit.next));
+	}
+	for (uint32_t i = 0; i < now->n; i++) {
+		TRY(sql_sites_prepare(m->returning_sites, &held, i, now->n));
 		if (now->list[i]->edit.done)
 			TRY(note_written(m, now->list[i]));
 		else
 			push(m, &m->batch, now->list[i]);
+	}
 	return refresh(m, &m->batch, SQL_ROW_NO_KEY_UPDATE);
 }
 
@@ -361,6 +389,8 @@ read_stored(struct modify *m)
 static struct err *
 lock_targets(struct modify *m)
 {
+	struct sql_held_rows held = {
+	    matched_row, &m->batch, m->joining->width, 0};
 	struct items acting = {0};
 	uint32_t left = 0;
 
@@ -368,6 +398,8 @@ lock_targets(struct modify *m)
 		struct item *it = m->batch.list[i];
 
 		if (it->edit.old && !is_written(m, it)) {
+			TRY(sql_sites_prepare(
+			    m->sites[true], &held, i, m->batch.n));
 			TRY(choose_action(m, it));
 			if (!it->action)
 				continue;
@@ -557,6 +589,8 @@ sql_modify_node(
 		m->actions[i] = (struct action){a,
 		    a->condition ? sql_fold(x, a->condition) : NULL,
 		    sql_fold_set(x, a->change), a->change, NULL};
+		m->sites[a->matched] = sql_sites_of_set(
+		    x, m->sites[a->matched], a->change, a->condition);
 	}
 	for (size_t i = 0; i < N_EVENTS; i++)
 		TRY(open_triggers(m, events[i], &m->triggers[i]));
@@ -570,8 +604,7 @@ sql_modify_node(
 	m->arena = arena_new(m->one_batch ? x->work : x->arena, "batch");
 	if (m->one_batch)
 		arena_spill(m->arena, x->env->spill);
-	if (ch->kind == SQL_STMT_UPDATE)
-		m->sites = sql_sites_of_set(x, ch);
+	m->returning_sites = sql_sites_of_returning(x, ch);
 	sql_returning_init(&m->returning, x, ch);
 	return sql_plan_query(x, ch->query, &m->node.left);
 }

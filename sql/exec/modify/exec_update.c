@@ -639,10 +639,8 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 		    x, ch->query, sql_fold(x, ch->query->where), &conjs);
 	sql_returning_init(&u->returning, x, ch);
 	u->set = sql_fold_set(x, ch);
-	u->set_sites = sql_sites_of_set(x, ch);
-	for (uint32_t i = 0; i < ch->n_returning && !ch->table->open; i++)
-		u->returning_sites =
-		    sql_sites_add(x, u->returning_sites, ch->returning[i].expr);
+	u->set_sites = sql_sites_of_set(x, NULL, ch, NULL);
+	u->returning_sites = sql_sites_of_returning(x, ch);
 	if (ch->current_of) {
 		sql_node_prop(&u->node, "Current Of", ch->current_of);
 		u->arena = arena_new(x->arena, "batch");

@@ -34,7 +34,7 @@ sql_pull(struct sql_node *n, struct val **row)
 
 	*row = NULL;
 	TRY(n->next(n, row));
-	n->loops = 1;
+	n->loops += !n->loops;
 	if (trips)
 		n->round_trips += *trips - before;
 	n->rows += *row != NULL;

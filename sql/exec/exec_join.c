@@ -10,6 +10,7 @@
 
 #include "sql/exec/join_index.h"
 #include "sql/exec/join_lookup.h"
+#include "sql/exec/rescan.h"
 #include "sql/exec/spill/store.h"
 #include "sql/plan/estimate.h"
 
@@ -736,6 +737,23 @@ join_next(struct sql_node *n, struct val **row)
 	}
 	*row = j->spec.flat;
 	return NULL;
+}
+
+/* A table of the whole inner side is kept. Lookups get a new budget, because
+ * plan/table_copy.c weighs those of all iterations. */
+bool
+sql_join_rescan(struct sql_node *n)
+{
+	struct join *j = (struct join *)(void *)n;
+
+	if (n->next != join_next || !j->outer_done || j->spill_arena ||
+	    j->spec.keeps_inner || j->spec.plan_outer ||
+	    !(j->whole || j->spec.looks_up))
+		return false;
+	j->phase = j->whole ? NEXT_OUTER : NEXT_PASS;
+	j->outer_done = false;
+	j->batch.spent = 0;
+	return true;
 }
 
 struct err *

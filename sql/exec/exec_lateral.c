@@ -4,6 +4,7 @@
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/batch/memo.h"
 #include "sql/exec/lateral.h"
+#include "sql/exec/rescan.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/store.h"
 #include "sql/plan/condition.h"
@@ -242,6 +243,12 @@ lateral_next(struct sql_node *n, struct val **row)
 		l->matched = true;
 	}
 	return NULL;
+}
+
+bool
+sql_lateral_rescan(struct sql_node *n)
+{
+	return n->next == lateral_next;
 }
 
 static void

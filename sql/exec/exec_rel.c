@@ -2,6 +2,7 @@
  * subqueries, VALUES, filters. */
 #include "base/arena_room.h"
 #include "sql/exec/nested.h"
+#include "sql/exec/rescan.h"
 #include "sql/exec/row_key.h"
 
 /* ---- a subquery in FROM ---- */
@@ -202,6 +203,12 @@ filter_next(struct sql_node *n, struct val **row)
 		if (pass)
 			return NULL;
 	}
+}
+
+bool
+sql_filter_rescan(struct sql_node *n)
+{
+	return n->next == filter_next;
 }
 
 struct sql_node *

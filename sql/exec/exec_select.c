@@ -5,6 +5,7 @@
 #include "base/arena_room.h"
 #include "expr/set.h"
 #include "sql/exec/batch/prefetch.h"
+#include "sql/exec/rescan.h"
 #include "sql/exec/row_key.h"
 #include "sql/routine/call.h"
 
@@ -176,6 +177,12 @@ select_next(struct sql_node *n, struct val **row)
 	}
 	*row = s->row;
 	return arena_room(n->scratch, sql_row_bytes(s->row, s->n));
+}
+
+bool
+sql_select_rescan(struct sql_node *n)
+{
+	return n->next == select_next;
 }
 
 struct sql_node *

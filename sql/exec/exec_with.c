@@ -2,11 +2,16 @@
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/nested.h"
+#include "sql/exec/rescan.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/store.h"
 #include "sql/explain/explain_cost.h"
 
 #define ITERATIONS_GUESS 10.0
+/* An iteration over more rows is worth a plan of its own. */
+#define RESCAN_ROWS_MAX 16u
+/* Closing a run frees the memory that its nodes have accumulated. */
+#define RESCANS_MAX 1000u
 
 /* ---- stored rows ---- */
 
@@ -177,6 +182,7 @@ struct recursion {
 	struct sql_exec *run;
 	struct sql_node *term; /* being read; NULL: between iterations */
 	struct map *seen;      /* UNION: the rows so far */
+	uint32_t rescans;      /* that the plan of `term` may still have */
 };
 
 static void
@@ -189,18 +195,60 @@ recursion_close(struct sql_node *n)
 	r->term = NULL;
 }
 
-static struct err *
-iterate(struct recursion *r)
+static void
+swap_stores(struct recursion *r)
 {
-	const struct sql_setop *op = r->query->setop;
 	struct sql_store *last = r->next;
 
 	r->next = r->working;
 	r->working = last;
 	sql_store_clear(r->next);
-	r->run = sql_nested_open(r->node.x, op->recursion->iteration, NULL);
 	sql_states_of(r->run)->working = r->working;
+}
+
+static struct err *
+iterate(struct recursion *r)
+{
+	const struct sql_setop *op = r->query->setop;
+	struct sql_exec *x = r->node.x;
+
+	r->run = sql_nested_open(x, op->recursion->iteration, NULL);
+	swap_stores(r);
+	r->rescans = 0;
+	if (sql_store_count(r->working) <= RESCAN_ROWS_MAX && !x->trial &&
+	    sql_settings_stay(x) &&
+	    !(sql_input_traits(x, op->branches[1]) & SQL_HAS_EFFECTS))
+		r->rescans = RESCANS_MAX;
 	return sql_plan_query(r->run, op->branches[1], &r->term);
+}
+
+/* Starts the next iteration with the plan of the last one, if the working table
+ * streams through it. The query names that table only once, so no other input
+ * changes. After false, the plan can only be closed. */
+static bool
+rescan(struct recursion *r)
+{
+	uint64_t rows = sql_store_count(r->next);
+	struct sql_node *n = r->term;
+	struct stored_scan *s;
+
+	if (!r->rescans || !rows || rows > RESCAN_ROWS_MAX)
+		return false;
+	while (sql_select_rescan(n) || sql_filter_rescan(n) ||
+	       sql_join_rescan(n) || sql_lateral_rescan(n) ||
+	       sql_lookahead_rescan(n))
+		n = n->left;
+	s = (struct stored_scan *)(void *)n;
+	if (n->next != stored_next || s->state ||
+	    s->rel->with != r->query->setop->recursion)
+		return false;
+	r->rescans--;
+	sql_reader_free(s->reader);
+	swap_stores(r);
+	s->reader = sql_reader_new(r->working);
+	for (n = r->term; n; n = n->left)
+		n->loops++;
+	return true;
 }
 
 static struct err *
@@ -238,7 +286,7 @@ recursion_next(struct sql_node *n, struct val **row)
 		TRY(sql_pull(r->term, row));
 		if (*row)
 			TRY(is_new(r, *row, &fresh));
-		else
+		else if (!rescan(r))
 			recursion_close(n);
 	}
 	return sql_store_add(r->next, *row);

@@ -3,13 +3,15 @@
  * Each read in a recursion, or in a subquery that is not batched, costs a round
  * trip. Once a copy would have saved more than it costs, the statement makes it
  * and answers the remaining runs from memory, through hash indexes that it
- * builds for the columns that they compare. */
+ * builds for the columns that they compare. Until then, it may copy a window of
+ * the table (walk.h). */
 #include "sql/exec/nested.h"
 #include "sql/exec/spill/temp.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/path.h"
 #include "sql/plan/virtual_key.h"
+#include "sql/plan/walk.h"
 
 #define READS_MIN       2u  /* before a copy is considered */
 #define BATCHES_MIN     16u /* the same for the batches of a join */
@@ -42,6 +44,10 @@ struct table_copy {
 	struct row_list all;
 	struct copy_index indexes[INDEXES_MAX];
 	uint32_t n_indexes;
+	uint32_t n_rows;
+	uint32_t scans; /* that are open on it */
+	struct sql_walk *walk;
+	struct table_copy *window; /* the rows of the walk's last window */
 };
 
 static void
@@ -63,9 +69,9 @@ bytes_max(struct sql_exec *x)
 }
 
 static struct err *
-read_rows(struct table_copy *c, const struct sql_rel *r, struct sql_node *scan)
+read_rows(struct table_copy *c, const struct sql_rel *r, struct sql_node *scan,
+    size_t most)
 {
-	size_t most = bytes_max(scan->x);
 	struct val *row, *vals;
 
 	for (;;) {
@@ -77,6 +83,7 @@ read_rows(struct table_copy *c, const struct sql_rel *r, struct sql_node *scan)
 			vals[i] = val_copy(
 			    c->arena, row[r->cols[r->used[i]].pos - 1]);
 		append(c->arena, &c->all, vals);
+		c->n_rows++;
 		c->impossible = arena_bytes(c->arena) > most ||
 				arena_check(c->arena) != NULL;
 		if (c->impossible)
@@ -87,25 +94,27 @@ read_rows(struct table_copy *c, const struct sql_rel *r, struct sql_node *scan)
 /* A source that refuses the whole table, as BEGIN ATOMIC PARTITION does, or a
  * table that is too large, leaves the runs to their own reads. */
 static struct err *
-make_copy(const struct sql_planning *p, struct sql_rel *r, struct table_copy *c)
+make_copy(const struct sql_planning *p, struct sql_rel *r,
+    struct sql_conjs only, struct table_copy *c)
 {
+	size_t most = bytes_max(p->x) / (only.n ? WORK_MEM_FACTOR : 1);
 	struct sql_exec *top = sql_home(p->x, NULL);
 	struct sql_exec *run = sql_nested_open(p->x, NULL, NULL);
 	struct val *flat = NEW_N(run->arena, struct val, p->q->width + 1);
-	struct sql_conjs none = {0};
 	struct sql_node *scan;
 	struct err *e = NULL;
 
 	c->arena = arena_new(top->work, "table copy");
 	c->impossible =
 	    (r->virtual
-		    ? sql_virtual_node(run, r, &none, flat, &scan)
-		    : sql_scan_node(run, p->q, r, &none, flat, &scan)) != NULL;
+		    ? sql_virtual_node(run, r, &only, flat, &scan)
+		    : sql_scan_node(run, p->q, r, &only, flat, &scan)) != NULL;
 	if (!c->impossible)
-		e = read_rows(c, r, scan);
+		e = read_rows(c, r, scan, most);
 	if (e || c->impossible) {
 		arena_free(c->arena);
-		*c = (struct table_copy){.impossible = true};
+		c->arena = NULL;
+		c->impossible = true;
 	}
 	return sql_nested_close(run, e);
 }
@@ -144,6 +153,7 @@ index_on(struct table_copy *c, uint32_t col)
 
 struct copy_scan {
 	struct sql_node node;
+	struct table_copy *copy;
 	const struct sql_rel *rel;
 	struct val *flat;
 	const struct copied_row *at;
@@ -169,6 +179,12 @@ copy_next(struct sql_node *n, struct val **row)
 		s->flat[r->cols[r->used[i]].pos - 1] = s->at->vals[i];
 	s->at = s->at->next;
 	return sql_tick(n->x);
+}
+
+static void
+copy_close(struct sql_node *n)
+{
+	((struct copy_scan *)(void *)n)->copy->scans--;
 }
 
 /* Returns the index in r->used of the column that e equates with constants;
@@ -232,13 +248,11 @@ best_equality(const struct sql_planning *p, const struct sql_rel *r,
 	return best;
 }
 
-/* Finds the rows of that equality; all rows if there is none. */
+/* Finds the rows of such an equality; all rows if e is NULL. */
 static void
 find_rows(const struct sql_planning *p, const struct sql_rel *r,
-    const struct sql_conjs *conjs, struct table_copy *c, struct copy_scan *s)
+    const struct expr *e, struct table_copy *c, struct copy_scan *s)
 {
-	double share;
-	const struct expr *e = best_equality(p, r, conjs, &share);
 	const struct map *index = e ? index_on(c, equated_column(r, e)) : NULL;
 	struct buf key;
 
@@ -262,6 +276,125 @@ find_rows(const struct sql_planning *p, const struct sql_rel *r,
 		s->lists[s->n_lists++] = list;
 	}
 }
+
+/* The bounds of a key would have kept rows from a condition that may fail. This
+ * returns the later conditions that can do the same for a copy, or NULL. */
+static struct expr *
+guards_of(const struct sql_planning *p, const struct sql_conjs *conjs,
+    const struct expr *equality)
+{
+	struct expr *guards = NULL;
+	bool needed = false;
+
+	for (uint32_t i = 0; i < conjs->n; i++) {
+		struct expr *e = conjs->items[i].e;
+
+		if (e == equality || sql_is_hint(e))
+			continue;
+		if (!sql_may_test_early(p->q, e))
+			needed = true;
+		else if (needed)
+			guards = sql_both(p->x->arena, guards, e);
+	}
+	return guards;
+}
+
+static struct sql_node *
+copy_scan_node(const struct sql_planning *p, const struct sql_rel *r,
+    const struct sql_conjs *conjs, const struct expr *equality,
+    struct table_copy *c)
+{
+	struct expr *guards = guards_of(p, conjs, equality);
+	struct copy_scan *s =
+	    sql_node_new(p->x, sizeof *s, "Copy Scan", copy_next);
+
+	if (p->x->plan->explain)
+		s->node.title =
+		    arena_printf(p->x->arena, "Copy Scan on %s", r->name);
+	s->node.close = copy_close;
+	s->copy = c;
+	s->rel = r;
+	s->flat = p->flat;
+	c->scans++;
+	find_rows(p, r, equality, c, s);
+	return guards
+		   ? sql_filter_node(p->x, p->q, &s->node, guards, p->q->width)
+		   : &s->node;
+}
+
+/* ---- windows ---- */
+
+static struct sql_walk_keys
+keys_of(struct arena *a, const struct sql_rel *r, const struct sql_conjs *conjs)
+{
+	struct sql_walk_keys keys = {0};
+
+	for (uint32_t i = 0; i < conjs->n && keys.n < SQL_WALK_KEYS_MAX; i++) {
+		uint32_t k = equated_column(r, conjs->items[i].e);
+		const struct sql_rel_col *c;
+
+		if (k == r->n_used || conjs->items[i].taken)
+			continue;
+		c = &r->cols[r->used[k]];
+		keys.columns[keys.n] =
+		    ex_column(a, c->pos - 1, c->type, c->typmod);
+		keys.conjs[keys.n++] = conjs->items[i];
+	}
+	return keys;
+}
+
+/* Sets *moving as sql_walk_advance returns it. The window is read in full,
+ * whatever the order and the limit of the query. */
+static struct err *
+move_window(struct sql_planning p, struct sql_rel *r,
+    const struct sql_walk_keys *keys, struct table_copy *c, int *moving)
+{
+	struct sql_query q = {.kind = SQL_SELECT_PLAIN,
+	    .from = p.q->from,
+	    .rels = p.q->rels,
+	    .n_rels = p.q->n_rels,
+	    .width = p.q->width};
+	struct sql_conjs bounds = {0};
+
+	p.q = &q;
+	*moving = sql_walk_advance(c->walk, &p, r, keys, &bounds);
+	if (*moving < 0)
+		return NULL;
+	arena_free(c->window->arena);
+	*c->window = (struct table_copy){0};
+	TRY(make_copy(&p, r, bounds, c->window));
+	c->saved += SQL_COST_ROW_SENT * c->window->n_rows;
+	return NULL;
+}
+
+/* Sets *out if a window serves the read. An ordered scan that stops early has
+ * no window, since a sort would evaluate more rows. */
+static struct err *
+try_window(const struct sql_planning *p, struct sql_rel *r,
+    const struct sql_conjs *conjs, struct table_copy *c, struct sql_node **out)
+{
+	struct sql_walk_keys keys = keys_of(p->x->arena, r, conjs);
+	int moving;
+
+	if (p->q->n_sort && (p->q->limit || p->q->demand))
+		return NULL;
+	if (!c->walk) {
+		struct arena *a = sql_home(p->x, NULL)->arena;
+
+		c->walk = sql_walk_new(a);
+		c->window = NEW(a, struct table_copy);
+	}
+	moving = sql_walk_step(c->walk, p->x->arena, &keys);
+	if (moving < 0 && !c->window->scans && !c->window->impossible)
+		TRY(move_window(*p, r, &keys, c, &moving));
+	c->window->reads++;
+	if (moving >= 0 && c->window->arena)
+		*out = copy_scan_node(
+		    p, r, conjs, keys.conjs[moving].e, c->window);
+	return NULL;
+}
+
+/* ---- the choice ---- */
 
 static struct table_copy *
 state_of(struct sql_exec *x, const struct sql_rel *r)
@@ -367,7 +500,7 @@ sql_copy_node(const struct sql_planning *p, struct sql_rel *r,
 {
 	struct sql_exec *x = p->x;
 	struct table_copy *c;
-	struct copy_scan *s;
+	double share;
 
 	*out = NULL;
 	if (!x->parent || x->explain ||
@@ -376,20 +509,16 @@ sql_copy_node(const struct sql_planning *p, struct sql_rel *r,
 		return NULL;
 	c = state_of(x, r);
 	c->reads++;
-	if (c->impossible || !(r->virtual ? virtual_copy_pays(x, r, conjs, c)
-					  : copy_pays(p, r, conjs, c)))
+	if (!c->arena && !r->virtual && c->reads > READS_MIN && is_repeated(x))
+		TRY(try_window(p, r, conjs, c, out));
+	if (*out || c->impossible ||
+	    !(r->virtual ? virtual_copy_pays(x, r, conjs, c)
+			 : copy_pays(p, r, conjs, c)))
 		return NULL;
 	if (!c->arena)
-		TRY(make_copy(p, r, c));
-	if (c->impossible)
-		return NULL;
-	s = sql_node_new(x, sizeof *s, "Copy Scan", copy_next);
-	if (x->plan->explain)
-		s->node.title =
-		    arena_printf(x->arena, "Copy Scan on %s", r->name);
-	s->rel = r;
-	s->flat = p->flat;
-	find_rows(p, r, conjs, c, s);
-	*out = &s->node;
+		TRY(make_copy(p, r, (struct sql_conjs){0}, c));
+	if (!c->impossible)
+		*out = copy_scan_node(
+		    p, r, conjs, best_equality(p, r, conjs, &share), c);
 	return NULL;
 }

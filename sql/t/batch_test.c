@@ -130,6 +130,15 @@ static const struct {
 	"author a"},
     {2, "UPDATE author a SET n = " POSTS " RETURNING n"},
     {2, "UPDATE author a SET n = 1 RETURNING " POSTS},
+    {3, "UPDATE author a SET n = 2 FROM generate_series(1, 60) g WHERE id = g "
+	"RETURNING " POSTS},
+    {2, "WITH a AS (UPDATE author SET n = 3 RETURNING id) SELECT " POSTS
+	" FROM a"},
+    {3, "INSERT INTO author AS a SELECT generate_series(1, 60) ON CONFLICT "
+	"(id) DO UPDATE SET n = " POSTS " WHERE a.id > 3 RETURNING n, " POSTS},
+    {4, "MERGE INTO author t USING generate_series(1, 90) a (id) ON t.id = "
+	"a.id WHEN MATCHED AND " POSTS " > 3 THEN UPDATE SET n = " POSTS
+	" WHEN NOT MATCHED AND " POSTS " > 0 THEN INSERT VALUES (a.id)"},
     {2, "DELETE FROM author a WHERE " POSTS " < 0"}};
 
 static void
@@ -245,6 +254,26 @@ frequent_exists_is_hashed(void)
 	fixture_fini(&t.f);
 }
 
+static void
+walks_read_ahead(void)
+{
+	static const char *const starts[] = {"1, 1", "500, -1"};
+	struct forum t;
+
+	setup(&t);
+	for (size_t i = 0; i < COUNT(starts); i++) {
+		const char *sql = arena_printf(t.f.arena,
+		    "WITH RECURSIVE t (n, step) AS (SELECT %s UNION ALL "
+		    "SELECT id, step FROM t JOIN post ON id = n + step) "
+		    "SELECT sum(n) FROM t",
+		    starts[i]);
+
+		CHECK(strstr(compare(&t, sql, 0), "125250") != NULL);
+		CHECK(reads(&t) < 20);
+	}
+	fixture_fini(&t.f);
+}
+
 /* ---- random queries ---- */
 
 static const char *const sources[] = {"post p", "post p", "post p",
@@ -325,4 +354,5 @@ CU_MAIN("batch", {"reads_do_not_grow_with_rows", reads_do_not_grow_with_rows},
     {"limit_bounds_the_first_batch", limit_bounds_the_first_batch},
     {"repeated_values_run_once", repeated_values_run_once},
     {"frequent_exists_is_hashed", frequent_exists_is_hashed},
+    {"walks_read_ahead", walks_read_ahead},
     {"random_queries_agree", random_queries_agree})

@@ -14,14 +14,20 @@
 #define BACKOFF_MAX     (16 * SQL_PREFETCH_ROWS)
 
 bool
+sql_settings_stay(const struct sql_exec *x)
+{
+	return !(x->plan->effects &
+		   (SQL_SETS_CONFIG | SQL_OTHERS_SET_CONFIG)) &&
+	       !(x->env->for_cursor && sql_reads_settings(x->plan));
+}
+
+bool
 sql_may_run_ahead(const struct sql_exec *x)
 {
 	const struct sql_plan *p = x->plan;
 
 	return p->nested.n_slots && !p->nested.n_searches && !x->explain &&
-	       x->src && !x->src->stepwise &&
-	       !(p->effects & (SQL_SETS_CONFIG | SQL_OTHERS_SET_CONFIG)) &&
-	       !(x->env->for_cursor && sql_reads_settings(p));
+	       x->src && !x->src->stepwise && sql_settings_stay(x);
 }
 
 bool

@@ -26,6 +26,8 @@ struct sql_trials {
 	struct sql_prefetch *state; /* NULL at first */
 };
 
+/* Whether no parameter that the statement reads can change while it runs. */
+bool sql_settings_stay(const struct sql_exec *x);
 /* Whether the statement may evaluate subqueries ahead of their rows. */
 bool sql_may_run_ahead(const struct sql_exec *x);
 /* Whether it also may batch them. */

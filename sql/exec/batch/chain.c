@@ -6,6 +6,7 @@
 #include "sql/exec/batch/lookahead.h"
 #include "sql/plan/path.h"
 #include "sql/plan/plan_int.h"
+#include "sql/rewrite/replace.h"
 
 #define AND_DEPTH_MAX 64u
 
@@ -231,7 +232,7 @@ give_condition(struct dividing *d, struct sql_batch_fetch *f, uint64_t rels,
 	}
 	if (sql_expr_any(c->e, is_mixed, d))
 		f->no_ranges = f->no_summary = f->no_rows = true;
-	ASSERT(!sql_expr_rewrite(a, c->e, &how, &e));
+	e = sql_rewritten(a, c->e, &how);
 	if (!(c->rels & rels) || sql_has_subquery(e)) {
 		f->inputs.n = n_inputs;
 		return false;

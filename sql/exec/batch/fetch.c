@@ -1,6 +1,7 @@
 /* Serves the open requests of a fetch, by key ranges or by lists of values. */
 #include "sql/exec/batch/batch_int.h"
 #include "sql/plan/path.h"
+#include "sql/rewrite/replace.h"
 
 /* If conditions may still reject fetched rows, LIMIT n reads 4n + 8 of them. */
 #define LOOSE_FACTOR 4u
@@ -31,7 +32,7 @@ sql_fetch_fill(struct sql_exec *run, const struct sql_batch_fetch *f,
 	struct sql_rewrite how = {.before = fill_input, .arg = &filling};
 	struct expr *e;
 
-	ASSERT(!sql_expr_rewrite(run->arena, template, &how, &e));
+	e = sql_rewritten(run->arena, template, &how);
 	return e->node == EX_CALL ? e : sql_fold_condition(run, e);
 }
 

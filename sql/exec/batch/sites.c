@@ -6,6 +6,7 @@
 #include "sql/exec/batch/batch_int.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/plan/condition.h"
+#include "sql/rewrite/replace.h"
 
 #define DEPTH_MAX 16u
 
@@ -101,7 +102,7 @@ sql_sites_within(struct sql_exec *x, struct sql_sites *sites,
 	struct sql_rewrite how = {.before = add_if_within, .arg = &w};
 
 	if (e && x->plan->nested.n_slots)
-		ASSERT(!sql_expr_rewrite(x->arena, e, &how, &e));
+		(void)sql_rewritten(x->arena, e, &how);
 	return w.sites;
 }
 

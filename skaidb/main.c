@@ -152,7 +152,7 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 		out->level = (uint32_t)conf_int(c, "feature_level");
 	out->bootstrap_user = conf_text(c, "bootstrap_user");
 	out->cache_bytes = st_conf_cache(c);
-	out->scan_cache_percent = st_conf_scan_cache(c);
+	out->scan_cache_bytes = st_conf_scan_cache(c);
 	out->request_memory =
 	    (uint64_t)conf_int(c, "storage.request_memory_max");
 	out->checkpoint_log_bytes = 0; /* follows the cache */

@@ -187,7 +187,7 @@ st_conf_defaults(struct st_conf *c)
 	    .replication = 1,
 	    .bootstrap_user = "",
 	    .cache_bytes = 64u << 20,
-	    .scan_cache_percent = 30,
+	    .scan_cache_bytes = 19u << 20,
 	    .log_file_bytes = 8u << 20,
 	    .checkpoint_log_bytes = 32u << 20,
 	    .engine_threads = 2,
@@ -246,7 +246,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->replication = (uint32_t)conf_int(c, "replication");
 	out->bootstrap_user = conf_text(c, "bootstrap_user");
 	out->cache_bytes = st_conf_cache(c);
-	out->scan_cache_percent = st_conf_scan_cache(c);
+	out->scan_cache_bytes = st_conf_scan_cache(c);
 	out->log_file_bytes = (uint64_t)conf_int(c, "storage.log_file");
 	out->checkpoint_log_bytes =
 	    (uint64_t)conf_int(c, "storage.checkpoint_log");

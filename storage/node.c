@@ -426,8 +426,7 @@ st_engine_config(const struct st_conf *conf)
 {
 	return (struct engine_config){.dir = conf->dir,
 	    .cache_bytes = conf->cache_bytes,
-	    .scan_cache_bytes =
-		conf->cache_bytes / 100 * conf->scan_cache_percent,
+	    .scan_cache_bytes = conf->scan_cache_bytes,
 	    .log_file_bytes = conf->log_file_bytes,
 	    .checkpoint_log_bytes = conf->checkpoint_log_bytes,
 	    .disk_reserve = conf->disk_reserve,

@@ -48,7 +48,7 @@ struct st_conf {
 	struct str bootstrap_verifier; /* cluster/secrets.h */
 
 	uint64_t cache_bytes;
-	uint64_t scan_cache_percent; /* of cache_bytes, in addition to it */
+	uint64_t scan_cache_bytes; /* in addition to cache_bytes */
 	uint64_t log_file_bytes;
 	uint64_t checkpoint_log_bytes;
 	uint64_t disk_reserve; /* 0 = computed */

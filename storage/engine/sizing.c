@@ -51,13 +51,11 @@ uint64_t
 st_conf_scan_cache(const struct conf *c)
 {
 	int64_t percent = conf_int(c, "storage.scan_cache_percent");
-	uint64_t cache = (uint64_t)conf_int(c, "storage.cache");
+	uint64_t bytes = st_conf_cache(c) / 100 *
+			 (percent < 0 ? SCAN_CACHE_PERCENT : (uint64_t)percent);
+	bool capped = percent < 0 && conf_int(c, "storage.cache");
 
-	if (percent >= 0)
-		return (uint64_t)percent;
-	return cache / 100 * SCAN_CACHE_PERCENT > SCAN_CACHE_SMALL
-		   ? SCAN_CACHE_SMALL * 100 / cache
-		   : SCAN_CACHE_PERCENT;
+	return capped && bytes > SCAN_CACHE_SMALL ? SCAN_CACHE_SMALL : bytes;
 }
 
 /* A checkpoint writes every changed page, so a larger cache needs rarer ones.

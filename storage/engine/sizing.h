@@ -34,7 +34,7 @@
 uint64_t st_default_cache(uint64_t memory, uint32_t nodes);
 /* storage.cache, or its default on this machine. */
 uint64_t st_conf_cache(const struct conf *c);
-/* storage.scan_cache_percent, or its default. */
+/* The bytes that storage.scan_cache_percent, or its default, allows. */
 uint64_t st_conf_scan_cache(const struct conf *c);
 /* storage.compression for a node of this feature level. A node that behaves
  * like an older release leaves a directory that such a release can open. */

@@ -184,7 +184,35 @@ a_quiet_node_compacts_once(void)
 	CHECK(seconds_until(&t, &now, trim) == 0);
 }
 
+static uint64_t
+scan_cache(char *cache, char *percent)
+{
+	static const struct conf_item items[] = {ST_SIZING_ITEMS, {0}};
+	char name[] = "node", *argv[] = {name, cache, percent};
+	struct arena *a = arena_new(NULL, "test");
+	struct conf *c;
+	uint64_t bytes;
+
+	MUST(!conf_load(a, name, items, percent ? 3 : 2, argv, &c));
+	bytes = st_conf_scan_cache(c);
+	arena_free(a);
+	return bytes;
+}
+
+static void
+the_scan_cache_follows_the_cache(void)
+{
+	char small[] = "--storage-cache=100MB";
+	char large[] = "--storage-cache=100GB";
+	char half[] = "--storage-scan-cache-percent=50";
+
+	CHECK(scan_cache(small, NULL) == 30 * MB);
+	CHECK(scan_cache(large, NULL) == 32 * MB);
+	CHECK(scan_cache(large, half) == 50 * GB);
+}
+
 CU_MAIN("sizing",
+    {"the_scan_cache_follows_the_cache", the_scan_cache_follows_the_cache},
     {"the_least_limit_of_cgroup_v2_counts",
 	the_least_limit_of_cgroup_v2_counts},
     {"the_limit_of_cgroup_v1_counts", the_limit_of_cgroup_v1_counts},

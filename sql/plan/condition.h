@@ -3,6 +3,7 @@
 #define SQL_PLAN_CONDITION_H
 
 #include "sql/exec/exec_int.h"
+#include "sql/rewrite/operands.h"
 
 /* Returns the relations of q that e reads, as bits by their index. */
 uint64_t sql_rels_of(const struct sql_query *q, const struct expr *e);
@@ -51,18 +52,6 @@ void sql_derive_equalities(struct sql_exec *x, const struct sql_query *q,
     const struct sql_conjs *known, struct sql_conjs *to);
 
 /* ---- may_fail.c, condition_or.c ---- */
-struct sql_operands {
-	struct expr **items;
-	uint32_t n, cap;
-};
-void sql_operands_add(struct arena *a, struct sql_operands *to, struct expr *e);
-/* Lists the operands of nested EX_AND or EX_OR nodes; e itself if it is none.
- */
-struct sql_operands sql_operands_of(
-    struct arena *a, struct expr *e, enum ex_node node);
-/* Combines the operands by EX_AND or EX_OR. Returns NULL if there are none. */
-struct expr *sql_operands_expr(
-    struct arena *a, const struct sql_operands *all, enum ex_node node);
 /* Whether a name is among `names`, which spaces separate. */
 bool sql_is_one_of(const char *name, const char *names);
 /* Whether an output of q is *guarded*: it may fail for a row that the joins or

@@ -6,45 +6,6 @@
 #define DEPTH_MAX     16
 #define CONJUNCTS_MAX 32u /* of the first arm that are sought in the others */
 
-/* ---- operands of AND and OR ---- */
-
-void
-sql_operands_add(struct arena *a, struct sql_operands *to, struct expr *e)
-{
-	to->items = arena_more(a, to->items, to->n, &to->cap, sizeof e);
-	to->items[to->n++] = e;
-}
-
-static void
-collect(struct arena *a, struct expr *e, enum ex_node node, unsigned depth,
-    struct sql_operands *to)
-{
-	if (e->node != node || depth == DEPTH_MAX) {
-		sql_operands_add(a, to, e);
-		return;
-	}
-	for (uint32_t i = 0; i < e->n_args; i++)
-		collect(a, e->args[i], node, depth + 1, to);
-}
-
-struct sql_operands
-sql_operands_of(struct arena *a, struct expr *e, enum ex_node node)
-{
-	struct sql_operands all = {0};
-
-	collect(a, e, node, 0, &all);
-	return all;
-}
-
-struct expr *
-sql_operands_expr(
-    struct arena *a, const struct sql_operands *all, enum ex_node node)
-{
-	if (all->n < 2)
-		return all->n ? all->items[0] : NULL;
-	return ex_op(a, node, EX_BOOL, all->items, all->n);
-}
-
 /* ---- common conjuncts ---- */
 
 bool
@@ -148,11 +109,14 @@ restriction(struct arena *a, const struct sql_query *q, struct expr *e,
 	for (uint32_t i = 0; i < e->n_args; i++) {
 		struct expr *part =
 		    restriction(a, q, e->args[i], rels, depth + 1);
+		struct sql_operands more = {0};
 
 		if (part)
-			collect(a, part, e->node, 0, &parts);
+			more = sql_operands_of(a, part, e->node);
 		else if (e->node == EX_OR)
 			return NULL;
+		for (uint32_t k = 0; k < more.n; k++)
+			sql_operands_add(a, &parts, more.items[k]);
 	}
 	return sql_operands_expr(a, &parts, e->node);
 }

@@ -1,7 +1,7 @@
 #include "sql/rewrite/having.h"
 
-#include "sql/plan/condition.h"
 #include "sql/rewrite/leakproof.h"
+#include "sql/rewrite/operands.h"
 
 static bool
 needs_group(const struct expr *e, void *arg)
@@ -15,9 +15,23 @@ needs_group(const struct expr *e, void *arg)
 }
 
 static bool
-is_mixed(const struct expr *e, void *arg)
+is_column(const struct expr *e, void *arg)
 {
-	return sql_is_mixed(arg, e);
+	(void)arg;
+	return e->node == EX_COLUMN;
+}
+
+/* A subquery's output may fail, and a key of several types finds more values.
+ */
+static bool
+is_unsafe_column(const struct expr *e, void *arg)
+{
+	const struct sql_rel_col *col;
+	const struct sql_rel *r;
+
+	return e->node == EX_COLUMN &&
+	       (!sql_query_column(arg, e->u.col, &r, &col) ||
+		   r->kind != SQL_REL_TABLE || col->mixed);
 }
 
 /* Returns a conjunct of HAVING over the base row, or NULL if it has to stay. It
@@ -31,11 +45,11 @@ over_base_row(struct arena *a, struct sql_query *q, struct expr *const *row,
 	    !sql_is_leakproof(e))
 		return NULL;
 	e = sql_substitute(a, e, row);
-	if (!sql_rels_of(q, e) || sql_expr_any(e, is_mixed, q) ||
-	    sql_has_subquery(e) || sql_expr_returns_set(e) ||
-	    sql_reads_guarded_output(q, e))
+	if (!sql_expr_any(e, is_column, NULL) ||
+	    sql_expr_any(e, is_unsafe_column, q) || sql_has_subquery(e) ||
+	    sql_expr_returns_set(e))
 		return NULL;
-	return sql_is_leakproof(e) || sql_may_test_early(q, e) ? e : NULL;
+	return sql_is_leakproof(e) ? e : NULL;
 }
 
 void

@@ -628,7 +628,7 @@ narrow_subquery(struct sql_bind *b, const struct sql_rel *r)
 	struct sql_rel branch;
 
 	if (r->kind != SQL_REL_QUERY || q->kind != SQL_SELECT_UNION ||
-	    q->distinct || q->n_sort || q->setop->recursion)
+	    q->distinct || q->n_sort || q->setop->recursion || is_shared(r))
 		return drop_unused_outputs(b, r);
 	branch = *r;
 	for (uint32_t i = 0; i < q->setop->n; i++) {

@@ -2,7 +2,7 @@
  * so that the planner can batch their lookups or hash their rows instead of
  * running a subquery for each row. */
 #include "sql/bind/bind_int.h"
-#include "sql/plan/condition.h"
+#include "sql/rewrite/operands.h"
 #include "sql/rewrite/truth_test.h"
 
 static bool

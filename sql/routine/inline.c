@@ -5,7 +5,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
-#include "sql/plan/condition.h"
+#include "sql/rewrite/leakproof.h"
 #include "sql/routine/effects.h"
 #include "sql/routine/inline_set.h"
 #include "sql/routine/resolve.h"
@@ -356,7 +356,9 @@ isolate(struct sql_query *q)
 		if (q->rels[i]->table && q->rels[i]->table->open)
 			return false;
 	for (uint32_t i = 0; i < q->n_visible; i++)
-		q->barrier |= sql_output_is_guarded(q, i);
+		q->barrier |= !sql_is_leakproof(q->outs[i].expr);
+	/* Their outputs hide the expressions of their keys. */
+	q->barrier |= q->grouped || q->windows;
 	return true;
 }
 

@@ -25,7 +25,7 @@ begin
     return (select string_agg(distinct s, ', ') from unnest(found_steps) s);
 end $$;
 \pset format unaligned
-select q, steps(q) from unnest(array[
+select steps(q), q from unnest(array[
     'select * from t where not (a <> 3 or a is null)',
     'select * from t where (id < 3999) = false',
     'select * from t where case when a = 3 then 1 else 0 end = 1',
@@ -52,6 +52,6 @@ select q, steps(q) from unnest(array[
     'select * from above(0) where id = 8',
     'select * from above(0) order by id limit 1',
     'select * from t where j @? ''$.k ? (@ == 3)''',
-    'select * from t where j @> any (array[jsonb ''{"k": 3}''])']) q;
+    'select * from t where j @> any (array[jsonb ''{"k": 3}''])']) with ordinality s (q, n) order by n;
 select steps('with recursive r(n) as (select 0 union all
     select (select min(a) from t where a > n) from r where n < 30) select * from r');

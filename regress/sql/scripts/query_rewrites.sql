@@ -128,12 +128,12 @@ create function down(n int) returns setof int language sql stable
 select id from of_a(3) order by id desc limit 2;
 select * from numbers() where n = 4;
 select * from numbers(2) with ordinality order by id limit 0;
-select x, x + 1 from last_ids(2) x;
+select x, x + 1 from last_ids(2) x order by 1 desc;
 select u.id, count(x), max(x) from u left join last_ids(u.t) x on true group by 1 order by 1;
 select u.id, (select count(*) from of_a(u.t)) from u order by 1;
 select u.id, x from u, total(u.t) x order by 1;
 select * from strictly(null);
-select * from down(2);
+select * from down(2) order by 1 desc;
 with t as (select 1) select count(*) from of_a(3);
 select count(*) from of_a(3) where 1 / (a - 4) < 0;
 select id from of_a(3) x for update of x;

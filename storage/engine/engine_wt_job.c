@@ -47,12 +47,25 @@ wt_cur(struct kv_cur *c)
 	return CONTAINER(c, struct wt_cur, cur);
 }
 
+/* For the format "u", the cursor's set_key and set_value only store these
+ * fields, but their bookkeeping takes a twentieth of an insert's time. */
 static void
 set_key(WT_CURSOR *c, struct str key)
 {
-	WT_ITEM item = {.data = key.p, .size = key.len};
+	ASSERT(key.len > 0);
+	c->key.data = key.p;
+	c->key.size = key.len;
+	c->flags &= ~(uint32_t)WT_CURSTD_KEY_INT;
+	c->flags |= WT_CURSTD_KEY_EXT;
+}
 
-	c->set_key(c, &item);
+static void
+set_value(WT_CURSOR *c, struct str val)
+{
+	c->value.data = val.p;
+	c->value.size = val.len;
+	c->flags &= ~(uint32_t)WT_CURSTD_VALUE_INT;
+	c->flags |= WT_CURSTD_VALUE_EXT;
 }
 
 static void
@@ -105,7 +118,6 @@ op_put(struct kv *base, enum kv_file f, struct str key, struct str val)
 {
 	struct wt_kv *kv = wt_kv(base);
 	WT_CURSOR *c = kv->writer[f];
-	WT_ITEM item = {.data = val.p, .size = val.len};
 
 	if (base->failed)
 		return;
@@ -114,7 +126,7 @@ op_put(struct kv *base, enum kv_file f, struct str key, struct str val)
 		c = wt_cur(base->at_key)->c;
 	else
 		set_key(c, key);
-	c->set_value(c, &item);
+	set_value(c, val);
 	kv->churn.written += key.len + val.len;
 	if (base->only_new)
 		insert_new(kv, c);

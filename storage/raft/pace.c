@@ -361,8 +361,12 @@ has_only_loads(struct st_group *g)
 {
 	if (g->committed - g->applied > LOADS_MAX)
 		return false;
+	/* The transaction that filled the table is often settled during the
+	 * build. That entry changes no row, so it can wait behind a load. */
 	for (uint64_t i = g->applied + 1; i <= g->committed; i++)
-		if (!is_load(g, i))
+		if (!is_load(g, i) &&
+		    (i == g->applied + 1 ||
+			st_group_pending(g, i)->entry.kind != ST_ENTRY_SETTLED))
 			return false;
 	g->pace->last_load = g->committed;
 	return true;

@@ -338,9 +338,12 @@ fit_outputs(struct sql_bind *b, const struct sql_rel *r, struct sql_query **q)
 
 		if (c->domain || ex_type_is_record((*e)->type))
 			return false;
+		/* A call rounds, pads or rejects what does not fit. */
+		if (c->typmod >= 0 &&
+		    ((*e)->type != c->type || (*e)->typmod != c->typmod))
+			return false;
 		if ((*e)->type != c->type &&
-		    (c->typmod >= 0 ||
-			sql_coerce(b, *e, c->type, -1, EX_ASSIGNMENT, e)))
+		    sql_coerce(b, *e, c->type, -1, EX_ASSIGNMENT, e))
 			return false;
 	}
 	return true;
@@ -374,6 +377,9 @@ bind_set(const struct sql_bind *b, struct sql_bind *inner,
 	    !fit_outputs(inner, r, &q) || inner->calls_volatile ||
 	    inner->locks ||
 	    inner->nest.found.n_searches > b->nest.found.n_searches)
+		return NULL;
+	/* A missing privilege is an error only if the call runs. */
+	if (sql_needs_check(b->arena, inner->env, inner->needs))
 		return NULL;
 	for (uint32_t i = b->nest.n_queries; i < inner->nest.n_queries; i++)
 		if (!isolate(inner->nest.queries[i]))
@@ -411,6 +417,7 @@ sql_inline_set(struct sql_bind *b, struct sql_scope *s, struct sql_rel *r)
 	    .nest = b->nest};
 	const struct sql_select *tree;
 	struct sql_body *body;
+	struct sql_env *own;
 
 	if (call->node != EX_CALL || !call->u.func->stored ||
 	    !call->u.func->set || !may_inline_set(b, call))
@@ -419,8 +426,9 @@ sql_inline_set(struct sql_bind *b, struct sql_scope *s, struct sql_rel *r)
 	*body = (struct sql_body){sql_callable_of(call), env->body,
 	    NEW(b->arena, uint32_t), call, sql_boundary_open(&inner, &place)};
 	*body->budget = CALLS_MAX;
-	inner.env = sql_body_env(
+	inner.env = own = sql_body_env(
 	    b->arena, env->stored ? env->stored->session : env, body);
+	own->trigger = NULL; /* the body sees no transition tables */
 	tree = single_query(b->arena, body->callable->routine);
 	r->query = tree ? bind_set(b, &inner, tree, r) : NULL;
 	if (!r->query) {

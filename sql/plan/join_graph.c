@@ -8,6 +8,7 @@
 #include "sql/plan/join_terms.h"
 #include "sql/plan/virtual_key.h"
 #include "sql/rewrite/leakproof.h"
+#include "sql/routine/effects.h"
 
 #define CLASS_COLUMNS_MAX 12u
 #define CLASSES_MAX       64u
@@ -563,7 +564,7 @@ find_endless(struct sql_join_graph *g)
 	struct sql_exec *x = g->p->x;
 
 	if (!x->plan->nested.n_ctes || !streams(q) ||
-	    !(q->limit || q->demand || x->env->for_cursor))
+	    !(q->limit || q->demand || x->plan->effects & SQL_READER_PAUSES))
 		return;
 	for (struct sql_operand *o = g->operands; o < g->operands + g->n; o++)
 		if (o->join == SQL_FROM_INNER && o->path->rel &&

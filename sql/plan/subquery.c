@@ -388,8 +388,7 @@ sql_unnest_large(struct sql_exec *x, const struct sql_query **q)
 
 	if ((!n->n_subs && !n->n_ctes) || n->n_searches || x->parent ||
 	    !x->src || (x->src->ops->reach && !x->src->ignores_reach) ||
-	    (*q)->n_locked || (*q)->locking || x->plan->effects ||
-	    x->env->for_cursor)
+	    (*q)->n_locked || (*q)->locking || x->plan->effects)
 		return NULL;
 	for (uint32_t i = 0; i < (*q)->n_rels; i++)
 		TRY(inline_large_cte(x, q, i));

@@ -126,8 +126,7 @@ rows_expected(struct sql_exec *x, const struct sql_query *q)
 		return q->demand->rows;
 	if (x->trial || q->grouped || (x->parent && !x->boundary))
 		return INFINITY;
-	if (x->boundary || x->env->for_cursor ||
-	    x->plan->effects & SQL_READER_PAUSES)
+	if (x->boundary || x->plan->effects & SQL_READER_PAUSES)
 		return FIRST_UNSURE;
 	return top && top->limit ? limited_rows(x, top) : INFINITY;
 }

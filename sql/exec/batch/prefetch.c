@@ -16,9 +16,7 @@
 bool
 sql_settings_stay(const struct sql_exec *x)
 {
-	return !(x->plan->effects &
-		   (SQL_SETS_CONFIG | SQL_OTHERS_SET_CONFIG)) &&
-	       !(x->env->for_cursor && sql_reads_settings(x->plan));
+	return !(x->plan->effects & (SQL_SETS_CONFIG | SQL_OTHERS_SET_CONFIG));
 }
 
 bool

@@ -4,9 +4,12 @@
 #include "expr/func_define.h"
 #include "expr/op.h"
 #include "expr/scalar/integer.h"
+#include "expr/user_type.h"
 
 #define FN_LIKE     850u
 #define FN_NOT_LIKE 851u
+#define FN_ENUM_EQ  3508u /* the first of the six comparisons */
+#define FN_ENUM_GE  3513u
 #define PATTERN_MAX 64u
 /* Simple tests cannot be interrupted, so a filter has only so many. */
 #define TESTS_MAX   256u
@@ -29,19 +32,34 @@ compare_as_integers(uint32_t x, uint32_t y)
 				: ex_is_int_ordered(x) && x == y;
 }
 
+/* The value of an enum is its rank, which is a string of bytes. */
+static bool
+compares_as_bytes(uint32_t type)
+{
+	return ex_is_bytewise(type) ||
+	       (ex_type_kind(type) == EX_KIND_ENUM && !ex_type_elem(type));
+}
+
 /* ---- comparisons ---- */
+
+static bool
+is_plain(const struct ex_func *f)
+{
+	const struct ex_funcs *plain = &ex_funcs_compare;
+
+	return (uintptr_t)f - (uintptr_t)plain->p <
+		   plain->n * sizeof *plain->p ||
+	       (!f->stored && f->id >= FN_ENUM_EQ && f->id <= FN_ENUM_GE);
+}
 
 /* Returns the outcomes for which e is true; 0 if e is no plain comparison. */
 static unsigned
 outcomes_of(const struct expr *e)
 {
-	const struct ex_funcs *plain = &ex_funcs_compare;
 	const struct ex_op *op;
 	unsigned accepts = 0;
 
-	if (e->node != EX_CALL || e->n_args != 2 ||
-	    (uintptr_t)e->u.func - (uintptr_t)plain->p >=
-		plain->n * sizeof *plain->p)
+	if (e->node != EX_CALL || e->n_args != 2 || !is_plain(e->u.func))
 		return 0;
 	op = ex_op_of(e->u.func);
 	for (const char *c = op ? op->name : ""; *c; c++) {
@@ -99,10 +117,11 @@ against_constant(struct test *t, uint32_t type, struct val v)
 		       set_range(t, us, true);
 	t->kind = TEST_COMPARE;
 	t->constant = v;
-	t->cmp = ex_is_bytewise(type) ? NULL : ex_type(type)->cmp;
+	t->cmp = compares_as_bytes(type) ? NULL : ex_type(type)->cmp;
 	return type == v.type &&
-	       (ex_is_bytewise(type) || type == EX_NUMERIC || type == EX_BOOL ||
-		   type == EX_BPCHAR || type == EX_FLOAT8 || type == EX_FLOAT4);
+	       (compares_as_bytes(type) || type == EX_NUMERIC ||
+		   type == EX_BOOL || type == EX_BPCHAR || type == EX_FLOAT8 ||
+		   type == EX_FLOAT4);
 }
 
 static bool
@@ -204,7 +223,9 @@ as_list(struct arena *a, const struct expr *e, struct test *t)
 		set_integers(a, t, values, n);
 		return true;
 	}
-	if (!ex_is_bytewise(type) && type != EX_BPCHAR)
+	if (compares_as_bytes(type))
+		type = EX_BYTEA;
+	else if (type != EX_BPCHAR)
 		return false;
 	t->kind = TEST_HASHED;
 	t->set = ex_keymap_new(a, &type, 1, n);

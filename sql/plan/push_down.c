@@ -7,6 +7,7 @@
 #include "sql/rewrite/leakproof.h"
 
 #define SETOP_DEPTH_MAX 8
+#define EXPR_DEPTH_MAX  32
 
 /* Rewrites expressions over one row into expressions over another. */
 struct mapping {
@@ -51,21 +52,39 @@ has_one_form(uint32_t type)
 	       (ex_type_kind(type) == EX_KIND_ENUM && !ex_type_elem(type));
 }
 
-/* A condition on the keys of every PARTITION BY removes whole partitions. */
+static bool
+is_partition_key(const struct sql_windows *w, uint32_t input)
+{
+	for (uint32_t k = 0; k < w->n_specs; k++)
+		if (!sql_sorts_by(
+			w->specs[k].keys, w->specs[k].n_partition, input))
+			return false;
+	return has_one_form(w->inputs[input]->type);
+}
+
+/* Whether e reads columns only within the keys of every PARTITION BY. */
+static bool
+is_same_in_partition(
+    const struct sql_windows *w, const struct expr *e, unsigned depth)
+{
+	for (uint32_t i = 0; i < w->n_inputs; i++)
+		if (ex_equal(e, w->inputs[i]) && is_partition_key(w, i))
+			return true;
+	if (e->node == EX_COLUMN || depth == EXPR_DEPTH_MAX)
+		return false;
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if (e->args[i]->node != EX_CONST &&
+		    !is_same_in_partition(w, e->args[i], depth + 1))
+			return false;
+	return true;
+}
+
+/* A condition may go below the windows if it removes whole partitions. */
 static struct expr *
 below_windows(struct sql_exec *x, const struct sql_windows *w, struct expr *e)
 {
-	struct mapping inputs = mapping_new(x, w->n_inputs);
-
-	for (uint32_t i = 0; i < w->n_inputs; i++) {
-		inputs.to[i] =
-		    has_one_form(w->inputs[i]->type) ? w->inputs[i] : NULL;
-		for (uint32_t k = 0; k < w->n_specs; k++)
-			if (!sql_sorts_by(
-				w->specs[k].keys, w->specs[k].n_partition, i))
-				inputs.to[i] = NULL;
-	}
-	return map_expr(x, e, inputs);
+	e = map_expr(x, e, (struct mapping){w->inputs, w->n_inputs});
+	return e && is_same_in_partition(w, e, 0) ? e : NULL;
 }
 
 static bool

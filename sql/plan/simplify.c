@@ -3,6 +3,7 @@
 #include "expr/lenient.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/quantified.h"
 #include "sql/plan/timing.h"
 #include "sql/rewrite/replace.h"
 #include "sql/rewrite/truth_test.h"
@@ -189,6 +190,8 @@ step(struct sql_exec *x, struct expr *e)
 
 	if (e->node == EX_LET)
 		return without_let(x, e);
+	if (e->node == EX_ANY_OF || e->node == EX_ALL_OF)
+		return sql_quantified_array(x->arena, e);
 	if (inner && inner->n_args) {
 		inner = wanted ? inner : opposite(x->arena, inner);
 		return inner ? inner : e;
@@ -259,17 +262,32 @@ sql_simplify_condition(
 /* ---- ORDER BY ---- */
 
 static bool
-is_parameter(const struct expr *e, void *arg)
+is_parameter_or_null(const struct expr *e, void *arg)
 {
 	(void)arg;
-	return e->node == EX_PARAM;
+	return e->node == EX_PARAM || (e->node == EX_CONST && e->u.con.null);
+}
+
+static bool
+is_always_null(const struct expr *e, unsigned depth)
+{
+	if (e->node == EX_CONST)
+		return e->u.con.null && e->position >= 0;
+	if (e->node != EX_CALL || !e->u.func->strict || e->u.func->stored ||
+	    depth == DEPTH_MAX)
+		return false;
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if (is_always_null(e->args[i], depth + 1))
+			return true;
+	return false;
 }
 
 static bool
 may_simplify_key(const struct expr *e)
 {
 	return e->n_args &&
-	       (e->node == EX_CASE || sql_expr_any(e, is_parameter, NULL)) &&
+	       (e->node == EX_CASE ||
+		   sql_expr_any(e, is_parameter_or_null, NULL)) &&
 	       !sql_has_subquery(e);
 }
 
@@ -299,8 +317,11 @@ sql_simplify_order(struct sql_exec *x, const struct sql_query *q)
 	for (uint32_t i = 0; i < q->n_sort; i++) {
 		struct expr **e = &copy->outs[q->sort[i].out].expr;
 
-		if (may_simplify_key(*e))
+		if (may_simplify_key(*e)) {
 			*e = plain_value(x, sql_fold(x, *e), 0);
+			if (!q->returns_sets && is_always_null(*e, 0))
+				*e = ex_const(x->arena, val_null((*e)->type));
+		}
 		if ((*e)->node != EX_CONST)
 			copy->sort[copy->n_sort++] = q->sort[i];
 	}

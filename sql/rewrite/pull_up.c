@@ -670,9 +670,33 @@ drop_unused_columns(struct sql_bind *b, const struct sql_bound_cte *cte)
 	return n_refs == cte->n_refs ? drop_unused_outputs(b, &all) : NULL;
 }
 
+/* Without HAVING, a group exists exactly if a row does. */
+static void
+ungroup_exists(struct sql_bind *b, const struct sql_sub *sub)
+{
+	struct sql_query *q = sub->query;
+
+	if (sub->kind != SQL_SUB_EXISTS || !q->n_groups || q->n_sets ||
+	    q->having || q->windows || q->returns_sets || q->offset ||
+	    q->n_ties || sub->boundary->volatile_ || sql_query_locks(q) ||
+	    b->nest.found.n_searches)
+		return;
+	for (uint32_t i = 0; i < q->n_groups; i++)
+		if (sql_expr_returns_set(q->groups[i]))
+			return;
+	q->grouped = q->distinct = false;
+	q->n_groups = q->n_dependent = q->n_aggs = 0;
+	q->n_sort = q->n_distinct_on = 0;
+	for (uint32_t i = 0; i < q->n_outs; i++)
+		q->outs[i].expr =
+		    ex_const(b->arena, val_null(q->outs[i].expr->type));
+}
+
 struct err *
 sql_rewrite_queries(struct sql_bind *b)
 {
+	for (uint32_t i = 0; i < b->nest.found.n_subs; i++)
+		ungroup_exists(b, b->nest.found.subs[i]);
 	for (uint32_t i = 0; i < b->nest.n_queries; i++) {
 		TRY(rewrite_query(b, b->nest.queries[i]));
 		TRY(arena_check(b->arena));

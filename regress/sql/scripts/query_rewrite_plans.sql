@@ -3,6 +3,7 @@ create table t (id int primary key, a int, v varchar(9), j jsonb);
 insert into t select i, i / 2, i, jsonb_build_object('k', i) from generate_series(1, 4000) i;
 create index on t (a);
 create index on t (v);
+create index t_lower on t (lower(v));
 create index on t using gin (j);
 create type state as enum ('new', 'open', 'done');
 alter table t add s state, add parent int;
@@ -49,9 +50,15 @@ select steps(q), q from unnest(array[
     'select jsonb_object_keys(j) from t order by id limit 1',
     'select max(id) from (select id from t union all select a from t) s',
     'select sum(id) from (select id from t union all select a from t) s',
+    'select * from t where id < any (array[3, 5])',
+    'select * from t where a > all (select a from t where id in (1, 3990))',
+    'select * from t where id <= any (select a from t where id = 8)',
+    'select * from t order by a = null, id limit 1',
+    'select * from (select lower(v) l, count(*) over (partition by lower(v)) from t) s where l = ''3''',
     'select * from above(0) where id = 8',
     'select * from above(0) order by id limit 1',
     'select * from t where j @? ''$.k ? (@ == 3)''',
     'select * from t where j @> any (array[jsonb ''{"k": 3}''])']) with ordinality s (q, n) order by n;
 select steps('with recursive r(n) as (select 0 union all
     select (select min(a) from t where a > n) from r where n < 30) select * from r');
+explain (costs off) select exists (select from t group by j);

@@ -182,3 +182,60 @@ from unnest(array['$.a == 1e2', '$.a == -0.0', '100 == $', 'strict $.a[*] == 100
     '!($.a == 100)', '$.* == 100', '$.** ? (@ == 1)', '$.a.size() == 2',
     'exists($.a ? (@.b == 1).c ? (@ == -2))', '$.a.b ? ($.a.c == -2)',
     '$.a == (-100).abs()', '($.a == 1) is unknown']) p \gexec
+reset enable_seqscan;
+
+-- Inequalities with ANY and ALL.
+\pset format unaligned
+\pset tuples_only on
+select format('select %L, (select count(*) from t where a %1$s)', c),
+    format('select count(*) from t where id = 1 or a %s', c)
+from (select concat_ws(' ', op, list) from unnest(array['< any', '>= any', '<= all', '> all']) op,
+    unnest(array['(''{9,3,20}''::int8[])', '(''{3,null}'')', '(''{}'')', '(select u.t from u)',
+        '(select id from u where id < 9)', '(select u.t from u where id = 0)']) list) s (c)
+order by c \gexec
+select count(*) from t where not (a < any ('{3,null}')) or a > all (null);
+select count(*) from t where not (a > all (select u.t from u));
+select count(*) from t where id < any (select u.t from u where id = 3);
+select count(*) from t where id < any (select u.t from u);
+select count(*) from t where f < any ('{2,NaN}') and n >= all ('{{0.5},{1.00}}');
+select count(*) from t where v > all (select v from u where v < 'a');
+select count(*) from t where a > all (select u.t + 0.5 from u where u.t > 0);
+select count(*) from t where id > 0 or a > all (select 1 / (id - 3) from u);
+select count(*) from t where a > all (select 1 / (id - 3) from u);
+
+-- EXISTS with GROUP BY.
+select exists (select sum(id) from t where a is null group by a order by 1),
+    exists (select count(*) from t where id = 0 group by a),
+    exists (select from t where id = 0 group by rollup (a)),
+    exists (select from t where id = 0 group by ()),
+    exists (select from t group by kind offset 2), exists (select from t group by kind limit 0),
+    exists (select from t group by kind having count(*) = 1),
+    exists (select from t group by generate_series(1, -id));
+select id from u where not exists (select v, (select max(t.a)) from t where a = u.t group by id limit 1);
+select id from u where id < 4 and exists (select from t where id = u.t and v::int > 0 group by a) order by 1;
+select u.t, exists (select sum(u.id) from t where a = u.t group by kind) from u group by 1 order by 1;
+
+-- A condition goes below a window only if it keeps whole partitions.
+create view tens as select a, a / 10 as ten, count(*) over (partition by a / 10) from t;
+select distinct count from tens where ten = 1;
+select distinct count from tens where ten is null;
+select distinct count from tens where ten = 9;
+select distinct count from tens where ten = 9 or a = 11;
+select distinct c, d from (select upper(kind) k, count(*) over (partition by upper(kind)) c,
+    count(*) over () d from t) s where k = 'WORD';
+
+-- Sort keys that are always NULL.
+prepare nearest(int) as select id, abs(a - $1) from t order by 2, id desc limit 2;
+execute nearest(null);
+execute nearest(3);
+select distinct a + null from t order by 1;
+select id from t order by concat(kind, null) desc, id limit 1;
+select id, generate_series(id, null) from t order by 2, 1 limit 3;
+
+-- Enums compare by their rank, also after a label is put between others.
+create type level as enum ('low', 'high');
+alter type level add value 'medium' before 'high';
+create table alarm as select id, (enum_range(null::level))[id % 7 / 2] l from t;
+select format('select %L, count(*) from alarm where %1$s', c)
+from unnest(array['l = ''medium''', 'l <> ''high''', 'l < ''high''', '''medium'' <= l', 'l > ''medium''',
+    'l in (''low'', ''high'')', 'l not in (''low'', ''medium'')', 'l not in (''low'', null)']) c \gexec

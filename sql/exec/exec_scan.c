@@ -313,7 +313,7 @@ say_given_up(struct scan *s, enum sql_probed how)
 	if (s->probing)
 		sql_node_prop(&s->node, "Probe Given Up",
 		    how == SQL_PROBE_MANY ? "too many rows"
-					  : "concurrent writes");
+					  : "concurrent writes or replica lag");
 }
 
 /* Entries and then rows, instead of a question to all nodes. If values move, or

@@ -359,12 +359,18 @@ first_of_table(struct gw_stmt *s, struct arena *a,
 	struct sql_row *rows = NEW_N(a, struct sql_row, n);
 	struct str *keys = NEW_N(a, struct str, n);
 	bool *found = NEW_N(a, bool, n);
+	struct err *e;
 
 	for (size_t i = 0; i < n; i++)
 		keys[i] = c[i]->key;
-	/* That they are not to be had now is not the error to give. */
-	if (src->ops->get(src, a, &what, keys, n, rows, found))
-		return NULL;
+	e = src->ops->get(src, a, &what, keys, n, rows, found);
+	/* A row that is unavailable may have changed and taken the key itself,
+	 * so the commit counts as a conflict and not as a duplicate. */
+	if (e)
+		return c[0]->cond != GW_IF_ABSENT && gw_reads_unavailable(e) &&
+			       !mutate("duplicate_unverified")
+			   ? c[0]
+			   : NULL;
 	for (size_t i = 0; i < n; i++)
 		if (c[i]->cond == GW_IF_STAMP
 			? !found[i] || rows[i].stamp != c[i]->stamp

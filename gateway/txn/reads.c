@@ -633,6 +633,13 @@ gw_reads_scans(const struct gw_reads *r)
 	return r ? r->n_ranges : 0;
 }
 
+bool
+gw_reads_unavailable(const struct err *e)
+{
+	return err_is(e, ERRCODE_CANNOT_CONNECT_NOW) ||
+	       err_is(e, ERRCODE_QUERY_CANCELED);
+}
+
 struct err *
 gw_reads_blame(
     struct gw_reads *r, struct gw_stmt *s, struct arena *a, struct err *e)
@@ -644,7 +651,8 @@ gw_reads_blame(
 			   strncmp(e->sqlstate, "23", 2) != 0))
 		return e;
 	changed = gw_reads_verify(r, s, a);
-	return changed && err_is(changed, ERRCODE_SERIALIZATION_FAILURE)
+	return changed && (err_is(changed, ERRCODE_SERIALIZATION_FAILURE) ||
+			      gw_reads_unavailable(changed))
 		   ? changed
 		   : e;
 }

@@ -66,5 +66,7 @@ uint32_t gw_reads_scans(const struct gw_reads *r);
  */
 struct err *gw_reads_blame(
     struct gw_reads *r, struct gw_stmt *s, struct arena *a, struct err *e);
+/* Whether a read failed because no node answered it in time. */
+bool gw_reads_unavailable(const struct err *e);
 
 #endif

@@ -321,7 +321,11 @@ gw_table_await_writers(
 	before = gw_rowlocks_savepoint(s->locks);
 	k.timeout_at_us = gw_lock_timeout_at(s);
 	k.writers_until_us = now_us(s) + writers_us;
-	e = set_barriers(&k, CL_AWAIT_WRITERS);
+	/* CL_AWAIT_WRITERS would open a barrier that the session holds. */
+	e = set_barriers(
+	    &k, gw_rowlocks_has_table(s->locks, id, CL_SCHEMA_CHANGE)
+		    ? CL_BLOCK_WRITERS
+		    : CL_AWAIT_WRITERS);
 	gw_rowlocks_back(s->locks, before);
 	return e;
 }

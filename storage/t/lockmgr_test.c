@@ -190,7 +190,59 @@ arbitrary_requests_never_get_conflicting_locks(void)
 	nr_run(&nr, 1, arbitrary);
 }
 
-CU_MAIN("lockmgr", {"a_lock_lasts_for_its_lease", a_lock_lasts_for_its_lease},
+#define CHANGER STR("a schema change.")
+
+static void
+barrier(struct arena *a, uint32_t savepoint, enum cl_table_step step)
+{
+	const struct cl_table_lock m = {.session = CHANGER,
+	    .age = 1,
+	    .savepoint = savepoint,
+	    .table = 7,
+	    .mode = CL_SCHEMA_CHANGE,
+	    .step = (uint8_t)step};
+	struct cl_objects_locked out;
+
+	MUST(!st_table_lock_serve(nr.node, a, &m, &out));
+	CHECK(out.state == CL_LOCKS_OK);
+}
+
+static bool
+writers_wait(void)
+{
+	const struct st_lock_owner writer = {.age = 2};
+
+	return st_barriers_block(
+	    nr.node, &writer, STR("\0\0\0\7"), CL_ROW_UPDATE);
+}
+
+static void
+lost_unlock(struct rig *r)
+{
+	nr_node(&nr);
+	barrier(r->arena, 2, CL_BLOCK_WRITERS);
+	barrier(r->arena, 2, CL_AWAIT_WRITERS); /* a delayed request */
+	CHECK(writers_wait());
+	barrier(r->arena, 4, CL_AWAIT_WRITERS);
+	CHECK(!writers_wait());
+	barrier(r->arena, 4, CL_BLOCK_WRITERS);
+	CHECK(writers_wait());
+	st_unlock_serve(nr.node,
+	    &(struct cl_unlock){.session = CHANGER, .age = 1, .savepoint = 3});
+	CHECK(!writers_wait());
+	nr_node_stop(&nr);
+}
+
+static void
+a_later_wait_takes_over_a_leftover_barrier(void)
+{
+	nr_run(&nr, 1, lost_unlock);
+}
+
+CU_MAIN("lockmgr",
+    {"a_later_wait_takes_over_a_leftover_barrier",
+	a_later_wait_takes_over_a_leftover_barrier},
+    {"a_lock_lasts_for_its_lease", a_lock_lasts_for_its_lease},
     {"a_delayed_report_grants_no_lock", a_delayed_report_grants_no_lock},
     {"arbitrary_requests_never_get_conflicting_locks",
 	arbitrary_requests_never_get_conflicting_locks})

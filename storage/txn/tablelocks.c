@@ -1,5 +1,6 @@
 #include "storage/txn/tablelocks.h"
 
+#include "base/mutate.h"
 #include "storage/raft/group.h"
 #include "storage/txn/deadlock.h"
 
@@ -257,6 +258,22 @@ st_barriers_blockers(
 
 /* ---- setting barriers ---- */
 
+/* A session awaits the writers only of a table that it does not hold. So a
+ * barrier from an earlier savepoint is one whose UNLOCK was lost. It must not
+ * block writers, nor outlast the next UNLOCK. */
+static struct barrier *
+reuse(struct st_node *n, struct barrier *b, const struct cl_table_lock *m)
+{
+	if (m->step == CL_AWAIT_WRITERS && m->savepoint > b->savepoint &&
+	    !mutate("barrier_left_over")) {
+		b->savepoint = m->savepoint;
+		b->last_holder = n->rowlocks->last_holder;
+		b->granted = false;
+		cond_broadcast(&n->rowlocks->barrier_removed);
+	}
+	return b;
+}
+
 static struct barrier *
 barrier_set(
     struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
@@ -268,7 +285,7 @@ barrier_set(
 		b = LIST_ENTRY(at, struct barrier, link);
 		if (b->holder == h && b->table == m->table &&
 		    b->mode == m->mode)
-			return b;
+			return reuse(n, b, m);
 	}
 	/* The request was delayed past a ROLLBACK TO. */
 	if ((m->savepoint && m->savepoint <= h->back) ||

@@ -2,10 +2,10 @@
 
 #include "base/log.h"
 #include "cluster/key.h"
+#include "storage/index/fill.h"
 #include "storage/member/witness.h"
 #include "storage/placement/move.h"
 #include "storage/placement/purge.h"
-#include "storage/placement/split.h"
 #include "storage/prune.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
@@ -433,7 +433,7 @@ st_sweep(struct st_node *n)
 	st_rowlocks_forget(n);
 	st_lockmgr_sweep(n);
 	st_expire(n, a);
-	st_split_sweep(n, a);
+	st_fill_sweep(n, a);
 	st_purge(n, a);
 	st_prune(n, a);
 	st_log_trim_all(n);

@@ -13,6 +13,7 @@
 #include "storage/rows/chunks.h"
 #include "storage/rows/history.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/clock.h"
 
 #define SLICE_ROWS 500u
 /* Of a group without recent writes, which a long slice does not delay. */
@@ -863,4 +864,65 @@ st_fill_again(struct st_group *g, uint32_t index)
 	    n->engine, st_group_lane(g->gid), ENGINE_WRITE, again_job, &x);
 	st_fill_note_cleared(g, index);
 	st_scratch_free(scratch);
+}
+
+/* ---- schema versions of new groups ---- */
+
+static void
+announce(struct st_group *g, const struct cl_index *def)
+{
+	struct st_entry e = {.kind = ST_ENTRY_SCHEMA,
+	    .table = def->table,
+	    .version = def->version};
+	enum cl_clock_state why;
+
+	ASSERT(def->state == CL_INDEX_PUBLIC);
+	if (g->node->state != ST_NODE_SERVING || g->state != ST_GROUP_LEADING ||
+	    st_group_schema(g, e.table) >= e.version)
+		return;
+	e.stamp = st_clock_next(g->node, g->last_stamp, &why);
+	if (e.stamp)
+		st_pending_unref(st_group_append(g, &e));
+	else if (why != CL_CLOCK_SKEW)
+		st_clock_wait(g->node);
+}
+
+void
+st_fill_demand(struct st_group *g, const struct cl_index *def)
+{
+	if (def->state != CL_INDEX_PUBLIC || mutate("backfill_not_demanded"))
+		return;
+	st_fill_note_cleared(g, def->id);
+	announce(g, def);
+}
+
+static void
+announce_index(
+    struct st_node *n, const struct cl_placement *p, const struct cl_index *def)
+{
+	for (uint32_t i = 1; i < p->n_slots; i++) {
+		struct st_group *g = st_group_find(n, p->id, (uint16_t)i);
+
+		if (g && g->gid.epoch == CL_EPOCH_CONTINUED)
+			announce(g, def);
+	}
+}
+
+void
+st_fill_sweep(struct st_node *n, struct arena *a)
+{
+	const struct cl_catalog *c = st_catalog_pin(n, a);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_linked(c, CL_LINK_ADDED_INDEXES, 0, &at)) &&
+	       n->state == ST_NODE_SERVING) {
+		const struct cl_table *t =
+		    cl_catalog_table(c, o->u.index.table);
+		const struct cl_placement *p =
+		    t ? cl_catalog_placement(c, t->placement) : NULL;
+
+		if (p && p->ranged && o->u.index.state == CL_INDEX_PUBLIC)
+			announce_index(n, p, &o->u.index);
+	}
 }

@@ -30,5 +30,12 @@ void st_fill_again(struct st_group *g, uint32_t index);
 /* Resumes the backfill after a job of the group's lane has written the state
  * ST_INDEX_CLEAR. It does not yield. */
 void st_fill_note_cleared(struct st_group *g, uint32_t index);
+/* In a fiber, periodically. A group that a split has made has no schema
+ * versions in its log. Its replicas need them for their backfills, so its
+ * leader appends them. */
+void st_fill_sweep(struct st_node *n, struct arena *a);
+/* In a fiber. A read has found the index incomplete, so the backfill reads the
+ * group's record again and does not wait for housekeeping. */
+void st_fill_demand(struct st_group *g, const struct cl_index *def);
 
 #endif

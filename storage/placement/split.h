@@ -17,8 +17,4 @@ void st_split_start(struct st_node *n);
 void st_split_serve(struct st_node *n, struct arena *a, const void *msg,
     uint64_t catalog, uint64_t deadline_us, struct cl_progress *out);
 
-/* In a fiber, now and then. A new group has no schema versions in its log, and
- * its replicas need them to finish their indexes: its leader appends them. */
-void st_split_sweep(struct st_node *n, struct arena *a);
-
 #endif

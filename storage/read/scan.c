@@ -217,8 +217,11 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 		st_scan_versions_end(s, on, out);
 	if (!out->reason)
 		out->reason = (uint8_t)st_snapshot_end(on, &s->as_of);
-	if (!out->reason && s->unready)
+	if (!out->reason && s->unready) {
 		out->reason = CL_REFUSE_INDEX;
+		for (size_t i = 0; i < on->n; i++)
+			st_fill_demand(on->groups[i], s->index);
+	}
 	if (!out->reason && s->spoiled)
 		out->reason = CL_REFUSE_BUSY;
 	if (find_again(s))

@@ -450,7 +450,7 @@ nr_scan(struct node_rig *nr, struct nr_scan *s)
 		slots[i] = (struct cl_slot_ref){
 		    s->n_ranges ? s->ranges[i]
 				: cl_range_id(&shape, (uint16_t)i),
-		    1};
+		    i && s->after_splits ? CL_EPOCH_CONTINUED : 1};
 	for (uint32_t i = 0; i < s->n_columns; i++)
 		columns[i].id = s->columns[i];
 	s->pages = 0;

@@ -92,6 +92,7 @@ struct nr_scan {
 	uint32_t index;         /* 0: by primary key */
 	const uint16_t *ranges; /* of slots, by id; none: all groups */
 	uint32_t n_ranges;
+	bool after_splits; /* which have made all groups but the first */
 	uint8_t flags, consistency;
 	struct str filter, start, end;
 	const struct cl_key_range *among;

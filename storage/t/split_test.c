@@ -3,6 +3,7 @@
 #include "storage/placement/split.h"
 
 #include "regress/lib/cu.h"
+#include "storage/index/fill.h"
 #include "storage/placement/handover.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
@@ -339,7 +340,48 @@ a_resynchronization_leaves_alone_the_rows_of_a_started_group(void)
 	on_cluster(views);
 }
 
+/* ---- indexes ---- */
+
+static void
+unfinished_backfill(struct rig *r)
+{
+	static const struct cl_index_column n = {.column = 3, .type = EX_INT8};
+	struct cl_index def = {
+	    .name = STR("t_n"), .n_columns = 1, .columns = &n};
+	struct nr_scan s = {.flags = CL_SCAN_COUNT, .after_splits = true};
+
+	nr.conf.sweep_interval_us = 3600000000u;
+	nr.groups = 1;
+	nr_node(&nr);
+	s.table = nr_table(&nr, "t");
+	(void)st_catalog_pin(nr.node, r->arena);
+	for (int64_t id = 1; id <= ROWS; id++)
+		MUST(NR_DO(&nr, .table = s.table, .id = id, .v = "v") ==
+		     CL_APPLIED);
+	def.table = s.table->id;
+	s.index = nr_index(&nr, &def);
+	MUST(nr_index_built(&nr, s.index) == CL_INDEX_PUBLIC);
+	want_split();
+	AWAIT(placement_at(nr.node)->n_slots == 2);
+	AWAIT(first_leads(child));
+	nr.groups = 2;
+	st_fill_again(group_at(nr.node, child), s.index);
+	nr_scan(&nr, &s);
+	for (int i = 0; i < 30 && s.reason; i++)
+		nr_scan(&nr, &s);
+	CHECK(!s.reason && s.count == ROWS);
+	nr_node_stop(&nr);
+}
+
+static void
+a_read_resumes_the_backfill_of_a_new_group(void)
+{
+	on_cluster(unfinished_backfill);
+}
+
 CU_MAIN("split",
+    {"a_read_resumes_the_backfill_of_a_new_group",
+	a_read_resumes_the_backfill_of_a_new_group},
     {"the_fence_stops_writes_and_reads_of_the_upper_half_only",
 	the_fence_stops_writes_and_reads_of_the_upper_half_only},
     {"a_resynchronized_replica_starts_the_new_group_before_it_arrives",

@@ -560,7 +560,7 @@ def nodes_are_added_and_removed_and_moves_are_shown():
         node = s.new_node(4)
         s.nodes.append(node)
         node.start()
-        wait_for(node.listens, 30, "the new node listens")
+        wait_for(node.waits_to_be_added, 30, "the new node waits")
         s.ok("/admin/add-node", {"address": node.option("listen"), "alias": "new"})
         equal(s.ok("/cluster")["members"][3]["alias"], "new")
         s.ok("/admin/remove-node", {"node": "new"})

@@ -173,6 +173,10 @@ class Process:
         except OSError:
             return False
 
+    def waits_to_be_added(self):
+        with open(self.log) as log:
+            return "event=waits" in log.read()
+
     def status_kb(self, field):
         """VmHWM, VmRSS, ... of /proc/PID/status."""
         with open("/proc/%d/status" % self.pid) as f:

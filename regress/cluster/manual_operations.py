@@ -118,6 +118,8 @@ def settings_are_accepted_as_the_manual_writes_them():
         embedded, cluster = lines(p.take("--storage-cache"))
         check("cache_mb=4096" in p.read(p.serve(embedded).log), embedded)
         p.stop()
+        p.serve(p.take("--storage-scan-cache-percent"))
+        p.stop()
         p.sh(cluster)
         check("cache_mb=256" in p.read("var3/node-1.log"), cluster)
         check("var3/data-3" in p.sh("COLUMNS=999 " + p.take("ps -o")), "ps")

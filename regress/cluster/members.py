@@ -84,7 +84,7 @@ def a_node_that_waits_is_added():
     global last
     node = cluster.new_node(last + 1)
     node.start()
-    wait_for(node.listens, 30, "it listens")
+    wait_for(node.waits_to_be_added, 30, "the new node waits")
     addr = "127.0.0.1:%d" % node.port()
     cluster.query("alter cluster set (auto_join = off)")
     cluster.query("alter cluster add node 'guest' ('%s')" % addr)
@@ -374,7 +374,7 @@ def one_process_grows_into_a_cluster():
             query("create table t (id int primary key)")
             query("insert into t select g from generate_series(1, 1000) g")
             two.start()
-            wait_for(two.listens, 30, "the other waits")
+            wait_for(two.waits_to_be_added, 30, "the other waits")
             add = "alter cluster add node '127.0.0.1:%d'" % (port + 1)
             try:
                 query(add)

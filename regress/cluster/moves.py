@@ -428,15 +428,19 @@ def transactions_and_constraints_hold_while_their_tables_leave():
 
 def entries_of(statements):
     """Log entries of all groups but the catalog's for one transaction. Background
-    work can only add to them, so the least of several runs counts."""
+    work can only add to them, so the least of several runs counts. A run during
+    which a group retires or changes its leader does not count."""
     def logged():
-        return cluster.query("select sum(last_index) from skaidb.groups "
-                             "where placement > 0")[0][0]
+        return {row[:3]: row[3] or 0 for row in cluster.query(
+            "select placement, slot, leader, last_index from skaidb.groups "
+            "where placement > 0")}
     counts = []
     for n in range(10):
         before = logged()
         cluster.query(statements.format(n=n))
-        counts.append(logged() - before)
+        after = logged()
+        if after.keys() == before.keys():
+            counts.append(sum(after.values()) - sum(before.values()))
     return min(counts)
 
 

@@ -34,6 +34,7 @@ struct writing {
 	struct sql_write *w;
 	size_t n;
 	bool last;
+	bool rereads; /* the rows that it replaces, at their leaders */
 	uint64_t first_seq;
 	bool *taken;   /* inserts whose key the cluster has */
 	bool *changed; /* rows that others changed before they were locked */
@@ -107,6 +108,9 @@ must_look(const struct writing *wr, const struct sql_write *w)
 	enum sql_row_lock has =
 	    locks ? gw_rowlocks_has(locks, w->table->id, w->key) : SQL_ROW_FREE;
 
+	if (wr->rereads)
+		return !touched && w->kind != SQL_INSERT && w->stamp &&
+		       !w->table->index && !wr->changed[w - wr->w];
 	if (sql_unique_is_guard(w))
 		return !touched;
 	if (w->kind == SQL_INSERT && !touched && must_pass_barrier(wr, w))
@@ -166,8 +170,8 @@ look_below(struct writing *wr, size_t from)
 		    !must_look(wr, &wr->w[i]))
 			continue;
 		/* This makes the leader answer, not the row that was kept. */
-		what.relies |=
-		    was_taken(wr, &wr->w[i]) || sql_unique_is_guard(&wr->w[i]);
+		what.relies |= wr->rereads || was_taken(wr, &wr->w[i]) ||
+			       sql_unique_is_guard(&wr->w[i]);
 		keys[n] = wr->w[i].key;
 		at[n++] = i;
 	}
@@ -216,6 +220,15 @@ look_unless_abandoned(struct writing *wr, size_t from)
 	return NULL;
 }
 
+static bool
+has_taken_entry(const struct writing *wr)
+{
+	for (size_t i = 0; i < wr->n; i++)
+		if (wr->taken[i] && wr->w[i].table->index)
+			return true;
+	return false;
+}
+
 /* Rows first, then their values: who asked for one after the other would meet
  * others half way. */
 static struct err *
@@ -235,6 +248,12 @@ look_all(struct writing *wr)
 		kinds[n++] = &wr->w[i];
 		TRY(look_unless_abandoned(wr, i));
 	}
+	/* A row whose lock was lost with its leader may have changed, and taken
+	 * the value itself. That is a conflict and not a duplicate. */
+	wr->rereads = has_taken_entry(wr) && !mutate("duplicate_of_own_row");
+	for (size_t k = 0; wr->rereads && k < n; k++)
+		TRY(look_below(wr, (size_t)(kinds[k] - wr->w)));
+	wr->rereads = false;
 	return NULL;
 }
 
@@ -368,6 +387,14 @@ is_backfilled(const struct cl_table *t)
 	return t->index && t->index->state == CL_INDEX_BUILDING;
 }
 
+/* The state of the index does not matter: its build may have ended between the
+ * statement's plan and its guard. */
+static bool
+guards_absent_entry(const struct gw_row_change *c)
+{
+	return c->idle && c->cond == GW_IF_NEVER_THERE && c->table->t->index;
+}
+
 /* c takes the place of an idle change, if there is one. What was done since
  * rests on that, and its lock may have been lost: so c has to ask as much. */
 static void
@@ -380,7 +407,8 @@ keep_asking(const struct gw_overlay *o, struct gw_row_change *c)
 		return;
 	/* An insert replaces a guard. If the guard found no entry, one that has
 	 * appeared since may be the backfill's, and so no duplicate. */
-	if (c->cond == GW_IF_ABSENT && is_backfilled(old->table->t)) {
+	if (c->cond == GW_IF_ABSENT &&
+	    (guards_absent_entry(old) || is_backfilled(old->table->t))) {
 		if (old->cond == GW_IF_NEVER_THERE)
 			c->cond = GW_IF_STILL_ABSENT;
 		return;
@@ -522,8 +550,7 @@ check_guard(struct writing *wr, const struct sql_write *w)
 	const struct gw_row_change *c =
 	    gw_overlay_any(os->overlay, w->table->id, w->key);
 
-	if (!c || !c->idle || c->cond != GW_IF_NEVER_THERE ||
-	    !is_backfilled(c->table->t))
+	if (!c || !guards_absent_entry(c))
 		return NULL;
 	return os->rules.applied == GW_AT_COMMIT ? gw_reads_changed(wr->arena)
 						 : run_again(os, wr->arena);

@@ -620,6 +620,9 @@ settle(struct run *r)
 {
 	uint64_t sweeps =
 	    SWEEPS * (r->fleet->conf.sweep_interval_us + SWEEP_US);
+	/* A tombstone stays at least as long as the history of its time. */
+	uint64_t pruning = r->fleet->conf.history_retention_us +
+			   r->fleet->conf.history_grace_us + HOLDS_US + sweeps;
 
 	enter(r, RUN_SETTLE);
 	r->settling = cl_stamp_of_us(sim_wall_us(r->sim));
@@ -638,9 +641,7 @@ settle(struct run *r)
 		    replicas_differ(r->fleet, sim_arena(r->sim)));
 		return;
 	}
-	if (!run_until(r, is_pruned,
-		r->fleet->conf.history_retention_us +
-		    r->fleet->conf.history_grace_us + HOLDS_US + sweeps)) {
+	if (!run_until(r, is_pruned, pruning)) {
 		run_fail(r,
 		    "%" PRIu64 " records of the history are never pruned",
 		    replicas_history(r->fleet, r->settling));
@@ -649,7 +650,8 @@ settle(struct run *r)
 	/* A member that is gone for good never applies past them. */
 	if (r->fleet->disks_lost > 0)
 		return;
-	if (!run_until(r, is_swept, r->fleet->conf.tombstone_age_us + sweeps) &&
+	if (!run_until(
+		r, is_swept, r->fleet->conf.tombstone_age_us + pruning) &&
 	    old_tombstones(r, sweeps) > 0)
 		run_fail(r, "%" PRIu64 " tombstones are never dropped",
 		    old_tombstones(r, sweeps));

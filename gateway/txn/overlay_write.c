@@ -220,15 +220,6 @@ look_unless_abandoned(struct writing *wr, size_t from)
 	return NULL;
 }
 
-static bool
-has_taken_entry(const struct writing *wr)
-{
-	for (size_t i = 0; i < wr->n; i++)
-		if (wr->taken[i] && wr->w[i].table->index)
-			return true;
-	return false;
-}
-
 /* Rows first, then their values: who asked for one after the other would meet
  * others half way. */
 static struct err *
@@ -249,8 +240,8 @@ look_all(struct writing *wr)
 		TRY(look_unless_abandoned(wr, i));
 	}
 	/* A row whose lock was lost with its leader may have changed, and taken
-	 * the value itself. That is a conflict and not a duplicate. */
-	wr->rereads = has_taken_entry(wr) && !mutate("duplicate_of_own_row");
+	 * the key or value itself. That is a conflict and not a duplicate. */
+	wr->rereads = any(wr->taken, wr->n) && !mutate("duplicate_of_own_row");
 	for (size_t k = 0; wr->rereads && k < n; k++)
 		TRY(look_below(wr, (size_t)(kinds[k] - wr->w)));
 	wr->rereads = false;

@@ -1,7 +1,48 @@
-/* A gateway and a node miss a DROP TABLE, and the gateway then writes to the
- * table. Only the gateway that runs the DROP reaches both sides. */
+/* A gateway and a node miss a DROP TABLE or a TRUNCATE, and the gateway then
+ * writes to the table. Only the gateway that runs the statement reaches both
+ * sides. */
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
+
+static void
+isolate_writer(struct script *s, struct script_session *writer,
+    struct script_session *owner)
+{
+	struct fleet *f = s->fleet;
+
+	owner->client.by_gateway = 1;
+	script_create(s, "doomed", SCRIPT_FAST, 1);
+	script_run(s, owner, "TABLE doomed");
+	script_run(s, writer, "UPDATE doomed SET v = 1");
+	for (uint32_t i = 0; i < SCRIPT_FAST; i++) {
+		sim_net_block(
+		    f->nodes[i].host, f->nodes[SCRIPT_FAST].host, true);
+		sim_net_block(f->nodes[i].host, f->gateways[1].host, true);
+	}
+}
+
+/* TRUNCATE has to wait for the node. A row written after its end must stay. */
+static void
+play_truncate(struct script *s)
+{
+	struct script_session *writer = script_session(s),
+			      *owner = script_session(s);
+
+	isolate_writer(s, writer, owner);
+	script_send(s, owner, "TRUNCATE doomed");
+	client_sleep(s->client, 2500 * SCRIPT_MS);
+	if (owner->busy)
+		sim_net_heal(s->fleet->sim);
+	script_await(s, owner);
+	script_send(s, writer, "INSERT INTO doomed VALUES (2, 0)");
+	client_sleep(s->client, 500 * SCRIPT_MS);
+	sim_net_heal(s->fleet->sim);
+	script_await(s, writer);
+	script_expect(s,
+	    script_run(s, owner, "SELECT count(*) FROM doomed WHERE k = 2"),
+	    "1", "a row written after TRUNCATE stays");
+	script_run(s, owner, "DROP TABLE doomed");
+}
 
 static void
 play(struct script *s)
@@ -9,19 +50,10 @@ play(struct script *s)
 	struct script_session *writer = script_session(s),
 			      *dropper = script_session(s);
 	const struct sim_pg_result *dropped;
-	struct fleet *f = s->fleet;
 	struct sim_pg_result r;
 	uint64_t started;
 
-	dropper->client.by_gateway = 1;
-	script_create(s, "doomed", SCRIPT_FAST, 1);
-	script_run(s, dropper, "TABLE doomed");
-	script_run(s, writer, "UPDATE doomed SET v = 1");
-	for (uint32_t i = 0; i < SCRIPT_FAST; i++) {
-		sim_net_block(
-		    f->nodes[i].host, f->nodes[SCRIPT_FAST].host, true);
-		sim_net_block(f->nodes[i].host, f->gateways[1].host, true);
-	}
+	isolate_writer(s, writer, dropper);
 	dropped = script_run(s, dropper, "DROP TABLE doomed");
 	if (dropped && dropped->n_notices)
 		run_fail(
@@ -31,18 +63,20 @@ play(struct script *s)
 		"INSERT INTO doomed VALUES (2, 0)") &&
 	    r.status == SIM_PG_OK)
 		run_fail(s->client->run, "a dropped table accepted a row");
-	sim_net_heal(f->sim);
+	sim_net_heal(s->fleet->sim);
 }
 
 static void
 work(struct client *c)
 {
 	(void)script_play(c, "write after DROP", play);
+	(void)script_play(c, "write after TRUNCATE", play_truncate);
 }
 
 const struct scenario scenario_drop_missed = {
     .name = "drop_missed",
-    .claim = "a node and a gateway that missed a DROP acknowledge no write",
+    .claim =
+	"a node and a gateway that missed a DROP or TRUNCATE lose no write",
     .clients = 1,
     .faults_not = CHAOS_ALL,
     .think_us = 1000,

@@ -77,6 +77,7 @@ enum sql_stmt_kind {
 	SQL_STMT_REPAIR_CLUSTER,
 	SQL_STMT_RECLAIM,
 	SQL_STMT_BACKUP,
+	SQL_STMT_RESTORE,
 	SQL_STMT_ALTER_CLUSTER,
 	SQL_STMT_ALTER_NODE,
 	/* everything else */
@@ -380,6 +381,7 @@ struct sql_stmt {
 		struct sql_name describe;
 		struct sql_name reclaim; /* name NULL: everything */
 		struct sql_backup backup;
+		struct sql_restore *restore; /* ast_restore.h */
 		struct sql_alter_cluster alter_cluster;
 		struct sql_alter_node alter_node;
 		struct sql_unsupported unsupported;

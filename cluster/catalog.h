@@ -173,6 +173,9 @@ struct cl_placement {
 	/* While it moves: the fewest replicas of a target that was given up for
 	 * a larger one, which a group may have reached. 0: there was none. */
 	uint32_t fewest;
+	/* The zones that its replicas are confined to (zones.h), and the zone
+	 * that it prefers for its leaders. Empty: any. */
+	struct str zones, leader_zone;
 };
 
 /* The `options` and `settings` below are lists of "name=value" entries, each

@@ -54,13 +54,22 @@ struct gw_foreign_def {
 	bool deferrable, initially_deferred;
 };
 
-/* Where rows are to have copies: at most one of the two. */
+/* The placement options. `nodes` excludes `replication` and `zones`. */
 struct gw_placing {
 	uint32_t replication;    /* so many; 0: as the cluster says */
 	const struct str *nodes; /* there: aliases or member ids */
 	uint32_t n_nodes;
-	bool unmirrored; /* witnesses leave it out */
+	bool unmirrored;               /* witnesses leave it out */
+	struct str zones, leader_zone; /* as in struct cl_placement */
+	/* GW_PLACE_ bits: the options that ALTER TABLE ... RESET names, and
+	 * those that were taken over from another table or from a dump. */
+	unsigned reset, inherited;
 };
+
+#define GW_PLACE_REPLICATION 1u
+#define GW_PLACE_NODES       2u
+#define GW_PLACE_ZONES       4u
+#define GW_PLACE_LEADER_ZONE 8u
 
 /* What a LIKE clause copies from a table, view or composite type. */
 struct gw_like {

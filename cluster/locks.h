@@ -6,7 +6,7 @@
 #include "cluster/msg.h"
 
 /* The lock manager keeps a session's locks for this long after its last
- * request.  A new lock manager waits equally long for holders to report. */
+ * request.  A new lock manager keeps inherited locks equally long. */
 #define CL_LOCK_LEASE_US 12000000u
 /* A session trusts its locks for this long after it sent the last request that
  * was answered.  The difference from the lease covers clock drift. */
@@ -16,8 +16,20 @@
 #define CL_SESSION_LOCKS_MAX 20000u
 
 /* A reserved table id without rows.  Its schema version in the catalog's Raft
- * group is odd while sessions may hold leased locks. */
+ * group is odd while sessions may hold leased locks that are not logged. */
 #define CL_TABLE_LOCKS 4u
+/* In the catalog's Raft group: see storage/txn/lock_log.h. */
+#define CL_TABLE_LOCK_LOG 6u
+
+/* The lock manager names a node as just started for this long. */
+#define CL_LOCK_STARTED_US 5000000u
+
+/* For approximate sets of nodes, in which several may share a bit. */
+static inline uint64_t
+cl_member_bit(uint32_t member)
+{
+	return UINT64_C(1) << (member % 64);
+}
 
 enum cl_object_lock_kind {
 	CL_LOCK_ON_TABLE = 1,

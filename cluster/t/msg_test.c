@@ -438,7 +438,8 @@ static const struct cl_objects_lock objects_lock_msg = {.session = {"s", 1},
     .wanted = object_locks + 1,
     .n_wanted = 1,
     .wait_us = 6};
-static const struct cl_objects_locked objects_locked_msg = {1, 2, 3};
+static const struct cl_objects_locked objects_locked_msg = {1, 2, 3, 0, 0, 0};
+static struct cl_barrier barrier = {{"s", 1}, 2, 3, 4};
 static const struct cl_table_lock table_lock_msg = {{"s", 1}, 1, 2, 3, 4, 1, 6};
 static const struct cl_lock_all lock_all_msg = {
     {"s", 1}, 1, 2, {"\3", 1}, points, 1};
@@ -723,6 +724,13 @@ static const struct sample {
 	"01 01 08 02000000 0300000000000000 00 "
 	"01 02 07 04000000 0500000000000000 0600000000000000"},
     {CL_MSG_OBJECTS_LOCKED, &objects_locked_msg, "01 02000000 03"},
+    {CL_MSG_OBJECTS_LOCKED, &(const struct cl_objects_locked){1, 2, 3, 4, 5, 6},
+	"01 02000000 03 0400000000000000 0500000000000000 0600000000000000"},
+    {CL_MSG_BARRIERS_GET, &(const struct cl_barriers_get){1}, "01000000"},
+    {CL_MSG_BARRIERS,
+	&(const struct cl_barriers){
+	    .reason = 1, .leader = 2, .locks = &barrier, .n_locks = 1},
+	"01 02000000 01 01 73 0200000000000000 03000000 04"},
     {CL_MSG_TABLE_LOCK, &table_lock_msg,
 	"0173 0100000000000000 02000000 03000000 04 01 0600000000000000"},
     {CL_MSG_READ_AS, &read_as_msg, "0173 1600 0172"},

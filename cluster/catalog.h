@@ -88,6 +88,9 @@ struct cl_cluster {
 	uint32_t level;      /* feature level */
 	bool closed;         /* nodes join only when they are invited */
 	uint32_t min_groups; /* of a ranged placement; 0: one */
+	/* A node that has been down this long is declared dead. 0: never. */
+	uint32_t repair_after_s;
+	bool maintenance; /* no node is declared dead */
 };
 
 #define CL_ALIAS_MAX     63u
@@ -106,6 +109,11 @@ struct cl_member {
 	/* It mirrors the cluster: it has a copy of everything that is in no
 	 * slot map, and no majority counts it. */
 	bool witness;
+	/* It has been down for repair_after_s, so other nodes take its replicas
+	 * where they can (storage/placement/self_repair.h). */
+	bool dead;
+	/* It keeps its replicas, but cannot take those of dead nodes. */
+	bool no_room;
 };
 
 /* May it have copies that a majority rests on, and vote, for the time to come?

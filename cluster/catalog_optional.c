@@ -166,6 +166,10 @@ static const struct field fields[] = {
     [123] = {ANY_OBJECT, TEXT, IN_OBJECT(type_comments[CL_MULTIRANGE_TYPE]), 0},
     [124] = {ANY_OBJECT, TEXT,
 	IN_OBJECT(type_comments[CL_MULTIRANGE_ARRAY_TYPE]), 0},
+    [130] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.repair_after_s), 0},
+    [131] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.maintenance), 0},
+    [132] = {CL_MEMBER, FLAG, IN_OBJECT(u.member.dead), 0},
+    [133] = {CL_MEMBER, FLAG, IN_OBJECT(u.member.no_room), 0},
 };
 
 /* By feature level: the first tag that needs it. */

@@ -139,6 +139,9 @@ struct gw_cluster_change {
 	 * online; 0: it stays. */
 	uint32_t replication;
 	enum gw_flag joins; /* nodes join by themselves */
+	enum gw_flag maintenance;
+	bool sets_repair_after;
+	uint32_t repair_after_s;
 };
 struct err *gw_ddl_cluster(
     struct gw_stmt *s, struct arena *a, const struct gw_cluster_change *change);

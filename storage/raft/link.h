@@ -42,6 +42,10 @@ struct st_link {
 	uint8_t met_life[ST_LIFE];
 	struct cl_clock_read clock; /* as its last answer says */
 
+	/* How long it has not answered, or has answered without a break
+	 * (placement/health_report.c). */
+	uint64_t silent_us, steady_us;
+
 	/* To send (replicate.c). */
 	struct list dirty; /* struct st_progress */
 	struct list news;

@@ -50,6 +50,7 @@ struct engine_config {
 	/* How long a job is retried after conflicts before the process ends;
 	 * 0 = a minute. */
 	uint64_t conflict_us;
+	bool auto_rebuild; /* damaged files may be set aside */
 };
 
 struct kv;     /* one engine transaction; valid inside a job */
@@ -125,6 +126,7 @@ struct engine_ops {
 struct engine {
 	const struct engine_ops *ops;
 	struct world *world;
+	struct engine_damage *damage; /* storage/engine/damage.h; or NULL */
 };
 
 struct err *engine_open(struct world *w, struct arena *a,

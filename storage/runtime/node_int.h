@@ -159,6 +159,7 @@ struct st_node {
 	struct st_mirrored mirrored;
 	struct st_relay *relay; /* NULL until a gateway uses it */
 	bool scrubbing;
+	struct st_successor *successor; /* member/successor.c */
 	struct list scratches;
 	/* After slow expressions, the loop evaluates none until these times, so
 	 * that many such requests together cannot hold up Raft. */

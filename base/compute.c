@@ -2,6 +2,7 @@
  * starts with the first job and lives as long as its world, since libraries
  * keep state per thread. */
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "base/real_int.h"
 
@@ -10,9 +11,13 @@ struct computer {
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
 	struct list jobs; /* under lock, as `stop` */
-	bool stop;
+	atomic_bool stop;
+	atomic_uint unfinished; /* jobs */
 	void *thread;
+	struct computer *next;
 };
+
+static _Thread_local struct computer *self;
 
 /* What is queued when the world ends is never begun: nobody waits for it. */
 static struct compute *
@@ -34,8 +39,10 @@ computer_main(void *arg)
 	struct computer *c = arg;
 	struct compute *job;
 
+	self = c;
 	while ((job = take(c))) {
 		job->fn(job->arg);
+		c->unfinished--;
 		world_real_call(c->world, job->done, job->done_arg);
 	}
 }
@@ -54,9 +61,25 @@ compute_submit(struct computer **all, struct world *w, struct compute *job)
 		world_real_thread("compute", computer_main, c, &c->thread);
 	}
 	pthread_mutex_lock(&c->lock);
+	c->unfinished++;
 	list_push(&c->jobs, &job->link);
 	pthread_cond_signal(&c->wake);
 	pthread_mutex_unlock(&c->lock);
+}
+
+void
+compute_submit_alone(
+    struct computer **all, struct world *w, struct compute *job)
+{
+	while (*all && (*all)->unfinished)
+		all = &(*all)->next;
+	compute_submit(all, w, job);
+}
+
+bool
+compute_is_ending(void)
+{
+	return self && self->stop;
 }
 
 void
@@ -68,6 +91,7 @@ compute_end(struct computer *c)
 	c->stop = true;
 	pthread_cond_signal(&c->wake);
 	pthread_mutex_unlock(&c->lock);
+	compute_end(c->next);
 	world_real_join(c->thread);
 	pthread_cond_destroy(&c->wake);
 	pthread_mutex_destroy(&c->lock);

@@ -479,7 +479,13 @@ bool
 conf_is_secret(const char *name)
 {
 	struct str all = str_c(name), end = STR("password");
+	static const char *const s3[] = {"s3.endpoint", "s3.region",
+	    "s3.ca_file", "s3.access_key_id", "s3.secret_access_key",
+	    "s3.session_token"};
 
+	for (size_t i = 0; i < sizeof s3 / sizeof *s3; i++)
+		if (strcmp(name, s3[i]) == 0)
+			return true;
 	return all.len >= end.len &&
 	       str_eq(str_skip(all, all.len - end.len), end);
 }

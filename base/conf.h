@@ -45,7 +45,7 @@ void conf_show(const struct conf *c, enum conf_action action);
 void conf_manual_text(const char *s);
 
 /* True for a setting whose value must never be shown: its name ends in
- * "password". */
+ * "password", or it says where an S3 server is or how to log in to it. */
 bool conf_is_secret(const char *name);
 
 /* The name must be in the table with the right kind. */

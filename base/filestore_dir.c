@@ -11,7 +11,8 @@
 
 #include "base/filestore_int.h"
 
-#define DIRECTORY (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+#define DIRECTORY     (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+#define SWAP_ATTEMPTS 8
 
 struct directory {
 	struct filestore store;
@@ -176,10 +177,75 @@ dir_remove(struct filestore *s, const char *name)
 }
 
 static int
-dir_rename(struct filestore *s, const char *from, const char *to)
+remove_other_drafts(
+    struct filestore *s, struct arena *a, const char *name, const char *own)
 {
-	return renameat(fd_of(s), from, fd_of(s), to) != 0 ? errno
-							   : sync_name(s, to);
+	struct str start = str_c(arena_printf(a, "%s.", name));
+	struct filestore_names names = {.arena = a};
+	char folder[NAME_MAX + 1];
+	int code;
+
+	folder_of(name, folder);
+	code = dir_list(s, folder, &names);
+	for (uint32_t i = 0; !code && i < names.n; i++) {
+		const char *other =
+		    strchr(name, '/')
+			? arena_printf(a, "%s/%s", folder, names.list[i])
+			: names.list[i];
+
+		if (str_has_prefix(str_c(other), start) &&
+		    strcmp(strrchr(other, '.'), FILESTORE_DRAFT) == 0 &&
+		    strcmp(other, own) != 0)
+			code = dir_remove(s, other);
+		if (code == ENOENT)
+			code = 0;
+	}
+	return code;
+}
+
+/* A swap takes no lock, which a paused process would keep. Each writer creates
+ * its draft, removes the drafts of others, compares, and renames. Of two
+ * concurrent writers, the later one either removes the other's draft, whose
+ * rename then fails, or sees the result of that rename. */
+static int
+replace_once(struct filestore *s, struct arena *a, const char *name,
+    const struct str *expected, struct str bytes)
+{
+	const char *draft = expected
+				? filestore_unique_draft(a, name)
+				: arena_printf(a, "%s" FILESTORE_DRAFT, name);
+	int code;
+
+	(void)dir_remove(s, draft);
+	code = filestore_write_whole(s, a, draft, bytes);
+	if (!code && expected)
+		code = remove_other_drafts(s, a, name, draft);
+	if (!code && expected)
+		code = filestore_compare(s, a, name, *expected);
+	if (!code && renameat(fd_of(s), draft, fd_of(s), name) != 0)
+		code = errno == ENOENT ? EAGAIN : errno;
+	if (code)
+		(void)dir_remove(s, draft);
+	return code ? code : sync_name(s, name);
+}
+
+static int
+dir_replace(struct filestore *s, struct arena *a, const char *name,
+    const struct str *expected, struct str bytes)
+{
+	int code = EAGAIN;
+
+	for (int i = 0; code == EAGAIN && i < SWAP_ATTEMPTS; i++)
+		code = replace_once(s, a, name, expected, bytes);
+	return code;
+}
+
+static struct err *
+dir_sub(struct filestore *s, struct arena *a, const char *folder, bool create,
+    struct filestore **out)
+{
+	return filestore_dir_open(
+	    a, arena_printf(a, "%s/%s", s->path, folder), create, out);
 }
 
 /* The path may name another directory by now, as after a new mount. */
@@ -196,8 +262,9 @@ reopen(struct filestore *s)
 }
 
 static int
-dir_lock(struct filestore *s, bool take)
+dir_lock(struct filestore *s, enum filestore_locking how)
 {
+	bool take = how != FILESTORE_UNLOCK;
 	int code = take ? reopen(s) : 0;
 
 	return code ? code
@@ -247,12 +314,12 @@ refuse_temporary(struct arena *a, const char *path, bool created)
 }
 
 struct err *
-filestore_open(
+filestore_dir_open(
     struct arena *a, const char *path, bool create, struct filestore **out)
 {
 	static const struct filestore_ops ops = {dir_create, dir_append,
-	    dir_close, dir_size, dir_read, dir_list, dir_remove, dir_rename,
-	    dir_lock};
+	    dir_close, dir_size, dir_read, dir_list, dir_remove, dir_replace,
+	    dir_lock, dir_sub, filestore_remove_each, NULL};
 	struct directory *d = NEW(a, struct directory);
 	bool created = create && mkdir(path, 0700) == 0;
 	int code;

@@ -12,7 +12,6 @@ struct stored {
 };
 
 struct memory {
-	struct filestore store;
 	struct arena *arena;
 	struct stored *files;
 	uint32_t n, cap;
@@ -20,19 +19,35 @@ struct memory {
 	uint64_t changes_left;
 };
 
+/* A store and its sub-stores are views of the same files. */
+struct view {
+	struct filestore store;
+	struct memory *memory;
+	const char *prefix; /* empty, or ends in a slash */
+};
+
 static struct memory *
 memory_of(struct filestore *s)
 {
-	return CONTAINER(s, struct memory, store);
+	return CONTAINER(s, struct view, store)->memory;
+}
+
+static const char *
+full_name(struct filestore *s, struct arena *a, const char *name)
+{
+	return arena_printf(
+	    a, "%s%s", CONTAINER(s, struct view, store)->prefix, name);
 }
 
 static struct stored *
 find(struct filestore *s, const char *name)
 {
+	struct str prefix = str_c(CONTAINER(s, struct view, store)->prefix);
 	struct memory *m = memory_of(s);
 
 	for (uint32_t i = m->n; i > 0; i--)
-		if (strcmp(m->files[i - 1].name, name) == 0)
+		if (strncmp(m->files[i - 1].name, prefix.p, prefix.len) == 0 &&
+		    strcmp(m->files[i - 1].name + prefix.len, name) == 0)
 			return &m->files[i - 1];
 	return NULL;
 }
@@ -71,7 +86,7 @@ memory_create(struct filestore_file *f)
 	    arena_more(m->arena, m->files, m->n, &m->cap, sizeof *m->files);
 	file = &m->files[m->n++];
 	file->arena = arena_new(m->arena, "file");
-	file->name = arena_strdup(file->arena, f->name);
+	file->name = full_name(f->store, file->arena, f->name);
 	buf_init(&file->bytes, file->arena);
 	file->handle = f->handle = ++m->handles;
 	return 0;
@@ -141,15 +156,18 @@ memory_list(
     struct filestore *s, const char *folder, struct filestore_names *names)
 {
 	const struct memory *m = memory_of(s);
+	struct str prefix = str_c(full_name(s, names->arena,
+	    *folder ? arena_printf(names->arena, "%s/", folder) : ""));
 
 	for (uint32_t i = 0; i < m->n; i++) {
-		const char *name = m->files[i].name;
-		struct str first = {name, strcspn(name, "/")};
+		struct str name = str_c(m->files[i].name);
 
-		if (!*folder && !is_listed(names, first))
-			filestore_names_add(names, first);
-		else if (name[first.len] && str_eq(first, str_c(folder)))
-			filestore_names_add(names, str_c(name + first.len + 1));
+		if (!str_has_prefix(name, prefix))
+			continue;
+		name.p += prefix.len;
+		name.len = strcspn(name.p, "/");
+		if (!name.p[name.len] || !is_listed(names, name))
+			filestore_names_add(names, name);
 	}
 	return *folder && !names->n ? ENOENT : 0;
 }
@@ -185,18 +203,48 @@ memory_rename(struct filestore *s, const char *from, const char *to)
 		return ENOENT;
 	if (!may_change(s))
 		return ENOSPC;
-	file->name = arena_strdup(file->arena, to);
+	file->name = full_name(s, file->arena, to);
 	if (old)
 		discard(s, old);
 	return 0;
 }
 
+/* Goes through a draft, so that faults hit the same steps as in a directory. */
+static int
+memory_replace(struct filestore *s, struct arena *a, const char *name,
+    const struct str *expected, struct str bytes)
+{
+	const char *draft = arena_printf(a, "%s" FILESTORE_DRAFT, name);
+	int code = expected ? filestore_compare(s, a, name, *expected) : 0;
+
+	if (!code && find(s, draft))
+		code = memory_remove(s, draft);
+	if (!code)
+		code = filestore_write_whole(s, a, draft, bytes);
+	return code ? code : memory_rename(s, draft, name);
+}
+
+static struct err *
+memory_sub(struct filestore *s, struct arena *a, const char *folder,
+    bool create, struct filestore **out)
+{
+	struct view *v = NEW(a, struct view);
+
+	(void)create;
+	v->store.ops = s->ops;
+	v->store.path = arena_printf(a, "%s/%s", s->path, folder);
+	v->memory = memory_of(s);
+	v->prefix = full_name(s, a, arena_printf(a, "%s/", folder));
+	*out = &v->store;
+	return NULL;
+}
+
 /* The flag in struct filestore is the whole lock. */
 static int
-memory_lock(struct filestore *s, bool take)
+memory_lock(struct filestore *s, enum filestore_locking how)
 {
 	(void)s;
-	(void)take;
+	(void)how;
 	return 0;
 }
 
@@ -205,14 +253,15 @@ filestore_memory(struct arena *a, const char *path)
 {
 	static const struct filestore_ops ops = {memory_create, memory_append,
 	    memory_close, memory_size, memory_read, memory_list, memory_remove,
-	    memory_rename, memory_lock};
+	    memory_replace, memory_lock, memory_sub, filestore_remove_each,
+	    NULL};
 	struct memory *m = NEW(a, struct memory);
+	struct view *v = NEW(a, struct view);
 
-	m->store.ops = &ops;
-	m->store.path = arena_strdup(a, path);
+	*v = (struct view){{.ops = &ops, .path = arena_strdup(a, path)}, m, ""};
 	m->arena = a;
 	m->changes_left = UINT64_MAX;
-	return &m->store;
+	return &v->store;
 }
 
 void

@@ -70,6 +70,12 @@ struct computer;
 void compute_submit(struct computer **c, struct world *w, struct compute *job);
 /* Waits for the job that runs; c may be NULL. */
 void compute_end(struct computer *c);
+/* For jobs that may block: takes an idle thread of the chain, or adds one. */
+void compute_submit_alone(
+    struct computer **all, struct world *w, struct compute *job);
+void real_compute_alone(struct world *w, struct compute *job);
+/* Whether compute_end is waiting for the calling thread. */
+bool compute_is_ending(void);
 
 /* ---- sockets (sock.c) ---- */
 

@@ -73,7 +73,7 @@ struct real_world {
 	struct calls inbox;
 	struct calls batch;
 	struct lookups lookups;
-	struct computer *computer;
+	struct computer *computer, *blocking;
 };
 
 static struct real_world *
@@ -121,6 +121,12 @@ static void
 real_compute(struct world *w, struct compute *job)
 {
 	compute_submit(&real(w)->computer, w, job);
+}
+
+void
+real_compute_alone(struct world *w, struct compute *job)
+{
+	compute_submit_alone(&real(w)->blocking, w, job);
 }
 
 static void
@@ -309,6 +315,7 @@ world_real_free(struct world *w)
 
 	addr_lookups_join(&r->lookups);
 	compute_end(r->computer);
+	compute_end(r->blocking);
 	for (int i = 0; i < SIGNALS; i++)
 		if (r->signals[i])
 			event_free(r->signals[i]);

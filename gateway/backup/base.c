@@ -156,7 +156,7 @@ gw_base_write(struct gw_job *j, struct arena *a,
 	e = write_base(b, own, copy);
 	if (e)
 		e = err_copy(a, e);
-	fiber_compute(j->world, free_files, b);
+	filestore_offload(j->world, j->stmt->end_us, free_files, b);
 	arena_free(own);
 	return e;
 }

@@ -198,10 +198,12 @@ gw_job_offload(struct gw_job *j, struct arena *a,
 	struct offloaded o = {fn, arg, arena_new(NULL, "file work"), NULL};
 	struct err *e;
 
-	fiber_compute(j->world, offloaded_run, &o);
+	filestore_offload(j->world, j->stmt->end_us, offloaded_run, &o);
 	e = o.e ? err_copy(a, o.e) : NULL;
 	arena_free(o.errors);
 	/* A slow disk is not a cluster that makes no progress. */
 	gw_stmt_progress(j->stmt);
+	if (e && err_is(e, ERRCODE_QUERY_CANCELED))
+		TRY(gw_stmt_check(j->stmt, a));
 	return e;
 }

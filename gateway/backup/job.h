@@ -50,7 +50,7 @@ void gw_job_set_error(struct gw_job *j, const struct err *e);
 struct err *gw_job_take_stamp(
     struct gw_job *j, struct arena *a, cl_stamp at_least, cl_stamp *out);
 
-/* Runs fn beside the loop, and copies its error into `a`. Deaf to cancel. */
+/* Runs fn through filestore_offload, and copies its error into `a`. */
 struct err *gw_job_offload(struct gw_job *j, struct arena *a,
     struct err *(*fn)(void *arg, struct arena *errors), void *arg);
 

@@ -48,7 +48,8 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 		    "must be superuser to take a backup");
 	TRY(gw_snapshots_check(gw_session_worker(s), p->arena, "BACKUP"));
 	d.arena = arena_new(NULL, "backup");
-	fiber_compute(gw_session_worker(s)->world, open_directory, &d);
+	filestore_offload(
+	    gw_session_worker(s)->world, p->stmt.end_us, open_directory, &d);
 	arena_adopt(p->arena, d.arena);
 	if (d.e) {
 		gw_backup_refused(&p->stmt, d.arena, d.path, d.e);

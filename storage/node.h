@@ -39,6 +39,7 @@ struct st_conf {
 	bool witness;           /* there, to mirror the others: witness.h */
 	bool rebuild;        /* a cluster of what this witness has: rebuild.h */
 	bool rebuild_anyway; /* also if that is not whole */
+	bool offer;          /* only serves a recovery: recover/survivor.h */
 	const char *witness_databases; /* only these, by comma; "" = all */
 	uint32_t slots;                /* of a cluster being formed */
 	uint32_t replication;

@@ -12,6 +12,9 @@
  *     K                          -> format of its gapless history (prune.c)
  *     H                          -> this witness' groups may not fit together
  *     O                          -> nothing: it has stored a large value
+ *     c [kind (1) id (4)]        -> the saved catalog (saved_catalog.h)
+ *     p; s                       -> the cluster that a recovery has replaced;
+ *                                   the one that replaces this (survivor.h)
  *     P group                    -> ballot voted for, or acknowledged
  *     G group                    -> state of the group: applied, stamp, floor
  *     M group                    -> its members, once they were changed

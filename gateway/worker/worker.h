@@ -89,6 +89,8 @@ struct gw_worker {
 	void (*drained)(struct gw_worker *w);
 	/* What this program was started with, for SHOW; may be NULL. */
 	const struct conf *settings;
+	/* The store that RESTORE reads in a world without files, or NULL. */
+	struct filestore *simulated_store;
 	/* When a session last asked the catalog leader for changes to roles,
 	 * and since when that has failed; 0: it succeeded (session/identity.c).
 	 */

@@ -8,7 +8,14 @@
 #include "cluster/key.h"
 
 /* The structure that holds a field, if it is not the object of one kind. */
-enum { ANY_OBJECT = CL_KIND_MAX + 1, COLUMN, CHECK, INDEX_COLUMN, LABEL };
+enum {
+	ANY_OBJECT = CL_KIND_MAX + 1,
+	COLUMN,
+	CHECK,
+	INDEX_COLUMN,
+	LABEL,
+	FORMER
+};
 
 enum form {
 	FLAG,   /* bool; the entry has no value */
@@ -166,6 +173,10 @@ static const struct field fields[] = {
     [123] = {ANY_OBJECT, TEXT, IN_OBJECT(type_comments[CL_MULTIRANGE_TYPE]), 0},
     [124] = {ANY_OBJECT, TEXT,
 	IN_OBJECT(type_comments[CL_MULTIRANGE_ARRAY_TYPE]), 0},
+    [125] = {CL_PLACEMENT, TEXT, IN_OBJECT(u.placement.zones), 0},
+    [126] = {CL_PLACEMENT, TEXT, IN_OBJECT(u.placement.leader_zone), 0},
+    [127] = {FORMER, TEXT, offsetof(struct cl_placement, zones), 0},
+    [128] = {FORMER, TEXT, offsetof(struct cl_placement, leader_zone), 0},
     [130] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.repair_after_s), 0},
     [131] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.maintenance), 0},
     [132] = {CL_MEMBER, FLAG, IN_OBJECT(u.member.dead), 0},
@@ -212,6 +223,9 @@ holders_of(const struct cl_object *o, unsigned holder)
 		return HOLDERS(o->u.index.columns, o->u.index.n_columns);
 	if (holder == LABEL && o->kind == CL_TYPE && o->u.type.form == CL_ENUM)
 		return HOLDERS(o->u.type.labels, o->u.type.n_labels);
+	if (holder == FORMER && o->kind == CL_PLACEMENT &&
+	    o->u.placement.former)
+		return HOLDERS(o->u.placement.former, 1);
 	return HOLDERS(o, 0);
 }
 

@@ -8,10 +8,12 @@
 #include "cluster/catalog_link.h"
 #include "cluster/shape.h"
 #include "cluster/spread.h"
+#include "cluster/zones.h"
 
-/* All members that are to stay, on one ring; *n: how many. */
+/* The nodes that the placement may use, on one ring; *n: how many. */
 static struct cl_ring *
-ring_of(struct arena *a, const struct cl_catalog *c, size_t *n)
+ring_of(struct arena *a, const struct cl_catalog *c,
+    const struct cl_placement *p, size_t *n)
 {
 	const struct cl_object *o;
 	struct cl_ring_member *m = NULL;
@@ -22,7 +24,7 @@ ring_of(struct arena *a, const struct cl_catalog *c, size_t *n)
 	m = NEW_N(a, struct cl_ring_member, *n + 1);
 	*n = at = 0;
 	while ((o = cl_each(c, CL_MEMBER, &at)))
-		if (cl_member_stays(&o->u.member))
+		if (cl_placement_may_use(c, p, o->id))
 			m[(*n)++] = (struct cl_ring_member){
 			    o->id, o->u.member.zone, CL_VNODES};
 	return cl_ring_new(a, m, *n);
@@ -46,21 +48,10 @@ cl_placement_pin(struct cl_placement *p, uint32_t *pins, uint32_t n)
 	p->n_pins = n;
 }
 
-static void
-assign_pins(const struct cl_placement *p, struct cl_slot_map *slots)
-{
-	ASSERT(p->n_pins && p->n_pins <= CL_COPIES_MAX);
-	for (uint32_t s = 0; s < p->n_slots; s++) {
-		slots[s].epoch = 1;
-		slots[s].n = (uint8_t)p->n_pins;
-		for (uint32_t i = 0; i < p->n_pins; i++)
-			slots[s].members[i] = p->pins[(s + i) % p->n_pins];
-	}
-}
-
 struct lead {
 	uint32_t member;
 	uint32_t n; /* slots it leads */
+	enum { IN_LEADER_ZONE, ELSEWHERE, DEAD } rank;
 };
 
 static struct lead *
@@ -69,12 +60,13 @@ lead_of(struct lead *leads, size_t *n, uint32_t member)
 	for (size_t i = 0; i < *n; i++)
 		if (leads[i].member == member)
 			return &leads[i];
-	leads[*n] = (struct lead){member, 0};
+	leads[*n] = (struct lead){member, 0, ELSEWHERE};
 	return &leads[(*n)++];
 }
 
-/* Lets the first of a slot's other members that leads at least two fewer lead
- * it instead; false when there is none. */
+/* Lets the first of a slot's other members lead it instead that has a better
+ * rank, or the same rank and at least two slots fewer; false when there is
+ * none. */
 static bool
 hand_over(struct cl_slot_map *s, struct lead *leads, size_t *n_leads)
 {
@@ -83,7 +75,8 @@ hand_over(struct cl_slot_map *s, struct lead *leads, size_t *n_leads)
 	for (unsigned i = 1; i < s->n; i++) {
 		struct lead *l = lead_of(leads, n_leads, s->members[i]);
 
-		if (l->n + 2 > now->n)
+		if (l->rank > now->rank ||
+		    (l->rank == now->rank && l->n + 2 > now->n))
 			continue;
 		now->n--;
 		l->n++;
@@ -98,22 +91,47 @@ hand_over(struct cl_slot_map *s, struct lead *leads, size_t *n_leads)
  * only what is too much keeps most slots as the ring has them, so that a later
  * assignment after a join differs little. */
 static void
-balance_leaders(
-    struct arena *a, struct cl_slot_map *slots, uint32_t n, size_t members)
+balance_leaders(struct arena *a, const struct cl_catalog *c,
+    const struct cl_placement *p, struct cl_slot_map *slots)
 {
-	struct lead *leads = NEW_N(a, struct lead, members + 1);
+	struct lead *leads =
+	    NEW_N(a, struct lead, cl_kind_count(c, CL_MEMBER) + p->n_pins);
+	uint32_t n = p->n_slots;
 	size_t n_leads = 0;
 	bool moved = true;
 
 	for (uint32_t s = 0; s < n; s++)
 		for (unsigned i = 0; i < slots[s].n; i++)
 			lead_of(leads, &n_leads, slots[s].members[i])->n += !i;
-	/* Each hand-over lowers the sum of squares: this ends. */
+	for (struct lead *l = leads; l < leads + n_leads; l++) {
+		const struct cl_object *o = cl_find(c, CL_MEMBER, l->member);
+
+		if (!o || (o->u.member.dead && !p->n_pins))
+			l->rank = DEAD;
+		else if (cl_in_leader_zone(c, p, l->member))
+			l->rank = IN_LEADER_ZONE;
+	}
+	/* Each hand-over lowers a rank or the sum of squares: this ends. */
 	while (moved) {
 		moved = false;
 		for (uint32_t s = 0; s < n; s++)
 			moved |= hand_over(&slots[s], leads, &n_leads);
 	}
+}
+
+static void
+assign_pins(struct arena *a, const struct cl_catalog *c,
+    const struct cl_placement *p, struct cl_slot_map *slots)
+{
+	ASSERT(p->n_pins && p->n_pins <= CL_COPIES_MAX);
+	for (uint32_t s = 0; s < p->n_slots; s++) {
+		slots[s].epoch = 1;
+		slots[s].n = (uint8_t)p->n_pins;
+		for (uint32_t i = 0; i < p->n_pins; i++)
+			slots[s].members[i] = p->pins[(s + i) % p->n_pins];
+	}
+	if (p->leader_zone.len)
+		balance_leaders(a, c, p, slots);
 }
 
 /* With few slots for each member some would get twice their share by chance.  A
@@ -141,18 +159,6 @@ copies_of(const struct cl_catalog *c, const struct cl_placement *p)
 	return copies < CL_COPIES_MAX ? copies : CL_COPIES_MAX;
 }
 
-static uint32_t
-staying_members(const struct cl_catalog *c)
-{
-	const struct cl_object *o;
-	uint32_t n = 0;
-	size_t at = 0;
-
-	while ((o = cl_each(c, CL_MEMBER, &at)))
-		n += cl_member_stays(&o->u.member);
-	return n;
-}
-
 /* Starts from the replicas that `base` lists; returns whether they stay. */
 static bool
 spread_from(struct arena *a, const struct cl_catalog *c,
@@ -169,7 +175,7 @@ spread_from(struct arena *a, const struct cl_catalog *c,
 			    (uint8_t)base(&p->slots[s], slots[s].members);
 	}
 	before = arena_dup(a, slots, p->n_slots * sizeof *slots);
-	cl_spread(a, c, copies_of(c, p), slots, p->n_slots);
+	cl_spread(a, c, p, copies_of(c, p), slots);
 	for (uint32_t s = 0; s < p->n_slots; s++)
 		same &= slots[s].n == before[s].n &&
 			memcmp(slots[s].members, before[s].members,
@@ -185,7 +191,7 @@ assign_ranges(struct arena *a, const struct cl_catalog *c,
 {
 	if (!spread_from(a, c, p, slots, cl_slot_to))
 		(void)spread_from(a, c, p, slots, cl_slot_from);
-	balance_leaders(a, slots, p->n_slots, staying_members(c));
+	balance_leaders(a, c, p, slots);
 }
 
 static void
@@ -193,7 +199,7 @@ assign_ring(struct arena *a, const struct cl_catalog *c,
     const struct cl_placement *p, struct cl_slot_map *slots)
 {
 	size_t members, copies = copies_of(c, p);
-	struct cl_ring *ring = ring_of(a, c, &members);
+	struct cl_ring *ring = ring_of(a, c, p, &members);
 
 	if (members > FEW_MEMBERS)
 		cl_ring_limit(ring, fair_share(p->n_slots, copies, members));
@@ -203,7 +209,9 @@ assign_ring(struct arena *a, const struct cl_catalog *c,
 		    ring, (uint16_t)s, p->n_slots, copies, slots[s].members);
 		ASSERT(slots[s].n);
 	}
-	balance_leaders(a, slots, p->n_slots, members);
+	/* The ring knows neither dead nodes nor the leader zone. */
+	cl_spread(a, c, p, (uint32_t)copies, slots);
+	balance_leaders(a, c, p, slots);
 }
 
 /* A placement whose tables are to be adopted goes to the nodes of the groups
@@ -236,7 +244,7 @@ cl_placement_assign(
 	if (target && p->n_slots >= target->n_slots)
 		assign_as(target, p, slots);
 	else if (p->kind == CL_PLACE_PINS)
-		assign_pins(p, slots);
+		assign_pins(a, c, p, slots);
 	else if (p->ranged)
 		assign_ranges(a, c, p, slots);
 	else
@@ -275,7 +283,7 @@ cl_placement_groups_needed(
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 	const struct cl_placement *target = cl_adoption_target(c, p);
-	uint32_t nodes = staying_members(c), groups = 1;
+	uint32_t nodes = cl_placement_nodes(c, p), groups = 1;
 
 	if (p->kind != CL_PLACE_PINS && copies_of(c, p) < nodes)
 		groups = cl_groups_for_nodes(nodes);
@@ -448,6 +456,8 @@ cl_placement_same_wish(
     const struct cl_placement *x, const struct cl_placement *y)
 {
 	return x->kind == y->kind && x->replication == y->replication &&
+	       str_eq(x->zones, y->zones) &&
+	       str_eq(x->leader_zone, y->leader_zone) &&
 	       x->n_pins == y->n_pins &&
 	       (!x->n_pins ||
 		   memcmp(x->pins, y->pins, x->n_pins * sizeof *x->pins) == 0);
@@ -460,6 +470,8 @@ set_wish(struct cl_placement *p, const struct cl_placement *want)
 	p->replication = want->replication;
 	p->n_pins = want->n_pins;
 	p->pins = want->pins;
+	p->zones = want->zones;
+	p->leader_zone = want->leader_zone;
 }
 
 /* Sequences and outcomes of transactions are in the default one. */

@@ -1,9 +1,12 @@
 #include "cluster/spread.h"
 
+#include "cluster/zones.h"
+
 struct node {
 	uint32_t id;
 	uint32_t zone; /* a node without a zone is one by itself */
 	uint32_t load; /* replicas */
+	bool dead, in_leader_zone;
 };
 
 struct nodes {
@@ -12,7 +15,8 @@ struct nodes {
 };
 
 static struct nodes
-staying_nodes(struct arena *a, const struct cl_catalog *c)
+usable_nodes(
+    struct arena *a, const struct cl_catalog *c, const struct cl_placement *p)
 {
 	struct nodes all = {.n = 0};
 	const struct cl_object *o;
@@ -27,13 +31,14 @@ staying_nodes(struct arena *a, const struct cl_catalog *c)
 	while ((o = cl_each(c, CL_MEMBER, &at))) {
 		uint32_t zone = 0;
 
-		if (!cl_member_stays(&o->u.member))
+		if (!cl_placement_may_use(c, p, o->id))
 			continue;
 		zones[all.n] = o->u.member.zone;
 		while (zone < all.n &&
 		       (!zones[zone].len || !str_eq(zones[zone], zones[all.n])))
 			zone++;
-		all.list[all.n++] = (struct node){o->id, zone, 0};
+		all.list[all.n++] = (struct node){o->id, zone, 0,
+		    o->u.member.dead, cl_in_leader_zone(c, p, o->id)};
 	}
 	return all;
 }
@@ -53,23 +58,29 @@ has(const struct set *s, const struct node *x)
 	return false;
 }
 
-/* The other replicas in the node's zone; `without` does not count. */
+enum { FIRST_IN_LEADER_ZONE, FIRST_IN_ZONE, ON_DEAD_NODE = CL_COPIES_MAX + 2 };
+
+/* How badly a replica on the node suits the set, in which `without` does not
+ * count. Each other live replica in the node's zone adds one. */
 static uint32_t
-neighbors(const struct set *s, const struct node *x, const struct node *without)
+penalty(const struct set *s, const struct node *x, const struct node *without)
 {
 	uint32_t n = 0;
 
+	if (x->dead)
+		return ON_DEAD_NODE;
 	for (uint32_t i = 0; i < s->n; i++)
-		n += s->of[i] != x && s->of[i] != without &&
+		n += s->of[i] != x && s->of[i] != without && !s->of[i]->dead &&
 		     s->of[i]->zone == x->zone;
-	return n;
+	return !n && x->in_leader_zone ? FIRST_IN_LEADER_ZONE
+				       : FIRST_IN_ZONE + n;
 }
 
-/* Lower is better: first the zones, then the load. */
+/* Lower is better: first the penalty, then the load. */
 static uint64_t
 cost(const struct set *s, const struct node *x, const struct node *without)
 {
-	return (uint64_t)neighbors(s, x, without) << 32 | x->load;
+	return (uint64_t)penalty(s, x, without) << 32 | x->load;
 }
 
 /* The best node to add to the set once `without` has left it, or NULL. `turn`
@@ -121,25 +132,22 @@ resize(const struct nodes *all, struct set *s, uint32_t copies, uint32_t turn)
 	}
 }
 
-/* Replaces one replica if that improves the zones, or leaves them and moves a
- * replica from a node with at least `least_load` to one with two fewer. */
+/* Moves one replica from a node with at least `least_load` to one with two
+ * fewer, if that keeps the penalty. */
 static bool
 improve(
     const struct nodes *all, struct set *s, uint32_t least_load, uint32_t turn)
 {
 	for (uint32_t i = s->n; i-- > 0;) {
 		struct node *old = s->of[i], *x;
-		uint32_t before = neighbors(s, old, NULL), after;
 
-		if (old->load < least_load && !before)
+		if (old->load < least_load)
 			continue;
 		x = best_other(all, s, old, turn);
-		if (!x)
+		if (!x || x->dead)
 			return false;
-		after = neighbors(s, x, old);
-		if (after > before ||
-		    (after == before &&
-			(old->load < least_load || x->load + 2 > old->load)))
+		if (penalty(s, x, old) > penalty(s, old, NULL) ||
+		    x->load + 2 > old->load)
 			continue;
 		old->load--;
 		x->load++;
@@ -150,8 +158,8 @@ improve(
 }
 
 /* The fullest nodes give first, and each group gives one replica in a pass.
- * Every change lowers the zones' sum of squares, or keeps it and lowers that of
- * the loads, so this ends. */
+ * Every change lowers the loads' sum of
+ * squares, so this ends. */
 static void
 balance(const struct nodes *all, struct set *sets, uint32_t n)
 {
@@ -170,6 +178,22 @@ balance(const struct nodes *all, struct set *sets, uint32_t n)
 	}
 }
 
+/* Replaces the worst replica for as long as that lowers the penalty. */
+static void
+correct(const struct nodes *all, struct set *s, uint32_t turn)
+{
+	for (;;) {
+		struct node **old = &s->of[worst(s)];
+		struct node *x = best_other(all, s, *old, turn);
+
+		if (!x || penalty(s, x, *old) >= penalty(s, *old, NULL))
+			return;
+		(*old)->load--;
+		x->load++;
+		*old = x;
+	}
+}
+
 static void
 take_present(
     const struct nodes *all, const struct cl_slot_map *map, struct set *s)
@@ -184,10 +208,11 @@ take_present(
 }
 
 void
-cl_spread(struct arena *a, const struct cl_catalog *c, uint32_t copies,
-    struct cl_slot_map *groups, uint32_t n)
+cl_spread(struct arena *a, const struct cl_catalog *c,
+    const struct cl_placement *p, uint32_t copies, struct cl_slot_map *groups)
 {
-	struct nodes all = staying_nodes(a, c);
+	struct nodes all = usable_nodes(a, c, p);
+	uint32_t n = p->n_slots;
 	struct set *sets = NEW_N(a, struct set, n);
 
 	ASSERT(all.n && copies && copies <= CL_COPIES_MAX);
@@ -197,7 +222,10 @@ cl_spread(struct arena *a, const struct cl_catalog *c, uint32_t copies,
 		take_present(&all, &groups[g], &sets[g]);
 	for (uint32_t g = 0; g < n; g++)
 		resize(&all, &sets[g], copies, g);
-	balance(&all, sets, n);
+	for (uint32_t g = 0; g < n; g++)
+		correct(&all, &sets[g], g);
+	if (p->ranged)
+		balance(&all, sets, n);
 	for (uint32_t g = 0; g < n; g++) {
 		groups[g].n = (uint8_t)copies;
 		for (uint32_t i = 0; i < copies; i++)

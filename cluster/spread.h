@@ -6,12 +6,18 @@
 
 #include "cluster/catalog.h"
 
-/* `groups` lists the present replicas (possibly none) and gets the wanted ones,
- * without regard to leaders: `copies` each, or all nodes that stay if those are
- * fewer. A group's replicas are spread over the zones as evenly as possible;
- * within that, no node has two replicas more than another that could take one.
+/* `groups` lists the present replicas (possibly none) of the placement's groups
+ * and gets the wanted ones, in no order of leadership: `copies` each, or all
+ * nodes that the placement may use if those are fewer. In order of priority:
+ *
+ * 1. A dead node has a replica only if no other node is free.
+ * 2. A group's replicas are spread over the zones as evenly as possible, and
+ *    one of them is in the leader zone.
+ * 3. No node has two replicas more than another that could take one. A plain
+ *    placement leaves this to its ring.
+ *
  * A result is returned unchanged when it is given again. */
-void cl_spread(struct arena *a, const struct cl_catalog *c, uint32_t copies,
-    struct cl_slot_map *groups, uint32_t n);
+void cl_spread(struct arena *a, const struct cl_catalog *c,
+    const struct cl_placement *p, uint32_t copies, struct cl_slot_map *groups);
 
 #endif

@@ -4,6 +4,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/ddl.h"
+#include "cluster/zones.h"
 #include "storage/member/join.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/catalog.h"
@@ -65,20 +66,41 @@ first_without(const struct st_group *g, const struct st_members *m,
 	return self;
 }
 
-/* Who is of no use goes first: the others might be no majority without one more
- * of them. */
-static uint32_t
-next_to_go(const struct st_group *g, const struct st_members *now,
-    const struct st_members *want)
+static struct st_members
+without(const struct st_members *m, uint32_t member)
 {
-	struct st_members idle = {.n = 0};
-	uint32_t m;
+	struct st_members rest = {.n = 0};
 
-	for (uint32_t i = 0; i < now->n; i++)
-		if (!st_replicate_keeps_up(g, now->ids[i]))
-			idle.ids[idle.n++] = now->ids[i];
-	m = first_without(g, &idle, want);
-	return m ? m : first_without(g, now, want);
+	for (uint32_t i = 0; i < m->n; i++)
+		if (m->ids[i] != member)
+			rest.ids[rest.n++] = m->ids[i];
+	return rest;
+}
+
+static bool
+is_reachable(const struct st_group *g, uint32_t member)
+{
+	return member == g->node->id.member || st_link_alive(g->node, member);
+}
+
+static struct st_members
+reachable(const struct st_group *g, const struct st_members *m)
+{
+	struct st_members up = {.n = 0};
+
+	for (uint32_t i = 0; i < m->n; i++)
+		if (is_reachable(g, m->ids[i]))
+			up.ids[up.n++] = m->ids[i];
+	return up;
+}
+
+static uint32_t
+zone_peers(
+    const struct st_group *g, const struct st_members *m, uint32_t member)
+{
+	return mutate("steps_ignore_zones")
+		   ? 0
+		   : cl_zone_peers(g->node->catalog.snap, m->ids, m->n, member);
 }
 
 /* Would it go on at once with these? */
@@ -90,6 +112,51 @@ is_healthy(const struct st_group *g, const struct st_members *m)
 	for (uint32_t i = 0; i < m->n; i++)
 		fit += st_replicate_keeps_up(g, m->ids[i]);
 	return fit * 2 > m->n;
+}
+
+/* The voter to remove next, or 0. One that does not keep up goes first, since
+ * the rest might otherwise be no quorum. But if it is reachable, a voter of a
+ * fuller zone goes before it: that zone must not hold a majority while the
+ * next replica is copied. */
+static uint32_t
+next_to_go(const struct st_group *g, const struct st_members *now,
+    const struct st_members *want)
+{
+	struct st_members idle = {.n = 0};
+	uint32_t m;
+
+	for (uint32_t i = 0; i < now->n; i++)
+		if (!st_replicate_keeps_up(g, now->ids[i]))
+			idle.ids[idle.n++] = now->ids[i];
+	m = first_without(g, &idle, want);
+	if (!m)
+		m = first_without(g, now, want);
+	for (uint32_t i = 0; m && i < now->n; i++) {
+		uint32_t other = now->ids[i];
+		struct st_members rest = without(now, other);
+
+		if (!st_members_has(want, other) &&
+		    zone_peers(g, now, other) > zone_peers(g, now, m) &&
+		    is_reachable(g, m) && is_healthy(g, &rest))
+			m = other;
+	}
+	return m;
+}
+
+/* The target to add next, or 0: one of the zone with the fewest reachable
+ * voters. */
+static uint32_t
+next_to_come(const struct st_group *g, const struct st_members *now,
+    const struct st_members *targets)
+{
+	struct st_members up = reachable(g, now);
+	uint32_t m = first_without(g, targets, now);
+
+	for (uint32_t i = 0; m && i < targets->n; i++)
+		if (!st_members_has(now, targets->ids[i]) &&
+		    zone_peers(g, &up, targets->ids[i]) < zone_peers(g, &up, m))
+			m = targets->ids[i];
+	return m;
 }
 
 /* In the order of preference that the catalog has. */
@@ -161,27 +228,47 @@ comes_unready(const struct st_group *g, uint32_t member)
 	       is_healthy(g, &next);
 }
 
+/* Growing from three voters to five passes through four, of which one zone may
+ * hold two. Such a step waits until the other reachable targets have caught up
+ * as learners, so that the next step can follow at once. */
+static bool
+awaits_learners(struct st_group *g, const struct st_members *next,
+    const struct st_members *want)
+{
+	const struct cl_catalog *c = g->node->catalog.snap;
+	bool waits = false;
+
+	if (next->n >= want->n || is_finalized(g) ||
+	    !cl_quorum_outlasts_zone(c, g->members, g->n_members) ||
+	    cl_quorum_outlasts_zone(c, next->ids, next->n) ||
+	    mutate("grows_before_learners"))
+		return false;
+	for (uint32_t i = 0; i < want->n; i++)
+		if (!st_members_has(next, want->ids[i]) &&
+		    want->ids[i] != g->node->id.member &&
+		    st_link_alive(g->node, want->ids[i]))
+			waits |= !st_replicate_learner(g, want->ids[i]);
+	return waits;
+}
+
 static void
 add(struct st_group *g, uint32_t member, const struct st_members *want)
 {
 	struct st_members next = members_of(g);
 
-	if (!st_replicate_learner(g, member) && !comes_unready(g, member)) {
-		wait_a_little(g);
-		return;
-	}
 	next.ids[next.n++] = member;
-	change(g, &next, want);
+	if ((!st_replicate_learner(g, member) && !comes_unready(g, member)) ||
+	    awaits_learners(g, &next, want))
+		wait_a_little(g);
+	else
+		change(g, &next, want);
 }
 
 static void
 take_out(struct st_group *g, uint32_t member, const struct st_members *want)
 {
-	struct st_members now = members_of(g), next = {.n = 0};
+	struct st_members now = members_of(g), next = without(&now, member);
 
-	for (uint32_t i = 0; i < now.n; i++)
-		if (now.ids[i] != member)
-			next.ids[next.n++] = now.ids[i];
 	change(g, &next, want);
 }
 
@@ -239,15 +326,14 @@ struct next {
 static struct next
 next_of(const struct st_group *g, const struct st_members *want)
 {
-	struct st_members now = members_of(g), there = {.n = 0};
+	struct st_members now = members_of(g),
+			  others = without(want, g->node->id.member);
+	struct st_members there = reachable(g, &others);
 	uint32_t extra = next_to_go(g, &now, want);
 	uint32_t missing = first_without(g, want, &now), leader;
 
-	for (uint32_t i = 0; i < want->n; i++)
-		if (st_link_alive(g->node, want->ids[i]))
-			there.ids[there.n++] = want->ids[i];
 	if (missing && (!extra || now.n <= want->n)) {
-		uint32_t comes = first_without(g, &there, &now);
+		uint32_t comes = next_to_come(g, &now, &there);
 
 		if (!comes && comes_unready(g, missing))
 			comes = missing;
@@ -345,25 +431,40 @@ st_move_voters(struct st_node *n)
 
 /* ---- leaders ---- */
 
-/* Who is to lead the group instead of this member, and could; 0: nobody. */
+static bool
+can_take_over(const struct st_group *g, uint32_t member)
+{
+	struct st_node *n = g->node;
+
+	return next_leader(g, &(struct st_members){1, {member}}) &&
+	       world_mono_us(n->world) - st_link_get(n, member)->up_us >=
+		   STEADY_US;
+}
+
+/* The node that should lead instead of this one and can, or 0: the first of the
+ * shard map, or else another replica in the leader zone. */
 static uint32_t
 preferred(const struct st_group *g)
 {
-	struct st_node *n = g->node;
+	const struct cl_catalog *c = g->node->catalog.snap;
 	const struct cl_placement *p =
-	    cl_catalog_placement(n->catalog.snap, g->gid.placement);
-	struct st_members first = {.n = 1};
-	const struct st_link *l;
+	    cl_catalog_placement(c, g->gid.placement);
+	uint32_t self = g->node->id.member;
+	const struct cl_slot_map *s;
 
 	if (!p || g->gid.placement == CL_PLACEMENT_CATALOG ||
-	    g->gid.slot >= p->n_slots || p->slots[g->gid.slot].to)
+	    g->gid.slot >= p->n_slots)
 		return 0;
-	first.ids[0] = p->slots[g->gid.slot].members[0];
-	if (first.ids[0] == n->id.member || !next_leader(g, &first))
+	s = &p->slots[g->gid.slot];
+	if (s->to || s->members[0] == self)
 		return 0;
-	l = st_link_get(n, first.ids[0]);
-	return world_mono_us(n->world) - l->up_us >= STEADY_US ? first.ids[0]
-							       : 0;
+	if (can_take_over(g, s->members[0]))
+		return s->members[0];
+	for (unsigned i = 1; i < s->n && !cl_in_leader_zone(c, p, self); i++)
+		if (cl_in_leader_zone(c, p, s->members[i]) &&
+		    can_take_over(g, s->members[i]))
+			return s->members[i];
+	return 0;
 }
 
 static struct st_group *

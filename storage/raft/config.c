@@ -2,7 +2,9 @@
 
 #include "base/log.h"
 #include "cluster/ddl.h"
+#include "cluster/voters.h"
 #include "storage/member/witness.h"
+#include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
@@ -174,19 +176,26 @@ st_config_follow(struct st_node *n)
 
 /* ---- voters of the catalog ---- */
 
-static bool
-stays(const struct st_node *n, uint32_t member)
+static enum cl_candidacy
+candidacy(const void *arg, uint32_t member)
 {
-	const struct cl_object *o = cl_find(n->catalog.snap, CL_MEMBER, member);
+	const struct st_group *g = arg;
+	bool votes = st_group_rank(g, member) < g->n_members;
 
-	return o && cl_member_stays(&o->u.member);
+	if (member == g->node->id.member)
+		return CL_VOTER_LEADS;
+	if (st_link_alive(g->node, member))
+		return votes ? CL_VOTER_UP : CL_NONVOTER_UP;
+	return votes ? CL_VOTER_DOWN : CL_NONVOTER_DOWN;
 }
 
-static void
-add_voter(struct st_members *m, uint32_t member)
+/* Entries that change no object, such as locks, may never pause. */
+static bool
+has_unapplied_change(const struct st_group *g)
 {
-	if (m->n < ST_CATALOG_VOTERS_MAX && !st_members_has(m, member))
-		m->ids[m->n++] = member;
+	uint64_t logged = st_logged_catalog(g->node);
+
+	return g->applied < (logged ? logged : g->last);
 }
 
 static bool
@@ -204,22 +213,14 @@ st_config_voters(const struct st_group *g, struct st_members *out)
 	struct st_node *n = g->node;
 	const struct cl_placement *p =
 	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG);
-	const struct cl_object *o;
-	size_t at = 0;
 
 	memset(out, 0, sizeof *out);
 	/* The change before must be applied. And a leader that stood still may
 	 * hear of a newer catalog before it hears of who made that. */
-	if (!p || !has_members(g, &p->slots[0]) || g->applied < g->last)
+	if (!p || !has_members(g, &p->slots[0]) || has_unapplied_change(g))
 		return false;
-	if (stays(n, n->id.member))
-		add_voter(out, n->id.member);
-	for (uint32_t i = 0; i < g->n_members; i++)
-		if (stays(n, g->members[i]))
-			add_voter(out, g->members[i]);
-	while ((o = cl_each(n->catalog.snap, CL_MEMBER, &at)))
-		if (cl_member_stays(&o->u.member) && st_link_alive(n, o->id))
-			add_voter(out, o->id);
+	out->n = cl_voters_choose(
+	    n->catalog.snap, candidacy, g, ST_CATALOG_VOTERS_MAX, out->ids);
 	return out->n > 0;
 }
 

@@ -568,11 +568,36 @@ static const struct sample {
 	"01 0175 02 "
 	"016b 0176 "
 	"026b6b 00"},
+    {CL_MSG_RESYNC_PAGE,
+	&(const struct cl_resync_page){.has_history = 1, .drop_horizon = 2},
+	"00 00000000 0000000000000000 0000000000000000 00000000 00000000 "
+	"0000000000000000 0000000000000000 0000000000000000 00 00 00 "
+	"0100000000000000 0200000000000000"},
     {CL_MSG_DIGEST_GET, &digest_get,
 	"01000000 0200 03000000 0400000000000000 01"},
     {CL_MSG_DIGESTS, &digests,
 	"00 0100000000000000 01 01 "
 	"00400000 0500000000000000 0807060504030201"},
+    {CL_MSG_HISTORY_GET,
+	&(const struct cl_history_get){1, 2, 3, 4, 5, 6, {"f", 1}},
+	"01000000 0200 03000000 0400000000000000 0500000000000000 06000000 "
+	"0166"},
+    {CL_MSG_HISTORY_PAGE,
+	&(const struct cl_history_page){1, 2, 3, {"n", 1},
+	    (struct cl_horizon[]){{4, 5}}, 1,
+	    (struct cl_old_version[]){{6, {"k", 1}, {"r", 1}}}, 1},
+	"01 02000000 0300000000000000 016e 01 04000000 0500000000000000 "
+	"01 0600000000000000 016b 0172"},
+    {CL_MSG_LOWEST_HOLD_GET, &(const struct cl_lowest_hold_get){0}, "00"},
+    {CL_MSG_LOWEST_HOLD, &(const struct cl_lowest_hold){1, 2},
+	"0100000000000000 0200000000000000"},
+    {CL_MSG_PAST_DROPS_GET, &(const struct cl_past_drops_get){1},
+	"0100000000000000"},
+    {CL_MSG_PAST_DROPS,
+	&(const struct cl_past_drops){
+	    1, 2, 3, (struct cl_past_drop[]){{4, 5, 6}}, 1},
+	"0100000000000000 0200000000000000 0300000000000000 "
+	"01 04000000 05000000 0600000000000000"},
     {CL_MSG_RESYNC_ASK, &resync_ask, "01000000 0200 03000000"},
     {CL_MSG_REPAIR, &repair, "01 01000000 0200 03000000 04000000"},
     {CL_MSG_REPAIRED, &repaired,

@@ -109,6 +109,8 @@ struct st_resync {
 	uint32_t hint;    /* who leads, as another member said; 0: nobody did */
 	uint32_t refused; /* who did not give, last */
 	uint64_t rows, bytes; /* moved to or from this copy, ever */
+
+	uint32_t history_from; /* tables with lower ids have their history */
 };
 
 struct st_group {

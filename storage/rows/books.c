@@ -190,7 +190,8 @@ delta_of(struct st_books *b, struct str key)
 		b->cap = cap;
 	}
 	d = &b->deltas[b->n++];
-	*d = (struct st_delta){.table = table};
+	*d = (struct st_delta){
+	    .table = table, .changes.history_follows = b->history_follows};
 	buf_init(&d->ascent.last, b->arena);
 	st_tombstones_init(&d->tombstones, b->arena, b->gid);
 	if (b->index)

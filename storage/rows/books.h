@@ -76,6 +76,7 @@ struct st_books {
 	uint64_t index;             /* as for st_history_end */
 	cl_stamp replacing; /* the stamp being written, if history is kept */
 	struct st_postings_budget *budget; /* may be set after st_books_open */
+	bool history_follows;              /* likewise; as in st_changes */
 	struct buf scratch;
 	struct st_probe probe; /* has a cursor within a long run */
 	bool packs; /* the run shares records of history and tombstones */

@@ -211,7 +211,7 @@ st_history_end(struct st_history *h, struct kv *kv, uint32_t table,
 	       !atomic_compare_exchange_weak(newest, &was, c->newest))
 		continue;
 	if (!index) {
-		if (!mutate("horizon_not_raised"))
+		if (!c->history_follows && !mutate("horizon_not_raised"))
 			raise_horizon(kv, table, c->newest);
 		return;
 	}
@@ -224,10 +224,10 @@ st_history_end(struct st_history *h, struct kv *kv, uint32_t table,
 }
 
 void
-st_history_lacks(struct kv *kv, uint32_t index, cl_stamp stamp)
+st_history_lacks(struct kv *kv, uint32_t id, cl_stamp stamp)
 {
 	if (!mutate("late_index_complete"))
-		raise_horizon(kv, index, stamp);
+		raise_horizon(kv, id, stamp);
 }
 
 /* ---- reading ---- */

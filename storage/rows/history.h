@@ -51,6 +51,8 @@ void st_history_note_large(struct st_history *h, struct kv *kv);
 struct st_changes {
 	struct buf list; /* without an arena, no list is kept */
 	cl_stamp newest;
+	/* The old versions will be imported, so the horizon need not rise. */
+	bool history_follows;
 };
 void st_history_note(struct st_changes *c, struct str key, cl_stamp stamp);
 /* Keeps the version `old` of a row, which one with that stamp replaces. */
@@ -64,8 +66,8 @@ void st_history_put_entry(struct kv *kv, struct buf *scratch, struct str key,
 void st_history_end(struct st_history *h, struct kv *kv, uint32_t table,
     const struct st_changes *c, uint16_t group, uint64_t index);
 
-/* The history of that index lacks entries that were removed up to the stamp. */
-void st_history_lacks(struct kv *kv, uint32_t index, cl_stamp stamp);
+/* The history of that table or index is incomplete up to the stamp. */
+void st_history_lacks(struct kv *kv, uint32_t id, cl_stamp stamp);
 
 /* ---- reading, in a job ---- */
 

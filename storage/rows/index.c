@@ -194,6 +194,18 @@ entry_value(struct st_indexes *x, size_t columns)
 	return buf_view(&b);
 }
 
+struct err *
+st_index_entry(struct st_indexes *x, const struct st_index *i, struct str key,
+    struct str row, struct str *entry, struct str *value)
+{
+	struct entry e;
+
+	TRY(entry_of(x, i, key, row, &e));
+	*entry = e.key;
+	*value = entry_value(x, e.columns);
+	return NULL;
+}
+
 struct str
 st_index_failure(struct arena *a, const struct err *e)
 {

@@ -132,6 +132,10 @@ struct err *st_index_add(struct st_indexes *x, struct st_index *i,
  * reads its sums, so it is marked in `kv` for a backfill instead. */
 struct err *st_index_load(struct st_indexes *x, struct st_index *i,
     struct kv *kv, struct kv *entries, struct str key, struct str value);
+/* Computes a row's entry in an index that is not inverted, in x->row. Its key
+ * is empty if the row has none. */
+struct err *st_index_entry(struct st_indexes *x, const struct st_index *i,
+    struct str key, struct str row, struct str *entry, struct str *value);
 
 /* Are the entries of an index, if it is whole, those of the rows? Reads all of
  * both. False also after a fault, which a new backfill may not meet. */

@@ -3,12 +3,13 @@
 #include "base/mutate.h"
 #include "cluster/key.h"
 
-#define FORMAT 2
+#define FORMAT         2
+#define FORMAT_HISTORY 3
 
 void
 st_pass_put(struct buf *b, const struct st_pass *p)
 {
-	buf_u8(b, FORMAT);
+	buf_u8(b, p->lacks_history ? FORMAT_HISTORY : FORMAT);
 	st_ballot_put(b, &p->ballot);
 	buf_le64(b, p->begun);
 	buf_varint(b, p->n);
@@ -24,10 +25,12 @@ bool
 st_pass_get(struct str bytes, struct st_pass *p)
 {
 	struct cur c = cur_of(bytes);
+	uint8_t format = cur_u8(&c);
 	uint64_t n;
 
 	memset(p, 0, sizeof *p);
-	if (cur_u8(&c) != FORMAT)
+	p->lacks_history = format == FORMAT_HISTORY;
+	if (format != FORMAT && format != FORMAT_HISTORY)
 		return false;
 	p->ballot = st_ballot_get(&c);
 	p->begun = cur_le64(&c);

@@ -18,7 +18,8 @@ struct st_range {
 };
 
 /* Format 2: format, ballot, index, count (varint), each: key (text), index
- * (varint); then ballot and index of `given`. */
+ * (varint); then ballot and index of `given`. Format 3 has the same fields,
+ * and stands for `lacks_history`. */
 struct st_pass {
 	struct st_ballot ballot; /* of the entry up to which */
 	uint64_t begun;          /* the state was that it began with */
@@ -27,6 +28,9 @@ struct st_pass {
 	/* The last entry that a page came with: nobody else who is alive may
 	 * know that it is committed. */
 	struct st_place given;
+	/* Some rows came without raising a horizon, so their history must be
+	 * fetched before the replica is complete. */
+	bool lacks_history;
 };
 void st_pass_put(struct buf *b, const struct st_pass *p);
 /* Keys are views into the bytes. */

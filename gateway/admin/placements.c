@@ -3,6 +3,7 @@
 #include "base/http.h"
 #include "base/map.h"
 #include "cluster/move_phase.h"
+#include "cluster/zones.h"
 #include "gateway/session/context.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/counts.h"
@@ -147,6 +148,20 @@ set_indexes(struct listing *l, const struct cl_table *t)
 }
 
 static void
+set_zones(struct gw_fill *f, const struct cl_placement *p)
+{
+	struct str list = p->zones, zones[CL_ZONES_MAX];
+	uint32_t n = 0;
+
+	while (n < CL_ZONES_MAX && cl_zones_next(&list, &zones[n]))
+		n++;
+	if (n)
+		gw_set_strs(f, "zones", zones, n);
+	if (p->leader_zone.len)
+		gw_set_str(f, "leader_zone", p->leader_zone);
+}
+
+static void
 set_placement(struct listing *l, const struct cl_table *t)
 {
 	const struct cl_placement *now =
@@ -170,6 +185,7 @@ set_placement(struct listing *l, const struct cl_table *t)
 		gw_set_int(f, "replication",
 		    cl_catalog_cluster(l->catalog)->replication);
 	}
+	set_zones(f, wanted);
 	gw_set_int(f, "copies",
 	    now->n_slots ? cl_slot_to(&now->slots[0], members) : 0);
 	gw_set(f, "replicas", val_str(EX_JSON, layout->replicas));
@@ -257,7 +273,7 @@ static const struct gw_relation relations[] = {
 		   "replication int8, nodes text[], copies int8, "
 		   "replicas json, transition bool, placement_finalized bool, "
 		   "copies_missing int8, missing text[], series_key text, "
-		   "retention text",
+		   "retention text, zones text[], leader_zone text",
 	.fill = fill_placements},
 };
 GW_RELATIONS(placements);

@@ -1,5 +1,6 @@
 #include "gateway/system/dump.h"
 
+#include "cluster/zones.h"
 #include "gateway/session/context.h"
 #include "gateway/session/txn/txn_travel.h"
 #include "gateway/system/caller.h"
@@ -30,6 +31,18 @@ put_columns(struct buf *b, const char *name, const struct cl_table *t,
 }
 
 static void
+put_zones(struct buf *b, const struct cl_placement *p)
+{
+	struct str list = p->zones, zone;
+
+	for (const char *name = "zones"; cl_zones_next(&list, &zone);
+	     name = NULL)
+		sql_annotation_put(b, name, zone);
+	if (p->leader_zone.len)
+		sql_annotation_put(b, "leader_zone", p->leader_zone);
+}
+
+static void
 put_placement(
     struct buf *b, const struct cl_catalog *c, const struct cl_table *t)
 {
@@ -48,6 +61,8 @@ put_placement(
 			? m->u.member.alias
 			: str_c(arena_printf(b->arena, "%u", p->pins[i])));
 	}
+	if (p)
+		put_zones(b, p);
 	if (t->unmirrored)
 		sql_annotation_put(b, "witness", STR("false"));
 }

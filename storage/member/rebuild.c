@@ -260,6 +260,7 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 		else if (p->kind == CL_PLACE_PINS)
 			*p = (struct cl_placement){.id = p->id,
 			    .kind = CL_PLACE_CLUSTER,
+			    .leader_zone = p->leader_zone,
 			    .n_slots = p->n_slots,
 			    .slots = p->slots,
 			    .waits = p->waits,

@@ -200,6 +200,8 @@ replace_placement(struct st_restored_catalog *r, const struct cl_catalog *old,
 	struct cl_placement p = {.id = was->id,
 	    .kind = was->kind,
 	    .replication = was->replication,
+	    .zones = was->zones,
+	    .leader_zone = was->leader_zone,
 	    .n_slots = groups_of(cl_catalog_cluster(old), was),
 	    .ranged = was->ranged};
 	struct cl_slot_map *slots =

@@ -2,6 +2,7 @@
  * joining (storage/join.c). */
 #include "gateway/schema/ddl_int.h"
 
+#include "cluster/zones.h"
 #include "expr/index_libraries.h"
 #include "gateway/system/skaidb/facts.h"
 
@@ -200,8 +201,10 @@ find(struct gw_change *ch, struct str ref, const struct cl_object **out)
 }
 
 static bool
-is_pinned_to(const struct cl_placement *p, uint32_t member)
+is_pinned_to(
+    const struct cl_catalog *c, const struct cl_placement *p, uint32_t member)
 {
+	(void)c;
 	for (uint32_t i = 0; i < p->n_pins; i++)
 		if (p->pins[i] == member)
 			return true;
@@ -210,9 +213,19 @@ is_pinned_to(const struct cl_placement *p, uint32_t member)
 
 /* ---- removing ---- */
 
+static bool
+is_last_in_zones(
+    const struct cl_catalog *c, const struct cl_placement *p, uint32_t member)
+{
+	return p->zones.len && cl_zones_nodes(c, p->zones) == 1 &&
+	       cl_placement_may_use(c, p, member);
+}
+
 /* Their names, by comma. */
 static struct str
-tables_pinned_to(struct gw_change *ch, uint32_t member)
+tables_needing(struct gw_change *ch, uint32_t member,
+    bool (*needs)(const struct cl_catalog *c, const struct cl_placement *p,
+	uint32_t member))
 {
 	const struct cl_catalog *c = ch->catalog;
 	const struct cl_object *o;
@@ -223,8 +236,9 @@ tables_pinned_to(struct gw_change *ch, uint32_t member)
 	while ((o = cl_each(c, CL_TABLE, &at))) {
 		const struct cl_table *t = &o->u.table;
 
-		if (!is_pinned_to(cl_catalog_placement(c,
-				      t->goes_to ? t->goes_to : t->placement),
+		if (!needs(c,
+			cl_catalog_placement(
+			    c, t->goes_to ? t->goes_to : t->placement),
 			member))
 			continue;
 		buf_printf(&b, "%s%.*s.%.*s.%.*s", b.len ? ", " : "",
@@ -237,9 +251,26 @@ tables_pinned_to(struct gw_change *ch, uint32_t member)
 }
 
 static struct err *
+check_zones_remain(struct gw_change *ch, const struct cl_object *m)
+{
+	struct str tables = tables_needing(ch, m->id, is_last_in_zones);
+
+	if (!tables.len)
+		return NULL;
+	return err_hint(
+	    err_detail(ERR(ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
+			   "cannot remove node \"%.*s\" because it is the last "
+			   "node in the zones of some tables",
+			   STR_FMT(m->u.member.alias)),
+		"They are: %.*s.", STR_FMT(tables)),
+	    "Add a node to those zones, or use ALTER TABLE ... SET (zones = "
+	    "...) or RESET (zones) first.");
+}
+
+static struct err *
 check_removal(struct gw_change *ch, const struct cl_object *m)
 {
-	struct str tables = tables_pinned_to(ch, m->id);
+	struct str tables = tables_needing(ch, m->id, is_pinned_to);
 	const struct cl_object *o;
 	uint32_t others = 0;
 	size_t at = 0;
@@ -254,7 +285,7 @@ check_removal(struct gw_change *ch, const struct cl_object *m)
 		    "of the cluster",
 		    STR_FMT(m->u.member.alias));
 	if (!tables.len)
-		return NULL;
+		return check_zones_remain(ch, m);
 	return err_hint(
 	    err_detail(ERR(ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
 			   "cannot remove node \"%.*s\" because tables are "

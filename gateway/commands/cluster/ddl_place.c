@@ -3,6 +3,7 @@
 #include "gateway/schema/ddl_int.h"
 
 #include "cluster/adoption.h"
+#include "gateway/commands/cluster/placing.h"
 #include "gateway/system/skaidb/transition.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"
@@ -59,13 +60,19 @@ static struct err *
 placement_wanted(struct gw_change *ch, const struct gw_placing *how,
     struct cl_placement *out)
 {
+	*out = (struct cl_placement){
+	    .kind = how->replication ? CL_PLACE_REPLICATION : CL_PLACE_CLUSTER,
+	    .replication = how->replication};
 	if (how->n_nodes)
-		return pins_wanted(ch, how, out);
-	*out = how->replication
-		   ? (struct cl_placement){.kind = CL_PLACE_REPLICATION,
-			 .replication = how->replication}
-		   : (struct cl_placement){.kind = CL_PLACE_CLUSTER};
-	return NULL;
+		TRY(pins_wanted(ch, how, out));
+	if (!how->zones.len && !how->leader_zone.len)
+		return NULL;
+	TRY(gw_need_level(
+	    ch->stmt->worker, ch->arena, CL_LEVEL_SAFETY, "placement by zone"));
+	cl_ddl_require(ch->ddl, CL_CLUSTER, 0); /* the zones keep their nodes */
+	out->zones = how->zones;
+	out->leader_zone = how->leader_zone;
+	return gw_placing_check_zones(ch->arena, ch->catalog, how);
 }
 
 /* May new tables that want this come there? Not where they would be called back
@@ -140,7 +147,9 @@ gw_place_copy(struct gw_change *ch, uint32_t *id)
 	    (struct cl_placement){.kind = p->kind,
 		.replication = p->replication,
 		.n_pins = p->n_pins,
-		.pins = p->pins},
+		.pins = p->pins,
+		.zones = p->zones,
+		.leader_zone = p->leader_zone},
 	    id);
 }
 
@@ -298,9 +307,11 @@ place_table(struct gw_altering *x, void *arg)
 	struct gw_change *ch = x->ch;
 	struct cl_table *t = x->table;
 	struct cl_object o = *cl_find(ch->catalog, CL_PLACEMENT, t->placement);
+	struct gw_placing how = gw_placing_over(*(struct gw_placing *)arg,
+	    gw_placing_of_table(ch->own, ch->catalog, t));
 	struct cl_placement want;
 
-	TRY(placement_wanted(ch, arg, &want));
+	TRY(placement_wanted(ch, &how, &want));
 	TRY(gw_place_check(ch, t));
 	if (!may_be_sent(ch, t, &o.u.placement))
 		return is_moving(ch, t);

@@ -1,6 +1,8 @@
 /* CREATE TABLE with PARTITION BY or PARTITION OF. A new partition is created
  * LIKE its parent, and then attached. */
 #include "cluster/oid.h"
+#include "cluster/zones.h"
+#include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/worker/access.h"
 
@@ -24,26 +26,6 @@ find_parent(struct gw_portal *p, const struct sql_create_table *ct,
 		return ERR(p->arena, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "\"%s\" is not partitioned", name->name);
 	return NULL;
-}
-
-static struct gw_placing
-placing_of(
-    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
-{
-	const struct cl_placement *where =
-	    cl_catalog_placement(c, t->goes_to ? t->goes_to : t->placement);
-	struct gw_placing place = {0};
-	struct str *nodes;
-
-	if (where && where->kind == CL_PLACE_REPLICATION)
-		place.replication = where->replication;
-	if (!where || where->kind != CL_PLACE_PINS)
-		return place;
-	place.nodes = nodes = NEW_N(a, struct str, where->n_pins);
-	place.n_nodes = where->n_pins;
-	for (uint32_t i = 0; i < where->n_pins; i++)
-		nodes[i] = str_c(arena_printf(a, "%u", where->pins[i]));
-	return place;
 }
 
 static struct err *
@@ -102,10 +84,13 @@ inherit_options(struct gw_portal *p, const struct sql_create_table *ct,
 	struct gw_placing place;
 
 	TRY(find_parent(p, ct, &parent));
-	place = placing_of(p->arena, p->env.catalog, parent);
-	place.unmirrored = def->place.unmirrored;
-	if (!def->place.replication && !def->place.n_nodes)
-		def->place = place;
+	place = gw_placing_of_table(p->arena, p->env.catalog, parent);
+	/* A partition that is placed elsewhere is also led elsewhere. */
+	if (def->place.n_nodes ||
+	    (def->place.zones.len &&
+		!cl_zones_have(def->place.zones, place.leader_zone)))
+		place.leader_zone = STR_NONE;
+	def->place = gw_placing_over(def->place, place);
 	if (cl_table_has_key(parent) &&
 	    !sql_option_find(&ct->options, "distribute_by"))
 		def->n_distribute = parent->n_distribute;

@@ -2,6 +2,7 @@
 #include "gateway/commands/table/ddl_alter.h"
 
 #include "base/fiber.h"
+#include "gateway/commands/cluster/placing.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
 #include "gateway/worker/worker.h"
@@ -260,6 +261,19 @@ takes_time(const struct statement *st)
 	return false;
 }
 
+static void
+warn_of_zones(struct gw_stmt *s, struct arena *a, uint32_t table)
+{
+	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
+	const struct cl_table *t = cl_catalog_table(c, table);
+	struct gw_placing how;
+
+	if (!t)
+		return;
+	how = gw_placing_of_table(a, c, t);
+	gw_placing_warn(s, a, arena_str(a, t->name), &how);
+}
+
 struct err *
 gw_ddl_alter_table(struct gw_stmt *s, struct arena *a, uint32_t table,
     const struct gw_alteration *list, uint32_t n)
@@ -272,5 +286,8 @@ gw_ddl_alter_table(struct gw_stmt *s, struct arena *a, uint32_t table,
 	if (e)
 		return gw_pending_active(s) ? e : undo_all(s, a, &st, e);
 	gw_place_wait(s, table);
+	for (uint32_t i = 0; i < n; i++)
+		if (list[i].op == &gw_alter_place)
+			warn_of_zones(s, a, table);
 	return NULL;
 }

@@ -1,5 +1,6 @@
 /* Tables: creating them. */
 #include "cluster/oid.h"
+#include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
@@ -461,7 +462,7 @@ warn_few_copies(
 	uint32_t wanted = cl_catalog_cluster(now)->replication;
 	struct err *e;
 
-	if (!p || p->kind != CL_PLACE_CLUSTER || !p->n_slots ||
+	if (!p || p->kind != CL_PLACE_CLUSTER || p->zones.len || !p->n_slots ||
 	    p->slots[0].n >= wanted || !s->ops->notice)
 		return;
 	e = err_detail(
@@ -482,7 +483,9 @@ gw_ddl_create_table(struct gw_stmt *s, struct arena *a,
 	struct err *e = gw_change_run(s, a, decide_create_table, &c);
 
 	*created = c.created && !e;
-	if (*created)
+	if (*created) {
 		warn_few_copies(s, a, def);
+		gw_placing_warn(s, a, def->name, &def->place);
+	}
 	return e;
 }

@@ -1,6 +1,7 @@
 /* ALTER TABLE, and ALTER ... RENAME of what has a name.  A sub-command is an
  * entry of a table here, and what it does to the catalog a gw_alter_op. */
 #include "gateway/commands/access/policy.h"
+#include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/index/open_columns.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/routine/trigger.h"
@@ -535,15 +536,34 @@ names_witness(const struct sql_alter_cmd *cmd)
 	return false;
 }
 
+/* The options that a sub-command sets or resets, and those it excludes. */
+static unsigned
+options_changed(const struct gw_placing *place)
+{
+	unsigned bits = gw_placing_given(place) | place->reset;
+
+	return bits & GW_PLACE_NODES
+		   ? bits | GW_PLACE_REPLICATION | GW_PLACE_ZONES
+		   : bits;
+}
+
+/* Sub-commands that change different options make one move. */
 static struct err *
 add_place(struct gw_alter_run *x, struct gw_placing *place)
 {
-	for (uint32_t i = 0; i < x->n; i++)
-		if (x->list[i].op == &gw_alter_place)
+	for (uint32_t i = 0; i < x->n; i++) {
+		struct gw_placing *earlier = x->list[i].arg;
+
+		if (x->list[i].op != &gw_alter_place)
+			continue;
+		if (options_changed(earlier) & options_changed(place))
 			return ERR(x->a, ERRCODE_INVALID_PARAMETER_VALUE,
 			    "cannot change the placement of table \"%.*s\" "
 			    "twice in one statement",
 			    STR_FMT(x->t->name));
+		*earlier = gw_placing_over(*place, *earlier);
+		return NULL;
+	}
 	add(x, &gw_alter_place, place);
 	return NULL;
 }
@@ -571,7 +591,7 @@ set_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		    "cannot change whether witnesses mirror table \"%.*s\" "
 		    "after it has been created",
 		    STR_FMT(x->t->name));
-	if (place->replication || place->n_nodes)
+	if (gw_placing_given(place))
 		TRY(add_place(x, place));
 	return NULL;
 }
@@ -580,10 +600,9 @@ set_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 static struct err *
 reset_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
-	const struct cl_placement *now = cl_catalog_placement(
-	    x->p->env.catalog, x->t->goes_to ? x->t->goes_to : x->t->placement);
-	enum cl_placement_kind kind = now ? now->kind : CL_PLACE_CLUSTER;
-	bool away = false;
+	struct gw_placing now =
+	    gw_placing_of_table(x->a, x->p->env.catalog, x->t);
+	struct gw_placing *place = NEW(x->a, struct gw_placing);
 
 	TRY(gw_alter_series_options(x, cmd));
 	TRY(keep_storage_parameters(x, cmd));
@@ -592,14 +611,10 @@ reset_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 
 		if (is_option(o, "distribute_by"))
 			TRY(distribute(x, NULL));
-		away |=
-		    (strcmp(o->name, "replication") == 0 &&
-			kind == CL_PLACE_REPLICATION) ||
-		    (strcmp(o->name, "nodes") == 0 && kind == CL_PLACE_PINS);
+		place->reset |=
+		    gw_placing_option(o->name) & gw_placing_given(&now);
 	}
-	if (away)
-		TRY(add_place(x, NEW(x->a, struct gw_placing)));
-	return NULL;
+	return place->reset ? add_place(x, place) : NULL;
 }
 
 static struct err *

@@ -1,5 +1,6 @@
 /* CREATE TABLE: from the tree to a table of the catalog. */
 #include "cluster/catalog_link.h"
+#include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/partition/partition.h"
@@ -980,7 +981,7 @@ check_temporary(struct making *m)
 	if (m->t->open)
 		return ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "open tables cannot be temporary");
-	if (m->t->place.replication || m->t->place.n_nodes)
+	if (gw_placing_given(&m->t->place))
 		return gw_temp_has_no_placement(m->a);
 	return NULL;
 }

@@ -1,6 +1,7 @@
 /* pg_class, and what has one row for a relation of one kind: pg_index,
  * pg_sequence and pg_rewrite. */
 #include "cluster/options.h"
+#include "cluster/zones.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/dump.h"
 #include "gateway/system/functions/sizes.h"
@@ -95,6 +96,12 @@ table_options(struct gw_fill *f, const struct cl_table *t)
 	if (p && p->kind == CL_PLACE_PINS)
 		list =
 		    cl_options_set(a, list, STR("nodes"), pinned_nodes(f, p));
+	if (p && p->zones.len)
+		list = cl_options_set(
+		    a, list, STR("zones"), cl_zones_text(a, p->zones));
+	if (p && p->leader_zone.len)
+		list =
+		    cl_options_set(a, list, STR("leader_zone"), p->leader_zone);
 	if (t->series.window_us)
 		list = add_series_options(a, list, t, by);
 	else if (by.len)

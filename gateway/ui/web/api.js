@@ -39,6 +39,8 @@
  * @property {'cluster' | 'replication' | 'nodes'} placement
  * @property {number} replication
  * @property {string[] | null} nodes
+ * @property {string[] | null} zones
+ * @property {string | null} leader_zone
  * @property {number} copies
  * @property {number} rows
  * @property {number} bytes

@@ -48,7 +48,9 @@ function placement(t) {
     replication: `replication = ${t.replication}`,
     nodes: `pinned to ${t.nodes?.join(', ')}`,
   };
-  return [rules[t.placement], note(t.distribute_by && `distributed by ${t.distribute_by}`)];
+  return [rules[t.placement], note(t.zones && `in zones ${t.zones.join(', ')}`),
+    note(t.leader_zone && `leaders in zone ${t.leader_zone}`),
+    note(t.distribute_by && `distributed by ${t.distribute_by}`)];
 }
 
 /** @param {Table} t */

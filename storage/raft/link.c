@@ -526,6 +526,50 @@ check_clock(struct st_node *n)
 			st_group_step_down(g);
 }
 
+/* Only an answer shows that the link works in both directions. */
+static bool
+in_contact(const struct st_link *l)
+{
+	return l->answered_us && overdue_us(l) < SILENT_US;
+}
+
+static bool
+reaches_catalog(struct st_node *n)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG);
+	uint32_t reached = 0;
+
+	for (unsigned i = 0; p && i < p->slots[0].n; i++)
+		reached += p->slots[0].members[i] == n->id.member ||
+			   in_contact(st_link_get(n, p->slots[0].members[i]));
+	return p && reached * 2 > p->slots[0].n;
+}
+
+/* Silence says nothing about the other node while this one is paused or cut
+ * off. If it counted, the last node to reconnect after a long outage would be
+ * declared dead at once. */
+static void
+time_contacts(struct st_node *n, uint64_t elapsed_us)
+{
+	bool listens = reaches_catalog(n) || mutate("silence_while_isolated");
+
+	if (elapsed_us > n->conf.beat_us + SILENT_US)
+		elapsed_us = 0;
+	LIST_FOREACH(at, &n->links)
+	{
+		struct st_link *l = LIST_ENTRY(at, struct st_link, link);
+
+		if (in_contact(l)) {
+			l->silent_us = 0;
+			l->steady_us += elapsed_us;
+		} else {
+			l->silent_us += listens ? elapsed_us : 0;
+			l->steady_us = 0;
+		}
+	}
+}
+
 static void
 start_link(struct st_link *l)
 {
@@ -543,7 +587,7 @@ static void
 links_fiber(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
-	uint64_t measured = 0, looked = 0;
+	uint64_t measured = 0, looked = 0, timed = world_mono_us(n->world);
 
 	while (n->state < ST_NODE_DRAINING) {
 		uint64_t now = world_mono_us(n->world);
@@ -559,6 +603,8 @@ links_fiber(void *arg)
 		st_life_look(n);
 		check_quiet(n);
 		check_clock(n);
+		time_contacts(n, now - timed);
+		timed = now;
 		if (now - measured >= MEASURE_US) {
 			st_facts_measure(n);
 			measured = now;
@@ -594,8 +640,8 @@ st_links_all_alive(struct st_node *n)
 	size_t at = 0;
 
 	while ((o = cl_each(n->catalog.snap, CL_MEMBER, &at)))
-		if (!o->u.member.witness && o->id != n->id.member &&
-		    !st_link_alive(n, o->id))
+		if (!o->u.member.witness && !o->u.member.dead &&
+		    o->id != n->id.member && !st_link_alive(n, o->id))
 			return false;
 	return true;
 }

@@ -42,8 +42,8 @@ struct st_link {
 	uint8_t met_life[ST_LIFE];
 	struct cl_clock_read clock; /* as its last answer says */
 
-	/* How long it has not answered, or has answered without a break
-	 * (placement/health_report.c). */
+	/* How long it has not answered, or has answered without a break. Only
+	 * time in which this node could have heard it counts. */
 	uint64_t silent_us, steady_us;
 
 	/* To send (replicate.c). */
@@ -94,7 +94,7 @@ struct str st_link_addr(const struct st_node *n, uint32_t member);
 void st_link_use(struct st_node *n, uint32_t member);
 /* Heard of within a few beats? */
 bool st_link_alive(struct st_node *n, uint32_t member);
-/* Whether every other node is alive, witnesses aside. */
+/* Whether every other node is alive, except witnesses and dead nodes. */
 bool st_links_all_alive(struct st_node *n);
 /* The same, and it would lead: a node whose clock is wrong does not. */
 bool st_link_leads(struct st_node *n, uint32_t member);

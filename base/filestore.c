@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/filestore_crypt.h"
 #include "base/filestore_int.h"
 
 #define DESCRIBED (-1)
@@ -88,13 +89,6 @@ filestore_is_remote(const char *path)
 }
 
 struct err *
-filestore_open(
-    struct arena *a, const char *path, bool create, struct filestore **out)
-{
-	return filestore_dir_open(a, path, create, out);
-}
-
-struct err *
 filestore_sub(struct filestore *s, struct arena *a, const char *folder,
     bool create, struct filestore **out)
 {
@@ -147,13 +141,27 @@ filestore_size(
 	return result(s, a, s->ops->size(s, name, size), "open file", name);
 }
 
+/* Without this check, a missing key would look like a damaged file. */
+static int
+check_start(const struct filestore *s, struct str start)
+{
+	if (s->decrypts || !str_has_prefix(start, STR(FILESTORE_CRYPT_MAGIC)))
+		return 0;
+	return filestore_fail(ERRCODE_CONFIG_FILE_ERROR, NULL,
+	    "the file is encrypted, but backup.key_file is not set");
+}
+
 struct err *
 filestore_read(struct filestore *s, struct arena *a, const char *name,
     uint64_t offset, void *to, size_t len, size_t *got)
 {
+	int code;
+
 	*got = 0;
-	return result(s, a, s->ops->read(s, name, offset, to, len, got),
-	    "read file", name);
+	code = s->ops->read(s, name, offset, to, len, got);
+	if (!code && !offset)
+		code = check_start(s, str_of(to, *got));
+	return result(s, a, code, "read file", name);
 }
 
 int
@@ -184,6 +192,8 @@ filestore_load(struct filestore *s, struct arena *a, const char *name,
 {
 	int code = filestore_read_whole(s, a, name, max, bytes);
 
+	if (!code)
+		code = check_start(s, *bytes);
 	if (code)
 		*bytes = STR_NONE;
 	return result(s, a, code, "read file", name);

@@ -92,7 +92,8 @@ struct err *filestore_replace(
 /* Compare-and-swap: as filestore_replace, if the file holds `expected`, or is
  * missing and expected.p is NULL. Otherwise FILESTORE_CHANGED. It is atomic
  * among the callers of this function in all processes, and a paused caller
- * blocks no other. 0A000: the S3 server ignores conditions. */
+ * blocks no other. Two callers must not write the same bytes, because S3 takes
+ * those for a retry. 0A000: the S3 server ignores conditions. */
 struct err *filestore_swap(struct filestore *s, struct arena *a,
     const char *name, struct str expected, struct str bytes);
 

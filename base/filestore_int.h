@@ -52,6 +52,7 @@ struct filestore {
 	const struct filestore_ops *ops;
 	const char *path;
 	bool locked;
+	bool decrypts;
 };
 
 struct filestore_file {

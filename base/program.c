@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/crash.h"
+#include "base/filestore_conf.h"
 #include "base/guard_int.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -159,6 +160,8 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	crash_catch();
 	guard_ticker_start();
 	TRY(tls_process_setup(a, c, has_item(p, "tls.clients")));
+	if (has_item(p, "s3.endpoint"))
+		TRY(filestore_setup(a, c));
 	reload.starting = true;
 	TRY(p->start(p, a, c));
 	reload.starting = false;

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/filestore_conf.h"
 #include "base/program.h"
 #include "base/tls.h"
 #include "base/world_real.h"
@@ -27,6 +28,7 @@ static const struct conf_item items[] = {
     GW_SERVER_ITEMS,
     GW_TIMING_ITEMS,
     TLS_CONF_ITEMS,
+    FILESTORE_CONF_ITEMS,
     TLS_CLIENT_CONF_ITEMS,
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},
 };

@@ -5,6 +5,7 @@
  * Exit status also ENGINE_WT_EXIT, when the engine failed. */
 #include <unistd.h>
 
+#include "base/filestore_conf.h"
 #include "base/log.h"
 #include "base/program.h"
 #include "base/tls.h"
@@ -41,6 +42,7 @@ static const struct conf_item items[] = {
     GW_SERVER_ITEMS,
     GW_TIMING_ITEMS,
     TLS_CONF_ITEMS,
+    FILESTORE_CONF_ITEMS,
     TLS_CLIENT_CONF_ITEMS,
     ST_SIZING_ITEMS,
     ST_COMPRESSION_ITEM,

@@ -1,4 +1,5 @@
 #include "base/conf.h"
+#include "base/filestore_conf.h"
 #include "base/http.h"
 #include "base/tls.h"
 #include "cluster/msg.h"
@@ -168,6 +169,7 @@ const struct conf_item st_conf_items[] = {
     {"storage.split_rate", CONF_INT, "1000", 1, 100000000, "N",
 	"Requests per second that count as load for storage.split_after."},
     TLS_CONF_ITEMS,
+    FILESTORE_CONF_ITEMS,
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},
 };
 

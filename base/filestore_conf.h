@@ -1,0 +1,48 @@
+/* The settings with which a process opens its file stores. */
+#ifndef BASE_FILESTORE_CONF_H
+#define BASE_FILESTORE_CONF_H
+
+#include "base/conf.h"
+
+/* clang-format off */
+#define FILESTORE_CONF_ITEMS \
+    {"backup.key_file", CONF_TEXT, "", 0, 0, "FILE", \
+	"File with the keys for backups and archives, one on each line, as " \
+	"64 hexadecimal digits. The first key encrypts, and all decrypt. " \
+	"Empty: no encryption."}, \
+    {"backup.allow_unencrypted", CONF_BOOL, "off", 0, 0, NULL, \
+	"Read unencrypted backup files although backup.key_file is set. " \
+	"Anyone who can write to the store can forge such files."}, \
+    {"s3.endpoint", CONF_TEXT, "", 0, 0, "URL", \
+	"Server for s3:// addresses: https://host[:port] or " \
+	"http://host[:port]. Empty: such addresses are refused."}, \
+    {"s3.region", CONF_TEXT, "us-east-1", 0, 0, "NAME", \
+	"Region for which requests to S3 are signed."}, \
+    {"s3.access_key_id", CONF_TEXT, "", 0, 0, "ID", \
+	"Access key id for S3."}, \
+    {"s3.secret_access_key", CONF_TEXT, "", 0, 0, "KEY", \
+	"Secret access key for S3. Set it in the file or the environment, " \
+	"because other users can see a command line."}, \
+    {"s3.session_token", CONF_TEXT, "", 0, 0, "TOKEN", \
+	"Session token of temporary credentials for S3; empty: none."}, \
+    {"s3.ca_file", CONF_TEXT, "", 0, 0, "FILE", \
+	"Certificate authorities that are trusted for the S3 server; " \
+	"empty: those of the system."}, \
+    {"s3.path_style", CONF_BOOL, "on", 0, 0, NULL, \
+	"Name the bucket in the path of a request. Off: in the host name."}, \
+    {"s3.part_size", CONF_BYTES, "5MB", 1 << 16, 64 << 20, "SIZE", \
+	"Larger files are uploaded to S3 in parts of this size. Most " \
+	"servers require at least 5MB."}, \
+    {"s3.timeout", CONF_DURATION, "20s", 100000, 3600ll * 1000000, "TIME", \
+	"A request to S3 fails if it neither ends nor transfers another " \
+	"64kB within this time."}, \
+    {"s3.retries", CONF_INT, "5", 0, 20, "N", \
+	"How often a request to S3 is repeated after a temporary failure."}
+/* clang-format on */
+
+/* Checks the settings, and makes filestore_open use them. Call it before
+ * threads start; `c` must last as long as the process. Without this call there
+ * are only unencrypted directories. */
+struct err *filestore_setup(struct arena *a, const struct conf *c);
+
+#endif

@@ -1,0 +1,29 @@
+/* A file store that encrypts the files of another one.
+ * doc/internals/file-stores.md describes the format. */
+#ifndef BASE_FILESTORE_CRYPT_H
+#define BASE_FILESTORE_CRYPT_H
+
+#include "base/filestore.h"
+
+#define FILESTORE_CRYPT_MAGIC "SKAICRYP"
+#define FILESTORE_KEYS_MAX    64u
+
+struct filestore_key {
+	uint8_t secret[32];
+	uint8_t id[8];
+};
+
+struct filestore_keys {
+	struct filestore_key list[FILESTORE_KEYS_MAX]; /* the first encrypts */
+	uint32_t n;
+	bool allow_unencrypted;
+};
+
+/* Parses the text of a key file. Errors quote none of it. */
+struct err *filestore_keys_parse(
+    struct arena *a, struct str text, struct filestore_keys *out);
+/* `inner` and `keys` must last as long as `a`. Real world only. */
+struct filestore *filestore_encrypted(struct arena *a, struct filestore *inner,
+    const struct filestore_keys *keys);
+
+#endif

@@ -43,7 +43,9 @@
 #include "storage/runtime/life.h"
 #include "storage/runtime/peer.h"
 #include "storage/sweep.h"
+#include "storage/txn/barrier_recovery.h"
 #include "storage/txn/draw.h"
+#include "storage/txn/lockmgr.h"
 #include "storage/txn/rowlocks.h"
 
 #define STOP_CHECK_US    20000u
@@ -269,7 +271,9 @@ start(struct st_node *n, struct arena *a)
 	st_links_start(n);
 	TRY(first_catalog(n, a));
 	TRY(st_witness_check(n, a));
-	return check_level(n, a);
+	TRY(check_level(n, a));
+	st_barriers_recover(n);
+	return NULL;
 }
 
 /* The catalog gets other voters as members come and go; one at a time. */
@@ -526,6 +530,7 @@ drain_fiber(void *arg)
 	quiet = wait_quiet(n);
 	if (quiet) {
 		st_sequences_stop(n);
+		st_lockmgr_stop(n);
 		quiet = wait_quiet(n);
 	}
 	st_groups_close(n);

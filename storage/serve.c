@@ -738,6 +738,18 @@ serve_table_lock(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_barriers(struct st_request *r, void *msg)
+{
+	struct cl_barriers out;
+	uint32_t from;
+
+	TRY(member(r, &from));
+	st_lockmgr_barriers(r->node, r->arena, msg, r->deadline_us, &out);
+	st_reply(r, CL_MSG_BARRIERS, &out);
+	return NULL;
+}
+
+static struct err *
 serve_lock_list(struct st_request *r, void *msg)
 {
 	struct cl_lock_list out;
@@ -880,6 +892,7 @@ static const struct {
     {CL_MSG_WAITS_GET, serve_waits},
     {CL_MSG_OBJECTS_LOCK, serve_objects_lock},
     {CL_MSG_TABLE_LOCK, serve_table_lock},
+    {CL_MSG_BARRIERS_GET, serve_barriers},
     {CL_MSG_READ_AS, serve_read_as},
     {CL_MSG_LOCK_LIST_GET, serve_lock_list},
     {CL_MSG_TXN_OPEN, serve_txn_open},

@@ -10,6 +10,7 @@
 #define BUCKETS    256u
 #define ANSWER_US  2000000u /* on top of the request's own wait */
 #define RETRY_US   50000u
+#define LOGGED_US  200000u  /* between checks that a release is logged */
 #define RELEASE_US 2000000u /* how long a release holds up the session */
 /* A schema change proceeds without its lock if the manager is unreachable. */
 #define OPTIONAL_US 2000000u
@@ -59,7 +60,9 @@ struct gw_object_locks {
 	const struct gw_object_request *wanted; /* NULL: none, or decided */
 	enum cl_lock_state outcome;             /* of the last one */
 
-	uint64_t sequence, base; /* as in OBJECTS_LOCK */
+	uint64_t sequence, base, challenge; /* as in OBJECTS_LOCK */
+	bool unlogged;                      /* as in OBJECTS_LOCKED */
+	uint64_t started;
 	uint64_t renew_us, answered_us;
 	struct gw_aim aim;
 	char why[160]; /* the last request got no answer */
@@ -225,7 +228,8 @@ build_request(
 	    .session = str_of(l->session, sizeof l->session),
 	    .age = l->ops ? l->ops->age : 0,
 	    .sequence = ++l->sequence,
-	    .base = l->base};
+	    .base = l->base,
+	    .challenge = l->challenge};
 	if (!l->base) {
 		list_held(l, a, m);
 	} else if (l->n_released) {
@@ -347,13 +351,17 @@ exchange(struct gw_object_locks *l, struct arena *a)
 		return;
 	}
 	if (in->state == CL_LOCKS_RESEND || in->state > CL_LOCKS_RECOVERING) {
-		if (!m.base)
+		l->challenge = in->challenge;
+		if (!m.base && l->challenge == m.challenge)
 			pause_for_retry(l);
 		return;
 	}
 	l->base = m.sequence;
 	l->trusted_us = sent_us + CL_LOCK_TRUST_US;
-	l->renew_us = sent_us + CL_LOCK_RENEW_US;
+	l->unlogged = in->unlogged && !mutate("lock_release_forgotten");
+	l->renew_us = sent_us + (l->unlogged ? LOGGED_US : CL_LOCK_RENEW_US);
+	if (m.n_wanted)
+		l->started = in->started;
 	l->answered_us = now_us(l);
 	l->acknowledged = changes;
 	if (m.n_wanted)
@@ -372,12 +380,21 @@ has_news(const struct gw_object_locks *l)
 		   (l->n_held || now_us(l) < l->changed_us + CL_LOCK_LEASE_US));
 }
 
+/* A new lock manager would restore a lock whose release is not logged, so the
+ * session keeps reporting. */
+static bool
+has_lease(const struct gw_object_locks *l)
+{
+	return l->n_held ||
+	       (l->unlogged && now_us(l) < l->changed_us + CL_LOCK_LEASE_US);
+}
+
 static void
 lease_fiber(void *arg)
 {
 	struct gw_object_locks *l = arg;
 
-	while (!gw_objects_lost(l) && (l->n_held || has_news(l)) &&
+	while (!gw_objects_lost(l) && (has_lease(l) || has_news(l)) &&
 	       (l->ops || !l->worker->stopping)) {
 		struct arena *a;
 
@@ -502,6 +519,12 @@ gw_objects_acquire(struct gw_stmt *s, struct arena *a,
 	return *granted || (r->nowait && l->outcome == CL_LOCKS_WAITING)
 		   ? NULL
 		   : gw_lock_timeout_error(a);
+}
+
+uint64_t
+gw_objects_started_nodes(const struct gw_object_locks *l)
+{
+	return l->started;
 }
 
 /* ---- releasing ---- */

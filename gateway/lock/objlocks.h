@@ -31,6 +31,9 @@ bool gw_objects_lost(struct gw_object_locks *l);
  * with 55P03, 40P01, 53200, 57014 or 57P03. */
 struct err *gw_objects_acquire(struct gw_stmt *s, struct arena *a,
     const struct gw_object_request *r, bool *granted);
+/* After a table lock: the cl_member_bits of the nodes that started just before
+ * it was granted, and so may lack its barrier. */
+uint64_t gw_objects_started_nodes(const struct gw_object_locks *l);
 
 /* The following functions accept a NULL `l`.  They yield until the lock manager
  * has released the locks, but not for long. */

@@ -11,9 +11,12 @@
 #include "gateway/lock/tablelock.h"
 #include "gateway/worker/retry.h"
 
-/* Nodes forget a session that they do not hear of for three times as long. */
-#define KEEP_US    5000000u
-#define GIVE_UP_US 2000000u
+/* A third of ST_SESSION_SILENT_US. */
+#define KEEP_US 1000000u
+/* Barriers that every node has granted are repeated once in so many renewals.
+ */
+#define BARRIER_TURNS 5u
+#define GIVE_UP_US    2000000u
 /* Further locks are not remembered here, and are requested again if needed. */
 #define KNOWN_ROWS_MAX 200000u
 /* Of the locked rows that a transaction remembers. */
@@ -115,12 +118,13 @@ gw_rowlocks_age(const struct gw_rowlocks *l)
 /* Says something to every member that was asked; what they answer does not
  * matter. */
 static void
-tell_all(struct gw_rowlocks *l, uint16_t kind, const void *msg)
+tell_all(
+    struct gw_rowlocks *l, uint16_t kind, const void *msg, uint64_t wait_us)
 {
 	struct gw_worker *w = l->worker;
 	struct arena *a = arena_new(l->arena, "calls");
 	struct gw_call *calls = NEW_N(a, struct gw_call, l->n + 1);
-	uint64_t until = world_mono_us(w->world) + GIVE_UP_US;
+	uint64_t until = world_mono_us(w->world) + wait_us;
 	uint32_t n = l->n;
 	struct cond answered;
 
@@ -140,7 +144,7 @@ tell_all(struct gw_rowlocks *l, uint16_t kind, const void *msg)
 	arena_free(a);
 }
 
-/* A node that has restarted has forgotten the barriers. */
+/* For nodes that were unreachable. */
 static void
 repeat_barriers(struct gw_rowlocks *l)
 {
@@ -157,9 +161,9 @@ repeat_barriers(struct gw_rowlocks *l)
 		uint64_t begun = world_mono_us(l->worker->world);
 
 		if (t->barrier && t->mode != CL_SCHEMA_CHANGE)
-			tell_all(l, CL_MSG_TABLE_LOCK, &m);
+			tell_all(l, CL_MSG_TABLE_LOCK, &m, KEEP_US);
 		/* A node does not answer: do not delay the next renewal. */
-		if (world_mono_us(l->worker->world) >= begun + GIVE_UP_US)
+		if (world_mono_us(l->worker->world) >= begun + KEEP_US)
 			return;
 	}
 }
@@ -178,19 +182,19 @@ keep_fiber(void *arg)
 	    .n_points = 1};
 	struct cl_unlock end = {.session = session, .age = l->age};
 
-	while (!l->over) {
-		uint64_t next;
+	for (unsigned turn = 1; !l->over; turn++) {
+		uint64_t next = world_mono_us(l->worker->world) + KEEP_US;
 
-		tell_all(
-		    l, CL_MSG_LOCK, l->watched.key.len ? &watched : &still);
-		if (!l->over && l->watched.key.len)
-			tell_all(l, CL_MSG_LOCK, &still);
-		repeat_barriers(l);
-		next = world_mono_us(l->worker->world) + KEEP_US;
+		if (l->watched.key.len)
+			tell_all(l, CL_MSG_LOCK, &watched, KEEP_US);
+		if (!l->over)
+			tell_all(l, CL_MSG_LOCK, &still, KEEP_US);
+		if (l->barriers_in_doubt || turn % BARRIER_TURNS == 0)
+			repeat_barriers(l);
 		while (!l->over && cond_wait(&l->wake, next) == WAKE_EVENT)
 			;
 	}
-	tell_all(l, CL_MSG_UNLOCK, &end);
+	tell_all(l, CL_MSG_UNLOCK, &end, GIVE_UP_US);
 	arena_free(l->arena);
 }
 
@@ -705,7 +709,7 @@ gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint)
 	l->asked = savepoint - 1;
 	/* What is asked for from now on is none of that. */
 	l->savepoint++;
-	tell_all(l, CL_MSG_UNLOCK, &since);
+	tell_all(l, CL_MSG_UNLOCK, &since, GIVE_UP_US);
 }
 
 /* ---- statements outside of blocks ---- */

@@ -13,7 +13,8 @@
 /* NOWAIT still lets writes in flight, and releases on their way, complete. */
 #define NOWAIT_US 50000u
 /* How long the first attempt of a concurrent schema change delays writers. */
-#define PAUSE_US 20000u
+#define PAUSE_US        20000u
+#define CONNECT_POLL_US 20000u
 
 /* One TABLE_LOCK step at a set of nodes. */
 struct step {
@@ -210,11 +211,55 @@ set_barriers(struct locking *k, enum cl_table_step step)
 	return st.n && st.until_us == fails_us ? not_obtained(k) : NULL;
 }
 
+/* Waits a moment for connections to nodes that are known to have started. */
+static void
+await_connections(struct gw_stmt *s, uint64_t members)
+{
+	struct gw_worker *w = s->worker;
+	uint64_t until = now_us(s) + ANSWER_US;
+	bool missing;
+
+	do {
+		const struct cl_catalog *c = gw_catalog_now(w->catalog);
+		const struct cl_object *o;
+		size_t at = 0;
+
+		missing = false;
+		while ((o = cl_each(c, CL_MEMBER, &at))) {
+			struct gw_peer *p =
+			    members & cl_member_bit(o->id)
+				? gw_peers_member(w->peers, c, o->id)
+				: NULL;
+
+			missing |= p && gw_peer_lost(p, CL_MSG_TABLE_LOCK);
+		}
+	} while (missing && now_us(s) < until && now_us(s) < s->end_us &&
+		 fiber_sleep(w->world, now_us(s) + CONNECT_POLL_US) ==
+		     WAKE_DEADLINE);
+}
+
+/* A node that starts after the grant fetches the lock from the manager. One
+ * that has started since the barriers were set needs them again. The manager
+ * names only recent starts, so any node may need them after a long wait. */
+static struct err *
+bar_started_nodes(struct locking *k, uint64_t begun_us)
+{
+	struct gw_stmt *s = k->stmt;
+	uint64_t started = gw_objects_started_nodes(gw_objects_of(s));
+
+	if (!cl_mode_is_leased(k->mode) || mutate("started_node_unbarred") ||
+	    (!started && now_us(s) < begun_us + CL_LOCK_RENEW_US))
+		return NULL;
+	await_connections(s, started);
+	return set_barriers(k, CL_BLOCK_WRITERS);
+}
+
 static struct err *
 lock(struct locking *k)
 {
 	struct gw_stmt *s = k->stmt;
 	struct gw_rowlocks *locks = gw_rowlocks_of(s);
+	uint64_t begun_us = now_us(s);
 	bool barrier = k->has_rows && k->mode >= CL_SHARE, granted;
 	struct gw_object_request r = {.lock = {.kind = CL_LOCK_ON_TABLE,
 					  .mode = (uint8_t)k->mode,
@@ -233,6 +278,8 @@ lock(struct locking *k)
 	TRY(gw_objects_acquire(s, k->arena, &r, &granted));
 	if (!granted)
 		return not_obtained(k);
+	if (barrier)
+		TRY(bar_started_nodes(k, begun_us));
 	gw_rowlocks_have_table(locks, k->id, k->mode, barrier);
 	return barrier && k->mode == CL_ACCESS_EXCLUSIVE
 		   ? set_barriers(k, CL_BLOCK_READERS)

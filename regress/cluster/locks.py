@@ -64,7 +64,7 @@ def a_holder_survives_a_restart_of_all_nodes() -> None:
 
 
 @claim
-def a_write_that_passes_a_lost_barrier_is_not_deleted() -> None:
+def restarted_nodes_recover_a_lost_barrier() -> None:
     holder, writer = connect(0), connect(1)
     equal(state(holder, "create table queue (id int primary key)"), "")
     equal(state(holder, "begin; lock queue in share mode; table queue"), "")
@@ -72,11 +72,9 @@ def a_write_that_passes_a_lost_barrier_is_not_deleted() -> None:
         node.kill()
     for node in cluster.nodes:
         node.start()
-    # The insert times out if the holder has set its barriers again by then.
-    passed = state(writer, "set lock_timeout = 50; insert into queue values (1)") == ""
-    ended = state(holder, "delete from queue; commit")
-    check(not passed or ended == "40001", "the holder ended with", ended)
-    equal(cluster.query("table queue"), [(1,)] if passed else [])
+    equal(state(writer, "set lock_timeout = 50; insert into queue values (1)"), "55P03")
+    equal(state(holder, "delete from queue; commit"), "")
+    equal(state(writer, "insert into queue values (1)"), "")
 
 
 @claim

@@ -34,8 +34,8 @@ advisory_setup(struct client *c)
 	    c, &r, "CREATE TABLE IF NOT EXISTS t (k bigint PRIMARY KEY)");
 }
 
-static struct fleet_node *
-catalog_leader(struct fleet *f)
+struct fleet_node *
+scenario_lock_manager(struct fleet *f)
 {
 	for (uint32_t i = 0; i < f->conf.nodes; i++) {
 		struct fleet_node *n = &f->nodes[i];
@@ -84,7 +84,7 @@ keep(struct client *c, struct hold *h)
 {
 	uint64_t connection = c->connects;
 	bool is_long = rng_below(&c->rng, 12) == 0;
-	struct fleet_node *leader = catalog_leader(c->run->fleet);
+	struct fleet_node *leader = scenario_lock_manager(c->run->fleet);
 	struct sim_pg_result r;
 
 	if (is_long && leader && c->run->phase == RUN_WORK &&
@@ -174,7 +174,7 @@ check_exclusion(struct run *run)
 static void
 check_survival(struct client *c)
 {
-	struct fleet_node *leader = catalog_leader(c->run->fleet);
+	struct fleet_node *leader = scenario_lock_manager(c->run->fleet);
 	struct sim_pg *holder = c->pg;
 	struct sim_pg_result r;
 

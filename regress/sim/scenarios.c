@@ -729,16 +729,17 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_staged_takeover, &scenario_unique, &scenario_truncate,
     &scenario_rewrite, &scenario_move, &scenario_bank_move, &scenario_bank_wide,
     &scenario_bank_witness, &scenario_bank_witness_move, &scenario_atomic_move,
-    &scenario_retire, &scenario_advisory, &scenario_replace, &scenario_finalize,
-    &scenario_bank_replace, &scenario_serial_open, &scenario_return,
-    &scenario_bank_return, &scenario_snapshot, &scenario_snapshot_clocks,
-    &scenario_snapshot_takeover, &scenario_snapshot_move, &scenario_backup,
-    &scenario_backup_move, &scenario_travel, &scenario_snapshot_rules,
-    &scenario_large_values, &scenario_large_values_move, &scenario_series,
-    &scenario_absent, &scenario_search, &scenario_search_resync,
-    &scenario_poison, &scenario_forward, &scenario_acknowledged,
-    &scenario_concurrently, &scenario_reindex, &scenario_statistics,
-    &scenario_witness_crash, &scenario_backfill, &scenario_bulk, NULL};
+    &scenario_retire, &scenario_advisory, &scenario_lock_failover,
+    &scenario_replace, &scenario_finalize, &scenario_bank_replace,
+    &scenario_serial_open, &scenario_return, &scenario_bank_return,
+    &scenario_snapshot, &scenario_snapshot_clocks, &scenario_snapshot_takeover,
+    &scenario_snapshot_move, &scenario_backup, &scenario_backup_move,
+    &scenario_travel, &scenario_snapshot_rules, &scenario_large_values,
+    &scenario_large_values_move, &scenario_series, &scenario_absent,
+    &scenario_search, &scenario_search_resync, &scenario_poison,
+    &scenario_forward, &scenario_acknowledged, &scenario_concurrently,
+    &scenario_reindex, &scenario_statistics, &scenario_witness_crash,
+    &scenario_backfill, &scenario_bulk, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

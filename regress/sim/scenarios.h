@@ -11,6 +11,7 @@
 	    CHAOS_GATEWAY_CLOCK | CHAOS_WILD_DRIFT)
 
 extern const struct scenario scenario_advisory;
+extern const struct scenario scenario_lock_failover;
 extern const struct scenario scenario_atomic;
 extern const struct scenario scenario_atomic_move;
 extern const struct scenario scenario_backup;
@@ -114,5 +115,8 @@ void counter_setup(struct client *c);
 void counter_work(struct client *c);
 void counter_look(struct client *c); /* only reads */
 void counter_check(struct client *c);
+
+/* The catalog leader, or NULL (scenario_advisory.c). */
+struct fleet_node *scenario_lock_manager(struct fleet *f);
 
 #endif

@@ -1,6 +1,7 @@
 #include "storage/rows/slice.h"
 
 #include "cluster/key.h"
+#include "cluster/locks.h"
 
 enum st_owner
 st_slice_owner(const struct cl_catalog *c, uint32_t table, uint32_t *placement)
@@ -8,7 +9,8 @@ st_slice_owner(const struct cl_catalog *c, uint32_t table, uint32_t *placement)
 	const struct cl_object *counter = cl_find(c, CL_COUNTER, 0);
 
 	*placement = CL_PLACEMENT_CATALOG;
-	if (table == CL_TABLE_OBJECTS || table == CL_TABLE_NAMES)
+	if (table == CL_TABLE_OBJECTS || table == CL_TABLE_NAMES ||
+	    table == CL_TABLE_LOCK_LOG)
 		return ST_OWNER_KNOWN;
 	if (cl_catalog_rows_of(c, table, placement))
 		return ST_OWNER_KNOWN;
@@ -66,8 +68,13 @@ st_slice_each(
 	uint32_t placement;
 
 	if (gid.placement == CL_PLACEMENT_CATALOG) {
-		*table = *at ? CL_TABLE_NAMES : CL_TABLE_OBJECTS;
-		return (*at)++ < 2;
+		static const uint32_t own[] = {
+		    CL_TABLE_OBJECTS, CL_TABLE_NAMES, CL_TABLE_LOCK_LOG};
+
+		if (*at >= sizeof own / sizeof *own)
+			return false;
+		*table = own[(*at)++];
+		return true;
 	}
 	/* *at is the last one's id: they come in its order. */
 	for (*table = (uint32_t)*at; cl_catalog_rows_next(c, table, &placement);

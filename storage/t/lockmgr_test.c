@@ -2,6 +2,7 @@
  * arbitrary requests. */
 #include "regress/lib/cu.h"
 #include "storage/t/node_rig.h"
+#include "storage/txn/lock_log.h"
 #include "storage/txn/locklist.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/tablelocks.h"
@@ -9,6 +10,7 @@
 #define MALFORMED (-1)
 
 static struct node_rig nr;
+static uint64_t challenge; /* of the last answer that had one */
 static struct cl_object_lock key = {CL_LOCK_ON_BIGINT, CL_EXCLUSIVE, 1, 7};
 
 static uint64_t
@@ -35,6 +37,7 @@ ask(uint8_t who, struct cl_objects_lock m)
 		nr.node, nr.r.arena, &m, 0, now() + CL_LOCK_LEASE_US, &out))
 		return MALFORMED;
 	CHECK(out.reason == CL_REFUSE_NONE);
+	challenge = out.challenge ? out.challenge : challenge;
 	return out.state;
 }
 
@@ -93,6 +96,7 @@ static void
 recovery(struct rig *r)
 {
 	(void)r;
+	nr.conf.level = CL_LEVEL_SAFETY - 1;
 	nr_node(&nr);
 	CHECK(want(1, 1) == CL_LOCKS_OK);
 	CHECK(report(1, 3, 0) == CL_LOCKS_OK);
@@ -110,6 +114,134 @@ static void
 a_delayed_report_grants_no_lock(void)
 {
 	nr_run(&nr, 1, recovery);
+}
+
+static int
+want_key(uint8_t who, uint64_t sequence, uint64_t base, uint64_t id)
+{
+	struct cl_object_lock l = {CL_LOCK_ON_BIGINT, CL_EXCLUSIVE, 1, id};
+
+	return ask(who, (struct cl_objects_lock){.sequence = sequence,
+			    .base = base,
+			    .wanted = &l,
+			    .n_wanted = 1});
+}
+
+static void
+release_restored(uint8_t who, uint64_t sequence)
+{
+	CHECK(report(who, sequence, 0) == CL_LOCKS_RESEND);
+	CHECK(ask(who, (struct cl_objects_lock){.sequence = sequence + 1,
+			   .challenge = challenge}) == CL_LOCKS_OK);
+}
+
+static void
+logged(struct rig *r)
+{
+	(void)r;
+	nr_node(&nr);
+	CHECK(want(1, 5) == CL_LOCKS_OK);
+	CHECK(want_key(4, 1, 0, 8) == CL_LOCKS_OK);
+	CHECK(report(4, 2, 0) == CL_LOCKS_OK);
+	restart();
+	CHECK(want_key(2, 1, 0, 8) == CL_LOCKS_OK);
+	/* Session 1 sent this before it took the lock. */
+	CHECK(report(1, 4, 0) == CL_LOCKS_RESEND);
+	pass(2 * CL_LOCK_RENEW_US);
+	CHECK(want(3, 1) == CL_LOCKS_WAITING);
+	release_restored(1, 6);
+	CHECK(want(3, 2) == CL_LOCKS_OK);
+	nr_node_stop(&nr);
+}
+
+static void
+a_new_leader_restores_the_logged_locks(void)
+{
+	nr_run(&nr, 1, logged);
+}
+
+static void
+overflow(struct rig *r)
+{
+	const uint64_t n = ST_LOGGED_LOCKS_MAX + 5;
+
+	(void)r;
+	nr_node(&nr);
+	for (uint64_t i = 1; i <= n; i++)
+		CHECK(want_key(1, i, i - 1, i) == CL_LOCKS_OK);
+	restart();
+	CHECK(want_key(2, 1, 0, n) == CL_LOCKS_RECOVERING);
+	release_restored(1, n + 1);
+	CHECK(want_key(2, 2, 0, n) == CL_LOCKS_OK);
+	nr_node_stop(&nr);
+}
+
+static void
+a_session_with_many_locks_must_report(void)
+{
+	nr_run(&nr, 1, overflow);
+}
+
+static void
+first_request(void *arg)
+{
+	*(int *)arg = want(1, 1);
+}
+
+static void
+retry_during_write(struct rig *r)
+{
+	const struct st_group *g;
+	int first = MALFORMED;
+	uint64_t before;
+
+	nr_node(&nr);
+	pass(CL_LOCK_RENEW_US);
+	g = st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
+	before = g->last;
+	fiber_spawn(
+	    r->world, "request", FIBER_STACK_NODE, first_request, &first);
+	while (g->last == before)
+		pass(1);
+	MUST(g->applied == before);
+	CHECK(want(1, 2) == CL_LOCKS_OK);
+	CHECK(g->applied > before);
+	while (first == MALFORMED)
+		pass(1000);
+	nr_node_stop(&nr);
+}
+
+static void
+a_retry_waits_until_the_grant_is_committed(void)
+{
+	nr_run(&nr, 1, retry_during_write);
+}
+
+static void
+records_have_golden_bytes_and_survive_damage(void)
+{
+	static struct st_lock_record in = {false, 9, 1, {{2, 7, 3, 4}}}, out;
+	struct arena *a = arena_new(NULL, "test");
+	struct str row = st_lock_record_encode(a, &in);
+	char *bytes = arena_dup(a, row.p, row.len);
+
+	CHECK(str_eq(row, STR("\1\0\0\0\0\0\0\0\0\0\1\10\30"
+			      "\1\0\11\0\0\0\0\0\0\0"
+			      "\2\7\3\0\0\0\4\0\0\0\0\0\0\0")));
+	st_lock_record_decode(row, &out);
+	CHECK(str_eq(row, st_lock_record_encode(a, &out)));
+	for (size_t i = 0; i < row.len; i++) {
+		st_lock_record_decode(str_of(row.p, i), &out);
+		CHECK(out.incomplete);
+		for (unsigned value = 0; value < 256; value++) {
+			bytes[i] = (char)value;
+			st_lock_record_decode(str_of(bytes, row.len), &out);
+			CHECK(out.n <= 1 &&
+			      st_object_locks_valid(out.locks, out.n));
+		}
+		bytes[i] = row.p[i];
+	}
+	arena_free(a);
 }
 
 static uint8_t
@@ -240,6 +372,14 @@ a_later_wait_takes_over_a_leftover_barrier(void)
 }
 
 CU_MAIN("lockmgr",
+    {"a_new_leader_restores_the_logged_locks",
+	a_new_leader_restores_the_logged_locks},
+    {"a_session_with_many_locks_must_report",
+	a_session_with_many_locks_must_report},
+    {"a_retry_waits_until_the_grant_is_committed",
+	a_retry_waits_until_the_grant_is_committed},
+    {"records_have_golden_bytes_and_survive_damage",
+	records_have_golden_bytes_and_survive_damage},
     {"a_later_wait_takes_over_a_leftover_barrier",
 	a_later_wait_takes_over_a_leftover_barrier},
     {"a_lock_lasts_for_its_lease", a_lock_lasts_for_its_lease},

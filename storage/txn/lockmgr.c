@@ -5,6 +5,7 @@
 #include "storage/raft/config.h"
 #include "storage/raft/serving.h"
 #include "storage/txn/deadlock.h"
+#include "storage/txn/lock_log.h"
 #include "storage/txn/locklist.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/rowlocks_int.h"
@@ -16,6 +17,11 @@
  * only until reachable holders have reported. */
 #define SHORT_RECOVERY_US (2 * CL_LOCK_RENEW_US)
 #define MARK_POLL_US      2000u
+#define RECOVERY_POLL_US  20000u
+/* Reachable sessions report to a new leader within this time. */
+#define REPORT_US    (CL_LOCK_RENEW_US + CL_LOCK_RENEW_US / 4)
+#define BARRIERS_MAX 100000u /* as in BARRIERS */
+#define MEMBER_BITS  64u
 
 /* A session.  It outlives its locks by one lease, so that the manager
  * recognizes delayed requests. */
@@ -29,6 +35,8 @@ struct client {
 	struct entry *waiting; /* NULL: none */
 	uint64_t waits_since_us;
 	struct cond *wake; /* of the request that waits; or NULL */
+	bool restored;     /* from the log; it has not reported in this term */
+	bool incomplete;   /* restored, and it may hold any lock */
 };
 
 /* One session's lock or request on one object in one mode. */
@@ -46,25 +54,16 @@ struct st_lockmgr {
 	struct st_node *node;
 	struct st_ballot term; /* the state below belongs to it */
 	uint64_t led_us;
-	bool inherited; /* the term began with leases that may be valid */
+	struct st_lock_log *log;
+	uint64_t challenge; /* random for each term; 0 before use */
+	uint64_t started_until_us[MEMBER_BITS]; /* by cl_member_bit */
+	bool inherited; /* the term began with the mark set */
 	bool unmarking; /* st_lockmgr_sweep is writing to the log */
 	struct list *objects, *sessions; /* hash buckets; NULL before use */
 	struct list clients;             /* by expiry */
 	struct list free_clients, free_entries;
-	uint32_t n_clients, n_entries, n_leased;
+	uint32_t n_clients, n_entries, n_incomplete;
 };
-
-struct st_lockmgr *
-st_lockmgr_new(struct st_node *n)
-{
-	struct st_lockmgr *m = NEW(n->arena, struct st_lockmgr);
-
-	m->node = n;
-	list_init(&m->clients);
-	list_init(&m->free_clients);
-	list_init(&m->free_entries);
-	return m;
-}
 
 static uint64_t
 now_us(const struct st_lockmgr *m)
@@ -122,7 +121,6 @@ entry_add(
 	list_push(bucket_of(m, l), &e->bucket);
 	list_push(&c->entries, &e->of_client);
 	m->n_entries++;
-	m->n_leased += is_leased(l);
 	return e;
 }
 
@@ -184,7 +182,8 @@ entry_remove(struct st_lockmgr *m, struct entry *e)
 	list_del(&e->of_client);
 	list_push(&m->free_entries, &e->of_client);
 	m->n_entries--;
-	m->n_leased -= is_leased(&e->lock);
+	if (is_leased(&e->lock) && !mutate("lock_release_unlogged"))
+		st_lock_log_touch(m->log, e->client->by.session, false);
 	if (e->client->waiting == e)
 		e->client->waiting = NULL;
 	LIST_FOREACH(at, bucket_of(m, &e->lock))
@@ -259,10 +258,21 @@ client_interrupt(struct client *c)
 	c->wake = NULL;
 }
 
+/* From now on, the session's entries are all that it holds. */
+static void
+client_settle(struct st_lockmgr *m, struct client *c)
+{
+	if (c->restored)
+		st_lock_log_touch(m->log, c->by.session, false);
+	m->n_incomplete -= c->incomplete;
+	c->restored = c->incomplete = false;
+}
+
 static void
 client_remove(struct st_lockmgr *m, struct client *c)
 {
 	client_interrupt(c);
+	client_settle(m, c);
 	while (!list_empty(&c->entries))
 		entry_remove(
 		    m, LIST_ENTRY(c->entries.next, struct entry, of_client));
@@ -357,7 +367,110 @@ reorder_queue(struct st_lockmgr *m, const struct client *c)
 	return true;
 }
 
+/* ---- the log ---- */
+
+static void
+collect_ev(void *arg, const uint8_t *session, struct st_lock_record *out)
+{
+	const struct client *c = client_find(arg, session);
+
+	if (!c)
+		return;
+	ASSERT(!c->restored);
+	out->age = c->by.age;
+	LIST_FOREACH(at, &c->entries)
+	{
+		const struct entry *e = LIST_ENTRY(at, struct entry, of_client);
+
+		if (!e->granted || !is_leased(&e->lock))
+			continue;
+		if (out->n == ST_LOGGED_LOCKS_MAX) {
+			out->incomplete = true;
+			return;
+		}
+		out->locks[out->n++] = e->lock;
+	}
+}
+
+/* No earlier leader has renewed a lease after this term began. */
+static void
+restore_ev(void *arg, const uint8_t *session, const struct st_lock_record *r)
+{
+	struct st_lockmgr *m = arg;
+	struct client *c = client_add(m, session);
+
+	c->by.age = r->age;
+	c->restored = true;
+	c->incomplete = r->incomplete && !mutate("lock_overflow_ignored");
+	m->n_incomplete += c->incomplete;
+	c->expires_us = m->led_us + CL_LOCK_LEASE_US;
+	list_push(&m->clients, &c->by_expiry);
+	for (uint32_t i = 0; i < r->n; i++)
+		entry_add(m, c, &r->locks[i])->granted = true;
+	while (!m->challenge)
+		world_random(
+		    m->node->world, &m->challenge, sizeof m->challenge);
+}
+
+struct st_lockmgr *
+st_lockmgr_new(struct st_node *n)
+{
+	struct st_lockmgr *m = NEW(n->arena, struct st_lockmgr);
+
+	m->node = n;
+	m->log = st_lock_log_new(
+	    n, (struct st_lock_log_owner){collect_ev, restore_ev, m});
+	list_init(&m->clients);
+	list_init(&m->free_clients);
+	list_init(&m->free_entries);
+	return m;
+}
+
+static bool
+is_logged(const struct st_lockmgr *m, const struct client *c)
+{
+	LIST_FOREACH(at, &c->entries)
+	{
+		const struct entry *e = LIST_ENTRY(at, struct entry, of_client);
+
+		if (e->granted && is_leased(&e->lock) &&
+		    !st_lock_log_covers(m->log, c->by.session, &e->lock))
+			return false;
+	}
+	return true;
+}
+
+/* Queues the locks that rely on the mark. Returns true if there are none. */
+static bool
+log_all(struct st_lockmgr *m)
+{
+	bool done = true;
+
+	LIST_FOREACH(at, &m->clients)
+	{
+		const struct client *c =
+		    LIST_ENTRY(at, struct client, by_expiry);
+
+		if (is_logged(m, c))
+			continue;
+		done = false;
+		if (st_lock_log_is_writable(m->log))
+			st_lock_log_touch(m->log, c->by.session, true);
+	}
+	return done;
+}
+
 /* ---- terms ---- */
+
+static void
+begin_term(struct st_lockmgr *m, struct st_ballot term)
+{
+	st_lock_log_reset(m->log, term);
+	expire(m, WORLD_FOREVER);
+	ASSERT(!m->n_incomplete && !m->n_entries);
+	m->term = term;
+	m->challenge = 0;
+}
 
 static uint32_t
 mark_of(const struct st_group *g)
@@ -373,13 +486,11 @@ refresh(struct st_lockmgr *m)
 	struct st_group *g = st_group_find(m->node, CL_PLACEMENT_CATALOG, 0);
 
 	if (!g || !st_group_leads(g, &g->ballot)) {
-		expire(m, WORLD_FOREVER);
-		m->term = (struct st_ballot){0};
+		begin_term(m, (struct st_ballot){0});
 		return NULL;
 	}
 	if (st_ballot_cmp(&g->ballot, &m->term) != 0) {
-		expire(m, WORLD_FOREVER);
-		m->term = g->ballot;
+		begin_term(m, g->ballot);
 		m->led_us = g->led_us;
 		m->inherited = mark_of(g) % 2 == 1;
 	}
@@ -388,12 +499,24 @@ refresh(struct st_lockmgr *m)
 	return g;
 }
 
-/* Returns when the holders of earlier terms have reported or lost their locks.
- */
+/* As refresh, but yields until the logged locks are restored. */
+static struct st_group *
+take_over(struct st_lockmgr *m)
+{
+	struct st_group *g = refresh(m);
+	struct st_ballot term = m->term;
+
+	if (!g || !st_lock_log_load(m->log))
+		return NULL;
+	g = refresh(m);
+	return st_ballot_cmp(&term, &m->term) == 0 ? g : NULL;
+}
+
+/* Returns when the holders of unlogged locks have reported or lost them. */
 static uint64_t
 recovery_end(const struct st_lockmgr *m, bool leased)
 {
-	if (!m->inherited)
+	if (!m->inherited && !m->n_incomplete)
 		return 0;
 	return m->led_us + (leased ? CL_LOCK_LEASE_US : SHORT_RECOVERY_US);
 }
@@ -422,14 +545,23 @@ void
 st_lockmgr_sweep(struct st_node *n)
 {
 	struct st_lockmgr *m = n->rowlocks->manager;
-	struct st_group *g = refresh(m);
+	struct st_group *g = take_over(m);
 
-	if (!g || m->n_leased || now_us(m) < recovery_end(m, true) ||
-	    !is_marked(m, g) || mark_of(g) % 2 == 0)
+	if (!g)
 		return;
-	m->unmarking = true;
-	(void)flip_mark(g);
-	m->unmarking = false;
+	if (now_us(m) >= recovery_end(m, true) && is_marked(m, g) &&
+	    mark_of(g) % 2 == 1 && log_all(m)) {
+		m->unmarking = true;
+		(void)flip_mark(g);
+		m->unmarking = false;
+	}
+	(void)st_lock_log_flush(m->log);
+}
+
+void
+st_lockmgr_stop(struct st_node *n)
+{
+	st_lock_log_stop(n->rowlocks->manager->log);
 }
 
 /* ---- requests ---- */
@@ -449,7 +581,8 @@ static bool
 reconcile(
     struct st_lockmgr *m, struct client *c, const struct cl_objects_lock *msg)
 {
-	bool recovering = now_us(m) < recovery_end(m, true);
+	bool recovering = (m->inherited || c->incomplete) &&
+			  now_us(m) < recovery_end(m, true);
 	struct entry *e;
 
 	for (uint32_t i = 0; i < msg->n_held; i++) {
@@ -477,6 +610,7 @@ reconcile(
 			entry_remove(m, e);
 		e->reported = false;
 	}
+	client_settle(m, c);
 	return true;
 }
 
@@ -506,6 +640,10 @@ admit(struct request *r)
 
 	if ((c && msg->sequence <= c->sequence) ||
 	    (msg->base && (!c || c->sequence != msg->base)))
+		return CL_LOCKS_RESEND;
+	/* A list without the challenge may be older than the logged locks. */
+	if (c && c->restored && msg->challenge != m->challenge &&
+	    !mutate("lock_report_unchallenged"))
 		return CL_LOCKS_RESEND;
 	if (!c && !msg->n_held && m->n_clients >= CLIENTS_MAX)
 		return CL_LOCKS_FULL;
@@ -554,6 +692,22 @@ client_again(struct request *r, struct st_group **g)
 		   : NULL;
 }
 
+/* Whether a restored lock on the object may turn out to have been released. */
+static bool
+awaits_report(const struct st_lockmgr *m, const struct entry *e)
+{
+	if (now_us(m) >= m->led_us + REPORT_US)
+		return false;
+	LIST_FOREACH(at, bucket_of(m, &e->lock))
+	{
+		const struct entry *x = LIST_ENTRY(at, struct entry, bucket);
+
+		if (x->client->restored && same_object(&x->lock, &e->lock))
+			return true;
+	}
+	return false;
+}
+
 /* The wait is over and the lock is taken. */
 static enum cl_lock_state
 give_up(struct request *r, struct client *c)
@@ -562,6 +716,8 @@ give_up(struct request *r, struct client *c)
 	struct st_group *g;
 
 	if (!r->msg->wait_us) {
+		if (awaits_report(r->mgr, c->waiting))
+			return CL_LOCKS_RECOVERING;
 		entry_remove(r->mgr, c->waiting);
 		return CL_LOCKS_WAITING;
 	}
@@ -573,6 +729,24 @@ give_up(struct request *r, struct client *c)
 		return CL_LOCKS_RESEND;
 	entry_remove(r->mgr, c->waiting);
 	return CL_LOCKS_DEADLOCK;
+}
+
+/* The session hears of a grant only when every later leader will know it. */
+static enum cl_lock_state
+log_grant(struct request *r)
+{
+	struct st_lock_log *log = r->mgr->log;
+	struct st_group *g;
+
+	while (client_again(r, &g)) {
+		if (st_lock_log_covers(log, r->session, r->msg->wanted) ||
+		    mutate("lock_grant_unlogged"))
+			return CL_LOCKS_OK;
+		st_lock_log_touch(log, r->session, true);
+		if (!st_lock_log_flush(log))
+			break;
+	}
+	return CL_LOCKS_RESEND;
 }
 
 /* Grants the queued request as soon as possible. */
@@ -587,6 +761,7 @@ grant(struct request *r)
 	while ((c = client_again(r, &g))) {
 		uint64_t now = now_us(m), until = r->until_us;
 		uint64_t recovered = recovery_end(m, leased);
+		bool logs = leased && st_lock_log_is_writable(m->log);
 
 		if (is_blocked(m, c->waiting, NULL)) {
 			if (now >= until)
@@ -594,11 +769,11 @@ grant(struct request *r)
 		} else if (now < recovered && !mutate("locks_not_recovered")) {
 			if (now >= until)
 				return CL_LOCKS_RECOVERING;
-			until = recovered < until ? recovered : until;
-		} else if (!leased || is_marked(m, g)) {
+			until = now + RECOVERY_POLL_US;
+		} else if (!leased || logs || is_marked(m, g)) {
 			c->waiting->granted = true;
 			c->waiting = NULL;
-			return CL_LOCKS_OK;
+			return logs ? log_grant(r) : CL_LOCKS_OK;
 		} else if (m->unmarking ||
 			   st_group_schema(g, CL_TABLE_LOCKS) != mark_of(g)) {
 			if (now >= until + CL_LOCK_RENEW_US)
@@ -619,15 +794,38 @@ grant(struct request *r)
 }
 
 static bool
-are_valid(const struct cl_object_lock *locks, uint32_t n)
+has_barrier(const struct cl_object_lock *l)
 {
-	for (uint32_t i = 0; i < n; i++)
-		if (locks[i].kind < CL_LOCK_ON_TABLE ||
-		    locks[i].kind > CL_LOCK_ON_PAIR ||
-		    locks[i].mode < CL_ACCESS_SHARE ||
-		    locks[i].mode > CL_MAINTENANCE)
-			return false;
-	return true;
+	return l->kind == CL_LOCK_ON_TABLE && l->mode >= CL_SHARE &&
+	       is_leased(l);
+}
+
+/* Adds the optional fields of the answer. */
+static void
+annotate(const struct request *r, struct cl_objects_locked *out)
+{
+	const struct st_lockmgr *m = r->mgr;
+	uint64_t now = now_us(m);
+
+	out->unlogged = st_lock_log_is_pending(m->log, r->session);
+	if (out->state == CL_LOCKS_RESEND)
+		out->challenge = m->challenge;
+	if (!r->msg->n_wanted || !has_barrier(r->msg->wanted))
+		return;
+	for (uint32_t i = 0; i < MEMBER_BITS; i++)
+		if (now < m->started_until_us[i])
+			out->started |= cl_member_bit(i);
+}
+
+static struct st_serving
+serving_of(struct st_node *n, struct arena *a, uint64_t deadline_us)
+{
+	return (struct st_serving){.node = n,
+	    .arena = a,
+	    .consistency = CL_QUORUM,
+	    .gids = &st_catalog_gid,
+	    .n = 1,
+	    .deadline_us = deadline_us};
 }
 
 struct err *
@@ -635,21 +833,17 @@ st_lockmgr_serve(struct st_node *n, struct arena *a,
     const struct cl_objects_lock *m, uint64_t catalog, uint64_t deadline_us,
     struct cl_objects_locked *out)
 {
-	struct st_serving on = {.node = n,
-	    .arena = a,
-	    .consistency = CL_QUORUM,
-	    .gids = &st_catalog_gid,
-	    .n = 1,
-	    .deadline_us = deadline_us};
+	struct st_serving on = serving_of(n, a, deadline_us);
 	struct request r = {.mgr = n->rowlocks->manager,
 	    .msg = m,
 	    .session = (const uint8_t *)m->session.p};
 
 	*out = (struct cl_objects_locked){.reason = CL_REFUSE_LEADER};
 	if (m->session.len != 16 || m->base >= m->sequence ||
-	    m->wait_us > CL_LOCK_RENEW_US || !are_valid(m->held, m->n_held) ||
-	    !are_valid(m->released, m->n_released) ||
-	    !are_valid(m->wanted, m->n_wanted))
+	    m->wait_us > CL_LOCK_RENEW_US ||
+	    !st_object_locks_valid(m->held, m->n_held) ||
+	    !st_object_locks_valid(m->released, m->n_released) ||
+	    !st_object_locks_valid(m->wanted, m->n_wanted))
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed request for table or advisory locks");
 	if (n->witness)
@@ -659,7 +853,7 @@ st_lockmgr_serve(struct st_node *n, struct arena *a,
 		out->leader = on.n_elsewhere ? on.elsewhere[0].leader : 0;
 		return NULL;
 	}
-	if (!refresh(r.mgr))
+	if (!take_over(r.mgr))
 		return NULL;
 	r.term = r.mgr->term;
 	r.until_us = now_us(r.mgr) + m->wait_us;
@@ -667,10 +861,60 @@ st_lockmgr_serve(struct st_node *n, struct arena *a,
 	out->state = (uint8_t)admit(&r);
 	if (out->state == CL_LOCKS_WAITING)
 		out->state = (uint8_t)grant(&r);
+	annotate(&r, out);
 	/* A deposed leader must not extend a lease. */
 	if (st_serving_end(&on))
 		out->reason = CL_REFUSE_NONE;
 	return NULL;
+}
+
+/* ---- for nodes that start ---- */
+
+static void
+add_barriers(struct arena *a, const struct client *c, struct cl_barriers *out,
+    uint32_t *cap)
+{
+	LIST_FOREACH(at, &c->entries)
+	{
+		const struct entry *e = LIST_ENTRY(at, struct entry, of_client);
+
+		if (!e->granted || !has_barrier(&e->lock) ||
+		    out->n_locks == BARRIERS_MAX)
+			continue;
+		out->locks = arena_more(
+		    a, out->locks, out->n_locks, cap, sizeof *out->locks);
+		out->locks[out->n_locks++] = (struct cl_barrier){
+		    arena_str(a, str_of(c->by.session, sizeof c->by.session)),
+		    c->by.age, (uint32_t)e->lock.id, e->lock.mode};
+	}
+}
+
+void
+st_lockmgr_barriers(struct st_node *n, struct arena *a,
+    const struct cl_barriers_get *msg, uint64_t deadline_us,
+    struct cl_barriers *out)
+{
+	struct st_serving on = serving_of(n, a, deadline_us);
+	struct st_lockmgr *m = n->rowlocks->manager;
+	uint32_t cap = 0;
+
+	*out = (struct cl_barriers){.reason = CL_REFUSE_LEADER};
+	if (n->witness || !st_serving_begin(&on, 0)) {
+		out->leader = on.n_elsewhere ? on.elsewhere[0].leader : 0;
+		return;
+	}
+	if (!take_over(m) || now_us(m) < recovery_end(m, false))
+		return;
+	if (msg->starting)
+		m->started_until_us[msg->starting % MEMBER_BITS] =
+		    now_us(m) + CL_LOCK_STARTED_US;
+	LIST_FOREACH(at, &m->clients)
+	{
+		add_barriers(
+		    a, LIST_ENTRY(at, struct client, by_expiry), out, &cap);
+	}
+	if (st_serving_end(&on))
+		out->reason = CL_REFUSE_NONE;
 }
 
 /* ---- for deadlock detection and pg_locks ---- */

@@ -1,7 +1,7 @@
 /* The lock manager for table locks and advisory locks.  It runs on the catalog
  * leader and keeps the locks in memory, under one lease per session.  A new
- * leader grants nothing until the leases of its predecessors have expired, and
- * holders report their locks in that time.  See doc/internals/locking.md. */
+ * leader restores them from the log (lock_log.h).
+ * See doc/internals/locking.md. */
 #ifndef STORAGE_TXN_LOCKMGR_H
 #define STORAGE_TXN_LOCKMGR_H
 
@@ -17,9 +17,15 @@ struct st_lockmgr *st_lockmgr_new(struct st_node *n);
 struct err *st_lockmgr_serve(struct st_node *n, struct arena *a,
     const struct cl_objects_lock *m, uint64_t catalog, uint64_t deadline_us,
     struct cl_objects_locked *out);
-/* Expires leases, and records in the log when no leased lock is left.  In a
- * fiber. */
+/* Serves BARRIERS_GET, in a fiber. */
+void st_lockmgr_barriers(struct st_node *n, struct arena *a,
+    const struct cl_barriers_get *m, uint64_t deadline_us,
+    struct cl_barriers *out);
+/* Expires leases, and clears the mark when no lock relies on it.  In a fiber.
+ */
 void st_lockmgr_sweep(struct st_node *n);
+/* Logs the last releases, so that the next leader does not wait for them. */
+void st_lockmgr_stop(struct st_node *n);
 
 /* Adds the sessions that this session waits for. */
 void st_lockmgr_blockers(

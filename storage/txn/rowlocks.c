@@ -1,6 +1,7 @@
 #include "storage/txn/rowlocks.h"
 
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "storage/raft/serving.h"
 #include "storage/read/read.h"
@@ -9,6 +10,9 @@
 #include "storage/txn/settle.h"
 #include "storage/txn/tablelocks.h"
 #include "storage/txn/watch.h"
+
+/* A waiter checks this often for silent holders. */
+#define SILENCE_LOOK_US 250000u
 
 void
 st_rowlocks_open(struct st_node *n)
@@ -171,6 +175,7 @@ st_holder_enter(struct st_node *n, const uint8_t *session, uint64_t age)
 		list_push(list_of(n, session), &h->link);
 	}
 	h->until_us = world_mono_us(n->world) + ST_SESSION_GONE_US;
+	h->heard_us = world_watch_us(n->world);
 	h->running++;
 	return h;
 }
@@ -199,7 +204,34 @@ st_rowlocks_forget(struct st_node *n)
 		}
 }
 
+void
+st_holders_evict(struct st_node *n, const struct st_blockers *blockers)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
+	uint64_t now = world_watch_us(n->world);
+
+	if (!c || c->level < CL_LEVEL_SAFETY || mutate("silent_holder_stays"))
+		return;
+	for (uint32_t i = 0; i < blockers->n; i++) {
+		struct st_holder *h =
+		    st_holder_find(n, blockers->owners[i].session);
+
+		if (h && !h->n_barriers &&
+		    now > h->heard_us + ST_SESSION_SILENT_US)
+			holder_end(n, h);
+	}
+}
+
 /* ---- waiting for locks ---- */
+
+static void
+evict_blockers(struct st_node *n, const struct st_lock_req *req)
+{
+	struct st_blockers blockers = {.n = 0};
+
+	st_locks_blockers(&n->rowlocks->locks, req, add_blocker, &blockers);
+	st_holders_evict(n, &blockers);
+}
 
 static void
 granted_ev(struct st_lock_req *req)
@@ -213,8 +245,11 @@ static enum cl_refusal
 look_and_wait(struct st_node *n, struct st_lock_req *req, struct cond *granted,
     uint64_t until_us, const struct st_held *x)
 {
+	uint64_t check = world_mono_us(n->world) + ST_DEADLOCK_LOOK_US;
+
 	while (req->n_blocked && !(x && x->over)) {
-		uint64_t look = world_mono_us(n->world) + ST_DEADLOCK_LOOK_US;
+		uint64_t soon = world_mono_us(n->world) + SILENCE_LOOK_US;
+		uint64_t look = soon < check ? soon : check;
 		bool last = look >= until_us;
 		enum wake w = cond_wait(granted, last ? until_us : look);
 
@@ -224,11 +259,16 @@ look_and_wait(struct st_node *n, struct st_lock_req *req, struct cond *granted,
 			continue;
 		/* Also who waits for a moment only, again and again. */
 		st_rowlocks_forget(n);
+		if (req->n_blocked && !(x && x->over))
+			evict_blockers(n, req);
 		if (last)
 			return req->n_blocked ? CL_REFUSE_LOCKED
 					      : CL_REFUSE_NONE;
+		if (look < check)
+			continue;
 		if (x && req->n_blocked && st_deadlock(n, req->by))
 			return CL_REFUSE_DEADLOCK;
+		check = world_mono_us(n->world) + ST_DEADLOCK_LOOK_US;
 	}
 	return CL_REFUSE_NONE;
 }

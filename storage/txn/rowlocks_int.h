@@ -46,6 +46,7 @@ struct st_holder {
 	struct st_lock_owner by;
 	uint64_t number;   /* from 1, in the order of arrival */
 	uint64_t until_us; /* then it is gone, unless it is heard of */
+	uint64_t heard_us; /* by world_watch_us */
 	struct list held;
 	struct list tables; /* struct st_table_use */
 	uint32_t n_tables;
@@ -89,6 +90,8 @@ void st_holder_blockers(
 struct st_holder *st_holder_enter(
     struct st_node *n, const uint8_t *session, uint64_t age);
 void st_holder_leave(struct st_node *n, struct st_holder *h);
+/* Ends the holders among these that are silent and have no table lock. */
+void st_holders_evict(struct st_node *n, const struct st_blockers *blockers);
 /* Counts the session as a writer of the table, as one row lock would. */
 void st_holder_writes(struct st_holder *h, uint32_t table, uint32_t savepoint);
 

@@ -306,6 +306,17 @@ barrier_set(
 }
 
 void
+st_barrier_restore(struct st_node *n, struct st_holder *h, uint32_t table,
+    enum cl_table_mode mode)
+{
+	struct cl_table_lock m = {.table = table, .mode = (uint8_t)mode};
+	struct barrier *b = barrier_set(n, h, &m);
+
+	ASSERT(b);
+	b->blocks_reads = mode == CL_ACCESS_EXCLUSIVE;
+}
+
+void
 st_barriers_remove(struct st_node *n, struct st_holder *h, uint32_t savepoint)
 {
 	h->wait.until_us = 0;
@@ -373,7 +384,11 @@ drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 		uint64_t now = world_mono_us(n->world);
 
 		if (now >= until) {
+			struct st_blockers writers = {.n = 0};
+
 			st_rowlocks_forget(n);
+			(void)find_users(n, what, &h->by, false, &writers);
+			st_holders_evict(n, &writers);
 			return wait_us >= ST_DEADLOCK_LOOK_US &&
 				       st_deadlock(n, &h->by)
 				   ? CL_LOCKS_DEADLOCK

@@ -15,7 +15,7 @@ struct err *st_table_lock_serve(struct st_node *n, struct arena *a,
 bool st_table_unreadable(
     struct st_node *n, const uint8_t *session, uint32_t table);
 
-/* ---- for rowlocks.c ---- */
+/* ---- for rowlocks.c and barrier_recovery.c ---- */
 
 /* Returns the table of a row key, or 0 for a malformed key. */
 uint32_t st_table_of_key(struct str key);
@@ -29,6 +29,10 @@ enum cl_refusal st_barriers_await(struct st_node *n, struct st_holder *h,
 /* Returns whether a barrier blocks a proposal's access to the row. */
 bool st_barriers_block(struct st_node *n, const struct st_lock_owner *by,
     struct str key, enum cl_row_lock lock);
+/* Sets the barrier of a table lock that was granted before this node started.
+ */
+void st_barrier_restore(struct st_node *n, struct st_holder *h, uint32_t table,
+    enum cl_table_mode mode);
 /* Removes the barriers that the session set at the savepoint or later. */
 void st_barriers_remove(
     struct st_node *n, struct st_holder *h, uint32_t savepoint);

@@ -1,0 +1,236 @@
+#!/usr/bin/python3
+"""Six nodes and three gateways in three zones, each in a network namespace, go
+through one fault after another under load. --long runs for 30 minutes, and --full
+runs each fault once. SKAIDB_SEED repeats the choice of faults."""
+import contextlib
+import datetime
+import glob
+import os
+import random
+import tempfile
+import time
+
+from lib import LONG, main
+from claims import check, claim, equal, wait_for
+from disaster_load import CHECKSUMS, REFUSED, SCHEMA, UNKNOWN, Client, verify
+from hosts import NetCluster, own_network
+from restored import Restored
+
+import psycopg2
+
+ZONES = ("a", "b", "c")
+SECONDS = 1800 if LONG else 60
+POINTS = 20 if LONG else 3
+WAIT_MAX = 5
+
+
+def timestamp(moment):
+    return datetime.datetime.fromtimestamp(moment, datetime.timezone.utc).isoformat()
+
+
+class Run:
+    def __init__(self, cluster, seed):
+        self.cluster, self.random = cluster, random.Random(seed)
+        self.clients = [Client(cluster, i, i % len(ZONES)) for i in range(6)]
+        self.hosts = cluster.node_hosts + cluster.gateway_hosts
+        self.faults = []    # (time, description)
+        self.outages = []   # (gateway, from, to)
+        self.minority = None  # the gateway that is down or cut off
+        self.checksums = {}   # by point in time
+        self.moves = 0
+
+    # ---- waiting ----
+
+    def await_commits(self, n):
+        """Until each client on the majority side has committed n more times."""
+        goals = {c: len(c.acked) + n for c in self.clients
+                 if c.gateway != self.minority}
+        wait_for(lambda: all(len(c.acked) >= goal for c, goal in goals.items()),
+                 120, "the clients commit")
+
+    def endure(self):
+        self.await_commits(self.random.choice((10, 40, 130)) if LONG else 15)
+
+    def is_healthy(self):
+        time.sleep(0.2)
+        try:
+            members = list(self.cluster.members().values())
+            return ([(m[1], m[3]) for m in members] == [("up", 0)] * 6 and
+                    self.cluster.query("select distinct survives from skaidb.survival")
+                    == [("zone",)])
+        except psycopg2.Error:
+            return False
+
+    def recover(self):
+        self.cluster.heal()
+        self.await_commits(10)
+        wait_for(self.is_healthy, 180, "every table survives a zone")
+
+    @contextlib.contextmanager
+    def without_gateway(self, number):
+        self.minority, since = number, time.time()
+        yield
+        self.minority = None
+        self.outages.append((number, since, time.time()))
+
+    # ---- faults ----
+
+    def pick_node(self):
+        node = self.random.choice(self.cluster.nodes)
+        print("     ", node.name)
+        return node
+
+    def cut(self, inside, inbound=True, outbound=True):
+        outside = [h for h in self.hosts if h not in inside]
+        for hosts, others, wanted in ((inside, outside, inbound),
+                                      (outside, inside, outbound)):
+            for h in hosts if wanted else ():
+                h.rule("-s", ",".join(o.address for o in others), "-j", "DROP")
+
+    def kill(self, *processes):
+        for p in processes:
+            p.kill()
+        self.endure()
+        for p in processes:
+            p.start()
+
+    def kill_node(self):
+        self.kill(self.pick_node())
+
+    def kill_gateway(self):
+        number = self.random.randrange(len(ZONES))
+        with self.without_gateway(number):
+            self.kill(self.cluster.gateways[number])
+
+    def partition(self, inbound, outbound):
+        self.cut([self.cluster.host(self.pick_node())], inbound, outbound)
+        self.endure()
+
+    def lose_zone(self, zone):
+        """Its processes are killed, or cut off, or both as in a power failure."""
+        c, number = self.cluster, ZONES.index(zone)
+        how = self.random.choice(("killed", "cut off", "without power"))
+        print("     ", how)
+        with self.without_gateway(number):
+            if how != "killed":
+                self.cut(c.node_hosts[number::3] + [c.gateway_hosts[number]])
+            if how == "cut off":
+                self.endure()
+            else:
+                self.kill(*c.nodes[number::3], c.gateways[number])
+            c.heal()
+
+    def damage_file(self):
+        node = self.pick_node()
+
+        def rebuilds():
+            return sum("area=damage" in x for x in self.cluster.log_lines(node.log))
+        before = rebuilds()
+        node.terminate()
+        path = max(glob.glob(node.option("dir") + "/*.wt"), key=os.path.getsize)
+        with open(path, "r+b") as f:
+            for at in range(4096 + 100, os.path.getsize(path), 4096):
+                f.seek(at)
+                f.write(b"damaged")
+        node.start()
+        wait_for(lambda: rebuilds() > before, 60, "the node finds the damage")
+
+    def move(self):
+        """Two tables get five replicas or three again, and a node dies meanwhile."""
+        self.moves += 1
+        for table in ("account", "ledger_1"):
+            self.cluster.query("alter table %s %s" % (
+                table, "set (replication = 5, leader_zone = 'b')" if self.moves % 2
+                else "reset (replication, leader_zone)"))
+        self.kill_node()
+
+    def round_of_faults(self):
+        faults = [(self.kill_node,), (self.kill_gateway,), (self.damage_file,),
+                  (self.move,), (self.partition, True, True),
+                  (self.partition, True, False), (self.partition, False, True),
+                  *((self.lose_zone, z) for z in ZONES)]
+        return self.random.sample(faults, len(faults))
+
+    def go(self):
+        begin = time.time()
+        points = sorted(self.random.uniform(begin, begin + SECONDS)
+                        for _ in range(POINTS))
+        while points or time.time() < begin + SECONDS:
+            for fault, *arguments in self.round_of_faults():
+                self.faults.append((time.time(), "%s%s" % (fault.__name__, arguments)))
+                print("  ", timestamp(time.time()), self.faults[-1][1], flush=True)
+                fault(*arguments)
+                self.recover()
+                while points and points[0] < time.time() - 1:
+                    point = points.pop(0)
+                    self.checksums[point] = self.cluster.query(
+                        CHECKSUMS + " as of system time %s", (timestamp(point),))
+
+    # ---- checks ----
+
+    def longest_waits(self):
+        """Of clients on the majority side: seconds, start and the last fault."""
+        waits = sorted(
+            (end - start, start) for c in self.clients for start, end in c.waits
+            if not any(g == c.gateway and start < to and end > since
+                       for g, since, to in self.outages))
+        return [(round(took, 2), timestamp(start),
+                 [name for t, name in self.faults if t < start + took][-1:])
+                for took, start in waits[:-9:-1]]
+
+    def archive_reaches(self, moment):
+        return self.cluster.query(
+            "select from skaidb.backups where kind = 'archive' and as_of > %s",
+            (timestamp(moment),))
+
+    def check_restores(self, archive):
+        wait_for(lambda: self.archive_reaches(max(self.checksums)), 60,
+                 "the archive has the last point")
+        for point, checksums in self.checksums.items():
+            with Restored(archive, "--until=" + timestamp(point), seconds=300) as r:
+                equal(r.query(CHECKSUMS), checksums, timestamp(point))
+                verify(r.query, self.clients, point)
+        equal([x for g in self.cluster.gateways for x in self.cluster.log_lines(g.log)
+               if "event=gap" in x or "event=times_not_restorable" in x], [])
+
+    def check(self, archive):
+        errors = {}
+        for c in self.clients:
+            for code, messages in c.errors.items():
+                errors.setdefault(code, []).extend(messages)
+        waits = self.longest_waits()
+        print("   %d faults, %d commits, errors %s; longest waits:" % (
+            len(self.faults), sum(len(c.acked) for c in self.clients),
+            {code: len(x) for code, x in errors.items()}), *waits, sep="\n   ")
+        verify(self.cluster.query, self.clients, float("inf"))
+        self.check_restores(archive)
+        equal({k: x[0] for k, x in errors.items() if k not in REFUSED | UNKNOWN}, {})
+        check(waits[0][0] <= WAIT_MAX, "a client waited too long:", waits[0])
+
+
+@claim
+def a_cluster_in_three_zones_survives_every_fault():
+    seed = int(os.environ.get("SKAIDB_SEED") or (time.time() if LONG else 1))
+    print("   seed", seed)
+    with tempfile.TemporaryDirectory(prefix="skaidb-archive.") as archive:
+        os.environ["SKAIDB_ARCHIVE"] = archive
+        with NetCluster(zones=ZONES, nodes=6, gateways=3, groups=8) as cluster:
+            del os.environ["SKAIDB_ARCHIVE"]
+            cluster.query(SCHEMA)
+            run = Run(cluster, seed)
+            for c in run.clients:
+                c.start()
+            try:
+                run.recover()
+                wait_for(lambda: run.archive_reaches(0), 60, "the archive has a base")
+                run.go()
+            finally:
+                for c in run.clients:
+                    c.over = True
+            wait_for(lambda: not any(c.is_alive() for c in run.clients), 60,
+                     "the clients stop")
+            run.check(archive)
+
+
+own_network()
+main()

@@ -182,32 +182,34 @@ a_session_with_many_locks_must_report(void)
 	nr_run(&nr, 1, overflow);
 }
 
+struct retries {
+	uint64_t sent, answered, granted;
+};
+
 static void
-first_request(void *arg)
+retry_fiber(void *arg)
 {
-	*(int *)arg = want(1, 1);
+	const struct st_group *g =
+	    st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
+	uint64_t before = g->applied;
+	struct retries *x = arg;
+
+	if (want(1, ++x->sent) == CL_LOCKS_OK && g->applied > before)
+		x->granted++;
+	x->answered++;
 }
 
 static void
 retry_during_write(struct rig *r)
 {
-	const struct st_group *g;
-	int first = MALFORMED;
-	uint64_t before;
+	struct retries x = {0};
 
 	nr_node(&nr);
-	pass(CL_LOCK_RENEW_US);
-	g = st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
-	before = g->last;
-	fiber_spawn(
-	    r->world, "request", FIBER_STACK_NODE, first_request, &first);
-	while (g->last == before)
-		pass(1);
-	MUST(g->applied == before);
-	CHECK(want(1, 2) == CL_LOCKS_OK);
-	CHECK(g->applied > before);
-	while (first == MALFORMED)
+	for (int i = 0; i < 2; i++)
+		fiber_spawn(r->world, "try", FIBER_STACK_NODE, retry_fiber, &x);
+	while (x.answered < 2)
 		pass(1000);
+	CHECK(x.granted == 1);
 	nr_node_stop(&nr);
 }
 

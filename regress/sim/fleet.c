@@ -282,6 +282,7 @@ boot_node(void *arg, struct world *w)
 	st_conf_defaults(&c);
 	c.dir = sim_host_name(n->host);
 	c.listen = n->addr;
+	c.zone = n->zone;
 	c.key = str_of(cluster_key, sizeof cluster_key);
 	c.slots = n->fleet->conf.slots;
 	if (n->fleet->conf.level)

@@ -68,6 +68,7 @@ struct fleet_node {
 	const char *others; /* addresses of all other nodes */
 	uint64_t down_us;   /* how long the next death lasts; 0 = random */
 	struct fleet_disk disk;
+	char zone[2]; /* from its next start on; empty: none */
 };
 
 struct fleet_gateway {

@@ -45,6 +45,7 @@ extern const struct scenario scenario_sequence;
 extern const struct scenario scenario_family;
 extern const struct scenario scenario_deferred;
 extern const struct scenario scenario_finalize;
+extern const struct scenario scenario_zones, scenario_zone_steps;
 extern const struct scenario scenario_gateway_clocks;
 extern const struct scenario scenario_index;
 extern const struct scenario scenario_large_values;

@@ -13,6 +13,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
+#include "storage/raft/silenced.h"
 #include "storage/runtime/identity.h"
 #include "storage/runtime/life.h"
 #include "storage/runtime/peer.h"
@@ -654,7 +655,8 @@ st_catalog_fresh(struct st_node *n, struct arena *a, bool may_ask)
 	t.addr = t.member ? st_link_addr(n, t.member) : STR("");
 	if (!may_ask)
 		return t.addr.len ? err_detail(e, "%.*s", STR_FMT(t.addr)) : e;
-	if (t.addr.len && !fetch_changes(n, a, &t, 0))
+	if (t.addr.len && !st_link_silenced(n, t.member) &&
+	    !fetch_changes(n, a, &t, 0))
 		return NULL;
 	return ask_around(n, a, until, e);
 }
@@ -680,7 +682,7 @@ follow_voters(struct st_node *n, struct arena *a)
 		struct teller t = {
 		    .member = p->slots[0].members[(first + i) % count]};
 
-		if (t.member != n->id.member)
+		if (t.member != n->id.member && !st_link_silenced(n, t.member))
 			e = fetch_changes(n, a, &t, POLL_US);
 	}
 	return e;

@@ -12,6 +12,7 @@
 #include "storage/placement/retire.h"
 #include "storage/raft/config.h"
 #include "storage/raft/link.h"
+#include "storage/raft/silenced.h"
 #include "storage/runtime/dropped.h"
 
 #define PAGE_BYTES  (2u << 20)
@@ -486,16 +487,21 @@ st_catalog_addrs(struct st_node *n, struct arena *a)
 	const struct st_group *g = st_group_find(n, CL_PLACEMENT_CATALOG, 0);
 	uint32_t leader =
 	    g && st_group_loaded(g) && st_catalog_takes_part(n) ? g->leader : 0;
+	uint32_t voters = p && p->n_slots ? p->slots[0].n : 0;
 	struct buf b;
 
+	if (leader && st_link_silenced(n, leader))
+		leader = 0;
 	buf_init(&b, a);
 	if (leader && leader != n->id.member)
 		buf_str(&b, st_link_addr(n, leader));
-	for (uint32_t i = 0; p && p->n_slots && i < p->slots[0].n; i++) {
-		uint32_t member = p->slots[0].members[i];
+	/* The second pass adds the voters that have fallen silent. */
+	for (uint32_t i = 0; i < 2 * voters; i++) {
+		uint32_t member = p->slots[0].members[i % voters];
 		struct str addr = st_link_addr(n, member);
 
-		if (member == n->id.member || member == leader || !addr.len)
+		if (member == n->id.member || member == leader || !addr.len ||
+		    st_link_silenced(n, member) != (i >= voters))
 			continue;
 		if (b.len)
 			buf_u8(&b, ',');

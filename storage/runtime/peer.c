@@ -3,11 +3,13 @@
 #include "base/log.h"
 #include "cluster/handshake.h"
 #include "storage/raft/link.h"
+#include "storage/raft/silenced.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/life.h"
 
 #define PEER_MAGIC 0x53545052u
+#define WATCH_US   250000u
 
 /*   CONNECTING -> GREETING -> PROVING -> OPEN
  *        |            |          |        |
@@ -365,6 +367,29 @@ send_batched(struct peer *p, const struct call *c, enum cl_msg_kind kind,
 /* ---- calls ---- */
 
 /* `member`: who must answer there; 0: anybody. */
+/* A request for the catalog may rightly be unanswered for long, so heartbeats
+ * decide when to give it up. Otherwise a node without a vote would miss the
+ * catalog's changes for that long after a partition. */
+static enum wake
+await_answer(
+    struct peer *p, struct call *c, enum cl_msg_kind kind, uint64_t deadline_us)
+{
+	while (kind == CL_MSG_CATALOG_GET && p->member &&
+	       st_link_addr(p->node, p->member).len) {
+		uint64_t next = world_mono_us(p->node->world) + WATCH_US;
+		enum wake w;
+
+		/* A node that was silent before is the last resort. */
+		if (next >= deadline_us || st_link_silenced(p->node, p->member))
+			break;
+		w = cond_wait(&c->done, next);
+		if (w != WAKE_DEADLINE || c->answered ||
+		    st_link_silenced(p->node, p->member))
+			return w;
+	}
+	return cond_wait(&c->done, deadline_us);
+}
+
 static struct err *
 call_at(struct st_node *n, struct arena *a, struct str addr, uint32_t member,
     enum cl_msg_kind kind, const void *msg, uint64_t deadline_us,
@@ -394,7 +419,7 @@ call_at(struct st_node *n, struct arena *a, struct str addr, uint32_t member,
 	else
 		send(p, a, c.request, kind, msg);
 	while (!c.answered) {
-		if (cond_wait(&c.done, deadline_us) == WAKE_EVENT)
+		if (await_answer(p, &c, kind, deadline_us) == WAKE_EVENT)
 			continue;
 		if (c.answered)
 			break;
@@ -402,7 +427,9 @@ call_at(struct st_node *n, struct arena *a, struct str addr, uint32_t member,
 		/* Nothing at all came: the other end may have forgotten this
 		 * connection without our being told.  The next call makes
 		 * another. */
-		if (p->state == PEER_OPEN && p->heard_us < sent_us)
+		if (p->state == PEER_OPEN && p->heard_us < sent_us &&
+		    (kind != CL_MSG_CATALOG_GET ||
+			world_mono_us(n->world) >= deadline_us))
 			drop(p, "silent");
 		return ERR(a, ERRCODE_QUERY_CANCELED,
 		    "node %s did not answer in time", p->addr);

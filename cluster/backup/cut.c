@@ -35,6 +35,8 @@ struct cl_cut {
 	struct cl_backup_source source;
 	struct cl_rows_reader reader;
 	uint64_t segments; /* that the cut needs */
+	bool unmerged;     /* it has no notes */
+	bool only_catalog;
 
 	struct arena *table; /* of `notes` */
 	struct note *notes;  /* open addressing */
@@ -163,7 +165,7 @@ note_segments(struct cl_cut *c)
 				"file \"%s\" lacks the intermediate row "
 				"versions of that time",
 				c->reader.name));
-		for (;;) {
+		while (!c->unmerged) {
 			TRY(cl_rows_read(&c->reader, &key, &value));
 			if (!key.len)
 				break;
@@ -176,10 +178,11 @@ note_segments(struct cl_cut *c)
 
 static struct err *
 open_chain(struct filestore *s, struct arena *a, const struct cl_chain *chain,
-    cl_stamp until, struct cl_cut **out)
+    cl_stamp until, bool unmerged, struct cl_cut **out)
 {
 	struct cl_cut *c = NEW(a, struct cl_cut);
 
+	c->unmerged = unmerged;
 	c->arena = a;
 	c->chain = *chain;
 	buf_init(&c->catalog, a);
@@ -223,7 +226,7 @@ why_outside(const struct cl_head *h, cl_stamp until)
  * an older one may serve where that one fails. */
 static struct err *
 open_at(struct filestore *s, struct arena *a, const struct cl_head *h,
-    cl_stamp until, struct cl_cut **out)
+    cl_stamp until, bool unmerged, struct cl_cut **out)
 {
 	struct err *first = NULL;
 
@@ -233,7 +236,7 @@ open_at(struct filestore *s, struct arena *a, const struct cl_head *h,
 
 		if (until < chain->from || until > chain->until)
 			continue;
-		e = open_chain(s, a, chain, until, out);
+		e = open_chain(s, a, chain, until, unmerged, out);
 		if (!e)
 			return NULL;
 		first = first ? first : e;
@@ -247,29 +250,53 @@ open_at(struct filestore *s, struct arena *a, const struct cl_head *h,
 		   : first;
 }
 
-struct err *
-cl_cut_open(
-    struct filestore *s, struct arena *a, cl_stamp until, struct cl_cut **out)
+static struct err *
+open_stamp(struct filestore *s, struct arena *a, cl_stamp until, bool unmerged,
+    struct cl_cut **out)
 {
 	struct cl_head h;
 	struct err *e;
 
 	*out = NULL;
 	TRY(cl_survey_chains(s, a, &h));
-	e = open_at(s, a, &h, until == CL_CUT_LATEST ? end_of(&h) : until, out);
+	e = open_at(s, a, &h, until == CL_CUT_LATEST ? end_of(&h) : until,
+	    unmerged, out);
 	/* The ends of a file do not show damage inside it. */
 	return e && !err_is(e, ERRCODE_DATA_CORRUPTED) ? cl_survey_explain(s, e)
 						       : e;
+}
+
+static struct err *
+open_time(struct filestore *s, struct arena *a, uint64_t us, bool unmerged,
+    struct cl_cut **out)
+{
+	struct err *e =
+	    open_stamp(s, a, cl_stamp_of_us(us + 1) - 1, unmerged, out);
+	cl_stamp end = e ? cl_survey_end_within(s, a, us) : 0;
+
+	return end ? open_stamp(s, a, end, unmerged, out) : e;
+}
+
+struct err *
+cl_cut_open(
+    struct filestore *s, struct arena *a, cl_stamp until, struct cl_cut **out)
+{
+	return open_stamp(s, a, until, false, out);
 }
 
 struct err *
 cl_cut_open_time(
     struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out)
 {
-	struct err *e = cl_cut_open(s, a, cl_stamp_of_us(us + 1) - 1, out);
-	cl_stamp end = e ? cl_survey_end_within(s, a, us) : 0;
+	return open_time(s, a, us, false, out);
+}
 
-	return end ? cl_cut_open(s, a, end, out) : e;
+struct err *
+cl_cut_open_unmerged(
+    struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out)
+{
+	return us == CL_CUT_LATEST ? open_stamp(s, a, us, true, out)
+				   : open_time(s, a, us, true, out);
 }
 
 const struct cl_backup_source *
@@ -358,7 +385,8 @@ open_next(struct cl_cut *c)
 		    &c->reader, &c->chain, c->segments_opened++ > 0));
 		c->file_open = true;
 	} else if (c->next_file < m->n &&
-		   m->files[c->next_file].kind == CL_FILE_CATALOG) {
+		   (m->files[c->next_file].kind == CL_FILE_CATALOG ||
+		       (c->phase == BASE_ROWS && !c->only_catalog))) {
 		TRY(cl_rows_open_listed(
 		    &c->reader, c->chain.base, m, c->next_file++));
 		c->file_open = true;
@@ -376,7 +404,7 @@ next_candidate(struct cl_cut *c, struct str *key, struct str *value)
 		if (c->file_open) {
 			TRY(cl_rows_read(&c->reader, key, value));
 			c->file_open = key->len > 0;
-		} else if (c->phase == BASE_ROWS) {
+		} else if (c->phase == BASE_ROWS && !c->unmerged) {
 			TRY(next_base_row(c, key, value));
 		} else if (c->phase != CHANGED_CATALOG) {
 			TRY(open_next(c));
@@ -398,6 +426,7 @@ cl_cut_in_base(const struct cl_cut *c)
 struct err *
 cl_cut_next(struct cl_cut *c, struct str *key, struct str *value)
 {
+	ASSERT(!c->unmerged);
 	for (;;) {
 		TRY(next_candidate(c, key, value));
 		if (!key->len)
@@ -407,4 +436,22 @@ cl_cut_next(struct cl_cut *c, struct str *key, struct str *value)
 			: !c->n_notes || !place_of(c, hash_of(c, *key))->stamp)
 			return NULL;
 	}
+}
+
+void
+cl_cut_rewind(struct cl_cut *c, bool only_catalog)
+{
+	ASSERT(c->unmerged);
+	c->only_catalog = only_catalog;
+	c->phase = BASE_CATALOG;
+	c->file_open = false;
+	c->next_file = 0;
+	c->segments_opened = 0;
+}
+
+struct err *
+cl_cut_next_version(struct cl_cut *c, struct str *key, struct str *value)
+{
+	ASSERT(c->unmerged);
+	return next_candidate(c, key, value);
 }

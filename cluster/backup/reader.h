@@ -38,6 +38,18 @@ struct err *cl_cut_next(struct cl_cut *c, struct str *key, struct str *value);
  * base's rows outside the catalog. Their keys usually rise. */
 bool cl_cut_in_base(const struct cl_cut *c);
 
+/* As cl_cut_open_time, or cl_cut_open for CL_CUT_LATEST, but in constant
+ * memory: the caller has to find the newest version of each row. */
+struct err *cl_cut_open_unmerged(
+    struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out);
+/* Starts a pass over such a cut. With `only_catalog` it skips the base's other
+ * files. */
+void cl_cut_rewind(struct cl_cut *c, bool only_catalog);
+/* Gives the next version, which may be a tombstone or newer than the cut. Those
+ * for which cl_cut_in_base is true come last. Otherwise as cl_cut_next. */
+struct err *cl_cut_next_version(
+    struct cl_cut *c, struct str *key, struct str *value);
+
 /* Stamps that can be restored, both ends included. */
 struct cl_period {
 	cl_stamp from, to;

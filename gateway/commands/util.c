@@ -4,6 +4,7 @@
 #include "gateway/commands/access/role_commands.h"
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/commands/create.h"
+#include "gateway/commands/restore/restore.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
 #include "gateway/commands/utility/utility.h"
@@ -120,6 +121,7 @@ static const struct {
     [SQL_STMT_REPAIR_CLUSTER] = {gw_util_repair, false},
     [SQL_STMT_RECLAIM] = {gw_util_reclaim, false},
     [SQL_STMT_BACKUP] = {gw_util_backup, false},
+    [SQL_STMT_RESTORE] = {gw_util_restore, true},
     [SQL_STMT_ALTER_CLUSTER] = {gw_util_cluster, true},
     [SQL_STMT_ALTER_NODE] = {gw_util_node, true},
 };
@@ -197,6 +199,8 @@ gw_utility_columns(struct gw_session *s, const struct sql_stmt *stmt,
 		return gw_reclaim_columns(n);
 	case SQL_STMT_BACKUP:
 		return gw_backup_columns(n);
+	case SQL_STMT_RESTORE:
+		return gw_restore_columns(n);
 	case SQL_STMT_EXPLAIN:
 		*n = 1;
 		return &query_plan[sql_explain_type(a, stmt) == EX_JSON];

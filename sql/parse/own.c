@@ -1,4 +1,6 @@
 /* Statements that PostgreSQL's grammar does not begin to know. */
+#include "sql/ast/ast_restore.h"
+#include "sql/parse/as_of.h"
 #include "sql/parse/lex.h"
 #include "sql/parse/prepass.h"
 
@@ -181,6 +183,48 @@ parse_backup(struct own *o, struct sql_stmt *s)
 	return expect_string(o, &s->u.backup.directory, &s->u.backup.position);
 }
 
+static struct err *
+expect_restored(struct own *o, bool database, struct sql_name *n)
+{
+	return database ? expect_name(o, &n->name) : expect_relation(o, n);
+}
+
+static void
+accept_as_of(struct own *o, const struct sql_as_of *clause)
+{
+	if (!clause->found || o->tok.start != clause->start)
+		return;
+	o->lexer.at = clause->end;
+	advance(o);
+}
+
+/* DATABASE | TABLE name FROM 'address' [AS OF SYSTEM TIME x] [AS name]; the
+ * last two come in any order. */
+static struct err *
+parse_restore(struct own *o, struct sql_stmt *s)
+{
+	struct sql_restore *r = s->u.restore =
+	    NEW(o->arena, struct sql_restore);
+	struct sql_as_of clause;
+	int at;
+
+	s->kind = SQL_STMT_RESTORE;
+	r->database = accept_word(o, "database");
+	if (!r->database)
+		TRY(expect_word(o, "table"));
+	TRY(expect_restored(o, r->database, &r->source));
+	TRY(expect_word(o, "from"));
+	TRY(expect_string(o, &r->address, &at));
+	TRY(sql_as_of_find(o->arena, o->piece, &clause));
+	s->as_of = clause.time;
+	s->n_params = clause.n_params;
+	accept_as_of(o, &clause);
+	if (accept_word(o, "as"))
+		TRY(expect_restored(o, r->database, &r->target));
+	accept_as_of(o, &clause);
+	return NULL;
+}
+
 /* SET [SESSION | LOCAL] CONSISTENCY [TO | =] ONE | QUORUM | ALL | DEFAULT */
 static struct err *
 parse_consistency(struct own *o, struct sql_stmt *s)
@@ -320,6 +364,7 @@ static const struct {
     {"repair", parse_repair},
     {"reclaim", parse_reclaim},
     {"backup", parse_backup},
+    {"restore", parse_restore},
 };
 
 /* SET (...) of a cluster is left to the grammar: see prepass.c. */

@@ -289,6 +289,7 @@ gw_txn_runs_alone(const struct sql_stmt *stmt)
 	case SQL_STMT_REPAIR_CLUSTER:
 	case SQL_STMT_RECLAIM:
 	case SQL_STMT_BACKUP:
+	case SQL_STMT_RESTORE:
 		return sql_tag(stmt);
 	case SQL_STMT_CREATE_INDEX:
 		return stmt->u.create_index->concurrently

@@ -147,8 +147,9 @@ gw_travel_open(struct gw_session *s, struct gw_portal *p)
 	cl_stamp stamp;
 	int64_t now, time;
 
-	/* A cursor's query has a portal of its own. */
-	if (!pr->as_of || p->st->stmt->kind == SQL_STMT_DECLARE)
+	/* A cursor's query has a portal of its own, and RESTORE reads files. */
+	if (!pr->as_of || p->st->stmt->kind == SQL_STMT_DECLARE ||
+	    p->st->stmt->kind == SQL_STMT_RESTORE)
 		return NULL;
 	TRY(gw_snapshots_check(s->w, p->arena, "AS OF SYSTEM TIME"));
 	TRY(check_read_only(p));

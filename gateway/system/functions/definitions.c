@@ -6,6 +6,7 @@
 #include "expr/search/search.h"
 #include "expr/text/collation.h"
 #include "gateway/system/dump.h"
+#include "gateway/system/functions/definitions.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/partitions.h"
 #include "gateway/system/pg_catalog/pg_stats.h"
@@ -290,8 +291,8 @@ put_key_constraint(
 	put_deferral(b, x->deferrable, x->initially_deferred);
 }
 
-static void
-put_foreign_key(
+void
+gw_put_foreign_key(
     const struct sql_print *p, struct buf *b, const struct cl_foreign *k)
 {
 	const struct cl_table *child =
@@ -361,7 +362,7 @@ BODY(get_constraintdef)
 		buf_printf(&b, "CHECK (%.*s)%s", STR_FMT(text),
 		    check->validated ? "" : " NOT VALID");
 	} else if ((o = gw_foreign_by_oid(call.catalog, oid))) {
-		put_foreign_key(&p, &b, &o->u.foreign);
+		gw_put_foreign_key(&p, &b, &o->u.foreign);
 	} else if (gw_trigger_constraint_text(call.catalog, oid)) {
 		buf_str(
 		    &b, str_c(gw_trigger_constraint_text(call.catalog, oid)));

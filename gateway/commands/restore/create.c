@@ -1,0 +1,294 @@
+/* Creates the copies in the catalog, with their names and placements. */
+#include "cluster/zones.h"
+#include "gateway/commands/cluster/placing.h"
+#include "gateway/commands/restore/plan.h"
+#include "sql/bind/user_type.h"
+#include "sql/partition/tree.h"
+
+/* ---- placements ---- */
+
+/* Finds the pinned nodes by id in the same cluster, and otherwise by alias. */
+static bool
+find_pins(
+    struct gw_restore *r, const struct cl_placement *p, struct gw_placing *how)
+{
+	struct str *aliases = NEW_N(r->arena, struct str, p->n_pins);
+
+	for (uint32_t i = 0; i < p->n_pins; i++) {
+		const struct cl_object *node =
+		    cl_find(r->source, CL_MEMBER, p->pins[i]);
+
+		node = node ? gw_restore_item(r, node)->existing : NULL;
+		if (!node || !cl_member_stays(&node->u.member) ||
+		    node->u.member.dead)
+			return false;
+		aliases[i] = node->u.member.alias;
+	}
+	how->nodes = aliases;
+	return true;
+}
+
+static struct gw_placing
+options_of(struct gw_restore *r, const struct cl_object *table,
+    const struct cl_placement *p)
+{
+	struct gw_placing how = gw_placing_of(r->arena, p);
+
+	if (p->n_pins && !find_pins(r, p, &how)) {
+		how.n_nodes = 0;
+		how.replication = p->n_pins;
+		err_detail(gw_restore_report(r, true,
+			       "%s was pinned to a node that is not available",
+			       gw_restore_describe(r, table)),
+		    "Its copy has replication = %u instead.", p->n_pins);
+	}
+	if (p->zones.len && !cl_zones_nodes(r->target, p->zones))
+		err_detail(
+		    gw_restore_report(r, true, "no node is in the zones of %s",
+			gw_restore_describe(r, table)),
+		    "Its copy keeps the option, and uses other nodes until one "
+		    "joins there.");
+	return how;
+}
+
+/* Puts the cluster's placements into the items. A move counts as finished. */
+static struct err *
+place_tables(struct gw_restore *r, struct gw_change *ch)
+{
+	struct gw_restore_item *item;
+
+	for (uint32_t at = 0; (item = gw_restore_next(r, &at));) {
+		struct cl_table *t = &item->def.u.table;
+		const struct cl_placement *p;
+		struct gw_placing how;
+
+		if (item->def.kind != CL_TABLE)
+			continue;
+		p = cl_catalog_placement(
+		    r->source, t->goes_to ? t->goes_to : t->placement);
+		if (!p)
+			return gw_input_malformed(r->arena, t);
+		how = options_of(r, &item->def, p);
+		TRY(gw_place(ch, &how, &t->placement));
+		if (!cl_catalog_placement(ch->catalog, t->placement))
+			gw_change_see(ch);
+	}
+	return NULL;
+}
+
+/* ---- the names of a table's parts ---- */
+
+static bool
+take_name(struct gw_restore *r, struct gw_change *ch, const struct cl_object *o,
+    struct str name)
+{
+	uint32_t schema = cl_object_parent_id(o);
+	bool statistics = o->kind == CL_STATISTICS;
+	struct str key = str_c(arena_printf(
+	    r->arena, "%u:%d:%.*s", schema, statistics, STR_FMT(name)));
+
+	if (map_get(r->names, key))
+		return false;
+	map_put(r->names, key, r);
+	if (statistics)
+		return !cl_find_name(ch->catalog, o->kind, schema, name);
+	return !gw_name_taken(ch, schema, name) &&
+	       !sql_type_in_schema(ch->catalog, schema, name);
+}
+
+/* orders_pkey becomes old_orders_pkey when orders becomes old_orders. */
+static struct str
+follow_table_name(const struct gw_restore *r, struct str name)
+{
+	struct str table = r->root->u.table.name;
+
+	if (name.len <= table.len || !str_has_prefix(name, table) ||
+	    name.p[table.len] != '_' ||
+	    r->name.len + name.len - table.len > GW_NAME_MAX)
+		return name;
+	name = str_skip(name, table.len);
+	return str_c(arena_printf(
+	    r->arena, "%.*s%.*s", STR_FMT(r->name), STR_FMT(name)));
+}
+
+static void
+choose_name(struct gw_restore *r, struct gw_change *ch,
+    const struct gw_restore_item *item, const struct cl_object *o,
+    struct str *name)
+{
+	struct str wanted =
+	    item->requested ? follow_table_name(r, *name) : *name;
+	unsigned n = 0;
+
+	for (*name = wanted; !take_name(r, ch, o, *name);)
+		*name = gw_object_name(r->arena, wanted, STR(""),
+		    arena_printf(r->arena, "%u", ++n));
+	if (n)
+		gw_restore_report(r, false,
+		    "the name \"%.*s\" is taken, using \"%.*s\"",
+		    STR_FMT(wanted), STR_FMT(*name));
+}
+
+static struct err *
+name_root(struct gw_restore *r, struct gw_change *ch, struct cl_object *o)
+{
+	struct err *e = NULL;
+
+	CL_FIELD(struct str, o, name_at) = r->name;
+	if (o->kind == CL_TABLE && !take_name(r, ch, o, r->name))
+		e = gw_taken_error(ch, r->name);
+	if (o->kind == CL_DATABASE &&
+	    cl_find_name(ch->catalog, CL_DATABASE, 0, r->name))
+		e = ERR(ch->arena, ERRCODE_DUPLICATE_DATABASE,
+		    "database \"%.*s\" already exists", STR_FMT(r->name));
+	return e ? err_hint(e, "Use AS to restore it under another name.")
+		 : NULL;
+}
+
+static struct err *
+name_copy(struct gw_restore *r, struct gw_change *ch,
+    const struct gw_restore_item *item, struct cl_object *o)
+{
+	bool root = item->def.id == r->root->id;
+
+	if (root)
+		TRY(name_root(r, ch, o));
+	if (r->root->kind == CL_DATABASE ||
+	    cl_kinds[o->kind].parent != CL_SCHEMA || o->kind == CL_ROUTINE)
+		return NULL;
+	if (!root)
+		choose_name(r, ch, item, o, &CL_FIELD(struct str, o, name_at));
+	if (o->kind == CL_TABLE && cl_table_has_key(&o->u.table))
+		choose_name(r, ch, item, o, &o->u.table.pkey_name);
+	if (o->kind == CL_TYPE && o->u.type.multirange.len)
+		choose_name(r, ch, item, o, &o->u.type.multirange);
+	return NULL;
+}
+
+/* ---- the first change ---- */
+
+static struct err *
+create_copy(struct gw_restore *r, struct gw_change *ch,
+    const struct gw_restore_item *item)
+{
+	struct arena *a = arena_new(r->arena, "definition");
+	struct cl_object o;
+
+	TRY(gw_restore_define(r, a, item, &o));
+	TRY(name_copy(r, ch, item, &o));
+	gw_restore_roles(r, ch, &o);
+	if (o.kind == CL_INDEX) {
+		const struct cl_table *t =
+		    cl_catalog_table(r->source, item->def.u.index.table);
+
+		if (!t)
+			return ERR(a, ERRCODE_DATA_CORRUPTED,
+			    "the backup has an index without a table");
+		gw_index_define_terms(ch, t, &o.u.index);
+	}
+	cl_ddl_create(ch->ddl, &o);
+	arena_free(a);
+	TRY(arena_check(r->arena));
+	return gw_stmt_breathe(ch->stmt, r->arena);
+}
+
+static struct err *
+begin_attempt(struct gw_restore *r, struct gw_change *ch)
+{
+	const struct cl_object *database =
+	    cl_find(ch->catalog, CL_DATABASE, r->portal->env.database);
+
+	arena_reset(r->arena);
+	r->target = ch->catalog;
+	cl_catalog_keep(cl_catalog_ref(ch->catalog), r->arena);
+	r->items = map_new(r->arena);
+	r->names = map_new(r->arena);
+	r->work = NULL;
+	r->reports = NULL;
+	r->n_work = r->work_cap = r->n_reports = r->reports_cap = 0;
+	if (r->root->kind == CL_DATABASE)
+		return NULL;
+	if (!database ||
+	    (r->schema && !cl_find(ch->catalog, CL_SCHEMA, r->schema)))
+		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
+		    "the schema was dropped while the statement ran");
+	gw_restore_item(r, r->database)->existing = database;
+	return NULL;
+}
+
+struct err *
+gw_restore_create(struct gw_change *ch, void *restore)
+{
+	struct gw_restore *r = restore;
+	struct gw_restore_item *root, *item;
+
+	TRY(begin_attempt(r, ch));
+	TRY(gw_restore_select(r, ch));
+	TRY(place_tables(r, ch));
+	/* The root has the first choice of a name. */
+	root = gw_restore_item(r, r->root);
+	TRY(create_copy(r, ch, root));
+	for (uint32_t at = 0; (item = gw_restore_next(r, &at));)
+		if (item != root)
+			TRY(create_copy(r, ch, item));
+	return NULL;
+}
+
+/* ---- the second change ---- */
+
+/* A bound has values of the key's types. Only binding the key tells which types
+ * those are, and that needs the copies in the session's catalog. */
+static struct err *
+translate_bound(struct gw_restore *r, struct arena *a, struct cl_table *t)
+{
+	const struct sql_env *env = &r->portal->env;
+	const struct cl_table *parent = sql_part_parent(env->catalog, t);
+	struct sql_part_bound bound;
+	struct sql_part_key key;
+
+	if (!parent || !t->partitioning.bound)
+		return NULL;
+	TRY(sql_part_key_bind(a, env, parent, parent, &key));
+	for (uint32_t i = 0; i < key.n; i++)
+		key.values[i] = ex_column(
+		    a, i, gw_restore_source_type(r, key.values[i]->type), -1);
+	key.orders = key.values;
+	TRY(sql_part_bound_decode(a, env, &key, t, &bound));
+	for (uint32_t i = 0; i < bound.n; i++) {
+		TRY(gw_restore_value(r, a, &bound.from[i].value));
+		if (bound.to)
+			TRY(gw_restore_value(r, a, &bound.to[i].value));
+	}
+	t->partitioning.bound = sql_part_bound_encode(a, &bound);
+	return NULL;
+}
+
+/* A large change reaches the nodes in several entries, tables before indexes.
+ * Rows are written with the schema version that this change sets, so a node
+ * that accepts them knows all indexes. */
+struct err *
+gw_restore_complete(struct gw_change *ch, void *restore)
+{
+	struct gw_restore *r = restore;
+	struct gw_restore_item *item;
+
+	ch->nothing = true;
+	for (uint32_t at = 0; (item = gw_restore_next(r, &at));) {
+		const struct cl_object *now =
+		    cl_find(ch->catalog, CL_TABLE, item->id);
+		struct cl_object o;
+		struct arena *a;
+
+		if (!now)
+			continue;
+		o = *now;
+		o.u.table.version++;
+		a = arena_new(r->arena, "partition bound");
+		TRY(translate_bound(r, a, &o.u.table));
+		cl_ddl_replace(ch->ddl, &o);
+		ch->nothing = false;
+		arena_free(a);
+		TRY(gw_stmt_breathe(ch->stmt, r->arena));
+	}
+	return NULL;
+}

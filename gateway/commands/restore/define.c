@@ -1,0 +1,257 @@
+/* Rewrites a definition of the backup with the ids of the cluster. Every field
+ * of cluster/catalog.h that holds an id, an OID or a value is handled here,
+ * except for roles (roles.c), placements and partition bounds (create.c). */
+#include "cluster/needs.h"
+#include "cluster/options.h"
+#include "gateway/commands/restore/plan.h"
+#include "gateway/system/objects.h"
+#include "sql/routine/aggregate.h"
+
+/* ---- parts ---- */
+
+static void
+define_references(
+    struct gw_restore *r, const struct cl_reference *list, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		struct cl_reference *x =
+		    GW_MUTABLE(struct cl_reference, &list[i]);
+
+		if (cl_reference_is_label(x))
+			x->qualifier = gw_restore_rank(r, x->id, x->qualifier);
+		if (x->kind == CL_TYPE)
+			x->id = gw_restore_type(r, x->id);
+		else if (cl_kinds[x->kind].is_relation &&
+			 !cl_find(r->source, x->kind, x->id))
+			x->id =
+			    gw_restore_oid(r, x->id); /* a trigger's table */
+		else
+			x->id = gw_restore_id(r, x->kind, x->id);
+		x->schema = gw_restore_id(r, CL_SCHEMA, x->schema);
+	}
+}
+
+static void
+define_sql(struct gw_restore *r, const struct cl_stored_sql *sql)
+{
+	if (sql)
+		define_references(r, sql->references, sql->n_references);
+}
+
+static struct str
+define_default(struct gw_restore *r, struct arena *a, struct str text)
+{
+	size_t at = 0, from, done = 0;
+	struct buf b;
+
+	buf_init(&b, a);
+	for (uint32_t oid; (oid = cl_default_next_oid(text, &at, &from));
+	     done = at)
+		buf_printf(&b, "%.*s'%u'::regclass", (int)(from - done),
+		    text.p + done, gw_restore_oid(r, oid));
+	if (!done)
+		return text;
+	buf_str(&b, str_skip(text, done));
+	return buf_view(&b);
+}
+
+static void
+define_column(struct gw_restore *r, struct arena *a, struct cl_column *c)
+{
+	c->type = gw_restore_type(r, c->type);
+	c->domain = gw_restore_type(r, c->domain);
+	c->default_sql = define_default(r, a, c->default_sql);
+	c->missing = STR_NONE; /* every restored row has its own value */
+	define_references(r, c->default_types, c->n_default_types);
+	define_sql(r, c->generated);
+}
+
+static struct err *
+define_keys(struct gw_restore *r, struct arena *a, struct cl_index *x)
+{
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		struct cl_index_column *c =
+		    GW_MUTABLE(struct cl_index_column, &x->columns[i]);
+
+		c->type = gw_restore_type(r, c->type);
+		TRY(gw_restore_expr(r, a, &c->expr));
+	}
+	define_references(r, x->references, x->n_references);
+	return gw_restore_expr(r, a, &x->where);
+}
+
+/* For links that end if their target is not copied. */
+static uint32_t
+copy_id(struct gw_restore *r, const struct cl_object *o)
+{
+	return o ? gw_restore_item(r, o)->id : 0;
+}
+
+/* ---- kinds ---- */
+
+static void
+define_table(struct gw_restore *r, struct cl_table *t)
+{
+	t->database = gw_restore_id(r, CL_DATABASE, t->database);
+	t->version = 1;
+	t->goes_to = t->row_type = 0;
+	t->replica_index = gw_restore_oid(r, t->replica_index);
+	t->cluster_index = gw_restore_oid(r, t->cluster_index);
+	t->partitioning.parent = gw_restore_oid(r, t->partitioning.parent);
+	define_sql(r, t->partitioning.key);
+	define_sql(r, t->query);
+}
+
+static struct err *
+define_index(struct gw_restore *r, struct arena *a, struct cl_index *x)
+{
+	x->table = gw_restore_id(r, CL_TABLE, x->table);
+	x->inherited_from = gw_restore_oid(r, x->inherited_from);
+	x->version = 0;
+	x->entries_supplied = false;
+	return define_keys(r, a, x);
+}
+
+static void
+define_foreign(struct gw_restore *r, struct cl_foreign *f)
+{
+	f->parent = gw_restore_id(r, CL_TABLE, f->parent);
+	f->key = gw_restore_id(r, CL_INDEX, f->key);
+	f->index = copy_id(r, cl_find(r->source, CL_INDEX, f->index));
+	if (f->inherited_from)
+		f->inherited_from =
+		    copy_id(r, gw_foreign_by_oid(r->source, f->inherited_from));
+}
+
+static void
+define_aggregate(struct gw_restore *r, struct arena *a, struct cl_routine *f)
+{
+	static const char *const options[] = {"stype", "mstype", "sfunc",
+	    "msfunc", "minvfunc", "finalfunc", "mfinalfunc", "combinefunc"};
+
+	for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+		uint32_t oid = sql_aggregate_number(f, options[i]);
+
+		if (!oid)
+			continue;
+		oid = strstr(options[i], "type")
+			  ? gw_restore_type(r, oid)
+			  : gw_restore_id(r, CL_ROUTINE, oid);
+		f->options = cl_options_set(a, f->options, str_c(options[i]),
+		    str_c(arena_printf(a, "%u", oid)));
+	}
+}
+
+static void
+define_routine(struct gw_restore *r, struct arena *a, struct cl_routine *f)
+{
+	for (uint32_t i = 0; i < f->n_args; i++) {
+		struct cl_routine_arg *arg =
+		    GW_MUTABLE(struct cl_routine_arg, &f->args[i]);
+
+		arg->type = gw_restore_type(r, arg->type);
+		define_sql(r, arg->default_value);
+	}
+	f->returns = gw_restore_type(r, f->returns);
+	define_sql(r, &f->body);
+	define_aggregate(r, a, f);
+	cl_routine_sign(a, f);
+}
+
+static void
+define_trigger(struct gw_restore *r, struct cl_trigger *t)
+{
+	t->routine = gw_restore_id(r, CL_ROUTINE, t->routine);
+	t->referenced = gw_restore_oid(r, t->referenced);
+	t->inherited_from = gw_restore_id(r, CL_TRIGGER, t->inherited_from);
+	define_sql(r, t->when);
+}
+
+static struct err *
+define_by_kind(struct gw_restore *r, struct arena *a, struct cl_object *o)
+{
+	switch (o->kind) {
+	case CL_DATABASE:
+	case CL_SCHEMA:
+		break;
+	case CL_TABLE:
+		define_table(r, &o->u.table);
+		break;
+	case CL_INDEX:
+		return define_index(r, a, &o->u.index);
+	case CL_SEQUENCE:
+		o->u.sequence.table =
+		    gw_restore_id(r, CL_TABLE, o->u.sequence.table);
+		break;
+	case CL_FOREIGN:
+		define_foreign(r, &o->u.foreign);
+		break;
+	case CL_VIEW:
+		define_sql(r, &o->u.view.definition);
+		break;
+	case CL_TYPE:
+		define_column(r, a, &o->u.type.base);
+		o->u.type.subtype_diff =
+		    gw_restore_id(r, CL_ROUTINE, o->u.type.subtype_diff);
+		break;
+	case CL_EXTENSION:
+		o->u.extension.schema =
+		    gw_restore_id(r, CL_SCHEMA, o->u.extension.schema);
+		break;
+	case CL_ROUTINE:
+		define_routine(r, a, &o->u.routine);
+		break;
+	case CL_TRIGGER:
+		define_trigger(r, &o->u.trigger);
+		break;
+	case CL_POLICY:
+		define_sql(r, o->u.policy.visible);
+		define_sql(r, o->u.policy.check);
+		break;
+	case CL_STATISTICS:
+		o->u.statistics.table =
+		    gw_restore_oid(r, o->u.statistics.table);
+		return define_keys(r, a, &o->u.statistics.keys);
+	default:
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "restoring a %s is not supported", cl_kind_name(o->kind));
+	}
+	return NULL;
+}
+
+static uint32_t
+parent_of(struct gw_restore *r, const struct gw_restore_item *item)
+{
+	const struct cl_kind_info *kind = &cl_kinds[item->def.kind];
+	uint32_t parent = cl_object_parent_id(&item->def);
+
+	if (kind->attached)
+		return gw_restore_oid(r, parent);
+	if (kind->parent == CL_SCHEMA && item->requested && r->schema)
+		return r->schema;
+	return gw_restore_id(r, kind->parent, parent);
+}
+
+struct err *
+gw_restore_define(struct gw_restore *r, struct arena *a,
+    const struct gw_restore_item *item, struct cl_object *out)
+{
+	const struct cl_column *columns;
+	const struct cl_check *checks;
+	struct buf b;
+	uint32_t n;
+
+	buf_init(&b, a);
+	cl_object_encode(&b, &item->def);
+	*out = (struct cl_object){0};
+	TRY(cl_object_decode(a, item->def.kind, item->id, buf_view(&b), out));
+	if (cl_kinds[out->kind].parent_at)
+		CL_FIELD(uint32_t, out, parent_at) = parent_of(r, item);
+	if (cl_kinds[out->kind].oid_at)
+		CL_FIELD(uint32_t, out, oid_at) = 0;
+	for (columns = cl_object_columns(out, &n); n; n--)
+		define_column(r, a, GW_MUTABLE(struct cl_column, columns++));
+	for (checks = cl_object_checks(out, &n); n; n--)
+		define_sql(r, &checks++->condition);
+	return define_by_kind(r, a, out);
+}

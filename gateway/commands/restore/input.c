@@ -1,0 +1,324 @@
+/* An external sort brings together the versions of a row, newest first, and
+ * then its chunks. Most rows of the base bypass the sort: the segments are read
+ * first, and a Bloom filter of their keys shows which rows have no other
+ * version. */
+#include "gateway/commands/restore/input.h"
+
+#include "expr/large.h"
+#include "expr/series/layout.h"
+#include "gateway/worker/worker.h"
+#include "sql/exec/exec_int.h"
+
+#define PAGE_BYTES  (1u << 20) /* read between two checks for a cancel */
+#define FILTER_BITS (1u << 23)
+
+struct gw_backup_input {
+	struct gw_portal *portal;
+	struct arena *files; /* a root, since another thread uses it */
+	const char *address;
+	uint64_t us;
+	struct cl_cut *cut;
+
+	const struct map *tables;
+	struct buf page; /* each: whether it is of the base, key, value */
+	bool ended;
+	struct err *error;
+};
+
+struct pass {
+	struct gw_backup_input *in;
+	struct arena *arena;
+	gw_input_visit *visit;
+	void *arg;
+	uint8_t *changed; /* the filter */
+	struct sql_sorter *sorter;
+	struct buf key, record;
+
+	struct arena *large; /* of the row that waits for its chunks */
+	struct str large_key, large_value;
+	struct map *chunks; /* primary key -> struct str */
+};
+
+struct err *
+gw_input_malformed(struct arena *a, const struct cl_table *t)
+{
+	return ERR(a, ERRCODE_DATA_CORRUPTED,
+	    "the backup has a malformed or incomplete row of \"%.*s\"",
+	    STR_FMT(t->name));
+}
+
+struct sql_sorter *
+gw_input_sorter(struct gw_portal *p, struct arena *a)
+{
+	struct sql_exec *x = NEW(a, struct sql_exec);
+
+	*x = (struct sql_exec){.arena = a,
+	    .work = arena_new(a, "restore sort"),
+	    .env = &p->env,
+	    .src = gw_source_new(a, &p->stmt)};
+	return sql_sorter_new(x, 1, 0);
+}
+
+static const struct cl_table *
+table_of(const struct gw_backup_input *in, struct str key)
+{
+	uint32_t id = gw_input_table_id(key);
+
+	return map_get(in->tables, MAP_KEY(&id));
+}
+
+/* The reader of the files has checked the header. */
+static struct cl_row_head
+header_of(struct str value)
+{
+	struct cl_row_head h = {0};
+
+	(void)cl_row_head(value, &h);
+	return h;
+}
+
+/* ---- file work, on another thread ---- */
+
+static void
+open_files(void *arg)
+{
+	struct gw_backup_input *in = arg;
+	struct filestore *store = in->portal->stmt.worker->simulated_store;
+
+	if (!store)
+		in->error =
+		    filestore_open(in->files, in->address, false, &store);
+	if (!in->error)
+		in->error =
+		    cl_cut_open_unmerged(store, in->files, in->us, &in->cut);
+}
+
+static void
+read_page(void *arg)
+{
+	struct gw_backup_input *in = arg;
+	cl_stamp until = cl_cut_source(in->cut)->stamp;
+	struct str key, value;
+
+	in->page.len = 0;
+	for (size_t n = 0; n < PAGE_BYTES; n += key.len + value.len) {
+		in->error = cl_cut_next_version(in->cut, &key, &value);
+		in->ended = in->error || !key.len;
+		if (in->ended)
+			return;
+		if (!table_of(in, key) || header_of(value).stamp > until)
+			continue;
+		buf_u8(&in->page, cl_cut_in_base(in->cut));
+		buf_lenstr(&in->page, key);
+		buf_lenstr(&in->page, value);
+	}
+}
+
+static struct err *
+offload(struct gw_backup_input *in, void (*fn)(void *arg))
+{
+	struct gw_portal *p = in->portal;
+
+	filestore_offload(p->stmt.worker->world, p->stmt.end_us, fn, in);
+	TRY(gw_stmt_breathe(&p->stmt, p->arena));
+	return in->error ? err_copy(p->arena, in->error) : NULL;
+}
+
+static void
+close_files(void *arg)
+{
+	arena_free(arg);
+}
+
+struct err *
+gw_input_open(struct gw_portal *p, const char *address, uint64_t us,
+    struct gw_backup_input **out)
+{
+	struct gw_backup_input *in = *out =
+	    NEW(p->arena, struct gw_backup_input);
+
+	*in = (struct gw_backup_input){.portal = p,
+	    .files = arena_new(NULL, "backup files"),
+	    .address = address,
+	    .us = us};
+	arena_cleanup(p->arena, close_files, in->files);
+	buf_init(&in->page, in->files);
+	return offload(in, open_files);
+}
+
+const struct cl_backup_source *
+gw_input_source(const struct gw_backup_input *in)
+{
+	return cl_cut_source(in->cut);
+}
+
+/* ---- before the sort ---- */
+
+static struct err *
+sort_version(struct pass *x, struct str key, struct str value)
+{
+	struct str pk = str_skip(key, CL_KEY_PREFIX);
+	bool chunk = cl_is_chunk(pk);
+	struct str owner = chunk ? cl_chunk_owner(pk) : pk;
+	struct val record;
+
+	x->key.len = x->record.len = 0;
+	buf_be32(&x->key, gw_input_table_id(key));
+	cl_key_bytes(&x->key, CL_TAG_NONE, CL_KEY_ASC, owner);
+	buf_u8(&x->key, chunk);
+	if (chunk)
+		buf_str(&x->key, str_skip(pk, 1 + owner.len));
+	buf_be64(&x->key, ~header_of(value).stamp);
+	buf_lenstr(&x->record, key);
+	buf_lenstr(&x->record, value);
+	record = val_str(EX_BYTEA, buf_view(&x->record));
+	return sql_sorter_add(x->sorter, buf_view(&x->key), &record);
+}
+
+static struct err *
+take_version(struct pass *x, bool in_base, struct str key, struct str value)
+{
+	uint64_t bit = cl_token(key) % FILTER_BITS;
+	uint8_t *byte = &x->changed[bit / 8], mask = (uint8_t)(1u << bit % 8);
+
+	if (!in_base)
+		*byte |= mask;
+	if (*byte & mask || cl_row_is_large(value) || cl_key_is_chunk(key) ||
+	    ex_is_series(table_of(x->in, key)))
+		return sort_version(x, key, value);
+	return x->visit(x->arg, key, value);
+}
+
+static struct err *
+read_files(struct pass *x)
+{
+	struct gw_backup_input *in = x->in;
+
+	do {
+		TRY(offload(in, read_page));
+		for (struct cur c = cur_of(buf_view(&in->page)); c.left;) {
+			bool in_base = cur_u8(&c);
+			struct str key = cur_lenstr(&c);
+
+			TRY(take_version(x, in_base, key, cur_lenstr(&c)));
+			TRY(gw_stmt_breathe(&in->portal->stmt, x->arena));
+		}
+	} while (!in->ended);
+	return NULL;
+}
+
+/* ---- after the sort ---- */
+
+static struct err *
+read_chunks(void *arg, struct str pk, const struct ex_large *v, struct buf *out,
+    bool *whole)
+{
+	struct pass *x = arg;
+
+	for (uint32_t i = 0; *whole && i < ex_large_chunks(v); i++) {
+		const struct str *row;
+		struct str bytes;
+
+		x->record.len = 0;
+		cl_chunk_key(&x->record, pk, v->id, i);
+		row = map_get(x->chunks, buf_view(&x->record));
+		*whole = row && cl_chunk_bytes(*row, &bytes);
+		if (*whole)
+			buf_str(out, bytes);
+	}
+	return NULL;
+}
+
+static struct err *
+finish_large_row(struct pass *x)
+{
+	const struct ex_chunk_reader reader = {read_chunks, x};
+	const struct cl_table *t = table_of(x->in, x->large_key);
+	struct arena *a = arena_new(x->arena, "large row");
+	struct str key = arena_str(a, x->large_key), row;
+	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns + 1), n = 0;
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (!(t->columns[i].flags & CL_COL_DROPPED))
+			ids[n++] = t->columns[i].id;
+	TRY(ex_large_fill(a, &reader, str_skip(key, CL_KEY_PREFIX),
+	    x->large_value, ids, n, &row));
+	if (!row.len)
+		return gw_input_malformed(a, t);
+	arena_reset(x->large);
+	x->chunks = NULL;
+	TRY(x->visit(x->arg, key, row));
+	arena_free(a);
+	return NULL;
+}
+
+static struct err *
+take_live(struct pass *x, struct str key, struct str value)
+{
+	if (cl_key_is_chunk(key)) {
+		if (!x->chunks)
+			return NULL;
+		value = arena_str(x->large, value);
+		map_put(x->chunks, str_skip(key, CL_KEY_PREFIX),
+		    arena_dup(x->large, &value, sizeof value));
+		return arena_check(x->large);
+	}
+	if (x->chunks)
+		TRY(finish_large_row(x));
+	if (!cl_row_is_large(value))
+		return x->visit(x->arg, key, value);
+	x->large_key = arena_str(x->large, key);
+	x->large_value = arena_str(x->large, value);
+	x->chunks = map_new(x->large);
+	return NULL;
+}
+
+static struct err *
+read_sorted(struct pass *x)
+{
+	for (x->key.len = 0;;) {
+		struct str order, key, value;
+		struct val *record;
+		struct cur c;
+
+		TRY(gw_stmt_breathe(&x->in->portal->stmt, x->arena));
+		TRY(sql_sorter_next(x->sorter, &order, &record));
+		if (!record)
+			return x->chunks ? finish_large_row(x) : NULL;
+		order.len -= sizeof(cl_stamp);
+		if (str_eq(order, buf_view(&x->key)))
+			continue;
+		x->key.len = 0;
+		buf_str(&x->key, order);
+		c = cur_of(record->u.s);
+		key = cur_lenstr(&c);
+		value = cur_lenstr(&c);
+		if (!(header_of(value).flags & CL_ROW_TOMBSTONE))
+			TRY(take_live(x, key, value));
+	}
+}
+
+struct err *
+gw_input_rows(struct gw_backup_input *in, const struct map *tables,
+    gw_input_visit *visit, void *arg)
+{
+	const uint32_t objects = CL_TABLE_OBJECTS;
+	struct arena *a = arena_new(in->portal->arena, "backup rows");
+	struct pass x = {.in = in,
+	    .arena = a,
+	    .visit = visit,
+	    .arg = arg,
+	    .changed = arena_alloc(a, FILTER_BITS / 8),
+	    .sorter = gw_input_sorter(in->portal, a),
+	    .large = arena_new(a, "chunks")};
+
+	buf_init(&x.key, a);
+	buf_init(&x.record, a);
+	in->tables = tables;
+	cl_cut_rewind(in->cut,
+	    map_count(tables) == 1 && map_get(tables, MAP_KEY(&objects)));
+	TRY(read_files(&x));
+	TRY(read_sorted(&x));
+	arena_free(a);
+	return NULL;
+}

@@ -1,0 +1,43 @@
+/* Reads the catalog and the rows of a backup or an archive as of one time.
+ * Memory is bounded by the catalog, work_mem and the largest row. */
+#ifndef GATEWAY_COMMANDS_RESTORE_INPUT_H
+#define GATEWAY_COMMANDS_RESTORE_INPUT_H
+
+#include "base/map.h"
+#include "cluster/backup/reader.h"
+#include "gateway/session/portal.h"
+#include "sql/exec/spill/sorter.h"
+
+struct gw_backup_input;
+
+/* Opens the state at a Unix microsecond, or CL_CUT_LATEST. The input and all
+ * errors live as long as the portal. */
+struct err *gw_input_open(struct gw_portal *p, const char *address, uint64_t us,
+    struct gw_backup_input **out);
+const struct cl_backup_source *gw_input_source(
+    const struct gw_backup_input *in);
+
+/* Takes a live row with its whole key. Its large values have no pointers. */
+typedef struct err *gw_input_visit(void *arg, struct str key, struct str value);
+/* Visits each row of the tables in a map from id to struct cl_table. The rows
+ * of a time-series table come together and in key order. */
+struct err *gw_input_rows(struct gw_backup_input *in, const struct map *tables,
+    gw_input_visit *visit, void *arg);
+
+/* Reads the catalog with exactly the committed schema changes. */
+struct err *gw_input_catalog(struct gw_portal *p, struct gw_backup_input *in,
+    const struct cl_catalog **out);
+
+/* Returns a sorter of single bytea values, which lives in `a`. */
+struct sql_sorter *gw_input_sorter(struct gw_portal *p, struct arena *a);
+struct err *gw_input_malformed(struct arena *a, const struct cl_table *t);
+
+static inline uint32_t
+gw_input_table_id(struct str key)
+{
+	struct cur c = cur_of(key);
+
+	return cur_be32(&c);
+}
+
+#endif

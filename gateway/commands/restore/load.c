@@ -1,0 +1,322 @@
+/* Converts the backup's rows to rows of the copies. Keys, shards, chunks and
+ * the entries of unique and global indexes are all computed again, because the
+ * values may change. Checks and foreign keys held in the backup, and are not
+ * tested. */
+#include "expr/index.h"
+#include "expr/large.h"
+#include "expr/seq_row.h"
+#include "expr/series/layout.h"
+#include "expr/table.h"
+#include "gateway/commands/restore/plan.h"
+#include "gateway/commands/restore/samples.h"
+#include "gateway/worker/stats.h"
+#include "gateway/worker/worker.h"
+#include "sql/partition/tree.h"
+
+/* A table or sequence and its copy. Their columns have the same positions. */
+struct target {
+	struct cl_table from;
+	const struct cl_table *to;
+	bool sequence;
+	uint32_t *ids, n_ids; /* of the columns that are not dropped */
+	struct ex_index **indexes;
+	uint32_t n_indexes, indexes_cap;
+	/* Its partition tree, if translated rows may belong to another leaf. */
+	const struct sql_part_node *tree;
+	uint64_t rows;
+};
+
+struct load {
+	struct gw_restore *r;
+	const struct sql_env *env;
+	struct world *world;
+	struct arena *row;
+	struct map *sources; /* the backup's id -> target.from */
+	struct map *copies;  /* the copy's id -> struct target */
+	struct gw_writer *writer;
+	struct gw_samples *samples;
+	const struct cl_table *packing; /* the table of write_chunk */
+};
+
+/* ---- preparation ---- */
+
+static struct err *
+add_target(struct load *l, const struct gw_restore_item *item)
+{
+	const struct cl_catalog *c = l->env->catalog;
+	struct arena *a = l->r->arena;
+	struct target *t = NEW(a, struct target);
+	const struct cl_index *x;
+
+	t->sequence = item->def.kind == CL_SEQUENCE;
+	if (t->sequence) {
+		struct cl_table to =
+		    ex_seq_table(cl_catalog_sequence(c, item->id));
+
+		t->from = ex_seq_table(&item->def.u.sequence);
+		t->to = arena_dup(a, &to, sizeof to);
+	} else {
+		t->from = item->def.u.table;
+		t->to = cl_catalog_table(c, item->id);
+	}
+	ASSERT(t->to && t->to->n_columns == t->from.n_columns);
+	t->ids = NEW_N(a, uint32_t, t->from.n_columns);
+	for (uint32_t i = 0; i < t->from.n_columns; i++)
+		if (!(t->from.columns[i].flags & CL_COL_DROPPED))
+			t->ids[t->n_ids++] = t->from.columns[i].id;
+	for (size_t at = 0; (x = cl_index_each(c, item->id, &at));) {
+		t->indexes = arena_more(a, t->indexes, t->n_indexes,
+		    &t->indexes_cap, sizeof(struct ex_index *));
+		TRY(ex_index_open(a, t->to, x, &t->indexes[t->n_indexes++]));
+	}
+	map_put(l->sources, MAP_KEY(&t->from.id), &t->from);
+	map_put(l->copies, MAP_KEY(&item->id), t);
+	return gw_stmt_breathe(&l->r->portal->stmt, a);
+}
+
+/* The hash of a key depends on the OIDs in it, so rows below such a key are
+ * routed again. */
+static void
+mark_rerouted(struct load *l, const struct sql_part_node *root,
+    const struct sql_part_node *node, bool rerouted)
+{
+	struct target *t = map_get(l->copies, MAP_KEY(&node->table->id));
+
+	t->tree = rerouted ? root : NULL;
+	for (uint32_t i = 0; i < node->key.n; i++)
+		rerouted |= gw_restore_translates(node->key.values[i]->type);
+	for (uint32_t i = 0; i < node->n_children; i++)
+		mark_rerouted(l, root, node->children[i], rerouted);
+}
+
+static struct err *
+prepare(struct load *l)
+{
+	const struct gw_restore_item *item;
+	const struct sql_part_node *tree;
+	void *each;
+
+	for (uint32_t at = 0; (item = gw_restore_next(l->r, &at));)
+		if (item->def.kind == CL_TABLE || item->def.kind == CL_SEQUENCE)
+			TRY(add_target(l, item));
+	for (size_t at = 0; map_next(l->copies, &at, NULL, &each);) {
+		const struct cl_table *t = ((struct target *)each)->to;
+
+		if (!t->partitioning.strategy || t->partitioning.parent)
+			continue;
+		TRY(sql_part_load(l->r->arena, l->env, t, &tree));
+		mark_rerouted(l, tree, tree, false);
+	}
+	return NULL;
+}
+
+/* ---- partitions ---- */
+
+/* Arranges a row for another table of its tree, with a new hidden key. */
+static struct val *
+rearrange(struct load *l, const struct cl_table *from, const struct val *row,
+    const struct cl_table *to)
+{
+	struct val *out = NEW_N(l->row, struct val, to->n_columns);
+
+	for (uint32_t i = 0; i < to->n_columns; i++) {
+		const struct cl_column *c = &to->columns[i];
+		const struct cl_column *same =
+		    sql_column_visible(c) ? cl_table_column(from, c->name)
+					  : NULL;
+
+		out[i] = same ? row[same - from->columns] : val_null(c->type);
+		if (c->flags & CL_COL_HIDDEN && cl_table_in_key(to, c->id)) {
+			uint64_t random = world_random_u64(l->world);
+
+			out[i] = val_int(c->type,
+			    (int64_t)(c->type == EX_INT8 ? random
+							 : random % INT32_MAX));
+		}
+	}
+	return out;
+}
+
+static struct err *
+reroute(struct load *l, struct target **t, struct val **row)
+{
+	const struct sql_part_node *root = (*t)->tree, *leaf;
+	const struct ex_ctx ctx = {.arena = l->row,
+	    .env = l->env->ex,
+	    .row = rearrange(l, (*t)->to, *row, root->table),
+	    .n_row = root->table->n_columns};
+
+	TRY(sql_part_descend(&ctx, root, &leaf));
+	if (leaf->key.strategy)
+		return ERR(l->row, ERRCODE_CHECK_VIOLATION,
+		    "no partition of relation \"%.*s\" found for a restored "
+		    "row",
+		    STR_FMT(leaf->table->name));
+	if (leaf->table->id == (*t)->to->id)
+		return NULL;
+	*row = rearrange(l, (*t)->to, *row, leaf->table);
+	*t = map_get(l->copies, MAP_KEY(&leaf->table->id));
+	return NULL;
+}
+
+/* ---- one row ---- */
+
+static uint64_t
+new_value_id(void *arg)
+{
+	return world_random_u64(((struct load *)arg)->world);
+}
+
+static struct err *
+write_chunk(void *arg, struct str pk, struct str row)
+{
+	struct load *l = arg;
+
+	return gw_writer_put(l->writer, l->packing, pk, row);
+}
+
+static struct err *
+write_values(struct load *l, const struct cl_table *t, struct str pk,
+    const struct val *row)
+{
+	const struct ex_packing p = {.arena = l->row,
+	    .table = t,
+	    .row_max = l->env->row_max,
+	    .pk = pk,
+	    .new_id = new_value_id,
+	    .write = write_chunk,
+	    .arg = l};
+	bool may_pack = ex_large_allowed(l->env->catalog, t);
+	struct str value;
+	struct buf b;
+
+	buf_init(&b, l->row);
+	TRY(ex_table_row(l->row, t, row, may_pack ? SIZE_MAX : p.row_max, &b));
+	value = buf_view(&b);
+	if (ex_is_series(t))
+		return gw_samples_pack(l->samples, t, pk, value);
+	l->packing = t;
+	if (may_pack &&
+	    (value.len > ex_large_target(t) || value.len > p.row_max))
+		TRY(ex_large_pack(&p, value, &value));
+	return gw_writer_put(l->writer, t, pk, value);
+}
+
+/* The nodes derive local indexes, and must not meet a row without a key. */
+static struct err *
+write_entry(struct load *l, const struct ex_index *x, struct str pk,
+    const struct val *row)
+{
+	const struct cl_table *entries = ex_index_definition(x)->entries;
+	struct ex_entry entry;
+	struct buf key;
+	bool in;
+
+	buf_init(&key, l->row);
+	TRY(ex_index_key(l->row, x, row, pk, &key, &in));
+	if (!entries)
+		return NULL;
+	TRY(ex_index_entry(l->row, x, row, pk, &entry));
+	return entry.in ? write_values(l, entries, entry.key, entry.vals)
+			: NULL;
+}
+
+static struct err *
+write_row(struct load *l, struct target *t, const struct val *row)
+{
+	struct val columns[CL_KEY_COLUMNS_MAX];
+	struct buf pk;
+
+	for (uint32_t i = 0; i < t->to->n_pkey; i++)
+		columns[i] = row[cl_table_column_id(t->to, t->to->pkey[i]) -
+				 t->to->columns];
+	buf_init(&pk, l->row);
+	TRY(ex_table_key(l->row, t->to, columns, &pk));
+	for (uint32_t i = 0; i < t->n_indexes; i++)
+		TRY(write_entry(l, t->indexes[i], buf_view(&pk), row));
+	t->rows++;
+	return write_values(l, t->to, buf_view(&pk), row);
+}
+
+static struct target *
+target_of(const struct load *l, struct str key)
+{
+	uint32_t id = gw_input_table_id(key);
+
+	return CONTAINER(
+	    map_get(l->sources, MAP_KEY(&id)), struct target, from);
+}
+
+static struct err *
+convert_row(void *arg, struct str key, struct str value)
+{
+	struct load *l = arg;
+	struct target *t = target_of(l, key);
+	struct val *read = NEW_N(l->row, struct val, t->n_ids);
+	struct val *row = NEW_N(l->row, struct val, t->from.n_columns);
+
+	TRY((t->from.open ? ex_table_read_stored : ex_table_read)(l->row,
+	    &t->from, str_skip(key, CL_KEY_PREFIX), value, t->ids, t->n_ids,
+	    read));
+	for (uint32_t i = 0; i < t->from.n_columns; i++) {
+		const struct cl_column *c = &t->from.columns[i];
+
+		row[i] =
+		    c->flags & CL_COL_DROPPED ? val_null(c->type) : *read++;
+		TRY(gw_restore_value(l->r, l->row, &row[i]));
+	}
+	if (t->sequence)
+		ex_seq_vals(t->to->id, ex_seq_state_of(row), row);
+	if (t->tree)
+		TRY(reroute(l, &t, &row));
+	TRY(write_row(l, t, row));
+	arena_reset(l->row);
+	return NULL;
+}
+
+static struct err *
+take_stored(void *arg, struct str key, struct str value)
+{
+	struct load *l = arg;
+	const struct cl_table *t = &target_of(l, key)->from;
+
+	return ex_is_series(t) ? gw_samples_merge(l->samples, t, key, value)
+			       : convert_row(l, key, value);
+}
+
+struct err *
+gw_restore_load(struct gw_restore *r)
+{
+	struct gw_portal *p = r->portal;
+	struct load l = {.r = r,
+	    .env = &p->env,
+	    .world = p->stmt.worker->world,
+	    .row = arena_new(r->arena, "row"),
+	    .sources = map_new(r->arena),
+	    .copies = map_new(r->arena),
+	    .writer = gw_writer_new(&p->stmt, r->arena)};
+	void *each;
+
+	l.samples = gw_samples_new(p, l.writer, convert_row, &l);
+	TRY(prepare(&l));
+	r->dangling = false;
+	TRY(gw_input_rows(r->input, l.sources, take_stored, &l));
+	TRY(gw_samples_finish(l.samples));
+	TRY(gw_writer_flush(l.writer));
+	if (r->dangling)
+		err_detail(
+		    gw_restore_report(r, true,
+			"some restored values name objects that do not exist"),
+		    "These values of regclass or a similar type keep their "
+		    "numbers from the backup.");
+	for (size_t at = 0; map_next(l.copies, &at, NULL, &each);) {
+		const struct target *t = each;
+
+		if (t->sequence)
+			continue;
+		gw_stats_wrote(p->stmt.worker->stats, t->to->id, t->rows);
+		r->tables++;
+		r->rows += t->rows;
+	}
+	return NULL;
+}

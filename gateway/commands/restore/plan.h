@@ -1,0 +1,111 @@
+/* What a RESTORE makes of each object of the backup
+ * (doc/internals/online-restore.md). */
+#ifndef GATEWAY_COMMANDS_RESTORE_PLAN_H
+#define GATEWAY_COMMANDS_RESTORE_PLAN_H
+
+#include "cluster/catalog_kind.h"
+#include "cluster/oid.h"
+#include "gateway/commands/restore/input.h"
+#include "gateway/schema/ddl_int.h"
+
+struct gw_restore_item {
+	struct cl_object def; /* with the ids of the backup */
+	/* A copy is created, or the cluster's own object of that name stands
+	 * in, or neither. */
+	bool copied;
+	const struct cl_object *existing;
+	bool requested;    /* the database or table, or a part of it */
+	bool needed;       /* by a copy */
+	bool as_type;      /* copies have values of its type */
+	uint32_t id;       /* of the copy */
+	struct map *ranks; /* of an existing enum: rank -> struct str */
+};
+
+struct gw_restore {
+	struct gw_portal *portal;
+	struct gw_backup_input *input;
+	const struct cl_catalog *source;
+	bool same_cluster;
+	const struct cl_object *root; /* the database or table in `source` */
+	const struct cl_object *database; /* `root`, or its database */
+	struct str name;                  /* of its copy */
+	uint32_t schema;                  /* of its copy; 0: as in the backup */
+
+	/* Each attempt to create the objects starts these again. */
+	struct arena *arena;
+	const struct cl_catalog *target; /* without the copies */
+	struct map *items;               /* by id in the backup */
+	struct gw_restore_item **work;   /* the requested and needed ones */
+	uint32_t n_work, work_cap;
+	struct map *names; /* that copies have taken */
+	struct err **reports;
+	uint32_t n_reports, reports_cap;
+	bool dangling; /* a value names an object that the cluster lacks */
+
+	uint64_t tables, rows;
+};
+
+/* ---- select.c ---- */
+
+/* Decides which objects are copied, and gives them ids. */
+struct err *gw_restore_select(struct gw_restore *r, struct gw_change *ch);
+/* Returns the next copied item, or NULL; *at starts at 0. */
+struct gw_restore_item *gw_restore_next(
+    const struct gw_restore *r, uint32_t *at);
+/* Queues a notice or warning for the client, and returns it. */
+struct err *gw_restore_report(struct gw_restore *r, bool warning,
+    const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+/* Describes an object of the backup: "table public.t". */
+const char *gw_restore_describe(
+    const struct gw_restore *r, const struct cl_object *o);
+
+/* ---- match.c ---- */
+
+/* Returns the item of an object of the backup. A new one is not copied. */
+struct gw_restore_item *gw_restore_item(
+    struct gw_restore *r, const struct cl_object *o);
+/* 42804 unless item->existing can stand in for the backup's object. */
+struct err *gw_restore_check_match(
+    struct gw_restore *r, struct gw_restore_item *item);
+
+/* ---- translate.c ---- */
+
+/* Each returns the cluster's number for one of the backup. That of a built-in
+ * or unknown object is unchanged. */
+uint32_t gw_restore_id(struct gw_restore *r, enum cl_kind kind, uint32_t id);
+uint32_t gw_restore_oid(struct gw_restore *r, uint32_t relation);
+uint32_t gw_restore_type(struct gw_restore *r, uint32_t type);
+/* The inverse of gw_restore_type, for a type that a copy uses. */
+uint32_t gw_restore_source_type(struct gw_restore *r, uint32_t type);
+struct str gw_restore_rank(
+    struct gw_restore *r, uint32_t type, struct str rank);
+/* Whether the bytes of a value of this type may depend on the catalog. */
+bool gw_restore_translates(uint32_t type);
+struct err *gw_restore_value(
+    struct gw_restore *r, struct arena *a, struct val *v);
+/* Translates an encoded expression, which may be empty. */
+struct err *gw_restore_expr(
+    struct gw_restore *r, struct arena *a, struct str *encoded);
+
+/* ---- define.c ---- */
+
+/* Makes the definition of an item's copy in `a`, except for its name, roles and
+ * placement. It shares no memory, so the caller may change every part. */
+struct err *gw_restore_define(struct gw_restore *r, struct arena *a,
+    const struct gw_restore_item *item, struct cl_object *out);
+#define GW_MUTABLE(type, pointer) ((type *)(uintptr_t)(pointer))
+
+/* ---- roles.c ---- */
+
+/* Translates the roles in such a definition, and creates the missing ones. */
+void gw_restore_roles(
+    struct gw_restore *r, struct gw_change *ch, struct cl_object *o);
+
+/* ---- the steps; all but the load are for gw_change_run ---- */
+
+struct err *gw_restore_create(struct gw_change *ch, void *restore);
+struct err *gw_restore_complete(struct gw_change *ch, void *restore);
+struct err *gw_restore_load(struct gw_restore *r);
+struct err *gw_restore_default_privileges(struct gw_change *ch, void *restore);
+
+#endif

@@ -1,0 +1,205 @@
+/* The steps of RESTORE. They run in one transaction of schema changes, so other
+ * sessions see the copies only once they are complete, and a failure or the
+ * death of the gateway drops them. */
+#include "gateway/commands/restore/restore.h"
+
+#include "base/mutate.h"
+#include "expr/datetime/datetime.h"
+#include "gateway/commands/create.h"
+#include "gateway/commands/restore/plan.h"
+#include "gateway/schema/pending.h"
+#include "gateway/system/skaidb/virtual_int.h"
+#include "gateway/txn/temp.h"
+#include "gateway/worker/clock.h"
+#include "gateway/worker/worker.h"
+#include "sql/ast/ast_restore.h"
+#include "sql/bind/system.h"
+#include "sql/system_time.h"
+
+#define UNIX_EPOCH_US (DT_UNIX_DAYS * DT_DAY)
+#define TIME_MAX_US   (DT_DAY * 365 * 8000) /* fits a cluster timestamp */
+
+enum { NAME, TIME, TABLES, ROWS, N_COLUMNS };
+
+const struct sql_column_out *
+gw_restore_columns(uint32_t *n)
+{
+	static const struct sql_column_out columns[N_COLUMNS] = {
+	    [NAME] = {"name", EX_TEXT, -1, 0, 0, 0},
+	    [TIME] = {"time", EX_TIMESTAMPTZ, -1, 0, 0, 0},
+	    [TABLES] = {"tables", EX_INT8, -1, 0, 0, 0},
+	    [ROWS] = {"rows", EX_INT8, -1, 0, 0, 0},
+	};
+
+	*n = N_COLUMNS;
+	return columns;
+}
+
+/* ---- the source ---- */
+
+static struct err *
+wanted_time(struct gw_portal *p, uint64_t *us)
+{
+	struct gw_worker *w = p->stmt.worker;
+	cl_stamp now =
+	    gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world));
+	int64_t time;
+
+	*us = CL_CUT_LATEST;
+	if (!p->plan->prepared->as_of)
+		return NULL;
+	TRY(sql_system_time(p->arena, &p->env, p->plan->prepared, p->params,
+	    (int64_t)cl_stamp_us(now) - UNIX_EPOCH_US, &time));
+	if (time < -UNIX_EPOCH_US || time > TIME_MAX_US)
+		return ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "argument of AS OF SYSTEM TIME is out of range");
+	*us = (uint64_t)(time + UNIX_EPOCH_US);
+	return NULL;
+}
+
+static struct err *
+open_source(struct gw_restore *r, const char *address)
+{
+	struct gw_portal *p = r->portal;
+	const struct cl_cluster *then;
+	uint64_t us;
+
+	TRY(wanted_time(p, &us));
+	TRY(gw_input_open(p, address, us, &r->input));
+	TRY(gw_input_catalog(p, r->input, &r->source));
+	then = cl_catalog_cluster(r->source);
+	r->same_cluster =
+	    memcmp(then->id, cl_catalog_cluster(p->env.catalog)->id,
+		sizeof then->id) == 0;
+	return gw_need_level(
+	    p->stmt.worker, p->arena, then->level, "this backup");
+}
+
+static struct err *
+not_in_backup(const struct gw_restore *r, enum cl_kind kind, struct str name)
+{
+	struct arena *a = r->portal->arena;
+
+	return err_detail(ERR(a, cl_kinds[kind].undefined,
+			      "%s \"%.*s\" does not exist in the backup",
+			      cl_kind_name(kind), STR_FMT(name)),
+	    "The backup was read as of %s.",
+	    cl_backup_time(a, gw_input_source(r->input)->stamp));
+}
+
+static const struct cl_object *
+relation_in(const struct gw_restore *r, struct str schema, const char *name)
+{
+	const struct cl_object *o =
+	    cl_find_name(r->source, CL_SCHEMA, r->database->id, schema);
+
+	return o ? cl_find_relation(r->source, o->id, str_c(name)) : NULL;
+}
+
+static struct err *
+find_table(struct gw_restore *r, const struct sql_name *n)
+{
+	const struct sql_env *env = &r->portal->env;
+
+	r->root = n->schema ? relation_in(r, str_c(n->schema), n->name) : NULL;
+	for (uint32_t i = 0; !n->schema && !r->root && i < env->n_path; i++)
+		r->root = relation_in(
+		    r, sql_schema_name(env->catalog, env->path[i]), n->name);
+	if (!r->root)
+		return not_in_backup(r, CL_TABLE, str_c(n->name));
+	if (r->root->kind != CL_TABLE)
+		return ERR(r->portal->arena, ERRCODE_WRONG_OBJECT_TYPE,
+		    "\"%s\" is not a table", n->name);
+	return NULL;
+}
+
+static struct err *
+find_root(struct gw_restore *r, const struct sql_restore *tree)
+{
+	const char *given =
+	    tree->database ? tree->source.name : tree->source.catalog;
+	struct str name =
+	    given ? str_c(given)
+		  : gw_session_info(r->portal->session).database_name;
+
+	r->root = r->database = cl_find_name(r->source, CL_DATABASE, 0, name);
+	if (!r->database)
+		return not_in_backup(r, CL_DATABASE, name);
+	return tree->database ? NULL : find_table(r, &tree->source);
+}
+
+/* ---- the copy ---- */
+
+static struct err *
+find_target(struct gw_restore *r, const struct sql_restore *tree)
+{
+	struct gw_portal *p = r->portal;
+
+	r->name =
+	    str_c(tree->target.name ? tree->target.name : tree->source.name);
+	if (tree->target.schema)
+		TRY(gw_creation_schema(p, &tree->target, false, &r->schema));
+	if (cl_id_is_temp(r->schema))
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "restoring into a temporary table is not supported");
+	return NULL;
+}
+
+/* Afterwards the portal's catalog has every copy. */
+static struct err *
+change(struct gw_restore *r, struct err *(*decide)(struct gw_change *, void *))
+{
+	struct gw_portal *p = r->portal;
+	struct cl_catalog *now;
+
+	gw_stmt_progress(&p->stmt);
+	TRY(gw_change_run(&p->stmt, p->arena, decide, r));
+	now = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	cl_catalog_keep(now, p->arena);
+	p->stmt.catalog = p->env.catalog = now;
+	return gw_pending_check(p->stmt.pending, p->arena);
+}
+
+static struct err *
+copy(struct gw_restore *r)
+{
+	struct gw_portal *p = r->portal;
+
+	TRY(gw_ddl_default_slots(&p->stmt, p->arena));
+	TRY(gw_pending_begin(&p->stmt, p->arena));
+	TRY(change(r, gw_restore_create));
+	TRY(change(r, gw_restore_complete));
+	if (mutate("restore_published_early"))
+		TRY(gw_pending_commit(p->stmt.pending, p->arena, NULL));
+	TRY(gw_restore_load(r));
+	return change(r, gw_restore_default_privileges);
+}
+
+struct err *
+gw_util_restore(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_restore *tree = p->st->stmt->u.restore;
+	struct gw_restore r = {
+	    .portal = p, .arena = arena_new(p->arena, "restore")};
+	struct val *v;
+
+	if (!gw_session_info(s).superuser)
+		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "must be superuser to restore from a backup");
+	TRY(gw_need_level(
+	    p->stmt.worker, p->arena, CL_LEVEL_SAFETY, "RESTORE"));
+	TRY(find_target(&r, tree));
+	TRY(open_source(&r, tree->address));
+	TRY(find_root(&r, tree));
+	/* The client gets the result only after the commit. */
+	TRY(gw_pending_commit(p->stmt.pending, p->arena, copy(&r)));
+	for (uint32_t i = 0; i < r.n_reports; i++)
+		gw_session_notice(s, r.reports[i]);
+	p->rows = gw_rows_new(p->arena, N_COLUMNS);
+	v = gw_rows_add(p->rows);
+	v[NAME] = val_str(EX_TEXT, arena_str(p->arena, r.name));
+	v[TIME] = gw_virtual_time(cl_stamp_us(gw_input_source(r.input)->stamp));
+	v[TABLES] = gw_virtual_number(r.tables);
+	v[ROWS] = gw_virtual_number(r.rows);
+	return NULL;
+}

@@ -1,0 +1,234 @@
+/* Translates the backup's ids and OIDs, also inside values and expressions. */
+#include "expr/array/array.h"
+#include "expr/range/range.h"
+#include "expr/record/record.h"
+#include "gateway/commands/restore/plan.h"
+#include "sql/bind/user_type.h"
+
+/* ---- numbers ---- */
+
+static uint32_t
+id_of(const struct cl_object *o)
+{
+	return o->id;
+}
+
+static uint32_t
+type_id_of(const struct cl_object *o)
+{
+	return o->kind == CL_TABLE ? cl_table_row_type(&o->u.table) : o->id;
+}
+
+/* A copy's id is also its OID and the id of its row type. */
+static uint32_t
+number_of(struct gw_restore *r, const struct cl_object *o,
+    uint32_t (*number)(const struct cl_object *))
+{
+	const struct gw_restore_item *item = gw_restore_item(r, o);
+
+	if (item->copied)
+		return item->id;
+	r->dangling |= !item->existing;
+	return number(item->existing ? item->existing : o);
+}
+
+uint32_t
+gw_restore_id(struct gw_restore *r, enum cl_kind kind, uint32_t id)
+{
+	const struct cl_object *o = cl_find(r->source, kind, id);
+
+	return o ? number_of(r, o, id_of) : id;
+}
+
+/* The index of a primary key has one of the numbers after its table's. */
+uint32_t
+gw_restore_oid(struct gw_restore *r, uint32_t relation)
+{
+	for (uint32_t k = 0; k < GW_TABLE_IDS && k < relation; k++) {
+		const struct cl_object *o =
+		    cl_relation_by_oid(r->source, relation - k);
+
+		if (o && (!k || o->kind == CL_TABLE))
+			return number_of(r, o, cl_object_oid) + k;
+	}
+	return relation;
+}
+
+uint32_t
+gw_restore_type(struct gw_restore *r, uint32_t type)
+{
+	const struct cl_object *o = sql_type_object(r->source, type);
+
+	return o ? (type & ~EX_USER_ID_MAX) | number_of(r, o, type_id_of)
+		 : type;
+}
+
+uint32_t
+gw_restore_source_type(struct gw_restore *r, uint32_t type)
+{
+	for (uint32_t i = 0;
+	     ex_type_kind(type) != EX_KIND_BUILTIN && i < r->n_work; i++) {
+		const struct gw_restore_item *item = r->work[i];
+
+		if ((item->existing ? type_id_of(item->existing) : item->id) ==
+		    ex_user_type_id(type))
+			return (type & ~EX_USER_ID_MAX) |
+			       type_id_of(&item->def);
+	}
+	return type;
+}
+
+struct str
+gw_restore_rank(struct gw_restore *r, uint32_t type, struct str rank)
+{
+	const struct cl_object *o = sql_type_object(r->source, type);
+	const struct map *ranks = o ? gw_restore_item(r, o)->ranks : NULL;
+	const struct str *now = ranks ? map_get(ranks, rank) : NULL;
+
+	return now ? *now : rank;
+}
+
+/* ---- values ---- */
+
+/* The kind of object that the values of a reg* type name, or 0. */
+static enum cl_kind
+named_kind(uint32_t type)
+{
+	switch (type) {
+	case EX_REGCLASS:
+		return CL_TABLE;
+	case EX_REGTYPE:
+		return CL_TYPE;
+	case EX_REGPROC:
+	case EX_REGPROCEDURE:
+		return CL_ROUTINE;
+	case EX_REGNAMESPACE:
+		return CL_SCHEMA;
+	case EX_REGROLE:
+		return CL_ROLE;
+	default:
+		return 0;
+	}
+}
+
+bool
+gw_restore_translates(uint32_t type)
+{
+	return ex_type_kind(type) != EX_KIND_BUILTIN || type == EX_RECORD ||
+	       type == EX_RECORD_ARRAY || named_kind(type) ||
+	       named_kind(ex_type_elem(type));
+}
+
+static uint32_t
+translate_reg(struct gw_restore *r, enum cl_kind kind, uint32_t number)
+{
+	if (kind == CL_TABLE)
+		return gw_restore_oid(r, number);
+	return kind == CL_TYPE ? gw_restore_type(r, number)
+			       : gw_restore_id(r, kind, number);
+}
+
+static struct err *
+translate_array(struct gw_restore *r, struct arena *a, struct val *v)
+{
+	struct ex_array in = ex_array_open(*v);
+	struct arena *each = arena_new(a, "element");
+	struct ex_array_builder out;
+	struct val element;
+
+	ex_array_begin(&out, a, gw_restore_type(r, in.elem));
+	while (ex_array_next(&in, &element)) {
+		TRY(gw_restore_value(r, each, &element));
+		TRY(ex_array_add(&out, element));
+		TRY(gw_stmt_breathe(&r->portal->stmt, a));
+		arena_reset(each);
+	}
+	arena_free(each);
+	return ex_array_finish(&out, a, &in.dims, v);
+}
+
+static struct err *
+translate_record(struct gw_restore *r, struct arena *a, struct val *v)
+{
+	bool named = ex_record_open(*v).named;
+	struct ex_shape names =
+	    named ? ex_record_shape(a, *v) : (struct ex_shape){0};
+	uint32_t n;
+	struct val *fields = ex_record_values(a, *v, &n);
+
+	for (uint32_t i = 0; i < n; i++)
+		TRY(gw_restore_value(r, a, &fields[i]));
+	return ex_record_make(a, gw_restore_type(r, v->type),
+	    named ? &names : NULL, fields, n, v);
+}
+
+static struct err *
+translate_spans(struct gw_restore *r, struct arena *a, struct val *v)
+{
+	struct ex_spans in = ex_spans_of(a, *v);
+	struct ex_spans out = {.type = gw_restore_type(r, in.type),
+	    .subtype = gw_restore_type(r, in.subtype)};
+
+	for (uint32_t i = 0; i < in.n; i++) {
+		TRY(gw_restore_value(r, a, &in.p[i].lower.v));
+		TRY(gw_restore_value(r, a, &in.p[i].upper.v));
+		TRY(ex_spans_add_given(a, &out, in.p[i]));
+	}
+	ex_spans_merge(&out);
+	return ex_spans_finish(a, &out, v);
+}
+
+/* The decoder of the value has limited its nesting. */
+struct err *
+gw_restore_value(struct gw_restore *r, struct arena *a, struct val *v)
+{
+	if (!gw_restore_translates(v->type))
+		return NULL;
+	switch (v->null ? CL_TAG_NONE : ex_type(v->type)->tag) {
+	case CL_TAG_NONE:
+		break;
+	case CL_TAG_ARRAY:
+		return translate_array(r, a, v);
+	case CL_TAG_RECORD:
+		return translate_record(r, a, v);
+	case CL_TAG_RANGE:
+	case CL_TAG_MULTIRANGE:
+		return translate_spans(r, a, v);
+	case CL_TAG_ENUM:
+		v->u.s = gw_restore_rank(r, v->type, v->u.s);
+		break;
+	default:
+		v->u.i =
+		    translate_reg(r, named_kind(v->type), (uint32_t)v->u.i);
+	}
+	v->type = gw_restore_type(r, v->type);
+	return NULL;
+}
+
+/* ---- expressions ---- */
+
+/* ex_decode has limited the depth. */
+static struct err *
+translate_tree(struct gw_restore *r, struct arena *a, struct expr *e)
+{
+	e->type = gw_restore_type(r, e->type);
+	for (uint32_t i = 0; i < e->n_args; i++)
+		TRY(translate_tree(r, a, e->args[i]));
+	return e->node == EX_CONST ? gw_restore_value(r, a, &e->u.con) : NULL;
+}
+
+struct err *
+gw_restore_expr(struct gw_restore *r, struct arena *a, struct str *encoded)
+{
+	struct expr *tree;
+	struct buf b;
+
+	if (!encoded->len)
+		return NULL;
+	TRY(ex_decode(a, *encoded, &tree));
+	TRY(translate_tree(r, a, tree));
+	buf_init(&b, a);
+	ex_encode(&b, tree);
+	*encoded = buf_view(&b);
+	return NULL;
+}

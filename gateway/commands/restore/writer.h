@@ -1,0 +1,18 @@
+/* Writes stored rows into tables that no other session can see, in batches of
+ * single-group proposals. A batch is not atomic, and follows splits and moves.
+ * After an error the caller must drop the tables. */
+#ifndef GATEWAY_COMMANDS_RESTORE_WRITER_H
+#define GATEWAY_COMMANDS_RESTORE_WRITER_H
+
+#include "gateway/worker/stmt.h"
+
+struct gw_writer;
+
+/* The writer and its errors live in `a`. */
+struct gw_writer *gw_writer_new(struct gw_stmt *s, struct arena *a);
+/* Copies the row; `t` must stay valid. 23505 if a key comes twice. */
+struct err *gw_writer_put(struct gw_writer *w, const struct cl_table *t,
+    struct str pk, struct str value);
+struct err *gw_writer_flush(struct gw_writer *w);
+
+#endif

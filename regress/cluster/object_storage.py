@@ -1,0 +1,374 @@
+#!/usr/bin/python3
+"""Backups and archives in S3, on servers that fail or lie, and with encryption."""
+import contextlib
+import itertools
+import os
+import subprocess
+import tempfile
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from urllib.request import Request, urlopen
+
+from lib import TOP, free_ports, main, program
+from claims import check, claim, equal, wait_for
+from restored import Restored, Source
+from s3_lib import KEY_ID, REGION, SECRET, MockS3, RealS3, element, error, real_s3_claim
+
+scratch = tempfile.TemporaryDirectory(prefix="skaidb-objects.")
+ODD = "a b+c&d=é%41<?#"
+SUM = "select count(*), sum(hashtext(id || v)) from t"
+
+
+def key_file(name, *digits):
+    path = os.path.join(scratch.name, name)
+    with open(path, "w") as f:
+        f.writelines(d * 64 + "\n" for d in digits)
+    return path
+
+
+@contextlib.contextmanager
+def loaded(s3, rows=4000, nodes=0, **more):
+    """A server with about 100 incompressible bytes in each row."""
+    settings = s3.settings(**{"s3_part_size": "64kB", "s3_retries": "1", **more})
+    with Source(nodes, groups=1, **settings) as cluster:
+        cluster.query("create table t (id int primary key, v text)")
+        cluster.query("insert into t select i, sha512(i::text::bytea)::text || "
+                      "md5(i::text) from generate_series(1, %s) i", (rows,))
+        yield cluster
+        no_secrets(s3, cluster.query("select * from skaidb.backups"), [
+            cluster.log_lines(n) for n in os.listdir(cluster.dir) if ".log" in n])
+
+
+def no_secrets(s3, *texts):
+    for secret in KEY_ID, SECRET, REGION, "127.0.0.1:%d" % s3.port:
+        check(secret not in str(texts), secret, "appears in", texts)
+
+
+def back_up(cluster, address):
+    """Returns "ok", or the SQLSTATE and the text of the error."""
+    e = cluster.refusal("backup to '%s'" % address)
+    return "%s %s" % (e.pgcode, e) if e else "ok"
+
+
+def says(text, *words):
+    check(all(w in text for w in words), "expected", words, "in", text)
+
+
+def verify(s3, address, expected="all files are intact", **more):
+    p = subprocess.run(
+        [program("skaidb-storage"), "--verify-backup=" + address, *s3.flags(**more)],
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120)
+    says(p.stdout, expected)
+    equal(p.returncode, 0 if "intact" in expected else 1)
+    no_secrets(s3, p.stdout)
+
+
+def restores(s3, address, rows, *options, **more):
+    with Restored(address, *options, *s3.flags(**more)) as copy:
+        equal(copy.query(SUM), rows)
+
+
+def archived_time(cluster):
+    now, = cluster.query("select clock_timestamp()")[0]
+    wait_for(lambda: cluster.query(
+        "select 1 from skaidb.backups where kind = 'archive' and as_of > %s", (now,)),
+        90, "the archive reaches the present")
+    return now
+
+
+def when(s3, applies, fault):
+    s3.fault = lambda r: fault(r) if applies(r) else s3.serve(r)
+
+
+def is_part(r):
+    return "partNumber" in r.query
+
+
+def is_completion(r):
+    return r.command == "POST" and "uploadId" in r.query
+
+
+def is_listing(r):
+    return "list-type" in r.query
+
+
+def writes(name):
+    return lambda r: r.command == "PUT" and name in r.key
+
+
+def lose_first_replies(s3, applies):
+    """Such requests take effect, but only their retries get an answer."""
+    seen = set()
+
+    def fault(r):
+        reply, request = s3.serve(r), (r.command, r.path, r.body)
+        if request in seen:
+            return reply
+        seen.add(request)
+
+    when(s3, applies, fault)
+
+
+@claim
+def an_encrypted_backup_survives_lost_replies():
+    keys = {"backup_key_file": key_file("keys", "1")}
+    with MockS3(page=1) as s3, loaded(s3, **keys) as cluster:
+        lose_first_replies(s3, lambda r: is_completion(r) or writes("catalog")(r))
+        equal(back_up(cluster, s3.url(ODD + "/")), "ok")
+        check(any(q.get("partNumber") == "2" for _, _, q in s3.requests))
+        check(all(data.startswith(b"SKAICRYP") for data in s3.objects.values()))
+        before = dict(s3.objects)
+        says(back_up(cluster, s3.url(ODD)), "58P02", "not empty")
+        check(s3.objects == before and not s3.uploads)
+        restores(s3, s3.url(ODD), cluster.query(SUM), **keys)
+        verify(s3, s3.url(ODD), "backup.key_file is not set")
+
+
+@claim
+def a_full_or_lying_server_fails_the_backup():
+    def changed(change):
+        def fault(r):
+            r.body = change(r.body)
+            return s3.serve(r)
+        return fault
+
+    def without_first_part(xml):
+        return xml[:xml.index(b"<Part>")] + xml.split(b"</Part>", 1)[1]
+
+    def reply(root, **fields):
+        return lambda r: (200, {}, element(root, **fields))
+
+    flipped = changed(lambda data: bytes([data[0] ^ 1]) + data[1:])
+    faults = [
+        (is_part, lambda r: error(507, "XMinioStorageFull"), "53100"),
+        (is_part, lambda r: error(403, "QuotaExceeded"), "53100"),
+        (is_part, lambda r: error(403, KEY_ID), "42501"),
+        (is_part, lambda r: error(503, "SlowDown"), "SlowDown"),
+        (is_part, lambda r: None, "connection to the S3 server failed"),
+        (lambda r: r.query.get("partNumber") == "1", flipped, "other data"),
+        (is_completion, lambda r: error(200, "InternalError"), "InternalError"),
+        (is_completion, reply("CompleteMultipartUploadResult"), "other data"),
+        (is_completion, changed(without_first_part), "other data"),
+        (writes("catalog"), flipped, "other data"),
+        (writes("catalog"), changed(lambda data: data[:-1]), "other data"),
+        (is_listing, reply("ListBucketResult"), "invalid reply"),
+        (is_listing, reply("ListBucketResult", IsTruncated="false"), "does not list"),
+        (is_listing, reply("ListBucketResult", IsTruncated="true",
+                           NextContinuationToken="again"), "invalid reply"),
+        (is_listing, lambda r: (307, {"Location": r.path}, ""), "HTTP 307")]
+    with MockS3() as s3, loaded(s3) as cluster:
+        for applies, fault, expected in faults:
+            when(s3, applies, fault)
+            result = back_up(cluster, s3.url("b"))
+            says(result, expected, s3.url("b"))
+            no_secrets(s3, result)
+            equal((s3.keys(), list(s3.uploads)), ([], []), "left after " + result)
+        # A manifest whose request arrives late must find its files.
+        late = []
+        when(s3, writes("MANIFEST"), late.append)
+        says(back_up(cluster, s3.url("b")), "58030")
+        verify(s3, s3.url("b"), "neither a finished backup")
+        s3.serve(late[0])
+        verify(s3, s3.url("b"))
+
+
+@claim
+def a_hanging_server_holds_up_nothing_else():
+    with MockS3() as s3, loaded(s3, threads="1", s3_timeout="1h") as cluster:
+        when(s3, lambda r: r.key.startswith("slow/") and is_part(r), s3.hang)
+        slow = ThreadPoolExecutor().submit(back_up, cluster, s3.url("slow"))
+        wait_for(lambda: s3.uploads, 30, "the upload starts")
+        cluster.query("create role r password 'hashed beside the loop'")
+        equal(back_up(cluster, s3.url("fast")), "ok")
+        says(back_up(cluster, s3.url("slow")), "58P02")
+        cluster.query("select pg_cancel_backend(pid) from pg_stat_activity "
+                      "where query like 'backup%'")
+        says(slow.result(30), "57014", "user request")
+        equal((s3.keys("slow"), s3.uploads), ([], {}))
+
+
+@claim
+def timeouts_and_a_stop_end_the_wait():
+    with MockS3() as s3:
+        s3.fault = s3.hang
+        with loaded(s3, 1, s3_timeout="200ms") as cluster:
+            says(back_up(cluster, s3.url("b")), "58030", "s3.timeout")
+        with loaded(s3, 1, s3_timeout="1h", drain="100ms",
+                    archive=s3.url("a")) as cluster:
+            cluster.query("alter role postgres set statement_timeout = '1s'")
+            says(back_up(cluster, s3.url("b")), "57014", "statement timeout")
+            cluster.query("alter role postgres reset statement_timeout")
+            slow = ThreadPoolExecutor().submit(back_up, cluster, s3.url("c"))
+            wait_for(lambda: any(k.startswith("c/") for _, k, _ in s3.requests), 30,
+                     "the backup starts")
+            cluster.gateways[0].terminate()
+            check(slow.result(30) != "ok")
+            s3.fault = None
+            cluster.gateways[0].start()
+            cluster.wait_works()
+    verify(s3, s3.url("b"), "connection to the S3 server failed", s3_retries=1)
+
+
+@claim
+def wrong_reads_are_retried_or_reported():
+    def other_range(r):
+        r.headers.replace_header("Range", "bytes=1-100")
+        return s3.serve(r)
+
+    def altered(change, **more):
+        def fault(r):
+            status, headers, body = s3.serve(r)
+            return status, {**headers, **more}, change(body)
+        return fault
+
+    def is_later_range(r):
+        return not r.headers.get("Range", "bytes=0-").startswith("bytes=0-")
+
+    with MockS3() as s3, loaded(s3, 60000) as cluster:
+        equal(back_up(cluster, s3.url("b")), "ok")
+        s3.requests.clear()
+        verify(s3, s3.url("b"))
+        megabytes = sum(map(len, s3.objects.values())) >> 20
+        check(len(s3.requests) <= 3 * len(s3.objects) + megabytes, s3.requests)
+        for fault, expected in [
+                (other_range, "invalid reply"),
+                (altered(lambda b: b[:-1]), "invalid reply"),
+                (altered(lambda b: b + bytes(12 << 20)), "invalid reply"),
+                (altered(bytes, ETag='"other"'), "changed while"),
+                (altered(lambda b: b[::-1]), "invalid backup file")]:
+            when(s3, is_later_range, fault)
+            verify(s3, s3.url("b"), expected, s3_retries=0)
+        turns = itertools.count()
+        when(s3, lambda r: is_later_range(r) and next(turns) % 2, other_range)
+        restores(s3, s3.url("b"), cluster.query(SUM))
+
+
+@claim
+def settings_are_checked_and_hidden():
+    subprocess.run([TOP + "/contrib/make-certificates", scratch.name, "s3",
+                    "127.0.0.1"], check=True, capture_output=True)
+    more = {"s3_ca_file": scratch.name + "/ca.crt", "s3_session_token": "T0KEN/+="}
+    http = "127.0.0.1:%d" % free_ports()
+    with MockS3(certificate=scratch.name + "/s3", token="T0KEN/+=") as s3, \
+            loaded(s3, http_listen=http, **more) as cluster:
+        equal(back_up(cluster, s3.url("b")), "ok")
+        verify(s3, s3.url("b"), **more)
+        says(back_up(cluster, "s3://other/b"), "58030", "no such bucket")
+        for address in "s3://", s3.url("a/../b"), "s3://%s:x@backups/b" % KEY_ID:
+            says(back_up(cluster, address), "22023")
+        for name, value, expected in [
+                ("s3_ca_file", "", "certificate"),
+                ("s3_ca_file", scratch.name + "/none", "could not read s3.ca_file"),
+                ("s3_secret_access_key", "wrong", "SignatureDoesNotMatch"),
+                ("s3_secret_access_key", "", "requires s3.secret_access_key"),
+                ("s3_session_token", "a b", "invalid character"),
+                ("s3_endpoint", "", "no S3 server is configured"),
+                ("s3_endpoint", "127.0.0.1:%d" % s3.port, "must be https://"),
+                ("backup_key_file", key_file("bad", "1", "x"), "line 2 of")]:
+            verify(s3, s3.url("b"), expected, **{**more, name: value})
+        shown = urlopen(Request("http://%s/admin/config" % http, headers={
+            "Authorization": "Basic cG9zdGdyZXM6"})).read().decode()
+        says(shown, "s3.secret_access_key")
+        shown += subprocess.check_output(
+            [program("skaidb"), "--print-config", *s3.flags(**more)], text=True)
+        no_secrets(s3, shown)
+        check(not any(value in shown for value in more.values()))
+
+
+@claim
+def only_the_archive_needs_conditional_writes():
+    def unconditional(r):
+        del r.headers["If-Match"], r.headers["If-None-Match"]
+        return s3.serve(r)
+
+    def together(r):
+        both.wait(30)
+        return unconditional(r)
+
+    with MockS3() as s3:
+        s3.fault = unconditional
+        # libcurl resolves all names under localhost to loopback itself.
+        with loaded(s3, archive=s3.url("a"), s3_path_style="off",
+                    s3_endpoint="http://localhost:%d" % s3.port) as cluster:
+            wait_for(lambda: "conditional writes" in str(cluster.query(
+                "select error from skaidb.backups")), 30, "the archive is refused")
+            both = threading.Barrier(2)
+            s3.fault = lambda r: (
+                together if writes("b/writer")(r) else unconditional)(r)
+            results = ThreadPoolExecutor().map(
+                back_up, [cluster] * 2, [s3.url("b")] * 2)
+            says(str(list(results)), "58P02")
+            when(s3, lambda r: r.headers["If-None-Match"],
+                 lambda r: error(501, "NotImplemented"))
+            equal(back_up(cluster, s3.url("c")), "ok")
+            verify(s3, s3.url("c"))
+
+
+@claim
+def an_archive_continues_across_changes_of_key():
+    archive = scratch.name + "/archive"
+    with MockS3() as s3, loaded(s3, archive=archive) as cluster:
+        archived_time(cluster)
+        for digits in "1", "21":
+            cluster.gateways[0].terminate()
+            cluster.gateways[0].start(
+                "--archive=" + archive, "--archive-interval=100ms",
+                "--backup-key-file=" + key_file("keys", *digits),
+                "--backup-allow-unencrypted")
+            cluster.wait_works()
+            cluster.query("delete from t where id = " + digits)
+            archived_time(cluster)
+        both = key_file("both", "1", "2")
+        verify(s3, archive, "not encrypted", backup_key_file=both)
+        verify(s3, archive, "a key that is not in", backup_allow_unencrypted="on",
+               backup_key_file=key_file("new", "2"))
+        restores(s3, archive, cluster.query(SUM), backup_key_file=both,
+                 backup_allow_unencrypted="on")
+
+
+def check_contract(s3):
+    """Runs the contract of base/filestore.h, which also aborts old uploads."""
+    test = "base/t/filestore_test"
+    built = subprocess.check_output(
+        [TOP + "/contrib/build", os.environ.get("SKAIDB_VARIANT", "release"), test],
+        text=True).strip()
+    for key in ["contract/%d" % i for i in range(7)] + ["contract2/kept"]:
+        equal(s3.request("POST", key, uploads="")[0], 200)
+    settings = s3.settings(test_store=s3.url("contract"))
+    subprocess.run([os.path.join(built, test), "configured"], check=True, env={
+        **os.environ, **{"SKAIDB_" + k.upper(): v for k, v in settings.items()}},
+        stdout=2)
+    left = s3.request("GET", uploads="")[1]
+    check(b"contract/" not in left and b"contract2/" in left, left)
+
+
+@claim
+def the_mock_keeps_the_contract():
+    with MockS3() as s3:
+        lose_first_replies(s3, writes("swapped"))
+        check_contract(s3)
+
+
+@real_s3_claim
+def a_real_server_keeps_backups_and_the_archive():
+    keys = {"backup_key_file": key_file("keys", "3")}
+    with RealS3() as s3:
+        check_contract(s3)
+        with loaded(s3, 150000, nodes=1, archive=s3.url("a"), s3_part_size="5MB",
+                    s3_timeout="3s", archive_interval="200ms", **keys) as cluster:
+            rows, time = cluster.query(SUM), archived_time(cluster)
+            equal(back_up(cluster, s3.url(ODD)), "ok")
+            verify(s3, s3.url(ODD), "denied access", s3_secret_access_key="wrong")
+            s3.process.pause()
+            cluster.query("delete from t where id <= 10")
+            says(back_up(cluster, s3.url("paused")), "58030", "s3.timeout")
+            s3.process.resume()
+            archived_time(cluster)
+            verify(s3, s3.url("a"), **keys)
+            restores(s3, s3.url(ODD), rows, **keys)
+            restores(s3, s3.url("a"), rows, "--until=%s" % time, **keys)
+            restores(s3, s3.url("a"), cluster.query(SUM), **keys)
+
+
+if __name__ == "__main__":
+    main()

@@ -8,7 +8,7 @@
 #include "base/filestore_crypt.h"
 #include "base/filestore_s3.h"
 
-#define KEY_FILE_MAX 16384u
+#define KEY_FILE_MAX 4096u
 
 static struct {
 	const char *key_file;

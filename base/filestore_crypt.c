@@ -510,3 +510,9 @@ filestore_encrypted(
 	    {.ops = &ops, .path = inner->path, .decrypts = true}, inner, keys};
 	return &x->store;
 }
+
+bool
+filestore_is_encrypted(const struct filestore *s)
+{
+	return s->decrypts;
+}

@@ -6,7 +6,7 @@
 #include "base/filestore.h"
 
 #define FILESTORE_CRYPT_MAGIC "SKAICRYP"
-#define FILESTORE_KEYS_MAX    64u
+#define FILESTORE_KEYS_MAX    32u
 
 struct filestore_key {
 	uint8_t secret[32];
@@ -25,5 +25,6 @@ struct err *filestore_keys_parse(
 /* `inner` and `keys` must last as long as `a`. Real world only. */
 struct filestore *filestore_encrypted(struct arena *a, struct filestore *inner,
     const struct filestore_keys *keys);
+bool filestore_is_encrypted(const struct filestore *s);
 
 #endif

@@ -266,8 +266,9 @@ def settings_are_checked_and_hidden():
                 ("s3_endpoint", "127.0.0.1:%d" % s3.port, "must be https://"),
                 ("backup_key_file", key_file("bad", "1", "x"), "line 2 of")]:
             verify(s3, s3.url("b"), expected, **{**more, name: value})
-        shown = urlopen(Request("http://%s/admin/config" % http, headers={
-            "Authorization": "Basic cG9zdGdyZXM6"})).read().decode()
+        cluster.query("alter role postgres password 'pw'")
+        shown = urlopen(Request("http://%s/config" % http, headers={
+            "Authorization": "Basic cG9zdGdyZXM6cHc="})).read().decode()
         says(shown, "s3.secret_access_key")
         shown += subprocess.check_output(
             [program("skaidb"), "--print-config", *s3.flags(**more)], text=True)

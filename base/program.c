@@ -1,9 +1,12 @@
 #include "base/program.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/crash.h"
@@ -38,6 +41,37 @@ static struct {
 	struct world *_Atomic world; /* once the program has started */
 	atomic_bool requested;
 } reload;
+
+static char **_Atomic restart_argv; /* NULL: the program must not restart */
+
+/* Libraries may have opened files without O_CLOEXEC. */
+static void
+close_files_at_exec(void)
+{
+	if (close_range(STDERR_FILENO + 1, UINT_MAX, CLOSE_RANGE_CLOEXEC) == 0)
+		return;
+	for (int fd = getdtablesize() - 1; fd > STDERR_FILENO; fd--)
+		(void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+}
+
+void
+program_restart(void)
+{
+	char **argv = atomic_load(&restart_argv), path[PATH_MAX] = "";
+	sigset_t none;
+
+	if (!argv)
+		return;
+	close_files_at_exec();
+	/* The new program inherits this thread's mask. */
+	sigemptyset(&none);
+	pthread_sigmask(SIG_SETMASK, &none, NULL);
+	/* The path keeps the process's name. The link also works after an
+	 * upgrade has replaced the file. */
+	if (readlink("/proc/self/exe", path, sizeof path - 1) > 0)
+		execv(path, argv);
+	execv("/proc/self/exe", argv);
+}
 
 void
 program_error(const struct program *p, const struct err *e)
@@ -135,6 +169,7 @@ signal_ev(void *arg, int sig)
 		return;
 	}
 	LOG(p->world, LOG_INFO, "main", "signal", "number=%d", sig);
+	atomic_store(&restart_argv, NULL);
 	p->stop(p);
 }
 
@@ -153,6 +188,9 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	/* Until there is a loop to handle it, SIGHUP must not end the process.
 	 */
 	(void)signal(SIGHUP, SIG_IGN);
+	/* Children from before program_restart. */
+	while (waitpid(-1, NULL, WNOHANG) > 0)
+		continue;
 	memory_reserve_start();
 	stream_use_reserve();
 	memory_watch();
@@ -198,6 +236,7 @@ program_main(struct program *p, int argc, char **argv)
 	int status = 0;
 
 	sandbox_main(argc, argv);
+	atomic_store(&restart_argv, argv);
 	e = conf_load(a, p->name, p->items, argc, argv, &c);
 	if (!e)
 		e = set_log_level(a, c);

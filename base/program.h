@@ -36,4 +36,9 @@ void program_on_reload(void (*fn)(void *arg), void *arg);
 /* From any thread: reloads soon, as SIGHUP does. */
 void program_request_reload(void);
 
+/* From any thread: replaces the process with a new run of the same command
+ * line, without closing anything. Returns if that fails, if the program has
+ * been told to stop, and outside program_main. */
+void program_restart(void);
+
 #endif

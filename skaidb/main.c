@@ -46,6 +46,7 @@ static const struct conf_item items[] = {
     TLS_CLIENT_CONF_ITEMS,
     ST_SIZING_ITEMS,
     ST_COMPRESSION_ITEM,
+    ST_AUTO_REBUILD_ITEM,
     ST_HISTORY_ITEM,
     {"storage.threads", CONF_INT, "2", 0, 16, "N",
 	"Number of threads that read and write stored rows; 0: the network "
@@ -161,6 +162,7 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->disk_reserve = (uint64_t)conf_int(c, "storage.disk_reserve");
 	out->history_retention_us =
 	    (uint64_t)conf_int(c, "storage.history_retention");
+	out->auto_rebuild = conf_bool(c, "storage.auto_rebuild");
 	out->engine_threads = (int)conf_int(c, "storage.threads");
 	out->statement_timeout_us =
 	    (uint64_t)conf_int(c, "storage.statement_timeout_secs") * 1000000;

@@ -155,10 +155,12 @@ const struct conf_item st_conf_items[] = {
     {"storage.move_rate", CONF_BYTES, "32MB", 1 << 10, 1ll << 40, "SIZE",
 	"Maximum number of bytes per second that this node fetches for "
 	"replicas that move to it, for example after it joins."},
+    ST_AUTO_REBUILD_ITEM,
     {"storage.scrub_interval", CONF_DURATION, "1h", 0, 366ll * 86400 * 1000000,
 	"TIME",
 	"Time between background comparisons of the checksums of each "
-	"shard's replicas; 0: compare them only on REPAIR CLUSTER."},
+	"shard's replicas. Pages on disk are verified about every 24 "
+	"intervals. 0: do both only on REPAIR CLUSTER."},
     {"storage.split_size", CONF_BYTES, "4GB", 0, 1ll << 50, "SIZE",
 	"Size of a Raft group's rows above which the groups of its "
 	"placement split in two; 0: never."},
@@ -223,6 +225,7 @@ st_conf_defaults(struct st_conf *c)
 	    .split_bytes = 4ull << 30,
 	    .split_after_us = 60000000u,
 	    .split_rate = 1000,
+	    .auto_rebuild = true,
 	    .scrub_interval_us = 3600000000u};
 }
 
@@ -284,6 +287,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->split_bytes = (uint64_t)conf_int(c, "storage.split_size");
 	out->split_after_us = (uint64_t)conf_int(c, "storage.split_after");
 	out->split_rate = (uint32_t)conf_int(c, "storage.split_rate");
+	out->auto_rebuild = conf_bool(c, "storage.auto_rebuild");
 	out->scrub_interval_us =
 	    (uint64_t)conf_int(c, "storage.scrub_interval");
 }

@@ -19,6 +19,7 @@
 #include "storage/member/rebuild.h"
 #include "storage/member/restore.h"
 #include "storage/member/seeds.h"
+#include "storage/member/successor.h"
 #include "storage/member/witness.h"
 #include "storage/placement/adopt.h"
 #include "storage/placement/balance.h"
@@ -34,6 +35,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/log.h"
 #include "storage/relay.h"
+#include "storage/repair/pages.h"
 #include "storage/repair/resync.h"
 #include "storage/repair/scrub.h"
 #include "storage/runtime/analyses.h"
@@ -258,6 +260,7 @@ start(struct st_node *n, struct arena *a)
 {
 	world_random(n->world, n->life, sizeof n->life);
 	TRY(st_identity_load(n, a));
+	st_successor_open(n);
 	TRY(st_seeds_check(n, a));
 	if (n->conf.rebuild || n->conf.rebuild_anyway || n->id.rebuilds)
 		TRY(st_rebuild(n, a));
@@ -337,6 +340,8 @@ start_fiber(void *arg)
 		st_sweep_start(n);
 		st_resync_start(n);
 		st_scrub_start(n);
+		st_successor_start(n);
+		st_pages_start(n);
 		st_fill_start(n);
 		st_unique_start(n);
 		st_build_start(n);
@@ -459,6 +464,9 @@ st_node_start(struct world *w, struct arena *a, const struct st_conf *conf,
 	init_node(n);
 	sandbox_limit(conf->request_memory);
 	TRY_TO(failed, e, check_conf(a, conf));
+	/* --rebuild means that no other replica is left. */
+	ec.auto_rebuild =
+	    conf->auto_rebuild && !conf->rebuild && !conf->rebuild_anyway;
 	TRY_TO(failed, e, engine_open(w, a, &ec, &n->engine));
 	e = listen_all(n, a);
 	if (e) {

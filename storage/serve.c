@@ -6,6 +6,7 @@
 #include "storage/member/invite.h"
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
+#include "storage/member/successor.h"
 #include "storage/placement/adopt.h"
 #include "storage/placement/grow.h"
 #include "storage/placement/leave.h"
@@ -21,6 +22,7 @@
 #include "storage/read/read.h"
 #include "storage/read/sample.h"
 #include "storage/relay.h"
+#include "storage/repair/pages.h"
 #include "storage/repair/reclaim.h"
 #include "storage/repair/scrub.h"
 #include "storage/repair/source.h"
@@ -870,6 +872,9 @@ static const struct {
     {CL_MSG_DIGEST_GET, serve_digest_get},
     {CL_MSG_RESYNC_ASK, serve_resync_ask},
     {CL_MSG_REPAIR, serve_repair},
+    {CL_MSG_PAGES_CHECK, st_pages_serve},
+    {CL_MSG_REJOIN, st_rejoin_serve},
+    {CL_MSG_REDUNDANCY_CHECK, st_redundancy_serve},
     {CL_MSG_RECLAIM, serve_reclaim},
     {CL_MSG_MIRRORED_GET, serve_mirrored},
     {CL_MSG_COMMITTED_GET, serve_committed},

@@ -235,6 +235,11 @@ static const struct cl_digests digests = {
     .reason = 0, .index = 1, .wrong = 1, .tables = digest_list, .n_tables = 1};
 static const struct cl_resync_ask resync_ask = {
     .placement = 1, .slot = 2, .epoch = 3};
+static const struct cl_rejoin rejoin = {{"c", 1}, 2, {"a", 1}, {"j", 1}};
+static const struct cl_redundancy_check redundancy_check = {1, 2, 3, 4};
+static const struct cl_pages_check pages_check = {{"p", 1}, 1};
+static const struct cl_pages_checked pages_checked = {
+    {"p", 1}, {"d", 1}, {"o", 1}};
 static const struct cl_repair repair = {.groups = elsewhere, .n_groups = 1};
 static const struct cl_repaired repaired = {
     .different = 3, .rows = 4, .bytes = 5, .groups = elsewhere, .n_groups = 1};
@@ -603,6 +608,11 @@ static const struct sample {
     {CL_MSG_REPAIRED, &repaired,
 	"03000000 0400000000000000 0500000000000000 "
 	"01 01000000 0200 03000000 04000000"},
+    {CL_MSG_REJOIN, &rejoin, "0163 02000000 0161 016a"},
+    {CL_MSG_REDUNDANCY_CHECK, &redundancy_check,
+	"01000000 0200 03000000 04000000"},
+    {CL_MSG_PAGES_CHECK, &pages_check, "0170 01"},
+    {CL_MSG_PAGES_CHECKED, &pages_checked, "0170 0164 016f"},
     {CL_MSG_MEMBER_GET, &member_get, "00"},
     {CL_MSG_MEMBER_INFO, &member_info,
 	"01 02000000 03000000 04000000 05000000 "

@@ -1,9 +1,10 @@
 /* A record of the Raft log, and the entries in it. The same bytes are also read
  * as the index entries that the sandbox derives for a row, as a pack of old row
- * versions, and as a list of tombstones. */
+ * versions, as a list of tombstones, and as a membership record. */
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
+#include "storage/engine/membership.h"
 #include "storage/rows/derive.h"
 #include "storage/rows/history_pack.h"
 #include "storage/rows/tombstones.h"
@@ -122,6 +123,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	read_as_derived(record);
 	read_as_pack(record);
 	read_as_tombstones(record);
+	(void)st_membership_get(record, &(struct st_membership){.member = 0});
 	if (!st_run_open(&run, LAST, record))
 		return 0;
 	a = arena_new(NULL, "fuzz");

@@ -6,6 +6,7 @@
 #include "cluster/msg.h"
 #include "gateway/session/session.h"
 #include "gateway/worker/worker.h"
+#include "regress/sim/damaged_disk.h"
 #include "regress/sim/invariants.h"
 #include "regress/sim/tunnel.h"
 #include "storage/node.h"
@@ -92,7 +93,9 @@ open_engine(void *arg, struct world *w, struct arena *a,
 	};
 
 	(void)conf;
-	return engine_mem_open(w, a, n->disk.disk, &hooks, out);
+	TRY(engine_mem_open(w, a, n->disk.disk, &hooks, out));
+	(*out)->damage = n->damage ? &n->damage->engine : NULL;
+	return NULL;
 }
 
 /* ---- what nodes tell of their groups ---- */
@@ -213,7 +216,7 @@ failed_ev(void *arg, const struct err *e)
 	sim_trace(n->fleet->sim, sim_host_name(n->host), "did not start: %s",
 	    e->message);
 	/* Then whoever looks after it empties its directory. */
-	if (strstr(e->message, "was removed"))
+	if (strstr(e->message, "was removed") && !n->damage)
 		n->wipe = true;
 	/* It is one no more: it died when that was done. */
 	if (strstr(e->message, "not the data directory of a witness"))
@@ -279,6 +282,8 @@ boot_node(void *arg, struct world *w)
 	struct err *e;
 
 	set_up_disk(n);
+	if (n->fleet->conf.damage)
+		damaged_disk_boot(n);
 	st_conf_defaults(&c);
 	c.dir = sim_host_name(n->host);
 	c.listen = n->addr;

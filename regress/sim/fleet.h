@@ -34,6 +34,7 @@ struct fleet_conf {
 	uint64_t sweep_interval_us;
 	bool witness;      /* the first node is one, and joins the others */
 	bool transactions; /* there are some over several groups */
+	bool damage;       /* nodes have a damaged_disk.h */
 	uint32_t row_locks_max; /* 0: the default */
 	uint32_t staged;        /* bits: gateways that send them in stages */
 	uint64_t txn_abort_after_us; /* 0 = as usual */
@@ -68,7 +69,8 @@ struct fleet_node {
 	const char *others; /* addresses of all other nodes */
 	uint64_t down_us;   /* how long the next death lasts; 0 = random */
 	struct fleet_disk disk;
-	char zone[2]; /* from its next start on; empty: none */
+	struct damaged_disk *damage; /* with conf.damage */
+	char zone[2];                /* from its next start on; empty: none */
 };
 
 struct fleet_gateway {

@@ -13,95 +13,12 @@
 
 #include "base/buf.h"
 #include "cluster/handshake.h"
+#include "storage/engine/files.h"
 #include "storage/engine/horizon.h"
 #include "storage/engine/space.h"
 
 #define KEY_HEX_MAX  4096
 #define RESTORE_FILE "RESTORING"
-
-static struct err *
-io_error(struct arena *a, const char *what, const char *path)
-{
-	const char *code = errno == ENOSPC || errno == EDQUOT
-			       ? ERRCODE_DISK_FULL
-			       : ERRCODE_IO_ERROR;
-
-	return ERR(
-	    a, code, "could not %s \"%s\": %s", what, path, strerror(errno));
-}
-
-/* Reads up to n - 1 bytes; *got is -1 when there is no such file. */
-static struct err *
-read_small(struct arena *a, const char *path, char *p, size_t n, ssize_t *got)
-{
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-
-	*got = -1;
-	if (fd < 0)
-		return errno == ENOENT ? NULL : io_error(a, "open", path);
-	*got = read(fd, p, n - 1);
-	if (*got < 0) {
-		close(fd);
-		return io_error(a, "read", path);
-	}
-	p[*got] = 0;
-	close(fd);
-	return NULL;
-}
-
-static struct err *
-sync_dir_of(struct arena *a, const char *path)
-{
-	char *dir = arena_strdup(a, path);
-	char *slash = strrchr(dir, '/');
-	int fd, r;
-
-	if (slash == dir)
-		slash++;
-	if (slash)
-		*slash = 0;
-	fd = open(slash ? dir : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return io_error(a, "open directory", slash ? dir : ".");
-	r = fsync(fd);
-	close(fd);
-	return r == 0 ? NULL : io_error(a, "sync directory", dir);
-}
-
-static struct err *
-write_and_sync(struct arena *a, int fd, const char *path, struct str content)
-{
-	ssize_t n = write(fd, content.p, content.len);
-
-	if (n >= 0 && (size_t)n < content.len)
-		errno = ENOSPC;
-	if (n < 0 || (size_t)n < content.len)
-		return io_error(a, "write", path);
-	if (fsync(fd) != 0)
-		return io_error(a, "sync", path);
-	return NULL;
-}
-
-/* A file appears whole or not at all, also after a power loss. */
-static struct err *
-create_whole(struct arena *a, const char *path, struct str content)
-{
-	const char *tmp = arena_printf(a, "%s.tmp", path);
-	int fd = open(tmp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	struct err *e;
-
-	if (fd < 0)
-		return io_error(a, "create", tmp);
-	e = write_and_sync(a, fd, tmp, content);
-	close(fd);
-	if (!e && rename(tmp, path) != 0)
-		e = io_error(a, "rename", tmp);
-	if (e) {
-		unlink(tmp);
-		return e;
-	}
-	return sync_dir_of(a, path);
-}
 
 /* ---- the lock ---- */
 
@@ -120,8 +37,8 @@ in_use(struct arena *a, const char *dir, int fd)
 	    "Stop that process, or give this node a directory of its own.");
 }
 
-static struct err *
-take_lock(struct arena *a, const char *dir, int *lock_fd)
+struct err *
+st_datadir_lock(struct arena *a, const char *dir, int *lock_fd)
 {
 	const char *path = arena_printf(a, "%s/LOCK", dir);
 	int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -129,7 +46,7 @@ take_lock(struct arena *a, const char *dir, int *lock_fd)
 	int n;
 
 	if (fd < 0)
-		return io_error(a, "open", path);
+		return st_file_error(a, "open", path);
 	if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
 		struct err *e = in_use(a, dir, fd);
 
@@ -169,7 +86,7 @@ check_ours(struct arena *a, const char *dir)
 	struct err *e = NULL;
 
 	if (!d)
-		return io_error(a, "read directory", dir);
+		return st_file_error(a, "read directory", dir);
 	if (faccessat(dirfd(d), "VERSION", F_OK, 0) == 0) {
 		closedir(d);
 		return NULL;
@@ -188,45 +105,20 @@ struct err *
 st_datadir_make(struct arena *a, const char *dir)
 {
 	if (mkdir(dir, 0700) != 0 && errno != EEXIST)
-		return io_error(a, "create directory", dir);
+		return st_file_error(a, "create directory", dir);
 	return check_ours(a, dir);
-}
-
-/* Engine files of which the main one is gone are no longer whole. */
-static bool
-has_engine_files(const char *dir, bool *main_file)
-{
-	DIR *d = opendir(dir);
-	const struct dirent *ent;
-	bool any = false;
-
-	*main_file = false;
-	if (!d)
-		return false;
-	while ((ent = readdir(d))) {
-		size_t n = strlen(ent->d_name);
-
-		if (strcmp(ent->d_name, "WiredTiger") == 0)
-			*main_file = true;
-		if (strncmp(ent->d_name, "WiredTiger", 10) == 0 ||
-		    (n > 3 && strcmp(ent->d_name + n - 3, ".wt") == 0))
-			any = true;
-	}
-	closedir(d);
-	return any;
 }
 
 static struct err *
 check_version(struct arena *a, const char *dir, const char *if_new)
 {
 	const char *path = arena_printf(a, "%s/VERSION", dir);
-	bool main_file, any = has_engine_files(dir, &main_file);
 	char text[128];
 	ssize_t n;
 
-	TRY(read_small(a, path, text, sizeof text, &n));
+	TRY(st_file_read(a, path, text, sizeof text, &n));
 	if (n < 0)
-		return create_whole(a, path, str_c(if_new));
+		return st_file_create(a, path, str_c(if_new));
 	if (strcmp(text, ST_DATA_VERSION) != 0 &&
 	    strcmp(text, ST_DATA_VERSION_PLAIN) != 0) {
 		text[strcspn(text, "\r\n")] = 0;
@@ -239,11 +131,6 @@ check_version(struct arena *a, const char *dir, const char *if_new)
 		    "and 4.",
 		    text);
 	}
-	if (any && !main_file)
-		return ERR(a, ERRCODE_DATA_CORRUPTED,
-		    "data directory \"%s\" is incomplete: file \"WiredTiger\" "
-		    "is missing",
-		    dir);
 	return NULL;
 }
 
@@ -254,7 +141,7 @@ open_dir(struct arena *a, const char *dir, const char *if_new, int *lock_fd)
 
 	*lock_fd = -1;
 	TRY(st_datadir_make(a, dir));
-	TRY(take_lock(a, dir, lock_fd));
+	TRY(st_datadir_lock(a, dir, lock_fd));
 	e = check_version(a, dir, if_new);
 	if (e) {
 		st_datadir_close(*lock_fd);
@@ -289,7 +176,7 @@ st_datadir_choose_format(
 	    a, dir, on ? ST_DATA_VERSION : ST_DATA_VERSION_PLAIN, &lock_fd));
 	e = st_datadir_is_compressed(a, dir, &is_compressed);
 	if (!e && on && !is_compressed)
-		e = create_whole(a, arena_printf(a, "%s/VERSION", dir),
+		e = st_file_create(a, arena_printf(a, "%s/VERSION", dir),
 		    STR(ST_DATA_VERSION));
 	st_datadir_close(lock_fd);
 	return e;
@@ -302,7 +189,7 @@ st_datadir_is_compressed(struct arena *a, const char *dir, bool *out)
 	ssize_t n;
 
 	*out = false;
-	TRY(read_small(
+	TRY(st_file_read(
 	    a, arena_printf(a, "%s/VERSION", dir), text, sizeof text, &n));
 	*out = n > 0 && strcmp(text, ST_DATA_VERSION) == 0;
 	return NULL;
@@ -317,16 +204,10 @@ st_datadir_close(int lock_fd)
 
 /* ---- restores ---- */
 
-static bool
-has_file(struct arena *a, const char *dir, const char *name)
-{
-	return access(arena_printf(a, "%s/%s", dir, name), F_OK) == 0;
-}
-
 struct err *
 st_datadir_check_finished(struct arena *a, const char *dir)
 {
-	if (!has_file(a, dir, RESTORE_FILE))
+	if (!st_file_exists(a, dir, RESTORE_FILE))
 		return NULL;
 	return err_hint(
 	    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -337,7 +218,8 @@ st_datadir_check_finished(struct arena *a, const char *dir)
 struct err *
 st_datadir_check_empty(struct arena *a, const char *dir)
 {
-	if (!has_file(a, dir, "VERSION") || has_file(a, dir, RESTORE_FILE))
+	if (!st_file_exists(a, dir, "VERSION") ||
+	    st_file_exists(a, dir, RESTORE_FILE))
 		return NULL;
 	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			    "cannot restore into data directory \"%s\": it "
@@ -367,11 +249,11 @@ remove_data(struct arena *a, const char *dir)
 	struct err *e = NULL;
 
 	if (!d)
-		return io_error(a, "read directory", dir);
+		return st_file_error(a, "read directory", dir);
 	while (!e && (ent = readdir(d)))
 		if (is_data_file(ent->d_name) &&
 		    unlinkat(dirfd(d), ent->d_name, 0) != 0)
-			e = io_error(a, "remove",
+			e = st_file_error(a, "remove",
 			    arena_printf(a, "%s/%s", dir, ent->d_name));
 	closedir(d);
 	return e;
@@ -386,10 +268,10 @@ mark_restore(struct arena *a, const char *dir, int *marker)
 	TRY(st_datadir_check_empty(a, dir));
 	*marker = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (*marker < 0)
-		return io_error(a, "create", path);
+		return st_file_error(a, "create", path);
 	if (flock(*marker, LOCK_EX | LOCK_NB) != 0)
 		return in_use(a, dir, *marker);
-	TRY(sync_dir_of(a, path));
+	TRY(st_file_sync_dir(a, path));
 	return remove_data(a, dir);
 }
 
@@ -400,9 +282,9 @@ st_datadir_begin_restore(struct arena *a, const char *dir, int *marker)
 	int lock_fd = -1;
 
 	*marker = -1;
-	if (!has_file(a, dir, RESTORE_FILE))
+	if (!st_file_exists(a, dir, RESTORE_FILE))
 		TRY(st_datadir_make(a, dir));
-	TRY(take_lock(a, dir, &lock_fd));
+	TRY(st_datadir_lock(a, dir, &lock_fd));
 	e = mark_restore(a, dir, marker);
 	st_datadir_close(lock_fd);
 	if (e)
@@ -414,8 +296,8 @@ struct err *
 st_datadir_finish_restore(struct arena *a, const char *dir, int marker)
 {
 	const char *path = arena_printf(a, "%s/" RESTORE_FILE, dir);
-	struct err *e = unlink(path) == 0 ? sync_dir_of(a, path)
-					  : io_error(a, "remove", path);
+	struct err *e = unlink(path) == 0 ? st_file_sync_dir(a, path)
+					  : st_file_error(a, "remove", path);
 
 	close(marker);
 	return e;
@@ -439,7 +321,7 @@ make_key(struct arena *a, const char *path, const uint8_t *random)
 	for (int i = 0; i < CL_KEY_MIN; i++)
 		buf_printf(&b, "%02x", random[i]);
 	buf_u8(&b, '\n');
-	return create_whole(a, path, buf_view(&b));
+	return st_file_create(a, path, buf_view(&b));
 }
 
 struct err *
@@ -450,10 +332,10 @@ st_keyfile_load(struct arena *a, const char *path, bool create,
 	ssize_t n;
 
 	*key = STR_NONE;
-	TRY(read_small(a, path, text, sizeof text, &n));
+	TRY(st_file_read(a, path, text, sizeof text, &n));
 	if (n < 0 && create) {
 		TRY(make_key(a, path, random));
-		TRY(read_small(a, path, text, sizeof text, &n));
+		TRY(st_file_read(a, path, text, sizeof text, &n));
 	}
 	if (n < 0)
 		return err_hint(

@@ -18,6 +18,10 @@
 	 "directory. on: also in an existing one, which older releases then "  \
 	 "cannot open. off: not even in a new one. Once a directory is "       \
 	 "compressed, it stays so."}
+#define ST_AUTO_REBUILD_ITEM                                                   \
+	{"storage.auto_rebuild", CONF_BOOL, "on", 0, 0, NULL,                  \
+	 "Whether a node with a damaged file sets its files aside and is "     \
+	 "rebuilt from the other replicas; off: it exits."}
 /* clang-format on */
 
 /* Creates the directory, 0700, unless it is there. One that has entries but is
@@ -27,6 +31,8 @@ struct err *st_datadir_make(struct arena *a, const char *dir);
  * process, and checks or writes VERSION. *lock_fd stays open as long as the
  * directory is used. */
 struct err *st_datadir_open(struct arena *a, const char *dir, int *lock_fd);
+/* Only takes the lock. */
+struct err *st_datadir_lock(struct arena *a, const char *dir, int *lock_fd);
 void st_datadir_close(int lock_fd);
 /* Applies storage.compression to the directory's VERSION, before the directory
  * is opened. */

@@ -542,6 +542,7 @@ new_engine(struct world *w, const struct engine_config *conf)
 
 	e->base.ops = &wt_engine_ops;
 	e->base.world = w;
+	e->base.damage = &e->store.damage;
 	e->magic = ENGINE_MAGIC;
 	e->arena = arena_new(w->arena, "engine");
 	e->store.world = w;

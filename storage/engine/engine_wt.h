@@ -6,7 +6,8 @@
  * wait.  With config.threads = 0 all of it happens on the loop.
  *
  * The process ends (exit status ENGINE_WT_EXIT, without closing anything) when
- * the engine panics: nothing after a failed write or flush may be believed. */
+ * the engine panics: nothing after a failed write or flush may be believed.
+ * After a damaged page it may start again instead (damage.h). */
 #ifndef STORAGE_ENGINE_ENGINE_WT_H
 #define STORAGE_ENGINE_ENGINE_WT_H
 

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt_int.h"
+#include "storage/engine/quarantine.h"
 #include "storage/engine/salvage.h"
 #include "storage/engine/wal_check.h"
 
@@ -161,13 +162,14 @@ repack(void *arg)
 static int
 on_error(WT_EVENT_HANDLER *h, WT_SESSION *s, int error, const char *message)
 {
-	(void)h;
 	(void)s;
 	/* A compaction that has used up its time is continued later. */
 	if (error == ETIMEDOUT)
 		return 0;
 	LOG(NULL, LOG_ERROR, "engine", "error", "code=%d message=\"%s\"", error,
 	    message);
+	st_wt_notice_damage(
+	    CONTAINER(h, struct st_wt, handler), error, message);
 	if (error == WT_PANIC || strstr(message, "checksum error"))
 		_exit(ENGINE_WT_EXIT);
 	return 0;
@@ -253,6 +255,10 @@ open_by_salvage(struct st_wt *e, struct arena *a)
 	LOG(e->world, LOG_WARN, "engine", "salvage", "dir=%s", e->conf.dir);
 	TRY(st_salvage_keep(a, e->conf.dir));
 	r = try_open(e, a, ",salvage=true");
+	if (r == WT_ERROR || r == WT_TRY_SALVAGE)
+		return ERR(a, ERRCODE_DATA_CORRUPTED,
+		    "the storage engine's metadata or write-ahead log is "
+		    "damaged");
 	if (r != 0)
 		return wt_err(e, a, "repair the write-ahead log", r);
 	TRY(verify_all(e, a));
@@ -379,8 +385,12 @@ open_files(struct st_wt *e, struct arena *a)
 	bool changed = false;
 	int r;
 
+	atomic_store(&e->alarm, false);
+	TRY(st_quarantine_move(a, e->conf.dir));
+	TRY(st_wt_check_files(e, a));
 	TRY(st_datadir_is_compressed(a, e->conf.dir, &e->compressed));
-	TRY(st_space_open(e->world, a, &e->conf, &e->space));
+	if (!e->space)
+		TRY(st_space_open(e->world, a, &e->conf, &e->space));
 	e->dirty_max = st_space_dirty_max(e->space);
 	TRY(st_wal_check(a, e->conf.dir, &last));
 	r = try_open(e, a, "");
@@ -393,10 +403,26 @@ open_files(struct st_wt *e, struct arena *a)
 		    "the storage engine reports corruption in data directory "
 		    "\"%s\"",
 		    e->conf.dir);
+	TRY(st_wt_check_metadata(e, a));
 	TRY(prepare_files(e, a, &changed));
 	if (changed)
 		TRY(reopen(e, a));
+	TRY(st_quarantine_finish(e->world->arena, e->conf.dir, &e->damage));
 	return st_horizon_open(a, e->conf.dir, last, &e->horizon);
+}
+
+static struct err *
+open_or_replace_files(struct st_wt *e, struct arena *a)
+{
+	struct err *err = open_files(e, a);
+
+	if (!err || !err_is(err, ERRCODE_DATA_CORRUPTED))
+		return err;
+	if (e->conn)
+		(void)e->conn->close(e->conn, NULL);
+	e->conn = NULL;
+	TRY(st_wt_condemn(e, a, err));
+	return open_files(e, a);
 }
 
 struct err *
@@ -408,7 +434,8 @@ st_wt_open(struct st_wt *e, struct arena *a)
 	e->handler.handle_error = on_error;
 	e->handler.handle_message = on_message;
 	TRY(st_datadir_open(a, e->conf.dir, &e->lock_fd));
-	err = open_files(e, a);
+	st_wt_damage_init(e);
+	err = open_or_replace_files(e, a);
 	if (err) {
 		if (e->conn)
 			(void)e->conn->close(e->conn, NULL);

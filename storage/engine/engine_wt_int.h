@@ -4,14 +4,17 @@
  *   engine_wt_job.c    a job as a transaction, and the flush
  *   engine_wt_slow.c   the threads for slow jobs
  *   engine_wt_bulk.c   the bulk load of a restore
+ *   engine_wt_damage.c recognizing damaged files, and giving them up
  *   engine_wt_files.c  opening, repairing and compacting the files */
 #ifndef STORAGE_ENGINE_ENGINE_WT_INT_H
 #define STORAGE_ENGINE_ENGINE_WT_INT_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 
 #include <wiredtiger.h>
 
+#include "storage/engine/damage.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/engine/horizon.h"
 #include "storage/engine/kv.h"
@@ -43,6 +46,9 @@ struct st_wt {
 	struct st_segments *segments; /* or NULL */
 	/* Has KV_ROWS and KV_INDEX to itself; usually NULL. */
 	struct st_wt_bulk *bulk;
+
+	struct engine_damage damage;
+	pthread_mutex_t quarantine; /* serializes changes of its state */
 };
 
 struct wt_cur;
@@ -72,6 +78,19 @@ struct err *st_wt_open(struct st_wt *e, struct arena *a);
 void st_wt_close(struct st_wt *e);
 /* Logs WiredTiger's error `r` and ends the process. */
 _Noreturn void st_wt_die(const struct st_wt *e, const char *what, int r);
+
+/* ---- engine_wt_damage.c ---- */
+
+void st_wt_damage_init(struct st_wt *e);
+/* Before opening: XX001 if a file is missing or is obviously damaged. */
+struct err *st_wt_check_files(const struct st_wt *e, struct arena *a);
+/* After opening: XX001 if the metadata has lost a file. */
+struct err *st_wt_check_metadata(const struct st_wt *e, struct arena *a);
+/* Logs the damage and decides to set the files aside. If they have to stay, it
+ * returns `damage`, with the reason and advice. */
+struct err *st_wt_condemn(struct st_wt *e, struct arena *a, struct err *damage);
+/* Any thread. Does not return if WiredTiger's error message reports damage. */
+void st_wt_notice_damage(struct st_wt *e, int error, const char *message);
 
 /* ---- engine_wt_bulk.c ---- */
 

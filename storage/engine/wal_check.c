@@ -131,13 +131,10 @@ mark_of(const uint8_t *p, uint32_t len)
 static struct err *
 damaged_at(struct arena *a, const struct log_file *f, uint64_t at)
 {
-	return err_hint(ERR(a, ERRCODE_DATA_CORRUPTED,
-			    "the log of the data directory is damaged in file "
-			    "\"%s\" at byte %llu",
-			    f->name, (unsigned long long)at),
-	    "Check the disk. Keep the directory, and replace this node with "
-	    "one that has an empty directory; it fetches the data from the "
-	    "other replicas.");
+	return ERR(a, ERRCODE_DATA_CORRUPTED,
+	    "the log of the data directory is damaged in file "
+	    "\"%s\" at byte %llu",
+	    f->name, (unsigned long long)at);
 }
 
 static struct err *
@@ -369,15 +366,13 @@ first_needed(struct arena *a, const char *dir, uint32_t *number)
 static struct err *
 missing(struct arena *a, uint32_t number)
 {
-	return err_hint(
-	    err_detail(ERR(a, ERRCODE_DATA_CORRUPTED,
-			   "the log of the data directory is incomplete: file "
-			   "\"" ST_LOG_PREFIX "%010u\" is missing",
-			   number),
-		"Opening it would drop what was written since the last "
-		"checkpoint."),
-	    "Put the file back. If it is lost, keep the directory, and replace "
-	    "this node with one that has an empty directory.");
+	return err_detail(
+	    ERR(a, ERRCODE_DATA_CORRUPTED,
+		"the log of the data directory is incomplete: file "
+		"\"" ST_LOG_PREFIX "%010u\" is missing",
+		number),
+	    "Opening it would drop what was written since the last "
+	    "checkpoint.");
 }
 
 /* The engine takes no logs for an empty one, and cuts it at a gap. */

@@ -6,14 +6,17 @@
 #include "base/mutate.h"
 #include "cluster/ddl.h"
 #include "cluster/row.h"
+#include "cluster/succession.h"
 #include "expr/index_libraries.h"
 #include "storage/member/seeds.h"
+#include "storage/member/successor.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/silenced.h"
+#include "storage/runtime/conn.h"
 #include "storage/runtime/identity.h"
 #include "storage/runtime/life.h"
 #include "storage/runtime/peer.h"
@@ -196,12 +199,15 @@ static struct err *
 ask_to_join(struct st_node *n, struct arena *a, struct str addr,
     const struct cl_join *m, struct st_reply_msg *reply)
 {
-	struct err *e = st_peer_call(n, a, addr, CL_MSG_JOIN, m,
-	    world_mono_us(n->world) + CALL_US, reply);
+	const struct cl_rejoin *again = st_successor_request(n, a, m);
+	enum cl_msg_kind kind = again ? CL_MSG_REJOIN : CL_MSG_JOIN;
+	const void *msg = again ? (const void *)again : m;
+	struct err *e = st_peer_call(
+	    n, a, addr, kind, msg, world_mono_us(n->world) + CALL_US, reply);
 
 	/* Who does not lead the catalog names who does. */
 	if (e && err_is(e, ERRCODE_CANNOT_CONNECT_NOW) && e->detail)
-		e = st_peer_call(n, a, str_c(e->detail), CL_MSG_JOIN, m,
+		e = st_peer_call(n, a, str_c(e->detail), kind, msg,
 		    world_mono_us(n->world) + CALL_US, reply);
 	if (!e && reply->kind != CL_MSG_JOINED)
 		e = ERR(
@@ -374,7 +380,7 @@ add_token(
 
 static struct err *
 add_member(struct st_node *n, struct arena *a, const struct cl_join *m,
-    struct str key, struct cl_proposed *out)
+    const struct cl_rejoin *again, struct str key, struct cl_proposed *out)
 {
 	struct cl_ddl *d = cl_ddl_new(a, st_catalog_pin(n, a));
 	struct cl_object o = {.kind = CL_MEMBER};
@@ -389,9 +395,12 @@ add_member(struct st_node *n, struct arena *a, const struct cl_join *m,
 	    .zone = m->zone,
 	    .level = m->level,
 	    .witness = m->how & CL_JOIN_WITNESS};
-	cl_ddl_create(d, &o);
+	if (again)
+		cl_ddl_succeed(d, a, again->member, &o);
+	else
+		cl_ddl_create(d, &o);
 	cl_ddl_members(d);
-	if (st_links_all_alive(n))
+	if (!again && st_links_all_alive(n))
 		(void)cl_ddl_spread(d);
 	(void)cl_ddl_follow(d);
 	TRY(cl_ddl_propose(d, &p));
@@ -439,9 +448,41 @@ is_full_of_witnesses(const struct cl_catalog *c)
 	return n >= CL_WITNESSES_MAX;
 }
 
+static struct err *
+check_predecessor(struct st_node *n, struct arena *a, const struct cl_join *m,
+    const struct cl_rejoin *again)
+{
+	const struct cl_object *o =
+	    cl_find(n->catalog.snap, CL_MEMBER, again->member);
+
+	if (!str_eq(
+		again->cluster, str_of(n->id.cluster, sizeof n->id.cluster)))
+		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+		    "this node belongs to another cluster");
+	if (cl_catalog_cluster(n->catalog.snap)->level < CL_LEVEL_SAFETY)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "rebuilding a node needs feature level %u",
+		    CL_LEVEL_SAFETY);
+	if (!o || o->u.member.leaves)
+		return err_hint(
+		    ERR(a, ERRCODE_DUPLICATE_OBJECT,
+			"this node was member %u, which was removed",
+			again->member),
+		    "Start it with a new, empty data directory.");
+	/* The damaged directory may be a copy of a healthy node's. */
+	if (str_eq(o->u.member.addr, again->addr) &&
+	    !str_eq(m->addr, again->addr) &&
+	    (o->id == n->id.member || st_link_alive(n, o->id)))
+		return ERR(a, ERRCODE_OBJECT_IN_USE,
+		    "member %u is still running at %.*s", o->id,
+		    STR_FMT(again->addr));
+	return NULL;
+}
+
 /* Of a member to be, by the catalog that it is added to. */
 static struct err *
-check_new(struct st_node *n, struct arena *a, const struct cl_join *m)
+check_new(struct st_node *n, struct arena *a, const struct cl_join *m,
+    const struct cl_rejoin *again)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(n->catalog.snap);
 
@@ -451,6 +492,8 @@ check_new(struct st_node *n, struct arena *a, const struct cl_join *m)
 				    "the joining node supports only level %u",
 				    cluster->level, m->level),
 		    "Upgrade the joining node.");
+	if (again)
+		return check_predecessor(n, a, m, again);
 	if (!(m->how & CL_JOIN_INVITED) && cluster->closed)
 		return err_hint(
 		    ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
@@ -474,16 +517,23 @@ check_new(struct st_node *n, struct arena *a, const struct cl_join *m)
 	return NULL;
 }
 
-struct err *
-st_join_serve(struct st_node *n, struct arena *a, const struct cl_join *m,
-    struct cl_joined *out)
+/* `again` is NULL unless the node succeeds a member. */
+static struct err *
+admit(struct st_node *n, struct arena *a, const struct cl_join *m,
+    const struct cl_rejoin *again, struct cl_joined *out)
 {
 	TRY(check_join(n, a, m));
 	for (int i = 0; i < TRIES; i++) {
 		struct str key = token_key(a, m->token);
+		uint64_t version = cl_catalog_version(n->catalog.snap);
 		struct cl_proposed done;
 
 		out->member = member_of_token(n, key);
+		/* An earlier attempt may have been applied during that read,
+		 * and would be mistaken for a conflict. */
+		if (!out->member &&
+		    version != cl_catalog_version(n->catalog.snap))
+			continue;
 		if (out->member && st_life_removed(n, out->member))
 			return err_hint(
 			    ERR(a, ERRCODE_DUPLICATE_OBJECT,
@@ -495,8 +545,8 @@ st_join_serve(struct st_node *n, struct arena *a, const struct cl_join *m,
 			    str_of(n->id.cluster, sizeof n->id.cluster);
 			return NULL;
 		}
-		TRY(check_new(n, a, m));
-		TRY(add_member(n, a, m, key, &done));
+		TRY(check_new(n, a, m, again));
+		TRY(add_member(n, a, m, again, key, &done));
 		if (done.outcome == CL_REFUSED)
 			return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 			    "the catalog's leader refused the change (reason "
@@ -505,6 +555,26 @@ st_join_serve(struct st_node *n, struct arena *a, const struct cl_join *m,
 	}
 	return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
 	    "could not join the cluster because of concurrent catalog changes");
+}
+
+struct err *
+st_join_serve(struct st_node *n, struct arena *a, const struct cl_join *m,
+    struct cl_joined *out)
+{
+	return admit(n, a, m, NULL, out);
+}
+
+struct err *
+st_rejoin_serve(struct st_request *r, void *msg)
+{
+	const struct cl_rejoin *m = msg;
+	struct cl_joined out = {.member = 0};
+	void *join;
+
+	TRY(cl_msg_decode(r->arena, CL_MSG_JOIN, m->join, &join));
+	TRY(admit(r->node, r->arena, join, m, &out));
+	st_reply(r, CL_MSG_JOINED, &out);
+	return NULL;
 }
 
 /* ---- following ---- */

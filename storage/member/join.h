@@ -26,6 +26,9 @@ struct err *st_member_refresh(struct st_node *n, struct arena *a);
  * leader's address. */
 struct err *st_join_serve(struct st_node *n, struct arena *a,
     const struct cl_join *m, struct cl_joined *out);
+/* The same for the successor of a member (successor.h). */
+struct st_request;
+struct err *st_rejoin_serve(struct st_request *r, void *msg);
 
 /* What others connect to. */
 struct str st_own_addr(const struct st_node *n);

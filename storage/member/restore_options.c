@@ -8,6 +8,7 @@
 #include "expr/type.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
+#include "storage/engine/quarantine.h"
 #include "storage/engine/sizing.h"
 #include "storage/member/restore.h"
 
@@ -143,6 +144,12 @@ st_restore_option(struct arena *a, const struct conf *c, struct st_conf *conf)
 	struct run r = {.settings = c, .conf = conf};
 	struct err *e;
 
+	/* The process has restarted itself after damage, perhaps with the
+	 * options that once created the cluster. */
+	if (st_quarantine_pending(a, conf->dir)) {
+		conf->init = false;
+		return NULL;
+	}
 	if (!*conf_text(c, "restore"))
 		return *conf_text(c, "until")
 			   ? ERR(a, ERRCODE_CONFIG_FILE_ERROR,

@@ -575,8 +575,10 @@ scrub_group(struct st_group *g, struct arena *a, bool deep, uint32_t *different)
 	if (g->state != ST_GROUP_LEADING)
 		return r;
 	open_scrub(s, g, a);
-	/* Rows against digests first: each copy by itself, at any index. */
-	if ((!deep || ask_all(s, 0, true)) && align(s))
+	/* Rows against digests first: each copy by itself, at any index. That
+	 * reads all rows, so it starts only if every replica is available. */
+	if ((!deep || (ask_all(s, 0, false) && ask_all(s, 0, true))) &&
+	    align(s))
 		r = judge(s, before, different);
 	metric_inc(r ? M_NODE_SCRUBS : M_NODE_SCRUBS_SKIPPED);
 	return r;
@@ -743,6 +745,8 @@ st_repair_serve(struct st_node *n, struct arena *a, const struct cl_repair *m,
 	struct st_group **all = NULL;
 
 	memset(out, 0, sizeof *out);
+	/* The reply must arrive in time. The gateway then asks for the rest. */
+	deadline_us -= n->conf.statement_timeout_us / 2;
 	if (!count)
 		all = all_groups(n, a, &count);
 	if (count > CL_OBJECTS_MAX)

@@ -8,7 +8,8 @@ from claims import check, claim, equal
 from manual_lib import Psql, blocks, pages
 
 # Their SQL adds, removes or waits for nodes, so manual_operations.py runs it.
-NEED_OWN_CLUSTER = {"membership", "placement", "replacing-a-node"}
+NEED_OWN_CLUSTER = {"membership", "placement", "replacing-a-node",
+                    "zones", "recovery"}
 cluster = None
 
 

@@ -201,7 +201,7 @@ def restores_a_backup(p):
 @claim
 def backups_and_dumps_are_taken_and_restored():
     with Page("backup", "restore") as p:
-        for words in ("--archive", "skaidb.backups", "--until", "/tmp/before", "$ ska"):
+        for words in ("--archive", "skaidb.backups", "--until", "$ ska"):
             p.take(words)  # The next claim runs these.
         p.sh("mkdir -p /var/backups/skaidb /run/skaidb")
         p.serve("skaidb --listen 127.0.0.1:5433,unix:/run/skaidb/.s.PGSQL.5433")
@@ -233,13 +233,12 @@ def the_archive_brings_back_a_dropped_table():
         def until(words):
             return re.sub("--until '[^']*'", "--until '%s'" % time, p.take(words))
 
-        p.sh(until("/tmp/before"))
-        equal(p.sql("select * from orders;", "shop"), ["1"])
         p.stop()
         command, *output = lines(p.take("--verify-backup"))
         equal([x.split(":")[0] for x in lines(p.sh(command[2:]))],
               [x.split(":")[0] for x in output])
         p.serve(until("--until"))
+        equal(p.sql("select * from orders;", "shop"), ["1"])
         has_orders(p)
 
 

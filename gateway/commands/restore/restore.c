@@ -189,6 +189,7 @@ gw_util_restore(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_need_level(
 	    p->stmt.worker, p->arena, CL_LEVEL_SAFETY, "RESTORE"));
 	TRY(find_target(&r, tree));
+	p->spent = true; /* a newer catalog adds nothing to the backup */
 	TRY(open_source(&r, tree->address));
 	TRY(find_root(&r, tree));
 	/* The client gets the result only after the commit. */

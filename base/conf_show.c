@@ -74,7 +74,7 @@ show_item(const struct conf *c, size_t at, struct str section)
 	/* What the table says is a comment, so that a later default counts. */
 	if (strcmp(v->source, "default") == 0)
 		printf("; %s = %s\n", name, v->text);
-	else if (conf_is_secret(name))
+	else if (conf_is_secret(c->items[at].name))
 		printf("; from %s\n; %s is not shown\n", v->source, name);
 	else
 		printf("; from %s\n%s = %s\n", v->source, name,

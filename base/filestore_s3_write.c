@@ -48,7 +48,9 @@ filestore_s3_discard(struct s3_store *s, struct arena *a, const char *name,
 static int
 not_stored(void)
 {
-	return filestore_fail(ERRCODE_IO_ERROR, NULL,
+	return filestore_fail(ERRCODE_IO_ERROR,
+	    "The server is faulty, or another writer has just replaced the "
+	    "file.",
 	    "the S3 server acknowledged the data, but holds other data or "
 	    "none");
 }

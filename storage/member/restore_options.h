@@ -8,7 +8,8 @@
 /* clang-format off */
 #define ST_RESTORE_CONF_ITEMS \
     {"restore", CONF_TEXT, "", 1, 0, "DIR", \
-	"Create a new cluster from the backup or archive in this directory, " \
+	"Create a new cluster from the backup or archive in this directory " \
+	"or at this s3:// address, " \
 	"and then serve it. The data directory must be empty. Use it once, " \
 	"on one node only."}, \
     {"until", CONF_TEXT, "", 1, 0, "TIME", \
@@ -16,7 +17,8 @@
 	"12:00:00.5+01'. A time without a zone is UTC. Without it: the end of " \
 	"the archive."}, \
     {"verify_backup", CONF_TEXT, "", 1, 0, "DIR", \
-	"Check every file of the backup or archive in this directory, print " \
+	"Check every file of the backup or archive in this directory " \
+	"or at this s3:// address, print " \
 	"the times that can be restored, and exit: with status 0 if all " \
 	"files are intact, otherwise 1."}
 /* clang-format on */

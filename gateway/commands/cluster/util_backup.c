@@ -1,5 +1,6 @@
 #include "gateway/commands/cluster/cluster.h"
 
+#include "base/filestore_crypt.h"
 #include "gateway/backup/backup.h"
 #include "gateway/backup/job.h"
 #include "gateway/kv/snapshot.h"
@@ -51,7 +52,14 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 	filestore_offload(
 	    gw_session_worker(s)->world, p->stmt.end_us, open_directory, &d);
 	arena_adopt(p->arena, d.arena);
+	if (!d.e &&
+	    (filestore_is_remote(d.path) || filestore_is_encrypted(d.store)))
+		d.e = gw_need_level(gw_session_worker(s), d.arena,
+		    CL_LEVEL_SAFETY, "a backup to S3 or with encryption");
 	if (d.e) {
+		/* An invalid address may contain credentials. */
+		if (filestore_is_remote(d.path) && strchr(d.path, '@'))
+			d.path = "s3://";
 		gw_backup_refused(&p->stmt, d.arena, d.path, d.e);
 		return d.e;
 	}

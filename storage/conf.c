@@ -8,6 +8,7 @@
 #include "storage/engine/sizing.h"
 #include "storage/member/restore_options.h"
 #include "storage/node.h"
+#include "storage/recover/options.h"
 #include "storage/rows/history_conf.h"
 
 const struct conf_item st_conf_items[] = {
@@ -50,6 +51,7 @@ const struct conf_item st_conf_items[] = {
 	"witness had not caught up. Rows may be missing, and transactions "
 	"may be partial."},
     ST_RESTORE_CONF_ITEMS,
+    ST_RECOVER_CONF_ITEMS,
     ST_SHARD_CONF_ITEMS,
     {"replication", CONF_INT, "1", 1, 16, "N",
 	"Number of replicas of each row in a new cluster. Use 3 to survive "
@@ -246,6 +248,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->witness = conf_bool(c, "witness");
 	out->rebuild = conf_bool(c, "rebuild");
 	out->rebuild_anyway = conf_bool(c, "rebuild_anyway");
+	out->offer = conf_bool(c, "offer");
 	out->witness_databases = conf_text(c, "witness_databases");
 	out->slots = (uint32_t)conf_int(c, "slots");
 	out->replication = (uint32_t)conf_int(c, "replication");

@@ -10,6 +10,7 @@
 #include "storage/engine/sizing.h"
 #include "storage/member/restore_options.h"
 #include "storage/node.h"
+#include "storage/recover/options.h"
 #include "storage/status.h"
 
 struct storage {
@@ -86,6 +87,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(st_verify_option(a, c));
 	st_conf_read(c, &sc);
 	TRY(tls_process_advertise(a, *sc.advertise ? sc.advertise : sc.listen));
+	TRY(st_recover_option(a, c, &sc));
 	if (conf_bool(c, "init_only"))
 		ev.ready = initialized_ev;
 	p->world = world_real_new("storage", engine_wt_open);

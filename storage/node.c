@@ -34,6 +34,9 @@
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/log.h"
+#include "storage/recover/recover.h"
+#include "storage/recover/saved_catalog.h"
+#include "storage/recover/survivor.h"
 #include "storage/relay.h"
 #include "storage/repair/pages.h"
 #include "storage/repair/resync.h"
@@ -260,6 +263,9 @@ start(struct st_node *n, struct arena *a)
 {
 	world_random(n->world, n->life, sizeof n->life);
 	TRY(st_identity_load(n, a));
+	if (n->conf.offer)
+		return st_offer(n, a);
+	TRY(st_survivor_check(n, a));
 	st_successor_open(n);
 	TRY(st_seeds_check(n, a));
 	if (n->conf.rebuild || n->conf.rebuild_anyway || n->id.rebuilds)
@@ -353,6 +359,7 @@ start_fiber(void *arg)
 		st_retire_start(n);
 		st_balance_start(n);
 		st_mirrored_start(n);
+		st_saved_catalog_start(n);
 		st_background(n, "refresh", refresh_fiber, n);
 		st_background(n, "voters", voters_fiber, n);
 		LOG(n->world, LOG_INFO, "node", "serving",
@@ -444,29 +451,37 @@ st_engine_config(const struct st_conf *conf)
 	    .inline_writes = conf->inline_writes};
 }
 
-struct err *
-st_node_start(struct world *w, struct arena *a, const struct st_conf *conf,
-    const struct st_events *ev, struct st_node **out)
+struct st_node *
+st_node_new(struct world *w, const struct st_conf *conf)
 {
 	struct arena *arena = arena_new(w->arena, "node");
 	struct st_node *n = NEW(arena, struct st_node);
-	struct engine_config ec = st_engine_config(conf);
-	struct err *e;
 
-	*out = NULL;
 	n->magic = ST_NODE_MAGIC;
 	n->world = w;
 	n->arena = arena;
 	n->conf = *conf;
 	n->mirrored.holds = true;
+	init_node(n);
+	return n;
+}
+
+struct err *
+st_node_start(struct world *w, struct arena *a, const struct st_conf *conf,
+    const struct st_events *ev, struct st_node **out)
+{
+	struct st_node *n = st_node_new(w, conf);
+	struct engine_config ec = st_engine_config(conf);
+	struct err *e;
+
+	*out = NULL;
 	if (ev)
 		n->events = *ev;
-	init_node(n);
 	sandbox_limit(conf->request_memory);
 	TRY_TO(failed, e, check_conf(a, conf));
 	/* --rebuild means that no other replica is left. */
-	ec.auto_rebuild =
-	    conf->auto_rebuild && !conf->rebuild && !conf->rebuild_anyway;
+	ec.auto_rebuild = conf->auto_rebuild && !conf->offer &&
+			  !conf->rebuild && !conf->rebuild_anyway;
 	TRY_TO(failed, e, engine_open(w, a, &ec, &n->engine));
 	e = listen_all(n, a);
 	if (e) {
@@ -478,7 +493,7 @@ st_node_start(struct world *w, struct arena *a, const struct st_conf *conf,
 	*out = n;
 	return NULL;
 failed:
-	arena_free(arena);
+	arena_free(n->arena);
 	return e;
 }
 
@@ -547,7 +562,8 @@ drain_fiber(void *arg)
 	st_peers_close(n);
 	st_node_move(n, ST_NODE_STOPPED);
 	if (wait_fibers(n) && quiet) {
-		st_clock_stop(n);
+		if (!n->conf.offer)
+			st_clock_stop(n);
 		engine_sync(n->engine);
 		engine_close(n->engine);
 		n->closed = true;

@@ -21,6 +21,7 @@
 #include "storage/raft/link.h"
 #include "storage/read/read.h"
 #include "storage/read/sample.h"
+#include "storage/recover/survivor.h"
 #include "storage/relay.h"
 #include "storage/repair/pages.h"
 #include "storage/repair/reclaim.h"
@@ -910,6 +911,8 @@ dispatch(struct st_request *r)
 {
 	void *msg;
 
+	if (r->node->conf.offer)
+		return st_offer_serve(r);
 	if (r->node->waits && r->frame.kind != CL_MSG_INVITE)
 		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
 		    "this node is not yet part of a cluster");

@@ -212,7 +212,8 @@ st_datadir_check_finished(struct arena *a, const char *dir)
 	return err_hint(
 	    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		"the restore into data directory \"%s\" has not finished", dir),
-	    "Start again with --restore, or delete the directory.");
+	    "Start again with --restore, or delete the directory. After "
+	    "--recover, repeat that command.");
 }
 
 struct err *
@@ -233,7 +234,7 @@ static bool
 is_data_file(const char *name)
 {
 	static const char *const patterns[] = {"WiredTiger*", "*.wt", "VERSION",
-	    ST_HORIZON_FILE "*", ST_SPARE_FILE "*"};
+	    ST_HORIZON_FILE "*", ST_SPARE_FILE "*", ST_RECOVERY_REPORT "*"};
 
 	for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
 		if (fnmatch(patterns[i], name, 0) == 0)
@@ -310,16 +311,23 @@ st_datadir_abandon_restore(struct arena *a, const char *dir, int marker)
 	close(marker);
 }
 
+struct err *
+st_datadir_save_report(struct arena *a, const char *dir, struct str text)
+{
+	return st_file_create(
+	    a, arena_printf(a, "%s/" ST_RECOVERY_REPORT, dir), text);
+}
+
 /* ---- the cluster key ---- */
 
-static struct err *
-make_key(struct arena *a, const char *path, const uint8_t *random)
+struct err *
+st_keyfile_store(struct arena *a, const char *path, struct str key)
 {
 	struct buf b;
 
 	buf_init(&b, a);
-	for (int i = 0; i < CL_KEY_MIN; i++)
-		buf_printf(&b, "%02x", random[i]);
+	for (size_t i = 0; i < key.len; i++)
+		buf_printf(&b, "%02x", (uint8_t)key.p[i]);
 	buf_u8(&b, '\n');
 	return st_file_create(a, path, buf_view(&b));
 }
@@ -334,7 +342,7 @@ st_keyfile_load(struct arena *a, const char *path, bool create,
 	*key = STR_NONE;
 	TRY(st_file_read(a, path, text, sizeof text, &n));
 	if (n < 0 && create) {
-		TRY(make_key(a, path, random));
+		TRY(st_keyfile_store(a, path, str_of(random, CL_KEY_MIN)));
 		TRY(st_file_read(a, path, text, sizeof text, &n));
 	}
 	if (n < 0)

@@ -57,6 +57,11 @@ struct err *st_datadir_finish_restore(
 /* Removes the engine's files, and leaves the mark. */
 void st_datadir_abandon_restore(struct arena *a, const char *dir, int marker);
 
+#define ST_RECOVERY_REPORT "recovery.txt"
+struct err *st_datadir_save_report(
+    struct arena *a, const char *dir, struct str text);
+
+struct err *st_keyfile_store(struct arena *a, const char *path, struct str key);
 /* Reads the cluster key: hexadecimal, 32 bytes or more. With `create` a missing
  * file is made with a random key and mode 0600; an existing one is never
  * changed. `random` are 32 bytes to make it from. */

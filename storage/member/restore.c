@@ -426,11 +426,11 @@ write_groups(struct restore *r)
 
 /* Leaves the first row after the catalog in *key and *value. */
 static struct err *
-read_catalog(
-    struct restore *r, struct cl_cut *cut, struct str *key, struct str *value)
+read_catalog(struct restore *r, const struct st_restore_input *in,
+    struct str *key, struct str *value)
 {
 	for (;;) {
-		TRY(cl_cut_next(cut, key, value));
+		TRY(in->next(in->arg, key, value));
 		if (!cl_key_is_catalog(*key))
 			return st_restored_catalog_finish(&r->made);
 		TRY(st_restored_catalog_add(&r->made, *key, *value));
@@ -438,28 +438,33 @@ read_catalog(
 }
 
 static struct err *
-write_rows(struct restore *r, struct cl_cut *cut)
+write_rows(struct restore *r, const struct st_restore_input *in)
 {
 	struct st_restored_catalog *made = &r->made;
 	struct str key, value;
 
-	TRY(read_catalog(r, cut, &key, &value));
+	TRY(read_catalog(r, in, &key, &value));
 	TRY(write_groups(r));
 	for (uint32_t i = 0; i < made->n_rows; i++)
 		TRY(add_row(r, made->rows[i].key, made->rows[i].value));
 	while (key.len) {
 		if (r->bulk && r->bulk != r->load.rising_rows &&
-		    cl_cut_in_base(cut)) {
+		    (!in->rising || in->rising(in->arg))) {
 			TRY(submit(r, r->lanes));
 			r->bulk = r->load.rising_rows;
 		}
 		TRY(add_row(r, key, value));
-		TRY(cl_cut_next(cut, &key, &value));
+		TRY(in->next(in->arg, &key, &value));
 	}
 	TRY(flush(r));
 	if (cl_pending_any(made->catalog)) {
 		TRY(end_bulk(r));
 		TRY(write_records(r, outcomes_job, NULL, NULL));
+	}
+	if (in->finish) {
+		TRY(end_bulk(r));
+		TRY(in->finish(in->arg,
+		    &(struct st_restored){r->engine, made->catalog, r->gaps}));
 	}
 	return write_records(r, node_job, NULL, NULL);
 }
@@ -504,22 +509,47 @@ st_restore(struct world *w, struct arena *a, const struct st_conf *conf,
 	return st_restore_bulk(w, a, conf, cut, NULL);
 }
 
+static struct err *
+cut_next(void *cut, struct str *key, struct str *value)
+{
+	return cl_cut_next(cut, key, value);
+}
+
+static bool
+cut_rising(void *cut)
+{
+	return cl_cut_in_base(cut);
+}
+
 struct err *
 st_restore_bulk(struct world *w, struct arena *a, const struct st_conf *conf,
     struct cl_cut *cut, st_bulk_opener *open_bulk)
 {
 	const struct cl_backup_source *source = cl_cut_source(cut);
+	const struct st_restore_input in = {.stamp = source->stamp,
+	    .cluster = source->cluster,
+	    .next = cut_next,
+	    .rising = cut_rising,
+	    .arg = cut};
+
+	return st_restore_rows(w, a, conf, &in, open_bulk);
+}
+
+struct err *
+st_restore_rows(struct world *w, struct arena *a, const struct st_conf *conf,
+    const struct st_restore_input *in, st_bulk_opener *open_bulk)
+{
 	const struct engine_config ec = st_engine_config(conf);
-	struct restore *r = new_restore(w, a, conf, source->stamp);
-	const char *time = cl_backup_time(a, source->stamp);
+	struct restore *r = new_restore(w, a, conf, in->stamp);
+	const char *time = cl_backup_time(a, in->stamp);
 	struct err *e;
 
 	LOG(w, LOG_INFO, "restore", "begun", "time=\"%s\" source_cluster=%s",
-	    time, cl_cluster_id_text(a, source->cluster));
+	    time, cl_cluster_id_text(a, in->cluster));
 	TRY(open_bulk ? open_bulk(w, a, &ec, &r->engine, &r->load)
 		      : engine_open(w, a, &ec, &r->engine));
 	r->bulk = r->load.unordered_rows;
-	e = write_rows(r, cut);
+	e = write_rows(r, in);
 	close_engine(r);
 	TRY(e);
 	LOG(w, LOG_INFO, "restore", "finished",

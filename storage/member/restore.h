@@ -26,6 +26,29 @@ typedef struct err *st_bulk_opener(struct world *w, struct arena *a,
 struct err *st_restore_bulk(struct world *w, struct arena *a,
     const struct st_conf *conf, struct cl_cut *cut, st_bulk_opener *open_bulk);
 
+/* The new directory, with all rows but without an identity. */
+struct st_restored {
+	struct engine *engine;
+	const struct cl_catalog *catalog;
+	struct st_gaps *gaps;
+};
+
+struct st_restore_input {
+	cl_stamp stamp;         /* at or above those of all rows */
+	const uint8_t *cluster; /* the id of the cluster that had the rows */
+	/* As cl_cut_next. */
+	struct err *(*next)(void *arg, struct str *key, struct str *value);
+	/* Whether keys rise from here on. NULL: they do after the catalog. */
+	bool (*rising)(void *arg);
+	/* May change the rows, or fail the restore. May be NULL. */
+	struct err *(*finish)(void *arg, const struct st_restored *target);
+	void *arg;
+};
+/* As st_restore_bulk, for rows of any origin. `open_bulk` may be NULL. */
+struct err *st_restore_rows(struct world *w, struct arena *a,
+    const struct st_conf *conf, const struct st_restore_input *in,
+    st_bulk_opener *open_bulk);
+
 /* The engine's settings, for a restore and for the node (node.c). */
 struct engine_config st_engine_config(const struct st_conf *conf);
 

@@ -218,6 +218,15 @@ check_hello(struct st_conn *c, struct arena *a, const struct cl_hello *h)
 		    n->introduced ? "this node is shutting down"
 		    : n->id.known ? "this node is starting"
 				  : "this node is not yet part of a cluster");
+	if (n->conf.offer && h->role != CL_PEER_JOINER)
+		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+		    "this node only offers its data to a recovery");
+	/* A member stops when it gets this SQLSTATE. */
+	if (h->role == CL_PEER_MEMBER && h->cluster.len &&
+	    str_eq(h->cluster, n->predecessor))
+		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "the cluster of member %u was replaced by a recovery",
+		    h->id);
 	if (h->cluster.len && !n->waits &&
 	    !str_eq(h->cluster, str_of(n->id.cluster, sizeof n->id.cluster)))
 		return err_hint(

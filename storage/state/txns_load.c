@@ -1,4 +1,6 @@
 /* Transactions of a group, from its records. */
+#include "storage/state/txns_load.h"
+
 #include "storage/state/txns_int.h"
 
 bool
@@ -17,33 +19,43 @@ st_txns_owns(struct str key)
 	}
 }
 
-static bool
-load_decision(struct arena *a, struct st_txns *t, const struct st_txn *id,
-    struct str value)
+bool
+st_decision_get(struct arena *a, const struct st_txn *id, struct str value,
+    struct st_entry *e, bool *settled)
 {
 	struct cur c = cur_of(value);
-	struct st_entry e = {.kind = ST_ENTRY_DECIDE, .txn = *id};
 	unsigned format = cur_u8(&c);
 	struct st_gid *list;
-	bool settled;
 	uint64_t n;
 
-	e.index = cur_le64(&c);
-	e.stamp = cur_le64(&c);
-	e.outcome = cur_u8(&c);
-	e.deadline = cur_le64(&c);
-	settled = cur_u8(&c) != 0;
+	*e = (struct st_entry){.kind = ST_ENTRY_DECIDE, .txn = *id};
+	e->index = cur_le64(&c);
+	e->stamp = cur_le64(&c);
+	e->outcome = cur_u8(&c);
+	e->deadline = cur_le64(&c);
+	*settled = cur_u8(&c) != 0;
 	n = cur_varint(&c);
 	if (!cur_ok(&c) || format != ST_TXNS_FORMAT || n > c.left / ST_GID_LEN)
 		return false;
 	list = NEW_N(a, struct st_gid, n + 1);
 	for (uint64_t i = 0; i < n; i++)
 		st_gid_get(&c, &list[i]);
-	e.participants = list;
-	e.n_participants = (uint32_t)n;
+	e->participants = list;
+	e->n_participants = (uint32_t)n;
 	if (c.left)
-		e.committed = cur_le64(&c);
-	if (!cur_done(&c) || st_txns_add(t, id)->decision)
+		e->committed = cur_le64(&c);
+	return cur_done(&c);
+}
+
+static bool
+load_decision(struct arena *a, struct st_txns *t, const struct st_txn *id,
+    struct str value)
+{
+	struct st_entry e;
+	bool settled;
+
+	if (!st_decision_get(a, id, value, &e, &settled) ||
+	    st_txns_add(t, id)->decision)
 		return false;
 	st_txns_add_decision(t, &e);
 	if (settled)
@@ -51,16 +63,24 @@ load_decision(struct arena *a, struct st_txns *t, const struct st_txn *id,
 	return true;
 }
 
+bool
+st_resolved_get(const struct st_txn *id, struct str value, struct st_entry *e)
+{
+	struct cur c = cur_of(value);
+	unsigned format = cur_u8(&c);
+
+	*e = (struct st_entry){.kind = ST_ENTRY_RESOLVE, .txn = *id};
+	e->index = cur_le64(&c);
+	e->deadline = cur_le64(&c);
+	return cur_done(&c) && format == ST_TXNS_FORMAT;
+}
+
 static bool
 load_resolved(struct st_txns *t, const struct st_txn *id, struct str value)
 {
-	struct cur c = cur_of(value);
-	struct st_entry e = {.kind = ST_ENTRY_RESOLVE, .txn = *id};
-	unsigned format = cur_u8(&c);
+	struct st_entry e;
 
-	e.index = cur_le64(&c);
-	e.deadline = cur_le64(&c);
-	if (!cur_done(&c) || format != ST_TXNS_FORMAT)
+	if (!st_resolved_get(id, value, &e))
 		return false;
 	st_txns_note(t, &e);
 	/* Parts that were resolved are gone from the disk: those that are there

@@ -1,0 +1,381 @@
+/* Shards that end at different times can disagree. Whatever follows from the
+ * rows is repaired. A conflict between rows is left to the operator. */
+#include "storage/recover/check.h"
+
+#include <inttypes.h>
+
+#include "base/mutate.h"
+#include "expr/index.h"
+#include "expr/series/chunk.h"
+#include "storage/rows/chunks.h"
+
+/* A row that cannot be checked must not cost the operator all others. */
+static struct err *
+run(struct rc_walk *w, const char *subject)
+{
+	struct err *e = rc_walk(w);
+
+	if (!e || err_is(e, ERRCODE_DISK_FULL))
+		return e;
+	buf_printf(w->check->report, "  %s could not be checked: %s\n", subject,
+	    e->message);
+	w->check->unmended++;
+	return NULL;
+}
+
+static void
+report_violations(struct rc_walk *w, const char *subject, const char *problem,
+    const char *remedy)
+{
+	if (!w->found.violations)
+		return;
+	buf_printf(w->check->report, "  %s: %s: %" PRIu64 "\n%s%s    %s\n",
+	    subject, problem, w->found.violations, buf_cstr(&w->examples),
+	    w->found.violations > RC_LISTED_MAX ? "      ...\n" : "", remedy);
+	w->check->unmended++;
+}
+
+/* ---- rows and their chunks ---- */
+
+static bool
+has_owner(struct rc_walk *w, struct str key)
+{
+	const struct str pk = str_skip(key, CL_KEY_PREFIX);
+	struct cl_row_col col;
+	struct cl_row_cur it;
+	struct ex_large v;
+
+	if (!cl_row_open(
+		rc_get(w, rc_row_key(w, w->table, cl_chunk_owner(pk))), &it))
+		return false;
+	while (cl_row_next(&it, &col))
+		if (ex_large_pointer(&col, &v) && v.id == cl_chunk_value_id(pk))
+			return true;
+	return false;
+}
+
+static bool
+has_chunks(struct rc_walk *w, struct str key, const struct ex_large *v)
+{
+	struct buf chunk;
+	struct str row;
+
+	buf_init(&chunk, w->arena);
+	buf_put(&chunk, key.p, CL_KEY_PREFIX);
+	for (uint32_t i = 0; i < ex_large_chunks(v); i++) {
+		chunk.len = CL_KEY_PREFIX;
+		cl_chunk_key(&chunk, str_skip(key, CL_KEY_PREFIX), v->id, i);
+		if (!kv_get(w->kv, KV_ROWS, buf_view(&chunk), &row))
+			return false;
+	}
+	return true;
+}
+
+static struct err *
+list_row(struct rc_walk *w, struct str key, struct str row)
+{
+	const struct cl_table *t = w->table;
+	struct val pk[CL_KEY_COLUMNS_MAX];
+
+	TRY(rc_read(w, key, row, t->pkey, t->n_pkey, pk));
+	rc_violation(w, t, t->pkey, pk, t->n_pkey);
+	return NULL;
+}
+
+/* Chunks come after their rows, and so see them repaired. */
+static struct err *
+visit_row(struct rc_walk *w, struct str key, struct str row)
+{
+	struct cl_row_cur it = cl_row_columns(row);
+	bool torn = false, required = false;
+	struct cl_row_col col;
+	struct buf out;
+
+	if (cl_key_is_chunk(key)) {
+		if (!has_owner(w, key))
+			rc_put(w, key, STR_NONE);
+		return NULL;
+	}
+	buf_init(&out, w->arena);
+	cl_row_begin(&out, 0);
+	while (cl_row_next(&it, &col)) {
+		const struct cl_column *c;
+		struct ex_large v;
+		bool large = ex_large_pointer(&col, &v);
+
+		/* Its definition is lost, and a new column will get its id. */
+		if (col.id >= w->table->next_column &&
+		    col.id != EX_CHUNK_COLUMN)
+			continue;
+		if (!large || has_chunks(w, key, &v)) {
+			cl_row_col(&out, col.id, col.tag, col.v);
+			out.p[1] |= large ? CL_ROW_LARGE : 0;
+			continue;
+		}
+		c = cl_table_column_id(w->table, col.id);
+		if (!c || c->flags & CL_COL_DROPPED)
+			continue;
+		torn = true;
+		required |= (c->flags & CL_COL_NOT_NULL) != 0;
+		if (c->missing.len)
+			cl_row_col(&out, col.id, CL_TAG_NONE, STR_NONE);
+	}
+	if (cl_row_ok(&it) && out.len != row.len)
+		rc_put(w, key, required ? STR_NONE : buf_view(&out));
+	return torn ? list_row(w, key, buf_view(&out)) : NULL;
+}
+
+static struct err *
+check_rows(struct rc_check *c, const struct cl_table *t)
+{
+	struct rc_walk w = {.check = c, .table = t, .visit = visit_row};
+	const char *subject = arena_printf(
+	    c->recovery->arena, "Table %s", rc_name(c->recovery, t->id));
+
+	TRY(run(&w, subject));
+	report_violations(&w, subject, "rows that have lost a large value",
+	    "The value is now NULL. If its column is NOT NULL, the row was "
+	    "removed.");
+	return NULL;
+}
+
+/* ---- entries of unique and global indexes ---- */
+
+struct index_check {
+	const struct cl_index *def;
+	const struct cl_table *table;
+	struct ex_index *index;
+};
+
+static struct err *
+entry_of(
+    struct rc_walk *w, struct str key, struct str row, struct ex_entry *entry)
+{
+	const struct index_check *x = w->arg;
+	const struct cl_row in = {str_skip(key, CL_KEY_PREFIX), row};
+
+	entry->in = false;
+	if (!row.len || cl_key_is_chunk(key))
+		return NULL;
+	TRY(st_chunks_for_index(
+	    w->kv, w->arena, x->def, cl_key_slot_of(key), &in, &row));
+	return ex_index_row_entry(w->arena, x->index, in.key, row, entry);
+}
+
+/* Returns the primary key of the row that an entry names. */
+static struct err *
+owner_of(struct rc_walk *w, struct str key, struct str row, struct str *pk)
+{
+	const struct index_check *x = w->arg;
+	const struct cl_table *entries = x->def->entries;
+	struct val v;
+
+	TRY(ex_table_read_stored(w->arena, entries,
+	    str_skip(key, CL_KEY_PREFIX), row, &entries->n_columns, 1, &v));
+	*pk = v.null ? STR_NONE : v.u.s;
+	return NULL;
+}
+
+static struct err *
+remove_stale_entry(struct rc_walk *w, struct str key, struct str row)
+{
+	const struct index_check *x = w->arg;
+	struct ex_entry entry;
+	struct str owner;
+
+	TRY(owner_of(w, key, row, &owner));
+	owner = rc_row_key(w, x->table, owner);
+	TRY(entry_of(w, owner, rc_get(w, owner), &entry));
+	if (!entry.in || !str_eq(entry.key, str_skip(key, CL_KEY_PREFIX)))
+		rc_put(w, key, STR_NONE);
+	return NULL;
+}
+
+static struct err *
+add_missing_entry(struct rc_walk *w, struct str key, struct str row)
+{
+	const struct index_check *x = w->arg;
+	const struct cl_table *entries = x->def->entries;
+	uint32_t ids[CL_INDEX_COLUMNS_MAX];
+	struct str at, stored, owner;
+	struct ex_entry entry;
+
+	TRY(entry_of(w, key, row, &entry));
+	if (!entry.in)
+		return NULL;
+	at = rc_row_key(w, entries, entry.key);
+	stored = rc_get(w, at);
+	if (!stored.len)
+		return rc_put_values(w, entries, at, entry.vals);
+	TRY(owner_of(w, at, stored, &owner));
+	if (str_eq(owner, str_skip(key, CL_KEY_PREFIX)))
+		return NULL;
+	for (uint32_t i = 0; i < x->def->n_columns; i++)
+		ids[i] = i + 1;
+	rc_violation(w, entries, ids, entry.vals, x->def->n_columns);
+	return NULL;
+}
+
+static struct err *
+check_index(struct rc_check *c, const struct cl_index *def)
+{
+	struct arena *a = c->recovery->arena;
+	struct index_check x = {
+	    .def = def, .table = cl_catalog_table(c->catalog, def->table)};
+	struct rc_walk stale = {.check = c,
+	    .table = def->entries,
+	    .visit = remove_stale_entry,
+	    .arg = &x};
+	struct rc_walk missing = {.check = c,
+	    .table = x.table,
+	    .visit = add_missing_entry,
+	    .arg = &x};
+	const char *name = rc_name(c->recovery, def->id);
+	const char *subject = arena_printf(a, "Index %s", name);
+
+	TRY(ex_index_open(a, x.table, def, &x.index));
+	if (!mutate("recover_keeps_stale_entries"))
+		TRY(run(&stale, subject));
+	/* An interrupted backfill starts again. */
+	if ((def->state == CL_INDEX_PUBLIC || def->entries_supplied) &&
+	    !mutate("recover_adds_no_entries"))
+		TRY(run(&missing, subject));
+	if (stale.found.repaired || missing.found.repaired)
+		buf_printf(c->report,
+		    "  %s: repaired; entries added: %" PRIu64
+		    ", removed: %" PRIu64 "\n",
+		    subject, missing.found.repaired, stale.found.repaired);
+	report_violations(&missing, subject, "duplicate rows",
+	    arena_printf(
+		a, "Delete or change them, then run: REINDEX INDEX %s;", name));
+	return NULL;
+}
+
+/* ---- foreign keys ---- */
+
+struct foreign_check {
+	const struct cl_object *object;
+	const struct cl_table *keys; /* the parent, or its index's entries */
+	uint32_t columns[CL_KEY_COLUMNS_MAX]; /* the child's, in key order */
+};
+
+/* Returns false if the lookup of a parent needs a cast or partition routing,
+ * which only gateways have. */
+static bool
+match_columns(const struct cl_catalog *c, struct foreign_check *x)
+{
+	const struct cl_foreign *f = &x->object->u.foreign;
+	const struct cl_table *child = cl_catalog_table(c, f->table);
+	const struct cl_table *k =
+	    cl_catalog_table(c, f->key ? f->key : f->parent);
+
+	x->keys = k;
+	if (!k || k->n_pkey != f->n_columns || k->partitioning.strategy ||
+	    k->series.window_us || child->series.window_us)
+		return false;
+	for (uint32_t i = 0; i < k->n_pkey; i++) {
+		uint32_t id = k->pkey[i];
+		uint32_t ref = k->index ? k->index->columns[id - 1].column : id;
+		const struct cl_column *own = NULL;
+
+		for (uint32_t p = 0; p < f->n_columns; p++)
+			if (f->refs[p] == ref)
+				own = cl_table_column_id(child, f->columns[p]);
+		if (!own || own->flags & CL_COL_MIXED ||
+		    ex_type(own->type)->tag !=
+			ex_type(cl_table_column_id(k, id)->type)->tag)
+			return false;
+		x->columns[i] = own->id;
+	}
+	return true;
+}
+
+static struct err *
+find_parent(struct rc_walk *w, struct str key, struct str row)
+{
+	const struct foreign_check *x = w->arg;
+	const uint32_t n = x->keys->n_pkey;
+	struct val vals[CL_KEY_COLUMNS_MAX];
+	struct buf pk;
+
+	if (cl_key_is_chunk(key))
+		return NULL;
+	TRY(rc_read(w, key, row, x->columns, n, vals));
+	for (uint32_t i = 0; i < n; i++)
+		if (vals[i].null)
+			return NULL;
+	buf_init(&pk, w->arena);
+	TRY(ex_table_key(w->arena, x->keys, vals, &pk));
+	if (!rc_get(w, rc_row_key(w, x->keys, buf_view(&pk))).len)
+		rc_violation(w, w->table, x->columns, vals, n);
+	return NULL;
+}
+
+static struct err *
+mark_not_valid(struct rc_walk *w, struct str no_key, struct str no_row)
+{
+	const struct foreign_check *x = w->arg;
+	struct cl_object o = *x->object;
+	struct buf key, row;
+
+	(void)no_key;
+	(void)no_row;
+	o.u.foreign.validated = false;
+	buf_init(&key, w->arena);
+	buf_init(&row, w->arena);
+	cl_object_key(&key, o.kind, o.id);
+	cl_object_row(&row, &o);
+	rc_put(w, buf_view(&key), buf_view(&row));
+	return NULL;
+}
+
+static struct err *
+check_foreign(struct rc_check *c, const struct cl_object *o)
+{
+	const struct cl_foreign *f = &o->u.foreign;
+	struct arena *a = c->recovery->arena;
+	struct foreign_check x = {.object = o};
+	struct rc_walk w = {.check = c,
+	    .table = cl_catalog_table(c->catalog, f->table),
+	    .visit = find_parent,
+	    .arg = &x};
+	const char *table, *name = rc_identifier(a, f->name), *subject, *remedy;
+	const uint32_t before = c->unmended;
+
+	if (!f->validated || !w.table || w.table->partitioning.strategy)
+		return NULL;
+	table = rc_name(c->recovery, f->table);
+	subject = arena_printf(a, "Foreign key %s of %s", name, table);
+	remedy = arena_printf(a,
+	    "Add missing parents or delete their children, then run: "
+	    "ALTER TABLE %s VALIDATE CONSTRAINT %s;",
+	    table, name);
+	if (match_columns(c->catalog, &x)) {
+		TRY(run(&w, subject));
+		report_violations(&w, subject, "rows without a parent", remedy);
+	} else {
+		buf_printf(c->report,
+		    "  %s cannot be checked offline.\n    %s\n", subject,
+		    remedy);
+		c->unmended++;
+	}
+	w.once = true;
+	w.visit = mark_not_valid;
+	return c->unmended > before ? rc_walk(&w) : NULL;
+}
+
+struct err *
+rc_check_constraints(struct rc_check *c)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c->catalog, CL_TABLE, &at));)
+		if (!mutate("recover_keeps_torn_values"))
+			TRY(check_rows(c, &o->u.table));
+	for (size_t at = 0; (o = cl_each(c->catalog, CL_INDEX, &at));)
+		if (o->u.index.entries)
+			TRY(check_index(c, &o->u.index));
+	for (size_t at = 0; (o = cl_each(c->catalog, CL_FOREIGN, &at));)
+		TRY(check_foreign(c, o));
+	return NULL;
+}

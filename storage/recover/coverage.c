@@ -1,0 +1,264 @@
+/* Which replica has all rows of a table's slot, and as of when. The catalog may
+ * be ahead of a replica or behind it. In case of doubt no replica covers the
+ * slot: the merge then keeps every row, and the report promises nothing. */
+#include "base/mutate.h"
+#include "storage/placement/handover.h"
+#include "storage/recover/recover_int.h"
+#include "storage/rows/books.h"
+
+/* ---- quorums ---- */
+
+static struct st_members
+newest_voters(const struct st_recovery *r, const struct rc_replica *x)
+{
+	const struct st_gid gid = x->group->gid;
+	const struct cl_placement *p =
+	    cl_catalog_placement(r->catalog, gid.placement);
+	struct st_members m = x->members;
+
+	if ((!m.n || gid.placement == CL_PLACEMENT_CATALOG) && p &&
+	    gid.slot < p->n_slots)
+		m.n = cl_slot_from(&p->slots[gid.slot], m.ids);
+	for (uint32_t i = 0; i < x->n_tail; i++)
+		if (x->tail[i].kind == ST_ENTRY_MEMBERS)
+			m = *x->tail[i].members;
+	return m;
+}
+
+/* A majority intersects every quorum of these voters and of the next change.
+ * Half of them would miss that change. */
+bool
+rc_has_quorum(const struct st_recovery *r, const struct rc_group *g)
+{
+	struct st_members voters;
+	uint32_t n = 0;
+
+	if (!g->best)
+		return false;
+	voters = newest_voters(r, g->best);
+	for (uint32_t i = 0; i < r->n; i++)
+		n += rc_is_complete(g->replicas[i]) &&
+		     st_members_has(&voters, r->survivors[i].id.member);
+	return 2 * n > voters.n || mutate("recover_minority_is_exact");
+}
+
+/* A replica that has never received a message has no record. */
+static void
+add_idle_replicas(
+    struct st_recovery *r, const struct cl_placement *p, uint16_t slot)
+{
+	const struct st_gid gid = {p->id, slot, p->slots[slot].epoch};
+	struct st_members m;
+
+	m.n = cl_slot_from(&p->slots[slot], m.ids);
+	for (uint32_t i = 0; i < r->n; i++) {
+		struct rc_replica *x;
+
+		if (!st_members_has(&m, r->survivors[i].id.member))
+			continue;
+		x = rc_replica_of(r, &r->survivors[i], gid);
+		if (!x->group->best && rc_is_complete(x))
+			x->group->best = x;
+	}
+}
+
+/* ---- row counts ---- */
+
+static struct err *
+take_count(void *arg, struct st_survivor *s, struct cur *key, struct str value)
+{
+	struct st_recovery *r = arg;
+	uint32_t table = cur_be32(key);
+	uint16_t slot = cl_slot_number(cur_be16(key), r->slots);
+	int64_t **counts = map_get(r->counts, MAP_KEY(&table));
+	struct st_count n;
+
+	if (!st_count_get(value, &n) || slot >= r->slots)
+		return rc_malformed(r, s, "row count");
+	if (!counts) {
+		counts = NEW_N(r->arena, int64_t *, r->n);
+		map_put(r->counts, MAP_KEY(&table), counts);
+	}
+	counts += s - r->survivors;
+	if (!*counts)
+		*counts = NEW_N(r->arena, int64_t, r->slots);
+	(*counts)[slot] = n.rows;
+	return NULL;
+}
+
+/* By slot; NULL if the survivor has never had a row of the table. */
+static const int64_t *
+counts_of(
+    const struct st_recovery *r, const struct st_survivor *s, uint32_t table)
+{
+	int64_t **counts = map_get(r->counts, MAP_KEY(&table));
+
+	return counts ? counts[s - r->survivors] : NULL;
+}
+
+struct err *
+rc_coverage_load(struct st_recovery *r)
+{
+	const struct cl_object *o;
+	struct rc_group *g;
+
+	for (size_t at = 0; (o = cl_each(r->catalog, CL_PLACEMENT, &at));)
+		for (uint32_t i = 0; i < o->u.placement.n_slots; i++)
+			add_idle_replicas(r, &o->u.placement, (uint16_t)i);
+	for (size_t at = 0; (g = rc_group_next(r, &at));)
+		g->has_quorum = rc_has_quorum(r, g);
+	return rc_each_record(r, 'C', take_count, r);
+}
+
+/* ---- slots ---- */
+
+static uint32_t
+version_of(const struct rc_replica *x, uint32_t table)
+{
+	const uint32_t *version = map_get(x->schemas, MAP_KEY(&table));
+
+	return version ? *version : 0;
+}
+
+/* Whether the table may have come by an adoption that `x` has not applied. */
+static bool
+awaits_adoption(const struct rc_replica *x, const struct cl_placement *p,
+    const struct cl_table *t)
+{
+	const struct cl_adoptions *a = &p->adoptions;
+	uint32_t applied = version_of(x, CL_TABLE_ADOPTIONS);
+
+	if (t->placement != p->id)
+		return !p->waits && applied < a->begun;
+	if (x->group->gid.slot >= a->groups || applied >= a->done)
+		return false;
+	return applied + 1 != a->begun ||
+	       a->table == (t->index ? t->index->table : t->id);
+}
+
+static bool
+covers(const struct st_recovery *r, const struct rc_replica *x, uint32_t table,
+    uint16_t key_slot)
+{
+	const struct st_gid gid = x->group->gid;
+	const struct cl_placement *p =
+	    cl_catalog_placement(r->catalog, gid.placement);
+	const struct cl_table *t = cl_catalog_table(r->catalog, table);
+	uint32_t groups = version_of(x, CL_TABLE_SHAPE);
+
+	if (!rc_is_complete(x) || version_of(x, table) == ST_SCHEMA_LEFT ||
+	    (t && awaits_adoption(x, p, t)))
+		return false;
+	/* A witness may leave tables out. */
+	if (x->survivor->witness && !counts_of(r, x->survivor, table))
+		return false;
+	return groups <= gid.slot || groups > CL_SLOTS_MAX ||
+	       cl_group_of(key_slot, groups) == gid.slot;
+}
+
+/* Looks at the group that the catalog names, and at those that may have split
+ * off since. Stamps keep rising across a handover, so they compare groups. */
+static const struct rc_replica *
+newest_cover(const struct st_recovery *r, uint32_t placement, uint32_t table,
+    uint16_t key_slot, const struct rc_replica *best)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(r->catalog, placement);
+
+	for (uint32_t i = 0; p && p->n_slots && i < r->n; i++) {
+		uint16_t owner = cl_group_of(key_slot, p->n_slots);
+		uint16_t slot = cl_group_of(key_slot, CL_SLOTS_MAX);
+		const struct rc_replica *x;
+
+		for (;; slot = cl_split_parent(slot)) {
+			const struct rc_group *g =
+			    rc_group_find(r, p->id, slot);
+
+			x = g ? g->replicas[i] : NULL;
+			if (x || slot <= owner)
+				break;
+		}
+		if (x && covers(r, x, table, key_slot) &&
+		    (!best || x->record.stamp > best->record.stamp))
+			best = x;
+	}
+	return best;
+}
+
+const struct rc_replica *
+rc_authority(const struct st_recovery *r, uint32_t table, uint16_t key_slot)
+{
+	const struct cl_table *t = cl_catalog_table(r->catalog, table);
+	const struct rc_replica *best = NULL;
+	uint32_t placement;
+
+	if (t && t->goes_to)
+		best = newest_cover(r, t->goes_to, table, key_slot, NULL);
+	return cl_catalog_rows_of(r->catalog, table, &placement)
+		   ? newest_cover(r, placement, table, key_slot, best)
+		   : NULL;
+}
+
+/* A quorum proves nothing about rows that have passed to another group. */
+static bool
+is_exact(const struct st_recovery *r, const struct rc_replica *authority,
+    uint32_t table, uint16_t key_slot)
+{
+	for (uint32_t i = 0; i < r->n; i++) {
+		const struct rc_replica *x = authority->group->replicas[i];
+
+		if (!rc_is_complete(x) || x->survivor->witness)
+			continue;
+		if (x->record.applied > authority->record.applied &&
+		    !covers(r, x, table, key_slot))
+			return false;
+		for (uint32_t k = 0; k < x->n_tail; k++)
+			if (st_entry_is_fence(x->tail[k].kind))
+				return false;
+	}
+	return authority->group->has_quorum;
+}
+
+static int64_t
+rows_in(const struct st_recovery *r, const struct rc_replica *authority,
+    uint32_t table, uint32_t slot)
+{
+	int64_t most = 0;
+
+	for (uint32_t i = 0; i < r->n; i++) {
+		const struct st_survivor *s = &r->survivors[i];
+		const int64_t *counts = counts_of(r, s, table);
+
+		if (counts && counts[slot] > most &&
+		    (!authority || authority->survivor == s))
+			most = counts[slot];
+	}
+	return most;
+}
+
+struct rc_loss
+rc_loss_of(const struct st_recovery *r, uint32_t table)
+{
+	struct rc_loss l = {
+	    .in_doubt = map_get(r->doubted, MAP_KEY(&table)) != NULL};
+	const struct cl_placement *p = NULL;
+	uint32_t placement;
+
+	if (cl_catalog_rows_of(r->catalog, table, &placement))
+		p = cl_catalog_placement(r->catalog, placement);
+	for (uint32_t i = 0; i < r->slots; i++) {
+		uint16_t slot = p ? cl_key_slot(p, (uint16_t)i, r->slots) : 0;
+		const struct rc_replica *x = rc_authority(r, table, slot);
+		int64_t rows = rows_in(r, x, table, i);
+
+		l.rows += rows;
+		if (!x) {
+			l.slots_lost++;
+			l.rows_of_lost += rows;
+		} else if (!is_exact(r, x, table, slot) &&
+			   (!l.slots_behind++ || x->record.stamp < l.since)) {
+			l.since = x->record.stamp;
+		}
+	}
+	return l;
+}

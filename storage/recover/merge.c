@@ -1,0 +1,204 @@
+/* Merges the survivors' rows and the replayed writes. A key does not depend on
+ * its Raft group, and its versions have rising stamps, so the highest wins. */
+#include <stdlib.h>
+
+#include "base/mutate.h"
+#include "cluster/row.h"
+#include "storage/recover/recover_int.h"
+
+#define ROWS_FROM STR("\0\0\0\3") /* after the catalog's tables */
+#define ROWS_END  STR("\xff")
+
+struct version {
+	struct str key, value; /* no value: a deletion */
+	cl_stamp stamp;
+	/* Of a replayed write: */
+	const struct rc_replica *replica;
+	cl_stamp logged;
+	uint32_t number;
+};
+
+struct rc_merge {
+	struct st_recovery *recovery;
+	struct version *writes;
+	uint32_t n_writes, cap_writes, next_write;
+	struct rc_reader *readers; /* by survivor; NULL before the first row */
+	struct buf key, value;
+	struct {
+		uint32_t table;
+		const struct rc_replica *replica;
+	} authorities[CL_SLOTS_MAX]; /* a cache */
+};
+
+struct rc_merge *
+rc_merge_new(struct st_recovery *r)
+{
+	struct rc_merge *m = NEW(r->arena, struct rc_merge);
+
+	m->recovery = r;
+	buf_init(&m->key, r->arena);
+	buf_init(&m->value, r->arena);
+	return m;
+}
+
+void
+rc_merge_add(struct rc_merge *m, const struct rc_replica *x,
+    const struct st_entry *e, const struct cl_write *w, cl_stamp stamp)
+{
+	struct st_recovery *r = m->recovery;
+
+	if (w->kind != CL_WRITE_PUT && w->kind != CL_WRITE_DELETE)
+		return;
+	m->writes = arena_more(r->arena, m->writes, m->n_writes, &m->cap_writes,
+	    sizeof *m->writes);
+	m->writes[m->n_writes] = (struct version){w->key,
+	    w->kind == CL_WRITE_PUT ? w->value : STR_NONE, stamp, x, e->stamp,
+	    m->n_writes};
+	m->n_writes++;
+	if (stamp > r->newest)
+		r->newest = stamp;
+}
+
+/* If a transaction writes a key twice, the later write in the log wins. */
+static int
+write_cmp(const void *a, const void *b)
+{
+	const struct version *x = a, *y = b;
+	int order = cl_key_cmp(x->key, y->key);
+
+	if (order)
+		return order;
+	if (x->logged != y->logged)
+		return x->logged < y->logged ? -1 : 1;
+	return (x->number > y->number) - (x->number < y->number);
+}
+
+static struct err *
+begin(struct rc_merge *m)
+{
+	struct st_recovery *r = m->recovery;
+
+	if (m->n_writes)
+		qsort(m->writes, m->n_writes, sizeof *m->writes, write_cmp);
+	m->readers = NEW_N(r->arena, struct rc_reader, r->n);
+	for (uint32_t i = 0; i < r->n; i++)
+		TRY(rc_reader_open(&m->readers[i], &r->survivors[i], r->arena,
+		    KV_ROWS, ROWS_FROM, ROWS_END));
+	return NULL;
+}
+
+static struct str
+lowest_key(const struct rc_merge *m)
+{
+	struct str key = m->next_write < m->n_writes
+			     ? m->writes[m->next_write].key
+			     : STR_NONE;
+
+	for (uint32_t i = 0; i < m->recovery->n; i++) {
+		struct str other = m->readers[i].key;
+
+		if (other.len && (!key.len || cl_key_cmp(other, key) < 0))
+			key = other;
+	}
+	return key;
+}
+
+static const struct rc_replica *
+authority_of(struct rc_merge *m, uint32_t table, uint16_t key_slot)
+{
+	uint32_t i =
+	    cl_slot_number(key_slot, m->recovery->slots) % CL_SLOTS_MAX;
+
+	if (m->authorities[i].table != table) {
+		m->authorities[i].table = table;
+		m->authorities[i].replica =
+		    rc_authority(m->recovery, table, key_slot);
+	}
+	return m->authorities[i].replica;
+}
+
+static void
+keep(struct rc_merge *m, struct str value)
+{
+	m->value.len = 0;
+	buf_str(&m->value, value);
+}
+
+/* Up to its floor the authority may have dropped the tombstone that deleted
+ * another survivor's row. */
+static struct err *
+merge_rows(
+    struct rc_merge *m, const struct rc_replica *authority, cl_stamp *newest)
+{
+	for (uint32_t i = 0; i < m->recovery->n; i++) {
+		struct rc_reader *in = &m->readers[i];
+		bool own = authority && authority->survivor == in->survivor;
+		struct cl_row_head h;
+
+		if (cl_key_cmp(in->key, buf_view(&m->key)) != 0)
+			continue;
+		if (!cl_row_head(in->value, &h))
+			return rc_malformed(m->recovery, in->survivor, "row");
+		if ((own || !authority || h.stamp > authority->record.floor ||
+			mutate("recover_ignores_floor")) &&
+		    (h.stamp > *newest || (own && h.stamp == *newest))) {
+			*newest = h.stamp;
+			keep(m, in->value);
+		}
+		TRY(rc_reader_next(in));
+	}
+	return NULL;
+}
+
+/* The authority has already applied, or overruled, what other logs have up to
+ * its own stamp. */
+static void
+merge_writes(
+    struct rc_merge *m, const struct rc_replica *authority, cl_stamp *newest)
+{
+	for (; m->next_write < m->n_writes; m->next_write++) {
+		const struct version *w = &m->writes[m->next_write];
+
+		if (cl_key_cmp(w->key, buf_view(&m->key)) != 0)
+			break;
+		if (w->stamp < *newest ||
+		    (authority && w->replica != authority &&
+			w->logged <= authority->record.stamp))
+			continue;
+		*newest = w->stamp;
+		keep(m, w->value);
+	}
+}
+
+struct err *
+rc_merge_next(struct rc_merge *m, struct str *key, struct str *value)
+{
+	const struct st_recovery *r = m->recovery;
+
+	if (!m->readers)
+		TRY(begin(m));
+	while ((*key = lowest_key(m)).len) {
+		const struct rc_replica *authority;
+		struct cur prefix = cur_of(*key);
+		uint32_t table = cur_be32(&prefix), placement;
+		cl_stamp newest = 0;
+		struct cl_row_head h;
+
+		authority = authority_of(m, table, cur_be16(&prefix));
+		m->key.len = m->value.len = 0;
+		buf_str(&m->key, *key);
+		TRY(merge_rows(m, authority, &newest));
+		merge_writes(m, authority, &newest);
+		*key = buf_view(&m->key);
+		*value = buf_view(&m->value);
+		if (cur_ok(&prefix) && cl_row_head(*value, &h) &&
+		    !(h.flags & CL_ROW_TOMBSTONE) &&
+		    cl_catalog_rows_of(r->catalog, table, &placement)) {
+			/* A page of a resync can be ahead of every log. */
+			cl_row_set_stamp(m->value.p,
+			    newest < r->newest ? newest : r->newest);
+			break;
+		}
+	}
+	return NULL;
+}

@@ -1,0 +1,358 @@
+/* Decides each two-phase commit once for all groups, from the traces that any
+ * survivor has of it, and replays the writes that have not reached the rows. */
+#include "base/mutate.h"
+#include "storage/recover/recover_int.h"
+#include "storage/rows/slice.h"
+#include "storage/state/txns_load.h"
+
+/* A Prepare, Decide or Resolve at one replica. */
+struct trace {
+	struct trace *next;
+	const struct rc_replica *replica;
+	struct st_entry entry;
+	bool in_rows; /* the replica has applied its writes */
+};
+
+struct txn {
+	struct st_txn id;
+	struct trace *traces;
+	uint8_t outcome; /* CL_UNDECIDED: no trace tells */
+	bool final;      /* the trace that tells was committed */
+	cl_stamp committed;
+	struct map *tables;
+};
+
+struct settling {
+	struct st_recovery *recovery;
+	struct arena *scratch;
+	struct map *txns;
+	char letter;
+};
+
+static struct txn *
+txn_of(struct settling *s, const struct st_txn *id, bool add)
+{
+	const uint64_t key[] = {st_group_lane(id->gid), id->stamp, id->member};
+	struct txn *t = map_get(s->txns, MAP_KEY(&key));
+
+	if (t || !add)
+		return t;
+	t = NEW(s->recovery->arena, struct txn);
+	*t = (struct txn){.id = *id, .outcome = CL_UNDECIDED};
+	map_put(s->txns, MAP_KEY(&key), t);
+	return t;
+}
+
+static uint32_t
+table_of(const struct cl_write *w)
+{
+	struct cur c = cur_of(w->key);
+
+	return cur_be32(&c);
+}
+
+static void
+note_tables(struct st_recovery *r, struct txn *t, const struct st_entry *e)
+{
+	for (uint32_t i = 0; i < e->n_writes; i++) {
+		uint32_t table = table_of(&e->writes[i]);
+
+		if (!t->tables)
+			t->tables = map_new(r->arena);
+		map_put(t->tables, MAP_KEY(&table), t);
+	}
+}
+
+/* A Decide in a tail may never have been committed. A Resolve, wherever it is,
+ * follows a Decide that was. */
+static void
+add_trace(struct settling *s, const struct rc_replica *x,
+    const struct st_entry *e, bool in_rows)
+{
+	struct txn *t = txn_of(s, &e->txn, true);
+	struct trace *trace = NEW(s->recovery->arena, struct trace);
+	bool final = in_rows || st_entry_resolves(e->kind);
+
+	*trace = (struct trace){t->traces, x, *e, in_rows};
+	t->traces = trace;
+	note_tables(s->recovery, t, e);
+	if (e->kind == ST_ENTRY_PREPARE || e->outcome == CL_UNDECIDED ||
+	    t->final || (t->outcome != CL_UNDECIDED && !final))
+		return;
+	t->outcome = e->outcome;
+	t->committed = e->committed;
+	t->final = final;
+}
+
+/* ---- replaying ---- */
+
+/* A lagging replica applies an entry without the writes that its catalog places
+ * in another group. Its log may then have their only copy. */
+static bool
+may_be_skipped(const struct st_recovery *r, const struct rc_replica *x,
+    const struct cl_write *w)
+{
+	struct st_gid owner;
+
+	return st_slice_group_of(r->catalog, w->key, &owner) &&
+	       !st_gid_eq(owner, x->group->gid) &&
+	       !rc_authority(r, table_of(w), cl_key_slot_of(w->key));
+}
+
+static void
+replay(struct st_recovery *r, const struct trace *t, cl_stamp committed)
+{
+	const struct st_entry *e = &t->entry;
+	cl_stamp stamp = st_entry_row_stamp(e);
+
+	if (e->kind == ST_ENTRY_PREPARE && committed > stamp)
+		stamp = committed;
+	for (uint32_t i = 0; i < e->n_writes; i++)
+		if (!t->in_rows || may_be_skipped(r, t->replica, &e->writes[i]))
+			rc_merge_add(
+			    r->merge, t->replica, e, &e->writes[i], stamp);
+}
+
+static bool
+is_trace(const struct st_entry *e)
+{
+	return st_entry_of_txn(e->kind) && e->kind != ST_ENTRY_SETTLED;
+}
+
+static void
+take_entry(struct settling *s, const struct rc_replica *x,
+    const struct st_entry *e, bool in_rows)
+{
+	if (is_trace(e))
+		add_trace(s, x, e, in_rows);
+	else if (e->kind == ST_ENTRY_PROPOSAL && e->op.outcome == CL_APPLIED)
+		replay(s->recovery, &(struct trace){NULL, x, *e, in_rows}, 0);
+}
+
+/* ---- collecting ---- */
+
+static struct err *
+take_record(
+    void *arg, struct st_survivor *from, struct cur *key, struct str value)
+{
+	struct settling *s = arg;
+	struct st_recovery *r = s->recovery;
+	struct st_entry e;
+	struct st_gid gid;
+	struct st_txn id;
+	bool settled;
+
+	(void)st_gid_get(key, &gid);
+	id = st_txn_get(key);
+	if (s->letter == 'Y')
+		TRY(st_entry_decode(r->arena, arena_str(r->arena, value), &e));
+	else if (s->letter == 'D'
+		     ? !st_decision_get(r->arena, &id, value, &e, &settled)
+		     : !st_resolved_get(&id, value, &e))
+		return rc_malformed(r, from, "record of a transaction");
+	add_trace(s, rc_replica_of(r, from, gid), &e, s->letter != 'Y');
+	return NULL;
+}
+
+/* Applied entries tell what the records do not: the outcome with which a part
+ * was resolved, and the number of parts that a decision covers. */
+static struct err *
+take_applied(void *arg, struct rc_replica *x, struct str bytes)
+{
+	struct settling *s = arg;
+	struct st_recovery *r = s->recovery;
+	struct st_entry e;
+	struct txn *t;
+
+	arena_reset(s->scratch);
+	TRY(st_entry_decode(s->scratch, bytes, &e));
+	for (uint32_t i = 0; i < e.n_writes; i++) {
+		if (!may_be_skipped(r, x, &e.writes[i]))
+			continue;
+		TRY(st_entry_decode(r->arena, arena_str(r->arena, bytes), &e));
+		take_entry(s, x, &e, true);
+		return NULL;
+	}
+	if (!is_trace(&e) || !(t = txn_of(s, &e.txn, false)))
+		return NULL;
+	note_tables(r, t, &e);
+	e.n_writes = 0;
+	if (e.n_participants)
+		e.participants = arena_dup(r->arena, e.participants,
+		    e.n_participants * sizeof *e.participants);
+	if (e.parts)
+		e.parts = arena_dup(
+		    r->arena, e.parts, e.n_participants * sizeof *e.parts);
+	if (e.kind != ST_ENTRY_PREPARE)
+		add_trace(s, x, &e, true);
+	return NULL;
+}
+
+static struct err *
+take_logs(struct settling *s, bool applied)
+{
+	struct st_recovery *r = s->recovery;
+	const struct rc_group *g;
+
+	for (size_t at = 0; (g = rc_group_next(r, &at));)
+		for (uint32_t i = 0; i < r->n; i++) {
+			struct rc_replica *x = g->replicas[i];
+
+			if (!x || g->gid.placement == CL_PLACEMENT_CATALOG)
+				continue;
+			if (applied)
+				TRY(rc_each_entry(r, x, 0, x->record.applied,
+				    take_applied, s));
+			for (uint32_t k = 0; !applied && k < x->n_tail; k++)
+				take_entry(s, x, &x->tail[k], false);
+		}
+	return NULL;
+}
+
+/* ---- judging ---- */
+
+static const struct rc_group *
+group_of(const struct st_recovery *r, struct st_gid gid)
+{
+	static const struct rc_group lost;
+	const struct rc_group *g = rc_group_find(r, gid.placement, gid.slot);
+
+	return g ? g : &lost;
+}
+
+/* Whether the group's committed entries up to that stamp have survived. */
+static bool
+reaches(const struct st_recovery *r, struct st_gid gid, cl_stamp stamp)
+{
+	const struct rc_group *g = group_of(r, gid);
+
+	return g->has_quorum || (g->best && g->best->record.stamp >= stamp) ||
+	       cl_placement_retired(r->catalog, gid.placement);
+}
+
+static bool
+is_unresolved(const struct trace *t)
+{
+	return t->entry.kind == ST_ENTRY_PREPARE && !t->in_rows;
+}
+
+/* Whether the i-th participant of a decision has all its parts. */
+static bool
+has_parts(const struct st_recovery *r, const struct txn *t,
+    const struct st_entry *decide, uint32_t i)
+{
+	const struct st_gid gid = decide->participants[i];
+	uint32_t parts = 0;
+
+	if (reaches(r, gid, st_entry_row_stamp(decide)))
+		return true;
+	for (const struct trace *x = t->traces; x; x = x->next) {
+		if (x->replica != group_of(r, gid)->best)
+			continue;
+		if (st_entry_resolves(x->entry.kind))
+			return true;
+		parts += is_unresolved(x);
+	}
+	/* A decision's record has neither a term nor the numbers of parts. */
+	return decide->ballot.round &&
+	       parts >= (decide->parts ? decide->parts[i] : 1);
+}
+
+static bool
+has_all_writes(const struct st_recovery *r, const struct txn *t)
+{
+	const struct st_entry *decide = NULL;
+
+	/* Traces from logs were added last, and so come first. */
+	for (const struct trace *x = t->traces; x && !decide; x = x->next)
+		if (x->entry.kind == ST_ENTRY_DECIDE &&
+		    x->entry.outcome == CL_COMMIT && rc_is_complete(x->replica))
+			decide = &x->entry;
+	if (!decide)
+		return reaches(r, t->id.gid, t->traces->entry.deadline);
+	for (uint32_t i = 0; i < decide->n_participants; i++)
+		if (!has_parts(r, t, decide, i))
+			return false;
+	return true;
+}
+
+/* Without a decision: whether there never was one. It may be forgotten after
+ * the deadline, but only once the part's group has resolved it. */
+static bool
+never_decided(const struct st_recovery *r, const struct trace *part)
+{
+	const struct rc_group *g = group_of(r, part->entry.txn.gid);
+
+	return g->has_quorum &&
+	       (part->replica->group->has_quorum ||
+		   g->best->record.stamp <= part->entry.deadline);
+}
+
+static void
+add_doubt(struct st_recovery *r, const struct txn *t, const char *fate)
+{
+	struct str table;
+	void *any;
+
+	if (mutate("recover_hides_doubts"))
+		return;
+	r->doubts = arena_more(r->arena, r->doubts, r->n_doubts, &r->cap_doubts,
+	    sizeof *r->doubts);
+	r->doubts[r->n_doubts++] =
+	    (struct rc_doubt){t->id.stamp, fate, t->tables};
+	for (size_t at = 0;
+	     t->tables && map_next(t->tables, &at, &table, &any);)
+		map_put(r->doubted, table, any);
+}
+
+static void
+settle(struct st_recovery *r, const struct txn *t)
+{
+	bool commits = t->outcome == CL_COMMIT;
+	bool open = false, resolved = false, certain = true;
+
+	if (t->outcome == CL_UNDECIDED && mutate("recover_commits_undecided"))
+		commits = true;
+	for (const struct trace *x = t->traces; x; x = x->next) {
+		const struct rc_replica *best = x->replica->group->best;
+
+		if (commits &&
+		    !(is_unresolved(x) && mutate("recover_drops_prepared")))
+			replay(r, x, t->committed);
+		resolved |= st_entry_resolves(x->entry.kind);
+		if (!is_unresolved(x) || (best && best != x->replica))
+			continue;
+		open = true;
+		certain = certain && never_decided(r, x);
+	}
+	r->committed += open && commits;
+	r->aborted += open && !commits;
+	if (t->outcome == CL_COMMIT && !has_all_writes(r, t))
+		add_doubt(r, t, "committed, but some writes may be lost");
+	if (t->outcome != CL_UNDECIDED)
+		return;
+	if (resolved && (!certain || !has_all_writes(r, t)))
+		add_doubt(r, t, "outcome lost; it may be partial");
+	else if (!certain)
+		add_doubt(
+		    r, t, "outcome lost; its prepared writes are dropped");
+}
+
+struct err *
+rc_outcomes_settle(struct st_recovery *r)
+{
+	struct settling s = {.recovery = r,
+	    .scratch = arena_new(r->arena, "entry"),
+	    .txns = map_new(r->arena)};
+	void *t;
+
+	for (const char *letter = "DEY"; *letter; letter++) {
+		s.letter = *letter;
+		TRY(rc_each_record(r, s.letter, take_record, &s));
+	}
+	TRY(take_logs(&s, false));
+	TRY(take_logs(&s, true));
+	for (size_t at = 0; map_next(s.txns, &at, NULL, &t);)
+		settle(r, t);
+	return NULL;
+}

@@ -1,0 +1,150 @@
+#include <stdlib.h>
+
+#include "base/mutate.h"
+#include "cluster/identity.h"
+#include "storage/recover/check.h"
+#include "storage/runtime/peer.h"
+
+/* ---- planning ---- */
+
+static int
+survivor_cmp(const void *a, const void *b)
+{
+	const struct st_survivor *x = a, *y = b;
+
+	return (x->id.member > y->id.member) - (x->id.member < y->id.member);
+}
+
+static struct err *
+open_survivors(struct st_recovery *r, struct str list)
+{
+	struct arena *a = r->arena;
+	struct st_survivor *s;
+	struct str name;
+
+	while ((name = str_next_item(&list)).len) {
+		r->survivors =
+		    arena_more(a, r->survivors, r->n, &r->cap, sizeof *s);
+		s = &r->survivors[r->n++];
+		s->client = r->client;
+		s->name = arena_cstr(a, name);
+		TRY(st_survivor_open(s, a));
+	}
+	if (!r->n)
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "--recover names no survivor");
+	qsort(r->survivors, r->n, sizeof *s, survivor_cmp);
+	for (s = r->survivors; s + 1 < r->survivors + r->n; s++) {
+		bool strangers =
+		    memcmp(s->id.cluster, s[1].id.cluster, CL_CLUSTER_ID) != 0;
+
+		if (strangers || s->id.member == s[1].id.member)
+			return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+			    "survivors \"%s\" and \"%s\" %s", s->name,
+			    s[1].name,
+			    strangers ? "belong to different clusters"
+				      : "are the same node");
+	}
+	return NULL;
+}
+
+struct err *
+st_recovery_open(struct world *w, struct arena *a, const struct st_conf *conf,
+    const char *survivors, struct st_recovery **out)
+{
+	struct st_recovery *r = *out = NEW(a, struct st_recovery);
+
+	*r = (struct st_recovery){.arena = a,
+	    .client = st_node_new(w, conf),
+	    .groups = map_new(a),
+	    .counts = map_new(a),
+	    .doubted = map_new(a),
+	    .newest = cl_stamp_of_us(world_wall_us(w))};
+	r->merge = rc_merge_new(r);
+	TRY(open_survivors(r, str_c(survivors)));
+	TRY(rc_replicas_load(r));
+	TRY(rc_catalog_load(r));
+	TRY(rc_coverage_load(r));
+	return rc_outcomes_settle(r);
+}
+
+void
+st_recovery_close(struct st_recovery *r)
+{
+	st_peers_close(r->client);
+	for (uint32_t i = 0; i < r->n; i++)
+		st_survivor_close(&r->survivors[i]);
+}
+
+/* ---- writing the new directory ---- */
+
+struct run {
+	struct st_recovery *recovery;
+	uint32_t next_catalog_row;
+	uint64_t sequence_gap;
+	struct buf *report;
+};
+
+static struct err *
+next_row(void *arg, struct str *key, struct str *value)
+{
+	struct run *run = arg;
+	const struct st_recovery *r = run->recovery;
+
+	if (run->next_catalog_row == r->n_catalog_rows)
+		return rc_merge_next(r->merge, key, value);
+	*key = r->catalog_rows[run->next_catalog_row].key;
+	*value = r->catalog_rows[run->next_catalog_row++].value;
+	return NULL;
+}
+
+static void
+predecessor_job(struct kv *kv, void *arg)
+{
+	kv_put(kv, KV_META, ST_KEY_PREDECESSOR, str_of(arg, CL_CLUSTER_ID));
+}
+
+/* The fences come after all that is likely to fail, and before the identity:
+ * once the new node can start, no survivor can. */
+static struct err *
+finish(void *arg, const struct st_restored *target)
+{
+	const struct run *run = arg;
+	struct st_recovery *r = run->recovery;
+	const uint8_t *id = cl_catalog_cluster(target->catalog)->id;
+	struct rc_check c = {.recovery = r,
+	    .target = target,
+	    .catalog = target->catalog,
+	    .report = run->report};
+
+	buf_printf(c.report, "\nChecks:\n");
+	TRY(rc_check_constraints(&c));
+	TRY(rc_advance_sequences(&c, run->sequence_gap));
+	if (engine_run(target->engine, ST_LANE_META, ENGINE_WRITE,
+		predecessor_job, r->survivors->id.cluster) != ENGINE_OK)
+		return ERR(r->arena, ERRCODE_DISK_FULL,
+		    "not enough disk space for the recovery");
+	for (uint32_t i = 0; i < r->n && !mutate("recover_unfenced"); i++)
+		TRY(st_survivor_fence(
+		    &r->survivors[i], r->arena, str_of(id, CL_CLUSTER_ID)));
+	buf_printf(c.report,
+	    "  Findings that need your attention: %u.\n\n"
+	    "The new cluster's id is %s.\n",
+	    c.unmended, cl_cluster_id_text(r->arena, id));
+	return NULL;
+}
+
+struct err *
+st_recovery_run(struct st_recovery *r, st_bulk_opener *open_bulk,
+    uint64_t sequence_gap, struct buf *out)
+{
+	struct run run = {r, 0, sequence_gap, out};
+	const struct st_restore_input input = {.stamp = r->newest,
+	    .cluster = r->survivors->id.cluster,
+	    .next = next_row,
+	    .finish = finish,
+	    .arg = &run};
+
+	return st_restore_rows(
+	    r->client->world, r->arena, &r->client->conf, &input, open_bulk);
+}

@@ -1,0 +1,30 @@
+/* Makes a new cluster of one node from the survivors of a cluster that has lost
+ * a quorum (doc/internals/quorum-recovery.md). All calls need a fiber. */
+#ifndef STORAGE_RECOVER_RECOVER_H
+#define STORAGE_RECOVER_RECOVER_H
+
+#include "storage/member/restore.h"
+
+struct st_recovery;
+
+/* Opens the survivors, a list of directories and addresses, and decides what to
+ * keep. It writes nothing. The caller closes *out even after an error. */
+struct err *st_recovery_open(struct world *w, struct arena *a,
+    const struct st_conf *conf, const char *survivors,
+    struct st_recovery **out);
+void st_recovery_close(struct st_recovery *r);
+
+/* Appends what may be lost. Returns a code that identifies this loss. */
+const char *st_recovery_report(struct st_recovery *r, struct buf *out);
+
+/* Fills conf->dir as st_restore_bulk does, checks the constraints, and fences
+ * the survivors. A sequence that may be outdated skips `sequence_gap` values.
+ * Appends the findings to `out`. */
+struct err *st_recovery_run(struct st_recovery *r, st_bulk_opener *open_bulk,
+    uint64_t sequence_gap, struct buf *out);
+
+/* A node that has no engine and does not listen, but can call others (node.c).
+ */
+struct st_node *st_node_new(struct world *w, const struct st_conf *conf);
+
+#endif

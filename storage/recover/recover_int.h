@@ -1,0 +1,136 @@
+/* What the files of a recovery share. */
+#ifndef STORAGE_RECOVER_RECOVER_INT_H
+#define STORAGE_RECOVER_RECOVER_INT_H
+
+#include "storage/raft/apply.h"
+#include "storage/recover/recover.h"
+#include "storage/recover/survivor.h"
+
+#define RC_LISTED_MAX 20u /* examples of one kind in a report */
+
+/* One survivor's replica of a Raft group. */
+struct rc_replica {
+	struct rc_group *group;
+	struct st_survivor *survivor;
+	struct st_group_record record;
+	bool resyncing; /* or reclaimed */
+	struct st_members members;
+	struct map *schemas;   /* versions, by table id */
+	struct st_entry *tail; /* the entries after record.applied */
+	uint32_t n_tail, cap_tail;
+};
+
+struct rc_group {
+	struct st_gid gid;
+	struct rc_replica **replicas; /* by survivor; NULL: it has none */
+	struct rc_replica *best;      /* the complete one with the best log */
+	bool has_quorum;              /* so `best` has all committed entries */
+};
+
+/* What remains of a table, of an index's entries or of a sequence. */
+struct rc_loss {
+	uint32_t slots_lost;   /* without a complete replica */
+	uint32_t slots_behind; /* with one that may lack writes after `since` */
+	cl_stamp since;
+	bool in_doubt; /* a transaction in `doubts` has written it */
+	int64_t rows, rows_of_lost;
+};
+
+/* A transaction that may be missing or partial. */
+struct rc_doubt {
+	cl_stamp stamp;
+	const char *fate;
+	struct map *tables; /* ids, as keys */
+};
+
+struct st_recovery {
+	struct arena *arena;
+	struct st_node *client;
+	struct st_survivor *survivors; /* by node id */
+	uint32_t n, cap;
+	struct map *groups;
+	struct map *counts; /* by table id: rows by survivor, then by slot */
+	cl_stamp newest;    /* at or above every stamp of the survivors */
+
+	const struct cl_catalog *catalog;
+	uint32_t slots;
+	bool catalog_exact;
+	cl_stamp catalog_stamp;
+	struct cl_row *catalog_rows;
+	uint32_t n_catalog_rows, cap_catalog_rows;
+
+	uint32_t committed, aborted; /* transactions that were open */
+	struct rc_doubt *doubts;
+	uint32_t n_doubts, cap_doubts;
+	struct map *doubted; /* the tables of all doubts */
+
+	struct rc_merge *merge;
+};
+
+/* ---- replicas.c ---- */
+
+typedef struct err *rc_record_visit(
+    void *arg, struct st_survivor *s, struct cur *key, struct str value);
+/* Visits all survivors' records with that letter, which `key` has passed. The
+ * bytes are valid during the call. */
+struct err *rc_each_record(
+    struct st_recovery *r, char letter, rc_record_visit *visit, void *arg);
+typedef struct err *rc_entry_visit(
+    void *arg, struct rc_replica *x, struct str bytes);
+/* Visits the entries from `first` to `last` that the replica's log has. */
+struct err *rc_each_entry(struct st_recovery *r, struct rc_replica *x,
+    uint64_t first, uint64_t last, rc_entry_visit *visit, void *arg);
+struct err *rc_malformed(
+    struct st_recovery *r, const struct st_survivor *s, const char *what);
+
+/* Reads the groups' states and log tails, and cuts off divergent entries. */
+struct err *rc_replicas_load(struct st_recovery *r);
+/* Returns the survivor's replica, and adds an empty one if there is none. */
+struct rc_replica *rc_replica_of(
+    struct st_recovery *r, struct st_survivor *s, struct st_gid gid);
+struct rc_group *rc_group_find(
+    const struct st_recovery *r, uint32_t placement, uint16_t slot);
+/* *at starts at 0. Returns NULL at the end. */
+struct rc_group *rc_group_next(const struct st_recovery *r, size_t *at);
+bool rc_is_complete(const struct rc_replica *x);
+
+/* ---- catalog.c ---- */
+
+struct err *rc_catalog_load(struct st_recovery *r);
+/* "database.schema.name", as SQL identifiers. */
+const char *rc_name(const struct st_recovery *r, uint32_t id);
+const char *rc_identifier(struct arena *a, struct str name);
+
+/* ---- coverage.c ---- */
+
+bool rc_has_quorum(const struct st_recovery *r, const struct rc_group *g);
+/* Once the catalog is chosen: reads the row counts, and sets has_quorum. */
+struct err *rc_coverage_load(struct st_recovery *r);
+/* Returns the most advanced complete replica of a table's slot, or NULL. */
+const struct rc_replica *rc_authority(
+    const struct st_recovery *r, uint32_t table, uint16_t key_slot);
+struct rc_loss rc_loss_of(const struct st_recovery *r, uint32_t table);
+static inline bool
+rc_nothing_lost(struct rc_loss l)
+{
+	return !l.slots_lost && !l.slots_behind && !l.in_doubt;
+}
+
+/* ---- outcomes.c ---- */
+
+/* Decides all open transactions, and passes the writes of the committed ones
+ * and of the log tails to the merge. */
+struct err *rc_outcomes_settle(struct st_recovery *r);
+
+/* ---- merge.c ---- */
+
+struct rc_merge *rc_merge_new(struct st_recovery *r);
+/* Adds a write of entry `e`, which is in the log of `x` and not in its rows. */
+void rc_merge_add(struct rc_merge *m, const struct rc_replica *x,
+    const struct st_entry *e, const struct cl_write *w, cl_stamp stamp);
+/* Returns the live rows other than the catalog's in key order, and then an
+ * empty key. The bytes are valid until the next call. */
+struct err *rc_merge_next(
+    struct rc_merge *m, struct str *key, struct str *value);
+
+#endif

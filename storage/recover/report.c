@@ -1,0 +1,185 @@
+/* What a recovery may lose, for the operator who has to confirm it. */
+#include <inttypes.h>
+
+#include <xxhash.h>
+
+#include "cluster/identity.h"
+#include "storage/recover/recover_int.h"
+
+static const char *
+alias_of(const struct st_recovery *r, uint32_t member)
+{
+	const struct cl_object *o = cl_find(r->catalog, CL_MEMBER, member);
+
+	return o ? rc_identifier(r->arena, o->u.member.alias)
+		 : arena_printf(r->arena, "node %u", member);
+}
+
+static void
+put_nodes(const struct st_recovery *r, struct buf *out)
+{
+	const struct cl_object *o;
+	uint32_t lost = 0;
+
+	buf_printf(out, "Recovery of cluster %s\nSurvivors:",
+	    cl_cluster_id_text(r->arena, r->survivors->id.cluster));
+	for (uint32_t i = 0; i < r->n; i++)
+		buf_printf(out, "%s %s", i ? "," : "",
+		    alias_of(r, r->survivors[i].id.member));
+	buf_printf(out, "\nLost nodes:");
+	for (size_t at = 0; (o = cl_each(r->catalog, CL_MEMBER, &at));) {
+		bool survives = false;
+
+		for (uint32_t i = 0; i < r->n; i++)
+			survives |= r->survivors[i].id.member == o->id;
+		if (!survives)
+			buf_printf(out, "%s %s", lost++ ? "," : "",
+			    alias_of(r, o->id));
+	}
+	buf_printf(out, "%s\n\n", lost ? "" : " none");
+}
+
+static void
+put_catalog(const struct st_recovery *r, struct buf *out)
+{
+	uint32_t next = cl_find(r->catalog, CL_COUNTER, 0)->u.counter.next_id;
+	int64_t rows = 0;
+	struct str key;
+	void *any;
+
+	if (r->catalog_exact)
+		buf_printf(out, "Definitions and roles: nothing is lost.\n");
+	else
+		buf_printf(out,
+		    "Definitions and roles: changes after %s may be lost.\n",
+		    cl_backup_time(r->arena, r->catalog_stamp));
+	for (size_t at = 0; map_next(r->counts, &at, &key, &any);) {
+		uint32_t table;
+
+		memcpy(&table, key.p, sizeof table);
+		if (table >= next)
+			rows += rc_loss_of(r, table).rows;
+	}
+	if (rows)
+		buf_printf(out,
+		    "  About %" PRId64 " rows are LOST with the definitions of "
+		    "newer tables and indexes.\n",
+		    rows);
+}
+
+static void
+put_lost_slots(const struct st_recovery *r, struct rc_loss l, struct buf *out)
+{
+	const char *share =
+	    l.slots_lost == r->slots
+		? "the table"
+		: arena_printf(r->arena, "%u%% of the table",
+		      (100 * l.slots_lost + r->slots - 1) / r->slots);
+
+	buf_printf(out, "    No complete replica of %s survives. ", share);
+	if (l.rows_of_lost)
+		buf_printf(out,
+		    "About %" PRId64 " of those rows remain and may be "
+		    "outdated; any others are LOST.\n",
+		    l.rows_of_lost);
+	else
+		buf_printf(out, "Those rows are LOST.\n");
+}
+
+/* Returns whether the table is intact. */
+static bool
+put_table(
+    const struct st_recovery *r, const struct cl_object *o, struct buf *out)
+{
+	const struct rc_loss l = rc_loss_of(r, o->id);
+
+	buf_printf(out, "  %s%s: about %" PRId64 " rows survive.\n",
+	    rc_name(r, o->id),
+	    o->unnamed ? " (being created or rewritten)" : "", l.rows);
+	if (rc_nothing_lost(l))
+		buf_printf(out, "    Nothing is lost.\n");
+	if (l.slots_lost)
+		put_lost_slots(r, l, out);
+	if (l.slots_behind && l.since)
+		buf_printf(out, "    Writes after %s may be lost.\n",
+		    cl_backup_time(r->arena, l.since));
+	else if (l.slots_behind)
+		buf_printf(out,
+		    "    Some shards have no writes on the "
+		    "survivors. If there were any, they are lost.\n");
+	if (l.in_doubt)
+		buf_printf(out, "    Transactions in doubt have written it.\n");
+	return rc_nothing_lost(l);
+}
+
+static void
+put_doubt(
+    const struct st_recovery *r, const struct rc_doubt *d, struct buf *out)
+{
+	const char *before = "; it wrote ";
+	struct str key;
+	void *any;
+
+	buf_printf(
+	    out, "  %s: %s", cl_backup_time(r->arena, d->stamp), d->fate);
+	for (size_t at = 0;
+	     d->tables && map_next(d->tables, &at, &key, &any);) {
+		uint32_t table;
+
+		memcpy(&table, key.p, sizeof table);
+		if (!cl_find(r->catalog, CL_TABLE, table))
+			continue;
+		buf_printf(out, "%s%s", before, rc_name(r, table));
+		before = ", ";
+	}
+	buf_printf(out, ".\n");
+}
+
+static void
+put_transactions(const struct st_recovery *r, struct buf *out)
+{
+	buf_printf(out,
+	    "\nPrepared transactions: %u to commit, %u to roll back.\n"
+	    "Transactions in doubt: %u.\n",
+	    r->committed, r->aborted, r->n_doubts);
+	for (uint32_t i = 0; i < r->n_doubts && i < RC_LISTED_MAX; i++)
+		put_doubt(r, &r->doubts[i], out);
+	if (r->n_doubts > RC_LISTED_MAX)
+		buf_printf(
+		    out, "  and %u more.\n", r->n_doubts - RC_LISTED_MAX);
+}
+
+const char *
+st_recovery_report(struct st_recovery *r, struct buf *out)
+{
+	bool intact = r->catalog_exact, fenced = false;
+	const size_t start = out->len;
+	const struct cl_object *o;
+	uint64_t hash;
+
+	put_nodes(r, out);
+	put_catalog(r, out);
+	buf_printf(out, "\nTables:\n");
+	for (size_t at = 0; (o = cl_each(r->catalog, CL_TABLE, &at));)
+		if (!o->u.table.partitioning.strategy)
+			intact &= put_table(r, o, out);
+	put_transactions(r, out);
+	if (!intact)
+		buf_printf(out, "A transaction that has lost a write keeps its "
+				"writes to other shards, even if it is too old "
+				"to be listed.\n");
+	/* The code stays valid after an interrupted recovery. */
+	hash = XXH3_64bits(out->p + start, out->len - start);
+	for (uint32_t i = 0; i < r->n; i++)
+		fenced |= r->survivors[i].successor.len > 0;
+	if (fenced)
+		buf_printf(out,
+		    "\nAn earlier recovery has used these survivors. "
+		    "If its cluster runs, stop it: this one will "
+		    "lack its writes.\n");
+	else if (intact)
+		buf_printf(out,
+		    "\nEvery table still has a quorum. Starting the "
+		    "survivors as usual is enough.\n");
+	return arena_printf(r->arena, "%08" PRIx32, (uint32_t)hash);
+}

@@ -1,6 +1,8 @@
 /* The catalog of a new cluster. */
 #include "cluster/ddl.h"
 
+#include "cluster/dead_nodes.h"
+
 static void
 create_cluster(struct cl_ddl *d, const struct cl_bootstrap *how)
 {
@@ -13,6 +15,8 @@ create_cluster(struct cl_ddl *d, const struct cl_bootstrap *how)
 	o.u.cluster.level = how->level;
 	if (how->min_groups > 1 && how->level >= CL_LEVEL_RANGES)
 		o.u.cluster.min_groups = how->min_groups;
+	if (how->level >= CL_LEVEL_SAFETY)
+		o.u.cluster.repair_after_s = CL_REPAIR_AFTER_S;
 	cl_ddl_create(d, &o);
 	m.u.member = (struct cl_member){.id = 1,
 	    .incarnation = how->incarnation,

@@ -6,7 +6,7 @@ struct node {
 	uint32_t id;
 	uint32_t zone; /* a node without a zone is one by itself */
 	uint32_t load; /* replicas */
-	bool dead, in_leader_zone;
+	bool dead, no_room, in_leader_zone;
 };
 
 struct nodes {
@@ -37,8 +37,9 @@ usable_nodes(
 		while (zone < all.n &&
 		       (!zones[zone].len || !str_eq(zones[zone], zones[all.n])))
 			zone++;
-		all.list[all.n++] = (struct node){o->id, zone, 0,
-		    o->u.member.dead, cl_in_leader_zone(c, p, o->id)};
+		all.list[all.n++] =
+		    (struct node){o->id, zone, 0, o->u.member.dead,
+			o->u.member.no_room, cl_in_leader_zone(c, p, o->id)};
 	}
 	return all;
 }
@@ -47,6 +48,9 @@ usable_nodes(
 struct set {
 	struct node *of[CL_COPIES_MAX];
 	uint32_t n;
+	const struct cl_slot_map *now; /* NULL for a new group */
+	/* Without its dead nodes it has no quorum, so it cannot move. */
+	bool stuck;
 };
 
 static bool
@@ -58,7 +62,13 @@ has(const struct set *s, const struct node *x)
 	return false;
 }
 
-enum { FIRST_IN_LEADER_ZONE, FIRST_IN_ZONE, ON_DEAD_NODE = CL_COPIES_MAX + 2 };
+enum {
+	FIRST_IN_LEADER_ZONE,
+	FIRST_IN_ZONE,
+	ON_DEAD_NODE = CL_COPIES_MAX + 2,
+	TO_FULL_NODE,
+	TO_DEAD_NODE
+};
 
 /* How badly a replica on the node suits the set, in which `without` does not
  * count. Each other live replica in the node's zone adds one. */
@@ -67,6 +77,8 @@ penalty(const struct set *s, const struct node *x, const struct node *without)
 {
 	uint32_t n = 0;
 
+	if ((x->dead || x->no_room) && !(s->now && cl_slot_has(s->now, x->id)))
+		return x->dead ? TO_DEAD_NODE : TO_FULL_NODE;
 	if (x->dead)
 		return ON_DEAD_NODE;
 	for (uint32_t i = 0; i < s->n; i++)
@@ -141,7 +153,7 @@ improve(
 	for (uint32_t i = s->n; i-- > 0;) {
 		struct node *old = s->of[i], *x;
 
-		if (old->load < least_load)
+		if (old->load < least_load || s->stuck)
 			continue;
 		x = best_other(all, s, old, turn);
 		if (!x || x->dead)
@@ -182,7 +194,7 @@ balance(const struct nodes *all, struct set *sets, uint32_t n)
 static void
 correct(const struct nodes *all, struct set *s, uint32_t turn)
 {
-	for (;;) {
+	while (!s->stuck) {
 		struct node **old = &s->of[worst(s)];
 		struct node *x = best_other(all, s, *old, turn);
 
@@ -207,6 +219,21 @@ take_present(
 		}
 }
 
+/* The catalog does not show the voters of a group that is moving. */
+static bool
+is_stuck(const struct cl_catalog *c, const struct cl_slot_map *map)
+{
+	unsigned dead = 0;
+
+	for (unsigned i = 0; i < map->n && !map->to; i++) {
+		const struct cl_object *o =
+		    cl_find(c, CL_MEMBER, map->members[i]);
+
+		dead += o && o->u.member.dead;
+	}
+	return dead && dead * 2 >= map->n;
+}
+
 void
 cl_spread(struct arena *a, const struct cl_catalog *c,
     const struct cl_placement *p, uint32_t copies, struct cl_slot_map *groups)
@@ -218,6 +245,10 @@ cl_spread(struct arena *a, const struct cl_catalog *c,
 	ASSERT(all.n && copies && copies <= CL_COPIES_MAX);
 	if (copies > all.n)
 		copies = all.n;
+	for (uint32_t g = 0; g < n && p->slots; g++) {
+		sets[g].now = &p->slots[g];
+		sets[g].stuck = is_stuck(c, &p->slots[g]);
+	}
 	for (uint32_t g = 0; g < n; g++)
 		take_present(&all, &groups[g], &sets[g]);
 	for (uint32_t g = 0; g < n; g++)

@@ -27,6 +27,7 @@
 #include "storage/placement/leave.h"
 #include "storage/placement/move.h"
 #include "storage/placement/retire.h"
+#include "storage/placement/self_repair.h"
 #include "storage/placement/split.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
@@ -358,6 +359,7 @@ start_fiber(void *arg)
 		st_grow_start(n);
 		st_retire_start(n);
 		st_balance_start(n);
+		st_self_repair_start(n);
 		st_mirrored_start(n);
 		st_saved_catalog_start(n);
 		st_background(n, "refresh", refresh_fiber, n);

@@ -9,6 +9,7 @@
 #include "storage/member/successor.h"
 #include "storage/placement/adopt.h"
 #include "storage/placement/grow.h"
+#include "storage/placement/health_report.h"
 #include "storage/placement/leave.h"
 #include "storage/placement/move.h"
 #include "storage/placement/retire.h"
@@ -435,6 +436,13 @@ serve_groups(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_health(struct st_request *r, void *msg)
+{
+	st_reply(r, CL_MSG_HEALTH, st_health_report(r->node, r->arena, msg));
+	return NULL;
+}
+
+static struct err *
 serve_txns(struct st_request *r, void *msg)
 {
 	struct cl_txns out;
@@ -856,6 +864,7 @@ static const struct {
     {CL_MSG_STATUS_GET, serve_status},
     {CL_MSG_MEMBER_GET, serve_member},
     {CL_MSG_GROUPS_GET, serve_groups},
+    {CL_MSG_HEALTH_GET, serve_health},
     {CL_MSG_TXNS_GET, serve_txns},
     {CL_MSG_LOCKS_GET, serve_locks},
     {CL_MSG_SAMPLE_GET, st_sample_serve},

@@ -820,6 +820,21 @@ static const struct sample {
 	"0400000000000000"},
     {CL_MSG_HOLD, &(const struct cl_history_hold){1, 2, 3, 1, {"n", 1}},
 	"0100000000000000 0200000000000000 0300000000000000 01 016e"},
+    {CL_MSG_HEALTH_GET, &(const struct cl_health_get){1, 2, 3},
+	"01 02000000 0300"},
+    {CL_MSG_HEALTH,
+	&(const struct cl_health){.headroom = 1,
+	    .contacts = (struct cl_contact[]){{2, 1, 3, 4}},
+	    .n_contacts = 1,
+	    .replicas =
+		(struct cl_replica_state[]){{5, 6, 1, 7, {"abcd", 4}, 8, 9}},
+	    .n_replicas = 1,
+	    .more = 1,
+	    .next_placement = 2,
+	    .next_slot = 3},
+	"0100000000000000 01 02000000 01 0300000000000000 0400000000000000 "
+	"01 05000000 0600 01 0700000000000000 0461626364 0800 "
+	"0900000000000000 01 02000000 0300"},
     {CL_MSG_HOLDS_GET, &(const struct cl_holds_get){0}, "00"},
     {CL_MSG_HOLDS,
 	&(const struct cl_holds){

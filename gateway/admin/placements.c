@@ -1,12 +1,15 @@
 /* The view skaidb.placements: the tables of all databases that the current role
- * may connect to, and the nodes that hold them. GET /tables returns it. */
+ * may connect to, and the nodes that hold them. GET /tables returns it.
+ * skaidb.survival has the fault tolerance of the same tables. */
 #include "base/http.h"
 #include "base/map.h"
 #include "cluster/move_phase.h"
+#include "cluster/survival.h"
 #include "cluster/zones.h"
 #include "gateway/session/context.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/counts.h"
+#include "gateway/system/skaidb/survey.h"
 #include "gateway/system/skaidb/transition.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/modify/series_rules.h"
@@ -17,6 +20,7 @@ struct listing {
 	struct gw_group_facts groups; /* only asked for if rows are moving */
 	struct map *counts;           /* by table id */
 	struct map *layouts;          /* by placement id */
+	struct cl_survival *survival; /* NULL if the query does not need it */
 };
 
 /* What the tables of one placement have in common. */
@@ -197,28 +201,55 @@ set_placement(struct listing *l, const struct cl_table *t)
 	gw_set_strs(f, "missing", layout->missing, layout->n_missing);
 }
 
+/* Returns false, and sets nothing, for a table that is not listed. */
+static bool
+set_name(struct gw_fill *f, const struct cl_table *t)
+{
+	const struct cl_object *db =
+	    cl_find(f->catalog, CL_DATABASE, t->database);
+	const struct cl_object *schema =
+	    cl_find(f->catalog, CL_SCHEMA, t->schema);
+	uint32_t role = gw_session_stmt(f->session)->as_role;
+
+	if (t->placement == CL_PLACEMENT_NOWHERE || cl_id_is_temp(t->id) ||
+	    !db || !schema ||
+	    (role &&
+		gw_may_connect(f->scratch, f->catalog, role, &db->u.database)))
+		return false;
+	gw_set_str(f, "database", db->u.database.name);
+	gw_set_str(f, "schema", schema->u.schema.name);
+	gw_set_str(f, "name", t->name);
+	return true;
+}
+
+static void
+set_tolerance(struct gw_fill *f, struct cl_tolerance t)
+{
+	gw_set_text(f, "survives", cl_survives_name(t.actual));
+	gw_set_text(f, "intended", cl_survives_name(t.intended));
+}
+
+static struct err *
+survey(struct gw_fill *f, uint64_t deadline_us, struct cl_survival **out)
+{
+	struct gw_stmt *stmt = gw_session_stmt(f->session);
+
+	*out = cl_survival_new(f->arena,
+	    gw_survey(stmt->worker, f->arena, f->catalog, deadline_us));
+	return gw_stmt_check(stmt, f->arena);
+}
+
 static struct err *
 emit_table(struct listing *l, const struct cl_table *t)
 {
 	const struct gw_table_count *count =
 	    map_get(l->counts, MAP_KEY(&t->id));
-	const struct cl_object *db =
-	    cl_find(l->catalog, CL_DATABASE, t->database);
-	const struct cl_object *schema =
-	    cl_find(l->catalog, CL_SCHEMA, t->schema);
 	struct gw_fill *f = l->fill;
-	uint32_t role = gw_session_stmt(f->session)->as_role;
 	struct cl_primary key;
 
-	if (t->placement == CL_PLACEMENT_NOWHERE || cl_id_is_temp(t->id) ||
-	    !db || !schema ||
-	    (role &&
-		gw_may_connect(f->scratch, l->catalog, role, &db->u.database)))
+	if (!set_name(f, t))
 		return NULL;
 	(void)cl_table_primary(l->catalog, t, &key);
-	gw_set_str(f, "database", db->u.database.name);
-	gw_set_str(f, "schema", schema->u.schema.name);
-	gw_set_str(f, "name", t->name);
 	gw_set_text(f, "kind", sql_table_kind(t));
 	if (t->series.window_us)
 		set_columns(f, "series_key", t, t->pkey, t->n_pkey - 1);
@@ -231,6 +262,8 @@ emit_table(struct listing *l, const struct cl_table *t)
 	gw_set_int(f, "bytes", count ? (int64_t)count->bytes : 0);
 	set_indexes(l, t);
 	set_placement(l, t);
+	if (l->survival)
+		set_tolerance(f, cl_table_tolerance(l->survival, t));
 	return gw_emit(f);
 }
 
@@ -258,8 +291,37 @@ fill_placements(struct gw_fill *f)
 	if (cl_catalog_moves_tables(l.catalog))
 		gw_facts_groups(
 		    stmt->worker, f->arena, gw_facts_deadline(stmt), &l.groups);
+	if (gw_wants(f, "survives") || gw_wants(f, "intended"))
+		TRY(survey(f,
+		    silent ? world_mono_us(stmt->worker->world) +
+				 GW_SURVEY_SHORT_US
+			   : gw_facts_deadline(stmt),
+		    &l.survival));
 	while ((o = cl_each(l.catalog, CL_TABLE, &at)))
 		TRY(emit_table(&l, &o->u.table));
+	return NULL;
+}
+
+static struct err *
+fill_survival(struct gw_fill *f)
+{
+	struct cl_survival *survival;
+	const struct cl_object *o;
+
+	TRY(survey(
+	    f, gw_facts_deadline(gw_session_stmt(f->session)), &survival));
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_TABLE, &at));) {
+		struct cl_tolerance t;
+
+		if (!set_name(f, &o->u.table))
+			continue;
+		t = cl_table_tolerance(survival, &o->u.table);
+		set_tolerance(f, t);
+		gw_set_bool(f, "available", t.actual != CL_UNAVAILABLE);
+		if (t.limited_by)
+			gw_set_text(f, "limited_by", t.limited_by);
+		TRY(gw_emit(f));
+	}
 	return NULL;
 }
 
@@ -273,7 +335,14 @@ static const struct gw_relation relations[] = {
 		   "replication int8, nodes text[], copies int8, "
 		   "replicas json, transition bool, placement_finalized bool, "
 		   "copies_missing int8, missing text[], series_key text, "
-		   "retention text, zones text[], leader_zone text",
+		   "retention text, zones text[], leader_zone text, "
+		   "survives text, intended text",
 	.fill = fill_placements},
+    {.oid = 14738,
+	.schema = "skaidb",
+	.name = "survival",
+	.columns = "database text, schema text, name text, survives text, "
+		   "intended text, available bool, limited_by text",
+	.fill = fill_survival},
 };
 GW_RELATIONS(placements);

@@ -151,6 +151,16 @@ size_job(struct kv *kv, void *arg)
 	j->bytes = st_books_bytes(kv, j->catalog, j->gid);
 }
 
+uint64_t
+st_replica_bytes(
+    struct st_node *n, const struct cl_catalog *c, struct st_gid gid)
+{
+	struct size_job j = {.catalog = c, .gid = gid};
+
+	engine_run(n->engine, ST_LANE_META, ENGINE_READ, size_job, &j);
+	return j.bytes;
+}
+
 /* Goes by the mean of the groups that this node leads, so that one large
  * partition, which no split divides, does not cause split after split. */
 static uint32_t
@@ -162,13 +172,10 @@ groups_for_size(
 
 	for (uint32_t i = 0; i < p->n_slots && n->conf.split_bytes; i++) {
 		struct st_group *g = led_group(n, p, i);
-		struct size_job j = {.catalog = c};
 
 		if (!g || n->state != ST_NODE_SERVING)
 			continue;
-		j.gid = g->gid;
-		engine_run(n->engine, ST_LANE_META, ENGINE_READ, size_job, &j);
-		bytes += j.bytes;
+		bytes += st_replica_bytes(n, c, g->gid);
 		led++;
 	}
 	while (groups <= p->n_slots)

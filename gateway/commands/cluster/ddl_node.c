@@ -18,6 +18,10 @@ decide_cluster(struct gw_change *ch, void *arg)
 		o.u.cluster.replication = change->replication;
 	if (change->joins != GW_KEEP)
 		o.u.cluster.closed = change->joins == GW_CLEAR;
+	if (change->maintenance != GW_KEEP)
+		o.u.cluster.maintenance = change->maintenance == GW_SET;
+	if (change->sets_repair_after)
+		o.u.cluster.repair_after_s = change->repair_after_s;
 	cl_ddl_replace(ch->ddl, &o);
 	(void)cl_ddl_follow(ch->ddl);
 	return NULL;

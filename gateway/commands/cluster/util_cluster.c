@@ -1,10 +1,71 @@
 /* ALTER CLUSTER and ALTER NODE. */
+#include "base/conf.h"
+#include "cluster/dead_nodes.h"
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/worker/worker.h"
 
 /* ---- SET ---- */
+
+#define SECOND_US 1000000
+
+static struct err *
+read_switch(struct arena *a, const struct sql_option *o, enum gw_flag *out)
+{
+	bool on;
+
+	TRY(sql_option_bool(a, o, &on));
+	*out = on ? GW_SET : GW_CLEAR;
+	return NULL;
+}
+
+static struct err *
+read_repair_after(
+    struct arena *a, const struct sql_option *o, uint32_t *seconds)
+{
+	struct str text = STR("");
+	int64_t us = 0;
+
+	if (o->kind == SQL_OPT_STRING || o->kind == SQL_OPT_IDENT)
+		text = str_c(o->text);
+	else if (o->kind == SQL_OPT_INT)
+		text = str_c(arena_printf(a, "%lld", (long long)o->integer));
+	if (!str_ieq(text, STR("off")) &&
+	    (!conf_parse_duration(text, SECOND_US, &us) || us < SECOND_US ||
+		us / SECOND_US > CL_REPAIR_AFTER_MAX_S))
+		return err_hint(gw_option_error(a, o,
+				    "repair_after must be off, or a time "
+				    "between 1 second and 365 days"),
+		    "Use a whole number and one of the units s, min, h and d, "
+		    "as in '10min'.");
+	*seconds = (uint32_t)(us / SECOND_US);
+	return NULL;
+}
+
+static struct err *
+read_option(struct arena *a, const struct sql_option *o,
+    struct gw_cluster_change *change)
+{
+	const char *name = o->space ? "" : o->name;
+
+	if (strcmp(name, "auto_join") == 0)
+		return read_switch(a, o, &change->joins);
+	if (strcmp(name, "maintenance") == 0)
+		return read_switch(a, o, &change->maintenance);
+	if (strcmp(name, "repair_after") == 0) {
+		change->sets_repair_after = true;
+		return read_repair_after(a, o, &change->repair_after_s);
+	}
+	if (strcmp(name, "replication") != 0)
+		return gw_option_unknown(a, o);
+	TRY(gw_option_replication(a, o, &change->replication));
+	if (change->replication > CL_COPIES_MAX)
+		return gw_option_error(a, o,
+		    arena_printf(
+			a, "replication must be at most %d", CL_COPIES_MAX));
+	return NULL;
+}
 
 static struct err *
 set_options(struct gw_portal *p, const struct sql_options *options)
@@ -13,7 +74,6 @@ set_options(struct gw_portal *p, const struct sql_options *options)
 
 	for (uint32_t i = 0; i < options->n; i++) {
 		const struct sql_option *o = &options->items[i];
-		bool joins;
 
 		for (uint32_t k = 0; k < i; k++)
 			if (strcmp(o->name, options->items[k].name) == 0)
@@ -22,19 +82,7 @@ set_options(struct gw_portal *p, const struct sql_options *options)
 					"parameter \"%s\" specified more than "
 					"once",
 					o->name));
-		if (!o->space && strcmp(o->name, "auto_join") == 0) {
-			TRY(sql_option_bool(p->arena, o, &joins));
-			change.joins = joins ? GW_SET : GW_CLEAR;
-			continue;
-		}
-		if (o->space || strcmp(o->name, "replication") != 0)
-			return gw_option_unknown(p->arena, o);
-		TRY(gw_option_replication(p->arena, o, &change.replication));
-		if (change.replication > CL_COPIES_MAX)
-			return gw_option_error(p->arena, o,
-			    arena_printf(p->arena,
-				"replication must be at most %d",
-				CL_COPIES_MAX));
+		TRY(read_option(p->arena, o, &change));
 	}
 	return gw_ddl_cluster(&p->stmt, p->arena, &change);
 }

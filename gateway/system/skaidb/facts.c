@@ -266,6 +266,7 @@ struct gw_probe {
 	struct gw_member_fact *facts;
 	uint32_t n;
 	struct map *counted; /* by member; NULL: nothing is summed up */
+	struct buf surveyed; /* for gw_health_survey */
 };
 
 /* Counters only rise: one that fell began anew, with its node. */
@@ -379,6 +380,8 @@ probe_fiber(void *arg)
 		look_at_disks(p);
 		cl_single_replica_warn(
 		    w, gw_catalog_now(p->worker->catalog), &p->warned);
+		if (!p->stop)
+			gw_health_survey(p->worker, &p->surveyed);
 		while (!p->stop && cond_wait(&p->wake, until) == WAKE_EVENT)
 			;
 	}
@@ -392,6 +395,7 @@ gw_probe_start(struct gw_worker *w, bool sums)
 	p->magic = PROBE_MAGIC;
 	p->worker = w;
 	p->counted = sums ? map_new(w->world->arena) : NULL;
+	buf_init(&p->surveyed, w->world->arena);
 	cond_init(&p->wake, w->world);
 	(void)fiber_spawn(
 	    w->world, "probe", FIBER_STACK_GATEWAY, probe_fiber, p);

@@ -1,8 +1,14 @@
 #include "gateway/system/skaidb/health.h"
 
+#include "base/map.h"
 #include "base/metrics.h"
 #include "cluster/catalog_link.h"
+#include "cluster/dead_nodes.h"
+#include "cluster/survival.h"
 #include "expr/index_libraries.h"
+#include "gateway/system/skaidb/survey.h"
+
+#define SURVEY_US 1000000u
 
 struct health {
 	const struct gw_member_fact *facts;
@@ -84,4 +90,90 @@ gw_health_measure(
 	metric_set(M_CLUSTER_SINGLE, h.single);
 	metric_set(M_CLUSTER_MOVING, h.moving);
 	metric_set(M_GW_OUTDATED_INDEXES, outdated_indexes(c));
+}
+
+static void
+measure_nodes(struct arena *a, const struct cl_survey *s)
+{
+	const struct cl_catalog *c = cl_survey_catalog(s);
+	int64_t dead = 0, rebuilding = 0, blocked = 0;
+	struct map *zones = map_new(a);
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));) {
+		const struct cl_member *m = &o->u.member;
+		struct cl_repair_status status = cl_repair_status(a, s, m);
+
+		dead += m->dead;
+		rebuilding += status.rebuilding;
+		blocked += status.blocked;
+		if (m->zone.len && cl_member_stays(m))
+			map_put(zones, m->zone, zones);
+	}
+	metric_set(M_CLUSTER_NODES_DEAD, dead);
+	metric_set(M_CLUSTER_REBUILDING, rebuilding);
+	metric_set(M_CLUSTER_REPAIR_BLOCKED, blocked);
+	metric_set(M_CLUSTER_MAINTENANCE, cl_catalog_cluster(c)->maintenance);
+	metric_set(M_CLUSTER_ZONES, (int64_t)map_count(zones));
+}
+
+static void
+count_tables(const struct cl_catalog *c, struct cl_survival *survival)
+{
+	int64_t tables[CL_SURVIVES_ZONE + 1] = {0}, degraded = 0;
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_TABLE, &at));) {
+		struct cl_tolerance t =
+		    cl_table_tolerance(survival, &o->u.table);
+
+		tables[t.actual]++;
+		degraded += t.actual < t.intended;
+	}
+	metric_set(M_CLUSTER_SURVIVE_ZONE, tables[CL_SURVIVES_ZONE]);
+	metric_set(M_CLUSTER_SURVIVE_NODE, tables[CL_SURVIVES_NODE]);
+	metric_set(M_CLUSTER_SURVIVE_NOTHING,
+	    tables[CL_SURVIVES_NOTHING] + tables[CL_UNAVAILABLE]);
+	metric_set(M_CLUSTER_DEGRADED, degraded);
+}
+
+/* There may be very many tables, so they are counted only after a change. */
+static void
+measure_tables(struct arena *a, const struct cl_survey *s, struct buf *counted)
+{
+	const struct cl_catalog *c = cl_survey_catalog(s);
+	struct cl_survival *survival = cl_survival_new(a, s);
+	const struct cl_object *o;
+	struct buf state;
+
+	buf_init(&state, a);
+	buf_varint(&state, cl_catalog_version(c));
+	for (size_t at = 0; (o = cl_each(c, CL_PLACEMENT, &at));)
+		buf_varint(
+		    &state, cl_placement_tolerance(survival, o->id).actual);
+	if (str_eq(buf_view(&state), buf_view(counted)))
+		return;
+	counted->len = 0;
+	buf_str(counted, buf_view(&state));
+	count_tables(c, survival);
+}
+
+void
+gw_health_survey(struct gw_worker *w, struct buf *counted)
+{
+	struct arena *a = arena_new(w->world->arena, "survey");
+	struct cl_catalog *c = cl_catalog_ref(gw_catalog_now(w->catalog));
+	bool all_up =
+	    metric_total(M_CLUSTER_NODES_UP) == metric_total(M_CLUSTER_NODES);
+
+	cl_catalog_keep(c, a);
+	if (cl_catalog_cluster(c)) {
+		const struct cl_survey *s = gw_survey(w, a, c,
+		    world_mono_us(w->world) +
+			(all_up ? SURVEY_US : GW_SURVEY_SHORT_US));
+
+		measure_nodes(a, s);
+		measure_tables(a, s, counted);
+	}
+	arena_free(a);
 }

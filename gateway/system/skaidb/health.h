@@ -9,4 +9,9 @@
 void gw_health_measure(
     const struct cl_catalog *c, const struct gw_member_fact *facts, uint32_t n);
 
+/* Surveys the nodes, and sets the gauges of self-repair and fault tolerance.
+ * Yields. `counted` starts empty and is kept between calls: it records the
+ * state for which the tables were last counted. */
+void gw_health_survey(struct gw_worker *w, struct buf *counted);
+
 #endif

@@ -49,6 +49,8 @@
  * @property {boolean} transition
  * @property {number} copies_missing
  * @property {string[]} missing
+ * @property {'zone' | 'node' | 'nothing'} survives
+ * @property {'zone' | 'node' | 'nothing'} intended
  */
 /** @typedef {TableName & TableFacts} Table */
 /**

@@ -62,6 +62,17 @@ function indexes(t) {
   ];
 }
 
+// In ascending order.
+const FAILURES = { nothing: 'nothing', node: 'a node', zone: 'a zone' };
+
+/** @param {Table} t */
+function survives(t) {
+  const order = Object.keys(FAILURES);
+  if (order.indexOf(t.survives) >= order.indexOf(t.intended)) return FAILURES[t.survives];
+  return [badge(t.survives === 'nothing' ? 'bad' : 'warn', FAILURES[t.survives]),
+    note(`intended: ${FAILURES[t.intended]}`)];
+}
+
 /** @param {Transition | undefined} move undefined until /transitions lists it */
 function moving(move) {
   const eta = move?.eta_seconds ? ` · ${duration(move.eta_seconds)} left` : '';
@@ -115,6 +126,7 @@ function tableList(tables, transitions, nodes, { order, sortBy, limit }) {
     { ...sortable('Rows', 'descending'), look: 'number', cell: (t) => count(t.rows) },
     { ...sortable('Size', 'descending'), look: 'number', cell: (t) => bytes(t.bytes) },
     { title: 'Indexes', look: 'number', cell: indexes },
+    { title: 'Survives', cell: survives },
   ];
   return [
     table('Tables', columns, rows.slice(0, limit), { key: keyOf }),

@@ -1,0 +1,16 @@
+/* A gateway's survey of the nodes (cluster/survey.h). */
+#ifndef GATEWAY_SYSTEM_SKAIDB_SURVEY_H
+#define GATEWAY_SYSTEM_SKAIDB_SURVEY_H
+
+#include "cluster/survey.h"
+#include "gateway/worker/worker.h"
+
+/* For a caller that has just waited in vain for some node. */
+#define GW_SURVEY_SHORT_US 300000u
+
+/* Asks all nodes, and yields until they have answered or the deadline has come.
+ * Below CL_LEVEL_SAFETY the survey shows only which nodes answer. */
+struct cl_survey *gw_survey(struct gw_worker *w, struct arena *a,
+    const struct cl_catalog *c, uint64_t deadline_us);
+
+#endif

@@ -35,6 +35,7 @@
 #include "storage/txn/coordinate.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/draw.h"
+#include "storage/txn/drivers.h"
 #include "storage/txn/locklist.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/prepare.h"
@@ -814,6 +815,7 @@ serve_txn_open(struct st_request *r, void *msg)
 	struct cl_txn_opened out;
 
 	TRY(st_txn_open_serve(r->node, r->arena, msg, r->frame.catalog, &out));
+	st_drivers_note(r, &out);
 	st_reply(r, CL_MSG_TXN_OPENED, &out);
 	return NULL;
 }

@@ -153,6 +153,34 @@ row_lock_of_dead_gateway(struct script *s)
 }
 
 static bool
+is_commit(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->kind == CL_MSG_TXN_COMMIT && !f->second_gateway;
+}
+
+/* A serializable transaction is prepared, and its decision never arrives. */
+static void
+commit_of_dead_gateway(struct script *s)
+{
+	struct script_session *x = at_first_gateway(s);
+	uint64_t crashed;
+
+	script_run(s, x,
+	    "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT sum(v) FROM one; "
+	    "UPDATE three SET v = 1; UPDATE fast SET v = 1");
+	s->held.when = is_commit;
+	script_send(s, x, "COMMIT");
+	client_sleep(s->client, 100 * SCRIPT_MS);
+	fleet_crash_gateway(&s->fleet->gateways[0], coin(s), 5 * SECOND);
+	crashed = now(s);
+	script_expect(s,
+	    script_run(s, NULL, "UPDATE three SET v = v + 2 RETURNING v"), "2",
+	    "the transaction must be aborted");
+	expect_by(s, crashed, 5);
+}
+
+static bool
 is_ready(const struct script *s)
 {
 	return fleet_ready(s->fleet);
@@ -206,6 +234,7 @@ static const struct {
     {"a table lock after a failover", table_lock_after_failover},
     {"the manager and a gateway die", manager_and_gateway},
     {"a row lock of a dead gateway", row_lock_of_dead_gateway},
+    {"a commit of a dead gateway", commit_of_dead_gateway},
     {"a node restarts under a table lock", restarted_node},
     {"a node restarts before the grant", restart_before_grant},
 };

@@ -37,6 +37,7 @@ struct st_conn {
 	uint8_t own_nonce[CL_NONCE];
 	uint32_t n_requests;
 	unsigned paused;
+	uint64_t heard_us; /* by world_watch_us */
 	struct timer timer;
 };
 
@@ -418,6 +419,7 @@ frame_ev(void *owner, struct str bytes)
 	}
 	arena_free(a);
 	st_clock_observe(c->node, f.stamp);
+	c->heard_us = world_watch_us(c->node->world);
 	if (c->state != CONN_OPEN)
 		handshake(c, &f);
 	else if (f.flags & CL_FLAG_REPLY)
@@ -492,6 +494,32 @@ uint32_t
 st_request_member(const struct st_request *r)
 {
 	return r->conn->role == CL_PEER_MEMBER ? r->conn->id : 0;
+}
+
+uint32_t
+st_request_gateway(const struct st_request *r)
+{
+	return r->conn->role == CL_PEER_GATEWAY ? r->conn->id : 0;
+}
+
+uint64_t
+st_gateway_heard_us(struct st_node *n, uint32_t gateway)
+{
+	uint64_t last = 0;
+
+	LIST_FOREACH(at, &n->conns)
+	{
+		const struct st_conn *c = LIST_ENTRY(at, struct st_conn, link);
+
+		if (c->role != CL_PEER_GATEWAY || c->id != gateway)
+			continue;
+		/* This node is the one that does not read. */
+		if (c->state == CONN_OPEN && c->paused)
+			return world_watch_us(n->world);
+		if (c->heard_us > last)
+			last = c->heard_us;
+	}
+	return last;
 }
 
 void

@@ -5,6 +5,7 @@
 #include "storage/raft/elect.h"
 #include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
+#include "storage/txn/drivers.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/settle.h"
@@ -114,7 +115,8 @@ answer(struct st_group *g, const struct cl_outcome_get *m, uint64_t until,
 			out->committed = d->committed;
 			return;
 		}
-		if (!d && may_commit(g, m)) {
+		if (!d && may_commit(g, m) &&
+		    !st_driver_is_gone(g->node, txn.stamp)) {
 			out->outcome = CL_UNDECIDED;
 			return;
 		}

@@ -6,6 +6,7 @@
 #include "storage/raft/serving.h"
 #include "storage/read/read.h"
 #include "storage/txn/deadlock.h"
+#include "storage/txn/drivers.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/tablelocks.h"
@@ -27,6 +28,7 @@ st_rowlocks_open(struct st_node *n)
 	cond_init(&r->barrier_removed, n->world);
 	r->manager = st_lockmgr_new(n);
 	r->watches = st_watches_new(n->arena);
+	r->drivers = st_drivers_new(n->arena);
 	n->rowlocks = r;
 }
 

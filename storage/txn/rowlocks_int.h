@@ -77,6 +77,7 @@ struct st_rowlocks {
 	struct cond barrier_removed;
 	struct st_lockmgr *manager;
 	struct st_watches *watches;
+	struct st_drivers *drivers;
 };
 
 struct st_holder *st_holder_find(struct st_node *n, const uint8_t *session);

@@ -169,7 +169,7 @@ def dumps_and_backups_restore_without_the_zones():
             ["pg_dump", "-h127.0.0.1", "-p%d" % old.port, "-Upostgres"], text=True)
         old.query("backup to '%s'" % p.path("backup"))
         old.stop()
-        p.serve("skaidb --dir new --zone x --node-listen 127.0.0.1:7433 "
+        p.serve("skaidb --dir new --node-listen 127.0.0.1:7433 "
                 "--restore backup")
         state = "select reloptions, (select count(*) from t) from pg_class " \
                 "where relname = 't'"

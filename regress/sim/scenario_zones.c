@@ -341,6 +341,43 @@ leaders_are_in_a(const struct fleet *f)
 	return p != NULL;
 }
 
+/* Gateways still reach the node. */
+static void
+isolate(struct fleet *f, uint32_t node)
+{
+	for (uint32_t i = 0; i < NODES; i++)
+		if (i != node)
+			separate(f->nodes[node].host, f->nodes[i].host);
+}
+
+/* The catalog changes while a node is isolated. Scans must pass that node by,
+ * and the others must learn of the change, whichever node they were polling. */
+static void
+check_isolation(struct client *c, uint32_t node)
+{
+	struct fleet *f = c->run->fleet;
+	const struct st_group *g;
+	struct sim_pg_result r;
+	uint64_t began, version;
+
+	isolate(f, node);
+	if (!client_insist(c, &r, "COMMENT ON TABLE t IS '%u'", node))
+		return;
+	began = run_now(c->run);
+	if (client_insist(c, &r, "SELECT * FROM t") &&
+	    run_now(c->run) - began > OUTAGE_US)
+		run_fail(c->run, "a scan waited for an isolated node");
+	g = leader_of(f, CL_PLACEMENT_CATALOG, 0);
+	version = g ? cl_catalog_version(g->node->catalog.snap) : 0;
+	client_sleep(c, OUTAGE_US);
+	for (uint32_t i = 0; i < NODES; i++)
+		if (i != node && cl_catalog_version(
+				     f->nodes[i].node->catalog.snap) < version)
+			run_fail(c->run, "a node's catalog stays behind");
+	sim_net_heal(c->run->sim);
+	client_sleep(c, 2 * SECOND);
+}
+
 /* The leader zone keeps the leaders while it has another replica. */
 static void
 check_failover(struct client *c, uint32_t node)
@@ -352,9 +389,7 @@ check_failover(struct client *c, uint32_t node)
 		"CREATE TABLE IF NOT EXISTS w (k int PRIMARY KEY) "
 		"WITH (replication = 6, leader_zone = 'a')"))
 		return;
-	for (uint32_t i = 0; i < NODES; i++)
-		if (i != node)
-			separate(f->nodes[node].host, f->nodes[i].host);
+	isolate(f, node);
 	client_sleep(c, 2 * SECOND);
 	if (client_insist(c, &r, "SELECT * FROM w"))
 		(void)await(c, leaders_are_in_a, "leaders stay in their zone");
@@ -371,6 +406,8 @@ steps_check(struct client *c)
 		check_steps(c, "234", slow);
 		check_steps(c, "01234", slow);
 	}
+	for (uint32_t i = 0; i < NODES && !c->run->n_failures; i++)
+		check_isolation(c, i);
 	check_failover(c, 0);
 	check_failover(c, 3);
 	takeover_check(c);

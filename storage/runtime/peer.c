@@ -366,15 +366,22 @@ send_batched(struct peer *p, const struct call *c, enum cl_msg_kind kind,
 
 /* ---- calls ---- */
 
-/* `member`: who must answer there; 0: anybody. */
 /* A request for the catalog may rightly be unanswered for long, so heartbeats
  * decide when to give it up. Otherwise a node without a vote would miss the
- * catalog's changes for that long after a partition. */
+ * catalog's changes for that long after a partition. The steps of a commit hold
+ * locks meanwhile, and can be repeated at the next leader. */
+static bool
+is_watched(enum cl_msg_kind kind)
+{
+	return kind == CL_MSG_CATALOG_GET || kind == CL_MSG_PREPARE ||
+	       kind == CL_MSG_RESOLVE || kind == CL_MSG_OUTCOME_GET;
+}
+
 static enum wake
 await_answer(
     struct peer *p, struct call *c, enum cl_msg_kind kind, uint64_t deadline_us)
 {
-	while (kind == CL_MSG_CATALOG_GET && p->member &&
+	while (is_watched(kind) && p->member &&
 	       st_link_addr(p->node, p->member).len) {
 		uint64_t next = world_mono_us(p->node->world) + WATCH_US;
 		enum wake w;
@@ -390,6 +397,7 @@ await_answer(
 	return cond_wait(&c->done, deadline_us);
 }
 
+/* `member`: who must answer there; 0: anybody. */
 static struct err *
 call_at(struct st_node *n, struct arena *a, struct str addr, uint32_t member,
     enum cl_msg_kind kind, const void *msg, uint64_t deadline_us,
@@ -428,7 +436,7 @@ call_at(struct st_node *n, struct arena *a, struct str addr, uint32_t member,
 		 * connection without our being told.  The next call makes
 		 * another. */
 		if (p->state == PEER_OPEN && p->heard_us < sent_us &&
-		    (kind != CL_MSG_CATALOG_GET ||
+		    (!is_watched(kind) ||
 			world_mono_us(n->world) >= deadline_us))
 			drop(p, "silent");
 		return ERR(a, ERRCODE_QUERY_CANCELED,

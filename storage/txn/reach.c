@@ -2,13 +2,15 @@
 
 #include "storage/raft/catalog.h"
 #include "storage/raft/link.h"
+#include "storage/raft/silenced.h"
 #include "storage/runtime/peer.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/prepare.h"
 #include "storage/txn/propose.h"
 
-#define CALL_US  3000000u
-#define PAUSE_US 30000u
+#define CALL_US   3000000u
+#define SILENT_US 750000u /* for a node whose heartbeats have stopped */
+#define PAUSE_US  30000u
 
 struct reach {
 	struct st_node *node;
@@ -118,6 +120,8 @@ ask(struct reach *r, uint32_t member)
 	*r->out = (struct st_reached){.why = CL_REFUSE_LEADER};
 	if (member == n->id.member)
 		return ask_here(r);
+	if (st_link_silenced(n, member))
+		until = world_mono_us(n->world) + SILENT_US;
 	st_link_use(n, member);
 	TRY(st_member_call(n, r->arena, member, r->kind, r->msg,
 	    until < r->deadline_us ? until : r->deadline_us, &reply));

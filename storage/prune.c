@@ -7,6 +7,7 @@
 #include "storage/runtime/holds.h"
 #include "storage/runtime/record.h"
 #include "storage/state/logrun.h"
+#include "storage/state/pass.h"
 
 /* The sweeper has other work too. */
 #define PRUNE_US 2000000u
@@ -21,6 +22,7 @@ struct start {
 	struct st_history *history;
 	bool complete;
 	cl_stamp newest;
+	bool has_rows;
 };
 
 static void
@@ -28,6 +30,24 @@ note_stamp(struct start *s, cl_stamp stamp)
 {
 	if (stamp > s->newest)
 		s->newest = stamp;
+}
+
+/* Whether this is a replica of tables that does not await its first page. */
+static bool
+may_have_rows(struct kv *kv, struct arena *a, struct str group_key)
+{
+	struct cur c = cur_of(str_skip(group_key, 1));
+	struct st_pass pass;
+	struct st_gid gid;
+	struct buf key;
+	struct str v;
+
+	if (!st_gid_get(&c, &gid) || gid.placement == CL_PLACEMENT_CATALOG)
+		return false;
+	buf_init(&key, a);
+	st_key_pass(&key, gid);
+	return !kv_get(kv, KV_META, buf_view(&key), &v) ||
+	       !st_pass_get(v, &pass) || pass.n;
 }
 
 static void
@@ -38,9 +58,11 @@ read_applied(struct kv *kv, struct start *s)
 	struct str k, v;
 
 	for (bool more = kv_seek(c, STR("G"), &k, &v); more && k.p[0] == 'G';
-	     more = kv_next(c, &k, &v))
+	     more = kv_next(c, &k, &v)) {
 		if (st_group_record_get(v, &r))
 			note_stamp(s, r.stamp);
+		s->has_rows = s->has_rows || may_have_rows(kv, s->arena, k);
+	}
 	kv_close(c);
 }
 
@@ -89,8 +111,9 @@ st_prune_start(struct st_node *n, struct arena *a)
 {
 	struct st_scratch *scratch = st_scratch_new(n, "history");
 	struct start s = {
-	    arena_new(scratch->arena, "entries"), n->history, false, 0};
+	    arena_new(scratch->arena, "entries"), n->history, false, 0, false};
 	enum engine_result r;
+	bool keeps_dropped;
 
 	s.complete = is_complete(n, a);
 	r = engine_run(n->engine, ST_LANE_META,
@@ -101,8 +124,9 @@ st_prune_start(struct st_node *n, struct arena *a)
 		    a, ERRCODE_DISK_FULL, "the data directory's disk is full");
 	if (s.newest > n->newest_write)
 		n->newest_write = s.newest;
+	keeps_dropped = st_dropped_load(n, a, !s.has_rows);
 	if (s.complete)
-		st_holds_restarted(n);
+		st_holds_restarted(n, keeps_dropped);
 	return NULL;
 }
 
@@ -146,12 +170,19 @@ note_complete(struct st_node *n, struct arena *a)
 }
 
 void
-st_prune(struct st_node *n, struct arena *a)
+st_prune_prepare(struct st_node *n, struct arena *a)
+{
+	note_complete(n, a);
+	st_dropped_store(n);
+	st_holds_poll(n);
+}
+
+void
+st_prune(struct st_node *n)
 {
 	uint64_t until = world_mono_us(n->world) + PRUNE_US;
 	uint32_t id = n->prune_next;
 
-	note_complete(n, a);
 	do {
 		struct st_scratch *s = st_scratch_new(n, "prune");
 		struct pruning p = {.arena = s->arena,

@@ -12,6 +12,7 @@
 #include "storage/placement/health_report.h"
 #include "storage/placement/leave.h"
 #include "storage/placement/move.h"
+#include "storage/placement/past_drops.h"
 #include "storage/placement/retire.h"
 #include "storage/placement/rounds.h"
 #include "storage/placement/split.h"
@@ -572,6 +573,41 @@ serve_resync_get(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_history_get(struct st_request *r, void *msg)
+{
+	struct cl_history_page out;
+	uint32_t from;
+
+	TRY(member(r, &from));
+	st_source_history(r->node, r->arena, from, msg, r->frame.catalog, &out);
+	st_reply(r, CL_MSG_HISTORY_PAGE, &out);
+	return NULL;
+}
+
+static struct err *
+serve_lowest_hold(struct st_request *r, void *msg)
+{
+	struct cl_lowest_hold out = st_holds_placed(r->node);
+
+	(void)msg;
+	st_reply(r, CL_MSG_LOWEST_HOLD, &out);
+	return NULL;
+}
+
+static struct err *
+serve_past_drops(struct st_request *r, void *msg)
+{
+	const struct cl_past_drops_get *m = msg;
+	struct cl_past_drops out;
+	uint32_t from;
+
+	TRY(member(r, &from));
+	st_past_drops_serve(r->node, r->arena, m->since, &out);
+	st_reply(r, CL_MSG_PAST_DROPS, &out);
+	return NULL;
+}
+
+static struct err *
 serve_digest_get(struct st_request *r, void *msg)
 {
 	struct cl_digests out;
@@ -881,6 +917,9 @@ static const struct {
     {CL_MSG_APPEND, serve_append},
     {CL_MSG_BEAT, serve_beat},
     {CL_MSG_RESYNC_GET, serve_resync_get},
+    {CL_MSG_HISTORY_GET, serve_history_get},
+    {CL_MSG_LOWEST_HOLD_GET, serve_lowest_hold},
+    {CL_MSG_PAST_DROPS_GET, serve_past_drops},
     {CL_MSG_DIGEST_GET, serve_digest_get},
     {CL_MSG_RESYNC_ASK, serve_resync_ask},
     {CL_MSG_REPAIR, serve_repair},

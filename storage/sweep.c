@@ -427,6 +427,7 @@ st_sweep(struct st_node *n)
 {
 	struct arena *a = arena_new(n->arena, "sweep");
 
+	st_prune_prepare(n, a);
 	drop_tombstones(n, a);
 	forget_results(n, a);
 	st_settle_sweep(n);
@@ -435,7 +436,7 @@ st_sweep(struct st_node *n)
 	st_expire(n, a);
 	st_fill_sweep(n, a);
 	st_purge(n, a);
-	st_prune(n, a);
+	st_prune(n);
 	st_log_trim_all(n);
 	elect_headless(n, a);
 	st_move_leads(n);

@@ -227,8 +227,7 @@ gw_snapshot_refused(struct gw_stmt *s, struct arena *a,
 	    "A node no longer has the versions of the rows of \"%.*s\" that "
 	    "the snapshot needs. They are older than "
 	    "storage.history_retention, "
-	    "the node has a new replica or a full disk, or the cluster was "
-	    "restored.",
+	    "a disk was full, or the cluster was restored.",
 	    STR_FMT(t->name));
 	return err_hint(e, "Retry with a newer snapshot.");
 }

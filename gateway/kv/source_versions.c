@@ -107,7 +107,9 @@ classify(struct gw_raw_scan *r, struct arena *a, struct err *e)
 {
 	if (!e || r->state.status == GW_RAW_LOST)
 		return NULL;
-	if (err_is(e, ERRCODE_UNDEFINED_TABLE))
+	/* The table may have changed its placement after `until`. */
+	r->state.too_old = err_is(e, ERRCODE_UNDEFINED_TABLE);
+	if (r->state.too_old)
 		lose(r, "the rows of a dropped table have been removed");
 	else if (err_is(e, ERRCODE_CARDINALITY_VIOLATION))
 		r->state.status = GW_RAW_TOO_MANY;

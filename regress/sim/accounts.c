@@ -304,3 +304,29 @@ accounts_write(struct client *c)
 	else
 		transfer_in_statement(c);
 }
+
+bool
+accounts_history_is_reliable(const struct run *r)
+{
+	return r->chaos && !chaos_count(r->chaos, CHAOS_K_DISK_FULL) &&
+	       !chaos_count(r->chaos, CHAOS_K_JUMP) &&
+	       !chaos_count(r->chaos, CHAOS_K_HOUR);
+}
+
+void
+accounts_expect_history(
+    struct client *c, const struct sim_pg_result *r, uint64_t wall_us)
+{
+	const struct fleet_conf *f = &c->run->fleet->conf;
+	uint64_t age_us = sim_wall_us(c->run->sim) - wall_us;
+
+	if (r->status == SIM_PG_ERROR &&
+	    strcmp(r->sqlstate, ERRCODE_SNAPSHOT_TOO_OLD) == 0 &&
+	    strcmp(r->message, "snapshot too old") == 0 &&
+	    age_us + ACCOUNTS_MARGIN_US <
+		f->history_retention_us + f->history_grace_us &&
+	    accounts_history_is_reliable(c->run))
+		run_fail(c->run,
+		    "client-%u: a snapshot of %u ms ago is too old", c->index,
+		    (unsigned)(age_us / 1000));
+}

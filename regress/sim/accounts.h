@@ -46,6 +46,12 @@ void accounts_learn(struct client *c, uint32_t account, int64_t t);
 /* Returns the highest t of each account that a client knew before that wall
  * time. */
 void accounts_known_at(struct run *r, uint64_t wall_us, int64_t *t);
+/* Whether no fault has struck that may take history before its retention ends.
+ */
+bool accounts_history_is_reliable(const struct run *r);
+/* Fails the run if a snapshot of that wall time is refused too early. */
+void accounts_expect_history(
+    struct client *c, const struct sim_pg_result *r, uint64_t wall_us);
 /* Ends the open transaction block, or else the session. */
 void accounts_roll_back(struct client *c);
 /* A value of a result; fails the run if it is no number. */

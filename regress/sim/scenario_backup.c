@@ -15,17 +15,17 @@
 #include "regress/sim/backup_job.h"
 #include "regress/sim/scenarios.h"
 
-#define SECOND      1000000ull
-#define MARGIN_US   ACCOUNTS_MARGIN_US
-#define CATCH_UP_US (120 * SECOND)
-#define HOLD_US     (15 * 60 * SECOND) /* of an archiver */
-#define QUIET_MAX   5u
-#define CUTS        24u
-#define FAMILIES    8u
-#define CHILDREN    3u
-#define BRIEF_MAX   64u /* tables d0, d1, ... */
-#define BRIEF_ROWS  5u
-#define COLUMNS_MAX 5u
+#define SECOND       1000000ull
+#define MARGIN_US    ACCOUNTS_MARGIN_US
+#define CATCH_UP_US  (120 * SECOND)
+#define HOLD_US      (15 * 60 * SECOND) /* of an archiver */
+#define RETENTION_US (300 * SECOND)
+#define CUTS         24u
+#define FAMILIES     8u
+#define CHILDREN     3u
+#define BRIEF_MAX    64u /* tables d0, d1, ... */
+#define BRIEF_ROWS   5u
+#define COLUMNS_MAX  5u
 
 /* A table that is dropped soon. Wall times; 0 = not yet. */
 struct brief {
@@ -305,6 +305,18 @@ check_any_time(
 		run_fail(c->run, "a time in a gap is not refused as such");
 }
 
+/* With a short retention the archive depends on its hold, which is lost if the
+ * nodes restart while its gateway is down. */
+static void
+check_no_gap(struct client *c, const struct cl_backup_report *r)
+{
+	if (r->n_periods > 1 && accounts_history_is_reliable(c->run) &&
+	    c->run->fleet->conf.history_retention_us == RETENTION_US)
+		run_fail(c->run, "the archive has a gap from %s to %s",
+		    cl_backup_time(c->arena, r->periods[0].to),
+		    cl_backup_time(c->arena, r->periods[1].from));
+}
+
 /* Cuts fall next to acknowledged commits, before each DROP TABLE, and on the
  * ends of the restorable periods. */
 static void
@@ -321,6 +333,7 @@ check_archive(struct client *c)
 	}
 	sim_trace(c->run->sim, "run", "archive: %u bases, %zu periods",
 	    report.bases, report.n_periods);
+	check_no_gap(c, &report);
 	for (size_t i = 0; i < report.n_periods; i++) {
 		check_time(c, report.periods[i].from);
 		check_time(c, report.periods[i].to);
@@ -429,49 +442,23 @@ work(struct client *c)
 	}
 }
 
-static uint64_t
-resyncs(const struct run *r)
-{
-	struct inv_counts counts;
-
-	invariants_counts(r->invariants, &counts);
-	return counts.resyncs;
-}
-
-/* Only faults, moves and resyncs leave gaps, so a time after them can be
- * restored. The balancer may start further moves after the last one has ended,
- * and with a small log any burst of writes may cause a resync. */
+/* Whatever the faults have caused, a time after them can be restored. */
 static void
 check_quiet_time(struct client *c)
 {
-	struct filestore *archive = state_of(c->run)->archive;
-	struct cl_cut *cut;
-	struct err *e = NULL;
-	uint64_t at = 0, before = 0;
+	uint64_t at;
 
-	for (unsigned n = 0; n < QUIET_MAX; n++) {
-		/* A move to a node that has lost its disk never ends. */
-		if (!chaos_count(c->run->chaos, CHAOS_K_DISK_LOSS) &&
-		    !move_ends(c))
-			return;
-		before = resyncs(c->run);
-		if (!archive_reaches(c, sim_wall_us(c->run->sim) + MARGIN_US))
-			return;
-		for (int i = 0; i < 5; i++)
-			accounts_write(c);
-		at = sim_wall_us(c->run->sim);
-		for (int i = 0; i < 5; i++)
-			accounts_write(c);
-		if (!archive_reaches(c, at + MARGIN_US))
-			return;
-		e = cl_cut_open(archive, c->arena, cl_stamp_of_us(at), &cut);
-		if (!e)
-			break;
-	}
-	if (e && err_is(e, ERRCODE_INVALID_PARAMETER_VALUE) &&
-	    resyncs(c->run) > before)
+	/* A move to a node that has lost its disk never ends. */
+	if ((!chaos_count(c->run->chaos, CHAOS_K_DISK_LOSS) && !move_ends(c)) ||
+	    !archive_reaches(c, sim_wall_us(c->run->sim) + MARGIN_US))
 		return;
-	check_time(c, cl_stamp_of_us(at));
+	for (int i = 0; i < 5; i++)
+		accounts_write(c);
+	at = sim_wall_us(c->run->sim);
+	for (int i = 0; i < 5; i++)
+		accounts_write(c);
+	if (archive_reaches(c, at + MARGIN_US))
+		check_time(c, cl_stamp_of_us(at));
 }
 
 static void
@@ -491,9 +478,17 @@ check(struct client *c)
 	check_archive(c);
 }
 
+static void
+shape(struct fleet_conf *f)
+{
+	accounts_shape(f);
+	if (f->history_grace_us % 4)
+		f->history_retention_us = RETENTION_US;
+}
+
 #define BACKUP_SCENARIO                                                        \
 	.faults = CHAOS_SKEW, .think_us = 80000, .holds_us = HOLD_US,          \
-	.shape = accounts_shape, .setup = setup, .check = check
+	.shape = shape, .setup = setup, .check = check
 
 const struct scenario scenario_backup = {
     .name = "backup",

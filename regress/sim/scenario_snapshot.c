@@ -66,6 +66,7 @@ static const struct query {
 struct reading {
 	struct client *client;
 	uint64_t connection;
+	uint64_t wall_us;            /* about the time of its snapshot */
 	int64_t floor[ACCOUNTS];     /* known before it began */
 	int64_t writes[IN_BOTH + 1]; /* sum of t by scope; -1 = not read yet */
 };
@@ -73,8 +74,10 @@ struct reading {
 static void
 reading_begin(struct reading *g, struct client *c)
 {
-	*g = (struct reading){
-	    .client = c, .connection = c->connects, .writes = {-1, -1, -1, -1}};
+	*g = (struct reading){.client = c,
+	    .connection = c->connects,
+	    .wall_us = sim_wall_us(c->run->sim),
+	    .writes = {-1, -1, -1, -1}};
 	memcpy(g->floor, accounts_of(c->run)->known, sizeof g->floor);
 }
 
@@ -177,6 +180,7 @@ ask(struct reading *g, struct sim_pg_result *r, const char *sql)
 	if (strncmp(r->sqlstate, "40", 2) == 0 && r->status == SIM_PG_ERROR)
 		run_fail(c->run, "client-%u: a reader got %s %s: %s", c->index,
 		    r->sqlstate, r->message, sql);
+	accounts_expect_history(c, r, g->wall_us);
 	return client_went_well(c, r);
 }
 
@@ -302,6 +306,7 @@ read_past(struct reading *g)
 
 	if (at < accounts_of(run)->opened_us + ACCOUNTS_MARGIN_US)
 		return true;
+	g->wall_us = at;
 	accounts_known_at(run,
 	    chaos_is_on(run->chaos, CHAOS_K_JUMP) ? 0 : at - ACCOUNTS_MARGIN_US,
 	    g->floor);

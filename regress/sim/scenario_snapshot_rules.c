@@ -258,17 +258,13 @@ tombstone_is_dropped(const struct script *s)
 	return g && g->floor >= s->deleted;
 }
 
-/* No hold keeps the history of an exported snapshot whose block has ended. */
+/* Reads in the exported snapshot `id`. */
 static void
-dropped_tombstone(struct script *s)
+expect_old_or_refused(
+    struct script *s, const struct sim_pg_result *id, const char *sql)
 {
 	struct script_session *reader = script_session(s);
-	const struct sim_pg_result *id =
-	    script_run(s, NULL, "SELECT pg_export_snapshot()");
 
-	s->deleted = cl_stamp_of_us(sim_wall_us(s->fleet->sim));
-	script_run(s, NULL, "DELETE FROM fast WHERE k = 1");
-	script_wait(s, tombstone_is_dropped, 10000);
 	if (s->abandoned)
 		return;
 	script_run(s, reader,
@@ -277,10 +273,23 @@ dropped_tombstone(struct script *s)
 		STR_FMT(sim_pg_value(id, 0, 0))));
 	if (s->abandoned)
 		return;
-	script_expect(s, script_run(s, reader, READ("fast")), "0",
+	script_expect(s, script_run(s, reader, sql), "0",
 	    "a snapshot must have its row or be refused");
 	s->abandoned &=
 	    !!strcmp(reader->result.sqlstate, ERRCODE_SNAPSHOT_TOO_OLD);
+}
+
+/* No hold keeps the history of an exported snapshot whose block has ended. */
+static void
+dropped_tombstone(struct script *s)
+{
+	const struct sim_pg_result *id =
+	    script_run(s, NULL, "SELECT pg_export_snapshot()");
+
+	s->deleted = cl_stamp_of_us(sim_wall_us(s->fleet->sim));
+	script_run(s, NULL, "DELETE FROM fast WHERE k = 1");
+	script_wait(s, tombstone_is_dropped, 10000);
+	expect_old_or_refused(s, id, READ("fast"));
 }
 
 /* ---- an index that is newer than the snapshot ---- */
@@ -352,27 +361,14 @@ count_rows(struct arena *a, struct filestore *store, uint32_t table,
 	}
 }
 
-/* The gateway learns of the DROP while one answer to the backup's round is
- * still on its way. */
+/* Abandons the script unless the backup is from before the table's DROP. */
 static void
-drop_during_backup(struct script *s)
+check_backup(struct script *s, struct backup_job *j, uint32_t table)
 {
 	struct client *c = s->client;
-	uint32_t table, rows = 0, definitions = 0;
-	struct backup_job *j;
+	uint32_t rows = 0, definitions = 0;
 	struct err *e;
 
-	script_create(s, "brief", SCRIPT_ONE, 1);
-	script_wait(s, brief_is_known, 1000);
-	table = brief_id(s);
-	s->held.round = true;
-	j = backup_job_start(c, 0);
-	ASSERT(j);
-	script_wait(s, round_waits, 1000);
-	client_sleep(c, 20 * MS);
-	script_send(s, script_session(s), "DROP TABLE brief");
-	script_wait(s, brief_is_gone, 1000);
-	s->held.round = false;
 	backup_job_wait(c, j);
 	s->abandoned |= !j->succeeded;
 	if (s->abandoned)
@@ -388,43 +384,268 @@ drop_during_backup(struct script *s)
 	s->abandoned = !definitions;
 }
 
-/* ---- the scenario ---- */
+/* The gateway learns of the DROP while one answer to the backup's round is
+ * still on its way. */
+static void
+drop_during_backup(struct script *s)
+{
+	struct client *c = s->client;
+	struct backup_job *j;
+	uint32_t table;
+
+	script_create(s, "brief", SCRIPT_ONE, 1);
+	script_wait(s, brief_is_known, 1000);
+	table = brief_id(s);
+	s->held.round = true;
+	j = backup_job_start(c, 0);
+	ASSERT(j);
+	script_wait(s, round_waits, 1000);
+	client_sleep(c, 20 * MS);
+	script_send(s, script_session(s), "DROP TABLE brief");
+	script_wait(s, brief_is_gone, 1000);
+	s->held.round = false;
+	check_backup(s, j, table);
+}
+
+/* ---- history that follows its rows ---- */
+
+/* The retention, the grace, an epoch and a few sweeps of script_shape. */
+#define PRUNED_US (7000 * MS)
+#define LAGGING   (SCRIPT_ONE + 3) /* a replica of `three` */
+
+/* Afterwards a replica that lacks the table's earlier entries needs a snapshot.
+ */
+static void
+outrun_log(struct script *s, const char *table)
+{
+	struct script_session *writer = script_session(s);
+
+	for (int i = 0; i < 10; i++)
+		script_run(s, writer,
+		    arena_printf(s->client->arena,
+			"INSERT INTO %s SELECT generate_series(2, 20), 9; "
+			"COMMIT; "
+			"DELETE FROM %s WHERE k > 1",
+			table, table));
+	client_sleep(s->client, 1200 * MS);
+}
+
+static void
+create_moved(struct script *s)
+{
+	script_run(s, NULL, "DROP TABLE IF EXISTS moved");
+	script_create(s, "moved", SCRIPT_ONE + 1, 1);
+	script_run(s, NULL, "CREATE INDEX ON moved (v)");
+	outrun_log(s, "moved");
+}
+
+static bool
+has_moved(const struct script *s)
+{
+	const struct st_group *g = script_group(s, SCRIPT_FAST, "moved");
+
+	return g && g->state == ST_GROUP_LEADING;
+}
+
+static void
+move_to_fast(struct script *s)
+{
+	script_run(s, NULL,
+	    arena_printf(s->client->arena,
+		"ALTER TABLE moved SET (nodes = '%u')",
+		st_node_member(s->fleet->nodes[SCRIPT_FAST].node)));
+}
+
+static bool
+is_hold_for_fast(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->to == SCRIPT_FAST && f->kind == CL_MSG_HOLD;
+}
+
+static bool
+concerns_fast(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->to == SCRIPT_FAST || f->from == SCRIPT_FAST;
+}
+
+/* The new replica never receives the block's hold. */
+static void
+block_outlives_move(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+
+	create_moved(s);
+	script_run(s, reader, "SET enable_seqscan = off");
+	script_run(s, reader, BEGIN_BLOCK "; " READ("one"));
+	script_run(s, NULL, WRITE("moved"));
+	s->held.when = is_hold_for_fast;
+	move_to_fast(s);
+	script_wait(s, has_moved, 20000);
+	client_sleep(s->client, PRUNED_US);
+	s->held.when = NULL;
+	script_expect(s, script_run(s, reader, READ("moved")), "0",
+	    "a block must find its version at a new replica");
+	script_expect(s,
+	    script_run(s, reader, "SELECT k FROM moved WHERE v = 0"), "1",
+	    "a block must find a moved row by its old value");
+}
+
+static void
+block_outlives_partition(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+
+	script_run(s, reader, BEGIN_BLOCK "; " READ("one"));
+	script_run(s, NULL, WRITE("fast"));
+	s->held.when = concerns_fast;
+	client_sleep(s->client, PRUNED_US);
+	s->held.when = NULL;
+	script_expect(s, script_run(s, reader, READ("fast")), "0",
+	    "a node that was cut off must have kept the block's version");
+}
+
+static void
+pruned_before_move(struct script *s)
+{
+	const struct sim_pg_result *id;
+
+	create_moved(s);
+	id = script_run(s, NULL, "SELECT pg_export_snapshot()");
+	script_run(s, NULL, WRITE("moved"));
+	client_sleep(s->client, PRUNED_US);
+	move_to_fast(s);
+	script_wait(s, has_moved, 20000);
+	expect_old_or_refused(s, id, READ("moved"));
+}
+
+static bool
+is_scan_of_backup(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->kind == CL_MSG_SCAN && !f->second_gateway;
+}
+
+static bool
+lagging_has_resynced(const struct script *s)
+{
+	const struct st_group *g = script_group(s, LAGGING, "three");
+
+	return g && g->resync.rows && st_group_complete(g);
+}
+
+static void
+lead_at_lagging_fiber(void *arg)
+{
+	struct script *s = arg;
+	struct st_group *g = script_group(s, script_leader(s), "three");
+
+	if (!s->abandoned)
+		st_group_hand_over(
+		    g, st_node_member(s->fleet->nodes[LAGGING].node));
+}
+
+/* A replica is down while a table is filled, and dropped under a backup. It
+ * then gets a snapshot, and answers the backup's scan. */
+static void
+drop_then_resync(struct script *s, bool purged)
+{
+	struct fleet_node *nodes = s->fleet->nodes;
+	struct backup_job *j;
+	uint32_t table;
+
+	script_create(s, "brief", SCRIPT_ONE + 1, 3);
+	script_run(s, NULL, "DELETE FROM brief");
+	client_sleep(s->client, 300 * MS);
+	fleet_crash_node(&nodes[LAGGING], false, 6000 * MS);
+	script_run(s, NULL, "INSERT INTO brief VALUES (1, 0)");
+	script_wait(s, brief_is_known, 1000);
+	table = brief_id(s);
+	outrun_log(s, "three");
+	s->held.when = is_scan_of_backup;
+	j = backup_job_start(s->client, 0);
+	ASSERT(j);
+	client_sleep(s->client, 1500 * MS);
+	script_run(s, NULL, "DROP TABLE brief");
+	for (uint32_t i = SCRIPT_ONE + 1; purged && i < LAGGING; i++)
+		nodes[i].disk.low_until = sim_now(s->fleet->sim) + 800 * MS;
+	script_wait(s, lagging_has_resynced, 10000);
+	client_sleep(s->client, 300 * MS);
+	if (script_leader(s) != LAGGING)
+		sim_spawn(nodes[script_leader(s)].host, "hand over",
+		    lead_at_lagging_fiber, s);
+	client_sleep(s->client, 300 * MS);
+	s->abandoned |= script_leader(s) != LAGGING;
+	s->held.when = NULL;
+	purged &= !s->abandoned;
+	check_backup(s, j, table);
+	/* Without the rows, the backup has to start again. */
+	if (purged)
+		s->abandoned = !j->succeeded;
+}
+
+static void
+kept_table_is_copied(struct script *s)
+{
+	drop_then_resync(s, false);
+}
+
+static void
+purged_table_is_refused(struct script *s)
+{
+	drop_then_resync(s, true);
+}
+
+/* ---- the scenarios ---- */
 
 #define SCRIPT(name)                                                           \
 	{                                                                      \
 #name, name                                                    \
 	}
-static const struct {
+struct named_script {
 	const char *name;
 	void (*play)(struct script *s);
-} scripts[] = {SCRIPT(same_leader), SCRIPT(leader_hands_over),
-    SCRIPT(commit_after_read), SCRIPT(change_after_read),
-    SCRIPT(write_after_validation), SCRIPT(write_after_draw),
-    SCRIPT(slow_coordinator), SCRIPT(acknowledged_but_prepared),
-    SCRIPT(rows_leave_early), SCRIPT(gap_of_later_deletes),
-    SCRIPT(dropped_tombstone), SCRIPT(index_after_snapshot),
-    SCRIPT(drop_during_backup), SCRIPT(leader_dies)};
-#define N_SCRIPTS (sizeof scripts / sizeof *scripts)
+};
+
+static const struct named_script scripts[] = {SCRIPT(same_leader),
+    SCRIPT(leader_hands_over), SCRIPT(commit_after_read),
+    SCRIPT(change_after_read), SCRIPT(write_after_validation),
+    SCRIPT(write_after_draw), SCRIPT(slow_coordinator),
+    SCRIPT(acknowledged_but_prepared), SCRIPT(rows_leave_early),
+    SCRIPT(gap_of_later_deletes), SCRIPT(dropped_tombstone),
+    SCRIPT(index_after_snapshot), SCRIPT(drop_during_backup),
+    SCRIPT(leader_dies)};
+/* A restart suspends pruning, so the scripts with one come last. */
+static const struct named_script history_scripts[] = {
+    SCRIPT(pruned_before_move), SCRIPT(block_outlives_partition),
+    SCRIPT(block_outlives_move), SCRIPT(kept_table_is_copied),
+    SCRIPT(purged_table_is_refused)};
 
 /* Plays every script in each round. A script that never reaches its end checks
  * nothing, so that fails the run too. */
 static void
-work(struct client *c)
+play_all(struct client *c, const struct named_script *all, size_t count)
 {
-	bool completed[N_SCRIPTS] = {false};
+	bool *completed = NEW_N(sim_arena(c->run->sim), bool, count);
 
-	for (size_t n = 0; n < ROUNDS * N_SCRIPTS; n++) {
-		size_t i = n % N_SCRIPTS;
+	for (size_t n = 0; n < ROUNDS * count; n++) {
+		size_t i = n % count;
 
-		completed[i] |=
-		    script_play(c, scripts[i].name, scripts[i].play);
+		completed[i] |= script_play(c, all[i].name, all[i].play);
 	}
-	for (size_t i = 0; i < N_SCRIPTS; i++)
+	for (size_t i = 0; i < count; i++)
 		if (!completed[i])
 			run_fail(c->run, "%s was abandoned in every round",
-			    scripts[i].name);
+			    all[i].name);
 	while (c->run->phase == RUN_WORK)
 		client_sleep(c, 1000 * MS);
+}
+
+static void
+work(struct client *c)
+{
+	play_all(c, scripts, sizeof scripts / sizeof *scripts);
 }
 
 static void
@@ -449,5 +670,35 @@ const struct scenario scenario_snapshot_rules = {
     .shape = script_shape,
     .setup = script_setup,
     .work = work,
+    .check = check,
+};
+
+static void
+history_shape(struct fleet_conf *f)
+{
+	script_shape(f);
+	f->beat_us = 100 * MS;
+	f->log_retention = 2048;
+	f->page_bytes = 512;
+}
+
+static void
+history_work(struct client *c)
+{
+	play_all(c, history_scripts,
+	    sizeof history_scripts / sizeof *history_scripts);
+}
+
+const struct scenario scenario_history_rules = {
+    .name = "history_rules",
+    .claim =
+	"old versions and dropped tables outlast moves, resyncs and partitions",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = MS,
+    .holds_us = 60000 * MS,
+    .shape = history_shape,
+    .setup = script_setup,
+    .work = history_work,
     .check = check,
 };

@@ -6,6 +6,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
+#include "storage/index/old_entries.h"
 #include "storage/index/read_ahead.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
@@ -42,6 +43,7 @@ struct st_seen {
 	/* Later writes were applied with the index, earlier ones perhaps not.
 	 */
 	cl_stamp since;
+	bool *derived; /* by slot: the history has the entries of those too */
 	uint32_t slice_rows; /* of a computed index */
 	/* The group of the previous slice, and its last log entry before it. */
 	uint16_t last_slot;
@@ -157,6 +159,7 @@ seen_of(struct st_node *n, uint32_t index, uint32_t n_slots)
 	s = NEW(a, struct st_seen);
 	s->arena = a;
 	s->slots = NEW_N(a, uint8_t, n_slots + 1);
+	s->derived = NEW_N(a, bool, n_slots + 1);
 	s->n_slots = n_slots;
 	s->since = n->newest_write;
 	s->slice_rows = FIRST_ROWS;
@@ -192,7 +195,7 @@ struct slice {
 	const struct cl_catalog *catalog;
 	struct st_gid gid;
 	uint32_t table, index;
-	cl_stamp since;           /* of struct st_seen */
+	cl_stamp since;           /* the index's history starts here */
 	size_t bytes_max;         /* of rows: as many as a page of a resync */
 	struct st_index_record r; /* as it is afterwards */
 	struct map *known;        /* of struct st_index */
@@ -335,7 +338,8 @@ slice_job(struct kv *kv, void *arg)
 	st_index_read(kv, s->arena, s->index, s->gid.slot, &s->r);
 	if (s->r.state >= ST_INDEX_WHOLE)
 		return;
-	st_history_lacks(kv, s->index, s->since);
+	if (!mutate("late_index_complete"))
+		st_history_lacks(kv, s->index, s->since);
 	st_indexes_open(&x, s->arena, s->catalog, s->table, s->gid.slot);
 	for (uint32_t i = 0; i < x.n; i++) {
 		if (x.list[i].def->id != s->index)
@@ -442,9 +446,18 @@ slice_rows(const struct st_group *g, struct st_seen *seen)
 	return quiet ? QUIET_ROWS : SLICE_ROWS;
 }
 
-/* True when there is nothing left to do in it. */
+/* No snapshot below the index's catalog row uses the index. */
+static cl_stamp
+history_start(
+    const struct st_node *n, uint32_t index, const struct st_seen *seen)
+{
+	const struct cl_object *o = cl_find(n->catalog.snap, CL_INDEX, index);
+
+	return o && o->stamp < seen->since ? o->stamp : seen->since;
+}
+
 static bool
-one_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
+run_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
     const struct st_read_ahead *ahead)
 {
 	struct st_node *n = g->node;
@@ -454,7 +467,7 @@ one_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
 	    .gid = g->gid,
 	    .table = def->table,
 	    .index = def->id,
-	    .since = seen->since,
+	    .since = history_start(n, def->id, seen),
 	    .ahead = ahead,
 	    .rows_max = slice_rows(g, seen),
 	    .bytes_max = n->conf.resync_page};
@@ -477,6 +490,26 @@ one_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
 	if (r != ENGINE_OK)
 		fiber_sleep(n->world, world_mono_us(n->world) + FULL_US);
 	return ended;
+}
+
+/* True when there is nothing left to do in it. */
+static bool
+one_slice(struct st_group *g, const struct cl_index *def, struct st_seen *seen,
+    const struct st_read_ahead *ahead)
+{
+	struct st_node *n = g->node;
+	struct st_gid gid = g->gid;
+
+	if (seen->derived[gid.slot] ||
+	    history_start(n, def->id, seen) == seen->since)
+		return run_slice(g, def, seen, ahead);
+	if (!st_old_entries_derive(g, def->id, seen->since)) {
+		fiber_sleep(n->world, world_mono_us(n->world) + FULL_US);
+		return false;
+	}
+	seen->derived[gid.slot] = true;
+	return st_gid_eq(g->gid, gid) && st_catalog_is_member(n, gid) &&
+	       may_fill(g, def->id) && run_slice(g, def, seen, ahead);
 }
 
 /* Returns the group if its backfill may run now, or NULL. */

@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "storage/engine/kv.h"
+#include "storage/placement/past_drops.h"
 #include "storage/placement/retire.h"
 #include "storage/raft/catalog.h"
 #include "storage/rows/books.h"
@@ -27,7 +28,7 @@ struct leavings {
 struct purge {
 	struct arena *arena; /* a root */
 	const struct cl_catalog *catalog;
-	struct st_kept kept; /* when that catalog was the newest */
+	struct st_kept kept; /* of the tables that this catalog lacks */
 	const struct leavings *what;
 	struct str from;
 	struct str next; /* where to go on */
@@ -284,15 +285,16 @@ purge_groups(struct st_node *n, struct purge like)
 }
 
 static void
-purge_dropped(struct st_node *n, struct arena *a)
+purge_dropped(struct st_node *n, struct arena *a, const struct cl_catalog *c)
 {
-	struct purge like = {
-	    .catalog = st_catalog_pin(n, a), .kept = st_dropped_kept(n, a)};
+	struct purge like = {.catalog = c, .kept = st_dropped_kept(n, a)};
+	bool covered = st_dropped_covers(n, cl_catalog_version(c));
 
 	if (st_retire_groups(n))
 		purge_groups(n, like);
 	for (size_t i = 0; i < sizeof leavings / sizeof *leavings; i++)
-		purge_kind(n, like, &leavings[i]);
+		if (covered || leavings[i].file != KV_ROWS)
+			purge_kind(n, like, &leavings[i]);
 }
 
 /* After a change, and now and then: a member that is behind, or a part that was
@@ -301,17 +303,23 @@ purge_dropped(struct st_node *n, struct arena *a)
 void
 st_purge(struct st_node *n, struct arena *a)
 {
-	uint64_t version = cl_catalog_version(n->catalog.snap);
+	const struct cl_catalog *c = st_catalog_pin(n, a);
+	uint64_t version = cl_catalog_version(c);
 	bool has_room = engine_writable(n->engine);
-	bool released = st_dropped_release(
+	bool released;
+
+	/* A full disk must not have to wait for the catalog's nodes. */
+	if (!st_past_drops_learn(n, version) && !has_room)
+		st_dropped_give_up(n, ST_DROPS_ALL);
+	released = st_dropped_release(
 	    n, has_room && !mutate("dropped_purged_under_hold")
 		   ? st_holds_keep_dropped(n)
 		   : UINT64_MAX);
-
+	st_dropped_store(n);
 	if (!released && n->purge_version == version &&
 	    ++n->purge_skipped < PURGE_EVERY && has_room)
 		return;
 	n->purge_version = version;
 	n->purge_skipped = 0;
-	purge_dropped(n, a);
+	purge_dropped(n, a, c);
 }

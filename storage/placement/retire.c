@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/ddl.h"
 #include "storage/member/witness.h"
+#include "storage/placement/past_drops.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
@@ -164,10 +165,11 @@ remove_retired(struct st_node *n, uint32_t first)
 	struct arena *a = arena_new(n->arena, "retire");
 	struct cl_catalog *c = st_catalog_pin(n, a);
 	struct cl_ddl *d = cl_ddl_new(a, c);
-	bool any = false;
+	bool any = false, known;
 
 	st_rest_until(n, world_mono_us(n->world) + n->conf.sweep_interval_us);
-	for (uint32_t id = 0; (id = next_retired(c, id));) {
+	known = st_past_drops_learn(n, cl_catalog_version(c));
+	for (uint32_t id = 0; known && (id = next_retired(c, id));) {
 		if (st_dropped_keeps_placement(n, id))
 			continue;
 		cl_ddl_drop(d, CL_PLACEMENT, id);

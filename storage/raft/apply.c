@@ -96,7 +96,7 @@ struct job {
 	bool may_start, started; /* the new group */
 	/* The table that was looked up last, and whether it has left. */
 	uint32_t table;
-	bool left;
+	bool left, gone;
 	struct cl_span span; /* by the catalog */
 	bool with_rows, with_record;
 	bool incomplete; /* the copy: some rows are not to be changed */
@@ -118,14 +118,29 @@ has_left(struct job *j, struct str key)
 	uint32_t table = cur_be32(&c), placement;
 
 	if (table != j->table) {
+		enum st_owner owner =
+		    st_slice_owner(j->catalog, table, &placement);
+
 		j->table = table;
-		j->left = st_slice_owner(j->catalog, table, &placement) ==
-			      ST_OWNER_KNOWN &&
+		j->gone = owner == ST_OWNER_GONE;
+		j->left = owner == ST_OWNER_KNOWN &&
 			  placement != j->gid.placement &&
 			  !mutate("late_entries_written");
 	}
 	return j->left || (!cl_span_has(j->span, cur_be16(&c)) &&
 			      !mutate("late_entries_written"));
+}
+
+/* The catalog does not say whether a dropped table had left this group. If so,
+ * another group may have stored newer rows here, which a backup still reads. */
+static bool
+is_superseded(struct kv *kv, struct str key, cl_stamp stamp)
+{
+	struct cl_row_head h;
+	struct str row;
+
+	return kv_get(kv, KV_ROWS, key, &row) && cl_row_head(row, &h) &&
+	       h.stamp > stamp;
 }
 
 static void
@@ -140,7 +155,8 @@ apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
 		const struct cl_write *w = &e->writes[i];
 
 		if ((p && !st_pass_takes(p, w->key, e->index)) ||
-		    has_left(j, w->key))
+		    has_left(j, w->key) ||
+		    (j->gone && is_superseded(b->kv, w->key, e->stamp)))
 			continue;
 		if (w->kind == CL_WRITE_DELETE)
 			st_books_delete(b, w->key, e->stamp);

@@ -10,6 +10,7 @@
 #include "cluster/scan_hints.h"
 #include "expr/series/layout.h"
 #include "storage/index/fill.h"
+#include "storage/placement/past_drops.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/read/read.h"
@@ -258,6 +259,8 @@ wait_for_snapshot(struct st_scan *s, struct st_serving *on, bool by_index)
 {
 	uint64_t applied;
 
+	if (is_raw(s) && st_scan_raw_table(s) == CL_REFUSE_BUSY)
+		(void)st_past_drops_learn(s->node, UINT64_MAX);
 	/* Its parts may never be resolved. */
 	if (is_raw(s) && st_scan_raw_table(s) == CL_REFUSE_DROPPED) {
 		on->why = CL_REFUSE_DROPPED;

@@ -59,6 +59,7 @@ st_scan_raw_check(const struct st_scan *s, uint32_t index)
 static bool
 has_dropped_rows(const struct st_scan *s)
 {
+	bool listed = st_dropped_is_listed(s->node, s->m->table);
 	bool retired =
 	    cl_placement_retired(s->node->catalog.snap, s->m->placement);
 
@@ -66,7 +67,7 @@ has_dropped_rows(const struct st_scan *s)
 		const struct st_group *g =
 		    st_group_exactly(s->node, s->gids[i]);
 
-		if (g && (st_group_left(g, s->m->table) ||
+		if (g && ((!listed && st_group_left(g, s->m->table)) ||
 			     (retired && g->txns &&
 				 !list_empty(st_txns_parts(g->txns)))))
 			return false;
@@ -88,7 +89,11 @@ st_scan_raw_table(const struct st_scan *s)
 		return placement == s->m->placement ? CL_REFUSE_NONE
 						    : CL_REFUSE_EPOCH;
 	case ST_OWNER_GONE:
-		return has_dropped_rows(s) ? CL_REFUSE_NONE : CL_REFUSE_DROPPED;
+		if (has_dropped_rows(s))
+			return CL_REFUSE_NONE;
+		return st_dropped_covers(s->node, UINT64_MAX)
+			   ? CL_REFUSE_DROPPED
+			   : CL_REFUSE_BUSY;
 	case ST_OWNER_UNKNOWN:
 		break;
 	}

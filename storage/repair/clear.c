@@ -5,6 +5,7 @@
 #include "storage/engine/kv.h"
 #include "storage/rows/books.h"
 #include "storage/rows/chunks.h"
+#include "storage/rows/history_copy.h"
 #include "storage/rows/slice.h"
 
 /* Rows removed in one engine transaction. */
@@ -33,6 +34,20 @@ st_clear_books(struct kv *kv, struct arena *a, const struct cl_catalog *c,
 				    kv, a, def->id, gid.slot, &whole);
 		}
 	}
+}
+
+/* The old versions of a divergent replica are as doubtful as its rows. Returns
+ * false when none are left. */
+static bool
+clear_history(struct kv *kv, struct st_clearing *x)
+{
+	struct st_history_range r = {
+	    x->arena, x->catalog, x->gid, UINT64_MAX, x->at.key, STR_NONE};
+
+	if (!x->at.index)
+		st_history_clear(kv, &r);
+	x->next.key = r.next;
+	return r.next.len > 0;
 }
 
 /* Returns false when no index has entries left. */
@@ -128,6 +143,6 @@ st_clear_job(struct kv *kv, void *arg)
 	x->next = (struct st_clear_position){.rows = false};
 	x->done = x->unknown = false;
 	x->rows = x->bytes = 0;
-	if (x->at.rows || !clear_entries(kv, x))
+	if (x->at.rows || !(clear_history(kv, x) || clear_entries(kv, x)))
 		clear_rows(kv, x);
 }

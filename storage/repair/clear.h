@@ -1,5 +1,5 @@
-/* Removes a group's rows and index entries from this node, for a replica that
- * is being resynchronized or reclaimed. Inside engine jobs. */
+/* Removes a group's rows, history and index entries from this node, for a
+ * replica that is being resynchronized or reclaimed. Inside engine jobs. */
 #ifndef STORAGE_REPAIR_CLEAR_H
 #define STORAGE_REPAIR_CLEAR_H
 
@@ -12,11 +12,11 @@
 void st_clear_books(struct kv *kv, struct arena *a, const struct cl_catalog *c,
     struct st_gid gid);
 
-/* Index entries go first, by index, and then the rows. */
+/* The history goes first, then the index entries by index, then the rows. */
 struct st_clear_position {
 	bool rows;
-	uint32_t index;
-	struct str key; /* a row key, or an entry's key without its prefix */
+	uint32_t index; /* 0: the history */
+	struct str key; /* that of an index entry lacks its prefix */
 };
 
 struct st_clearing {

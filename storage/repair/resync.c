@@ -10,6 +10,7 @@
 #include "storage/index/fill.h"
 #include "storage/member/mirrored.h"
 #include "storage/placement/handover.h"
+#include "storage/placement/past_drops.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
@@ -18,6 +19,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/room.h"
 #include "storage/repair/clear.h"
+#include "storage/repair/resync_int.h"
 #include "storage/repair/throttle.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
@@ -42,14 +44,6 @@ enum going {
 	GOING_DONE,
 	GOING_ON,
 	GOING_AGAIN /* nothing came of it now: later */
-};
-
-/* One turn of one group. */
-struct pull {
-	struct st_node *node;
-	struct st_group *group;
-	struct arena *arena;
-	uint32_t source;
 };
 
 /* Copies that are to be complete, and are not. */
@@ -107,14 +101,57 @@ whom_to_ask(struct pull *p)
 	return 0;
 }
 
+static bool
+is_refusal(struct pull *p, const struct st_reply_msg *reply)
+{
+	const struct cl_resync_page *rows = reply->msg;
+	const struct cl_history_page *history = reply->msg;
+	bool has_rows = reply->kind == CL_MSG_RESYNC_PAGE;
+	unsigned reason = has_rows ? rows->reason : history->reason;
+
+	if (!reason)
+		return false;
+	p->group->resync.hint = has_rows ? rows->leader : history->leader;
+	p->group->resync.refused = p->source;
+	LOG(p->node->world, LOG_TRACE, "resync", "refused",
+	    "member=%u reason=%u", p->source, reason);
+	return true;
+}
+
+const void *
+st_pull_ask(
+    struct pull *p, struct arena *a, enum cl_msg_kind kind, const void *m)
+{
+	struct st_node *n = p->node;
+	struct st_reply_msg reply;
+	struct err *e = st_member_call(n, a, p->source, kind, m,
+	    world_mono_us(n->world) + CALL_US, &reply);
+
+	if (e ||
+	    reply.kind != (kind == CL_MSG_RESYNC_GET ? CL_MSG_RESYNC_PAGE
+						     : CL_MSG_HISTORY_PAGE)) {
+		LOG(n->world, LOG_TRACE, "resync", "no_answer",
+		    "member=%u why=\"%s\"", p->source,
+		    e ? e->message : "an answer to something else");
+		return NULL;
+	}
+	if (is_refusal(p, &reply))
+		return NULL;
+	/* The catalog decides which rows are the group's. The catalog's own
+	 * group has fixed tables, and may lack a leader until this replica is
+	 * complete. */
+	if (p->group->gid.placement != CL_PLACEMENT_CATALOG &&
+	    !st_catalog_wait(
+		n, reply.catalog, world_mono_us(n->world) + CATALOG_US))
+		return NULL;
+	return reply.msg;
+}
+
 static const struct cl_resync_page *
 ask(struct pull *p, struct arena *a, struct cl_resync_get *m)
 {
 	struct st_node *n = p->node;
 	struct st_group *g = p->group;
-	struct st_reply_msg reply;
-	const struct cl_resync_page *page;
-	struct err *e;
 
 	m->placement = g->gid.placement;
 	m->slot = g->gid.slot;
@@ -128,31 +165,7 @@ ask(struct pull *p, struct arena *a, struct cl_resync_get *m)
 		m->round = g->promise.round;
 		m->incarnation = g->promise.incarnation;
 	}
-	e = st_member_call(n, a, p->source, CL_MSG_RESYNC_GET, m,
-	    world_mono_us(n->world) + CALL_US, &reply);
-	if (e || reply.kind != CL_MSG_RESYNC_PAGE) {
-		LOG(n->world, LOG_TRACE, "resync", "no_answer",
-		    "member=%u why=\"%s\"", p->source,
-		    e ? e->message : "an answer to something else");
-		return NULL;
-	}
-	page = reply.msg;
-	if (page->reason) {
-		g->resync.hint = page->leader;
-		g->resync.refused = p->source;
-		LOG(n->world, LOG_TRACE, "resync", "refused",
-		    "member=%u reason=%u", p->source, page->reason);
-		return NULL;
-	}
-	/* What is the group's is said by the catalog: by one that is as new as
-	 * that of the source. What the catalog's own group has is known, and
-	 * it may have no leader who could tell news before this copy is
-	 * complete. */
-	if (g->gid.placement != CL_PLACEMENT_CATALOG &&
-	    !st_catalog_wait(
-		n, reply.catalog, world_mono_us(n->world) + CATALOG_US))
-		return NULL;
-	return page;
+	return st_pull_ask(p, a, CL_MSG_RESYNC_GET, m);
 }
 
 static bool
@@ -161,22 +174,39 @@ is_over(const struct st_node *n)
 	return n->state > ST_NODE_SERVING;
 }
 
-/* A writing job of the group, with the newest catalog if it asks for one;
- * false: the node stops. */
-static bool
-run_write(struct pull *p, void (*job)(struct kv *kv, void *arg), void *arg,
-    const struct cl_catalog **catalog, enum engine_result *r)
+/* Returns NULL if the node cannot find out which dropped tables it keeps. */
+static const struct cl_catalog *
+newest_view(struct pull *p)
+{
+	struct st_group *g = p->group;
+
+	do {
+		const struct cl_catalog *c = st_handover_view(g, p->arena);
+
+		if (g->gid.placement == CL_PLACEMENT_CATALOG)
+			return c;
+		if (st_dropped_covers(p->node, UINT64_MAX))
+			return st_dropped_view(
+			    p->node, p->arena, c, g->gid.placement);
+	} while (st_past_drops_settle(p->node, UINT64_MAX));
+	return NULL;
+}
+
+bool
+st_pull_write(struct pull *p, void (*job)(struct kv *kv, void *arg), void *arg,
+    const struct cl_catalog **catalog)
 {
 	struct st_node *n = p->node;
+	enum engine_result r;
 
 	for (;;) {
-		if (catalog)
-			*catalog = st_handover_view(p->group, p->arena);
+		if (catalog && !(*catalog = newest_view(p)))
+			return false;
 		st_dropped_spoil(n, p->group->gid);
-		*r = engine_run_slow(n->engine, st_group_lane(p->group->gid),
+		r = engine_run_slow(n->engine, st_group_lane(p->group->gid),
 		    ENGINE_WRITE, job, arg);
 		st_dropped_spoil(n, p->group->gid);
-		if (*r != ENGINE_FULL)
+		if (r != ENGINE_FULL)
 			return true;
 		if (is_over(n))
 			return false;
@@ -431,7 +461,6 @@ static bool
 adopt(struct pull *p, struct state *s)
 {
 	struct st_group *g = p->group;
-	enum engine_result r;
 	struct err *e;
 	bool ok;
 
@@ -444,13 +473,14 @@ adopt(struct pull *p, struct state *s)
 	/* It goes ahead of the others. */
 	if (ok && p->node->witness)
 		st_mirrored_doubt(p->node);
-	ok = ok && run_write(p, adopt_job, s, &s->catalog, &r);
+	ok = ok && st_pull_write(p, adopt_job, s, &s->catalog);
 	if (ok) {
 		engine_sync(p->node->engine);
 		if (!g->incomplete)
 			note_incomplete(g, true);
 		g->resync.begun = true;
 		g->resync.again = false;
+		g->resync.history_from = 0;
 		g->resync.place =
 		    (struct st_place){s->record.ballot, s->record.applied};
 		e = adopt_memory(g, s);
@@ -537,6 +567,7 @@ struct install {
 	struct st_gaps *gaps;
 	const struct cl_resync_page *page;
 	struct str after;
+	bool history_follows;
 	int result;
 };
 
@@ -578,6 +609,7 @@ put_rows(struct kv *kv, struct install *x)
 
 	st_books_open(&b, kv, x->arena, x->catalog, x->gid, x->gaps);
 	st_books_history(&b, x->history, 0);
+	b.history_follows = x->history_follows;
 	for (uint32_t i = 0; i < x->page->n_rows && !kv_failed(kv); i++) {
 		const struct cl_row *r = &x->page->rows[i];
 
@@ -619,6 +651,8 @@ install_job(struct kv *kv, void *arg)
 		return;
 	}
 	put_rows(kv, x);
+	pass.lacks_history |=
+	    x->history_follows && !mutate("history_not_awaited");
 	buf_init(&key, x->arena);
 	buf_init(&value, x->arena);
 	st_key_pass(&key, x->gid);
@@ -667,11 +701,10 @@ clear(struct pull *p, struct str after, struct str upto, struct st_emptied *out)
 		struct st_scratch *s = st_scratch_new(p->node, "clear");
 		struct arena *catalogs = arena_new(p->arena, "clear");
 		struct pull step = *p;
-		enum engine_result r;
 
 		step.arena = catalogs;
 		x.arena = s->arena;
-		ok = run_write(&step, st_clear_job, &x, &x.catalog, &r) &&
+		ok = st_pull_write(&step, st_clear_job, &x, &x.catalog) &&
 		     !is_over(p->node) && !x.unknown;
 		out->rows += x.rows;
 		out->bytes += x.bytes;
@@ -727,7 +760,6 @@ static enum going
 install(struct pull *p, struct install *x)
 {
 	struct st_emptied old = {.rows = 0};
-	enum engine_result r;
 
 	if (!is_page(x->page, x->gid, x->after)) {
 		LOG(p->node->world, LOG_ERROR, "resync", "malformed_page",
@@ -735,9 +767,14 @@ install(struct pull *p, struct install *x)
 		    x->gid.slot, p->source);
 		return GOING_AGAIN;
 	}
+	x->history_follows = x->page->has_history && !p->node->witness;
+	if (x->gid.placement != CL_PLACEMENT_CATALOG)
+		st_dropped_give_up(p->node, x->page->has_history
+						? x->page->drop_horizon
+						: ST_DROPS_ALL);
 	if (!clear(p, x->after, x->page->upto, &old) ||
 	    !st_room_wait(p->group, x->page) ||
-	    !run_write(p, install_job, x, &x->catalog, &r))
+	    !st_pull_write(p, install_job, x, &x->catalog))
 		return GOING_AGAIN;
 	return GOING_ON;
 }
@@ -839,14 +876,13 @@ static bool
 finish(struct pull *p, struct finish *f)
 {
 	struct st_group *g = p->group;
-	enum engine_result r;
 	bool ok;
 
 	st_group_hold(g);
 	/* The copy may be ahead of what others have by now. */
 	if (p->node->witness)
 		st_mirrored_doubt(p->node);
-	ok = run_write(p, finish_job, f, NULL, &r) && f->ended;
+	ok = st_pull_write(p, finish_job, f, NULL) && f->ended;
 	if (ok) {
 		engine_sync(p->node->engine);
 		if (g->gid.placement == CL_PLACEMENT_CATALOG)
@@ -895,6 +931,9 @@ take_rows(struct pull *p)
 		going = take_page(p, s, &f.pass);
 	} else if (g->applied < st_pass_index(&f.pass)) {
 		going = wait_applied(g, &f.pass, st_pass_index(&f.pass));
+	} else if (f.pass.lacks_history &&
+		   !st_pull_history(p, f.pass.given.index)) {
+		going = GOING_AGAIN;
 	} else if (finish(p, &f)) {
 		going = GOING_DONE;
 	}

@@ -4,7 +4,7 @@
  *                 behind the leader's log, or found to differ
  *   COMPLETE ----------------------------------------------> WANTED
  *      ^                                                       | state adopted
- *      |            all rows installed                         v
+ *      |       all rows and their history installed            v
  *      +-------------------------------------------------- INCOMPLETE
  *                                   the log has a gap again:   | ^  state
  *                                                              +-+  adopted

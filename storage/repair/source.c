@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "storage/placement/past_drops.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
@@ -11,7 +12,9 @@
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
 #include "storage/repair/resync.h"
-#include "storage/rows/slice.h"
+#include "storage/rows/history_copy.h"
+#include "storage/runtime/dropped.h"
+#include "storage/runtime/holds.h"
 
 #define WAIT_US  2000000u
 #define REACH_US 1000000u
@@ -243,6 +246,7 @@ struct giving {
 	bool leading;
 	uint64_t until_us;
 	struct cl_resync_page *out;
+	cl_stamp drop_horizon;
 };
 
 /* Who asks for pages does not lead, be the promise given here to that member or
@@ -395,6 +399,32 @@ give_state(struct giving *x)
 		list_push(&x->node->sources, &keep->link);
 }
 
+/* Runs a job that reads the group's tables, with the dropped ones that are
+ * kept. Returns why its result must not be sent, if so. */
+static enum cl_refusal
+read_tables(
+    struct giving *x, void (*job)(struct kv *kv, void *arg), struct read *r)
+{
+	struct st_node *n = x->node;
+	bool has_drops = r->gid.placement != CL_PLACEMENT_CATALOG;
+
+	if (has_drops && !st_past_drops_settle(n, UINT64_MAX))
+		return CL_REFUSE_CATALOG;
+	r->catalog = st_dropped_view(
+	    n, x->arena, st_catalog_pin(n, x->arena), r->gid.placement);
+	x->drop_horizon = st_dropped_horizon(n);
+	engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, job, r);
+	/* A purge may have begun during the job. */
+	if (st_dropped_horizon(n) > x->drop_horizon)
+		x->drop_horizon = st_dropped_horizon(n);
+	if (!has_drops || mutate("drop_horizon_not_sent"))
+		x->drop_horizon = 0;
+	if (!r->there || !end(x))
+		return CL_REFUSE_LEADER;
+	return r->unknown || lacks_adopted(x, r) ? CL_REFUSE_CATALOG
+						 : CL_REFUSE_NONE;
+}
+
 static void
 give_rows(struct giving *x)
 {
@@ -402,16 +432,16 @@ give_rows(struct giving *x)
 	struct st_group *g = x->group;
 	struct read r = {.arena = s->arena,
 	    .gid = g->gid,
-	    .catalog = st_catalog_pin(x->node, x->arena),
 	    .after = x->m->after,
 	    .max = x->m->bytes < PAGE_MAX ? x->m->bytes : PAGE_MAX};
+	enum cl_refusal why = read_tables(x, rows_job, &r);
 
-	engine_run(x->node->engine, ENGINE_LANE_ANY, ENGINE_READ, rows_job, &r);
-	if (!r.there || !end(x)) {
-		refuse(x->out, CL_REFUSE_LEADER, 0);
-	} else if (r.unknown || lacks_adopted(x, &r)) {
-		refuse(x->out, CL_REFUSE_CATALOG, 0);
+	if (why) {
+		refuse(x->out, why, 0);
 	} else {
+		x->out->has_history = st_shares_history(x->node);
+		x->out->drop_horizon =
+		    x->out->has_history ? x->drop_horizon : 0;
 		put_record(&r, x->out);
 		put_pieces(&r, x->arena, STR_NONE, UINT32_MAX, x->out);
 		ASSERT(x->out->done);
@@ -457,4 +487,75 @@ st_source_serve(struct st_node *n, struct arena *a, uint32_t from,
 	else
 		give_rows(&x);
 	return NULL;
+}
+
+/* ---- history ---- */
+
+struct history_read {
+	struct read read;
+	const struct st_history *history;
+	cl_stamp upto;
+	struct cl_history_page *page;
+};
+
+static void
+history_job(struct kv *kv, void *arg)
+{
+	struct read *r = arg;
+	struct history_read *h = CONTAINER(r, struct history_read, read);
+	struct st_history_range range = {
+	    r->arena, r->catalog, r->gid, h->upto, r->after, STR_NONE};
+
+	read_record(kv, r);
+	st_history_export(h->history, kv, &range, r->max, h->page);
+	r->unknown = h->page->reason != CL_REFUSE_NONE;
+}
+
+static enum cl_refusal
+give_history(struct giving *x, const struct cl_history_get *m,
+    struct cl_history_page *out)
+{
+	struct st_scratch *s = st_scratch_new(x->node, "history");
+	struct history_read h = {
+	    {.arena = s->arena,
+		.gid = x->group->gid,
+		.after = m->from,
+		.max = m->bytes < PAGE_MAX ? m->bytes : PAGE_MAX},
+	    x->node->history, m->upto, out};
+	enum cl_refusal why = read_tables(x, history_job, &h.read);
+
+	out->drop_horizon = x->drop_horizon;
+	list_del(&s->link);
+	arena_adopt(x->arena, s->arena);
+	/* The rows may have come from an earlier leader, which was ahead. */
+	return !why && h.read.record.applied < m->applied ? CL_REFUSE_BUSY
+							  : why;
+}
+
+void
+st_source_history(struct st_node *n, struct arena *a, uint32_t from,
+    const struct cl_history_get *m, uint64_t catalog,
+    struct cl_history_page *out)
+{
+	const struct cl_resync_get like = {.placement = m->placement,
+	    .slot = m->slot,
+	    .epoch = m->epoch,
+	    .what = CL_RESYNC_ROWS,
+	    .applied = m->applied};
+	struct cl_resync_page refusal = {.reason = CL_REFUSE_BUSY};
+	struct giving x = {.node = n,
+	    .arena = a,
+	    .from = from,
+	    .m = &like,
+	    .until_us = world_mono_us(n->world) + WAIT_US,
+	    .out = &refusal};
+
+	if (begin(&x, catalog)) {
+		learn_adoption(&x);
+		if (reach(&x))
+			refusal.reason = (uint8_t)give_history(&x, m, out);
+	}
+	if (refusal.reason)
+		*out = (struct cl_history_page){
+		    .reason = refusal.reason, .leader = refusal.leader};
 }

@@ -7,9 +7,8 @@
 #include "storage/engine/kv.h"
 #include "storage/rows/history_pack.h"
 
-#define CHANGES_FORMAT 1u
-#define ID_BYTES       4u
-#define STAMP_BYTES    8u
+#define ID_BYTES    4u
+#define STAMP_BYTES 8u
 /* Tables share an entry of `newest` if their ids are equal modulo this. */
 #define NEWEST_SLOTS  4096u
 #define PRUNE_RECORDS 8000u
@@ -163,7 +162,7 @@ st_history_note(struct st_changes *c, struct str key, cl_stamp stamp)
 	if (!c->list.arena)
 		return;
 	if (!c->list.len)
-		buf_u8(&c->list, CHANGES_FORMAT);
+		buf_u8(&c->list, ST_HISTORY_FORMAT);
 	buf_be64(&c->list, stamp);
 	buf_be16(&c->list, cl_key_slot_of(key));
 	buf_lenstr(&c->list, str_skip(key, CL_KEY_PREFIX));
@@ -177,24 +176,40 @@ st_history_put_row(struct kv *kv, struct buf *scratch, struct str key,
 	kv_put(kv, KV_HISTORY, buf_view(scratch), old);
 }
 
+static struct str
+entry_record_key(struct buf *b, struct str key, cl_stamp stamp)
+{
+	st_history_head(
+	    b, id_of(key), st_history_epoch(stamp), ST_HISTORY_ENTRY);
+	buf_be16(b, cl_key_is_interleaved(key) ? CL_SLOT_INTERLEAVED
+					       : cl_key_slot_of(key));
+	buf_str(b, str_skip(key, CL_KEY_PREFIX));
+	return buf_view(b);
+}
+
 void
 st_history_put_entry(struct kv *kv, struct buf *scratch, struct str key,
     struct str value, cl_stamp stamp)
 {
-	uint16_t slot = cl_key_slot_of(key);
-	size_t len;
+	size_t len = entry_record_key(scratch, key, stamp).len;
 
-	st_history_head(
-	    scratch, id_of(key), st_history_epoch(stamp), ST_HISTORY_ENTRY);
-	buf_be16(
-	    scratch, cl_key_is_interleaved(key) ? CL_SLOT_INTERLEAVED : slot);
-	buf_str(scratch, str_skip(key, CL_KEY_PREFIX));
-	len = scratch->len;
-	buf_be16(scratch, slot);
+	buf_be16(scratch, cl_key_slot_of(key));
 	buf_be64(scratch, stamp);
 	buf_str(scratch, value);
 	kv_put(kv, KV_HISTORY, str_of(scratch->p, len),
 	    str_skip(buf_view(scratch), len));
+}
+
+void
+st_history_merge_entry(struct kv *kv, struct buf *scratch, struct str key,
+    struct str value, cl_stamp stamp)
+{
+	struct str old;
+
+	if (!kv_get(
+		kv, KV_HISTORY, entry_record_key(scratch, key, stamp), &old) ||
+	    stamp_at(old, sizeof(uint16_t)) < stamp)
+		st_history_put_entry(kv, scratch, key, value, stamp);
 }
 
 void
@@ -226,8 +241,7 @@ st_history_end(struct st_history *h, struct kv *kv, uint32_t table,
 void
 st_history_lacks(struct kv *kv, uint32_t id, cl_stamp stamp)
 {
-	if (!mutate("late_index_complete"))
-		raise_horizon(kv, id, stamp);
+	raise_horizon(kv, id, stamp);
 }
 
 /* ---- reading ---- */
@@ -282,7 +296,7 @@ each_change(struct str list, cl_stamp since,
 {
 	struct cur c = cur_of(list);
 
-	if (cur_u8(&c) != CHANGES_FORMAT)
+	if (cur_u8(&c) != ST_HISTORY_FORMAT)
 		return true;
 	while (c.left) {
 		cl_stamp stamp = cur_be64(&c);

@@ -12,6 +12,8 @@ enum st_history_kind {
 	ST_HISTORY_ROW = 'R'
 };
 
+#define ST_HISTORY_FORMAT 1u /* of change lists and packs */
+
 #define ST_HISTORY_HEAD 9u /* id, epoch and kind */
 #define ST_EPOCH_SHIFT  27u
 #define ST_PERIOD_SHIFT 23u
@@ -37,5 +39,8 @@ uint32_t st_history_next_epoch(
  * moves. */
 bool st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
     cl_stamp after, cl_stamp upto, struct str *row);
+/* As st_history_put_entry, but it keeps a later removal of the entry. */
+void st_history_merge_entry(struct kv *kv, struct buf *scratch, struct str key,
+    struct str value, cl_stamp stamp);
 
 #endif

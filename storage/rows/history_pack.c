@@ -4,7 +4,6 @@
 #include "cluster/key.h"
 #include "storage/rows/history_int.h"
 
-#define PACK_FORMAT 1u
 /* A reader searches a pack from its start. */
 #define PACK_BYTES 2048u
 /* Copying a longer row costs more than the operation that it saves. */
@@ -36,7 +35,7 @@ seek_pack(struct kv_cur *c, struct buf *scratch, struct str key, cl_stamp stamp,
 	    !str_has_prefix(k, str_of(scratch->p, PACK_HEAD)))
 		return false;
 	*versions = cur_of(v);
-	return cur_u8(versions) == PACK_FORMAT;
+	return cur_u8(versions) == ST_HISTORY_FORMAT;
 }
 
 bool
@@ -118,7 +117,7 @@ st_history_pack_add(struct st_history_pack *p, struct kv *kv,
 	    str_cmp(old->key, p->last) <= 0)
 		st_history_pack_flush(p, kv, scratch);
 	if (!p->value.len) {
-		buf_u8(&p->value, PACK_FORMAT);
+		buf_u8(&p->value, ST_HISTORY_FORMAT);
 		p->first = old->key;
 		p->stamp = stamp;
 	}

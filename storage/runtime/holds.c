@@ -1,5 +1,8 @@
 #include "storage/runtime/holds.h"
 
+#include "base/mutate.h"
+#include "storage/runtime/peer.h"
+
 #define HOLDS_MAX    8192u
 #define LASTS_MAX_US (UINT64_C(24) * 3600 * 1000000)
 /* A node that is short of disk space keeps history for so long. */
@@ -7,6 +10,12 @@
 /* After a restart, gateways get the retention to renew, but no more than this.
  */
 #define RESTART_MAX_US (UINT64_C(15) * 60 * 1000000)
+#define RESTART_ID     0u /* of that hold */
+#define CALL_US        6000000u
+#define POLL_US        100000u
+/* The last answer of a silent voter counts for so long, because the others may
+ * have restarted. */
+#define ANSWER_AGE CL_STAMP_OF_MS(30000)
 
 struct hold {
 	struct list link;
@@ -15,9 +24,20 @@ struct hold {
 	uint64_t renewed_us;
 };
 
+struct voter {
+	struct st_node *node;
+	uint32_t member;
+	bool busy;
+	cl_stamp asked; /* when the last answer was requested; 0: none yet */
+	struct cl_lowest_hold lowest;
+};
+
 struct st_holds {
 	struct list all; /* by the time of their renewal */
 	uint32_t n, n_notes;
+	struct voter voters[CL_COPIES_MAX]; /* in the order of the catalog */
+	uint32_t n_busy;
+	struct cond answered;
 };
 
 static void
@@ -38,6 +58,7 @@ holds_of(struct st_node *n)
 	if (!n->holds) {
 		n->holds = NEW(n->arena, struct st_holds);
 		list_init(&n->holds->all);
+		cond_init(&n->holds->answered, n->world);
 	}
 	LIST_FOREACH_SAFE(at, &n->holds->all)
 	{
@@ -98,13 +119,15 @@ st_hold_serve(struct st_node *n, const struct cl_history_hold *m)
 }
 
 void
-st_holds_restarted(struct st_node *n)
+st_holds_restarted(struct st_node *n, bool keeps_dropped)
 {
 	uint64_t us = n->conf.history_retention_us < RESTART_MAX_US
 			  ? n->conf.history_retention_us
 			  : RESTART_MAX_US;
 
-	st_hold_serve(n, &(struct cl_history_hold){.stamp = 1,
+	st_hold_serve(n, &(struct cl_history_hold){.id = RESTART_ID,
+			     .stamp = 1,
+			     .keeps_dropped = keeps_dropped,
 			     .lasts_us = us + n->conf.history_grace_us});
 }
 
@@ -125,39 +148,192 @@ st_holds_list(struct st_node *n, struct arena *a, struct cl_holds *out)
 	}
 }
 
+/* ---- the holds at other nodes ---- */
+
+bool
+st_shares_history(const struct st_node *n)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
+
+	return c && c->level >= CL_LEVEL_SAFETY && !n->witness;
+}
+
+/* Returns NULL if only this node's own holds count. */
+static const struct cl_slot_map *
+voters_of(const struct st_node *n)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG);
+
+	return p && p->n_slots && st_shares_history(n) ? p->slots : NULL;
+}
+
+static void
+ask_fiber(void *arg)
+{
+	struct voter *v = arg;
+	struct st_node *n = v->node;
+	struct arena *a = arena_new(n->arena, "holds");
+	cl_stamp asked = st_now(n);
+	struct st_reply_msg reply;
+
+	if (n->state == ST_NODE_SERVING &&
+	    !st_member_call(n, a, v->member, CL_MSG_LOWEST_HOLD_GET,
+		&(struct cl_lowest_hold_get){0},
+		world_mono_us(n->world) + CALL_US, &reply) &&
+	    reply.kind == CL_MSG_LOWEST_HOLD) {
+		v->lowest = *(const struct cl_lowest_hold *)reply.msg;
+		v->asked = asked;
+	}
+	v->busy = false;
+	if (!--n->holds->n_busy)
+		cond_broadcast(&n->holds->answered);
+	arena_free(a);
+	st_background_end(n);
+}
+
+void
+st_holds_poll(struct st_node *n)
+{
+	const struct cl_slot_map *voters = voters_of(n);
+	struct st_holds *all = holds_of(n);
+
+	for (uint32_t i = 0; voters && i < voters->n; i++) {
+		struct voter *v = &all->voters[i];
+
+		if (v->busy || voters->members[i] == n->id.member)
+			continue;
+		if (v->member != voters->members[i])
+			*v = (struct voter){
+			    .node = n, .member = voters->members[i]};
+		v->busy = true;
+		all->n_busy++;
+		st_background(n, "holds", ask_fiber, v);
+	}
+	if (all->n_busy)
+		(void)cond_wait(
+		    &all->answered, world_mono_us(n->world) + POLL_US);
+}
+
 static cl_stamp
-lowest(struct st_node *n, bool only_keeping)
+asked_at(struct st_node *n, const struct cl_slot_map *voters, uint32_t i)
+{
+	const struct voter *v = &n->holds->voters[i];
+
+	if (voters->members[i] == n->id.member)
+		return UINT64_MAX;
+	return v->member == voters->members[i] ? v->asked : 0;
+}
+
+/* The time as of which a majority of the voters have reported their holds. */
+static cl_stamp
+known_at(struct st_node *n, const struct cl_slot_map *voters)
+{
+	cl_stamp best = 0;
+
+	for (uint32_t i = 0; i < voters->n; i++) {
+		cl_stamp at = asked_at(n, voters, i);
+		uint32_t since = 0;
+
+		for (uint32_t k = 0; k < voters->n; k++)
+			since += asked_at(n, voters, k) >= at;
+		if (since > voters->n / 2 && at > best)
+			best = at;
+	}
+	return best;
+}
+
+/* ---- what may be removed ---- */
+
+static cl_stamp
+lower(cl_stamp x, cl_stamp y)
+{
+	return x < y ? x : y;
+}
+
+static struct cl_lowest_hold
+lowest_here(struct st_node *n, bool with_restart)
 {
 	const struct st_holds *all = holds_of(n);
-	cl_stamp least = UINT64_MAX;
+	struct cl_lowest_hold least = {UINT64_MAX, UINT64_MAX};
 
 	LIST_FOREACH(at, &all->all)
 	{
 		const struct hold *h = LIST_ENTRY(at, struct hold, link);
 
-		if (h->m.stamp && h->m.stamp < least &&
-		    (h->m.keeps_dropped || !only_keeping))
-			least = h->m.stamp;
+		if (!h->m.stamp || (h->m.id == RESTART_ID && !with_restart))
+			continue;
+		least.stamp = lower(least.stamp, h->m.stamp);
+		if (h->m.keeps_dropped)
+			least.dropped = lower(least.dropped, h->m.stamp);
 	}
 	return least;
+}
+
+struct cl_lowest_hold
+st_holds_placed(struct st_node *n)
+{
+	return lowest_here(n, false);
+}
+
+struct knowledge {
+	struct cl_lowest_hold least;
+	cl_stamp at; /* later holds may be missing; UINT64_MAX: none is */
+};
+
+static struct knowledge
+knowledge_of(struct st_node *n)
+{
+	const struct cl_slot_map *voters = voters_of(n);
+	struct knowledge k = {lowest_here(n, true), UINT64_MAX};
+
+	if (!voters)
+		return k;
+	k.at = known_at(n, voters);
+	for (uint32_t i = 0; i < voters->n; i++) {
+		const struct voter *v = &n->holds->voters[i];
+
+		if (v->member != voters->members[i] || !v->asked ||
+		    v->asked + ANSWER_AGE < k.at || mutate("only_own_holds"))
+			continue;
+		k.least.stamp = lower(k.least.stamp, v->lowest.stamp);
+		k.least.dropped = lower(k.least.dropped, v->lowest.dropped);
+	}
+	if (mutate("pruned_while_cut_off"))
+		k.at = UINT64_MAX;
+	return k;
+}
+
+bool
+st_holds_do_keep_dropped(struct st_node *n)
+{
+	return knowledge_of(n).least.dropped != UINT64_MAX;
+}
+
+bool
+st_holds_may_keep_dropped(struct st_node *n)
+{
+	return !knowledge_of(n).at || st_holds_do_keep_dropped(n);
 }
 
 cl_stamp
 st_holds_keep_dropped(struct st_node *n)
 {
-	return lowest(n, true);
+	struct knowledge k = knowledge_of(n);
+
+	return lower(k.least.dropped, k.at);
 }
 
 cl_stamp
 st_holds_cut(struct st_node *n)
 {
-	bool full = engine_room(n->engine) != ENGINE_ROOM_OK;
-	cl_stamp held = full ? UINT64_MAX : lowest(n, false), now = st_now(n);
-	cl_stamp age = full ? FULL_AGE
-			    : CL_STAMP_OF_MS((n->conf.history_retention_us +
-						 n->conf.history_grace_us) /
-					     1000);
-	cl_stamp cut = now > age ? now - age : 0;
+	struct knowledge k = knowledge_of(n);
+	cl_stamp now = st_now(n);
+	cl_stamp age = CL_STAMP_OF_MS(
+	    (n->conf.history_retention_us + n->conf.history_grace_us) / 1000);
 
-	return held < cut ? held : cut;
+	if (engine_room(n->engine) != ENGINE_ROOM_OK)
+		return now > FULL_AGE ? now - FULL_AGE : 0;
+	now = lower(now, k.at);
+	return lower(k.least.stamp, now > age ? now - age : 0);
 }

@@ -1,5 +1,9 @@
 /* Holds: gateways' requests to keep the history above a stamp. They live in
- * memory, and expire unless they are renewed. */
+ * memory, and expire unless they are renewed.
+ *
+ * A node that is new or cut off may have missed a hold. From CL_LEVEL_SAFETY on
+ * it therefore also honours the holds at the catalog's voters, and removes only
+ * what was removable when a majority of them last answered. */
 #ifndef STORAGE_RUNTIME_HOLDS_H
 #define STORAGE_RUNTIME_HOLDS_H
 
@@ -9,12 +13,21 @@
 void st_hold_serve(struct st_node *n, const struct cl_history_hold *m);
 /* A restart has ended all holds. Keeps all history until their owners have had
  * the time to renew them. */
-void st_holds_restarted(struct st_node *n);
+void st_holds_restarted(struct st_node *n, bool keeps_dropped);
+/* In the sweeper: asks the voters, and waits briefly for their answers. */
+void st_holds_poll(struct st_node *n);
+/* The lowest holds that gateways have placed at this node. */
+struct cl_lowest_hold st_holds_placed(struct st_node *n);
 void st_holds_list(struct st_node *n, struct arena *a, struct cl_holds *out);
-/* The lowest stamp of the holds with keeps_dropped; UINT64_MAX: there is none.
- */
+/* Whether a hold with keeps_dropped is known; whether one may exist. */
+bool st_holds_do_keep_dropped(struct st_node *n);
+bool st_holds_may_keep_dropped(struct st_node *n);
+/* Tables that were dropped at or below this stamp may be purged. */
 cl_stamp st_holds_keep_dropped(struct st_node *n);
 /* Old versions and tombstones below this stamp may be removed. */
 cl_stamp st_holds_cut(struct st_node *n);
+/* Whether this node exchanges history and holds with others. A witness serves
+ * no snapshots, and does not. */
+bool st_shares_history(const struct st_node *n);
 
 #endif

@@ -1,0 +1,134 @@
+/* The last part of a Raft snapshot: the old versions of its rows. The replica
+ * applies entries concurrently, and these add their own history. */
+#include "base/log.h"
+#include "base/metrics.h"
+#include "base/mutate.h"
+#include "storage/index/old_entries.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/elect.h"
+#include "storage/repair/resync_int.h"
+#include "storage/repair/throttle.h"
+#include "storage/rows/history_copy.h"
+#include "storage/runtime/dropped.h"
+
+/* Failures in a row before the position at this source is given up. */
+#define FAILURES_MAX 3u
+#define RETRY_US     50000u
+
+struct import {
+	struct st_history_range range;
+	struct st_history *history;
+	const struct cl_history_page *page;
+};
+
+static void
+import_job(struct kv *kv, void *arg)
+{
+	struct import *x = arg;
+
+	st_history_import(x->history, kv, &x->range, x->page);
+}
+
+static bool
+import(struct pull *p, const struct cl_history_page *page, cl_stamp upto)
+{
+	struct st_scratch *s = st_scratch_new(p->node, "history");
+	struct import x = {
+	    {.arena = s->arena, .gid = p->group->gid, .upto = upto},
+	    p->node->history, page};
+	bool ok;
+
+	st_dropped_give_up(p->node, page->drop_horizon);
+	ok = st_pull_write(p, import_job, &x, &x.range.catalog);
+	st_scratch_free(s);
+	return ok;
+}
+
+/* Replaces `position` by the next one if it succeeds. */
+static bool
+copy_page(struct pull *p, struct cl_history_get *m, struct buf *position)
+{
+	struct cl_horizon all = {0, m->upto};
+	const struct cl_history_page none = {.horizons = &all, .n_horizons = 1};
+	const struct cl_history_page *page = &none;
+	size_t bytes = 0;
+
+	m->from = buf_view(position);
+	m->bytes = st_throttle_page(p->group);
+	/* Without room for it, the replica is worth more than its history. */
+	if (engine_writable(p->node->engine) && !mutate("history_left_behind"))
+		page = st_pull_ask(p, p->arena, CL_MSG_HISTORY_GET, m);
+	if (page && !st_history_page_is_valid(page, m->upto)) {
+		LOG(p->node->world, LOG_ERROR, "resync", "malformed_page",
+		    "placement=%u slot=%u from=%u", m->placement, m->slot,
+		    p->source);
+		return false;
+	}
+	if (!page || !import(p, page, m->upto))
+		return false;
+	position->len = 0;
+	buf_str(position, page->next);
+	for (uint32_t i = 0; i < page->n_versions; i++)
+		bytes += page->versions[i].key.len + page->versions[i].row.len;
+	p->group->resync.bytes += bytes;
+	metric_add(M_NODE_RESYNC_BYTES, bytes);
+	st_throttle(p->group, bytes);
+	return true;
+}
+
+/* Each node groups the versions into records in its own way. So a position
+ * within a table is valid at one source only, and a later turn starts that
+ * table again. */
+static bool
+copy_pages(struct pull *p, struct cl_history_get *m)
+{
+	struct st_node *n = p->node;
+	struct st_resync *r = &p->group->resync;
+	struct pull one = *p;
+	struct buf position;
+	unsigned failures = 0;
+
+	one.arena = arena_new(p->arena, "history page");
+	buf_init(&position, p->arena);
+	buf_be32(&position, r->history_from);
+	while (position.len && failures < FAILURES_MAX && !r->again &&
+	       n->state <= ST_NODE_SERVING &&
+	       st_catalog_is_member(n, p->group->gid)) {
+		struct cur at = cur_of(buf_view(&position));
+
+		r->history_from = cur_be32(&at);
+		arena_reset(one.arena);
+		failures = copy_page(&one, m, &position) ? 0 : failures + 1;
+		if (!failures)
+			continue;
+		if (position.len == sizeof r->history_from ||
+		    st_group_follows(p->group) != p->source)
+			break;
+		st_rest_until(n, world_mono_us(n->world) + RETRY_US);
+	}
+	return !position.len;
+}
+
+bool
+st_pull_history(struct pull *p, uint64_t given)
+{
+	struct st_group *g = p->group;
+	struct cl_history_get m = {.placement = g->gid.placement,
+	    .slot = g->gid.slot,
+	    .epoch = g->gid.epoch,
+	    .applied = given,
+	    .upto = g->applied_stamp};
+	const struct cl_catalog *c;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	ASSERT(g->incomplete && g->applied >= given);
+	if (!copy_pages(p, &m))
+		return false;
+	c = st_catalog_pin(p->node, p->arena);
+	while ((o = cl_each(c, CL_INDEX, &at)))
+		if (st_slice_has(c, g->gid, o->u.index.table) &&
+		    !st_old_entries_derive(g, o->id, m.upto))
+			return false;
+	return true;
+}

@@ -1,0 +1,321 @@
+#include "storage/rows/history_copy.h"
+
+#include "base/mutate.h"
+#include "cluster/key.h"
+#include "cluster/row.h"
+#include "storage/rows/chunks.h"
+#include "storage/rows/history_pack.h"
+#include "storage/rows/view.h"
+
+/* What an item takes in a page besides its key and row. */
+#define ITEM_BYTES 16u
+/* A change list can be longer than a page. So a position is a record's key,
+ * the number of its items that were sent (4 bytes), and the last slot of the
+ * span in which those were counted (2 bytes). */
+#define POSITION_TAIL 6u
+/* Takes the place of a log index in the key of an imported change list. */
+#define IMPORTED (UINT64_C(1) << 63)
+/* Added to a walk's cost for an entry that needs the sandbox or chunks. */
+#define SLOW_ENTRY_COST (64u << 10)
+
+static uint32_t
+table_of(struct str key)
+{
+	struct cur c = cur_of(key);
+
+	return cur_be32(&c);
+}
+
+/* ---- the sender ---- */
+
+struct sending {
+	struct st_history_walk walk;
+	struct cl_history_page *page;
+	uint32_t cap_horizons, cap_versions;
+	size_t bytes, bytes_max;
+};
+
+static void
+add_horizon(struct sending *s, uint32_t table, cl_stamp stamp)
+{
+	struct cl_history_page *p = s->page;
+
+	if (!stamp || mutate("horizon_not_sent"))
+		return;
+	p->horizons = arena_more(s->walk.range->arena, p->horizons,
+	    p->n_horizons, &s->cap_horizons, sizeof *p->horizons);
+	p->horizons[p->n_horizons++] = (struct cl_horizon){table, stamp};
+}
+
+/* Returns the number of the record's items that were sent if the page is full,
+ * and otherwise 0. */
+static uint32_t
+add_items(struct sending *s, uint32_t skip)
+{
+	struct st_history_walk *w = &s->walk;
+	struct cl_history_page *p = s->page;
+	struct arena *a = w->range->arena;
+	struct cl_old_version v;
+	uint32_t n = 0;
+
+	while (st_history_walk_item(w, &v)) {
+		if (v.stamp > w->range->upto ||
+		    !cl_span_has(w->span, cl_key_slot_of(v.key)) || n++ < skip)
+			continue;
+		s->bytes += ITEM_BYTES + v.key.len + v.row.len;
+		if (p->n_versions == CL_PAGE_ROWS_MAX ||
+		    (p->n_versions && s->bytes > s->bytes_max)) {
+			st_history_walk_pause(w);
+			return n - 1;
+		}
+		p->versions = arena_more(
+		    a, p->versions, p->n_versions, &s->cap_versions, sizeof v);
+		p->versions[p->n_versions++] = (struct cl_old_version){
+		    v.stamp, arena_str(a, v.key), arena_str(a, v.row)};
+	}
+	return 0;
+}
+
+void
+st_history_export(const struct st_history *h, struct kv *kv,
+    struct st_history_range *r, uint32_t bytes, struct cl_history_page *out)
+{
+	struct sending s = {.page = out, .bytes_max = bytes};
+	struct st_history_walk *w = &s.walk;
+	struct cur at = cur_of(r->from);
+	bool resumes = at.left > POSITION_TAIL;
+	struct str key =
+	    cur_bytes(&at, at.left - (resumes ? POSITION_TAIL : 0));
+	uint32_t skip = cur_be32(&at), sent = 0;
+	/* Pruning may have overtaken the position since the previous page. */
+	uint32_t first = resumes ? table_of(key) : 0;
+	struct buf next;
+
+	*out = (struct cl_history_page){.reason = CL_REFUSE_NONE};
+	st_history_walk_open(w, kv, r, key);
+	if (cur_be16(&at) != w->span.last)
+		skip = 0;
+	if (!first || !mutate("horizon_sent_once"))
+		add_horizon(&s, first, st_history_horizon(h, kv, first));
+	while (st_history_walk_next(w))
+		if (out->n_horizons == CL_OBJECTS_MAX)
+			st_history_walk_pause(w);
+		else if (w->kind == ST_HISTORY_HORIZON)
+			add_horizon(
+			    &s, w->table, st_history_horizon(h, kv, w->table));
+		else
+			sent = add_items(&s, str_eq(w->key, key) ? skip : 0);
+	kv_close(w->cursor);
+	if (w->unknown)
+		out->reason = CL_REFUSE_CATALOG;
+	if (!r->next.len)
+		return;
+	buf_init(&next, r->arena);
+	buf_str(&next, r->next);
+	buf_be32(&next, sent);
+	buf_be16(&next, w->span.last);
+	out->next = buf_view(&next);
+}
+
+/* ---- the receiver ---- */
+
+bool
+st_history_page_is_valid(const struct cl_history_page *page, cl_stamp upto)
+{
+	for (uint32_t i = 0; i < page->n_versions; i++) {
+		const struct cl_old_version *v = &page->versions[i];
+		struct cl_row_head h;
+
+		if (v->key.len < CL_KEY_PREFIX || v->stamp > upto ||
+		    (v->row.len &&
+			(!cl_row_head(v->row, &h) || h.stamp >= v->stamp)))
+			return false;
+	}
+	return !page->next.len ||
+	       page->next.len >= ST_HISTORY_HEAD + POSITION_TAIL;
+}
+
+/* The versions above r->upto come from this node's own log. */
+static void
+import_horizon(
+    struct kv *kv, const struct st_history_range *r, struct cl_horizon x)
+{
+	cl_stamp stamp = x.stamp < r->upto ? x.stamp : r->upto;
+	uint32_t table;
+	size_t at = 0;
+
+	if (x.table && st_slice_has(r->catalog, r->gid, x.table))
+		st_history_lacks(kv, x.table, stamp);
+	while (!x.table && st_slice_each(r->catalog, r->gid, &at, &table))
+		st_history_lacks(kv, table, stamp);
+}
+
+/* Stores the leading items that have one table and epoch, and returns their
+ * number. */
+static uint32_t
+import_run(struct st_history *h, struct kv *kv,
+    const struct st_history_range *r, const struct cl_old_version *v,
+    uint32_t max)
+{
+	uint32_t table = table_of(v->key), epoch = st_history_epoch(v->stamp);
+	struct cl_span span = st_slice_has(r->catalog, r->gid, table)
+				  ? st_slice_span(r->catalog, r->gid)
+				  : CL_SPAN_NONE;
+	struct st_history_pack pack = {.stamp = 0};
+	struct st_changes changes = {.newest = 0};
+	struct buf scratch;
+	uint32_t n = 0;
+
+	buf_init(&scratch, r->arena);
+	buf_init(&changes.list, r->arena);
+	for (; n < max && table_of(v->key) == table &&
+	       st_history_epoch(v->stamp) == epoch;
+	     n++, v++) {
+		uint16_t slot = cl_key_slot_of(v->key);
+
+		if (n && slot != cl_key_slot_of(v[-1].key))
+			st_history_pack_flush(&pack, kv, &scratch);
+		if (!cl_span_has(span, slot) || kv_failed(kv))
+			continue;
+		if (v->row.len)
+			st_history_pack_add(&pack, kv, &scratch,
+			    &(struct cl_row){v->key, v->row}, v->stamp);
+		else if (!mutate("change_lists_not_copied"))
+			st_history_note(&changes, v->key, v->stamp);
+		if (cl_row_is_large(v->row))
+			st_history_note_large(h, kv);
+	}
+	st_history_pack_flush(&pack, kv, &scratch);
+	st_history_end(h, kv, table, &changes, r->gid.slot,
+	    IMPORTED | cl_row_digest(buf_view(&changes.list), 0, 0));
+	return n;
+}
+
+void
+st_history_import(struct st_history *h, struct kv *kv,
+    const struct st_history_range *r, const struct cl_history_page *page)
+{
+	for (uint32_t i = 0; i < page->n_horizons; i++)
+		import_horizon(kv, r, page->horizons[i]);
+	for (uint32_t i = 0; i < page->n_versions;)
+		i += import_run(
+		    h, kv, r, page->versions + i, page->n_versions - i);
+}
+
+/* A list from before a split also has the keys of other groups. */
+static void
+clear_changes(struct kv *kv, struct st_history_walk *w)
+{
+	struct st_changes others = {.newest = 0};
+	struct cl_old_version v;
+	struct str key = arena_str(w->range->arena, w->key);
+
+	buf_init(&others.list, w->range->arena);
+	while (st_history_walk_item(w, &v))
+		if (!cl_span_has(w->span, cl_key_slot_of(v.key)))
+			st_history_note(&others, v.key, v.stamp);
+	if (!others.list.len)
+		kv_del(kv, KV_HISTORY, key);
+	else if (others.list.len < w->value.len)
+		kv_put(kv, KV_HISTORY, key, buf_view(&others.list));
+}
+
+void
+st_history_clear(struct kv *kv, struct st_history_range *r)
+{
+	struct st_history_walk w;
+
+	st_history_walk_open(&w, kv, r, r->from);
+	while (!kv_failed(kv) && st_history_walk_next(&w))
+		if (w.kind == ST_HISTORY_CHANGES)
+			clear_changes(kv, &w);
+		else if (w.kind != ST_HISTORY_HORIZON)
+			kv_del(kv, KV_HISTORY, arena_str(r->arena, w.key));
+	kv_close(w.cursor);
+}
+
+/* ---- local indexes ---- */
+
+struct deriving {
+	struct kv *kv, *view;
+	struct st_as_of at; /* of the view */
+	struct st_history_walk walk;
+	struct st_indexes indexes;
+	const struct st_index *index;
+	struct buf scratch;
+};
+
+/* An entry that the next version has too does no harm, since readers compare
+ * each entry with its row. */
+static void
+derive_entry(struct deriving *d, const struct cl_old_version *v)
+{
+	const struct cl_index *def = d->index->def;
+	struct str row, entry = STR_NONE, value = STR_NONE;
+	struct cl_row_head h;
+	struct err *e;
+
+	if (cl_key_is_chunk(v->key) || !cl_row_head(v->row, &h) ||
+	    (h.flags & CL_ROW_TOMBSTONE))
+		return;
+	d->walk.cost += d->index->computed || st_chunks_indexed(def, v->row)
+			    ? SLOW_ENTRY_COST
+			    : v->row.len;
+	arena_reset(d->indexes.row);
+	d->at.stamp = v->stamp - 1;
+	d->at.why = CL_REFUSE_NONE;
+	e = st_chunks_for_index(d->view, d->indexes.row, def,
+	    cl_key_slot_of(v->key),
+	    &(struct cl_row){str_skip(v->key, CL_KEY_PREFIX), v->row}, &row);
+	if (!e)
+		e = st_index_entry(
+		    &d->indexes, d->index, v->key, row, &entry, &value);
+	if (e)
+		st_history_lacks(d->kv, def->id, v->stamp);
+	else if (entry.len)
+		st_history_merge_entry(
+		    d->kv, &d->scratch, entry, value, v->stamp);
+}
+
+static void
+derive_entries(struct deriving *d, struct st_history_range *r, cl_stamp since)
+{
+	struct st_history_walk *w = &d->walk;
+	uint32_t table = d->index->def->table;
+	struct cl_old_version v;
+
+	st_history_head(
+	    &d->scratch, table, st_history_epoch(since), ST_HISTORY_CHANGES);
+	st_history_walk_open(
+	    w, d->kv, r, r->from.len ? r->from : buf_view(&d->scratch));
+	while (!kv_failed(d->kv) && st_history_walk_next(w) &&
+	       w->table == table && w->epoch <= st_history_epoch(r->upto))
+		while (w->kind != ST_HISTORY_CHANGES &&
+		       st_history_walk_item(w, &v))
+			if (v.stamp > since && v.stamp <= r->upto)
+				derive_entry(d, &v);
+	kv_close(w->cursor);
+}
+
+void
+st_history_derive(const struct st_history *h, struct kv *kv,
+    struct st_history_range *r, uint32_t index)
+{
+	const struct cl_object *o = cl_find(r->catalog, CL_INDEX, index);
+	struct deriving d = {.kv = kv, .at.history = h};
+
+	r->next = STR_NONE;
+	if (!o || o->u.index.inverted)
+		return;
+	st_history_lacks(kv, index, o->stamp < r->upto ? o->stamp : r->upto);
+	st_indexes_open(
+	    &d.indexes, r->arena, r->catalog, o->u.index.table, r->gid.slot);
+	for (uint32_t i = 0; i < d.indexes.n; i++)
+		if (d.indexes.list[i].def->id == index)
+			d.index = &d.indexes.list[i];
+	if (!d.index || mutate("old_entries_not_derived"))
+		return;
+	d.view = st_history_view(kv, r->arena, &d.at, o->u.index.table);
+	buf_init(&d.scratch, r->arena);
+	derive_entries(&d, r, o->stamp);
+}

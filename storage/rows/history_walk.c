@@ -1,0 +1,147 @@
+#include "storage/rows/history_walk.h"
+
+#include "cluster/key.h"
+
+/* A job ends after reading this many bytes; a step counts as STEP_COST more. */
+#define JOB_COST  (2u << 20)
+#define STEP_COST 256u
+
+void
+st_history_walk_open(struct st_history_walk *w, struct kv *kv,
+    struct st_history_range *range, struct str from)
+{
+	*w = (struct st_history_walk){.range = range,
+	    .cursor = kv_open(kv, KV_HISTORY),
+	    .span = st_slice_span(range->catalog, range->gid),
+	    .seeks = true};
+	buf_init(&w->seek, range->arena);
+	buf_init(&w->row_key, range->arena);
+	buf_str(&w->seek, from.len ? from : STR("\0\0\0\1"));
+	range->next = STR_NONE;
+}
+
+/* The next step seeks to the present key's first `len` bytes, followed by
+ * `tail`. Returns false, for "the record is not wanted". */
+static bool
+skip_to(struct st_history_walk *w, size_t len, uint16_t tail)
+{
+	w->seek.len = 0;
+	buf_put(&w->seek, w->key.p, len);
+	buf_be16(&w->seek, tail);
+	w->seeks = str_cmp(buf_view(&w->seek), w->key) > 0;
+	return false;
+}
+
+/* `key` stands after the kind of a row record or a pack. */
+static bool
+open_versions(struct st_history_walk *w, struct cur key)
+{
+	bool packed = w->kind == ST_HISTORY_PACK;
+	size_t before_slot;
+
+	if (w->epoch > st_history_epoch(w->range->upto))
+		return skip_to(w, ST_HISTORY_HEAD - 1, UINT16_MAX);
+	if (packed)
+		w->stamp = cur_be64(&key);
+	else
+		(void)cur_u8(&key);
+	before_slot = w->key.len - key.left;
+	w->slot = cur_be16(&key);
+	if (!cur_ok(&key))
+		return false;
+	if (!cl_span_has(w->span, w->slot))
+		return skip_to(w, before_slot,
+		    w->slot < w->span.first ? w->span.first : UINT16_MAX);
+	if (packed)
+		return cur_u8(&w->items) == ST_HISTORY_FORMAT;
+	w->items = key;
+	return key.left >= sizeof w->stamp;
+}
+
+static bool
+open_record(struct st_history_walk *w)
+{
+	const struct st_history_range *r = w->range;
+	struct cur key = cur_of(w->key);
+	uint32_t table = cur_be32(&key), placement;
+
+	w->epoch = cur_be32(&key);
+	w->kind = (enum st_history_kind)cur_u8(&key);
+	if (!cur_ok(&key))
+		return false;
+	if (table != w->table && !st_slice_has(r->catalog, r->gid, table)) {
+		w->unknown = r->gid.placement != CL_PLACEMENT_CATALOG &&
+			     st_slice_owner(r->catalog, table, &placement) ==
+				 ST_OWNER_UNKNOWN;
+		return skip_to(w, sizeof table, UINT16_MAX);
+	}
+	w->table = table;
+	w->items = cur_of(w->value);
+	switch (w->kind) {
+	case ST_HISTORY_CHANGES:
+		return cur_u8(&w->items) == ST_HISTORY_FORMAT;
+	case ST_HISTORY_PACK:
+	case ST_HISTORY_ROW:
+		return open_versions(w, key);
+	case ST_HISTORY_HORIZON:
+		w->items = cur_of(STR_NONE);
+		return true;
+	case ST_HISTORY_ENTRY: /* a unique index has both entries and rows */
+		break;
+	}
+	return skip_to(w, ST_HISTORY_HEAD, UINT16_MAX);
+}
+
+void
+st_history_walk_pause(struct st_history_walk *w)
+{
+	w->range->next = arena_str(w->range->arena, w->key);
+}
+
+bool
+st_history_walk_next(struct st_history_walk *w)
+{
+	while (!w->unknown && !w->range->next.len &&
+	       (w->seeks ? kv_seek(w->cursor, buf_view(&w->seek), &w->key,
+			       &w->value)
+			 : kv_next(w->cursor, &w->key, &w->value))) {
+		w->seeks = false;
+		if (w->cost >= JOB_COST) {
+			st_history_walk_pause(w);
+			break;
+		}
+		w->cost += STEP_COST + w->value.len;
+		if (open_record(w))
+			return true;
+	}
+	return false;
+}
+
+bool
+st_history_walk_item(struct st_history_walk *w, struct cl_old_version *v)
+{
+	struct cur *c = &w->items;
+	uint16_t slot = w->slot;
+	struct str pk;
+
+	if (!c->left)
+		return false;
+	*v = (struct cl_old_version){.stamp = w->stamp};
+	if (w->kind == ST_HISTORY_CHANGES) {
+		v->stamp = cur_be64(c);
+		slot = cur_be16(c);
+		pk = cur_lenstr(c);
+	} else if (w->kind == ST_HISTORY_PACK) {
+		pk = cur_lenstr(c);
+		v->row = cur_lenstr(c);
+	} else {
+		pk = cur_bytes(c, c->left - sizeof v->stamp);
+		v->stamp = cur_be64(c);
+		v->row = w->value;
+	}
+	w->row_key.len = 0;
+	cl_key_prefix(&w->row_key, w->table, slot);
+	buf_str(&w->row_key, pk);
+	v->key = buf_view(&w->row_key);
+	return cur_ok(c);
+}

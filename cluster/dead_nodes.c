@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/voters.h"
 #include "cluster/zones.h"
 
 #define SECOND_US 1000000ull
@@ -10,8 +11,6 @@
 #define RETURN_US (30 * SECOND_US)
 /* A replica's size counts only live rows, without local indexes and history. */
 #define SPACE_FACTOR 2u
-/* The catalog keeps a dead voter only to have this many. */
-#define FEWEST_VOTERS 3u
 
 bool
 cl_should_be_dead(const struct cl_survey *s, const struct cl_member *m)
@@ -162,7 +161,7 @@ catalog_obstacle(const struct cl_survey *s)
 	     (o = cl_each(cl_survey_catalog(s), CL_MEMBER, &at));)
 		live += cl_member_stays(&o->u.member) && !o->u.member.dead &&
 			cl_survey_reply(s, o->id);
-	return live < FEWEST_VOTERS ? NO_NODE : NONE;
+	return live < CL_FEWEST_VOTERS ? NO_NODE : NONE;
 }
 
 /* For a replica that has no new node yet. NONE: it gets one after the split or

@@ -283,8 +283,12 @@ cl_placement_groups_needed(
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 	const struct cl_placement *target = cl_adoption_target(c, p);
-	uint32_t nodes = cl_placement_nodes(c, p), groups = 1;
+	uint32_t nodes = 0, groups = 1;
+	const struct cl_object *o;
 
+	/* Groups do not merge, so the replacement of a dead node adds none. */
+	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));)
+		nodes += !o->u.member.dead && cl_placement_may_use(c, p, o->id);
 	if (p->kind != CL_PLACE_PINS && copies_of(c, p) < nodes)
 		groups = cl_groups_for_nodes(nodes);
 	if (target && groups < target->n_slots)

@@ -12,8 +12,6 @@ struct choice {
 };
 
 #define INELIGIBLE UINT32_MAX
-/* A dead voter only makes the quorum larger. It stays to reach this many. */
-#define FEWEST_VOTERS 3u
 
 /* The cost of the node as the next voter. */
 static uint32_t
@@ -23,7 +21,7 @@ cost(const struct choice *x, const struct cl_object *node)
 	uint32_t peers = 0;
 
 	if (!cl_member_stays(&node->u.member) ||
-	    (node->u.member.dead && x->n >= FEWEST_VOTERS))
+	    (node->u.member.dead && x->n >= CL_FEWEST_VOTERS))
 		return INELIGIBLE;
 	for (uint32_t i = 0; i < x->n; i++)
 		if (x->ids[i] == node->id)

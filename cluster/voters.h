@@ -4,6 +4,9 @@
 
 #include "cluster/catalog.h"
 
+/* A dead voter only makes the quorum larger. It stays to reach this many. */
+#define CL_FEWEST_VOTERS 3u
+
 /* A node as the catalog leader sees it. Between nodes that spread the voters
  * equally well, the lower value wins, so an outage alone changes no voter. */
 enum cl_candidacy {

@@ -55,6 +55,8 @@ extern const struct scenario scenario_late;
 extern const struct scenario scenario_lease;
 extern const struct scenario scenario_move;
 extern const struct scenario scenario_return;
+extern const struct scenario scenario_self_repair;
+extern const struct scenario scenario_self_repair_move;
 extern const struct scenario scenario_pages;
 extern const struct scenario scenario_partitions;
 extern const struct scenario scenario_swap;

@@ -835,6 +835,13 @@ static const struct sample {
 	"0100000000000000 01 02000000 01 0300000000000000 0400000000000000 "
 	"01 05000000 0600 01 0700000000000000 0461626364 0800 "
 	"0900000000000000 01 02000000 0300"},
+    {CL_MSG_SURVIVOR_GET,
+	&(const struct cl_survivor_get){3, {"G", 1}, {"H", 1}, 2},
+	"03014701480200000000000000"},
+    {CL_MSG_SURVIVOR_PAGE, &(const struct cl_survivor_page){3, 1, {"G", 1}},
+	"0300000000000000010147"},
+    {CL_MSG_SURVIVOR_FENCE, &(const struct cl_survivor_fence){{"id", 2}},
+	"026964"},
     {CL_MSG_HOLDS_GET, &(const struct cl_holds_get){0}, "00"},
     {CL_MSG_HOLDS,
 	&(const struct cl_holds){

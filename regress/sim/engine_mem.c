@@ -710,6 +710,19 @@ engine_mem_add(
 	mem_map_link(&d->files[f], mem_node_new(&d->files[f], key, val));
 }
 
+struct engine_mem_disk *
+engine_mem_copy(struct arena *a, const struct engine_mem_disk *d)
+{
+	struct engine_mem_disk *copy = engine_mem_disk_new(a);
+
+	for (unsigned f = 0; f < KV_FILES; f++)
+		for (const struct mem_node *n =
+			 mem_map_from(&d->files[f], STR(""));
+		     n; n = n->next[0])
+			engine_mem_add(copy, f, n->key, n->val);
+	return copy;
+}
+
 void
 engine_mem_damage(
     struct engine_mem_disk *d, enum kv_file f, struct str key, size_t at)

@@ -56,6 +56,9 @@ void engine_mem_each(const struct engine_mem_disk *disk, enum kv_file f,
  * must not be there. */
 void engine_mem_add(struct engine_mem_disk *disk, enum kv_file f,
     struct str key, struct str val);
+/* A disk in `a` with what is there now, as if it had been flushed. */
+struct engine_mem_disk *engine_mem_copy(
+    struct arena *a, const struct engine_mem_disk *disk);
 /* Changes one byte of a record's value, behind everybody's back. */
 void engine_mem_damage(
     struct engine_mem_disk *disk, enum kv_file f, struct str key, size_t at);

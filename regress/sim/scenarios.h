@@ -85,6 +85,7 @@ extern const struct scenario scenario_snapshot_move;
 extern const struct scenario scenario_snapshot_rules;
 extern const struct scenario scenario_history_rules;
 extern const struct scenario scenario_snapshot_takeover;
+extern const struct scenario scenario_recover;
 extern const struct scenario scenario_staged;
 extern const struct scenario scenario_staged_takeover;
 extern const struct scenario scenario_stale;

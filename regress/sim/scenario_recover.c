@@ -1,0 +1,467 @@
+/* Recovery drills. While the cluster works under faults, moves and splits, the
+ * disks of some nodes are copied at one instant and recovered on a spare host,
+ * which may crash meanwhile. The result must keep the report's promises.
+ *
+ * An item is a row of table a, or equal rows of a and b. One transaction each
+ * inserts, updates and deletes it. */
+#include "expr/large.h"
+#include "expr/seq_row.h"
+#include "expr/table.h"
+#include "regress/sim/accounts.h"
+#include "regress/sim/scenarios.h"
+#include "regress/sim/script.h"
+#include "storage/recover/recover_int.h"
+
+#define SECOND    1000000ull
+#define ITEMS_MAX 4096u
+/* A younger transaction is within its deadline, and so is remembered. */
+#define RECENT_US (SECOND + SECOND / 4)
+
+enum stage { UNBORN, INSERTED, UPDATED, DELETED, STAGES };
+
+struct item {
+	bool paired;
+	uint64_t sent_us[STAGES], acked_us[STAGES]; /* wall times; 0: never */
+};
+
+struct content {
+	uint8_t stages[ITEMS_MAX]; /* UNBORN also if it is deleted */
+	uint32_t rows, chunks, chunks_needed;
+	int64_t highest_serial;
+};
+
+struct drill {
+	struct run *run;
+	struct item items[ITEMS_MAX];
+	uint32_t n_items;
+	struct sim_host *host;
+
+	uint64_t at_us;
+	const char *survivors; /* their directories are "0", "1", ... */
+	struct engine_mem_disk *disks[SIM_NODES_MAX], *target;
+	uint32_t n_disks;
+	bool may_lack_catalog, done;
+};
+
+static struct drill *
+drill_of(struct run *r)
+{
+	if (!r->state)
+		r->state = NEW(sim_arena(r->sim), struct drill);
+	return r->state;
+}
+
+/* ---- the load ---- */
+
+static void
+write_item(struct client *c)
+{
+	struct drill *d = drill_of(c->run);
+	const uint32_t k = d->n_items;
+	uint64_t last = rng_between(&c->rng, INSERTED, DELETED + 2), started;
+	struct sim_pg_result r;
+	struct item *item;
+
+	if (k == ITEMS_MAX)
+		return;
+	item = &d->items[d->n_items++];
+	item->paired = rng_below(&c->rng, 4);
+	for (unsigned stage = INSERTED; stage <= last && stage < STAGES;
+	     stage++) {
+		struct buf sql;
+
+		buf_init(&sql, c->arena);
+		for (int t = 'a'; t <= 'a' + item->paired; t++)
+			if (stage == INSERTED)
+				buf_printf(&sql,
+				    "INSERT INTO %c (k, stage, u, body) SELECT "
+				    "%u, 1, %u + 9, string_agg(md5(g::text), "
+				    "'') "
+				    "FROM generate_series(1, %u) g;",
+				    t, k, k, k % 4 ? 1u : 40u);
+			else if (stage == UPDATED)
+				buf_printf(&sql,
+				    "UPDATE %c SET stage = 2, u = -u WHERE k = "
+				    "%u;",
+				    t, k);
+			else
+				buf_printf(
+				    &sql, "DELETE FROM %c WHERE k = %u;", t, k);
+		item->sent_us[stage] = sim_wall_us(c->run->sim);
+		if (!client_query(c, &r, &started, "%s", buf_cstr(&sql)) ||
+		    !client_went_well(c, &r))
+			return;
+		item->acked_us[stage] = sim_wall_us(c->run->sim);
+		c->run->acked++;
+		client_sleep(c, rng_exp(&c->rng, SECOND / 8));
+	}
+}
+
+/* ---- reading the result ---- */
+
+struct reading {
+	struct arena *arena;
+	const struct cl_table *table;
+	struct content *content;
+};
+
+static bool
+row_ev(void *arg, struct str key, struct str row)
+{
+	static const uint32_t ids[] = {1, 2, 3};
+	const struct reading *x = arg;
+	struct cl_row_cur it = cl_row_columns(row);
+	struct content *c = x->content;
+	struct cur prefix = cur_of(key);
+	struct cl_row_col col;
+	struct ex_large large;
+	struct val v[3];
+	int64_t serial;
+
+	if (cur_be32(&prefix) != x->table->id)
+		return false;
+	++*(cl_key_is_chunk(key) ? &c->chunks : &c->rows);
+	if (cl_key_is_chunk(key) || x->table->index)
+		return true;
+	while (cl_row_next(&it, &col))
+		if (ex_large_pointer(&col, &large))
+			c->chunks_needed += ex_large_chunks(&large);
+	ASSERT(!ex_table_read(
+	    x->arena, x->table, str_skip(key, CL_KEY_PREFIX), row, ids, 3, v));
+	serial = v[1].u.i; /* of a sequence's row, too */
+	if (serial > c->highest_serial)
+		c->highest_serial = serial;
+	if (x->table->n_columns > EX_SEQ_COLUMNS)
+		c->stages[v[0].u.i] = (uint8_t)v[2].u.i;
+	return true;
+}
+
+static const struct content *
+read_table(const struct drill *d, struct arena *a, const struct cl_table *t)
+{
+	struct reading x = {a, t, NEW(a, struct content)};
+	struct buf from;
+
+	buf_init(&from, a);
+	cl_key_prefix(&from, t->id, 0);
+	engine_mem_each(d->target, KV_ROWS, buf_view(&from), row_ev, &x);
+	return x.content;
+}
+
+/* The last stage whose time is before `us`. */
+static unsigned
+stage_by(const uint64_t *times, uint64_t us)
+{
+	unsigned stage = UNBORN;
+
+	while (stage < DELETED && times[stage + 1] && times[stage + 1] < us)
+		stage++;
+	return stage;
+}
+
+static void
+check_items(const struct drill *d, const char *table, struct rc_loss loss,
+    const struct content *c)
+{
+	uint64_t promised = d->at_us;
+
+	if (loss.slots_lost || loss.in_doubt ||
+	    (loss.slots_behind && !loss.since))
+		return;
+	if (loss.slots_behind)
+		promised = cl_stamp_us(loss.since) - ACCOUNTS_MARGIN_US;
+	for (uint32_t k = 0; k < d->n_items; k++) {
+		const struct item *item = &d->items[k];
+		unsigned least = stage_by(item->acked_us, promised);
+		unsigned most = stage_by(item->sent_us, d->at_us + 1);
+		unsigned stage =
+		    c->stages[k] || !least ? c->stages[k] : DELETED;
+
+		if ((item->paired || *table == 'a') &&
+		    (stage < least || stage > most))
+			run_fail(d->run,
+			    "recovered item %u of %s is at stage %u, not %u to "
+			    "%u",
+			    k, table, stage, least, most);
+	}
+}
+
+static const struct content *
+check_table(const struct drill *d, const struct st_recovery *r,
+    const char *name, struct rc_loss *loss)
+{
+	const struct cl_table *t =
+	    cl_catalog_table(r->catalog, script_table_id(r->catalog, name));
+	const struct content *c = read_table(d, r->arena, t);
+	const struct cl_object *o;
+	const struct cl_index *x;
+
+	*loss = rc_loss_of(r, t->id);
+	check_items(d, name, *loss, c);
+	if (c->chunks != c->chunks_needed)
+		run_fail(d->run, "recovered %s has %u chunks, and needs %u",
+		    name, c->chunks, c->chunks_needed);
+	for (size_t at = 0; (x = cl_index_each(r->catalog, t->id, &at));)
+		if (read_table(d, r->arena, x->entries)->rows != c->rows)
+			run_fail(
+			    d->run, "the index of recovered %s differs", name);
+	for (size_t at = 0; (o = cl_each(r->catalog, CL_SEQUENCE, &at));) {
+		const struct cl_table row = ex_seq_table(&o->u.sequence);
+
+		if (o->u.sequence.table == t->id &&
+		    read_table(d, r->arena, &row)->highest_serial <
+			c->highest_serial)
+			run_fail(d->run, "the sequence of recovered %s repeats",
+			    name);
+	}
+	return c;
+}
+
+static void
+check_result(const struct drill *d, const struct st_recovery *r)
+{
+	struct rc_loss of_a, of_b;
+	const struct content *a, *b;
+	bool intact;
+
+	if (!r->catalog_exact && !script_table_id(r->catalog, "b"))
+		return;
+	a = check_table(d, r, "a", &of_a);
+	b = check_table(d, r, "b", &of_b);
+	intact = rc_nothing_lost(of_a) && rc_nothing_lost(of_b);
+	if (!intact && (r->n_doubts || of_a.slots_lost || of_b.slots_lost))
+		return;
+	for (uint32_t k = 0; k < d->n_items; k++)
+		if (d->items[k].paired && a->stages[k] != b->stages[k] &&
+		    (intact ||
+			d->items[k].sent_us[INSERTED] + RECENT_US > d->at_us))
+			run_fail(d->run,
+			    "recovered item %u is partial, and not reported",
+			    k);
+}
+
+/* ---- the spare host ---- */
+
+static uint64_t
+digest(const struct drill *d)
+{
+	uint64_t sum = 0;
+
+	for (uint32_t i = 0; i < d->n_disks; i++)
+		sum += engine_mem_digest(d->disks[i]);
+	return sum;
+}
+
+static void
+recover_fiber(void *arg)
+{
+	struct drill *d = arg;
+	struct world *w = sim_host_world(d->host);
+	const uint64_t before = digest(d);
+	struct st_recovery *r;
+	struct st_conf conf;
+	struct buf report;
+	struct err *e;
+
+	st_conf_defaults(&conf);
+	conf.dir = "target";
+	conf.listen = "spare:7433";
+	buf_init(&report, w->arena);
+	e = st_recovery_open(w, w->arena, &conf, d->survivors, &r);
+	if (!e) {
+		(void)st_recovery_report(r, &report);
+		if (digest(d) != before)
+			run_fail(
+			    d->run, "a recovery writes before it is confirmed");
+		e = st_recovery_run(r, NULL, 0, &report);
+	}
+	for (const char *s = buf_cstr(&report); *s; s = strchr(s, '\n') + 1)
+		sim_trace(
+		    d->run->sim, "report", "%.*s", (int)strcspn(s, "\n"), s);
+	if (!e)
+		check_result(d, r);
+	else if (!d->may_lack_catalog || !err_is(e, ERRCODE_UNDEFINED_OBJECT))
+		run_fail(d->run, "a recovery fails: %s", e->message);
+	st_recovery_close(r);
+	d->done = true;
+}
+
+static void
+boot_ev(void *arg, struct world *w)
+{
+	fiber_spawn(w, "recover", FIBER_STACK_NODE, recover_fiber, arg);
+}
+
+static uint64_t
+delay_ev(void *arg, enum engine_mem_step step, uint64_t lane)
+{
+	(void)arg;
+	(void)lane;
+	return step == ENGINE_MEM_FLUSH ? 2000 : 10;
+}
+
+static bool
+conflict_ev(void *arg)
+{
+	return world_random_u64(arg) % 16 == 0;
+}
+
+static struct err *
+open_ev(void *arg, struct world *w, struct arena *a,
+    const struct engine_config *conf, struct engine **out)
+{
+	const struct engine_mem_hooks hooks = {
+	    .arg = w, .delay_us = delay_ev, .conflict = conflict_ev};
+	const struct drill *d = arg;
+	uint64_t i;
+
+	return engine_mem_open(w, a,
+	    str_u64(str_c(conf->dir), &i) ? d->disks[i] : d->target, &hooks,
+	    out);
+}
+
+/* ---- a drill ---- */
+
+static bool
+prefix_ev(void *arg, struct str key, struct str value)
+{
+	struct str *wanted = arg;
+
+	(void)value;
+	if (str_has_prefix(key, *wanted))
+		*wanted = STR_NONE;
+	return false;
+}
+
+static bool
+has_record(const struct engine_mem_disk *disk, struct str prefix)
+{
+	engine_mem_each(disk, KV_META, prefix, prefix_ev, &prefix);
+	return !prefix.len;
+}
+
+static void
+copy_survivors(struct client *c, struct drill *d)
+{
+	const struct fleet *f = c->run->fleet;
+	uint64_t wanted = rng_between(&c->rng, 1, f->conf.nodes - 1);
+	struct buf names;
+
+	buf_init(&names, c->arena);
+	d->at_us = sim_wall_us(f->sim);
+	d->n_disks = 0;
+	d->may_lack_catalog = true;
+	for (uint32_t i = 0; i < f->conf.nodes; i++) {
+		const struct fleet_node *n = &f->nodes[i];
+
+		if (rng_below(&c->rng, f->conf.nodes - i) >=
+			wanted - d->n_disks ||
+		    !has_record(n->disk.disk, STR("I")))
+			continue;
+		if (!f->conf.level && !n->wiped &&
+		    !has_record(n->disk.disk, STR("R\0\0\0\0")))
+			d->may_lack_catalog = false;
+		sim_trace(f->sim, "drill", "node-%u survives", i + 1);
+		buf_printf(&names, "%u,", d->n_disks);
+		d->disks[d->n_disks++] =
+		    engine_mem_copy(c->arena, n->disk.disk);
+	}
+	d->survivors = buf_cstr(&names);
+}
+
+static void
+drill(struct client *c)
+{
+	struct drill *d = drill_of(c->run);
+
+	copy_survivors(c, d);
+	for (d->done = !d->n_disks; !d->done;) {
+		bool crashes = !rng_below(&c->rng, 3);
+
+		d->target = engine_mem_disk_new(c->arena);
+		sim_boot(d->host);
+		do
+			client_sleep(c, rng_below(&c->rng, 10000));
+		while (!d->done && !crashes);
+		sim_kill(d->host);
+		client_sleep(c, 1000);
+		for (uint32_t i = 0; i < d->n_disks; i++) {
+			(void)engine_mem_crash(d->disks[i], rng_u64(&c->rng));
+			if (has_record(d->target, STR("I")) &&
+			    !has_record(d->disks[i], ST_KEY_SUCCESSOR))
+				run_fail(c->run, "both a survivor and the "
+						 "recovered node can start");
+		}
+	}
+}
+
+static void
+shape(struct fleet_conf *f)
+{
+	const uint32_t level = f->level;
+
+	accounts_shape(f);
+	f->level = level;
+	f->nodes = 3 + 2 * (uint32_t)(f->tombstone_age_us % 3);
+	f->slots = f->slots < 8 ? f->slots : 8;
+}
+
+static void
+setup(struct client *c)
+{
+	struct drill *d = drill_of(c->run);
+	struct sim_pg_result r;
+
+	d->run = c->run;
+	d->host =
+	    sim_host_new(c->run->sim, &(struct sim_host_opts){.name = "spare",
+					  .boot = boot_ev,
+					  .arg = d,
+					  .engine_open = open_ev});
+	for (int t = 'a'; t <= 'b'; t++)
+		(void)client_insist(c, &r,
+		    "CREATE TABLE IF NOT EXISTS %c (k int PRIMARY KEY, n "
+		    "serial, "
+		    "stage int, u int UNIQUE, body text) WITH "
+		    "(toast_tuple_target = 128%s)",
+		    t, t == 'b' ? ", replication = 3" : "");
+}
+
+static void
+work(struct client *c)
+{
+	static const char *const what[] = {"CLUSTER", "TABLE a", "TABLE b"};
+	static const char *const tables[] = {"a", "b"};
+
+	if (c->index == 1) {
+		client_sleep(c, rng_exp(&c->rng, SECOND / 3));
+		drill(c);
+	} else if (c->index != 2 || c->run->opts.seed % 3 == 0) {
+		write_item(c);
+	} else if (rng_below(&c->rng, 3)) {
+		move_somewhere(c, what, 3);
+	} else {
+		leave_and_return(c, tables, 2);
+	}
+}
+
+static void
+check(struct client *c)
+{
+	if (move_ends(c))
+		drill(c);
+}
+
+const struct scenario scenario_recover = {
+    .name = "recover",
+    .claim = "a recovery from any survivors loses no more than it reports",
+    .clients = 5,
+    .replication = 3,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 50000,
+    .tombstone_age_us = 2 * SECOND,
+    .shape = shape,
+    .setup = setup,
+    .work = work,
+    .check = check,
+};

@@ -1,0 +1,183 @@
+/* Which log tails and outcomes a recovery takes from two survivors. */
+#include "regress/lib/cu.h"
+#include "storage/recover/recover_int.h"
+#include "storage/recover/saved_catalog.h"
+#include "storage/t/rig.h"
+
+static const struct st_gid coordinator = {1, 0, 1}, participant = {1, 1, 1};
+static struct engine_mem_disk *disks[2];
+
+/* Gives a survivor a log with one entry for each digit, which is its term. The
+ * last entry is `last`, if that is given. */
+static void
+add_log(struct rig *r, uint32_t survivor, struct st_gid gid, const char *terms,
+    uint32_t applied, const struct st_entry *last)
+{
+	struct st_group_record record = {.applied = applied, .stamp = applied};
+	struct buf key, value;
+
+	if (!disks[survivor])
+		disks[survivor] = engine_mem_disk_new(r->arena);
+	buf_init(&key, r->arena);
+	buf_init(&value, r->arena);
+	for (uint32_t i = 1; terms[i - 1]; i++) {
+		struct st_entry e = {.kind = ST_ENTRY_EMPTY};
+
+		if (last && !terms[i])
+			e = *last;
+		e.index = e.stamp = i;
+		e.ballot =
+		    (struct st_ballot){(uint64_t)(terms[i - 1] - '0'), 1, 1};
+		if (i == applied)
+			record.ballot = e.ballot;
+		st_key_log(&key, gid, i);
+		st_entry_encode(&value, &e);
+		engine_mem_add(
+		    disks[survivor], KV_LOG, buf_view(&key), buf_view(&value));
+		key.len = value.len = 0;
+	}
+	st_key_group(&key, gid);
+	st_group_record_put(&value, &record);
+	engine_mem_add(
+	    disks[survivor], KV_META, buf_view(&key), buf_view(&value));
+}
+
+static struct st_recovery *
+load(struct rig *r)
+{
+	struct st_recovery *x = NEW(r->arena, struct st_recovery);
+	struct cl_catalog *none = cl_catalog_new();
+	struct st_conf conf;
+
+	st_conf_defaults(&conf);
+	cl_catalog_keep(none, r->arena);
+	*x = (struct st_recovery){.arena = r->arena,
+	    .client = st_node_new(r->world, &conf),
+	    .survivors = NEW_N(r->arena, struct st_survivor, 2),
+	    .n = 2,
+	    .groups = map_new(r->arena),
+	    .doubted = map_new(r->arena),
+	    .catalog = none};
+	for (uint32_t i = 0; i < 2; i++) {
+		x->survivors[i].client = x->client;
+		MUST(!engine_mem_open(r->world, r->arena, disks[i], NULL,
+		    &x->survivors[i].engine));
+		disks[i] = NULL;
+	}
+	MUST(!rc_replicas_load(x));
+	MUST(!rc_outcomes_settle(x));
+	st_recovery_close(x);
+	return x;
+}
+
+static void
+tails(struct rig *r)
+{
+	static const struct {
+		const char *terms;
+		uint32_t applied, kept;
+	} cases[][2] = {
+	    {{"1111", 1, 3}, {"11", 1, 1}},
+	    {{"11111", 1, 1}, {"112", 1, 2}}, /* a deposed leader */
+	    {{"111", 1, 0}, {"1222", 4, 0}},
+	    {{"122", 2, 1}, {"13", 1, 0}}, /* figure 8 of the Raft paper */
+	};
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		const struct rc_group *g;
+
+		for (uint32_t s = 0; s < 2; s++)
+			add_log(r, s, coordinator, cases[i][s].terms,
+			    cases[i][s].applied, NULL);
+		g = rc_group_find(load(r), 1, 0);
+		for (uint32_t s = 0; s < 2; s++)
+			CHECK(g->replicas[s]->n_tail == cases[i][s].kept);
+	}
+}
+
+/* A part is prepared. The coordinator's tail may have a Decide, and a third
+ * group's a Resolve. */
+static const struct st_recovery *
+settled(struct rig *r, uint8_t decided, uint8_t resolved, uint32_t parts)
+{
+	struct st_entry e = {.kind = ST_ENTRY_PREPARE,
+	    .txn = {coordinator, 1, 1},
+	    .decides = coordinator,
+	    .deadline = 100,
+	    .participants = &participant,
+	    .parts = &parts,
+	    .n_participants = 1};
+
+	add_log(r, 0, participant, "11", 1, &e);
+	e.kind = ST_ENTRY_DECIDE;
+	e.outcome = decided;
+	add_log(r, 1, coordinator, "111", 1, decided ? &e : NULL);
+	e.kind = ST_ENTRY_RESOLVE;
+	e.outcome = resolved;
+	if (resolved)
+		add_log(r, 1, (struct st_gid){1, 2, 1}, "11", 2, &e);
+	return load(r);
+}
+
+static void
+outcomes(struct rig *r)
+{
+	const struct st_recovery *x = settled(r, CL_COMMIT, 0, 1);
+
+	CHECK(x->committed == 1 && !x->n_doubts);
+	x = settled(r, CL_COMMIT, 0, 2);
+	CHECK(x->committed == 1 && x->n_doubts == 1);
+	x = settled(r, 0, CL_COMMIT, 1);
+	CHECK(x->committed == 1 && x->n_doubts == 1);
+	x = settled(r, CL_COMMIT, CL_ABORT, 1);
+	CHECK(x->aborted == 1 && !x->n_doubts);
+	x = settled(r, 0, 0, 1);
+	CHECK(x->aborted == 1 && x->n_doubts == 1);
+}
+
+static void
+saved_head(struct rig *r)
+{
+	const struct str golden = STR("\1\2\1\0\0\0\0\0\0");
+	struct buf b;
+
+	buf_init(&b, r->arena);
+	st_saved_head_put(&b, 258);
+	CHECK(str_eq(buf_view(&b), golden));
+	CHECK(st_saved_head_get(golden) == 258);
+	CHECK(!st_saved_head_get(str_of(golden.p, 8)));
+	CHECK(!st_saved_head_get(STR("\2\2\1\0\0\0\0\0\0")));
+}
+
+static void
+on_rig(void (*body)(struct rig *r))
+{
+	struct rig r;
+
+	rig_start(&r, RIG_MEM);
+	rig_run(&r, body);
+	rig_stop(&r);
+}
+
+static void
+divergent_tails_are_cut(void)
+{
+	on_rig(tails);
+}
+
+static void
+any_group_can_prove_an_outcome(void)
+{
+	on_rig(outcomes);
+}
+
+static void
+the_saved_catalog_has_its_golden_head(void)
+{
+	on_rig(saved_head);
+}
+
+CU_MAIN("recover", {"divergent_tails_are_cut", divergent_tails_are_cut},
+    {"any_group_can_prove_an_outcome", any_group_can_prove_an_outcome},
+    {"the_saved_catalog_has_its_golden_head",
+	the_saved_catalog_has_its_golden_head})

@@ -1,14 +1,22 @@
 #include "cluster/backup/archive.h"
 
+#include "base/mutate.h"
 #include "cluster/backup/blocks_int.h"
 #include "cluster/backup/survey_int.h"
 #include "cluster/identity.h"
+
+/* The name of the next segment. Only the writer that has committed a segment's
+ * predecessor may leave out the term, so that name is unique too. */
+enum next_name { WITH_TERM, WITHOUT_TERM, USED_UP };
 
 struct cl_archive {
 	struct arena *arena; /* a root */
 	struct filestore *store;
 	struct cl_head head; /* as on disk, unless a write has failed */
 	uint32_t cap;
+	struct buf stored; /* HEAD as last read or written */
+	bool locked, claimed;
+	enum next_name next_name;
 };
 
 struct cl_segment {
@@ -33,6 +41,35 @@ add_chain(struct cl_archive *ar, const struct cl_chain *chain)
 	h->chains[h->n++] = *chain;
 }
 
+static struct err *
+write_head(struct cl_archive *ar, struct arena *a)
+{
+	const struct cl_file f = {ar->store, a, CL_HEAD_NAME};
+	struct str bytes = cl_head_encode(a, &ar->head);
+	struct err *e;
+
+	ASSERT(ar->head.term ? ar->claimed : ar->locked);
+	if (mutate("archive_head_replaced"))
+		return filestore_replace(ar->store, a, f.name, bytes);
+	e = cl_small_swap(
+	    &f, ar->stored.len ? buf_view(&ar->stored) : STR_NONE, bytes);
+	/* No writer removes HEAD. This repairs an operator's mistake. */
+	if (e && err_is(e, FILESTORE_MISSING))
+		e = cl_small_swap(&f, STR_NONE, bytes);
+	TRY(e);
+	ar->stored.len = 0;
+	buf_str(&ar->stored, bytes);
+	return NULL;
+}
+
+static bool
+is_draft(const char *name)
+{
+	const char *end = strrchr(name, '.');
+
+	return end && strcmp(end, FILESTORE_DRAFT) == 0;
+}
+
 /* HEAD is the first file of an archive. So bases without a HEAD are the rest of
  * a damaged archive, and must not be overwritten. */
 static struct err *
@@ -42,8 +79,9 @@ create_head(struct cl_archive *ar, struct arena *a)
 	size_t n;
 
 	TRY(filestore_list(ar->store, a, "", &names, &n));
-	for (size_t i = 0; i < n; i++)
-		if (strcmp(names[i], CL_HEAD_NAME FILESTORE_DRAFT) != 0)
+	/* If another writer has just created HEAD, the swap reports that. */
+	for (size_t i = 0; i < n && strcmp(names[i], CL_HEAD_NAME) != 0; i++)
+		if (!is_draft(names[i]))
 			return err_hint(
 			    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 				"directory \"%s\" is not empty and is not "
@@ -52,15 +90,19 @@ create_head(struct cl_archive *ar, struct arena *a)
 			    "It has no file " CL_HEAD_NAME
 			    ". A new archive needs "
 			    "a new or empty directory.");
-	return cl_head_write(ar->store, a, &ar->head);
+	return write_head(ar, a);
 }
 
 static struct err *
 load_head(struct cl_archive *ar, struct arena *a)
 {
+	struct err *unlocked = filestore_lock(ar->store, a);
 	struct cl_head found;
 	struct err *e = cl_head_read(ar->store, a, &found);
 
+	ar->locked = !unlocked;
+	if (unlocked && (e ? err_is(e, FILESTORE_MISSING) : !found.term))
+		return unlocked;
 	if (e)
 		return err_is(e, FILESTORE_MISSING) ? create_head(ar, a) : e;
 	if (memcmp(found.cluster, ar->head.cluster, sizeof found.cluster) != 0)
@@ -72,6 +114,11 @@ load_head(struct cl_archive *ar, struct arena *a)
 			cl_cluster_id_text(a, found.cluster)),
 		    "Use a new directory. A restored cluster has a new id, so "
 		    "it needs a new archive too.");
+	buf_str(&ar->stored, found.bytes);
+	ar->head.term = found.term;
+	ar->head.writer = found.writer;
+	ar->head.last_base = found.last_base;
+	ar->head.locked = found.locked;
 	for (uint32_t i = 0; i < found.n; i++)
 		add_chain(ar, &found.chains[i]);
 	return NULL;
@@ -86,11 +133,11 @@ cl_archive_open(struct filestore *s, struct arena *a, const uint8_t cluster[16],
 	struct err *e;
 
 	*out = NULL;
-	TRY(filestore_lock(s, a));
 	own = arena_new(NULL, "archive");
 	ar = NEW(own, struct cl_archive);
 	ar->arena = own;
 	ar->store = s;
+	buf_init(&ar->stored, own);
 	memcpy(ar->head.cluster, cluster, sizeof ar->head.cluster);
 	e = load_head(ar, a);
 	if (e)
@@ -100,12 +147,40 @@ cl_archive_open(struct filestore *s, struct arena *a, const uint8_t cluster[16],
 	return e;
 }
 
+uint64_t
+cl_archive_writer(const struct cl_archive *ar)
+{
+	return ar->head.writer;
+}
+
+bool
+cl_archive_has_writers_lock(const struct cl_archive *ar)
+{
+	return ar->locked && ar->head.locked &&
+	       !filestore_is_remote(filestore_path(ar->store));
+}
+
+struct err *
+cl_archive_claim(struct cl_archive *ar, struct arena *a, uint64_t writer)
+{
+	ASSERT(writer);
+	if (!ar->head.term)
+		ar->head.last_base = cl_archive_state(ar).base;
+	ar->head.term++;
+	ar->head.writer = writer;
+	ar->head.locked = ar->locked;
+	ar->claimed = true;
+	ar->next_name = WITH_TERM;
+	return write_head(ar, a);
+}
+
 void
 cl_archive_free(struct cl_archive *ar)
 {
 	if (!ar)
 		return;
-	filestore_unlock(ar->store);
+	if (ar->locked)
+		filestore_unlock(ar->store);
 	arena_free(ar->arena);
 }
 
@@ -120,27 +195,34 @@ cl_archive_state(const struct cl_archive *ar)
 	    c->until, c->base_stored, c->chain_stored};
 }
 
-/* One listing is cheaper than a look at each of many small files. */
+/* One listing is cheaper than a look at each of many small files. Removes the
+ * uncommitted files among them, which could hide the loss of a committed one.
+ */
 static struct err *
 check_segments(struct filestore *s, struct arena *a, const struct cl_chain *c)
 {
-	const char *folder = cl_base_folder(a, c->base), **names;
-	struct arena *scratch = arena_new(a, "name");
-	size_t n, at = 0;
+	struct cl_segment_id last = {0}, id;
+	const char **names;
 	uint64_t size;
+	size_t n;
 
-	TRY(filestore_list(s, a, folder, &names, &n));
-	for (uint64_t number = 1; number <= c->segments; number++) {
-		const char *path = cl_segment_name(scratch, c->base, number);
-		const char *name = path + strlen(folder) + 1;
-
-		while (at < n && strcmp(names[at], name) < 0)
-			at++;
-		if (at == n || strcmp(names[at], name) != 0)
-			TRY(filestore_size(s, a, path, &size));
-		arena_reset(scratch);
+	TRY(filestore_list(s, a, cl_base_folder(a, c->base), &names, &n));
+	for (size_t i = 0; i < n; i++) {
+		if (!cl_segment_name_parse(names[i], &id.number, &id.term))
+			continue;
+		if (id.number > last.number + 1 || id.number > c->segments)
+			break;
+		if (id.number == last.number && id.term != last.term)
+			(void)filestore_remove(s, a,
+			    cl_segment_name(a, c->base, id.number,
+				id.term < last.term ? id.term : last.term));
+		if (id.number > last.number || id.term > last.term)
+			last = id;
 	}
-	return NULL;
+	if (last.number == c->segments)
+		return NULL;
+	return filestore_size(
+	    s, a, cl_segment_name(a, c->base, last.number + 1, 0), &size);
 }
 
 struct err *
@@ -161,20 +243,56 @@ cl_archive_check(const struct cl_archive *ar, struct arena *a)
 
 /* ---- bases ---- */
 
-/* Removes the files of a base that HEAD does not name. */
-static struct err *
-clear_base(struct cl_archive *ar, struct arena *a, uint32_t base)
+static bool
+has_base(const struct cl_head *h, uint64_t base)
 {
-	const char *folder = cl_base_folder(a, base), **names;
-	size_t n;
-	struct err *e = filestore_list(ar->store, a, folder, &names, &n);
+	for (uint32_t i = 0; i < h->n; i++)
+		if (h->chains[i].base == base)
+			return true;
+	return false;
+}
 
-	if (e)
-		return err_is(e, FILESTORE_MISSING) ? NULL : e;
-	for (size_t i = 0; i < n; i++)
-		TRY(filestore_remove(
-		    ar->store, a, arena_printf(a, "%s/%s", folder, names[i])));
-	return filestore_remove(ar->store, a, folder);
+/* Removes the bases up to number `last` that HEAD does not name. Their numbers
+ * are never reserved again, so a late removal is harmless. */
+static struct err *
+remove_unnamed(struct cl_archive *ar, struct arena *a, uint32_t last)
+{
+	struct err *first = NULL, *e;
+	const char **names;
+	uint64_t base;
+	size_t n;
+
+	TRY(filestore_list(ar->store, a, "", &names, &n));
+	for (size_t i = 0; i < n; i++) {
+		if (!str_has_prefix(str_c(names[i]), STR("base-")) ||
+		    !str_u64(str_c(names[i] + strlen("base-")), &base) ||
+		    (base > last && !mutate("archive_removes_later_bases")) ||
+		    has_base(&ar->head, base))
+			continue;
+		e = filestore_remove_folder(
+		    ar->store, a, cl_base_folder(a, (uint32_t)base));
+		first = first ? first : e;
+	}
+	return first;
+}
+
+/* Sets head.last_base to the number of a new base, and makes room for it. */
+static struct err *
+reserve_base(struct cl_archive *ar, struct arena *a)
+{
+	struct cl_head *h = &ar->head;
+
+	if (!h->term || mutate("archive_base_name_reused"))
+		h->last_base = cl_archive_state(ar).base;
+	if (h->last_base > cl_archive_state(ar).base)
+		(void)filestore_abort_uploads(
+		    ar->store, a, cl_base_folder(a, h->last_base));
+	h->last_base++;
+	if (h->term)
+		TRY(write_head(ar, a));
+	/* Files that cannot be removed must not stop the archive. */
+	(void)remove_unnamed(ar, a, h->last_base);
+	return NULL;
 }
 
 static void
@@ -190,24 +308,15 @@ struct err *
 cl_archive_prune(struct cl_archive *ar, struct arena *a, cl_stamp keep_from)
 {
 	struct cl_head *h = &ar->head;
-	const char **names;
 	uint32_t old = 0;
-	uint64_t base;
-	size_t n;
 
 	while (old + 1 < h->n && h->chains[old + 1].from <= keep_from)
 		old++;
 	if (!old)
 		return NULL;
 	forget_oldest(h, old);
-	TRY(cl_head_write(ar->store, a, h));
-	TRY(filestore_list(ar->store, a, "", &names, &n));
-	for (size_t i = 0; i < n; i++)
-		if (str_has_prefix(str_c(names[i]), STR("base-")) &&
-		    str_u64(str_c(names[i] + strlen("base-")), &base) &&
-		    base < h->chains[0].base)
-			TRY(clear_base(ar, a, (uint32_t)base));
-	return NULL;
+	TRY(write_head(ar, a));
+	return remove_unnamed(ar, a, newest(ar)->base);
 }
 
 struct err *
@@ -230,8 +339,8 @@ cl_archive_base(struct cl_archive *ar, struct arena *a,
 				    "archive \"%s\" has %u base backups",
 				    filestore_path(ar->store), CL_BASES_MAX),
 		    "Delete the directories of the oldest ones.");
-	TRY(clear_base(ar, a, state.base + 1));
-	*out = cl_backup_new(ar->store, state.base + 1, source);
+	TRY(reserve_base(ar, a));
+	*out = cl_backup_new(ar->store, ar->head.last_base, source);
 	return NULL;
 }
 
@@ -243,9 +352,10 @@ cl_archive_base_finish(struct cl_archive *ar, struct arena *a,
 
 	TRY(cl_backup_finish(b, a, totals));
 	chain = cl_backup_chain(b);
-	ASSERT(chain.base == cl_archive_state(ar).base + 1);
+	ASSERT(chain.base == ar->head.last_base);
+	ar->next_name = WITHOUT_TERM;
 	add_chain(ar, &chain);
-	return cl_head_write(ar->store, a, &ar->head);
+	return write_head(ar, a);
 }
 
 /* ---- segments ---- */
@@ -261,7 +371,6 @@ cl_segment_begin(struct cl_archive *ar, cl_stamp to)
 	s->archive = ar;
 	s->file = (struct cl_rows_writer){.store = ar->store,
 	    .arena = own,
-	    .name = cl_segment_name(own, chain->base, chain->segments + 1),
 	    .limits = {CL_FILE_SEGMENT, chain->until, to},
 	    .trailer = {.base = chain->manifest,
 		.number = chain->segments + 1,
@@ -271,10 +380,27 @@ cl_segment_begin(struct cl_archive *ar, cl_stamp to)
 	return s;
 }
 
+static struct err *
+name_segment(struct cl_segment *s, struct arena *a)
+{
+	struct cl_archive *ar = s->archive;
+	bool reuses = !ar->head.term || mutate("archive_segment_name_reused");
+
+	if (s->file.name)
+		return NULL;
+	if (!reuses && ar->next_name == USED_UP)
+		TRY(cl_archive_claim(ar, a, ar->head.writer));
+	s->file.name = cl_segment_name(s->file.arena, newest(ar)->base,
+	    s->file.trailer.number,
+	    !reuses && ar->next_name == WITH_TERM ? ar->head.term : 0);
+	return reuses ? filestore_remove(ar->store, a, s->file.name) : NULL;
+}
+
 struct err *
 cl_segment_add(
     struct cl_segment *s, struct arena *a, struct str key, struct str value)
 {
+	TRY(name_segment(s, a));
 	return cl_rows_write(&s->file, a, key, value);
 }
 
@@ -290,7 +416,9 @@ cl_segment_finish(struct cl_segment *s, struct arena *a, cl_stamp exact_from,
 	if (exact_from > t->from + 1)
 		t->exact_from = exact_from < t->to ? exact_from : t->to;
 	if (t->rows || t->exact_from) {
+		TRY(name_segment(s, a));
 		TRY(cl_rows_finish(&s->file, a));
+		ar->next_name = WITHOUT_TERM;
 		chain->segments = t->number;
 		chain->last = t->checksum;
 		chain->chain_stored += s->file.size;
@@ -302,7 +430,7 @@ cl_segment_finish(struct cl_segment *s, struct arena *a, cl_stamp exact_from,
 		*totals = (struct cl_backup_totals){0};
 		cl_rows_count(&s->file, totals);
 	}
-	return cl_head_write(ar->store, a, &ar->head);
+	return write_head(ar, a);
 }
 
 void
@@ -310,6 +438,9 @@ cl_segment_free(struct cl_segment *s)
 {
 	if (!s)
 		return;
+	if (!s->keep && s->file.created &&
+	    !mutate("archive_discarded_name_reused"))
+		s->archive->next_name = USED_UP;
 	if (!s->keep)
 		cl_rows_discard(&s->file);
 	arena_free(s->file.arena);

@@ -2,9 +2,12 @@
  * of segments with the row versions written since (cluster/README.md).
  *
  * The file HEAD is the commit point: a base or segment that it does not name is
- * no part of the archive, and the next writer overwrites it.  The rules of
- * backup.h for blocking, memory and errors apply.  After an error, free the
- * archive and open it again. */
+ * no part of the archive. HEAD changes only by compare-and-swap, so a writer
+ * that has been replaced gets FILESTORE_CHANGED. After cl_archive_claim no file
+ * name is used twice, so its other requests touch nothing that HEAD names.
+ *
+ * The rules of backup.h for blocking, memory and errors apply.  After an error,
+ * free the archive and open it again. */
 #ifndef CLUSTER_BACKUP_ARCHIVE_H
 #define CLUSTER_BACKUP_ARCHIVE_H
 
@@ -23,11 +26,21 @@ struct cl_archive_state {
 	uint64_t base_stored, chain_stored;
 };
 
-/* Opens an archive or an empty store, and locks it until cl_archive_free.
- * 55006: it is locked. 55000: it holds other files or another cluster's
- * archive. XX001: HEAD is damaged. */
+/* Opens an archive or an empty store, and takes the store's lock, if it is
+ * free, until cl_archive_free. An archive that was never claimed can then be
+ * written in format 1. 55006: such an archive is locked. 55000: the store holds
+ * other files or another cluster's archive. XX001: HEAD is damaged. */
 struct err *cl_archive_open(struct filestore *s, struct arena *a,
     const uint8_t cluster[16], struct cl_archive **out);
+/* Returns the writer of the last claim, or 0. Does not block. */
+uint64_t cl_archive_writer(const struct cl_archive *ar);
+/* Whether both that writer and this process have got the lock. If the file
+ * system shares locks, another writer has thus ended. Does not block. */
+bool cl_archive_has_writers_lock(const struct cl_archive *ar);
+/* Starts a new term for `writer`, which is not 0, and so fences all earlier
+ * writers. Converts HEAD to format 2. */
+struct err *cl_archive_claim(
+    struct cl_archive *ar, struct arena *a, uint64_t writer);
 /* The caller frees an open base or segment first. */
 void cl_archive_free(struct cl_archive *ar);
 /* Does not block. */

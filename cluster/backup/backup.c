@@ -1,5 +1,6 @@
 #include "cluster/backup/backup.h"
 
+#include "base/mutate.h"
 #include "cluster/backup/blocks_int.h"
 #include "cluster/key.h"
 
@@ -17,6 +18,7 @@ struct cl_backup {
 	uint32_t base; /* 0: a plain backup, which holds the lock */
 	struct cl_manifest manifest;
 	bool finished;
+	bool in_doubt; /* the manifest may still reach the store */
 	uint32_t n;
 	struct cl_backup_stream *streams[CL_BACKUP_STREAMS_MAX];
 };
@@ -44,7 +46,7 @@ cl_backup_begin(struct filestore *s, struct arena *a,
 	size_t n;
 
 	*out = NULL;
-	TRY(filestore_lock(s, a));
+	TRY(filestore_reserve(s, a));
 	e = filestore_list(s, a, "", &names, &n);
 	if (!e && n)
 		e = err_hint(
@@ -72,7 +74,8 @@ cl_backup_stream(struct cl_backup *b)
 
 		s->files[i] = (struct cl_rows_writer){.store = b->store,
 		    .arena = own,
-		    .name = cl_rows_name(own, b->base, kind, b->n),
+		    .name = cl_rows_name(
+			own, b->base, kind, b->n, b->manifest.source.tag),
 		    .limits = {kind, 0, b->manifest.source.stamp}};
 	}
 	b->streams[b->n++] = s;
@@ -128,6 +131,7 @@ cl_backup_finish(
 {
 	struct cl_manifest *m = &b->manifest;
 	struct cl_backup_totals sum = {0};
+	struct err *e;
 
 	ASSERT(!m->files);
 	m->files = NEW_N(
@@ -145,7 +149,13 @@ cl_backup_finish(
 			    (struct cl_manifest_file){w->limits.kind, stream,
 				w->size, w->trailer.checksum};
 		}
-	TRY(cl_manifest_write(b->store, a, b->base, m));
+	e = cl_manifest_write(b->store, a, b->base, m);
+	b->in_doubt = e && m->source.tag && !err_is(e, FILESTORE_CHANGED) &&
+		      !mutate("backup_in_doubt_removed");
+	if (b->in_doubt && !e->detail)
+		err_detail(e, "The files remain. The backup is complete "
+			      "if " CL_MANIFEST_NAME " appears among them.");
+	TRY(e);
 	b->finished = true;
 	if (totals)
 		*totals = sum;
@@ -173,7 +183,7 @@ cl_backup_chain(const struct cl_backup *b)
 static void
 remove_files(struct cl_backup *b)
 {
-	if (b->manifest.files)
+	if (b->manifest.files && !b->manifest.source.tag)
 		(void)filestore_remove(
 		    b->store, b->arena, cl_manifest_name(b->arena, b->base));
 	for (uint32_t stream = 0; stream < b->n; stream++)
@@ -189,7 +199,7 @@ cl_backup_free(struct cl_backup *b)
 {
 	if (!b)
 		return;
-	if (!b->finished)
+	if (!b->finished && !b->in_doubt)
 		remove_files(b);
 	for (uint32_t i = 0; i < b->n; i++)
 		arena_free(b->streams[i]->arena);

@@ -1,7 +1,7 @@
 /* Writing a backup: all rows of a cluster as of one stamp (cluster/README.md).
  *
  * Functions block unless their comment says otherwise, so a fiber calls them
- * through fiber_compute.  Writers own their memory; `a` is only for errors.
+ * through filestore_offload.  Writers own their memory; `a` is only for errors.
  * After an error the only valid call is the one that frees the writer. */
 #ifndef CLUSTER_BACKUP_BACKUP_H
 #define CLUSTER_BACKUP_BACKUP_H
@@ -14,6 +14,10 @@ struct cl_backup_source {
 	uint8_t cluster[16];
 	uint32_t level; /* feature level */
 	cl_stamp stamp;
+	/* Unless it is 0, a random number that is part of the file names, so
+	 * that late requests of another backup to the same address miss these
+	 * files. */
+	uint64_t tag;
 };
 
 struct cl_backup_totals {

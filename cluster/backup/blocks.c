@@ -73,7 +73,6 @@ create(struct cl_rows_writer *w, struct arena *a)
 
 	if (w->created)
 		return NULL;
-	TRY(filestore_remove(w->store, a, w->name));
 	e = filestore_create(w->store, w->arena, w->name, &w->file);
 	if (e)
 		return err_copy(a, e);
@@ -87,7 +86,7 @@ create(struct cl_rows_writer *w, struct arena *a)
 	    w->compressor, ZSTD_c_literalCompressionMode, ZSTD_ps_enable);
 	arena_cleanup(w->arena, free_compressor_ev, w->compressor);
 	buf_init(&w->packed, w->arena);
-	cl_header_put(&w->packed, w->limits.kind);
+	cl_header_put(&w->packed, w->limits.kind, 1);
 	return append(w, a);
 }
 
@@ -229,8 +228,9 @@ cl_rows_open_listed(struct cl_rows_reader *r, uint32_t base,
 	struct arena *names = arena_new(r->file.arena, "name");
 
 	r->limits = (struct cl_row_limits){listed->kind, 0, m->source.stamp};
-	TRY(open_file(
-	    r, names, cl_rows_name(names, base, listed->kind, listed->stream)));
+	TRY(open_file(r, names,
+	    cl_rows_name(
+		names, base, listed->kind, listed->stream, m->source.tag)));
 	if (r->trailer.checksum != listed->checksum)
 		return cl_file_damaged(
 		    &r->file, "it is not the file that the manifest lists");
@@ -238,6 +238,46 @@ cl_rows_open_listed(struct cl_rows_reader *r, uint32_t base,
 		   ? NULL
 		   : cl_file_damaged(
 			 &r->file, "its size differs from the manifest");
+}
+
+static struct err *
+list_terms(struct cl_rows_reader *r, uint32_t base)
+{
+	struct arena *a = r->file.arena, *scratch = arena_new(a, "names");
+	struct cl_segment_id id;
+	const char **names;
+	size_t n;
+
+	r->n_ids = r->next_id = 0;
+	TRY(filestore_list(
+	    r->file.store, scratch, cl_base_folder(scratch, base), &names, &n));
+	for (size_t i = 0; i < n; i++) {
+		if (!cl_segment_name_parse(names[i], &id.number, &id.term) ||
+		    !id.term)
+			continue;
+		r->ids =
+		    arena_more(a, r->ids, r->n_ids, &r->cap_ids, sizeof id);
+		r->ids[r->n_ids++] = id;
+	}
+	arena_free(scratch);
+	return NULL;
+}
+
+/* Of several files with one number, the one with the highest term is committed:
+ * every later term starts behind it. Numbers must be asked for in order. */
+static uint64_t
+term_of(struct cl_rows_reader *r, uint64_t number)
+{
+	uint64_t term = 0;
+
+	for (; r->next_id < r->n_ids && r->ids[r->next_id].number <= number;
+	     r->next_id++) {
+		const struct cl_segment_id *id = &r->ids[r->next_id];
+
+		if (id->number == number && id->term > term)
+			term = id->term;
+	}
+	return term;
 }
 
 struct err *
@@ -250,8 +290,11 @@ cl_rows_open_segment(
 	cl_stamp start = next ? t->to : chain->from;
 	struct arena *names = arena_new(r->file.arena, "name");
 
+	if (!next)
+		TRY(list_terms(r, chain->base));
 	r->limits.kind = CL_FILE_SEGMENT;
-	TRY(open_file(r, names, cl_segment_name(names, chain->base, number)));
+	TRY(open_file(r, names,
+	    cl_segment_name(names, chain->base, number, term_of(r, number))));
 	r->limits.after = t->from;
 	r->limits.upto = t->to;
 	if (t->base != chain->manifest)

@@ -12,7 +12,7 @@ struct cl_row_limits {
 };
 
 /* The caller sets the first four fields and zeroes the rest. The file is
- * created with its first block, and replaces one of the same name. */
+ * created with its first block, and must not exist. */
 struct cl_rows_writer {
 	struct filestore *store;
 	struct arena *arena;
@@ -35,10 +35,14 @@ struct err *cl_rows_finish(struct cl_rows_writer *w, struct arena *a);
 void cl_rows_discard(struct cl_rows_writer *w);
 void cl_rows_count(const struct cl_rows_writer *w, struct cl_backup_totals *t);
 
+struct cl_segment_id {
+	uint64_t number, term;
+};
+
 /* Reads one file after another with the same buffers. */
 struct cl_rows_reader {
 	struct cl_file file;
-	char name[64];
+	char name[80];
 	struct cl_row_limits limits;
 	struct cl_trailer trailer;
 	uint64_t size, offset;
@@ -46,6 +50,9 @@ struct cl_rows_reader {
 	struct cur block;
 	struct buf raw, packed;
 	void *decompressor;
+	/* The chain's segment files that have a term, by number. */
+	struct cl_segment_id *ids;
+	uint32_t n_ids, cap_ids, next_id;
 };
 
 void cl_rows_reader_init(

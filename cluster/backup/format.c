@@ -2,9 +2,11 @@
 #include <inttypes.h>
 #include <xxhash.h>
 
+#include "base/mutate.h"
 #include "cluster/backup/format_int.h"
 
 #define MAGIC          "skaidbBK"
+#define SEGMENT        "segment-"
 #define SMALL_FILE_MAX (1u << 20)
 
 /* ---- names ---- */
@@ -29,18 +31,35 @@ cl_manifest_name(struct arena *a, uint32_t base)
 }
 
 const char *
-cl_rows_name(
-    struct arena *a, uint32_t base, enum cl_file_kind kind, uint32_t stream)
+cl_rows_name(struct arena *a, uint32_t base, enum cl_file_kind kind,
+    uint32_t stream, uint64_t tag)
 {
 	return in_base(a, base,
-	    arena_printf(a, "%s-%02u",
-		kind == CL_FILE_CATALOG ? "catalog" : "rows", stream));
+	    arena_printf(a, "%s-%02u%s",
+		kind == CL_FILE_CATALOG ? "catalog" : "rows", stream,
+		tag ? arena_printf(a, ".%016" PRIx64, tag) : ""));
 }
 
 const char *
-cl_segment_name(struct arena *a, uint32_t base, uint64_t number)
+cl_segment_name(struct arena *a, uint32_t base, uint64_t number, uint64_t term)
 {
-	return in_base(a, base, arena_printf(a, "segment-%010" PRIu64, number));
+	return in_base(a, base,
+	    arena_printf(a, SEGMENT "%010" PRIu64 "%s", number,
+		term ? arena_printf(a, ".%" PRIu64, term) : ""));
+}
+
+bool
+cl_segment_name_parse(const char *name, uint64_t *number, uint64_t *term)
+{
+	size_t digits;
+
+	if (!str_has_prefix(str_c(name), STR(SEGMENT)))
+		return false;
+	name += strlen(SEGMENT);
+	digits = strcspn(name, ".");
+	*term = 0;
+	return digits == 10 && str_u64(str_of(name, digits), number) &&
+	       (!name[digits] || str_u64(str_c(name + digits + 1), term));
 }
 
 /* ---- headers and trailers ---- */
@@ -54,10 +73,10 @@ cl_file_damaged(const struct cl_file *f, const char *reason)
 }
 
 void
-cl_header_put(struct buf *b, enum cl_file_kind kind)
+cl_header_put(struct buf *b, enum cl_file_kind kind, uint16_t format)
 {
 	buf_str(b, STR(MAGIC));
-	buf_le16(b, CL_BACKUP_FORMAT);
+	buf_le16(b, format);
 	buf_le16(b, (uint16_t)kind);
 }
 
@@ -68,17 +87,17 @@ cl_header_check(
 	struct cur c = cur_of(bytes);
 	struct str magic = cur_bytes(&c, sizeof MAGIC - 1);
 	unsigned format = cur_le16(&c), found = cur_le16(&c);
+	unsigned newest = kind <= CL_FILE_HEAD ? CL_BACKUP_FORMAT : 1;
 
 	if (!cur_ok(&c))
 		return cl_file_damaged(f, "it is truncated");
 	if (!str_eq(magic, STR(MAGIC)) || !format)
 		return cl_file_damaged(f, "it has no valid header");
-	if (format > CL_BACKUP_FORMAT)
+	if (format > newest)
 		return ERR(f->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "backup file \"%s/%s\" has format %u, but this release "
-		    "reads only format %u",
-		    filestore_path(f->store), f->name, format,
-		    CL_BACKUP_FORMAT);
+		    "reads only up to format %u",
+		    filestore_path(f->store), f->name, format, newest);
 	return found == (unsigned)kind
 		   ? NULL
 		   : cl_file_damaged(f, "its content does not match its name");
@@ -136,28 +155,43 @@ cl_trailer_get(struct str bytes, struct cl_trailer *t)
 
 /* ---- small files ---- */
 
-/* One read, because HEAD may be replaced between two. */
-static struct err *
-read_small(const struct cl_file *f, enum cl_file_kind kind, struct cur *body,
-    uint64_t *sum)
+struct err *
+cl_small_read(
+    const struct cl_file *f, enum cl_file_kind kind, struct cl_small *out)
 {
-	uint64_t size;
-	size_t room, got;
-	void *bytes;
-
-	TRY(filestore_size(f->store, f->arena, f->name, &size));
-	room = size < SMALL_FILE_MAX ? size + 4096 : SMALL_FILE_MAX;
-	bytes = arena_alloc_raw(f->arena, room);
-	TRY(filestore_read(f->store, f->arena, f->name, 0, bytes, room, &got));
-	TRY(cl_header_check(f, str_of(bytes, got), kind));
-	if (!unseal(str_of(bytes, got), body, sum))
+	TRY(filestore_load(
+	    f->store, f->arena, f->name, SMALL_FILE_MAX, &out->bytes));
+	TRY(cl_header_check(f, out->bytes, kind));
+	if (!unseal(out->bytes, &out->body, &out->checksum))
 		return cl_file_damaged(f, "it is truncated or damaged");
-	(void)cur_bytes(body, CL_FILE_HEADER);
+	(void)cur_bytes(&out->body, sizeof MAGIC - 1);
+	out->format = cur_le16(&out->body);
+	(void)cur_le16(&out->body);
 	return NULL;
 }
 
-static void
-get_cluster(struct cur *c, uint8_t out[16])
+uint64_t
+cl_small_seal(struct buf *b)
+{
+	return seal(b, 0);
+}
+
+struct err *
+cl_small_swap(const struct cl_file *f, struct str expected, struct str bytes)
+{
+	struct err *e =
+	    filestore_swap(f->store, f->arena, f->name, expected, bytes);
+	struct str found;
+
+	if (!e || !err_is(e, FILESTORE_CHANGED))
+		return e;
+	TRY(filestore_load(
+	    f->store, f->arena, f->name, SMALL_FILE_MAX, &found));
+	return str_eq(found, bytes) ? NULL : e;
+}
+
+void
+cl_small_cluster(struct cur *c, uint8_t out[16])
 {
 	struct str id = cur_bytes(c, 16);
 
@@ -169,10 +203,13 @@ struct err *
 cl_manifest_write(
     struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m)
 {
+	const struct cl_file f = {s, a, cl_manifest_name(a, base)};
 	struct buf b;
 
 	buf_init(&b, a);
-	cl_header_put(&b, CL_FILE_MANIFEST);
+	cl_header_put(&b, CL_FILE_MANIFEST, m->source.tag ? 2 : 1);
+	if (m->source.tag)
+		buf_le64(&b, m->source.tag);
 	buf_put(&b, m->source.cluster, sizeof m->source.cluster);
 	buf_le32(&b, m->source.level);
 	buf_le64(&b, m->source.stamp);
@@ -184,7 +221,14 @@ cl_manifest_write(
 		buf_le64(&b, m->files[i].checksum);
 	}
 	m->checksum = seal(&b, 0);
-	return filestore_replace(s, a, cl_manifest_name(a, base), buf_view(&b));
+	if (m->source.tag && !mutate("backup_manifest_replaced")) {
+		struct err *e = cl_small_swap(&f, STR_NONE, buf_view(&b));
+
+		/* Without conditional writes, the reservation must suffice. */
+		if (!e || !err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED))
+			return e;
+	}
+	return filestore_replace(s, a, f.name, buf_view(&b));
 }
 
 static bool
@@ -192,7 +236,7 @@ get_manifest(struct cur *c, struct arena *a, struct cl_manifest *m)
 {
 	unsigned last = 0;
 
-	get_cluster(c, m->source.cluster);
+	cl_small_cluster(c, m->source.cluster);
 	m->source.level = cur_le32(c);
 	m->source.stamp = cur_le64(c);
 	m->n = cur_le32(c);
@@ -220,20 +264,29 @@ cl_manifest_read(
     struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m)
 {
 	const struct cl_file f = {s, a, cl_manifest_name(a, base)};
-	struct cur c;
+	struct cl_small file;
 
-	TRY(read_small(&f, CL_FILE_MANIFEST, &c, &m->checksum));
-	return get_manifest(&c, a, m) ? NULL
-				      : cl_file_damaged(&f, "it is malformed");
+	TRY(cl_small_read(&f, CL_FILE_MANIFEST, &file));
+	m->checksum = file.checksum;
+	m->source.tag = file.format > 1 ? cur_le64(&file.body) : 0;
+	return get_manifest(&file.body, a, m)
+		   ? NULL
+		   : cl_file_damaged(&f, "it is malformed");
 }
 
-struct err *
-cl_head_write(struct filestore *s, struct arena *a, const struct cl_head *h)
+struct str
+cl_head_encode(struct arena *a, const struct cl_head *h)
 {
 	struct buf b;
 
 	buf_init(&b, a);
-	cl_header_put(&b, CL_FILE_HEAD);
+	cl_header_put(&b, CL_FILE_HEAD, h->term ? 2 : 1);
+	if (h->term) {
+		buf_le64(&b, h->term);
+		buf_le64(&b, h->writer);
+		buf_le32(&b, h->last_base);
+		buf_u8(&b, h->locked);
+	}
 	buf_put(&b, h->cluster, sizeof h->cluster);
 	buf_le32(&b, h->n);
 	for (uint32_t i = 0; i < h->n; i++) {
@@ -249,7 +302,18 @@ cl_head_write(struct filestore *s, struct arena *a, const struct cl_head *h)
 		buf_le64(&b, chain->chain_stored);
 	}
 	(void)seal(&b, 0);
-	return filestore_replace(s, a, CL_HEAD_NAME, buf_view(&b));
+	return buf_view(&b);
+}
+
+static bool
+get_writer(struct cur *c, struct cl_head *h)
+{
+	h->term = cur_le64(c);
+	h->writer = cur_le64(c);
+	h->last_base = cur_le32(c);
+	h->locked = cur_u8(c) != 0;
+	return h->term && h->term <= INT64_MAX && h->writer &&
+	       h->last_base <= INT32_MAX;
 }
 
 static bool
@@ -257,7 +321,7 @@ get_head(struct cur *c, struct arena *a, struct cl_head *h)
 {
 	struct cl_chain before = {0};
 
-	get_cluster(c, h->cluster);
+	cl_small_cluster(c, h->cluster);
 	h->n = cur_le32(c);
 	if (h->n > CL_BASES_MAX || h->n > c->left)
 		return false;
@@ -279,19 +343,21 @@ get_head(struct cur *c, struct arena *a, struct cl_head *h)
 			return false;
 		before = *chain;
 	}
-	return cur_done(c);
+	return cur_done(c) && (!h->term || before.base <= h->last_base);
 }
 
 struct err *
 cl_head_read(struct filestore *s, struct arena *a, struct cl_head *h)
 {
 	const struct cl_file f = {s, a, CL_HEAD_NAME};
-	uint64_t sum;
-	struct cur c;
+	struct cl_small file;
 
-	TRY(read_small(&f, CL_FILE_HEAD, &c, &sum));
-	return get_head(&c, a, h) ? NULL
-				  : cl_file_damaged(&f, "it is malformed");
+	TRY(cl_small_read(&f, CL_FILE_HEAD, &file));
+	*h = (struct cl_head){.bytes = file.bytes};
+	return (file.format == 1 || get_writer(&file.body, h)) &&
+		       get_head(&file.body, a, h)
+		   ? NULL
+		   : cl_file_damaged(&f, "it is malformed");
 }
 
 struct err *

@@ -5,7 +5,9 @@
 #include "base/buf.h"
 #include "cluster/backup/backup.h"
 
-#define CL_BACKUP_FORMAT 1u
+/* Format 2 adds fields to manifests and HEAD. A file without them has format 1.
+ */
+#define CL_BACKUP_FORMAT 2u
 #define CL_FILE_HEADER   12u
 #define CL_FILE_TRAILER  80u
 #define CL_BASES_MAX     10000u
@@ -18,7 +20,8 @@ enum cl_file_kind { /* numbers are on disk */
 	CL_FILE_HEAD = 2,
 	CL_FILE_CATALOG = 3,
 	CL_FILE_ROWS = 4,
-	CL_FILE_SEGMENT = 5
+	CL_FILE_SEGMENT = 5,
+	CL_FILE_SCHEDULE = 6
 };
 
 /* The end of a file of rows. The fields from `base` to `exact_from` are zero
@@ -60,15 +63,26 @@ struct cl_head {
 	uint8_t cluster[16];
 	uint32_t n;
 	struct cl_chain *chains; /* by base */
+	/* Zero in format 1, which relies on the store's lock. */
+	uint64_t term;
+	uint64_t writer;
+	uint32_t last_base; /* the highest number that a writer has reserved */
+	bool locked;        /* the writer holds the store's lock */
+
+	struct str bytes; /* of the file */
 };
 
 /* ---- names ---- */
 
 const char *cl_base_folder(struct arena *a, uint32_t base);
 const char *cl_manifest_name(struct arena *a, uint32_t base);
-const char *cl_rows_name(
-    struct arena *a, uint32_t base, enum cl_file_kind kind, uint32_t stream);
-const char *cl_segment_name(struct arena *a, uint32_t base, uint64_t number);
+/* A tag or a term of 0 is left out of the name. */
+const char *cl_rows_name(struct arena *a, uint32_t base, enum cl_file_kind kind,
+    uint32_t stream, uint64_t tag);
+const char *cl_segment_name(
+    struct arena *a, uint32_t base, uint64_t number, uint64_t term);
+/* Parses the name of a segment without its folder. */
+bool cl_segment_name_parse(const char *name, uint64_t *number, uint64_t *term);
 
 /* ---- bytes ---- */
 
@@ -82,19 +96,36 @@ struct cl_file {
 /* Returns XX001 with the file's name and the reason. */
 struct err *cl_file_damaged(const struct cl_file *f, const char *reason);
 
-void cl_header_put(struct buf *b, enum cl_file_kind kind);
+void cl_header_put(struct buf *b, enum cl_file_kind kind, uint16_t format);
 struct err *cl_header_check(
     const struct cl_file *f, struct str bytes, enum cl_file_kind kind);
 /* Both also set the `checksum` field. */
 void cl_trailer_put(struct buf *b, struct cl_trailer *t);
 bool cl_trailer_get(struct str bytes, struct cl_trailer *t);
 
+/* A file that is read and replaced as a whole. */
+struct cl_small {
+	struct str bytes;
+	unsigned format;
+	struct cur body; /* between the header and the checksum */
+	uint64_t checksum;
+};
+
+struct err *cl_small_read(
+    const struct cl_file *f, enum cl_file_kind kind, struct cl_small *out);
+/* Appends the checksum to a header and a body, and returns it. */
+uint64_t cl_small_seal(struct buf *b);
+/* As filestore_swap, but also succeeds if the file already holds `bytes`, as it
+ * does when the store has repeated the request. */
+struct err *cl_small_swap(
+    const struct cl_file *f, struct str expected, struct str bytes);
+void cl_small_cluster(struct cur *c, uint8_t out[16]);
+
 struct err *cl_manifest_write(
     struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m);
 struct err *cl_manifest_read(
     struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m);
-struct err *cl_head_write(
-    struct filestore *s, struct arena *a, const struct cl_head *h);
+struct str cl_head_encode(struct arena *a, const struct cl_head *h);
 struct err *cl_head_read(
     struct filestore *s, struct arena *a, struct cl_head *h);
 /* Counts the oldest chains whose folders are gone; never the newest one. */
@@ -103,7 +134,7 @@ struct err *cl_head_removed(
 
 /* ---- what the archive's writer needs of backup.c ---- */
 
-/* Starts a backup in the folder of a base. The caller has the lock. */
+/* Starts a backup in the folder of a base. The caller has reserved it. */
 struct cl_backup *cl_backup_new(
     struct filestore *s, uint32_t base, const struct cl_backup_source *source);
 /* Describes a finished base. */

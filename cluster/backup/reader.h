@@ -57,6 +57,7 @@ struct cl_period {
 
 struct cl_backup_report {
 	bool is_archive;
+	uint32_t format;
 	struct cl_backup_source source; /* of the newest intact base */
 	uint32_t bases;                 /* intact ones; a backup has one */
 	uint32_t bases_removed; /* oldest ones whose folders were deleted */

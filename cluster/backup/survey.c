@@ -53,8 +53,8 @@ cl_survey_chains(struct filestore *s, struct arena *a, struct cl_head *h)
 				  "backup nor an archive."),
 		    CL_DUMP_HINT);
 	TRY(e);
+	*h = (struct cl_head){.n = 1};
 	memcpy(h->cluster, m.source.cluster, sizeof h->cluster);
-	h->n = 1;
 	h->chains = NEW(a, struct cl_chain);
 	h->chains->manifest = h->chains->last = m.checksum;
 	h->chains->from = h->chains->until = m.source.stamp;
@@ -174,6 +174,7 @@ walk(struct filestore *store, struct arena *a, bool reads_rows,
 		first = first ? first : e;
 	}
 	merge_periods(&s);
+	r->format = h.term || r->source.tag ? 2 : 1;
 	return first;
 }
 
@@ -182,6 +183,12 @@ cl_backup_verify(
     struct filestore *s, struct arena *a, struct cl_backup_report *r)
 {
 	return walk(s, a, true, r);
+}
+
+struct err *
+cl_survey_ends(struct filestore *s, struct arena *a, struct cl_backup_report *r)
+{
+	return walk(s, a, false, r);
 }
 
 cl_stamp
@@ -255,7 +262,7 @@ cl_backup_report_text(struct buf *b, const struct cl_backup_report *r)
 	if (!r->bases)
 		return;
 	buf_printf(b, "kind:          %s, format %u\n",
-	    r->is_archive ? "archive" : "backup", CL_BACKUP_FORMAT);
+	    r->is_archive ? "archive" : "backup", r->format);
 	buf_printf(b, "cluster:       %s\n",
 	    cl_cluster_id_text(b->arena, r->source.cluster));
 	buf_printf(b, "feature level: %u\n", r->source.level);

@@ -12,6 +12,9 @@ struct err *cl_survey_chains(
 /* Reads the manifest of a chain's base, and checks it against the chain. */
 struct err *cl_survey_manifest(struct filestore *s, struct arena *a,
     const struct cl_chain *chain, struct cl_manifest *m);
+/* As cl_backup_verify, but reads only the ends of files. */
+struct err *cl_survey_ends(
+    struct filestore *s, struct arena *a, struct cl_backup_report *r);
 /* Returns the last stamp of a restorable period that ends within a Unix
  * microsecond, or 0. */
 cl_stamp cl_survey_end_within(

@@ -1,5 +1,5 @@
 /* In each pass the archiver takes a stamp and extends the archive up to it.
- * After any error it releases the lock, so that a standby can take over, and
+ * After any error it gives up the archive, so that a standby can take over, and
  * the next pass starts again from what HEAD says. */
 #include "gateway/backup/archiver.h"
 
@@ -13,6 +13,7 @@
 /* How long the nodes keep history for an archiver that has stopped or fails. */
 #define HOLD_US      (15 * 60ull * 1000000)
 #define STANDBY_US   (30u * 1000000u) /* how long a dead standby is listed */
+#define POLL_MAX_US  (2u * 1000000u)  /* of a standby */
 #define RETRY_MIN_US 100000u
 #define RETRY_MAX_US (10u * 1000000u)
 /* Stamps that one pass tries, if moves keep invalidating them. */
@@ -31,10 +32,12 @@ struct gw_archiver {
 	struct gw_job *job;
 	struct gw_ops ops;
 	struct gw_stmt stmt;
-	uint64_t own_id; /* of its hold, while it has no base */
+	uint64_t own_id; /* of its hold; but see publish_end */
 
 	uint8_t cluster[16];
-	struct cl_archive *archive; /* NULL: it does not have the lock */
+	struct cl_archive *archive; /* NULL: not open */
+	bool is_writer;             /* of the open archive */
+	bool locks_unshared; /* it was replaced although it had the lock */
 	struct cl_catalog *catalog; /* a cache; may be NULL */
 	cl_stamp catalog_at;
 	cl_stamp span; /* of the longest segment to try */
@@ -47,6 +50,11 @@ struct gw_archiver {
 	uint64_t passes;  /* since it has opened the archive */
 	uint64_t pause_us;
 	uint64_t failing_us; /* since when; 0: the last pass succeeded */
+	/* Since when the archive has ended at `stuck_at`, after a failure of
+	 * this writer; or 0. Failing gateways take turns, so it outlasts a time
+	 * as a standby. */
+	uint64_t stuck_us;
+	cl_stamp stuck_at;
 
 	struct fiber *fiber;
 	struct cond wake;
@@ -67,6 +75,14 @@ open_files(void *arg, struct arena *a)
 	TRY(cl_archive_open(ar->store, a, ar->cluster, &archive));
 	ar->archive = archive;
 	return NULL;
+}
+
+static struct err *
+claim_files(void *arg, struct arena *a)
+{
+	struct gw_archiver *ar = arg;
+
+	return cl_archive_claim(ar->archive, a, ar->own_id);
 }
 
 static struct err *
@@ -93,6 +109,7 @@ close_files(void *arg)
 	if (ar->archive)
 		cl_archive_free(ar->archive);
 	ar->archive = NULL;
+	ar->is_writer = false;
 }
 
 /* ---- one pass ---- */
@@ -115,25 +132,95 @@ set_metric(const struct gw_archiver *ar)
 {
 	int64_t seconds = (int64_t)(CL_STAMP_MS(ar->job->status.as_of) / 1000);
 
-	metric_set(M_GW_ARCHIVE_TIME, seconds ? seconds : ar->failing_us != 0);
+	metric_set(M_GW_ARCHIVE_TIME,
+	    seconds ? seconds : ar->failing_us || ar->stuck_us);
 }
 
-/* Moves the hold to the archive's end. The hold's id is the stamp of the newest
- * base, so the next writer of this archive replaces this very hold. */
+/* History must not fill the nodes' disks for a broken archive. */
+static bool
+is_stuck_too_long(const struct gw_archiver *ar)
+{
+	return ar->stuck_us &&
+	       world_mono_us(ar->world) - ar->stuck_us > HOLD_US;
+}
+
+static void
+notice_progress(struct gw_archiver *ar)
+{
+	cl_stamp until = cl_archive_state(ar->archive).until;
+
+	if (until != ar->stuck_at)
+		ar->stuck_us = 0;
+	ar->stuck_at = until;
+}
+
+/* Moves the hold to the archive's end. HEAD of format 1 names no writer. There
+ * the hold's id is the stamp of the newest base, so that the next writer
+ * replaces this very hold. */
 static void
 publish_end(struct gw_archiver *ar)
 {
 	struct cl_archive_state at = cl_archive_state(ar->archive);
 	struct gw_job *j = ar->job;
 
-	j->held = ar->base_at ? ar->base_at : at.until;
+	notice_progress(ar);
+	j->held = is_stuck_too_long(ar) ? 0 : at.until;
+	if (ar->base_at)
+		j->held = ar->base_at;
 	/* A new chain starts below the end of its predecessor. */
 	if (at.until > j->status.as_of)
 		j->status.as_of = at.until;
 	j->lasts_us = HOLD_US;
 	j->status.bytes = at.base_stored + at.chain_stored;
 	set_metric(ar);
-	gw_job_replace_hold(j, at.base ? at.from : ar->own_id);
+	gw_job_replace_hold(
+	    j, at.base && !j->status.writing ? at.from : ar->own_id);
+}
+
+/* 55006: the writer that HEAD names is another one, and still works. */
+static struct err *
+check_vacant(struct gw_archiver *ar, struct arena *a)
+{
+	if (cl_archive_has_writers_lock(ar->archive) && !ar->locks_unshared)
+		return NULL;
+	return gw_job_check_vacant(ar->job, a, cl_archive_writer(ar->archive));
+}
+
+/* The new hold is in place before the predecessor can learn that it has been
+ * replaced, so the nodes keep the versions after the archive's end throughout.
+ */
+static struct err *
+claim(struct gw_archiver *ar, struct arena *a)
+{
+	uint64_t before = cl_archive_writer(ar->archive);
+	bool takes_over = before && before != ar->own_id;
+
+	TRY(check_vacant(ar, a));
+	/* The predecessor may still be ending this archiver's former hold. */
+	if (takes_over)
+		ar->own_id = world_random_u64(ar->world) | 1;
+	ar->job->status.writing = true;
+	publish_end(ar);
+	if (takes_over) {
+		TRY(gw_job_reach_quorum(ar->job, a));
+		TRY(check_vacant(ar, a));
+	}
+	TRY(gw_job_offload(ar->job, a, claim_files, ar));
+	gw_job_end_hold(
+	    ar->job, before ? before : cl_archive_state(ar->archive).from);
+	if (takes_over)
+		LOG(ar->world, LOG_INFO, "archive", "taken_over",
+		    "after=\"%s\"",
+		    cl_backup_time(a, cl_archive_state(ar->archive).until));
+	return NULL;
+}
+
+static bool
+needs_claim(const struct gw_archiver *ar)
+{
+	return !ar->job->status.writing &&
+	       (cl_archive_writer(ar->archive) ||
+		   gw_has_level(&ar->stmt, CL_LEVEL_SAFETY));
 }
 
 static struct err *
@@ -141,7 +228,14 @@ open_archive(struct gw_archiver *ar, struct arena *a)
 {
 	memcpy(ar->cluster, cl_catalog_cluster(ar->stmt.catalog)->id,
 	    sizeof ar->cluster);
+	if (filestore_is_remote(filestore_path(ar->store)))
+		TRY(gw_need_level(ar->worker, a, CL_LEVEL_SAFETY,
+		    "an archive in an object store"));
 	TRY(gw_job_offload(ar->job, a, open_files, ar));
+	notice_progress(ar);
+	if (needs_claim(ar))
+		TRY(claim(ar, a));
+	ar->is_writer = true;
 	ar->chain_lost = false;
 	ar->passes = 0;
 	if (ar->job->status.state == GW_BACKUP_STANDBY ||
@@ -334,6 +428,8 @@ run_pass(struct gw_archiver *ar, struct arena *a)
 	TRY(gw_snapshots_check(ar->worker, a, "the archive"));
 	if (!ar->archive)
 		TRY(open_archive(ar, a));
+	else if (needs_claim(ar))
+		TRY(claim(ar, a));
 	TRY(check_chain(ar, a));
 	/* First, since it may make room on a full disk. */
 	TRY(prune(ar, a));
@@ -359,12 +455,12 @@ passed(struct gw_archiver *ar)
 		    (unsigned long long)(world_mono_us(ar->world) -
 					 ar->failing_us) /
 			1000);
-	ar->failing_us = 0;
+	ar->failing_us = ar->stuck_us = 0;
 	ar->pause_us = ar->conf.interval_us;
+	gw_job_succeeded(j);
 	if (j->status.state == GW_BACKUP_ARCHIVING)
 		return;
 	j->status.state = GW_BACKUP_ARCHIVING;
-	gw_job_set_error(j, NULL);
 	publish_end(ar);
 }
 
@@ -383,9 +479,21 @@ stand_by(struct gw_archiver *ar)
 	j->status.rows = j->status.bytes = 0;
 	j->status.state = GW_BACKUP_STANDBY;
 	gw_job_set_error(j, NULL);
-	metric_set(M_GW_ARCHIVE_TIME, 0);
+	if (!ar->stuck_us)
+		metric_set(M_GW_ARCHIVE_TIME, 0);
 	ar->failing_us = 0;
-	ar->pause_us = ar->conf.interval_us;
+	ar->pause_us = ar->conf.interval_us < POLL_MAX_US ? ar->conf.interval_us
+							  : POLL_MAX_US;
+}
+
+/* Keeps the hold until the next pass has seen a successor at work. */
+static void
+replaced(struct gw_archiver *ar)
+{
+	LOG(ar->world, LOG_WARN, "archive", "replaced", "message=\"%s\"",
+	    "another gateway has taken the archive over");
+	ar->locks_unshared |= cl_archive_has_writers_lock(ar->archive);
+	ar->pause_us = RETRY_MIN_US;
 }
 
 static void
@@ -399,32 +507,36 @@ failed(struct gw_archiver *ar, const struct err *e)
 		ar->pause_us = RETRY_MAX_US;
 	if (!ar->failing_us)
 		ar->failing_us = now;
+	if (!ar->stuck_us && (ar->is_writer || j->status.writing))
+		ar->stuck_us = now;
 	j->status.state = GW_BACKUP_RETRYING;
 	gw_job_set_error(j, e);
 	gw_job_log_error(j, "failed", e);
 	set_metric(ar);
-	/* History must not fill the nodes' disks for a broken archive. */
-	if (now - ar->failing_us > HOLD_US)
+	if (now - ar->failing_us > HOLD_US || is_stuck_too_long(ar))
 		j->held = 0;
-	fiber_compute(ar->world, close_files, ar);
 }
 
 static void
 pass(struct gw_archiver *ar)
 {
 	struct arena *a = arena_new(ar->arena, "archive pass");
-	struct cl_catalog *now = gw_catalog_now(ar->worker->catalog);
 	struct err *e;
 
-	cl_catalog_keep(cl_catalog_ref(now), a);
-	gw_stmt_begin(&ar->stmt, ar->worker, &ar->ops, now, 0);
+	gw_job_begin_pass(ar->job, a, &ar->ops);
 	e = run_pass(ar, a);
 	if (!e)
 		passed(ar);
-	else if (!ar->archive && err_is(e, ERRCODE_OBJECT_IN_USE))
-		stand_by(ar);
-	else
+	else if (!err_is(e, ERRCODE_OBJECT_IN_USE))
 		failed(ar, e);
+	else if (ar->is_writer)
+		replaced(ar);
+	else
+		stand_by(ar);
+	if (e) {
+		ar->job->status.writing = false;
+		gw_job_call(ar->job, close_files, ar);
+	}
 	arena_free(a);
 }
 
@@ -460,10 +572,10 @@ archiver_fiber(void *arg)
 		ar->own_id = j->hold_id;
 		run_passes(ar);
 		/* Only the hold of an archive is of use to a successor. */
-		if (j->hold_id == ar->own_id)
+		if (!j->status.as_of)
 			j->lasts_us = 0;
 		gw_job_end(j, GW_BACKUP_STOPPED);
-		fiber_compute(ar->world, close_files, ar);
+		gw_job_call(j, close_files, ar);
 	}
 	timer_clear(ar->world, &ar->give_up);
 	if (ar->stopped)

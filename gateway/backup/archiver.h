@@ -18,11 +18,11 @@ struct gw_archiver;
 
 /* Starts the fiber. The archiver lives in the arena of the worker's world, and
  * the store must outlive that arena. `conf` is copied. While another archiver
- * has the store's lock, this one waits as a standby. */
+ * writes the archive, this one waits as a standby. */
 struct gw_archiver *gw_archiver_start(struct gw_worker *w,
     struct filestore *store, const struct gw_archiver_conf *conf);
 /* Writes a last segment, unless that takes longer than `timeout_us`, and
- * releases the lock. Then calls stopped(arg), which may be NULL, on a later
+ * gives up the archive. Then calls stopped(arg), which may be NULL, on a later
  * step of the loop. The worker must run until then. */
 void gw_archiver_stop(struct gw_archiver *ar, uint64_t timeout_us,
     void (*stopped)(void *arg), void *arg);

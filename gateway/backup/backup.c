@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/log_text.h"
+#include "base/metrics.h"
 #include "gateway/backup/base.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/worker.h"
@@ -24,8 +25,8 @@ attempt(struct gw_job *j, struct arena *a, struct filestore *store)
 	return gw_base_write(j, a, &to, &copy);
 }
 
-static struct err *
-back_up(struct gw_job *j, struct arena *a, struct filestore *store)
+struct err *
+gw_backup_write(struct gw_job *j, struct arena *a, struct filestore *store)
 {
 	for (unsigned n = 1;; n++) {
 		struct err *e = attempt(j, a, store);
@@ -52,6 +53,7 @@ end_job(struct gw_job *j, const struct err *e)
 	j->lasts_us = LISTED_US;
 	gw_job_end(j, e ? GW_BACKUP_FAILED : GW_BACKUP_COMPLETED);
 	if (e) {
+		metric_inc(M_GW_BACKUPS_FAILED);
 		gw_job_log_error(j, "failed", e);
 		return;
 	}
@@ -73,11 +75,21 @@ gw_backup_run(struct gw_stmt *s, struct arena *a, struct filestore *store,
 	TRY(gw_snapshots_check(s->worker, a, "BACKUP"));
 	j = gw_job_start(s->worker, a, filestore_path(store), false, HOLD_US);
 	j->stmt = s;
-	e = back_up(j, a, store);
+	e = gw_backup_write(j, a, store);
 	*out = (struct gw_backup_result){
 	    j->status.as_of, j->status.rows, j->status.bytes};
 	end_job(j, e);
 	return e;
+}
+
+void
+gw_backup_list(struct gw_stmt *s, struct arena *a,
+    const struct gw_backup_status *status, const struct err *e)
+{
+	struct gw_job *j = gw_job_start(s->worker, a, "", false, HOLD_US);
+
+	j->status = *status;
+	end_job(j, e);
 }
 
 void

@@ -3,8 +3,7 @@
 #ifndef GATEWAY_BACKUP_BACKUP_H
 #define GATEWAY_BACKUP_BACKUP_H
 
-#include "base/filestore.h"
-#include "gateway/worker/stmt.h"
+#include "gateway/backup/job.h"
 
 struct gw_backup_result {
 	cl_stamp stamp;
@@ -17,6 +16,12 @@ struct gw_backup_result {
  * that passes as a backup. */
 struct err *gw_backup_run(struct gw_stmt *s, struct arena *a,
     struct filestore *store, struct gw_backup_result *out);
+/* The same within the caller's job, whose status gets the result. */
+struct err *gw_backup_write(
+    struct gw_job *j, struct arena *a, struct filestore *store);
+/* Lists and logs the outcome of such a backup. */
+void gw_backup_list(struct gw_stmt *s, struct arena *a,
+    const struct gw_backup_status *status, const struct err *e);
 /* Lists and logs a backup that has failed before it had a store. */
 void gw_backup_refused(struct gw_stmt *s, struct arena *a,
     const char *directory, const struct err *e);

@@ -1,5 +1,6 @@
 #include "gateway/backup/base.h"
 
+#include "base/mutate.h"
 #include "gateway/backup/pace.h"
 #include "gateway/system/skaidb/counts.h"
 #include "gateway/worker/worker.h"
@@ -132,6 +133,10 @@ write_base(struct base *b, struct arena *a, struct gw_copy *copy)
 	memcpy(b->source.cluster, cluster->id, sizeof b->source.cluster);
 	b->source.level = cluster->level;
 	b->source.stamp = copy->until;
+	if (!b->to.archive &&
+	    filestore_is_remote(filestore_path(b->to.store)) &&
+	    !mutate("backup_untagged"))
+		b->source.tag = world_random_u64(b->job->world) | 1;
 	TRY(gw_job_offload(b->job, a, begin_files, b));
 	TRY(estimate_rows(b, a, copy->catalog));
 	TRY(copy_rows(b, a, copy));
@@ -156,7 +161,7 @@ gw_base_write(struct gw_job *j, struct arena *a,
 	e = write_base(b, own, copy);
 	if (e)
 		e = err_copy(a, e);
-	filestore_offload(j->world, j->stmt->end_us, free_files, b);
+	gw_job_call(j, free_files, b);
 	arena_free(own);
 	return e;
 }

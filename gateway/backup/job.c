@@ -5,11 +5,16 @@
 #include "base/conf.h"
 #include "base/log.h"
 #include "base/log_text.h"
+#include "base/mutate.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/retry.h"
 
 #define RENEW_US   1000000u
-#define LOGGED_MAX 300u /* bytes of a directory or a message */
+#define LOGGED_MAX 300u            /* bytes of a directory or a message */
+#define SILENT_US  (5u * RENEW_US) /* until a writer is taken for dead */
+/* Renewals until a call of the store counts as stalled. */
+#define PATIENCE_MIN 15u
+#define PATIENCE_MAX 480u
 
 /* ---- the hold ---- */
 
@@ -17,11 +22,20 @@ static void
 send_hold(struct gw_job *j, struct arena *a)
 {
 	uint64_t obsolete = j->obsolete_id;
+	struct gw_backup_status status = j->status;
 	struct buf note;
 
+	j->waited += j->in_store;
+	if (j->waited > j->patience &&
+	    (status.archive || status.schedule.len) &&
+	    !mutate("archive_stall_unreported")) {
+		status.writing = false;
+		status.state = GW_BACKUP_RETRYING;
+		status.error = STR("the store does not answer");
+	}
 	j->obsolete_id = 0;
 	buf_init(&note, a);
-	gw_backup_status_encode(&note, &j->status);
+	gw_backup_status_encode(&note, &status);
 	gw_hold_send(j->worker, &(struct cl_history_hold){.id = j->hold_id,
 				    .stamp = j->held,
 				    .lasts_us = j->lasts_us,
@@ -68,6 +82,7 @@ gw_job_start(struct gw_worker *w, struct arena *a, const char *directory,
 	j->arena = a;
 	j->hold_id = world_random_u64(w->world) | 1;
 	j->lasts_us = lasts_us;
+	j->patience = PATIENCE_MIN;
 	j->status = (struct gw_backup_status){.archive = archive,
 	    .state = GW_BACKUP_RUNNING,
 	    .started_us = world_wall_us(w->world),
@@ -77,6 +92,15 @@ gw_job_start(struct gw_worker *w, struct arena *a, const char *directory,
 	cond_init(&j->changed, w->world);
 	fiber_spawn(w->world, "hold", FIBER_STACK_GATEWAY, renew_fiber, j);
 	return j;
+}
+
+void
+gw_job_begin_pass(struct gw_job *j, struct arena *a, struct gw_ops *ops)
+{
+	struct cl_catalog *now = gw_catalog_now(j->worker->catalog);
+
+	cl_catalog_keep(cl_catalog_ref(now), a);
+	gw_stmt_begin(j->stmt, j->worker, ops, now, 0);
 }
 
 void
@@ -92,20 +116,57 @@ gw_job_publish(struct gw_job *j)
 void
 gw_job_replace_hold(struct gw_job *j, uint64_t id)
 {
-	if (id != j->hold_id)
-		j->obsolete_id = j->hold_id;
+	uint64_t old = j->hold_id;
+
 	j->hold_id = id;
+	gw_job_end_hold(j, old);
+}
+
+void
+gw_job_end_hold(struct gw_job *j, uint64_t id)
+{
+	if (id != j->hold_id)
+		j->obsolete_id = id;
 	gw_job_publish(j);
+}
+
+struct err *
+gw_job_check_vacant(struct gw_job *j, struct arena *a, uint64_t id)
+{
+	struct gw_backup_status status;
+	struct cl_holds all;
+
+	if (!id || id == j->hold_id)
+		return NULL;
+	if (!gw_holds_list(j->worker, a, &all))
+		return gw_stmt_unreached(j->stmt, a, "No node answered.");
+	for (uint32_t i = 0; i < all.n_holds; i++) {
+		const struct cl_held *h = &all.holds[i];
+
+		if (h->id == id && gw_backup_status_decode(h->note, &status) &&
+		    status.writing && h->age_us < SILENT_US)
+			return ERR(a, ERRCODE_OBJECT_IN_USE,
+			    "another gateway is writing");
+	}
+	return NULL;
 }
 
 void
 gw_job_end(struct gw_job *j, enum gw_backup_state state)
 {
 	j->status.state = state;
+	j->status.writing = false;
 	j->status.finished_us = world_wall_us(j->world);
 	j->ending = true;
 	gw_job_publish(j);
 	ASSERT(j->ended);
+}
+
+void
+gw_job_succeeded(struct gw_job *j)
+{
+	j->patience = PATIENCE_MIN;
+	gw_job_set_error(j, NULL);
 }
 
 void
@@ -174,7 +235,28 @@ gw_job_take_stamp(
 	}
 }
 
+struct err *
+gw_job_reach_quorum(struct gw_job *j, struct arena *a)
+{
+	cl_stamp unused;
+
+	return gw_job_take_stamp(j, a, 0, &unused);
+}
+
 /* ---- file work ---- */
+
+void
+gw_job_call(struct gw_job *j, void (*fn)(void *arg), void *arg)
+{
+	j->in_store = true;
+	filestore_offload(j->world, j->stmt->end_us, fn, arg);
+	j->in_store = false;
+	/* Otherwise two gateways with a slow store would replace each other
+	 * forever. */
+	if (j->waited > j->patience && j->patience < PATIENCE_MAX)
+		j->patience *= 2;
+	j->waited = 0;
+}
 
 struct offloaded {
 	struct err *(*fn)(void *arg, struct arena *errors);
@@ -198,7 +280,7 @@ gw_job_offload(struct gw_job *j, struct arena *a,
 	struct offloaded o = {fn, arg, arena_new(NULL, "file work"), NULL};
 	struct err *e;
 
-	filestore_offload(j->world, j->stmt->end_us, offloaded_run, &o);
+	gw_job_call(j, offloaded_run, &o);
 	e = o.e ? err_copy(a, o.e) : NULL;
 	arena_free(o.errors);
 	/* A slow disk is not a cluster that makes no progress. */

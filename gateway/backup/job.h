@@ -1,5 +1,5 @@
-/* What a backup and the archiver have in common: a hold on the nodes' history,
- * a published status, and file work beside the loop. */
+/* What a backup, the archiver and the scheduler have in common: a hold on the
+ * nodes' history, a published status, and file work beside the loop. */
 #ifndef GATEWAY_BACKUP_JOB_H
 #define GATEWAY_BACKUP_JOB_H
 
@@ -26,21 +26,34 @@ struct gw_job {
 	uint64_t requested, sent; /* requests to publish */
 	uint64_t obsolete_id;     /* of a hold that is to end; 0: none */
 	bool ending, ended;
+	bool in_store; /* the owner waits for the store */
+	/* Renewals during that wait, and how many make it a stall. */
+	uint32_t waited, patience;
 	char error[GW_BACKUP_TEXT_MAX];
 };
 
 /* Starts the job in `a`, which must last until gw_job_end has returned. */
 struct gw_job *gw_job_start(struct gw_worker *w, struct arena *a,
     const char *directory, bool archive, uint64_t lasts_us);
+/* Begins j->stmt with the newest catalog, which lasts as long as `a`. */
+void gw_job_begin_pass(struct gw_job *j, struct arena *a, struct gw_ops *ops);
 /* Sends the hold and waits for the nodes that are up. Deaf to cancel. */
 void gw_job_publish(struct gw_job *j);
 /* Publishes the hold under another id, and then ends the old one. */
 void gw_job_replace_hold(struct gw_job *j, uint64_t id);
+/* Publishes the hold, and then ends the hold of a job that this one replaces.
+ */
+void gw_job_end_hold(struct gw_job *j, uint64_t id);
+/* 55006: another job with that hold has reported `writing` to the nodes in the
+ * last seconds. This is a failure detector: safety must not depend on it. */
+struct err *gw_job_check_vacant(struct gw_job *j, struct arena *a, uint64_t id);
 /* Publishes a final state, and ends the second fiber. */
 void gw_job_end(struct gw_job *j, enum gw_backup_state state);
 /* Logs an event of the job with its directory and an error. */
 void gw_job_log_error(
     const struct gw_job *j, const char *event, const struct err *e);
+/* Forgets the errors and stalls before a unit of work that has succeeded. */
+void gw_job_succeeded(struct gw_job *j);
 /* Puts the error into the status; NULL removes it. */
 void gw_job_set_error(struct gw_job *j, const struct err *e);
 
@@ -49,8 +62,14 @@ void gw_job_set_error(struct gw_job *j, const struct err *e);
  * that holds nothing first publishes a hold below that stamp. */
 struct err *gw_job_take_stamp(
     struct gw_job *j, struct arena *a, cl_stamp at_least, cl_stamp *out);
+/* Takes a stamp only to reach a quorum of every group. A gateway that hears a
+ * minority of the nodes must not replace a writer that they cannot hear. */
+struct err *gw_job_reach_quorum(struct gw_job *j, struct arena *a);
 
-/* Runs fn through filestore_offload, and copies its error into `a`. */
+/* Runs fn through filestore_offload. While the store stalls, the job does not
+ * report `writing`, so that another gateway takes over. */
+void gw_job_call(struct gw_job *j, void (*fn)(void *arg), void *arg);
+/* Runs fn through gw_job_call, and copies its error into `a`. */
 struct err *gw_job_offload(struct gw_job *j, struct arena *a,
     struct err *(*fn)(void *arg, struct arena *errors), void *arg);
 

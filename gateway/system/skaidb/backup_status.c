@@ -3,6 +3,7 @@
  *   'B' format archive state                           one byte each
  *   started finished as_of rows bytes permille         varints
  *   gateway directory error                            varint length, UTF-8
+ *   writing due schedule                               left out if unset
  *
  * A later release may append fields. */
 #include "gateway/system/skaidb/backup_status.h"
@@ -43,6 +44,11 @@ gw_backup_status_encode(struct buf *b, const struct gw_backup_status *s)
 	put_text(b, s->gateway);
 	put_text(b, s->directory);
 	put_text(b, s->error);
+	if (!s->writing && !s->schedule.len)
+		return;
+	buf_u8(b, s->writing);
+	buf_varint(b, s->due_us);
+	put_text(b, s->schedule);
 }
 
 static uint64_t
@@ -70,8 +76,8 @@ gw_backup_status_decode(struct str note, struct gw_backup_status *out)
 
 	if (cur_u8(&c) != MAGIC || number(&c, FORMAT) != FORMAT)
 		return false;
-	out->archive = number(&c, 1);
-	out->state = (enum gw_backup_state)number(&c, GW_BACKUP_STOPPED);
+	*out = (struct gw_backup_status){.archive = number(&c, 1)};
+	out->state = (enum gw_backup_state)number(&c, GW_BACKUP_WAITING);
 	out->started_us = number(&c, TIME_MAX_US);
 	out->finished_us = number(&c, TIME_MAX_US);
 	out->as_of = number(&c, INT64_MAX);
@@ -81,5 +87,10 @@ gw_backup_status_decode(struct str note, struct gw_backup_status *out)
 	out->gateway = text(&c);
 	out->directory = text(&c);
 	out->error = text(&c);
+	if (c.left) {
+		out->writing = number(&c, 1);
+		out->due_us = number(&c, TIME_MAX_US);
+		out->schedule = text(&c);
+	}
 	return cur_ok(&c) && out->state >= GW_BACKUP_RUNNING;
 }

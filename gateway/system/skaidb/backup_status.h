@@ -1,5 +1,5 @@
-/* The status of a backup or an archiver. It travels as the note of a hold, so
- * that every gateway can show it in skaidb.backups. */
+/* The status of a backup, an archiver or a scheduler. It travels as the note of
+ * a hold, so that every gateway can show it in skaidb.backups. */
 #ifndef GATEWAY_SYSTEM_SKAIDB_BACKUP_STATUS_H
 #define GATEWAY_SYSTEM_SKAIDB_BACKUP_STATUS_H
 
@@ -16,7 +16,8 @@ enum gw_backup_state {         /* numbers are sent */
 	GW_BACKUP_ARCHIVING = 4,
 	GW_BACKUP_RETRYING = 5,
 	GW_BACKUP_STANDBY = 6,
-	GW_BACKUP_STOPPED = 7
+	GW_BACKUP_STOPPED = 7,
+	GW_BACKUP_WAITING = 8 /* for the next time of a schedule */
 };
 
 struct gw_backup_status {
@@ -27,6 +28,10 @@ struct gw_backup_status {
 	uint64_t rows, bytes;
 	uint32_t permille; /* progress, while it is GW_BACKUP_RUNNING */
 	struct str gateway, directory, error;
+	/* From CL_LEVEL_SAFETY on. */
+	bool writing; /* other gateways are to leave the store to this job */
+	struct str schedule; /* empty, unless this is a scheduler */
+	uint64_t due_us;     /* of its next backup; 0: unknown */
 };
 
 /* Replaces bytes that are not UTF-8 by question marks. */

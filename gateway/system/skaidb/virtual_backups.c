@@ -1,4 +1,4 @@
-/* skaidb.backups: running and recent backups, and archivers. */
+/* skaidb.backups: running and recent backups, archivers and schedulers. */
 #include "gateway/system/skaidb/virtual_int.h"
 
 #include "gateway/kv/snapshot.h"
@@ -21,7 +21,9 @@ enum {
 	ROWS,
 	BYTES,
 	PROGRESS,
-	ERROR
+	ERROR,
+	SCHEDULE,
+	DUE
 };
 
 static const struct sql_virtual_column columns[] = {
@@ -36,6 +38,8 @@ static const struct sql_virtual_column columns[] = {
     [BYTES] = {"bytes", EX_INT8},
     [PROGRESS] = {"progress", EX_FLOAT8},
     [ERROR] = {"error", EX_TEXT},
+    [SCHEDULE] = {"schedule", EX_TEXT},
+    [DUE] = {"due", EX_TIMESTAMPTZ},
 };
 
 static const char *const states[] = {
@@ -46,6 +50,7 @@ static const char *const states[] = {
     [GW_BACKUP_RETRYING] = "retrying",
     [GW_BACKUP_STANDBY] = "standby",
     [GW_BACKUP_STOPPED] = "stopped",
+    [GW_BACKUP_WAITING] = "waiting",
 };
 
 static void
@@ -71,6 +76,12 @@ add_row(
 		v[PROGRESS] = val_double(EX_FLOAT8, 1);
 	v[ERROR] =
 	    s->error.len ? val_str(EX_TEXT, s->error) : val_null(EX_TEXT);
+	v[SCHEDULE] = val_null(EX_TEXT);
+	v[DUE] = gw_virtual_time(s->due_us);
+	if (s->schedule.len) {
+		v[KIND] = val_str(EX_TEXT, STR("schedule"));
+		v[SCHEDULE] = val_str(EX_TEXT, s->schedule);
+	}
 }
 
 static struct err *

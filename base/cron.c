@@ -1,0 +1,168 @@
+#include "base/cron.h"
+
+#include <time.h>
+
+#define SECOND      UINT64_C(1000000)
+#define DAY_MINUTES 1440u
+#define EVERY_MAX_S (366u * 86400u)
+/* February 29 falls on each weekday at least once in 40 years. */
+#define SEARCH_DAYS (41u * 366u)
+#define BLANKS      " \t"
+
+static const struct field {
+	const char *title;
+	uint64_t min, max;
+	const char *names; /* three letters each, from `min` on */
+} fields[CRON_FIELDS] = {
+    {"minute", 0, 59, ""},
+    {"hour", 0, 23, ""},
+    {"day of the month", 1, 31, ""},
+    {"month", 1, 12, "janfebmaraprmayjunjulaugsepoctnovdec"},
+    {"day of the week", 0, 7, "sunmontuewedthufrisat"},
+};
+
+static const char *const aliases[][2] = {
+    {"@hourly", "0 * * * *"},
+    {"@daily", "0 0 * * *"},
+    {"@weekly", "0 0 * * 0"},
+    {"@monthly", "0 0 1 * *"},
+    {"@yearly", "0 0 1 1 *"},
+};
+
+static bool
+parse_value(const struct field *f, const char *text, uint64_t *out)
+{
+	for (size_t i = 0; f->names[3 * i]; i++)
+		if (str_ieq(str_c(text), str_of(f->names + 3 * i, 3))) {
+			*out = f->min + i;
+			return true;
+		}
+	return str_u64(str_c(text), out) && *out >= f->min && *out <= f->max;
+}
+
+/* An item is an asterisk, a value or a range, with an optional step. */
+static bool
+parse_item(const struct field *f, char *item, uint64_t *bits)
+{
+	char *last = strsep(&item, "/"), *first = strsep(&last, "-");
+	uint64_t from = f->min, to = f->max, step = 1;
+
+	if (item &&
+	    (!str_u64(str_c(item), &step) || !step || step > f->max + 1))
+		return false;
+	if (last || strcmp(first, "*") != 0) {
+		if (!parse_value(f, first, &from) ||
+		    (last && !parse_value(f, last, &to)))
+			return false;
+		if (!last && !item)
+			to = from;
+	}
+	if (f == &fields[CRON_WEEKDAY] && from && !to)
+		to = 7;
+	for (uint64_t v = from; v <= to; v += step)
+		*bits |= UINT64_C(1) << v;
+	return from <= to;
+}
+
+/* Returns what is wrong, or NULL. */
+static const char *
+parse_fields(struct arena *a, char *text, struct cron *c)
+{
+	char *rest, *word = strtok_r(text, BLANKS, &rest);
+	int i;
+
+	c->either_day = true;
+	for (i = 0; word && i < CRON_FIELDS; i++) {
+		if (*word == '*' && (i == CRON_DAY || i == CRON_WEEKDAY))
+			c->either_day = false;
+		while (word)
+			if (!parse_item(
+				&fields[i], strsep(&word, ","), &c->fields[i]))
+				return arena_printf(
+				    a, "the %s is not valid", fields[i].title);
+		word = strtok_r(NULL, BLANKS, &rest);
+	}
+	if (word || i < CRON_FIELDS)
+		return "it must have five fields";
+	c->fields[CRON_WEEKDAY] |= c->fields[CRON_WEEKDAY] >> 7;
+	return cron_next(c, 0) == UINT64_MAX ? "no day matches it" : NULL;
+}
+
+static const char *
+parse_period(const char *text, struct cron *c)
+{
+	static const struct {
+		const char *name;
+		uint32_t seconds;
+	} units[] = {{"s", 1}, {"min", 60}, {"h", 3600}, {"d", 86400}};
+	size_t digits = strspn(text, "0123456789");
+	uint64_t n;
+
+	for (size_t i = 0; i < sizeof units / sizeof *units; i++)
+		if (strcmp(text + digits, units[i].name) == 0 &&
+		    str_u64(str_of(text, digits), &n) &&
+		    n <= EVERY_MAX_S / units[i].seconds)
+			c->every_s = n * units[i].seconds;
+	return c->every_s
+		   ? NULL
+		   : "the period must be from 1s to 366d, in s, min, h or d";
+}
+
+struct err *
+cron_parse(struct arena *a, const char *text, struct cron *out)
+{
+	const struct str every = STR("@every ");
+	const char *fault;
+
+	*out = (struct cron){0};
+	for (size_t i = 0; i < sizeof aliases / sizeof *aliases; i++)
+		if (strcmp(text, aliases[i][0]) == 0)
+			text = aliases[i][1];
+	fault = str_has_prefix(str_c(text), every)
+		    ? parse_period(text + every.len, out)
+		    : parse_fields(a, arena_strdup(a, text), out);
+	if (!fault)
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+			    "invalid schedule \"%s\": %s", text, fault),
+	    "Examples are \"30 2 * * mon-fri\", \"@daily\" and \"@every 6h\".");
+}
+
+static bool
+has(const struct cron *c, int field, int value)
+{
+	return c->fields[field] >> value & 1;
+}
+
+static bool
+has_day(const struct cron *c, uint64_t day)
+{
+	time_t seconds = (time_t)(day * DAY_MINUTES * 60);
+	struct tm t = {0};
+	int matches;
+
+	(void)gmtime_r(&seconds, &t);
+	matches = has(c, CRON_DAY, t.tm_mday) + has(c, CRON_WEEKDAY, t.tm_wday);
+	return has(c, CRON_MONTH, t.tm_mon + 1) &&
+	       matches >= (c->either_day ? 1 : 2);
+}
+
+uint64_t
+cron_next(const struct cron *c, uint64_t us)
+{
+	uint64_t first = us / SECOND / 60 + 1, day = first / DAY_MINUTES;
+	unsigned minute = (unsigned)(first % DAY_MINUTES);
+
+	if (c->every_s)
+		return (us / SECOND / c->every_s + 1) * c->every_s * SECOND;
+	for (unsigned n = 0; n < SEARCH_DAYS; n++, day++, minute = 0) {
+		if (!has_day(c, day))
+			continue;
+		for (; minute < DAY_MINUTES; minute++)
+			if (has(c, CRON_HOUR, (int)minute / 60) &&
+			    has(c, CRON_MINUTE, (int)minute % 60))
+				return (day * DAY_MINUTES + minute) * 60 *
+				       SECOND;
+	}
+	return UINT64_MAX;
+}

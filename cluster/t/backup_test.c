@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cluster/backup/archive.h"
+#include "cluster/backup/backup_set.h"
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
 #include "cluster/row.h"
@@ -562,6 +563,230 @@ an_interrupted_writer_loses_nothing_that_it_finished(void)
 	}
 }
 
+/* ---- takeover ---- */
+
+static struct cl_archive *
+claimed_by(uint64_t writer)
+{
+	struct cl_archive *ar;
+
+	OK(cl_archive_open(store, a, cluster, &ar));
+	OK(cl_archive_claim(ar, a, writer));
+	return ar;
+}
+
+static void
+a_replaced_writer_changes_nothing(void)
+{
+	struct cl_archive *old[12], *ar;
+
+	begin();
+	cl_archive_free(small_archive(10));
+	for (size_t i = 0; i < 12; i++)
+		old[i] = claimed_by(i + 1);
+	ar = claimed_by(99);
+	OK(add_segment(ar, 50, 0));
+	OK(add_segment(ar, 60, 0));
+	for (size_t i = 0; i < 12; i++) {
+		CHECK(says(
+		    i % 2 ? add_base(old[i], 45) : add_segment(old[i], 45, 0),
+		    FILESTORE_CHANGED, "HEAD"));
+		cl_archive_free(old[i]);
+	}
+	CHECK_STR(periods(), "10-60 ");
+	CHECK(has_file("base-000001/segment-0000000004.9"));
+	OK(cl_archive_check(ar, a));
+	CHECK(!has_file("base-000001/segment-0000000004.9"));
+	CHECK(has_file("base-000001/segment-0000000004.13"));
+	OK(verify());
+	cl_archive_free(ar);
+}
+
+static void
+a_late_removal_misses_the_next_attempt(void)
+{
+	struct cl_archive *ar;
+	struct cl_segment *s;
+	struct cl_backup *b;
+
+	begin();
+	ar = claimed_by(1);
+	OK(cl_archive_base(ar, a, source_at(5), &b));
+	cl_backup_free(b);
+	OK(add_base(ar, 10));
+	s = cl_segment_begin(ar, AT(30));
+	OK(cl_segment_add(s, a, key_of(1),
+	    row_of(30, str_of(arena_alloc(a, 2u << 20), 2u << 20))));
+	CHECK(has_file("base-000002/segment-0000000001"));
+	cl_segment_free(s);
+	OK(add_segment(ar, 20, 0));
+	OK(filestore_remove_folder(store, a, "base-000001"));
+	OK(filestore_remove(store, a, "base-000002/segment-0000000001"));
+	CHECK_STR(periods(), "10-20 ");
+	cl_archive_free(ar);
+}
+
+/* A successor may begin a base between the pruner's swap and its listing. */
+static void
+pruning_spares_the_base_of_a_successor(void)
+{
+	struct cl_archive *ar = begin_with_two_bases();
+
+	OK(cl_archive_claim(ar, a, 1));
+	OK(filestore_replace(store, a, "base-000003/rows-00", STR("x")));
+	OK(cl_archive_prune(ar, a, AT(99)));
+	CHECK(!has_file("base-000001/rows-00"));
+	CHECK(has_file("base-000003/rows-00"));
+	cl_archive_free(ar);
+}
+
+static void
+the_writer_restores_a_deleted_head(void)
+{
+	struct cl_archive *ar = begin_with_two_bases();
+
+	OK(cl_archive_claim(ar, a, 1));
+	OK(filestore_remove(store, a, "HEAD"));
+	OK(add_segment(ar, 50, 0));
+	CHECK_STR(periods(), "10-50 ");
+	cl_archive_free(ar);
+}
+
+/* ---- backup sets ---- */
+
+#define FOLDER(n) "1970-01-01T000000Z-000000ab-" #n
+
+static struct cl_backup_set *
+opened_set(void)
+{
+	struct cl_backup_set *s = NEW(a, struct cl_backup_set);
+
+	*s = (struct cl_backup_set){
+	    .store = store, .arena = a, .id = 0xab, .created_us = 5};
+	memcpy(s->cluster, cluster, sizeof cluster);
+	OK(cl_set_open(s));
+	return s;
+}
+
+/* Writes the files of an attempt that starts at that microsecond. */
+static struct cl_backup_set *
+attempted(uint64_t us)
+{
+	struct cl_backup_source *source = source_at(us);
+	struct cl_backup_set *s = opened_set();
+	struct filestore *folder;
+	struct cl_backup *b;
+
+	source->tag = us % 2;
+	OK(cl_set_begin(s, 7, us));
+	OK(filestore_sub(store, a, cl_set_folder(s, &s->last), true, &folder));
+	OK(cl_backup_begin(folder, a, source, &b));
+	OK(cl_backup_put(b, a, key_of(1), row_of(1, STR("r"))));
+	OK(cl_backup_finish(b, a, NULL));
+	cl_backup_free(b);
+	return s;
+}
+
+/* Returns the last character of each name that is left. */
+static const char *
+after_expiry(uint64_t before_us, uint32_t keep)
+{
+	struct cl_backup_set *s = opened_set();
+	const char **names;
+	struct buf b;
+	size_t n;
+
+	OK(cl_set_expire(s, before_us, keep));
+	OK(cl_set_sweep(s));
+	OK(filestore_list(store, a, "", &names, &n));
+	buf_init(&b, a);
+	for (size_t i = 0; i < n; i++)
+		buf_put(&b, strchr(names[i], 0) - 1, 1);
+	return buf_cstr(&b);
+}
+
+static void
+retention_keeps_the_newest_whole_backups(void)
+{
+	begin();
+	for (uint64_t us = 1; us <= 6; us++)
+		OK(cl_set_commit(attempted(us)));
+	CHECK_STR(after_expiry(99, 7), "123456E");
+	CHECK_STR(after_expiry(2, 1), "23456E");
+	CHECK_STR(after_expiry(99, 4), "3456E");
+	OK(filestore_remove(store, a, FOLDER(6) "/rows-00"));
+	OK(filestore_replace(store, a, FOLDER(5) "/MANIFEST", STR("x")));
+	CHECK_STR(after_expiry(99, 1), "456E");
+}
+
+static void
+retention_spares_foreign_files(void)
+{
+	static const char *const foreign[] = {"notes", "monday/MANIFEST",
+	    FOLDER(1) "/rows-00.bak", FOLDER(1) ".kept/MANIFEST",
+	    "1970-01-01T000000Z-000000ac-1/MANIFEST"};
+	struct cl_backup_set *s;
+
+	begin();
+	OK(cl_set_commit(attempted(1)));
+	OK(cl_set_commit(attempted(2)));
+	for (size_t i = 0; i < sizeof foreign / sizeof *foreign; i++)
+		OK(filestore_replace(store, a, foreign[i], STR("x")));
+	(void)after_expiry(99, 1);
+	CHECK(!has_file(FOLDER(1) "/MANIFEST"));
+	for (size_t i = 0; i < sizeof foreign / sizeof *foreign; i++)
+		CHECK(has_file(foreign[i]));
+	s = opened_set();
+	s->cluster[0]++;
+	CHECK(says(cl_set_open(s), "55000", "another cluster"));
+}
+
+static void
+only_the_last_attempt_commits(void)
+{
+	struct cl_backup_set *first, *stale, *second;
+
+	begin();
+	first = attempted(1);
+	stale = opened_set();
+	second = attempted(2);
+	OK(cl_set_sweep(stale));
+	CHECK(says(cl_set_commit(first), FILESTORE_CHANGED, "SCHEDULE"));
+	CHECK_STR(after_expiry(99, 1), "2E");
+	OK(cl_set_commit(second));
+}
+
+static void
+level_9_formats_are_stable(void)
+{
+	struct cl_backup_source *source;
+	struct cl_backup *b;
+
+	begin();
+	source = source_at(10);
+	source->tag = 0xcd;
+	OK(cl_backup_begin(store, a, source, &b));
+	OK(cl_backup_finish(b, a, NULL));
+	cl_backup_free(b);
+	CHECK(str_eq(content_of("MANIFEST"),
+	    vec_unhex("736b61696462424b02000100cd000000000000000102030000000000"
+		      "00000000000000000600000000000a000000000000000000e451b445"
+		      "48c8edf6")));
+	begin();
+	cl_archive_free(claimed_by(7));
+	CHECK(str_eq(content_of("HEAD"),
+	    vec_unhex("736b61696462424b0200020001000000000000000700000000000000"
+		      "0000000001010203000000000000000000000000000000000069c0cc"
+		      "1b079abf36")));
+	OK(cl_set_commit(attempted(6)));
+	(void)attempted(8);
+	CHECK(str_eq(content_of("SCHEDULE"),
+	    vec_unhex("736b61696462424b0100060001020300000000000000000000000000"
+		      "ab000000050000000000000007000000000000000000000000000000"
+		      "02000000000000000800000000000000010000000000000006000000"
+		      "000000000ce8feb85f6f0d65")));
+}
+
 /* ---- damage ---- */
 
 /* Writes the file, and expects the readers to name it. */
@@ -653,9 +878,9 @@ a_newer_format_is_refused(void)
 	cl_archive_free(small_archive(10));
 	head = content_of("HEAD");
 	copy = arena_cstr(a, head);
-	copy[8] = 2;
+	copy[8] = 3;
 	OK(filestore_replace(store, a, "HEAD", str_of(copy, head.len)));
-	CHECK(says(verify(), "0A000", "dir/HEAD\" has format 2"));
+	CHECK(says(verify(), "0A000", "dir/HEAD\" has format 3"));
 }
 
 /* ---- golden vectors ---- */
@@ -727,6 +952,17 @@ CU_MAIN("backup",
 	an_archive_has_one_writer_and_one_cluster},
     {"an_interrupted_writer_loses_nothing_that_it_finished",
 	an_interrupted_writer_loses_nothing_that_it_finished},
+    {"a_replaced_writer_changes_nothing", a_replaced_writer_changes_nothing},
+    {"a_late_removal_misses_the_next_attempt",
+	a_late_removal_misses_the_next_attempt},
+    {"pruning_spares_the_base_of_a_successor",
+	pruning_spares_the_base_of_a_successor},
+    {"the_writer_restores_a_deleted_head", the_writer_restores_a_deleted_head},
+    {"retention_keeps_the_newest_whole_backups",
+	retention_keeps_the_newest_whole_backups},
+    {"retention_spares_foreign_files", retention_spares_foreign_files},
+    {"only_the_last_attempt_commits", only_the_last_attempt_commits},
+    {"level_9_formats_are_stable", level_9_formats_are_stable},
     {"each_changed_or_missing_byte_is_refused_by_name",
 	each_changed_or_missing_byte_is_refused_by_name},
     {"swapped_and_foreign_files_are_refused_by_name",

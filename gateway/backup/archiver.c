@@ -3,6 +3,7 @@
  * the next pass starts again from what HEAD says. */
 #include "gateway/backup/archiver.h"
 
+#include "base/filestore_crypt.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "cluster/backup/reader.h"
@@ -228,9 +229,10 @@ open_archive(struct gw_archiver *ar, struct arena *a)
 {
 	memcpy(ar->cluster, cl_catalog_cluster(ar->stmt.catalog)->id,
 	    sizeof ar->cluster);
-	if (filestore_is_remote(filestore_path(ar->store)))
+	if (filestore_is_remote(filestore_path(ar->store)) ||
+	    filestore_is_encrypted(ar->store))
 		TRY(gw_need_level(ar->worker, a, CL_LEVEL_SAFETY,
-		    "an archive in an object store"));
+		    "an encrypted or remote archive"));
 	TRY(gw_job_offload(ar->job, a, open_files, ar));
 	notice_progress(ar);
 	if (needs_claim(ar))
@@ -490,10 +492,12 @@ stand_by(struct gw_archiver *ar)
 static void
 replaced(struct gw_archiver *ar)
 {
+	ar->pause_us = RETRY_MIN_US;
+	if (!ar->is_writer)
+		return;
 	LOG(ar->world, LOG_WARN, "archive", "replaced", "message=\"%s\"",
 	    "another gateway has taken the archive over");
 	ar->locks_unshared |= cl_archive_has_writers_lock(ar->archive);
-	ar->pause_us = RETRY_MIN_US;
 }
 
 static void
@@ -529,7 +533,7 @@ pass(struct gw_archiver *ar)
 		passed(ar);
 	else if (!err_is(e, ERRCODE_OBJECT_IN_USE))
 		failed(ar, e);
-	else if (ar->is_writer)
+	else if (ar->is_writer || ar->job->status.writing)
 		replaced(ar);
 	else
 		stand_by(ar);

@@ -71,6 +71,16 @@ renew_fiber(void *arg)
 	}
 }
 
+/* For a world that ends during a call of the store. */
+static void
+free_errors(void *arg)
+{
+	struct gw_job *j = arg;
+
+	arena_free(j->errors);
+	j->errors = NULL;
+}
+
 struct gw_job *
 gw_job_start(struct gw_worker *w, struct arena *a, const char *directory,
     bool archive, uint64_t lasts_us)
@@ -89,6 +99,7 @@ gw_job_start(struct gw_worker *w, struct arena *a, const char *directory,
 	    .gateway =
 		str_c(w->settings ? conf_text(w->settings, "listen") : ""),
 	    .directory = str_c(directory)};
+	arena_cleanup(a, free_errors, j);
 	cond_init(&j->changed, w->world);
 	fiber_spawn(w->world, "hold", FIBER_STACK_GATEWAY, renew_fiber, j);
 	return j;
@@ -280,9 +291,10 @@ gw_job_offload(struct gw_job *j, struct arena *a,
 	struct offloaded o = {fn, arg, arena_new(NULL, "file work"), NULL};
 	struct err *e;
 
+	j->errors = o.errors;
 	gw_job_call(j, offloaded_run, &o);
 	e = o.e ? err_copy(a, o.e) : NULL;
-	arena_free(o.errors);
+	free_errors(j);
 	/* A slow disk is not a cluster that makes no progress. */
 	gw_stmt_progress(j->stmt);
 	if (e && err_is(e, ERRCODE_QUERY_CANCELED))

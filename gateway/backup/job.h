@@ -26,7 +26,8 @@ struct gw_job {
 	uint64_t requested, sent; /* requests to publish */
 	uint64_t obsolete_id;     /* of a hold that is to end; 0: none */
 	bool ending, ended;
-	bool in_store; /* the owner waits for the store */
+	struct arena *errors; /* of gw_job_offload; a root */
+	bool in_store;        /* the owner waits for the store */
 	/* Renewals during that wait, and how many make it a stall. */
 	uint32_t waited, patience;
 	char error[GW_BACKUP_TEXT_MAX];

@@ -41,6 +41,19 @@ the_format_is_stable_and_a_cut_note_is_refused(void)
 }
 
 static void
+a_schedule_is_appended(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct str note = str_c(arena_printf(a, "%s\1\7\6@daily", golden));
+	struct gw_backup_status s;
+
+	CHECK(gw_backup_status_decode(note, &s));
+	CHECK(s.writing && s.due_us == 7 && str_eq(s.schedule, STR("@daily")));
+	CHECK(str_eq(encoded(a, &s), note));
+	arena_free(a);
+}
+
+static void
 a_long_or_invalid_text_becomes_valid(void)
 {
 	struct arena *a = arena_new(NULL, "test");
@@ -59,5 +72,6 @@ a_long_or_invalid_text_becomes_valid(void)
 CU_MAIN("backup_status",
     {"the_format_is_stable_and_a_cut_note_is_refused",
 	the_format_is_stable_and_a_cut_note_is_refused},
+    {"a_schedule_is_appended", a_schedule_is_appended},
     {"a_long_or_invalid_text_becomes_valid",
 	a_long_or_invalid_text_becomes_valid})

@@ -1,9 +1,11 @@
 /* The files of an archive. The first byte picks a file of a valid archive, and
  * the rest is XORed onto it. With the byte's top bit, the checksums are then
- * corrected, so that the decoders behind them are reached. */
+ * corrected, so that the decoders behind them are reached. Its next two bits
+ * select format 2, and the file of a backup set. */
 #include <xxhash.h>
 
 #include "cluster/backup/archive.h"
+#include "cluster/backup/backup_set.h"
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
 #include "cluster/row.h"
@@ -17,7 +19,7 @@ static const char *const names[] = {"HEAD", "base-000001/MANIFEST",
     "base-000001/rows-00", "base-000001/segment-0000000001"};
 
 static void
-make_archive(struct filestore *s, struct arena *a)
+make_archive(struct filestore *s, struct arena *a, bool claimed)
 {
 	const struct cl_backup_source source = {.level = 6, .stamp = 10};
 	struct cl_segment *segment;
@@ -30,6 +32,7 @@ make_archive(struct filestore *s, struct arena *a)
 	cl_key_prefix(&key, CL_ID_FIRST, 0);
 	cl_row_begin(&row, 0);
 	ASSERT(!cl_archive_open(s, a, source.cluster, &ar));
+	ASSERT(!claimed || !cl_archive_claim(ar, a, 1));
 	ASSERT(!cl_archive_base(ar, a, &source, &b));
 	ASSERT(!cl_backup_add(
 	    cl_backup_stream(b), a, buf_view(&key), buf_view(&row)));
@@ -57,9 +60,9 @@ seal(struct buf *file, size_t from, size_t to)
 }
 
 static void
-change(struct filestore *s, struct arena *a, unsigned how, struct str mask)
+change(struct filestore *s, struct arena *a, const char *name, unsigned how,
+    struct str mask)
 {
-	const char *name = names[how % 4];
 	struct buf file;
 	struct cur block;
 
@@ -98,6 +101,17 @@ read_cut(struct filestore *s, struct arena *a)
 	}
 }
 
+static void
+use_set(struct filestore *s, struct arena *a, struct str mask)
+{
+	struct cl_backup_set set = {.store = s, .arena = a};
+
+	ASSERT(!cl_set_begin(&set, 1, 1) && !cl_set_commit(&set));
+	change(s, a, "SCHEDULE", 0x80, mask);
+	if (!cl_set_open(&set))
+		ASSERT(!cl_set_expire(&set, 2, 1) && !cl_set_sweep(&set));
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -107,9 +121,12 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct err *damage;
 	struct buf text;
 
-	make_archive(s, a);
+	make_archive(s, a, size && data[0] & 0x40);
+	if (size && data[0] & 0x20)
+		use_set(s, a, str_of(data + 1, size - 1));
 	if (size)
-		change(s, a, data[0], str_of(data + 1, size - 1));
+		change(s, a, names[data[0] % 4], data[0],
+		    str_of(data + 1, size - 1));
 	damage = cl_backup_verify(s, a, &report);
 	buf_init(&text, a);
 	cl_backup_report_text(&text, &report);

@@ -30,12 +30,20 @@ backup_fiber(void *arg)
 		    arena_strdup(sim_arena(j->gateway->fleet->sim), e->message);
 	}
 	j->succeeded = !e;
+	j->stamp = e ? 0 : out.stamp;
 	j->done = true;
 	arena_free(a);
 }
 
 struct backup_job *
 backup_job_start(struct client *c, uint32_t gateway)
+{
+	return backup_job_start_to(
+	    c, gateway, filestore_memory(sim_arena(c->run->sim), "backup"));
+}
+
+struct backup_job *
+backup_job_start_to(struct client *c, uint32_t gateway, struct filestore *store)
 {
 	struct sim *sim = c->run->sim;
 	struct fleet_gateway *g = &c->run->fleet->gateways[gateway];
@@ -46,14 +54,14 @@ backup_job_start(struct client *c, uint32_t gateway)
 	j = NEW(sim_arena(sim), struct backup_job);
 	j->gateway = g;
 	j->boots = sim_host_boots(g->host);
-	j->store = filestore_memory(sim_arena(sim), "backup");
+	j->store = store;
 	sim_trace(sim, sim_host_name(c->host), "backup by %s", g->addr);
 	sim_spawn(g->host, "backup", backup_fiber, j);
 	return j;
 }
 
-void
-backup_job_wait(struct client *c, struct backup_job *j)
+bool
+backup_job_join(struct client *c, struct backup_job *j)
 {
 	const struct sim_host *host = j->gateway->host;
 
@@ -64,6 +72,13 @@ backup_job_wait(struct client *c, struct backup_job *j)
 	c->doing = NULL;
 	sim_trace(c->run->sim, sim_host_name(c->host), "backup ends: %s %s",
 	    j->result.sqlstate, j->result.message ? j->result.message : "");
+	return j->succeeded;
+}
+
+void
+backup_job_wait(struct client *c, struct backup_job *j)
+{
+	(void)backup_job_join(c, j);
 	client_expect_fair(c, &j->result);
 	if (!j->done)
 		filestore_memory_crash(j->store);

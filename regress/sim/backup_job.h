@@ -9,6 +9,7 @@ struct backup_job {
 	uint32_t boots; /* of the gateway, at the start */
 	struct filestore *store;
 	bool done, succeeded;
+	cl_stamp stamp; /* if it has succeeded */
 	struct sim_pg_result result;
 };
 
@@ -18,5 +19,11 @@ struct backup_job *backup_job_start(struct client *c, uint32_t gateway);
 /* Waits until the job or its gateway has ended, and fails the run on an error
  * that no fault explains. */
 void backup_job_wait(struct client *c, struct backup_job *j);
+
+/* The same for any store. The wait accepts any error, and returns `succeeded`.
+ */
+struct backup_job *backup_job_start_to(
+    struct client *c, uint32_t gateway, struct filestore *store);
+bool backup_job_join(struct client *c, struct backup_job *j);
 
 #endif

@@ -58,6 +58,7 @@ struct gw_server {
 	struct gw_worker *control;
 	struct gw_probe *probe;
 	struct gw_archiver *archiver;   /* runs on `control`; or NULL */
+	struct gw_scheduler *scheduler; /* runs on `control`; or NULL */
 	struct gw_write_counts *writes; /* shared by the workers */
 	struct seat *seats;
 	uint32_t next; /* whose turn it is */
@@ -239,6 +240,18 @@ control_end_ev(void *arg)
 }
 
 static void
+archiver_end_ev(void *arg)
+{
+	struct gw_server *s = TAKE(struct gw_server, arg, SERVER_MAGIC);
+
+	if (s->archiver)
+		gw_archiver_stop(
+		    s->archiver, LAST_SEGMENT_US, control_end_ev, s);
+	else
+		control_end_ev(s);
+}
+
+static void
 server_end(struct gw_server *s)
 {
 	s->state = SERVER_ENDING;
@@ -251,11 +264,10 @@ server_end(struct gw_server *s)
 		world_real_join(s->seats[i].thread);
 		world_real_free(s->seats[i].world);
 	}
-	if (s->archiver)
-		gw_archiver_stop(
-		    s->archiver, LAST_SEGMENT_US, control_end_ev, s);
+	if (s->scheduler)
+		gw_scheduler_stop(s->scheduler, archiver_end_ev, s);
 	else
-		control_end_ev(s);
+		archiver_end_ev(s);
 }
 
 static void
@@ -458,6 +470,7 @@ gw_server_start(struct world *w, struct arena *a,
 {
 	struct gw_server *s = NEW(w->arena, struct gw_server);
 	struct filestore *archive = NULL;
+	struct gw_scheduler_conf schedule = {.store = NULL};
 
 	*out = s;
 	TRY(sql_parser_selftest(a));
@@ -473,6 +486,9 @@ gw_server_start(struct world *w, struct arena *a,
 		    gw_threads_automatic(cpus_available(), conf->worker.seeds);
 	TRY(gw_proxies_parse(
 	    w->arena, conf->proxy_from, &s->conf.worker.proxies));
+	if (conf->settings)
+		TRY(gw_scheduler_configure(
+		    w->arena, conf->settings, &schedule));
 	if (*conf->archive)
 		TRY(filestore_open(w->arena, conf->archive, true, &archive));
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
@@ -490,6 +506,8 @@ gw_server_start(struct world *w, struct arena *a,
 	if (archive)
 		s->archiver =
 		    gw_archiver_start(s->control, archive, &conf->archiver);
+	if (schedule.store)
+		s->scheduler = gw_scheduler_start(s->control, &schedule);
 	return NULL;
 }
 

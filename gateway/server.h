@@ -8,6 +8,7 @@
 #include "base/http.h"
 #include "gateway/auth/auth_conf.h"
 #include "gateway/backup/archiver.h"
+#include "gateway/backup/scheduler.h"
 #include "gateway/system/skaidb/facts.h"
 #include "gateway/worker/worker.h"
 
@@ -94,6 +95,7 @@ struct gw_server_conf {
 	    {"proxy_from", CONF_TEXT, "", 0, 0, "ADDRS",                       \
 		"Load balancers that must send a PROXY protocol header: IP "   \
 		"addresses, networks or the word unix, separated by commas."}, \
+	    GW_SCHEDULER_ITEMS,                                                \
 	    {"archive", CONF_TEXT, "", 0, 0, "DIR",                            \
 		"Directory in which this gateway keeps a continuous archive "  \
 		"of the cluster for point-in-time restore; empty: none."},     \

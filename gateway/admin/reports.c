@@ -61,7 +61,8 @@ gw_admin_backups(struct gw_admin_call *c)
 	TRY(gw_admin_objects(c, &c->out,
 	    "SELECT kind, state, gateway, directory, "
 	    "to_json(started) AS started, to_json(finished) AS finished, "
-	    "to_json(as_of) AS as_of, b.rows, bytes, progress, error "
+	    "to_json(as_of) AS as_of, b.rows, bytes, progress, error, "
+	    "schedule, to_json(due) AS due "
 	    "FROM skaidb.backups b ORDER BY kind, b.started DESC",
 	    NULL));
 	buf_u8(&c->out, ']');

@@ -15,6 +15,7 @@ extern const struct scenario scenario_lock_failover;
 extern const struct scenario scenario_atomic;
 extern const struct scenario scenario_atomic_move;
 extern const struct scenario scenario_backup;
+extern const struct scenario scenario_shared_store;
 extern const struct scenario scenario_backup_move, scenario_restore;
 extern const struct scenario scenario_bank;
 extern const struct scenario scenario_bank_move;

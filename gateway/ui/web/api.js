@@ -58,10 +58,11 @@
  *   waits_for: string | null, eta_seconds: number | null}} Transition
  */
 /**
- * @typedef {{kind: 'backup' | 'archive',
- *   state: 'running' | 'completed' | 'failed' | 'archiving' | 'retrying' | 'standby' | 'stopped' | 'unreachable',
+ * @typedef {{kind: 'backup' | 'archive' | 'schedule',
+ *   state: 'running' | 'completed' | 'failed' | 'archiving' | 'retrying' | 'standby' | 'stopped' | 'waiting'
+ *     | 'unreachable',
  *   gateway: string, directory: string, started: string, as_of: string | null, rows: number, bytes: number,
- *   progress: number | null, error: string | null}} Backup
+ *   progress: number | null, error: string | null, schedule: string | null, due: string | null}} Backup
  */
 /** @typedef {{name: string, value: string, default: string, source: string, description: string}} Setting */
 /** @typedef {{severity: string, message: string, detail?: string, hint?: string}} Notice */

@@ -8,7 +8,7 @@ import { badge, empty, note, table } from './widgets.js';
 /** @type {Record<Backup['state'], import('./widgets.js').Tone>} */
 const TONES = {
   running: 'info', completed: 'good', failed: 'bad', archiving: 'good', retrying: 'bad',
-  standby: 'info', stopped: 'warn', unreachable: 'bad',
+  standby: 'info', stopped: 'warn', waiting: 'good', unreachable: 'bad',
 };
 
 /** @param {string | null} time in ISO 8601 */
@@ -21,19 +21,20 @@ function status(b) {
   return h('div', { class: 'move' },
     badge(TONES[b.state], b.state),
     b.state === 'running' && h('progress', { value: b.progress ?? 0, 'aria-label': 'Progress of the backup' }),
+    note(b.due && `Due ${new Date(b.due).toLocaleString('en-GB')}`),
     note(b.error && sentence(b.error)));
 }
 
 /** @param {Backup[]} backups */
 export function backupList(backups) {
-  if (backups.length === 0) return empty('No backup has run in the last 24 hours, and no gateway writes an archive.');
+  if (backups.length === 0) return empty('No backup has run in the last 24 hours, and no gateway has an archive or a schedule.');
   return table('Backups', [
-    { title: 'Kind', cell: (b) => b.kind },
+    { title: 'Kind', cell: (b) => [b.kind, note(b.schedule && `${b.schedule} (UTC)`)] },
     { title: 'Directory', look: 'wrap', cell: (b) => [h('code', {}, b.directory), note(`gateway ${b.gateway}`)] },
     { title: 'Status', look: 'wrap', cell: status },
     { title: 'Started', cell: (b) => moment(b.started) },
     { title: 'Data as of', cell: (b) => moment(b.as_of) },
     { title: 'Rows', look: 'number', cell: (b) => count(b.rows) },
     { title: 'Size', look: 'number', cell: (b) => bytes(b.bytes) },
-  ], backups, { key: (b) => `${b.gateway} ${b.started}` });
+  ], backups, { key: (b) => `${b.kind} ${b.gateway} ${b.started}` });
 }

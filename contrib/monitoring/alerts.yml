@@ -89,6 +89,19 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} found a replica that differed from the others."
 
+      - alert: SkaidbNodeRebuilt
+        expr: skaidb_node_last_rebuild_timestamp_seconds > 0 and skaidb_node_last_rebuild_timestamp_seconds > time() - 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} found a damaged file within the last day, and began to rebuild itself."
+
+      - alert: SkaidbDamagedFiles
+        expr: skaidb_node_damaged > 0
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.instance }} has had damaged files for 30 minutes."
+
       - alert: SkaidbIndexFault
         expr: max_over_time(skaidb_node_index_fault_timestamp_seconds[1h]) > time() - 3600
         labels: {severity: critical}

@@ -177,6 +177,30 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'skaidb_node_last_rebuild_timestamp_seconds{job="skaidb-storage",instance="bad"}', values: '0x10 600x29'}
+      - {series: 'skaidb_node_last_rebuild_timestamp_seconds{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbNodeRebuilt
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Node bad found a damaged file within the last day, and began to rebuild itself."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_damaged{job="skaidb-storage",instance="bad"}', values: '1x40'}
+      - {series: 'skaidb_node_damaged{job="skaidb-storage",instance="good"}', values: '0x30 1x9'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbDamagedFiles
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Node bad has had damaged files for 30 minutes."
+
+  - interval: 1m
+    input_series:
       - {series: 'skaidb_crashes_caught_total{job="skaidb-storage",instance="bad"}', values: '0x10 1x29'}
       - {series: 'skaidb_crashes_caught_total{job="skaidb-storage",instance="good"}', values: '0x40'}
     alert_rule_test:

@@ -92,7 +92,7 @@ def a_damaged_log_is_refused_and_named():
         with open(logs[-1], "r+b") as f:
             f.seek(max(128, used // 2))
             f.write(b"\xa5" * 64)
-        status, said = node.run()
+        status, said = node.run("--storage-auto-rebuild=off")
         check(status != 0, "it was opened")
         says(said, "log")
     finally:
@@ -111,7 +111,7 @@ def a_directory_without_its_log_is_refused():
         for name in os.listdir(data):
             if name.startswith("WiredTigerLog."):
                 os.remove(os.path.join(data, name))
-        status, said = node.run(seconds=60)
+        status, said = node.run("--storage-auto-rebuild=off", seconds=60)
         check(status != 0, "it was opened")
         says(said, "WiredTigerLog.", "is missing")
     finally:

@@ -337,12 +337,7 @@ def a_cluster_is_restored_into_three_nodes():
         equal(ask(port, "select count(*) from " + table), [(50,)], table)
     equal(sqlstate(port, "select from uncommitted"), "42P01")
     ask(port, "alter table stuck add column extra int")
-
-    def all_compared():
-        skipped, differences = ask(port, "repair cluster")[0][1:3]
-        equal(differences, 0, "differences")
-        return not skipped
-    wait_for(all_compared, 60, "all replicas are complete")
+    equal(ask(port, "repair cluster")[0][1:3], (0, 0), "skipped and differences")
     wait_for(lambda: any("event=voters" in line and " n=3 " in line
                          for n in nodes for line in open(n.log)), 60,
              "the catalog has three voters")

@@ -11,6 +11,7 @@
 #include "regress/lib/cu.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
+#include "storage/engine/engine_wt_int.h"
 #include "storage/engine/kv.h"
 #include "storage/engine/salvage.h"
 #include "storage/engine/space.h"
@@ -675,7 +676,7 @@ a_directory_of_another_format_is_refused(void)
 	unlink(in_dir("WiredTiger"));
 	write_file("VERSION", ST_DATA_VERSION, strlen(ST_DATA_VERSION));
 	write_file("rows.wt", "x", 1);
-	e = st_datadir_open(arena, dir, &fd);
+	e = st_wt_check_files(&(struct st_wt){.conf.dir = dir}, arena);
 	CHECK(e && err_is(e, ERRCODE_DATA_CORRUPTED));
 	unlink(in_dir("rows.wt"));
 	CHECK(st_datadir_open(arena, dir, &fd) == NULL);

@@ -142,6 +142,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The archive of {{ $labels.instance }} lacks more than the last ten minutes of commits."
+      - alert: SkaidbBackupOverdue
+        expr: time() - (skaidb_gateway_backup_due_timestamp_seconds > 0) > 6 * 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A scheduled backup of {{ $labels.instance }} is overdue."
       - alert: SkaidbIndexOutdated
         expr: skaidb_gateway_outdated_indexes > 0
         for: 1m

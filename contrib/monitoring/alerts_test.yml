@@ -287,6 +287,24 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'skaidb_gateway_backup_due_timestamp_seconds{job="skaidb-gateway",instance="bad"}', values: '600x420'}
+      - {series: 'skaidb_gateway_backup_due_timestamp_seconds{job="skaidb-gateway",instance="never"}', values: '1x420'}
+      - {series: 'skaidb_gateway_backup_due_timestamp_seconds{job="skaidb-gateway",instance="running"}', values: '20000x420'}
+      - {series: 'skaidb_gateway_backup_due_timestamp_seconds{job="skaidb-gateway",instance="good"}', values: '86400x420'}
+      - {series: 'skaidb_gateway_backup_due_timestamp_seconds{job="skaidb-gateway",instance="none"}', values: '0x420'}
+    alert_rule_test:
+      - eval_time: 7h
+        alertname: SkaidbBackupOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
+            exp_annotations:
+              summary: "A scheduled backup of bad is overdue."
+          - exp_labels: {severity: warning, job: skaidb-gateway, instance: never}
+            exp_annotations:
+              summary: "A scheduled backup of never is overdue."
+
+  - interval: 1m
+    input_series:
       - {series: 'skaidb_gateway_outdated_indexes{job="skaidb-gateway",instance="bad"}', values: '1x40'}
       - {series: 'skaidb_gateway_outdated_indexes{job="skaidb-gateway",instance="good"}', values: '0x40'}
     alert_rule_test:

@@ -206,12 +206,21 @@ def backups_and_dumps_are_taken_and_restored():
         p.sh("mkdir -p /var/backups/skaidb /run/skaidb")
         p.serve("skaidb --listen 127.0.0.1:5433,unix:/run/skaidb/.s.PGSQL.5433")
         p.sql(ORDERS + p.take("BACKUP TO"))
-        p.sh(p.take("0 2 * * *").split("* * *")[1].replace("\\%", "%"))
-        p.sh("skaidb --verify-backup /var/backups/skaidb/2*")
         p.stop()
         p.sh(CLUSTER)
         restores_a_dump(p)
         restores_a_backup(p)
+
+
+@claim
+def a_schedule_takes_a_backup():
+    with Page("backup-schedule") as p:
+        p.sh("mkdir -p /var/backups/skaidb")
+        p.serve(p.take("--backup-schedule"))
+        p.wait_until("select state from skaidb.backups order by kind",
+                     [("completed",), ("waiting",)])
+        check("30 2 * * *" in p.sql(p.take("skaidb.backups"))[0], "the view")
+        p.sh("skaidb --verify-backup /var/backups/skaidb/nightly/2*")
 
 
 @claim

@@ -3,9 +3,11 @@
 copy; then the commands of doc/manual/recovery.md get the rows back."""
 import glob
 import os
+import re
 import shlex
 import shutil
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import psycopg2
 
@@ -319,6 +321,29 @@ def a_single_server_names_the_damage_and_keeps_its_files():
             equal(status, 70)
             says(said, "is damaged", "may be the last copy")
             check(not os.path.exists(path(node, "damaged")), "the files were moved")
+
+
+@claim
+def checkpoints_and_compactions_are_not_mistaken_for_damage():
+    with Cluster(nodes=1, gateways=1, groups=1) as c:
+        node = c.nodes[0]
+        fill(c, "t")
+        checkpoint(c, node, "--storage-checkpoint-log=1MB", "--storage-log-file=1MB")
+
+        def churn():
+            for _ in range(25):
+                c.query("create table u as select k, repeat(v, 9) v from t")
+                c.query("update t set v = reverse(v)")
+                c.query("drop table u")
+
+        with ThreadPoolExecutor() as pool:
+            writer = pool.submit(churn)
+            while not writer.done():
+                equal(c.query("repair cluster")[0][1:3], (0, 0))
+            writer.result()
+        with open(path(node, "WiredTiger.turtle")) as f:
+            count = int(re.search(r"WiredTigerCheckpoint\.(\d+)", f.read())[1])
+        check(count > 15, "only", count, "checkpoints")
 
 
 @claim

@@ -7,6 +7,7 @@
 #include "storage/raft/link.h"
 
 #define SCRUBS_PER_CHECK 24u
+#define FIRST_CHECK_US   60000000u /* after the start, on average */
 #define STEP_US          1000000u
 
 struct step {
@@ -170,12 +171,14 @@ static void
 pages_fiber(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
-	uint64_t mean = n->conf.scrub_interval_us * SCRUBS_PER_CHECK;
+	uint64_t interval = n->conf.scrub_interval_us * SCRUBS_PER_CHECK;
+	uint64_t mean = interval < FIRST_CHECK_US ? interval : FIRST_CHECK_US;
 
 	while (n->state == ST_NODE_SERVING) {
 		st_rest_until(n, world_mono_us(n->world) + mean / 2 +
 				     world_random_below(n->world, mean));
 		check_slowly(n);
+		mean = interval;
 	}
 	st_background_end(n);
 }

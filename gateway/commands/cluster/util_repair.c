@@ -247,41 +247,47 @@ is_worth_retrying(const struct repair *r)
 	       (!node_failed || now_us(r) < r->progress_us + PATIENCE_US);
 }
 
-/* Returns what keeps that replica from being compared, or NULL. */
-static const char *
-probe(struct repair *r, const struct group *g, struct asked *m)
+static void
+probe_members(struct repair *r)
 {
-	const struct cl_digest_get get = {.placement = g->at.placement,
-	    .slot = g->at.slot,
-	    .epoch = g->at.epoch};
-	struct gw_call call = {.arena = r->arena, .wake = &r->wake};
-	const struct cl_digests *out;
+	static const struct cl_member_get get = {0};
+	uint64_t until = now_us(r) + PROBE_US;
 
-	if (!m->unreachable) {
-		gw_call_begin(m->peer, &call, CL_MSG_DIGEST_GET, &get);
-		m->unreachable =
-		    gw_call_wait(&call, now_us(r) + PROBE_US) != GW_OK ||
-		    call.reply_kind != CL_MSG_DIGESTS;
+	for (uint32_t i = 0; i < r->n_members; i++) {
+		struct asked *m = &r->members[i];
+
+		m->call = (struct gw_call){.arena = r->arena, .wake = &r->wake};
+		gw_call_begin(m->peer, &m->call, CL_MSG_MEMBER_GET, &get);
 	}
-	if (m->unreachable)
-		return "is unreachable";
-	out = call.reply;
-	return out->reason ? "has an incomplete replica" : NULL;
+	for (uint32_t i = 0; i < r->n_members; i++) {
+		struct asked *m = &r->members[i];
+
+		m->unreachable |= gw_call_wait(&m->call, until) != GW_OK ||
+				  m->call.reply_kind != CL_MSG_MEMBER_INFO;
+	}
 }
 
+/* Follows probe_members. */
 static const char *
-why_skipped(struct repair *r, const struct group *g)
+why_skipped(const struct repair *r, const struct group *g)
 {
-	struct asked *m;
+	const char *why = "it had no leader, or its replicas did not reach a "
+			  "common log position in time";
+	const struct asked *m;
 
 	for (uint32_t k = 0; (m = replica(r, g, k)); k++) {
-		const char *why = probe(r, g, m);
+		const struct cl_member_info *info = m->call.reply;
 
-		if (why)
-			return arena_printf(r->arena, "node \"%.*s\" %s",
-			    STR_FMT(m->member->alias), why);
+		if (m->unreachable || !info->serving)
+			return arena_printf(r->arena, "node \"%.*s\" is %s",
+			    STR_FMT(m->member->alias),
+			    m->unreachable ? "unreachable" : "starting");
+		if (info->incomplete)
+			why = arena_printf(r->arena,
+			    "node \"%.*s\" is resynchronizing replicas",
+			    STR_FMT(m->member->alias));
 	}
-	return "its replicas did not reach a common log position in time";
+	return why;
 }
 
 static struct err *
@@ -295,6 +301,7 @@ skipped_error(struct repair *r)
 
 	if (!skipped)
 		e->message = "repair is incomplete: not all pages were checked";
+	probe_members(r);
 	buf_init(&b, r->arena);
 	for (uint32_t i = 0; i < r->n_groups && listed < LISTED_MAX; i++) {
 		const struct group *g = &r->groups[i];

@@ -127,7 +127,8 @@ def options_are_checked_and_inherited():
                 ("leader_zone = x", "42704"), ("zones = ''", "22023"),
                 ("zones = ['a', 'a']", "22023"), ("zones = a, zones = b", "22023"),
                 ("leader_zone = ''", "22023"), ("leader_zone = ['a', 'b']", "22023"),
-                ("zones = a, nodes = '1'", "22023"), ("zones = %r" % ("z" * 64), "22023"),
+                ("zones = a, nodes = '1'", "22023"),
+                ("zones = %r" % ("z" * 64), "22023"),
                 ("zones = a, leader_zone = b", "22023"),
                 ("nodes = '1', leader_zone = b", "22023")):
             refused(c, "create table bad (i int) with (%s)" % given, code)

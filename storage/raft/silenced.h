@@ -3,14 +3,12 @@
 #ifndef STORAGE_RAFT_SILENCED_H
 #define STORAGE_RAFT_SILENCED_H
 
-#include "base/mutate.h"
 #include "storage/raft/link.h"
 
 static inline bool
 st_link_silenced(struct st_node *n, uint32_t member)
 {
-	return st_link_get(n, member)->heard_us && !st_link_alive(n, member) &&
-	       !mutate("silenced_node_polled");
+	return st_link_get(n, member)->heard_us && !st_link_alive(n, member);
 }
 
 #endif

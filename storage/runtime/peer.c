@@ -1,6 +1,7 @@
 #include "storage/runtime/peer.h"
 
 #include "base/log.h"
+#include "base/mutate.h"
 #include "cluster/handshake.h"
 #include "storage/raft/link.h"
 #include "storage/raft/silenced.h"
@@ -382,7 +383,8 @@ await_answer(
     struct peer *p, struct call *c, enum cl_msg_kind kind, uint64_t deadline_us)
 {
 	while (is_watched(kind) && p->member &&
-	       st_link_addr(p->node, p->member).len) {
+	       st_link_addr(p->node, p->member).len &&
+	       !mutate("silenced_node_polled")) {
 		uint64_t next = world_mono_us(p->node->world) + WATCH_US;
 		enum wake w;
 

@@ -252,7 +252,7 @@ def settings_are_checked_and_hidden():
     with MockS3(certificate=scratch.name + "/s3", token="T0KEN/+=") as s3, \
             loaded(s3, http_listen=http, **more) as cluster:
         equal(back_up(cluster, s3.url("b")), "ok")
-        verify(s3, s3.url("b"), **more)
+        restores(s3, s3.url("b"), cluster.query(SUM), **more)
         says(back_up(cluster, "s3://other/b"), "58030", "no such bucket")
         for address in "s3://", s3.url("a/../b"), "s3://%s:x@backups/b" % KEY_ID:
             says(back_up(cluster, address), "22023")

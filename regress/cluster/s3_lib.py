@@ -20,6 +20,7 @@ import tempfile
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from urllib.parse import parse_qsl, quote, unquote, urlencode
 from xml.etree import ElementTree
 from xml.sax.saxutils import escape
@@ -279,6 +280,7 @@ class MockS3(Server):
 
 class RealS3(Server):
     """SeaweedFS. Tests may pause or kill its `process`."""
+    PARTS = "s3", "master", "volume", "filer"
 
     def __init__(self):
         weed = subprocess.check_output(
@@ -296,7 +298,7 @@ class RealS3(Server):
                 "-s3.config=%s/s3.json" % self.dir,
                 "-s3.localSocket=%s/s3.sock" % self.dir,
                 "-filer.localSocket=%s/filer.sock" % self.dir]
-        for i, part in enumerate(("s3", "master", "volume", "filer")):
+        for i, part in enumerate(self.PARTS):
             argv += ["-%s.port=%d" % (part, self.port + i),
                      "-%s.port.grpc=%d" % (part, self.port + 4 + i)]
         self.process = Process(self.dir + "/weed.pid", argv)
@@ -318,6 +320,8 @@ class RealS3(Server):
     def __exit__(self, kind, *rest):
         if self.process.alive():
             self.process.kill()
+        for port, part in enumerate(self.PARTS, self.port + 4):
+            Path("/tmp/seaweedfs-%s-grpc-%d.sock" % (part, port)).unlink(True)
         if kind:
             subprocess.run(["tail", self.process.log])
         shutil.rmtree(self.dir)

@@ -9,6 +9,7 @@
 
 /* A catalog, and what its nodes would report. Arrays are indexed by member. */
 static struct {
+	struct arena *arena;
 	struct cl_catalog *catalog;
 	uint32_t n;
 	bool down[NODES_MAX + 1], restarted[NODES_MAX + 1];
@@ -22,7 +23,7 @@ put(struct cl_object o)
 	const struct cl_object *one = &o;
 
 	rig.catalog = cl_catalog_apply(rig.catalog, 1, &one, 1);
-	cl_catalog_keep(rig.catalog, vec_arena());
+	cl_catalog_keep(rig.catalog, rig.arena);
 }
 
 static void
@@ -42,9 +43,10 @@ start(const char *zones, uint32_t replication, bool ranged)
 		.ranged = ranged}};
 
 	memset(&rig, 0, sizeof rig);
+	rig.arena = vec_arena();
 	rig.n = (uint32_t)strlen(zones);
 	rig.catalog = cl_catalog_new();
-	cl_catalog_keep(rig.catalog, vec_arena());
+	cl_catalog_keep(rig.catalog, rig.arena);
 	put((struct cl_object){.kind = CL_COUNTER});
 	put((struct cl_object){
 	    CL_CLUSTER, .u.cluster = {.slots = GROUPS,
@@ -57,7 +59,7 @@ start(const char *zones, uint32_t replication, bool ranged)
 		rig.headroom[m] = UINT64_MAX;
 	}
 	for (size_t i = 0; i < 2; i++) {
-		cl_placement_assign(vec_arena(), rig.catalog, &all[i]);
+		cl_placement_assign(rig.arena, rig.catalog, &all[i]);
 		put_placement(all[i]);
 	}
 }
@@ -65,11 +67,11 @@ start(const char *zones, uint32_t replication, bool ranged)
 static const struct cl_health *
 report(uint32_t m)
 {
-	struct cl_health *h = NEW(vec_arena(), struct cl_health);
+	struct cl_health *h = NEW(rig.arena, struct cl_health);
 
 	h->headroom = rig.headroom[m];
-	h->contacts = NEW_N(vec_arena(), struct cl_contact, NODES_MAX);
-	h->replicas = NEW_N(vec_arena(), struct cl_replica_state, GROUPS);
+	h->contacts = NEW_N(rig.arena, struct cl_contact, NODES_MAX);
+	h->replicas = NEW_N(rig.arena, struct cl_replica_state, GROUPS);
 	for (uint32_t k = 1; k <= rig.n; k++)
 		if (k != m)
 			h->contacts[h->n_contacts++] =
@@ -86,7 +88,7 @@ report(uint32_t m)
 static const struct cl_survey *
 survey(void)
 {
-	struct cl_survey *s = cl_survey_new(vec_arena(), rig.catalog);
+	struct cl_survey *s = cl_survey_new(rig.arena, rig.catalog);
 	struct cl_health_get next;
 
 	for (uint32_t m = 1; m <= rig.n; m++)
@@ -121,14 +123,14 @@ held(uint32_t m)
 static bool
 repair(void)
 {
-	struct cl_ddl *d = cl_ddl_new(vec_arena(), rig.catalog);
+	struct cl_ddl *d = cl_ddl_new(rig.arena, rig.catalog);
 	struct cl_placement before = rows(), p;
 
-	if (!cl_repair_plan(vec_arena(), survey(), d) && !cl_ddl_follow(d))
+	if (!cl_repair_plan(rig.arena, survey(), d) && !cl_ddl_follow(d))
 		return false;
 	rig.catalog = cl_ddl_outcome(d);
 	p = rows();
-	cl_placement_settle(vec_arena(), &p);
+	cl_placement_settle(rig.arena, &p);
 	for (uint32_t g = 0; g < GROUPS; g++) {
 		CHECK(p.slots[g].n == before.slots[g].n);
 		for (unsigned i = 0; i < p.slots[g].n; i++) {
@@ -146,7 +148,7 @@ repair(void)
 static bool
 waits_because(uint32_t m, const char *reason)
 {
-	return str_eq(cl_repair_status(vec_arena(), survey(), member(m)).reason,
+	return str_eq(cl_repair_status(rig.arena, survey(), member(m)).reason,
 	    str_c(reason));
 }
 
@@ -217,7 +219,7 @@ static bool
 survives(enum cl_survives actual, enum cl_survives intended)
 {
 	struct cl_tolerance t = cl_placement_tolerance(
-	    cl_survival_new(vec_arena(), survey()), CL_PLACEMENT_DEFAULT);
+	    cl_survival_new(rig.arena, survey()), CL_PLACEMENT_DEFAULT);
 
 	return t.actual == actual && t.intended == intended;
 }

@@ -67,12 +67,14 @@ is_dead(const struct outage *x)
 static bool
 is_rebuilt(const struct outage *x)
 {
-	for (uint32_t m = 1; m <= NODES; m++)
-		if ((x->may_die >> m & 1) &&
-		    (cl_placement_has(placement(x, CL_PLACEMENT_CATALOG), m) ||
-			cl_placement_has(
-			    placement(x, CL_PLACEMENT_DEFAULT), m)))
-			return false;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(newest_catalog(x->fleet), CL_PLACEMENT, &at)))
+		for (uint32_t m = 1; m <= NODES; m++)
+			if ((x->may_die >> m & 1) &&
+			    cl_placement_has(&o->u.placement, m))
+				return false;
 	return true;
 }
 
@@ -279,12 +281,39 @@ disks_are_full(struct outage *x)
 	expect_rebuilt(x);
 }
 
+/* One table splits, moves and is adopted. The other gets groups of its own. */
+static void
+dies_while_tables_move(struct outage *x)
+{
+	struct client *c = x->client;
+	uint32_t first = (uint32_t)rng_between(&c->rng, 1, NODES - 2);
+	struct sim_pg_result r;
+
+	client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS p (k int PRIMARY KEY) "
+	    "WITH (nodes = '%u,%u,%u')",
+	    first, first + 1, first + 2);
+	client_insist(c, &r,
+	    "INSERT INTO p SELECT generate_series(1, 50) "
+	    "ON CONFLICT DO NOTHING");
+	client_insist(c, &r, "ALTER TABLE p RESET (nodes)");
+	client_insist(c, &r, "ALTER TABLE c SET (replication = 4)");
+	client_sleep(c, rng_exp(&c->rng, SECOND / 2));
+	crash(x, x->victim);
+	expect_rebuilt(x);
+	if (client_insist(c, &r, "SELECT k FROM p") && r.n_rows != 50)
+		run_fail(c->run, "a table has %u of its 50 rows", r.n_rows);
+	if (move_ends(c) &&
+	    client_insist(c, &r, "ALTER TABLE c RESET (replication)"))
+		(void)move_ends(c);
+}
+
 static void
 play(struct client *c)
 {
 	static void (*const scripts[])(struct outage * x) = {leader_fails_too,
 	    zone_fails, one_node_still_reaches_it, maintenance, network_fails,
-	    node_flaps, disks_are_full};
+	    node_flaps, disks_are_full, dies_while_tables_move};
 	struct outage x = {c, c->run->fleet, .may_die = ~0u};
 
 	client_sleep(c, 2 * SECOND);
@@ -311,7 +340,9 @@ scripted_shape(struct fleet_conf *f)
 {
 	f->nodes = NODES;
 	f->level = 0;
-	f->slots = f->min_groups = 8;
+	f->slots = 8;
+	f->min_groups = 1;
+	f->split_bytes = 0;
 }
 
 static void

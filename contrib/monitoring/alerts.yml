@@ -69,6 +69,34 @@ groups:
         annotations:
           summary: "The cluster has several nodes, but some shards have only one replica."
 
+      - alert: SkaidbTableDegraded
+        expr: max by (job) (skaidb_cluster_tables_degraded) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some tables survive fewer failures than their placement intends."
+
+      - alert: SkaidbTableNeedsZone
+        expr: max by (job) ((skaidb_cluster_tables_surviving_node + skaidb_cluster_tables_surviving_nothing) and skaidb_cluster_zones > 2) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has three or more zones, but some tables would not survive the loss of one."
+
+      - alert: SkaidbRepairBlocked
+        expr: max by (job) (skaidb_cluster_repair_replicas_blocked) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some replicas of a dead node cannot be rebuilt."
+
+      - alert: SkaidbMaintenanceLeftOn
+        expr: max by (job) (skaidb_cluster_maintenance) > 0
+        for: 12h
+        labels: {severity: warning}
+        annotations:
+          summary: "Self-repair has been suspended for twelve hours."
+
       - alert: SkaidbReplicationLag
         expr: skaidb_node_group_age_seconds > 10
         for: 2m

@@ -472,3 +472,55 @@ tests:
           - exp_labels: {severity: warning, job: skaidb-gateway, instance: bad}
             exp_annotations:
               summary: "More than 30 logins a minute fail on gateway bad."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_cluster_tables_degraded{job="bad"}', values: '1x40'}
+      - {series: 'skaidb_cluster_tables_degraded{job="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbTableDegraded
+        exp_alerts:
+          - exp_labels: {severity: warning, job: bad}
+            exp_annotations:
+              summary: "Some tables survive fewer failures than their placement intends."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_cluster_tables_surviving_node{job="bad"}', values: '1x40'}
+      - {series: 'skaidb_cluster_tables_surviving_nothing{job="bad"}', values: '0x40'}
+      - {series: 'skaidb_cluster_zones{job="bad"}', values: '3x40'}
+      - {series: 'skaidb_cluster_tables_surviving_node{job="good"}', values: '1x40'}
+      - {series: 'skaidb_cluster_tables_surviving_nothing{job="good"}', values: '0x40'}
+      - {series: 'skaidb_cluster_zones{job="good"}', values: '2x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbTableNeedsZone
+        exp_alerts:
+          - exp_labels: {severity: warning, job: bad}
+            exp_annotations:
+              summary: "The cluster has three or more zones, but some tables would not survive the loss of one."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_cluster_repair_replicas_blocked{job="bad"}', values: '1x40'}
+      - {series: 'skaidb_cluster_repair_replicas_blocked{job="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbRepairBlocked
+        exp_alerts:
+          - exp_labels: {severity: warning, job: bad}
+            exp_annotations:
+              summary: "Some replicas of a dead node cannot be rebuilt."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_cluster_maintenance{job="bad"}', values: '1x730'}
+      - {series: 'skaidb_cluster_maintenance{job="good"}', values: '0x730'}
+    alert_rule_test:
+      - eval_time: 730m
+        alertname: SkaidbMaintenanceLeftOn
+        exp_alerts:
+          - exp_labels: {severity: warning, job: bad}
+            exp_annotations:
+              summary: "Self-repair has been suspended for twelve hours."

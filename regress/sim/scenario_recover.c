@@ -292,6 +292,12 @@ boot_ev(void *arg, struct world *w)
 	fiber_spawn(w, "recover", FIBER_STACK_NODE, recover_fiber, arg);
 }
 
+static void
+power_on_ev(void *host)
+{
+	sim_boot(host);
+}
+
 static uint64_t
 delay_ev(void *arg, enum engine_mem_step step, uint64_t lane)
 {
@@ -379,9 +385,9 @@ drill(struct client *c)
 		bool crashes = !rng_below(&c->rng, 3);
 
 		d->target = engine_mem_disk_new(c->arena);
-		sim_boot(d->host);
+		sim_at(c->run->sim, sim_now(c->run->sim), power_on_ev, d->host);
 		do
-			client_sleep(c, rng_below(&c->rng, 10000));
+			client_sleep(c, rng_between(&c->rng, 1, 10000));
 		while (!d->done && !crashes);
 		sim_kill(d->host);
 		client_sleep(c, 1000);
@@ -404,6 +410,11 @@ shape(struct fleet_conf *f)
 	f->level = level;
 	f->nodes = 3 + 2 * (uint32_t)(f->tombstone_age_us % 3);
 	f->slots = f->slots < 8 ? f->slots : 8;
+	/* Groups split only if there are too few nodes to need them all. */
+	if (f->split_bytes && f->nodes < 7) {
+		f->nodes = 3;
+		f->split_bytes *= 64;
+	}
 }
 
 static void

@@ -358,15 +358,14 @@ check_isolation(struct client *c, uint32_t node)
 	struct fleet *f = c->run->fleet;
 	const struct st_group *g;
 	struct sim_pg_result r;
-	uint64_t began, version;
+	uint64_t began = run_now(c->run), version;
 
 	isolate(f, node);
 	if (!client_insist(c, &r, "COMMENT ON TABLE t IS '%u'", node))
 		return;
-	began = run_now(c->run);
 	if (client_insist(c, &r, "SELECT * FROM t") &&
-	    run_now(c->run) - began > OUTAGE_US)
-		run_fail(c->run, "a scan waited for an isolated node");
+	    run_now(c->run) - began > 2 * OUTAGE_US)
+		run_fail(c->run, "a client waited for an isolated node");
 	g = leader_of(f, CL_PLACEMENT_CATALOG, 0);
 	version = g ? cl_catalog_version(g->node->catalog.snap) : 0;
 	client_sleep(c, OUTAGE_US);

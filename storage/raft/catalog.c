@@ -226,6 +226,36 @@ st_catalog_held(struct st_node *n)
 	n->catalog.holds = held || n->id.founder;
 }
 
+#define CUT_OFF_CHECK_US 500000u
+
+static bool
+is_cut_off_from_catalog(struct st_node *n)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG);
+	unsigned silent = 0;
+
+	for (unsigned i = 0; p && i < p->slots[0].n; i++)
+		silent += st_link_silenced(n, p->slots[0].members[i]);
+	return silent && silent * 2 >= p->slots[0].n &&
+	       !mutate("scan_waits_while_cut_off");
+}
+
+bool
+st_catalog_await(struct st_node *n, uint64_t catalog, uint64_t deadline_us)
+{
+	while (cl_catalog_version(n->catalog.snap) < catalog) {
+		uint64_t next = world_mono_us(n->world) + CUT_OFF_CHECK_US;
+
+		if (!st_catalog_wait(
+			n, catalog, next < deadline_us ? next : deadline_us) &&
+		    (world_mono_us(n->world) < next ||
+			is_cut_off_from_catalog(n)))
+			return false;
+	}
+	return true;
+}
+
 bool
 st_catalog_wait(struct st_node *n, uint64_t version, uint64_t deadline_us)
 {
@@ -455,7 +485,7 @@ st_catalog_get(struct st_node *n, struct arena *a,
 
 	memset(out, 0, sizeof *out);
 	if (wait)
-		st_catalog_wait(
+		st_catalog_await(
 		    n, m->since + 1, world_mono_us(n->world) + wait);
 	else if (!m->version && !(n->witness && !member))
 		TRY(st_catalog_fresh(n, a, !member));

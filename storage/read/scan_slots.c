@@ -47,38 +47,6 @@ st_scan_read_slots(struct st_scan *s)
 	return NULL;
 }
 
-#define CUT_OFF_CHECK_US 500000u
-
-static bool
-is_cut_off_from_catalog(struct st_node *n)
-{
-	const struct cl_placement *p =
-	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG);
-	unsigned silent = 0;
-
-	for (unsigned i = 0; p && i < p->slots[0].n; i++)
-		silent += st_link_silenced(n, p->slots[0].members[i]);
-	return silent && silent * 2 >= p->slots[0].n &&
-	       !mutate("scan_waits_while_cut_off");
-}
-
-/* Waits for the gateway's catalog version. A node on the minority side of a
- * partition gives up early, so that the gateway asks another replica. */
-static bool
-await_catalog(struct st_node *n, uint64_t catalog, uint64_t deadline_us)
-{
-	while (cl_catalog_version(n->catalog.snap) < catalog) {
-		uint64_t next = world_mono_us(n->world) + CUT_OFF_CHECK_US;
-
-		if (!st_catalog_wait(
-			n, catalog, next < deadline_us ? next : deadline_us) &&
-		    (world_mono_us(n->world) < next ||
-			is_cut_off_from_catalog(n)))
-			return false;
-	}
-	return true;
-}
-
 enum cl_refusal
 st_scan_find_groups(struct st_scan *s, struct st_serving *on, uint64_t catalog)
 {
@@ -87,7 +55,7 @@ st_scan_find_groups(struct st_scan *s, struct st_serving *on, uint64_t catalog)
 	const struct cl_placement *p = NULL;
 
 	if (s->ranged) {
-		if (!await_catalog(s->node, catalog, on->deadline_us))
+		if (!st_catalog_await(s->node, catalog, on->deadline_us))
 			return CL_REFUSE_EPOCH;
 		p = cl_catalog_placement(s->node->catalog.snap, m->placement);
 		if (!p || !p->ranged || !p->n_slots)

@@ -250,7 +250,8 @@ cl_spread(struct arena *a, const struct cl_catalog *c,
 		sets[g].stuck = is_stuck(c, &p->slots[g]);
 	}
 	for (uint32_t g = 0; g < n; g++)
-		take_present(&all, &groups[g], &sets[g]);
+		take_present(
+		    &all, sets[g].stuck ? sets[g].now : &groups[g], &sets[g]);
 	for (uint32_t g = 0; g < n; g++)
 		resize(&all, &sets[g], copies, g);
 	for (uint32_t g = 0; g < n; g++)

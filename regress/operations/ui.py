@@ -153,6 +153,7 @@ def a_finalized_move_names_the_missing_replicas():
         "alter table fin set (placement_finalized = true)"), 60, "finalized")
     check(MARKER not in page.sees(TABLES, "fin", "missing on skai3"),
           "a finalized table is marked as moving")
+    page.sees(TABLES, "fin", "nothing", "intended: a node")
     cluster.nodes[2].start()
     page.sees(TABLES, "fin", "in place")
 

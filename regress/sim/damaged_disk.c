@@ -1,5 +1,7 @@
 #include "regress/sim/damaged_disk.h"
 
+#define SWAP_US 2000000u
+
 static struct damaged_disk *
 disk_of(struct engine_damage *e)
 {
@@ -98,6 +100,10 @@ damaged_disk_boot(struct fleet_node *n)
 	if (d->other && d->boot_predecessor != d->runs_predecessor) {
 		swap_disks(d);
 		d->runs_predecessor = d->boot_predecessor;
+		/* Leaders must notice the end of one member before the other
+		 * appears. A quorum might otherwise come to need both, and a
+		 * simulated host has no second process. */
+		n->disk.stall_until = sim_now(n->fleet->sim) + SWAP_US;
 	}
 	d->engine = (struct engine_damage){.record = op_record,
 	    .discard = op_discard,

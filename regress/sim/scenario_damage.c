@@ -7,7 +7,7 @@
 
 #define SECOND     1000000ull
 #define REBUILD_US (180 * SECOND)
-#define TURN_US    (8 * SECOND)
+#define TURN_US    (10 * SECOND)
 
 static void
 shape(struct fleet_conf *f)
@@ -129,7 +129,7 @@ alternate_ev(void *arg)
 	d->alternates = d->other || d->condemned;
 	if (!d->alternates)
 		return;
-	fleet_crash_node(n, false, SECOND / 10);
+	fleet_crash_node(n, false, SECOND);
 	sim_at(s, sim_now(s) + TURN_US, alternate_ev, n);
 }
 

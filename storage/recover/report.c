@@ -107,6 +107,10 @@ put_table(
 		buf_printf(out,
 		    "    Some shards have no writes on the "
 		    "survivors. If there were any, they are lost.\n");
+	/* A rewrite writes every row again, under a new id. */
+	if (l.slots_behind && o->u.table.oid && o->stamp > l.since)
+		buf_printf(out, "    If it was rewritten since then, older "
+				"rows may be lost too.\n");
 	if (l.in_doubt)
 		buf_printf(out, "    Transactions in doubt have written it.\n");
 	return rc_nothing_lost(l);

@@ -80,8 +80,7 @@ save_job(struct kv *kv, void *arg)
 	kv_put(kv, KV_META, ST_SAVED_HEAD, buf_view(&s->value));
 }
 
-/* Returns the version that is saved now, or 0 after a failure. The next flush
- * of a log entry covers it. */
+/* Returns the version that is saved now, or 0 after a failure. */
 static uint64_t
 save(struct st_node *n, uint64_t saved)
 {
@@ -98,6 +97,7 @@ save(struct st_node *n, uint64_t saved)
 			&s) != ENGINE_OK)
 			saved = 0;
 	st_scratch_free(scratch);
+	engine_sync(n->engine);
 	return saved;
 }
 

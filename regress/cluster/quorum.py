@@ -1,0 +1,267 @@
+#!/usr/bin/python3
+"""Recovery from a lost quorum, by the commands of doc/manual/recovery.md."""
+import contextlib
+import os
+import re
+import shlex
+import shutil
+
+import psycopg2
+
+from lib import Cluster, Process, Workload, main
+from claims import check, claim, equal, wait_for
+from manual_lib import page_text
+
+LARGE = "(select string_agg(md5(g::text), '') from generate_series(1, 40000) g)"
+SCHEMA = """
+create table parent (id serial primary key, name text unique, body text);
+create table child (id int generated always as identity, p bigint references parent,
+                    name text references parent (name)) partition by hash (id);
+create table child_0 partition of child for values with (modulus 2, remainder 0);
+create table child_1 partition of child for values with (modulus 2, remainder 1);
+create unique index on parent (md5(body));
+create function twice(int) returns int language sql as 'select 2 * $1';
+create view doubled as select twice(id) from parent;
+insert into parent (name) select 'n' || g from generate_series(1, 200) g;
+insert into child (p, name) select id, name from parent;
+create table heat (site text, ts timestamptz, deg float8) with (series_key = 'site');
+insert into heat select g %% 2, to_timestamp(g), g from generate_series(1, 5000) g;
+update parent set body = %s where id = 7""" % LARGE
+CONTENT = """select (select md5(string_agg(p::text, '' order by id)) from parent p),
+    (select sum(p) from child), (select count(*) from doubled),
+    (select sum(deg) from heat)"""
+
+
+class Procedure:
+    """The first survivor is the manual's 10.0.0.1, and each other its 10.0.0.2."""
+
+    def __init__(self, c, *numbers):
+        self.c = c
+        self.first, *self.others = [c.nodes[i - 1] for i in numbers]
+        section = page_text("recovery").split("## A quorum is lost")[1].split("\n#")[0]
+        self.lines = re.findall(r"(?m)^ {7}(\S.*)", section.replace("\\\n", ""))
+
+    def argv(self, word, node):
+        line = next(x for x in self.lines if word in x)
+        for old, new in (
+                (",10.0.0.2:7433",
+                 "".join("," + n.option("listen") for n in self.others)),
+                ("10.0.0.2:7433", node.option("listen")),
+                ("10.0.0.1:7433", self.first.option("listen")),
+                ("/var/lib/skaidb/node", node.option("dir")),
+                ("/etc/skaidb/cluster.key", node.option("cluster-key-file")),
+                ("skaidb-storage", node.argv[0])):
+            line = line.replace(old, new)
+        return shlex.split(re.sub(r"(--[\w-]+) (?=[/\d])", r"\1=", line))
+
+    def prepare(self):
+        for p in self.c.nodes + self.c.gateways:
+            if p.alive():
+                p.kill()
+        for node in self.others:
+            node.argv = self.argv("--offer", node)
+            node.start()
+            wait_for(lambda: "event=offering" in open(node.log).read(), 60, "it offers")
+        os.rename(*self.argv("mv ", self.first)[1:])
+        self.command = Process(os.path.join(self.c.dir, "recover.pid"),
+                               self.argv("--recover", self.first))
+        status, said = self.command.run(seconds=120)
+        equal(status, 0, said)
+        check(not os.path.exists(self.first.option("dir")), "it wrote unconfirmed")
+        self.code = re.search(r"--confirm (\w+)", said)[1]
+        return said
+
+    def confirm(self, *more):
+        status, said = self.command.run("--confirm", self.code, *more, seconds=120)
+        equal(status, 0, said)
+        self.first.argv = [a for a in self.command.argv if "--recover" not in a]
+        self.first.start()
+        for node in self.others:
+            node.terminate()
+            equal(node.child.returncode, 0)
+            self.join(node)
+        for gateway in self.c.gateways:
+            gateway.start()
+        self.c.wait_works()
+        with open(os.path.join(self.first.option("dir"), "recovery.txt")) as f:
+            return f.read()
+
+    def join(self, node):
+        os.rename(*self.argv("mv ", node)[1:])
+        node.argv = self.argv("--join", node)
+        node.start()
+
+
+def settle(c, nodes):
+    def done():
+        rows = c.query("select lag_entries, moves from skaidb.cluster")
+        return len(rows) == nodes and not any(map(any, rows))
+    wait_for(done, 120, "all replicas are current")
+
+
+def says(text, *phrases):
+    for phrase in phrases:
+        check(phrase in text, "no %r in:" % phrase, text)
+
+
+def fails(process, phrase, **options):
+    status, said = process.run(
+        replace={"--" + k: v for k, v in options.items()}, seconds=120)
+    equal(status, 1, said)
+    says(said, phrase)
+
+
+@claim
+def one_of_three_nodes_becomes_a_cluster_that_fences_the_others_and_grows():
+    with Cluster(nodes=3, gateways=1, groups=4) as c:
+        c.wait_voters(3)
+        c.query(SCHEMA)
+        content = c.query(CONTENT)
+        drawn = c.query("select nextval('parent_id_seq')")[0][0]
+        migration = c.connect()
+        migration.cursor().execute("begin; alter table parent add extra int unique")
+        settle(c, 3)
+        steps = Procedure(c, 2)
+        says(steps.prepare(), "Lost nodes: skai1, skai3",
+             "postgres.public.parent: about 200 rows survive.\n    Writes after")
+        says(steps.confirm(), "need your attention: 0.")
+        equal(c.query(CONTENT), content)
+        check(c.query("insert into parent default values returning id")[0][0] > drawn)
+        equal(c.refusal("insert into parent (name) values ('n9')").pgcode, "23505")
+        equal(c.refusal("create view doubled as select 1").pgcode, "42P07")
+        fails(c.nodes[0], "replaced by a recovery",
+              dir=steps.first.option("dir") + ".old")
+        lost = c.nodes[::2]
+        for node in lost:
+            node.start()
+        for node in lost:
+            node.wait_end(60)
+            says(open(node.log).read(), "replaced by a recovery")
+        for node in lost:
+            steps.join(node)
+        c.query("delete from parent where name is null")
+        wait_for(lambda: [m[2] >= 4 for m in c.members().values()] == [True] * 3, 60,
+                 "every node has replicas")
+        settle(c, 3)
+        steps.first.kill()
+        equal(c.query("select sum(deg) from heat"), [content[0][-1:]])
+
+
+@claim
+def two_of_five_report_lost_shards_and_their_orphans_can_be_mended():
+    with Cluster(nodes=5, gateways=1, groups=4) as c:
+        c.wait_voters(5)
+        for table, node in (("gone", 1), ("near", 4), ("far", 5)):
+            c.query("create table %s (id serial primary key, p int references gone,"
+                    " body text) with (nodes = ['skai%d'])" % (table, node))
+            c.query("insert into %s (p, body) values (1, %s)" % (table, LARGE))
+        c.query("create table safe () with (nodes = ['skai1', 'skai4', 'skai5'])")
+        c.query("create table thin (id int primary key, u int unique, g int)"
+                " with (replication = 1)")
+        c.query("create global index on thin (g)")
+        c.query("insert into thin select g, -g, g % 7 from generate_series(1, 500) g")
+        settle(c, 5)
+        steps = Procedure(c, 4, 5)
+        says(steps.prepare(), "% of the table survives. Those rows are LOST",
+             "gone: about 0 rows survive.\n    No complete replica of the table",
+             "safe: about 0 rows survive.\n    Nothing is lost.")
+        report = steps.confirm()
+        says(report, "rows without a parent: 1\n      (p)=(1)", "thin_u_key: repaired")
+        equal(c.query("select count(*) from near join far using (body)"), [(1,)])
+        left = c.query("select id from thin where id % 7 = 3 order by 1")
+        check(0 < len(left) < 72, left)
+        equal(c.query("select id from thin where g = 3 order by 1"), left)
+        equal(c.refusal("insert into thin values (0, -%d)" % left[0]).pgcode, "23505")
+        c.query("insert into thin select g, -g from generate_series(1, 500) g"
+                " on conflict (id) do nothing")
+        invalid = "select count(*) from pg_constraint where not convalidated"
+        equal(c.query(invalid), [(2,)])
+        remedies = re.findall("then run: (.*)", report)
+        equal([c.refusal(sql).pgcode for sql in remedies], ["23503"] * 2)
+        c.query("insert into gone values (1)")
+        for sql in remedies:
+            c.query(sql)
+        equal(c.query(invalid), [(0,)])
+
+
+@claim
+def survivors_of_different_times_have_duplicates_that_can_be_mended():
+    with Cluster(nodes=2, gateways=1, groups=4) as c:
+        c.wait_voters(2)
+        c.query("create table t (id int primary key, u int unique)"
+                " with (replication = 1)")
+        c.query("insert into t select g, g from generate_series(1, 40) g")
+        settle(c, 2)
+        node, folder = c.nodes[1], c.nodes[1].option("dir")
+        node.terminate()
+        shutil.copytree(folder, folder + ".then")
+        node.start()
+        c.wait_works()
+        c.query("delete from t")
+        c.query("insert into t select 100 + g, g from generate_series(1, 40) g")
+        node.kill()
+        shutil.rmtree(folder)
+        os.rename(folder + ".then", folder)
+        steps = Procedure(c, 1, 2)
+        steps.prepare()
+        report = steps.confirm()
+        remedy, = re.findall("then run: (.*)", report)
+        equal(c.refusal(remedy).pgcode, "23505")
+        twice = re.findall(r"\(u\)=\((\d+)\)", report)
+        equal(c.query("delete from t where id in (%s)" % ",".join(twice)), len(twice))
+        c.query(remedy)
+        for u in twice:
+            equal(c.refusal("insert into t values (0, %s)" % u).pgcode, "23505")
+
+
+@claim
+def a_killed_recovery_is_repeated_and_keeps_all_that_the_survivor_acknowledged():
+    with Cluster(nodes=3, gateways=1, groups=4) as c:
+        c.wait_voters(3)
+        load = Workload(c, writers=3, watchers=0)
+        c.nodes[0].kill()  # every quorum now includes the survivor
+        load.wait_more(200)
+        for p in c.nodes[1:] + c.gateways:
+            p.kill()
+        load.end()
+        steps = Procedure(c, 3)
+        steps.prepare()
+        folder = steps.first.option("dir")
+        fails(steps.command, "not that of this report", confirm="yes")
+        fails(steps.command, "not a data directory", recover=folder + ".typo")
+        fails(steps.command, "already has data", dir=folder + ".old")
+        fails(steps.command, "with --offer", recover=c.nodes[0].option("listen"))
+        steps.command.start("--confirm", steps.code)
+        while steps.command.alive() and not os.path.exists(folder + "/rows.wt"):
+            os.sched_yield()
+        steps.command.kill()
+        fails(steps.first, "has not finished")
+        steps.confirm()
+        load.verify()
+
+
+@claim
+def a_witness_supplies_lost_shards_and_an_old_gateway_is_refused():
+    with Cluster(nodes=2, gateways=2, groups=2) as c:
+        c.wait_voters(2)
+        witness = c.new_node(3, "--witness", "--join=" + c.nodes[0].option("listen"))
+        c.nodes.append(witness)
+        witness.start()
+        for table, options in (("mirrored", "nodes = ['skai1']"),
+                               ("private", "replication = 2, witness = false")):
+            c.query("create table %s (id int primary key) with (%s)" % (table, options))
+            c.query("insert into %s select generate_series(1, 100)" % table)
+        wait_for(lambda: 3 in c.members(), 60, "the witness joins")
+        settle(c, 3)
+        session = c.connect(1, options="-c statement_timeout=5s").cursor()
+        c.gateways.pop()  # it keeps running
+        steps = Procedure(c, 2, 3)
+        steps.prepare()
+        steps.confirm()
+        with contextlib.suppress(psycopg2.OperationalError):
+            session.execute("delete from private")
+            check(False, "the old gateway has written")
+        equal(c.query("select count(*) from mirrored natural join private"), [(100,)])
+
+
+main()

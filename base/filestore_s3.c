@@ -151,7 +151,8 @@ abort_listed(
 			id = page->fields[i].text;
 		if (!*key || !*id)
 			continue;
-		if (!str_has_prefix(str_c(key), str_c(l->prefix)))
+		if (!str_has_prefix(str_c(key), str_c(l->prefix)) ||
+		    strstr(arena_printf(a, "/%s/", key), "/../"))
 			return filestore_s3_malformed();
 		r.name = key + strlen(l->store->prefix);
 		r.query = arena_printf(
@@ -293,7 +294,7 @@ filestore_s3_open(struct arena *a, const struct s3_conf *conf,
 	    filestore_s3_append, filestore_s3_close, filestore_s3_size,
 	    filestore_s3_read, s3_list, s3_remove, filestore_s3_replace,
 	    s3_lock, s3_sub, s3_remove_folder, s3_abort_uploads};
-	struct str host = filestore_s3_host(conf->endpoint), scheme;
+	struct str host = filestore_s3_host(conf->endpoint);
 	struct s3_store *s = NEW(a, struct s3_store);
 	const char *bucket;
 
@@ -310,11 +311,12 @@ filestore_s3_open(struct arena *a, const struct s3_conf *conf,
 			address),
 		    "Set s3.endpoint, s3.access_key_id and "
 		    "s3.secret_access_key.");
-	scheme = str_of(conf->endpoint, (size_t)(host.p - conf->endpoint));
-	s->url = conf->path_style ? arena_printf(a, "%.*s%.*s/%s",
-					STR_FMT(scheme), STR_FMT(host), bucket)
-				  : arena_printf(a, "%.*s%s.%.*s",
-					STR_FMT(scheme), bucket, STR_FMT(host));
+	s->scheme = arena_cstr(
+	    a, str_of(conf->endpoint, (size_t)(host.p - conf->endpoint)));
+	s->host = conf->path_style
+		      ? arena_cstr(a, host)
+		      : arena_printf(a, "%s.%.*s", bucket, STR_FMT(host));
+	s->root = conf->path_style ? arena_printf(a, "/%s", bucket) : "";
 	s->store =
 	    (struct filestore){.ops = &ops, .path = arena_strdup(a, address)};
 	s->conf = conf;

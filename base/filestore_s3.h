@@ -21,7 +21,9 @@ struct s3_conf {
 struct s3_store {
 	struct filestore store;
 	const struct s3_conf *conf;
-	const char *url;    /* of the bucket, without a slash at the end */
+	const char *scheme; /* with "://" */
+	const char *host;
+	const char *root;   /* "/bucket"; empty if the host names the bucket */
 	const char *prefix; /* empty, or ends in a slash */
 	const char *marker; /* the file of filestore_reserve */
 	bool reserved;
@@ -76,13 +78,15 @@ void filestore_s3_put_element(
 
 /* ---- filestore_s3_request.c ---- */
 
+#define S3_IF_MISSING ""
+
 struct s3_request {
 	const char *method;
 	const char *name; /* NULL: the bucket */
-	/* Encoded, sorted, and with "=" after each name, because libcurl 7.88
-	 * signs it as it is. May be NULL. */
+	/* In the form that is signed: encoded, sorted, and with "=" after each
+	 * name. May be NULL. */
 	const char *query;
-	const char *condition; /* a header line, or NULL */
+	const char *condition; /* the expected ETag, S3_IF_MISSING or NULL */
 	struct str body;
 	uint64_t offset; /* of the range to read, if len is not 0 */
 	size_t len;
@@ -112,6 +116,25 @@ int filestore_s3_malformed(void);
 /* The failure for an error code in the last reply. */
 int filestore_s3_refused(
     const struct s3_store *s, long status, const char *code);
+
+/* ---- filestore_s3_sign.c ---- */
+
+#define S3_HEADERS_MAX 9u
+
+struct s3_headers {
+	struct {
+		const char *name, *value;
+	} list[S3_HEADERS_MAX];
+	uint32_t n;
+};
+
+/* Add headers in alphabetical order, with names in lower case. */
+void filestore_s3_header(
+    struct s3_headers *h, const char *name, const char *value);
+/* Adds the x-amz headers and the signature. `path` is encoded. */
+void filestore_s3_sign(struct arena *a, const struct s3_conf *conf,
+    const struct s3_request *r, const char *path, struct s3_headers *h);
+const char *filestore_s3_hex(struct arena *a, const uint8_t *bytes, size_t n);
 
 /* ---- filestore_s3_read.c ---- */
 

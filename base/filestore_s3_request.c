@@ -1,4 +1,4 @@
-/* One request to S3 through libcurl: signing, timeouts, retries and errors.
+/* One request to S3 through libcurl: timeouts, retries and errors.
  *
  * Servers quote credentials in their messages, and libcurl quotes the endpoint.
  * So errors are made only from status numbers and error codes. */
@@ -32,7 +32,6 @@ struct transfer {
 	struct s3_request *request;
 	struct arena *arena;
 	CURL *easy;
-	struct curl_slist *headers;
 	const char *md5; /* of the body, as an ETag */
 	CURLcode result;
 };
@@ -55,82 +54,72 @@ filestore_s3_disconnect(struct s3_store *s)
 
 /* ---- the request ---- */
 
-/* libcurl only reads the list, so it can live in the arena. */
-static void
-add_header(struct transfer *t, const char *start, const char *rest)
-{
-	struct curl_slist *line = NEW(t->arena, struct curl_slist);
-
-	line->data = arena_printf(t->arena, "%s%s", start, rest);
-	line->next = t->headers;
-	t->headers = line;
-}
-
-/* Returns the digest of the body in hexadecimal; "" if OpenSSL lacks `type`. */
-static const char *
-digest(const struct transfer *t, const EVP_MD *type, uint8_t *sum)
-{
-	struct str body = t->request->body;
-	unsigned n = 0;
-	struct buf hex;
-
-	buf_init(&hex, t->arena);
-	if (EVP_Digest(body.p, body.len, sum, &n, type, NULL))
-		for (unsigned i = 0; i < n; i++)
-			buf_printf(&hex, "%02x", sum[i]);
-	return buf_cstr(&hex);
-}
-
 static bool
 has_body(const struct s3_request *r)
 {
 	return strcmp(r->method, "PUT") == 0 || strcmp(r->method, "POST") == 0;
 }
 
-/* libcurl 7.88 does not add the hash of the body. It also signs a line such as
- * "Expect:", which only suppresses a header, so there must be none. */
+/* OpenSSL may lack MD5. The signature covers the body in any case. */
 static void
-make_headers(struct transfer *t)
+add_md5(struct transfer *t, struct s3_headers *h)
+{
+	uint8_t sum[16], *base64 = arena_alloc(t->arena, 2 * sizeof sum);
+	struct str body = t->request->body;
+
+	t->md5 = "";
+	if (!body.len ||
+	    !EVP_Digest(body.p, body.len, sum, NULL, EVP_md5(), NULL))
+		return;
+	EVP_EncodeBlock(base64, sum, sizeof sum);
+	filestore_s3_header(h, "content-md5", (const char *)base64);
+	t->md5 = arena_printf(
+	    t->arena, "\"%s\"", filestore_s3_hex(t->arena, sum, sizeof sum));
+}
+
+/* libcurl only reads the list, so it can live in the arena. */
+static struct curl_slist *
+make_headers(struct transfer *t, const char *path)
 {
 	const struct s3_request *r = t->request;
-	uint8_t sum[EVP_MAX_MD_SIZE] = {0}, base64[32];
+	struct s3_headers h = {0};
+	struct curl_slist *lines;
 
-	add_header(t, "x-amz-content-sha256: ", digest(t, EVP_sha256(), sum));
-	if (*t->store->conf->token)
-		add_header(t, "x-amz-security-token: ", t->store->conf->token);
-	if (r->condition)
-		add_header(t, r->condition, "");
-	if (r->len)
-		add_header(t, "Range: ",
-		    arena_printf(t->arena, "bytes=%" PRIu64 "-%" PRIu64,
-			r->offset, r->offset + r->len - 1));
+	add_md5(t, &h);
 	if (has_body(r))
-		add_header(t, "Content-Type: ",
+		filestore_s3_header(&h, "content-type",
 		    r->root && r->body.len ? "application/xml"
 					   : "application/octet-stream");
-	t->md5 = r->body.len ? digest(t, EVP_md5(), sum) : "";
-	if (*t->md5) {
-		EVP_EncodeBlock(base64, sum, 16);
-		add_header(t, "Content-MD5: ", (const char *)base64);
-		t->md5 = arena_printf(t->arena, "\"%s\"", t->md5);
+	filestore_s3_header(&h, "host", t->store->host);
+	if (r->condition && *r->condition)
+		filestore_s3_header(&h, "if-match", r->condition);
+	else if (r->condition)
+		filestore_s3_header(&h, "if-none-match", "*");
+	if (r->len)
+		filestore_s3_header(&h, "range",
+		    arena_printf(t->arena, "bytes=%" PRIu64 "-%" PRIu64,
+			r->offset, r->offset + r->len - 1));
+	filestore_s3_sign(t->arena, t->store->conf, r, path, &h);
+	lines = NEW_N(t->arena, struct curl_slist, h.n);
+	for (uint32_t i = 0; i < h.n; i++) {
+		lines[i].data = arena_printf(
+		    t->arena, "%s: %s", h.list[i].name, h.list[i].value);
+		lines[i].next = i + 1 < h.n ? &lines[i + 1] : NULL;
 	}
+	return lines;
 }
 
 static const char *
-make_url(const struct transfer *t)
+make_path(const struct transfer *t)
 {
-	const struct s3_request *r = t->request;
-	struct buf url;
+	const struct s3_store *s = t->store;
 
-	buf_init(&url, t->arena);
-	buf_str(&url, str_c(t->store->url));
-	if (r->name)
-		buf_printf(&url, "/%s%s",
-		    filestore_s3_escape(t->arena, t->store->prefix, true),
-		    filestore_s3_escape(t->arena, r->name, true));
-	if (r->query)
-		buf_printf(&url, "?%s", r->query);
-	return buf_cstr(&url);
+	if (!t->request->name)
+		return *s->root ? s->root : "/";
+	return filestore_s3_escape(t->arena,
+	    arena_printf(
+		t->arena, "%s/%s%s", s->root, s->prefix, t->request->name),
+	    true);
 }
 
 static size_t
@@ -147,23 +136,17 @@ receive_ev(char *bytes, size_t size, size_t n, void *arg)
 /* Requests go only to the endpoint: through no proxy of the environment, and
  * without following redirects. */
 static bool
-configure(const struct transfer *t)
+configure(struct transfer *t)
 {
 	const struct s3_conf *conf = t->store->conf;
 	const struct s3_request *r = t->request;
-	const struct {
-		CURLoption option;
-		const char *value;
-	} texts[] = {{CURLOPT_URL, make_url(t)}, {CURLOPT_PROXY, ""},
-	    {CURLOPT_CUSTOMREQUEST, r->method}, {CURLOPT_USERAGENT, "skaidb"},
-	    {CURLOPT_USERNAME, conf->key_id}, {CURLOPT_PASSWORD, conf->secret},
-	    {CURLOPT_AWS_SIGV4,
-		arena_printf(t->arena, "aws:amz:%s:s3", conf->region)}};
+	const char *path = make_path(t);
+	const char *url = arena_printf(t->arena, "%s%s%s%s%s", t->store->scheme,
+	    t->store->host, path, r->query ? "?" : "",
+	    r->query ? r->query : "");
+	struct curl_slist *headers = make_headers(t, path);
 	CURL *c = t->easy;
 
-	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-		if (curl_easy_setopt(c, texts[i].option, texts[i].value))
-			return false;
 	if (*conf->ca_file &&
 	    (curl_easy_setopt(c, CURLOPT_CAINFO, conf->ca_file) ||
 		curl_easy_setopt(c, CURLOPT_CAPATH, NULL)))
@@ -173,11 +156,15 @@ configure(const struct transfer *t)
 			       curl_easy_setopt(c, CURLOPT_POSTFIELDS,
 				   r->body.len ? r->body.p : "")))
 		return false;
-	return !curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L) &&
+	return !curl_easy_setopt(c, CURLOPT_URL, url) &&
 	       !curl_easy_setopt(c, CURLOPT_PATH_AS_IS, 1L) &&
+	       !curl_easy_setopt(c, CURLOPT_PROXY, "") &&
+	       !curl_easy_setopt(c, CURLOPT_CUSTOMREQUEST, r->method) &&
+	       !curl_easy_setopt(c, CURLOPT_USERAGENT, "skaidb") &&
+	       !curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L) &&
 	       !curl_easy_setopt(
 		   c, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) &&
-	       !curl_easy_setopt(c, CURLOPT_HTTPHEADER, t->headers) &&
+	       !curl_easy_setopt(c, CURLOPT_HTTPHEADER, headers) &&
 	       !curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, receive_ev) &&
 	       !curl_easy_setopt(c, CURLOPT_WRITEDATA, t->request);
 }
@@ -461,7 +448,6 @@ filestore_s3_send(struct s3_store *s, struct arena *a, struct s3_request *r)
 				: filestore_fail(ERRCODE_IO_ERROR, NULL,
 				      "the S3 server is unavailable");
 	buf_init(&r->reply, a);
-	make_headers(&t);
 	outcome = attempt(&t);
 	for (unsigned i = 0;
 	     i < retries && outcome != INTERRUPTED && is_temporary(&t, outcome);

@@ -8,7 +8,6 @@
 
 #include "base/filestore_s3.h"
 
-#define IF_MISSING "If-None-Match: *"
 /* S3 limits the number of parts, so those of a very large file grow. */
 #define PARTS_MAX      10000u
 #define PARTS_PER_SIZE 1000u
@@ -183,7 +182,7 @@ finish(struct upload *u)
 	struct str end = buf_view(&u->part);
 	struct s3_request r = {.method = "PUT",
 	    .name = u->name,
-	    .condition = IF_MISSING,
+	    .condition = S3_IF_MISSING,
 	    .body = end};
 	int code = u->id ? send_part(u) : 0;
 
@@ -226,7 +225,7 @@ static int
 test_conditions(struct s3_store *s, struct arena *a)
 {
 	static const char *const conditions[] = {
-	    IF_MISSING, "If-Match: \"00000000000000000000000000000000\""};
+	    S3_IF_MISSING, "\"00000000000000000000000000000000\""};
 	struct s3_request r = {.method = "PUT",
 	    .name = filestore_unique_draft(a, "test"),
 	    .body = STR("test")};
@@ -257,7 +256,7 @@ filestore_s3_replace(struct filestore *store, struct arena *a, const char *name,
 	struct s3_store *s = s3_of(store);
 	struct s3_request r = {.method = "PUT",
 	    .name = name,
-	    .condition = expected ? IF_MISSING : NULL,
+	    .condition = expected ? S3_IF_MISSING : NULL,
 	    .body = bytes};
 	int code = expected && !s->conditions_work ? test_conditions(s, a) : 0;
 	const char *etag = "";
@@ -266,7 +265,7 @@ filestore_s3_replace(struct filestore *store, struct arena *a, const char *name,
 		code = compare(s, a, name, 0, *expected, &etag);
 		if (!code && !*etag)
 			code = filestore_s3_malformed();
-		r.condition = arena_printf(a, "If-Match: %s", etag);
+		r.condition = etag;
 	}
 	if (!code)
 		code = publish(s, a, &r, 0, bytes);

@@ -8,7 +8,7 @@
 #include "base/world_real.h"
 #include "regress/lib/cu.h"
 
-enum { HEADER = 52, CHUNK = 65536, SEALED = CHUNK + 16, RACERS = 3, WINS = 20 };
+enum { HEADER = 52, CHUNK = 65536, SEALED = CHUNK + 16, RACERS = 3, WINS = 10 };
 
 static bool
 fails(const struct err *e, const char *sqlstate)

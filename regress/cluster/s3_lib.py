@@ -51,7 +51,7 @@ def etag(data):
 
 
 def authorization(method, path, query, headers, body):
-    """Signature Version 4, computed without libcurl."""
+    """Signature Version 4."""
     names = sorted(headers)
     request = "\n".join([
         method, quote(path), urlencode(sorted(query.items()), quote_via=quote),

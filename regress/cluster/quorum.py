@@ -220,6 +220,8 @@ def a_killed_recovery_is_repeated_and_keeps_all_that_the_survivor_acknowledged()
         c.wait_voters(3)
         load = Workload(c, writers=3, watchers=0)
         c.nodes[0].kill()  # every quorum now includes the survivor
+        fails(c.nodes[0], "does not offer its data", dir=c.dir + "/new",
+              recover=c.nodes[1].option("listen"))
         load.wait_more(200)
         for p in c.nodes[1:] + c.gateways:
             p.kill()

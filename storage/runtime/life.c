@@ -153,6 +153,9 @@ st_life_met(
 	struct keep *k;
 	struct buf b;
 
+	/* A recovery calls nodes without having a directory of its own. */
+	if (!n->engine)
+		return;
 	if (incarnation <= l->met_incarnation || life.len != ST_LIFE)
 		return;
 	l->met_incarnation = incarnation;

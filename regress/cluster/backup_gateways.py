@@ -4,6 +4,7 @@ Also follows the recovery page's procedures for both."""
 import base64
 import contextlib
 import datetime
+import functools
 import glob
 import json
 import os
@@ -179,6 +180,12 @@ def a_late_request_of_a_replaced_writer_does_no_harm():
         cluster.check_archive()
 
 
+def raises_level(cluster):
+    with contextlib.suppress(psycopg2.errors.ObjectNotInPrerequisiteState):
+        cluster.query("alter cluster set feature level 9")
+        return True
+
+
 @claim
 def an_archive_is_converted_when_the_level_rises():
     with Directory() as store, Gateways(store, *archive(store), level=8) as cluster:
@@ -186,7 +193,10 @@ def an_archive_is_converted_when_the_level_rises():
         cluster.write()
         cluster.wait_archived()
         check("format 1" in cluster.verify(store.url("archive")))
-        cluster.query("alter cluster set feature level 9")
+        cluster.nodes[0].terminate()
+        cluster.nodes[0].start()  # without the limit on its level
+        cluster.wait_works()
+        wait_for(lambda: raises_level(cluster), 60, "the level rises")
         wait_for(lambda: "format 2" in cluster.verify(store.url("archive")), 60,
                  "HEAD is converted")
         cluster.writer()
@@ -252,7 +262,8 @@ def runs_once_and_expires(store):
     with Gateways(store, *schedule(store, "@every 1s"), "--backup-keep=2",
                   "--backup-retention=1ms") as cluster:
         cluster.write()
-        wait_for(lambda: len(cluster.completed()) >= 4, 60, "four backups")
+        wanted = max(4, len(cluster.completed()) + 2)
+        wait_for(lambda: len(cluster.completed()) >= wanted, 60, "more backups")
         cluster.gateways[1].terminate()
         cluster.gateways[0].terminate()
         cluster.gateways[0].start("--backup-schedule=0 0 29 2 *")
@@ -375,6 +386,15 @@ def two_backups_to_one_address_do_not_mix():
     for kind in Directory, MockS3:
         with kind() as store:
             one_of_two_backups_wins(store)
+
+
+@claim
+def gateways_share_an_encrypted_store():
+    with MockS3() as s3, tempfile.NamedTemporaryFile("w") as key:
+        print(os.urandom(32).hex(), file=key, flush=True)
+        s3.flags = functools.partial(s3.flags, backup_key_file=key.name)
+        survives_a_pause_and_a_kill(s3)
+        runs_once_and_expires(s3)
 
 
 @real_s3_claim

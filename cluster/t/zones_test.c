@@ -141,6 +141,24 @@ random_options(struct arena *a)
 	return p;
 }
 
+/* Such a group cannot move, so it is not sent away from its dead nodes. */
+static bool
+lacks_quorum(const struct cluster *x, const struct cl_slot_map *group)
+{
+	uint32_t ids[CL_COPIES_MAX], n = cl_slot_from(group, ids);
+
+	return size(set_of(ids, n) & x->dead) * 2 >= n;
+}
+
+static bool
+can_move(const struct cluster *x, const struct cl_placement *p)
+{
+	for (uint32_t g = 0; g < p->n_slots; g++)
+		if (lacks_quorum(x, &p->slots[g]))
+			return false;
+	return true;
+}
+
 static void
 check_groups(const struct cluster *x, const struct cl_placement *p)
 {
@@ -159,6 +177,8 @@ check_groups(const struct cluster *x, const struct cl_placement *p)
 		unsigned set = set_of(ids, cl_slot_to(&p->slots[g], ids));
 
 		CHECK(size(set) == n && !(set & ~usable));
+		if (lacks_quorum(x, &p->slots[g]))
+			continue;
 		CHECK(!(set & x->dead) || !(live & ~set));
 		CHECK(leaders >> ids[0] & 1);
 		CHECK(survives(x, set) || !could_survive(x, usable, n));
@@ -199,8 +219,16 @@ groups_obey_their_options_and_survive_a_zone_if_any_choice_does(void)
 		cl_placement_create(x.arena, x.catalog, &p);
 		for (int step = 0; step < 10; step++) {
 			check_groups(&x, &p);
-			if (vec_below(2))
+			if (vec_below(2) && can_move(&x, &p))
 				cl_placement_settle(x.arena, &p);
+			/* Two cases take a second step. A group without a
+			 * quorum counts as moving once its leader has changed.
+			 * On a ring, the order in which dead nodes are replaced
+			 * depends on the present replicas. */
+			if (!can_move(&x, &p) ||
+			    (!p.ranged && size(x.dead) > 1))
+				(void)cl_placement_follow(
+				    x.arena, x.catalog, &p);
 			CHECK(!cl_placement_follow(x.arena, x.catalog, &p));
 			change_something(&x, &p);
 		}

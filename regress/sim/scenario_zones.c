@@ -358,13 +358,18 @@ check_isolation(struct client *c, uint32_t node)
 	struct fleet *f = c->run->fleet;
 	const struct st_group *g;
 	struct sim_pg_result r;
-	uint64_t began = run_now(c->run), version;
+	uint64_t began, version;
 
+	/* All polls begin anew, so none times out soon. */
+	if (!client_insist(c, &r, "COMMENT ON TABLE c IS '%u'", node))
+		return;
+	client_sleep(c, POLL_US);
+	began = run_now(c->run);
 	isolate(f, node);
 	if (!client_insist(c, &r, "COMMENT ON TABLE t IS '%u'", node))
 		return;
 	if (client_insist(c, &r, "SELECT * FROM t") &&
-	    run_now(c->run) - began > 2 * OUTAGE_US)
+	    run_now(c->run) - began > OUTAGE_US + SECOND)
 		run_fail(c->run, "a client waited for an isolated node");
 	g = leader_of(f, CL_PLACEMENT_CATALOG, 0);
 	version = g ? cl_catalog_version(g->node->catalog.snap) : 0;

@@ -124,7 +124,8 @@ class Run:
         node = self.pick_node()
 
         def rebuilds():
-            return sum("area=damage" in x for x in self.cluster.log_lines(node.log))
+            return sum("event=damaged " in x
+                       for x in self.cluster.log_lines(node.log))
         before = rebuilds()
         node.terminate()
         path = max(glob.glob(node.option("dir") + "/*.wt"), key=os.path.getsize)

@@ -13,6 +13,7 @@ from lib import TOP, main
 from claims import check, claim, equal, wait_for
 from manual_lib import Psql, blocks
 from restored import Restored, Source
+from s3_lib import MockS3
 
 import psycopg2
 
@@ -66,9 +67,10 @@ class Database:
         return done.stdout.splitlines()
 
     def dump(self, *options):
-        """The lines are sorted, because rows come in any order."""
+        """The lines are sorted, because rows come in any order. A restored sequence
+        continues after the values that were reserved."""
         return sorted(x for x in self.run("pg_dump", *options)
-                      if not re.match(r"\\(un)?restrict", x))
+                      if not re.match(r"\\(un)?restrict|SELECT pg_catalog.setval", x))
 
     def answers(self):
         return self.run("psql", "-X", "-f", LEVEL8 / "verify.sql")
@@ -103,7 +105,7 @@ def check_embedded_ids(db):
     for n in range(1, 41, 3):
         equal(db("select n from hashed where k = %s", "{%s}" % ",".join(["mid"] * n)),
               [(n,)], "a row of a hash partition")
-    equal(db("select ship from listed where k = '(poor,{mid},ship)'"), [(1,)])
+    equal(db("select ship from listed where k = '{poor,mid}'"), [(1,)])
     equal(db("table summary"), [("high", "mid", "ship", "high", 192000)])
     equal(db("set enable_seqscan = off; select count(*) from nested where "
              "late @> '{high}' union all select count(*) from nested where "
@@ -252,6 +254,51 @@ def uncommitted_schema_changes_are_not_restored():
 
 
 @claim
+def a_schema_change_is_restored_from_the_moment_that_its_rows_commit():
+    """The catalog shows the change only a few milliseconds later."""
+    db = new_database("moment", "create table t (a int)")
+    (early,), = db("select %s::timestamptz", archived_time())
+    db("alter table t add b int; insert into t values (1, 2)")
+    (late,), = db("select %s::timestamptz", archived_time())
+    while (late - early).total_seconds() > 0.0002:
+        time = early + (late - early) / 2
+        db("restore table t from %s as of system time %s as u", ARCHIVE, time)
+        rows = db("table u")
+        check(rows in ([], [(1, 2)]), "the rows:", rows)
+        if not rows:
+            db.fails("42703", "select b from u")
+        early, late = (early, time) if rows else (time, late)
+        db("drop table u")
+
+
+@claim
+def a_table_is_restored_from_s3():
+    with MockS3() as s3, Source(0, groups=1, **s3.settings()) as server:
+        db = Database("postgres", server.port)
+        db("create table t as select 7")
+        db("backup to %s", s3.url("monday"))
+        db("restore table t from %s as u", s3.url("monday"))
+        equal(db("table u"), [(7,)])
+
+
+@claim
+def no_routine_of_the_backup_runs_as_the_superuser():
+    db = new_database("code", """
+        create type e as enum ('a');
+        create function f(e) returns e immutable language plpgsql as
+            $$ begin raise notice 'called'; return $1; end $$;
+        create table t (k e check (f(k) = k)) partition by hash (f(k));
+        create table u (k e) partition by hash ((array[f(k)]));
+        create table t_0 partition of t for values with (modulus 1, remainder 0);
+        create table u_0 partition of u for values with (modulus 1, remainder 0);
+        insert into t values ('a'); insert into u table t""")
+    path = back_up(db)
+    equal(db("restore table t from %s as t2", path)[0][3], 1)
+    equal(db.notices, "")
+    db.fails("0A000", "restore table u from %s as u2", path)
+
+
+@claim
 def mistakes_get_clear_errors():
     db = new_database("errors", "create table t as select 1; create view v as table t;"
                       "create role visitor")
@@ -301,8 +348,8 @@ def a_long_restore_is_invisible_and_small_and_can_be_ended():
             (c.cancel if sqlstate else gateway.kill)()
             equal(running.exception().pgcode, sqlstate)
         db.fails("42P01", "table u")
-    cluster.revive()
-    gateway = cluster.gateways[1]
+    gateway.start()
+    cluster.wait_works()
     idle = gateway.status_kb("VmHWM")
     far(restore)
     equal(db("select count(*), sum(length(v)) from u"), [(50000, 96000000)])

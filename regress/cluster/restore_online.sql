@@ -28,11 +28,11 @@ create table hashed_0 partition of hashed for values with (modulus 2, remainder 
 create table hashed_1 (n int primary key, k grade[]);
 alter table hashed attach partition hashed_1 for values with (modulus 2, remainder 1);
 insert into hashed select array_fill('mid'::grade, array[n]), n from generate_series(1, 40) n;
-create table listed (k mark, ship int references ship, check (ship > 0)) partition by list (k);
-create table listed_low partition of listed for values in ('(low,{mid},ship)', null);
-create table listed_rest partition of listed default partition by range (((k).g));
+create table listed (k grade[], ship int references ship, check (ship > 0)) partition by list (k);
+create table listed_low partition of listed for values in ('{low,mid}', null);
+create table listed_rest partition of listed default partition by range ((k[1]));
 create table listed_mid partition of listed_rest for values from ('mid') to (maxvalue);
-insert into listed values ('(low,{mid},ship)', 1), ('(high,,)', 2), (null, null);
+insert into listed values ('{low,mid}', 1), ('{high}', 2), (null, null);
 
 create type line as (g grade, words text);
 create table scroll (id serial primary key, lines line[], plain text);
@@ -53,7 +53,7 @@ create function better(a grade, b grade default 'low') returns grade strict retu
 create aggregate best(grade) (sfunc = better, stype = grade, combinefunc = better);
 create function size_of(s scroll) returns int begin atomic select length(s.plain); end;
 create view summary as select best((k).g), 'mid'::postgres.public.grade, 'ship'::regclass,
-    postgres.public.better('high'), (select sum(size_of(s)) from postgres.public.scroll s)
+    postgres.public.better('high'), (select sum(size_of(x)) from postgres.public.scroll x)
     from nested;
 alter type grade rename value 'low' to 'poor';
 create trigger poor before update of d on nested for each row when (new.d = 'mid')

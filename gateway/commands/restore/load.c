@@ -11,6 +11,7 @@
 #include "gateway/commands/restore/samples.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/user_type.h"
 #include "sql/partition/tree.h"
 
 /* A table or sequence and its copy. Their columns have the same positions. */
@@ -21,8 +22,10 @@ struct target {
 	uint32_t *ids, n_ids; /* of the columns that are not dropped */
 	struct ex_index **indexes;
 	uint32_t n_indexes, indexes_cap;
-	/* Its partition tree, if translated rows may belong to another leaf. */
+	/* The ancestor from which its rows are routed again, or NULL, and the
+	 * table over whose columns the keys compute. */
 	const struct sql_part_node *tree;
+	const struct cl_table *layout;
 	uint64_t rows;
 };
 
@@ -74,19 +77,34 @@ add_target(struct load *l, const struct gw_restore_item *item)
 	return gw_stmt_breathe(&l->r->portal->stmt, a);
 }
 
-/* The hash of a key depends on the OIDs in it, so rows below such a key are
- * routed again. */
+/* Translation preserves equality, but not always hashes or order. */
+static bool
+moves_rows(struct gw_restore *r, const struct sql_part_key *key)
+{
+	for (uint32_t i = 0; key->strategy != 'l' && i < key->n; i++) {
+		uint32_t type = gw_restore_source_type(r, key->values[i]->type);
+		const struct cl_object *o = sql_type_object(r->source, type);
+
+		if (o && ex_type(type)->tag == CL_TAG_ENUM
+			? gw_restore_item(r, o)->ranks != NULL
+			: gw_restore_translates(type))
+			return true;
+	}
+	return false;
+}
+
 static void
-mark_rerouted(struct load *l, const struct sql_part_node *root,
-    const struct sql_part_node *node, bool rerouted)
+mark_rerouted(struct load *l, const struct cl_table *layout,
+    const struct sql_part_node *node, const struct sql_part_node *from)
 {
 	struct target *t = map_get(l->copies, MAP_KEY(&node->table->id));
 
-	t->tree = rerouted ? root : NULL;
-	for (uint32_t i = 0; i < node->key.n; i++)
-		rerouted |= gw_restore_translates(node->key.values[i]->type);
+	t->tree = from;
+	t->layout = layout;
+	if (!from && moves_rows(l->r, &node->key))
+		from = node;
 	for (uint32_t i = 0; i < node->n_children; i++)
-		mark_rerouted(l, root, node->children[i], rerouted);
+		mark_rerouted(l, layout, node->children[i], from);
 }
 
 static struct err *
@@ -105,7 +123,7 @@ prepare(struct load *l)
 		if (!t->partitioning.strategy || t->partitioning.parent)
 			continue;
 		TRY(sql_part_load(l->r->arena, l->env, t, &tree));
-		mark_rerouted(l, tree, tree, false);
+		mark_rerouted(l, t, tree, NULL);
 	}
 	return NULL;
 }
@@ -140,13 +158,13 @@ rearrange(struct load *l, const struct cl_table *from, const struct val *row,
 static struct err *
 reroute(struct load *l, struct target **t, struct val **row)
 {
-	const struct sql_part_node *root = (*t)->tree, *leaf;
+	const struct sql_part_node *leaf;
 	const struct ex_ctx ctx = {.arena = l->row,
 	    .env = l->env->ex,
-	    .row = rearrange(l, (*t)->to, *row, root->table),
-	    .n_row = root->table->n_columns};
+	    .row = rearrange(l, (*t)->to, *row, (*t)->layout),
+	    .n_row = (*t)->layout->n_columns};
 
-	TRY(sql_part_descend(&ctx, root, &leaf));
+	TRY(sql_part_descend(&ctx, (*t)->tree, &leaf));
 	if (leaf->key.strategy)
 		return ERR(l->row, ERRCODE_CHECK_VIOLATION,
 		    "no partition of relation \"%.*s\" found for a restored "

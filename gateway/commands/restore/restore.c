@@ -165,6 +165,9 @@ copy(struct gw_restore *r)
 {
 	struct gw_portal *p = r->portal;
 
+	/* A partition key may call a routine, which must not run as a
+	 * superuser. */
+	p->ex.routines = NULL;
 	TRY(gw_ddl_default_slots(&p->stmt, p->arena));
 	TRY(gw_pending_begin(&p->stmt, p->arena));
 	TRY(change(r, gw_restore_create));

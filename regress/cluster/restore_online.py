@@ -102,7 +102,7 @@ def archived_time():
 
 
 def check_embedded_ids(db):
-    for n in range(1, 41, 3):
+    for n in range(1, 41):
         equal(db("select n from hashed where k = %s", "{%s}" % ",".join(["mid"] * n)),
               [(n,)], "a row of a hash partition")
     equal(db("select ship from listed where k = '{poor,mid}'"), [(1,)])
@@ -126,7 +126,7 @@ def a_database_of_every_kind_of_object_equals_its_copy():
     for script in LEVEL8 / "load.sql", Path(__file__).with_suffix(".sql"):
         admin.run("psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", script)
     admin.run("psql", "-X", "-f", LEVEL8 / "change.sql")
-    want = admin.dump("--load-via-partition-root")
+    want = admin.dump("--exclude-table-data=hashed*")
     admin("restore database postgres from %s as of system time %s as first",
           ARCHIVE, archived_time())
     equal(admin.notices, "")
@@ -134,7 +134,7 @@ def a_database_of_every_kind_of_object_equals_its_copy():
     Database("first")("truncate scroll; update ticket set fare = 0")
     admin("drop database first with (force)")
     copy = Database("second")
-    same_lines(copy.dump("--load-via-partition-root"), want)
+    same_lines(copy.dump("--exclude-table-data=hashed*"), want)
     equal(admin("select count(*) from pg_db_role_setting where setdatabase <> 0 and "
                 "setrole = 'purser'::regrole"), [(2,)])
     same_lines(copy.answers(), admin.answers())

@@ -10,7 +10,7 @@ create table nested (k mark primary key, r grades unique, m grades_multirange,
     s regnamespace, c regclass[], n information_schema.cardinal_number, gone mark);
 insert into nested select (g, array[g, null], 'ship')::mark, grades('low', g, '[]'),
     '{[low,mid)}', array[[(g, '{}', 'ship_pkey')::mark]], 'high', '{mid}', row(6)::buoy,
-    'mark[]', 'with_tax(int, int)', 'crew', 'office', '{nested, pg_class}', 1, '(low,,)'
+    'mark[]', 'with_tax(int, int)', 'crew', 'office', '{nested, mark, pg_class}', 1, '(low,,)'
     from unnest(enum_range(null::grade)) g;
 alter table nested drop gone, add late grade[] default '{high}';
 create index on nested (((k).g)) where (k).more <> '{low}';
@@ -60,5 +60,6 @@ create trigger poor before update of d on nested for each row when (new.d = 'mid
     execute function veto();
 create policy sailing on nested to purser using (exists (select from ship where ship.id = nested.n));
 alter view summary owner to purser;
+grant select on nested, scroll to purser;
 comment on type grade is 'ordered';
 alter role purser in database postgres set work_mem = '5MB';

@@ -3,6 +3,7 @@
 #include "expr/range/range.h"
 #include "expr/record/record.h"
 #include "gateway/commands/restore/plan.h"
+#include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 
 /* ---- numbers ---- */
@@ -40,18 +41,17 @@ gw_restore_id(struct gw_restore *r, enum cl_kind kind, uint32_t id)
 	return o ? number_of(r, o, id_of) : id;
 }
 
-/* The index of a primary key has one of the numbers after its table's. */
+/* The index of a primary key and a composite type are relations too. */
 uint32_t
 gw_restore_oid(struct gw_restore *r, uint32_t relation)
 {
-	for (uint32_t k = 0; k < GW_TABLE_IDS && k < relation; k++) {
-		const struct cl_object *o =
-		    cl_relation_by_oid(r->source, relation - k);
+	const struct cl_object *o = cl_relation_by_oid(r->source, relation);
 
-		if (o && (!k || o->kind == CL_TABLE))
-			return number_of(r, o, cl_object_oid) + k;
-	}
-	return relation;
+	if (sql_pkey_table(relation))
+		return sql_pkey_oid(
+		    gw_restore_oid(r, sql_pkey_table(relation)));
+	return o ? number_of(r, o, cl_object_oid)
+		 : gw_restore_id(r, CL_TYPE, relation);
 }
 
 uint32_t

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/mutate.h"
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
 #include "gateway/schema/pending_int.h"
@@ -155,7 +156,8 @@ write_round(struct gw_writer *w, struct arena *a)
 	w->n = at = 0;
 	for (uint32_t i = 0; i < n; at += all[i++].msg.n_writes) {
 		TRY(failure_of(w, a, &all[i]));
-		if (all[i].outcome == GW_END_APPLIED)
+		if (all[i].outcome == GW_END_APPLIED ||
+		    mutate("restore_loses_moved_rows"))
 			continue;
 		memmove(&w->rows[w->n], &w->rows[at],
 		    all[i].msg.n_writes * sizeof *w->rows);

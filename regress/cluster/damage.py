@@ -324,6 +324,33 @@ def a_single_server_names_the_damage_and_keeps_its_files():
 
 
 @claim
+def an_embedded_server_that_has_grown_is_rebuilt():
+    with Cluster(nodes=1, gateways=1, groups=1) as c:
+        c.stop()
+        c.port = free_ports()
+        first = "127.0.0.1:%d" % (c.port + 1)
+        server = Process(os.path.join(c.dir, "node-2.pid"), [
+            program("skaidb"), "--dir=" + os.path.join(c.dir, "embedded"),
+            "--listen=127.0.0.1:%d" % c.port, "--node-listen=" + first])
+        server.start()
+        wait_for(lambda: not c.refusal("select"), 30, "the server answers")
+        c.nodes = [server] + [
+            c.new_node(i, "--join=" + first,
+                       "--cluster-key-file=" + path(server, "cluster.key"))
+            for i in (3, 4)]
+        for node in c.nodes[1:]:
+            node.start()
+        c.query("alter cluster set (replication = 3)")
+        fill(c, "t")
+        wait_for(lambda: " n=3 " in log(server), 60, "there are three voters")
+        wait_settled(c)
+        os.remove(path(server, "rows.wt"))
+        wait_for(lambda: repair_error(c) == "no error", 60, "the repair has ended")
+        wait_rebuilt(c, "skai1", 1)
+        wait_intact(c, "t")
+
+
+@claim
 def checkpoints_and_compactions_are_not_mistaken_for_damage():
     with Cluster(nodes=1, gateways=1, groups=1) as c:
         node = c.nodes[0]

@@ -36,6 +36,7 @@ is_rebuilt(const struct fleet *f)
 		size_t at = 0;
 
 		if (!n->ready || n->damage->other || n->damage->condemned ||
+		    n->damage->alternates ||
 		    n->damage->own.standing != ST_REPLACEABLE)
 			return false;
 		while (cl_each(n->node->catalog.snap, CL_MEMBER, &at))

@@ -746,7 +746,7 @@ st_repair_serve(struct st_node *n, struct arena *a, const struct cl_repair *m,
 
 	memset(out, 0, sizeof *out);
 	/* The reply must arrive in time. The gateway then asks for the rest. */
-	deadline_us -= n->conf.statement_timeout_us / 2;
+	deadline_us = deadline_us / 2 + world_mono_us(n->world) / 2;
 	if (!count)
 		all = all_groups(n, a, &count);
 	if (count > CL_OBJECTS_MAX)

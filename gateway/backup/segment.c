@@ -66,7 +66,7 @@ gw_segment_write(struct gw_job *j, struct arena *a, struct cl_archive *archive,
 	e = gw_copy_rows(j, a, copy, take_versions, s);
 	if (!e)
 		e = gw_job_offload(j, a, finish_file, s);
-	fiber_compute(j->world, free_file, s);
+	gw_job_call(j, free_file, s);
 	if (!e)
 		j->status.rows += s->totals.rows;
 	return e;

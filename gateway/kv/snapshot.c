@@ -3,6 +3,9 @@
 #include "base/mutate.h"
 #include "gateway/kv/snapshot_schema.h"
 
+/* More than an epoch of the nodes' history (storage/rows/history.h). */
+#define PAST_EPOCH CL_STAMP_OF_MS(2200)
+
 bool
 gw_snapshots_possible(const struct gw_worker *w)
 {
@@ -65,6 +68,20 @@ set_stamp(struct gw_snapshot *snap, cl_stamp stamp, bool soon)
 	gw_hold_keep(snap->worker, &snap->kept, soon);
 }
 
+/* In an idle cluster the newest write may be pruned already, and the horizon is
+ * then at the end of its epoch. A snapshot below that would be refused after
+ * the next write. The result stays well behind the clocks. */
+static cl_stamp
+above_pruned(const struct gw_worker *w, cl_stamp newest)
+{
+	cl_stamp now =
+	    gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world));
+
+	return now > newest + 2 * PAST_EPOCH && !mutate("idle_snapshot_pruned")
+		   ? newest + PAST_EPOCH
+		   : newest;
+}
+
 struct err *
 gw_snapshot_take(struct gw_snapshot *snap, struct gw_stmt *s, struct arena *a,
     cl_stamp at_least)
@@ -76,6 +93,8 @@ gw_snapshot_take(struct gw_snapshot *snap, struct gw_stmt *s, struct arena *a,
 	snap->capped = r.capped;
 	snap->confirmed = r.confirmed;
 	snap->open = false;
+	if (!snap->lazy)
+		r.stamp = above_pruned(snap->worker, r.stamp);
 	set_stamp(snap, r.stamp > at_least ? r.stamp : at_least, false);
 	return NULL;
 }

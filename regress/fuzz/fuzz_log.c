@@ -7,6 +7,7 @@
 #include "storage/engine/membership.h"
 #include "storage/rows/derive.h"
 #include "storage/rows/history_pack.h"
+#include "storage/rows/history_walk.h"
 #include "storage/rows/tombstones.h"
 #include "storage/state/entry.h"
 #include "storage/state/logrun.h"
@@ -98,6 +99,19 @@ read_as_pack(struct str bytes)
 }
 
 static void
+read_as_history(struct str bytes, enum st_history_kind kind)
+{
+	struct arena *a = arena_new(NULL, "fuzz");
+	struct st_history_walk w = {.kind = kind, .items = cur_of(bytes)};
+	struct cl_old_version v;
+
+	buf_init(&w.row_key, a);
+	while (st_history_walk_item(&w, &v))
+		ASSERT(v.key.len >= CL_KEY_PREFIX && is_within(v.row, bytes));
+	arena_free(a);
+}
+
+static void
 read_as_tombstones(struct str bytes)
 {
 	static const uint8_t row[CL_ROW_HEADER] = {
@@ -122,6 +136,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	read_as_derived(record);
 	read_as_pack(record);
+	read_as_history(record, ST_HISTORY_PACK);
+	read_as_history(record, ST_HISTORY_CHANGES);
 	read_as_tombstones(record);
 	(void)st_membership_get(record, &(struct st_membership){.member = 0});
 	if (!st_run_open(&run, LAST, record))

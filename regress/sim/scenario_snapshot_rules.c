@@ -10,6 +10,7 @@
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
 #include "storage/raft/elect.h"
+#include "storage/state/txns.h"
 
 #define MS       SCRIPT_MS
 #define AHEAD_MS 420 /* within the allowed skew */
@@ -409,8 +410,8 @@ drop_during_backup(struct script *s)
 
 /* ---- history that follows its rows ---- */
 
-/* The retention, the grace, an epoch and a few sweeps of script_shape. */
-#define PRUNED_US (7000 * MS)
+/* The retention, the grace, an epoch and a few sweeps of history_shape. */
+#define PRUNED_US (10000 * MS)
 #define LAGGING   (SCRIPT_ONE + 3) /* a replica of `three` */
 
 /* Afterwards a replica that lacks the table's earlier entries needs a snapshot.
@@ -470,6 +471,19 @@ concerns_fast(const struct script *s, const struct script_frame *f)
 	return f->to == SCRIPT_FAST || f->from == SCRIPT_FAST;
 }
 
+/* The block's hold forbids a refusal. */
+static void
+expect_kept(struct script *s, struct script_session *reader, const char *sql,
+    const char *wanted)
+{
+	static const char claim[] = "an open block must find its version";
+
+	script_expect(s, script_run(s, reader, sql), wanted, claim);
+	if (strcmp(reader->result.sqlstate, ERRCODE_SNAPSHOT_TOO_OLD) == 0)
+		run_fail(
+		    s->client->run, "%s: %s, but got 72000", s->name, claim);
+}
+
 /* The new replica never receives the block's hold. */
 static void
 block_outlives_move(struct script *s)
@@ -485,11 +499,8 @@ block_outlives_move(struct script *s)
 	script_wait(s, has_moved, 20000);
 	client_sleep(s->client, PRUNED_US);
 	s->held.when = NULL;
-	script_expect(s, script_run(s, reader, READ("moved")), "0",
-	    "a block must find its version at a new replica");
-	script_expect(s,
-	    script_run(s, reader, "SELECT k FROM moved WHERE v = 0"), "1",
-	    "a block must find a moved row by its old value");
+	expect_kept(s, reader, READ("moved"), "0");
+	expect_kept(s, reader, "SELECT k FROM moved WHERE v = 0", "1");
 }
 
 static void
@@ -502,8 +513,20 @@ block_outlives_partition(struct script *s)
 	s->held.when = concerns_fast;
 	client_sleep(s->client, PRUNED_US);
 	s->held.when = NULL;
-	script_expect(s, script_run(s, reader, READ("fast")), "0",
-	    "a node that was cut off must have kept the block's version");
+	expect_kept(s, reader, READ("fast"), "0");
+}
+
+static void
+block_after_idle_time(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+
+	create_moved(s);
+	client_sleep(s->client, PRUNED_US);
+	script_run(s, reader, "SET enable_seqscan = off");
+	script_run(s, reader, BEGIN_BLOCK "; " READ("one"));
+	script_run(s, NULL, WRITE("moved"));
+	expect_kept(s, reader, "SELECT k FROM moved WHERE v = 0", "1");
 }
 
 static void
@@ -597,6 +620,56 @@ purged_table_is_refused(struct script *s)
 	drop_then_resync(s, true);
 }
 
+/* Returns its group with a prepared part, or NULL. */
+static const struct st_group *
+lagging_part(const struct script *s)
+{
+	size_t at = 0;
+	void *v;
+
+	while (map_next(s->fleet->nodes[LAGGING].node->groups, &at, NULL, &v)) {
+		const struct st_group *g = v;
+
+		if (g->txns && !list_empty(st_txns_parts(g->txns)))
+			return g;
+	}
+	return NULL;
+}
+
+/* The participant learns the outcome only by asking, once it is retired. */
+static bool
+tells_outcome(const struct script *s, const struct script_frame *f)
+{
+	const struct st_group *g =
+	    f->from == SCRIPT_FAST && f->to == LAGGING ? lagging_part(s) : NULL;
+
+	if (g && f->kind == CL_MSG_OUTCOME)
+		return !cl_placement_retired(
+		    g->node->catalog.snap, g->gid.placement);
+	return g && (f->kind == CL_MSG_BATCH || f->kind == CL_MSG_RESOLVE);
+}
+
+/* The DROP retires the table's placement. */
+static void
+dropped_while_prepared(struct script *s)
+{
+	struct backup_job *j;
+	uint32_t table;
+
+	script_create(s, "brief", LAGGING, 1);
+	script_wait(s, brief_is_known, 1000);
+	table = brief_id(s);
+	script_run(s, NULL, "DELETE FROM brief");
+	s->held.when = tells_outcome;
+	script_run(s, NULL, WRITE("fast") "; INSERT INTO brief VALUES (1, 0)");
+	j = backup_job_start(s->client, 0);
+	ASSERT(j);
+	client_sleep(s->client, 300 * MS);
+	s->abandoned |= !lagging_part(s);
+	script_run(s, NULL, "DROP TABLE brief");
+	check_backup(s, j, table);
+}
+
 /* ---- the scenarios ---- */
 
 #define SCRIPT(name)                                                           \
@@ -616,10 +689,11 @@ static const struct named_script scripts[] = {SCRIPT(same_leader),
     SCRIPT(gap_of_later_deletes), SCRIPT(dropped_tombstone),
     SCRIPT(index_after_snapshot), SCRIPT(drop_during_backup),
     SCRIPT(leader_dies)};
-/* A restart suspends pruning, so the scripts with one come last. */
+/* The hold of an earlier script would hide a failure of the first one. */
 static const struct named_script history_scripts[] = {
-    SCRIPT(pruned_before_move), SCRIPT(block_outlives_partition),
-    SCRIPT(block_outlives_move), SCRIPT(kept_table_is_copied),
+    SCRIPT(block_outlives_partition), SCRIPT(block_after_idle_time),
+    SCRIPT(pruned_before_move), SCRIPT(block_outlives_move),
+    SCRIPT(dropped_while_prepared), SCRIPT(kept_table_is_copied),
     SCRIPT(purged_table_is_refused)};
 
 /* Plays every script in each round. A script that never reaches its end checks
@@ -678,6 +752,7 @@ history_shape(struct fleet_conf *f)
 {
 	script_shape(f);
 	f->beat_us = 100 * MS;
+	f->history_grace_us = 4500 * MS; /* a block's hold may take 3 s */
 	f->log_retention = 2048;
 	f->page_bytes = 512;
 }

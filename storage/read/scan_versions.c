@@ -54,22 +54,38 @@ st_scan_raw_check(const struct st_scan *s, uint32_t index)
 	return NULL;
 }
 
-/* A table that has left its groups may have newer rows elsewhere. The prepared
- * parts of a retired group are never resolved. */
+/* The removal of a placement does not wait for the parts in retired groups. */
+static bool
+has_orphaned_part(const struct st_group *g)
+{
+	const struct cl_catalog *c = g->node->catalog.snap;
+
+	if (!g->txns || !cl_placement_retired(c, g->gid.placement))
+		return false;
+	LIST_FOREACH(at, st_txns_parts(g->txns))
+	{
+		const struct st_part *p = LIST_ENTRY(at, struct st_part, link);
+
+		if (cl_placement_gone(c, p->e.txn.gid.placement) ||
+		    !st_dropped_keeps_placement(g->node, g->gid.placement))
+			return true;
+	}
+	return false;
+}
+
+/* A table that has left its groups may have newer rows elsewhere, unless its
+ * last placement is certain. */
 static bool
 has_dropped_rows(const struct st_scan *s)
 {
 	bool listed = st_dropped_is_listed(s->node, s->m->table);
-	bool retired =
-	    cl_placement_retired(s->node->catalog.snap, s->m->placement);
 
 	for (uint32_t i = 0; i < s->m->n_slots; i++) {
 		const struct st_group *g =
 		    st_group_exactly(s->node, s->gids[i]);
 
 		if (g && ((!listed && st_group_left(g, s->m->table)) ||
-			     (retired && g->txns &&
-				 !list_empty(st_txns_parts(g->txns)))))
+			     has_orphaned_part(g)))
 			return false;
 		if (!st_dropped_is_complete(s->node, s->m->table,
 			s->m->placement, cl_range_span(s->m->slots[i].slot)))

@@ -44,6 +44,14 @@ a_pass_is_what_it_was(void)
 	CHECK(out.given.ballot.round == 10 && out.given.index == 9);
 	for (size_t n = 0; n < b.len; n++)
 		CHECK(!st_pass_get(str_of(b.p, n), &out));
+	CHECK(st_pass_get(str_of(golden, sizeof golden), &out) &&
+	      !out.lacks_history);
+	out.lacks_history = true;
+	buf_init(&b, a);
+	st_pass_put(&b, &out);
+	CHECK(b.p[0] == 3 && str_eq(str_skip(buf_view(&b), 1),
+				 str_of(golden + 1, sizeof golden - 1)));
+	CHECK(st_pass_get(buf_view(&b), &out) && out.lacks_history);
 	buf_init(&b, a);
 	st_key_pass(&b, gid);
 	CHECK(str_eq(buf_view(&b), STR("R\0\0\0\1\0\2\0\0\0\3")));

@@ -7,8 +7,10 @@
 #include "regress/lib/cu.h"
 #include "storage/raft/catalog.h"
 #include "storage/rows/history.h"
+#include "storage/rows/history_copy.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
+#include "storage/runtime/record.h"
 #include "storage/sweep.h"
 #include "storage/t/node_rig.h"
 
@@ -71,15 +73,22 @@ run_body(struct rig *r)
 
 /* In a plain and in a ranged placement. */
 static void
-in_both_layouts(void (*fn)(void))
+at_level(uint32_t level, void (*fn)(void))
 {
 	body = fn;
 	for (uint32_t groups = 0; groups <= GROUPS; groups += GROUPS) {
 		nr_start(&nr, RIG_MEM, SLOTS);
 		nr.groups = groups;
+		nr.conf.level = level;
 		rig_run(&nr.r, run_body);
 		nr_stop(&nr);
 	}
+}
+
+static void
+in_both_layouts(void (*fn)(void))
+{
+	at_level(CL_LEVEL_SAFETY, fn);
 }
 
 /* With v NULL it deletes the row. Returns the version's stamp. */
@@ -436,6 +445,121 @@ a_malformed_request_is_rejected(void)
 	in_both_layouts(wrong_requests);
 }
 
+static void
+deleted_on_a_low_disk(void)
+{
+	cl_stamp written = write_row(1, "v");
+
+	space = ENGINE_MEM_LOW;
+	write_row(1, NULL);
+	space = ENGINE_MEM_ROOM;
+	CHECK(refusal(0, written) == CL_REFUSE_TOO_OLD);
+}
+
+static void
+a_write_without_history_raises_the_horizon(void)
+{
+	in_both_layouts(deleted_on_a_low_disk);
+}
+
+/* ---- copied history ---- */
+
+struct copying {
+	struct st_history_range range;
+	struct cl_history_page pages[VERSIONS_MAX];
+	uint32_t n;
+};
+
+static void
+export_job(struct kv *kv, void *arg)
+{
+	struct copying *c = arg;
+
+	st_history_export(
+	    nr.node->history, kv, &c->range, 150, &c->pages[c->n]);
+}
+
+/* Returns whether more pages follow. */
+static bool
+export_page(struct copying *c)
+{
+	MUST(c->n < VERSIONS_MAX);
+	engine_run(nr.node->engine, ST_LANE_META, ENGINE_READ, export_job, c);
+	MUST(st_history_page_is_valid(&c->pages[c->n], c->range.upto));
+	c->range.from = c->pages[c->n++].next;
+	return c->range.from.len > 0;
+}
+
+/* Imports all pages as one, so that the next export has to divide its lists. */
+static void
+replace_job(struct kv *kv, void *arg)
+{
+	struct copying *c = arg;
+	struct cl_history_page all = {.versions = NEW_N(c->range.arena,
+					  struct cl_old_version, VERSIONS_MAX)};
+
+	for (const struct cl_history_page *p = c->pages; p < c->pages + c->n;
+	     p++)
+		for (uint32_t i = 0; i < p->n_versions; i++)
+			all.versions[all.n_versions++] = p->versions[i];
+	st_history_clear(kv, &c->range);
+	st_history_import(nr.node->history, kv, &c->range, &all);
+}
+
+static struct copying *
+copying_of(uint16_t group, cl_stamp upto)
+{
+	struct copying *c = NEW(nr.r.arena, struct copying);
+
+	c->range = (struct st_history_range){.arena = nr.r.arena,
+	    .catalog = st_catalog_pin(nr.node, nr.r.arena),
+	    .gid = {table.placement, group, 1},
+	    .upto = upto};
+	return c;
+}
+
+static void
+copied(void)
+{
+	struct raw r = {.bytes = 1024};
+	uint32_t pages[GROUPS] = {0};
+
+	srand(29);
+	r.since = write_randomly(100);
+	r.until = write_randomly(300);
+	for (uint16_t i = 0; i < 3 * GROUPS; i++) {
+		struct copying *c = copying_of(i % GROUPS, r.until);
+
+		while (export_page(c))
+			continue;
+		/* Repeated moves must not multiply the records. */
+		CHECK(c->n > 1 && (i < GROUPS || c->n == pages[i % GROUPS]));
+		pages[i % GROUPS] = c->n;
+		engine_run(nr.node->engine, ST_LANE_META, ENGINE_WRITE,
+		    replace_job, c);
+	}
+	CHECK(!check(r).exact_from);
+}
+
+static void
+pruned_between_pages(void)
+{
+	struct copying *c = copying_of(0, write_randomly(200));
+
+	MUST(export_page(c));
+	CHECK(!c->pages[0].n_horizons);
+	rig_sleep(&nr.r, HOUR_US / 6);
+	CHECK(!export_page(c) && c->pages[1].n_horizons == 1 &&
+	      c->pages[1].horizons->stamp >= c->range.upto);
+}
+
+static void
+a_copy_of_the_history_has_each_version_above_its_horizon(void)
+{
+	in_both_layouts(copied);
+	in_both_layouts(pruned_between_pages);
+}
+
 /* ---- dropped tables ---- */
 
 static bool
@@ -490,6 +614,7 @@ static void
 a_hold_keeps_a_dropped_table(void)
 {
 	in_both_layouts(kept_then_purged);
+	at_level(CL_LEVEL_SAFETY - 1, kept_then_purged);
 }
 
 static void
@@ -552,8 +677,34 @@ restarted(void)
 static void
 a_dropped_table_is_not_read_without_evidence(void)
 {
-	in_both_layouts(resynchronized);
-	in_both_layouts(restarted);
+	at_level(CL_LEVEL_SAFETY - 1, resynchronized);
+	at_level(CL_LEVEL_SAFETY - 1, restarted);
+}
+
+static void
+restarted_twice(void)
+{
+	struct raw r = drop_under_hold();
+	struct str record;
+
+	nr_node_stop(&nr);
+	nr_node(&nr);
+	st_sweep(nr.node);
+	CHECK(!check(r).exact_from);
+	MUST(st_record_get(nr.node, STR("h"), nr.r.arena, &record));
+	CHECK(record.len == 10 && record.p[0] == 1 && record.p[9] == 1);
+	space = ENGINE_MEM_LOW;
+	st_sweep(nr.node);
+	space = ENGINE_MEM_ROOM;
+	nr_node_stop(&nr);
+	nr_node(&nr);
+	CHECK(refusal(0, r.until) == CL_REFUSE_DROPPED);
+}
+
+static void
+a_restart_keeps_a_dropped_table_unless_it_was_purged(void)
+{
+	in_both_layouts(restarted_twice);
 }
 
 /* Gives the empty table a placement that no other one can adopt it from. */
@@ -622,7 +773,7 @@ skipped_versions(void)
 static void
 a_table_that_a_node_never_saw_is_kept(void)
 {
-	in_both_layouts(skipped_versions);
+	at_level(CL_LEVEL_SAFETY - 1, skipped_versions);
 }
 
 CU_MAIN("versions",
@@ -637,6 +788,12 @@ CU_MAIN("versions",
     {"too_many_versions_need_a_shorter_interval",
 	too_many_versions_need_a_shorter_interval},
     {"a_malformed_request_is_rejected", a_malformed_request_is_rejected},
+    {"a_copy_of_the_history_has_each_version_above_its_horizon",
+	a_copy_of_the_history_has_each_version_above_its_horizon},
+    {"a_restart_keeps_a_dropped_table_unless_it_was_purged",
+	a_restart_keeps_a_dropped_table_unless_it_was_purged},
+    {"a_write_without_history_raises_the_horizon",
+	a_write_without_history_raises_the_horizon},
     {"a_hold_keeps_a_dropped_table", a_hold_keeps_a_dropped_table},
     {"a_kept_table_keeps_its_placement", a_kept_table_keeps_its_placement},
     {"a_table_that_a_node_never_saw_is_kept",

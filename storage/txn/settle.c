@@ -2,7 +2,9 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "storage/raft/catalog.h"
 #include "storage/raft/replicate.h"
+#include "storage/runtime/dropped.h"
 #include "storage/state/txns.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/propose.h"
@@ -79,6 +81,24 @@ outcome_of(struct ask *q)
 	return told->reason ? CL_UNDECIDED : (enum cl_decision)told->outcome;
 }
 
+/* A retired group may be gone by now, and the decision with it. If a backup
+ * still needs its dropped tables, the newest catalog rules that out. */
+static bool
+may_resolve(struct ask *q)
+{
+	const struct cl_catalog_get newest = {.since = UINT64_MAX};
+	struct st_node *n = q->node;
+	struct cl_catalog_page page;
+
+	if (!cl_placement_retired(n->catalog.snap, q->gid.placement))
+		return true;
+	return st_dropped_keeps_placement(n, q->gid.placement) &&
+	       !mutate("kept_parts_unresolved") &&
+	       !st_catalog_get(n, q->arena, &newest, false, &page) &&
+	       !cl_placement_gone(n->catalog.snap, q->gid.placement) &&
+	       !cl_placement_gone(n->catalog.snap, q->txn.gid.placement);
+}
+
 static void
 ask_fiber(void *arg)
 {
@@ -88,9 +108,8 @@ ask_fiber(void *arg)
 	struct st_group *g;
 
 	metric_inc(M_NODE_TXN_ASKED);
-	/* A retired group may be gone by now, and the decision with it. */
-	if ((outcome == CL_COMMIT || outcome == CL_ABORT) && is_prepared(q) &&
-	    !cl_placement_retired(n->catalog.snap, q->gid.placement)) {
+	if ((outcome == CL_COMMIT || outcome == CL_ABORT) && may_resolve(q) &&
+	    is_prepared(q)) {
 		if (q->guards && outcome == CL_ABORT)
 			metric_inc(M_NODE_FK_STALE);
 		resolve(q, (uint8_t)outcome);

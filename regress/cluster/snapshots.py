@@ -187,7 +187,7 @@ def moves():
 
 
 @claim
-def a_move_gives_the_same_rows_or_a_clear_error():
+def a_block_keeps_its_snapshot_through_a_move():
     cluster.query("create table moved (id int primary key, cents int, tag int unique) "
                   "with (nodes = ['skai1']); create index on moved (cents);"
                   "insert into moved select g, 100, g from generate_series(1, 200) g")
@@ -200,10 +200,7 @@ def a_move_gives_the_same_rows_or_a_clear_error():
     cluster.query("alter table stays set (nodes = ['skai1', 'skai2', 'skai3'])")
     wait_for(lambda: not moves(), 60, "the tables have moved")
     equal(views_of(cur, "stays"), other, "a table that keeps its nodes")
-    try:
-        equal(views_of(cur, "moved"), first)
-    except psycopg2.Error as e:
-        equal(e.pgcode, "72000", str(e))
+    equal(views_of(cur, "moved"), first, "a table on another node")
     cur.execute("rollback; begin isolation level repeatable read")
     now = views_of(cur, "moved")
     scramble("moved", 1)

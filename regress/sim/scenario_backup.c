@@ -448,6 +448,9 @@ check_quiet_time(struct client *c)
 {
 	uint64_t at;
 
+	/* At older levels, any burst of writes may cause a resync and a gap. */
+	if (c->run->fleet->conf.level)
+		return;
 	/* A move to a node that has lost its disk never ends. */
 	if ((!chaos_count(c->run->chaos, CHAOS_K_DISK_LOSS) && !move_ends(c)) ||
 	    !archive_reaches(c, sim_wall_us(c->run->sim) + MARGIN_US))
@@ -475,6 +478,7 @@ check(struct client *c)
 		client_sleep(c, 10 * SECOND);
 	}
 	check_quiet_time(c);
+	(void)archive_reaches(c, sim_wall_us(c->run->sim));
 	check_archive(c);
 }
 

@@ -689,10 +689,10 @@ static const struct named_script scripts[] = {SCRIPT(same_leader),
     SCRIPT(gap_of_later_deletes), SCRIPT(dropped_tombstone),
     SCRIPT(index_after_snapshot), SCRIPT(drop_during_backup),
     SCRIPT(leader_dies)};
-/* The hold of an earlier script would hide a failure of the first one. */
+/* The hold of an import or a backup would hide failures of the first three. */
 static const struct named_script history_scripts[] = {
     SCRIPT(block_outlives_partition), SCRIPT(block_after_idle_time),
-    SCRIPT(pruned_before_move), SCRIPT(block_outlives_move),
+    SCRIPT(block_outlives_move), SCRIPT(pruned_before_move),
     SCRIPT(dropped_while_prepared), SCRIPT(kept_table_is_copied),
     SCRIPT(purged_table_is_refused)};
 

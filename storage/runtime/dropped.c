@@ -11,7 +11,8 @@
 #define RECORDS_MAX 65536u
 /* Of a table that was created and dropped between two versions. */
 #define ANY_PLACEMENT CL_PLACEMENT_NOWHERE
-/* Its value: format, horizon (8), whether a hold keeps dropped tables (1). */
+/* In KV_META. Its value: format, horizon (8), whether a hold keeps dropped
+ * tables (1). */
 #define HORIZON_KEY    STR("h")
 #define HORIZON_FORMAT 1u
 /* The number of a listed record, which no resynchronization spoils. */

@@ -160,7 +160,7 @@ stage_by(const uint64_t *times, uint64_t us)
 }
 
 static void
-check_items(const struct drill *d, const char *table, struct rc_loss loss,
+check_items(const struct drill *d, const char *table, struct st_rc_loss loss,
     const struct content *c)
 {
 	uint64_t promised = d->at_us;
@@ -188,7 +188,7 @@ check_items(const struct drill *d, const char *table, struct rc_loss loss,
 
 static const struct content *
 check_table(const struct drill *d, const struct st_recovery *r,
-    const char *name, struct rc_loss *loss)
+    const char *name, struct st_rc_loss *loss)
 {
 	const struct cl_table *t =
 	    cl_catalog_table(r->catalog, script_table_id(r->catalog, name));
@@ -196,7 +196,7 @@ check_table(const struct drill *d, const struct st_recovery *r,
 	const struct cl_object *o;
 	const struct cl_index *x;
 
-	*loss = rc_loss_of(r, t->id);
+	*loss = st_rc_loss_of(r, t->id);
 	check_items(d, name, *loss, c);
 	if (c->chunks != c->chunks_needed)
 		run_fail(d->run, "recovered %s has %u chunks, and needs %u",
@@ -220,7 +220,7 @@ check_table(const struct drill *d, const struct st_recovery *r,
 static void
 check_result(const struct drill *d, const struct st_recovery *r)
 {
-	struct rc_loss of_a, of_b;
+	struct st_rc_loss of_a, of_b;
 	const struct content *a, *b;
 	bool intact;
 
@@ -228,7 +228,7 @@ check_result(const struct drill *d, const struct st_recovery *r)
 		return;
 	a = check_table(d, r, "a", &of_a);
 	b = check_table(d, r, "b", &of_b);
-	intact = rc_nothing_lost(of_a) && rc_nothing_lost(of_b);
+	intact = st_rc_nothing_lost(of_a) && st_rc_nothing_lost(of_b);
 	if (!intact && (r->n_doubts || of_a.slots_lost || of_b.slots_lost))
 		return;
 	for (uint32_t k = 0; k < d->n_items; k++)

@@ -27,7 +27,7 @@ put_object(struct source *s, struct str key, struct str value)
 }
 
 static struct err *
-replay(struct source *s, const struct rc_replica *x, uint64_t after)
+replay(struct source *s, const struct st_rc_replica *x, uint64_t after)
 {
 	for (uint32_t i = 0; i < x->n_tail; i++) {
 		const struct st_entry *e = &x->tail[i];
@@ -72,20 +72,20 @@ choose(const struct source *s)
 }
 
 static struct err *
-read_replica(struct st_recovery *r, const struct rc_replica *x)
+read_replica(struct st_recovery *r, const struct st_rc_replica *x)
 {
 	struct source s = {r, map_new(r->arena), x->record.stamp};
-	struct rc_reader in;
+	struct st_rc_reader in;
 
-	TRY(rc_reader_open(
+	TRY(st_rc_reader_open(
 	    &in, x->survivor, r->arena, KV_ROWS, OBJECTS_FROM, OBJECTS_END));
 	while (in.key.len) {
 		TRY(put_object(&s, in.key, in.value));
-		TRY(rc_reader_next(&in));
+		TRY(st_rc_reader_next(&in));
 	}
 	TRY(replay(&s, x, 0));
 	choose(&s);
-	r->catalog_exact = r->catalog && rc_has_quorum(r, x->group);
+	r->catalog_exact = r->catalog && st_rc_has_quorum(r, x->group);
 	return NULL;
 }
 
@@ -93,14 +93,14 @@ read_replica(struct st_recovery *r, const struct rc_replica *x)
  * entry that made that version. */
 static struct err *
 read_saved(struct st_recovery *r, struct st_survivor *from, uint64_t version,
-    const struct rc_replica *x)
+    const struct st_rc_replica *x)
 {
 	struct source s = {r, map_new(r->arena), 0};
-	struct rc_reader in;
+	struct st_rc_reader in;
 	struct buf key;
 
 	buf_init(&key, r->arena);
-	TRY(rc_reader_open(
+	TRY(st_rc_reader_open(
 	    &in, from, r->arena, KV_META, ST_SAVED_FROM, ST_SAVED_END));
 	while (in.key.len) {
 		struct cur c = cur_of(str_skip(in.key, 1));
@@ -110,11 +110,11 @@ read_saved(struct st_recovery *r, struct st_survivor *from, uint64_t version,
 		key.len = 0;
 		cl_object_key(&key, kind, cur_be32(&c));
 		if (!cur_done(&c) || !cl_row_head(in.value, &head))
-			return rc_malformed(r, from, "catalog");
+			return st_rc_malformed(r, from, "catalog");
 		if (head.stamp > s.stamp)
 			s.stamp = head.stamp;
 		TRY(put_object(&s, buf_view(&key), in.value));
-		TRY(rc_reader_next(&in));
+		TRY(st_rc_reader_next(&in));
 	}
 	if (x && version - x->record.applied <= x->n_tail &&
 	    x->tail[version - x->record.applied - 1].stamp == s.stamp)
@@ -161,10 +161,11 @@ list_rows(struct st_recovery *r, enum cl_kind kind)
 }
 
 struct err *
-rc_catalog_load(struct st_recovery *r)
+st_rc_catalog_load(struct st_recovery *r)
 {
-	const struct rc_group *g = rc_group_find(r, CL_PLACEMENT_CATALOG, 0);
-	const struct rc_replica *x = g ? g->best : NULL;
+	const struct st_rc_group *g =
+	    st_rc_group_find(r, CL_PLACEMENT_CATALOG, 0);
+	const struct st_rc_replica *x = g ? g->best : NULL;
 	uint64_t newest = x ? x->record.applied : 0;
 	struct st_survivor *saver = NULL;
 
@@ -194,7 +195,7 @@ rc_catalog_load(struct st_recovery *r)
 /* ---- names ---- */
 
 const char *
-rc_identifier(struct arena *a, struct str name)
+st_rc_identifier(struct arena *a, struct str name)
 {
 	const char *text = arena_cstr(a, name);
 	struct buf b;
@@ -214,7 +215,7 @@ rc_identifier(struct arena *a, struct str name)
 }
 
 const char *
-rc_name(const struct st_recovery *r, uint32_t id)
+st_rc_name(const struct st_recovery *r, uint32_t id)
 {
 	struct cl_object o = *cl_relation_by_id(r->catalog, id);
 	const struct cl_object *schema, *database;
@@ -228,9 +229,9 @@ rc_name(const struct st_recovery *r, uint32_t id)
 	    schema ? cl_find(r->catalog, CL_DATABASE, schema->u.schema.database)
 		   : NULL;
 	if (!database)
-		return rc_identifier(r->arena, name);
+		return st_rc_identifier(r->arena, name);
 	return arena_printf(r->arena, "%s.%s.%s",
-	    rc_identifier(r->arena, database->u.database.name),
-	    rc_identifier(r->arena, schema->u.schema.name),
-	    rc_identifier(r->arena, name));
+	    st_rc_identifier(r->arena, database->u.database.name),
+	    st_rc_identifier(r->arena, schema->u.schema.name),
+	    st_rc_identifier(r->arena, name));
 }

@@ -11,9 +11,9 @@
 
 /* A row that cannot be checked must not cost the operator all others. */
 static struct err *
-run(struct rc_walk *w, const char *subject)
+run(struct st_rc_walk *w, const char *subject)
 {
-	struct err *e = rc_walk(w);
+	struct err *e = st_rc_walk(w);
 
 	if (!e || err_is(e, ERRCODE_DISK_FULL))
 		return e;
@@ -24,21 +24,22 @@ run(struct rc_walk *w, const char *subject)
 }
 
 static void
-report_violations(struct rc_walk *w, const char *subject, const char *problem,
-    const char *remedy)
+report_violations(struct st_rc_walk *w, const char *subject,
+    const char *problem, const char *remedy)
 {
 	if (!w->found.violations)
 		return;
 	buf_printf(w->check->report, "  %s: %s: %" PRIu64 "\n%s%s    %s\n",
 	    subject, problem, w->found.violations, buf_cstr(&w->examples),
-	    w->found.violations > RC_LISTED_MAX ? "      ...\n" : "", remedy);
+	    w->found.violations > ST_RC_LISTED_MAX ? "      ...\n" : "",
+	    remedy);
 	w->check->unmended++;
 }
 
 /* ---- rows and their chunks ---- */
 
 static bool
-has_owner(struct rc_walk *w, struct str key)
+has_owner(struct st_rc_walk *w, struct str key)
 {
 	const struct str pk = str_skip(key, CL_KEY_PREFIX);
 	struct cl_row_col col;
@@ -46,7 +47,8 @@ has_owner(struct rc_walk *w, struct str key)
 	struct ex_large v;
 
 	if (!cl_row_open(
-		rc_get(w, rc_row_key(w, w->table, cl_chunk_owner(pk))), &it))
+		st_rc_get(w, st_rc_row_key(w, w->table, cl_chunk_owner(pk))),
+		&it))
 		return false;
 	while (cl_row_next(&it, &col))
 		if (ex_large_pointer(&col, &v) && v.id == cl_chunk_value_id(pk))
@@ -55,7 +57,7 @@ has_owner(struct rc_walk *w, struct str key)
 }
 
 static bool
-has_chunks(struct rc_walk *w, struct str key, const struct ex_large *v)
+has_chunks(struct st_rc_walk *w, struct str key, const struct ex_large *v)
 {
 	struct buf chunk;
 	struct str row;
@@ -72,19 +74,19 @@ has_chunks(struct rc_walk *w, struct str key, const struct ex_large *v)
 }
 
 static struct err *
-list_row(struct rc_walk *w, struct str key, struct str row)
+list_row(struct st_rc_walk *w, struct str key, struct str row)
 {
 	const struct cl_table *t = w->table;
 	struct val pk[CL_KEY_COLUMNS_MAX];
 
-	TRY(rc_read(w, key, row, t->pkey, t->n_pkey, pk));
-	rc_violation(w, t, t->pkey, pk, t->n_pkey);
+	TRY(st_rc_read(w, key, row, t->pkey, t->n_pkey, pk));
+	st_rc_violation(w, t, t->pkey, pk, t->n_pkey);
 	return NULL;
 }
 
 /* Chunks come after their rows, and so see them repaired. */
 static struct err *
-visit_row(struct rc_walk *w, struct str key, struct str row)
+visit_row(struct st_rc_walk *w, struct str key, struct str row)
 {
 	struct cl_row_cur it = cl_row_columns(row);
 	bool torn = false, required = false;
@@ -93,7 +95,7 @@ visit_row(struct rc_walk *w, struct str key, struct str row)
 
 	if (cl_key_is_chunk(key)) {
 		if (!has_owner(w, key))
-			rc_put(w, key, STR_NONE);
+			st_rc_put(w, key, STR_NONE);
 		return NULL;
 	}
 	buf_init(&out, w->arena);
@@ -121,16 +123,16 @@ visit_row(struct rc_walk *w, struct str key, struct str row)
 			cl_row_col(&out, col.id, CL_TAG_NONE, STR_NONE);
 	}
 	if (cl_row_ok(&it) && out.len != row.len)
-		rc_put(w, key, required ? STR_NONE : buf_view(&out));
+		st_rc_put(w, key, required ? STR_NONE : buf_view(&out));
 	return torn ? list_row(w, key, buf_view(&out)) : NULL;
 }
 
 static struct err *
-check_rows(struct rc_check *c, const struct cl_table *t)
+check_rows(struct st_rc_check *c, const struct cl_table *t)
 {
-	struct rc_walk w = {.check = c, .table = t, .visit = visit_row};
+	struct st_rc_walk w = {.check = c, .table = t, .visit = visit_row};
 	const char *subject = arena_printf(
-	    c->recovery->arena, "Table %s", rc_name(c->recovery, t->id));
+	    c->recovery->arena, "Table %s", st_rc_name(c->recovery, t->id));
 
 	TRY(run(&w, subject));
 	report_violations(&w, subject, "rows that have lost a large value",
@@ -148,8 +150,8 @@ struct index_check {
 };
 
 static struct err *
-entry_of(
-    struct rc_walk *w, struct str key, struct str row, struct ex_entry *entry)
+entry_of(struct st_rc_walk *w, struct str key, struct str row,
+    struct ex_entry *entry)
 {
 	const struct index_check *x = w->arg;
 	const struct cl_row in = {str_skip(key, CL_KEY_PREFIX), row};
@@ -164,7 +166,7 @@ entry_of(
 
 /* Returns the primary key of the row that an entry names. */
 static struct err *
-owner_of(struct rc_walk *w, struct str key, struct str row, struct str *pk)
+owner_of(struct st_rc_walk *w, struct str key, struct str row, struct str *pk)
 {
 	const struct index_check *x = w->arg;
 	const struct cl_table *entries = x->def->entries;
@@ -177,22 +179,22 @@ owner_of(struct rc_walk *w, struct str key, struct str row, struct str *pk)
 }
 
 static struct err *
-remove_stale_entry(struct rc_walk *w, struct str key, struct str row)
+remove_stale_entry(struct st_rc_walk *w, struct str key, struct str row)
 {
 	const struct index_check *x = w->arg;
 	struct ex_entry entry;
 	struct str owner;
 
 	TRY(owner_of(w, key, row, &owner));
-	owner = rc_row_key(w, x->table, owner);
-	TRY(entry_of(w, owner, rc_get(w, owner), &entry));
+	owner = st_rc_row_key(w, x->table, owner);
+	TRY(entry_of(w, owner, st_rc_get(w, owner), &entry));
 	if (!entry.in || !str_eq(entry.key, str_skip(key, CL_KEY_PREFIX)))
-		rc_put(w, key, STR_NONE);
+		st_rc_put(w, key, STR_NONE);
 	return NULL;
 }
 
 static struct err *
-add_missing_entry(struct rc_walk *w, struct str key, struct str row)
+add_missing_entry(struct st_rc_walk *w, struct str key, struct str row)
 {
 	const struct index_check *x = w->arg;
 	const struct cl_table *entries = x->def->entries;
@@ -203,34 +205,34 @@ add_missing_entry(struct rc_walk *w, struct str key, struct str row)
 	TRY(entry_of(w, key, row, &entry));
 	if (!entry.in)
 		return NULL;
-	at = rc_row_key(w, entries, entry.key);
-	stored = rc_get(w, at);
+	at = st_rc_row_key(w, entries, entry.key);
+	stored = st_rc_get(w, at);
 	if (!stored.len)
-		return rc_put_values(w, entries, at, entry.vals);
+		return st_rc_put_values(w, entries, at, entry.vals);
 	TRY(owner_of(w, at, stored, &owner));
 	if (str_eq(owner, str_skip(key, CL_KEY_PREFIX)))
 		return NULL;
 	for (uint32_t i = 0; i < x->def->n_columns; i++)
 		ids[i] = i + 1;
-	rc_violation(w, entries, ids, entry.vals, x->def->n_columns);
+	st_rc_violation(w, entries, ids, entry.vals, x->def->n_columns);
 	return NULL;
 }
 
 static struct err *
-check_index(struct rc_check *c, const struct cl_index *def)
+check_index(struct st_rc_check *c, const struct cl_index *def)
 {
 	struct arena *a = c->recovery->arena;
 	struct index_check x = {
 	    .def = def, .table = cl_catalog_table(c->catalog, def->table)};
-	struct rc_walk stale = {.check = c,
+	struct st_rc_walk stale = {.check = c,
 	    .table = def->entries,
 	    .visit = remove_stale_entry,
 	    .arg = &x};
-	struct rc_walk missing = {.check = c,
+	struct st_rc_walk missing = {.check = c,
 	    .table = x.table,
 	    .visit = add_missing_entry,
 	    .arg = &x};
-	const char *name = rc_name(c->recovery, def->id);
+	const char *name = st_rc_name(c->recovery, def->id);
 	const char *subject = arena_printf(a, "Index %s", name);
 
 	TRY(ex_index_open(a, x.table, def, &x.index));
@@ -291,7 +293,7 @@ match_columns(const struct cl_catalog *c, struct foreign_check *x)
 }
 
 static struct err *
-find_parent(struct rc_walk *w, struct str key, struct str row)
+find_parent(struct st_rc_walk *w, struct str key, struct str row)
 {
 	const struct foreign_check *x = w->arg;
 	const uint32_t n = x->keys->n_pkey;
@@ -300,19 +302,19 @@ find_parent(struct rc_walk *w, struct str key, struct str row)
 
 	if (cl_key_is_chunk(key))
 		return NULL;
-	TRY(rc_read(w, key, row, x->columns, n, vals));
+	TRY(st_rc_read(w, key, row, x->columns, n, vals));
 	for (uint32_t i = 0; i < n; i++)
 		if (vals[i].null)
 			return NULL;
 	buf_init(&pk, w->arena);
 	TRY(ex_table_key(w->arena, x->keys, vals, &pk));
-	if (!rc_get(w, rc_row_key(w, x->keys, buf_view(&pk))).len)
-		rc_violation(w, w->table, x->columns, vals, n);
+	if (!st_rc_get(w, st_rc_row_key(w, x->keys, buf_view(&pk))).len)
+		st_rc_violation(w, w->table, x->columns, vals, n);
 	return NULL;
 }
 
 static struct err *
-mark_not_valid(struct rc_walk *w, struct str no_key, struct str no_row)
+mark_not_valid(struct st_rc_walk *w, struct str no_key, struct str no_row)
 {
 	const struct foreign_check *x = w->arg;
 	struct cl_object o = *x->object;
@@ -325,26 +327,27 @@ mark_not_valid(struct rc_walk *w, struct str no_key, struct str no_row)
 	buf_init(&row, w->arena);
 	cl_object_key(&key, o.kind, o.id);
 	cl_object_row(&row, &o);
-	rc_put(w, buf_view(&key), buf_view(&row));
+	st_rc_put(w, buf_view(&key), buf_view(&row));
 	return NULL;
 }
 
 static struct err *
-check_foreign(struct rc_check *c, const struct cl_object *o)
+check_foreign(struct st_rc_check *c, const struct cl_object *o)
 {
 	const struct cl_foreign *f = &o->u.foreign;
 	struct arena *a = c->recovery->arena;
 	struct foreign_check x = {.object = o};
-	struct rc_walk w = {.check = c,
+	struct st_rc_walk w = {.check = c,
 	    .table = cl_catalog_table(c->catalog, f->table),
 	    .visit = find_parent,
 	    .arg = &x};
-	const char *table, *name = rc_identifier(a, f->name), *subject, *remedy;
+	const char *table, *name = st_rc_identifier(a, f->name), *subject,
+			   *remedy;
 	const uint32_t before = c->unmended;
 
 	if (!f->validated || !w.table || w.table->partitioning.strategy)
 		return NULL;
-	table = rc_name(c->recovery, f->table);
+	table = st_rc_name(c->recovery, f->table);
 	subject = arena_printf(a, "Foreign key %s of %s", name, table);
 	remedy = arena_printf(a,
 	    "Add missing parents or delete their children, then run: "
@@ -361,11 +364,11 @@ check_foreign(struct rc_check *c, const struct cl_object *o)
 	}
 	w.once = true;
 	w.visit = mark_not_valid;
-	return c->unmended > before ? rc_walk(&w) : NULL;
+	return c->unmended > before ? st_rc_walk(&w) : NULL;
 }
 
 struct err *
-rc_check_constraints(struct rc_check *c)
+st_rc_check_constraints(struct st_rc_check *c)
 {
 	const struct cl_object *o;
 

@@ -9,7 +9,7 @@
 /* ---- quorums ---- */
 
 static struct st_members
-newest_voters(const struct st_recovery *r, const struct rc_replica *x)
+newest_voters(const struct st_recovery *r, const struct st_rc_replica *x)
 {
 	const struct st_gid gid = x->group->gid;
 	const struct cl_placement *p =
@@ -28,7 +28,7 @@ newest_voters(const struct st_recovery *r, const struct rc_replica *x)
 /* A majority intersects every quorum of these voters and of the next change.
  * Half of them would miss that change. */
 bool
-rc_has_quorum(const struct st_recovery *r, const struct rc_group *g)
+st_rc_has_quorum(const struct st_recovery *r, const struct st_rc_group *g)
 {
 	struct st_members voters;
 	uint32_t n = 0;
@@ -37,7 +37,7 @@ rc_has_quorum(const struct st_recovery *r, const struct rc_group *g)
 		return false;
 	voters = newest_voters(r, g->best);
 	for (uint32_t i = 0; i < r->n; i++)
-		n += rc_is_complete(g->replicas[i]) &&
+		n += st_rc_is_complete(g->replicas[i]) &&
 		     st_members_has(&voters, r->survivors[i].id.member);
 	return 2 * n > voters.n || mutate("recover_minority_is_exact");
 }
@@ -52,12 +52,12 @@ add_idle_replicas(
 
 	m.n = cl_slot_from(&p->slots[slot], m.ids);
 	for (uint32_t i = 0; i < r->n; i++) {
-		struct rc_replica *x;
+		struct st_rc_replica *x;
 
 		if (!st_members_has(&m, r->survivors[i].id.member))
 			continue;
-		x = rc_replica_of(r, &r->survivors[i], gid);
-		if (!x->group->best && rc_is_complete(x))
+		x = st_rc_replica_of(r, &r->survivors[i], gid);
+		if (!x->group->best && st_rc_is_complete(x))
 			x->group->best = x;
 	}
 }
@@ -74,7 +74,7 @@ take_count(void *arg, struct st_survivor *s, struct cur *key, struct str value)
 	struct st_count n;
 
 	if (!st_count_get(value, &n) || slot >= r->slots)
-		return rc_malformed(r, s, "row count");
+		return st_rc_malformed(r, s, "row count");
 	if (!counts) {
 		counts = NEW_N(r->arena, int64_t *, r->n);
 		map_put(r->counts, MAP_KEY(&table), counts);
@@ -97,23 +97,23 @@ counts_of(
 }
 
 struct err *
-rc_coverage_load(struct st_recovery *r)
+st_rc_coverage_load(struct st_recovery *r)
 {
 	const struct cl_object *o;
-	struct rc_group *g;
+	struct st_rc_group *g;
 
 	for (size_t at = 0; (o = cl_each(r->catalog, CL_PLACEMENT, &at));)
 		for (uint32_t i = 0; i < o->u.placement.n_slots; i++)
 			add_idle_replicas(r, &o->u.placement, (uint16_t)i);
-	for (size_t at = 0; (g = rc_group_next(r, &at));)
-		g->has_quorum = rc_has_quorum(r, g);
-	return rc_each_record(r, 'C', take_count, r);
+	for (size_t at = 0; (g = st_rc_group_next(r, &at));)
+		g->has_quorum = st_rc_has_quorum(r, g);
+	return st_rc_each_record(r, 'C', take_count, r);
 }
 
 /* ---- slots ---- */
 
 static uint32_t
-version_of(const struct rc_replica *x, uint32_t table)
+version_of(const struct st_rc_replica *x, uint32_t table)
 {
 	const uint32_t *version = map_get(x->schemas, MAP_KEY(&table));
 
@@ -122,7 +122,7 @@ version_of(const struct rc_replica *x, uint32_t table)
 
 /* Whether the table may have come by an adoption that `x` has not applied. */
 static bool
-awaits_adoption(const struct rc_replica *x, const struct cl_placement *p,
+awaits_adoption(const struct st_rc_replica *x, const struct cl_placement *p,
     const struct cl_table *t)
 {
 	const struct cl_adoptions *a = &p->adoptions;
@@ -137,8 +137,8 @@ awaits_adoption(const struct rc_replica *x, const struct cl_placement *p,
 }
 
 static bool
-covers(const struct st_recovery *r, const struct rc_replica *x, uint32_t table,
-    uint16_t key_slot)
+covers(const struct st_recovery *r, const struct st_rc_replica *x,
+    uint32_t table, uint16_t key_slot)
 {
 	const struct st_gid gid = x->group->gid;
 	const struct cl_placement *p =
@@ -146,7 +146,7 @@ covers(const struct st_recovery *r, const struct rc_replica *x, uint32_t table,
 	const struct cl_table *t = cl_catalog_table(r->catalog, table);
 	uint32_t groups = version_of(x, CL_TABLE_SHAPE);
 
-	if (!rc_is_complete(x) || version_of(x, table) == ST_SCHEMA_LEFT ||
+	if (!st_rc_is_complete(x) || version_of(x, table) == ST_SCHEMA_LEFT ||
 	    (t && awaits_adoption(x, p, t)))
 		return false;
 	/* A witness may leave tables out. */
@@ -158,9 +158,9 @@ covers(const struct st_recovery *r, const struct rc_replica *x, uint32_t table,
 
 /* Looks at the group that the catalog names, and at those that may have split
  * off since. Stamps keep rising across a handover, so they compare groups. */
-static const struct rc_replica *
+static const struct st_rc_replica *
 newest_cover(const struct st_recovery *r, uint32_t placement, uint32_t table,
-    uint16_t key_slot, const struct rc_replica *best)
+    uint16_t key_slot, const struct st_rc_replica *best)
 {
 	const struct cl_placement *p =
 	    cl_catalog_placement(r->catalog, placement);
@@ -168,11 +168,11 @@ newest_cover(const struct st_recovery *r, uint32_t placement, uint32_t table,
 	for (uint32_t i = 0; p && p->n_slots && i < r->n; i++) {
 		uint16_t owner = cl_group_of(key_slot, p->n_slots);
 		uint16_t slot = cl_group_of(key_slot, CL_SLOTS_MAX);
-		const struct rc_replica *x;
+		const struct st_rc_replica *x;
 
 		for (;; slot = cl_split_parent(slot)) {
-			const struct rc_group *g =
-			    rc_group_find(r, p->id, slot);
+			const struct st_rc_group *g =
+			    st_rc_group_find(r, p->id, slot);
 
 			x = g ? g->replicas[i] : NULL;
 			if (x || slot <= owner)
@@ -185,11 +185,11 @@ newest_cover(const struct st_recovery *r, uint32_t placement, uint32_t table,
 	return best;
 }
 
-const struct rc_replica *
-rc_authority(const struct st_recovery *r, uint32_t table, uint16_t key_slot)
+const struct st_rc_replica *
+st_rc_authority(const struct st_recovery *r, uint32_t table, uint16_t key_slot)
 {
 	const struct cl_table *t = cl_catalog_table(r->catalog, table);
-	const struct rc_replica *best = NULL;
+	const struct st_rc_replica *best = NULL;
 	uint32_t placement;
 
 	if (t && t->goes_to)
@@ -201,13 +201,13 @@ rc_authority(const struct st_recovery *r, uint32_t table, uint16_t key_slot)
 
 /* A quorum proves nothing about rows that have passed to another group. */
 static bool
-is_exact(const struct st_recovery *r, const struct rc_replica *authority,
+is_exact(const struct st_recovery *r, const struct st_rc_replica *authority,
     uint32_t table, uint16_t key_slot)
 {
 	for (uint32_t i = 0; i < r->n; i++) {
-		const struct rc_replica *x = authority->group->replicas[i];
+		const struct st_rc_replica *x = authority->group->replicas[i];
 
-		if (!rc_is_complete(x) || x->survivor->witness)
+		if (!st_rc_is_complete(x) || x->survivor->witness)
 			continue;
 		if (x->record.applied > authority->record.applied &&
 		    !covers(r, x, table, key_slot))
@@ -220,7 +220,7 @@ is_exact(const struct st_recovery *r, const struct rc_replica *authority,
 }
 
 static int64_t
-rows_in(const struct st_recovery *r, const struct rc_replica *authority,
+rows_in(const struct st_recovery *r, const struct st_rc_replica *authority,
     uint32_t table, uint32_t slot)
 {
 	int64_t most = 0;
@@ -236,10 +236,10 @@ rows_in(const struct st_recovery *r, const struct rc_replica *authority,
 	return most;
 }
 
-struct rc_loss
-rc_loss_of(const struct st_recovery *r, uint32_t table)
+struct st_rc_loss
+st_rc_loss_of(const struct st_recovery *r, uint32_t table)
 {
-	struct rc_loss l = {
+	struct st_rc_loss l = {
 	    .in_doubt = map_get(r->doubted, MAP_KEY(&table)) != NULL};
 	const struct cl_placement *p = NULL;
 	uint32_t placement;
@@ -248,7 +248,7 @@ rc_loss_of(const struct st_recovery *r, uint32_t table)
 		p = cl_catalog_placement(r->catalog, placement);
 	for (uint32_t i = 0; i < r->slots; i++) {
 		uint16_t slot = p ? cl_key_slot(p, (uint16_t)i, r->slots) : 0;
-		const struct rc_replica *x = rc_authority(r, table, slot);
+		const struct st_rc_replica *x = st_rc_authority(r, table, slot);
 		int64_t rows = rows_in(r, x, table, i);
 
 		l.rows += rows;

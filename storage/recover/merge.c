@@ -13,27 +13,28 @@ struct version {
 	struct str key, value; /* no value: a deletion */
 	cl_stamp stamp;
 	/* Of a replayed write: */
-	const struct rc_replica *replica;
+	const struct st_rc_replica *replica;
 	cl_stamp logged;
 	uint32_t number;
 };
 
-struct rc_merge {
+struct st_rc_merge {
 	struct st_recovery *recovery;
 	struct version *writes;
 	uint32_t n_writes, cap_writes, next_write;
-	struct rc_reader *readers; /* by survivor; NULL before the first row */
+	struct st_rc_reader
+	    *readers; /* by survivor; NULL before the first row */
 	struct buf key, value;
 	struct {
 		uint32_t table;
-		const struct rc_replica *replica;
+		const struct st_rc_replica *replica;
 	} authorities[CL_SLOTS_MAX]; /* a cache */
 };
 
-struct rc_merge *
-rc_merge_new(struct st_recovery *r)
+struct st_rc_merge *
+st_rc_merge_new(struct st_recovery *r)
 {
-	struct rc_merge *m = NEW(r->arena, struct rc_merge);
+	struct st_rc_merge *m = NEW(r->arena, struct st_rc_merge);
 
 	m->recovery = r;
 	buf_init(&m->key, r->arena);
@@ -42,7 +43,7 @@ rc_merge_new(struct st_recovery *r)
 }
 
 void
-rc_merge_add(struct rc_merge *m, const struct rc_replica *x,
+st_rc_merge_add(struct st_rc_merge *m, const struct st_rc_replica *x,
     const struct st_entry *e, const struct cl_write *w, cl_stamp stamp)
 {
 	struct st_recovery *r = m->recovery;
@@ -74,21 +75,21 @@ write_cmp(const void *a, const void *b)
 }
 
 static struct err *
-begin(struct rc_merge *m)
+begin(struct st_rc_merge *m)
 {
 	struct st_recovery *r = m->recovery;
 
 	if (m->n_writes)
 		qsort(m->writes, m->n_writes, sizeof *m->writes, write_cmp);
-	m->readers = NEW_N(r->arena, struct rc_reader, r->n);
+	m->readers = NEW_N(r->arena, struct st_rc_reader, r->n);
 	for (uint32_t i = 0; i < r->n; i++)
-		TRY(rc_reader_open(&m->readers[i], &r->survivors[i], r->arena,
-		    KV_ROWS, ROWS_FROM, ROWS_END));
+		TRY(st_rc_reader_open(&m->readers[i], &r->survivors[i],
+		    r->arena, KV_ROWS, ROWS_FROM, ROWS_END));
 	return NULL;
 }
 
 static struct str
-lowest_key(const struct rc_merge *m)
+lowest_key(const struct st_rc_merge *m)
 {
 	struct str key = m->next_write < m->n_writes
 			     ? m->writes[m->next_write].key
@@ -103,8 +104,8 @@ lowest_key(const struct rc_merge *m)
 	return key;
 }
 
-static const struct rc_replica *
-authority_of(struct rc_merge *m, uint32_t table, uint16_t key_slot)
+static const struct st_rc_replica *
+authority_of(struct st_rc_merge *m, uint32_t table, uint16_t key_slot)
 {
 	uint32_t i =
 	    cl_slot_number(key_slot, m->recovery->slots) % CL_SLOTS_MAX;
@@ -112,13 +113,13 @@ authority_of(struct rc_merge *m, uint32_t table, uint16_t key_slot)
 	if (m->authorities[i].table != table) {
 		m->authorities[i].table = table;
 		m->authorities[i].replica =
-		    rc_authority(m->recovery, table, key_slot);
+		    st_rc_authority(m->recovery, table, key_slot);
 	}
 	return m->authorities[i].replica;
 }
 
 static void
-keep(struct rc_merge *m, struct str value)
+keep(struct st_rc_merge *m, struct str value)
 {
 	m->value.len = 0;
 	buf_str(&m->value, value);
@@ -127,25 +128,26 @@ keep(struct rc_merge *m, struct str value)
 /* Up to its floor the authority may have dropped the tombstone that deleted
  * another survivor's row. */
 static struct err *
-merge_rows(
-    struct rc_merge *m, const struct rc_replica *authority, cl_stamp *newest)
+merge_rows(struct st_rc_merge *m, const struct st_rc_replica *authority,
+    cl_stamp *newest)
 {
 	for (uint32_t i = 0; i < m->recovery->n; i++) {
-		struct rc_reader *in = &m->readers[i];
+		struct st_rc_reader *in = &m->readers[i];
 		bool own = authority && authority->survivor == in->survivor;
 		struct cl_row_head h;
 
 		if (cl_key_cmp(in->key, buf_view(&m->key)) != 0)
 			continue;
 		if (!cl_row_head(in->value, &h))
-			return rc_malformed(m->recovery, in->survivor, "row");
+			return st_rc_malformed(
+			    m->recovery, in->survivor, "row");
 		if ((own || !authority || h.stamp > authority->record.floor ||
 			mutate("recover_ignores_floor")) &&
 		    (h.stamp > *newest || (own && h.stamp == *newest))) {
 			*newest = h.stamp;
 			keep(m, in->value);
 		}
-		TRY(rc_reader_next(in));
+		TRY(st_rc_reader_next(in));
 	}
 	return NULL;
 }
@@ -153,8 +155,8 @@ merge_rows(
 /* The authority has already applied, or overruled, what other logs have up to
  * its own stamp. */
 static void
-merge_writes(
-    struct rc_merge *m, const struct rc_replica *authority, cl_stamp *newest)
+merge_writes(struct st_rc_merge *m, const struct st_rc_replica *authority,
+    cl_stamp *newest)
 {
 	for (; m->next_write < m->n_writes; m->next_write++) {
 		const struct version *w = &m->writes[m->next_write];
@@ -171,14 +173,14 @@ merge_writes(
 }
 
 struct err *
-rc_merge_next(struct rc_merge *m, struct str *key, struct str *value)
+st_rc_merge_next(struct st_rc_merge *m, struct str *key, struct str *value)
 {
 	const struct st_recovery *r = m->recovery;
 
 	if (!m->readers)
 		TRY(begin(m));
 	while ((*key = lowest_key(m)).len) {
-		const struct rc_replica *authority;
+		const struct st_rc_replica *authority;
 		struct cur prefix = cur_of(*key);
 		uint32_t table = cur_be32(&prefix), placement;
 		cl_stamp newest = 0;

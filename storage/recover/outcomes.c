@@ -8,7 +8,7 @@
 /* A Prepare, Decide or Resolve at one replica. */
 struct trace {
 	struct trace *next;
-	const struct rc_replica *replica;
+	const struct st_rc_replica *replica;
 	struct st_entry entry;
 	bool in_rows; /* the replica has applied its writes */
 };
@@ -66,7 +66,7 @@ note_tables(struct st_recovery *r, struct txn *t, const struct st_entry *e)
 /* A Decide in a tail may never have been committed. A Resolve, wherever it is,
  * follows a Decide that was. */
 static void
-add_trace(struct settling *s, const struct rc_replica *x,
+add_trace(struct settling *s, const struct st_rc_replica *x,
     const struct st_entry *e, bool in_rows)
 {
 	struct txn *t = txn_of(s, &e->txn, true);
@@ -89,14 +89,14 @@ add_trace(struct settling *s, const struct rc_replica *x,
 /* A lagging replica applies an entry without the writes that its catalog places
  * in another group. Its log may then have their only copy. */
 static bool
-may_be_skipped(const struct st_recovery *r, const struct rc_replica *x,
+may_be_skipped(const struct st_recovery *r, const struct st_rc_replica *x,
     const struct cl_write *w)
 {
 	struct st_gid owner;
 
 	return st_slice_group_of(r->catalog, w->key, &owner) &&
 	       !st_gid_eq(owner, x->group->gid) &&
-	       !rc_authority(r, table_of(w), cl_key_slot_of(w->key));
+	       !st_rc_authority(r, table_of(w), cl_key_slot_of(w->key));
 }
 
 static void
@@ -109,7 +109,7 @@ replay(struct st_recovery *r, const struct trace *t, cl_stamp committed)
 		stamp = committed;
 	for (uint32_t i = 0; i < e->n_writes; i++)
 		if (!t->in_rows || may_be_skipped(r, t->replica, &e->writes[i]))
-			rc_merge_add(
+			st_rc_merge_add(
 			    r->merge, t->replica, e, &e->writes[i], stamp);
 }
 
@@ -120,7 +120,7 @@ is_trace(const struct st_entry *e)
 }
 
 static void
-take_entry(struct settling *s, const struct rc_replica *x,
+take_entry(struct settling *s, const struct st_rc_replica *x,
     const struct st_entry *e, bool in_rows)
 {
 	if (is_trace(e))
@@ -149,15 +149,15 @@ take_record(
 	else if (s->letter == 'D'
 		     ? !st_decision_get(r->arena, &id, value, &e, &settled)
 		     : !st_resolved_get(&id, value, &e))
-		return rc_malformed(r, from, "record of a transaction");
-	add_trace(s, rc_replica_of(r, from, gid), &e, s->letter != 'Y');
+		return st_rc_malformed(r, from, "record of a transaction");
+	add_trace(s, st_rc_replica_of(r, from, gid), &e, s->letter != 'Y');
 	return NULL;
 }
 
 /* Applied entries tell what the records do not: the outcome with which a part
  * was resolved, and the number of parts that a decision covers. */
 static struct err *
-take_applied(void *arg, struct rc_replica *x, struct str bytes)
+take_applied(void *arg, struct st_rc_replica *x, struct str bytes)
 {
 	struct settling *s = arg;
 	struct st_recovery *r = s->recovery;
@@ -192,16 +192,16 @@ static struct err *
 take_logs(struct settling *s, bool applied)
 {
 	struct st_recovery *r = s->recovery;
-	const struct rc_group *g;
+	const struct st_rc_group *g;
 
-	for (size_t at = 0; (g = rc_group_next(r, &at));)
+	for (size_t at = 0; (g = st_rc_group_next(r, &at));)
 		for (uint32_t i = 0; i < r->n; i++) {
-			struct rc_replica *x = g->replicas[i];
+			struct st_rc_replica *x = g->replicas[i];
 
 			if (!x || g->gid.placement == CL_PLACEMENT_CATALOG)
 				continue;
 			if (applied)
-				TRY(rc_each_entry(r, x, 0, x->record.applied,
+				TRY(st_rc_each_entry(r, x, 0, x->record.applied,
 				    take_applied, s));
 			for (uint32_t k = 0; !applied && k < x->n_tail; k++)
 				take_entry(s, x, &x->tail[k], false);
@@ -211,11 +211,12 @@ take_logs(struct settling *s, bool applied)
 
 /* ---- judging ---- */
 
-static const struct rc_group *
+static const struct st_rc_group *
 group_of(const struct st_recovery *r, struct st_gid gid)
 {
-	static const struct rc_group lost;
-	const struct rc_group *g = rc_group_find(r, gid.placement, gid.slot);
+	static const struct st_rc_group lost;
+	const struct st_rc_group *g =
+	    st_rc_group_find(r, gid.placement, gid.slot);
 
 	return g ? g : &lost;
 }
@@ -224,7 +225,7 @@ group_of(const struct st_recovery *r, struct st_gid gid)
 static bool
 reaches(const struct st_recovery *r, struct st_gid gid, cl_stamp stamp)
 {
-	const struct rc_group *g = group_of(r, gid);
+	const struct st_rc_group *g = group_of(r, gid);
 
 	return g->has_quorum || (g->best && g->best->record.stamp >= stamp) ||
 	       cl_placement_retired(r->catalog, gid.placement);
@@ -266,7 +267,8 @@ has_all_writes(const struct st_recovery *r, const struct txn *t)
 	/* Traces from logs were added last, and so come first. */
 	for (const struct trace *x = t->traces; x && !decide; x = x->next)
 		if (x->entry.kind == ST_ENTRY_DECIDE &&
-		    x->entry.outcome == CL_COMMIT && rc_is_complete(x->replica))
+		    x->entry.outcome == CL_COMMIT &&
+		    st_rc_is_complete(x->replica))
 			decide = &x->entry;
 	if (!decide)
 		return reaches(r, t->id.gid, t->traces->entry.deadline);
@@ -281,7 +283,7 @@ has_all_writes(const struct st_recovery *r, const struct txn *t)
 static bool
 never_decided(const struct st_recovery *r, const struct trace *part)
 {
-	const struct rc_group *g = group_of(r, part->entry.txn.gid);
+	const struct st_rc_group *g = group_of(r, part->entry.txn.gid);
 
 	return g->has_quorum &&
 	       (part->replica->group->has_quorum ||
@@ -299,7 +301,7 @@ add_doubt(struct st_recovery *r, const struct txn *t, const char *fate)
 	r->doubts = arena_more(r->arena, r->doubts, r->n_doubts, &r->cap_doubts,
 	    sizeof *r->doubts);
 	r->doubts[r->n_doubts++] =
-	    (struct rc_doubt){t->id.stamp, fate, t->tables};
+	    (struct st_rc_doubt){t->id.stamp, fate, t->tables};
 	for (size_t at = 0;
 	     t->tables && map_next(t->tables, &at, &table, &any);)
 		map_put(r->doubted, table, any);
@@ -314,7 +316,7 @@ settle(struct st_recovery *r, const struct txn *t)
 	if (t->outcome == CL_UNDECIDED && mutate("recover_commits_undecided"))
 		commits = true;
 	for (const struct trace *x = t->traces; x; x = x->next) {
-		const struct rc_replica *best = x->replica->group->best;
+		const struct st_rc_replica *best = x->replica->group->best;
 
 		if (commits &&
 		    !(is_unresolved(x) && mutate("recover_drops_prepared")))
@@ -339,7 +341,7 @@ settle(struct st_recovery *r, const struct txn *t)
 }
 
 struct err *
-rc_outcomes_settle(struct st_recovery *r)
+st_rc_outcomes_settle(struct st_recovery *r)
 {
 	struct settling s = {.recovery = r,
 	    .scratch = arena_new(r->arena, "entry"),
@@ -348,7 +350,7 @@ rc_outcomes_settle(struct st_recovery *r)
 
 	for (const char *letter = "DEY"; *letter; letter++) {
 		s.letter = *letter;
-		TRY(rc_each_record(r, s.letter, take_record, &s));
+		TRY(st_rc_each_record(r, s.letter, take_record, &s));
 	}
 	TRY(take_logs(&s, false));
 	TRY(take_logs(&s, true));

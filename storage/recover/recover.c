@@ -60,12 +60,12 @@ st_recovery_open(struct world *w, struct arena *a, const struct st_conf *conf,
 	    .counts = map_new(a),
 	    .doubted = map_new(a),
 	    .newest = cl_stamp_of_us(world_wall_us(w))};
-	r->merge = rc_merge_new(r);
+	r->merge = st_rc_merge_new(r);
 	TRY(open_survivors(r, str_c(survivors)));
-	TRY(rc_replicas_load(r));
-	TRY(rc_catalog_load(r));
-	TRY(rc_coverage_load(r));
-	return rc_outcomes_settle(r);
+	TRY(st_rc_replicas_load(r));
+	TRY(st_rc_catalog_load(r));
+	TRY(st_rc_coverage_load(r));
+	return st_rc_outcomes_settle(r);
 }
 
 void
@@ -92,7 +92,7 @@ next_row(void *arg, struct str *key, struct str *value)
 	const struct st_recovery *r = run->recovery;
 
 	if (run->next_catalog_row == r->n_catalog_rows)
-		return rc_merge_next(r->merge, key, value);
+		return st_rc_merge_next(r->merge, key, value);
 	*key = r->catalog_rows[run->next_catalog_row].key;
 	*value = r->catalog_rows[run->next_catalog_row++].value;
 	return NULL;
@@ -112,14 +112,14 @@ finish(void *arg, const struct st_restored *target)
 	const struct run *run = arg;
 	struct st_recovery *r = run->recovery;
 	const uint8_t *id = cl_catalog_cluster(target->catalog)->id;
-	struct rc_check c = {.recovery = r,
+	struct st_rc_check c = {.recovery = r,
 	    .target = target,
 	    .catalog = target->catalog,
 	    .report = run->report};
 
 	buf_printf(c.report, "\nChecks:\n");
-	TRY(rc_check_constraints(&c));
-	TRY(rc_advance_sequences(&c, run->sequence_gap));
+	TRY(st_rc_check_constraints(&c));
+	TRY(st_rc_advance_sequences(&c, run->sequence_gap));
 	if (engine_run(target->engine, ST_LANE_META, ENGINE_WRITE,
 		predecessor_job, r->survivors->id.cluster) != ENGINE_OK)
 		return ERR(r->arena, ERRCODE_DISK_FULL,

@@ -6,11 +6,11 @@
 #include "storage/recover/recover.h"
 #include "storage/recover/survivor.h"
 
-#define RC_LISTED_MAX 20u /* examples of one kind in a report */
+#define ST_RC_LISTED_MAX 20u /* examples of one kind in a report */
 
 /* One survivor's replica of a Raft group. */
-struct rc_replica {
-	struct rc_group *group;
+struct st_rc_replica {
+	struct st_rc_group *group;
 	struct st_survivor *survivor;
 	struct st_group_record record;
 	bool resyncing; /* or reclaimed */
@@ -20,15 +20,15 @@ struct rc_replica {
 	uint32_t n_tail, cap_tail;
 };
 
-struct rc_group {
+struct st_rc_group {
 	struct st_gid gid;
-	struct rc_replica **replicas; /* by survivor; NULL: it has none */
-	struct rc_replica *best;      /* the complete one with the best log */
-	bool has_quorum;              /* so `best` has all committed entries */
+	struct st_rc_replica **replicas; /* by survivor; NULL: it has none */
+	struct st_rc_replica *best; /* the complete one with the best log */
+	bool has_quorum;            /* so `best` has all committed entries */
 };
 
 /* What remains of a table, of an index's entries or of a sequence. */
-struct rc_loss {
+struct st_rc_loss {
 	uint32_t slots_lost;   /* without a complete replica */
 	uint32_t slots_behind; /* with one that may lack writes after `since` */
 	cl_stamp since;
@@ -37,7 +37,7 @@ struct rc_loss {
 };
 
 /* A transaction that may be missing or partial. */
-struct rc_doubt {
+struct st_rc_doubt {
 	cl_stamp stamp;
 	const char *fate;
 	struct map *tables; /* ids, as keys */
@@ -60,58 +60,58 @@ struct st_recovery {
 	uint32_t n_catalog_rows, cap_catalog_rows;
 
 	uint32_t committed, aborted; /* transactions that were open */
-	struct rc_doubt *doubts;
+	struct st_rc_doubt *doubts;
 	uint32_t n_doubts, cap_doubts;
 	struct map *doubted; /* the tables of all doubts */
 
-	struct rc_merge *merge;
+	struct st_rc_merge *merge;
 };
 
 /* ---- replicas.c ---- */
 
-typedef struct err *rc_record_visit(
+typedef struct err *st_rc_record_visit(
     void *arg, struct st_survivor *s, struct cur *key, struct str value);
 /* Visits all survivors' records with that letter, which `key` has passed. The
  * bytes are valid during the call. */
-struct err *rc_each_record(
-    struct st_recovery *r, char letter, rc_record_visit *visit, void *arg);
-typedef struct err *rc_entry_visit(
-    void *arg, struct rc_replica *x, struct str bytes);
+struct err *st_rc_each_record(
+    struct st_recovery *r, char letter, st_rc_record_visit *visit, void *arg);
+typedef struct err *st_rc_entry_visit(
+    void *arg, struct st_rc_replica *x, struct str bytes);
 /* Visits the entries from `first` to `last` that the replica's log has. */
-struct err *rc_each_entry(struct st_recovery *r, struct rc_replica *x,
-    uint64_t first, uint64_t last, rc_entry_visit *visit, void *arg);
-struct err *rc_malformed(
+struct err *st_rc_each_entry(struct st_recovery *r, struct st_rc_replica *x,
+    uint64_t first, uint64_t last, st_rc_entry_visit *visit, void *arg);
+struct err *st_rc_malformed(
     struct st_recovery *r, const struct st_survivor *s, const char *what);
 
 /* Reads the groups' states and log tails, and cuts off divergent entries. */
-struct err *rc_replicas_load(struct st_recovery *r);
+struct err *st_rc_replicas_load(struct st_recovery *r);
 /* Returns the survivor's replica, and adds an empty one if there is none. */
-struct rc_replica *rc_replica_of(
+struct st_rc_replica *st_rc_replica_of(
     struct st_recovery *r, struct st_survivor *s, struct st_gid gid);
-struct rc_group *rc_group_find(
+struct st_rc_group *st_rc_group_find(
     const struct st_recovery *r, uint32_t placement, uint16_t slot);
 /* *at starts at 0. Returns NULL at the end. */
-struct rc_group *rc_group_next(const struct st_recovery *r, size_t *at);
-bool rc_is_complete(const struct rc_replica *x);
+struct st_rc_group *st_rc_group_next(const struct st_recovery *r, size_t *at);
+bool st_rc_is_complete(const struct st_rc_replica *x);
 
 /* ---- catalog.c ---- */
 
-struct err *rc_catalog_load(struct st_recovery *r);
+struct err *st_rc_catalog_load(struct st_recovery *r);
 /* "database.schema.name", as SQL identifiers. */
-const char *rc_name(const struct st_recovery *r, uint32_t id);
-const char *rc_identifier(struct arena *a, struct str name);
+const char *st_rc_name(const struct st_recovery *r, uint32_t id);
+const char *st_rc_identifier(struct arena *a, struct str name);
 
 /* ---- coverage.c ---- */
 
-bool rc_has_quorum(const struct st_recovery *r, const struct rc_group *g);
+bool st_rc_has_quorum(const struct st_recovery *r, const struct st_rc_group *g);
 /* Once the catalog is chosen: reads the row counts, and sets has_quorum. */
-struct err *rc_coverage_load(struct st_recovery *r);
+struct err *st_rc_coverage_load(struct st_recovery *r);
 /* Returns the most advanced complete replica of a table's slot, or NULL. */
-const struct rc_replica *rc_authority(
+const struct st_rc_replica *st_rc_authority(
     const struct st_recovery *r, uint32_t table, uint16_t key_slot);
-struct rc_loss rc_loss_of(const struct st_recovery *r, uint32_t table);
+struct st_rc_loss st_rc_loss_of(const struct st_recovery *r, uint32_t table);
 static inline bool
-rc_nothing_lost(struct rc_loss l)
+st_rc_nothing_lost(struct st_rc_loss l)
 {
 	return !l.slots_lost && !l.slots_behind && !l.in_doubt;
 }
@@ -120,17 +120,17 @@ rc_nothing_lost(struct rc_loss l)
 
 /* Decides all open transactions, and passes the writes of the committed ones
  * and of the log tails to the merge. */
-struct err *rc_outcomes_settle(struct st_recovery *r);
+struct err *st_rc_outcomes_settle(struct st_recovery *r);
 
 /* ---- merge.c ---- */
 
-struct rc_merge *rc_merge_new(struct st_recovery *r);
+struct st_rc_merge *st_rc_merge_new(struct st_recovery *r);
 /* Adds a write of entry `e`, which is in the log of `x` and not in its rows. */
-void rc_merge_add(struct rc_merge *m, const struct rc_replica *x,
+void st_rc_merge_add(struct st_rc_merge *m, const struct st_rc_replica *x,
     const struct st_entry *e, const struct cl_write *w, cl_stamp stamp);
 /* Returns the live rows other than the catalog's in key order, and then an
  * empty key. The bytes are valid until the next call. */
-struct err *rc_merge_next(
-    struct rc_merge *m, struct str *key, struct str *value);
+struct err *st_rc_merge_next(
+    struct st_rc_merge *m, struct str *key, struct str *value);
 
 #endif

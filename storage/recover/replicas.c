@@ -4,7 +4,7 @@
 #include "storage/state/logrun.h"
 
 struct err *
-rc_malformed(
+st_rc_malformed(
     struct st_recovery *r, const struct st_survivor *s, const char *what)
 {
 	return err_hint(
@@ -14,24 +14,24 @@ rc_malformed(
 }
 
 struct err *
-rc_each_record(
-    struct st_recovery *r, char letter, rc_record_visit *visit, void *arg)
+st_rc_each_record(
+    struct st_recovery *r, char letter, st_rc_record_visit *visit, void *arg)
 {
 	struct arena *a = arena_new(r->arena, "records");
 	const char end = (char)(letter + 1);
 
 	for (uint32_t i = 0; i < r->n; i++) {
-		struct rc_reader in;
+		struct st_rc_reader in;
 
-		TRY(rc_reader_open(&in, &r->survivors[i], a, KV_META,
+		TRY(st_rc_reader_open(&in, &r->survivors[i], a, KV_META,
 		    str_of(&letter, 1), str_of(&end, 1)));
 		while (in.key.len) {
 			struct cur key = cur_of(str_skip(in.key, 1));
 
 			TRY(visit(arg, in.survivor, &key, in.value));
 			if (!cur_ok(&key))
-				return rc_malformed(r, in.survivor, "key");
-			TRY(rc_reader_next(&in));
+				return st_rc_malformed(r, in.survivor, "key");
+			TRY(st_rc_reader_next(&in));
 		}
 	}
 	arena_free(a);
@@ -39,75 +39,76 @@ rc_each_record(
 }
 
 struct err *
-rc_each_entry(struct st_recovery *r, struct rc_replica *x, uint64_t first,
-    uint64_t last, rc_entry_visit *visit, void *arg)
+st_rc_each_entry(struct st_recovery *r, struct st_rc_replica *x, uint64_t first,
+    uint64_t last, st_rc_entry_visit *visit, void *arg)
 {
 	struct arena *a = arena_new(r->arena, "log");
 	struct st_run run = {.index = 0};
-	struct rc_reader in;
+	struct st_rc_reader in;
 	struct buf from, to;
 
 	buf_init(&from, a);
 	buf_init(&to, a);
 	st_key_log(&from, x->group->gid, first);
 	st_key_log(&to, x->group->gid, UINT64_MAX);
-	TRY(rc_reader_open(
+	TRY(st_rc_reader_open(
 	    &in, x->survivor, a, KV_LOG, buf_view(&from), buf_view(&to)));
 	while (in.key.len && run.index <= last) {
 		struct cur index = cur_of(str_skip(in.key, ST_GID_LEN));
 		struct str bytes;
 
 		if (!st_run_open(&run, cur_be64(&index), in.value))
-			return rc_malformed(r, x->survivor, "log record");
+			return st_rc_malformed(r, x->survivor, "log record");
 		while (run.index <= last && st_run_next(&run, &bytes))
 			if (run.index > first)
 				TRY(visit(arg, x, bytes));
-		TRY(rc_reader_next(&in));
+		TRY(st_rc_reader_next(&in));
 	}
 	arena_free(a);
 	return NULL;
 }
 
-struct rc_group *
-rc_group_find(const struct st_recovery *r, uint32_t placement, uint16_t slot)
+struct st_rc_group *
+st_rc_group_find(const struct st_recovery *r, uint32_t placement, uint16_t slot)
 {
 	uint64_t id = st_group_lane((struct st_gid){placement, slot, 0});
 
 	return map_get(r->groups, MAP_KEY(&id));
 }
 
-struct rc_group *
-rc_group_next(const struct st_recovery *r, size_t *at)
+struct st_rc_group *
+st_rc_group_next(const struct st_recovery *r, size_t *at)
 {
 	void *g;
 
 	return map_next(r->groups, at, NULL, &g) ? g : NULL;
 }
 
-struct rc_replica *
-rc_replica_of(struct st_recovery *r, struct st_survivor *s, struct st_gid gid)
+struct st_rc_replica *
+st_rc_replica_of(
+    struct st_recovery *r, struct st_survivor *s, struct st_gid gid)
 {
-	struct rc_group *g = rc_group_find(r, gid.placement, gid.slot);
+	struct st_rc_group *g = st_rc_group_find(r, gid.placement, gid.slot);
 	uint64_t id = st_group_lane(gid);
-	struct rc_replica **x;
+	struct st_rc_replica **x;
 
 	if (!g) {
-		g = NEW(r->arena, struct rc_group);
+		g = NEW(r->arena, struct st_rc_group);
 		g->gid = gid;
-		g->replicas = NEW_N(r->arena, struct rc_replica *, r->n);
+		g->replicas = NEW_N(r->arena, struct st_rc_replica *, r->n);
 		map_put(r->groups, MAP_KEY(&id), g);
 	}
 	x = &g->replicas[s - r->survivors];
 	if (!*x) {
-		*x = NEW(r->arena, struct rc_replica);
-		**x = (struct rc_replica){
+		*x = NEW(r->arena, struct st_rc_replica);
+		**x = (struct st_rc_replica){
 		    .group = g, .survivor = s, .schemas = map_new(r->arena)};
 	}
 	return *x;
 }
 
 bool
-rc_is_complete(const struct rc_replica *x)
+st_rc_is_complete(const struct st_rc_replica *x)
 {
 	return x && (!x->resyncing || mutate("recover_trusts_resync")) &&
 	       (x->record.applied || x->group->gid.epoch != CL_EPOCH_CONTINUED);
@@ -135,7 +136,7 @@ take_record(void *arg, struct st_survivor *s, struct cur *key, struct str value)
 	struct cur c = cur_of(value);
 	struct st_gid gid;
 	bool ok = st_gid_get(key, &gid);
-	struct rc_replica *x = rc_replica_of(r, s, gid);
+	struct st_rc_replica *x = st_rc_replica_of(r, s, gid);
 
 	if (l->letter == 'G') {
 		ok = ok && st_group_record_get(value, &x->record);
@@ -150,7 +151,7 @@ take_record(void *arg, struct st_survivor *s, struct cur *key, struct str value)
 		map_put(x->schemas, MAP_KEY(&table),
 		    arena_dup(r->arena, &version, sizeof version));
 	}
-	return ok && cur_ok(&c) ? NULL : rc_malformed(r, s, "Raft state");
+	return ok && cur_ok(&c) ? NULL : st_rc_malformed(r, s, "Raft state");
 }
 
 static struct err *
@@ -166,7 +167,7 @@ take_clock_bound(
 }
 
 static struct err *
-take_entry(void *arg, struct rc_replica *x, struct str bytes)
+take_entry(void *arg, struct st_rc_replica *x, struct str bytes)
 {
 	struct st_recovery *r = arg;
 	struct st_entry *e;
@@ -176,7 +177,7 @@ take_entry(void *arg, struct rc_replica *x, struct str bytes)
 	e = &x->tail[x->n_tail++];
 	TRY(st_entry_decode(r->arena, arena_str(r->arena, bytes), e));
 	if (e->index != x->record.applied + x->n_tail)
-		return rc_malformed(r, x->survivor, "log");
+		return st_rc_malformed(r, x->survivor, "log");
 	note_stamp(r, e->stamp);
 	note_stamp(r, e->committed);
 	return NULL;
@@ -186,7 +187,7 @@ take_entry(void *arg, struct rc_replica *x, struct str bytes)
 
 /* The position in the log that is nearest to `index`, from `applied` on. */
 static struct st_place
-place_near(const struct rc_replica *x, uint64_t index)
+place_near(const struct st_rc_replica *x, uint64_t index)
 {
 	uint64_t n = index > x->record.applied ? index - x->record.applied : 0;
 
@@ -197,15 +198,16 @@ place_near(const struct rc_replica *x, uint64_t index)
 }
 
 /* The replica that would win an election. */
-static struct rc_replica *
-best_log(const struct st_recovery *r, const struct rc_group *g, bool complete)
+static struct st_rc_replica *
+best_log(
+    const struct st_recovery *r, const struct st_rc_group *g, bool complete)
 {
-	struct rc_replica *best = NULL;
+	struct st_rc_replica *best = NULL;
 
 	for (uint32_t i = 0; i < r->n; i++) {
-		struct rc_replica *x = g->replicas[i];
+		struct st_rc_replica *x = g->replicas[i];
 
-		if (x && (!complete || rc_is_complete(x)) &&
+		if (x && (!complete || st_rc_is_complete(x)) &&
 		    (!best || !st_log_covers(place_near(best, UINT64_MAX),
 				  place_near(x, UINT64_MAX))))
 			best = x;
@@ -215,7 +217,7 @@ best_log(const struct st_recovery *r, const struct rc_group *g, bool complete)
 
 /* Terms never fall along a log, and applied entries are final. */
 static bool
-contradicts_applied(const struct st_entry *e, const struct rc_replica *other)
+contradicts_applied(const struct st_entry *e, const struct st_rc_replica *other)
 {
 	return e->index <= other->record.applied &&
 	       st_ballot_cmp(&e->ballot, &other->record.ballot) > 0;
@@ -224,25 +226,25 @@ contradicts_applied(const struct st_entry *e, const struct rc_replica *other)
 /* An entry before the winner's applied state cannot be compared. It is only
  * worth the risk if the winner lacks rows. */
 static bool
-diverges(const struct st_entry *e, const struct rc_replica *winner)
+diverges(const struct st_entry *e, const struct st_rc_replica *winner)
 {
 	struct st_place at = place_near(winner, e->index);
 
 	return st_ballot_cmp(&e->ballot, &at.ballot) != 0 &&
-	       (e->index >= at.index || rc_is_complete(winner)) &&
+	       (e->index >= at.index || st_rc_is_complete(winner)) &&
 	       !mutate("recover_divergent_tail");
 }
 
 static void
-cut_tails(const struct st_recovery *r, const struct rc_replica *by,
-    bool (*cuts)(const struct st_entry *e, const struct rc_replica *by),
+cut_tails(const struct st_recovery *r, const struct st_rc_replica *by,
+    bool (*cuts)(const struct st_entry *e, const struct st_rc_replica *by),
     bool only_complete)
 {
 	for (uint32_t i = 0; by && i < r->n; i++) {
-		struct rc_replica *x = by->group->replicas[i];
+		struct st_rc_replica *x = by->group->replicas[i];
 		uint32_t kept = 0;
 
-		if (!x || (only_complete && !rc_is_complete(x)))
+		if (!x || (only_complete && !st_rc_is_complete(x)))
 			continue;
 		while (kept < x->n_tail && !cuts(&x->tail[kept], by))
 			kept++;
@@ -251,13 +253,13 @@ cut_tails(const struct st_recovery *r, const struct rc_replica *by,
 }
 
 static struct err *
-load_tails(struct st_recovery *r, struct rc_group *g)
+load_tails(struct st_recovery *r, struct st_rc_group *g)
 {
 	for (uint32_t i = 0; i < r->n; i++) {
-		struct rc_replica *x = g->replicas[i];
+		struct st_rc_replica *x = g->replicas[i];
 
 		if (x && !mutate("recover_without_tail"))
-			TRY(rc_each_entry(r, x, x->record.applied + 1,
+			TRY(st_rc_each_entry(r, x, x->record.applied + 1,
 			    UINT64_MAX, take_entry, r));
 	}
 	for (uint32_t i = 0; i < r->n; i++)
@@ -269,17 +271,17 @@ load_tails(struct st_recovery *r, struct rc_group *g)
 }
 
 struct err *
-rc_replicas_load(struct st_recovery *r)
+st_rc_replicas_load(struct st_recovery *r)
 {
-	struct rc_group *g;
+	struct st_rc_group *g;
 	size_t at = 0;
 
 	/* A replica that has applied nothing yet has only its vote ('P'). */
 	for (const char *letter = "GMPRV"; *letter; letter++)
-		TRY(rc_each_record(
+		TRY(st_rc_each_record(
 		    r, *letter, take_record, &(struct loading){r, *letter}));
-	TRY(rc_each_record(r, 'B', take_clock_bound, r));
-	while ((g = rc_group_next(r, &at)))
+	TRY(st_rc_each_record(r, 'B', take_clock_bound, r));
+	while ((g = st_rc_group_next(r, &at)))
 		TRY(load_tails(r, g));
 	return NULL;
 }

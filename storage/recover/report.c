@@ -11,7 +11,7 @@ alias_of(const struct st_recovery *r, uint32_t member)
 {
 	const struct cl_object *o = cl_find(r->catalog, CL_MEMBER, member);
 
-	return o ? rc_identifier(r->arena, o->u.member.alias)
+	return o ? st_rc_identifier(r->arena, o->u.member.alias)
 		 : arena_printf(r->arena, "node %u", member);
 }
 
@@ -58,7 +58,7 @@ put_catalog(const struct st_recovery *r, struct buf *out)
 
 		memcpy(&table, key.p, sizeof table);
 		if (table >= next)
-			rows += rc_loss_of(r, table).rows;
+			rows += st_rc_loss_of(r, table).rows;
 	}
 	if (rows)
 		buf_printf(out,
@@ -68,7 +68,8 @@ put_catalog(const struct st_recovery *r, struct buf *out)
 }
 
 static void
-put_lost_slots(const struct st_recovery *r, struct rc_loss l, struct buf *out)
+put_lost_slots(
+    const struct st_recovery *r, struct st_rc_loss l, struct buf *out)
 {
 	const char *share =
 	    l.slots_lost == r->slots
@@ -91,12 +92,12 @@ static bool
 put_table(
     const struct st_recovery *r, const struct cl_object *o, struct buf *out)
 {
-	const struct rc_loss l = rc_loss_of(r, o->id);
+	const struct st_rc_loss l = st_rc_loss_of(r, o->id);
 
 	buf_printf(out, "  %s%s: about %" PRId64 " rows survive.\n",
-	    rc_name(r, o->id),
+	    st_rc_name(r, o->id),
 	    o->unnamed ? " (being created or rewritten)" : "", l.rows);
-	if (rc_nothing_lost(l))
+	if (st_rc_nothing_lost(l))
 		buf_printf(out, "    Nothing is lost.\n");
 	if (l.slots_lost)
 		put_lost_slots(r, l, out);
@@ -113,12 +114,12 @@ put_table(
 				"rows may be lost too.\n");
 	if (l.in_doubt)
 		buf_printf(out, "    Transactions in doubt have written it.\n");
-	return rc_nothing_lost(l);
+	return st_rc_nothing_lost(l);
 }
 
 static void
 put_doubt(
-    const struct st_recovery *r, const struct rc_doubt *d, struct buf *out)
+    const struct st_recovery *r, const struct st_rc_doubt *d, struct buf *out)
 {
 	const char *before = "; it wrote ";
 	struct str key;
@@ -133,7 +134,7 @@ put_doubt(
 		memcpy(&table, key.p, sizeof table);
 		if (!cl_find(r->catalog, CL_TABLE, table))
 			continue;
-		buf_printf(out, "%s%s", before, rc_name(r, table));
+		buf_printf(out, "%s%s", before, st_rc_name(r, table));
 		before = ", ";
 	}
 	buf_printf(out, ".\n");
@@ -146,11 +147,11 @@ put_transactions(const struct st_recovery *r, struct buf *out)
 	    "\nPrepared transactions: %u to commit, %u to roll back.\n"
 	    "Transactions in doubt: %u.\n",
 	    r->committed, r->aborted, r->n_doubts);
-	for (uint32_t i = 0; i < r->n_doubts && i < RC_LISTED_MAX; i++)
+	for (uint32_t i = 0; i < r->n_doubts && i < ST_RC_LISTED_MAX; i++)
 		put_doubt(r, &r->doubts[i], out);
-	if (r->n_doubts > RC_LISTED_MAX)
+	if (r->n_doubts > ST_RC_LISTED_MAX)
 		buf_printf(
-		    out, "  and %u more.\n", r->n_doubts - RC_LISTED_MAX);
+		    out, "  and %u more.\n", r->n_doubts - ST_RC_LISTED_MAX);
 }
 
 const char *

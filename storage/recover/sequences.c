@@ -27,7 +27,7 @@ is_after(const struct cl_sequence *q, int64_t v, int64_t other)
 }
 
 static struct err *
-note_value(struct rc_walk *w, struct str key, struct str row)
+note_value(struct st_rc_walk *w, struct str key, struct str row)
 {
 	struct advance *x = w->arg;
 	const struct cl_sequence *q = x->sequence;
@@ -36,8 +36,8 @@ note_value(struct rc_walk *w, struct str key, struct str row)
 
 	/* A value that is no integer has not come from the sequence as it is.
 	 */
-	if (cl_key_is_chunk(key) || rc_read(w, key, row, &x->column, 1, &v) ||
-	    v.null)
+	if (cl_key_is_chunk(key) ||
+	    st_rc_read(w, key, row, &x->column, 1, &v) || v.null)
 		return NULL;
 	if (ex_type(v.type)->tag == CL_TAG_INT)
 		n = v.u.i;
@@ -49,10 +49,10 @@ note_value(struct rc_walk *w, struct str key, struct str row)
 }
 
 static struct err *
-scan_column(struct rc_check *c, struct advance *x, const struct cl_table *t,
+scan_column(struct st_rc_check *c, struct advance *x, const struct cl_table *t,
     struct str name)
 {
-	struct rc_walk w = {
+	struct st_rc_walk w = {
 	    .check = c, .table = t, .visit = note_value, .arg = x};
 	const struct cl_column *column = cl_table_column(t, name);
 	const struct cl_table *part;
@@ -61,7 +61,7 @@ scan_column(struct rc_check *c, struct advance *x, const struct cl_table *t,
 	if (!column)
 		return NULL;
 	x->column = column->id;
-	TRY(rc_walk(&w));
+	TRY(st_rc_walk(&w));
 	while ((part = cl_partition_each(c->catalog, cl_table_oid(t), &at)))
 		TRY(scan_column(c, x, part, name));
 	return NULL;
@@ -69,7 +69,7 @@ scan_column(struct rc_check *c, struct advance *x, const struct cl_table *t,
 
 /* Children may have the keys of parents that are lost. */
 static struct err *
-scan_with_children(struct rc_check *c, struct advance *x,
+scan_with_children(struct st_rc_check *c, struct advance *x,
     const struct cl_table *t, const struct cl_column *column)
 {
 	const struct cl_foreign *f;
@@ -102,7 +102,8 @@ draws_from(const struct cl_column *column, const struct cl_object *sequence)
 }
 
 static struct err *
-scan_users(struct rc_check *c, struct advance *x, const struct cl_object *seq)
+scan_users(
+    struct st_rc_check *c, struct advance *x, const struct cl_object *seq)
 {
 	const struct cl_table *owner =
 	    cl_catalog_table(c->catalog, x->sequence->table);
@@ -140,7 +141,7 @@ next_position(const struct advance *x, int64_t last)
 }
 
 static struct err *
-write_position(struct rc_walk *w, struct str key, struct str row)
+write_position(struct st_rc_walk *w, struct str key, struct str row)
 {
 	struct advance *x = w->arg;
 	const struct cl_sequence *q = x->sequence;
@@ -150,17 +151,18 @@ write_position(struct rc_walk *w, struct str key, struct str row)
 	buf_init(&pk, w->arena);
 	ex_seq_vals(q->id, (struct ex_seq_state){q->first, false}, vals);
 	TRY(ex_table_key(w->arena, w->table, vals, &pk));
-	key = rc_row_key(w, w->table, buf_view(&pk));
-	row = rc_get(w, key);
+	key = st_rc_row_key(w, w->table, buf_view(&pk));
+	row = st_rc_get(w, key);
 	if (row.len)
-		TRY(rc_read(w, key, row, ex_seq_columns, EX_SEQ_COLUMNS, vals));
+		TRY(st_rc_read(
+		    w, key, row, ex_seq_columns, EX_SEQ_COLUMNS, vals));
 	x->last = next_position(x, ex_seq_state_of(vals).last);
 	ex_seq_vals(q->id, (struct ex_seq_state){x->last, true}, vals);
-	return rc_put_values(w, w->table, key, vals);
+	return st_rc_put_values(w, w->table, key, vals);
 }
 
 struct err *
-rc_advance_sequences(struct rc_check *c, uint64_t gap)
+st_rc_advance_sequences(struct st_rc_check *c, uint64_t gap)
 {
 	const struct cl_object *o;
 
@@ -170,21 +172,21 @@ rc_advance_sequences(struct rc_check *c, uint64_t gap)
 		struct advance x = {.sequence = q,
 		    .gap = gap,
 		    .furthest = q->increment > 0 ? q->min : q->max};
-		struct rc_walk w = {.check = c,
+		struct st_rc_walk w = {.check = c,
 		    .table = &table,
 		    .visit = write_position,
 		    .arg = &x,
 		    .once = true};
 
-		if (rc_nothing_lost(rc_loss_of(c->recovery, q->id)))
+		if (st_rc_nothing_lost(st_rc_loss_of(c->recovery, q->id)))
 			continue;
 		/* In a cycle the furthest value is not the latest. */
 		if (!q->cycle && !mutate("recover_sequence_unscanned"))
 			TRY(scan_users(c, &x, o));
-		TRY(rc_walk(&w));
+		TRY(st_rc_walk(&w));
 		buf_printf(c->report,
 		    "  Sequence %s continues after %" PRId64 ".\n",
-		    rc_name(c->recovery, q->id), x.last);
+		    st_rc_name(c->recovery, q->id), x.last);
 	}
 	return NULL;
 }

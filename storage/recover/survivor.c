@@ -107,7 +107,7 @@ call(struct st_survivor *s, struct arena *a, enum cl_msg_kind kind,
 
 /* A record may exceed a frame, so a page arrives in pieces. */
 static struct err *
-fetch_page(struct rc_reader *r, struct arena *a, struct cl_survivor_get *m)
+fetch_page(struct st_rc_reader *r, struct arena *a, struct cl_survivor_get *m)
 {
 	const struct cl_survivor_page *p;
 	struct st_reply_msg reply;
@@ -126,7 +126,7 @@ fetch_page(struct rc_reader *r, struct arena *a, struct cl_survivor_get *m)
 }
 
 static struct err *
-next_page(struct rc_reader *r)
+next_page(struct st_rc_reader *r)
 {
 	struct st_survivor *s = r->survivor;
 	struct cl_survivor_get m = {.file = (uint8_t)r->file, .to = r->to};
@@ -146,7 +146,7 @@ next_page(struct rc_reader *r)
 }
 
 struct err *
-rc_reader_next(struct rc_reader *r)
+st_rc_reader_next(struct st_rc_reader *r)
 {
 	if (!r->rest.left && r->more)
 		TRY(next_page(r));
@@ -161,10 +161,10 @@ rc_reader_next(struct rc_reader *r)
 }
 
 struct err *
-rc_reader_open(struct rc_reader *r, struct st_survivor *s, struct arena *a,
-    enum kv_file file, struct str from, struct str to)
+st_rc_reader_open(struct st_rc_reader *r, struct st_survivor *s,
+    struct arena *a, enum kv_file file, struct str from, struct str to)
 {
-	*r = (struct rc_reader){.survivor = s,
+	*r = (struct st_rc_reader){.survivor = s,
 	    .arena = a,
 	    .file = file,
 	    .to = arena_str(a, to),
@@ -172,16 +172,16 @@ rc_reader_open(struct rc_reader *r, struct st_survivor *s, struct arena *a,
 	buf_init(&r->from, a);
 	buf_init(&r->page, a);
 	buf_str(&r->from, from);
-	return rc_reader_next(r);
+	return st_rc_reader_next(r);
 }
 
 struct err *
 st_survivor_get(
     struct st_survivor *s, struct arena *a, struct str key, struct str *out)
 {
-	struct rc_reader r;
+	struct st_rc_reader r;
 
-	TRY(rc_reader_open(&r, s, a, KV_META, key, cl_key_after(a, key)));
+	TRY(st_rc_reader_open(&r, s, a, KV_META, key, cl_key_after(a, key)));
 	*out = r.key.len && !r.value.len ? STR("") : r.value;
 	return NULL;
 }

@@ -30,7 +30,7 @@ struct err *st_survivor_fence(
     struct st_survivor *s, struct arena *a, struct str successor);
 
 /* Reads the records of a file in key order. */
-struct rc_reader {
+struct st_rc_reader {
 	struct st_survivor *survivor;
 	struct arena *arena;
 	enum kv_file file;
@@ -42,9 +42,9 @@ struct rc_reader {
 	struct str key, value;
 };
 /* Moves to the first record in [from, to). */
-struct err *rc_reader_open(struct rc_reader *r, struct st_survivor *s,
+struct err *st_rc_reader_open(struct st_rc_reader *r, struct st_survivor *s,
     struct arena *a, enum kv_file file, struct str from, struct str to);
-struct err *rc_reader_next(struct rc_reader *r);
+struct err *st_rc_reader_next(struct st_rc_reader *r);
 
 /* ---- in the node ---- */
 

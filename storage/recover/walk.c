@@ -9,10 +9,10 @@
 #define EXAMPLE_MAX 200u
 
 struct step {
-	struct rc_walk *walk;
+	struct st_rc_walk *walk;
 	struct arena *arena;
 	struct buf from;
-	struct rc_found found; /* before the job */
+	struct st_rc_found found; /* before the job */
 	size_t listed;
 	struct str last; /* the job's last key; empty: it found no row */
 	struct err *error;
@@ -43,7 +43,7 @@ static void
 step_job(struct kv *kv, void *arg)
 {
 	struct step *s = arg;
-	struct rc_walk *w = s->walk;
+	struct st_rc_walk *w = s->walk;
 
 	arena_reset(s->arena);
 	w->kv = kv;
@@ -65,7 +65,7 @@ step_job(struct kv *kv, void *arg)
 }
 
 struct err *
-rc_walk(struct rc_walk *w)
+st_rc_walk(struct st_rc_walk *w)
 {
 	struct st_recovery *r = w->check->recovery;
 	struct st_scratch *scratch = st_scratch_new(r->client, "check");
@@ -96,7 +96,7 @@ rc_walk(struct rc_walk *w)
 }
 
 struct str
-rc_row_key(struct rc_walk *w, const struct cl_table *t, struct str pk)
+st_rc_row_key(struct st_rc_walk *w, const struct cl_table *t, struct str pk)
 {
 	const uint32_t slots = w->check->recovery->slots;
 	struct buf key;
@@ -110,7 +110,7 @@ rc_row_key(struct rc_walk *w, const struct cl_table *t, struct str pk)
 }
 
 struct str
-rc_get(struct rc_walk *w, struct str key)
+st_rc_get(struct st_rc_walk *w, struct str key)
 {
 	struct str row;
 
@@ -119,9 +119,9 @@ rc_get(struct rc_walk *w, struct str key)
 }
 
 void
-rc_put(struct rc_walk *w, struct str key, struct str row)
+st_rc_put(struct st_rc_walk *w, struct str key, struct str row)
 {
-	const struct rc_check *c = w->check;
+	const struct st_rc_check *c = w->check;
 	struct st_books books;
 	struct st_gid gid;
 
@@ -142,20 +142,20 @@ rc_put(struct rc_walk *w, struct str key, struct str row)
 }
 
 struct err *
-rc_put_values(struct rc_walk *w, const struct cl_table *t, struct str key,
+st_rc_put_values(struct st_rc_walk *w, const struct cl_table *t, struct str key,
     const struct val *vals)
 {
 	struct buf row;
 
 	buf_init(&row, w->arena);
 	TRY(ex_table_row(w->arena, t, vals, CL_VALUE_MAX, &row));
-	rc_put(w, key, buf_view(&row));
+	st_rc_put(w, key, buf_view(&row));
 	return NULL;
 }
 
 struct err *
-rc_read(struct rc_walk *w, struct str key, struct str row, const uint32_t *ids,
-    uint32_t n, struct val *vals)
+st_rc_read(struct st_rc_walk *w, struct str key, struct str row,
+    const uint32_t *ids, uint32_t n, struct val *vals)
 {
 	const struct cl_row in = {str_skip(key, CL_KEY_PREFIX), row};
 
@@ -167,12 +167,12 @@ rc_read(struct rc_walk *w, struct str key, struct str row, const uint32_t *ids,
 }
 
 void
-rc_violation(struct rc_walk *w, const struct cl_table *t, const uint32_t *ids,
-    const struct val *vals, uint32_t n)
+st_rc_violation(struct st_rc_walk *w, const struct cl_table *t,
+    const uint32_t *ids, const struct val *vals, uint32_t n)
 {
 	struct buf line;
 
-	if (++w->found.violations > RC_LISTED_MAX)
+	if (++w->found.violations > ST_RC_LISTED_MAX)
 		return;
 	buf_init(&line, w->arena);
 	for (uint32_t i = 0; i < n; i++)

@@ -64,8 +64,8 @@ load(struct rig *r)
 		    &x->survivors[i].engine));
 		disks[i] = NULL;
 	}
-	MUST(!rc_replicas_load(x));
-	MUST(!rc_outcomes_settle(x));
+	MUST(!st_rc_replicas_load(x));
+	MUST(!st_rc_outcomes_settle(x));
 	st_recovery_close(x);
 	return x;
 }
@@ -84,12 +84,12 @@ tails(struct rig *r)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		const struct rc_group *g;
+		const struct st_rc_group *g;
 
 		for (uint32_t s = 0; s < 2; s++)
 			add_log(r, s, coordinator, cases[i][s].terms,
 			    cases[i][s].applied, NULL);
-		g = rc_group_find(load(r), 1, 0);
+		g = st_rc_group_find(load(r), 1, 0);
 		for (uint32_t s = 0; s < 2; s++)
 			CHECK(g->replicas[s]->n_tail == cases[i][s].kept);
 	}

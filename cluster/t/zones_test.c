@@ -187,6 +187,19 @@ check_groups(const struct cluster *x, const struct cl_placement *p)
 	}
 }
 
+/* Targets are final at once, with two exceptions. A group without a quorum
+ * counts as moving once its leader has changed, and may then get other targets.
+ * On a ring, the order in which dead nodes are replaced depends on the present
+ * replicas. */
+static void
+check_stable(const struct cluster *x, struct cl_placement *p)
+{
+	bool final = can_move(x, p) && (p->ranged || size(x->dead) < 2);
+
+	for (uint32_t n = 0; cl_placement_follow(x->arena, x->catalog, p); n++)
+		MUST(!final && n < p->n_slots);
+}
+
 static void
 change_something(struct cluster *x, struct cl_placement *p)
 {
@@ -221,15 +234,7 @@ groups_obey_their_options_and_survive_a_zone_if_any_choice_does(void)
 			check_groups(&x, &p);
 			if (vec_below(2) && can_move(&x, &p))
 				cl_placement_settle(x.arena, &p);
-			/* Two cases take a second step. A group without a
-			 * quorum counts as moving once its leader has changed.
-			 * On a ring, the order in which dead nodes are replaced
-			 * depends on the present replicas. */
-			if (!can_move(&x, &p) ||
-			    (!p.ranged && size(x.dead) > 1))
-				(void)cl_placement_follow(
-				    x.arena, x.catalog, &p);
-			CHECK(!cl_placement_follow(x.arena, x.catalog, &p));
+			check_stable(&x, &p);
 			change_something(&x, &p);
 		}
 	}

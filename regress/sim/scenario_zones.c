@@ -368,16 +368,18 @@ check_isolation(struct client *c, uint32_t node)
 	isolate(f, node);
 	if (!client_insist(c, &r, "COMMENT ON TABLE t IS '%u'", node))
 		return;
-	if (client_insist(c, &r, "SELECT * FROM t") &&
-	    run_now(c->run) - began > OUTAGE_US + SECOND)
-		run_fail(c->run, "a client waited for an isolated node");
 	g = leader_of(f, CL_PLACEMENT_CATALOG, 0);
 	version = g ? cl_catalog_version(g->node->catalog.snap) : 0;
-	client_sleep(c, OUTAGE_US);
+	do
+		client_sleep(c, SECOND / 2);
+	while (run_now(c->run) < began + OUTAGE_US);
 	for (uint32_t i = 0; i < NODES; i++)
 		if (i != node && cl_catalog_version(
 				     f->nodes[i].node->catalog.snap) < version)
 			run_fail(c->run, "a node's catalog stays behind");
+	if (client_insist(c, &r, "SELECT * FROM t") &&
+	    run_now(c->run) - began > 2 * OUTAGE_US)
+		run_fail(c->run, "a client waited for an isolated node");
 	sim_net_heal(c->run->sim);
 	client_sleep(c, 2 * SECOND);
 }

@@ -40,11 +40,11 @@ end:	do
 	:: d_step { position < upto -> position++;
 		copied = copied | (history & BIT(position));
 		if
-		:: horizon > own_horizon
+		:: (horizon > own_horizon
 #ifdef HORIZON_ONCE
 		   && position == 1
 #endif
-		   -> own_horizon = (horizon < upto -> horizon : upto)
+		   ) -> own_horizon = (horizon < upto -> horizon : upto)
 		:: else
 		fi }
 	:: d_step { has_row && (!lacks || (upto && position == upto)) ->

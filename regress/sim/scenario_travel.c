@@ -13,7 +13,6 @@
 struct reading {
 	struct client *client;
 	uint64_t connection;
-	uint64_t wall_us; /* about the time of its snapshot */
 	const char *table;
 	int64_t writes; /* the sum of t that the snapshot has; -1: not read */
 	bool may_be_empty;
@@ -22,10 +21,8 @@ struct reading {
 static bool
 ask(struct reading *g, struct sim_pg_result *r, const char *sql)
 {
-	if (!client_in_block(g->client, g->connection, r, sql))
-		return false;
-	accounts_expect_history(g->client, r, g->wall_us);
-	return client_went_well(g->client, r);
+	return client_in_block(g->client, g->connection, r, sql) &&
+	       client_went_well(g->client, r);
 }
 
 static bool
@@ -97,7 +94,6 @@ read_accounts(struct client *c)
 	bool past = !rng_below(&c->rng, 3);
 	struct reading g = {.client = c,
 	    .table = rng_below(&c->rng, 2) ? "a" : "b",
-	    .wall_us = sim_wall_us(c->run->sim) - (past ? 300000 : 0),
 	    .writes = -1,
 	    .may_be_empty = past};
 

@@ -47,10 +47,11 @@ INVARIANTS = {
                               "having count(*) > 1",
     "each seat has its entry": "select count(*) from seat except "
                                "select count(*) from ledger where kind = 'seat'",
-    "the advisory lock lost no update": "select n from turn except "
-        "select count(*) from ledger where kind = 'turn'",
-    "the index matches the rows": "select count(*) from ledger where payee = 7 except "
-        "select count(*) from ledger where payee + 0 = 7",
+    "the advisory lock lost no update": """
+        select n from turn except select count(*) from ledger where kind = 'turn'""",
+    "the index matches the rows": """
+        select count(*) from ledger where payee = 7
+        except select count(*) from ledger where payee + 0 = 7""",
 }
 CHECKSUMS = "select " + ", ".join(
     "(select sum(hashtext(t::text)) from %s t)" % t for t in TABLES)

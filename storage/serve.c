@@ -158,13 +158,14 @@ is_unreadable(const struct st_request *r, uint32_t table)
 	       st_table_unreadable(r->node, r->session, table);
 }
 
-/* Refuses the scan if another session has locked its table. */
+/* Refuses the scan if another session has locked its table. Backups and the
+ * archive pass, since one open transaction would stop them for all tables. */
 static bool
 refuse_scan(struct st_request *r, const struct cl_scan *m)
 {
 	struct cl_page out = {.reason = CL_REFUSE_LOCKED};
 
-	if (!is_unreadable(r, m->table))
+	if (m->flags & CL_SCAN_VERSIONS || !is_unreadable(r, m->table))
 		return false;
 	st_reply(r, CL_MSG_PAGE, &out);
 	return true;

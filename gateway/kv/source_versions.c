@@ -101,6 +101,38 @@ gw_raw_inspect(struct gw_raw_scan *r, const struct cl_page *in)
 
 /* ---- the scan ---- */
 
+static const struct cl_placement *
+placement_now(const struct gw_raw_scan *r)
+{
+	const struct cl_catalog *c = gw_catalog_now(r->stmt.worker->catalog);
+
+	return cl_catalog_placement(c, gw_route_placement(c, &r->table));
+}
+
+/* Whether the table is dropped, and a quorum of one of its groups needs nodes
+ * that are being removed. Their removal waits for the reader's hold. */
+static bool
+is_abandoned(const struct gw_raw_scan *r)
+{
+	const struct cl_catalog *c = gw_catalog_now(r->stmt.worker->catalog);
+	const struct cl_placement *p = placement_now(r);
+
+	for (uint32_t i = 0; p && p->retired && i < p->n_slots; i++) {
+		uint32_t voters[CL_COPIES_MAX], staying = 0;
+		uint32_t n = cl_slot_from(&p->slots[i], voters);
+
+		for (uint32_t k = 0; k < n; k++) {
+			const struct cl_object *o =
+			    cl_find(c, CL_MEMBER, voters[k]);
+
+			staying += o && cl_member_stays(&o->u.member);
+		}
+		if (2 * staying <= n)
+			return true;
+	}
+	return false;
+}
+
 /* Turns the errors that are results into a status; copies others into `a`. */
 static struct err *
 classify(struct gw_raw_scan *r, struct arena *a, struct err *e)
@@ -111,19 +143,13 @@ classify(struct gw_raw_scan *r, struct arena *a, struct err *e)
 	r->state.too_old = err_is(e, ERRCODE_UNDEFINED_TABLE);
 	if (r->state.too_old)
 		lose(r, "the rows of a dropped table have been removed");
+	else if (err_is(e, ERRCODE_CANNOT_CONNECT_NOW) && is_abandoned(r))
+		lose(r, "the nodes of a dropped table are lost");
 	else if (err_is(e, ERRCODE_CARDINALITY_VIOLATION))
 		r->state.status = GW_RAW_TOO_MANY;
 	else
 		return err_copy(a, e);
 	return NULL;
-}
-
-static const struct cl_placement *
-placement_now(const struct gw_raw_scan *r)
-{
-	const struct cl_catalog *c = gw_catalog_now(r->stmt.worker->catalog);
-
-	return cl_catalog_placement(c, gw_route_placement(c, &r->table));
 }
 
 /* The caller may know the table from a newer catalog than the worker's. */

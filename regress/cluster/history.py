@@ -125,4 +125,27 @@ def an_archive_that_is_behind_continues_from_a_new_node():
             equal([sorted(server.query(sql)) for sql in READS], want)
 
 
+@claim
+def neither_a_table_lock_nor_a_lost_and_dropped_table_stops_the_archive():
+    with tempfile.TemporaryDirectory() as top:
+        path = os.path.join(top, "archive")
+        with Source(4, groups=1, archive=path, archive_interval="100ms",
+                    storage_sweep_interval="100ms") as cluster:
+            cluster.wait_voters(4)
+            cluster.query("create table kept as select 1 n; "
+                          "create table lost with (nodes = ['skai4']) as table kept")
+            holder = block(cluster, "begin; lock kept; update kept set n = 2")
+            wait_archived(cluster)
+            cluster.query("backup to %s", (top + "/backup",))
+            holder.execute("commit")
+            cluster.query("restore table kept from %s as early", (top + "/backup",))
+            cluster.nodes[3].kill()
+            cluster.query("drop table lost")
+            cluster.query("alter cluster remove node 'skai4'")
+            wait_archived(cluster)
+            wait_for(lambda: len(cluster.members()) == 3, 60, "the node is removed")
+            cluster.query("restore table kept from %s as late", (path,))
+            equal(cluster.query("select * from early, late"), [(1, 2)])
+
+
 main()

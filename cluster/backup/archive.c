@@ -316,6 +316,7 @@ cl_archive_prune(struct cl_archive *ar, struct arena *a, cl_stamp keep_from)
 		return NULL;
 	forget_oldest(h, old);
 	TRY(write_head(ar, a));
+	ASSERT(newest(ar));
 	return remove_unnamed(ar, a, newest(ar)->base);
 }
 
@@ -390,6 +391,7 @@ name_segment(struct cl_segment *s, struct arena *a)
 		return NULL;
 	if (!reuses && ar->next_name == USED_UP)
 		TRY(cl_archive_claim(ar, a, ar->head.writer));
+	ASSERT(newest(ar));
 	s->file.name = cl_segment_name(s->file.arena, newest(ar)->base,
 	    s->file.trailer.number,
 	    !reuses && ar->next_name == WITH_TERM ? ar->head.term : 0);

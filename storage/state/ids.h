@@ -13,8 +13,8 @@
  *     H                          -> this witness' groups may not fit together
  *     O                          -> nothing: it has stored a large value
  *     c [kind (1) id (4)]        -> the saved catalog (saved_catalog.h)
- *     p; s                       -> the cluster that a recovery has replaced;
- *                                   the one that replaces this (survivor.h)
+ *     p; s                       -> previous and next cluster (survivor.h)
+ *     h                          -> the horizon of dropped tables (dropped.c)
  *     P group                    -> ballot voted for, or acknowledged
  *     G group                    -> state of the group: applied, stamp, floor
  *     M group                    -> its members, once they were changed

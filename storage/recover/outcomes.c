@@ -237,7 +237,17 @@ is_unresolved(const struct trace *t)
 	return t->entry.kind == ST_ENTRY_PREPARE && !t->in_rows;
 }
 
-/* Whether the i-th participant of a decision has all its parts. */
+/* Whether the outcome comes from a tail that a later leader may have replaced
+ * with the opposite decision. */
+static bool
+is_tentative(const struct st_recovery *r, const struct txn *t)
+{
+	return !t->final && !group_of(r, t->id.gid)->has_quorum &&
+	       !mutate("recover_trusts_tail");
+}
+
+/* Whether the i-th participant of a decision has all its parts. If the commit
+ * is tentative, parts that are no longer prepared may have been aborted. */
 static bool
 has_parts(const struct st_recovery *r, const struct txn *t,
     const struct st_entry *decide, uint32_t i)
@@ -245,13 +255,13 @@ has_parts(const struct st_recovery *r, const struct txn *t,
 	const struct st_gid gid = decide->participants[i];
 	uint32_t parts = 0;
 
-	if (reaches(r, gid, st_entry_row_stamp(decide)))
+	if (!is_tentative(r, t) && reaches(r, gid, st_entry_row_stamp(decide)))
 		return true;
 	for (const struct trace *x = t->traces; x; x = x->next) {
 		if (x->replica != group_of(r, gid)->best)
 			continue;
 		if (st_entry_resolves(x->entry.kind))
-			return true;
+			return !is_tentative(r, t);
 		parts += is_unresolved(x);
 	}
 	/* A decision's record has neither a term nor the numbers of parts. */
@@ -331,7 +341,8 @@ settle(struct st_recovery *r, const struct txn *t)
 	r->aborted += open && !commits;
 	if (t->outcome == CL_COMMIT && !has_all_writes(r, t))
 		add_doubt(r, t, "committed, but some writes may be lost");
-	if (t->outcome != CL_UNDECIDED)
+	if (t->outcome == CL_COMMIT ||
+	    (t->outcome != CL_UNDECIDED && !is_tentative(r, t)))
 		return;
 	if (resolved && (!certain || !has_all_writes(r, t)))
 		add_doubt(r, t, "outcome lost; it may be partial");

@@ -131,8 +131,13 @@ outcomes(struct rig *r)
 	CHECK(x->committed == 1 && x->n_doubts == 1);
 	x = settled(r, CL_COMMIT, CL_ABORT, 1);
 	CHECK(x->aborted == 1 && !x->n_doubts);
+	x = settled(r, CL_ABORT, 0, 1);
+	CHECK(x->aborted == 1 && x->n_doubts == 1);
 	x = settled(r, 0, 0, 1);
 	CHECK(x->aborted == 1 && x->n_doubts == 1);
+	/* The participant is past the Decide, and may have aborted its part. */
+	add_log(r, 1, participant, "1111", 4, NULL);
+	CHECK(settled(r, CL_COMMIT, 0, 1)->n_doubts == 1);
 }
 
 static void

@@ -1,6 +1,7 @@
 /* A record of the Raft log, and the entries in it. The same bytes are also read
  * as the index entries that the sandbox derives for a row, as a pack of old row
- * versions, as a list of tombstones, and as a membership record. */
+ * versions, as a list of tombstones, as a membership record, and as logged
+ * locks. */
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
@@ -11,6 +12,7 @@
 #include "storage/rows/tombstones.h"
 #include "storage/state/entry.h"
 #include "storage/state/logrun.h"
+#include "storage/txn/lock_log.h"
 
 #define LAST 1000u
 
@@ -112,6 +114,24 @@ read_as_history(struct str bytes, enum st_history_kind kind)
 }
 
 static void
+read_as_locks(struct str bytes)
+{
+	struct arena *a = arena_new(NULL, "fuzz");
+	struct st_lock_record *r = NEW(a, struct st_lock_record);
+	struct str again;
+	struct buf row;
+
+	st_lock_record_decode(bytes, r);
+	buf_init(&row, a);
+	cl_row_begin(&row, 0);
+	cl_row_col(&row, 1, CL_TAG_BYTEA, bytes);
+	st_lock_record_decode(buf_view(&row), r);
+	again = st_lock_record_encode(a, r);
+	ASSERT(r->incomplete || str_eq(again, buf_view(&row)));
+	arena_free(a);
+}
+
+static void
 read_as_tombstones(struct str bytes)
 {
 	static const uint8_t row[CL_ROW_HEADER] = {
@@ -139,6 +159,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	read_as_history(record, ST_HISTORY_PACK);
 	read_as_history(record, ST_HISTORY_CHANGES);
 	read_as_tombstones(record);
+	read_as_locks(record);
 	(void)st_membership_get(record, &(struct st_membership){.member = 0});
 	if (!st_run_open(&run, LAST, record))
 		return 0;

@@ -213,8 +213,10 @@ check_ranges(struct reader *r, struct str ranges, uint64_t *position)
 			TRY(read_block(r, at, &block));
 		}
 	}
+	if (!cur_ok(&c))
+		return unknown_format(r);
 	*position = 0;
-	return cur_ok(&c) ? NULL : unknown_format(r);
+	return NULL;
 }
 
 struct err *

@@ -6,6 +6,8 @@
 #include "storage/recover/recover_int.h"
 #include "storage/rows/books.h"
 
+#define SLOT_ROWS_MAX (INT64_C(1) << 44) /* so that sums do not overflow */
+
 /* ---- quorums ---- */
 
 static struct st_members
@@ -73,7 +75,8 @@ take_count(void *arg, struct st_survivor *s, struct cur *key, struct str value)
 	int64_t **counts = map_get(r->counts, MAP_KEY(&table));
 	struct st_count n;
 
-	if (!st_count_get(value, &n) || slot >= r->slots)
+	if (!st_count_get(value, &n) || slot >= r->slots ||
+	    n.rows > SLOT_ROWS_MAX)
 		return st_rc_malformed(r, s, "row count");
 	if (!counts) {
 		counts = NEW_N(r->arena, int64_t *, r->n);

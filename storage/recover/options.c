@@ -5,6 +5,7 @@
 
 #include "base/world_real.h"
 #include "storage/engine/datadir.h"
+#include "storage/engine/quarantine.h"
 #include "storage/engine/sizing.h"
 #include "storage/recover/recover.h"
 #include "storage/recover/survivor.h"
@@ -32,6 +33,13 @@ check_directory(struct arena *a, const char *dir)
 	if (!exists(a, dir, "VERSION"))
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "\"%s\" is not a data directory", dir);
+	/* Opening it would move the files, and create empty ones. */
+	if (st_quarantine_pending(a, dir))
+		return err_hint(
+		    ERR(a, ERRCODE_DATA_CORRUPTED,
+			"data directory \"%s\" has damaged files", dir),
+		    "Leave it out, or start its node once, and then name the "
+		    "subdirectory \"" ST_QUARANTINE_DIR "\".");
 	return st_datadir_check_finished(a, dir);
 }
 

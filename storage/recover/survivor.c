@@ -5,7 +5,6 @@
 #include "cluster/key.h"
 #include "storage/member/restore.h"
 #include "storage/runtime/identity.h"
-#include "storage/runtime/peer.h"
 #include "storage/runtime/record.h"
 
 #define PAGE_BYTES  (512u << 10) /* exceeded by a page's last record */
@@ -93,16 +92,39 @@ static struct err *
 call(struct st_survivor *s, struct arena *a, enum cl_msg_kind kind,
     const void *msg, struct st_reply_msg *reply)
 {
-	struct err *e = st_peer_call(s->client, a, str_c(s->name), kind, msg,
+	struct err *e = s->call(s->client, a, str_c(s->name), kind, msg,
 	    world_mono_us(s->client->world) + CALL_US, reply);
 
 	if (e && err_is(e, ERRCODE_PROTOCOL_VIOLATION))
 		e = ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "node %s does not offer its data", s->name);
 	return e ? err_hint(e,
-		       "Start node %s with --offer and the same cluster key.",
+		       "Start node %s with --offer and the same cluster key. "
+		       "If it has exited, see its log.",
 		       s->name)
 		 : NULL;
+}
+
+/* Whether the page has whole records, with rising keys within the range.
+ * Readers rely on that to parse the keys, to merge them, and to come to an end.
+ */
+static bool
+is_ordered(struct str page, const struct cl_survivor_get *range)
+{
+	int (*cmp)(struct str, struct str) =
+	    range->file == KV_ROWS ? cl_key_cmp : str_cmp;
+	struct str last = STR_NONE;
+
+	for (struct cur c = cur_of(page); c.left;) {
+		struct str key = cur_lenstr(&c);
+
+		(void)cur_lenstr(&c);
+		if (!cur_ok(&c) || cmp(key, last) <= 0 ||
+		    cmp(key, range->from) < 0 || str_cmp(key, range->to) >= 0)
+			return false;
+		last = key;
+	}
+	return true;
 }
 
 /* A record may exceed a frame, so a page arrives in pieces. */
@@ -122,7 +144,9 @@ fetch_page(struct st_rc_reader *r, struct arena *a, struct cl_survivor_get *m)
 		buf_str(&r->page, p->bytes);
 	} while (r->page.len < p->size);
 	r->more = p->more;
-	return NULL;
+	return r->page.len == p->size && is_ordered(buf_view(&r->page), m)
+		   ? NULL
+		   : bad_reply(r->survivor, a);
 }
 
 static struct err *
@@ -155,9 +179,7 @@ st_rc_reader_next(struct st_rc_reader *r)
 		return NULL;
 	r->key = cur_lenstr(&r->rest);
 	r->value = cur_lenstr(&r->rest);
-	return cur_ok(&r->rest) && r->key.len
-		   ? NULL
-		   : bad_reply(r->survivor, r->arena);
+	return NULL;
 }
 
 struct err *
@@ -206,6 +228,7 @@ st_survivor_open(struct st_survivor *s, struct arena *a)
 	struct engine_config conf = st_engine_config(&s->client->conf);
 	struct str v;
 
+	s->call = st_peer_call;
 	conf.dir = s->name;
 	conf.scan_cache_bytes = 0;
 	if (conf.cache_bytes > CACHE_MAX)

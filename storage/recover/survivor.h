@@ -5,6 +5,7 @@
 #define STORAGE_RECOVER_SURVIVOR_H
 
 #include "storage/runtime/conn.h"
+#include "storage/runtime/peer.h"
 
 #define ST_KEY_PREDECESSOR STR("p")
 #define ST_KEY_SUCCESSOR   STR("s")
@@ -13,6 +14,10 @@ struct st_survivor {
 	struct st_node *client; /* for connections and scratch memory */
 	const char *name;       /* a directory or an address */
 	struct engine *engine;  /* NULL: it is remote */
+	/* st_peer_call, except in tests. */
+	struct err *(*call)(struct st_node *n, struct arena *a, struct str addr,
+	    enum cl_msg_kind kind, const void *msg, uint64_t deadline_us,
+	    struct st_reply_msg *out);
 	struct st_identity id;
 	bool witness;
 	struct str successor; /* the id that an earlier recovery has left */

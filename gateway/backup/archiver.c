@@ -6,6 +6,7 @@
 #include "base/filestore_crypt.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "cluster/backup/reader.h"
 #include "gateway/backup/base.h"
 #include "gateway/backup/segment.h"
@@ -201,9 +202,11 @@ claim(struct gw_archiver *ar, struct arena *a)
 	if (takes_over)
 		ar->own_id = world_random_u64(ar->world) | 1;
 	ar->job->status.writing = true;
-	publish_end(ar);
+	if (!mutate("archive_claimed_unheld"))
+		publish_end(ar);
 	if (takes_over) {
-		TRY(gw_job_reach_quorum(ar->job, a));
+		if (!mutate("archive_claimed_by_minority"))
+			TRY(gw_job_reach_quorum(ar->job, a));
 		TRY(check_vacant(ar, a));
 	}
 	TRY(gw_job_offload(ar->job, a, claim_files, ar));

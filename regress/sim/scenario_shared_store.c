@@ -1,8 +1,8 @@
 /* Three gateways run an archiver and a scheduler on one object store, whose
  * requests arrive late or twice. One client inserts rows, one disables the
  * archive's writer until another has taken over, one starts pairs of backups to
- * one address, and one keeps verifying the store. The nodes do not fail, so
- * nothing excuses a gap. */
+ * one address, and one keeps verifying the store. Nodes are killed and
+ * partitioned too. Two scripted takeovers come first. */
 #include <inttypes.h>
 
 #include "cluster/backup/backup_set.h"
@@ -12,11 +12,14 @@
 #include "regress/sim/backup_job.h"
 #include "regress/sim/object_store.h"
 #include "regress/sim/scenarios.h"
+#include "storage/runtime/holds.h"
 
 #define SECOND      UINT64_C(1000000)
 #define GATEWAYS    3u
 #define TAKEOVER_US (120 * SECOND)
 #define RETRY_US    (150 * SECOND)
+#define MINORITY_US (20 * SECOND)
+#define HEAD_MAX    4096u
 #define ADDRESSES   32u
 
 enum strike {
@@ -39,6 +42,11 @@ struct state {
 	uint64_t scheduled; /* the highest number that SCHEDULE has listed */
 	cl_stamp reported[ADDRESSES]; /* by a backup to that address, or 0 */
 	uint32_t addresses;
+	bool watches_holds;
+	/* Holds live in memory. This is the last time at which restarts had
+	 * left no majority with one, and only a gap that starts earlier is
+	 * excused. */
+	uint64_t holds_lost_us;
 };
 
 static void
@@ -128,10 +136,11 @@ check_archive(struct client *c)
 	if (!is_fine(c, cl_backup_verify(folder(c, "archive"), c->arena, &r)))
 		return;
 	memcpy(s->cluster, r.source.cluster, sizeof s->cluster);
-	if (r.n_periods != 1)
-		run_fail(c->run, "the archive has a gap after %s",
-		    cl_backup_time(c->arena, r.periods[0].to));
-	else if (r.periods[0].to < s->archived)
+	for (size_t i = 0; i + 1 < r.n_periods; i++)
+		if (cl_stamp_us(r.periods[i].to) > s->holds_lost_us)
+			run_fail(c->run, "the archive has a gap after %s",
+			    cl_backup_time(c->arena, r.periods[i].to));
+	if (!r.n_periods || r.periods[r.n_periods - 1].to < s->archived)
 		run_fail(c->run, "the archive has lost its end");
 }
 
@@ -329,6 +338,82 @@ work(struct client *c)
 	}
 }
 
+/* ---- scripted takeovers ---- */
+
+static void
+frame_ev(
+    void *arg, struct sim_host *from, struct sim_host *to, struct str frame)
+{
+	struct run *run = arg;
+	struct state *s = run->state;
+	const struct fleet *f = run->fleet;
+	uint32_t lacking = 0;
+
+	(void)from;
+	(void)to;
+	(void)frame;
+	(void)writer(s);
+	for (const struct fleet_node *n = f->nodes;
+	     n < f->nodes + f->conf.nodes; n++)
+		lacking +=
+		    !n->node || st_holds_placed(n->node).stamp > s->archived;
+	if (run->chaos && chaos_count(run->chaos, CHAOS_K_NODE_KILL) &&
+	    2 * lacking >= f->conf.nodes)
+		s->holds_lost_us = sim_wall_us(run->sim);
+	if (s->watches_holds && lacking == f->conf.nodes && !run->n_failures)
+		run_fail(
+		    run, "no node holds the history after the archive's end");
+}
+
+/* The successor may die at any moment, so a hold must always exist. */
+static void
+history_stays_held(struct client *c)
+{
+	struct state *s = c->run->state;
+
+	s->watches_holds = true;
+	sim_net_tap(c->run->sim, frame_ev, c->run);
+	fleet_crash_gateway(&c->run->fleet->gateways[writer(s)], false, SECOND);
+	wait_archived(c);
+	s->watches_holds = false;
+}
+
+static struct str
+read_head(struct client *c)
+{
+	char *bytes = arena_alloc(c->arena, HEAD_MAX);
+	size_t len = 0;
+
+	(void)is_fine(c, filestore_read(folder(c, "archive"), c->arena, "HEAD",
+			     0, bytes, HEAD_MAX, &len));
+	return str_of(bytes, len);
+}
+
+/* Gateways that reach one node cannot tell a dead writer from one that works
+ * with the other nodes. */
+static void
+minority_claims_nothing(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct str head;
+
+	fleet_crash_gateway(&f->gateways[writer(c->run->state)], false, SECOND);
+	for (uint32_t i = 1; i < f->conf.nodes; i++) {
+		sim_net_block(f->nodes[0].host, f->nodes[i].host, true);
+		for (uint32_t g = 0; g < GATEWAYS; g++)
+			sim_net_block(
+			    f->gateways[g].host, f->nodes[i].host, true);
+	}
+	client_sleep(c, SECOND);
+	head = read_head(c);
+	client_sleep(c, MINORITY_US);
+	if (!str_eq(head, read_head(c)))
+		run_fail(c->run,
+		    "a gateway without a quorum has claimed the archive");
+	sim_net_heal(f->sim);
+	wait_archived(c);
+}
+
 static void
 setup(struct client *c)
 {
@@ -358,6 +443,9 @@ setup(struct client *c)
 		fleet_crash_gateway(&f->gateways[i], false, 0);
 	}
 	wait_archived(c);
+	history_stays_held(c);
+	if (f->conf.nodes >= 3 && f->conf.replication >= 3)
+		minority_claims_nothing(c);
 	for (uint32_t i = 0; i < GATEWAYS; i++)
 		s->links[i].late_percent = (uint32_t)rng_below(&c->rng, 15);
 }
@@ -379,7 +467,8 @@ const struct scenario scenario_shared_store = {
     .clients = 5,
     .gateways = GATEWAYS,
     .faults_not = CHAOS_ALL & ~(CHAOS_LATENCY | CHAOS_DRIFT | CHAOS_SKEW |
-				  CHAOS_GATEWAY_CLOCK),
+				  CHAOS_GATEWAY_CLOCK | CHAOS_NODE_KILL |
+				  CHAOS_PARTITION | CHAOS_ONE_WAY),
     .think_us = 300000,
     .log_retention = 64u << 20,
     .holds_us = 15 * 60 * SECOND,

@@ -1,8 +1,14 @@
 #!/usr/bin/python3
 """Routines, triggers, policies, partitions and materialized views need feature
-level 8."""
+level 8. Zones, self-repair, RESTORE and the new kinds of backup need level 9."""
+import tempfile
+from pathlib import Path
+
 from lib import Cluster, main
-from claims import claim, equal, wait_for
+from claims import check, claim, equal, wait_for
+from manual_lib import page_text
+from restored import Source
+from s3_lib import MockS3
 
 DEFINITIONS = (
     "create function f() returns int language sql return 1",
@@ -65,6 +71,58 @@ def the_objects_of_level_8_are_refused_until_the_level_is_raised():
         cluster.query("create role reader; grant select on t to reader")
         equal(cluster.query("set role reader; select k from t"), [(1,)])
         equal(cluster.refusal("alter cluster set feature level 7").pgcode, "55000")
+
+
+def statements_of_level_9(s3, folder):
+    """Each comes with the words by which the manual lists it."""
+    return (
+        ("`zones`", "create table z (k int) with (zones = ['a'])"),
+        ("`zones`", "alter table t set (zones = ['a'])"),
+        ("`leader_zone`", "create table l (k int) with (leader_zone = 'a')"),
+        ("`leader_zone`", "alter table t set (leader_zone = 'a')"),
+        ("`repair_after`", "alter cluster set (repair_after = '30min')"),
+        ("`maintenance`", "alter cluster set (maintenance = on)"),
+        ("backups in S3", f"backup to '{s3.url('b')}'"),
+        ("with encryption", f"backup to '{folder}/encrypted'"),
+        ("`RESTORE`", f"restore table t from '{s3.url('b')}' as u"),
+        ("`RESTORE`", f"restore database postgres from '{folder}/encrypted' as d"))
+
+
+def restart(cluster, **settings):
+    cluster.stop()
+    cluster.more.update(settings)
+    cluster.start()
+
+
+def needs_level_9(cluster, sql):
+    e = cluster.refusal(sql)
+    check(e and e.pgcode == "55000" and "feature level 9" in str(e).lower(), sql, e)
+
+
+@claim
+def the_features_of_level_9_are_listed_and_refused_until_the_level_is_raised():
+    listed = page_text("upgrades").split("\n| 9 |")[1].split("\n")[0]
+    with (MockS3() as s3, tempfile.TemporaryDirectory() as folder,
+          Source(1, groups=1, feature_level="8", zone="a", archive=s3.url("archive"),
+                 **s3.settings()) as cluster):
+        statements = statements_of_level_9(s3, folder)
+        cluster.query("create table t as select 1 as k")
+        cluster.query(f"backup to '{folder}/plain'")
+        needs_level_9(cluster, f"backup to '{s3.url('b')}'")
+        wait_for(lambda: cluster.query("select 1 from skaidb.backups where kind = "
+                                       "'archive' and error ~ 'feature level 9'"),
+                 60, "the archive is refused")
+        Path(folder, "key").write_text("1" * 64 + "\n")
+        restart(cluster, SKAIDB_BACKUP_KEY_FILE=folder + "/key")
+        for words, sql in statements:
+            check(words in listed, "upgrades.md does not list", words)
+            needs_level_9(cluster, sql)
+        equal((s3.requests, list(Path(folder).glob("encrypted/*"))), ([], []))
+
+        restart(cluster, SKAIDB_FEATURE_LEVEL="0")  # one node raises its level
+        for _, sql in statements:
+            cluster.query(sql)
+        equal(cluster.query("table u"), [(1,)])
 
 
 main()

@@ -1,16 +1,16 @@
 #!/usr/bin/python3
 """Recovery from a lost quorum, by the commands of doc/manual/recovery.md."""
 import contextlib
+import glob
 import os
 import re
-import shlex
 import shutil
 
 import psycopg2
 
-from lib import Cluster, Process, Workload, main
+from lib import Cluster, Workload, main
 from claims import check, claim, equal, wait_for
-from manual_lib import page_text
+from quorum_lib import Procedure
 
 LARGE = "(select string_agg(md5(g::text), '') from generate_series(1, 40000) g)"
 SCHEMA = """
@@ -30,66 +30,6 @@ update parent set body = %s where id = 7""" % LARGE
 CONTENT = """select (select md5(string_agg(p::text, '' order by id)) from parent p),
     (select sum(p) from child), (select count(*) from doubled),
     (select sum(deg) from heat)"""
-
-
-class Procedure:
-    """The first survivor is the manual's 10.0.0.1, and each other its 10.0.0.2."""
-
-    def __init__(self, c, *numbers):
-        self.c = c
-        self.first, *self.others = [c.nodes[i - 1] for i in numbers]
-        section = page_text("recovery").split("## A quorum is lost")[1].split("\n#")[0]
-        self.lines = re.findall(r"(?m)^ {7}(\S.*)", section.replace("\\\n", ""))
-
-    def argv(self, word, node):
-        line = next(x for x in self.lines if word in x)
-        for old, new in (
-                (",10.0.0.2:7433",
-                 "".join("," + n.option("listen") for n in self.others)),
-                ("10.0.0.2:7433", node.option("listen")),
-                ("10.0.0.1:7433", self.first.option("listen")),
-                ("/var/lib/skaidb/node", node.option("dir")),
-                ("/etc/skaidb/cluster.key", node.option("cluster-key-file")),
-                ("skaidb-storage", node.argv[0])):
-            line = line.replace(old, new)
-        return shlex.split(re.sub(r"(--[\w-]+) (?=[/\d])", r"\1=", line))
-
-    def prepare(self):
-        for p in self.c.nodes + self.c.gateways:
-            if p.alive():
-                p.kill()
-        for node in self.others:
-            node.argv = self.argv("--offer", node)
-            node.start()
-            wait_for(lambda: "event=offering" in open(node.log).read(), 60, "it offers")
-        os.rename(*self.argv("mv ", self.first)[1:])
-        self.command = Process(os.path.join(self.c.dir, "recover.pid"),
-                               self.argv("--recover", self.first))
-        status, said = self.command.run(seconds=120)
-        equal(status, 0, said)
-        check(not os.path.exists(self.first.option("dir")), "it wrote unconfirmed")
-        self.code = re.search(r"--confirm (\w+)", said)[1]
-        return said
-
-    def confirm(self, *more):
-        status, said = self.command.run("--confirm", self.code, *more, seconds=120)
-        equal(status, 0, said)
-        self.first.argv = [a for a in self.command.argv if "--recover" not in a]
-        self.first.start()
-        for node in self.others:
-            node.terminate()
-            equal(node.child.returncode, 0)
-            self.join(node)
-        for gateway in self.c.gateways:
-            gateway.start()
-        self.c.wait_works()
-        with open(os.path.join(self.first.option("dir"), "recovery.txt")) as f:
-            return f.read()
-
-    def join(self, node):
-        os.rename(*self.argv("mv ", node)[1:])
-        node.argv = self.argv("--join", node)
-        node.start()
 
 
 def settle(c, nodes):
@@ -264,6 +204,43 @@ def a_witness_supplies_lost_shards_and_an_old_gateway_is_refused():
             session.execute("delete from private")
             check(False, "the old gateway has written")
         equal(c.query("select count(*) from mirrored natural join private"), [(100,)])
+
+
+@claim
+def a_damaged_survivor_is_named_and_kept_and_the_other_one_suffices():
+    for numbers in (1, 2), (2, 1):  # node 1 is read directly, or offers its data
+        with Cluster(nodes=3, gateways=1, groups=2) as c:
+            c.wait_voters(3)
+            c.query("create table t as select g, sha512(g::text::bytea)"
+                    " from generate_series(1, 10000) g")
+            rows = c.query("select sum(hashtext(t::text)) from t")
+            settle(c, 3)
+            damaged, intact = c.nodes[:2]
+            damaged.terminate()
+            with open(damaged.option("dir") + "/rows.wt", "r+b") as f:
+                f.seek(os.path.getsize(f.name) // 2)
+                f.write(b"?" * 8192)
+            steps = Procedure(c, *numbers)
+            steps.prepare()
+            status, said = steps.command.run("--confirm", steps.code, seconds=120)
+            check(status > 0, status, said)
+            if steps.first is intact:
+                says(said, damaged.option("listen"), "see its log")
+                damaged.wait_end()
+                said = open(damaged.log).read()
+            says(said, damaged.option("dir"), "rows.wt", "wrong checksum")
+            equal(glob.glob(c.dir + "/*/DAMAGED") + glob.glob(c.dir + "/*/damaged"), [])
+            fails(steps.first, "has not finished")
+            if steps.first is intact:
+                folder = damaged.option("dir")
+                os.rename(folder + "/MEMBER", folder + "/DAMAGED")
+                fails(steps.command, "has damaged files", recover=folder)
+                shutil.rmtree(intact.option("dir"))
+                os.rename(intact.option("dir") + ".old", intact.option("dir"))
+            steps = Procedure(c, 2)
+            check("earlier recovery" not in steps.prepare(), "it was fenced")
+            steps.confirm()
+            equal(c.query("select sum(hashtext(t::text)) from t"), rows)
 
 
 main()

@@ -12,7 +12,8 @@ from claims import claim, equal, wait_for
 from lib import Cluster
 from restored import Restored
 from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, pack, psql, recording,
-                   restart_with_current_build, roll_under_load, unpacked)
+                   recover_recorded, restart_with_current_build, roll_under_load,
+                   unpacked)
 
 PROGRAMS = os.environ.get("SKAIDB_PREVIOUS_8")
 RECORDED = {0: HERE / "level8/embedded.tar.xz", 3: HERE / "level8/three-nodes.tar.xz"}
@@ -102,6 +103,10 @@ def a_recorded_embedded_server_of_level_8_is_upgraded():
     upgrade_recorded(0)
 
 
+def survivors_of_level_8_are_recovered():
+    recover_recorded(RECORDED[3], VERIFY, "insert into buoy values (6)")
+
+
 def a_backup_and_an_archive_of_level_8_are_restored():
     with unpacked(RECORDED[3]) as directory:
         check_restored(directory, "backup", 1)
@@ -184,6 +189,7 @@ def choose_claims():
     claim(a_backup_and_an_archive_of_level_8_are_restored)
     if FULL:
         claim(a_recorded_embedded_server_of_level_8_is_upgraded)
+        claim(survivors_of_level_8_are_recovered)
     if FULL and PROGRAMS:
         claim(an_archive_of_level_8_is_continued_after_the_upgrade)
         claim(a_cluster_that_an_index_build_keeps_crashing_starts_after_the_upgrade)

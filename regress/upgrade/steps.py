@@ -2,13 +2,15 @@
 import contextlib
 import difflib
 import os
+import shutil
 import subprocess
 import tempfile
 from pathlib import Path
 from unittest import mock
 
 from claims import check, equal, wait_for
-from lib import LONG, Workload, program
+from lib import LONG, Cluster, Workload, program
+from quorum_lib import Procedure
 
 HERE = Path(__file__).resolve().parent
 FULL = LONG or os.environ.get("SKAIDB_FULL") == "1"
@@ -91,3 +93,26 @@ def unpacked(archive):
         subprocess.run(["tar", "--no-same-owner", "-C", directory, "-xf", archive],
                        check=True)
         yield directory
+
+
+def recover_recorded(archive, script, refill):
+    """Recovers from a node's directory that the current build has never opened,
+    alone and with a second one that is offered. `refill` inserts the rows of the
+    table that has one replica."""
+    for survivors in (1,), (1, 3):
+        with unpacked(archive) as directory, unpacked(archive) as untouched:
+            # The first start only provides the command lines.
+            with Cluster(3, 1, dir=directory) as cluster:
+                for node in cluster.nodes:
+                    node.kill()
+                    data = node.option("dir")
+                    shutil.rmtree(data)
+                    os.rename(data.replace(directory, untouched), data)
+                steps = Procedure(cluster, *survivors)
+                steps.prepare()
+                report = steps.confirm()
+                check("need your attention: 0." in report, report)
+                equal(report.count("No complete replica"), 1, report)
+                check(cluster.query(refill + " on conflict do nothing"), "none lost")
+                cluster.query("drop table works")
+                answers_as_recorded(cluster, script)

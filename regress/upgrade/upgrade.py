@@ -16,7 +16,8 @@ import level8
 from claims import check, claim, equal, wait_for
 from lib import Cluster, main
 from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, pack, psql, recording,
-                   restart_with_current_build, roll_under_load, unpacked)
+                   recover_recorded, restart_with_current_build, roll_under_load,
+                   unpacked)
 
 PREVIOUS = os.environ.get("SKAIDB_PREVIOUS")
 OLD_LEVEL = 2
@@ -207,6 +208,11 @@ def the_archive_of_three_killed_nodes_is_upgraded():
     upgrade_archive(3)
 
 
+def survivors_of_level_2_are_recovered():
+    recover_recorded(ARCHIVES[3], "verify",
+                     "insert into lone select generate_series(1, 100)")
+
+
 def a_rolling_upgrade_under_load_loses_nothing():
     with previous_cluster(3, gateways=2) as cluster:
         roll_under_load(cluster, "verify")
@@ -303,6 +309,8 @@ def choose_claims():
     if FULL or not PREVIOUS:
         claim(the_archive_of_a_killed_embedded_server_is_upgraded)
         claim(the_archive_of_three_killed_nodes_is_upgraded)
+    if FULL:
+        claim(survivors_of_level_2_are_recovered)
     if FULL and PREVIOUS:
         claim(a_previous_gateway_is_refused_at_the_new_level)
         claim(the_previous_release_takes_over_again_below_level_5)

@@ -110,7 +110,7 @@ placement_now(const struct gw_raw_scan *r)
 }
 
 /* Whether the table is dropped, and a quorum of one of its groups needs nodes
- * that are being removed. Their removal waits for the reader's hold. */
+ * that are dead or being removed. A removal waits for the reader's hold. */
 static bool
 is_abandoned(const struct gw_raw_scan *r)
 {
@@ -125,7 +125,8 @@ is_abandoned(const struct gw_raw_scan *r)
 			const struct cl_object *o =
 			    cl_find(c, CL_MEMBER, voters[k]);
 
-			staying += o && cl_member_stays(&o->u.member);
+			staying += o && cl_member_stays(&o->u.member) &&
+				   !o->u.member.dead;
 		}
 		if (2 * staying <= n)
 			return true;

@@ -148,4 +148,17 @@ def neither_a_table_lock_nor_a_lost_and_dropped_table_stops_the_archive():
             equal(cluster.query("select * from early, late"), [(1, 2)])
 
 
+@claim
+def a_rolled_back_table_on_a_dead_node_does_not_stop_the_archive():
+    with tempfile.TemporaryDirectory() as top:
+        with Source(3, groups=1, archive=top, archive_interval="100ms") as cluster:
+            cluster.wait_voters(3)
+            wait_archived(cluster)
+            cluster.nodes[2].kill()
+            equal(cluster.refusal("create table t (n int) with (nodes = ['skai3']); "
+                                  "insert into t values (1)").pgcode, "57P03")
+            cluster.query("alter cluster set (repair_after = '1s')")
+            wait_archived(cluster)
+
+
 main()

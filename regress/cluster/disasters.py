@@ -38,6 +38,8 @@ class Run:
         self.minority = None  # the gateway that is down or cut off
         self.checksums = {}   # by point in time
         self.moves = 0
+        # A node rebuilds itself at most three times a day.
+        self.to_damage = iter(self.random.sample(cluster.nodes, 6) * 3)
 
     # ---- waiting ----
 
@@ -121,7 +123,9 @@ class Run:
             c.heal()
 
     def damage_file(self):
-        node = self.pick_node()
+        node = next(self.to_damage, None)
+        if not node:
+            return
 
         def rebuilds():
             return sum("event=damaged " in x
@@ -162,6 +166,7 @@ class Run:
                 print("  ", timestamp(time.time()), self.faults[-1][1], flush=True)
                 fault(*arguments)
                 self.recover()
+                print("      longest wait so far:", self.longest_waits()[0][0])
                 while points and points[0] < time.time() - 1:
                     point = points.pop(0)
                     self.checksums[point] = self.cluster.query(

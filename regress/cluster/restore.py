@@ -126,7 +126,7 @@ def files(directory):
             for e in os.scandir(directory)}
 
 
-def check_works(port, want):
+def check_works(port, want, all_up=True):
     """The content, the indexes, the constraints and the sequence."""
     equal(content(port), want)
     query = "select id from item where k = 3"
@@ -135,7 +135,10 @@ def check_works(port, want):
     equal(sqlstate(port, "insert into item (u) values ('u1')"), "23505")
     equal(sqlstate(port, "insert into part values (700, 7)"), "23503")
     check(ask(port, "insert into item (u) values ('u7') returning id") > [(2000,)])
-    equal(ask(port, "repair cluster")[0][2], 0, "differences")
+    if all_up:
+        equal(ask(port, "repair cluster")[0][2], 0, "differences")
+    else:
+        equal(sqlstate(port, "repair cluster"), "55000")
 
 
 @claim
@@ -342,7 +345,7 @@ def a_cluster_is_restored_into_three_nodes():
                          for n in nodes for line in open(n.log)), 60,
              "the catalog has three voters")
     nodes[0].kill()
-    check_works(port, want)
+    check_works(port, want, all_up=False)
 
 
 main(after=after)

@@ -73,17 +73,17 @@ intended_by(const struct cl_catalog *c, const struct cl_placement *p)
 	uint32_t nodes = cl_placement_nodes(c, p), n = 0;
 	const struct cl_object *o;
 
-	if (replicas < 3)
-		return CL_SURVIVES_NOTHING;
 	if (replicas > CL_COPIES_MAX)
 		replicas = CL_COPIES_MAX;
 	if (replicas > nodes)
 		replicas = nodes;
+	if (replicas < 3)
+		return CL_SURVIVES_NOTHING;
 	for (size_t at = 0; n < replicas && (o = cl_each(c, CL_MEMBER, &at));)
 		if (cl_placement_may_use(c, p, o->id) &&
 		    count_in(zones, n, o->u.member.zone) < (replicas - 1) / 2)
 			zones[n++] = o->u.member.zone;
-	return n && n == replicas ? CL_SURVIVES_ZONE : CL_SURVIVES_NODE;
+	return n == replicas ? CL_SURVIVES_ZONE : CL_SURVIVES_NODE;
 }
 
 static void

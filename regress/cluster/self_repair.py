@@ -111,6 +111,10 @@ def a_dead_zone_is_rebuilt_and_gets_its_share_back():
                 "with (nodes = ['skai1', 'skai2', 'skai3'])")
         all_survive(c, "zone", "zone")
         c.query("create table confined (id int primary key) with (zones = ['a', 'b'])")
+        c.query("create table narrow () with (zones = ['c'])")
+        reaches(c, "select survives, intended, limited_by from skaidb.survival "
+                "where name = 'narrow'", [("nothing", "nothing", None)])
+        c.query("drop table narrow")
         c.query("alter cluster set (repair_after = '3s')")
         c.nodes[0].kill()
         c.nodes[3].pause()

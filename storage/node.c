@@ -237,8 +237,12 @@ first_catalog(struct st_node *n, struct arena *a)
 		return err_hint(
 		    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			"the cluster refuses this node: %s", n->outdated),
-		    "Restore the node's latest data directory, or let it join "
-		    "as a new node with an empty directory.");
+		    strstr(n->outdated, ST_LIFE_REPLACED)
+			? "Rename this data directory, and let the node join "
+			  "the recovered cluster with an empty one."
+			: "Restore the node's latest data directory, or let it "
+			  "join "
+			  "as a new node with an empty directory.");
 	return NULL;
 }
 

@@ -77,6 +77,7 @@ def one_of_three_nodes_becomes_a_cluster_that_fences_the_others_and_grows():
         for node in lost:
             node.wait_end(60)
             says(open(node.log).read(), "replaced by a recovery")
+        says(lost[0].run(seconds=120)[1], "join the recovered cluster")
         for node in lost:
             steps.join(node)
         c.query("delete from parent where name is null")
@@ -100,9 +101,21 @@ def two_of_five_report_lost_shards_and_their_orphans_can_be_mended():
                 " with (replication = 1)")
         c.query("create global index on thin (g)")
         c.query("insert into thin select g, -g, g % 7 from generate_series(1, 500) g")
+        c.query("create table moved with (nodes = ['skai4', 'skai3']) as select 1 n")
+        c.query("alter table moved set (nodes = ['skai2'])")
+        settle(c, 5)
+        for i in range(5):
+            c.query("update far set p = 1; insert into moved values (%d)" % i)
         settle(c, 5)
         steps = Procedure(c, 4, 5)
-        says(steps.prepare(), "% of the table survives. Those rows are LOST",
+        report = steps.prepare()
+        doubts = re.findall(r"(?m)^  \d{4}-.*", report)
+        check(len(doubts) >= 5 and doubts == sorted(doubts), report)
+        says(doubts[-1], "public.far", "may have written", "public.moved")
+        says(report, "the table survives. Former replicas supply those rows",
+             '"nodes" option (skai1, skai4, skai5), and gets replication = 3')
+        check("option (skai1)" not in report, "the new node is skai1", report)
+        says(report, "% of the table survives. Those rows are LOST",
              "gone: about 0 rows survive.\n    No complete replica of the table",
              "safe: about 0 rows survive.\n    Nothing is lost.")
         report = steps.confirm()
@@ -131,7 +144,10 @@ def survivors_of_different_times_have_duplicates_that_can_be_mended():
         c.query("create table t (id int primary key, u int unique)"
                 " with (replication = 1)")
         c.query("insert into t select g, g from generate_series(1, 40) g")
+        c.query("create table wide () with (replication = 3)")
         settle(c, 2)
+        equal(c.query("select distinct survives, intended, limited_by"
+                      " from skaidb.survival"), [("nothing", "nothing", None)])
         node, folder = c.nodes[1], c.nodes[1].option("dir")
         node.terminate()
         shutil.copytree(folder, folder + ".then")
@@ -228,7 +244,8 @@ def a_damaged_survivor_is_named_and_kept_and_the_other_one_suffices():
                 says(said, damaged.option("listen"), "see its log")
                 damaged.wait_end()
                 said = open(damaged.log).read()
-            says(said, damaged.option("dir"), "rows.wt", "wrong checksum")
+            says(said, damaged.option("dir"), "rows.wt", "wrong checksum",
+                 "repeat --recover without it")
             equal(glob.glob(c.dir + "/*/DAMAGED") + glob.glob(c.dir + "/*/damaged"), [])
             fails(steps.first, "has not finished")
             if steps.first is intact:

@@ -141,6 +141,14 @@ st_wt_check_metadata(const struct st_wt *e, struct arena *a)
 
 /* ---- giving the files up ---- */
 
+static const char *program_hint;
+
+void
+st_wt_set_damage_hint(const char *hint)
+{
+	program_hint = hint;
+}
+
 static const char *
 op_obstacle(struct engine_damage *d, struct arena *a)
 {
@@ -162,7 +170,9 @@ st_wt_condemn(struct st_wt *e, struct arena *a, struct err *damage)
 
 	if (failure)
 		obstacle = failure->message;
-	if (obstacle)
+	if (obstacle && program_hint)
+		err_hint(damage, "%s", program_hint);
+	else if (obstacle)
 		err_hint(damage,
 		    "This node does not rebuild itself: %s. " ADVICE, obstacle);
 	else

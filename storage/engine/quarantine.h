@@ -33,4 +33,8 @@ struct err *st_quarantine_finish(
     struct arena *a, const char *dir, struct engine_damage *d);
 struct err *st_quarantine_discard(struct arena *a, const char *dir);
 
+/* Replaces the engine's hint for damaged files that it does not set aside, in
+ * the whole process. Call it with a static string before opening an engine. */
+void st_wt_set_damage_hint(const char *hint);
+
 #endif

@@ -119,15 +119,14 @@ replace_cluster(struct st_restored_catalog *r, const struct cl_catalog *old)
 
 /* ---- tables and placements ---- */
 
-/* Whether the pins name exactly one node, which had this node's alias. */
-static bool
-keeps_pin(const struct st_restored_catalog *r, const struct cl_catalog *old,
+bool
+st_restore_keeps_pin(const struct st_conf *conf, const struct cl_catalog *old,
     const struct cl_placement *p)
 {
 	const struct cl_object *node =
 	    p->n_pins == 1 ? cl_find(old, CL_MEMBER, p->pins[0]) : NULL;
 
-	return node && str_eq(node->u.member.alias, own_alias(r->conf));
+	return node && str_eq(node->u.member.alias, own_alias(conf));
 }
 
 static void
@@ -168,7 +167,8 @@ settle_tables(struct st_restored_catalog *r, const struct cl_catalog *old)
 			return ERR(r->arena, ERRCODE_DATA_CORRUPTED,
 			    "table \"%.*s\" of the backup has no placement",
 			    STR_FMT(t->name));
-		if (p->kind == CL_PLACE_PINS && !keeps_pin(r, old, p))
+		if (p->kind == CL_PLACE_PINS &&
+		    !st_restore_keeps_pin(r->conf, old, p))
 			log_unpinned(r, old, t, p);
 		if (!t->goes_to)
 			continue;
@@ -212,7 +212,8 @@ replace_placement(struct st_restored_catalog *r, const struct cl_catalog *old,
 		    (struct cl_slot_map){.epoch = 1, .n = 1, .members = {own}};
 	p.slots = p.n_slots ? slots : NULL;
 	if (p.kind == CL_PLACE_PINS &&
-	    (p.id == CL_PLACEMENT_CATALOG || keeps_pin(r, old, was))) {
+	    (p.id == CL_PLACEMENT_CATALOG ||
+		st_restore_keeps_pin(r->conf, old, was))) {
 		p.n_pins = 1;
 		p.pins = &own;
 	} else if (p.kind == CL_PLACE_PINS) {

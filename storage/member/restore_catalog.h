@@ -30,5 +30,8 @@ struct st_restored_catalog {
 struct err *st_restored_catalog_add(
     struct st_restored_catalog *r, struct str key, struct str value);
 struct err *st_restored_catalog_finish(struct st_restored_catalog *r);
+/* Whether the pins name exactly one node, which had the new node's alias. */
+bool st_restore_keeps_pin(const struct st_conf *conf,
+    const struct cl_catalog *old, const struct cl_placement *p);
 
 #endif

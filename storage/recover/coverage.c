@@ -222,6 +222,24 @@ is_exact(const struct st_recovery *r, const struct st_rc_replica *authority,
 	return authority->group->has_quorum;
 }
 
+/* Whether the shard has moved away from that replica, which stays on disk until
+ * RECLAIM. A voter that is ahead of the catalog may be a new replica instead.
+ */
+static bool
+is_former(const struct st_recovery *r, const struct st_rc_replica *x)
+{
+	const struct st_gid gid = x->group->gid;
+	const struct cl_placement *p =
+	    cl_catalog_placement(r->catalog, gid.placement);
+	uint32_t member = x->survivor->id.member;
+
+	if (x->survivor->witness || gid.slot >= p->n_slots ||
+	    cl_slot_has(&p->slots[gid.slot], member))
+		return false;
+	return x->record.stamp <= r->catalog_stamp ||
+	       !st_members_has(&x->members, member);
+}
+
 static int64_t
 rows_in(const struct st_recovery *r, const struct st_rc_replica *authority,
     uint32_t table, uint32_t slot)
@@ -258,9 +276,10 @@ st_rc_loss_of(const struct st_recovery *r, uint32_t table)
 		if (!x) {
 			l.slots_lost++;
 			l.rows_of_lost += rows;
-		} else if (!is_exact(r, x, table, slot) &&
-			   (!l.slots_behind++ || x->record.stamp < l.since)) {
-			l.since = x->record.stamp;
+		} else if (!is_exact(r, x, table, slot)) {
+			l.slots_former += is_former(r, x);
+			if (!l.slots_behind++ || x->record.stamp < l.since)
+				l.since = x->record.stamp;
 		}
 	}
 	return l;

@@ -183,6 +183,10 @@ st_recover_option(
 	struct command x = {.arena = a, .settings = c, .conf = *conf};
 
 	TRY(check_options(a, c, conf));
+	if (conf->offer || *conf_text(c, "recover"))
+		st_wt_set_damage_hint(
+		    "A recovery cannot use this directory. Keep it, and repeat "
+		    "--recover without it, or restore a backup.");
 	if (!*conf_text(c, "recover"))
 		return NULL;
 	TRY(check_survivors(&x));

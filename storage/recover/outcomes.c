@@ -1,5 +1,7 @@
 /* Decides each two-phase commit once for all groups, from the traces that any
  * survivor has of it, and replays the writes that have not reached the rows. */
+#include <stdlib.h>
+
 #include "base/mutate.h"
 #include "storage/recover/recover_int.h"
 #include "storage/rows/slice.h"
@@ -300,6 +302,30 @@ never_decided(const struct st_recovery *r, const struct trace *part)
 		   g->best->record.stamp <= part->entry.deadline);
 }
 
+static struct map *
+placements_of(struct st_recovery *r, const struct txn *t)
+{
+	struct map *ids = map_new(r->arena);
+
+	map_put(ids, MAP_KEY(&t->id.gid.placement), r);
+	for (const struct trace *x = t->traces; x; x = x->next) {
+		const struct st_entry *e = &x->entry;
+
+		map_put(ids, MAP_KEY(&x->replica->group->gid.placement), r);
+		for (uint32_t i = 0; i < e->n_participants; i++)
+			map_put(ids, MAP_KEY(&e->participants[i].placement), r);
+	}
+	return ids;
+}
+
+static int
+doubt_cmp(const void *a, const void *b)
+{
+	const struct st_rc_doubt *x = a, *y = b;
+
+	return (x->stamp > y->stamp) - (x->stamp < y->stamp);
+}
+
 static void
 add_doubt(struct st_recovery *r, const struct txn *t, const char *fate)
 {
@@ -310,8 +336,8 @@ add_doubt(struct st_recovery *r, const struct txn *t, const char *fate)
 		return;
 	r->doubts = arena_more(r->arena, r->doubts, r->n_doubts, &r->cap_doubts,
 	    sizeof *r->doubts);
-	r->doubts[r->n_doubts++] =
-	    (struct st_rc_doubt){t->id.stamp, fate, t->tables};
+	r->doubts[r->n_doubts++] = (struct st_rc_doubt){
+	    t->id.stamp, fate, t->tables, placements_of(r, t)};
 	for (size_t at = 0;
 	     t->tables && map_next(t->tables, &at, &table, &any);)
 		map_put(r->doubted, table, any);
@@ -367,5 +393,7 @@ st_rc_outcomes_settle(struct st_recovery *r)
 	TRY(take_logs(&s, true));
 	for (size_t at = 0; map_next(s.txns, &at, NULL, &t);)
 		settle(r, t);
+	if (r->n_doubts)
+		qsort(r->doubts, r->n_doubts, sizeof *r->doubts, doubt_cmp);
 	return NULL;
 }

@@ -31,6 +31,7 @@ struct st_rc_group {
 struct st_rc_loss {
 	uint32_t slots_lost;   /* without a complete replica */
 	uint32_t slots_behind; /* with one that may lack writes after `since` */
+	uint32_t slots_former; /* of those behind: it is a former replica */
 	cl_stamp since;
 	bool in_doubt; /* a transaction in `doubts` has written it */
 	int64_t rows, rows_of_lost;
@@ -40,7 +41,9 @@ struct st_rc_loss {
 struct st_rc_doubt {
 	cl_stamp stamp;
 	const char *fate;
-	struct map *tables; /* ids, as keys */
+	/* Ids, as keys. Only logs and prepared writes name tables, so `tables`
+	 * may be incomplete or NULL. */
+	struct map *tables, *placements;
 };
 
 struct st_recovery {
@@ -60,7 +63,7 @@ struct st_recovery {
 	uint32_t n_catalog_rows, cap_catalog_rows;
 
 	uint32_t committed, aborted; /* transactions that were open */
-	struct st_rc_doubt *doubts;
+	struct st_rc_doubt *doubts;  /* oldest first */
 	uint32_t n_doubts, cap_doubts;
 	struct map *doubted; /* the tables of all doubts */
 

@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include "cluster/identity.h"
+#include "storage/member/restore_catalog.h"
 #include "storage/recover/recover_int.h"
 
 static const char *
@@ -68,16 +69,20 @@ put_catalog(const struct st_recovery *r, struct buf *out)
 }
 
 static void
+put_no_replica(const struct st_recovery *r, uint32_t slots, struct buf *out)
+{
+	buf_printf(out, "    No complete replica of ");
+	if (slots < r->slots)
+		buf_printf(
+		    out, "%u%% of ", (100 * slots + r->slots - 1) / r->slots);
+	buf_printf(out, "the table survives. ");
+}
+
+static void
 put_lost_slots(
     const struct st_recovery *r, struct st_rc_loss l, struct buf *out)
 {
-	const char *share =
-	    l.slots_lost == r->slots
-		? "the table"
-		: arena_printf(r->arena, "%u%% of the table",
-		      (100 * l.slots_lost + r->slots - 1) / r->slots);
-
-	buf_printf(out, "    No complete replica of %s survives. ", share);
+	put_no_replica(r, l.slots_lost, out);
 	if (l.rows_of_lost)
 		buf_printf(out,
 		    "About %" PRId64 " of those rows remain and may be "
@@ -85,6 +90,22 @@ put_lost_slots(
 		    l.rows_of_lost);
 	else
 		buf_printf(out, "Those rows are LOST.\n");
+}
+
+static void
+put_lost_pin(
+    const struct st_recovery *r, const struct cl_table *t, struct buf *out)
+{
+	const struct cl_placement *p = cl_catalog_placement(
+	    r->catalog, t->goes_to ? t->goes_to : t->placement);
+
+	if (!p || p->kind != CL_PLACE_PINS ||
+	    st_restore_keeps_pin(&r->client->conf, r->catalog, p))
+		return;
+	buf_printf(out, "    It loses its \"nodes\" option (");
+	for (uint32_t i = 0; i < p->n_pins; i++)
+		buf_printf(out, "%s%s", i ? ", " : "", alias_of(r, p->pins[i]));
+	buf_printf(out, "), and gets replication = %u.\n", p->n_pins);
 }
 
 /* Returns whether the table is intact. */
@@ -101,6 +122,11 @@ put_table(
 		buf_printf(out, "    Nothing is lost.\n");
 	if (l.slots_lost)
 		put_lost_slots(r, l, out);
+	if (l.slots_former) {
+		put_no_replica(r, l.slots_former, out);
+		buf_printf(out, "Former replicas supply those rows; writes "
+				"since the shards moved away are LOST.\n");
+	}
 	if (l.slots_behind && l.since)
 		buf_printf(out, "    Writes after %s may be lost.\n",
 		    cl_backup_time(r->arena, l.since));
@@ -114,7 +140,32 @@ put_table(
 				"rows may be lost too.\n");
 	if (l.in_doubt)
 		buf_printf(out, "    Transactions in doubt have written it.\n");
+	put_lost_pin(r, &o->u.table, out);
 	return st_rc_nothing_lost(l);
+}
+
+/* Lists the other tables in the transaction's Raft groups. */
+static void
+put_possible_tables(
+    const struct st_recovery *r, const struct st_rc_doubt *d, struct buf *out)
+{
+	const struct cl_object *o;
+	uint32_t n = 0;
+
+	for (size_t at = 0; (o = cl_each(r->catalog, CL_TABLE, &at));) {
+		const struct cl_table *t = &o->u.table;
+
+		if (t->partitioning.strategy ||
+		    !map_get(d->placements, MAP_KEY(&t->placement)) ||
+		    (d->tables && map_get(d->tables, MAP_KEY(&o->id))))
+			continue;
+		if (n++ < ST_RC_LISTED_MAX)
+			buf_printf(out, "%s%s",
+			    n > 1 ? ", " : "; it may have written ",
+			    st_rc_name(r, o->id));
+	}
+	if (n > ST_RC_LISTED_MAX)
+		buf_printf(out, " and %u more", n - ST_RC_LISTED_MAX);
 }
 
 static void
@@ -137,6 +188,7 @@ put_doubt(
 		buf_printf(out, "%s%s", before, st_rc_name(r, table));
 		before = ", ";
 	}
+	put_possible_tables(r, d, out);
 	buf_printf(out, ".\n");
 }
 
@@ -150,8 +202,9 @@ put_transactions(const struct st_recovery *r, struct buf *out)
 	for (uint32_t i = 0; i < r->n_doubts && i < ST_RC_LISTED_MAX; i++)
 		put_doubt(r, &r->doubts[i], out);
 	if (r->n_doubts > ST_RC_LISTED_MAX)
-		buf_printf(
-		    out, "  and %u more.\n", r->n_doubts - ST_RC_LISTED_MAX);
+		buf_printf(out, "  and %u more, up to %s.\n",
+		    r->n_doubts - ST_RC_LISTED_MAX,
+		    cl_backup_time(r->arena, r->doubts[r->n_doubts - 1].stamp));
 }
 
 const char *

@@ -226,8 +226,7 @@ check_hello(struct st_conn *c, struct arena *a, const struct cl_hello *h)
 	if (h->role == CL_PEER_MEMBER && h->cluster.len &&
 	    str_eq(h->cluster, n->predecessor))
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		    "the cluster of member %u was replaced by a recovery",
-		    h->id);
+		    "the cluster of member %u " ST_LIFE_REPLACED, h->id);
 	if (h->cluster.len && !n->waits &&
 	    !str_eq(h->cluster, str_of(n->id.cluster, sizeof n->id.cluster)))
 		return err_hint(

@@ -25,6 +25,8 @@ void st_life_look(struct st_node *n);
 /* This node cannot be a member any more, as another one says, or the catalog.
  * It stops, or does not start. */
 void st_life_refused(struct st_node *n, const char *why);
+/* Ends the refusal that a recovered cluster sends to its old members. */
+#define ST_LIFE_REPLACED "was replaced by a recovery"
 
 /* Format 1, golden vector in t/group_test.c. */
 void st_life_put(struct buf *b, uint32_t incarnation, struct str life);

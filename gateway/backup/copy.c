@@ -1,19 +1,35 @@
 #include "gateway/backup/copy.h"
 
+#include "base/map.h"
 #include "base/mutate.h"
 
 /* Scans that are open at once. Small tables then cost no round trip each. */
 #define SCANS_MAX 8u
 
+/* A scan cannot name a table that has been dropped or truncated. */
 static struct err *
-drain(struct gw_job *j, struct arena *a, struct gw_copy *c,
+name_table(const struct gw_copy *c, uint32_t id, struct err *e)
+{
+	const char *name = e ? map_get(c->names, MAP_KEY(&id)) : NULL;
+
+	if (!name || !err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
+		return e;
+	name = arena_printf(e->arena, "table \"%s\"", name);
+	if (!strstr(e->message, name))
+		e->message = arena_printf(
+		    e->arena, "could not read %s: %s", name, e->message);
+	return e;
+}
+
+static struct err *
+drain(struct gw_job *j, struct arena *a, struct gw_copy *c, uint32_t table,
     struct gw_raw_scan *scan, gw_copy_fn *fn, void *arg)
 {
 	struct gw_raw_page page;
 
 	do {
 		TRY(gw_stmt_breathe(j->stmt, a));
-		TRY(gw_raw_next(scan, a, &page));
+		TRY(name_table(c, table, gw_raw_next(scan, a, &page)));
 		if (page.status == GW_RAW_ROWS)
 			TRY(fn(arg, a, &page));
 	} while (page.status == GW_RAW_ROWS);
@@ -46,10 +62,12 @@ gw_copy_rows(struct gw_job *j, struct arena *a, struct gw_copy *c,
 
 			e = gw_raw_open(
 			    j->stmt, a, &req, &scans[opened % SCANS_MAX]);
+			e = name_table(c, req.table.id, e);
 			opened += !e;
 			continue;
 		}
-		e = drain(j, a, c, scans[closed % SCANS_MAX], fn, arg);
+		e = drain(j, a, c, c->tables[closed].id,
+		    scans[closed % SCANS_MAX], fn, arg);
 		gw_raw_close(scans[closed++ % SCANS_MAX]);
 	}
 	while (closed < opened)

@@ -15,6 +15,7 @@ struct gw_copy {
 	/* Set by gw_copy_plan. */
 	struct gw_raw_table *tables;
 	uint32_t n_tables;
+	struct map *names;          /* of tables, for errors: C strings by id */
 	struct cl_catalog *catalog; /* as of `until` */
 
 	cl_stamp exact_from; /* as in gw_raw_page, over all scans so far */

@@ -68,13 +68,25 @@ by_stamp(const void *x, const void *y)
 	return a->stamp < b->stamp ? -1 : a->stamp > b->stamp;
 }
 
+/* Index entries get the name of their table. */
+static void
+add_name(struct arena *a, struct gw_copy *c, uint32_t id)
+{
+	const struct cl_table *t = cl_catalog_table(c->catalog, id);
+
+	if (t && t->index)
+		t = cl_catalog_table(c->catalog, t->index->table);
+	if (t)
+		map_put(c->names, MAP_KEY(&id), arena_cstr(a, t->name));
+}
+
 /* A table that is listed already gets its later placement. */
 static void
-add_tables(struct map *tables, struct arena *a, const struct cl_catalog *c)
+add_tables(struct map *tables, struct arena *a, struct gw_copy *c)
 {
 	struct arena *scratch = arena_new(a, "tables");
 	uint32_t n;
-	const struct gw_raw_table *now = gw_raw_tables(scratch, c, &n);
+	const struct gw_raw_table *now = gw_raw_tables(scratch, c->catalog, &n);
 
 	for (uint32_t i = 0; i < n; i++) {
 		struct gw_raw_table *t = map_get(tables, MAP_KEY(&now[i].id));
@@ -82,6 +94,7 @@ add_tables(struct map *tables, struct arena *a, const struct cl_catalog *c)
 		if (!t) {
 			t = NEW(a, struct gw_raw_table);
 			map_put(tables, MAP_KEY(&now[i].id), t);
+			add_name(a, c, now[i].id);
 		}
 		*t = now[i];
 	}
@@ -116,7 +129,7 @@ replay(struct gw_job *j, struct arena *a, const struct versions *v,
 					      "snapshot too old"),
 			    "The cluster's feature level was below %u.",
 			    CL_LEVEL_SNAPSHOTS);
-		add_tables(tables, v->arena, c->catalog);
+		add_tables(tables, a, c);
 		TRY(gw_stmt_breathe(j->stmt, a));
 	}
 	return NULL;
@@ -134,11 +147,12 @@ plan(struct gw_job *j, struct arena *a, struct versions *v, struct gw_copy *c)
 	*c->tables =
 	    (struct gw_raw_table){CL_TABLE_OBJECTS, CL_PLACEMENT_CATALOG};
 	c->n_tables = 1;
+	c->names = map_new(a);
 	TRY(gw_copy_rows(j, a, c, collect, v));
 	if (v->n)
 		qsort(
 		    v->items, v->n, sizeof(const struct cl_object *), by_stamp);
-	add_tables(tables, v->arena, c->catalog);
+	add_tables(tables, a, c);
 	TRY(replay(j, a, v, c, tables));
 	c->n_tables = 0;
 	c->tables = NEW_N(a, struct gw_raw_table, map_count(tables));

@@ -1,14 +1,18 @@
 #include "gateway/backup/job.h"
 
+#include <limits.h>
 #include <stdio.h>
 
 #include "base/conf.h"
 #include "base/log.h"
 #include "base/log_text.h"
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/retry.h"
+#include "gateway/worker/route.h"
 
+#define NO_QUORUM  "Most replicas of a Raft group do not answer."
 #define RENEW_US   1000000u
 #define LOGGED_MAX 300u            /* bytes of a directory or a message */
 #define SILENT_US  (5u * RENEW_US) /* until a writer is taken for dead */
@@ -208,6 +212,24 @@ gw_job_log_error(const struct gw_job *j, const char *event, const struct err *e)
 
 /* ---- stamps ---- */
 
+/* Whether a group of that placement has had no quorum for some seconds. The
+ * statement's error then names one of its tables. */
+static bool
+lacks_quorum(struct gw_job *j, uint32_t placement)
+{
+	const struct cl_catalog *c = gw_catalog_now(j->worker->catalog);
+	const struct cl_placement *p = cl_catalog_placement(c, placement);
+	struct gw_route to = {.placement = placement};
+	size_t at = 0;
+	const struct cl_object *table =
+	    cl_linked(c, CL_LINK_PLACED_TABLES, placement, &at);
+
+	for (; p && to.slot < p->n_slots; to.slot++)
+		if (gw_stmt_away(j->stmt, &to, table ? table->id : 0, UINT_MAX))
+			return true;
+	return false;
+}
+
 /* *out is 0 if an acknowledged commit may be above the stamp of this round. */
 static struct err *
 one_round(struct gw_job *j, struct arena *a, cl_stamp at_least, cl_stamp *out)
@@ -220,6 +242,9 @@ one_round(struct gw_job *j, struct arena *a, cl_stamp at_least, cl_stamp *out)
 	snap->uncapped = !j->status.archive;
 	e = gw_snapshot_take(snap, j->stmt, a, at_least);
 	*out = e || snap->n_uncovered ? 0 : snap->kept.stamp;
+	for (uint32_t i = 0; !e && i < snap->n_uncovered; i++)
+		if (lacks_quorum(j, snap->uncovered[i]))
+			e = gw_stmt_unreached(j->stmt, a, NO_QUORUM);
 	gw_snapshot_unref(snap);
 	return e;
 }
@@ -230,6 +255,7 @@ gw_job_take_stamp(
 {
 	cl_stamp now = gw_clock_now(
 	    gw_peers_clock(j->worker->peers), world_mono_us(j->world));
+	uint64_t deadline_us;
 
 	if (now > at_least)
 		at_least = now;
@@ -237,12 +263,15 @@ gw_job_take_stamp(
 		j->held = at_least;
 		gw_job_publish(j);
 	}
+	gw_stmt_progress(j->stmt);
+	deadline_us = j->stmt->deadline_us;
 	for (unsigned n = 1;; n++) {
 		TRY(one_round(j, a, at_least, out));
 		if (*out)
 			return NULL;
-		TRY(gw_retry(j->stmt, a, n,
-		    "Most replicas of a Raft group do not answer."));
+		/* Each round renews the deadline, even without a quorum. */
+		j->stmt->deadline_us = deadline_us;
+		TRY(gw_retry(j->stmt, a, n, NO_QUORUM));
 	}
 }
 

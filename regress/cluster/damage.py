@@ -6,6 +6,7 @@ import os
 import re
 import shlex
 import shutil
+import tempfile
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
@@ -14,6 +15,7 @@ import psycopg2
 from lib import Cluster, Process, Workload, ask, free_ports, main, program
 from claims import check, claim, equal, wait_for
 from manual_lib import blocks
+from restored import Source
 
 ROWS = 3000
 
@@ -260,6 +262,28 @@ def the_last_copy_is_kept_and_the_manual_gets_it_back():
         equal(c.query("table one union all table two"), [(7,), (7,)])
         wait_for(lambda: metric(port, "damaged") == 0, 10, "the metric falls")
         wait_intact(c, "t")
+
+
+@claim
+def dropping_a_damaged_table_frees_the_archive_and_the_old_member():
+    with tempfile.TemporaryDirectory() as top, Source(
+            3, groups=4, archive=top, archive_interval="200ms") as c:
+        c.wait_voters(3)
+        fill(c, "t", "with (replication = 1)")
+        wait_settled(c)
+        node, old_id = c.nodes[1], ids(c)["skai2"]
+        node.terminate()
+        scribble(path(node, "rows.wt"))
+        node.start()
+        wait_for(lambda: "event=last_copy" in log(node), 60, "the node warns")
+        wait_for(lambda: 'table "t"' in str(c.query("table skaidb.backups")), 60,
+                 "the archive's error names the table")
+        says(str(c.refusal("backup to '%s/b'" % top)), 'table "t" cannot be reached')
+        c.query("drop table t")
+        [now] = c.query("select now()")
+        wait_for(lambda: c.query("select 1 from skaidb.backups where as_of > %s", now),
+                 30, "the archive continues")
+        wait_rebuilt(c, "skai2", old_id)
 
 
 @claim

@@ -196,8 +196,9 @@ remove_other_drafts(
 		if (str_has_prefix(str_c(other), start) &&
 		    strcmp(strrchr(other, '.'), FILESTORE_DRAFT) == 0 &&
 		    strcmp(other, own) != 0)
-			code = dir_remove(s, other);
-		if (code == ENOENT)
+			code = code_of(unlinkat(fd_of(s), other, 0));
+		/* A directory is no draft, but may be a backup. */
+		if (code == ENOENT || code == EISDIR)
 			code = 0;
 	}
 	return code;

@@ -252,6 +252,52 @@ has_base(const struct cl_head *h, uint64_t base)
 	return false;
 }
 
+/* What a base's folder holds. BACKUP may have written into it or below it. */
+struct base_folder {
+	const char *name;
+	const char **files; /* those that are named like an archive's */
+	size_t n;
+	bool has_others, standalone;
+};
+
+static struct err *
+list_base(
+    struct filestore *s, struct arena *a, uint32_t base, struct base_folder *f)
+{
+	struct cl_segment_id id;
+	struct err *e;
+	size_t n;
+
+	*f = (struct base_folder){.name = cl_base_folder(a, base)};
+	e = filestore_list(s, a, f->name, &f->files, &n);
+	if (e)
+		return err_is(e, FILESTORE_MISSING) ? NULL : e;
+	for (size_t i = 0; i < n; i++) {
+		const char *name = f->files[i];
+
+		f->standalone |= strcmp(name, CL_STANDALONE_NAME) == 0;
+		if (cl_segment_name_parse(name, &id.number, &id.term) ||
+		    cl_is_backup_file(name))
+			f->files[f->n++] = name;
+	}
+	f->has_others = f->n < n;
+	return NULL;
+}
+
+static struct err *
+remove_base(struct filestore *s, struct arena *a, uint32_t base)
+{
+	struct base_folder f;
+
+	TRY(list_base(s, a, base, &f));
+	if (!f.has_others)
+		return filestore_remove_folder(s, a, f.name);
+	for (size_t i = 0; i < f.n && !f.standalone; i++)
+		TRY(filestore_remove(
+		    s, a, arena_printf(a, "%s/%s", f.name, f.files[i])));
+	return NULL;
+}
+
 /* Removes the bases up to number `last` that HEAD does not name. Their numbers
  * are never reserved again, so a late removal is harmless. */
 static struct err *
@@ -269,8 +315,7 @@ remove_unnamed(struct cl_archive *ar, struct arena *a, uint32_t last)
 		    (base > last && !mutate("archive_removes_later_bases")) ||
 		    has_base(&ar->head, base))
 			continue;
-		e = filestore_remove_folder(
-		    ar->store, a, cl_base_folder(a, (uint32_t)base));
+		e = remove_base(ar->store, a, (uint32_t)base);
 		first = first ? first : e;
 	}
 	return first;
@@ -281,13 +326,17 @@ static struct err *
 reserve_base(struct cl_archive *ar, struct arena *a)
 {
 	struct cl_head *h = &ar->head;
+	struct base_folder next;
 
 	if (!h->term || mutate("archive_base_name_reused"))
 		h->last_base = cl_archive_state(ar).base;
 	if (h->last_base > cl_archive_state(ar).base)
 		(void)filestore_abort_uploads(
 		    ar->store, a, cl_base_folder(a, h->last_base));
-	h->last_base++;
+	do {
+		h->last_base++;
+		TRY(list_base(ar->store, a, h->last_base, &next));
+	} while (next.standalone);
 	if (h->term)
 		TRY(write_head(ar, a));
 	/* Files that cannot be removed must not stop the archive. */

@@ -37,6 +37,24 @@ cl_backup_new(
 	return b;
 }
 
+/* Whether the path ends like the folder of an archive's base. */
+static bool
+is_named_like_base(const struct filestore *s)
+{
+	const char *at = filestore_path(s);
+
+	while ((at = strstr(at, "base-"))) {
+		size_t digits;
+
+		at += strlen("base-");
+		digits = strspn(at, "0123456789");
+		at += digits;
+		if (digits >= 6 && !at[strspn(at, "/.")])
+			return true;
+	}
+	return false;
+}
+
 struct err *
 cl_backup_begin(struct filestore *s, struct arena *a,
     const struct cl_backup_source *source, struct cl_backup **out)
@@ -53,6 +71,9 @@ cl_backup_begin(struct filestore *s, struct arena *a,
 		    ERR(a, FILESTORE_EXISTS, "directory \"%s\" is not empty",
 			filestore_path(s)),
 		    "Each backup needs a new or empty directory.");
+	if (!e && is_named_like_base(s))
+		e = filestore_replace(s, a, CL_STANDALONE_NAME,
+		    STR("This backup is not part of an archive.\n"));
 	if (e)
 		filestore_unlock(s);
 	else
@@ -192,6 +213,8 @@ remove_files(struct cl_backup *b)
 	if (b->base)
 		(void)filestore_remove(
 		    b->store, b->arena, cl_base_folder(b->arena, b->base));
+	else if (is_named_like_base(b->store))
+		(void)filestore_remove(b->store, b->arena, CL_STANDALONE_NAME);
 }
 
 void

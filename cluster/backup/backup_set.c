@@ -9,13 +9,11 @@
 #include "cluster/backup/survey_int.h"
 #include "cluster/identity.h"
 
-#define NAME        "SCHEDULE"
+#define NAME        CL_SET_NAME
+#define HINTED_MAX  3u /* backups that a hint names */
 #define BACKUPS_MAX 50000u
 #define TIME_MAX_US (UINT64_C(100000000000) * 1000000) /* in the year 5138 */
 #define TIME_LENGTH (sizeof "2026-01-31T120000Z" - 1)
-
-#define HEX4 "[0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
-#define TAG  "." HEX4 HEX4 HEX4 HEX4
 
 /* ---- the file SCHEDULE ---- */
 
@@ -84,13 +82,13 @@ decode(struct cur *c, struct cl_backup_set *s)
 	return cur_done(c) && s->created_us <= TIME_MAX_US;
 }
 
-struct err *
-cl_set_open(struct cl_backup_set *s)
+/* Leaves `cluster` unchanged if there is no such file. */
+static struct err *
+load(struct cl_backup_set *s, uint8_t cluster[16])
 {
 	const struct cl_file f = {s->store, s->arena, NAME};
 	struct cl_small file;
 	struct err *e = cl_small_read(&f, CL_FILE_SCHEDULE, &file);
-	uint8_t cluster[16] = {0};
 
 	s->stored = STR_NONE;
 	s->last.number = s->writer = s->forgotten = s->n = 0;
@@ -100,11 +98,43 @@ cl_set_open(struct cl_backup_set *s)
 	cl_small_cluster(&file.body, cluster);
 	if (!decode(&file.body, s))
 		return cl_file_damaged(&f, "it is malformed");
-	if (memcmp(cluster, s->cluster, sizeof cluster) == 0)
+	return NULL;
+}
+
+struct err *
+cl_set_open(struct cl_backup_set *s)
+{
+	uint8_t cluster[16] = {0};
+
+	TRY(load(s, cluster));
+	if (!s->stored.p || memcmp(cluster, s->cluster, sizeof cluster) == 0)
 		return NULL;
 	return ERR(s->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 	    "\"%s\" holds the scheduled backups of another cluster (%s)",
 	    filestore_path(s->store), cl_cluster_id_text(s->arena, cluster));
+}
+
+struct err *
+cl_set_explain(struct filestore *files, struct err *e)
+{
+	struct cl_backup_set s = {.store = files, .arena = e->arena};
+	struct buf b;
+
+	err_detail(e, "The directory holds the backups of a schedule.");
+	if (load(&s, s.cluster))
+		return err_hint(
+		    e, "Add the folder of one backup to the address.");
+	if (!s.n)
+		return err_hint(e, "None of its backups is complete yet.");
+	buf_init(&b, e->arena);
+	for (uint32_t i = 0; i < s.n && i < HINTED_MAX; i++)
+		buf_printf(&b, "%s\"%s\"", i ? ", " : "",
+		    cl_set_folder(&s, &s.backups[s.n - 1 - i]));
+	if (s.n > HINTED_MAX)
+		buf_printf(&b, " and %u more", s.n - HINTED_MAX);
+	return err_hint(e,
+	    "Add the folder of one backup to the address. Newest first: %s.",
+	    buf_cstr(&b));
 }
 
 /* ---- attempts ---- */
@@ -211,20 +241,6 @@ cl_set_expire(struct cl_backup_set *s, uint64_t before_us, uint32_t keep)
 	return store(s);
 }
 
-static bool
-is_backup_file(const char *name)
-{
-	static const char *const patterns[] = {CL_MANIFEST_NAME,
-	    CL_MANIFEST_NAME FILESTORE_DRAFT, "*" TAG FILESTORE_DRAFT,
-	    "catalog-[0-9][0-9]", "catalog-[0-9][0-9]" TAG, "rows-[0-9][0-9]",
-	    "rows-[0-9][0-9]" TAG};
-
-	for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
-		if (fnmatch(patterns[i], name, 0) == 0)
-			return true;
-	return false;
-}
-
 /* The manifest sorts before the files of rows, so the rest of an interrupted
  * removal does not pass as a backup. */
 static struct err *
@@ -236,7 +252,7 @@ remove_backup(struct filestore *s, struct arena *a, const char *folder)
 
 	TRY(filestore_list(s, a, folder, &names, &n));
 	for (size_t i = 0; i < n; i++)
-		if (is_backup_file(names[i]))
+		if (cl_is_backup_file(names[i]))
 			TRY(filestore_remove(
 			    s, a, arena_printf(a, "%s/%s", folder, names[i])));
 		else

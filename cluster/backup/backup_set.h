@@ -12,6 +12,8 @@
 
 #include "cluster/backup/reader.h"
 
+#define CL_SET_NAME "SCHEDULE"
+
 struct cl_set_attempt {
 	uint64_t number;     /* from 1 */
 	uint64_t started_us; /* Unix time */
@@ -36,6 +38,9 @@ struct cl_backup_set {
  * case that there is no such file yet, `id` and `created_us`. 55000: the set
  * belongs to another cluster. */
 struct err *cl_set_open(struct cl_backup_set *s);
+/* Adds the newest backups to the error of a reader that was given the address
+ * of a whole set. */
+struct err *cl_set_explain(struct filestore *files, struct err *e);
 const char *cl_set_folder(
     const struct cl_backup_set *s, const struct cl_set_attempt *at);
 /* Starts an attempt, which becomes s->last, and so fences the previous one. */

@@ -1,4 +1,5 @@
 /* Names, headers and trailers, and the small files: manifests and HEAD. */
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <xxhash.h>
 
@@ -38,6 +39,23 @@ cl_rows_name(struct arena *a, uint32_t base, enum cl_file_kind kind,
 	    arena_printf(a, "%s-%02u%s",
 		kind == CL_FILE_CATALOG ? "catalog" : "rows", stream,
 		tag ? arena_printf(a, ".%016" PRIx64, tag) : ""));
+}
+
+#define HEX4 "[0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
+#define TAG  "." HEX4 HEX4 HEX4 HEX4
+
+bool
+cl_is_backup_file(const char *name)
+{
+	static const char *const patterns[] = {CL_MANIFEST_NAME,
+	    CL_MANIFEST_NAME FILESTORE_DRAFT, "*" TAG FILESTORE_DRAFT,
+	    "catalog-[0-9][0-9]", "catalog-[0-9][0-9]" TAG, "rows-[0-9][0-9]",
+	    "rows-[0-9][0-9]" TAG};
+
+	for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
+		if (fnmatch(patterns[i], name, 0) == 0)
+			return true;
+	return false;
 }
 
 const char *

@@ -75,6 +75,12 @@ struct cl_head {
 /* ---- names ---- */
 
 const char *cl_base_folder(struct arena *a, uint32_t base);
+/* A file in a plain backup whose folder is named like a base. An archive around
+ * the folder neither uses nor removes it. */
+#define CL_STANDALONE_NAME "STANDALONE"
+/* Whether a name without its folder is that of a manifest, a file of rows or a
+ * draft. */
+bool cl_is_backup_file(const char *name);
 const char *cl_manifest_name(struct arena *a, uint32_t base);
 /* A tag or a term of 0 is left out of the name. */
 const char *cl_rows_name(struct arena *a, uint32_t base, enum cl_file_kind kind,

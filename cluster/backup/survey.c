@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "cluster/backup/backup_set.h"
 #include "cluster/backup/blocks_int.h"
 #include "cluster/backup/survey_int.h"
 #include "cluster/identity.h"
@@ -47,6 +48,9 @@ cl_survey_chains(struct filestore *s, struct arena *a, struct cl_head *h)
 				  filestore_path(s));
 	}
 	e = cl_manifest_read(s, a, 0, &m);
+	if (e && err_is(e, FILESTORE_MISSING) &&
+	    has_name(names, n, CL_SET_NAME))
+		return cl_set_explain(s, e);
 	if (e && err_is(e, FILESTORE_MISSING))
 		return err_hint(
 		    err_detail(e, "The directory holds neither a finished "

@@ -711,6 +711,9 @@ retention_keeps_the_newest_whole_backups(void)
 	begin();
 	for (uint64_t us = 1; us <= 6; us++)
 		OK(cl_set_commit(attempted(us)));
+	CHECK(strstr(verify()->hint, FOLDER(4) "\" and 3 more") != NULL);
+	CHECK(strstr(restore(CL_CUT_LATEST)->hint, "first: \"" FOLDER(6)) !=
+	      NULL);
 	CHECK_STR(after_expiry(99, 7), "123456E");
 	CHECK_STR(after_expiry(2, 1), "23456E");
 	CHECK_STR(after_expiry(99, 4), "3456E");

@@ -388,6 +388,37 @@ def two_backups_to_one_address_do_not_mix():
             one_of_two_backups_wins(store)
 
 
+def spares_backups_below_it(store):
+    def expired_twice():
+        cluster.write()
+        cluster.wait_archived()
+        return "base=5 " in open(cluster.gateways[0].log).read()
+
+    addresses = [store.url("archive/" + name) for name in (
+        "monday", "base-000002", "base-000001/kept", "base-20260131/", "HEAD.1.new")]
+    with Gateways(store, *archive(store), gateways=1) as cluster:
+        cluster.wait_states("archive", "archiving")
+        for address in addresses:
+            cluster.query("backup to %s", (address,))
+        cluster.gateways[0].terminate()
+        cluster.gateways[0].start("--archive-retention=1s")
+        cluster.wait_works()
+        wait_for(expired_twice, 90, "new bases replace the first ones")
+        cluster.gateways[0].terminate()
+        log = open(cluster.gateways[0].log).read()
+        check("event=failed" not in log, log)
+        for address in addresses:
+            check(re.search("kind: +backup", cluster.verify(address)), address)
+        check(re.search("bases: +[12]\n", cluster.verify(store.url("archive"))))
+
+
+@claim
+def the_archiver_spares_backups_below_the_archive():
+    for kind in Directory, MockS3:
+        with kind() as store:
+            spares_backups_below_it(store)
+
+
 @claim
 def gateways_share_an_encrypted_store():
     with MockS3() as s3, tempfile.NamedTemporaryFile("w") as key:

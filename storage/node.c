@@ -213,6 +213,24 @@ has_to_found(struct st_node *n)
 	       !(g && g->incomplete);
 }
 
+/* A refusal stops only a node that serves, so the start must check for one
+ * after its last wait. */
+static struct err *
+check_refusal(struct st_node *n, struct arena *a)
+{
+	if (n->outdated)
+		return err_hint(
+		    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			"the cluster refuses this node: %s", n->outdated),
+		    strstr(n->outdated, ST_LIFE_REPLACED)
+			? "Rename this data directory, and let the node join "
+			  "the recovered cluster with an empty one."
+			: "Restore the node's latest data directory, or let it "
+			  "join "
+			  "as a new node with an empty directory.");
+	return NULL;
+}
+
 /* What was decided while it was down comes before it serves. */
 static struct err *
 first_catalog(struct st_node *n, struct arena *a)
@@ -233,17 +251,7 @@ first_catalog(struct st_node *n, struct arena *a)
 	while (!n->catalog.followed && n->state == ST_NODE_STARTING &&
 	       !n->outdated && !n->witness)
 		cond_wait(&n->catalog.changed, WORLD_FOREVER);
-	if (n->outdated)
-		return err_hint(
-		    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			"the cluster refuses this node: %s", n->outdated),
-		    strstr(n->outdated, ST_LIFE_REPLACED)
-			? "Rename this data directory, and let the node join "
-			  "the recovered cluster with an empty one."
-			: "Restore the node's latest data directory, or let it "
-			  "join "
-			  "as a new node with an empty directory.");
-	return NULL;
+	return check_refusal(n, a);
 }
 
 /* What it would not understand may be there, or come at any time. */
@@ -287,7 +295,7 @@ start(struct st_node *n, struct arena *a)
 	TRY(st_witness_check(n, a));
 	TRY(check_level(n, a));
 	st_barriers_recover(n);
-	return NULL;
+	return check_refusal(n, a);
 }
 
 /* The catalog gets other voters as members come and go; one at a time. */
@@ -347,6 +355,7 @@ start_fiber(void *arg)
 	if (e)
 		fail(n, e);
 	if (n->state == ST_NODE_STARTING) {
+		ASSERT(!n->outdated);
 		st_node_move(n, ST_NODE_SERVING);
 		st_sweep_start(n);
 		st_resync_start(n);

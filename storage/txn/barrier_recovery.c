@@ -65,8 +65,8 @@ fetch(struct recovery *r, struct arena *a)
 	struct st_node *n = r->node;
 	uint64_t until = world_mono_us(n->world) + CL_LOCK_LEASE_US;
 
-	for (unsigned tries = 1;
-	     n->state <= ST_NODE_SERVING && world_mono_us(n->world) < until;
+	for (unsigned tries = 1; n->state <= ST_NODE_SERVING && !n->outdated &&
+				 world_mono_us(n->world) < until;
 	     tries++) {
 		uint32_t member = r->leader ? r->leader : next_voter(r);
 		const struct cl_barriers *in = ask(n, a, member);

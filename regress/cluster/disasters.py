@@ -171,6 +171,7 @@ class Run:
                     point = points.pop(0)
                     self.checksums[point] = self.cluster.query(
                         CHECKSUMS + " as of system time %s", (timestamp(point),))
+            self.check_archive()
 
     # ---- checks ----
 
@@ -189,15 +190,17 @@ class Run:
             "select from skaidb.backups where kind = 'archive' and as_of > %s",
             (timestamp(moment),))
 
+    def check_archive(self):
+        now = time.time()
+        wait_for(lambda: self.archive_reaches(now), 60, "the archive catches up")
+        equal([x for g in self.cluster.gateways for x in self.cluster.log_lines(g.log)
+               if "event=gap" in x or "event=times_not_restorable" in x], [])
+
     def check_restores(self, archive):
-        wait_for(lambda: self.archive_reaches(max(self.checksums)), 60,
-                 "the archive has the last point")
         for point, checksums in self.checksums.items():
             with Restored(archive, "--until=" + timestamp(point), seconds=300) as r:
                 equal(r.query(CHECKSUMS), checksums, timestamp(point))
                 verify(r.query, self.clients, point)
-        equal([x for g in self.cluster.gateways for x in self.cluster.log_lines(g.log)
-               if "event=gap" in x or "event=times_not_restorable" in x], [])
 
     def check(self, archive):
         errors = {}
@@ -221,7 +224,6 @@ def a_cluster_in_three_zones_survives_every_fault():
     with tempfile.TemporaryDirectory(prefix="skaidb-archive.") as archive:
         os.environ["SKAIDB_ARCHIVE"] = archive
         with NetCluster(zones=ZONES, nodes=6, gateways=3, groups=8) as cluster:
-            del os.environ["SKAIDB_ARCHIVE"]
             cluster.query(SCHEMA)
             run = Run(cluster, seed)
             for c in run.clients:
@@ -235,6 +237,7 @@ def a_cluster_in_three_zones_survives_every_fault():
                     c.over = True
             wait_for(lambda: not any(c.is_alive() for c in run.clients), 60,
                      "the clients stop")
+            del os.environ["SKAIDB_ARCHIVE"]  # not for the restored servers
             run.check(archive)
 
 

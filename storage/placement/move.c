@@ -78,6 +78,15 @@ without(const struct st_members *m, uint32_t member)
 }
 
 static bool
+overlap(const struct st_members *x, const struct st_members *y)
+{
+	for (uint32_t i = 0; i < x->n; i++)
+		if (st_members_has(y, x->ids[i]))
+			return true;
+	return false;
+}
+
+static bool
 is_reachable(const struct st_group *g, uint32_t member)
 {
 	return member == g->node->id.member || st_link_alive(g->node, member);
@@ -332,7 +341,10 @@ next_of(const struct st_group *g, const struct st_members *want)
 	uint32_t extra = next_to_go(g, &now, want);
 	uint32_t missing = first_without(g, want, &now), leader;
 
-	if (missing && (!extra || now.n <= want->n)) {
+	/* The leader can leave only when a target is there to succeed it. */
+	if (missing &&
+	    (!extra || now.n <= want->n ||
+		(extra == g->node->id.member && !overlap(&now, want)))) {
 		uint32_t comes = next_to_come(g, &now, &there);
 
 		if (!comes && comes_unready(g, missing))

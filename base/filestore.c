@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/filestore_backend.h"
 #include "base/filestore_crypt.h"
-#include "base/filestore_int.h"
 
 #define DESCRIBED (-1)
 

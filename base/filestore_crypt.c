@@ -9,7 +9,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/filestore_int.h"
+#include "base/filestore_backend.h"
 
 #define FORMAT 1u
 #define KEY    32u

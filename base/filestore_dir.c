@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/filestore_int.h"
+#include "base/filestore_backend.h"
 
 #define DIRECTORY     (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
 #define SWAP_ATTEMPTS 8

@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "base/buf.h"
-#include "base/filestore_int.h"
+#include "base/filestore_backend.h"
 
 struct stored {
 	struct arena *arena;

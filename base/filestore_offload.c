@@ -2,7 +2,7 @@
 #include <stdatomic.h>
 
 #include "base/fiber.h"
-#include "base/filestore_int.h"
+#include "base/filestore_backend.h"
 #include "base/real_int.h"
 
 struct call {

@@ -1,10 +1,10 @@
 /* The parts of the file store on S3. Functions that return an int follow the
- * convention of filestore_int.h. Real world only. */
+ * convention of filestore_backend.h. Real world only. */
 #ifndef BASE_FILESTORE_S3_H
 #define BASE_FILESTORE_S3_H
 
 #include "base/buf.h"
-#include "base/filestore_int.h"
+#include "base/filestore_backend.h"
 
 /* No message may contain one of these texts. */
 struct s3_conf {

@@ -2,9 +2,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/filestore_backend.h"
 #include "base/filestore_conf.h"
 #include "base/filestore_crypt.h"
-#include "base/filestore_int.h"
 #include "base/world_real.h"
 #include "regress/lib/cu.h"
 

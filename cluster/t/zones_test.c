@@ -307,7 +307,8 @@ voters_are_the_most_that_survive_a_zone_and_do_not_flap(void)
 		struct cluster x = random_cluster();
 
 		for (int step = 0; step < 10; step++) {
-			x.down = (unsigned)(vec_u64() & vec_u64());
+			x.down = (unsigned)vec_u64();
+			x.down &= (unsigned)vec_u64();
 			converge(&x);
 			x.down = 0;
 			converge(&x);

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "base/buf.h"
-#include "base/filestore_int.h"
+#include "base/filestore_backend.h"
 
 #define SCHEME     "s3://"
 #define LATENCY_US 30000u

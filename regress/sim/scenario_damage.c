@@ -3,7 +3,7 @@
  * CLUSTER finds it, or two nodes are damaged at about the same time. */
 #include "regress/sim/damaged_disk.h"
 #include "regress/sim/scenarios.h"
-#include "storage/runtime/node_int.h"
+#include "storage/raft/group.h"
 
 #define SECOND     1000000ull
 #define REBUILD_US (180 * SECOND)

@@ -10,7 +10,7 @@
 #include "regress/sim/accounts.h"
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
-#include "storage/recover/recover_int.h"
+#include "storage/recover/state.h"
 
 #define SECOND    1000000ull
 #define ITEMS_MAX 4096u

@@ -1,17 +1,24 @@
 /* A write is prepared before a migration renames its table, and commits while
  * the migration copies the rows. */
+#include "cluster/msg.h"
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
+
+/* Heartbeats pass, or the coordinator would give the participant up. */
+static bool
+is_vote(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->from == SCRIPT_FAST && f->to < SCRIPT_NODES &&
+	       f->kind == CL_MSG_PROPOSED;
+}
 
 static void
 play(struct script *s)
 {
 	struct script_session *writer = script_session(s),
 			      *migration = script_session(s);
-	uint32_t coordinator = script_leader(s);
 
-	if (s->abandoned)
-		return;
 	/* This commit connects the coordinator to the participant. */
 	script_run(s, writer, "UPDATE three SET v = 0; UPDATE fast SET v = 0");
 	/* Row locks would make the migration wait. */
@@ -19,8 +26,7 @@ play(struct script *s)
 	    "BEGIN ATOMIC; UPDATE three SET v = 1 WHERE k = 1; "
 	    "UPDATE fast SET v = 1 WHERE k = 1");
 	/* The coordinator cannot decide without the participant's vote. */
-	s->held.from = SCRIPT_FAST;
-	s->held.to[coordinator] = true;
+	s->held.when = is_vote;
 	script_send(s, writer, "COMMIT");
 	client_sleep(s->client, 30 * SCRIPT_MS);
 	/* With two tables, the snapshot is fixed before the write commits. */
@@ -28,7 +34,7 @@ play(struct script *s)
 	    "BEGIN; ALTER TABLE fast RENAME TO old; "
 	    "INSERT INTO one SELECT k + 1, (SELECT v FROM old) FROM one");
 	client_sleep(s->client, 700 * SCRIPT_MS);
-	s->held.to[coordinator] = false;
+	s->held.when = NULL;
 	script_await(s, writer);
 	script_await(s, migration);
 	script_expect(s,

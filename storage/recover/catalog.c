@@ -1,8 +1,8 @@
 /* Chooses the newest catalog of the survivors. Objects refer to each other, so
  * it has a single source, unlike the rows of tables. */
 #include "cluster/row.h"
-#include "storage/recover/recover_int.h"
 #include "storage/recover/saved_catalog.h"
+#include "storage/recover/state.h"
 
 #define OBJECTS_FROM STR("\0\0\0\1")
 #define OBJECTS_END  STR("\0\0\0\2")

@@ -3,7 +3,7 @@
 #define STORAGE_RECOVER_CHECK_H
 
 #include "expr/table.h"
-#include "storage/recover/recover_int.h"
+#include "storage/recover/state.h"
 
 struct st_rc_check {
 	struct st_recovery *recovery;

@@ -3,7 +3,7 @@
  * slot: the merge then keeps every row, and the report promises nothing. */
 #include "base/mutate.h"
 #include "storage/placement/handover.h"
-#include "storage/recover/recover_int.h"
+#include "storage/recover/state.h"
 #include "storage/rows/books.h"
 
 #define SLOT_ROWS_MAX (INT64_C(1) << 44) /* so that sums do not overflow */

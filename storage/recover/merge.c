@@ -4,7 +4,7 @@
 
 #include "base/mutate.h"
 #include "cluster/row.h"
-#include "storage/recover/recover_int.h"
+#include "storage/recover/state.h"
 
 #define ROWS_FROM STR("\0\0\0\3") /* after the catalog's tables */
 #define ROWS_END  STR("\xff")

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
-#include "storage/recover/recover_int.h"
+#include "storage/recover/state.h"
 #include "storage/rows/slice.h"
 #include "storage/state/txns_load.h"
 

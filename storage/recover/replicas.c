@@ -1,6 +1,6 @@
 /* The survivors' Raft groups: their applied states and their log tails. */
 #include "base/mutate.h"
-#include "storage/recover/recover_int.h"
+#include "storage/recover/state.h"
 #include "storage/state/logrun.h"
 
 struct err *

@@ -5,7 +5,7 @@
 
 #include "cluster/identity.h"
 #include "storage/member/restore_catalog.h"
-#include "storage/recover/recover_int.h"
+#include "storage/recover/state.h"
 
 static const char *
 alias_of(const struct st_recovery *r, uint32_t member)

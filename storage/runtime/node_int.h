@@ -117,7 +117,7 @@ struct st_node {
 	bool closed; /* a stop has closed the engine */
 	struct st_identity id;
 	struct str predecessor; /* the cluster that this one replaces, if any */
-	bool waits; /* for an invitation: nothing else is served */
+	bool waits;             /* for an invitation: nothing else is served */
 	struct st_invitation *invitation; /* under way */
 	bool introduced; /* the identity of this very process is on disk */
 	uint8_t life[ST_LIFE]; /* of this process */

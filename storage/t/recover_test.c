@@ -1,7 +1,7 @@
 /* Which log tails and outcomes a recovery takes from two survivors. */
 #include "regress/lib/cu.h"
-#include "storage/recover/recover_int.h"
 #include "storage/recover/saved_catalog.h"
+#include "storage/recover/state.h"
 #include "storage/t/rig.h"
 
 static const struct st_gid coordinator = {1, 0, 1}, participant = {1, 1, 1};

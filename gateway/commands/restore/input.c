@@ -7,7 +7,6 @@
 #include "expr/large.h"
 #include "expr/series/layout.h"
 #include "gateway/worker/worker.h"
-#include "sql/exec/exec_int.h"
 
 #define PAGE_BYTES  (1u << 20) /* read between two checks for a cancel */
 #define FILTER_BITS (1u << 23)
@@ -50,13 +49,7 @@ gw_input_malformed(struct arena *a, const struct cl_table *t)
 struct sql_sorter *
 gw_input_sorter(struct gw_portal *p, struct arena *a)
 {
-	struct sql_exec *x = NEW(a, struct sql_exec);
-
-	*x = (struct sql_exec){.arena = a,
-	    .work = arena_new(a, "restore sort"),
-	    .env = &p->env,
-	    .src = gw_source_new(a, &p->stmt)};
-	return sql_sorter_new(x, 1, 0);
+	return sql_sorter_standalone(a, &p->env, gw_source_new(a, &p->stmt), 1);
 }
 
 static const struct cl_table *

@@ -27,7 +27,9 @@ function status(b) {
 
 /** @param {Backup[]} backups */
 export function backupList(backups) {
-  if (backups.length === 0) return empty('No backup has run in the last 24 hours, and no gateway has an archive or a schedule.');
+  if (backups.length === 0) {
+    return empty('No backup has run in the last 24 hours, and no gateway has an archive or a schedule.');
+  }
   return table('Backups', [
     { title: 'Kind', cell: (b) => [b.kind, note(b.schedule && `${b.schedule} (UTC)`)] },
     { title: 'Directory', look: 'wrap', cell: (b) => [h('code', {}, b.directory), note(`gateway ${b.gateway}`)] },

@@ -367,6 +367,17 @@ sql_sorter_new(struct sql_exec *x, uint32_t width, uint64_t top)
 	return s;
 }
 
+struct sql_sorter *
+sql_sorter_standalone(struct arena *a, const struct sql_env *env,
+    struct sql_source *src, uint32_t width)
+{
+	struct sql_exec *x = NEW(a, struct sql_exec);
+
+	*x = (struct sql_exec){
+	    .arena = a, .work = arena_new(a, "sort"), .env = env, .src = src};
+	return sql_sorter_new(x, width, 0);
+}
+
 void
 sql_sorter_free(struct sql_sorter *s)
 {

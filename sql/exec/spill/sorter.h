@@ -17,6 +17,9 @@ struct err *sql_sort_key_put(struct buf *b, const struct sql_sort_key *keys,
  * reads at most that many rows, and the sorter may discard the others. */
 struct sql_sorter *sql_sorter_new(
     struct sql_exec *x, uint32_t width, uint64_t top);
+/* The same outside a plan, in `a`. `src` provides the temporary files. */
+struct sql_sorter *sql_sorter_standalone(struct arena *a,
+    const struct sql_env *env, struct sql_source *src, uint32_t width);
 /* s may be NULL. */
 void sql_sorter_free(struct sql_sorter *s);
 /* Empties the sorter for new input. */

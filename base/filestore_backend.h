@@ -1,8 +1,8 @@
 /* What an implementation of filestore.h provides. Each operation returns 0, an
  * errno value or the result of filestore_fail, and filestore.c turns that into
  * a message. */
-#ifndef BASE_FILESTORE_INT_H
-#define BASE_FILESTORE_INT_H
+#ifndef BASE_FILESTORE_BACKEND_H
+#define BASE_FILESTORE_BACKEND_H
 
 #include "base/filestore.h"
 

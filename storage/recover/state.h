@@ -1,6 +1,6 @@
 /* What the files of a recovery share. */
-#ifndef STORAGE_RECOVER_RECOVER_INT_H
-#define STORAGE_RECOVER_RECOVER_INT_H
+#ifndef STORAGE_RECOVER_STATE_H
+#define STORAGE_RECOVER_STATE_H
 
 #include "storage/raft/apply.h"
 #include "storage/recover/recover.h"

@@ -226,6 +226,37 @@ restart_before_grant(struct script *s)
 	expect_blocked(s, "UPDATE fast SET v = 1 WHERE k = 1");
 }
 
+/* A node that the holder's gateway could not reach has no barrier until the
+ * next renewal. COMMIT must notice a write that has passed. */
+static void
+unreached_node(struct script *s)
+{
+	struct script_session *holder = at_first_gateway(s),
+			      *writer = script_session(s);
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (scenario_lock_manager(s->fleet) == &s->fleet->nodes[SCRIPT_FAST])
+		return;
+	script_run(s, writer, "SET lock_timeout = 50");
+	sim_net_block(s->fleet->gateways[0].host,
+	    s->fleet->nodes[SCRIPT_FAST].host, true);
+	/* An old connection would deliver the request late. */
+	fleet_crash_node(&s->fleet->nodes[SCRIPT_FAST], false, SECOND);
+	client_sleep(s->client, 8 * SECOND);
+	script_run(s, holder, "BEGIN; LOCK fast IN SHARE MODE");
+	sim_net_heal(s->fleet->sim);
+	if (!script_run(
+		s, holder, "UPDATE one SET v = (SELECT v + 1 FROM fast)") ||
+	    !client_query(
+		&writer->client, &r, &started, "UPDATE fast SET v = 5") ||
+	    r.status != SIM_PG_OK)
+		return;
+	if (client_query(&holder->client, &r, &started, "COMMIT") &&
+	    r.status == SIM_PG_OK)
+		run_fail(s->client->run, "%s: COMMIT missed a write", s->name);
+}
+
 static const struct {
 	const char *name;
 	void (*play)(struct script *s);
@@ -235,6 +266,7 @@ static const struct {
     {"the manager and a gateway die", manager_and_gateway},
     {"a row lock of a dead gateway", row_lock_of_dead_gateway},
     {"a commit of a dead gateway", commit_of_dead_gateway},
+    {"a node is unreachable during LOCK", unreached_node},
     {"a node restarts under a table lock", restarted_node},
     {"a node restarts before the grant", restart_before_grant},
 };

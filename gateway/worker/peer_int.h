@@ -47,7 +47,8 @@ struct gw_link {
 	uint64_t heard_us;     /* last frame, or when waiting began; by
 				* world_watch_us */
 	uint64_t timed_request,
-	    timed_us; /* the latest short one, and when it was sent */
+	    timed_us;   /* the latest short one, and when it was sent */
+	bool suspected; /* it must answer a PING, even without requests */
 	uint32_t inflight;
 	uint32_t n_waiting;
 	struct list sent[GW_LINK_BUCKETS]; /* by request id */

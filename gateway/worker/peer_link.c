@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "cluster/identity.h"
 
 static const struct net_events link_events;
@@ -91,7 +92,8 @@ void
 gw_link_watch(struct gw_link *l)
 {
 	ASSERT(l->state == GW_LINK_UP);
-	link_expect(l, l->peer->all->conf.ping_us);
+	if (!l->suspected)
+		link_expect(l, l->peer->all->conf.ping_us);
 }
 
 static void
@@ -103,6 +105,32 @@ link_ping(struct gw_link *l)
 	gw_link_send(l, CL_MSG_PING, l->ping_request, &ping);
 }
 
+static void
+link_suspect(struct gw_link *l)
+{
+	if (l->state != GW_LINK_UP) {
+		gw_link_want(l);
+	} else if (!l->inflight && !l->suspected) {
+		gw_link_watch(l);
+		l->suspected = true;
+		link_ping(l);
+	}
+}
+
+/* Links fall silent together, as when a zone is lost. Testing all of them at
+ * once spares a statement one timeout for each. */
+static void
+suspect_all(struct gw_peers *all)
+{
+	size_t at = 0;
+	void *v;
+
+	while (map_next(all->by_addr, &at, NULL, &v))
+		for (struct gw_peer *p = v; p; p = p->next)
+			for (int i = 0; i < GW_LANES && p->expect; i++)
+				link_suspect(&p->links[i]);
+}
+
 /* Requests wait and nothing was heard for a while: ask; then give up. */
 static void
 link_check_silence(struct gw_link *l)
@@ -110,10 +138,12 @@ link_check_silence(struct gw_link *l)
 	const struct gw_peer_conf *c = &l->peer->all->conf;
 	uint64_t silent = world_watch_us(l->peer->all->world) - l->heard_us;
 
-	if (!l->inflight)
+	if (!l->inflight && !l->suspected)
 		return;
 	if (silent >= c->silence_us) {
 		metric_inc(M_GW_LINKS_SILENT);
+		if (!l->suspected && !mutate("silence_found_in_turn"))
+			suspect_all(l->peer->all);
 		gw_link_break(l, "accepts requests but does not answer");
 		return;
 	}
@@ -161,6 +191,7 @@ link_down(struct gw_link *l, enum gw_link_state to, const char *why)
 	(void)snprintf(l->why, sizeof l->why, "%s", why);
 	l->conn = NULL;
 	l->ping_request = 0;
+	l->suspected = false;
 	timer_clear(w, &l->timer);
 	link_move(l, to);
 	if (conn)
@@ -427,6 +458,7 @@ link_note(struct gw_link *l, const struct cl_frame *f)
 	struct gw_peers *all = l->peer->all;
 
 	l->heard_us = world_watch_us(all->world);
+	l->suspected = false;
 	l->peer->latency.overdue = false;
 	if (f->request == l->timed_request)
 		gw_latency_note(

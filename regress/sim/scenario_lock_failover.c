@@ -257,6 +257,25 @@ unreached_node(struct script *s)
 		run_fail(s->client->run, "%s: COMMIT missed a write", s->name);
 }
 
+/* LOCK TABLE asks every node. The gateway meets one dead node first, and must
+ * not wait for the other one later. */
+static void
+two_nodes(struct script *s)
+{
+	struct script_session *x = script_session(s);
+	uint32_t first = script_leader(s);
+	uint64_t began;
+
+	script_run(s, x, "BEGIN; LOCK three; ROLLBACK");
+	fleet_crash_node(&s->fleet->nodes[first], true, 10 * SECOND);
+	fleet_crash_node(&s->fleet->nodes[SCRIPT_FAST], true, 10 * SECOND);
+	script_run(s, x, "UPDATE three SET v = 1 WHERE k = 1");
+	client_sleep(s->client, 2 * SECOND);
+	began = now(s);
+	script_run(s, x, "BEGIN; LOCK three");
+	expect_by(s, began, 1);
+}
+
 static const struct {
 	const char *name;
 	void (*play)(struct script *s);
@@ -267,6 +286,7 @@ static const struct {
     {"a row lock of a dead gateway", row_lock_of_dead_gateway},
     {"a commit of a dead gateway", commit_of_dead_gateway},
     {"a node is unreachable during LOCK", unreached_node},
+    {"two nodes lose power", two_nodes},
     {"a node restarts under a table lock", restarted_node},
     {"a node restarts before the grant", restart_before_grant},
 };

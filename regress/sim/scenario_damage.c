@@ -117,6 +117,25 @@ damage_the_last_copy(struct client *c)
 		client_sleep(c, SECOND / 4);
 }
 
+/* A group may need both a node's old files and its successor. An operator runs
+ * the two side by side, but a simulated host has one process. So the turn
+ * passes to the other damaged node, whose old files serve as well. */
+static struct fleet_node *
+pass_turn(struct fleet_node *n)
+{
+	struct fleet *f = n->fleet;
+
+	if (n->damage->boot_predecessor || n->damage->condemned)
+		return n;
+	for (struct fleet_node *x = f->nodes; x < f->nodes + f->conf.nodes; x++)
+		if (x != n && x->damage->other && !x->damage->alternates) {
+			n->damage->alternates = false;
+			x->damage->alternates = true;
+			return x;
+		}
+	return n;
+}
+
 /* The operator's part if groups have lost their quorum: the node runs on its
  * old files for a while, until the other one is rebuilt. */
 static void
@@ -128,10 +147,11 @@ alternate_ev(void *arg)
 
 	d->boot_predecessor = d->other && !d->boot_predecessor;
 	d->alternates = d->other || d->condemned;
-	if (!d->alternates)
-		return;
-	fleet_crash_node(n, false, SECOND);
-	sim_at(s, sim_now(s) + TURN_US, alternate_ev, n);
+	if (d->alternates)
+		fleet_crash_node(n, false, SECOND);
+	n = pass_turn(n);
+	if (n->damage->alternates)
+		sim_at(s, sim_now(s) + TURN_US, alternate_ev, n);
 }
 
 static void

@@ -11,6 +11,7 @@
 	    CHAOS_GATEWAY_CLOCK | CHAOS_WILD_DRIFT)
 
 extern const struct scenario scenario_advisory;
+extern const struct scenario scenario_own_duplicate;
 extern const struct scenario scenario_lock_failover;
 extern const struct scenario scenario_atomic;
 extern const struct scenario scenario_atomic_move;

@@ -38,6 +38,7 @@ struct lane {
 };
 
 struct restore {
+	struct arena *scratch; /* a root, for the job of write_records */
 	struct world *world;
 	struct arena *arena;
 	struct engine *engine; /* NULL: closed */
@@ -391,11 +392,11 @@ static struct err *
 write_records(struct restore *r, void (*job)(struct kv *kv, void *arg),
     const struct cl_placement *p, const struct cl_index *index)
 {
-	struct records j = {r, arena_new(NULL, "records"), p, index};
+	struct records j = {r, r->scratch, p, index};
 	enum engine_result result =
 	    engine_run(r->engine, ST_LANE_META, ENGINE_WRITE, job, &j);
 
-	arena_free(j.arena);
+	arena_reset(j.arena);
 	return result == ENGINE_OK ? NULL : disk_full(r);
 }
 
@@ -499,6 +500,8 @@ new_restore(struct world *w, struct arena *a, const struct st_conf *conf,
 		arena_cleanup(a, free_root_ev, b->arena);
 		buf_init(&b->rows, b->arena);
 	}
+	r->scratch = arena_new(NULL, "records");
+	arena_cleanup(a, free_root_ev, r->scratch);
 	return r;
 }
 

@@ -35,6 +35,17 @@ fine(struct wt_kv *kv, const char *what, int r)
 	return false;
 }
 
+static void
+count_written(struct wt_kv *kv, size_t bytes)
+{
+	enum { REPORT_BYTES = 256 << 10 };
+	uint64_t before = kv->churn.written;
+
+	kv->churn.written += bytes;
+	if (kv->churn.written / REPORT_BYTES != before / REPORT_BYTES)
+		st_space_writing(kv->store->space);
+}
+
 static struct wt_kv *
 wt_kv(struct kv *kv)
 {
@@ -127,7 +138,7 @@ op_put(struct kv *base, enum kv_file f, struct str key, struct str val)
 	else
 		set_key(c, key);
 	set_value(c, val);
-	kv->churn.written += key.len + val.len;
+	count_written(kv, key.len + val.len);
 	if (base->only_new)
 		insert_new(kv, c);
 	else
@@ -144,7 +155,7 @@ op_del(struct kv *base, enum kv_file f, struct str key)
 	if (base->failed)
 		return;
 	set_key(c, key);
-	kv->churn.written += key.len + DELETED_BYTES;
+	count_written(kv, key.len + DELETED_BYTES);
 	r = c->remove(c);
 	if (r != WT_NOTFOUND)
 		fine(kv, "remove", r);

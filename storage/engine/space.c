@@ -50,7 +50,7 @@ struct st_space {
 	uint64_t began_us; /* of the thread */
 	_Atomic uint64_t written, dropped;
 	_Atomic uint64_t bulk; /* written since the last repacking */
-	_Atomic bool trimmed;
+	_Atomic bool trimmed, uncommitted;
 	bool reclaimed;
 	uint64_t next_us;
 	uint64_t compact_until_us;
@@ -242,7 +242,8 @@ reclaim_step(struct st_space *s)
 	const struct st_churn churn = {
 	    .written = atomic_exchange(&s->written, 0),
 	    .dropped = atomic_exchange(&s->dropped, 0),
-	    .trimmed = atomic_exchange(&s->trimmed, false)};
+	    .trimmed = atomic_exchange(&s->trimmed, false),
+	    .uncommitted = atomic_exchange(&s->uncommitted, false)};
 
 	st_tidy_note(&s->tidy, now, &churn);
 	if (s->thread && atomic_exchange(&s->done, false))
@@ -396,6 +397,12 @@ st_space_note(struct st_space *s, const struct st_churn *c)
 		atomic_fetch_add(&s->dropped, c->dropped);
 	if (c->trimmed)
 		atomic_store(&s->trimmed, true);
+}
+
+void
+st_space_writing(struct st_space *s)
+{
+	atomic_store(&s->uncommitted, true);
 }
 
 bool

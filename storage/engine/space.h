@@ -59,6 +59,9 @@ uint64_t st_space_headroom(const struct st_space *s);
 /* Any thread: a transaction that deleted rows or index entries has committed.
  */
 void st_space_freed(struct st_space *s);
+/* Any thread: a large transaction is writing. The node is then not quiet, and a
+ * compaction's checkpoints could make the engine roll that transaction back. */
+void st_space_writing(struct st_space *s);
 /* Any thread: a transaction has committed. */
 void st_space_note(struct st_space *s, const struct st_churn *c);
 /* Any thread: true if a compaction is to end early, because st_space_stop waits

@@ -19,7 +19,7 @@ st_tidy_note(struct st_tidy *t, uint64_t now_us, const struct st_churn *c)
 	if (c->dropped)
 		t->dropped_us = now_us;
 	t->quiet_written += c->written + c->dropped;
-	if (t->quiet_written > QUIET_BYTES) {
+	if (t->quiet_written > QUIET_BYTES || c->uncommitted) {
 		t->quiet_written = 0;
 		t->quiet_from_us = now_us;
 	}

@@ -15,6 +15,7 @@ struct st_churn {
 	uint64_t written; /* bytes */
 	uint64_t dropped; /* bytes of dropped tables and indexes */
 	bool trimmed;     /* a range of keys of unknown size was removed */
+	bool uncommitted; /* a large transaction is still writing */
 };
 
 /* Starts as all zero. */

@@ -144,6 +144,16 @@ static const struct st_churn busy = {.written = MB, .trimmed = true};
 static const struct st_churn idle = {.written = 0};
 
 static void
+a_long_transaction_postpones_compaction(void)
+{
+	struct st_tidy t = {.since.written = GB};
+	uint64_t now = 0;
+
+	CHECK(!seconds_until(&t, &now, (struct st_churn){.uncommitted = true}));
+	CHECK(seconds_until(&t, &now, idle) == 5);
+}
+
+static void
 a_busy_node_compacts_only_after_a_large_drop(void)
 {
 	struct st_tidy t = {.unfinished = false};
@@ -217,6 +227,8 @@ CU_MAIN("sizing",
 	the_least_limit_of_cgroup_v2_counts},
     {"the_limit_of_cgroup_v1_counts", the_limit_of_cgroup_v1_counts},
     {"defaults_follow_memory_and_disk", defaults_follow_memory_and_disk},
+    {"a_long_transaction_postpones_compaction",
+	a_long_transaction_postpones_compaction},
     {"a_busy_node_compacts_only_after_a_large_drop",
 	a_busy_node_compacts_only_after_a_large_drop},
     {"a_quiet_node_compacts_once", a_quiet_node_compacts_once})

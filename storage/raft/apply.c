@@ -22,10 +22,11 @@
 #define FULL_PAUSE_US 100000u
 /* A job of no more than this is light: one batch of single-row writes. */
 /* A posting takes about 500 bytes until its job commits. */
-#define CACHE_A_POSTING 2000u
-#define POSTINGS_LEAST  (1u << 20)
-#define LIGHT_WRITES    64u
-#define LIGHT_BYTES     (32u << 10)
+#define CACHE_A_POSTING  2000u
+#define POSTINGS_LEAST   (1u << 20)
+#define POSTINGS_RETRIED (1u << 14)
+#define LIGHT_WRITES     64u
+#define LIGHT_BYTES      (32u << 10)
 
 void
 st_group_record_put(struct buf *b, const struct st_group_record *r)
@@ -104,8 +105,8 @@ struct job {
 	size_t bytes;    /* of the entries, and the rows they change */
 	uint32_t n_changes;
 	uint64_t dropped; /* tombstones; filled by the job */
-	uint64_t postings_max;
-	struct st_postings_budget postings; /* filled by the job */
+	uint64_t postings_cached, postings_extra; /* the budget is their sum */
+	struct st_postings_budget postings;       /* filled by the job */
 };
 
 /* The row is another group's by now. This copy is behind: it has yet to come to
@@ -251,7 +252,12 @@ apply_rows(struct kv *kv, struct job *j)
 	j->span = st_slice_span(j->catalog, j->gid);
 	st_books_open(&b, kv, j->arena, j->catalog, j->gid, j->gaps);
 	st_books_history(&b, j->history, j->history_index);
-	j->postings = (struct st_postings_budget){.left = j->postings_max};
+	j->postings = (struct st_postings_budget){
+	    .left = j->postings_cached + j->postings_extra};
+	/* The engine may roll back every attempt that exceeds its cache. So a
+	 * retry gets less, and leaves the index to a backfill. */
+	if (j->postings_extra > POSTINGS_RETRIED)
+		j->postings_extra /= 8;
 	b.budget = &j->postings;
 	for (uint32_t i = 0; i < j->n_steps; i++) {
 		const struct step *s = &j->steps[i];
@@ -635,8 +641,8 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 	arena_limit(j->arena, 0);
 	j->gaps = n->gaps;
 	j->analyses = n->analyses;
-	j->postings_max =
-	    POSTINGS_LEAST + n->conf.cache_bytes / CACHE_A_POSTING;
+	j->postings_cached = n->conf.cache_bytes / CACHE_A_POSTING;
+	j->postings_extra = POSTINGS_LEAST;
 	j->with_rows = rows;
 	j->with_record = record;
 	for (;;) {

@@ -22,7 +22,7 @@ struct str cl_zones_text(struct arena *a, struct str list);
 /* Counts the nodes in these zones that can be given replicas. */
 uint32_t cl_zones_nodes(const struct cl_catalog *c, struct str list);
 
-/* Whether the placement's options allow a replica on the node, be it up or
+/* Whether the placement's options allow a replica on the node, even if it is
  * down. `zones` is ignored while none of them has a node, as after a restore.
  */
 bool cl_placement_may_use(

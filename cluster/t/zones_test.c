@@ -264,7 +264,7 @@ choose(const struct cluster *x)
 	    ids, cl_voters_choose(x->catalog, candidacy, x, VOTERS, ids));
 }
 
-/* Changes one voter at a time, as a leader does, and chooses anew each time. */
+/* Changes one voter at a time, as a leader does, and recomputes the target. */
 static void
 converge(struct cluster *x)
 {

@@ -360,7 +360,7 @@ check_isolation(struct client *c, uint32_t node)
 	struct sim_pg_result r;
 	uint64_t began, version;
 
-	/* All polls begin anew, so none times out soon. */
+	/* A catalog change restarts all polls, so none times out soon. */
 	if (!client_insist(c, &r, "COMMENT ON TABLE c IS '%u'", node))
 		return;
 	client_sleep(c, POLL_US);

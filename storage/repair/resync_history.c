@@ -11,7 +11,7 @@
 #include "storage/rows/history_copy.h"
 #include "storage/runtime/dropped.h"
 
-/* Failures in a row before the position at this source is given up. */
+/* After this many consecutive failures, the replica restarts the table. */
 #define FAILURES_MAX 3u
 #define RETRY_US     50000u
 

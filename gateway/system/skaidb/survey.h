@@ -5,7 +5,7 @@
 #include "cluster/survey.h"
 #include "gateway/worker/worker.h"
 
-/* For a caller that has just waited in vain for some node. */
+/* For a caller whose request to a node has just timed out. */
 #define GW_SURVEY_SHORT_US 300000u
 
 /* Asks all nodes, and yields until they have answered or the deadline has come.

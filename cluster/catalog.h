@@ -437,10 +437,11 @@ struct cl_index_column {
 	struct str expr;     /* ... and as ex_encode has it, over `inputs` */
 	bool desc;
 	bool nulls_first;
-	struct str opclass;  /* empty: the default of the type */
-	uint32_t collation;  /* as written with COLLATE; 0: none */
-	struct str analyzer; /* of a search index */
-	uint32_t boost;      /* of a search index, in thousandths */
+	struct str opclass;         /* empty: the default of the type */
+	uint32_t collation;         /* as written with COLLATE; 0: none */
+	struct str analyzer;        /* of a search index */
+	uint32_t boost;             /* of a search index, in thousandths */
+	struct str opclass_options; /* cluster/options.h */
 };
 
 /* A local secondary index: each member derives its own from the rows that it

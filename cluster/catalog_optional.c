@@ -181,6 +181,8 @@ static const struct field fields[] = {
     [131] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.maintenance), 0},
     [132] = {CL_MEMBER, FLAG, IN_OBJECT(u.member.dead), 0},
     [133] = {CL_MEMBER, FLAG, IN_OBJECT(u.member.no_room), 0},
+    [134] = {INDEX_COLUMN, TEXT,
+	offsetof(struct cl_index_column, opclass_options), 0},
 };
 
 /* By feature level: the first tag that needs it. */

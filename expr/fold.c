@@ -164,6 +164,8 @@ simplify(
 			return with_site(ctx, e, ex_in_prepare(ctx->arena, e));
 		break;
 	case EX_CALL:
+		if (e->u.func->specialize && !settings_vary)
+			e = e->u.func->specialize(ctx, e);
 		if (e->u.func->wants_call)
 			e = with_site(ctx, e, ex_site_new(ctx->arena));
 		break;

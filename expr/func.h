@@ -59,6 +59,9 @@ struct ex_func {
 	/* A stored routine (sql/routine/call.h). It never travels, and ex_fold
 	 * runs it only if `early` is set. */
 	bool stored, early;
+	/* For a stable function: returns an immutable call that has the current
+	 * settings as arguments, so that it can travel; or else `call`. */
+	struct expr *(*specialize)(const struct ex_ctx *ctx, struct expr *call);
 };
 
 const struct ex_func *ex_func(uint32_t id);

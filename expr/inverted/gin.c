@@ -2,11 +2,11 @@
 
 #include <xxhash.h>
 
-#include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/fts/terms.h"
 #include "expr/func.h"
 #include "expr/inverted/request.h"
+#include "expr/inverted/term_set.h"
 #include "expr/json/json_lex.h"
 #include "expr/json/jsonpath.h"
 
@@ -26,70 +26,11 @@ enum operator_function {
 static const struct ex_term_query any = {.op = EX_TERM_ANY};
 static const struct ex_term_query none = {.op = EX_TERM_NONE};
 
-struct gathered {
-	struct arena *arena;
-	struct ex_term *list;
-	uint32_t n, cap;
-	struct buf term;
-};
-
-static struct gathered
-gathered_new(struct arena *a)
-{
-	struct gathered g = {.arena = a};
-
-	buf_init(&g.term, a);
-	return g;
-}
-
-/* Adds g->term, and empties it. */
-static void
-add(struct gathered *g)
-{
-	g->list = arena_more(g->arena, g->list, g->n, &g->cap, sizeof *g->list);
-	g->list[g->n++] =
-	    (struct ex_term){arena_str(g->arena, buf_view(&g->term)), 1};
-	g->term.len = 0;
-}
-
-static int
-by_bytes(const void *x, const void *y)
-{
-	return str_cmp(((const struct ex_term *)x)->bytes,
-	    ((const struct ex_term *)y)->bytes);
-}
-
-static struct ex_terms
-distinct(const struct gathered *g)
-{
-	struct ex_terms out = {.list = g->list};
-
-	if (g->n > 1)
-		guard_sort(g->list, g->n, sizeof *g->list, by_bytes);
-	for (uint32_t i = 0; i < g->n; i++)
-		if (!i || by_bytes(&out.list[out.n - 1], &g->list[i]) != 0)
-			out.list[out.n++] = g->list[i];
-	return out;
-}
-
-static struct ex_term_query
-query_of(const struct gathered *g, enum ex_term_op op, uint32_t column)
-{
-	struct ex_terms terms = distinct(g);
-	struct ex_term_query *args =
-	    NEW_N(g->arena, struct ex_term_query, terms.n + 1);
-
-	for (uint32_t i = 0; i < terms.n; i++)
-		args[i] = (struct ex_term_query){
-		    EX_TERM_IS, column, .term = terms.list[i].bytes};
-	return ex_term_combine(op, args, terms.n);
-}
-
 /* ---- arrays ---- */
 
 /* Returns whether the array has a NULL, which no operator finds. */
 static bool
-add_elements(struct gathered *g, struct val array)
+add_elements(struct ex_term_set *g, struct val array)
 {
 	struct ex_array r = ex_array_open(array);
 	bool nulls = false;
@@ -100,24 +41,24 @@ add_elements(struct gathered *g, struct val array)
 		if (v.null)
 			continue;
 		ex_key_put(&g->term, CL_TAG_NONE, CL_KEY_ASC, v);
-		add(g);
+		ex_term_set_add(g);
 	}
 	return nulls;
 }
 
 static struct ex_term_query
-array_query(struct gathered *g, uint32_t func, uint32_t side, struct val array,
-    uint32_t column)
+array_query(struct ex_term_set *g, uint32_t func, uint32_t side,
+    struct val array, uint32_t column)
 {
 	bool nulls = add_elements(g, array);
 
 	if (func == ARRAY_OVERLAP)
-		return query_of(g, EX_TERM_OR, column);
+		return ex_term_set_query(g, EX_TERM_OR, column);
 	if ((func == ARRAY_CONTAINS) == (side == 0))
-		return nulls ? none : query_of(g, EX_TERM_AND, column);
+		return nulls ? none : ex_term_set_query(g, EX_TERM_AND, column);
 	/* A contained array has one of the elements, or is empty. */
-	add(g);
-	return query_of(g, EX_TERM_OR, column);
+	ex_term_set_add(g);
+	return ex_term_set_query(g, EX_TERM_OR, column);
 }
 
 /* ---- jsonb ---- */
@@ -128,7 +69,7 @@ struct level {
 };
 
 struct json_walk {
-	struct gathered *out;
+	struct ex_term_set *out;
 	bool names; /* add the terms for ? */
 	struct level *levels;
 	uint32_t depth, cap;
@@ -136,11 +77,11 @@ struct json_walk {
 };
 
 static void
-add_name(struct gathered *g, struct str name)
+add_name(struct ex_term_set *g, struct str name)
 {
 	buf_u8(&g->term, 'K');
 	buf_str(&g->term, name);
-	add(g);
+	ex_term_set_add(g);
 }
 
 static void
@@ -202,13 +143,13 @@ json_scalar(void *arg, enum js_tok tok, struct str value)
 	buf_u8(&w->out->term, 'P');
 	buf_be64(&w->out->term,
 	    XXH3_64bits_withSeed(value.p, value.len, w->path ^ (uint8_t)kind));
-	add(w->out);
+	ex_term_set_add(w->out);
 	return NULL;
 }
 
 /* `path` is the hash of the keys that lead to the value; 0 for a document. */
 static struct err *
-add_json(struct gathered *g, struct str text, bool names, uint64_t path)
+add_json(struct ex_term_set *g, struct str text, bool names, uint64_t path)
 {
 	struct json_walk w = {.out = g, .names = names, .path = path};
 	const struct js_sink sink = {
@@ -224,7 +165,7 @@ has_names(const struct cl_index_column *c)
 }
 
 static struct ex_term_query
-names_query(struct gathered *g, uint32_t func, struct val v, uint32_t column)
+names_query(struct ex_term_set *g, uint32_t func, struct val v, uint32_t column)
 {
 	if (func == JSONB_EXISTS) {
 		add_name(g, v.u.s);
@@ -234,7 +175,7 @@ names_query(struct gathered *g, uint32_t func, struct val v, uint32_t column)
 			if (!v.null)
 				add_name(g, v.u.s);
 	}
-	return query_of(
+	return ex_term_set_query(
 	    g, func == JSONB_EXISTS_ANY ? EX_TERM_OR : EX_TERM_AND, column);
 }
 
@@ -287,14 +228,14 @@ static struct ex_term_query
 equality_query(
     struct place at, const struct jp_node *path, const struct jp_node *value)
 {
-	struct gathered g = gathered_new(at.arena);
+	struct ex_term_set g = ex_term_set_new(at.arena);
 	struct ex_term_query q = follow(&at, path);
 
 	if (at.lost || value->kind != JP_LITERAL || value->next ||
 	    add_json(&g, value->text, false, at.path))
 		return q;
-	return pair_query(
-	    at.arena, EX_TERM_AND, q, query_of(&g, EX_TERM_AND, at.column));
+	return pair_query(at.arena, EX_TERM_AND, q,
+	    ex_term_set_query(&g, EX_TERM_AND, at.column));
 }
 
 /* Returns what a document has if the predicate is true at this place. */
@@ -350,7 +291,7 @@ struct err *
 ex_gin_terms(struct arena *a, const struct cl_index_column *c, struct val v,
     struct ex_terms *out)
 {
-	struct gathered g = gathered_new(a);
+	struct ex_term_set g = ex_term_set_new(a);
 
 	if (c->type == EX_TSVECTOR) {
 		*out = ex_tsvector_terms(a, v);
@@ -359,8 +300,8 @@ ex_gin_terms(struct arena *a, const struct cl_index_column *c, struct val v,
 	if (c->type == EX_JSONB)
 		TRY(add_json(&g, v.u.s, has_names(c), 0));
 	else if (!add_elements(&g, v) && !g.n)
-		add(&g);
-	*out = distinct(&g);
+		ex_term_set_add(&g);
+	*out = ex_term_set_distinct(&g);
 	return NULL;
 }
 
@@ -371,7 +312,7 @@ ex_gin_query(struct arena *a, const struct cl_index *index, uint32_t column,
 	const struct cl_index_column *c = &index->columns[column];
 	struct val v = call->args[!side]->u.con;
 	uint32_t func = call->u.func->id;
-	struct gathered g = gathered_new(a);
+	struct ex_term_set g = ex_term_set_new(a);
 
 	if (v.null)
 		return call->u.func->strict ? none : any;
@@ -390,7 +331,7 @@ ex_gin_query(struct arena *a, const struct cl_index *index, uint32_t column,
 		if ((func == JSONB_CONTAINS) != (side == 0) ||
 		    add_json(&g, v.u.s, false, 0))
 			return any;
-		return query_of(&g, EX_TERM_AND, column);
+		return ex_term_set_query(&g, EX_TERM_AND, column);
 	case JSONB_PATH_EXISTS:
 	case JSONB_PATH_MATCH:
 		return side ? any : jsonpath_query(a, func, v.u.s, column);

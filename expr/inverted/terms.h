@@ -24,11 +24,14 @@ enum ex_term_op {
 	EX_TERM_AND,
 	EX_TERM_OR,
 	/* The column has a range within the box that `term` encodes (box.h). */
-	EX_TERM_BOX
+	EX_TERM_BOX,
+	/* At least `least` arguments hold. From feature level 9 on. */
+	EX_TERM_SOME
 };
 
 #define EX_TERM_DEPTH_MAX 32u
 #define EX_TERM_NODES_MAX 1024u
+#define EX_TERM_SOME_MAX  64u /* arguments */
 
 /* A necessary condition: every matching row satisfies it. So EX_TERM_ANY may
  * replace any part, such as a negation or a part beyond the limits above. */
@@ -37,8 +40,8 @@ struct ex_term_query {
 	uint32_t
 	    column; /* IS, PREFIX: the position among the index's columns */
 	struct str term;
-	struct ex_term_query *args; /* AND, OR */
-	uint32_t n_args;
+	struct ex_term_query *args; /* AND, OR, SOME */
+	uint32_t n_args, least;
 };
 
 #endif

@@ -205,8 +205,9 @@ struct sql_assigns {
 struct sql_index_elem {
 	const char *column; /* or NULL: */
 	struct sql_expr *expr;
-	const struct sql_name *collation; /* or NULL */
-	const struct sql_name *opclass;   /* or NULL */
+	const struct sql_name *collation;          /* or NULL */
+	const struct sql_name *opclass;            /* or NULL */
+	const struct sql_options *opclass_options; /* or NULL */
 	bool desc;
 	bool directed; /* ASC or DESC is said */
 	enum sql_sort_nulls nulls;

@@ -72,6 +72,9 @@ enum cl_kind { /* numbers are on disk */
 	CL_TRIGGER = 18,
 	CL_POLICY = 19, /* of row-level security */
 	CL_STATISTICS = 20,
+	CL_COLLATION = 24,
+	CL_TS_CONFIG = 25, /* a text search configuration */
+	CL_TS_DICTIONARY = 26,
 	CL_KIND_MAX = 31
 };
 
@@ -437,10 +440,14 @@ struct cl_index_column {
 	struct str expr;     /* ... and as ex_encode has it, over `inputs` */
 	bool desc;
 	bool nulls_first;
-	struct str opclass;         /* empty: the default of the type */
-	uint32_t collation;         /* as written with COLLATE; 0: none */
-	struct str analyzer;        /* of a search index */
-	uint32_t boost;             /* of a search index, in thousandths */
+	struct str opclass;  /* empty: the default of the type */
+	uint32_t collation;  /* as written with COLLATE; 0: none */
+	struct str analyzer; /* of a search index */
+	uint32_t boost;      /* of a search index, in thousandths */
+	/* The ICU locale of a nondeterministic collation, or empty. Keys then
+	 * hold the value's equality key (expr/text/equality.h), from which the
+	 * value cannot be read back. */
+	struct str locale;
 	struct str opclass_options; /* cluster/options.h */
 };
 
@@ -704,6 +711,61 @@ struct cl_statistics {
 	struct cl_index keys;
 };
 
+/* What CREATE COLLATION defines. */
+struct cl_collation {
+	uint32_t id; /* also its OID */
+	uint32_t schema;
+	uint32_t owner;
+	struct str name;
+	bool icu; /* the provider; otherwise libc */
+	bool nondeterministic;
+	struct str locale;  /* for libc: LC_COLLATE */
+	struct str ctype;   /* for libc only */
+	struct str version; /* empty: none */
+};
+
+/* The catalog id in a collation's number; 0 for a built-in collation. */
+static inline uint32_t
+cl_collation_id(uint32_t number)
+{
+	return number >= CL_ID_FIRST && !(number >> 29)
+		   ? number % CL_ID_TEMP_END
+		   : 0;
+}
+
+enum cl_ts_template { /* numbers are on disk */
+	CL_TS_SIMPLE = 1,
+	CL_TS_SNOWBALL = 2,
+	CL_TS_UNACCENT = 3
+};
+
+struct cl_ts_dictionary {
+	uint32_t id; /* also its OID */
+	uint32_t schema;
+	uint32_t owner;
+	struct str name;
+	enum cl_ts_template template;
+	uint32_t extension; /* that has the template, or 0 */
+	struct str options;
+};
+
+#define CL_TS_MAPPINGS_MAX 4096u
+
+struct cl_ts_mapping {
+	uint32_t token;      /* enum ts_token_type */
+	uint32_t dictionary; /* an OID; below CL_ID_FIRST it is built in */
+};
+
+struct cl_ts_config {
+	uint32_t id; /* also its OID */
+	uint32_t schema;
+	uint32_t owner;
+	struct str name;
+	uint32_t extension;  /* whose dictionary it uses, or 0 */
+	uint32_t n_mappings; /* those of one token type are tried in order */
+	const struct cl_ts_mapping *mappings;
+};
+
 /* The types that an object brings along, which have no object of their own. */
 enum cl_derived_type {
 	CL_ARRAY_TYPE, /* of a type or a row type */
@@ -738,6 +800,9 @@ struct cl_object {
 		struct cl_trigger trigger;
 		struct cl_policy policy;
 		struct cl_statistics statistics;
+		struct cl_collation collation;
+		struct cl_ts_config ts_config;
+		struct cl_ts_dictionary ts_dictionary;
 		struct cl_record record;
 	} u;
 	struct str comment; /* COMMENT ON; empty: none */

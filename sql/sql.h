@@ -204,10 +204,10 @@ struct sql_declared {
 };
 struct err *sql_type_find(struct arena *a, const struct sql_env *env,
     const struct sql_typename *t, struct sql_declared *out);
-/* Checks COLLATE n, which may be NULL, on a value of that type. 42804, 42704.
- */
-struct err *sql_check_collation(
-    struct arena *a, const struct sql_name *n, uint32_t type);
+/* Resolves COLLATE n for a value of that type. If n is NULL, *number stays as
+ * it is. 42804, 42704. */
+struct err *sql_check_collation(struct arena *a, const struct sql_env *env,
+    const struct sql_name *n, uint32_t type, uint32_t *number);
 /* A table by the session's search path; `a.b` is schema.table, or table b of
  * database a when there is no schema a. 42P01 with position; 42809 for virtual
  * tables, which are read by queries only. */

@@ -5,6 +5,20 @@
 
 #include "expr/func.h"
 
+struct cl_catalog;
+
+/* The session's view of regcollation, regconfig and regdictionary. */
+struct ex_text_objects {
+	struct err *(*find)(const struct ex_env *env, struct arena *a,
+	    uint32_t reg, struct str text, uint32_t *oid);
+	/* Quoted and qualified as needed; NULL if there is no such object. */
+	const char *(*name)(const struct ex_env *env, struct arena *a,
+	    uint32_t reg, uint32_t oid);
+	/* The catalog, which is valid until the fiber yields. */
+	const struct cl_catalog *(*catalog)(
+	    const struct ex_env *env, uint32_t *database);
+};
+
 /* What these types need from the parser and the catalog.  Each function gets
  * the `arg` of struct ex_env. */
 struct ex_names {
@@ -31,6 +45,8 @@ struct ex_names {
 	/* A stored routine as regproc or regprocedure shows it, or NULL. */
 	const char *(*routine_name)(
 	    void *arg, struct arena *a, uint32_t reg, uint32_t id);
+	/* User-defined collations and text search objects; may be NULL. */
+	const struct ex_text_objects *text_objects;
 };
 
 /* regproc, regprocedure, regoper and regoperator.  The writer appends nothing
@@ -43,6 +59,8 @@ void ex_routine_put(struct buf *b, uint32_t reg, uint32_t id);
 #define EX_OPERATOR_BASE 2000000u
 /* The OID of the collation with this number (text/collation.h). */
 uint32_t ex_collation_oid(uint32_t number);
+/* The reverse; false unless the OID is in the range of built-in collations. */
+bool ex_builtin_collation(uint32_t oid, uint32_t *number);
 /* The n-th cast that has a table line, for pg_cast; NULL past the end. */
 const struct ex_cast *ex_cast_at(size_t n);
 

@@ -1,4 +1,5 @@
 /* The entries, casts and lookup functions of the reg* types. */
+#include "cluster/catalog.h"
 #include "expr/fts/config.h"
 #include "expr/scalar/ordering.h"
 #include "expr/scalar/reg.h"
@@ -18,8 +19,20 @@ static const struct {
 uint32_t
 ex_collation_oid(uint32_t number)
 {
+	if (cl_collation_id(number))
+		return cl_collation_id(number);
 	return number < N_COLLATIONS ? collations[number].id
 				     : number | OTHER_COLLATION;
+}
+
+bool
+ex_builtin_collation(uint32_t oid, uint32_t *number)
+{
+	for (*number = 0; *number < N_COLLATIONS; ++*number)
+		if (collations[*number].id == oid)
+			return true;
+	*number = oid & ~OTHER_COLLATION;
+	return oid & OTHER_COLLATION;
 }
 
 static bool

@@ -8,12 +8,13 @@
 #include <unicode/ustring.h>
 
 #include "base/guard.h"
+#include "cluster/catalog.h"
 #include "expr/array/array.h"
 #include "expr/text/regexp_int.h"
 #include "expr/text/text_int.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
-#define LOCALE_SIZE  24
+#define LOCALE_SIZE  (EX_LOCALE_MAX + 1)
 #define CACHE_MAX    8
 #define LONG_TEXT    2048  /* UTF-16 units whose sort key may take long */
 #define CASE_PIECE   16384 /* units whose case is mapped at a time */
@@ -174,16 +175,26 @@ ex_collation_find(struct str name, uint32_t *out)
 	       str_eq(name, str_c(locale)) && is_available(*out);
 }
 
+enum ex_collation_class
+ex_collation_class(uint32_t collation)
+{
+	if (style_of(collation) != FIXED)
+		return EX_COLLATE_LANGUAGE;
+	return collation == C_UTF8
+		   ? EX_COLLATE_UNICODE
+		   : (enum ex_collation_class)(collation >> 27 & 3);
+}
+
 bool
 ex_collation_orders_bytes(uint32_t collation)
 {
-	return style_of(collation) == FIXED;
+	return ex_collation_class(collation) < EX_COLLATE_LANGUAGE;
 }
 
 bool
 ex_collation_knows_unicode(uint32_t collation)
 {
-	return collation >= C_UTF8;
+	return ex_collation_class(collation) != EX_COLLATE_ASCII;
 }
 
 bool
@@ -211,7 +222,8 @@ ex_unicode_variant(const struct ex_func *f)
 /* ---- ICU ---- */
 
 static _Thread_local struct {
-	uint32_t collation;
+	uint32_t collation; /* 0: it was opened by its locale */
+	char locale[LOCALE_SIZE];
 	UCollator *collator;
 } cache[CACHE_MAX];
 static _Thread_local unsigned next_victim;
@@ -240,7 +252,15 @@ locale_arg(const struct ex_ctx *ctx, struct val v, char out[LOCALE_SIZE])
 {
 	uint32_t collation = (uint32_t)v.u.i;
 
-	if (locale_of(collation == C_UTF8 ? 0 : collation, '_', out))
+	if (v.type == EX_TEXT) {
+		if (v.u.s.len > EX_LOCALE_MAX)
+			return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+			    "locale name is too long");
+		(void)snprintf(out, LOCALE_SIZE, "%.*s", STR_FMT(v.u.s));
+		return NULL;
+	}
+	if (!cl_collation_id(collation) &&
+	    locale_of(collation == C_UTF8 ? 0 : collation, '_', out))
 		return NULL;
 	return ERR(ctx->arena, ERRCODE_UNDEFINED_OBJECT,
 	    "collation %u does not exist", collation);
@@ -256,17 +276,38 @@ collator_of(const struct ex_ctx *ctx, struct val v, UCollator **out)
 
 	for (i = 0; i < CACHE_MAX; i++) {
 		*out = cache[i].collator;
-		if (*out && cache[i].collation == v.u.i)
+		if (*out &&
+		    (v.type == EX_TEXT ? str_eq(v.u.s, str_c(cache[i].locale))
+				       : v.u.i && cache[i].collation == v.u.i))
 			return NULL;
 	}
 	TRY(locale_arg(ctx, v, locale));
 	*out = ucol_open(locale, &status);
-	TRY(icu_error(ctx, status));
+	if (U_FAILURE(status))
+		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "could not open collator for locale \"%s\": %s", locale,
+		    u_errorName(status));
 	i = next_victim++ % CACHE_MAX;
 	if (cache[i].collator)
 		ucol_close(cache[i].collator);
 	cache[i].collator = *out;
-	cache[i].collation = (uint32_t)v.u.i;
+	cache[i].collation = v.type == EX_TEXT ? 0 : (uint32_t)v.u.i;
+	memcpy(cache[i].locale, locale, strlen(locale) + 1);
+	return NULL;
+}
+
+struct err *
+ex_locale_version(struct arena *a, struct str locale, struct str *out)
+{
+	char text[U_MAX_VERSION_STRING_LENGTH];
+	UVersionInfo version;
+	UCollator *collator;
+
+	TRY(collator_of(
+	    &(struct ex_ctx){.arena = a}, val_str(EX_TEXT, locale), &collator));
+	ucol_getVersion(collator, version);
+	u_versionToString(version, text);
+	*out = arena_str(a, str_c(text));
 	return NULL;
 }
 
@@ -369,19 +410,27 @@ icu_key(const struct ex_ctx *ctx, struct val collation, struct str s,
 	return NULL;
 }
 
+struct err *
+ex_sort_key(const struct ex_ctx *ctx, struct val collation, struct val v,
+    struct buf *key)
+{
+	struct str s = v.u.s;
+
+	while (v.type == EX_BPCHAR && s.len && s.p[s.len - 1] == ' ')
+		s.len--;
+	TRY(ex_room(ctx, s.len * 4));
+	TRY(icu_key(ctx, collation, s, key));
+	return ex_room(ctx, key->len * 2);
+}
+
 /* Each byte of ICU's key becomes one character, in the same order, so that the
  * key is text. The original follows; it breaks ties. */
 static struct err *
 make_key(const struct ex_ctx *ctx, struct val collation, struct val *v)
 {
-	struct str s = v->u.s;
 	struct buf key, b;
 
-	while (v->type == EX_BPCHAR && s.len && s.p[s.len - 1] == ' ')
-		s.len--;
-	TRY(ex_room(ctx, s.len * 4));
-	TRY(icu_key(ctx, collation, s, &key));
-	TRY(ex_room(ctx, key.len * 2));
+	TRY(ex_sort_key(ctx, collation, *v, &key));
 	buf_init(&b, ctx->arena);
 	for (size_t i = 0; i < key.len; i++) {
 		guard_poll();
@@ -426,6 +475,12 @@ check_type(const struct ex_ctx *ctx, uint32_t type, bool arrays)
 	return ERR(ctx->arena, ERRCODE_DATATYPE_MISMATCH,
 	    "collations are not supported by type %s",
 	    ex_type_format(ctx->arena, type, -1));
+}
+
+struct err *
+ex_check_collatable(struct arena *a, uint32_t type)
+{
+	return check_type(&(struct ex_ctx){.arena = a}, type, true);
 }
 
 BODY(key_or_value)
@@ -540,6 +595,16 @@ static const struct ex_func funcs[] = {
     FN(EX_FN_COLLATED_FOLD, "skaidb_fold", lower, ANY, ANY, I4),
     FN(EX_FN_COLLATED_UPPER, "skaidb_upper", upper, TXT, TXT, I4),
     FN(EX_FN_COLLATED_INITCAP, "skaidb_initcap", initcap, TXT, TXT, I4),
+    FN_STABLE(EX_FN_WITH_LOCALE(EX_FN_COLLATION_KEY), "skaidb_collation_key",
+	key_or_value, ANY, ANY, TXT),
+    FN(EX_FN_WITH_LOCALE(EX_FN_COLLATED_LOWER), "skaidb_lower", lower, TXT, TXT,
+	TXT),
+    FN(EX_FN_WITH_LOCALE(EX_FN_COLLATED_FOLD), "skaidb_fold", lower, ANY, ANY,
+	TXT),
+    FN(EX_FN_WITH_LOCALE(EX_FN_COLLATED_UPPER), "skaidb_upper", upper, TXT, TXT,
+	TXT),
+    FN(EX_FN_WITH_LOCALE(EX_FN_COLLATED_INITCAP), "skaidb_initcap", initcap,
+	TXT, TXT, TXT),
     FN_NULLS(EX_FN_COLLATION_FOR, "pg_collation_for", collation_for, EX_STABLE,
 	TXT, EX_ANY),
 };

@@ -1,18 +1,40 @@
 /* Collations. The default one orders text by its bytes and knows the case of
- * ASCII letters only. The others come from ICU. All are deterministic: texts
- * are equal only if their bytes are.
+ * ASCII letters only. The others come from ICU. The built-in ones are
+ * deterministic: texts are equal only if their bytes are. For the others see
+ * equality.h.
  *
- * A collation's number spells its name, so it needs no catalog and means the
- * same in every version. Catalogs store it (golden values in t/text_test.c):
+ * A built-in collation's number spells its name, so it needs no catalog and
+ * means the same in every version. Catalogs store it (golden values in
+ * t/text_test.c):
  *
  *   bits 29-30  style of the name    bits 25-28  script
- *   bits 15-24  region               bits 0-14   language */
+ *   bits 15-24  region               bits 0-14   language
+ *
+ * The number of a user-defined one has style 0, its class in bits 27-28, and
+ * its catalog id below them. */
 #ifndef EXPR_TEXT_COLLATION_H
 #define EXPR_TEXT_COLLATION_H
 
 #include "expr/func.h"
 
 #define EX_COLLATION_DEFAULT 0u
+
+enum ex_collation_class {   /* numbers are stored */
+	EX_COLLATE_ASCII,   /* byte order, and only ASCII letters have case */
+	EX_COLLATE_UNICODE, /* byte order */
+	EX_COLLATE_LANGUAGE,
+	EX_COLLATE_NONDETERMINISTIC
+};
+#define EX_USER_COLLATION(class, id) ((uint32_t)(class) << 27 | (id))
+#define EX_LOCALE_MAX                150
+
+enum ex_collation_class ex_collation_class(uint32_t collation);
+
+static inline bool
+ex_collation_is_deterministic(uint32_t collation)
+{
+	return collation >> 27 != EX_COLLATE_NONDETERMINISTIC;
+}
 
 /* Looks up a name such as "C", "de-AT-x-icu" or "en_US.utf8". */
 bool ex_collation_find(struct str name, uint32_t *out);
@@ -23,6 +45,16 @@ bool ex_collation_orders_bytes(uint32_t collation);
 bool ex_collation_knows_unicode(uint32_t collation);
 /* A string type, or an array of one. */
 bool ex_type_is_collatable(uint32_t type);
+/* 42804 for any other type. */
+struct err *ex_check_collatable(struct arena *a, uint32_t type);
+
+/* Returns the version of the rules for an ICU locale; 22023 for a bad locale.
+ */
+struct err *ex_locale_version(
+    struct arena *a, struct str locale, struct str *out);
+/* ICU's sort key for a string. `collation` is a built-in number or a locale. */
+struct err *ex_sort_key(const struct ex_ctx *ctx, struct val collation,
+    struct val v, struct buf *key);
 
 /* (value, collation) gives a value of the same type whose byte order is the
  * collation's order; (key) gives the original value back. Keys depend on the
@@ -35,7 +67,9 @@ bool ex_type_is_collatable(uint32_t type);
 #define EX_FN_COLLATED_INITCAP 1420214u
 /* As lower(), but any string type keeps its type and its trailing blanks. */
 #define EX_FN_COLLATED_FOLD 1420215u
-#define EX_FN_COLLATION_FOR 3162u /* the binder computes it */
+/* The variant of one of these that takes an ICU locale instead of a number. */
+#define EX_FN_WITH_LOCALE(id) ((id) + 2080000u - EX_FN_COLLATION_KEY)
+#define EX_FN_COLLATION_FOR   3162u /* the binder computes it */
 
 /* The variant of a function on regular expressions for the collations that
  * know Unicode; NULL for any other function. */

@@ -145,8 +145,9 @@ struct err *
 gw_declare_collation(
     struct gw_portal *p, const struct sql_name *name, struct cl_column *column)
 {
-	TRY(sql_check_collation(p->arena, name, column->type));
-	if (!name || !ex_collation_find(str_c(name->name), &column->collation))
+	TRY(sql_check_collation(
+	    p->arena, &p->env, name, column->type, &column->collation));
+	if (!name)
 		return NULL;
 	if (ex_collation_orders_bytes(column->collation) &&
 	    cl_catalog_cluster(p->env.catalog)->level < CL_LEVEL_QUERY)

@@ -150,8 +150,13 @@ find_type(struct pl_frame *f, struct arena *a, const struct pl_var *var)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "variable \"%s\" has pseudo-type %s", var->name,
 		    ex_type_format(a, type.type, -1));
-	if (var->kind != PL_TYPE_VARIABLE)
-		TRY(sql_check_collation(a, var->collation, type.type));
+	if (var->kind != PL_TYPE_VARIABLE && var->collation) {
+		struct gw_env *env = NEW(a, struct gw_env);
+
+		gw_env_now(f->session, env);
+		TRY(sql_check_collation(
+		    a, &env->sql, var->collation, type.type, &(uint32_t){0}));
+	}
 	set_type(f, &f->slots[var->index], type);
 	return NULL;
 }

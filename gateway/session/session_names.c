@@ -255,4 +255,4 @@ routine_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
 }
 
 const struct ex_names gw_session_names = {split, find, name_of, gw_dump_type,
-    in_schemas, gw_session_notice, routine_name};
+    in_schemas, gw_session_notice, routine_name, NULL};

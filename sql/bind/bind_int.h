@@ -310,8 +310,7 @@ struct err *sql_bind_pins(
 struct err *sql_infer(struct sql_bind *b, const struct sql_change *ch,
     const struct sql_insert *s, struct sql_arbiters *out);
 /* ---- bind_index.c ---- */
-/* Refuses what no index column of the type can have: operator classes,
- * collations. */
+/* Refuses an operator class that no index column of the type can have. */
 struct err *sql_plain_elem(
     struct arena *a, const struct sql_index_elem *el, uint32_t type);
 

@@ -148,10 +148,10 @@ sql_bind_collate(struct sql_ectx *c, const struct sql_expr *e,
 
 	ASSERT(n == 1);
 	TRY(sql_settle_text(c->b, args[0], out));
-	r = sql_check_collation(c->b->arena, e->u.collation, (*out)->type);
+	r = sql_check_collation(
+	    c->b->arena, c->b->env, e->u.collation, (*out)->type, &named.id);
 	if (r)
 		return err_at(r, e->position);
-	ex_collation_find(str_c(e->u.collation->name), &named.id);
 	*out = sql_with_collation(c->b, *out, named);
 	return NULL;
 }

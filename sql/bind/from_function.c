@@ -33,8 +33,8 @@ shape_of_defs(struct sql_bind *b, const struct sql_field_defs *defs,
 		if (t.domain)
 			return sql_unsupported_at(b->arena, name->name.position,
 			    "domains in column definition lists");
-		TRY(sql_check_collation(
-		    b->arena, defs->items[i].collation, t.type));
+		TRY(sql_check_collation(b->arena, b->env,
+		    defs->items[i].collation, t.type, &(uint32_t){0}));
 		fields[i] = (struct ex_field){.name = defs->items[i].name,
 		    .type = t.type,
 		    .typmod = t.typmod};
@@ -200,8 +200,8 @@ add_columns(struct sql_bind *b, struct sql_rel *r, uint32_t *cap,
 		    sql_declared_collation(b, e->type, field->name);
 
 		if (defs.n && defs.items[i].collation)
-			(void)ex_collation_find(
-			    str_c(defs.items[i].collation->name),
+			(void)sql_check_collation(b->arena, b->env,
+			    defs.items[i].collation, field->type,
 			    &collation.id);
 		add_column(b, r, cap,
 		    (struct sql_rel_col){.name = field->name,

@@ -93,9 +93,10 @@ sql_type_find(struct arena *a, const struct sql_env *env,
 }
 
 struct err *
-sql_check_collation(struct arena *a, const struct sql_name *n, uint32_t type)
+sql_check_collation(struct arena *a, const struct sql_env *env,
+    const struct sql_name *n, uint32_t type, uint32_t *number)
 {
-	uint32_t number;
+	(void)env;
 
 	if (!n)
 		return NULL;
@@ -104,7 +105,7 @@ sql_check_collation(struct arena *a, const struct sql_name *n, uint32_t type)
 				  "collations are not supported by type %s",
 				  ex_type_format(a, type, -1)),
 		    n->position);
-	if (ex_collation_find(str_c(n->name), &number))
+	if (ex_collation_find(str_c(n->name), number))
 		return NULL;
 	return err_at(ERR(a, ERRCODE_UNDEFINED_OBJECT,
 			  "collation \"%s\" for encoding \"UTF8\" does not "

@@ -38,7 +38,8 @@ sql_bind_variable(struct sql_bind *b, const struct sql_expr *e, bool is_column,
 	x->shape = v->shape;
 	x->domain = v->domain;
 	if (v->collation)
-		ex_collation_find(str_c(v->collation->name), &x->collation.id);
+		(void)sql_check_collation(
+		    b->arena, b->env, v->collation, x->type, &x->collation.id);
 	else if (v->call_collation && ex_type_is_collatable(x->type))
 		x->collation.id = v->call_collation;
 	if (used < e->u.column.n || e->u.column.star) {

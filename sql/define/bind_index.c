@@ -115,7 +115,7 @@ sql_plain_elem(struct arena *a, const struct sql_index_elem *el, uint32_t type)
 	if (el->opclass)
 		TRY(sql_check_opclass(
 		    a, sql_index_method(STR_NONE), el->opclass, type, &stored));
-	return sql_check_collation(a, el->collation, type);
+	return NULL;
 }
 
 struct err *
@@ -198,10 +198,8 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 
 	if (!collation && el->expr && el->expr->kind == SQL_E_COLLATE)
 		collation = el->expr->u.collation;
-	TRY(sql_check_collation(a, collation, out->type));
-	if (collation)
-		(void)ex_collation_find(
-		    str_c(collation->name), &out->collation);
+	TRY(sql_check_collation(
+	    a, x->b.env, collation, out->type, &out->collation));
 	/* The values of an open table's column may be of any type. */
 	if (is_search(x))
 		TRY(check_searchable(x, el, out));

@@ -61,6 +61,9 @@ bind_target(
 	TRY(bind(x, el->column ? &column : el->expr, "index expression", out));
 	TRY(sql_settle_text(x->b, *out, out));
 	e = sql_plain_elem(x->b->arena, el, (*out)->type);
+	if (!e)
+		e = sql_check_collation(x->b->arena, x->b->env, el->collation,
+		    (*out)->type, &(uint32_t){0});
 	if (e)
 		return err_at(e, x->oc->target_position);
 	/* As the index has it; what is not immutable is in no index. */

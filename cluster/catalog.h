@@ -28,6 +28,8 @@
 #define CL_TABLE_OUTCOMES    3u /* of transactions: gateway/txn_status.c */
 #define CL_TABLE_SHAPE       4u /* no rows: see st_group_span */
 #define CL_TABLE_ADOPTIONS   5u /* no rows: see storage/placement/adopt.h */
+#define CL_DB_TEMPLATE1      1u
+#define CL_DB_TEMPLATE0      4u
 #define CL_DB_POSTGRES       5u
 #define CL_ROLE_POSTGRES     10u
 #define CL_SCHEMA_PUBLIC     2200u /* of the first database */
@@ -227,6 +229,7 @@ struct cl_database {
 	struct str settings;       /* ALTER DATABASE ... SET */
 	uint32_t connection_limit; /* CONNECTION LIMIT plus 1; 0: none */
 	bool no_connections;       /* ALLOW_CONNECTIONS false */
+	bool is_template;
 	struct str acl; /* cluster/acl.h; empty: the default privileges */
 };
 

@@ -177,6 +177,7 @@ static const struct field fields[] = {
     [126] = {CL_PLACEMENT, TEXT, IN_OBJECT(u.placement.leader_zone), 0},
     [127] = {FORMER, TEXT, offsetof(struct cl_placement, zones), 0},
     [128] = {FORMER, TEXT, offsetof(struct cl_placement, leader_zone), 0},
+    [129] = {CL_DATABASE, FLAG, IN_OBJECT(u.database.is_template), 0},
     [130] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.repair_after_s), 0},
     [131] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.maintenance), 0},
     [132] = {CL_MEMBER, FLAG, IN_OBJECT(u.member.dead), 0},

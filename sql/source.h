@@ -117,6 +117,7 @@ struct sql_scan_req {
 	/* Bit i: only `filter` reads columns[i], so that the source may return
 	 * any value of its type for it. */
 	uint64_t unsent;
+	bool counted; /* its rows count as read (sql/access/usage.h) */
 };
 
 /* All that a statement may reach of a table: primary keys, and ranges of them.
@@ -312,6 +313,7 @@ struct sql_source {
 	bool ignores_reach; /* calling `reach` would have no effect */
 	/* Counts the read requests sent to nodes so far. May be NULL. */
 	uint64_t *round_trips;
+	struct sql_usage *usage; /* sql/access/usage.h; may be NULL */
 };
 
 #endif

@@ -811,6 +811,16 @@ static const struct sample {
     {CL_MSG_ANALYZED,
 	&(const struct cl_analyzed){(struct cl_table_ref[]){{1}}, 1},
 	"01 01000000"},
+    {CL_MSG_COUNTERS_PUT,
+	&(const struct cl_counters_put){
+	    (struct cl_counter_set[]){{1, {"t", 1}, {"a", 1}}}, 1},
+	"01 01000000 0174 0161"},
+    {CL_MSG_COUNTERS,
+	&(const struct cl_counters){
+	    (struct cl_counter_set[]){{1, {"t", 1}, {"", 0}}}, 1},
+	"01 01000000 0174 00"},
+    {CL_MSG_COUNTERS_FLUSH, &(const struct cl_counters_flush){1},
+	"0100000000000000"},
     {CL_MSG_INVITE, &invite, "03683a31 0162 07613a312c633a32"},
     {CL_MSG_NEWEST_GET, &(const struct cl_newest_get){0}, "00"},
     {CL_MSG_NEWEST, &(const struct cl_newest){1, 2, 3, 0},

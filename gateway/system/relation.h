@@ -37,7 +37,7 @@ struct gw_relation {
 	 * them. */
 	struct err *(*fill)(struct gw_fill *f);
 	const char *query; /* of a view in SQL text */
-	uint32_t row_type; /* OIDs in pg_type; 0: none */
+	uint32_t row_type; /* OIDs in pg_type; 0: sql/bind/system_row.h */
 	uint32_t array_type;
 	uint32_t rows;   /* typical number, for the planner; 0: 1,000 */
 	bool is_table;   /* pg_class shows a table instead of a view */
@@ -67,8 +67,9 @@ struct gw_relations {
 struct gw_system {
 	struct sql_virtual table;
 	const struct gw_relation *def;
-	uint32_t schema;   /* its id; 0 for schema skaidb */
-	uint64_t not_null; /* bits by column */
+	uint32_t schema;               /* its id; 0 for schema skaidb */
+	uint64_t not_null;             /* bits by column */
+	uint32_t row_type, array_type; /* OIDs in pg_type; 0: none */
 };
 
 /* Each returns NULL if there is no such relation. */

@@ -32,6 +32,7 @@ struct gw_ops {
 	struct gw_object_locks *objects;
 	/* Statistics of rows that only it sees; NULL without a session. */
 	struct gw_own_statistics *statistics;
+	struct sql_usage *usage; /* what it counts; NULL without a session */
 	/* Hidden keys: a random block, for up to GW_HIDDEN_BLOCK rows of one
 	 * statement. */
 	uint64_t block;

@@ -74,6 +74,9 @@ enum cl_kind { /* numbers are on disk */
 	CL_TRIGGER = 18,
 	CL_POLICY = 19, /* of row-level security */
 	CL_STATISTICS = 20,
+	CL_OPERATOR = 21,
+	CL_CAST = 22,
+	CL_EVENT_TRIGGER = 23,
 	CL_COLLATION = 24,
 	CL_TS_CONFIG = 25, /* a text search configuration */
 	CL_TS_DICTIONARY = 26,
@@ -769,6 +772,71 @@ struct cl_ts_config {
 	const struct cl_ts_mapping *mappings;
 };
 
+/* The function of an operator or cast: a routine or a built-in function. */
+struct cl_callee {
+	uint32_t routine, built_in;
+	uint32_t extension; /* that provides the built-in function, or 0 */
+};
+
+static inline uint32_t
+cl_callee_oid(const struct cl_callee *f)
+{
+	return f->routine ? f->routine : f->built_in;
+}
+
+/* An operator without a function and result is a shell: another operator has
+ * named it as its commutator or negator before it was defined. */
+struct cl_operator {
+	uint32_t id;
+	uint32_t schema;
+	uint32_t owner;
+	struct str name;
+	struct str signature; /* not stored; cl_operator_sign sets it */
+	uint32_t
+	    args[2]; /* as declared; the first is 0 for a prefix operator */
+	uint32_t result;
+	struct cl_callee function;
+	/* Kept for the catalog views only. Each number is an OID, or 0. */
+	uint32_t commutator, negator, restriction, join;
+	bool hashes, merges;
+};
+
+struct cl_cast {
+	uint32_t id;
+	uint32_t database;
+	struct str signature; /* not stored; cl_cast_sign sets it */
+	uint32_t source, target;
+	uint32_t context, method; /* the letters of pg_cast */
+	struct cl_callee function;
+};
+
+void cl_operator_sign(struct arena *a, struct cl_operator *op);
+void cl_cast_sign(struct arena *a, struct cl_cast *k);
+
+enum cl_event { /* numbers are on disk */
+	CL_COMMAND_START = 0,
+	CL_COMMAND_END = 1,
+	CL_SQL_DROP = 2,
+	CL_TABLE_REWRITE = 3,
+	CL_EVENTS
+};
+extern const char *const cl_event_names[CL_EVENTS];
+
+#define CL_EVENT_TAGS_MAX 1000u
+
+/* Names are unique within the database. */
+struct cl_event_trigger {
+	uint32_t id;
+	uint32_t database;
+	uint32_t owner;
+	struct str name;
+	enum cl_event event;
+	uint32_t routine;
+	uint32_t enabled; /* 'O', 'D', 'R' or 'A' */
+	uint32_t n_tags;  /* none: it fires for every command */
+	const struct str *tags;
+};
+
 /* The types that an object brings along, which have no object of their own. */
 enum cl_derived_type {
 	CL_ARRAY_TYPE, /* of a type or a row type */
@@ -803,6 +871,9 @@ struct cl_object {
 		struct cl_trigger trigger;
 		struct cl_policy policy;
 		struct cl_statistics statistics;
+		struct cl_operator op;
+		struct cl_cast cast;
+		struct cl_event_trigger event_trigger;
 		struct cl_collation collation;
 		struct cl_ts_config ts_config;
 		struct cl_ts_dictionary ts_dictionary;
@@ -958,6 +1029,11 @@ const struct cl_table *cl_partition_each(
 /* The routines of a schema that have this name; *at from 0. NULL: no more. */
 const struct cl_routine *cl_routine_each(
     const struct cl_catalog *c, uint32_t schema, struct str name, size_t *at);
+/* The operators of a schema that have this name; *at from 0. NULL: no more. */
+const struct cl_operator *cl_operator_each(
+    const struct cl_catalog *c, uint32_t schema, struct str name, size_t *at);
+const struct cl_object *cl_find_cast(const struct cl_catalog *c,
+    uint32_t database, uint32_t source, uint32_t target);
 /* Does a foreign key refer to rows under this table id: to a table's primary
  * key, or to the entries of a unique index? */
 bool cl_is_referred(const struct cl_catalog *c, uint32_t table);

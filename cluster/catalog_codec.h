@@ -35,6 +35,17 @@ read_flags(struct reader *r, uint32_t known)
 	return v & known;
 }
 
+/* Reads one of the given letters. */
+static inline uint32_t
+read_letter(struct reader *r, const char *letters)
+{
+	uint32_t v = read_u32(r);
+
+	if (!v || v > 'z' || !strchr(letters, (int)v))
+		r->c.bad = true;
+	return cur_ok(&r->c) ? v : (uint32_t)letters[0];
+}
+
 /* A count of things of at least `min` bytes each: what the bytes left can't
  * hold is refused before anything is allocated for it. */
 static inline uint32_t
@@ -119,6 +130,15 @@ void cl_trigger_put(struct buf *b, const struct cl_object *o);
 void cl_trigger_read(struct reader *r, struct cl_object *o);
 void cl_policy_put(struct buf *b, const struct cl_object *o);
 void cl_policy_read(struct reader *r, struct cl_object *o);
+
+/* ---- catalog_operator.c ---- */
+
+void cl_operator_put(struct buf *b, const struct cl_object *o);
+void cl_operator_read(struct reader *r, struct cl_object *o);
+void cl_cast_put(struct buf *b, const struct cl_object *o);
+void cl_cast_read(struct reader *r, struct cl_object *o);
+void cl_event_trigger_put(struct buf *b, const struct cl_object *o);
+void cl_event_trigger_read(struct reader *r, struct cl_object *o);
 
 /* ---- catalog_optional.c ---- */
 

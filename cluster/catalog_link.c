@@ -278,6 +278,9 @@ cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add)
 		link_if_set(&u, CL_LINK_SEQUENCES, o->u.sequence.table);
 	else if (o->kind == CL_TRIGGER)
 		link_from(&u, CL_LINK_TRIGGERS, o->u.trigger.relation);
+	else if (o->kind == CL_EVENT_TRIGGER)
+		link_from(
+		    &u, CL_LINK_EVENT_TRIGGERS, o->u.event_trigger.database);
 	else if (o->kind == CL_STATISTICS)
 		link_from(&u, CL_LINK_ATTACHED, o->u.statistics.table);
 	else if (cl_kinds[o->kind].attached)

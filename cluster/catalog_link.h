@@ -28,6 +28,7 @@ enum cl_link {
 	CL_LINK_FOREIGN_TO_KEY, /* the same, or the referenced index's id */
 	CL_LINK_TRIGGERS,       /* the relation's OID */
 	CL_LINK_ATTACHED,       /* the same, for the other attached kinds */
+	CL_LINK_EVENT_TRIGGERS, /* the database */
 	CL_LINK_PARTITIONS,     /* the partitioned table's OID */
 
 	/* Holds, by the keys of cluster/pending.h. */

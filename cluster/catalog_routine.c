@@ -3,17 +3,6 @@
 
 #define ARG_MIN 4 /* bytes */
 
-/* Reads one of the given letters. */
-static uint32_t
-read_letter(struct reader *r, const char *letters)
-{
-	uint32_t v = read_u32(r);
-
-	if (!v || v > 'z' || !strchr(letters, (int)v))
-		r->c.bad = true;
-	return cur_ok(&r->c) ? v : (uint32_t)letters[0];
-}
-
 /* ---- routines ---- */
 
 void

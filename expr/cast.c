@@ -330,8 +330,8 @@ category(uint32_t type)
 }
 
 struct err *
-ex_common_type(struct arena *a, const uint32_t *types, uint32_t n,
-    const char *context, uint32_t *out)
+ex_common_type_by(struct arena *a, struct ex_user_casts more,
+    const uint32_t *types, uint32_t n, const char *context, uint32_t *out)
 {
 	uint32_t best = EX_UNKNOWN;
 
@@ -346,16 +346,24 @@ ex_common_type(struct arena *a, const uint32_t *types, uint32_t n,
 		else if (category(t) != category(best))
 			return unmatched(a, context, best, t);
 		else if (!(b && b->preferred) &&
-			 ex_can_coerce(best, t, EX_IMPLICIT) &&
-			 !ex_can_coerce(t, best, EX_IMPLICIT))
+			 ex_coerces_implicitly(more, best, t) &&
+			 !ex_coerces_implicitly(more, t, best))
 			best = t;
 	}
 	for (uint32_t i = 0; i < n; i++)
-		if (!ex_can_coerce(types[i], best, EX_IMPLICIT))
+		if (!ex_coerces_implicitly(more, types[i], best))
 			return ERR(a, ERRCODE_CANNOT_COERCE,
 			    "%s could not convert type %s to %s", context,
 			    ex_type_format(a, types[i], -1),
 			    ex_type_format(a, best, -1));
 	*out = best == EX_UNKNOWN ? EX_TEXT : best;
 	return NULL;
+}
+
+struct err *
+ex_common_type(struct arena *a, const uint32_t *types, uint32_t n,
+    const char *context, uint32_t *out)
+{
+	return ex_common_type_by(
+	    a, (struct ex_user_casts){0}, types, n, context, out);
 }

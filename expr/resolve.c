@@ -32,6 +32,13 @@ ex_can_coerce(uint32_t from, uint32_t to, enum ex_coercion c)
 	       ex_find_cast(from, to, c, &f);
 }
 
+bool
+ex_coerces_implicitly(struct ex_user_casts casts, uint32_t from, uint32_t to)
+{
+	return ex_can_coerce(from, to, EX_IMPLICIT) ||
+	       (casts.implicit && casts.implicit(casts.arg, from, to));
+}
+
 static char
 category(uint32_t type)
 {
@@ -91,7 +98,7 @@ reachable(const struct ex_candidates *c, const struct ex_candidate *x,
     const uint32_t *types)
 {
 	for (uint32_t k = 0; k < c->n; k++)
-		if (!ex_can_coerce(types[k], x->types[k], EX_IMPLICIT))
+		if (!ex_coerces_implicitly(c->casts, types[k], x->types[k]))
 			return false;
 	return ex_polymorphic_fits(c->arena, x->types, types, c->n);
 }

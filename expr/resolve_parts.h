@@ -11,12 +11,18 @@ struct ex_candidate {
 	const void *what;
 	uint32_t *types; /* n of them */
 };
+/* The casts of CREATE CAST, for overload resolution. Zero means none. */
+struct ex_user_casts {
+	bool (*implicit)(const void *arg, uint32_t from, uint32_t to);
+	const void *arg;
+};
 struct ex_candidates {
 	struct arena *arena;
 	uint32_t n; /* arguments of the call */
 	struct ex_candidate *list;
 	uint32_t n_list, cap;
-	const void *best; /* after EX_RESOLVED */
+	const void *best;           /* after EX_RESOLVED */
+	struct ex_user_casts casts; /* the caller may set it */
 };
 enum ex_resolution { EX_RESOLVED, EX_NO_MATCH, EX_AMBIGUOUS };
 
@@ -28,6 +34,11 @@ uint32_t *ex_candidate_add(struct ex_candidates *c, const void *what);
  * that unknowns are of the one known type. */
 enum ex_resolution ex_resolve(struct ex_candidates *c, const uint32_t *types);
 bool ex_can_coerce(uint32_t from, uint32_t to, enum ex_coercion c);
+bool ex_coerces_implicitly(
+    struct ex_user_casts casts, uint32_t from, uint32_t to);
+/* As ex_common_type, with the casts of users. */
+struct err *ex_common_type_by(struct arena *a, struct ex_user_casts more,
+    const uint32_t *types, uint32_t n, const char *context, uint32_t *out);
 
 struct err *ex_call_missing(struct arena *a, const struct ex_call_form *c);
 struct err *ex_call_ambiguous(struct arena *a, const struct ex_call_form *c);

@@ -87,6 +87,11 @@ struct ex_user_types {
 	void (*label_lost)(void *arg, uint32_t oid);
 	/* Whether quote_all_identifiers is on. May be NULL. */
 	bool (*quotes_all)(void *arg);
+	/* Whether CREATE CAST has defined an assignment cast. May be NULL. */
+	bool (*has_cast)(void *arg, uint32_t from, uint32_t to);
+	/* Applies that cast to *v, which may run a stored function. */
+	struct err *(*cast)(void *arg, struct arena *a, struct val *v,
+	    uint32_t to, int32_t typmod);
 };
 
 /* Sets the hook of the calling fiber (of the thread, outside fibers); NULL

@@ -7,37 +7,38 @@
 #include "base/err.h"
 
 /* PostgreSQL's type OIDs. */
-#define EX_BOOL         16u
-#define EX_BYTEA        17u
-#define EX_CHAR         18u /* "char": one byte */
-#define EX_NAME         19u
-#define EX_INT8         20u
-#define EX_INT2         21u
-#define EX_INT4         23u
-#define EX_TEXT         25u
-#define EX_OID          26u
-#define EX_JSON         114u
-#define EX_FLOAT4       700u
-#define EX_FLOAT8       701u
-#define EX_UNKNOWN      705u
-#define EX_INT4_ARRAY   1007u
-#define EX_TEXT_ARRAY   1009u
-#define EX_BPCHAR       1042u
-#define EX_VARCHAR      1043u
-#define EX_DATE         1082u
-#define EX_TIME         1083u
-#define EX_TIMESTAMP    1114u
-#define EX_TIMESTAMPTZ  1184u
-#define EX_INTERVAL     1186u
-#define EX_NUMERIC      1700u
-#define EX_REGCLASS     2205u
-#define EX_RECORD       2249u
-#define EX_RECORD_ARRAY 2287u
-#define EX_VOID         2278u
-#define EX_TRIGGER      2279u
-#define EX_REFCURSOR    1790u
-#define EX_UUID         2950u
-#define EX_JSONB        3802u
+#define EX_BOOL          16u
+#define EX_BYTEA         17u
+#define EX_CHAR          18u /* "char": one byte */
+#define EX_NAME          19u
+#define EX_INT8          20u
+#define EX_INT2          21u
+#define EX_INT4          23u
+#define EX_TEXT          25u
+#define EX_OID           26u
+#define EX_JSON          114u
+#define EX_FLOAT4        700u
+#define EX_FLOAT8        701u
+#define EX_UNKNOWN       705u
+#define EX_INT4_ARRAY    1007u
+#define EX_TEXT_ARRAY    1009u
+#define EX_BPCHAR        1042u
+#define EX_VARCHAR       1043u
+#define EX_DATE          1082u
+#define EX_TIME          1083u
+#define EX_TIMESTAMP     1114u
+#define EX_TIMESTAMPTZ   1184u
+#define EX_INTERVAL      1186u
+#define EX_NUMERIC       1700u
+#define EX_REGCLASS      2205u
+#define EX_RECORD        2249u
+#define EX_RECORD_ARRAY  2287u
+#define EX_VOID          2278u
+#define EX_TRIGGER       2279u
+#define EX_EVENT_TRIGGER 3838u
+#define EX_REFCURSOR     1790u
+#define EX_UUID          2950u
+#define EX_JSONB         3802u
 
 #define EX_REGPROC       24u
 #define EX_POINT         600u

@@ -17,6 +17,7 @@
 
 #include <stdarg.h>
 
+#include "gateway/commands/define/define.h"
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/routine/trigger.h"
 #include "gateway/commands/table/statistics.h"
@@ -72,6 +73,7 @@ static const struct {
     [SQL_STMT_CREATE_VIEW] = {gw_util_view, true},
     [SQL_STMT_POLICY] = {gw_util_policy, true},
     [SQL_STMT_STATISTICS] = {gw_util_statistics, true},
+    [SQL_STMT_DEFINE] = {gw_util_define, true},
     [SQL_STMT_CREATE_TRIGGER] = {gw_util_create_trigger, true},
     [SQL_STMT_CREATE_TYPE] = {gw_util_create_type, true},
     [SQL_STMT_ALTER_TYPE] = {gw_util_alter_type, true},

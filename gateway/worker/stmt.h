@@ -26,6 +26,8 @@ struct gw_ops {
 	/* At or above all that it has read or written; its commits go above. */
 	cl_stamp seen;
 	bool changed_catalog; /* in the present transaction */
+	/* Records DDL for event triggers (schema/journal.h); usually NULL. */
+	struct gw_journal *journal;
 	/* Of the statement that runs outside of blocks, once it needs them. */
 	struct gw_rowlocks *locks;
 	/* Its table and advisory locks; NULL before the first one. */

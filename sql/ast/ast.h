@@ -27,6 +27,7 @@ enum sql_stmt_kind {
 	SQL_STMT_CREATE_VIEW,
 	SQL_STMT_POLICY, /* CREATE and ALTER */
 	SQL_STMT_STATISTICS,
+	SQL_STMT_DEFINE,
 	SQL_STMT_CREATE_TRIGGER,
 	SQL_STMT_CREATE_TYPE, /* DOMAIN too */
 	SQL_STMT_ALTER_TYPE,  /* DOMAIN too */
@@ -340,6 +341,7 @@ struct sql_stmt {
 		struct sql_policy *policy;                 /* ast_policy.h */
 		struct sql_create_trigger *create_trigger; /* ast_trigger.h */
 		struct sql_statistics_stmt *statistics; /* ast_statistics.h */
+		struct sql_define *define;              /* ast_define.h */
 		struct sql_create_type *create_type;
 		struct sql_alter_type *alter_type;
 		struct sql_create_database create_database;

@@ -1,3 +1,4 @@
+#include "sql/ast/ast_define.h"
 #include "sql/ast/ast_policy.h"
 #include "sql/ast/ast_role.h"
 #include "sql/ast/ast_routine.h"
@@ -194,6 +195,8 @@ sql_tag(const struct sql_stmt *s)
 		return policy_tags[s->u.policy->action];
 	case SQL_STMT_STATISTICS:
 		return statistics_tags[s->u.statistics->action];
+	case SQL_STMT_DEFINE:
+		return s->u.define->tag;
 	case SQL_STMT_OWNED:
 		return s->u.owned->reassign ? "REASSIGN OWNED" : "DROP OWNED";
 	case SQL_STMT_UNSUPPORTED:

@@ -3,6 +3,7 @@
 #include "expr/array/array.h"
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/operator.h"
 #include "sql/bind/value.h"
 
 /* ---- operators ---- */

@@ -1,6 +1,7 @@
 /* Binds subqueries in expressions. */
 #include "expr/array/array.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/operator.h"
 #include "sql/bind/value.h"
 #include "sql/routine/domains.h"
 

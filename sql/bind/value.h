@@ -38,13 +38,6 @@ struct expr *sql_with_shared(
 
 sql_combine_fn sql_bind_operator, sql_bind_is_distinct, sql_bind_nullif,
     sql_bind_between, sql_bind_in, sql_bind_any;
-/* left op right, where two ROW(...) are compared field by field. */
-struct err *sql_compare(struct sql_ectx *c, const char *op, struct expr *left,
-    struct expr *right, int position, struct expr **out);
-/* (left...) op (right...), for lists of n expressions each. */
-struct err *sql_compare_rows(struct sql_ectx *c, const char *op,
-    struct expr *const *left, struct expr *const *right, uint32_t n,
-    int position, struct expr **out);
 
 /* ---- bind_record.c ---- */
 

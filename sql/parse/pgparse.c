@@ -18,6 +18,7 @@
 #include "sql/parse/pgparse.h"
 #include "base/guard.h"
 #include "base/stack.h"
+#include "sql/ast/ast_define.h"
 #include "sql/ast/ast_partition.h"
 #include "sql/ast/ast_policy.h"
 #include "sql/ast/ast_role.h"
@@ -62,6 +63,7 @@ static const char NO_PARAMETER[] = ERRCODE_UNDEFINED_PARAMETER;
 #include "sql/parse/pgparse_change.inc"
 #include "sql/parse/pgparse_routine.inc"
 /* After the routines, whose signatures GRANT reads. */
+#include "sql/parse/pgparse_define.inc"
 #include "sql/parse/pgparse_grant.inc"
 #include "sql/parse/pgparse_policy.inc"
 #include "sql/parse/pgparse_role.inc"

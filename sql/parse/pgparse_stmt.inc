@@ -269,20 +269,16 @@ static const struct {
 	NodeTag tag;
 	const char *feature;
 } unsupported[] = {
-    {T_CreateEventTrigStmt, "CREATE EVENT TRIGGER"},
     {T_AlterTypeStmt, "ALTER TYPE ... SET (...)"},
     {T_AlterExtensionContentsStmt, "ALTER EXTENSION ... ADD or DROP"},
     {T_CreatePLangStmt, "CREATE LANGUAGE"},
-    {T_CreateCastStmt, "CREATE CAST"},
     {T_CreateConversionStmt, "CREATE CONVERSION"},
     {T_CreateOpClassStmt, "CREATE OPERATOR CLASS"},
     {T_CreateOpFamilyStmt, "CREATE OPERATOR FAMILY"},
     {T_AlterOpFamilyStmt, "ALTER OPERATOR FAMILY"},
-    {T_AlterOperatorStmt, "ALTER OPERATOR"},
     {T_CreateTransformStmt, "CREATE TRANSFORM"},
     {T_CreateAmStmt, "CREATE ACCESS METHOD"},
     {T_CreateTableSpaceStmt, "CREATE TABLESPACE"},
-    {T_DropTableSpaceStmt, "DROP TABLESPACE"},
     {T_AlterTableSpaceOptionsStmt, "ALTER TABLESPACE"},
     {T_AlterTableMoveAllStmt, "ALTER TABLE ALL IN TABLESPACE"},
     {T_CreateFdwStmt, "CREATE FOREIGN DATA WRAPPER"},
@@ -292,7 +288,6 @@ static const struct {
     {T_CreateForeignTableStmt, "CREATE FOREIGN TABLE"},
     {T_CreateUserMappingStmt, "CREATE USER MAPPING"},
     {T_AlterUserMappingStmt, "ALTER USER MAPPING"},
-    {T_DropUserMappingStmt, "DROP USER MAPPING"},
     {T_ImportForeignSchemaStmt, "IMPORT FOREIGN SCHEMA"},
     {T_CreatePolicyStmt, "CREATE POLICY"},
     {T_AlterPolicyStmt, "ALTER POLICY"},
@@ -300,7 +295,6 @@ static const struct {
     {T_AlterPublicationStmt, "ALTER PUBLICATION"},
     {T_CreateSubscriptionStmt, "CREATE SUBSCRIPTION"},
     {T_AlterSubscriptionStmt, "ALTER SUBSCRIPTION"},
-    {T_DropSubscriptionStmt, "DROP SUBSCRIPTION"},
     {T_RuleStmt, "CREATE RULE"},
     {T_SecLabelStmt, "SECURITY LABEL"},
     {T_AlterDatabaseRefreshCollStmt, "ALTER DATABASE"},
@@ -691,7 +685,8 @@ convert_view_or_type(struct conv *c, const Node *n, struct sql_stmt *s)
 static void
 convert_stmt(struct conv *c, const Node *n, struct sql_stmt *s)
 {
-	if (convert_trigger(c, n, s) || convert_statistics(c, n, s))
+	if (convert_trigger(c, n, s) || convert_statistics(c, n, s) ||
+	    convert_define(c, n, s))
 		return;
 	if (convert_policy(c, n, s) || convert_table_as(c, n, s) ||
 	    convert_view_or_type(c, n, s) || convert_grant(c, n, s) ||

@@ -23,6 +23,7 @@ struct gw_alter_run {
 	uint32_t n_cmds, cmds_cap;
 	/* Changes that have yet to run. */
 	struct gw_rewrite *rewrite;
+	uint32_t rewrite_reasons; /* for table_rewrite triggers */
 	struct gw_alteration *list;
 	uint32_t n, cap;
 	struct err *cascaded; /* a notice, sent when the list has run */

@@ -1,0 +1,76 @@
+/* Trees of the statements about operators, casts, event triggers, collations
+ * and text search objects. */
+#ifndef SQL_AST_AST_DEFINE_H
+#define SQL_AST_AST_DEFINE_H
+
+#include "sql/ast/ast_routine.h"
+
+enum sql_define_kind {
+	SQL_DEF_OPERATOR,
+	SQL_DEF_CAST,
+	SQL_DEF_EVENT_TRIGGER,
+	SQL_DEF_COLLATION,
+	SQL_DEF_TS_CONFIG,
+	SQL_DEF_TS_DICTIONARY,
+	/* Users cannot create the following kinds, so only DROP has a tree. */
+	SQL_DEF_DROP_ONLY,
+	SQL_DEF_ACCESS_METHOD = SQL_DEF_DROP_ONLY,
+	SQL_DEF_CONVERSION,
+	SQL_DEF_FOREIGN_TABLE,
+	SQL_DEF_LANGUAGE,
+	SQL_DEF_OPCLASS,
+	SQL_DEF_OPFAMILY,
+	SQL_DEF_PUBLICATION,
+	SQL_DEF_RULE,
+	SQL_DEF_SERVER,
+	SQL_DEF_SUBSCRIPTION,
+	SQL_DEF_TABLESPACE,
+	SQL_DEF_TRANSFORM,
+	SQL_DEF_TS_PARSER,
+	SQL_DEF_TS_TEMPLATE,
+	SQL_DEF_USER_MAPPING,
+	SQL_DEF_WRAPPER,
+	SQL_DEF_KINDS
+};
+
+enum sql_define_action {
+	SQL_DEFINE_CREATE,
+	SQL_DEFINE_ALTER, /* a form of ALTER that only this kind has */
+	SQL_DEFINE_DROP,
+	SQL_DEFINE_COMMENT, /* text, which may be NULL */
+	SQL_DEFINE_RENAME,  /* text */
+	SQL_DEFINE_SCHEMA,  /* text */
+	SQL_DEFINE_OWNER    /* text, special */
+};
+
+struct sql_define_object {
+	/* For a rule, this is its table; for a transform, its language; for a
+	 * user mapping, its server. A cast has no name. */
+	struct sql_name name;
+	/* The operands of an operator (NULL for NONE), the source and target of
+	 * a cast, or the type of a transform. */
+	const struct sql_typename *types[2];
+	const char *word; /* a rule's name, or an operator class's method */
+};
+
+struct sql_define {
+	enum sql_define_kind kind;
+	enum sql_define_action action;
+	const char *tag;
+	struct sql_define_object *objects; /* only DROP has several */
+	uint32_t n_objects;
+	bool if_exists; /* CREATE: IF NOT EXISTS */
+	bool cascade;
+	const char *text;
+	bool special; /* the owner is current_user or its like */
+	struct sql_attribute *attributes;
+	uint32_t n_attributes;
+
+	struct sql_signature function; /* of a cast or an event trigger */
+	char context, method;          /* as in pg_cast */
+	const char *event;
+	struct sql_options filters; /* WHEN: each is a list of strings */
+	char enabled;               /* as in pg_event_trigger */
+};
+
+#endif

@@ -121,11 +121,14 @@ cl_function_level(uint64_t id)
 	/* The functions of text search that neither take nor return its types.
 	 */
 	static const uint32_t content[] = {3713, 3714, 3715, 3716, 3760, 6184};
+	static const uint32_t lsn[] = {
+	    2850, 2851, 3165, 3237, 4189, 4190, 5022, 5023, 5024, 6103};
 	/* The support functions of ranges. */
 	static const uint32_t safety[] = {
 	    3914, 3915, 3922, 3923, 3924, 3925, 3928, 3929, 3930};
 
-	if (is_listed(safety, sizeof safety / sizeof *safety, id))
+	if (is_listed(lsn, sizeof lsn / sizeof *lsn, id) ||
+	    is_listed(safety, sizeof safety / sizeof *safety, id))
 		return CL_LEVEL_SAFETY;
 	if ((id >= CL_CONTENT_FUNCTIONS_FROM &&
 		id <= CL_CONTENT_FUNCTIONS_TO) ||

@@ -2,6 +2,7 @@
  * boolean and bitwise ones, and others that fold their input with a function.
  */
 #include "expr/agg/agg_int.h"
+#include "expr/scalar/system_types.h"
 #include "expr/type_impl.h"
 
 /* ---- min and max ---- */
@@ -224,6 +225,7 @@ static const struct ex_agg aggs[] = {
     MIN_MAX(2140, 2124, EX_TIMETZ),
     MIN_MAX(2141, 2125, EX_MONEY),
     MIN_MAX(3565, 3564, EX_INET),
+    MIN_MAX(4190, 4189, EX_PG_LSN),
     MIN_MAX(2051, 2050, EX_ANYARRAY),
     MIN_MAX(3527, 3526, EX_ANYENUM),
     AGG(2517, "bool_and", votes, AND, EX_BOOL, EX_BOOL),

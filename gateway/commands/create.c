@@ -4,8 +4,8 @@
 #include "gateway/routine/as_owner.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
-#include "sql/bind/standard_domain.h"
 #include "sql/bind/system.h"
+#include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 
 #define CLEANUP_US 5000000u
@@ -116,7 +116,8 @@ gw_may_use_types(
 		const struct cl_object *o = sql_type_object(
 		    p->env.catalog, c->domain ? c->domain : c->type);
 
-		if (o && o->kind == CL_TYPE && !sql_standard_domain(c->domain))
+		if (o && o->kind == CL_TYPE &&
+		    !sql_builtin_type_object(sql_type_oid(o)))
 			TRY(gw_may(
 			    &p->stmt, p->arena, CL_TYPE, o->id, CL_USAGE));
 	}

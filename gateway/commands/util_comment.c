@@ -2,7 +2,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/schema/checks.h"
 #include "gateway/worker/access.h"
-#include "sql/bind/standard_domain.h"
+#include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 
 static const char *
@@ -85,8 +85,8 @@ find_type(struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
 	TRY(gw_without_position(
 	    sql_type_find(p->arena, &p->env, &name, &found)));
 	oid = found.domain ? found.domain : found.type;
-	o = sql_standard_domain(oid) ? NULL
-				     : sql_type_object(p->env.catalog, oid);
+	o = sql_builtin_type_object(oid) ? NULL
+					 : sql_type_object(p->env.catalog, oid);
 	for (enum cl_derived_type d = 0; o && d < CL_DERIVED_TYPES; d++) {
 		if (sql_derived_type(o, d) != oid)
 			continue;

@@ -4,8 +4,8 @@
 
 #include "base/map.h"
 #include "cluster/oid.h"
-#include "sql/bind/standard_domain.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 #include "sql/partition/tree.h"
 
@@ -68,7 +68,7 @@ resolve(void *arg, const struct cl_need *need)
 
 	x->missing |= !d.on && !(need->flags & CL_NEED_OPTIONAL);
 	if (!d.on || d.on->id == o->id || (x->only && d.on->id != x->only) ||
-	    sql_standard_domain(d.type))
+	    sql_builtin_type_object(d.type))
 		return;
 	if (t && need->part == CL_SUB_DEFAULT && t->columns[d.index].generated)
 		add(x, d, CL_SUB_COLUMN);

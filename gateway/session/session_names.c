@@ -41,7 +41,7 @@ system_row_type(
 	const struct sql_virtual *v = gw_system_find(a, env, &t->name);
 	const struct gw_system *s = v ? gw_system_by_oid(v->oid) : NULL;
 
-	return s && !t->dims && !t->n_mods ? s->def->row_type : 0;
+	return s && !t->dims && !t->n_mods ? s->row_type : 0;
 }
 
 /* The parser reads the name as the target of a cast, which is never run. */
@@ -152,7 +152,7 @@ row_type_name(uint32_t oid)
 	const struct gw_system *system;
 
 	for (size_t i = 0; oid && (system = gw_system_at(i)); i++)
-		if (system->def->row_type == oid)
+		if (system->row_type == oid)
 			return str_c(system->def->name);
 	return STR_NONE;
 }

@@ -8,6 +8,7 @@
 #include "gateway/system/skaidb/virtual.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/system_row.h"
 
 #define RELATIONS(x) extern const struct gw_relations gw_relations_##x;
 #define FUNCTIONS(x) extern const struct ex_funcs gw_functions_##x;
@@ -89,6 +90,12 @@ add_relation(const struct gw_relation *def)
 		s->schema = SQL_SCHEMA_INFORMATION;
 	for (const char *p = def->columns; *p;)
 		p = add_column(s, p);
+	s->row_type = def->row_type;
+	s->array_type = def->array_type;
+	if (s->schema && !s->row_type) {
+		s->row_type = sql_system_row_define(&s->table, s->schema);
+		s->array_type = s->row_type | EX_USER_ARRAY;
+	}
 }
 
 static void

@@ -1,11 +1,11 @@
 #include "sql/bind/user_type.h"
 #include "sql/access/need.h"
+#include "sql/bind/system_row.h"
 
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "expr/domain.h"
 #include "expr/range/range.h"
-#include "sql/bind/standard_domain.h"
 #include "sql/bind/statistics_name.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
@@ -56,7 +56,7 @@ sql_type_object(const struct cl_catalog *c, uint32_t oid)
 		kind = EX_KIND_RANGE;
 	o = cl_find(c, CL_TYPE, ex_user_type_id(oid));
 	if (!o)
-		return sql_standard_domain(oid);
+		return sql_builtin_type_object(oid);
 	return (int)o->u.type.form == (int)kind ? o : NULL;
 }
 
@@ -124,6 +124,7 @@ sql_user_type_find(struct arena *a, const struct sql_env *env,
     const struct sql_name *name, uint32_t *oid)
 {
 	const struct cl_reference *r;
+	const struct cl_object *row;
 	uint32_t schema;
 
 	*oid = 0;
@@ -145,6 +146,10 @@ sql_user_type_find(struct arena *a, const struct sql_env *env,
 			TRY(sql_check_database(a, env, name));
 	} else {
 		*oid = visible_type(env, str_c(name->name), &schema);
+	}
+	if (!*oid && (row = sql_system_row_find(a, env, name))) {
+		*oid = sql_type_oid(row);
+		schema = row->u.type.schema;
 	}
 	if (*oid)
 		sql_stored_note_type(env, name, *oid, schema);

@@ -354,3 +354,28 @@ sql_view_reads_column(struct arena *a, const struct sql_env *env,
 	arena_free(own);
 	return reads;
 }
+
+struct err *
+sql_view_target_list(struct arena *a, const struct sql_env *env,
+    const struct cl_view *v, struct str *out)
+{
+	struct sql_bind b = {.arena = a, .env = env};
+	struct sql_query *q;
+	struct buf text;
+
+	TRY(bind_definition(&b, v, &q));
+	buf_init(&text, a);
+	buf_printf(&text, "({QUERY :commandType 1 :targetList (");
+	for (uint32_t i = 0; i < q->n_visible; i++) {
+		bool plain = q->kind == SQL_SELECT_PLAIN;
+
+		buf_printf(&text,
+		    "%s{TARGETENTRY :resno %u :resorigtbl %u :resorigcol %d "
+		    ":resjunk false}",
+		    i ? " " : "", i + 1, plain ? q->outs[i].table : 0,
+		    plain ? q->outs[i].attnum : 0);
+	}
+	buf_printf(&text, ")})");
+	*out = buf_view(&text);
+	return NULL;
+}

@@ -16,6 +16,11 @@ struct err *sql_view_define(struct arena *a, const struct sql_env *env,
 /* A materialized view's query and columns in the form of a view. */
 struct cl_view sql_matview_as_view(struct arena *a, const struct cl_table *t);
 
+/* Describes the view's result columns in the syntax of a pg_node_tree, with the
+ * column that each one passes on unchanged. */
+struct err *sql_view_target_list(struct arena *a, const struct sql_env *env,
+    const struct cl_view *v, struct str *out);
+
 /* The relation for a system view that is defined by SQL text. */
 struct err *sql_bind_system_view(
     struct sql_bind *b, const struct sql_virtual *v, struct sql_rel **out);

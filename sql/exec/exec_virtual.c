@@ -1,4 +1,5 @@
 /* Rows of virtual tables. */
+#include "sql/exec/virtual_rows.h"
 #include "sql/plan/virtual_key.h"
 #include "sql/routine/trigger_bind.h"
 #include "sql/trigger/fire.h"
@@ -55,6 +56,27 @@ sql_virtual_keys(
 {
 	*keys = r->by.keys;
 	return r->by.unknown ? 0 : r->by.n;
+}
+
+struct err *
+sql_virtual_read(struct arena *a, const struct sql_env *env,
+    struct sql_source *source, const struct sql_virtual *t, struct val ***rows,
+    uint32_t *n)
+{
+	struct sql_rel rel = {.virtual = t,
+	    .cols = NEW_N(a, struct sql_rel_col, t->n_columns),
+	    .n_used = t->n_columns,
+	    .used = NEW_N(a, uint32_t, t->n_columns)};
+	struct sql_virtual_rows all = {.arena = a, .rel = &rel};
+
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		rel.used[i] = i;
+		rel.cols[i].pos = i + 1;
+	}
+	TRY(t->fill(t, env, source, a, &all));
+	*rows = all.rows;
+	*n = all.n;
+	return NULL;
 }
 
 struct virtual_scan {

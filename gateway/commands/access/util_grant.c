@@ -8,8 +8,8 @@
 #include "gateway/session/identity.h"
 #include "sql/access/need.h"
 #include "sql/ast/ast_grant.h"
-#include "sql/bind/standard_domain.h"
 #include "sql/bind/system.h"
+#include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 #include "sql/parse/newer_syntax.h"
 
@@ -219,8 +219,9 @@ add_type(struct command *c, const struct sql_name *n)
 	TRY(gw_without_position(
 	    sql_type_find(c->a, &c->p->env, &name, &found)));
 	oid = found.domain ? found.domain : found.type;
-	o = sql_standard_domain(oid) ? NULL
-				     : sql_type_object(c->p->env.catalog, oid);
+	o = sql_builtin_type_object(oid)
+		? NULL
+		: sql_type_object(c->p->env.catalog, oid);
 	if (o && oid & EX_USER_ARRAY)
 		return err_hint(ERR(c->a, ERRCODE_INVALID_GRANT_OPERATION,
 				    "cannot set privileges of array types"),

@@ -5,8 +5,8 @@
 #include "gateway/commands/ddl_define.h"
 #include "gateway/schema/ddl_object.h"
 #include "gateway/worker/access.h"
-#include "sql/bind/standard_domain.h"
 #include "sql/bind/system.h"
+#include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 #include "sql/parse/lex.h"
 #include "sql/routine/signature.h"
@@ -392,7 +392,7 @@ gw_find_own_type(struct gw_portal *p, const struct sql_name *n, bool domain,
 			   : ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 				 "%s is not a domain",
 				 ex_type_format(p->arena, oid, -1));
-	if (sql_standard_domain(oid))
+	if (sql_builtin_type_object(oid))
 		*out = NULL;
 	if (!*out || (*out)->kind != CL_TYPE || sql_type_oid(*out) != oid)
 		return not_own_type(p, oid, *out);

@@ -6,7 +6,7 @@
 #include "expr/scalar/reg.h"
 #include "expr/type_impl.h"
 #include "gateway/system/acl.h"
-#include "sql/bind/standard_domain.h"
+#include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 
 #define TABLESPACE_DEFAULT 1663u
@@ -253,7 +253,7 @@ find_type(struct inquiry *q)
 	TRY(oid_of(q, EX_REGTYPE, &oid));
 	o = sql_type_object(q->call.catalog, oid);
 	q->exists = ex_type_exists(q->ctx->arena, oid);
-	if (o && o->kind == CL_TYPE && !sql_standard_domain(oid))
+	if (o && o->kind == CL_TYPE && !sql_builtin_type_object(oid))
 		note_rights(q, o);
 	else
 		q->rights = CL_USAGE;

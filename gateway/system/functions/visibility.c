@@ -75,7 +75,7 @@ type_name(const struct cl_catalog *c, uint32_t oid, uint32_t *schema,
 		return true;
 	}
 	for (size_t i = 0; oid && (s = gw_system_at(i)); i++)
-		if (s->def->row_type == oid || s->def->array_type == oid) {
+		if (s->row_type == oid || s->array_type == oid) {
 			*schema = s->schema;
 			*name = str_c(s->def->name);
 			return true;

@@ -25,6 +25,47 @@ static const struct gw_relation relations[] = {
 	.columns =
 	    "umid oid, srvid oid, srvname name, umuser oid, usename name,"
 	    " umoptions text[]"},
+    {.oid = 12134,
+	.name = "pg_shmem_allocations",
+	.columns = "name text, off int8, size int8, allocated_size int8",
+	.restricted = true},
+    {.oid = 12138,
+	.name = "pg_backend_memory_contexts",
+	.columns = "name text, ident text, parent text, level int4, "
+		   "total_bytes int8, total_nblocks int8, free_bytes int8, "
+		   "free_chunks int8, used_bytes int8",
+	.restricted = true},
+    {.oid = 12332,
+	.name = "pg_replication_origin_status",
+	.columns = "local_id oid, external_id text, remote_lsn pg_lsn, "
+		   "local_lsn pg_lsn",
+	.restricted = true},
+    {.oid = 13391,
+	.schema = INFORMATION,
+	.name = "sql_features",
+	.columns = "feature_id varchar, feature_name varchar, sub_feature_id "
+		   "varchar, sub_feature_name varchar, is_supported varchar, "
+		   "is_verified_by varchar, comments varchar",
+	.is_table = true},
+    {.oid = 13396,
+	.schema = INFORMATION,
+	.name = "sql_implementation_info",
+	.columns =
+	    "implementation_info_id varchar, implementation_info_name varchar, "
+	    "integer_value int4, character_value varchar, comments varchar",
+	.is_table = true},
+    {.oid = 13401,
+	.schema = INFORMATION,
+	.name = "sql_parts",
+	.columns = "feature_id varchar, feature_name varchar, is_supported "
+		   "varchar, is_verified_by varchar, comments varchar",
+	.is_table = true},
+    {.oid = 13406,
+	.schema = INFORMATION,
+	.name = "sql_sizing",
+	.columns = "sizing_id int4, sizing_name varchar, supported_value int4, "
+		   "comments varchar",
+	.is_table = true},
     {.oid = 13503,
 	.schema = INFORMATION,
 	.name = "column_options",

@@ -9,6 +9,7 @@
 #include "gateway/system/pg_catalog/partitions.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/view.h"
 #include "sql/constraint/opclass.h"
 
 #define PAGE_BYTES        8192u
@@ -141,7 +142,7 @@ static uint32_t
 row_type_of(const struct gw_pg_class *c)
 {
 	if (c->system)
-		return c->system->def->row_type;
+		return c->system->row_type;
 	return c->kind == 'i' || c->kind == 'S' ? 0 : sql_type_oid(c->object);
 }
 
@@ -374,6 +375,24 @@ fill_sequence(struct gw_fill *f)
 	return gw_each_class(f, "seqrelid", emit_sequence);
 }
 
+/* PostgREST finds the keys behind a view here. One view that no longer binds
+ * must not hide the others. */
+static struct err *
+set_action(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	struct cl_view v = c->kind == 'v'
+			       ? c->object->u.view
+			       : sql_matview_as_view(f->scratch, c->table);
+	struct sql_env env = *f->env;
+	struct str tree;
+
+	env.role = 0;
+	env.refuses_policies = false;
+	if (!sql_view_target_list(f->scratch, &env, &v, &tree))
+		gw_set_str(f, "ev_action", tree);
+	return env.ex->breathe(env.ex->arg, f->arena);
+}
+
 static struct err *
 emit_rule(struct gw_fill *f, const struct gw_pg_class *c)
 {
@@ -386,7 +405,9 @@ emit_rule(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_char(f, "ev_enabled", 'O');
 	gw_set_bool(f, "is_instead", true);
 	gw_set_text(f, "ev_qual", "<>");
-	gw_set_tree(f, "ev_action", "QUERY", c->oid, 0);
+	gw_set_text(f, "ev_action", "({QUERY :commandType 1 :targetList <>})");
+	if (c->object && gw_wants(f, "ev_action"))
+		TRY(set_action(f, c));
 	return gw_emit(f);
 }
 

@@ -4,6 +4,7 @@
 #include "gateway/system/acl.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "sql/bind/standard_domain.h"
+#include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/opclass.h"
 
@@ -120,7 +121,7 @@ emit_builtin(struct gw_fill *f, const struct ex_type *t)
 static struct err *
 emit_system(struct gw_fill *f, const struct gw_system *s)
 {
-	struct type_row r = {.oid = s->def->row_type,
+	struct type_row r = {.oid = s->row_type,
 	    .schema = s->schema,
 	    .owner = CL_ROLE_POSTGRES,
 	    .name = str_c(s->def->name),
@@ -128,7 +129,7 @@ emit_system(struct gw_fill *f, const struct gw_system *s)
 	    .category = 'C',
 	    .like = EX_RECORD,
 	    .relation = s->def->oid,
-	    .array = s->def->array_type};
+	    .array = s->array_type};
 
 	return r.oid && r.schema ? emit_with_array(f, &r) : NULL;
 }
@@ -164,7 +165,7 @@ emit_object(struct gw_fill *f, const struct cl_object *o)
 
 	if (!cl_object_name(o, &r.schema, &r.name) ||
 	    !(gw_schema_is_local(f->env, r.schema) ||
-		sql_standard_domain(r.oid)))
+		sql_builtin_type_object(r.oid)))
 		return NULL;
 	if (o->kind == CL_TYPE)
 		describe_defined(&o->u.type, &r);
@@ -198,8 +199,7 @@ fill_type(struct gw_fill *f)
 		if (!keyed || t->oid == oid)
 			TRY(emit_builtin(f, t));
 	for (size_t i = 0; (s = gw_system_at(i)); i++)
-		if (!keyed || s->def->row_type == oid ||
-		    s->def->array_type == oid)
+		if (!keyed || s->row_type == oid || s->array_type == oid)
 			TRY(emit_system(f, s));
 	if (keyed)
 		return NULL;
@@ -233,16 +233,66 @@ next_type(struct gw_fill *f, enum cl_type_form form, size_t *at)
 	return o;
 }
 
+/* Numbers the labels that existed before label `number` was added. */
+static void
+renumber(const struct cl_type *t, uint32_t number, float *orders)
+{
+	for (uint32_t i = 0, n = 0; i < t->n_labels; i++)
+		if (t->labels[i].number < number)
+			orders[i] = (float)++n;
+}
+
+/* Puts an added label between its older neighbors; false if there is no room.
+ */
+static bool
+place_label(const struct cl_type *t, uint32_t at, float *orders)
+{
+	uint32_t low = at, high = at, number = t->labels[at].number;
+
+	while (low && t->labels[low - 1].number >= number)
+		low--;
+	while (high < t->n_labels && t->labels[high].number >= number)
+		high++;
+	if (high == t->n_labels)
+		orders[at] = low ? orders[low - 1] + 1 : 1;
+	else
+		orders[at] = low ? (orders[low - 1] + orders[high]) / 2
+				 : orders[high] - 1;
+	return !low || high == t->n_labels ||
+	       (orders[low - 1] < orders[at] && orders[at] < orders[high]);
+}
+
+/* enumsortorder is not stored, so this replays each ADD VALUE. */
+static float *
+sort_orders(struct arena *a, const struct cl_type *t)
+{
+	uint32_t *added =
+	    NEW_N(a, uint32_t, t->n_labels + 1); /* position + 1 */
+	float *orders = NEW_N(a, float, t->n_labels + 1);
+
+	for (uint32_t i = 0; i < t->n_labels; i++)
+		if (t->labels[i].number <= t->n_labels)
+			added[t->labels[i].number] = i + 1;
+	renumber(t, 1, orders);
+	for (uint32_t k = 1; k <= t->n_labels; k++)
+		if (added[k] && !place_label(t, added[k] - 1, orders)) {
+			renumber(t, k, orders);
+			(void)place_label(t, added[k] - 1, orders);
+		}
+	return orders;
+}
+
 static struct err *
 emit_labels(struct gw_fill *f, const struct cl_object *o)
 {
 	const struct cl_type *t = &o->u.type;
+	const float *orders = sort_orders(f->arena, t);
 
 	for (uint32_t i = 0; i < t->n_labels; i++) {
 		if (gw_wants(f, "oid"))
 			gw_set_int(f, "oid", sql_label_oid(t, i));
 		gw_set_int(f, "enumtypid", sql_type_oid(o));
-		gw_set_int(f, "enumsortorder", i + 1);
+		gw_set(f, "enumsortorder", val_double(EX_FLOAT4, orders[i]));
 		gw_set_str(f, "enumlabel", t->labels[i].name);
 		TRY(gw_emit(f));
 	}

@@ -1,0 +1,16 @@
+/* The row types of system views. They look like composite types of the catalog,
+ * but are built in. The id of such a type is the OID of its view. */
+#ifndef SQL_BIND_SYSTEM_ROW_H
+#define SQL_BIND_SYSTEM_ROW_H
+
+#include "sql/sql.h"
+
+/* Defines the row type of a view, and returns its OID. Only before main. */
+uint32_t sql_system_row_define(const struct sql_virtual *view, uint32_t schema);
+/* The row type of that name, or NULL. */
+const struct cl_object *sql_system_row_find(
+    struct arena *a, const struct sql_env *env, const struct sql_name *name);
+/* The row type or standard domain with this OID or array type OID, or NULL. */
+const struct cl_object *sql_builtin_type_object(uint32_t oid);
+
+#endif

@@ -19,6 +19,7 @@
 #include "gateway/session/session.h"
 #include "gateway/session/session_proxy.h"
 #include "gateway/session/timing.h"
+#include "gateway/stats/counters.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/threads.h"
 #include "sql/parse/parse.h"
@@ -312,11 +313,20 @@ seat_drained_ev(void *arg)
 
 /* On the worker's thread. */
 static void
-worker_drained(struct gw_worker *w)
+report_drained(struct gw_worker *w)
 {
 	struct seat *seat = w->forward_arg;
 
 	world_real_call(seat->server->world, seat_drained_ev, seat);
+}
+
+static void
+worker_drained(struct gw_worker *w)
+{
+	if (w->services)
+		gw_counters_finish(w->services->counters, report_drained);
+	else
+		report_drained(w);
 }
 
 static void

@@ -32,6 +32,7 @@
 #include "storage/runtime/analyses.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/holds.h"
+#include "storage/runtime/tallies.h"
 #include "storage/txn/change_row.h"
 #include "storage/txn/coordinate.h"
 #include "storage/txn/decide.h"
@@ -909,6 +910,7 @@ static const struct {
     {CL_MSG_SAMPLE_GET, st_sample_serve},
     {CL_MSG_ANALYSES_GET, st_analyses_get},
     {CL_MSG_ANALYSIS_PUT, st_analyses_put},
+    {CL_MSG_COUNTERS_PUT, st_tallies_put},
     {CL_MSG_PING, serve_ping},
     {CL_MSG_JOIN, serve_join},
     {CL_MSG_INVITE, serve_invite},

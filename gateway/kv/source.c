@@ -383,6 +383,7 @@ gw_source_new(struct arena *a, struct gw_stmt *s)
 	src->base.ops = &source_ops;
 	src->base.lags = s->consistency == CL_ONE;
 	src->base.round_trips = &src->round_trips;
+	src->base.usage = s->ops->usage;
 	src->magic = GW_SOURCE_MAGIC;
 	src->arena = a;
 	src->stmt = s;

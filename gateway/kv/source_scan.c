@@ -20,6 +20,7 @@
 #include "gateway/kv/trace.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
+#include "sql/access/usage.h"
 
 /* While rows are at hand, replies are looked for after so many rows. */
 #define TURN_ROWS 256u
@@ -53,6 +54,18 @@ row_pk(const struct sql_scan *sc, struct str key)
 
 	return sc->what->index ? str_skip(order, order.len - cur_be16(&c))
 			       : order;
+}
+
+/* The executor counts the rows that it gets, unless a program made them. */
+static void
+count_unsent(const struct sql_scan *sc, const struct cl_page *in)
+{
+	uint64_t sent = sc->what->program      ? 0
+			: sc->what->count_only ? in->count
+					       : in->n_rows;
+
+	if (in->scanned > sent)
+		sql_count_rows(&sc->src->base, sc->what, in->scanned - sent);
 }
 
 /* Bytes from a node: a key of what is scanned. */
@@ -633,6 +646,7 @@ feed_take(struct feed *st, const struct cl_page *in)
 	st->call_arena = NULL;
 	st->failed = st->missed = false;
 	st->count += in->count;
+	count_unsent(st->scan, in);
 	st->tried += st->msg.suspect ? in->scanned : 0;
 	st->done = in->done;
 	st->resumed = true;

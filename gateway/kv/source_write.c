@@ -14,6 +14,7 @@
 #include "gateway/worker/stats.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
+#include "sql/access/usage.h"
 #include "sql/exec/row_key.h"
 
 /* One proposal's worth of rows of one group. */
@@ -173,6 +174,8 @@ write_add(struct writing *wr, struct sql_write *w)
 		map_put(wr->taken, buf_view(&key), w);
 	}
 	e = gw_source_encode(wr->src, wr->row, w, &value);
+	if (!e)
+		sql_count_write(&wr->src->base, w->key.len + value.len);
 	if (e)
 		return err_copy(wr->arena, e);
 	part_add(wr, part_for(wr, &to, 2 * key.len + value.len + 64), w,

@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "cluster/roles.h"
 #include "expr/datetime/datetime.h"
+#include "gateway/session/counting.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_locks.h"
@@ -55,14 +56,28 @@ gw_activity_start(struct gw_session *s)
 	t->ordinal = ++v->n_started;
 	t->started_us = t->changed_us = world_wall_us(s->world);
 	list_push(&v->sessions, &t->link);
+	gw_counting_start(s);
+}
+
+static void
+change_state(struct gw_activity *t, bool active)
+{
+	uint64_t now = world_wall_us(t->session->world);
+
+	gw_counting_time(t->session, t->active, t->changed_us, now);
+	t->active = active;
+	t->changed_us = now;
 }
 
 void
 gw_activity_end(struct gw_session *s)
 {
 	gw_objects_close(&s->ops);
-	if (s->activity)
-		list_del(&s->activity->link);
+	if (!s->activity)
+		return;
+	change_state(s->activity, false);
+	gw_counting_end(s);
+	list_del(&s->activity->link);
 }
 
 void
@@ -74,8 +89,8 @@ gw_activity_query(struct gw_session *s, struct str text)
 	if (text.len)
 		memcpy(t->query, text.p, text.len);
 	t->query_len = text.len;
-	t->active = true;
-	t->query_us = t->changed_us = world_wall_us(s->world);
+	change_state(t, true);
+	t->query_us = t->changed_us;
 }
 
 void
@@ -84,8 +99,7 @@ gw_activity_ready(struct gw_session *s)
 	struct gw_activity *t = s->activity;
 
 	if (t->active)
-		t->changed_us = world_wall_us(s->world);
-	t->active = false;
+		change_state(t, false);
 	gw_counts_forget(&t->counts);
 	if (s->txn == GW_TXN_IDLE)
 		gw_activity_clear_snapshot(s);

@@ -6,6 +6,7 @@
 #include "gateway/relay/marker.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
+#include "gateway/stats/counters.h"
 #include "gateway/stats/statement_stats.h"
 #include "sql/access/need.h"
 
@@ -34,6 +35,8 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_statement_stats_serve_reset(v->statements, msg);
 	else if (kind == CL_MSG_SESSIONS_TLS_GET)
 		gw_activity_serve_tls(v, msg, answer);
+	else if (kind == CL_MSG_COUNTERS_FLUSH)
+		gw_counters_serve(v->counters, msg, answer);
 	else if (kind == CL_MSG_ANALYZED)
 		gw_analyze_receive(v->w, msg);
 	else if (kind == CL_MSG_SIGNAL)
@@ -96,6 +99,7 @@ cancel_elsewhere(struct gw_services *v, uint32_t pid, uint32_t secret)
 static void
 stop(struct gw_services *v)
 {
+	gw_counters_stop(v->counters);
 	gw_outbox_stop(v->outbox);
 	gw_relay_stop(v->relay);
 }
@@ -113,6 +117,7 @@ gw_services_of(struct gw_worker *w)
 	v->w = w;
 	list_init(&v->sessions);
 	v->statements = gw_statement_stats_new(w->world);
+	v->counters = gw_counters_start(w);
 	v->relay = w->relay = gw_relay_start(
 	    w, &(struct gw_relay_events){letter_ev, missed_ev, roster_ev, v});
 	v->inbox = gw_inbox_new(w->world);

@@ -1,5 +1,6 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/counting.h"
 #include "gateway/session/login.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
@@ -275,8 +276,10 @@ turn(struct gw_session *s, bool *idle)
 		goodbye(s, e->sqlstate, e->message);
 		return false;
 	}
-	if (type == WIRE_TERMINATE)
+	if (type == WIRE_TERMINATE) {
+		gw_counting_goodbye(s);
 		return false;
+	}
 	dispatch(s, type, body);
 	if (gw_activity_ending(s))
 		return false;

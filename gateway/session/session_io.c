@@ -2,6 +2,7 @@
 #include "base/memory.h"
 #include "base/metrics.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/counting.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
 #include "wire/oversize.h"
@@ -264,6 +265,7 @@ gw_session_error(struct gw_session *s, const struct err *e)
 		return;
 	if (e->severity == ERR_ERROR || e->severity == ERR_FATAL)
 		metric_count_sqlstate(M_GW_ERRORS, e->sqlstate);
+	gw_counting_error(s, e);
 	gw_charset_error(&s->out, gw_session_charset(s), e);
 }
 

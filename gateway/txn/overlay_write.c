@@ -18,6 +18,7 @@
 #include "gateway/txn/series_write.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
+#include "sql/access/usage.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/unique.h"
 
@@ -590,6 +591,7 @@ write_one(struct writing *wr, struct sql_write *w)
 		keep_asking(os->overlay, &c);
 	c.unfenced = w->kind == SQL_DELETE && is_unfenced(wr, w->table);
 	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));
+	sql_count_write(&os->src.base, w->key.len + c.value.len);
 	note_large(os, w, old, &c);
 	TRY(gw_overlay_put(os->overlay, &c));
 	gw_overlay_note_departure(os->overlay, w, wr->first_seq);

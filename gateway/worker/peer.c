@@ -283,6 +283,7 @@ lane_of(uint16_t kind)
 	case CL_MSG_SAMPLE_GET:
 	case CL_MSG_ANALYSES_GET:
 	case CL_MSG_ANALYSIS_PUT:
+	case CL_MSG_COUNTERS_PUT:
 	case CL_MSG_PREPARE:
 		return GW_LANE_BULK;
 	default:

@@ -1,4 +1,6 @@
-/* The stored statistics of a table, and a node's reply with a sample. */
+/* The stored statistics of a table, a tally, and a node's reply with a sample.
+ */
+#include "cluster/tally.h"
 #include "expr/sample/sample.h"
 #include "sql/analyze/analyze.h"
 
@@ -43,8 +45,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct arena *a = arena_new(NULL, "fuzz");
 	const struct sql_statistics *s =
 	    sql_statistics_decode(a, str_of(data, size));
+	struct cl_tally tally = cl_tally_decode(str_of(data, size));
+	struct cl_tally again = cl_tally_decode(cl_tally_encode(a, &tally));
 	void *reply;
 
+	ASSERT(memcmp(&tally, &again, sizeof tally) == 0);
 	if (s)
 		ASSERT(sql_statistics_decode(a, sql_statistics_encode(a, s)));
 	if (!cl_msg_decode(a, CL_MSG_SAMPLE, str_of(data, size), &reply))

@@ -9,6 +9,7 @@
 #include "expr/guarded.h"
 #include "expr/index.h"
 #include "expr/table.h"
+#include "sql/access/usage.h"
 #include "sql/constraint/vanished.h"
 #include "sql/value.h"
 
@@ -299,6 +300,7 @@ sql_children_open(const struct sql_foreign *k, struct sql_source *src,
 		map_put(c->wanted, req->keys[i], c);
 	ask_columns(a, c, req->whole);
 	c->scratch = arena_new(a, "row");
+	c->what.counted = sql_count_scan(src, &c->what);
 	return src->ops->scan_open(src, a, &c->what, &c->scan);
 }
 
@@ -325,6 +327,7 @@ next_of_all(
 	while (!key.len || !map_get(c->wanted, key)) {
 		arena_reset(c->scratch);
 		TRY(c->src->ops->scan_next(c->scan, c->scratch, row, more));
+		sql_count_rows(c->src, &c->what, *more);
 		if (!*more)
 			return NULL;
 		spread(c->scratch, c, row);
@@ -345,6 +348,7 @@ sql_children_next(
 	if (!c->k->order)
 		return next_of_all(c, a, row, more);
 	TRY(c->src->ops->scan_next(c->scan, a, row, more));
+	sql_count_rows(c->src, &c->what, *more);
 	if (*more)
 		spread(a, c, row);
 	return NULL;
@@ -435,8 +439,11 @@ sql_foreign_parents(const struct sql_foreign *k, struct sql_source *src,
 
 	if (stays && k->parent->partitioning.parent && src->locks_rows &&
 	    !src->repeatable)
-		return lock_in_partition(k, src, a, &what, keys, n, found);
-	return src->ops->get(src, a, &what, keys, n, rows, found);
+		TRY(lock_in_partition(k, src, a, &what, keys, n, found));
+	else
+		TRY(src->ops->get(src, a, &what, keys, n, rows, found));
+	sql_count_found(src, what.table, found, n);
+	return NULL;
 }
 
 bool

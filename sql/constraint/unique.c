@@ -6,6 +6,7 @@
 #include "cluster/oid.h"
 #include "expr/index.h"
 #include "expr/index_libraries.h"
+#include "sql/access/usage.h"
 #include "sql/constraint/backfilled.h"
 
 struct sql_unique {
@@ -259,6 +260,7 @@ owners_in(const struct sql_unique *u, uint32_t i, struct sql_source *src,
 	}
 	if (k)
 		TRY(src->ops->get(src, a, &what, keys, k, got, found));
+	sql_count_found(src, what.table, found, k);
 	for (uint32_t r = 0; r < k; r++)
 		if (found[r]) {
 			owners[at[r]] = got[r].vals[0].u.s;

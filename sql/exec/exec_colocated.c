@@ -2,6 +2,7 @@
  *
  * The nodes join the rows. An outer row that the source returns as it is gets
  * joined here, by a scan of its matches. */
+#include "sql/access/usage.h"
 #include "sql/exec/pushdown.h"
 
 struct colocated {
@@ -103,6 +104,7 @@ colocated_next(struct sql_node *n, struct val **row)
 		TRY(sql_pull(n->left, row));
 		if (!*row)
 			return NULL;
+		sql_count_searches(n->x->src, c->req.table, 1, 0);
 		if (!sql_scan_row(n->left)->computed) {
 			TRY(open_matches(c));
 			continue;

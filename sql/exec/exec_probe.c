@@ -7,6 +7,7 @@
  * counts only if no entry was written in these places while it was given. */
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "sql/access/usage.h"
 #include "sql/exec/exec_int.h"
 
 struct look {
@@ -105,6 +106,7 @@ sql_probe_owners(struct sql_exec *x, struct arena *a, const struct sql_probe *p,
 	if (more)
 		return NULL;
 	out->n = sql_distinct_keys(out->keys, out->n);
+	sql_count_searches(x->src, p->entries, p->n_values, out->n);
 	return look_end(&l, how);
 }
 
@@ -118,5 +120,6 @@ sql_probe_count(struct sql_exec *x, struct arena *a, const struct sql_probe *p,
 	TRY(look_begin(&l, p));
 	l.req.count_only = true;
 	e = x->src->ops->scan_count(x->src, a, &l.req, count);
+	sql_count_searches(x->src, p->entries, p->n_values, e ? 0 : *count);
 	return e ? look_failed(&l, e, how) : look_end(&l, how);
 }

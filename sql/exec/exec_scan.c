@@ -6,6 +6,7 @@
 #include "cluster/scan_hints.h"
 #include "cluster/skip.h"
 #include "expr/table.h"
+#include "sql/access/usage.h"
 #include "sql/bind/match.h"
 #include "sql/bind/modify/carried.h"
 #include "sql/exec/batch/lookahead.h"
@@ -32,10 +33,11 @@ struct scan {
 	struct expr *residual; /* what the source does not test; or NULL */
 	struct val *flat;      /* the base row */
 	uint32_t width;
-	uint32_t *pos;   /* of each column asked for */
-	bool identity;   /* they are the base row, in order */
-	uint32_t next;   /* key or range */
-	uint64_t offset; /* rows that are still to be omitted */
+	uint32_t *pos;      /* of each column asked for */
+	bool identity;      /* they are the base row, in order */
+	uint32_t next;      /* key or range */
+	uint64_t offset;    /* rows that are still to be omitted */
+	uint64_t uncounted; /* rows of `open`, for sql_count_rows */
 	struct sql_scan *open;
 	struct sql_scan_ahead *ahead; /* for subqueries in `residual` */
 	struct expr
@@ -108,6 +110,8 @@ points_fetch(struct scan *s)
 	s->at = 0;
 	s->next += n;
 	TRY(x->src->ops->get(x->src, a, &s->req, keys, n, s->rows, s->found));
+	if (!s->access.probe)
+		sql_count_found(x->src, s->req.table, s->found, n);
 	return s->req.lock && n > 1 && !s->access.probe
 		   ? sql_recheck_absent(x, a, &s->req, keys, s->found, n)
 		   : NULL;
@@ -171,11 +175,23 @@ range_open(struct scan *s)
 	bool left = true;
 
 	take_ranges(s);
+	s->req.counted = sql_count_scan(x->src, &s->req);
 	if (s->offset)
 		TRY(sql_pass_offset(x, &s->req, &s->offset, &left));
 	return left
 		   ? x->src->ops->scan_open(x->src, x->arena, &s->req, &s->open)
 		   : NULL;
+}
+
+static void
+range_close(struct scan *s)
+{
+	struct sql_source *src = s->node.x->src;
+
+	sql_count_rows(src, &s->req, s->uncounted);
+	s->uncounted = 0;
+	src->ops->scan_close(s->open);
+	s->open = NULL;
 }
 
 static struct err *
@@ -192,14 +208,14 @@ ranges_next(struct scan *s, bool *more)
 		}
 		arena_reset(s->node.scratch);
 		TRY(ops->scan_next(s->open, s->node.scratch, &s->cur, more));
+		s->uncounted += *more && !s->req.program;
 		if (*more && s->seen && map_get(s->seen, s->cur.key))
 			continue;
 		if (*more && s->seen)
 			map_put(s->seen, s->cur.key, s);
 		if (*more)
 			return NULL;
-		ops->scan_close(s->open);
-		s->open = NULL;
+		range_close(s);
 	}
 }
 
@@ -393,8 +409,7 @@ scan_close(struct sql_node *n)
 	struct scan *s = scan_of(n);
 
 	if (s->open)
-		n->x->src->ops->scan_close(s->open);
-	s->open = NULL;
+		range_close(s);
 }
 
 /* ---- making one ---- */
@@ -1055,7 +1070,9 @@ count_rows(struct scan *s, struct arena *a, uint64_t *total)
 		arena_reset(a);
 		take_ranges(s);
 		s->req.count_only = true;
+		s->req.counted = sql_count_scan(x->src, &s->req);
 		TRY(x->src->ops->scan_count(x->src, a, &s->req, &part));
+		sql_count_rows(x->src, &s->req, part);
 		*total += part;
 	}
 	return NULL;

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/tally.h"
 #include "storage/engine/kv.h"
 #include "storage/placement/past_drops.h"
 #include "storage/placement/retire.h"
@@ -9,6 +10,7 @@
 #include "storage/rows/books.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
+#include "storage/runtime/tallies.h"
 
 #define SLICE_IDS   1000u
 #define SLICE_ROWS  4000u
@@ -72,6 +74,12 @@ backfill_over(const struct cl_catalog *c, uint32_t id)
 	return was_made(c, id) && (!x || x->state != CL_INDEX_BUILDING);
 }
 
+static bool
+tally_dropped(const struct cl_catalog *c, uint32_t id)
+{
+	return was_made(c, id & ~CL_TALLY_KEY) && !cl_tally_has_object(c, id);
+}
+
 static const struct leavings leavings[] = {
     {KV_ROWS, 0, table_dropped, 'C', 0},
     {KV_INDEX, 0, index_dropped, 'X', 0},
@@ -79,6 +87,7 @@ static const struct leavings leavings[] = {
     {KV_META, 'X', index_dropped, 0, 0},
     {KV_META, 'U', backfill_over, 0, 0},
     {KV_META, 'F', table_dropped, 0, 0},
+    {KV_META, ST_TALLY_RECORD, tally_dropped, 0, 0},
 };
 
 static struct str

@@ -191,6 +191,21 @@ compute_row(void *arg)
 	return NULL;
 }
 
+/* The flag lets the gateway count an upsert as an insert. */
+static struct str
+insert_reply(const struct evaluation *v)
+{
+	struct buf b;
+
+	if (cl_catalog_cluster(v->catalog)->level < CL_LEVEL_SAFETY)
+		return v->to.returned;
+	buf_init(&b, v->ctx->arena);
+	cl_row_begin(&b, CL_ROW_NEWCOMER);
+	if (v->to.returned.len)
+		buf_str(&b, str_skip(v->to.returned, CL_ROW_HEADER));
+	return buf_view(&b);
+}
+
 /* Does not yield. With EX_CHANGE_WRITES the proposal has the new row. On a full
  * disk only the gateway's proposal can show that a row does not grow. */
 static enum ex_change_result
@@ -221,7 +236,7 @@ evaluate(struct changing *c, struct str old)
 		return EX_CHANGE_DECLINED;
 	if (v.result == EX_CHANGE_WRITES) {
 		c->write.value = v.to.row;
-		c->p.reply = v.to.returned;
+		c->p.reply = v.old.len ? v.to.returned : insert_reply(&v);
 	}
 	return v.result;
 }

@@ -9,6 +9,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/locked_read.h"
+#include "gateway/session/counting.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/notify.h"
@@ -417,6 +418,8 @@ gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 	gw_temp_end(s->temp, !e);
 	gw_notify_end(s, !e, e);
 	gw_analyze_end(s->w, &s->ops, !e);
+	if (!ends_block(p->st->stmt))
+		gw_counting_transaction(s, !e);
 	return e;
 }
 
@@ -893,6 +896,7 @@ finish(
 	end_block(s, p, commit && !e);
 	gw_notify_end(s, commit && !e, e);
 	gw_analyze_end(s->w, &s->ops, commit && !e);
+	gw_counting_transaction(s, commit && !e);
 	TRY(e);
 	return t->chain ? start(s, p, &k) : NULL;
 }

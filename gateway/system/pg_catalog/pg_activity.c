@@ -4,9 +4,11 @@
 #include "cluster/roles.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/counting.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/system/caller.h"
+#include "gateway/system/pg_catalog/pg_counters.h"
 
 /* ---- addresses ---- */
 
@@ -203,7 +205,8 @@ fill_gssapi(struct gw_fill *f)
 }
 
 static struct err *
-fill_databases(struct gw_fill *f, const struct gw_sessions *sessions)
+fill_databases(
+    struct gw_fill *f, const struct gw_sessions *sessions, bool counters)
 {
 	const struct cl_object *o;
 	size_t at = 0;
@@ -217,6 +220,10 @@ fill_databases(struct gw_fill *f, const struct gw_sessions *sessions)
 			connected += sessions->items[i].database == o->id;
 		if (sessions)
 			gw_set_int(f, "numbackends", connected);
+		if (counters)
+			TRY(gw_set_database_counters(f, o->id));
+		else
+			gw_set_zeros(f);
 		TRY(gw_emit(f));
 	}
 	return NULL;
@@ -228,15 +235,15 @@ fill_database(struct gw_fill *f)
 	struct gw_sessions all;
 
 	if (!gw_wants(f, "numbackends"))
-		return fill_databases(f, NULL);
+		return fill_databases(f, NULL, true);
 	TRY(gw_activity_snapshot(f->session, f->arena, false, &all));
-	return fill_databases(f, &all);
+	return fill_databases(f, &all, true);
 }
 
 static struct err *
 fill_conflicts(struct gw_fill *f)
 {
-	return fill_databases(f, NULL);
+	return fill_databases(f, NULL, false);
 }
 
 static const struct gw_relation relations[] = {
@@ -389,11 +396,12 @@ BODY(clear_snapshot)
 	UNUSED(n);
 	TRY(gw_running_session(ctx, &s));
 	gw_activity_clear_snapshot(s);
+	gw_counting_forget(s);
 	ex_set_str(out, STR(""));
 	return NULL;
 }
 
-/* Sessions buffer no statistics. */
+/* A reader of the statistics makes all workers flush them. */
 BODY(force_flush)
 {
 	UNUSED(ctx);

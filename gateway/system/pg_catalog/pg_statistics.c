@@ -1,10 +1,10 @@
-/* The statistics views of relations and of server processes. skaidb counts
- * rows; the counters that it does not keep are NULL, and the views of features
- * that it lacks are empty. */
+/* The statistics views of relations and of server processes. The counters of
+ * blocks are NULL, and the views of features that skaidb lacks are empty. */
 #include "expr/scalar/system_types.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/functions/sizes.h"
 #include "gateway/system/pg_catalog/class.h"
+#include "gateway/system/pg_catalog/pg_counters.h"
 #include "gateway/system/pg_catalog/pg_stats.h"
 
 static void
@@ -29,7 +29,14 @@ emit_table_rows(struct gw_fill *f, const struct gw_pg_class *c)
 {
 	uint64_t rows, bytes;
 
-	if (c->kind == 'r' && c->object && gw_wants(f, "n_live_tup")) {
+	if (c->kind != 'r' || !c->object)
+		return NULL;
+	TRY(gw_set_table_counters(f, c->table, false));
+	gw_set_int(f, "n_dead_tup", 0);
+	gw_set_int(f, "n_ins_since_vacuum", 0);
+	gw_set_int(f, "vacuum_count", 0);
+	gw_set_int(f, "autovacuum_count", 0);
+	if (gw_wants(f, "n_live_tup")) {
 		gw_relation_estimate(f->session, c->object, &rows, &bytes);
 		gw_set_int(f, "n_live_tup", (int64_t)rows);
 	}
@@ -68,15 +75,38 @@ emit_one_analyzed(struct gw_fill *f, const struct gw_pg_class *c)
 		gw_session_stmt(f->session), f->scratch, &c->table, 1));
 }
 
+/* A partitioned index is never scanned itself, and would look unused. */
+static bool
+is_stored_index(const struct gw_pg_class *c)
+{
+	return c->kind == 'i' && c->table && !c->table->partitioning.strategy;
+}
+
 static struct err *
 emit_index(struct gw_fill *f, const struct gw_pg_class *c)
 {
-	if (c->kind != 'i' || !c->table)
+	if (!is_stored_index(c))
 		return NULL;
 	set_relation(f, cl_table_oid(c->table), c->schema, c->table->name);
 	gw_set_int(f, "indexrelid", c->oid);
 	gw_set_str(f, "indexrelname", c->name);
 	return gw_emit(f);
+}
+
+static struct err *
+emit_own_counts(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	if (c->kind == 'r' && c->object)
+		TRY(gw_set_table_counters(f, c->table, true));
+	return emit_table(f, c);
+}
+
+static struct err *
+emit_index_counts(struct gw_fill *f, const struct gw_pg_class *c)
+{
+	if (is_stored_index(c))
+		TRY(gw_set_index_counters(f, c->oid));
+	return emit_index(f, c);
 }
 
 static struct err *
@@ -121,11 +151,16 @@ fill_sequences(struct gw_fill *f)
 	return gw_each_class(f, "relid", emit_sequence);
 }
 
-/* Queries expect exactly one row of these views. */
 static struct err *
-fill_nulls(struct gw_fill *f)
+fill_own_counts(struct gw_fill *f)
 {
-	return gw_emit(f);
+	return gw_each_class(f, "relid", emit_own_counts);
+}
+
+static struct err *
+fill_index_counts(struct gw_fill *f)
+{
+	return gw_each_class(f, "indexrelid", emit_index_counts);
 }
 
 static const char table_columns[] =
@@ -171,15 +206,15 @@ static const struct gw_relation relations[] = {
     VIEW(12142, "pg_stat_all_tables", fill_table_rows, table_columns),
     VIEW(12152, "pg_stat_sys_tables", NULL, table_columns),
     VIEW(12161, "pg_stat_user_tables", fill_table_rows, table_columns),
-    VIEW(12147, "pg_stat_xact_all_tables", fill_tables, xact_columns),
+    VIEW(12147, "pg_stat_xact_all_tables", fill_own_counts, xact_columns),
     VIEW(12157, "pg_stat_xact_sys_tables", NULL, xact_columns),
-    VIEW(12166, "pg_stat_xact_user_tables", fill_tables, xact_columns),
+    VIEW(12166, "pg_stat_xact_user_tables", fill_own_counts, xact_columns),
     VIEW(12170, "pg_statio_all_tables", fill_tables, table_io_columns),
     VIEW(12175, "pg_statio_sys_tables", NULL, table_io_columns),
     VIEW(12179, "pg_statio_user_tables", fill_tables, table_io_columns),
-    VIEW(12183, "pg_stat_all_indexes", fill_indexes, index_columns),
+    VIEW(12183, "pg_stat_all_indexes", fill_index_counts, index_columns),
     VIEW(12188, "pg_stat_sys_indexes", NULL, index_columns),
-    VIEW(12192, "pg_stat_user_indexes", fill_indexes, index_columns),
+    VIEW(12192, "pg_stat_user_indexes", fill_index_counts, index_columns),
     VIEW(12196, "pg_statio_all_indexes", fill_indexes, index_io_columns),
     VIEW(12201, "pg_statio_sys_indexes", NULL, index_io_columns),
     VIEW(12205, "pg_statio_user_indexes", fill_indexes, index_io_columns),
@@ -187,24 +222,24 @@ static const struct gw_relation relations[] = {
     VIEW(12214, "pg_statio_sys_sequences", NULL, sequence_io_columns),
     VIEW(
 	12218, "pg_statio_user_sequences", fill_sequences, sequence_io_columns),
-    VIEW(12285, "pg_stat_archiver", fill_nulls,
+    VIEW(12285, "pg_stat_archiver", gw_fill_idle_process,
 	"archived_count int8, last_archived_wal text, "
 	"last_archived_time timestamptz, failed_count int8, "
 	"last_failed_wal text, last_failed_time timestamptz, "
 	"stats_reset timestamptz"),
-    VIEW(12289, "pg_stat_bgwriter", fill_nulls,
+    VIEW(12289, "pg_stat_bgwriter", gw_fill_idle_process,
 	"checkpoints_timed int8, checkpoints_req int8, "
 	"checkpoint_write_time float8, "
 	"checkpoint_sync_time float8, buffers_checkpoint int8, "
 	"buffers_clean int8, maxwritten_clean int8, "
 	"buffers_backend int8, buffers_backend_fsync int8, "
 	"buffers_alloc int8, stats_reset timestamptz"),
-    VIEW(12293, "pg_stat_wal", fill_nulls,
+    VIEW(12293, "pg_stat_wal", gw_fill_wal,
 	"wal_records int8, wal_fpi int8, wal_bytes numeric, "
 	"wal_buffers_full int8, wal_write int8, wal_sync int8, "
 	"wal_write_time float8, wal_sync_time float8, "
 	"stats_reset timestamptz"),
-    VIEW(12240, "pg_stat_recovery_prefetch", fill_nulls,
+    VIEW(12240, "pg_stat_recovery_prefetch", gw_fill_idle_process,
 	"stats_reset timestamptz, prefetch int8, hit int8, "
 	"skip_init int8, skip_new int8, skip_fpw int8, "
 	"skip_rep int8, wal_distance int4, block_distance int4, "
@@ -303,7 +338,7 @@ BODY(unknown)
 	return NULL;
 }
 
-/* A gateway's temporary files have no names, so none can be listed. */
+/* A gateway has no log files, and its temporary files have no names. */
 SET_OPEN(no_files_open)
 {
 	UNUSED(ctx);
@@ -324,7 +359,7 @@ SET_NEXT(no_files_next)
 
 static const struct ex_set no_files = {no_files_open, no_files_next, NULL};
 
-#define TMPDIR_COLUMNS                                                         \
+#define FILE_COLUMNS                                                           \
 	.set = &no_files, .strict = true, .volatility = EX_VOLATILE,           \
 	FN_COLUMNS({"name", EX_TEXT, -1}, {"size", EX_INT8, -1},               \
 	    {"modification", EX_TIMESTAMPTZ, -1})
@@ -334,37 +369,27 @@ static const struct ex_set no_files = {no_files_open, no_files_next, NULL};
 	FN_STABLE(id, "pg_stat_get_" name, unknown, EX_TIMESTAMPTZ, EX_OID)
 
 static const struct ex_func funcs[] = {
-    COUNTER(3055, "autovacuum_count"),
     COUNTER(1934, "blocks_fetched"),
     COUNTER(1935, "blocks_hit"),
-    COUNTER(1944, "db_blocks_fetched"),
-    COUNTER(1945, "db_blocks_hit"),
-    COUNTER(3152, "db_deadlocks"),
-    COUNTER(3151, "db_temp_bytes"),
-    COUNTER(3150, "db_temp_files"),
-    COUNTER(2762, "db_tuples_deleted"),
-    COUNTER(2759, "db_tuples_fetched"),
-    COUNTER(2760, "db_tuples_inserted"),
-    COUNTER(2758, "db_tuples_returned"),
-    COUNTER(2761, "db_tuples_updated"),
-    COUNTER(1942, "db_xact_commit"),
-    COUNTER(1943, "db_xact_rollback"),
-    COUNTER(2879, "dead_tuples"),
-    COUNTER(5053, "ins_since_vacuum"),
-    COUNTER(1928, "numscans"),
-    COUNTER(1933, "tuples_deleted"),
-    COUNTER(1930, "tuples_fetched"),
-    COUNTER(1972, "tuples_hot_updated"),
-    COUNTER(1931, "tuples_inserted"),
-    COUNTER(1929, "tuples_returned"),
-    COUNTER(1932, "tuples_updated"),
-    COUNTER(3054, "vacuum_count"),
-    MOMENT(3074, "db_stat_reset_time"),
+    COUNTER(3044, "xact_blocks_fetched"),
+    COUNTER(3045, "xact_blocks_hit"),
+    COUNTER(2978, "function_calls"),
+    FN_STABLE(
+	2979, "pg_stat_get_function_total_time", unknown, EX_FLOAT8, EX_OID),
+    FN_STABLE(
+	2980, "pg_stat_get_function_self_time", unknown, EX_FLOAT8, EX_OID),
+    COUNTER(3426, "db_checksum_failures"),
+    MOMENT(3428, "db_checksum_last_failure"),
     MOMENT(2782, "last_autovacuum_time"),
     MOMENT(2781, "last_vacuum_time"),
     FN_VOLATILE(3820, "pg_last_wal_receive_lsn", unknown, EX_PG_LSN),
     FN_VOLATILE(3821, "pg_last_wal_replay_lsn", unknown, EX_PG_LSN),
-    {FN_HEAD(5029, "pg_ls_tmpdir", EX_RECORD), TMPDIR_COLUMNS},
-    {FN_HEAD(5030, "pg_ls_tmpdir", EX_RECORD, EX_OID), TMPDIR_COLUMNS},
+    FN_VOLATILE(3800, "pg_current_logfile", unknown, EX_TEXT),
+    FN_VOLATILE(3801, "pg_current_logfile", unknown, EX_TEXT, EX_TEXT),
+    {FN_HEAD(3353, "pg_ls_logdir", EX_RECORD), FILE_COLUMNS},
+    {FN_HEAD(3354, "pg_ls_waldir", EX_RECORD), FILE_COLUMNS},
+    {FN_HEAD(5031, "pg_ls_archive_statusdir", EX_RECORD), FILE_COLUMNS},
+    {FN_HEAD(5029, "pg_ls_tmpdir", EX_RECORD), FILE_COLUMNS},
+    {FN_HEAD(5030, "pg_ls_tmpdir", EX_RECORD, EX_OID), FILE_COLUMNS},
 };
 GW_FUNCTIONS(statistics);

@@ -1,5 +1,6 @@
 /* ON CONFLICT: the rows that proposed ones meet, and what becomes of these. */
 #include "base/map.h"
+#include "sql/access/usage.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
@@ -71,8 +72,10 @@ sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	}
 	if (t->partitioning.strategy)
 		return sql_route_find_met(x, t, a, es, n, how);
-	if (on->all || on->pkey)
+	if (on->all || on->pkey) {
 		TRY(sql_read_edits(x, t, a, es, n, how));
+		sql_count_searches(x->src, t, n, 0);
+	}
 	TRY(sql_unique_of(x, t, &u));
 	for (uint32_t i = 0; i < n; i++)
 		rows[i] = (struct sql_unique_row){

@@ -5,10 +5,12 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "cluster/row.h"
 #include "expr/large.h"
 #include "expr/pushdown/change.h"
 #include "expr/table.h"
 #include "sql/access/need.h"
+#include "sql/access/usage.h"
 #include "sql/bind/check.h"
 #include "sql/constraint/vanished.h"
 #include "sql/define/column_expr.h"
@@ -476,6 +478,22 @@ keep_returned(struct sending *s, struct str value)
 	return sql_keep_returning(s->x, s->returning, t, a, row);
 }
 
+static void
+count_change(const struct sending *s, const struct sql_row_change *c)
+{
+	struct sql_source *src = s->x->src;
+	bool inserted = cl_row_is_newcomer(c->returned);
+
+	sql_count_searches(src, c->table, 1, c->done && !inserted);
+	if (!c->done)
+		return;
+	sql_count_write(src, c->key.len + c->program.len);
+	sql_count_change(src, c->table,
+	    inserted            ? CL_N_INSERTED
+	    : s->change.deletes ? CL_N_DELETED
+				: CL_N_UPDATED);
+}
+
 /* An error in describing the change is left for the usual path to report, if it
  * finds a row. */
 static struct err *
@@ -493,6 +511,8 @@ send_change(struct sending *s, uint64_t *done, bool *handled)
 	c.program = buf_view(&program);
 	TRY(x->src->ops->change_row(x->src, x->arena, &c));
 	*handled = !c.declined;
+	if (*handled)
+		count_change(s, &c);
 	*done += c.done;
 	return c.done && s->returning->n ? keep_returned(s, c.returned) : NULL;
 }

@@ -3,6 +3,7 @@
  * judges them again, and writes what is left. */
 #include "base/map.h"
 #include "expr/table.h"
+#include "sql/access/usage.h"
 #include "sql/constraint/backfilled.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/modify.h"
@@ -295,6 +296,11 @@ settle(struct writing *wr, struct sql_edit **es, uint32_t *n)
 	for (uint32_t i = 0; i < *n; i++)
 		if (!es[i]->done)
 			es[left++] = es[i];
+		else if (es[i]->old || es[i]->next)
+			sql_count_change(x->src, wr->table,
+			    !es[i]->old   ? CL_N_INSERTED
+			    : es[i]->next ? CL_N_UPDATED
+					  : CL_N_DELETED);
 	*n = left;
 	return NULL;
 }

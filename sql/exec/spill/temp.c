@@ -4,6 +4,7 @@
 
 #include "base/metrics.h"
 #include "base/spill.h"
+#include "sql/access/usage.h"
 #include "sql/exec/exec_int.h"
 
 #define PAGE 4096u
@@ -19,6 +20,7 @@ struct sql_temp {
 	int open_errno; /* of the failed attempt to create the file */
 	uint64_t end;   /* offsets are not reused; holes free the space */
 	uint64_t used;
+	struct sql_usage *usage; /* may be NULL */
 };
 
 static void
@@ -63,6 +65,7 @@ sql_temp_of(struct sql_exec *x)
 	if (!x->temp) {
 		x->temp = sql_temp_new(x->arena, x->env);
 		x->temp->work = x->work;
+		x->temp->usage = x->src ? x->src->usage : NULL;
 	}
 	return x->temp;
 }
@@ -147,6 +150,10 @@ sql_temp_write(struct sql_temp *t, struct str bytes, uint64_t *at)
 		    t->spill->disk / 1024);
 	if (!spill_write(t->fd, t->end, bytes.p, bytes.len))
 		return file_error(t, "write to", errno);
+	if (t->usage) {
+		t->usage->database.n[CL_N_TEMP_FILES] += !t->end;
+		t->usage->database.n[CL_N_TEMP_BYTES] += bytes.len;
+	}
 	*at = t->end;
 	t->end += extent;
 	t->used += extent;

@@ -1,7 +1,9 @@
 /* The catalog of a new cluster. */
 #include "cluster/ddl.h"
 
+#include "cluster/acl.h"
 #include "cluster/dead_nodes.h"
+#include "cluster/templates.h"
 
 static void
 create_cluster(struct cl_ddl *d, const struct cl_bootstrap *how)
@@ -89,6 +91,51 @@ create_database(struct cl_ddl *d, const struct cl_database *db, uint32_t public,
 	cl_ddl_create_public(d, public, db->id, level);
 }
 
+static void
+create_template(
+    struct arena *a, struct cl_ddl *d, const struct cl_catalog *c, uint32_t id)
+{
+	static const struct cl_grant grants[] = {
+	    {CL_PUBLIC, CL_ROLE_POSTGRES, CL_CONNECT},
+	    {CL_ROLE_POSTGRES, CL_ROLE_POSTGRES,
+		CL_CREATE | CL_TEMPORARY | CL_CONNECT}};
+	const struct cl_object *cluster = cl_find(c, CL_CLUSTER, 0);
+	struct cl_acl acl = cl_acl_copy(a, grants, 2);
+	bool sealed = id == CL_DB_TEMPLATE0;
+	struct str name = sealed ? STR("template0") : STR("template1");
+	struct cl_object o = {.kind = CL_DATABASE, .id = id};
+	uint32_t public = CL_SCHEMA_PUBLIC + id;
+
+	if (cl_find_name(c, CL_DATABASE, 0, name))
+		return;
+	/* The fixed ids may have been used by then, and no id is used twice. */
+	if (cluster && cluster->u.cluster.level >= CL_LEVEL_SAFETY) {
+		o.id = cl_ddl_ids(d, 2);
+		public = o.id + 1;
+	}
+	o.u.database = (struct cl_database){o.id, CL_ROLE_POSTGRES, name,
+	    .no_connections = sealed, .is_template = true,
+	    .acl = cl_acl_encode(a, &acl)};
+	o.comment = sealed ? STR("unmodifiable empty database")
+			   : STR("default template for new databases");
+	cl_ddl_create(d, &o);
+	cl_ddl_create_public(d, public, o.id, CL_LEVEL_SAFETY);
+}
+
+void
+cl_ddl_create_templates(
+    struct cl_ddl *d, const struct cl_catalog *c, uint32_t level)
+{
+	struct arena *a;
+
+	if (level < CL_LEVEL_SAFETY)
+		return;
+	a = arena_new(NULL, "templates");
+	create_template(a, d, c, CL_DB_TEMPLATE1);
+	create_template(a, d, c, CL_DB_TEMPLATE0);
+	arena_free(a);
+}
+
 void
 cl_catalog_bootstrap(
     struct arena *a, const struct cl_bootstrap *how, struct cl_propose *p)
@@ -113,6 +160,9 @@ cl_catalog_bootstrap(
 		    next + 2, how->level);
 		next += 3;
 	}
+	if (!str_eq(how->user, STR("template0")) &&
+	    !str_eq(how->user, STR("template1")))
+		cl_ddl_create_templates(d, none, how->level);
 	counter.u.counter =
 	    (struct cl_counter){next, 2, CL_PLACEMENT_DEFAULT + 1};
 	cl_ddl_create(d, &counter);

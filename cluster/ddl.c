@@ -562,7 +562,7 @@ level_error(struct cl_ddl *d, uint32_t need, uint32_t level)
 struct err *
 cl_ddl_need(struct cl_ddl *d, uint32_t level)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(d->catalog);
+	const struct cl_cluster *c = &cl_ddl_find(d, CL_CLUSTER, 0)->u.cluster;
 
 	cl_ddl_require(d, CL_CLUSTER, 0);
 	return c->level < level ? level_error(d, level, c->level) : NULL;

@@ -57,7 +57,8 @@ default_database(struct gw_admin_call *c)
 			cl_find_name(catalog, CL_DATABASE, 0, preferred[i])))
 			return preferred[i];
 	while (role && (o = cl_each(catalog, CL_DATABASE, &at)))
-		if (may_connect(c->arena, catalog, role, o))
+		if (!o->u.database.is_template &&
+		    may_connect(c->arena, catalog, role, o))
 			return arena_str(c->arena, o->u.database.name);
 	return STR("postgres");
 }

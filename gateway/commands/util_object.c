@@ -1,6 +1,7 @@
 /* CREATE DATABASE, the options of ALTER DATABASE, and DROP. */
 #include "gateway/commands/access/role_commands.h"
 #include "gateway/commands/index/index.h"
+#include "gateway/commands/restore/template.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
@@ -17,7 +18,6 @@ static const struct {
 	const char *same[4]; /* DEFAULT is, too */
 } database_options[] = {
     {"encoding", {NULL}},
-    {"template", {"template0", "template1"}},
     {"strategy", {"wal_log", "file_copy"}},
     {"locale", {"c", "posix"}},
     {"lc_collate", {"c", "posix", "c.utf-8", "c.utf8"}},
@@ -25,7 +25,6 @@ static const struct {
     {"icu_locale", {NULL}},
     {"locale_provider", {"libc"}},
     {"collation_version", {NULL}},
-    {"is_template", {"false", "off", "0"}},
     {"oid", {NULL}},
 };
 
@@ -80,16 +79,6 @@ read_encoding(
 }
 
 static struct err *
-check_template(struct gw_portal *p, const char *name)
-{
-	if (strcmp(name, "template0") == 0 || strcmp(name, "template1") == 0 ||
-	    cl_find_name(p->env.catalog, CL_DATABASE, 0, str_c(name)))
-		return NULL;
-	return ERR(p->arena, ERRCODE_INVALID_CATALOG_NAME,
-	    "template database \"%s\" does not exist", name);
-}
-
-static struct err *
 read_connection_limit(
     struct arena *a, const struct sql_option *o, struct cl_database *db)
 {
@@ -113,6 +102,10 @@ database_option(
 
 	if (strcmp(o->name, "connection_limit") == 0)
 		return read_connection_limit(p->arena, o, db);
+	if (strcmp(o->name, "is_template") == 0)
+		return o->kind == SQL_OPT_NONE
+			   ? NULL
+			   : sql_option_bool(p->arena, o, &db->is_template);
 	if (strcmp(o->name, "allow_connections") == 0) {
 		TRY(sql_option_bool(p->arena, o, &allowed));
 		db->no_connections = !allowed;
@@ -126,8 +119,8 @@ database_option(
 		return gw_check_tablespace(p->arena, text);
 	if (text && strcmp(o->name, "encoding") == 0)
 		TRY(read_encoding(p->arena, o, text, &same));
-	if (text && strcmp(o->name, "template") == 0)
-		TRY(check_template(p, text));
+	if (strcmp(o->name, "template") == 0)
+		return NULL;
 	return same ? NULL : check_database_option(p, o);
 }
 
@@ -176,7 +169,8 @@ decide_database_change(struct gw_change *ch, void *arg)
 			    o->position);
 		TRY(database_option(p, o, db));
 	}
-	ch->nothing = db->no_connections == old->u.database.no_connections &&
+	ch->nothing = db->is_template == old->u.database.is_template &&
+		      db->no_connections == old->u.database.no_connections &&
 		      db->connection_limit == old->u.database.connection_limit;
 	if (db->no_connections && !old->u.database.no_connections &&
 	    x->id == p->env.database)
@@ -201,13 +195,18 @@ create_database(struct gw_session *s, struct gw_portal *p)
 	const struct sql_create_database *cd = &p->st->stmt->u.create_database;
 	struct cl_database db = {
 	    .owner = gw_session_info(s).role, .name = str_c(cd->name)};
+	const struct sql_option *template =
+	    sql_option_find(&cd->options, "template");
+	const char *source = NULL;
 
 	for (uint32_t i = 0; i < cd->options.n; i++) {
 		TRY(check_once(p->arena, &cd->options, &cd->options.items[i]));
 		TRY(database_option(p, &cd->options.items[i], &db));
 	}
 	TRY(gw_may_create_database(&p->stmt, p->arena));
-	return gw_ddl_create_database(&p->stmt, p->arena, &db);
+	if (template && template->kind != SQL_OPT_NONE)
+		TRY(sql_option_text(p->arena, template, &source));
+	return gw_create_from_template(p, &db, source);
 }
 
 /* ---- DROP ---- */
@@ -338,6 +337,12 @@ check_drop(struct dropping *x, enum cl_kind kind, uint32_t id)
 {
 	struct arena *a = x->p->arena;
 
+	if (kind == CL_DATABASE &&
+	    cl_find(x->p->env.catalog, kind, id)->u.database.is_template) {
+		TRY(must_own(x, kind, id));
+		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
+		    "cannot drop a template database");
+	}
 	if (kind == CL_DATABASE && id == gw_session_info(x->s).database)
 		return ERR(a, ERRCODE_OBJECT_IN_USE,
 		    "cannot drop the currently open database");

@@ -7,6 +7,7 @@
 #include "cluster/ddl.h"
 #include "cluster/row.h"
 #include "cluster/succession.h"
+#include "cluster/templates.h"
 #include "expr/index_libraries.h"
 #include "storage/member/seeds.h"
 #include "storage/member/successor.h"
@@ -848,6 +849,7 @@ raise_level_alone(struct cl_ddl *d, const struct cl_catalog *c,
 		return;
 	cl_ddl_in_turn(d); /* conflicts with a node that joins */
 	ex_index_record_libraries(d, c, level);
+	cl_ddl_create_templates(d, c, level);
 	cluster.u.cluster.level = level;
 	cl_ddl_replace(d, &cluster);
 }

@@ -2,6 +2,7 @@
  * joining (storage/join.c). */
 #include "gateway/schema/ddl_int.h"
 
+#include "cluster/templates.h"
 #include "cluster/zones.h"
 #include "expr/index_libraries.h"
 #include "gateway/system/skaidb/facts.h"
@@ -169,6 +170,7 @@ decide_level(struct gw_change *ch, void *arg)
 	if (*level < CL_LEVEL_MOVES && *level < o.u.cluster.level)
 		TRY(check_logs(ch));
 	ex_index_record_libraries(ch->ddl, ch->catalog, *level);
+	cl_ddl_create_templates(ch->ddl, ch->catalog, *level);
 	o.u.cluster.level = *level;
 	cl_ddl_replace(ch->ddl, &o);
 	return NULL;

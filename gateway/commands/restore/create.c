@@ -141,8 +141,9 @@ name_root(struct gw_restore *r, struct gw_change *ch, struct cl_object *o)
 	    cl_find_name(ch->catalog, CL_DATABASE, 0, r->name))
 		e = ERR(ch->arena, ERRCODE_DUPLICATE_DATABASE,
 		    "database \"%.*s\" already exists", STR_FMT(r->name));
-	return e ? err_hint(e, "Use AS to restore it under another name.")
-		 : NULL;
+	return e && !r->created
+		   ? err_hint(e, "Use AS to restore it under another name.")
+		   : e;
 }
 
 static struct err *
@@ -175,6 +176,11 @@ create_copy(struct gw_restore *r, struct gw_change *ch,
 	struct cl_object o;
 
 	TRY(gw_restore_define(r, a, item, &o));
+	if (o.kind == CL_DATABASE && r->created) {
+		o.u.database = *r->created;
+		o.u.database.id = o.id;
+		o.comment = STR_NONE;
+	}
 	TRY(name_copy(r, ch, item, &o));
 	gw_restore_roles(r, ch, &o);
 	if (o.kind == CL_INDEX) {

@@ -257,25 +257,19 @@ write_row(struct load *l, struct target *t, const struct val *row)
 }
 
 static struct target *
-target_of(const struct load *l, struct str key)
+target_of(const struct load *l, uint32_t id)
 {
-	uint32_t id = gw_input_table_id(key);
-
 	return CONTAINER(
 	    map_get(l->sources, MAP_KEY(&id)), struct target, from);
 }
 
 static struct err *
-convert_row(void *arg, struct str key, struct str value)
+convert_values(void *arg, uint32_t id, const struct val *read)
 {
 	struct load *l = arg;
-	struct target *t = target_of(l, key);
-	struct val *read = NEW_N(l->row, struct val, t->n_ids);
+	struct target *t = target_of(l, id);
 	struct val *row = NEW_N(l->row, struct val, t->from.n_columns);
 
-	TRY((t->from.open ? ex_table_read_stored : ex_table_read)(l->row,
-	    &t->from, str_skip(key, CL_KEY_PREFIX), value, t->ids, t->n_ids,
-	    read));
 	for (uint32_t i = 0; i < t->from.n_columns; i++) {
 		const struct cl_column *c = &t->from.columns[i];
 
@@ -293,10 +287,23 @@ convert_row(void *arg, struct str key, struct str value)
 }
 
 static struct err *
+convert_row(void *arg, struct str key, struct str value)
+{
+	struct load *l = arg;
+	struct target *t = target_of(l, gw_input_table_id(key));
+	struct val *read = NEW_N(l->row, struct val, t->n_ids);
+
+	TRY((t->from.open ? ex_table_read_stored : ex_table_read)(l->row,
+	    &t->from, str_skip(key, CL_KEY_PREFIX), value, t->ids, t->n_ids,
+	    read));
+	return convert_values(l, t->from.id, read);
+}
+
+static struct err *
 take_stored(void *arg, struct str key, struct str value)
 {
 	struct load *l = arg;
-	const struct cl_table *t = &target_of(l, key)->from;
+	const struct cl_table *t = &target_of(l, gw_input_table_id(key))->from;
 
 	return ex_is_series(t) ? gw_samples_merge(l->samples, t, key, value)
 			       : convert_row(l, key, value);
@@ -318,7 +325,8 @@ gw_restore_load(struct gw_restore *r)
 	l.samples = gw_samples_new(p, l.writer, convert_row, &l);
 	TRY(prepare(&l));
 	r->dangling = false;
-	TRY(gw_input_rows(r->input, l.sources, take_stored, &l));
+	TRY(r->input ? gw_input_rows(r->input, l.sources, take_stored, &l)
+		     : gw_template_rows(r, convert_values, &l));
 	TRY(gw_samples_finish(l.samples));
 	TRY(gw_writer_flush(l.writer));
 	if (r->dangling)

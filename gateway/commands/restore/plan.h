@@ -23,7 +23,9 @@ struct gw_restore_item {
 
 struct gw_restore {
 	struct gw_portal *portal;
-	struct gw_backup_input *input;
+	struct gw_backup_input *input; /* NULL: the source is a template */
+	const struct cl_database
+	    *created; /* what the template's copy is to be */
 	const struct cl_catalog *source;
 	bool same_cluster;
 	const struct cl_object *root; /* the database or table in `source` */
@@ -100,6 +102,20 @@ struct err *gw_restore_define(struct gw_restore *r, struct arena *a,
 /* Translates the roles in such a definition, and creates the missing ones. */
 void gw_restore_roles(
     struct gw_restore *r, struct gw_change *ch, struct cl_object *o);
+
+/* ---- template.c ---- */
+
+/* Takes a row of the table or sequence `id`, without its dropped columns. */
+typedef struct err *gw_template_visit(
+    void *arg, uint32_t id, const struct val *row);
+/* Visits the rows of all copied items. 55006 if a definition has changed. */
+struct err *gw_template_rows(
+    struct gw_restore *r, gw_template_visit *visit, void *arg);
+
+/* ---- restore.c ---- */
+
+/* Runs all steps, commits, and sends the reports. */
+struct err *gw_restore_run(struct gw_restore *r);
 
 /* ---- the steps; all but the load are for gw_change_run ---- */
 

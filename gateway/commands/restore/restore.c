@@ -179,6 +179,17 @@ copy(struct gw_restore *r)
 }
 
 struct err *
+gw_restore_run(struct gw_restore *r)
+{
+	struct gw_portal *p = r->portal;
+
+	TRY(gw_pending_commit(p->stmt.pending, p->arena, copy(r)));
+	for (uint32_t i = 0; i < r->n_reports; i++)
+		gw_session_notice(p->session, r->reports[i]);
+	return NULL;
+}
+
+struct err *
 gw_util_restore(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_restore *tree = p->st->stmt->u.restore;
@@ -196,9 +207,7 @@ gw_util_restore(struct gw_session *s, struct gw_portal *p)
 	TRY(open_source(&r, tree->address));
 	TRY(find_root(&r, tree));
 	/* The client gets the result only after the commit. */
-	TRY(gw_pending_commit(p->stmt.pending, p->arena, copy(&r)));
-	for (uint32_t i = 0; i < r.n_reports; i++)
-		gw_session_notice(s, r.reports[i]);
+	TRY(gw_restore_run(&r));
 	p->rows = gw_rows_new(p->arena, N_COLUMNS);
 	v = gw_rows_add(p->rows);
 	v[NAME] = val_str(EX_TEXT, arena_str(p->arena, r.name));

@@ -305,8 +305,11 @@ list_databases(struct listing *p)
 	while ((o = cl_each(p->env->catalog, CL_DATABASE, &at))) {
 		const struct cl_object *role =
 		    cl_find(p->env->catalog, CL_ROLE, o->u.database.owner);
-		struct val *v = gw_rows_add(p->rows);
+		struct val *v;
 
+		if (o->u.database.is_template)
+			continue;
+		v = gw_rows_add(p->rows);
 		v[0] = text(p, o->u.database.name);
 		v[1] = role ? text(p, role->u.role.name) : val_null(EX_TEXT);
 	}

@@ -18,6 +18,7 @@ fill_database(struct gw_fill *f)
 		gw_set_int(f, "datdba", o->u.database.owner);
 		gw_set_int(f, "encoding", ENCODING_UTF8);
 		gw_set_char(f, "datlocprovider", 'c');
+		gw_set_bool(f, "datistemplate", o->u.database.is_template);
 		gw_set_bool(f, "datallowconn", !o->u.database.no_connections);
 		gw_set_int(f, "datconnlimit",
 		    cl_database_connection_limit(&o->u.database));

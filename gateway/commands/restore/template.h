@@ -1,0 +1,11 @@
+/* CREATE DATABASE with a template. */
+#ifndef GATEWAY_COMMANDS_RESTORE_TEMPLATE_H
+#define GATEWAY_COMMANDS_RESTORE_TEMPLATE_H
+
+#include "gateway/session/portal.h"
+
+/* Creates `db` as a copy of the database of that name; NULL means template1. */
+struct err *gw_create_from_template(
+    struct gw_portal *p, const struct cl_database *db, const char *name);
+
+#endif

@@ -133,7 +133,9 @@ def a_database_of_every_kind_of_object_equals_its_copy():
     admin("restore database first from %s as second", back_up(admin))
     Database("first")("truncate scroll; update ticket set fare = 0")
     admin("drop database first with (force)")
-    copy = Database("second")
+    admin("create database third template second")
+    Database("second")("drop schema public, office cascade")
+    copy = Database("third")
     same_lines(copy.dump("--exclude-table-data=hashed*"), want)
     equal(admin("select count(*) from pg_db_role_setting where setdatabase <> 0 and "
                 "setrole = 'purser'::regrole"), [(2,)])

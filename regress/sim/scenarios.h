@@ -39,6 +39,7 @@ extern const struct scenario scenario_forward;
 extern const struct scenario scenario_acknowledged;
 extern const struct scenario scenario_concurrently, scenario_reindex;
 extern const struct scenario scenario_statistics;
+extern const struct scenario scenario_counters;
 extern const struct scenario scenario_backfill;
 extern const struct scenario scenario_bulk;
 extern const struct scenario scenario_witness_crash;

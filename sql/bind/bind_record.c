@@ -1,6 +1,7 @@
 /* ROW(...), field selection and casts of rows. */
 #include "expr/record/record.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/column_use.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/value.h"
 #include "sql/routine/domains.h"
@@ -189,6 +190,7 @@ sql_field_at(struct sql_bind *b, struct expr *e, const struct ex_shape *shape,
 
 	if (is_constructor(e))
 		return e->args[i];
+	sql_note_field(b->env, e->type, shape->fields[i].name);
 	field = sql_call_of(
 	    b, EX_FN_FIELD, shape->fields[i].type, args, 2, e->position);
 	field->typmod = shape->fields[i].typmod;

@@ -7,6 +7,7 @@
 #include "sql/sql.h"
 
 struct sql_item_col;
+struct sql_rel;
 
 /* A column of a table or view on which a text depends. */
 struct sql_column_use {
@@ -30,6 +31,11 @@ struct sql_column_uses *sql_collect_columns(
     struct arena *a, const struct sql_env *env);
 void sql_note_named_column(
     const struct sql_env *env, const struct sql_item_col *c);
+/* Notes the column behind a field, if the type is the row type of a table. */
+void sql_note_field(const struct sql_env *env, uint32_t type, const char *name);
+/* Notes the table column behind a column of a table or function in FROM. */
+void sql_note_rel_column(
+    const struct sql_env *env, const struct sql_rel *r, uint32_t col);
 bool sql_uses_column(
     const struct sql_column_uses *uses, uint32_t table, uint32_t column);
 

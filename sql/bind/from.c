@@ -1,6 +1,7 @@
 /* Binds FROM: the list, and its tables and subqueries. */
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/column_use.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/view.h"
@@ -287,7 +288,7 @@ apply_alias(struct sql_bind *b, struct sql_rel *r, const struct sql_alias *al)
 	/* Aliases go by position, so dropping a column would shift them. */
 	for (uint32_t i = 0; i < al->n_columns; i++) {
 		r->cols[i].name = al->columns[i];
-		sql_stored_note_column(b->env, r->table, r->cols[i].id);
+		sql_note_rel_column(b->env, r, i);
 	}
 	return NULL;
 }

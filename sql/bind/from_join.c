@@ -199,8 +199,7 @@ add_item(struct joining *j)
 
 		c->name = alias->columns[i];
 		if (c->rel)
-			sql_stored_note_column(
-			    j->b->env, c->rel->table, c->rel->cols[c->col].id);
+			sql_note_rel_column(j->b->env, c->rel, c->col);
 	}
 	for (uint32_t i = j->first; i < j->q->items.n; i++) {
 		struct sql_item *part = j->q->items.list[i];

@@ -38,7 +38,7 @@ rel_use(
 {
 	struct sql_rel_col *c = &r->cols[col];
 
-	sql_stored_note_column(b->env, r->table, c->id);
+	sql_note_rel_column(b->env, r, col);
 	if (c->pos)
 		return c->pos - 1;
 	r->used = arena_more(

@@ -281,6 +281,40 @@ sql_stored_note_column(
 		    (struct sql_column_use){t->id, column}, false);
 }
 
+void
+sql_note_field(const struct sql_env *env, uint32_t type, const char *name)
+{
+	const struct cl_object *o;
+	const struct cl_column *c;
+
+	if (!env->stored || !env->stored->uses)
+		return;
+	o = sql_type_object(env->catalog, type);
+	if (o && o->kind == CL_TABLE &&
+	    (c = cl_table_column(&o->u.table, str_c(name))))
+		sql_stored_note_column(env, &o->u.table, c->id);
+}
+
+void
+sql_note_rel_column(
+    const struct sql_env *env, const struct sql_rel *r, uint32_t col)
+{
+	sql_stored_note_column(env, r->table, r->cols[col].id);
+	for (uint32_t i = 0; r->kind == SQL_REL_FUNCTION && i < r->n_calls;
+	     i++) {
+		const struct ex_shape *shape = r->calls[i].shape;
+		uint32_t width = shape ? shape->n : 1;
+
+		if (col < width) {
+			if (shape)
+				sql_note_field(env, r->calls[i].call->type,
+				    shape->fields[col].name);
+			return;
+		}
+		col -= width;
+	}
+}
+
 static struct sql_column_use
 origin_of(const struct cl_catalog *catalog, const struct sql_item_col *c)
 {
@@ -358,6 +392,21 @@ sql_stored_note_on(const struct sql_env *env, uint32_t relation)
 	return NULL;
 }
 
+/* The number of noted fields that have not been dropped since. */
+static uint32_t
+remaining_fields(const struct cl_object *o, const struct cl_reference *r)
+{
+	uint32_t n = r->n_columns;
+
+	for (uint32_t i = 0; o->kind == CL_TABLE && i < r->n_columns; i++) {
+		const struct cl_column *c =
+		    cl_table_column_id(&o->u.table, r->columns[i].id);
+
+		n -= !c || !sql_column_visible(c);
+	}
+	return n;
+}
+
 uint32_t
 sql_stored_n_fields(const struct sql_env *env, uint32_t type, uint32_t n)
 {
@@ -367,8 +416,11 @@ sql_stored_n_fields(const struct sql_env *env, uint32_t type, uint32_t n)
 
 	if (!r && o)
 		r = sql_stored_note_on(env, o->id);
-	if (r)
-		return r->n_columns < n ? r->n_columns : n;
+	if (r) {
+		uint32_t seen = remaining_fields(o, r);
+
+		return seen < n ? seen : n;
+	}
 	if (s && o && s->recording && o->kind == CL_VIEW)
 		note_fields(s, o, type);
 	return n;
@@ -379,16 +431,12 @@ sql_stored_note_result(const struct sql_env *env, uint32_t type)
 {
 	const struct cl_object *o = sql_type_object(env->catalog, type);
 	struct sql_stored_names *s = env->stored;
-	const struct cl_reference *r;
 
 	type &= ~EX_USER_ARRAY;
 	if (!s || !o || !ex_type_is_record(type))
 		return;
-	r = find_fields(s, type);
-	if (!r && s->recording)
+	if (s->recording && !find_fields(s, type))
 		note_fields(s, o, type);
-	for (uint32_t i = 0; r && o->kind == CL_TABLE && i < r->n_columns; i++)
-		sql_stored_note_column(env, &o->u.table, r->columns[i].id);
 }
 
 /* TRUNCATE renumbers the notes in the shared catalog, but cannot reach those of

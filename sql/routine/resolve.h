@@ -58,8 +58,8 @@ void sql_routine_set_shape(struct expr *call);
 /* Notes the routine that a name means, if env is recording. */
 void sql_stored_note_routine(const struct sql_env *env,
     const struct sql_name *n, const struct cl_routine *r);
-/* A routine returns this type. If that is a row type, the text depends on all
- * the fields that it has now, and will not see later ones. */
+/* A routine returns this type. If that is a row type, the text will not see
+ * fields that are added later. */
 void sql_stored_note_result(const struct sql_env *env, uint32_t type);
 
 /* ---- body.c ---- */

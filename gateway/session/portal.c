@@ -199,24 +199,6 @@ fit_params(struct gw_portal *p)
 	return NULL;
 }
 
-static struct err *
-check_read_only(struct gw_session *s, struct gw_portal *p)
-{
-	const struct sql_prepared *pr = p->plan->prepared;
-	const struct gw_derived *d = gw_settings_derived(s->settings);
-	bool read_only =
-	    s->txn == GW_TXN_IDLE ? d->default_read_only : d->read_only;
-
-	/* RESET can turn transaction_read_only off. */
-	if (s->snapshot && s->snapshot->travels)
-		read_only = true;
-	if (!read_only || !(pr->verb || gw_utility_writes(p->st->stmt)))
-		return NULL;
-	return ERR(p->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
-	    "cannot execute %s in a read-only transaction",
-	    pr->verb ? pr->verb : sql_tag(p->st->stmt));
-}
-
 static bool
 may_use_index(void *arg, const struct cl_index *index)
 {
@@ -236,6 +218,51 @@ set_env(struct gw_session *s, struct gw_portal *p)
 	p->env.may_route = gw_txn_may_route;
 	p->env.formats = p->run->formats;
 	p->env.n_formats = p->run->n_formats;
+}
+
+/* The statements of triggers and functions are checked when they run. */
+static bool
+writes_only_temporary(struct gw_portal *p)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+	const struct cl_object *o = NULL;
+	bool any = false;
+
+	if (stmt->kind == SQL_STMT_COPY && stmt->u.copy.from) {
+		set_env(p->session, p);
+		return !sql_find_relation(
+			   p->arena, &p->env, &stmt->u.copy.table, &o) &&
+		       o->kind == CL_TABLE && cl_id_is_temp(o->id);
+	}
+	for (const struct sql_need *n = p->plan->prepared->needs; n;
+	     n = n->next) {
+		if (!(n->privileges & (CL_INSERT | CL_UPDATE | CL_DELETE)))
+			continue;
+		if (!cl_id_is_temp(n->id))
+			return false;
+		any = true;
+	}
+	return any && !gw_utility_writes(stmt);
+}
+
+static struct err *
+check_read_only(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+	const struct gw_derived *d = gw_settings_derived(s->settings);
+	bool read_only =
+	    s->txn == GW_TXN_IDLE ? d->default_read_only : d->read_only;
+
+	/* RESET can turn transaction_read_only off. */
+	if (s->snapshot && s->snapshot->travels)
+		read_only = true;
+	if (!read_only || !(pr->verb || gw_utility_writes(p->st->stmt)))
+		return NULL;
+	if (!d->standby && !gw_travel_active(s) && writes_only_temporary(p))
+		return NULL;
+	return ERR(p->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
+	    "cannot execute %s in a read-only transaction",
+	    pr->verb ? pr->verb : sql_tag(p->st->stmt));
 }
 
 #define TABLE_RESTARTS_MAX 2u

@@ -184,13 +184,14 @@ gw_session_sequences_discard(struct gw_session *s)
 /* ---- the functions ---- */
 
 static struct err *
-check_writable(struct gw_session *s, struct arena *a, const char *function)
+check_writable(struct gw_session *s, struct arena *a, uint32_t sequence,
+    const char *function)
 {
 	const struct gw_derived *d = gw_settings_derived(s->settings);
 	bool read_only =
 	    s->txn == GW_TXN_IDLE ? d->default_read_only : d->read_only;
 
-	if (!read_only && !gw_travel_active(s))
+	if ((!read_only || cl_id_is_temp(sequence)) && !gw_travel_active(s))
 		return NULL;
 	return ERR(a, ERRCODE_READ_ONLY_SQL_TRANSACTION,
 	    "cannot execute %s() in a read-only transaction", function);
@@ -383,7 +384,7 @@ nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	const struct cl_object *o;
 	struct seq_state *st;
 
-	TRY(check_writable(s, a, "nextval"));
+	TRY(check_writable(s, a, call->id, "nextval"));
 	TRY(definition(s, a, call->id,
 	    call->value == EX_DRAW_FOR_IDENTITY ? 0 : CL_USAGE | CL_UPDATE,
 	    &o));
@@ -442,7 +443,7 @@ setval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	struct seq_state *st;
 	bool own;
 
-	TRY(check_writable(s, a, "setval"));
+	TRY(check_writable(s, a, call->id, "setval"));
 	TRY(definition(s, a, call->id, CL_UPDATE, &o));
 	q = &o->u.sequence;
 	if (call->value < q->min || call->value > q->max)

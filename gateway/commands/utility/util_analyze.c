@@ -84,23 +84,17 @@ analyze(struct gw_portal *p, uint32_t oid, struct sql_vacuum_columns columns)
 	return NULL;
 }
 
-/* Earlier releases accept any name, so an unknown column is only skipped. An
- * open table may get the column later. */
+/* An open table may get an unknown column later. */
 struct err *
 gw_util_analyze(struct gw_portal *p, const struct cl_table *t,
     const struct sql_vacuum_columns *columns)
 {
-	bool any = !columns->n;
-
-	for (uint32_t i = 0; i < columns->n; i++)
-		if (t->open || cl_table_column(t, str_c(columns->names[i])))
-			any = true;
-		else
-			gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
-			    "column \"%s\" of relation \"%.*s\" does not "
-			    "exist, skipping",
+	for (uint32_t i = 0; !t->open && i < columns->n; i++)
+		if (!cl_table_column(t, str_c(columns->names[i])))
+			return ERR(p->arena, ERRCODE_UNDEFINED_COLUMN,
+			    "column \"%s\" of relation \"%.*s\" does not exist",
 			    columns->names[i], STR_FMT(t->name));
-	return any ? analyze(p, cl_table_oid(t), *columns) : NULL;
+	return analyze(p, cl_table_oid(t), *columns);
 }
 
 struct err *

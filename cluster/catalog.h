@@ -450,6 +450,10 @@ struct cl_index_column {
 	uint32_t collation;  /* as written with COLLATE; 0: none */
 	struct str analyzer; /* of a search index */
 	uint32_t boost;      /* of a search index, in thousandths */
+	struct str excludes; /* the operator of an exclusion constraint */
+	/* Gateways evaluate it, and `expr` only reads their result
+	 * (sql/define/computed.h). */
+	bool computed;
 	/* The ICU locale of a nondeterministic collation, or empty. Keys then
 	 * hold the value's equality key (expr/text/equality.h), from which the
 	 * value cannot be read back. */
@@ -506,6 +510,8 @@ struct cl_index {
 	/* The OID of the index that REINDEX CONCURRENTLY is going to replace by
 	 * this one, or 0. */
 	uint32_t copy_of;
+	bool exclusion;      /* it enforces an exclusion constraint */
+	bool where_computed; /* as cl_index_column.computed */
 };
 
 enum cl_action { /* numbers are on disk */
@@ -1074,7 +1080,7 @@ uint32_t cl_table_placing(const struct cl_table *t);
 static inline bool
 cl_index_has_entries(const struct cl_index *x)
 {
-	return x->unique || x->global;
+	return x->unique || x->global || x->exclusion;
 }
 
 /* The table of a unique index' entries: ordinary rows, that a value is there

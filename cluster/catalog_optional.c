@@ -182,8 +182,12 @@ static const struct field fields[] = {
     [131] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.maintenance), 0},
     [132] = {CL_MEMBER, FLAG, IN_OBJECT(u.member.dead), 0},
     [133] = {CL_MEMBER, FLAG, IN_OBJECT(u.member.no_room), 0},
-    [134] = {INDEX_COLUMN, TEXT,
+    [139] = {INDEX_COLUMN, TEXT,
 	offsetof(struct cl_index_column, opclass_options), 0},
+    [134] = {CL_INDEX, FLAG, IN_OBJECT(u.index.exclusion), 0},
+    [135] = {INDEX_COLUMN, TEXT, offsetof(struct cl_index_column, excludes), 0},
+    [136] = {CL_INDEX, FLAG, IN_OBJECT(u.index.where_computed), 0},
+    [137] = {INDEX_COLUMN, FLAG, offsetof(struct cl_index_column, computed), 0},
 };
 
 /* By feature level: the first tag that needs it. */

@@ -69,7 +69,17 @@ enum cl_cond_kind {
 	CL_COND_WATCHED = 5, /* no write has relied on the key since a WATCH */
 	/* The key is absent, and was not deleted above this stamp. From
 	 * CL_LEVEL_SAFETY on. */
-	CL_COND_VACANT = 6
+	CL_COND_VACANT = 6,
+	/* The key is an entry of an exclusion constraint, and at most this many
+	 * other entries conflict with it. From CL_LEVEL_SAFETY on. */
+	CL_COND_EXCLUDES = 7
+};
+
+/* How CONFLICTS_GET treats the open transactions of other sessions. */
+enum cl_conflict_mode {
+	CL_CONFLICTS_READ = 0, /* it ignores them */
+	CL_CONFLICTS_WAIT = 1, /* it is refused if the answer depends on one */
+	CL_CONFLICTS_CLAIM = 2 /* the same, and they wait for its keys */
 };
 
 enum cl_write_kind {

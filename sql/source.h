@@ -107,6 +107,9 @@ struct sql_scan_req {
 	/* It is for a foreign key, which holds among all rows: also those that
 	 * the statement itself may not reach. */
 	bool anywhere;
+	/* get, on the entries of an exclusion constraint: finds for each key
+	 * another entry that conflicts with it, and returns only its key. */
+	bool conflicts;
 	/* The rows are going to be written back. One with a column or a type
 	 * that an open `table` does not have yet is an error (40001). */
 	bool rewrites;
@@ -166,6 +169,9 @@ struct sql_write {
 	bool leaves;
 	struct str moves_to;
 	enum sql_write_result result; /* out */
+	/* Out, with SQL_WRITE_EXISTS for an entry of an exclusion constraint:
+	 * the key of the entry that conflicts with it. */
+	const struct str *conflict;
 };
 
 /* What became of a row. Forwarding records store these numbers. */

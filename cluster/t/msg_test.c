@@ -451,6 +451,9 @@ static const struct cl_lock_all lock_all_msg = {
 static const struct cl_change_row change_row_msg = {
     1, 2, 3, {"s", 1}, 4, 5, 6, 7, {"k", 1}, {"p", 1}, 0};
 static const struct cl_draw draw_msg = {1, 2, 3, {"k", 1}, 4, 5, 6, 7, 8, 1};
+static struct cl_row probed = {{"kk", 2}, {"k", 1}};
+static const struct cl_conflicts_get conflicts_msg = {
+    1, 2, 3, {"s", 1}, 4, 5, CL_CONFLICTS_CLAIM, 6, &probed, 1};
 static const struct cl_watch watch_msg = {1, 2, 3, writes + 1, 1};
 static const struct cl_read_as read_as_msg = {{"s", 1}, 22, {"r", 1}};
 static struct cl_lock_info lock_infos[] = {{1, 2, 3, 4, 5, 1, 7, {"abcd", 4}}};
@@ -688,6 +691,9 @@ static const struct sample {
     {CL_MSG_DRAW, &draw_msg,
 	"01000000 0200 03000000 016b 0400000000000000 0500000000000000 "
 	"0600000000000000 0700000000000000 0800000000000000 01"},
+    {CL_MSG_CONFLICTS_GET, &conflicts_msg,
+	"01000000 0200 03000000 0173 0400000000000000 05000000 02 06000000 "
+	"01 026b6b 016b"},
     {CL_MSG_WATCH, &watch_msg, "01000000 0200 03000000 01 02 026b6b 00"},
     {CL_MSG_UNLOCK, &unlock_msg,
 	"10 30313233343536373839616263646566 0200000000000000 03000000"},

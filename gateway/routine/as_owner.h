@@ -19,6 +19,10 @@ struct err *gw_cascade_as(const struct sql_env *env, uint32_t owner,
 struct err *gw_run_restricted(
     struct gw_portal *p, uint32_t owner, gw_owner_action *action, void *arg);
 
+/* The same for a copy of a portal's environment. */
+struct err *gw_run_restricted_in(
+    struct sql_env *env, uint32_t owner, gw_owner_action *action, void *arg);
+
 /* 42501 inside a security-restricted operation; `what` follows "cannot". */
 struct err *gw_restricted_refuse(struct gw_portal *p, const char *what);
 /* The same if the portal's statement would change the session's state. */

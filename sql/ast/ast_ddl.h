@@ -97,6 +97,9 @@ struct sql_constraint {
 	enum sql_fk_action on_update;
 	const char **delete_columns; /* ON DELETE SET NULL (a, b) */
 	uint32_t n_delete_columns;
+	/* EXCLUDE: its index, and an operator for each column of that. */
+	struct sql_create_index *index;
+	const struct sql_name **operators;
 };
 
 struct sql_constraints {

@@ -44,4 +44,8 @@ struct err *sql_text_rename_column(
 struct err *sql_checks_rename_table(
     struct arena *a, struct cl_table *t, struct str to);
 
+/* Replaces the table's name in the text of one expression over its rows. */
+struct err *sql_text_rename_table(
+    struct arena *a, const struct cl_table *t, struct str to, struct str *text);
+
 #endif

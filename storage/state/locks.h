@@ -91,6 +91,8 @@ void st_locks_init(struct st_locks *l, struct arena *a);
  * may shrink. */
 void st_lock_req_init(
     struct st_lock_req *req, struct st_lock_want *wants, uint32_t n);
+/* Returns the position of the first key at or above `from`, or r->n. */
+uint32_t st_lock_req_from(const struct st_lock_req *r, struct str from);
 /* Queues the request; true when it is granted at once. */
 bool st_locks_acquire(struct st_locks *l, struct st_lock_req *req);
 /* The same for a transaction's; ST_LOCKS_BUSY: it would have to wait for one

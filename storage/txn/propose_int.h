@@ -22,6 +22,7 @@ struct st_prop {
 	struct st_row_pass rows; /* past the row locks of sessions */
 	struct st_lock_req locks;
 	struct cond granted;
+	struct st_new_entries *entries; /* exclusion_locks.c; or NULL */
 	struct str reply; /* the row that its answer has, also on a retry */
 	bool grows;       /* it was found to add data to a full disk: full.h */
 };

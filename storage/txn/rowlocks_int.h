@@ -64,6 +64,7 @@ struct st_holder {
 	 * that, and comes now, nobody waits for: later ones have higher
 	 * numbers. */
 	uint32_t back;
+	struct st_entry_claims *claims; /* exclusion_locks.c; or NULL */
 };
 
 struct st_rowlocks {
@@ -78,6 +79,9 @@ struct st_rowlocks {
 	struct st_lockmgr *manager;
 	struct st_watches *watches;
 	struct st_drivers *drivers;
+	/* exclusion_locks.c */
+	struct list new_entries, claims;
+	size_t claim_bytes;
 };
 
 struct st_holder *st_holder_find(struct st_node *n, const uint8_t *session);
@@ -91,6 +95,9 @@ void st_holder_blockers(
 struct st_holder *st_holder_enter(
     struct st_node *n, const uint8_t *session, uint64_t age);
 void st_holder_leave(struct st_node *n, struct st_holder *h);
+/* Locks one key for update if that needs no wait. Otherwise returns NULL. */
+struct st_held *st_holder_try_lock(
+    struct st_node *n, struct st_holder *h, struct str key, uint32_t savepoint);
 /* Ends the holders among these that are silent and have no table lock. */
 void st_holders_evict(struct st_node *n, const struct st_blockers *blockers);
 /* Counts the session as a writer of the table, as one row lock would. */

@@ -250,6 +250,7 @@ struct cl_extension {
 	uint32_t database;
 	uint32_t schema;
 	struct str name;
+	uint32_t owner; /* 0: the owner of the database */
 };
 
 /* An object of kind CL_PENDING or CL_HOLD. Only gateways interpret the body. */

@@ -214,7 +214,10 @@ link_need(void *arg, const struct cl_need *need)
 {
 	const struct cl_reference *r = need->reference;
 
-	link_from(arg, CL_LINK_DEPENDENTS, *need->number & CL_TYPE_ID_MASK);
+	link_from(arg, CL_LINK_DEPENDENTS,
+	    need->kind == CL_TYPE && cl_is_extension_type(*need->number)
+		? CL_EXTENSION_TYPES_FROM
+		: *need->number & CL_TYPE_ID_MASK);
 	if (r && cl_name_kind(r->kind) == CL_TABLE)
 		link_from(arg, CL_LINK_DEPENDENTS,
 		    cl_name_hash(r->kind, r->schema, r->name));
@@ -230,6 +233,8 @@ cl_next_dependent(
 
 	if (o->kind == CL_TABLE)
 		keys[n++] = cl_table_row_type(&o->u.table);
+	if (o->kind == CL_EXTENSION)
+		keys[n++] = CL_EXTENSION_TYPES_FROM;
 	if (cl_object_name(o, &parent, &name))
 		keys[n++] = cl_name_hash(o->kind, parent, name);
 	while (n--) {

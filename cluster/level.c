@@ -1,5 +1,7 @@
 #include "cluster/level.h"
 
+#include "cluster/needs.h"
+
 /* The types and the immutable functions of feature levels 1 and 2, sorted. */
 static const uint32_t old_types[] = {16, 17, 18, 19, 20, 21, 23, 25, 26, 114,
     700, 701, 705, 1042, 1043, 1082, 1083, 1114, 1184, 1186, 1700, 2205, 2249,
@@ -108,6 +110,8 @@ cl_type_level(uint32_t type)
 	static const uint32_t content[] = {
 	    3614, 3615, 3643, 3645, 3734, 3735, 3769, 3770};
 
+	if (cl_is_extension_type(type))
+		return CL_LEVEL_SAFETY;
 	if (type == 1790 || type == 2201) /* refcursor and its array */
 		return CL_LEVEL_ROUTINES;
 	if (is_listed(content, sizeof content / sizeof *content, type))
@@ -129,6 +133,8 @@ cl_function_level(uint64_t id)
 
 	if (is_listed(lsn, sizeof lsn / sizeof *lsn, id) ||
 	    is_listed(safety, sizeof safety / sizeof *safety, id))
+		return CL_LEVEL_SAFETY;
+	if (id >= CL_SAFETY_FUNCTIONS_FROM && id <= CL_SAFETY_FUNCTIONS_TO)
 		return CL_LEVEL_SAFETY;
 	if ((id >= CL_CONTENT_FUNCTIONS_FROM &&
 		id <= CL_CONTENT_FUNCTIONS_TO) ||

@@ -12,6 +12,10 @@
 #define CL_CONTENT_FUNCTIONS_FROM 1700000u
 #define CL_CONTENT_FUNCTIONS_TO   1799999u
 
+/* The ids of functions and aggregates that need CL_LEVEL_SAFETY. */
+#define CL_SAFETY_FUNCTIONS_FROM 2000000u
+#define CL_SAFETY_FUNCTIONS_TO   2999999u
+
 /* The lowest feature level whose builds know the type with this OID. */
 uint32_t cl_type_level(uint32_t type);
 /* The same for the function or aggregate with this id. */

@@ -5,6 +5,7 @@
 struct walk {
 	cl_need_visit *visit;
 	void *arg;
+	const struct cl_object *of;
 	struct cl_need next;
 };
 
@@ -35,9 +36,12 @@ cl_default_next_oid(struct str text, size_t *at, size_t *from)
 static void
 need(struct walk *w, enum cl_kind kind, const uint32_t *number, unsigned flags)
 {
-	if (!*number || (kind == CL_TYPE && *number <= CL_TYPE_ID_MASK) ||
+	if (!*number ||
+	    (kind == CL_TYPE && *number <= CL_TYPE_ID_MASK &&
+		!cl_is_extension_type(*number)) ||
 	    (kind == CL_ROUTINE && *number < CL_ID_FIRST))
 		return;
+	w->next.of = w->of;
 	w->next.kind = kind;
 	w->next.number = number;
 	w->next.flags = flags;
@@ -198,7 +202,7 @@ of_statistics(struct walk *w, const struct cl_statistics *s)
 void
 cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 {
-	struct walk w = {.visit = visit, .arg = arg};
+	struct walk w = {.visit = visit, .arg = arg, .of = o};
 
 	switch (o->kind) {
 	case CL_SCHEMA:

@@ -31,6 +31,7 @@ struct cl_need {
 	/* Set for a name in stored SQL. Only binding that SQL shows which
 	 * columns it reads. */
 	const struct cl_reference *reference;
+	const struct cl_object *of; /* the dependent object */
 };
 
 /* Calls `visit` for each need. Needs may repeat, and may be of `o` itself.
@@ -40,6 +41,17 @@ void cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg);
 
 /* The catalog id in the OID of a user's type (expr/user_type.h). */
 #define CL_TYPE_ID_MASK 0x07ffffffu
+
+/* A type of an extension has the same OID in every database. It stands for the
+ * extension in the database of the dependent object. */
+#define CL_EXTENSION_TYPES_FROM 2900000u
+#define CL_EXTENSION_TYPES_TO   2949999u
+
+static inline bool
+cl_is_extension_type(uint32_t oid)
+{
+	return oid >= CL_EXTENSION_TYPES_FROM && oid <= CL_EXTENSION_TYPES_TO;
+}
 
 /* Returns the next object that may need `o`, or NULL; *at as for cl_each. None
  * is missed, but the caller has to resolve the needs to be sure of one. */

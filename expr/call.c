@@ -48,36 +48,42 @@ matches(const struct ex_func *f, const struct ex_call_form *c, uint32_t *types)
 	return true;
 }
 
-struct err *
-ex_find_call(
-    struct arena *a, const struct ex_call_form *c, const struct ex_func **out)
+void
+ex_collect_calls(struct ex_candidates *list, const struct ex_call_form *c)
 {
 	struct ex_call_form plain = *c;
-	struct ex_candidates list;
 	const struct ex_func *f;
 
-	if ((!c->names && !c->variadic) || c->n > EX_CALL_ARGS_MAX)
-		return ex_find_func(a, c->name, c->types, c->n, out);
+	if (!c->names && !c->variadic) {
+		ex_collect_funcs(list, c);
+		return;
+	}
 	/* VARIADIC means nothing to a function that is not variadic. */
 	plain.variadic = false;
-	ex_candidates_init(&list, a, c->n);
 	for (size_t i = 0; (f = ex_func_at(i)) != NULL; i++) {
 		uint32_t types[EX_ARGS_MAX];
 
 		if (f->ret != EX_ANY && str_eq(str_c(f->name), c->name) &&
 		    (matches(f, c, types) || matches(f, &plain, types)))
-			memcpy(ex_candidate_add(&list, f), types,
+			memcpy(ex_candidate_add(list, f), types,
 			    c->n * sizeof *types);
 	}
-	switch (ex_resolve(&list, c->types)) {
-	case EX_RESOLVED:
-		*out = list.best;
-		return NULL;
-	case EX_AMBIGUOUS:
-		return ex_call_ambiguous(a, c);
-	default:
-		return ex_call_missing(a, c);
-	}
+}
+
+struct err *
+ex_find_call(
+    struct arena *a, const struct ex_call_form *c, const struct ex_func **out)
+{
+	struct ex_candidates list;
+
+	if (c->n > EX_CALL_ARGS_MAX)
+		return ex_find_func(a, c->name, c->types, c->n, out);
+	*out = NULL;
+	ex_candidates_init(&list, a, c->n);
+	ex_collect_calls(&list, c);
+	TRY(ex_choose_call(&list, c));
+	*out = list.best;
+	return NULL;
 }
 
 bool

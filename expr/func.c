@@ -1,5 +1,6 @@
 #include "base/guard.h"
 #include "expr/cast_int.h"
+#include "expr/extension/extension.h"
 #include "expr/func_int.h"
 #include "expr/guarded.h"
 #include "expr/register.h"
@@ -16,7 +17,7 @@ static const struct ex_funcs *const areas[] = {
 const struct ex_funcs *
 ex_area_at(size_t n)
 {
-	return n < N_AREAS ? areas[n] : NULL;
+	return n < N_AREAS ? areas[n] : ex_extension_area_at(n - N_AREAS);
 }
 
 /* Hash chains over the tables: written once before main, then only read. */
@@ -70,11 +71,13 @@ ex_func_register(const struct ex_func *f)
 __attribute__((constructor(EX_TYPES_READY - 1))) static void
 index_all(void)
 {
+	const struct ex_funcs *area;
+
 	if (ex_fault_function)
 		index_one(ex_fault_function);
-	for (size_t i = 0; i < N_AREAS; i++)
-		for (size_t j = 0; j < areas[i]->n; j++)
-			index_one(&areas[i]->p[j]);
+	for (size_t i = 0; (area = ex_area_at(i)); i++)
+		for (size_t j = 0; j < area->n; j++)
+			index_one(&area->p[j]);
 	n_builtin = n_all;
 }
 
@@ -139,12 +142,11 @@ takes(const struct ex_func *f, uint32_t n)
 	return n <= f->n_args && n >= (uint32_t)(f->n_args - f->n_opt);
 }
 
-/* The functions of this name that take n arguments. */
-static void
-candidates(
-    struct str name, const uint32_t *given, uint32_t n, struct ex_candidates *c)
+void
+ex_collect_funcs(struct ex_candidates *list, const struct ex_call_form *c)
 {
-	uint32_t i = by_name[hash_name(name)];
+	struct str name = c->name;
+	uint32_t i = by_name[hash_name(name)], n = c->n;
 
 	for (; i; i = next_name[i - 1]) {
 		const struct ex_func *f = all[i - 1];
@@ -152,9 +154,9 @@ candidates(
 
 		/* A call by name could not say what EX_ANY stands for. */
 		if (!str_eq(str_c(f->name), name) || !takes(f, n) ||
-		    f->ret == EX_ANY || !ex_func_admits(f, given, n))
+		    f->ret == EX_ANY || !ex_func_admits(f, c->types, n))
 			continue;
-		types = ex_candidate_add(c, f);
+		types = ex_candidate_add(list, f);
 		for (uint32_t k = 0; k < n; k++)
 			types[k] = ex_func_arg(f, k);
 	}
@@ -198,25 +200,21 @@ ex_call_ambiguous(struct arena *a, const struct ex_call_form *c)
 }
 
 struct err *
-ex_func_missing(
-    struct arena *a, struct str name, const uint32_t *types, uint32_t n)
+ex_choose_call(struct ex_candidates *list, const struct ex_call_form *c)
 {
-	return ex_call_missing(
-	    a, &(struct ex_call_form){.name = name, .types = types, .n = n});
-}
+	enum ex_resolution found = ex_resolve(list, c->types);
 
-struct err *
-ex_func_ambiguous(
-    struct arena *a, struct str name, const uint32_t *types, uint32_t n)
-{
-	return ex_call_ambiguous(
-	    a, &(struct ex_call_form){.name = name, .types = types, .n = n});
+	if (found == EX_RESOLVED)
+		return NULL;
+	return found == EX_AMBIGUOUS ? ex_call_ambiguous(list->arena, c)
+				     : ex_call_missing(list->arena, c);
 }
 
 struct err *
 ex_find_func(struct arena *a, struct str name, const uint32_t *types,
     uint32_t n, const struct ex_func **out)
 {
+	const struct ex_call_form form = {.name = name, .types = types, .n = n};
 	struct ex_candidates c;
 
 	*out = NULL;
@@ -225,17 +223,10 @@ ex_find_func(struct arena *a, struct str name, const uint32_t *types,
 		    "cannot pass more than %d arguments to a function",
 		    EX_CALL_ARGS_MAX);
 	ex_candidates_init(&c, a, n);
-	candidates(name, types, n, &c);
-	switch (ex_resolve(&c, types)) {
-	case EX_RESOLVED:
-		*out = c.best;
-		return NULL;
-	case EX_AMBIGUOUS:
-		return ex_func_ambiguous(a, name, types, n);
-	case EX_NO_MATCH:
-		break;
-	}
-	return ex_func_missing(a, name, types, n);
+	ex_collect_funcs(&c, &form);
+	TRY(ex_choose_call(&c, &form));
+	*out = c.best;
+	return NULL;
 }
 
 bool

@@ -40,11 +40,16 @@ bool ex_coerces_implicitly(
 struct err *ex_common_type_by(struct arena *a, struct ex_user_casts more,
     const uint32_t *types, uint32_t n, const char *context, uint32_t *out);
 
+/* Each adds the functions or aggregates that have the call's name and can be
+ * called in its form. ex_collect_funcs takes only positional arguments. */
+typedef void ex_collect_fn(
+    struct ex_candidates *list, const struct ex_call_form *c);
+ex_collect_fn ex_collect_funcs, ex_collect_calls, ex_collect_aggs;
+/* Sets list->best, or returns 42883 or 42725. */
+struct err *ex_choose_call(
+    struct ex_candidates *list, const struct ex_call_form *c);
+
 struct err *ex_call_missing(struct arena *a, const struct ex_call_form *c);
 struct err *ex_call_ambiguous(struct arena *a, const struct ex_call_form *c);
-struct err *ex_func_missing(
-    struct arena *a, struct str name, const uint32_t *types, uint32_t n);
-struct err *ex_func_ambiguous(
-    struct arena *a, struct str name, const uint32_t *types, uint32_t n);
 
 #endif

@@ -3,6 +3,7 @@
 #include "cluster/msg.h"
 #include "cluster/row.h"
 #include "expr/expr_int.h"
+#include "expr/extension/extension.h"
 #include "expr/large.h"
 #include "expr/table_missing.h"
 
@@ -59,9 +60,10 @@ ex_table_check_open_key(
 {
 	enum cl_tag tag = ex_type(type)->tag;
 
-	if (!t->open || (tag != CL_TAG_ARRAY && tag != CL_TAG_RECORD &&
-			    tag != CL_TAG_ENUM && tag != CL_TAG_RANGE &&
-			    tag != CL_TAG_MULTIRANGE))
+	if (!t->open ||
+	    (tag != CL_TAG_ARRAY && tag != CL_TAG_RECORD &&
+		tag != CL_TAG_ENUM && tag != CL_TAG_RANGE &&
+		tag != CL_TAG_MULTIRANGE && !ex_is_extension_type(type)))
 		return NULL;
 	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 	    "a value of type %s cannot be in a key or index of open table "
@@ -222,7 +224,8 @@ put_column(const struct cl_table *t, const struct cl_column *c, struct val v,
 	const struct ex_type *type = ex_type(v.type);
 
 	/* Nodes could not show it as text if the column became mixed. */
-	if (t->open && ex_type_kind(v.type) != EX_KIND_BUILTIN)
+	if (t->open && (ex_type_kind(v.type) != EX_KIND_BUILTIN ||
+			   ex_is_extension_type(v.type)))
 		return ERR(body->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "a value of user-defined type %s cannot be stored in open "
 		    "table \"%.*s\"",

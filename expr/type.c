@@ -8,6 +8,7 @@
 #include "cluster/msg.h"
 #include "expr/array/array.h"
 #include "expr/datetime/datetime.h"
+#include "expr/extension/extension.h"
 #include "expr/func_int.h"
 #include "expr/record/record.h"
 #include "expr/register.h"
@@ -59,6 +60,8 @@ static const struct ex_type *const core[] = {
 static const struct ex_type *types[TYPES_MAX];
 static uint8_t n_types;
 static uint8_t by_oid[OID_END]; /* index + 1 */
+static uint8_t by_extension_oid[EX_EXTENSION_TYPE(EX_EXTENSION_TYPES_MAX) -
+				EX_EXTENSION_TYPE(0)];
 
 /* The entries of user types, by the top five bits of the OID. */
 #define USER_SHIFT 27
@@ -77,9 +80,13 @@ add_entry(const struct ex_type *t)
 		user_types[t->oid >> USER_SHIFT] = t;
 		return;
 	}
-	ASSERT(n_types < TYPES_MAX && t->oid < OID_END && !by_oid[t->oid]);
+	ASSERT(n_types < TYPES_MAX && !ex_type(t->oid));
+	ASSERT(t->oid < OID_END || ex_is_extension_type(t->oid));
 	types[n_types++] = t;
-	by_oid[t->oid] = n_types;
+	if (t->oid < OID_END)
+		by_oid[t->oid] = n_types;
+	else
+		by_extension_oid[t->oid - EX_EXTENSION_TYPE(0)] = n_types;
 }
 
 static void
@@ -137,9 +144,15 @@ ex_type_at(size_t n)
 const struct ex_type *
 ex_type(uint32_t oid)
 {
-	if (oid >= OID_END)
+	uint8_t at;
+
+	if (oid < OID_END)
+		at = by_oid[oid];
+	else if (ex_is_extension_type(oid))
+		at = by_extension_oid[oid - EX_EXTENSION_TYPE(0)];
+	else
 		return user_types[oid >> USER_SHIFT];
-	return by_oid[oid] ? types[by_oid[oid] - 1] : NULL;
+	return at ? types[at - 1] : NULL;
 }
 
 static bool
@@ -227,7 +240,7 @@ const struct ex_type *
 ex_type_by_name(struct str name)
 {
 	for (size_t i = 0; i < n_types; i++)
-		if (types[i] != &ex_type_def_char &&
+		if (types[i] != &ex_type_def_char && types[i]->oid < OID_END &&
 		    (str_eq(name, str_c(types[i]->name)) ||
 			str_eq(name, str_c(types[i]->sql_name))))
 			return types[i];

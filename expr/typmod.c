@@ -1,5 +1,6 @@
 /* Type modifiers: what (10,2) means to a type, and how it is written out. */
 #include "expr/datetime/interval_text.h"
+#include "expr/extension/extension.h"
 #include "expr/func.h"
 #include "expr/numeric/numeric.h"
 #include "expr/scalar/system_types.h"
@@ -148,7 +149,13 @@ plain_name(struct arena *a, const struct ex_type *t)
 	bool keyword = strcmp(t->name, t->sql_name) != 0 ||
 		       t->oid == EX_NUMERIC || t->oid == EX_INTERVAL ||
 		       t->oid == EX_BIT;
+	const struct ex_user_types *hook = ex_user_types();
+	struct ex_user_type member = {0};
 
+	/* The session knows whether the name needs the extension's schema. */
+	if (ex_is_extension_type(t->oid) && hook && hook->describe &&
+	    hook->describe(hook->arg, a, t->oid, &member))
+		return arena_strdup(a, member.name);
 	if (t->oid == EX_ANY || (!keyword && ex_quotes_all()))
 		return arena_printf(a, "\"%s\"", t->name);
 	return arena_strdup(a, t->sql_name);

@@ -1,6 +1,7 @@
 /* The registry of aggregates, and the operations that all of them share. */
 #include "expr/agg/agg_int.h"
 #include "expr/agg/agg_series.h"
+#include "expr/extension/extension.h"
 #include "expr/guarded.h"
 #include "expr/resolve_parts.h"
 
@@ -19,16 +20,21 @@ ex_agg_at(size_t n)
 	for (size_t i = 0; i < N_TABLES; n -= tables[i++]->n)
 		if (n < tables[i]->n)
 			return &tables[i]->p[n];
-	return NULL;
+	return ex_extension_agg_at(n);
 }
 
 const struct ex_agg *
 ex_agg(uint32_t id)
 {
+	const struct ex_agg *g;
+
 	for (size_t i = 0; i < N_TABLES; i++)
 		for (size_t k = 0; k < tables[i]->n; k++)
 			if (tables[i]->p[k].id == id)
 				return &tables[i]->p[k];
+	for (size_t i = 0; (g = ex_extension_agg_at(i)); i++)
+		if (g->id == id)
+			return g;
 	return NULL;
 }
 
@@ -42,9 +48,16 @@ is_named(const struct ex_agg *g, struct str name)
 bool
 ex_agg_exists(struct str name)
 {
+	const struct ex_extension *x;
+
 	for (size_t i = 0; i < N_TABLES; i++)
 		for (size_t k = 0; k < tables[i]->n; k++)
 			if (is_named(&tables[i]->p[k], name))
+				return true;
+	for (size_t at = 0; (x = ex_extension_next_with(name, &at));)
+		for (size_t k = 0; k < x->n_aggs; k++)
+			if (str_eq(
+				name, str_c(ex_member_name(x->aggs[k].name))))
 				return true;
 	return false;
 }
@@ -62,28 +75,29 @@ add_candidate(struct ex_candidates *c, const struct ex_agg *g, uint32_t n)
 		want[k] = variadic ? EX_ANY : g->args[k];
 }
 
+void
+ex_collect_aggs(struct ex_candidates *list, const struct ex_call_form *c)
+{
+	const struct ex_agg *g;
+
+	for (size_t i = 0; (g = ex_agg_at(i)); i++)
+		if (is_named(g, c->name))
+			add_candidate(list, g, c->n);
+}
+
 struct err *
 ex_find_agg(struct arena *a, struct str name, const uint32_t *types, uint32_t n,
     const struct ex_agg **out)
 {
+	const struct ex_call_form form = {.name = name, .types = types, .n = n};
 	struct ex_candidates c;
 
 	*out = NULL;
 	ex_candidates_init(&c, a, n);
-	for (size_t i = 0; i < N_TABLES; i++)
-		for (size_t k = 0; k < tables[i]->n; k++)
-			if (is_named(&tables[i]->p[k], name))
-				add_candidate(&c, &tables[i]->p[k], n);
-	switch (ex_resolve(&c, types)) {
-	case EX_RESOLVED:
-		*out = c.best;
-		return NULL;
-	case EX_AMBIGUOUS:
-		return ex_func_ambiguous(a, name, types, n);
-	case EX_NO_MATCH:
-		break;
-	}
-	return ex_func_missing(a, name, types, n);
+	ex_collect_aggs(&c, &form);
+	TRY(ex_choose_call(&c, &form));
+	*out = c.best;
+	return NULL;
 }
 
 /* One call of a member of struct ex_agg_ops, with the arguments that it takes.

@@ -15,6 +15,9 @@ struct ex_aggs {
 extern const struct ex_aggs ex_aggs_collect, ex_aggs_exact, ex_aggs_float,
     ex_aggs_ordered, ex_aggs_series, ex_aggs_value;
 
+/* The operations of min and max, for any type with an order. */
+extern const struct ex_agg_ops ex_agg_extremes;
+
 #define AGG_OF(kind, id, name, ops, variant, ret, ...)                         \
 	{                                                                      \
 		id, name, kind, ops, variant, ret, EX_N_ARGS(__VA_ARGS__),     \

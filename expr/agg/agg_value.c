@@ -88,14 +88,14 @@ AGG_FINISH(extreme_finish)
 	return NULL;
 }
 
-static const struct ex_agg_ops extremes = {sizeof(struct extreme), 1,
+const struct ex_agg_ops ex_agg_extremes = {sizeof(struct extreme), 1,
     extreme_add, extreme_remove, extreme_encode, value_combine, extreme_finish,
     NULL};
 
 int
 ex_agg_extreme(const struct ex_agg *g)
 {
-	return g->ops == &extremes ? g->variant : 0;
+	return g->ops == &ex_agg_extremes ? g->variant : 0;
 }
 
 /* ---- bool_and and bool_or ---- */
@@ -200,8 +200,8 @@ static const struct ex_agg_ops range_folds = {.size = sizeof(struct extreme),
     .finish = extreme_finish};
 
 #define MIN_MAX(min, max, type)                                                \
-	AGG(min, "min", extremes, EX_MIN, type, type),                         \
-	    AGG(max, "max", extremes, EX_MAX, type, type)
+	AGG(min, "min", ex_agg_extremes, EX_MIN, type, type),                  \
+	    AGG(max, "max", ex_agg_extremes, EX_MAX, type, type)
 #define BITWISE(and, or, xor, type)                                            \
 	AGG(and, "bit_and", bits, AND, type, type),                            \
 	    AGG(or, "bit_or", bits, OR, type, type),                           \

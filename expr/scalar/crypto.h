@@ -1,16 +1,22 @@
-/* The functions of the extensions pgcrypto and uuid-ossp. */
+/* Hashes, random bytes and UUIDs, for built-in functions and extensions. */
 #ifndef EXPR_SCALAR_CRYPTO_H
 #define EXPR_SCALAR_CRYPTO_H
 
 #include "expr/func.h"
 
-/* Returns the n-th one, named "extension.function", or NULL past the end. */
-const struct ex_func *ex_extension_func_at(size_t n);
+#define EX_UUID_BYTES 16
 
 struct evp_md_st; /* OpenSSL's EVP_MD */
 
 /* Hashes a short prefix followed by data of any length. It polls. */
 struct err *ex_digest(struct arena *a, const struct evp_md_st *md,
     struct str prefix, struct str data, struct str *out);
+/* 0A000 without a session. */
+struct err *ex_random_bytes(const struct ex_ctx *ctx, size_t n, uint8_t **out);
+/* Sets the version and variant bits in p, and makes it the result. */
+void ex_set_uuid(struct val *out, uint8_t *p, unsigned version);
+/* The body of a function that returns a UUID of version 4. */
+struct err *ex_uuid_random(const struct ex_ctx *ctx, const struct val *args,
+    uint32_t n, struct val *out);
 
 #endif

@@ -1,8 +1,8 @@
 /* The names of functions and operators, with and without argument types. */
 #include "expr/agg/agg.h"
+#include "expr/extension/extension.h"
 #include "expr/register.h"
 #include "expr/resolve_parts.h"
-#include "expr/scalar/crypto.h"
 #include "expr/scalar/reg.h"
 #include "expr/type_impl.h"
 
@@ -180,7 +180,6 @@ void
 ex_routine_put(struct buf *b, uint32_t reg, uint32_t id)
 {
 	struct walk w = walk_of(reg);
-	const char *member = NULL;
 	const struct ex_func *f = reg == EX_REGPROC ? ex_func(id) : NULL;
 	struct routine r;
 
@@ -194,15 +193,13 @@ ex_routine_put(struct buf *b, uint32_t reg, uint32_t id)
 		if (!next_routine(&w, &r))
 			return;
 	} while (r.id != id);
-	for (size_t i = 0; ex_extension_func_at(i); i++)
-		if (ex_extension_func_at(i)->id == id)
-			member = strchr(r.name, '.') + 1;
-	if (!has_arguments(reg) && count_matches(reg, r.name, NULL, 0, &id) > 1)
+	if (!has_arguments(reg) && !ex_extension_of_name(r.name) &&
+	    count_matches(reg, r.name, NULL, 0, &id) > 1)
 		buf_str(b, STR("pg_catalog."));
 	if (w.operators)
 		buf_str(b, str_c(r.name));
 	else
-		ex_put_ident(b, str_c(member ? member : r.name));
+		ex_put_ident(b, str_c(ex_member_name(r.name)));
 	if (!has_arguments(reg))
 		return;
 	buf_u8(b, '(');

@@ -47,6 +47,7 @@ static struct err *
 decide_create(struct gw_change *ch, void *arg)
 {
 	struct request *r = arg;
+	const struct ex_extension *x = ex_extension_named(r->def.name);
 	struct cl_object o = {.kind = CL_EXTENSION, .u.extension = r->def};
 
 	ch->nothing = cl_find_name(
@@ -59,11 +60,12 @@ decide_create(struct gw_change *ch, void *arg)
 		!cl_find(ch->catalog, CL_SCHEMA, r->def.schema)))
 		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
 		    "the schema was dropped while the statement ran");
-	/* Earlier releases do not know these extensions. */
-	if (str_eq(r->def.name, STR("pg_stat_statements")))
-		TRY(cl_ddl_need(ch->ddl, CL_LEVEL_ACCESS));
-	if (str_eq(r->def.name, STR("btree_gist")))
-		TRY(cl_ddl_need(ch->ddl, CL_LEVEL_SAFETY));
+	TRY(cl_ddl_need(ch->ddl, x->level ? x->level : CL_LEVEL_SAFETY));
+	TRY(sql_extension_fits(
+	    ch->arena, ch->catalog, r->def.name, r->def.schema));
+	if (cl_catalog_cluster(ch->catalog)->level < CL_LEVEL_SAFETY)
+		o.u.extension.owner = 0;
+	o.comment = str_c(x->comment);
 	o.id = o.u.extension.id = cl_ddl_ids(ch->ddl, 1);
 	cl_ddl_create(ch->ddl, &o);
 	return NULL;
@@ -87,8 +89,7 @@ choose_schema(struct gw_portal *p, struct request *r)
 }
 
 static struct err *
-install(
-    struct gw_portal *p, struct request *r, const struct sql_extension_def *x)
+install(struct gw_portal *p, struct request *r, const struct ex_extension *x)
 {
 	struct arena *a = p->arena;
 
@@ -104,8 +105,9 @@ install(
 			x->name),
 		    "Must have CREATE privilege on current database to create "
 		    "this extension.");
-	r->def = (struct cl_extension){
-	    .database = p->env.database, .name = str_c(x->name)};
+	r->def = (struct cl_extension){.database = p->env.database,
+	    .name = str_c(x->name),
+	    .owner = gw_session_info(p->session).role};
 	TRY(choose_schema(p, r));
 	return gw_change_run(&p->stmt, a, decide_create, r);
 }
@@ -113,7 +115,7 @@ install(
 /* An extension that this gateway's catalog shows may have been dropped through
  * another gateway. */
 static bool
-is_installed(struct gw_portal *p, const struct sql_extension_def *x)
+is_installed(struct gw_portal *p, const struct ex_extension *x)
 {
 	if (x->always)
 		return true;
@@ -123,8 +125,7 @@ is_installed(struct gw_portal *p, const struct sql_extension_def *x)
 }
 
 static struct err *
-create(
-    struct gw_portal *p, struct request *r, const struct sql_extension_def *x)
+create(struct gw_portal *p, struct request *r, const struct ex_extension *x)
 {
 	if (!x)
 		return err_hint(
@@ -141,8 +142,8 @@ create(
 
 /* Each extension has one version. */
 static struct err *
-update(struct gw_portal *p, const struct request *r,
-    const struct sql_extension_def *x)
+update(
+    struct gw_portal *p, const struct request *r, const struct ex_extension *x)
 {
 	if (!x || !is_installed(p, x))
 		return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
@@ -162,8 +163,7 @@ struct err *
 gw_util_extension(struct gw_session *s, struct gw_portal *p)
 {
 	struct request r = {.stmt = &p->st->stmt->u.extension};
-	const struct sql_extension_def *x =
-	    sql_extension_named(str_c(r.stmt->name));
+	const struct ex_extension *x = ex_extension_named(str_c(r.stmt->name));
 
 	(void)s;
 	TRY(read_options(p->arena, &r));

@@ -5,6 +5,7 @@
 #include "cluster/privilege.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
 
@@ -159,7 +160,8 @@ apply_schema(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 	to = &schema->u.schema;
 	if (o->kind == CL_EXTENSION) {
 		o->u.extension.schema = to->id;
-		return NULL;
+		cl_ddl_require(ch->ddl, CL_SCHEMA, to->id);
+		return sql_extension_fits(ch->arena, ch->catalog, name, to->id);
 	}
 	ch->nothing = from == to->id;
 	if (ch->nothing)

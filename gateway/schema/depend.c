@@ -3,13 +3,17 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
+#include "expr/extension/extension.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 #include "sql/partition/tree.h"
 
 _Static_assert(CL_TYPE_ID_MASK == EX_USER_ID_MAX, "the id in a type's OID");
+_Static_assert(CL_EXTENSION_TYPES_FROM == EX_EXTENSION_TYPE(0),
+    "the first type of an extension");
 
 struct collector {
 	struct arena *arena;
@@ -27,6 +31,10 @@ gw_need_target(const struct cl_catalog *c, const struct cl_need *need)
 {
 	const struct cl_object *o;
 
+	if (need->kind == CL_TYPE && ex_extension_of_type(*need->number))
+		return cl_find_name(c, CL_EXTENSION,
+		    cl_object_database(c, need->of),
+		    str_c(ex_extension_of_type(*need->number)->name));
 	if (need->kind == CL_TYPE)
 		return sql_type_object(c, *need->number);
 	if (need->reference && need->kind != CL_ROUTINE)

@@ -2,6 +2,7 @@
 #include "expr/agg/agg_series.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/user_value.h"
 #include "sql/routine/aggregate.h"
 
@@ -189,6 +190,19 @@ check_syntax(const struct binding *g)
 }
 
 static struct err *
+find_built_in(struct binding *g)
+{
+	const struct ex_call_form form = {
+	    .name = str_c(g->name), .types = g->types, .n = g->n};
+	const struct sql_env *env = g->c->b->env;
+	const char *schema = g->call->name.schema;
+
+	TRY(sql_find_agg(g->arena, env, schema, &form, &g->out.agg));
+	return sql_member_use(
+	    g->arena, env, ex_extension_of_name(g->out.agg->name), schema);
+}
+
+static struct err *
 find_function(struct binding *g)
 {
 	struct err *e;
@@ -196,9 +210,7 @@ find_function(struct binding *g)
 	g->types = NEW_N(g->arena, uint32_t, g->n + 1);
 	for (uint32_t i = 0; i < g->n; i++)
 		g->types[i] = g->args[i]->type;
-	e = g->out.agg ? NULL
-		       : ex_find_agg(g->arena, str_c(g->name), g->types, g->n,
-			     &g->out.agg);
+	e = g->out.agg ? NULL : find_built_in(g);
 	if (err_is(e, ERRCODE_UNDEFINED_FUNCTION) && g->call->order.n > 1 &&
 	    !g->call->within_group)
 		err_hint(e, "No aggregate function matches the given name and "

@@ -132,7 +132,7 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 	return sql_apply_collation(b, out);
 }
 
-/* Our own functions are called by their full name only, and kept by it. */
+/* These schemas are not in the catalog. */
 static bool
 is_ours(const struct sql_name *n)
 {
@@ -212,38 +212,34 @@ cast_or_field(struct sql_bind *b, const struct sql_expr *e, struct str name,
 	return sql_field_named(b, arg, e->u.call->name.name, e->position, out);
 }
 
-/* `member` is the function's name in an extension, or empty. */
 static struct err *
-bind_func(struct sql_ectx *c, const struct sql_expr *e, struct str member,
-    struct expr **args, uint32_t n, struct expr **out)
+bind_func(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
+    uint32_t n, struct expr **out)
 {
 	struct sql_bind *b = c->b;
 	const struct sql_call *call = e->u.call;
+	const char *schema = call->name.schema;
 	struct ex_call_form form = {
-	    .name = str_c(is_ours(&call->name)
-			      ? arena_printf(b->arena, "%s.%s",
-				    call->name.schema, call->name.name)
-			      : call->name.name),
+	    .name = str_c(call->name.name),
 	    .types = types_of(b, args, n),
 	    .n = n,
 	    .names = call->arg_names,
 	    .variadic = call->variadic,
 	};
 	const struct ex_func *f;
-	struct ex_call_form in_extension = form;
-	struct err *r = NULL;
+	struct err *r = sql_find_function(b->arena, b->env, schema, &form, &f);
 
 	*out = NULL;
-	in_extension.name = member;
-	/* The error of the second search has the name as it was written. */
-	if (!member.len || ex_find_call(b->arena, &in_extension, &f))
-		r = ex_find_call(b->arena, &form, &f);
-	if (n == 1 && !form.names && !form.variadic)
+	if (err_is(r, ERRCODE_FEATURE_NOT_SUPPORTED))
+		return r;
+	if (n == 1 && !form.names && !form.variadic &&
+	    sql_member_rank(b->env, NULL, schema))
 		TRY(cast_or_field(b, e, form.name, r ? NULL : f, args[0], out));
 	if (!*out && r)
 		TRY(sql_bind_type_call(b, e, args, n, out));
 	if (*out || r)
 		return *out ? NULL : err_at(r, e->position);
+	TRY(sql_member_use(b->arena, b->env, sql_extension_of(f), schema));
 	TRY(sql_check_plain_call(c, e));
 	if (f->set && !c->sets)
 		return err_at(
@@ -258,37 +254,49 @@ bind_func(struct sql_ectx *c, const struct sql_expr *e, struct str member,
 	return sql_make_call(b, f, args, n, e->position, out);
 }
 
+/* Stored SQL may have the former name of an extension's schema, so the schema
+ * is looked up only to explain why nothing was found. */
+static struct err *
+bind_qualified(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
+    uint32_t n, struct expr **out)
+{
+	const struct sql_name *name = &e->u.call->name;
+	const struct sql_env *env = c->b->env;
+	struct arena *a = c->b->arena;
+	struct err *r = !e->u.call->arg_names && sql_is_aggregate_call(e, n)
+			    ? sql_bind_aggregate(c, e, args, n, out)
+			    : bind_func(c, e, args, n, out);
+
+	if (!err_is(r, ERRCODE_UNDEFINED_FUNCTION) ||
+	    r->position != e->position)
+		return r;
+	if (strcmp(name->schema, "pg_temp") == 0 ||
+	    cl_find_name(
+		env->catalog, CL_SCHEMA, env->database, str_c(name->schema)))
+		return sql_no_routine(a, "function", e, args, n);
+	return err_at(ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
+			  "schema \"%s\" does not exist", name->schema),
+	    e->position);
+}
+
 struct err *
 sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
     uint32_t n, struct expr **out)
 {
 	const struct sql_call *call = e->u.call;
-	struct arena *a = c->b->arena;
-	struct sql_extension_call member;
 
 	TRY(sql_check_argument_names(c->b, e));
 	TRY(sql_bind_routine_call(c, e, args, n, out));
 	if (*out)
 		return NULL;
-	TRY(sql_extension_call(a, c->b->env, &call->name, &member));
-	if (is_ours(&call->name) || member.extension)
-		return bind_func(c, e, member.function, args, n, out);
-	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0 &&
-	    strcmp(call->name.schema, "pg_temp") != 0 &&
-	    !cl_find_name(c->b->env->catalog, CL_SCHEMA, c->b->env->database,
-		str_c(call->name.schema)))
-		return err_at(
-		    ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
-			"schema \"%s\" does not exist", call->name.schema),
-		    e->position);
-	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0) {
-		TRY(sql_bind_type_call(c->b, e, args, n, out));
-		return *out ? NULL : sql_no_routine(a, "function", e, args, n);
-	}
+	if (is_ours(&call->name))
+		return bind_func(c, e, args, n, out);
+	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0)
+		return bind_qualified(c, e, args, n, out);
 	if (!call->arg_names && sql_is_aggregate_call(e, n))
 		return sql_bind_aggregate(c, e, args, n, out);
 	TRY(sql_bind_match(c, e, args, n, out));
-	return *out ? NULL : bind_func(c, e, STR_NONE, args, n, out);
+	return *out ? NULL : bind_func(c, e, args, n, out);
 }
 
 /* ---- CURRENT_DATE and its like ---- */

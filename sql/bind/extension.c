@@ -1,158 +1,283 @@
 #include "sql/bind/extension.h"
 
-#include "expr/scalar/crypto.h"
+#include "expr/agg/agg.h"
+#include "expr/resolve_parts.h"
+#include "sql/access/need.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
+#include "sql/bind/user_type.h"
 
-static const struct sql_extension_def extensions[] = {
-    {"btree_gist", "1.7", "scalar columns in gist indexes", false},
-    {"pg_stat_statements", "1.10", "execution statistics of SQL statements",
-	false},
-    {"pgcrypto", "1.3", "hashes, HMAC and random bytes", false},
-    {"plpgsql", "1.0", "the language of stored functions", true},
-    {"uuid-ossp", "1.1", "UUIDs of versions 1, 3, 4 and 5", false},
-};
-
-const struct sql_extension_def *
-sql_extension_at(size_t n)
-{
-	return n < sizeof extensions / sizeof *extensions ? &extensions[n]
-							  : NULL;
-}
-
-const struct sql_extension_def *
-sql_extension_named(struct str name)
-{
-	const struct sql_extension_def *x;
-
-	for (size_t i = 0; (x = sql_extension_at(i)); i++)
-		if (str_eq(name, str_c(x->name)))
-			break;
-	return x;
-}
-
-const struct sql_extension_def *
+const struct ex_extension *
 sql_extension_of(const struct ex_func *f)
 {
-	const char *dot = strchr(f->name, '.');
-
-	return dot ? sql_extension_named(
-			 str_of(f->name, (size_t)(dot - f->name)))
-		   : NULL;
+	return ex_extension_of_name(f->name);
 }
 
 const struct cl_object *
-sql_extension_installed(
-    const struct sql_env *env, const struct sql_extension_def *x)
+sql_extension_installed(const struct sql_env *env, const struct ex_extension *x)
 {
 	ASSERT(x);
 	return cl_find_name(
 	    env->catalog, CL_EXTENSION, env->database, str_c(x->name));
 }
 
+/* ---- visibility ---- */
+
+static uint32_t
+rank_in_path(const struct sql_env *env, uint32_t schema)
+{
+	for (uint32_t i = 0; i < env->n_path; i++)
+		if (env->path[i] == schema)
+			return i + 2;
+	return schema == SQL_SCHEMA_CATALOG;
+}
+
 bool
 sql_extension_visible(
     const struct sql_env *env, const struct cl_object *extension)
 {
-	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path);
+	return rank_in_path(env, extension->u.extension.schema) != 0;
+}
 
-	for (uint32_t i = 0; i < n; i++)
-		if (path[i] == extension->u.extension.schema)
+uint32_t
+sql_member_schema(const struct sql_env *env, const struct ex_extension *x)
+{
+	const struct cl_object *o;
+
+	if (!x || x->always)
+		return SQL_SCHEMA_CATALOG;
+	o = sql_extension_installed(env, x);
+	return o ? o->u.extension.schema : 0;
+}
+
+/* A note says that names with its qualifier found the extension. For the
+ * extensions of earlier releases, notes may lack the qualifier. */
+static bool
+is_noted(const struct sql_stored_names *s, const struct ex_extension *x,
+    uint32_t id, const char *qualifier)
+{
+	for (uint32_t i = 0; i < s->n; i++) {
+		const struct cl_reference *r = &s->references[i];
+
+		if (r->kind == CL_EXTENSION && r->id == id &&
+		    (x->level || str_eq(r->qualifier, str_c(qualifier))))
 			return true;
+	}
 	return false;
+}
+
+uint32_t
+sql_member_rank(const struct sql_env *env, const struct ex_extension *x,
+    const char *qualifier)
+{
+	const struct cl_object *o;
+
+	if (!x)
+		return qualifier ? strcmp(qualifier, "pg_catalog") == 0
+				 : rank_in_path(env, SQL_SCHEMA_CATALOG);
+	o = sql_extension_installed(env, x);
+	if (!o)
+		return 0;
+	if (env->stored && !env->stored->recording) {
+		if (is_noted(env->stored, x, o->id, qualifier))
+			return 2;
+		if (!x->level)
+			return 0;
+	}
+	if (!qualifier)
+		return rank_in_path(env, o->u.extension.schema);
+	return sql_schema_id(env->catalog, env->database, str_c(qualifier)) ==
+		       o->u.extension.schema
+		   ? 2
+		   : 0;
+}
+
+struct err *
+sql_member_use(struct arena *a, const struct sql_env *env,
+    const struct ex_extension *x, const char *qualifier)
+{
+	const struct cl_object *o = x ? sql_extension_installed(env, x) : NULL;
+
+	if (!o || (env->stored && !env->stored->recording))
+		return NULL;
+	if (env->stored && !is_noted(env->stored, x, o->id, qualifier))
+		sql_stored_note_member(env, o->id, qualifier);
+	/* Earlier releases did not require USAGE for their extensions. */
+	return qualifier && !x->level
+		   ? sql_require_schema(a, env, o->u.extension.schema)
+		   : NULL;
+}
+
+const char *
+sql_member_qualifier(
+    struct arena *a, const struct sql_env *env, const struct ex_extension *x)
+{
+	uint32_t schema = sql_member_schema(env, x);
+
+	if (!schema || rank_in_path(env, schema))
+		return NULL;
+	return arena_cstr(a, sql_schema_name(env->catalog, schema));
 }
 
 bool
 sql_extension_aliases(const struct sql_env *env, const struct sql_name *name)
 {
 	struct str extension = STR("pg_stat_statements");
-	const struct cl_object *o;
 
-	if (!name->schema || !str_has_prefix(str_c(name->name), extension))
-		return false;
-	o = sql_extension_installed(env, sql_extension_named(extension));
-	return o && sql_schema_id(env->catalog, env->database,
-			str_c(name->schema)) == o->u.extension.schema;
+	return name->schema && str_has_prefix(str_c(name->name), extension) &&
+	       sql_member_rank(
+		   env, ex_extension_named(extension), name->schema);
 }
 
-/* ---- calls ---- */
+/* ---- functions and aggregates ---- */
 
-static const struct ex_func *
-function_named(const char *name)
+/* type(x) is a cast if x is a literal or needs no cast function. */
+static bool
+is_cast(const struct ex_extension *x, const struct ex_call_form *c)
 {
+	uint32_t type = c->n == 1 ? ex_extension_type_named(x, c->name) : 0;
 	const struct ex_func *f;
 
-	for (size_t i = 0; (f = ex_extension_func_at(i)); i++)
-		if (!strcmp(strchr(f->name, '.') + 1, name))
-			break;
-	return f;
+	return type && (c->types[0] == EX_UNKNOWN ||
+			   (ex_find_cast(c->types[0], type, EX_EXPLICIT, &f) &&
+			       (!f || !sql_extension_of(f))));
 }
 
-static bool
-is_missing_from_pgcrypto(const char *name)
+static struct err *
+check_supported(struct arena *a, const struct ex_extension *x, struct str name)
 {
-	static const char *const names[] = {"armor", "crypt", "dearmor",
-	    "decrypt", "decrypt_iv", "encrypt", "encrypt_iv", "gen_salt"};
-
-	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-		if (!strcmp(name, names[i]))
-			return true;
-	return str_has_prefix(str_c(name), STR("pgp_"));
+	for (size_t i = 0; i < x->n_unsupported; i++)
+		if (str_eq(name, str_c(x->unsupported[i])))
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "function %.*s of %s is not supported yet",
+			    STR_FMT(name), x->name);
+	return NULL;
 }
 
-static bool
-is_noted(const struct sql_stored_names *s, uint32_t extension)
+static struct ex_call_form
+prefixed(struct arena *a, const char *prefix, struct ex_call_form c)
 {
-	for (uint32_t i = 0; s && i < s->n; i++)
-		if (s->references[i].kind == CL_EXTENSION &&
-		    s->references[i].id == extension)
-			return true;
-	return false;
+	c.name = str_c(arena_printf(a, "%s.%.*s", prefix, STR_FMT(c.name)));
+	return c;
 }
 
-/* Stored text keeps its meaning when the search path, the extension's schema or
- * that schema's name changes. */
+/* Functions in these schemas have the schema in their names. */
 static bool
-is_meant(const struct sql_env *env, const struct sql_name *name,
-    const struct cl_object *extension)
+is_own_schema(const char *schema)
 {
-	bool of_system = !name->schema || !strcmp(name->schema, "pg_catalog");
+	return schema && (strcmp(schema, "skaidb") == 0 ||
+			     strcmp(schema, "information_schema") == 0);
+}
 
-	if (of_system && !strcmp(name->name, "gen_random_uuid"))
-		return false; /* pg_catalog has one, too */
-	if (is_noted(env->stored, extension->id) && !env->stored->recording)
-		return true;
-	if (!name->schema)
-		return sql_extension_visible(env, extension);
-	return sql_schema_id(env->catalog, env->database,
-		   str_c(name->schema)) == extension->u.extension.schema;
+/* Of two candidates with the same types, the built-in one wins. */
+static struct err *
+resolve(struct ex_candidates *list, const struct sql_env *env,
+    const char *qualifier, const struct ex_call_form *c, ex_collect_fn *collect)
+{
+	bool built_in = sql_member_rank(env, NULL, qualifier) != 0;
+	struct arena *a = list->arena;
+	struct ex_call_form written =
+	    built_in ? *c : prefixed(a, qualifier, *c);
+	const struct ex_extension *x;
+
+	if ((built_in && !memchr(c->name.p, '.', c->name.len)) ||
+	    is_own_schema(qualifier))
+		collect(list, &written);
+	for (size_t at = 0; (x = ex_extension_next_with(c->name, &at));) {
+		struct ex_call_form member;
+
+		if (!sql_member_rank(env, x, qualifier) || is_cast(x, c))
+			continue;
+		TRY(check_supported(a, x, c->name));
+		member = prefixed(a, x->name, *c);
+		collect(list, &member);
+	}
+	return ex_choose_call(list, &written);
 }
 
 struct err *
-sql_extension_call(struct arena *a, const struct sql_env *env,
-    const struct sql_name *name, struct sql_extension_call *out)
+sql_find_function(struct arena *a, const struct sql_env *env,
+    const char *qualifier, const struct ex_call_form *form,
+    const struct ex_func **out)
 {
-	const struct ex_func *f = function_named(name->name);
-	const struct cl_object *o;
+	struct ex_candidates list;
 
-	*out = (struct sql_extension_call){.extension = NULL};
-	if (sql_extension_aliases(env, name)) {
-		o = sql_extension_installed(
-		    env, sql_extension_named(STR("pg_stat_statements")));
-		*out = (struct sql_extension_call){o, str_c(name->name)};
-		return NULL;
+	*out = NULL;
+	ex_candidates_init(&list, a, form->n);
+	if (form->n > EX_CALL_ARGS_MAX ||
+	    (qualifier && sql_extension_aliases(
+			      env, &(struct sql_name){.schema = qualifier,
+				       .name = arena_cstr(a, form->name)})))
+		return ex_find_call(a, form, out);
+	TRY(resolve(&list, env, qualifier, form, ex_collect_calls));
+	*out = list.best;
+	return NULL;
+}
+
+struct err *
+sql_find_agg(struct arena *a, const struct sql_env *env, const char *qualifier,
+    const struct ex_call_form *form, const struct ex_agg **out)
+{
+	struct ex_candidates list;
+
+	*out = NULL;
+	ex_candidates_init(&list, a, form->n);
+	TRY(resolve(&list, env, qualifier, form, ex_collect_aggs));
+	*out = list.best;
+	return NULL;
+}
+
+/* ---- types ---- */
+
+uint32_t
+sql_extension_type_in(const struct cl_catalog *c, uint32_t database,
+    uint32_t schema, struct str name)
+{
+	const struct sql_env env = {.catalog = c, .database = database};
+	const struct ex_extension *x;
+
+	for (size_t at = 0; (x = ex_extension_next_with(name, &at));)
+		if (ex_extension_type_named(x, name) &&
+		    sql_member_schema(&env, x) == schema)
+			return ex_extension_type_named(x, name);
+	return 0;
+}
+
+uint32_t
+sql_extension_type_noted(const struct sql_env *env, const struct sql_name *name)
+{
+	struct str bare = str_c(name->name);
+	const struct ex_extension *x;
+
+	for (size_t at = 0; (x = ex_extension_next_with(bare, &at));)
+		if (ex_extension_type_named(x, bare) &&
+		    sql_member_rank(env, x, name->schema))
+			return ex_extension_type_named(x, bare);
+	return 0;
+}
+
+uint32_t
+sql_base_type_schema(const struct sql_env *env, uint32_t type)
+{
+	return sql_member_schema(env, ex_extension_of_type(type));
+}
+
+struct err *
+sql_extension_fits(struct arena *a, const struct cl_catalog *c,
+    struct str extension, uint32_t schema)
+{
+	const struct ex_extension *x = ex_extension_named(extension);
+
+	for (uint32_t i = 0; x && i < EX_EXTENSION_TYPES_MAX; i++) {
+		uint32_t oid = EX_EXTENSION_TYPE(i), other;
+
+		if (ex_extension_of_type(oid) != x)
+			continue;
+		other =
+		    sql_type_in_schema(c, schema, str_c(ex_type(oid)->name));
+		if (other && other != oid)
+			return ERR(a, ERRCODE_DUPLICATE_OBJECT,
+			    "type \"%s\" already exists", ex_type(oid)->name);
 	}
-	if (!f && !is_missing_from_pgcrypto(name->name))
-		return NULL;
-	o = sql_extension_installed(env,
-	    f ? sql_extension_of(f) : sql_extension_named(STR("pgcrypto")));
-	if (!o || !is_meant(env, name, o))
-		return NULL;
-	if (!f)
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "function %s of pgcrypto is not supported yet", name->name);
-	if (!is_noted(env->stored, o->id))
-		sql_stored_note_extension(env, o->id);
-	*out = (struct sql_extension_call){o, str_c(f->name)};
 	return NULL;
 }

@@ -68,8 +68,8 @@ sql_type_find(struct arena *a, const struct sql_env *env,
     const struct sql_typename *t, struct sql_declared *out)
 {
 	const struct sql_name *n = &t->name;
-	bool system = n->schema ? strcmp(n->schema, "pg_catalog") == 0
-				: ex_type_by_name(str_c(n->name)) != NULL;
+	bool system = (!n->schema || strcmp(n->schema, "pg_catalog") == 0) &&
+		      ex_type_by_name(str_c(n->name));
 	struct err *e = NULL;
 	uint32_t oid = 0;
 
@@ -85,8 +85,8 @@ sql_type_find(struct arena *a, const struct sql_env *env,
 		    "type modifier is not allowed for type \"%s\"", n->name);
 	if (e)
 		return err_at(e, n->position);
-	*out = sql_type_declared(
-	    env->catalog, t->dims ? oid | EX_USER_ARRAY : oid);
+	*out = sql_type_declared(env->catalog,
+	    t->dims && ex_type_array(oid) ? ex_type_array(oid) : oid);
 	return out->type ? NULL
 			 : sql_unsupported_at(
 			       a, n->position, "arrays of domains over arrays");

@@ -211,11 +211,19 @@ sql_stored_note_type(const struct sql_env *env, const struct sql_name *n,
 }
 
 void
-sql_stored_note_extension(const struct sql_env *env, uint32_t id)
+sql_stored_note_member(
+    const struct sql_env *env, uint32_t extension, const char *qualifier)
 {
 	if (env->stored && env->stored->recording)
-		append_note(env->stored, CL_EXTENSION, STR(""), STR(""))->id =
-		    id;
+		append_note(
+		    env->stored, CL_EXTENSION, str_c(qualifier), STR(""))
+		    ->id = extension;
+}
+
+void
+sql_stored_note_extension(const struct sql_env *env, uint32_t id)
+{
+	sql_stored_note_member(env, id, NULL);
 }
 
 void

@@ -42,6 +42,9 @@ void sql_stored_note_relation(const struct sql_env *env,
     const struct sql_name *n, const struct cl_object *o);
 /* The text calls a function of this extension. The note has no name. */
 void sql_stored_note_extension(const struct sql_env *env, uint32_t id);
+/* The same for a member whose name had this qualifier, which may be NULL. */
+void sql_stored_note_member(
+    const struct sql_env *env, uint32_t extension, const char *qualifier);
 void sql_stored_note_type(const struct sql_env *env, const struct sql_name *n,
     uint32_t oid, uint32_t schema);
 /* The text depends on this column of `t`, which may be NULL. */

@@ -1,5 +1,6 @@
 #include "sql/bind/user_type.h"
 #include "sql/access/need.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/system_row.h"
 
 #include "cluster/catalog_kind.h"
@@ -94,28 +95,35 @@ sql_type_in_schema(const struct cl_catalog *c, uint32_t schema, struct str name)
 		    o->u.type.form == CL_RANGE &&
 		    str_eq(o->u.type.multirange, name))
 			return EX_USER_TYPE(EX_KIND_MULTIRANGE, o->id);
-	return 0;
+	o = cl_find(c, CL_SCHEMA, schema);
+	return o ? sql_extension_type_in(c, o->u.schema.database, schema, name)
+		 : 0;
 }
 
 static uint32_t
-type_or_array(const struct cl_catalog *c, uint32_t schema, struct str name)
+type_or_array(const struct sql_env *env, uint32_t schema, struct str name)
 {
-	uint32_t oid = sql_type_in_schema(c, schema, name);
+	const struct cl_catalog *c = env->catalog;
+	uint32_t oid =
+	    schema == SQL_SCHEMA_CATALOG
+		? sql_extension_type_in(c, env->database, schema, name)
+		: sql_type_in_schema(c, schema, name);
 
 	if (oid || !str_has_prefix(name, STR("_")))
 		return oid;
 	oid = sql_type_in_schema(c, schema, str_skip(name, 1));
-	return oid ? oid | EX_USER_ARRAY : 0;
+	return ex_type_array(oid);
 }
 
 static uint32_t
 visible_type(const struct sql_env *env, struct str name, uint32_t *schema)
 {
-	uint32_t oid =
-	    type_or_array(env->catalog, *schema = CL_SCHEMA_TEMP, name);
+	uint32_t oid = type_or_array(env, *schema = CL_SCHEMA_TEMP, name);
 
+	if (!oid)
+		oid = type_or_array(env, *schema = SQL_SCHEMA_CATALOG, name);
 	for (uint32_t i = 0; !oid && i < env->n_path; i++)
-		oid = type_or_array(env->catalog, *schema = env->path[i], name);
+		oid = type_or_array(env, *schema = env->path[i], name);
 	return oid;
 }
 
@@ -132,6 +140,8 @@ sql_user_type_find(struct arena *a, const struct sql_env *env,
 		r = sql_stored_find(env->stored, true, name);
 		if (r && sql_type_object(env->catalog, r->id))
 			*oid = r->id;
+		if (!r)
+			*oid = sql_extension_type_noted(env, name);
 		return NULL;
 	}
 	if (name->schema) {
@@ -141,7 +151,7 @@ sql_user_type_find(struct arena *a, const struct sql_env *env,
 			return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
 			    "schema \"%s\" does not exist", name->schema);
 		TRY(sql_require_schema(a, env, schema));
-		*oid = type_or_array(env->catalog, schema, str_c(name->name));
+		*oid = type_or_array(env, schema, str_c(name->name));
 		if (*oid)
 			TRY(sql_check_database(a, env, name));
 	} else {
@@ -151,6 +161,9 @@ sql_user_type_find(struct arena *a, const struct sql_env *env,
 		*oid = sql_type_oid(row);
 		schema = row->u.type.schema;
 	}
+	if (ex_is_extension_type(*oid))
+		return sql_member_use(
+		    a, env, ex_extension_of_type(*oid), name->schema);
 	if (*oid)
 		sql_stored_note_type(env, name, *oid, schema);
 	return NULL;
@@ -222,6 +235,22 @@ sql_object_name(struct arena *a, const struct cl_catalog *c,
 	return shown_name(a, c, schema, name, found == schema);
 }
 
+static const char *
+extension_type_name(struct arena *a, const struct sql_env *env, uint32_t oid)
+{
+	uint32_t element = ex_type_elem(oid), schema;
+	struct str name = str_c(ex_type(oid)->name);
+
+	if (!env)
+		return ex_type(oid)->sql_name;
+	if (element)
+		return arena_printf(
+		    a, "%s[]", extension_type_name(a, env, element));
+	schema = sql_base_type_schema(env, oid);
+	return shown_name(
+	    a, env->catalog, schema, name, is_visible_type(env, schema, name));
+}
+
 const char *
 sql_user_type_name(struct arena *a, const struct cl_catalog *c,
     const struct sql_env *env, uint32_t oid)
@@ -231,7 +260,9 @@ sql_user_type_name(struct arena *a, const struct cl_catalog *c,
 	struct str name;
 
 	if (!o)
-		return NULL;
+		return ex_extension_of_type(oid)
+			   ? extension_type_name(a, env, oid)
+			   : NULL;
 	(void)cl_object_name(o, &schema, &name);
 	if (ex_type_kind(oid) == EX_KIND_MULTIRANGE)
 		name = o->u.type.multirange;
@@ -269,6 +300,10 @@ sql_user_type_describe(struct arena *a, const struct sql_env *env, uint32_t oid,
 {
 	const struct cl_object *o = sql_type_object(env->catalog, oid);
 
+	if (ex_extension_of_type(oid)) {
+		out->name = extension_type_name(a, env, oid);
+		return true;
+	}
 	if (!o)
 		return false;
 	if (!out->nameless)
@@ -374,7 +409,8 @@ sql_bind_type_call(struct sql_bind *b, const struct sql_expr *call,
 	if ((kind == EX_KIND_RANGE || kind == EX_KIND_MULTIRANGE) &&
 	    !ex_type_elem(to.type))
 		TRY(construct(b, call, to.type, args, out));
-	if (*out || n != 1 || kind == EX_KIND_BUILTIN ||
+	if (*out || n != 1 ||
+	    (kind == EX_KIND_BUILTIN && !ex_is_extension_type(to.type)) ||
 	    kind == EX_KIND_COMPOSITE || kind == EX_KIND_TABLE_ROW ||
 	    !coerces(args[0], to.type, EX_EXPLICIT))
 		return NULL;

@@ -179,7 +179,7 @@ static bool
 takes_btree_gist(const struct indexing *x, uint32_t type)
 {
 	const struct cl_object *extension = sql_extension_installed(
-	    x->b.env, sql_extension_named(STR("btree_gist")));
+	    x->b.env, ex_extension_named(STR("btree_gist")));
 
 	if (!extension || !str_eq(x->out->method, STR("gist")) ||
 	    !ex_gist_is_scalar(type))

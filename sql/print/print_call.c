@@ -120,33 +120,6 @@ sql_print_window(struct sql_printer *p, const struct sql_window *w)
 
 /* ---- arguments ---- */
 
-static struct sql_extension_call
-member_called(struct sql_printer *p, const struct sql_call *c)
-{
-	struct sql_extension_call member;
-
-	(void)sql_extension_call(p->arena, p->bind.env, &c->name, &member);
-	return member;
-}
-
-/* The schema that the reader of the text needs before the name, or NULL. */
-static const char *
-schema_shown(struct sql_printer *p, const struct sql_call *c)
-{
-	const struct cl_object *o = member_called(p, c).extension;
-
-	if (!o)
-		return c->name.schema &&
-			       strcmp(c->name.schema, "pg_catalog") != 0
-			   ? c->name.schema
-			   : NULL;
-	if (sql_extension_visible(p->session, o) &&
-	    strcmp(c->name.name, "gen_random_uuid") != 0)
-		return NULL;
-	return arena_cstr(p->arena,
-	    sql_schema_name(p->session->catalog, o->u.extension.schema));
-}
-
 /* The stored routine that e calls, or NULL. */
 static const struct sql_match *
 routine_called(struct sql_printer *p, const struct sql_expr *e,
@@ -196,29 +169,47 @@ routine_name(struct sql_printer *p, const struct sql_match *m,
 	    arena_cstr(p->arena, sql_schema_name(c, m->routine->schema)), name);
 }
 
+/* A built-in function can hide a member, as gen_random_uuid does. */
+static const char *
+member_schema(struct sql_printer *p, const struct ex_func *f,
+    const struct ex_call_form *form)
+{
+	const struct sql_env *env = p->session;
+	const struct ex_func *found;
+
+	if (!sql_find_function(p->arena, env, NULL, form, &found) && found == f)
+		return NULL;
+	return arena_cstr(
+	    p->arena, sql_schema_name(env->catalog,
+			  sql_member_schema(env, sql_extension_of(f))));
+}
+
 /* The declared types of the arguments; false if no function or aggregate of
- * that name takes them. */
+ * that name takes them. For a member of an extension, it sets *schema to the
+ * qualifier that the reader of the text needs. */
 static bool
 declared_types(struct sql_printer *p, const struct sql_expr *e,
-    const uint32_t *types, uint32_t *declared)
+    const uint32_t *types, uint32_t *declared, const char **schema)
 {
 	const struct sql_call *c = e->u.call;
 	struct ex_call_form form = {
 	    str_c(c->name.name), types, e->n_args, c->arg_names, c->variadic};
 	const struct ex_func *f;
 	const struct ex_agg *g;
-	struct sql_extension_call member = member_called(p, c);
+	const struct sql_env *env = p->bind.env;
 
-	if (member.extension)
-		form.name = member.function;
 	if (!c->within_group && e->n_args <= EX_AGG_ARGS_MAX &&
 	    ex_agg_exists(form.name) &&
-	    !ex_find_agg(p->arena, form.name, types, e->n_args, &g)) {
+	    !sql_find_agg(p->arena, env, c->name.schema, &form, &g)) {
+		*schema = sql_member_qualifier(
+		    p->arena, p->session, ex_extension_of_name(g->name));
 		memcpy(declared, g->args, e->n_args * sizeof *declared);
 		return true;
 	}
-	if (ex_find_call(p->arena, &form, &f))
+	if (sql_find_function(p->arena, env, c->name.schema, &form, &f))
 		return false;
+	if (sql_extension_of(f))
+		*schema = member_schema(p, f, &form);
 	for (uint32_t i = 0; i < e->n_args; i++)
 		declared[i] =
 		    ex_func_arg(f, c->arg_names && c->arg_names[i]
@@ -231,8 +222,8 @@ declared_types(struct sql_printer *p, const struct sql_expr *e,
 
 /* Returns whether the call is one of a function or aggregate. */
 static bool
-coerce_arguments(
-    struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
+coerce_arguments(struct sql_printer *p, const struct sql_expr *e,
+    struct sql_phrase **args, const char **schema)
 {
 	uint32_t n = e->n_args, result = EX_BOOL;
 	uint32_t *types = NEW_N(p->arena, uint32_t, 2 * n + 1);
@@ -241,7 +232,7 @@ coerce_arguments(
 	for (uint32_t i = 0; i < n; i++)
 		if (!(types[i] = args[i]->value.type))
 			return true;
-	if (!declared_types(p, e, types, declared))
+	if (!declared_types(p, e, types, declared, schema))
 		return false;
 	if (!ex_polymorphic_resolve(p->arena, declared, types, n, &result))
 		for (uint32_t i = 0; i < n; i++)
@@ -336,7 +327,8 @@ type_called(struct sql_printer *p, const struct sql_expr *e,
 	const struct sql_traced_type *t = sql_traced_type(p->trace, e);
 	uint32_t type = !t ? 0 : t->domain ? t->domain : t->type;
 
-	if (ex_type_kind(type) == EX_KIND_BUILTIN ||
+	if ((ex_type_kind(type) == EX_KIND_BUILTIN &&
+		!ex_is_extension_type(type)) ||
 	    (e->n_args == 1 && ex_type_is_record(args[0]->value.type)))
 		return NULL;
 	return sql_print_type(p->arena, type, -1);
@@ -387,8 +379,9 @@ sql_print_call(
 		return sql_phrase(
 		    p, SQL_FORM_CALL, "GROUPING(%l)", args, e->n_args);
 	stored = routine_called(p, e, args);
-	schema = schema_shown(p, c);
-	if (!stored && !coerce_arguments(p, e, args) && !c->within_group) {
+	schema = system ? NULL : c->name.schema;
+	if (!stored && !coerce_arguments(p, e, args, &schema) &&
+	    !c->within_group) {
 		/* f(x) may select a field. */
 		x = e->n_args == 1 && !c->over && args[0]->value.bound
 			? sql_print_field(p, e->args[0], args[0], c->name.name)

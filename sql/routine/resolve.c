@@ -3,6 +3,7 @@
 
 #include "expr/resolve_parts.h"
 #include "sql/access/need.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
@@ -187,7 +188,8 @@ add(struct search *s, const struct sql_match *m)
 		order = order ? order : x->packs - m->packs;
 		if (order > 0)
 			*x = *m;
-		x->ambiguous |= order == 0;
+		/* A routine hides a member of an extension in its schema. */
+		x->ambiguous |= order == 0 && m->routine;
 		return;
 	}
 	s->matches = arena_more(
@@ -259,35 +261,28 @@ add_routines(struct search *s)
 	return sql_require_schema(s->b->arena, env, schema);
 }
 
-/* pg_catalog comes first, unless the search path gives it another place. */
-static uint32_t
-built_in_rank(const struct sql_env *env)
-{
-	uint32_t id =
-	    sql_schema_id(env->catalog, env->database, STR("pg_catalog"));
-
-	for (uint32_t i = 0; i < env->n_path; i++)
-		if (env->path[i] == id)
-			return i + 2;
-	return 1;
-}
-
-/* The best built-in function competes with the routines. */
+/* The best built-in function or member of an extension competes with the
+ * routines. */
 static void
 add_built_in(struct search *s)
 {
 	const struct ex_call_form form = {str_c(s->call->name.name), s->types,
 	    s->n, s->call->arg_names, s->call->variadic};
-	struct sql_match m = new_match(s, NULL, built_in_rank(s->b->env));
+	struct sql_match m = new_match(s, NULL, 0);
+	const char *schema = s->call->name.schema;
+	const struct sql_env *env = s->b->env;
 	struct arena *a = s->b->arena;
 	const struct ex_func *f;
 	const struct ex_agg *g;
 
 	if (ex_agg_exists(form.name) && s->n <= EX_AGG_ARGS_MAX &&
-	    !ex_find_agg(a, form.name, s->types, s->n, &g)) {
+	    !sql_find_agg(a, env, schema, &form, &g)) {
+		m.rank =
+		    sql_member_rank(env, ex_extension_of_name(g->name), schema);
 		memcpy(m.declared, g->args, s->n * sizeof *g->args);
 		add(s, &m);
-	} else if (!ex_find_call(a, &form, &f)) {
+	} else if (!sql_find_function(a, env, schema, &form, &f)) {
+		m.rank = sql_member_rank(env, sql_extension_of(f), schema);
 		for (uint32_t i = 0; i < s->n; i++)
 			m.declared[i] = ex_func_arg(
 			    f, form.names && form.names[i]
@@ -318,8 +313,7 @@ sql_routine_resolve(struct sql_bind *b, const struct sql_expr *e,
 	TRY(add_routines(&s));
 	if (!s.n_matches)
 		return NULL;
-	if (!s.call->name.schema)
-		add_built_in(&s);
+	add_built_in(&s);
 	ex_candidates_init(&list, b->arena, n);
 	for (uint32_t k = 0; k < s.n_matches; k++) {
 		uint32_t *types = ex_candidate_add(&list, &s.matches[k]);

@@ -1,7 +1,9 @@
 #include "sql/routine/signature.h"
 
 #include "expr/func.h"
+#include "expr/register.h"
 #include "sql/access/need.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
@@ -30,14 +32,19 @@ same_types(const struct types *t, const uint32_t *items, uint32_t n)
 	return t->n == n && memcmp(t->items, items, n * sizeof *items) == 0;
 }
 
-/* A built-in function with this name and, unless t is NULL, these types. */
+/* A built-in function or member of an extension in the schema, with this name
+ * and, unless t is NULL, these types. */
 static const struct ex_func *
-find_built_in(struct str name, const struct types *t, size_t *at)
+find_built_in(const struct sql_env *env, uint32_t schema, struct str name,
+    const struct types *t, size_t *at)
 {
 	const struct ex_func *f;
 
+	if (!ex_func_count(name) && !ex_extension_next_with(name, &(size_t){0}))
+		return NULL;
 	while ((f = ex_func_at((*at)++)))
-		if (str_eq(str_c(f->name), name) &&
+		if (str_eq(str_c(ex_member_name(f->name)), name) &&
+		    sql_member_schema(env, sql_extension_of(f)) == schema &&
 		    (!t || same_types(t, f->args, f->n_args)))
 			return f;
 	return NULL;
@@ -62,7 +69,7 @@ sql_routine_each(
 
 /* Whether one of the first n schemas of the path has the same signature. */
 static bool
-is_hidden(const struct cl_catalog *c, const uint32_t *path, uint32_t n,
+is_hidden(const struct sql_env *env, const uint32_t *path, uint32_t n,
     const struct cl_routine *f)
 {
 	struct types t = types_of(f, false);
@@ -70,11 +77,10 @@ is_hidden(const struct cl_catalog *c, const uint32_t *path, uint32_t n,
 	for (uint32_t i = 0; i < n; i++) {
 		size_t at = 0;
 
-		if (path[i] == SQL_SCHEMA_CATALOG
-			? find_built_in(f->name, &t, &at) != NULL
-			: path[i] != CL_SCHEMA_TEMP &&
-			      cl_find_name(
-				  c, CL_ROUTINE, path[i], f->signature))
+		if (find_built_in(env, path[i], f->name, &t, &at) ||
+		    (path[i] != CL_SCHEMA_TEMP &&
+			cl_find_name(
+			    env->catalog, CL_ROUTINE, path[i], f->signature)))
 			return true;
 	}
 	return false;
@@ -90,7 +96,7 @@ sql_routine_is_visible(const struct sql_env *env, const struct cl_routine *f)
 
 	for (uint32_t i = 0; i < n; i++)
 		if (path[i] == schema)
-			return !is_hidden(env->catalog, path, i, f);
+			return !is_hidden(env, path, i, f);
 	return false;
 }
 
@@ -280,15 +286,16 @@ search_schema(struct search *s, uint32_t position)
 	if (schema == CL_SCHEMA_TEMP && !s->sig->name.schema)
 		return;
 	while ((f = sql_routine_each(c, schema, name, each)))
-		if (matches(s, f) && !is_hidden(c, s->path, position, f)) {
+		if (matches(s, f) && !is_hidden(s->env, s->path, position, f)) {
 			s->found = f;
 			s->n_found++;
 		}
-	if (schema != SQL_SCHEMA_CATALOG ||
-	    (s->sig->any_args ? s->word == SQL_WORD_PROCEDURE : s->n_found))
+	if (s->sig->any_args ? s->word == SQL_WORD_PROCEDURE ||
+				   (s->found && s->found->schema == schema)
+			     : s->n_found)
 		return;
-	for (at = 0; (g = find_built_in(
-			  name, s->sig->any_args ? NULL : &s->inputs, &at));) {
+	for (at = 0; (g = find_built_in(s->env, schema, name,
+			  s->sig->any_args ? NULL : &s->inputs, &at));) {
 		s->built_in = g;
 		s->n_found++;
 		if (!s->sig->any_args)

@@ -1,6 +1,7 @@
 /* Finds the support functions of a new aggregate. */
 #include "expr/resolve_parts.h"
 #include "sql/access/need.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/aggregate.h"
@@ -90,7 +91,9 @@ add_built_in(struct lookup *x)
 		    {f->id, NULL, f->ret, f->strict}, {0}, f->set != NULL};
 
 		if (f->n_args != x->n || f->variadic || f->ret == EX_ANY ||
-		    strcmp(f->name, x->name->name) != 0)
+		    strcmp(ex_member_name(f->name), x->name->name) != 0 ||
+		    !sql_member_rank(
+			x->env, sql_extension_of(f), x->name->schema))
 			continue;
 		memcpy(c.declared, f->args, x->n * sizeof *f->args);
 		add(x, c);
@@ -125,8 +128,7 @@ add_candidates(struct lookup *x)
 	uint32_t id;
 
 	ex_candidates_init(&x->list, x->arena, x->n);
-	if (!schema || strcmp(schema, "pg_catalog") == 0)
-		add_built_in(x);
+	add_built_in(x);
 	for (uint32_t i = 0; !schema && i < env->n_path; i++)
 		if (env->path[i] != CL_SCHEMA_TEMP)
 			add_schema(x, env->path[i]);

@@ -256,9 +256,10 @@ add_need(void *arg, const struct cl_need *need)
 	    (!w->item->copied && (need->kind != CL_TYPE || need->reference)))
 		return;
 	item = gw_restore_item(w->r, o);
-	known = item->needed && (item->as_type || need->kind != CL_TYPE);
+	known = item->needed && (item->as_type || need->kind != CL_TYPE ||
+				    o->kind == CL_EXTENSION);
 	item->needed = true;
-	item->as_type |= need->kind == CL_TYPE;
+	item->as_type |= need->kind == CL_TYPE && o->kind != CL_EXTENSION;
 	if (known || item->requested || item->copied)
 		return;
 	item->copied = !item->existing && may_come_along(w->r, o);

@@ -61,18 +61,18 @@ BODY(table_is_visible)
 
 /* The schema and name of a type, or of the elements of a user's array type. */
 static bool
-type_name(const struct cl_catalog *c, uint32_t oid, uint32_t *schema,
-    struct str *name)
+type_name(
+    const struct sql_env *env, uint32_t oid, uint32_t *schema, struct str *name)
 {
-	const struct cl_object *o = sql_type_object(c, oid);
+	const struct cl_object *o = sql_type_object(env->catalog, oid);
 	const struct gw_system *s;
 
 	if (o)
 		return cl_object_name(o, schema, name);
-	*schema = SQL_SCHEMA_CATALOG;
+	*schema = sql_base_type_schema(env, oid);
 	if (ex_type_kind(oid) == EX_KIND_BUILTIN && ex_type(oid)) {
 		*name = str_c(ex_type(oid)->name);
-		return true;
+		return *schema != 0;
 	}
 	for (size_t i = 0; oid && (s = gw_system_at(i)); i++)
 		if (s->row_type == oid || s->array_type == oid) {
@@ -91,7 +91,7 @@ BODY(type_is_visible)
 
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
-	if (type_name(call.catalog, (uint32_t)args[0].u.i, &schema, &name))
+	if (type_name(&call.env, (uint32_t)args[0].u.i, &schema, &name))
 		ex_set_bool(
 		    out, comes_first(&call.env, schema, name, has_type));
 	return NULL;
@@ -101,13 +101,16 @@ BODY(type_is_visible)
 BODY(function_is_visible)
 {
 	const struct ex_func *f = ex_func((uint32_t)args[0].u.i);
-	const struct sql_extension_def *x = f ? sql_extension_of(f) : NULL;
+	const struct ex_agg *g = f ? NULL : ex_agg((uint32_t)args[0].u.i);
+	const struct ex_extension *x = ex_extension_of_name(f   ? f->name
+							    : g ? g->name
+								: "");
 	const struct cl_routine *stored;
 	const struct cl_object *o;
 	struct gw_caller call;
 
 	UNUSED(n);
-	if (!x && (f || ex_agg((uint32_t)args[0].u.i))) {
+	if (!x && (f || g)) {
 		ex_set_bool(out, !f || !strchr(f->name, '.'));
 		return NULL;
 	}

@@ -4,6 +4,7 @@
 #include "gateway/system/acl.h"
 #include "gateway/system/information_schema/standard.h"
 #include "gateway/system/information_schema/standard_types.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/user_type.h"
 #include "sql/rewrite/target.h"
@@ -29,7 +30,7 @@ type_name(struct gw_fill *f, uint32_t type, uint32_t *schema)
 	const struct cl_object *o = sql_type_object(f->catalog, type);
 	struct str name;
 
-	*schema = SQL_SCHEMA_CATALOG;
+	*schema = sql_base_type_schema(f->env, type);
 	if (!o || !cl_object_name(o, schema, &name))
 		return str_c(ex_type(type) ? ex_type(type)->name : "unknown");
 	if (ex_type_kind(type) == EX_KIND_MULTIRANGE)

@@ -5,7 +5,8 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
-#include "expr/scalar/crypto.h"
+#include "expr/agg/agg.h"
+#include "expr/scalar/reg.h"
 #include "gateway/schema/depend.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/class.h"
@@ -414,6 +415,9 @@ look_up(struct gw_fill *f, uint32_t oid, bool referenced)
 	note_owner(&k, cl_relation_by_oid(c, oid));
 	note_owner(&k, cl_relation_by_oid(c, sql_pkey_table(oid)));
 	note_owner(&k, sql_type_object(c, oid));
+	if (ex_extension_of_type(oid))
+		note_owner(&k,
+		    sql_extension_installed(f->env, ex_extension_of_type(oid)));
 	note(&k, gw_foreign_by_oid(c, oid));
 	note(&k, cl_find(c, CL_TRIGGER, oid - 1)); /* its constraint */
 	while (!referenced && sql_part_each(oid, &at, &owner, &number)) {
@@ -427,19 +431,57 @@ look_up(struct gw_fill *f, uint32_t oid, bool referenced)
 	return e;
 }
 
+/* ---- the members of extensions ---- */
+
 static struct err *
-of_extension_functions(struct gw_fill *f)
+member(struct gw_fill *f, const struct cl_object *extension, uint32_t catalog,
+    uint32_t oid)
 {
-	const struct ex_func *func;
+	struct address x = object(catalog, oid);
+	uint32_t key;
 
-	for (size_t i = 0; (func = ex_extension_func_at(i)); i++) {
-		const struct cl_object *o =
-		    sql_extension_installed(f->env, sql_extension_of(func));
+	if (!is_wanted(f, x) ||
+	    (gw_key_oid(f, "refobjid", &key) && key != extension->id))
+		return NULL;
+	return depend(f, x, address_of(extension, 0), EXTENSION);
+}
 
-		if (o)
-			TRY(depend(f, object(GW_PG_PROC, func->id),
-			    object(GW_PG_EXTENSION, o->id), EXTENSION));
+static struct err *
+members_in(
+    struct gw_fill *f, const struct cl_object *o, const struct ex_funcs *area)
+{
+	for (size_t i = 0; i < area->n; i++)
+		if (sql_extension_of(&area->p[i]))
+			TRY(member(f, o, GW_PG_PROC, area->p[i].id));
+	for (size_t i = 0; i < area->n_ops; i++)
+		TRY(member(f, o, GW_PG_OPERATOR,
+		    EX_OPERATOR_BASE + area->ops[i].func));
+	for (size_t i = 0; i < area->n_types; i++) {
+		const struct ex_type *t = area->types[i];
+
+		TRY(member(f, o, GW_PG_TYPE, t->oid));
+		TRY(depend(f, object(GW_PG_TYPE, t->array),
+		    object(GW_PG_TYPE, t->oid), INTERNAL));
 	}
+	return NULL;
+}
+
+static struct err *
+of_extension(struct gw_fill *f, const struct ex_extension *x)
+{
+	const struct cl_object *o = sql_extension_installed(f->env, x);
+	const struct ex_cast *cast;
+
+	if (!o)
+		return NULL;
+	for (size_t i = 0; i < x->n_areas; i++)
+		TRY(members_in(f, o, x->areas[i]));
+	for (size_t i = 0; i < x->n_aggs; i++)
+		TRY(member(f, o, GW_PG_PROC, x->aggs[i].id));
+	for (uint32_t i = 0; (cast = ex_cast_at(i)); i++)
+		if (ex_extension_of_cast(cast) == x)
+			TRY(member(
+			    f, o, GW_PG_CAST, EX_EXTENSION_CAST_BASE + i));
 	return NULL;
 }
 
@@ -448,7 +490,8 @@ fill_depend(struct gw_fill *f)
 {
 	uint32_t oid;
 
-	TRY(of_extension_functions(f));
+	for (size_t i = 0; ex_extension_at(i); i++)
+		TRY(of_extension(f, ex_extension_at(i)));
 	TRY(depend(f, object(GW_PG_LANGUAGE, GW_PLPGSQL_LANGUAGE),
 	    object(GW_PG_EXTENSION, GW_PLPGSQL_EXTENSION), EXTENSION));
 	if (gw_key_oid(f, "objid", &oid))

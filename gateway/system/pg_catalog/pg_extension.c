@@ -4,7 +4,7 @@
 #include "sql/bind/extension.h"
 
 static bool
-is_installed(const struct gw_fill *f, const struct sql_extension_def *x)
+is_installed(const struct gw_fill *f, const struct ex_extension *x)
 {
 	return x->always || sql_extension_installed(f->env, x);
 }
@@ -12,9 +12,9 @@ is_installed(const struct gw_fill *f, const struct sql_extension_def *x)
 static struct err *
 fill_extension(struct gw_fill *f)
 {
-	const struct sql_extension_def *x;
+	const struct ex_extension *x;
 
-	for (size_t i = 0; (x = sql_extension_at(i)); i++) {
+	for (size_t i = 0; (x = ex_extension_at(i)); i++) {
 		const struct cl_object *o = sql_extension_installed(f->env, x);
 
 		if (!is_installed(f, x))
@@ -35,9 +35,9 @@ fill_extension(struct gw_fill *f)
 static struct err *
 fill_available(struct gw_fill *f)
 {
-	const struct sql_extension_def *x;
+	const struct ex_extension *x;
 
-	for (size_t i = 0; (x = sql_extension_at(i)); i++) {
+	for (size_t i = 0; (x = ex_extension_at(i)); i++) {
 		gw_set_text(f, "name", x->name);
 		gw_set_text(f, "default_version", x->version);
 		gw_set_text(f, "installed_version",
@@ -51,9 +51,9 @@ fill_available(struct gw_fill *f)
 static struct err *
 fill_versions(struct gw_fill *f)
 {
-	const struct sql_extension_def *x;
+	const struct ex_extension *x;
 
-	for (size_t i = 0; (x = sql_extension_at(i)); i++) {
+	for (size_t i = 0; (x = ex_extension_at(i)); i++) {
 		gw_set_text(f, "name", x->name);
 		gw_set_text(f, "version", x->version);
 		gw_set_bool(f, "installed", is_installed(f, x));

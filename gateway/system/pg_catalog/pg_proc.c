@@ -71,7 +71,7 @@ emit_function(struct gw_fill *f, const struct ex_func *func)
 	static const char volatility[] = {
 	    [EX_IMMUTABLE] = 'i', [EX_STABLE] = 's', [EX_VOLATILE] = 'v'};
 	const char *dot = strchr(func->name, '.');
-	const struct sql_extension_def *x = sql_extension_of(func);
+	const struct ex_extension *x = sql_extension_of(func);
 	const struct cl_object *o =
 	    x ? sql_extension_installed(f->env, x) : NULL;
 	uint32_t schema = dot ? SQL_SCHEMA_INFORMATION : SQL_SCHEMA_CATALOG;
@@ -94,7 +94,12 @@ emit_function(struct gw_fill *f, const struct ex_func *func)
 static struct err *
 emit_aggregate(struct gw_fill *f, const struct ex_agg *g)
 {
-	begin_routine(f, g->id, g->name, SQL_SCHEMA_CATALOG,
+	uint32_t schema =
+	    sql_member_schema(f->env, ex_extension_of_name(g->name));
+
+	if (!schema)
+		return NULL;
+	begin_routine(f, g->id, ex_member_name(g->name), schema,
 	    g->kind == EX_AGG_WINDOW ? 'w' : 'a');
 	gw_set_int(f, "pronargs", g->n_args);
 	gw_set_int(f, "prorettype", g->ret);
@@ -185,7 +190,7 @@ sort_operator(struct gw_fill *f, const struct ex_agg *g)
 	const struct ex_func *op;
 
 	for (size_t i = 0; i < sizeof orders / sizeof *orders; i++)
-		if (strcmp(g->name, orders[i][0]) == 0 &&
+		if (strcmp(ex_member_name(g->name), orders[i][0]) == 0 &&
 		    !ex_find_op(f->scratch, str_c(orders[i][1]), g->args[0],
 			g->args[0], &op))
 			return EX_OPERATOR_BASE + op->id;
@@ -199,7 +204,8 @@ fill_aggregate(struct gw_fill *f)
 	const struct ex_agg *g;
 
 	for (size_t i = 0; (g = ex_agg_at(i)); i++) {
-		if (g->kind == EX_AGG_WINDOW)
+		if (g->kind == EX_AGG_WINDOW ||
+		    !sql_member_schema(f->env, ex_extension_of_name(g->name)))
 			continue;
 		gw_set_int(f, "aggfnoid", g->id);
 		gw_set_char(f, "aggkind",
@@ -226,9 +232,14 @@ fill_operator(struct gw_fill *f)
 	const struct ex_op *op;
 
 	for (size_t i = 0; (op = ex_op_at(i)); i++) {
+		uint32_t schema =
+		    sql_member_schema(f->env, ex_extension_of_op(op));
+
+		if (!schema)
+			continue;
 		gw_set_int(f, "oid", EX_OPERATOR_BASE + op->func);
 		gw_set_text(f, "oprname", op->name);
-		gw_set_int(f, "oprnamespace", SQL_SCHEMA_CATALOG);
+		gw_set_int(f, "oprnamespace", schema);
 		gw_set_int(f, "oprowner", CL_ROLE_POSTGRES);
 		gw_set_char(f, "oprkind", op->left ? 'b' : 'l');
 		gw_set_int(f, "oprleft", op->left);
@@ -248,7 +259,12 @@ fill_cast(struct gw_fill *f)
 	const struct ex_cast *k;
 
 	for (uint32_t i = 0; (k = ex_cast_at(i)); i++) {
-		gw_set_int(f, "oid", CAST_FIRST + i);
+		const struct ex_extension *x = ex_extension_of_cast(k);
+
+		if (!sql_member_schema(f->env, x))
+			continue;
+		gw_set_int(
+		    f, "oid", (x ? EX_EXTENSION_CAST_BASE : CAST_FIRST) + i);
 		gw_set_int(f, "castsource", k->from);
 		gw_set_int(f, "casttarget", k->to);
 		gw_set_int(f, "castfunc", k->func);

@@ -3,6 +3,7 @@
 #include "expr/scalar/system_types.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/pg_catalog/class.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
@@ -101,7 +102,7 @@ static struct err *
 emit_builtin(struct gw_fill *f, const struct ex_type *t)
 {
 	struct type_row r = {.oid = t->oid,
-	    .schema = SQL_SCHEMA_CATALOG,
+	    .schema = sql_base_type_schema(f->env, t->oid),
 	    .owner = CL_ROLE_POSTGRES,
 	    .name = str_c(t->name),
 	    .kind = t->category == 'P' || t->category == 'X' ? 'p'
@@ -115,7 +116,7 @@ emit_builtin(struct gw_fill *f, const struct ex_type *t)
 					    : ex_type_elem(t->oid),
 	    .array = ex_type_array(t->oid)};
 
-	return emit_type(f, &r);
+	return r.schema ? emit_type(f, &r) : NULL;
 }
 
 static struct err *

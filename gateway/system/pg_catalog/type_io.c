@@ -1,6 +1,6 @@
 /* The input and output functions of types, by whose names drivers recognise
  * arrays and choose their decoders, and how PostgreSQL stores each type. */
-#include "expr/guarded.h"
+#include "expr/extension/extension.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
@@ -54,6 +54,13 @@ gw_type_form(uint32_t type)
 		form = forms[i].form;
 		break;
 	}
+	if (ex_is_extension_type(family))
+		form = (struct gw_type_form){.input = type + EX_IO_IN,
+		    .output = type + EX_IO_OUT,
+		    .receive = type + EX_IO_RECV,
+		    .send = type + EX_IO_SEND,
+		    .align = 'i',
+		    .storage = 'x'};
 	form.length = family == EX_ANYENUM ? 4 : t ? t->len : -1;
 	form.by_value = form.length > 0 && form.length <= 8 && type != EX_TID &&
 			type != EX_MACADDR && type != EX_MACADDR8;
@@ -123,18 +130,6 @@ BODY(io_input)
 	return t->apply_typmod(a, *out, typmod, false, out);
 }
 
-BODY(io_output)
-{
-	struct buf b;
-
-	UNUSED(n);
-	buf_init(&b, ctx->arena);
-	TRY(ex_output(
-	    &b, ctx->arena, ctx->env, args[0], out->type == EX_BYTEA));
-	ex_set_str(out, buf_view(&b));
-	return NULL;
-}
-
 #define READER(id_, name_, type, n, first)                                     \
 	{                                                                      \
 		.id = id_, .name = name_, .ret = type, .n_args = n,            \
@@ -143,11 +138,11 @@ BODY(io_output)
 	}
 #define IO(type, stem, n, in, out, recv, send, align, storage)                 \
 	READER(in, stem "in", type, n, EX_CSTRING),                            \
-	    FN_STABLE(out, stem "out", io_output, EX_CSTRING, type),           \
+	    FN_STABLE(out, stem "out", ex_io_output, EX_CSTRING, type),        \
 	    READER(recv, stem "recv", type, n, EX_INTERNAL),
 #define IO_SEND(type, stem, n, in, out, recv, send, align, storage)            \
 	IO(type, stem, n, in, out, recv, send, align, storage)                 \
-	FN_STABLE(send, stem "send", io_output, EX_BYTEA, type),
+	FN_STABLE(send, stem "send", ex_io_output, EX_BYTEA, type),
 
 static const struct ex_func funcs[] = {
 #include "gateway/system/pg_catalog/type_io.def"

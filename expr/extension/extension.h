@@ -1,0 +1,102 @@
+/* The interface of a built-in extension. README.md describes how to add one.
+ *
+ * Every process has the members of all extensions, under fixed ids, so nodes
+ * evaluate them without the catalog. Installing an extension only lets names
+ * find its members (sql/bind/extension.h). */
+#ifndef EXPR_EXTENSION_EXTENSION_H
+#define EXPR_EXTENSION_EXTENSION_H
+
+#include "expr/scalar/ordering.h"
+#include "expr/scalar/system_types.h"
+
+struct ex_agg;
+struct ex_opclass;
+
+/* The functions behind value[key] and behind an assignment to it. */
+struct ex_subscript {
+	uint32_t type;
+	uint32_t fetch;  /* (value, key) */
+	uint32_t assign; /* (value, element, key) */
+};
+
+struct ex_extension {
+	const char *name, *version, *comment;
+	/* The feature level that CREATE EXTENSION needs; 0 stands for level 9.
+	 */
+	uint32_t level;
+	bool always; /* installed in every database, in pg_catalog */
+	/* Tables of functions, operators, casts and types (EX_AREA). Functions
+	 * and aggregates are named "extension.function". Internal ones are
+	 * named "skaidb.function". Each cast is from or to a type of the
+	 * extension. */
+	const struct ex_funcs *const *areas;
+	size_t n_areas;
+	const struct ex_agg *aggs;
+	size_t n_aggs;
+	const struct ex_opclass *opclasses;
+	size_t n_opclasses;
+	const struct ex_subscript *subscripts;
+	size_t n_subscripts;
+	/* Functions that only PostgreSQL's extension has. A call gets 0A000. */
+	const char *const *unsupported;
+	size_t n_unsupported;
+};
+#define EX_EXTENSION(id, ...)                                                  \
+	extern const struct ex_extension ex_extension_##id;                    \
+	const struct ex_extension ex_extension_##id = {__VA_ARGS__}
+
+/* The OID of a type, which is stored. The next number is that of its array
+ * type, and the four after that are the ids of its I/O functions. */
+#define EX_EXTENSION_TYPE(n)   (2900000u + 10u * (n))
+#define EX_EXTENSION_TYPES_MAX 32u
+#define EX_CITEXT              EX_EXTENSION_TYPE(0)
+#define EX_HSTORE              EX_EXTENSION_TYPE(1)
+#define EX_LTREE               EX_EXTENSION_TYPE(2)
+#define EX_LQUERY              EX_EXTENSION_TYPE(3)
+#define EX_LTXTQUERY           EX_EXTENSION_TYPE(4)
+enum { EX_IO_IN = 2, EX_IO_OUT, EX_IO_RECV, EX_IO_SEND };
+
+/* The OID of a cast is this plus its position in ex_cast_at. */
+#define EX_EXTENSION_CAST_BASE 2950000u
+
+/* Whether the OID is that of an extension's type or of an array of one. */
+static inline bool
+ex_is_extension_type(uint32_t oid)
+{
+	return oid >= EX_EXTENSION_TYPE(0) &&
+	       oid < EX_EXTENSION_TYPE(EX_EXTENSION_TYPES_MAX);
+}
+
+/* The table lines of the I/O functions, which every type needs because drivers
+ * choose their codecs by these names: EX_TYPE_IO("ltree.ltree_", EX_LTREE). */
+EX_BODY(ex_io_input);
+EX_BODY(ex_io_output);
+#define EX_TYPE_IO(stem, t)                                                    \
+	FN((t) + EX_IO_IN, stem "in", ex_io_input, t, EX_CSTRING),             \
+	    FN((t) + EX_IO_OUT, stem "out", ex_io_output, EX_CSTRING, t),      \
+	    FN((t) + EX_IO_RECV, stem "recv", ex_io_input, t, EX_INTERNAL),    \
+	    FN((t) + EX_IO_SEND, stem "send", ex_io_output, EX_BYTEA, t)
+
+/* Each returns NULL if there is no such extension. */
+const struct ex_extension *ex_extension_at(size_t n);
+const struct ex_extension *ex_extension_named(struct str name);
+/* By the full name of a function or aggregate. */
+const struct ex_extension *ex_extension_of_name(const char *name);
+const struct ex_extension *ex_extension_of_type(uint32_t oid);
+const struct ex_extension *ex_extension_of_op(const struct ex_op *op);
+const struct ex_extension *ex_extension_of_cast(const struct ex_cast *cast);
+
+/* Returns the name of a function or aggregate without its extension. */
+const char *ex_member_name(const char *name);
+/* Returns the next extension that may have a function, aggregate or type of
+ * this name, or NULL. *at starts at 0. It is fast when there is none. */
+const struct ex_extension *ex_extension_next_with(struct str name, size_t *at);
+/* Returns the OID of the type or array type (_name) of x, or 0. */
+uint32_t ex_extension_type_named(const struct ex_extension *x, struct str name);
+/* Returns NULL unless the type is an extension's and takes subscripts. */
+const struct ex_subscript *ex_subscript_of(uint32_t type);
+/* The n-th area and the n-th aggregate of all extensions; NULL past the end. */
+const struct ex_funcs *ex_extension_area_at(size_t n);
+const struct ex_agg *ex_extension_agg_at(size_t n);
+
+#endif

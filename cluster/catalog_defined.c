@@ -16,6 +16,7 @@ static bool
 is_referable(uint32_t kind)
 {
 	return kind == CL_TYPE || kind == CL_EXTENSION || kind == CL_ROUTINE ||
+	       kind == CL_OPERATOR || kind == CL_CAST ||
 	       (kind <= CL_KIND_MAX && cl_name_kind(kind) == CL_TABLE);
 }
 

@@ -199,6 +199,39 @@ of_statistics(struct walk *w, const struct cl_statistics *s)
 	need_references(w, s->keys.references, s->keys.n_references);
 }
 
+static void
+of_callee(struct walk *w, const struct cl_callee *f)
+{
+	need(w, CL_ROUTINE, &f->routine, 0);
+	need(w, CL_EXTENSION, &f->extension, 0);
+}
+
+static void
+of_operator(struct walk *w, const struct cl_operator *op)
+{
+	need(w, CL_SCHEMA, &op->schema, 0);
+	need(w, CL_TYPE, &op->args[0], 0);
+	need(w, CL_TYPE, &op->args[1], 0);
+	need(w, CL_TYPE, &op->result, 0);
+	of_callee(w, &op->function);
+}
+
+static void
+of_cast(struct walk *w, const struct cl_cast *k)
+{
+	need(w, CL_DATABASE, &k->database, CL_NEED_OWNED);
+	need(w, CL_TYPE, &k->source, 0);
+	need(w, CL_TYPE, &k->target, 0);
+	of_callee(w, &k->function);
+}
+
+static void
+of_event_trigger(struct walk *w, const struct cl_event_trigger *t)
+{
+	need(w, CL_DATABASE, &t->database, CL_NEED_OWNED);
+	need(w, CL_ROUTINE, &t->routine, 0);
+}
+
 void
 cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 {
@@ -244,6 +277,15 @@ cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 		break;
 	case CL_STATISTICS:
 		of_statistics(&w, &o->u.statistics);
+		break;
+	case CL_OPERATOR:
+		of_operator(&w, &o->u.op);
+		break;
+	case CL_CAST:
+		of_cast(&w, &o->u.cast);
+		break;
+	case CL_EVENT_TRIGGER:
+		of_event_trigger(&w, &o->u.event_trigger);
 		break;
 	case CL_POLICY:
 		need(&w, CL_TABLE, &o->u.policy.table,

@@ -245,6 +245,28 @@ wrap(const struct coercion *k, struct expr *e, const struct ex_func *f)
 	return r;
 }
 
+struct expr *
+ex_cast_by_text(struct arena *a, struct expr *e, uint32_t type)
+{
+	const uint32_t steps[] = {EX_TEXT, type};
+
+	for (size_t i = 0; i < 2; i++) {
+		const struct coercion k = {.arena = a, .type = steps[i]};
+		const struct ex_func *f = NULL;
+
+		if (e->type == k.type)
+			continue;
+		/* Only the input function truncates a name. */
+		if (k.type == EX_NAME)
+			f = ex_func(EX_FN_READ);
+		else
+			(void)find_io(e->type, k.type, EX_EXPLICIT, &f);
+		ASSERT(f);
+		e = wrap(&k, e, f);
+	}
+	return e;
+}
+
 static struct err *
 coerce_type(const struct coercion *k, struct expr *e, struct expr **out)
 {

@@ -1,6 +1,7 @@
 #include "expr/expr.h"
 
 #include "cluster/msg.h"
+#include "expr/cast_int.h"
 #include "expr/expr_int.h"
 
 static struct expr *
@@ -155,7 +156,8 @@ payload_equal(const struct expr *x, const struct expr *y)
 		return x->u.param == y->u.param;
 	case EX_CALL:
 		return (x->u.func == y->u.func ||
-			   (x->u.func->stored &&
+			   ((x->u.func->stored ||
+				x->u.func->id == EX_FN_CAST_ELEMENTS) &&
 			       x->u.func->id == y->u.func->id)) &&
 		       (!x->u.func->wants_call ||
 			   same_names(x->shape, y->shape));

@@ -1,5 +1,6 @@
 #include "expr/op.h"
 
+#include "expr/extension/extension.h"
 #include "expr/func_int.h"
 #include "expr/resolve_parts.h"
 
@@ -68,13 +69,19 @@ first_of(struct str op)
 	return op.len ? first_op[(uint8_t)op.p[0]] : 0;
 }
 
-static struct err *
-no_operator(struct arena *a, struct str op, uint32_t left, uint32_t right)
+const char *
+ex_op_signature(struct arena *a, struct str op, uint32_t left, uint32_t right)
 {
-	struct err *e = ERR(a, ERRCODE_UNDEFINED_FUNCTION,
-	    "operator does not exist: %s%s%.*s %s",
+	return arena_printf(a, "%s%s%.*s %s",
 	    left ? ex_type_format(a, left, -1) : "", left ? " " : "",
 	    STR_FMT(op), ex_type_format(a, right, -1));
+}
+
+struct err *
+ex_op_missing(struct arena *a, struct str op, uint32_t left, uint32_t right)
+{
+	struct err *e = ERR(a, ERRCODE_UNDEFINED_FUNCTION,
+	    "operator does not exist: %s", ex_op_signature(a, op, left, right));
 
 	return err_hint(err_because(e, ERR_REASON_NO_OPERATOR),
 	    "No operator matches the given name and argument %s. You might "
@@ -83,29 +90,35 @@ no_operator(struct arena *a, struct str op, uint32_t left, uint32_t right)
 	    left ? "explicit type casts" : "an explicit type cast");
 }
 
-static struct err *
-not_unique(struct arena *a, struct str op, uint32_t left, uint32_t right)
+struct err *
+ex_op_ambiguous(struct arena *a, struct str op, uint32_t left, uint32_t right)
 {
-	const char *l = left ? ex_type_format(a, left, -1) : "";
-
 	return err_hint(
-	    ERR(a, ERRCODE_AMBIGUOUS_FUNCTION,
-		"operator is not unique: %s%s%.*s %s", l, left ? " " : "",
-		STR_FMT(op), ex_type_format(a, right, -1)),
+	    ERR(a, ERRCODE_AMBIGUOUS_FUNCTION, "operator is not unique: %s",
+		ex_op_signature(a, op, left, right)),
 	    "Could not choose a best candidate operator. You might need to "
 	    "add explicit type casts.");
 }
 
-/* The operator of exactly these types. */
-static const struct ex_func *
-exact_op(struct str op, uint32_t left, uint32_t right)
+const struct ex_op *
+ex_op_next(struct str op, const struct ex_op *last)
+{
+	uint32_t i = last ? next_op[last - ops] : first_of(op);
+
+	while (i && !str_eq(str_c(ops[i - 1].name), op))
+		i = next_op[i - 1];
+	return i ? &ops[i - 1] : NULL;
+}
+
+const struct ex_op *
+ex_op_exact(struct str op, uint32_t left, uint32_t right)
 {
 	for (uint32_t i = first_of(op); i; i = next_op[i - 1]) {
 		const struct ex_op *o = &ops[i - 1];
 
 		if (o->left == left && o->right == right &&
 		    str_eq(str_c(o->name), op))
-			return ex_func(o->func);
+			return o;
 	}
 	return NULL;
 }
@@ -124,6 +137,7 @@ best_op(struct arena *a, struct str op, uint32_t left, uint32_t right,
 		uint32_t *t;
 
 		if (!o->left != !left || !str_eq(str_c(o->name), op) ||
+		    ex_extension_of_op(o) ||
 		    !ex_func_admits(ex_func(o->func), types, left ? 2 : 1))
 			continue;
 		t = ex_candidate_add(&c, ex_func(o->func));
@@ -141,6 +155,7 @@ ex_find_op(struct arena *a, struct str op, uint32_t left, uint32_t right,
     const struct ex_func **out)
 {
 	uint32_t l = left, r = right;
+	const struct ex_op *exact;
 
 	if (str_eq(op, STR("!=")))
 		op = STR("<>");
@@ -150,7 +165,8 @@ ex_find_op(struct arena *a, struct str op, uint32_t left, uint32_t right,
 		l = right;
 	else if (right == EX_UNKNOWN && left && left != EX_UNKNOWN)
 		r = left;
-	*out = exact_op(op, l, r);
+	exact = ex_op_exact(op, l, r);
+	*out = exact ? ex_func(exact->func) : NULL;
 	if (*out)
 		return NULL;
 	switch (best_op(a, op, left, right, out)) {
@@ -158,9 +174,9 @@ ex_find_op(struct arena *a, struct str op, uint32_t left, uint32_t right,
 		ASSERT(*out);
 		return NULL;
 	case EX_AMBIGUOUS:
-		return not_unique(a, op, left, right);
+		return ex_op_ambiguous(a, op, left, right);
 	case EX_NO_MATCH:
 		break;
 	}
-	return no_operator(a, op, left, right);
+	return ex_op_missing(a, op, left, right);
 }

@@ -42,9 +42,13 @@ struct ex_names {
 	    const char *name, const uint32_t *types, uint32_t n, uint32_t *id);
 	/* Sends a NOTICE to the client; may be NULL. */
 	void (*notice)(void *arg, struct err *e);
-	/* A stored routine as regproc or regprocedure shows it, or NULL. */
+	/* A stored routine or an operator as its reg* type shows it, or NULL.
+	 */
 	const char *(*routine_name)(
 	    void *arg, struct arena *a, uint32_t reg, uint32_t id);
+	/* As in_schemas, for the operators of all schemas. */
+	unsigned (*operators)(void *arg, struct arena *a, const char *schema,
+	    const char *name, const uint32_t *types, uint32_t *id);
 	/* User-defined collations and text search objects; may be NULL. */
 	const struct ex_text_objects *text_objects;
 };

@@ -155,7 +155,10 @@ ex_routine_find(struct arena *a, const struct ex_env *env, uint32_t reg,
 		    a, env, reg, ex_trim(str_skip(text, len)), types, &n));
 	TRY(env->names->split(
 	    env->arg, a, str_of(text.p, len), &schema, &name));
-	if (!schema || strcmp(schema, "pg_catalog") == 0)
+	if (is_operator)
+		count = env->names->operators(env->arg, a, schema, name,
+		    has_arguments(reg) ? types : NULL, id);
+	else if (!schema || strcmp(schema, "pg_catalog") == 0)
 		count = count_matches(
 		    reg, name, has_arguments(reg) ? types : NULL, n, id);
 	if (!is_operator && (!count || !has_arguments(reg)))

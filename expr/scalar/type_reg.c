@@ -77,7 +77,7 @@ static const struct {
 	uint32_t oid, array;
 	const char *name;
 } named_only[] = {{22, 1006, "int2vector"}, {30, 1013, "oidvector"},
-    {32, 0, "pg_ddl_command"}, {142, 143, "xml"}, {269, 0, "table_am_handler"},
+    {142, 143, "xml"}, {269, 0, "table_am_handler"},
     {325, 0, "index_am_handler"}, {601, 1018, "lseg"}, {602, 1019, "path"},
     {603, 1020, "box"}, {604, 1027, "polygon"}, {628, 629, "line"},
     {718, 719, "circle"}, {2275, 1263, "cstring"},
@@ -223,7 +223,7 @@ put_name(struct buf *b, const struct ex_env *env, uint32_t reg, uint32_t id)
 {
 	struct str name = STR_NONE, stored = STR_NONE;
 
-	if ((reg == EX_REGPROC || reg == EX_REGPROCEDURE) && env->names)
+	if (is_routine(reg) && env->names)
 		stored = str_c(
 		    env->names->routine_name(env->arg, b->arena, reg, id));
 	if (stored.len)

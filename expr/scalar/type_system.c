@@ -332,7 +332,8 @@ static const struct ex_type *const types[] = {
     TYPE(EX_TRIGGER, "trigger", 4, 'P', PSEUDO),
     TYPE(2280, "language_handler", 4, 'P', PSEUDO),
     TYPE(EX_INTERNAL, "internal", 8, 'P', PSEUDO),
-    TYPE(3838, "event_trigger", 4, 'P', PSEUDO),
+    TYPE(32, "pg_ddl_command", 8, 'P', PSEUDO),
+    TYPE(EX_EVENT_TRIGGER, "event_trigger", 4, 'P', PSEUDO),
 };
 static const struct ex_func funcs[] = {
     FN(68, "xideq", counter_eq, EX_BOOL, EX_XID, EX_XID),

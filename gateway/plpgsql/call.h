@@ -18,6 +18,7 @@ struct gw_pl_call {
 	/* The column definition list for a result of type record; or NULL. */
 	const struct ex_shape *columns;
 	const struct sql_trigger_data *trigger; /* or NULL */
+	bool for_event;           /* `args` are TG_EVENT and TG_TAG */
 	const struct ex_env *env; /* the caller's, for now(); may be NULL */
 	/* Called at most once, before the first nested statement or
 	 * subtransaction; not at all if only simple expressions run. Afterwards

@@ -45,6 +45,10 @@ store_arguments(struct pl_frame *f, struct arena *a)
 			: gw_pl_declare(f, a, var));
 	}
 	gw_pl_set_found(f, false);
+	for (uint32_t i = 0; f->call->for_event && i < 2; i++)
+		TRY(gw_pl_lend(f, a,
+		    f->program->vars[f->program->found->index + 1 + i],
+		    args[i]));
 	return f->call->trigger ? gw_pl_trigger_variables(f, a) : NULL;
 }
 
@@ -59,7 +63,8 @@ run_body(struct pl_frame *f)
 	TRY(gw_pl_run(f, f->program->block));
 	if (fn->returns_set || f->has_result)
 		return NULL;
-	if (fn->returns == EX_VOID || sql_pl_count_outputs(fn))
+	if (fn->returns == EX_VOID || f->call->for_event ||
+	    sql_pl_count_outputs(fn))
 		return gw_pl_return(f, a, NULL);
 	return gw_pl_at(f,
 	    ERR(a, NO_RETURN, "control reached end of %s without RETURN",

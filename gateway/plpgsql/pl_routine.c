@@ -122,7 +122,8 @@ gw_pl_call(struct gw_session *s, struct arena *a, const struct gw_pl_call *call,
 	struct pl_instance *in;
 	struct err *e;
 
-	if (call->routine->returns == EX_TRIGGER && !call->trigger)
+	if ((call->routine->returns == EX_TRIGGER && !call->trigger) ||
+	    (call->routine->returns == EX_EVENT_TRIGGER && !call->for_event))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "trigger functions can only be called as triggers");
 	in = gw_pl_take(s, fits_ev, call);
@@ -193,6 +194,9 @@ check_signature(struct arena *a, const struct cl_routine *r)
 			"trigger functions cannot have declared arguments"),
 		    "The arguments of the trigger can be accessed through "
 		    "TG_NARGS and TG_ARGV instead.");
+	if (r->returns == EX_EVENT_TRIGGER && r->n_args)
+		return ERR(a, ERRCODE_INVALID_FUNCTION_DEFINITION,
+		    "event trigger functions cannot have declared arguments");
 	if (r->returns == EX_ANY || r->returns == EX_UNKNOWN)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "PL/pgSQL functions cannot return type %s",

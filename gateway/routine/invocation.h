@@ -27,6 +27,9 @@ struct gw_invocation {
 	const struct sql_trigger_data *trigger; /* else NULL */
 	const struct val *args;                 /* the input arguments */
 	struct gw_results *results;             /* NULL: it returns no set */
+	/* Of an event trigger, whose `args` are TG_EVENT and TG_TAG; else NULL.
+	 */
+	const struct gw_ddl_event *event;
 };
 
 /* Runs the routine with its role and settings. Unless it returns a set, *out is

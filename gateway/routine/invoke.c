@@ -60,6 +60,7 @@ run_body(struct gw_invocation *in, struct arena *a, struct val *out)
 	struct gw_pl_call call = {.routine = in->routine,
 	    .args = in->args,
 	    .trigger = in->trigger,
+	    .for_event = in->event != NULL,
 	    .enter = enter_ev,
 	    .end_transaction = end_transaction_ev,
 	    .emit = emit_ev,
@@ -159,6 +160,7 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 	const struct cl_routine *r = in->routine;
 	bool definer = r->security_definer;
 	struct gw_activation act = {.trigger = in->trigger,
+	    .event = in->event,
 	    .read_only = r->volatility != CL_VOLATILE,
 	    .procedure = r->form == CL_PROCEDURE && !definer &&
 			 r->language == CL_LANGUAGE_PLPGSQL &&

@@ -6,6 +6,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/drop_fence.h"
+#include "gateway/schema/journal.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
@@ -309,9 +310,11 @@ run(struct gw_stmt *s, struct arena *a, struct table_locks *own,
 		uint64_t version = gw_catalog_version(s->worker->catalog);
 		struct gw_change ch = {.stmt = s, .arena = a};
 		enum result result = DONE;
+		struct cl_catalog *base;
 		struct err *e;
 
 		begin_try(&ch);
+		base = ch.catalog;
 		e = decide(&ch, arg);
 		if (e && ch.waited) {
 			arena_free(ch.own);
@@ -332,6 +335,8 @@ run(struct gw_stmt *s, struct arena *a, struct table_locks *own,
 		}
 		if (result == DONE && !e && !ch.nothing)
 			e = carry_out(&ch, own, tries > PAUSES, &result);
+		if (result == DONE && !e && !ch.nothing)
+			gw_journal_change(&ch, base);
 		arena_free(ch.own);
 		if (e || result == DONE)
 			return e;

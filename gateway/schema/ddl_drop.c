@@ -4,6 +4,7 @@
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/depend_drop.h"
+#include "gateway/schema/journal.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print_object.h"
 
@@ -72,6 +73,7 @@ visit(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
 	const struct victim_key key = {d->object->id, d->part, d->index};
 	struct victim *v = map_get(x->seen, MAP_KEY(&key));
 
+	gw_journal_drop(x->ch->stmt, d);
 	if (v) {
 		v->silent |= d->owned;
 		return NULL;

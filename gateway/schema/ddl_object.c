@@ -3,8 +3,10 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
+#include "cluster/roles.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
+#include "gateway/schema/journal.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
@@ -37,6 +39,7 @@ decide(struct gw_change *ch, void *arg)
 	if (!old)
 		return dropped(ch, cl_kind_name(named->kind));
 	o = *old;
+	gw_journal_subject(ch->stmt, &e->target);
 	TRY(e->apply(ch, &o, e));
 	if (!ch->nothing)
 		cl_ddl_replace(ch->ddl, &o);
@@ -249,6 +252,13 @@ apply_owner(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 	if (ch->nothing)
 		return NULL;
 	TRY(require_role(ch, e->id));
+	if (o->kind == CL_EVENT_TRIGGER &&
+	    !cl_role_is_superuser(ch->catalog, e->id))
+		return err_hint(ERR(ch->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+				    "permission denied to change owner of "
+				    "event trigger \"%.*s\"",
+				    STR_FMT(cl_object_label(o))),
+		    "The owner of an event trigger must be a superuser.");
 	if (o->kind == CL_TABLE)
 		give_sequences(ch, o->id, e->id);
 	if (o->kind == CL_DATABASE)

@@ -21,7 +21,8 @@ struct gw_dependency {
 static inline bool
 gw_stores_type(const struct gw_dependency *d)
 {
-	return d->type && d->object->kind != CL_ROUTINE;
+	return d->type && d->object->kind != CL_ROUTINE &&
+	       d->object->kind != CL_OPERATOR && d->object->kind != CL_CAST;
 }
 
 struct gw_dependencies {

@@ -5,6 +5,7 @@
  * place, takes over the statement's writes and locks, and commits when the
  * statement ends. */
 #include "gateway/kv/snapshot.h"
+#include "gateway/session/services.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_deferred.h"
 #include "gateway/session/txn/txn_nested.h"
@@ -376,6 +377,16 @@ gw_nested_block(struct gw_session *s, struct arena *a)
 	/* A query has begun, so the isolation level is fixed. */
 	s->queried = p->source || p->inner;
 	return NULL;
+}
+
+struct err *
+gw_nested_block_beside(struct gw_session *s, struct arena *a)
+{
+	if (s->txn != GW_TXN_IDLE)
+		return NULL;
+	TRY(gw_pending_commit(s->pending, a, NULL));
+	gw_services_announce(s, true);
+	return promote(s, a);
 }
 
 /* Whether the calling query has AS OF SYSTEM TIME, and its block has not. */

@@ -9,8 +9,8 @@
 struct gw_activation {
 	/* Set by the caller. */
 	const struct sql_trigger_data *trigger; /* or NULL */
-	const struct gw_event *event; /* of an event trigger, or NULL */
-	bool read_only;               /* STABLE or IMMUTABLE */
+	const struct gw_ddl_event *event; /* of an event trigger, or NULL */
+	bool read_only;                   /* STABLE or IMMUTABLE */
 	bool procedure; /* DO, or a procedure that may end transactions */
 
 	struct gw_activation *outer;

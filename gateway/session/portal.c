@@ -2,7 +2,9 @@
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/routine/event.h"
 #include "gateway/schema/ddl.h"
+#include "gateway/schema/journal.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/restart.h"
@@ -315,6 +317,52 @@ run_utility(struct gw_session *s, struct gw_portal *p)
 	return e;
 }
 
+/* A command shares a transaction with its event triggers. A CONCURRENTLY
+ * command cannot, so its triggers get one before it and one after it. */
+static struct err *
+run_with_events(struct gw_session *s, struct gw_portal *p)
+{
+	const bool apart = s->txn == GW_TXN_IDLE &&
+			   gw_txn_ddl_manner(p->st->stmt) == GW_DDL_CONCURRENT;
+	struct gw_journal *journal = gw_journal_new(p->arena);
+
+	p->spent |= apart;
+	TRY((apart ? gw_nested_block_beside : gw_nested_block)(s, p->arena));
+	TRY(gw_events_start(p));
+	if (apart) {
+		TRY(gw_nested_commit(s, p->arena));
+		s->nesting.promoted = p->spent = false;
+	}
+	/* The triggers may have changed the catalog and the settings. */
+	TRY(renew_plan(s, p));
+	p->run->end_us = p->stmt.end_us;
+	gw_session_begin(s, p);
+	set_env(s, p);
+	s->ops.journal = journal;
+	gw_event_find_subject(p);
+	TRY(run_utility(s, p));
+	s->ops.journal = NULL;
+	p->spent |= apart;
+	TRY(gw_nested_block_beside(s, p->arena));
+	return gw_events_end(p, journal);
+}
+
+/* The elements of CREATE SCHEMA belong to its event. A function's commands have
+ * their own. */
+static struct err *
+run_command(struct gw_session *s, struct gw_portal *p)
+{
+	struct gw_journal *outer = s->ops.journal;
+	struct err *e;
+
+	if (s->nesting.portal != p)
+		return run_utility(s, p);
+	s->ops.journal = NULL;
+	e = gw_events_apply(p) ? run_with_events(s, p) : run_utility(s, p);
+	s->ops.journal = outer;
+	return e;
+}
+
 /* Checks the privileges before the statement has any effect. A denial may rest
  * on a catalog that lacks the latest GRANT, so it asks for a newer one. */
 static struct err *
@@ -367,7 +415,7 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	if (s->nesting.routine)
 		gw_nested_opened(p);
 	if (pr->utility)
-		return run_utility(s, p);
+		return run_command(s, p);
 	p->source = pr->as_of ? gw_travel_source(s, p)
 			      : gw_txn_source(s, p, pr->writes);
 	/* Conditions keep the values that access to past rows was checked with.

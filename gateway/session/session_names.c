@@ -8,6 +8,7 @@
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "gateway/system/relation.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/operator.h"
 #include "sql/routine/signature.h"
 
 /* Whether the text, put between parentheses, cannot close them. */
@@ -280,5 +281,31 @@ routine_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
 	return gw_qualified_name(a, env.sql.catalog, f->schema, f->name);
 }
 
+static const char *
+routine_or_operator_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
+{
+	struct sql_operator op;
+	struct gw_env env;
+
+	if (reg != EX_REGOPER && reg != EX_REGOPERATOR)
+		return routine_name(arg, a, reg, id);
+	if (!sql_operator_by_oid(gw_env_now(gw_session_of(arg), &env), id, &op))
+		return NULL;
+	return sql_operator_name(a, &env.sql, &op, reg == EX_REGOPERATOR);
+}
+
+static unsigned
+operators(void *arg, struct arena *a, const char *schema, const char *name,
+    const uint32_t *types, uint32_t *id)
+{
+	struct sql_operator op;
+	struct gw_env env;
+	unsigned n = sql_operator_count(a, gw_env_now(gw_session_of(arg), &env),
+	    (struct sql_op){schema, name}, types, &op);
+
+	*id = n ? sql_operator_oid(&op) : 0;
+	return n;
+}
+
 const struct ex_names gw_session_names = {split, find, name_of, gw_dump_type,
-    in_schemas, gw_session_notice, routine_name, NULL};
+    in_schemas, gw_session_notice, routine_or_operator_name, operators, NULL};

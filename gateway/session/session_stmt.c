@@ -14,6 +14,7 @@
 #include "gateway/system/relation.h"
 #include "gateway/txn/temp_fields.h"
 #include "sql/access/need.h"
+#include "sql/ast/event_tag.h"
 #include "sql/partition/cache.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
@@ -376,8 +377,10 @@ gw_session_missing(
 {
 	struct gw_catalog *c = s->w->catalog;
 
-	/* So is what it has just granted or refreshed. */
-	if (err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE) || sql_is_unpopulated(e))
+	/* So is what it has just granted or refreshed, and a new operator. */
+	if (err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE) ||
+	    sql_is_unpopulated(e) ||
+	    (e && err_has_reason(e, ERR_REASON_NO_OPERATOR)))
 		return gw_catalog_confirm(
 			   c, world_mono_us(s->world) + NEWEST_US) &&
 			       gw_catalog_version(c) > version
@@ -436,6 +439,10 @@ gw_statement_plan(
 	bool leased = gw_relay_await_catalog(gw_services_of(s->w)->relay, 0);
 
 	TRY(plan_statement(s, st, a));
+	/* Without a lease, the catalog may lack a new event trigger. */
+	if (!leased && st->plan && gw_level(s->w) >= CL_LEVEL_SAFETY &&
+	    gw_utility_writes(st->stmt) && sql_fires_events(st->stmt))
+		TRY(plan_with_newest(s, st, a));
 	if (leased || !st->plan || !gw_services_needs_lease(st->plan))
 		return NULL;
 	TRY(gw_services_await_lease(s, a));

@@ -2,7 +2,9 @@
 
 #include "gateway/session/session_int.h"
 #include "sql/bind/check.h"
+#include "sql/bind/user_cast.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/value.h"
 
 /* How long the catalog's leader is waited for when a label is unknown. */
 #define NEWS_US 3000000u
@@ -70,6 +72,33 @@ quotes_all_ev(void *arg)
 	return s->settings && gw_settings_derived(s->settings)->ex.quote_all;
 }
 
+static bool
+has_cast_ev(void *arg, uint32_t from, uint32_t to)
+{
+	struct gw_session *s = ((struct gw_types *)arg)->session;
+	const struct cl_catalog *c = gw_txn_catalog(s);
+	struct sql_env env;
+
+	if (!cl_kind_count(c, CL_CAST))
+		return false;
+	env = (struct sql_env){.catalog = c, .database = s->database};
+	return sql_user_cast(&env, from, to, EX_ASSIGNMENT) &&
+	       sql_can_cast(&env, from, to, EX_ASSIGNMENT);
+}
+
+static struct err *
+cast_ev(void *arg, struct arena *a, struct val *v, uint32_t to, int32_t typmod)
+{
+	struct gw_session *s = ((struct gw_types *)arg)->session;
+	struct gw_env *env = NEW(a, struct gw_env);
+	struct sql_bind b = {.arena = a, .env = gw_env_now(s, env)};
+	struct expr *e = ex_const(a, *v);
+
+	cl_catalog_keep(cl_catalog_ref(gw_txn_catalog(s)), a);
+	TRY(sql_apply_user_cast(&b, &e, to, typmod, EX_ASSIGNMENT));
+	return ex_eval(&(struct ex_ctx){.arena = a, .env = &env->ex}, e, v);
+}
+
 struct gw_types *
 gw_types_new(struct gw_session *s)
 {
@@ -80,6 +109,8 @@ gw_types_new(struct gw_session *s)
 	    .enum_type = enum_type_ev,
 	    .label_lost = label_lost_ev,
 	    .quotes_all = quotes_all_ev,
+	    .has_cast = has_cast_ev,
+	    .cast = cast_ev,
 	    .arg = t};
 	t->session = s;
 	t->domains = sql_domains_new(s->arena);

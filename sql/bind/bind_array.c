@@ -2,6 +2,7 @@
 #include "expr/array/array.h"
 #include "expr/array/syntax.h"
 #include "expr/scalar/system_types.h"
+#include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
 
 /* Slices of vectors, and arrays made of them, are no vectors. */
@@ -90,11 +91,11 @@ is_left_out(const struct expr *e)
 }
 
 static bool
-can_coerce(const struct expr *e, uint32_t type, enum ex_coercion how)
+can_coerce(const struct sql_bind *b, const struct expr *e, uint32_t type,
+    enum ex_coercion how)
 {
-	const struct ex_func *f;
-
-	return e->type == EX_UNKNOWN || ex_find_cast(e->type, type, how, &f);
+	return e->type == EX_UNKNOWN ||
+	       sql_can_cast(b->env, e->type, type, how);
 }
 
 /* A subscript as int8; e is NULL for the lower bound of [n] in a slice. */
@@ -106,7 +107,7 @@ array_subscript(struct sql_bind *b, struct expr *e, struct expr **out)
 		    ex_const(b->arena, val_int(EX_INT8, e ? EX_NO_BOUND : 1));
 		return NULL;
 	}
-	if (!can_coerce(e, EX_INT4, EX_ASSIGNMENT))
+	if (!can_coerce(b, e, EX_INT4, EX_ASSIGNMENT))
 		return err_at(ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
 				  "array subscript must have type integer"),
 		    sql_leftmost(e));
@@ -117,9 +118,9 @@ array_subscript(struct sql_bind *b, struct expr *e, struct expr **out)
 static struct err *
 jsonb_subscript(struct sql_bind *b, struct expr *e, struct expr **out)
 {
-	if (can_coerce(e, EX_TEXT, EX_IMPLICIT))
+	if (can_coerce(b, e, EX_TEXT, EX_IMPLICIT))
 		return sql_coerce(b, e, EX_TEXT, -1, EX_IMPLICIT, out);
-	if (can_coerce(e, EX_INT4, EX_IMPLICIT))
+	if (can_coerce(b, e, EX_INT4, EX_IMPLICIT))
 		return sql_coerce(b, e, EX_INT4, -1, EX_IMPLICIT, out);
 	return err_at(err_hint(ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
 				   "subscript type %s is not supported",

@@ -1,10 +1,12 @@
 /* Operators and the constructs that are defined by them: row comparisons,
  * IS DISTINCT FROM, NULLIF, BETWEEN, IN, ANY and ALL. */
 #include "expr/array/array.h"
+#include "expr/set.h"
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/operator.h"
 #include "sql/bind/value.h"
+#include "sql/routine/callee.h"
 
 /* ---- operators ---- */
 
@@ -28,32 +30,70 @@ text_beside(struct sql_ectx *c, const struct expr *column, struct expr **other)
 	return sql_coerce(c->b, *other, EX_TEXT, -1, EX_EXPLICIT, other);
 }
 
+/* One use of an operator. */
+struct use {
+	struct sql_op name;
+	int position;
+	/* It is no part of another construct, so its result may have any type,
+	 * and its function may be inlined. */
+	bool alone;
+	bool user; /* out: it resolved to a user's operator */
+};
+
+static struct err *
+call_operator(struct sql_ectx *c, struct use *u, const struct sql_operator *op,
+    struct expr **args, struct expr **out)
+{
+	struct sql_bind *b = c->b;
+
+	u->user = op->user != NULL;
+	TRY(sql_operator_call(b, op, u->name, args, u->position, out));
+	if (!u->user)
+		return NULL;
+	if (!u->alone && ((*out)->type != EX_BOOL || ex_is_set(*out)))
+		return err_at(
+		    ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
+			"comparison requires %s operator to yield boolean",
+			u->name.name),
+		    u->position);
+	if (ex_is_set(*out) && !c->sets)
+		return err_at(
+		    ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"set-returning functions are not allowed in %s",
+			c->clause),
+		    u->position);
+	*out = sql_callee_planned(b, *out, u->alone);
+	return NULL;
+}
+
+/* `left` is NULL for a prefix operator. */
+static struct err *
+apply(struct sql_ectx *c, struct use *u, struct expr *left, struct expr *right,
+    struct expr **out)
+{
+	struct expr *args[2] = {left, right};
+	struct sql_declared types[2] = {0};
+	struct sql_operator op;
+	struct err *r;
+
+	for (uint32_t i = 0; left && i < 2; i++)
+		TRY(text_beside(c, args[i], &args[1 - i]));
+	for (uint32_t i = !left; i < 2; i++)
+		types[i] = sql_type_of(args[i]);
+	r = sql_operator_find(c->b->arena, c->b->env, u->name, types, &op);
+	if (r)
+		return err_at(r, u->position);
+	return call_operator(c, u, &op, args + !left, out);
+}
+
 struct err *
 sql_bind_op(struct sql_ectx *c, const struct sql_expr *at, const char *op,
     struct expr *const *given, uint32_t n, struct expr **out)
 {
-	struct expr *args[2] = {given[0], given[n - 1]};
-	const struct ex_func *f;
-	struct err *r;
+	struct use u = {.name.name = op, .position = at->position};
 
 	ASSERT(n == 1 || n == 2);
-	for (uint32_t i = 0; n == 2 && i < 2; i++)
-		TRY(text_beside(c, args[i], &args[1 - i]));
-	r = ex_find_op(c->b->arena, str_c(op), n == 2 ? args[0]->type : 0,
-	    args[1]->type, &f);
-	if (r)
-		return err_at(r, at->position);
-	return sql_make_call(c->b, f, args, n, at->position, out);
-}
-
-static struct err *
-binary(struct sql_ectx *c, const char *op, struct expr *left,
-    struct expr *right, int position, struct expr **out)
-{
-	struct expr *pair[2] = {left, right};
-
-	return sql_bind_op(
-	    c, &(struct sql_expr){.position = position}, op, pair, 2, out);
+	return apply(c, &u, n == 2 ? given[0] : NULL, given[n - 1], out);
 }
 
 /* AND or OR of n conditions. */
@@ -69,31 +109,6 @@ static struct expr *
 test_of(struct sql_bind *b, enum ex_node node, struct expr *e)
 {
 	return sql_node_of(b, node, EX_BOOL, &e, 1, e->position);
-}
-
-static struct err *
-check_schema(struct sql_bind *b, const struct sql_expr *e)
-{
-	const struct sql_op *op = &e->u.op;
-
-	if (!op->schema || strcmp(op->schema, "pg_catalog") == 0)
-		return NULL;
-	return err_at(err_because(ERR(b->arena, ERRCODE_UNDEFINED_FUNCTION,
-				      "operator does not exist: %s.%s",
-				      op->schema, op->name),
-			  ERR_REASON_NO_OPERATOR),
-	    e->position);
-}
-
-struct err *
-sql_bind_operator(struct sql_ectx *c, const struct sql_expr *e,
-    struct expr **args, uint32_t n, struct expr **out)
-{
-	TRY(check_schema(c->b, e));
-	if (n == 2)
-		return sql_compare(
-		    c, e->u.op.name, args[0], args[1], e->position, out);
-	return sql_bind_op(c, e, e->u.op.name, args, n, out);
 }
 
 /* ---- rows ---- */
@@ -125,64 +140,9 @@ ordering_of(const char *op)
 	return NULL;
 }
 
-/* (a, rest) < (b, rest') is a <= b AND (a < b OR rest < rest'). The first part
- * lets the planner bound a scan by the leading column. */
 static struct err *
-order_rows(struct sql_ectx *c, const char *op, struct expr *const *left,
-    struct expr *const *right, uint32_t n, int position, struct expr **out)
+no_row_operator(struct arena *a, const char *op, int position)
 {
-	struct sql_shared shared = {0};
-	struct sql_bind *b = c->b;
-
-	for (uint32_t i = n; i-- > 0;) {
-		struct expr *x = sql_share(b, &shared, left[i]);
-		struct expr *y = sql_share(b, &shared, right[i]);
-		struct expr *either[2], *both[2];
-
-		if (i + 1 == n) {
-			TRY(binary(c, op, x, y, position, out));
-			continue;
-		}
-		TRY(binary(
-		    c, ordering_of(op)->strict, x, y, position, &either[0]));
-		TRY(binary(
-		    c, ordering_of(op)->inclusive, x, y, position, &both[0]));
-		either[1] = *out;
-		both[1] = joined(b, EX_OR, either, 2, position);
-		*out = joined(b, EX_AND, both, 2, position);
-	}
-	*out = sql_with_shared(b, &shared, *out);
-	return NULL;
-}
-
-struct err *
-sql_compare_rows(struct sql_ectx *c, const char *op, struct expr *const *left,
-    struct expr *const *right, uint32_t n, int position, struct expr **out)
-{
-	struct arena *a = c->b->arena;
-	struct expr **parts = NEW_N(a, struct expr *, n + 1);
-
-	if (n == 0)
-		return err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				  "cannot compare rows of zero length"),
-		    position);
-	for (uint32_t i = 0; i < n; i++) {
-		TRY(binary(c, op, left[i], right[i], position, &parts[i]));
-		if (parts[i]->type != EX_BOOL)
-			return err_at(
-			    ERR(a, ERRCODE_DATATYPE_MISMATCH,
-				"row comparison operator must yield "
-				"type boolean, not type %s",
-				ex_type_format(a, parts[i]->type, -1)),
-			    position);
-	}
-	if (n == 1 || !strcmp(op, "=") || !strcmp(op, "<>")) {
-		*out = joined(
-		    c->b, *op == '=' ? EX_AND : EX_OR, parts, n, position);
-		return NULL;
-	}
-	if (ordering_of(op))
-		return order_rows(c, op, left, right, n, position, out);
 	return err_at(err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				   "could not determine interpretation of row "
 				   "comparison operator %s",
@@ -192,15 +152,109 @@ sql_compare_rows(struct sql_ectx *c, const char *op, struct expr *const *left,
 	    position);
 }
 
+/* Applies the operator `name` of u's schema to a pair of fields. */
+static struct err *
+order_fields(struct sql_ectx *c, struct use u, const char *name, struct expr *x,
+    struct expr *y, struct expr **out)
+{
+	u.name.name = name;
+	TRY(apply(c, &u, x, y, out));
+	return u.user ? no_row_operator(c->b->arena, name, u.position) : NULL;
+}
+
+/* (a, rest) < (b, rest') is a <= b AND (a < b OR rest < rest'). The first part
+ * lets the planner bound a scan by the leading column. */
+static struct err *
+order_rows(struct sql_ectx *c, struct use u, struct expr *const *left,
+    struct expr *const *right, uint32_t n, struct expr **out)
+{
+	const char *op = u.name.name;
+	const int position = u.position;
+	struct sql_shared shared = {0};
+	struct sql_bind *b = c->b;
+
+	for (uint32_t i = n; i-- > 0;) {
+		struct expr *x = sql_share(b, &shared, left[i]);
+		struct expr *y = sql_share(b, &shared, right[i]);
+		struct expr *either[2], *both[2];
+
+		if (i + 1 == n) {
+			TRY(order_fields(c, u, op, x, y, out));
+			continue;
+		}
+		TRY(order_fields(
+		    c, u, ordering_of(op)->strict, x, y, &either[0]));
+		TRY(order_fields(
+		    c, u, ordering_of(op)->inclusive, x, y, &both[0]));
+		either[1] = *out;
+		both[1] = joined(b, EX_OR, either, 2, position);
+		*out = joined(b, EX_AND, both, 2, position);
+	}
+	*out = sql_with_shared(b, &shared, *out);
+	return NULL;
+}
+
 struct err *
-sql_compare(struct sql_ectx *c, const char *op, struct expr *left,
+sql_compare_rows(struct sql_ectx *c, struct sql_op op, struct expr *const *left,
+    struct expr *const *right, uint32_t n, int position, struct expr **out)
+{
+	struct arena *a = c->b->arena;
+	struct expr **parts = NEW_N(a, struct expr *, n + 1);
+	struct use u = {op, .position = position};
+
+	if (n == 0)
+		return err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				  "cannot compare rows of zero length"),
+		    position);
+	for (uint32_t i = 0; i < n; i++) {
+		TRY(apply(c, &u, left[i], right[i], &parts[i]));
+		if (u.user && n > 1)
+			return no_row_operator(a, op.name, position);
+		if (parts[i]->type != EX_BOOL)
+			return err_at(
+			    ERR(a, ERRCODE_DATATYPE_MISMATCH,
+				"row comparison operator must yield "
+				"type boolean, not type %s",
+				ex_type_format(a, parts[i]->type, -1)),
+			    position);
+	}
+	if (n == 1 || !strcmp(op.name, "=") || !strcmp(op.name, "<>")) {
+		*out = joined(
+		    c->b, *op.name == '=' ? EX_AND : EX_OR, parts, n, position);
+		return NULL;
+	}
+	return ordering_of(op.name) ? order_rows(c, u, left, right, n, out)
+				    : no_row_operator(a, op.name, position);
+}
+
+/* Two ROW(...) are compared field by field. */
+static struct err *
+apply_to_rows(struct sql_ectx *c, struct use u, struct expr *left,
+    struct expr *right, struct expr **out)
+{
+	if (!left || !sql_is_row(left) || !sql_is_row(right))
+		return apply(c, &u, left, right, out);
+	TRY(same_width(c->b, left, right, u.position));
+	return sql_compare_rows(
+	    c, u.name, left->args, right->args, left->n_args, u.position, out);
+}
+
+static struct err *
+compare(struct sql_ectx *c, const char *op, struct expr *left,
     struct expr *right, int position, struct expr **out)
 {
-	if (!sql_is_row(left) || !sql_is_row(right))
-		return binary(c, op, left, right, position, out);
-	TRY(same_width(c->b, left, right, position));
-	return sql_compare_rows(
-	    c, op, left->args, right->args, left->n_args, position, out);
+	struct use u = {.name.name = op, .position = position};
+
+	return apply_to_rows(c, u, left, right, out);
+}
+
+struct err *
+sql_bind_operator(struct sql_ectx *c, const struct sql_expr *e,
+    struct expr **args, uint32_t n, struct expr **out)
+{
+	struct use u = {e->u.op, e->position, .alone = true};
+
+	return apply_to_rows(c, u, n == 2 ? args[0] : NULL, args[n - 1], out);
 }
 
 /* ---- IS DISTINCT FROM, NULLIF ---- */
@@ -248,11 +302,12 @@ distinct(struct sql_ectx *c, struct expr *x, struct expr *y, bool negated,
 	struct sql_bind *b = c->b;
 	struct sql_shared shared = {0};
 	struct expr *eq, *cases[5];
+	struct use u = {.name.name = "=", .position = position};
 
-	TRY(binary(c, "=", x, y, position, &eq));
-	if (compares_widths(eq))
+	TRY(apply(c, &u, x, y, &eq));
+	if (!u.user && compares_widths(eq))
 		TRY(widen(b, eq));
-	if (is_plain_equality(eq)) {
+	if (!u.user && is_plain_equality(eq)) {
 		*out = sql_node_of(b, negated ? EX_NOT_DISTINCT : EX_DISTINCT,
 		    EX_BOOL, eq->args, 2, position);
 		return NULL;
@@ -304,15 +359,16 @@ sql_bind_nullif(struct sql_ectx *c, const struct sql_expr *e,
 	struct sql_bind *b = c->b;
 	struct sql_shared shared = {0};
 	struct expr *eq, *cases[3];
+	struct use u = {.name.name = "=", .position = e->position};
 	uint32_t type;
 
-	TRY(sql_bind_op(c, e, "=", args, n, &eq));
+	TRY(apply(c, &u, args[0], args[n - 1], &eq));
 	type = eq->args[0]->type;
 	/* The result keeps the type of the first operand. */
-	if (compares_widths(eq) &&
+	if (!u.user && compares_widths(eq) &&
 	    ex_type(type)->len > ex_type(eq->args[1]->type)->len)
 		TRY(widen(b, eq));
-	if (is_plain_equality(eq)) {
+	if (!u.user && is_plain_equality(eq)) {
 		*out =
 		    sql_node_of(b, EX_NULLIF, type, eq->args, 2, e->position);
 	} else {
@@ -421,11 +477,9 @@ between(struct sql_ectx *c, const struct sql_expr *e, struct expr *x,
 	bool negated = e->u.negated;
 	struct expr *parts[2];
 
-	TRY(sql_compare(
-	    c, negated ? "<" : ">=", x, low, e->position, &parts[0]));
+	TRY(compare(c, negated ? "<" : ">=", x, low, e->position, &parts[0]));
 	TRY(repeat(c->b, &x));
-	TRY(sql_compare(
-	    c, negated ? ">" : "<=", x, high, e->position, &parts[1]));
+	TRY(compare(c, negated ? ">" : "<=", x, high, e->position, &parts[1]));
 	*out = joined(c->b, negated ? EX_OR : EX_AND, parts, 2, e->position);
 	return NULL;
 }
@@ -480,6 +534,8 @@ in_list(struct sql_ectx *c, const struct sql_expr *e, struct expr **list,
 {
 	struct sql_bind *b = c->b;
 	uint32_t *types = NEW_N(b->arena, uint32_t, n), type;
+	struct use u = {
+	    .name.name = e->u.negated ? "<>" : "=", .position = e->position};
 	struct expr *eq;
 
 	for (uint32_t i = 0; i < n; i++)
@@ -491,7 +547,9 @@ in_list(struct sql_ectx *c, const struct sql_expr *e, struct expr **list,
 		TRY(sql_bind_breathe(b, i));
 		TRY(sql_coerce(b, list[i], type, -1, EX_IMPLICIT, &list[i]));
 	}
-	TRY(sql_bind_op(c, e, e->u.negated ? "<>" : "=", list, 2, &eq));
+	TRY(apply(c, &u, list[0], list[1], &eq));
+	if (u.user)
+		return NULL;
 	if (!is_plain_equality(eq) && !compares_widths(eq))
 		return NULL;
 	if (is_plain_equality(eq) &&
@@ -540,7 +598,7 @@ sql_bind_in(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	for (uint32_t i = 1; i <= n_each; i++) {
 		if (i > first)
 			TRY(repeat(b, &list[0]));
-		TRY(sql_compare(c, e->u.negated ? "<>" : "=", list[0], parts[i],
+		TRY(compare(c, e->u.negated ? "<>" : "=", list[0], parts[i],
 		    e->position, &parts[i]));
 	}
 	*out = sql_with_shared(b, &shared,
@@ -564,37 +622,41 @@ sql_bind_any(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
     uint32_t n, struct expr **out)
 {
 	struct sql_bind *b = c->b;
-	uint32_t types[2] = {args[0]->type, args[1]->type}, want[2], ret;
+	struct sql_declared types[2] = {
+	    sql_type_of(args[0]), {args[1]->type, -1, 0}};
+	struct use u = {e->u.op, .position = e->position};
 	struct expr *node[3], *pair[2];
-	const struct ex_func *f;
+	struct sql_operator op;
 	struct err *r;
+	uint32_t ret;
 
-	TRY(check_schema(b, e));
-	if (types[1] != EX_UNKNOWN && !(types[1] = ex_type_elem(types[1])))
+	if (args[1]->type != EX_UNKNOWN &&
+	    !(types[1].type = ex_type_elem(args[1]->type)))
 		return not_for_any(b, e, "array on right side");
-	if (is_mixed(c, args[0]) && types[1] != EX_UNKNOWN) {
-		types[1] = EX_TEXT;
+	if (args[1]->domain & EX_USER_ARRAY)
+		types[1].domain = args[1]->domain & ~EX_USER_ARRAY;
+	if (is_mixed(c, args[0]) && args[1]->type != EX_UNKNOWN) {
+		types[1] = (struct sql_declared){EX_TEXT, -1, 0};
 		TRY(sql_coerce(
 		    b, args[1], EX_TEXT_ARRAY, -1, EX_EXPLICIT, &args[1]));
 	}
-	r = ex_find_op(b->arena, str_c(e->u.op.name), types[0], types[1], &f);
+	r = sql_operator_find(b->arena, b->env, u.name, types, &op);
 	if (r)
 		return err_at(r, e->position);
-	memcpy(want, f->args, sizeof want);
-	ret = f->ret;
-	TRY(ex_polymorphic_resolve(b->arena, want, types, n, &ret));
+	TRY(sql_operator_types(b->arena, b->env, &op, types, &ret));
 	if (ret != EX_BOOL)
 		return not_for_any(b, e, "operator to yield boolean");
 	for (uint32_t i = 0; i < n; i++)
-		pair[i] = ex_bound(b->arena, i, want[i], -1);
-	r = ex_array_type_of(b->arena, want[1], &want[1]);
+		pair[i] = ex_bound(b->arena, i, types[i].type, -1);
+	r = ex_array_type_of(b->arena, types[1].type, &types[1].type);
 	if (r)
 		return err_at(r, e->position);
-	for (uint32_t i = 0; i < n; i++)
-		TRY(sql_coerce(b, args[i], want[i], -1, EX_IMPLICIT, &node[i]));
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
+		TRY(sql_coerce(
+		    b, args[i], types[i].type, -1, EX_IMPLICIT, &node[i]));
 		pair[i]->collation = node[i]->collation;
-	TRY(sql_make_call(b, f, pair, n, e->position, &node[2]));
+	}
+	TRY(call_operator(c, &u, &op, pair, &node[2]));
 	*out = sql_node_of(b, e->kind == SQL_E_ANY ? EX_ANY_OF : EX_ALL_OF,
 	    EX_BOOL, node, 3, e->position);
 	return NULL;

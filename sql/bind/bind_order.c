@@ -1,6 +1,8 @@
 /* ORDER BY, DISTINCT, DISTINCT ON and LIMIT. */
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/operator.h"
+#include "sql/bind/user_cast.h"
 
 #define NONE UINT32_MAX
 
@@ -18,13 +20,16 @@ sql_check_equality(struct arena *a, const struct expr *e, int position)
 }
 
 static struct err *
-bind_using(struct arena *a, const char *op, uint32_t type, bool *desc)
+bind_using(struct sql_bind *b, const char *op, uint32_t type, bool *desc)
 {
-	const struct ex_func *f;
+	const struct sql_declared types[] = {{type, -1, 0}, {type, -1, 0}};
+	struct arena *a = b->arena;
+	struct sql_operator found;
 
-	TRY(ex_find_op(a, str_c(op), type, type, &f));
+	TRY(sql_operator_find(
+	    a, b->env, (struct sql_op){NULL, op}, types, &found));
 	*desc = strcmp(op, ">") == 0 || strcmp(op, "~>~") == 0;
-	if (sql_can_sort(type) &&
+	if (!found.user && sql_can_sort(type) &&
 	    (*desc || strcmp(op, "<") == 0 || strcmp(op, "~<~") == 0))
 		return NULL;
 	return err_hint(ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
@@ -43,7 +48,7 @@ sql_bind_sort_key(struct sql_ectx *c, const struct sql_order *o,
 	k->position = sql_expr_position(o->expr);
 	k->desc = o->desc;
 	if (o->using_op)
-		r = bind_using(a, o->using_op, e->type, &k->desc);
+		r = bind_using(c->b, o->using_op, e->type, &k->desc);
 	else if (!sql_can_sort(e->type))
 		r = err_hint(
 		    ERR(a, ERRCODE_UNDEFINED_FUNCTION,
@@ -312,10 +317,9 @@ struct err *
 sql_coerce_count(struct sql_bind *b, const char *keyword, struct expr **e)
 {
 	uint32_t type = (*e)->type;
-	const struct ex_func *f;
 
 	if (type != EX_UNKNOWN && type != EX_INT8 &&
-	    !ex_find_cast(type, EX_INT8, EX_ASSIGNMENT, &f))
+	    !sql_can_cast(b->env, type, EX_INT8, EX_ASSIGNMENT))
 		return err_at(
 		    ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
 			"argument of %s must be type bigint, not type %s",

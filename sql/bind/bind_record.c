@@ -3,6 +3,7 @@
 #include "sql/bind/collate.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
 #include "sql/routine/domains.h"
 
@@ -150,10 +151,9 @@ sql_coerce_row(struct sql_bind *b, struct expr *e, uint32_t type,
 	for (uint32_t i = 0; i < e->n_args; i++) {
 		const struct ex_field *f = &t.shape.fields[i];
 		struct expr *x = e->args[i];
-		const struct ex_func *cast;
 
 		if (x->type != EX_UNKNOWN &&
-		    !ex_find_cast(x->type, f->type, how, &cast))
+		    !sql_can_cast(b->env, x->type, f->type, how))
 			return err_detail(cannot_cast(b, &t, sql_leftmost(x)),
 			    "Cannot cast type %s to %s in column %u.",
 			    ex_type_format(b->arena, x->type, -1),

@@ -4,6 +4,7 @@
  * a loop, and consecutive unions become one operation with many branches. */
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/user_cast.h"
 
 static const char *
 name_of(enum sql_select_kind kind)
@@ -87,8 +88,8 @@ common_column(struct sql_bind *b, struct sql_query *q,
 	const struct expr *x = sides[0]->outs[i].expr,
 			  *y = sides[1]->outs[i].expr;
 	uint32_t types[2] = {x->type, y->type}, type;
-	struct err *e =
-	    ex_common_type(b->arena, types, 2, name_of(q->kind), &type);
+	struct err *e = ex_common_type_by(b->arena, sql_user_casts(b->env),
+	    types, 2, name_of(q->kind), &type);
 	struct sql_out *o = &q->outs[i];
 
 	if (e)

@@ -68,6 +68,7 @@ share_one(struct sql_bind *b, struct sql_shared *s, struct expr *e)
 	s->values[s->n] = e;
 	ref = ex_bound(b->arena, s->n++, e->type, e->typmod);
 	ref->shape = e->shape;
+	ref->domain = e->domain;
 	ref->collation = e->collation;
 	ref->position = e->position;
 	return ref;

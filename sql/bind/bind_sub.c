@@ -251,7 +251,7 @@ is_mixed(const struct sql_ectx *c, const struct expr *e)
 /* Binds sub->test. A literal without a type stands in the test itself, where
  * the operator gives it one. */
 static struct err *
-bind_test(struct sql_ectx *c, const struct sql_expr *e, const char *op,
+bind_test(struct sql_ectx *c, const struct sql_expr *e, struct sql_op op,
     struct sql_sub *sub, struct expr **left)
 {
 	struct sql_bind *b = c->b;
@@ -271,27 +271,36 @@ bind_test(struct sql_ectx *c, const struct sql_expr *e, const char *op,
 		if (left[i]->type == EX_UNKNOWN)
 			left[i] = ex_const(b->arena, val_null(EX_TEXT));
 	}
-	if (n > 1)
-		return sql_compare_rows(
-		    &plain, op, sides, sides + n, n, e->position, &sub->test);
-	TRY(sql_bind_op(&plain, e, op, sides, 2, &sub->test));
-	if (sub->test->type == EX_BOOL)
-		return NULL;
-	return err_at(
-	    ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
-		"row comparison operator must yield type boolean, not "
-		"type %s",
-		ex_type_format(b->arena, sub->test->type, -1)),
-	    e->position);
+	return sql_compare_rows(
+	    &plain, op, sides, sides + n, n, e->position, &sub->test);
+}
+
+/* Whether the name finds a user's operator for any pair of columns. */
+static bool
+finds_user_operator(struct sql_bind *b, struct sql_op name,
+    const struct sql_sub *sub, struct expr **left)
+{
+	for (uint32_t i = 0; i < sub->n_left; i++) {
+		const struct sql_declared types[] = {sql_type_of(left[i]),
+		    sql_type_of(sub->query->outs[i].expr)};
+		struct sql_operator op;
+
+		if (!sql_operator_find(b->arena, b->env, name, types, &op) &&
+		    op.user)
+			return true;
+	}
+	return false;
 }
 
 static struct err *
 bind_comparison(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 {
 	bool single = is_row_comparison(e);
-	const char *op = single                         ? e->u.op.name
-			 : e->kind == SQL_E_IN_SUBQUERY ? "="
-							: e->u.query.op.name;
+	struct sql_op op = single ? e->u.op
+			   : e->kind == SQL_E_IN_SUBQUERY
+			       ? (struct sql_op){NULL, "="}
+			       : e->u.query.op;
+	const struct sql_op equal = {op.schema, "="};
 	struct sql_sub *sub;
 	struct expr **left;
 
@@ -311,13 +320,15 @@ bind_comparison(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 		    : e->kind == SQL_E_ALL_SUBQUERY ? SQL_SUB_ALL
 						    : SQL_SUB_ANY;
 	/* x <> ALL is NOT IN, which can be hashed. */
-	if (sub->kind != SQL_SUB_ALL || strcmp(op, "<>") != 0) {
+	if (sub->kind != SQL_SUB_ALL || strcmp(op.name, "<>") != 0 ||
+	    finds_user_operator(c->b, op, sub, left) ||
+	    finds_user_operator(c->b, equal, sub, left)) {
 		TRY(bind_test(c, e, op, sub, left));
 		*out = call_of(c->b, sub, left, EX_BOOL, e->position);
 		return NULL;
 	}
 	sub->kind = SQL_SUB_ANY;
-	TRY(bind_test(c, e, "=", sub, left));
+	TRY(bind_test(c, e, equal, sub, left));
 	*out = call_of(c->b, sub, left, EX_BOOL, e->position);
 	*out = ex_op(c->b->arena, EX_NOT, EX_BOOL,
 	    arena_dup(c->b->arena, out, sizeof *out), 1);

@@ -7,6 +7,7 @@
 #include "sql/bind/bind_int.h"
 #include "sql/bind/literal.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/user_cast.h"
 #include "sql/bind/user_type.h"
 
 /* How deep the test of one domain may run the test of another. */
@@ -151,7 +152,6 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 	struct sql_bind b = {.arena = a,
 	    .env = sql_recording_env(a, env),
 	    .literals = map_new(a)};
-	const struct ex_func *cast;
 	struct cl_reference *types;
 	struct expr *bound;
 
@@ -159,7 +159,7 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 	TRY(sql_pin_sequences(a, env, e, sequences));
 	TRY(bind_value(&b, sequences->expr, &bound));
 	if (bound->type != EX_UNKNOWN &&
-	    !ex_find_cast(bound->type, column->type, EX_ASSIGNMENT, &cast))
+	    !sql_can_cast(env, bound->type, column->type, EX_ASSIGNMENT))
 		return err_hint(
 		    ERR(a, ERRCODE_DATATYPE_MISMATCH,
 			"column \"%.*s\" is of type %s but default expression "
@@ -178,6 +178,8 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 	for (uint32_t i = 0; i < b.env->stored->n; i++)
 		if (b.env->stored->references[i].kind == CL_TYPE ||
 		    b.env->stored->references[i].kind == CL_ROUTINE ||
+		    b.env->stored->references[i].kind == CL_OPERATOR ||
+		    b.env->stored->references[i].kind == CL_CAST ||
 		    b.env->stored->references[i].kind == CL_EXTENSION)
 			types[column->n_default_types++] =
 			    b.env->stored->references[i];
@@ -194,7 +196,8 @@ default_env(struct sql_bind *b, const struct cl_column *column)
 	struct sql_env *env;
 	struct ex_env *ex;
 
-	if (!column->n_default_types) {
+	if (!column->n_default_types &&
+	    !cl_kind_count(b->env->catalog, CL_CAST)) {
 		/* It called no stored function, so it must not find one. */
 		env = arena_dup(b->arena, b->env, sizeof *env);
 		env->n_path = 0;
@@ -242,7 +245,8 @@ sql_default_bind(
 	TRY(sql_stored_expr(b->arena, column->default_sql, &tree));
 	b->env = default_env(b, column);
 	e = bind_value(b, tree, out);
-	if (!e && is_unread(column, *out))
+	if (!e && (is_unread(column, *out) || sql_user_cast(env, (*out)->type,
+						  column->type, EX_ASSIGNMENT)))
 		e = sql_coerce(b, *out, column->type, -1, EX_ASSIGNMENT, out);
 	b->env = env;
 	return e;

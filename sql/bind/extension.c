@@ -5,6 +5,7 @@
 #include "sql/access/need.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
+#include "sql/bind/user_cast.h"
 #include "sql/bind/user_type.h"
 
 const struct ex_extension *
@@ -192,6 +193,7 @@ resolve(struct ex_candidates *list, const struct sql_env *env,
 		member = prefixed(a, x->name, *c);
 		collect(list, &member);
 	}
+	list->casts = sql_user_casts(env);
 	return ex_choose_call(list, &written);
 }
 

@@ -5,6 +5,7 @@
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/literal.h"
+#include "sql/bind/user_cast.h"
 #include "sql/routine/inline_set.h"
 #include "sql/routine/literal_input.h"
 #include "sql/routine/resolve.h"
@@ -63,6 +64,7 @@ struct err *
 sql_coerce(struct sql_bind *b, struct expr *e, uint32_t type, int32_t typmod,
     enum ex_coercion c, struct expr **out)
 {
+	struct expr *cast = e;
 	struct err *r;
 
 	if (e->node == EX_PARAM && e->type == EX_UNKNOWN &&
@@ -71,7 +73,9 @@ sql_coerce(struct sql_bind *b, struct expr *e, uint32_t type, int32_t typmod,
 		TRY(settle_param(b, e, type));
 	if (sql_is_row(e) && type != EX_RECORD && ex_type_is_record(type))
 		return sql_coerce_row(b, e, type, c, out);
-	r = sql_literal_coerce(b, e, type, typmod, c, out);
+	r = sql_apply_user_cast(b, &cast, type, typmod, c);
+	if (!r)
+		r = sql_literal_coerce(b, cast, type, typmod, c, out);
 	if (r)
 		return err_at(r, e->position);
 	ex_correct_call(b->env->catalog, *out);
@@ -88,8 +92,9 @@ sql_coerce_bool(
 	if (b->calls_routines &&
 	    (strcmp(what, "WHERE") == 0 || strcmp(what, "POLICY") == 0))
 		sql_routines_in_condition(e, 0);
-	if (e->type == EX_BOOL || e->type == EX_UNKNOWN)
-		return sql_coerce(b, e, EX_BOOL, -1, EX_IMPLICIT, out);
+	if (e->type == EX_BOOL || e->type == EX_UNKNOWN ||
+	    sql_can_cast(b->env, e->type, EX_BOOL, EX_ASSIGNMENT))
+		return sql_coerce(b, e, EX_BOOL, -1, EX_ASSIGNMENT, out);
 	return err_at(ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
 			  "argument of %s must be type boolean, not type %s",
 			  what, ex_type_format(b->arena, e->type, -1)),
@@ -115,13 +120,15 @@ sql_common(struct sql_bind *b, struct expr **es, uint32_t n,
 	*type = EX_TEXT;
 	for (uint32_t i = 0; i < n; i++)
 		types[i] = es[i]->type;
-	r = ex_common_type(b->arena, types, n, context, type);
+	r = ex_common_type_by(
+	    b->arena, sql_user_casts(b->env), types, n, context, type);
 	if (r) {
 		/* PostgreSQL points at the first that does not fit. */
 		for (uint32_t i = 1; i < n; i++) {
 			uint32_t t;
 
-			if (ex_common_type(b->arena, types, i + 1, context, &t))
+			if (ex_common_type_by(b->arena, sql_user_casts(b->env),
+				types, i + 1, context, &t))
 				return err_at(r, sql_leftmost(es[i]));
 		}
 		return r;

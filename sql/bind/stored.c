@@ -8,6 +8,7 @@
 #include "sql/bind/column_use.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
+#include "sql/routine/callee.h"
 #include "sql/routine/resolve.h"
 
 /* ---- environments ---- */
@@ -148,7 +149,8 @@ sql_stored_find(
 		const struct cl_reference *r = &s->references[i];
 
 		if ((r->kind == CL_TYPE) == type && !cl_reference_is_label(r) &&
-		    r->kind != CL_ROUTINE && str_eq(r->name, str_c(n->name)) &&
+		    r->kind != CL_ROUTINE && r->kind != CL_OPERATOR &&
+		    str_eq(r->name, str_c(n->name)) &&
 		    str_eq(r->qualifier, str_c(n->schema)))
 			return r;
 	}
@@ -238,11 +240,29 @@ sql_stored_note_routine(const struct sql_env *env, const struct sql_name *n,
 	for (const struct cl_reference *x = s->references;
 	     x < s->references + s->n; x++)
 		if (x->kind == CL_ROUTINE && x->id == r->id &&
+		    str_eq(x->name, str_c(n->name)) &&
 		    str_eq(x->qualifier, str_c(n->schema)))
 			return;
 	note = append_note(s, CL_ROUTINE, str_c(n->schema), str_c(n->name));
 	note->id = r->id;
 	note->schema = r->schema;
+}
+
+void
+sql_stored_note_use(const struct sql_env *env, enum cl_kind kind, uint32_t id,
+    struct sql_op written)
+{
+	struct sql_stored_names *s = env->stored;
+
+	if (!s || !s->recording)
+		return;
+	for (uint32_t i = 0; i < s->n; i++)
+		if (s->references[i].kind == kind &&
+		    s->references[i].id == id &&
+		    str_eq(s->references[i].qualifier, str_c(written.schema)))
+			return;
+	append_note(s, kind, str_c(written.schema), str_c(written.name))->id =
+	    id;
 }
 
 struct sql_column_uses *

@@ -369,6 +369,8 @@ note_types(struct indexing *x)
 	for (uint32_t i = 0; i < all.n_references; i++)
 		if (all.references[i].kind == CL_TYPE ||
 		    all.references[i].kind == CL_ROUTINE ||
+		    all.references[i].kind == CL_OPERATOR ||
+		    all.references[i].kind == CL_CAST ||
 		    all.references[i].kind == CL_EXTENSION)
 			types[x->out->n_references++] = all.references[i];
 }

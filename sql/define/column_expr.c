@@ -5,6 +5,7 @@
 #include "sql/bind/bind_int.h"
 #include "sql/bind/check.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/user_cast.h"
 
 static struct err *
 bind_over_row(struct sql_bind *b, const struct cl_table *t,
@@ -18,12 +19,10 @@ bind_over_row(struct sql_bind *b, const struct cl_table *t,
 }
 
 static bool
-is_assignable(uint32_t from, uint32_t to)
+is_assignable(const struct sql_env *env, uint32_t from, uint32_t to)
 {
-	const struct ex_func *cast;
-
 	return from == EX_UNKNOWN || from == to ||
-	       ex_find_cast(from, to, EX_ASSIGNMENT, &cast);
+	       sql_can_cast(env, from, to, EX_ASSIGNMENT);
 }
 
 static struct err *
@@ -120,7 +119,7 @@ sql_generated_define(struct arena *a, const struct sql_env *env,
 	if (sql_expr_any(bound, is_mutable_ev, NULL))
 		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "generation expression is not immutable");
-	if (!is_assignable(bound->type, column->type))
+	if (!is_assignable(env, bound->type, column->type))
 		return err_hint(
 		    ERR(a, ERRCODE_DATATYPE_MISMATCH,
 			"column \"%.*s\" is of type %s but default expression "
@@ -205,7 +204,7 @@ sql_conversion_bind(struct arena *a, const struct sql_env *env,
 		TRY(sql_check_self_contained(a, using, "transform expression"));
 		TRY(bind_over_row(&b, t, using, "transform expressions", out));
 	}
-	if (!is_assignable((*out)->type, to->type))
+	if (!is_assignable(env, (*out)->type, to->type))
 		return no_conversion(a, to, using);
 	return assign(&b, to, out);
 }
@@ -257,7 +256,7 @@ sql_default_convert(struct arena *a, const struct sql_env *env,
 	if (e->type == EX_UNKNOWN && e->node == EX_CONST && e->u.con.null)
 		return NULL;
 	if (!is_assignable(
-		e->type == EX_UNKNOWN ? from->type : e->type, to->type))
+		env, e->type == EX_UNKNOWN ? from->type : e->type, to->type))
 		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
 		    "%s for column \"%.*s\" cannot be cast automatically to "
 		    "type %s",

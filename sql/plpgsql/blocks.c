@@ -295,6 +295,10 @@ implicit_variables(struct pl_parser *p)
 	p->program->found = v;
 	if (f->returns == EX_TRIGGER)
 		TRY(trigger_variables(p));
+	if (f->returns == EX_EVENT_TRIGGER) {
+		TRY(sql_pl_declare(p, "tg_event", EX_TEXT, &v));
+		TRY(sql_pl_declare(p, "tg_tag", EX_TEXT, &v));
+	}
 	return NULL;
 }
 

@@ -5,6 +5,15 @@
 #include "sql/bind/value.h"
 #include "sql/plpgsql/program.h"
 
+bool
+sql_pl_has_user_cast(uint32_t from, uint32_t to)
+{
+	const struct ex_user_types *hook = ex_user_types();
+
+	return from != to && hook && hook->has_cast &&
+	       hook->has_cast(hook->arg, from, to);
+}
+
 static struct err *
 convert_scalar(struct arena *a, const struct ex_env *ex, struct val v,
     struct sql_declared to, struct val *out)
@@ -50,6 +59,9 @@ struct err *
 sql_pl_convert(struct arena *a, const struct ex_env *ex, struct val v,
     struct sql_declared to, struct val *out)
 {
+	if (sql_pl_has_user_cast(v.type, to.type))
+		TRY(ex_user_types()->cast(
+		    ex_user_types()->arg, a, &v, to.type, to.typmod));
 	if (v.null) {
 		*out = val_null(to.type);
 	} else if (v.type == to.type && to.typmod < 0) {

@@ -98,7 +98,8 @@ sql_pl_cast(struct arena *a, const struct ex_env *ex, struct expr *e,
 	const struct ex_func *cast;
 
 	if (ex_type_is_record(to.type) || ex_type_is_record(e->type) ||
-	    to.domain || e->type == EX_UNKNOWN)
+	    to.domain || e->type == EX_UNKNOWN ||
+	    sql_pl_has_user_cast(e->type, to.type))
 		return NULL;
 	if (e->type == to.type && to.typmod < 0)
 		return e;

@@ -282,6 +282,8 @@ bool sql_pl_catches(const char *condition, const char *sqlstate);
  * for a row, and otherwise through its text form. */
 struct err *sql_pl_convert(struct arena *a, const struct ex_env *ex,
     struct val v, struct sql_declared to, struct val *out);
+/* Whether that applies a cast of CREATE CAST. */
+bool sql_pl_has_user_cast(uint32_t from, uint32_t to);
 /* A value of a composite type from n values. Missing fields are NULL, and extra
  * values are ignored. */
 struct err *sql_pl_make_row(struct arena *a, const struct ex_env *ex,

@@ -246,7 +246,7 @@ return_statement(struct pl_parser *p, struct pl_stmt *s)
 		without = "returning set";
 	else if (sql_pl_count_outputs(f))
 		without = "with OUT parameters";
-	else if (f->returns == EX_VOID)
+	else if (f->returns == EX_VOID || f->returns == EX_EVENT_TRIGGER)
 		without = "returning void";
 	if (!without)
 		return sql_pl_expr(p, ";", &s->sql);

@@ -1,4 +1,5 @@
 /* Operators, and the constructs that PostgreSQL prints in terms of them. */
+#include "sql/bind/operator.h"
 #include "sql/print/print_int.h"
 
 static struct sql_phrase *
@@ -8,39 +9,56 @@ boolean(struct sql_phrase *x)
 	return x;
 }
 
-/* Replaces `types` by those that the operator takes, and returns its result
- * type; 0 if it cannot be resolved. types[0] is 0 for a prefix operator. */
-static uint32_t
-operand_types(struct arena *a, const char *op, uint32_t types[2])
+/* Replaces `types` by those that the operator takes. The first is 0 for a
+ * prefix operator. */
+static struct sql_shown_op
+resolve(struct sql_printer *p, struct sql_op name, struct sql_declared types[2])
 {
-	uint32_t first = types[0] ? 0 : 1, declared[2] = {0}, result;
-	const struct ex_func *f;
+	struct sql_shown_op shown = {name.name, 0};
+	struct sql_operator op, seen;
+	struct arena *a = p->arena;
 
-	if (!types[1] || ex_find_op(a, str_c(op), types[0], types[1], &f))
-		return 0;
-	for (uint32_t i = first; i < 2; i++)
-		declared[i] = ex_func_arg(f, i - first);
-	result = f->ret;
-	if (ex_polymorphic_resolve(
-		a, declared + first, types + first, 2 - first, &result))
-		return 0;
-	memcpy(types, declared, sizeof declared);
-	return result;
+	if (!types[1].type ||
+	    sql_operator_find(a, p->bind.env, name, types, &op) ||
+	    sql_operator_types(a, p->bind.env, &op, types, &shown.result))
+		return (struct sql_shown_op){name.name, 0};
+	name.schema = NULL;
+	if (sql_operator_find(a, p->session, name, types, &seen) ||
+	    sql_operator_oid(&seen) != sql_operator_oid(&op))
+		shown.text = arena_printf(a, "OPERATOR(%s)",
+		    sql_operator_qualified(a, p->session, &op));
+	return shown;
 }
 
-uint32_t
-sql_print_resolve(
-    struct sql_printer *p, const char *op, struct sql_phrase *pair[2])
+static struct sql_declared
+type_of(const struct sql_phrase *x)
 {
-	uint32_t types[2] = {
-	    pair[0] ? pair[0]->value.type : 0, pair[1]->value.type};
-	uint32_t result =
-	    pair[0] && !types[0] ? 0 : operand_types(p->arena, op, types);
+	return x ? (struct sql_declared){x->value.type, -1, x->value.domain}
+		 : (struct sql_declared){0};
+}
 
-	for (int i = 0; result && i < 2; i++)
+static struct sql_phrase *
+coerced(struct sql_printer *p, struct sql_phrase *x, struct sql_declared to)
+{
+	return to.domain
+		   ? sql_print_cast(p, x,
+			 (struct sql_traced_type){to.type, -1, to.domain, NULL})
+		   : sql_print_coerced(p, x, to.type);
+}
+
+struct sql_shown_op
+sql_print_resolve(
+    struct sql_printer *p, struct sql_op op, struct sql_phrase *pair[2])
+{
+	struct sql_declared types[2] = {type_of(pair[0]), type_of(pair[1])};
+	struct sql_shown_op shown = {op.name, 0};
+
+	if (!pair[0] || types[0].type)
+		shown = resolve(p, op, types);
+	for (int i = 0; shown.result && i < 2; i++)
 		if (pair[i])
-			pair[i] = sql_print_coerced(p, pair[i], types[i]);
-	return result;
+			pair[i] = coerced(p, pair[i], types[i]);
+	return shown;
 }
 
 struct sql_phrase *
@@ -78,12 +96,12 @@ precedence_of(const char *op)
 }
 
 static struct sql_phrase *
-scalar_operator(struct sql_printer *p, const char *op, struct sql_phrase *left,
-    struct sql_phrase *right)
+scalar_operator(struct sql_printer *p, struct sql_op op,
+    struct sql_phrase *left, struct sql_phrase *right)
 {
 	struct sql_phrase *pair[2] = {left, right};
-	uint32_t type = sql_print_resolve(p, op, pair);
-	int precedence = left ? precedence_of(op) : 0;
+	struct sql_shown_op shown = sql_print_resolve(p, op, pair);
+	int precedence = left ? precedence_of(shown.text) : 0;
 	struct sql_phrase *x = sql_phrase(p, SQL_FORM_OPERATOR, "");
 
 	if (left)
@@ -91,12 +109,12 @@ scalar_operator(struct sql_printer *p, const char *op, struct sql_phrase *left,
 		    sql_phrase_operand(
 			p, pair[0], SQL_FORM_OPERATOR, precedence));
 	/* These operators associate to the left. */
-	sql_phrase_add(p, x, "%s %p", op,
+	sql_phrase_add(p, x, "%s %p", shown.text,
 	    sql_phrase_operand(p, pair[1], SQL_FORM_OPERATOR,
 		precedence ? precedence + 1 : 0));
 	x = sql_phrase_enclosed(p, x);
 	x->precedence = precedence;
-	x->value.type = type;
+	x->value.type = shown.result;
 	return x;
 }
 
@@ -107,10 +125,11 @@ are_rows(const struct sql_phrase *x, const struct sql_phrase *y)
 }
 
 static struct sql_phrase *
-compare(struct sql_printer *p, const char *op, struct sql_phrase *left,
+compare(struct sql_printer *p, struct sql_op op, struct sql_phrase *left,
     struct sql_phrase *right)
 {
-	bool by_field = !strcmp(op, "=") || !strcmp(op, "<>");
+	bool by_field = !strcmp(op.name, "=") || !strcmp(op.name, "<>");
+	const char *text = NULL;
 	uint32_t n = right->n_fields;
 	struct sql_phrase **x, **y;
 
@@ -125,17 +144,18 @@ compare(struct sql_printer *p, const char *op, struct sql_phrase *left,
 	for (uint32_t i = 0; i < n; i++) {
 		struct sql_phrase *pair[2] = {
 		    left->fields[i], right->fields[i]};
+		struct sql_shown_op shown = sql_print_resolve(p, op, pair);
 
-		(void)sql_print_resolve(p, op, pair);
+		text = text ? text : shown.text;
 		x[i] = by_field ? scalar_operator(p, op, pair[0], pair[1])
 				: pair[0];
 		y[i] = pair[1];
 	}
 	if (by_field)
 		return sql_print_logic(
-		    p, op[0] == '=' ? SQL_FORM_AND : SQL_FORM_OR, x, n);
+		    p, op.name[0] == '=' ? SQL_FORM_AND : SQL_FORM_OR, x, n);
 	return boolean(sql_phrase(
-	    p, SQL_FORM_OTHER, "(ROW(%l) %s ROW(%l))", x, n, op, y, n));
+	    p, SQL_FORM_OTHER, "(ROW(%l) %s ROW(%l))", x, n, text, y, n));
 }
 
 struct sql_phrase *
@@ -144,15 +164,15 @@ sql_print_operator(
 {
 	if (e->n_args == 2 && sql_print_passes_domain(p, e, args[0]))
 		args[0]->value.domain = args[1]->value.domain = 0;
-	return compare(p, e->u.op.name, e->n_args == 2 ? args[0] : NULL,
-	    args[e->n_args - 1]);
+	return compare(
+	    p, e->u.op, e->n_args == 2 ? args[0] : NULL, args[e->n_args - 1]);
 }
 
 struct sql_phrase *
 sql_print_nullif(
     struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 {
-	(void)sql_print_resolve(p, "=", args);
+	(void)sql_print_resolve(p, sql_bare_op("="), args);
 	return sql_phrase(p, SQL_FORM_CALL, "NULLIF(%l)", args, e->n_args);
 }
 
@@ -171,7 +191,7 @@ sql_print_distinct(
 				       p, args[1 - i], SQL_FORM_TEST, 0),
 				   e->u.negated ? "" : "NOT "));
 	if (e->args[0]->kind != SQL_E_NULL && e->args[1]->kind != SQL_E_NULL)
-		(void)sql_print_resolve(p, "=", args);
+		(void)sql_print_resolve(p, sql_bare_op("="), args);
 	for (int i = 0; i < 2; i++)
 		args[i] =
 		    args[i]->untyped && !args[i]->literal
@@ -190,8 +210,8 @@ within(struct sql_printer *p, bool negated, struct sql_phrase *x,
     struct sql_phrase *low, struct sql_phrase *high)
 {
 	return both(p, negated ? SQL_FORM_OR : SQL_FORM_AND,
-	    compare(p, negated ? "<" : ">=", x, low),
-	    compare(p, negated ? ">" : "<=", x, high));
+	    compare(p, sql_bare_op(negated ? "<" : ">="), x, low),
+	    compare(p, sql_bare_op(negated ? ">" : "<="), x, high));
 }
 
 struct sql_phrase *
@@ -210,15 +230,22 @@ sql_print_between(
 /* ---- ANY, ALL and IN ---- */
 
 static struct sql_phrase *
-quantified(struct sql_printer *p, const char *op, bool all,
+quantified(struct sql_printer *p, struct sql_op op, bool all,
     struct sql_phrase *left, struct sql_phrase *array)
 {
-	uint32_t types[2] = {left->value.type,
-	    array->untyped ? EX_UNKNOWN : ex_type_elem(array->value.type)};
+	const uint32_t domain = array->value.domain;
+	struct sql_declared types[2] = {type_of(left),
+	    {array->untyped ? EX_UNKNOWN : ex_type_elem(array->value.type), -1,
+		domain & EX_USER_ARRAY ? domain & ~EX_USER_ARRAY : 0}};
+	struct sql_shown_op shown = {op.name, 0};
 
-	if (types[0] && operand_types(p->arena, op, types)) {
-		left = sql_print_coerced(p, left, types[0]);
-		array = sql_print_coerced(p, array, ex_type_array(types[1]));
+	if (types[0].type)
+		shown = resolve(p, op, types);
+	if (shown.result) {
+		types[1].type = ex_type_array(types[1].type);
+		types[1].domain |= types[1].domain ? EX_USER_ARRAY : 0;
+		left = coerced(p, left, types[0]);
+		array = coerced(p, array, types[1]);
 	}
 	/* Without a cast, ANY would range over the rows of the subquery. */
 	if (array->form == SQL_FORM_SUBQUERY)
@@ -226,7 +253,7 @@ quantified(struct sql_printer *p, const char *op, bool all,
 		    sql_print_type(p->arena, array->value.type, -1));
 	return boolean(sql_phrase_enclosed(
 	    p, sql_phrase(p, SQL_FORM_OTHER, "%p %s %s (%p)",
-		   sql_phrase_operand(p, left, SQL_FORM_OTHER, 0), op,
+		   sql_phrase_operand(p, left, SQL_FORM_OTHER, 0), shown.text,
 		   all ? "ALL" : "ANY",
 		   sql_phrase_operand(p, array, SQL_FORM_OTHER, 0))));
 }
@@ -235,8 +262,7 @@ struct sql_phrase *
 sql_print_any(
     struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 {
-	return quantified(
-	    p, e->u.op.name, e->kind == SQL_E_ALL, args[0], args[1]);
+	return quantified(p, e->u.op, e->kind == SQL_E_ALL, args[0], args[1]);
 }
 
 /* The items of an IN list that read no column, as an array of the type that
@@ -270,7 +296,7 @@ struct sql_phrase *
 sql_print_in(
     struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 {
-	const char *op = e->u.negated ? "<>" : "=";
+	struct sql_op op = sql_bare_op(e->u.negated ? "<>" : "=");
 	struct sql_phrase *array = constant_items(p, args, e->n_args);
 	struct sql_phrases tests = {0};
 

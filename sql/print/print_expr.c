@@ -261,7 +261,7 @@ when(struct sql_printer *p, struct sql_phrase *operand, struct sql_phrase *x)
 
 	if (!operand)
 		return sql_print_settled(p, x, EX_BOOL);
-	(void)sql_print_resolve(p, "=", pair);
+	(void)sql_print_resolve(p, sql_bare_op("="), pair);
 	return x->untyped ? pair[1] : x;
 }
 
@@ -378,9 +378,10 @@ collate(
 		   e->u.collation->name));
 }
 
-/* The left side of a comparison with the rows of a subquery. */
+/* The left side of a comparison with the rows of a subquery. *op is qualified
+ * if necessary. */
 static struct sql_phrase *
-compared(struct sql_printer *p, const struct sql_expr *e, const char *op,
+compared(struct sql_printer *p, const struct sql_expr *e, const char **op,
     struct sql_phrase *left)
 {
 	const struct sql_query *q =
@@ -392,7 +393,10 @@ compared(struct sql_printer *p, const struct sql_expr *e, const char *op,
 		    p, SQL_FORM_ATOM, "(%l)", left->fields, left->n_fields);
 	if (q && q->n_visible == 1 && !left->fields) {
 		pair[1]->value.type = q->outs[0].expr->type;
-		(void)sql_print_resolve(p, op, pair);
+		pair[1]->value.domain = q->outs[0].expr->domain;
+		*op = sql_print_resolve(
+		    p, (struct sql_op){e->u.query.op.schema, *op}, pair)
+			  .text;
 	}
 	return sql_phrase_operand(p, pair[0], SQL_FORM_TEST, 0);
 }
@@ -411,11 +415,10 @@ subquery(
 		return sql_phrase(p, SQL_FORM_TEST, "ARRAY(%p)", q);
 	if (e->kind == SQL_E_EXISTS)
 		return sql_phrase(p, SQL_FORM_TEST, "(EXISTS (%p))", q);
+	args[0] = compared(p, e, &op, args[0]);
 	if (e->kind != SQL_E_ALL_SUBQUERY && !strcmp(op, "="))
-		return sql_phrase(p, SQL_FORM_TEST, "(%p IN (%p))",
-		    compared(p, e, op, args[0]), q);
-	return sql_phrase(p, SQL_FORM_TEST, "(%p %s %s (%p))",
-	    compared(p, e, op, args[0]), op,
+		return sql_phrase(p, SQL_FORM_TEST, "(%p IN (%p))", args[0], q);
+	return sql_phrase(p, SQL_FORM_TEST, "(%p %s %s (%p))", args[0], op,
 	    e->kind == SQL_E_ALL_SUBQUERY ? "ALL" : "ANY", q);
 }
 

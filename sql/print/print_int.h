@@ -143,10 +143,20 @@ struct sql_phrase *sql_print_cast(
     struct sql_printer *p, struct sql_phrase *x, struct sql_traced_type to);
 
 /* ---- print_compare.c ---- */
-/* Coerces both operands as the operator does; pair[0] is NULL for a prefix
- * operator. Returns the type of the result, or 0. */
-uint32_t sql_print_resolve(
-    struct sql_printer *p, const char *op, struct sql_phrase *pair[2]);
+struct sql_shown_op {
+	const char *text; /* qualified if the session would find another one */
+	uint32_t result;  /* 0: it cannot be resolved */
+};
+
+static inline struct sql_op
+sql_bare_op(const char *name)
+{
+	return (struct sql_op){NULL, name};
+}
+
+/* Resolves an operator and casts its operands. pair[0] may be NULL. */
+struct sql_shown_op sql_print_resolve(
+    struct sql_printer *p, struct sql_op op, struct sql_phrase *pair[2]);
 struct sql_phrase *sql_print_logic(struct sql_printer *p, enum sql_form form,
     struct sql_phrase *const *args, uint32_t n);
 /* Prints a node whose arguments are printed already. */

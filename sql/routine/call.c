@@ -6,6 +6,7 @@
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/aggregate.h"
+#include "sql/routine/callee.h"
 
 /* The function id of a routine is its own id with this bit. */
 #define STORED_ID       0x80000000u
@@ -360,6 +361,20 @@ sql_routine_use(struct sql_bind *b, const struct sql_name *written,
 	sql_stored_note_routine(b->env, written, r);
 }
 
+/* A constraint, a default and their like have no list of privileges that is
+ * checked. Sets cannot stand there. */
+bool
+sql_routine_deny(const struct sql_env *env, struct expr *call)
+{
+	const struct cl_routine *r = sql_callable_of(call)->routine;
+
+	if (r->returns_set ||
+	    cl_may(env->catalog, env->role, CL_ROUTINE, r->id, CL_EXECUTE))
+		return false;
+	((struct ex_func *)(uintptr_t)call->u.func)->fn = denied_ev;
+	return true;
+}
+
 struct expr *
 sql_routine_planned(struct sql_bind *b, struct expr *call)
 {
@@ -450,13 +465,7 @@ sql_bind_routine_call(struct sql_ectx *c, const struct sql_expr *e,
 			c->clause),
 		    e->position);
 	TRY(sql_routine_call(b, m, args, n, e->position, out));
-	/* A constraint, a default and their like have no list of privileges
-	 * that is checked. Sets cannot stand there. */
-	if (!m->routine->returns_set &&
-	    !cl_may(b->env->catalog, b->env->role, CL_ROUTINE, m->routine->id,
-		CL_EXECUTE))
-		((struct ex_func *)(uintptr_t)(*out)->u.func)->fn = denied_ev;
-	else
+	if (!sql_routine_deny(b->env, *out))
 		*out = sql_routine_planned(b, *out);
 	return NULL;
 }

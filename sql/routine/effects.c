@@ -23,6 +23,7 @@ struct search {
 	struct map *seen;
 	bool any_schema; /* a SET clause may have changed the search path */
 	bool any_volatile;
+	bool callees_reached;
 	bool cascades; /* follow foreign key actions, defaults and checks */
 	unsigned effects;
 };
@@ -181,6 +182,24 @@ reach_name(struct search *s, const char *qualifier, struct str name)
 	}
 }
 
+/* A body can use an operator or a cast without naming it. */
+static void
+reach_callees(struct search *s)
+{
+	const struct cl_catalog *c = s->env->catalog;
+	const struct cl_object *o;
+
+	if (s->callees_reached)
+		return;
+	s->callees_reached = true;
+	for (size_t at = 0; (o = cl_each(c, CL_OPERATOR, &at));)
+		if (cl_object_shown_in(c, o, s->env->database))
+			reach_routine(s, o->u.op.function.routine);
+	for (size_t at = 0; (o = cl_each(c, CL_CAST, &at));)
+		if (o->u.cast.database == s->env->database)
+			reach_routine(s, o->u.cast.function.routine);
+}
+
 /* ---- their effects ---- */
 
 /* `first`: a statement may start with this word. */
@@ -212,6 +231,7 @@ visit_text(struct search *s, struct str text)
 	struct sql_token t;
 	bool first = true;
 
+	reach_callees(s);
 	while ((t = sql_lex_next(&lexer)).kind != SQL_TOK_END) {
 		if (t.kind == SQL_TOK_QUOTED && text.p[t.start] != '"') {
 			s->effects |= ANYTHING;

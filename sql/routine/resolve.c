@@ -6,6 +6,7 @@
 #include "sql/bind/extension.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
+#include "sql/bind/user_cast.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/signature.h"
 
@@ -315,6 +316,7 @@ sql_routine_resolve(struct sql_bind *b, const struct sql_expr *e,
 		return NULL;
 	add_built_in(&s);
 	ex_candidates_init(&list, b->arena, n);
+	list.casts = sql_user_casts(b->env);
 	for (uint32_t k = 0; k < s.n_matches; k++) {
 		uint32_t *types = ex_candidate_add(&list, &s.matches[k]);
 

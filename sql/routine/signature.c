@@ -8,6 +8,7 @@
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
 #include "sql/routine/aggregate.h"
+#include "sql/routine/callee.h"
 
 struct types {
 	uint32_t items[CL_ROUTINE_ARGS_MAX];
@@ -345,6 +346,29 @@ not_unique(const struct search *s)
 		   : e;
 }
 
+static struct err *
+find_one(struct search *s)
+{
+	TRY(read_types(s));
+	TRY(read_path(s));
+	for (uint32_t i = 0; i < s->n_path; i++)
+		search_schema(s, i);
+	return s->n_found == 1 ? NULL : not_unique(s);
+}
+
+struct err *
+sql_function_find(struct arena *a, const struct sql_env *env,
+    const struct sql_signature *sig, const struct cl_routine **stored,
+    const struct ex_func **built_in)
+{
+	struct search s = {.arena = a, .env = env, .sig = sig};
+	struct err *e = find_one(&s);
+
+	*stored = s.found;
+	*built_in = s.built_in;
+	return e;
+}
+
 struct err *
 sql_routine_find(struct arena *a, const struct sql_env *env,
     const struct sql_signature *sig, enum sql_routine_word word,
@@ -355,12 +379,7 @@ sql_routine_find(struct arena *a, const struct sql_env *env,
 
 	*out = NULL;
 	*built_in = NULL;
-	TRY(read_types(&s));
-	TRY(read_path(&s));
-	for (uint32_t i = 0; i < s.n_path; i++)
-		search_schema(&s, i);
-	if (s.n_found != 1)
-		return not_unique(&s);
+	TRY(find_one(&s));
 	form = s.found ? s.found->form : CL_FUNCTION;
 	if (!word_fits(word, form))
 		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE, "%s is not a %s",

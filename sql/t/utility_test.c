@@ -199,9 +199,10 @@ objects_are_renamed_and_dropped(void)
 	CHECK(d->names.items[1].position == 14);
 	d = &one("drop database x with (force)", SQL_STMT_DROP)->u.drop;
 	CHECK(d->object == SQL_OBJ_DATABASE && d->force);
-	d = &one("drop cast (int as text)", SQL_STMT_DROP)->u.drop;
-	CHECK(d->object == SQL_OBJ_OTHER);
-	CHECK_STR(d->other, "CAST");
+	CHECK_STR(sql_tag(one("drop cast (int as text)", SQL_STMT_DEFINE)),
+	    "DROP CAST");
+	CHECK_STR(
+	    sql_tag(one("drop rule r on s.t", SQL_STMT_DEFINE)), "DROP RULE");
 }
 
 static void

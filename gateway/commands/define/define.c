@@ -1,10 +1,14 @@
 #include "gateway/commands/define/define.h"
 
+#include "gateway/commands/define/kinds.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 
 static const struct gw_definable *const kinds[SQL_DEF_DROP_ONLY + 1] = {
-    [SQL_DEF_DROP_ONLY] = NULL,
+    [SQL_DEF_OPERATOR] = &gw_operators,
+    [SQL_DEF_CAST] = &gw_casts,
+    [SQL_DEF_EVENT_TRIGGER] = &gw_event_triggers,
+    [SQL_DEF_DROP_ONLY] = &gw_absent_kinds,
 };
 
 static const struct gw_definable *
@@ -18,6 +22,42 @@ gw_written_name(struct arena *a, const struct sql_name *n)
 {
 	return n->schema ? arena_printf(a, "%s.%s", n->schema, n->name)
 			 : n->name;
+}
+
+struct err *
+gw_define_types(
+    struct gw_portal *p, const struct sql_define_object *name, uint32_t out[2])
+{
+	out[0] = out[1] = 0;
+	for (int i = 0; i < 2; i++) {
+		struct sql_declared t;
+
+		if (!name->types[i])
+			continue;
+		TRY(gw_without_position(
+		    sql_type_find(p->arena, &p->env, name->types[i], &t)));
+		out[i] = t.domain ? t.domain : t.type;
+	}
+	return NULL;
+}
+
+struct err *
+gw_define_use_types(struct gw_portal *p, const uint32_t *types, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		TRY(gw_may_use_types(
+		    p, &(struct cl_column){.domain = types[i]}, 1));
+	return NULL;
+}
+
+const char *
+gw_define_missing_type(
+    struct gw_portal *p, const struct sql_typename *t, uint32_t oid)
+{
+	if (!p->st->stmt->u.define->if_exists)
+		return ex_type_format(p->arena, oid, -1);
+	return arena_printf(p->arena, "%s%s",
+	    gw_written_name(p->arena, &t->name), t->dims ? "[]" : "");
 }
 
 struct err *

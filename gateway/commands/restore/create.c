@@ -155,7 +155,7 @@ name_copy(struct gw_restore *r, struct gw_change *ch,
 	if (root)
 		TRY(name_root(r, ch, o));
 	if (r->root->kind == CL_DATABASE ||
-	    cl_kinds[o->kind].parent != CL_SCHEMA || o->kind == CL_ROUTINE)
+	    cl_kinds[o->kind].parent != CL_SCHEMA || cl_kinds[o->kind].key_at)
 		return NULL;
 	if (!root)
 		choose_name(r, ch, item, o, &CL_FIELD(struct str, o, name_at));

@@ -3,6 +3,7 @@
  * except for roles (roles.c), placements and partition bounds (create.c). */
 #include "cluster/needs.h"
 #include "cluster/options.h"
+#include "expr/scalar/reg.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/system/objects.h"
 #include "sql/routine/aggregate.h"
@@ -167,6 +168,42 @@ define_trigger(struct gw_restore *r, struct cl_trigger *t)
 	define_sql(r, t->when);
 }
 
+static void
+define_callee(struct gw_restore *r, struct cl_callee *f)
+{
+	f->routine = gw_restore_id(r, CL_ROUTINE, f->routine);
+	f->extension = gw_restore_id(r, CL_EXTENSION, f->extension);
+}
+
+static uint32_t
+linked_operator(struct gw_restore *r, uint32_t oid)
+{
+	const struct cl_object *o = cl_find(r->source, CL_OPERATOR, oid);
+
+	return !o && oid > EX_OPERATOR_BASE ? oid : copy_id(r, o);
+}
+
+static void
+define_operator(struct gw_restore *r, struct arena *a, struct cl_operator *op)
+{
+	for (int i = 0; i < 2; i++)
+		op->args[i] = gw_restore_type(r, op->args[i]);
+	op->result = gw_restore_type(r, op->result);
+	op->commutator = linked_operator(r, op->commutator);
+	op->negator = linked_operator(r, op->negator);
+	define_callee(r, &op->function);
+	cl_operator_sign(a, op);
+}
+
+static void
+define_cast(struct gw_restore *r, struct arena *a, struct cl_cast *k)
+{
+	k->source = gw_restore_type(r, k->source);
+	k->target = gw_restore_type(r, k->target);
+	define_callee(r, &k->function);
+	cl_cast_sign(a, k);
+}
+
 static struct err *
 define_by_kind(struct gw_restore *r, struct arena *a, struct cl_object *o)
 {
@@ -203,6 +240,16 @@ define_by_kind(struct gw_restore *r, struct arena *a, struct cl_object *o)
 		break;
 	case CL_TRIGGER:
 		define_trigger(r, &o->u.trigger);
+		break;
+	case CL_OPERATOR:
+		define_operator(r, a, &o->u.op);
+		break;
+	case CL_CAST:
+		define_cast(r, a, &o->u.cast);
+		break;
+	case CL_EVENT_TRIGGER:
+		o->u.event_trigger.routine =
+		    gw_restore_id(r, CL_ROUTINE, o->u.event_trigger.routine);
 		break;
 	case CL_POLICY:
 		define_sql(r, o->u.policy.visible);

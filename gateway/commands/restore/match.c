@@ -29,6 +29,30 @@ has_same_inputs(struct gw_restore *r, const struct cl_routine *then,
 	}
 }
 
+/* Finds an operator or a cast, whose identity includes two types. */
+static const struct cl_object *
+find_by_types(struct gw_restore *r, const struct cl_object *o, uint32_t parent)
+{
+	struct cl_operator op =
+	    o->kind == CL_OPERATOR
+		? o->u.op
+		: (struct cl_operator){
+		      .args = {o->u.cast.source, o->u.cast.target}};
+
+	for (int i = 0; i < 2; i++) {
+		const struct cl_object *type =
+		    sql_type_object(r->source, op.args[i]);
+
+		if (type && !gw_restore_item(r, type)->existing)
+			return NULL;
+		op.args[i] = gw_restore_type(r, op.args[i]);
+	}
+	if (o->kind == CL_CAST)
+		return cl_find_cast(r->target, parent, op.args[0], op.args[1]);
+	cl_operator_sign(r->arena, &op);
+	return cl_find_name(r->target, CL_OPERATOR, parent, op.signature);
+}
+
 static const struct cl_object *
 find_existing(struct gw_restore *r, const struct cl_object *o)
 {
@@ -47,6 +71,8 @@ find_existing(struct gw_restore *r, const struct cl_object *o)
 	parent = gw_restore_item(r, parent)->existing;
 	if (!parent)
 		return NULL;
+	if (o->kind == CL_OPERATOR || o->kind == CL_CAST)
+		return find_by_types(r, o, parent->id);
 	if (o->kind != CL_ROUTINE) {
 		found = cl_find_name(r->target, o->kind, parent->id, name);
 		return found && found->kind == o->kind ? found : NULL;
@@ -154,6 +180,19 @@ match_constraints(const struct cl_type *then, const struct cl_type *now)
 }
 
 static bool
+is_same_callee(struct gw_restore *r, const struct cl_callee *then,
+    const struct cl_callee *now)
+{
+	const struct cl_object *o =
+	    cl_find(r->source, CL_ROUTINE, then->routine);
+
+	if (!o)
+		return !now->routine && then->built_in == now->built_in;
+	o = gw_restore_item(r, o)->existing;
+	return o && o->id == now->routine;
+}
+
+static bool
 matches(struct gw_restore *r, struct gw_restore_item *item)
 {
 	const struct cl_object *then = &item->def, *now = item->existing;
@@ -165,6 +204,14 @@ matches(struct gw_restore *r, struct gw_restore_item *item)
 		       has_same_type(
 			   r, &then->u.type.base, &now->u.type.base) &&
 		       match_constraints(&then->u.type, &now->u.type);
+	case CL_OPERATOR:
+		return is_same_callee(
+		    r, &then->u.op.function, &now->u.op.function);
+	case CL_CAST:
+		return then->u.cast.method == now->u.cast.method &&
+		       then->u.cast.context == now->u.cast.context &&
+		       is_same_callee(
+			   r, &then->u.cast.function, &now->u.cast.function);
 	case CL_ROUTINE:
 		return then->u.routine.form == now->u.routine.form &&
 		       then->u.routine.returns_set ==

@@ -9,6 +9,7 @@
 #include "sql/bind/value.h"
 
 #include "base/map.h"
+#include "sql/bind/user_cast.h"
 
 static struct err *
 invalid(struct gw_portal *p, const char *message)
@@ -52,7 +53,6 @@ read_default(
 	struct sql_ectx c = {.b = &b, .clause = "DEFAULT expressions"};
 	uint32_t type = sql_type_declared(p->env.catalog, arg->type).type;
 	struct cl_stored_sql *stored = NEW(a, struct cl_stored_sql);
-	const struct ex_func *cast;
 	struct expr *bound;
 	bool fits;
 
@@ -66,8 +66,9 @@ read_default(
 		fits = (type != EX_ANYARRAY && type != EX_ANYCOMPATIBLEARRAY) ||
 		       ex_type_elem(bound->type);
 	else if (!fits)
-		fits = ex_find_cast(bound->type, type, EX_ASSIGNMENT, &cast) ||
-		       (ex_type_is_record(type) && bound->type == EX_RECORD);
+		fits =
+		    sql_can_cast(&p->env, bound->type, type, EX_ASSIGNMENT) ||
+		    (ex_type_is_record(type) && bound->type == EX_RECORD);
 	if (!fits)
 		return err_at(ERR(a, ERRCODE_DATATYPE_MISMATCH,
 				  "argument of DEFAULT must be type %s, not "

@@ -2,6 +2,7 @@
  * value, without being written. Any other value needs a table rewrite. */
 #include "expr/table.h"
 #include "gateway/commands/table/alter.h"
+#include "gateway/routine/event.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
 
@@ -108,6 +109,7 @@ fill_rows(struct gw_alter_run *x, const char *name)
 	bool is_volatile;
 
 	TRY(gw_alter_rewrite(x));
+	x->rewrite_reasons |= GW_REWRITE_FOR_DEFAULT;
 	c = cl_table_column(x->t, str_c(name));
 	if (c->generated) {
 		TRY(sql_generated_bind(x->a, &x->p->env, x->t, c, &value));

@@ -1,6 +1,7 @@
 /* The steps of ALTER TABLE: edits, the list of constraint changes, and the
  * rewrite. */
 #include "gateway/commands/table/alter.h"
+#include "gateway/routine/event.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
 #include "gateway/txn/temp.h"
@@ -47,6 +48,8 @@ gw_alter_flush(struct gw_alter_run *x)
 	x->n = 0;
 	if (rewrite && gw_rewrite_wanted(rewrite)) {
 		TRY(sql_series_refuse(x->a, x->t, "rewriting the table"));
+		TRY(gw_events_rewrite(x->p, x->t, x->rewrite_reasons));
+		x->rewrite_reasons = 0;
 		TRY(gw_rewrite_run(&x->p->stmt, rewrite, &id));
 		TRY(gw_alter_refresh(x, id));
 	}

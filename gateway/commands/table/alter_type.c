@@ -3,6 +3,7 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
 #include "gateway/commands/table/alter.h"
+#include "gateway/routine/event.h"
 #include "gateway/schema/depend.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_type.h"
@@ -296,6 +297,7 @@ gw_alter_column_types(struct gw_alter_run *x)
 		return all.n ? gw_alter_edit(x, NULL, retype_in_place, &all)
 			     : NULL;
 	TRY(gw_alter_rewrite(x));
+	x->rewrite_reasons |= GW_REWRITE_FOR_TYPE;
 	for (uint32_t i = 0; i < all.n; i++) {
 		all.items[i].to.missing = STR_NONE;
 		gw_rewrite_column(

@@ -7,6 +7,9 @@
 
 /* Begins a block for the running statement, unless it is in one. */
 struct err *gw_nested_block(struct gw_session *s, struct arena *a);
+/* Also does so for a statement that cannot run in a block, before or after its
+ * work. */
+struct err *gw_nested_block_beside(struct gw_session *s, struct arena *a);
 /* Commits that block. It has ended afterwards, also after an error. */
 struct err *gw_nested_commit(struct gw_session *s, struct arena *a);
 /* Sends a routine's notice. While a retry would repeat it, it may be held back

@@ -141,7 +141,6 @@ static const struct ex_func funcs[] = {
     VISIBLE(2079, "table", table_is_visible),
     VISIBLE(2080, "type", type_is_visible),
     VISIBLE(2081, "function", function_is_visible),
-    VISIBLE(2082, "operator", builtin_is_visible),
     VISIBLE(2083, "opclass", builtin_is_visible),
     VISIBLE(3829, "opfamily", builtin_is_visible),
     VISIBLE(3815, "collation", builtin_is_visible),

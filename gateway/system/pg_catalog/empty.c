@@ -15,9 +15,6 @@ static const struct gw_relation relations[] = {
 	.columns = "oid oid!, conname name!, connamespace oid!, "
 		   "conowner oid!, conforencoding int4!, "
 		   "contoencoding int4!, conproc regproc!, condefault bool!"},
-    {GW_TABLE(3466, "pg_event_trigger", 10039, 10038),
-	.columns = "oid oid!, evtname name!, evtevent name!, evtowner oid!, "
-		   "evtfoid oid!, evtenabled char!, evttags text[]"},
     {GW_TABLE(2328, "pg_foreign_data_wrapper", 10076, 10075),
 	.columns = "oid oid!, fdwname name!, fdwowner oid!, fdwhandler oid!, "
 		   "fdwvalidator oid!, fdwacl aclitem[], fdwoptions text[]"},

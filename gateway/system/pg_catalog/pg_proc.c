@@ -4,6 +4,7 @@
 #include "expr/scalar/system_types.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
+#include "gateway/system/pg_catalog/user_operators.h"
 #include "sql/bind/extension.h"
 #include "sql/routine/aggregate.h"
 
@@ -248,7 +249,7 @@ fill_operator(struct gw_fill *f)
 		gw_set_int(f, "oprcode", op->func);
 		TRY(gw_emit(f));
 	}
-	return NULL;
+	return gw_fill_user_operators(f);
 }
 
 static struct err *
@@ -272,7 +273,7 @@ fill_cast(struct gw_fill *f)
 		gw_set_char(f, "castmethod", k->func ? 'f' : 'b');
 		TRY(gw_emit(f));
 	}
-	return NULL;
+	return gw_fill_user_casts(f);
 }
 
 /* ---- pg_language ---- */

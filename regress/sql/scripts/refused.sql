@@ -25,7 +25,6 @@ prepare p (xml) as select 1;
 create type pair as (a int);
 create view one as select 1 a;
 create table counted (id int generated always as identity);
-drop rule if exists r on counted;
 select jsonb_path_query('"2024 100"', '$.datetime("YYYY DDD")');
 drop table counted;
 drop view one;

@@ -1,5 +1,6 @@
 /* Assignment to a part of a column: SET a[1].x = 7, INSERT INTO t (a[1:2]). */
 #include "expr/record/record.h"
+#include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
 
 /* Each step takes C stack. No value nests as deep. */
@@ -28,10 +29,9 @@ coerce_value(struct assignment *s, struct part p, struct expr **out)
 	struct sql_bind *b = s->c->b;
 	const char *want = ex_type_format(b->arena, p.old->type, -1);
 	const char *have = ex_type_format(b->arena, s->value->type, -1);
-	const struct ex_func *f;
 
 	if (s->value->type == EX_UNKNOWN ||
-	    ex_find_cast(s->value->type, p.old->type, EX_ASSIGNMENT, &f))
+	    sql_can_cast(b->env, s->value->type, p.old->type, EX_ASSIGNMENT))
 		return sql_coerce(b, s->value, p.old->type, p.old->typmod,
 		    EX_ASSIGNMENT, out);
 	return err_at(

@@ -7,6 +7,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/privilege.h"
+#include "sql/bind/user_cast.h"
 #include "sql/define/column_expr.h"
 #include "sql/rewrite/target.h"
 
@@ -138,7 +139,6 @@ sql_assign(struct sql_bind *b, const struct cl_table *t, uint32_t index,
     struct expr *e, struct expr **out)
 {
 	const struct cl_column *col = &t->columns[index];
-	const struct ex_func *f;
 	struct err *r;
 
 	TRY(sql_series_assign_time(b, t, col, &e));
@@ -147,7 +147,7 @@ sql_assign(struct sql_bind *b, const struct cl_table *t, uint32_t index,
 	    (!t->series.window_us || col->type == EX_UNKNOWN))
 		return assign_open(b, t, col, e, out);
 	if (e->type == EX_UNKNOWN || e->type == col->type ||
-	    ex_find_cast(e->type, col->type, EX_ASSIGNMENT, &f))
+	    sql_can_cast(b->env, e->type, col->type, EX_ASSIGNMENT))
 		return sql_coerce(
 		    b, e, col->type, col->typmod, EX_ASSIGNMENT, out);
 	r = ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,

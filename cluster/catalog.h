@@ -302,7 +302,8 @@ struct cl_check {
 	bool validated; /* also holds for rows that are older than it */
 	struct str comment;
 	uint32_t number; /* in its OID; unique within its owner */
-	bool inherited;  /* from the partitioned table */
+	bool inherited;  /* only its inheritance parents declare it */
+	bool no_inherit;
 };
 
 #define CL_COL_NOT_NULL (1u << 0)
@@ -342,6 +343,7 @@ struct cl_column {
 	uint32_t compression; /* 'p' or 'l'; 0: the default */
 	struct str options;
 	struct str acl; /* cluster/acl.h; empty: no column privileges */
+	bool inherited; /* only its inheritance parents declare it */
 };
 
 #define CL_COLUMNS_MAX     1600
@@ -409,7 +411,10 @@ struct cl_table {
 	bool row_security, force_row_security;
 	/* The query of a materialized view; NULL for any other table. */
 	const struct cl_stored_sql *query;
-	bool unpopulated; /* WITH NO DATA */
+	bool unpopulated;   /* WITH NO DATA */
+	bool was_inherited; /* it has, or once had, an inheritance child */
+	uint32_t n_parents; /* INHERITS: their OIDs (cluster/hierarchy.h) */
+	const uint32_t *parents;
 };
 
 /* Its definition.  Its value is a row of the default placement, keyed by the

@@ -30,6 +30,7 @@ enum cl_link {
 	CL_LINK_ATTACHED,       /* the same, for the other attached kinds */
 	CL_LINK_EVENT_TRIGGERS, /* the database */
 	CL_LINK_PARTITIONS,     /* the partitioned table's OID */
+	CL_LINK_INHERITORS,     /* the OID of an inheritance parent */
 
 	/* Holds, by the keys of cluster/pending.h. */
 	CL_LINK_HOLDS,

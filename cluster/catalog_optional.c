@@ -189,6 +189,11 @@ static const struct field fields[] = {
     [136] = {CL_INDEX, FLAG, IN_OBJECT(u.index.where_computed), 0},
     [137] = {INDEX_COLUMN, FLAG, offsetof(struct cl_index_column, computed), 0},
     [140] = {CL_EXTENSION, NUMBER, IN_OBJECT(u.extension.owner), 0},
+    [144] = {CL_TABLE, IDS, IN_OBJECT(u.table.parents),
+	IN_OBJECT(u.table.n_parents)},
+    [141] = {COLUMN, FLAG, IN_COLUMN(inherited), 0},
+    [142] = {CHECK, FLAG, offsetof(struct cl_check, no_inherit), 0},
+    [143] = {CL_TABLE, FLAG, IN_OBJECT(u.table.was_inherited), 0},
 };
 
 /* By feature level: the first tag that needs it. */

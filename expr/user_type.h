@@ -87,6 +87,8 @@ struct ex_user_types {
 	void (*label_lost)(void *arg, uint32_t oid);
 	/* Whether quote_all_identifiers is on. May be NULL. */
 	bool (*quotes_all)(void *arg);
+	/* For ex_row_type_inherits. May be NULL. */
+	bool (*inherits)(void *arg, uint32_t child, uint32_t ancestor);
 	/* Whether CREATE CAST has defined an assignment cast. May be NULL. */
 	bool (*has_cast)(void *arg, uint32_t from, uint32_t to);
 	/* Applies that cast to *v, which may run a stored function. */
@@ -102,6 +104,9 @@ void ex_user_types_use(const struct ex_user_types *hook);
 const struct ex_user_types *ex_user_types(void);
 /* Whether the calling fiber's session shows every name in quotes. */
 bool ex_quotes_all(void);
+/* Whether both are row types of tables, and the first table is a partition or
+ * an inheritance child of the second, at any depth. */
+bool ex_row_type_inherits(uint32_t child, uint32_t ancestor);
 /* False without a hook, or if the type does not exist. */
 bool ex_user_type(struct arena *a, uint32_t oid, struct ex_user_type *out);
 /* As ex_user_type, with 42704 instead of false. */

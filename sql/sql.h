@@ -123,6 +123,7 @@ struct sql_new_column {
 struct sql_row_key {
 	uint32_t table;
 	uint32_t at;
+	bool routed; /* the key begins with the id of a partition or child */
 };
 
 struct sql_need;

@@ -120,6 +120,8 @@ struct gw_table_def {
 	const struct cl_stored_sql *query; /* of a materialized view */
 	bool unpopulated;
 	struct cl_partitioning partitioning; /* only its key */
+	const uint32_t *parents;             /* INHERITS: OIDs */
+	uint32_t n_parents;
 	uint32_t *id; /* receives the new table's id; may be NULL */
 };
 /* 42P07 when the name is taken (*created false with if_not_exists), 3F000 when

@@ -241,6 +241,7 @@ struct sql_lock {
 	struct sql_names tables;
 	int mode; /* 1 ACCESS SHARE ... 8 ACCESS EXCLUSIVE */
 	bool nowait;
+	const bool *only; /* for each table */
 };
 
 struct sql_set_constraints {

@@ -162,8 +162,8 @@ struct sql_create_table {
 	const struct sql_table_as *as; /* NULL: the columns are listed */
 	const struct sql_partition_by *partition_by; /* ast_partition.h */
 	const struct sql_partition_of *partition_of;
+	struct sql_names inherits;
 	/* Parsed so that the refusal can name them: */
-	bool inherits; /* INHERITS (...) */
 	bool of_type;
 	const char *access_method; /* USING x, or NULL */
 	const char *tablespace;
@@ -286,6 +286,8 @@ enum sql_alter_kind {
 	SQL_ALTER_COLUMN_RESET,    /* name, options without values */
 	SQL_ALTER_ATTACH,          /* partition */
 	SQL_ALTER_DETACH,          /* partition */
+	SQL_ALTER_INHERIT,         /* parent */
+	SQL_ALTER_NO_INHERIT,      /* parent */
 	SQL_ALTER_CLUSTER_ON,      /* name of an index; NULL: WITHOUT CLUSTER */
 	SQL_ALTER_SET_LOGGED,
 	SQL_ALTER_ENABLE_ROW_SECURITY,
@@ -298,7 +300,7 @@ enum sql_alter_kind {
 	SQL_ALTER_REPLICA_IDENTITY, /* number: 'd', 'n', 'f' or 'i'; name */
 	SQL_ALTER_NOTHING,          /* turns off a feature that no table has */
 	SQL_ALTER_CANCEL_MOVE,      /* the project's own */
-	SQL_ALTER_OTHER             /* name: the feature, "INHERIT" */
+	SQL_ALTER_OTHER             /* name: the feature, "OF" */
 };
 
 struct sql_alter_cmd {
@@ -312,6 +314,7 @@ struct sql_alter_cmd {
 	const char *word;
 	int32_t number;
 	const struct sql_partition_of *partition;
+	struct sql_name parent;
 	struct sql_column_def *column;
 	struct sql_constraint *constraint;
 	struct sql_expr *expr;

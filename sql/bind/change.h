@@ -48,6 +48,9 @@ void sql_add_row_keys(struct sql_bind *b, struct sql_prepared *p);
 /* Finds the target, and makes ch->query over its columns. */
 struct err *sql_bind_target(struct sql_bind *b, enum sql_stmt_kind kind,
     const struct sql_name *name, const char *alias, struct sql_change **out);
+/* Makes the change reach the partitions or children of its target. */
+struct err *sql_expand_target(
+    struct sql_bind *b, struct sql_change *ch, bool only);
 /* Gives ch->query its outputs, once all expressions of ch->joining are bound.
  */
 struct err *sql_settle_joining(struct sql_bind *b, struct sql_change *ch);

@@ -22,6 +22,8 @@ struct sql_foreign {
 	 * looking at all (`order` NULL); the pair by column of it. */
 	const struct cl_index *index;
 	const uint32_t *order;
+	/* Of a partitioned parent (foreign_route.h); otherwise NULL. */
+	struct sql_foreign_routes *routes;
 };
 
 static inline bool

@@ -323,9 +323,18 @@ struct sql_edit {
 	struct str given_key;
 	const struct sql_arbiters *on;
 	bool upsert;
-	bool leaves; /* it is deleted here to move to another partition */
-	bool met;    /* when it was written, somebody had a key of `on` */
-	bool done;   /* out */
+	bool leaves;   /* it is deleted here to move to another partition */
+	bool met;      /* when it was written, somebody had a key of `on` */
+	bool done;     /* out */
+	bool cascaded; /* a foreign key's action makes it */
+	/* With `leaves`: the other partition, and the new row in the layout of
+	 * this one. */
+	const struct cl_table *destination;
+	const struct val *moved;
+	/* Through an inheritance parent: the old values of the columns that the
+	 * parent lacks, and the edit of the table that has the row. */
+	const struct val *extra;
+	struct sql_edit *member;
 };
 /* The unique indexes of a table that the statement changes. */
 struct err *sql_unique_of(struct sql_exec *x, const struct cl_table *t,

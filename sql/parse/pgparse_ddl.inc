@@ -479,14 +479,15 @@ create_table(struct conv *c, const CreateStmt *q)
 	if (q->partbound)
 		s->partition_of =
 		    partition_of(c, linitial(q->inhRelations), q->partbound);
-	s->inherits = q->inhRelations && !q->partbound;
+	else
+		s->inherits = relations(c, q->inhRelations);
 	if (q->partspec)
 		s->partition_by = partition_by(c, q->partspec);
 	s->of_type = q->ofTypename;
 	s->on_commit = on_commit(q->oncommit);
 	s->access_method = dup(c, q->accessMethod);
 	s->tablespace = dup(c, q->tablespacename);
-	s->open = !s->n_columns && !s->n_likes && !s->inherits &&
+	s->open = !s->n_columns && !s->n_likes && !s->inherits.n &&
 		  !s->partition_of && !s->of_type;
 	return s;
 }

@@ -3,6 +3,7 @@
 #ifndef SQL_PARTITION_TREE_H
 #define SQL_PARTITION_TREE_H
 
+#include "cluster/hierarchy.h"
 #include "sql/ast/ast_partition.h"
 #include "sql/bind/bind_int.h"
 
@@ -106,7 +107,11 @@ const struct cl_table **sql_part_tables(struct arena *a,
 struct err *sql_part_load_level(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_table *layout,
     const struct cl_table *only, struct sql_part_node **out);
-/* Loads all levels below t, which is their layout. */
+/* A copy of an inheritance parent that stands for it and its descendants. */
+const struct cl_table *sql_hierarchy_of(
+    struct arena *a, const struct cl_table *t);
+/* Loads all levels below t, which is their layout. A hierarchy has one level
+ * without bounds: the parent itself, and then its descendants. */
 struct err *sql_part_load(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct sql_part_node **out);
 /* The index of the child for these values of key.orders; n_children if there
@@ -129,7 +134,8 @@ struct err *sql_part_match(struct arena *a, const struct cl_table *from,
 
 /* ---- bind_partition.c ---- */
 
-/* Makes r include the partitions of its table, if that is partitioned. */
+/* Makes r include the partitions of its table, or its inheritance children. In
+ * that case r->table becomes a hierarchy. */
 struct err *sql_part_expand(struct sql_bind *b, struct sql_rel *r);
 /* Binds tableoid of a partitioned table, which follows from the row. */
 struct err *sql_part_tableoid(struct sql_bind *b, struct sql_query *q,

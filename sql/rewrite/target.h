@@ -29,6 +29,7 @@ struct sql_view_path {
 	uint32_t n, cap;
 	/* The view that sql_change.table stands for, or NULL. */
 	const struct cl_object *instead;
+	bool only; /* the last view names the table with ONLY */
 };
 
 /* Whether INSTEAD OF triggers carry out the change. */
@@ -84,6 +85,7 @@ struct err *sql_target_default(struct sql_bind *b, const struct sql_change *ch,
 struct sql_view_query {
 	const char *refusal; /* why it is not updatable; else the rest is set */
 	const struct cl_object *below;
+	bool only;             /* `below` is named with ONLY */
 	struct sql_need *need; /* of `below` */
 	struct sql_view_column *columns;
 	struct expr *where;

@@ -122,7 +122,7 @@ tables_without_columns_are_open(void)
 		  SQL_STMT_CREATE_TABLE)
 		  ->u.create_table->partition_by != NULL);
 	CHECK(one("create table t () inherits (u)", SQL_STMT_CREATE_TABLE)
-		  ->u.create_table->inherits);
+		  ->u.create_table->inherits.n == 1);
 	CHECK(
 	    one("create table t partition of u default", SQL_STMT_CREATE_TABLE)
 		->u.create_table->partition_of != NULL);

@@ -35,6 +35,9 @@ struct err *sql_fire_before_row(struct sql_triggers *ts, struct arena *a,
 /* Queues AFTER ROW triggers and fills transition tables for a written row. */
 struct err *sql_fire_after_row(
     struct sql_triggers *ts, const struct val *old, const struct val *next);
+/* The same without filling transition tables. */
+struct err *sql_queue_after_row(
+    struct sql_triggers *ts, const struct val *old, const struct val *next);
 /* Before foreign key actions: fires the queued row triggers whose names sort
  * before those of the triggers that run these actions in PostgreSQL. */
 struct err *sql_fire_early(struct sql_exec *x);
@@ -63,6 +66,8 @@ bool sql_has_triggers(const struct sql_exec *x, const struct cl_table *t);
 /* The triggers that an action of the foreign key fires on its table. */
 struct err *sql_triggers_of_action(struct sql_exec *x,
     const struct sql_foreign *k, bool update, struct sql_triggers **out);
+/* Of an action on a partition: the triggers of the declaring table, or NULL. */
+struct sql_triggers *sql_declaring_triggers(const struct sql_triggers *ts);
 /* For rows that could not be written or locked as they were read: 27000 if a
  * trigger of this statement has changed one of them. */
 struct err *sql_check_untriggered(struct sql_exec *x, const struct cl_table *t,

@@ -54,7 +54,7 @@ refuse_features(struct making *m)
 		bool there;
 		const char *name;
 	} features[] = {
-	    {ct->inherits, "table inheritance"},
+	    {ct->inherits.n > 0, "table inheritance"},
 	    {ct->of_type, "CREATE TABLE OF"},
 	};
 

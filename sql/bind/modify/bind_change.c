@@ -106,14 +106,15 @@ sql_add_row_keys(struct sql_bind *b, struct sql_prepared *p)
 		if (q->rels[i]->lock)
 			p->row_keys[p->n_row_keys++] =
 			    (struct sql_row_key){q->rels[i]->table->id,
-				q->n_outs - q->width + q->rels[i]->lock_pos};
+				q->n_outs - q->width + q->rels[i]->lock_pos,
+				q->rels[i]->partitions != NULL};
 	shape.n_sort = 0;
 	shape.limit = shape.offset = NULL;
 	if (q->n_locked || q->n_rels != 1 ||
 	    q->rels[0]->kind != SQL_REL_TABLE || !sql_query_is_simple(&shape))
 		return;
-	p->row_keys[p->n_row_keys++] =
-	    (struct sql_row_key){q->rels[0]->table->id, q->n_outs};
+	p->row_keys[p->n_row_keys++] = (struct sql_row_key){
+	    q->rels[0]->table->id, q->n_outs, q->rels[0]->partitions != NULL};
 	add_key_and_stamp(b, q, q->rels[0]);
 }
 

@@ -4,6 +4,7 @@
 
 #include "expr/fts/stem.h"
 #include "expr/index.h"
+#include "expr/inverted/opclass.h"
 #include "expr/text/collation.h"
 #include "expr/text/regexp_int.h"
 
@@ -35,7 +36,8 @@ of_function(const struct ex_func *f)
 		const char *part; /* of the name */
 		unsigned libraries;
 	} users[] = {{"normalize", EX_LIBRARY_ICU},
-	    {"convert_", EX_LIBRARY_ICU}, {"to_tsvector", EX_LIBRARY_STEMMER},
+	    {"convert_", EX_LIBRARY_ICU}, {"pg_trgm.", EX_LIBRARY_ICU},
+	    {"to_tsvector", EX_LIBRARY_STEMMER},
 	    {"to_tsquery", EX_LIBRARY_STEMMER},
 	    {"ts_lexize", EX_LIBRARY_STEMMER},
 	    {"ts_headline", EX_LIBRARY_STEMMER},
@@ -75,8 +77,13 @@ ex_index_libraries(struct arena *a, const struct cl_index *x)
 	unsigned libraries = of_encoded(a, x->where);
 
 	ASSERT(ex_index_is_stored(x) || x->inverted);
-	for (uint32_t i = 0; i < x->n_columns; i++)
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		const struct ex_opclass *class = ex_opclass_of(x, i);
+
 		libraries |= of_encoded(a, x->columns[i].expr);
+		if (class && class->uses_icu)
+			libraries |= EX_LIBRARY_ICU;
+	}
 	return ex_library_versions(a, libraries);
 }
 

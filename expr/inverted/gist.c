@@ -4,8 +4,10 @@
 #include <xxhash.h>
 
 #include "expr/array/item.h"
+#include "expr/extension/extension.h"
 #include "expr/index_libraries.h"
 #include "expr/inverted/box.h"
+#include "expr/inverted/opclass.h"
 #include "expr/inverted/request.h"
 #include "expr/numeric/numeric.h"
 #include "expr/range/range.h"
@@ -54,9 +56,13 @@ ex_gist_is_scalar(uint32_t type)
 static bool
 is_scalar(const struct cl_index *x, uint32_t column)
 {
-	return str_eq(x->method, STR("gist")) &&
-	       !x->columns[column].opclass.len &&
-	       ex_gist_is_scalar(x->columns[column].type);
+	const struct cl_index_column *c = &x->columns[column];
+
+	/* gist has a class of its own for inet. */
+	return ex_gist_is_scalar(c->type) && !ex_opclass_of(x, column) &&
+	       (str_eq(x->method, STR("gist"))
+		       ? !str_eq(c->opclass, STR("inet_ops"))
+		       : str_eq(x->method, STR("gin")));
 }
 
 /* Returns n_columns if the index has no scalar column. */
@@ -74,7 +80,8 @@ bool
 ex_gist_has_terms(const struct cl_index *x)
 {
 	for (uint32_t i = 0; i < x->n_columns && ex_index_is_gist(x); i++)
-		if (has_spans(x->columns[i].type) || is_scalar(x, i))
+		if (has_spans(x->columns[i].type) || is_scalar(x, i) ||
+		    ex_opclass_of(x, i))
 			return true;
 	return false;
 }
@@ -347,7 +354,8 @@ static bool
 share_keys(uint32_t x, uint32_t y)
 {
 	return x == y ||
-	       (tag_of(x) == tag_of(y) &&
+	       (tag_of(x) == tag_of(y) && !ex_is_extension_type(x) &&
+		   !ex_is_extension_type(y) &&
 		   (tag_of(x) == CL_TAG_INT || tag_of(x) == CL_TAG_TEXT));
 }
 

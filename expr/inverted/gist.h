@@ -2,7 +2,7 @@
  *
  *   range, multirange  the interval that covers the value (box.h); the empty
  *                      term for an empty value
- *   scalar             its key encoding (gist only, as with btree_gist)
+ *   scalar             its key encoding (btree_gist, and btree_gin in gin)
  *
  * If the index has scalar columns, each interval is also stored in a group that
  * is a hash of the first one. Columns of other types have no terms. */

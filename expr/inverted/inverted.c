@@ -8,9 +8,13 @@
 #include "expr/index_libraries.h"
 #include "expr/inverted/gin.h"
 #include "expr/inverted/gist.h"
+#include "expr/inverted/opclass.h"
 #include "expr/inverted/request.h"
 #include "expr/op.h"
 #include "expr/search/search.h"
+#include "expr/text/collation.h"
+
+#define FUNC_TEXT_ILIKE 1633u
 
 /* ---- postings ---- */
 
@@ -68,6 +72,26 @@ match_always(struct arena *a, struct ex_postings *out)
 	out->list[out->n++].key = str_of(always, sizeof always);
 }
 
+/* Computes the terms of row[i], which is not NULL, in a gin or gist index. */
+static struct err *
+column_terms(struct arena *a, const struct cl_index *index,
+    const struct val *row, uint32_t i, struct ex_terms *out)
+{
+	const struct ex_opclass *class = ex_opclass_of(index, i);
+
+	if (class) {
+		struct ex_term_set set = ex_term_set_new(a);
+
+		class->terms(&set, row[i]);
+		*out = ex_term_set_distinct(&set);
+		return NULL;
+	}
+	if (!ex_index_is_gist(index) && ex_gin_has_terms(&index->columns[i]))
+		return ex_gin_terms(a, &index->columns[i], row[i], out);
+	*out = ex_gist_terms(a, index, row, i);
+	return NULL;
+}
+
 static struct err *
 find_postings(struct arena *a, const struct ex_index *x,
     const struct val *inputs, struct ex_postings *out)
@@ -92,10 +116,8 @@ find_postings(struct arena *a, const struct ex_index *x,
 		if (ex_index_is_search(index)) {
 			TRY(ex_search_terms(a, c->analyzer, v[i], &terms[i]));
 			out->lengths[i] = terms[i].length;
-		} else if (!v[i].null && ex_index_is_gist(index)) {
-			terms[i] = ex_gist_terms(a, index, v, i);
 		} else if (!v[i].null) {
-			TRY(ex_gin_terms(a, c, v[i], &terms[i]));
+			TRY(column_terms(a, index, v, i, &terms[i]));
 		}
 		n += terms[i].n;
 	}
@@ -177,13 +199,17 @@ ex_inverted_define(
 	if (gin)
 		x->inverted = !t->open;
 	for (uint32_t i = 0; gin && i < x->n_columns; i++) {
-		x->inverted = x->inverted && ex_gin_has_terms(&x->columns[i]);
+		x->inverted =
+		    x->inverted &&
+		    (ex_gin_has_terms(&x->columns[i]) || ex_opclass_of(x, i) ||
+			ex_gist_is_scalar(x->columns[i].type));
 		computes |= !x->columns[i].column;
 	}
 	x->term_libraries =
 	    x->inverted && computes
 		? ex_library_versions(a, EX_LIBRARY_ICU | EX_LIBRARY_STEMMER)
-		: STR_NONE;
+	    : gin && x->inverted ? ex_index_libraries(a, x)
+				 : STR_NONE;
 }
 
 bool
@@ -230,64 +256,107 @@ ex_inverted_search(struct arena *a, const struct cl_index *index,
 	return s;
 }
 
-/* `left op right` in a gist index. */
-static struct ex_term_query
-query_of_comparison(const struct indexed *x, const struct expr *left,
-    const char *op, const struct expr *right)
+/* Removes the casts between string types that keep the bytes. */
+static const struct expr *
+as_stored(const struct expr *e)
 {
-	bool flipped = left->node == EX_CONST;
-	const struct expr *e = flipped ? right : left;
-	const struct expr *value = flipped ? left : right;
-
-	/* varchar is compared as text. */
-	if (e->node == EX_TYPMOD && e->typmod < 0 && e->type == EX_TEXT &&
-	    e->args[0]->type == EX_VARCHAR)
+	while (e->node == EX_TYPMOD && e->typmod < 0 &&
+	       (e->type == EX_TEXT || e->type == EX_VARCHAR))
 		e = e->args[0];
-	for (uint32_t i = 0; i < x->index->n_columns; i++)
-		if (value->node == EX_CONST && is_column(x, i, e))
-			return ex_gist_query(
-			    x->arena, x->index, i, op, value->u.con, flipped);
-	return (struct ex_term_query){.op = EX_TERM_ANY};
+	return e;
 }
 
 static struct ex_term_query
-query_of_list(const struct indexed *x, const struct expr *e)
+query_of_class(const struct indexed *x, const struct ex_opclass *class,
+    const struct ex_term_condition *c)
 {
-	struct ex_term_query *args =
-	    NEW_N(x->arena, struct ex_term_query, e->n_args);
+	const struct ex_term_query any = {.op = EX_TERM_ANY};
+	const struct expr *call = c->call, *e = call->args[c->side];
 
-	for (uint32_t i = 1; i < e->n_args; i++)
-		args[i - 1] =
-		    query_of_comparison(x, e->args[0], "=", e->args[i]);
-	return ex_term_combine(EX_TERM_OR, args, e->n_args - 1);
+	/* The class allows for the case mapping of a collated ILIKE. */
+	if (call->u.func->id == FUNC_TEXT_ILIKE && e->node == EX_CALL &&
+	    e->u.func->id == EX_FN_COLLATED_FOLD)
+		e = e->args[0];
+	if (!call->u.func->strict ||
+	    !ex_equal(as_stored(x->columns[c->column]), as_stored(e)))
+		return any;
+	for (uint32_t i = 2; i < call->n_args; i++)
+		if (call->args[i]->node != EX_CONST ||
+		    call->args[i]->u.con.null)
+			return any;
+	return c->value.null ? (struct ex_term_query){.op = EX_TERM_NONE}
+			     : class->query(x->arena, c);
+}
+
+/* The query of a call on column i of a gin or gist index. */
+static struct ex_term_query
+query_of_column(const struct indexed *x, const struct expr *call, uint32_t i)
+{
+	const struct ex_term_query any = {.op = EX_TERM_ANY};
+	const struct ex_opclass *class = ex_opclass_of(x->index, i);
+	uint32_t side = call->args[0]->node == EX_CONST;
+	const struct expr *e = call->args[side], *value = call->args[!side];
+	const struct ex_op *op;
+
+	if (value->node != EX_CONST || !x->columns[i])
+		return any;
+	if (class)
+		return query_of_class(x, class,
+		    &(struct ex_term_condition){call, side, value->u.con, i});
+	/* varchar is compared as text. */
+	if (x->index->columns[i].type == EX_VARCHAR)
+		e = as_stored(e);
+	if (call->n_args != 2 || !is_column(x, i, e))
+		return any;
+	if (!ex_index_is_gist(x->index) &&
+	    ex_gin_has_terms(&x->index->columns[i]))
+		return ex_gin_query(x->arena, x->index, i, call, side);
+	op = ex_op_of(call->u.func);
+	return op ? ex_gist_query(
+			x->arena, x->index, i, op->name, value->u.con, side)
+		  : any;
 }
 
 static struct ex_term_query
 query_of_call(const struct indexed *x, const struct expr *e)
 {
-	const struct ex_term_query any = {.op = EX_TERM_ANY};
+	struct ex_term_query q = {.op = EX_TERM_ANY};
 	const struct ex_search *s;
 
 	if (ex_index_is_search(x->index)) {
 		s = ex_inverted_search(
 		    x->arena, x->index, x->columns, e, EX_FN_SEARCH_MATCH);
-		return s ? ex_search_term_query(x->arena, s) : any;
+		return s ? ex_search_term_query(x->arena, s) : q;
 	}
-	if (ex_index_is_gist(x->index)) {
-		const struct ex_op *op =
-		    e->n_args == 2 ? ex_op_of(e->u.func) : NULL;
+	for (uint32_t i = 0;
+	     e->n_args >= 2 && i < x->index->n_columns && q.op == EX_TERM_ANY;
+	     i++)
+		q = query_of_column(x, e, i);
+	return q;
+}
 
-		return op ? query_of_comparison(
-				x, e->args[0], op->name, e->args[1])
-			  : any;
+/* `column IN (constants)` */
+static struct ex_term_query
+query_of_list(const struct indexed *x, const struct expr *e)
+{
+	struct expr *pair[2] = {e->args[0]}, *test;
+	uint32_t type = pair[0]->type;
+	struct ex_term_query *args;
+	const struct ex_func *equal;
+	bool indexed = pair[0]->node == EX_CONST;
+
+	for (uint32_t i = 0; i < x->index->n_columns; i++)
+		indexed |= x->columns[i] && ex_equal(as_stored(x->columns[i]),
+						as_stored(pair[0]));
+	if (!indexed || ex_find_op(x->arena, STR("="), type, type, &equal))
+		return (struct ex_term_query){.op = EX_TERM_ANY};
+	args = NEW_N(x->arena, struct ex_term_query, e->n_args);
+	test = ex_call(x->arena, equal, pair, 2);
+	for (uint32_t i = 1; i < e->n_args; i++) {
+		pair[1] = e->args[i];
+		args[i - 1] = query_of_call(x, test);
 	}
-	for (uint32_t side = 0; e->n_args == 2 && side < 2; side++)
-		for (uint32_t i = 0; i < x->index->n_columns; i++)
-			if (e->args[!side]->node == EX_CONST &&
-			    is_column(x, i, e->args[side]))
-				return ex_gin_query(
-				    x->arena, x->index, i, e, side);
-	return any;
+	return ex_term_combine(EX_TERM_OR, args, e->n_args - 1);
 }
 
 /* `column op ANY (constants)` */
@@ -295,23 +364,25 @@ static struct ex_term_query
 query_of_any(const struct indexed *x, const struct expr *e)
 {
 	const struct ex_term_query any = {.op = EX_TERM_ANY};
-	struct expr test = *e->args[2], *pair[2] = {e->args[0], e->args[1]};
+	struct expr test = *e->args[2], *pair[3] = {e->args[0], e->args[1]};
 	struct ex_term_query *args;
 	struct ex_array array;
 	uint32_t n = 0;
 	struct val v;
 
-	if (test.node != EX_CALL || test.n_args != 2 ||
+	if (test.node != EX_CALL || test.n_args < 2 || test.n_args > 3 ||
 	    pair[1]->node != EX_CONST || pair[1]->u.con.null ||
 	    ex_type(pair[1]->type)->tag != CL_TAG_ARRAY)
 		return any;
 	for (uint32_t i = 0; i < 2; i++)
-		if (test.args[i]->node != EX_BOUND || test.args[i]->u.col != i)
+		if (as_stored(test.args[i])->node != EX_BOUND ||
+		    as_stored(test.args[i])->u.col != i)
 			return any;
 	array = ex_array_open(pair[1]->u.con);
 	if (array.n >= EX_TERM_NODES_MAX)
 		return any;
 	args = NEW_N(x->arena, struct ex_term_query, array.n + 1);
+	pair[2] = test.args[test.n_args - 1]; /* a threshold, if any */
 	test.args = pair;
 	while (ex_array_next(&array, &v)) {
 		pair[1] = ex_const(x->arena, v);
@@ -330,7 +401,7 @@ query_of(const struct indexed *x, const struct expr *e, uint32_t depth)
 	if (e->node == EX_ANY_OF && !ex_index_is_search(x->index))
 		return query_of_any(x, e);
 	if (e->node == EX_IN && e->n_args <= EX_TERM_NODES_MAX &&
-	    ex_index_is_gist(x->index))
+	    !ex_index_is_search(x->index))
 		return query_of_list(x, e);
 	if ((e->node != EX_AND && e->node != EX_OR && e->node != EX_IS_TRUE) ||
 	    depth == EX_TERM_DEPTH_MAX)

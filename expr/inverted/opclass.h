@@ -46,5 +46,7 @@ struct ex_opclass {
 struct cl_index;
 const struct ex_opclass *ex_opclass_of(
     const struct cl_index *x, uint32_t column);
+/* Whether any column of the index has such a class. */
+bool ex_index_has_opclass(const struct cl_index *x);
 
 #endif

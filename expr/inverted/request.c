@@ -18,7 +18,7 @@ is_leaf(enum ex_term_op op)
 static bool
 has_args(enum ex_term_op op)
 {
-	return op == EX_TERM_AND || op == EX_TERM_OR;
+	return op == EX_TERM_AND || op == EX_TERM_OR || op == EX_TERM_SOME;
 }
 
 /* ---- building ---- */
@@ -44,6 +44,24 @@ ex_term_combine(enum ex_term_op op, struct ex_term_query *args, uint32_t n)
 	return (struct ex_term_query){.op = op, .args = args, .n_args = kept};
 }
 
+struct ex_term_query
+ex_term_some(uint32_t least, struct ex_term_query *args, uint32_t n)
+{
+	uint32_t kept = 0;
+
+	if (least == 1)
+		return ex_term_combine(EX_TERM_OR, args, n);
+	for (uint32_t i = 0; i < n && least; i++)
+		if (args[i].op == EX_TERM_ANY || kept == EX_TERM_SOME_MAX)
+			least--;
+		else
+			args[kept++] = args[i];
+	if (!least || least >= kept)
+		return ex_term_combine(EX_TERM_AND, args, least ? kept : 0);
+	return (struct ex_term_query){
+	    EX_TERM_SOME, .args = args, .n_args = kept, .least = least};
+}
+
 /* *room counts the nodes that may still be used. */
 static struct ex_term_query
 limited(struct arena *a, const struct ex_term_query *q, uint32_t depth,
@@ -62,9 +80,9 @@ limited(struct arena *a, const struct ex_term_query *q, uint32_t depth,
 	    (q->n_args < before ? q->n_args : before) + 1);
 	for (; n < q->n_args && n + 1 < before && *room; n++)
 		args[n] = limited(a, &q->args[n], depth + 1, room);
-	out = n < q->n_args && q->op == EX_TERM_OR
-		  ? any
-		  : ex_term_combine(q->op, args, n);
+	out = n < q->n_args && q->op != EX_TERM_AND ? any
+	      : q->op == EX_TERM_SOME ? ex_term_some(q->least, args, n)
+				      : ex_term_combine(q->op, args, n);
 	if (out.op == EX_TERM_ANY)
 		*room = before;
 	return out;
@@ -140,6 +158,8 @@ put_query(struct buf *b, const struct ex_term_query *q)
 		buf_lenstr(b, shortened(q, room));
 	} else if (has_args(q->op)) {
 		buf_varint(b, q->n_args);
+		if (q->op == EX_TERM_SOME)
+			buf_varint(b, q->least);
 		for (uint32_t i = 0; i < q->n_args; i++)
 			put_query(b, &q->args[i]);
 	}
@@ -166,7 +186,7 @@ get_query(struct decoder *d, uint32_t depth, struct ex_term_query *q)
 	unsigned op = cur_u8(&d->in);
 	uint64_t n;
 
-	if (op > EX_TERM_BOX || depth == EX_TERM_DEPTH_MAX)
+	if (op > EX_TERM_SOME || depth == EX_TERM_DEPTH_MAX)
 		return false;
 	*q = (struct ex_term_query){.op = (enum ex_term_op)op};
 	if (!is_leaf(q->op) && !has_args(q->op))
@@ -183,6 +203,13 @@ get_query(struct decoder *d, uint32_t depth, struct ex_term_query *q)
 	}
 	if (!n || n > d->room)
 		return false;
+	if (q->op == EX_TERM_SOME) {
+		uint64_t least = cur_varint(&d->in);
+
+		if (!least || least > n || n > EX_TERM_SOME_MAX)
+			return false;
+		q->least = (uint32_t)least;
+	}
 	d->room -= (uint32_t)n;
 	q->n_args = (uint32_t)n;
 	q->args = NEW_N(d->arena, struct ex_term_query, n);

@@ -4,7 +4,7 @@
  *
  *   format (1) kind (1) from_rows (1) query
  *   query:  op (1); for IS, PREFIX and BOX: column, term with its length;
- *           for AND and OR: n { query }
+ *           for AND and OR: n { query }; for SOME: n least { query }
  *
  * A page of statistics has rows with an empty key. The value of each is a list
  * of varints, and the gateway adds the lists up. */
@@ -37,6 +37,10 @@ struct ex_term_request {
  * and changes `args`. */
 struct ex_term_query ex_term_combine(
     enum ex_term_op op, struct ex_term_query *args, uint32_t n);
+/* Returns a query that holds if at least `least` of the n queries do. It keeps
+ * and changes `args`, of which it may omit the last ones. */
+struct ex_term_query ex_term_some(
+    uint32_t least, struct ex_term_query *args, uint32_t n);
 /* Returns a query within the limits of terms.h that follows from q. */
 struct ex_term_query ex_term_limit(
     struct arena *a, const struct ex_term_query *q);

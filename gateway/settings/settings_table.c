@@ -527,6 +527,13 @@ const struct setting gw_setting_table[] = {
 	0, 0, NULL, NULL,
 	"Selects whether pg_stat_statements counts statements other than "
 	"SELECT, INSERT, UPDATE, DELETE and MERGE."},
+    {"pg_trgm.similarity_threshold", SETTING_REAL, "0.3", 0, 0, 1, NULL, NULL,
+	"Sets the least similarity for which the operator % is true."},
+    {"pg_trgm.strict_word_similarity_threshold", SETTING_REAL, "0.5", 0, 0, 1,
+	NULL, NULL,
+	"Sets the least similarity for which the operator <<% is true."},
+    {"pg_trgm.word_similarity_threshold", SETTING_REAL, "0.6", 0, 0, 1, NULL,
+	NULL, "Sets the least similarity for which the operator <% is true."},
     UNUSED_ENUM(
 	"plan_cache_mode", "auto", "auto,force_generic_plan,force_custom_plan"),
     SHOWN(INT, "port", "5432",

@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
+#include "expr/inverted/opclass.h"
 
 #define COMPUTED_BYTES   (16u << 20) /* of the values of all expressions */
 #define TERM_ROWS        4000u
@@ -297,7 +298,8 @@ sql_analyze_index(const struct sql_analysis *x, struct arena *scratch,
 
 	*out = (struct sql_index_statistics){
 	    index->id, 1, index->n_columns, .expressions = k.expressions};
-	if (usable && index->inverted && !ex_index_is_gist(index))
+	if (usable && index->inverted &&
+	    (!ex_index_is_gist(index) || ex_index_has_opclass(index)))
 		common_terms(&k, out);
 	else if (usable)
 		TRY(compute_keys(&k, x->how->target));

@@ -1,5 +1,9 @@
 #include "sql/constraint/opclass.h"
 
+#include <pthread.h>
+
+#include "expr/extension/extension.h"
+#include "expr/inverted/opclass.h"
 #include "expr/scalar/oid.h"
 #include "expr/scalar/system_types.h"
 #include "expr/type.h"
@@ -27,10 +31,31 @@ static const struct sql_index_method methods[] = {
 };
 
 static const struct sql_opclass classes[] = {
-#define OPCLASS(...) {__VA_ARGS__},
+#define OPCLASS(...) {__VA_ARGS__, .extension = NULL},
 #include "sql/constraint/opclass.def"
 #undef OPCLASS
 };
+#define N_BUILT_IN (sizeof classes / sizeof *classes)
+
+static struct sql_opclass of_extensions[128];
+static size_t n_of_extensions;
+
+static void
+list_extensions(void)
+{
+	const struct ex_extension *x;
+
+	for (size_t i = 0; (x = ex_extension_at(i)); i++)
+		for (size_t k = 0; k < x->n_opclasses; k++) {
+			const struct ex_opclass *c = &x->opclasses[k];
+
+			ASSERT(n_of_extensions <
+			       sizeof of_extensions / sizeof *of_extensions);
+			of_extensions[n_of_extensions++] = (struct sql_opclass){
+			    c->oid, c->name, c->method, c->type, c->is_default,
+			    c->oid, c->name, c->siglen, x};
+		}
+}
 
 const struct sql_index_method *
 sql_index_method(struct str name)
@@ -50,7 +75,13 @@ sql_index_method_at(size_t n)
 const struct sql_opclass *
 sql_opclass_at(size_t n)
 {
-	return n < sizeof classes / sizeof *classes ? &classes[n] : NULL;
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	if (n < N_BUILT_IN)
+		return &classes[n];
+	pthread_once(&once, list_extensions);
+	n -= N_BUILT_IN;
+	return n < n_of_extensions ? &of_extensions[n] : NULL;
 }
 
 /* Whether the class is for the type itself, or for its kind of type. */
@@ -82,8 +113,10 @@ accepts(const struct sql_opclass *c, uint32_t type)
 {
 	switch (c->type) {
 	case EX_TEXT:
+	case EX_VARCHAR:
 	case EX_BPCHAR:
-		return type == c->type || type == EX_TEXT || type == EX_VARCHAR;
+		return type == c->type || (type == EX_CITEXT && c->extension) ||
+		       type == EX_TEXT || type == EX_VARCHAR;
 	case EX_INET:
 		return type == EX_INET || type == EX_CIDR;
 	case EX_BIT:
@@ -107,7 +140,8 @@ sql_default_opclass(const struct sql_index_method *m, uint32_t type)
 			continue;
 		if (is_for(c, type))
 			return c;
-		if (accepts(c, type) && c->type != EX_BPCHAR)
+		if (accepts(c, type) && c->type != EX_BPCHAR &&
+		    c->type != EX_VARCHAR)
 			compatible = c;
 	}
 	return compatible;
@@ -124,16 +158,17 @@ sql_opclass_named(const struct sql_index_method *m, struct str name)
 	return c;
 }
 
-struct err *
-sql_check_opclass(struct arena *a, const struct sql_index_method *m,
-    const struct sql_name *name, uint32_t type, struct str *stored)
+static const char *
+written(struct arena *a, const struct sql_name *name)
 {
-	const struct sql_opclass *usual = sql_default_opclass(m, type), *c;
-	const char *written;
+	return name->schema ? arena_printf(a, "%s.%s", name->schema, name->name)
+			    : name->name;
+}
 
-	*stored = STR_NONE;
-	if (!name && usual)
-		return NULL;
+struct err *
+sql_no_opclass(struct arena *a, const struct sql_index_method *m,
+    const struct sql_name *name, uint32_t type)
+{
 	if (!name)
 		return err_hint(ERR(a, ERRCODE_UNDEFINED_OBJECT,
 				    "data type %s has no default operator "
@@ -141,19 +176,28 @@ sql_check_opclass(struct arena *a, const struct sql_index_method *m,
 				    ex_type_format(a, type, -1), m->name),
 		    "You must specify an operator class for the index or "
 		    "define a default operator class for the data type.");
-	written = name->schema
-		      ? arena_printf(a, "%s.%s", name->schema, name->name)
-		      : name->name;
+	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+	    "operator class \"%s\" does not exist for access method \"%s\"",
+	    written(a, name), m->name);
+}
+
+struct err *
+sql_check_opclass(struct arena *a, const struct sql_index_method *m,
+    const struct sql_name *name, uint32_t type, struct str *stored)
+{
+	const struct sql_opclass *usual = sql_default_opclass(m, type), *c;
+
+	*stored = STR_NONE;
+	if (!name)
+		return usual ? NULL : sql_no_opclass(a, m, NULL, type);
 	c = sql_opclass_named(m, str_c(name->name));
-	if (!c || (name->schema && strcmp(name->schema, "pg_catalog") != 0))
-		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
-		    "operator class \"%s\" does not exist for access method "
-		    "\"%s\"",
-		    written, m->name);
+	if (!c || (!c->extension && name->schema &&
+		      strcmp(name->schema, "pg_catalog") != 0))
+		return sql_no_opclass(a, m, name, type);
 	if (!accepts(c, type))
 		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
 		    "operator class \"%s\" does not accept data type %s",
-		    written, ex_type_format(a, type, -1));
+		    written(a, name), ex_type_format(a, type, -1));
 	if (c != usual)
 		*stored = str_c(c->name);
 	return NULL;

@@ -22,13 +22,16 @@ struct sql_opclass {
 	bool is_default;
 	uint32_t family;
 	const char *family_name;
+	uint8_t siglen;                       /* as in struct ex_opclass */
+	const struct ex_extension *extension; /* or NULL */
 };
 
 /* An empty name means btree. Returns NULL if there is no such method. */
 const struct sql_index_method *sql_index_method(struct str name);
 /* Returns the n-th method, or NULL past the end. */
 const struct sql_index_method *sql_index_method_at(size_t n);
-/* Returns the n-th class, or NULL past the end. */
+/* Returns the n-th class, or NULL past the end. These functions also find the
+ * classes of extensions that are not installed. */
 const struct sql_opclass *sql_opclass_at(size_t n);
 /* Returns NULL if the method has no class of that name. */
 const struct sql_opclass *sql_opclass_named(
@@ -42,5 +45,9 @@ const struct sql_opclass *sql_default_opclass(
 struct sql_name;
 struct err *sql_check_opclass(struct arena *a, const struct sql_index_method *m,
     const struct sql_name *name, uint32_t type, struct str *stored);
+/* Returns the 42704 for a missing class, or a missing default if name is NULL.
+ */
+struct err *sql_no_opclass(struct arena *a, const struct sql_index_method *m,
+    const struct sql_name *name, uint32_t type);
 
 #endif

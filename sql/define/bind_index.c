@@ -1,13 +1,11 @@
 /* CREATE INDEX: columns, expressions and predicate against a table. */
 #include "expr/index.h"
-#include "expr/inverted/gist.h"
 #include "expr/search/search.h"
 #include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
-#include "sql/bind/extension.h"
 #include "sql/bind/literal.h"
 #include "sql/bind/stored.h"
-#include "sql/constraint/opclass.h"
+#include "sql/define/bind_opclass.h"
 
 struct indexing {
 	struct sql_bind b;
@@ -174,20 +172,6 @@ check_searchable(struct indexing *x, const struct sql_index_elem *el,
 	    "name.");
 }
 
-/* If btree_gist accepts the column, this also records the dependency on it. */
-static bool
-takes_btree_gist(const struct indexing *x, uint32_t type)
-{
-	const struct cl_object *extension = sql_extension_installed(
-	    x->b.env, ex_extension_named(STR("btree_gist")));
-
-	if (!extension || !str_eq(x->out->method, STR("gist")) ||
-	    !ex_gist_is_scalar(type))
-		return false;
-	sql_stored_note_extension(x->b.env, extension->id);
-	return true;
-}
-
 /* COLLATE, the operator class and the order. */
 static struct err *
 bind_options(struct indexing *x, const struct sql_index_elem *el,
@@ -203,11 +187,8 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 	/* The values of an open table's column may be of any type. */
 	if (is_search(x))
 		TRY(check_searchable(x, el, out));
-	else if (!el->opclass && takes_btree_gist(x, out->type))
-		out->opclass = STR_NONE;
 	else if (!x->t->open || el->opclass || !ex_index_is_stored(x->out))
-		TRY(sql_check_opclass(
-		    a, x->method, el->opclass, out->type, &out->opclass));
+		TRY(sql_bind_opclass(a, x->b.env, x->method, el, out));
 	if (!x->t->open && ex_index_is_stored(x->out))
 		TRY(sql_check_ordered(a, out->type));
 	if (!x->method->ordered && el->directed)

@@ -447,8 +447,12 @@ index_elem(struct conv *c, const IndexElem *x, struct sql_index_elem *out)
 		     : x->nulls_ordering == SORTBY_NULLS_LAST
 			 ? SQL_NULLS_LAST
 			 : SQL_NULLS_DEFAULT;
-	if (x->opclassopts)
-		refuse(c, -1, "operator class options");
+	if (x->opclassopts) {
+		const struct sql_options given = options(c, x->opclassopts);
+
+		out->opclass_options =
+		    arena_dup(c->arena, &given, sizeof given);
+	}
 }
 
 static struct sql_index_elem *

@@ -6,6 +6,7 @@
 
 #include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
+#include "expr/inverted/opclass.h"
 #include "expr/inverted/request.h"
 #include "sql/plan/plan_int.h"
 
@@ -65,6 +66,49 @@ leaf_fraction(struct arena *a, const struct sql_index_statistics *s,
 	return fmin(1, sum);
 }
 
+static struct term_size size_of(struct arena *a,
+    const struct sql_index_statistics *s, const struct ex_term_query *q);
+
+/* Estimates the rows that have enough arguments by chance, but no fewer than
+ * have the rarest one. */
+static struct term_size
+size_of_some(struct arena *a, const struct sql_index_statistics *s,
+    const struct ex_term_query *q)
+{
+	double at_least[EX_TERM_SOME_MAX + 1] = {1}, postings = 0, rarest = 1;
+
+	for (uint32_t i = 0; i < q->n_args; i++) {
+		struct term_size arg = size_of(a, s, &q->args[i]);
+
+		for (uint32_t k = q->least; k; k--)
+			at_least[k] +=
+			    (at_least[k - 1] - at_least[k]) * arg.rows;
+		postings += arg.postings;
+		rarest = fmin(rarest, arg.rows);
+	}
+	return (struct term_size){fmax(at_least[q->least], rarest), postings};
+}
+
+/* Moves the two rarest terms of each AND to the front, where the nodes search
+ * by them. Small differences are noise, and leave the class's order. */
+static void
+lead_with_rare_terms(struct arena *a, const struct sql_index_statistics *s,
+    const struct ex_term_query *q)
+{
+	for (uint32_t i = 0; i < q->n_args; i++)
+		lead_with_rare_terms(a, s, &q->args[i]);
+	for (uint32_t i = 2; q->op == EX_TERM_AND && i < q->n_args; i++) {
+		struct ex_term_query arg = q->args[i];
+		double first = size_of(a, s, &q->args[0]).rows;
+		double second = size_of(a, s, &q->args[1]).rows;
+
+		if (2 * size_of(a, s, &arg).rows >= fmax(first, second))
+			continue;
+		q->args[i] = q->args[second > first];
+		q->args[second > first] = arg;
+	}
+}
+
 /* The terms of an AND tend to occur together, as the trigrams of a word do, so
  * only the rarest one counts in full. The others are sought at its rows. */
 static struct term_size
@@ -75,6 +119,8 @@ size_of(struct arena *a, const struct sql_index_statistics *s,
 
 	if (q->op == EX_TERM_ANY || q->op == EX_TERM_NONE)
 		return (struct term_size){q->op == EX_TERM_ANY, 0};
+	if (q->op == EX_TERM_SOME)
+		return size_of_some(a, s, q);
 	if (q->op != EX_TERM_AND && q->op != EX_TERM_OR) {
 		least = leaf_fraction(a, s, q);
 		return (struct term_size){least, least};
@@ -147,13 +193,16 @@ sql_key_with_terms(struct sql_choice *c, const struct sql_key *index,
 		return NULL;
 	k = arena_dup(a, index, sizeof *k);
 	k->terms = arena_dup(a, &q, sizeof q);
-	if (ex_index_is_gist(k->index))
+	if (ex_index_is_gist(k->index) && !ex_index_has_opclass(k->index)) {
 		size.rows = size.postings = gist_fraction(p, k, conjs, n);
-	else
-		size = size_of(a,
-		    sql_statistics_index(
-			sql_profile_statistics(p), k->index->id),
-		    &q);
+	} else {
+		const struct sql_index_statistics *s = sql_statistics_index(
+		    sql_profile_statistics(p), k->index->id);
+
+		if (s && ex_index_has_opclass(k->index))
+			lead_with_rare_terms(a, s, &q);
+		size = size_of(a, s, &q);
+	}
 	k->size = (struct sql_key_size){.rows = size.rows * p->rows,
 	    .ranges = 1,
 	    .postings = size.postings * p->rows};

@@ -41,8 +41,10 @@ sql_builtin_effects(const char *name)
 {
 	static const char *const state[] = {
 	    "currval", "lastval", "setval", NULL};
+	static const char *const setters[] = {
+	    "set_config", "set_limit", "pg_trgm.set_limit", NULL};
 
-	if (strcmp(name, "set_config") == 0)
+	if (is_one_of(name, setters))
 		return SQL_SETS_CONFIG;
 	return is_one_of(name, state) ? SQL_USES_SEQUENCE_STATE : 0;
 }

@@ -11,6 +11,7 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "expr/inverted/box.h"
+#include "expr/inverted/opclass.h"
 
 /* Entries that one slice may read for lists, on the loop and in a thread. */
 #define LISTED_LOOP   4096u
@@ -18,6 +19,10 @@
 #define LIST_BYTES    (32u << 20)
 /* A seek costs about so many steps. */
 #define STEPS_A_SEEK 6
+/* For move_correlated. The period is odd because a match takes two moves. */
+#define PAIR_LEAPS   8
+#define TRUST_AFTER  8u
+#define TRUST_PERIOD 31u
 
 static uint64_t
 listed_max(const struct st_postings *p)
@@ -274,6 +279,64 @@ lesser(const struct st_posting *x, const struct st_posting *y)
 	return !x || (y && str_cmp(y->pk, x->pk) < 0) ? y : x;
 }
 
+static const struct st_posting *move(
+    struct st_postings *p, struct st_cursor *c, struct str to);
+
+/* A row that has k arguments is at or after the k-th least of their bounds. The
+ * arguments stay sorted by bound. */
+static const struct st_posting *
+move_some(struct st_postings *p, struct st_cursor *c, struct str to)
+{
+	uint32_t behind = c->begun ? 0 : c->n_args;
+
+	c->begun = true;
+	while (behind < c->n_args && c->args[behind]->bound &&
+	       str_cmp(c->args[behind]->bound->pk, to) < 0)
+		behind++;
+	while (behind) {
+		uint32_t at = --behind;
+		struct st_cursor *arg = c->args[at];
+
+		arg->bound = move(p, arg, to);
+		for (; at + 1 < c->n_args &&
+		       lesser(arg->bound, c->args[at + 1]->bound) != arg->bound;
+		     at++)
+			c->args[at] = c->args[at + 1];
+		c->args[at] = arg;
+	}
+	return c->args[c->least - 1]->bound;
+}
+
+/* An AND whose first two terms do the searching. A further argument that keeps
+ * agreeing is only sampled, because its seek costs as much as reading the row.
+ */
+static const struct st_posting *
+move_correlated(struct st_postings *p, struct st_cursor *c, struct str to)
+{
+	const struct st_posting *first, *bound = NULL;
+
+	for (int i = 0; i < PAIR_LEAPS; i++) {
+		first = move_leaf(p, c->args[0], to);
+		bound = first ? move_leaf(p, c->args[1], first->pk) : NULL;
+		if (!bound || str_eq(first->pk, bound->pk))
+			break;
+		to = bound->pk;
+	}
+	for (uint32_t i = 2; bound && i < c->n_args; i++) {
+		struct st_cursor *arg = c->args[i];
+
+		if (++arg->agreed > TRUST_AFTER && arg->agreed % TRUST_PERIOD)
+			continue;
+		to = bound->pk;
+		bound = move(p, arg, to);
+		if (!bound || !str_eq(to, bound->pk)) {
+			arg->agreed = 0;
+			break;
+		}
+	}
+	return bound;
+}
+
 /* Returns the bound; NULL if the cursor has no further row. */
 static const struct st_posting *
 move(struct st_postings *p, struct st_cursor *c, struct str to)
@@ -282,6 +345,11 @@ move(struct st_postings *p, struct st_cursor *c, struct str to)
 
 	if (!c->n_args)
 		return move_leaf(p, c, to);
+	if (c->op == EX_TERM_SOME)
+		return move_some(p, c, to);
+	if (p->correlated && c->op == EX_TERM_AND && c->n_args > 1 &&
+	    !c->args[0]->n_args && !c->args[1]->n_args)
+		return move_correlated(p, c, to);
 	for (uint32_t i = 0; i < c->n_args; i++) {
 		if (c->op == EX_TERM_OR) {
 			bound = lesser(bound, move(p, c->args[i], to));
@@ -423,7 +491,10 @@ cursor_of(struct st_postings *p, const struct ex_term_query *q, enum place at)
 	c = NEW(a, struct st_cursor);
 	c->op = q->op;
 	c->args = NEW_N(a, struct st_cursor *, q->n_args + 1);
-	p->has_and |= q->op == EX_TERM_AND;
+	c->least = q->least;
+	p->has_and |= q->op == EX_TERM_AND || q->op == EX_TERM_SOME;
+	if (q->op == EX_TERM_SOME)
+		at = IN_AND_IN_OR;
 	if (at == (q->op == EX_TERM_OR ? AT_TOP : IN_OR))
 		at = at == AT_TOP ? IN_OR : IN_AND_IN_OR;
 	for (uint32_t i = 0; i < q->n_args; i++) {
@@ -437,7 +508,7 @@ cursor_of(struct st_postings *p, const struct ex_term_query *q, enum place at)
 			continue;
 		if (arg->op != EX_TERM_ANY)
 			c->args[c->n_args++] = arg;
-		else if (q->op == EX_TERM_OR)
+		else if (q->op != EX_TERM_AND)
 			return arg;
 	}
 	if (q->op == EX_TERM_AND && !c->n_args)
@@ -487,6 +558,7 @@ st_postings_open(struct st_postings *p, struct kv *kv, struct st_scan_slice *sl,
 	if (!is_reliable(p) || !list_changes(p))
 		return false;
 	p->always = leaf_new(p, EX_TERM_IS, kind_prefix(p, EX_POSTING_ALWAYS));
+	p->correlated = ex_index_has_opclass(s->terms->index);
 	p->query = cursor_of(p, query, AT_TOP);
 	return p->query->op != EX_TERM_ANY;
 }

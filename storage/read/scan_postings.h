@@ -41,8 +41,10 @@ struct st_posting {
 /* A cursor over the rows that satisfy a term query, in primary key order. */
 struct st_cursor {
 	enum ex_term_op op;
-	struct st_cursor **args; /* AND, OR */
-	uint32_t n_args;
+	struct st_cursor **args; /* AND, OR, SOME */
+	uint32_t n_args, least;
+	const struct st_posting *bound; /* in a SOME: its last result */
+	uint32_t agreed;   /* in an AND: the rows since it last ruled one out */
 	struct str prefix; /* of its keys */
 	bool shared; /* it passes no row that the whole query goes on to find */
 	bool begun, ended;
@@ -69,6 +71,9 @@ struct st_postings {
 	struct buf from; /* the lowest primary key that is not done */
 	struct buf key, scratch;
 	bool has_and; /* so that a bound need not be a match */
+	/* The terms of an AND tend to occur together, as those of a word do,
+	 * and the filter is cheap. */
+	bool correlated;
 };
 
 /* Opens the cursors at the scan's position. Returns false if the index is of no

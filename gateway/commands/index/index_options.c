@@ -1,9 +1,8 @@
 /* Storage parameters of indexes, with PostgreSQL's names and limits. */
-#include <math.h>
-
 #include "cluster/options.h"
 #include "expr/type.h"
 #include "gateway/commands/index/index.h"
+#include "sql/define/bind_opclass.h"
 
 enum parameter_type { BOOLEAN, INTEGER, BUFFERING, WORD };
 
@@ -35,24 +34,6 @@ invalid(struct arena *a, const char *type, const struct parameter *p,
 }
 
 static struct err *
-check_integer(struct arena *a, const struct parameter *p, const char *text)
-{
-	struct val v;
-	double n;
-
-	if (ex_in(a, &ex_env_default, EX_FLOAT8, -1, str_c(text), &v) ||
-	    !(fabs(v.u.d) <= INT32_MAX))
-		return invalid(a, "integer", p, text);
-	n = rint(v.u.d);
-	if (n >= p->min && n <= p->max)
-		return NULL;
-	return err_detail(
-	    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-		"value %s out of bounds for option \"%s\"", text, p->name),
-	    "Valid values are between \"%d\" and \"%d\".", p->min, p->max);
-}
-
-static struct err *
 check_value(struct arena *a, const struct parameter *p, const char *text)
 {
 	struct str value = str_c(text);
@@ -61,7 +42,9 @@ check_value(struct arena *a, const struct parameter *p, const char *text)
 	if (p->type == WORD)
 		return NULL;
 	if (p->type == INTEGER)
-		return check_integer(a, p, text);
+		return sql_check_number_option(a,
+		    &(struct sql_number_option){p->name, p->min, .max = p->max},
+		    text);
 	if (p->type == BOOLEAN)
 		return ex_in(a, &ex_env_default, EX_BOOL, -1, value, &v)
 			   ? invalid(a, "boolean", p, text)

@@ -13,8 +13,10 @@
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/check.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
+#include "sql/constraint/opclass.h"
 #include "sql/parse/annotation.h"
 
 static void
@@ -62,9 +64,44 @@ put_key(const struct sql_print *p, struct buf *b, const struct cl_table *t,
 }
 
 static void
-put_key_options(
-    struct buf *b, const struct cl_table *t, const struct cl_index_column *k)
+put_options(struct buf *b, const char *separator, struct str options)
 {
+	struct str name, value;
+
+	if (!options.len)
+		return;
+	for (; cl_options_next(&options, &name, &value); separator = ", ") {
+		const char *word = sql_print_ident(b->arena, value);
+
+		buf_printf(b, "%s%s=%s", separator,
+		    sql_print_ident(b->arena, name),
+		    word[0] == '"' ? sql_print_literal(b->arena, value) : word);
+	}
+	buf_u8(b, ')');
+}
+
+static void
+put_opclass(const struct sql_print *p, struct buf *b, const struct cl_index *x,
+    const struct cl_index_column *k)
+{
+	const struct sql_opclass *c =
+	    sql_opclass_named(sql_index_method(x->method), k->opclass);
+	const char *schema = c && c->extension ? sql_member_qualifier(b->arena,
+						     p->env, c->extension)
+					       : NULL;
+
+	buf_u8(b, ' ');
+	if (schema)
+		buf_printf(b, "%s.", sql_print_ident(b->arena, str_c(schema)));
+	buf_str(b, str_c(sql_print_ident(b->arena, k->opclass)));
+	put_options(b, " (", k->opclass_options);
+}
+
+static void
+put_key_options(const struct sql_print *p, struct buf *b,
+    const struct cl_table *t, const struct cl_index *x, uint32_t i)
+{
+	const struct cl_index_column *k = &x->columns[i];
 	const struct cl_column *c = cl_table_column_id(t, k->column);
 
 	if (k->collation && (!c || c->collation != k->collation))
@@ -72,7 +109,7 @@ put_key_options(
 		    sql_print_ident(b->arena,
 			str_c(ex_collation_name(b->arena, k->collation))));
 	if (k->opclass.len)
-		buf_printf(b, " %s", sql_print_ident(b->arena, k->opclass));
+		put_opclass(p, b, x, k);
 	if (k->desc)
 		buf_str(b, STR(" DESC"));
 	if (k->nulls_first != k->desc)
@@ -87,24 +124,6 @@ put_include(struct buf *b, const struct cl_table *t, const struct cl_index *x)
 		return;
 	buf_str(b, STR(" INCLUDE "));
 	put_columns(b, t, x->include, x->n_include);
-}
-
-static void
-put_storage_parameters(struct buf *b, struct str options)
-{
-	const char *separator = " WITH (";
-	struct str name, value;
-
-	if (!options.len)
-		return;
-	for (; cl_options_next(&options, &name, &value); separator = ", ") {
-		const char *word = sql_print_ident(b->arena, value);
-
-		buf_printf(b, "%s%s=%s", separator,
-		    sql_print_ident(b->arena, name),
-		    word[0] == '"' ? sql_print_literal(b->arena, value) : word);
-	}
-	buf_u8(b, ')');
 }
 
 static const char *
@@ -125,7 +144,7 @@ put_search_options(
 	while (cl_options_next(&options, &name, &value))
 		if (str_eq(name, STR("analyzer")))
 			usual = value;
-	put_storage_parameters(b, x->options);
+	put_options(b, " WITH (", x->options);
 	b->len -= b->len > start; /* the closing parenthesis */
 	for (uint32_t i = 0; i < 2 * x->n_columns; i++) {
 		const struct cl_index_column *k = &x->columns[i / 2];
@@ -208,7 +227,7 @@ put_index(const struct sql_print *p, struct buf *b, const struct cl_table *t,
 	for (uint32_t i = 0; i < x->n_columns; i++) {
 		buf_str(b, i ? STR(", ") : STR(""));
 		TRY(put_key(p, b, t, x, i));
-		put_key_options(b, t, &x->columns[i]);
+		put_key_options(p, b, t, x, i);
 	}
 	buf_u8(b, ')');
 	put_include(b, t, x);
@@ -217,7 +236,7 @@ put_index(const struct sql_print *p, struct buf *b, const struct cl_table *t,
 	if (str_eq(x->method, STR("search")))
 		put_search_options(b, t, x);
 	else
-		put_storage_parameters(b, x->options);
+		put_options(b, " WITH (", x->options);
 	if (x->global)
 		put_global(b);
 	if (!x->where_sql.len)

@@ -5,6 +5,7 @@
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
+#include "sql/constraint/opclass.h"
 #include "sql/routine/signature.h"
 
 static bool
@@ -135,14 +136,30 @@ BODY(builtin_is_visible)
 	return NULL;
 }
 
+/* A class of an extension has the same OID as its family. */
+BODY(opclass_is_visible)
+{
+	const struct sql_opclass *c;
+	struct gw_caller call;
+
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	for (size_t i = 0; (c = sql_opclass_at(i)); i++)
+		if ((c->oid == args[0].u.i || c->family == args[0].u.i) &&
+		    sql_member_schema(&call.env, c->extension))
+			ex_set_bool(out,
+			    sql_member_rank(&call.env, c->extension, NULL));
+	return NULL;
+}
+
 #define VISIBLE(id, kind, body)                                                \
 	FN_STABLE(id, "pg_" kind "_is_visible", body, EX_BOOL, EX_OID)
 static const struct ex_func funcs[] = {
     VISIBLE(2079, "table", table_is_visible),
     VISIBLE(2080, "type", type_is_visible),
     VISIBLE(2081, "function", function_is_visible),
-    VISIBLE(2083, "opclass", builtin_is_visible),
-    VISIBLE(3829, "opfamily", builtin_is_visible),
+    VISIBLE(2083, "opclass", opclass_is_visible),
+    VISIBLE(3829, "opfamily", opclass_is_visible),
     VISIBLE(3815, "collation", builtin_is_visible),
     VISIBLE(2093, "conversion", gw_no_such_object),
     VISIBLE(3756, "ts_parser", builtin_is_visible),

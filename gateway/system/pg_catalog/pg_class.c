@@ -272,7 +272,7 @@ class_oid(const struct gw_pg_class *c, uint32_t i, uint32_t type)
 					      ? sql_opclass_named(m, name)
 					      : sql_default_opclass(m, type);
 
-	/* btree_gist has no classes of its own. */
+	/* An older gist index may be on a type that btree_gist lacks. */
 	if (!found && c->index && str_eq(c->index->method, STR("gist")))
 		found = sql_default_opclass(sql_index_method(STR_NONE), type);
 	return found ? found->oid : 0;

@@ -6,6 +6,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
 #include "expr/agg/agg.h"
+#include "expr/inverted/opclass.h"
 #include "expr/scalar/reg.h"
 #include "gateway/schema/depend.h"
 #include "gateway/system/objects.h"
@@ -433,6 +434,8 @@ look_up(struct gw_fill *f, uint32_t oid, bool referenced)
 
 /* ---- the members of extensions ---- */
 
+enum { PG_OPCLASS = 2616, PG_OPFAMILY = 2753 };
+
 static struct err *
 member(struct gw_fill *f, const struct cl_object *extension, uint32_t catalog,
     uint32_t oid)
@@ -478,6 +481,10 @@ of_extension(struct gw_fill *f, const struct ex_extension *x)
 		TRY(members_in(f, o, x->areas[i]));
 	for (size_t i = 0; i < x->n_aggs; i++)
 		TRY(member(f, o, GW_PG_PROC, x->aggs[i].id));
+	for (size_t i = 0; i < x->n_opclasses; i++) {
+		TRY(member(f, o, PG_OPCLASS, x->opclasses[i].oid));
+		TRY(member(f, o, PG_OPFAMILY, x->opclasses[i].oid));
+	}
 	for (uint32_t i = 0; (cast = ex_cast_at(i)); i++)
 		if (ex_extension_of_cast(cast) == x)
 			TRY(member(

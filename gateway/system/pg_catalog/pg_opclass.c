@@ -5,6 +5,7 @@
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
 #include "gateway/system/pg_catalog/class.h"
+#include "sql/bind/extension.h"
 #include "sql/constraint/opclass.h"
 
 #define ENCODING_ANY  (-1)
@@ -40,10 +41,14 @@ fill_opclass(struct gw_fill *f)
 	const struct sql_opclass *c;
 
 	for (size_t i = 0; (c = sql_opclass_at(i)); i++) {
+		uint32_t schema = sql_member_schema(f->env, c->extension);
+
+		if (!schema)
+			continue;
 		gw_set_int(f, "oid", c->oid);
 		gw_set_int(f, "opcmethod", c->method);
 		gw_set_text(f, "opcname", c->name);
-		gw_set_int(f, "opcnamespace", SQL_SCHEMA_CATALOG);
+		gw_set_int(f, "opcnamespace", schema);
 		gw_set_int(f, "opcowner", CL_ROLE_POSTGRES);
 		gw_set_int(f, "opcfamily", c->family);
 		gw_set_int(f, "opcintype", c->type);
@@ -59,12 +64,15 @@ fill_opfamily(struct gw_fill *f)
 	const struct sql_opclass *c;
 
 	for (size_t i = 0; (c = sql_opclass_at(i)); i++) {
-		if (i && sql_opclass_at(i - 1)->family == c->family)
+		uint32_t schema = sql_member_schema(f->env, c->extension);
+
+		if (!schema ||
+		    (i && sql_opclass_at(i - 1)->family == c->family))
 			continue;
 		gw_set_int(f, "oid", c->family);
 		gw_set_int(f, "opfmethod", c->method);
 		gw_set_text(f, "opfname", c->family_name);
-		gw_set_int(f, "opfnamespace", SQL_SCHEMA_CATALOG);
+		gw_set_int(f, "opfnamespace", schema);
 		gw_set_int(f, "opfowner", CL_ROLE_POSTGRES);
 		TRY(gw_emit(f));
 	}

@@ -1,0 +1,36 @@
+#include "expr/inverted/opclass.h"
+
+#include "expr/extension/extension.h"
+#include "expr/inverted/gist.h"
+
+const struct ex_opclass *
+ex_opclass_of(const struct cl_index *x, uint32_t column)
+{
+	const struct cl_index_column *c = &x->columns[column];
+	enum ex_index_method method = ex_index_is_gist(x) ? EX_GIST : EX_GIN;
+	const struct ex_extension *e;
+
+	if ((!c->opclass.len && !ex_is_extension_type(c->type)) ||
+	    !str_eq(x->method, method == EX_GIST ? STR("gist") : STR("gin")))
+		return NULL;
+	for (size_t i = 0; (e = ex_extension_at(i)); i++)
+		for (size_t k = 0; k < e->n_opclasses; k++) {
+			const struct ex_opclass *o = &e->opclasses[k];
+
+			if (o->terms && o->method == method &&
+			    (c->opclass.len
+				    ? str_eq(c->opclass, str_c(o->name))
+				    : o->is_default && o->type == c->type))
+				return o;
+		}
+	return NULL;
+}
+
+bool
+ex_index_has_opclass(const struct cl_index *x)
+{
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (ex_opclass_of(x, i))
+			return true;
+	return false;
+}

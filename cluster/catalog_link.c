@@ -161,6 +161,8 @@ link_table(const struct update *u, const struct cl_object *o)
 	link_if_set(u, CL_LINK_ROW_TYPE, t->row_type);
 	if (!o->unnamed)
 		link_if_set(u, CL_LINK_PARTITIONS, t->partitioning.parent);
+	for (uint32_t i = 0; !o->unnamed && i < t->n_parents; i++)
+		link_from(u, CL_LINK_INHERITORS, t->parents[i]);
 	link_from(u, CL_LINK_PLACED_TABLES, t->placement);
 	link_if_set(u, CL_LINK_PLACED_TABLES, t->goes_to);
 	if (t->goes_to)

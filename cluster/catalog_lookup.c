@@ -1,5 +1,6 @@
 /* Lookups in a catalog snapshot. Each takes logarithmic time. */
 #include "cluster/catalog_int.h"
+#include "cluster/hierarchy.h"
 #include "cluster/roles.h"
 
 const struct cl_object *
@@ -228,9 +229,17 @@ cl_routine_each(
 bool
 cl_is_referred(const struct cl_catalog *c, uint32_t table)
 {
+	const struct cl_index *x = cl_catalog_index(c, table);
+	const struct cl_table *t = cl_catalog_table(c, x ? x->table : table);
+	const struct cl_foreign *f;
 	size_t at = 0;
 
-	return cl_linked(c, CL_LINK_FOREIGN_TO_KEY, table, &at) != NULL;
+	if (!t || !t->partitioning.parent)
+		return cl_linked(c, CL_LINK_FOREIGN_TO_KEY, table, &at) != NULL;
+	while ((f = cl_foreign_to_rows(c, t->id, &at)))
+		if (cl_foreign_key_in(c, f, t) == table)
+			return true;
+	return false;
 }
 
 bool

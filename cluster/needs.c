@@ -115,6 +115,8 @@ of_table(struct walk *w, const struct cl_table *t)
 {
 	need(w, CL_SCHEMA, &t->schema, 0);
 	need(w, CL_TABLE, &t->partitioning.parent, CL_NEED_OID | CL_NEED_OWNED);
+	for (uint32_t i = 0; i < t->n_parents; i++)
+		need(w, CL_TABLE, &t->parents[i], CL_NEED_OID);
 	of_sql(w, t->partitioning.key);
 	of_sql(w, t->query);
 	of_parts(w, t->columns, t->n_columns, t->checks, t->n_checks);

@@ -7,6 +7,7 @@
 #include "expr/scalar/oid.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
+#include "expr/user_type.h"
 
 #define CAST(from, to, least, func) {from, to, least, func},
 static const struct ex_cast core[] = {
@@ -128,7 +129,8 @@ find_container(
 	const struct ex_func *each;
 
 	if (ex_type_is_record(from) && ex_type_is_record(to) &&
-	    (from == EX_RECORD || to == EX_RECORD)) {
+	    (from == EX_RECORD || to == EX_RECORD ||
+		ex_row_type_inherits(from, to))) {
 		*func = ex_func(EX_FN_CAST_RECORD);
 		return true;
 	}

@@ -135,6 +135,24 @@ BODY(cast_array)
 	return ex_array_finish(&b, ctx->arena, &r.dims, out);
 }
 
+/* Picks the fields that the row of a child table has from an ancestor. */
+static struct val *
+inherited_fields(
+    struct arena *a, struct val row, const struct ex_shape *wanted, uint32_t *n)
+{
+	const struct val *all = ex_record_values(a, row, n);
+	struct ex_shape own = ex_record_shape(a, row);
+	struct val *fields = NEW_N(a, struct val, own.n + 1);
+
+	*n = 0;
+	for (uint32_t i = 0; i < wanted->n; i++)
+		for (uint32_t k = 0; k < own.n; k++)
+			if (strcmp(own.fields[k].name,
+				wanted->fields[i].name) == 0)
+				fields[(*n)++] = all[k];
+	return fields;
+}
+
 BODY(cast_record)
 {
 	struct arena *a = ctx->arena;
@@ -146,6 +164,8 @@ BODY(cast_record)
 		return ex_record_make(a, EX_RECORD, &t.shape, fields, n, out);
 	}
 	TRY(ex_user_type_get(a, out->type, &t));
+	if (ex_row_type_inherits(args[0].type, out->type))
+		fields = inherited_fields(a, args[0], &t.shape, &n);
 	if (n != t.shape.n)
 		return err_detail(ERR(a, ERRCODE_CANNOT_COERCE,
 				      "cannot cast type record to %s", t.name),

@@ -16,6 +16,17 @@ ex_user_types(void)
 }
 
 bool
+ex_row_type_inherits(uint32_t child, uint32_t ancestor)
+{
+	const struct ex_user_types *hook = *fiber_local();
+
+	return child != ancestor && ex_type_kind(child) == EX_KIND_TABLE_ROW &&
+	       ex_type_kind(ancestor) == EX_KIND_TABLE_ROW &&
+	       !((child | ancestor) & EX_USER_ARRAY) && hook &&
+	       hook->inherits && hook->inherits(hook->arg, child, ancestor);
+}
+
+bool
 ex_quotes_all(void)
 {
 	const struct ex_user_types *hook = *fiber_local();

@@ -48,7 +48,7 @@ gw_source_dropped(
 	/* The node knows more than this gateway. */
 	(void)gw_catalog_confirm(stmt->worker->catalog, stmt->deadline_us);
 	/* The table that the statement names may outlive a partition. */
-	if (t->partitioning.parent ||
+	if (t->partitioning.parent || t->n_parents ||
 	    cl_table_replaced(gw_catalog_now(stmt->worker->catalog), t))
 		return gw_source_stale(src, a);
 	stmt->stale = true;

@@ -1,5 +1,6 @@
 /* DROP: finds everything that depends on the named objects (depend.h), reports
  * it as PostgreSQL does, and removes it in the same catalog change. */
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
@@ -50,6 +51,25 @@ goes(const struct dropping *x, const struct gw_dependency *d)
 	       find_victim(x, d->object->id, d->part, d->index);
 }
 
+/* A foreign key needs all partitions of the table that it refers to. */
+static void
+add_keys_from_above(const struct dropping *x, const struct cl_object *table,
+    struct gw_dependencies *all)
+{
+	const struct cl_catalog *c = x->ch->catalog;
+	const struct cl_foreign *f;
+
+	for (size_t at = 0; (f = cl_foreign_to_rows(c, table->id, &at));) {
+		if (f->parent == table->id ||
+		    find_victim(x, f->parent, CL_SUB_WHOLE, 0))
+			continue;
+		all->items = arena_more(x->ch->own, all->items, all->n,
+		    &all->cap, sizeof *all->items);
+		all->items[all->n++] = (struct gw_dependency){
+		    .object = cl_find(c, CL_FOREIGN, f->id), .on = table};
+	}
+}
+
 static void
 find_dependents(const struct dropping *x, struct victim *v)
 {
@@ -62,6 +82,9 @@ find_dependents(const struct dropping *x, struct victim *v)
 		found = gw_dependents(x->ch->own, env.catalog, d->object);
 	else if (d->part == CL_SUB_COLUMN && d->object->kind == CL_TABLE)
 		found = gw_column_users(x->ch->own, &env, d->object, d->index);
+	if (d->part == CL_SUB_WHOLE && d->object->kind == CL_TABLE &&
+	    !d->object->unnamed)
+		add_keys_from_above(x, d->object, &found);
 	v->next = found.items;
 	v->left = found.n;
 }
@@ -80,6 +103,9 @@ visit(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
 	}
 	v = NEW(x->ch->own, struct victim);
 	*v = (struct victim){.cause = *d, .silent = d->owned, .caller = caller};
+	/* The foreign key of the partitioned table is reported instead. */
+	v->silent |= d->object->kind == CL_FOREIGN &&
+		     d->object->u.foreign.inherited_from;
 	/* The report names what is dropped, not the column that is needed. */
 	if (caller && caller->cause.part == CL_SUB_WHOLE)
 		v->cause.on_column = 0;
@@ -359,18 +385,24 @@ raise_version(const struct dropping *x, const struct cl_trigger *t)
 /* The timestamp of the parent's row tells AS OF SYSTEM TIME that the table had
  * other partitions before (partition_snapshot.c). */
 static void
-touch_parent(const struct dropping *x, const struct cl_table *t)
+touch_parent(const struct dropping *x, uint32_t oid)
 {
 	const struct cl_object *parent =
-	    t->partitioning.parent
-		? cl_relation_by_oid(x->ch->catalog, t->partitioning.parent)
-		: NULL;
+	    oid ? cl_relation_by_oid(x->ch->catalog, oid) : NULL;
 	struct cl_object o;
 
 	if (!parent || find_victim(x, parent->id, CL_SUB_WHOLE, 0))
 		return;
 	o = *cl_ddl_find(x->ch->ddl, CL_TABLE, parent->id);
 	cl_ddl_replace(x->ch->ddl, &o);
+}
+
+static void
+touch_parents(const struct dropping *x, const struct cl_table *t)
+{
+	touch_parent(x, t->partitioning.parent);
+	for (uint32_t i = 0; !cl_id_is_temp(t->id) && i < t->n_parents; i++)
+		touch_parent(x, t->parents[i]);
 }
 
 /* Foreign keys come last: one passes its index on to another that stays. */
@@ -385,7 +417,7 @@ remove_all(const struct dropping *x)
 		if (d->part == CL_SUB_COLUMN)
 			TRY(check_column(x, d));
 		if (d->part == CL_SUB_WHOLE && d->object->kind == CL_TABLE)
-			touch_parent(x, &d->object->u.table);
+			touch_parents(x, &d->object->u.table);
 		if (d->part == CL_SUB_WHOLE)
 			cl_ddl_drop(x->ch->ddl, d->object->kind, d->object->id);
 		else

@@ -111,7 +111,7 @@ gw_locked_read_note(
 
 		if (!t || n->system || n->privileges == CL_INSERT)
 			continue;
-		all = sql_part_tables(a, s->catalog, t, &count);
+		all = cl_descendants(a, s->catalog, t, &count);
 		for (uint32_t i = 0; i < count; i++)
 			TRY(note_table(s, a, all[i]->id));
 	}

@@ -5,6 +5,7 @@
 #include "base/mutate.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
+#include "cluster/hierarchy.h"
 #include "cluster/privilege.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending_change.h"
@@ -32,6 +33,19 @@ claim_table(
 	claim(ch->own, all, o);
 }
 
+/* The writers of all partitions of a parent search for its children. */
+static void
+claim_parent(
+    struct gw_change *ch, struct gw_claims *all, struct map *seen, uint32_t id)
+{
+	const struct cl_table *t = cl_catalog_table(ch->catalog, id), *part;
+
+	claim_table(ch, all, seen, id);
+	for (size_t at = 0; t && t->partitioning.strategy &&
+			    (part = cl_child_each(ch->catalog, t, &at));)
+		claim_parent(ch, all, seen, part->id);
+}
+
 static void
 claim_tables_of(struct gw_change *ch, struct gw_claims *all, struct map *seen,
     const struct cl_object *o)
@@ -42,7 +56,7 @@ claim_tables_of(struct gw_change *ch, struct gw_claims *all, struct map *seen,
 		claim_table(ch, all, seen, o->u.index.table);
 	if (o->kind == CL_FOREIGN) {
 		claim_table(ch, all, seen, o->u.foreign.table);
-		claim_table(ch, all, seen, o->u.foreign.parent);
+		claim_parent(ch, all, seen, o->u.foreign.parent);
 	}
 }
 

@@ -43,7 +43,7 @@ drain_tree(struct gw_stmt *s, struct arena *a, const struct cl_table *top)
 {
 	uint32_t count, n = 0;
 	const struct cl_table **all =
-	    sql_part_tables(a, s->catalog, top, &count);
+	    cl_descendants(a, s->catalog, top, &count);
 	uint32_t *ids = NEW_N(a, uint32_t, count);
 	/* The announcement must not count as a write of the statement. */
 	struct gw_stmt own = *s;

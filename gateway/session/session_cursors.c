@@ -1,5 +1,6 @@
 /* What statements can learn about the session's cursors: the current row for
  * WHERE CURRENT OF, and the view pg_cursors. */
+#include "cluster/hierarchy.h"
 #include "gateway/kv/source.h"
 #include "gateway/session/session_int.h"
 #include "gateway/system/relation.h"
@@ -95,6 +96,32 @@ follow_row(struct gw_session *s, struct arena *a, const struct cl_table *t,
 	return NULL;
 }
 
+/* The cursor and the statement may name different tables of a hierarchy. */
+static bool
+scans_rows_of(const struct cl_catalog *c, const struct sql_row_key *scan,
+    const struct cl_table *t)
+{
+	const struct cl_table *top = cl_catalog_table(c, scan->table);
+
+	return scan->table == t->id ||
+	       (scan->routed && top && cl_descends_from(c, t, top));
+}
+
+/* The key of the cursor's row in the form that t has; empty if t lacks it. */
+static struct str
+key_for(struct arena *a, const struct cl_catalog *c, const struct cl_table *t,
+    bool routed, struct str key)
+{
+	uint32_t id = routed ? sql_routed_table(key) : t->id;
+	const struct cl_table *in = cl_catalog_table(c, id);
+
+	key = routed ? sql_routed_rest(key) : key;
+	if (!t->partitioning.strategy)
+		return id == t->id ? arena_str(a, key) : STR_NONE;
+	return cl_descends_from(c, in, t) ? sql_routed_key(a, in, key)
+					  : STR_NONE;
+}
+
 struct err *
 gw_session_current_of(void *arg, struct arena *a, const char *cursor,
     const struct cl_table *t, struct str *key)
@@ -115,7 +142,7 @@ gw_session_current_of(void *arg, struct arena *a, const char *cursor,
 		    a, cursor, "is held from a previous transaction", NULL);
 	pr = c->plan->prepared;
 	for (uint32_t i = 0; i < pr->n_row_keys; i++)
-		if (pr->row_keys[i].table == t->id) {
+		if (scans_rows_of(s->stmt->catalog, &pr->row_keys[i], t)) {
 			found++;
 			which = i;
 		}
@@ -129,7 +156,10 @@ gw_session_current_of(void *arg, struct arena *a, const char *cursor,
 	TRY(gw_portal_current_keys(c, &keys));
 	if (!keys)
 		return bad_state(a, cursor, "is not positioned on a row", NULL);
-	*key = arena_str(a, keys[which].u.s);
+	*key = key_for(a, s->stmt->catalog, t, pr->row_keys[which].routed,
+	    keys[which].u.s);
+	if (!key->len)
+		return NULL;
 	return follow_row(
 	    s, a, t, (cl_stamp)keys[pr->n_row_keys + which].u.i, key);
 }

@@ -1,5 +1,6 @@
 /* The hook through which expressions learn about the session's user types. */
 
+#include "cluster/hierarchy.h"
 #include "gateway/session/session_int.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_cast.h"
@@ -65,6 +66,19 @@ label_lost_ev(void *arg, uint32_t oid)
 }
 
 static bool
+inherits_ev(void *arg, uint32_t child, uint32_t ancestor)
+{
+	const struct cl_catalog *c =
+	    gw_txn_catalog(((struct gw_types *)arg)->session);
+	const struct cl_object *below = sql_type_object(c, child);
+	const struct cl_object *above = sql_type_object(c, ancestor);
+
+	return below && above && below->kind == CL_TABLE &&
+	       above->kind == CL_TABLE &&
+	       cl_descends_from(c, &below->u.table, &above->u.table);
+}
+
+static bool
 quotes_all_ev(void *arg)
 {
 	const struct gw_session *s = ((struct gw_types *)arg)->session;
@@ -109,6 +123,7 @@ gw_types_new(struct gw_session *s)
 	    .enum_type = enum_type_ev,
 	    .label_lost = label_lost_ev,
 	    .quotes_all = quotes_all_ev,
+	    .inherits = inherits_ev,
 	    .has_cast = has_cast_ev,
 	    .cast = cast_ev,
 	    .arg = t};

@@ -462,7 +462,7 @@ is_replaced(struct gw_stmt *s, const struct gw_commit *c)
 
 			if (cl_catalog_table(now, t->id))
 				continue;
-			if (!t->partitioning.parent &&
+			if (!t->partitioning.parent && !t->n_parents &&
 			    !cl_table_replaced(now, t))
 				return false;
 			replaced = true;

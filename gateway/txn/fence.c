@@ -3,15 +3,17 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
+#include "cluster/hierarchy.h"
 #include "expr/table.h"
 #include "gateway/kv/source.h"
 #include "gateway/worker/view.h"
 #include "sql/constraint/foreign.h"
+#include "sql/constraint/foreign_route.h"
 
 /* The foreign keys that refer to rows of one table. */
 struct fenced_table {
-	uint32_t n;
-	struct sql_foreign **keys;
+	uint32_t n, cap;
+	const struct sql_foreign **keys;
 };
 
 /* A key that goes, and one of those that may refer to it. */
@@ -50,26 +52,31 @@ gw_fence_new(struct gw_stmt *s, struct arena *a, const struct ex_env *ex,
 /* ---- what goes ---- */
 
 static struct err *
-table_of(struct gw_fence *f, uint32_t id, const struct fenced_table **out)
+table_of(struct gw_fence *f, const struct cl_table *rows,
+    const struct fenced_table **out)
 {
-	struct fenced_table *t = map_get(f->tables, MAP_KEY(&id));
-	const struct cl_object *o;
-	size_t n, at = 0;
+	struct fenced_table *t = map_get(f->tables, MAP_KEY(&rows->id));
+	uint32_t id = rows->index ? rows->index->table : rows->id;
+	const struct cl_foreign *def;
 
 	*out = t;
 	if (t)
 		return NULL;
-	t = NEW(f->arena, struct fenced_table);
-	map_put(f->tables, MAP_KEY(&id), t);
-	*out = t;
-	n = cl_linked_count(f->catalog, CL_LINK_FOREIGN_TO_KEY, id);
-	t->keys = NEW_N(f->arena, struct sql_foreign *, n + 1);
-	while ((o = cl_linked(f->catalog, CL_LINK_FOREIGN_TO_KEY, id, &at))) {
-		const struct cl_foreign *k = &o->u.foreign;
+	*out = t = NEW(f->arena, struct fenced_table);
+	map_put(f->tables, MAP_KEY(&rows->id), t);
+	for (size_t at = 0; (def = cl_foreign_to_rows(f->catalog, id, &at));) {
+		const struct cl_table *parent =
+		    cl_catalog_table(f->catalog, id);
+		struct sql_foreign *k;
 
-		if (!k->parent_disabled)
-			TRY(sql_foreign_open(
-			    f->arena, f->ex, f->catalog, k, &t->keys[t->n++]));
+		if (def->parent_disabled ||
+		    cl_foreign_key_in(f->catalog, def, parent) != rows->id ||
+		    (def->parent != id && mutate("partition_unfenced")))
+			continue;
+		TRY(sql_foreign_open(f->arena, f->ex, f->catalog, def, &k));
+		t->keys =
+		    arena_more(f->arena, t->keys, t->n, &t->cap, sizeof k);
+		TRY(sql_foreign_in_partition(k, parent, &t->keys[t->n++]));
 	}
 	return NULL;
 }
@@ -90,7 +97,7 @@ gw_fence_add(struct gw_fence *f, const struct gw_row_change *c, bool *fenced)
 	*fenced = false;
 	if (c->idle || c->value.len || c->unfenced)
 		return NULL;
-	TRY(table_of(f, c->table->t->id, &t));
+	TRY(table_of(f, c->table->t, &t));
 	for (uint32_t i = 0; i < t->n; i++)
 		add(f, t->keys[i], c->key);
 	*fenced = t->n > 0;
@@ -134,6 +141,37 @@ refers(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
 	return NULL;
 }
 
+/* The transaction may have deleted a key from one table and then changed the
+ * partitions. Clears *orphan if another partition has the child's parent. */
+static struct err *
+check_elsewhere(const struct gw_fence *f, const struct sql_foreign *k,
+    struct arena *a, const struct sql_row *child, bool *orphan)
+{
+	const struct cl_foreign *def =
+	    &cl_find(f->catalog, CL_FOREIGN, k->f->id)->u.foreign;
+	const struct gw_row_change *own;
+	const struct sql_foreign *in;
+	struct sql_foreign *top;
+	struct str key;
+	bool found;
+
+	if (def->parent == k->parent->id)
+		return NULL;
+	TRY(sql_foreign_open(a, f->ex, f->catalog, def, &top));
+	TRY(sql_foreign_of_child(a, top, child->vals, &key));
+	in = top;
+	TRY(sql_foreign_route(a, &in, &key));
+	if (!in || in->parent->id == k->parent->id)
+		return NULL;
+	own = gw_overlay_find(f->view, in->key->id, key);
+	found = own && own->value.len;
+	if (!own)
+		TRY(sql_foreign_parents(
+		    in, gw_source_new(a, f->stmt), a, &key, 1, false, &found));
+	*orphan = !found;
+	return NULL;
+}
+
 /* Children that the write set leaves with one of the keys. */
 static struct err *
 others(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
@@ -152,6 +190,8 @@ others(const struct gw_fence *f, const struct sql_foreign *k, struct arena *a,
 		e = sql_children_next(c, row_arena, &row, &more);
 		if (!e && more)
 			e = refers(f, k, row_arena, &row, found);
+		if (!e && *found)
+			e = check_elsewhere(f, k, row_arena, &row, found);
 	}
 	sql_children_close(c);
 	return e;

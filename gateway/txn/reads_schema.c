@@ -44,6 +44,9 @@ tree_has_grown(struct arena *a, const struct cl_catalog *then,
 	const struct cl_table **all;
 	uint32_t n;
 
+	if (t->was_inherited && cl_find(then, CL_TABLE, t->id)->stamp !=
+				    cl_find(now, CL_TABLE, t->id)->stamp)
+		return true;
 	while (t->partitioning.parent) {
 		const struct cl_object *o =
 		    cl_relation_by_oid(now, t->partitioning.parent);

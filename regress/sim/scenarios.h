@@ -62,6 +62,7 @@ extern const struct scenario scenario_self_repair;
 extern const struct scenario scenario_self_repair_move;
 extern const struct scenario scenario_pages;
 extern const struct scenario scenario_partitions;
+extern const struct scenario scenario_referenced;
 extern const struct scenario scenario_swap;
 extern const struct scenario scenario_swap_locked;
 extern const struct scenario scenario_swap_one;

@@ -8,6 +8,7 @@
 #include "cluster/oid.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/constraint/foreign.h"
+#include "sql/constraint/foreign_route.h"
 #include "sql/constraint/unique.h"
 
 #define WINDOW 256u
@@ -150,7 +151,7 @@ check_foreign(struct group *g, const struct sql_deferred_check *c)
 	while (!o || cl_object_oid(o) != c->constraint)
 		if (!(o = cl_linked(catalog, CL_LINK_OID, c->constraint, &at)))
 			return NULL; /* it was dropped */
-	TRY(sql_foreign_open(g->arena, g->env->ex, catalog, &o->u.foreign, &k));
+	TRY(sql_foreign_open_in(g->arena, g->env, &o->u.foreign, &k));
 	return c->kind == SQL_CHECK_PARENT ? check_parents(g, k)
 					   : check_children(g, k);
 }

@@ -5,11 +5,13 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "cluster/hierarchy.h"
 #include "cluster/key.h"
 #include "expr/guarded.h"
 #include "expr/index.h"
 #include "expr/table.h"
 #include "sql/access/usage.h"
+#include "sql/constraint/foreign_route.h"
 #include "sql/constraint/vanished.h"
 #include "sql/value.h"
 
@@ -150,6 +152,11 @@ sql_foreign_open(struct arena *a, const struct ex_env *ex,
 		    "definitions of its tables",
 		    STR_FMT(f->name));
 	choose_order(a, c, k);
+	if (k->parent->partitioning.strategy) {
+		k->routes = NEW(a, struct sql_foreign_routes);
+		*k->routes =
+		    (struct sql_foreign_routes){a, c, .partitions = map_new(a)};
+	}
 	return NULL;
 }
 
@@ -164,8 +171,10 @@ sql_foreign_needs(
 		if (pair_of(f->columns, f->n_columns, column) < f->n_columns)
 			return true;
 	at = 0;
-	while ((f = cl_foreign_to(c, t->id, &at)))
-		if (pair_of(f->refs, f->n_columns, column) < f->n_columns)
+	/* A partitioned table above t has other column ids. */
+	while ((f = cl_foreign_to_rows(c, t->id, &at)))
+		if (f->parent != t->id ||
+		    pair_of(f->refs, f->n_columns, column) < f->n_columns)
 			return true;
 	return false;
 }
@@ -425,25 +434,71 @@ lock_in_partition(const struct sql_foreign *k, struct sql_source *src,
 	return NULL;
 }
 
+static struct err *
+get_in_table(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, struct sql_scan_req what, const struct str *keys,
+    uint32_t n, bool *found)
+{
+	what.table = k->key;
+	if (what.stays && k->parent->partitioning.parent && src->locks_rows &&
+	    !src->repeatable)
+		TRY(lock_in_partition(k, src, a, &what, keys, n, found));
+	else
+		TRY(src->ops->get(src, a, &what, keys, n,
+		    NEW_N(a, struct sql_row, n + 1), found));
+	sql_count_found(src, what.table, found, n);
+	return NULL;
+}
+
+/* Makes one request for each partition that may have some of the keys. */
+static struct err *
+get_in_partitions(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, struct sql_scan_req what, const struct str *keys,
+    uint32_t n, bool *found)
+{
+	const struct sql_foreign **in =
+	    NEW_N(a, const struct sql_foreign *, n + 1);
+	struct str *routed = NEW_N(a, struct str, n + 1);
+	struct str *batch = NEW_N(a, struct str, n + 1);
+	bool *there = NEW_N(a, bool, n + 1);
+
+	for (uint32_t i = 0; i < n; i++) {
+		in[i] = k;
+		routed[i] = keys[i];
+		found[i] = false;
+		TRY(sql_foreign_route(a, &in[i], &routed[i]));
+	}
+	for (uint32_t first = 0; first < n; first++) {
+		const struct sql_foreign *part = in[first];
+		uint32_t count = 0;
+
+		if (!part)
+			continue;
+		for (uint32_t i = first; i < n; i++)
+			if (in[i] == part)
+				batch[count++] = routed[i];
+		TRY(get_in_table(part, src, a, what, batch, count, there));
+		for (uint32_t i = n; i-- > first;)
+			if (in[i] == part) {
+				found[i] = there[--count];
+				in[i] = NULL;
+			}
+	}
+	return NULL;
+}
+
 struct err *
 sql_foreign_parents(const struct sql_foreign *k, struct sql_source *src,
     struct arena *a, const struct str *keys, uint32_t n, bool stays,
     bool *found)
 {
-	struct sql_scan_req what = {.table = k->key,
-	    .fresh = true,
+	const struct sql_scan_req what = {.fresh = true,
 	    .anywhere = true,
 	    .stays = stays,
 	    .lock = stays ? SQL_ROW_KEY_SHARE : SQL_ROW_FREE};
-	struct sql_row *rows = NEW_N(a, struct sql_row, n + 1);
 
-	if (stays && k->parent->partitioning.parent && src->locks_rows &&
-	    !src->repeatable)
-		TRY(lock_in_partition(k, src, a, &what, keys, n, found));
-	else
-		TRY(src->ops->get(src, a, &what, keys, n, rows, found));
-	sql_count_found(src, what.table, found, n);
-	return NULL;
+	return (k->routes ? get_in_partitions : get_in_table)(
+	    k, src, a, what, keys, n, found);
 }
 
 bool
@@ -456,7 +511,7 @@ sql_foreign_ignored(const struct sql_env *env, const struct cl_table *t)
 
 	if (env->replica)
 		return true;
-	while ((f = cl_foreign_to(env->catalog, parent, &at))) {
+	while ((f = cl_foreign_to_rows(env->catalog, parent, &at))) {
 		if (!f->parent_disabled)
 			return false;
 		any = true;
@@ -509,7 +564,6 @@ look_at_parents(struct orphans *o, struct arena *a)
 	struct sql_scan_req what = {.table = o->k->key};
 	struct str *keys = NEW_N(a, struct str, o->n);
 	struct str *wanted = NEW_N(a, struct str, o->n);
-	struct sql_row *parents = NEW_N(a, struct sql_row, o->n);
 	bool *found = NEW_N(a, bool, o->n);
 	uint32_t n = o->n, k = 0;
 
@@ -520,8 +574,8 @@ look_at_parents(struct orphans *o, struct arena *a)
 			wanted[k++] = keys[i];
 	}
 	if (k)
-		TRY(o->src->ops->get(
-		    o->src, a, &what, wanted, k, parents, found));
+		TRY((o->k->routes ? get_in_partitions : get_in_table)(
+		    o->k, o->src, a, what, wanted, k, found));
 	o->n = k = 0;
 	for (uint32_t i = 0; i < n; i++)
 		if (!keys[i].len || !found[k++])

@@ -29,7 +29,7 @@ sql_also_reads(const struct sql_exec *x, const struct cl_table *t)
 {
 	struct map *tables = x->plan->nested.tables;
 
-	if (tables && t->partitioning.strategy)
+	if (tables && (t->partitioning.strategy || t->n_parents))
 		return true;
 	for (; tables && t; t = sql_part_parent(x->env->catalog, t))
 		if (map_get(tables, MAP_KEY(&t->id)))

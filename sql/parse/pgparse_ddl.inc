@@ -755,8 +755,8 @@ static const struct alter_name {
     {AT_DisableTrig, SQL_ALTER_DISABLE_TRIGGER, NULL},
     {AT_DisableTrigAll, SQL_ALTER_DISABLE_TRIGGER, NULL},
     {AT_DisableTrigUser, SQL_ALTER_DISABLE_TRIGGER, NULL},
-    {AT_AddInherit, SQL_ALTER_OTHER, "INHERIT"},
-    {AT_DropInherit, SQL_ALTER_OTHER, "NO INHERIT"},
+    {AT_AddInherit, SQL_ALTER_INHERIT, NULL},
+    {AT_DropInherit, SQL_ALTER_NO_INHERIT, NULL},
     {AT_ReplicaIdentity, SQL_ALTER_REPLICA_IDENTITY, NULL},
     {AT_EnableRowSecurity, SQL_ALTER_ENABLE_ROW_SECURITY, NULL},
     {AT_DisableRowSecurity, SQL_ALTER_DISABLE_ROW_SECURITY, NULL},
@@ -828,6 +828,10 @@ alter_cmd(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 	case SQL_ALTER_ATTACH:
 	case SQL_ALTER_DETACH:
 		s->partition = partition_cmd(c, castNode(PartitionCmd, q->def));
+		break;
+	case SQL_ALTER_INHERIT:
+	case SQL_ALTER_NO_INHERIT:
+		s->parent = relation(c, castNode(RangeVar, q->def));
 		break;
 	case SQL_ALTER_STATISTICS:
 		s->number = intVal(q->def);

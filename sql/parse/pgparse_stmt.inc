@@ -586,6 +586,8 @@ convert_table(struct conv *c, const Node *n, struct sql_stmt *s)
 		s->kind = SQL_STMT_LOCK;
 		s->u.lock.tables =
 		    relations(c, ((const LockStmt *)n)->relations);
+		s->u.lock.only =
+		    only_flags(c, ((const LockStmt *)n)->relations);
 		s->u.lock.mode = ((const LockStmt *)n)->mode;
 		s->u.lock.nowait = ((const LockStmt *)n)->nowait;
 		return true;

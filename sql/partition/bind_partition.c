@@ -17,10 +17,16 @@ sql_part_expand(struct sql_bind *b, struct sql_rel *r)
 {
 	const struct cl_table *t;
 
-	if (r->kind != SQL_REL_TABLE || !r->table->partitioning.strategy)
+	if (r->kind != SQL_REL_TABLE ||
+	    (!r->table->partitioning.strategy &&
+		!cl_has_inheritors(b->env->catalog, r->table)))
 		return NULL;
 	/* Stored SQL may know the columns by former names. */
 	t = cl_catalog_table(b->env->catalog, r->table->id);
+	if (!t->partitioning.strategy) {
+		t = sql_hierarchy_of(b->arena, t);
+		r->table = sql_hierarchy_of(b->arena, r->table);
+	}
 	if (!b->nest.found.tables)
 		b->nest.found.tables = map_new(b->arena);
 	map_put(b->nest.found.tables, MAP_KEY(&t->id), r);

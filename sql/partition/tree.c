@@ -200,6 +200,32 @@ fill_tree(struct arena *a, const struct sql_env *env,
 	return NULL;
 }
 
+const struct cl_table *
+sql_hierarchy_of(struct arena *a, const struct cl_table *t)
+{
+	struct cl_table *copy = arena_dup(a, t, sizeof *t);
+
+	copy->partitioning.strategy = CL_BY_INHERITANCE;
+	return copy;
+}
+
+static void
+fill_hierarchy(
+    struct arena *a, const struct cl_catalog *c, struct sql_part_node *root)
+{
+	const struct cl_table **all = cl_descendants(
+	    a, c, cl_catalog_table(c, root->table->id), &root->n_children);
+
+	root->key.strategy = CL_BY_INHERITANCE;
+	root->children = NEW_N(a, struct sql_part_node *, root->n_children);
+	for (uint32_t i = 0; i < root->n_children; i++) {
+		root->children[i] = NEW(a, struct sql_part_node);
+		root->children[i]->table = all[i];
+		root->has_triggers |= cl_trigger_each(c, cl_table_oid(all[i]),
+					  &(size_t){0}) != NULL;
+	}
+}
+
 struct err *
 sql_part_load(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct sql_part_node **out)
@@ -208,7 +234,10 @@ sql_part_load(struct arena *a, const struct sql_env *env,
 
 	*out = root;
 	root->table = t;
-	return fill_tree(a, env, root, t);
+	if (!cl_is_hierarchy(t))
+		return fill_tree(a, env, root, t);
+	fill_hierarchy(a, env->catalog, root);
+	return NULL;
 }
 
 /* ---- searching ---- */
@@ -256,6 +285,10 @@ sql_part_find(
 {
 	uint32_t i = 0;
 	uint64_t hash;
+
+	/* A new row goes to the parent itself. */
+	if (node->key.strategy == CL_BY_INHERITANCE)
+		return 0;
 
 	if (node->key.strategy == 'l')
 		return find_in_list(node, key[0]);

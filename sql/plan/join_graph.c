@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "cluster/hierarchy.h"
 #include "sql/exec/batch/prefetch.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/fallible.h"
@@ -188,7 +189,8 @@ is_set_by_match(const struct sql_query *q, const struct sql_operand *o,
 					      ex_equal(e->args[1], column)))
 			return true;
 	}
-	return c && cl_table_in_key(r->table, c->id);
+	return c && !cl_is_hierarchy(r->table) &&
+	       cl_table_in_key(r->table, c->id);
 }
 
 /* LEFT JOIN ... WHERE key IS NULL is an anti join. */

@@ -85,7 +85,7 @@ is_routed(const struct sql_rel *r, const struct sql_lookup *l)
 		if (!found)
 			return false;
 	}
-	return true;
+	return key->n > 0;
 }
 
 static void
@@ -109,6 +109,8 @@ price_all(const struct pricing *p, struct sql_estimate *out)
 	out->cost = cost_of(p, one.cost, p->scale, n);
 	if (p->leaves.n == 1)
 		out->rows = one.rows;
+	else if (cl_is_hierarchy(p->leaves.rel->table))
+		out->rows = fmax(1, one.rows * p->scale * n);
 }
 
 /* Takes the estimate for all rows in any order. */

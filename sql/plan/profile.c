@@ -2,6 +2,7 @@
  * the schema where there are none. */
 #include <math.h>
 
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "sql/plan/plan_int.h"
 
@@ -19,7 +20,8 @@
 static const struct sql_statistics *
 statistics_of(struct sql_exec *x, const struct cl_table *t)
 {
-	return t && x->src && x->src->ops->statistics
+	/* The statistics of an inheritance parent describe its own rows. */
+	return t && !cl_is_hierarchy(t) && x->src && x->src->ops->statistics
 		   ? x->src->ops->statistics(x->src, t)
 		   : NULL;
 }
@@ -49,6 +51,23 @@ statistics_of_many(struct sql_exec *x, const struct cl_table *t)
 	return statistics_of(x, t);
 }
 
+/* Extrapolates from some of the tables, if there are many. */
+static double
+hierarchy_rows(struct sql_exec *x, const struct cl_table *t)
+{
+	const struct cl_catalog *c = x->env->catalog;
+	struct arena *a = arena_new(x->arena, "hierarchy");
+	uint32_t n, counted = 0;
+	const struct cl_table **all =
+	    cl_descendants(a, c, cl_catalog_table(c, t->id), &n);
+	double rows = 0;
+
+	for (uint32_t i = 0; i < n; i += 1 + n / PARTITIONS_MANY, counted++)
+		rows += sql_table_rows(x, all[i]);
+	arena_free(a);
+	return rows / counted * n;
+}
+
 double
 sql_table_rows(struct sql_exec *x, const struct cl_table *t)
 {
@@ -59,6 +78,8 @@ sql_table_rows(struct sql_exec *x, const struct cl_table *t)
 
 	if (!x->src || !x->src->ops->table_rows)
 		return ROWS_UNKNOWN;
+	if (cl_is_hierarchy(t))
+		return hierarchy_rows(x, t);
 	if (whole && whole->rows)
 		return (double)whole->rows;
 	while (

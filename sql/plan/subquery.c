@@ -1,5 +1,6 @@
 #include "sql/plan/subquery.h"
 
+#include "cluster/hierarchy.h"
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/nested.h"
 #include "sql/plan/condition.h"
@@ -114,7 +115,9 @@ is_never_null(
 		if (es[i]->node == EX_IS_NOT_NULL &&
 		    ex_equal(es[i]->args[0], e))
 			return true;
+	/* An inheritance child may drop its NOT NULL. */
 	return column && column->flags & CL_COL_NOT_NULL &&
+	       !cl_is_hierarchy(r->table) &&
 	       (!x->env->old_snapshot || cl_table_in_key(r->table, c->id)) &&
 	       is_preserved(q->from, r);
 }

@@ -1,5 +1,6 @@
 #include "sql/rewrite/join_removal.h"
 
+#include "cluster/hierarchy.h"
 #include "expr/op.h"
 
 /* ---- uniqueness ---- */
@@ -84,7 +85,8 @@ sql_is_unique_on(const struct cl_catalog *c, const struct sql_rel *r,
 	const struct columns columns = {r, es, n};
 
 	if (r->kind == SQL_REL_TABLE)
-		return !r->table->open && covers_key(c, &columns);
+		return !r->table->open && !cl_is_hierarchy(r->table) &&
+		       covers_key(c, &columns);
 	return r->kind == SQL_REL_QUERY && covers_grouping(&columns);
 }
 

@@ -77,6 +77,7 @@ descend(struct sql_bind *b, struct sql_change *ch, const struct cl_object **o)
 	    (struct sql_view_level){v, ch->need, q.columns, q.where};
 	ch->need = q.need;
 	ch->need->privileges |= events[ch->kind].privilege;
+	p->only = q.only;
 	*o = q.below;
 	return NULL;
 }

@@ -93,6 +93,7 @@ bind_below(struct sql_bind *b, const struct sql_from *f,
 	TRY(sql_stored_row_query(
 	    b, sql_stored_table(b->env, name, t), f->alias.name, q));
 	out->below = o;
+	out->only = f->u.table.only;
 	out->need = (*q)->rels[0]->need = sql_bind_need(b, o->kind, o->id, 0);
 	for (uint32_t i = 0; i < f->alias.n_columns; i++)
 		(*q)->items.list[0]->cols[i].name = f->alias.columns[i];

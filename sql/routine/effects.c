@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "sql/access/need.h"
 #include "sql/parse/lex.h"
@@ -131,9 +132,9 @@ reach_triggers(struct search *s, const struct cl_object *o, bool before_only)
 	uint32_t n;
 
 	reach_own_triggers(s, cl_object_oid(o), before_only);
-	if (o->kind != CL_TABLE || !o->u.table.partitioning.strategy)
+	if (o->kind != CL_TABLE)
 		return;
-	tables = sql_part_tables(s->arena, s->env->catalog, &o->u.table, &n);
+	tables = cl_descendants(s->arena, s->env->catalog, &o->u.table, &n);
 	for (uint32_t i = 1; i < n; i++)
 		reach_own_triggers(s, cl_table_oid(tables[i]), before_only);
 }
@@ -141,11 +142,15 @@ reach_triggers(struct search *s, const struct cl_object *o, bool before_only)
 static void
 reach_cascades(struct search *s, const struct cl_table *t)
 {
+	const struct cl_table *child;
 	const struct cl_catalog *c = s->env->catalog;
 	const struct cl_foreign *f;
 
 	reach_row_routines(s, t);
-	for (size_t at = 0; (f = cl_foreign_to(c, t->id, &at));)
+	for (size_t at = 0;
+	     !t->partitioning.key && (child = cl_child_each(c, t, &at));)
+		reach(s, cl_find(c, CL_TABLE, child->id));
+	for (size_t at = 0; (f = cl_foreign_to_rows(c, t->id, &at));)
 		reach(s, cl_find(c, CL_TABLE, f->table));
 }
 
@@ -267,7 +272,8 @@ visit_table(struct search *s, const struct cl_table *t)
 		const struct cl_table *target = written_table(s, n);
 
 		if (target &&
-		    (target->id == t->id || t->partitioning.strategy ||
+		    (target->id == t->id || t->n_parents || target->n_parents ||
+			t->partitioning.strategy ||
 			target->partitioning.strategy))
 			s->effects |= SQL_TOUCHES_TARGET;
 	}

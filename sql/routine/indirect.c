@@ -2,6 +2,7 @@
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "sql/access/need.h"
 #include "sql/bind/user_type.h"
@@ -121,8 +122,7 @@ add_affected(
 		if (changes_child(k->on_delete) || changes_child(k->on_update))
 			add_written(w, cl_catalog_table(c, k->table));
 	add_written(w, sql_part_parent(c, t));
-	for (size_t at = 0;
-	     (part = cl_partition_each(c, cl_table_oid(t), &at));)
+	for (size_t at = 0; (part = cl_child_each(c, t, &at));)
 		add_written(w, part);
 }
 
@@ -134,7 +134,8 @@ write_calls(struct arena *a, const struct cl_catalog *c, uint32_t table)
 	struct written w = {0};
 	bool calls = false;
 
-	if (!cl_foreign_to(c, table, &(size_t){0}))
+	if (!cl_foreign_to_rows(c, table, &(size_t){0}) &&
+	    !(t && cl_has_inheritors(c, t)))
 		return t && sql_table_calls_routines(c, t);
 	w.arena = arena_new(a, "written tables");
 	w.seen = map_new(w.arena);

@@ -3,6 +3,7 @@
  * A trigger is *simple* if it fires BEFORE each row and only computes. That is
  * decided from the tokens of its function; when in doubt, it is not simple. */
 #include "base/map.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "sql/bind/change.h"
 #include "sql/parse/lex.h"
@@ -144,7 +145,7 @@ struct search {
 static void
 reach(struct search *s, const struct cl_table *t, uint32_t event, bool direct)
 {
-	const uint32_t key[3] = {t->id, event, direct};
+	const uint32_t key[3] = {t->id, event, direct + 2 * cl_is_hierarchy(t)};
 
 	if (map_get(s->seen, MAP_KEY(&key)))
 		return;
@@ -162,7 +163,7 @@ follow_keys(struct search *s, const struct reached r)
 	const struct cl_foreign *f;
 	size_t at = 0;
 
-	while ((f = cl_foreign_to(c, r.table->id, &at))) {
+	while ((f = cl_foreign_to_rows(c, r.table->id, &at))) {
 		enum cl_action what = deletes ? f->on_delete : f->on_update;
 
 		if (what != CL_NO_ACTION && what != CL_RESTRICT)
@@ -170,6 +171,18 @@ follow_keys(struct search *s, const struct reached r)
 			    what == CL_CASCADE ? r.event : CL_TRIGGER_UPDATE,
 			    false);
 	}
+}
+
+static void
+reach_members(struct search *s, const struct reached r)
+{
+	const struct cl_catalog *c = s->env->catalog;
+	uint32_t n;
+	const struct cl_table **all =
+	    cl_descendants(s->arena, c, cl_catalog_table(c, r.table->id), &n);
+
+	for (uint32_t i = 0; i < n; i++)
+		reach(s, all[i], r.event, false);
 }
 
 static void
@@ -189,6 +202,8 @@ visit(struct search *s, const struct reached r)
 	}
 	if (r.event & (CL_TRIGGER_UPDATE | CL_TRIGGER_DELETE))
 		follow_keys(s, r);
+	if (cl_is_hierarchy(r.table))
+		reach_members(s, r);
 	for (size_t at = 0; (part = cl_partition_each(c, oid, &at));) {
 		reach(s, part, r.event, false);
 		/* A row may move to another partition. */

@@ -123,7 +123,6 @@ arm(struct sql_triggers *ts, const struct cl_trigger *t)
 	return NULL;
 }
 
-/* The depth of partitioning is limited. */
 static bool
 partitions_fire_stepwise(
     struct sql_exec *x, const struct cl_table *t, uint32_t event)
@@ -131,20 +130,16 @@ partitions_fire_stepwise(
 	const uint32_t before_row = CL_TRIGGER_BEFORE | CL_TRIGGER_ROW;
 	const struct cl_catalog *c = x->env->catalog;
 	const struct cl_trigger *trigger;
-	const struct cl_table *part;
+	uint32_t n;
+	const struct cl_table **all = cl_descendants(x->arena, c, t, &n);
 
-	for (size_t at = 0;
-	     (part = cl_partition_each(c, cl_table_oid(t), &at));) {
-		size_t k = 0;
-
-		while ((trigger = cl_trigger_each(c, cl_table_oid(part), &k)))
+	for (uint32_t i = !cl_is_hierarchy(t); i < n; i++)
+		for (size_t at = 0;
+		     (trigger = cl_trigger_each(c, cl_table_oid(all[i]), &at));)
 			if ((trigger->type & before_row) == before_row &&
 			    !sql_trigger_is_simple(
 				x->arena, x->env, trigger, event))
 				return true;
-		if (partitions_fire_stepwise(x, part, event))
-			return true;
-	}
 	return false;
 }
 
@@ -164,14 +159,17 @@ sql_triggers_open(struct sql_exec *x, const struct cl_table *t, uint32_t event,
 	while ((
 	    trigger = cl_trigger_each(x->env->catalog, cl_table_oid(t), &at))) {
 		if (!(trigger->type & event) || !is_enabled(x->env, trigger) ||
-		    (t->partitioning.strategy &&
-			trigger->type & CL_TRIGGER_ROW))
+		    (t->partitioning.key && trigger->type & CL_TRIGGER_ROW))
 			continue;
 		if (!*out)
 			*out = new_triggers(x, t, event);
 		(*out)->set = set;
 		(*out)->n_set = n_set;
-		if (has_its_column(*out, trigger))
+		/* It fires for the parent's own rows, but sees those of all. */
+		if (cl_is_hierarchy(t) && trigger->type & CL_TRIGGER_ROW)
+			need_transitions(*out, trigger->old_table.len > 0,
+			    trigger->new_table.len > 0);
+		else if (has_its_column(*out, trigger))
 			TRY(arm(*out, trigger));
 	}
 	/* The triggers must not see the later rows of a WITH query. */
@@ -267,6 +265,12 @@ sql_triggers_of_action(struct sql_exec *x, const struct sql_foreign *k,
 	}
 	map_put(firing->cascades, MAP_KEY(&key), *out);
 	return NULL;
+}
+
+struct sql_triggers *
+sql_declaring_triggers(const struct sql_triggers *ts)
+{
+	return ts ? ts->declaring : NULL;
 }
 
 bool

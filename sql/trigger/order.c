@@ -2,6 +2,7 @@
  * That costs a search for each parent row, so actions stay in batches unless a
  * trigger could tell (doc/internals/foreign-keys.md). */
 #include "base/map.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/partition/tree.h"
@@ -23,7 +24,7 @@ add_children(struct reach *r, uint32_t parent)
 	const struct cl_catalog *c = r->env->catalog;
 	const struct cl_foreign *f;
 
-	for (size_t at = 0; (f = cl_foreign_to(c, parent, &at));) {
+	for (size_t at = 0; (f = cl_foreign_to_rows(c, parent, &at));) {
 		const struct cl_table *t = cl_catalog_table(c, f->table);
 
 		for (; t && !map_get(r->ids, MAP_KEY(&t->id));

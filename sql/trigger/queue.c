@@ -100,7 +100,6 @@ sql_fire_after_row(
     struct sql_triggers *ts, const struct val *old, const struct val *next)
 {
 	struct arena *a;
-	struct err *e;
 
 	if (!ts)
 		return NULL;
@@ -116,7 +115,19 @@ sql_fire_after_row(
 	}
 	TRY(capture(ts, a, ts->event->old_rows, old));
 	TRY(capture(ts, a, ts->event->new_rows, next));
-	e = queue_all(ts, &ts->after_row, a, old, next);
+	return sql_queue_after_row(ts, old, next);
+}
+
+struct err *
+sql_queue_after_row(
+    struct sql_triggers *ts, const struct val *old, const struct val *next)
+{
+	struct err *e;
+
+	if (!ts)
+		return NULL;
+	arena_reset(ts->x->firing->scratch);
+	e = queue_all(ts, &ts->after_row, ts->x->firing->scratch, old, next);
 	return e ? err_copy(ts->x->arena, e) : NULL;
 }
 

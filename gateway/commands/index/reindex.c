@@ -1,6 +1,7 @@
 /* REINDEX CONCURRENTLY of one index: builds a copy beside the writers, and puts
  * it in the original's place. See doc/internals/indexes.md. */
 #include "base/mutate.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/schema/ddl_int.h"
@@ -47,8 +48,10 @@ decide_replace(struct gw_change *ch, void *arg)
 		    "the index was changed while the statement ran");
 	r->n_tables = 0;
 	add_table(ch->arena, r, old->u.index.table);
-	while ((f = cl_foreign_to(ch->catalog, old->u.index.table, &at)))
-		if (f->key == old->id)
+	while ((f = cl_foreign_to_rows(ch->catalog, old->u.index.table, &at)))
+		if (cl_foreign_key_in(ch->catalog, f,
+			cl_catalog_table(ch->catalog, old->u.index.table)) ==
+		    old->id)
 			add_table(ch->arena, r, f->table);
 	gw_renumber(m, old, r->copy);
 	gw_renumber_apply(m);

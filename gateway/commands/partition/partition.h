@@ -67,14 +67,30 @@ const struct cl_foreign *gw_partition_foreign(
 struct err *gw_partition_attach_index(struct gw_portal *p,
     const struct gw_named_index *parent, const struct sql_name *name);
 
+/* ---- partition_referenced.c ---- */
+
+/* Holds the tables whose foreign keys refer to `parent` or to a table above it,
+ * and waits for their writes. Then returns 23503 if one of their rows refers to
+ * a row of t, which the statement has detached from `parent`. `before` is a
+ * snapshot in which t is attached. */
+struct err *gw_referenced_detach(struct gw_portal *p,
+    const struct cl_table *parent, const struct cl_catalog *before,
+    const struct cl_table *t);
+/* After ALTER COLUMN TYPE of the partitioned table with this OID: validates the
+ * foreign keys on that column that refer to a partitioned table of its tree. */
+struct err *gw_referenced_validate(
+    struct gw_portal *p, uint32_t oid, struct str column);
+
 /* ---- partition_alter.c ---- */
 
 /* Begins a transaction for the statement, and holds all partitioned tables from
  * t down, so that they keep their partitions. Updates the portal's snapshot. */
 struct err *gw_partition_lock(struct gw_portal *p, const struct cl_table *t);
+/* Removes keys, checks and foreign keys from the column of an ADD COLUMN. */
+void gw_keep_column_properties(struct arena *a, struct sql_alter_cmd *cmd);
 /* Runs the sub-commands of x on a partitioned table or a partition. */
 struct err *gw_partition_alter(struct gw_alter_run *x);
-/* Runs a RENAME COLUMN or RENAME CONSTRAINT on x->t and its partitions. */
+/* Runs a RENAME COLUMN or RENAME CONSTRAINT on x->t and its descendants. */
 struct err *gw_partition_rename(
     struct gw_alter_run *x, struct err *(*rename)(struct gw_alter_run *x));
 

@@ -1,6 +1,7 @@
 /* ALTER TABLE on partitioned tables and partitions: refuses what would make a
  * partition differ from its parent, and repeats the rest on the partitions. */
 #include "cluster/oid.h"
+#include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/schema/checks.h"
 
@@ -238,8 +239,8 @@ check_on_parent(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 /* ---- recursion ---- */
 
 /* Keys, checks and foreign keys of the column reach the partitions later. */
-static void
-keep_properties(struct arena *a, struct sql_alter_cmd *cmd)
+void
+gw_keep_column_properties(struct arena *a, struct sql_alter_cmd *cmd)
 {
 	const struct sql_constraints all = cmd->column->constraints;
 	struct sql_constraints *own;
@@ -261,7 +262,7 @@ translate(struct gw_alter_run *x, const struct cl_table *parent,
 {
 	switch (cmd->kind) {
 	case SQL_ALTER_ADD_COLUMN:
-		keep_properties(x->a, cmd);
+		gw_keep_column_properties(x->a, cmd);
 		return !cmd->if_exists || !cl_table_column(t, str_c(cmd->name));
 	case SQL_ALTER_DROP_COLUMN:
 		return cl_table_column(t, str_c(cmd->name)) != NULL;
@@ -369,6 +370,10 @@ gw_partition_alter(struct gw_alter_run *x)
 	TRY(gw_alter_run_commands(x));
 	for (uint32_t i = 0; i < steps.n; i++)
 		TRY(run_step(x->p, &steps.items[i], false));
+	for (uint32_t i = 0; i < x->n_cmds; i++)
+		if (x->cmds[i]->kind == SQL_ALTER_COLUMN_TYPE)
+			TRY(gw_referenced_validate(
+			    x->p, oid, str_c(x->cmds[i]->name)));
 	return gw_partition_propagate(
 	    x->p, oid, before, x->stmt->only && !drops_key_alone(x));
 }
@@ -386,6 +391,8 @@ gw_partition_rename(
 	const struct cl_table **all =
 	    sql_part_tables(x->a, x->p->env.catalog, x->t, &n);
 
+	if (x->t->n_parents || cl_has_inheritors(x->p->env.catalog, x->t))
+		return gw_inherit_rename(x, rename);
 	if (parent && (column ? cl_table_column(parent, str_c(r->part)) != NULL
 			      : has_check(parent, r->part)))
 		return ERR(x->a, BAD_TABLE, "cannot rename inherited %s \"%s\"",

@@ -3,6 +3,7 @@
  * routed or checked by the old bounds. Its rows are validated after that. */
 #include "base/mutate.h"
 #include "cluster/oid.h"
+#include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/routine/trigger.h"
 #include "gateway/commands/target.h"
@@ -89,8 +90,8 @@ check_own_column(struct arena *a, const struct cl_catalog *c,
 	return NULL;
 }
 
-static bool
-same_condition(struct arena *a, const struct sql_env *env,
+bool
+gw_same_condition(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_check *x,
     const struct cl_check *y)
 {
@@ -101,12 +102,12 @@ same_condition(struct arena *a, const struct sql_env *env,
 		   !sql_check_bind(a, env, t, y, &ey) && ex_equal(ex, ey));
 }
 
-static struct err *
-check_definition(struct gw_edit *e, const struct cl_table *t)
+struct err *
+gw_check_child(
+    struct gw_edit *e, const struct cl_table *parent, const struct cl_table *t)
 {
-	const struct cl_table *parent = e->table;
-
-	for (uint32_t i = 0; i < t->n_columns; i++)
+	for (uint32_t i = 0; parent->partitioning.strategy && i < t->n_columns;
+	     i++)
 		if (sql_column_visible(&t->columns[i]))
 			TRY(check_own_column(
 			    e->a, e->env.catalog, parent, t, i));
@@ -118,16 +119,18 @@ check_definition(struct gw_edit *e, const struct cl_table *t)
 		const struct cl_check *own =
 		    gw_checks_find(t->checks, t->n_checks, c->name);
 
+		if (c->no_inherit)
+			continue;
 		if (!own)
 			return ERR(e->a, ERRCODE_DATATYPE_MISMATCH,
 			    "child table is missing constraint \"%.*s\"",
 			    STR_FMT(c->name));
-		if (!same_condition(e->a, &e->env, t, c, own) ||
-		    (c->validated && !own->validated))
+		if (!gw_same_condition(e->a, &e->env, t, c, own))
 			return ERR(e->a, ERRCODE_DATATYPE_MISMATCH,
 			    "child table \"%.*s\" has different definition for "
 			    "check constraint \"%.*s\"",
 			    STR_FMT(t->name), STR_FMT(c->name));
+		TRY(gw_check_can_merge(e->a, c, own, "child table", t->name));
 	}
 	return NULL;
 }
@@ -152,6 +155,10 @@ check_position(struct gw_edit *e, const struct cl_table *t)
 	if (t->partitioning.parent)
 		return ERR(e->a, ERRCODE_WRONG_OBJECT_TYPE,
 		    "\"%.*s\" is already a partition", STR_FMT(t->name));
+	if (t->n_parents || cl_has_inheritors(c, t))
+		return ERR(e->a, ERRCODE_WRONG_OBJECT_TYPE,
+		    "cannot attach inheritance %s as partition",
+		    t->n_parents ? "child" : "parent");
 	for (uint32_t i = 0; i < n; i++)
 		if (all[i]->id == e->table->id)
 			return err_detail(ERR(e->a, ERRCODE_DUPLICATE_TABLE,
@@ -222,7 +229,7 @@ attach(struct gw_edit *e)
 	TRY(check_position(e, t));
 	TRY(gw_partition_check_bound(
 	    e->a, &e->env, level, t->name, x->values, &bound));
-	TRY(check_definition(e, t));
+	TRY(gw_check_child(e, e->table, t));
 	set_place(e->ch, t, cl_table_oid(e->table),
 	    sql_part_bound_encode(e->a, &bound));
 	gw_change_see(e->ch);
@@ -339,8 +346,9 @@ release_objects(struct gw_change *ch, const struct cl_table *t)
 }
 
 struct detaching {
-	uint32_t table; /* its id */
-	bool unlinked;  /* in the view of this transaction */
+	uint32_t table;                    /* its id */
+	bool unlinked;                     /* in the view of this transaction */
+	const struct cl_catalog *attached; /* the snapshot before the change */
 };
 
 static struct err *
@@ -394,8 +402,12 @@ static struct err *
 detach(struct gw_edit *e)
 {
 	const struct cl_table *t;
+	struct cl_catalog *before;
 
 	TRY(find_detached(e, &t));
+	before = cl_catalog_ref((struct cl_catalog *)(uintptr_t)e->env.catalog);
+	cl_catalog_keep(before, e->a);
+	((struct detaching *)e->arg)->attached = before;
 	gw_triggers_disinherit(e->ch, t);
 	release_objects(e->ch, t);
 	set_place(e->ch, t, 0, NULL);
@@ -418,7 +430,8 @@ gw_alter_detach(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	TRY(gw_alter_atomic(x));
 	TRY(announce_detach(x, cmd, &d));
 	TRY(gw_alter_edit(x, cmd, detach, &d));
-	return cl_id_is_temp(d.table)
-		   ? NULL
-		   : gw_pending_drain(&x->p->stmt, x->a, ids, n);
+	if (!cl_id_is_temp(d.table))
+		TRY(gw_pending_drain(&x->p->stmt, x->a, ids, n));
+	return gw_referenced_detach(
+	    x->p, x->t, d.attached, cl_catalog_table(d.attached, d.table));
 }

@@ -15,6 +15,9 @@ struct pair {
 	const struct cl_table *parent, *child;
 	/* What the parent had in this snapshot is left out; NULL: nothing. */
 	const struct cl_catalog *before;
+	/* Foreign keys come in a second pass, since one that refers to the tree
+	 * itself needs the keys of all partitions. */
+	bool foreign_keys;
 };
 
 struct err *
@@ -431,6 +434,14 @@ inherit_all(struct pair *x, const struct cl_catalog *c)
 
 	if (x->before && cl_relation_by_oid(x->before, cl_table_oid(t)))
 		old = &cl_relation_by_oid(x->before, cl_table_oid(t))->u.table;
+	for (size_t at = 0;
+	     x->foreign_keys && (f = cl_foreign_of(c, t->id, &at));)
+		if (!had_foreign(x, old, foreign_oid(f)) &&
+		    !gw_partition_foreign(
+			x->p->env.catalog, x->child, foreign_oid(f)))
+			TRY(inherit_foreign(x, f));
+	if (x->foreign_keys)
+		return NULL;
 	/* A new primary key comes with a rewrite, and so with a new id. */
 	if (cl_table_has_key(t) && !(old && old->id == t->id) &&
 	    !same_row_key(x))
@@ -441,11 +452,6 @@ inherit_all(struct pair *x, const struct cl_catalog *c)
 		    !gw_partition_index(
 			x->p->env.catalog, x->child, cl_index_oid(i)))
 			TRY(inherit_index(x, i));
-	for (size_t at = 0; (f = cl_foreign_of(c, t->id, &at));)
-		if (!had_foreign(x, old, foreign_oid(f)) &&
-		    !gw_partition_foreign(
-			x->p->env.catalog, x->child, foreign_oid(f)))
-			TRY(inherit_foreign(x, f));
 	for (uint32_t k = 0; old && k < t->n_checks; k++)
 		if (!gw_checks_find(x->child->checks, x->child->n_checks,
 			t->checks[k].name) ||
@@ -456,10 +462,11 @@ inherit_all(struct pair *x, const struct cl_catalog *c)
 }
 
 static struct err *
-inherit_from_parent(
-    struct gw_portal *p, uint32_t oid, const struct cl_catalog *before)
+inherit_from_parent(struct gw_portal *p, uint32_t oid,
+    const struct cl_catalog *before, bool foreign_keys)
 {
-	struct pair x = {p, p->arena, .before = before};
+	struct pair x = {
+	    p, p->arena, .before = before, .foreign_keys = foreign_keys};
 
 	TRY(gw_partition_refresh(p, oid, &x.child));
 	x.parent = sql_part_parent(p->env.catalog, x.child);
@@ -468,26 +475,38 @@ inherit_from_parent(
 	return gw_partition_check_keys(p, x.child);
 }
 
+/* `is_new`: t itself has just been attached. */
+static struct err *
+inherit_below(struct gw_portal *p, const struct cl_table *t,
+    const struct cl_catalog *before, bool is_new)
+{
+	uint32_t n;
+	const struct cl_table **all =
+	    sql_part_tables(p->arena, p->env.catalog, t, &n);
+
+	for (int pass = 0; pass < 2; pass++)
+		for (uint32_t i = !is_new; i < n; i++)
+			TRY(inherit_from_parent(p, cl_table_oid(all[i]),
+			    i ? before : NULL, pass == 1));
+	return NULL;
+}
+
 struct err *
 gw_partition_propagate(struct gw_portal *p, uint32_t oid,
     const struct cl_catalog *before, bool only)
 {
-	const struct cl_table *t, **all;
-	uint32_t n;
+	const struct cl_table *t;
 
 	TRY(gw_partition_refresh(p, oid, &t));
 	TRY(gw_partition_check_keys(p, t));
-	all = sql_part_tables(p->arena, p->env.catalog, t, &n);
-	for (uint32_t i = 1; !only && i < n; i++)
-		TRY(inherit_from_parent(p, cl_table_oid(all[i]), before));
-	return NULL;
+	return only ? NULL : inherit_below(p, t, before, false);
 }
 
 struct err *
 gw_partition_inherit(struct gw_portal *p, uint32_t oid)
 {
-	const struct cl_catalog *before = p->env.catalog;
+	const struct cl_table *t;
 
-	TRY(inherit_from_parent(p, oid, NULL));
-	return gw_partition_propagate(p, oid, before, false);
+	TRY(gw_partition_refresh(p, oid, &t));
+	return inherit_below(p, t, p->env.catalog, true);
 }

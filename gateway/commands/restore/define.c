@@ -93,12 +93,17 @@ copy_id(struct gw_restore *r, const struct cl_object *o)
 static void
 define_table(struct gw_restore *r, struct cl_table *t)
 {
+	uint32_t *parents = NEW_N(r->arena, uint32_t, t->n_parents + 1);
+
 	t->database = gw_restore_id(r, CL_DATABASE, t->database);
 	t->version = 1;
 	t->goes_to = t->row_type = 0;
 	t->replica_index = gw_restore_oid(r, t->replica_index);
 	t->cluster_index = gw_restore_oid(r, t->cluster_index);
 	t->partitioning.parent = gw_restore_oid(r, t->partitioning.parent);
+	for (uint32_t i = 0; i < t->n_parents; i++)
+		parents[i] = gw_restore_oid(r, t->parents[i]);
+	t->parents = parents;
 	define_sql(r, t->partitioning.key);
 	define_sql(r, t->query);
 }

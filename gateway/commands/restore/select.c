@@ -2,6 +2,7 @@
  * need, without those whose needs cannot be met. */
 #include <stdlib.h>
 
+#include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/schema/depend.h"
 #include "gateway/system/functions/definitions.h"
@@ -196,6 +197,14 @@ trim(struct gw_restore *r, struct gw_restore_item *item)
 
 	if (r->root->kind == CL_TABLE && r->root->u.table.partitioning.parent)
 		detach(r, o);
+	if (o->kind == CL_TABLE && o->id == r->root->id &&
+	    o->u.table.n_parents) {
+		o->u.table.n_parents = 0;
+		gw_inherit_release(r->arena, r->source, &o->u.table);
+		gw_restore_report(r, true,
+		    "%s was an inheritance child, and its copy has no parents",
+		    gw_restore_describe(r, o));
+	}
 	if (o->kind == CL_INDEX &&
 	    (o->u.index.state != CL_INDEX_PUBLIC || o->u.index.copy_of))
 		leave_out(r, item, "Its build had not finished.");

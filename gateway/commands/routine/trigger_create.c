@@ -160,6 +160,9 @@ check_has_transitions(const struct creating *x)
 	if (type & CL_TRIGGER_ROW && x->table->partitioning.parent)
 		return unsupported(x, "ROW triggers with transition tables are "
 				      "not supported on partitions");
+	if (type & CL_TRIGGER_ROW && x->table->n_parents)
+		return unsupported(x, "ROW triggers with transition tables are "
+				      "not supported on inheritance children");
 	if (type & CL_TRIGGER_BEFORE)
 		return invalid(x, "transition table name can only be specified "
 				  "for an AFTER trigger");

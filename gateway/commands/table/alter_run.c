@@ -1,5 +1,6 @@
 /* The steps of ALTER TABLE: edits, the list of constraint changes, and the
  * rewrite. */
+#include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/routine/event.h"
 #include "gateway/schema/depend.h"
@@ -116,6 +117,7 @@ decide(struct gw_change *ch, void *arg)
 		ch->stmt->stale = cl_table_replaced(ch->catalog, e->run->t);
 		return dropped_meanwhile(ch->arena);
 	}
+	TRY(gw_inherit_check_known(ch, &old->u.table));
 	o = *old;
 	*e = (struct gw_edit){e->run, e->cmd, e->arg, ch->arena, ch,
 	    e->run->p->env, .table = &o.u.table,

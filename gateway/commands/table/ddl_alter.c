@@ -3,6 +3,7 @@
 
 #include "base/fiber.h"
 #include "gateway/commands/cluster/placing.h"
+#include "gateway/commands/inherit/inherit.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
 #include "gateway/worker/worker.h"
@@ -98,6 +99,7 @@ decide(struct gw_change *ch, void *arg)
 	if (!old)
 		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the table was dropped while the statement ran");
+	TRY(gw_inherit_check_known(ch, &old->u.table));
 	o = *old;
 	x.table = &o.u.table;
 	st->name = arena_str(ch->arena, x.table->name);

@@ -1,5 +1,6 @@
 /* Foreign keys in the catalog: finding the key that one refers to, and the
  * sub-commands of ALTER TABLE. */
+#include "cluster/hierarchy.h"
 #include "expr/index.h"
 #include "expr/table.h"
 #include "gateway/commands/table/ddl_alter.h"
@@ -11,6 +12,7 @@
 #include "sql/access/need.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/constraint/foreign.h"
+#include "sql/partition/tree.h"
 
 struct making {
 	struct gw_change *ch;
@@ -77,6 +79,15 @@ deferrable_key(const struct making *x, const char *kind)
 }
 
 static struct err *
+no_key(const struct making *x)
+{
+	return ERR(x->ch->arena, ERRCODE_INVALID_FOREIGN_KEY,
+	    "there is no unique constraint matching given keys for referenced "
+	    "table \"%.*s\"",
+	    STR_FMT(x->parent->name));
+}
+
+static struct err *
 find_key(struct making *x)
 {
 	const struct cl_table *p = x->parent;
@@ -95,10 +106,7 @@ find_key(struct making *x)
 		}
 	if (deferrable)
 		return deferrable_key(x, "unique constraint");
-	return ERR(x->ch->arena, ERRCODE_INVALID_FOREIGN_KEY,
-	    "there is no unique constraint matching given keys for referenced "
-	    "table \"%.*s\"",
-	    STR_FMT(p->name));
+	return no_key(x);
 }
 
 static struct err *
@@ -420,16 +428,28 @@ check_tables(struct making *x)
 }
 
 /* From its new version on, writers of the parent know of the foreign key. */
-static void
+static struct err *
 tell_parent(struct making *x)
 {
-	struct cl_object o;
+	uint32_t n;
+	const struct cl_table **all =
+	    sql_part_tables(x->ch->own, x->ch->catalog, x->parent, &n);
 
-	if (x->parent == x->t)
-		return;
-	o = *cl_find(x->ch->catalog, CL_TABLE, x->parent->id);
-	o.u.table.version++;
-	cl_ddl_replace(x->ch->ddl, &o);
+	for (uint32_t i = 0; i < n; i++) {
+		struct cl_object o;
+
+		/* If the statement adds the key too, the partitions get it
+		 * later. Their own copies of the foreign key check it. */
+		if (x->parent != x->t &&
+		    !cl_foreign_key_in(x->ch->catalog, x->f, all[i]))
+			return no_key(x);
+		if (all[i]->id == x->t->id)
+			continue;
+		o = *cl_find(x->ch->catalog, CL_TABLE, all[i]->id);
+		o.u.table.version++;
+		cl_ddl_replace(x->ch->ddl, &o);
+	}
+	return NULL;
 }
 
 struct err *
@@ -448,9 +468,8 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	x.set = NEW_N(ch->own, uint32_t, def->n_set + 1);
 	TRY(check_tables(&x));
 	if (x.parent->partitioning.strategy)
-		return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "foreign keys that refer to a partitioned table are not "
-		    "supported");
+		TRY(gw_need_level(ch->stmt->worker, ch->arena, CL_LEVEL_SAFETY,
+		    "a foreign key to a partitioned table"));
 	*out = (struct cl_foreign){.table = t->id,
 	    .parent = x.parent->id,
 	    .n_columns = def->n_columns,
@@ -476,7 +495,7 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	TRY(check_generated(&x));
 	TRY(check_types(&x));
 	make_index(&x);
-	tell_parent(&x);
+	TRY(tell_parent(&x));
 	out->id = o.id = cl_ddl_ids_in(ch->ddl, t->id, 1);
 	o.u.foreign = *out;
 	cl_ddl_create(ch->ddl, &o);

@@ -410,6 +410,8 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	t->query = def->query;
 	t->unpopulated = def->unpopulated;
 	t->partitioning = def->partitioning;
+	t->parents = def->parents;
+	t->n_parents = def->n_parents;
 	t->checks = def->checks;
 	t->n_checks = def->n_checks;
 	t->version = 1;

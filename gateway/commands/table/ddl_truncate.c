@@ -5,6 +5,7 @@
  * table, and the nodes sweep those rows as they do those of a dropped one. */
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/schema/depend.h"
@@ -33,28 +34,29 @@ is_listed(const struct gw_truncated *l, uint32_t id)
 }
 
 static void
-add_tree(struct listing *l, const struct cl_table *t)
+add_tree(struct listing *l, const struct cl_table *t, bool only)
 {
 	struct gw_truncated *out = l->out;
-	const struct cl_table *part;
-	size_t at = 0;
+	uint32_t n = 1;
+	const struct cl_table **all =
+	    only ? &t : cl_descendants(l->arena, l->catalog, t, &n);
 
-	if (is_listed(out, t->id))
-		return;
-	out->tables = arena_more(l->arena, out->tables, out->n, &l->cap,
-	    sizeof(const struct cl_table *));
-	out->tables[out->n++] = t;
-	while ((part = cl_partition_each(l->catalog, cl_table_oid(t), &at)))
-		add_tree(l, part);
+	for (uint32_t i = 0; i < n; i++) {
+		if (is_listed(out, all[i]->id))
+			continue;
+		out->tables = arena_more(l->arena, out->tables, out->n, &l->cap,
+		    sizeof(const struct cl_table *));
+		out->tables[out->n++] = all[i];
+	}
 }
 
-/* The privilege on a partitioned table covers its partitions. */
+/* The privilege on a table covers its partitions and children. */
 static struct err *
-list(struct listing *l, const struct cl_table *t)
+list(struct listing *l, const struct cl_table *t, bool only)
 {
 	TRY(cl_require(l->arena, l->catalog, l->owned ? 0 : l->stmt->as_role,
 	    CL_TABLE, t->id, CL_TRUNCATE));
-	add_tree(l, t);
+	add_tree(l, t, only);
 	return NULL;
 }
 
@@ -82,7 +84,7 @@ list_named(struct listing *l, const struct gw_truncate *t)
 				"cannot truncate only a partitioned table"),
 			    "Do not specify the ONLY keyword, or use TRUNCATE "
 			    "ONLY on the partitions directly.");
-		TRY(list(l, &o->u.table));
+		TRY(list(l, &o->u.table, t->only && t->only[i]));
 	}
 	return NULL;
 }
@@ -141,7 +143,7 @@ gw_truncate_list(struct gw_stmt *s, struct arena *a, const struct cl_catalog *c,
 		const struct cl_foreign *f;
 		size_t at = 0;
 
-		while ((f = cl_foreign_to(c, parent->id, &at))) {
+		while ((f = cl_foreign_to_rows(c, parent->id, &at))) {
 			const struct cl_table *child =
 			    cl_catalog_table(c, f->table);
 
@@ -151,7 +153,7 @@ gw_truncate_list(struct gw_stmt *s, struct arena *a, const struct cl_catalog *c,
 				return referenced(a, child->name, parent->name);
 			if (!t->told)
 				notice(s, a, child);
-			TRY(list(&l, child));
+			TRY(list(&l, child, !child->partitioning.strategy));
 		}
 	}
 	return t->restart ? check_sequences(&l) : NULL;

@@ -2,12 +2,15 @@
  * one transaction of schema changes (pending.h), which undoes them on failure.
  */
 #include "base/mutate.h"
+#include "cluster/hierarchy.h"
+#include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/kv/source.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/schema/renumber.h"
 #include "gateway/txn/temp.h"
 #include "sql/constraint/foreign.h"
+#include "sql/partition/tree.h"
 
 struct running {
 	struct gw_stmt *stmt;
@@ -45,7 +48,7 @@ next_foreign(const struct cl_catalog *c, struct foreign_keys *it)
 {
 	const struct cl_foreign *f = cl_foreign_of(c, it->table, &it->of);
 
-	while (!f && (f = cl_foreign_to(c, it->table, &it->to)))
+	while (!f && (f = cl_foreign_to_rows(c, it->table, &it->to)))
 		if (f->table == it->table)
 			f = NULL;
 	return f;
@@ -96,10 +99,15 @@ hold_writers(
 
 	x->n_held = 0;
 	hold(ch, x, *old);
-	while ((f = next_foreign(ch->catalog, &it)))
-		hold(ch, x,
-		    *cl_find(ch->catalog, CL_TABLE,
-			f->table == old->id ? f->parent : f->table));
+	while ((f = next_foreign(ch->catalog, &it))) {
+		uint32_t n, other = f->table == old->id ? f->parent : f->table;
+		const struct cl_table **all = sql_part_tables(ch->own,
+		    ch->catalog, cl_catalog_table(ch->catalog, other), &n);
+
+		for (uint32_t i = 0; i < n; i++)
+			hold(
+			    ch, x, *cl_find(ch->catalog, CL_TABLE, all[i]->id));
+	}
 }
 
 /* An online change holds the old table against other schema changes only. */
@@ -110,6 +118,7 @@ decide_create(struct gw_change *ch, void *arg)
 	struct cl_object old;
 
 	TRY(find_old(ch, x->r, &old));
+	TRY(gw_inherit_check_known(ch, &old.u.table));
 	TRY(gw_rewrite_create(ch, x->r, &old));
 	ch->online = x->online;
 	if (x->online || !x->r->id)
@@ -271,6 +280,11 @@ check_foreign_keys(struct running *x)
 		if (!f->validated)
 			continue;
 		TRY(sql_foreign_open(a, x->env.ex, c, f, &k));
+		/* gw_referenced_validate runs once all partitions have changed.
+		 */
+		if (k->routes && cl_descends_from(c,
+				     cl_catalog_table(c, x->r->id), k->parent))
+			continue;
 		TRY(sql_foreign_validate(
 		    a, &x->env, k, gw_stmt_source(x->stmt, a, &x->env)));
 	}

@@ -3,6 +3,7 @@
 #include "gateway/commands/access/policy.h"
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/index/open_columns.h"
+#include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/routine/trigger.h"
 #include "gateway/commands/table/ddl_alter.h"
@@ -299,6 +300,7 @@ add_check(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		return unsupported(x, "ADD CHECK on an open (schemaless) table",
 		    cmd->position);
 	*check = (struct gw_alter_check){.table = x->t->id,
+	    .check.no_inherit = gw_is_no_inherit(x->p, c),
 	    .name = str_c(c->name),
 	    .not_valid = c->not_valid,
 	    .env = &x->p->env};
@@ -689,6 +691,8 @@ static const struct {
 	gw_alter_column_storage, OTHERS},
     [SQL_ALTER_ATTACH] = {"ATTACH PARTITION", gw_alter_attach, OTHERS},
     [SQL_ALTER_DETACH] = {"DETACH PARTITION", gw_alter_detach, OTHERS},
+    [SQL_ALTER_INHERIT] = {"INHERIT", gw_alter_inherit, OTHERS},
+    [SQL_ALTER_NO_INHERIT] = {"NO INHERIT", gw_alter_no_inherit, OTHERS},
     [SQL_ALTER_CLUSTER_ON] = {"CLUSTER ON", gw_alter_table_storage, OTHERS},
     [SQL_ALTER_SET_LOGGED] = {"SET LOGGED", gw_alter_table_storage, OTHERS},
     [SQL_ALTER_ENABLE_ROW_SECURITY] = {"ENABLE ROW SECURITY",
@@ -873,6 +877,8 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 		gw_alter_append(&x, cmd);
 	}
 	TRY(gw_register_unique_columns(&x));
+	if (x.t->n_parents || cl_has_inheritors(p->env.catalog, x.t))
+		return gw_inherit_alter(&x);
 	return x.t->partitioning.strategy || x.t->partitioning.parent
 		   ? gw_partition_alter(&x)
 		   : gw_alter_run_commands(&x);

@@ -3,6 +3,7 @@
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/index/index.h"
+#include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/series_options.h"
 #include "gateway/commands/view/matview.h"
@@ -50,18 +51,9 @@ static struct err *
 refuse_features(struct making *m)
 {
 	const struct sql_create_table *ct = m->ct;
-	const struct {
-		bool there;
-		const char *name;
-	} features[] = {
-	    {ct->inherits.n > 0, "table inheritance"},
-	    {ct->of_type, "CREATE TABLE OF"},
-	};
 
-	for (size_t i = 0; i < sizeof features / sizeof *features; i++)
-		if (features[i].there)
-			return unsupported(
-			    m, features[i].name, ct->table.position);
+	if (ct->of_type)
+		return unsupported(m, "CREATE TABLE OF", ct->table.position);
 	TRY(gw_check_method(m->a, ct->access_method, "TABLE"));
 	return gw_check_tablespace(m->a, ct->tablespace);
 }
@@ -690,8 +682,9 @@ make_checks(struct making *m)
 
 	for (uint32_t i = 0; i < m->n_checks; i++) {
 		const struct sql_constraint *c = m->checks[i];
-		struct cl_check check = {
-		    .name = str_c(c->name), .validated = true};
+		struct cl_check check = {.name = str_c(c->name),
+		    .validated = true,
+		    .no_inherit = gw_is_no_inherit(m->p, c)};
 		struct str column;
 
 		if (m->t->open)
@@ -707,7 +700,7 @@ make_checks(struct making *m)
 		if (!merges_check(m, &check))
 			TRY(add_check(m, &check));
 	}
-	return NULL;
+	return gw_inherit_checks(m->p, m->t);
 }
 
 /* ---- LIKE ---- */
@@ -751,6 +744,7 @@ copy_column(
 	c->flags &= CL_COL_NOT_NULL;
 	c->missing = c->options = c->acl = STR_NONE;
 	c->statistics = 0;
+	c->inherited = false;
 	c->generated = like->clause->generated ? c->generated : NULL;
 	c->comment = like->clause->comments ? c->comment : STR_NONE;
 	c->storage = like->clause->storage ? c->storage : 0;
@@ -773,6 +767,7 @@ static struct err *
 copy_check(struct making *m, const struct gw_like *like, struct cl_check check)
 {
 	check.validated = true;
+	check.inherited = false;
 	if (!like->clause->comments)
 		check.comment = STR_NONE;
 	return add_check(m, &check);
@@ -986,6 +981,27 @@ check_temporary(struct making *m)
 	return NULL;
 }
 
+/* Puts the inherited columns before the table's own. */
+static struct err *
+inherit_columns(struct making *m)
+{
+	const struct sql_expr **generated = m->generated;
+	uint32_t n = m->t->n_columns, *moved;
+
+	if (!m->t->n_parents)
+		return NULL;
+	TRY(gw_inherit_columns(m->p, m->ct, m->t, &m->columns, &moved));
+	m->generated =
+	    NEW_N(m->a, const struct sql_expr *, m->t->n_columns + 1);
+	for (uint32_t i = 0; i < n; i++)
+		m->generated[moved[i]] = generated[i];
+	for (uint32_t i = 0; i < m->t->n_sequences; i++)
+		m->sequences[i].column = moved[m->sequences[i].column];
+	if (m->key_of_column)
+		m->key_column = moved[m->key_column];
+	return NULL;
+}
+
 static struct err *
 describe(struct making *m)
 {
@@ -1022,6 +1038,7 @@ describe(struct making *m)
 		    m, &ct->columns[i]));
 	}
 	TRY(add_likes(m, ct->n_columns));
+	TRY(inherit_columns(m));
 	for (uint32_t i = 0; i < ct->constraints.n; i++)
 		TRY(table_constraint(m, &ct->constraints.items[i]));
 	m->t->uses = m->uses;
@@ -1047,6 +1064,7 @@ create(struct making *m, bool *created)
 	uint32_t id;
 
 	TRY(gw_partition_expand(m->p, &m->ct, m->t));
+	TRY(gw_inherit_parents(m->p, m->ct, m->t));
 	TRY(describe(m));
 	if (as && as->materialized)
 		TRY(gw_matview_define(m->p, m->t));

@@ -1,6 +1,8 @@
 /* SET CONSTRAINTS. */
 #include "cluster/catalog_link.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "gateway/commands/partition/partition.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/schema/checks.h"
 #include "gateway/session/txn/txn_deferred.h"
@@ -27,6 +29,27 @@ note(struct search *x, uint32_t oid, bool deferrable)
 	x->oids[x->n++] = oid;
 }
 
+/* Notes an index or a foreign key of a table, and its copies in partitions. */
+static void
+note_tree(struct search *x, uint32_t table, uint32_t oid, bool deferrable)
+{
+	const struct cl_catalog *c = x->catalog;
+	const struct cl_table *t = cl_catalog_table(c, table), *part;
+
+	note(x, oid, deferrable);
+	for (size_t at = 0; (part = cl_child_each(c, t, &at));) {
+		const struct cl_foreign *f = gw_partition_foreign(c, part, oid);
+		const struct cl_index *i = gw_partition_index(c, part, oid);
+
+		if (f)
+			note_tree(
+			    x, part->id, f->oid ? f->oid : f->id, deferrable);
+		if (i)
+			note_tree(
+			    x, part->id, cl_index_original(i), deferrable);
+	}
+}
+
 static void
 search_object(struct search *x, uint32_t schema, const struct cl_object *o)
 {
@@ -42,7 +65,7 @@ search_object(struct search *x, uint32_t schema, const struct cl_object *o)
 		return;
 	t = &table->u.table;
 	if (o->kind == CL_FOREIGN && str_eq(o->u.foreign.name, x->name))
-		note(x, cl_object_oid(o), o->u.foreign.deferrable);
+		note_tree(x, t->id, cl_object_oid(o), o->u.foreign.deferrable);
 	if (o->kind == CL_TRIGGER && str_eq(o->u.trigger.name, x->name))
 		note(x, sql_trigger_constraint(x->catalog, &o->u.trigger),
 		    o->u.trigger.deferrable);
@@ -61,7 +84,8 @@ search_schema(struct search *x, uint32_t schema)
 		search_object(x, schema, o);
 	o = cl_find_relation(x->catalog, schema, x->name);
 	if (o && o->kind == CL_INDEX && o->u.index.constraint)
-		note(x, cl_object_oid(o), o->u.index.deferrable);
+		note_tree(x, o->u.index.table, cl_object_oid(o),
+		    o->u.index.deferrable);
 }
 
 /* An unqualified name means the matches of the first schema that has any. */

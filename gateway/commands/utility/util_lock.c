@@ -1,5 +1,6 @@
 #include "gateway/commands/utility/utility.h"
 
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/locked_read.h"
@@ -65,7 +66,7 @@ add_view_targets(
 	return NULL;
 }
 
-/* The privilege on a partitioned table covers its partitions. */
+/* The privilege on a table covers its partitions and children. */
 static void
 add_partitions(
     struct gw_portal *p, struct targets *t, const struct cl_object *o)
@@ -74,7 +75,8 @@ add_partitions(
 	const struct cl_table *part;
 	size_t at = 0;
 
-	while ((part = cl_partition_each(c, cl_object_oid(o), &at)))
+	while (
+	    o->kind == CL_TABLE && (part = cl_child_each(c, &o->u.table, &at)))
 		add_target(p->arena, t, cl_find(c, CL_TABLE, part->id));
 }
 
@@ -117,6 +119,7 @@ lock_target(struct gw_portal *p, const struct cl_object *o)
 static struct err *
 lock_once(struct gw_portal *p, const struct sql_name *name, uint32_t *id)
 {
+	const struct sql_lock *l = &p->st->stmt->u.lock;
 	struct targets t = {.items = NULL};
 	const struct cl_object *o;
 
@@ -128,7 +131,10 @@ lock_once(struct gw_portal *p, const struct sql_name *name, uint32_t *id)
 	add_target(p->arena, &t, o);
 	for (uint32_t i = 0; i < t.n; i++) {
 		TRY(lock_target(p, t.items[i]));
-		add_partitions(p, &t, t.items[i]);
+		/* Writers lock partitions, and not the partitioned table. */
+		if (i || !l->only[name - l->tables.items] ||
+		    (o->kind == CL_TABLE && o->u.table.partitioning.strategy))
+			add_partitions(p, &t, t.items[i]);
 		if (t.items[i]->kind == CL_VIEW)
 			TRY(add_view_targets(p, &t, &t.items[i]->u.view));
 	}

@@ -24,11 +24,12 @@ tree_of(struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
 {
 	struct tree tree;
 
-	tree.tables = sql_part_tables(a, c, t, &tree.n);
+	tree.tables = cl_descendants(a, c, t, &tree.n);
 	return tree;
 }
 
-/* Returns the table of this need if it is partitioned and may be scanned. */
+/* Returns the table of this need if it is partitioned or has had inheritance
+ * children, and may be scanned. */
 static const struct cl_table *
 partitioned_table(const struct gw_portal *p, const struct sql_need *n)
 {
@@ -37,8 +38,10 @@ partitioned_table(const struct gw_portal *p, const struct sql_need *n)
 	if (n->kind != CL_TABLE || n->system || n->privileges == CL_INSERT)
 		return NULL;
 	t = cl_catalog_table(p->env.catalog, n->id);
-	return t && t->partitioning.strategy && !cl_id_is_temp(t->id) ? t
-								      : NULL;
+	return t && (t->partitioning.strategy || t->was_inherited) &&
+		       !cl_id_is_temp(t->id)
+		   ? t
+		   : NULL;
 }
 
 /* The transaction that holds the table, or 0. */
@@ -172,7 +175,8 @@ check_past(struct gw_portal *p, const struct cl_table *t)
 	struct tree tree = tree_of(p->arena, p->env.catalog, t);
 
 	for (uint32_t i = 0; i < tree.n; i++)
-		if (tree.tables[i]->partitioning.strategy &&
+		if ((tree.tables[i]->partitioning.strategy ||
+			tree.tables[i]->was_inherited) &&
 		    cl_find(p->env.catalog, CL_TABLE, tree.tables[i]->id)
 			    ->stamp > p->run->snapshot->kept.stamp)
 			return too_old(p->arena, t);
@@ -203,7 +207,8 @@ places_of(struct gw_portal *p, struct arena *a, struct tree tree)
 
 		all->items[all->n++] = (struct place){t->id, cl_table_oid(t),
 		    t->partitioning.parent, t->version,
-		    arena_str(a, t->partitioning.bound->text),
+		    t->n_parents ? STR_NONE
+				 : arena_str(a, t->partitioning.bound->text),
 		    gw_txn_hides_partition(
 			&p->env, p->arena, tree.tables[0], t)};
 	}
@@ -232,6 +237,9 @@ keeps_place(struct gw_portal *p, const struct cl_table *root,
 	    cl_relation_by_oid(p->env.catalog, was->oid);
 	const struct cl_table *t = o ? &o->u.table : NULL;
 
+	if (!was->parent)
+		return cl_id_is_temp(was->id) ||
+		       cl_descends_from(p->env.catalog, t, root);
 	if (was->hidden)
 		return !is_visible(p, root, t);
 	return t && !gw_txn_hides_partition(&p->env, p->arena, root, t) &&

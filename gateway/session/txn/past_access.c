@@ -253,7 +253,7 @@ require_unchanged(struct checking *x, const struct cl_table *root,
 
 	if (map_get(x->state->unchanged, key))
 		return NULL;
-	tree = sql_part_tables(x->arena, x->catalog, root, &n);
+	tree = cl_descendants(x->arena, x->catalog, root, &n);
 	for (uint32_t i = 0; i < n; i++) {
 		bool same = false;
 

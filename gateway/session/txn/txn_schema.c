@@ -20,6 +20,7 @@ gw_txn_needs_block(const struct sql_stmt *stmt)
 	switch (stmt->kind) {
 	case SQL_STMT_CREATE_TABLE:
 		return stmt->u.create_table->as ||
+		       stmt->u.create_table->inherits.n ||
 		       stmt->u.create_table->partition_by ||
 		       stmt->u.create_table->partition_of;
 	case SQL_STMT_ALTER_TABLE:
@@ -48,6 +49,8 @@ manner_of_commands(const struct sql_alter_cmd *cmds, uint32_t n)
 		case SQL_ALTER_COLUMN_RESET:
 		case SQL_ALTER_CLUSTER_ON:
 		case SQL_ALTER_ATTACH:
+		case SQL_ALTER_INHERIT:
+		case SQL_ALTER_NO_INHERIT:
 			break;
 		case SQL_ALTER_DETACH:
 			return cmds[i].partition->concurrently
@@ -70,6 +73,9 @@ gw_txn_ddl_manner(const struct sql_stmt *stmt)
 	case SQL_STMT_COMMENT:
 	case SQL_STMT_STATISTICS:
 		return GW_DDL_PASSIVE;
+	case SQL_STMT_CREATE_TABLE:
+		return stmt->u.create_table->inherits.n ? GW_DDL_PASSIVE
+							: GW_DDL_EXCLUSIVE;
 	case SQL_STMT_RENAME:
 		return stmt->u.rename.object == SQL_OBJ_INDEX
 			   ? GW_DDL_UNLOCKED

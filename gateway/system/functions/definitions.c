@@ -378,7 +378,8 @@ BODY(get_constraintdef)
 	buf_init(&b, ctx->arena);
 	if ((check = sql_check_by_oid(call.catalog, oid, &o))) {
 		TRY(gw_check_condition(&p, o, check, &text));
-		buf_printf(&b, "CHECK (%.*s)%s", STR_FMT(text),
+		buf_printf(&b, "CHECK (%.*s)%s%s", STR_FMT(text),
+		    check->no_inherit ? " NO INHERIT" : "",
 		    check->validated ? "" : " NOT VALID");
 	} else if ((o = gw_foreign_by_oid(call.catalog, oid))) {
 		gw_put_foreign_key(&p, &b, &o->u.foreign);

@@ -72,6 +72,9 @@ gw_describe_partitioning(struct gw_fill *f, const struct gw_pg_class *c)
 		gw_set_bool(f, "relispartition", true);
 	if (c->kind != 'i' && c->table->partitioning.parent)
 		gw_set_tree(f, "relpartbound", "BOUND", c->table->id, 0);
+	if (c->kind != 'i' && (c->table->was_inherited ||
+				  cl_has_inheritors(f->catalog, c->table)))
+		gw_set_bool(f, "relhassubclass", true);
 	if (!c->table->partitioning.strategy)
 		return;
 	gw_set_char(f, "relkind", c->kind == 'i' ? 'I' : 'p');
@@ -91,16 +94,16 @@ gw_constraint_inherited(struct gw_fill *f, uint32_t parent)
 	gw_set_bool(f, "connoinherit", false);
 }
 
-bool
-gw_check_is_inherited(
-    const struct cl_catalog *c, const struct cl_table *t, struct str name)
+void
+gw_check_inheritance(
+    struct gw_fill *f, const struct cl_table *t, const struct cl_check *check)
 {
-	const struct cl_table *parent = sql_part_parent(c, t);
+	uint32_t parents = cl_check_parents(f->catalog, t, check->name);
 
-	for (uint32_t i = 0; parent && i < parent->n_checks; i++)
-		if (str_eq(parent->checks[i].name, name))
-			return true;
-	return false;
+	gw_set_bool(
+	    f, "conislocal", !parents || (t->n_parents && !check->inherited));
+	gw_set_int(f, "coninhcount", parents);
+	gw_set_bool(f, "connoinherit", check->no_inherit);
 }
 
 /* ---- relations ---- */
@@ -109,13 +112,17 @@ static struct err *
 emit_inherits(struct gw_fill *f, const struct gw_pg_class *c)
 {
 	uint32_t parent = gw_class_parent(f->catalog, c);
+	bool inherits = c->kind != 'i' && c->table && c->table->n_parents;
+	uint32_t n = inherits ? c->table->n_parents : parent != 0;
 
-	if (!parent)
-		return NULL;
-	gw_set_int(f, "inhrelid", c->oid);
-	gw_set_int(f, "inhparent", parent);
-	gw_set_int(f, "inhseqno", 1);
-	return gw_emit(f);
+	for (uint32_t i = 0; i < n; i++) {
+		gw_set_int(f, "inhrelid", c->oid);
+		gw_set_int(
+		    f, "inhparent", inherits ? c->table->parents[i] : parent);
+		gw_set_int(f, "inhseqno", i + 1);
+		TRY(gw_emit(f));
+	}
+	return NULL;
 }
 
 static struct err *
@@ -129,7 +136,7 @@ fill_inherits(struct gw_fill *f)
 		return gw_each_class(f, "inhrelid", emit_inherits);
 	if (!gw_class_by_oid(f->env, oid, &parent) || !parent.table)
 		return NULL;
-	for (size_t at = 0; (t = next_partition(f->catalog, &parent, &at));)
+	for (size_t at = 0; (t = cl_child_each(f->catalog, parent.table, &at));)
 		if (gw_class_by_oid(f->env, cl_table_oid(t), &part))
 			TRY(parent.kind == 'i'
 				? gw_each_index_of(f, &part, emit_inherits)

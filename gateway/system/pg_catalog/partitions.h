@@ -16,9 +16,9 @@ void gw_describe_partitioning(struct gw_fill *f, const struct gw_pg_class *c);
 bool gw_index_is_complete(struct gw_fill *f, const struct gw_pg_class *index);
 /* Marks the row of pg_constraint as inherited; `parent` may be 0. */
 void gw_constraint_inherited(struct gw_fill *f, uint32_t parent);
-/* Whether a partition has this check from its parent. */
-bool gw_check_is_inherited(
-    const struct cl_catalog *c, const struct cl_table *t, struct str name);
+/* Sets the columns of pg_constraint that say where a check comes from. */
+void gw_check_inheritance(
+    struct gw_fill *f, const struct cl_table *t, const struct cl_check *check);
 
 /* ---- partition_text.c ---- */
 

@@ -1,6 +1,7 @@
 /* pg_attribute and pg_attrdef. */
 #include <ctype.h>
 
+#include "cluster/hierarchy.h"
 #include "expr/array/array.h"
 #include "expr/table_missing.h"
 #include "gateway/system/acl.h"
@@ -59,7 +60,8 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
     int64_t attnum, const struct cl_column *c)
 {
 	bool dropped = c->flags & CL_COL_DROPPED;
-	bool inherited = t && t->partitioning.parent && !dropped;
+	uint32_t parents =
+	    t && !dropped ? cl_column_parents(f->catalog, t, c->name) : 0;
 
 	gw_set_int(f, "attrelid", oid);
 	gw_set_str(f, "attname",
@@ -79,8 +81,9 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
 	if (!dropped && c->generated)
 		gw_set_char(f, "attgenerated", 's');
 	gw_set_bool(f, "attisdropped", dropped);
-	gw_set_bool(f, "attislocal", !inherited);
-	gw_set_int(f, "attinhcount", inherited);
+	gw_set_bool(
+	    f, "attislocal", !parents || (t->n_parents && !c->inherited));
+	gw_set_int(f, "attinhcount", parents);
 	gw_set_int(f, "attcollation", gw_collation_oid(c->type, c->collation));
 	if (!dropped)
 		TRY(gw_set_acl(f, "attacl", c->acl));

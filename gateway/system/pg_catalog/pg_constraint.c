@@ -86,9 +86,8 @@ emit_checks(struct gw_fill *f, const struct cl_object *o, uint32_t schema,
 			    &o->u.table, &checks[i].condition, &attnums);
 		if (n_columns)
 			gw_set_ints(f, "conkey", attnums, n_columns);
-		if (o->kind == CL_TABLE && gw_check_is_inherited(f->catalog,
-					       &o->u.table, checks[i].name))
-			gw_constraint_inherited(f, 0);
+		if (o->kind == CL_TABLE)
+			gw_check_inheritance(f, &o->u.table, &checks[i]);
 		gw_set_tree(f, "conbin", "CHECK", o->id, i);
 		TRY(gw_emit(f));
 	}

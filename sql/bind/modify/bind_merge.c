@@ -98,8 +98,7 @@ sql_bind_merge(
 	TRY(sql_with_open(b, s->with));
 	TRY(check_reachable(b, s));
 	TRY(sql_bind_target(b, SQL_STMT_MERGE, &s->table, s->alias, out));
-	if (!s->only || (*out)->views)
-		TRY(sql_part_expand(b, (*out)->query->rels[0]));
+	TRY(sql_expand_target(b, *out, s->only));
 	scope.query = (*out)->query;
 	(*out)->joining = j;
 	j->repeats = true;

@@ -24,6 +24,19 @@ sql_bind_target(struct sql_bind *b, enum sql_stmt_kind kind,
 	return NULL;
 }
 
+struct err *
+sql_expand_target(struct sql_bind *b, struct sql_change *ch, bool only)
+{
+	struct sql_rel *r = ch->query->rels[0];
+
+	if (ch->views ? ch->views->only : only)
+		return NULL;
+	TRY(sql_part_expand(b, r));
+	if (r->partitions)
+		ch->table = r->table;
+	return NULL;
+}
+
 /* ---- the columns that a change reads ---- */
 
 static bool
@@ -272,8 +285,7 @@ bind_rows(struct sql_ectx *c, const struct sql_update *s,
 	if (s->current_of && (*out)->views)
 		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "WHERE CURRENT OF on a view is not implemented");
-	if (!s->only || (*out)->views)
-		TRY(sql_part_expand(b, (*out)->query->rels[0]));
+	TRY(sql_expand_target(b, *out, s->only));
 	(*out)->current_of = s->current_of;
 	c->scope->query = (*out)->query;
 	TRY(sql_bind_from(b, c->scope, s->from, s->n_from));

@@ -5,6 +5,7 @@
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/recheck.h"
+#include "sql/exec/partition/route.h"
 #include "sql/trigger/fire.h"
 
 static bool
@@ -104,6 +105,31 @@ check_follows(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 		   : sql_orphan_error(x->arena, x->env, k, child);
 }
 
+/* Whether e->next belongs to another partition of the declaring table. */
+static bool
+must_move(
+    struct sql_exec *x, const struct sql_foreign *k, const struct sql_edit *e)
+{
+	return k->f->inherited_from &&
+	       !sql_fits_partition(x, k->child, e->next);
+}
+
+/* In an exchange, the other partition's action would move the child back. */
+static struct err *
+move(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
+    struct sql_edit *e, bool *keep)
+{
+	const struct sql_foreign *k = g->tie->k;
+
+	if (g->exchange)
+		return ERR(x->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "rows cannot exchange key values if that moves rows of "
+		    "table \"%.*s\" to another partition",
+		    STR_FMT(k->child->name));
+	return sql_route_cascade(
+	    x, sql_declaring_table(x->env->catalog, k), k->child, a, e, keep);
+}
+
 /* The child as it is to be; none when it goes with its parent. *keep is false
  * if a trigger skips it. */
 static struct err *
@@ -129,6 +155,8 @@ act(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 		TRY(check_follows(x, a, g, next));
 	e->next = next;
 	e->next_key = e->key;
+	if (must_move(x, k, e))
+		return move(x, a, g, e, keep);
 	TRY(sql_check_not_null(x, t, next));
 	TRY(sql_check_size(x, t, next, a, &size));
 	for (uint32_t i = 0; i < k->f->n_columns; i++)
@@ -210,29 +238,55 @@ lock_page(struct sql_exec *x, const struct page *p, const struct cl_table *t)
 	struct sql_recheck *rows = NEW_N(p->arena, struct sql_recheck, p->n);
 
 	for (uint32_t i = 0; i < p->n; i++) {
-		rows[i].key = p->es[i]->key;
+		rows[i].key = p->es[i]->cascaded
+				  ? sql_routed_rest(p->es[i]->key)
+				  : p->es[i]->key;
 		rows[i].stamp = p->es[i]->stamp;
 	}
 	return sql_recheck_rows(x, p->arena, &req, rows, p->n);
 }
 
+/* Writes the children that move to another partition, or the others. */
+static struct err *
+write_some(
+    struct sql_exec *x, struct page *p, const struct cl_table *t, bool moving)
+{
+	struct sql_triggers *ts =
+	    moving ? sql_declaring_triggers(p->triggers) : p->triggers;
+	struct sql_edit **es = NEW_N(p->arena, struct sql_edit *, p->n + 1);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < p->n; i++)
+		if (p->es[i]->cascaded == moving)
+			es[n++] = p->es[i];
+	if (n)
+		TRY((moving ? sql_route_write : sql_write_edits)(
+		    x, t, p->arena, es, &n, false));
+	for (uint32_t i = 0; ts && i < p->n; i++)
+		if (p->es[i]->cascaded == moving && p->es[i]->done)
+			TRY(sql_fire_after_row(
+			    ts, p->es[i]->old, p->es[i]->next));
+	return NULL;
+}
+
 /* Writes the page, and leaves in it the children that others have changed. */
 static struct err *
-page_write(struct sql_exec *x, struct page *p, const struct cl_table *t)
+page_write(struct sql_exec *x, struct page *p, const struct sql_foreign *k)
 {
-	uint32_t n = p->triggers ? p->n : 0;
-	struct sql_edit **all =
-	    n ? arena_dup(p->arena, p->es, n * sizeof *all) : NULL;
+	uint32_t left = 0;
 
 	/* The search has found the newest children. With one snapshot for the
 	 * transaction, the lock fails for those that the snapshot lacks. */
 	if (x->src->repeatable && p->n)
-		TRY(lock_page(x, p, t));
-	TRY(sql_write_edits(x, t, p->arena, p->es, &p->n, false));
-	for (uint32_t i = 0; i < n; i++)
-		if (all[i]->done)
-			TRY(sql_fire_after_row(
-			    p->triggers, all[i]->old, all[i]->next));
+		TRY(lock_page(x, p, k->child));
+	if (k->f->inherited_from)
+		TRY(write_some(
+		    x, p, sql_declaring_table(x->env->catalog, k), true));
+	TRY(write_some(x, p, k->child, false));
+	for (uint32_t i = 0; i < p->n; i++)
+		if (!p->es[i]->done)
+			p->es[left++] = p->es[i];
+	p->n = left;
 	return NULL;
 }
 
@@ -303,7 +357,7 @@ act_on_all(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
 		page_begin(&page);
 		e = page_fill(x, &page, g, c, &more);
 		if (!e)
-			e = page_write(x, &page, g->tie->k->child);
+			e = page_write(x, &page, g->tie->k);
 		*again |= page.n > 0;
 		if (!e)
 			e = sql_tick(x);
@@ -355,7 +409,7 @@ act_at_once(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
 		e = gather(x, &page, g, &req);
 	}
 	if (!e)
-		e = page_write(x, &page, g->tie->k->child);
+		e = page_write(x, &page, g->tie->k);
 	*again = page.n > 0;
 	if (e)
 		e = err_copy(x->arena, e);

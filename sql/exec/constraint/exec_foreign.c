@@ -2,10 +2,12 @@
  * need, and whom they leave without a parent, is noted here as they are
  * written, and looked at when it has written all: exec_ties_end.c. */
 #include "base/map.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "expr/index.h"
 #include "expr/table.h"
 #include "sql/bind/change.h"
+#include "sql/constraint/foreign_route.h"
 #include "sql/exec/constraint/ties_int.h"
 
 /* ---- a table's ---- */
@@ -27,7 +29,7 @@ tie_of(struct sql_exec *x, const struct cl_foreign *f, struct sql_tie **out)
 	if (t)
 		return NULL;
 	t = NEW(x->arena, struct sql_tie);
-	TRY(sql_foreign_open(x->arena, x->env->ex, x->env->catalog, f, &t->k));
+	TRY(sql_foreign_open_in(x->arena, x->env, f, &t->k));
 	t->waits = f->deferrable && sql_deferred_waits(x->env->deferred,
 					oid_of(f), f->initially_deferred);
 	t->needed = map_new(x->family->arena);
@@ -50,9 +52,14 @@ only_others_act(const struct sql_exec *x, uint32_t table)
 	for (uint32_t i = 0; i <= n; i++) {
 		size_t at = 0;
 
-		while ((f = cl_foreign_to(
+		while ((f = cl_foreign_to_rows(
 			    x->env->catalog, i ? ids[i - 1] : table, &at))) {
 			if (!sql_acts(f) || f->table == table)
+				return false;
+			/* Batches know neither partitioned parents nor children
+			 * that move. */
+			if (f->parent != (i ? ids[i - 1] : table) ||
+			    (f->inherited_from && f->on_delete != CL_CASCADE))
 				return false;
 			if (f->on_delete != CL_CASCADE ||
 			    map_get(seen, MAP_KEY(&f->table)))
@@ -88,6 +95,25 @@ open_late(struct sql_exec *x, struct sql_ties *ties)
 	return NULL;
 }
 
+/* All partitions share one tie, so that their key changes have one order. */
+static struct err *
+open_down(struct sql_exec *x, struct sql_ties *ties, const struct cl_foreign *f)
+{
+	uint32_t i = ties->n_down++;
+	struct sql_foreign *own;
+
+	TRY(tie_of(x, f, &ties->down[i]));
+	TRY(sql_foreign_in_partition(
+	    ties->down[i]->k, ties->table, &ties->as_parent[i]));
+	if (ties->as_parent[i] == ties->down[i]->k)
+		return NULL;
+	ties->as_parent[i] = own =
+	    arena_dup(x->arena, ties->as_parent[i], sizeof *own);
+	own->key = ties->down[i]->k->key;
+	own->pair = ties->down[i]->k->pair;
+	return NULL;
+}
+
 struct err *
 sql_ties_open(
     struct sql_exec *x, const struct cl_table *t, struct sql_ties **out)
@@ -102,7 +128,7 @@ sql_ties_open(
 	while (!x->env->replica && (f = cl_foreign_of(c, t->id, &at)))
 		up += !f->child_disabled;
 	at = 0;
-	while (!x->env->replica && (f = cl_foreign_to(c, t->id, &at)))
+	while (!x->env->replica && (f = cl_foreign_to_rows(c, t->id, &at)))
 		down += !f->parent_disabled;
 	TRY(open_late(x, &found));
 	if (!up && !down && !found.n_late)
@@ -115,14 +141,15 @@ sql_ties_open(
 	ties = arena_dup(x->arena, &found, sizeof found);
 	ties->up = NEW_N(x->arena, struct sql_tie *, up + 1);
 	ties->down = NEW_N(x->arena, struct sql_tie *, down + 1);
+	ties->as_parent = NEW_N(x->arena, const struct sql_foreign *, down + 1);
 	at = 0;
 	while (up && (f = cl_foreign_of(c, t->id, &at)))
 		if (!f->child_disabled)
 			TRY(tie_of(x, f, &ties->up[ties->n_up++]));
 	at = 0;
-	while (down && (f = cl_foreign_to(c, t->id, &at)))
+	while (down && (f = cl_foreign_to_rows(c, t->id, &at)))
 		if (!f->parent_disabled)
-			TRY(tie_of(x, f, &ties->down[ties->n_down++]));
+			TRY(open_down(x, ties, f));
 	ties->apart = x->src->bit_by_bit && only_others_act(x, t->id);
 	*out = ties;
 	return NULL;
@@ -264,32 +291,48 @@ stays_same(struct arena *a, const struct sql_foreign *k, const struct val *x,
 	return true;
 }
 
-/* *noted: a key of this row has been. */
+static struct err *
+leaves_parent(struct arena *a, const struct cl_table *parent)
+{
+	return err_detail(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			      "cannot move tuple across partitions when a "
+			      "non-root ancestor of the source partition is "
+			      "directly referenced in a foreign key"),
+	    "A foreign key points to ancestor \"%.*s\".",
+	    STR_FMT(parent->name));
+}
+
+/* *noted: a key of this row has been. A row that moves within a partitioned
+ * parent counts as updated. */
 static struct err *
 note_down(struct sql_exec *x, struct arena *a, struct sql_tie *t,
-    const struct sql_edit *e, bool *noted)
+    const struct sql_foreign *k, const struct sql_edit *e, bool *noted)
 {
 	struct sql_family *f = x->family;
 	struct str was, is = STR_NONE;
 	struct sql_gone g = {.tie = t, .same_row = *noted};
+	bool moves = e->leaves && t->k->routes;
+	const struct val *next = moves ? e->moved : e->next;
 
 	if (!e->old)
 		return NULL;
-	TRY(sql_foreign_of_parent(a, t->k, e->old, &was));
-	if (e->next)
-		TRY(sql_foreign_of_parent(a, t->k, e->next, &is));
-	if (!was.len ||
-	    (str_eq(was, is) && stays_same(a, t->k, e->old, e->next)))
+	if (moves &&
+	    !cl_descends_from(x->env->catalog, e->destination, t->k->parent))
+		return leaves_parent(x->arena, t->k->parent);
+	TRY(sql_foreign_of_parent(a, k, e->old, &was));
+	if (next)
+		TRY(sql_foreign_of_parent(a, k, next, &is));
+	if (!was.len || (str_eq(was, is) && stays_same(a, k, e->old, next)))
 		return NULL;
 	g.key = arena_str(f->arena, was);
-	g.was = referred(f->arena, t->k, e->old);
+	g.was = referred(f->arena, k, e->old);
 	if (t->references && mixes_changes(x))
 		g.new_child = map_get(t->references, was);
-	if (e->next) {
-		g.next = referred(f->arena, t->k, e->next);
+	if (next) {
+		g.next = referred(f->arena, k, next);
 		g.to = arena_str(f->arena, is);
 	}
-	sql_gone_add(x, &g, e->old);
+	sql_gone_add(x, &g, k->parent, e);
 	*noted = true;
 	return sql_work_check(x);
 }
@@ -326,7 +369,8 @@ sql_ties_note(struct sql_exec *x, struct arena *a, const struct sql_ties *ties,
 	for (uint32_t i = 0; i < ties->n_up; i++)
 		TRY(note_up(x, a, ties->up[i], e));
 	for (uint32_t i = 0; i < ties->n_down; i++)
-		TRY(note_down(x, a, ties->down[i], e, &noted));
+		TRY(note_down(
+		    x, a, ties->down[i], ties->as_parent[i], e, &noted));
 	for (uint32_t i = 0; i < ties->n_up && mixes_changes(x); i++)
 		TRY(note_reference(x, a, ties->up[i], e));
 	return NULL;
@@ -359,11 +403,12 @@ sql_ties_only_need(const struct sql_ties *ties, struct arena *a,
 	for (uint32_t k = 0; k < ties->n_up; k++)
 		/* Only the parent's side of the constraint is disabled. */
 		if (ties->up[k]->k->f->parent_disabled &&
-		    ties->up[k]->k->parent->id == ties->table->id)
+		    (ties->up[k]->k->routes ||
+			ties->up[k]->k->parent->id == ties->table->id))
 			return false;
 	for (uint32_t k = 0; k < ties->n_down; k++)
 		for (uint32_t i = 0; i < n; i++)
-			if (!keeps_key(a, ties->down[k]->k, es[i]))
+			if (!keeps_key(a, ties->as_parent[k], es[i]))
 				return false;
 	return !ties->n_late;
 }
@@ -397,15 +442,19 @@ sql_ties_parents(const struct sql_ties *ties, struct arena *a,
 		struct str last = STR_NONE, key;
 
 		for (uint32_t i = 0; i < n; i++) {
+			const struct sql_foreign *in = ties->up[k]->k;
+
 			if (!parent_of(a, ties->up[k], es[i], &key))
 				return false;
 			if (!key.len || str_eq(key, last))
 				continue;
+			last = key;
+			if (sql_foreign_route(a, &in, &key) || !in)
+				return false;
 			out->parents = arena_more(a, out->parents,
 			    out->n_parents, &cap, sizeof *out->parents);
 			out->parents[out->n_parents++] =
-			    (struct sql_parent){ties->up[k]->k->key, key};
-			last = key;
+			    (struct sql_parent){in->key, key};
 		}
 	}
 	return true;

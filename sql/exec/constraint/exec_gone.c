@@ -14,6 +14,7 @@
  * Rows that exchange keys have no such order.  Then the children of all rows of
  * the step are read first and written together. */
 #include "base/map.h"
+#include "cluster/hierarchy.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/trigger/fire.h"
 
@@ -32,11 +33,10 @@ struct written {
 };
 
 void
-sql_gone_add(
-    struct sql_exec *x, const struct sql_gone *g, const struct val *old)
+sql_gone_add(struct sql_exec *x, const struct sql_gone *g,
+    const struct cl_table *t, const struct sql_edit *e)
 {
-	struct written row = {
-	    (uintptr_t)old, g->tie->k->parent->id, g->next != NULL};
+	struct written row = {(uintptr_t)e->old, t->id, e->next != NULL};
 	struct sql_family *f = x->family;
 
 	append(&f->step, arena_dup(f->arena, g, sizeof *g));
@@ -221,7 +221,7 @@ may_move_twice(struct sql_exec *x, struct arena *a, uint32_t table)
 	const struct cl_foreign *f;
 
 	for (;; table = pending[--n]) {
-		for (size_t at = 0; (f = cl_foreign_to(c, table, &at));) {
+		for (size_t at = 0; (f = cl_foreign_to_rows(c, table, &at));) {
 			if (f->on_update != CL_CASCADE ||
 			    map_get(seen, MAP_KEY(&f->id)))
 				continue;

@@ -80,6 +80,8 @@ struct sql_late_index {
 struct sql_ties {
 	struct sql_tie **up, **down; /* to parents; from children */
 	uint32_t n_up, n_down;
+	/* For each of `down`: its key, reading parents from rows of `table`. */
+	const struct sql_foreign **as_parent;
 	const struct cl_table *table;
 	struct sql_late_index *late; /* its deferrable unique indexes */
 	uint32_t n_late;
@@ -123,8 +125,8 @@ struct sql_alike {
 	uint32_t n, cap;
 };
 /* A key that goes in the step that is being written. */
-void sql_gone_add(
-    struct sql_exec *x, const struct sql_gone *g, const struct val *old);
+void sql_gone_add(struct sql_exec *x, const struct sql_gone *g,
+    const struct cl_table *t, const struct sql_edit *e);
 /* Sets the position of the keys that were added with the same pointer `old`.
  * Triggers are queued only after a whole batch has been written. */
 void sql_gone_place(struct sql_exec *x, const struct cl_table *t,

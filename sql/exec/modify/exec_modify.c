@@ -7,6 +7,7 @@
  * relations keep the values that were read. A joined row that matches no more
  * is NOT MATCHED. */
 #include "base/map.h"
+#include "cluster/hierarchy.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
@@ -148,7 +149,7 @@ make_edit(struct modify *m, struct item *it)
 	TRY(sql_route_triggers(m->node.x, action->change, m->arena, e, &keep));
 	if (!keep)
 		it->action = NULL;
-	if (!keep || a->kind == SQL_ACTION_DELETE)
+	if (!keep || !e->next)
 		return NULL;
 	if (a->kind == SQL_ACTION_INSERT)
 		return sql_check_insert(
@@ -180,13 +181,17 @@ static struct err *
 note_written(struct modify *m, struct item *it)
 {
 	struct ex_ctx ctx = ctx_of(m, it);
+	/* A trigger has dropped the row on its way to another partition. */
+	bool lost =
+	    it->action->bound->kind == SQL_ACTION_UPDATE && !it->edit.next;
 
-	m->done++;
+	m->done += !lost;
 	TRY(sql_fire_after_row(
 	    it->action->triggers, it->edit.old, it->edit.next));
 	if (m->written && it->edit.old)
 		map_put(m->written, identity(m, it), m);
-	TRY(sql_return_row(m->node.x, &m->returning, &ctx));
+	if (!lost)
+		TRY(sql_return_row(m->node.x, &m->returning, &ctx));
 	return sql_work_check(m->node.x);
 }
 
@@ -427,6 +432,21 @@ write_batch(struct modify *m, struct items *rest)
 	return NULL;
 }
 
+/* Whether a target row is of an inheritance child with columns of its own. */
+static bool
+lacks_columns(const struct modify *m)
+{
+	for (uint32_t i = 0; cl_is_hierarchy(m->ch->table) && i < m->batch.n;
+	     i++) {
+		const struct sql_edit *e = &m->batch.list[i]->edit;
+
+		if (e->old &&
+		    sql_route_has_extra(m->node.x, m->ch->table, e->key))
+			return true;
+	}
+	return false;
+}
+
 static struct err *
 flush(struct modify *m)
 {
@@ -434,7 +454,7 @@ flush(struct modify *m)
 
 	if (m->locks_first)
 		TRY(lock_targets(m));
-	else if (m->ch->table->open)
+	else if (m->ch->table->open || lacks_columns(m))
 		TRY(read_stored(m));
 	TRY(write_batch(m, &rest));
 	for (uint32_t i = 0; i < rest.n; i++) {

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "cluster/hierarchy.h"
 #include "cluster/row.h"
 #include "expr/large.h"
 #include "expr/pushdown/change.h"
@@ -67,7 +68,7 @@ set_row(struct update *u, struct sql_edit *v, bool *keep)
 	}
 	TRY(sql_fire_before_row(u->triggers, u->arena, v->old, v->next, keep));
 	TRY(sql_route_triggers(u->node.x, u->ch, u->arena, v, keep));
-	if (u->is_delete || !*keep)
+	if (!v->next || !*keep)
 		return NULL;
 	return sql_check_update(u->node.x, u->ch, &u->indexes, u->arena, v);
 }
@@ -167,8 +168,10 @@ keep_returning(struct update *u)
 
 		if (!v->done)
 			continue;
-		u->done++;
 		TRY(sql_fire_after_row(u->triggers, v->old, v->next));
+		if (!returned_row(u, i))
+			continue;
+		u->done++;
 		TRY(sql_sites_prepare(u->returning_sites, &held, i, u->n));
 		TRY(sql_keep_returning(u->node.x, &u->returning, u->table,
 		    u->arena, u->is_delete ? v->old : v->next));
@@ -358,7 +361,7 @@ stands_alone(const struct sending *s)
 		    (s->change.deletes || s->excluded || index->deferrable ||
 			index->state != CL_INDEX_PUBLIC))
 			return false;
-	if ((s->change.deletes && cl_foreign_to(c, t->id, &to)) ||
+	if ((s->change.deletes && cl_foreign_to_rows(c, t->id, &to)) ||
 	    (s->excluded && cl_foreign_of(c, t->id, &of)))
 		return false;
 	for (uint32_t i = 0; i < s->ch->n_set; i++) {

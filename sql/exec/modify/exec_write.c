@@ -515,7 +515,8 @@ sql_write_batch(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	if (t->partitioning.strategy)
 		return sql_route_write(x, t, a, es, n, last);
 	TRY(sql_ties_of(x, t, &ties));
-	return x->src->bit_by_bit && ties && sql_ties_let_alone(ties, es, *n)
+	return x->src->bit_by_bit && ties && !sql_ties_noted(x) &&
+		       sql_ties_let_alone(ties, es, *n)
 		   ? sql_write_alone(x, t, a, es, n)
 		   : sql_write_edits(x, t, a, es, n, last);
 }

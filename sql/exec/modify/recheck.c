@@ -262,6 +262,8 @@ lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 			continue;
 		es[i]->key = rows[i].key;
 		es[i]->stamp = rows[i].row.stamp;
+		if (t->partitioning.strategy && rows[i].row.stored)
+			es[i]->extra = rows[i].row.stored + req.n_columns;
 		es[i]->old = NEW_N(a, struct val, t->n_columns + 1);
 		for (uint32_t c = 0; c < t->n_columns; c++)
 			es[i]->old[c] = val_null(t->columns[c].type);

@@ -38,13 +38,16 @@ remaining(const struct search *s, const struct sql_part_node *node,
 	struct sql_exec *x = s->x;
 	bool prunes = !(x->env->disabled & SQL_METHOD_PARTITION_PRUNING);
 	const bool *wanted =
-	    sql_part_prune(x->arena, x->plan->settings_vary ? NULL : x->env->ex,
-		node, s->columns, conditions, prunes ? s->out->conjs.n : 0);
+	    cl_is_hierarchy(node->table)
+		? NULL
+		: sql_part_prune(x->arena,
+		      x->plan->settings_vary ? NULL : x->env->ex, node,
+		      s->columns, conditions, prunes ? s->out->conjs.n : 0);
 	uint32_t *list = NULL, cap = 0;
 
 	*n = 0;
 	for (uint32_t i = 0; i < node->n_children; i++) {
-		if (!wanted[i] ||
+		if ((wanted && !wanted[i]) ||
 		    is_hidden(x, node->table, node->children[i]->table))
 			continue;
 		list = arena_more(x->arena, list, *n, &cap, sizeof *list);
@@ -59,7 +62,7 @@ follows_order(const struct search *s, const struct sql_part_node *node)
 {
 	const struct sql_query *q = s->order;
 
-	if (!q || node->key.strategy == 'h')
+	if (!q || node->key.strategy == 'h' || !node->key.n)
 		return false;
 	for (uint32_t i = 0; i < node->key.n && i < q->n_sort; i++) {
 		const struct expr *key =
@@ -104,8 +107,9 @@ divide(const struct search *s, const struct sql_part_node *node,
 
 	for (size_t k = 0; k < each; k++) {
 		struct expr **parts =
-		    n > 1 ? sql_part_divide(a, node, s->columns, conditions[k])
-			  : NULL;
+		    n > 1 && node->key.n
+			? sql_part_divide(a, node, s->columns, conditions[k])
+			: NULL;
 
 		for (uint32_t i = 0; i < n; i++)
 			out[i * each + k] = parts && parts[children[i]]

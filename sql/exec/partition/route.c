@@ -61,14 +61,12 @@ ctx_of(struct sql_exec *x, const struct cl_table *t, const struct val *row)
 	return sql_ctx(x, x->routing->scratch, row, t->n_columns);
 }
 
-struct err *
-sql_check_partition(
-    struct sql_exec *x, const struct cl_table *t, const struct val *vals)
+static struct err *
+test_constraint(struct sql_exec *x, const struct cl_table *t,
+    const struct val *vals, bool *violated)
 {
 	struct target *target;
 	struct ex_ctx ctx;
-	bool violated;
-	struct err *e;
 
 	if (!t->partitioning.parent ||
 	    (x->routing && x->routing->routed == vals))
@@ -81,7 +79,25 @@ sql_check_partition(
 	if (!target->constraint)
 		return NULL;
 	ctx = ctx_of(x, t, vals);
-	e = sql_check_test(&ctx, target->constraint, &violated);
+	return sql_check_test(&ctx, target->constraint, violated);
+}
+
+bool
+sql_fits_partition(
+    struct sql_exec *x, const struct cl_table *t, const struct val *vals)
+{
+	bool violated = false;
+
+	return test_constraint(x, t, vals, &violated) || !violated;
+}
+
+struct err *
+sql_check_partition(
+    struct sql_exec *x, const struct cl_table *t, const struct val *vals)
+{
+	bool violated = false;
+	struct err *e = test_constraint(x, t, vals, &violated);
+
 	if (e || !violated)
 		return e ? err_copy(x->arena, e) : NULL;
 	return sql_with_row(x, t, vals,
@@ -115,6 +131,11 @@ leaf_of(struct sql_exec *x, const struct cl_table *root, uint32_t id,
 		TRY(sql_part_match(x->arena, root, root->columns[i].id, t, &c));
 		l->at[i] = c ? (uint32_t)(c - t->columns) : UINT32_MAX;
 	}
+	if (cl_is_hierarchy(root))
+		l->extra = NEW_N(x->arena, uint32_t, t->n_columns);
+	for (uint32_t i = 0; l->extra && i < t->n_columns; i++)
+		if (sql_is_extra_column(root, &t->columns[i]))
+			l->extra[l->n_extra++] = i;
 	l->has_triggers = sql_has_triggers(x, t);
 	map_put(leaves, MAP_KEY(&id), l);
 	if (!l->has_triggers)
@@ -330,6 +351,24 @@ route_again(struct sql_exec *x, struct sql_leaf *from, const struct sql_edit *e,
 	return failure;
 }
 
+/* A row that is changed through an inheritance parent stays in its table. */
+static struct err *
+update_member(struct sql_exec *x, const struct sql_change *ch,
+    struct sql_leaf *l, struct arena *a, struct sql_edit *e)
+{
+	struct sql_edit *own = e->member;
+
+	if (ch->row_checks) {
+		TRY(sql_compute_generated(x, l->table, a, own->next));
+		sql_row_from_leaf(l, own->next, e->next);
+		TRY(sql_check_policies(x, ch, SQL_CHECK_UPDATED, a, e->next));
+	}
+	TRY(sql_check_update(x, &l->change, &l->indexes, a, own));
+	sql_row_from_leaf(l, own->next, e->next);
+	e->next_key = sql_routed_key(a, l->table, own->next_key);
+	return sql_check_options(x, ch, a, e->next);
+}
+
 struct err *
 sql_route_update(struct sql_exec *x, const struct sql_change *ch,
     struct arena *a, struct sql_edit *e)
@@ -338,6 +377,8 @@ sql_route_update(struct sql_exec *x, const struct sql_change *ch,
 
 	TRY(sql_leaf_of_key(x, ch->table, e->key, &from));
 	TRY(prepare_update(x, ch, from));
+	if (e->member)
+		return update_member(x, ch, from, a, e);
 	TRY(route_again(x, from, e, &to));
 	TRY(check_policies(x, ch, to, a, e, SQL_CHECK_UPDATED));
 	TRY(check_row(x, to, a, e, to == from));
@@ -388,14 +429,12 @@ fire_insert(struct sql_exec *x, const struct sql_leaf *l, struct arena *a,
  * arrives with the generated columns that it would have had if it had stayed.
  */
 static struct err *
-fire_update(struct sql_exec *x, struct sql_leaf *from, struct arena *a,
+fire_move(struct sql_exec *x, struct sql_leaf *from, struct arena *a,
     struct sql_edit *e, bool *keep)
 {
 	struct sql_leaf *to;
+	bool arrives = true;
 
-	TRY(fire(from, from->on_update, a, e->old, e->next, keep));
-	if (!*keep)
-		return NULL;
 	TRY(route_again(x, from, e, &to));
 	if (to == from)
 		return NULL;
@@ -404,12 +443,66 @@ fire_update(struct sql_exec *x, struct sql_leaf *from, struct arena *a,
 		return NULL;
 	if (sql_fires_before_row(to->on_insert))
 		TRY(generate(x, from, a, e->next));
-	TRY(fire_insert(x, to, a, e->next, keep));
-	return *keep ? NULL
-		     : ERR(x->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			   "a BEFORE INSERT trigger cannot skip a row that "
-			   "moves to partition \"%.*s\"",
-			   STR_FMT(to->table->name));
+	TRY(fire_insert(x, to, a, e->next, &arrives));
+	if (!arrives)
+		e->next = NULL;
+	return NULL;
+}
+
+struct err *
+sql_route_cascade(struct sql_exec *x, const struct cl_table *root,
+    const struct cl_table *partition, struct arena *a, struct sql_edit *e,
+    bool *keep)
+{
+	const struct sql_edit own = *e;
+	struct sql_leaf *from, *to;
+
+	TRY(leaf_of(x, root, partition->id, &from));
+	e->cascaded = true;
+	e->key = e->next_key = sql_routed_key(a, partition, own.key);
+	e->old = NEW_N(a, struct val, root->n_columns + 1);
+	e->next = NEW_N(a, struct val, root->n_columns + 1);
+	sql_row_from_leaf(from, own.old, e->old);
+	sql_row_from_leaf(from, own.next, e->next);
+	TRY(fire_move(x, from, a, e, keep));
+	if (!*keep || !e->next)
+		return NULL;
+	TRY(route(x, root, e->next, &to));
+	return check_row(x, to, a, e, false);
+}
+
+/* Makes e->member, which has all columns of the row's own table, and fires that
+ * table's triggers on it. */
+static struct err *
+fire_member(struct sql_exec *x, const struct sql_change *ch, struct arena *a,
+    struct sql_edit *e, bool *keep)
+{
+	struct sql_edit *own = e->member = NEW(a, struct sql_edit);
+	struct sql_leaf *l;
+
+	TRY(sql_leaf_of_key(x, ch->table, e->key, &l));
+	ASSERT(e->extra || !l->n_extra);
+	own->key = sql_routed_rest(e->key);
+	own->old = sql_row_to_leaf(a, l, e->old);
+	own->next = sql_row_to_leaf(a, l, e->next);
+	for (uint32_t i = 0; i < l->n_extra; i++) {
+		own->old[l->extra[i]] = e->extra[i];
+		if (own->next)
+			own->next[l->extra[i]] = e->extra[i];
+	}
+	if (own->next)
+		TRY(prepare_update(x, ch, l));
+	return sql_fire_before_row(own->next ? l->on_update : l->on_delete, a,
+	    own->old, own->next, keep);
+}
+
+bool
+sql_route_has_extra(
+    struct sql_exec *x, const struct cl_table *t, struct str key)
+{
+	struct sql_leaf *l;
+
+	return sql_leaf_of_key(x, t, key, &l) || l->n_extra;
 }
 
 struct err *
@@ -431,6 +524,8 @@ sql_route_triggers(struct sql_exec *x, const struct sql_change *ch,
 
 	if (!ch->table->partitioning.strategy || !*keep)
 		return NULL;
+	if (e->old && cl_is_hierarchy(ch->table))
+		return fire_member(x, ch, a, e, keep);
 	TRY(load_target(x, ch->table, &target));
 	if (!target->tree->has_triggers)
 		return NULL;
@@ -442,5 +537,6 @@ sql_route_triggers(struct sql_exec *x, const struct sql_change *ch,
 	if (!e->next)
 		return fire(l, l->on_delete, a, e->old, NULL, keep);
 	TRY(prepare_update(x, ch, l));
-	return fire_update(x, l, a, e, keep);
+	TRY(fire(l, l->on_update, a, e->old, e->next, keep));
+	return *keep ? fire_move(x, l, a, e, keep) : NULL;
 }

@@ -9,6 +9,7 @@
 struct sql_leaf {
 	const struct cl_table *root, *table;
 	uint32_t *at; /* by column of root: its index here, or UINT32_MAX */
+	uint32_t *extra, n_extra; /* indexes of the columns that root lacks */
 	bool has_triggers;
 	bool admitted; /* by sql_env.may_route */
 	struct sql_triggers *on_insert, *on_update, *on_delete;
@@ -18,6 +19,12 @@ struct sql_leaf {
 	const struct sql_arbiters *on; /* that `arbiters` were made from */
 	struct sql_arbiters arbiters;
 };
+
+static inline bool
+sql_is_extra_column(const struct cl_table *root, const struct cl_column *c)
+{
+	return sql_column_visible(c) && !cl_table_column(root, c->name);
+}
 
 /* ---- route.c ---- */
 /* The partition of a routed key. */

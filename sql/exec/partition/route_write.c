@@ -1,5 +1,6 @@
 /* Writes edits of a partitioned table as edits of its partitions. A row that
  * moves is deleted first, and inserted only if that has succeeded. */
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "sql/constraint/ahead.h"
 #include "sql/constraint/vanished.h"
@@ -34,21 +35,6 @@ struct piece {
 
 /* ---- arbiters ---- */
 
-static bool
-descends_from(
-    const struct cl_catalog *c, const struct cl_index *x, uint32_t oid)
-{
-	while (x->inherited_from && x->inherited_from != oid) {
-		const struct cl_object *o =
-		    cl_relation_by_oid(c, x->inherited_from);
-
-		if (!o)
-			return false;
-		x = &o->u.index;
-	}
-	return x->inherited_from == oid;
-}
-
 /* A key that was added with ONLY may be missing in the partition. */
 static struct err *
 map_arbiters(
@@ -67,12 +53,9 @@ map_arbiters(
 	*own = (struct sql_arbiters){on->all, on->pkey,
 	    NEW_N(x->arena, const struct cl_index *, on->n + 1), 0};
 	for (uint32_t i = 0; i < on->n; i++) {
-		const struct cl_index *index;
-		size_t at = 0;
+		const struct cl_index *index =
+		    cl_index_below(c, t, cl_index_oid(on->indexes[i]));
 
-		while ((index = cl_index_each(c, t->id, &at)) &&
-		       !descends_from(c, index, cl_index_oid(on->indexes[i])))
-			continue;
 		if (index)
 			own->indexes[own->n++] = index;
 	}
@@ -114,8 +97,11 @@ add_piece(struct groups *gs, const struct sql_edit *e, struct piece *out)
 	out->edit.key = rest_of(e->key);
 	out->edit.next_key = rest_of(e->next_key);
 	out->edit.given_key = rest_of(e->given_key);
-	out->edit.old = sql_row_to_leaf(a, g->leaf, e->old);
-	out->edit.next = sql_row_to_leaf(a, g->leaf, e->next);
+	out->edit.old =
+	    e->member ? e->member->old : sql_row_to_leaf(a, g->leaf, e->old);
+	out->edit.next =
+	    e->member ? e->member->next : sql_row_to_leaf(a, g->leaf, e->next);
+	out->edit.moved = sql_row_to_leaf(a, g->leaf, e->moved);
 	out->edit.given = e->given == e->next
 			      ? out->edit.next
 			      : sql_row_to_leaf(a, g->leaf, e->given);
@@ -267,7 +253,7 @@ lock_moving(const struct groups *gs, struct sql_edit *const *es, uint32_t n,
 {
 	const struct sql_scan_req req = {.table = gs->root,
 	    .fresh = true,
-	    .untouched = true,
+	    .untouched = n && !es[0]->cascaded,
 	    .lock = SQL_ROW_UPDATE,
 	    .always = true};
 	struct sql_row *rows;
@@ -322,9 +308,9 @@ fire_after(const struct piece *p)
 
 	if (!p->leaf || !p->leaf->has_triggers || !e->done)
 		return NULL;
-	return sql_fire_after_row(!e->old   ? p->leaf->on_insert
-				  : e->next ? p->leaf->on_update
-					    : p->leaf->on_delete,
+	return sql_queue_after_row(!e->old   ? p->leaf->on_insert
+				   : e->next ? p->leaf->on_update
+					     : p->leaf->on_delete,
 	    e->old, e->next);
 }
 
@@ -343,6 +329,9 @@ write_routed(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		struct sql_edit e = *es[i];
 
 		if (changes_partition(&e)) {
+			e.destination = cl_catalog_table(
+			    x->env->catalog, sql_routed_table(e.next_key));
+			e.moved = e.next;
 			e.next = NULL;
 			e.leaves = true;
 			if (!arrivals)
@@ -352,7 +341,8 @@ write_routed(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 			TRY(add_piece(&gs, &e, &pieces[i]));
 	}
 	/* The rows of one partition commit in the same round trip. */
-	ends = last && gs.first && gs.first == gs.last && !arrivals;
+	ends = last && gs.first && gs.first == gs.last && !arrivals &&
+	       !(x->family && sql_ties_noted(x));
 	TRY(write_groups(&gs, ends, &complete));
 	for (uint32_t i = 0; i < *n; i++) {
 		es[i]->done = pieces[i].edit.done;

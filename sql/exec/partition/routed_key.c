@@ -1,5 +1,6 @@
 /* Routed keys (route.h), and reading rows by them. */
 #include "sql/exec/partition/route.h"
+#include "sql/exec/partition/route_int.h"
 #include "sql/partition/tree.h"
 
 struct str
@@ -35,7 +36,8 @@ get_of_partition(struct sql_exec *x, struct arena *a, struct sql_scan_req req,
 {
 	const struct cl_catalog *c = x->env->catalog;
 	const struct cl_table *parent = cl_catalog_table(c, req.table->id);
-	uint32_t *ids = NEW_N(a, uint32_t, req.n_columns + 1);
+	bool whole = req.rewrites && cl_is_hierarchy(req.table);
+	uint32_t *ids;
 	uint32_t id = sql_routed_table(keys[0]);
 	struct sql_row *got;
 	struct str *own;
@@ -45,8 +47,12 @@ get_of_partition(struct sql_exec *x, struct arena *a, struct sql_scan_req req,
 	req.table = cl_catalog_table(c, id);
 	if (!req.table)
 		return NULL;
+	ids = NEW_N(a, uint32_t, req.n_columns + req.table->n_columns);
 	for (uint32_t i = 0; i < req.n_columns; i++)
 		ids[i] = sql_part_column(parent, req.columns[i], req.table)->id;
+	for (uint32_t i = 0; whole && i < req.table->n_columns; i++)
+		if (sql_is_extra_column(parent, &req.table->columns[i]))
+			ids[req.n_columns++] = req.table->columns[i].id;
 	req.columns = ids;
 	for (size_t i = 0; i < n; i++)
 		k += sql_routed_table(keys[i]) == id;

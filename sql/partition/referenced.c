@@ -1,0 +1,118 @@
+/* Finds the partition that has a referenced key. A unique key includes all
+ * columns of the partition keys, so its values alone decide that. */
+#include "base/map.h"
+#include "cluster/hierarchy.h"
+#include "sql/constraint/foreign_route.h"
+#include "sql/partition/cache.h"
+#include "sql/partition/tree.h"
+
+struct err *
+sql_foreign_open_in(struct arena *a, const struct sql_env *env,
+    const struct cl_foreign *f, struct sql_foreign **out)
+{
+	TRY(sql_foreign_open(a, env->ex, env->catalog, f, out));
+	if ((*out)->routes)
+		(*out)->routes->env = env;
+	return NULL;
+}
+
+struct err *
+sql_foreign_in_partition(const struct sql_foreign *k, const struct cl_table *t,
+    const struct sql_foreign **out)
+{
+	struct sql_foreign_routes *r = k->routes;
+	struct sql_foreign *own;
+	struct cl_foreign *f;
+	uint32_t *refs, key;
+
+	*out = t->id == k->parent->id ? k
+				      : map_get(r->partitions, MAP_KEY(&t->id));
+	if (*out)
+		return NULL;
+	key = cl_foreign_key_in(r->catalog, k->f, t);
+	if (!key)
+		return ERR(r->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "partition \"%.*s\" lacks the key that constraint \"%.*s\" "
+		    "refers to",
+		    STR_FMT(t->name), STR_FMT(k->f->name));
+	f = arena_dup(r->arena, k->f, sizeof *f);
+	f->parent = t->id;
+	f->key = key == t->id ? 0 : key;
+	f->refs = refs = NEW_N(r->arena, uint32_t, f->n_columns);
+	for (uint32_t i = 0; i < f->n_columns; i++) {
+		const struct cl_column *c;
+
+		TRY(sql_part_match(r->arena, k->parent, k->f->refs[i], t, &c));
+		refs[i] = c->id;
+	}
+	TRY(sql_foreign_open(r->arena, k->ex, r->catalog, f, &own));
+	map_put(r->partitions, MAP_KEY(&t->id), own);
+	*out = own;
+	return NULL;
+}
+
+/* A row of k->parent that has only these values, which are by pair. */
+static const struct val *
+row_of(struct arena *a, const struct sql_foreign *k, const struct val *vals)
+{
+	struct val *row = NEW_N(a, struct val, k->parent->n_columns);
+
+	for (uint32_t i = 0; i < k->parent->n_columns; i++)
+		row[i] = val_null(k->parent->columns[i].type);
+	for (uint32_t i = 0; i < k->f->n_columns; i++)
+		row[k->ref_at[i]] = vals[i];
+	return row;
+}
+
+static struct err *
+load_tree(const struct sql_foreign *k)
+{
+	struct sql_foreign_routes *r = k->routes;
+	const struct sql_env bare = {.catalog = r->catalog, .ex = k->ex};
+	const struct sql_part_node *tree;
+
+	TRY(sql_part_cached(
+	    r->arena, r->env ? r->env : &bare, k->parent, &tree));
+	r->tree = tree;
+	return NULL;
+}
+
+static bool
+is_hidden(
+    struct arena *a, const struct sql_foreign *k, const struct cl_table *t)
+{
+	const struct sql_env *env = k->routes->env;
+
+	for (; env && env->may_route && t && t->id != k->parent->id;
+	     t = sql_part_parent(env->catalog, t))
+		if (sql_part_is_detaching(a, env->catalog, t) &&
+		    env->may_route(env, a, k->parent, t))
+			return true;
+	return false;
+}
+
+struct err *
+sql_foreign_route(
+    struct arena *a, const struct sql_foreign **k, struct str *key)
+{
+	const struct sql_foreign *top = *k;
+	struct val vals[CL_KEY_COLUMNS_MAX];
+	const struct sql_part_node *node;
+	struct ex_ctx ctx;
+
+	if (!top->routes)
+		return NULL;
+	if (!top->routes->tree)
+		TRY(load_tree(top));
+	TRY(sql_foreign_values(a, top, *key, vals));
+	ctx = (struct ex_ctx){.arena = a,
+	    .env = top->ex,
+	    .row = row_of(a, top, vals),
+	    .n_row = top->parent->n_columns};
+	TRY(sql_part_descend(&ctx, top->routes->tree, &node));
+	*k = NULL;
+	if (node->key.strategy || is_hidden(a, top, node->table))
+		return NULL;
+	TRY(sql_foreign_in_partition(top, node->table, k));
+	return sql_foreign_of_parent(a, *k, row_of(a, *k, vals), key);
+}

@@ -592,7 +592,8 @@ index_sound(const struct cl_index *x)
 	    x->n_inputs > CL_COLUMNS_MAX || x->state < CL_INDEX_BUILDING ||
 	    x->state > CL_INDEX_FAILED ||
 	    (x->where.len > 0) != (x->where_sql.len > 0) ||
-	    (!x->unique && index_flags(x) && index_flags(x) != INDEX_GLOBAL) ||
+	    (!x->unique && index_flags(x) && index_flags(x) != INDEX_GLOBAL &&
+		index_flags(x) != INDEX_CONSTRAINT) ||
 	    (x->unique && x->global) ||
 	    (x->primary && (!x->constraint || x->state != CL_INDEX_PUBLIC)))
 		return false;

@@ -4,6 +4,7 @@
 #include "cluster/catalog.h"
 
 #define TYPE_BYTEA 17u /* PostgreSQL's OID */
+#define TYPE_INT8  20u
 
 /* The place of a table's column among the index' columns, or n_columns. */
 static uint32_t
@@ -69,6 +70,24 @@ describe_column(const struct cl_table *t, const struct cl_index_column *c,
 	return true;
 }
 
+/* See expr/exclusion/footprint.h. */
+static const struct cl_table *
+describe_exclusion(struct cl_table *out)
+{
+	static const uint32_t key[] = {1, 2, 3};
+	static const struct cl_column columns[] = {
+	    {1, {"bucket", 6}, TYPE_INT8, .typmod = -1},
+	    {2, {"footprint", 9}, TYPE_BYTEA, .typmod = -1},
+	    {3, {"primary key", 11}, TYPE_BYTEA, .typmod = -1}};
+
+	out->columns = columns;
+	out->pkey = key;
+	out->n_columns = out->n_pkey = sizeof key / sizeof *key;
+	out->next_column = out->n_columns + 1;
+	out->n_distribute = 1;
+	return out;
+}
+
 const struct cl_table *
 cl_index_entries(
     struct arena *a, const struct cl_table *t, const struct cl_index *x)
@@ -88,6 +107,8 @@ cl_index_entries(
 		if (!describe_column(t, &x->columns[i], &columns[i]))
 			return NULL;
 	}
+	if (x->exclusion)
+		return describe_exclusion(out);
 	columns[n] = (struct cl_column){.id = n + 1,
 	    .name = STR("primary key"),
 	    .type = TYPE_BYTEA,

@@ -3,9 +3,11 @@
 #include "base/arena_room.h"
 #include "base/guard.h"
 #include "cluster/msg.h"
+#include "expr/exclusion/footprint.h"
 #include "expr/func.h"
 #include "expr/inverted/gist.h"
 #include "expr/table.h"
+#include "expr/text/equality.h"
 
 _Static_assert(EX_INDEX_KEY_MAX + 64 <= CL_KEY_MAX, "a key travels");
 
@@ -94,6 +96,8 @@ decode_trees(struct arena *a, struct ex_index *x)
 		if (!x->table->open &&
 		    (!type || (!type->key_enc && !index->inverted)))
 			return malformed(a, index);
+		if (index->exclusion && !ex_exclusion_op(c->excludes, c->type))
+			return malformed(a, index);
 		if (c->expr.len)
 			TRY(decode_tree(
 			    a, index, c->expr, c->type, &x->trees[i]));
@@ -102,6 +106,13 @@ decode_trees(struct arena *a, struct ex_index *x)
 	if (index->where.len)
 		TRY(decode_tree(a, index, index->where, EX_BOOL, &x->where));
 	return NULL;
+}
+
+/* Other indexes are only recorded. */
+static bool
+is_evaluated(const struct cl_index *x)
+{
+	return ex_index_is_stored(x) || x->inverted || x->exclusion;
 }
 
 struct err *
@@ -119,7 +130,7 @@ ex_index_open(struct arena *a, const struct cl_table *t,
 	x->trees = NEW_N(a, struct expr *, index->n_columns);
 	if (index->table != t->id)
 		return malformed(a, index);
-	if (!ex_index_is_stored(index) && !index->inverted) {
+	if (!is_evaluated(index)) {
 		*out = x;
 		return NULL;
 	}
@@ -249,7 +260,7 @@ ex_index_values(struct arena *a, const struct ex_index *x,
 		.n_row = x->n_ids},
 	    out, in};
 
-	*in = ex_index_is_stored(x->index) || x->index->inverted;
+	*in = is_evaluated(x->index);
 	return guard_run_ambient(a, evaluate, &v);
 }
 
@@ -283,7 +294,8 @@ put_key(struct arena *a, const struct ex_index *x, const struct val *vals,
 
 	if (x->index->inverted)
 		return check_inverted(a, x, vals);
-	TRY(ex_index_values(a, x, vals, columns, in));
+	if (ex_index_is_stored(x->index))
+		TRY(ex_index_values(a, x, vals, columns, in));
 	if (!*in)
 		return NULL;
 	/* A key that is far too long is not worth the memory to complete it. */
@@ -375,7 +387,32 @@ ex_index_same_rows(struct arena *a, const struct ex_index *x,
 	    x, values_of(a, x, one), values_of(a, x, other));
 }
 
-/* ---- entries of unique and global indexes ---- */
+/* ---- entry rows ---- */
+
+static struct err *
+put_exclusion_entry(struct arena *a, const struct ex_index *x,
+    const struct val *vals, struct str pk, struct ex_entry *out)
+{
+	const struct cl_table *t = x->index->entries;
+	struct val columns[CL_INDEX_COLUMNS_MAX];
+	struct buf key;
+	bool in;
+
+	*out = (struct ex_entry){.in = false};
+	TRY(ex_index_values(a, x, vals, columns, &in));
+	for (uint32_t i = 0; in && i < x->index->n_columns; i++) {
+		in = !columns[i].null;
+		TRY(ex_equality_key(
+		    a, x->index->columns[i].locale, &columns[i]));
+	}
+	if (!in || !(out->vals = ex_footprint_entry(a, x->index, columns, pk)))
+		return NULL;
+	buf_init(&key, a);
+	ex_table_key_prefix(&key, t, out->vals, t->n_pkey);
+	out->key = buf_view(&key);
+	out->in = true;
+	return key.len > EX_INDEX_KEY_MAX ? too_long(a, x, key.len) : NULL;
+}
 
 /* From the values of x->ids. */
 static struct err *
@@ -387,6 +424,8 @@ put_row_entry(struct arena *a, const struct ex_index *x, const struct val *vals,
 	struct val key[CL_INDEX_COLUMNS_MAX + 1];
 	struct buf b;
 
+	if (x->index->exclusion)
+		return put_exclusion_entry(a, x, vals, pk, out);
 	ASSERT(t && t->n_pkey == n + x->index->global && t->n_columns == n + 1);
 	*out = (struct ex_entry){.vals = NEW_N(a, struct val, n + 1)};
 	TRY(ex_index_values(a, x, vals, out->vals, &out->in));

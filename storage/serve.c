@@ -38,6 +38,7 @@
 #include "storage/txn/decide.h"
 #include "storage/txn/draw.h"
 #include "storage/txn/drivers.h"
+#include "storage/txn/exclusion.h"
 #include "storage/txn/locklist.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/prepare.h"
@@ -737,6 +738,17 @@ serve_lock_all(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_conflicts(struct st_request *r, void *msg)
+{
+	struct cl_proposed out;
+
+	TRY(st_conflicts_serve(
+	    r->node, r->arena, msg, r->frame.catalog, r->deadline_us, &out));
+	st_reply(r, CL_MSG_PROPOSED, &out);
+	return NULL;
+}
+
+static struct err *
 serve_watch(struct st_request *r, void *msg)
 {
 	struct cl_proposed out;
@@ -947,6 +959,7 @@ static const struct {
     {CL_MSG_LOCK, serve_lock},
     {CL_MSG_LOCK_ALL, serve_lock_all},
     {CL_MSG_WATCH, serve_watch},
+    {CL_MSG_CONFLICTS_GET, serve_conflicts},
     {CL_MSG_UNLOCK, serve_unlock},
     {CL_MSG_WAITS_GET, serve_waits},
     {CL_MSG_OBJECTS_LOCK, serve_objects_lock},

@@ -6,6 +6,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "expr/table.h"
+#include "gateway/kv/conflicts.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
@@ -812,6 +813,12 @@ gw_source_get(struct sql_source *s, struct arena *a,
 	struct gw_source *src = gw_source_of(s);
 	struct get g = {src, a, what, keys, n, rows, found, .left = n};
 
+	if (what->conflicts) {
+		memset(found, 0, n * sizeof *found);
+		return gw_conflicts_find(src->stmt, a,
+		    &(struct gw_conflicts){what->table, keys, n,
+			CL_CONFLICTS_READ, .rows = rows, .found = found});
+	}
 	if (what->table->series.window_us)
 		return gw_series_get(s, a, what, keys, n, rows, found);
 	for (size_t i = 0; i < n; i++)

@@ -52,6 +52,8 @@ kind_text(uint16_t kind)
 	case CL_MSG_LOCK:
 	case CL_MSG_LOCK_ALL:
 		return "lock at";
+	case CL_MSG_CONFLICTS_GET:
+		return "check exclusion at";
 	case CL_MSG_WATCH:
 		return "watch parent keys at";
 	case CL_MSG_TXN_OPEN:

@@ -50,15 +50,22 @@ struct err *
 gw_run_restricted(
     struct gw_portal *p, uint32_t owner, gw_owner_action *action, void *arg)
 {
-	struct gw_session *s = p->session;
+	return gw_run_restricted_in(&p->env, owner, action, arg);
+}
+
+struct err *
+gw_run_restricted_in(
+    struct sql_env *env, uint32_t owner, gw_owner_action *action, void *arg)
+{
+	struct gw_session *s = gw_session_of(env->ex->arg);
 	const struct gw_setting_was *settings =
 	    gw_settings_mark(gw_session_settings(s));
-	struct err *e = run_as(&p->env, owner, GW_RESTRICTED, action, arg);
+	struct err *e = run_as(env, owner, GW_RESTRICTED, action, arg);
 
 	gw_settings_back(gw_session_settings(s), settings);
-	follow_role(s, &p->env);
+	follow_role(s, env);
 	/* This also opens the queue again for the caller's statements. */
-	p->env.deferred = gw_deferred_of(s);
+	env->deferred = gw_deferred_of(s);
 	return e;
 }
 

@@ -7,6 +7,7 @@
 #include "gateway/schema/depend_drop.h"
 #include "gateway/schema/journal.h"
 #include "sql/bind/user_type.h"
+#include "sql/define/computed.h"
 #include "sql/print/print_object.h"
 
 /* More dependents than this are counted but not listed. */
@@ -406,6 +407,20 @@ touch_parents(const struct dropping *x, const struct cl_table *t)
 }
 
 /* Foreign keys come last: one passes its index on to another that stays. */
+static void
+drop_computed(const struct dropping *x, const struct cl_index *index)
+{
+	struct cl_object o;
+
+	if (!sql_index_is_computed(index) ||
+	    find_victim(x, index->table, CL_SUB_WHOLE, 0))
+		return;
+	o = *cl_ddl_find(x->ch->ddl, CL_TABLE, index->table);
+	sql_computed_detach(x->ch->own, &o.u.table, index);
+	o.u.table.version++;
+	cl_ddl_replace(x->ch->ddl, &o);
+}
+
 static struct err *
 remove_all(const struct dropping *x)
 {
@@ -426,6 +441,8 @@ remove_all(const struct dropping *x)
 	for (uint32_t i = 0; i < x->n; i++)
 		if (x->victims[i]->cause.object->kind == CL_FOREIGN)
 			gw_foreign_drop(x->ch, x->victims[i]->cause.object->id);
+		else if (x->victims[i]->cause.object->kind == CL_INDEX)
+			drop_computed(x, &x->victims[i]->cause.object->u.index);
 		else if (x->victims[i]->cause.object->kind == CL_TRIGGER)
 			raise_version(
 			    x, &x->victims[i]->cause.object->u.trigger);

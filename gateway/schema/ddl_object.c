@@ -10,6 +10,7 @@
 #include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
+#include "sql/define/computed.h"
 
 /* A change of one object: `apply` edits a copy of its newest definition. */
 struct edit {
@@ -69,6 +70,22 @@ check_name(struct gw_change *ch, const struct cl_object *o, struct str name)
 }
 
 static struct err *
+rename_in_indexes(struct gw_change *ch, const struct cl_table *t, struct str to)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0; (x = cl_index_each(ch->catalog, t->id, &at));) {
+		struct cl_object o = *cl_find(ch->catalog, CL_INDEX, x->id);
+
+		if (!sql_index_is_computed(x))
+			continue;
+		TRY(sql_computed_rename_table(ch->arena, t, to, &o.u.index));
+		cl_ddl_replace(ch->ddl, &o);
+	}
+	return NULL;
+}
+
+static struct err *
 apply_name(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 {
 	struct err *taken = check_name(ch, o, e->text);
@@ -76,8 +93,10 @@ apply_name(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 	if (taken && o->kind == CL_TABLE)
 		taken->hint = NULL;
 	TRY(taken);
-	if (o->kind == CL_TABLE)
+	if (o->kind == CL_TABLE) {
 		TRY(sql_checks_rename_table(ch->arena, &o->u.table, e->text));
+		TRY(rename_in_indexes(ch, &o->u.table, e->text));
+	}
 	CL_FIELD(struct str, o, name_at) = e->text;
 	return NULL;
 }

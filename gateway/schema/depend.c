@@ -78,6 +78,9 @@ resolve(void *arg, const struct cl_need *need)
 	if (!d.on || d.on->id == o->id || (x->only && d.on->id != x->only) ||
 	    sql_builtin_type_object(d.type))
 		return;
+	/* A computed column goes with its index, which needs the same type. */
+	if (t && column && t->columns[d.index].flags & CL_COL_HIDDEN)
+		return;
 	if (t && need->part == CL_SUB_DEFAULT && t->columns[d.index].generated)
 		add(x, d, CL_SUB_COLUMN);
 	else

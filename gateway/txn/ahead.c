@@ -8,6 +8,7 @@
 #include "gateway/kv/trace.h"
 #include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/txn/exclusion.h"
 #include "gateway/worker/worker.h"
 
 /* A statement with more keys gains little from saving a few requests. */
@@ -39,7 +40,7 @@ feeds_unique_values(const struct gw_stmt *s, const struct sql_scan_req *what)
 
 	while (what->n_columns &&
 	       (x = cl_index_each(s->catalog, what->table->id, &at)))
-		if (x->unique)
+		if (x->unique || x->exclusion)
 			return true;
 	return false;
 }
@@ -138,7 +139,7 @@ want_write(struct wanting *w, const struct sql_write *x)
 
 	if (x->kind == SQL_UPDATE && x->key_stays)
 		want.lock = SQL_ROW_NO_KEY_UPDATE;
-	if (has >= want.lock || (touched && !has))
+	if (has >= want.lock || (touched && !has) || gw_adds_exclusion(x))
 		return;
 	if (x->kind == SQL_INSERT && !touched &&
 	    (!cl_table_has_key(x->table) ||

@@ -7,6 +7,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/txn/chunking.h"
+#include "gateway/txn/exclusion.h"
 #include "gateway/txn/fence.h"
 #include "gateway/txn/large.h"
 #include "gateway/txn/later_index.h"
@@ -153,7 +154,8 @@ part_change(
 	enum cl_cond_kind kind = c->cond == GW_IF_STAMP     ? CL_COND_STAMP
 				 : c->cond == GW_IF_PRESENT ? CL_COND_PRESENT
 							    : CL_COND_ABSENT;
-	bool asks = c->cond != GW_IF_ANY;
+	bool asks = c->cond != GW_IF_ANY ||
+		    (c->value.len && ex_is_exclusion(c->table->t));
 
 	if (c->cond == GW_IF_ABSENT && mutate("insert_condition_forgotten"))
 		asks = false;
@@ -245,8 +247,10 @@ gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first, size_t end,
 	TRY(sh.err);
 	c->parts = NEW_N(a, struct gw_commit_part, sh.n + 1);
 	c->fence = gw_fence_new(s, a, c->env->ex, c->rows);
-	for (; c->n < sh.n; c->n++)
+	for (; c->n < sh.n; c->n++) {
 		TRY(part_of(a, sh.groups[c->n], c->fence, &c->parts[c->n]));
+		gw_exclusion_conditions(a, c->rows, &c->parts[c->n]);
+	}
 	choose_coordinator(c, gw_catalog_now(s->worker->catalog));
 	return NULL;
 }
@@ -342,7 +346,8 @@ asked_of(
 		const struct gw_commit_part *p = &commit->parts[i];
 
 		for (uint32_t k = 0; k < p->msg.n_conds - p->n_schemas; k++)
-			if (p->asked[k]->cond == cond)
+			if (p->asked[k]->cond == cond &&
+			    !ex_is_exclusion(p->asked[k]->table->t))
 				in.items[in.n++] = p->asked[k];
 	}
 	qsort(in.items, in.n, sizeof *in.items, by_seq);
@@ -424,14 +429,24 @@ taken(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
 	return first ? first : named;
 }
 
+/* Returns NULL if the commit has only lost a race. */
 static struct err *
-end_false(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
+violation(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
     const struct cl_proposed *answer)
 {
 	const struct gw_row_change *c = taken(s, a, commit, answer);
 
-	return c ? err_hint(duplicate(a, commit->env, c), NOTHING_HINT)
-		 : gw_reads_changed(a);
+	return c ? duplicate(a, commit->env, c)
+		 : gw_exclusion_violation(a, commit);
+}
+
+static struct err *
+end_false(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
+    const struct cl_proposed *answer)
+{
+	struct err *e = violation(s, a, commit, answer);
+
+	return e ? err_hint(e, NOTHING_HINT) : gw_reads_changed(a);
 }
 
 struct err *
@@ -681,7 +696,7 @@ struct err *
 gw_commit_statement(
     struct gw_stmt *s, struct arena *a, struct gw_commit *c, bool *lost)
 {
-	const struct gw_row_change *dup;
+	struct err *e;
 	struct gw_transact t;
 
 	*lost = false;
@@ -695,7 +710,7 @@ gw_commit_statement(
 		return gw_reads_changed(a); /* it is bound again */
 	if (t.outcome != GW_END_FALSE)
 		return err_copy(a, t.err);
-	dup = taken(s, a, c, t.answer);
-	*lost = !dup;
-	return dup ? duplicate(a, c->env, dup) : NULL;
+	e = violation(s, a, c, t.answer);
+	*lost = !e;
+	return e;
 }

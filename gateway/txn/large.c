@@ -1,5 +1,6 @@
 #include "gateway/txn/large.h"
 
+#include "expr/exclusion/footprint.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/staged.h"
@@ -242,7 +243,7 @@ collect_ev(void *arg, const struct gw_row_change *c)
 	if (k->n == CHECK_KEYS || (k->n && k->changes[0]->table != c->table))
 		return false;
 	k->at++;
-	if (!gw_change_matters(c))
+	if (!gw_change_matters(c) || ex_is_exclusion(c->table->t))
 		return true;
 	if (c->cond == GW_IF_STAMP || c->cond == GW_IF_STILL_ABSENT ||
 	    (c->cond == GW_IF_ABSENT &&
@@ -278,13 +279,13 @@ check_rows(struct gw_stmt *s, struct arena *a, struct check *k)
 	return true;
 }
 
-const struct gw_row_change *
-gw_large_taken(struct gw_stmt *s, struct arena *a, struct gw_overlay_view v)
+static bool
+check_all(struct gw_stmt *s, struct arena *a, struct gw_overlay_view v,
+    const struct gw_row_change **taken)
 {
 	struct arena *own = arena_new(a, "duplicates");
 	struct arena *rows = arena_new(own, "rows");
 	struct check *k = NEW(own, struct check);
-	const struct gw_row_change *taken;
 	uint32_t role = s->as_role;
 	bool unchanged = true;
 
@@ -296,7 +297,23 @@ gw_large_taken(struct gw_stmt *s, struct arena *a, struct gw_overlay_view v)
 		arena_reset(rows);
 	}
 	s->as_role = role;
-	taken = unchanged ? k->taken : NULL;
+	*taken = k->taken;
 	arena_free(own);
-	return taken;
+	return unchanged;
+}
+
+const struct gw_row_change *
+gw_large_taken(struct gw_stmt *s, struct arena *a, struct gw_overlay_view v)
+{
+	const struct gw_row_change *taken;
+
+	return check_all(s, a, v, &taken) ? taken : NULL;
+}
+
+bool
+gw_rows_unchanged(struct gw_stmt *s, struct arena *a, struct gw_overlay_view v)
+{
+	const struct gw_row_change *taken;
+
+	return check_all(s, a, v, &taken);
 }

@@ -21,4 +21,9 @@ void gw_large_run(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
 const struct gw_row_change *gw_large_taken(
     struct gw_stmt *s, struct arena *a, struct gw_overlay_view v);
 
+/* Whether the rows that the write set replaces, or that ON CONFLICT has found
+ * absent, are known to be as they were read. */
+bool gw_rows_unchanged(
+    struct gw_stmt *s, struct arena *a, struct gw_overlay_view v);
+
 #endif

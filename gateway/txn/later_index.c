@@ -46,7 +46,7 @@ only_adds_indexes(
 			return false;
 	for (size_t at = 0; (x = cl_index_each(now, id, &at));)
 		if (!cl_catalog_index(t->held, x->id) &&
-		    (x->unique || x->global || x->version != ++version))
+		    (cl_index_has_entries(x) || x->version != ++version))
 			return false;
 	return cl_catalog_table(now, id)->version == version;
 }

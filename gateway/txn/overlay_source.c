@@ -11,6 +11,7 @@
 #include "gateway/kv/source_network.h"
 #include "gateway/txn/ahead.h"
 #include "gateway/txn/conflict.h"
+#include "gateway/txn/exclusion.h"
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
@@ -295,6 +296,9 @@ overlay_get(struct sql_source *s, struct arena *a,
 	    .found = found};
 	const struct gw_pinned *p;
 
+	if (what->conflicts)
+		return gw_exclusion_get(
+		    os, a, what->table, keys, n, rows, found);
 	TRY(confined(os, a, what, &p));
 	for (size_t i = 0; i < n; i++) {
 		const struct gw_row_change *c;

@@ -12,6 +12,7 @@
 #include "gateway/txn/commit.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/departure.h"
+#include "gateway/txn/exclusion.h"
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/rekey.h"
@@ -35,7 +36,8 @@ struct writing {
 	struct sql_write *w;
 	size_t n;
 	bool last;
-	bool rereads; /* the rows that it replaces, at their leaders */
+	bool looked_up; /* its keys, without waiting for the commit */
+	bool rereads;   /* the rows that it replaces, at their leaders */
 	uint64_t first_seq;
 	bool *taken;   /* inserts whose key the cluster has */
 	bool *changed; /* rows that others changed before they were locked */
@@ -114,6 +116,8 @@ must_look(const struct writing *wr, const struct sql_write *w)
 		       !w->table->index && !wr->changed[w - wr->w];
 	if (sql_unique_is_guard(w))
 		return !touched;
+	if (gw_adds_exclusion(w))
+		return false;
 	if (w->kind == SQL_INSERT && !touched && must_pass_barrier(wr, w))
 		return true;
 	if (w->kind == SQL_INSERT && !touched)
@@ -246,6 +250,7 @@ look_all(struct writing *wr)
 	for (size_t k = 0; wr->rereads && k < n; k++)
 		TRY(look_below(wr, (size_t)(kinds[k] - wr->w)));
 	wr->rereads = false;
+	wr->looked_up = true;
 	return NULL;
 }
 
@@ -712,6 +717,24 @@ any_row_changed(const struct writing *wr)
 	return false;
 }
 
+/* An entry may conflict with a newer version of a row that this call replaces,
+ * if that row is not locked or its lock was lost. */
+static struct err *
+confirm_conflict(struct writing *wr)
+{
+	struct gw_overlay_source *os = wr->os;
+	bool outdated = false;
+
+	for (size_t i = 0; i < wr->n; i++)
+		if (wr->w[i].conflict)
+			TRY(gw_exclusion_outdated(
+			    os, wr->arena, &wr->w[i], &outdated));
+	if (!outdated)
+		return NULL;
+	return os->rules.applied == GW_AT_COMMIT ? gw_reads_changed(wr->arena)
+						 : run_again(os, wr->arena);
+}
+
 static struct err *
 keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
     size_t n, bool last)
@@ -730,6 +753,10 @@ keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 		if (!e && (i + 1) % BULK_WRITES == 0)
 			e = gw_stmt_breathe(os->src.stmt, own);
 	}
+	if (!e)
+		e = gw_exclusion_check(os, a, w, n, wr.looked_up);
+	if (!e)
+		e = confirm_conflict(&wr);
 	if (!e)
 		e = gw_rekey_note(os, own, w, n);
 	/* Evaluating rows again would repeat the writes of their routines. The

@@ -2,6 +2,7 @@
  * table id: to the statement's usual source, or to an overlay source over the
  * session's rows that has an empty source beneath it. */
 #include "gateway/txn/departure.h"
+#include "gateway/txn/exclusion.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/temp_nested.h"
 #include "sql/constraint/ahead.h"
@@ -310,6 +311,9 @@ write_rows(struct router *r, struct arena *a, struct sql_write *w, size_t n)
 	if (e)
 		e = err_copy(a, e);
 	arena_free(scratch);
+	if (!e)
+		e = gw_exclusion_check(
+		    gw_overlay_source_of(r->temp), a, w, n, false);
 	if (e || !tied || all_done(w, n))
 		return e;
 	gw_temp_cut(temp, &before);

@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
+#include "expr/index.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/foreign_route.h"
@@ -164,12 +165,14 @@ claim_entries(struct group *g, const struct cl_index *index)
 	const struct cl_catalog *catalog = g->env->catalog;
 	struct sql_claims claims = {.keys = g->keys, .n = g->n};
 	const struct val **rows = NEW_N(g->arena, const struct val *, g->n);
-	uint32_t ids[CL_INDEX_COLUMNS_MAX];
+	const struct cl_table *t = cl_catalog_table(catalog, index->table);
+	struct ex_index *open;
+	const uint32_t *ids;
+	uint32_t n;
 
-	for (uint32_t i = 0; i < index->n_columns; i++)
-		ids[i] = index->columns[i].column;
-	TRY(read_rows(g, cl_catalog_table(catalog, index->table), ids,
-	    index->n_columns, rows));
+	TRY(ex_index_open(g->arena, t, index, &open));
+	ids = ex_index_inputs(open, &n);
+	TRY(read_rows(g, t, ids, n, rows));
 	claims.rows = rows;
 	TRY(sql_unique_claim(g->arena, g->env, g->src, index, &claims));
 	return violated(g, claims.failed, claims.violation);

@@ -4,10 +4,12 @@
 
 #include "base/mutate.h"
 #include "cluster/oid.h"
+#include "expr/exclusion/search.h"
 #include "expr/index.h"
 #include "expr/index_libraries.h"
 #include "sql/access/usage.h"
 #include "sql/constraint/backfilled.h"
+#include "sql/constraint/exclusion.h"
 
 struct sql_unique {
 	uint32_t n;
@@ -224,7 +226,7 @@ sql_is_arbiter(const struct sql_arbiters *on, const struct cl_index *x)
 	for (uint32_t i = 0; i < on->n; i++)
 		if (on->indexes[i]->id == x->id)
 			return true;
-	return on->all && x->unique;
+	return on->all && (x->unique || x->exclusion);
 }
 
 /* In the i-th index, of rows that have met none yet. `seen`, if given, gets the
@@ -243,7 +245,8 @@ owners_in(const struct sql_unique *u, uint32_t i, struct sql_source *src,
 	    .rewrites = how->rewrites && !u->entries[i]->open,
 	    .lock = how->lock,
 	    .lock_wait = how->lock_wait,
-	    .always = how->always};
+	    .always = how->always,
+	    .conflicts = how->conflicts && u->entries[i]->index->exclusion};
 	struct str *keys = NEW_N(a, struct str, n + 1);
 	uint32_t *at = NEW_N(a, uint32_t, n + 1), k = 0;
 	struct sql_row *got = NEW_N(a, struct sql_row, n + 1);
@@ -263,7 +266,9 @@ owners_in(const struct sql_unique *u, uint32_t i, struct sql_source *src,
 	sql_count_found(src, what.table, found, k);
 	for (uint32_t r = 0; r < k; r++)
 		if (found[r]) {
-			owners[at[r]] = got[r].vals[0].u.s;
+			owners[at[r]] = what.conflicts
+					    ? ex_conflict_owner(a, got[r].key)
+					    : got[r].vals[0].u.s;
 			if (seen)
 				seen[at[r] * u->n + i] = got[r].stamp;
 		}
@@ -276,11 +281,14 @@ sql_unique_owners(const struct sql_unique *u, struct sql_source *src,
     const struct sql_unique_row *rows, uint32_t n,
     const struct sql_scan_req *how, struct str *owners)
 {
+	struct sql_scan_req any = *how;
+
+	any.conflicts = true;
 	memset(owners, 0, n * sizeof *owners);
 	for (uint32_t i = 0; u && i < u->n; i++)
 		if (sql_is_arbiter(on, u->entries[i]->index))
 			TRY(owners_in(
-			    u, i, src, a, rows, n, how, owners, NULL));
+			    u, i, src, a, rows, n, &any, owners, NULL));
 	return NULL;
 }
 
@@ -381,7 +389,13 @@ sql_unique_claim(struct arena *a, const struct sql_env *env,
 	for (uint32_t i = 0; i < ws.n && !c->violation; i++)
 		if (ws.items[i].result == SQL_WRITE_EXISTS) {
 			c->violation =
-			    sql_unique_error(a, env, entries, ws.items[i].vals);
+			    index->exclusion
+				? sql_exclusion_error(a, env, src,
+				      &(struct sql_exclusion_pair){index,
+					  .keys = {ws.items[i].key,
+					      sql_conflict_of(&ws.items[i])}})
+				: sql_unique_error(
+				      a, env, entries, ws.items[i].vals);
 			c->failed = row_of[i];
 		}
 	for (uint32_t i = 0; i < ws.n && !c->violation; i++)

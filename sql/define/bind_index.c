@@ -47,9 +47,11 @@ is_stored_call(const struct expr *e, void *arg)
 	return e->node == EX_CALL && e->u.func->stored;
 }
 
-/* e as bytes; `what` is "index expression" or "index predicate". */
+/* e as bytes; `what` is "index expression" or "index predicate". If it is
+ * computed (computed.h), it reads an input that has no column yet. */
 static struct err *
-encode(struct indexing *x, struct expr *e, const char *what, struct str *out)
+encode(struct indexing *x, struct expr *e, const char *what, struct str *out,
+    bool *computed)
 {
 	struct sql_rewrite how = {.before = input_of, .arg = x};
 	struct ex_ctx ctx = {.arena = x->b.arena, .env = x->b.env->ex};
@@ -58,15 +60,12 @@ encode(struct indexing *x, struct expr *e, const char *what, struct str *out)
 	if (sql_expr_mutable(e))
 		return ERR(x->b.arena, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "functions in %s must be marked IMMUTABLE", what);
-	if (sql_expr_any(e, is_stored_call, NULL))
-		return err_hint(
-		    ERR(x->b.arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			"this stored function is not supported in an %s", what),
-		    "Only an IMMUTABLE function in LANGUAGE sql whose body is "
-		    "a "
-		    "single immutable expression can be indexed.");
+	*computed = sql_expr_any(e, is_stored_call, NULL);
 	/* Folded as those of queries are, which are compared with it. */
-	TRY(sql_expr_rewrite(x->b.arena, ex_fold(&ctx, e), &how, &e));
+	TRY(sql_expr_rewrite(
+	    x->b.arena, *computed ? e : ex_fold(&ctx, e), &how, &e));
+	if (*computed)
+		e = ex_column(x->b.arena, x->out->n_inputs++, e->type, -1);
 	if (!ex_can_travel(e))
 		return err_hint(ERR(x->b.arena, ERRCODE_STATEMENT_TOO_COMPLEX,
 				    "%s is too complex", what),
@@ -241,7 +240,8 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 			return ERR(x->b.arena, ERRCODE_INVALID_TABLE_DEFINITION,
 			    "column \"%s\" has pseudo-type record",
 			    sql_figure_colname(el->expr));
-		TRY(encode(x, e, "index expression", &out->expr));
+		TRY(encode(
+		    x, e, "index expression", &out->expr, &out->computed));
 		sql_literals_normalize(&x->b, el->expr);
 		/* The column records the collation. */
 		for (tree = el->expr; tree->kind == SQL_E_COLLATE;)
@@ -307,7 +307,8 @@ bind_where(struct indexing *x, struct sql_expr *where)
 		return NULL;
 	TRY(bind(x, where, "index predicate", &e));
 	TRY(sql_coerce_bool(&x->b, e, "WHERE", &e));
-	TRY(encode(x, e, "index predicate", &x->out->where));
+	TRY(encode(
+	    x, e, "index predicate", &x->out->where, &x->out->where_computed));
 	sql_literals_normalize(&x->b, where);
 	x->out->where_sql = str_c(sql_deparse(x->b.arena, where));
 	return NULL;
@@ -376,7 +377,7 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 		    CL_INDEX_COLUMNS_MAX);
 	TRY(bind_method(&x, ci));
 	x.columns = NEW_N(a, struct cl_index_column, ci->n_columns);
-	x.inputs = NEW_N(a, uint32_t, t->n_columns + 1);
+	x.inputs = NEW_N(a, uint32_t, t->n_columns + ci->n_columns + 1);
 	*names = x.names =
 	    NEW_N(a, struct str, ci->n_columns + ci->n_including);
 	TRY(sql_query_of_table(&x.b, t, NULL, &x.scope.query));

@@ -298,21 +298,29 @@ sql_text_rename_column(
 }
 
 struct err *
+sql_text_rename_table(
+    struct arena *a, const struct cl_table *t, struct str to, struct str *text)
+{
+	const struct sql_expr *tree;
+
+	if (!text->len || !sql_text_names(a, *text, t->name))
+		return NULL;
+	TRY(sql_stored_expr(a, *text, &tree));
+	*text = str_c(sql_deparse(
+	    a, sql_expr_rename_table(a, tree,
+		   cl_table_column(t, t->name) ? NULL : arena_cstr(a, t->name),
+		   arena_cstr(a, to))));
+	return NULL;
+}
+
+struct err *
 sql_checks_rename_table(struct arena *a, struct cl_table *t, struct str to)
 {
 	struct cl_check *checks = NEW_N(a, struct cl_check, t->n_checks + 1);
-	const char *bare =
-	    cl_table_column(t, t->name) ? NULL : arena_cstr(a, t->name);
 
 	for (uint32_t i = 0; i < t->n_checks; i++) {
-		const struct sql_expr *tree;
-
 		checks[i] = t->checks[i];
-		if (!sql_text_names(a, checks[i].condition.text, t->name))
-			continue;
-		TRY(sql_stored_expr(a, checks[i].condition.text, &tree));
-		checks[i].condition.text = str_c(sql_deparse(a,
-		    sql_expr_rename_table(a, tree, bare, arena_cstr(a, to))));
+		TRY(sql_text_rename_table(a, t, to, &checks[i].condition.text));
 	}
 	t->checks = checks;
 	return NULL;

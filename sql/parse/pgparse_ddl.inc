@@ -295,6 +295,32 @@ foreign_key(struct conv *c, const Constraint *q, struct sql_constraint *s)
 }
 
 static void
+exclusion(struct conv *c, const Constraint *q, struct sql_constraint *s)
+{
+	struct sql_create_index *x = NEW(c->arena, struct sql_create_index);
+	uint32_t n = (uint32_t)list_length(q->exclusions);
+
+	s->index = x;
+	s->operators = NEW_N(c->arena, const struct sql_name *, n);
+	x->method = dup(c, q->access_method);
+	x->options = s->options;
+	x->columns = NEW_N(c->arena, struct sql_index_elem, n);
+	x->n_columns = n;
+	for (uint32_t i = 0; i < n; i++) {
+		const List *pair = list_nth(q->exclusions, (int)i);
+
+		index_elem(c, linitial(pair), &x->columns[i]);
+		s->operators[i] = name_ptr(c, lsecond(pair), -1);
+	}
+	x->n_including = s->n_including;
+	x->including =
+	    NEW_N(c->arena, struct sql_index_elem, s->n_including + 1);
+	for (uint32_t i = 0; i < s->n_including; i++)
+		x->including[i].column = s->including[i];
+	defer_expr(c, q->where_clause, &x->where);
+}
+
+static void
 constraint(struct conv *c, const Constraint *q, struct sql_constraint *s)
 {
 	static const enum sql_constraint_kind kinds[] = {
@@ -328,6 +354,8 @@ constraint(struct conv *c, const Constraint *q, struct sql_constraint *s)
 	s->options = options(c, q->options);
 	if (q->contype == CONSTR_FOREIGN)
 		foreign_key(c, q, s);
+	if (q->contype == CONSTR_EXCLUSION)
+		exclusion(c, q, s);
 }
 
 /* Among a column's constraints, DEFERRABLE and its like speak of the one

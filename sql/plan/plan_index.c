@@ -10,6 +10,7 @@
 #include "expr/index.h"
 #include "expr/index_libraries.h"
 #include "expr/json/json_func.h"
+#include "sql/define/computed.h"
 #include "sql/plan/demand.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
@@ -71,13 +72,38 @@ struct placing {
 	const uint32_t *inputs;
 	uint32_t n_inputs;
 	bool missing; /* the query does not refer to a column of it */
+	struct sql_exec *x;
 };
+
+static struct err *place_column(struct expr *e, void *arg, struct expr **out);
+
+/* Replaces a computed column by its expression. Only a statement that calls a
+ * stored function can contain that. */
+static struct err *
+place_computed(struct placing *p, uint32_t id, struct expr **out)
+{
+	const struct cl_table *t = p->rel->table;
+	uint32_t *ids = NEW_N(p->arena, uint32_t, t->n_columns);
+	struct placing own = {p->arena, p->rel, ids, t->n_columns, false, p->x};
+	struct sql_rewrite how = {.before = place_column, .arg = &own};
+	struct expr *e = NULL;
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		ids[i] = t->columns[i].id;
+	if (p->x->plan->calls_routines)
+		TRY(sql_computed_bind(p->arena, p->x->env, t, id, &e));
+	if (e)
+		TRY(sql_expr_rewrite(p->arena, sql_fold(p->x, e), &how, out));
+	p->missing |= !e || own.missing;
+	return NULL;
+}
 
 static struct err *
 place_column(struct expr *e, void *arg, struct expr **out)
 {
 	struct placing *p = arg;
 	uint32_t id;
+	const struct cl_column *c;
 
 	*out = NULL;
 	/* The tree was decoded for this plan alone. */
@@ -87,6 +113,9 @@ place_column(struct expr *e, void *arg, struct expr **out)
 		return NULL;
 	*out = e;
 	id = e->u.col < p->n_inputs ? p->inputs[e->u.col] : 0;
+	c = cl_table_column_id(p->rel->table, id);
+	if (c && sql_column_is_computed(p->rel->table, c))
+		return place_computed(p, id, out);
 	for (uint32_t i = 0; i < p->rel->n_cols; i++)
 		if (p->rel->cols[i].id == id && p->rel->cols[i].pos) {
 			*out = arena_dup(p->arena, e, sizeof *e);
@@ -101,7 +130,7 @@ struct expr *
 sql_placed_tree(struct sql_exec *x, const struct sql_rel *r, struct str tree,
     const uint32_t *inputs, uint32_t n_inputs)
 {
-	struct placing p = {x->arena, r, inputs, n_inputs, false};
+	struct placing p = {x->arena, r, inputs, n_inputs, false, x};
 	struct sql_rewrite how = {.before = place_column, .arg = &p};
 	struct expr *e;
 

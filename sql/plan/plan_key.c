@@ -477,6 +477,8 @@ may_probe(const struct sql_key *k, const struct sql_reach *r)
 	/* The transaction's own rows may lack their entries. */
 	if (k->index->deferrable)
 		return false;
+	if (k->index->exclusion)
+		return false;
 	for (uint32_t c = 0; c < k->n; c++)
 		if (!entries_tell(k, &k->cols[c]))
 			return false;

@@ -6,6 +6,7 @@
 #include "cluster/oid.h"
 #include "sql/access/need.h"
 #include "sql/bind/user_type.h"
+#include "sql/define/computed.h"
 #include "sql/partition/tree.h"
 #include "sql/routine/resolve.h"
 
@@ -76,7 +77,7 @@ sql_table_calls_routines(const struct cl_catalog *c, const struct cl_table *t)
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		const struct cl_column *col = &t->columns[i];
 
-		if (column_calls(col))
+		if (column_calls(col) || sql_column_is_computed(t, col))
 			return true;
 		user_types |=
 		    col->domain || ex_type_kind(col->type) > EX_KIND_ENUM;

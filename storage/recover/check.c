@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "base/mutate.h"
+#include "expr/exclusion/search.h"
 #include "expr/index.h"
 #include "expr/series/chunk.h"
 #include "storage/rows/chunks.h"
@@ -218,6 +219,37 @@ add_missing_entry(struct st_rc_walk *w, struct str key, struct str row)
 	return NULL;
 }
 
+static bool
+seek_entry(void *cursor, struct str from, struct str *key)
+{
+	struct str value;
+
+	return kv_seek(cursor, from, key, &value);
+}
+
+static struct err *
+find_conflict(struct st_rc_walk *w, struct str key, struct str row)
+{
+	const struct index_check *x = w->arg;
+	struct ex_conflict_search search;
+	struct ex_entry entry;
+	struct kv_cur *cursor;
+	struct str other;
+	bool found = false;
+
+	TRY(entry_of(w, key, row, &entry));
+	if (!entry.in)
+		return NULL;
+	ex_conflict_init(&search, w->arena, CL_KEY_PREFIX);
+	ex_conflict_begin(
+	    &search, st_rc_row_key(w, x->def->entries, entry.key));
+	cursor = kv_open(w->kv, KV_ROWS);
+	while (!found && ex_conflict_next(&search, seek_entry, cursor, &other))
+		found = st_rc_get(w, other).len > 0;
+	kv_close(cursor);
+	return found ? list_row(w, key, row) : NULL;
+}
+
 static struct err *
 check_index(struct st_rc_check *c, const struct cl_index *def)
 {
@@ -232,6 +264,8 @@ check_index(struct st_rc_check *c, const struct cl_index *def)
 	    .table = x.table,
 	    .visit = add_missing_entry,
 	    .arg = &x};
+	struct st_rc_walk conflicts = {
+	    .check = c, .table = x.table, .visit = find_conflict, .arg = &x};
 	const char *name = st_rc_name(c->recovery, def->id);
 	const char *subject = arena_printf(a, "Index %s", name);
 
@@ -247,6 +281,10 @@ check_index(struct st_rc_check *c, const struct cl_index *def)
 		    "  %s: repaired; entries added: %" PRIu64
 		    ", removed: %" PRIu64 "\n",
 		    subject, missing.found.repaired, stale.found.repaired);
+	if (def->exclusion && def->state == CL_INDEX_PUBLIC)
+		TRY(run(&conflicts, subject));
+	report_violations(
+	    &conflicts, subject, "conflicting rows", "Delete or change them.");
 	report_violations(&missing, subject, "duplicate rows",
 	    arena_printf(
 		a, "Delete or change them, then run: REINDEX INDEX %s;", name));

@@ -13,8 +13,8 @@
 bool
 st_index_is_computed(const struct cl_index *x)
 {
-	return x->inverted ||
-	       (ex_index_is_stored(x) && ex_index_untrusted_calls(x));
+	return x->inverted || ((ex_index_is_stored(x) || x->exclusion) &&
+				  ex_index_untrusted_calls(x));
 }
 
 bool

@@ -730,3 +730,19 @@ st_locks_list(const struct st_locks *l, struct str prefix,
 	}
 	return n;
 }
+
+uint32_t
+st_lock_req_from(const struct st_lock_req *r, struct str from)
+{
+	uint32_t lo = 0, hi = r->n;
+
+	while (lo < hi) {
+		uint32_t mid = lo + (hi - lo) / 2;
+
+		if (cl_key_cmp(r->wants[mid].key, from) < 0)
+			lo = mid + 1;
+		else
+			hi = mid;
+	}
+	return lo;
+}

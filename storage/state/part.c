@@ -102,23 +102,6 @@ st_part_written(struct st_part *p)
 	p->rows = NULL;
 }
 
-/* The first of its keys, which are sorted, that is not below. */
-static uint32_t
-first_from(const struct st_lock_req *r, struct str from)
-{
-	uint32_t lo = 0, hi = r->n;
-
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (cl_key_cmp(r->wants[mid].key, from) < 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
-}
-
 /* As st_part_writes understands an upper bound. */
 static bool
 is_below(struct str key, struct str to)
@@ -146,7 +129,7 @@ st_part_writes(const struct st_part *p, struct str from, struct str to)
 		    cl_key_cmp(r->runs[i].last, from) >= 0 &&
 		    is_below(r->runs[i].first, to))
 			return true;
-	for (uint32_t i = first_from(r, from);
+	for (uint32_t i = st_lock_req_from(r, from);
 	     i < r->n && is_below(r->wants[i].key, to); i++)
 		if (r->wants[i].writes &&
 		    is_in_slots(r->wants[i].key, from, to))

@@ -18,6 +18,7 @@
 #include "storage/runtime/clock.h"
 #include "storage/txn/announce.h"
 #include "storage/txn/blind.h"
+#include "storage/txn/exclusion.h"
 #include "storage/txn/full.h"
 #include "storage/txn/propose_int.h"
 #include "storage/txn/rowlocks.h"
@@ -131,7 +132,7 @@ st_prop_message(struct arena *a, const struct cl_propose *m)
 	for (uint32_t i = 0; i < m->n_conds; i++) {
 		const struct cl_cond *c = &m->conds[i];
 
-		if (c->kind < CL_COND_ABSENT || c->kind > CL_COND_VACANT)
+		if (c->kind < CL_COND_ABSENT || c->kind > CL_COND_EXCLUDES)
 			return malformed(a, "unknown kind of condition");
 		if (c->kind == CL_COND_SCHEMA && c->key.len != 4)
 			return malformed(a, "a table id has four bytes");
@@ -404,6 +405,7 @@ void
 st_prop_unlock(struct st_prop *p, bool ended)
 {
 	st_locks_release(&p->group->locks, &p->locks);
+	st_exclusion_unlock(p);
 	st_rowlocks_leave(p->node, &p->rows, ended);
 }
 
@@ -458,7 +460,9 @@ st_prop_lock(struct st_prop *p)
 			  : ST_LOCKS_WAITS;
 	if (got == ST_LOCKS_BUSY)
 		st_count_lock_wait(p->node, &p->locks);
-	return got == ST_LOCKS_WAITS ? wait_granted(p) : got;
+	if (got == ST_LOCKS_WAITS)
+		got = wait_granted(p);
+	return got == ST_LOCKS_GRANTED ? st_exclusion_lock(p) : got;
 }
 
 /* ---- conditions ---- */
@@ -506,7 +510,7 @@ cond_job(struct kv *kv, void *arg)
 
 		r->rows[i] = STR_NONE;
 		r->holds[i] = true;
-		if (c->kind == CL_COND_SCHEMA)
+		if (c->kind == CL_COND_SCHEMA || c->kind == CL_COND_EXCLUDES)
 			continue;
 		live = st_probe_get(&probe, c->key, &row) &&
 		       cl_row_head(row, &h) && !(h.flags & CL_ROW_TOMBSTONE);
@@ -586,7 +590,7 @@ st_prop_conditions(struct st_prop *p)
 	if (r.n_false)
 		give_rows(p, &r);
 	st_scratch_free(s);
-	return r.n_false == 0;
+	return r.n_false == 0 && st_exclusion_holds(p);
 }
 
 struct row_read {
@@ -850,6 +854,8 @@ st_prop_lock_or_refuse(struct st_prop *p)
 
 	if (got == ST_LOCKS_HELD)
 		st_prop_held(p);
+	else if (got == ST_LOCKS_BUSY)
+		st_prop_refuse(p, CL_REFUSE_BUSY);
 	else if (got != ST_LOCKS_GRANTED)
 		st_prop_refuse(p, CL_REFUSE_DEADLINE);
 	return got == ST_LOCKS_GRANTED;

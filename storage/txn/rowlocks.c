@@ -26,6 +26,8 @@ st_rowlocks_open(struct st_node *n)
 	for (size_t i = 0; i < ST_BARRIER_LISTS; i++)
 		list_init(&r->barriers[i]);
 	cond_init(&r->barrier_removed, n->world);
+	list_init(&r->new_entries);
+	list_init(&r->claims);
 	r->manager = st_lockmgr_new(n);
 	r->watches = st_watches_new(n->arena);
 	r->drivers = st_drivers_new(n->arena);
@@ -378,6 +380,25 @@ held_new(struct st_node *n, struct arena *a, struct st_holder *h,
 		x->use->requests++;
 	list_push(&h->held, &x->link);
 	return x;
+}
+
+struct st_held *
+st_holder_try_lock(
+    struct st_node *n, struct st_holder *h, struct str key, uint32_t savepoint)
+{
+	const struct cl_lock m = {.strength = CL_ROW_UPDATE,
+	    .savepoint = savepoint,
+	    .points = &(struct cl_point){.key = key},
+	    .n_points = 1};
+	struct st_held *x;
+
+	if ((savepoint && savepoint <= h->back) || !n->conf.row_locks_max ||
+	    !st_locks_free(&n->rowlocks->locks, &h->by, key, CL_ROW_UPDATE))
+		return NULL;
+	x = held_new(n, h->arena, h, &m);
+	(void)st_locks_acquire(&n->rowlocks->locks, &x->req);
+	ASSERT(!x->req.n_blocked);
+	return x->req.n ? x : NULL;
 }
 
 /* Adds an entry without keys, which table locks wait for as for one row. */

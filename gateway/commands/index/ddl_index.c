@@ -7,6 +7,7 @@
 #include "expr/index_libraries.h"
 #include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/checks.h"
@@ -157,29 +158,45 @@ gw_index_add(struct gw_change *ch, struct cl_table *t, struct cl_index *x)
 	cl_ddl_create(ch->ddl, &o);
 }
 
+struct err *
+gw_index_choose_name(struct gw_change *ch, const struct cl_table *t,
+    const struct gw_index_def *def, struct str *out)
+{
+	const struct cl_index *x = def->index;
+
+	*out = def->name;
+	if (x->copy_of)
+		*out = gw_relation_name(
+		    ch, t->schema, x->name, STR_NONE, "ccnew", NULL);
+	else if (!def->name.len)
+		*out = gw_relation_name(ch, t->schema, t->name,
+		    gw_columns_name(
+			ch->own, def->parts, x->n_columns + x->n_include),
+		    x->exclusion ? "excl" : "idx", NULL);
+	else if (gw_name_taken(ch, t->schema, def->name))
+		return gw_taken_error(ch, def->name);
+	return x->exclusion ? gw_constraint_name_free(ch, t, *out) : NULL;
+}
+
 /* From its new version on, writers of the table know the index. */
-static void
+static struct err *
 make(struct gw_change *ch, const struct cl_object *table,
     const struct gw_index_def *def, struct gw_index_build *c)
 {
 	struct cl_object t = *table;
 	struct cl_index x = *def->index;
 
+	/* A table with rows gets computed columns by a rewrite. */
+	ASSERT(t.u.table.partitioning.strategy || !sql_index_is_computed(&x));
+	TRY(sql_computed_attach(ch->arena, &t.u.table, &x));
 	t.u.table.version++;
 	cl_ddl_replace(ch->ddl, &t);
 	x.state = CL_INDEX_BUILDING;
-	x.name = def->name;
-	if (x.copy_of)
-		x.name = gw_relation_name(ch, t.u.table.schema,
-		    def->index->name, STR_NONE, "ccnew", NULL);
-	else if (!def->name.len)
-		x.name = gw_relation_name(ch, t.u.table.schema, t.u.table.name,
-		    gw_columns_name(
-			ch->own, def->parts, x.n_columns + x.n_include),
-		    "idx", NULL);
+	TRY(gw_index_choose_name(ch, &t.u.table, def, &x.name));
 	gw_index_add(ch, &t.u.table, &x);
 	c->id = x.id;
 	c->name = arena_str(ch->arena, x.name);
+	return NULL;
 }
 
 static struct err *
@@ -209,8 +226,7 @@ decide_create(struct gw_change *ch, void *arg)
 	TRY(gw_place_await(ch, &t->u.table));
 	if (cl_index_has_entries(def->index))
 		TRY(gw_place_check(ch, &t->u.table));
-	make(ch, t, def, c);
-	return NULL;
+	return make(ch, t, def, c);
 }
 
 /* ---- waiting until it is built ---- */

@@ -11,6 +11,7 @@
 
 /* ---- CREATE ---- */
 #include "cluster/privilege.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/routine/as_owner.h"
 #include "sql/bind/modify/series_rules.h"
 
@@ -69,6 +70,7 @@ struct binding {
 	const struct cl_table *table;
 	struct cl_index *index;
 	struct str **parts;
+	const struct sql_create_index *stmt;
 };
 
 static struct err *
@@ -76,17 +78,17 @@ bind_ev(void *arg)
 {
 	const struct binding *b = arg;
 
-	return sql_bind_index(b->p->arena, &b->env, b->table,
-	    b->p->st->stmt->u.create_index, b->index, b->parts);
+	return sql_bind_index(
+	    b->p->arena, &b->env, b->table, b->stmt, b->index, b->parts);
 }
 
 /* Names are looked up as the caller. Evaluating a constant may run a domain's
  * constraint, which gets the privileges of the table's owner. */
-static struct err *
-bind_as_owner(struct gw_portal *p, const struct cl_table *t, struct cl_index *x,
-    struct str **parts)
+struct err *
+gw_index_bind(struct gw_portal *p, const struct cl_table *t,
+    const struct sql_create_index *ci, struct cl_index *x, struct str **parts)
 {
-	struct binding b = {p, p->env, t, x, parts};
+	struct binding b = {p, p->env, t, x, parts, ci};
 
 	b.env.path = arena_dup(p->arena, p->path, sizeof p->path);
 	TRY(gw_run_restricted(p, t->owner, bind_ev, &b));
@@ -94,7 +96,10 @@ bind_as_owner(struct gw_portal *p, const struct cl_table *t, struct cl_index *x,
 		if (x->references[i].kind == CL_ROUTINE)
 			TRY(cl_require(p->arena, p->env.catalog, t->owner,
 			    CL_ROUTINE, x->references[i].id, CL_EXECUTE));
-	return NULL;
+	return str_eq(x->method, STR("search"))
+		   ? define_search(p, t, ci, x)
+		   : gw_index_options_set(
+			 p->arena, x->method, &ci->options, &x->options);
 }
 
 struct err *
@@ -114,12 +119,7 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_check_tablespace(p->arena, ci->tablespace));
 	TRY(gw_check_method(p->arena, ci->method, "INDEX"));
 	TRY(gw_register_index_columns(p, ci, &t));
-	TRY(bind_as_owner(p, t, &index, &parts));
-	if (str_eq(index.method, STR("search")))
-		TRY(define_search(p, t, ci, &index));
-	else
-		TRY(gw_index_options_set(
-		    p->arena, index.method, &ci->options, &index.options));
+	TRY(gw_index_bind(p, t, ci, &index, &parts));
 	if (cl_catalog_cluster(p->env.catalog)->level < CL_LEVEL_QUERY)
 		drop_unstorable(p->arena, &index);
 	if (cl_catalog_cluster(p->env.catalog)->level >= CL_LEVEL_CONTENT)
@@ -130,7 +130,7 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 	def.name = ci->name ? str_c(ci->name) : STR_NONE;
 	TRY(t->partitioning.strategy
 		? gw_partition_create_index(p, t, &def, &created)
-		: gw_ddl_create_index(&p->stmt, p->arena, &def, &created));
+		: gw_index_create(p, t, &def, &created));
 	if (!created)
 		gw_util_notice(p, ERRCODE_DUPLICATE_TABLE,
 		    "relation \"%s\" already exists, skipping", ci->name);

@@ -15,6 +15,7 @@
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
+#include "sql/define/computed.h"
 #include "sql/partition/tree.h"
 
 struct reindexing {
@@ -70,7 +71,7 @@ is_rebuilt(const struct cl_index *x)
 
 	for (uint32_t i = 0; i < x->n_columns; i++)
 		terms = terms && ex_gin_has_terms(&x->columns[i]);
-	return ex_index_is_stored(x) || x->inverted || terms ||
+	return ex_index_is_stored(x) || x->inverted || x->exclusion || terms ||
 	       ex_gist_has_terms(x);
 }
 
@@ -125,6 +126,19 @@ is_wanted(const struct reindexing *x, const struct cl_index *index)
 	       (!x->only || cl_index_oid(index) == x->only);
 }
 
+static void
+warn_skipped(const struct reindexing *x, const struct cl_index *index)
+{
+	struct gw_portal *p = x->p;
+
+	gw_session_warn(p->session, p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "cannot reindex exclusion constraint index \"%.*s.%.*s\" "
+	    "concurrently, skipping",
+	    STR_FMT(sql_schema_name(p->env.catalog, index->schema)),
+	    STR_FMT(index->name));
+}
+
+/* Computed columns need a rewrite, which covers all of the table's indexes. */
 static struct err *
 replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
 {
@@ -142,7 +156,17 @@ replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
 
 		if (!is_wanted(x, index))
 			continue;
+		if (index->exclusion && x->only)
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "concurrent index creation for exclusion "
+			    "constraints is not supported");
+		if (index->exclusion) {
+			warn_skipped(x, index);
+			continue;
+		}
 		TRY(gw_index_refresh(a, &env, &o->u.table, &def, def.unique));
+		if (sql_index_is_computed(index) || sql_index_is_computed(&def))
+			return rebuild(x, o->id);
 		TRY(gw_ddl_replace_index(&p->stmt, a, &def));
 	}
 	return NULL;

@@ -4,6 +4,7 @@
  * correspond by their kind and by their name. */
 #include "cluster/oid.h"
 #include "gateway/commands/index/ddl_index.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/checks.h"
@@ -106,7 +107,9 @@ gw_partition_check_keys(struct gw_portal *p, const struct cl_table *t)
 static uint32_t
 child_column(const struct pair *x, uint32_t id)
 {
-	return id ? sql_part_column(x->parent, id, x->child)->id : 0;
+	const struct cl_column *c = sql_part_column(x->parent, id, x->child);
+
+	return c ? c->id : 0; /* 0: an expression or a computed column */
 }
 
 static const uint32_t *
@@ -124,7 +127,8 @@ same_columns(const struct pair *x, const uint32_t *ids, uint32_t n,
     const uint32_t *own, uint32_t n_own)
 {
 	for (uint32_t i = 0; n == n_own && i < n; i++)
-		if (child_column(x, ids[i]) != own[i])
+		if (child_column(x, ids[i]) &&
+		    child_column(x, ids[i]) != own[i])
 			return false;
 	return n == n_own;
 }
@@ -182,7 +186,9 @@ same_index(
 	    i->n_columns == own->n_columns && i->unique == own->unique &&
 	    i->primary == own->primary && (own->constraint || !i->constraint) &&
 	    i->nulls_not_distinct == own->nulls_not_distinct &&
-	    i->deferrable == own->deferrable &&
+	    i->deferrable == own->deferrable && !own->exclusion &&
+	    i->where_computed == own->where_computed &&
+	    (!i->where_computed || str_eq(i->where_sql, own->where_sql)) &&
 	    str_eq(i->method, own->method) && str_eq(i->where, own->where) &&
 	    own->state == CL_INDEX_PUBLIC && !own->copy_of &&
 	    same_columns(
@@ -196,6 +202,8 @@ same_index(
 
 		same = child_column(x, c->column) == d->column &&
 		       str_eq(c->expr, d->expr) && c->desc == d->desc &&
+		       c->computed == d->computed &&
+		       (!c->computed || str_eq(c->expr_sql, d->expr_sql)) &&
 		       c->collation == d->collation &&
 		       str_eq(c->opclass, d->opclass);
 	}
@@ -250,7 +258,7 @@ add_index(struct pair *x, const struct cl_index *from)
 	i.oid = i.inherited_from = 0;
 	i.entries = NULL;
 	i.entries_supplied = false;
-	TRY(gw_ddl_create_index(&x->p->stmt, x->a, &def, &created));
+	TRY(gw_index_create(x->p, x->child, &def, &created));
 	return refresh(x);
 }
 

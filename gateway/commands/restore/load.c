@@ -7,6 +7,7 @@
 #include "expr/seq_row.h"
 #include "expr/series/layout.h"
 #include "expr/table.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/commands/restore/samples.h"
 #include "gateway/worker/stats.h"
@@ -159,6 +160,7 @@ static struct err *
 reroute(struct load *l, struct target **t, struct val **row)
 {
 	const struct sql_part_node *leaf;
+	struct sql_computed *computed;
 	const struct ex_ctx ctx = {.arena = l->row,
 	    .env = l->env->ex,
 	    .row = rearrange(l, (*t)->to, *row, (*t)->layout),
@@ -174,7 +176,8 @@ reroute(struct load *l, struct target **t, struct val **row)
 		return NULL;
 	*row = rearrange(l, (*t)->to, *row, leaf->table);
 	*t = map_get(l->copies, MAP_KEY(&leaf->table->id));
-	return NULL;
+	TRY(sql_computed_open(l->row, l->env, leaf->table, &computed));
+	return gw_computed_fill(l->row, l->env, leaf->table, computed, *row);
 }
 
 /* ---- one row ---- */

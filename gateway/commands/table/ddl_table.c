@@ -2,6 +2,7 @@
 #include "cluster/oid.h"
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/index/ddl_index.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
@@ -150,7 +151,11 @@ copied_column(const struct gw_like *like, const struct cl_table *t, uint32_t id)
 	const struct cl_table source = {
 	    .columns = like->columns, .n_columns = like->n_columns};
 
-	return cl_table_column(t, cl_table_column_id(&source, id)->name)->id;
+	const struct cl_column *c = cl_table_column_id(&source, id);
+
+	return sql_column_is_computed(&source, c)
+		   ? 0
+		   : cl_table_column(t, c->name)->id;
 }
 
 /* What an expression lends to the name of its index. */
@@ -217,33 +222,46 @@ copy_keys(struct arena *a, const struct gw_like *like, const struct cl_table *t,
 	x->inputs = inputs;
 }
 
-static void
+static struct err *
 copy_index(struct gw_change *ch, const struct gw_like *like, struct cl_table *t,
     struct cl_index x)
 {
 	const uint32_t source = x.id;
 	uint32_t *include = NEW_N(ch->own, uint32_t, x.n_include + 1);
-	const struct str *names;
+	struct gw_index_def def = {.index = &x};
 
+	if (x.exclusion)
+		TRY(gw_exclusion_allowed(ch->arena, t));
 	copy_keys(ch->own, like, t, &x);
+	if (sql_index_is_computed(&x)) {
+		struct cl_object o = *cl_ddl_find(ch->ddl, CL_TABLE, t->id);
+		const struct cl_table *from =
+		    cl_catalog_table(ch->catalog, like->id);
+
+		if (from)
+			TRY(sql_computed_rename_table(
+			    ch->arena, from, t->name, &x));
+		TRY(sql_computed_attach(ch->arena, t, &x));
+		o.u.table = *t;
+		cl_ddl_replace(ch->ddl, &o);
+	}
 	for (uint32_t i = 0; i < x.n_include; i++)
 		include[i] = copied_column(like, t, x.include[i]);
 	x.include = include;
 	x.oid = x.inherited_from = x.copy_of = 0;
-	names = gw_index_name_parts(ch->own, t, &x);
-	x.name = gw_relation_name(ch, t->schema, t->name,
-	    gw_columns_name(ch->own, names, x.n_columns + x.n_include), "idx",
-	    NULL);
+	def.parts = gw_index_name_parts(ch->own, t, &x);
+	TRY(gw_index_choose_name(ch, t, &def, &x.name));
 	gw_index_add(ch, t, &x);
 	copy_comments(ch, like, source, x.id);
+	return NULL;
 }
 
 static bool
 is_copy_of(const struct gw_like *like, const struct cl_table *t,
     const struct cl_index *to, const struct cl_index *from)
 {
-	bool same = to->constraint && from->constraint &&
-		    to->n_columns == from->n_columns;
+	bool same = to->constraint && from->constraint && !to->exclusion &&
+		    !from->exclusion && to->n_columns == from->n_columns;
 
 	for (uint32_t i = 0; same && i < to->n_columns; i++)
 		same = to->columns[i].column ==
@@ -327,7 +345,7 @@ copy_statistics(
 	}
 }
 
-static void
+static struct err *
 table_copied_indexes(
     struct gw_change *ch, const struct gw_table_def *def, struct cl_table *t)
 {
@@ -336,9 +354,10 @@ table_copied_indexes(
 
 		copy_key_comments(ch, like, t);
 		for (uint32_t k = 0; k < like->n_indexes; k++)
-			copy_index(ch, like, t, *like->indexes[k]);
+			TRY(copy_index(ch, like, t, *like->indexes[k]));
 		copy_statistics(ch, like, t);
 	}
+	return NULL;
 }
 
 /* There are no rows either that would have to be looked at. */
@@ -424,7 +443,7 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	gw_grant_initial(ch, &o);
 	cl_ddl_create(ch->ddl, &o);
 	TRY(table_uniques(ch, def, t));
-	table_copied_indexes(ch, def, t);
+	TRY(table_copied_indexes(ch, def, t));
 	return table_foreigns(ch, def, t);
 }
 

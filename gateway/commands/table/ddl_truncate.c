@@ -12,6 +12,7 @@
 #include "gateway/schema/pending.h"
 #include "gateway/schema/renumber.h"
 #include "gateway/worker/access.h"
+#include "sql/define/computed.h"
 
 /* ---- which tables ---- */
 
@@ -250,7 +251,10 @@ refresh_indexes(struct gw_change *ch, const struct gw_renumbering *m,
 			continue;
 		o = *made;
 		TRY(gw_index_refresh(ch->arena, &env, t, &o.u.index, false));
-		cl_ddl_replace(ch->ddl, &o);
+		/* The table keeps its hidden columns. */
+		if (!sql_index_is_computed(old) &&
+		    !sql_index_is_computed(&o.u.index))
+			cl_ddl_replace(ch->ddl, &o);
 	}
 	return NULL;
 }

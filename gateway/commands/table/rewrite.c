@@ -3,12 +3,14 @@
  */
 #include "base/mutate.h"
 #include "cluster/hierarchy.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/kv/source.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/schema/renumber.h"
 #include "gateway/txn/temp.h"
+#include "sql/constraint/exclusion.h"
 #include "sql/constraint/foreign.h"
 #include "sql/partition/tree.h"
 
@@ -204,6 +206,20 @@ name_key(struct gw_change *ch, const struct gw_rewrite *r)
 }
 
 static struct err *
+name_added(struct gw_change *ch, const struct gw_rewrite *r)
+{
+	struct cl_object o =
+	    *cl_find(ch->catalog, CL_INDEX, r->indexes[r->n_indexes - 1].id);
+
+	TRY(gw_index_choose_name(ch, cl_catalog_table(ch->catalog, r->id),
+	    r->added, &o.u.index.name));
+	o.unnamed = false;
+	o.u.index.constraint = o.u.index.exclusion;
+	cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+static struct err *
 decide_swap(struct gw_change *ch, void *arg)
 {
 	const struct gw_rewrite *r = ((struct running *)arg)->r;
@@ -214,13 +230,17 @@ decide_swap(struct gw_change *ch, void *arg)
 	if (r->key_index)
 		drop_key_index(ch, r);
 	gw_renumber(m, &old, r->id);
-	for (uint32_t i = 0; i < r->n_indexes; i++)
+	for (uint32_t i = 0; i < r->n_indexes && r->indexes[i].old; i++)
 		gw_renumber(m,
 		    cl_find(ch->catalog, CL_INDEX, r->indexes[i].old),
 		    r->indexes[i].id);
 	gw_renumber_apply(m);
 	gw_change_see(ch);
-	return name_key(ch, r);
+	TRY(name_key(ch, r));
+	if (!r->added)
+		return NULL;
+	gw_change_see(ch);
+	return name_added(ch, r);
 }
 
 /* ---- foreign keys on changed columns ---- */
@@ -291,6 +311,21 @@ check_foreign_keys(struct running *x)
 	return NULL;
 }
 
+/* The copy adds entries without comparing them. */
+static struct err *
+check_exclusions(struct running *x)
+{
+	struct arena *a = x->r->arena;
+	const struct cl_index *index;
+	size_t at = 0;
+
+	while ((index = cl_index_each(x->env.catalog, x->r->id, &at)))
+		if (index->exclusion)
+			TRY(sql_exclusion_validate(a, &x->env,
+			    gw_stmt_source(x->stmt, a, &x->env), index));
+	return NULL;
+}
+
 /* ---- all of it ---- */
 
 static struct err *
@@ -304,11 +339,16 @@ run(struct running *x)
 	/* Writers of an open table add columns, which the copy would lack. */
 	x->online =
 	    !gw_pending_in_block(x->stmt) && !t->open && !cl_id_is_temp(t->id);
+	/* The catch-up may pass through states in which rows conflict. */
+	if (sql_has_exclusion(x->env.catalog, t) ||
+	    (x->r->added && x->r->added->index->exclusion))
+		x->online = false;
 	TRY(change(x, decide_create));
 	if (!x->r->id)
 		return NULL;
 	TRY(copy(x));
 	TRY(change(x, decide_swap));
+	TRY(check_exclusions(x));
 	TRY(check_foreign_keys(x));
 	if (x->r->cascaded && ops->notice)
 		ops->notice(ops->notice_arg, x->r->cascaded);

@@ -2,10 +2,12 @@
  */
 #include "cluster/oid.h"
 #include "gateway/commands/create.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/renumber.h"
 #include "sql/bind/stored.h"
+#include "sql/define/bind_exclusion.h"
 
 /* ---- requests ---- */
 
@@ -145,9 +147,10 @@ check_bound(
 {
 	bool same = cl_table_has_key(t) == cl_table_has_key(r->bound);
 
-	if (r->computes)
+	if (r->computes || r->added)
 		same = same && t->n_columns == r->bound->n_columns;
-	for (uint32_t i = 0; same && r->computes && i < t->n_columns; i++)
+	for (uint32_t i = 0;
+	     same && (r->computes || r->added) && i < t->n_columns; i++)
 		same = same_column(&t->columns[i], &r->bound->columns[i]);
 	if (same)
 		return NULL;
@@ -259,17 +262,24 @@ rebind_index(struct arena *a, const struct sql_env *env,
 	TRY(index_statement(a, t, x, &statement));
 	TRY(sql_bind_index(a, sql_stored_env(a, env, &names_used), t,
 	    &statement, &bound, &names));
+	if (sql_index_is_computed(&bound) &&
+	    cl_catalog_cluster(env->catalog)->level < CL_LEVEL_SAFETY)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "this stored function is not supported in an index before "
+		    "the upgrade is finalized");
 	for (uint32_t i = 0; i < x->n_columns; i++) {
 		columns[i].column = bound.columns[i].column;
 		columns[i].type = bound.columns[i].type;
 		columns[i].expr = bound.columns[i].expr;
+		columns[i].computed = bound.columns[i].computed;
 		columns[i].expr_sql = bound.columns[i].expr_sql;
 	}
 	x->columns = columns;
 	x->inputs = bound.inputs;
 	x->n_inputs = bound.n_inputs;
 	x->where = bound.where;
-	return NULL;
+	x->where_computed = bound.where_computed;
+	return x->exclusion ? sql_exclusion_check_operators(a, env, x) : NULL;
 }
 
 static bool
@@ -294,12 +304,13 @@ gw_index_refresh(struct arena *a, const struct sql_env *env,
 
 /* The new table is empty, so the index is complete from the start. */
 static struct err *
-create_index(struct gw_change *ch, struct gw_rewrite *r,
-    const struct cl_table *t, uint32_t old)
+create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
+    struct cl_object o)
 {
-	struct cl_object o = *cl_find(ch->catalog, CL_INDEX, old);
+	const uint32_t old = o.id;
 	struct cl_index *x = &o.u.index;
-	struct err *e = reads_requested(r, x)
+	struct err *e = !old ? NULL
+			: reads_requested(r, x)
 			    ? rebind_index(ch->arena, r->env, t, x)
 			    : gw_index_refresh(ch->arena, r->env, t, x,
 				  r->reindexes && x->unique);
@@ -308,6 +319,7 @@ create_index(struct gw_change *ch, struct gw_rewrite *r,
 		e->position = 0;
 		return e;
 	}
+	TRY(sql_computed_attach(ch->arena, t, x));
 	x->id = o.id = cl_ddl_ids_in(ch->ddl, t->id, GW_INDEX_IDS(x));
 	gw_index_define_terms(ch, t, x);
 	x->table = t->id;
@@ -320,20 +332,21 @@ create_index(struct gw_change *ch, struct gw_rewrite *r,
 }
 
 static struct err *
-create_indexes(
-    struct gw_change *ch, struct gw_rewrite *r, const struct cl_table *t)
+create_indexes(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t)
 {
 	const struct cl_index *x;
 	uint32_t n = 0;
 	size_t at = 0;
 
-	while (cl_index_each(ch->catalog, r->bound->id, &at))
-		n++;
+	for (; (x = cl_index_each(ch->catalog, r->bound->id, &at)); n++)
+		if (sql_index_is_computed(x))
+			sql_computed_detach(ch->own, t, x);
 	r->indexes = NEW_N(r->arena, struct gw_rewrite_index, n + 1);
 	r->n_indexes = 0;
 	for (at = 0; (x = cl_index_each(ch->catalog, r->bound->id, &at));)
 		if (x->id != r->key_index)
-			TRY(create_index(ch, r, t, x->id));
+			TRY(create_index(
+			    ch, r, t, *cl_find(ch->catalog, CL_INDEX, x->id)));
 	return NULL;
 }
 
@@ -352,6 +365,7 @@ rebind_statistics(
 			continue;
 		TRY(gw_without_position(
 		    rebind_index(ch->arena, r->env, t, &o.u.statistics.keys)));
+		TRY(sql_computed_refuse(ch->arena, &o.u.statistics.keys));
 		cl_ddl_replace(ch->ddl, &o);
 	}
 	return NULL;
@@ -363,12 +377,18 @@ struct err *
 gw_rewrite_create(
     struct gw_change *ch, struct gw_rewrite *r, struct cl_object *old)
 {
-	struct cl_object o = *old;
+	struct cl_object o = *old, added = {.kind = CL_INDEX};
 	struct cl_table *t = &o.u.table;
 	struct cl_column *columns;
 
 	r->id = 0;
 	TRY(check_bound(ch, r, t));
+	if (r->added) {
+		added.u.index = *r->added->index;
+		added.u.index.state = CL_INDEX_PUBLIC;
+		added.u.index.constraint = false; /* until it has its name */
+		TRY(gw_index_choose_name(ch, t, r->added, &added.u.index.name));
+	}
 	columns = merge_columns(ch->own, r, t);
 	TRY(gw_rewrite_key(ch, r, t, columns));
 	if (t->n_columns > CL_COLUMNS_MAX)
@@ -391,5 +411,10 @@ gw_rewrite_create(
 	o.unnamed = true;
 	cl_ddl_create(ch->ddl, &o);
 	TRY(rebind_statistics(ch, r, t));
-	return create_indexes(ch, r, t);
+	TRY(create_indexes(ch, r, t));
+	if (r->added)
+		TRY(create_index(ch, r, t, added));
+	if (t->columns != columns)
+		cl_ddl_replace(ch->ddl, &o);
+	return NULL;
 }

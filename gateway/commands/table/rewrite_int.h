@@ -15,7 +15,7 @@ struct gw_rewrite_value {
 
 /* An index, and its counterpart on the new table. */
 struct gw_rewrite_index {
-	uint32_t old, id;
+	uint32_t old, id; /* `old` is 0 for the added index */
 };
 
 struct gw_rewrite {
@@ -37,6 +37,7 @@ struct gw_rewrite {
 	bool distributes;
 	const struct str *distribute;
 	uint32_t n_distribute;
+	const struct gw_index_def *added; /* a new index, or NULL */
 
 	/* Set by gw_rewrite_create. */
 	uint32_t id; /* of the new table; 0: no row has to be copied */

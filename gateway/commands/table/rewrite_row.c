@@ -3,6 +3,7 @@
 #include "expr/index.h"
 #include "expr/large.h"
 #include "expr/table.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "sql/bind/check.h"
 
@@ -23,6 +24,7 @@ struct gw_converter {
 	uint32_t key_at[CL_KEY_COLUMNS_MAX];
 	struct expr **checks; /* by check of `to`; NULL: not evaluated */
 	struct ex_index **indexes;
+	struct sql_computed *computed_indexes;
 	const struct cl_table **entries; /* by index; NULL: it has none */
 	struct arena *scratch;           /* reset for each row */
 };
@@ -99,7 +101,7 @@ plan_constraints(struct gw_converter *c, struct arena *a)
 		c->entries[i] = x->entries;
 		TRY(ex_index_open(a, t, x, &c->indexes[i]));
 	}
-	return NULL;
+	return sql_computed_open(a, c->env, t, &c->computed_indexes);
 }
 
 struct err *
@@ -250,8 +252,10 @@ new_row(const struct gw_converter *c)
 	uint32_t counter;
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (c->origin[i] != NOWHERE)
-			row[i] = c->computed[c->origin[i]];
+		row[i] = c->origin[i] == NOWHERE ||
+				 t->columns[i].flags & CL_COL_DROPPED
+			     ? val_null(t->columns[i].type)
+			     : c->computed[c->origin[i]];
 	if (c->origin[c->key_at[0]] != NOWHERE)
 		return row;
 	c->target->ops->hidden_key(c->target, t, &block, &counter);
@@ -308,7 +312,7 @@ struct err *
 gw_convert_row(struct gw_converter *c, const struct sql_row *old,
     struct str *key, struct str *value)
 {
-	const struct val *row;
+	struct val *row;
 	struct buf stored;
 
 	arena_reset(c->scratch);
@@ -318,6 +322,8 @@ gw_convert_row(struct gw_converter *c, const struct sql_row *old,
 		TRY(compute(c));
 	row = new_row(c);
 	TRY(check_row(c, row));
+	TRY(gw_computed_fill(
+	    c->scratch, c->env, c->to, c->computed_indexes, row));
 	TRY(make_keys(c, row, key));
 	buf_init(&stored, c->scratch);
 	TRY(ex_table_row(c->scratch, c->to, row,

@@ -8,6 +8,7 @@
 #include "gateway/worker/access.h"
 #include "sql/ast/ast_statistics.h"
 #include "sql/bind/statistics_name.h"
+#include "sql/define/computed.h"
 
 #define TARGET_MAX 10000
 
@@ -139,6 +140,7 @@ decide_create(struct gw_change *ch, void *arg)
 	TRY(reworded(
 	    ch->arena, sql_bind_index(ch->arena, &c->p->env, &table->u.table,
 			   &as_index, &def->keys, &names)));
+	TRY(sql_computed_refuse(ch->arena, &def->keys));
 	TRY(read_kinds(ch->arena, c->stmt, def));
 	TRY(sort_keys(ch, &def->keys));
 	o.id = def->id = cl_ddl_ids_in(ch->ddl, def->schema, 1);

@@ -1,7 +1,9 @@
 /* ALTER TABLE, and ALTER ... RENAME of what has a name.  A sub-command is an
  * entry of a table here, and what it does to the catalog a gw_alter_op. */
+#include "cluster/oid.h"
 #include "gateway/commands/access/policy.h"
 #include "gateway/commands/cluster/placing.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/commands/index/open_columns.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
@@ -325,16 +327,22 @@ find_check(const struct gw_alter_run *x, const char *name)
 	return arg;
 }
 
+static struct err *
+add_exclusion(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	TRY(gw_alter_atomic(x));
+	TRY(gw_alter_flush(x));
+	return gw_exclusion_add(
+	    x->p, cl_table_oid(x->t), cmd->constraint, &x->t);
+}
+
 /* By kind of constraint. */
-static const struct {
-	const char *name;
-	gw_alter_binder *bind; /* NULL: not there yet */
-} constraints[] = {
-    [SQL_CON_CHECK] = {"ADD CHECK", add_check},
-    [SQL_CON_PRIMARY_KEY] = {"ADD PRIMARY KEY", add_unique},
-    [SQL_CON_UNIQUE] = {"ADD UNIQUE", add_unique},
-    [SQL_CON_FOREIGN_KEY] = {"ADD FOREIGN KEY", add_foreign},
-    [SQL_CON_EXCLUDE] = {"ADD EXCLUDE", NULL},
+static gw_alter_binder *const constraints[] = {
+    [SQL_CON_CHECK] = add_check,
+    [SQL_CON_PRIMARY_KEY] = add_unique,
+    [SQL_CON_UNIQUE] = add_unique,
+    [SQL_CON_FOREIGN_KEY] = add_foreign,
+    [SQL_CON_EXCLUDE] = add_exclusion,
 };
 
 static struct err *
@@ -343,10 +351,8 @@ add_constraint(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	enum sql_constraint_kind kind = cmd->constraint->kind;
 
 	ASSERT(kind < sizeof constraints / sizeof *constraints &&
-	       constraints[kind].name);
-	return constraints[kind].bind
-		   ? constraints[kind].bind(x, cmd)
-		   : unsupported(x, constraints[kind].name, cmd->position);
+	       constraints[kind]);
+	return constraints[kind](x, cmd);
 }
 
 /* One that this very statement adds; NULL: there is none. */
@@ -743,6 +749,7 @@ pass_of(const struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		return ROW_KEY;
 	if (cmd->kind == SQL_ALTER_ADD_CONSTRAINT &&
 	    (cmd->constraint->kind == SQL_CON_UNIQUE ||
+		cmd->constraint->kind == SQL_CON_EXCLUDE ||
 		cmd->constraint->kind == SQL_CON_PRIMARY_KEY))
 		return KEYS;
 	if (cmd->kind == SQL_ALTER_DROP_COLUMN &&
@@ -762,6 +769,8 @@ is_one_list(const struct gw_alter_run *x)
 
 		if (pass_of(x, cmd) == ROW_KEY || x->t->series.window_us ||
 		    (bind == drop_constraint && is_row_key(x, cmd->name)) ||
+		    (bind == add_constraint &&
+			cmd->constraint->kind == SQL_CON_EXCLUDE) ||
 		    ((has_storage_parameter(cmd) ||
 			 (bind == validate_constraint && x->n_cmds > 1)) &&
 			has_query_level(x)))

@@ -103,7 +103,7 @@ read_indexes(struct gw_portal *p, const struct cl_table *t, struct gw_like *out)
 		if (x->primary || x->copy_of || x->state != CL_INDEX_PUBLIC ||
 		    gw_serves_foreign_key(c, x))
 			continue;
-		if (x->constraint)
+		if (x->constraint && !x->exclusion)
 			keys[out->n_keys++] = unique_of(p->arena, t, x);
 		else
 			out->indexes[out->n_indexes++] = x;

@@ -3,11 +3,13 @@
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/index/index.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/series_options.h"
 #include "gateway/commands/view/matview.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/pending.h"
 #include "gateway/system/skaidb/virtual.h"
 #include "sql/bind/check.h"
 #include "sql/bind/modify/series_rules.h"
@@ -353,8 +355,8 @@ column_constraint(
 		return set_identity(m, i, c);
 	case SQL_CON_GENERATED:
 		return note_generated(m, i, c);
-	case SQL_CON_EXCLUDE:
-		return unsupported(m, "EXCLUDE", c->position);
+	case SQL_CON_EXCLUDE: /* only a table constraint */
+		break;
 	}
 	UNREACHABLE();
 }
@@ -936,8 +938,11 @@ table_constraint(struct making *m, const struct sql_constraint *c)
 		return note_unique(m, c, NULL);
 	if (c->kind == SQL_CON_FOREIGN_KEY)
 		return add_foreign(m, c, NULL);
-	if (c->kind != SQL_CON_CHECK)
-		return unsupported(m, "EXCLUDE", c->position);
+	/* It is added to the new table, in the same transaction. */
+	if (c->kind == SQL_CON_EXCLUDE)
+		return cl_id_is_temp(m->t->schema)
+			   ? NULL
+			   : gw_pending_begin(&m->p->stmt, m->a);
 	m->checks[m->n_checks++] = c;
 	return NULL;
 }
@@ -1057,6 +1062,18 @@ describe(struct making *m)
 }
 
 static struct err *
+add_exclusions(struct making *m, uint32_t oid)
+{
+	const struct sql_constraints *all = &m->ct->constraints;
+	const struct cl_table *t;
+
+	for (uint32_t i = 0; i < all->n; i++)
+		if (all->items[i].kind == SQL_CON_EXCLUDE)
+			TRY(gw_exclusion_add(m->p, oid, &all->items[i], &t));
+	return NULL;
+}
+
+static struct err *
 create(struct making *m, bool *created)
 {
 	const struct sql_table_as *as = m->ct->as;
@@ -1075,6 +1092,8 @@ create(struct making *m, bool *created)
 	TRY(gw_ddl_create_table(&m->p->stmt, m->a, m->t, created));
 	if (*created)
 		TRY(gw_partition_created(m->p, m->ct, id));
+	if (*created)
+		TRY(add_exclusions(m, id));
 	if (!*created || !as || as->no_data)
 		return NULL;
 	return as->materialized ? gw_matview_fill(m->p, id,

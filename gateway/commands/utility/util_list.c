@@ -274,7 +274,7 @@ secondary_row(
 	else if (lacks_entries(p->arena, t, x))
 		v[8] = text(p, STR("index has no entries; run REINDEX at the "
 				   "latest feature level"));
-	v[9] = val_bool(cl_index_has_entries(x));
+	v[9] = val_bool(x->unique || x->global);
 }
 
 static void

@@ -17,6 +17,7 @@
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
 #include "sql/constraint/opclass.h"
+#include "sql/define/bind_exclusion.h"
 #include "sql/parse/annotation.h"
 
 static void
@@ -310,6 +311,47 @@ put_key_constraint(
 	put_deferral(b, x->deferrable, x->initially_deferred);
 }
 
+static void
+put_operator(
+    const struct sql_print *p, struct buf *b, const struct cl_index_column *c)
+{
+	const struct ex_func *op = sql_exclusion_operator(p->arena, c);
+	const char *schema =
+	    op ? sql_member_qualifier(p->arena, p->env, sql_extension_of(op))
+	       : NULL;
+
+	if (schema)
+		buf_printf(b, " WITH OPERATOR(%s.%.*s)",
+		    sql_print_ident(p->arena, str_c(schema)),
+		    STR_FMT(c->excludes));
+	else
+		buf_printf(b, " WITH %.*s", STR_FMT(c->excludes));
+}
+
+static struct err *
+put_exclusion(const struct sql_print *p, struct buf *b,
+    const struct cl_table *t, const struct cl_index *x)
+{
+	struct str method = x->method.len ? x->method : STR("btree"), predicate;
+
+	buf_printf(b, "EXCLUDE USING %.*s (", STR_FMT(method));
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		buf_str(b, i ? STR(", ") : STR(""));
+		TRY(put_key(p, b, t, x, i));
+		put_key_options(p, b, t, x, i);
+		put_operator(p, b, &x->columns[i]);
+	}
+	buf_u8(b, ')');
+	put_include(b, t, x);
+	put_options(b, " WITH (", x->options);
+	if (x->where_sql.len) {
+		TRY(sql_print_index_predicate(p, t, x, &predicate));
+		buf_printf(b, " WHERE (%.*s)", STR_FMT(predicate));
+	}
+	put_deferral(b, x->deferrable, x->initially_deferred);
+	return NULL;
+}
+
 void
 gw_put_foreign_key(
     const struct sql_print *p, struct buf *b, const struct cl_foreign *k)
@@ -388,7 +430,9 @@ BODY(get_constraintdef)
 		    &b, str_c(gw_trigger_constraint_text(call.catalog, oid)));
 	} else {
 		c = gw_class_of(ctx->arena, &call.env, oid);
-		if (c.kind == 'i' && c.index->constraint)
+		if (c.kind == 'i' && c.index->exclusion)
+			TRY(put_exclusion(&p, &b, c.table, c.index));
+		else if (c.kind == 'i' && c.index->constraint)
 			put_key_constraint(&b, c.table, c.index);
 	}
 	if (b.len)

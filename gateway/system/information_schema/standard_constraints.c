@@ -29,7 +29,7 @@ each_key(struct gw_fill *f, const struct gw_class *c, constraint_fn *fn)
 		TRY(fn(f, &(struct constraint){c, t->pkey_name,
 			      .key = gw_key_as_index(f->arena, t)}));
 	for (size_t at = 0; (x = cl_index_each(f->catalog, t->id, &at));)
-		if (x->constraint && x->name.len)
+		if (x->constraint && x->name.len && !x->exclusion)
 			TRY(fn(f, &(struct constraint){c, x->name, .key = x}));
 	for (size_t at = 0; (k = cl_foreign_of(f->catalog, t->id, &at));)
 		TRY(fn(f, &(struct constraint){c, k->name, .foreign = k}));

@@ -320,6 +320,7 @@ emit_index(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_int(f, "indnatts", gw_index_n_columns(c));
 	gw_set_int(f, "indnkeyatts", gw_index_n_keys(c));
 	gw_set_bool(f, "indisunique", !x || x->unique);
+	gw_set_bool(f, "indisexclusion", x && x->exclusion);
 	gw_set_bool(f, "indnullsnotdistinct", x && x->nulls_not_distinct);
 	gw_set_bool(f, "indisprimary", !x || x->primary);
 	gw_set_bool(f, "indimmediate", !x || !x->deferrable);

@@ -5,6 +5,7 @@
 #include "gateway/system/pg_catalog/partitions.h"
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/user_type.h"
+#include "sql/define/bind_exclusion.h"
 #include "sql/print/print.h"
 
 /* Sets what all kinds of constraint have. */
@@ -24,7 +25,21 @@ begin(struct gw_fill *f, uint32_t oid, struct str name, uint32_t schema,
 	gw_set_bool(f, "connoinherit", kind != 'c');
 }
 
-/* ---- primary keys and unique constraints ---- */
+/* ---- primary keys, unique and exclusion constraints ---- */
+
+static void
+set_exclusion(struct gw_fill *f, const struct cl_index *x)
+{
+	uint32_t oids[CL_INDEX_COLUMNS_MAX];
+
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		const struct ex_func *op =
+		    sql_exclusion_operator(f->arena, &x->columns[i]);
+
+		oids[i] = op ? EX_OPERATOR_BASE + op->id : 0;
+	}
+	gw_set_ints(f, "conexclop", oids, x->n_columns);
+}
 
 static struct err *
 emit_key(struct gw_fill *f, const struct gw_pg_class *c)
@@ -37,7 +52,12 @@ emit_key(struct gw_fill *f, const struct gw_pg_class *c)
 	ASSERT(n <= CL_INDEX_COLUMNS_MAX);
 	for (uint32_t i = 0; i < n; i++)
 		attnums[i] = gw_index_column(c, i).attnum;
-	begin(f, c->oid, c->name, c->schema, !x || x->primary ? 'p' : 'u');
+	begin(f, c->oid, c->name, c->schema,
+	    !x || x->primary ? 'p'
+	    : x->exclusion   ? 'x'
+			     : 'u');
+	if (x && x->exclusion)
+		set_exclusion(f, x);
 	gw_set_bool(f, "condeferrable", x && x->deferrable);
 	gw_set_bool(f, "condeferred", x && x->initially_deferred);
 	gw_set_int(f, "conrelid", cl_table_oid(c->table));

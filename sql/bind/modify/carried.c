@@ -3,6 +3,7 @@
 #include "sql/bind/check.h"
 #include "sql/constraint/foreign.h"
 #include "sql/define/column_expr.h"
+#include "sql/define/computed.h"
 
 struct uses {
 	const struct cl_table *table;
@@ -54,6 +55,8 @@ note_table(struct uses *u, struct arena *a, const struct sql_env *env)
 		note_expr(u, e);
 	}
 	for (uint32_t i = 0; i < t->n_columns; i++) {
+		TRY(sql_computed_bind(a, env, t, t->columns[i].id, &e));
+		note_expr(u, e);
 		if (!t->columns[i].generated)
 			continue;
 		TRY(sql_generated_bind(a, env, t, &t->columns[i], &e));

@@ -6,6 +6,7 @@
 #include "expr/json/json_func.h"
 #include "expr/text/retired.h"
 #include "sql/bind/privilege.h"
+#include "sql/define/computed.h"
 #include "sql/plan/plan_int.h"
 #include "sql/rewrite/stored_target.h"
 #include "sql/rewrite/target.h"
@@ -101,6 +102,7 @@ struct placing {
 	const struct cl_index *index;
 	struct arena *arena;
 	const struct cl_catalog *catalog;
+	struct sql_exec *exec;
 };
 
 static struct err *
@@ -120,6 +122,11 @@ place_column(struct expr *e, void *arg, struct expr **out)
 	if (e->node != EX_COLUMN)
 		return NULL;
 	id = e->u.col < p->index->n_inputs ? p->index->inputs[e->u.col] : 0;
+	TRY(sql_computed_bind(p->arena, p->exec->env, p->t, id, out));
+	if (*out) {
+		*out = sql_fold(p->exec, *out);
+		return NULL;
+	}
 	c = cl_table_column_id(p->t, id);
 	*out = arena_dup(p->arena, e, sizeof *e);
 	(*out)->u.col = c ? (uint32_t)(c - p->t->columns) : UINT32_MAX;
@@ -131,7 +138,8 @@ static struct err *
 placed(struct inferring *x, const struct cl_index *index, struct str tree,
     struct expr **out)
 {
-	struct placing p = {x->t, index, x->b->arena, x->b->env->catalog};
+	struct placing p = {
+	    x->t, index, x->b->arena, x->b->env->catalog, &x->exec};
 	struct sql_rewrite how = {.before = place_column, .arg = &p};
 
 	TRY(ex_decode(x->b->arena, tree, out));
@@ -228,7 +236,8 @@ is_meant(struct inferring *x, const struct cl_index *index, bool *yes)
 	struct expr *columns[CL_INDEX_COLUMNS_MAX];
 
 	*yes = false;
-	if (!index->unique || index->state != CL_INDEX_PUBLIC)
+	if (!(index->unique || (index->exclusion && x->oc->constraint)) ||
+	    index->state != CL_INDEX_PUBLIC)
 		return NULL;
 	if (x->oc->constraint) {
 		*yes = index->constraint &&
@@ -315,6 +324,11 @@ sql_infer(struct sql_bind *b, const struct sql_change *ch,
 	size_t at = 0;
 
 	TRY(find_arbiters(b, ch, s, out));
+	if (out->n && out->indexes[0]->exclusion &&
+	    s->conflict.action == SQL_CONFLICT_UPDATE)
+		return ERR(b->arena, ERRCODE_WRONG_OBJECT_TYPE,
+		    "ON CONFLICT DO UPDATE not supported with exclusion "
+		    "constraints");
 	while ((index = cl_index_each(b->env->catalog, ch->table->id, &at)))
 		if (index->deferrable && sql_is_arbiter(out, index))
 			return ERR(b->arena,

@@ -3,6 +3,7 @@
 #include "expr/domain.h"
 #include "sql/bind/check.h"
 #include "sql/define/column_expr.h"
+#include "sql/define/computed.h"
 #include "sql/exec/exec_int.h"
 
 /* ---- rows that are written ---- */
@@ -49,6 +50,9 @@ sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
 		struct val v;
 		struct err *e;
 
+		/* It gets its value when the row is written. */
+		if (sql_column_is_computed(t, &t->columns[i]))
+			vals[i] = val_null(t->columns[i].type);
 		if (!t->columns[i].generated)
 			continue;
 		TRY(checks_of(x, t, &c));

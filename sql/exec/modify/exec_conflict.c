@@ -3,6 +3,7 @@
 #include "sql/access/usage.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
+#include "sql/exec/modify/exec_computed.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/partition/route.h"
@@ -72,6 +73,8 @@ sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	}
 	if (t->partitioning.strategy)
 		return sql_route_find_met(x, t, a, es, n, how);
+	if (!on->pkey)
+		TRY(sql_compute_edits(x, t, a, es, n));
 	if (on->all || on->pkey) {
 		TRY(sql_read_edits(x, t, a, es, n, how));
 		sql_count_searches(x->src, t, n, 0);

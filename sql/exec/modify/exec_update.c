@@ -15,6 +15,7 @@
 #include "sql/bind/check.h"
 #include "sql/constraint/vanished.h"
 #include "sql/define/column_expr.h"
+#include "sql/define/computed.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route.h"
@@ -361,6 +362,8 @@ stands_alone(const struct sending *s)
 		    (s->change.deletes || s->excluded || index->deferrable ||
 			index->state != CL_INDEX_PUBLIC))
 			return false;
+	if (!s->change.deletes && sql_table_has_computed(t))
+		return false;
 	if ((s->change.deletes && cl_foreign_to_rows(c, t->id, &to)) ||
 	    (s->excluded && cl_foreign_of(c, t->id, &of)))
 		return false;

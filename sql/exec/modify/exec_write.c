@@ -2,10 +2,15 @@
  * together.  Who is told that somebody else was faster reads the rows again,
  * judges them again, and writes what is left. */
 #include "base/map.h"
+#include "base/ordered_map.h"
+#include "expr/exclusion/footprint.h"
+#include "expr/exclusion/search.h"
 #include "expr/table.h"
 #include "sql/access/usage.h"
 #include "sql/constraint/backfilled.h"
+#include "sql/constraint/exclusion.h"
 #include "sql/exec/constraint/ties_int.h"
+#include "sql/exec/modify/exec_computed.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route.h"
 #include "sql/trigger/fire.h"
@@ -60,6 +65,7 @@ struct sql_changed {
 	const struct cl_table *table;
 	struct sql_unique *unique;
 	struct sql_ties *ties;
+	struct sql_computed *computed;
 	struct sql_changed *next;
 };
 
@@ -76,6 +82,10 @@ struct writing {
 	/* What ON CONFLICT's rows touch in this call; of others, the values
 	 * that they take while an index is being built. */
 	struct map *claims;
+	/* The same for DO NOTHING on a table with an exclusion constraint. */
+	bool excludes;
+	struct ordered_item *accepted;
+	struct ex_conflict_search search;
 	struct sql_unique_row *was; /* by edit */
 };
 
@@ -131,21 +141,59 @@ add_row(struct writing *wr, struct sql_edit *e, bool key_stays)
 	add(wr, w.kind == SQL_INSERT ? &wr->then : &wr->first, e, &w);
 }
 
+static struct str
+claim_key(struct writing *wr, const struct cl_table *t, struct str key)
+{
+	struct buf b;
+
+	buf_init(&b, wr->arena);
+	buf_be32(&b, t->id);
+	buf_str(&b, key);
+	return buf_view(&b);
+}
+
 /* False: a row before has it. */
 static bool
 claim(struct writing *wr, const struct cl_table *t, struct str key)
 {
-	struct buf b;
-
 	if (!wr->claims)
 		wr->claims = map_new(wr->arena);
-	buf_init(&b, wr->arena);
-	buf_be32(&b, t->id);
-	buf_str(&b, key);
-	if (map_get(wr->claims, buf_view(&b)))
+	key = claim_key(wr, t, key);
+	if (map_get(wr->claims, key))
 		return false;
-	map_put(wr->claims, buf_view(&b), wr);
+	map_put(wr->claims, key, wr);
 	return true;
+}
+
+/* A row of DO NOTHING that meets an earlier one will not be inserted. So it
+ * holds up no later row, and a chain of overlaps takes only two rounds. */
+static bool
+meets_accepted(
+    struct writing *wr, const struct sql_edit *e, const struct sql_writes *ws)
+{
+	struct str *keys = NEW_N(wr->arena, struct str, ws->n + 1), found;
+
+	if (!wr->accepted)
+		ex_conflict_init(&wr->search, wr->arena, sizeof wr->table->id);
+	for (uint32_t i = 0; i <= ws->n; i++) {
+		const struct cl_table *t =
+		    i < ws->n ? ws->items[i].table : wr->table;
+
+		keys[i] =
+		    claim_key(wr, t, i < ws->n ? ws->items[i].key : e->key);
+		if (ex_seek_ordered(wr->accepted, keys[i], &found) &&
+		    str_eq(found, keys[i]))
+			return true;
+		if (!ex_is_exclusion(t))
+			continue;
+		ex_conflict_begin(&wr->search, keys[i]);
+		if (ex_conflict_next(
+			&wr->search, ex_seek_ordered, wr->accepted, &found))
+			return true;
+	}
+	for (uint32_t i = 0; i <= ws->n; i++)
+		(void)ordered_put(&wr->accepted, wr->arena, keys[i]);
+	return false;
 }
 
 /* Rows of ON CONFLICT are judged one after the other, as far as they have to do
@@ -155,8 +203,11 @@ static bool
 meets_other(
     struct writing *wr, const struct sql_edit *e, const struct sql_writes *ws)
 {
-	bool alone = claim(wr, wr->table, e->key);
+	bool alone;
 
+	if (wr->excludes && !e->upsert)
+		return meets_accepted(wr, e, ws);
+	alone = claim(wr, wr->table, e->key);
 	if (moves(e))
 		alone &= claim(wr, wr->table, e->next_key);
 	for (uint32_t i = 0; i < ws->n; i++)
@@ -175,6 +226,16 @@ goes_without(struct writing *wr, const struct sql_write *w)
 	return !claim(wr, w->table, w->key) && w->looked;
 }
 
+/* No foreign key references an exclusion constraint. */
+static bool
+keeps_keys(const struct sql_writes *ws)
+{
+	for (uint32_t i = 0; i < ws->n; i++)
+		if (!ex_is_exclusion(ws->items[i].table))
+			return false;
+	return true;
+}
+
 static struct err *
 add_edit(
     struct writing *wr, struct sql_edit *e, const struct sql_unique_row *was)
@@ -188,7 +249,7 @@ add_edit(
 	e->done = !(e->on && meets_other(wr, e, &ws));
 	if (!e->done)
 		return NULL;
-	add_row(wr, e, !ws.n);
+	add_row(wr, e, keeps_keys(&ws));
 	for (uint32_t i = 0; i < ws.n; i++) {
 		struct sql_write *w = &ws.items[i];
 		bool takes = w->kind == SQL_INSERT;
@@ -269,12 +330,33 @@ write_all(struct writing *wr, bool last)
 	    src, wr->arena, wr->all.w, wr->all.n);
 }
 
+/* The error for the i-th write. The source has not kept the rows of this call.
+ */
+static struct err *
+violation(const struct writing *wr, uint32_t i)
+{
+	const struct gathered *all = &wr->all;
+	const struct sql_write *w = &all->w[i];
+	const struct sql_exec *x = wr->x;
+	struct sql_exclusion_pair pair = {w->table->index,
+	    {w->key, sql_conflict_of(w)}, .rows = {all->of[i]->next}};
+
+	if (!pair.index)
+		return sql_duplicate_error(x->arena, x->env, w->table, w->vals);
+	if (!pair.index->exclusion)
+		return sql_unique_error(x->arena, x->env, w->table, w->vals);
+	for (uint32_t k = 0; k < all->n; k++)
+		if (all->w[k].table == w->table &&
+		    str_eq(all->w[k].key, pair.keys[1]))
+			pair.rows[1] = all->of[k]->next;
+	return sql_exclusion_error(x->arena, x->env, x->src, &pair);
+}
+
 /* Those that were not done stay in the list, in their order. */
 static struct err *
 settle(struct writing *wr, struct sql_edit **es, uint32_t *n)
 {
 	const struct gathered *all = &wr->all;
-	struct sql_exec *x = wr->x;
 	uint32_t left = 0;
 
 	/* What ON CONFLICT is about comes before other keys. */
@@ -286,10 +368,7 @@ settle(struct writing *wr, struct sql_edit **es, uint32_t *n)
 
 		if (w->result == SQL_WRITE_EXISTS && !w->looked &&
 		    !all->of[i]->met)
-			return w->table->index ? sql_unique_error(x->arena,
-						     x->env, w->table, w->vals)
-					       : sql_duplicate_error(x->arena,
-						     x->env, w->table, w->vals);
+			return violation(wr, i);
 		if (w->result != SQL_WRITE_DONE)
 			all->of[i]->done = false;
 	}
@@ -297,7 +376,7 @@ settle(struct writing *wr, struct sql_edit **es, uint32_t *n)
 		if (!es[i]->done)
 			es[left++] = es[i];
 		else if (es[i]->old || es[i]->next)
-			sql_count_change(x->src, wr->table,
+			sql_count_change(wr->x->src, wr->table,
 			    !es[i]->old   ? CL_N_INSERTED
 			    : es[i]->next ? CL_N_UPDATED
 					  : CL_N_DELETED);
@@ -319,6 +398,7 @@ changed_of(
 	c = NEW(x->arena, struct sql_changed);
 	c->table = t;
 	TRY(sql_unique_open(x->arena, x->env->catalog, t, &c->unique));
+	TRY(sql_computed_open(x->arena, x->env, t, &c->computed));
 	if (!x->no_ties)
 		TRY(sql_ties_open(x, t, &c->ties));
 	c->next = x->changed;
@@ -335,6 +415,17 @@ sql_unique_of(
 
 	TRY(changed_of(x, t, &c));
 	*out = c->unique;
+	return NULL;
+}
+
+struct err *
+sql_computed_of(struct sql_exec *x, const struct cl_table *t,
+    const struct sql_computed **out)
+{
+	struct sql_changed *c;
+
+	TRY(changed_of(x, t, &c));
+	*out = c->computed;
 	return NULL;
 }
 
@@ -466,11 +557,15 @@ sql_write_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	bool again = true;
 
 	TRY(changed_of(x, t, &c));
+	if (c->computed)
+		TRY(sql_compute_edits(x, t, a, es, *n));
 	for (int tries = 0; again && tries < SQL_RETRY_MAX; tries++) {
 		struct writing wr = {.x = x,
 		    .table = t,
 		    .unique = c->unique,
 		    .ties = c->ties,
+		    .excludes = given && es[0]->on &&
+				sql_has_exclusion(x->env->catalog, t),
 		    .arena = a};
 
 		TRY(write_once(&wr, es, n, last));

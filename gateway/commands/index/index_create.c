@@ -1,0 +1,153 @@
+#include "gateway/commands/index/index_create.h"
+
+#include "base/mutate.h"
+#include "cluster/oid.h"
+#include "gateway/commands/index/ddl_index.h"
+#include "gateway/commands/index/index.h"
+#include "gateway/commands/partition/partition.h"
+#include "gateway/commands/table/rewrite_int.h"
+#include "gateway/routine/as_owner.h"
+#include "gateway/schema/pending_int.h"
+#include "gateway/txn/conflict.h"
+#include "sql/bind/modify/series_rules.h"
+#include "sql/constraint/exclusion.h"
+#include "sql/define/bind_exclusion.h"
+
+/* ---- computed indexes ---- */
+
+struct filling {
+	const struct sql_computed *indexes;
+	struct ex_ctx ctx;
+	struct val *row;
+};
+
+static struct err *
+fill_ev(void *arg)
+{
+	const struct filling *f = arg;
+
+	return sql_computed_fill(f->indexes, f->ctx, f->row, STR(""));
+}
+
+struct err *
+gw_computed_fill(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct sql_computed *c, struct val *row)
+{
+	struct filling f = {c, {.arena = a, .env = env->ex}, row};
+	struct sql_env own = *env;
+
+	return c ? gw_run_restricted_in(&own, t->owner, fill_ev, &f) : NULL;
+}
+
+static struct err *
+create_by_rewrite(struct gw_portal *p, const struct cl_table *t,
+    const struct gw_index_def *def, bool *created)
+{
+	struct gw_rewrite *r = gw_rewrite_new(p->arena, &p->env, t);
+	struct err *e;
+	uint32_t id;
+
+	r->added = def;
+	gw_rewrite_force(r);
+	e = gw_rewrite_run(&p->stmt, r, &id);
+	*created = !e;
+	if (def->if_not_exists && !r->id && err_is(e, ERRCODE_DUPLICATE_TABLE))
+		return NULL;
+	/* The block reads the copy from now on, which has the newest rows. */
+	if (e || !gw_txn_info(p->session).snapshot || cl_id_is_temp(t->id))
+		return e;
+	return gw_conflict_table(
+	    &p->stmt, p->arena, gw_txn_info(p->session).snapshot, t);
+}
+
+/* ---- exclusion constraints ---- */
+
+/* The backfill adds entries without comparing them. The transaction holds the
+ * table's writers until they have been validated. */
+static struct err *
+create_validated(struct gw_portal *p, const struct cl_table *t,
+    const struct gw_index_def *def)
+{
+	struct gw_index_build build = {.def = def};
+	const struct cl_index *x;
+	struct gw_stmt *s = &p->stmt, before;
+	struct err *e = NULL;
+
+	TRY(gw_index_build(s, p->arena, &build));
+	TRY(gw_partition_refresh(p, cl_table_oid(t), &t));
+	x = cl_catalog_index(p->env.catalog, build.id);
+	if (!x)
+		return gw_pending_lost(p->arena);
+	before = *s;
+	s->as_role = 0;
+	s->consistency = CL_QUORUM;
+	s->catalog = p->env.catalog;
+	if (!mutate("exclusion_unvalidated"))
+		e = sql_exclusion_validate(
+		    p->arena, &p->env, gw_stmt_source(s, p->arena, &p->env), x);
+	s->as_role = before.as_role;
+	s->consistency = before.consistency;
+	s->catalog = before.catalog;
+	return e;
+}
+
+struct err *
+gw_exclusion_allowed(struct arena *a, const struct cl_table *t)
+{
+	TRY(sql_series_refuse(a, t, "EXCLUDE"));
+	if (!t->open && !t->partitioning.strategy)
+		return NULL;
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "exclusion constraints are not supported on %s tables",
+	    t->open ? "open" : "partitioned");
+}
+
+static struct err *
+check_method(struct arena *a, const char *method)
+{
+	static const char *const unfit[] = {"gin", "brin", "search"};
+
+	for (size_t i = 0; i < sizeof unfit / sizeof *unfit; i++)
+		if (strcmp(method, unfit[i]) == 0)
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "access method \"%s\" does not support exclusion "
+			    "constraints",
+			    method);
+	return gw_check_method(a, method, "INDEX");
+}
+
+struct err *
+gw_exclusion_add(struct gw_portal *p, uint32_t oid,
+    const struct sql_constraint *c, const struct cl_table **out)
+{
+	struct cl_index index = {.id = 0};
+	struct gw_index_def def = {.index = &index, .name = str_c(c->name)};
+	struct str *parts;
+	struct err *e;
+	bool created;
+
+	TRY(gw_partition_refresh(p, oid, out));
+	if ((e = gw_exclusion_allowed(p->arena, *out)))
+		return err_at(e, c->position);
+	TRY(gw_check_tablespace(p->arena, c->tablespace));
+	TRY(check_method(p->arena, c->index->method));
+	TRY(gw_index_bind(p, *out, c->index, &index, &parts));
+	TRY(sql_bind_exclusion(p->arena, &p->env, c, &index));
+	def.parts = parts;
+	TRY(gw_index_create(p, *out, &def, &created));
+	return gw_partition_refresh(p, oid, out);
+}
+
+/* ---- any index ---- */
+
+struct err *
+gw_index_create(struct gw_portal *p, const struct cl_table *t,
+    const struct gw_index_def *def, bool *created)
+{
+	if (sql_index_is_computed(def->index) && !t->partitioning.strategy)
+		return create_by_rewrite(p, t, def, created);
+	*created = true;
+	return def->index->exclusion
+		   ? create_validated(p, t, def)
+		   : gw_ddl_create_index(&p->stmt, p->arena, def, created);
+}

@@ -1,0 +1,36 @@
+/* Creates indexes of any kind, including those that the nodes cannot build
+ * alone: computed ones and those of exclusion constraints. */
+#ifndef GATEWAY_COMMANDS_INDEX_INDEX_CREATE_H
+#define GATEWAY_COMMANDS_INDEX_INDEX_CREATE_H
+
+#include "gateway/schema/ddl_int.h"
+#include "gateway/session/portal.h"
+#include "sql/define/computed.h"
+
+/* As gw_ddl_create_index. The table may have another id afterwards. */
+struct err *gw_index_create(struct gw_portal *p, const struct cl_table *t,
+    const struct gw_index_def *def, bool *created);
+/* Adds an EXCLUDE constraint to the table with this OID, and sets *out to the
+ * table as it is then. The statement's DDL must be a transaction. */
+struct err *gw_exclusion_add(struct gw_portal *p, uint32_t oid,
+    const struct sql_constraint *c, const struct cl_table **out);
+/* 0A000 if the table cannot have exclusion constraints. */
+struct err *gw_exclusion_allowed(struct arena *a, const struct cl_table *t);
+
+/* As sql_computed_fill, with the privileges of the table's owner. */
+struct err *gw_computed_fill(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct sql_computed *c, struct val *row);
+
+/* ---- util_index.c ---- */
+
+/* As sql_bind_index, with the storage parameters and for the table's owner. */
+struct err *gw_index_bind(struct gw_portal *p, const struct cl_table *t,
+    const struct sql_create_index *ci, struct cl_index *x, struct str **parts);
+
+/* ---- ddl_index.c ---- */
+
+/* Chooses the name of a new index, or checks that the given one is free. */
+struct err *gw_index_choose_name(struct gw_change *ch, const struct cl_table *t,
+    const struct gw_index_def *def, struct str *out);
+
+#endif

@@ -1,0 +1,51 @@
+/* Indexes on stored functions (doc/internals/indexes.md).
+ *
+ * Nodes cannot run a stored function. An index expression or predicate that
+ * calls one is *computed*: gateways evaluate its text and store the result in a
+ * hidden column of the row, and the tree that the nodes get only reads that
+ * column. Each such column belongs to one index. */
+#ifndef SQL_DEFINE_COMPUTED_H
+#define SQL_DEFINE_COMPUTED_H
+
+#include "sql/sql.h"
+
+static inline bool
+sql_column_is_computed(const struct cl_table *t, const struct cl_column *c)
+{
+	/* The columns of a hidden key are NOT NULL. */
+	return c->flags == CL_COL_HIDDEN && !t->open;
+}
+
+bool sql_index_is_computed(const struct cl_index *x);
+bool sql_table_has_computed(const struct cl_table *t);
+
+/* Gives `t` new hidden columns for the index, and makes the index read them.
+ * The table must never have had rows. Fails with 54011. */
+struct err *sql_computed_attach(
+    struct arena *a, struct cl_table *t, struct cl_index *x);
+/* Drops the hidden columns of the index from `t`. */
+void sql_computed_detach(
+    struct arena *a, struct cl_table *t, const struct cl_index *x);
+
+/* Makes the texts of an index of `t` call that table by another name. */
+struct err *sql_computed_rename_table(struct arena *a, const struct cl_table *t,
+    struct str to, struct cl_index *x);
+/* 0A000 if the keys of a statistics object are computed. */
+struct err *sql_computed_refuse(struct arena *a, const struct cl_index *keys);
+
+/* Binds the expression of a computed column, over the positions of the table's
+ * columns. *out is NULL for any other column id. */
+struct err *sql_computed_bind(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, uint32_t column, struct expr **out);
+
+/* The computed indexes of a table, ready for evaluation. */
+struct sql_computed;
+/* *out is NULL if there are none. */
+struct err *sql_computed_open(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, struct sql_computed **out);
+/* Sets the computed columns of a row, in ctx.arena, and checks that it has keys
+ * in their indexes. May yield. */
+struct err *sql_computed_fill(const struct sql_computed *c, struct ex_ctx ctx,
+    struct val *row, struct str pk);
+
+#endif

@@ -42,6 +42,37 @@ static const struct sample {
 	     .columns = ids,
 	     .when = &one}},
 	"81 14 0174 15 11 02 0178 00  59 00 01 03  5a 00" ONE "00"},
+    {{.kind = CL_OPERATOR,
+	 .u.op = {.schema = 7,
+	     .owner = 10,
+	     .name = STR("~"),
+	     .args = {23, 25},
+	     .result = 16,
+	     .function.routine = 9,
+	     .commutator = 2,
+	     .negator = 3,
+	     .restriction = 101,
+	     .join = 105,
+	     .merges = true}},
+	"01 07 0a 017e 17 19 10  09 00 00  02 03 65 69 02"},
+    {{.kind = CL_CAST,
+	 .u.cast = {.database = 5,
+	     .source = 23,
+	     .target = 25,
+	     .context = 'a',
+	     .method = 'f',
+	     .function = {0, 77, 8}}},
+	"01 05 17 19 61 66  00 4d 08"},
+    {{.kind = CL_EVENT_TRIGGER,
+	 .u.event_trigger = {.database = 5,
+	     .owner = 10,
+	     .name = STR("e"),
+	     .event = CL_SQL_DROP,
+	     .routine = 9,
+	     .enabled = 'A',
+	     .n_tags = 1,
+	     .tags = &STR("X")}},
+	"01 05 0a 0165 02 09 41  01 0158"},
     {{.kind = CL_POLICY,
 	 .u.policy = {.table = 20,
 	     .name = STR("p"),
@@ -88,7 +119,7 @@ objects_match_their_vectors(void)
 		GOLDEN(&b, s->hex);
 		MUST(!cl_object_decode(
 		    arena, s->o.kind, 1, vec_unhex(s->hex), &back));
-		CHECK(cl_object_level(&back) == (back.kind == CL_STATISTICS
+		CHECK(cl_object_level(&back) == (back.kind >= CL_STATISTICS
 							? CL_LEVEL_SAFETY
 							: CL_LEVEL_ROUTINES));
 		vec_hostile_object(s->o.kind, vec_unhex(s->hex));

@@ -31,3 +31,17 @@ comment on function app.twice is 'a function';
 comment on trigger late on app.doc is 'a trigger';
 comment on policy own on app.doc is 'a policy';
 revoke execute on function app.notes from public;
+
+create type signal as enum ('stop', 'go');
+create function signal_is(signal, text) returns bool stable return $1::text = $2;
+create function signal_of(int) returns signal immutable return 'go'::signal;
+create operator === (leftarg = signal, rightarg = text, function = signal_is, restrict = eqsel);
+create operator <-> (leftarg = int, rightarg = int, function = int4pl, commutator = <->);
+create cast (int as signal) with function signal_of as implicit;
+create cast (varchar as signal) with inout as assignment;
+comment on cast (varchar as signal) is 'for drivers';
+create view signals as select (1 <-> 2) === 'go'::text as go;
+create function on_rewrite() returns event_trigger language plpgsql as 'begin end';
+create event trigger on_rewrite on table_rewrite when tag in ('ALTER TYPE')
+    execute function on_rewrite();
+alter event trigger on_rewrite enable always;

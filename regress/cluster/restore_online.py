@@ -106,6 +106,7 @@ def check_embedded_ids(db):
         equal(db("select n from hashed where k = %s", "{%s}" % ",".join(["mid"] * n)),
               [(n,)], "a row of a hash partition")
     equal(db("select ship from listed where k = '{poor,mid}'"), [(1,)])
+    equal(db("table signals"), [(True,)])
     equal(db("table summary"), [("high", "mid", "ship", "high", 192000)])
     equal(db("set enable_seqscan = off; select count(*) from nested where "
              "late @> '{high}' union all select count(*) from nested where "

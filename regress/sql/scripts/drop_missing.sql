@@ -1,0 +1,35 @@
+-- DROP of an object that does not exist, also of kinds that cannot be created.
+\pset format unaligned
+create table t (a int);
+drop access method if exists x;
+drop cast if exists (int as uuid);
+drop cast if exists (x as uuid);
+drop collation if exists x;
+drop conversion if exists public.x, nowhere.x;
+drop event trigger if exists x;
+drop foreign data wrapper if exists x cascade;
+drop foreign table if exists public.x;
+drop language if exists x;
+drop operator if exists ### (int, int), public.### (none, int), ### (x, int);
+drop operator class if exists x using btree;
+drop operator family if exists x using gin;
+drop publication if exists x;
+drop rule if exists x on public.t;
+drop rule if exists x on y;
+drop server if exists x;
+drop subscription if exists x;
+drop tablespace if exists x;
+drop text search configuration if exists x;
+drop text search dictionary if exists x;
+drop text search parser if exists x;
+drop text search template if exists x;
+drop transform if exists for int language sql;
+drop user mapping if exists for public server x;
+drop cast (int as uuid);
+drop foreign table x;
+drop operator ### (int, int);
+drop publication x;
+drop rule x on t;
+drop rule x on y;
+drop user mapping for public server x;
+drop tablespace x;

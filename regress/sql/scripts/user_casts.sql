@@ -1,0 +1,76 @@
+-- CREATE CAST.
+\pset format unaligned
+create type mood as enum ('glad', 'sad');
+create table t (m mood, j jsonb, b bool, ms mood[]);
+prepare put(varchar) as insert into t (m) values ($1);
+create cast (varchar as mood) with inout as implicit;
+create cast (varchar as jsonb) with inout as assignment;
+prepare put(varchar, varchar) as insert into t (m, j) values ($1, $2);
+execute put('glad', '{"b":1, "a":2}');
+execute put('cross', null);
+update t set ms = array['sad']::varchar[];
+select jsonb_typeof('1'::varchar);
+create function cheer(mood) returns bool language sql as $$select $1 = 'glad'$$;
+select cheer('glad'::varchar);
+select * from t where m = 'glad'::varchar;
+create view before as select m::text from t;
+create function shout(mood) returns text immutable language plpgsql
+  as $$begin return upper(format('%s', $1)); end$$;
+create cast (mood as text) with function shout as implicit;
+create view after as select m::text, length(m) from t;
+select *, ms::text[] from t, before, after where t.m = 'GLAD'::text;
+select pg_get_viewdef('after');
+do $$declare x text := 'sad'::mood; begin raise notice '%', x; end$$;
+select ms::text[], m || '!' from t group by ms::text[], m;
+drop view after;
+drop function shout cascade;
+
+create function truth(int2, int, bool) returns bool language sql as 'select $1 > $2 and $3';
+create cast (int2 as bool) with function truth(int2, int, bool) as assignment;
+insert into t (b) values (0::int2), (0::int2::bool) returning b;
+select 1 where not 1::int2;
+create cast (int as text) with inout as implicit;
+select length(123), 12 like '1%';
+select 1 || 'a'::text;
+drop cast (int as text);
+select length(123);
+create cast (varchar as json) without function as implicit;
+select json_typeof('[1]'::varchar);
+create cast (text as bytea) without function;
+select 'a\b'::text::bytea;
+create cast (uuid as mood) with inout;
+select gen_random_uuid()::mood where false;
+create table d (m mood default 'sad'::varchar, v varchar check (cheer(v)));
+insert into d (v) values ('glad') returning *;
+alter table d drop constraint d_v_check, alter v type mood;
+comment on cast (varchar as mood) is 'for JDBC';
+select castsource::regtype, casttarget::regtype, castfunc::regproc, castcontext, castmethod,
+  obj_description(oid, 'pg_cast') from pg_cast where oid > 16383 order by oid;
+drop table d;
+drop cast (varchar as mood);
+execute put('glad', '1');
+
+create domain word as text;
+create function zero() returns int language sql as 'select 1';
+create function two(mood, text) returns int language sql as 'select 1';
+create function three(mood, int, int) returns int language sql as 'select 1';
+create function many(mood) returns setof int language sql as 'select 1';
+create cast (varchar as jsonb) with inout;
+create cast (int as bigint) with inout;
+create cast (mood as mood) with inout;
+create cast (anyelement as mood) with inout;
+create cast (mood as record) with inout;
+create cast (word as mood) with inout as implicit;
+select cheer('glad'::word);
+create cast (mood as int) with function zero();
+create cast (mood as int) with function two;
+create cast (mood as int) with function three;
+create cast (mood as int) with function many;
+create cast (mood as int) with function cheer;
+create cast (date as bool) with function cheer;
+create cast (mood as int) without function;
+create cast (mood as text) without function;
+create cast (int[] as text) without function;
+create cast (t as text) without function;
+create cast (word as bytea) without function;
+drop cast (int as bigint);

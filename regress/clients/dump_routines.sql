@@ -5,6 +5,10 @@ create table app.event (id int, at date, owner name default current_user, note t
 create table app.event_2025 partition of app.event for values from ('2025-01-01') to ('2026-01-01');
 create table app.event_rest partition of app.event default;
 create index on app.event (note);
+create table app.remark (id int, at date, foreign key (id, at) references app.event);
+create table app.thing (n int default 1 check (n > 0), s text, check (n < 5) no inherit);
+create table app.tool (s text not null, size int) inherits (app.thing);
+insert into app.tool values (7, 'saw', 2);
 create table app.audit (what text, n int);
 create function app.twice(n int, by int default 2) returns int language sql immutable strict
 	return n * by;

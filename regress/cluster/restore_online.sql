@@ -34,6 +34,10 @@ create table listed_rest partition of listed default partition by range ((k[1]))
 create table listed_mid partition of listed_rest for values from ('mid') to (maxvalue);
 insert into listed values ('{low,mid}', 1), ('{high}', 2), (null, null);
 
+create table cargo (weight int check (weight > 0));
+create table crate (label text) inherits (cargo);
+insert into crate values (3, 'tea');
+
 create type line as (g grade, words text);
 create table scroll (id serial primary key, lines line[], plain text);
 create unique index on scroll (md5(plain));

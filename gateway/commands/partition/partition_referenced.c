@@ -33,7 +33,7 @@ hold_referencing(struct gw_change *ch, void *arg)
 		    ch->arena, x->tables, x->n, &x->cap, sizeof o.id);
 		x->tables[x->n++] = o.id;
 	}
-	ch->nothing = !x->n;
+	ch->nothing = !x->n || mutate("referencing_unheld");
 	return NULL;
 }
 

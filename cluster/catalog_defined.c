@@ -1,5 +1,6 @@
 /* Views, types and stored SQL as bytes; README.md has the layout. */
 #include "cluster/catalog_codec.h"
+#include "cluster/catalog_text.h"
 
 /* The fewest bytes that each takes. */
 #define SEEN_COLUMN_MIN 2
@@ -16,7 +17,8 @@ static bool
 is_referable(uint32_t kind)
 {
 	return kind == CL_TYPE || kind == CL_EXTENSION || kind == CL_ROUTINE ||
-	       kind == CL_OPERATOR || kind == CL_CAST ||
+	       cl_is_text_object(kind) || kind == CL_OPERATOR ||
+	       kind == CL_CAST ||
 	       (kind <= CL_KIND_MAX && cl_name_kind(kind) == CL_TABLE);
 }
 

@@ -3,6 +3,7 @@
 #include "cluster/catalog_kind.h"
 
 #include "cluster/catalog_codec.h"
+#include "cluster/catalog_text.h"
 
 #define ROLE_SUPERUSER  1u
 #define ROLE_LOGIN      2u
@@ -886,6 +887,21 @@ const struct cl_kind_info cl_kinds[CL_KIND_MAX + 1] = {
 	IN(CL_SCHEMA, statistics.schema),
 	.owner_at = AT(uint32_t, statistics.owner),
 	SHOWN_IN(3381, "pg_statistic_ext")},
+    [CL_COLLATION] = {"collation", CL_LEVEL_SAFETY, cl_collation_put,
+	cl_collation_read, NAME(collation.name),
+	IN(CL_SCHEMA, collation.schema),
+	.owner_at = AT(uint32_t, collation.owner),
+	SHOWN_IN(3456, "pg_collation")},
+    [CL_TS_CONFIG] = {"text search configuration", CL_LEVEL_SAFETY,
+	cl_ts_config_put, cl_ts_config_read, NAME(ts_config.name),
+	IN(CL_SCHEMA, ts_config.schema),
+	.owner_at = AT(uint32_t, ts_config.owner),
+	SHOWN_IN(3602, "pg_ts_config")},
+    [CL_TS_DICTIONARY] = {"text search dictionary", CL_LEVEL_SAFETY,
+	cl_ts_dictionary_put, cl_ts_dictionary_read, NAME(ts_dictionary.name),
+	IN(CL_SCHEMA, ts_dictionary.schema),
+	.owner_at = AT(uint32_t, ts_dictionary.owner),
+	SHOWN_IN(3600, "pg_ts_dict")},
     [CL_OPERATOR] = {"operator", CL_LEVEL_SAFETY, cl_operator_put,
 	cl_operator_read, NAME(op.name), IN(CL_SCHEMA, op.schema),
 	.owner_at = AT(uint32_t, op.owner), SHOWN_IN(2617, "pg_operator"),

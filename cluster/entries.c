@@ -3,8 +3,13 @@
  * so placement and schema version cannot part from the table's. */
 #include "cluster/catalog.h"
 
-#define TYPE_BYTEA 17u /* PostgreSQL's OID */
-#define TYPE_INT8  20u
+/* PostgreSQL's OIDs. */
+#define TYPE_BYTEA   17u
+#define TYPE_NAME    19u
+#define TYPE_TEXT    25u
+#define TYPE_BPCHAR  1042u
+#define TYPE_VARCHAR 1043u
+#define TYPE_INT8    20u
 
 /* The place of a table's column among the index' columns, or n_columns. */
 static uint32_t
@@ -12,7 +17,8 @@ place_of(const struct cl_index *x, uint32_t column)
 {
 	uint32_t i = 0;
 
-	while (i < x->n_columns && x->columns[i].column != column)
+	while (i < x->n_columns &&
+	       (x->columns[i].column != column || x->columns[i].locale.len))
 		i++;
 	return i;
 }
@@ -88,6 +94,16 @@ describe_exclusion(struct cl_table *out)
 	return out;
 }
 
+/* Error messages need the value, which an equality key does not give back. The
+ * type bpchar has the same key form, and is also stored in the row. */
+static void
+keep_in_row(struct cl_column *c)
+{
+	if (c->type == TYPE_TEXT || c->type == TYPE_VARCHAR ||
+	    c->type == TYPE_NAME)
+		c->type = TYPE_BPCHAR;
+}
+
 const struct cl_table *
 cl_index_entries(
     struct arena *a, const struct cl_table *t, const struct cl_index *x)
@@ -106,6 +122,8 @@ cl_index_entries(
 		columns[i].id = i + 1;
 		if (!describe_column(t, &x->columns[i], &columns[i]))
 			return NULL;
+		if (x->columns[i].locale.len)
+			keep_in_row(&columns[i]);
 	}
 	if (x->exclusion)
 		return describe_exclusion(out);

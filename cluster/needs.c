@@ -39,7 +39,8 @@ need(struct walk *w, enum cl_kind kind, const uint32_t *number, unsigned flags)
 	if (!*number ||
 	    (kind == CL_TYPE && *number <= CL_TYPE_ID_MASK &&
 		!cl_is_extension_type(*number)) ||
-	    (kind == CL_ROUTINE && *number < CL_ID_FIRST))
+	    ((kind == CL_ROUTINE || kind == CL_TS_DICTIONARY) &&
+		*number < CL_ID_FIRST))
 		return;
 	w->next.of = w->of;
 	w->next.kind = kind;
@@ -77,6 +78,15 @@ of_sql(struct walk *w, const struct cl_stored_sql *sql)
 		need_references(w, sql->references, sql->n_references);
 }
 
+static void
+need_collation(struct walk *w, uint32_t number)
+{
+	uint32_t id = cl_collation_id(number);
+
+	need(w, CL_COLLATION, &id, 0);
+	w->next.number = NULL;
+}
+
 /* A sequence that is created with the table is not in the snapshot yet. */
 static void
 of_column(struct walk *w, const struct cl_column *c)
@@ -85,6 +95,8 @@ of_column(struct walk *w, const struct cl_column *c)
 	uint32_t oid;
 
 	need(w, CL_TYPE, c->domain ? &c->domain : &c->type, 0);
+	if (!(c->flags & CL_COL_DROPPED))
+		need_collation(w, c->collation);
 	if (w->next.part == CL_SUB_COLUMN)
 		w->next.part = CL_SUB_DEFAULT;
 	while ((oid = cl_default_next_oid(c->default_sql, &at, &from)))
@@ -132,6 +144,7 @@ of_index(struct walk *w, const struct cl_index *x)
 		    w, &x->table, &x->columns[i].column, 1, CL_NEED_OWNED);
 		if (!x->columns[i].column)
 			need(w, CL_TYPE, &x->columns[i].type, 0);
+		need_collation(w, x->columns[i].collation);
 	}
 	need_columns(w, &x->table, x->inputs, x->n_inputs, CL_NEED_OWNED);
 	need_columns(w, &x->table, x->include, x->n_include, CL_NEED_OWNED);
@@ -234,6 +247,15 @@ of_event_trigger(struct walk *w, const struct cl_event_trigger *t)
 	need(w, CL_ROUTINE, &t->routine, 0);
 }
 
+static void
+of_ts_config(struct walk *w, const struct cl_ts_config *c)
+{
+	need(w, CL_SCHEMA, &c->schema, 0);
+	need(w, CL_EXTENSION, &c->extension, 0);
+	for (uint32_t i = 0; i < c->n_mappings; i++)
+		need(w, CL_TS_DICTIONARY, &c->mappings[i].dictionary, 0);
+}
+
 void
 cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 {
@@ -288,6 +310,16 @@ cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 		break;
 	case CL_EVENT_TRIGGER:
 		of_event_trigger(&w, &o->u.event_trigger);
+		break;
+	case CL_COLLATION:
+		need(&w, CL_SCHEMA, &o->u.collation.schema, 0);
+		break;
+	case CL_TS_CONFIG:
+		of_ts_config(&w, &o->u.ts_config);
+		break;
+	case CL_TS_DICTIONARY:
+		need(&w, CL_SCHEMA, &o->u.ts_dictionary.schema, 0);
+		need(&w, CL_EXTENSION, &o->u.ts_dictionary.extension, 0);
 		break;
 	case CL_POLICY:
 		need(&w, CL_TABLE, &o->u.policy.table,

@@ -1,6 +1,7 @@
 #include "expr/fold.h"
 
 #include "expr/expr_int.h"
+#include "expr/fts/definition.h"
 
 /* Whether the first n arguments are constants. */
 static bool
@@ -166,6 +167,10 @@ simplify(
 	case EX_CALL:
 		if (e->u.func->specialize && !settings_vary)
 			e = e->u.func->specialize(ctx, e);
+		if (e->n_args > 1 &&
+		    (e->u.func->args[0] == EX_REGCONFIG ||
+			e->u.func->args[0] == EX_REGDICTIONARY))
+			e = ex_ts_define_call(ctx, e);
 		if (e->u.func->wants_call)
 			e = with_site(ctx, e, ex_site_new(ctx->arena));
 		break;

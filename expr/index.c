@@ -72,13 +72,15 @@ static bool
 may_fail(const struct expr *e)
 {
 	static const char *const safe[] = {
-	    "to_tsvector", "textcat", "tsvector_concat"};
+	    "to_tsvector", "skaidb_to_tsvector", "textcat", "tsvector_concat"};
 	bool fails = e->node != EX_COLUMN && e->node != EX_CONST &&
 		     e->node != EX_COALESCE;
 
 	for (size_t i = 0; e->node == EX_CALL && i < sizeof safe / sizeof *safe;
 	     i++)
 		fails = fails && strcmp(e->u.func->name, safe[i]) != 0;
+	/* The configuration in a column may be unknown to the index. */
+	fails |= e->type == EX_REGCONFIG && e->node != EX_CONST;
 	for (uint32_t i = 0; i < e->n_args && !fails; i++)
 		fails = may_fail(e->args[i]);
 	return fails;
@@ -298,6 +300,9 @@ put_key(struct arena *a, const struct ex_index *x, const struct val *vals,
 		TRY(ex_index_values(a, x, vals, columns, in));
 	if (!*in)
 		return NULL;
+	for (uint32_t i = 0; i < x->index->n_columns; i++)
+		TRY(ex_equality_key(
+		    a, x->index->columns[i].locale, &columns[i]));
 	/* A key that is far too long is not worth the memory to complete it. */
 	for (uint32_t i = 0;
 	     i < x->index->n_columns && out->len - before < ARENA_ROOM_MIN; i++)
@@ -434,8 +439,15 @@ put_row_entry(struct arena *a, const struct ex_index *x, const struct val *vals,
 	if (!out->in)
 		return NULL;
 	out->vals[n] = val_str(EX_BYTEA, pk);
-	for (uint32_t i = 0; i < t->n_pkey; i++)
-		key[i] = out->vals[t->pkey[i] - 1];
+	for (uint32_t i = 0; i < t->n_pkey; i++) {
+		uint32_t at = t->pkey[i] - 1;
+
+		key[i] = out->vals[at];
+		if (at == n || !x->index->columns[at].locale.len)
+			continue;
+		TRY(ex_equality_key(a, x->index->columns[at].locale, &key[i]));
+		out->vals[at].type = t->columns[at].type;
+	}
 	buf_init(&b, a);
 	ex_table_key_prefix(&b, t, key, t->n_pkey);
 	out->key = buf_view(&b);

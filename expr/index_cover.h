@@ -18,7 +18,8 @@ ex_index_covers(
 	if (!type || !type->key_exact)
 		return false;
 	for (uint32_t i = 0; i < index->n_columns; i++)
-		if (index->columns[i].column == column)
+		if (index->columns[i].column == column &&
+		    !index->columns[i].locale.len)
 			return true;
 	return cl_table_in_key(t, column);
 }

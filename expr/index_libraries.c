@@ -6,6 +6,7 @@
 #include "expr/index.h"
 #include "expr/inverted/opclass.h"
 #include "expr/text/collation.h"
+#include "expr/text/equality.h"
 #include "expr/text/regexp_int.h"
 
 #define ALL_LIBRARIES (EX_LIBRARY_ICU | EX_LIBRARY_STEMMER)
@@ -44,6 +45,8 @@ of_function(const struct ex_func *f)
 	    {"skaidb.search_", ALL_LIBRARIES}};
 
 	if ((f->id >= EX_FN_COLLATED_LOWER && f->id <= EX_FN_COLLATED_FOLD) ||
+	    (f->id >= EX_FN_WITH_LOCALE(EX_FN_COLLATED_LOWER) &&
+		f->id <= EX_FN_EQUALITY_KEYS) ||
 	    f->id - EX_UNICODE_ID < EX_UNICODE_IDS)
 		return EX_LIBRARY_ICU;
 	for (size_t i = 0; i < sizeof users / sizeof *users; i++)
@@ -80,7 +83,8 @@ ex_index_libraries(struct arena *a, const struct cl_index *x)
 	for (uint32_t i = 0; i < x->n_columns; i++) {
 		const struct ex_opclass *class = ex_opclass_of(x, i);
 
-		libraries |= of_encoded(a, x->columns[i].expr);
+		libraries |= of_encoded(a, x->columns[i].expr) |
+			     (x->columns[i].locale.len ? EX_LIBRARY_ICU : 0);
 		if (class && class->uses_icu)
 			libraries |= EX_LIBRARY_ICU;
 	}

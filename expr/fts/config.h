@@ -6,7 +6,12 @@
 #include "expr/fts/stem.h"
 #include "expr/type.h"
 
-#define TS_PARSER_OID 3722u
+#define TS_PARSER_OID        3722u
+#define TS_SIMPLE_TEMPLATE   3727u
+#define TS_SNOWBALL_TEMPLATE 13150u
+/* Members of the extension unaccent. */
+#define TS_UNACCENT_TEMPLATE   13300u
+#define TS_UNACCENT_DICTIONARY 13301u
 
 /* PostgreSQL's numbers, which ts_parse and pg_ts_config_map show. */
 enum ts_token_type {
@@ -47,6 +52,9 @@ struct ts_config {
 	uint32_t oid;
 	const char *name;
 	struct ts_dictionary words, ascii_words;
+	/* If not NULL, these replace the two: the rules for each token type
+	 * (definition.h). */
+	const struct str *rules;
 };
 
 /* The n-th configuration; false past the end. */
@@ -58,6 +66,10 @@ struct ts_dictionary ex_ts_dictionary_for(
 /* Reads a regconfig or regdictionary, which `type` says; 42704. */
 struct err *ex_ts_find(struct arena *a, const struct ex_env *env, uint32_t type,
     struct str text, uint32_t *oid);
+/* The OID of a built-in configuration or dictionary, or 0. */
+uint32_t ex_ts_builtin(uint32_t type, struct str name);
+/* The token type with this alias; TS_END if there is none. */
+enum ts_token_type ex_ts_token_type(struct str alias);
 /* The name of a regconfig or regdictionary; NULL if there is none. */
 const char *ex_ts_name(struct arena *a, uint32_t type, uint32_t oid);
 

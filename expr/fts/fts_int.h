@@ -4,6 +4,7 @@
 
 #include "base/guard.h"
 #include "expr/fts/config.h"
+#include "expr/fts/definition.h"
 #include "expr/fts/value.h"
 #include "expr/func_define.h"
 
@@ -104,8 +105,8 @@ struct err *ex_ts_token(
 /* Sends a NOTICE to the session, if there is one. */
 void ex_ts_notice(const struct ex_env *env, struct err *e);
 struct err *ex_ts_config(struct arena *a, int64_t oid, struct ts_config *out);
-struct err *ex_ts_current_config(
-    const struct ex_ctx *ctx, struct ts_config *out);
+/* default_text_search_config, as a regconfig. */
+struct err *ex_ts_current_config(const struct ex_ctx *ctx, struct val *out);
 /* The configuration of a call: its first argument, which is then removed from
  * *args and *n, or else default_text_search_config. */
 struct err *ex_ts_call_config(const struct ex_ctx *ctx, const struct val **args,
@@ -123,6 +124,7 @@ struct ts_reader {
 	struct str lexeme; /* of the token, as ex_ts_lexize; empty: none */
 	uint32_t count;    /* words so far, stop words included */
 	char room[TS_LEXEME_MAX];
+	struct buf rule_room[2];
 };
 void ex_ts_reader_init(
     struct ts_reader *r, const struct ex_ctx *ctx, const struct ts_config *c);
@@ -224,6 +226,8 @@ struct err *ex_ts_test_span(struct ts_matcher *m,
 /* Table lines of a function whose configuration may be left out. */
 #define FN_CONFIGURED(id, default_id, name, body, ret, ...)                    \
 	FN(id, name, body, ret, EX_REGCONFIG, __VA_ARGS__),                    \
+	    FN(EX_FN_DEFINED(id), "skaidb_" name, body, ret, EX_BYTEA,         \
+		__VA_ARGS__),                                                  \
 	    FN_STABLE(default_id, name, body, ret, __VA_ARGS__)
 
 #endif

@@ -147,39 +147,25 @@ ex_ts_to_vector(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 
 /* ---- dictionaries ---- */
 
-static struct err *
-lexemes_of(
-    struct arena *a, struct ts_dictionary d, struct str word, struct val *out)
-{
-	struct val lexeme = val_str(
-	    EX_TEXT, ex_ts_lexize(d, word, arena_alloc_raw(a, word.len + 1)));
-
-	return ex_array_make(a, EX_TEXT, &lexeme, lexeme.u.s.len > 0, out);
-}
-
+/* The result stays NULL if the dictionary does not recognize the word. */
 BODY(lexize)
 {
-	struct ts_config c;
+	struct val word = args[1];
+	enum ts_verdict verdict;
 
 	UNUSED(n);
-	for (size_t i = 0; ex_ts_config_at(i, &c); i++)
-		if (c.words.oid == args[0].u.i)
-			return lexemes_of(
-			    ctx->arena, c.words, args[1].u.s, out);
-	return ERR(ctx->arena, ERRCODE_UNDEFINED_OBJECT,
-	    "cache lookup failed for text search dictionary %u",
-	    (unsigned)args[0].u.i);
+	TRY(ex_ts_look_up(ctx, args[0], &word.u.s, &verdict));
+	if (verdict == TS_UNRECOGNIZED)
+		return NULL;
+	return ex_array_make(ctx->arena, EX_TEXT, &word,
+	    word.u.s.len || verdict == TS_FILTERED, out);
 }
 
 BODY(current_config)
 {
-	struct ts_config c;
-
 	UNUSED(args);
 	UNUSED(n);
-	TRY(ex_ts_current_config(ctx, &c));
-	ex_set_int(out, c.oid);
-	return NULL;
+	return ex_ts_current_config(ctx, out);
 }
 
 /* ---- the parser ---- */
@@ -213,6 +199,15 @@ static const struct {
     [TS_ENTITY] = {"entity", "XML entity"},
 };
 
+enum ts_token_type
+ex_ts_token_type(struct str alias)
+{
+	for (enum ts_token_type t = TS_ASCIIWORD; t < TS_TOKEN_TYPES; t++)
+		if (str_eq(alias, str_c(token_types[t].alias)))
+			return t;
+	return TS_END;
+}
+
 static void
 describe_type(enum ts_token_type type, struct val *out)
 {
@@ -239,7 +234,7 @@ check_parser(struct arena *a, struct val v)
 
 struct listing {
 	struct ts_parser parser;
-	struct ts_config config;
+	struct cl_ts_config config;
 	enum ts_token_type type;
 };
 
@@ -279,31 +274,42 @@ SET_NEXT(token_next)
 SET_OPEN(debug_open)
 {
 	struct listing *l = *state = NEW(ctx->arena, struct listing);
+	struct val config = args[0];
 
-	TRY(ex_ts_call_config(ctx, &args, &n, &l->config));
-	l->parser.text = args[0].u.s;
-	return NULL;
+	if (n == 1)
+		TRY(ex_ts_current_config(ctx, &config));
+	l->parser.text = args[n - 1].u.s;
+	return ex_ts_mappings(ctx->arena, ex_ts_catalog(ctx->env),
+	    (uint32_t)config.u.i, &l->config);
 }
 
 SET_NEXT(debug_next)
 {
 	struct listing *l = state;
-	struct ts_dictionary d;
+	struct ex_array_builder dictionaries;
 	struct ts_token t;
-	struct val name;
 
 	TRY(ex_ts_token(&l->parser, &(struct ts_effort){.ctx = ctx}, &t));
 	if ((*done = !t.type))
 		return NULL;
-	d = ex_ts_dictionary_for(&l->config, t.type);
-	name = val_int(EX_REGDICTIONARY, d.oid);
 	describe_type(t.type, out);
 	ex_set_str(&out[2], t.text);
-	TRY(ex_array_make(ctx->arena, name.type, &name, d.oid != 0, &out[3]));
-	if (!d.oid)
-		return NULL;
-	out[4] = name;
-	return lexemes_of(ctx->arena, d, t.text, &out[5]);
+	ex_array_begin(&dictionaries, ctx->arena, EX_REGDICTIONARY);
+	for (uint32_t i = 0; i < l->config.n_mappings; i++) {
+		const struct cl_ts_mapping *m = &l->config.mappings[i];
+		struct val call[2] = {
+		    val_int(EX_REGDICTIONARY, m->dictionary), out[2]};
+
+		if (m->token != t.type)
+			continue;
+		TRY(ex_array_add(&dictionaries, call[0]));
+		if (!out[5].null)
+			continue;
+		TRY(lexize(ctx, call, 2, &out[5]));
+		if (!out[5].null)
+			out[4] = call[0];
+	}
+	return ex_array_finish(&dictionaries, ctx->arena, NULL, &out[3]);
 }
 
 static const struct ex_set types = {parser_open, type_next, NULL};
@@ -324,7 +330,8 @@ static const struct ex_set debug = {debug_open, debug_next, NULL};
 	    {"dictionaries", EX_REGDICTIONARY_ARRAY, -1},                      \
 	    {"dictionary", EX_REGDICTIONARY, -1},                              \
 	    {"lexemes", EX_TEXT_ARRAY, -1})
-#define V EX_TSVECTOR
+#define BYTEA_ARRAY 1001u
+#define V           EX_TSVECTOR
 static const struct ex_func funcs[] = {
     FN_CONFIGURED(3745, 3749, "to_tsvector", ex_ts_to_vector, V, EX_TEXT),
     FN_CONFIGURED(4211, 4209, "to_tsvector", ex_ts_to_vector, V, EX_JSONB),
@@ -334,6 +341,10 @@ static const struct ex_func funcs[] = {
     FN_CONFIGURED(
 	4216, 4215, "json_to_tsvector", ex_ts_to_vector, V, EX_JSON, EX_JSONB),
     FN(3723, "ts_lexize", lexize, EX_TEXT_ARRAY, EX_REGDICTIONARY, EX_TEXT),
+    FN(EX_FN_DEFINED(3723), "skaidb_ts_lexize", lexize, EX_TEXT_ARRAY, EX_BYTEA,
+	EX_TEXT),
+    FN(EX_FN_TS_DEFINITION, "skaidb_ts_definition", ex_ts_choose, EX_BYTEA,
+	EX_ANYELEMENT, EX_ANYARRAY, BYTEA_ARRAY),
     FN_STABLE(3759, "get_current_ts_config", current_config, EX_REGCONFIG),
     {FN_HEAD(3713, "ts_token_type", EX_RECORD, EX_OID), TYPE_ROWS,
 	FN_NAMES("parser_oid")},

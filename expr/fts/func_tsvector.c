@@ -246,23 +246,8 @@ SET_NEXT(unnest_next)
 	return ex_array_finish(&weights, ctx->arena, NULL, &out[2]);
 }
 
-SET_OPEN(stat_open)
-{
-	UNUSED(args);
-	UNUSED(n);
-	UNUSED(state);
-	return err_hint(ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "ts_stat is not supported"),
-	    "Group the rows of unnest(tsvector) by lexeme instead.");
-}
-
-static const struct ex_set statistics = {stat_open, NULL, NULL};
 static const struct ex_set unnest = {unnest_open, unnest_next, NULL};
 
-#define STAT_ROWS                                                              \
-	.set = &statistics, .strict = true, .volatility = EX_VOLATILE,         \
-	FN_COLUMNS({"word", EX_TEXT, -1}, {"ndoc", EX_INT4, -1},               \
-	    {"nentry", EX_INT4, -1})
 #define V EX_TSVECTOR
 static const struct ex_func funcs[] = {
     FN(3711, "length", length, EX_INT4, V),
@@ -279,8 +264,6 @@ static const struct ex_func funcs[] = {
 	FN_NAMES("tsvector"),
 	FN_COLUMNS({"lexeme", EX_TEXT, -1}, {"positions", EX_INT2_ARRAY, -1},
 	    {"weights", EX_TEXT_ARRAY, -1})},
-    {FN_HEAD(3689, "ts_stat", EX_RECORD, EX_TEXT), STAT_ROWS},
-    {FN_HEAD(3690, "ts_stat", EX_RECORD, EX_TEXT, EX_TEXT), STAT_ROWS},
 };
 static const struct ex_op ops[] = {{"||", V, V, 3625}};
 EX_AREA(ex_funcs_tsvector, EX_WITH(ops));

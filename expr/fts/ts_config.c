@@ -24,11 +24,11 @@ ex_ts_config_at(size_t n, struct ts_config *out)
 
 	if (n > EX_LANGUAGES)
 		return false;
-	*out = (struct ts_config){SIMPLE_CONFIG, "simple", d, d};
+	*out = (struct ts_config){SIMPLE_CONFIG, "simple", d, d, NULL};
 	if (!n)
 		return true;
 	d = stemmer(n - 1);
-	*out = (struct ts_config){d.oid + 1, d.language->name, d, d};
+	*out = (struct ts_config){d.oid + 1, d.language->name, d, d, NULL};
 	if (strcmp(out->name, "russian") == 0 ||
 	    strcmp(out->name, "hindi") == 0)
 		out->ascii_words = stemmer(ENGLISH);
@@ -88,8 +88,8 @@ ex_ts_name(struct arena *a, uint32_t type, uint32_t oid)
 	return NULL;
 }
 
-static uint32_t
-oid_of(uint32_t type, struct str name)
+uint32_t
+ex_ts_builtin(uint32_t type, struct str name)
 {
 	struct ts_config c;
 
@@ -116,30 +116,25 @@ oid_of_plain(struct arena *a, uint32_t type, struct str text)
 	text = str_c(lower);
 	if (str_has_prefix(text, STR("pg_catalog.")))
 		text = str_skip(text, STR("pg_catalog.").len);
-	return oid_of(type, text);
+	return ex_ts_builtin(type, text);
 }
 
 struct err *
 ex_ts_find(struct arena *a, const struct ex_env *env, uint32_t type,
     struct str text, uint32_t *oid)
 {
-	const char *schema = NULL, *name = arena_cstr(a, text);
-
+	if (env && env->names && env->names->text_objects)
+		return env->names->text_objects->find(env, a, type, text, oid);
 	if ((*oid = oid_of_plain(a, type, text)) != 0)
 		return NULL;
-	if (env && env->names)
-		TRY(env->names->split(env->arg, a, text, &schema, &name));
-	if ((!schema || strcmp(schema, "pg_catalog") == 0) &&
-	    (*oid = oid_of(type, str_c(name))) != 0)
-		return NULL;
 	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
-	    "text search %s \"%s%s%s\" does not exist",
+	    "text search %s \"%.*s\" does not exist",
 	    type == EX_REGCONFIG ? "configuration" : "dictionary",
-	    schema ? schema : "", schema ? "." : "", name);
+	    STR_FMT(text));
 }
 
 struct err *
-ex_ts_current_config(const struct ex_ctx *ctx, struct ts_config *out)
+ex_ts_current_config(const struct ex_ctx *ctx, struct val *out)
 {
 	struct ex_setting s = {.name = "default_text_search_config"};
 	const struct ex_env *env = ctx->env;
@@ -150,18 +145,31 @@ ex_ts_current_config(const struct ex_ctx *ctx, struct ts_config *out)
 		    "default_text_search_config cannot be used in this "
 		    "context");
 	TRY(env->setting(env->arg, ctx->arena, &s));
-	TRY(ex_ts_find(ctx->arena, env, EX_REGCONFIG, str_c(s.value), &oid));
-	return ex_ts_config(ctx->arena, oid, out);
+	oid = oid_of_plain(ctx->arena, EX_REGCONFIG, str_c(s.value));
+	if (!oid)
+		TRY(ex_ts_find(
+		    ctx->arena, env, EX_REGCONFIG, str_c(s.value), &oid));
+	*out = val_int(EX_REGCONFIG, oid);
+	return NULL;
 }
 
 struct err *
 ex_ts_call_config(const struct ex_ctx *ctx, const struct val **args,
     uint32_t *n, struct ts_config *out)
 {
-	if ((*args)->type != EX_REGCONFIG)
-		return ex_ts_current_config(ctx, out);
-	--*n;
-	return ex_ts_config(ctx->arena, (*args)++->u.i, out);
+	struct val config = **args;
+	struct str definition;
+
+	if (config.type == EX_REGCONFIG || config.type == EX_BYTEA) {
+		++*args;
+		--*n;
+	} else {
+		TRY(ex_ts_current_config(ctx, &config));
+	}
+	if (config.type == EX_REGCONFIG && config.u.i < CL_ID_FIRST)
+		return ex_ts_config(ctx->arena, config.u.i, out);
+	TRY(ex_ts_definition(ctx, config, &definition));
+	return ex_ts_config_read(ctx->arena, definition, out);
 }
 
 /* ---- lexemes ---- */
@@ -195,6 +203,20 @@ ex_ts_reader_init(
 	r->effort = (struct ts_effort){.ctx = ctx};
 	r->parser = (struct ts_parser){.text = STR_NONE};
 	r->count = 0;
+	buf_init(&r->rule_room[0], ctx->arena);
+	buf_init(&r->rule_room[1], ctx->arena);
+}
+
+/* A word that no dictionary recognizes takes no position. */
+static void
+apply_rules(struct ts_reader *r)
+{
+	struct str word = r->token.text;
+	bool known = ex_ts_apply(r->config.rules[r->token.type], &word,
+			 r->rule_room) == TS_RECOGNIZED;
+
+	r->lexeme = known && word.len <= TS_LEXEME_MAX ? word : STR_NONE;
+	r->count += known;
 }
 
 struct err *
@@ -212,6 +234,10 @@ ex_ts_read(struct ts_reader *r)
 				   "word is too long to be indexed"),
 			"Words longer than %d characters are ignored.",
 			TS_LEXEME_MAX));
+	}
+	if (r->config.rules) {
+		apply_rules(r);
+		return NULL;
 	}
 	d = ex_ts_dictionary_for(&r->config, r->token.type);
 	r->lexeme = d.oid ? ex_ts_lexize(d, r->token.text, r->room) : STR_NONE;

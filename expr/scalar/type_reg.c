@@ -10,10 +10,7 @@
 /* The first collations have PostgreSQL's OIDs.  The OID of any other is its
  * number with the highest bit set. */
 #define OTHER_COLLATION 0x80000000u
-static const struct {
-	uint32_t id;
-	const char *name;
-} collations[] = {{100, "default"}, {950, "C"}, {951, "POSIX"}};
+static const uint32_t collations[] = {100, 950, 951};
 #define N_COLLATIONS (sizeof collations / sizeof *collations)
 
 uint32_t
@@ -21,7 +18,7 @@ ex_collation_oid(uint32_t number)
 {
 	if (cl_collation_id(number))
 		return cl_collation_id(number);
-	return number < N_COLLATIONS ? collations[number].id
+	return number < N_COLLATIONS ? collations[number]
 				     : number | OTHER_COLLATION;
 }
 
@@ -29,7 +26,7 @@ bool
 ex_builtin_collation(uint32_t oid, uint32_t *number)
 {
 	for (*number = 0; *number < N_COLLATIONS; ++*number)
-		if (collations[*number].id == oid)
+		if (collations[*number] == oid)
 			return true;
 	*number = oid & ~OTHER_COLLATION;
 	return oid & OTHER_COLLATION;
@@ -163,23 +160,6 @@ put_type(struct buf *b, const struct ex_env *env, uint32_t oid, int32_t typmod,
 /* ---- text ---- */
 
 static struct err *
-find_collation(
-    struct arena *a, const struct ex_env *env, struct str text, uint32_t *id)
-{
-	const char *schema, *name;
-
-	TRY(env->names->split(env->arg, a, text, &schema, &name));
-	if ((!schema || strcmp(schema, "pg_catalog") == 0) &&
-	    ex_collation_find(str_c(name), id)) {
-		*id = ex_collation_oid(*id);
-		return NULL;
-	}
-	return ERR(a, ERRCODE_UNDEFINED_OBJECT,
-	    "collation \"%s%s%s\" for encoding \"UTF8\" does not exist",
-	    schema ? schema : "", schema ? "." : "", name);
-}
-
-static struct err *
 find(
     struct arena *a, const struct ex_env *env, struct str text, struct val *out)
 {
@@ -192,7 +172,7 @@ find(
 	if (reg == EX_REGCLASS)
 		TRY(env->relation_id(env->arg, a, text, &id));
 	else if (reg == EX_REGCOLLATION)
-		TRY(find_collation(a, env, text, &id));
+		TRY(env->names->text_objects->find(env, a, reg, text, &id));
 	else if (is_text_search(reg))
 		TRY(ex_ts_find(a, env, reg, text, &id));
 	else if (is_routine(reg))
@@ -222,6 +202,7 @@ static void
 put_name(struct buf *b, const struct ex_env *env, uint32_t reg, uint32_t id)
 {
 	struct str name = STR_NONE, stored = STR_NONE;
+	uint32_t number;
 
 	if (is_routine(reg) && env->names)
 		stored = str_c(
@@ -232,13 +213,12 @@ put_name(struct buf *b, const struct ex_env *env, uint32_t reg, uint32_t id)
 		ex_routine_put(b, reg, id);
 	if (reg == EX_REGTYPE)
 		put_type(b, env, id, -1, false);
-	for (size_t i = 0; reg == EX_REGCOLLATION && i < N_COLLATIONS; i++)
-		if (collations[i].id == id)
-			name = str_c(collations[i].name);
-	if (reg == EX_REGCOLLATION && (id & OTHER_COLLATION))
-		name =
-		    str_c(ex_collation_name(b->arena, id & ~OTHER_COLLATION));
-	if (is_text_search(reg))
+	if (env->names && (reg == EX_REGCOLLATION || is_text_search(reg)))
+		buf_str(b, str_c(env->names->text_objects->name(
+			       env, b->arena, reg, id)));
+	else if (reg == EX_REGCOLLATION && ex_builtin_collation(id, &number))
+		name = str_c(ex_collation_name(b->arena, number));
+	else if (is_text_search(reg))
 		name = str_c(ex_ts_name(b->arena, reg, id));
 	if (env->names && (reg == EX_REGROLE || reg == EX_REGNAMESPACE))
 		name = env->names->name(env->arg, reg, id);

@@ -3,6 +3,7 @@
 #include "expr/register.h"
 #include "expr/type_impl.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/text_objects.h"
 #include "gateway/system/dump.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
@@ -308,4 +309,5 @@ operators(void *arg, struct arena *a, const char *schema, const char *name,
 }
 
 const struct ex_names gw_session_names = {split, find, name_of, gw_dump_type,
-    in_schemas, gw_session_notice, routine_or_operator_name, operators, NULL};
+    in_schemas, gw_session_notice, routine_or_operator_name, operators,
+    &gw_text_objects};

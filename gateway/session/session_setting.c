@@ -3,6 +3,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/text_objects.h"
 #include "gateway/settings/settings_checks.h"
 
 const char *
@@ -43,6 +44,8 @@ gw_session_set(struct gw_session *s, struct arena *a, const char *name,
 		return gw_txn_property(s, a, name, value);
 	if (value)
 		warn_if_invalid(s, a, name, value);
+	if (value && str_ieq(str_c(name), STR("default_text_search_config")))
+		TRY(gw_qualify_search_config(s, a, &value));
 	return gw_setting_set(
 	    s->settings, a, name, value, local ? GW_SET_LOCAL : GW_SET_SESSION);
 }

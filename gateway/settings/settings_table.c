@@ -203,10 +203,13 @@ check_search_config(struct arena *a, const struct setting *d, const char *text,
 	uint32_t oid;
 
 	(void)old;
-	if (ex_ts_find(a, NULL, EX_REGCONFIG, str_c(text), &oid))
-		return gw_setting_invalid(a, d, text);
-	*out =
-	    arena_printf(a, "pg_catalog.%s", ex_ts_name(a, EX_REGCONFIG, oid));
+	(void)d;
+	/* SET has resolved a user's configuration. One in a default of a role
+	 * or database is resolved when it is used. */
+	*out = ex_ts_find(a, NULL, EX_REGCONFIG, str_c(text), &oid)
+		   ? text
+		   : arena_printf(
+			 a, "pg_catalog.%s", ex_ts_name(a, EX_REGCONFIG, oid));
 	return NULL;
 }
 

@@ -83,8 +83,10 @@ compare_items(const void *left, const void *right)
 static struct err *
 put_key(struct arena *a, uint32_t collation, struct val v, struct buf *key)
 {
+	/* The planner does not use the histogram of a collated column, so that
+	 * of a user's collation stays in byte order. */
 	if (!ex_collation_orders_bytes(collation) &&
-	    ex_type_is_collatable(v.type)) {
+	    !cl_collation_id(collation) && ex_type_is_collatable(v.type)) {
 		struct ex_ctx ctx = {.arena = a, .env = &ex_env_default};
 		struct val args[] = {v, val_int(EX_INT4, collation)};
 

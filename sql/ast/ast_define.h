@@ -53,6 +53,20 @@ struct sql_define_object {
 	const char *word; /* a rule's name, or an operator class's method */
 };
 
+/* ALTER TEXT SEARCH CONFIGURATION ... MAPPING */
+struct sql_ts_mapping {
+	enum {
+		SQL_MAPPING_ADD,
+		SQL_MAPPING_ALTER,
+		SQL_MAPPING_REPLACE, /* the first dictionary with the second */
+		SQL_MAPPING_DROP
+	} action;
+	bool if_exists;
+	const char **tokens; /* none: all token types */
+	struct sql_name *dictionaries;
+	uint32_t n_tokens, n_dictionaries;
+};
+
 struct sql_define {
 	enum sql_define_kind kind;
 	enum sql_define_action action;
@@ -71,6 +85,7 @@ struct sql_define {
 	const char *event;
 	struct sql_options filters; /* WHEN: each is a list of strings */
 	char enabled;               /* as in pg_event_trigger */
+	struct sql_ts_mapping mapping;
 };
 
 #endif

@@ -2,6 +2,7 @@
 #include "expr/agg/agg_series.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/equality.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/user_value.h"
 #include "sql/routine/aggregate.h"
@@ -310,8 +311,10 @@ add_distinct_key(struct binding *g, uint32_t i, bool keyed)
 	struct expr *key = g->written[i];
 
 	*k = (struct sql_sort_key){.out = i};
-	if (keyed || strcmp(a->agg->name, "count") == 0)
+	if (keyed)
 		return NULL;
+	if (strcmp(a->agg->name, "count") == 0)
+		return sql_equality_key(g->c->b, &a->args[i]);
 	TRY(sql_collated_key(g->c->b, NULL, &key));
 	if (key != g->written[i]) {
 		k->out = a->n_args++;

@@ -123,6 +123,8 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 	}
 	if (f->volatility == EX_VOLATILE)
 		sql_note_volatile(b);
+	/* It runs a query, as a stored routine can. */
+	b->calls_routines |= f->set && strcmp(f->name, "ts_stat") == 0;
 	*out = ex_call(b->arena, f, args, n);
 	(*out)->type = ret;
 	(*out)->position = position;

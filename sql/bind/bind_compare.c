@@ -4,6 +4,7 @@
 #include "expr/set.h"
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/equality.h"
 #include "sql/bind/operator.h"
 #include "sql/bind/value.h"
 #include "sql/routine/callee.h"
@@ -352,6 +353,24 @@ sql_bind_is_distinct(struct sql_ectx *c, const struct sql_expr *e,
 	return NULL;
 }
 
+/* The operands of `=` become equality keys, so they cannot be the result. */
+static struct err *
+nullif_by_keys(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
+    struct expr **out)
+{
+	struct sql_shared shared = {0};
+	struct expr *cases[3];
+
+	TRY(sql_settle_text(c->b, args[0], &cases[2]));
+	cases[2] = sql_share(c->b, &shared, cases[2]);
+	cases[1] = ex_const(c->b->arena, val_null(cases[2]->type));
+	TRY(sql_bind_op(
+	    c, e, "=", (struct expr *[]){cases[2], args[1]}, 2, &cases[0]));
+	*out = sql_with_shared(c->b, &shared,
+	    sql_node_of(c->b, EX_CASE, cases[2]->type, cases, 3, e->position));
+	return NULL;
+}
+
 struct err *
 sql_bind_nullif(struct sql_ectx *c, const struct sql_expr *e,
     struct expr **args, uint32_t n, struct expr **out)
@@ -362,6 +381,9 @@ sql_bind_nullif(struct sql_ectx *c, const struct sql_expr *e,
 	struct use u = {.name.name = "=", .position = e->position};
 	uint32_t type;
 
+	if (sql_needs_equality_key(b, args[0]) ||
+	    sql_needs_equality_key(b, args[1]))
+		return nullif_by_keys(c, e, args, out);
 	TRY(apply(c, &u, args[0], args[n - 1], &eq));
 	type = eq->args[0]->type;
 	/* The result keeps the type of the first operand. */
@@ -560,6 +582,7 @@ in_list(struct sql_ectx *c, const struct sql_expr *e, struct expr **list,
 		TRY(sql_bind_breathe(b, i));
 		TRY(sql_coerce(b, list[i], type, -1, EX_IMPLICIT, &list[i]));
 	}
+	TRY(sql_equality_keys(b, list, n));
 	*out = sql_node_of(b, EX_IN, EX_BOOL, list, n, e->position);
 	if (e->u.negated)
 		*out = test_of(b, EX_NOT, *out);
@@ -651,11 +674,15 @@ sql_bind_any(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	r = ex_array_type_of(b->arena, types[1].type, &types[1].type);
 	if (r)
 		return err_at(r, e->position);
-	for (uint32_t i = 0; i < n; i++) {
+	for (uint32_t i = 0; i < n; i++)
 		TRY(sql_coerce(
 		    b, args[i], types[i].type, -1, EX_IMPLICIT, &node[i]));
+	/* With the keys outside the test, an index can serve it. */
+	if (node[0]->type == EX_TEXT && node[1]->type == EX_TEXT_ARRAY &&
+	    !op.user && sql_is_one_of(e->u.op.name, "=, <>"))
+		TRY(sql_equality_keys(b, node, n));
+	for (uint32_t i = 0; i < n; i++)
 		pair[i]->collation = node[i]->collation;
-	}
 	TRY(call_operator(c, &u, &op, pair, &node[2]));
 	*out = sql_node_of(b, e->kind == SQL_E_ANY ? EX_ANY_OF : EX_ALL_OF,
 	    EX_BOOL, node, 3, e->position);

@@ -1,6 +1,8 @@
 /* GROUP BY and grouping sets, and the check that a grouped query uses only
  * grouped columns outside its aggregates. */
+#include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/equality.h"
 
 #define SETS_MAX    4096u
 #define CUBE_MAX    12u
@@ -28,6 +30,14 @@ struct grouping {
 
 /* ---- expressions ---- */
 
+static bool
+same_equality(const struct expr *x, const struct expr *y)
+{
+	return x->collation.id == y->collation.id ||
+	       (ex_collation_is_deterministic(x->collation.id) &&
+		   ex_collation_is_deterministic(y->collation.id));
+}
+
 /* Prefers the group that is this very expression to one that equals it. */
 static uint32_t
 find_group(const struct sql_query *q, const struct expr *e)
@@ -37,7 +47,9 @@ find_group(const struct sql_query *q, const struct expr *e)
 	for (uint32_t i = 0; i < q->n_groups; i++) {
 		if (q->groups[i] == e)
 			return i;
-		if (found == q->n_groups && ex_equal(q->groups[i], e))
+		if ((found == q->n_groups ||
+			!same_equality(q->groups[found], e)) &&
+		    ex_equal(q->groups[i], e))
 			found = i;
 	}
 	return found;
@@ -89,8 +101,9 @@ add_expression(struct grouping *g, const struct sql_expr *e, struct bits *set)
 	TRY(sql_settle_text(b, x, &x));
 	TRY(sql_check_equality(b->arena, x, sql_expr_position(e)));
 	i = find_group(q, x);
-	if (i == q->n_groups || (out < q->n_outs && q->groups[i] != x &&
-				    is_other_output(q, q->groups[i], out))) {
+	if (i == q->n_groups || !same_equality(q->groups[i], x) ||
+	    (out < q->n_outs && q->groups[i] != x &&
+		is_other_output(q, q->groups[i], out))) {
 		i = q->n_groups;
 		TRY(sql_check_targets(b, i + 1));
 		q->groups = arena_more(
@@ -292,7 +305,9 @@ is_always_grouped(const struct sql_query *q, uint32_t pos)
 	for (uint32_t k = 0; k < q->n_sets; k++)
 		if (!sql_set_has_group(&q->sets[k], i))
 			return false;
-	return i < n;
+	return i < n &&
+	       (!q->groups[i]->collation.is_explicit ||
+		   ex_collation_is_deterministic(q->groups[i]->collation.id));
 }
 
 /* Whether the query groups by the primary key of r, so that every other column
@@ -401,7 +416,10 @@ settle_node(struct expr *e, void *arg, struct expr **out)
 	i = find_group(q, e);
 	if (i == q->n_groups && e->node == EX_COLUMN)
 		TRY(add_dependent(s, e));
-	if (i < q->n_groups)
+	if (i < q->n_groups - q->n_dependent &&
+	    sql_groups_by_key(s->b, q->groups[i]))
+		*out = sql_keyed_column(s->b, q->n_aggs + i, e);
+	else if (i < q->n_groups)
 		*out = sql_column_for(s->b->arena, q->n_aggs + i, e);
 	else if (sql_sub_of(e))
 		return settle_subquery(s, e, sql_sub_of(e)->n_left, out);
@@ -474,5 +492,10 @@ sql_settle_group(struct sql_bind *b, struct sql_query *q)
 		TRY(settle(b, q, &q->outs[i].expr));
 	for (uint32_t i = 0; q->windows && i < q->windows->n_inputs; i++)
 		TRY(settle(b, q, &q->windows->inputs[i]));
-	return q->having ? settle(b, q, &q->having) : NULL;
+	if (q->having)
+		TRY(settle(b, q, &q->having));
+	for (uint32_t i = 0; i < q->n_groups - q->n_dependent; i++)
+		if (sql_groups_by_key(b, q->groups[i]))
+			TRY(sql_keyed(b, &q->groups[i]));
+	return NULL;
 }

@@ -2,6 +2,7 @@
 #include "sql/bind/bind_int.h"
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/equality.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"
 #include "sql/bind/value.h"
@@ -302,7 +303,7 @@ sql_bind_select(struct sql_bind *b, struct sql_scope *outer,
 	e = bind_kind(b, outer, s, *out);
 	b->query_depth--;
 	b->ctes = saved;
-	return e;
+	return e ? e : sql_key_query(b, out);
 }
 
 /* ---- questions about a bound query ---- */

@@ -4,6 +4,7 @@
  * a loop, and consecutive unions become one operation with many branches. */
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/equality.h"
 #include "sql/bind/user_cast.h"
 
 static const char *
@@ -208,6 +209,8 @@ bind_chain(struct sql_bind *b, struct sql_scope *outer,
 		made->setop = NEW(b->arena, struct sql_setop);
 		TRY(combine(b, s, sides, made));
 		sides[0] = made;
+		if (n)
+			TRY(sql_key_query(b, &sides[0]));
 	}
 	return NULL;
 }

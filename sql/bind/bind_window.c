@@ -6,6 +6,7 @@
 #include "expr/set.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/equality.h"
 
 #define NONE UINT32_MAX
 
@@ -205,6 +206,7 @@ bind_keys(struct sql_ectx *c, struct sql_windows *w, struct sql_window_spec *s)
 		TRY(sql_settle_text(c->b, e, &e));
 		TRY(sql_check_equality(c->b->arena, e,
 		    sql_expr_position(def->partition.items[i])));
+		TRY(sql_equality_key(c->b, &e));
 		TRY(add_input(c->b, w, e, &s->keys[i].out));
 	}
 	return NULL;

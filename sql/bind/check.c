@@ -1,6 +1,7 @@
 #include "sql/bind/check.h"
 
 #include "base/map.h"
+#include "cluster/catalog_kind.h"
 #include "expr/array/array.h"
 #include "expr/numeric/currency.h"
 #include "sql/ast/columns.h"
@@ -176,11 +177,7 @@ sql_default_define(struct arena *a, const struct sql_env *env,
 	column->default_types = types;
 	column->n_default_types = 0;
 	for (uint32_t i = 0; i < b.env->stored->n; i++)
-		if (b.env->stored->references[i].kind == CL_TYPE ||
-		    b.env->stored->references[i].kind == CL_ROUTINE ||
-		    b.env->stored->references[i].kind == CL_OPERATOR ||
-		    b.env->stored->references[i].kind == CL_CAST ||
-		    b.env->stored->references[i].kind == CL_EXTENSION)
+		if (!cl_kinds[b.env->stored->references[i].kind].is_relation)
 			types[column->n_default_types++] =
 			    b.env->stored->references[i];
 	return NULL;
@@ -222,7 +219,8 @@ is_unread(const struct cl_column *column, const struct expr *e)
 	if (ex_type_kind(column->type) != EX_KIND_BUILTIN)
 		return column->n_default_types || e->type == EX_UNKNOWN;
 	return e->type == EX_UNKNOWN &&
-	       (column->type == EX_MONEY || ex_type_elem(column->type));
+	       (column->type == EX_MONEY || column->n_default_types ||
+		   ex_type_elem(column->type));
 }
 
 struct err *

@@ -3,6 +3,8 @@
 #include "base/map.h"
 #include "expr/op.h"
 #include "expr/text/collation.h"
+#include "sql/bind/equality.h"
+#include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
 #include "sql/routine/aggregate.h"
@@ -51,37 +53,50 @@ sql_declared_collation(
 }
 
 static struct err *
-mismatch(struct arena *a, const char *how, uint32_t x, uint32_t y, int position)
+mismatch(
+    struct sql_bind *b, const char *how, uint32_t x, uint32_t y, int position)
 {
-	return err_at(
-	    ERR(a, ERRCODE_COLLATION_MISMATCH,
-		"collation mismatch between %s collations \"%s\" and "
-		"\"%s\"",
-		how, ex_collation_name(a, x), ex_collation_name(a, y)),
+	struct arena *a = b->arena;
+
+	return err_at(ERR(a, ERRCODE_COLLATION_MISMATCH,
+			  "collation mismatch between %s collations \"%s\" and "
+			  "\"%s\"",
+			  how, sql_collation_label(a, b->env->catalog, x),
+			  sql_collation_label(a, b->env->catalog, y)),
 	    position);
 }
 
 static struct err *
-no_conflict(struct arena *a, struct ex_collation c)
+no_conflict(struct sql_bind *b, struct ex_collation c)
 {
 	if (!c.rival)
 		return NULL;
-	return err_hint(mismatch(a, "implicit", c.id, c.rival, c.position),
+	return err_hint(mismatch(b, "implicit", c.id, c.rival, c.position),
 	    "You can choose the collation by applying the COLLATE clause to "
 	    "one or both expressions.");
 }
 
+/* Of two collations of fields, the one that restricts a record more. */
+static uint32_t
+stricter(uint32_t x, uint32_t y)
+{
+	return ex_collation_class(y) > ex_collation_class(x) &&
+		       !ex_collation_orders_bytes(y)
+		   ? y
+		   : x;
+}
+
 /* An explicit collation prevails, and an implicit one over the default. */
 static struct err *
-merge(struct arena *a, struct ex_collation *into, struct ex_collation c)
+merge(struct sql_bind *b, struct ex_collation *into, struct ex_collation c)
 {
 	if (c.of_field)
-		into->of_field = c.of_field;
+		into->of_field = stricter(into->of_field, c.of_field);
 	c.of_field = into->of_field;
 	if (into->is_explicit) {
 		if (c.is_explicit && c.id != into->id)
 			return mismatch(
-			    a, "explicit", into->id, c.id, c.position);
+			    b, "explicit", into->id, c.id, c.position);
 	} else if (c.is_explicit || !into->id || (c.rival && !into->rival)) {
 		*into = c;
 	} else if (c.id && c.id != into->id && !into->rival) {
@@ -104,7 +119,7 @@ sql_common_collation(struct sql_bind *b, struct expr *const *es, uint32_t n,
 		c = es[i]->collation;
 		if (!c.is_explicit && !c.rival)
 			c.position = es[i]->position;
-		TRY(merge(b->arena, out, c));
+		TRY(merge(b, out, c));
 	}
 	return NULL;
 }
@@ -115,7 +130,7 @@ sql_union_collation(struct sql_bind *b, struct expr *const *es, uint32_t n,
 {
 	TRY(sql_common_collation(b, es, n, &column->collation));
 	column->collation.is_explicit = false;
-	return compared ? no_conflict(b->arena, column->collation) : NULL;
+	return compared ? no_conflict(b, column->collation) : NULL;
 }
 
 struct expr *
@@ -171,7 +186,7 @@ sql_derive_collation(struct sql_bind *b, const struct sql_expr *e,
 	/* Only the results count: each THEN, and ELSE. */
 	for (uint32_t i = first; i < n; i++)
 		if ((i - first) % 2 || i + 1 == n)
-			TRY(merge(b->arena, out, args[i]->collation));
+			TRY(merge(b, out, args[i]->collation));
 	return NULL;
 }
 
@@ -216,14 +231,15 @@ fields_of(const struct cl_object *o, const struct cl_column **out)
 	return o->kind == CL_VIEW ? o->u.view.n_columns : o->u.type.n_fields;
 }
 
-/* The first collation of a field, at any depth, that does not order bytes. */
-static uint32_t
-field_collation(struct sql_bind *b, const struct expr *e)
+uint32_t
+sql_field_collation(struct sql_bind *b, const struct expr *e)
 {
-	struct field_search s = {.b = b, .seen = map_new(b->arena)};
+	struct field_search s = {.b = b};
+	uint32_t found = e->collation.of_field;
 
-	if (e->collation.of_field)
-		return e->collation.of_field;
+	if (found || !holds_records(e->type))
+		return found;
+	s.seen = map_new(b->arena);
 	search_type(&s, e->type);
 	while (s.n_types) {
 		const struct cl_column *fields;
@@ -234,24 +250,22 @@ field_collation(struct sql_bind *b, const struct expr *e)
 		for (uint32_t i = 0; i < n; i++) {
 			if (!sql_column_visible(&fields[i]))
 				continue;
-			if (!ex_collation_orders_bytes(fields[i].collation))
-				return fields[i].collation;
+			found = stricter(found, fields[i].collation);
 			search_type(&s, fields[i].type);
 		}
 	}
-	return EX_COLLATION_DEFAULT;
+	return found;
 }
 
 void
 sql_note_field_collations(struct sql_bind *b, struct expr *row)
 {
-	for (uint32_t i = 0; i < row->n_args && !row->collation.of_field; i++) {
+	for (uint32_t i = 0; i < row->n_args; i++) {
 		const struct expr *field = row->args[i];
 
-		if (holds_records(field->type))
-			row->collation.of_field = field_collation(b, field);
-		else if (!ex_collation_orders_bytes(field->collation.id))
-			row->collation.of_field = field->collation.id;
+		row->collation.of_field = stricter(row->collation.of_field,
+		    stricter(
+			sql_field_collation(b, field), field->collation.id));
 	}
 }
 
@@ -259,7 +273,7 @@ sql_note_field_collations(struct sql_bind *b, struct expr *row)
 static struct err *
 check_record_order(struct sql_bind *b, const struct expr *e)
 {
-	uint32_t id = holds_records(e->type) ? field_collation(b, e) : 0;
+	uint32_t id = sql_field_collation(b, e);
 
 	if (!id)
 		return NULL;
@@ -267,7 +281,7 @@ check_record_order(struct sql_bind *b, const struct expr *e)
 	    err_at(ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		       "ordering records that have a field with collation "
 		       "\"%s\" is not supported",
-		       ex_collation_name(b->arena, id)),
+		       sql_collation_label(b->arena, b->env->catalog, id)),
 		e->position),
 	    "Compare or sort by the individual fields.");
 }
@@ -281,6 +295,16 @@ with_number(struct sql_bind *b, uint32_t func, uint32_t type, struct expr *e,
 	struct expr *args[2] = {
 	    e, ex_const(b->arena, val_int(EX_INT4, collation))};
 
+	if (cl_collation_id(collation)) {
+		struct cl_collation c =
+		    sql_collation(b->arena, b->env->catalog, collation);
+		struct str locale =
+		    sql_collation_locale(&c, func != EX_FN_COLLATION_KEY);
+
+		args[1] = ex_const(
+		    b->arena, val_str(EX_TEXT, arena_str(b->arena, locale)));
+		func = EX_FN_WITH_LOCALE(func);
+	}
 	return sql_call_of(b, func, type, args, 2, e->position);
 }
 
@@ -302,12 +326,14 @@ sql_collated_key(struct sql_bind *b, const struct sql_order *o, struct expr **e)
 {
 	struct ex_collation c = (*e)->collation;
 
-	TRY(no_conflict(b->arena, c));
+	TRY(no_conflict(b, c));
 	TRY(check_record_order(b, *e));
 	/* USING ~<~ asks for byte order. */
 	if (ex_collation_orders_bytes(c.id) ||
 	    (o && o->using_op && o->using_op[0] == '~'))
 		return NULL;
+	if (sql_needs_equality_key(b, *e))
+		return sql_equality_key(b, e);
 	/* A key is longer than a name may be. */
 	if ((*e)->type == EX_NAME)
 		TRY(sql_coerce(b, *e, EX_TEXT, -1, EX_IMPLICIT, e));
@@ -317,8 +343,9 @@ sql_collated_key(struct sql_bind *b, const struct sql_order *o, struct expr **e)
 
 /* ---- operations ---- */
 
-static struct err *
-determined(struct sql_bind *b, struct ex_collation c, const char *purpose)
+struct err *
+sql_collation_determined(
+    struct sql_bind *b, struct ex_collation c, const char *purpose)
 {
 	if (!c.rival)
 		return NULL;
@@ -328,8 +355,8 @@ determined(struct sql_bind *b, struct ex_collation c, const char *purpose)
 	    "Use the COLLATE clause to set the collation explicitly.");
 }
 
-static bool
-is_one_of(const char *name, const char *list)
+bool
+sql_is_one_of(const char *name, const char *list)
 {
 	struct str rest = str_c(list);
 
@@ -351,7 +378,7 @@ operation_of(const struct ex_func *f)
 static struct err *
 order_by_keys(struct sql_bind *b, struct ex_collation c, struct expr **e)
 {
-	TRY(determined(b, c, "string comparison"));
+	TRY(sql_collation_determined(b, c, "string comparison"));
 	if (ex_collation_orders_bytes(c.id))
 		return NULL;
 	for (uint32_t i = 0; i < (*e)->n_args; i++)
@@ -365,7 +392,7 @@ order_by_keys(struct sql_bind *b, struct ex_collation c, struct expr **e)
 static struct err *
 fold_for_like(struct sql_bind *b, struct ex_collation c, struct expr *call)
 {
-	TRY(determined(b, c, "ILIKE"));
+	TRY(sql_collation_determined(b, c, "ILIKE"));
 	if (!ex_collation_knows_unicode(c.id))
 		return NULL;
 	for (uint32_t i = 0; i < 2; i++) {
@@ -386,7 +413,8 @@ map_case(struct sql_bind *b, struct ex_collation c, struct expr **e)
 			: *name == 'u' ? EX_FN_COLLATED_UPPER
 				       : EX_FN_COLLATED_INITCAP;
 
-	TRY(determined(b, c, arena_printf(b->arena, "%s() function", name)));
+	TRY(sql_collation_determined(
+	    b, c, arena_printf(b->arena, "%s() function", name)));
 	if (ex_collation_knows_unicode(c.id))
 		*e = with_number(b, func, EX_TEXT, (*e)->args[0], c.id);
 	return NULL;
@@ -395,22 +423,27 @@ map_case(struct sql_bind *b, struct ex_collation c, struct expr **e)
 static struct expr *
 collation_for(struct sql_bind *b, struct ex_collation c)
 {
-	struct buf name;
-
 	if (c.rival)
 		return ex_const(b->arena, val_null(EX_TEXT));
-	buf_init(&name, b->arena);
-	ex_put_ident(&name, str_c(ex_collation_name(b->arena, c.id)));
-	return ex_const(b->arena, val_str(EX_TEXT, buf_view(&name)));
+	return ex_const(
+	    b->arena, val_str(EX_TEXT,
+			  str_c(sql_collation_name(b->arena, b->env, c.id))));
 }
 
 static struct err *
-check_record_call(struct sql_bind *b, const struct expr *call)
+check_record_call(struct sql_bind *b, struct expr *call)
 {
-	if (!call->n_args || !holds_records(call->args[0]->type) ||
-	    (call->node == EX_CALL &&
-		!is_one_of(operation_of(call->u.func), "<, <=, >, >=")))
+	const char *op;
+
+	if (!call->n_args || !holds_records(call->args[0]->type))
 		return NULL;
+	op = call->node == EX_CALL ? operation_of(call->u.func) : "<";
+	if (!sql_is_one_of(op, "<, <=, >, >="))
+		return call->n_args > 1 &&
+			       (sql_needs_equality_key(b, call->args[0]) ||
+				   sql_needs_equality_key(b, call->args[1]))
+			   ? sql_equality_call(b, op, call)
+			   : NULL;
 	for (uint32_t i = 0; i < call->n_args; i++)
 		TRY(check_record_order(b, call->args[i]));
 	return NULL;
@@ -430,18 +463,20 @@ sql_apply_collation(struct sql_bind *b, struct expr **e)
 	if (call->node != EX_CALL)
 		return order_by_keys(b, c, e);
 	op = operation_of(call->u.func);
-	if (is_one_of(op, "<, <=, >, >="))
+	if (!c.rival && !ex_collation_is_deterministic(c.id))
+		TRY(sql_equality_call(b, op, call));
+	else if (sql_is_one_of(op, "<, <=, >, >="))
 		return order_by_keys(b, c, e);
-	if (is_one_of(op, "=, <>"))
-		return determined(b, c, "string comparison");
-	if (is_one_of(op, "~~*, !~~*"))
+	if (sql_is_one_of(op, "=, <>"))
+		return sql_collation_determined(b, c, "string comparison");
+	if (sql_is_one_of(op, "~~*, !~~*"))
 		return fold_for_like(b, c, call);
-	if (is_one_of(op, "lower, upper, initcap"))
+	if (sql_is_one_of(op, "lower, upper, initcap"))
 		return map_case(b, c, e);
 	if (call->u.func->id == EX_FN_COLLATION_FOR) {
 		*e = collation_for(b, c);
 	} else if (ex_unicode_variant(call->u.func)) {
-		TRY(determined(b, c, "regular expression"));
+		TRY(sql_collation_determined(b, c, "regular expression"));
 		if (ex_collation_knows_unicode(c.id))
 			call->u.func = ex_unicode_variant(call->u.func);
 	}
@@ -455,9 +490,9 @@ sql_collate_aggregate(
 	bool hypothetical = call->agg->kind == EX_AGG_HYPOTHETICAL;
 
 	*keyed = false;
-	if (!hypothetical &&
-	    (sql_aggregate_routine(call->agg) ||
-		!is_one_of(call->agg->name, "min, max, mode, percentile_disc")))
+	if (!hypothetical && (sql_aggregate_routine(call->agg) ||
+				 !sql_is_one_of(call->agg->name,
+				     "min, max, mode, percentile_disc")))
 		return NULL;
 	for (uint32_t i = 0; i < call->n_args; i++) {
 		struct expr *pair[2] = {
@@ -466,9 +501,19 @@ sql_collate_aggregate(
 
 		TRY(check_record_order(b, call->args[i]));
 		TRY(sql_common_collation(b, pair, 2, &c));
-		TRY(determined(b, c, "string comparison"));
+		TRY(sql_collation_determined(b, c, "string comparison"));
 		if (ex_collation_orders_bytes(c.id))
 			continue;
+		if (!ex_collation_is_deterministic(c.id) && hypothetical) {
+			TRY(sql_equality_keys(b, pair, 2));
+			call->args[i] = pair[0];
+			call->direct[i] = pair[1];
+			continue;
+		}
+		if (!ex_collation_is_deterministic(c.id) &&
+		    strcmp(call->agg->name, "mode") == 0)
+			return sql_unsupported_at(b->arena, call->position,
+			    "nondeterministic collations in mode()");
 		call->args[i] = key_of(b, pair[0], c.id);
 		if (hypothetical)
 			call->direct[i] = key_of(b, pair[1], c.id);

@@ -50,4 +50,13 @@ struct expr *sql_collated_value(struct sql_bind *b, struct expr *key);
  * mark is derived like a collation, and such records cannot be ordered. */
 void sql_note_field_collations(struct sql_bind *b, struct expr *row);
 
+/* The collation of a field of e, at any depth, that does not order bytes. A
+ * nondeterministic one is preferred. */
+uint32_t sql_field_collation(struct sql_bind *b, const struct expr *e);
+/* 42P22 if c has a conflict. */
+struct err *sql_collation_determined(
+    struct sql_bind *b, struct ex_collation c, const char *purpose);
+/* Whether a list with commas has this name. */
+bool sql_is_one_of(const char *name, const char *list);
+
 #endif

@@ -1,5 +1,4 @@
 /* Names of types and tables. */
-#include "expr/text/collation.h"
 #include "sql/access/need.h"
 #include "sql/bind/bind_int.h"
 
@@ -90,28 +89,6 @@ sql_type_find(struct arena *a, const struct sql_env *env,
 	return out->type ? NULL
 			 : sql_unsupported_at(
 			       a, n->position, "arrays of domains over arrays");
-}
-
-struct err *
-sql_check_collation(struct arena *a, const struct sql_env *env,
-    const struct sql_name *n, uint32_t type, uint32_t *number)
-{
-	(void)env;
-
-	if (!n)
-		return NULL;
-	if (!ex_type_is_collatable(type))
-		return err_at(ERR(a, ERRCODE_DATATYPE_MISMATCH,
-				  "collations are not supported by type %s",
-				  ex_type_format(a, type, -1)),
-		    n->position);
-	if (ex_collation_find(str_c(n->name), number))
-		return NULL;
-	return err_at(ERR(a, ERRCODE_UNDEFINED_OBJECT,
-			  "collation \"%s\" for encoding \"UTF8\" does not "
-			  "exist",
-			  n->name),
-	    n->position);
 }
 
 static struct err *

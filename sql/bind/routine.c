@@ -2,6 +2,7 @@
 
 #include "expr/text/collation.h"
 #include "sql/ast/ast_routine.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/user_value.h"
 #include "sql/routine/resolve.h"
 
@@ -42,6 +43,8 @@ sql_bind_variable(struct sql_bind *b, const struct sql_expr *e, bool is_column,
 		    b->arena, b->env, v->collation, x->type, &x->collation.id);
 	else if (v->call_collation && ex_type_is_collatable(x->type))
 		x->collation.id = v->call_collation;
+	else if (v->domain)
+		x->collation = sql_declared_collation(b, v->domain, NULL);
 	if (used < e->u.column.n || e->u.column.star) {
 		if (!ex_type_is_record(x->type))
 			return NULL;

@@ -1,6 +1,7 @@
 #include "sql/bind/stored.h"
 
 #include "base/map.h"
+#include "cluster/catalog_text.h"
 #include "cluster/oid.h"
 #include "expr/numeric/currency.h"
 #include "sql/bind/bind_int.h"
@@ -150,6 +151,7 @@ sql_stored_find(
 
 		if ((r->kind == CL_TYPE) == type && !cl_reference_is_label(r) &&
 		    r->kind != CL_ROUTINE && r->kind != CL_OPERATOR &&
+		    !cl_is_text_object(r->kind) &&
 		    str_eq(r->name, str_c(n->name)) &&
 		    str_eq(r->qualifier, str_c(n->schema)))
 			return r;

@@ -10,6 +10,7 @@
 #include "sql/bind/statistics_name.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
+#include "sql/bind/text_object.h"
 #include "sql/bind/user_value.h"
 #include "sql/bind/value.h"
 #include "sql/routine/signature.h"
@@ -222,6 +223,9 @@ sql_object_name(struct arena *a, const struct cl_catalog *c,
 	if (o->kind == CL_TYPE)
 		return shown_name(
 		    a, c, schema, name, is_visible_type(env, schema, name));
+	if (env && cl_is_text_object(o->kind))
+		return shown_name(a, c, schema, name,
+		    sql_text_object(a, env, o->kind, o->id).visible);
 	if (env && o->kind == CL_STATISTICS) {
 		seen = sql_visible_statistics(env, name);
 		return shown_name(

@@ -9,6 +9,7 @@
 #include "expr/index.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/constraint/foreign.h"
+#include "sql/constraint/foreign_locale.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/constraint/unique.h"
 
@@ -135,8 +136,9 @@ check_children(struct group *g, const struct sql_foreign *k)
 		if (!has)
 			continue;
 		TRY(sql_foreign_values(g->arena, k, g->keys[i], vals));
-		return violated(
-		    g, i, sql_referenced_error(g->arena, g->env, k, vals));
+		return violated(g, i,
+		    sql_referenced_error(g->arena, g->env, k,
+			sql_foreign_has_locale(k) ? NULL : vals));
 	}
 	return NULL;
 }

@@ -11,6 +11,7 @@
 #include "expr/index.h"
 #include "expr/table.h"
 #include "sql/access/usage.h"
+#include "sql/constraint/foreign_locale.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/constraint/vanished.h"
 #include "sql/value.h"
@@ -91,8 +92,15 @@ index_fits(const struct sql_foreign *k, const struct cl_index *x, uint32_t *ids)
 	if (x->state != CL_INDEX_PUBLIC || x->where.len ||
 	    !ex_index_is_stored(x))
 		return false;
-	for (uint32_t i = 0; i < x->n_columns; i++)
-		ids[i] = x->columns[i].column;
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		const struct cl_index_column *c = &x->columns[i];
+		uint32_t pair =
+		    pair_of(k->f->columns, k->f->n_columns, c->column);
+
+		ids[i] = str_eq(c->locale, sql_foreign_locale(k, pair))
+			     ? c->column
+			     : 0;
+	}
 	return sql_foreign_fits(
 	    k->f->columns, k->f->n_columns, ids, x->n_columns);
 }
@@ -113,8 +121,8 @@ choose_order(struct arena *a, const struct cl_catalog *c, struct sql_foreign *k)
 			k->parent->columns[k->ref_at[i]].type) ==
 		    SQL_MANY_TO_ONE)
 			return;
-	if (sql_foreign_fits(
-		k->f->columns, n, k->child->pkey, k->child->n_pkey))
+	if (!sql_foreign_has_locale(k) && sql_foreign_fits(k->f->columns, n,
+					      k->child->pkey, k->child->n_pkey))
 		by = k->child->pkey;
 	while (!by && (x = cl_index_each(c, k->child->id, &at))) {
 		if (!index_fits(k, x, ids))
@@ -738,7 +746,8 @@ sql_referenced_error(struct arena *a, const struct sql_env *env,
 	    STR_FMT(k->parent->name), STR_FMT(k->f->name),
 	    STR_FMT(k->child->name));
 
-	if (!sql_may_see(env, k->parent->id, k->f->refs, k->f->n_columns))
+	if (!vals ||
+	    !sql_may_see(env, k->parent->id, k->f->refs, k->f->n_columns))
 		err_detail(e, "Key is still referenced from table \"%.*s\".",
 		    STR_FMT(k->child->name));
 	else

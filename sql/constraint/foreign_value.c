@@ -6,7 +6,9 @@
  * that type's tag.  So where either table is open, a value refers only to a key
  * with the same tag. */
 #include "expr/table.h"
+#include "expr/text/equality.h"
 #include "sql/constraint/foreign.h"
+#include "sql/constraint/foreign_locale.h"
 #include "sql/value.h"
 
 /* ---- types ---- */
@@ -139,6 +141,7 @@ key_of(struct arena *a, const struct sql_foreign *k, const struct val *row,
 		if (vals[i].null ||
 		    !carry(k, a, k->parent, k->ref_at[p], &vals[i]))
 			return NULL;
+		TRY(ex_equality_key(a, sql_foreign_locale(k, p), &vals[i]));
 	}
 	buf_init(&b, a);
 	TRY(ex_table_key(a, k->key, vals, &b));
@@ -181,5 +184,6 @@ bool
 sql_foreign_as_child(
     struct arena *a, const struct sql_foreign *k, uint32_t pair, struct val *v)
 {
-	return carry(k, a, k->child, k->at[pair], v);
+	return sql_foreign_locale(k, pair).len ||
+	       carry(k, a, k->child, k->at[pair], v);
 }

@@ -1,10 +1,13 @@
 /* CREATE INDEX: columns, expressions and predicate against a table. */
+#include "cluster/catalog_kind.h"
 #include "expr/index.h"
 #include "expr/search/search.h"
 #include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/equality.h"
 #include "sql/bind/literal.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/text_object.h"
 #include "sql/define/bind_opclass.h"
 
 struct indexing {
@@ -171,6 +174,29 @@ check_searchable(struct indexing *x, const struct sql_index_elem *el,
 	    "name.");
 }
 
+/* Decides whether the index holds equality keys. For an expression, out->locale
+ * is that of its own collation so far. */
+static struct err *
+bind_equality(struct indexing *x, bool written, struct cl_index_column *out)
+{
+	const struct cl_column *col = cl_table_column_id(x->t, out->column);
+	const struct cl_catalog *c = x->b.env->catalog;
+	struct arena *a = x->b.arena;
+
+	if (col)
+		out->locale = sql_equality_locale(a, c, col->collation);
+	/* The number of the default collation would mean that none was written.
+	 */
+	if (written && !out->collation && out->locale.len)
+		(void)ex_collation_find(STR("C"), &out->collation);
+	if (written)
+		out->locale = sql_equality_locale(a, c, out->collation);
+	if (out->locale.len && x->t->open)
+		return sql_unsupported_at(
+		    a, 0, "nondeterministic collations in open tables");
+	return NULL;
+}
+
 /* COLLATE, the operator class and the order. */
 static struct err *
 bind_options(struct indexing *x, const struct sql_index_elem *el,
@@ -183,6 +209,7 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 		collation = el->expr->u.collation;
 	TRY(sql_check_collation(
 	    a, x->b.env, collation, out->type, &out->collation));
+	TRY(bind_equality(x, collation != NULL, out));
 	/* The values of an open table's column may be of any type. */
 	if (is_search(x))
 		TRY(check_searchable(x, el, out));
@@ -190,6 +217,14 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 		TRY(sql_bind_opclass(a, x->b.env, x->method, el, out));
 	if (!x->t->open && ex_index_is_stored(x->out))
 		TRY(sql_check_ordered(a, out->type));
+	if (!ex_index_is_stored(x->out))
+		out->locale = STR_NONE;
+	if (out->locale.len && el->opclass &&
+	    strstr(el->opclass->name, "_pattern_ops"))
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "nondeterministic collations are not supported for "
+		    "operator class \"%s\"",
+		    el->opclass->name);
 	if (!x->method->ordered && el->directed)
 		return method_lacks(x, "ASC/DESC options");
 	if (!x->method->ordered && el->nulls != SQL_NULLS_DEFAULT)
@@ -236,6 +271,8 @@ bind_column(struct indexing *x, const struct sql_index_elem *el,
 		out->type = col->type;
 	} else {
 		out->type = e->type;
+		out->locale = sql_equality_locale(
+		    x->b.arena, x->b.env->catalog, e->collation.id);
 		if (e->type == EX_RECORD)
 			return ERR(x->b.arena, ERRCODE_INVALID_TABLE_DEFINITION,
 			    "column \"%s\" has pseudo-type record",
@@ -337,8 +374,7 @@ bind_method(struct indexing *x, const struct sql_create_index *ci)
 	return NULL;
 }
 
-/* Keeps the types, labels, functions and extensions that the expressions name.
- */
+/* Keeps the objects that the expressions name, apart from relations. */
 static void
 note_types(struct indexing *x)
 {
@@ -349,11 +385,7 @@ note_types(struct indexing *x)
 	x->out->references = types;
 	x->out->n_references = 0;
 	for (uint32_t i = 0; i < all.n_references; i++)
-		if (all.references[i].kind == CL_TYPE ||
-		    all.references[i].kind == CL_ROUTINE ||
-		    all.references[i].kind == CL_OPERATOR ||
-		    all.references[i].kind == CL_CAST ||
-		    all.references[i].kind == CL_EXTENSION)
+		if (!cl_kinds[all.references[i].kind].is_relation)
 			types[x->out->n_references++] = all.references[i];
 }
 

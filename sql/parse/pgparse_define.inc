@@ -175,6 +175,39 @@ enable_event_trigger(struct conv *c, const AlterEventTrigStmt *q)
 }
 
 static struct sql_define *
+alter_mapping(struct conv *c, const AlterTSConfigurationStmt *q)
+{
+	struct sql_define *d =
+	    new_define(c, OBJECT_TSCONFIGURATION, SQL_DEFINE_ALTER, q->cfgname);
+	struct sql_ts_mapping *m = &d->mapping;
+	const ListCell *lc;
+
+	m->action = q->replace    ? SQL_MAPPING_REPLACE
+		    : q->override ? SQL_MAPPING_ALTER
+		    : q->dicts    ? SQL_MAPPING_ADD
+				  : SQL_MAPPING_DROP;
+	m->if_exists = q->missing_ok;
+	m->tokens =
+	    NEW_N(c->arena, const char *, (size_t)list_length(q->tokentype));
+	foreach (lc, q->tokentype)
+		m->tokens[m->n_tokens++] = dup(c, strVal(lfirst(lc)));
+	m->dictionaries =
+	    NEW_N(c->arena, struct sql_name, (size_t)list_length(q->dicts));
+	foreach (lc, q->dicts)
+		m->dictionaries[m->n_dictionaries++] =
+		    name_of(c, lfirst(lc), -1);
+	return d;
+}
+
+static struct sql_define *
+alter_dictionary(struct conv *c, const AlterTSDictionaryStmt *q)
+{
+	return with_attributes(c,
+	    new_define(c, OBJECT_TSDICTIONARY, SQL_DEFINE_ALTER, q->dictname),
+	    q->options);
+}
+
+static struct sql_define *
 give_defined(struct conv *c, const AlterOwnerStmt *q)
 {
 	struct sql_define *d =
@@ -239,6 +272,13 @@ define_of(struct conv *c, const void *n)
 		    new_define(
 			c, OBJECT_OPERATOR, SQL_DEFINE_ALTER, op->opername),
 		    op->options);
+	case T_AlterCollationStmt:
+		return new_define(c, OBJECT_COLLATION, SQL_DEFINE_ALTER,
+		    ((const AlterCollationStmt *)n)->collname);
+	case T_AlterTSConfigurationStmt:
+		return alter_mapping(c, n);
+	case T_AlterTSDictionaryStmt:
+		return alter_dictionary(c, n);
 	case T_AlterOwnerStmt:
 		return give_defined(c, n);
 	case T_AlterObjectSchemaStmt:

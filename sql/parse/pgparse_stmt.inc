@@ -299,10 +299,7 @@ static const struct {
     {T_SecLabelStmt, "SECURITY LABEL"},
     {T_AlterDatabaseRefreshCollStmt, "ALTER DATABASE"},
     {T_AlterSystemStmt, "ALTER SYSTEM"},
-    {T_AlterCollationStmt, "ALTER COLLATION"},
     {T_AlterObjectDependsStmt, "ALTER ... DEPENDS ON EXTENSION"},
-    {T_AlterTSDictionaryStmt, "ALTER TEXT SEARCH DICTIONARY"},
-    {T_AlterTSConfigurationStmt, "ALTER TEXT SEARCH CONFIGURATION"},
     {T_ClusterStmt, "CLUSTER"},
     {T_LoadStmt, "LOAD"},
 };

@@ -2,6 +2,7 @@
 #include "sql/ast/columns.h"
 #include "sql/bind/check.h"
 #include "sql/bind/collate.h"
+#include "sql/bind/equality.h"
 #include "sql/bind/stored.h"
 #include "sql/partition/tree.h"
 
@@ -76,6 +77,11 @@ element_tree(struct arena *a, const struct cl_table *t,
 	}
 	if (el->collation) {
 		buf_str(&text, STR(" COLLATE "));
+		if (el->collation->schema) {
+			ex_quote_ident(
+			    &text, str_c(el->collation->schema), false);
+			buf_u8(&text, '.');
+		}
 		ex_quote_ident(&text, str_c(el->collation->name), false);
 	}
 	return sql_stored_expr(a, buf_view(&text), out);
@@ -163,7 +169,8 @@ bind_element(struct sql_ectx *c, const struct cl_table *t,
 {
 	TRY(sql_bind_expr(c, key->written[i], &key->values[i]));
 	key->orders[i] = key->values[i];
-	if (key->strategy == 'r')
+	if (key->strategy == 'r' ||
+	    sql_needs_equality_key(c->b, key->values[i]))
 		TRY(sql_collated_key(c->b, NULL, &key->orders[i]));
 	if (key->values[i]->node == EX_COLUMN)
 		key->columns[i] = cl_table_column(

@@ -5,6 +5,7 @@
 #include "sql/exec/nested.h"
 #include "sql/plan/fallible.h"
 #include "sql/plan/goal.h"
+#include "sql/plan/index_tree.h"
 #include "sql/plan/path.h"
 #include "sql/plan/plan_int.h"
 #include "sql/rewrite/leakproof.h"
@@ -194,10 +195,11 @@ sql_index_serves(struct sql_exec *x, const struct sql_path *table,
 		const struct cl_index_column *c = &index->columns[i];
 		const struct expr *tree = NULL;
 
-		if (!c->column && c->type == e->type && e->node != EX_COLUMN)
-			tree = sql_placed_tree(x, table->rel, c->expr,
-			    index->inputs, index->n_inputs);
-		if (tree ? ex_equal(tree, e) : id && c->column == id)
+		if ((c->locale.len || (!c->column && c->type == e->type)) &&
+		    e->node != EX_COLUMN)
+			tree = sql_index_column_tree(x, table->rel, index, i);
+		if (tree ? ex_equal(tree, e)
+			 : id && c->column == id && !c->locale.len)
 			return has_rows_of(x, table, index);
 	}
 	return false;

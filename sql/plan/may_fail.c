@@ -3,6 +3,7 @@
 #include "expr/scalar/integer.h"
 #include "expr/search/search.h"
 #include "expr/text/collation.h"
+#include "expr/text/equality.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/fallible.h"
@@ -197,7 +198,7 @@ is_fallible_node(const struct expr *e, void *overflows)
 	if (e->node != EX_CALL)
 		return e->type == EX_NUMERIC;
 	if (sql_sub_of(e) || f->id == EX_FN_SEARCH_MATCH ||
-	    f->id == EX_FN_COLLATION_KEY)
+	    f->id == EX_FN_COLLATION_KEY || f->id == EX_FN_EQUALITY_KEY)
 		return false;
 	if (f->stored)
 		return true;

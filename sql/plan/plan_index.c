@@ -10,9 +10,11 @@
 #include "expr/index.h"
 #include "expr/index_libraries.h"
 #include "expr/json/json_func.h"
+#include "expr/text/equality.h"
 #include "sql/define/computed.h"
 #include "sql/plan/demand.h"
 #include "sql/plan/goal.h"
+#include "sql/plan/index_tree.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/simplify.h"
@@ -147,6 +149,23 @@ placed(const struct sql_key *k, struct str tree)
 	    k->x, k->rel, tree, k->index->inputs, k->index->n_inputs);
 }
 
+struct expr *
+sql_index_column_tree(struct sql_exec *x, const struct sql_rel *r,
+    const struct cl_index *index, uint32_t i)
+{
+	const struct cl_index_column *c = &index->columns[i];
+	struct expr *e = c->column ? NULL
+				   : sql_placed_tree(x, r, c->expr,
+					 index->inputs, index->n_inputs);
+
+	for (uint32_t k = 0; c->column && k < r->n_cols; k++)
+		if (r->cols[k].id == c->column && r->cols[k].pos)
+			e = ex_column(
+			    x->arena, r->cols[k].pos - 1, c->type, -1);
+	return e && c->locale.len ? ex_equality_key_of(x->arena, e, c->locale)
+				  : e;
+}
+
 /* ---- partial indexes ---- */
 
 /* A condition that says just what the predicate says is noted. */
@@ -205,13 +224,15 @@ key_of_index(struct sql_exec *x, const struct sql_rel *r,
 	for (uint32_t i = 0; i < k->n; i++) {
 		const struct cl_index_column *c = &index->columns[i];
 
-		if (c->column)
+		if (c->column && !c->locale.len)
 			set_column(k, &k->cols[i], c->column);
 		else
-			k->cols[i] =
-			    (struct sql_key_col){.tree = placed(k, c->expr),
-				.type = c->type,
-				.nullable = true};
+			k->cols[i] = (struct sql_key_col){
+			    .tree = sql_index_column_tree(x, r, index, i),
+			    .type = c->locale.len && !ex_type_elem(c->type)
+					? EX_TEXT
+					: c->type,
+			    .nullable = true};
 		k->cols[i].order.desc = c->desc;
 		k->cols[i].order.nulls_first = c->nulls_first;
 	}

@@ -1,5 +1,6 @@
 /* INSERT, UPDATE, DELETE and MERGE, as the standard body of a routine has them.
  */
+#include "sql/bind/text_object.h"
 #include "sql/bind/value.h"
 #include "sql/print/print_int.h"
 #include "sql/rewrite/stored_target.h"
@@ -256,8 +257,9 @@ add_conflict(struct changing *g, const struct sql_on_conflict *oc)
 			sql_phrase_add(
 			    p, g->out, "(%p)", sql_print_expr(p, el->expr));
 		if (el->collation)
-			sql_phrase_add(
-			    p, g->out, " COLLATE %i", el->collation->name);
+			sql_phrase_add(p, g->out, " COLLATE %s",
+			    sql_stored_collation_name(
+				p->arena, p->bind.env, el->collation));
 		if (el->opclass)
 			sql_phrase_add(p, g->out, " %i", el->opclass->name);
 	}

@@ -1,6 +1,7 @@
 /* Expressions. Arguments are printed before the node that has them, from an
  * explicit stack, so that the depth of an expression costs no C stack. */
 #include "sql/bind/stored.h"
+#include "sql/bind/text_object.h"
 #include "sql/bind/value.h"
 #include "sql/print/print_int.h"
 
@@ -372,10 +373,11 @@ collate(
     struct sql_printer *p, const struct sql_expr *e, struct sql_phrase **args)
 {
 	return sql_phrase_enclosed(
-	    p, sql_phrase(p, SQL_FORM_OTHER, "%p COLLATE %i",
+	    p, sql_phrase(p, SQL_FORM_OTHER, "%p COLLATE %s",
 		   sql_phrase_operand(p, sql_print_settled(p, args[0], EX_TEXT),
 		       SQL_FORM_OTHER, 0),
-		   e->u.collation->name));
+		   sql_stored_collation_name(
+		       p->arena, p->bind.env, e->u.collation)));
 }
 
 /* The left side of a comparison with the rows of a subquery. *op is qualified

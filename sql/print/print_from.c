@@ -1,4 +1,5 @@
 /* The items of FROM. */
+#include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print_int.h"
 
@@ -25,8 +26,9 @@ add_definitions(
 		    t.domain ? sql_print_type(p->arena, t.domain, -1)
 			     : sql_print_type(p->arena, t.type, t.typmod));
 		if (defs.items[i].collation)
-			sql_phrase_add(p, to, " COLLATE %i",
-			    defs.items[i].collation->name);
+			sql_phrase_add(p, to, " COLLATE %s",
+			    sql_stored_collation_name(p->arena, p->bind.env,
+				defs.items[i].collation));
 		sql_phrase_add(p, to, i + 1 == defs.n ? ")" : "");
 	}
 }

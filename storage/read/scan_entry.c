@@ -103,6 +103,8 @@ field_of(const struct st_scan *s, uint32_t i)
 	    .at = position_of(s, id)};
 
 	if (own) {
+		if (own->locale.len)
+			f.at = UNWANTED;
 		f.type = own->type;
 		f.order.desc = own->desc;
 		f.order.nulls_first = own->nulls_first;

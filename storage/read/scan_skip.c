@@ -26,8 +26,13 @@ key_column(const struct st_scan *s, uint32_t i)
 {
 	uint32_t id;
 
-	if (i < index_columns(s))
-		return s->index->columns[i];
+	if (i < index_columns(s)) {
+		struct cl_index_column own = s->index->columns[i];
+
+		if (own.locale.len)
+			own.column = 0;
+		return own;
+	}
 	id = s->table->pkey[i - index_columns(s)];
 	return (struct cl_index_column){
 	    .column = id, .type = cl_table_column_id(s->table, id)->type};

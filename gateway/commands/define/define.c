@@ -1,6 +1,7 @@
 #include "gateway/commands/define/define.h"
 
 #include "gateway/commands/define/kinds.h"
+#include "gateway/commands/define/text_object.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 
@@ -8,6 +9,9 @@ static const struct gw_definable *const kinds[SQL_DEF_DROP_ONLY + 1] = {
     [SQL_DEF_OPERATOR] = &gw_operators,
     [SQL_DEF_CAST] = &gw_casts,
     [SQL_DEF_EVENT_TRIGGER] = &gw_event_triggers,
+    [SQL_DEF_COLLATION] = &gw_collations,
+    [SQL_DEF_TS_CONFIG] = &gw_ts_configs,
+    [SQL_DEF_TS_DICTIONARY] = &gw_ts_dictionaries,
     [SQL_DEF_DROP_ONLY] = &gw_absent_kinds,
 };
 

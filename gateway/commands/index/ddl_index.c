@@ -14,6 +14,7 @@
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/text_object.h"
 
 /* ---- names ---- */
 
@@ -129,10 +130,32 @@ gw_key_name_free(
 
 /* ---- CREATE ---- */
 
+/* An expression has its locale from the binder, and a restored index from the
+ * backup. */
+static void
+define_locales(
+    struct gw_change *ch, const struct cl_table *t, struct cl_index *x)
+{
+	struct cl_index_column *columns =
+	    arena_dup(ch->arena, x->columns, x->n_columns * sizeof *columns);
+
+	for (struct cl_index_column *c = columns; c < columns + x->n_columns;
+	     c++) {
+		const struct cl_column *of = cl_table_column_id(t, c->column);
+
+		if (of && !c->collation && !c->locale.len)
+			c->locale = sql_equality_locale(
+			    ch->arena, ch->catalog, of->collation);
+	}
+	x->columns = columns;
+}
+
 void
 gw_index_define_terms(
     struct gw_change *ch, const struct cl_table *t, struct cl_index *x)
 {
+	if (ex_index_is_stored(x))
+		define_locales(ch, t, x);
 	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_CONTENT)
 		ex_inverted_define(ch->arena, t, x);
 	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_SAFETY)

@@ -1,4 +1,5 @@
 /* Creates the copies in the catalog, with their names and placements. */
+#include "cluster/catalog_text.h"
 #include "cluster/zones.h"
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/restore/plan.h"
@@ -155,7 +156,8 @@ name_copy(struct gw_restore *r, struct gw_change *ch,
 	if (root)
 		TRY(name_root(r, ch, o));
 	if (r->root->kind == CL_DATABASE ||
-	    cl_kinds[o->kind].parent != CL_SCHEMA || cl_kinds[o->kind].key_at)
+	    cl_kinds[o->kind].parent != CL_SCHEMA ||
+	    cl_is_text_object(o->kind) || cl_kinds[o->kind].key_at)
 		return NULL;
 	if (!root)
 		choose_name(r, ch, item, o, &CL_FIELD(struct str, o, name_at));

@@ -57,9 +57,19 @@ define_default(struct gw_restore *r, struct arena *a, struct str text)
 }
 
 static void
+define_collation(struct gw_restore *r, uint32_t *number)
+{
+	uint32_t id = cl_collation_id(*number);
+
+	if (id)
+		*number = *number - id + gw_restore_id(r, CL_COLLATION, id);
+}
+
+static void
 define_column(struct gw_restore *r, struct arena *a, struct cl_column *c)
 {
 	c->type = gw_restore_type(r, c->type);
+	define_collation(r, &c->collation);
 	c->domain = gw_restore_type(r, c->domain);
 	c->default_sql = define_default(r, a, c->default_sql);
 	c->missing = STR_NONE; /* every restored row has its own value */
@@ -75,6 +85,7 @@ define_keys(struct gw_restore *r, struct arena *a, struct cl_index *x)
 		    GW_MUTABLE(struct cl_index_column, &x->columns[i]);
 
 		c->type = gw_restore_type(r, c->type);
+		define_collation(r, &c->collation);
 		TRY(gw_restore_expr(r, a, &c->expr));
 	}
 	define_references(r, x->references, x->n_references);
@@ -209,12 +220,31 @@ define_cast(struct gw_restore *r, struct arena *a, struct cl_cast *k)
 	cl_cast_sign(a, k);
 }
 
+static void
+define_ts_config(struct gw_restore *r, struct cl_ts_config *c)
+{
+	struct cl_ts_mapping *m = GW_MUTABLE(struct cl_ts_mapping, c->mappings);
+
+	c->extension = gw_restore_id(r, CL_EXTENSION, c->extension);
+	for (uint32_t i = 0; i < c->n_mappings; i++)
+		m[i].dictionary =
+		    gw_restore_id(r, CL_TS_DICTIONARY, m[i].dictionary);
+}
+
 static struct err *
 define_by_kind(struct gw_restore *r, struct arena *a, struct cl_object *o)
 {
 	switch (o->kind) {
 	case CL_DATABASE:
 	case CL_SCHEMA:
+	case CL_COLLATION:
+		break;
+	case CL_TS_CONFIG:
+		define_ts_config(r, &o->u.ts_config);
+		break;
+	case CL_TS_DICTIONARY:
+		o->u.ts_dictionary.extension = gw_restore_id(
+		    r, CL_EXTENSION, o->u.ts_dictionary.extension);
 		break;
 	case CL_TABLE:
 		define_table(r, &o->u.table);

@@ -193,6 +193,13 @@ is_same_callee(struct gw_restore *r, const struct cl_callee *then,
 }
 
 static bool
+same_collation(const struct cl_collation *x, const struct cl_collation *y)
+{
+	return x->icu == y->icu && x->nondeterministic == y->nondeterministic &&
+	       str_eq(x->locale, y->locale) && str_eq(x->ctype, y->ctype);
+}
+
+static bool
 matches(struct gw_restore *r, struct gw_restore_item *item)
 {
 	const struct cl_object *then = &item->def, *now = item->existing;
@@ -212,6 +219,8 @@ matches(struct gw_restore *r, struct gw_restore_item *item)
 		       then->u.cast.context == now->u.cast.context &&
 		       is_same_callee(
 			   r, &then->u.cast.function, &now->u.cast.function);
+	case CL_COLLATION:
+		return same_collation(&then->u.collation, &now->u.collation);
 	case CL_ROUTINE:
 		return then->u.routine.form == now->u.routine.form &&
 		       then->u.routine.returns_set ==

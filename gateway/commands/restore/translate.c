@@ -104,6 +104,12 @@ named_kind(uint32_t type)
 		return CL_ROUTINE;
 	case EX_REGNAMESPACE:
 		return CL_SCHEMA;
+	case EX_REGCOLLATION:
+		return CL_COLLATION;
+	case EX_REGCONFIG:
+		return CL_TS_CONFIG;
+	case EX_REGDICTIONARY:
+		return CL_TS_DICTIONARY;
 	case EX_REGROLE:
 		return CL_ROLE;
 	default:

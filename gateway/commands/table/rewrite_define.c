@@ -1,6 +1,7 @@
 /* The requests of a table rewrite, and the table and indexes that they define.
  */
 #include "cluster/oid.h"
+#include "expr/text/collation.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/table/rewrite_int.h"
@@ -271,6 +272,10 @@ rebind_index(struct arena *a, const struct sql_env *env,
 		columns[i].column = bound.columns[i].column;
 		columns[i].type = bound.columns[i].type;
 		columns[i].expr = bound.columns[i].expr;
+		if (!ex_type_is_collatable(columns[i].type))
+			columns[i].collation = 0;
+		if (!columns[i].collation)
+			columns[i].locale = bound.columns[i].locale;
 		columns[i].computed = bound.columns[i].computed;
 		columns[i].expr_sql = bound.columns[i].expr_sql;
 	}
@@ -294,7 +299,11 @@ struct err *
 gw_index_refresh(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, struct cl_index *x, bool required)
 {
-	struct err *e = calls_routine(x) ? rebind_index(a, env, t, x) : NULL;
+	/* Such expressions may hold a text search definition or ICU's version.
+	 */
+	bool versioned = x->n_inputs && x->term_libraries.len;
+	struct err *e =
+	    versioned || calls_routine(x) ? rebind_index(a, env, t, x) : NULL;
 
 	if (!e || (!required && is_unindexable(e)))
 		return NULL;

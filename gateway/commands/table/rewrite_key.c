@@ -1,5 +1,6 @@
 /* The primary key and distribute_by of a rewritten table. */
 #include "cluster/oid.h"
+#include "expr/text/collation.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/commands/table/rewrite_int.h"
@@ -353,5 +354,14 @@ gw_rewrite_key(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 	for (uint32_t i = 0; !t->open && i < t->n_pkey; i++)
 		TRY(sql_check_ordered(
 		    ch->arena, column_of(&k, t->pkey[i])->type));
+	for (uint32_t i = 0; i < t->n_pkey; i++)
+		if (!ex_collation_is_deterministic(
+			column_of(&k, t->pkey[i])->collation))
+			return err_hint(
+			    ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				"cannot give a nondeterministic collation to a "
+				"primary key column"),
+			    "Drop the primary key, change the column, and add "
+			    "the key in a separate statement.");
 	return distribute_by_flags(&k);
 }

@@ -1,6 +1,7 @@
 /* ALTER TABLE, and ALTER ... RENAME of what has a name.  A sub-command is an
  * entry of a table here, and what it does to the catalog a gw_alter_op. */
 #include "cluster/oid.h"
+#include "expr/text/collation.h"
 #include "gateway/commands/access/policy.h"
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/index/index_create.h"
@@ -45,14 +46,35 @@ has_query_level(const struct gw_alter_run *x)
 	return cl_catalog_cluster(x->p->env.catalog)->level >= CL_LEVEL_QUERY;
 }
 
+static bool
+is_deterministic(const struct gw_alter_run *x, const struct sql_constraint *key)
+{
+	const struct cl_object *o = cl_find_name(
+	    x->p->env.catalog, CL_INDEX, x->t->schema, str_c(key->using_index));
+
+	for (uint32_t i = 0; o && i < o->u.index.n_columns; i++)
+		if (o->u.index.columns[i].locale.len)
+			return false;
+	for (uint32_t i = 0; i < key->n_columns; i++) {
+		const struct cl_column *c =
+		    cl_table_column(x->t, str_c(key->columns[i]));
+
+		if (c && !ex_collation_is_deterministic(c->collation))
+			return false;
+	}
+	return true;
+}
+
 /* Whether the sub-command adds the key by which the rows will be stored. Below
- * feature level 3, or if it is deferrable, a primary key is a unique index. */
+ * feature level 3, or if it is deferrable or has a nondeterministic collation,
+ * a primary key is a unique index. */
 static bool
 adds_row_key(const struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	return cmd->kind == SQL_ALTER_ADD_CONSTRAINT &&
 	       cmd->constraint->kind == SQL_CON_PRIMARY_KEY &&
-	       !cmd->constraint->deferrable && has_query_level(x);
+	       !cmd->constraint->deferrable && has_query_level(x) &&
+	       is_deterministic(x, cmd->constraint);
 }
 
 static bool

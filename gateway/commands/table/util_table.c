@@ -1,5 +1,6 @@
 /* CREATE TABLE: from the tree to a table of the catalog. */
 #include "cluster/catalog_link.h"
+#include "expr/text/collation.h"
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/index/index.h"
@@ -545,6 +546,7 @@ key_column(struct making *m, const char *name, int position, uint32_t *out)
 static struct err *
 make_key(struct making *m)
 {
+	bool is_index = m->key && m->key->deferrable;
 	uint32_t *pkey, n;
 
 	if (m->key && m->key->deferrable && m->t->open)
@@ -571,6 +573,8 @@ make_key(struct making *m)
 			: m->key->columns[i],
 		    m->key->position, &pkey[i]));
 		m->columns[pkey[i] - 1].flags |= CL_COL_NOT_NULL;
+		is_index |= !ex_collation_is_deterministic(
+		    m->columns[pkey[i] - 1].collation);
 		for (uint32_t k = 0; k < i; k++)
 			if (pkey[k] == pkey[i])
 				return err_at(
@@ -580,18 +584,19 @@ make_key(struct making *m)
 					m->key->columns[i]),
 				    m->key->position);
 	}
-	if (m->key->deferrable)
-		return NULL; /* see make_deferrable_key */
+	if (is_index)
+		return NULL; /* see make_index_key */
 	m->t->pkey = pkey;
 	m->t->n_pkey = n;
 	m->t->pkey_name = str_c(m->key->name);
 	return NULL;
 }
 
-/* Rows cannot be stored under a key that may have duplicates for a while, so a
- * deferrable primary key is a unique index. */
+/* A primary key is a unique index if rows cannot be stored under it: a
+ * deferrable key may have duplicates for a while, and a key with a
+ * nondeterministic collation depends on the version of ICU. */
 static struct err *
-make_deferrable_key(struct making *m, struct gw_unique_def *out)
+make_index_key(struct making *m, struct gw_unique_def *out)
 {
 	m->t->pkey_clauses = (struct gw_key_clauses){0};
 	return gw_unique_read(m->a, m->key,
@@ -607,8 +612,8 @@ make_uniques(struct making *m)
 	    NEW_N(m->a, struct gw_unique_def, m->n_uniques + 1);
 
 	m->t->uniques = list;
-	if (m->key && m->key->deferrable)
-		TRY(make_deferrable_key(m, &list[m->t->n_uniques++]));
+	if (m->key && !m->t->n_pkey)
+		TRY(make_index_key(m, &list[m->t->n_uniques++]));
 	for (uint32_t i = 0; i < m->n_uniques; i++) {
 		const struct unique *u = &m->uniques[i];
 		struct gw_unique_def def;

@@ -4,6 +4,7 @@
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 
 struct err *
@@ -44,8 +45,8 @@ type_of(struct arena *a, const struct cl_column *c)
 }
 
 static struct err *
-check_same_column(
-    struct arena *a, const struct cl_column *old, const struct cl_column *now)
+check_same_column(struct arena *a, const struct cl_catalog *c,
+    const struct cl_column *old, const struct cl_column *now)
 {
 	if (!str_eq(old->name, now->name))
 		return err_hint(ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
@@ -61,6 +62,13 @@ check_same_column(
 		    "to "
 		    "%s",
 		    STR_FMT(old->name), type_of(a, old), type_of(a, now));
+	if (old->collation != now->collation)
+		return ERR(a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "cannot change collation of view column \"%.*s\" from "
+		    "\"%s\" to \"%s\"",
+		    STR_FMT(old->name),
+		    sql_collation_label(a, c, old->collation),
+		    sql_collation_label(a, c, now->collation));
 	return NULL;
 }
 
@@ -97,8 +105,8 @@ replace_view(struct gw_change *ch, const struct cl_object *old,
 		return ERR(ch->arena, ERRCODE_INVALID_TABLE_DEFINITION,
 		    "cannot drop columns from view");
 	for (uint32_t i = 0; i < o.u.view.n_columns; i++)
-		TRY(check_same_column(
-		    ch->arena, &o.u.view.columns[i], &now->columns[i]));
+		TRY(check_same_column(ch->arena, ch->catalog,
+		    &o.u.view.columns[i], &now->columns[i]));
 	if (now->n_columns > o.u.view.n_columns)
 		TRY(check_row_type_unused(ch, &o.u.view));
 	columns =

@@ -4,7 +4,6 @@
 
 #include "cluster/options.h"
 #include "expr/search/search.h"
-#include "expr/text/collation.h"
 #include "gateway/system/dump.h"
 #include "gateway/system/functions/definitions.h"
 #include "gateway/system/objects.h"
@@ -14,6 +13,7 @@
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/check.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
 #include "sql/constraint/opclass.h"
@@ -107,8 +107,7 @@ put_key_options(const struct sql_print *p, struct buf *b,
 
 	if (k->collation && (!c || c->collation != k->collation))
 		buf_printf(b, " COLLATE %s",
-		    sql_print_ident(b->arena,
-			str_c(ex_collation_name(b->arena, k->collation))));
+		    sql_collation_name(b->arena, p->env, k->collation));
 	if (k->opclass.len)
 		put_opclass(p, b, x, k);
 	if (k->desc)

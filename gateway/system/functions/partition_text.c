@@ -1,8 +1,8 @@
 /* Partition keys, bounds and partition constraints as SQL text. */
 #include "cluster/oid.h"
-#include "expr/text/collation.h"
 #include "gateway/system/pg_catalog/partitions.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/text_object.h"
 #include "sql/partition/show.h"
 
 /* ---- keys ---- */
@@ -46,9 +46,8 @@ put_key(const struct sql_print *p, struct buf *b, const struct cl_table *t,
 		    b, "%s%.*s", b->len > start ? ", " : "", STR_FMT(text));
 		if (all && level.key.written[i]->kind == SQL_E_COLLATE)
 			buf_printf(b, " COLLATE %s",
-			    sql_print_ident(p->arena,
-				str_c(ex_collation_name(p->arena,
-				    level.key.values[i]->collation.id))));
+			    sql_collation_name(p->arena, p->env,
+				level.key.values[i]->collation.id));
 	}
 	return NULL;
 }

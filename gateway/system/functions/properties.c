@@ -4,6 +4,7 @@
 #include "expr/array/array.h"
 #include "gateway/system/objects.h"
 #include "sql/access/need.h"
+#include "sql/bind/text_object.h"
 #include "sql/parse/pgparse.h"
 #include "sql/rewrite/target.h"
 
@@ -282,6 +283,21 @@ SET_OPEN(get_keywords)
 #define CLASS EX_REGCLASS
 #define ABSENT(id, name, ...)                                                  \
 	FN_STABLE(id, name, gw_no_such_object, __VA_ARGS__)
+
+BODY(collation_version)
+{
+	struct cl_collation c;
+	struct gw_caller call;
+
+	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
+	c = sql_collation(ctx->arena, call.catalog,
+	    sql_collation_number(call.catalog, (uint32_t)args[0].u.i));
+	TRY(sql_collation_version(ctx->arena, &c, &out->u.s));
+	out->null = !out->u.s.len;
+	return NULL;
+}
+
 static const struct ex_func funcs[] = {
     FN_STABLE(3842, "pg_relation_is_updatable", relation_is_updatable, EX_INT4,
 	CLASS, EX_BOOL),
@@ -314,7 +330,8 @@ static const struct ex_func funcs[] = {
 	    {"barelabel", EX_BOOL, -1}, {"catdesc", EX_TEXT, -1},
 	    {"baredesc", EX_TEXT, -1})},
     ABSENT(3034, "pg_relation_filepath", EX_TEXT, CLASS),
-    ABSENT(3448, "pg_collation_actual_version", EX_TEXT, EX_OID),
+    FN_VOLATILE(3448, "pg_collation_actual_version", collation_version, EX_TEXT,
+	EX_OID),
     ABSENT(6249, "pg_database_collation_actual_version", EX_TEXT, EX_OID),
 };
 GW_FUNCTIONS(properties);

@@ -1,9 +1,11 @@
 /* pg_*_is_visible: whether the unqualified name of an object finds it. Each
  * returns NULL for an OID that is not of its kind. */
 #include "expr/agg/agg.h"
+#include "expr/fts/config.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/opclass.h"
 #include "sql/routine/signature.h"
@@ -152,6 +154,46 @@ BODY(opclass_is_visible)
 	return NULL;
 }
 
+static struct err *
+text_object_is_visible(
+    const struct ex_ctx *ctx, enum cl_kind kind, int64_t oid, struct val *out)
+{
+	struct sql_text_object o;
+	struct gw_caller call;
+
+	TRY(gw_caller_of(ctx, &call));
+	o = sql_text_object(ctx->arena, &call.env, kind, (uint32_t)oid);
+	if (o.name)
+		ex_set_bool(out, o.visible);
+	return NULL;
+}
+
+BODY(collation_is_visible)
+{
+	UNUSED(n);
+	return text_object_is_visible(ctx, CL_COLLATION, args[0].u.i, out);
+}
+
+BODY(config_is_visible)
+{
+	UNUSED(n);
+	return text_object_is_visible(ctx, CL_TS_CONFIG, args[0].u.i, out);
+}
+
+BODY(dictionary_is_visible)
+{
+	UNUSED(n);
+	return text_object_is_visible(ctx, CL_TS_DICTIONARY, args[0].u.i, out);
+}
+
+BODY(template_is_visible)
+{
+	if (args[0].u.i != TS_UNACCENT_TEMPLATE)
+		return builtin_is_visible(ctx, args, n, out);
+	return text_object_is_visible(
+	    ctx, CL_TS_DICTIONARY, TS_UNACCENT_DICTIONARY, out);
+}
+
 #define VISIBLE(id, kind, body)                                                \
 	FN_STABLE(id, "pg_" kind "_is_visible", body, EX_BOOL, EX_OID)
 static const struct ex_func funcs[] = {
@@ -160,11 +202,11 @@ static const struct ex_func funcs[] = {
     VISIBLE(2081, "function", function_is_visible),
     VISIBLE(2083, "opclass", opclass_is_visible),
     VISIBLE(3829, "opfamily", opclass_is_visible),
-    VISIBLE(3815, "collation", builtin_is_visible),
+    VISIBLE(3815, "collation", collation_is_visible),
     VISIBLE(2093, "conversion", gw_no_such_object),
     VISIBLE(3756, "ts_parser", builtin_is_visible),
-    VISIBLE(3757, "ts_dict", builtin_is_visible),
-    VISIBLE(3758, "ts_config", builtin_is_visible),
-    VISIBLE(3768, "ts_template", builtin_is_visible),
+    VISIBLE(3757, "ts_dict", dictionary_is_visible),
+    VISIBLE(3758, "ts_config", config_is_visible),
+    VISIBLE(3768, "ts_template", template_is_visible),
 };
 GW_FUNCTIONS(visibility);

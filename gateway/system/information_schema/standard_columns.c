@@ -6,6 +6,7 @@
 #include "gateway/system/information_schema/standard_types.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/standard_domain.h"
+#include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/rewrite/target.h"
 
@@ -67,9 +68,12 @@ set_type(struct gw_fill *f, const char *const udt[3], uint32_t type,
 			    f, facets[i], gw_type_facet(i, type, typmod));
 	gw_set_text(
 	    f, "interval_type", gw_interval_fields(f->scratch, type, typmod));
-	if (collation)
-		GW_SET_NAME(f, "collation", SQL_SCHEMA_CATALOG,
-		    str_c(ex_collation_name(f->scratch, collation)));
+	if (collation) {
+		struct cl_collation c =
+		    sql_collation(f->scratch, f->catalog, collation);
+
+		GW_SET_NAME(f, "collation", c.schema, c.name);
+	}
 	gw_set_name(f, udt, schema, name);
 }
 

@@ -96,9 +96,10 @@ static const struct gw_relation relations[] = {
 	.schema = INFORMATION,
 	.name = "collations",
 	.columns = NAMED("collation") "pad_attribute varchar",
-	.query = "SELECT current_database() AS collation_catalog, 'pg_catalog'"
+	.query = "SELECT current_database() AS collation_catalog, nspname"
 		 " AS collation_schema, collname AS collation_name, 'NO PAD' "
-		 "AS pad_attribute FROM pg_collation"},
+		 "AS pad_attribute FROM pg_collation JOIN pg_namespace n ON "
+		 "n.oid = collnamespace"},
     {.oid = 13270,
 	.schema = INFORMATION,
 	.name = "collation_character_set_applicability",

@@ -6,6 +6,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
 #include "expr/agg/agg.h"
+#include "expr/fts/config.h"
 #include "expr/inverted/opclass.h"
 #include "expr/scalar/reg.h"
 #include "gateway/schema/depend.h"
@@ -14,6 +15,7 @@
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print.h"
 
@@ -493,12 +495,27 @@ of_extension(struct gw_fill *f, const struct ex_extension *x)
 }
 
 static struct err *
+of_unaccent(struct gw_fill *f)
+{
+	enum { PG_TS_DICT = 3600, PG_TS_TEMPLATE = 3764 };
+	const struct cl_object *o = sql_unaccent_extension(f->env);
+
+	if (!o)
+		return NULL;
+	TRY(depend(f, object(PG_TS_DICT, TS_UNACCENT_DICTIONARY),
+	    address_of(o, 0), EXTENSION));
+	return depend(f, object(PG_TS_TEMPLATE, TS_UNACCENT_TEMPLATE),
+	    address_of(o, 0), EXTENSION);
+}
+
+static struct err *
 fill_depend(struct gw_fill *f)
 {
 	uint32_t oid;
 
 	for (size_t i = 0; ex_extension_at(i); i++)
 		TRY(of_extension(f, ex_extension_at(i)));
+	TRY(of_unaccent(f));
 	TRY(depend(f, object(GW_PG_LANGUAGE, GW_PLPGSQL_LANGUAGE),
 	    object(GW_PG_EXTENSION, GW_PLPGSQL_EXTENSION), EXTENSION));
 	if (gw_key_oid(f, "objid", &oid))

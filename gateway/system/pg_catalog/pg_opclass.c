@@ -1,11 +1,13 @@
 /* pg_am, pg_opclass, pg_opfamily and pg_collation. */
 #include "base/map.h"
+#include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/text_object.h"
 #include "sql/constraint/opclass.h"
 
 #define ENCODING_ANY  (-1)
@@ -84,34 +86,29 @@ fill_opfamily(struct gw_fill *f)
 static struct err *
 emit_collation(struct gw_fill *f, struct map *seen, uint32_t number)
 {
-	static const struct str icu = STR("-x-icu");
-	struct str name, locale;
-	bool is_icu;
+	struct cl_collation c = sql_collation(f->scratch, f->catalog, number);
 
 	if (map_get(seen, MAP_KEY(&number)))
 		return NULL;
 	map_put(seen, MAP_KEY(&number), seen);
-	locale = name = str_c(ex_collation_name(f->scratch, number));
-	is_icu = name.len > icu.len &&
-		 str_eq(str_skip(name, name.len - icu.len), icu);
-	gw_set_int(f, "oid", ex_collation_oid(number));
-	gw_set_str(f, "collname", name);
-	gw_set_int(f, "collnamespace", SQL_SCHEMA_CATALOG);
-	gw_set_int(f, "collowner", CL_ROLE_POSTGRES);
-	gw_set_char(f, "collprovider", !number ? 'd' : is_icu ? 'i' : 'c');
-	gw_set_bool(f, "collisdeterministic", true);
+	gw_set_int(f, "oid", c.id);
+	gw_set_str(f, "collname", c.name);
+	gw_set_int(f, "collnamespace", c.schema);
+	gw_set_int(f, "collowner", c.owner);
+	gw_set_char(f, "collprovider", !number ? 'd' : c.icu ? 'i' : 'c');
+	gw_set_bool(f, "collisdeterministic", !c.nondeterministic);
 	gw_set_int(f, "collencoding",
-	    is_icu || ex_collation_oid(number) < CL_ID_FIRST ? ENCODING_ANY
-							     : ENCODING_UTF8);
-	if (str_eq(name, STR("ucs_basic")))
-		locale = STR("C");
-	if (is_icu) {
-		gw_set_str(
-		    f, "colliculocale", str_of(name.p, name.len - icu.len));
+	    c.icu || c.id < CL_ID_FIRST ? ENCODING_ANY : ENCODING_UTF8);
+	if (c.icu) {
+		gw_set_str(f, "colliculocale", c.locale);
 	} else if (number) {
-		gw_set_str(f, "collcollate", locale);
-		gw_set_str(f, "collctype", locale);
+		gw_set_str(f, "collcollate", c.locale);
+		gw_set_str(f, "collctype", c.ctype);
 	}
+	if (!cl_collation_id(number) && gw_wants(f, "collversion"))
+		TRY(sql_collation_version(f->arena, &c, &c.version));
+	if (c.version.len)
+		gw_set_str(f, "collversion", c.version);
 	return gw_emit(f);
 }
 
@@ -125,8 +122,13 @@ fill_collation(struct gw_fill *f)
 	    "en-US-x-icu"};
 	struct map *seen = map_new(f->arena);
 	uint32_t number;
+	const struct cl_object *o;
 	struct str name;
 
+	for (size_t at = 0; (o = cl_each(f->catalog, CL_COLLATION, &at));)
+		if (cl_object_shown_in(f->catalog, o, f->env->database))
+			TRY(emit_collation(
+			    f, seen, sql_collation_number(f->catalog, o->id)));
 	if (gw_key_name(f, "collname", &name))
 		return ex_collation_find(name, &number)
 			   ? emit_collation(f, seen, number)
@@ -136,7 +138,8 @@ fill_collation(struct gw_fill *f)
 			TRY(emit_collation(f, seen, number));
 	for (number = 0;
 	     cl_link_next_key(f->catalog, CL_LINK_COLLATION, &number);)
-		TRY(emit_collation(f, seen, number));
+		if (!cl_collation_id(number))
+			TRY(emit_collation(f, seen, number));
 	return NULL;
 }
 

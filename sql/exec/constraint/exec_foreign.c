@@ -7,6 +7,7 @@
 #include "expr/index.h"
 #include "expr/table.h"
 #include "sql/bind/change.h"
+#include "sql/constraint/foreign_locale.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/exec/constraint/ties_int.h"
 
@@ -279,7 +280,7 @@ stays_same(struct arena *a, const struct sql_foreign *k, const struct val *x,
 		const struct ex_type *t = ex_type(v->type);
 		struct buf was, is;
 
-		if (t->key_exact)
+		if (t->key_exact && !sql_foreign_locale(k, i).len)
 			continue;
 		buf_init(&was, a);
 		buf_init(&is, a);

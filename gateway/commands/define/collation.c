@@ -1,0 +1,203 @@
+/* CREATE COLLATION and ALTER COLLATION ... REFRESH VERSION. */
+#include "expr/text/collation.h"
+#include "gateway/commands/define/text_object.h"
+
+enum attribute {
+	FROM,
+	LOCALE,
+	COLLATE,
+	CTYPE,
+	PROVIDER,
+	DETERMINISTIC,
+	RULES_VERSION,
+	ATTRIBUTES
+};
+static const char *const attribute_names[ATTRIBUTES] = {"from", "locale",
+    "lc_collate", "lc_ctype", "provider", "deterministic", "version"};
+
+static struct err *
+conflict(struct arena *a)
+{
+	return ERR(a, ERRCODE_SYNTAX_ERROR, "conflicting or redundant options");
+}
+
+static struct err *
+sort_attributes(struct arena *a, const struct sql_define *d,
+    const struct sql_attribute **given)
+{
+	for (uint32_t i = 0; i < d->n_attributes; i++) {
+		const struct sql_option *o = &d->attributes[i].option;
+		enum attribute k = FROM;
+
+		while (
+		    k < ATTRIBUTES && strcmp(o->name, attribute_names[k]) != 0)
+			k++;
+		if (k == ATTRIBUTES)
+			return err_at(
+			    ERR(a, ERRCODE_SYNTAX_ERROR,
+				"collation attribute \"%s\" not recognized",
+				o->name),
+			    o->position);
+		if (given[k])
+			return err_at(conflict(a), o->position);
+		given[k] = &d->attributes[i];
+	}
+	if (given[LOCALE] && (given[COLLATE] || given[CTYPE]))
+		return err_detail(conflict(a),
+		    "LOCALE cannot be specified together with "
+		    "LC_COLLATE or LC_CTYPE.");
+	if (given[FROM] && d->n_attributes > 1)
+		return err_detail(conflict(a),
+		    "FROM cannot be specified together with any "
+		    "other options.");
+	return NULL;
+}
+
+static struct err *
+copy(struct gw_portal *p, const struct sql_attribute *from,
+    struct cl_collation *out)
+{
+	struct sql_name name;
+	uint32_t number;
+
+	TRY(gw_attribute_name(p->arena, from, &name));
+	TRY(gw_without_position(
+	    sql_check_collation(p->arena, &p->env, &name, EX_TEXT, &number)));
+	if (number == EX_COLLATION_DEFAULT)
+		return ERR(p->arena, ERRCODE_INVALID_OBJECT_DEFINITION,
+		    "collation \"default\" cannot be copied");
+	*out = sql_collation(p->arena, p->env.catalog, number);
+	return NULL;
+}
+
+static struct err *
+read_locale(struct arena *a, const struct sql_attribute **given,
+    enum attribute k, struct str *out)
+{
+	if (!given[k] && !given[LOCALE])
+		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
+		    "parameter \"%s\" must be specified", attribute_names[k]);
+	return gw_attribute_text(a, given[k] ? given[k] : given[LOCALE], out);
+}
+
+/* The locales of libc are those that name a built-in collation. */
+static struct err *
+find_libc(struct arena *a, struct str locale, uint32_t *number)
+{
+	const char *text = arena_cstr(a, locale), *dot = strchr(text, '.');
+
+	if (dot && (str_ieq(str_c(dot), STR(".utf8")) ||
+		       str_ieq(str_c(dot), STR(".utf-8"))))
+		text = arena_printf(a, "%.*s.utf8", (int)(dot - text), text);
+	if (ex_collation_find(str_c(text), number) && *number &&
+	    !strchr(text, '-') && strcmp(text, "ucs_basic") != 0)
+		return NULL;
+	return err_detail(
+	    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		"could not create locale \"%.*s\": No such file or directory",
+		STR_FMT(locale)),
+	    "The operating system could not find any locale data for the "
+	    "locale name \"%.*s\".",
+	    STR_FMT(locale));
+}
+
+static struct err *
+read_libc(
+    struct arena *a, const struct sql_attribute **given, struct cl_collation *c)
+{
+	uint32_t order, ctype;
+
+	TRY(read_locale(a, given, COLLATE, &c->locale));
+	TRY(read_locale(a, given, CTYPE, &c->ctype));
+	if (c->nondeterministic)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "nondeterministic collations not supported with this "
+		    "provider");
+	TRY(find_libc(a, c->locale, &order));
+	TRY(find_libc(a, c->ctype, &ctype));
+	if (!ex_collation_orders_bytes(order) &&
+	    !ex_collation_knows_unicode(ctype))
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "a language's LC_COLLATE with LC_CTYPE \"C\" is not "
+		    "supported");
+	return NULL;
+}
+
+static struct err *
+read_definition(
+    struct arena *a, const struct sql_attribute **given, struct cl_collation *c)
+{
+	struct str provider = STR("libc"), text = STR("true");
+	struct val deterministic;
+
+	if (given[DETERMINISTIC] &&
+	    given[DETERMINISTIC]->option.kind != SQL_OPT_NONE)
+		TRY(gw_attribute_text(a, given[DETERMINISTIC], &text));
+	if (ex_in(a, &ex_env_default, EX_BOOL, -1, text, &deterministic))
+		return ERR(a, ERRCODE_SYNTAX_ERROR,
+		    "deterministic requires a Boolean value");
+	c->nondeterministic = !deterministic.u.b;
+	if (given[PROVIDER])
+		TRY(gw_attribute_text(a, given[PROVIDER], &provider));
+	if (str_ieq(provider, STR("libc")))
+		return read_libc(a, given, c);
+	if (!str_ieq(provider, STR("icu")))
+		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
+		    "unrecognized collation provider: %.*s", STR_FMT(provider));
+	c->icu = true;
+	return read_locale(a, given, LOCALE, &c->locale);
+}
+
+static struct err *
+create(struct gw_portal *p, const struct sql_define *d)
+{
+	const struct sql_attribute *given[ATTRIBUTES] = {NULL};
+	struct cl_object o = {.kind = CL_COLLATION};
+	struct cl_collation *c = &o.u.collation;
+
+	TRY(sort_attributes(p->arena, d, given));
+	TRY(given[FROM] ? copy(p, given[FROM], c)
+			: read_definition(p->arena, given, c));
+	TRY(sql_collation_version(p->arena, c, &c->version));
+	if (given[RULES_VERSION])
+		TRY(gw_attribute_text(
+		    p->arena, given[RULES_VERSION], &c->version));
+	return gw_text_object_create(p, &o);
+}
+
+static struct err *
+set_version(struct gw_portal *p, struct cl_object *o)
+{
+	return sql_collation_version(
+	    p->arena, &o->u.collation, &o->u.collation.version);
+}
+
+/* Indexes record ICU's version themselves, so this cannot hide a mismatch. */
+static struct err *
+refresh_version(struct gw_portal *p, const struct sql_define *d)
+{
+	struct str was = STR_NONE, is = STR_NONE;
+	const struct cl_object *o;
+	uint32_t oid;
+
+	TRY(sql_text_object_find(
+	    p->arena, &p->env, CL_COLLATION, &d->objects->name, &oid));
+	if ((o = cl_find(p->env.catalog, CL_COLLATION, oid))) {
+		was = o->u.collation.version;
+		TRY(sql_collation_version(p->arena, &o->u.collation, &is));
+		TRY(gw_text_object_alter(p, set_version));
+	}
+	if (str_eq(was, is))
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+		    "version has not changed");
+	else
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+		    "changing version from %.*s to %.*s", STR_FMT(was),
+		    STR_FMT(is));
+	return NULL;
+}
+
+const struct gw_definable gw_collations = {.kind = CL_COLLATION,
+    .find = gw_text_object_find,
+    .create = create,
+    .alter = refresh_version};

@@ -1,0 +1,329 @@
+#include "sql/bind/text_object.h"
+
+#include "cluster/catalog_kind.h"
+#include "expr/fts/config.h"
+#include "expr/scalar/reg.h"
+#include "expr/text/collation.h"
+#include "sql/access/need.h"
+#include "sql/bind/stored.h"
+#include "sql/bind/system.h"
+
+/* ---- from names ---- */
+
+const struct cl_object *
+sql_unaccent_extension(const struct sql_env *env)
+{
+	return cl_find_name(
+	    env->catalog, CL_EXTENSION, env->database, STR("unaccent"));
+}
+
+static uint32_t
+reg_type(enum cl_kind kind)
+{
+	return kind == CL_TS_CONFIG ? EX_REGCONFIG : EX_REGDICTIONARY;
+}
+
+static uint32_t
+built_in(enum cl_kind kind, struct str name)
+{
+	uint32_t number;
+
+	if (kind != CL_COLLATION)
+		return ex_ts_builtin(reg_type(kind), name);
+	return ex_collation_find(name, &number) ? ex_collation_oid(number) : 0;
+}
+
+/* The installed extension that has a member of this name, or NULL. */
+static const struct cl_object *
+extension_with(const struct sql_env *env, enum cl_kind kind, struct str name)
+{
+	return kind == CL_TS_DICTIONARY && str_eq(name, STR("unaccent"))
+		   ? sql_unaccent_extension(env)
+		   : NULL;
+}
+
+uint32_t
+sql_text_object_in(const struct sql_env *env, enum cl_kind kind,
+    uint32_t schema, struct str name)
+{
+	const struct cl_object *o = extension_with(env, kind, name);
+
+	if (o && o->u.extension.schema == schema)
+		return TS_UNACCENT_DICTIONARY;
+	if (schema == SQL_SCHEMA_CATALOG)
+		return built_in(kind, name);
+	o = cl_find_name(env->catalog, kind, schema, name);
+	return o ? o->id : 0;
+}
+
+static uint32_t
+on_path(const struct sql_env *env, enum cl_kind kind, struct str name)
+{
+	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path), oid = 0;
+
+	for (uint32_t i = 0; i < n && !oid; i++)
+		if (path[i] != CL_SCHEMA_TEMP)
+			oid = sql_text_object_in(env, kind, path[i], name);
+	return oid;
+}
+
+static const struct cl_reference *
+find_note(const struct sql_stored_names *s, enum cl_kind kind,
+    const struct sql_name *n)
+{
+	for (uint32_t i = 0; i < s->n; i++) {
+		const struct cl_reference *r = &s->references[i];
+
+		if (r->kind == kind && str_eq(r->name, str_c(n->name)) &&
+		    str_eq(r->qualifier, str_c(n->schema)))
+			return r;
+	}
+	return NULL;
+}
+
+/* A name without a note did not mean a user's object when it was stored. */
+static uint32_t
+as_stored(
+    const struct sql_env *env, enum cl_kind kind, const struct sql_name *n)
+{
+	const struct cl_reference *r = find_note(env->stored, kind, n);
+
+	if (r)
+		return cl_find(env->catalog, kind, r->id) ? r->id : 0;
+	return extension_with(env, kind, str_c(n->name))
+		   ? TS_UNACCENT_DICTIONARY
+		   : built_in(kind, str_c(n->name));
+}
+
+static void
+take_note(const struct sql_env *env, enum cl_kind kind,
+    const struct sql_name *n, uint32_t oid)
+{
+	const struct cl_object *o = cl_find(env->catalog, kind, oid);
+	struct sql_stored_names *s = env->stored;
+	struct cl_reference *list;
+
+	if (oid == TS_UNACCENT_DICTIONARY)
+		sql_stored_note_extension(env, sql_unaccent_extension(env)->id);
+	if (!o || find_note(s, kind, n))
+		return;
+	s->references = list = arena_more(s->arena,
+	    (void *)(uintptr_t)s->references, s->n, &s->cap, sizeof *list);
+	list[s->n++] = (struct cl_reference){.kind = kind,
+	    .id = oid,
+	    .schema = cl_object_parent_id(o),
+	    .qualifier = arena_str(s->arena, str_c(n->schema)),
+	    .name = arena_str(s->arena, str_c(n->name))};
+}
+
+struct err *
+sql_text_object_find(struct arena *a, const struct sql_env *env,
+    enum cl_kind kind, const struct sql_name *n, uint32_t *oid)
+{
+	*oid = env->stored && !env->stored->recording ? as_stored(env, kind, n)
+						      : 0;
+	if (*oid)
+		return NULL;
+	if (n->schema) {
+		uint32_t schema = sql_schema_id(
+		    env->catalog, env->database, str_c(n->schema));
+
+		TRY(sql_check_database(a, env, n));
+		if (!schema)
+			return cl_undefined(a, CL_SCHEMA, str_c(n->schema));
+		TRY(sql_require_schema(a, env, schema));
+		*oid = sql_text_object_in(env, kind, schema, str_c(n->name));
+	} else {
+		*oid = on_path(env, kind, str_c(n->name));
+	}
+	if (!*oid)
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+		    "%s \"%s%s%s\"%s does not exist", cl_kind_name(kind),
+		    n->schema ? n->schema : "", n->schema ? "." : "", n->name,
+		    kind == CL_COLLATION ? " for encoding \"UTF8\"" : "");
+	if (env->stored && env->stored->recording)
+		take_note(env, kind, n, *oid);
+	return NULL;
+}
+
+struct err *
+sql_check_collation(struct arena *a, const struct sql_env *env,
+    const struct sql_name *n, uint32_t type, uint32_t *number)
+{
+	struct err *e;
+	uint32_t oid;
+
+	if (!n)
+		return NULL;
+	if ((e = ex_check_collatable(a, type)))
+		return err_at(e, n->position);
+	e = sql_text_object_find(a, env, CL_COLLATION, n, &oid);
+	/* Earlier releases ignored the schema of a built-in collation. */
+	if (e && !(oid = built_in(CL_COLLATION, str_c(n->name))))
+		return err_at(e, n->position);
+	*number = sql_collation_number(env->catalog, oid);
+	return NULL;
+}
+
+/* ---- to names ---- */
+
+struct sql_text_object
+sql_text_object(
+    struct arena *a, const struct sql_env *env, enum cl_kind kind, uint32_t oid)
+{
+	const struct cl_object *o = cl_find(env->catalog, kind, oid);
+	struct sql_text_object out = {.schema = SQL_SCHEMA_CATALOG};
+	uint32_t number;
+
+	if (o && cl_object_shown_in(env->catalog, o, env->database)) {
+		out.name = arena_cstr(a, cl_object_label(o));
+		out.schema = cl_object_parent_id(o);
+	} else if (kind == CL_TS_DICTIONARY && oid == TS_UNACCENT_DICTIONARY &&
+		   (o = sql_unaccent_extension(env))) {
+		out.name = "unaccent";
+		out.schema = o->u.extension.schema;
+	} else if (kind != CL_COLLATION) {
+		out.name = ex_ts_name(a, reg_type(kind), oid);
+	} else if (ex_builtin_collation(oid, &number)) {
+		out.name = ex_collation_name(a, number);
+	}
+	out.visible = out.name && on_path(env, kind, str_c(out.name)) == oid;
+	return out;
+}
+
+const char *
+sql_text_object_name(
+    struct arena *a, const struct sql_env *env, enum cl_kind kind, uint32_t oid)
+{
+	struct sql_text_object o = sql_text_object(a, env, kind, oid);
+	struct buf b;
+
+	if (!o.name)
+		return NULL;
+	buf_init(&b, a);
+	if (!o.visible) {
+		ex_put_ident(&b, sql_schema_name(env->catalog, o.schema));
+		buf_u8(&b, '.');
+	}
+	ex_put_ident(&b, str_c(o.name));
+	return buf_cstr(&b);
+}
+
+/* ---- collations ---- */
+
+/* A libc locale without its encoding. */
+static struct str
+language_of(struct str locale)
+{
+	const char *dot = locale.len ? memchr(locale.p, '.', locale.len) : NULL;
+
+	return dot ? str_of(locale.p, (size_t)(dot - locale.p)) : locale;
+}
+
+static bool
+is_c(struct str locale)
+{
+	return !locale.len || str_eq(locale, STR("C")) ||
+	       str_eq(locale, STR("POSIX"));
+}
+
+static enum ex_collation_class
+class_of(const struct cl_collation *c)
+{
+	if (c->nondeterministic)
+		return EX_COLLATE_NONDETERMINISTIC;
+	if (c->icu || !is_c(language_of(c->locale)))
+		return EX_COLLATE_LANGUAGE;
+	return is_c(c->ctype) ? EX_COLLATE_ASCII : EX_COLLATE_UNICODE;
+}
+
+uint32_t
+sql_collation_number(const struct cl_catalog *c, uint32_t oid)
+{
+	const struct cl_object *o = cl_find(c, CL_COLLATION, oid);
+	uint32_t number;
+
+	if (o)
+		return EX_USER_COLLATION(class_of(&o->u.collation), oid);
+	return ex_builtin_collation(oid, &number) ? number : 0;
+}
+
+struct cl_collation
+sql_collation(struct arena *a, const struct cl_catalog *c, uint32_t number)
+{
+	const struct cl_object *o =
+	    cl_find(c, CL_COLLATION, cl_collation_id(number));
+	const char *name = ex_collation_name(a, number);
+	const char *suffix = name ? strstr(name, "-x-icu") : NULL;
+	struct cl_collation out = {.id = ex_collation_oid(number),
+	    .schema = SQL_SCHEMA_CATALOG,
+	    .owner = CL_ROLE_POSTGRES,
+	    .name = str_c(name),
+	    .icu = suffix};
+
+	if (o)
+		return o->u.collation;
+	if (suffix)
+		out.locale = str_of(name, (size_t)(suffix - name));
+	else if (number)
+		out.locale = out.ctype =
+		    str_eq(out.name, STR("ucs_basic")) ? STR("C") : out.name;
+	return out;
+}
+
+const char *
+sql_collation_label(
+    struct arena *a, const struct cl_catalog *c, uint32_t number)
+{
+	return arena_cstr(a, sql_collation(a, c, number).name);
+}
+
+const char *
+sql_collation_name(struct arena *a, const struct sql_env *env, uint32_t number)
+{
+	const char *name = sql_text_object_name(
+	    a, env, CL_COLLATION, ex_collation_oid(number));
+
+	return name ? name : sql_collation_label(a, env->catalog, number);
+}
+
+const char *
+sql_stored_collation_name(
+    struct arena *a, const struct sql_env *stored, const struct sql_name *name)
+{
+	uint32_t number = 0;
+
+	(void)sql_check_collation(a, stored, name, EX_TEXT, &number);
+	return sql_collation_name(a, stored, number);
+}
+
+struct str
+sql_collation_locale(const struct cl_collation *c, bool ctype)
+{
+	struct str locale =
+	    c->icu ? c->locale : language_of(ctype ? c->ctype : c->locale);
+
+	return !locale.len || (!c->icu && is_c(locale)) ? STR("und") : locale;
+}
+
+struct err *
+sql_collation_version(
+    struct arena *a, const struct cl_collation *c, struct str *out)
+{
+	*out = STR_NONE;
+	return class_of(c) < EX_COLLATE_LANGUAGE
+		   ? NULL
+		   : ex_locale_version(a, sql_collation_locale(c, false), out);
+}
+
+struct str
+sql_equality_locale(
+    struct arena *a, const struct cl_catalog *c, uint32_t number)
+{
+	struct cl_collation def;
+
+	if (ex_collation_is_deterministic(number))
+		return STR_NONE;
+	def = sql_collation(a, c, number);
+	return arena_str(a, sql_collation_locale(&def, false));
+}

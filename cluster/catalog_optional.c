@@ -188,7 +188,7 @@ static const struct field fields[] = {
     [135] = {INDEX_COLUMN, TEXT, offsetof(struct cl_index_column, excludes), 0},
     [136] = {CL_INDEX, FLAG, IN_OBJECT(u.index.where_computed), 0},
     [137] = {INDEX_COLUMN, FLAG, offsetof(struct cl_index_column, computed), 0},
-    [140] = {CL_EXTENSION, NUMBER, IN_OBJECT(u.extension.owner), 0},
+    [138] = {CL_EXTENSION, NUMBER, IN_OBJECT(u.extension.owner), 0},
     [144] = {CL_TABLE, IDS, IN_OBJECT(u.table.parents),
 	IN_OBJECT(u.table.n_parents)},
     [141] = {COLUMN, FLAG, IN_COLUMN(inherited), 0},

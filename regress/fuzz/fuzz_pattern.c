@@ -1,5 +1,8 @@
-/* Regular expressions and SQL/JSON paths. An input is a pattern, a newline and
- * a text; it is tried in both languages. */
+/* Regular expressions, SQL/JSON paths and the patterns of ltree. An input is a
+ * pattern, a newline and a text; it is tried in all these languages. */
+#include "expr/extension/ltree/ltree.h"
+#include "expr/extension/pg_trgm/trigram.h"
+#include "expr/inverted/request.h"
 #include "expr/json/jsonb.h"
 #include "expr/json/jsonpath.h"
 #include "expr/text/are.h"
@@ -8,6 +11,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 #define CHECKS_MAX 50 /* then the call counts as cancelled */
 
+/* ILIKE, ~, ~* with Unicode, and the two of ltree. */
+static const uint32_t indexed[] = {1633, 1420000, 1420106,
+    LT_ID(LT_LQUERY, LT_PATH), LT_ID(LT_LTXTQUERY, LT_PATH)};
+
 static struct err *
 breathe(void *arg, struct arena *a)
 {
@@ -15,6 +22,51 @@ breathe(void *arg, struct arena *a)
 
 	return ++*checks > CHECKS_MAX ? ERR(a, ERRCODE_QUERY_CANCELED, "enough")
 				      : NULL;
+}
+
+static bool
+satisfies(const struct ex_term_set *s, const struct ex_term_query *q)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < q->n_args; i++)
+		n += satisfies(s, &q->args[i]);
+	for (uint32_t i = 0; q->term.len && i < s->n; i++)
+		n += q->op == EX_TERM_IS
+			 ? str_eq(s->list[i].bytes, q->term)
+			 : str_has_prefix(s->list[i].bytes, q->term);
+	return q->op == EX_TERM_ANY ||
+	       n >= (q->op == EX_TERM_AND ? q->n_args : 1);
+}
+
+/* An index must find every value that matches. */
+static void
+try_index(const struct ex_ctx *ctx, uint32_t func, struct str pattern,
+    struct str text)
+{
+	const struct ex_func *f = ex_func(func);
+	bool is_text = f->args[0] == EX_TEXT, found;
+	struct arena *a = ctx->arena;
+	struct ex_term_set terms = ex_term_set_new(a);
+	struct ex_term_condition c = {.side = 0};
+	struct ex_term_query q;
+	struct expr *args[2];
+	struct val v;
+
+	if (ex_in(a, ctx->env, f->args[1], -1, pattern, &c.value))
+		return;
+	ASSERT(!ex_in(a, ctx->env, f->args[1], -1, c.value.u.s, &v) &&
+	       str_eq(v.u.s, c.value.u.s));
+	if (ex_in(a, ctx->env, f->args[0], -1, text, &v))
+		return;
+	args[0] = ex_const(a, v);
+	args[1] = ex_const(a, c.value);
+	c.call = ex_call(a, f, args, 2);
+	(is_text ? ex_trigram_terms : ex_ltree_terms)(&terms, v);
+	q = (is_text ? ex_trigram_query : ex_ltree_query)(a, &c);
+	q = ex_term_limit(a, &q);
+	if (!ex_test(ctx, c.call, &found) && found)
+		ASSERT(satisfies(&terms, &q));
 }
 
 /* Testing, finding and dividing a match must agree. */
@@ -90,6 +142,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	try_regex(&ctx, pattern, text);
 	checks = 0;
 	try_path(&ctx, pattern, text);
+	checks = 0;
+	for (size_t i = 0; i < sizeof indexed / sizeof *indexed; i++)
+		try_index(&ctx, indexed[i], pattern, text);
 	arena_free(ctx.arena);
 	return 0;
 }

@@ -58,7 +58,7 @@ options_of(const struct sql_opclass *c, struct sql_number_option out[2])
 }
 
 static struct err *
-bind_options(struct arena *a, const struct sql_opclass *c,
+bind_options(struct arena *a, const struct sql_opclass *c, const char *schema,
     const struct sql_options *options, struct str *list)
 {
 	struct sql_number_option known[2];
@@ -66,7 +66,8 @@ bind_options(struct arena *a, const struct sql_opclass *c,
 
 	if (!n)
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "operator class %s has no options", c->name);
+		    "operator class %s%s%s has no options",
+		    schema ? schema : "", schema ? "." : "", c->name);
 	for (uint32_t i = 0; i < options->n; i++) {
 		const struct sql_option *o = &options->items[i];
 		const char *text = "true";
@@ -103,6 +104,7 @@ sql_bind_opclass(struct arena *a, const struct sql_env *env,
 		 : sql_default_opclass(m, out->type);
 	/* A default or stored class is found outside the search path too. */
 	bool by_path = name && (!env->stored || env->stored->recording);
+	struct sql_name shown;
 
 	if (schema &&
 	    !sql_schema_id(env->catalog, env->database, str_c(schema)))
@@ -112,7 +114,10 @@ sql_bind_opclass(struct arena *a, const struct sql_env *env,
 		      !(by_path ? sql_member_rank(env, c->extension, schema)
 				: sql_member_schema(env, c->extension))))
 		return sql_no_opclass(a, m, name, out->type);
-	TRY(sql_check_opclass(a, m, name, out->type, &out->opclass));
+	shown = (struct sql_name){.name = c->name,
+	    .schema = sql_member_qualifier(a, env, c->extension)};
+	TRY(sql_check_opclass(
+	    a, m, name && !by_path ? &shown : name, out->type, &out->opclass));
 	if (c->extension)
 		TRY(sql_member_use(a, env, c->extension, schema));
 	if (!el->opclass_options)
@@ -122,5 +127,6 @@ sql_bind_opclass(struct arena *a, const struct sql_env *env,
 		    "operator class options need feature level %u",
 		    CL_LEVEL_SAFETY);
 	out->opclass = str_c(c->name);
-	return bind_options(a, c, el->opclass_options, &out->opclass_options);
+	return bind_options(
+	    a, c, shown.schema, el->opclass_options, &out->opclass_options);
 }

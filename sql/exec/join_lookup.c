@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "expr/array/array.h"
+#include "expr/extension/pg_trgm/trigram.h"
 #include "sql/exec/spill/store.h"
 
 /* Separate lists may be read in all their combinations. */
@@ -11,6 +12,15 @@
 #define TUPLES_TESTED_MAX 8u
 #define SETS_MAX          128u /* of one query to an inverted index */
 #define BYTES_MAX         (CL_EXPR_MAX / 4)
+
+/* A similarity test may take a third of EX_TERM_NODES_MAX. */
+#define SIMILARITY_BATCH 3u
+
+static bool
+is_similarity(const struct expr *e)
+{
+	return e->node == EX_CALL && ex_trgm_is_test(e->u.func);
+}
 
 struct sql_sought_arm {
 	struct sql_join_table *lists; /* by term */
@@ -120,7 +130,9 @@ sql_sought_init(struct sql_sought *s, struct sql_exec *x, struct arena *a,
 			sql_join_table_init(&to->lists[k], a, 1);
 			to->row[k] = val_null(EX_BOOL);
 			if (t->sought && t->kind > SQL_TERM_ABOVE)
-				to->tuples_max = t->kind == SQL_TERM_SEARCH
+				to->tuples_max = is_similarity(t->cond)
+						     ? SIMILARITY_BATCH
+						 : t->kind == SQL_TERM_SEARCH
 						     ? SQL_SEARCH_BATCH
 						     : SETS_MAX;
 		}
@@ -271,8 +283,9 @@ conjunction(struct sql_exec *run, const struct sql_join_arm *arm,
 			  : list_condition(
 				a, t->written[SQL_INNER], &of->lists[i]);
 		/* Folding turns an array into a list, and sorts a list. */
-		all.items[all.n++] =
-		    e->n_args > 2 ? sql_fold_condition(run, e) : e;
+		all.items[all.n++] = e->n_args > 2 || is_similarity(e)
+					 ? sql_fold_condition(run, e)
+					 : e;
 	}
 	return sql_operands_expr(a, &all, EX_AND);
 }

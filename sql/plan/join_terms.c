@@ -1,6 +1,8 @@
 #include "sql/plan/join_terms.h"
 
+#include "expr/extension/pg_trgm/trigram.h"
 #include "expr/index.h"
+#include "expr/inverted/opclass.h"
 #include "expr/scalar/integer.h"
 #include "sql/exec/nested.h"
 #include "sql/plan/fallible.h"
@@ -239,6 +241,35 @@ add_term(struct arena *a, struct sql_join_arm *arm, struct sql_join_term t)
 	arm->terms[arm->n_terms++] = t;
 }
 
+/* Reads a pattern or similarity test as a term, if an index of the inner table
+ * has an extension's operator class for it. */
+static bool
+read_class_term(
+    const struct reading *r, struct expr *e, struct sql_join_term *t)
+{
+	const struct sql_rel *rel = r->path->rel;
+	const struct cl_index *index;
+	const char *op;
+	size_t at = 0;
+
+	if (e->node != EX_CALL || !rel || rel->kind != SQL_REL_TABLE)
+		return false;
+	op = sql_op_name(e->u.func);
+	if ((!ex_trgm_is_test(e->u.func) &&
+		!(op && sql_is_one_of(op, "~~ ~~* ~ ~* @"))) ||
+	    !find_sides(r->q, e, r->inner, t) ||
+	    (!t->outer_arg && !ex_trgm_is_test(e->u.func)) ||
+	    sql_expr_any(e, has_effects, NULL) || !sql_may_test_twice(r->x, e))
+		return false;
+	t->kind = SQL_TERM_SEARCH;
+	while ((index = cl_index_each(r->x->env->catalog, rel->table->id, &at)))
+		if (ex_index_has_opclass(index) &&
+		    sql_index_serves(
+			r->x, r->path, index, t->written[SQL_INNER]))
+			return true;
+	return false;
+}
+
 /* Adds a conjunct to the arm. Returns false if the arm has no use for it. */
 static bool
 add_conjunct(const struct reading *r, struct sql_join_arm *arm, struct expr *e)
@@ -246,7 +277,8 @@ add_conjunct(const struct reading *r, struct sql_join_arm *arm, struct expr *e)
 	uint64_t rels = sql_rels_of(r->q, e);
 	struct sql_join_term t;
 
-	if (sql_join_term(r->x, r->q, e, r->inner, &t)) {
+	if (sql_join_term(r->x, r->q, e, r->inner, &t) ||
+	    read_class_term(r, e, &t)) {
 		t.sought = sql_may_test_early(r->q, t.written[SQL_INNER]) ||
 			   sql_is_indexed(r->x, r->path, t.written[SQL_INNER]);
 		add_term(r->x->arena, arm, t);

@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "expr/array/array.h"
+#include "expr/extension/pg_trgm/trigram.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/plan_int.h"
 
@@ -329,7 +330,7 @@ call_fraction(struct sql_profile *p, const struct expr *e)
 		return tried(p, e, GUESS_EQUAL);
 	if (op[0] == '!')
 		return tried(p, e, 1 - GUESS_PATTERN);
-	if (strpbrk(op, "@&?"))
+	if (strpbrk(op, "@&?") || ex_trgm_is_test(e->u.func))
 		return tried(p, e, GUESS_CONTAINS);
 	return pattern_fraction(
 	    p, e, op[0] == '~' ? GUESS_PATTERN : GUESS_CALL);

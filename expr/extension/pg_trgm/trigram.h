@@ -7,6 +7,7 @@
 #ifndef EXPR_EXTENSION_PG_TRGM_TRIGRAM_H
 #define EXPR_EXTENSION_PG_TRGM_TRIGRAM_H
 
+#include "expr/func.h"
 #include "expr/inverted/opclass.h"
 
 struct ex_trigram {
@@ -64,6 +65,14 @@ enum ex_trgm_result {
 };
 #define EX_TRGM_ID(result, measure)                                            \
 	(2030000u + 10u * EX_TRGM_##result + (measure))
+
+/* Whether f compares a similarity with a threshold. */
+static inline bool
+ex_trgm_is_test(const struct ex_func *f)
+{
+	return f->id >= EX_TRGM_ID(REACHES_SETTING, EX_TRGM_WHOLE) &&
+	       f->id <= EX_TRGM_ID(REACHES, EX_TRGM_STRICT_FLIPPED);
+}
 
 /* Returns the argument that a word similarity looks for in the other one. */
 static inline uint32_t

@@ -88,7 +88,8 @@ enum cl_write_kind {
 	/* The key is locked as for a write, and stays as it is: readers do not
 	 * wait for it. */
 	CL_WRITE_LOCK = 3,
-	CL_WRITE_TOUCH = 4 /* the row stays as it is, with a new stamp */
+	CL_WRITE_TOUCH = 4,  /* the row stays as it is, with a new stamp */
+	CL_WRITE_RESTAMP = 5 /* also keeps its xmin; from CL_LEVEL_SAFETY */
 };
 
 enum cl_outcome {

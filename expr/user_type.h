@@ -87,6 +87,8 @@ struct ex_user_types {
 	void (*label_lost)(void *arg, uint32_t oid);
 	/* Whether quote_all_identifiers is on. May be NULL. */
 	bool (*quotes_all)(void *arg);
+	/* The session's row identity (expr/scalar/tid.h). May be NULL. */
+	const struct ex_row_ids *row_ids;
 	/* For ex_row_type_inherits. May be NULL. */
 	bool (*inherits)(void *arg, uint32_t child, uint32_t ancestor);
 	/* Whether CREATE CAST has defined an assignment cast. May be NULL. */

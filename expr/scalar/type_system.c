@@ -1,11 +1,10 @@
-/* xid, cid, tid, pg_lsn, aclitem, and the types without an input form. */
+/* xid, cid, pg_lsn, aclitem, and the types without an input form. */
 #include <ctype.h>
 
 #include "expr/scalar/ordering.h"
 #include "expr/scalar/system_types.h"
 #include "expr/type_impl.h"
 
-#define TID_BYTES 6u
 #define LSN_BYTES 8u
 
 static struct err *
@@ -110,13 +109,7 @@ BODY(counter_ne)
 	return NULL;
 }
 
-/* ---- tid and pg_lsn: two big-endian numbers ---- */
-
-static size_t
-pair_bytes(uint32_t type)
-{
-	return type == EX_TID ? TID_BYTES : LSN_BYTES;
-}
+/* ---- pg_lsn: two big-endian numbers ---- */
 
 static struct err *
 pair_in(struct arena *a, const struct ex_env *env, struct str text,
@@ -129,23 +122,13 @@ pair_in(struct arena *a, const struct ex_env *env, struct str text,
 
 	(void)env;
 	(void)typmod;
-	if (out->type == EX_TID) {
-		ok = str_has_prefix(text, STR("("));
-		rest = str_skip(text, ok);
-		ok = ok && take_number(&rest, 10, UINT32_MAX, ',', &high) &&
-		     take_number(&rest, 10, UINT16_MAX, ')', &low);
-	} else {
-		ok = take_number(&rest, 16, UINT32_MAX, '/', &high) &&
-		     take_number(&rest, 16, UINT32_MAX, 0, &low);
-	}
+	ok = take_number(&rest, 16, UINT32_MAX, '/', &high) &&
+	     take_number(&rest, 16, UINT32_MAX, 0, &low);
 	if (!ok || rest.len)
 		return bad_text(a, text, out);
 	buf_init(&b, a);
 	buf_be32(&b, high);
-	if (out->type == EX_TID)
-		buf_be16(&b, (uint16_t)low);
-	else
-		buf_be32(&b, low);
+	buf_be32(&b, low);
 	*out = val_str(out->type, buf_view(&b));
 	return NULL;
 }
@@ -157,10 +140,7 @@ pair_out(struct buf *b, const struct ex_env *env, struct val v)
 	uint32_t high = cur_be32(&c);
 
 	(void)env;
-	if (v.type == EX_TID)
-		buf_printf(b, "(%u,%u)", high, (unsigned)cur_be16(&c));
-	else
-		buf_printf(b, "%X/%X", high, cur_be32(&c));
+	buf_printf(b, "%X/%X", high, cur_be32(&c));
 }
 
 static struct err *
@@ -169,7 +149,7 @@ pair_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 	struct cur c = cur_of(bytes);
 
 	(void)typmod;
-	for (size_t i = 0; i < pair_bytes(out->type); i++)
+	for (size_t i = 0; i < LSN_BYTES; i++)
 		(void)cur_u8(&c);
 	TRY(ex_recv_end(a, &c));
 	*out = val_str(out->type, arena_str(a, bytes));
@@ -180,15 +160,13 @@ static bool
 pair_key_dec(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
 {
-	return ex_key_dec_bytes(c, o, a, v) &&
-	       v->u.s.len == pair_bytes(v->type);
+	return ex_key_dec_bytes(c, o, a, v) && v->u.s.len == LSN_BYTES;
 }
 
 static bool
 pair_row_dec(struct arena *a, struct str bytes, struct val *v)
 {
-	return bytes.len == pair_bytes(v->type) &&
-	       ex_row_dec_bytes(a, bytes, v);
+	return bytes.len == LSN_BYTES && ex_row_dec_bytes(a, bytes, v);
 }
 
 /* ---- aclitem and cstring ---- */
@@ -317,7 +295,6 @@ string_row_dec(struct arena *a, struct str bytes, struct val *v)
 static const struct ex_type *const types[] = {
     TYPE(EX_XID, "xid", 4, 'U', COUNTER, .array = 1011),
     TYPE(EX_CID, "cid", 4, 'U', COUNTER, .array = 1012),
-    TYPE(EX_TID, "tid", TID_BYTES, 'U', PAIR, .array = 1010),
     TYPE(EX_PG_LSN, "pg_lsn", LSN_BYTES, 'U', PAIR, .array = 3221),
     TYPE(EX_ACLITEM, "aclitem", 12, 'U', STRING, .in = aclitem_in,
 	.recv = aclitem_recv, .array = EX_ACLITEM_ARRAY),
@@ -342,7 +319,6 @@ static const struct ex_func funcs[] = {
     FN(3309, "xidneqint4", counter_ne, EX_BOOL, EX_XID, EX_INT4),
     FN(69, "cideq", counter_eq, EX_BOOL, EX_CID, EX_CID),
     FN(1062, "aclitemeq", ex_order_eq, EX_BOOL, EX_ACLITEM, EX_ACLITEM),
-    ORDER_FUNCS("tid", EX_TID, 1292, 1265, 2791, 2793, 2790, 2792),
     ORDER_FUNCS("pg_lsn_", EX_PG_LSN, 3233, 3236, 3231, 3232, 3235, 3234),
 };
 static const struct ex_op ops[] = {
@@ -352,7 +328,6 @@ static const struct ex_op ops[] = {
     {"<>", EX_XID, EX_INT4, 3309},
     {"=", EX_CID, EX_CID, 69},
     {"=", EX_ACLITEM, EX_ACLITEM, 1062},
-    ORDER_OPS(EX_TID, 1292, 1265, 2791, 2793, 2790, 2792),
     ORDER_OPS(EX_PG_LSN, 3233, 3236, 3231, 3232, 3235, 3234),
 };
 static const struct ex_cast casts[] = {

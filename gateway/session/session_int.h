@@ -193,6 +193,8 @@ struct gw_session {
 	struct gw_pending *pending;
 	struct gw_temp *temp;
 	struct gw_types *types;
+	struct gw_tid_handles *tids;
+	struct gw_txn_xid *xid; /* NULL before the first transaction id */
 	struct gw_session_caches caches;
 	const struct gw_pins *pins; /* BEGIN ATOMIC PARTITION; lives with it */
 	bool atomic;                /* BEGIN ATOMIC: an error leaves it open */

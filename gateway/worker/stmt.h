@@ -26,6 +26,10 @@ struct gw_ops {
 	/* At or above all that it has read or written; its commits go above. */
 	cl_stamp seen;
 	bool changed_catalog; /* in the present transaction */
+	/* The transaction's xmin, 0 until it is needed, and whether the rows
+	 * that it writes record it (gateway/kv/xmin.h). */
+	uint64_t xmin;
+	bool stores_xmin;
 	/* Records DDL for event triggers (schema/journal.h); usually NULL. */
 	struct gw_journal *journal;
 	/* Of the statement that runs outside of blocks, once it needs them. */

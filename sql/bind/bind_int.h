@@ -121,6 +121,9 @@ struct sql_change {
 	struct expr *where;      /* DO UPDATE ... WHERE */
 	uint32_t n_returning;
 	struct sql_out *returning;
+	/* Where the base row, and that of DO UPDATE, has system columns of the
+	 * target (system_column.h). NULL: it has none. */
+	const struct sql_system_places *system, *conflict_system;
 };
 
 struct sql_plan {

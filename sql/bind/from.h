@@ -96,6 +96,8 @@ struct sql_rel {
 	 * bound was stored. They have no names in scope, but are part of its
 	 * whole row. */
 	uint32_t n_later;
+	/* It stands for a row without system columns, such as EXCLUDED. */
+	bool unstored;
 	uint32_t n_used; /* columns asked for, in order of asking */
 	uint32_t *used;  /* their indexes in cols */
 	uint32_t used_cap;
@@ -265,7 +267,8 @@ struct sql_nested {
 	/* The calls that compile search queries (bind/match.h). */
 	struct expr **searches;
 	uint32_t n_searches, searches_cap;
-	struct map *tables; /* ids of those that any FROM names; or NULL */
+	struct map *tables;  /* ids of those that any FROM names; or NULL */
+	bool system_columns; /* it reads ctid, xmin or xmax of a table */
 };
 
 /* The state of binding nested queries. */

@@ -314,6 +314,7 @@ struct err *sql_twice_error(struct arena *a);
 struct sql_edit {
 	struct str key;   /* where it is, or where it was looked for */
 	cl_stamp stamp;   /* of `old` */
+	uint64_t xmin;    /* of `old`, if the statement reads system columns */
 	struct val *old;  /* by table column; NULL: there is none */
 	struct val *next; /* the same; NULL: it goes */
 	struct str next_key;

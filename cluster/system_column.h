@@ -1,0 +1,52 @@
+/* System columns of tables (doc/internals/system-columns.md). From
+ * CL_LEVEL_SAFETY on, a read names them by id like any other column. */
+#ifndef CLUSTER_SYSTEM_COLUMN_H
+#define CLUSTER_SYSTEM_COLUMN_H
+
+#include "cluster/catalog.h"
+#include "cluster/row.h"
+
+enum {
+	/* The last column of a row whose xmin does not follow from its stamp:
+	 * eight bytes, little-endian. No read names it. */
+	CL_STORED_XMIN = CL_COLUMNS_MAX + 2,
+	CL_COLUMN_CTID,
+	CL_COLUMN_XMIN, /* an xid8, of which SQL shows the lower half */
+	CL_COLUMN_XMAX,
+	CL_COLUMN_TABLEOID,
+	CL_COLUMN_LAST = CL_COLUMN_TABLEOID
+};
+#define CL_SYSTEM_COLUMNS (CL_COLUMN_LAST - CL_COLUMN_CTID + 1u)
+
+static inline bool
+cl_is_system_column(uint32_t id)
+{
+	return id >= CL_COLUMN_CTID && id <= CL_COLUMN_LAST;
+}
+
+static inline bool
+cl_column_needs_xmin(uint32_t id)
+{
+	return id == CL_COLUMN_CTID || id == CL_COLUMN_XMIN;
+}
+
+/* Returns NULL for any other id. */
+const struct cl_column *cl_system_column(uint32_t id);
+
+/* Transaction ids advance by this much in a millisecond. */
+#define CL_XIDS_PER_MS (UINT64_C(1) << 20)
+
+/* Strictly increasing. The second term keeps the lower 32 bits from repeating
+ * with those of the stamp, which take few different values. */
+static inline uint64_t
+cl_xid_of_stamp(cl_stamp s)
+{
+	return (s << 4) + (s >> 28);
+}
+
+uint64_t cl_row_xmin(struct str row);
+/* Returns a copy of the row that stores this xmin, unless it stores one
+ * already. */
+struct str cl_row_with_xmin(struct arena *a, struct str row, uint64_t xmin);
+
+#endif

@@ -1,5 +1,6 @@
 /* The columns and the primary key of a table. */
 #include "cluster/catalog.h"
+#include "cluster/system_column.h"
 
 const struct cl_column *
 cl_table_column(const struct cl_table *t, struct str name)
@@ -29,7 +30,7 @@ cl_table_column_id(const struct cl_table *t, uint32_t id)
 		else
 			hi = mid;
 	}
-	return NULL;
+	return cl_system_column(id);
 }
 
 bool

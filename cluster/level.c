@@ -112,6 +112,9 @@ cl_type_level(uint32_t type)
 
 	if (cl_is_extension_type(type))
 		return CL_LEVEL_SAFETY;
+	/* txid_snapshot, pg_snapshot and their arrays. */
+	if (type == 2970 || type == 2949 || type == 5038 || type == 5039)
+		return CL_LEVEL_SAFETY;
 	if (type == 1790 || type == 2201) /* refcursor and its array */
 		return CL_LEVEL_ROUTINES;
 	if (is_listed(content, sizeof content / sizeof *content, type))

@@ -5,6 +5,7 @@
 #include "expr/expr_int.h"
 #include "expr/extension/extension.h"
 #include "expr/large.h"
+#include "expr/scalar/tid.h"
 #include "expr/table_missing.h"
 
 static const struct cl_column *
@@ -501,6 +502,9 @@ read_row(const struct reading *r, struct str pk, struct str value)
 
 		ASSERT(c != NULL);
 		r->vals[i] = val_null(c->type);
+		if (cl_is_system_column(c->id))
+			r->vals[i] = ex_system_value(
+			    r->a, r->t, c->id, pk, cl_row_xmin(value));
 		if (!c->missing.len)
 			continue;
 		ex_table_absent(c, &absent);

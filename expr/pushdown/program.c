@@ -2,6 +2,7 @@
 
 #include "cluster/catalog.h"
 #include "cluster/msg.h"
+#include "cluster/system_column.h"
 
 #define FORMAT_BASIC    1
 #define FORMAT_EXTENDED 2
@@ -370,7 +371,7 @@ get_join(struct arena *a, struct cur *c, struct ex_program_join *j)
 	j->n_columns = get_number(c, EX_PROGRAM_LIST_MAX);
 	j->columns = NEW_N(a, uint32_t, j->n_columns + 1);
 	for (uint32_t i = 0; i < j->n_columns; i++)
-		j->columns[i] = get_number(c, CL_COLUMNS_MAX);
+		j->columns[i] = get_number(c, CL_COLUMN_LAST);
 	j->n_prefix = get_number(c, CL_KEY_COLUMNS_MAX);
 	j->prefix = NEW_N(a, struct expr *, j->n_prefix + 1);
 	for (uint32_t i = 0; i < j->n_prefix; i++)

@@ -3,6 +3,7 @@
 #include <endian.h>
 
 #include "cluster/row.h"
+#include "expr/scalar/tid.h"
 
 struct column {
 	const struct ex_type *type; /* NULL: the column is not wanted */
@@ -34,6 +35,7 @@ struct ex_reader {
 	uint32_t n_key;
 	struct preset *missing; /* of the wanted columns that have one */
 	uint32_t n_missing;
+	bool system; /* a system column is wanted */
 };
 
 /* Well within the valid dates. */
@@ -108,7 +110,8 @@ ex_reader_new(struct arena *a, const struct cl_table *t, const uint32_t *ids,
 	if (t->open)
 		return r;
 	for (uint32_t i = 0; i < n; i++)
-		if ((!used || used[i]) && ids[i] > r->last_id)
+		if ((!used || used[i]) && ids[i] > r->last_id &&
+		    !cl_is_system_column(ids[i]))
 			r->last_id = ids[i];
 	r->by_id = NEW_N(a, struct column, r->last_id + 1);
 	r->wanted = NEW_N(a, struct column, n + 1);
@@ -117,6 +120,10 @@ ex_reader_new(struct arena *a, const struct cl_table *t, const uint32_t *ids,
 
 		if (used && !used[i])
 			continue;
+		if (cl_is_system_column(ids[i])) {
+			r->system = true;
+			continue;
+		}
 		if (!c || r->by_id[ids[i]].type || !ex_type(c->type) ||
 		    !map_missing(r, a, c, i))
 			return r;
@@ -265,6 +272,10 @@ ex_reader_read(const struct ex_reader *r, struct arena *a, struct str pk,
 	}
 	for (uint32_t i = 0; i < r->n_missing; i++)
 		vals[r->missing[i].at] = r->missing[i].value;
+	for (uint32_t i = 0; r->system && i < r->n; i++)
+		if (cl_is_system_column(r->ids[i]))
+			vals[i] = ex_system_value(
+			    a, r->table, r->ids[i], pk, cl_row_xmin(value));
 	/* A value that the key cannot reproduce is in the row too, and wins. */
 	if (r->direct && (!r->n_key || read_key(r, a, pk, vals)) &&
 	    read_value(r, a, value, vals))

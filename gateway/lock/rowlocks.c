@@ -42,7 +42,8 @@ struct gw_rowlocks {
 	bool blocks_reads;
 	bool had_barrier, barriers_in_doubt;
 	struct gw_object_locks *objects; /* NULL: the transaction has none */
-	struct cl_point watched;         /* without a key: none */
+	struct cl_point *watched;
+	uint32_t n_watched, cap_watched;
 	bool over;
 	struct timer first_renewal; /* starts the fiber */
 	bool kept;                  /* its fiber runs, and frees it */
@@ -178,15 +179,18 @@ keep_fiber(void *arg)
 	    .age = l->age,
 	    .strength = CL_ROW_UPDATE,
 	    .wait_us = GIVE_UP_US / 2,
-	    .points = &l->watched,
 	    .n_points = 1};
 	struct cl_unlock end = {.session = session, .age = l->age};
 
 	for (unsigned turn = 1; !l->over; turn++) {
 		uint64_t next = world_mono_us(l->worker->world) + KEEP_US;
 
-		if (l->watched.key.len)
+		for (uint32_t i = 0; i < l->n_watched && !l->over; i++) {
+			struct cl_point row = l->watched[i];
+
+			watched.points = &row;
 			tell_all(l, CL_MSG_LOCK, &watched, KEEP_US);
+		}
 		if (!l->over)
 			tell_all(l, CL_MSG_LOCK, &still, KEEP_US);
 		if (l->barriers_in_doubt || turn % BARRIER_TURNS == 0)
@@ -269,8 +273,10 @@ gw_rowlocks_watch(struct gw_rowlocks *l, const struct gw_route *to,
 {
 	uint32_t asked = l->asked;
 
-	l->watched = *row;
-	l->watched.key = arena_str(l->arena, row->key);
+	l->watched = arena_more(
+	    l->arena, l->watched, l->n_watched, &l->cap_watched, sizeof *row);
+	l->watched[l->n_watched] = *row;
+	l->watched[l->n_watched++].key = arena_str(l->arena, row->key);
 	for (uint32_t i = 0; i < to->n; i++)
 		gw_rowlocks_at(l, to->members[i]);
 	l->asked = asked;

@@ -38,8 +38,9 @@ void gw_activity_terminate(struct gw_session *s, const char *sqlstate,
 /* That error, or NULL. */
 struct err *gw_activity_ending(const struct gw_session *s);
 
-/* The transaction's number: unique in the cluster, and rising with cluster
- * time. It is given out at the first call with `assign`; 0 before. */
+/* The transaction's id below CL_LEVEL_SAFETY: unique in the cluster, and rising
+ * with cluster time. It is given out at the first call with `assign`; 0 before.
+ */
 uint64_t gw_activity_xid(struct gw_session *s, bool assign);
 
 /* Where row_counts.c keeps its cache. */

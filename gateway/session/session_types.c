@@ -2,6 +2,7 @@
 
 #include "cluster/hierarchy.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/tid_handles.h"
 #include "sql/bind/check.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/user_type.h"
@@ -123,6 +124,7 @@ gw_types_new(struct gw_session *s)
 	    .enum_type = enum_type_ev,
 	    .label_lost = label_lost_ev,
 	    .quotes_all = quotes_all_ev,
+	    .row_ids = gw_tid_handles_start(s),
 	    .inherits = inherits_ev,
 	    .has_cast = has_cast_ev,
 	    .cast = cast_ev,
@@ -140,7 +142,7 @@ gw_types_check(struct gw_types *t, struct arena *a)
 
 	t->lost = 0;
 	if (!lost)
-		return NULL;
+		return gw_tid_handles_check(t->session->tids, a);
 	return err_detail(ERR(a, ERRCODE_UNDEFINED_OBJECT,
 			      "could not find the label of a value of the enum "
 			      "with OID %u",

@@ -5,6 +5,7 @@
 #include "expr/table.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/source.h"
+#include "gateway/kv/xmin.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/txn/chunking.h"
 #include "gateway/txn/exclusion.h"
@@ -146,9 +147,19 @@ blocks_backfill(const struct gw_row_change *c)
 	       !mutate("guard_without_tombstone");
 }
 
+/* A row that was only locked gets a new stamp, but is no new version to SQL. */
+static uint8_t
+touch_kind(const struct gw_stmt *s, const struct cl_table *t)
+{
+	return gw_has_level(s, CL_LEVEL_SAFETY) && gw_table_has_xmin(t) &&
+		       !mutate("lock_changes_xmin")
+		   ? CL_WRITE_RESTAMP
+		   : CL_WRITE_TOUCH;
+}
+
 static void
-part_change(
-    struct gw_commit_part *p, const struct gw_row_change *c, struct str key)
+part_change(const struct gw_stmt *s, struct arena *a, struct gw_commit_part *p,
+    const struct gw_row_change *c, struct str key)
 {
 	struct cl_propose *m = &p->msg;
 	enum cl_cond_kind kind = c->cond == GW_IF_STAMP     ? CL_COND_STAMP
@@ -171,17 +182,18 @@ part_change(
 	}
 	if (c->idle && !blocks_backfill(c)) {
 		if (c->locked)
-			m->writes[m->n_writes++] =
-			    (struct cl_write){CL_WRITE_TOUCH, key, STR_NONE};
+			m->writes[m->n_writes++] = (struct cl_write){
+			    touch_kind(s, c->table->t), key, STR_NONE};
 		return;
 	}
-	m->writes[m->n_writes++] = (struct cl_write){
-	    c->value.len ? CL_WRITE_PUT : CL_WRITE_DELETE, key, c->value};
+	m->writes[m->n_writes++] =
+	    (struct cl_write){c->value.len ? CL_WRITE_PUT : CL_WRITE_DELETE,
+		key, gw_xmin_for_commit(s, a, c->table->t, c->key, c->value)};
 }
 
 static struct err *
-part_of(struct arena *a, const struct group *g, struct gw_fence *fence,
-    struct gw_commit_part *p)
+part_of(const struct gw_stmt *s, struct arena *a, const struct group *g,
+    struct gw_fence *fence, struct gw_commit_part *p)
 {
 	p->msg.placement = g->placement;
 	p->msg.slot = g->slot;
@@ -194,7 +206,7 @@ part_of(struct arena *a, const struct group *g, struct gw_fence *fence,
 		struct str key = row_key(a, g, i);
 		bool fenced;
 
-		part_change(p, g->changes[i], key);
+		part_change(s, a, p, g->changes[i], key);
 		TRY(gw_fence_add(fence, g->changes[i], &fenced));
 		if (fenced && !p->fenced)
 			p->fenced = NEW_N(a, struct cl_write, g->n);
@@ -248,7 +260,7 @@ gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first, size_t end,
 	c->parts = NEW_N(a, struct gw_commit_part, sh.n + 1);
 	c->fence = gw_fence_new(s, a, c->env->ex, c->rows);
 	for (; c->n < sh.n; c->n++) {
-		TRY(part_of(a, sh.groups[c->n], c->fence, &c->parts[c->n]));
+		TRY(part_of(s, a, sh.groups[c->n], c->fence, &c->parts[c->n]));
 		gw_exclusion_conditions(a, c->rows, &c->parts[c->n]);
 	}
 	choose_coordinator(c, gw_catalog_now(s->worker->catalog));

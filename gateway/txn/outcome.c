@@ -31,9 +31,8 @@ gw_outcome_ms(const uint8_t id[16])
 	return ms;
 }
 
-/* A copy of the statement that may read and lock outcome rows. */
-static struct gw_stmt
-privileged(const struct gw_stmt *s, struct gw_rowlocks *locks)
+struct gw_stmt
+gw_outcome_stmt(const struct gw_stmt *s, struct gw_rowlocks *locks)
 {
 	struct gw_stmt own = *s;
 
@@ -90,12 +89,16 @@ gw_outcome_put(struct gw_worker *w, struct arena *a, struct gw_overlay *o,
 }
 
 struct err *
-gw_outcome_lock(const struct gw_stmt *s, struct arena *a,
-    struct gw_rowlocks *locks, const uint8_t id[16])
+gw_outcome_lock_row(const struct gw_stmt *s, struct arena *a,
+    struct gw_rowlocks *locks, const uint8_t id[16], cl_stamp *stamp)
 {
-	struct gw_stmt own = privileged(s, locks);
+	const struct sql_scan_req what = {
+	    .table = &ex_outcomes, .lock = SQL_ROW_UPDATE};
+	struct gw_stmt own = gw_outcome_stmt(s, locks);
+	struct sql_source *src = gw_source_new(a, &own);
+	struct sql_row there;
 	struct cl_point row;
-	enum gw_outcome there;
+	bool found;
 	struct gw_route to;
 	uint32_t savepoint;
 	struct str key;
@@ -104,9 +107,10 @@ gw_outcome_lock(const struct gw_stmt *s, struct arena *a,
 
 	TRY(ex_outcome_key(a, id, &key));
 	savepoint = gw_rowlocks_apart(locks, 0);
-	e = look(&own, a, key, SQL_ROW_UPDATE, SQL_ROW_WAIT, &there);
+	e = src->ops->get(src, a, &what, &key, 1, &there, &found);
 	(void)gw_rowlocks_apart(locks, savepoint);
 	TRY(e);
+	*stamp = found ? there.stamp : 0;
 	if (!gw_route_row(
 		gw_catalog_now(s->worker->catalog), &ex_outcomes, key, &to))
 		return NULL;
@@ -115,6 +119,15 @@ gw_outcome_lock(const struct gw_stmt *s, struct arena *a,
 	row = (struct cl_point){to.placement, to.slot, to.epoch, buf_view(&b)};
 	gw_rowlocks_watch(locks, &to, &row);
 	return NULL;
+}
+
+struct err *
+gw_outcome_lock(const struct gw_stmt *s, struct arena *a,
+    struct gw_rowlocks *locks, const uint8_t id[16])
+{
+	cl_stamp stamp;
+
+	return gw_outcome_lock_row(s, a, locks, id, &stamp);
 }
 
 /* ---- other sessions ---- */
@@ -127,7 +140,7 @@ struct err *
 gw_outcome_read(const struct gw_stmt *s, struct arena *a, const uint8_t id[16],
     enum gw_outcome *out)
 {
-	struct gw_stmt own = privileged(s, NULL);
+	struct gw_stmt own = gw_outcome_stmt(s, NULL);
 	struct str key;
 
 	TRY(ex_outcome_key(a, id, &key));
@@ -203,7 +216,7 @@ gw_outcome_ask(const struct gw_stmt *s, struct arena *a, const uint8_t id[16],
 	struct err *e;
 
 	gw_ops_init(&ops, s->worker);
-	own = privileged(s, gw_rowlocks_new(s->worker, &ops));
+	own = gw_outcome_stmt(s, gw_rowlocks_new(s->worker, &ops));
 	own.ops = &ops;
 	e = ask(&own, a, id, may_abort, out);
 	gw_rowlocks_end(own.locks);
@@ -222,7 +235,7 @@ gw_outcome_await(struct gw_stmt *s, struct arena *a, const uint8_t id[16])
 	struct err *e;
 
 	TRY(ex_outcome_key(a, id, &key));
-	own = privileged(s, locks);
+	own = gw_outcome_stmt(s, locks);
 	/* The ATOMIC forms have no locks, so they cannot be in a deadlock. */
 	if (!locks) {
 		gw_ops_init(&ops, s->worker);

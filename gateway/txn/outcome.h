@@ -19,6 +19,14 @@ enum gw_outcome {
 	GW_OUTCOME_RUNNING
 };
 
+/* Nodes keep outcomes at least so long (transaction_status_retention). For an
+ * older transaction, a missing row says nothing. */
+#define GW_OUTCOME_RETENTION_MS (UINT64_C(24) * 3600000)
+
+/* Returns a copy of the statement that may read and lock outcome rows. */
+struct gw_stmt gw_outcome_stmt(
+    const struct gw_stmt *s, struct gw_rowlocks *locks);
+
 /* Makes an id: a version 7 UUID, which begins with the time. */
 void gw_outcome_id(struct gw_worker *w, uint8_t id[16]);
 uint64_t gw_outcome_ms(const uint8_t id[16]);
@@ -27,6 +35,9 @@ uint64_t gw_outcome_ms(const uint8_t id[16]);
  * again from each new leader. */
 struct err *gw_outcome_lock(const struct gw_stmt *s, struct arena *a,
     struct gw_rowlocks *locks, const uint8_t id[16]);
+/* The same. *stamp is that of the row, or 0 if there is none. */
+struct err *gw_outcome_lock_row(const struct gw_stmt *s, struct arena *a,
+    struct gw_rowlocks *locks, const uint8_t id[16], cl_stamp *stamp);
 /* Adds the row to a write set: true, or NULL for a first part. With `is_new`,
  * COMMIT fails if the row exists. */
 struct err *gw_outcome_put(struct gw_worker *w, struct arena *a,

@@ -2,6 +2,7 @@
 #include "cluster/key.h"
 #include "cluster/skip.h"
 #include "gateway/kv/source_large.h"
+#include "gateway/kv/xmin.h"
 
 #include "base/map.h"
 #include "expr/pushdown/program.h"
@@ -99,6 +100,7 @@ change_row(struct gw_overlay_source *os, struct arena *a,
 		in.key = arena_str(a, in.key);
 		in.value = arena_str(a, in.value);
 	}
+	in.value = gw_xmin_for_read(os->src.stmt, a, what, in.value);
 	TRY(gw_source_row(&os->src, a, &in, row, found));
 	row->stamp = c->seq;
 	return NULL;

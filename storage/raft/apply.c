@@ -161,8 +161,10 @@ apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
 			continue;
 		if (w->kind == CL_WRITE_DELETE)
 			st_books_delete(b, w->key, e->stamp);
-		else if (w->kind == CL_WRITE_TOUCH)
-			st_books_touch(b, w->key, e->stamp);
+		else if (w->kind == CL_WRITE_TOUCH ||
+			 w->kind == CL_WRITE_RESTAMP)
+			st_books_touch(
+			    b, w->key, e->stamp, w->kind == CL_WRITE_RESTAMP);
 		else if (w->kind == CL_WRITE_PUT)
 			st_books_put(b, w->key, w->value);
 	}

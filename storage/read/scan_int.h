@@ -11,6 +11,7 @@
 #include "cluster/resume.h"
 #include "cluster/row.h"
 #include "cluster/shape.h"
+#include "cluster/system_column.h"
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/program.h"
 #include "expr/pushdown/reader.h"
@@ -31,7 +32,7 @@ struct st_scan_wanted {
 	 * included; 0 = not used. */
 	uint32_t *types;
 	uint32_t n;
-	uint64_t bits[CL_COLUMNS_MAX / 64 + 1]; /* ids to return */
+	uint64_t bits[CL_COLUMN_LAST / 64 + 1]; /* ids to return */
 	uint32_t last_id;                       /* the highest of these */
 };
 

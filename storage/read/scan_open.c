@@ -71,12 +71,15 @@ read_columns(struct st_scan *s, uint32_t width, enum cl_refusal *why)
 	for (uint32_t i = 0; i < w->n; i++) {
 		uint32_t id = s->m->columns[i].id;
 
-		if (id > CL_COLUMNS_MAX)
+		if (id > CL_COLUMNS_MAX && !cl_is_system_column(id))
 			return st_scan_malformed(s->arena, "a column id");
 		w->ids[i] = id;
 		if (i >= 64 || !(s->m->unsent >> i & 1)) {
-			w->bits[id / 64] |= 1ull << (id % 64);
-			w->last_id = id > w->last_id ? id : w->last_id;
+			uint32_t sent =
+			    cl_column_needs_xmin(id) ? CL_STORED_XMIN : id;
+
+			w->bits[sent / 64] |= 1ull << (sent % 64);
+			w->last_id = sent > w->last_id ? sent : w->last_id;
 		}
 		if (s->table && !cl_table_column_id(s->table, id))
 			*why = CL_REFUSE_CATALOG;

@@ -15,7 +15,7 @@
 static bool
 is_wanted(const struct st_scan_wanted *w, uint32_t id)
 {
-	return id <= CL_COLUMNS_MAX && (w->bits[id / 64] >> (id % 64) & 1);
+	return id <= CL_COLUMN_LAST && (w->bits[id / 64] >> (id % 64) & 1);
 }
 
 /* Columns are copied as they are encoded. */

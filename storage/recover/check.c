@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "base/mutate.h"
+#include "cluster/system_column.h"
 #include "expr/exclusion/search.h"
 #include "expr/index.h"
 #include "expr/series/chunk.h"
@@ -108,7 +109,7 @@ visit_row(struct st_rc_walk *w, struct str key, struct str row)
 
 		/* Its definition is lost, and a new column will get its id. */
 		if (col.id >= w->table->next_column &&
-		    col.id != EX_CHUNK_COLUMN)
+		    col.id != EX_CHUNK_COLUMN && col.id != CL_STORED_XMIN)
 			continue;
 		if (!large || has_chunks(w, key, &v)) {
 			cl_row_col(&out, col.id, col.tag, col.v);

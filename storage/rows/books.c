@@ -1,6 +1,7 @@
 #include "storage/rows/books.h"
 
 #include "cluster/row.h"
+#include "cluster/system_column.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/slice.h"
 
@@ -406,7 +407,8 @@ st_books_delete(struct st_books *b, struct str key, cl_stamp stamp)
 }
 
 void
-st_books_touch(struct st_books *b, struct str key, cl_stamp stamp)
+st_books_touch(
+    struct st_books *b, struct str key, cl_stamp stamp, bool keeps_xmin)
 {
 	struct cl_row_head h;
 	struct str row;
@@ -414,7 +416,8 @@ st_books_touch(struct st_books *b, struct str key, cl_stamp stamp)
 	if (!kv_get(b->kv, KV_ROWS, key, &row) || !cl_row_head(row, &h) ||
 	    (h.flags & CL_ROW_TOMBSTONE))
 		return;
-	row = arena_str(b->arena, row);
+	row = keeps_xmin ? cl_row_with_xmin(b->arena, row, cl_row_xmin(row))
+			 : arena_str(b->arena, row);
 	cl_row_set_stamp((uint8_t *)(uintptr_t)row.p, stamp);
 	cl_row_set_newcomer(row, false);
 	st_books_put(b, key, row);

@@ -106,7 +106,8 @@ void st_books_count(
 void st_books_delete(struct st_books *b, struct str key, cl_stamp stamp);
 /* A live row gets the stamp, and keeps its content; where there is none nothing
  * happens. */
-void st_books_touch(struct st_books *b, struct str key, cl_stamp stamp);
+void st_books_touch(
+    struct st_books *b, struct str key, cl_stamp stamp, bool keeps_xmin);
 /* Removes the row without a trace. The key is not a view into the engine. */
 void st_books_drop(struct st_books *b, struct str key);
 /* Writes the index entries and the counters. */

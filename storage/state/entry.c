@@ -249,7 +249,8 @@ get_write(struct cur *c, struct cl_write *w)
 	if (w->kind == CL_WRITE_PUT)
 		return w->value.len >= CL_ROW_HEADER;
 	return w->kind == CL_WRITE_DELETE ||
-	       ((w->kind == CL_WRITE_LOCK || w->kind == CL_WRITE_TOUCH) &&
+	       ((w->kind == CL_WRITE_LOCK || w->kind == CL_WRITE_TOUCH ||
+		    w->kind == CL_WRITE_RESTAMP) &&
 		   !w->value.len);
 }
 

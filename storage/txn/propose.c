@@ -101,6 +101,7 @@ check_write(
 			return malformed(a, "a delete has a value");
 		return NULL;
 	case CL_WRITE_TOUCH:
+	case CL_WRITE_RESTAMP:
 		if (w->value.len || m->placement == CL_PLACEMENT_CATALOG)
 			return malformed(a, "a touch has a value");
 		return NULL;

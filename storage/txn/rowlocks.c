@@ -876,7 +876,7 @@ checks_versions(const struct cl_propose *m)
 static bool
 keeps_values(const struct cl_write *w, bool backfill)
 {
-	return w->kind == CL_WRITE_TOUCH ||
+	return w->kind == CL_WRITE_TOUCH || w->kind == CL_WRITE_RESTAMP ||
 	       (w->kind == CL_WRITE_LOCK && backfill);
 }
 

@@ -20,6 +20,7 @@
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/session/txn/txn_series.h"
 #include "gateway/session/txn/txn_snapshot.h"
+#include "gateway/session/txn/txn_xid.h"
 #include "gateway/txn/commit.h"
 #include "gateway/txn/reads_schema.h"
 #include "gateway/txn/temp_nested.h"
@@ -415,6 +416,7 @@ gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 		e = gw_ddl_on_commit(&p->stmt, p->arena);
 	e = gw_pending_commit(s->pending, p->arena, e);
 	gw_services_announce(s, !e);
+	gw_txn_xid_end(s, p, !e);
 	gw_temp_end(s->temp, !e);
 	gw_notify_end(s, !e, e);
 	gw_analyze_end(s->w, &s->ops, !e);
@@ -456,6 +458,7 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	TRY(gw_locked_read_validate(
 	    &p->stmt, a, gw_overlay_bytes(s->overlay) > 0));
 	TRY(gw_pending_prepare(&p->stmt, a));
+	TRY(gw_txn_xid_prepare(s, a));
 	if (reads && !full) {
 		*open = false;
 		gw_reads_set_snapshot(reads, s->snapshot);
@@ -893,6 +896,7 @@ finish(
 		k.pins = s->pins ? gw_pins_copy(p->arena, s->pins) : NULL;
 		chained_properties(s, p->arena, &k);
 	}
+	gw_txn_xid_end(s, p, commit && !e);
 	end_block(s, p, commit && !e);
 	gw_notify_end(s, commit && !e, e);
 	gw_analyze_end(s->w, &s->ops, commit && !e);

@@ -8,10 +8,6 @@
 #include "gateway/txn/outcome.h"
 #include "gateway/worker/route.h"
 
-/* Outcomes are kept at least as long (transaction_status_retention of the
- * nodes). Of an older transaction the row may be gone: none says nothing. */
-#define RETENTION_MS (24u * 3600000u)
-
 struct err *
 gw_session_txn_id(void *arg, struct arena *a, uint8_t id[16])
 {
@@ -84,8 +80,8 @@ gw_session_txn_status(
 	else if (!gw_route_slot(gw_catalog_now(s->w->catalog),
 		     CL_PLACEMENT_DEFAULT, 0, &to))
 		return NULL;
-	TRY(gw_outcome_ask(
-	    s->stmt, a, id, begun + RETENTION_MS >= now && !standby, &outcome));
+	TRY(gw_outcome_ask(s->stmt, a, id,
+	    begun + GW_OUTCOME_RETENTION_MS >= now && !standby, &outcome));
 	*out = names[outcome];
 	return NULL;
 }

@@ -1,7 +1,6 @@
-/* The text form of regclass, and the age of a transaction id. */
+/* The text form of regclass. */
 #include "gateway/system/functions/regclass.h"
 
-#include "expr/scalar/system_types.h"
 #include "gateway/system/pg_catalog/class.h"
 
 struct str
@@ -28,22 +27,3 @@ gw_regclass_text(struct arena *a, const struct sql_env *env, uint32_t oid)
 	ex_put_ident(&b, c.name);
 	return buf_view(&b);
 }
-
-BODY(xid_age)
-{
-	struct gw_caller caller;
-	uint32_t xid = (uint32_t)args[0].u.i;
-
-	UNUSED(n);
-	TRY(gw_caller_of(ctx, &caller));
-	ex_set_int(out, xid < SQL_XID_FIRST
-			    ? INT32_MAX
-			    : (int32_t)(sql_catalog_xid(caller.catalog) - xid));
-	return NULL;
-}
-
-static const struct ex_func funcs[] = {
-    {FN_HEAD(1181, "age", EX_INT4, EX_XID), .fn = xid_age, .strict = true,
-	.volatility = EX_STABLE, .typed_args = 1},
-};
-GW_FUNCTIONS(regclass);

@@ -434,36 +434,6 @@ BODY(no_jit)
 	return NULL;
 }
 
-static struct err *
-transaction_id(const struct ex_ctx *ctx, bool assign, struct val *out)
-{
-	struct gw_session *s;
-	uint64_t id;
-
-	TRY(gw_running_session(ctx, &s));
-	if (assign && gw_settings_derived(gw_session_settings(s))->standby)
-		return ERR(ctx->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
-		    "cannot execute pg_current_xact_id() during recovery");
-	id = gw_activity_xid(s, assign);
-	ex_set_int(out, (int64_t)id);
-	out->null = !id;
-	return NULL;
-}
-
-BODY(xact_id)
-{
-	UNUSED(args);
-	UNUSED(n);
-	return transaction_id(ctx, true, out);
-}
-
-BODY(xact_id_if_assigned)
-{
-	UNUSED(args);
-	UNUSED(n);
-	return transaction_id(ctx, false, out);
-}
-
 static const struct ex_func funcs[] = {
     FN_STABLE(2196, "inet_client_addr", client_addr, EX_INET),
     FN_STABLE(2197, "inet_client_port", client_port, EX_INT4),
@@ -478,12 +448,7 @@ static const struct ex_func funcs[] = {
 	1941, "pg_stat_get_db_numbackends", db_numbackends, EX_INT4, EX_OID),
     FN_VOLATILE(2230, "pg_stat_clear_snapshot", clear_snapshot, EX_VOID),
     FN_VOLATILE(2137, "pg_stat_force_next_flush", force_flush, EX_VOID),
-    FN_STABLE(5059, "pg_current_xact_id", xact_id, EX_XID8),
-    FN_STABLE(
-	5060, "pg_current_xact_id_if_assigned", xact_id_if_assigned, EX_XID8),
     FN_STABLE(3163, "pg_trigger_depth", trigger_depth, EX_INT4),
     FN_VOLATILE(315, "pg_jit_available", no_jit, EX_BOOL),
-    FN_STABLE(2943, "txid_current", xact_id, EX_INT8),
-    FN_STABLE(3348, "txid_current_if_assigned", xact_id_if_assigned, EX_INT8),
 };
 GW_FUNCTIONS(activity);

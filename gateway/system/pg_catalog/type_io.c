@@ -3,6 +3,7 @@
 #include "expr/extension/extension.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
+#include "expr/scalar/xid_snapshot.h"
 #include "expr/text/collation.h"
 #include "gateway/system/pg_catalog/class.h"
 

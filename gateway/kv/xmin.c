@@ -1,0 +1,67 @@
+#include "gateway/kv/xmin.h"
+
+#include "base/mutate.h"
+#include "cluster/chunk.h"
+#include "cluster/system_column.h"
+#include "gateway/worker/worker.h"
+
+/* PostgreSQL reserves the 32-bit ids below this. */
+#define FIRST_NORMAL 3u
+
+uint64_t
+gw_xid_now(struct gw_worker *w)
+{
+	return cl_xid_of_stamp(
+	    gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world)));
+}
+
+uint64_t
+gw_xmin(struct gw_worker *w, struct gw_ops *ops)
+{
+	uint64_t now, seen = cl_xid_of_stamp(ops->seen);
+	uint16_t noise;
+
+	if (ops->xmin)
+		return ops->xmin;
+	/* The noise separates transactions that read the same time. */
+	now = gw_xid_now(w);
+	world_random(w->world, &noise, sizeof noise);
+	ops->xmin = (now > seen ? now : seen) + 1 + noise;
+	if ((uint32_t)ops->xmin < FIRST_NORMAL)
+		ops->xmin += FIRST_NORMAL;
+	return ops->xmin;
+}
+
+/* Sequences and outcomes have no version. */
+bool
+gw_table_has_xmin(const struct cl_table *t)
+{
+	return t->version && !t->open && !t->index && !t->series.window_us;
+}
+
+struct str
+gw_xmin_for_commit(const struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, struct str key, struct str row)
+{
+	/* The rows of a temporary table never get a timestamp. */
+	if (!(s->ops->stores_xmin || cl_id_is_temp(t->id)) || !row.len ||
+	    !gw_table_has_xmin(t) || cl_is_chunk(key) ||
+	    mutate("xmin_not_stored"))
+		return row;
+	return cl_row_with_xmin(a, row, gw_xmin(s->worker, s->ops));
+}
+
+struct str
+gw_xmin_for_read(const struct gw_stmt *s, struct arena *a,
+    const struct sql_scan_req *what, struct str row)
+{
+	if (!row.len || cl_id_is_temp(what->table->id))
+		return row;
+	for (uint32_t i = 0; i < what->n_columns; i++)
+		if (cl_column_needs_xmin(what->columns[i])) {
+			s->ops->stores_xmin = true;
+			return cl_row_with_xmin(
+			    a, row, gw_xmin(s->worker, s->ops));
+		}
+	return row;
+}

@@ -1,0 +1,170 @@
+#include "gateway/session/txn/txn_xid.h"
+
+#include <inttypes.h>
+
+#include "gateway/kv/snapshot.h"
+#include "gateway/kv/xmin.h"
+#include "gateway/schema/ddl.h"
+#include "gateway/session/activity.h"
+#include "gateway/session/session_int.h"
+#include "gateway/session/tid_handles.h"
+#include "gateway/session/txn/txn_nested.h"
+#include "gateway/txn/xid.h"
+
+#define UNIX_US_AT_2000 INT64_C(946684800000000)
+/* No id is further ahead of a gateway's clock. */
+#define AHEAD_MAX (2 * CL_MAX_CLOCK_SKEW_MS * CL_XIDS_PER_MS)
+/* The significant bits of an age. */
+#define AGE_BITS 24
+
+struct gw_txn_xid {
+	struct gw_xid id;
+	bool prepared; /* the write set ends the registration */
+};
+
+static bool
+is_registered(const struct gw_session *s)
+{
+	return s->xid && s->xid->id.stamp;
+}
+
+uint64_t
+gw_txn_xid(struct gw_session *s)
+{
+	return is_registered(s) ? cl_xid_of_stamp(s->xid->id.stamp)
+				: gw_activity_xid(s, false);
+}
+
+struct err *
+gw_txn_xid_assign(struct gw_session *s, struct arena *a)
+{
+	if (gw_txn_xid(s))
+		return NULL;
+	if (gw_level(s->w) < CL_LEVEL_SAFETY) {
+		(void)gw_activity_xid(s, true);
+		return NULL;
+	}
+	TRY(gw_nested_block(s, a));
+	TRY(gw_ddl_default_slots(s->stmt, a));
+	if (!s->xid)
+		s->xid = NEW(s->arena, struct gw_txn_xid);
+	TRY(gw_xid_register(s->stmt, a, s->locks, &s->xid->id));
+	/* An xmin that the client may have seen has to stay. */
+	if (!s->ops.stores_xmin || !s->ops.xmin)
+		s->ops.xmin = gw_txn_xid(s);
+	s->ops.stores_xmin = true;
+	return NULL;
+}
+
+struct err *
+gw_txn_xid_prepare(struct gw_session *s, struct arena *a)
+{
+	if (!is_registered(s) || !gw_overlay_bytes(s->overlay))
+		return NULL;
+	s->xid->prepared = true;
+	return gw_xid_put(s->w, a, s->overlay, &s->xid->id);
+}
+
+void
+gw_txn_xid_end(struct gw_session *s, struct gw_portal *p, bool committed)
+{
+	s->ops.xmin = 0;
+	s->ops.stores_xmin = false;
+	gw_tid_handles_end_txn(s->tids);
+	if (!is_registered(s))
+		return;
+	if (!committed || !s->xid->prepared)
+		gw_xid_release(&p->stmt, p->arena, &s->xid->id, committed);
+	s->xid->id.stamp = 0;
+	s->xid->prepared = false;
+}
+
+static struct err *
+open_registry(struct gw_session *s, struct arena *a, const char *what)
+{
+	TRY(gw_snapshots_check(s->w, a, what));
+	TRY(gw_need_level(s->w, a, CL_LEVEL_SAFETY, what));
+	return gw_ddl_default_slots(s->stmt, a);
+}
+
+static struct err *
+describe(struct gw_stmt *stmt, struct arena *a, struct ex_xid_snapshot *out)
+{
+	TRY(gw_snapshot_seal(stmt, a));
+	if (!stmt->snapshot->kept.stamp)
+		TRY(gw_snapshot_take(stmt->snapshot, stmt, a, 0));
+	return gw_xid_snapshot(stmt, a, out);
+}
+
+struct err *
+gw_txn_xid_snapshot(
+    struct gw_session *s, struct arena *a, struct ex_xid_snapshot *out)
+{
+	struct gw_stmt stmt = *s->stmt;
+	struct gw_snapshot *snap = stmt.snapshot ? stmt.snapshot : s->snapshot;
+	uint32_t others = 0;
+	struct err *e;
+
+	TRY(open_registry(s, a, "pg_current_snapshot()"));
+	if (!snap && stmt.consistency == CL_ONE)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "pg_current_snapshot() is not supported at CONSISTENCY "
+		    "ONE");
+	stmt.snapshot = snap ? gw_snapshot_ref(snap) : gw_snapshot_new(a, s->w);
+	e = describe(&stmt, a, out);
+	gw_snapshot_unref(stmt.snapshot);
+	TRY(e);
+	/* As in PostgreSQL, the own id holds xmin back, but is not listed. */
+	for (uint32_t i = 0; i < out->n; i++)
+		if (out->running[i] != gw_txn_xid(s))
+			out->running[others++] = out->running[i];
+	out->n = others;
+	return NULL;
+}
+
+struct err *
+gw_txn_xid_status(
+    struct gw_session *s, struct arena *a, uint64_t xid, const char **out)
+{
+	uint64_t now = gw_xid_now(s->w);
+	enum gw_outcome outcome;
+
+	/* 1 and 2 are PostgreSQL's bootstrap and frozen ids. */
+	*out = xid == 1 || xid == 2 ? "committed" : NULL;
+	TRY(open_registry(s, a, "pg_xact_status()"));
+	TRY(gw_xid_status(s->stmt, a, xid, &outcome));
+	if (outcome != GW_OUTCOME_NONE)
+		*out =
+		    outcome == GW_OUTCOME_RUNNING ? "in progress" : "committed";
+	else if (xid > now + AHEAD_MAX)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "transaction ID %" PRIu64 " is in the future", xid);
+	else if (xid + GW_OUTCOME_RETENTION_MS * CL_XIDS_PER_MS >
+		 now + AHEAD_MAX)
+		*out = "aborted";
+	return NULL;
+}
+
+/* Roughly microseconds, compressed like a floating-point number so that the
+ * order of any two ages survives in 31 bits. */
+int32_t
+gw_txn_xmin_age(struct gw_session *s, int64_t now_us, uint64_t xmin)
+{
+	cl_stamp stamp = cl_stamp_of_us((uint64_t)(now_us + UNIX_US_AT_2000));
+	uint64_t now = cl_xid_of_stamp(stamp) + AHEAD_MAX;
+	uint64_t age = ((now > xmin ? now - xmin : xmin - now) >> 10) + 1;
+	uint64_t exponent = 0;
+
+	if (xmin && xmin == s->ops.xmin)
+		return 0;
+	for (; age >> AGE_BITS; age >>= 1)
+		exponent++;
+	age += exponent << (AGE_BITS - 1);
+	return now > xmin ? (int32_t)age : -(int32_t)age;
+}
+
+bool
+gw_txn_is_own_xid(const struct gw_session *s, uint32_t xid)
+{
+	return s->ops.xmin && xid == (uint32_t)s->ops.xmin;
+}

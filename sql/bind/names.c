@@ -13,7 +13,7 @@
 
 /* Types of PostgreSQL that are not there yet. */
 static const char *const other_types[] = {"box", "circle", "jsonpath", "line",
-    "lseg", "path", "pg_snapshot", "polygon", "txid_snapshot", "xid8", "xml"};
+    "lseg", "path", "polygon", "xid8", "xml"};
 
 /* A name that finds no type here. */
 static struct err *

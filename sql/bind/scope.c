@@ -1,4 +1,5 @@
 /* Names of columns and relations. */
+#include "expr/scalar/system_types.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/routine.h"
@@ -392,15 +393,21 @@ whole_row(
 	return bring_in(c, f->scope, row, out);
 }
 
-/* The value is the same in all rows, and NULL where an outer join found none.
- */
 static struct err *
 system_column(struct sql_ectx *c, const struct found *f, const char *name,
     int position, struct expr **out)
 {
 	struct sql_bind *b = c->b;
 	struct expr **args = NEW_N(b->arena, struct expr *, 2), *e;
+	uint32_t id = sql_system_column_id(f->item->rel, name);
 
+	if (id) {
+		TRY(sql_system_expr(
+		    b, f->scope->query, f->item->rel, id, position, &e));
+		return bring_in(c, f->scope, e, out);
+	}
+	/* The others are computed, and NULL where an outer join found no row.
+	 */
 	TRY(sql_system_column(b, f->item->rel, name, position, &e));
 	if (f->item->rel->table && f->item->rel->table->partitioning.strategy)
 		TRY(sql_part_tableoid(b, f->scope->query, f->item->rel, &e));
@@ -441,6 +448,27 @@ find_system_column(
 	return NULL;
 }
 
+/* Whether f is a system column that an outer subquery passes on, which that of
+ * a nearer table hides. A table's own column of such a name is never hidden. */
+static bool
+is_shadowed(struct sql_ectx *c, const char *name, const struct found *f)
+{
+	const struct sql_rel *r = f->col->rel;
+	struct found nearer = {0};
+	uint32_t type;
+
+	if (f->scope == c->scope || !r || r->table)
+		return false;
+	type = r->cols[f->col->col].type;
+	if ((type != EX_TID && type != EX_XID) ||
+	    find_system_column(c, name, 0, &nearer) || !nearer.item)
+		return false;
+	for (const struct sql_scope *s = c->scope; s != f->scope; s = s->outer)
+		if (s == nearer.scope)
+			return true;
+	return false;
+}
+
 static struct err *
 bare_column(struct sql_ectx *c, const char *name, bool wants_row, int position,
     struct expr **out)
@@ -449,8 +477,9 @@ bare_column(struct sql_ectx *c, const char *name, bool wants_row, int position,
 	bool open = false;
 
 	TRY(find_column(c, name, position, &f, &open));
-	if (f.col)
+	if (f.col && !is_shadowed(c, name, &f))
 		return found_column(c, &f, position, out);
+	f = (struct found){0};
 	TRY(find_system_column(c, name, position, &f));
 	if (f.item)
 		return system_column(c, &f, name, position, out);

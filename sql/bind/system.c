@@ -152,6 +152,8 @@ type_of(const char *name)
 bool
 sql_has_system_column(const struct sql_rel *r, const char *name)
 {
+	if (r && r->unstored && strcmp(r->name, "excluded") == 0)
+		return type_of(name) == EX_OID;
 	if (r && r->kind == SQL_REL_TABLE && r->table->id)
 		return r->table->open ? type_of(name) == EX_OID : type_of(name);
 	return r && r->kind == SQL_REL_VIRTUAL && r->virtual->is_table &&
@@ -167,9 +169,9 @@ sql_system_column(struct sql_bind *b, const struct sql_rel *r, const char *name,
 	if (type == EX_OID)
 		value = r->table ? cl_table_oid(r->table) : r->virtual->oid;
 	else if (r->table || type == EX_TID)
-		return err_at(
-		    ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			"system column \"%s\" is not supported", name),
+		return err_at(ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				  "system column \"%s\" is not supported%s",
+				  name, r->unstored ? " here" : ""),
 		    position);
 	if (strcmp(name, "xmin") == 0)
 		value = sql_catalog_xid(b->env->catalog);
@@ -190,8 +192,14 @@ sql_note_origin(
 	if (r->kind == SQL_REL_TABLE) {
 		stored = cl_table_column_id(r->table, col->id);
 		o->table = cl_table_oid(r->table);
-		o->attnum =
-		    (int16_t)(stored ? cl_column_attnum(r->table, stored) : 0);
+		o->attnum = 0;
+		if (stored && !cl_is_system_column(col->id))
+			o->attnum = (int16_t)cl_column_attnum(r->table, stored);
+		for (int i = 0;
+		     stored && !o->attnum && i < (int)SQL_SYSTEM_COLUMNS; i++)
+			if (str_eq(stored->name,
+				str_c(sql_system_columns[i].name)))
+				o->attnum = (int16_t)(-1 - i);
 	} else if (r->virtual ? r->virtual->oid : r->row_type) {
 		o->table = r->virtual ? r->virtual->oid
 				      : ex_user_type_id(r->row_type);

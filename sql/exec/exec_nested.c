@@ -1,4 +1,5 @@
 /* Runs inside runs. */
+#include "expr/scalar/system_types.h"
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/nested.h"
 
@@ -87,7 +88,8 @@ sql_sample(struct sql_exec *x, uint32_t type, uint32_t number)
 	struct expr *e;
 
 	for (size_t i = 0; i < sizeof texts / sizeof *texts && v.null; i++)
-		if (ex_in(x->arena, x->env->ex, type, -1, str_c(texts[i]), &v))
+		if (ex_in(x->arena, x->env->ex, type, -1,
+			str_c(type == EX_TID ? "(0,0)" : texts[i]), &v))
 			v = val_null(type);
 	e = ex_const(x->arena, v);
 	if (v.null) {

@@ -17,6 +17,7 @@
 #include "sql/plan/condition.h"
 #include "sql/plan/fallible.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/plan_tid.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/step_cost.h"
 #include "sql/plan/timing.h"
@@ -494,6 +495,9 @@ set_title(struct scan *s)
 	alias = s->rel->aliased ? arena_printf(a, " %s", s->rel->name) : "";
 	if (s->access.empty)
 		s->node.title = "Result";
+	else if (s->access.key && sql_key_is_tid(s->access.key))
+		s->node.title = arena_printf(
+		    a, "Tid Scan on %.*s%s", STR_FMT(t->name), alias);
 	else if (s->access.inverted)
 		s->node.title = arena_printf(a,
 		    "Inverted Index Scan using %.*s on %.*s%s",

@@ -5,6 +5,7 @@
 
 #include "cluster/oid.h"
 #include "cluster/pending.h"
+#include "cluster/system_column.h"
 
 /* ---- the catalog ---- */
 
@@ -62,6 +63,8 @@ sql_part_column(
 {
 	const struct cl_column *c = cl_table_column_id(from, id);
 
+	if (cl_is_system_column(id))
+		return c;
 	return c && sql_column_visible(c) ? cl_table_column(to, c->name) : NULL;
 }
 

@@ -8,6 +8,7 @@
 #include "expr/inverted/inverted.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/plan_tid.h"
 
 /* A path must save this much to replace that of the best-ranked key. */
 #define GAIN_MIN 10.0
@@ -463,7 +464,7 @@ sql_choice_is_final(const struct sql_choice *c)
 	uint64_t points;
 	uint32_t n;
 
-	if (k->empty)
+	if (k->empty || sql_key_is_tid(k))
 		return true;
 	if (k->x->env->disabled & SQL_METHOD_INDEXSCAN || !sql_key_is_exact(k))
 		return false;

@@ -17,6 +17,7 @@
 #include "sql/plan/index_tree.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/plan_tid.h"
 #include "sql/plan/simplify.h"
 #include "sql/rewrite/leakproof.h"
 
@@ -275,7 +276,7 @@ sql_key_order(const struct sql_key *k, uint32_t n_pinned,
 	*reverse = false;
 	if (k->t->open)
 		return false; /* keys of several types */
-	if (q->n_sort && is_order_disabled(k))
+	if (q->n_sort && (is_order_disabled(k) || sql_key_is_tid(k)))
 		return false;
 	for (uint32_t i = 0; i < q->n_sort && at < k->n_all; i++) {
 		const struct sql_sort_key *s = &q->sort[i];
@@ -347,11 +348,18 @@ consider(struct sql_key *k, struct sql_choice *c)
 void
 sql_choose_key(struct sql_exec *x, struct sql_choice *c)
 {
+	struct sql_key *by_tid;
 	const struct cl_index *index;
 	size_t at = 0;
 
 	c->pkey = sql_key_of_table(x, c->rel);
 	consider(c->pkey, c);
+	by_tid = sql_tid_key(x, c->rel, c->conjs, c->n, c->lookup);
+	if (by_tid) {
+		c->best = by_tid;
+		c->sorted = NULL;
+		return;
+	}
 	while (
 	    (c->best->index || !sql_choice_is_final(c)) &&
 	    (index = cl_index_each(x->env->catalog, c->rel->table->id, &at))) {
@@ -402,6 +410,8 @@ make_keys(void *arg)
 {
 	const struct keying *k = arg;
 
+	if (sql_key_is_tid(k->key))
+		return sql_tid_reach(k->key, k->out);
 	if (k->choice)
 		sql_key_places(k->choice->pkey, k->out);
 	if (k->choice && k->choice->chosen && k->choice->chosen->n_parts)
@@ -564,9 +574,12 @@ sql_tell_reach(struct sql_exec *x, const struct sql_rel *r,
 	/* Conditions get marked, and these are the access's. */
 	own = arena_dup(x->arena, conjs, (n + 1) * sizeof *own);
 	reach.index_cond = NEW_N(x->arena, struct expr *, n + 1);
-	k = sql_key_of_table(x, r);
-	for (uint32_t i = 0; i < n; i++)
-		sql_key_note(k, &own[i]);
+	k = sql_tid_key(x, r, own, n, NULL);
+	if (!k) {
+		k = sql_key_of_table(x, r);
+		for (uint32_t i = 0; i < n; i++)
+			sql_key_note(k, &own[i]);
+	}
 	TRY(guarded(x, make_keys, (struct keying){NULL, k, &reach}));
 	if (!reach.empty && reach.points) {
 		what.keys = reach.keys;

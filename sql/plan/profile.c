@@ -4,6 +4,7 @@
 
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "cluster/system_column.h"
 #include "sql/plan/plan_int.h"
 
 #define ROWS_UNKNOWN     1000.0 /* the source has no row counts */
@@ -258,7 +259,8 @@ sql_subject_is_unique(const struct sql_profile *p, struct sql_subject s)
 
 	if (!s.column)
 		return false;
-	if (t->n_pkey == 1 && t->pkey[0] == s.column)
+	if (s.column == CL_COLUMN_CTID ||
+	    (t->n_pkey == 1 && t->pkey[0] == s.column))
 		return true;
 	while ((index = cl_index_each(p->x->env->catalog, t->id, &at)))
 		if (index->unique && index->n_columns == 1 &&

@@ -2,6 +2,7 @@
 
 #include "sql/bind/check.h"
 #include "sql/bind/privilege.h"
+#include "sql/bind/system_column.h"
 #include "sql/bind/view.h"
 #include "sql/rewrite/stored_target.h"
 
@@ -150,7 +151,17 @@ sql_open_target(
 	ch->views->instead = o->kind == CL_VIEW ? o : NULL;
 	ch->table = o->kind == CL_VIEW ? sql_view_as_table(b->arena, &o->u.view)
 				       : &o->u.table;
-	return compose(b->arena, ch->views);
+	TRY(compose(b->arena, ch->views));
+	for (uint32_t i = 0; b->nest.found.system_columns &&
+			     i < ch->views->n * CL_SYSTEM_COLUMNS;
+	     i++)
+		if (sql_reads_position(
+			ch->views->levels[i / CL_SYSTEM_COLUMNS].where,
+			ch->table->n_columns + i % CL_SYSTEM_COLUMNS))
+			return sql_unsupported_at(b->arena, 0,
+			    "changes through views with conditions on system "
+			    "columns");
+	return NULL;
 }
 
 /* ---- the statement's names ---- */
@@ -166,6 +177,31 @@ shown(struct arena *a, struct expr *e, struct expr *const *moved)
 	return ex_op(a, EX_COALESCE, EX_BOOL, arena_dup(a, &e, sizeof e), 1);
 }
 
+/* A view's expressions have the system columns right behind the table's. */
+static void
+move_system_columns(struct sql_bind *b, const struct sql_change *ch,
+    struct sql_query *q, struct sql_rel *r, struct expr **moved)
+{
+	const struct sql_view_level *top = ch->views->levels;
+	uint32_t n = ch->table->n_columns;
+
+	for (uint32_t i = 0; i < top->view->n_columns * CL_SYSTEM_COLUMNS;
+	     i++) {
+		uint32_t k = i % CL_SYSTEM_COLUMNS, id = CL_COLUMN_CTID + k;
+
+		if (!sql_reads_position(
+			top->columns[i / CL_SYSTEM_COLUMNS].expr, n + k))
+			continue;
+		/* ON CONFLICT puts the excluded row there. */
+		if (ch->kind == SQL_STMT_INSERT && q->width < 2 * n)
+			q->width = 2 * n;
+		moved[n + k] = r->unstored
+				   ? ex_const(b->arena,
+					 val_null(cl_system_column(id)->type))
+				   : sql_system_slot(b, q, r, id);
+	}
+}
+
 void
 sql_show_as_view(struct sql_bind *b, const struct sql_change *ch,
     struct sql_query *q, uint32_t offset)
@@ -179,7 +215,10 @@ sql_show_as_view(struct sql_bind *b, const struct sql_change *ch,
 	if (!sql_change_maps_columns(ch))
 		return;
 	top = ch->views->levels;
-	moved = NEW_N(a, struct expr *, ch->table->n_columns + 1);
+	moved =
+	    NEW_N(a, struct expr *, ch->table->n_columns + CL_SYSTEM_COLUMNS);
+	if (b->nest.found.system_columns)
+		move_system_columns(b, ch, q, it->rel, moved);
 	for (uint32_t i = 0; offset && i < it->rel->n_cols; i++)
 		if (it->rel->cols[i].pos)
 			moved[it->rel->cols[i].pos - 1 - offset] =
@@ -205,6 +244,7 @@ sql_target_query(struct sql_bind *b, const struct sql_change *ch,
 {
 	TRY(sql_query_of_table(b, ch->table, alias, out));
 	(*out)->rels[0]->need = ch->need;
+	(*out)->rels[0]->unstored = sql_change_is_instead(ch);
 	sql_show_as_view(b, ch, *out, 0);
 	sql_stored_target_item(b, sql_named_target(ch), (*out)->items.list[0]);
 	return NULL;

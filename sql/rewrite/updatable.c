@@ -3,6 +3,7 @@
 #include "sql/bind/column_use.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/system_column.h"
 #include "sql/rewrite/policy.h"
 #include "sql/rewrite/target.h"
 
@@ -92,6 +93,8 @@ bind_below(struct sql_bind *b, const struct sql_from *f,
 			       : &o->u.table;
 	TRY(sql_stored_row_query(
 	    b, sql_stored_table(b->env, name, t), f->alias.name, q));
+	if (o->kind == CL_TABLE)
+		sql_system_reserve(b, *q);
 	out->below = o;
 	out->only = f->u.table.only;
 	out->need = (*q)->rels[0]->need = sql_bind_need(b, o->kind, o->id, 0);
@@ -115,9 +118,10 @@ refusal_of_outputs(const struct sql_query *q)
 
 /* A bare name that is no column is a whole row or a system column. */
 static const char *
-refusal_of_column(const struct sql_select *s, const struct sql_out *o)
+refusal_of_column(const struct sql_select *s, const struct cl_table *t,
+    const struct sql_out *o)
 {
-	if (o->expr->node == EX_COLUMN)
+	if (o->expr->node == EX_COLUMN && o->expr->u.col < t->n_columns)
 		return NULL;
 	for (uint32_t i = 0; i < s->targets.n; i++)
 		if (s->targets.items[i].expr->kind == SQL_E_COLUMN &&
@@ -139,7 +143,8 @@ list_columns(struct sql_bind *b, const struct cl_view *v,
 		struct sql_view_column *c = &out->columns[i];
 
 		c->expr = q->outs[i].expr;
-		c->refusal = refusal_of_column(s, &q->outs[i]);
+		c->refusal =
+		    refusal_of_column(s, q->rels[0]->table, &q->outs[i]);
 		c->below = c->refusal ? 0 : c->expr->u.col;
 		if (c->expr->type != v->columns[i].type)
 			TRY(sql_coerce(b, c->expr, v->columns[i].type,

@@ -56,6 +56,7 @@ sql_when_query(struct sql_bind *b, const struct cl_table *t,
 		t = as_written(b->arena, t, sql_when_columns(when));
 	TRY(sql_query_of_table(b, t, "old", out));
 	next = sql_rel_table(b, t, "new");
+	next->unstored = true;
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (sql_column_visible(&t->columns[i]))
 			next->cols[k++].pos = t->n_columns + i + 1;

@@ -4,6 +4,7 @@
 #include "sql/bind/privilege.h"
 #include "sql/bind/routine.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/system_column.h"
 #include "sql/rewrite/row_check.h"
 #include "sql/rewrite/stored_target.h"
 #include "sql/rewrite/target.h"
@@ -419,6 +420,7 @@ conflict_update(
 
 	TRY(sql_target_query(b, ch, s->alias, &q));
 	excluded->need = q->rels[0]->need;
+	excluded->unstored = true;
 	for (uint32_t i = 0; i < n; i++)
 		if (sql_column_visible(&ch->table->columns[i]))
 			excluded->cols[k++].pos = n + i + 1;
@@ -427,14 +429,17 @@ conflict_update(
 	sql_item_of_rel(b, q);
 	sql_show_as_view(b, ch, q, n);
 	sql_stored_target_item(b, sql_named_target(ch), q->items.list[1]);
-	q->width = 2 * n;
+	if (q->width < 2 * n)
+		q->width = 2 * n;
 	scope.query = q;
 	TRY(sql_bind_set(&c, ch, &s->conflict.set));
-	if (!s->conflict.where)
-		return NULL;
 	c.clause = "WHERE";
-	TRY(sql_bind_expr(&c, s->conflict.where, &ch->where));
-	return sql_coerce_bool(b, ch->where, "WHERE", &ch->where);
+	if (s->conflict.where) {
+		TRY(sql_bind_expr(&c, s->conflict.where, &ch->where));
+		TRY(sql_coerce_bool(b, ch->where, "WHERE", &ch->where));
+	}
+	ch->conflict_system = sql_system_places_of(b, q);
+	return NULL;
 }
 
 static struct err *

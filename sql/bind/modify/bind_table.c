@@ -7,6 +7,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/privilege.h"
+#include "sql/bind/system_column.h"
 #include "sql/bind/user_cast.h"
 #include "sql/define/column_expr.h"
 #include "sql/rewrite/target.h"
@@ -21,6 +22,7 @@ sql_query_of_table(struct sql_bind *b, const struct cl_table *t,
 
 	q->kind = SQL_SELECT_PLAIN;
 	q->width = t->n_columns;
+	r->unstored = true;
 	TRY(sql_rel_add(b, q, r, 0));
 	r->used = NEW_N(b->arena, uint32_t, r->n_cols + 1);
 	for (uint32_t i = 0; i < t->n_columns; i++)
@@ -237,5 +239,7 @@ sql_bind_returning(struct sql_bind *b, struct sql_change *ch, const char *alias,
 	if (!t->n)
 		return NULL;
 	TRY(sql_target_query(b, ch, alias, &q));
-	return sql_bind_returning_over(b, ch, q, t);
+	TRY(sql_bind_returning_over(b, ch, q, t));
+	ch->system = sql_system_places_of(b, q);
+	return NULL;
 }

@@ -3,6 +3,7 @@
 #include "sql/bind/change.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/unique.h"
@@ -148,6 +149,7 @@ sql_settle_joining(struct sql_bind *b, struct sql_change *ch)
 			: ex_const(b->arena, val_null(type));
 	}
 	read_only_these(j->target, used);
+	ch->system = sql_system_places_of(b, q);
 	/* A subquery that locks rows must not become part of this query. */
 	return sql_query_locks(q) ? NULL : sql_query_bound(b, q);
 }
@@ -184,6 +186,7 @@ settle(struct sql_bind *b, struct sql_change *ch)
 	if (ch->kind == SQL_STMT_DELETE)
 		read_only_these(ch->query->rels[0],
 		    needed_columns(b, ch, ch->query->where));
+	ch->system = sql_system_places_of(b, ch->query);
 	return NULL;
 }
 

@@ -10,6 +10,7 @@
 #include "sql/exec/batch/lookahead.h"
 #include "sql/plan/path.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/plan_tid.h"
 
 #define RANGES_MAX (32 * SQL_RANGES_MAX) /* of all requests */
 
@@ -113,8 +114,8 @@ choose_key(struct reading *g, bool in_order, bool *found)
 		    arena_dup(a, g->conjs, g->n_conjs * sizeof *g->conjs),
 		    g->n_conjs, r));
 	}
-	*found =
-	    !r->empty && !r->n_candidates && !r->inverted && follows_inputs(g);
+	*found = !r->empty && !r->n_candidates && !r->inverted &&
+		 !sql_key_is_tid(r->key) && follows_inputs(g);
 	g->sorted = *found && wanted && !r->points &&
 		    sql_key_order(r->key, r->n_pinned, q, &g->reverse);
 	g->reverse &= g->sorted;

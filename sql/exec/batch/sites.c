@@ -120,7 +120,8 @@ sql_only_if(struct arena *a, struct expr *guard, struct expr *e)
 static bool
 may_have_sites(const struct sql_exec *x, const struct sql_change *ch)
 {
-	return x->plan->nested.n_slots && !ch->table->open;
+	return x->plan->nested.n_slots && !ch->table->open && !ch->system &&
+	       !ch->conflict_system;
 }
 
 struct sql_sites *

@@ -5,6 +5,7 @@
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/exec_computed.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/modify/system_values.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/partition/route.h"
 #include "sql/trigger/fire.h"
@@ -17,8 +18,10 @@ update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 	struct sql_exec *x = b->x;
 	const struct sql_change *ch = b->ch;
 	uint32_t n = ch->table->n_columns;
-	struct val *base = NEW_N(b->arena, struct val, 2 * n + 1);
-	struct ex_ctx ctx = sql_ctx(x, b->arena, base, 2 * n);
+	uint32_t width =
+	    ch->conflict_system ? ch->conflict_system->width : 2 * n;
+	struct val *base = NEW_N(b->arena, struct val, width + 1);
+	struct ex_ctx ctx = sql_ctx(x, b->arena, base, width);
 	struct val *old, *given;
 
 	*wanted = true;
@@ -26,6 +29,8 @@ update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 	TRY(sql_row_shown(b->arena, ch->table, v->given, &given));
 	memcpy(base, old, n * sizeof *base);
 	memcpy(base + n, given, n * sizeof *base);
+	sql_system_fill_old(
+	    x, b->arena, ch->table, ch->conflict_system, v, base);
 	v->next = v->old;
 	v->next_key = v->key;
 	TRY(sql_check_conflicting(x, ch, b->arena, v->old));

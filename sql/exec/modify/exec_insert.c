@@ -6,6 +6,7 @@
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/modify/system_values.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/partition/route.h"
 #include "sql/exec/spill/store.h"
@@ -89,8 +90,7 @@ return_rows(struct sql_batch *b, struct sql_sites *sites)
 		TRY(sql_fire_after_row(
 		    e->old ? b->on_update : b->on_insert, e->old, e->next));
 		TRY(sql_sites_prepare(sites, &held, i, b->n));
-		TRY(sql_keep_returning(
-		    b->x, &b->returning, b->table, b->arena, e->next));
+		TRY(sql_return_edit(b->x, &b->returning, b->ch, b->arena, e));
 	}
 	return NULL;
 }

@@ -11,6 +11,7 @@
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/modify/system_values.h"
 #include "sql/exec/partition/route.h"
 #include "sql/exec/spill/store.h"
 #include "sql/trigger/fire.h"
@@ -207,8 +208,11 @@ match_again(struct modify *m, struct item *it)
 	it->made = false;
 	if (!m->match && m->joining->match)
 		m->match = sql_fold(m->node.x, m->joining->match);
-	if (matches)
+	if (matches) {
 		TRY(place_target(m, it, it->edit.old));
+		sql_system_fill_old(m->node.x, m->arena, m->ch->table,
+		    m->ch->system, &it->edit, it->row);
+	}
 	if (matches && m->match)
 		TRY(ex_test(&ctx, m->match, &matches));
 	if (!matches)
@@ -341,6 +345,9 @@ write_items(struct modify *m, const struct items *now)
 
 		if (it->edit.done && it->edit.next)
 			TRY(place_target(m, it, it->edit.next));
+		if (it->edit.done && m->ch->system)
+			sql_system_fill_written(
+			    m->node.x, m->arena, m->ch, &it->edit, it->row);
 	}
 	for (uint32_t i = 0; i < now->n; i++) {
 		TRY(sql_sites_prepare(m->returning_sites, &held, i, now->n));
@@ -476,6 +483,7 @@ add(struct modify *m, const struct val *joined)
 	if (!it->row[width].null)
 		it->edit = (struct sql_edit){.key = it->row[width].u.s,
 		    .stamp = (cl_stamp)it->row[width + 1].u.i,
+		    .xmin = sql_system_xmin(m->ch, it->row),
 		    .old = arena_dup(m->arena, it->row,
 			(m->ch->table->n_columns + 1) * sizeof *it->row)};
 	push(m, &m->batch, it);

@@ -18,6 +18,7 @@
 #include "sql/define/computed.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/modify/system_values.h"
 #include "sql/exec/partition/route.h"
 #include "sql/trigger/fire.h"
 
@@ -52,6 +53,13 @@ old_ctx(struct update *u, const struct sql_edit *v, struct ex_ctx *out)
 {
 	struct val *row;
 
+	if (u->ch->system) {
+		row = sql_system_widen(u->arena, u->ch, v->old);
+		sql_system_fill_old(
+		    u->node.x, u->arena, u->table, u->ch->system, v, row);
+		*out = sql_ctx(u->node.x, u->arena, row, u->ch->system->width);
+		return NULL;
+	}
 	TRY(sql_row_shown(u->arena, u->table, v->old, &row));
 	*out = sql_ctx(u->node.x, u->arena, row, u->table->n_columns);
 	return NULL;
@@ -174,8 +182,8 @@ keep_returning(struct update *u)
 			continue;
 		u->done++;
 		TRY(sql_sites_prepare(u->returning_sites, &held, i, u->n));
-		TRY(sql_keep_returning(u->node.x, &u->returning, u->table,
-		    u->arena, u->is_delete ? v->old : v->next));
+		TRY(sql_return_edit(
+		    u->node.x, &u->returning, u->ch, u->arena, v));
 	}
 	return NULL;
 }
@@ -307,6 +315,8 @@ add(struct update *u)
 	*v = (struct sql_edit){.key = arena_str(u->arena, at->key),
 	    .stamp = at->stamp,
 	    .old = sql_scan_stored(u->node.left, u->arena)};
+	if (u->ch->system)
+		v->xmin = sql_system_xmin(u->ch, v->old);
 	if (u->node.x->src->stepwise)
 		return flush(u, false);
 	if (u->reads_first && sql_batch_must_end(u->node.x, u->arena))
@@ -342,8 +352,8 @@ may_send(struct sql_exec *x, const struct sql_change *ch)
 	    (ch->table->partitioning.parent && ch->kind != SQL_STMT_DELETE))
 		return false;
 	return ops->changes_rows && !ch->key_set && !ch->row_checks &&
-	       !x->env->no_pushdown && !x->plan->explain &&
-	       sql_change_ends_writes(x) &&
+	       !ch->system && !ch->conflict_system && !x->env->no_pushdown &&
+	       !x->plan->explain && sql_change_ends_writes(x) &&
 	       ops->changes_rows(x->src, ch->table);
 }
 
@@ -632,7 +642,8 @@ update_next(struct sql_node *n, struct val **row)
 static struct val *
 null_row(struct sql_exec *x, const struct cl_table *t)
 {
-	struct val *row = NEW_N(x->arena, struct val, t->n_columns + 1);
+	struct val *row =
+	    NEW_N(x->arena, struct val, t->n_columns + CL_SYSTEM_COLUMNS + 1);
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		row[i] = val_null(t->columns[i].type);

@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/system_column.h"
 #include "sql/constraint/vanished.h"
 #include "sql/exec/partition/route.h"
 
@@ -233,6 +234,7 @@ whole_row_req(struct arena *a, const struct cl_table *t,
 			pos[req->n_columns++] = i;
 		}
 	*at = pos;
+	ids[req->n_columns] = CL_COLUMN_XMIN; /* the caller may count it in */
 }
 
 static struct err *
@@ -241,6 +243,8 @@ lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     bool follows)
 {
 	struct sql_recheck *rows = NEW_N(a, struct sql_recheck, n);
+	bool with_xmin = x->plan && x->plan->nested.system_columns &&
+			 !t->open && !t->series.window_us;
 	struct sql_scan_req req;
 	const uint32_t *at;
 
@@ -249,6 +253,7 @@ lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		rows[i].stamp = es[i]->stamp;
 	}
 	whole_row_req(a, t, how, &req, &at);
+	req.n_columns += with_xmin;
 	if (follows) {
 		TRY(sql_recheck_rows(x, a, &req, rows, n));
 	} else {
@@ -267,7 +272,10 @@ lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		es[i]->old = NEW_N(a, struct val, t->n_columns + 1);
 		for (uint32_t c = 0; c < t->n_columns; c++)
 			es[i]->old[c] = val_null(t->columns[c].type);
-		for (uint32_t c = 0; c < req.n_columns; c++)
+		if (with_xmin)
+			es[i]->xmin =
+			    (uint64_t)rows[i].row.stored[req.n_columns - 1].u.i;
+		for (uint32_t c = 0; c + with_xmin < req.n_columns; c++)
 			es[i]->old[at[c]] = rows[i].row.stored[c];
 	}
 	return NULL;

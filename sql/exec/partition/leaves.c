@@ -1,5 +1,6 @@
 #include "sql/exec/partition/leaves.h"
 
+#include "cluster/system_column.h"
 #include "sql/partition/tree.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/methods.h"
@@ -202,6 +203,8 @@ sql_leaves_find(struct sql_exec *x, const struct sql_rel *r,
 	for (uint32_t i = 0; i < r->n_used; i++) {
 		const struct sql_rel_col *c = &r->cols[r->used[i]];
 
+		if (cl_is_system_column(c->id))
+			continue;
 		s.columns[cl_table_column_id(t, c->id) - t->columns] =
 		    ex_column(x->arena, c->pos - 1, c->type, c->typmod);
 	}

@@ -1,0 +1,106 @@
+#include "sql/exec/modify/system_values.h"
+
+#include "expr/scalar/tid.h"
+#include "sql/exec/modify/modify.h"
+#include "sql/exec/partition/route.h"
+
+static uint32_t
+place_of(const struct sql_system_places *p, uint32_t id)
+{
+	return p ? p->pos[id - CL_COLUMN_CTID] : 0;
+}
+
+static bool
+returns(const struct sql_change *ch, uint32_t id)
+{
+	uint32_t pos = place_of(ch->system, id);
+
+	for (uint32_t i = 0; pos && i < ch->n_returning; i++)
+		if (sql_reads_position(ch->returning[i].expr, pos - 1))
+			return true;
+	return false;
+}
+
+void
+sql_system_prepare(const struct sql_change *ch)
+{
+	const struct ex_row_ids *ids = ch->system ? ex_row_ids() : NULL;
+
+	if (ids && ch->kind != SQL_STMT_DELETE &&
+	    (returns(ch, CL_COLUMN_CTID) || returns(ch, CL_COLUMN_XMIN)))
+		ids->store_xmin(ids->arg);
+}
+
+uint64_t
+sql_system_xmin(const struct sql_change *ch, const struct val *row)
+{
+	uint32_t ctid = place_of(ch->system, CL_COLUMN_CTID);
+	uint32_t xmin = place_of(ch->system, CL_COLUMN_XMIN);
+	struct ex_row_id id;
+
+	if (xmin && !row[xmin - 1].null)
+		return (uint64_t)row[xmin - 1].u.i;
+	return ctid && !row[ctid - 1].null && ex_tid_row(row[ctid - 1], &id)
+		   ? id.xmin
+		   : 0;
+}
+
+void
+sql_system_fill_old(struct sql_exec *x, struct arena *a,
+    const struct cl_table *t, const struct sql_system_places *p,
+    const struct sql_edit *e, struct val *row)
+{
+	struct str key = e->key;
+
+	if (!p)
+		return;
+	if (t->partitioning.strategy) {
+		t = cl_catalog_table(x->env->catalog, sql_routed_table(key));
+		key = sql_routed_rest(key);
+	}
+	ASSERT(t);
+	for (uint32_t id = CL_COLUMN_CTID; id <= CL_COLUMN_LAST; id++)
+		if (place_of(p, id))
+			row[place_of(p, id) - 1] =
+			    ex_system_value(a, t, id, key, e->xmin);
+}
+
+void
+sql_system_fill_written(struct sql_exec *x, struct arena *a,
+    const struct sql_change *ch, const struct sql_edit *e, struct val *row)
+{
+	const struct ex_row_ids *ids = ch->system ? ex_row_ids() : NULL;
+	uint32_t xmax = place_of(ch->system, CL_COLUMN_XMAX);
+	struct sql_edit version = {
+	    .key = e->next_key, .xmin = ids ? ids->xmin(ids->arg) : 0};
+
+	sql_system_fill_old(
+	    x, a, ch->table, ch->system, e->next ? &version : e, row);
+	/* PostgreSQL shows the deletion, or the lock that ON CONFLICT took. */
+	if (xmax && (!e->next || (ch->kind == SQL_STMT_INSERT && e->old)))
+		row[xmax - 1].u.i = (uint32_t)version.xmin;
+}
+
+struct val *
+sql_system_widen(
+    struct arena *a, const struct sql_change *ch, const struct val *row)
+{
+	struct val *wide = NEW_N(a, struct val, ch->system->width);
+
+	return memcpy(wide, row, ch->table->n_columns * sizeof *row);
+}
+
+struct err *
+sql_return_edit(struct sql_exec *x, struct sql_returning *r,
+    const struct sql_change *ch, struct arena *a, const struct sql_edit *e)
+{
+	struct val *row = e->next ? e->next : e->old;
+	struct ex_ctx ctx;
+
+	if (!ch->system || !r->n)
+		return sql_keep_returning(x, r, ch->table, a, row);
+	row = sql_system_widen(a, ch, row);
+	sql_system_fill_written(x, a, ch, e, row);
+	ctx = sql_ctx(x, a, row, ch->system->width);
+	return sql_return_row(x, r, &ctx);
+}

@@ -42,3 +42,8 @@ insert into shop.customer (name) values ('Ann'), (E'B\tö\\b');
 insert into shop."Order" (customer, total, place, during, tags, doc, raw)
 	values (1, 7.5, (1, 'a b'), '[1,2.5)', '{x,NULL}', '{"k": [1]}', '\x00ff');
 insert into log values (E'two\nlines', 0.1), (null, 'NaN');
+create function folded_code(code text) returns text immutable language plpgsql as 'begin return lower(code); end';
+create table mooring (code text, during int4range,
+    exclude using gist (during with &&) include (code) where (code <> '') deferrable,
+    exclude (folded_code(code) with =));
+insert into mooring values ('a', '[1,3)'), ('B', '[3,5)');

@@ -2,6 +2,8 @@
  * what a key can give back is equal to what went in. The first bytes pick type
  * and order, the rest are two values in their binary form. */
 #include "base/err.h"
+#include "base/ordered_map.h"
+#include "expr/exclusion/search.h"
 #include "expr/type.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -66,6 +68,35 @@ pair(struct arena *a, const struct ex_type *t, uint8_t how, struct str x,
 	    sign(str_cmp(kx, ky)) == sign(t->cmp(vx, vy)) * (o.desc ? -1 : 1));
 }
 
+static struct str
+entry_key(struct arena *a, struct str footprint)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	ex_key_put(&b, CL_TAG_NONE, CL_KEY_ASC, val_int(EX_INT8, 0));
+	ex_key_put(&b, CL_TAG_NONE, CL_KEY_ASC, val_str(EX_BYTEA, footprint));
+	return buf_view(&b);
+}
+
+/* A search for the conflicts of an exclusion entry ends on any keys. */
+static void
+conflicts(struct arena *a, struct str x, struct str y)
+{
+	struct ordered_item *set = NULL;
+	struct ex_conflict_search s;
+	struct str found;
+
+	(void)ordered_put(&set, a, x);
+	(void)ordered_put(&set, a, y);
+	(void)ex_conflict_owner(a, y);
+	ex_conflict_init(&s, a, 0);
+	ex_conflict_begin(&s, x);
+	if (ex_conflict_next(&s, ex_seek_ordered, set, &found))
+		ASSERT(str_eq(found, y) &&
+		       !ex_conflict_next(&s, ex_seek_ordered, set, &found));
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -82,6 +113,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			t = ex_type(ex_type_of_tag(t->tag));
 		rest = str_of(data + 3, size - 3);
 		cut = rest.len * data[2] / 256;
+		conflicts(a, str_of(rest.p, cut), str_skip(rest, cut));
+		conflicts(a, entry_key(a, str_of(rest.p, cut)),
+		    entry_key(a, str_skip(rest, cut)));
 		if (t && t->recv && t->row_enc)
 			pair(a, t, data[1], str_of(rest.p, cut),
 			    str_skip(rest, cut));

@@ -38,6 +38,7 @@ extern const struct scenario scenario_online;
 extern const struct scenario scenario_forward;
 extern const struct scenario scenario_acknowledged;
 extern const struct scenario scenario_concurrently, scenario_reindex;
+extern const struct scenario scenario_exclusion;
 extern const struct scenario scenario_statistics;
 extern const struct scenario scenario_counters;
 extern const struct scenario scenario_backfill;

@@ -116,6 +116,18 @@ check_method(struct arena *a, const char *method)
 	return gw_check_method(a, method, "INDEX");
 }
 
+static struct err *
+check_columns(struct arena *a, const struct cl_table *t,
+    const struct sql_index_elem *el, uint32_t n)
+{
+	for (; n; el++, n--)
+		if (el->column && !cl_table_column(t, str_c(el->column)))
+			return ERR(a, ERRCODE_UNDEFINED_COLUMN,
+			    "column \"%s\" named in key does not exist",
+			    el->column);
+	return NULL;
+}
+
 struct err *
 gw_exclusion_add(struct gw_portal *p, uint32_t oid,
     const struct sql_constraint *c, const struct cl_table **out)
@@ -131,6 +143,9 @@ gw_exclusion_add(struct gw_portal *p, uint32_t oid,
 		return err_at(e, c->position);
 	TRY(gw_check_tablespace(p->arena, c->tablespace));
 	TRY(check_method(p->arena, c->index->method));
+	TRY(check_columns(
+	    p->arena, *out, c->index->columns, c->index->n_columns));
+	TRY(check_columns(p->arena, *out, c->index->including, c->n_including));
 	TRY(gw_index_bind(p, *out, c->index, &index, &parts));
 	TRY(sql_bind_exclusion(p->arena, &p->env, c, &index));
 	def.parts = parts;

@@ -14,7 +14,6 @@ alter table t add primary key (a);
 
 -- Not there yet.
 alter table t add constraint f foreign key (a) references k (x);
-alter table t add exclude using btree (a with =);
 alter table t add unique (b) with (nothing = 1);
 alter table t validate constraint t_a_key;
 alter table t add unique (b), inherit k;

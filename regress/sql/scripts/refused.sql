@@ -1,7 +1,6 @@
 -- skaidb: clauses of definitions that PostgreSQL has and that are not there yet: each is named, and nothing is made
 create table t () inherits (u);
 create table t of u;
-create table t (a int, exclude using gist (a with =));
 create table t (primary key (a) deferrable);
 create table t (a text primary key);
 create unique index i on t (a);

@@ -2,6 +2,7 @@
 #include "expr/json/to_json.h"
 
 #include "expr/array/array.h"
+#include "expr/extension/extension.h"
 #include "expr/func_int.h"
 #include "expr/json/json_int.h"
 #include "expr/record/record.h"
@@ -103,9 +104,24 @@ put_record(
 	return NULL;
 }
 
+/* Returns the function by which an extension casts its type to json, or NULL.
+ */
+static const struct ex_func *
+extension_cast(uint32_t type)
+{
+	const struct ex_func *f;
+
+	return ex_is_extension_type(type) &&
+		       ex_find_cast(type, EX_JSON, EX_EXPLICIT, &f) && f &&
+		       !f->stored && ex_extension_of_name(f->name)
+		   ? f
+		   : NULL;
+}
+
 static struct err *
 put(const struct ex_ctx *ctx, struct buf *b, struct val v, struct str comma)
 {
+	const struct ex_func *cast;
 	struct ex_array array;
 	struct buf text;
 
@@ -120,6 +136,11 @@ put(const struct ex_ctx *ctx, struct buf *b, struct val v, struct str comma)
 		TRY(put_dimension(ctx, b, &array, 0, comma));
 	} else if (ex_type_is_record(v.type)) {
 		TRY(put_record(ctx, b, v, comma));
+	} else if ((cast = extension_cast(v.type))) {
+		struct val json = val_null(EX_JSON);
+
+		TRY(cast->fn(ctx, &v, 1, &json));
+		buf_str(b, json.u.s);
 	} else {
 		buf_init(&text, ctx->arena);
 		if (scalar_text(ctx, &text, v))
@@ -149,7 +170,8 @@ ex_json_put_key(const struct ex_ctx *ctx, struct buf *b, struct val v)
 
 	ASSERT(!v.null);
 	if (v.type == EX_JSON || v.type == EX_JSONB || ex_type_elem(v.type) ||
-	    v.type == EX_ANYARRAY || ex_type_is_record(v.type))
+	    v.type == EX_ANYARRAY || ex_type_is_record(v.type) ||
+	    extension_cast(v.type))
 		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "key value must be scalar, not array, composite, or json");
 	buf_init(&text, ctx->arena);

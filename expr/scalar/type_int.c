@@ -1,6 +1,7 @@
 /* int2, int4, int8 and oid; regclass, an oid that is written as a name. */
 #include <ctype.h>
 
+#include "expr/extension/extension.h"
 #include "expr/scalar/oid.h"
 #include "expr/type_impl.h"
 
@@ -237,13 +238,16 @@ ex_is_oid_type(uint32_t type)
 bool
 ex_relabel_keeps_order(uint32_t from, uint32_t to)
 {
+	/* An extension's type has an order of its own, as citext does. */
+	if (ex_is_extension_type(from) || ex_is_extension_type(to))
+		return from == to;
 	return ex_is_oid_type(from) == ex_is_oid_type(to);
 }
 
 struct val
 ex_relabel(struct val v, uint32_t type)
 {
-	if (!v.null && !ex_relabel_keeps_order(v.type, type))
+	if (!v.null && ex_is_oid_type(v.type) != ex_is_oid_type(type))
 		v.u.i = type == EX_INT4 ? (int64_t)(int32_t)v.u.i
 					: (int64_t)(uint32_t)v.u.i;
 	v.type = type;

@@ -1,3 +1,4 @@
+#include "expr/extension/extension.h"
 #include "expr/type.h"
 #include "regress/lib/cu.h"
 
@@ -9,10 +10,11 @@ oids_and_names_find_their_types(void)
 
 	for (; (t = ex_type_at(n)) != NULL; n++) {
 		CHECK(ex_type(t->oid) == t);
-		CHECK(ex_type_by_name(str_c(t->sql_name)) == t);
+		CHECK((ex_type_by_name(str_c(t->sql_name)) == t) ==
+		      !ex_is_extension_type(t->oid));
 		/* A bare "char" is SQL's character. */
 		CHECK((ex_type_by_name(str_c(t->name)) == t) ==
-		      (t->oid != EX_CHAR));
+		      (t->oid != EX_CHAR && !ex_is_extension_type(t->oid)));
 		CHECK(t->in && t->out && t->recv && t->send);
 		CHECK(!t->key_enc || (t->cmp && t->key_dec));
 	}

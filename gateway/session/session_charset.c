@@ -1,3 +1,4 @@
+#include "expr/extension/extension.h"
 #include "gateway/session/session_io.h"
 
 #include "expr/guarded.h"
@@ -50,12 +51,15 @@ recode_item(struct recoding *r, struct cur *c, uint32_t type)
 	return NULL;
 }
 
-/* The binary forms of arrays and records name the types of their items. */
+/* The binary forms of arrays and records name the types of their items. Those
+ * of an hstore are texts. */
 static struct err *
-recode_items(struct recoding *r, bool array, struct str bytes)
+recode_items(struct recoding *r, uint32_t type, struct str bytes)
 {
 	struct cur c = cur_of(bytes);
-	uint32_t count = copy_word(r, &c), element = 0;
+	uint32_t count = copy_word(r, &c);
+	uint32_t element = type == EX_HSTORE ? EX_TEXT : 0;
+	bool array = ex_type(type)->category == 'A';
 
 	if (++r->depth > NESTING_MAX)
 		return ERR(r->arena, ERRCODE_STATEMENT_TOO_COMPLEX,
@@ -67,7 +71,8 @@ recode_items(struct recoding *r, bool array, struct str bytes)
 			(void)copy_word(r, &c);
 	}
 	while (cur_ok(&c) && c.left)
-		TRY(recode_item(r, &c, array ? element : copy_word(r, &c)));
+		TRY(recode_item(
+		    r, &c, array || element ? element : copy_word(r, &c)));
 	r->depth--;
 	return cur_ok(&c) ? NULL
 			  : ERR(r->arena, ERRCODE_INVALID_BINARY_REPRESENTATION,
@@ -80,8 +85,9 @@ recode(struct recoding *r, uint32_t type, struct str bytes)
 	const struct ex_type *t = ex_type(type);
 	char category = t ? t->category : 'U';
 
-	if (category == 'A' || category == 'C' || type == EX_RECORD)
-		return recode_items(r, category == 'A', bytes);
+	if (category == 'A' || category == 'C' || type == EX_RECORD ||
+	    type == EX_HSTORE)
+		return recode_items(r, type, bytes);
 	/* The version byte of jsonb and jsonpath is the same in all encodings.
 	 */
 	if (category == 'S' || category == 'E' || type == EX_UNKNOWN ||

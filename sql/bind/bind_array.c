@@ -1,6 +1,7 @@
 /* ARRAY[...], and subscripts of arrays and jsonb. */
 #include "expr/array/array.h"
 #include "expr/array/syntax.h"
+#include "expr/extension/extension.h"
 #include "expr/scalar/system_types.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
@@ -145,6 +146,26 @@ jsonb_subscripts(struct sql_bind *b, struct expr **operands, uint32_t n,
 	return NULL;
 }
 
+static struct err *
+key_subscript(struct sql_bind *b, struct expr **operands, uint32_t n,
+    struct sql_subscripts *out)
+{
+	const struct ex_type *t = ex_type(operands[0]->type);
+	const struct ex_func *f = ex_func(ex_subscript_of(t->oid)->fetch);
+
+	out->type = f->ret;
+	if (out->slice || n != 3)
+		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "%s allows only one subscript", t->name);
+	if (!can_coerce(b, operands[2], f->args[1], EX_ASSIGNMENT))
+		return err_at(ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
+				  "%s subscript must have type %s", t->name,
+				  ex_type_format(b->arena, f->args[1], -1)),
+		    sql_leftmost(operands[2]));
+	return sql_coerce(b, operands[2], f->args[1], -1, EX_ASSIGNMENT,
+	    &out->args[out->n++]);
+}
+
 struct err *
 sql_subscripts_of(struct sql_bind *b, struct expr **operands, uint32_t n,
     struct sql_subscripts *out)
@@ -155,6 +176,8 @@ sql_subscripts_of(struct sql_bind *b, struct expr **operands, uint32_t n,
 	    (struct sql_subscripts){.args = NEW_N(b->arena, struct expr *, n)};
 	for (uint32_t i = 1; i < n; i += 2)
 		out->slice |= operands[i] != NULL;
+	if (ex_subscript_of(type))
+		return key_subscript(b, operands, n, out);
 	if (type == EX_JSONB)
 		return jsonb_subscripts(b, operands, n, out);
 	if (type == EX_POINT || type == EX_NAME)
@@ -200,9 +223,11 @@ struct expr *
 sql_subscript_get(
     struct sql_bind *b, struct expr *container, const struct sql_subscripts *s)
 {
-	uint32_t func = container->type == EX_JSONB ? EX_FN_JSONB_ELEMENT
-			: s->slice                  ? EX_FN_SLICE
-						    : EX_FN_ELEMENT;
+	const struct ex_subscript *own = ex_subscript_of(container->type);
+	uint32_t func = own                           ? own->fetch
+			: container->type == EX_JSONB ? EX_FN_JSONB_ELEMENT
+			: s->slice                    ? EX_FN_SLICE
+						      : EX_FN_ELEMENT;
 
 	return subscript_call(b, func, container, NULL, s);
 }
@@ -211,9 +236,11 @@ struct expr *
 sql_subscript_set(struct sql_bind *b, struct expr *container,
     const struct sql_subscripts *s, struct expr *value)
 {
-	uint32_t func = container->type == EX_JSONB ? EX_FN_JSONB_SET_ELEMENT
-			: s->slice                  ? EX_FN_SET_SLICE
-						    : EX_FN_SET_ELEMENT;
+	const struct ex_subscript *own = ex_subscript_of(container->type);
+	uint32_t func = own                           ? own->assign
+			: container->type == EX_JSONB ? EX_FN_JSONB_SET_ELEMENT
+			: s->slice                    ? EX_FN_SET_SLICE
+						      : EX_FN_SET_ELEMENT;
 
 	return subscript_call(b, func, container, value, s);
 }

@@ -5,6 +5,7 @@
  * The values of an open table each have their own type, and its keys include
  * that type's tag.  So where either table is open, a value refers only to a key
  * with the same tag. */
+#include "expr/extension/extension.h"
 #include "expr/table.h"
 #include "expr/text/equality.h"
 #include "sql/constraint/foreign.h"
@@ -59,6 +60,9 @@ sql_foreign_types(uint32_t child, uint32_t parent)
 		return SQL_ONE_TO_ONE;
 	if (!ex_find_cast(child, key_type(parent), EX_IMPLICIT, &f))
 		return SQL_INCOMPARABLE;
+	/* The child's index would also find other spellings of the key. */
+	if (child == EX_CITEXT)
+		return SQL_MANY_TO_ONE;
 	/* Blanks at the end, and digits, that the parent's type forgets. */
 	return parent == EX_BPCHAR || family(parent) == 2 ? SQL_MANY_TO_ONE
 							  : SQL_ONE_TO_ONE;

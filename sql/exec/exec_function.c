@@ -1,4 +1,5 @@
 /* Functions in FROM. Several advance in step, padded with NULLs. */
+#include "expr/extension/extension.h"
 #include "expr/set.h"
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/nested.h"
@@ -92,10 +93,10 @@ title_of(struct arena *a, const struct sql_rel *r)
 	const struct expr *e = r->calls[0].call;
 
 	if (r->n_calls > 1 || e->node != EX_CALL ||
-	    strcmp(e->u.func->name, r->name) == 0)
+	    strcmp(ex_member_name(e->u.func->name), r->name) == 0)
 		return arena_printf(a, "Function Scan on %s", r->name);
-	return arena_printf(
-	    a, "Function Scan on %s %s", e->u.func->name, r->name);
+	return arena_printf(a, "Function Scan on %s %s",
+	    ex_member_name(e->u.func->name), r->name);
 }
 
 struct sql_node *

@@ -1,5 +1,6 @@
 /* Bound expressions as text, the way EXPLAIN shows them. */
 #include "expr/array/syntax.h"
+#include "expr/extension/extension.h"
 #include "expr/guarded.h"
 #include "expr/record/record.h"
 #include "sql/exec/exec_int.h"
@@ -97,7 +98,8 @@ show_agg(struct buf *b, struct shown *s, const struct sql_agg_call *c)
 	    .args = plain ? c->args : c->direct};
 
 	s->grouped = !plain;
-	buf_printf(b, "%s(%s", c->agg->name, c->distinct ? "DISTINCT " : "");
+	buf_printf(b, "%s(%s", ex_member_name(c->agg->name),
+	    c->distinct ? "DISTINCT " : "");
 	if (c->agg->id == EX_AGG_COUNT_STAR)
 		buf_u8(b, '*');
 	list(b, s, &args, 0, ", ");
@@ -183,7 +185,7 @@ show_call(struct buf *b, struct shown *s, const struct expr *e)
 	}
 	if (search)
 		e = search;
-	buf_printf(b, "%s(", e->u.func->name);
+	buf_printf(b, "%s(", ex_member_name(e->u.func->name));
 	list(b, s, e, 0, ", ");
 	buf_u8(b, ')');
 }

@@ -1,6 +1,7 @@
 /* The hash of a partition key: Bob Jenkins's lookup3, seeded and combined so
  * that keys of the common types land in the same partitions as in PostgreSQL.
  * Stored rows depend on it, so it must never change. */
+#include "expr/extension/citext/citext.h"
 #include "sql/partition/tree.h"
 
 #define SEED    UINT64_C(0x7a5b22367996dcfd)
@@ -90,6 +91,8 @@ hash_value(struct arena *a, struct val v)
 		while (v.u.s.len && v.u.s.p[v.u.s.len - 1] == ' ')
 			v.u.s.len--;
 		return hash_bytes(v.u.s.p, v.u.s.len);
+	case EX_CITEXT:
+		return hash_bytes(ex_citext_fold(a, v.u.s).p, v.u.s.len);
 	case EX_TEXT:
 	case EX_VARCHAR:
 	case EX_NAME:

@@ -1,5 +1,6 @@
 /* CREATE TABLE: from the tree to a table of the catalog. */
 #include "cluster/catalog_link.h"
+#include "expr/extension/extension.h"
 #include "expr/text/collation.h"
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/create.h"
@@ -457,7 +458,8 @@ struct err *
 gw_declare_open(struct arena *a, struct cl_column *c)
 {
 	if (c->domain || c->collation ||
-	    ex_type_kind(c->type) != EX_KIND_BUILTIN)
+	    ex_type_kind(c->type) != EX_KIND_BUILTIN ||
+	    ex_is_extension_type(c->type))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "columns of open tables cannot have user-defined types or "
 		    "collations");

@@ -5,6 +5,7 @@
 #include "gateway/commands/ddl_define.h"
 #include "gateway/schema/ddl_object.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/system.h"
 #include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
@@ -359,6 +360,8 @@ not_own_type(struct gw_portal *p, uint32_t oid, const struct cl_object *o)
 	if (p->st->stmt->kind != SQL_STMT_DROP)
 		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
 		    "%s is not a type that can be altered", name);
+	if (ex_extension_of_type(oid))
+		o = sql_extension_installed(&p->env, ex_extension_of_type(oid));
 	if (!o)
 		return ERR(a, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
 		    "cannot drop type %s because it is required by the "

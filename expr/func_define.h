@@ -60,7 +60,7 @@ const struct ex_funcs *ex_area_at(size_t n);
 #define FN_COLUMNS(...)                                                        \
 	.columns = {sizeof((struct ex_field[]){__VA_ARGS__}) /                 \
 			sizeof(struct ex_field),                               \
-	    (const struct ex_field[]){__VA_ARGS__}}
+	    (const struct ex_field[]){__VA_ARGS__}, NULL}
 
 /* Table lines: id, name, body, result, arguments. Strict and immutable, */
 #define FN(id, name, body, ret, ...)                                           \

@@ -50,6 +50,7 @@ struct ex_field {
 struct ex_shape {
 	uint32_t n;
 	const struct ex_field *fields;
+	const uint32_t *collations; /* of an anonymous record; may be NULL */
 };
 
 struct ex_user_type {

@@ -72,7 +72,7 @@ ex_record_shape(struct arena *a, struct val v)
 		else
 			fields[i].name = arena_printf(a, "f%u", i + 1);
 	}
-	return (struct ex_shape){r.n, fields};
+	return (struct ex_shape){r.n, fields, NULL};
 }
 
 static struct err *

@@ -68,8 +68,8 @@ stored_forms_have_their_vectors(void)
 	CHECK_STR(hex(parse(PAIRS, "{\"(1,)\"}").u.s),
 	    "01028780808002010102"
 	    "0b01010002170202930800");
-	MUST(!ex_record_make(
-	    calc_arena(), EX_RECORD, &(struct ex_shape){1, &a}, &one, 1, &v));
+	MUST(!ex_record_make(calc_arena(), EX_RECORD,
+	    &(struct ex_shape){1, &a, NULL}, &one, 1, &v));
 	CHECK_STR(hex(v.u.s), "010101011701610202");
 	CHECK_STR(key_hex(ints), "40408117408101f001014081024081010001");
 	CHECK_STR(key_hex(pair), "4040811740810140820413f00001");

@@ -11,8 +11,8 @@ describe(void *arg, struct arena *a, uint32_t oid, struct ex_user_type *out)
 	(void)arg;
 	(void)a;
 	out->name = oid == FORMS_PAIR ? "pair" : "nested";
-	out->shape = oid == FORMS_PAIR ? (struct ex_shape){2, pair}
-				       : (struct ex_shape){3, nested};
+	out->shape = oid == FORMS_PAIR ? (struct ex_shape){2, pair, NULL}
+				       : (struct ex_shape){3, nested, NULL};
 	return oid == FORMS_PAIR || oid == FORMS_NESTED;
 }
 

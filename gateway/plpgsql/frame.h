@@ -14,6 +14,7 @@
 
 struct pl_slot {
 	struct sql_declared type;
+	uint32_t collation;           /* of the column behind %TYPE */
 	uint64_t epoch;               /* of the instance, when resolved */
 	const struct ex_shape *shape; /* of an assigned `record` */
 	uint32_t origin; /* the type of the row that a `record` was assigned */

@@ -75,6 +75,8 @@ note_types(struct pl_frame *f, const struct pl_sql *sql, struct pl_cached *c)
 		b->typmod = slot->type.typmod;
 		b->domain = slot->type.domain;
 		b->shape = slot->shape;
+		if (!b->call_collation)
+			b->call_collation = slot->collation;
 	}
 	return changed;
 }

@@ -49,6 +49,7 @@ row_ev(void *arg, struct arena *a, const struct gw_plan *plan,
 struct ex_shape
 gw_pl_shape(struct arena *a, const struct gw_plan *plan)
 {
+	const uint32_t *collations = plan->prepared->collations;
 	struct ex_field *fields =
 	    NEW_N(a, struct ex_field, plan->n_columns + 1);
 
@@ -56,7 +57,10 @@ gw_pl_shape(struct arena *a, const struct gw_plan *plan)
 		fields[i] =
 		    (struct ex_field){arena_strdup(a, plan->columns[i].name),
 			plan->columns[i].type, plan->columns[i].typmod};
-	return (struct ex_shape){plan->n_columns, fields};
+	if (collations)
+		collations = arena_dup(
+		    a, collations, plan->n_columns * sizeof *collations);
+	return (struct ex_shape){plan->n_columns, fields, collations};
 }
 
 static void

@@ -20,7 +20,7 @@ gw_pl_output_shape(
 		    sql_type_declared(c, arg->type).type, -1};
 		n++;
 	}
-	return (struct ex_shape){n, fields};
+	return (struct ex_shape){n, fields, NULL};
 }
 
 static struct err *
@@ -132,7 +132,7 @@ gw_pl_return_query(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	struct pl_rows rows = gw_pl_rows(f->session, a);
 	struct arena *scratch = arena_new(a, "row");
 	struct ex_field one = {"", 0, -1};
-	struct ex_shape shape = {1, &one};
+	struct ex_shape shape = {1, &one, NULL};
 	struct sql_declared type;
 
 	TRY(gw_pl_query(f, a, s, &rows));

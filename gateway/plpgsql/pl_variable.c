@@ -2,6 +2,7 @@
 #include "expr/guarded.h"
 #include "expr/record/record.h"
 #include "gateway/plpgsql/frame.h"
+#include "sql/bind/collate.h"
 #include "sql/bind/user_type.h"
 
 /* How many of the latest shapes of records are searched for an equal one. */
@@ -90,6 +91,9 @@ type_of_relation(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 	if (var->kind == PL_TYPE_ROW)
 		return NULL;
 	TRY(ex_user_type_get(a, oid, &row));
+	f->slots[var->index].collation = sql_declared_collation(
+	    &(struct sql_bind){.env = &env.sql}, oid, var->column)
+					     .id;
 	for (uint32_t i = 0; i < row.shape.n; i++) {
 		const struct ex_field *c = &row.shape.fields[i];
 
@@ -115,6 +119,8 @@ resolve_type(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 		return sql_type_find(a, &env.sql, var->type_name, out);
 	case PL_TYPE_VARIABLE:
 		*out = f->slots[var->like->index].type;
+		f->slots[var->index].collation =
+		    f->slots[var->like->index].collation;
 		return NULL;
 	case PL_TYPE_COLUMN:
 	case PL_TYPE_ROW:
@@ -210,6 +216,8 @@ same_shape(const struct ex_shape *x, const struct ex_shape *y)
 		return false;
 	for (uint32_t i = 0; i < x->n; i++)
 		if (x->fields[i].type != y->fields[i].type ||
+		    (x->collations ? x->collations[i] : 0) !=
+			(y->collations ? y->collations[i] : 0) ||
 		    strcmp(x->fields[i].name, y->fields[i].name) != 0)
 			return false;
 	return true;
@@ -232,7 +240,11 @@ intern(struct pl_instance *in, struct ex_shape shape)
 		    arena_strdup(in->arena, shape.fields[i].name),
 		    shape.fields[i].type, -1};
 	known = NEW(in->arena, struct pl_shape);
-	*known = (struct pl_shape){{shape.n, fields}, in->shapes};
+	if (shape.collations)
+		shape.collations = arena_dup(in->arena, shape.collations,
+		    shape.n * sizeof *shape.collations);
+	*known =
+	    (struct pl_shape){{shape.n, fields, shape.collations}, in->shapes};
 	in->shapes = known;
 	in->resized = true;
 	return &known->shape;
@@ -285,9 +297,9 @@ gw_pl_store(
 	return v.u.s.len > BUFFER_MIN ? arena_check(a) : NULL;
 }
 
-struct err *
-gw_pl_set(
-    struct pl_frame *f, struct arena *a, const struct pl_var *var, struct val v)
+static struct err *
+set_collated(struct pl_frame *f, struct arena *a, const struct pl_var *var,
+    struct val v, const uint32_t *collations)
 {
 	struct pl_slot *slot = &f->slots[var->index];
 
@@ -299,9 +311,20 @@ gw_pl_set(
 		    "cannot assign non-composite value to a record variable");
 	slot->origin = v.type;
 	TRY(sql_pl_convert(a, gw_pl_settings(f), v, slot->type, &v));
-	if (v.type == EX_RECORD && !v.null)
-		set_shape(f, slot, ex_record_shape(a, v));
+	if (v.type == EX_RECORD && !v.null) {
+		struct ex_shape shape = ex_record_shape(a, v);
+
+		shape.collations = collations;
+		set_shape(f, slot, shape);
+	}
 	return gw_pl_store(f, a, var, v);
+}
+
+struct err *
+gw_pl_set(
+    struct pl_frame *f, struct arena *a, const struct pl_var *var, struct val v)
+{
+	return set_collated(f, a, var, v, NULL);
 }
 
 void
@@ -491,7 +514,7 @@ gw_pl_assign_row(struct pl_frame *f, struct arena *a, const struct pl_target *t,
 	}
 	if (whole) {
 		TRY(ex_record_make(a, EX_RECORD, shape, vals, shape->n, &row));
-		return gw_pl_set(f, a, t->var, row);
+		return set_collated(f, a, t->var, row, shape->collations);
 	}
 	for (uint32_t i = 0; t; t = t->next, i++)
 		TRY(gw_pl_assign(

@@ -43,7 +43,7 @@ resolve_columns(struct sql_bind *b, struct expr *call)
 	uint32_t *declared = NEW_N(b->arena, uint32_t, call->n_args + 1);
 	struct ex_field *fields = arena_dup(
 	    b->arena, f->columns.fields, f->columns.n * sizeof *fields);
-	struct ex_shape shape = {f->columns.n, fields};
+	struct ex_shape shape = {f->columns.n, fields, NULL};
 
 	for (uint32_t k = 0; k < shape.n; k++) {
 		for (uint32_t i = 0; i < call->n_args; i++)

@@ -488,6 +488,9 @@ run_top(struct sql_ectx *c, struct bstack *s, struct expr **out)
 	else
 		TRY(combine(f->e->kind)(c, f->e, f->args, f->n, out));
 	ex_correct_call(c->b->env->catalog, *out);
+	if ((*out)->domain)
+		sql_domain_collation(
+		    c->b, f->e, f->args, f->n, (*out)->domain, &collation);
 	if (collation.id || collation.is_explicit || collation.of_field)
 		*out = sql_with_collation(c->b, *out, collation);
 	*out = sql_with_domain(c->b, *out, domain);

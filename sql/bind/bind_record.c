@@ -31,7 +31,8 @@ sql_make_record(struct sql_bind *b, uint32_t type, struct expr *const *args,
     const char *const *names, uint32_t n, int position, struct expr **out)
 {
 	struct ex_field *fields = NEW_N(b->arena, struct ex_field, n + 1);
-	struct ex_shape shape = {n, fields};
+	uint32_t *collations = NEW_N(b->arena, uint32_t, n + 1);
+	struct ex_shape shape = {n, fields, collations};
 
 	if (n > EX_FIELDS_MAX)
 		return err_at(ERR(b->arena, ERRCODE_TOO_MANY_COLUMNS,
@@ -41,6 +42,8 @@ sql_make_record(struct sql_bind *b, uint32_t type, struct expr *const *args,
 	*out = sql_call_of(b,
 	    names && type == EX_RECORD ? EX_FN_NAMED_ROW : EX_FN_ROW, type,
 	    args, n, position);
+	for (uint32_t i = 0; i < n; i++)
+		collations[i] = args[i]->collation.id;
 	if (type == EX_RECORD)
 		sql_note_field_collations(b, *out);
 	if (!names && type != EX_RECORD)
@@ -75,7 +78,7 @@ need_shape(
 	if (*out) {
 		struct ex_shape seen = {
 		    sql_stored_n_fields(b->env, e->type, (*out)->n),
-		    (*out)->fields};
+		    (*out)->fields, (*out)->collations};
 
 		*out = arena_dup(b->arena, &seen, sizeof seen);
 		left = EXPANDED_NODES_MAX / (seen.n + 1);
@@ -197,6 +200,8 @@ sql_field_at(struct sql_bind *b, struct expr *e, const struct ex_shape *shape,
 	field->domain = sql_field_domain(b, e->type, i);
 	field->collation =
 	    sql_declared_collation(b, e->type, shape->fields[i].name);
+	if (e->type == EX_RECORD && shape->collations)
+		field->collation.id = shape->collations[i];
 	return field;
 }
 

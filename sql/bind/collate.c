@@ -190,6 +190,25 @@ sql_derive_collation(struct sql_bind *b, const struct sql_expr *e,
 	return NULL;
 }
 
+/* A cast always has the collation of its domain. A call has it only if none of
+ * its arguments can have one. */
+void
+sql_domain_collation(struct sql_bind *b, const struct sql_expr *e,
+    struct expr *const *args, uint32_t n, uint32_t domain,
+    struct ex_collation *derived)
+{
+	struct ex_collation own = sql_declared_collation(b, domain, NULL);
+
+	if (!own.id || derived->is_explicit ||
+	    (e->kind != SQL_E_CAST && e->kind != SQL_E_CALL))
+		return;
+	for (uint32_t i = 0; e->kind == SQL_E_CALL && i < n; i++)
+		if (args[i] && (args[i]->type == EX_UNKNOWN ||
+				   ex_type_is_collatable(args[i]->type)))
+			return;
+	*derived = own;
+}
+
 /* ---- records ---- */
 
 static bool

@@ -32,6 +32,10 @@ sql_combine_fn sql_bind_collate;
 /* The collation of the node e from that of its bound operands. */
 struct err *sql_derive_collation(struct sql_bind *b, const struct sql_expr *e,
     struct expr *const *args, uint32_t n, struct ex_collation *out);
+/* Adjusts that result for a node whose type is a domain. */
+void sql_domain_collation(struct sql_bind *b, const struct sql_expr *e,
+    struct expr *const *args, uint32_t n, uint32_t domain,
+    struct ex_collation *derived);
 /* Makes a call, GREATEST or LEAST follow the collation of its arguments. 42P22
  * if it needs one and they conflict. */
 struct err *sql_apply_collation(struct sql_bind *b, struct expr **e);

@@ -45,7 +45,7 @@ shape_of_defs(struct sql_bind *b, const struct sql_field_defs *defs,
 				    "once",
 				    fields[i].name);
 	}
-	*shape = (struct ex_shape){defs->n, fields};
+	*shape = (struct ex_shape){defs->n, fields, NULL};
 	*out = shape;
 	return NULL;
 }
@@ -65,7 +65,7 @@ find_shape(struct sql_bind *b, const struct sql_field_defs *defs,
 	if (c->shape && e->type != EX_RECORD) {
 		struct ex_shape seen = {
 		    sql_stored_n_fields(b->env, e->type, c->shape->n),
-		    c->shape->fields};
+		    c->shape->fields, NULL};
 
 		c->shape = arena_dup(b->arena, &seen, sizeof seen);
 	}

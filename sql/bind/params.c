@@ -36,6 +36,8 @@ sql_param_ref(struct sql_bind *b, const struct sql_expr *e, struct expr **out)
 	if (b->env->body && ex_type_is_collatable(x->type))
 		x->collation.id = b->env->body->callable->collation;
 	*out = p->domain ? ex_domain_cast(b->arena, x, p->domain) : x;
+	if (p->domain && !x->collation.id)
+		(*out)->collation = sql_declared_collation(b, p->domain, NULL);
 	return NULL;
 }
 

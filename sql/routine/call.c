@@ -85,7 +85,7 @@ describe_outputs(struct arena *a, struct sql_callable *f)
 {
 	const struct cl_routine *r = f->routine;
 	struct ex_field *fields = NEW_N(a, struct ex_field, r->n_args + 1);
-	struct ex_shape shape = {0, fields};
+	struct ex_shape shape = {0, fields, NULL};
 	bool named = false;
 
 	for (uint32_t k = 0; k < r->n_args; k++) {

@@ -205,6 +205,6 @@ static const struct ex_set show_all = {show_open, show_next, NULL};
 static const struct ex_func funcs[] = {
     {FN_HEAD(2084, "pg_show_all_settings", EX_RECORD), .set = &show_all,
 	.strict = true, .volatility = EX_STABLE,
-	.columns = {N_COLUMNS, setting_columns}},
+	.columns = {N_COLUMNS, setting_columns, NULL}},
 };
 GW_FUNCTIONS(settings);

@@ -183,7 +183,7 @@ BODY(reset)
 static const struct ex_func funcs[] = {
     {FN_HEAD(1477000, "pg_stat_statements", EX_RECORD, EX_BOOL),
 	.set = &statements, .strict = true, .volatility = EX_VOLATILE,
-	FN_NAMES("showtext"), .columns = {N_COLUMNS, fields}},
+	FN_NAMES("showtext"), .columns = {N_COLUMNS, fields, NULL}},
     {FN_HEAD(
 	 1477001, "pg_stat_statements_reset", EX_VOID, EX_OID, EX_OID, EX_INT8),
 	.fn = reset, .strict = true, .volatility = EX_VOLATILE,

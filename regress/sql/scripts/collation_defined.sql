@@ -1,0 +1,65 @@
+-- CREATE COLLATION, and the statements that change or drop a collation.
+create schema lang;
+create collation counting (provider = icu, locale = 'und-u-kn');
+create collation lang.phonebook (provider = 'ICU', locale = 'de@collation=phonebook');
+create collation turkish from "tr-x-icu";
+create collation plain (lc_collate = 'C', lc_ctype = "POSIX");
+create collation wide (locale = 'C.utf8');
+create collation again (from = lang.phonebook);
+select collname, collprovider, collisdeterministic, collencoding, collcollate, collctype, colliculocale, pg_collation_is_visible(oid), collversion = pg_collation_actual_version(oid) as current from pg_collation where collnamespace <> 11 order by 1;
+select 'a9' < 'a10' collate counting, 'a9' < 'a10' collate plain, 'a09' = 'a9' collate counting, 'Göbel' < 'Goethe' collate again;
+select upper('ié' collate turkish), upper('ié' collate plain), upper('ié' collate wide), 'É' ilike 'é' collate counting;
+select 'counting'::regcollation, 'lang.phonebook'::regcollation, to_regcollation('phonebook'), collation for ('a' collate lang.phonebook);
+
+-- Errors.
+create collation counting (provider = icu, locale = 'und');
+create collation if not exists counting (provider = icu, locale = 'und');
+create collation bad (provider = other, locale = 'C');
+create collation bad (provider = icu);
+create collation bad (lc_collate = 'C');
+create collation bad (locale = 'nowhere');
+create collation bad (locale = 'C', deterministic = false);
+create collation bad (locale = 'C', deterministic = perhaps);
+create collation bad (locale = 'C', lc_ctype = 'C');
+create collation bad (locale = 'C', locale = 'C');
+create collation bad (colour = 'red');
+create collation bad (locale);
+create collation bad from "default";
+create collation bad from nothing;
+select 'a' collate phonebook;
+select 'a' collate counting < 'b' collate turkish;
+drop collation "C";
+drop collation nothing;
+drop collation if exists nothing;
+
+-- Stored SQL follows a collation through a new name and schema.
+create table files (id int primary key, name text collate counting, note text check (note < 'x10' collate counting));
+insert into files values (1, 'f10', 'x9'), (2, 'f9', 'x2'), (3, 'f100', null);
+create index files_note on files (note collate counting);
+create index files_upper on files (upper(note collate turkish));
+create view ordered as select note collate counting as note from files;
+create domain label as text collate counting;
+comment on collation counting is 'numbers by value';
+alter collation counting rename to turkish;
+alter collation counting rename to numbers;
+alter collation numbers set schema lang;
+alter collation lang.numbers refresh version;
+select obj_description('lang.numbers'::regcollation, 'pg_collation');
+select name, max(name) over () from files order by name;
+select 'x9'::label < 'x10', count(*) from ordered where note < 'x10';
+insert into files values (4, 'f', 'x11');
+select pg_get_viewdef('ordered'), pg_get_indexdef('files_note'::regclass), pg_get_indexdef('files_upper'::regclass);
+select column_name, collation_schema, collation_name from information_schema.columns where table_name = 'files' order by 1;
+create or replace view ordered as select note collate "C" as note from files;
+drop collation turkish;
+begin;
+drop collation turkish cascade;
+create collation passing from "C";
+rollback;
+select to_regcollation('turkish'), to_regcollation('passing');
+set client_min_messages = warning;
+drop collation lang.numbers cascade;
+select *, to_regclass('ordered') as v, to_regclass('files_note') as i, to_regtype('label') as d from files order by id;
+drop table files;
+drop schema lang cascade;
+drop collation turkish, plain, wide, again;

@@ -200,6 +200,8 @@ BY_TYPE = {
     "cid": words("0 4294967295"),
     "xid8": words("0 3 18446744073709551615"),
     "tid": words("(0,0) (4294967295,65535)"),
+    "pg_snapshot": words("1:1: 3:18446744073709551615:3,9"),
+    "txid_snapshot": words("1:1: 3:18446744073709551615:3,9"),
     "pg_lsn": words("0/0 FFFFFFFF/FFFFFFFF"),
     "int2vector": texts("", "1 -32768"),
     "oidvector": texts("", "0 23 4294967295"),

@@ -70,6 +70,8 @@ extern const struct scenario scenario_swap_one;
 extern const struct scenario scenario_swap_prepared;
 extern const struct scenario scenario_drop_missed;
 extern const struct scenario scenario_reuse;
+extern const struct scenario scenario_outbox;
+extern const struct scenario scenario_xmin;
 extern const struct scenario scenario_pushdown;
 extern const struct scenario scenario_poison;
 extern const struct scenario scenario_reinsert;

@@ -39,7 +39,8 @@ rel_use(
 {
 	struct sql_rel_col *c = &r->cols[col];
 
-	sql_note_rel_column(b->env, r, col);
+	if (!r->table || !cl_is_system_column(c->id))
+		sql_note_rel_column(b->env, r, col);
 	if (c->pos)
 		return c->pos - 1;
 	r->used = arena_more(

@@ -15,8 +15,8 @@ select relname, relkind, relnatts from pg_class where relname like 'child%' orde
 select count(*) from pg_index where indrelid = 'child'::regclass;
 select attnum, attname from pg_attribute where attrelid = 'child'::regclass and attnum > 0 order by 1;
 
-select ctid from child;
-select xmin from child;
+select cmin from child;
+select cmax from child;
 select xmin, tableoid::regclass from events where id = 1;
 delete from pg_class;
 

@@ -3,6 +3,7 @@
 
 #include "cluster/catalog.h"
 #include "expr/extension/extension.h"
+#include "expr/extension/pgcrypto/password.h"
 #include "expr/scalar/crypto.h"
 
 #define RANDOM_BYTES_MAX 1024
@@ -104,13 +105,12 @@ static const struct ex_func funcs[] = {
 };
 static EX_FUNCS(area);
 
-static const struct ex_funcs *const areas[] = {&area};
-static const char *const unsupported[] = {"armor", "crypt", "dearmor",
-    "decrypt", "decrypt_iv", "encrypt", "encrypt_iv", "gen_salt",
-    "pgp_armor_headers", "pgp_key_id", "pgp_pub_decrypt",
-    "pgp_pub_decrypt_bytea", "pgp_pub_encrypt", "pgp_pub_encrypt_bytea",
-    "pgp_sym_decrypt", "pgp_sym_decrypt_bytea", "pgp_sym_encrypt",
-    "pgp_sym_encrypt_bytea"};
+static const struct ex_funcs *const areas[] = {&area, &ex_funcs_password};
+static const char *const unsupported[] = {"armor", "dearmor", "decrypt",
+    "decrypt_iv", "encrypt", "encrypt_iv", "pgp_armor_headers", "pgp_key_id",
+    "pgp_pub_decrypt", "pgp_pub_decrypt_bytea", "pgp_pub_encrypt",
+    "pgp_pub_encrypt_bytea", "pgp_sym_decrypt", "pgp_sym_decrypt_bytea",
+    "pgp_sym_encrypt", "pgp_sym_encrypt_bytea"};
 
 EX_EXTENSION(pgcrypto, .name = "pgcrypto", .version = "1.3",
     .comment = "hashes, HMAC and random bytes", .level = CL_LEVEL_QUERY,

@@ -1,0 +1,43 @@
+/* Lawrence Philips's Metaphone, in the variant that PostgreSQL computes. */
+#include "expr/extension/fuzzystrmatch/phonetic.h"
+
+#define VOWEL "[AEIOU]"
+
+const struct ex_sound_rule ex_metaphone_rules[] = {
+    {"A", "^.AE", "E", 2, ""},
+    {"AEIOU", "^.", "*", 1, ""},
+    {"GKP", "^.?N", "N", 2, ""},
+    {"W", "^.WH", "H", 2, ""},
+    {"W", "^.WR", "R", 2, ""},
+    {"X", "^.", "S", 1, ""},
+    {"BDFGHJKLMNPQRSTVWXYZ", "=", "", 1, ""},
+    {"B", "!M.", "B", 1, ""},
+    {"C", ".CIA", "X", 2, ""},
+    {"C", "S.C[EIY]", "", 2, ""},
+    {"C", ".C[EIY]", "S", 2, ""},
+    {"C", ".CHR|S.CH", "K", 2, ""},
+    {"C", ".CH", "X", 2, ""},
+    {"CQ", "", "K", 1, ""},
+    {"D", ".DG[EIY]", "J", 2, ""},
+    {"D", "", "T", 1, ""},
+    {"G", ".GH&[BDH]??.|H???.", "", 1, ""},
+    {"G", ".GH", "F", 2, ""},
+    {"G", ".GN&!.GNa", "", 1, ""},
+    {"G", ".GNED", "", 1, ""},
+    {"G", ".G[EIY]", "J", 1, ""},
+    {"G", "", "K", 1, ""},
+    {"H", ".H" VOWEL "&![CGPST].", "H", 1, ""},
+    {"K", "!C.", "K", 1, ""},
+    {"P", ".PH", "F", 1, ""},
+    {"ST", ".?I[AO]", "X", 1, ""},
+    {"S", ".SH", "X", 2, ""},
+    {"S", ".SCHW", "X", 3, ""},
+    {"T", ".TH", "0", 2, ""},
+    {"T", ".TCH", "", 1, ""},
+    {"V", "", "F", 1, ""},
+    {"WY", ".?" VOWEL, "*", 1, ""},
+    {"X", "", "KS", 1, ""},
+    {"Z", "", "S", 1, ""},
+    {"FJLMNPRST", "", "*", 1, ""},
+    {NULL, NULL, NULL, 0, NULL},
+};

@@ -3,7 +3,7 @@
  * Nodes evaluate expressions without the catalog, and an index must keep making
  * the same lexemes after a configuration has changed. So ex_fold replaces the
  * OID in a call by a self-contained definition, of type bytea. Indexes store
- * definitions (golden vectors in t/ts_definition_test.c):
+ * definitions (golden vectors in t/text_test.c):
  *
  *   dictionary     one struct ts_rule
  *   configuration  format (1), then the rules of each token type with their

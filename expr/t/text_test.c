@@ -1,9 +1,11 @@
 /* What SQL scripts cannot reach: stored function ids, collation numbers, and
  * regular expressions that yield. */
+#include "expr/fts/definition.h"
 #include "expr/json/json_func.h"
 #include "expr/t/calc.h"
 #include "expr/text/are.h"
 #include "expr/text/collation.h"
+#include "expr/text/equality.h"
 #include "expr/text/retired.h"
 #include "regress/lib/cu.h"
 
@@ -171,7 +173,54 @@ patterns_of_any_size_are_bounded(void)
 	calc_fini();
 }
 
+static void
+text_search_definitions_are_golden(void)
+{
+#define SIMPLE "\4\1\0\0\0"
+#define STEMS  "\4\2\7\7\0"
+	const struct str golden =
+	    STR("\1" STEMS STEMS SIMPLE SIMPLE SIMPLE SIMPLE SIMPLE SIMPLE
+		    SIMPLE STEMS STEMS
+		"\0\0\0" SIMPLE STEMS STEMS SIMPLE SIMPLE SIMPLE SIMPLE SIMPLE
+		"\0");
+	struct ex_ctx ctx = {.arena = calc_arena()};
+	struct ts_config config;
+	struct str bytes;
+
+	MUST(!ex_ts_definition(&ctx,
+	    val_int(EX_REGCONFIG, ex_ts_builtin(EX_REGCONFIG, STR("english"))),
+	    &bytes));
+	CHECK(str_eq(bytes, golden));
+	CHECK(!ex_ts_config_read(ctx.arena, golden, &config));
+	while (bytes.len--)
+		CHECK(ex_ts_config_read(ctx.arena, bytes, &config) != NULL);
+	calc_fini();
+}
+
+/* ICU's bytes vary by version, so only their encoding is fixed. */
+static void
+equality_keys_hold_six_bits_per_character(void)
+{
+	struct val key = val_str(EX_TEXT, STR("Ab é"));
+	struct ex_ctx ctx = {.arena = calc_arena()};
+	struct buf icu;
+
+	MUST(!ex_sort_key(&ctx, val_str(EX_TEXT, STR("und")), key, &icu));
+	MUST(!ex_equality_key(ctx.arena, STR("und"), &key));
+	MUST(key.u.s.len == (icu.len * 8 + 5) / 6);
+	for (size_t i = 0; i < icu.len * 8; i++)
+		CHECK(((key.u.s.p[i / 6] - '0') >> (5 - i % 6) & 1) ==
+		      (icu.p[i / 8] >> (7 - i % 8) & 1));
+	CHECK(EX_USER_COLLATION(EX_COLLATE_NONDETERMINISTIC, 0x4000) ==
+	      0x18004000);
+	ex_collations_fini();
+	calc_fini();
+}
+
 CU_MAIN("text",
+    {"text_search_definitions_are_golden", text_search_definitions_are_golden},
+    {"equality_keys_hold_six_bits_per_character",
+	equality_keys_hold_six_bits_per_character},
     {"stored_ids_keep_their_results", stored_ids_keep_their_results},
     {"successors_are_what_sql_resolves_to",
 	successors_are_what_sql_resolves_to},

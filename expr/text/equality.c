@@ -1,6 +1,6 @@
 #include "expr/text/equality.h"
 
-#include <unicode/uvernum.h>
+#include <unicode/uversion.h>
 
 #include "base/guard.h"
 #include "expr/array/array.h"
@@ -11,6 +11,16 @@
 #include "expr/type_impl.h"
 
 /* ---- keys ---- */
+
+static int
+icu_version(void)
+{
+	static _Thread_local UVersionInfo version;
+
+	if (!version[0])
+		u_getVersion(version);
+	return version[0];
+}
 
 /* Writes six bits per character, which keeps the order and avoids blanks. */
 static struct str
@@ -104,7 +114,7 @@ ex_equality_key_of(struct arena *a, struct expr *e, struct str locale)
 
 	args[0] = is_cast_to_text(e) ? e->args[0] : e;
 	args[1] = ex_const(a, val_str(EX_TEXT, arena_str(a, locale)));
-	args[2] = ex_const(a, val_int(EX_INT4, U_ICU_VERSION_MAJOR_NUM));
+	args[2] = ex_const(a, val_int(EX_INT4, icu_version()));
 	key = ex_call(a,
 	    ex_func(array ? EX_FN_EQUALITY_KEYS : EX_FN_EQUALITY_KEY), args, 3);
 	key->type = array ? e->type : EX_TEXT;
@@ -115,12 +125,12 @@ ex_equality_key_of(struct arena *a, struct expr *e, struct str locale)
 BODY(equality_key)
 {
 	UNUSED(n);
-	if (args[2].u.i != U_ICU_VERSION_MAJOR_NUM)
+	if (args[2].u.i != icu_version())
 		return err_hint(
 		    ERR(ctx->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			"a nondeterministic comparison needs ICU %d, and this "
 			"server has ICU %d",
-			(int)args[2].u.i, U_ICU_VERSION_MAJOR_NUM),
+			(int)args[2].u.i, icu_version()),
 		    "Install the same version of ICU on all machines, and run "
 		    "REINDEX.");
 	if (ex_type_elem(args[0].type) != ex_type_elem(out->type))

@@ -64,6 +64,24 @@ def a_mismatch_is_reported_until_reindex():
 
 
 @claim
+def nondeterministic_keys_are_not_mixed_between_versions():
+    with Cluster(0, 1) as cluster:
+        cluster.query("""create collation ci
+              (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+            create table u (name text collate ci primary key, v int);
+            create index partial on u (v) where name <> 'root';
+            insert into u values ('Ann', 1)""")
+        cluster.stop()
+        with other_icu(cluster):
+            cluster.start()
+        equal(outdated(cluster), ["partial", "u_pkey"])
+        equal(cluster.refusal("insert into u values ('ANN')").pgcode, "55000")
+        equal(cluster.query("select v from u where name = 'aNN'"), [(1,)])
+        cluster.query("reindex table u")
+        equal(cluster.refusal("insert into u values ('ANN')").pgcode, "23505")
+
+
+@claim
 def raising_the_level_records_the_versions_of_older_indexes():
     for nodes in 0, 2:
         with Cluster(nodes, 1, level=8) as cluster:

@@ -1,5 +1,6 @@
 /* Text search. An input is a query, a newline and a document. Each is tried as
  * text and as the binary and stored form of both types. */
+#include "expr/fts/definition.h"
 #include "expr/fts/terms.h"
 #include "expr/func.h"
 
@@ -15,6 +16,7 @@ enum {
 	REWRITE = 3684,
 	QUERYTREE = 3673,
 	CONCAT = 3625,
+	LEXIZE = 3723,
 	ENGLISH = 13164
 };
 
@@ -121,6 +123,10 @@ try_all(const struct ex_ctx *ctx, struct str query, struct str document)
 	struct val words =
 	    val_str(EX_TEXT, str_utf8(query, NULL) ? query : STR(""));
 
+	/* The query's bytes also serve as a definition. */
+	CALL(EX_FN_DEFINED(TO_TSVECTOR), val_str(EX_BYTEA, query), text);
+	CALL(EX_FN_DEFINED(LEXIZE), val_str(EX_BYTEA, query), text);
+	CALL(LEXIZE, val_int(EX_REGDICTIONARY, TS_UNACCENT_DICTIONARY), text);
 	vectors[n_vectors] = CALL(TO_TSVECTOR, config, text);
 	n_vectors += !vectors[n_vectors].null;
 	queries[n_queries] = CALL(TO_TSQUERY, config, words);

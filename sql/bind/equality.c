@@ -101,6 +101,17 @@ sql_equality_keys(struct sql_bind *b, struct expr **es, uint32_t n)
 	return NULL;
 }
 
+struct err *
+sql_check_key_fields(struct arena *a, const struct cl_catalog *c, uint32_t type)
+{
+	struct sql_bind b = {
+	    .arena = a, .env = &(struct sql_env){.catalog = c}};
+
+	return sql_needs_equality_key(&b, &(struct expr){.type = type})
+		   ? unsupported(&b, "fields of indexed records")
+		   : NULL;
+}
+
 /* ---- calls ---- */
 
 static const struct {

@@ -17,6 +17,10 @@ struct err *sql_equality_keys(struct sql_bind *b, struct expr **es, uint32_t n);
 struct err *sql_equality_call(
     struct sql_bind *b, const char *op, struct expr *call);
 
+/* 0A000 for the type of an index column if a field of it needs a key. */
+struct err *sql_check_key_fields(
+    struct arena *a, const struct cl_catalog *c, uint32_t type);
+
 /* Whether grouping by e has to use keyed values. */
 bool sql_groups_by_key(struct sql_bind *b, const struct expr *e);
 struct err *sql_keyed(struct sql_bind *b, struct expr **e);

@@ -9,6 +9,7 @@
 #include "cluster/key.h"
 #include "expr/guarded.h"
 #include "expr/index.h"
+#include "expr/index_libraries.h"
 #include "expr/table.h"
 #include "sql/access/usage.h"
 #include "sql/constraint/foreign_locale.h"
@@ -125,7 +126,7 @@ choose_order(struct arena *a, const struct cl_catalog *c, struct sql_foreign *k)
 					      k->child->pkey, k->child->n_pkey))
 		by = k->child->pkey;
 	while (!by && (x = cl_index_each(c, k->child->id, &at))) {
-		if (!index_fits(k, x, ids))
+		if (!index_fits(k, x, ids) || ex_index_check_libraries(a, x))
 			continue;
 		by = ids;
 		k->index = x;

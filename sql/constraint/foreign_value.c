@@ -6,6 +6,7 @@
  * that type's tag.  So where either table is open, a value refers only to a key
  * with the same tag. */
 #include "expr/extension/extension.h"
+#include "expr/index_libraries.h"
 #include "expr/table.h"
 #include "expr/text/equality.h"
 #include "sql/constraint/foreign.h"
@@ -147,6 +148,8 @@ key_of(struct arena *a, const struct sql_foreign *k, const struct val *row,
 			return NULL;
 		TRY(ex_equality_key(a, sql_foreign_locale(k, p), &vals[i]));
 	}
+	if (sql_foreign_has_locale(k))
+		TRY(ex_index_check_libraries(a, k->key->index));
 	buf_init(&b, a);
 	TRY(ex_table_key(a, k->key, vals, &b));
 	*out = buf_view(&b);

@@ -194,7 +194,7 @@ bind_equality(struct indexing *x, bool written, struct cl_index_column *out)
 	if (out->locale.len && x->t->open)
 		return sql_unsupported_at(
 		    a, 0, "nondeterministic collations in open tables");
-	return NULL;
+	return sql_check_key_fields(a, c, out->type);
 }
 
 /* COLLATE, the operator class and the order. */
@@ -217,7 +217,8 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 		TRY(sql_bind_opclass(a, x->b.env, x->method, el, out));
 	if (!x->t->open && ex_index_is_stored(x->out))
 		TRY(sql_check_ordered(a, out->type));
-	if (!ex_index_is_stored(x->out))
+	/* A gist index keeps it only for an exclusion constraint's entries. */
+	if (is_search(x) || str_eq(x->out->method, STR("gin")))
 		out->locale = STR_NONE;
 	if (out->locale.len && el->opclass &&
 	    strstr(el->opclass->name, "_pattern_ops"))

@@ -163,6 +163,8 @@ sql_index_column_tree(struct sql_exec *x, const struct sql_rel *r,
 		if (r->cols[k].id == c->column && r->cols[k].pos)
 			e = ex_column(
 			    x->arena, r->cols[k].pos - 1, c->type, -1);
+	if (c->locale.len && index->inverted)
+		return NULL;
 	return e && c->locale.len ? ex_equality_key_of(x->arena, e, c->locale)
 				  : e;
 }

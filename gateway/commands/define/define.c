@@ -211,7 +211,8 @@ gw_util_define(struct gw_session *s, struct gw_portal *p)
 	case SQL_DEFINE_ALTER:
 		return k->alter(p, d);
 	case SQL_DEFINE_DROP:
-		return drop(p, d);
+		TRY(drop(p, d));
+		return k->after_drop ? k->after_drop(p) : NULL;
 	default:
 		return alter(p, d);
 	}

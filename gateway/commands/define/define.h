@@ -17,6 +17,7 @@ struct gw_definable {
 	struct err *(*alter)(struct gw_portal *p, const struct sql_define *d);
 	/* Replaces the usual test of ownership, unless it is NULL. */
 	struct err *(*must_own)(struct gw_portal *p, const struct cl_object *o);
+	struct err *(*after_drop)(struct gw_portal *p); /* may be NULL */
 };
 
 gw_command gw_util_define;

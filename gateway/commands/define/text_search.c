@@ -51,9 +51,12 @@ reindex(struct gw_portal *p, const struct cl_object *index)
 static struct err *
 rebuild_indexes(struct gw_portal *p)
 {
-	const struct cl_catalog *c = p->env.catalog;
+	struct cl_catalog *c = cl_catalog_ref(gw_txn_catalog(p->session));
 	struct arena *scratch = arena_new(p->arena, "index");
 	const struct cl_object *o;
+
+	cl_catalog_keep(c, p->arena);
+	p->env.catalog = c;
 
 	for (size_t at = 0;
 	     (o = cl_linked(c, CL_LINK_LIBRARY_INDEXES, 0, &at));) {
@@ -303,8 +306,10 @@ alter(struct gw_portal *p, const struct sql_define *d)
 const struct gw_definable gw_ts_dictionaries = {.kind = CL_TS_DICTIONARY,
     .find = gw_text_object_find,
     .create = create_dictionary,
-    .alter = alter};
+    .alter = alter,
+    .after_drop = rebuild_indexes};
 const struct gw_definable gw_ts_configs = {.kind = CL_TS_CONFIG,
     .find = gw_text_object_find,
     .create = create_config,
-    .alter = alter};
+    .alter = alter,
+    .after_drop = rebuild_indexes};

@@ -9,6 +9,7 @@
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/checks.h"
 #include "gateway/txn/temp.h"
+#include "sql/bind/text_object.h"
 
 struct pair {
 	struct gw_portal *p;
@@ -78,6 +79,20 @@ check_key(struct arena *a, const struct cl_table *t,
 	return NULL;
 }
 
+/* Values that the index takes for equal must be in the same partition. */
+static bool
+compares_alike(struct gw_portal *p, const struct sql_part_key *key,
+    const struct cl_index_column *c)
+{
+	for (uint32_t i = 0; c->locale.len && i < key->n; i++)
+		if (key->columns[i] == c->column &&
+		    !str_eq(
+			c->locale, sql_equality_locale(p->arena, p->env.catalog,
+				       key->values[i]->collation.id)))
+			return false;
+	return true;
+}
+
 struct err *
 gw_partition_check_keys(struct gw_portal *p, const struct cl_table *t)
 {
@@ -94,7 +109,9 @@ gw_partition_check_keys(struct gw_portal *p, const struct cl_table *t)
 		    p->arena, t, &key, t->pkey, t->n_pkey, "PRIMARY KEY"));
 	while ((x = cl_index_each(p->env.catalog, t->id, &at))) {
 		for (uint32_t i = 0; i < x->n_columns; i++)
-			ids[i] = x->columns[i].column;
+			ids[i] = compares_alike(p, &key, &x->columns[i])
+				     ? x->columns[i].column
+				     : 0;
 		if (x->unique)
 			TRY(check_key(p->arena, t, &key, ids, x->n_columns,
 			    x->primary ? "PRIMARY KEY" : "UNIQUE"));

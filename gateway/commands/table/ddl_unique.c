@@ -3,6 +3,7 @@
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/ddl_int.h"
+#include "sql/bind/equality.h"
 
 /* ---- the index ---- */
 
@@ -65,6 +66,7 @@ gw_unique_index(struct gw_change *ch, const struct cl_table *t,
 
 		if (!c)
 			return no_column(ch->arena, t, def, def->columns[i]);
+		TRY(sql_check_key_fields(ch->arena, ch->catalog, c->type));
 		columns[i].column = c->id;
 		columns[i].type = c->type;
 	}

@@ -5,6 +5,7 @@
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/schema/depend.h"
+#include "sql/bind/equality.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 
@@ -333,6 +334,18 @@ distribute_by_flags(struct keying *k)
 
 /* ---- all of it ---- */
 
+static struct err *
+check_deterministic(struct gw_change *ch, const struct cl_column *c)
+{
+	if (ex_collation_is_deterministic(c->collation))
+		return sql_check_key_fields(ch->arena, ch->catalog, c->type);
+	return err_hint(ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "cannot give a nondeterministic collation to a "
+			    "primary key column"),
+	    "Drop the primary key, change the column, and add the key in a "
+	    "separate statement.");
+}
+
 struct err *
 gw_rewrite_key(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
     struct cl_column *columns)
@@ -355,13 +368,6 @@ gw_rewrite_key(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 		TRY(sql_check_ordered(
 		    ch->arena, column_of(&k, t->pkey[i])->type));
 	for (uint32_t i = 0; i < t->n_pkey; i++)
-		if (!ex_collation_is_deterministic(
-			column_of(&k, t->pkey[i])->collation))
-			return err_hint(
-			    ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-				"cannot give a nondeterministic collation to a "
-				"primary key column"),
-			    "Drop the primary key, change the column, and add "
-			    "the key in a separate statement.");
+		TRY(check_deterministic(ch, column_of(&k, t->pkey[i])));
 	return distribute_by_flags(&k);
 }

@@ -14,6 +14,7 @@
 #include "gateway/schema/pending.h"
 #include "gateway/system/skaidb/virtual.h"
 #include "sql/bind/check.h"
+#include "sql/bind/equality.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/define/column_expr.h"
 
@@ -540,6 +541,7 @@ key_column(struct making *m, const char *name, int position, uint32_t *out)
 			"column \"%s\" named in key does not exist", name),
 		    position);
 	*out = m->columns[i].id;
+	TRY(sql_check_key_fields(m->a, m->p->env.catalog, m->columns[i].type));
 	return m->columns[i].type == EX_UNKNOWN
 		   ? NULL
 		   : sql_check_ordered(m->a, m->columns[i].type);

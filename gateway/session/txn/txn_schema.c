@@ -5,6 +5,7 @@
 #include "gateway/lock/tablelock.h"
 #include "gateway/session/session_int.h"
 #include "gateway/worker/view.h"
+#include "sql/ast/ast_define.h"
 #include "sql/partition/tree.h"
 
 bool
@@ -27,6 +28,9 @@ gw_txn_needs_block(const struct sql_stmt *stmt)
 		return stmt->u.alter_table.cmds[0].kind == SQL_ALTER_ATTACH;
 	case SQL_STMT_CREATE_SCHEMA:
 		return stmt->u.create_schema.n_elements > 0;
+	case SQL_STMT_DEFINE: /* it may rebuild indexes */
+		return stmt->u.define->kind == SQL_DEF_TS_CONFIG ||
+		       stmt->u.define->kind == SQL_DEF_TS_DICTIONARY;
 	case SQL_STMT_REFRESH:
 	case SQL_STMT_ALTER_TYPE:
 	case SQL_STMT_ALTER_SEQUENCE:

@@ -28,7 +28,6 @@ select jsonb_path_query('"2024 100"', '$.datetime("YYYY DDD")');
 drop table counted;
 drop view one;
 drop type pair;
-select * from ts_stat('select ''a''::tsvector');
 select ts_rewrite('a', 'select ''a''::tsquery, ''b''::tsquery');
-create text search configuration mine (copy = english);
+create text search dictionary mine (template = synonym, synonyms = mine);
 create schema granted grant usage on schema public to public;

@@ -52,4 +52,9 @@ struct err *ex_choose_call(
 struct err *ex_call_missing(struct arena *a, const struct ex_call_form *c);
 struct err *ex_call_ambiguous(struct arena *a, const struct ex_call_form *c);
 
+/* Counts the functions and aggregates with this full name and, unless `types`
+ * is NULL, these argument types. *id is that of one of them. */
+unsigned ex_routine_count(
+    const char *name, const uint32_t *types, uint32_t n, uint32_t *id);
+
 #endif

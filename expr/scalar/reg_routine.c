@@ -75,6 +75,13 @@ count_matches(uint32_t reg, const char *name, const uint32_t *types, uint32_t n,
 	return count;
 }
 
+unsigned
+ex_routine_count(
+    const char *name, const uint32_t *types, uint32_t n, uint32_t *id)
+{
+	return count_matches(EX_REGPROCEDURE, name, types, n, id);
+}
+
 /* ---- input ---- */
 
 /* The length of s up to the first `c` outside quotes and brackets. */

@@ -10,6 +10,7 @@
 #include "base/guard.h"
 #include "cluster/catalog.h"
 #include "expr/array/array.h"
+#include "expr/extension/citext/citext.h"
 #include "expr/text/regexp_int.h"
 #include "expr/text/text_int.h"
 
@@ -203,7 +204,7 @@ ex_type_is_collatable(uint32_t type)
 	if (ex_type_elem(type))
 		type = ex_type_elem(type);
 	return type == EX_TEXT || type == EX_VARCHAR || type == EX_BPCHAR ||
-	       type == EX_NAME;
+	       type == EX_NAME || type == EX_CITEXT;
 }
 
 const struct ex_func *
@@ -428,13 +429,18 @@ ex_sort_key(const struct ex_ctx *ctx, struct val collation, struct val v,
 static struct err *
 make_key(const struct ex_ctx *ctx, struct val collation, struct val *v)
 {
+	/* The key of a citext must have no letters, which it would fold. */
+	uint32_t first = v->type == EX_CITEXT ? 'z' + 1 : KEY_END;
+	struct val compared = *v;
 	struct buf key, b;
 
-	TRY(ex_sort_key(ctx, collation, *v, &key));
+	if (v->type == EX_CITEXT)
+		compared.u.s = ex_citext_fold(ctx->arena, v->u.s);
+	TRY(ex_sort_key(ctx, collation, compared, &key));
 	buf_init(&b, ctx->arena);
 	for (size_t i = 0; i < key.len; i++) {
 		guard_poll();
-		ex_char_put(&b, key.p[i] + (uint32_t)KEY_END);
+		ex_char_put(&b, key.p[i] + first);
 	}
 	buf_u8(&b, KEY_END);
 	buf_str(&b, v->u.s);

@@ -5,6 +5,7 @@
 #include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/array/item.h"
+#include "expr/extension/extension.h"
 #include "expr/func_define.h"
 #include "expr/record/record.h"
 #include "expr/text/collation.h"
@@ -51,6 +52,9 @@ convert(const struct ex_ctx *ctx, struct str locale, struct val *v)
 
 	if (v->null)
 		return NULL;
+	if (v->type == EX_CITEXT)
+		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "nondeterministic collations are not supported for citext");
 	TRY(ex_check_collatable(ctx->arena, v->type));
 	if (!ex_type_elem(v->type)) {
 		TRY(ex_sort_key(ctx, val_str(EX_TEXT, locale), *v, &key));
@@ -97,7 +101,7 @@ is_cast_to_text(const struct expr *e)
 	const struct ex_func *cast;
 
 	if (e->type != EX_TEXT || e->n_args != 1 ||
-	    ex_type_elem(e->args[0]->type) ||
+	    e->args[0]->type == EX_CITEXT || ex_type_elem(e->args[0]->type) ||
 	    !ex_type_is_collatable(e->args[0]->type))
 		return false;
 	return e->node == EX_TYPMOD || (e->node == EX_CALL &&

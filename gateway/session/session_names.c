@@ -1,6 +1,7 @@
 /* Looks up the names of types, roles and schemas for the reg* types. */
 #include "expr/func.h"
 #include "expr/register.h"
+#include "expr/resolve_parts.h"
 #include "expr/type_impl.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/text_objects.h"
@@ -179,27 +180,19 @@ name_of(void *arg, uint32_t reg, uint32_t id)
 }
 
 static unsigned
-in_extension(void *arg, const char *schema, const char *name,
+in_extension(void *arg, struct arena *a, const char *schema, const char *name,
     const uint32_t *types, uint32_t n, uint32_t *id)
 {
 	struct gw_session *s = gw_session_of(arg);
-	const struct ex_func *f;
+	const struct ex_extension *x;
 	unsigned count = 0;
 	struct gw_env env;
 
-	if (!ex_extension_next_with(str_c(name), &(size_t){0}))
-		return 0;
-	gw_env_now(s, &env);
-	for (size_t i = 0; (f = ex_func_at(i)); i++) {
-		if (!sql_extension_of(f) ||
-		    strcmp(ex_member_name(f->name), name) != 0 ||
-		    !sql_member_rank(&env.sql, sql_extension_of(f), schema) ||
-		    (types && (f->n_args != n || memcmp(f->args, types,
-						     n * sizeof *types) != 0)))
-			continue;
-		*id = f->id;
-		count++;
-	}
+	for (size_t at = 0; (x = ex_extension_next_with(str_c(name), &at));)
+		if (sql_member_rank(gw_env_now(s, &env), x, schema))
+			count += ex_routine_count(
+			    arena_printf(a, "%s.%s", x->name, name), types, n,
+			    id);
 	return count;
 }
 
@@ -223,40 +216,13 @@ in_schemas(void *arg, struct arena *a, const char *schema, const char *name,
 	unsigned count = in_catalog(s, &written, types, n, id);
 
 	if (!count && (schema || types || !ex_func_count(str_c(name))))
-		count = in_extension(arg, schema, name, types, n, id);
+		count = in_extension(arg, a, schema, name, types, n, id);
 	if (count || ex_func_count(str_c(name)) ||
 	    gw_session_missing(s, a,
 		ERR(a, ERRCODE_UNDEFINED_FUNCTION, "no such function"),
 		version))
 		return count;
 	return in_catalog(s, &written, types, n, id);
-}
-
-/* Returns NULL unless the id is that of a function of an installed extension.
- */
-static const char *
-member_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
-{
-	const struct ex_func *f = ex_func(id);
-	const struct ex_extension *x = f ? sql_extension_of(f) : NULL;
-	uint32_t schema;
-	struct gw_env env;
-	struct buf b;
-
-	if (!x || !(schema = sql_member_schema(
-			gw_env_now(gw_session_of(arg), &env), x)))
-		return NULL;
-	buf_init(&b, a);
-	if (!sql_member_rank(&env.sql, x, NULL) ||
-	    (reg == EX_REGPROC &&
-		ex_func_count(str_c(f->name)) +
-			ex_func_count(str_c(ex_member_name(f->name))) >
-		    1)) {
-		ex_put_ident(&b, sql_schema_name(env.sql.catalog, schema));
-		buf_u8(&b, '.');
-	}
-	ex_routine_put(&b, reg, id);
-	return buf_cstr(&b);
 }
 
 static const char *
@@ -269,7 +235,9 @@ routine_name(void *arg, struct arena *a, uint32_t reg, uint32_t id)
 	uint32_t found = 0;
 
 	if (!cl_find(gw_txn_catalog(s), CL_ROUTINE, id))
-		return member_name(arg, a, reg, id);
+		return id < CL_ID_FIRST ? NULL
+					: sql_member_routine_name(
+					      a, gw_env_now(s, &env), reg, id);
 	gw_env_now(s, &env);
 	f = gw_stored_routine(&env.sql, id);
 	if (!f || reg == EX_REGPROCEDURE)

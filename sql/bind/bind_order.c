@@ -1,4 +1,5 @@
 /* ORDER BY, DISTINCT, DISTINCT ON and LIMIT. */
+#include "expr/extension/extension.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/operator.h"
@@ -28,9 +29,15 @@ bind_using(struct sql_bind *b, const char *op, uint32_t type, bool *desc)
 
 	TRY(sql_operator_find(
 	    a, b->env, (struct sql_op){NULL, op}, types, &found));
-	*desc = strcmp(op, ">") == 0 || strcmp(op, "~>~") == 0;
+	*desc = strcmp(op, ">") == 0 || strcmp(op, "~>~") == 0 ||
+		strcmp(op, "#>#") == 0;
+	if (ex_is_extension_type(type) && !ex_type_elem(type) &&
+	    found.args[0] != type)
+		return sql_unsupported_at(
+		    a, 0, "ordering operators of another type");
 	if (!found.user && sql_can_sort(type) &&
-	    (*desc || strcmp(op, "<") == 0 || strcmp(op, "~<~") == 0))
+	    (*desc || strcmp(op, "<") == 0 || strcmp(op, "~<~") == 0 ||
+		strcmp(op, "#<#") == 0))
 		return NULL;
 	return err_hint(ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
 			    "operator %s is not a valid ordering operator", op),

@@ -1,6 +1,7 @@
 #include "sql/bind/collate.h"
 
 #include "base/map.h"
+#include "expr/extension/citext/citext.h"
 #include "expr/op.h"
 #include "expr/text/collation.h"
 #include "sql/bind/equality.h"
@@ -492,6 +493,13 @@ sql_apply_collation(struct sql_bind *b, struct expr **e)
 		return fold_for_like(b, c, call);
 	if (sql_is_one_of(op, "lower, upper, initcap"))
 		return map_case(b, c, e);
+	if (ex_citext_is_match(call->u.func) &&
+	    ex_collation_knows_unicode(c.id))
+		return strstr(op, "~~")
+			   ? fold_for_like(b, c, call)
+			   : sql_unsupported_at(b->arena, call->position,
+				 "Unicode collations in this function of "
+				 "citext");
 	if (call->u.func->id == EX_FN_COLLATION_FOR) {
 		*e = collation_for(b, c);
 	} else if (ex_unicode_variant(call->u.func)) {
@@ -510,7 +518,7 @@ sql_collate_aggregate(
 
 	*keyed = false;
 	if (!hypothetical && (sql_aggregate_routine(call->agg) ||
-				 !sql_is_one_of(call->agg->name,
+				 !sql_is_one_of(ex_member_name(call->agg->name),
 				     "min, max, mode, percentile_disc")))
 		return NULL;
 	for (uint32_t i = 0; i < call->n_args; i++) {

@@ -2,6 +2,7 @@
 
 #include "expr/agg/agg.h"
 #include "expr/resolve_parts.h"
+#include "expr/scalar/reg.h"
 #include "sql/access/need.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
@@ -227,6 +228,33 @@ sql_find_agg(struct arena *a, const struct sql_env *env, const char *qualifier,
 	TRY(resolve(&list, env, qualifier, form, ex_collect_aggs));
 	*out = list.best;
 	return NULL;
+}
+
+const char *
+sql_member_routine_name(
+    struct arena *a, const struct sql_env *env, uint32_t reg, uint32_t id)
+{
+	const char *name = ex_func(id)  ? ex_func(id)->name
+			   : ex_agg(id) ? ex_agg(id)->name
+					: "";
+	const struct ex_extension *x = ex_extension_of_name(name);
+	uint32_t schema = x ? sql_member_schema(env, x) : 0, other;
+	bool overloaded;
+	struct buf b;
+
+	if (!schema)
+		return NULL;
+	overloaded =
+	    reg == EX_REGPROC &&
+	    (ex_routine_count(name, NULL, 0, &other) > 1 ||
+		ex_routine_count(ex_member_name(name), NULL, 0, &other));
+	buf_init(&b, a);
+	if (overloaded || !rank_in_path(env, schema)) {
+		ex_put_ident(&b, sql_schema_name(env->catalog, schema));
+		buf_u8(&b, '.');
+	}
+	ex_routine_put(&b, reg, id);
+	return buf_cstr(&b);
 }
 
 /* ---- types ---- */

@@ -45,6 +45,11 @@ struct err *sql_find_agg(struct arena *a, const struct sql_env *env,
     const char *qualifier, const struct ex_call_form *form,
     const struct ex_agg **out);
 
+/* Returns the text of a regproc or regprocedure, or NULL unless the id is that
+ * of a function or aggregate of an installed extension. */
+const char *sql_member_routine_name(
+    struct arena *a, const struct sql_env *env, uint32_t reg, uint32_t id);
+
 /* Returns the type or array type that an extension has in a schema, or 0. */
 uint32_t sql_extension_type_in(const struct cl_catalog *c, uint32_t database,
     uint32_t schema, struct str name);

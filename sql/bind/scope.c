@@ -1,6 +1,7 @@
 /* Names of columns and relations. */
 #include "expr/scalar/system_types.h"
 #include "sql/bind/column_use.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/routine.h"
 #include "sql/bind/stored.h"
@@ -530,9 +531,14 @@ row_function(struct sql_ectx *c, const struct found *f,
 	TRY(sql_bind_routine_call(c, &as_call, row, 1, out));
 	if (*out)
 		return NULL;
-	if (ex_find_func(c->b->arena, str_c(name), &(*row)->type, 1, &func) ||
+	if (sql_find_function(c->b->arena, c->b->env, NULL,
+		&(struct ex_call_form){
+		    .name = str_c(name), .types = &(*row)->type, .n = 1},
+		&func) ||
 	    func->set || func->volatility == EX_VOLATILE)
 		return sql_missing_column(c, f->item->name, name, e->position);
+	TRY(sql_member_use(
+	    c->b->arena, c->b->env, sql_extension_of(func), NULL));
 	return sql_make_call(c->b, func, row, 1, e->position, out);
 }
 

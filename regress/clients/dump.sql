@@ -47,3 +47,14 @@ create table mooring (code text, during int4range,
     exclude using gist (during with &&) include (code) where (code <> '') deferrable,
     exclude (folded_code(code) with =));
 insert into mooring values ('a', '[1,3)'), ('B', '[3,5)');
+
+-- The types and operators of extensions, in a schema that is not on the path.
+create schema extensions;
+create extension citext schema extensions;
+create extension hstore schema extensions;
+set search_path = public, extensions;
+create table shop.label (name citext primary key check (name <> 'none'), facts hstore default '');
+create index on shop.label using gin (facts) where name like 'a%';
+create view shop.first_label as select min(name) from shop.label where facts ? 'k';
+insert into shop.label values ('Ab', 'k => "v w", l => NULL');
+reset search_path;

@@ -17,6 +17,8 @@ SCHEMA = [
     "create type mood as enum ('sad', 'glad')",
     "create type pair as (a int, b text)",
     "create domain positive as int check (value > 0)",
+    "create extension citext",
+    "create extension hstore",
     "create extension pgcrypto",
     'create extension "uuid-ossp"',
 ]

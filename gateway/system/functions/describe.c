@@ -6,9 +6,15 @@
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "gateway/system/pg_catalog/triggers.h"
+#include "sql/bind/extension.h"
+#include "sql/bind/operator.h"
 #include "sql/bind/user_type.h"
+#include "sql/constraint/opclass.h"
+#include "sql/print/print.h"
 #include "sql/print/print_object.h"
 #include "sql/routine/signature.h"
+
+enum { PG_OPCLASS = 2616, PG_OPFAMILY = 2753 };
 
 /* Each function returns NULL if there is no such object. */
 
@@ -125,14 +131,53 @@ static const char *
 routine(struct arena *a, const struct sql_env *env, uint32_t oid)
 {
 	const struct cl_routine *f = gw_stored_routine(env, oid);
+	const char *member =
+	    sql_member_routine_name(a, env, EX_REGPROCEDURE, oid);
 	struct buf b;
 
 	if (f)
 		return named(a, "function",
 		    str_c(sql_routine_name(a, env->catalog, env, f)));
+	if (member)
+		return named(a, "function", str_c(member));
 	buf_init(&b, a);
 	ex_routine_put(&b, EX_REGPROCEDURE, oid);
 	return named(a, "function", buf_view(&b));
+}
+
+static const char *
+cast(struct arena *a, const struct sql_env *env, uint32_t oid)
+{
+	const struct ex_cast *k = ex_cast_at(oid - EX_EXTENSION_CAST_BASE);
+	const struct ex_extension *x = k ? ex_extension_of_cast(k) : NULL;
+
+	if (!x || !sql_extension_installed(env, x))
+		return object(a, env, GW_PG_CAST, oid);
+	return arena_printf(a, "cast from %s to %s",
+	    ex_type_format(a, k->from, -1), ex_type_format(a, k->to, -1));
+}
+
+static const char *
+operator_class(
+    struct arena *a, const struct sql_env *env, bool family, uint32_t oid)
+{
+	const struct sql_opclass *c;
+	const char *schema;
+	size_t method = 0;
+
+	for (size_t i = 0; (c = sql_opclass_at(i)); i++)
+		if ((family ? c->family : c->oid) == oid)
+			break;
+	if (!c || !sql_member_schema(env, c->extension))
+		return NULL;
+	while (sql_index_method_at(method)->oid != c->method)
+		method++;
+	schema = sql_member_qualifier(a, env, c->extension);
+	return arena_printf(a, "operator %s %s%s%s for access method %s",
+	    family ? "family" : "class",
+	    schema ? sql_print_ident(a, str_c(schema)) : "", schema ? "." : "",
+	    family ? c->family_name : c->name,
+	    sql_index_method_at(method)->name);
 }
 
 static const char *
@@ -140,6 +185,7 @@ describe(struct arena *a, const struct sql_env *env, uint32_t catalog,
     uint32_t oid, uint32_t attnum)
 {
 	struct gw_pg_class view;
+	struct sql_operator op;
 
 	switch (catalog) {
 	case GW_PG_CLASS:
@@ -161,6 +207,16 @@ describe(struct arena *a, const struct sql_env *env, uint32_t catalog,
 			   : NULL;
 	case GW_PG_PROC:
 		return routine(a, env, oid);
+	case GW_PG_CAST:
+		return cast(a, env, oid);
+	case GW_PG_OPERATOR:
+		return sql_operator_by_oid(env, oid, &op)
+			   ? named(a, "operator",
+				 str_c(sql_operator_name(a, env, &op, true)))
+			   : NULL;
+	case PG_OPCLASS:
+	case PG_OPFAMILY:
+		return operator_class(a, env, catalog == PG_OPFAMILY, oid);
 	case GW_PG_NAMESPACE:
 		return named(a, "schema", sql_schema_name(env->catalog, oid));
 	case GW_PG_LANGUAGE:

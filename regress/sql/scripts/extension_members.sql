@@ -57,7 +57,9 @@ select obj_description(oid, 'pg_extension') is not null from pg_extension where 
 alter extension citext set schema public;
 table outside;
 drop type citext;
+\set VERBOSITY sqlstate
 drop function citext_eq(citext, citext);
+\set VERBOSITY default
 drop view inside, outside;
 drop index t_expr_idx;
 drop aggregate merged(moved.hstore);

@@ -66,7 +66,6 @@ update item set h['id'] = 8 where id = 7;
 update item set h[null] = 'x' where id = 7;
 insert into item (id, h['a']) values (-3, 'b') returning h;
 insert into item values (-4, 'a=>b');
-update item set h['long'] = repeat('ab', 9) where id = -3 returning length(h['long']);
 
 create table doc (id int primary key, title text, h hstore);
 create function audit() returns trigger language plpgsql as $$

@@ -16,7 +16,7 @@ alter table t add primary key (a);
 alter table t add constraint f foreign key (a) references k (x);
 alter table t add unique (b) with (nothing = 1);
 alter table t validate constraint t_a_key;
-alter table t add unique (b), inherit k;
+alter table t add unique (b), of k;
 insert into t values (1, 1) on conflict (a) do nothing;
 -- A primary key that came later is shown as any.
 create table later (x int, y int);

@@ -1,5 +1,4 @@
 -- skaidb: clauses of definitions that PostgreSQL has and that are not there yet: each is named, and nothing is made
-create table t () inherits (u);
 create table t of u;
 create table t (primary key (a) deferrable);
 create table t (a text primary key);

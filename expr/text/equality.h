@@ -18,7 +18,7 @@
 #define EX_FN_FIELD_KEY 2080012u
 
 /* An internal type for grouping: a value that compares as its key does. */
-#define EX_KEYED          2080000u
+#define EX_KEYED          8100u
 #define EX_FN_KEYED       2080013u /* (key, value) */
 #define EX_FN_KEYED_VALUE 2080014u /* (keyed) */
 

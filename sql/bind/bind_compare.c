@@ -679,7 +679,7 @@ sql_bind_any(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		    b, args[i], types[i].type, -1, EX_IMPLICIT, &node[i]));
 	/* With the keys outside the test, an index can serve it. */
 	if (node[0]->type == EX_TEXT && node[1]->type == EX_TEXT_ARRAY &&
-	    !op.user && sql_is_one_of(e->u.op.name, "=, <>"))
+	    !op.user && sql_name_listed(e->u.op.name, "=, <>"))
 		TRY(sql_equality_keys(b, node, n));
 	for (uint32_t i = 0; i < n; i++)
 		pair[i]->collation = node[i]->collation;

@@ -376,7 +376,7 @@ sql_collation_determined(
 }
 
 bool
-sql_is_one_of(const char *name, const char *list)
+sql_name_listed(const char *name, const char *list)
 {
 	struct str rest = str_c(list);
 
@@ -458,7 +458,7 @@ check_record_call(struct sql_bind *b, struct expr *call)
 	if (!call->n_args || !holds_records(call->args[0]->type))
 		return NULL;
 	op = call->node == EX_CALL ? operation_of(call->u.func) : "<";
-	if (!sql_is_one_of(op, "<, <=, >, >="))
+	if (!sql_name_listed(op, "<, <=, >, >="))
 		return call->n_args > 1 &&
 			       (sql_needs_equality_key(b, call->args[0]) ||
 				   sql_needs_equality_key(b, call->args[1]))
@@ -485,13 +485,13 @@ sql_apply_collation(struct sql_bind *b, struct expr **e)
 	op = operation_of(call->u.func);
 	if (!c.rival && !ex_collation_is_deterministic(c.id))
 		TRY(sql_equality_call(b, op, call));
-	else if (sql_is_one_of(op, "<, <=, >, >="))
+	else if (sql_name_listed(op, "<, <=, >, >="))
 		return order_by_keys(b, c, e);
-	if (sql_is_one_of(op, "=, <>"))
+	if (sql_name_listed(op, "=, <>"))
 		return sql_collation_determined(b, c, "string comparison");
-	if (sql_is_one_of(op, "~~*, !~~*"))
+	if (sql_name_listed(op, "~~*, !~~*"))
 		return fold_for_like(b, c, call);
-	if (sql_is_one_of(op, "lower, upper, initcap"))
+	if (sql_name_listed(op, "lower, upper, initcap"))
 		return map_case(b, c, e);
 	if (ex_citext_is_match(call->u.func) &&
 	    ex_collation_knows_unicode(c.id))
@@ -517,9 +517,10 @@ sql_collate_aggregate(
 	bool hypothetical = call->agg->kind == EX_AGG_HYPOTHETICAL;
 
 	*keyed = false;
-	if (!hypothetical && (sql_aggregate_routine(call->agg) ||
-				 !sql_is_one_of(ex_member_name(call->agg->name),
-				     "min, max, mode, percentile_disc")))
+	if (!hypothetical &&
+	    (sql_aggregate_routine(call->agg) ||
+		!sql_name_listed(ex_member_name(call->agg->name),
+		    "min, max, mode, percentile_disc")))
 		return NULL;
 	for (uint32_t i = 0; i < call->n_args; i++) {
 		struct expr *pair[2] = {

@@ -61,6 +61,6 @@ uint32_t sql_field_collation(struct sql_bind *b, const struct expr *e);
 struct err *sql_collation_determined(
     struct sql_bind *b, struct ex_collation c, const char *purpose);
 /* Whether a list with commas has this name. */
-bool sql_is_one_of(const char *name, const char *list);
+bool sql_name_listed(const char *name, const char *list);
 
 #endif

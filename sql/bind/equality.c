@@ -138,17 +138,18 @@ struct err *
 sql_equality_call(struct sql_bind *b, const char *op, struct expr *call)
 {
 	struct expr **args = call->args;
-	bool compares = sql_is_one_of(op, "=, <>, <, <=, >, >=");
+	bool compares = sql_name_listed(op, "=, <>, <, <=, >, >=");
 	uint32_t type;
 
 	for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
-		if (sql_is_one_of(op, refused[i].operations))
+		if (sql_name_listed(op, refused[i].operations))
 			return unsupported(b, refused[i].description);
 	if (ex_unicode_variant(call->u.func))
 		return unsupported(b, "regular expressions");
 	if (call->n_args < 2 ||
-	    (!compares && !sql_is_one_of(op, "@>, <@, &&, array_position, "
-					     "array_positions, width_bucket")))
+	    (!compares &&
+		!sql_name_listed(op, "@>, <@, &&, array_position, "
+				     "array_positions, width_bucket")))
 		return NULL;
 	type = args[0]->type;
 	if (!ex_type_is_collatable(type))

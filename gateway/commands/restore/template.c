@@ -211,9 +211,11 @@ is_pristine(struct arena *a, const struct cl_catalog *c, uint32_t database)
 {
 	const struct cl_object *o,
 	    *public = cl_find_name(c, CL_SCHEMA, database, STR("public"));
-	struct cl_ddl *fresh = cl_ddl_new(a, GW_MUTABLE(struct cl_catalog, c));
+	struct cl_catalog *none = cl_catalog_new();
+	struct cl_ddl *fresh = cl_ddl_new(a, none);
 	struct cl_default_acl d;
 
+	cl_catalog_unref(none);
 	if (!public || cl_linked_count(c, CL_LINK_CHILDREN, database) > 1 ||
 	    cl_linked_count(c, CL_LINK_CHILDREN, public->id))
 		return false;

@@ -278,6 +278,28 @@ report(const struct dropping *x)
 
 /* ---- removing parts ---- */
 
+/* Whether a view uses a table's row type only as the result of functions. It
+ * then finds the fields by name, and depends on each one that it reads. */
+static bool
+only_reads_fields(const struct cl_catalog *c, const struct gw_dependency *d)
+{
+	const struct cl_stored_sql *s = &d->object->u.view.definition;
+
+	if (d->object->kind != CL_VIEW || d->on->kind != CL_TABLE ||
+	    d->part != CL_SUB_WHOLE)
+		return false;
+	for (uint32_t i = 0; i < s->n_references; i++)
+		if (s->references[i].kind == CL_TYPE &&
+		    s->references[i].name.len &&
+		    sql_type_object(c, s->references[i].id) == d->on)
+			return false;
+	for (uint32_t i = 0; i < d->object->u.view.n_columns; i++)
+		if (sql_type_object(c, d->object->u.view.columns[i].type) ==
+		    d->on)
+			return false;
+	return true;
+}
+
 /* Stored records list their fields by position, and rows are placed by key. */
 static struct err *
 check_column(const struct dropping *x, const struct gw_dependency *d)
@@ -294,7 +316,8 @@ check_column(const struct dropping *x, const struct gw_dependency *d)
 			describe(x, d)),
 		    "Drop the table first.");
 	for (uint32_t i = 0; i < all.n; i++)
-		if (gw_stores_type(&all.items[i]) && !goes(x, &all.items[i]))
+		if (gw_stores_type(&all.items[i]) && !goes(x, &all.items[i]) &&
+		    !only_reads_fields(x->ch->catalog, &all.items[i]))
 			return ERR(x->ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "cannot drop %s because %s uses its row type",
 			    describe(x, d), describe(x, &all.items[i]));

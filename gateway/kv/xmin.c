@@ -36,7 +36,8 @@ gw_xmin(struct gw_worker *w, struct gw_ops *ops)
 bool
 gw_table_has_xmin(const struct cl_table *t)
 {
-	return t->version && !t->open && !t->index && !t->series.window_us;
+	return (t->version || cl_id_is_temp(t->id)) && !t->open && !t->index &&
+	       !t->series.window_us;
 }
 
 struct str

@@ -72,6 +72,9 @@ find_table(struct st_scan *s, uint64_t catalog, uint64_t deadline_us)
 			   : CL_REFUSE_CATALOG;
 	st_catalog_wait(s->node, catalog, deadline_us);
 	c = st_catalog_pin(s->node, s->arena);
+	if (s->m->table == CL_TABLE_OUTCOMES &&
+	    s->m->placement == CL_PLACEMENT_DEFAULT)
+		return CL_REFUSE_NONE;
 	s->table = cl_catalog_table(c, s->m->table);
 	if (s->table)
 		return s->table->placement == s->m->placement ? CL_REFUSE_NONE

@@ -130,6 +130,7 @@ sql_route_find_met(struct sql_exec *x, const struct cl_table *t,
 
 		es[i]->key = sql_routed_key(a, p->leaf->table, p->edit.key);
 		es[i]->stamp = p->edit.stamp;
+		es[i]->xmin = p->edit.xmin;
 		if (!p->edit.old)
 			continue;
 		es[i]->old = NEW_N(a, struct val, t->n_columns + 1);

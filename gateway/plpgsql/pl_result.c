@@ -117,7 +117,7 @@ gw_pl_return(struct pl_frame *f, struct arena *a, const struct pl_sql *sql)
 	TRY(sql ? gw_pl_eval(f, a, sql, 0, &v) : outputs(f, a, &v));
 	if (sql && !v.null && ex_type_is_record(type))
 		TRY(check_row(f, a, type, v));
-	if (!f->function->procedure)
+	if (!f->function->procedure && !f->call->for_event)
 		TRY(gw_pl_convert(f, a, type, &v));
 	if (f->function->returns_set)
 		return f->call->emit(f->call->arg, a, v);

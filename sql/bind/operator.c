@@ -301,6 +301,7 @@ sql_operator_call(struct sql_bind *b, const struct sql_operator *op,
 {
 	const struct sql_env *env = b->env;
 	uint32_t n = op->args[0] ? 2 : 1;
+	struct err *e = NULL;
 
 	if (op->built_in) {
 		TRY(sql_member_use(b->arena, env,
@@ -310,7 +311,9 @@ sql_operator_call(struct sql_bind *b, const struct sql_operator *op,
 		    b, ex_func(op->built_in->func), args, n, position, out);
 	}
 	if (name.schema && (!env->stored || env->stored->recording))
-		TRY(sql_require_schema(b->arena, env, op->user->schema));
+		e = sql_require_schema(b->arena, env, op->user->schema);
+	if (e)
+		return err_at(e, position);
 	sql_stored_note_use(env, CL_OPERATOR, op->user->id, name);
 	return sql_callee_call(b, &op->user->function, args, n, position, out);
 }

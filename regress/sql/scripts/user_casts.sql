@@ -21,8 +21,11 @@ create view after as select m::text, length(m) from t;
 select *, ms::text[] from t, before, after where t.m = 'GLAD'::text;
 select pg_get_viewdef('after');
 do $$declare x text := 'sad'::mood; begin raise notice '%', x; end$$;
-select ms::text[], m || '!' from t group by ms::text[], m;
+select ms::text[] from t group by ms::text[];
 drop view after;
+drop cast (mood as text);
+create cast (mood as text) with function shout;
+select m || '!' from t;
 drop function shout cascade;
 
 create function truth(int2, int, bool) returns bool language sql as 'select $1 > $2 and $3';
@@ -48,7 +51,7 @@ select castsource::regtype, casttarget::regtype, castfunc::regproc, castcontext,
   obj_description(oid, 'pg_cast') from pg_cast where oid > 16383 order by oid;
 drop table d;
 drop cast (varchar as mood);
-execute put('glad', '1');
+insert into t (m) values ('glad'::varchar);
 
 create domain word as text;
 create function zero() returns int language sql as 'select 1';
@@ -61,7 +64,6 @@ create cast (mood as mood) with inout;
 create cast (anyelement as mood) with inout;
 create cast (mood as record) with inout;
 create cast (word as mood) with inout as implicit;
-select cheer('glad'::word);
 create cast (mood as int) with function zero();
 create cast (mood as int) with function two;
 create cast (mood as int) with function three;

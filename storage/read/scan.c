@@ -147,7 +147,7 @@ give_page(struct st_scan *s, bool finished, struct cl_page *out)
 	if (s->program)
 		TRY(st_scan_program_end(s));
 	out->count = s->count;
-	out->scanned = s->scanned;
+	out->scanned = s->scanned - s->passed;
 	out->n_rows = s->n_rows;
 	out->rows = s->rows;
 	out->done = finished;

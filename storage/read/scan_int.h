@@ -129,6 +129,7 @@ struct st_scan {
 	uint64_t bytes;
 	uint64_t count, scanned;
 	uint64_t skimmed;    /* the part of `scanned` that counts as no work */
+	uint64_t passed;     /* the part that is deleted or of other shards */
 	uint64_t astray;     /* entries of an index without a row */
 	uint32_t tombstones; /* since the last live row */
 	bool pooled;         /* its slices run in the engine's threads */

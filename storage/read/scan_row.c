@@ -244,6 +244,7 @@ take_row(struct st_scan *s, struct kv *kv, struct str key, struct str pk,
 		return;
 	}
 	if (h.flags & CL_ROW_TOMBSTONE) {
+		s->passed += !s->versions;
 		s->astray += s->index && !s->differs;
 		return;
 	}
@@ -355,8 +356,10 @@ void
 st_scan_take(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 {
 	s->scanned++;
-	if (!st_scan_asks_for(s, cl_key_slot_of(key)))
+	if (!st_scan_asks_for(s, cl_key_slot_of(key))) {
+		s->passed++;
 		return;
+	}
 	arena_reset(s->row);
 	if (s->entries_only && !s->differs)
 		count_entry(s);
@@ -389,8 +392,10 @@ st_scan_take_if(struct st_scan *s, struct kv *kv, const struct ex_index *keys,
 	bool in;
 
 	s->scanned++;
-	if (!st_scan_asks_for(s, cl_key_slot_of(key)))
+	if (!st_scan_asks_for(s, cl_key_slot_of(key))) {
+		s->passed++;
 		return;
+	}
 	if (!cl_key_split(key, &table, &slot, &pk) || !cl_row_head(value, &h)) {
 		s->err = malformed(s, "a row");
 		return;

@@ -420,6 +420,7 @@ run_sections(struct st_scan *s, struct sections *all)
 	s->m = whole;
 	for (uint32_t i = 1; i < all->n; i++) {
 		s->scanned += all->list[i].scan->scanned;
+		s->passed += all->list[i].scan->passed;
 		list_del(&scratch[i]->link);
 		arena_adopt(s->arena, scratch[i]->arena);
 	}

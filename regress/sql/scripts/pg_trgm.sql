@@ -31,7 +31,7 @@ SELECT show_trgm(name) FROM town ORDER BY id;
 SELECT similarity(name, q), word_similarity(q, name), strict_word_similarity(q, name), name <-> q,
   q <<-> name, q <->> name, q <<<-> name, q <->>> name, name % q, q <% name, q %> name, q <<% name, q %>> name
 FROM town, unnest('{hampton,"sea ham",""}'::text[]) q ORDER BY q, id;
-PREPARE near(text) AS SELECT array_agg(id ORDER BY name <-> $1, id) FROM town WHERE name % $1;
+PREPARE near(text) AS SELECT array_agg(id ORDER BY name <-> $1, id) FROM town WHERE name % $1 AND name <> '';
 EXECUTE near('hampton');
 SELECT set_limit(0.6), show_limit();
 EXECUTE near('hampton');

@@ -1,6 +1,7 @@
 /* The table source of a session with temporary tables.  It routes each call by
  * table id: to the statement's usual source, or to an overlay source over the
  * session's rows that has an empty source beneath it. */
+#include "gateway/kv/xmin.h"
 #include "gateway/txn/departure.h"
 #include "gateway/txn/exclusion.h"
 #include "gateway/txn/overlay_int.h"
@@ -276,6 +277,7 @@ write_row(struct router *r, struct arena *a, struct sql_write *w)
 	if (w->result != SQL_WRITE_DONE)
 		return gw_overlay_check_nested(os, a, w);
 	TRY(gw_source_encode_large(&r->src, a, w, &value));
+	value = gw_xmin_for_commit(r->src.stmt, a, w->table, w->key, value);
 	return gw_temp_put_at(
 	    temp, w->table->id, w->key, value, os->rules.depth);
 }

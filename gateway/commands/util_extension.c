@@ -76,12 +76,17 @@ choose_schema(struct gw_portal *p, struct request *r)
 {
 	const struct sql_name name = {
 	    .schema = r->schema, .name = r->stmt->name};
+	struct err *e;
 
 	if (r->schema && strcmp(r->schema, "pg_catalog") == 0) {
 		r->def.schema = SQL_SCHEMA_CATALOG;
 		return NULL;
 	}
-	TRY(gw_creation_schema(p, &name, false, &r->def.schema));
+	/* A trusted extension needs no privilege on the schema that was found.
+	 */
+	e = gw_creation_schema(p, &name, false, &r->def.schema);
+	if (e && !(r->def.schema && err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE)))
+		return e;
 	if (cl_id_is_temp(r->def.schema))
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "an extension cannot be created in a temporary schema");

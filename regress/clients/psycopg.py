@@ -248,4 +248,15 @@ def twenty_connections_write_at_once():
     equal(cur.fetchall(), [(k, 20) for k in range(20)])
 
 
+@claim
+def hstore_is_found_in_the_catalog_and_becomes_a_dict():
+    c, cur = session()
+    cur.execute("begin; create extension hstore")
+    psycopg2.extras.register_hstore(cur)
+    value = {"a b": 'say "é"', "none": None}
+    cur.execute("select %s, array[%s]", (value, value))
+    equal(cur.fetchone(), (value, [value]))
+    cur.execute("rollback")
+
+
 main()

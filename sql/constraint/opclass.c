@@ -115,7 +115,8 @@ accepts(const struct sql_opclass *c, uint32_t type)
 	case EX_TEXT:
 	case EX_VARCHAR:
 	case EX_BPCHAR:
-		return type == c->type || (type == EX_CITEXT && c->extension) ||
+		return type == c->type ||
+		       (type == EX_CITEXT && c->type != EX_BPCHAR) ||
 		       type == EX_TEXT || type == EX_VARCHAR;
 	case EX_INET:
 		return type == EX_INET || type == EX_CIDR;

@@ -1,5 +1,6 @@
 /* CREATE INDEX: columns, expressions and predicate against a table. */
 #include "cluster/catalog_kind.h"
+#include "expr/extension/extension.h"
 #include "expr/index.h"
 #include "expr/search/search.h"
 #include "expr/text/collation.h"
@@ -215,6 +216,13 @@ bind_options(struct indexing *x, const struct sql_index_elem *el,
 		TRY(check_searchable(x, el, out));
 	else if (!x->t->open || el->opclass || !ex_index_is_stored(x->out))
 		TRY(sql_bind_opclass(a, x->b.env, x->method, el, out));
+	/* The keys are those of the type, whatever the class is. */
+	if (x->out->unique && out->type == EX_CITEXT && out->opclass.len &&
+	    !sql_opclass_named(x->method, out->opclass)->extension)
+		return err_hint(sql_unsupported_at(a, 0,
+				    "unique indexes on citext with an operator "
+				    "class of text"),
+		    "Index the column's cast to text.");
 	if (!x->t->open && ex_index_is_stored(x->out))
 		TRY(sql_check_ordered(a, out->type));
 	/* A gist index keeps it only for an exclusion constraint's entries. */

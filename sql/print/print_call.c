@@ -389,6 +389,10 @@ sql_print_call(
 		if (x)
 			return x;
 		type = type_called(p, e, args);
+		if (type && e->n_args == 1 &&
+		    ex_is_extension_type(sql_traced_type(p->trace, e)->type))
+			return sql_print_cast(
+			    p, args[0], *sql_traced_type(p->trace, e));
 	}
 	x = system ? special_syntax(p, e, given, args) : NULL;
 	if (x)

@@ -1,5 +1,6 @@
 /* Expressions. Arguments are printed before the node that has them, from an
  * explicit stack, so that the depth of an expression costs no C stack. */
+#include "expr/extension/extension.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/value.h"
@@ -201,7 +202,11 @@ subscript(
 		    args[0]->form == SQL_FORM_FIELD;
 	struct sql_phrase *x =
 	    sql_phrase(p, SQL_FORM_SUBSCRIPT, bare ? "%p[" : "(%p)[", args[0]);
+	const struct ex_subscript *own = ex_subscript_of(args[0]->value.type);
 
+	if (own)
+		args[1] =
+		    sql_print_settled(p, args[1], ex_func(own->fetch)->args[1]);
 	for (uint32_t i = 1; i < e->n_args; i++) {
 		sql_phrase_add(p, x, i > 1 ? ":" : "");
 		if (e->kind == SQL_E_INDEX || e->args[i]->kind != SQL_E_NULL ||

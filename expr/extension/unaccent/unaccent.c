@@ -68,7 +68,7 @@ static const struct ex_func funcs[] = {
     FN(2080020, "unaccent.unaccent", unaccent, EX_TEXT, EX_TEXT),
     FN(2080021, "unaccent.unaccent", unaccent, EX_TEXT, EX_REGDICTIONARY,
 	EX_TEXT),
-    FN(EX_FN_DEFINED(2080021), "skaidb_unaccent", unaccent, EX_TEXT, EX_BYTEA,
+    FN(EX_FN_DEFINED(2080021), "skaidb.unaccent", unaccent, EX_TEXT, EX_BYTEA,
 	EX_TEXT),
 };
 static EX_FUNCS(area);

@@ -1,3 +1,5 @@
+#include "expr/extension/extension.h"
+#include "expr/register.h"
 #include "gateway/commands/access/role_commands.h"
 
 #include "cluster/catalog_link.h"
@@ -12,6 +14,7 @@
 #include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 #include "sql/parse/newer_syntax.h"
+#include "sql/routine/signature.h"
 
 struct command {
 	struct gw_portal *p;
@@ -208,6 +211,34 @@ add_relation(struct command *c, const struct sql_name *n)
 	return NULL;
 }
 
+/* PUBLIC always has all privileges on the members of extensions, so a plain
+ * GRANT on one has nothing to add. */
+static bool
+is_plain_grant(const struct command *c)
+{
+	return !c->tree->revoke && !c->tree->grant_option;
+}
+
+static struct err *
+add_routine(struct command *c, const struct sql_signature *sig)
+{
+	const struct sql_name *n = &sig->name;
+	const struct cl_object *o;
+	const struct cl_routine *f;
+	const char *built_in_name;
+	bool in_catalog =
+	    (!n->schema || strcmp(n->schema, "pg_catalog") == 0) &&
+	    ex_func_count(str_c(n->name));
+
+	TRY(sql_routine_find(c->a, &c->p->env, sig, c->tree->routines->word, &f,
+	    &built_in_name));
+	if (!f && !in_catalog && is_plain_grant(c))
+		return NULL;
+	TRY(gw_routine_find(c->p, sig, c->tree->routines->word, &o));
+	add_object(c, o);
+	return NULL;
+}
+
 static struct err *
 add_type(struct command *c, const struct sql_name *n)
 {
@@ -228,6 +259,8 @@ add_type(struct command *c, const struct sql_name *n)
 		    "Set the privileges of the element type instead.");
 	if (c->tree->object == SQL_OBJ_DOMAIN && !found.domain)
 		return wrong_kind(c->a, n->name, "not a domain");
+	if (ex_is_extension_type(oid) && is_plain_grant(c))
+		return NULL;
 	if (!o || o->kind != CL_TYPE || sql_type_oid(o) != oid)
 		return built_in(
 		    c->a, o ? "derived type" : "built-in type", n->name);
@@ -296,11 +329,8 @@ add_named(struct command *c, const struct sql_name *n)
 	case SQL_OBJ_DOMAIN:
 		return add_type(c, n);
 	case SQL_OBJ_FUNCTION:
-		TRY(gw_routine_find(c->p,
-		    &c->tree->routines->signatures[n - c->tree->names.items],
-		    c->tree->routines->word, &t.object));
-		add_object(c, t.object);
-		return NULL;
+		return add_routine(c,
+		    &c->tree->routines->signatures[n - c->tree->names.items]);
 	default:
 		TRY(gw_target_named(c->p, c->tree->object, n, &t));
 		add_object(c, t.object);

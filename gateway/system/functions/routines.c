@@ -2,7 +2,9 @@
  * points for stored ones. */
 #include "expr/agg/agg.h"
 #include "expr/array/array.h"
+#include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
+#include "sql/bind/extension.h"
 
 static const char *
 default_text(struct arena *a, const struct ex_func *f, uint32_t i)
@@ -131,22 +133,35 @@ BODY(get_functiondef)
 {
 	const struct ex_func *f = ex_func((uint32_t)args[0].u.i);
 	const struct ex_agg *g = ex_agg((uint32_t)args[0].u.i);
+	struct gw_caller caller;
+	const char *name;
 	struct buf list;
 
 	UNUSED(n);
 	if (g)
 		return ERR(ctx->arena, ERRCODE_WRONG_OBJECT_TYPE,
-		    "\"%s\" is an aggregate function", g->name);
+		    "\"%s\" is an aggregate function", ex_member_name(g->name));
 	if (!f)
 		return gw_routine_text(
 		    ctx, (uint32_t)args[0].u.i, GW_ROUTINE_DEFINITION, out);
+	name = f->name;
+	if (sql_extension_of(f)) {
+		uint32_t schema;
+
+		TRY(gw_caller_of(ctx, &caller));
+		schema = sql_member_schema(&caller.env, sql_extension_of(f));
+		if (!schema)
+			return NULL;
+		name = gw_qualified_name(ctx->arena, caller.catalog, schema,
+		    str_c(ex_member_name(name)));
+	}
 	buf_init(&list, ctx->arena);
 	put_parameters(&list, f, true);
 	ex_set_str(
 	    out, str_c(arena_printf(ctx->arena,
 		     "CREATE OR REPLACE FUNCTION %s%s(%s)\n RETURNS %s\n"
 		     " LANGUAGE internal\n %s%s\nAS $function$%s$function$\n",
-		     strchr(f->name, '.') ? "" : "pg_catalog.", f->name,
+		     strchr(f->name, '.') ? "" : "pg_catalog.", name,
 		     buf_cstr(&list), result_of(ctx->arena, f),
 		     f->volatility == EX_IMMUTABLE ? "IMMUTABLE"
 		     : f->volatility == EX_STABLE  ? "STABLE"

@@ -83,6 +83,7 @@ insert into code values ('b');
 alter table code alter c type citext;
 \set VERBOSITY default
 delete from code where c = 'b';
+create index on code (c varchar_pattern_ops);
 alter table code alter c type citext;
 select * from code where c = 'b';
 alter table code alter c type text;

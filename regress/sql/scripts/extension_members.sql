@@ -54,6 +54,8 @@ select pg_describe_object(classid, objid, objsubid) from pg_depend
     where refobjid = 'moved.hstore[]'::regtype and classid = 'pg_class'::regclass;
 select obj_description(oid, 'pg_extension') is not null from pg_extension where extname = 'citext';
 
+grant all on function moved.akeys(moved.hstore) to public;
+grant usage on type moved.hstore to public;
 alter extension citext set schema public;
 table outside;
 drop type citext;

@@ -62,7 +62,9 @@ table found;
 update item set h['k1'] = '1', h['z'] = null where id in (0, 2);
 select id, h from item where h ? 'z' order by id;
 select id from item where h -> 'id' = '7' or h = '' order by id;
+\set VERBOSITY terse
 update item set h['id'] = 8 where id = 7;
+\set VERBOSITY default
 update item set h[null] = 'x' where id = 7;
 insert into item (id, h['a']) values (-3, 'b') returning h;
 insert into item values (-4, 'a=>b');

@@ -116,11 +116,34 @@ named_part(struct report *r, struct gw_journal_entry e)
 		const struct gw_address *x = &all.items[i];
 
 		if (str_eq(x->label, j->part_name) &&
-		    (j->part_is_column ? x->attnum != 0
-				       : x->catalog == GW_PG_CONSTRAINT))
+		    (j->part == GW_TARGET_COLUMN
+			    ? x->attnum != 0
+			    : x->catalog == GW_PG_CONSTRAINT))
 			return x;
 	}
 	return NULL;
+}
+
+/* Returns the address that the command means of those that an object has. */
+static const struct gw_address *
+named_whole(struct report *r, struct gw_journal_entry e)
+{
+	const struct cl_object *o = object_in(r->p->env.catalog, e);
+	const struct gw_addresses all = addresses_now(r, o);
+	const struct sql_stmt *s = r->p->st->stmt;
+	const struct gw_journal *j = r->journal;
+
+	if (!all.n)
+		return NULL;
+	if (j->part == GW_TARGET_TYPE)
+		return gw_address_in(
+		    all, GW_PG_TYPE, sql_derived_type(o, j->derived), 0);
+	if (o->kind == CL_TABLE && (j->part == GW_TARGET_KEY_INDEX ||
+				       strcmp(sql_tag(s), "ALTER INDEX") == 0))
+		return gw_address_in(all, GW_PG_CLASS, sql_pkey_oid(e.oid), 0);
+	return s->kind == SQL_STMT_ALTER_TABLE
+		   ? gw_address_in(all, GW_PG_CLASS, e.oid, 0)
+		   : all.items;
 }
 
 /* Without a noted subject, it is the oldest changed object. A table does not
@@ -128,12 +151,10 @@ named_part(struct report *r, struct gw_journal_entry e)
 static const struct gw_address *
 subject_of(struct report *r)
 {
-	const struct cl_catalog *c = r->p->env.catalog;
 	const struct gw_journal *j = r->journal;
 	const bool part = j->part_name.len;
 	const struct gw_address *x =
-	    part ? named_part(r, j->subject)
-		 : addresses_now(r, object_in(c, j->subject)).items;
+	    part ? named_part(r, j->subject) : named_whole(r, j->subject);
 	const bool new_index = r->p->st->stmt->kind == SQL_STMT_CREATE_INDEX;
 
 	for (uint32_t i = 0; !x && i < j->n; i++) {
@@ -145,7 +166,7 @@ subject_of(struct report *r)
 			     ? !object_in(j->before, e)
 			     : (e.kind != CL_TABLE && e.kind != CL_VIEW) ||
 				   i + 1 == j->n)
-			x = addresses_now(r, object_in(c, e)).items;
+			x = named_whole(r, e);
 	}
 	return x;
 }
@@ -253,6 +274,8 @@ add_created(struct report *r, const struct cl_object *o)
 		return;
 	if (o->kind == CL_TABLE)
 		add_table(r, schema ? "CREATE TABLE" : sql_tag(s), o);
+	else if (o->kind == CL_STATISTICS)
+		add_command(r, "CREATE STATISTICS", all.items);
 	else if (schema && o->kind != CL_INDEX && o->kind != CL_FOREIGN &&
 		 !(o->kind == CL_SEQUENCE && o->u.sequence.table))
 		add_command(r, upper(r->scratch, "create ", all.items->type),
@@ -294,27 +317,90 @@ gw_event_commands(struct gw_portal *p, const struct gw_journal *j,
 
 /* ---- dropped objects ---- */
 
+/* Whether the command is an ALTER TABLE with such a step. A NULL name means
+ * any. */
+static bool
+has_step(
+    const struct report *r, enum sql_alter_kind kind, const struct str *name)
+{
+	const struct sql_stmt *s = r->p->st->stmt;
+
+	if (s->kind != SQL_STMT_ALTER_TABLE)
+		return false;
+	for (uint32_t i = 0; i < s->u.alter_table.n_cmds; i++) {
+		const struct sql_alter_cmd *c = &s->u.alter_table.cmds[i];
+
+		if (c->kind == kind &&
+		    (!name ||
+			str_eq(*name, str_c(kind == SQL_ALTER_ADD_CONSTRAINT
+						? c->constraint->using_index
+						: c->name))))
+			return true;
+	}
+	return false;
+}
+
+static bool
+is_named_by_step(const struct report *r, const struct gw_address *x)
+{
+	if (x->catalog == GW_PG_ATTRDEF)
+		return !has_step(r, SQL_ALTER_DROP_COLUMN, &x->label);
+	if (x->attnum)
+		return has_step(r, SQL_ALTER_DROP_COLUMN, &x->label);
+	return x->catalog == GW_PG_CONSTRAINT &&
+	       has_step(r, SQL_ALTER_DROP_CONSTRAINT, &x->label);
+}
+
+static bool
+is_key(const struct cl_object *o, const struct gw_address *x)
+{
+	return o->kind == CL_TABLE && x->oid == sql_pkey_oid(cl_object_oid(o));
+}
+
 /* `left` has the addresses that remain of `o`. */
-static unsigned
-causes_of(const struct report *r, const struct cl_object *o,
+static bool
+is_dropped(const struct report *r, const struct cl_object *o,
     const struct gw_address *x, struct gw_addresses left)
 {
-	const bool key = x->catalog == GW_PG_CONSTRAINT &&
-			 o->kind == CL_TABLE && x->part == CL_SUB_WHOLE;
-	unsigned causes =
-	    key ? 0 : gw_journal_causes(r->journal, o, x->part, x->index);
+	/* A new primary key takes over the address of the old one. */
+	if (is_key(o, x) && has_step(r, SQL_ALTER_DROP_CONSTRAINT, &x->label))
+		return true;
+	/* An index that becomes the primary key changes its address. */
+	if (o->kind == CL_INDEX &&
+	    has_step(r, SQL_ALTER_ADD_CONSTRAINT, &x->label))
+		return false;
+	if (o->kind == CL_EVENT_TRIGGER || (x->attnum && !left.n) ||
+	    (o->kind == CL_SEQUENCE && o->u.sequence.identity &&
+		has_step(r, SQL_ALTER_DROP_IDENTITY, NULL)))
+		return false;
+	return !gw_address_in(left, x->catalog, x->oid, x->attnum);
+}
+
+static unsigned
+causes_of(const struct report *r, const struct cl_object *o,
+    const struct gw_address *x, bool survives)
+{
+	const bool by_steps = r->p->st->stmt->kind == SQL_STMT_ALTER_TABLE;
+	unsigned causes = gw_journal_causes(r->journal, o, x->part, x->index);
 
 	if (x->internal)
 		return x->catalog == GW_PG_REWRITE ? GW_DROPPED_BY_CASCADE
 						   : GW_DROPPED_WITH_OWNER;
+	if (by_steps && is_named_by_step(r, x))
+		return GW_DROPPED_BY_NAME;
+	if (is_key(o, x))
+		return GW_DROPPED_WITH_OWNER;
+	/* A check also depends on its columns in the ordinary way. */
+	if ((o->kind == CL_TABLE && x->part == CL_SUB_CHECK) ||
+	    (by_steps && causes & GW_DROPPED_BY_NAME))
+		return GW_DROPPED_BY_CASCADE;
 	if (causes)
 		return causes;
-	if ((!left.n && (key || x->part != CL_SUB_WHOLE)) ||
-	    (x->part == CL_SUB_DEFAULT &&
-		gw_journal_causes(r->journal, o, CL_SUB_COLUMN, x->index)))
-		return GW_DROPPED_WITH_OWNER;
-	/* ALTER removes some things without following dependencies. */
-	return GW_DROPPED_BY_NAME;
+	/* Some commands remove an object without following dependencies. */
+	return by_steps || x->part == CL_SUB_DEFAULT ||
+		       (!survives && x->part != CL_SUB_WHOLE)
+		   ? GW_DROPPED_WITH_OWNER
+		   : GW_DROPPED_BY_NAME;
 }
 
 static void
@@ -349,14 +435,12 @@ gw_event_drops(struct gw_portal *p, const struct gw_journal *j,
 		struct gw_addresses left =
 		    addresses_now(&r, object_in(p->env.catalog, j->entries[i]));
 
-		for (uint32_t k = 0; k < all.n && o->kind != CL_EVENT_TRIGGER;
-		     k++) {
+		for (uint32_t k = 0; k < all.n; k++) {
 			const struct gw_address *x = &all.items[k];
 
-			/* The columns of a dropped relation are not listed. */
-			if ((left.n || !x->attnum) &&
-			    !gw_address_in(left, x->catalog, x->oid, x->attnum))
-				add_dropped(&r, x, causes_of(&r, o, x, left),
+			if (is_dropped(&r, o, x, left))
+				add_dropped(&r, x,
+				    causes_of(&r, o, x, left.n > 0),
 				    cl_id_is_temp(o->id));
 		}
 		arena_reset(r.scratch);

@@ -123,7 +123,8 @@ gw_journal_subject(const struct gw_stmt *s, const struct gw_target *t)
 	if (!j)
 		return;
 	j->subject = (struct gw_journal_entry){o->kind, cl_object_oid(o)};
-	j->part_is_column = t->part == GW_TARGET_COLUMN;
+	j->part = t->part;
+	j->derived = t->derived;
 	j->part_name = STR_NONE;
 	if (t->part == GW_TARGET_KEY)
 		j->part_name = arena_str(j->arena, o->u.table.pkey_name);

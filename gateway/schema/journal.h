@@ -22,7 +22,8 @@ struct gw_journal {
 	 * column or constraint of it, if part_name is not empty. */
 	struct gw_journal_entry subject;
 	struct str part_name;
-	bool part_is_column;
+	enum gw_target_part part;
+	enum cl_derived_type derived;
 	struct map *listed, *causes;
 };
 

@@ -158,7 +158,10 @@ sql_tag(const struct sql_stmt *s)
 	case SQL_STMT_ALTER_OBJECT:
 		return object_tags[s->u.alter_object.object].alter;
 	case SQL_STMT_RENAME:
-		return object_tags[s->u.rename.object].alter;
+		return object_tags[s->u.rename.object == SQL_OBJ_COLUMN
+				       ? s->u.rename.holder
+				       : s->u.rename.object]
+		    .alter;
 	case SQL_STMT_DROP:
 		return object_tags[s->u.drop.object].drop;
 	case SQL_STMT_SET:

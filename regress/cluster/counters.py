@@ -74,7 +74,7 @@ def counts_outlive_all_nodes_that_took_them():
         node.start()
         wait_for(lambda: c.members().get(2, "--")[1] == "up", 60, "the node joins")
         c.query("select xact_commit from pg_stat_database")
-        c.query("alter cluster remove node 1")
+        c.query("alter cluster remove node '1'")
         wait_for(lambda: list(c.members()) == [2], 120, "the first node is removed")
         equal((scans(c), c.query(SINCE)), (3, since))
 

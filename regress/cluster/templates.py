@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Template databases under concurrency, in dumps, and after an upgrade."""
 import contextlib
+import re
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -55,7 +56,7 @@ def parallel_copies_are_consistent_beside_a_writer():
 def a_dump_of_all_databases_restores_the_templates():
     def dump(c, *options):
         return "".join(x for x in tool(c, "pg_dumpall", *options).splitlines(True)
-                       if "restrict " not in x and not x.endswith(" ROLE postgres;\n"))
+                       if not re.match(r"\\(un)?restrict|(CREATE|DROP) ROLE", x))
 
     with Cluster(1, 1, groups=1) as old, Cluster(1, 1, groups=1) as new:
         psql(old, "template1", "create table common as select 7 as n")

@@ -137,8 +137,8 @@ check_children(struct group *g, const struct sql_foreign *k)
 			continue;
 		TRY(sql_foreign_values(g->arena, k, g->keys[i], vals));
 		return violated(g, i,
-		    sql_referenced_error(g->arena, g->env, k,
-			sql_foreign_has_locale(k) ? NULL : vals));
+		    sql_still_referenced(g->arena, g->env, k, g->keys[i],
+			STR_NONE, sql_foreign_has_locale(k) ? NULL : vals));
 	}
 	return NULL;
 }

@@ -29,4 +29,18 @@ struct err *sql_foreign_in_partition(const struct sql_foreign *k,
 struct err *sql_foreign_route(
     struct arena *a, const struct sql_foreign **k, struct str *key);
 
+/* The foreign key of a partitioned table that f is a copy of, or else f. */
+const struct cl_foreign *sql_foreign_declared(
+    const struct cl_catalog *c, const struct cl_foreign *f);
+/* The name that PostgreSQL gives to the part of k that refers to partition t.
+ */
+struct str sql_foreign_derived_name(
+    struct arena *a, const struct sql_foreign *k, const struct cl_table *t);
+/* As sql_referenced_error, with the names that PostgreSQL reports: the table
+ * that declares the foreign key, and the partition of `key`. A parent that has
+ * moved to the key `to` in another partition counts for the whole table. */
+struct err *sql_still_referenced(struct arena *a, const struct sql_env *env,
+    const struct sql_foreign *k, struct str key, struct str to,
+    const struct val *vals);
+
 #endif

@@ -109,6 +109,10 @@ sql_part_tableoid(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
 	struct sql_part_node *root;
 	uint32_t n = 0;
 
+	if (cl_is_hierarchy(r->table))
+		return sql_unsupported_at(b->arena, 0,
+		    "references to tableoid in policies of inheritance "
+		    "parents");
 	if (r->partitions) {
 		root = arena_dup(b->arena, r->partitions, sizeof *root);
 		r->partitions = root;

@@ -2,6 +2,7 @@
  * columns of the partition keys, so its values alone decide that. */
 #include "base/map.h"
 #include "cluster/hierarchy.h"
+#include "cluster/oid.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/partition/cache.h"
 #include "sql/partition/tree.h"
@@ -115,4 +116,79 @@ sql_foreign_route(
 		return NULL;
 	TRY(sql_foreign_in_partition(top, node->table, k));
 	return sql_foreign_of_parent(a, *k, row_of(a, *k, vals), key);
+}
+
+/* ---- names ---- */
+
+#define NAME_BYTES_MAX 63u
+
+const struct cl_foreign *
+sql_foreign_declared(const struct cl_catalog *c, const struct cl_foreign *f)
+{
+	while (f->inherited_from) {
+		const struct cl_table *t =
+		    sql_part_parent(c, cl_catalog_table(c, f->table));
+		const struct cl_foreign *above = NULL;
+
+		for (size_t at = 0;
+		     t && (above = cl_foreign_of(c, t->id, &at));)
+			if ((above->oid ? above->oid : above->id) ==
+			    f->inherited_from)
+				break;
+		if (!above)
+			break;
+		f = above;
+	}
+	return f;
+}
+
+/* It is the default name with a number, in the order of the partitions' ages.
+ */
+struct str
+sql_foreign_derived_name(
+    struct arena *a, const struct sql_foreign *k, const struct cl_table *t)
+{
+	const struct cl_catalog *c = k->routes->catalog;
+	const struct cl_foreign *f = sql_foreign_declared(c, k->f);
+	uint32_t n, number;
+	const struct cl_table **all = sql_part_tables(a, c, k->parent, &n);
+	struct buf name;
+
+	buf_init(&name, a);
+	buf_str(&name, cl_catalog_table(c, f->table)->name);
+	for (uint32_t i = 0; i < f->n_columns; i++)
+		buf_printf(
+		    &name, "_%.*s", STR_FMT(k->child->columns[k->at[i]].name));
+	buf_str(&name, STR("_fkey"));
+	number = cl_find_name(c, CL_FOREIGN, f->table, buf_view(&name)) != NULL;
+	for (uint32_t i = 1; i < n; i++)
+		number += cl_table_oid(all[i]) < cl_table_oid(t);
+	if (number)
+		buf_printf(&name, "%u", number);
+	return name.len > NAME_BYTES_MAX ? f->name : buf_view(&name);
+}
+
+struct err *
+sql_still_referenced(struct arena *a, const struct sql_env *env,
+    const struct sql_foreign *k, struct str key, struct str to,
+    const struct val *vals)
+{
+	const struct sql_foreign *from, *into;
+	struct sql_foreign *top, shown;
+	struct cl_foreign named;
+
+	TRY(sql_foreign_open_in(
+	    a, env, sql_foreign_declared(env->catalog, k->f), &top));
+	from = into = top;
+	if (top->key == k->key)
+		TRY(sql_foreign_route(a, &from, &key));
+	if (from != top && to.len)
+		TRY(sql_foreign_route(a, &into, &to));
+	if (!from || from == top || (to.len && into != from))
+		return sql_referenced_error(a, env, top, vals);
+	shown = *from;
+	named = *from->f;
+	named.name = sql_foreign_derived_name(a, top, from->parent);
+	shown.f = &named;
+	return sql_referenced_error(a, env, &shown, vals);
 }

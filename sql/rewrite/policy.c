@@ -8,6 +8,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/stored.h"
+#include "sql/partition/tree.h"
 
 /* The first note of a stored condition is on the policy's own table. It has
  * this qualifier, so that no name in the text finds it. */
@@ -108,7 +109,11 @@ bind_condition(struct sql_bind *b, const struct sql_secured *s,
 	b->env = own;
 	b->ctes = NULL;
 	b->definer = s->definer;
-	e = bind_tree(b, s->table, tree, out);
+	e = bind_tree(b,
+	    cl_has_inheritors(env->catalog, s->table)
+		? sql_hierarchy_of(b->arena, s->table)
+		: s->table,
+	    tree, out);
 	b->definer = definer;
 	b->ctes = ctes;
 	b->env = env;

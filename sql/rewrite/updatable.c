@@ -4,6 +4,7 @@
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_column.h"
+#include "sql/partition/tree.h"
 #include "sql/rewrite/policy.h"
 #include "sql/rewrite/target.h"
 
@@ -95,6 +96,10 @@ bind_below(struct sql_bind *b, const struct sql_from *f,
 	    b, sql_stored_table(b->env, name, t), f->alias.name, q));
 	if (o->kind == CL_TABLE)
 		sql_system_reserve(b, *q);
+	/* For tableoid. */
+	if (!f->u.table.only && cl_has_inheritors(b->env->catalog, t))
+		(*q)->rels[0]->table =
+		    sql_hierarchy_of(b->arena, (*q)->rels[0]->table);
 	out->below = o;
 	out->only = f->u.table.only;
 	out->need = (*q)->rels[0]->need = sql_bind_need(b, o->kind, o->id, 0);

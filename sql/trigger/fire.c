@@ -3,6 +3,7 @@
 #include "cluster/oid.h"
 #include "expr/record/record.h"
 #include "sql/constraint/deferred_trigger.h"
+#include "sql/constraint/foreign_route.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/partition/tree.h"
 #include "sql/trigger/trigger_int.h"
@@ -210,20 +211,7 @@ open_action(struct sql_exec *x, const struct sql_foreign *k, bool update,
 const struct cl_table *
 sql_declaring_table(const struct cl_catalog *c, const struct sql_foreign *k)
 {
-	const struct cl_table *t = k->child, *parent;
-	uint32_t above = k->f->inherited_from;
-
-	while (above && (parent = sql_part_parent(c, t))) {
-		const struct cl_foreign *f;
-		size_t at = 0;
-
-		while ((f = cl_foreign_of(c, parent->id, &at)) &&
-		       (f->oid ? f->oid : f->id) != above)
-			continue;
-		above = f ? f->inherited_from : 0;
-		t = parent;
-	}
-	return t;
+	return cl_catalog_table(c, sql_foreign_declared(c, k->f)->table);
 }
 
 bool

@@ -282,7 +282,7 @@ existing_column(
 }
 
 static struct err *
-alter_top(const struct family *f, struct gw_alter_run *x)
+plan_top(const struct family *f, struct gw_alter_run *x)
 {
 	struct member *m = f->order[0];
 
@@ -299,7 +299,7 @@ alter_top(const struct family *f, struct gw_alter_run *x)
 			TRY(check_as_parent(f, cmd));
 		TRY(take_command(x, cmd));
 	}
-	return gw_alter_run_commands(x);
+	return NULL;
 }
 
 /* ---- descendants ---- */
@@ -488,6 +488,28 @@ mark_origins(struct gw_edit *e)
 	return NULL;
 }
 
+/* A column that is about to be dropped may draw from the parent's sequence,
+ * which is dropped first. */
+static struct err *
+drop_doomed_defaults(const struct family *f, struct member *m)
+{
+	struct gw_alter_run run = {f->p, f->a, .t = m->was};
+
+	for (uint32_t i = 0; i < f->n_cmds; i++) {
+		const struct sql_alter_cmd *cmd = &f->cmds[i];
+		const struct cl_column *c =
+		    cl_table_column(m->was, str_c(cmd->name));
+
+		m->applied[i] =
+		    cmd->kind == SQL_ALTER_DROP_COLUMN && reaches(f, m, i);
+		if (m->applied[i] && c->default_sql.len && !gw_is_identity(c))
+			TRY(gw_alter_default(&run,
+			    &(struct sql_alter_cmd){
+				SQL_ALTER_DROP_DEFAULT, .name = cmd->name}));
+	}
+	return NULL;
+}
+
 static struct err *
 alter_descendant(
     const struct family *f, struct member *m, const struct gw_alter_run *top)
@@ -520,7 +542,10 @@ gw_inherit_alter(struct gw_alter_run *x)
 	if (!inheritable)
 		return gw_alter_run_commands(x);
 	TRY(open_family(x, &f));
-	TRY(alter_top(&f, x));
+	TRY(plan_top(&f, x));
+	for (uint32_t i = 1; i < f.n; i++)
+		TRY(drop_doomed_defaults(&f, f.order[i]));
+	TRY(gw_alter_run_commands(x));
 	for (uint32_t i = 1; i < f.n; i++)
 		TRY(alter_descendant(&f, f.order[i], x));
 	return NULL;

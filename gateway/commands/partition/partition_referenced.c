@@ -40,7 +40,9 @@ hold_referencing(struct gw_change *ch, void *arg)
 /* A search for the children of all keys of one partition. */
 struct search {
 	struct gw_portal *p;
-	const struct sql_foreign *k;
+	const struct sql_foreign *top,
+	    *k; /* to the table, and to the partition */
+	const struct cl_table *detached;
 	struct sql_source *src;
 	struct arena *batch;
 };
@@ -49,10 +51,12 @@ static struct err *
 still_referenced(const struct search *s, const struct sql_row *child)
 {
 	const struct sql_foreign *k = s->k;
+	struct str name =
+	    sql_foreign_derived_name(s->batch, s->top, s->detached);
 	struct err *e = ERR(s->batch, ERRCODE_FOREIGN_KEY_VIOLATION,
 	    "removing partition \"%.*s\" violates foreign key constraint "
 	    "\"%.*s\"",
-	    STR_FMT(k->parent->name), STR_FMT(k->f->name));
+	    STR_FMT(s->detached->name), STR_FMT(name));
 	struct val vals[CL_KEY_COLUMNS_MAX];
 
 	for (uint32_t i = 0; i < k->f->n_columns; i++)
@@ -109,15 +113,16 @@ check_scan(const struct search *s, struct sql_scan *scan)
 
 /* The role needs no privilege on the referencing table. */
 static struct err *
-check_unreferenced(struct gw_portal *p, const struct sql_foreign *k)
+check_unreferenced(struct search s)
 {
+	struct gw_portal *p = s.p;
 	struct arena *a = arena_new(p->arena, "referenced keys");
-	struct search s = {p, k, .batch = arena_new(a, "batch")};
-	const struct sql_scan_req all = {.table = k->key};
+	const struct sql_scan_req all = {.table = s.k->key};
 	const struct gw_stmt before = p->stmt;
 	struct sql_scan *scan;
 	struct err *e;
 
+	s.batch = arena_new(a, "batch");
 	p->stmt.as_role = 0;
 	p->stmt.consistency = CL_QUORUM;
 	s.src = gw_stmt_source(&p->stmt, p->arena, &p->env);
@@ -158,7 +163,8 @@ gw_referenced_detach(struct gw_portal *p, const struct cl_table *parent,
 		for (uint32_t i = 0; !k->child->partitioning.strategy && i < n;
 		     i++) {
 			TRY(sql_foreign_in_partition(k, all[i], &part));
-			TRY(check_unreferenced(p, part));
+			TRY(check_unreferenced(
+			    (struct search){p, k, part, .detached = t}));
 		}
 	}
 	return NULL;

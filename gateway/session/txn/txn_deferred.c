@@ -1,5 +1,6 @@
 #include "gateway/session/txn/txn_deferred.h"
 
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
@@ -62,6 +63,32 @@ check_table(struct gw_portal *p, uint32_t id, const char *verb)
 	    STR_FMT(t->name));
 }
 
+static struct err *
+check_descendants(
+    struct gw_portal *p, const struct cl_object *o, const char *verb)
+{
+	uint32_t n = 0;
+	const struct cl_table **all =
+	    o->kind == CL_TABLE
+		? cl_descendants(p->arena, p->env.catalog, &o->u.table, &n)
+		: NULL;
+
+	for (uint32_t i = 1; i < n; i++)
+		TRY(check_table(p, all[i]->id, verb));
+	return NULL;
+}
+
+/* Whether the sub-command may rewrite descendants, or drop their constraints.
+ */
+static bool
+disturbs_descendants(enum sql_alter_kind kind)
+{
+	return kind == SQL_ALTER_ADD_COLUMN || kind == SQL_ALTER_DROP_COLUMN ||
+	       kind == SQL_ALTER_COLUMN_TYPE ||
+	       kind == SQL_ALTER_ADD_CONSTRAINT ||
+	       kind == SQL_ALTER_DROP_CONSTRAINT;
+}
+
 /* A name that means nothing is for the command to report. */
 static struct err *
 check_names(struct gw_portal *p, const struct sql_name *names, uint32_t n,
@@ -88,6 +115,8 @@ check_alter(struct gw_portal *p, const struct sql_alter_table *at)
 		return NULL;
 	TRY(check_table(p, t->id, "ALTER TABLE"));
 	for (uint32_t i = 0; i < at->n_cmds; i++) {
+		if (!at->only && disturbs_descendants(at->cmds[i].kind))
+			TRY(check_descendants(p, t, "ALTER TABLE"));
 		if (at->cmds[i].kind != SQL_ALTER_DROP_CONSTRAINT)
 			continue;
 		f = cl_find_name(

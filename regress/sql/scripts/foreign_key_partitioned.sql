@@ -1,6 +1,5 @@
--- Foreign keys that refer to partitioned tables. PostgreSQL names a derived
--- constraint in some messages, so only the SQLSTATE is shown.
-\set VERBOSITY sqlstate
+-- Foreign keys that refer to partitioned tables.
+\set VERBOSITY terse
 CREATE TABLE build (id int, shard int, tag text, PRIMARY KEY (id, shard), UNIQUE (shard, tag, id))
     PARTITION BY LIST (shard);
 CREATE TABLE build1 PARTITION OF build FOR VALUES IN (1);
@@ -101,3 +100,14 @@ SET CONSTRAINTS once DEFERRED;
 INSERT INTO seat VALUES (1), (1);
 SET CONSTRAINTS once IMMEDIATE;
 ROLLBACK;
+
+-- One action moves a child by the declaring table's default; the next finds it.
+CREATE TABLE team (id int PRIMARY KEY);
+CREATE TABLE game (host int DEFAULT 0 REFERENCES team ON DELETE SET DEFAULT,
+    guest int REFERENCES team ON DELETE CASCADE) PARTITION BY LIST (host);
+CREATE TABLE game0 PARTITION OF game FOR VALUES IN (0);
+CREATE TABLE game1 PARTITION OF game (host DEFAULT 5) DEFAULT;
+INSERT INTO team VALUES (0), (1);
+INSERT INTO game VALUES (1, 1), (1, 0);
+DELETE FROM team WHERE id = 1;
+TABLE game0;

@@ -6,6 +6,7 @@
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/recheck.h"
 #include "sql/exec/partition/route.h"
+#include "sql/partition/tree.h"
 #include "sql/trigger/fire.h"
 
 static bool
@@ -66,6 +67,18 @@ assigned_open(struct arena *a, const struct cl_table *t,
 	return NULL;
 }
 
+/* The default is that of the table that declares the foreign key. */
+static struct err *
+default_value(struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
+    const struct cl_column *c, struct val *v)
+{
+	const struct cl_table *t = sql_declaring_table(x->env->catalog, k);
+
+	if (t != k->child)
+		TRY(sql_part_match(a, k->child, c->id, t, &c));
+	return sql_default_value(a, x->env, t, (uint32_t)(c - t->columns), v);
+}
+
 /* What the action makes of a column of the child. */
 static struct err *
 acted_value(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
@@ -84,9 +97,7 @@ acted_value(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 	if (!is_set(k->f, c->id, g->next != NULL))
 		return NULL;
 	*v = val_null(c->type);
-	return what == CL_SET_DEFAULT
-		   ? sql_default_value(a, x->env, k->child, k->at[pair], v)
-		   : NULL;
+	return what == CL_SET_DEFAULT ? default_value(x, a, k, c, v) : NULL;
 }
 
 /* A child whose type is coarser than its parent's may be left behind. */

@@ -1,6 +1,8 @@
 /* Foreign keys, as a statement that changes rows sees to them.  What its rows
  * need, and whom they leave without a parent, is noted here as they are
  * written, and looked at when it has written all: exec_ties_end.c. */
+#include <stdlib.h>
+
 #include "base/map.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
@@ -115,6 +117,40 @@ open_down(struct sql_exec *x, struct sql_ties *ties, const struct cl_foreign *f)
 	return NULL;
 }
 
+struct ranked {
+	uint64_t rank;
+	const struct cl_foreign *f;
+};
+
+static int
+by_rank(const void *left, const void *right)
+{
+	const struct ranked *x = left, *y = right;
+
+	return (x->rank > y->rank) - (x->rank < y->rank);
+}
+
+/* One foreign key acts on all partitions of its table before the next does.
+ * Otherwise a child could move to a partition that has had its turn. */
+static struct err *
+open_all_down(struct sql_exec *x, struct sql_ties *ties, uint32_t n)
+{
+	const struct cl_catalog *c = x->env->catalog;
+	struct ranked *all = NEW_N(x->arena, struct ranked, n), *next = all;
+	const struct cl_foreign *f;
+
+	for (size_t at = 0; (f = cl_foreign_to_rows(c, ties->table->id, &at));)
+		if (!f->parent_disabled)
+			*next++ = (struct ranked){
+			    (uint64_t)sql_foreign_declared(c, f)->id << 32 |
+				f->id,
+			    f};
+	qsort(all, n, sizeof *all, by_rank);
+	for (uint32_t i = 0; i < n; i++)
+		TRY(open_down(x, ties, all[i].f));
+	return NULL;
+}
+
 struct err *
 sql_ties_open(
     struct sql_exec *x, const struct cl_table *t, struct sql_ties **out)
@@ -147,10 +183,8 @@ sql_ties_open(
 	while (up && (f = cl_foreign_of(c, t->id, &at)))
 		if (!f->child_disabled)
 			TRY(tie_of(x, f, &ties->up[ties->n_up++]));
-	at = 0;
-	while (down && (f = cl_foreign_to_rows(c, t->id, &at)))
-		if (!f->parent_disabled)
-			TRY(open_down(x, ties, f));
+	if (down)
+		TRY(open_all_down(x, ties, down));
 	ties->apart = x->src->bit_by_bit && only_others_act(x, t->id);
 	*out = ties;
 	return NULL;

@@ -7,6 +7,7 @@
  * (sql_scan_req.stays), and looks for children again once it has locked the
  * keys that go. */
 #include "cluster/oid.h"
+#include "sql/constraint/foreign_route.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/trigger/fire.h"
 
@@ -143,8 +144,8 @@ refuse_first(
 
 		TRY(find_left(x, &g[i], 1, at_once, &left));
 		if (left)
-			return sql_referenced_error(
-			    x->arena, x->env, g[i].tie->k, g[i].was);
+			return sql_still_referenced(x->arena, x->env,
+			    g[i].tie->k, g[i].key, g[i].to, g[i].was);
 	}
 	return NULL;
 }

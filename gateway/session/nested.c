@@ -351,6 +351,18 @@ promote(struct gw_session *s, struct arena *a)
 	return e ? err_copy(a, e) : NULL;
 }
 
+/* The rows that a table rewrite has copied are not committed yet, even with
+ * CONCURRENTLY. */
+static bool
+is_rewriting(const struct gw_portal *p)
+{
+	enum sql_stmt_kind kind = p->st->stmt->kind;
+
+	return gw_pending_active(&p->stmt) &&
+	       (kind == SQL_STMT_CREATE_INDEX || kind == SQL_STMT_REINDEX ||
+		   kind == SQL_STMT_ALTER_TABLE);
+}
+
 struct err *
 gw_nested_block(struct gw_session *s, struct arena *a)
 {
@@ -363,6 +375,8 @@ gw_nested_block(struct gw_session *s, struct arena *a)
 		    "being prepared");
 	if (s->txn != GW_TXN_IDLE)
 		return NULL;
+	if (is_rewriting(p))
+		return promote(s, a);
 	alone = gw_txn_runs_alone(p->st->stmt);
 	if (alone)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,

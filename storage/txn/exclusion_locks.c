@@ -238,7 +238,6 @@ new_entries_of(const struct st_prop *p)
 	if (!n)
 		return NULL;
 	own = NEW(p->arena, struct st_new_entries);
-	list_init(&own->link);
 	st_lock_req_init(&own->keys, wants, n);
 	own->keys.age = p->age;
 	own->keys.txn = p->txn;
@@ -289,8 +288,6 @@ st_exclusion_lock(struct st_prop *p)
 void
 st_exclusion_unlock(struct st_prop *p)
 {
-	if (!p->entries)
-		return;
-	list_del(&p->entries->link);
-	list_init(&p->entries->link);
+	if (p->entries)
+		list_del(&p->entries->link);
 }

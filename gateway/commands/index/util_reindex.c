@@ -138,7 +138,8 @@ warn_skipped(const struct reindexing *x, const struct cl_index *index)
 	    STR_FMT(index->name));
 }
 
-/* Computed columns need a rewrite, which covers all of the table's indexes. */
+/* Computed columns need a rewrite. That makes the statement a transaction, so
+ * the remaining tables are rewritten too. */
 static struct err *
 replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
 {
@@ -165,8 +166,11 @@ replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
 			continue;
 		}
 		TRY(gw_index_refresh(a, &env, &o->u.table, &def, def.unique));
-		if (sql_index_is_computed(index) || sql_index_is_computed(&def))
-			return rebuild(x, o->id);
+		if (sql_index_is_computed(index) ||
+		    sql_index_is_computed(&def)) {
+			x->concurrently = false;
+			return NULL;
+		}
 		TRY(gw_ddl_replace_index(&p->stmt, a, &def));
 	}
 	return NULL;
@@ -197,10 +201,12 @@ rebuild_tree(struct reindexing *x, const struct cl_table *t)
 	const struct cl_table **tree =
 	    sql_part_tables(x->p->arena, x->p->env.catalog, t, &n);
 
-	for (uint32_t i = 0; i < n; i++)
-		TRY(x->concurrently && !cl_id_is_temp(t->id)
-			? rebuild_concurrently(x, tree[i])
-			: rebuild(x, tree[i]->id));
+	for (uint32_t i = 0; i < n; i++) {
+		if (x->concurrently && !cl_id_is_temp(t->id))
+			TRY(rebuild_concurrently(x, tree[i]));
+		if (!x->concurrently || cl_id_is_temp(t->id))
+			TRY(rebuild(x, tree[i]->id));
+	}
 	return NULL;
 }
 

@@ -204,12 +204,12 @@ note_call_effects(const struct sql_bind *b, struct sql_prepared *p)
 
 /* Rewriting replaces expressions without regard to their collations. */
 static void
-note_collations(
-    struct arena *a, const struct sql_query *q, struct sql_prepared *p)
+note_collations(struct arena *a, const struct sql_out *outs, uint32_t n,
+    struct sql_prepared *p)
 {
-	p->collations = NEW_N(a, uint32_t, q->n_visible + 1);
-	for (uint32_t i = 0; i < q->n_visible; i++)
-		p->collations[i] = q->outs[i].expr->collation.id;
+	p->collations = NEW_N(a, uint32_t, n + 1);
+	for (uint32_t i = 0; i < n; i++)
+		p->collations[i] = outs[i].expr->collation.id;
 }
 
 static struct err *
@@ -219,7 +219,11 @@ prepare_query(
 	TRY(bind_plan(b, inner, p->plan));
 	TRY(sql_params_settle(b));
 	if (p->plan->query)
-		note_collations(b->arena, p->plan->query, p);
+		note_collations(b->arena, p->plan->query->outs,
+		    p->plan->query->n_visible, p);
+	else if (p->plan->change && p->plan->change->n_returning)
+		note_collations(b->arena, p->plan->change->returning,
+		    p->plan->change->n_returning, p);
 	TRY(sql_rewrite_queries(b));
 	sql_finish_changes(b, p->plan);
 	if (b->env->for_cursor && p->plan->query)

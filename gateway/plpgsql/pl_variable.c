@@ -1,4 +1,5 @@
 /* Variables: their types, and assignment. */
+#include "cluster/catalog_kind.h"
 #include "expr/guarded.h"
 #include "expr/record/record.h"
 #include "gateway/plpgsql/frame.h"
@@ -297,6 +298,22 @@ gw_pl_store(
 	return v.u.s.len > BUFFER_MIN ? arena_check(a) : NULL;
 }
 
+/* The collations of the first n fields of a composite or row type. */
+static const uint32_t *
+field_collations(struct pl_frame *f, struct arena *a, uint32_t type, uint32_t n)
+{
+	const struct cl_object *o =
+	    sql_type_object(gw_txn_catalog(f->session), type);
+	uint32_t *out = NEW_N(a, uint32_t, n + 1), n_columns = 0;
+	const struct cl_column *columns =
+	    o ? cl_object_columns(o, &n_columns) : NULL;
+
+	for (uint32_t i = 0, k = 0; i < n_columns && k < n; i++)
+		if (sql_column_visible(&columns[i]))
+			out[k++] = columns[i].collation;
+	return out;
+}
+
 static struct err *
 set_collated(struct pl_frame *f, struct arena *a, const struct pl_var *var,
     struct val v, const uint32_t *collations)
@@ -314,7 +331,10 @@ set_collated(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 	if (v.type == EX_RECORD && !v.null) {
 		struct ex_shape shape = ex_record_shape(a, v);
 
-		shape.collations = collations;
+		shape.collations =
+		    slot->origin == EX_RECORD
+			? collations
+			: field_collations(f, a, slot->origin, shape.n);
 		set_shape(f, slot, shape);
 	}
 	return gw_pl_store(f, a, var, v);
@@ -464,10 +484,12 @@ gw_pl_assign(struct pl_frame *f, struct arena *a, const struct pl_target *t,
 {
 	struct assignment s = {f, a, t, v};
 	struct val whole = f->values[t->var->index];
+	const struct ex_shape *shape = f->slots[t->var->index].shape;
 	uint32_t origin = f->slots[t->var->index].origin;
 
 	TRY(replace(&s, t->path, &whole));
-	TRY(gw_pl_set(f, a, t->var, whole));
+	TRY(set_collated(
+	    f, a, t->var, whole, t->path && shape ? shape->collations : NULL));
 	if (t->path)
 		f->slots[t->var->index].origin = origin;
 	return NULL;

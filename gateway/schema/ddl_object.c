@@ -2,12 +2,14 @@
 
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
+#include "cluster/catalog_text.h"
 #include "cluster/privilege.h"
 #include "cluster/roles.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/journal.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
@@ -62,6 +64,11 @@ check_name(struct gw_change *ch, const struct cl_object *o, struct str name)
 		? !sql_type_in_schema(ch->catalog, parent, name)
 		: !cl_find_name(ch->catalog, o->kind, parent, name))
 		return NULL;
+	if (cl_is_text_object(o->kind))
+		return ERR(ch->arena, ERRCODE_DUPLICATE_OBJECT,
+		    "%s \"%.*s\" already exists in schema \"%.*s\"",
+		    cl_kind_name(o->kind), STR_FMT(name),
+		    STR_FMT(sql_schema_name(ch->catalog, parent)));
 	return ERR(ch->arena,
 	    o->kind == CL_SCHEMA     ? ERRCODE_DUPLICATE_SCHEMA
 	    : o->kind == CL_DATABASE ? ERRCODE_DUPLICATE_DATABASE

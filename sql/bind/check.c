@@ -53,6 +53,10 @@ sql_domain_table(struct arena *a, const struct cl_column *base)
 	    .typmod = base->typmod,
 	    .domain = base->domain,
 	    .collation = base->collation};
+	/* In PostgreSQL, VALUE lacks the domain's own COLLATE, so that a check
+	 * can match a pattern. Released checks keep a built-in collation. */
+	if (cl_collation_id(base->collation) && !base->domain)
+		value->collation = 0;
 	t->columns = value;
 	t->n_columns = 1;
 	return t;

@@ -408,6 +408,16 @@ order_by_keys(struct sql_bind *b, struct ex_collation c, struct expr **e)
 	return NULL;
 }
 
+static struct err *
+compare_by_keys(struct sql_bind *b, struct expr *call)
+{
+	enum { BTTEXTCMP = 360 };
+
+	if (!ex_type_elem(call->args[0]->type))
+		call->u.func = ex_func(BTTEXTCMP);
+	return sql_equality_keys(b, call->args, 2);
+}
+
 /* ILIKE compares the lower-case forms. */
 static struct err *
 fold_for_like(struct sql_bind *b, struct ex_collation c, struct expr *call)
@@ -483,6 +493,10 @@ sql_apply_collation(struct sql_bind *b, struct expr **e)
 	if (call->node != EX_CALL)
 		return order_by_keys(b, c, e);
 	op = operation_of(call->u.func);
+	if (sql_name_listed(
+		op, "bttextcmp, btnamecmp, bpcharcmp, btarraycmp") &&
+	    !ex_collation_is_deterministic(c.id))
+		return compare_by_keys(b, call);
 	if (!c.rival && !ex_collation_is_deterministic(c.id))
 		TRY(sql_equality_call(b, op, call));
 	else if (sql_name_listed(op, "<, <=, >, >="))

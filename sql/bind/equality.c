@@ -146,6 +146,8 @@ sql_equality_call(struct sql_bind *b, const char *op, struct expr *call)
 			return unsupported(b, refused[i].description);
 	if (ex_unicode_variant(call->u.func))
 		return unsupported(b, "regular expressions");
+	if (sql_name_listed(op, "hashtext, hashtextextended"))
+		return sql_equality_key(b, args);
 	if (call->n_args < 2 ||
 	    (!compares &&
 		!sql_name_listed(op, "@>, <@, &&, array_position, "

@@ -63,6 +63,22 @@ mark_variable(
 		e->u.column.variable = add_param(p, sql, v, cap);
 }
 
+/* Makes $n a reference to its variable, which has the call's collation. */
+static void
+name_parameter(struct pl_parser *p, struct pl_sql *sql, struct sql_expr *e)
+{
+	const char **name = NEW(p->arena, const char *);
+	uint32_t n = e->u.param;
+
+	*name = arena_printf(p->arena, "$%u", n);
+	*e = (struct sql_expr){.kind = SQL_E_COLUMN,
+	    .position = e->position,
+	    .u.column = {.parts = name,
+		.n = 1,
+		.variable = sql->params[n - 1].binding,
+		.variable_parts = 1}};
+}
+
 /* Other statements store their expressions or have none. */
 static bool
 takes_variables(const struct sql_stmt *s)
@@ -96,7 +112,10 @@ bind_variables(
 	for (uint32_t i = 0; i < sql->stmt->n_params; i++)
 		(void)add_param(p, sql, p->program->vars[i], &cap);
 	for (uint32_t i = 0; i < columns->n; i++)
-		mark_variable(p, sql, columns->items[i], &cap);
+		if (columns->items[i]->kind != SQL_E_PARAM)
+			mark_variable(p, sql, columns->items[i], &cap);
+		else if (p->function->collation)
+			name_parameter(p, sql, columns->items[i]);
 	return NULL;
 }
 

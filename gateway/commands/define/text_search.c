@@ -269,10 +269,10 @@ edit_mappings(struct gw_portal *p, struct cl_object *o)
 		return ERR(p->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "a token type can have at most %u dictionaries",
 		    DICTIONARIES_MAX);
+	TRY(choose_tokens(p, m, c, &chosen));
 	for (uint32_t i = 0; i < m->n_dictionaries; i++)
 		TRY(sql_text_object_find(p->arena, &p->env, CL_TS_DICTIONARY,
 		    &m->dictionaries[i], &oids[i]));
-	TRY(choose_tokens(p, m, c, &chosen));
 	list = NEW_N(p->arena, struct cl_ts_mapping,
 	    c->n_mappings + TS_TOKEN_TYPES * m->n_dictionaries + 1);
 	for (uint32_t i = 0; i < c->n_mappings; i++) {

@@ -588,6 +588,12 @@ make_key(struct making *m)
 					m->key->columns[i]),
 				    m->key->position);
 	}
+	if (is_index && !m->key->deferrable &&
+	    sql_option_find(&m->ct->options, "distribute_by"))
+		return unsupported(m,
+		    "distribute_by with a nondeterministic collation in the "
+		    "primary key",
+		    m->key->position);
 	if (is_index)
 		return NULL; /* see make_index_key */
 	m->t->pkey = pkey;
@@ -641,6 +647,9 @@ make_series(struct making *m)
 
 	if (time->type == EX_UNKNOWN)
 		time->type = EX_TIMESTAMPTZ;
+	if (!t->n_pkey)
+		return sql_series_refusal(m->a, t->name,
+		    "a nondeterministic collation in the series key");
 	t->n_distribute = t->n_pkey - 1;
 	if (t->n_uniques)
 		return sql_series_refusal(m->a, t->name, "UNIQUE");

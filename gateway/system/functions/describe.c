@@ -1,5 +1,6 @@
 /* pg_describe_object(): the objects that pg_depend names, in words. */
 #include "cluster/catalog_kind.h"
+#include "expr/fts/config.h"
 #include "expr/scalar/reg.h"
 #include "gateway/system/functions/regclass.h"
 #include "gateway/system/objects.h"
@@ -8,6 +9,7 @@
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/operator.h"
+#include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/opclass.h"
 #include "sql/print/print.h"
@@ -180,6 +182,8 @@ operator_class(
 	    sql_index_method_at(method)->name);
 }
 
+#define TS_TEMPLATE_CATALOG 3764u
+
 static const char *
 describe(struct arena *a, const struct sql_env *env, uint32_t catalog,
     uint32_t oid, uint32_t attnum)
@@ -187,6 +191,14 @@ describe(struct arena *a, const struct sql_env *env, uint32_t catalog,
 	struct gw_pg_class view;
 	struct sql_operator op;
 
+	for (enum cl_kind k = CL_COLLATION; cl_is_text_object(k); k++)
+		if (catalog == cl_kinds[k].catalog)
+			return named(a, cl_kind_name(k),
+			    str_c(sql_text_object_name(a, env, k, oid)));
+	if (catalog == TS_TEMPLATE_CATALOG && oid == TS_UNACCENT_TEMPLATE)
+		return named(a, "text search template",
+		    str_c(sql_text_object_name(
+			a, env, CL_TS_DICTIONARY, TS_UNACCENT_DICTIONARY)));
 	switch (catalog) {
 	case GW_PG_CLASS:
 		return relation(a, env, oid, attnum);

@@ -6,6 +6,7 @@
 #include "expr/json/json_func.h"
 #include "expr/text/retired.h"
 #include "sql/bind/privilege.h"
+#include "sql/bind/text_object.h"
 #include "sql/define/computed.h"
 #include "sql/plan/plan_int.h"
 #include "sql/rewrite/stored_target.h"
@@ -197,6 +198,32 @@ is_target(const struct inferring *x, struct expr *const *columns, uint32_t n)
 	       all_among(x->targets, n_target, columns, n);
 }
 
+/* Whether a COLLATE in the target asks for the equality that a key has. */
+static bool
+collations_fit(const struct inferring *x, struct expr *const *columns,
+    const struct cl_index *index)
+{
+	for (uint32_t i = 0; i < x->oc->n_target; i++) {
+		const struct sql_name *name = x->oc->target[i].collation;
+		uint32_t number = 0;
+		struct str locale;
+
+		if (!name)
+			continue;
+		(void)sql_check_collation(
+		    x->b->arena, x->b->env, name, EX_TEXT, &number);
+		locale = sql_equality_locale(
+		    x->b->arena, x->b->env->catalog, number);
+		if (!index && locale.len)
+			return false;
+		for (uint32_t k = 0; index && k < index->n_columns; k++)
+			if (is_same(columns[k], x->targets[i]) &&
+			    !str_eq(locale, index->columns[k].locale))
+				return false;
+	}
+	return true;
+}
+
 static bool
 is_pkey(struct inferring *x)
 {
@@ -209,7 +236,8 @@ is_pkey(struct inferring *x)
 		columns[i] = ex_column(x->b->arena,
 		    (uint32_t)(c - x->t->columns), c->type, c->typmod);
 	}
-	return is_target(x, columns, x->t->n_pkey);
+	return is_target(x, columns, x->t->n_pkey) &&
+	       collations_fit(x, columns, NULL);
 }
 
 static struct err *
@@ -245,7 +273,8 @@ is_meant(struct inferring *x, const struct cl_index *index, bool *yes)
 		return NULL;
 	}
 	TRY(columns_of(x, index, columns));
-	return is_target(x, columns, index->n_columns)
+	return is_target(x, columns, index->n_columns) &&
+		       collations_fit(x, columns, index)
 		   ? where_implied(x, index, yes)
 		   : NULL;
 }

@@ -393,19 +393,21 @@ compared(struct sql_printer *p, const struct sql_expr *e, const char **op,
 {
 	const struct sql_query *q =
 	    sql_traced_query(p->trace, e->u.query.select);
-	struct sql_phrase *pair[2] = {left, sql_phrase(p, SQL_FORM_ATOM, "")};
+	struct sql_phrase *pair[2] = {left->n_fields ? left->fields[0] : left,
+	    sql_phrase(p, SQL_FORM_ATOM, "")};
 
-	if (left->n_fields > 1)
-		return sql_phrase(
-		    p, SQL_FORM_ATOM, "(%l)", left->fields, left->n_fields);
-	if (q && q->n_visible == 1 && !left->fields) {
+	if (q && q->n_visible) {
 		pair[1]->value.type = q->outs[0].expr->type;
 		pair[1]->value.domain = q->outs[0].expr->domain;
 		*op = sql_print_resolve(
 		    p, (struct sql_op){e->u.query.op.schema, *op}, pair)
 			  .text;
 	}
-	return sql_phrase_operand(p, pair[0], SQL_FORM_TEST, 0);
+	if (left->n_fields > 1)
+		return sql_phrase(
+		    p, SQL_FORM_ATOM, "(%l)", left->fields, left->n_fields);
+	return sql_phrase_operand(
+	    p, left->fields ? left : pair[0], SQL_FORM_TEST, 0);
 }
 
 static struct sql_phrase *

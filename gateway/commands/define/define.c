@@ -200,9 +200,7 @@ gw_util_define(struct gw_session *s, struct gw_portal *p)
 	const struct sql_define *d = p->st->stmt->u.define;
 	const struct gw_definable *k = kind_of(d);
 
-	if (!k)
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "%s is not supported yet", d->tag);
+	ASSERT(k);
 	switch (d->action) {
 	case SQL_DEFINE_CREATE:
 		TRY(gw_need_level(

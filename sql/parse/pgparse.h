@@ -29,7 +29,7 @@ struct sql_pg_input {
 	size_t base;     /* where in the text that piece starts */
 	const struct sql_lifted *lifted;
 	size_t n_lifted;
-	struct sql_exprs *columns;   /* if set, gets all column references */
+	struct sql_exprs *columns;   /* if set, gets columns and parameters */
 	size_t used_lifted;          /* out: how many found their option */
 	enum sql_pg_failure failure; /* out */
 };

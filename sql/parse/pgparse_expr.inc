@@ -174,6 +174,19 @@ constant(struct conv *c, const A_Const *k)
 }
 
 static struct sql_expr *
+note_reference(struct conv *c, struct sql_expr *e)
+{
+	struct sql_exprs *all = c->in->columns;
+
+	if (all) {
+		all->items = arena_more(c->arena, all->items, all->n,
+		    &c->columns_cap, sizeof(struct sql_expr *));
+		all->items[all->n++] = e;
+	}
+	return e;
+}
+
+static struct sql_expr *
 parameter(struct conv *c, const ParamRef *p)
 {
 	struct sql_expr *e = new_expr(c, SQL_E_PARAM, p->location);
@@ -189,7 +202,7 @@ parameter(struct conv *c, const ParamRef *p)
 	e->u.param = (uint32_t)p->number;
 	if (e->u.param > c->n_params)
 		c->n_params = e->u.param;
-	return e;
+	return note_reference(c, e);
 }
 
 static struct sql_expr *
@@ -209,14 +222,7 @@ column(struct conv *c, const ColumnRef *r)
 			parts[e->u.column.n++] = dup(c, strVal(f));
 	}
 	e->u.column.parts = parts;
-	if (c->in->columns) {
-		struct sql_exprs *all = c->in->columns;
-
-		all->items = arena_more(c->arena, all->items, all->n,
-		    &c->columns_cap, sizeof(struct sql_expr *));
-		all->items[all->n++] = e;
-	}
-	return e;
+	return note_reference(c, e);
 }
 
 static void

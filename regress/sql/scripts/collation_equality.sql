@@ -47,7 +47,7 @@ create view kinds as select distinct w from words union select v from words grou
 select count(*), pg_get_viewdef('kinds') from kinds;
 
 -- Domains, records and routines.
-create domain email as text collate ci check (value <> 'nobody');
+create domain email as text collate ci check (value !~ 'nobody');
 select 'A@b'::email = 'a@B', 'a' = any ('{A}'::email[]);
 select 'NOBODY'::email;
 create type pair as (n int, s text collate ci);
@@ -59,6 +59,8 @@ create function is_me(e email) returns bool language sql as 'select e = ''ME''';
 select same(w, 'ANT'), same(plain, 'ANT'), address() = 'ME', is_me('me') from words where id = 1;
 create function variables() returns bool[] language plpgsql as $$ declare e email := 'a'; t text collate ci := 'a'; l words.w%type := 'a'; r words; x record; begin select * into r from words where id = 1; select w into x from words where id = 1; return array[e = 'A', t = 'A', l = 'A', r.w = 'ANT', x.w = 'ANT']; end $$;
 select variables();
+create function by_number(text, words) returns bool[] language plpgsql as $$ declare r record := $2; begin r.id := 0; return array[$1 = 'ANT', r.w = 'ANT']; end $$;
+select by_number(w, words), hashtext(w) = hashtext(upper(w)), bttextcmp(w, 'ANT') from words where id = 1;
 select x = 'ANT' from words, unnest(tags) x where id = 1 order by 1;
 prepare by_domain(email) as select $1 = 'A';
 execute by_domain('a');
@@ -90,6 +92,13 @@ update users set name = 'FAY' where name = 'fay';
 select * from users where name = any ('{fAy,bOb}') order by name;
 commit;
 select name, mail, count(*) from users group by name order by name;
+
+insert into users values ('ann') on conflict (name collate "C") do nothing;
+create extension btree_gist;
+create table stays (room text collate ci, nights int4range, exclude using gist (room with =, nights with &&));
+insert into stays values ('a', '[1,5)');
+insert into stays values ('A', '[2,3)');
+select * from stays where room = 'A';
 
 -- Foreign keys.
 create table posts (id int primary key, author text collate ci references users on update cascade on delete cascade, editor text references users (mail));

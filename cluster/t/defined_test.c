@@ -73,9 +73,11 @@ static const struct sample {
 	"03 00 00 00 0174 00 00 00 00 01 01 0161 19 00 00 0178 00 00 02 00"
 	"09 9680808006 05 01 0d 9580808001 07 00 0165 00" CHECKS},
     {{.kind = CL_PENDING, .u.record.body = STR("ab")}, "01 026162"},
-    {{.kind = CL_EXTENSION, .u.extension = {0, 5, 7, STR("x")}},
+    {{.kind = CL_EXTENSION, .u.extension = {0, 5, 7, STR("x"), 0}},
 	"01 05 07 0178"},
     /* Optional fields. */
+    {{.kind = CL_EXTENSION, .u.extension = {0, 5, 7, STR("x"), 10}},
+	"81 05 07 0178  8a01 00 0a  00"},
     {{.kind = CL_SEQUENCE,
 	 .u.sequence = {0, 7, 10, STR("s"), 20, 1, 1, 10, 1, 1, 1,
 	     .unlogged = true}},

@@ -1,5 +1,6 @@
 /* CREATE AGGREGATE. */
 #include "sql/routine/aggregate.h"
+#include "sql/bind/extension.h"
 
 #include "cluster/options.h"
 #include "expr/scalar/reg.h"
@@ -75,13 +76,24 @@ depend(struct definition *d, enum cl_kind kind, uint32_t id,
 
 	if (!o)
 		return;
-	(void)cl_object_name(o, &r.schema, &r.name);
+	if (kind != CL_EXTENSION)
+		(void)cl_object_name(o, &r.schema, &r.name);
 	if (kind == CL_ROUTINE)
 		r.name = o->u.routine.name;
 	d->references = arena_more(
 	    d->arena, d->references, d->f.body.n_references, &d->cap, sizeof r);
 	d->references[d->f.body.n_references++] = r;
 	d->f.body.references = d->references;
+}
+
+static void
+depend_on_extension(struct definition *d, const struct ex_extension *x)
+{
+	const struct cl_object *o =
+	    x ? sql_extension_installed(&d->p->env, x) : NULL;
+
+	if (o)
+		depend(d, CL_EXTENSION, o->id, o);
 }
 
 static struct err *
@@ -198,6 +210,7 @@ read_state(struct definition *d, struct method *m)
 		m->types[m->n] = d->f.args[m->n - 1].type;
 	put_number(d, m, "stype", type);
 	depend(d, CL_TYPE, type, sql_type_object(c, type));
+	depend_on_extension(d, ex_extension_of_type(type));
 	return NULL;
 }
 
@@ -244,6 +257,8 @@ read_function(struct definition *d, const struct method *m, const char *name,
 	if (out->routine)
 		depend(d, CL_ROUTINE, out->id,
 		    cl_find(d->p->env.catalog, CL_ROUTINE, out->id));
+	else
+		depend_on_extension(d, sql_extension_of(ex_func(out->id)));
 	return NULL;
 }
 

@@ -1,4 +1,5 @@
 /* Values on their way into columns: assignment, defaults, RETURNING. */
+#include "expr/extension/extension.h"
 #include "sql/bind/change.h"
 
 #include <stdarg.h>
@@ -79,6 +80,17 @@ sql_open_type(uint32_t type)
 	}
 }
 
+/* It is refused before the table gets a column of that type. */
+static struct err *
+check_open_type(struct arena *a, const struct cl_table *t, uint32_t type)
+{
+	if (!ex_is_extension_type(type))
+		return NULL;
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "a value of type %s cannot be stored in open table \"%.*s\"",
+	    ex_type_format(a, type, -1), STR_FMT(t->name));
+}
+
 /* A new column of a time-series table has one type for the whole statement. */
 static uint32_t
 new_column_type(const struct sql_bind *b, const struct cl_table *t,
@@ -103,6 +115,7 @@ sql_assign_new(struct sql_bind *b, const struct cl_table *t, const char *name,
 	if (is_null_const(*e))
 		return NULL;
 	TRY(sql_coerce(b, *e, type, -1, EX_ASSIGNMENT, e));
+	TRY(check_open_type(b->arena, t, type));
 	note_new(b, t, name, (*e)->type);
 	return NULL;
 }
@@ -129,6 +142,7 @@ assign_open(struct sql_bind *b, const struct cl_table *t,
 	else
 		TRY(sql_coerce(
 		    b, e, sql_open_type(e->type), -1, EX_ASSIGNMENT, out));
+	TRY(check_open_type(b->arena, t, (*out)->type));
 	if (!mixed && (*out)->type != col->type)
 		note_new(b, t, arena_cstr(b->arena, col->name), (*out)->type);
 	return NULL;

@@ -163,6 +163,7 @@ static void
 note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
     struct sql_prepared *p)
 {
+	p->plan->calls_routines = b->calls_routines;
 	if (p->plan->explain && !p->plan->analyze)
 		return;
 	p->writes = p->plan->change || p->plan->writing_ctes;
@@ -172,7 +173,6 @@ note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
 			  p->plan->change->table->partitioning.strategy;
 	p->locks = b->locks != NULL;
 	p->calls_volatile = b->calls_volatile;
-	p->plan->calls_routines = b->calls_routines;
 	p->calls_routines |= b->calls_routines || sql_calls_indirectly(b);
 	if (p->writes)
 		p->verb =

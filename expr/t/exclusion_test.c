@@ -26,10 +26,18 @@ footprints_keep_their_format(void)
 	static const struct {
 		uint32_t type;
 		const char *op, *text, *entry;
-	} golden[] = {{EX_INT4, "=", "7", "G0"}, {EX_TEXT, "<>", "a", "G1"},
-	    {EX_INT4RANGE, "&&", "[1,5)", "G2"},
-	    {EX_INT4RANGE, "-|-", "[1,)", "G3"},
-	    {EX_INET, "&&", "10.0.0.0/8", "G4"}};
+	} golden[] = {
+	    {EX_INT4, "=", "7", "-3444375025675088253\\x01000103408107"},
+	    {EX_TEXT, "<>", "a", "0\\x0100020440610001"},
+	    {EX_INT4RANGE, "&&", "[1,5)",
+		"0\\x0101030280000000000000018000000000000005030a04408101010440"
+		"810501"},
+	    {EX_INT4RANGE, "-|-", "[1,)",
+		"0\\x010104208000000000000001ffffffffffffffff0407044081010101f"
+		"f"},
+	    {EX_INET, "&&", "10.0.0.0/8",
+		"0\\x0102030c000000000a000000000000000affffff030000000000000000"
+		"000000000000000000030e06040a0000000106040affffff02"}};
 	struct arena *a = arena_new(NULL, "test");
 
 	for (size_t i = 0; i < sizeof golden / sizeof *golden; i++) {

@@ -189,6 +189,17 @@ merge_columns(struct arena *a, const struct gw_rewrite *r, struct cl_table *t)
 
 /* ---- indexes ---- */
 
+const struct cl_table *
+gw_rewrite_typed(
+    struct arena *a, const struct gw_rewrite *r, const struct cl_table *t)
+{
+	struct cl_table *typed = arena_dup(a, t, sizeof *t);
+
+	if (!r->computes)
+		typed->row_type = cl_table_row_type(r->bound);
+	return typed;
+}
+
 static bool
 reads_requested(const struct gw_rewrite *r, const struct cl_index *x)
 {
@@ -321,7 +332,8 @@ create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 	struct err *e = !old ? NULL
 			: reads_requested(r, x)
 			    ? rebind_index(ch->arena, r->env, t, x)
-			    : gw_index_refresh(ch->arena, r->env, t, x,
+			    : gw_index_refresh(ch->arena, r->env,
+				  gw_rewrite_typed(ch->own, r, t), x,
 				  r->reindexes && x->unique);
 
 	if (e) {

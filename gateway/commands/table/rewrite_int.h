@@ -52,6 +52,10 @@ struct gw_rewrite {
 /* The requests for the column with this id; all zero if there are none. */
 struct gw_rewrite_value gw_rewrite_value_of(
     const struct gw_rewrite *r, uint32_t column);
+/* Returns the new table for binding its indexes. Functions of the whole row
+ * need the old row type, which fits unless columns change. */
+const struct cl_table *gw_rewrite_typed(
+    struct arena *a, const struct gw_rewrite *r, const struct cl_table *t);
 /* Adds to the change the new table and its indexes, all unnamed.  `old` is the
  * table in ch->catalog.  If the requests leave all rows as they are, it only
  * edits `old` and sets r->id to 0. */

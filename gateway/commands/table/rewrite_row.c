@@ -101,7 +101,8 @@ plan_constraints(struct gw_converter *c, struct arena *a)
 		c->entries[i] = x->entries;
 		TRY(ex_index_open(a, t, x, &c->indexes[i]));
 	}
-	return sql_computed_open(a, c->env, t, &c->computed_indexes);
+	return sql_computed_open(
+	    a, c->env, gw_rewrite_typed(a, r, t), &c->computed_indexes);
 }
 
 struct err *

@@ -57,16 +57,19 @@ SELECT canon(name) FROM item ORDER BY 1 LIMIT 2;
 
 -- Schema changes
 ALTER TABLE item RENAME name TO title;
-ALTER FUNCTION canon RENAME TO folded;
+
 ALTER TABLE item ALTER title TYPE varchar(20) USING title || '!', DROP CONSTRAINT item_pkey;
+\set VERBOSITY terse
 INSERT INTO item VALUES (1, 'NEW!');
-CREATE OR REPLACE FUNCTION folded(t text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN upper(t); END';
+CREATE OR REPLACE FUNCTION canon(t text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN upper(t); END';
 REINDEX INDEX CONCURRENTLY by_name;
-SELECT id FROM item WHERE folded(title) = 'NEW!';
+SELECT id FROM item WHERE canon(title) = 'NEW!';
 CREATE TEMP TABLE twin (LIKE item INCLUDING ALL);
 INSERT INTO twin VALUES (1, 'a'), (2, 'A');
 CREATE INDEX ON twin (odd(id));
 DROP TABLE twin;
+\set VERBOSITY default
+ALTER FUNCTION canon RENAME TO folded;
 DROP FUNCTION words;
 DROP FUNCTION words CASCADE;
 ALTER TABLE item DROP n;

@@ -8,25 +8,39 @@
 /* PostgreSQL reserves the 32-bit ids below this. */
 #define FIRST_NORMAL 3u
 
+/* gw_clock_now advances in whole milliseconds. */
+static cl_stamp
+precise_now(struct gw_worker *w)
+{
+	const struct gw_clock *c = gw_peers_clock(w->peers);
+	uint64_t mono = world_mono_us(w->world);
+	uint64_t rest = mono > c->seen_us ? (mono - c->seen_us) % 1000 : 0;
+
+	return gw_clock_now(c, mono) + rest * CL_STAMPS_PER_US;
+}
+
 uint64_t
 gw_xid_now(struct gw_worker *w)
 {
-	return cl_xid_of_stamp(
-	    gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world)));
+	return cl_xid_of_stamp(precise_now(w));
 }
 
 uint64_t
 gw_xmin(struct gw_worker *w, struct gw_ops *ops)
 {
-	uint64_t now, seen = cl_xid_of_stamp(ops->seen);
-	uint16_t noise;
+	uint8_t noise[2];
+	cl_stamp now;
 
 	if (ops->xmin)
 		return ops->xmin;
-	/* The noise separates transactions that read the same time. */
-	now = gw_xid_now(w);
-	world_random(w->world, &noise, sizeof noise);
-	ops->xmin = (now > seen ? now : seen) + 1 + noise;
+	now = precise_now(w);
+	if (now < ops->seen)
+		now = ops->seen;
+	/* The session's ages never repeat, even if the clock steps back. The
+	 * noise separates sessions that read the same time. */
+	world_random(w->world, noise, sizeof noise);
+	ops->age = (now > ops->age ? now : ops->age) + 1 + noise[0];
+	ops->xmin = cl_xid_of_stamp(ops->age) + noise[1] % 8;
 	if ((uint32_t)ops->xmin < FIRST_NORMAL)
 		ops->xmin += FIRST_NORMAL;
 	return ops->xmin;

@@ -7,6 +7,7 @@
 #define WRITERS 4u
 /* Longer than a lock outlives its gateway. */
 #define DRAIN_SECONDS 40u
+#define STALL_US      20000000u
 
 static void
 shape(struct fleet_conf *f)
@@ -52,6 +53,16 @@ outbox_setup(struct client *c)
 	    "(writer xid8 PRIMARY KEY DEFAULT pg_current_xact_id())");
 }
 
+/* Readers abort the open transaction while its gateway is paused. The COMMIT
+ * that follows must fail. */
+static void
+stall(struct client *c)
+{
+	sim_pause(c->run->fleet->gateways[c->gateway].host,
+	    sim_now(c->run->sim) + STALL_US);
+	client_sleep(c, STALL_US);
+}
+
 static void
 publish(struct client *c)
 {
@@ -64,8 +75,10 @@ publish(struct client *c)
 	}
 	if (!ask(c, &r, "BEGIN; INSERT INTO outbox DEFAULT VALUES"))
 		return;
-	/* A long pause lets a fault take the transaction's lock away. */
-	client_sleep(c, c->index ? rng_exp(&c->rng, 200000) : 25000000);
+	if (c->index)
+		client_sleep(c, rng_exp(&c->rng, 200000));
+	else
+		stall(c);
 	if (way)
 		(void)ask(c, &r, way > 1 || !c->index ? "COMMIT" : "ROLLBACK");
 	else
@@ -104,6 +117,8 @@ consume(struct client *c)
 static void
 outbox_work(struct client *c)
 {
+	/* Only the first gateway stalls. */
+	c->by_gateway = c->index ? 2 + c->index % 2 : 1;
 	if (client_connect(c))
 		(c->index < WRITERS ? publish : consume)(c);
 }
@@ -150,6 +165,7 @@ const struct scenario scenario_outbox = {
     .name = "outbox",
     .claim = "no transaction below a snapshot's xmin becomes visible later",
     .clients = WRITERS + 3,
+    .gateways = 3,
     .faults_not = CHAOS_APART,
     .think_us = 400000,
     .shape = shape,

@@ -102,7 +102,6 @@ gw_txn_xid_snapshot(
 {
 	struct gw_stmt stmt = *s->stmt;
 	struct gw_snapshot *snap = stmt.snapshot ? stmt.snapshot : s->snapshot;
-	uint32_t others = 0;
 	struct err *e;
 
 	TRY(open_registry(s, a, "pg_current_snapshot()"));
@@ -113,13 +112,7 @@ gw_txn_xid_snapshot(
 	stmt.snapshot = snap ? gw_snapshot_ref(snap) : gw_snapshot_new(a, s->w);
 	e = describe(&stmt, a, out);
 	gw_snapshot_unref(stmt.snapshot);
-	TRY(e);
-	/* As in PostgreSQL, the own id holds xmin back, but is not listed. */
-	for (uint32_t i = 0; i < out->n; i++)
-		if (out->running[i] != gw_txn_xid(s))
-			out->running[others++] = out->running[i];
-	out->n = others;
-	return NULL;
+	return e;
 }
 
 struct err *

@@ -7,6 +7,7 @@
 #include "gateway/schema/depend_drop.h"
 #include "gateway/schema/journal.h"
 #include "sql/bind/user_type.h"
+#include "sql/constraint/foreign_route.h"
 #include "sql/define/computed.h"
 #include "sql/print/print_object.h"
 
@@ -90,6 +91,17 @@ find_dependents(const struct dropping *x, struct victim *v)
 	v->left = found.n;
 }
 
+/* The foreign key of a partitioned table is reported for its copies. One that
+ * was attached later may refer to another index, and so be dropped alone. */
+static bool
+is_reported_above(const struct dropping *x, const struct cl_object *o)
+{
+	const struct cl_foreign *f = &o->u.foreign;
+
+	return o->kind == CL_FOREIGN && f->inherited_from &&
+	       sql_foreign_declared(x->ch->catalog, f)->key == f->key;
+}
+
 /* Returns the new victim; NULL if it was found before. */
 static struct victim *
 visit(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
@@ -104,9 +116,7 @@ visit(struct dropping *x, const struct gw_dependency *d, struct victim *caller)
 	}
 	v = NEW(x->ch->own, struct victim);
 	*v = (struct victim){.cause = *d, .silent = d->owned, .caller = caller};
-	/* The foreign key of the partitioned table is reported instead. */
-	v->silent |= d->object->kind == CL_FOREIGN &&
-		     d->object->u.foreign.inherited_from;
+	v->silent |= is_reported_above(x, d->object);
 	/* The report names what is dropped, not the column that is needed. */
 	if (caller && caller->cause.part == CL_SUB_WHOLE)
 		v->cause.on_column = 0;

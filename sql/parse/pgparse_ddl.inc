@@ -783,6 +783,7 @@ static const struct alter_name {
     {AT_DisableTrig, SQL_ALTER_DISABLE_TRIGGER, NULL},
     {AT_DisableTrigAll, SQL_ALTER_DISABLE_TRIGGER, NULL},
     {AT_DisableTrigUser, SQL_ALTER_DISABLE_TRIGGER, NULL},
+    {AT_AddOf, SQL_ALTER_OTHER, "OF"},
     {AT_AddInherit, SQL_ALTER_INHERIT, NULL},
     {AT_DropInherit, SQL_ALTER_NO_INHERIT, NULL},
     {AT_ReplicaIdentity, SQL_ALTER_REPLICA_IDENTITY, NULL},

@@ -139,6 +139,7 @@ level_of(const struct cl_object *o)
 	if ((o->kind == CL_SEQUENCE && o->u.sequence.unlogged) ||
 	    (o->kind == CL_TRIGGER && o->u.trigger.constraint_comment.len) ||
 	    o->type_comments[CL_ARRAY_TYPE].len ||
+	    (o->kind == CL_EXTENSION && o->u.extension.owner) ||
 	    (o->kind == CL_TYPE && o->u.type.subtype_diff))
 		return CL_LEVEL_SAFETY;
 	return CL_LEVEL_QUERY;

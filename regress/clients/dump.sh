@@ -25,7 +25,7 @@ source_is_ready() {
 	[[ -s $dir/expected ]] && return
 	same "$(fresh dump_from && q dump_from -f "$here/dump.sql")" ''
 	contents dump_from >"$dir/expected"
-	same "$(grep -c '^COPY ' "$dir/expected")" 4
+	same "$(grep -c '^COPY ' "$dir/expected")" 6
 }
 
 is_restored() { # DATABASE

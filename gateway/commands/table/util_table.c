@@ -647,9 +647,6 @@ make_series(struct making *m)
 
 	if (time->type == EX_UNKNOWN)
 		time->type = EX_TIMESTAMPTZ;
-	if (!t->n_pkey)
-		return sql_series_refusal(m->a, t->name,
-		    "a nondeterministic collation in the series key");
 	t->n_distribute = t->n_pkey - 1;
 	if (t->n_uniques)
 		return sql_series_refusal(m->a, t->name, "UNIQUE");
@@ -1070,6 +1067,9 @@ describe(struct making *m)
 	TRY(gw_series_define(m->p, ct, m->t, &m->key));
 	TRY(make_key(m));
 	TRY(make_uniques(m));
+	if (series && !m->t->n_pkey)
+		return sql_series_refusal(m->a, m->t->name,
+		    "a nondeterministic collation in the series key");
 	if (series)
 		TRY(make_series(m));
 	TRY(make_checks(m));

@@ -34,8 +34,8 @@ create table listed_rest partition of listed default partition by range ((k[1]))
 create table listed_mid partition of listed_rest for values from ('mid') to (maxvalue);
 insert into listed values ('{low,mid}', 1), ('{high}', 2), (null, null);
 
-create table cargo (weight int check (weight > 0));
-create table crate (label text) inherits (cargo);
+create table freight (weight int check (weight > 0));
+create table crate (label text) inherits (freight);
 insert into crate values (3, 'tea');
 
 create type line as (g grade, words text);

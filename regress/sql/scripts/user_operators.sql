@@ -15,9 +15,8 @@ select 1 operator(nowhere.+) 2;
 select 1 operator(public.=) any (select 1);
 create view ops as select oid::regoperator::text as op, oprkind, oprresult::regtype, oprcode,
   oprcom::regoper, oprnegate::regoper, oprrest, oprjoin, pg_operator_is_visible(oid),
-  obj_description(oid, 'pg_operator') from pg_operator where oprnamespace <> 11
-  order by oprname, oprnamespace;
-table ops;
+  obj_description(oid, 'pg_operator') from pg_operator where oprnamespace <> 11;
+select * from ops order by op collate "C";
 create operator !~~~ (leftarg = int, rightarg = int, procedure = far, negator = ~~~);
 create operator @@@ (rightarg = text, function = upper, colour = red);
 select @@@ 'a', 1 !~~~ 9, '@@@(none,text)'::regoperator, 'public.~~~'::regoper;
@@ -25,7 +24,7 @@ alter operator ~~~ (int, int) set (restrict = none, join = neqjoinsel);
 alter operator ~~~ (int, int) set (negator = ===);
 alter operator ~~~ (int, int) set (colour = red);
 comment on operator ~~~ (int, int) is 'nearly';
-table ops;
+select * from ops order by op collate "C";
 drop operator !~~~ (int, int);
 
 create operator ~~~ (leftarg = int, rightarg = int, function = near);
@@ -109,7 +108,7 @@ begin;
 drop operator loose.= (int, int) cascade;
 rollback;
 table after;
-table ops;
+select * from ops order by op collate "C";
 
 -- A function that is not strict sees NULLs, and an inlined one keeps its sides.
 create function same(int, int) returns bool language sql immutable

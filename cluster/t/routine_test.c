@@ -8,6 +8,9 @@ static const struct cl_routine_arg args[] = {
     {STR("a"), 23, CL_ARG_IN, &one}, {STR(""), 25, CL_ARG_OUT, NULL}};
 static const struct str words[] = {STR("x"), STR("")};
 static const uint32_t ids[] = {3};
+static const struct cl_column inherited = {1, STR("c"), 23, .inherited = true};
+static const struct cl_check own_check = {
+    STR("k"), {.text = STR("1")}, .no_inherit = true};
 static const struct cl_index_column keys[] = {{.column = 2, .type = 23},
     {.type = 25, .expr_sql = STR("x"), .expr = STR("y")}};
 
@@ -113,6 +116,18 @@ static const struct sample {
 	     .partitioning = {.parent = 20, .bound = &one}}},
 	"81 00 00 00 0174 00 00 00 00 00 00 00 01  66 00  6c 00 14  6d 00" ONE
 	"00"},
+    {{.kind = CL_TABLE,
+	 .u.table = {.name = STR("t"),
+	     .next_column = 2,
+	     .n_columns = 1,
+	     .columns = &inherited,
+	     .n_checks = 1,
+	     .checks = &own_check,
+	     .was_inherited = true,
+	     .n_parents = 1,
+	     .parents = ids}},
+	"83 000000 0174 00000000 01 01 0163 17 01 0000 0000 02 000000000001 "
+	"016b" ONE "00 8d0100 8e0100 8f0100 9001 00 01 03 00"},
 };
 #define N_SAMPLES (sizeof samples / sizeof *samples)
 
@@ -131,9 +146,11 @@ objects_match_their_vectors(void)
 		GOLDEN(&b, s->hex);
 		MUST(!cl_object_decode(
 		    arena, s->o.kind, 1, vec_unhex(s->hex), &back));
-		CHECK(cl_object_level(&back) == (back.kind >= CL_STATISTICS
-							? CL_LEVEL_SAFETY
-							: CL_LEVEL_ROUTINES));
+		CHECK(cl_object_level(&back) ==
+		      (back.kind >= CL_STATISTICS || (back.kind == CL_TABLE &&
+							 back.u.table.n_parents)
+			      ? CL_LEVEL_SAFETY
+			      : CL_LEVEL_ROUTINES));
 		vec_hostile_object(s->o.kind, vec_unhex(s->hex));
 	}
 }

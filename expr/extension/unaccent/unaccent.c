@@ -74,4 +74,5 @@ static const struct ex_func funcs[] = {
 static EX_FUNCS(area);
 static const struct ex_funcs *const areas[] = {&area};
 EX_EXTENSION(unaccent, .name = "unaccent", .version = "1.1",
-    .comment = "text search dictionary that removes accents", EX_WITH(areas));
+    .comment = "accent removal, as a function and for text search",
+    EX_WITH(areas));

@@ -54,9 +54,9 @@ insert into anything (k, v, w) values ('x'::text, true, array['ship'::regclass])
 create unique index on anything (v);
 
 create function worse(g grade) returns grade immutable language plpgsql as 'begin return enum_first(g); end';
-create table berth (g grade, during int4range, exclude using gist (during with &&), exclude (g with =));
-create index on berth (worse(g));
-insert into berth values ('mid', '[1,3)'), ('high', '[3,5)');
+create table jetty (g grade, during int4range, exclude using gist (during with &&), exclude (g with =));
+create index on jetty (worse(g));
+insert into jetty values ('mid', '[1,3)'), ('high', '[3,5)');
 create function better(a grade, b grade default 'low') returns grade strict return greatest(a, b);
 create aggregate best(grade) (sfunc = better, stype = grade, combinefunc = better);
 create function size_of(s scroll) returns int begin atomic select length(s.plain); end;

@@ -7,6 +7,8 @@
 
 /* PostgreSQL reserves the 32-bit ids below this. */
 #define FIRST_NORMAL 3u
+/* About 16 microseconds. */
+#define NOISE 16384u
 
 /* gw_clock_now advances in whole milliseconds. */
 static cl_stamp
@@ -28,7 +30,6 @@ gw_xid_now(struct gw_worker *w)
 uint64_t
 gw_xmin(struct gw_worker *w, struct gw_ops *ops)
 {
-	uint8_t noise[2];
 	cl_stamp now;
 
 	if (ops->xmin)
@@ -36,13 +37,15 @@ gw_xmin(struct gw_worker *w, struct gw_ops *ops)
 	now = precise_now(w);
 	if (now < ops->seen)
 		now = ops->seen;
-	/* The session's ages never repeat, even if the clock steps back. The
-	 * noise separates sessions that read the same time. */
-	world_random(w->world, noise, sizeof noise);
-	ops->age = (now > ops->age ? now : ops->age) + 1 + noise[0];
-	ops->xmin = cl_xid_of_stamp(ops->age) + noise[1] % 8;
+	/* The clock may step back, and other sessions may read the same time.
+	 */
+	ops->xmin = cl_xid_of_stamp(now);
+	if (ops->xmin < ops->last_xmin)
+		ops->xmin = ops->last_xmin;
+	ops->xmin += 1 + world_random_below(w->world, NOISE);
 	if ((uint32_t)ops->xmin < FIRST_NORMAL)
 		ops->xmin += FIRST_NORMAL;
+	ops->last_xmin = ops->xmin;
 	return ops->xmin;
 }
 

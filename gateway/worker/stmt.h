@@ -30,6 +30,7 @@ struct gw_ops {
 	 * that it writes record it (gateway/kv/xmin.h). */
 	uint64_t xmin;
 	bool stores_xmin;
+	uint64_t last_xmin; /* that the session has chosen */
 	/* Records DDL for event triggers (schema/journal.h); usually NULL. */
 	struct gw_journal *journal;
 	/* Of the statement that runs outside of blocks, once it needs them. */

@@ -16,11 +16,11 @@ copy event (n) from stdin;
 \.
 begin;
 insert into event values (4);
+select pg_xact_status(pg_current_xact_id()), pg_snapshot_xmin(pg_current_snapshot()) <= pg_current_xact_id(),
+    pg_visible_in_snapshot(pg_current_xact_id(), pg_current_snapshot());
 savepoint s;
 insert into event values (5);
 rollback to s;
-select pg_xact_status(pg_current_xact_id()), pg_snapshot_xmin(pg_current_snapshot()) <= pg_current_xact_id(),
-    pg_visible_in_snapshot(pg_current_xact_id(), pg_current_snapshot());
 commit;
 select n, dense_rank() over (order by writer), xmin = writer::xid, pg_xact_status(writer),
     pg_visible_in_snapshot(writer, pg_current_snapshot()) from event order by n;

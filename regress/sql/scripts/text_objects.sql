@@ -12,7 +12,7 @@ create function index_for(condition text) returns text language plpgsql set enab
 alter text search configuration mine alter mapping for word with unaccent, simple;
 create text search configuration other (copy = mine);
 drop text search configuration other;
-select c, index_for(c) from unnest(array[$$name = 'ANN'$$, $$name in ('a', 'b')$$, $$name > 'a'$$, $$name = 'a' collate "C"$$, $$unaccent(body) = 'Creme'$$, $$to_tsvector('mine', body) @@ 'creme'$$, $$to_tsvector(config, body) @@ 'creme'$$]) c;
+select c, index_for(c) from unnest(array[$$name = 'ANN'$$, $$name in ('a', 'b')$$, $$name > 'a'$$, $$name = 'a' collate "C"$$, $$unaccent(body) = 'Creme'$$, $$to_tsvector('mine', body) @@ 'creme'$$, $$to_tsvector(config, body) @@ 'creme'$$]) with ordinality u(c, n) order by n;
 set enable_seqscan = off;
 select name from t where to_tsvector('mine', body) @@ 'creme';
 

@@ -21,7 +21,7 @@ alter text search dictionary lang.stems (language);
 create text search configuration fr (copy = french);
 alter text search configuration fr alter mapping for hword, hword_part, word with unaccent, lang.stems;
 select to_tsvector('fr', 'Hôtels de la Mer'), websearch_to_tsquery('fr', '"Hôtel de la mer" -été'), ts_headline('fr', 'Un Hôtel ici', to_tsquery('fr', 'hotels')), to_tsvector('fr', '["Hôtels"]'::jsonb);
-select alias, token, dictionaries, dictionary, lexemes from ts_debug('fr', 'Hôtels de 5');
+select alias, token, dictionaries, dictionary, lexemes from ts_debug('fr', 'Hôtels de 5') with ordinality order by ordinality;
 create text search configuration few (parser = default);
 select to_tsvector('few', 'nothing at all');
 alter text search configuration few add mapping for asciiword, uint with stops;

@@ -7,7 +7,6 @@
 #define WRITERS 4u
 /* Longer than a lock outlives its gateway. */
 #define DRAIN_SECONDS 40u
-#define STALL_US      20000000u
 
 static void
 shape(struct fleet_conf *f)
@@ -53,16 +52,6 @@ outbox_setup(struct client *c)
 	    "(writer xid8 PRIMARY KEY DEFAULT pg_current_xact_id())");
 }
 
-/* Readers abort the open transaction while its gateway is paused. The COMMIT
- * that follows must fail. */
-static void
-stall(struct client *c)
-{
-	sim_pause(c->run->fleet->gateways[c->gateway].host,
-	    sim_now(c->run->sim) + STALL_US);
-	client_sleep(c, STALL_US);
-}
-
 static void
 publish(struct client *c)
 {
@@ -75,12 +64,9 @@ publish(struct client *c)
 	}
 	if (!ask(c, &r, "BEGIN; INSERT INTO outbox DEFAULT VALUES"))
 		return;
-	if (c->index)
-		client_sleep(c, rng_exp(&c->rng, 200000));
-	else
-		stall(c);
+	client_sleep(c, rng_exp(&c->rng, 400000));
 	if (way)
-		(void)ask(c, &r, way > 1 || !c->index ? "COMMIT" : "ROLLBACK");
+		(void)ask(c, &r, way > 1 ? "COMMIT" : "ROLLBACK");
 	else
 		client_leave(c);
 }
@@ -117,8 +103,6 @@ consume(struct client *c)
 static void
 outbox_work(struct client *c)
 {
-	/* Only the first gateway stalls. */
-	c->by_gateway = c->index ? 2 + c->index % 2 : 1;
 	if (client_connect(c))
 		(c->index < WRITERS ? publish : consume)(c);
 }
@@ -139,12 +123,37 @@ check_drained(struct client *c)
 	    c->run, "%u ended transactions hold the outbox back", r.n_rows);
 }
 
+/* A reader aborts a transaction whose gateway is paused. The COMMIT that
+ * follows must add no event. */
+static void
+outlast_writer(struct client *c)
+{
+	struct sim_host *gateway = c->run->fleet->gateways[0].host;
+	struct sim_pg_result r;
+	struct client writer;
+
+	client_leave(c);
+	writer = *c;
+	writer.by_gateway = 1;
+	c->by_gateway = 2;
+	if (client_connect(&writer) &&
+	    ask(&writer, &r, "BEGIN; INSERT INTO outbox DEFAULT VALUES"))
+		sim_pause(gateway,
+		    sim_now(c->run->sim) + DRAIN_SECONDS * UINT64_C(1000000));
+	check_drained(c);
+	consume(c);
+	sim_pause(gateway, 0);
+	client_sleep(c, 1000000);
+	(void)ask(&writer, &r, "COMMIT");
+	client_leave(&writer);
+}
+
 static void
 outbox_check(struct client *c)
 {
 	struct sim_pg_result r;
 
-	check_drained(c);
+	outlast_writer(c);
 	if (!client_insist(c, &r, "SELECT writer FROM outbox"))
 		return;
 	for (const struct sighting *s = c->run->state; s; s = s->older) {

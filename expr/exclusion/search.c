@@ -62,6 +62,18 @@ read_footprint(struct ex_conflict_search *s, struct str key, struct str *out)
 	       out->len >= tests_offset(*out);
 }
 
+bool
+ex_conflict_alike(struct arena *a, struct str x, struct str y)
+{
+	struct cur c = cur_of(x);
+	struct str footprint;
+
+	return skip_bucket(&c) &&
+	       str_has_prefix(y, str_of(x.p, x.len - c.left)) &&
+	       read_bytes(a, &c, &footprint) &&
+	       str_has_prefix(y, str_of(x.p, x.len - c.left));
+}
+
 struct str
 ex_conflict_owner(struct arena *a, struct str key)
 {

@@ -33,6 +33,9 @@ void ex_conflict_skip(struct ex_conflict_search *s, struct str key);
 bool ex_conflict_next(struct ex_conflict_search *s, ex_key_seek *seek,
     void *set, struct str *found);
 
+/* Whether two keys without a prefix differ only in their owners. They then
+ * conflict with the same other entries. */
+bool ex_conflict_alike(struct arena *a, struct str x, struct str y);
 /* Returns the primary key of an entry's row. */
 struct str ex_conflict_owner(struct arena *a, struct str key);
 

@@ -322,7 +322,8 @@ first_taken(const struct gw_commit_part *p, const struct cl_proposed *answer,
 	     i < p->msg.n_conds && *row < answer->n_rows; i++) {
 		if (!str_eq(p->msg.conds[i].key, answer->rows[*row].key))
 			continue;
-		if (p->asked[i - p->n_schemas]->cond == GW_IF_ABSENT)
+		if (p->asked[i - p->n_schemas]->cond == GW_IF_ABSENT &&
+		    !ex_is_exclusion(p->asked[i - p->n_schemas]->table->t))
 			return p->asked[i - p->n_schemas];
 		++*row;
 	}

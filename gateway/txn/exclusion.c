@@ -8,6 +8,7 @@
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/large.h"
 #include "gateway/txn/overlay_int.h"
+#include "gateway/txn/overlay_tree.h"
 #include "sql/constraint/exclusion.h"
 
 /* An entry stops looking for an earlier conflict after so many later ones. The
@@ -165,7 +166,9 @@ check_committed(struct checking *x, const struct cl_table *t)
 	    .found = NEW_N(x->arena, bool, x->end)};
 
 	for (size_t i = 0; i < x->end; i++)
-		if (x->w[i].table == t && gw_adds_exclusion(&x->w[i])) {
+		if (x->w[i].table == t && gw_adds_exclusion(&x->w[i]) &&
+		    !(c.n && ex_conflict_alike(
+				 x->arena, keys[c.n - 1], x->w[i].key))) {
 			keys[c.n] = x->w[i].key;
 			at[c.n++] = i;
 		}
@@ -260,6 +263,9 @@ gw_exclusion_conditions(
     struct arena *a, struct gw_overlay_view v, struct gw_commit_part *p)
 {
 	struct own_entries own = {.view = v, .deleted_too = true};
+	bool deletes = gw_tree_count(v.root, GW_TREE_WRITES) >
+		       gw_tree_count(v.root, GW_TREE_ROWS);
+	const struct gw_row_change *counted = NULL;
 
 	for (uint32_t i = p->n_schemas; i < p->msg.n_conds; i++) {
 		const struct gw_row_change *c = p->asked[i - p->n_schemas];
@@ -267,10 +273,19 @@ gw_exclusion_conditions(
 
 		if (!c->value.len || !ex_is_exclusion(c->table->t))
 			continue;
+		/* With <>, many alike entries may replace as many others. One
+		 * count covers them all. */
+		if (counted && counted->table == c->table &&
+		    c->cond == GW_IF_ABSENT &&
+		    ex_conflict_alike(a, counted->key, c->key))
+			continue;
 		*cond = (struct cl_cond){CL_COND_EXCLUDES, cond->key, 0};
+		if (!deletes)
+			continue;
 		own_begin(&own, a, c->table->t, c->key);
 		while (own_next(&own))
 			cond->arg += gw_change_deletes(own.at);
+		counted = cond->arg ? c : NULL;
 		if (cond->arg && mutate("exclusion_deletions_uncounted"))
 			cond->arg = UINT32_MAX;
 	}

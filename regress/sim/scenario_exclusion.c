@@ -16,6 +16,8 @@ static void
 shape(struct fleet_conf *f)
 {
 	f->level = 0; /* the newest */
+	/* In half of the runs, all prepared parts count as large. */
+	f->staged = (uint32_t)(f->sweep_interval_us / 7 % 2);
 }
 
 static void

@@ -79,7 +79,7 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 	    r->row, r->index, k.pk, arena_str(r->row, row), &e));
 	r->bytes += row.len / 8; /* bounds the work on wide rows */
 	if (!e.in)
-		return check_nulls(c, e.vals);
+		return c->def->exclusion ? NULL : check_nulls(c, e.vals);
 	key_slot = cl_key_slot(
 	    c->placement, ex_table_slot(entries, slots, e.key), slots);
 	k.slot = cl_group_of(key_slot, c->placement->n_slots);

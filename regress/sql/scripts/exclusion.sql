@@ -73,6 +73,7 @@ ALTER TABLE twin ADD EXCLUDE USING gist (during WITH -|-);
 ROLLBACK;
 TRUNCATE twin;
 INSERT INTO twin VALUES (0, 1, '2'), (0, 2, 'a'), (0, 3, 'A');
+INSERT INTO twin (id) VALUES (1), (2);
 ALTER TABLE twin ADD EXCLUDE (extra WITH =);
 ALTER TABLE twin DROP extra;
 \d twin
@@ -139,9 +140,17 @@ ALTER TABLE own ADD EXCLUDE USING gist (a WITH <>);
 -- Loads
 INSERT INTO booking SELECT g, 7, int4range(g, g + 1) FROM generate_series(1000, 3000) g;
 INSERT INTO booking SELECT -g, 7, int4range(g, g + 1) FROM generate_series(5000, 3000, -1) g;
+CREATE TABLE cage (animal text, EXCLUDE USING gist (animal WITH <>));
+INSERT INTO cage SELECT 'lion' FROM generate_series(1, 200);
+BEGIN;
+DELETE FROM cage;
+INSERT INTO cage SELECT 'zebra' FROM generate_series(1, 200);
+COMMIT;
+INSERT INTO cage VALUES ('lion'), ('lion');
+INSERT INTO cage VALUES ('lion'), ('lion'), ('zebra') ON CONFLICT DO NOTHING RETURNING *;
 WITH gone AS (DELETE FROM booking WHERE room = 7 RETURNING span)
   INSERT INTO booking SELECT 50, 7, range_merge(range_agg(span)) FROM gone RETURNING span;
-DROP TABLE booking, twin, shift, slot, talk, tried, own;
+DROP TABLE booking, twin, shift, slot, talk, tried, own, cage;
 DROP VIEW sample;
 DROP FUNCTION kept;
 DROP EXTENSION btree_gist;

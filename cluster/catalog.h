@@ -465,6 +465,7 @@ struct cl_index_column {
 	 * value cannot be read back. */
 	struct str locale;
 	struct str opclass_options; /* cluster/options.h */
+	uint32_t statistics;        /* SET STATISTICS plus 1; 0: the default */
 };
 
 /* A local secondary index: each member derives its own from the rows that it

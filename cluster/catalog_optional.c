@@ -195,6 +195,8 @@ static const struct field fields[] = {
     [142] = {CHECK, FLAG, offsetof(struct cl_check, no_inherit), 0},
     [143] = {CL_TABLE, FLAG, IN_OBJECT(u.table.was_inherited), 0},
     [150] = {INDEX_COLUMN, TEXT, offsetof(struct cl_index_column, locale), 0},
+    [149] = {INDEX_COLUMN, NUMBER, offsetof(struct cl_index_column, statistics),
+	0},
 };
 
 /* By feature level: the first tag that needs it. */

@@ -24,6 +24,7 @@ struct ex_extension {
 	/* The feature level that CREATE EXTENSION needs; 0 stands for level 9.
 	 */
 	uint32_t level;
+	const char *prerequisite; /* an extension that it needs, or NULL */
 	bool always; /* installed in every database, in pg_catalog */
 	/* Tables of functions, operators, casts and types (EX_AREA). Functions
 	 * and aggregates are named "extension.function". Internal ones are
@@ -54,6 +55,9 @@ struct ex_extension {
 #define EX_LTREE               EX_EXTENSION_TYPE(2)
 #define EX_LQUERY              EX_EXTENSION_TYPE(3)
 #define EX_LTXTQUERY           EX_EXTENSION_TYPE(4)
+#define EX_QUERY_INT           EX_EXTENSION_TYPE(8)
+#define EX_CUBE                EX_EXTENSION_TYPE(9)
+#define EX_EARTH               EX_EXTENSION_TYPE(10)
 enum { EX_IO_IN = 2, EX_IO_OUT, EX_IO_RECV, EX_IO_SEND };
 
 /* The OID of a cast is this plus its position in ex_cast_at. */
@@ -93,7 +97,8 @@ const char *ex_member_name(const char *name);
 const struct ex_extension *ex_extension_next_with(struct str name, size_t *at);
 /* Returns the OID of the type or array type (_name) of x, or 0. */
 uint32_t ex_extension_type_named(const struct ex_extension *x, struct str name);
-/* Returns NULL unless the type is an extension's and takes subscripts. */
+/* Returns NULL unless the type is point, or an extension's that takes
+ * subscripts. */
 const struct ex_subscript *ex_subscript_of(uint32_t type);
 /* The n-th area and the n-th aggregate of all extensions; NULL past the end. */
 const struct ex_funcs *ex_extension_area_at(size_t n);

@@ -54,7 +54,7 @@ enum sql_stmt_kind {
 	SQL_STMT_CLOSE,
 	SQL_STMT_DISCARD,
 	SQL_STMT_LOCK,
-	SQL_STMT_VACUUM, /* ANALYZE too */
+	SQL_STMT_VACUUM, /* ANALYZE and CLUSTER too */
 	SQL_STMT_LISTEN,
 	SQL_STMT_UNLISTEN,
 	SQL_STMT_NOTIFY,
@@ -251,6 +251,8 @@ struct sql_set_constraints {
 
 struct sql_vacuum {
 	bool analyze_only; /* ANALYZE */
+	bool cluster;      /* CLUSTER */
+	const char *index; /* of CLUSTER ... USING, or NULL */
 	struct sql_options options;
 	struct sql_names tables; /* none: all */
 	struct sql_vacuum_columns {

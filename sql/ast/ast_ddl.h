@@ -313,6 +313,7 @@ struct sql_alter_cmd {
 	bool all_triggers; /* ALL, as opposed to USER */
 	const char *word;
 	int32_t number;
+	uint32_t column_number; /* of an index, in place of `name` */
 	const struct sql_partition_of *partition;
 	struct sql_name parent;
 	struct sql_column_def *column;

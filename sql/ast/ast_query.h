@@ -52,6 +52,13 @@ struct sql_from_call {
 	struct sql_field_defs defs;
 };
 
+/* TABLESAMPLE method (args) REPEATABLE (seed) */
+struct sql_table_sample {
+	struct sql_name method;
+	struct sql_exprs args;
+	struct sql_expr *seed; /* or NULL */
+};
+
 struct sql_from {
 	enum sql_from_kind kind;
 	int position;
@@ -61,6 +68,7 @@ struct sql_from {
 		struct {
 			struct sql_name name;
 			bool only;
+			struct sql_table_sample *sample; /* or NULL */
 		} table;
 		struct sql_select *subquery;
 		struct {

@@ -250,7 +250,8 @@ struct cl_extension {
 	uint32_t database;
 	uint32_t schema;
 	struct str name;
-	uint32_t owner; /* 0: the owner of the database */
+	uint32_t owner;        /* 0: the owner of the database */
+	uint32_t prerequisite; /* an extension that it needs, or 0 */
 };
 
 /* An object of kind CL_PENDING or CL_HOLD. Only gateways interpret the body. */
@@ -695,6 +696,7 @@ struct cl_trigger {
 	uint32_t referenced;     /* FROM: an OID, or 0 */
 	uint32_t inherited_from; /* a partitioned table's trigger, or 0 */
 	struct str constraint_comment;
+	uint32_t extension; /* that its built-in function belongs to, or 0 */
 };
 
 /* Names are unique within the table. */

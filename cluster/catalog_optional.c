@@ -195,6 +195,8 @@ static const struct field fields[] = {
     [142] = {CHECK, FLAG, offsetof(struct cl_check, no_inherit), 0},
     [143] = {CL_TABLE, FLAG, IN_OBJECT(u.table.was_inherited), 0},
     [150] = {INDEX_COLUMN, TEXT, offsetof(struct cl_index_column, locale), 0},
+    [147] = {CL_TRIGGER, NUMBER, IN_OBJECT(u.trigger.extension), 0},
+    [148] = {CL_EXTENSION, NUMBER, IN_OBJECT(u.extension.prerequisite), 0},
     [149] = {INDEX_COLUMN, NUMBER, offsetof(struct cl_index_column, statistics),
 	0},
 };

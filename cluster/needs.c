@@ -193,6 +193,7 @@ of_trigger(struct walk *w, const struct cl_trigger *t)
 	need(w, CL_TABLE, &t->referenced, CL_NEED_OID | CL_NEED_OWNED);
 	need(w, CL_TRIGGER, &t->inherited_from, CL_NEED_OWNED);
 	need(w, CL_ROUTINE, &t->routine, 0);
+	need(w, CL_EXTENSION, &t->extension, 0);
 	need_columns(w, &t->relation, t->columns, t->n_columns, CL_NEED_OID);
 	for (uint32_t i = 0; when && i < when->n_columns; i++)
 		need_columns(
@@ -292,6 +293,7 @@ cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 	case CL_EXTENSION: /* its schema may be pg_catalog */
 		need(&w, CL_DATABASE, &o->u.extension.database, CL_NEED_OWNED);
 		need(&w, CL_SCHEMA, &o->u.extension.schema, CL_NEED_OPTIONAL);
+		need(&w, CL_EXTENSION, &o->u.extension.prerequisite, 0);
 		break;
 	case CL_ROUTINE:
 		of_routine(&w, &o->u.routine);

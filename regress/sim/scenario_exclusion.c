@@ -44,7 +44,9 @@ attempt(struct client *c, const char *sql, bool may_conflict)
 
 	if (!client_query(c, &r, &started, "%s", sql))
 		return;
-	if ((!may_conflict || strcmp(r.sqlstate, "23P01") != 0) &&
+	/* A statement with a lost answer may still add the constraint. */
+	if (strcmp(r.sqlstate, ERRCODE_DUPLICATE_TABLE) != 0 &&
+	    (!may_conflict || strcmp(r.sqlstate, "23P01") != 0) &&
 	    client_went_well(c, &r) && r.n_rows)
 		run_fail(
 		    c->run, "a constraint was added over conflicting rows");

@@ -7,14 +7,8 @@
 #ifndef SQL_DEFINE_COMPUTED_H
 #define SQL_DEFINE_COMPUTED_H
 
+#include "sql/routine/computed_column.h"
 #include "sql/sql.h"
-
-static inline bool
-sql_column_is_computed(const struct cl_table *t, const struct cl_column *c)
-{
-	/* The columns of a hidden key are NOT NULL. */
-	return c->flags == CL_COL_HIDDEN && !t->open;
-}
 
 bool sql_index_is_computed(const struct cl_index *x);
 bool sql_table_has_computed(const struct cl_table *t);

@@ -6,8 +6,8 @@
 #include "cluster/oid.h"
 #include "sql/access/need.h"
 #include "sql/bind/user_type.h"
-#include "sql/define/computed.h"
 #include "sql/partition/tree.h"
+#include "sql/routine/computed_column.h"
 #include "sql/routine/resolve.h"
 
 static bool

@@ -574,11 +574,12 @@ st_prop_conditions(struct st_prop *p)
 	if (!st_watch_holds(p) || !st_blind_writes_hold(p))
 		return false;
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
-		n_keys += p->m->conds[i].kind != CL_COND_SCHEMA;
+		n_keys += p->m->conds[i].kind != CL_COND_SCHEMA &&
+			  p->m->conds[i].kind != CL_COND_EXCLUDES;
 		vacant |= p->m->conds[i].kind == CL_COND_VACANT;
 	}
 	if (!n_keys)
-		return true;
+		return st_exclusion_holds(p);
 	s = st_scratch_new(p->node, "conditions");
 	r = (struct cond_read){.arena = s->arena, .m = p->m};
 	r.holds = NEW_N(s->arena, bool, p->m->n_conds);

@@ -59,6 +59,8 @@ def a_dump_of_all_databases_restores_the_templates():
                        if not re.match(r"\\(un)?restrict|(CREATE|DROP) ROLE", x))
 
     with Cluster(1, 1, groups=1) as old, Cluster(1, 1, groups=1) as new:
+        for name, in new.query("select datname from pg_database where oid >= 16384"):
+            new.query(f'drop database "{name}"')
         psql(old, "template1", "create table common as select 7 as n")
         old.query("create database model is_template true")
         psql(new, "postgres", dump(old))

@@ -562,9 +562,12 @@ level_error(struct cl_ddl *d, uint32_t need, uint32_t level)
 struct err *
 cl_ddl_need(struct cl_ddl *d, uint32_t level)
 {
-	const struct cl_cluster *c = &cl_ddl_find(d, CL_CLUSTER, 0)->u.cluster;
+	const struct cl_cluster *c = cl_catalog_cluster(d->catalog);
 
 	cl_ddl_require(d, CL_CLUSTER, 0);
+	/* The change itself may raise the level. */
+	if (cl_ddl_find(d, CL_CLUSTER, 0)->u.cluster.level >= level)
+		return NULL;
 	return c->level < level ? level_error(d, level, c->level) : NULL;
 }
 

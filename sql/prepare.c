@@ -6,6 +6,7 @@
 #include "sql/explain/explain.h"
 #include "sql/parse/newer_syntax.h"
 #include "sql/plan/session_use.h"
+#include "sql/rewrite/database_update.h"
 #include "sql/routine/call.h"
 #include "sql/routine/effects.h"
 #include "sql/routine/resolve.h"
@@ -422,6 +423,7 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 	struct sql_bind b = {.arena = a, .env = env};
 	struct sql_prepared *p = NEW(a, struct sql_prepared);
 	const struct sql_stmt *inner = stmt;
+	const struct sql_select *databases = sql_database_update(a, env, stmt);
 
 	*out = p;
 	p->stmt = stmt;
@@ -435,6 +437,11 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 	init_params(&b,
 	    env->no_params || !takes_params(stmt) ? 0 : stmt->n_params, given,
 	    n_given);
+	if (databases) {
+		p->verb = p->tag;
+		TRY(cursor_params(&b, databases));
+		return prepare_utility(&b, stmt, p);
+	}
 	if (stmt->kind == SQL_STMT_EXPLAIN)
 		inner = stmt->u.explain.stmt;
 	if (inner->as_of) {

@@ -4,6 +4,7 @@
 #include "gateway/commands/access/role_commands.h"
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/commands/create.h"
+#include "gateway/commands/database_update.h"
 #include "gateway/commands/restore/restore.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
@@ -64,6 +65,7 @@ static const struct {
 	gw_command *run;
 	bool writes; /* refused in a read-only transaction */
 } handlers[] = {
+    [SQL_STMT_UPDATE] = {gw_util_update_databases, false},
     [SQL_STMT_CREATE_TABLE] = {gw_util_table, true},
     [SQL_STMT_CREATE_INDEX] = {gw_util_index, true},
     [SQL_STMT_CREATE_DATABASE] = {gw_util_object, true},

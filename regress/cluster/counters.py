@@ -52,6 +52,7 @@ def gateways_add_up_also_after_one_has_stopped():
 @claim
 def a_node_that_was_down_loses_no_count_and_undoes_no_reset():
     with cluster() as c:
+        equal(scans(c), 0)
         c.nodes[0].terminate()
         look_up(c, 5)
         equal(scans(c), 5)

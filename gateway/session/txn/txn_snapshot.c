@@ -13,7 +13,7 @@ is_query(const struct gw_portal *p)
 {
 	const struct sql_stmt *st = p->st->stmt;
 
-	return !p->plan->prepared->utility ||
+	return !p->plan->prepared->utility || st->kind == SQL_STMT_UPDATE ||
 	       (st->kind == SQL_STMT_CREATE_TABLE && st->u.create_table->as);
 }
 

@@ -180,8 +180,6 @@ static const struct gw_relation relations[] = {
 		   "virtualtransaction text, pid int4, mode text, "
 		   "granted bool, fastpath bool, waitstart timestamptz",
 	.fill = fill_locks,
-	.row_type = 12075,
-	.array_type = 12074,
 	.rows = 100},
 };
 GW_RELATIONS(locks);

@@ -29,7 +29,23 @@ set role tp_user;
 create database tp_copy template tp_model;
 create database tp_copy template tp_model;
 reset role;
-alter database tp_model is_template false;
+-- pg_dump and test runners update the catalog.
+begin;
+update pg_database d set datconnlimit = d.datconnlimit + 1, datallowconn = 'true' where datname like 'tp\_%';
+select datname, datistemplate, datallowconn, datconnlimit from pg_database where datname like 'tp\_%' order by 1;
+rollback;
+prepare mark as update pg_catalog.pg_database set datistemplate = $2 where datname = $1;
+set role tp_user;
+execute mark('tp_copy', true);
+reset role;
+begin read only;
+execute mark('tp_copy', true);
+rollback;
+execute mark('tp_model', false);
+do $$ declare n text := 'tp_model'; begin
+    update pg_database set datconnlimit = 3 where datname = n;
+    raise notice '%', found;
+end $$;
 drop database tp_model;
 \c tp_copy
 select datdba::regrole, datistemplate, datconnlimit, shobj_description(oid, 'pg_database'), current_setting('work_mem')

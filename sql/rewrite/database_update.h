@@ -1,0 +1,21 @@
+/* pg_dump and test runners change a database's flags by UPDATE pg_database.
+ * Such a statement runs as a utility, on the result of a query. */
+#ifndef SQL_REWRITE_DATABASE_UPDATE_H
+#define SQL_REWRITE_DATABASE_UPDATE_H
+
+#include "sql/sql.h"
+
+/* The columns of that query, which has the new rows. */
+enum {
+	SQL_DATABASE_OID,
+	SQL_DATABASE_TEMPLATE,
+	SQL_DATABASE_CONNECT,
+	SQL_DATABASE_LIMIT,
+	SQL_DATABASE_COLUMNS
+};
+
+/* Returns the query, or NULL for any other statement. */
+struct sql_select *sql_database_update(
+    struct arena *a, const struct sql_env *env, const struct sql_stmt *stmt);
+
+#endif

@@ -160,7 +160,8 @@ execute(struct gw_session *s, struct gw_portal *p, const struct sql_stmt *stmt)
 	TRY(gw_statement_plan(s, st, p->arena));
 	/* A driver may have prepared anything: the end of the portal that runs
 	 * this, or this very statement. */
-	if (st->plan->prepared->utility)
+	if (st->plan->prepared->utility &&
+	    (st->stmt->kind != SQL_STMT_UPDATE || stmt != p->st->stmt))
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "EXECUTE of %s is not supported", sql_tag(st->stmt));
 	return stmt == p->st->stmt ? open_inner(p, ex, st) : explain(p, ex, st);

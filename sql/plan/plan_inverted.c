@@ -12,6 +12,9 @@
 
 #define GUESS_TERM       0.002 /* of the rows, for want of statistics */
 #define TERMS_PER_PREFIX 10.0
+/* A scan is priced with a cheap filter, and a similarity takes this many times
+ * as long. The postings that save it are discounted instead. */
+#define SIMILARITY_WEIGHT 10.0
 
 static struct ex_term_query
 query_of(const struct sql_key *k, struct expr *all)
@@ -86,7 +89,8 @@ size_of_some(struct arena *a, const struct sql_index_statistics *s,
 		postings += arg.postings;
 		rarest = fmin(rarest, arg.rows);
 	}
-	return (struct term_size){fmax(at_least[q->least], rarest), postings};
+	return (struct term_size){
+	    fmax(at_least[q->least], rarest), postings / SIMILARITY_WEIGHT};
 }
 
 /* Moves the two rarest terms of each AND to the front, where the nodes search

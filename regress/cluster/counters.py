@@ -57,6 +57,9 @@ def a_node_that_was_down_loses_no_count_and_undoes_no_reset():
         look_up(c, 5)
         equal(scans(c), 5)
         restart(c, c.nodes[0])
+        c.gateways[0].terminate()  # it would avoid the node for a while
+        c.gateways[0].start()
+        wait_for(lambda: not c.refusal("select"), 60, "the gateway serves")
         look_up(c, 2)
         equal(scans(c), 7)
         c.nodes[0].terminate()

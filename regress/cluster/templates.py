@@ -66,6 +66,7 @@ def a_dump_of_all_databases_restores_the_templates():
         psql(new, "postgres", dump(old))
         equal(dump(new), dump(old))
         psql(new, "postgres", tool(old, "pg_dump", "-Cc", "model"))
+        new.query("alter database model is_template false")
         psql(new, "postgres", dump(old, "--clean"))
         equal(new.query(TEMPLATES), old.query(TEMPLATES))
         new.query("create database later")

@@ -48,8 +48,8 @@ sql_database_update(
 	    stmt->kind == SQL_STMT_UPDATE ? stmt->u.update : NULL;
 	struct sql_select s = {.kind = SQL_SELECT_PLAIN, .n_from = 1};
 
-	if (!u || strcmp(u->table.name, "pg_database") != 0 || u->with ||
-	    u->n_from || u->current_of || u->returning.n ||
+	if (!u || strcmp(u->table.name, "pg_database") != 0 || env->body ||
+	    u->with || u->n_from || u->current_of || u->returning.n ||
 	    !sql_find_virtual(a, env, &u->table))
 		return NULL;
 	s.where = u->where;

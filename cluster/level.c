@@ -103,6 +103,12 @@ higher(uint32_t x, uint32_t y)
 	return x > y ? x : y;
 }
 
+bool
+cl_is_late_type(uint32_t type)
+{
+	return type == 142 || type == 143; /* xml */
+}
+
 uint32_t
 cl_type_level(uint32_t type)
 {
@@ -110,7 +116,7 @@ cl_type_level(uint32_t type)
 	static const uint32_t content[] = {
 	    3614, 3615, 3643, 3645, 3734, 3735, 3769, 3770};
 
-	if (cl_is_extension_type(type))
+	if (cl_is_extension_type(type) || cl_is_late_type(type))
 		return CL_LEVEL_SAFETY;
 	/* txid_snapshot, pg_snapshot and their arrays. */
 	if (type == 2970 || type == 2949 || type == 5038 || type == 5039)
@@ -130,9 +136,10 @@ cl_function_level(uint64_t id)
 	static const uint32_t content[] = {3713, 3714, 3715, 3716, 3760, 6184};
 	static const uint32_t lsn[] = {
 	    2850, 2851, 3165, 3237, 4189, 4190, 5022, 5023, 5024, 6103};
-	/* The support functions of ranges. */
+	/* The tests for well-formed XML, and the support functions of ranges.
+	 */
 	static const uint32_t safety[] = {
-	    3914, 3915, 3922, 3923, 3924, 3925, 3928, 3929, 3930};
+	    3052, 3053, 3914, 3915, 3922, 3923, 3924, 3925, 3928, 3929, 3930};
 
 	if (is_listed(lsn, sizeof lsn / sizeof *lsn, id) ||
 	    is_listed(safety, sizeof safety / sizeof *safety, id))

@@ -30,4 +30,9 @@ uint32_t cl_index_level(const struct cl_index *x);
 /* The same for the fields or the base type of a user-defined type. */
 uint32_t cl_user_type_level(const struct cl_type *t);
 
+/* Whether a built-in type, or the element type of an array, came after the row
+ * tags were used up. Open tables cannot hold it, and a user's type may have had
+ * its name first. */
+bool cl_is_late_type(uint32_t type);
+
 #endif

@@ -4,6 +4,7 @@
 #include "expr/expr_int.h"
 #include "expr/guarded.h"
 #include "expr/record/record.h"
+#include "expr/xml/xml.h"
 
 struct ex_rows {
 	struct ex_ctx ctx;
@@ -54,7 +55,8 @@ open_set(struct ex_rows *r)
 	const struct expr *e = r->e;
 	struct arena *a = r->ctx.arena;
 	struct val *args = NEW_N(a, struct val, e->n_args + 1);
-	uint32_t n = e->n_args;
+	/* XMLTABLE evaluates its other arguments itself. */
+	uint32_t n = r->set == ex_xml_table_func.set ? 1 : e->n_args;
 
 	for (uint32_t i = 0; i < n; i++) {
 		TRY(ex_eval(&r->ctx, e->args[i], &args[i]));

@@ -1,5 +1,6 @@
 #include "expr/table.h"
 
+#include "cluster/level.h"
 #include "cluster/msg.h"
 #include "cluster/row.h"
 #include "expr/expr_int.h"
@@ -64,7 +65,8 @@ ex_table_check_open_key(
 	if (!t->open ||
 	    (tag != CL_TAG_ARRAY && tag != CL_TAG_RECORD &&
 		tag != CL_TAG_ENUM && tag != CL_TAG_RANGE &&
-		tag != CL_TAG_MULTIRANGE && !ex_is_extension_type(type)))
+		tag != CL_TAG_MULTIRANGE && !ex_is_extension_type(type) &&
+		!cl_is_late_type(type)))
 		return NULL;
 	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 	    "a value of type %s cannot be in a key or index of open table "
@@ -225,8 +227,9 @@ put_column(const struct cl_table *t, const struct cl_column *c, struct val v,
 	const struct ex_type *type = ex_type(v.type);
 
 	/* Nodes could not show it as text if the column became mixed. */
-	if (t->open && (ex_type_kind(v.type) != EX_KIND_BUILTIN ||
-			   ex_is_extension_type(v.type)))
+	if (t->open &&
+	    (ex_type_kind(v.type) != EX_KIND_BUILTIN ||
+		ex_is_extension_type(v.type) || cl_is_late_type(v.type)))
 		return ERR(body->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "a value of user-defined type %s cannot be stored in open "
 		    "table \"%.*s\"",

@@ -1,10 +1,11 @@
 /* Aggregates that collect their input into one value, in order: string_agg,
- * array_agg, range_agg and those of JSON. */
+ * array_agg, range_agg, xmlagg and those of JSON. */
 #include "expr/agg/agg_int.h"
 #include "expr/array/array.h"
 #include "expr/json/jsonb.h"
 #include "expr/json/to_json.h"
 #include "expr/range/range.h"
+#include "expr/xml/xml.h"
 
 /* ---- text ---- */
 
@@ -41,6 +42,27 @@ static const struct ex_agg_ops strings = {.size = sizeof(struct buf),
     .strict = 1,
     .add = string_add,
     .finish = string_finish};
+
+/* ---- XML ---- */
+
+AGG_ADD(xml_add)
+{
+	struct ex_xml_concat *s = state;
+
+	ex_xml_concat_add(s, c->keep, args[0].u.s);
+	return check_size(c, &s->body);
+}
+
+AGG_FINISH(xml_finish)
+{
+	ex_xml_concat_finish(state, c->ex.arena, out);
+	return NULL;
+}
+
+static const struct ex_agg_ops xml = {.size = sizeof(struct ex_xml_concat),
+    .strict = 1,
+    .add = xml_add,
+    .finish = xml_finish};
 
 /* ---- arrays ---- */
 
@@ -203,6 +225,7 @@ static const struct ex_agg aggs[] = {
     AGG(3270, "jsonb_object_agg", json_members, 0, EX_JSONB, EX_ANY, EX_ANY),
     AGG(3538, "string_agg", strings, 0, EX_TEXT, EX_TEXT, EX_TEXT),
     AGG(3545, "string_agg", strings, 0, EX_BYTEA, EX_BYTEA, EX_BYTEA),
+    AGG(2901, "xmlagg", xml, 0, EX_XML, EX_XML),
     AGG(2335, "array_agg", elements, 0, EX_ANYARRAY, EX_ANYNONARRAY),
     AGG(4053, "array_agg", arrays, 0, EX_ANYARRAY, EX_ANYARRAY),
     AGG(4301, "range_agg", ranges, 0, EX_ANYMULTIRANGE, EX_ANYRANGE),

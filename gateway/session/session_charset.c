@@ -3,6 +3,7 @@
 
 #include "expr/guarded.h"
 #include "expr/json/jsonpath.h"
+#include "expr/xml/xml.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "wire/msg.h"
@@ -88,6 +89,14 @@ recode(struct recoding *r, uint32_t type, struct str bytes)
 	if (category == 'A' || category == 'C' || type == EX_RECORD ||
 	    type == EX_HSTORE)
 		return recode_items(r, type, bytes);
+	/* XML declares its own encoding, which its input function follows. */
+	if (type == EX_XML && r->convert == ex_charset_encode) {
+		struct buf declared = {.arena = r->arena};
+
+		ex_xml_output(&declared, bytes, r->charset->name);
+		TRY(r->convert(
+		    r->arena, r->charset, buf_view(&declared), &bytes));
+	}
 	/* The version byte of jsonb and jsonpath is the same in all encodings.
 	 */
 	if (category == 'S' || category == 'E' || type == EX_UNKNOWN ||

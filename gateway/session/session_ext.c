@@ -1,6 +1,7 @@
 /* The extended protocol: Parse, Bind, Describe, Execute, Close, Flush, Sync.
  * After an error everything up to Sync is skipped. */
 #include "expr/guarded.h"
+#include "expr/xml/xml.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/timing.h"
@@ -134,6 +135,9 @@ bind_param(
 		if (err_is(e, ERRCODE_INVALID_BINARY_REPRESENTATION))
 			e->message = arena_printf(p->arena,
 			    "%s in bind parameter %u", e->message, i + 1);
+		if (!e)
+			e = ex_xml_check_received(
+			    p->arena, &p->ex, p->params[i]);
 	} else {
 		struct str text = v->bytes;
 

@@ -651,7 +651,8 @@ const struct setting gw_setting_table[] = {
 	"Shows the unit of pg_walfile_name(), in bytes."),
     KB("work_mem", "4MB", 64, INT32_MAX,
 	"Sets the maximum memory to be used for query workspaces."),
-    UNUSED_ENUM("xmlbinary", "base64", "base64,hex"),
+    ENUM("xmlbinary", "base64", 0, "base64,hex",
+	"Sets the encoding of bytea values in XML."),
     ENUM("xmloption", "content", 0, "content,document",
 	"Sets whether XML data is to be considered a document or a content "
 	"fragment."),

@@ -1,5 +1,6 @@
 /* Questions about trees. */
 #include "sql/ast/ast.h"
+#include "sql/ast/xml.h"
 
 /* Equality recurses into every argument but the first, which it loops on:
  * chains of operators, calls and NOTs are deep there.  What is deeper than this
@@ -260,7 +261,9 @@ own_name(const struct sql_expr *e)
 	case SQL_E_FIELD:
 		return e->u.text;
 	case SQL_E_CALL:
-		return e->u.call->name.name;
+		return sql_xml_kind(e) == SQL_XML_IS_DOCUMENT
+			   ? NULL
+			   : e->u.call->name.name;
 	case SQL_E_VALUE_FUNC:
 		return value_func_names[e->u.value_func.func];
 	case SQL_E_NULLIF:

@@ -1,4 +1,6 @@
 /* Calls of functions. */
+#include "expr/xml/xml.h"
+#include "sql/bind/bind_xml.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/match.h"
@@ -124,7 +126,8 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 	if (f->volatility == EX_VOLATILE)
 		sql_note_volatile(b);
 	/* It runs a query, as a stored routine can. */
-	b->calls_routines |= f->set && strcmp(f->name, "ts_stat") == 0;
+	b->calls_routines |= (f->set && strcmp(f->name, "ts_stat") == 0) ||
+			     (f->ret == EX_XML && f->volatility == EX_VOLATILE);
 	*out = ex_call(b->arena, f, args, n);
 	(*out)->type = ret;
 	(*out)->position = position;
@@ -287,6 +290,8 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 {
 	const struct sql_call *call = e->u.call;
 
+	if (sql_xml_kind(e))
+		return sql_bind_xml(c->b, e, args, out);
 	TRY(sql_check_argument_names(c->b, e));
 	TRY(sql_bind_routine_call(c, e, args, n, out));
 	if (*out)

@@ -429,6 +429,15 @@ push(struct sql_ectx *c, struct bstack *s, const struct sql_expr *e)
 	return NULL;
 }
 
+static bool
+has_late_type(const struct expr *e)
+{
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if (cl_is_late_type(e->args[i]->type))
+			return true;
+	return cl_is_late_type(e->type);
+}
+
 /* Every gateway binds stored text again, so the text may use only the types and
  * functions that all of them have. */
 static struct err *
@@ -436,6 +445,7 @@ check_level(const struct sql_bind *b, const struct sql_expr *written,
     const struct expr *e)
 {
 	const struct cl_cluster *cluster;
+	uint32_t level = CL_LEVEL_CONTENT;
 	bool is_new;
 
 	if (!b->env->stored || !b->env->stored->recording)
@@ -447,14 +457,18 @@ check_level(const struct sql_bind *b, const struct sql_expr *written,
 	for (uint32_t i = 0; i < e->n_args; i++)
 		is_new = is_new ||
 			 cl_type_level(e->args[i]->type) == CL_LEVEL_CONTENT;
-	if (!is_new || !cluster || cluster->level >= CL_LEVEL_CONTENT)
+	if (has_late_type(e)) {
+		is_new = true;
+		level = CL_LEVEL_SAFETY;
+	}
+	if (!is_new || !cluster || cluster->level >= level)
 		return NULL;
 	return err_at(
 	    err_hint(ERR(b->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			 "storing this expression needs feature level %u, and "
 			 "the cluster is at level %u",
-			 CL_LEVEL_CONTENT, cluster->level),
-		"Use ALTER CLUSTER SET FEATURE LEVEL %u.", CL_LEVEL_CONTENT),
+			 level, cluster->level),
+		"Use ALTER CLUSTER SET FEATURE LEVEL %u.", level),
 	    written->position);
 }
 

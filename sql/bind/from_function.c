@@ -1,6 +1,7 @@
 /* Binds functions in FROM: ROWS FROM, column definition lists, ORDINALITY. */
 #include "expr/set.h"
 #include "expr/text/collation.h"
+#include "sql/bind/bind_xml.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/stored.h"
 #include "sql/routine/domains.h"
@@ -196,8 +197,10 @@ add_columns(struct sql_bind *b, struct sql_rel *r, uint32_t *cap,
 		add_column(b, r, cap, sql_column_like(name, e, 0));
 	for (uint32_t i = 0; c->shape && i < c->shape->n; i++) {
 		const struct ex_field *field = &c->shape->fields[i];
+		uint32_t domain = sql_xml_column_domain(e, i);
 		struct ex_collation collation =
-		    sql_declared_collation(b, e->type, field->name);
+		    domain ? sql_declared_collation(b, domain, NULL)
+			   : sql_declared_collation(b, e->type, field->name);
 
 		if (defs.n && defs.items[i].collation)
 			(void)sql_check_collation(b->arena, b->env,
@@ -207,7 +210,8 @@ add_columns(struct sql_bind *b, struct sql_rel *r, uint32_t *cap,
 		    (struct sql_rel_col){.name = field->name,
 			.type = field->type,
 			.typmod = field->typmod,
-			.domain = sql_field_domain(b, e->type, i),
+			.domain =
+			    domain ? domain : sql_field_domain(b, e->type, i),
 			.collation = collation});
 	}
 }

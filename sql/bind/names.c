@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 
+#include "cluster/level.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
@@ -12,8 +13,8 @@
 #include "sql/routine/trigger_bind.h"
 
 /* Types of PostgreSQL that are not there yet. */
-static const char *const other_types[] = {"box", "circle", "jsonpath", "line",
-    "lseg", "path", "polygon", "xid8", "xml"};
+static const char *const other_types[] = {
+    "box", "circle", "jsonpath", "line", "lseg", "path", "polygon", "xid8"};
 
 /* A name that finds no type here. */
 static struct err *
@@ -67,8 +68,10 @@ sql_type_find(struct arena *a, const struct sql_env *env,
     const struct sql_typename *t, struct sql_declared *out)
 {
 	const struct sql_name *n = &t->name;
-	bool system = (!n->schema || strcmp(n->schema, "pg_catalog") == 0) &&
-		      ex_type_by_name(str_c(n->name));
+	const struct ex_type *builtin = ex_type_by_name(str_c(n->name));
+	bool system =
+	    builtin && (n->schema ? strcmp(n->schema, "pg_catalog") == 0
+				  : !cl_is_late_type(builtin->oid));
 	struct err *e = NULL;
 	uint32_t oid = 0;
 

@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 
+#include "sql/ast/xml.h"
 #include "sql/parse/parse.h"
 #include "sql/parse/pgparse.h"
 #include "sql/sql.h"
@@ -490,6 +491,21 @@ call(struct deparse *d, const struct sql_expr *e)
 	}
 }
 
+static void
+xml(struct deparse *d, const struct sql_expr *e)
+{
+	for (const struct sql_xml_piece *p = sql_xml_syntax(d->scratch, e); p;
+	     p = p->next) {
+		text(d, p->words);
+		if (p->role == SQL_XML_AS_NAME)
+			text(d, made(d, put_ident_of, p->name));
+		else if (p->role == SQL_XML_AS_TYPE)
+			text(d, made(d, put_type_of, e->args[p->arg]->u.type));
+		else if (p->role != SQL_XML_AS_NOTHING)
+			expr(d, e->args[p->arg]);
+	}
+}
+
 /* (x).f, (x)[1], (x)[1:2] */
 static void
 part(struct deparse *d, const struct sql_expr *e)
@@ -623,7 +639,7 @@ node(struct deparse *d, const struct sql_expr *e)
 	if (row(d, e))
 		return;
 	ASSERT(nodes[e->kind]);
-	nodes[e->kind](d, e);
+	(sql_xml_kind(e) ? xml : nodes[e->kind])(d, e);
 }
 
 /* Pieces come off the end: turn round those just added. */

@@ -25,6 +25,7 @@
 #include "sql/ast/ast_routine.h"
 #include "sql/ast/ast_statistics.h"
 #include "sql/ast/ast_trigger.h"
+#include "sql/ast/xml.h"
 #include "sql/parse/duration.h"
 #include "sql/parse/grammar_error.h"
 #include "sql/parse/newer_syntax.h"
@@ -55,6 +56,7 @@ static const char NO_PARAMETER[] = ERRCODE_UNDEFINED_PARAMETER;
 
 #include "sql/parse/pgparse_partition.inc"
 #include "sql/parse/pgparse_window.inc"
+#include "sql/parse/pgparse_xml.inc"
 
 #include "sql/parse/pgparse_ddl.inc"
 #include "sql/parse/pgparse_expr.inc"

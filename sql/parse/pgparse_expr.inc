@@ -523,13 +523,6 @@ static void
 refuse_expr(struct conv *c, const Node *n)
 {
 	switch (nodeTag(n)) {
-	case T_XmlExpr:
-	case T_XmlSerialize:
-		refuse(c,
-		    IsA(n, XmlExpr) ? ((const XmlExpr *)n)->location
-				    : ((const XmlSerialize *)n)->location,
-		    "functions of type xml");
-		break;
 	case T_CurrentOfExpr:
 		refuse(c, -1, "WHERE CURRENT OF");
 		break;
@@ -606,6 +599,12 @@ convert_expr(struct conv *c, const Node *n, struct sql_expr **out)
 		break;
 	case T_SQLValueFunction:
 		*out = value_func(c, (const SQLValueFunction *)n);
+		break;
+	case T_XmlExpr:
+		*out = xml_expr(c, (const XmlExpr *)n);
+		break;
+	case T_XmlSerialize:
+		*out = xml_serialize(c, (const XmlSerialize *)n);
 		break;
 	case T_SetToDefault:
 		*out = new_expr(

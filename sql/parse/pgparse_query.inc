@@ -133,6 +133,10 @@ convert_from(struct conv *c, const Node *n, struct sql_from **out)
 		alias(c, r->alias, &f->alias);
 		break;
 	}
+	case T_RangeTableFunc:
+		xml_table(c, (const RangeTableFunc *)n, f);
+		alias(c, ((const RangeTableFunc *)n)->alias, &f->alias);
+		break;
 	case T_RangeFunction:
 		from_function(c, (const RangeFunction *)n, f);
 		break;

@@ -1,5 +1,6 @@
 /* Calls of functions and aggregates, windows and sort keys. */
 #include "expr/agg/agg.h"
+#include "sql/ast/xml.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
@@ -264,6 +265,7 @@ static const struct syntax {
     {"overlay", 4, "OVERLAY(0 PLACING 1 FROM 2 FOR 3)"},
     {"overlaps", 4, "((0, 1) OVERLAPS (2, 3))"},
     {"timezone", 2, "(1 AT TIME ZONE 0)"},
+    {"xmlexists", 2, "XMLEXISTS((0) PASSING (1))"},
     {"pg_collation_for", 1, "COLLATION FOR (0)"},
 };
 
@@ -375,6 +377,8 @@ sql_print_call(
 	const struct sql_match *stored;
 	struct sql_phrase *x;
 
+	if (sql_xml_kind(e))
+		return sql_print_xml(p, e, args);
 	if (c->form != SQL_CALL_FUNCTION)
 		return sql_phrase(
 		    p, SQL_FORM_CALL, "GROUPING(%l)", args, e->n_args);

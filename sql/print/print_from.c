@@ -1,4 +1,5 @@
 /* The items of FROM. */
+#include "sql/ast/xml.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print_int.h"
@@ -57,6 +58,9 @@ add_function(struct sql_printer *p, struct sql_phrase *to,
 		    call, c->defs.n ? " AS " : "");
 		add_definitions(p, to, c->defs);
 	}
+	if (sql_xml_kind(f->u.function.calls->call) == SQL_XML_TABLE &&
+	    !f->alias.name && !x->n_aliases && !strcmp(x->name, "xmltable"))
+		return;
 	sql_phrase_add(p, to, "%s%s %i", list ? ")" : "",
 	    f->u.function.ordinality ? " WITH ORDINALITY" : "", x->name);
 	if (f->u.function.defs.n)

@@ -183,6 +183,9 @@ struct sql_phrase *sql_print_window(
 struct sql_phrase *sql_print_key(
     struct sql_printer *p, struct sql_phrase *x, const struct sql_order *o);
 
+/* ---- print_xml.c ---- */
+sql_print_fn sql_print_xml;
+
 /* ---- print_expr.c ---- */
 struct sql_phrase *sql_print_expr(
     struct sql_printer *p, const struct sql_expr *e);

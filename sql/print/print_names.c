@@ -4,6 +4,7 @@
  * stored. The printed text uses the current ones and qualifies every column, so
  * items get names that are unique in their scope. */
 #include "base/utf8.h"
+#include "sql/ast/xml.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
@@ -412,9 +413,12 @@ name_item(struct sql_printer *p, const struct sql_query *q,
 	} else {
 		if (it->rel)
 			list_results(p, it);
-		x->n_aliases = f->kind == SQL_FROM_FUNCTION
-				   ? x->n_all
-				   : f->alias.n_columns;
+		x->n_aliases =
+		    f->kind == SQL_FROM_FUNCTION &&
+			    sql_xml_kind(f->u.function.calls->call) !=
+				SQL_XML_TABLE
+			? x->n_all
+			: f->alias.n_columns;
 		choose_names(p, q, it, SQL_COLUMN_LATER);
 		o = sequence_of(p, f, it->rel);
 	}

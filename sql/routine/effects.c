@@ -218,7 +218,8 @@ keyword_effects(const char *word, bool first)
 	static const char *const opaque[] = {"do", "fetch", "move", NULL};
 	static const char *const sets[] = {"set", "reset", NULL};
 
-	if (strcmp(word, "execute") == 0 || (first && is_one_of(word, opaque)))
+	if (strcmp(word, "execute") == 0 || strstr(word, "_to_xml") ||
+	    (first && is_one_of(word, opaque)))
 		return ANYTHING;
 	if (first && is_one_of(word, sets))
 		return SQL_SETS_CONFIG;

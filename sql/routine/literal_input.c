@@ -2,6 +2,7 @@
 
 #include "base/guard.h"
 #include "expr/user_type.h"
+#include "expr/xml/xml.h"
 #include "sql/bind/stored.h"
 #include "sql/routine/resolve.h"
 
@@ -61,6 +62,15 @@ end(struct substitution *s, struct err *e)
 	return e;
 }
 
+/* A stored literal stays valid whatever xmloption is now. */
+static const struct ex_env *
+settings_for(const struct sql_env *env, uint32_t type)
+{
+	return ex_is_xml_type(type) && env->stored && !env->stored->recording
+		   ? &ex_env_default
+		   : env->ex;
+}
+
 struct err *
 sql_literal_coerce(const struct sql_bind *b, struct expr *e, uint32_t type,
     int32_t typmod, enum ex_coercion c, struct expr **out)
@@ -68,8 +78,8 @@ sql_literal_coerce(const struct sql_bind *b, struct expr *e, uint32_t type,
 	struct substitution s = {0};
 
 	begin(&s, b->env, type);
-	return end(
-	    &s, ex_coerce(b->arena, b->env->ex, e, type, typmod, c, out));
+	return end(&s, ex_coerce(b->arena, settings_for(b->env, type), e, type,
+			   typmod, c, out));
 }
 
 struct err *
@@ -79,5 +89,6 @@ sql_literal_read(const struct sql_bind *b, uint32_t type, int32_t typmod,
 	struct substitution s = {0};
 
 	begin(&s, b->env, type);
-	return end(&s, ex_in(b->arena, b->env->ex, type, typmod, text, out));
+	return end(&s, ex_in(b->arena, settings_for(b->env, type), type, typmod,
+			   text, out));
 }

@@ -384,8 +384,9 @@ what_is_not_modelled_is_refused_by_name(void)
 		"GRANT ON LANGUAGE is not supported", 0},
 	    {"select * from t tablesample system (1)",
 		"TABLESAMPLE is not supported", 29},
-	    {"select xmlparse(document 'x')",
-		"functions of type xml are not supported", 8},
+	    {"select from xmltable(xmlnamespaces(default 'u'), 'a' "
+	     "passing 'x' columns b int)",
+		"DEFAULT namespace is not supported", 0},
 	    {"alter foreign table t add column a int",
 		"ALTER FOREIGN TABLE is not supported", 0},
 	    {"cluster t", "CLUSTER is not supported", 0},

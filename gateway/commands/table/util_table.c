@@ -1,5 +1,6 @@
 /* CREATE TABLE: from the tree to a table of the catalog. */
 #include "cluster/catalog_link.h"
+#include "cluster/level.h"
 #include "expr/extension/extension.h"
 #include "expr/text/collation.h"
 #include "gateway/commands/cluster/placing.h"
@@ -464,6 +465,10 @@ gw_declare_open(struct arena *a, struct cl_column *c)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "columns of open tables cannot have user-defined types or "
 		    "collations");
+	if (cl_is_late_type(c->type))
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "columns of open tables cannot have type %s",
+		    ex_type_format(a, c->type, -1));
 	c->type = sql_open_type(c->type);
 	c->typmod = -1;
 	return NULL;

@@ -4,6 +4,7 @@
 #include "cluster/roles.h"
 #include "expr/datetime/func_bucket.h"
 #include "expr/guarded.h"
+#include "expr/xml/xml.h"
 #include "gateway/commands/utility/copy_options.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/session/identity.h"
@@ -207,6 +208,7 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 		c->column = col;
 		TRY(gw_charset_recv(
 		    c->line, c->format.charset, type, f->bytes, out));
+		TRY(ex_xml_check_received(c->line, &c->p->ex, *out));
 	} else {
 		about_line(c);
 		/* An escape sequence may stand for any byte. */

@@ -4,7 +4,7 @@
 #include "base/guard.h"
 #include "base/map.h"
 #include "expr/fts/value.h"
-#include "gateway/session/nested.h"
+#include "gateway/system/functions/query_text.h"
 #include "gateway/system/relation.h"
 
 struct count {
@@ -57,64 +57,21 @@ count_row(void *arg, struct arena *a, const struct gw_plan *plan,
 }
 
 static struct err *
-run_query(struct gw_session *s, struct gw_statement *st, struct str text,
-    struct counting *c)
+check_columns(struct arena *a, const struct gw_plan *plan)
 {
-	struct sql_stmt *stmts;
-	struct gw_portal *p;
-	struct err *e;
-	size_t n;
-
-	TRY(gw_nested_enter(s, c->arena));
-	TRY(gw_session_parse(
-	    s, st->arena, arena_str(st->arena, text), &stmts, &n));
-	if (n != 1)
-		return ERR(c->arena, ERRCODE_INVALID_CURSOR_DEFINITION,
-		    "cannot open multi-query plan as cursor");
-	st->stmt = stmts;
-	st->no_params = true;
-	TRY(gw_statement_plan(s, st, c->arena));
-	if (st->plan->prepared->utility || st->plan->prepared->verb)
-		return ERR(c->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "%s is not allowed in a non-volatile function",
-		    sql_tag(stmts));
-	if (st->plan->n_columns != 1 || st->plan->columns->type != EX_TSVECTOR)
-		return ERR(c->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+	if (plan->n_columns != 1 || plan->columns->type != EX_TSVECTOR)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "ts_stat query must return one tsvector column");
-	p = gw_portal_new(s, st);
-	e = gw_portal_run_nested(s, p, 0, &(struct gw_sink){count_row, c});
-	if (e)
-		e = err_copy(c->arena, e);
-	gw_portal_free(p);
-	return e;
-}
-
-static struct err *
-count_query(struct gw_session *s, struct str text, struct counting *c)
-{
-	struct gw_activation act = {.read_only = true};
-	struct gw_statement *st;
-	struct err *e;
-
-	TRY(gw_activation_begin(s, c->arena, &act));
-	st = gw_statement_new(s);
-	if ((e = run_query(s, st, text, c))) {
-		e = err_copy(c->arena, e);
-		e->position = 0;
-	}
-	gw_statement_unref(st);
-	gw_activation_end(s, &act);
-	return e;
+	return NULL;
 }
 
 SET_OPEN(stat_open)
 {
 	struct counting *c = *state = NEW(ctx->arena, struct counting);
-	struct guard_frame *guard;
-	struct gw_caller call;
-	struct err *e;
+	struct gw_query_text q = {.text = args[0].u.s,
+	    .check = check_columns,
+	    .sink = {count_row, c}};
 
-	TRY(gw_caller_of(ctx, &call));
 	c->arena = ctx->arena;
 	c->counts = map_new(ctx->arena);
 	for (size_t i = 0; n > 1 && i < args[1].u.s.len; i++) {
@@ -124,11 +81,7 @@ SET_OPEN(stat_open)
 		if (letter >= 'A' && letter <= 'D')
 			c->weights |= 1u << ('D' - letter);
 	}
-	/* A nested statement must not be abandoned halfway. */
-	guard = guard_suspend();
-	e = count_query(call.session, args[0].u.s, c);
-	guard_resume(guard);
-	return e;
+	return gw_query_text_run(ctx, &q);
 }
 
 SET_NEXT(stat_next)

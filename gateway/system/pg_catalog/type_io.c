@@ -5,6 +5,7 @@
 #include "expr/scalar/system_types.h"
 #include "expr/scalar/xid_snapshot.h"
 #include "expr/text/collation.h"
+#include "expr/xml/xml.h"
 #include "gateway/system/pg_catalog/class.h"
 
 /* The forms of array, enum, range and other types are listed under the

@@ -4,6 +4,7 @@
 
 #include <stdarg.h>
 
+#include "cluster/level.h"
 #include "expr/scalar/identity.h"
 #include "sql/bind/check.h"
 #include "sql/bind/modify/series_rules.h"
@@ -84,7 +85,7 @@ sql_open_type(uint32_t type)
 static struct err *
 check_open_type(struct arena *a, const struct cl_table *t, uint32_t type)
 {
-	if (!ex_is_extension_type(type))
+	if (!ex_is_extension_type(type) && !cl_is_late_type(type))
 		return NULL;
 	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 	    "a value of type %s cannot be stored in open table \"%.*s\"",

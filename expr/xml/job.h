@@ -1,0 +1,53 @@
+/* One attempt at a request. It runs outside guards, on a stack of its own and
+ * perhaps in another thread, and touches only its own arena. */
+#ifndef EXPR_XML_JOB_H
+#define EXPR_XML_JOB_H
+
+#include <libxml/parser.h>
+#include <libxml/xpath.h>
+#include <stdatomic.h>
+
+#include "expr/xml/request.h"
+
+struct xml_limits {
+	size_t memory;
+	size_t expansion;     /* bytes of the entities that are referred to */
+	unsigned long steps;  /* of all XPath evaluations */
+	uint64_t comparisons; /* of bytes, in one string function */
+};
+
+struct xml_job {
+	struct arena *arena;
+	struct ex_xml_request request; /* paths and namespaces end with NUL */
+	struct xml_limits limits;
+	const atomic_bool *abandoned; /* NULL in the first attempt */
+	struct xml_job *next;         /* in the list of watched jobs */
+	xmlXPathContext *xpath;       /* or NULL */
+	bool evaluating;
+	int64_t memory;
+	size_t taken_since_stop;
+	struct buf messages; /* of the library's errors */
+	struct buf items;
+	struct err *stop; /* why it ends early; this overrides `error` */
+	struct err *error;
+};
+
+/* For callbacks that the library gives no argument. A job never yields. */
+extern _Thread_local struct xml_job *xml_running;
+
+/* Stops the job with 54000. */
+void xml_job_exceed(struct xml_job *j, const char *message);
+bool xml_job_stopped(struct xml_job *j);
+/* Counts bytes that the job takes; it may stop as a result. */
+void xml_job_charge(struct xml_job *j, size_t bytes);
+/* Sets j->xpath, which must be set to NULL before the context is freed. */
+void xml_job_watch(struct xml_job *j, xmlXPathContext *xpath);
+/* An error with the library's messages as its detail. */
+struct err *xml_job_error(
+    struct xml_job *j, const char *sqlstate, const char *message);
+
+/* The caller frees *doc, also after an error. A check may leave it NULL. */
+struct err *xml_parse(struct xml_job *j, xmlDoc **doc);
+struct err *xml_query(struct xml_job *j, xmlDoc *doc);
+
+#endif

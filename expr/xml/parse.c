@@ -63,6 +63,10 @@ read_ev(void *arg, char *to, int room)
 	if (xml_job_stopped(p->job) || p->job->messages.len)
 		return 0;
 	n = n < p->left.len ? n : p->left.len;
+	/* The library overlooks a stray "]]>" that spans two pieces. */
+	for (size_t back = 1; back <= 2 && back < n; back++)
+		if (str_has_prefix(str_skip(p->left, n - back), STR("]]>")))
+			n -= back;
 	memset(to, ' ', pad);
 	memcpy(to + pad, p->left.p, n);
 	p->pad = false;

@@ -57,4 +57,8 @@ create table shop.label (name citext primary key check (name <> 'none'), facts h
 create index on shop.label using gin (facts) where name like 'a%';
 create view shop.first_label as select min(name) from shop.label where facts ? 'k';
 insert into shop.label values ('Ab', 'k => "v w", l => NULL');
+alter table shop.label add sheet xml default xmlelement(name s, xmlattributes(1 as n)) check (sheet is document);
+create index on shop.label (((xpath('/s/@n', sheet))[1]::text));
+create view shop.sheet as select xmlserialize(content xmlforest(n) as varchar(20))
+  from shop.label, xmltable('/s' passing sheet columns n int path '@n' default 0);
 reset search_path;

@@ -163,6 +163,7 @@ BY_TYPE = {
     ),
     "citext": texts("", "aB", "É", "%_\\", "(a|B)*"),
     "hstore": texts("", '""=>""', "a=>1, b=>NULL", r'"é\""=>t, a=>1e999999'),
+    "xml": texts("", "é<a/>", '<?xml version="1.0" standalone="no"?><a b="">c</a>'),
     "uuid": texts("0" * 32, "f" * 32),
     "json": JSON + texts(r'"\u0000"', r'{"\ud800": 1}', " [ 1e999999 ] "),
     "jsonb": JSON,

@@ -1,3 +1,4 @@
+#include "wire/function_call.h"
 #include "wire/msg.h"
 
 uint32_t
@@ -278,6 +279,30 @@ wire_bind_read(struct arena *a, struct str body, struct wire_bind *out)
 		    out->n_formats, out->n_params);
 	TRY(check_formats(a, out->formats, out->n_formats));
 	return check_formats(a, out->results, out->n_results);
+}
+
+struct err *
+wire_function_call_read(
+    struct arena *a, struct str body, uint32_t *function, struct wire_bind *out)
+{
+	struct cur c = cur_of(body);
+
+	*out = (struct wire_bind){
+	    .results = NEW_N(a, uint16_t, 2), .n_results = 1};
+	*function = cur_be32(&c);
+	if (!read_formats(a, &c, &out->formats, &out->n_formats) ||
+	    !read_values(a, &c, out))
+		return bad(a, "function call");
+	out->results[0] = cur_be16(&c);
+	if (!cur_done(&c))
+		return bad(a, "function call");
+	if (out->n_formats > 1 && out->n_formats != out->n_params)
+		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+		    "function call message contains %u argument formats but %u "
+		    "arguments",
+		    out->n_formats, out->n_params);
+	TRY(check_formats(a, out->formats, out->n_formats));
+	return check_formats(a, out->results, 1);
 }
 
 struct err *

@@ -7,14 +7,18 @@
 #define STATEMENT_MAX (65u << 20)
 
 static bool
-has_oversize_parameter(struct cur c, size_t len)
+has_oversize_parameter(uint8_t type, struct cur c, size_t len)
 {
 	const uint8_t *first = c.p;
 	struct cur formats;
 	unsigned n_formats, n, format = 0;
 
-	(void)cur_cstr(&c);
-	(void)cur_cstr(&c);
+	if (type == WIRE_BIND) {
+		(void)cur_cstr(&c);
+		(void)cur_cstr(&c);
+	} else {
+		(void)cur_be32(&c);
+	}
 	n_formats = cur_be16(&c);
 	formats = cur_of(cur_bytes(&c, 2 * (size_t)n_formats));
 	n = cur_be16(&c);
@@ -39,7 +43,7 @@ wire_is_oversize(uint8_t type, size_t len, struct str start)
 		return false;
 	if (type == WIRE_QUERY || type == WIRE_PARSE)
 		return len > STATEMENT_MAX;
-	return type == WIRE_BIND &&
+	return (type == WIRE_BIND || type == WIRE_FUNCTION_CALL) &&
 	       (len + 4 > WIRE_MESSAGE_MAX ||
-		   has_oversize_parameter(cur_of(start), len));
+		   has_oversize_parameter(type, cur_of(start), len));
 }

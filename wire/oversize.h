@@ -11,7 +11,7 @@
 /* Added to the type of a message whose body was skipped. */
 #define WIRE_OVERSIZE 0x80u
 
-/* Whether a Query, Parse or Bind whose body has `len` bytes and begins with
+/* Whether a message whose body has `len` bytes and begins with
  * `start` is sure to exceed a limit. False for a length that PostgreSQL's
  * protocol does not allow. */
 bool wire_is_oversize(uint8_t type, size_t len, struct str start);

@@ -8,6 +8,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/worker/access.h"
 #include "sql/access/need.h"
+#include "sql/bind/large_object.h"
 #include "sql/bind/system.h"
 
 /* DROP, COMMENT, RENAME and OWNER TO find their object by this table. */
@@ -163,7 +164,8 @@ gw_target_named(struct gw_portal *p, enum sql_object kind,
 	ASSERT(kinds[kind] && (!parent || parent == CL_DATABASE));
 	out->object = cl_find_name(p->env.catalog, kinds[kind],
 	    parent ? p->env.database : 0, str_c(n->name));
-	if (out->object && !cl_id_is_temp(out->object->id))
+	if (out->object && !cl_id_is_temp(out->object->id) &&
+	    !sql_schema_is_hidden(out->object))
 		return NULL;
 	if (is_built_in(p, kind, n->name))
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,

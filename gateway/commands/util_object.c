@@ -7,6 +7,7 @@
 #include "gateway/schema/depend.h"
 #include "gateway/session/activity.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/large_object.h"
 #include "sql/bind/system.h"
 #include "sql/parse/newer_syntax.h"
 
@@ -307,7 +308,7 @@ look_up(struct dropping *x, const struct sql_name *n, enum cl_kind *kind,
 		    env->catalog, CL_SCHEMA, env->database, str_c(n->name));
 	else
 		TRY(gw_target_named(x->p, x->d->object, n, &t));
-	if (!t.object)
+	if (!t.object || sql_schema_is_hidden(t.object))
 		return no_schema(x, str_c(n->name));
 	*id = t.object->id;
 	return NULL;

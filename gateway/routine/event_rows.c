@@ -5,7 +5,9 @@
 #include "gateway/routine/event.h"
 #include "gateway/schema/journal.h"
 #include "gateway/system/address.h"
+#include "sql/ast/ast_define.h"
 #include "sql/ast/ast_grant.h"
+#include "sql/bind/large_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/signature.h"
 
@@ -203,7 +205,8 @@ add_grant(struct report *r, const char *tag, const struct sql_grant *g)
 	    [SQL_OBJ_SEQUENCE] = "sequence",
 	    [SQL_OBJ_SCHEMA] = "schema",
 	    [SQL_OBJ_TYPE] = "type",
-	    [SQL_OBJ_DOMAIN] = "domain"};
+	    [SQL_OBJ_DOMAIN] = "domain",
+	    [SQL_OBJ_OTHER] = "large object"};
 	const char *noun =
 	    g->object == SQL_OBJ_FUNCTION ? g->routine : nouns[g->object];
 	const struct gw_address x = {
@@ -212,6 +215,19 @@ add_grant(struct report *r, const char *tag, const struct sql_grant *g)
 			 : NULL};
 
 	add_command(r, tag, &x);
+}
+
+static struct err *
+add_large_object(struct report *r, const char *tag, const char *name)
+{
+	struct gw_address x = {SQL_PG_LARGEOBJECT, .type = "large object"};
+	struct val oid;
+
+	TRY(ex_in(r->scratch, &r->p->ex, EX_OID, -1, str_c(name), &oid));
+	x.oid = (uint32_t)oid.u.i;
+	x.identity = arena_printf(r->scratch, "%u", x.oid);
+	add_command(r, tag, &x);
+	return NULL;
 }
 
 static bool
@@ -296,6 +312,9 @@ gw_event_commands(struct gw_portal *p, const struct gw_journal *j,
 	*out = r.rows;
 	if (s->kind == SQL_STMT_GRANT) {
 		add_grant(&r, tag, s->u.grant);
+	} else if (s->kind == SQL_STMT_DEFINE &&
+		   s->u.define->kind == SQL_DEF_LARGE_OBJECT) {
+		TRY(add_large_object(&r, tag, s->u.define->objects->name.name));
 	} else if (s->kind == SQL_STMT_CREATE_TABLE ||
 		   s->kind == SQL_STMT_CREATE_SCHEMA) {
 		for (uint32_t i = 0; i < j->n; i++) {

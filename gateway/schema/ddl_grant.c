@@ -316,6 +316,27 @@ decide_objects(struct gw_change *ch, void *arg)
 	return NULL;
 }
 
+static void
+send_warnings(const struct gw_stmt *s, const struct granting *x)
+{
+	for (uint32_t i = 0; s->ops->notice && i < x->n_warnings; i++)
+		s->ops->notice(s->ops->notice_arg, x->warnings[i]);
+}
+
+struct err *
+gw_grant_in_list(struct gw_stmt *s, struct arena *a, const struct gw_grant *g,
+    const struct cl_securable *object, struct cl_acl *acl)
+{
+	struct granting x = {
+	    .g = g, .ch = &(struct gw_change){.arena = a, .own = a}};
+	const struct change c = {object, cl_acl_copy(a, acl->items, acl->n),
+	    STR_NONE, g->privileges, g->all};
+	struct err *e = change_acl(&x, &c, acl);
+
+	send_warnings(s, &x);
+	return e;
+}
+
 struct err *
 gw_ddl_grant(struct gw_stmt *s, struct arena *a, const struct gw_grant *g,
     const struct cl_object *const *objects, uint32_t n)
@@ -323,8 +344,7 @@ gw_ddl_grant(struct gw_stmt *s, struct arena *a, const struct gw_grant *g,
 	struct granting x = {.g = g, .objects = objects, .n = n};
 	struct err *e = gw_change_run(s, a, decide_objects, &x);
 
-	for (uint32_t i = 0; s->ops->notice && i < x.n_warnings; i++)
-		s->ops->notice(s->ops->notice_arg, x.warnings[i]);
+	send_warnings(s, &x);
 	return e;
 }
 

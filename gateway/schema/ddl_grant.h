@@ -30,6 +30,11 @@ struct err *gw_ddl_grant(struct gw_stmt *s, struct arena *a,
     const struct gw_grant *g, const struct cl_object *const *objects,
     uint32_t n);
 
+/* Applies g->privileges to an ACL that is stored outside the catalog. */
+struct err *gw_grant_in_list(struct gw_stmt *s, struct arena *a,
+    const struct gw_grant *g, const struct cl_securable *object,
+    struct cl_acl *acl);
+
 /* The default privileges that a statement changes. */
 struct gw_default_scope {
 	enum cl_acl_kind kind;

@@ -119,6 +119,14 @@ gw_nested_idle_end(struct gw_session *s)
 
 /* ---- nested portals ---- */
 
+struct map *
+gw_nested_statements(struct gw_session *s)
+{
+	if (!s->nesting.built_in)
+		s->nesting.built_in = map_new(s->arena);
+	return s->nesting.built_in;
+}
+
 void
 gw_portal_bind(struct gw_portal *p, const struct val *params, uint32_t n)
 {

@@ -12,6 +12,7 @@ struct gw_activation {
 	const struct gw_ddl_event *event; /* of an event trigger, or NULL */
 	bool read_only;                   /* STABLE or IMMUTABLE */
 	bool procedure; /* DO, or a procedure that may end transactions */
+	bool validates; /* its writes ignore validate_writes = off */
 
 	struct gw_activation *outer;
 	struct gw_stmt *stmt; /* the one that ran at its start */
@@ -55,6 +56,8 @@ void gw_session_settings_end(struct gw_session *s, bool succeeded);
 /* sql_parse; a long text is parsed while other sessions run. */
 struct err *gw_session_parse(struct gw_session *s, struct arena *a,
     struct str text, struct sql_stmt **stmts, size_t *n);
+/* The statements that built-in functions keep for the session, by text. */
+struct map *gw_nested_statements(struct gw_session *s);
 /* A statement with one reference, its text parsed into its own arena. */
 struct gw_statement *gw_statement_new(struct gw_session *s);
 void gw_statement_unref(struct gw_statement *st);

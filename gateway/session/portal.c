@@ -5,6 +5,7 @@
 #include "gateway/routine/event.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/journal.h"
+#include "gateway/session/descriptors.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/restart.h"
@@ -450,9 +451,11 @@ send_row(struct gw_session *s, struct gw_portal *p, struct arena *row,
     const struct val *vals)
 {
 	uint32_t n = p->plan->n_columns;
-	size_t start = s->out.len, at = wire_begin(&s->out, 'D');
+	size_t start = s->out.len;
+	size_t at = wire_begin(&s->out, p->run->function_call ? 'V' : 'D');
 
-	buf_be16(&s->out, (uint16_t)n);
+	if (!p->run->function_call)
+		buf_be16(&s->out, (uint16_t)n);
 	for (uint32_t i = 0; i < n; i++) {
 		struct err *e = put_value(s, p, row, vals[i],
 		    wire_format_of(p->run->formats, p->run->n_formats, i));
@@ -688,6 +691,9 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	e = gw_txn_statement_end(s, p, partly(p, e));
 	(void)gw_settings_span_end(s->settings);
 	gw_objects_statement_end(s->ops.objects, p->run->depth);
+	if (e && s->atomic)
+		gw_descriptors_rewind(s);
+	gw_descriptors_statement_end(s);
 	s->nesting.portal = p->run->outer;
 	p->run->outer = NULL;
 	if (e && !s->snapshot && gw_reads_scans(s->reads) > scans)

@@ -3,6 +3,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/session/descriptors.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/txn/conflict.h"
@@ -185,6 +186,7 @@ rewind_portal(struct gw_session *s, struct gw_portal *p, struct restart *r)
 	if (r->mark.blocks_ended != s->blocks_ended)
 		r->mark = gw_txn_mark(s);
 	gw_settings_span_undo(s->settings);
+	gw_descriptors_rewind(s);
 	p->run->end_us = p->stmt.end_us;
 	/* The node that refused the plan may have a newer catalog. */
 	if (at->stmt.stale &&

@@ -3,6 +3,7 @@
 #include "expr/guarded.h"
 #include "expr/xml/xml.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/function_call.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/timing.h"
 #include "wire/oversize.h"
@@ -368,6 +369,54 @@ do_sync(struct gw_session *s)
 }
 
 static struct err *
+call_function(
+    struct gw_session *s, struct gw_statement *st, const struct wire_bind *m)
+{
+	struct gw_timing t = gw_timing_start(s);
+	struct gw_portal *p;
+	struct err *e;
+	bool more;
+
+	if (m->n_params != st->n_given)
+		return ERR(s->msg_arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "function call message contains %u arguments but function "
+		    "requires %u",
+		    m->n_params, st->n_given);
+	gw_activity_query(s, st->stmt->text);
+	TRY(gw_txn_string(s, st->stmt, true));
+	p = gw_portal_new(s, st);
+	p->run->function_call = true;
+	e = bind_into(s, p, m);
+	if (!e)
+		e = gw_timing_run(&t, p, 0, &more);
+	gw_timing_log(&t, s, st->stmt->text, e);
+	if (e)
+		e = err_copy(s->msg_arena, e);
+	gw_portal_free(p);
+	return e;
+}
+
+static struct err *
+do_function_call(struct gw_session *s, struct str body)
+{
+	struct gw_statement *st;
+	struct wire_parse query;
+	struct wire_bind m;
+	uint32_t function;
+	struct err *e;
+
+	TRY(wire_function_call_read(s->msg_arena, body, &function, &m));
+	TRY(gw_function_call_query(s, s->msg_arena, function, &query));
+	st = gw_statement_new(s);
+	e = parse_into(s, st, &query);
+	e = e ? err_copy(s->msg_arena, e) : call_function(s, st, &m);
+	gw_statement_unref(st);
+	if (!e && !gw_activity_ending(s))
+		do_sync(s);
+	return e;
+}
+
+static struct err *
 step(struct gw_session *s, uint8_t type, struct str body)
 {
 	if ((type & WIRE_OVERSIZE) && s->in.no_memory)
@@ -388,8 +437,12 @@ step(struct gw_session *s, uint8_t type, struct str body)
 	case WIRE_FLUSH:
 		return NULL;
 	case WIRE_FUNCTION_CALL:
-		return ERR(s->msg_arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "the function call protocol is not supported");
+		return do_function_call(s, body);
+	case WIRE_FUNCTION_CALL | WIRE_OVERSIZE:
+		return err_detail(
+		    ERR(s->msg_arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			"function call arguments are too large"),
+		    "A value may have 64 MB.");
 	case WIRE_QUERY | WIRE_OVERSIZE:
 	case WIRE_PARSE | WIRE_OVERSIZE:
 		return err_hint(
@@ -427,6 +480,7 @@ gw_session_extended(struct gw_session *s, uint8_t type, struct str body)
 	gw_txn_failed(s);
 	s->skip_to_sync = true;
 	/* These have their own end; the others wait for Sync. */
-	if (type == WIRE_FUNCTION_CALL || type == (WIRE_QUERY | WIRE_OVERSIZE))
+	if ((type & ~WIRE_OVERSIZE) == WIRE_FUNCTION_CALL ||
+	    type == (WIRE_QUERY | WIRE_OVERSIZE))
 		do_sync(s);
 }

@@ -67,6 +67,7 @@ struct gw_portal_run {
 	/* Running time that pg_stat_statements has not counted yet. */
 	uint64_t uncounted_us;
 	bool untold; /* of a simple query: columns come before the rows */
+	bool function_call; /* its row is sent as a FunctionCallResponse */
 	bool opened;
 	bool stepping;        /* its executor is computing a row */
 	bool idle;            /* done, without any row */
@@ -122,6 +123,7 @@ struct gw_nesting {
 	bool promoted; /* the block began for the statement that runs */
 	/* The open queries of set-returning SQL functions, newest first. */
 	struct gw_portal *suspended;
+	struct map *built_in; /* gw_nested_statements; NULL at first */
 };
 
 struct gw_session {
@@ -194,6 +196,7 @@ struct gw_session {
 	struct gw_temp *temp;
 	struct gw_types *types;
 	struct gw_tid_handles *tids;
+	struct gw_descriptors *descriptors; /* of large objects, or NULL */
 	struct gw_txn_xid *xid; /* NULL before the first transaction id */
 	struct gw_session_caches caches;
 	const struct gw_pins *pins; /* BEGIN ATOMIC PARTITION; lives with it */

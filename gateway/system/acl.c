@@ -101,17 +101,25 @@ item_of(struct arena *a, const struct cl_catalog *c, struct cl_grant g)
 }
 
 struct err *
+gw_acl_array(struct arena *a, const struct cl_catalog *c,
+    const struct cl_acl *acl, struct val *out)
+{
+	struct val *items = NEW_N(a, struct val, acl->n + 1);
+
+	for (uint32_t i = 0; i < acl->n; i++)
+		items[i] = item_of(a, c, acl->items[i]);
+	return ex_array_make(a, EX_ACLITEM, items, acl->n, out);
+}
+
+struct err *
 gw_set_acl_list(struct gw_fill *f, const char *column, const struct cl_acl *acl)
 {
-	struct val *items, array;
+	struct val array;
 	struct err *e;
 
 	if (!gw_wants(f, column))
 		return NULL;
-	items = NEW_N(f->scratch, struct val, acl->n + 1);
-	for (uint32_t i = 0; i < acl->n; i++)
-		items[i] = item_of(f->scratch, f->catalog, acl->items[i]);
-	e = ex_array_make(f->scratch, EX_ACLITEM, items, acl->n, &array);
+	e = gw_acl_array(f->scratch, f->catalog, acl, &array);
 	if (e)
 		return err_copy(f->arena, e);
 	gw_set(f, column, array);

@@ -11,6 +11,10 @@ struct err *gw_set_acl(
 struct err *gw_set_acl_list(
     struct gw_fill *f, const char *column, const struct cl_acl *acl);
 
+/* Makes an aclitem[]. */
+struct err *gw_acl_array(struct arena *a, const struct cl_catalog *c,
+    const struct cl_acl *acl, struct val *out);
+
 /* Describes a row of pg_class, also a system relation or an index. */
 struct cl_securable gw_class_securable(
     struct arena *a, const struct sql_env *env, const struct gw_class *c);

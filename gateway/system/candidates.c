@@ -4,6 +4,7 @@
 
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
+#include "sql/bind/large_object.h"
 #include "sql/bind/user_type.h"
 
 /* From this length on, the name of an array type may have lost the last
@@ -70,7 +71,7 @@ gw_in_database(struct gw_fill *f)
 
 	while ((
 	    o = cl_linked(f->catalog, CL_LINK_CHILDREN, f->env->database, &at)))
-		if (o->kind == CL_SCHEMA)
+		if (o->kind == CL_SCHEMA && !sql_schema_is_hidden(o))
 			add_linked(f, &list, CL_LINK_CHILDREN, o->id);
 	return sorted(list);
 }

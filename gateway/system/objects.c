@@ -32,13 +32,11 @@ struct gw_class
 gw_class_of_object(const struct sql_env *env, const struct cl_object *o)
 {
 	const struct cl_catalog *catalog = env->catalog;
-	const struct cl_object *schema;
 	struct gw_class c = {.object = o};
 
 	if (!cl_object_name(o, &c.schema, &c.name))
 		return (struct gw_class){0};
-	schema = cl_find(catalog, CL_SCHEMA, c.schema);
-	if (!schema || schema->u.schema.database != env->database)
+	if (!gw_schema_is_local(env, c.schema))
 		return (struct gw_class){0};
 	if (o->kind == CL_TABLE) {
 		c.kind = 'r';

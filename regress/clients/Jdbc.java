@@ -2,6 +2,7 @@ import java.io.StringReader;
 import java.io.StringWriter;
 import java.math.BigDecimal;
 import java.sql.BatchUpdateException;
+import java.sql.Blob;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.PreparedStatement;
@@ -12,6 +13,8 @@ import java.sql.Timestamp;
 import java.time.OffsetDateTime;
 import java.util.Properties;
 import java.util.UUID;
+import javax.sql.rowset.serial.SerialBlob;
+import javax.sql.rowset.serial.SerialClob;
 import org.postgresql.PGConnection;
 import org.postgresql.copy.CopyManager;
 import org.postgresql.util.PSQLException;
@@ -264,6 +267,30 @@ public class Jdbc {
 		c.close();
 	}
 
+	static void lobs() throws Exception {
+		Connection c = fresh("picture oid, story oid");
+		String story = "\u00e9t\u00e9 ".repeat(5000);
+		c.setAutoCommit(false);
+		PreparedStatement p =
+			c.prepareStatement("insert into j_t values (?, ?)");
+		p.setBlob(1, new SerialBlob(new byte[20000]));
+		p.setClob(2, new SerialClob(story.toCharArray()));
+		p.executeUpdate();
+		c.commit();
+		ResultSet r = one(c, "table j_t");
+		Blob picture = r.getBlob(1);
+		picture.setBytes(4097, new byte[] {7});
+		equal(picture.length(), 20000L);
+		picture.truncate(5000);
+		equal(picture.length(), 5000L);
+		equal(picture.getBytes(4096, 2)[1], (byte)7);
+		StringWriter read = new StringWriter();
+		r.getClob(2).getCharacterStream().transferTo(read);
+		equal(read.toString(), story);
+		c.commit();
+		c.close();
+	}
+
 	public static void main(String[] args) {
 		claim("values_come_back_in_text_and_in_binary", Jdbc::values);
 		claim("rows_are_changed_and_deleted", Jdbc::changes);
@@ -274,6 +301,7 @@ public class Jdbc {
 		claim("copy_goes_both_ways", Jdbc::copies);
 		claim("every_query_mode_works", Jdbc::modes);
 		claim("several_statements_give_several_results", Jdbc::several);
+		claim("blobs_and_clobs_are_large_objects", Jdbc::lobs);
 		System.out.println(passed + " passed, " + failed + " failed");
 		System.exit(failed > 0 ? 1 : 0);
 	}

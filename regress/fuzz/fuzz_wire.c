@@ -1,6 +1,7 @@
 /* The client protocol's decoders. The first byte picks one, the rest is its
  * bytes. */
 #include "wire/copy.h"
+#include "wire/function_call.h"
 #include "wire/msg.h"
 #include "wire/scram.h"
 
@@ -56,10 +57,12 @@ static void
 bind(struct arena *a, struct str body)
 {
 	struct wire_bind m;
+	uint32_t function;
 
-	if (wire_bind_read(a, body, &m))
+	if (!wire_bind_read(a, body, &m))
+		ASSERT(inside(body, m.portal) && inside(body, m.statement));
+	else if (wire_function_call_read(a, body, &function, &m))
 		return;
-	ASSERT(inside(body, m.portal) && inside(body, m.statement));
 	ASSERT(4 * (size_t)m.n_params <= body.len);
 	for (uint32_t i = 0; i < m.n_params; i++) {
 		ASSERT(inside(body, m.params[i].bytes));

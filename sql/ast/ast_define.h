@@ -12,6 +12,7 @@ enum sql_define_kind {
 	SQL_DEF_COLLATION,
 	SQL_DEF_TS_CONFIG,
 	SQL_DEF_TS_DICTIONARY,
+	SQL_DEF_LARGE_OBJECT, /* its name is its OID */
 	/* Users cannot create the following kinds, so only DROP has a tree. */
 	SQL_DEF_DROP_ONLY,
 	SQL_DEF_ACCESS_METHOD = SQL_DEF_DROP_ONLY,

@@ -37,7 +37,8 @@ enum sql_grant_target {
 struct sql_grant {
 	bool revoke;
 	enum sql_grant_target target;
-	/* TABLE, SEQUENCE, DATABASE, SCHEMA, TYPE, DOMAIN or FUNCTION. */
+	/* TABLE, SEQUENCE, DATABASE, SCHEMA, TYPE, DOMAIN or FUNCTION. OTHER
+	 * means large objects, whose names are their OIDs. */
 	enum sql_object object;
 	const char *routine; /* FUNCTION: "function", "procedure", "routine" */
 	struct sql_names names;

@@ -80,6 +80,17 @@ with_defaults(struct sql_bind *b, const struct ex_func *f, struct expr **given,
 	return args;
 }
 
+/* Whether the function runs nested statements, as a stored routine can. */
+static bool
+runs_statements(const struct ex_func *f)
+{
+	return f->volatility == EX_VOLATILE &&
+	       (strncmp(f->name, "lo_", 3) == 0 ||
+		   strcmp(f->name, "loread") == 0 ||
+		   strcmp(f->name, "lowrite") == 0 ||
+		   strcmp(f->name, "ts_stat") == 0 || f->ret == EX_XML);
+}
+
 /* After set_config, current_setting cannot be computed ahead of the rows. */
 static const struct ex_func *
 follow_settings(struct sql_bind *b, const struct ex_func *f)
@@ -125,9 +136,7 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 	}
 	if (f->volatility == EX_VOLATILE)
 		sql_note_volatile(b);
-	/* It runs a query, as a stored routine can. */
-	b->calls_routines |= (f->set && strcmp(f->name, "ts_stat") == 0) ||
-			     (f->ret == EX_XML && f->volatility == EX_VOLATILE);
+	b->calls_routines |= runs_statements(f);
 	*out = ex_call(b->arena, f, args, n);
 	(*out)->type = ret;
 	(*out)->position = position;

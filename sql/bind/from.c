@@ -2,6 +2,7 @@
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/column_use.h"
+#include "sql/bind/large_object.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/view.h"
@@ -256,7 +257,7 @@ bind_table(struct sql_bind *b, const struct sql_from *f, struct sql_rel **out)
 		v = NULL;
 	if (v && v->restricted)
 		sql_bind_need(b, CL_VIEW, 0, 0)->system = v;
-	if (v && v->query)
+	if (v && (v->query || sql_lo_query(b->env, v->oid)))
 		return sql_bind_system_view(b, v, out);
 	if (v) {
 		*out = rel_virtual(b, v, f->alias.name);

@@ -3,6 +3,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "expr/scalar/system_types.h"
+#include "sql/bind/large_object.h"
 #include "sql/bind/system_column.h"
 
 /* ---- schemas ---- */
@@ -37,7 +38,7 @@ sql_schema_id(const struct cl_catalog *c, uint32_t database, struct str name)
 	for (size_t i = 0; !o && i < N_SCHEMAS; i++)
 		if (str_eq(schemas[i].name, name))
 			return schemas[i].id;
-	return o ? o->id : 0;
+	return o && !sql_schema_is_hidden(o) ? o->id : 0;
 }
 
 struct str

@@ -3,6 +3,7 @@
 #include "cluster/oid.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/column_use.h"
+#include "sql/bind/large_object.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
@@ -204,7 +205,8 @@ name_columns(struct sql_bind *b, const struct sql_name *name,
 
 /* The text names only objects of the system schemas. */
 static struct err *
-bind_builtin(struct sql_bind *b, const char *text, struct sql_query **out)
+bind_text(struct sql_bind *b, const struct sql_env *names, const char *text,
+    struct sql_query **out)
 {
 	const struct sql_ctes *ctes = b->ctes;
 	const struct sql_env *env = b->env;
@@ -214,7 +216,7 @@ bind_builtin(struct sql_bind *b, const char *text, struct sql_query **out)
 
 	TRY(sql_parse(b->arena, str_c(text), &stmts, &n));
 	ASSERT(n == 1 && stmts[0].kind == SQL_STMT_SELECT);
-	b->env = sql_stored_env(b->arena, env, &(struct cl_stored_sql){0});
+	b->env = names;
 	b->ctes = NULL;
 	e = sql_bind_select(b, NULL, stmts[0].u.select, out);
 	b->env = env;
@@ -225,6 +227,29 @@ bind_builtin(struct sql_bind *b, const char *text, struct sql_query **out)
 }
 
 /* Columns are matched by name; one that the query lacks is NULL. */
+static struct err *
+bind_builtin(struct sql_bind *b, const char *text, struct sql_query **out)
+{
+	return bind_text(b,
+	    sql_stored_env(b->arena, b->env, &(struct cl_stored_sql){0}), text,
+	    out);
+}
+
+/* Reads the hidden tables with the privileges of their owner. */
+static struct err *
+bind_large_objects(
+    struct sql_bind *b, uint32_t relation, struct sql_query **out)
+{
+	const uint32_t definer = b->definer;
+	struct err *e;
+
+	b->definer = CL_ROLE_POSTGRES;
+	e = bind_text(b, sql_lo_env(b->arena, b->env),
+	    sql_lo_query(b->env, relation), out);
+	b->definer = definer;
+	return e;
+}
+
 struct err *
 sql_bind_system_view(
     struct sql_bind *b, const struct sql_virtual *v, struct sql_rel **out)
@@ -232,7 +257,8 @@ sql_bind_system_view(
 	struct sql_out *outs = NEW_N(b->arena, struct sql_out, v->n_columns);
 	struct sql_query *q;
 
-	TRY(bind_builtin(b, v->query, &q));
+	TRY(v->query ? bind_builtin(b, v->query, &q)
+		     : bind_large_objects(b, v->oid, &q));
 	TRY(sql_wrap_query(b, &q));
 	for (uint32_t i = 0; i < v->n_columns; i++) {
 		const struct sql_virtual_column *c = &v->columns[i];

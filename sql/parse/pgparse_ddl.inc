@@ -85,6 +85,12 @@ object_name(struct conv *c, const Node *n)
 		break;
 	case T_String:
 		return (struct sql_name){.name = dup(c, strVal(n))};
+	case T_Integer: /* the OID of a large object */
+		return (struct sql_name){
+		    .name = arena_printf(c->arena, "%d", intVal(n))};
+	case T_Float:
+		return (struct sql_name){
+		    .name = dup(c, ((const Float *)n)->fval)};
 	case T_TypeName:
 		return name_of(c, ((const TypeName *)n)->names,
 		    ((const TypeName *)n)->location);

@@ -55,7 +55,7 @@ granted_kind(struct conv *c, const GrantStmt *q, struct sql_grant *s)
 	if (s->routine)
 		s->routines = routine_list(c, q->objtype,
 		    q->targtype == ACL_TARGET_OBJECT ? q->objects : NULL);
-	if (s->object == SQL_OBJ_OTHER)
+	if (s->object == SQL_OBJ_OTHER && q->objtype != OBJECT_LARGEOBJECT)
 		refuse(c, -1, feature_of(c, verb, q->objtype));
 }
 

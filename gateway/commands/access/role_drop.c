@@ -5,6 +5,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "cluster/privilege.h"
+#include "gateway/commands/access/large_object.h"
 #include "gateway/commands/access/role_change.h"
 #include "gateway/session/identity.h"
 #include "sql/bind/user_type.h"
@@ -17,6 +18,7 @@ struct dependent {
 	uint32_t database; /* 0: the current one, or none */
 	uint32_t oid, order;
 	const char *text;
+	uint32_t count; /* itself, and the unlisted objects that follow it */
 };
 
 struct dependents {
@@ -35,7 +37,7 @@ add(struct dependents *d, uint32_t database, uint32_t oid, const char *why,
 	d->items = arena_more(a, d->items, d->n, &d->cap, sizeof *d->items);
 	d->items[d->n] =
 	    (struct dependent){database == d->x->p->env.database ? 0 : database,
-		oid, d->n, arena_printf(a, "%s %s", why, what)};
+		oid, d->n, arena_printf(a, "%s %s", why, what), 1};
 	d->n++;
 }
 
@@ -123,6 +125,32 @@ add_defaults(struct dependents *d, const struct cl_role *holder)
 	}
 }
 
+/* x->arg keeps the empty results, or a long scan could lose every race for the
+ * catalog. */
+static struct err *
+add_large_objects(struct dependents *d, const struct cl_object *table)
+{
+	struct gw_roles *x = d->x;
+	const uint64_t key = (uint64_t)table->id << 32 | d->role;
+	struct gw_lo_dependents *found = map_get(x->arg, MAP_KEY(&key));
+
+	if (!found) {
+		found = NEW(x->arena, struct gw_lo_dependents);
+		found->role = d->role;
+		TRY(gw_lo_find_dependents(x->p, x->ch->catalog, table, found));
+		if (!found->n)
+			map_put(x->arg, MAP_KEY(&key), found);
+	}
+	for (uint32_t i = 0; i < found->n && i < GW_LO_LISTED_MAX; i++)
+		add(d, table->u.table.database, found->first[i].oid,
+		    found->first[i].owned ? "owner of" : "privileges for",
+		    arena_printf(
+			x->ch->own, "large object %u", found->first[i].oid));
+	if (found->n > GW_LO_LISTED_MAX)
+		d->items[d->n - 1].count += found->n - GW_LO_LISTED_MAX;
+	return NULL;
+}
+
 static int
 dependent_order(const void *left, const void *right)
 {
@@ -140,24 +168,24 @@ static const char *
 list(struct dependents *d)
 {
 	struct gw_change *ch = d->x->ch;
-	uint32_t i, n;
+	uint32_t i, n = 0;
 	struct buf b;
 
 	qsort(d->items, d->n, sizeof *d->items, dependent_order);
 	buf_init(&b, ch->own);
-	for (i = 0; i < d->n && !d->items[i].database; i++)
+	for (i = 0; i < d->n && !d->items[i].database; n += d->items[i++].count)
 		if (i < REPORTED_MAX)
 			buf_printf(&b, "\n%s", d->items[i].text);
-	if (i > REPORTED_MAX)
-		buf_printf(&b, "\nand %u other object%s", i - REPORTED_MAX,
-		    i - REPORTED_MAX > 1 ? "s" : "");
-	for (; i < d->n; i += n) {
+	if (n > REPORTED_MAX)
+		buf_printf(&b, "\nand %u other object%s", n - REPORTED_MAX,
+		    n - REPORTED_MAX > 1 ? "s" : "");
+	while (i < d->n) {
 		uint32_t id = d->items[i].database;
 		const struct cl_object *db =
 		    cl_find(ch->catalog, CL_DATABASE, id);
 
-		for (n = 1; i + n < d->n && d->items[i + n].database == id;)
-			n++;
+		for (n = 0; i < d->n && d->items[i].database == id; i++)
+			n += d->items[i].count;
 		buf_printf(&b, "\n%u object%s in database %.*s", n,
 		    n > 1 ? "s" : "",
 		    STR_FMT(db ? db->u.database.name : STR("?")));
@@ -177,6 +205,11 @@ check_dependents(struct gw_roles *x, const struct cl_role *role)
 			add_defaults(&d, &o->u.role);
 		else
 			add_object(&d, o);
+	/* The scans yield. */
+	cl_catalog_keep(cl_catalog_ref(x->ch->catalog), x->arena);
+	for (size_t at = 0; (o = cl_each(c, CL_DATABASE, &at));)
+		if ((o = sql_lo_relation(c, o->id, "objects")))
+			TRY(add_large_objects(&d, o));
 	if (!d.n)
 		return NULL;
 	return err_detail(ERR(x->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
@@ -239,5 +272,5 @@ decide_drop(struct gw_roles *x)
 struct err *
 gw_util_drop_role(struct gw_portal *p)
 {
-	return gw_roles_run(p, decide_drop, NULL);
+	return gw_roles_run(p, decide_drop, map_new(p->arena));
 }

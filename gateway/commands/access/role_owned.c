@@ -2,6 +2,7 @@
  * database, and on the databases themselves. */
 #include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
+#include "gateway/commands/access/large_object.h"
 #include "gateway/commands/access/policy.h"
 #include "gateway/commands/access/role_change.h"
 #include "gateway/schema/ddl_object.h"
@@ -115,6 +116,7 @@ reassign(struct gw_roles *x, const struct owners *w)
 	if (!cl_role_has_privileges_of(ch->catalog, x->actor, to->id))
 		return gw_roles_denied(
 		    x, "permission denied to reassign objects");
+	((struct gw_lo_owned *)x->arg)->heir = to->id;
 	for (enum cl_kind kind = CL_KIND_MAX; kind; kind--) {
 		if (!cl_kinds[kind].owner_at)
 			continue;
@@ -187,9 +189,12 @@ revoke_all(struct gw_roles *x, const struct owners *w)
 static struct err *
 decide_owned(struct gw_roles *x)
 {
+	struct gw_lo_owned *large = x->arg;
 	struct owners w;
 
 	TRY(find_owners(x, &w));
+	large->roles = arena_dup(x->arena, w.ids, w.n * sizeof *w.ids);
+	large->n = w.n;
 	if (x->stmt->u.owned->reassign)
 		return reassign(x, &w);
 	TRY(drop_objects(x, &w));
@@ -201,6 +206,13 @@ decide_owned(struct gw_roles *x)
 struct err *
 gw_util_owned(struct gw_session *s, struct gw_portal *p)
 {
-	(void)s;
-	return gw_roles_run(p, decide_owned, NULL);
+	struct gw_lo_owned large = {0};
+	bool any;
+
+	/* The catalog and the large objects change in one transaction. */
+	TRY(gw_lo_has_table(s, p->arena, "objects", &any));
+	if (any)
+		TRY(gw_nested_enter(s, p->arena));
+	TRY(gw_roles_run(p, decide_owned, &large));
+	return any ? gw_lo_disown(p, &large) : NULL;
 }

@@ -4,6 +4,7 @@
 
 #include "cluster/catalog_link.h"
 #include "cluster/roles.h"
+#include "gateway/commands/access/large_object.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/ddl_grant.h"
@@ -28,7 +29,7 @@ struct command {
 static const struct {
 	enum cl_acl_kind kind;
 	const char *word;
-} kinds[SQL_OBJ_OTHER] = {
+} kinds[SQL_OBJ_OTHER + 1] = {
     [SQL_OBJ_TABLE] = {CL_ACL_RELATION, "relation"},
     [SQL_OBJ_SEQUENCE] = {CL_ACL_SEQUENCE, "sequence"},
     [SQL_OBJ_DATABASE] = {CL_ACL_DATABASE, "database"},
@@ -36,6 +37,7 @@ static const struct {
     [SQL_OBJ_TYPE] = {CL_ACL_TYPE, "type"},
     [SQL_OBJ_DOMAIN] = {CL_ACL_TYPE, "domain"},
     [SQL_OBJ_FUNCTION] = {CL_ACL_FUNCTION, "function"},
+    [SQL_OBJ_OTHER] = {.word = "large object"},
 };
 
 /* ---- roles ---- */
@@ -146,6 +148,8 @@ read_privileges(struct command *c)
 	struct gw_column_grant *columns;
 	size_t n = 0;
 
+	if (t->object == SQL_OBJ_OTHER)
+		allowed = GW_LO_PRIVILEGES;
 	/* ON TABLE may name sequences. */
 	if (t->object == SQL_OBJ_TABLE && t->target != SQL_GRANT_DEFAULTS)
 		allowed |= CL_USAGE;
@@ -403,13 +407,16 @@ gw_util_grant(struct gw_session *s, struct gw_portal *p)
 		.grant_option = tree->grant_option,
 		.cascade = tree->cascade,
 		.role = gw_session_info(s).role}};
+	const bool large = tree->object == SQL_OBJ_OTHER;
 
 	if (tree->target == SQL_GRANT_DEFAULTS)
 		return alter_defaults(&c);
 	TRY(check_grantor(&c));
-	for (uint32_t i = 0; i < tree->names.n; i++)
+	for (uint32_t i = 0; !large && i < tree->names.n; i++)
 		TRY(add_named(&c, &tree->names.items[i]));
 	TRY(read_grantees(&c));
 	TRY(read_privileges(&c));
+	if (large)
+		return gw_lo_grant(p, &c.grant);
 	return gw_ddl_grant(&p->stmt, c.a, &c.grant, c.objects, c.n_objects);
 }

@@ -1,5 +1,6 @@
 #include "gateway/commands/define/define.h"
 
+#include "gateway/commands/access/large_object.h"
 #include "gateway/commands/define/kinds.h"
 #include "gateway/commands/define/text_object.h"
 #include "gateway/worker/access.h"
@@ -200,6 +201,8 @@ gw_util_define(struct gw_session *s, struct gw_portal *p)
 	const struct sql_define *d = p->st->stmt->u.define;
 	const struct gw_definable *k = kind_of(d);
 
+	if (d->kind == SQL_DEF_LARGE_OBJECT)
+		return gw_lo_alter(p);
 	ASSERT(k);
 	switch (d->action) {
 	case SQL_DEFINE_CREATE:

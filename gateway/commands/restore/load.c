@@ -12,6 +12,7 @@
 #include "gateway/commands/restore/samples.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/large_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/partition/tree.h"
 
@@ -19,7 +20,7 @@
 struct target {
 	struct cl_table from;
 	const struct cl_table *to;
-	bool sequence;
+	bool sequence, large_objects;
 	uint32_t *ids, n_ids; /* of the columns that are not dropped */
 	struct ex_index **indexes;
 	uint32_t n_indexes, indexes_cap;
@@ -62,6 +63,8 @@ add_target(struct load *l, const struct gw_restore_item *item)
 	} else {
 		t->from = item->def.u.table;
 		t->to = cl_catalog_table(c, item->id);
+		t->large_objects = sql_schema_is_hidden(
+		    cl_find(l->r->source, CL_SCHEMA, t->from.schema));
 	}
 	ASSERT(t->to && t->to->n_columns == t->from.n_columns);
 	t->ids = NEW_N(a, uint32_t, t->from.n_columns);
@@ -273,6 +276,7 @@ convert_values(void *arg, uint32_t id, const struct val *read)
 	struct target *t = target_of(l, id);
 	struct val *row = NEW_N(l->row, struct val, t->from.n_columns);
 
+	l->r->large_object = t->large_objects;
 	for (uint32_t i = 0; i < t->from.n_columns; i++) {
 		const struct cl_column *c = &t->from.columns[i];
 
@@ -280,6 +284,7 @@ convert_values(void *arg, uint32_t id, const struct val *read)
 		    c->flags & CL_COL_DROPPED ? val_null(c->type) : *read++;
 		TRY(gw_restore_value(l->r, l->row, &row[i]));
 	}
+	l->r->large_object = false;
 	if (t->sequence)
 		ex_seq_vals(t->to->id, ex_seq_state_of(row), row);
 	if (t->tree)
@@ -332,6 +337,12 @@ gw_restore_load(struct gw_restore *r)
 		     : gw_template_rows(r, convert_values, &l));
 	TRY(gw_samples_finish(l.samples));
 	TRY(gw_writer_flush(l.writer));
+	if (r->lacks_role)
+		err_detail(
+		    gw_restore_report(r, true,
+			"some large objects name roles that do not exist"),
+		    "The bootstrap superuser has their objects and "
+		    "privileges.");
 	if (r->dangling)
 		err_detail(
 		    gw_restore_report(r, true,

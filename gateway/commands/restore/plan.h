@@ -44,6 +44,10 @@ struct gw_restore {
 	uint32_t n_reports, reports_cap;
 	bool dangling; /* a value names an object that the cluster lacks */
 
+	/* The row is a large object's. The number of a missing role could be
+	 * another role's here, so the bootstrap superuser takes its place. */
+	bool large_object, lacks_role;
+
 	uint64_t tables, rows;
 };
 

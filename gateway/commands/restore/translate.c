@@ -29,6 +29,10 @@ number_of(struct gw_restore *r, const struct cl_object *o,
 
 	if (item->copied)
 		return item->id;
+	if (r->large_object && !item->existing) {
+		r->lacks_role = true;
+		return CL_ROLE_POSTGRES;
+	}
 	r->dangling |= !item->existing;
 	return number(item->existing ? item->existing : o);
 }

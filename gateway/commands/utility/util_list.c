@@ -4,6 +4,7 @@
 #include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
 #include "gateway/commands/utility/utility.h"
+#include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/counts.h"
 #include "gateway/system/skaidb/facts.h"
@@ -203,7 +204,7 @@ list_tables(struct listing *p)
 		    "row counts and sizes do not include %u unreachable nodes",
 		    missing);
 	while ((o = cl_each(p->env->catalog, CL_TABLE, &at)))
-		if (o->u.table.database == p->env->database &&
+		if (gw_schema_is_local(p->env, o->u.table.schema) &&
 		    o->u.table.placement != CL_PLACEMENT_NOWHERE &&
 		    !cl_id_is_temp(o->id))
 			table_row(p, &o->u.table, counts, n);
@@ -288,7 +289,8 @@ list_indexes(struct listing *p)
 		const struct cl_index *x;
 		size_t k = 0;
 
-		if (t->database != p->env->database || cl_id_is_temp(t->id))
+		if (!gw_schema_is_local(p->env, t->schema) ||
+		    cl_id_is_temp(t->id))
 			continue;
 		primary_row(p, t);
 		while ((x = cl_index_each(p->env->catalog, t->id, &k)))

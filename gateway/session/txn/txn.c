@@ -10,6 +10,7 @@
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/locked_read.h"
 #include "gateway/session/counting.h"
+#include "gateway/session/descriptors.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/notify.h"
@@ -146,7 +147,8 @@ end_writes(struct gw_session *s, bool committed)
 static bool
 validates(const struct gw_session *s, const struct gw_derived *d)
 {
-	if (d->serializable)
+	if (d->serializable ||
+	    (s->nesting.routine && s->nesting.routine->validates))
 		return true;
 	if (strcmp(d->validate_writes, "plain") == 0)
 		return !s->atomic;
@@ -657,6 +659,7 @@ roll_back(struct gw_session *s, struct arena *a, struct gw_savepoint *sp,
 	TRY(gw_txn_schema_cut(s, a, sp->schema));
 	drop_savepoints_from(s, sp->link.next);
 	gw_session_drop_newer(s, keep, sp->portals);
+	gw_descriptors_close_newer(s, sp->portals);
 	/* An older cursor may be reading a function that sees the undone rows.
 	 */
 	for (struct gw_portal *p = s->nesting.suspended; p;
@@ -816,6 +819,7 @@ end_block(struct gw_session *s, const struct gw_portal *p, bool committed)
 {
 	s->blocks_ended++;
 	s->nesting.promoted = false;
+	gw_descriptors_end_txn(s);
 	end_writes(s, committed);
 	sql_deferred_cut(s->deferred, 0);
 	gw_session_drop_portals(s, p, false);

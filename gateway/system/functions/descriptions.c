@@ -1,5 +1,6 @@
 /* obj_description, col_description and shobj_description. */
 #include "cluster/catalog_kind.h"
+#include "gateway/largeobject/object.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/user_type.h"
@@ -72,6 +73,8 @@ describe(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	struct gw_caller call;
 
 	TRY(gw_caller_of(ctx, &call));
+	if (!shared && n == 2 && str_eq(args[1].u.s, STR("pg_largeobject")))
+		return gw_lo_get_comment(call.session, ctx->arena, oid, out);
 	CL_EACH_KIND (kind) {
 		const struct cl_kind_info *k = &cl_kinds[kind];
 		struct str text;

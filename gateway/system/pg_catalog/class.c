@@ -2,6 +2,7 @@
 
 #include "cluster/catalog_link.h"
 #include "cluster/options.h"
+#include "sql/bind/large_object.h"
 
 /* ---- from objects ---- */
 
@@ -10,7 +11,8 @@ gw_schema_is_local(const struct sql_env *env, uint32_t schema)
 {
 	const struct cl_object *o = cl_find(env->catalog, CL_SCHEMA, schema);
 
-	return o && o->u.schema.database == env->database;
+	return o && o->u.schema.database == env->database &&
+	       !sql_schema_is_hidden(o);
 }
 
 const struct cl_table *

@@ -27,10 +27,6 @@ static const struct gw_relation relations[] = {
     {GW_TABLE(3394, "pg_init_privs", 10090, 10089),
 	.columns = "objoid oid!, classoid oid!, objsubid int4!, "
 		   "privtype char!, initprivs aclitem[]!"},
-    {GW_TABLE(2613, "pg_largeobject", 10025, 10024), .restricted = true,
-	.columns = "loid oid!, pageno int4!, data bytea!"},
-    {GW_TABLE(2995, "pg_largeobject_metadata", 10023, 10022),
-	.columns = "oid oid!, lomowner oid!, lomacl aclitem[]"},
     {GW_TABLE(6243, "pg_parameter_acl", 10097, 10096), .shared = true,
 	.columns = "oid oid!, parname text!, paracl aclitem[]"},
     {GW_TABLE(6104, "pg_publication", 10107, 10106),

@@ -9,6 +9,7 @@
 #include "expr/fts/config.h"
 #include "expr/inverted/opclass.h"
 #include "expr/scalar/reg.h"
+#include "gateway/largeobject/object.h"
 #include "gateway/schema/depend.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/class.h"
@@ -357,6 +358,8 @@ each_below(struct gw_fill *f, uint32_t parent,
 
 	for (size_t at = 0;
 	     (o = cl_linked(f->catalog, CL_LINK_CHILDREN, parent, &at));) {
+		if (sql_schema_is_hidden(o))
+			continue;
 		TRY(visit(f, o));
 		TRY(each_below(f, o->id, visit));
 		if (cl_object_oid(o) != o->id)
@@ -586,13 +589,27 @@ needs_roles(struct gw_fill *f, const struct cl_object *o)
 }
 
 static struct err *
+large_object_needs(void *fill, struct arena *a, const struct val *row)
+{
+	const struct gw_large_object o = gw_lo_decode(a, row);
+	const struct address x = {.catalog = SQL_PG_LARGEOBJECT, .oid = o.oid};
+
+	TRY(needs_role(fill, x, 0, o.owner, 'o'));
+	return needs_grantees(fill, x, 0, o.owner,
+	    o.has_acl ? cl_acl_encode(a, &o.acl) : STR_NONE);
+}
+
+static struct err *
 fill_shdepend(struct gw_fill *f)
 {
 	const struct cl_object *o;
 
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_DATABASE, &at));)
 		TRY(needs_roles(f, o));
-	return each_below(f, f->env->database, needs_roles);
+	TRY(each_below(f, f->env->database, needs_roles));
+	return gw_lo_scan(f->source, f->arena,
+	    sql_lo_relation(f->catalog, f->env->database, "objects"), 0,
+	    large_object_needs, f);
 }
 
 static const struct gw_relation relations[] = {

@@ -1,5 +1,6 @@
 /* pg_description and pg_shdescription. Built-in objects have no comments. */
 #include "cluster/catalog_kind.h"
+#include "gateway/largeobject/tables.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/user_type.h"
@@ -82,6 +83,14 @@ emit_of_object(struct gw_fill *f, const struct cl_object *o)
 }
 
 static struct err *
+emit_of_large_object(void *fill, struct arena *a, const struct val *row)
+{
+	(void)a;
+	return emit_comment(
+	    fill, SQL_PG_LARGEOBJECT, (uint32_t)row[0].u.i, 0, row[1].u.s);
+}
+
+static struct err *
 fill_description(struct gw_fill *f)
 {
 	struct gw_candidates list = gw_candidates(f);
@@ -95,7 +104,10 @@ fill_description(struct gw_fill *f)
 				 : cl_each(f->catalog, k, &at));)
 			TRY(emit_of_object(f, o));
 	}
-	return gw_each_class_in(f, &list, emit_of_class);
+	TRY(gw_each_class_in(f, &list, emit_of_class));
+	return gw_lo_scan(f->source, f->arena,
+	    sql_lo_relation(f->catalog, f->env->database, "comments"),
+	    f->key ? (uint32_t)f->key->value.u.i : 0, emit_of_large_object, f);
 }
 
 static struct err *

@@ -3,6 +3,7 @@
 #include "expr/array/array.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/system/acl.h"
+#include "sql/bind/large_object.h"
 
 static struct err *
 emit_schema(struct gw_fill *f, uint32_t id, const struct cl_securable *s)
@@ -30,6 +31,7 @@ emit_by_id(struct gw_fill *f, uint32_t id)
 
 	if (o)
 		shown = o->u.schema.database == database &&
+			!sql_schema_is_hidden(o) &&
 			cl_find(c, CL_DATABASE, database) &&
 			cl_securable_of(c, o, &s);
 	else

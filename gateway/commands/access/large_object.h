@@ -1,0 +1,35 @@
+/* The commands on large objects. They change rows instead of the catalog. */
+#ifndef GATEWAY_COMMANDS_ACCESS_LARGE_OBJECT_H
+#define GATEWAY_COMMANDS_ACCESS_LARGE_OBJECT_H
+
+#include "gateway/largeobject/object.h"
+#include "gateway/schema/ddl_grant.h"
+
+/* ALTER LARGE OBJECT and COMMENT ON LARGE OBJECT. */
+struct err *gw_lo_alter(struct gw_portal *p);
+struct err *gw_lo_grant(struct gw_portal *p, const struct gw_grant *g);
+
+/* DROP OWNED or REASSIGN OWNED, whose privileges have been checked. */
+struct gw_lo_owned {
+	const uint32_t *roles;
+	uint32_t n;
+	uint32_t heir; /* 0: DROP */
+};
+struct err *gw_lo_disown(struct gw_portal *p, struct gw_lo_owned *what);
+
+#define GW_LO_LISTED_MAX 100u
+
+/* The objects of one database that depend on a role. */
+struct gw_lo_dependents {
+	uint32_t role, n;
+	struct {
+		uint32_t oid;
+		bool owned;
+	} first[GW_LO_LISTED_MAX];
+};
+/* Scans a table "objects" of catalog `c` for out->role. */
+struct err *gw_lo_find_dependents(struct gw_portal *p,
+    const struct cl_catalog *c, const struct cl_object *table,
+    struct gw_lo_dependents *out);
+
+#endif

@@ -45,9 +45,8 @@ take_piece(void *arg, struct arena *a, const struct val *row)
 	if (to <= w->start)
 		return NULL;
 	if (to - w->start > (int64_t)EX_VALUE_MAX)
-		return err_hint(ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-				    "large object read request is too large"),
-		    "Read at most 64 MB at a time.");
+		return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+		    "large object read request is too large");
 	extend(w->bytes, (size_t)(to - w->start));
 	if (from < to)
 		memcpy(w->bytes->p + (from - w->start), data.p + (from - at),

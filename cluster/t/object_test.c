@@ -251,6 +251,20 @@ static const struct sample {
 	     .unique = true,
 	     .copy_of = 8}},
 	"82 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00 01  73 00 08  00"},
+    {{.kind = CL_INDEX,
+	 .id = 9,
+	 .u.index = {.id = 9,
+	     .table = 7,
+	     .state = CL_INDEX_PUBLIC,
+	     .n_columns = 1,
+	     .columns =
+		 (const struct cl_index_column[]){
+		     {.column = 1, .excludes = {"=", 1}, .computed = true}},
+	     .constraint = true,
+	     .exclusion = true,
+	     .where_computed = true}},
+	"82 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00 04  8601 00  8701 00 "
+	"013d  8801 00  8901 00  00"},
 };
 
 #define N_SAMPLES (sizeof samples / sizeof *samples)

@@ -5,6 +5,7 @@
  * and their lower bounds.  That is the order in which arrays compare. */
 #include "base/guard.h"
 #include "expr/array/array_int.h"
+#include "expr/scalar/system_types.h"
 #include "expr/type_impl.h"
 
 /* ---- binary form ---- */
@@ -214,7 +215,8 @@ ex_array_entry(const struct ex_type *elem)
 
 	return (struct ex_type){
 	    .len = -1,
-	    .category = elem->category == 'P' ? 'P' : 'A',
+	    .category =
+		elem->category == 'P' && elem->oid != EX_CSTRING ? 'P' : 'A',
 	    .elem = elem->oid,
 	    .tag = CL_TAG_ARRAY,
 	    .in = ex_array_in,

@@ -3,6 +3,7 @@
 
 #include "expr/agg/agg.h"
 #include "expr/guarded.h"
+#include "expr/scalar/point_subscript.h"
 
 #define EXTENSION(id) extern const struct ex_extension ex_extension_##id;
 #include "expr/extension/extensions.def"
@@ -115,8 +116,9 @@ ex_extension_of_op(const struct ex_op *op)
 const struct ex_extension *
 ex_extension_of_cast(const struct ex_cast *cast)
 {
+	/* An extension's types have higher OIDs than those it builds on. */
 	return ex_extension_of_type(
-	    ex_is_extension_type(cast->to) ? cast->to : cast->from);
+	    cast->to > cast->from ? cast->to : cast->from);
 }
 
 const char *
@@ -158,7 +160,7 @@ ex_subscript_of(uint32_t type)
 	for (size_t i = 0; x && i < x->n_subscripts; i++)
 		if (x->subscripts[i].type == type)
 			return &x->subscripts[i];
-	return NULL;
+	return type == EX_POINT ? &ex_point_subscript : NULL;
 }
 
 const struct ex_funcs *

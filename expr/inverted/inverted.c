@@ -4,6 +4,7 @@
 
 #include "base/guard.h"
 #include "expr/array/array.h"
+#include "expr/extension/extension.h"
 #include "expr/func.h"
 #include "expr/index_libraries.h"
 #include "expr/inverted/gin.h"
@@ -260,8 +261,9 @@ ex_inverted_search(struct arena *a, const struct cl_index *index,
 static const struct expr *
 as_stored(const struct expr *e)
 {
-	while (e->node == EX_TYPMOD && e->typmod < 0 &&
-	       (e->type == EX_TEXT || e->type == EX_VARCHAR))
+	while (
+	    e->node == EX_TYPMOD && e->typmod < 0 &&
+	    (e->type == EX_TEXT || e->type == EX_VARCHAR || e->type == EX_CUBE))
 		e = e->args[0];
 	return e;
 }

@@ -8,9 +8,11 @@ ex_opclass_of(const struct cl_index *x, uint32_t column)
 {
 	const struct cl_index_column *c = &x->columns[column];
 	enum ex_index_method method = ex_index_is_gist(x) ? EX_GIST : EX_GIN;
+	uint32_t type = c->type == EX_EARTH ? EX_CUBE : c->type;
 	const struct ex_extension *e;
 
-	if ((!c->opclass.len && !ex_is_extension_type(c->type)) ||
+	if ((!c->opclass.len && !ex_is_extension_type(type) &&
+		!(type == EX_INT4_ARRAY && method == EX_GIST)) ||
 	    !str_eq(x->method, method == EX_GIST ? STR("gist") : STR("gin")))
 		return NULL;
 	for (size_t i = 0; (e = ex_extension_at(i)); i++)
@@ -18,9 +20,8 @@ ex_opclass_of(const struct cl_index *x, uint32_t column)
 			const struct ex_opclass *o = &e->opclasses[k];
 
 			if (o->terms && o->method == method &&
-			    (c->opclass.len
-				    ? str_eq(c->opclass, str_c(o->name))
-				    : o->is_default && o->type == c->type))
+			    (c->opclass.len ? str_eq(c->opclass, str_c(o->name))
+					    : o->is_default && o->type == type))
 				return o;
 		}
 	return NULL;

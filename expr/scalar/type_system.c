@@ -299,7 +299,7 @@ static const struct ex_type *const types[] = {
     TYPE(EX_ACLITEM, "aclitem", 12, 'U', STRING, .in = aclitem_in,
 	.recv = aclitem_recv, .array = EX_ACLITEM_ARRAY),
     TYPE(EX_CSTRING, "cstring", -2, 'P', STRING, .in = cstring_in,
-	.recv = cstring_recv),
+	.recv = cstring_recv, .array = 1263),
     TYPE(EX_REFCURSOR, "refcursor", -1, 'U', STRING, .in = refcursor_in,
 	.recv = refcursor_recv, .array = 2201),
     TYPE(EX_PG_NODE_TREE, "pg_node_tree", -1, 'Z', STRING, NO_INPUT),

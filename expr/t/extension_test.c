@@ -1,5 +1,7 @@
 #include "cluster/level.h"
+#include "expr/extension/cube/cube.h"
 #include "expr/extension/hstore/hstore.h"
+#include "expr/extension/intarray/intarray.h"
 #include "expr/op.h"
 #include "expr/t/type_case.h"
 #include "regress/lib/cu.h"
@@ -134,7 +136,41 @@ accepted_hstore_bytes_are_canonical(void)
 	arena_free(a);
 }
 
+static void
+cube_keeps_its_order_and_forms(void)
+{
+	static const struct case_rank cubes[] = {{0, "-inf"}, {1, "-1,5"},
+	    {2, "0,-1"}, {3, "()"}, {4, "0"}, {4, "-0"}, {5, "0,0"},
+	    {6, "(0),(2)"}, {6, "(2),(0)"}, {7, "0,1"}, {8, "1,-9"},
+	    {9, "nan"}};
+	struct arena *a = arena_new(NULL, "test");
+	struct ex_term_set terms = ex_term_set_new(a);
+	struct val v = parse(a, 2900090, "2");
+
+	CHECK(case_order(EX_CUBE, cubes, sizeof cubes / sizeof *cubes) == 0);
+	CHECK(str_eq(v.u.s, STR("\x80\0\0\1\x40\0\0\0\0\0\0\0")));
+	cube_terms(&terms, v);
+	MUST(terms.n == 3);
+	CHECK(str_eq(terms.list[0].bytes, STR("0c0000000")));
+	CHECK(str_eq(terms.list[2].bytes, STR("2*")));
+	arena_free(a);
+}
+
+static void
+intarray_keeps_its_forms(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct val v = parse(a, 2900080, "258&!3");
+
+	CHECK(str_eq(v.u.s, STR("#\0\0\1\2#\0\0\0\3!\0\0\0\0&\0\0\0\0")));
+	CHECK(str_eq(ia_term_query(a, v, 0).term, STR("\0\0\1\2")));
+	CHECK(!ex_type(v.type)->row_dec(a, str_skip(v.u.s, 5), &v));
+	arena_free(a);
+}
+
 CU_MAIN("extension",
+    {"cube_keeps_its_order_and_forms", cube_keeps_its_order_and_forms},
+    {"intarray_keeps_its_forms", intarray_keeps_its_forms},
     {"descriptors_follow_the_rules", descriptors_follow_the_rules},
     {"keys_sort_as_values", keys_sort_as_values},
     {"citext_keys_are_those_of_lower_case_text",

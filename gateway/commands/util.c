@@ -150,6 +150,8 @@ gw_utility_writes(const struct sql_stmt *stmt)
 {
 	if (stmt->kind == SQL_STMT_COPY)
 		return stmt->u.copy.from;
+	if (stmt->kind == SQL_STMT_VACUUM)
+		return stmt->u.vacuum.index != NULL;
 	return stmt->kind < sizeof handlers / sizeof *handlers &&
 	       handlers[stmt->kind].writes;
 }

@@ -12,6 +12,7 @@ struct request {
 	const char *schema, *version; /* NULL: not given */
 	struct cl_extension def;
 	bool created;
+	bool cascaded; /* its prerequisite was installed with it */
 };
 
 static struct err *
@@ -44,11 +45,29 @@ exists(struct arena *a, const struct request *r)
 }
 
 static struct err *
+add_extension(struct gw_change *ch, const struct ex_extension *x,
+    struct cl_extension def, uint32_t *id)
+{
+	struct cl_object o = {.kind = CL_EXTENSION, .u.extension = def};
+
+	TRY(cl_ddl_need(ch->ddl, x->level ? x->level : CL_LEVEL_SAFETY));
+	TRY(sql_extension_fits(
+	    ch->arena, ch->catalog, str_c(x->name), def.schema));
+	if (cl_catalog_cluster(ch->catalog)->level < CL_LEVEL_SAFETY)
+		o.u.extension.owner = 0;
+	o.u.extension.name = str_c(x->name);
+	o.comment = str_c(x->comment);
+	*id = o.id = o.u.extension.id = cl_ddl_ids(ch->ddl, 1);
+	cl_ddl_create(ch->ddl, &o);
+	return NULL;
+}
+
+static struct err *
 decide_create(struct gw_change *ch, void *arg)
 {
 	struct request *r = arg;
 	const struct ex_extension *x = ex_extension_named(r->def.name);
-	struct cl_object o = {.kind = CL_EXTENSION, .u.extension = r->def};
+	struct cl_extension def = r->def;
 
 	ch->nothing = cl_find_name(
 	    ch->catalog, CL_EXTENSION, r->def.database, r->def.name);
@@ -60,15 +79,26 @@ decide_create(struct gw_change *ch, void *arg)
 		!cl_find(ch->catalog, CL_SCHEMA, r->def.schema)))
 		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
 		    "the schema was dropped while the statement ran");
-	TRY(cl_ddl_need(ch->ddl, x->level ? x->level : CL_LEVEL_SAFETY));
-	TRY(sql_extension_fits(
-	    ch->arena, ch->catalog, r->def.name, r->def.schema));
-	if (cl_catalog_cluster(ch->catalog)->level < CL_LEVEL_SAFETY)
-		o.u.extension.owner = 0;
-	o.comment = str_c(x->comment);
-	o.id = o.u.extension.id = cl_ddl_ids(ch->ddl, 1);
-	cl_ddl_create(ch->ddl, &o);
-	return NULL;
+	if (x->prerequisite) {
+		const struct cl_object *needed = cl_find_name(ch->catalog,
+		    CL_EXTENSION, r->def.database, str_c(x->prerequisite));
+
+		if (!needed && !sql_option_find(&r->stmt->options, "cascade"))
+			return err_hint(
+			    ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
+				"required extension \"%s\" is not installed",
+				x->prerequisite),
+			    "Use CREATE EXTENSION ... CASCADE to install "
+			    "required extensions too.");
+		r->cascaded = !needed;
+		if (needed)
+			def.prerequisite = needed->id;
+		else
+			TRY(add_extension(ch,
+			    ex_extension_named(str_c(x->prerequisite)), r->def,
+			    &def.prerequisite));
+	}
+	return add_extension(ch, x, def, &r->def.id);
 }
 
 static struct err *
@@ -139,6 +169,9 @@ create(struct gw_portal *p, struct request *r, const struct ex_extension *x)
 		    "The view pg_available_extensions lists the extensions "
 		    "that are built in.");
 	TRY(is_installed(p, x) ? exists(p->arena, r) : install(p, r, x));
+	if (r->created && r->cascaded)
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+		    "installing required extension \"%s\"", x->prerequisite);
 	if (!r->created)
 		gw_util_notice(p, ERRCODE_DUPLICATE_OBJECT,
 		    "extension \"%s\" already exists, skipping", x->name);

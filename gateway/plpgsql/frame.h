@@ -89,6 +89,7 @@ struct pl_rows {
 	bool discard;   /* only count them */
 	bool has_columns;
 	struct ex_shape shape;
+	const uint32_t *domains; /* from gw_pl_domains */
 	struct pl_row *first, *last;
 	uint64_t n;         /* rows returned */
 	uint64_t processed; /* ROW_COUNT */
@@ -189,7 +190,7 @@ struct err *gw_pl_assign(struct pl_frame *f, struct arena *a,
  * NULLs. */
 struct err *gw_pl_assign_row(struct pl_frame *f, struct arena *a,
     const struct pl_target *t, const struct ex_shape *shape,
-    const struct val *vals);
+    const uint32_t *domains, const struct val *vals);
 
 /* ---- pl_query.c ---- */
 
@@ -198,6 +199,8 @@ struct pl_rows gw_pl_rows(const struct gw_session *s, struct arena *a);
 struct err *gw_pl_rows_add(
     struct pl_rows *r, struct arena *a, const struct val *vals, uint32_t n);
 struct ex_shape gw_pl_shape(struct arena *a, const struct gw_plan *plan);
+/* Returns the domain of each result column, or NULL if none has one. */
+const uint32_t *gw_pl_domains(struct arena *a, const struct gw_plan *plan);
 /* Refuses a planned statement that writes, in a non-volatile function. */
 struct err *gw_pl_check_writes(
     struct pl_frame *f, struct arena *a, const struct gw_statement *st);
@@ -258,6 +261,7 @@ struct pl_walk {
 	struct gw_portal *portal;
 	struct str name;
 	struct ex_shape shape;
+	const uint32_t *domains; /* from gw_pl_domains */
 	bool unnamed;
 };
 struct err *gw_pl_walk_begin(struct pl_frame *f, struct arena *a,

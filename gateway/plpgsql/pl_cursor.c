@@ -80,7 +80,8 @@ check_query(struct pl_frame *f, struct arena *a, const struct gw_statement *st,
 	if (!st->plan->columns)
 		return ERR(a, INVALID_CURSOR_DEFINITION,
 		    "cannot open %s query as cursor", sql_tag(st->stmt));
-	if (pr->writes || (pr->utility && st->stmt->kind != SQL_STMT_SHOW))
+	if (pr->writes || (pr->utility && st->stmt->kind != SQL_STMT_SHOW &&
+			      st->stmt->kind != SQL_STMT_EXECUTE))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "a cursor for %s is not supported", sql_tag(st->stmt));
 	if (pr->locks && scroll == PL_SCROLL)
@@ -109,8 +110,10 @@ open_portal(struct pl_frame *f, struct arena *a, struct gw_statement *st,
 	/* The plan refers to the program's tree. */
 	f->in->refs++;
 	arena_cleanup(c->arena, gw_pl_unref_ev, f->in);
-	/* Transition tables end with the call. */
-	return gw_cursor_open(c, a, f->call->trigger != NULL);
+	/* Transition tables end with the call. A prepared statement was not
+	 * planned for a cursor. */
+	return gw_cursor_open(
+	    c, a, f->call->trigger || st->stmt->kind == SQL_STMT_EXECUTE);
 }
 
 static struct err *
@@ -242,7 +245,7 @@ gw_pl_fetch(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	f->row_count = rows.processed;
 	if (s->targets)
 		TRY(gw_pl_assign_row(f, a, s->targets, &rows.shape,
-		    rows.n ? rows.first->vals : NULL));
+		    rows.domains, rows.n ? rows.first->vals : NULL));
 	gw_pl_set_found(f, rows.processed > 0);
 	return NULL;
 }
@@ -269,6 +272,7 @@ gw_pl_walk_begin(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 	TRY(open_named(f, a, s, true, &w->name, &c));
 	w->portal = c;
 	w->shape = gw_pl_shape(a, c->plan);
+	w->domains = gw_pl_domains(a, c->plan);
 	return NULL;
 }
 

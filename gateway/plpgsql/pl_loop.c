@@ -90,7 +90,8 @@ open_query(struct pl_frame *f, struct arena *a, struct loop *l)
 		    "cannot open a query that returns no data as cursor");
 	if (l->rows.n)
 		return NULL;
-	return gw_pl_assign_row(f, a, l->stmt->targets, &l->rows.shape, NULL);
+	return gw_pl_assign_row(
+	    f, a, l->stmt->targets, &l->rows.shape, l->rows.domains, NULL);
 }
 
 static struct err *
@@ -158,7 +159,7 @@ assign_element(struct pl_frame *f, struct arena *a, const struct pl_target *t,
 		    "cannot assign non-composite value to a row variable");
 	if (!v.null)
 		fields = ex_record_values(a, v, &shape.n);
-	return gw_pl_assign_row(f, a, t, &shape, fields);
+	return gw_pl_assign_row(f, a, t, &shape, NULL, fields);
 }
 
 /* Sets the loop's variables for the next iteration, if there is one. */
@@ -180,7 +181,8 @@ advance(struct pl_frame *f, struct arena *a, struct loop *l, bool *more)
 		*more = vals != NULL;
 		if (!vals)
 			return NULL;
-		return gw_pl_assign_row(f, a, s->targets, &l->walk.shape, vals);
+		return gw_pl_assign_row(
+		    f, a, s->targets, &l->walk.shape, l->walk.domains, vals);
 	case PL_FOR_QUERY:
 		if (!row && l->walk.portal && !l->walk.portal->done) {
 			TRY(gw_pl_read_on(f, a, &l->rows));
@@ -190,8 +192,8 @@ advance(struct pl_frame *f, struct arena *a, struct loop *l, bool *more)
 		if (!row)
 			return NULL;
 		l->rows.first = row->next;
-		return gw_pl_assign_row(
-		    f, a, s->targets, &l->rows.shape, row->vals);
+		return gw_pl_assign_row(f, a, s->targets, &l->rows.shape,
+		    l->rows.domains, row->vals);
 	case PL_FOREACH:
 		*more = ex_array_next(&l->array, &v);
 		if (*more && s->slice)

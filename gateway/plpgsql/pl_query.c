@@ -63,6 +63,20 @@ gw_pl_shape(struct arena *a, const struct gw_plan *plan)
 	return (struct ex_shape){plan->n_columns, fields, collations};
 }
 
+const uint32_t *
+gw_pl_domains(struct arena *a, const struct gw_plan *plan)
+{
+	uint32_t *domains = NULL;
+
+	for (uint32_t i = 0; i < plan->n_columns; i++) {
+		if (!domains && plan->columns[i].domain)
+			domains = NEW_N(a, uint32_t, plan->n_columns);
+		if (domains)
+			domains[i] = plan->columns[i].domain;
+	}
+	return domains;
+}
+
 static void
 describe(struct pl_rows *r, const struct gw_portal *p)
 {
@@ -70,6 +84,7 @@ describe(struct pl_rows *r, const struct gw_portal *p)
 
 	r->has_columns = p->plan->columns != NULL;
 	r->shape = gw_pl_shape(r->arena, p->plan);
+	r->domains = gw_pl_domains(r->arena, p->plan);
 	if (!count || !str_u64(str_c(count + 1), &r->processed))
 		r->processed = r->n;
 }
@@ -140,6 +155,7 @@ gw_pl_read_on(struct pl_frame *f, struct arena *a, struct pl_rows *rows)
 	arena_reset(rows->arena);
 	rows->first = rows->last = NULL;
 	rows->shape = gw_pl_shape(rows->arena, p->plan);
+	rows->domains = gw_pl_domains(rows->arena, p->plan);
 	e = gw_portal_run_nested(f->session, p, rows->batch, &sink);
 	gw_pl_invalidate(f);
 	return e ? err_copy(a, e) : NULL;
@@ -430,8 +446,8 @@ store_row(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 				    "or use LIMIT 1.");
 		TRY(single ? e : gw_pl_extra_check(f, "too_many_rows", e));
 	}
-	return gw_pl_assign_row(
-	    f, a, s->targets, &rows->shape, rows->n ? rows->first->vals : NULL);
+	return gw_pl_assign_row(f, a, s->targets, &rows->shape, rows->domains,
+	    rows->n ? rows->first->vals : NULL);
 }
 
 struct err *

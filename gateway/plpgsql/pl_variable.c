@@ -517,17 +517,48 @@ check_count(struct pl_frame *f, struct arena *a, const struct pl_target *t,
 		"Make sure the query returns the exact list of columns."));
 }
 
+/* Sets a composite variable. A field's domain is not checked if there is no
+ * row, or if the column has that domain already: an outer join may have made it
+ * NULL. */
+static struct err *
+set_fields(struct pl_frame *f, struct arena *a, const struct pl_var *var,
+    uint32_t n, const uint32_t *domains, const struct val *vals)
+{
+	uint32_t type = f->slots[var->index].type.type;
+	struct ex_user_type row;
+	struct val *fields, whole;
+
+	TRY(ex_user_type_get(a, type, &row));
+	fields = NEW_N(a, struct val, row.shape.n + 1);
+	for (uint32_t i = 0; i < row.shape.n; i++) {
+		struct sql_declared to = {
+		    row.shape.fields[i].type, row.shape.fields[i].typmod, 0};
+
+		if (vals && row.domains &&
+		    (i >= n || domains[i] != row.domains[i]))
+			to.domain = row.domains[i];
+		TRY(sql_pl_convert(a, gw_pl_settings(f),
+		    vals && i < n ? vals[i] : val_null(to.type), to,
+		    &fields[i]));
+	}
+	TRY(ex_record_make(a, type, NULL, fields, row.shape.n, &whole));
+	return gw_pl_set(f, a, var, whole);
+}
+
 struct err *
 gw_pl_assign_row(struct pl_frame *f, struct arena *a, const struct pl_target *t,
-    const struct ex_shape *shape, const struct val *vals)
+    const struct ex_shape *shape, const uint32_t *domains,
+    const struct val *vals)
 {
 	uint32_t type = f->slots[t->var->index].type.type;
 	bool whole = !t->path && !t->next && ex_type_is_record(type);
 	struct val row;
 
-	if (vals) {
+	if (vals)
 		TRY(check_count(f, a, t, whole ? type : 0, shape->n));
-	} else {
+	if (whole && type != EX_RECORD && (!vals || domains))
+		return set_fields(f, a, t->var, shape->n, domains, vals);
+	if (!vals) {
 		struct val *nulls = NEW_N(a, struct val, shape->n + 1);
 
 		for (uint32_t i = 0; i < shape->n; i++)

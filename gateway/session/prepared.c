@@ -111,7 +111,11 @@ open_inner(
     struct gw_portal *p, const struct sql_execute *ex, struct gw_statement *st)
 {
 	TRY(gw_plan_check_columns(p->arena, p->plan, st->plan));
+	if (p->run->is_cursor && st->plan->prepared->writes)
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "a cursor for %s is not supported", sql_tag(st->stmt));
 	gw_portal_add_inner(p, st);
+	p->inner->run->scroll = p->run->scroll;
 	TRY(execute_params(p, ex, p->inner));
 	TRY(gw_portal_open(p->session, p->inner));
 	p->run->kept = p->inner->run->kept;

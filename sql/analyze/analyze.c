@@ -77,6 +77,7 @@ sql_analyze_rows(const struct sql_analyze *how, const struct cl_table *t)
 {
 	uint32_t target = 1, most = VALUES_MAX / (t->n_columns + 1);
 	const struct cl_statistics *def;
+	const struct cl_index *x;
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (is_wanted(how, &t->columns[i]) &&
@@ -86,6 +87,10 @@ sql_analyze_rows(const struct sql_analyze *how, const struct cl_table *t)
 	     (def = cl_statistics_each(how->catalog, cl_table_oid(t), &at));)
 		if (sql_target_of(how, def->target) > target)
 			target = sql_target_of(how, def->target);
+	for (size_t at = 0; (x = cl_index_each(how->catalog, t->id, &at));)
+		for (uint32_t i = 0; i < x->n_columns; i++)
+			if (x->columns[i].statistics > target)
+				target = x->columns[i].statistics - 1;
 	most = most < ROWS_MAX ? most : ROWS_MAX;
 	return target <= most / ROWS_PER_TARGET ? target * ROWS_PER_TARGET
 						: most;

@@ -145,8 +145,11 @@ compute_keys(struct keys *k, uint32_t target)
 			v->collation = c->collation;
 			v->n = k->n;
 			v->total = round(x->total * k->fraction);
-			TRY(sql_analyze_vector(
-			    x, k->arena, v, whole ? 0 : target, d));
+			TRY(sql_analyze_vector(x, k->arena, v,
+			    whole           ? 0
+			    : c->statistics ? c->statistics - 1
+					    : target,
+			    d));
 		}
 		k->expressions[i] = whole ? NULL : d;
 		ordered = ordered && v->classes.of;

@@ -180,6 +180,8 @@ sql_tag(const struct sql_stmt *s)
 	case SQL_STMT_DISCARD:
 		return discard_tags[s->u.discard];
 	case SQL_STMT_VACUUM:
+		if (s->u.vacuum.cluster)
+			return "CLUSTER";
 		return s->u.vacuum.analyze_only ? "ANALYZE" : "VACUUM";
 	case SQL_STMT_EXTENSION:
 		return s->u.extension.update ? "ALTER EXTENSION"

@@ -154,12 +154,16 @@ key_subscript(struct sql_bind *b, struct expr **operands, uint32_t n,
 	const struct ex_func *f = ex_func(ex_subscript_of(t->oid)->fetch);
 
 	out->type = f->ret;
+	if (out->slice && t->oid == EX_POINT)
+		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "slices of fixed-length arrays not implemented");
 	if (out->slice || n != 3)
 		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s allows only one subscript", t->name);
 	if (!can_coerce(b, operands[2], f->args[1], EX_ASSIGNMENT))
 		return err_at(ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
-				  "%s subscript must have type %s", t->name,
+				  "%s subscript must have type %s",
+				  t->oid == EX_POINT ? "array" : t->name,
 				  ex_type_format(b->arena, f->args[1], -1)),
 		    sql_leftmost(operands[2]));
 	return sql_coerce(b, operands[2], f->args[1], -1, EX_ASSIGNMENT,
@@ -180,9 +184,9 @@ sql_subscripts_of(struct sql_bind *b, struct expr **operands, uint32_t n,
 		return key_subscript(b, operands, n, out);
 	if (type == EX_JSONB)
 		return jsonb_subscripts(b, operands, n, out);
-	if (type == EX_POINT || type == EX_NAME)
-		return sql_unsupported_at(b->arena, sql_leftmost(operands[0]),
-		    "subscripts of point and name");
+	if (type == EX_NAME)
+		return sql_unsupported_at(
+		    b->arena, sql_leftmost(operands[0]), "subscripts of name");
 	if (!ex_type_elem(type))
 		return err_at(
 		    ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,

@@ -2,6 +2,7 @@
 #include "sql/bind/bind_int.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/column_use.h"
+#include "sql/bind/from_sample.h"
 #include "sql/bind/large_object.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
@@ -318,7 +319,10 @@ sql_bind_from_item(struct sql_bind *b, struct sql_scope *s,
 		TRY(sql_part_expand(b, r));
 	TRY(apply_alias(b, r, &f->alias));
 	*out = sql_leaf_of(b, r);
-	return add_named(b, s->query, r, f->position);
+	TRY(add_named(b, s->query, r, f->position));
+	return f->kind == SQL_FROM_TABLE && f->u.table.sample
+		   ? sql_bind_sample(b, s, f, r)
+		   : NULL;
 }
 
 struct err *

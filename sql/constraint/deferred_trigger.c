@@ -1,6 +1,7 @@
 #include "sql/constraint/deferred_trigger.h"
 
 #include "cluster/oid.h"
+#include "expr/extension/moddatetime/moddatetime.h"
 
 static const struct {
 	uint32_t oid;
@@ -17,7 +18,7 @@ sql_builtin_trigger_name(uint32_t oid)
 	for (size_t i = 0; i < sizeof builtins / sizeof *builtins; i++)
 		if (builtins[i].oid == oid)
 			return builtins[i].name;
-	return NULL;
+	return oid == EX_MODDATETIME_ROUTINE ? "moddatetime" : NULL;
 }
 
 uint32_t

@@ -118,6 +118,8 @@ accepts(const struct sql_opclass *c, uint32_t type)
 		return type == c->type ||
 		       (type == EX_CITEXT && c->type != EX_BPCHAR) ||
 		       type == EX_TEXT || type == EX_VARCHAR;
+	case EX_CUBE:
+		return type == EX_CUBE || type == EX_EARTH;
 	case EX_INET:
 		return type == EX_INET || type == EX_CIDR;
 	case EX_BIT:

@@ -870,6 +870,7 @@ alter_cmd(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 		break;
 	case SQL_ALTER_STATISTICS:
 		s->number = intVal(q->def);
+		s->column_number = (uint32_t)q->num;
 		break;
 	case SQL_ALTER_STORAGE:
 	case SQL_ALTER_COMPRESSION:

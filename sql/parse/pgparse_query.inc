@@ -107,12 +107,29 @@ from_function(struct conv *c, const RangeFunction *r, struct sql_from *f)
 	alias(c, r->alias, &f->alias);
 }
 
+static struct sql_table_sample *
+table_sample(struct conv *c, const RangeTableSample *r)
+{
+	struct sql_table_sample *s = NEW(c->arena, struct sql_table_sample);
+
+	s->method = name_of(c, r->method, r->location);
+	s->args = exprs(c, r->args);
+	defer_expr(c, r->repeatable, &s->seed);
+	return s;
+}
+
 static void
 convert_from(struct conv *c, const Node *n, struct sql_from **out)
 {
 	struct sql_from *f = NEW(c->arena, struct sql_from);
 
 	*out = f;
+	if (IsA(n, RangeTableSample)) {
+		const RangeTableSample *r = (const RangeTableSample *)n;
+
+		f->u.table.sample = table_sample(c, r);
+		n = r->relation;
+	}
 	switch (nodeTag(n)) {
 	case T_RangeVar: {
 		const RangeVar *r = (const RangeVar *)n;
@@ -142,10 +159,6 @@ convert_from(struct conv *c, const Node *n, struct sql_from **out)
 		break;
 	case T_JoinExpr:
 		from_join(c, (const JoinExpr *)n, f);
-		break;
-	case T_RangeTableSample:
-		refuse(
-		    c, ((const RangeTableSample *)n)->location, "TABLESAMPLE");
 		break;
 	default:
 		refuse(c, -1, "FROM items of this kind");

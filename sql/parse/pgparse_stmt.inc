@@ -200,6 +200,17 @@ fetch(struct conv *c, const FetchStmt *q, struct sql_fetch *s)
 }
 
 static void
+cluster_stmt(struct conv *c, const ClusterStmt *q, struct sql_vacuum *s)
+{
+	s->cluster = true;
+	s->options = options(c, q->params);
+	s->index = dup(c, q->indexname);
+	s->tables.items = NEW(c->arena, struct sql_name);
+	if (q->relation)
+		s->tables.items[s->tables.n++] = relation(c, q->relation);
+}
+
+static void
 vacuum(struct conv *c, const VacuumStmt *q, struct sql_vacuum *s)
 {
 	const ListCell *lc;
@@ -300,7 +311,6 @@ static const struct {
     {T_AlterDatabaseRefreshCollStmt, "ALTER DATABASE"},
     {T_AlterSystemStmt, "ALTER SYSTEM"},
     {T_AlterObjectDependsStmt, "ALTER ... DEPENDS ON EXTENSION"},
-    {T_ClusterStmt, "CLUSTER"},
     {T_LoadStmt, "LOAD"},
 };
 
@@ -598,6 +608,10 @@ convert_table(struct conv *c, const Node *n, struct sql_stmt *s)
 	case T_ReindexStmt:
 		s->kind = SQL_STMT_REINDEX;
 		reindex(c, (const ReindexStmt *)n, &s->u.reindex);
+		return true;
+	case T_ClusterStmt:
+		s->kind = SQL_STMT_VACUUM;
+		cluster_stmt(c, (const ClusterStmt *)n, &s->u.vacuum);
 		return true;
 	case T_VacuumStmt:
 		s->kind = SQL_STMT_VACUUM;

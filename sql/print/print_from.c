@@ -152,6 +152,19 @@ join(struct sql_printer *p, const struct sql_query *q, const struct sql_from *f,
 		   : sql_phrase(p, SQL_FORM_ATOM, "(%p)", x);
 }
 
+static void
+add_sample(struct sql_printer *p, struct sql_phrase *x,
+    const struct sql_table_sample *s)
+{
+	sql_phrase_add(p, x, " TABLESAMPLE %i (%p)", s->method.name,
+	    sql_print_settled(
+		p, sql_print_expr(p, s->args.items[0]), EX_FLOAT4));
+	if (s->seed)
+		sql_phrase_add(p, x, " REPEATABLE (%p)",
+		    sql_print_settled(
+			p, sql_print_expr(p, s->seed), EX_FLOAT8));
+}
+
 static struct sql_phrase *
 item(struct sql_printer *p, const struct sql_query *q, const struct sql_from *f,
     uint32_t *at)
@@ -164,6 +177,8 @@ item(struct sql_printer *p, const struct sql_query *q, const struct sql_from *f,
 
 	if (f->kind == SQL_FROM_TABLE) {
 		add_table(p, x, f, names);
+		if (f->u.table.sample)
+			add_sample(p, x, f->u.table.sample);
 	} else if (f->kind == SQL_FROM_FUNCTION) {
 		add_function(p, x, f, names);
 	} else if (names->name) {

@@ -69,8 +69,10 @@ refusal_of_clauses(const struct sql_select *s)
 		return VIEWS("containing WITH");
 	if (s->limit || s->offset)
 		return VIEWS("containing LIMIT or OFFSET");
-	return s->n_from != 1 || s->from[0]->kind != SQL_FROM_TABLE ? NOT_SINGLE
-								    : NULL;
+	if (s->n_from != 1 || s->from[0]->kind != SQL_FROM_TABLE)
+		return NOT_SINGLE;
+	return s->from[0]->u.table.sample ? VIEWS("containing TABLESAMPLE")
+					  : NULL;
 }
 
 /* Leaves *q NULL unless the item is a table or view that can be changed. */

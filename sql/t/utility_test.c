@@ -382,14 +382,13 @@ what_is_not_modelled_is_refused_by_name(void)
 		"function options of this kind are not supported", 33},
 	    {"grant usage on language sql to x",
 		"GRANT ON LANGUAGE is not supported", 0},
-	    {"select * from t tablesample system (1)",
-		"TABLESAMPLE is not supported", 29},
 	    {"select from xmltable(xmlnamespaces(default 'u'), 'a' "
 	     "passing 'x' columns b int)",
 		"DEFAULT namespace is not supported", 0},
 	    {"alter foreign table t add column a int",
 		"ALTER FOREIGN TABLE is not supported", 0},
-	    {"cluster t", "CLUSTER is not supported", 0},
+	    {"security label on table t is null",
+		"SECURITY LABEL is not supported", 0},
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

@@ -1,4 +1,5 @@
 /* The built-in trigger functions. */
+#include "expr/extension/moddatetime/moddatetime.h"
 #include "sql/bind/stored.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/print/print.h"
@@ -143,11 +144,54 @@ update_vector(
 	return NULL;
 }
 
+/* ---- moddatetime(column) ---- */
+
+#define TRIGGERED_ACTION_EXCEPTION "09000"
+
+static struct err *
+stamp_row(struct sql_armed *t, struct arena *a, const struct val *old,
+    struct val *next)
+{
+	const struct cl_table *table = t->of->table;
+	struct ex_ctx ctx = sql_ctx(t->of->x, a, next, table->n_columns);
+	struct val now = val_int(EX_TIMESTAMPTZ, ctx.env->now_us);
+	const struct cl_column *c;
+
+	if (!old || !next)
+		return ERR(a, ERRCODE_TRIGGER_PROTOCOL_VIOLATED,
+		    "moddatetime: cannot process %s events",
+		    old ? "DELETE" : "INSERT");
+	if (t->trigger->n_args != 1)
+		return ERR(a, ERRCODE_TRIGGER_PROTOCOL_VIOLATED,
+		    "moddatetime (%.*s): A single argument was expected",
+		    STR_FMT(table->name));
+	c = cl_table_column(table, t->trigger->args[0]);
+	if (!c)
+		return ERR(a, TRIGGERED_ACTION_EXCEPTION,
+		    "\"%.*s\" has no attribute \"%.*s\"", STR_FMT(table->name),
+		    STR_FMT(t->trigger->args[0]));
+	if (c->domain || (c->type != EX_TIMESTAMP && c->type != EX_TIMESTAMPTZ))
+		return ERR(a, TRIGGERED_ACTION_EXCEPTION,
+		    "attribute \"%.*s\" of \"%.*s\" must be type TIMESTAMP or "
+		    "TIMESTAMPTZ",
+		    STR_FMT(c->name), STR_FMT(table->name));
+	if (!t->document) {
+		struct sql_bind b = {
+		    .arena = t->of->x->arena, .env = t->of->x->env};
+
+		TRY(sql_coerce(&b, ex_const(b.arena, now), c->type, c->typmod,
+		    EX_ASSIGNMENT, &t->document));
+	}
+	return ex_eval(&ctx, t->document, &next[c - table->columns]);
+}
+
 struct err *
 sql_builtin_trigger(struct sql_armed *t, struct arena *a, const struct val *old,
     struct val *next, bool *keep)
 {
 	if (t->trigger->routine == SQL_SUPPRESS_REDUNDANT_UPDATES)
 		return suppress_redundant(t, a, old, next, keep);
+	if (t->trigger->routine == EX_MODDATETIME_ROUTINE)
+		return stamp_row(t, a, old, next);
 	return update_vector(t, a, !old, next);
 }

@@ -24,6 +24,10 @@ struct gw_options_change {
 	uint32_t table, index;
 	struct err *(*edit)(struct arena *a, struct str *options, void *arg);
 	void *arg;
+	struct gw_index_target {
+		uint32_t column, statistics;
+	} * targets; /* of SET STATISTICS */
+	uint32_t n_targets;
 };
 struct err *gw_ddl_index_options(
     struct gw_stmt *s, struct arena *a, const struct gw_options_change *change);

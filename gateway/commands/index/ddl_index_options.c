@@ -54,6 +54,15 @@ decide_options(struct gw_change *ch, void *arg)
 		return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the index was dropped while the statement ran");
 	o = *old;
+	if (c->n_targets) {
+		struct cl_index_column *columns = arena_dup(ch->own,
+		    o.u.index.columns, o.u.index.n_columns * sizeof *columns);
+
+		for (uint32_t i = 0; i < c->n_targets; i++)
+			columns[c->targets[i].column].statistics =
+			    c->targets[i].statistics;
+		o.u.index.columns = columns;
+	}
 	TRY(c->edit(ch->arena,
 	    c->index ? &o.u.index.options : &o.u.table.pkey_options, c->arg));
 	cl_ddl_replace(ch->ddl, &o);

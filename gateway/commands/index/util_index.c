@@ -12,6 +12,7 @@
 /* ---- CREATE ---- */
 #include "cluster/privilege.h"
 #include "gateway/commands/index/index_create.h"
+#include "gateway/commands/index/index_statistics.h"
 #include "gateway/routine/as_owner.h"
 #include "sql/bind/modify/series_rules.h"
 
@@ -207,6 +208,7 @@ check_command(
 	switch (cmd->kind) {
 	case SQL_ALTER_SET_OPTIONS:
 	case SQL_ALTER_RESET_OPTIONS:
+	case SQL_ALTER_STATISTICS:
 		*changes = true;
 		return NULL;
 	case SQL_ALTER_TABLESPACE:
@@ -215,12 +217,9 @@ check_command(
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "ALTER INDEX ... OWNER TO cannot be combined with other "
 		    "actions");
-	case SQL_ALTER_STATISTICS:
 	case SQL_ALTER_OTHER:
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "ALTER INDEX ... %s is not supported yet",
-		    cmd->kind == SQL_ALTER_OTHER ? cmd->name
-						 : "SET STATISTICS");
+		    "ALTER INDEX ... %s is not supported yet", cmd->name);
 	default:
 		return err_detail(
 		    ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
@@ -246,8 +245,16 @@ gw_util_alter_index(struct gw_session *s, struct gw_portal *p)
 	if (x.stmt->cmds[0].kind == SQL_ALTER_ATTACH)
 		return gw_partition_attach_index(
 		    p, &found, &x.stmt->cmds[0].partition->table);
-	for (uint32_t i = 0; i < x.stmt->n_cmds; i++)
-		TRY(check_command(p, &x.stmt->cmds[i], &changes));
+	change.targets =
+	    NEW_N(p->arena, struct gw_index_target, x.stmt->n_cmds);
+	for (uint32_t i = 0; i < x.stmt->n_cmds; i++) {
+		const struct sql_alter_cmd *cmd = &x.stmt->cmds[i];
+
+		TRY(check_command(p, cmd, &changes));
+		if (cmd->kind == SQL_ALTER_STATISTICS)
+			TRY(gw_index_statistics_target(p, &found, cmd,
+			    &change.targets[change.n_targets++]));
+	}
 	change.table = found.table->id;
 	if (found.index) {
 		change.index = found.index->id;

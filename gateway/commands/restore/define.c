@@ -181,6 +181,7 @@ define_trigger(struct gw_restore *r, struct cl_trigger *t)
 	t->routine = gw_restore_id(r, CL_ROUTINE, t->routine);
 	t->referenced = gw_restore_oid(r, t->referenced);
 	t->inherited_from = gw_restore_id(r, CL_TRIGGER, t->inherited_from);
+	t->extension = gw_restore_id(r, CL_EXTENSION, t->extension);
 	define_sql(r, t->when);
 }
 
@@ -269,6 +270,8 @@ define_by_kind(struct gw_restore *r, struct arena *a, struct cl_object *o)
 	case CL_EXTENSION:
 		o->u.extension.schema =
 		    gw_restore_id(r, CL_SCHEMA, o->u.extension.schema);
+		o->u.extension.prerequisite =
+		    gw_restore_id(r, CL_EXTENSION, o->u.extension.prerequisite);
 		break;
 	case CL_ROUTINE:
 		define_routine(r, a, &o->u.routine);

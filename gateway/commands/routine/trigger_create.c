@@ -1,11 +1,13 @@
 /* CREATE TRIGGER: checks a definition against its relation and function. */
 #include "cluster/oid.h"
 #include "cluster/privilege.h"
+#include "expr/extension/moddatetime/moddatetime.h"
 #include "gateway/commands/routine/trigger.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
 #include "sql/access/need.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/system.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/routine/trigger_bind.h"
@@ -265,6 +267,11 @@ find_function(struct creating *x)
 		      : n->name;
 	uint32_t schema =
 	    n->schema ? sql_schema_id(c, x->env.database, str_c(n->schema)) : 0;
+	const struct ex_extension *extension =
+	    sql_extension_of(ex_func(EX_FN_MODDATETIME));
+	uint32_t rank = strcmp(n->name, "moddatetime") == 0
+			    ? sql_member_rank(&x->env, extension, n->schema)
+			    : 0;
 	const struct cl_routine *f = NULL;
 
 	TRY(sql_check_database(x->a, &x->env, n));
@@ -280,8 +287,15 @@ find_function(struct creating *x)
 		f = without_inputs(c, schema, n->name);
 	}
 	for (uint32_t i = 0; !schema && !f && i < x->env.n_path; i++)
-		if (x->env.path[i] != CL_SCHEMA_TEMP)
+		if (x->env.path[i] != CL_SCHEMA_TEMP &&
+		    (!rank || i + 2 <= rank))
 			f = without_inputs(c, x->env.path[i], n->name);
+	if (!f && rank) {
+		x->trigger.routine = EX_MODDATETIME_ROUTINE;
+		x->trigger.extension =
+		    sql_extension_installed(&x->env, extension)->id;
+		return NULL;
+	}
 	if (!f)
 		return ERR(x->a, ERRCODE_UNDEFINED_FUNCTION,
 		    "function %s() does not exist", written);

@@ -284,6 +284,9 @@ cluster_on(struct gw_edit *e)
 	if (index && index->where.len)
 		return ERR(e->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "cannot cluster on partial index \"%s\"", e->cmd->name);
+	/* CLUSTER leaves no mark on a partitioned table. */
+	e->unchanged = e->table->partitioning.strategy &&
+		       e->run->p->st->stmt->kind == SQL_STMT_VACUUM;
 	return NULL;
 }
 

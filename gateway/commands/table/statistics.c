@@ -1,6 +1,7 @@
 #include "gateway/commands/table/statistics.h"
 
 #include "cluster/oid.h"
+#include "gateway/commands/index/index_statistics.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
@@ -9,8 +10,6 @@
 #include "sql/ast/ast_statistics.h"
 #include "sql/bind/statistics_name.h"
 #include "sql/define/computed.h"
-
-#define TARGET_MAX 10000
 
 struct command {
 	struct gw_portal *p;
@@ -271,16 +270,7 @@ decide_target(struct gw_change *ch, void *arg)
 static struct err *
 set_target(struct gw_portal *p, struct cl_statistics def, int32_t target)
 {
-	if (target < -1)
-		return ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
-		    "statistics target %d is too low", target);
-	if (target > TARGET_MAX) {
-		target = TARGET_MAX;
-		gw_session_warn(p->session, p->arena,
-		    ERRCODE_INVALID_PARAMETER_VALUE,
-		    "lowering statistics target to %d", target);
-	}
-	def.target = (uint32_t)(target + 1);
+	TRY(gw_statistics_target(p, target, &def.target));
 	return gw_change_run(&p->stmt, p->arena, decide_target, &def);
 }
 

@@ -2,6 +2,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/level.h"
 #include "expr/extension/extension.h"
+#include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/create.h"
@@ -368,8 +369,11 @@ column_constraint(
 struct err *
 gw_check_column_type(struct arena *a, const char *column, uint32_t type)
 {
-	const struct ex_type *t = ex_type(type);
+	const struct ex_type *t;
 
+	if (ex_type_elem(type) == EX_CSTRING)
+		type = EX_CSTRING;
+	t = ex_type(type);
 	if (t->tag != CL_TAG_NONE && t->category != 'P' && type != EX_UNKNOWN &&
 	    type != EX_RECORD && type != EX_RECORD_ARRAY)
 		return NULL;

@@ -5,6 +5,7 @@
  * statistics. */
 #include "cluster/oid.h"
 #include "gateway/analyze/analyze.h"
+#include "gateway/commands/table/cluster_table.h"
 #include "gateway/commands/table/rewrite.h"
 #include "gateway/commands/utility/util_analyze.h"
 #include "gateway/commands/utility/utility.h"
@@ -194,6 +195,8 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 	size_t at = 0;
 	bool full;
 
+	if (v->cluster)
+		return gw_cluster_tables(p, v);
 	TRY(check_options(p, v));
 	TRY(is_full(p, v, &full));
 	while (!v->tables.n && (o = cl_each(p->env.catalog, CL_TABLE, &at)))

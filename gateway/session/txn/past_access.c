@@ -416,7 +416,8 @@ is_simple(struct arena *a, const struct sql_select *s)
 {
 	if (s->kind != SQL_SELECT_PLAIN || s->with || s->n_from != 1 ||
 	    s->from[0]->kind != SQL_FROM_TABLE || s->from[0]->alias.n_columns ||
-	    s->distinct_on.n || s->having || s->limit || s->offset)
+	    s->from[0]->u.table.sample || s->distinct_on.n || s->having ||
+	    s->limit || s->offset)
 		return false;
 	for (uint32_t i = 0; i < s->targets.n; i++)
 		if (s->targets.items[i].expr->kind != SQL_E_COLUMN)

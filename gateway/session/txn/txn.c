@@ -307,6 +307,8 @@ gw_txn_runs_alone(const struct sql_stmt *stmt)
 	case SQL_STMT_REINDEX:
 		return reindex_runs_alone(&stmt->u.reindex);
 	case SQL_STMT_VACUUM:
+		if (stmt->u.vacuum.cluster)
+			return stmt->u.vacuum.tables.n ? NULL : "CLUSTER";
 		return stmt->u.vacuum.analyze_only ? NULL : "VACUUM";
 	case SQL_STMT_DISCARD:
 		return stmt->u.discard == SQL_DISCARD_ALL ? "DISCARD ALL"

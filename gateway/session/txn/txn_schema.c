@@ -77,6 +77,9 @@ gw_txn_ddl_manner(const struct sql_stmt *stmt)
 	case SQL_STMT_COMMENT:
 	case SQL_STMT_STATISTICS:
 		return GW_DDL_PASSIVE;
+	case SQL_STMT_VACUUM:
+		return stmt->u.vacuum.cluster ? GW_DDL_PASSIVE
+					      : GW_DDL_EXCLUSIVE;
 	case SQL_STMT_CREATE_TABLE:
 		return stmt->u.create_table->inherits.n ? GW_DDL_PASSIVE
 							: GW_DDL_EXCLUSIVE;

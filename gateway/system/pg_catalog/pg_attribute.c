@@ -147,8 +147,10 @@ emit_index_columns(struct gw_fill *f, const struct gw_pg_class *index)
 			c.domain = x.column->domain;
 			c.collation = x.column->collation;
 		}
-		if (x.key)
+		if (x.key) {
 			c.options = x.key->opclass_options;
+			c.statistics = x.key->statistics;
+		}
 		if (x.key && x.key->collation)
 			c.collation = x.key->collation;
 		TRY(emit_attribute(f, NULL, index->oid, i + 1, &c));

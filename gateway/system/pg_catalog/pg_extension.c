@@ -59,6 +59,9 @@ fill_versions(struct gw_fill *f)
 		gw_set_bool(f, "installed", is_installed(f, x));
 		gw_set_bool(f, "superuser", true);
 		gw_set_bool(f, "trusted", true);
+		if (x->prerequisite)
+			gw_set_strs(f, "requires",
+			    (const struct str[]){str_c(x->prerequisite)}, 1);
 		gw_set_bool(f, "relocatable", !x->always);
 		gw_set_text(f, "schema", x->always ? "pg_catalog" : NULL);
 		gw_set_text(f, "comment", x->comment);

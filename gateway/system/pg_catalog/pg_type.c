@@ -3,6 +3,7 @@
 #include "expr/scalar/system_types.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/pg_catalog/class.h"
+#include "gateway/system/pg_catalog/typmod_io.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/system_row.h"
@@ -69,6 +70,7 @@ emit_type(struct gw_fill *f, const struct type_row *r)
 	gw_set_int(f, "typoutput", form.output);
 	gw_set_int(f, "typreceive", form.receive);
 	gw_set_int(f, "typsend", form.send);
+	gw_set_typmod_functions(f, r->oid);
 	gw_set_char(f, "typalign", form.align);
 	gw_set_char(f, "typstorage", form.storage);
 	gw_set_int(f, "typtypmod", -1);

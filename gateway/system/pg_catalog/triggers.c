@@ -4,8 +4,10 @@
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "cluster/privilege.h"
+#include "expr/extension/moddatetime/moddatetime.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/information_schema/standard.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/routine/signature.h"
@@ -69,7 +71,9 @@ action_of(const struct sql_print *p, const struct cl_trigger *t)
 
 	buf_init(&b, p->arena);
 	buf_printf(&b, "EXECUTE FUNCTION %s(",
-	    !f ? sql_builtin_trigger_name(t->routine)
+	    t->extension ? sql_member_routine_name(
+			       p->arena, p->env, EX_REGPROC, EX_FN_MODDATETIME)
+	    : !f ? sql_builtin_trigger_name(t->routine)
 	    : sql_routine_is_visible(p->env, f)
 		? sql_print_ident(p->arena, f->name)
 		: gw_qualified_name(p->arena, c, f->schema, f->name));
@@ -238,7 +242,7 @@ emit_trigger(
 	gw_set_int(f, "tgrelid", t->relation);
 	gw_set_int(f, "tgparentid", t->inherited_from);
 	gw_set_str(f, "tgname", t->name);
-	gw_set_int(f, "tgfoid", t->routine);
+	gw_set_int(f, "tgfoid", t->extension ? EX_FN_MODDATETIME : t->routine);
 	gw_set_int(f, "tgtype", t->type);
 	gw_set_char(f, "tgenabled", t->enabled ? (char)t->enabled : 'O');
 	gw_set_int(f, "tgconstrrelid", t->referenced);

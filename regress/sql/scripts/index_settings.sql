@@ -1,0 +1,32 @@
+-- ALTER INDEX ... SET STATISTICS, and CLUSTER.
+CREATE TABLE t (id int PRIMARY KEY, v int);
+INSERT INTO t SELECT i, i FROM generate_series(1, 50) i;
+CREATE INDEX i ON t (id, abs(v)) INCLUDE (v);
+ALTER INDEX i ALTER abs SET STATISTICS 20000;
+ALTER INDEX i ALTER COLUMN 2 SET STATISTICS 4, SET (fillfactor = 50);
+ALTER INDEX i ALTER 2 SET STATISTICS -2;
+ALTER INDEX i ALTER 3 SET STATISTICS 1;
+ALTER INDEX i ALTER 4 SET STATISTICS 1;
+ALTER INDEX t_pkey ALTER 1 SET STATISTICS 1;
+REINDEX INDEX i;
+SELECT attname, attstattarget FROM pg_attribute WHERE attrelid = 'i'::regclass ORDER BY attnum;
+ANALYZE t;
+SELECT histogram_bounds FROM pg_stats WHERE tablename = 'i';
+
+CREATE INDEX hashed ON t USING hash (v);
+CLUSTER t;
+CLUSTER i;
+CLUSTER t USING hashed;
+CLUSTER t USING missing;
+CLUSTER (quickly) t;
+CLUSTER t USING i;
+BEGIN;
+CLUSTER t_pkey ON t;
+SELECT indexrelid::regclass FROM pg_index WHERE indisclustered;
+CLUSTER;
+ROLLBACK;
+CLUSTER t;
+CLUSTER;
+SELECT indexrelid::regclass FROM pg_index WHERE indisclustered;
+DROP INDEX i;
+CLUSTER t;

@@ -1,0 +1,107 @@
+#include "sql/bind/from_sample.h"
+
+#include "expr/sample/table_sample.h"
+#include "sql/bind/stored.h"
+#include "sql/bind/system_column.h"
+#include "sql/bind/value.h"
+
+/* There are no pages, so SYSTEM chooses single rows, as BERNOULLI does. */
+static struct err *
+check_method(struct arena *a, const struct sql_table_sample *sample)
+{
+	const struct sql_name *m = &sample->method;
+
+	if ((m->schema && strcmp(m->schema, "pg_catalog") != 0) ||
+	    (strcmp(m->name, "system") != 0 &&
+		strcmp(m->name, "bernoulli") != 0))
+		return err_at(
+		    ERR(a, ERRCODE_UNDEFINED_OBJECT,
+			"tablesample method %s does not exist", m->name),
+		    m->position);
+	if (sample->args.n != 1)
+		return err_at(
+		    ERR(a, ERRCODE_INVALID_TABLESAMPLE_ARGUMENT,
+			"tablesample method %s requires 1 argument, not %u",
+			m->name, sample->args.n),
+		    m->position);
+	return NULL;
+}
+
+/* Binds (SELECT e), which is evaluated once rather than for each row. Without e
+ * the value is random. */
+static struct err *
+bind_once(struct sql_ectx *c, struct sql_expr *e, struct expr **out)
+{
+	const struct sql_expr *tree;
+	struct sql_expr *once;
+
+	TRY(sql_stored_expr(
+	    c->b->arena, STR("(SELECT pg_catalog.random())"), &tree));
+	once = arena_dup(c->b->arena, tree, sizeof *tree);
+	once->u.query.tokens = NULL; /* it equals no other subquery */
+	if (e)
+		once->u.query.select->targets.items[0].expr = e;
+	return sql_bind_expr(c, once, out);
+}
+
+static struct err *
+bind_argument(
+    struct sql_ectx *c, struct sql_expr *e, uint32_t check, struct expr **out)
+{
+	uint32_t type = ex_func(check)->args[0];
+	struct arena *a = c->b->arena;
+	struct expr *given = NULL, *value;
+	struct err *failed;
+
+	if (e)
+		TRY(sql_bind_expr(c, e, &given));
+	if (!given || sql_expr_volatile(given))
+		TRY(bind_once(c, e, &given));
+	failed = sql_coerce(c->b, given, type, -1, EX_ASSIGNMENT, &value);
+	if (err_is(failed, ERRCODE_CANNOT_COERCE))
+		return err_at(ERR(a, ERRCODE_DATATYPE_MISMATCH,
+				  "argument of %s must be type %s, not type %s",
+				  check == EX_FN_SAMPLE_SEED ? "REPEATABLE"
+							     : "TABLESAMPLE",
+				  ex_type_format(a, type, -1),
+				  ex_type_format(a, given->type, -1)),
+		    sql_leftmost(given));
+	TRY(failed);
+	*out = sql_call_of(c->b, check, EX_FLOAT8, &value, 1, 0);
+	return NULL;
+}
+
+struct err *
+sql_bind_sample(struct sql_bind *b, const struct sql_scope *s,
+    const struct sql_from *f, struct sql_rel *r)
+{
+	const struct sql_table_sample *sample = f->u.table.sample;
+	struct sql_scope outer_only = {
+	    .outer = s->outer, .query = s->query, .first = s->query->items.n};
+	struct sql_ectx c = {
+	    .b = b, .scope = &outer_only, .clause = "functions in FROM"};
+	struct sql_need *need = r->need;
+	struct expr *args[3];
+	struct err *e;
+
+	if (r->kind != SQL_REL_TABLE)
+		return err_at(ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+				  "TABLESAMPLE clause can only be applied to "
+				  "tables and materialized views"),
+		    f->position);
+	if (!sql_system_column_id(r, "ctid"))
+		return sql_unsupported_at(
+		    b->arena, f->position, "samples of time-series tables");
+	TRY(check_method(b->arena, sample));
+	TRY(bind_argument(
+	    &c, sample->args.items[0], EX_FN_SAMPLE_FRACTION, &args[1]));
+	TRY(bind_argument(&c, sample->seed, EX_FN_SAMPLE_SEED, &args[2]));
+	/* Reading ctid for this purpose needs no privilege. */
+	r->need = NULL;
+	e = sql_system_expr(b, s->query, r, CL_COLUMN_CTID, 0, &args[0]);
+	r->need = need;
+	TRY(e);
+	r->security = sql_both(b->arena,
+	    sql_call_of(b, EX_FN_IN_SAMPLE, EX_BOOL, args, 3, 0), r->security);
+	return NULL;
+}

@@ -1,0 +1,12 @@
+/* Binds TABLESAMPLE. */
+#ifndef SQL_BIND_FROM_SAMPLE_H
+#define SQL_BIND_FROM_SAMPLE_H
+
+#include "sql/bind/bind_int.h"
+
+/* Adds the sample's test to r->security, which applies before joins and before
+ * the query's own conditions. r is the last relation of the scope's query. */
+struct err *sql_bind_sample(struct sql_bind *b, const struct sql_scope *s,
+    const struct sql_from *f, struct sql_rel *r);
+
+#endif

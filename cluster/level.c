@@ -116,7 +116,8 @@ cl_type_level(uint32_t type)
 	static const uint32_t content[] = {
 	    3614, 3615, 3643, 3645, 3734, 3735, 3769, 3770};
 
-	if (cl_is_extension_type(type) || cl_is_late_type(type))
+	if (cl_is_extension_type(type) || cl_is_late_type(type) ||
+	    type == 1263 /* cstring[] */)
 		return CL_LEVEL_SAFETY;
 	/* txid_snapshot, pg_snapshot and their arrays. */
 	if (type == 2970 || type == 2949 || type == 5038 || type == 5039)

@@ -37,6 +37,7 @@ DROP INDEX by_tag;
 CREATE INDEX by_tag ON post USING gist (tags);
 SELECT *, uses('by_tag', 'TABLE found') FROM found;
 DROP VIEW found;
+\set VERBOSITY terse
 DROP EXTENSION intarray;
 DROP EXTENSION intarray CASCADE;
 SELECT ARRAY[4, NULL] @> ARRAY[4];

@@ -10,7 +10,7 @@ CREATE TABLE t AS SELECT generate_series(1, 4) AS n;
 PREPARE above (int) AS SELECT n FROM t WHERE n > $1 ORDER BY n;
 CREATE FUNCTION opened(c refcursor) RETURNS int LANGUAGE plpgsql AS $$
 DECLARE first int;
-BEGIN OPEN c SCROLL FOR EXECUTE 'EXECUTE above(1)'; DELETE FROM t; FETCH c INTO first; RETURN first; END $$;
+BEGIN OPEN c SCROLL FOR EXECUTE 'EXECUTE above(1)'; FETCH c INTO first; DELETE FROM t; RETURN first; END $$;
 BEGIN;
 SELECT opened('c');
 DEALLOCATE above;

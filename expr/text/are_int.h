@@ -143,7 +143,7 @@ uint32_t ex_are_lower(uint32_t c, unsigned flags);
 void ex_are_set_add(
     struct arena *a, struct are_set *s, uint32_t first, uint32_t last);
 /* Prepares a complete set for ex_are_set_has and fills in `ascii`. */
-void ex_are_set_finish(struct are_set *s, unsigned flags);
+void ex_are_set_finish(struct arena *a, struct are_set *s, unsigned flags);
 bool ex_are_set_has(const struct are_set *s, uint32_t c, unsigned flags);
 
 /* ---- matching ---- */

@@ -147,7 +147,7 @@ set_node(struct parser *x, struct are_set *s)
 
 	if (s->negated && has_flag(x, EX_ARE_NEWLINE_STOP))
 		ex_are_set_add(x->p->arena, s, '\n', '\n');
-	ex_are_set_finish(s, x->p->flags);
+	ex_are_set_finish(x->p->arena, s, x->p->flags);
 	n->set = s;
 	return n;
 }

@@ -149,12 +149,34 @@ is_listed(const struct are_set *s, uint32_t c, unsigned flags)
 bool
 ex_are_set_has(const struct are_set *s, uint32_t c, unsigned flags)
 {
-	bool in = is_listed(s, c, flags);
+	return is_listed(s, c, flags) != s->negated;
+}
 
-	if (!in && (flags & EX_ARE_ICASE))
-		in = is_listed(s, ex_are_lower(c, flags), flags) ||
-		     is_listed(s, upper(c, flags), flags);
-	return in != s->negated;
+/* Adds the small and the capital form of each member. The subject cannot be
+ * folded instead: the capital of a dotless i is I, whose small form is i. */
+static void
+add_cases(struct arena *a, struct are_set *s, unsigned flags)
+{
+	/* Only the first two planes of Unicode have letters with case. */
+	const uint32_t last_cased = flags & EX_ARE_UNICODE ? 0x1ffff : 'z';
+
+	if (s->classes & (1u << ARE_LOWER | 1u << ARE_UPPER))
+		s->classes |= 1u << ARE_ALPHA;
+	for (uint32_t i = 0, n = s->n; i < n; i++) {
+		const struct are_interval r = s->intervals[i];
+
+		for (uint32_t c = r.first; c <= r.last && c <= last_cased;
+		     c++) {
+			const uint32_t forms[] = {
+			    ex_are_lower(c, flags), upper(c, flags)};
+
+			for (int k = 0; k < 2; k++)
+				if (forms[k] < r.first || forms[k] > r.last)
+					ex_are_set_add(
+					    a, s, forms[k], forms[k]);
+		}
+		guard_poll();
+	}
 }
 
 static int
@@ -165,8 +187,8 @@ by_first(const void *x, const void *y)
 	return p->first < q->first ? -1 : p->first > q->first;
 }
 
-void
-ex_are_set_finish(struct are_set *s, unsigned flags)
+static void
+merge_intervals(struct are_set *s)
 {
 	uint32_t n = 0;
 
@@ -181,6 +203,16 @@ ex_are_set_finish(struct are_set *s, unsigned flags)
 			s->intervals[n - 1].last = next.last;
 	}
 	s->n = n;
+}
+
+void
+ex_are_set_finish(struct arena *a, struct are_set *s, unsigned flags)
+{
+	merge_intervals(s);
+	if (flags & EX_ARE_ICASE) {
+		add_cases(a, s, flags);
+		merge_intervals(s);
+	}
 	for (uint32_t c = 0; c < 128; c++)
 		if (ex_are_set_has(s, c, flags))
 			s->ascii[c / 64] |= (uint64_t)1 << c % 64;

@@ -58,16 +58,12 @@ either(struct arena *a, struct ex_like_patterns x, struct ex_like_patterns y)
 	return out;
 }
 
-/* Some capitals have several small forms, such as S, which has the long s. */
 static struct ex_like_patterns
 of_char(const struct are_program *p, uint32_t c)
 {
 	struct ex_like_patterns out = patterns_new(p->arena, 1);
-	bool ambiguous = p->flags & EX_ARE_ICASE && p->flags & EX_ARE_UNICODE &&
-			 ex_are_lower(c, p->flags) != c &&
-			 (c >= 0x80 || c == 'I' || c == 'S');
 
-	ex_char_put(out.list, ambiguous ? '%' : ex_trigram_char(c));
+	ex_char_put(out.list, ex_trigram_char(c));
 	return out;
 }
 
@@ -85,6 +81,11 @@ of_set(const struct are_program *p, const struct are_set *s)
 	for (uint32_t i = 0; i < s->n; i++)
 		for (uint32_t c = s->intervals[i].first;
 		     c <= s->intervals[i].last; c++) {
+			uint32_t small = ex_are_lower(c, p->flags);
+
+			if (small != c && ex_are_set_has(s, small, p->flags) &&
+			    ex_trigram_char(small) == ex_trigram_char(c))
+				continue;
 			if (++chars > SET_CHARS_MAX)
 				return only(p->arena, "%");
 			out = either(p->arena, out, of_char(p, c));

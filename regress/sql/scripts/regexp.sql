@@ -43,3 +43,9 @@ select regexp_replace('a', 'a', 'b', '1');
 set statement_timeout = 50;
 select repeat('a', 3001) ~ '^(a*)(a*)(a*)(a*)\1\2\3\4$';
 reset statement_timeout;
+
+-- Without case, a letter of the pattern matches only its own small and capital form.
+select p, string_agg(s, '' order by s collate "C") filter (where s collate "und-x-icu" ~* p)
+  from unnest('{I,i,ı,İ,S,ſ,Σ,ς,[H-J],[^I],[ı-ſ],[[:upper:]]}'::text[]) p,
+       unnest('{I,i,ı,İ,S,s,ſ,Σ,σ,ς,ß,1}'::text[]) s
+  group by p order by p collate "C";

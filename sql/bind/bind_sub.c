@@ -292,6 +292,27 @@ finds_user_operator(struct sql_bind *b, struct sql_op name,
 	return false;
 }
 
+/* Earlier releases ignored the schema of an operator before a subquery, and
+ * stored SQL may rely on that. So a built-in operator stands in for one that
+ * the schema lacks. */
+static const char *
+operator_schema(struct sql_bind *b, struct sql_op name,
+    const struct sql_sub *sub, struct expr **left)
+{
+	if (!name.schema ||
+	    finds_user_operator(b, (struct sql_op){NULL, name.name}, sub, left))
+		return name.schema;
+	for (uint32_t i = 0; i < sub->n_left; i++) {
+		const struct sql_declared types[] = {sql_type_of(left[i]),
+		    sql_type_of(sub->query->outs[i].expr)};
+		struct sql_operator op;
+
+		if (!sql_operator_find(b->arena, b->env, name, types, &op))
+			return name.schema;
+	}
+	return NULL;
+}
+
 static struct err *
 bind_comparison(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 {
@@ -300,7 +321,7 @@ bind_comparison(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 			   : e->kind == SQL_E_IN_SUBQUERY
 			       ? (struct sql_op){NULL, "="}
 			       : e->u.query.op;
-	const struct sql_op equal = {op.schema, "="};
+	struct sql_op equal = {NULL, "="};
 	struct sql_sub *sub;
 	struct expr **left;
 
@@ -319,6 +340,7 @@ bind_comparison(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 	sub->kind = single                          ? SQL_SUB_COMPARE
 		    : e->kind == SQL_E_ALL_SUBQUERY ? SQL_SUB_ALL
 						    : SQL_SUB_ANY;
+	equal.schema = op.schema = operator_schema(c->b, op, sub, left);
 	/* x <> ALL is NOT IN, which can be hashed. */
 	if (sub->kind != SQL_SUB_ALL || strcmp(op.name, "<>") != 0 ||
 	    finds_user_operator(c->b, op, sub, left) ||

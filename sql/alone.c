@@ -224,8 +224,8 @@ fire_instead(struct sql_inserter *in)
 
 	TRY(sql_batch_begin(&in->batch));
 	TRY(sql_check_domains(in->exec, in->change.table, in->row));
-	TRY(sql_fire_before_row(
-	    in->batch.on_insert, in->scratch, NULL, in->row, &keep));
+	TRY(sql_fire_before_row(in->batch.on_insert, in->scratch,
+	    &(struct sql_edit){.next = in->row}, &keep));
 	in->batch.done += keep;
 	return NULL;
 }

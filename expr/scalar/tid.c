@@ -128,10 +128,10 @@ put_plain(struct buf *b, struct plain p)
 	buf_be16(b, p.offset);
 }
 
-/* An unknown handle stays a plain tid, so that a dump with one can be loaded.
- */
-static struct val
-received(struct arena *a, struct plain p)
+/* An unknown handle is refused here, because no plan would find its row. Only a
+ * dump may contain one, which stays a plain tid. */
+static struct err *
+received(struct arena *a, struct plain p, struct val *out)
 {
 	const struct ex_row_ids *ids = ex_row_ids();
 	uint64_t handle;
@@ -142,7 +142,20 @@ received(struct arena *a, struct plain p)
 		buf_str(&b, ids->resolve(ids->arg, handle));
 	if (!b.len)
 		put_plain(&b, p);
-	return val_str(EX_TID, buf_view(&b));
+	*out = val_str(EX_TID, buf_view(&b));
+	return !ids || is_row_id(*out) || ids->restores(ids->arg)
+		   ? NULL
+		   : ex_tid_check_known(a, *out);
+}
+
+struct err *
+ex_tid_check_known(struct arena *a, struct val tid)
+{
+	uint64_t handle;
+
+	return is_handle(plain_of(tid.u.s), &handle)
+		   ? ex_tid_check_lookup(a, tid)
+		   : NULL;
 }
 
 struct err *
@@ -196,8 +209,8 @@ tid_in(struct arena *a, const struct ex_env *env, struct str text,
 	if (!take_part(&rest, UINT32_MAX, ',', &block) ||
 	    !take_part(&rest, UINT16_MAX, ')', &offset) || rest.len)
 		return ex_bad_text(a, "tid", text);
-	*out = received(a, (struct plain){(uint32_t)block, (uint16_t)offset});
-	return NULL;
+	return received(
+	    a, (struct plain){(uint32_t)block, (uint16_t)offset}, out);
 }
 
 static void
@@ -218,8 +231,7 @@ tid_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 
 	UNUSED(typmod);
 	TRY(ex_recv_end(a, &in));
-	*out = received(a, (struct plain){block, offset});
-	return NULL;
+	return received(a, (struct plain){block, offset}, out);
 }
 
 static void
@@ -254,12 +266,8 @@ tid_row_dec(struct arena *a, struct str bytes, struct val *v)
 static struct err *
 check_pair(struct arena *a, const struct val *args)
 {
-	struct val other = args[is_row_id(args[0])];
-	uint64_t handle;
-
-	return is_row_id(args[0]) != is_row_id(args[1]) &&
-		       is_handle(plain_of(other.u.s), &handle)
-		   ? ex_tid_check_lookup(a, other)
+	return is_row_id(args[0]) != is_row_id(args[1])
+		   ? ex_tid_check_known(a, args[is_row_id(args[0])])
 		   : NULL;
 }
 

@@ -15,11 +15,16 @@
 /* Handles are numbered from 0 to below this. */
 #define EX_HANDLES (UINT64_C(3) << 44)
 
+/* (4294967295,0), the ctid of a row that is not stored yet. */
+#define EX_TID_INVALID STR("\xff\xff\xff\xff\0\0")
+
 /* What a session provides, as ex_user_types.row_ids. */
 struct ex_row_ids {
 	uint64_t (*handle)(void *arg, struct str row_id);
 	/* Returns an empty string for an unknown handle. */
 	struct str (*resolve)(void *arg, uint64_t handle);
+	/* Whether the session is loading a dump. */
+	bool (*restores)(void *arg);
 	/* Makes the rows that the transaction writes keep the xmin below. */
 	void (*store_xmin)(void *arg);
 	uint64_t (*xmin)(void *arg);
@@ -40,6 +45,8 @@ bool ex_tid_row(struct val tid, struct ex_row_id *out);
 /* Fails with 55000 if a row is looked for by a plain tid that PostgreSQL could
  * have given to one. */
 struct err *ex_tid_check_lookup(struct arena *a, struct val tid);
+/* Fails with 55000 for a handle that was not translated into a row id. */
+struct err *ex_tid_check_known(struct arena *a, struct val tid);
 
 /* Returns a system column of the row version with this key and xmin. */
 struct val ex_system_value(struct arena *a, const struct cl_table *t,

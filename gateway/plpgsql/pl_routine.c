@@ -1,9 +1,11 @@
 /* Calls of stored functions, procedures and trigger functions. */
 #include "expr/array/array.h"
 #include "expr/func.h"
+#include "expr/scalar/tid.h"
 #include "gateway/plpgsql/frame.h"
 #include "sql/ast/ast_trigger.h"
 #include "sql/bind/system.h"
+#include "sql/routine/trigger_fields.h"
 
 static uint32_t
 argument_type(const struct gw_pl_call *call, uint32_t i)
@@ -31,6 +33,7 @@ function_of(struct arena *a, const struct gw_pl_call *call)
 	    .procedure = r->form == CL_PROCEDURE,
 	    .polymorphic_result = ex_type_is_polymorphic(r->returns),
 	    .collation = call->collation,
+	    .system_fields = call->trigger ? call->trigger->system_fields : 0,
 	    .row_type = call->trigger ? call->trigger->row_type : 0};
 
 	for (uint32_t i = 0; i < r->n_args; i++) {
@@ -55,6 +58,7 @@ fits_ev(const struct pl_instance *in, const void *arg)
 
 	if (in->routine != r->id || in->trigger != (t ? t->trigger->id : 0) ||
 	    fn->row_type != (t ? t->row_type : 0) || fn->n_args != r->n_args ||
+	    fn->system_fields != (t ? t->system_fields : 0) ||
 	    fn->returns != result_type(call) ||
 	    fn->collation != call->collation ||
 	    fn->returns_set != r->returns_set ||
@@ -151,6 +155,32 @@ trigger_arguments(struct arena *a, const struct cl_trigger *t, struct val *out)
 	return ex_array_finish(&b, a, &from_zero, out);
 }
 
+/* Sets the variables for the system columns of OLD or of NEW. */
+static struct err *
+system_variables(
+    struct pl_frame *f, struct arena *a, struct pl_var **vars, bool old)
+{
+	const struct sql_trigger_data *d = f->call->trigger;
+	const struct ex_row_ids *ids = ex_row_ids();
+	struct str bytes = old ? d->old_id : d->new_id;
+	struct val ctid = val_str(EX_TID, bytes.len ? bytes : EX_TID_INVALID);
+	bool absent = (old ? d->old_row : d->new_row).null;
+	struct ex_row_id id = {0};
+	bool stored = ex_tid_row(ctid, &id);
+	const struct val v[CL_SYSTEM_COLUMNS] = {ctid,
+	    val_int(EX_XID, (uint32_t)id.xmin),
+	    val_int(EX_XID, old && ids ? (uint32_t)ids->xmin(ids->arg) : 0),
+	    val_int(EX_OID, d->relation)};
+
+	if (old && !absent && !stored && d->system_fields & SQL_VERSION_FIELDS)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "this statement cannot provide the system columns of OLD");
+	for (size_t i = 0; i < CL_SYSTEM_COLUMNS; i++)
+		TRY(gw_pl_lend(
+		    f, a, vars[i], absent ? val_null(v[i].type) : v[i]));
+	return NULL;
+}
+
 struct err *
 gw_pl_trigger_variables(struct pl_frame *f, struct arena *a)
 {
@@ -180,7 +210,11 @@ gw_pl_trigger_variables(struct pl_frame *f, struct arena *a)
 	TRY(trigger_arguments(a, d->trigger, &v[PL_TG_ARGV]));
 	for (size_t i = 0; i < PL_TRIGGER_VARS; i++)
 		TRY(gw_pl_lend(f, a, vars[i], v[i]));
-	return NULL;
+	if (!d->system_fields)
+		return NULL;
+	vars += PL_TRIGGER_VARS;
+	TRY(system_variables(f, a, vars, false));
+	return system_variables(f, a, vars + CL_SYSTEM_COLUMNS, true);
 }
 
 /* ---- CREATE FUNCTION ---- */

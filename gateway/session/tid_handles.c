@@ -93,6 +93,17 @@ resolve_ev(void *arg, uint64_t handle)
 	return i < h->n ? h->entries[i]->row_id : STR_NONE;
 }
 
+/* Every script of pg_dump turns this setting off. */
+static bool
+restores_ev(void *arg)
+{
+	struct gw_session *s = ((struct gw_tid_handles *)arg)->session;
+
+	return strcmp(gw_setting_get(
+			  gw_session_settings(s), "check_function_bodies"),
+		   "off") == 0;
+}
+
 static void
 store_xmin_ev(void *arg)
 {
@@ -113,7 +124,7 @@ gw_tid_handles_start(struct gw_session *s)
 	struct gw_tid_handles *h = NEW(s->arena, struct gw_tid_handles);
 
 	h->hook = (struct ex_row_ids){
-	    handle_ev, resolve_ev, store_xmin_ev, xmin_ev, h};
+	    handle_ev, resolve_ev, restores_ev, store_xmin_ev, xmin_ev, h};
 	h->session = s;
 	s->tids = h;
 	return &h->hook;

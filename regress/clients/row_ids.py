@@ -61,6 +61,20 @@ def a_handle_never_finds_another_row():
 
 
 @claim
+def a_stale_handle_fails_under_every_plan():
+    create()
+    stale = "'%s'::tid" % one(A, "select min(ctid) from rid")
+    for test in [f"ctid not in ({stale}, {stale})", f"array[ctid] && array[{stale}]",
+                 f"ctid in (select {stale} from generate_series(1, 1000))"]:
+        equal(result(Later(B, "select from rid where " + test)), "55000")
+    run(B, "set check_function_bodies = off")
+    run(B, f"create temp table dumped as select {stale} t; reset all")
+    for rest in ["full join dumped on rid.ctid = t", "where ctid not in (table dumped)"]:
+        equal(result(Later(B, "select from rid " + rest)), "55000")
+    run(B, "drop table dumped")
+
+
+@claim
 def many_handles_last_until_their_transaction_ends():
     create(0)
     run(A, "begin; insert into rid select generate_series(1, 66000)")

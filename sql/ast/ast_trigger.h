@@ -36,6 +36,8 @@ struct sql_trigger_data {
 	struct str schema, name;
 	uint32_t row_type;
 	struct val old_row, new_row; /* records of row_type; they may be NULL */
+	uint32_t system_fields;      /* as of sql_trigger_fields */
+	struct str old_id, new_id; /* the bytes of ctid; empty if not needed */
 	/* The transition tables, with the visible columns only, or NULL. */
 	struct sql_store *old_rows, *new_rows;
 };

@@ -81,7 +81,7 @@ sql_trigger_waits(const struct sql_env *env, const struct cl_trigger *t)
 }
 
 /* The check's key is the trigger's id, the event, and the bytes of OLD and NEW,
- * which are empty for NULL. */
+ * which are empty for NULL. Their system fields follow, if any are read. */
 struct err *
 sql_trigger_defer(struct arena *a, const struct sql_env *env,
     const struct sql_trigger_data *data)
@@ -96,6 +96,11 @@ sql_trigger_defer(struct arena *a, const struct sql_env *env,
 	buf_le32(&b, data->event);
 	buf_lenstr(&b, data->old_row.null ? STR("") : data->old_row.u.s);
 	buf_lenstr(&b, data->new_row.null ? STR("") : data->new_row.u.s);
+	if (data->system_fields) {
+		buf_le32(&b, data->system_fields);
+		buf_lenstr(&b, data->old_id);
+		buf_lenstr(&b, data->new_id);
+	}
 	c.key = buf_view(&b);
 	return sql_deferred_add(env->deferred, a, &c);
 }
@@ -130,5 +135,10 @@ sql_trigger_resume(struct arena *a, const struct sql_env *env,
 	data.trigger = &trigger->u.trigger;
 	read_row(&in, &data.old_row);
 	read_row(&in, &data.new_row);
+	if (in.left) {
+		data.system_fields = cur_le32(&in);
+		data.old_id = cur_lenstr(&in);
+		data.new_id = cur_lenstr(&in);
+	}
 	return sql_trigger_run(a, env, &data, &result);
 }

@@ -1,5 +1,7 @@
 #include "sql/exec/row_key.h"
 
+#include "expr/scalar/tid.h"
+
 struct long_key {
 	struct buf *to;
 	struct cl_key_order order;
@@ -30,7 +32,10 @@ sql_key_put(struct buf *b, struct cl_key_order order, const struct val *v)
 struct err *
 sql_hash_key(struct buf *b, const struct val *vals, uint32_t n)
 {
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
+		if (vals[i].type == EX_TID && !vals[i].null)
+			TRY(ex_tid_check_known(b->arena, vals[i]));
 		TRY(sql_key_put(b, CL_KEY_ASC, &vals[i]));
+	}
 	return NULL;
 }

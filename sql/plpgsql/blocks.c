@@ -1,5 +1,7 @@
 /* Parses a body: blocks, conditionals and loops, by recursive descent. */
+#include "expr/scalar/system_types.h"
 #include "sql/plpgsql/parser.h"
+#include "sql/routine/trigger_fields.h"
 
 static struct err *statement(struct pl_parser *p, struct pl_stmt **out);
 
@@ -269,6 +271,16 @@ trigger_variables(struct pl_parser *p)
 	for (size_t i = 0; i < PL_TRIGGER_VARS; i++)
 		TRY(sql_pl_declare(
 		    p, vars[i].name, vars[i].type ? vars[i].type : row, &v));
+	for (uint32_t i = 0;
+	     p->function->system_fields && i < 2 * CL_SYSTEM_COLUMNS; i++) {
+		const struct cl_column *c =
+		    cl_system_column(CL_COLUMN_CTID + i % CL_SYSTEM_COLUMNS);
+		const char *name = arena_printf(p->arena, "%s.%s",
+		    vars[i / CL_SYSTEM_COLUMNS].name, c->name.p);
+
+		TRY(sql_pl_declare(
+		    p, name, c->type == EX_XID8 ? EX_XID : c->type, &v));
+	}
 	return NULL;
 }
 

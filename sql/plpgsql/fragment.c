@@ -1,6 +1,7 @@
 /* The SQL inside a program, and references to variables. */
 #include "sql/parse/pgparse.h"
 #include "sql/plpgsql/parser.h"
+#include "sql/routine/trigger_fields.h"
 
 static const struct pl_var *
 in_scope(const struct pl_scope *s, const char *name)
@@ -45,6 +46,24 @@ add_param(struct pl_parser *p, struct pl_sql *sql, const struct pl_var *v,
 	return binding;
 }
 
+/* Returns the variable that holds this system column of OLD or NEW, or NULL. */
+static const struct pl_var *
+system_field(
+    const struct pl_parser *p, const struct pl_var *record, const char *name)
+{
+	uint32_t first = p->program->found->index + 1;
+	uint32_t which = record->index - first;
+
+	if (which != PL_NEW && which != PL_OLD)
+		return NULL;
+	first += PL_TRIGGER_VARS + which * CL_SYSTEM_COLUMNS;
+	for (uint32_t id = CL_COLUMN_CTID; id <= CL_COLUMN_LAST; id++)
+		if (p->function->system_fields & SQL_SYSTEM_FIELD(id) &&
+		    str_eq(cl_system_column(id)->name, str_c(name)))
+			return p->program->vars[first + id - CL_COLUMN_CTID];
+	return NULL;
+}
+
 static void
 mark_variable(
     struct pl_parser *p, struct pl_sql *sql, struct sql_expr *e, uint32_t *cap)
@@ -52,9 +71,14 @@ mark_variable(
 	uint32_t n = e->u.column.n, used = 0;
 	const struct pl_var *v =
 	    n ? sql_pl_lookup(p, e->u.column.parts, n, &used) : NULL;
+	const struct pl_var *field;
 
 	if (!v || n + e->u.column.star > used + 1)
 		return;
+	if (n > used && (field = system_field(p, v, e->u.column.parts[used]))) {
+		v = field;
+		used++;
+	}
 	e->u.column.variable_parts = (uint8_t)used;
 	for (uint32_t i = 0; i < sql->n_params; i++)
 		if (sql->params[i].var == v)

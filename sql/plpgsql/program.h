@@ -31,13 +31,16 @@ struct pl_function {
 	/* A trigger function returns EX_TRIGGER, and this is the type of NEW.
 	 */
 	uint32_t row_type;
-	uint32_t collation; /* as in sql_callable */
+	uint32_t system_fields; /* of OLD and NEW, as of sql_trigger_fields */
+	uint32_t collation;     /* as in sql_callable */
 	/* The defaults of the options that a body may set. */
 	enum sql_name_conflict conflict;
 	bool print_strict_params;
 };
 
-/* The variables of a trigger function, which follow FOUND. */
+/* The variables of a trigger function, which follow FOUND. If it has system
+ * fields, one variable for each system column of NEW and then of OLD follows.
+ */
 enum pl_trigger_var {
 	PL_NEW,
 	PL_OLD,

@@ -2,6 +2,7 @@
 #include "base/map.h"
 #include "cluster/oid.h"
 #include "expr/record/record.h"
+#include "expr/scalar/tid.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/exec/modify/modify.h"
@@ -100,6 +101,20 @@ need_transitions(const struct sql_triggers *ts, bool old, bool next)
 		    sql_store_new(sql_temp_of(x), x->work, ts->n_fields);
 }
 
+static void
+need_system_fields(struct sql_armed *t, bool after_row)
+{
+	struct sql_exec *x = t->of->x;
+	const struct ex_row_ids *ids = ex_row_ids();
+
+	t->system_fields = sql_trigger_fields(x->env->catalog, t->trigger);
+	if (!ids || !(t->system_fields & SQL_VERSION_FIELDS))
+		return;
+	x->firing->reads_versions = true;
+	if (after_row && t->of->data.event != CL_TRIGGER_DELETE)
+		ids->store_xmin(ids->arg);
+}
+
 static struct err *
 arm(struct sql_triggers *ts, const struct cl_trigger *t)
 {
@@ -113,6 +128,7 @@ arm(struct sql_triggers *ts, const struct cl_trigger *t)
 		TRY(sql_when_bind(
 		    x->arena, x->env, ts->table, t->when, &one.when));
 	need_transitions(ts, t->old_table.len > 0, t->new_table.len > 0);
+	need_system_fields(&one, l == &ts->after_row);
 	if (l == &ts->before_row && x->plan->triggers_run_sql)
 		ts->stepwise |=
 		    !sql_trigger_is_simple(x->arena, x->env, t, e->event);
@@ -280,6 +296,12 @@ sql_fires_on_rows(const struct sql_triggers *ts)
 			 ts->event->old_rows || ts->event->new_rows);
 }
 
+bool
+sql_triggers_read_versions(const struct sql_exec *x)
+{
+	return x->firing && x->firing->reads_versions;
+}
+
 const struct sql_change *
 sql_change_under(const struct sql_triggers *ts, const struct sql_change *ch)
 {
@@ -314,6 +336,24 @@ sql_trigger_record(const struct sql_triggers *ts, struct arena *a,
 	    a, ts->data.row_type, NULL, fields, ts->n_fields, out);
 }
 
+struct err *
+sql_trigger_values(const struct sql_triggers *ts, struct arena *a,
+    const struct sql_edit *e, bool written, struct val out[SQL_CALL_VALUES])
+{
+	const struct ex_row_ids *ids =
+	    sql_triggers_read_versions(ts->x) ? ex_row_ids() : NULL;
+
+	out[SQL_OLD_ID] = out[SQL_NEW_ID] = val_null(EX_TID);
+	if (ids && e->old && e->xmin)
+		out[SQL_OLD_ID] = ex_system_value(
+		    a, ts->table, CL_COLUMN_CTID, e->key, e->xmin);
+	if (ids && e->next && written)
+		out[SQL_NEW_ID] = ex_system_value(a, ts->table, CL_COLUMN_CTID,
+		    e->next_key, ids->xmin(ids->arg));
+	TRY(sql_trigger_record(ts, a, e->old, &out[SQL_OLD_ROW]));
+	return sql_trigger_record(ts, a, e->next, &out[SQL_NEW_ROW]);
+}
+
 struct val *
 sql_trigger_rows(const struct sql_triggers *ts, struct arena *a,
     const struct val *old, const struct val *next)
@@ -343,34 +383,48 @@ sql_trigger_wanted(const struct sql_armed *t, struct arena *a,
 	return ex_test(&ctx, t->when, wanted);
 }
 
-struct err *
-sql_trigger_call(const struct sql_armed *t, const struct sql_event *e,
-    struct arena *a, struct val old, struct val next, struct val *out)
+struct sql_trigger_data
+sql_trigger_call_data(const struct sql_armed *t, const struct sql_event *e,
+    const struct val rows[SQL_CALL_VALUES])
 {
 	const struct sql_triggers *ts = t->of;
 	struct sql_trigger_data data = ts->data;
 
 	data.trigger = t->trigger;
-	data.old_row = old;
-	data.new_row = next;
+	data.old_row = rows[SQL_OLD_ROW];
+	data.new_row = rows[SQL_NEW_ROW];
+	data.system_fields = t->system_fields;
+	data.old_id = rows[SQL_OLD_ID].null ? STR("") : rows[SQL_OLD_ID].u.s;
+	data.new_id = rows[SQL_NEW_ID].null ? STR("") : rows[SQL_NEW_ID].u.s;
 	data.old_rows = t->trigger->old_table.len ? e->old_rows : NULL;
 	data.new_rows = t->trigger->new_table.len ? e->new_rows : NULL;
-	return sql_trigger_run(a, ts->x->env, &data, out);
+	return data;
 }
 
 /* ---- BEFORE ---- */
 
 static struct err *
+call_before(const struct sql_armed *t, struct arena *a,
+    const struct sql_edit *e, struct val *out)
+{
+	struct val rows[SQL_CALL_VALUES];
+	struct sql_trigger_data data;
+
+	TRY(sql_trigger_values(t->of, a, e, false, rows));
+	data = sql_trigger_call_data(t, t->of->event, rows);
+	return sql_trigger_run(a, t->of->x->env, &data, out);
+}
+
+static struct err *
 fire_statement(const struct sql_armed *t)
 {
 	struct arena *a = t->of->x->arena;
-	struct val none = val_null(t->of->data.row_type), result;
+	struct val result;
 	bool wanted;
 
 	TRY(sql_trigger_wanted(t, a, NULL, NULL, &wanted));
-	return wanted
-		   ? sql_trigger_call(t, t->of->event, a, none, none, &result)
-		   : NULL;
+	return wanted ? call_before(t, a, &(struct sql_edit){0}, &result)
+		      : NULL;
 }
 
 /* An action that runs after a trigger has seen the transition tables starts new
@@ -424,10 +478,10 @@ take_result(const struct sql_triggers *ts, struct arena *a, struct val result,
 }
 
 static struct err *
-fire_row(struct sql_armed *t, struct arena *a, const struct val *old,
-    struct val *next, bool *keep)
+fire_row(
+    struct sql_armed *t, struct arena *a, const struct sql_edit *e, bool *keep)
 {
-	struct val old_row, new_row, result;
+	struct val *old = e->old, *next = e->next, result;
 	bool wanted;
 
 	TRY(sql_trigger_wanted(t, a, old, next, &wanted));
@@ -437,17 +491,16 @@ fire_row(struct sql_armed *t, struct arena *a, const struct val *old,
 		return sql_builtin_trigger(t, a, old, next, keep);
 	if (sql_fire_inlined(t, a, old, next, keep))
 		return NULL;
-	TRY(sql_trigger_record(t->of, a, old, &old_row));
-	TRY(sql_trigger_record(t->of, a, next, &new_row));
-	TRY(sql_trigger_call(t, t->of->event, a, old_row, new_row, &result));
+	TRY(call_before(t, a, e, &result));
 	*keep = !result.null;
 	return *keep && next ? take_result(t->of, a, result, next) : NULL;
 }
 
 struct err *
 sql_fire_before_row(struct sql_triggers *ts, struct arena *a,
-    const struct val *old, struct val *next, bool *keep)
+    const struct sql_edit *edit, bool *keep)
 {
+	struct val *old = edit->old, *next = edit->next;
 	struct arena *call;
 	struct err *e = NULL;
 
@@ -460,7 +513,7 @@ sql_fire_before_row(struct sql_triggers *ts, struct arena *a,
 		if (ts->table->columns[i].generated)
 			next[i] = val_null(ts->table->columns[i].type);
 	for (uint32_t i = 0; !e && *keep && i < ts->before_row.n; i++)
-		e = fire_row(&ts->before_row.items[i], call, old, next, keep);
+		e = fire_row(&ts->before_row.items[i], call, edit, keep);
 	if (e)
 		return err_copy(ts->x->arena, e);
 	ts->x->firing->skipped |= old && !*keep;

@@ -31,13 +31,13 @@ bool sql_fires_before_row(const struct sql_triggers *ts);
  * NULL for INSERT and `next` for DELETE. The triggers' changes are made in
  * `next`, with values in `a`. *keep is false if a trigger returned NULL. */
 struct err *sql_fire_before_row(struct sql_triggers *ts, struct arena *a,
-    const struct val *old, struct val *next, bool *keep);
+    const struct sql_edit *edit, bool *keep);
 /* Queues AFTER ROW triggers and fills transition tables for a written row. */
 struct err *sql_fire_after_row(
-    struct sql_triggers *ts, const struct val *old, const struct val *next);
+    struct sql_triggers *ts, const struct sql_edit *edit);
 /* The same without filling transition tables. */
 struct err *sql_queue_after_row(
-    struct sql_triggers *ts, const struct val *old, const struct val *next);
+    struct sql_triggers *ts, const struct sql_edit *edit);
 /* Before foreign key actions: fires the queued row triggers whose names sort
  * before those of the triggers that run these actions in PostgreSQL. */
 struct err *sql_fire_early(struct sql_exec *x);
@@ -58,6 +58,8 @@ struct err *sql_fire_queued(struct sql_exec *x);
 bool sql_fires_stepwise(const struct sql_triggers *ts);
 /* Whether triggers see the rows, which therefore have to be read whole. */
 bool sql_fires_on_rows(const struct sql_triggers *ts);
+/* Whether a trigger of the statement needs sql_edit.xmin. */
+bool sql_triggers_read_versions(const struct sql_exec *x);
 /* Returns ch, or a copy with key_set if triggers may change the key. */
 const struct sql_change *sql_change_under(
     const struct sql_triggers *ts, const struct sql_change *ch);

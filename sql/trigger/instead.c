@@ -55,7 +55,7 @@ change_row(struct instead *in, const struct val *input)
 		TRY(sql_apply_set(&ctx, ch, in->set, &e));
 	if (e.next)
 		TRY(sql_check_domains(x, ch->table, e.next));
-	TRY(sql_fire_before_row(in->triggers, a, e.old, e.next, &keep));
+	TRY(sql_fire_before_row(in->triggers, a, &e, &keep));
 	if (!keep)
 		return NULL;
 	in->done++;

@@ -5,20 +5,19 @@
 #include "sql/trigger/trigger_int.h"
 
 /* The values of an entry. */
-enum { TRIGGER, EVENT, SERIAL, OLD_ROW, NEW_ROW, WIDTH };
+enum { TRIGGER, EVENT, SERIAL, ROWS, WIDTH = ROWS + SQL_CALL_VALUES };
 
 static struct err *
-enqueue(const struct sql_armed *t, struct val old, struct val next)
+enqueue(const struct sql_armed *t, const struct val rows[SQL_CALL_VALUES])
 {
 	struct sql_exec *x = t->of->x;
 	struct sql_firing *f = x->firing;
-	const struct val entry[WIDTH] = {
+	struct val entry[WIDTH] = {
 	    [TRIGGER] = val_int(EX_INT8, (int64_t)(uintptr_t)t),
 	    [EVENT] = val_int(EX_INT8, (int64_t)(uintptr_t)t->of->event),
-	    [SERIAL] = val_int(EX_INT8, t->of->event->queued),
-	    [OLD_ROW] = old,
-	    [NEW_ROW] = next};
+	    [SERIAL] = val_int(EX_INT8, t->of->event->queued)};
 
+	memcpy(entry + ROWS, rows, SQL_CALL_VALUES * sizeof *rows);
 	if (!f->queue) {
 		f->queue = sql_store_new(sql_temp_of(x), x->work, WIDTH);
 		f->reader = sql_reader_new(f->queue);
@@ -50,9 +49,10 @@ precedes_actions(const struct cl_trigger *t)
 
 static struct err *
 queue_all(const struct sql_triggers *ts, const struct sql_armed_list *l,
-    struct arena *a, const struct val *old, const struct val *next)
+    struct arena *a, const struct sql_edit *edit)
 {
-	struct val old_row, new_row;
+	const struct val *old = edit->old, *next = edit->next;
+	struct val rows[SQL_CALL_VALUES];
 	uint64_t first = sql_events_queued(ts->x), before_actions = first;
 	bool made = false, wanted;
 
@@ -61,11 +61,10 @@ queue_all(const struct sql_triggers *ts, const struct sql_armed_list *l,
 		if (!wanted)
 			continue;
 		if (!made) {
-			TRY(sql_trigger_record(ts, a, old, &old_row));
-			TRY(sql_trigger_record(ts, a, next, &new_row));
+			TRY(sql_trigger_values(ts, a, edit, true, rows));
 			made = true;
 		}
-		TRY(enqueue(&l->items[i], old_row, new_row));
+		TRY(enqueue(&l->items[i], rows));
 		before_actions += precedes_actions(l->items[i].trigger);
 	}
 	if (old)
@@ -96,9 +95,9 @@ declared_row(
 }
 
 struct err *
-sql_fire_after_row(
-    struct sql_triggers *ts, const struct val *old, const struct val *next)
+sql_fire_after_row(struct sql_triggers *ts, const struct sql_edit *edit)
 {
+	const struct val *old = edit->old, *next = edit->next;
 	struct arena *a;
 
 	if (!ts)
@@ -115,19 +114,18 @@ sql_fire_after_row(
 	}
 	TRY(capture(ts, a, ts->event->old_rows, old));
 	TRY(capture(ts, a, ts->event->new_rows, next));
-	return sql_queue_after_row(ts, old, next);
+	return sql_queue_after_row(ts, edit);
 }
 
 struct err *
-sql_queue_after_row(
-    struct sql_triggers *ts, const struct val *old, const struct val *next)
+sql_queue_after_row(struct sql_triggers *ts, const struct sql_edit *edit)
 {
 	struct err *e;
 
 	if (!ts)
 		return NULL;
 	arena_reset(ts->x->firing->scratch);
-	e = queue_all(ts, &ts->after_row, ts->x->firing->scratch, old, next);
+	e = queue_all(ts, &ts->after_row, ts->x->firing->scratch, edit);
 	return e ? err_copy(ts->x->arena, e) : NULL;
 }
 
@@ -144,7 +142,7 @@ sql_fire_after_statement(struct sql_triggers *ts)
 	a = ts->x->firing->scratch;
 	arena_reset(a);
 	ts->event->queued++;
-	e = queue_all(ts, &ts->after_statement, a, NULL, NULL);
+	e = queue_all(ts, &ts->after_statement, a, &(struct sql_edit){0});
 	return e ? err_copy(ts->x->arena, e) : NULL;
 }
 
@@ -153,7 +151,8 @@ fire_entry(struct sql_exec *x, struct arena *a, const struct val *entry)
 {
 	const struct sql_armed *t = (void *)(uintptr_t)entry[TRIGGER].u.i;
 	struct sql_event *event = (void *)(uintptr_t)entry[EVENT].u.i;
-	struct sql_trigger_data data = t->of->data;
+	struct sql_trigger_data data =
+	    sql_trigger_call_data(t, event, entry + ROWS);
 	struct val result;
 
 	if (!(t->trigger->type & CL_TRIGGER_ROW) &&
@@ -161,11 +160,7 @@ fire_entry(struct sql_exec *x, struct arena *a, const struct val *entry)
 		return NULL;
 	event->closed |= t->trigger->old_table.len || t->trigger->new_table.len;
 	if (!sql_trigger_waits(x->env, t->trigger))
-		return sql_trigger_call(
-		    t, event, a, entry[OLD_ROW], entry[NEW_ROW], &result);
-	data.trigger = t->trigger;
-	data.old_row = entry[OLD_ROW];
-	data.new_row = entry[NEW_ROW];
+		return sql_trigger_run(a, x->env, &data, &result);
 	return sql_trigger_defer(a, x->env, &data);
 }
 

@@ -4,6 +4,7 @@
 
 #include "sql/exec/spill/store.h"
 #include "sql/routine/trigger_bind.h"
+#include "sql/routine/trigger_fields.h"
 #include "sql/trigger/fire.h"
 
 /* What a statement has done to one relation with one kind of event. */
@@ -23,6 +24,7 @@ struct sql_armed {
 	struct expr *when;     /* or NULL */
 	struct expr *document; /* of a tsvector trigger, once it has fired */
 	uint64_t calls;
+	uint32_t system_fields;                /* as of sql_trigger_fields */
 	const struct sql_inline_step *inlined; /* or NULL */
 };
 
@@ -56,24 +58,29 @@ struct sql_firing {
 	struct sql_reader *reader;
 	uint64_t early;        /* entries that sql_fire_early has seen */
 	struct arena *scratch; /* for queueing one row */
-	bool skipped; /* a BEFORE ROW trigger skipped an existing row */
+	bool skipped;        /* a BEFORE ROW trigger skipped an existing row */
+	bool reads_versions; /* a trigger has SQL_VERSION_FIELDS */
 };
+
+/* The rows of one call: OLD, NEW, and the ctid of each. Any may be NULL. */
+enum { SQL_OLD_ROW, SQL_NEW_ROW, SQL_OLD_ID, SQL_NEW_ID, SQL_CALL_VALUES };
 
 /* ---- fire.c ---- */
 /* The row as a record of the relation's row type; NULL for a NULL row. */
 struct err *sql_trigger_record(const struct sql_triggers *ts, struct arena *a,
     const struct val *row, struct val *out);
+/* NEW has a ctid only if it was `written`. */
+struct err *sql_trigger_values(const struct sql_triggers *ts, struct arena *a,
+    const struct sql_edit *e, bool written, struct val out[SQL_CALL_VALUES]);
 /* The table's columns twice: those of OLD, then of NEW. Either may be NULL. */
 struct val *sql_trigger_rows(const struct sql_triggers *ts, struct arena *a,
     const struct val *old, const struct val *next);
 /* Tests the WHEN condition. Either row may be NULL. */
 struct err *sql_trigger_wanted(const struct sql_armed *t, struct arena *a,
     const struct val *old, const struct val *next, bool *wanted);
-/* Calls the trigger's stored function with OLD, NEW and e's transition tables.
- */
-struct err *sql_trigger_call(const struct sql_armed *t,
-    const struct sql_event *e, struct arena *a, struct val old, struct val next,
-    struct val *out);
+/* Describes a call with these rows and e's transition tables. */
+struct sql_trigger_data sql_trigger_call_data(const struct sql_armed *t,
+    const struct sql_event *e, const struct val rows[SQL_CALL_VALUES]);
 
 /* ---- effects.c ---- */
 /* Whether the trigger can fire among the rows of a batch, and fire again after

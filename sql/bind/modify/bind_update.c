@@ -10,6 +10,7 @@
 #include "sql/partition/tree.h"
 #include "sql/rewrite/row_check.h"
 #include "sql/rewrite/target.h"
+#include "sql/routine/trigger_fields.h"
 
 struct err *
 sql_bind_target(struct sql_bind *b, enum sql_stmt_kind kind,
@@ -72,6 +73,16 @@ may_trigger_on_delete(const struct cl_catalog *c, const struct cl_table *t)
 	return cl_partition_each(c, cl_table_oid(t), &at) != NULL;
 }
 
+/* Adds xmin to the base row if a trigger needs it. Otherwise returns NULL. */
+static const struct expr *
+xmin_for_triggers(struct sql_bind *b, const struct sql_change *ch)
+{
+	if (!sql_triggers_need_xmin(b->arena, b->env->catalog, ch->table))
+		return NULL;
+	return sql_system_slot(
+	    b, ch->query, ch->query->rels[0], CL_COLUMN_XMIN);
+}
+
 /* Returns which positions of the base row `condition`, RETURNING, and the
  * constraints and triggers of the target read. */
 static bool *
@@ -79,11 +90,13 @@ needed_columns(struct sql_bind *b, const struct sql_change *ch,
     const struct expr *condition)
 {
 	const struct cl_table *t = ch->table;
+	const struct expr *xmin = xmin_for_triggers(b, ch);
 	bool *used = NEW_N(b->arena, bool, ch->query->width + 1);
 
 	if (may_trigger_on_delete(b->env->catalog, t))
 		memset(used, true, t->n_columns);
 	mark_columns(condition, used);
+	mark_columns(xmin, used);
 	for (uint32_t i = 0; i < ch->n_returning; i++)
 		mark_columns(ch->returning[i].expr, used);
 	for (uint32_t i = 0; i < t->n_columns; i++)
@@ -186,6 +199,8 @@ settle(struct sql_bind *b, struct sql_change *ch)
 	if (ch->kind == SQL_STMT_DELETE)
 		read_only_these(ch->query->rels[0],
 		    needed_columns(b, ch, ch->query->where));
+	else
+		(void)xmin_for_triggers(b, ch);
 	ch->system = sql_system_places_of(b, ch->query);
 	return NULL;
 }

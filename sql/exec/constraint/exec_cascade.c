@@ -154,17 +154,17 @@ act(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 	size_t size;
 
 	if (!g->next && k->f->on_delete == CL_CASCADE)
-		return sql_fire_before_row(ts, a, e->old, NULL, keep);
+		return sql_fire_before_row(ts, a, e, keep);
 	next = arena_dup(a, e->old, t->n_columns * sizeof *next);
 	for (uint32_t i = 0; i < k->f->n_columns; i++)
 		TRY(acted_value(x, a, g, i, &next[k->at[i]]));
-	TRY(sql_fire_before_row(ts, a, e->old, next, keep));
+	e->next = next;
+	TRY(sql_fire_before_row(ts, a, e, keep));
 	if (!*keep)
 		return NULL;
 	TRY(sql_compute_generated(x, t, a, next));
 	if (!fires)
 		TRY(check_follows(x, a, g, next));
-	e->next = next;
 	e->next_key = e->key;
 	if (must_move(x, k, e))
 		return move(x, a, g, e, keep);
@@ -275,8 +275,7 @@ write_some(
 		    x, t, p->arena, es, &n, false));
 	for (uint32_t i = 0; ts && i < p->n; i++)
 		if (p->es[i]->cascaded == moving && p->es[i]->done)
-			TRY(sql_fire_after_row(
-			    ts, p->es[i]->old, p->es[i]->next));
+			TRY(sql_fire_after_row(ts, p->es[i]));
 	return NULL;
 }
 
@@ -320,7 +319,8 @@ page_add(struct sql_exec *x, struct page *p, const struct sql_gone *g,
 	e = NEW(p->arena, struct sql_edit);
 	*e = (struct sql_edit){
 	    .key = row.key, .stamp = row.stamp, .old = row.vals};
-	if (sql_fires_stepwise(p->triggers))
+	if (sql_fires_stepwise(p->triggers) ||
+	    (p->triggers && sql_triggers_read_versions(x)))
 		TRY(lock_child(x, p->arena, g->tie->k, e));
 	if (e->old)
 		TRY(act(x, p->arena, its, p->triggers, e, &keep));

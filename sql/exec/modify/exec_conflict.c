@@ -39,8 +39,7 @@ update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 	if (!*wanted)
 		return NULL;
 	TRY(sql_apply_set(&ctx, ch, b->set, v));
-	TRY(sql_fire_before_row(
-	    b->on_update, b->arena, v->old, v->next, wanted));
+	TRY(sql_fire_before_row(b->on_update, b->arena, v, wanted));
 	TRY(sql_route_triggers(x, ch, b->arena, v, wanted));
 	if (!*wanted) {
 		v->next = v->old;

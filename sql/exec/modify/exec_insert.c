@@ -88,7 +88,7 @@ return_rows(struct sql_batch *b, struct sql_sites *sites)
 			continue;
 		b->done++;
 		TRY(sql_fire_after_row(
-		    e->old ? b->on_update : b->on_insert, e->old, e->next));
+		    e->old ? b->on_update : b->on_insert, e));
 		TRY(sql_sites_prepare(sites, &held, i, b->n));
 		TRY(sql_return_edit(b->x, &b->returning, b->ch, b->arena, e));
 	}
@@ -304,7 +304,7 @@ add_row(struct sql_batch *b, const struct val *given)
 	struct str key;
 	bool keep;
 
-	TRY(sql_fire_before_row(b->on_insert, b->arena, NULL, vals, &keep));
+	TRY(sql_fire_before_row(b->on_insert, b->arena, &e, &keep));
 	TRY(sql_route_triggers(b->x, b->ch, b->arena, &e, &keep));
 	if (!keep)
 		return arena_bytes(b->arena) >= b->bytes_max

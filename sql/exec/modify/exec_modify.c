@@ -145,8 +145,7 @@ make_edit(struct modify *m, struct item *it)
 	    m->node.x, a->change, SQL_CHECK_MERGED, m->arena, e->old));
 	if (a->kind != SQL_ACTION_DELETE)
 		TRY(sql_apply_set(&ctx, a->change, action->set, e));
-	TRY(sql_fire_before_row(
-	    action->triggers, m->arena, e->old, e->next, &keep));
+	TRY(sql_fire_before_row(action->triggers, m->arena, e, &keep));
 	TRY(sql_route_triggers(m->node.x, action->change, m->arena, e, &keep));
 	if (!keep)
 		it->action = NULL;
@@ -187,8 +186,7 @@ note_written(struct modify *m, struct item *it)
 	    it->action->bound->kind == SQL_ACTION_UPDATE && !it->edit.next;
 
 	m->done += !lost;
-	TRY(sql_fire_after_row(
-	    it->action->triggers, it->edit.old, it->edit.next));
+	TRY(sql_fire_after_row(it->action->triggers, &it->edit));
 	if (m->written && it->edit.old)
 		map_put(m->written, identity(m, it), m);
 	if (!lost)

@@ -75,7 +75,7 @@ set_row(struct update *u, struct sql_edit *v, bool *keep)
 		TRY(old_ctx(u, v, &ctx));
 		TRY(sql_apply_set(&ctx, u->ch, u->set, v));
 	}
-	TRY(sql_fire_before_row(u->triggers, u->arena, v->old, v->next, keep));
+	TRY(sql_fire_before_row(u->triggers, u->arena, v, keep));
 	TRY(sql_route_triggers(u->node.x, u->ch, u->arena, v, keep));
 	if (!v->next || !*keep)
 		return NULL;
@@ -177,7 +177,7 @@ keep_returning(struct update *u)
 
 		if (!v->done)
 			continue;
-		TRY(sql_fire_after_row(u->triggers, v->old, v->next));
+		TRY(sql_fire_after_row(u->triggers, v));
 		if (!returned_row(u, i))
 			continue;
 		u->done++;

@@ -5,6 +5,7 @@
 #include "cluster/system_column.h"
 #include "sql/constraint/vanished.h"
 #include "sql/exec/partition/route.h"
+#include "sql/trigger/fire.h"
 
 /* A statement follows one row through at most so many transactions. */
 #define HOPS_MAX 64
@@ -243,7 +244,8 @@ lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     bool follows)
 {
 	struct sql_recheck *rows = NEW_N(a, struct sql_recheck, n);
-	bool with_xmin = x->plan && x->plan->nested.system_columns &&
+	bool with_xmin = ((x->plan && x->plan->nested.system_columns) ||
+			     sql_triggers_read_versions(x)) &&
 			 !t->open && !t->series.window_us;
 	struct sql_scan_req req;
 	const uint32_t *at;

@@ -389,16 +389,20 @@ sql_route_update(struct sql_exec *x, const struct sql_change *ch,
 
 static struct err *
 fire(const struct sql_leaf *l, struct sql_triggers *ts, struct arena *a,
-    const struct val *old, struct val *next, bool *keep)
+    const struct sql_edit *existing, struct val *next, bool *keep)
 {
-	struct val *own;
+	struct sql_edit own = {0};
 
 	if (!*keep || !sql_fires_before_row(ts))
 		return NULL;
-	own = sql_row_to_leaf(a, l, next);
-	TRY(sql_fire_before_row(ts, a, sql_row_to_leaf(a, l, old), own, keep));
+	if (existing)
+		own = (struct sql_edit){.key = sql_routed_rest(existing->key),
+		    .xmin = existing->xmin,
+		    .old = sql_row_to_leaf(a, l, existing->old)};
+	own.next = sql_row_to_leaf(a, l, next);
+	TRY(sql_fire_before_row(ts, a, &own, keep));
 	if (*keep && next)
-		sql_row_from_leaf(l, own, next);
+		sql_row_from_leaf(l, own.next, next);
 	return NULL;
 }
 
@@ -438,7 +442,7 @@ fire_move(struct sql_exec *x, struct sql_leaf *from, struct arena *a,
 	TRY(route_again(x, from, e, &to));
 	if (to == from)
 		return NULL;
-	TRY(fire(from, from->on_delete, a, e->old, NULL, keep));
+	TRY(fire(from, from->on_delete, a, e, NULL, keep));
 	if (!*keep)
 		return NULL;
 	if (sql_fires_before_row(to->on_insert))
@@ -483,6 +487,7 @@ fire_member(struct sql_exec *x, const struct sql_change *ch, struct arena *a,
 	TRY(sql_leaf_of_key(x, ch->table, e->key, &l));
 	ASSERT(e->extra || !l->n_extra);
 	own->key = sql_routed_rest(e->key);
+	own->xmin = e->xmin;
 	own->old = sql_row_to_leaf(a, l, e->old);
 	own->next = sql_row_to_leaf(a, l, e->next);
 	for (uint32_t i = 0; i < l->n_extra; i++) {
@@ -492,8 +497,8 @@ fire_member(struct sql_exec *x, const struct sql_change *ch, struct arena *a,
 	}
 	if (own->next)
 		TRY(prepare_update(x, ch, l));
-	return sql_fire_before_row(own->next ? l->on_update : l->on_delete, a,
-	    own->old, own->next, keep);
+	return sql_fire_before_row(
+	    own->next ? l->on_update : l->on_delete, a, own, keep);
 }
 
 bool
@@ -535,8 +540,8 @@ sql_route_triggers(struct sql_exec *x, const struct sql_change *ch,
 	}
 	TRY(sql_leaf_of_key(x, ch->table, e->key, &l));
 	if (!e->next)
-		return fire(l, l->on_delete, a, e->old, NULL, keep);
+		return fire(l, l->on_delete, a, e, NULL, keep);
 	TRY(prepare_update(x, ch, l));
-	TRY(fire(l, l->on_update, a, e->old, e->next, keep));
+	TRY(fire(l, l->on_update, a, e, e->next, keep));
 	return *keep ? fire_move(x, l, a, e, keep) : NULL;
 }

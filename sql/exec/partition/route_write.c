@@ -312,7 +312,7 @@ fire_after(const struct piece *p)
 	return sql_queue_after_row(!e->old   ? p->leaf->on_insert
 				   : e->next ? p->leaf->on_update
 					     : p->leaf->on_delete,
-	    e->old, e->next);
+	    e);
 }
 
 static struct err *

@@ -1,0 +1,81 @@
+#include "sql/routine/trigger_fields.h"
+
+#include <ctype.h>
+#include <strings.h>
+
+#include "cluster/catalog_kind.h"
+#include "cluster/hierarchy.h"
+#include "cluster/oid.h"
+
+/* This runs for each statement, so it looks only at the text after dots. A
+ * false match costs nothing but time. */
+static uint32_t
+named_fields(struct str text)
+{
+	uint32_t fields = 0;
+	const char *dot;
+
+	while (text.len && (dot = memchr(text.p, '.', text.len))) {
+		text = str_skip(text, (size_t)(dot - text.p) + 1);
+		while (text.len &&
+		       (isspace((unsigned char)*text.p) || *text.p == '"'))
+			text = str_skip(text, 1);
+		for (uint32_t id = CL_COLUMN_CTID; id <= CL_COLUMN_LAST; id++) {
+			struct str name = cl_system_column(id)->name;
+
+			if (text.len >= name.len &&
+			    strncasecmp(text.p, name.p, name.len) == 0)
+				fields |= SQL_SYSTEM_FIELD(id);
+		}
+	}
+	return fields;
+}
+
+uint32_t
+sql_trigger_fields(const struct cl_catalog *c, const struct cl_trigger *t)
+{
+	const struct cl_object *o = cl_find(c, CL_ROUTINE, t->routine);
+	uint32_t fields = o ? named_fields(o->u.routine.body.text) : 0;
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+
+	if (!fields || !cluster || cluster->level < CL_LEVEL_SAFETY)
+		return 0;
+	o = cl_relation_by_oid(c, t->relation);
+	if (!o || o->kind != CL_TABLE)
+		return 0;
+	if (o->u.table.open || o->u.table.series.window_us)
+		fields &= SQL_SYSTEM_FIELD(CL_COLUMN_TABLEOID);
+	for (uint32_t id = CL_COLUMN_CTID; id <= CL_COLUMN_LAST; id++)
+		if (cl_table_column(&o->u.table, cl_system_column(id)->name))
+			fields &= ~SQL_SYSTEM_FIELD(id);
+	return fields;
+}
+
+static bool
+needs_xmin(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_trigger *g;
+
+	for (size_t at = 0; (g = cl_trigger_each(c, cl_table_oid(t), &at));)
+		if (g->type & (CL_TRIGGER_UPDATE | CL_TRIGGER_DELETE) &&
+		    sql_trigger_fields(c, g) & SQL_VERSION_FIELDS)
+			return true;
+	return false;
+}
+
+bool
+sql_triggers_need_xmin(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_table **all = &t;
+	uint32_t n = 1;
+
+	if (!cl_kind_count(c, CL_TRIGGER))
+		return false;
+	if (t->partitioning.strategy)
+		all = cl_descendants(a, c, t, &n);
+	for (uint32_t i = 0; i < n; i++)
+		if (needs_xmin(c, all[i]))
+			return true;
+	return false;
+}

@@ -12,7 +12,7 @@ select 1 !~~~ 2;
 select 1.0 ~~~ 2;
 select 1 operator(pg_catalog.~~~) 2;
 select 1 operator(nowhere.+) 2;
-select 1 operator(public.=) any (select 1);
+select 1 operator(public.=) any (array[1]);
 create view ops as select oid::regoperator::text as op, oprkind, oprresult::regtype, oprcode,
   oprcom::regoper, oprnegate::regoper, oprrest, oprjoin, pg_operator_is_visible(oid),
   obj_description(oid, 'pg_operator') from pg_operator where oprnamespace <> 11;

@@ -29,3 +29,8 @@ create temp view mine as select * from doc;
 select * from mine;
 \c - postgres
 drop role view_reader;
+-- Before a subquery, a built-in operator stands in for one that the schema lacks.
+create view any_schema as select 1 operator(public.=) any (select 1) as a,
+  1 operator(nowhere.<>) all (select 1) as b, (1, 2) operator(public.<) (select 1, 3) as c;
+table any_schema;
+select pg_get_viewdef('any_schema');

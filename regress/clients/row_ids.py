@@ -69,7 +69,8 @@ def a_stale_handle_fails_under_every_plan():
         equal(result(Later(B, "select from rid where " + test)), "55000")
     run(B, "set check_function_bodies = off")
     run(B, f"create temp table dumped as select {stale} t; reset all")
-    for rest in ["full join dumped on rid.ctid = t", "where ctid not in (table dumped)"]:
+    for rest in ["full join dumped on rid.ctid = t",
+                 "where ctid not in (table dumped)"]:
         equal(result(Later(B, "select from rid " + rest)), "55000")
     run(B, "drop table dumped")
 

@@ -83,3 +83,22 @@ begin
 end $$;
 create trigger p before insert on post for each row execute function place();
 insert into post values ('c') returning title;
+
+-- The writer needs no SELECT privilege for what the trigger reads.
+create table counter (id int primary key, n int, previous xid);
+create function remember() returns trigger language plpgsql as $$
+begin
+  new.previous := old.xmin;
+  return new;
+end $$;
+create trigger r before update on counter for each row execute function remember();
+insert into counter select generate_series(1, 500);
+create table earlier as select id, xmin as previous from counter;
+create role counter_writer;
+grant update (n) on counter to counter_writer;
+set role counter_writer;
+update counter set n = 1;
+reset role;
+select count(*) from counter natural join earlier;
+drop table counter;
+drop role counter_writer;

@@ -77,10 +77,17 @@ may_trigger_on_delete(const struct cl_catalog *c, const struct cl_table *t)
 static const struct expr *
 xmin_for_triggers(struct sql_bind *b, const struct sql_change *ch)
 {
+	struct sql_rel *r = ch->query->rels[0];
+	struct sql_need *need = r->need;
+	const struct expr *xmin;
+
 	if (!sql_triggers_need_xmin(b->arena, b->env->catalog, ch->table))
 		return NULL;
-	return sql_system_slot(
-	    b, ch->query, ch->query->rels[0], CL_COLUMN_XMIN);
+	/* What a trigger reads does not require the SELECT privilege. */
+	r->need = NULL;
+	xmin = sql_system_slot(b, ch->query, r, CL_COLUMN_XMIN);
+	r->need = need;
+	return xmin;
 }
 
 /* Returns which positions of the base row `condition`, RETURNING, and the

@@ -5,12 +5,12 @@ set timezone = 'Asia/Kolkata';
 -- input, output and declarations
 select x, x::text, x is document, xmlconcat(x, x), xmlroot(x, version no value, standalone no)
 from unnest(array['', 'a<b/>', E'<?xml version="1.0" encoding="latin1"?>\n<é/>',
-  '<?xml version=''1.0'' standalone="yes" ?><a/>', '<!--c--><!DOCTYPE a><a/>', null]::xml[]) x;
+  '<?xml version=''1.0'' standalone="yes" ?><a/>', '<!--c--><!DOCTYPE a><a/>', null]::xml[]) x order by x::text;
 select t, xml_is_well_formed_content(t), xml_is_well_formed_document(t)
 from unnest(array['<a>', '</a>', '<a/></a>', '&', '&e;', '&#0;', ']]>', '<n:a/>', '<a b="1" b="2"/>', ' ',
   '<?xml?>', '<?xml-stylesheet b?>', '<?xml version="1.0"?><?xml version="1.0" encoding="utf8"?>',
   'a<!DOCTYPE a>', '<!DOCTYPE a [<!ENTITY e "&e;">]><a>&e;</a>', '<!DOCTYPE a [<!ENTITY e "<b>">]><a>&e;</a>',
-  '<!DOCTYPE a [<!ENTITY % p "<!ENTITY e ''1''>">%p;]><a b="&e;">&e;</a>']) t;
+  '<!DOCTYPE a [<!ENTITY % p "<!ENTITY e ''1''>">%p;]><a b="&e;">&e;</a>']) t order by t;
 select '<a'::xml;
 select 'a'::xml = 'a';
 select xmlparse(document 'a');
@@ -29,7 +29,7 @@ select xmlpi(name p, '?>');
 select p, xpath(p, d, '{{m,urn:n}}'), xpath_exists(p, d, '{{m,urn:n}}')
 from unnest(array['/', '//m:b', '/a/node()', '//@x', '//z', '1 div 4', '1=2', 'contains(., "t")',
   'translate(., "t", "<")', 'substring-after("a-b", "-")']) p,
-  xmlparse(document '<a xmlns:n="urn:n" x="&lt;é"><n:b y="é">1</n:b><![CDATA[<]]><!--c-->t</a>') d;
+  xmlparse(document '<a xmlns:n="urn:n" x="&lt;é"><n:b y="é">1</n:b><![CDATA[<]]><!--c-->t</a>') d order by p;
 select xpath('string(.)', '<!DOCTYPE a [<!ENTITY e "v">]><a>&e;&e;</a>');
 select xpath('[', '<a/>');
 select xpath('contains(1)', '<a/>');

@@ -12,6 +12,8 @@
 #define REGROLE_ARRAY 4097u
 #define INT4_ARRAY    1007u
 
+#define READ_AHEAD_MAX (1 << 20)
+
 enum { FROM_START, FROM_CURRENT, FROM_END };
 
 struct call {
@@ -202,10 +204,43 @@ close_descriptor(struct gw_lo *x, struct call *c)
 	return NULL;
 }
 
+/* Drivers ask for a few kB at a time. Each refill of a sequential reader is
+ * twice as large as the last. */
+static struct err *
+read_buffered(struct gw_lo *x, struct call *c, int64_t length)
+{
+	struct gw_read_ahead *r = gw_descriptor_read_ahead(x->session, c->d);
+	int64_t at = c->d->offset - r->start, have = (int64_t)r->bytes.len;
+	struct str rest;
+
+	if (at < 0 || at + length > have) {
+		int64_t want = length + (at >= 0 && at <= have ? 2 * have : 0);
+		struct buf fresh;
+
+		buf_init(&fresh, x->arena);
+		TRY(gw_lo_read(x, oid_of(c), c->d->offset,
+		    want < READ_AHEAD_MAX ? want : READ_AHEAD_MAX, &fresh));
+		r->start = c->d->offset;
+		r->bytes.len = 0;
+		buf_str(&r->bytes, buf_view(&fresh));
+		at = 0;
+	}
+	rest = str_skip(buf_view(&r->bytes), (size_t)at);
+	if (rest.len > (size_t)length)
+		rest.len = (size_t)length;
+	ex_set_str(c->out, arena_str(c->ctx->arena, rest));
+	return NULL;
+}
+
 static struct err *
 read_next(struct gw_lo *x, struct call *c)
 {
-	TRY(return_bytes(x, c, c->d->offset, c->args[1].u.i));
+	const int64_t length = c->args[1].u.i;
+
+	if (c->d->view && length > 0 && length < READ_AHEAD_MAX)
+		TRY(read_buffered(x, c, length));
+	else
+		TRY(return_bytes(x, c, c->d->offset, length));
 	c->d->offset += (int64_t)c->out->u.s.len;
 	return NULL;
 }

@@ -25,6 +25,8 @@ struct gw_descriptors {
 	uint32_t first_free; /* all slots below are open */
 	struct undo *log;    /* ordered by level */
 	uint32_t n_log, log_cap;
+	struct gw_read_ahead ahead;
+	uint64_t ahead_of; /* slot.opened */
 };
 
 /* ---- read views ---- */
@@ -133,6 +135,7 @@ gw_descriptor_open(struct gw_session *s, struct arena *a,
 
 		t = s->descriptors = NEW(own, struct gw_descriptors);
 		t->arena = own;
+		buf_init(&t->ahead.bytes, own);
 	}
 	while (t->first_free < t->n && t->slots[t->first_free].d.object)
 		t->first_free++;
@@ -163,6 +166,19 @@ gw_descriptor_get(struct gw_session *s, struct arena *a, int64_t number,
 		    "invalid large-object descriptor: %d", (int)number);
 	*out = &save(s, (uint32_t)number)->d;
 	return NULL;
+}
+
+struct gw_read_ahead *
+gw_descriptor_read_ahead(struct gw_session *s, struct gw_descriptor *d)
+{
+	struct gw_descriptors *t = s->descriptors;
+	const uint64_t opened = CONTAINER(d, struct slot, d)->opened;
+
+	ASSERT(d->view);
+	if (t->ahead_of != opened)
+		t->ahead.bytes.len = 0;
+	t->ahead_of = opened;
+	return &t->ahead;
 }
 
 void

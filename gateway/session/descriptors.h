@@ -30,6 +30,16 @@ struct err *gw_descriptor_get(struct gw_session *s, struct arena *a,
 void gw_descriptor_close(struct gw_session *s, struct gw_descriptor *d);
 void gw_descriptors_close_object(struct gw_session *s, uint32_t object);
 
+/* Bytes that were read through a descriptor's view, so they cannot change. */
+struct gw_read_ahead {
+	int64_t start;
+	struct buf bytes;
+};
+/* Returns the transaction's one buffer, emptied if another descriptor had it.
+ */
+struct gw_read_ahead *gw_descriptor_read_ahead(
+    struct gw_session *s, struct gw_descriptor *d);
+
 /* ---- for the session ---- */
 
 /* Undo or keep the changes of the innermost running statement. */

@@ -12,8 +12,6 @@ from claims import check, claim, equal, wait_for
 from sessions import Later, one
 import pgwire as w
 
-import psycopg2
-
 LISTING = """select array_agg((oid, lomowner::regrole, lomacl, md5(lo_get(oid)),
     obj_description(oid, 'pg_largeobject'))::text order by oid)
     from pg_largeobject_metadata"""
@@ -96,7 +94,11 @@ def random_operations_agree_with_a_file():
             c.commit()
             lob = c.lobject(lob.oid, "rwb")
             model.seek(0)
-            check(lob.read() == model.read(), "they differ at step", step)
+            reader = c.lobject(lob.oid, "rb")
+            pieces = b"".join(iter(lambda: reader.read(3001), b""))
+            check(lob.read() == model.read() == pieces, "they differ at step", step)
+            reader.seek(at)
+            equal(reader.read(9), pieces[at:at + 9])
 
 
 @claim
@@ -162,6 +164,33 @@ def a_past_snapshot_does_not_undo_a_revoke():
     do(b, read)
     do(b, "revoke all on large object 3 from guest")
     equal(run(b, read), "42501")
+
+
+@claim
+def the_catalogs_give_no_way_to_lock_or_change_objects():
+    a, b = connect(), connect()
+    do(a, "create role visitor; select lo_create(5); set role visitor;"
+          "create temp view every as table pg_largeobject_metadata")
+    equal(run(a, "table every for update"), "0A000")
+    check(run(a, "delete from every"), "a view deletes objects")
+    do(a, "begin; lock every")
+    equal(run(b, "set lock_timeout = '5s'; select lo_unlink(5)"), None)
+
+
+@claim
+def an_upgraded_cluster_gets_its_tables_on_first_use():
+    with Cluster(2, 1, level=8) as c:
+        link = c.connect()
+        equal([run(link, f"select {f}(1)") for f in ("lo_create", "lo_get")],
+              ["55000", "42704"])
+        c.stop()
+        c.settings = {}
+        c.start()
+        link = c.connect()
+        wait_for(lambda: not run(link, "alter cluster set feature level 9"), 30,
+                 "both nodes support the level")
+        do(link, "select lo_from_bytea(1, 'a')")
+        equal(text(link, "lo_get(1)"), "a")
 
 
 @claim

@@ -1,5 +1,6 @@
 /* FOR UPDATE, FOR SHARE: whose rows a query locks. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/large_object.h"
 #include "sql/bind/privilege.h"
 #include "sql/rewrite/policy.h"
 
@@ -102,6 +103,11 @@ lock_rel(struct sql_bind *b, struct sql_query *q, const struct sql_locking *l,
 
 	if (r->cte || (!table && r->kind != SQL_REL_QUERY))
 		return at ? no_rows_of_its_own(b, r, name, at->position) : NULL;
+	/* Every role may read pg_largeobject_metadata. */
+	if (table && sql_schema_is_hidden(
+			 cl_find(b->env->catalog, CL_SCHEMA, r->table->schema)))
+		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cannot lock rows in the catalogs of large objects");
 	if (table && r->table->series.window_us)
 		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s is not supported for time-series table \"%.*s\"", name,

@@ -2,6 +2,7 @@
 
 #include "expr/exclusion/footprint.h"
 #include "expr/inverted/gist.h"
+#include "expr/inverted/opclass.h"
 #include "sql/bind/operator.h"
 #include "sql/constraint/opclass.h"
 
@@ -58,6 +59,8 @@ unfit(struct arena *a, const struct cl_index *x,
 	static const char *const unsupported[] = {"=", "*=", "~=", NULL};
 
 	if (is_one_of(c->excludes, unsupported) ||
+	    (str_eq(c->excludes, STR("&&")) &&
+		ex_opclass_of(x, (uint32_t)(c - x->columns))) ||
 	    (str_eq(c->excludes, STR("%")) &&
 		ex_type(c->type)->category == 'S'))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,

@@ -135,11 +135,14 @@ literal(struct arena *a, struct str s, struct dch_token *t)
 static size_t
 keyword(struct str s, struct dch_token *t)
 {
-	for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-		size_t len = strlen(words[i].word);
+	char first = s.len ? ex_upper(s.p[0]) : 0;
 
-		if (!match(s, i, &t->letters))
+	for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+		size_t len;
+
+		if (words[i].word[0] != first || !match(s, i, &t->letters))
 			continue;
+		len = strlen(words[i].word);
 		t->kind = words[i].kind;
 		t->width = words[i].width;
 		t->text = str_of(s.p, len);

@@ -20,6 +20,7 @@
 #include "gateway/session/session_proxy.h"
 #include "gateway/session/timing.h"
 #include "gateway/stats/counters.h"
+#include "gateway/worker/catalog_pace.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/threads.h"
 #include "sql/parse/parse.h"
@@ -502,6 +503,7 @@ gw_server_start(struct world *w, struct arena *a,
 	if (*conf->archive)
 		TRY(filestore_open(w->arena, conf->archive, true, &archive));
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
+	gw_catalog_pace_polls(s->control->catalog);
 	s->control->settings = conf->settings;
 	s->probe = gw_probe_start(s->control, !s->conf.with_node);
 	s->writes = gw_write_counts_new(w->arena);

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "gateway/worker/catalog_pace.h"
 #include "gateway/worker/pin.h"
 #include "gateway/worker/retry.h"
 
@@ -15,6 +16,8 @@
 /* Between polls after a failure, and after a refresh. */
 #define RETRY_US   200000u
 #define REFRESH_US 100000u
+/* Between the polls of a paced cache. */
+#define PACE_US 20000u
 
 struct gw_catalog {
 	uint32_t magic;
@@ -26,6 +29,8 @@ struct gw_catalog {
 	size_t n_seeds;
 	struct cond changed; /* a new snapshot, or refresh or stop was asked */
 	uint64_t wanted;     /* highest version seen on a frame */
+	uint64_t awaited;    /* highest version that a fiber has waited for */
+	bool paced;
 	bool refresh;
 	bool stop;
 	size_t turn; /* whose turn it is among those who can be asked */
@@ -316,6 +321,16 @@ catalog_pause(struct gw_catalog *c, uint64_t us)
 }
 
 static void
+pace(struct gw_catalog *c)
+{
+	uint64_t until = world_mono_us(c->world) + PACE_US;
+
+	while (!c->stop && !c->refresh && c->awaited <= gw_catalog_version(c) &&
+	       cond_wait(&c->changed, until) == WAKE_EVENT)
+		;
+}
+
+static void
 catalog_fiber(void *arg)
 {
 	struct gw_catalog *c = TAKE(struct gw_catalog, arg, CATALOG_MAGIC);
@@ -336,6 +351,8 @@ catalog_fiber(void *arg)
 			c->turn = 0;
 		if (!ok)
 			catalog_pause(c, c->refresh ? REFRESH_US : RETRY_US);
+		else if (c->paced)
+			pace(c);
 	}
 }
 
@@ -401,6 +418,12 @@ gw_catalog_start(struct gw_worker *worker, const char *seeds)
 }
 
 void
+gw_catalog_pace_polls(struct gw_catalog *c)
+{
+	c->paced = true;
+}
+
+void
 gw_catalog_stop(struct gw_catalog *c)
 {
 	c->stop = true;
@@ -410,6 +433,10 @@ gw_catalog_stop(struct gw_catalog *c)
 bool
 gw_catalog_wait(struct gw_catalog *c, uint64_t version, uint64_t deadline_us)
 {
+	if (c->paced && version > c->awaited) {
+		c->awaited = version;
+		cond_broadcast(&c->changed);
+	}
 	while (gw_catalog_version(c) < version && !c->stop) {
 		if (cond_wait(&c->changed, deadline_us) != WAKE_EVENT)
 			break;

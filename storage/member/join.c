@@ -804,6 +804,7 @@ follow(void *arg)
 			}
 			cond_broadcast(&n->catalog.changed);
 			keep_addrs(n, a);
+			st_catalog_pace_polls(n);
 			pause = RETRY_MIN_US;
 		} else if (!stopping(n)) {
 			LOG(n->world, LOG_WARN, "catalog", "follow_failed",

@@ -15,10 +15,12 @@
 #include "storage/raft/silenced.h"
 #include "storage/runtime/dropped.h"
 
-#define PAGE_BYTES  (2u << 20)
-#define WAIT_MAX_US 30000000u
-#define PAGED_MAX   64u
-#define PAGED_US    10000000u /* between the requests for two pages */
+#define PAGE_BYTES    (2u << 20)
+#define WAIT_MAX_US   30000000u
+#define PAGED_MAX     64u
+#define PAGED_US      10000000u /* between the requests for two pages */
+#define BURST_US      20000u    /* at most, between the changes of a burst */
+#define POLL_PAUSE_US 10000u
 
 /* A snapshot of several pages is kept for the requests that follow the first,
  * so that a fetch ends however often the catalog changes. */
@@ -84,6 +86,7 @@ st_catalog_init(struct st_node *n)
 	n->catalog.snap = cl_catalog_new();
 	n->catalog.paged = NEW_N(n->arena, struct st_paged_catalog, PAGED_MAX);
 	cond_init(&n->catalog.changed, n->world);
+	cond_init(&n->catalog.wanted, n->world);
 	arena_cleanup(n->arena, drop_ev, &n->catalog);
 }
 
@@ -141,9 +144,12 @@ set(struct st_node *n, struct cl_catalog *c)
 	n->catalog.snap = c;
 	slots = newest_of(c, CL_PLACEMENT);
 	members = newest_of(c, CL_MEMBER);
+	n->catalog.burst_until_us = 0;
 	if (n->catalog.slots_version != slots ||
 	    n->catalog.members_version != members)
 		st_config_follow(n);
+	else
+		n->catalog.burst_until_us = world_mono_us(n->world) + BURST_US;
 	n->catalog.slots_version = slots;
 	n->catalog.members_version = members;
 	/* Whoever waits for an entry of theirs would wait for ever. */
@@ -260,12 +266,33 @@ bool
 st_catalog_wait(struct st_node *n, uint64_t version, uint64_t deadline_us)
 {
 	while (cl_catalog_version(n->catalog.snap) < version) {
+		enum wake why;
+
 		if (n->state > ST_NODE_SERVING)
 			return false;
-		if (cond_wait(&n->catalog.changed, deadline_us) != WAKE_EVENT)
+		n->catalog.n_waiting++;
+		cond_signal(&n->catalog.wanted);
+		why = cond_wait(&n->catalog.changed, deadline_us);
+		n->catalog.n_waiting--;
+		if (why != WAKE_EVENT)
 			return cl_catalog_version(n->catalog.snap) >= version;
 	}
 	return true;
+}
+
+bool
+st_catalog_in_burst(const struct st_node *n)
+{
+	return world_mono_us(n->world) < n->catalog.burst_until_us;
+}
+
+void
+st_catalog_pace_polls(struct st_node *n)
+{
+	if (st_catalog_in_burst(n) && !n->catalog.n_waiting && !n->n_leading &&
+	    !n->witness)
+		(void)cond_wait(&n->catalog.wanted,
+		    world_mono_us(n->world) + POLL_PAUSE_US);
 }
 
 /* ---- from rows ---- */

@@ -19,6 +19,12 @@ bool st_catalog_has_copy(const struct st_node *n, const struct cl_slot_map *s);
 /* In a fiber: until the version is at least `version`; false at the deadline,
  * or when the node stops. */
 bool st_catalog_wait(struct st_node *n, uint64_t version, uint64_t deadline_us);
+/* Whether definitions have just changed, so that more changes are likely to
+ * follow. Work that no statement waits for is then done in batches. */
+bool st_catalog_in_burst(const struct st_node *n);
+/* Pauses between two polls of a burst, unless a request needs a newer catalog
+ * or is likely to. */
+void st_catalog_pace_polls(struct st_node *n);
 
 /* The catalog group was loaded: its rows become the snapshot, unless a newer
  * one is known. */

@@ -1,5 +1,7 @@
 #include "storage/raft/pace.h"
 
+#include "storage/raft/catalog.h"
+
 /* While a frame is unanswered, the next one waits this long for the answer. */
 #define BUSY_US 2000u
 /* Entries for a follower that the quorum does not need wait so long. */
@@ -44,6 +46,15 @@ pace_of(struct st_group *g)
 		list_init(&g->pace->kept);
 	}
 	return g->pace;
+}
+
+/* A single catalog change reaches every replica at once. A migration's changes
+ * are batched like rows; a node that needs one sooner gets it by its poll. */
+static bool
+is_paced(const struct st_group *g)
+{
+	return g->gid.placement != CL_PLACEMENT_CATALOG ||
+	       st_catalog_in_burst(g->node);
 }
 
 /* ---- the leader's frames ---- */
@@ -104,8 +115,8 @@ st_pace_urgency(const struct st_progress *p)
 	const struct st_node *n = g->node;
 	uint32_t enough = st_group_rank(g, n->id.member) < g->n_members;
 
-	if (g->gid.placement == CL_PLACEMENT_CATALOG || p->probing ||
-	    g->state != ST_GROUP_LEADING || n->state != ST_NODE_SERVING)
+	if (!is_paced(g) || p->probing || g->state != ST_GROUP_LEADING ||
+	    n->state != ST_NODE_SERVING)
 		return ST_SEND_NOW;
 	if (p->learner)
 		return ST_SEND_SPARE;
@@ -305,10 +316,9 @@ apply_ev(void *arg)
 static bool
 can_wait(const struct st_group *g)
 {
-	return g->state == ST_GROUP_FOLLOWING &&
-	       g->gid.placement != CL_PLACEMENT_CATALOG && !g->node->witness &&
-	       g->node->state == ST_NODE_SERVING && !g->incomplete &&
-	       !g->stop_at && g->applied >= g->want_all &&
+	return g->state == ST_GROUP_FOLLOWING && is_paced(g) &&
+	       !g->node->witness && g->node->state == ST_NODE_SERVING &&
+	       !g->incomplete && !g->stop_at && g->applied >= g->want_all &&
 	       g->applied >= g->moved_at;
 }
 

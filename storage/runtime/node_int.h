@@ -67,6 +67,9 @@ struct st_catalog_state {
 	uint64_t members_version;
 	struct st_paged_catalog *paged; /* snapshots that are being fetched */
 	struct cond changed;
+	uint64_t burst_until_us; /* see st_catalog_in_burst */
+	uint32_t n_waiting;      /* fibers in st_catalog_wait */
+	struct cond wanted;      /* such a fiber has begun to wait */
 	/* Of those who may know the catalog, by their order. */
 	uint32_t asked_first;
 	struct str addrs; /* of the catalog's members, by comma: kept */

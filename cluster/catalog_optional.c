@@ -282,19 +282,32 @@ is_set(const struct field *f, struct holders h, uint32_t element)
 	}
 }
 
-uint32_t
-cl_optional_level(const struct cl_object *o)
+/* Rules out most tags cheaply: each encoding of an object looks at all. */
+#define MAY_HAVE(o, tag)                                                       \
+	(fields[tag].holder >= ANY_OBJECT || fields[tag].holder == (o)->kind)
+
+static uint32_t
+level_of_tag(size_t tag)
 {
 	uint32_t level = sizeof first_tags / sizeof *first_tags - 1;
 
-	for (size_t tag = N_TAGS - 1; tag; tag--) {
-		struct holders h = holders_of(o, fields[tag].holder);
+	while (!first_tags[level] || first_tags[level] > tag)
+		level--;
+	return level;
+}
 
-		while (!first_tags[level] || first_tags[level] > tag)
-			level--;
+uint32_t
+cl_optional_level(const struct cl_object *o)
+{
+	for (size_t tag = N_TAGS - 1; tag; tag--) {
+		struct holders h;
+
+		if (!MAY_HAVE(o, tag))
+			continue;
+		h = holders_of(o, fields[tag].holder);
 		for (uint32_t i = 0; i < h.n; i++)
 			if (is_set(&fields[tag], h, i))
-				return level;
+				return level_of_tag(tag);
 	}
 	return 0;
 }
@@ -359,8 +372,11 @@ void
 cl_optional_put(struct buf *b, const struct cl_object *o)
 {
 	for (size_t tag = 1; tag < N_TAGS; tag++) {
-		struct holders h = holders_of(o, fields[tag].holder);
+		struct holders h;
 
+		if (!MAY_HAVE(o, tag))
+			continue;
+		h = holders_of(o, fields[tag].holder);
 		for (uint32_t i = 0; i < h.n; i++) {
 			if (!is_set(&fields[tag], h, i))
 				continue;

@@ -15,6 +15,7 @@ struct cl_ddl {
 	struct map *writes;    /* key -> struct cl_write */
 	struct map *objects;   /* object key -> struct cl_object, as written */
 	struct map *temp_keys; /* of temporary objects and their names */
+	struct cl_catalog *outcome; /* cached until the next write, or NULL */
 	uint32_t *next_temp;
 	size_t bytes;
 	struct cl_counter counter;
@@ -91,6 +92,7 @@ add_write(
 	struct cl_write *w = NEW(d->arena, struct cl_write);
 	const struct cl_write *old = map_get(d->writes, key);
 
+	d->outcome = NULL;
 	d->bytes += value.len;
 	if (old)
 		d->bytes -= old->value.len;
@@ -106,6 +108,7 @@ delete_key(struct cl_ddl *d, struct str key)
 {
 	const struct cl_cond *c = map_get(d->conds, key);
 
+	d->outcome = NULL;
 	map_del(d->objects, key);
 	if (c && c->kind == CL_COND_ABSENT) {
 		map_del(d->conds, key);
@@ -295,13 +298,16 @@ changed_objects(struct cl_ddl *d, bool only_temp, size_t *n)
 struct cl_catalog *
 cl_ddl_outcome(struct cl_ddl *d)
 {
+	const struct cl_object **changed;
 	size_t n;
-	const struct cl_object **changed = changed_objects(d, false, &n);
-	struct cl_catalog *c = cl_catalog_apply(
-	    d->catalog, cl_catalog_version(d->catalog), changed, n);
 
-	arena_cleanup(d->arena, release, c);
-	return c;
+	if (d->outcome)
+		return d->outcome;
+	changed = changed_objects(d, false, &n);
+	d->outcome = cl_catalog_apply(
+	    d->catalog, cl_catalog_version(d->catalog), changed, n);
+	arena_cleanup(d->arena, release, d->outcome);
+	return d->outcome;
 }
 
 const struct cl_object **

@@ -305,6 +305,19 @@ struct batch {
 	uint32_t first, end;
 };
 
+/* The stored catalog with only this batch applied. The worker has it already,
+ * unless the catalog's log has other entries before or after the batch. */
+static struct cl_catalog *
+stored_after(const struct batch *b)
+{
+	struct cl_catalog *now = gw_catalog_now(b->ch.stmt->worker->catalog);
+
+	return !b->ch.unseen && cl_catalog_version(now) ==
+				    cl_catalog_version(b->ch.stored) + 1
+		   ? now
+		   : cl_ddl_outcome(b->ch.ddl);
+}
+
 static void
 remember(struct staging *x, const struct batch *b)
 {
@@ -327,7 +340,7 @@ remember(struct staging *x, const struct batch *b)
 	p->moved |= x->moves;
 	if (p->block && p->n_undo > mark)
 		gw_pending_follow(p, p->undo + mark, p->n_undo - mark,
-		    b->ch.stored, cl_ddl_outcome(b->ch.ddl));
+		    b->ch.stored, stored_after(b));
 }
 
 /* Whatever became of the proposal, the transaction will not commit. */

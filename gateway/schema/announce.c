@@ -8,6 +8,7 @@
 #include "gateway/kv/propose.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/pending_read.h"
 #include "gateway/worker/worker.h"
 
 struct telling {
@@ -124,6 +125,15 @@ gw_tell_groups(
 	return e;
 }
 
+/* Outside a block the hold may have been exposed before, so other sessions may
+ * know the version that was announced. */
+static bool
+may_have_writers(const struct gw_stmt *s, uint32_t table)
+{
+	return !gw_pending_is_new(s, table) &&
+	       !(gw_pending_in_block(s) && gw_pending_is_drained(s, table));
+}
+
 struct err *
 gw_await_writes_of(
     struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
@@ -132,9 +142,11 @@ gw_await_writes_of(
 	struct err *e;
 
 	for (uint32_t i = 0; i < n; i++)
-		if (!gw_pending_is_new(s, ids[i]))
+		if (may_have_writers(s, ids[i]))
 			shared[n_shared++] = ids[i];
 	e = gw_tell_groups(s, a, shared, n_shared);
+	for (uint32_t i = 0; !e && i < n_shared; i++)
+		gw_pending_note_drained(s, shared[i]);
 	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
 		return e;
 	TRY(gw_stmt_check(s, a));

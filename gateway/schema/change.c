@@ -190,12 +190,18 @@ lock_tables(struct gw_change *ch, const struct gw_claims *claims, bool staged,
 		 : NULL;
 }
 
+static bool
+is_announced(const struct gw_stmt *s)
+{
+	return s->pending && s->pending->announced;
+}
+
 static struct err *
 carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
     enum result *result)
 {
 	bool only_temp = cl_ddl_only_temp(ch->ddl), again = false, staged;
-	bool reserved, excluded;
+	bool reserved, excluded, announced;
 	struct cl_propose m = {.placement = 0};
 	struct gw_claims claims = {0};
 	uint32_t blocker;
@@ -236,7 +242,13 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 	}
 	staged = gw_pending_takes(ch, &claims);
 	mark_passive(ch, &claims);
+	announced = is_announced(ch->stmt);
 	TRY(lock_tables(ch, &claims, staged, own));
+	/* The change would lose the race against its own announcement. */
+	if (announced != is_announced(ch->stmt)) {
+		*result = DECIDE_AGAIN;
+		return NULL;
+	}
 	/* Other DDL does not have to wait while this waits for writers. */
 	if (claims.large && !reserved) {
 		*result = DECIDE_AGAIN;
@@ -325,7 +337,7 @@ run(struct gw_stmt *s, struct arena *a, struct table_locks *own,
 		 * without a proposal, or a commit before it, needs the newest
 		 * one. */
 		if (!confirmed &&
-		    (e || ch.nothing ||
+		    (e || (ch.nothing && !ch.held) ||
 			(s->settle && !cl_ddl_only_temp(ch.ddl)))) {
 			confirmed = true;
 			if (is_behind(s, version)) {

@@ -16,6 +16,9 @@ struct gw_change {
 	    *stored; /* as the nodes have it (cluster/pending.h) */
 	struct cl_ddl *ddl;
 	bool nothing; /* there is nothing to change */
+	/* `nothing` need not be confirmed with the catalog leader, because
+	 * the transaction holds the objects in question. */
+	bool held;
 	/* It rests on nothing but the objects that it replaces, and no other
 	 * change on what it does to them: it need not take its turn. */
 	bool apart;

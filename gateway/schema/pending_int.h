@@ -39,7 +39,7 @@ struct gw_pending {
 	struct arena *undo_arena;
 	struct gw_undo *undo;
 	uint32_t n_undo, undo_cap;
-	struct map *drained; /* table ids, from gw_pending_drain; may be NULL */
+	struct map *drained; /* table ids, see pending_read.h; may be NULL */
 	struct gw_locked_table *locked; /* locked_read.c; in undo_arena */
 };
 

@@ -8,34 +8,49 @@
 #include "sql/access/need.h"
 #include "sql/partition/tree.h"
 
-struct err *
-gw_pending_drain(
-    struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
-{
-	struct gw_pending *p = s->pending;
-
-	TRY(gw_await_writes_of(s, a, ids, n));
-	if (!p || !p->n_undo)
-		return NULL;
-	if (!p->drained)
-		p->drained = map_new(p->undo_arena);
-	for (uint32_t i = 0; i < n; i++)
-		map_put(p->drained, MAP_KEY(&ids[i]), p);
-	return NULL;
-}
-
-static bool
-needs_drain(const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+bool
+gw_pending_excludes_writers(const struct gw_stmt *s, uint32_t table)
 {
 	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
 	const struct gw_pending *p = s->pending;
+	struct arena *a;
 	struct cl_hold h;
+	bool excludes;
 
-	if (t->partitioning.strategy ||
-	    (p->drained && map_get(p->drained, MAP_KEY(&t->id))))
+	if (!p || !p->n_undo)
 		return false;
-	return cl_hold_read(a, cl_find(now, CL_HOLD, t->id), &h) &&
-	       h.txn == p->view->txn && !h.created && !h.passive && !h.exposed;
+	a = arena_new(p->arena, "hold");
+	excludes = cl_hold_read(a, cl_find(now, CL_HOLD, table), &h) &&
+		   h.txn == p->view->txn && !h.passive && !h.exposed;
+	arena_free(a);
+	return excludes;
+}
+
+void
+gw_pending_note_drained(const struct gw_stmt *s, uint32_t table)
+{
+	struct gw_pending *p = s->pending;
+
+	if (!gw_pending_excludes_writers(s, table))
+		return;
+	if (!p->drained)
+		p->drained = map_new(p->undo_arena);
+	map_put(p->drained, MAP_KEY(&table), p);
+}
+
+bool
+gw_pending_is_drained(const struct gw_stmt *s, uint32_t table)
+{
+	return s->pending->drained &&
+	       map_get(s->pending->drained, MAP_KEY(&table));
+}
+
+static bool
+needs_drain(const struct gw_stmt *s, const struct cl_table *t)
+{
+	return !t->partitioning.strategy && !gw_pending_is_drained(s, t->id) &&
+	       gw_pending_excludes_writers(s, t->id) &&
+	       !gw_pending_is_new(s, t->id);
 }
 
 static struct err *
@@ -49,11 +64,11 @@ drain_tree(struct gw_stmt *s, struct arena *a, const struct cl_table *top)
 	struct gw_stmt own = *s;
 
 	for (uint32_t i = 0; i < count; i++)
-		if (needs_drain(s, a, all[i]))
+		if (needs_drain(s, all[i]))
 			ids[n++] = all[i]->id;
 	if (!n)
 		return NULL;
-	TRY(gw_pending_drain(&own, a, ids, n));
+	TRY(gw_await_writes_of(&own, a, ids, n));
 	gw_stmt_progress(s);
 	return NULL;
 }

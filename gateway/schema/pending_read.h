@@ -11,8 +11,11 @@
  * tables that it reads. */
 struct err *gw_pending_before_read(
     struct gw_stmt *s, struct arena *a, const struct sql_prepared *query);
-/* Waits for the writes to held tables now, so that no later query has to. */
-struct err *gw_pending_drain(
-    struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n);
+/* Whether the transaction holds the table against other sessions' writes. */
+bool gw_pending_excludes_writers(const struct gw_stmt *s, uint32_t table);
+/* A table is drained once its version was announced under such a hold. No other
+ * transaction can commit a write to it until the hold ends. */
+void gw_pending_note_drained(const struct gw_stmt *s, uint32_t table);
+bool gw_pending_is_drained(const struct gw_stmt *s, uint32_t table);
 
 #endif

@@ -96,6 +96,19 @@ def an_insert_with_a_simple_trigger_is_one_entry():
 
 
 @claim
+def a_constraint_in_a_block_is_one_entry():
+    """Two more announce the table, and one publishes the transaction. After
+    ROLLBACK TO, which is an entry too, the table is announced again."""
+    table = ["create table t{n} (id int primary key)"]
+    positive = "alter table t{n} add check (id > 0)"
+    costs(None, 6, "begin", positive, positive,
+          "alter table t{n} add foreign key (id) references t{n}", "commit",
+          setup=table)
+    costs(None, 8, "begin", "savepoint s", positive, "rollback to s", positive,
+          "commit", setup=table)
+
+
+@claim
 def a_single_statement_is_one_entry():
     costs(1, 1, CLIENT)
     costs(1, 1, BILL, setup=[CLIENT])

@@ -9,7 +9,6 @@
 #include "gateway/commands/target.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/pending_int.h"
-#include "gateway/schema/pending_read.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/check.h"
 
@@ -431,7 +430,7 @@ gw_alter_detach(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	TRY(announce_detach(x, cmd, &d));
 	TRY(gw_alter_edit(x, cmd, detach, &d));
 	if (!cl_id_is_temp(d.table))
-		TRY(gw_pending_drain(&x->p->stmt, x->a, ids, n));
+		TRY(gw_await_writes_of(&x->p->stmt, x->a, ids, n));
 	return gw_referenced_detach(
 	    x->p, x->t, d.attached, cl_catalog_table(d.attached, d.table));
 }

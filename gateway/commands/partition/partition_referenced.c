@@ -5,7 +5,6 @@
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/pending.h"
-#include "gateway/schema/pending_read.h"
 #include "sql/constraint/foreign_route.h"
 
 #define KEYS_MAX 1024u /* in one batch */
@@ -151,7 +150,7 @@ gw_referenced_detach(struct gw_portal *p, const struct cl_table *parent,
 		return NULL;
 	TRY(gw_change_run(&p->stmt, p->arena, hold_referencing, &x));
 	if (!cl_id_is_temp(t->id))
-		TRY(gw_pending_drain(&p->stmt, p->arena, x.tables, x.n));
+		TRY(gw_await_writes_of(&p->stmt, p->arena, x.tables, x.n));
 	all = sql_part_tables(p->arena, before, t, &n);
 	for (size_t at = 0;
 	     !mutate("referenced_detach_unchecked") &&

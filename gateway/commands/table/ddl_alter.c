@@ -6,6 +6,7 @@
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/pending_read.h"
 #include "gateway/worker/worker.h"
 
 /* How long a change of the catalog may outlast the statement's time, so that
@@ -110,6 +111,7 @@ decide(struct gw_change *ch, void *arg)
 	if (x.changed)
 		cl_ddl_replace(ch->ddl, &o);
 	ch->nothing = x.trial || (ch->nothing && !x.changed);
+	ch->held = gw_pending_excludes_writers(ch->stmt, st->table);
 	return NULL;
 }
 

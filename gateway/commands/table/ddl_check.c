@@ -4,6 +4,7 @@
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/pending.h"
 #include "gateway/txn/temp.h"
 #include "sql/bind/check.h"
 
@@ -78,6 +79,9 @@ begin_add(struct gw_altering *x, void *arg)
 	TRY(gw_constraint_name_free(x->ch, t, name));
 	gw_name_note(x, &add->added, name);
 	add->check.name = add->added.begun;
+	/* A block's check is private, and a failed validation undoes it. */
+	add->check.validated =
+	    !add->not_valid && gw_pending_in_block(x->ch->stmt);
 	t->version++;
 	replace(x, STR_NONE, &add->check);
 	o.u.table = *t;
@@ -119,6 +123,8 @@ end_add(struct gw_altering *x, void *arg)
 	c.name = gw_name_at_last(x, &add->added, add->name, c.name);
 	if (!str_eq(c.name, add->added.begun))
 		TRY(gw_constraint_name_free(x->ch, x->table, c.name));
+	else if (c.validated == !add->not_valid)
+		return NULL;
 	c.validated = !add->not_valid;
 	replace(x, add->added.begun, &c);
 	return NULL;

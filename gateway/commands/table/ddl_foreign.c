@@ -504,6 +504,17 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 
 /* ---- ALTER TABLE ---- */
 
+/* No other session sees a block's constraint, and a failed validation undoes
+ * it. So it is stored in its final form, which saves a catalog change. */
+static void
+mark_validated(struct gw_change *ch, uint32_t id)
+{
+	struct cl_object o = *cl_ddl_find(ch->ddl, CL_FOREIGN, id);
+
+	o.u.foreign.validated = true;
+	cl_ddl_replace(ch->ddl, &o);
+}
+
 /* It holds for all writers before the rows that are there are looked at. */
 static struct err *
 begin_add(struct gw_altering *x, void *arg)
@@ -521,6 +532,8 @@ begin_add(struct gw_altering *x, void *arg)
 	gw_name_note(x, &add->name, f.name);
 	add->id = f.id;
 	add->index = f.index;
+	if (!x->trial && !def.not_valid && gw_pending_in_block(x->ch->stmt))
+		mark_validated(x->ch, f.id);
 	return NULL;
 }
 
@@ -531,6 +544,15 @@ gone(struct arena *a)
 	    "the constraint was dropped while the statement ran");
 }
 
+static struct err *
+await_old_writes(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	const struct cl_object *o = cl_find(gw_temp_newest(s), CL_FOREIGN, id);
+
+	return o ? gw_await_old_writes(s, a, o->u.foreign.table) : gone(a);
+}
+
+/* The caller has waited for old writes. */
 static struct err *
 validate(
     struct gw_stmt *s, struct arena *a, uint32_t id, const struct sql_env *env)
@@ -545,8 +567,6 @@ validate(
 	s->as_role = 0;
 	e = o ? sql_foreign_open(a, env->ex, c, &o->u.foreign, &k) : gone(a);
 	if (o && !e)
-		e = gw_await_old_writes(s, a, o->u.foreign.table);
-	if (o && !e)
 		e = sql_foreign_validate(a, env, k, gw_stmt_source(s, a, env));
 	s->as_role = role;
 	return e ? err_copy(a, e) : NULL;
@@ -557,6 +577,9 @@ wait_add(struct gw_stmt *s, struct arena *a, void *arg)
 {
 	const struct gw_add_foreign *add = arg;
 
+	/* The announcement overlaps with the build of the index. */
+	if (!add->def.not_valid)
+		TRY(await_old_writes(s, a, add->id));
 	if (add->index)
 		TRY(gw_index_wait(s, a, add->index));
 	return add->def.not_valid ? NULL : validate(s, a, add->id, add->env);
@@ -601,6 +624,9 @@ end_add(struct gw_altering *x, void *arg)
 	o.u.foreign.validated = !add->def.not_valid;
 	TRY(rename_to(x, &o.u.foreign,
 	    gw_name_at_last(x, &add->name, add->def.name, o.u.foreign.name)));
+	if (o.u.foreign.validated == old->u.foreign.validated &&
+	    str_eq(o.u.foreign.name, old->u.foreign.name))
+		return NULL;
 	cl_ddl_replace(x->ch->ddl, &o);
 	x->ch->nothing = false;
 	return NULL;
@@ -624,6 +650,7 @@ wait_validate(struct gw_stmt *s, struct arena *a, void *arg)
 {
 	const struct gw_validate *v = arg;
 
+	TRY(await_old_writes(s, a, v->id));
 	return validate(s, a, v->id, v->env);
 }
 

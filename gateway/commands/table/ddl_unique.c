@@ -248,6 +248,8 @@ end_add(struct gw_altering *x, void *arg)
 	    gw_name_at_last(x, &add->name, add->def.name, o.u.index.name)));
 	if (add->def.primary)
 		TRY(make_primary(x, &o.u.index));
+	else if (str_eq(o.u.index.name, old->u.index.name))
+		return NULL;
 	cl_ddl_replace(x->ch->ddl, &o);
 	x->ch->nothing = false;
 	return NULL;

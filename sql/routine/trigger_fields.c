@@ -6,6 +6,7 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "sql/parse/lex.h"
 
 /* This runs for each statement, so it looks only at the text after dots. A
  * false match costs nothing but time. */
@@ -52,22 +53,40 @@ sql_trigger_fields(const struct cl_catalog *c, const struct cl_trigger *t)
 }
 
 static bool
-needs_xmin(const struct cl_catalog *c, const struct cl_table *t)
+names_xid(const struct cl_catalog *c, const struct cl_trigger *g)
 {
-	const struct cl_trigger *g;
+	struct str text =
+	    cl_find(c, CL_ROUTINE, g->routine)->u.routine.body.text;
+	struct sql_lexer lexer = {.text = text};
+	struct sql_token t;
 
-	for (size_t at = 0; (g = cl_trigger_each(c, cl_table_oid(t), &at));)
-		if (g->type & (CL_TRIGGER_UPDATE | CL_TRIGGER_DELETE) &&
-		    sql_trigger_fields(c, g) & SQL_VERSION_FIELDS)
+	while ((t = sql_lex_next(&lexer)).kind != SQL_TOK_END)
+		if (sql_token_is_word(text, t, "txid_current") ||
+		    sql_token_is_word(text, t, "pg_current_xact_id"))
 			return true;
 	return false;
 }
 
+static bool
+reads_version(const struct cl_catalog *c, const struct cl_trigger *g)
+{
+	return sql_trigger_fields(c, g) & SQL_VERSION_FIELDS;
+}
+
 bool
-sql_triggers_need_xmin(
-    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+sql_trigger_needs_xid(const struct cl_catalog *c, const struct cl_trigger *t)
+{
+	return reads_version(c, t) && names_xid(c, t);
+}
+
+/* Tests the UPDATE and DELETE triggers of t and of the tables below it. */
+static bool
+any_trigger(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t,
+    bool (*test)(const struct cl_catalog *, const struct cl_trigger *))
 {
 	const struct cl_table **all = &t;
+	const struct cl_trigger *g;
 	uint32_t n = 1;
 
 	if (!cl_kind_count(c, CL_TRIGGER))
@@ -75,7 +94,24 @@ sql_triggers_need_xmin(
 	if (t->partitioning.strategy)
 		all = cl_descendants(a, c, t, &n);
 	for (uint32_t i = 0; i < n; i++)
-		if (needs_xmin(c, all[i]))
-			return true;
+		for (size_t at = 0;
+		     (g = cl_trigger_each(c, cl_table_oid(all[i]), &at));)
+			if (g->type & (CL_TRIGGER_UPDATE | CL_TRIGGER_DELETE) &&
+			    test(c, g))
+				return true;
 	return false;
+}
+
+bool
+sql_triggers_need_xmin(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	return any_trigger(a, c, t, reads_version);
+}
+
+bool
+sql_triggers_need_xid(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	return any_trigger(a, c, t, sql_trigger_needs_xid);
 }

@@ -17,5 +17,11 @@ uint32_t sql_trigger_fields(
 /* Whether a trigger of t, or of a table below it, may read OLD's version. */
 bool sql_triggers_need_xmin(
     struct arena *a, const struct cl_catalog *c, const struct cl_table *t);
+/* Whether the trigger may compare a row's xmin with the transaction's id. */
+bool sql_trigger_needs_xid(
+    const struct cl_catalog *c, const struct cl_trigger *t);
+/* Whether a trigger of t, or of a table below it, may do so with OLD. */
+bool sql_triggers_need_xid(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t);
 
 #endif

@@ -6,6 +6,7 @@
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/modify/system_values.h"
 #include "sql/partition/tree.h"
 #include "sql/trigger/trigger_int.h"
 
@@ -129,6 +130,8 @@ arm(struct sql_triggers *ts, const struct cl_trigger *t)
 		    x->arena, x->env, ts->table, t->when, &one.when));
 	need_transitions(ts, t->old_table.len > 0, t->new_table.len > 0);
 	need_system_fields(&one, l == &ts->after_row);
+	if (one.system_fields && sql_trigger_needs_xid(x->env->catalog, t))
+		TRY(sql_system_assign_xid(x));
 	if (l == &ts->before_row && x->plan->triggers_run_sql)
 		ts->stepwise |=
 		    !sql_trigger_is_simple(x->arena, x->env, t, e->event);
@@ -168,6 +171,10 @@ sql_triggers_open(struct sql_exec *x, const struct cl_table *t, uint32_t event,
 	size_t at = 0;
 
 	*out = NULL;
+	/* The triggers of a partition are armed after its rows are read. */
+	if (t->partitioning.strategy && x->plan->nested.system_columns &&
+	    sql_triggers_need_xid(x->arena, x->env->catalog, t))
+		TRY(sql_system_assign_xid(x));
 	if (t->partitioning.strategy && x->plan->triggers_run_sql &&
 	    partitions_fire_stepwise(x, t, event)) {
 		*out = new_triggers(x, t, event);

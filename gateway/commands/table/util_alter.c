@@ -1,5 +1,6 @@
 /* ALTER TABLE, and ALTER ... RENAME of what has a name.  A sub-command is an
  * entry of a table here, and what it does to the catalog a gw_alter_op. */
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "expr/text/collation.h"
 #include "gateway/commands/access/policy.h"
@@ -471,6 +472,23 @@ alter_constraint(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	return NULL;
 }
 
+/* A foreign key has one switch for all partitions that it refers to. This is
+ * not an error, because pg_dump --disable-triggers names each partition. */
+static void
+warn_of_unswitched_keys(struct gw_alter_run *x, bool disable)
+{
+	const struct cl_foreign *f;
+
+	for (size_t at = 0;
+	     (f = cl_foreign_to_rows(x->p->env.catalog, x->t->id, &at));)
+		if (f->parent != x->t->id && f->parent_disabled != disable)
+			gw_session_warn(x->p->session, x->a,
+			    ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "foreign key \"%.*s\" stays %s, because it refers "
+			    "to the whole partitioned table",
+			    STR_FMT(f->name), disable ? "enabled" : "disabled");
+}
+
 static struct err *
 switch_triggers(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
@@ -479,8 +497,10 @@ switch_triggers(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	const struct gw_triggers t = {cmd->kind == SQL_ALTER_DISABLE_TRIGGER};
 
 	add(x, &gw_alter_trigger_switch, arena_dup(x->a, &own, sizeof own));
-	if (cmd->all_triggers)
+	if (cmd->all_triggers) {
+		warn_of_unswitched_keys(x, t.disable);
 		add(x, &gw_alter_triggers, arena_dup(x->a, &t, sizeof t));
+	}
 	return NULL;
 }
 

@@ -21,12 +21,11 @@ struct figure {
 	uint32_t counters, type;
 };
 
-/* The function's OID and name, the column, its counters and its type. */
+/* The function's OID and name, the column, its counters and its type.
+ * blks_read and blks_hit stay NULL: hit ratios divide by their sum. */
 #define DATABASE_FIGURES(X)                                                    \
 	X(1942, db_xact_commit, "xact_commit", N(COMMITS), EX_INT8)            \
 	X(1943, db_xact_rollback, "xact_rollback", N(ROLLBACKS), EX_INT8)      \
-	X(1944, db_blocks_fetched, "blks_read", NEVER, EX_INT8)                \
-	X(1945, db_blocks_hit, "blks_hit", NEVER, EX_INT8)                     \
 	X(2758, db_tuples_returned, "tup_returned", RETURNED, EX_INT8)         \
 	X(2759, db_tuples_fetched, "tup_fetched", N(INDEX_ROWS), EX_INT8)      \
 	X(2760, db_tuples_inserted, "tup_inserted", N(INSERTED), EX_INT8)      \
@@ -209,12 +208,14 @@ gw_fill_idle_process(struct gw_fill *f)
 	return gw_emit(f);
 }
 
+/* The nodes do write and sync their logs, so those columns are NULL, not 0. */
 struct err *
 gw_fill_wal(struct gw_fill *f)
 {
 	const struct cl_tally *t;
 
-	gw_set_zeros(f);
+	gw_set_int(f, "wal_fpi", 0);
+	gw_set_int(f, "wal_buffers_full", 0);
 	TRY(set_reset_time(f, CL_TALLY_ORIGIN));
 	TRY(read_tally(f, CL_TALLY_WRITES, false, &t));
 	gw_set(f, "wal_records", value_of(t, N(WRITES), EX_INT8));
@@ -328,7 +329,6 @@ static const struct ex_func funcs[] = {
     ZERO(2879, "dead_tuples", EX_INT8, EX_OID),
     ZERO(3054, "vacuum_count", EX_INT8, EX_OID),
     ZERO(3055, "autovacuum_count", EX_INT8, EX_OID),
-    ZERO(5053, "ins_since_vacuum", EX_INT8, EX_OID),
     ZERO(3065, "db_conflict_tablespace", EX_INT8, EX_OID),
     ZERO(3066, "db_conflict_lock", EX_INT8, EX_OID),
     ZERO(3067, "db_conflict_snapshot", EX_INT8, EX_OID),

@@ -421,7 +421,7 @@ sql_returning_init(
     struct sql_returning *r, struct sql_exec *x, const struct sql_change *ch)
 {
 	*r = (struct sql_returning){.n = ch->n_returning};
-	sql_system_prepare(ch);
+	sql_system_prepare(x, ch);
 	r->es = NEW_N(x->arena, struct expr *, r->n + 1);
 	for (uint32_t i = 0; i < r->n; i++)
 		r->es[i] = sql_fold(x, ch->returning[i].expr);

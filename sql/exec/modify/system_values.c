@@ -4,6 +4,9 @@
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route.h"
 
+#define FUNC_TXID_CURRENT    2943u
+#define FUNC_CURRENT_XACT_ID 5059u
+
 static uint32_t
 place_of(const struct sql_system_places *p, uint32_t id)
 {
@@ -21,14 +24,39 @@ returns(const struct sql_change *ch, uint32_t id)
 	return false;
 }
 
+struct err *
+sql_system_assign_xid(struct sql_exec *x)
+{
+	struct ex_ctx ctx = sql_ctx(x, x->arena, NULL, 0);
+	struct val id;
+
+	if (x->explain || !ex_row_ids())
+		return NULL;
+	return ex_eval(&ctx,
+	    ex_call(x->arena, ex_func(FUNC_CURRENT_XACT_ID), NULL, 0), &id);
+}
+
+static bool
+is_xid_call_ev(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL && !e->u.func->stored &&
+	       (e->u.func->id == FUNC_TXID_CURRENT ||
+		   e->u.func->id == FUNC_CURRENT_XACT_ID);
+}
+
 void
-sql_system_prepare(const struct sql_change *ch)
+sql_system_prepare(struct sql_exec *x, const struct sql_change *ch)
 {
 	const struct ex_row_ids *ids = ch->system ? ex_row_ids() : NULL;
 
 	if (ids && ch->kind != SQL_STMT_DELETE &&
 	    (returns(ch, CL_COLUMN_CTID) || returns(ch, CL_COLUMN_XMIN)))
 		ids->store_xmin(ids->arg);
+	/* As in constant folding, the call itself reports any error later. */
+	for (uint32_t i = 0; ids && i < ch->n_returning; i++)
+		if (sql_expr_any(ch->returning[i].expr, is_xid_call_ev, NULL))
+			(void)sql_system_assign_xid(x);
 }
 
 uint64_t

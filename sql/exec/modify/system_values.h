@@ -8,7 +8,10 @@
 
 /* Call this before the change writes: an xmin or ctid that it returns has to be
  * stored with the row. */
-void sql_system_prepare(const struct sql_change *ch);
+void sql_system_prepare(struct sql_exec *x, const struct sql_change *ch);
+/* Gives the transaction its id. The id becomes the xmin of the transaction's
+ * rows only if no statement has read that xmin yet. */
+struct err *sql_system_assign_xid(struct sql_exec *x);
 /* Returns the xmin in a base row that a scan has filled, or 0. */
 uint64_t sql_system_xmin(const struct sql_change *ch, const struct val *row);
 

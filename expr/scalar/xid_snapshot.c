@@ -45,7 +45,7 @@ add(struct arena *a, struct ex_xid_snapshot *s, uint32_t *cap, uint64_t id)
 	return true;
 }
 
-/* Returns 0, which is no id, if there are no digits. Too many saturate. */
+/* Returns the invalid id 0 if there are no digits. An overflow saturates. */
 static uint64_t
 take_id(struct str *s)
 {

@@ -10,7 +10,7 @@
 
 struct query {
 	struct xml_job *job;
-	struct buf item;            /* that is being made */
+	struct buf item;            /* under construction */
 	xmlXPathCompExpr **columns; /* NULL for a column without a path */
 };
 

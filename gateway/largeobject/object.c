@@ -6,7 +6,7 @@
 #include "expr/scalar/reg.h"
 #include "gateway/session/descriptors.h"
 
-#define SKIP_MAX 65536u /* OIDs that one draw passes over */
+#define SKIP_MAX 65536u /* OIDs that one allocation skips */
 
 struct cl_acl
 gw_lo_decode_acl(struct arena *a, struct val roles, struct val rights)

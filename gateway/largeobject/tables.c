@@ -166,7 +166,8 @@ gw_lo_need_table(struct gw_session *s, struct arena *a, const char *name)
 	own.ops->journal = NULL;
 	e = gw_change_run(&own, a, decide, &w);
 	own.ops->journal = journal;
-	/* Whatever became of the tables, the user's statement has no effect. */
+	/* Even if the tables were created, the user's statement has no effect.
+	 */
 	if (e ? err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN)
 	      : !cached(s, name))
 		return gw_stmt_unreached(

@@ -12,7 +12,7 @@
 struct counting {
 	struct sql_usage usage;
 	struct gw_session *session;
-	enum cl_count_kind ending; /* CL_N_KINDS: an orderly one */
+	enum cl_count_kind ending; /* CL_N_KINDS: a normal disconnect */
 	bool rolled_back;          /* since the last ReadyForQuery */
 	struct gw_tally_set temp;  /* the totals of temporary relations */
 	size_t temp_kept;          /* their number after the last pruning */

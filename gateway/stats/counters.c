@@ -7,7 +7,7 @@
 #define AWAIT_US    3000000u
 #define POLL_US     500u /* at first; it doubles */
 #define POLL_MAX_US 100000u
-#define TALLIES_MAX 8192u /* so many start a flush at once */
+#define TALLIES_MAX 8192u /* this many trigger a flush */
 
 struct gw_counters {
 	struct gw_worker *worker;

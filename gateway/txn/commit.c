@@ -147,7 +147,7 @@ blocks_backfill(const struct gw_row_change *c)
 	       !mutate("guard_without_tombstone");
 }
 
-/* A row that was only locked gets a new stamp, but is no new version to SQL. */
+/* A row that was only locked gets a new timestamp, but keeps its xmin. */
 static uint8_t
 touch_kind(const struct gw_stmt *s, const struct cl_table *t)
 {

@@ -11,8 +11,9 @@
 #include "gateway/txn/overlay_tree.h"
 #include "sql/constraint/exclusion.h"
 
-/* An entry stops looking for an earlier conflict after so many later ones. The
- * last of the conflicting entries has only earlier ones, so none is missed. */
+/* An entry stops looking for an earlier conflict after this many later ones.
+ * The last of the conflicting entries has only earlier ones, so none is missed.
+ */
 #define LATER_MAX     64u
 #define BREATHE_ROWS  256u
 #define DIAGNOSE_KEYS 4096u
@@ -273,7 +274,7 @@ gw_exclusion_conditions(
 
 		if (!c->value.len || !ex_is_exclusion(c->table->t))
 			continue;
-		/* With <>, many alike entries may replace as many others. One
+		/* With <>, many similar entries may replace as many others. One
 		 * count covers them all. */
 		if (counted && counted->table == c->table &&
 		    c->cond == GW_IF_ABSENT &&

@@ -35,7 +35,7 @@ text_beside(struct sql_ectx *c, const struct expr *column, struct expr **other)
 struct use {
 	struct sql_op name;
 	int position;
-	/* It is no part of another construct, so its result may have any type,
+	/* It is not part of another construct, so its result may have any type,
 	 * and its function may be inlined. */
 	bool alone;
 	bool user; /* out: it resolved to a user's operator */

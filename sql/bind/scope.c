@@ -450,8 +450,9 @@ find_system_column(
 	return NULL;
 }
 
-/* Whether f is a system column that an outer subquery passes on, which that of
- * a nearer table hides. A table's own column of such a name is never hidden. */
+/* Whether f is a system column that an outer subquery passes on, and that a
+ * nearer table's system column hides. A table's own column of such a name is
+ * never hidden. */
 static bool
 is_shadowed(struct sql_ectx *c, const char *name, const struct found *f)
 {

@@ -177,7 +177,7 @@ shown(struct arena *a, struct expr *e, struct expr *const *moved)
 	return ex_op(a, EX_COALESCE, EX_BOOL, arena_dup(a, &e, sizeof e), 1);
 }
 
-/* A view's expressions have the system columns right behind the table's. */
+/* A view's expressions have the system columns right after the table's. */
 static void
 move_system_columns(struct sql_bind *b, const struct sql_change *ch,
     struct sql_query *q, struct sql_rel *r, struct expr **moved)

@@ -361,8 +361,8 @@ sql_routine_use(struct sql_bind *b, const struct sql_name *written,
 	sql_stored_note_routine(b->env, written, r);
 }
 
-/* A constraint, a default and their like have no list of privileges that is
- * checked. Sets cannot stand there. */
+/* Constraints, defaults and similar expressions have no list of privileges to
+ * check, and cannot return sets. */
 bool
 sql_routine_deny(const struct sql_env *env, struct expr *call)
 {

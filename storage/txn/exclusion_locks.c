@@ -125,7 +125,7 @@ claim_against(struct st_new_entries *own, const struct st_entry_claims *c)
 }
 
 /* Sets the row lock that the sender has to wait for. BEGIN ATOMIC only retries,
- * so a silent holder is evicted here. */
+ * so an unresponsive holder is evicted here. */
 static bool
 is_claimed(struct st_prop *p)
 {
@@ -246,7 +246,7 @@ new_entries_of(const struct st_prop *p)
 }
 
 /* Transactions follow wait-die. A request without an age waits only briefly,
- * because its rival may need the key locks that it holds. */
+ * because the conflicting request may need the key locks that it holds. */
 enum st_locked
 st_exclusion_await(struct st_prop *p, bool claims)
 {

@@ -64,7 +64,8 @@ citext_key_enc(
 	size_t body = b->len + 1;
 	uint8_t mask = o.desc ? 0xff : 0;
 
-	/* Text has no zero byte to escape, and the terminator is no letter. */
+	/* Text has no zero byte to escape, and the terminator is not a letter.
+	 */
 	cl_key_bytes(b, tag, o, v.u.s);
 	for (size_t i = body; i < b->len; i++)
 		b->p[i] = (uint8_t)ex_lower((char)(b->p[i] ^ mask)) ^ mask;

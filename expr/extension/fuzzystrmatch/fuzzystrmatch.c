@@ -101,7 +101,7 @@ from_first_letter(struct str s)
 	return s;
 }
 
-/* A byte that is no letter stands for itself. */
+/* A byte that is not a letter stands for itself. */
 static char
 soundex_digit(char c)
 {

@@ -9,7 +9,7 @@
 
 #define WILDCARD       0u
 #define CRC_POLYNOMIAL 0xedb88320u
-#define INSERTION_MAX  64u /* codes that insertion sorts faster */
+#define INSERTION_MAX  64u /* insertion sort is faster up to here */
 
 /* ---- extraction ---- */
 

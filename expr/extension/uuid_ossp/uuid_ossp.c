@@ -9,7 +9,7 @@
 #define UUID_EPOCH_US (INT64_C(152384) * 86400 * 1000000)
 
 /* The clock sequence and the node are random. The multicast bit says that the
- * node is no hardware address. */
+ * node is not a hardware address. */
 BODY(uuid_timed)
 {
 	struct buf time;

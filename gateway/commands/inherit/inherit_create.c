@@ -157,7 +157,7 @@ merge_inherited(struct merging *m, const struct cl_column *from)
 	return NULL;
 }
 
-/* How the table's own column i gets its values; SQL_CON_NULL: it does not say.
+/* How the table's own column i gets its values; SQL_CON_NULL: unspecified.
  */
 static enum sql_constraint_kind
 source_of(const struct sql_create_table *ct, const struct gw_table_def *def,

@@ -79,7 +79,7 @@ check_key(struct arena *a, const struct cl_table *t,
 	return NULL;
 }
 
-/* Values that the index takes for equal must be in the same partition. */
+/* Values that the index treats as equal must be in the same partition. */
 static bool
 compares_alike(struct gw_portal *p, const struct sql_part_key *key,
     const struct cl_index_column *c)

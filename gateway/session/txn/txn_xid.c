@@ -12,7 +12,7 @@
 #include "gateway/txn/xid.h"
 
 #define UNIX_US_AT_2000 INT64_C(946684800000000)
-/* No id is further ahead of a gateway's clock. */
+/* The most that an id can be ahead of a gateway's clock. */
 #define AHEAD_MAX (2 * CL_MAX_CLOCK_SKEW_MS * CL_XIDS_PER_MS)
 /* The significant bits of an age. */
 #define AGE_BITS 24

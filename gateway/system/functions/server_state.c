@@ -6,7 +6,7 @@
 #include "gateway/session/counting.h"
 #include "gateway/system/caller.h"
 
-#define FIRST_LSN         0x1000000u /* clients take 0/0 for an invalid one */
+#define FIRST_LSN         0x1000000u /* clients treat 0/0 as invalid */
 #define FN_CONTROL_SYSTEM 3441u
 /* Those of PostgreSQL 15. */
 #define CONTROL_VERSION 1300

@@ -59,8 +59,8 @@ only_others_act(const struct sql_exec *x, uint32_t table)
 			    x->env->catalog, i ? ids[i - 1] : table, &at))) {
 			if (!sql_acts(f) || f->table == table)
 				return false;
-			/* Batches know neither partitioned parents nor children
-			 * that move. */
+			/* Batches support neither partitioned parents nor
+			 * children that move. */
 			if (f->parent != (i ? ids[i - 1] : table) ||
 			    (f->inherited_from && f->on_delete != CL_CASCADE))
 				return false;
@@ -98,7 +98,8 @@ open_late(struct sql_exec *x, struct sql_ties *ties)
 	return NULL;
 }
 
-/* All partitions share one tie, so that their key changes have one order. */
+/* All partitions share one foreign key state, so that their key changes have
+ * one order. */
 static struct err *
 open_down(struct sql_exec *x, struct sql_ties *ties, const struct cl_foreign *f)
 {
@@ -337,8 +338,8 @@ leaves_parent(struct arena *a, const struct cl_table *parent)
 	    STR_FMT(parent->name));
 }
 
-/* *noted: a key of this row has been. A row that moves within a partitioned
- * parent counts as updated. */
+/* *noted: a key of this row has been recorded. A row that moves within a
+ * partitioned parent counts as updated. */
 static struct err *
 note_down(struct sql_exec *x, struct arena *a, struct sql_tie *t,
     const struct sql_foreign *k, const struct sql_edit *e, bool *noted)

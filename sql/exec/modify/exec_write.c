@@ -152,7 +152,7 @@ claim_key(struct writing *wr, const struct cl_table *t, struct str key)
 	return buf_view(&b);
 }
 
-/* False: a row before has it. */
+/* Returns false if an earlier row has the key. */
 static bool
 claim(struct writing *wr, const struct cl_table *t, struct str key)
 {
@@ -165,8 +165,9 @@ claim(struct writing *wr, const struct cl_table *t, struct str key)
 	return true;
 }
 
-/* A row of DO NOTHING that meets an earlier one will not be inserted. So it
- * holds up no later row, and a chain of overlaps takes only two rounds. */
+/* A row of DO NOTHING that conflicts with an earlier one will not be inserted.
+ * So it holds up no later row, and a chain of overlaps takes only two rounds.
+ */
 static bool
 meets_accepted(
     struct writing *wr, const struct sql_edit *e, const struct sql_writes *ws)

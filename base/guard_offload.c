@@ -15,11 +15,10 @@ struct call {
 	void (*owned_fn)(void *arg, const atomic_bool *abandoned);
 	void *arg;
 	struct arena *own;
+	atomic_int *n_abandoned;
 	/* Set by the first side to let go of the call. The other frees it. */
 	atomic_bool released;
 };
-
-static atomic_int n_abandoned;
 
 static void *
 run(void *arg)
@@ -31,8 +30,8 @@ run(void *arg)
 	else
 		c->owned_fn(c->arg, &c->released);
 	if (atomic_exchange(&c->released, true)) {
+		(*c->n_abandoned)--;
 		arena_free(c->own);
-		n_abandoned--;
 	}
 	return NULL;
 }
@@ -89,15 +88,16 @@ static void
 abandon(void *arg)
 {
 	struct call *c = arg;
+	atomic_int *n_abandoned = c->n_abandoned;
 
 	if (atomic_exchange(&c->released, true))
 		arena_free(c->own);
 	else
-		n_abandoned++;
+		(*n_abandoned)++;
 }
 
 void
-guard_offload_owned(struct arena *own,
+guard_offload_owned(atomic_int *n_abandoned, struct arena *own,
     void (*fn)(void *arg, const atomic_bool *abandoned), void *arg)
 {
 	bool checked = guard_has_check();
@@ -106,8 +106,9 @@ guard_offload_owned(struct arena *own,
 
 	guard_undo_push(&undo, free_arena, own);
 	c = NEW(own, struct call);
-	*c = (struct call){.owned_fn = fn, .arg = arg, .own = own};
-	for (; checked && n_abandoned >= ABANDONED_MAX; guard_poll())
+	*c = (struct call){
+	    .owned_fn = fn, .arg = arg, .own = own, .n_abandoned = n_abandoned};
+	for (; checked && *n_abandoned >= ABANDONED_MAX; guard_poll())
 		pause_briefly();
 	if (!checked || !start(c))
 		(void)run(c);

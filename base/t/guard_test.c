@@ -191,8 +191,9 @@ note_freed(void *arg)
 static struct err *
 offload_endless_call(void *own)
 {
+	static atomic_int n_abandoned;
 	arena_cleanup(own, note_freed, NULL);
-	guard_offload_owned(own, tick_until_abandoned, NULL);
+	guard_offload_owned(&n_abandoned, own, tick_until_abandoned, NULL);
 	return NULL;
 }
 

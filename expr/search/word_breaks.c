@@ -63,6 +63,7 @@ const uint8_t *
 ex_word_breaks(struct arena *a, const UBreakIterator *model, struct str text,
     UErrorCode *status)
 {
+	static atomic_int n_abandoned;
 	size_t size = text.len / 8 + 1;
 	uint8_t *bits = arena_alloc_raw(a, size);
 	struct guard_undo undo;
@@ -79,7 +80,7 @@ ex_word_breaks(struct arena *a, const UBreakIterator *model, struct str text,
 	arena_cleanup(own, close_iterator, s);
 	s->breaks = ubrk_clone(model, &s->status);
 	guard_undo_pop(&undo);
-	guard_offload_owned(own, find_breaks, s);
+	guard_offload_owned(&n_abandoned, own, find_breaks, s);
 	memcpy(bits, s->bits, size);
 	*status = s->status;
 	arena_free(own);

@@ -333,6 +333,7 @@ full_limits(size_t size)
 struct err *
 ex_xml_run(struct arena *a, const struct ex_xml_request *r, struct cur *items)
 {
+	static atomic_int n_abandoned;
 	struct xml_job fresh = {.arena = arena_new(NULL, "XML"), .request = *r};
 	struct guard_undo undo;
 	struct xml_job *j;
@@ -349,7 +350,7 @@ ex_xml_run(struct arena *a, const struct ex_xml_request *r, struct cur *items)
 		*j = fresh;
 		j->limits = full_limits(size);
 		undo.fn = end_abandoned;
-		guard_offload_owned(j->arena, attempt, j);
+		guard_offload_owned(&n_abandoned, j->arena, attempt, j);
 		undo.fn = free_job;
 	}
 	if ((e = j->stop ? j->stop : j->error))

@@ -109,6 +109,7 @@ compute_hash(void *arg, const atomic_bool *abandoned)
 
 BODY(hash_password)
 {
+	static atomic_int n_abandoned;
 	struct str password = args[0].u.s, salt = args[1].u.s;
 	const struct algorithm *x = algorithm_of(salt);
 	char *hash = arena_alloc(ctx->arena, CRYPT_OUTPUT_SIZE);
@@ -141,7 +142,7 @@ BODY(hash_password)
 	for (size_t i = strlen(x->prefix); is_des && i < salt.len; i++)
 		if (!strchr(ALPHABET, d->setting[i]))
 			d->setting[i] = ALPHABET[0];
-	guard_offload_owned(own, compute_hash, d);
+	guard_offload_owned(&n_abandoned, own, compute_hash, d);
 	memcpy(hash, d->output, CRYPT_OUTPUT_SIZE);
 	arena_free(own);
 	if (!*hash)

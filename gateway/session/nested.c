@@ -368,7 +368,7 @@ is_rewriting(const struct gw_portal *p)
 
 	return gw_pending_active(&p->stmt) &&
 	       (kind == SQL_STMT_CREATE_INDEX || kind == SQL_STMT_REINDEX ||
-		   kind == SQL_STMT_ALTER_TABLE);
+		   kind == SQL_STMT_ALTER_TABLE || kind == SQL_STMT_VACUUM);
 }
 
 struct err *

@@ -13,6 +13,7 @@
 #include "gateway/kv/source_series.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/pending.h"
+#include "gateway/session/context.h"
 #include "gateway/stats/row_counts.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/stats.h"
@@ -89,7 +90,10 @@ rewrite(struct gw_portal *p, uint32_t table)
 
 		gw_rewrite_force(r);
 		e = gw_rewrite_run(&p->stmt, r, &table);
-		e = gw_pending_commit(p->stmt.pending, a, e);
+		/* An indexed function that runs SQL starts a block, which then
+		 * commits this table and the remaining ones. */
+		if (!gw_txn_info(p->session).in_block)
+			e = gw_pending_commit(p->stmt.pending, a, e);
 	}
 	e = e ? err_copy(p->arena, e) : NULL;
 	arena_free(a);
@@ -113,7 +117,8 @@ rewrite_all(struct gw_session *s, struct gw_portal *p)
 		    !gw_counts_of(s, t->id).rows)
 			continue;
 		e = rewrite(p, t->id);
-		if (!err_is(e, ERRCODE_OBJECT_IN_USE))
+		if (!err_is(e, ERRCODE_OBJECT_IN_USE) ||
+		    gw_txn_info(s).in_block)
 			TRY(e);
 		else
 			skip(p, arena_cstr(p->arena, t->name), e->message);

@@ -70,6 +70,8 @@ CREATE INDEX ON twin (odd(id));
 DROP TABLE twin;
 \set VERBOSITY default
 ALTER FUNCTION canon RENAME TO folded;
+VACUUM (FULL, ANALYZE) item;
+SELECT id FROM item WHERE words(name) @> '{7}' ORDER BY 1;
 DROP FUNCTION words;
 DROP FUNCTION words CASCADE;
 ALTER TABLE item DROP n;

@@ -3,6 +3,7 @@
 #include "cluster/msg.h"
 #include "expr/cast_int.h"
 #include "expr/expr_int.h"
+#include "expr/stored_func.h"
 
 static struct expr *
 node_new(struct arena *a, enum ex_node node, uint32_t type)
@@ -144,6 +145,16 @@ same_names(const struct ex_shape *x, const struct ex_shape *y)
 }
 
 static bool
+same_func(const struct ex_func *x, const struct ex_func *y)
+{
+	if (x->id != y->id || x->stored != y->stored)
+		return false;
+	if (x->stored)
+		return ex_stored_collation(x) == ex_stored_collation(y);
+	return x == y || x->id == EX_FN_CAST_ELEMENTS;
+}
+
+static bool
 payload_equal(const struct expr *x, const struct expr *y)
 {
 	switch (x->node) {
@@ -155,10 +166,7 @@ payload_equal(const struct expr *x, const struct expr *y)
 	case EX_PARAM:
 		return x->u.param == y->u.param;
 	case EX_CALL:
-		return (x->u.func == y->u.func ||
-			   ((x->u.func->stored ||
-				x->u.func->id == EX_FN_CAST_ELEMENTS) &&
-			       x->u.func->id == y->u.func->id)) &&
+		return same_func(x->u.func, y->u.func) &&
 		       (!x->u.func->wants_call ||
 			   same_names(x->shape, y->shape));
 	case EX_TYPMOD:

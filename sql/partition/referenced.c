@@ -3,6 +3,9 @@
 #include "base/map.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "expr/index_libraries.h"
+#include "expr/table.h"
+#include "sql/constraint/foreign_locale.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/partition/cache.h"
 #include "sql/partition/tree.h"
@@ -92,6 +95,70 @@ is_hidden(
 	return false;
 }
 
+/* Whether a key has the equality key of this column instead of its value. */
+static bool
+has_equality_key(const struct sql_foreign *k, const struct sql_part_node *node,
+    uint32_t column)
+{
+	const struct cl_column *c =
+	    sql_part_column(node->table, column, k->parent);
+
+	for (uint32_t i = 0; c && i < k->f->n_columns; i++)
+		if (k->f->refs[i] == c->id)
+			return sql_foreign_locale(k, i).len > 0;
+	return false;
+}
+
+/* As sql_part_descend, for a row that was decoded from a key. An equality key
+ * is already what the bounds are compared with, because a unique index and the
+ * partition key must agree on a nondeterministic collation. */
+static struct err *
+descend(const struct ex_ctx *ctx, const struct sql_foreign *k,
+    const struct sql_part_node **out)
+{
+	const struct sql_part_node *node = k->routes->tree;
+
+	if (!sql_foreign_has_locale(k))
+		return sql_part_descend(ctx, node, out);
+	while (node->key.strategy) {
+		const struct sql_part_key *by = &node->key;
+		struct val key[SQL_PART_KEY_MAX] = {{0}};
+		uint32_t found;
+
+		for (uint32_t i = 0; i < by->n; i++) {
+			bool ready = has_equality_key(k, node, by->columns[i]);
+
+			TRY(ex_eval(ctx, ready ? by->values[i] : by->orders[i],
+			    &key[i]));
+			key[i].type = by->orders[i]->type;
+		}
+		found = sql_part_find(ctx->arena, node, key);
+		if (found == node->n_children)
+			break;
+		node = node->children[found];
+	}
+	*out = node;
+	return NULL;
+}
+
+/* The reverse of sql_foreign_values. */
+static struct err *
+encode_key(struct arena *a, const struct sql_foreign *k, const struct val *vals,
+    struct str *out)
+{
+	struct val ordered[CL_KEY_COLUMNS_MAX];
+	struct buf b;
+
+	if (sql_foreign_has_locale(k))
+		TRY(ex_index_check_libraries(a, k->key->index));
+	for (uint32_t i = 0; i < k->key->n_pkey; i++)
+		ordered[i] = vals[k->pair[i]];
+	buf_init(&b, a);
+	TRY(ex_table_key(a, k->key, ordered, &b));
+	*out = buf_view(&b);
+	return NULL;
+}
+
 struct err *
 sql_foreign_route(
     struct arena *a, const struct sql_foreign **k, struct str *key)
@@ -110,12 +177,12 @@ sql_foreign_route(
 	    .env = top->ex,
 	    .row = row_of(a, top, vals),
 	    .n_row = top->parent->n_columns};
-	TRY(sql_part_descend(&ctx, top->routes->tree, &node));
+	TRY(descend(&ctx, top, &node));
 	*k = NULL;
 	if (node->key.strategy || is_hidden(a, top, node->table))
 		return NULL;
 	TRY(sql_foreign_in_partition(top, node->table, k));
-	return sql_foreign_of_parent(a, *k, row_of(a, *k, vals), key);
+	return encode_key(a, *k, vals, key);
 }
 
 /* ---- names ---- */

@@ -1,5 +1,6 @@
 /* Makes the expression that calls a stored routine. */
 #include "expr/domain.h"
+#include "expr/stored_func.h"
 #include "sql/bind/check.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/privilege.h"
@@ -7,6 +8,10 @@
 #include "sql/bind/user_type.h"
 #include "sql/routine/aggregate.h"
 #include "sql/routine/callee.h"
+
+_Static_assert(offsetof(struct sql_callable, collation) ==
+		   offsetof(struct ex_stored_func, collation),
+    "a callable begins as an ex_stored_func");
 
 /* The function id of a routine is its own id with this bit. */
 #define STORED_ID       0x80000000u

@@ -13,6 +13,8 @@ struct sql_callable {
 	 * output arguments, if there are several. The evaluator handles STRICT.
 	 */
 	struct ex_func func;
+	/* The arguments' common collation, which the body's variables take. */
+	uint32_t collation;
 	const struct cl_routine *routine;
 	/* The type of each of routine->args, outputs included. */
 	const struct sql_declared *args;
@@ -20,8 +22,6 @@ struct sql_callable {
 	/* The fields of a result of type `record`, from the output arguments or
 	 * the column definition list; NULL if they are not known. */
 	const struct ex_shape *shape;
-	/* The arguments' common collation, which the body's variables take. */
-	uint32_t collation;
 	bool in_select_list; /* its set may be computed row by row */
 };
 

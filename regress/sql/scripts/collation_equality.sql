@@ -142,3 +142,12 @@ insert into listed select unnest('{A,a,b,B,c,C,d,D,e,E}'::text[]) on conflict do
 select * from listed_a;
 select * from listed where k in ('a', 'B', 'E') order by k;
 select count(*) from listed;
+-- A foreign key finds its parent's partition in any spelling.
+create table listed_child (k text collate ci references listed (k) on update cascade);
+insert into listed_child select unnest('{a,A,b,C,d,E}'::text[]);
+insert into listed_child values ('x');
+delete from listed where k = 'a';
+update listed set k = 'X' where k = 'a';
+select * from listed_child order by k;
+-- Calls that differ only in the collation are different expressions.
+select bool_or(same(k, 'x')), bool_or(same(k collate "C", 'x')) from listed;

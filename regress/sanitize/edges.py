@@ -17,10 +17,9 @@ SCHEMA = [
     "create type mood as enum ('sad', 'glad')",
     "create type pair as (a int, b text)",
     "create domain positive as int check (value > 0)",
-    "create extension citext",
-    "create extension hstore",
-    "create extension pgcrypto",
-    'create extension "uuid-ossp"',
+    "do $$ declare x text; begin for x in select name from pg_available_extensions "
+    "loop execute format('create extension if not exists %I cascade', x); "
+    "end loop; end $$",
 ]
 # These wait, or end the test's own connection.
 SKIPPED = re.compile("pg_sleep|pg_terminate_backend|pg_cancel_backend")

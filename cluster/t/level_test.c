@@ -86,7 +86,8 @@ check_level_in_range(struct str bytes)
 	uint32_t level = cl_expr_level(bytes);
 
 	CHECK(level == 1 || level == CL_LEVEL_QUERY ||
-	      level == CL_LEVEL_CONTENT || level == CL_LEVEL_ROUTINES);
+	      level == CL_LEVEL_CONTENT || level == CL_LEVEL_ROUTINES ||
+	      level == CL_LEVEL_SAFETY);
 }
 
 static void

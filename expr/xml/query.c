@@ -195,8 +195,8 @@ evaluate(struct xml_job *j, xmlXPathCompExpr *path, xmlNode *at,
 	if (*out && !j->messages.len && !xml_job_stopped(j))
 		return NULL;
 	xmlXPathFreeObject(*out);
-	return xml_job_error(
-	    j, ERRCODE_INTERNAL_ERROR, "could not create XPath object");
+	return xml_job_error(j, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "could not create XPath object");
 }
 
 static struct err *
@@ -249,14 +249,14 @@ prepare(struct query *q, xmlXPathCompExpr **path)
 
 		if (xmlXPathRegisterNs(j->xpath, (const xmlChar *)pair[0].p,
 			(const xmlChar *)pair[1].p) != 0)
-			return ERR(j->arena, ERRCODE_INTERNAL_ERROR,
+			return ERR(j->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 			    "could not register XML namespace with name \"%s\" "
 			    "and URI \"%s\"",
 			    pair[0].p, pair[1].p);
 	}
 	TRY(compile(j, r->path,
 	    r->task == EX_XML_ROWS ? ERRCODE_SYNTAX_ERROR
-				   : ERRCODE_INTERNAL_ERROR,
+				   : ERRCODE_INVALID_PARAMETER_VALUE,
 	    path));
 	for (uint32_t i = 0; i < r->n_columns; i++)
 		if (r->columns[i].path.len)

@@ -65,7 +65,7 @@ def expansion_depth_and_attributes_are_limited():
 @claim
 def expensive_paths_end():
     for deep in "(" * 30000, "1" + "+1" * 30000:
-        equal(xpath(deep, "<a/>"), "XX000")
+        equal(xpath(deep, "<a/>"), "22023")
     equal(xpath("contains(., .)", f"<a>{'x' * 100000}</a>"), "54000")
     wide = f"<a>{'<b/>' * 2000}</a>"
     equal(xpath("count(//b[position() < 50][//b])", wide), "49")

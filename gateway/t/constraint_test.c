@@ -520,14 +520,14 @@ stays_body(struct bench *b)
 	members_start(b);
 	/* It goes on under another id. */
 	scene_begin(&s, b);
-	x = actor_disturbed(&s, 2, run_other);
+	x = actor_disturbed(&s, 1, run_other);
 	x->other = truncate_child;
 	CHECK(tells_of(add_unique(x), "c DROP CONSTRAINT IF EXISTS x"));
 	CHECK(x->stmt.remains);
 	scene_end(&s);
 	/* The catalog is out of reach. */
 	scene_begin(&s, b);
-	CHECK(tells_of(add_foreign(actor_disturbed(&s, 2, stop_node)),
+	CHECK(tells_of(add_foreign(actor_disturbed(&s, 1, stop_node)),
 	    "c DROP CONSTRAINT IF EXISTS x"));
 	CHECK(id_of(&s, CL_FOREIGN, s.c, STR("x")));
 	members_end(b);

@@ -1,5 +1,6 @@
 /* Casts: the matrix, conversions through text, and coercion of trees. */
 #include "expr/cast_int.h"
+#include "expr/cast_user.h"
 
 #include "expr/func_int.h"
 #include "expr/range/range.h"

@@ -19,10 +19,5 @@ struct err *ex_cast_in(const struct ex_ctx *ctx, const struct val *args,
 /* The target of these is the type of the call. */
 #define EX_FN_READ        1400000u /* a string to a type without EX_FN_IN */
 #define EX_FN_READ_STABLE 1400001u
-/* The binder makes a function with this id for each user's cast of an array. */
-#define EX_FN_CAST_ELEMENTS 2070000u
-
-/* Converts e by writing it as text and reading that text as `type`. */
-struct expr *ex_cast_by_text(struct arena *a, struct expr *e, uint32_t type);
 
 #endif

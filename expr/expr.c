@@ -1,7 +1,7 @@
 #include "expr/expr.h"
 
 #include "cluster/msg.h"
-#include "expr/cast_int.h"
+#include "expr/cast_user.h"
 #include "expr/expr_int.h"
 #include "expr/stored_func.h"
 

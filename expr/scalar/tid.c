@@ -42,11 +42,11 @@ is_row_id(struct val v)
 static struct val
 row_id(struct arena *a, const struct ex_row_id *id)
 {
-	char *p = arena_alloc_raw(a, KEY_AT + id->key.len);
+	uint8_t *p = arena_alloc_raw(a, KEY_AT + id->key.len);
 	uint64_t xmin = htobe64(id->xmin);
 	uint32_t table = htobe32(id->table);
 
-	memcpy(p, ROW_ID_PREFIX.p, PLAIN_BYTES);
+	memcpy(p, ROW_ID_PREFIX.p, ROW_ID_PREFIX.len);
 	memcpy(p + XMIN_AT, &xmin, sizeof xmin);
 	memcpy(p + TABLE_AT, &table, sizeof table);
 	if (id->key.len)

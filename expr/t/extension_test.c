@@ -98,7 +98,7 @@ hstore_keeps_its_forms(void)
 
 	CHECK(str_eq(v.u.s, STR(GOLDEN)));
 	CHECK(str_eq(parse(a, EX_HSTORE, "").u.s, STR("\1\0\0\0\0\0")));
-	hs_terms(&terms, v);
+	ex_hstore_terms(&terms, v);
 	MUST(terms.n == 4);
 	CHECK(str_eq(terms.list[1].bytes, STR("kmm")));
 	CHECK(str_eq(terms.list[2].bytes, STR("pk\0v")));
@@ -127,7 +127,7 @@ accepted_hstore_bytes_are_canonical(void)
 		struct buf text;
 
 		bytes[i / 256] = (char)i;
-		if (!hs_is_valid(v.u.s))
+		if (!ex_hstore_is_valid(v.u.s))
 			continue;
 		buf_init(&text, a);
 		ex_out(&text, &ex_env_default, v);
@@ -149,7 +149,7 @@ cube_keeps_its_order_and_forms(void)
 
 	CHECK(case_order(EX_CUBE, cubes, sizeof cubes / sizeof *cubes) == 0);
 	CHECK(str_eq(v.u.s, STR("\x80\0\0\1\x40\0\0\0\0\0\0\0")));
-	cube_terms(&terms, v);
+	ex_cube_terms(&terms, v);
 	MUST(terms.n == 3);
 	CHECK(str_eq(terms.list[0].bytes, STR("0c0000000")));
 	CHECK(str_eq(terms.list[2].bytes, STR("2*")));
@@ -163,7 +163,7 @@ intarray_keeps_its_forms(void)
 	struct val v = parse(a, 2900080, "258&!3");
 
 	CHECK(str_eq(v.u.s, STR("#\0\0\1\2#\0\0\0\3!\0\0\0\0&\0\0\0\0")));
-	CHECK(str_eq(ia_term_query(a, v, 0).term, STR("\0\0\1\2")));
+	CHECK(str_eq(ex_intarray_term_query(a, v, 0).term, STR("\0\0\1\2")));
 	CHECK(!ex_type(v.type)->row_dec(a, str_skip(v.u.s, 5), &v));
 	arena_free(a);
 }

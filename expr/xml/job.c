@@ -20,7 +20,7 @@
 #define MESSAGES_MAX 4096u
 #define CONTEXT_MAX  80
 
-_Thread_local struct xml_job *xml_running;
+_Thread_local struct xml_job *ex_xml_running;
 
 /* ---- stopping ---- */
 
@@ -36,7 +36,7 @@ end_evaluation(struct xml_job *j)
 }
 
 void
-xml_job_watch(struct xml_job *j, xmlXPathContext *xpath)
+ex_xml_job_watch(struct xml_job *j, xmlXPathContext *xpath)
 {
 	struct xml_job **link = &watched;
 
@@ -79,13 +79,13 @@ out_of_memory(struct xml_job *j)
 }
 
 void
-xml_job_exceed(struct xml_job *j, const char *message)
+ex_xml_job_exceed(struct xml_job *j, const char *message)
 {
 	stop(j, ERRCODE_PROGRAM_LIMIT_EXCEEDED, message);
 }
 
 bool
-xml_job_stopped(struct xml_job *j)
+ex_xml_job_stopped(struct xml_job *j)
 {
 	if (j->abandoned && *j->abandoned)
 		stop(j, ERRCODE_QUERY_CANCELED, "XML processing was canceled");
@@ -95,11 +95,11 @@ xml_job_stopped(struct xml_job *j)
 /* ---- the library's memory ---- */
 
 void
-xml_job_charge(struct xml_job *j, size_t bytes)
+ex_xml_job_charge(struct xml_job *j, size_t bytes)
 {
 	j->memory += bytes;
 	if (j->memory > (int64_t)j->limits.memory)
-		xml_job_exceed(j, "XML processing needs too much memory");
+		ex_xml_job_exceed(j, "XML processing needs too much memory");
 	else if (j->abandoned && !j->stop && !memory_take(bytes))
 		out_of_memory(j);
 }
@@ -107,14 +107,14 @@ xml_job_charge(struct xml_job *j, size_t bytes)
 static void *
 reallocate_ev(void *p, size_t n)
 {
-	struct xml_job *j = xml_running;
+	struct xml_job *j = ex_xml_running;
 	size_t before = malloc_usable_size(p);
 	size_t more = n > before ? n - before : 0;
 
 	if (!j)
 		return realloc(p, n);
-	xml_job_charge(j, more);
-	if (xml_job_stopped(j) && j->evaluating && n >= BUFFER_BYTES &&
+	ex_xml_job_charge(j, more);
+	if (ex_xml_job_stopped(j) && j->evaluating && n >= BUFFER_BYTES &&
 	    (j->taken_since_stop += n) > GRACE_BYTES)
 		return NULL;
 	if (!(p = realloc(p, n ? n : 1)))
@@ -141,8 +141,8 @@ duplicate_ev(const char *s)
 static void
 free_ev(void *p)
 {
-	if (xml_running)
-		xml_running->memory -= malloc_usable_size(p);
+	if (ex_xml_running)
+		ex_xml_running->memory -= malloc_usable_size(p);
 	free(p);
 }
 
@@ -187,7 +187,7 @@ error_ev(void *arg, const xmlError *e)
 	struct str text = str_c(e->message ? e->message : "unknown error");
 
 	if (e->code == XML_ERR_NO_MEMORY || e->code == XML_XPATH_MEMORY_ERROR)
-		xml_job_exceed(j, "XML processing needs too much memory");
+		ex_xml_job_exceed(j, "XML processing needs too much memory");
 	/* An external DTD might declare the entity. Only XPath needs correct
 	 * namespaces. */
 	if (e->level < XML_ERR_ERROR || e->code == XML_WAR_UNDECLARED_ENTITY ||
@@ -214,7 +214,7 @@ ignore_ev(void *arg, const char *format, ...)
 }
 
 struct err *
-xml_job_error(struct xml_job *j, const char *sqlstate, const char *message)
+ex_xml_job_error(struct xml_job *j, const char *sqlstate, const char *message)
 {
 	struct err *e = ERR(j->arena, sqlstate, "%s", message);
 
@@ -252,11 +252,11 @@ work(void *arg)
 	xmlSetGenericErrorFunc(NULL, ignore_ev);
 	/* The handler's argument is const from libxml2 2.12 on. */
 	xmlSetStructuredErrorFunc(j, (xmlStructuredErrorFunc)error_ev);
-	xml_running = j;
-	j->error = xml_parse(j, &doc);
+	ex_xml_running = j;
+	j->error = ex_xml_parse(j, &doc);
 	if (!j->error && !j->stop && j->request.task > EX_XML_CHECK_DOCUMENT)
-		j->error = xml_query(j, doc);
-	xml_running = NULL;
+		j->error = ex_xml_query(j, doc);
+	ex_xml_running = NULL;
 	xmlFreeDoc(doc);
 	xmlResetLastError();
 	xmlSetStructuredErrorFunc(NULL, NULL);

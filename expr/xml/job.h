@@ -33,21 +33,21 @@ struct xml_job {
 };
 
 /* For callbacks that the library gives no argument. A job never yields. */
-extern _Thread_local struct xml_job *xml_running;
+extern _Thread_local struct xml_job *ex_xml_running;
 
 /* Stops the job with 54000. */
-void xml_job_exceed(struct xml_job *j, const char *message);
-bool xml_job_stopped(struct xml_job *j);
+void ex_xml_job_exceed(struct xml_job *j, const char *message);
+bool ex_xml_job_stopped(struct xml_job *j);
 /* Counts bytes that the job takes; it may stop as a result. */
-void xml_job_charge(struct xml_job *j, size_t bytes);
+void ex_xml_job_charge(struct xml_job *j, size_t bytes);
 /* Sets j->xpath, which must be set to NULL before the context is freed. */
-void xml_job_watch(struct xml_job *j, xmlXPathContext *xpath);
+void ex_xml_job_watch(struct xml_job *j, xmlXPathContext *xpath);
 /* An error with the library's messages as its detail. */
-struct err *xml_job_error(
+struct err *ex_xml_job_error(
     struct xml_job *j, const char *sqlstate, const char *message);
 
 /* The caller frees *doc, also after an error. A check may leave it NULL. */
-struct err *xml_parse(struct xml_job *j, xmlDoc **doc);
-struct err *xml_query(struct xml_job *j, xmlDoc *doc);
+struct err *ex_xml_parse(struct xml_job *j, xmlDoc **doc);
+struct err *ex_xml_query(struct xml_job *j, xmlDoc *doc);
 
 #endif

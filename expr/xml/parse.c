@@ -30,7 +30,7 @@ static void
 check_attributes(int n)
 {
 	if (n > ATTRIBUTES_MAX)
-		xml_job_exceed(
+		ex_xml_job_exceed(
 		    parsing->job, "XML element has too many attributes");
 }
 
@@ -38,7 +38,7 @@ static void
 check_depth(unsigned depth)
 {
 	if (depth > DEPTH_MAX)
-		xml_job_exceed(
+		ex_xml_job_exceed(
 		    parsing->job, "XML elements are nested too deeply");
 }
 
@@ -47,7 +47,7 @@ count_expansion(size_t bytes)
 {
 	parsing->expanded += bytes + NODE_BYTES;
 	if (parsing->expanded > parsing->job->limits.expansion)
-		xml_job_exceed(
+		ex_xml_job_exceed(
 		    parsing->job, "XML entities expand to too much text");
 }
 
@@ -60,7 +60,7 @@ read_ev(void *arg, char *to, int room)
 	/* The table has five entries for an attribute, and doubles in size. */
 	if (p->parser)
 		check_attributes(p->parser->maxatts / 11);
-	if (xml_job_stopped(p->job) || p->job->messages.len)
+	if (ex_xml_job_stopped(p->job) || p->job->messages.len)
 		return 0;
 	n = n < p->left.len ? n : p->left.len;
 	/* The library overlooks a stray "]]>" that spans two pieces. */
@@ -78,7 +78,7 @@ read_ev(void *arg, char *to, int room)
 static bool
 goes_on(xmlParserCtxt *parser)
 {
-	if (!xml_job_stopped(parsing->job))
+	if (!ex_xml_job_stopped(parsing->job))
 		return true;
 	parser->wellFormed = 0;
 	parser->disableSAX = 1;
@@ -112,7 +112,7 @@ static xmlEntity *
 counted(xmlParserCtxt *parser, xmlEntity *e)
 {
 	if (e && e->length > ENTITY_BYTES_MAX)
-		xml_job_exceed(parsing->job, "XML entity is too long");
+		ex_xml_job_exceed(parsing->job, "XML entity is too long");
 	count_expansion(e ? e->length : 0);
 	return goes_on(parser) ? e : NULL;
 }
@@ -135,7 +135,7 @@ attribute_declaration_ev(void *parser, const xmlChar *element,
     xmlEnumeration *choices)
 {
 	if (value && ++parsing->n_defaults > DEFAULTS_MAX)
-		xml_job_exceed(
+		ex_xml_job_exceed(
 		    parsing->job, "DTD has too many attribute defaults");
 	xmlSAX2AttributeDecl(parser, element, name, type, use, value, choices);
 }
@@ -173,7 +173,7 @@ set_handlers(xmlSAXHandler *h, bool builds)
 static void
 measure(const xmlNode *n, unsigned depth, bool in_entity)
 {
-	for (; n && !xml_job_stopped(parsing->job); n = n->next) {
+	for (; n && !ex_xml_job_stopped(parsing->job); n = n->next) {
 		if (n->type == XML_DTD_NODE)
 			continue;
 		if (in_entity)
@@ -234,7 +234,7 @@ run_parser(struct parsing *p, bool document, xmlDoc **doc)
 }
 
 struct err *
-xml_parse(struct xml_job *j, xmlDoc **doc)
+ex_xml_parse(struct xml_job *j, xmlDoc **doc)
 {
 	enum ex_xml_task task = j->request.task;
 	struct ex_xml_parts x = ex_xml_split(j->request.text);
@@ -262,9 +262,9 @@ xml_parse(struct xml_job *j, xmlDoc **doc)
 	if (ok)
 		return NULL;
 	if (task == EX_XML_CHECK_CONTENT)
-		return xml_job_error(
+		return ex_xml_job_error(
 		    j, EX_INVALID_XML_CONTENT, "invalid XML content");
-	return xml_job_error(j, EX_INVALID_XML_DOCUMENT,
+	return ex_xml_job_error(j, EX_INVALID_XML_DOCUMENT,
 	    task == EX_XML_CHECK_DOCUMENT ? "invalid XML document"
 					  : "could not parse XML document");
 }

@@ -46,9 +46,9 @@ bounded_search_ev(xmlXPathParserContext *c, int n)
 		comparisons *= xmlStrlen(s);
 		xmlFree(s);
 	}
-	if (comparisons > xml_running->limits.comparisons)
-		xml_job_exceed(xml_running, STEPS_EXCEEDED);
-	if (xml_job_stopped(xml_running))
+	if (comparisons > ex_xml_running->limits.comparisons)
+		ex_xml_job_exceed(ex_xml_running, STEPS_EXCEEDED);
+	if (ex_xml_job_stopped(ex_xml_running))
 		xmlXPathErr(c, XPATH_OP_LIMIT_EXCEEDED);
 	else
 		searching_function(c->context->function)(c, n);
@@ -67,8 +67,8 @@ static bool
 has_room(struct query *q, size_t more)
 {
 	if (q->item.len + more > EX_VALUE_MAX)
-		xml_job_exceed(q->job, "XPath result is too large");
-	return !xml_job_stopped(q->job);
+		ex_xml_job_exceed(q->job, "XPath result is too large");
+	return !ex_xml_job_stopped(q->job);
 }
 
 static int
@@ -117,7 +117,7 @@ static void
 end_item(struct query *q, bool null)
 {
 	/* The buffer doubles as it grows. */
-	xml_job_charge(q->job, 2 * (q->item.len + 1));
+	ex_xml_job_charge(q->job, 2 * (q->item.len + 1));
 	if (has_room(q, 0)) {
 		buf_varint(&q->job->items, null ? 0 : q->item.len + 1);
 		buf_str(&q->job->items, buf_view(&q->item));
@@ -173,12 +173,12 @@ compile(struct xml_job *j, struct str path, const char *sqlstate,
     xmlXPathCompExpr **out)
 {
 	if (path.len > PATH_BYTES_MAX)
-		xml_job_exceed(j, "XPath expression is too long");
+		ex_xml_job_exceed(j, "XPath expression is too long");
 	TRY(j->stop);
 	*out = xmlXPathCtxtCompile(j->xpath, (const xmlChar *)path.p);
 	return *out && !j->messages.len
 		   ? NULL
-		   : xml_job_error(j, sqlstate, "invalid XPath expression");
+		   : ex_xml_job_error(j, sqlstate, "invalid XPath expression");
 }
 
 static struct err *
@@ -191,11 +191,11 @@ evaluate(struct xml_job *j, xmlXPathCompExpr *path, xmlNode *at,
 	*out = xmlXPathCompiledEval(path, j->xpath);
 	j->evaluating = false;
 	if (j->xpath->opCount >= j->limits.steps)
-		xml_job_exceed(j, STEPS_EXCEEDED);
-	if (*out && !j->messages.len && !xml_job_stopped(j))
+		ex_xml_job_exceed(j, STEPS_EXCEEDED);
+	if (*out && !j->messages.len && !ex_xml_job_stopped(j))
 		return NULL;
 	xmlXPathFreeObject(*out);
-	return xml_job_error(j, ERRCODE_INVALID_PARAMETER_VALUE,
+	return ex_xml_job_error(j, ERRCODE_INVALID_PARAMETER_VALUE,
 	    "could not create XPath object");
 }
 
@@ -266,7 +266,7 @@ prepare(struct query *q, xmlXPathCompExpr **path)
 }
 
 struct err *
-xml_query(struct xml_job *j, xmlDoc *doc)
+ex_xml_query(struct xml_job *j, xmlDoc *doc)
 {
 	uint32_t n = j->request.n_columns;
 	struct query q = {
@@ -276,16 +276,17 @@ xml_query(struct xml_job *j, xmlDoc *doc)
 	struct err *e;
 
 	if (!context)
-		return xml_job_error(j, ERRCODE_OUT_OF_MEMORY, "out of memory");
+		return ex_xml_job_error(
+		    j, ERRCODE_OUT_OF_MEMORY, "out of memory");
 	buf_init(&q.item, j->arena);
 	/* Without these numbers, sorting siblings takes quadratic time. */
 	xmlXPathOrderDocElems(doc);
 	context->opLimit = j->limits.steps;
 	xmlXPathRegisterFuncLookup(context, find_function_ev, NULL);
-	xml_job_watch(j, context);
+	ex_xml_job_watch(j, context);
 	if (!(e = prepare(&q, &path)))
 		e = put_result(&q, path, doc);
-	xml_job_watch(j, NULL);
+	ex_xml_job_watch(j, NULL);
 	for (uint32_t i = 0; i < n; i++)
 		xmlXPathFreeCompExpr(q.columns[i]);
 	xmlXPathFreeCompExpr(path);

@@ -1,7 +1,8 @@
 #include "sql/bind/user_cast.h"
 
 #include "expr/array/array.h"
-#include "expr/cast_int.h"
+#include "expr/cast_user.h"
+#include "expr/func_define.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 #include "sql/routine/callee.h"

@@ -11,7 +11,8 @@
 static uint32_t
 most_dims(struct val x, struct val y)
 {
-	return cube_dims(x) > cube_dims(y) ? cube_dims(x) : cube_dims(y);
+	return ex_cube_dims(x) > ex_cube_dims(y) ? ex_cube_dims(x)
+						 : ex_cube_dims(y);
 }
 
 /* ---- construction ---- */
@@ -19,7 +20,7 @@ most_dims(struct val x, struct val y)
 static struct err *
 too_large(struct arena *a, const char *message)
 {
-	return cube_too_large(
+	return ex_cube_too_large(
 	    ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED, "%s", message));
 }
 
@@ -41,15 +42,15 @@ next_element(struct arena *a, struct ex_array *array, struct val *out)
 BODY(add_dimension)
 {
 	bool extends = args[0].type != EX_FLOAT8;
-	uint32_t dims = extends ? cube_dims(args[0]) : 0;
+	uint32_t dims = extends ? ex_cube_dims(args[0]) : 0;
 	struct cube_side sides[CUBE_DIMS_MAX];
 
 	if (dims == CUBE_DIMS_MAX)
 		return too_large(ctx->arena, CANNOT_EXTEND);
 	for (uint32_t i = 0; i < dims; i++)
-		sides[i] = cube_side(args[0], i);
+		sides[i] = ex_cube_side(args[0], i);
 	sides[dims] = (struct cube_side){args[extends].u.d, args[n - 1].u.d};
-	cube_make(ctx->arena, sides, dims + 1, out);
+	ex_cube_make(ctx->arena, sides, dims + 1, out);
 	return NULL;
 }
 
@@ -70,7 +71,7 @@ BODY(from_arrays)
 		TRY(next_element(ctx->arena, &to, &y));
 		sides[i] = (struct cube_side){x.u.d, y.u.d};
 	}
-	cube_make(ctx->arena, sides, from.n, out);
+	ex_cube_make(ctx->arena, sides, from.n, out);
 	return NULL;
 }
 
@@ -85,24 +86,25 @@ BODY(subset)
 		return too_large(ctx->arena, TOO_LONG);
 	for (uint32_t i = 0; i < wanted.n; i++) {
 		TRY(next_element(ctx->arena, &wanted, &k));
-		if (k.u.i < 1 || k.u.i > cube_dims(args[0]))
+		if (k.u.i < 1 || k.u.i > ex_cube_dims(args[0]))
 			return bad_element(ctx->arena, "Index out of bounds");
-		sides[i] = cube_side(args[0], (uint32_t)k.u.i - 1);
+		sides[i] = ex_cube_side(args[0], (uint32_t)k.u.i - 1);
 	}
-	cube_make(ctx->arena, sides, wanted.n, out);
+	ex_cube_make(ctx->arena, sides, wanted.n, out);
 	return NULL;
 }
 
-EX_BODY(cube_enlarge)
+EX_BODY(ex_cube_enlarge)
 {
 	int64_t wanted = args[1].u.d > 0 ? args[2].u.i : 0;
 	struct cube_side sides[CUBE_DIMS_MAX];
 	uint32_t i;
 
 	UNUSED(n);
-	for (i = 0; i < CUBE_DIMS_MAX && (i < cube_dims(args[0]) || i < wanted);
+	for (i = 0;
+	     i < CUBE_DIMS_MAX && (i < ex_cube_dims(args[0]) || i < wanted);
 	     i++) {
-		struct cube_side s = cube_extent(args[0], i);
+		struct cube_side s = ex_cube_extent(args[0], i);
 
 		s.from -= args[1].u.d;
 		s.to += args[1].u.d;
@@ -110,7 +112,7 @@ EX_BODY(cube_enlarge)
 			s.from = s.to = (s.from + s.to) / 2;
 		sides[i] = s;
 	}
-	cube_make(ctx->arena, sides, i, out);
+	ex_cube_make(ctx->arena, sides, i, out);
 	return NULL;
 }
 
@@ -123,13 +125,13 @@ combine(struct arena *a, const struct val *pair,
 	struct cube_side sides[CUBE_DIMS_MAX];
 
 	for (uint32_t i = 0; i < dims; i++) {
-		struct cube_side x = cube_extent(pair[0], i),
-				 y = cube_extent(pair[1], i);
+		struct cube_side x = ex_cube_extent(pair[0], i),
+				 y = ex_cube_extent(pair[1], i);
 
 		sides[i] = (struct cube_side){
 		    lower(x.from, y.from), upper(x.to, y.to)};
 	}
-	cube_make(a, sides, dims, out);
+	ex_cube_make(a, sides, dims, out);
 	return NULL;
 }
 
@@ -150,7 +152,7 @@ BODY(intersection)
 static struct err *
 check_index(struct arena *a, struct val v, int64_t i)
 {
-	if (i >= 1 && i <= 2 * (int64_t)cube_dims(v))
+	if (i >= 1 && i <= 2 * (int64_t)ex_cube_dims(v))
 		return NULL;
 	return ERR(a, ERRCODE_ARRAY_SUBSCRIPT_ERROR,
 	    "cube index %d is out of bounds", (int)i);
@@ -159,12 +161,12 @@ check_index(struct arena *a, struct val v, int64_t i)
 /* Counts through the first corner and then through the second. */
 BODY(coordinate)
 {
-	uint32_t dims = cube_dims(args[0]), i = (uint32_t)args[1].u.i - 1;
+	uint32_t dims = ex_cube_dims(args[0]), i = (uint32_t)args[1].u.i - 1;
 
 	UNUSED(n);
 	TRY(check_index(ctx->arena, args[0], args[1].u.i));
-	ex_set_double(out, i < dims ? cube_side(args[0], i).from
-				    : cube_side(args[0], i - dims).to);
+	ex_set_double(out, i < dims ? ex_cube_side(args[0], i).from
+				    : ex_cube_side(args[0], i - dims).to);
 	return NULL;
 }
 
@@ -174,7 +176,7 @@ BODY(bound)
 {
 	int sign = args[1].u.i < 0 ? -1 : 1;
 	uint32_t i = (uint32_t)(sign * args[1].u.i - 1);
-	struct cube_side s = cube_extent(args[0], i / 2);
+	struct cube_side s = ex_cube_extent(args[0], i / 2);
 
 	UNUSED(n);
 	if (!args[1].u.i)
@@ -196,7 +198,8 @@ gaps_between(struct val x, struct val y)
 	struct gaps g = {0, 0, 0};
 
 	for (uint32_t i = 0, dims = most_dims(x, y); i < dims; i++) {
-		struct cube_side s = cube_extent(x, i), t = cube_extent(y, i);
+		struct cube_side s = ex_cube_extent(x, i),
+				 t = ex_cube_extent(y, i);
 		double gap = s.from > t.to   ? s.from - t.to
 			     : t.from > s.to ? t.from - s.to
 					     : 0;
@@ -209,7 +212,7 @@ gaps_between(struct val x, struct val y)
 }
 
 double
-cube_distance(struct val x, struct val y)
+ex_cube_distance(struct val x, struct val y)
 {
 	return sqrt(gaps_between(x, y).sum_of_squares);
 }
@@ -217,10 +220,10 @@ cube_distance(struct val x, struct val y)
 static double
 volume_of(struct val v)
 {
-	double volume = !cube_is_point(v);
+	double volume = !ex_cube_is_point(v);
 
-	for (uint32_t i = 0; !cube_is_point(v) && i < cube_dims(v); i++)
-		volume *= cube_extent(v, i).to - cube_extent(v, i).from;
+	for (uint32_t i = 0; !ex_cube_is_point(v) && i < ex_cube_dims(v); i++)
+		volume *= ex_cube_extent(v, i).to - ex_cube_extent(v, i).from;
 	return volume;
 }
 
@@ -228,9 +231,9 @@ volume_of(struct val v)
 static bool
 encloses(struct val outer, struct val inner)
 {
-	for (uint32_t i = 0; i < cube_dims(inner); i++) {
-		struct cube_side s = cube_extent(outer, i),
-				 t = cube_extent(inner, i);
+	for (uint32_t i = 0; i < ex_cube_dims(inner); i++) {
+		struct cube_side s = ex_cube_extent(outer, i),
+				 t = ex_cube_extent(inner, i);
 
 		if (t.from < s.from || t.to > s.to)
 			return false;
@@ -248,14 +251,14 @@ encloses(struct val outer, struct val inner)
 		return NULL;                                                   \
 	}
 
-FORMULA(dimensions, ex_set_int, cube_dims(args[0]))
-FORMULA(is_point, ex_set_bool, cube_is_point(args[0]))
+FORMULA(dimensions, ex_set_int, ex_cube_dims(args[0]))
+FORMULA(is_point, ex_set_bool, ex_cube_is_point(args[0]))
 FORMULA(size, ex_set_double, volume_of(args[0]))
 FORMULA(lower_bound, ex_set_double,
-    cube_extent(args[0], (uint32_t)args[1].u.i - 1).from)
+    ex_cube_extent(args[0], (uint32_t)args[1].u.i - 1).from)
 FORMULA(upper_bound, ex_set_double,
-    cube_extent(args[0], (uint32_t)args[1].u.i - 1).to)
-FORMULA(euclidean, ex_set_double, cube_distance(args[0], args[1]))
+    ex_cube_extent(args[0], (uint32_t)args[1].u.i - 1).to)
+FORMULA(euclidean, ex_set_double, ex_cube_distance(args[0], args[1]))
 FORMULA(taxicab, ex_set_double, gaps_between(args[0], args[1]).sum)
 FORMULA(chebyshev, ex_set_double, gaps_between(args[0], args[1]).widest)
 FORMULA(overlap, ex_set_bool, gaps_between(args[0], args[1]).widest == 0)
@@ -287,7 +290,7 @@ static const struct ex_func funcs[] = {
     FN(2140219, "cube.cube", from_arrays, C, F8S),
     FN(2140220, "cube.cube", from_arrays, C, F8S, F8S),
     FN(2140221, "cube.cube_subset", subset, C, C, EX_INT4_ARRAY),
-    FN(2140222, "cube.cube_enlarge", cube_enlarge, C, C, F8, I4),
+    FN(2140222, "cube.cube_enlarge", ex_cube_enlarge, C, C, F8, I4),
     FN(2140223, "cube.cube_union", bounding_box, C, C, C),
     FN(2140224, "cube.cube_inter", intersection, C, C, C),
     FN(2140225, "cube.cube_dim", dimensions, I4, C),
@@ -312,11 +315,12 @@ static const struct ex_op ops[] = {
 static const struct ex_opclass opclasses[] = {
     {2140290, "cube_ops", EX_BTREE, C, .is_default = true},
     {2140291, "gist_cube_ops", EX_GIST, C, .is_default = true,
-	.terms = cube_terms, .query = cube_query},
+	.terms = ex_cube_terms, .query = ex_cube_query},
 };
 
-static const struct ex_type type = {CUBE_TYPE(C, "cube"), .in = cube_in,
-    .recv = cube_recv, .key_dec = cube_key_dec, .row_dec = cube_row_dec};
+static const struct ex_type type = {CUBE_TYPE(C, "cube"), .in = ex_cube_in,
+    .recv = ex_cube_recv, .key_dec = ex_cube_key_dec,
+    .row_dec = ex_cube_row_dec};
 static const struct ex_type *const types[] = {&type};
 static EX_AREA(area, EX_WITH(ops), EX_WITH(types));
 static const struct ex_funcs *const areas[] = {&area};

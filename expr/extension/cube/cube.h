@@ -26,48 +26,48 @@ struct cube_side {
 
 /* ---- cube_type.c ---- */
 
-uint32_t cube_dims(struct val v);
-bool cube_is_point(struct val v);
+uint32_t ex_cube_dims(struct val v);
+bool ex_cube_is_point(struct val v);
 /* Both return zeros beyond the last dimension. An extent has from <= to. */
-struct cube_side cube_side(struct val v, uint32_t i);
-struct cube_side cube_extent(struct val v, uint32_t i);
+struct cube_side ex_cube_side(struct val v, uint32_t i);
+struct cube_side ex_cube_extent(struct val v, uint32_t i);
 /* Keeps the type of *out. */
-void cube_make(struct arena *a, const struct cube_side *sides, uint32_t n,
+void ex_cube_make(struct arena *a, const struct cube_side *sides, uint32_t n,
     struct val *out);
 /* Adds the limit of dimensions to an error, as its detail. */
-struct err *cube_too_large(struct err *e);
+struct err *ex_cube_too_large(struct err *e);
 /* Returns an integer that sorts as the number does, with NaN last. */
-uint64_t cube_rank(double d);
+uint64_t ex_cube_rank(double d);
 
-struct err *cube_in(struct arena *a, const struct ex_env *env, struct str text,
-    int32_t typmod, struct val *out);
-void cube_out(struct buf *b, const struct ex_env *env, struct val v);
-struct err *cube_recv(
+struct err *ex_cube_in(struct arena *a, const struct ex_env *env,
+    struct str text, int32_t typmod, struct val *out);
+void ex_cube_out(struct buf *b, const struct ex_env *env, struct val v);
+struct err *ex_cube_recv(
     struct arena *a, struct str bytes, int32_t typmod, struct val *out);
-int cube_cmp(struct val x, struct val y);
-void cube_key_enc(
+int ex_cube_cmp(struct val x, struct val y);
+void ex_cube_key_enc(
     struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v);
-bool cube_key_dec(
+bool ex_cube_key_dec(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v);
-bool cube_row_dec(struct arena *a, struct str bytes, struct val *v);
+bool ex_cube_row_dec(struct arena *a, struct str bytes, struct val *v);
 
 /* The members of a type whose values are cubes, apart from those that read. */
 #define CUBE_TYPE(oid_, name_)                                                 \
 	.oid = (oid_), .name = (name_), .sql_name = (name_), .len = -1,        \
 	.category = 'U', .array = (oid_) + 1, .tag = CL_TAG_BYTEA,             \
-	.out = cube_out, .send = ex_send_bytes, .cmp = cube_cmp,               \
-	.key_enc = cube_key_enc, .row_enc = ex_row_enc_bytes
+	.out = ex_cube_out, .send = ex_send_bytes, .cmp = ex_cube_cmp,         \
+	.key_enc = ex_cube_key_enc, .row_enc = ex_row_enc_bytes
 
 /* ---- cube.c ---- */
 
-double cube_distance(struct val x, struct val y);
+double ex_cube_distance(struct val x, struct val y);
 /* (cube, radius, dimensions) */
-EX_BODY(cube_enlarge);
+EX_BODY(ex_cube_enlarge);
 
 /* ---- cube_index.c ---- */
 
-void cube_terms(struct ex_term_set *out, struct val v);
-struct ex_term_query cube_query(
+void ex_cube_terms(struct ex_term_set *out, struct val v);
+struct ex_term_query ex_cube_query(
     struct arena *a, const struct ex_term_condition *c);
 
 #endif

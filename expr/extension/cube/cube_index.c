@@ -16,16 +16,16 @@
 static uint32_t
 prefix_of(double d, int digits)
 {
-	return (uint32_t)(cube_rank(d) >> (64 - 4 * digits));
+	return (uint32_t)(ex_cube_rank(d) >> (64 - 4 * digits));
 }
 
 void
-cube_terms(struct ex_term_set *out, struct val v)
+ex_cube_terms(struct ex_term_set *out, struct val v)
 {
 	for (uint32_t i = 0; i < INDEXED_DIMS; i++) {
-		struct cube_side s = cube_side(v, i);
+		struct cube_side s = ex_cube_side(v, i);
 
-		if (i < cube_dims(v) && s.from == s.to)
+		if (i < ex_cube_dims(v) && s.from == s.to)
 			buf_printf(&out->term, "%u%0*x", i, DIGITS,
 			    prefix_of(s.from, DIGITS));
 		else
@@ -38,7 +38,7 @@ static struct ex_term_query
 query_of_dimension(
     struct arena *a, const struct ex_term_condition *c, uint32_t i)
 {
-	struct cube_side s = cube_extent(c->value, i);
+	struct cube_side s = ex_cube_extent(c->value, i);
 	struct ex_term_query *args;
 	int digits = DIGITS;
 	uint32_t n = 0;
@@ -60,14 +60,14 @@ query_of_dimension(
 
 /* Each of the operators implies an overlap in the common dimensions. */
 struct ex_term_query
-cube_query(struct arena *a, const struct ex_term_condition *c)
+ex_cube_query(struct arena *a, const struct ex_term_condition *c)
 {
 	struct ex_term_query *args =
 	    NEW_N(a, struct ex_term_query, INDEXED_DIMS);
 	uint32_t id = c->call->u.func->id, n = 0;
 
 	if (id >= CUBE_FN_OVERLAP && id <= CUBE_FN_EQUAL)
-		for (; n < INDEXED_DIMS && n < cube_dims(c->value); n++)
+		for (; n < INDEXED_DIMS && n < ex_cube_dims(c->value); n++)
 			args[n] = query_of_dimension(a, c, n);
 	return ex_term_combine(EX_TERM_AND, args, n);
 }

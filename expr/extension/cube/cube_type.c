@@ -16,13 +16,13 @@ header_of(struct val v)
 }
 
 uint32_t
-cube_dims(struct val v)
+ex_cube_dims(struct val v)
 {
 	return header_of(v) & ~POINT_FLAG;
 }
 
 bool
-cube_is_point(struct val v)
+ex_cube_is_point(struct val v)
 {
 	return header_of(v) & POINT_FLAG;
 }
@@ -45,18 +45,18 @@ number_at(struct val v, size_t i)
 }
 
 struct cube_side
-cube_side(struct val v, uint32_t i)
+ex_cube_side(struct val v, uint32_t i)
 {
-	uint32_t n = cube_dims(v);
+	uint32_t n = ex_cube_dims(v);
 
 	if (i >= n)
 		return (struct cube_side){0, 0};
 	return (struct cube_side){
-	    number_at(v, i), number_at(v, cube_is_point(v) ? i : n + i)};
+	    number_at(v, i), number_at(v, ex_cube_is_point(v) ? i : n + i)};
 }
 
 uint64_t
-cube_rank(double d)
+ex_cube_rank(double d)
 {
 	uint64_t bits;
 
@@ -67,16 +67,16 @@ cube_rank(double d)
 }
 
 struct cube_side
-cube_extent(struct val v, uint32_t i)
+ex_cube_extent(struct val v, uint32_t i)
 {
-	struct cube_side s = cube_side(v, i);
+	struct cube_side s = ex_cube_side(v, i);
 
 	return s.from > s.to || isnan(s.from) ? (struct cube_side){s.to, s.from}
 					      : s;
 }
 
 void
-cube_make(
+ex_cube_make(
     struct arena *a, const struct cube_side *sides, uint32_t n, struct val *out)
 {
 	bool point = true;
@@ -84,7 +84,8 @@ cube_make(
 
 	ASSERT(n <= CUBE_DIMS_MAX);
 	for (uint32_t i = 0; i < n; i++)
-		point &= cube_rank(sides[i].from) == cube_rank(sides[i].to);
+		point &=
+		    ex_cube_rank(sides[i].from) == ex_cube_rank(sides[i].to);
 	buf_init(&b, a);
 	buf_be32(&b, point ? n | POINT_FLAG : n);
 	for (uint32_t i = 0; i < (point ? n : 2 * n); i++)
@@ -94,7 +95,7 @@ cube_make(
 }
 
 struct err *
-cube_too_large(struct err *e)
+ex_cube_too_large(struct err *e)
 {
 	return err_detail(
 	    e, "A cube cannot have more than %u dimensions.", CUBE_DIMS_MAX);
@@ -176,7 +177,7 @@ read_corner(struct reader *r, bool enclosed, struct corner *c)
 		if (!number.len)
 			return unexpected(r);
 		if (c->n == CUBE_DIMS_MAX)
-			return cube_too_large(invalid(r));
+			return ex_cube_too_large(invalid(r));
 		TRY(ex_in(
 		    r->arena, &ex_env_default, EX_FLOAT8, -1, number, &v));
 		buf_printf(
@@ -189,7 +190,7 @@ read_corner(struct reader *r, bool enclosed, struct corner *c)
 
 /* "x,y", "(x,y)", "(x,y),(x,y)" or "[(x,y),(x,y)]" */
 struct err *
-cube_in(struct arena *a, const struct ex_env *env, struct str text,
+ex_cube_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
 	struct reader r = {a, arena_cstr(a, text)};
@@ -216,17 +217,17 @@ cube_in(struct arena *a, const struct ex_env *env, struct str text,
 	TRY(expect_char(&r, '\0'));
 	for (uint32_t i = 0; i < from.n; i++)
 		sides[i] = (struct cube_side){from.x[i], to.x[i]};
-	cube_make(a, sides, from.n, out);
+	ex_cube_make(a, sides, from.n, out);
 	return NULL;
 }
 
 void
-cube_out(struct buf *b, const struct ex_env *env, struct val v)
+ex_cube_out(struct buf *b, const struct ex_env *env, struct val v)
 {
-	uint32_t n = cube_dims(v);
+	uint32_t n = ex_cube_dims(v);
 
 	buf_u8(b, '(');
-	for (uint32_t i = 0; i < (cube_is_point(v) ? n : 2 * n); i++) {
+	for (uint32_t i = 0; i < (ex_cube_is_point(v) ? n : 2 * n); i++) {
 		if (i)
 			buf_str(b, i == n ? STR("),(") : STR(", "));
 		ex_out(b, env, val_double(EX_FLOAT8, number_at(v, i)));
@@ -237,7 +238,7 @@ cube_out(struct buf *b, const struct ex_env *env, struct val v)
 /* ---- rows and the binary protocol ---- */
 
 struct err *
-cube_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
+ex_cube_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 {
 	struct val sent = val_str(EX_CUBE, bytes);
 	struct cube_side sides[CUBE_DIMS_MAX];
@@ -246,28 +247,28 @@ cube_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 
 	UNUSED(typmod);
 	if (n > CUBE_DIMS_MAX)
-		return cube_too_large(ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+		return ex_cube_too_large(ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "cube dimension is too large"));
-	(void)cur_bytes(&c, (size_t)n * (cube_is_point(sent) ? 8 : 16));
+	(void)cur_bytes(&c, (size_t)n * (ex_cube_is_point(sent) ? 8 : 16));
 	TRY(ex_recv_end(a, &c));
 	for (uint32_t i = 0; i < n; i++)
-		sides[i] = cube_side(sent, i);
-	cube_make(a, sides, n, out);
+		sides[i] = ex_cube_side(sent, i);
+	ex_cube_make(a, sides, n, out);
 	return NULL;
 }
 
 bool
-cube_row_dec(struct arena *a, struct str bytes, struct val *v)
+ex_cube_row_dec(struct arena *a, struct str bytes, struct val *v)
 {
 	struct val stored = val_str(EX_CUBE, bytes);
-	uint32_t n = cube_dims(stored);
-	bool valid = cube_is_point(stored);
+	uint32_t n = ex_cube_dims(stored);
+	bool valid = ex_cube_is_point(stored);
 
 	if (n > CUBE_DIMS_MAX || bytes.len != 4 + n * (valid ? 8 : 16))
 		return false;
 	for (uint32_t i = 0; i < n && !valid; i++)
-		valid = cube_rank(number_at(stored, i)) !=
-			cube_rank(number_at(stored, n + i));
+		valid = ex_cube_rank(number_at(stored, i)) !=
+			ex_cube_rank(number_at(stored, n + i));
 	return valid && ex_row_dec_bytes(a, bytes, v);
 }
 
@@ -280,15 +281,15 @@ cube_row_dec(struct arena *a, struct str bytes, struct val *v)
 static uint64_t
 bound_rank(struct val v, uint32_t i, bool upper)
 {
-	struct cube_side s = cube_extent(v, i);
+	struct cube_side s = ex_cube_extent(v, i);
 
-	return cube_rank(upper ? s.to : s.from);
+	return ex_cube_rank(upper ? s.to : s.from);
 }
 
 int
-cube_cmp(struct val x, struct val y)
+ex_cube_cmp(struct val x, struct val y)
 {
-	uint32_t nx = cube_dims(x), ny = cube_dims(y);
+	uint32_t nx = ex_cube_dims(x), ny = ex_cube_dims(y);
 
 	for (int upper = 0; upper < 2; upper++)
 		for (uint32_t i = 0; i < nx || i < ny; i++) {
@@ -313,7 +314,7 @@ key_of(struct arena *a, struct val v)
 
 	buf_init(&b, a);
 	for (int upper = 0; upper < 2; upper++) {
-		for (uint32_t i = 0; i < cube_dims(v); i++) {
+		for (uint32_t i = 0; i < ex_cube_dims(v); i++) {
 			uint64_t rank = bound_rank(v, i, upper);
 
 			if (rank == SIGN_BIT)
@@ -324,19 +325,19 @@ key_of(struct arena *a, struct val v)
 		}
 		buf_u8(&b, END_OF_BOUNDS);
 	}
-	buf_u8(&b, (uint8_t)cube_dims(v));
+	buf_u8(&b, (uint8_t)ex_cube_dims(v));
 	return buf_view(&b);
 }
 
 void
-cube_key_enc(
+ex_cube_key_enc(
     struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
 {
 	cl_key_bytes(b, tag, o, key_of(b->arena, v));
 }
 
 bool
-cube_key_dec(
+ex_cube_key_dec(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
 {
 	struct cube_side sides[END_OF_BOUNDS + 1] = {{0, 0}};
@@ -361,6 +362,6 @@ cube_key_dec(
 	i = cur_u8(&bounds);
 	if (i > CUBE_DIMS_MAX)
 		return false;
-	cube_make(a, sides, i, v);
+	ex_cube_make(a, sides, i, v);
 	return str_eq(key, key_of(a, *v));
 }

@@ -18,11 +18,11 @@ violated(struct val v)
 {
 	const struct val center = val_str(EX_CUBE, STR("\x80\0\0\0"));
 
-	if (cube_dims(v) > 3)
+	if (ex_cube_dims(v) > 3)
 		return "not_3d";
-	if (!cube_is_point(v))
+	if (!ex_cube_is_point(v))
 		return "not_point";
-	return fabs(cube_distance(v, center) / RADIUS_METERS - 1) < 1e-6
+	return fabs(ex_cube_distance(v, center) / RADIUS_METERS - 1) < 1e-6
 		   ? NULL
 		   : "on_surface";
 }
@@ -43,14 +43,14 @@ static struct err *
 earth_in(struct arena *a, const struct ex_env *env, struct str text,
     int32_t typmod, struct val *out)
 {
-	TRY(cube_in(a, env, text, typmod, out));
+	TRY(ex_cube_in(a, env, text, typmod, out));
 	return check(a, *out);
 }
 
 static struct err *
 earth_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 {
-	TRY(cube_recv(a, bytes, typmod, out));
+	TRY(ex_cube_recv(a, bytes, typmod, out));
 	return check(a, *out);
 }
 
@@ -58,13 +58,13 @@ static bool
 earth_key_dec(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
 {
-	return cube_key_dec(c, o, a, v) && !violated(*v);
+	return ex_cube_key_dec(c, o, a, v) && !violated(*v);
 }
 
 static bool
 earth_row_dec(struct arena *a, struct str bytes, struct val *v)
 {
-	return cube_row_dec(a, bytes, v) && !violated(*v);
+	return ex_cube_row_dec(a, bytes, v) && !violated(*v);
 }
 
 BODY(from_cube)
@@ -108,7 +108,7 @@ BODY(ll_to_earth)
 	if (isinf(north) || isinf(east))
 		return ERR(ctx->arena, ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE,
 		    "input is out of range");
-	cube_make(ctx->arena, sides, 3, out);
+	ex_cube_make(ctx->arena, sides, 3, out);
 	return check(ctx->arena, *out);
 }
 
@@ -117,7 +117,7 @@ BODY(earth_box)
 	const struct val all[] = {args[0],
 	    val_double(EX_FLOAT8, chord_of(args[1].u.d)), val_int(EX_INT4, 3)};
 
-	return cube_enlarge(ctx, all, n + 1, out);
+	return ex_cube_enlarge(ctx, all, n + 1, out);
 }
 
 static double
@@ -154,10 +154,11 @@ MEASURE(radius, RADIUS_METERS)
 MEASURE(sec_to_gc, arc_of(args[0].u.d))
 MEASURE(gc_to_sec, chord_of(args[0].u.d))
 MEASURE(latitude,
-    asin(clamp(cube_side(args[0], 2).from / RADIUS_METERS, -1, 1)) / DEGREE)
+    asin(clamp(ex_cube_side(args[0], 2).from / RADIUS_METERS, -1, 1)) / DEGREE)
 MEASURE(longitude,
-    atan2(cube_side(args[0], 1).from, cube_side(args[0], 0).from) / DEGREE)
-MEASURE(earth_distance, arc_of(cube_distance(args[0], args[1])))
+    atan2(ex_cube_side(args[0], 1).from, ex_cube_side(args[0], 0).from) /
+	DEGREE)
+MEASURE(earth_distance, arc_of(ex_cube_distance(args[0], args[1])))
 MEASURE(geo_distance, miles_between(args[0], args[1]))
 
 #define E  EX_EARTH

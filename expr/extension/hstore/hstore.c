@@ -7,22 +7,22 @@
 
 BODY(fetch)
 {
-	struct hs_map m = hs_open(args[0]);
+	struct hs_map m = ex_hstore_open(args[0]);
 
 	UNUSED(ctx);
 	UNUSED(n);
-	(void)hs_find(&m, args[1].u.s, out);
+	(void)ex_hstore_find(&m, args[1].u.s, out);
 	return NULL;
 }
 
 BODY(exists)
 {
-	struct hs_map m = hs_open(args[0]);
+	struct hs_map m = ex_hstore_open(args[0]);
 	struct val value;
 
 	UNUSED(ctx);
 	UNUSED(n);
-	ex_set_bool(out, hs_find(&m, args[1].u.s, &value));
+	ex_set_bool(out, ex_hstore_find(&m, args[1].u.s, &value));
 	return NULL;
 }
 
@@ -37,12 +37,12 @@ BODY(is_defined)
 static bool
 any_key(const struct val *args, bool present)
 {
-	struct hs_map m = hs_open(args[0]);
+	struct hs_map m = ex_hstore_open(args[0]);
 	struct ex_array keys = ex_array_open(args[1]);
 	struct val key, value;
 
 	while (ex_array_next(&keys, &key))
-		if (!key.null && hs_find(&m, key.u.s, &value) == present)
+		if (!key.null && ex_hstore_find(&m, key.u.s, &value) == present)
 			return true;
 	return false;
 }
@@ -52,17 +52,17 @@ has_pair(const struct hs_map *m, struct hs_pair p)
 {
 	struct val v;
 
-	return hs_find(m, p.key, &v) && v.null == p.value.null &&
+	return ex_hstore_find(m, p.key, &v) && v.null == p.value.null &&
 	       (v.null || str_eq(v.u.s, p.value.u.s));
 }
 
 static bool
 includes(struct val whole, struct val part)
 {
-	struct hs_map x = hs_open(whole), y = hs_open(part);
+	struct hs_map x = ex_hstore_open(whole), y = ex_hstore_open(part);
 
 	for (uint32_t i = 0; i < y.n; i++)
-		if (!has_pair(&x, hs_at(&y, i)))
+		if (!has_pair(&x, ex_hstore_at(&y, i)))
 			return false;
 	return true;
 }
@@ -82,7 +82,7 @@ PREDICATE(contained, includes(args[1], args[0]))
 
 BODY(fetch_all)
 {
-	struct hs_map m = hs_open(args[0]);
+	struct hs_map m = ex_hstore_open(args[0]);
 	struct ex_array keys = ex_array_open(args[1]);
 	struct ex_array_builder b;
 	struct val key;
@@ -93,7 +93,7 @@ BODY(fetch_all)
 		struct val value = val_null(EX_TEXT);
 
 		if (!key.null)
-			(void)hs_find(&m, key.u.s, &value);
+			(void)ex_hstore_find(&m, key.u.s, &value);
 		TRY(ex_array_add(&b, value));
 	}
 	return ex_array_finish(&b, ctx->arena, &keys.dims, out);
@@ -101,16 +101,16 @@ BODY(fetch_all)
 
 BODY(slice)
 {
-	struct hs_map m = hs_open(args[0]);
+	struct hs_map m = ex_hstore_open(args[0]);
 	struct ex_array keys = ex_array_open(args[1]);
 	struct hs_builder b = {.arena = ctx->arena};
 	struct val key, value;
 
 	UNUSED(n);
 	while (ex_array_next(&keys, &key))
-		if (!key.null && hs_find(&m, key.u.s, &value))
-			hs_add(&b, key.u.s, value);
-	return hs_finish(&b, out);
+		if (!key.null && ex_hstore_find(&m, key.u.s, &value))
+			ex_hstore_add(&b, key.u.s, value);
+	return ex_hstore_finish(&b, out);
 }
 
 /* ---- changes ---- */
@@ -119,18 +119,18 @@ BODY(slice)
 BODY(without)
 {
 	bool by_key = args[1].type == EX_TEXT;
-	struct hs_map m = hs_open(args[0]),
-		      other = by_key ? m : hs_open(args[1]);
+	struct hs_map m = ex_hstore_open(args[0]),
+		      other = by_key ? m : ex_hstore_open(args[1]);
 	struct hs_builder b = {.arena = ctx->arena};
 
 	UNUSED(n);
 	for (uint32_t i = 0; i < m.n; i++) {
-		struct hs_pair p = hs_at(&m, i);
+		struct hs_pair p = ex_hstore_at(&m, i);
 
 		if (by_key ? !str_eq(p.key, args[1].u.s) : !has_pair(&other, p))
-			hs_add(&b, p.key, p.value);
+			ex_hstore_add(&b, p.key, p.value);
 	}
-	return hs_finish(&b, out);
+	return ex_hstore_finish(&b, out);
 }
 
 BODY(without_keys)
@@ -146,9 +146,9 @@ BODY(concat)
 	struct hs_builder b = {.arena = ctx->arena};
 
 	UNUSED(n);
-	hs_add_all(&b, args[1]);
-	hs_add_all(&b, args[0]);
-	return hs_finish(&b, out);
+	ex_hstore_add_all(&b, args[1]);
+	ex_hstore_add_all(&b, args[0]);
+	return ex_hstore_finish(&b, out);
 }
 
 BODY(assign)
@@ -159,10 +159,10 @@ BODY(assign)
 	if (args[2].null)
 		return ERR(ctx->arena, ERRCODE_NULL_VALUE_NOT_ALLOWED,
 		    "hstore subscript in assignment must not be null");
-	hs_add(&b, args[2].u.s, args[1]);
+	ex_hstore_add(&b, args[2].u.s, args[1]);
 	if (!args[0].null)
-		hs_add_all(&b, args[0]);
-	return hs_finish(&b, out);
+		ex_hstore_add_all(&b, args[0]);
+	return ex_hstore_finish(&b, out);
 }
 
 #define HS   EX_HSTORE
@@ -220,9 +220,9 @@ static const struct ex_opclass opclasses[] = {
     {2021030, "btree_hstore_ops", EX_BTREE, HS, .is_default = true},
     {2021031, "hash_hstore_ops", EX_HASH, HS, .is_default = true},
     {2021032, "gin_hstore_ops", EX_GIN, HS, .is_default = true,
-	.terms = hs_terms, .query = hs_query},
+	.terms = ex_hstore_terms, .query = ex_hstore_query},
     {2021033, "gist_hstore_ops", EX_GIST, HS, .is_default = true, .siglen = 1,
-	.terms = hs_terms, .query = hs_query},
+	.terms = ex_hstore_terms, .query = ex_hstore_query},
 };
 
 static const struct ex_funcs *const areas[] = {&area, &ex_funcs_hstore_convert};

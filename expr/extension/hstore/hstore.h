@@ -27,25 +27,25 @@ struct hs_map {
 	uint32_t n;
 	struct str text, ends;
 };
-struct hs_map hs_open(struct val v);
-struct hs_pair hs_at(const struct hs_map *m, uint32_t i);
+struct hs_map ex_hstore_open(struct val v);
+struct hs_pair ex_hstore_at(const struct hs_map *m, uint32_t i);
 /* Leaves *value as it is if the key is missing. */
-bool hs_find(const struct hs_map *m, struct str key, struct val *value);
-bool hs_is_valid(struct str bytes);
+bool ex_hstore_find(const struct hs_map *m, struct str key, struct val *value);
+bool ex_hstore_is_valid(struct str bytes);
 
 /* A value being built. Start with only the arena set. The texts are not copied
- * before hs_finish. Of pairs with the same key, the first one stays. */
+ * before ex_hstore_finish. Of pairs with the same key, the first one stays. */
 struct hs_builder {
 	struct arena *arena;
 	struct hs_pair *pairs;
 	uint32_t n, cap;
 };
-void hs_add(struct hs_builder *b, struct str key, struct val value);
-void hs_add_all(struct hs_builder *b, struct val v);
+void ex_hstore_add(struct hs_builder *b, struct str key, struct val value);
+void ex_hstore_add_all(struct hs_builder *b, struct val v);
 /* 54000 if the value would be too large. */
-struct err *hs_finish(struct hs_builder *b, struct val *out);
+struct err *ex_hstore_finish(struct hs_builder *b, struct val *out);
 /* Returns the error for a NULL key. */
-struct err *hs_null_key(struct arena *a);
+struct err *ex_hstore_null_key(struct arena *a);
 
 /* ---- hstore_index.c ---- */
 
@@ -56,8 +56,8 @@ enum {
 	HS_FN_CONTAINS = 2021013,
 	HS_FN_CONTAINED = 2021014
 };
-void hs_terms(struct ex_term_set *out, struct val v);
-struct ex_term_query hs_query(
+void ex_hstore_terms(struct ex_term_set *out, struct val v);
+struct ex_term_query ex_hstore_query(
     struct arena *a, const struct ex_term_condition *c);
 
 extern const struct ex_type ex_type_def_hstore;

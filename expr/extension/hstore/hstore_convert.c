@@ -17,8 +17,8 @@ BODY(of_pair)
 	UNUSED(n);
 	if (args[0].null)
 		return NULL;
-	hs_add(&b, args[0].u.s, args[1]);
-	return hs_finish(&b, out);
+	ex_hstore_add(&b, args[0].u.s, args[1]);
+	return ex_hstore_finish(&b, out);
 }
 
 static struct err *
@@ -37,12 +37,12 @@ zip(struct arena *a, struct ex_array *keys, struct ex_array *values,
 
 	while (ex_array_next(keys, &key)) {
 		if (key.null)
-			return hs_null_key(a);
+			return ex_hstore_null_key(a);
 		if (values)
 			(void)ex_array_next(values, &value);
-		hs_add(&b, key.u.s, value);
+		ex_hstore_add(&b, key.u.s, value);
 	}
-	return hs_finish(&b, out);
+	return ex_hstore_finish(&b, out);
 }
 
 BODY(of_arrays)
@@ -83,13 +83,13 @@ enum { KEYS = 1, VALUES = 2, MATRIX = 4 };
 static struct err *
 array_of(struct arena *a, struct val v, unsigned what, struct val *out)
 {
-	struct hs_map m = hs_open(v);
+	struct hs_map m = ex_hstore_open(v);
 	const struct ex_dims matrix = {2, {(int32_t)m.n, 2}, {1, 1}};
 	struct ex_array_builder b;
 
 	ex_array_begin(&b, a, EX_TEXT);
 	for (uint32_t i = 0; i < m.n; i++) {
-		struct hs_pair p = hs_at(&m, i);
+		struct hs_pair p = ex_hstore_at(&m, i);
 
 		if (what & KEYS)
 			TRY(ex_array_add(&b, val_str(EX_TEXT, p.key)));
@@ -118,7 +118,7 @@ struct walk {
 
 SET_OPEN(open_pairs)
 {
-	const struct walk w = {.map = hs_open(args[0])};
+	const struct walk w = {.map = ex_hstore_open(args[0])};
 
 	UNUSED(n);
 	*state = arena_dup(ctx->arena, &w, sizeof w);
@@ -132,7 +132,7 @@ step(struct walk *w, unsigned what, struct val *out)
 
 	if (w->next == w->map.n)
 		return false;
-	p = hs_at(&w->map, w->next++);
+	p = ex_hstore_at(&w->map, w->next++);
 	if (what & KEYS)
 		ex_set_str(out++, p.key);
 	if (what & VALUES)
@@ -194,9 +194,9 @@ BODY(of_record)
 
 		if (!fields[i].null)
 			TRY(ex_io_output(ctx, &fields[i], 1, &text));
-		hs_add(&b, str_c(type.shape.fields[i].name), text);
+		ex_hstore_add(&b, str_c(type.shape.fields[i].name), text);
 	}
-	return hs_finish(&b, out);
+	return ex_hstore_finish(&b, out);
 }
 
 static struct err *
@@ -228,10 +228,10 @@ BODY(populate)
 	if (args[1].null && ex_type_is_record(args[0].type))
 		return NULL;
 	TRY(open_record(a, args[0], &type, &fields));
-	m = hs_open(args[1]);
+	m = ex_hstore_open(args[1]);
 	for (uint32_t i = 0; i < type.shape.n; i++) {
 		const struct ex_field *f = &type.shape.fields[i];
-		bool given = hs_find(&m, str_c(f->name), &text);
+		bool given = ex_hstore_find(&m, str_c(f->name), &text);
 
 		if (given)
 			TRY(read_field(ctx, f, text, &fields[i]));
@@ -275,13 +275,13 @@ put_json_value(struct buf *b, struct val v, bool loose)
 static struct err *
 json_of(const struct ex_ctx *ctx, struct val v, bool loose, struct val *out)
 {
-	struct hs_map m = hs_open(v);
+	struct hs_map m = ex_hstore_open(v);
 	struct buf b;
 
 	buf_init(&b, ctx->arena);
 	buf_u8(&b, '{');
 	for (uint32_t i = 0; i < m.n; i++) {
-		struct hs_pair p = hs_at(&m, i);
+		struct hs_pair p = ex_hstore_at(&m, i);
 
 		if (i)
 			buf_str(&b, STR(", "));

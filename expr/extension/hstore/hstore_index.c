@@ -15,10 +15,10 @@ add_key(struct ex_term_set *s, struct str key)
 static void
 add_pairs(struct ex_term_set *s, struct val v)
 {
-	struct hs_map m = hs_open(v);
+	struct hs_map m = ex_hstore_open(v);
 
 	for (uint32_t i = 0; i < m.n; i++) {
-		struct hs_pair p = hs_at(&m, i);
+		struct hs_pair p = ex_hstore_at(&m, i);
 
 		buf_u8(&s->term, 'p');
 		buf_str(&s->term, p.key);
@@ -31,12 +31,12 @@ add_pairs(struct ex_term_set *s, struct val v)
 }
 
 void
-hs_terms(struct ex_term_set *out, struct val v)
+ex_hstore_terms(struct ex_term_set *out, struct val v)
 {
-	struct hs_map m = hs_open(v);
+	struct hs_map m = ex_hstore_open(v);
 
 	for (uint32_t i = 0; i < m.n; i++)
-		add_key(out, hs_at(&m, i).key);
+		add_key(out, ex_hstore_at(&m, i).key);
 	add_pairs(out, v);
 }
 
@@ -52,7 +52,7 @@ add_keys(struct ex_term_set *s, struct val array)
 }
 
 struct ex_term_query
-hs_query(struct arena *a, const struct ex_term_condition *c)
+ex_hstore_query(struct arena *a, const struct ex_term_condition *c)
 {
 	struct ex_term_set s = ex_term_set_new(a);
 	uint32_t id = c->call->u.func->id;

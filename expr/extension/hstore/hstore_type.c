@@ -94,7 +94,7 @@ read_pair(struct parser *p, struct hs_builder *b)
 	quoted = sees(p, "\"");
 	TRY(read_word(p, "," BLANKS, &value.u.s));
 	value.null = !quoted && str_ieq(value.u.s, STR("null"));
-	hs_add(b, key, value);
+	ex_hstore_add(b, key, value);
 	return at_end(p) || take(p, ",") ? NULL : syntax_error(p);
 }
 
@@ -110,7 +110,7 @@ hstore_in(struct arena *a, const struct ex_env *env, struct str text,
 	TRY(ex_check_utf8(a, text));
 	for (skip_blanks(&p); !at_end(&p); skip_blanks(&p))
 		TRY(read_pair(&p, &b));
-	return hs_finish(&b, out);
+	return ex_hstore_finish(&b, out);
 }
 
 static void
@@ -129,11 +129,11 @@ put_quoted(struct buf *b, struct str s)
 static void
 hstore_out(struct buf *b, const struct ex_env *env, struct val v)
 {
-	struct hs_map m = hs_open(v);
+	struct hs_map m = ex_hstore_open(v);
 
 	UNUSED(env);
 	for (uint32_t i = 0; i < m.n; i++) {
-		struct hs_pair p = hs_at(&m, i);
+		struct hs_pair p = ex_hstore_at(&m, i);
 
 		if (i)
 			buf_str(b, STR(", "));
@@ -170,22 +170,22 @@ hstore_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 
 		TRY(receive_text(a, &c, &key));
 		if (key.null)
-			return hs_null_key(a);
+			return ex_hstore_null_key(a);
 		TRY(receive_text(a, &c, &value));
-		hs_add(&b, key.u.s, value);
+		ex_hstore_add(&b, key.u.s, value);
 	}
 	TRY(ex_recv_end(a, &c));
-	return hs_finish(&b, out);
+	return ex_hstore_finish(&b, out);
 }
 
 static void
 hstore_send(struct buf *b, struct val v)
 {
-	struct hs_map m = hs_open(v);
+	struct hs_map m = ex_hstore_open(v);
 
 	buf_be32(b, m.n);
 	for (uint32_t i = 0; i < m.n; i++) {
-		struct hs_pair p = hs_at(&m, i);
+		struct hs_pair p = ex_hstore_at(&m, i);
 
 		buf_be32(b, (uint32_t)p.key.len);
 		guard_append(b, p.key);
@@ -201,14 +201,14 @@ hstore_send(struct buf *b, struct val v)
 static bool
 hstore_row_dec(struct arena *a, struct str bytes, struct val *v)
 {
-	return hs_is_valid(bytes) && ex_row_dec_bytes(a, bytes, v);
+	return ex_hstore_is_valid(bytes) && ex_row_dec_bytes(a, bytes, v);
 }
 
 static bool
 hstore_key_dec(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
 {
-	return ex_key_dec_bytes(c, o, a, v) && hs_is_valid(v->u.s);
+	return ex_key_dec_bytes(c, o, a, v) && ex_hstore_is_valid(v->u.s);
 }
 
 const struct ex_type ex_type_def_hstore = {

@@ -28,7 +28,7 @@ text_length(struct str bytes)
 }
 
 struct hs_map
-hs_open(struct val v)
+ex_hstore_open(struct val v)
 {
 	size_t len = text_length(v.u.s);
 
@@ -48,7 +48,7 @@ item_at(const struct hs_map *m, size_t i)
 }
 
 struct hs_pair
-hs_at(const struct hs_map *m, uint32_t i)
+ex_hstore_at(const struct hs_map *m, uint32_t i)
 {
 	ASSERT(i < m->n);
 	guard_poll();
@@ -57,7 +57,7 @@ hs_at(const struct hs_map *m, uint32_t i)
 }
 
 bool
-hs_find(const struct hs_map *m, struct str key, struct val *value)
+ex_hstore_find(const struct hs_map *m, struct str key, struct val *value)
 {
 	size_t low = 0, high = m->n;
 
@@ -79,7 +79,7 @@ hs_find(const struct hs_map *m, struct str key, struct val *value)
 }
 
 bool
-hs_is_valid(struct str bytes)
+ex_hstore_is_valid(struct str bytes)
 {
 	struct hs_map m;
 	uint32_t from = 0;
@@ -87,7 +87,7 @@ hs_is_valid(struct str bytes)
 	if (bytes.len < EMPTY_SIZE || bytes.p[0] != FORMAT ||
 	    text_length(bytes) > bytes.len - EMPTY_SIZE)
 		return false;
-	m = hs_open(val_str(EX_HSTORE, bytes));
+	m = ex_hstore_open(val_str(EX_HSTORE, bytes));
 	if (m.text.p[m.text.len] || m.ends.len != 2 * WORD * m.n ||
 	    !str_utf8(m.text, NULL))
 		return false;
@@ -111,7 +111,7 @@ hs_is_valid(struct str bytes)
 /* ---- building ---- */
 
 void
-hs_add(struct hs_builder *b, struct str key, struct val value)
+ex_hstore_add(struct hs_builder *b, struct str key, struct val value)
 {
 	guard_poll();
 	b->pairs =
@@ -121,14 +121,14 @@ hs_add(struct hs_builder *b, struct str key, struct val value)
 }
 
 void
-hs_add_all(struct hs_builder *b, struct val v)
+ex_hstore_add_all(struct hs_builder *b, struct val v)
 {
-	struct hs_map m = hs_open(v);
+	struct hs_map m = ex_hstore_open(v);
 
 	for (uint32_t i = 0; i < m.n; i++) {
-		struct hs_pair p = hs_at(&m, i);
+		struct hs_pair p = ex_hstore_at(&m, i);
 
-		hs_add(b, p.key, p.value);
+		ex_hstore_add(b, p.key, p.value);
 	}
 }
 
@@ -147,7 +147,7 @@ text_of(struct val v)
 }
 
 struct err *
-hs_finish(struct hs_builder *b, struct val *out)
+ex_hstore_finish(struct hs_builder *b, struct val *out)
 {
 	struct hs_pair *p = b->pairs;
 	size_t size = EMPTY_SIZE;
@@ -185,7 +185,7 @@ hs_finish(struct hs_builder *b, struct val *out)
 }
 
 struct err *
-hs_null_key(struct arena *a)
+ex_hstore_null_key(struct arena *a)
 {
 	return ERR(a, ERRCODE_NULL_VALUE_NOT_ALLOWED,
 	    "null value not allowed for hstore key");

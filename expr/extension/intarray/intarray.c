@@ -72,7 +72,7 @@ read_sorted(
 }
 
 bool
-ia_has(const struct ia_list *sorted, int32_t item)
+ex_intarray_has(const struct ia_list *sorted, int32_t item)
 {
 	guard_poll();
 	return bsearch(&item, sorted->items, sorted->n, sizeof item, ascending);
@@ -101,7 +101,7 @@ select_items(struct arena *a, struct val x, struct val y, bool shared,
 	TRY(read_list(a, &x, 1, out));
 	TRY(read_sorted(a, &y, 1, &other));
 	for (uint32_t i = 0; i < out->n; i++)
-		if (ia_has(&other, out->items[i]) == shared)
+		if (ex_intarray_has(&other, out->items[i]) == shared)
 			out->items[kept++] = out->items[i];
 	out->n = kept;
 	return NULL;
@@ -291,14 +291,15 @@ BODY(matches)
 
 	UNUSED(n);
 	TRY(read_sorted(ctx->arena, &args[query_first], 1, &x));
-	ex_set_bool(out, ia_matches(ctx->arena, &x, args[!query_first]));
+	ex_set_bool(
+	    out, ex_intarray_matches(ctx->arena, &x, args[!query_first]));
 	return NULL;
 }
 
 /* ---- indexes ---- */
 
 void
-ia_add_term(struct ex_term_set *s, int32_t item)
+ex_intarray_add_term(struct ex_term_set *s, int32_t item)
 {
 	buf_be32(&s->term, (uint32_t)item);
 	ex_term_set_add(s);
@@ -321,7 +322,7 @@ terms(struct ex_term_set *out, struct val v)
 		add_empty(out);
 	while (ex_array_next(&array, &v))
 		if (!v.null)
-			ia_add_term(out, (int32_t)v.u.i);
+			ex_intarray_add_term(out, (int32_t)v.u.i);
 }
 
 static struct ex_term_query
@@ -334,7 +335,7 @@ query(struct arena *a, const struct ex_term_condition *c)
 	bool some = within || id == FN_OVERLAP;
 
 	if (id == FN_MATCHES || id == FN_MATCHED)
-		return ia_term_query(a, c->value, c->column);
+		return ex_intarray_term_query(a, c->value, c->column);
 	if (around ? !ex_array_open(c->value).n : !some && id != FN_ARRAY_EQ)
 		return (struct ex_term_query){.op = EX_TERM_ANY};
 	terms(&s, c->value);

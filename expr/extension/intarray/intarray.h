@@ -13,16 +13,16 @@ struct ia_list {
 };
 
 /* The list must be in ascending order. */
-bool ia_has(const struct ia_list *sorted, int32_t item);
+bool ex_intarray_has(const struct ia_list *sorted, int32_t item);
 /* Adds the stored index term of an element: its four bytes, big-endian. */
-void ia_add_term(struct ex_term_set *s, int32_t item);
+void ex_intarray_add_term(struct ex_term_set *s, int32_t item);
 
 /* ---- query_int.c ---- */
 
 extern const struct ex_type ex_type_def_query_int;
-bool ia_matches(
+bool ex_intarray_matches(
     struct arena *a, const struct ia_list *sorted, struct val query);
-struct ex_term_query ia_term_query(
+struct ex_term_query ex_intarray_term_query(
     struct arena *a, struct val query, uint32_t column);
 
 #endif

@@ -224,7 +224,8 @@ const struct ex_type ex_type_def_query_int = {
 /* ---- evaluation ---- */
 
 bool
-ia_matches(struct arena *a, const struct ia_list *sorted, struct val query)
+ex_intarray_matches(
+    struct arena *a, const struct ia_list *sorted, struct val query)
 {
 	bool *top = NEW_N(a, bool, query.u.s.len / NODE_BYTES + 1);
 
@@ -232,7 +233,7 @@ ia_matches(struct arena *a, const struct ia_list *sorted, struct val query)
 		struct node node = node_at(query.u.s, i);
 
 		if (node.op == NUMBER) {
-			*++top = ia_has(sorted, node.number);
+			*++top = ex_intarray_has(sorted, node.number);
 		} else if (node.op == '!') {
 			*top = !*top;
 		} else {
@@ -258,7 +259,7 @@ combine_pair(
 }
 
 struct ex_term_query
-ia_term_query(struct arena *a, struct val query, uint32_t column)
+ex_intarray_term_query(struct arena *a, struct val query, uint32_t column)
 {
 	const struct ex_term_query any = {.op = EX_TERM_ANY};
 	size_t n = query.u.s.len / NODE_BYTES;
@@ -273,7 +274,7 @@ ia_term_query(struct arena *a, struct val query, uint32_t column)
 		if (node.op == NUMBER) {
 			struct ex_term_set s = ex_term_set_new(a);
 
-			ia_add_term(&s, node.number);
+			ex_intarray_add_term(&s, node.number);
 			*++top = ex_term_set_query(&s, EX_TERM_AND, column);
 		} else if (node.op == '!') {
 			*top = any;

@@ -115,9 +115,9 @@ read_function(
 		return invalid(
 		    p, "third argument of cast function must be type boolean");
 	if (!is_binary_coercible(p, f.result, k->target))
-		return invalid(
-		    p, "return data type of cast function must match or be "
-		       "binary-coercible to target data type");
+		return invalid(p,
+		    "return data type of cast function must match or be "
+		    "binary-coercible to target data type");
 	if (f.returns_set)
 		return invalid(p, "cast function must not return a set");
 	if (k->source == k->target && f.n_args > 1)

@@ -1,7 +1,7 @@
 #include "gateway/system/pg_catalog/typmod_io.h"
 
 #include "expr/array/array.h"
-#include "expr/func_int.h"
+#include "expr/func_define.h"
 #include "expr/scalar/system_types.h"
 
 #define TYPES(X)                                                               \

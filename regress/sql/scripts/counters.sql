@@ -24,7 +24,7 @@ select n from plain where n = 7;
 select count(*) from plain;
 select sum(n) from plain;
 set enable_seqscan = off;
-select size from item where id in (1, 2, 1000);
+select size from item where id in (1, 2, 1000) order by size;
 select id from item where code = 5;
 select id from item where size = 6;
 select id from item where tags @> '{8}';

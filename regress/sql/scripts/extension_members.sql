@@ -18,14 +18,14 @@ insert into t (id) values (1);
 insert into t values (2, 'NO');
 create view outside as select c = 'ab' as text, c operator(extensions.=) 'ab' as member,
     strpos(c, 'B'), extensions.strpos(c, 'B') as position from t;
-table outside;
+table outside order by 1, 2, 3, 4;
 select extensions.lower('A');
 select akeys(h[1]) from t;
 set search_path = public, extensions;
 create view inside as select min(c), bool_or(c like 'a%') matched, bool_or(c = any ('{AB}')) listed,
     max((hstore(c, 'x'))['Ab']) fetched, max(citext(c || ' ')) padded from t;
 create index on t ((h[1] -> 'k')) where c = 'x';
-table outside;
+table outside order by 1, 2, 3, 4;
 select pg_get_viewdef('inside');
 create function strpos(citext, int) returns int language sql return -1;
 create aggregate merged(hstore) (sfunc = hs_concat, stype = hstore);
@@ -33,7 +33,7 @@ select strpos(c, 1), strpos(c, 'B'), strpos(c::text, 'B'), merged(t.hstore) over
 reset search_path;
 alter schema extensions rename to moved;
 table inside;
-table outside;
+table outside order by 1, 2, 3, 4;
 select pg_get_viewdef('inside'), pg_get_viewdef('outside');
 \d t
 insert into t (id) values (3) returning c;
@@ -57,7 +57,7 @@ select obj_description(oid, 'pg_extension') is not null from pg_extension where 
 grant all on function moved.akeys(moved.hstore) to public;
 grant usage on type moved.hstore to public;
 alter extension citext set schema public;
-table outside;
+table outside order by 1, 2, 3, 4;
 drop type citext;
 \set VERBOSITY sqlstate
 drop function citext_eq(citext, citext);

@@ -15,7 +15,7 @@ CREATE VIEW origins AS
     WHERE attrelid::regclass::text IN ('book', 'offer') AND attnum > 0 AND NOT attisdropped
     UNION ALL SELECT conrelid::regclass::text, conname, conislocal, coninhcount FROM pg_constraint
     WHERE contype = 'c' AND conrelid <> 0 ORDER BY 1, 2;
-TABLE origins;
+TABLE origins ORDER BY 1, 2;
 
 -- Queries. The parent's key is not unique among its children.
 INSERT INTO item (name) VALUES ('pen');
@@ -103,7 +103,7 @@ ALTER TABLE offer NO INHERIT priced;
 TABLE priced;
 ALTER TABLE offer INHERIT priced;
 TABLE priced;
-TABLE origins;
+TABLE origins ORDER BY 1, 2;
 
 BEGIN;
 LOCK item;

@@ -33,6 +33,8 @@ static const struct cl_column added[] = {{.id = 1,
 	.type = 23,
 	.typmod = -1,
 	.missing = STR("\x02\x07")}};
+static const struct cl_index_column sampled[] = {
+    {.column = 1, .statistics = 101}};
 
 #define PLAIN  "01 0161 17 00 00 00  00 00 00"
 #define CHECKS "01 0163 0176 00 015a 00 00 00 01"
@@ -100,6 +102,22 @@ static const struct sample {
 	     .type = CL_TRIGGER_ROW | CL_TRIGGER_UPDATE,
 	     .constraint_comment = STR("c")}},
 	"81 14 0174 15 11 00  78 00 0163  00"},
+    {{.kind = CL_TRIGGER,
+	 .u.trigger = {.relation = 20,
+	     .name = STR("t"),
+	     .routine = 21,
+	     .type = CL_TRIGGER_ROW | CL_TRIGGER_UPDATE,
+	     .extension = 22}},
+	"81 14 0174 15 11 00  9301 00 16  00"},
+    {{.kind = CL_EXTENSION,
+	 .u.extension = {0, 5, 7, STR("x"), .prerequisite = 22}},
+	"81 05 07 0178  9401 00 16  00"},
+    {{.kind = CL_INDEX,
+	 .u.index = {.table = 7,
+	     .state = CL_INDEX_PUBLIC,
+	     .n_columns = 1,
+	     .columns = sampled}},
+	"81 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00  9501 00 65  00"},
     {{.kind = CL_SCHEMA,
 	 .u.schema = {0, 5, STR("s"), .owner = 10},
 	 .comment = STR("c"),
@@ -138,6 +156,9 @@ level_of(const struct cl_object *o)
 {
 	if ((o->kind == CL_SEQUENCE && o->u.sequence.unlogged) ||
 	    (o->kind == CL_TRIGGER && o->u.trigger.constraint_comment.len) ||
+	    (o->kind == CL_TRIGGER && o->u.trigger.extension) ||
+	    (o->kind == CL_EXTENSION && o->u.extension.prerequisite) ||
+	    (o->kind == CL_INDEX && o->u.index.columns[0].statistics) ||
 	    o->type_comments[CL_ARRAY_TYPE].len ||
 	    (o->kind == CL_EXTENSION && o->u.extension.owner) ||
 	    (o->kind == CL_TYPE && o->u.type.subtype_diff))

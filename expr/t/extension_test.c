@@ -157,6 +157,37 @@ cube_keeps_its_order_and_forms(void)
 }
 
 static void
+check_cube(const char *text, struct str row, struct str bounds)
+{
+	const struct cl_key_order order = {0};
+	struct arena *a = arena_new(NULL, "test");
+	struct val v = parse(a, EX_CUBE, text), back = {.type = EX_CUBE};
+	struct buf key, expected;
+
+	CHECK(str_eq(v.u.s, row));
+	CHECK(ex_cube_row_dec(a, row, &back) && ex_cube_cmp(v, back) == 0);
+	buf_init(&key, a);
+	buf_init(&expected, a);
+	ex_key_put(&key, CL_TAG_NONE, order, v);
+	cl_key_bytes(&expected, CL_TAG_NONE, order, bounds);
+	CHECK(str_eq(buf_view(&key), buf_view(&expected)));
+	arena_free(a);
+}
+
+static void
+cube_keeps_its_rows_and_keys(void)
+{
+	CHECK(ex_type(EX_CUBE)->tag == CL_TAG_BYTEA);
+	check_cube("()", STR("\x80\0\0\0"), STR("\x7f\x7f\0"));
+	check_cube("0,2", STR("\x80\0\0\2\0\0\0\0\0\0\0\0\x40\0\0\0\0\0\0\0"),
+	    STR("\xfe\xc0\0\0\0\0\0\0\0\x7f\xfe\xc0\0\0\0\0\0\0\0\x7f\2"));
+	check_cube("(2),(-2)",
+	    STR("\0\0\0\1\x40\0\0\0\0\0\0\0\xc0\0\0\0\0\0\0\0"),
+	    STR("\0\x3f\xff\xff\xff\xff\xff\xff\xff\x7f"
+		"\xff\xc0\0\0\0\0\0\0\0\x7f\1"));
+}
+
+static void
 intarray_keeps_its_forms(void)
 {
 	struct arena *a = arena_new(NULL, "test");
@@ -170,6 +201,7 @@ intarray_keeps_its_forms(void)
 
 CU_MAIN("extension",
     {"cube_keeps_its_order_and_forms", cube_keeps_its_order_and_forms},
+    {"cube_keeps_its_rows_and_keys", cube_keeps_its_rows_and_keys},
     {"intarray_keeps_its_forms", intarray_keeps_its_forms},
     {"descriptors_follow_the_rules", descriptors_follow_the_rules},
     {"keys_sort_as_values", keys_sort_as_values},

@@ -150,7 +150,10 @@ same_func(const struct ex_func *x, const struct ex_func *y)
 	if (x->id != y->id || x->stored != y->stored)
 		return false;
 	if (x->stored)
-		return ex_stored_collation(x) == ex_stored_collation(y);
+		return ex_stored_func(x)->collation ==
+			   ex_stored_func(y)->collation &&
+		       ex_stored_func(x)->element_domain ==
+			   ex_stored_func(y)->element_domain;
 	return x == y || x->id == EX_FN_CAST_ELEMENTS;
 }
 

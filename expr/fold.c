@@ -2,6 +2,7 @@
 
 #include "expr/expr_int.h"
 #include "expr/fts/definition.h"
+#include "expr/stored_func.h"
 
 /* Whether the first n arguments are constants. */
 static bool
@@ -31,7 +32,7 @@ constant(const struct ex_ctx *ctx, const struct expr *e, struct val v)
 /* A call of a stored routine that has failed. Running it again would double the
  * work at each level of a recursion. */
 struct failed_call {
-	struct ex_func func;
+	struct ex_stored_func stored;
 	const struct err *error;
 };
 
@@ -55,11 +56,11 @@ failed(const struct ex_ctx *ctx, struct expr *e, const struct err *error)
 	if (e->node != EX_CALL || !e->u.func->stored)
 		return e;
 	f = NEW(ctx->arena, struct failed_call);
-	*f = (struct failed_call){*e->u.func, error};
-	f->func.fn = fail_again;
-	f->func.early = false;
+	*f = (struct failed_call){*ex_stored_func(e->u.func), error};
+	f->stored.func.fn = fail_again;
+	f->stored.func.early = false;
 	e = arena_dup(ctx->arena, e, sizeof *e);
-	e->u.func = &f->func;
+	e->u.func = &f->stored.func;
 	return e;
 }
 

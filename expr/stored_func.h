@@ -8,12 +8,13 @@
 struct ex_stored_func {
 	struct ex_func func;
 	uint32_t collation; /* of the arguments; the result can depend on it */
+	uint32_t element_domain; /* what anyelement stands for, or 0 */
 };
 
-static inline uint32_t
-ex_stored_collation(const struct ex_func *f)
+static inline const struct ex_stored_func *
+ex_stored_func(const struct ex_func *f)
 {
-	return ((const struct ex_stored_func *)(const void *)f)->collation;
+	return (const void *)f;
 }
 
 #endif

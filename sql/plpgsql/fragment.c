@@ -124,6 +124,14 @@ bind_current_of(struct pl_parser *p, struct pl_sql *sql, struct sql_stmt *s)
 		*name = sql->cursor_name = arena_alloc(p->arena, PL_NAME_SIZE);
 }
 
+static bool
+is_of_domain(const struct pl_function *f, uint32_t param)
+{
+	return param && param <= f->n_args &&
+	       ex_type_kind(f->args[param - 1].type & ~EX_USER_ARRAY) ==
+		   EX_KIND_DOMAIN;
+}
+
 static struct err *
 bind_variables(
     struct pl_parser *p, struct pl_sql *sql, const struct sql_exprs *columns)
@@ -138,7 +146,8 @@ bind_variables(
 	for (uint32_t i = 0; i < columns->n; i++)
 		if (columns->items[i]->kind != SQL_E_PARAM)
 			mark_variable(p, sql, columns->items[i], &cap);
-		else if (p->function->collation)
+		else if (p->function->collation ||
+			 is_of_domain(p->function, columns->items[i]->u.param))
 			name_parameter(p, sql, columns->items[i]);
 	return NULL;
 }

@@ -10,7 +10,9 @@
 #include "sql/routine/callee.h"
 
 _Static_assert(offsetof(struct sql_callable, collation) ==
-		   offsetof(struct ex_stored_func, collation),
+		       offsetof(struct ex_stored_func, collation) &&
+		   offsetof(struct sql_callable, element_domain) ==
+		       offsetof(struct ex_stored_func, element_domain),
     "a callable begins as an ex_stored_func");
 
 /* The function id of a routine is its own id with this bit. */
@@ -345,6 +347,7 @@ sql_routine_call(struct sql_bind *b, const struct sql_match *m,
 	f = describe(b->arena, b->env, r, types);
 	TRY(sql_common_collation(b, inputs, n_inputs, &collation));
 	f->collation = collation.rival ? 0 : collation.id;
+	f->element_domain = element_domain(&p);
 	sql_stored_note_result(b->env, f->result.type);
 	for (uint32_t i = 0; f->shape && i < f->shape->n; i++)
 		sql_stored_note_result(b->env, f->shape->fields[i].type);

@@ -15,6 +15,7 @@ struct sql_callable {
 	struct ex_func func;
 	/* The arguments' common collation, which the body's variables take. */
 	uint32_t collation;
+	uint32_t element_domain; /* what anyelement stands for, or 0 */
 	const struct cl_routine *routine;
 	/* The type of each of routine->args, outputs included. */
 	const struct sql_declared *args;

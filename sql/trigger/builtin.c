@@ -9,14 +9,20 @@ static struct err *
 suppress_redundant(const struct sql_armed *t, struct arena *a,
     const struct val *old, const struct val *next, bool *keep)
 {
-	struct val was, is;
+	const struct cl_table *table = t->of->table;
+	struct val was, is, *compared;
 
 	if (!old || !next)
 		return ERR(a, ERRCODE_TRIGGER_PROTOCOL_VIOLATED,
 		    "suppress_redundant_updates_trigger: must be called on "
 		    "update");
+	/* Generated columns are computed after the BEFORE triggers. */
+	compared = arena_dup(a, next, table->n_columns * sizeof *next);
+	for (uint32_t i = 0; i < table->n_columns; i++)
+		if (table->columns[i].generated)
+			compared[i] = old[i];
 	TRY(sql_trigger_record(t->of, a, old, &was));
-	TRY(sql_trigger_record(t->of, a, next, &is));
+	TRY(sql_trigger_record(t->of, a, compared, &is));
 	*keep = !str_eq(was.u.s, is.u.s);
 	return NULL;
 }

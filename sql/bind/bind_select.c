@@ -115,6 +115,58 @@ check_set_calls(struct sql_bind *b, struct sql_query *q)
 	return NULL;
 }
 
+static bool
+is_variable_ev(const struct expr *e, void *arg)
+{
+	(void)arg;
+	if (e->node == EX_CALL)
+		return e->u.func->volatility != EX_IMMUTABLE ||
+		       e->u.func->set || e->u.func->stored;
+	return e->node == EX_COLUMN || e->node == EX_PARAM ||
+	       e->node == EX_BOUND;
+}
+
+static struct expr *
+fold_null_call_ev(struct expr *e, void *arg)
+{
+	struct sql_bind *b = arg;
+	const struct ex_ctx ctx = {.arena = b->arena, .env = b->env->ex};
+
+	if (e->node != EX_CALL || !e->u.func->strict || e->u.func->set ||
+	    !sql_expr_returns_set(e))
+		return e;
+	for (uint32_t i = 0; i < e->n_args; i++) {
+		struct expr *x = e->args[i];
+
+		if (sql_expr_any(x, is_variable_ev, NULL) ||
+		    sql_has_subquery(x))
+			continue;
+		x = ex_fold(&ctx, x);
+		if (x->node != EX_CONST || !x->u.con.null)
+			continue;
+		x = sql_column_for(b->arena, 0, e);
+		x->node = EX_CONST;
+		x->u.con = val_null(e->type);
+		return x;
+	}
+	return e;
+}
+
+/* As in PostgreSQL, a strict call with a NULL constant is one NULL, even if
+ * another argument returns a set. This cannot wait for the executor, whose
+ * constants include the values of outer rows. */
+static struct err *
+fold_null_calls(struct sql_bind *b, struct sql_query *q)
+{
+	const struct sql_rewrite how = {.after = fold_null_call_ev, .arg = b};
+
+	for (uint32_t i = 0; q->returns_sets && i < q->n_outs; i++)
+		if (sql_expr_returns_set(q->outs[i].expr))
+			TRY(sql_expr_rewrite(
+			    b->arena, q->outs[i].expr, &how, &q->outs[i].expr));
+	return NULL;
+}
+
 static struct err *
 bind_plain(struct sql_bind *b, struct sql_scope *outer,
     const struct sql_select *s, struct sql_query *q, bool keep_unknown)
@@ -146,6 +198,7 @@ bind_plain(struct sql_bind *b, struct sql_scope *outer,
 	if (q->grouped)
 		TRY(sql_settle_group(b, q));
 	TRY(sql_settle_windows(b, q));
+	TRY(fold_null_calls(b, q));
 	TRY(sql_bind_locking(b, s, q));
 	return sql_query_bound(b, q);
 }

@@ -181,6 +181,11 @@ describe(const struct dropping *x, const struct gw_dependency *d)
 	const struct cl_object *o = d->object;
 	struct arena *a = x->ch->own;
 
+	if (d->on && o->kind == CL_INDEX && o->u.index.exclusion)
+		return arena_printf(a, "constraint %.*s on table %s",
+		    STR_FMT(o->u.index.name),
+		    name_of(x,
+			cl_find(x->ch->catalog, CL_TABLE, o->u.index.table)));
 	if (d->part == CL_SUB_WHOLE)
 		return describe_object(x, o);
 	if (o->kind == CL_VIEW)

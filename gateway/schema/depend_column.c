@@ -90,6 +90,24 @@ add_own_parts(struct search *x)
 			add(x, x->table, CL_SUB_COLUMN, i, false);
 }
 
+/* An exclusion constraint is dropped silently only with a column that it lists,
+ * and not with one that its expressions or its predicate read. */
+static bool
+needs_cascade(const struct cl_object *o, uint32_t column)
+{
+	const struct cl_index *index = &o->u.index;
+
+	if (o->kind != CL_INDEX || !index->exclusion)
+		return false;
+	for (uint32_t i = 0; i < index->n_columns; i++)
+		if (index->columns[i].column == column)
+			return false;
+	for (uint32_t i = 0; i < index->n_include; i++)
+		if (index->include[i] == column)
+			return false;
+	return true;
+}
+
 struct gw_dependencies
 gw_column_users(struct arena *a, const struct sql_env *env,
     const struct cl_object *table, uint32_t position)
@@ -111,7 +129,8 @@ gw_column_users(struct arena *a, const struct sql_env *env,
 
 		if (all.items[i].on_column == x.id)
 			add(&x, o, CL_SUB_WHOLE, 0,
-			    all.items[i].owned || clone);
+			    clone || (all.items[i].owned &&
+					 !needs_cascade(o, x.id)));
 		else if (!map_get(bound, MAP_KEY(&o->id)) &&
 			 gw_reads_column(a, &x.env, o, table->id, x.id))
 			add(&x, o, CL_SUB_WHOLE, 0, false);

@@ -17,6 +17,7 @@ extern const struct gw_alter_op gw_alter_deferral;
  * parent.  Only superusers may switch these (42501). */
 struct gw_triggers {
 	bool disable;
+	bool only; /* the partitions keep their state */
 };
 extern const struct gw_alter_op gw_alter_triggers;
 

@@ -494,7 +494,8 @@ switch_triggers(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	const struct gw_trigger_switch own = {str_c(cmd->name),
 	    (uint32_t)cmd->number, x->p->st->stmt->u.alter_table.only};
-	const struct gw_triggers t = {cmd->kind == SQL_ALTER_DISABLE_TRIGGER};
+	const struct gw_triggers t = {
+	    cmd->kind == SQL_ALTER_DISABLE_TRIGGER, own.only};
 
 	add(x, &gw_alter_trigger_switch, arena_dup(x->a, &own, sizeof own));
 	if (cmd->all_triggers) {

@@ -49,6 +49,20 @@ def a_waiting_update_compares_the_newest_version():
 
 
 @claim
+def a_waiting_self_join_runs_as_if_after_the_writer():
+    for column in "xmin", "ctid":
+        create(1)
+        join = f"rid old where rid.{column} = old.{column}"
+        for sql in (f"update rid set n = old.n from {join}",
+                    f"delete from rid using {join}"):
+            run(A, "update rid set n = 0")
+            equal(behind("update rid set n = 1",
+                         sql + " and old.n = 0 returning 1"), [])
+            equal(behind("update rid set n = 2",
+                         sql + " returning old.n, rid.n"), [(2, 2)])
+
+
+@claim
 def a_handle_never_finds_another_row():
     create()
     sql = "select id from rid where ctid = '%s'" % one(A, "select min(ctid) from rid")

@@ -163,6 +163,15 @@ buf_varint(struct buf *b, uint64_t v)
 void
 buf_lenstr(struct buf *b, struct str s)
 {
+	/* Most keys and values have a length of one byte, and fit. */
+	if (s.len && s.len < 0x80 && s.len < b->cap - b->len) {
+		uint8_t *to = b->p + b->len;
+
+		b->len += 1 + s.len;
+		*to = (uint8_t)s.len;
+		memcpy(to + 1, s.p, s.len);
+		return;
+	}
 	buf_varint(b, s.len);
 	buf_str(b, s);
 }

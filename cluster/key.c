@@ -349,14 +349,10 @@ cl_key_split(struct str key, uint32_t *table, uint16_t *slot, struct str *rest)
 int
 cl_key_cmp(struct str a, struct str b)
 {
-	int order;
-
-	if (!cl_key_is_interleaved(a) || !cl_key_is_interleaved(b))
+	if (!cl_key_is_interleaved(a) || !cl_key_is_interleaved(b) ||
+	    memcmp(a.p, b.p, sizeof(uint32_t)) != 0)
 		return str_cmp(a, b);
-	order = memcmp(a.p, b.p, sizeof(uint32_t));
-	return order ? order
-		     : str_cmp(str_skip(a, CL_KEY_PREFIX),
-			   str_skip(b, CL_KEY_PREFIX));
+	return str_cmp(str_skip(a, CL_KEY_PREFIX), str_skip(b, CL_KEY_PREFIX));
 }
 
 struct str

@@ -11,6 +11,7 @@
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
+#include "gateway/kv/source_large.h"
 #include "gateway/kv/source_series.h"
 #include "gateway/kv/trace.h"
 #include "gateway/lock/registration.h"
@@ -43,6 +44,8 @@ struct want {
 #define TRY_US 5000u
 /* After this time pg_stat_activity shows a lock request as waiting. */
 #define SLOW_US 20000u
+/* For so many rows it pays to map the columns once. */
+#define READER_ROWS_MIN 32u
 
 struct get {
 	struct gw_source *src;
@@ -62,6 +65,9 @@ struct get {
 	struct cond wake;
 	struct batch **batches;
 	uint32_t n_batches, cap_batches;
+	/* The member that this round looked up last, if `peer` is set. */
+	uint32_t member;
+	struct gw_peer *peer;
 	const char *why; /* the last thing that went wrong */
 };
 
@@ -107,8 +113,13 @@ get_aim(struct get *g, size_t i, const struct gw_route *to)
 
 	do {
 		uint32_t member = gw_aim_at(&want->aim, w->leaders, to);
-		struct gw_peer *peer = gw_peers_member(w->peers, now, member);
+		struct gw_peer *peer =
+		    g->peer && g->member == member
+			? g->peer
+			: gw_peers_member(w->peers, now, member);
 
+		g->member = member;
+		g->peer = peer;
 		if (peer && !(to->n > 1 && gw_peer_lost(peer, CL_MSG_READ)))
 			return peer;
 		get_why(g, member,
@@ -173,6 +184,7 @@ static struct err *
 get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 {
 	struct gw_leaders *l = g->src->stmt->worker->leaders;
+	const struct ex_reader *reader = NULL;
 
 	if (in->n_rows > b->msg.n_points)
 		return ERR(g->arena, ERRCODE_PROTOCOL_VIOLATION,
@@ -183,15 +195,21 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 		    &(struct gw_anchor){b->msg.points[0].placement,
 			b->msg.points[0].slot, !in->unsettled, 0},
 		    in->snapshot));
+	if (in->n_rows >= READER_ROWS_MIN && !g->what->table->open &&
+	    !gw_wants_stored(g->what))
+		reader = ex_reader_new(g->arena, g->what->table,
+		    g->what->columns, g->what->n_columns, NULL);
 	for (uint32_t r = 0; r < in->n_rows; r++) {
 		size_t i = b->keys[r];
 		struct gw_route to;
 		struct gw_row_in row = {g->what, g->keys[i], in->rows[r].value,
-		    g->what->filter, NULL};
+		    g->what->filter, reader};
 
 		TRY(gw_source_row(
 		    g->src, g->arena, &row, &g->rows[i], &g->found[i]));
-		if (batch_group(g, b, r, &to))
+		if ((!r ||
+			b->msg.points[r].slot != b->msg.points[r - 1].slot) &&
+		    batch_group(g, b, r, &to))
 			gw_aim_served(&g->wants[i].aim, l, &to);
 		if (g->locks && g->what->lock_wait != SQL_ROW_PEEK &&
 		    (g->found[i] ||
@@ -472,6 +490,7 @@ get_round(struct get *g, struct arena *a)
 {
 	struct err *e = NULL;
 
+	g->peer = NULL;
 	g->batches = NULL;
 	g->n_batches = g->cap_batches = 0;
 	for (size_t i = 0; i < g->n; i++) {

@@ -59,8 +59,12 @@ begin_led(struct st_serving *s, uint64_t catalog)
 		return false;
 	}
 	for (size_t i = 0; i < s->n; i++) {
-		s->groups[i] = st_group_find(
-		    s->node, s->gids[i].placement, s->gids[i].slot);
+		bool same = i && st_gid_eq(s->gids[i], s->gids[i - 1]);
+
+		s->groups[i] = same
+				   ? s->groups[i - 1]
+				   : st_group_find(s->node,
+					 s->gids[i].placement, s->gids[i].slot);
 		s->ballots[i] = s->groups[i]->ballot;
 	}
 	return true;
@@ -83,7 +87,8 @@ st_serving_begin(struct st_serving *s, uint64_t catalog)
 		ok = st_groups_confirm(
 		    s->groups, s->ballots, s->n, s->deadline_us);
 	for (size_t i = 0; ok && i < s->n; i++)
-		ok = !st_adopted_is_behind(s->groups[i]) ||
+		ok = (i && s->groups[i] == s->groups[i - 1]) ||
+		     !st_adopted_is_behind(s->groups[i]) ||
 		     mutate("read_before_adoption");
 	if (!ok && !s->why)
 		s->why = CL_REFUSE_LEADER;

@@ -11,6 +11,8 @@
 #include "storage/txn/settle.h"
 
 #define ROWS_BYTES (NET_FRAME_MAX - CL_VALUE_MAX - (64u << 10))
+/* After so many stored keys in ascending order, a read tries a cursor. */
+#define ASCENT_MIN 16u
 
 struct read_job {
 	struct arena *arena; /* a root */
@@ -19,7 +21,31 @@ struct read_job {
 	struct cl_row *rows;
 	uint32_t n_rows;
 	struct st_as_of as_of;
+	struct st_probe probe;
+	uint32_t ascent; /* of the first keys; 0 once it has ended */
 };
+
+/* As kv_get, for the next point. A cursor passes each removed key on its way,
+ * which a search does not. So the first absent or descending key ends its use.
+ */
+static bool
+read_stored(struct kv *kv, struct read_job *j, struct str key, struct str *row)
+{
+	bool ascends =
+	    !j->n_rows ||
+	    (j->ascent && cl_key_cmp(j->points[j->n_rows - 1].key, key) < 0);
+	bool found;
+
+	if (ascends && j->ascent == ASCENT_MIN && cl_key_is_interleaved(key))
+		st_probe_open(&j->probe, kv, j->n - j->n_rows);
+	if (ascends && j->probe.cursor && cl_key_is_interleaved(key))
+		found = st_segments_get(&kv->cached, key, row) ||
+			st_probe_get(&j->probe, key, row);
+	else
+		found = kv_get(kv, KV_ROWS, key, row);
+	j->ascent = ascends && found ? j->ascent + 1 : 0;
+	return found;
+}
 
 /* Reads through a view only if a row is newer than the snapshot. */
 static bool
@@ -28,7 +54,7 @@ read_live(struct kv *kv, struct read_job *j, struct kv **view, struct str key,
 {
 	struct cl_row_head h;
 
-	if (!kv_get(kv, KV_ROWS, key, row) || !cl_row_head(*row, &h))
+	if (!read_stored(kv, j, key, row) || !cl_row_head(*row, &h))
 		return false;
 	if (j->as_of.stamp && h.stamp > j->as_of.stamp) {
 		if (!*view)
@@ -48,7 +74,8 @@ read_job(struct kv *kv, void *arg)
 	size_t bytes = 0;
 
 	kv->cached.serves_gets = j->n > 1;
-	j->n_rows = 0;
+	j->n_rows = j->ascent = 0;
+	j->probe.cursor = NULL;
 	j->as_of.why = CL_REFUSE_NONE;
 	while (j->n_rows < j->n && !kv_failed(kv)) {
 		struct str key = j->points[j->n_rows].key, row;
@@ -99,14 +126,21 @@ copy_rows(struct arena *a, const struct read_job *j, struct cl_rows *out)
 static bool
 any_left(const struct st_serving *on, const struct cl_read *m)
 {
+	struct cl_span span = CL_SPAN_NONE;
+	uint32_t last = 0;
+
 	for (uint32_t i = 0; i < m->n_points; i++) {
 		struct cur key = cur_of(m->points[i].key);
 		uint32_t table = cur_be32(&key);
 
-		if (st_group_left(on->groups[i], table) ||
-		    (!cl_span_has(
-			 st_group_span(on->groups[i]), cur_be16(&key)) &&
-			!mutate("read_after_split")))
+		if (!i || table != last || on->groups[i] != on->groups[i - 1]) {
+			if (st_group_left(on->groups[i], table))
+				return true;
+			span = st_group_span(on->groups[i]);
+			last = table;
+		}
+		if (!cl_span_has(span, cur_be16(&key)) &&
+		    !mutate("read_after_split"))
 			return true;
 	}
 	return false;
@@ -118,15 +152,19 @@ static bool
 any_dropped(struct st_node *n, const struct cl_read *m)
 {
 	const struct cl_object *o = cl_find(n->catalog.snap, CL_COUNTER, 0);
+	uint32_t last = UINT32_MAX;
 
 	for (uint32_t i = 0; o && i < m->n_points; i++) {
 		uint32_t table, placement;
 		uint16_t slot;
 		struct str rest;
 
-		if (m->points[i].placement != CL_PLACEMENT_CATALOG &&
-		    cl_key_split(m->points[i].key, &table, &slot, &rest) &&
-		    table < o->u.counter.next_id &&
+		if (m->points[i].placement == CL_PLACEMENT_CATALOG ||
+		    !cl_key_split(m->points[i].key, &table, &slot, &rest) ||
+		    table == last)
+			continue;
+		last = table;
+		if (table < o->u.counter.next_id &&
 		    !cl_catalog_rows_of(n->catalog.snap, table, &placement))
 			return true;
 	}

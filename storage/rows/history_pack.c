@@ -121,6 +121,9 @@ st_history_pack_add(struct st_history_pack *p, struct kv *kv,
 		p->first = old->key;
 		p->stamp = stamp;
 	}
+	/* The packs of all slots grow in turns, so each doubling is a copy. */
+	if (p->value.len > 1 && p->value.len < PACK_BYTES)
+		(void)buf_reserve(&p->value, PACK_BYTES - p->value.len);
 	p->last = old->key;
 	buf_lenstr(&p->value, str_skip(old->key, CL_KEY_PREFIX));
 	buf_lenstr(&p->value, old->value);

@@ -23,22 +23,44 @@ cl_system_column(uint32_t id)
 	return cl_is_system_column(id) ? &columns[id - CL_COLUMN_CTID] : NULL;
 }
 
-/* Returns 0 if the row stores none. */
-static uint64_t
-stored_xmin(struct str row)
+/* Returns the value of CL_STORED_XMIN, or an empty string. */
+static struct str
+stored_version(struct str row)
 {
 	struct cl_row_cur it;
 	struct cl_row_col col;
 
 	if (row.len < CL_ROW_HEADER + STORED_BYTES)
-		return 0;
+		return STR_NONE;
 	for (it = cl_row_columns(row); cl_row_step(&it, &col);)
-		if (col.id == CL_STORED_XMIN) {
-			struct cur in = cur_of(col.v);
+		if (col.id == CL_STORED_XMIN)
+			return col.v;
+	return STR_NONE;
+}
 
-			return cur_le64(&in);
-		}
-	return 0;
+/* Returns 0 if the row stores none. */
+static uint64_t
+stored_xmin(struct str row)
+{
+	struct str v = stored_version(row);
+	struct cur in;
+
+	if (!v.len)
+		return 0;
+	in = cur_of(v);
+	return cur_le64(&in);
+}
+
+uint32_t
+cl_row_revision(struct str row)
+{
+	struct str v = stored_version(row);
+	struct cur in;
+
+	if (v.len <= sizeof(uint64_t))
+		return 0;
+	in = cur_of(str_skip(v, sizeof(uint64_t)));
+	return cur_le32(&in);
 }
 
 uint64_t
@@ -54,16 +76,25 @@ cl_row_xmin(struct str row)
 struct str
 cl_row_with_xmin(struct arena *a, struct str row, uint64_t xmin)
 {
-	uint8_t bytes[sizeof xmin];
+	return cl_row_with_revision(a, row, xmin, 0);
+}
+
+struct str
+cl_row_with_revision(
+    struct arena *a, struct str row, uint64_t xmin, uint32_t revision)
+{
+	uint8_t bytes[sizeof xmin + sizeof revision];
 	struct buf b;
 
 	buf_init(&b, a);
-	buf_reserve(&b, row.len + STORED_BYTES);
+	buf_reserve(&b, row.len + STORED_BYTES + sizeof revision);
 	buf_str(&b, row);
-	for (size_t i = 0; i < sizeof bytes; i++)
+	for (size_t i = 0; i < sizeof xmin; i++)
 		bytes[i] = (uint8_t)(xmin >> 8 * i);
+	for (size_t i = 0; i < sizeof revision; i++)
+		bytes[sizeof xmin + i] = (uint8_t)(revision >> 8 * i);
 	if (xmin && !stored_xmin(row))
 		cl_row_col(&b, CL_STORED_XMIN, CL_TAG_BYTEA,
-		    str_of(bytes, sizeof bytes));
+		    str_of(bytes, revision ? sizeof bytes : sizeof xmin));
 	return buf_view(&b);
 }

@@ -8,7 +8,8 @@
 
 enum {
 	/* The last column of a row whose xmin does not follow from its stamp:
-	 * eight bytes, little-endian. No read names it. */
+	 * eight bytes, and four for a revision other than 0, little-endian. No
+	 * read names it. */
 	CL_STORED_XMIN = CL_COLUMNS_MAX + 2,
 	CL_COLUMN_CTID,
 	CL_COLUMN_XMIN, /* an xid8, of which SQL shows the lower half */
@@ -45,8 +46,12 @@ cl_xid_of_stamp(cl_stamp s)
 }
 
 uint64_t cl_row_xmin(struct str row);
+/* Distinguishes the versions of a row that have the same xmin. */
+uint32_t cl_row_revision(struct str row);
 /* Returns a copy of the row that stores this xmin, unless it stores one
  * already. */
 struct str cl_row_with_xmin(struct arena *a, struct str row, uint64_t xmin);
+struct str cl_row_with_revision(
+    struct arena *a, struct str row, uint64_t xmin, uint32_t revision);
 
 #endif

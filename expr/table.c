@@ -506,8 +506,8 @@ read_row(const struct reading *r, struct str pk, struct str value)
 		ASSERT(c != NULL);
 		r->vals[i] = val_null(c->type);
 		if (cl_is_system_column(c->id))
-			r->vals[i] = ex_system_value(
-			    r->a, r->t, c->id, pk, cl_row_xmin(value));
+			r->vals[i] = ex_system_value(r->a, r->t, c->id, pk,
+			    cl_row_xmin(value), cl_row_revision(value));
 		if (!c->missing.len)
 			continue;
 		ex_table_absent(c, &absent);

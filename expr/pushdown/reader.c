@@ -274,8 +274,8 @@ ex_reader_read(const struct ex_reader *r, struct arena *a, struct str pk,
 		vals[r->missing[i].at] = r->missing[i].value;
 	for (uint32_t i = 0; r->system && i < r->n; i++)
 		if (cl_is_system_column(r->ids[i]))
-			vals[i] = ex_system_value(
-			    a, r->table, r->ids[i], pk, cl_row_xmin(value));
+			vals[i] = ex_system_value(a, r->table, r->ids[i], pk,
+			    cl_row_xmin(value), cl_row_revision(value));
 	/* A value that the key cannot reproduce is in the row too, and wins. */
 	if (r->direct && (!r->n_key || read_key(r, a, pk, vals)) &&
 	    read_value(r, a, value, vals))

@@ -9,8 +9,9 @@
 
 #define PLAIN_BYTES   6u
 #define XMIN_AT       PLAIN_BYTES
-#define TABLE_AT      14u
-#define KEY_AT        18u
+#define REVISION_AT   14u
+#define TABLE_AT      18u
+#define KEY_AT        22u
 #define ROW_ID_PREFIX STR("\0\0\0\0\0\1")
 
 /* Handles avoid the blocks that clients use as the bounds of ranges, and the
@@ -44,10 +45,11 @@ row_id(struct arena *a, const struct ex_row_id *id)
 {
 	uint8_t *p = arena_alloc_raw(a, KEY_AT + id->key.len);
 	uint64_t xmin = htobe64(id->xmin);
-	uint32_t table = htobe32(id->table);
+	uint32_t table = htobe32(id->table), revision = htobe32(id->revision);
 
 	memcpy(p, ROW_ID_PREFIX.p, ROW_ID_PREFIX.len);
 	memcpy(p + XMIN_AT, &xmin, sizeof xmin);
+	memcpy(p + REVISION_AT, &revision, sizeof revision);
 	memcpy(p + TABLE_AT, &table, sizeof table);
 	if (id->key.len)
 		memcpy(p + KEY_AT, id->key.p, id->key.len);
@@ -63,6 +65,7 @@ ex_tid_row(struct val tid, struct ex_row_id *out)
 		return false;
 	in = cur_of(str_skip(tid.u.s, XMIN_AT));
 	out->xmin = cur_be64(&in);
+	out->revision = cur_be32(&in);
 	out->table = cur_be32(&in);
 	out->key = str_skip(tid.u.s, KEY_AT);
 	return true;
@@ -70,11 +73,12 @@ ex_tid_row(struct val tid, struct ex_row_id *out)
 
 struct val
 ex_system_value(struct arena *a, const struct cl_table *t, uint32_t column,
-    struct str key, uint64_t xmin)
+    struct str key, uint64_t xmin, uint32_t revision)
 {
 	switch (column) {
 	case CL_COLUMN_CTID:
-		return row_id(a, &(struct ex_row_id){xmin, t->id, key});
+		return row_id(
+		    a, &(struct ex_row_id){xmin, revision, t->id, key});
 	case CL_COLUMN_XMIN:
 		return val_int(EX_XID8, (int64_t)xmin);
 	case CL_COLUMN_XMAX:

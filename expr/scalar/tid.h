@@ -2,9 +2,9 @@
  *
  * A *plain* tid is a block (4 bytes) and an offset (2). A *row id*, which is
  * what ctid returns, is the plain tid (0,1) followed by the row's xmin (8), its
- * table's id (4) and its primary key. All numbers are big-endian, and tids sort
- * as bytes. A client sees a *handle* in place of a row id: a plain tid that its
- * session translates. */
+ * revision (4), its table's id (4) and its primary key. All numbers are
+ * big-endian, and tids sort as bytes. A client sees a *handle* in place of a
+ * row id: a plain tid that its session translates. */
 #ifndef EXPR_SCALAR_TID_H
 #define EXPR_SCALAR_TID_H
 
@@ -28,7 +28,10 @@ struct ex_row_ids {
 	/* Makes the rows that the transaction writes keep the xmin below. */
 	void (*store_xmin)(void *arg);
 	uint64_t (*xmin)(void *arg);
+	/* Starts a write to the table, and returns the revision of its rows. */
+	uint32_t (*next_revision)(void *arg, const struct cl_table *t);
 	void *arg;
+	uint32_t revision; /* the last result of next_revision */
 };
 
 /* Returns those of the calling fiber's session, or NULL. */
@@ -36,6 +39,7 @@ const struct ex_row_ids *ex_row_ids(void);
 
 struct ex_row_id {
 	uint64_t xmin;
+	uint32_t revision;
 	uint32_t table;
 	struct str key;
 };
@@ -48,8 +52,8 @@ struct err *ex_tid_check_lookup(struct arena *a, struct val tid);
 /* Fails with 55000 for a handle that was not translated into a row id. */
 struct err *ex_tid_check_known(struct arena *a, struct val tid);
 
-/* Returns a system column of the row version with this key and xmin. */
+/* Returns a system column of one version of the row with this key. */
 struct val ex_system_value(struct arena *a, const struct cl_table *t,
-    uint32_t column, struct str key, uint64_t xmin);
+    uint32_t column, struct str key, uint64_t xmin, uint32_t revision);
 
 #endif

@@ -179,6 +179,7 @@ write_add(struct writing *wr, struct sql_write *w)
 		sql_count_write(&wr->src->base, w->key.len + value.len);
 	if (e)
 		return err_copy(wr->arena, e);
+	value = gw_xmin_for_write(stmt, wr->row, w, value);
 	value = gw_xmin_for_commit(stmt, wr->row, w->table, w->key, value);
 	part_add(wr, part_for(wr, &to, 2 * key.len + value.len + 64), w,
 	    arena_str(wr->own, buf_view(&key)), arena_str(wr->own, value));

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/system_column.h"
+#include "expr/scalar/tid.h"
 #include "gateway/worker/worker.h"
 
 /* PostgreSQL reserves the 32-bit ids below this. */
@@ -55,6 +56,28 @@ gw_table_has_xmin(const struct cl_table *t)
 {
 	return (t->version || cl_id_is_temp(t->id)) && !t->open && !t->index &&
 	       !t->series.window_us;
+}
+
+bool
+gw_needs_revision(const struct gw_ops *ops, const struct cl_table *t)
+{
+	return ops->xmin && (ops->stores_xmin || cl_id_is_temp(t->id)) &&
+	       gw_table_has_xmin(t);
+}
+
+struct str
+gw_xmin_for_write(const struct gw_stmt *s, struct arena *a,
+    const struct sql_write *w, struct str row)
+{
+	const struct ex_row_ids *ids;
+
+	if (!row.len || !gw_needs_revision(s->ops, w->table) ||
+	    cl_is_chunk(w->key))
+		return row;
+	ids = ex_row_ids();
+	return ids && ids->revision
+		   ? cl_row_with_revision(a, row, s->ops->xmin, ids->revision)
+		   : row;
 }
 
 struct str

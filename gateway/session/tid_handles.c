@@ -21,7 +21,8 @@ struct gw_tid_handles {
 	struct map *by_row;
 	struct entry **entries;
 	uint32_t n, cap;
-	uint64_t first; /* the handle of entries[0]; 0: not chosen yet */
+	uint64_t first;     /* the handle of entries[0]; 0: not chosen yet */
+	uint32_t revisions; /* that the transaction has used */
 	bool exhausted;
 };
 
@@ -118,13 +119,23 @@ xmin_ev(void *arg)
 	return gw_xmin(s->w, &s->ops);
 }
 
+static uint32_t
+next_revision_ev(void *arg, const struct cl_table *t)
+{
+	struct gw_tid_handles *h = arg;
+
+	h->hook.revision =
+	    gw_needs_revision(&h->session->ops, t) ? ++h->revisions : 0;
+	return h->hook.revision;
+}
+
 const struct ex_row_ids *
 gw_tid_handles_start(struct gw_session *s)
 {
 	struct gw_tid_handles *h = NEW(s->arena, struct gw_tid_handles);
 
-	h->hook = (struct ex_row_ids){
-	    handle_ev, resolve_ev, restores_ev, store_xmin_ev, xmin_ev, h};
+	h->hook = (struct ex_row_ids){handle_ev, resolve_ev, restores_ev,
+	    store_xmin_ev, xmin_ev, next_revision_ev, h, 0};
 	h->session = s;
 	s->tids = h;
 	return &h->hook;
@@ -142,6 +153,7 @@ gw_tid_handles_check(struct gw_tid_handles *h, struct arena *a)
 void
 gw_tid_handles_end_txn(struct gw_tid_handles *h)
 {
+	h->revisions = h->hook.revision = 0;
 	if (h->n <= KEPT_MAX)
 		return;
 	arena_free(h->arena);

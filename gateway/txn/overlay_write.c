@@ -6,6 +6,7 @@
 #include "expr/large.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/source_large.h"
+#include "gateway/kv/xmin.h"
 #include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
@@ -598,6 +599,7 @@ write_one(struct writing *wr, struct sql_write *w)
 	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));
 	sql_count_write(&os->src.base, w->key.len + c.value.len);
 	note_large(os, w, old, &c);
+	c.value = gw_xmin_for_write(os->src.stmt, wr->arena, w, c.value);
 	TRY(gw_overlay_put(os->overlay, &c));
 	gw_overlay_note_departure(os->overlay, w, wr->first_seq);
 	if (w->kind == SQL_INSERT && os->rules.applied == GW_AT_COMMIT &&

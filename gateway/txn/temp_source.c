@@ -277,6 +277,7 @@ write_row(struct router *r, struct arena *a, struct sql_write *w)
 	if (w->result != SQL_WRITE_DONE)
 		return gw_overlay_check_nested(os, a, w);
 	TRY(gw_source_encode_large(&r->src, a, w, &value));
+	value = gw_xmin_for_write(r->src.stmt, a, w, value);
 	value = gw_xmin_for_commit(r->src.stmt, a, w->table, w->key, value);
 	return gw_temp_put_at(
 	    temp, w->table->id, w->key, value, os->rules.depth);

@@ -318,6 +318,8 @@ struct sql_edit {
 	struct val *old;  /* by table column; NULL: there is none */
 	struct val *next; /* the same; NULL: it goes */
 	struct str next_key;
+	/* For ctid: of `old`, and of `next` once it is written. */
+	uint32_t revision, next_revision;
 	/* INSERT: what it would insert, and where; ON CONFLICT: on which keys,
 	 * and whether it would update. */
 	struct val *given;

@@ -353,10 +353,10 @@ sql_trigger_values(const struct sql_triggers *ts, struct arena *a,
 	out[SQL_OLD_ID] = out[SQL_NEW_ID] = val_null(EX_TID);
 	if (ids && e->old && e->xmin)
 		out[SQL_OLD_ID] = ex_system_value(
-		    a, ts->table, CL_COLUMN_CTID, e->key, e->xmin);
+		    a, ts->table, CL_COLUMN_CTID, e->key, e->xmin, e->revision);
 	if (ids && e->next && written)
 		out[SQL_NEW_ID] = ex_system_value(a, ts->table, CL_COLUMN_CTID,
-		    e->next_key, ids->xmin(ids->arg));
+		    e->next_key, ids->xmin(ids->arg), e->next_revision);
 	TRY(sql_trigger_record(ts, a, e->old, &out[SQL_OLD_ROW]));
 	return sql_trigger_record(ts, a, e->next, &out[SQL_NEW_ROW]);
 }

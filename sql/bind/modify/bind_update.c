@@ -73,21 +73,22 @@ may_trigger_on_delete(const struct cl_catalog *c, const struct cl_table *t)
 	return cl_partition_each(c, cl_table_oid(t), &at) != NULL;
 }
 
-/* Adds xmin to the base row if a trigger needs it. Otherwise returns NULL. */
+/* Adds ctid, which contains xmin, to the base row if a trigger needs it.
+ * Otherwise returns NULL. */
 static const struct expr *
-xmin_for_triggers(struct sql_bind *b, const struct sql_change *ch)
+ctid_for_triggers(struct sql_bind *b, const struct sql_change *ch)
 {
 	struct sql_rel *r = ch->query->rels[0];
 	struct sql_need *need = r->need;
-	const struct expr *xmin;
+	const struct expr *ctid;
 
 	if (!sql_triggers_need_xmin(b->arena, b->env->catalog, ch->table))
 		return NULL;
 	/* What a trigger reads does not require the SELECT privilege. */
 	r->need = NULL;
-	xmin = sql_system_slot(b, ch->query, r, CL_COLUMN_XMIN);
+	ctid = sql_system_slot(b, ch->query, r, CL_COLUMN_CTID);
 	r->need = need;
-	return xmin;
+	return ctid;
 }
 
 /* Returns which positions of the base row `condition`, RETURNING, and the
@@ -97,13 +98,13 @@ needed_columns(struct sql_bind *b, const struct sql_change *ch,
     const struct expr *condition)
 {
 	const struct cl_table *t = ch->table;
-	const struct expr *xmin = xmin_for_triggers(b, ch);
+	const struct expr *ctid = ctid_for_triggers(b, ch);
 	bool *used = NEW_N(b->arena, bool, ch->query->width + 1);
 
 	if (may_trigger_on_delete(b->env->catalog, t))
 		memset(used, true, t->n_columns);
 	mark_columns(condition, used);
-	mark_columns(xmin, used);
+	mark_columns(ctid, used);
 	for (uint32_t i = 0; i < ch->n_returning; i++)
 		mark_columns(ch->returning[i].expr, used);
 	for (uint32_t i = 0; i < t->n_columns; i++)
@@ -207,7 +208,7 @@ settle(struct sql_bind *b, struct sql_change *ch)
 		read_only_these(ch->query->rels[0],
 		    needed_columns(b, ch, ch->query->where));
 	else
-		(void)xmin_for_triggers(b, ch);
+		(void)ctid_for_triggers(b, ch);
 	ch->system = sql_system_places_of(b, ch->query);
 	return NULL;
 }

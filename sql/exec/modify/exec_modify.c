@@ -481,9 +481,10 @@ add(struct modify *m, const struct val *joined)
 	if (!it->row[width].null)
 		it->edit = (struct sql_edit){.key = it->row[width].u.s,
 		    .stamp = (cl_stamp)it->row[width + 1].u.i,
-		    .xmin = sql_system_xmin(m->ch, it->row),
 		    .old = arena_dup(m->arena, it->row,
 			(m->ch->table->n_columns + 1) * sizeof *it->row)};
+	if (it->edit.old)
+		sql_system_read_version(m->ch, it->row, &it->edit);
 	push(m, &m->batch, it);
 	if (m->stepwise || m->node.x->src->stepwise)
 		return flush(m);

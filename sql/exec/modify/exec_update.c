@@ -316,7 +316,7 @@ add(struct update *u)
 	    .stamp = at->stamp,
 	    .old = sql_scan_stored(u->node.left, u->arena)};
 	if (u->ch->system)
-		v->xmin = sql_system_xmin(u->ch, v->old);
+		sql_system_read_version(u->ch, v->old, v);
 	if (u->node.x->src->stepwise)
 		return flush(u, false);
 	if (u->reads_first && sql_batch_must_end(u->node.x, u->arena))

@@ -5,6 +5,7 @@
 #include "base/ordered_map.h"
 #include "expr/exclusion/footprint.h"
 #include "expr/exclusion/search.h"
+#include "expr/scalar/tid.h"
 #include "expr/table.h"
 #include "sql/access/usage.h"
 #include "sql/constraint/backfilled.h"
@@ -324,9 +325,14 @@ static struct err *
 write_all(struct writing *wr, bool last)
 {
 	struct sql_source *src = wr->x->src;
+	const struct ex_row_ids *ids = ex_row_ids();
+	uint32_t revision;
 
 	if (!wr->all.n && !last)
 		return NULL;
+	revision = ids ? ids->next_revision(ids->arg, wr->table) : 0;
+	for (uint32_t i = 0; revision && i < wr->all.n; i++)
+		wr->all.of[i]->next_revision = revision;
 	return (last ? src->ops->finish : src->ops->write)(
 	    src, wr->arena, wr->all.w, wr->all.n);
 }

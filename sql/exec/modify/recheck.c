@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/system_column.h"
+#include "expr/scalar/tid.h"
 #include "sql/constraint/vanished.h"
 #include "sql/exec/partition/route.h"
 #include "sql/trigger/fire.h"
@@ -235,7 +236,7 @@ whole_row_req(struct arena *a, const struct cl_table *t,
 			pos[req->n_columns++] = i;
 		}
 	*at = pos;
-	ids[req->n_columns] = CL_COLUMN_XMIN; /* the caller may count it in */
+	ids[req->n_columns] = CL_COLUMN_CTID; /* the caller may count it in */
 }
 
 static struct err *
@@ -244,10 +245,11 @@ lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     bool follows)
 {
 	struct sql_recheck *rows = NEW_N(a, struct sql_recheck, n);
-	bool with_xmin = ((x->plan && x->plan->nested.system_columns) ||
+	bool with_ctid = ((x->plan && x->plan->nested.system_columns) ||
 			     sql_triggers_read_versions(x)) &&
 			 !t->open && !t->series.window_us;
 	struct sql_scan_req req;
+	struct ex_row_id id;
 	const uint32_t *at;
 
 	for (uint32_t i = 0; i < n; i++) {
@@ -255,7 +257,7 @@ lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		rows[i].stamp = es[i]->stamp;
 	}
 	whole_row_req(a, t, how, &req, &at);
-	req.n_columns += with_xmin;
+	req.n_columns += with_ctid;
 	if (follows) {
 		TRY(sql_recheck_rows(x, a, &req, rows, n));
 	} else {
@@ -274,10 +276,12 @@ lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		es[i]->old = NEW_N(a, struct val, t->n_columns + 1);
 		for (uint32_t c = 0; c < t->n_columns; c++)
 			es[i]->old[c] = val_null(t->columns[c].type);
-		if (with_xmin)
-			es[i]->xmin =
-			    (uint64_t)rows[i].row.stored[req.n_columns - 1].u.i;
-		for (uint32_t c = 0; c + with_xmin < req.n_columns; c++)
+		if (with_ctid &&
+		    ex_tid_row(rows[i].row.stored[req.n_columns - 1], &id)) {
+			es[i]->xmin = id.xmin;
+			es[i]->revision = id.revision;
+		}
+		for (uint32_t c = 0; c + with_ctid < req.n_columns; c++)
 			es[i]->old[at[c]] = rows[i].row.stored[c];
 	}
 	return NULL;

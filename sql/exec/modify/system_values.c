@@ -59,18 +59,20 @@ sql_system_prepare(struct sql_exec *x, const struct sql_change *ch)
 			(void)sql_system_assign_xid(x);
 }
 
-uint64_t
-sql_system_xmin(const struct sql_change *ch, const struct val *row)
+void
+sql_system_read_version(
+    const struct sql_change *ch, const struct val *row, struct sql_edit *e)
 {
 	uint32_t ctid = place_of(ch->system, CL_COLUMN_CTID);
 	uint32_t xmin = place_of(ch->system, CL_COLUMN_XMIN);
 	struct ex_row_id id;
 
-	if (xmin && !row[xmin - 1].null)
-		return (uint64_t)row[xmin - 1].u.i;
-	return ctid && !row[ctid - 1].null && ex_tid_row(row[ctid - 1], &id)
-		   ? id.xmin
-		   : 0;
+	if (ctid && !row[ctid - 1].null && ex_tid_row(row[ctid - 1], &id)) {
+		e->xmin = id.xmin;
+		e->revision = id.revision;
+	} else if (xmin && !row[xmin - 1].null) {
+		e->xmin = (uint64_t)row[xmin - 1].u.i;
+	}
 }
 
 void
@@ -89,8 +91,8 @@ sql_system_fill_old(struct sql_exec *x, struct arena *a,
 	ASSERT(t);
 	for (uint32_t id = CL_COLUMN_CTID; id <= CL_COLUMN_LAST; id++)
 		if (place_of(p, id))
-			row[place_of(p, id) - 1] =
-			    ex_system_value(a, t, id, key, e->xmin);
+			row[place_of(p, id) - 1] = ex_system_value(
+			    a, t, id, key, e->xmin, e->revision);
 }
 
 void
@@ -99,8 +101,9 @@ sql_system_fill_written(struct sql_exec *x, struct arena *a,
 {
 	const struct ex_row_ids *ids = ch->system ? ex_row_ids() : NULL;
 	uint32_t xmax = place_of(ch->system, CL_COLUMN_XMAX);
-	struct sql_edit version = {
-	    .key = e->next_key, .xmin = ids ? ids->xmin(ids->arg) : 0};
+	struct sql_edit version = {.key = e->next_key,
+	    .revision = e->next_revision,
+	    .xmin = ids ? ids->xmin(ids->arg) : 0};
 
 	sql_system_fill_old(
 	    x, a, ch->table, ch->system, e->next ? &version : e, row);

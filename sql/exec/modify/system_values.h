@@ -12,8 +12,10 @@ void sql_system_prepare(struct sql_exec *x, const struct sql_change *ch);
 /* Gives the transaction its id. The id becomes the xmin of the transaction's
  * rows only if no statement has read that xmin yet. */
 struct err *sql_system_assign_xid(struct sql_exec *x);
-/* Returns the xmin in a base row that a scan has filled, or 0. */
-uint64_t sql_system_xmin(const struct sql_change *ch, const struct val *row);
+/* Sets e->xmin and e->revision from a base row, if a scan has put them there.
+ */
+void sql_system_read_version(
+    const struct sql_change *ch, const struct val *row, struct sql_edit *e);
 
 /* Both fill the system columns of a base row: with those of e->old, or with
  * what RETURNING shows. Without such columns they do nothing. */

@@ -398,6 +398,7 @@ fire(const struct sql_leaf *l, struct sql_triggers *ts, struct arena *a,
 	if (existing)
 		own = (struct sql_edit){.key = sql_routed_rest(existing->key),
 		    .xmin = existing->xmin,
+		    .revision = existing->revision,
 		    .old = sql_row_to_leaf(a, l, existing->old)};
 	own.next = sql_row_to_leaf(a, l, next);
 	TRY(sql_fire_before_row(ts, a, &own, keep));
@@ -488,6 +489,7 @@ fire_member(struct sql_exec *x, const struct sql_change *ch, struct arena *a,
 	ASSERT(e->extra || !l->n_extra);
 	own->key = sql_routed_rest(e->key);
 	own->xmin = e->xmin;
+	own->revision = e->revision;
 	own->old = sql_row_to_leaf(a, l, e->old);
 	own->next = sql_row_to_leaf(a, l, e->next);
 	for (uint32_t i = 0; i < l->n_extra; i++) {

@@ -131,6 +131,7 @@ sql_route_find_met(struct sql_exec *x, const struct cl_table *t,
 		es[i]->key = sql_routed_key(a, p->leaf->table, p->edit.key);
 		es[i]->stamp = p->edit.stamp;
 		es[i]->xmin = p->edit.xmin;
+		es[i]->revision = p->edit.revision;
 		if (!p->edit.old)
 			continue;
 		es[i]->old = NEW_N(a, struct val, t->n_columns + 1);
@@ -353,6 +354,10 @@ write_routed(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	if (arrivals)
 		TRY(insert_moved(&gs, es, *n, arrivals));
 	for (uint32_t i = 0; i < *n; i++) {
+		const struct piece *written =
+		    arrivals && arrivals[i].leaf ? &arrivals[i] : &pieces[i];
+
+		es[i]->next_revision = written->edit.next_revision;
 		TRY(fire_after(&pieces[i]));
 		if (arrivals)
 			TRY(fire_after(&arrivals[i]));

@@ -255,6 +255,10 @@ own_name(const struct sql_expr *e)
 {
 	switch (e->kind) {
 	case SQL_E_COLUMN:
+		/* PL/pgSQL may have turned $n into a variable. */
+		if (e->u.column.variable && e->u.column.n == 1 &&
+		    e->u.column.parts[0][0] == '$')
+			return NULL;
 		return e->u.column.n && !e->u.column.star
 			   ? e->u.column.parts[e->u.column.n - 1]
 			   : NULL;

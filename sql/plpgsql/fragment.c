@@ -87,7 +87,8 @@ mark_variable(
 		e->u.column.variable = add_param(p, sql, v, cap);
 }
 
-/* Makes $n a reference to its variable, which has the call's collation. */
+/* Makes $n a reference to its variable, which has the call's collation and the
+ * argument's domain. */
 static void
 name_parameter(struct pl_parser *p, struct pl_sql *sql, struct sql_expr *e)
 {

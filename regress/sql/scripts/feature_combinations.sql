@@ -77,3 +77,13 @@ INSERT INTO line VALUES (2, 9);
 INSERT INTO line VALUES (3, 1);
 ROLLBACK;
 INSERT INTO line VALUES (2, 9);
+
+-- A positional parameter of a domain keeps the domain and its column name.
+CREATE FUNCTION positional(amount) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE r record;
+BEGIN
+  $1 := $1 + 1;
+  SELECT $1, pg_typeof($1) INTO r;
+  RETURN to_json(r);
+END $$;
+SELECT positional(1);

@@ -155,6 +155,9 @@ def survivors_of_different_times_have_duplicates_that_can_be_mended():
         c.wait_works()
         c.query("delete from t")
         c.query("insert into t select 100 + g, g from generate_series(1, 40) g")
+        # The old directory lacks the decision, so no part may stay prepared.
+        wait_for(lambda: not c.query("select * from skaidb.transactions"), 30,
+                 "the insert is settled")
         node.kill()
         shutil.rmtree(folder)
         os.rename(folder + ".then", folder)

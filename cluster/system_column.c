@@ -51,6 +51,14 @@ stored_xmin(struct str row)
 	return cur_le64(&in);
 }
 
+size_t
+cl_row_data_bytes(struct str row)
+{
+	struct str v = stored_version(row);
+
+	return row.len - (v.len ? STORED_BYTES - sizeof(uint64_t) + v.len : 0);
+}
+
 uint32_t
 cl_row_revision(struct str row)
 {

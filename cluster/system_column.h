@@ -46,6 +46,8 @@ cl_xid_of_stamp(cl_stamp s)
 }
 
 uint64_t cl_row_xmin(struct str row);
+/* The length of the row without its stored xmin. */
+size_t cl_row_data_bytes(struct str row);
 /* Distinguishes the versions of a row that have the same xmin. */
 uint32_t cl_row_revision(struct str row);
 /* Returns a copy of the row that stores this xmin, unless it stores one

@@ -1,6 +1,7 @@
 #include "storage/txn/full.h"
 
 #include "cluster/key.h"
+#include "cluster/system_column.h"
 
 /* True for a write that stores a row of a table or of a unique index. */
 static bool
@@ -76,7 +77,8 @@ compare_job(struct kv *kv, void *arg)
 	c->grows = false;
 	for (uint32_t i = 0; i < c->n && !c->grows; i++)
 		c->grows = !kv_get(kv, KV_ROWS, c->rows[i]->key, &old) ||
-			   c->rows[i]->value.len >= old.len;
+			   cl_row_data_bytes(c->rows[i]->value) >=
+			       cl_row_data_bytes(old);
 }
 
 void

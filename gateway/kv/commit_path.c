@@ -1,6 +1,7 @@
 #include "gateway/kv/commit_path.h"
 
 #include "base/mutate.h"
+#include "cluster/key.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/worker/worker.h"
 
@@ -8,6 +9,8 @@
 #define WATCHED_MAX 1024u
 /* Replacing so many rows takes a replica longer than two more round trips. */
 #define BULK_ROWS 2048u
+/* Other writers wait as long for one step of a prepared transaction. */
+#define STEP_ROWS 6000u
 
 /* A table with a hold has uncommitted schema changes. */
 bool
@@ -69,11 +72,30 @@ fits(const struct gw_stmt *s, const struct gw_transact *c)
 	       size.bytes <= s->worker->conf->transact_bytes;
 }
 
+static bool
+writes_indexed_table(const struct gw_stmt *s, const struct gw_transact_part *p)
+{
+	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
+	uint32_t table, last = 0;
+	struct str rest;
+	uint16_t slot;
+
+	for (uint32_t i = 0; i < p->n_writes; i++, last = table) {
+		size_t at = 0;
+
+		cl_key_split(p->writes[i].key, &table, &slot, &rest);
+		if (table != last && cl_index_each(c, table, &at))
+			return true;
+	}
+	return false;
+}
+
 /* One entry would make the client and the group's other writers wait until all
  * of its rows are applied. Prepared parts are applied after the reply, in
- * steps. New rows are cheap to apply, and do not count. */
+ * steps. New rows are cheap to apply, and do not count. Deletes are cheap too,
+ * unless they remove index entries. */
 static bool
-is_bulk_change(const struct gw_transact_part *p)
+is_bulk_change(const struct gw_stmt *s, const struct gw_transact_part *p)
 {
 	uint32_t deleted = 0, read = 0;
 
@@ -81,6 +103,8 @@ is_bulk_change(const struct gw_transact_part *p)
 		return false;
 	for (uint32_t i = 0; i < p->n_writes; i++)
 		deleted += p->writes[i].kind == CL_WRITE_DELETE;
+	if (deleted == p->n_writes)
+		return deleted > STEP_ROWS || writes_indexed_table(s, p);
 	for (uint32_t i = 0; i < p->n_conds; i++)
 		read += p->conds[i].kind == CL_COND_STAMP;
 	return deleted >= BULK_ROWS || read >= BULK_ROWS;
@@ -103,7 +127,7 @@ gw_commit_path(const struct gw_stmt *s, const struct gw_transact *c)
 	/* Unlike a proposal, a COMMIT message also releases the row locks. */
 	bool unlocks = c->last && s->locks && gw_rowlocks_any(s->locks);
 
-	if (c->slices || c->look_again.look || is_bulk_change(c->parts) ||
+	if (c->slices || c->look_again.look || is_bulk_change(s, c->parts) ||
 	    !fits(s, c))
 		return GW_PATH_STAGED;
 	if (c->n_first)

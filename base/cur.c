@@ -1,4 +1,4 @@
-#include "base/buf.h"
+#include "base/cur_inline.h"
 
 struct cur
 cur_of(struct str s)
@@ -18,42 +18,10 @@ cur_done(const struct cur *c)
 	return !c->bad && c->left == 0;
 }
 
-/* The one place that moves the cursor: n bytes, or NULL and bad for ever. */
-static inline const uint8_t *
-take(struct cur *c, size_t n)
-{
-	const uint8_t *p = c->p;
-
-	if (c->bad || n > c->left) {
-		c->bad = true;
-		c->left = 0;
-		return NULL;
-	}
-	if (n > 0)
-		c->p += n;
-	c->left -= n;
-	return p;
-}
-
-/* With a constant n, the compiler makes one load of each loop. */
-static inline uint64_t
-take_le(struct cur *c, size_t n)
-{
-	const uint8_t *p = take(c, n);
-	uint64_t v = 0;
-
-	if (!p)
-		return 0;
-#pragma GCC unroll 8
-	for (size_t i = 0; i < n; i++)
-		v |= (uint64_t)p[i] << (8 * i);
-	return v;
-}
-
 static inline uint64_t
 take_be(struct cur *c, size_t n)
 {
-	const uint8_t *p = take(c, n);
+	const uint8_t *p = cur_take(c, n);
 	uint64_t v = 0;
 
 	if (!p)
@@ -67,25 +35,25 @@ take_be(struct cur *c, size_t n)
 uint8_t
 cur_u8(struct cur *c)
 {
-	return (uint8_t)take_le(c, 1);
+	return (uint8_t)cur_take_le(c, 1);
 }
 
 uint16_t
 cur_le16(struct cur *c)
 {
-	return (uint16_t)take_le(c, 2);
+	return (uint16_t)cur_take_le(c, 2);
 }
 
 uint32_t
 cur_le32(struct cur *c)
 {
-	return (uint32_t)take_le(c, 4);
+	return (uint32_t)cur_take_le(c, 4);
 }
 
 uint64_t
 cur_le64(struct cur *c)
 {
-	return take_le(c, 8);
+	return cur_take_le(c, 8);
 }
 
 uint16_t
@@ -106,14 +74,6 @@ cur_be64(struct cur *c)
 	return take_be(c, 8);
 }
 
-static uint64_t
-fail(struct cur *c)
-{
-	c->bad = true;
-	c->left = 0;
-	return 0;
-}
-
 uint64_t
 cur_varint(struct cur *c)
 {
@@ -124,25 +84,25 @@ cur_varint(struct cur *c)
 		return *c->p++;
 	}
 	for (unsigned shift = 0; shift < 64; shift += 7) {
-		uint64_t byte = take_le(c, 1);
+		uint64_t byte = cur_take_le(c, 1);
 
 		if (c->bad)
 			return 0;
 		/* The tenth byte has room for one bit; a last byte of zero
 		 * would be a longer form of a shorter number. */
 		if (shift == 63 && byte > 1)
-			return fail(c);
+			return cur_fail(c);
 		v |= (byte & 0x7f) << shift;
 		if (byte < 0x80)
-			return byte == 0 && shift > 0 ? fail(c) : v;
+			return byte == 0 && shift > 0 ? cur_fail(c) : v;
 	}
-	return fail(c);
+	return cur_fail(c);
 }
 
 struct str
 cur_bytes(struct cur *c, size_t n)
 {
-	const uint8_t *p = take(c, n);
+	const uint8_t *p = cur_take(c, n);
 
 	return c->bad ? STR_NONE : str_of(p, n);
 }
@@ -150,13 +110,7 @@ cur_bytes(struct cur *c, size_t n)
 struct str
 cur_lenstr(struct cur *c)
 {
-	uint64_t n = cur_varint(c);
-
-	if (n > c->left) {
-		fail(c);
-		return STR_NONE;
-	}
-	return cur_bytes(c, (size_t)n);
+	return cur_take_lenstr(c);
 }
 
 struct str
@@ -168,10 +122,10 @@ cur_cstr(struct cur *c)
 	if (!c->bad && c->left > 0)
 		nul = memchr(c->p, 0, c->left);
 	if (!nul) {
-		fail(c);
+		cur_fail(c);
 		return STR_NONE;
 	}
 	s = cur_bytes(c, (size_t)(nul - c->p));
-	take(c, 1);
+	cur_take(c, 1);
 	return s;
 }

@@ -1,7 +1,10 @@
 /* Messages from their table: msg.def becomes constant arrays of field
  * descriptors here, and one encoder, decoder, measurer and printer walk them.
+ * Lists can be long, so each record also gets its own compiled loops.
  * Adding a message is adding an entry to the table. */
 #include "cluster/msg.h"
+
+#include "base/cur_inline.h"
 
 enum field_kind {
 	FIELD_U8,
@@ -31,18 +34,130 @@ struct layout {
 	size_t size; /* of the struct */
 	size_t n;
 	const struct field *fields;
+	/* For n records; NULL in a message. `put` needs room for `measure`
+	 * bytes. `get` returns the number of records that it has read whole. */
+	size_t (*measure)(const void *first, uint32_t n);
+	void (*put)(uint8_t *to, const void *first, uint32_t n);
+	uint32_t (*get)(struct cur *from, void *first, uint32_t n);
 };
+
+/* ---- the loops over records ---- */
+
+static inline size_t
+varint_size(uint64_t v)
+{
+	size_t n = 1;
+
+	while (v >>= 7)
+		n++;
+	return n;
+}
+
+static inline size_t
+bytes_size(struct str s, size_t max)
+{
+	ASSERT(s.len <= max);
+	return varint_size(s.len) + s.len;
+}
+
+static inline uint8_t *
+put_int(uint8_t *to, uint64_t v, size_t n)
+{
+#pragma GCC unroll 8
+	for (size_t i = 0; i < n; i++)
+		to[i] = (uint8_t)(v >> (8 * i));
+	return to + n;
+}
+
+static inline uint8_t *
+put_bytes(uint8_t *to, struct str s)
+{
+	size_t len = s.len;
+
+	for (; len >= 0x80; len >>= 7)
+		*to++ = (uint8_t)(len | 0x80);
+	*to++ = (uint8_t)len;
+	if (s.len)
+		memcpy(to, s.p, s.len);
+	return to + s.len;
+}
+
+#define MSG(num, NAME, name, ...)
+#define U8(f)  INT(f, uint8_t)
+#define U16(f) INT(f, uint16_t)
+#define U32(f) INT(f, uint32_t)
+#define U64(f) INT(f, uint64_t)
+
+#define INT(f, type)  size += sizeof r->f;
+#define BYTES(f, max) size += bytes_size(r->f, (max));
+#define RECORD(name, ...)                                                      \
+	static size_t measure_##name(const void *first, uint32_t n)            \
+	{                                                                      \
+		size_t size = 0;                                               \
+		for (const struct cl_##name *r = first; n--; r++) {            \
+			__VA_ARGS__                                            \
+		}                                                              \
+		return size;                                                   \
+	}
+#include "cluster/msg.def"
+#undef INT
+#undef BYTES
+#undef RECORD
+
+#define INT(f, type)  to = put_int(to, r->f, sizeof(type));
+#define BYTES(f, max) to = put_bytes(to, r->f);
+#define RECORD(name, ...)                                                      \
+	static void put_all_##name(uint8_t *to, const void *first, uint32_t n) \
+	{                                                                      \
+		for (const struct cl_##name *r = first; n--; r++) {            \
+			__VA_ARGS__                                            \
+		}                                                              \
+	}
+#include "cluster/msg.def"
+#undef INT
+#undef BYTES
+#undef RECORD
+
+#define INT(f, type) r->f = (type)cur_take_le(&c, sizeof(type));
+#define BYTES(f, max)                                                          \
+	r->f = cur_take_lenstr(&c);                                            \
+	c.bad |= r->f.len > (max);
+#define RECORD(name, ...)                                                      \
+	static uint32_t get_all_##name(                                        \
+	    struct cur *from, void *first, uint32_t n)                         \
+	{                                                                      \
+		struct cur c = *from, whole = c;                               \
+		uint32_t i = 0;                                                \
+		for (struct cl_##name *r = first; i < n; i++, r++) {           \
+			__VA_ARGS__                                            \
+			if (c.bad)                                             \
+				break;                                         \
+			whole = c;                                             \
+		}                                                              \
+		*from = whole;                                                 \
+		return i;                                                      \
+	}
+#include "cluster/msg.def"
+#undef INT
+#undef BYTES
+#undef RECORD
+#undef MSG
+#undef U8
+#undef U16
+#undef U32
+#undef U64
 
 /* ---- the table ---- */
 
 /* `self` gives the field macros the struct that they are in. */
-#define LAYOUT(tag, text, ...)                                                 \
+#define LAYOUT(tag, text, measure, put, get, ...)                              \
 	static const struct layout *layout_##tag(void)                         \
 	{                                                                      \
 		typedef struct cl_##tag self;                                  \
 		static const struct field fields[] = {__VA_ARGS__};            \
 		static const struct layout layout = {text, sizeof(self),       \
-		    sizeof fields / sizeof fields[0], fields};                 \
+		    sizeof fields / sizeof fields[0], fields, measure, put,    \
+		    get};                                                      \
 		return &layout;                                                \
 	}
 #define FIELD(kind, f) {kind, #f, offsetof(self, f), 0, 0, NULL},
@@ -55,8 +170,11 @@ struct layout {
 #define LIST(f, rec, max)                                                      \
 	{FIELD_LIST, #f, offsetof(self, f), offsetof(self, n_##f), (max),      \
 	    layout_##rec},
-#define RECORD(name, ...)         LAYOUT(name, #name, __VA_ARGS__)
-#define MSG(num, NAME, name, ...) LAYOUT(name, #NAME, __VA_ARGS__)
+#define RECORD(name, ...)                                                      \
+	LAYOUT(name, #name, measure_##name, put_all_##name, get_all_##name,    \
+	    __VA_ARGS__)
+#define MSG(num, NAME, name, ...)                                              \
+	LAYOUT(name, #NAME, NULL, NULL, NULL, __VA_ARGS__)
 #include "cluster/msg.def"
 #undef RECORD
 #undef MSG
@@ -153,7 +271,6 @@ fields_sent(const struct layout *l, const void *msg)
 
 /* ---- encode ---- */
 
-/* Lists hold records without lists, so this recurses once. */
 static void
 encode(struct buf *b, const struct layout *l, const void *msg)
 {
@@ -161,6 +278,7 @@ encode(struct buf *b, const struct layout *l, const void *msg)
 		const struct field *f = &l->fields[i];
 		const struct layout *r;
 		const char *first;
+		size_t size;
 		uint32_t n;
 
 		switch (f->kind) {
@@ -184,8 +302,9 @@ encode(struct buf *b, const struct layout *l, const void *msg)
 			first = get_list(f, msg, &n);
 			r = f->record();
 			buf_varint(b, n);
-			for (uint32_t j = 0; j < n; j++)
-				encode(b, r, first + j * r->size);
+			size = r->measure(first, n);
+			r->put(buf_reserve(b, size), first, n);
+			b->len += size;
 			break;
 		}
 	}
@@ -201,16 +320,6 @@ cl_msg_encode(struct buf *b, enum cl_msg_kind kind, const void *msg)
 }
 
 /* ---- size ---- */
-
-static size_t
-varint_size(uint64_t v)
-{
-	size_t n = 1;
-
-	while (v >>= 7)
-		n++;
-	return n;
-}
 
 static size_t
 fixed_size(enum field_kind kind)
@@ -263,9 +372,7 @@ size_of(const struct layout *l, const void *msg)
 		case FIELD_LIST:
 			first = get_list(f, msg, &n);
 			r = f->record();
-			size += varint_size(n);
-			for (uint32_t j = 0; j < n; j++)
-				size += size_of(r, first + j * r->size);
+			size += varint_size(n) + r->measure(first, n);
 			break;
 		default:
 			size += fixed_size(f->kind);
@@ -329,8 +436,11 @@ decode_list(struct decoder *d, const struct field *f, void *msg)
 	if (!cur_ok(&d->c) || !n)
 		return;
 	first = arena_calloc(d->arena, n, r->size);
-	for (uint32_t i = 0; i < count && cur_ok(&d->c); i++)
-		decode(d, r, first + i * r->size);
+	/* Decoding a malformed record again finds the field to report. */
+	if (r->get(&d->c, first, count) < count) {
+		decode(d, r, first);
+		ASSERT(!cur_ok(&d->c));
+	}
 	memcpy((char *)msg + f->at, &first, sizeof first);
 	memcpy((char *)msg + f->count_at, &count, sizeof count);
 }

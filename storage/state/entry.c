@@ -1,5 +1,6 @@
 #include "storage/state/entry.h"
 
+#include "base/cur_inline.h"
 #include "base/mutate.h"
 #include "cluster/catalog.h"
 #include "cluster/row.h"
@@ -238,13 +239,13 @@ st_entry_encode(struct buf *b, const struct st_entry *e)
 	}
 }
 
-static bool
+static inline bool
 get_write(struct cur *c, struct cl_write *w)
 {
-	w->kind = cur_u8(c);
-	w->key = cur_lenstr(c);
-	w->value = cur_lenstr(c);
-	if (!cur_ok(c))
+	w->kind = (uint8_t)cur_take_le(c, 1);
+	w->key = cur_take_lenstr(c);
+	w->value = cur_take_lenstr(c);
+	if (c->bad)
 		return false;
 	if (w->kind == CL_WRITE_PUT)
 		return w->value.len >= CL_ROW_HEADER;
@@ -272,14 +273,16 @@ get_writes(struct arena *a, struct cur *c, struct st_entry *e)
 {
 	struct cl_write *writes;
 	uint64_t n = cur_varint(c);
+	struct cur rest = *c;
 
 	/* A write takes three bytes at least: no allocation on mere words. */
 	if (!cur_ok(c) || n > LIST_MAX || n > c->left / 3)
 		return false;
-	writes = NEW_N(a, struct cl_write, n);
+	writes = arena_alloc_raw(a, n * sizeof *writes);
 	for (uint64_t i = 0; i < n; i++)
-		if (!get_write(c, &writes[i]))
+		if (!get_write(&rest, &writes[i]))
 			return false;
+	*c = rest;
 	e->writes = writes;
 	e->n_writes = (uint32_t)n;
 	return true;

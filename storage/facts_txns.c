@@ -292,7 +292,7 @@ struct locks {
 };
 
 static void
-add_locks(struct locks *x, const struct st_locks *l)
+add_locks(struct locks *x, struct st_locks *l)
 {
 	struct cl_locks *out = x->out;
 	size_t most = x->bytes + GROUP_BYTES;
@@ -342,7 +342,7 @@ st_facts_locks(struct st_node *n, struct arena *a,
 			out->next_slot = g->gid.slot;
 			return;
 		}
-		add_locks(&x, &g->locks);
+		add_locks(&x, &st_group_find(n, placement, g->gid.slot)->locks);
 	}
 }
 

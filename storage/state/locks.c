@@ -28,6 +28,7 @@ st_locks_init(struct st_locks *l, struct arena *a)
 	l->buckets = new_buckets(a, l->n_buckets);
 	list_init(&l->waiting);
 	list_init(&l->sets);
+	list_init(&l->unlisted);
 }
 
 static struct list *
@@ -102,6 +103,7 @@ st_lock_req_init(
 	req->runs = NULL;
 	req->n_runs = 0;
 	req->set = NULL;
+	req->list = NULL;
 	req->n_blocked = 0;
 	req->queued = false;
 	req->wait = (struct list){NULL, NULL};
@@ -289,10 +291,67 @@ count(struct st_locks *l, struct st_lock_req *req)
 		list_push(&l->sets, &req->wait);
 }
 
+/* Enters the wants of the unlisted requests, which stay granted. */
+static void
+list_wants(struct st_locks *l)
+{
+	struct list *at;
+
+	while ((at = list_pop(&l->unlisted))) {
+		struct st_lock_req *req =
+		    LIST_ENTRY(at, struct st_lock_req, wait);
+
+		req->list(req);
+		req->queued = true;
+		l->n_wants += req->n - 1;
+		while (l->n_wants > l->n_buckets * 2)
+			grow(l);
+		for (uint32_t i = 0; i < req->n; i++)
+			list_push(bucket_of(l, req->wants[i].hash),
+			    &req->wants[i].link);
+	}
+}
+
+/* Whether there are only runs and unlisted requests of req's transaction. */
+static bool
+is_alone(const struct st_locks *l, const struct st_lock_req *req)
+{
+	uint32_t own = l->runs.n;
+
+	LIST_FOREACH(at, &l->unlisted)
+	{
+		own += same_txn(LIST_ENTRY(at, struct st_lock_req, wait), req);
+	}
+	if (own != l->n_wants || !list_empty(&l->sets))
+		return false;
+	for (uint32_t i = 0; i < l->runs.n; i++)
+		if (!same_txn(l->runs.items[i].run->req, req))
+			return false;
+	return true;
+}
+
+bool
+st_locks_acquire_unlisted(struct st_locks *l, struct st_lock_req *req,
+    void (*list)(struct st_lock_req *req))
+{
+	ASSERT(!req->queued);
+	if (!is_alone(l, req))
+		return false;
+	st_lock_req_init(req, NULL, 0);
+	req->list = list;
+	req->queued = true;
+	list_push(&l->unlisted, &req->wait);
+	l->n_wants++;
+	l->n_reqs++;
+	return true;
+}
+
 bool
 st_locks_acquire(struct st_locks *l, struct st_lock_req *req)
 {
 	ASSERT(!req->queued);
+	if (req->n)
+		list_wants(l);
 	while (l->n_wants + req->n > l->n_buckets * 2)
 		grow(l);
 	req->queued = true;
@@ -427,6 +486,7 @@ enum st_locked
 st_locks_acquire_aged(struct st_locks *l, struct st_lock_req *req)
 {
 	ASSERT(!req->queued && req->age);
+	list_wants(l);
 	while (l->n_wants + req->n > l->n_buckets * 2)
 		grow(l);
 	req->n_blocked = 0;
@@ -449,6 +509,7 @@ st_locks_hand_over(
 		st_locks_release(l, from);
 		return;
 	}
+	list_wants(l);
 	ASSERT(from->n == to->n);
 	for (uint32_t i = 0; i < from->n; i++) {
 		ASSERT(same_key(&from->wants[i], &to->wants[i]));
@@ -580,7 +641,7 @@ st_locks_release(struct st_locks *l, struct st_lock_req *req)
 		st_key_run_index_remove(&l->runs, &req->runs[i]);
 	if (req->n_runs || req->set)
 		st_locks_reconsider(l);
-	l->n_wants -= req->n + req->n_runs;
+	l->n_wants -= req->list ? 1 : req->n + req->n_runs;
 	l->n_reqs--;
 }
 
@@ -591,6 +652,7 @@ st_locks_has(struct st_locks *l, const struct st_lock_owner *by, struct str key,
 	struct st_lock_want want = {
 	    .key = key, .lock = lock, .hash = XXH3_64bits(key.p, key.len)};
 
+	list_wants(l);
 	return owns(l, by, &want, false);
 }
 
@@ -645,6 +707,7 @@ st_locks_free(struct st_locks *l, const struct st_lock_owner *by,
 	    .lock = lock,
 	    .req = &req};
 
+	list_wants(l);
 	LIST_FOREACH(at, bucket_of(l, want.hash))
 	{
 		const struct st_lock_want *x =
@@ -699,11 +762,12 @@ locked_key(const struct list *bucket, const struct st_lock_want *first,
 }
 
 uint32_t
-st_locks_list(const struct st_locks *l, struct str prefix,
-    struct st_locked_key *out, uint32_t max)
+st_locks_list(struct st_locks *l, struct str prefix, struct st_locked_key *out,
+    uint32_t max)
 {
 	uint32_t n = 0, looked = 0;
 
+	list_wants(l);
 	for (uint32_t i = 0; i < l->n_buckets && looked < LOOK_MAX; i++)
 		LIST_FOREACH(at, &l->buckets[i])
 		{

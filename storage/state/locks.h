@@ -20,6 +20,10 @@
  * granted from the start, and stand before every queue of their keys. The same
  * holds for the escalated row locks of a session (key_set.h).
  *
+ * A request that is alone in the structure, or alone with its transaction, may
+ * leave its wants unlisted until another caller asks about a key. So a bulk
+ * write without competition does no work for each key.
+ *
  * The structure holds no memory of its own but its hash table: a request's
  * wants are the caller's and stay until st_locks_release. */
 #ifndef STORAGE_STATE_LOCKS_H
@@ -63,13 +67,16 @@ struct st_lock_req {
 	enum cl_row_lock set_lock;
 	uint32_t n_blocked; /* 0 = granted */
 	bool queued;
-	struct list wait;  /* st_locks.waiting, or st_locks.sets */
+	struct list wait;  /* st_locks.waiting, sets or unlisted */
 	bool prepared;     /* held by the log: readers wait for it too */
 	uint64_t age;      /* of its transaction, the older the less; 0: none */
 	struct st_txn txn; /* which one; stamp 0: none, or it has no other */
 	const struct st_lock_owner *by; /* NULL: nobody's */
 	/* Called by st_locks_release of another when this one is granted. */
 	void (*granted)(struct st_lock_req *req);
+	/* Set while it is unlisted; calls st_lock_req_init, without yielding.
+	 */
+	void (*list)(struct st_lock_req *req);
 	void *owner;
 };
 
@@ -77,9 +84,10 @@ struct st_locks {
 	struct arena *arena;
 	struct list *buckets;
 	uint32_t n_buckets; /* a power of two */
-	uint32_t n_wants;   /* a run counts as one */
+	uint32_t n_wants;   /* a run or an unlisted request counts as one */
 	struct st_key_run_index runs;
-	struct list sets; /* the requests that have a key set */
+	struct list sets;     /* the requests that have a key set */
+	struct list unlisted; /* if it has any, the buckets are empty */
 	uint32_t n_reqs;
 	struct list waiting; /* requests that are not granted (st_lock_req.wait)
 			      */
@@ -95,9 +103,13 @@ void st_lock_req_init(
 uint32_t st_lock_req_from(const struct st_lock_req *r, struct str from);
 /* Queues the request; true when it is granted at once. */
 bool st_locks_acquire(struct st_locks *l, struct st_lock_req *req);
-/* The same for a transaction's; ST_LOCKS_BUSY: it would have to wait for one
- * that is not younger, and is not queued; st_lock_want.blocked says for which
- * keys. */
+/* Grants a request without its wants, if no other transaction has a lock.
+ * Otherwise it returns false, and does not queue the request. */
+bool st_locks_acquire_unlisted(struct st_locks *l, struct st_lock_req *req,
+    void (*list)(struct st_lock_req *req));
+/* As st_locks_acquire, for a transaction's; ST_LOCKS_BUSY: it would have to
+ * wait for one that is not younger, and is not queued; st_lock_want.blocked
+ * says for which keys. */
 enum st_locked {
 	ST_LOCKS_GRANTED,
 	ST_LOCKS_WAITS,
@@ -131,7 +143,7 @@ struct st_locked_key {
 	uint32_t shared, exclusive, waiting; /* exclusive: to change it */
 	uint64_t age; /* of the oldest that has it; 0: not known */
 };
-uint32_t st_locks_list(const struct st_locks *l, struct str prefix,
+uint32_t st_locks_list(struct st_locks *l, struct str prefix,
     struct st_locked_key *out, uint32_t max);
 /* Calls fn for the owner of each request that the waiting one waits for. */
 void st_locks_blockers(const struct st_locks *l, const struct st_lock_req *req,

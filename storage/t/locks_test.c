@@ -58,6 +58,46 @@ shared_locks_do_not_wait_for_each_other(void)
 	arena_free(a);
 }
 
+/* The owner is the request's one want. */
+static void
+list_ev(struct st_lock_req *req)
+{
+	st_lock_req_init(req, req->owner, 1);
+}
+
+static void
+unlisted_request_is_listed_when_another_asks(void)
+{
+	struct arena *a = arena_new(NULL, "locks");
+	struct st_lock_want w[2] = {{.key = STR("k"), .lock = CL_ROW_UPDATE},
+	    {.key = STR("m"), .lock = CL_ROW_UPDATE}};
+	struct st_lock_req r[3] = {{.owner = &w[0]}, {.owner = &w[1]}};
+	struct st_locks l;
+
+	st_locks_init(&l, a);
+	CHECK(st_locks_acquire_unlisted(&l, &r[0], list_ev));
+	CHECK(!st_locks_acquire_unlisted(&l, &r[1], list_ev));
+	st_locks_release(&l, &r[0]);
+	CHECK(r[0].n == 0 && l.n_wants == 0 && l.n_reqs == 0);
+
+	CHECK(st_locks_acquire_unlisted(&l, &r[0], list_ev));
+	CHECK(!st_locks_free(&l, NULL, STR("k"), CL_ROW_KEY_SHARE));
+	CHECK(st_locks_free(&l, NULL, STR("m"), CL_ROW_UPDATE));
+	st_locks_release(&l, &r[0]);
+
+	r[0].txn.stamp = r[1].txn.stamp = 7;
+	CHECK(st_locks_acquire_unlisted(&l, &r[0], list_ev));
+	CHECK(st_locks_acquire_unlisted(&l, &r[1], list_ev));
+	CHECK(!take(&l, a, &r[2], "km", ""));
+	st_locks_release(&l, &r[0]);
+	CHECK(r[2].n_blocked == 1);
+	st_locks_release(&l, &r[1]);
+	CHECK(r[2].n_blocked == 0);
+	st_locks_release(&l, &r[2]);
+	CHECK(l.n_wants == 0 && l.n_reqs == 0);
+	arena_free(a);
+}
+
 static void
 one_key_twice_is_one_lock_the_stronger_one(void)
 {
@@ -397,7 +437,7 @@ model_may_go(const struct model *all, int n, const struct model *m)
 
 /* Who waits, and who has or wants each key, as the lists of it say. */
 static void
-check_lists(const struct st_locks *l, const struct model *all)
+check_lists(struct st_locks *l, const struct model *all)
 {
 	struct st_locked_key keys[16];
 	uint32_t waiting = 0, wants = 0, n;
@@ -522,6 +562,8 @@ a_key_set_stands_for_locks(void)
 CU_MAIN("locks",
     {"shared_locks_do_not_wait_for_each_other",
 	shared_locks_do_not_wait_for_each_other},
+    {"unlisted_request_is_listed_when_another_asks",
+	unlisted_request_is_listed_when_another_asks},
     {"one_key_twice_is_one_lock_the_stronger_one",
 	one_key_twice_is_one_lock_the_stronger_one},
     {"who_relies_on_a_key_waits_for_no_change_of_the_rest",

@@ -438,21 +438,32 @@ wants_of(const struct cl_propose *m, struct st_lock_want *wants)
 	return n;
 }
 
-enum st_locked
-st_prop_lock(struct st_prop *p)
+static void
+list_wants_ev(struct st_lock_req *req)
 {
+	struct st_prop *p = req->owner;
 	const struct cl_propose *m = p->m;
 	struct st_lock_want *wants =
 	    NEW_N(p->arena, struct st_lock_want, m->n_conds + m->n_writes + 1);
+
+	st_lock_req_init(req, wants, wants_of(m, wants));
+}
+
+enum st_locked
+st_prop_lock(struct st_prop *p)
+{
 	enum st_locked got = pass_rows(p);
 
 	if (got != ST_LOCKS_GRANTED)
 		return got;
-	st_lock_req_init(&p->locks, wants, wants_of(m, wants));
 	p->locks.granted = granted_ev;
 	p->locks.owner = p;
 	p->locks.age = p->age;
 	p->locks.txn = p->txn;
+	if (p->m->n_writes > 1 && st_locks_acquire_unlisted(&p->group->locks,
+				      &p->locks, list_wants_ev))
+		return st_exclusion_lock(p);
+	list_wants_ev(&p->locks);
 	if (p->age)
 		got = st_locks_acquire_aged(&p->group->locks, &p->locks);
 	else

@@ -349,7 +349,7 @@ has_writes_in_flight(struct st_node *n, uint32_t table)
 	void *value;
 
 	while (map_next(n->groups, &at, &name, &value)) {
-		const struct st_group *g = value;
+		struct st_group *g = value;
 
 		if (g->state == ST_GROUP_LEADING && g->locks.n_wants &&
 		    st_locks_list(

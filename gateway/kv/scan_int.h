@@ -97,6 +97,8 @@ struct sql_scan {
 	bool look; /* something changed since */
 	struct cond wake;
 	const char *why;
+	struct gw_retained_rows *retained; /* NULL: it retains no rows */
+	bool whole_rows;         /* it requests all columns for that */
 	struct gw_raw_scan *raw; /* NULL unless it is one */
 };
 

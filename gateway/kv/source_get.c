@@ -9,6 +9,7 @@
 #include "gateway/kv/conflicts.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/propose.h"
+#include "gateway/kv/retained.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source_large.h"
@@ -179,12 +180,24 @@ batch_group(
 	    b->msg.points[k].placement, b->msg.points[k].slot, to);
 }
 
+/* Returns a reader for n rows, or NULL. */
+static const struct ex_reader *
+reader_for(const struct get *g, size_t n)
+{
+	const struct sql_scan_req *what = g->what;
+
+	if (n < READER_ROWS_MIN || what->table->open || gw_wants_stored(what))
+		return NULL;
+	return ex_reader_new(
+	    g->arena, what->table, what->columns, what->n_columns, NULL);
+}
+
 /* A node may answer only the first points, when rows are large. */
 static struct err *
 get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 {
 	struct gw_leaders *l = g->src->stmt->worker->leaders;
-	const struct ex_reader *reader = NULL;
+	const struct ex_reader *reader;
 
 	if (in->n_rows > b->msg.n_points)
 		return ERR(g->arena, ERRCODE_PROTOCOL_VIOLATION,
@@ -195,10 +208,7 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 		    &(struct gw_anchor){b->msg.points[0].placement,
 			b->msg.points[0].slot, !in->unsettled, 0},
 		    in->snapshot));
-	if (in->n_rows >= READER_ROWS_MIN && !g->what->table->open &&
-	    !gw_wants_stored(g->what))
-		reader = ex_reader_new(g->arena, g->what->table,
-		    g->what->columns, g->what->n_columns, NULL);
+	reader = reader_for(g, in->n_rows);
 	for (uint32_t r = 0; r < in->n_rows; r++) {
 		size_t i = b->keys[r];
 		struct gw_route to;
@@ -582,11 +592,36 @@ get_begin(struct get *g)
 }
 
 static struct err *
+take_retained(struct get *g)
+{
+	struct gw_retained_rows *retained =
+	    gw_retained_for_get(g->src, g->what, g->as_of.snapshot);
+	struct gw_row_in row = {.what = g->what, .filter = g->what->filter};
+
+	if (!retained)
+		return NULL;
+	TRY(gw_source_columns_there(g->src, g->arena, g->what));
+	row.reader = reader_for(g, g->n);
+	for (size_t i = 0; i < g->n; i++) {
+		row.key = g->keys[i];
+		row.value = gw_retained_find(retained, row.key);
+		if (!row.value.len)
+			continue;
+		TRY(gw_source_row(
+		    g->src, g->arena, &row, &g->rows[i], &g->found[i]));
+		g->wants[i].done = true;
+		g->left--;
+	}
+	return NULL;
+}
+
+static struct err *
 get_all(struct get *g)
 {
-	struct err *e = NULL;
+	struct err *e;
 
 	get_begin(g);
+	e = g->src->retained && !g->locks ? take_retained(g) : NULL;
 	while (g->left && !e) {
 		struct arena *round = arena_new(g->arena, "read");
 

@@ -18,6 +18,7 @@ struct gw_source {
 	struct gw_stmt *stmt;
 	uint64_t round_trips;             /* use it through base.round_trips */
 	struct gw_large_seen *large_seen; /* NULL: the statement only reads */
+	struct gw_retained *retained;     /* NULL: scans retain no rows */
 	/* A lock request has met a table lock, and none has succeeded since. */
 	bool barred;
 };

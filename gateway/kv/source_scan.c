@@ -17,6 +17,7 @@
 #include "expr/pushdown/program.h"
 #include "expr/series/layout.h"
 #include "gateway/kv/propose.h"
+#include "gateway/kv/retained.h"
 #include "gateway/kv/trace.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
@@ -132,7 +133,7 @@ gw_scan_flags(const struct sql_scan *sc)
 	if (sc->what->count_only && !sc->local_filter)
 		return (uint8_t)(flags | CL_SCAN_COUNT | CL_SCAN_SOME |
 				 of[sc->tally]);
-	if (!(sc->what->rewrites && sc->what->table->open))
+	if (!sc->whole_rows && !(sc->what->rewrites && sc->what->table->open))
 		flags |= CL_SCAN_SOME;
 	if (sc->what->reverse)
 		flags |= CL_SCAN_REVERSE;
@@ -982,10 +983,14 @@ scan_new(struct gw_source *src, struct arena *a,
 		return gw_stmt_unreached(src->stmt, a,
 		    "The table has not been assigned to nodes yet.");
 	sc->ranged = p->ranged;
+	sc->retained = gw_retained_for_scan(src, what, &sc->whole_rows);
 	gw_scan_share_all(sc, now, p, stride);
-	return gw_snapshot_read(src->stmt, a, what,
+	TRY(gw_snapshot_read(src->stmt, a, what,
 	    sc->n == 1 && feed_group(sc->feeds[0], &only) ? &only : NULL,
-	    &sc->as_of);
+	    &sc->as_of));
+	if (!sc->as_of.snapshot)
+		sc->retained = NULL;
+	return NULL;
 }
 
 struct err *
@@ -1041,13 +1046,19 @@ static struct err *
 emit_stored(struct sql_scan *sc, struct arena *a, const struct cl_row *in,
     bool filtered, struct sql_row *row, bool *found)
 {
-	struct str order = arena_str(a, row_order(sc, in->key));
-	size_t pk = sc->what->index ? row_pk(sc, in->key).len : order.len;
-	struct gw_row_in copy = {sc->what, str_skip(order, order.len - pk),
-	    arena_str(a, in->value), filtered ? NULL : sc->what->filter,
-	    sc->reader};
+	struct str order = row_order(sc, in->key);
+	struct gw_row_in copy = {sc->what,
+	    sc->what->index ? row_pk(sc, in->key) : order, in->value,
+	    filtered ? NULL : sc->what->filter, sc->reader};
 
-	row->order = order;
+	if (sc->retained &&
+	    gw_retained_add(sc->retained, &copy.key, &copy.value)) {
+		row->order = sc->what->index ? arena_str(a, order) : copy.key;
+	} else {
+		row->order = arena_str(a, order);
+		copy.key = str_skip(row->order, order.len - copy.key.len);
+		copy.value = arena_str(a, in->value);
+	}
 	return gw_source_row(sc->src, a, &copy, row, found);
 }
 

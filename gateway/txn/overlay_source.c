@@ -8,6 +8,7 @@
 #include "expr/pushdown/program.h"
 #include "gateway/kv/change_row.h"
 #include "gateway/kv/commit_path.h"
+#include "gateway/kv/retained.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_network.h"
 #include "gateway/txn/ahead.h"
@@ -20,6 +21,7 @@
 #include "gateway/txn/series_view.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
+#include "sql/plan/plan_tid.h"
 
 /* A scan with a limit up to GUESS_LIMIT_MAX first assumes that the transaction
  * hides at most GUESS_HIDDEN of the cluster's rows. */
@@ -979,6 +981,16 @@ gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
 		arena_cleanup(a, unref_ev, o);
 	}
 	return &os->src.base;
+}
+
+void
+gw_overlay_source_expect(struct sql_source *s, const struct sql_plan *plan)
+{
+	bool whole;
+
+	if (plan && sql_may_change_by_tid(plan, &whole))
+		gw_retained_enable(
+		    gw_source_of(gw_overlay_source_of(s)->cluster), whole);
 }
 
 struct gw_overlay *

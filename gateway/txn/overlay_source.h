@@ -9,6 +9,8 @@
 #include "gateway/txn/reads.h"
 #include "gateway/worker/stmt.h"
 
+struct sql_plan;
+
 /* When what is written is applied. */
 enum gw_applied {
 	GW_AT_COMMIT,     /* of the block that the statement is in */
@@ -39,6 +41,9 @@ struct gw_overlay_rules {
 struct sql_source *gw_overlay_source_new(struct arena *a, struct gw_stmt *s,
     struct gw_overlay *o, const struct gw_overlay_rules *rules,
     const struct sql_env *env);
+/* Lets the source retain the rows that the plan may look up by ctid. */
+void gw_overlay_source_expect(
+    struct sql_source *s, const struct sql_plan *plan);
 /* Makes a statement that was a transaction by itself the first one of a block
  * with these rules. Returns its overlay, with a reference for the block. */
 struct gw_overlay *gw_overlay_source_promote(

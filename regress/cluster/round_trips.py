@@ -96,6 +96,20 @@ def an_insert_with_a_simple_trigger_is_one_entry():
 
 
 @claim
+def a_change_by_ctid_does_not_read_the_rows_of_its_subquery_again():
+    """One request scans, and one commits."""
+    cluster.query("create table job (id int primary key, at int, body text)")
+    fill = ["insert into job select g, {n}, 'x' "
+            "from generate_series({n} * 100, {n} * 100 + 99) g"]
+    batch = "select ctid from job where at = {n} limit 50"
+    for change in ("delete from job where ctid = any (array(%s))",
+                   "delete from job where ctid in (%s) and body = 'x'",
+                   "delete from job j using (%s) b where j.ctid = b.ctid",
+                   "update job set at = 0 where ctid in (%s)"):
+        costs(2, 1, change % batch, setup=fill)
+
+
+@claim
 def a_constraint_in_a_block_is_one_entry():
     """Two more announce the table, and one publishes the transaction. After
     ROLLBACK TO, which is an entry too, the table is announced again."""

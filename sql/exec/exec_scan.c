@@ -54,6 +54,10 @@ struct scan {
 	bool *found;
 	uint32_t n_rows, at;
 	struct sql_row cur;
+	/* Of a Tid Scan: where ctid is among the columns, from 1, and
+	 * `residual` for a row that has the ctid that it was looked up by. */
+	uint32_t ctid;
+	struct expr *besides_tid;
 };
 
 static struct err *scan_next(struct sql_node *n, struct val **row);
@@ -370,11 +374,24 @@ source_next(struct sql_node *n, bool *more)
 	return s->access.points ? points_next(s, more) : ranges_next(s, more);
 }
 
+/* Returns what the current row has yet to satisfy, or NULL. */
+static struct expr *
+row_condition(const struct scan *s)
+{
+	struct str key;
+
+	if (!s->ctid || !s->residual || !s->access.points || s->req.reverse)
+		return s->residual;
+	key = s->access.keys[s->next - s->n_rows + s->at - 1];
+	return sql_tid_matches(key, s->cur.vals[s->ctid - 1]) ? s->besides_tid
+							      : s->residual;
+}
+
 static struct err *
 scan_next(struct sql_node *n, struct val **row)
 {
 	struct scan *s = scan_of(n);
-	bool more = false, pass = true;
+	bool more = false, pass;
 
 	*row = NULL;
 	if (s->access.empty)
@@ -382,6 +399,7 @@ scan_next(struct sql_node *n, struct val **row)
 	if (s->access.probe && !s->probed)
 		TRY(probe(s));
 	for (;;) {
+		struct expr *condition;
 		struct val *vals;
 
 		TRY(sql_tick(n->x));
@@ -390,11 +408,13 @@ scan_next(struct sql_node *n, struct val **row)
 		if (!more)
 			return NULL;
 		vals = s->cur.computed ? s->cur.vals : place(s);
-		if (s->residual) {
+		condition = row_condition(s);
+		pass = true;
+		if (condition) {
 			struct ex_ctx ctx =
 			    sql_ctx(n->x, n->scratch, vals, s->width);
 
-			TRY(ex_test(&ctx, s->residual, &pass));
+			TRY(ex_test(&ctx, condition, &pass));
 		}
 		if (!pass)
 			continue;
@@ -617,6 +637,23 @@ all_of(struct sql_exec *x, const struct sql_conj *mine, uint32_t n)
 	return sql_join_and(x, all, n);
 }
 
+/* Takes the condition that has supplied the keys out of the n residual ones. */
+static void
+set_tid_shortcut(struct scan *s, struct expr *const *residual, uint32_t n)
+{
+	const struct sql_conj *by = s->access.key->cols->eq_conj;
+	struct expr **rest = NEW_N(s->node.x->arena, struct expr *, n + 1);
+	uint32_t n_rest = 0;
+
+	for (uint32_t i = 0; by && i < n; i++)
+		if (residual[i] != by->e)
+			rest[n_rest++] = residual[i];
+	s->besides_tid = sql_join_and(s->node.x, rest, n_rest);
+	for (uint32_t i = 0; by && i < s->req.n_columns; i++)
+		if (s->req.columns[i] == CL_COLUMN_CTID)
+			s->ctid = i + 1;
+}
+
 /* The conditions that the access leaves over: the source tests those that can
  * travel, unless it is asked for single keys. */
 static void
@@ -657,6 +694,9 @@ set_filters(struct scan *s, const struct sql_query *q, struct sql_conj *mine,
 		    &(struct sql_scan_input){&s->node, source_next, &s->cur,
 			s->pos, s->req.n_columns, s->req.index != NULL},
 		    q, s->residual);
+	if (s->access.points && s->access.key && !s->ahead &&
+	    sql_key_is_tid(s->access.key))
+		set_tid_shortcut(s, keep, n_keep);
 	explain(s, q, sql_join_and(x, all, n_all));
 }
 

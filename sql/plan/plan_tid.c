@@ -51,3 +51,36 @@ sql_tid_reach(const struct sql_key *k, struct sql_reach *out)
 	out->empty = k->empty || (!n && !k->x->explain);
 	return NULL;
 }
+
+/* The key is the end of its value, so the other fields lie before it. */
+bool
+sql_tid_matches(struct str key, struct val ctid)
+{
+	size_t before = ctid.u.s.len - key.len;
+
+	return memcmp(key.p - before, ctid.u.s.p, before) == 0;
+}
+
+bool
+sql_may_change_by_tid(const struct sql_plan *p, bool *whole)
+{
+	const struct sql_change *ch = p->change;
+	const struct sql_rel *r;
+
+	*whole = true;
+	if (!p->nested.system_columns)
+		return false;
+	if (p->writing_ctes || !ch || ch->kind == SQL_STMT_INSERT)
+		return p->writing_ctes;
+	if (ch->kind != SQL_STMT_DELETE || !ch->query->n_rels)
+		return true;
+	r = ch->query->rels[0];
+	*whole = false;
+	for (uint32_t i = 0; i < r->n_used; i++) {
+		uint32_t id = r->cols[r->used[i]].id;
+
+		*whole |=
+		    !cl_is_system_column(id) && !cl_table_in_key(ch->table, id);
+	}
+	return true;
+}

@@ -181,6 +181,7 @@ own_transaction(
 	arena_cleanup(p->arena, unref_ev, o);
 	s->nesting.own_source =
 	    gw_overlay_source_new(p->arena, &p->stmt, o, &rules, &p->env);
+	gw_overlay_source_expect(s->nesting.own_source, pr->plan);
 	return s->nesting.own_source;
 }
 
@@ -222,6 +223,7 @@ shared_source(struct gw_session *s, struct gw_portal *p, bool writes)
 	const struct gw_derived *d = gw_settings_derived(s->settings);
 	const struct gw_portal *caller = gw_nested_reads_as(s, p);
 	struct gw_overlay_rules rules;
+	struct sql_source *source;
 
 	if (!s->overlay)
 		return writes ? own_transaction(s, p, d)
@@ -241,8 +243,11 @@ shared_source(struct gw_session *s, struct gw_portal *p, bool writes)
 	if (s->reads && p->stmt.consistency == CL_ONE)
 		p->stmt.consistency = CL_QUORUM;
 	p->run->kept = true;
-	return gw_overlay_source_new(
+	source = gw_overlay_source_new(
 	    p->arena, &p->stmt, s->overlay, &rules, &p->env);
+	if (writes && p->plan)
+		gw_overlay_source_expect(source, p->plan->prepared->plan);
+	return source;
 }
 
 struct sql_source *

@@ -2,6 +2,7 @@
 
 #include "storage/raft/apply.h"
 #include "storage/rows/history.h"
+#include "storage/rows/range_delete.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
@@ -149,6 +150,39 @@ prune_job(struct kv *kv, void *arg)
 	p->next = p->more ? p->id : st_history_next_id(kv, p->id + 1);
 }
 
+struct range_pruning {
+	struct arena *arena; /* a root */
+	const struct st_history *history;
+	struct str from, next;
+};
+
+static void
+ranges_job(struct kv *kv, void *arg)
+{
+	struct range_pruning *p = arg;
+
+	p->next = p->from;
+	/* An idle node writes nothing. */
+	if (!st_range_delete_prune(p->history, kv, p->arena, &p->next))
+		kv_abort(kv);
+}
+
+static void
+prune_ranges(struct st_node *n)
+{
+	struct st_scratch *s = st_scratch_new(n, "ranges");
+	struct range_pruning p = {
+	    arena_new(s->arena, "records"), n->history, STR_NONE, STR_NONE};
+
+	while (engine_run(n->engine, ST_LANE_META, ENGINE_WRITE, ranges_job,
+		   &p) != ENGINE_FULL &&
+	       p.next.len && n->state == ST_NODE_SERVING) {
+		p.from = arena_str(s->arena, p.next);
+		arena_reset(p.arena);
+	}
+	st_scratch_free(s);
+}
+
 static bool
 is_dropped(struct st_node *n, uint32_t id)
 {
@@ -196,4 +230,5 @@ st_prune(struct st_node *n)
 	} while (id && n->state == ST_NODE_SERVING &&
 		 world_mono_us(n->world) < until);
 	n->prune_next = id;
+	prune_ranges(n);
 }

@@ -145,6 +145,19 @@ read_as_tombstones(struct str bytes)
 		       is_within(left[i].key, bytes));
 }
 
+/* The record's key has a length before it, and the rest is its value. */
+static void
+read_as_range(struct str bytes)
+{
+	struct cur c = cur_of(bytes);
+	struct str key = cur_lenstr(&c);
+	struct st_range_tombstone r;
+
+	if (st_range_decode(key, cur_bytes(&c, c.left), &r))
+		ASSERT(is_within(r.start, bytes) && is_within(r.end, bytes) &&
+		       r.span.first <= r.span.last);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -159,6 +172,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	read_as_history(record, ST_HISTORY_PACK);
 	read_as_history(record, ST_HISTORY_CHANGES);
 	read_as_tombstones(record);
+	read_as_range(record);
 	read_as_locks(record);
 	(void)st_membership_get(record, &(struct st_membership){.member = 0});
 	if (!st_run_open(&run, LAST, record))

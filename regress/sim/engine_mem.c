@@ -78,6 +78,7 @@ struct engine_mem {
 	struct engine_mem_disk *disk;
 	struct engine_mem_hooks hooks;
 	struct st_segments *segments;
+	struct st_range_hints *range_hints;
 	struct map *lanes;
 	struct lane *spare_lane;
 	struct flush *spare_flush;
@@ -326,6 +327,7 @@ attempt(struct mem_kv *kv, struct engine_mem *e, const struct engine_job *job)
 {
 	*kv = (struct mem_kv){
 	    .kv = {.ops = &mem_ops, .world = e->base.world}, .disk = e->disk};
+	kv->kv.range_hints = e->range_hints;
 	st_segments_begin(&kv->kv.cached, e->segments);
 	job->run(&kv->kv, job->arg);
 	while (kv->cursors)
@@ -620,6 +622,7 @@ engine_mem_open(struct world *w, struct arena *a, struct engine_mem_disk *disk,
 	if (hooks)
 		e->hooks = *hooks;
 	e->segments = st_segments_new(own, SCAN_CACHE_BYTES);
+	e->range_hints = st_range_hints_new(own);
 	e->lanes = map_new(own);
 	list_init(&e->waiting);
 	list_init(&e->flushing);
@@ -682,6 +685,36 @@ with_slot(struct buf *b, enum kv_file f, struct str key, struct str *val)
 	return buf_view(b);
 }
 
+/* The row as a job reads it. This searches all ranges, and so checks the
+ * lookups of range_tombstones.c and their first invariant. */
+static struct str
+as_read(const struct engine_mem_disk *d, struct str key, struct str row,
+    uint8_t *tombstone)
+{
+	const struct mem_node *n = mem_map_from(&d->files[KV_META], STR("r"));
+	struct st_range_tombstone r;
+	struct str read = row, pk;
+	struct cl_row_head h;
+	uint32_t table;
+	uint16_t slot;
+
+	if (!cl_key_split(key, &table, &slot, &pk) || !cl_row_head(row, &h) ||
+	    (h.flags & CL_ROW_TOMBSTONE))
+		return row;
+	for (; n && st_range_decode(n->key, n->val, &r); n = n->next[0]) {
+		if (r.table != table || !cl_span_has(r.span, slot) ||
+		    h.stamp >= r.stamp || str_cmp(pk, r.start) < 0 ||
+		    str_cmp(pk, r.end) >= 0)
+			continue;
+		ASSERT(read.p == row.p);
+		tombstone[0] = CL_ROW_FORMAT;
+		tombstone[1] = CL_ROW_TOMBSTONE;
+		cl_row_set_stamp(tombstone, r.stamp);
+		read = str_of(tombstone, CL_ROW_HEADER);
+	}
+	return read;
+}
+
 void
 engine_mem_each(const struct engine_mem_disk *d, enum kv_file f,
     struct str from, bool (*fn)(void *arg, struct str key, struct str val),
@@ -695,7 +728,10 @@ engine_mem_each(const struct engine_mem_disk *d, enum kv_file f,
 	n = mem_map_from(&d->files[f], with_slot(&key, f, from, NULL));
 	for (; n; n = n->next[0]) {
 		struct str val = n->val, k = with_slot(&key, f, n->key, &val);
+		uint8_t tombstone[CL_ROW_HEADER];
 
+		if (f == KV_ROWS)
+			val = as_read(d, k, val, tombstone);
 		if (!fn(arg, k, val))
 			break;
 	}

@@ -43,7 +43,8 @@ struct st_wt {
 	/* Bytes committed since the last mark; at least one for each job. */
 	_Atomic uint64_t committed;
 	struct st_prefill *prefill;
-	struct st_segments *segments; /* or NULL */
+	struct st_segments *segments;       /* or NULL */
+	struct st_range_hints *range_hints; /* NULL during a bulk load */
 	/* Has KV_ROWS and KV_INDEX to itself; usually NULL. */
 	struct st_wt_bulk *bulk;
 

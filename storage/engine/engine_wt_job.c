@@ -392,6 +392,7 @@ attempt(struct wt_kv *kv, const struct engine_job *job)
 {
 	bool done;
 
+	kv->kv.range_hints = kv->store->range_hints;
 	st_segments_begin(&kv->kv.cached, kv->store->segments);
 	done = transact(kv, job);
 	st_segments_end(&kv->kv.cached);

@@ -2,7 +2,9 @@
  *
  * An interleaved key (cluster/key.h) of a row or an index entry is stored with
  * the slot field CL_SLOT_INTERLEAVED, and its slot field precedes the value. So
- * a table has one key order, and a split of a Raft group moves nothing. */
+ * a table has one key order, and a split of a Raft group moves nothing.
+ *
+ * A row that a range tombstone covers is read as a tombstone. */
 #include "storage/engine/kv.h"
 
 #include "cluster/key.h"
@@ -16,14 +18,20 @@ has_slots(const struct kv *kv, enum kv_file f)
 	return (f == KV_ROWS || f == KV_INDEX) && !kv->is_view;
 }
 
+struct arena *
+kv_scratch(struct kv *kv)
+{
+	if (!kv->scratch)
+		kv->scratch = arena_new(NULL, "stored keys");
+	return kv->scratch;
+}
+
 /* Empties the buffer, which is in the job's scratch arena from now on. */
 static struct buf *
 emptied(struct kv *kv, struct buf *b)
 {
-	if (!kv->scratch)
-		kv->scratch = arena_new(NULL, "stored keys");
 	if (!b->arena)
-		buf_init(b, kv->scratch);
+		buf_init(b, kv_scratch(kv));
 	b->len = 0;
 	return b;
 }
@@ -35,6 +43,7 @@ kv_end(struct kv *kv)
 		return;
 	arena_free(kv->scratch);
 	kv->scratch = NULL;
+	kv->range_cache = NULL;
 	kv->key = kv->value = (struct buf){.len = 0};
 }
 
@@ -54,6 +63,23 @@ without_slot(struct str val)
 	return val.len >= SLOT_BYTES ? str_skip(val, SLOT_BYTES) : STR_NONE;
 }
 
+/* If a range covers the row, replaces it by a tombstone in `room`. */
+static bool
+cover(struct kv *kv, struct str key, struct str *row, uint8_t *room)
+{
+	cl_stamp stamp = st_range_possible(kv->range_hints, key)
+			     ? st_range_covering(kv, key, *row)
+			     : 0;
+
+	if (!stamp)
+		return false;
+	room[0] = CL_ROW_FORMAT;
+	room[1] = CL_ROW_TOMBSTONE;
+	cl_row_set_stamp(room, stamp);
+	*row = str_of(room, CL_ROW_HEADER);
+	return true;
+}
+
 bool
 kv_get(struct kv *kv, enum kv_file f, struct str key, struct str *val)
 {
@@ -67,11 +93,33 @@ kv_get(struct kv *kv, enum kv_file f, struct str key, struct str *val)
 	if (!kv->ops->get(kv, f, stored_key(kv, &kv->key, key), val))
 		return false;
 	*val = without_slot(*val);
+	if (f == KV_ROWS)
+		(void)cover(kv, key, val, kv->tombstone);
 	return true;
 }
 
-void
-kv_put(struct kv *kv, enum kv_file f, struct str key, struct str val)
+bool
+kv_get_covered(struct kv *kv, struct str key, cl_stamp stamp, struct buf *row)
+{
+	struct cl_row_head h;
+	struct kv_cur *c;
+	struct str k, v;
+	bool found;
+
+	if (!st_range_has(kv, key, stamp))
+		return false;
+	c = kv_open(kv, KV_ROWS);
+	found = kv_seek(c, key, &k, &v) && c->covered && str_eq(k, key) &&
+		cl_row_head(v, &h) && h.stamp == stamp;
+	row->len = 0;
+	if (found)
+		buf_str(row, c->stored);
+	kv_close(c);
+	return found;
+}
+
+static void
+store(struct kv *kv, enum kv_file f, struct str key, struct str val)
 {
 	ASSERT(f < KV_FILES && key.len > 0);
 	if (f == KV_ROWS)
@@ -85,15 +133,36 @@ kv_put(struct kv *kv, enum kv_file f, struct str key, struct str val)
 	kv->ops->put(kv, f, key, val);
 }
 
+/* No range may cover a row that has just been stored. */
+static void
+uncover(struct kv *kv, enum kv_file f, struct str key, struct str row)
+{
+	struct cl_row_head h;
+
+	if (f == KV_ROWS && cl_key_is_interleaved(key) &&
+	    st_range_possible(kv->range_hints, key) && cl_row_head(row, &h) &&
+	    !(h.flags & CL_ROW_TOMBSTONE))
+		st_range_exclude(kv, key, h.stamp);
+}
+
+void
+kv_put(struct kv *kv, enum kv_file f, struct str key, struct str val)
+{
+	store(kv, f, key, val);
+	uncover(kv, f, key, val);
+}
+
 bool
 kv_put_new(struct kv *kv, enum kv_file f, struct str key, struct str val)
 {
 	bool is_new;
 
 	kv->only_new = true;
-	kv_put(kv, f, key, val);
+	store(kv, f, key, val);
 	is_new = kv->only_new;
 	kv->only_new = false;
+	if (is_new)
+		uncover(kv, f, key, val);
 	return is_new;
 }
 
@@ -140,6 +209,7 @@ kv_open(struct kv *kv, enum kv_file f)
 static bool
 restore(struct kv_cur *c, struct str *k, struct str *v)
 {
+	c->covered = false;
 	if (!c->has_slots || !cl_key_is_interleaved(*k))
 		return true;
 	buf_str(emptied(c->kv, &c->key), *k);
@@ -148,7 +218,8 @@ restore(struct kv_cur *c, struct str *k, struct str *v)
 		c->key.p[SLOT_AT + 1] = (uint8_t)v->p[1];
 	}
 	*k = buf_view(&c->key);
-	*v = without_slot(*v);
+	*v = c->stored = without_slot(*v);
+	c->covered = c->file == KV_ROWS && cover(c->kv, *k, v, c->tombstone);
 	return true;
 }
 
@@ -189,8 +260,9 @@ void
 kv_replace(struct kv_cur *c, struct str key, struct str val)
 {
 	c->kv->at_key = c;
-	kv_put(c->kv, c->file, key, val);
+	store(c->kv, c->file, key, val);
 	c->kv->at_key = NULL;
+	uncover(c->kv, c->file, key, val);
 }
 
 void

@@ -6,6 +6,8 @@
 
 #include "base/buf.h"
 #include "base/engine.h"
+#include "cluster/row.h"
+#include "storage/engine/range_tombstones.h"
 #include "storage/engine/segments.h"
 
 struct kv_ops {
@@ -48,7 +50,10 @@ struct kv {
 	 */
 	struct arena *scratch;
 	struct buf key, value;
-	struct st_segment_job cached; /* not of a view */
+	struct st_segment_job cached;       /* not of a view */
+	struct st_range_hints *range_hints; /* NULL: there are no ranges */
+	struct st_range_cache *range_cache; /* in `scratch`; or NULL */
+	uint8_t tombstone[CL_ROW_HEADER];   /* of kv_get's covered row */
 };
 
 struct kv_cur {
@@ -57,12 +62,23 @@ struct kv_cur {
 	enum kv_file file;
 	bool has_slots; /* its file may have interleaved keys */
 	struct buf key; /* the present key with its slot */
+	/* A range covers the present row, and `tombstone` stands in for it. */
+	bool covered;
+	struct str stored;
+	uint8_t tombstone[CL_ROW_HEADER];
 };
 
 /* As kv_put, but returns false and writes nothing if the key is stored. That
  * takes one search, where kv_get and kv_put take two. */
 bool kv_put_new(struct kv *kv, enum kv_file f, struct str key, struct str val);
 
+/* Copies the row that a range with this stamp covers to `row`. Returns false if
+ * there is none. */
+bool kv_get_covered(
+    struct kv *kv, struct str key, cl_stamp stamp, struct buf *row);
+
+/* An arena that lasts for the present attempt of the job. */
+struct arena *kv_scratch(struct kv *kv);
 /* An engine calls this after each attempt of a job. */
 void kv_end(struct kv *kv);
 

@@ -1,7 +1,9 @@
 #include "storage/rows/books.h"
 
+#include "base/mutate.h"
 #include "cluster/row.h"
 #include "cluster/system_column.h"
+#include "storage/engine/kv.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/slice.h"
 
@@ -120,6 +122,7 @@ st_books_open(struct st_books *b, struct kv *kv, struct arena *a,
 	    .gid = gid,
 	    .gaps = gaps,
 	    .span = st_slice_span(c, gid)};
+	st_range_delete_init(&b->range, a, &b->probe, b->span);
 }
 
 void
@@ -128,6 +131,7 @@ st_books_history(struct st_books *b, struct st_history *h, uint64_t index)
 	b->history = h;
 	b->index = index;
 	buf_init(&b->scratch, b->arena);
+	buf_init(&b->covered, b->arena);
 }
 
 void
@@ -145,6 +149,7 @@ st_books_begin_run(struct st_books *b, uint32_t n)
 void
 st_books_end_run(struct st_books *b)
 {
+	st_range_delete_end(&b->range);
 	for (uint32_t i = 0; b->packs && i < b->n; i++)
 		st_tombstones_flush(&b->deltas[i].tombstones, b->kv);
 	st_probe_close(&b->probe);
@@ -209,13 +214,34 @@ tombstone_key(struct st_books *b, struct buf *k, cl_stamp s, struct str key)
 	st_key_tombstone(k, b->gid, s, key);
 }
 
+/* Moves the version before a tombstone to the history, if a range has kept it
+ * in the row's place until now. */
+static void
+keep_covered(struct st_books *b, struct str key, cl_stamp deleted)
+{
+	if (b->replacing && !mutate("covered_version_lost") &&
+	    kv_get_covered(b->kv, key, deleted, &b->covered))
+		st_history_put_row(
+		    b->kv, &b->scratch, key, buf_view(&b->covered), deleted);
+}
+
+static void
+uncount(struct st_count *n, struct str key, struct str row,
+    const struct cl_row_head *h)
+{
+	n->digest -= cl_row_digest(key, h->flags, h->stamp);
+	if (h->flags & CL_ROW_TOMBSTONE)
+		return;
+	n->rows -= st_row_weight(key, row);
+	n->bytes -= (int64_t)(key.len + row.len);
+}
+
 /* Takes the old row, live or tombstone, out of the books; is there one? *live
  * is it as long as no other row is read, empty for a tombstone. */
 static bool
 take_out(
     struct st_books *b, struct str key, struct st_tally *t, struct str *live)
 {
-	struct st_count *n = &t->n;
 	struct cl_row_head h;
 	struct str old;
 	struct buf k;
@@ -231,14 +257,13 @@ take_out(
 		    &(struct cl_row){key, old}, b->replacing);
 	else if (b->replacing > h.stamp)
 		st_history_put_row(b->kv, &b->scratch, key, old, b->replacing);
-	n->digest -= cl_row_digest(key, h.flags, h.stamp);
+	uncount(&t->n, key, old, &h);
 	if (h.flags & CL_ROW_TOMBSTONE) {
+		keep_covered(b, key, h.stamp);
 		tombstone_key(b, &k, h.stamp, key);
 		kv_del(b->kv, KV_META, buf_view(&k));
 		return true;
 	}
-	n->rows -= st_row_weight(key, old);
-	n->bytes -= (int64_t)(key.len + old.len);
 	*live = old;
 	return true;
 }
@@ -324,6 +349,26 @@ store_new(
 	return true;
 }
 
+/* As make_room and store for a tombstone, if a range can stand for it. The row
+ * stays as the old version, so this frees no space and needs a history. */
+static bool
+delete_by_range(
+    struct st_books *b, struct st_delta *d, struct st_tally *t, struct str key)
+{
+	struct str row = b->packs && b->replacing
+			     ? st_range_delete_add(&b->range, key, b->replacing)
+			     : STR_NONE;
+	struct cl_row_head h;
+
+	if (!cl_row_head(row, &h))
+		return false;
+	uncount(&t->n, key, row, &h);
+	d->ascent.n = 0;
+	d->indexes.replacing = b->replacing;
+	st_chunks_change_row(&d->indexes, b->kv, key, row, STR_NONE);
+	return true;
+}
+
 void
 st_books_put(struct st_books *b, struct str key, struct str value)
 {
@@ -339,7 +384,10 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 	t = tally_of(b, d->table, cl_key_slot_of(key));
 	b->replacing = b->index ? h.stamp : 0;
 	st_history_note(&d->changes, key, h.stamp);
-	if (dead || !store_new(b, d, key, value)) {
+	if (!dead)
+		st_range_delete_end(&b->range);
+	if (dead ? !delete_by_range(b, d, t, key)
+		 : !store_new(b, d, key, value)) {
 		make_room(b, d, t, key, &was);
 		store(b, d, key, value, was, dead ? STR_NONE : value);
 	}
@@ -413,6 +461,7 @@ st_books_touch(
 	struct cl_row_head h;
 	struct str row;
 
+	st_range_delete_end(&b->range);
 	if (!kv_get(b->kv, KV_ROWS, key, &row) || !cl_row_head(row, &h) ||
 	    (h.flags & CL_ROW_TOMBSTONE))
 		return;

@@ -11,6 +11,7 @@
 #include "storage/rows/history_pack.h"
 #include "storage/rows/index.h"
 #include "storage/rows/probe.h"
+#include "storage/rows/range_delete.h"
 #include "storage/rows/tombstones.h"
 
 /* Of a table in a slot. Equal content has equal digests, in whatever order it
@@ -77,8 +78,9 @@ struct st_books {
 	cl_stamp replacing; /* the stamp being written, if history is kept */
 	struct st_postings_budget *budget; /* may be set after st_books_open */
 	bool history_follows;              /* likewise; as in st_changes */
-	struct buf scratch;
+	struct buf scratch, covered;
 	struct st_probe probe; /* has a cursor within a long run */
+	struct st_range_delete range;
 	bool packs; /* the run shares records of history and tombstones */
 	struct st_tally *newest;
 	struct st_tally *tallies[ST_TALLY_BUCKETS];

@@ -257,7 +257,12 @@ st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
 	    memcmp(k.p, scratch->p, k.len - STAMP_BYTES) == 0 &&
 	    stamp_at(k, k.len - STAMP_BYTES) <= upto)
 		return true;
-	return st_history_pack_find(c, scratch, key, upto, row);
+	if (st_history_pack_find(c, scratch, key, upto, row))
+		return true;
+	if (!kv_get_covered(c->kv, key, upto, scratch))
+		return false;
+	*row = buf_view(scratch);
+	return true;
 }
 
 bool

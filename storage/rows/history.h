@@ -16,9 +16,9 @@
  * 'C' is a change list, with the rows that one job wrote. 'H' is the horizon of
  * that id, or of all ids if it is 0.
  *
- * A version without a record 'R' or a pack (history_pack.h) is its row's first.
- * That holds only above the horizon. All functions may be called from any
- * thread. */
+ * A version without a record 'R', a pack (history_pack.h) or a covered row
+ * (range_delete.h) is its row's first. That holds only above the horizon. All
+ * functions may be called from any thread. */
 #ifndef STORAGE_ROWS_HISTORY_H
 #define STORAGE_ROWS_HISTORY_H
 

@@ -47,6 +47,18 @@ add_horizon(struct sending *s, uint32_t table, cl_stamp stamp)
 	p->horizons[p->n_horizons++] = (struct cl_horizon){table, stamp};
 }
 
+static void
+add_version(struct sending *s, const struct cl_old_version *v, struct str row)
+{
+	struct cl_history_page *p = s->page;
+	struct arena *a = s->walk.range->arena;
+
+	p->versions = arena_more(
+	    a, p->versions, p->n_versions, &s->cap_versions, sizeof *v);
+	p->versions[p->n_versions++] = (struct cl_old_version){
+	    v->stamp, arena_str(a, v->key), arena_str(a, row)};
+}
+
 /* Returns the number of the record's items that were sent if the page is full,
  * and otherwise 0. */
 static uint32_t
@@ -54,24 +66,28 @@ add_items(struct sending *s, uint32_t skip)
 {
 	struct st_history_walk *w = &s->walk;
 	struct cl_history_page *p = s->page;
-	struct arena *a = w->range->arena;
 	struct cl_old_version v;
 	uint32_t n = 0;
 
 	while (st_history_walk_item(w, &v)) {
+		struct str covered = STR_NONE;
+
 		if (v.stamp > w->range->upto ||
 		    !cl_span_has(w->span, cl_key_slot_of(v.key)) || n++ < skip)
 			continue;
 		s->bytes += ITEM_BYTES + v.key.len + v.row.len;
-		if (p->n_versions == CL_PAGE_ROWS_MAX ||
+		if (w->kind == ST_HISTORY_CHANGES)
+			covered = st_history_walk_covered(w, &v);
+		if (covered.len)
+			s->bytes += ITEM_BYTES + v.key.len + covered.len;
+		if (p->n_versions + (covered.len > 0) >= CL_PAGE_ROWS_MAX ||
 		    (p->n_versions && s->bytes > s->bytes_max)) {
 			st_history_walk_pause(w);
 			return n - 1;
 		}
-		p->versions = arena_more(
-		    a, p->versions, p->n_versions, &s->cap_versions, sizeof v);
-		p->versions[p->n_versions++] = (struct cl_old_version){
-		    v.stamp, arena_str(a, v.key), arena_str(a, v.row)};
+		add_version(s, &v, v.row);
+		if (covered.len)
+			add_version(s, &v, covered);
 	}
 	return 0;
 }
@@ -290,10 +306,14 @@ derive_entries(struct deriving *d, struct st_history_range *r, cl_stamp since)
 	    w, d->kv, r, r->from.len ? r->from : buf_view(&d->scratch));
 	while (!kv_failed(d->kv) && st_history_walk_next(w) &&
 	       w->table == table && w->epoch <= st_history_epoch(r->upto))
-		while (w->kind != ST_HISTORY_CHANGES &&
-		       st_history_walk_item(w, &v))
-			if (v.stamp > since && v.stamp <= r->upto)
-				derive_entry(d, &v);
+		while (st_history_walk_item(w, &v)) {
+			if (v.stamp <= since || v.stamp > r->upto ||
+			    !cl_span_has(w->span, cl_key_slot_of(v.key)))
+				continue;
+			if (w->kind == ST_HISTORY_CHANGES)
+				v.row = st_history_walk_covered(w, &v);
+			derive_entry(d, &v);
+		}
 	kv_close(w->cursor);
 }
 

@@ -35,8 +35,8 @@ void st_history_head(
 uint32_t st_history_next_epoch(
     struct kv_cur *c, struct buf *scratch, uint32_t id, uint32_t epoch);
 /* Finds the row's oldest record with a stamp in (after, upto], in the period of
- * `upto`, or else the packed one of `upto`. *row is good until the cursor
- * moves. */
+ * `upto`, or else the packed or covered one of `upto`. *row is good until the
+ * cursor moves or `scratch` changes. */
 bool st_history_find(struct kv_cur *c, struct buf *scratch, struct str key,
     cl_stamp after, cl_stamp upto, struct str *row);
 /* As st_history_put_entry, but it keeps a later removal of the entry. */

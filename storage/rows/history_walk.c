@@ -1,6 +1,8 @@
 #include "storage/rows/history_walk.h"
 
+#include "base/mutate.h"
 #include "cluster/key.h"
+#include "storage/engine/kv.h"
 
 /* A job ends after reading this many bytes; a step counts as STEP_COST more. */
 #define JOB_COST  (2u << 20)
@@ -16,6 +18,8 @@ st_history_walk_open(struct st_history_walk *w, struct kv *kv,
 	    .seeks = true};
 	buf_init(&w->seek, range->arena);
 	buf_init(&w->row_key, range->arena);
+	buf_init(&w->scratch, range->arena);
+	buf_init(&w->row, range->arena);
 	buf_str(&w->seek, from.len ? from : STR("\0\0\0\1"));
 	range->next = STR_NONE;
 }
@@ -144,4 +148,27 @@ st_history_walk_item(struct st_history_walk *w, struct cl_old_version *v)
 	buf_str(&w->row_key, pk);
 	v->key = buf_view(&w->row_key);
 	return cur_ok(c);
+}
+
+/* A write may have moved the version to a record that the walk has passed, so
+ * this searches the records too. */
+struct str
+st_history_walk_covered(
+    struct st_history_walk *w, const struct cl_old_version *v)
+{
+	struct kv *kv = w->cursor->kv;
+	struct kv_cur *c;
+	struct str row;
+
+	if (!st_range_has(kv, v->key, v->stamp) ||
+	    mutate("covered_versions_not_copied"))
+		return STR_NONE;
+	c = kv_open(kv, KV_HISTORY);
+	w->row.len = 0;
+	if (st_history_find(
+		c, &w->scratch, v->key, v->stamp - 1, v->stamp, &row))
+		buf_str(&w->row, row);
+	kv_close(c);
+	w->cost += STEP_COST;
+	return buf_view(&w->row);
 }

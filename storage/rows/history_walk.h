@@ -22,7 +22,7 @@ struct st_history_walk {
 	struct st_history_range *range;
 	struct kv_cur *cursor;
 	struct cl_span span;
-	struct buf seek, row_key;
+	struct buf seek, row_key, scratch, row;
 	bool seeks;
 	size_t cost;
 	/* It has ended at a table that is newer than the catalog. */
@@ -46,5 +46,10 @@ void st_history_walk_pause(struct st_history_walk *w);
 /* Returns the record's next item, of any slot and stamp. It is valid until the
  * next call. */
 bool st_history_walk_item(struct st_history_walk *w, struct cl_old_version *v);
+/* For an item of a change list: returns the version that a range tombstone
+ * replaced, which may have no record of its own. Empty for other changes. It is
+ * valid until the next call. */
+struct str st_history_walk_covered(
+    struct st_history_walk *w, const struct cl_old_version *v);
 
 #endif

@@ -1,5 +1,6 @@
 #include "storage/rows/probe.h"
 
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "storage/engine/kv.h"
 
@@ -8,6 +9,8 @@
 #define STEPS_MAX   10u
 #define MISSES_MIN  3u
 #define BACKOFF_MAX 256u
+/* The rows of the node's other groups lie between those of one span. */
+#define SKIPS_MAX 128u
 
 void
 st_probe_open(struct st_probe *p, struct kv *kv, uint32_t n)
@@ -75,6 +78,49 @@ st_probe_get(struct st_probe *p, struct str key, struct str *value)
 	*value = p->value;
 	p->misses = order ? p->misses + 1 : 0;
 	return p->found = order == 0;
+}
+
+static bool
+may_skip(const struct st_probe *p, struct cl_span span)
+{
+	struct cl_row_head h;
+
+	return !cl_span_has(span, cl_key_slot_of(p->key)) ||
+	       mutate("range_over_live_rows") ||
+	       (!p->cursor->covered && cl_row_head(p->value, &h) &&
+		   (h.flags & CL_ROW_TOMBSTONE));
+}
+
+bool
+st_probe_next(
+    struct st_probe *p, struct cl_span span, struct str key, struct str *value)
+{
+	int order = -1;
+
+	if (!p->cursor || !p->found || p->pause || !p->asked.len ||
+	    memcmp(p->asked.p, key.p, sizeof(uint32_t)) != 0 ||
+	    cl_key_cmp(p->asked, key) >= 0)
+		return false;
+	for (uint32_t i = 0; order < 0 && i < SKIPS_MAX; i++) {
+		p->ended = !kv_next(p->cursor, &p->key, &p->value);
+		order = order_at(p, key);
+		if (order < 0 && !may_skip(p, span))
+			break;
+	}
+	p->found = order == 0;
+	if (!p->found)
+		return false;
+	p->asked = key;
+	p->written = false;
+	p->misses = 0;
+	*value = p->value;
+	return true;
+}
+
+void
+st_probe_outdate(struct st_probe *p)
+{
+	p->written = true;
 }
 
 void

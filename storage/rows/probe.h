@@ -5,6 +5,7 @@
 #define STORAGE_ROWS_PROBE_H
 
 #include "base/engine.h"
+#include "cluster/shape.h"
 
 struct st_probe {
 	struct kv *kv;
@@ -25,6 +26,12 @@ void st_probe_open(struct st_probe *p, struct kv *kv, uint32_t n);
 /* As kv_get on KV_ROWS, for keys in any order. The key must stay valid, and the
  * value is valid, until the next call. */
 bool st_probe_get(struct st_probe *p, struct str key, struct str *value);
+/* As st_probe_get, but only if the key is the next one in the span after the
+ * previous lookup, apart from stored tombstones. False tells nothing. */
+bool st_probe_next(
+    struct st_probe *p, struct cl_span span, struct str key, struct str *value);
+/* The job changes the row of the previous lookup in another way. */
+void st_probe_outdate(struct st_probe *p);
 /* As kv_put for the key of the previous lookup. While a probe is open, its job
  * must write rows in no other way. */
 void st_probe_put(struct st_probe *p, struct str value);

@@ -25,6 +25,7 @@
  *     Y group transaction part (4) -> a prepared part: its entry
  *     T group stamp (8) row key  -> nothing: a tombstone to drop one day
  *     Q group stamp (8) row key  -> a list of such tombstones (tombstones.h)
+ *     r table (4) ...            -> a range tombstone (range_tombstones.h)
  *     R group                    -> the copy is incomplete: how far (pass.h)
  *     Z placement (4)            -> its groups were purged here (purge.c)
  *     C table (4) slot (2)       -> rows, bytes and digest (books.h)

@@ -59,15 +59,16 @@ row_id(struct arena *a, const struct ex_row_id *id)
 bool
 ex_tid_row(struct val tid, struct ex_row_id *out)
 {
-	struct cur in;
+	uint32_t table, revision;
+	uint64_t xmin;
 
 	if (!is_row_id(tid))
 		return false;
-	in = cur_of(str_skip(tid.u.s, XMIN_AT));
-	out->xmin = cur_be64(&in);
-	out->revision = cur_be32(&in);
-	out->table = cur_be32(&in);
-	out->key = str_skip(tid.u.s, KEY_AT);
+	memcpy(&xmin, tid.u.s.p + XMIN_AT, sizeof xmin);
+	memcpy(&revision, tid.u.s.p + REVISION_AT, sizeof revision);
+	memcpy(&table, tid.u.s.p + TABLE_AT, sizeof table);
+	*out = (struct ex_row_id){be64toh(xmin), be32toh(revision),
+	    be32toh(table), str_skip(tid.u.s, KEY_AT)};
 	return true;
 }
 

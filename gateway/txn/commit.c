@@ -13,7 +13,7 @@
 #include "gateway/txn/large.h"
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/series_write.h"
-#include "gateway/worker/route.h"
+#include "gateway/worker/router.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/unique.h"
@@ -21,7 +21,8 @@
 #include <stdlib.h>
 
 /* Validating a sample takes about as long as writing this many bytes. */
-#define SAMPLE_BYTES 100u
+#define SAMPLE_BYTES  100u
+#define RECENT_GROUPS 32u
 
 /* ---- sharing out ---- */
 
@@ -33,30 +34,42 @@ struct group {
 	uint16_t *key_slots; /* of the changes */
 	uint32_t n, cap, cap_slots;
 	uint32_t n_tables; /* changes come by table */
+	size_t key_bytes;  /* of their row keys */
 };
 
 struct sharing {
 	struct gw_stmt *stmt;
 	struct arena *arena;
+	const struct cl_catalog *now;
+	/* The table of the last change, and what follows from it. */
+	const struct gw_overlay_table *table;
+	struct gw_router router;
+	bool skips;
+	struct group *recent[RECENT_GROUPS]; /* a cache of by_key, by slot */
 	struct map *by_key;
 	struct group **groups;
 	uint32_t n, cap;
 	struct err *err;
 };
 
+/* Returns NULL if the catalog knows no such group of the present table. */
 static struct group *
-group_of(struct sharing *sh, const struct gw_route *to)
+group_of(struct sharing *sh, uint16_t slot)
 {
 	struct {
 		uint32_t placement, slot;
-	} key = {to->placement, to->slot};
-	struct group *g = map_get(sh->by_key, MAP_KEY(&key));
+	} key = {sh->router.placement->id, slot};
+	struct group **recent = &sh->recent[slot % RECENT_GROUPS], *g = *recent;
+	struct gw_route to;
 
-	if (g)
+	if (g && g->placement == key.placement && g->slot == slot)
+		return g;
+	g = *recent = map_get(sh->by_key, MAP_KEY(&key));
+	if (g || !gw_route_slot(sh->now, key.placement, slot, &to))
 		return g;
 	g = NEW(sh->arena, struct group);
-	g->placement = to->placement;
-	g->slot = to->slot;
+	g->placement = key.placement;
+	g->slot = slot;
 	map_put(sh->by_key, MAP_KEY(&key), g);
 	sh->groups = arena_more(
 	    sh->arena, sh->groups, sh->n, &sh->cap, sizeof *sh->groups);
@@ -66,10 +79,9 @@ group_of(struct sharing *sh, const struct gw_route *to)
 
 /* The groups of a table that was dropped may be gone, too. */
 static struct err *
-unplaced(
-    struct sharing *sh, const struct cl_catalog *now, const struct cl_table *t)
+unplaced(struct sharing *sh, const struct cl_table *t)
 {
-	if (!cl_placement_gone(now, t->placement))
+	if (!cl_placement_gone(sh->now, t->placement))
 		return gw_stmt_unreached(sh->stmt, sh->arena,
 		    "The catalog assigns no shard to a row.");
 	return ERR(sh->arena, ERRCODE_UNDEFINED_TABLE,
@@ -77,43 +89,57 @@ unplaced(
 	    STR_FMT(t->name));
 }
 
+/* Prepares for the changes of another table. The rows go where the table lies
+ * now; those of a dropped one, which the nodes will report, where it lay. */
+static void
+share_table(struct sharing *sh, const struct gw_overlay_table *table)
+{
+	const struct cl_table *t = cl_catalog_table(sh->now, table->t->id);
+
+	sh->table = table;
+	sh->skips = gw_entries_abandoned(sh->stmt, table->t);
+	if (!sh->skips &&
+	    !gw_router_init(&sh->router, sh->now, t ? t : table->t))
+		sh->err = unplaced(sh, table->t);
+}
+
 static void
 share_ev(void *arg, const struct gw_row_change *c)
 {
 	struct sharing *sh = arg;
-	const struct cl_catalog *now =
-	    gw_catalog_now(sh->stmt->worker->catalog);
-	const struct cl_table *t = cl_catalog_table(now, c->table->t->id);
-	struct gw_route to;
+	uint16_t key_slot;
 	struct group *g;
 
-	if (sh->err || gw_entries_abandoned(sh->stmt, c->table->t))
+	if (!sh->err && c->table != sh->table)
+		share_table(sh, c->table);
+	if (sh->err || sh->skips)
 		return;
-	/* Where it lies now; of a dropped one, which nodes will say, where it
-	 * lay. */
-	if (!gw_route_row(now, t ? t : c->table->t, c->key, &to)) {
-		sh->err = unplaced(sh, now, c->table->t);
+	g = group_of(sh, gw_router_slot(&sh->router, c->key, &key_slot));
+	if (!g) {
+		sh->err = unplaced(sh, c->table->t);
 		return;
 	}
-	g = group_of(sh, &to);
-	g->changes = arena_more(
-	    sh->arena, g->changes, g->n, &g->cap, sizeof *g->changes);
-	g->key_slots = arena_more(
-	    sh->arena, g->key_slots, g->n, &g->cap_slots, sizeof *g->key_slots);
-	g->key_slots[g->n] = to.key_slot;
+	if (g->n == g->cap) {
+		g->changes = arena_more(
+		    sh->arena, g->changes, g->n, &g->cap, sizeof *g->changes);
+		g->key_slots = arena_more(sh->arena, g->key_slots, g->n,
+		    &g->cap_slots, sizeof *g->key_slots);
+	}
+	g->key_slots[g->n] = key_slot;
+	g->key_bytes += CL_KEY_PREFIX + c->key.len;
 	g->n_tables += !g->n || g->changes[g->n - 1]->table != c->table;
 	g->changes[g->n++] = c;
 }
 
+/* Appends the key to a buffer that has room for it. */
 static struct str
-row_key(struct arena *a, const struct group *g, uint32_t i)
+row_key(struct buf *keys, const struct group *g, uint32_t i)
 {
 	const struct gw_row_change *c = g->changes[i];
-	struct buf b;
+	size_t at = keys->len;
 
-	buf_init(&b, a);
-	ex_table_row_key(&b, c->table->t, g->key_slots[i], c->key);
-	return buf_view(&b);
+	ex_table_row_key(keys, c->table->t, g->key_slots[i], c->key);
+	return str_skip(buf_view(keys), at);
 }
 
 static void
@@ -195,6 +221,10 @@ static struct err *
 part_of(const struct gw_stmt *s, struct arena *a, const struct group *g,
     struct gw_fence *fence, struct gw_commit_part *p)
 {
+	struct buf keys;
+
+	buf_init(&keys, a);
+	buf_reserve(&keys, g->key_bytes);
 	p->msg.placement = g->placement;
 	p->msg.slot = g->slot;
 	p->msg.conds = NEW_N(a, struct cl_cond, (size_t)g->n + g->n_tables);
@@ -203,7 +233,7 @@ part_of(const struct gw_stmt *s, struct arena *a, const struct group *g,
 	p->tables = NEW_N(a, const struct gw_overlay_table *, g->n_tables);
 	part_schemas(a, g, p);
 	for (uint32_t i = 0; i < g->n; i++) {
-		struct str key = row_key(a, g, i);
+		struct str key = row_key(&keys, g, i);
 		bool fenced;
 
 		part_change(s, a, p, g->changes[i], key);
@@ -252,7 +282,10 @@ struct err *
 gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first, size_t end,
     struct gw_commit *c)
 {
-	struct sharing sh = {.stmt = s, .arena = a, .by_key = map_new(a)};
+	struct sharing sh = {.stmt = s,
+	    .arena = a,
+	    .now = gw_catalog_now(s->worker->catalog),
+	    .by_key = map_new(a)};
 
 	c->n = 0;
 	gw_overlay_each(c->view, first, end, share_ev, &sh);
@@ -579,6 +612,30 @@ gw_commit_transact(const struct gw_stmt *s, struct arena *a,
 	    .unknown_sqlstate = unknown_sqlstate};
 }
 
+static uint32_t
+table_of_key(struct str key)
+{
+	struct cur at = cur_of(key);
+
+	return cur_be32(&at);
+}
+
+/* The writes of one table are consecutive. */
+static void
+count_writes(struct gw_stmt *s, const struct cl_propose *m)
+{
+	s->applied += m->n_writes;
+	for (uint32_t from = 0, to; from < m->n_writes; from = to) {
+		uint32_t table = table_of_key(m->writes[from].key);
+
+		for (to = from + 1; to < m->n_writes; to++)
+			if (memcmp(m->writes[to].key.p, m->writes[from].key.p,
+				sizeof table) != 0)
+				break;
+		gw_stats_wrote(s->worker->stats, table, to - from);
+	}
+}
+
 static void
 carry_out(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
     struct gw_transact *t)
@@ -588,16 +645,8 @@ carry_out(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
 		return;
 	}
 	gw_transact_run(s, a, t);
-	for (size_t i = 0; t->outcome == GW_END_APPLIED && i < c->n; i++) {
-		const struct cl_propose *m = &c->parts[i].msg;
-
-		s->applied += m->n_writes;
-		for (uint32_t k = 0; k < m->n_writes; k++) {
-			struct cur key = cur_of(m->writes[k].key);
-
-			gw_stats_wrote(s->worker->stats, cur_be32(&key), 1);
-		}
-	}
+	for (size_t i = 0; t->outcome == GW_END_APPLIED && i < c->n; i++)
+		count_writes(s, &c->parts[i].msg);
 }
 
 static bool

@@ -29,6 +29,8 @@ struct gw_fence {
 	struct gw_overlay_view view;
 	struct cl_catalog *catalog;
 	struct map *tables;
+	const struct fenced_table *recent; /* the one looked up last, or NULL */
+	uint32_t recent_id;
 	struct item *items;
 	uint32_t n, cap;
 };
@@ -92,12 +94,15 @@ add(struct gw_fence *f, const struct sql_foreign *k, struct str key)
 struct err *
 gw_fence_add(struct gw_fence *f, const struct gw_row_change *c, bool *fenced)
 {
-	const struct fenced_table *t;
+	const struct fenced_table *t = f->recent;
 
 	*fenced = false;
 	if (c->idle || c->value.len || c->unfenced)
 		return NULL;
-	TRY(table_of(f, c->table->t, &t));
+	if (!t || f->recent_id != c->table->t->id)
+		TRY(table_of(f, c->table->t, &t));
+	f->recent = t;
+	f->recent_id = c->table->t->id;
 	for (uint32_t i = 0; i < t->n; i++)
 		add(f, t->keys[i], c->key);
 	*fenced = t->n > 0;

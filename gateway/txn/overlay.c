@@ -34,6 +34,10 @@ struct gw_overlay {
 	struct map *table_index; /* by id; NULL while they are few */
 	struct gw_overlay_node *root;
 	const struct gw_row_change *newest;
+	/* No change is above this key, which a cut may have removed. */
+	uint32_t top_table;
+	struct str top_key;
+	size_t checked_bytes; /* of `arena`, when it last passed arena_check */
 	struct gw_overlay_index *indexes;
 	uint64_t turn; /* raised whenever a caller keeps the root */
 	uint64_t seq;
@@ -208,6 +212,14 @@ stored_of(const struct gw_row_change *c)
 	return (struct stored *)(uintptr_t)c;
 }
 
+/* Bulk writes mostly ascend, and then need no search. */
+static bool
+is_beyond(const struct gw_overlay *o, uint32_t table, struct str key)
+{
+	return table != o->top_table ? table > o->top_table
+				     : str_cmp(key, o->top_key) > 0;
+}
+
 static const struct gw_departure *
 departures_from(const struct gw_overlay *o, uint32_t table, struct str key)
 {
@@ -226,8 +238,10 @@ store(struct gw_overlay *o, const struct gw_row_change *c, uint64_t seq)
 	struct stored *s = arena_alloc_raw(o->changes, size);
 	struct gw_row_change *mine = &s->change;
 	char *key = (char *)(s + 1), *value = key + c->key.len;
+	bool beyond = is_beyond(o, c->table->t->id, c->key);
 
-	s->departures = departures_from(o, c->table->t->id, c->key);
+	s->departures =
+	    beyond ? NULL : departures_from(o, c->table->t->id, c->key);
 	*mine = *c;
 	if (c->key.len)
 		memcpy(key, c->key.p, c->key.len);
@@ -239,9 +253,24 @@ store(struct gw_overlay *o, const struct gw_row_change *c, uint64_t seq)
 	o->has_large |= c->large;
 	if (!o->nodes && arena_bytes(o->changes) >= TIDY_MIN)
 		o->nodes = pool_new(o);
-	o->root = gw_tree_put(
+	if (beyond) {
+		o->top_table = c->table->t->id;
+		o->top_key = str_of(key, c->key.len);
+	}
+	o->root = (beyond ? gw_tree_append : gw_tree_put)(
 	    o->nodes ? o->nodes : o->changes, o->turn, o->root, mine);
 	gw_overlay_paged_in(o, size);
+}
+
+static struct err *
+check_growth(struct gw_overlay *o)
+{
+	size_t bytes = arena_bytes(o->arena);
+
+	if (bytes != o->checked_bytes)
+		TRY(arena_check(o->changes));
+	o->checked_bytes = bytes;
+	return NULL;
 }
 
 struct err *
@@ -249,14 +278,14 @@ gw_overlay_put(struct gw_overlay *o, const struct gw_row_change *c)
 {
 	ASSERT(!(c->idle && c->value.len));
 	store(o, c, ++o->seq);
-	return arena_check(o->changes);
+	return check_growth(o);
 }
 
 struct err *
 gw_overlay_put_as(struct gw_overlay *o, const struct gw_row_change *c)
 {
 	store(o, c, c->seq);
-	return arena_check(o->changes);
+	return check_growth(o);
 }
 
 bool
@@ -268,7 +297,9 @@ gw_overlay_has_large(const struct gw_overlay *o)
 const struct gw_row_change *
 gw_overlay_get(const struct gw_overlay *o, uint32_t table, struct str key)
 {
-	return gw_overlay_find((struct gw_overlay_view){o->root}, table, key);
+	const struct gw_row_change *c = gw_overlay_any(o, table, key);
+
+	return c && !c->idle ? c : NULL;
 }
 
 size_t
@@ -292,30 +323,29 @@ gw_overlay_next_seq(const struct gw_overlay *o)
 }
 
 static void
-add_departure(struct gw_overlay *o, struct gw_departure d)
+add_departure(
+    struct gw_overlay *o, uint64_t time, enum sql_fate fate, struct str to)
 {
 	struct stored *s = stored_of(o->newest);
+	struct gw_departure *d = arena_alloc_raw(o->changes, sizeof *d);
 
-	if (d.to.len)
-		d.to = arena_str(o->changes, d.to);
-	d.earlier = s->departures;
-	s->departures = arena_dup(o->changes, &d, sizeof d);
+	*d = (struct gw_departure){time, fate,
+	    to.len ? arena_str(o->changes, to) : STR_NONE, s->departures};
+	s->departures = d;
 	o->has_departures = true;
-	gw_overlay_paged_in(o, sizeof d + d.to.len);
+	gw_overlay_paged_in(o, sizeof *d + to.len);
 }
 
 void
 gw_overlay_note_departure(
     struct gw_overlay *o, const struct sql_write *w, uint64_t time)
 {
-	struct gw_departure d = {.time = time, .to = w->moves_to};
+	enum sql_fate fate = w->leaves         ? SQL_FATE_LEFT
+			     : w->moves_to.len ? SQL_FATE_REKEYED
+					       : SQL_FATE_DELETED;
 
-	if (w->kind != SQL_DELETE || w->table->index)
-		return;
-	d.fate = w->leaves  ? SQL_FATE_LEFT
-		 : d.to.len ? SQL_FATE_REKEYED
-			    : SQL_FATE_DELETED;
-	add_departure(o, d);
+	if (w->kind == SQL_DELETE && !w->table->index)
+		add_departure(o, time, fate, w->moves_to);
 }
 
 const struct gw_departure *
@@ -407,8 +437,7 @@ copy_ev(void *arg, const struct gw_row_change *c)
 
 	store(arg, c, c->seq);
 	if (d)
-		add_departure(arg, (struct gw_departure){.time = d->time,
-				       .fate = SQL_FATE_UNKNOWN});
+		add_departure(arg, d->time, SQL_FATE_UNKNOWN, STR_NONE);
 	return true;
 }
 
@@ -426,6 +455,8 @@ gw_overlay_tidy(struct gw_overlay *o)
 	o->nodes = o->index_arena = NULL;
 	o->root = NULL;
 	o->newest = NULL;
+	o->top_table = 0;
+	o->top_key = STR_NONE;
 	o->indexes = NULL;
 	gw_tree_walk(old.root, GW_TREE_ALL, 0, keys, copy_ev, o);
 	arena_free(old.changes);
@@ -446,7 +477,8 @@ gw_overlay_find(struct gw_overlay_view v, uint32_t table, struct str key)
 const struct gw_row_change *
 gw_overlay_any(const struct gw_overlay *o, uint32_t table, struct str key)
 {
-	return gw_tree_find(o->root, table, key);
+	return is_beyond(o, table, key) ? NULL
+					: gw_tree_find(o->root, table, key);
 }
 
 static const struct gw_row_change *

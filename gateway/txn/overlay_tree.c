@@ -43,15 +43,20 @@ struct probe {
 static struct probe
 probe_of(uint32_t table, struct str key)
 {
-	uint8_t bytes[sizeof(struct prefix)] = {0};
-	struct prefix p;
+	const uint8_t *bytes = (const uint8_t *)key.p;
+	struct prefix p = {(uint64_t)table << 32, 0};
 
-	if (key.len)
-		memcpy(bytes + sizeof table, key.p,
-		    key.len < PREFIX_BYTES ? key.len : PREFIX_BYTES);
-	memcpy(&p, bytes, sizeof p);
-	p.high = be64toh(p.high) | (uint64_t)table << 32;
-	p.low = be64toh(p.low);
+	/* Bytes that were copied to memory would stall a wider load. */
+	for (size_t i = 0; i < key.len && i < sizeof table; i++)
+		p.high |= (uint64_t)bytes[i] << 8 * (sizeof table - 1 - i);
+	if (key.len >= PREFIX_BYTES) {
+		memcpy(&p.low, bytes + sizeof table, sizeof p.low);
+		p.low = be64toh(p.low);
+	} else {
+		for (size_t i = sizeof table; i < key.len; i++)
+			p.low |= (uint64_t)bytes[i]
+				 << 8 * (PREFIX_BYTES - 1 - i);
+	}
 	return (struct probe){p, key};
 }
 
@@ -290,6 +295,26 @@ gw_tree_put(struct arena *pool, uint64_t turn, struct gw_overlay_node *root,
 	top->totals = root->totals;
 	add_totals(&top->totals, p.split->totals);
 	return top;
+}
+
+/* Needs no search while the last leaf has room, and may be changed in place.
+ * The nodes above such a leaf are of the same turn. */
+struct gw_overlay_node *
+gw_tree_append(struct arena *pool, uint64_t turn, struct gw_overlay_node *root,
+    const struct gw_row_change *c)
+{
+	struct gw_overlay_node *n = root;
+	struct totals totals = totals_of(c);
+
+	while (n && n->children)
+		n = n->children[n->n - 1];
+	if (!n || n->turn != turn || n->n == n->cap)
+		return gw_tree_put(pool, turn, root, c);
+	n->slots[n->n++] =
+	    (struct slot){probe_of(c->table->t->id, c->key).prefix, c};
+	for (n = root; n; n = n->children ? n->children[n->n - 1] : NULL)
+		add_totals(&n->totals, totals);
+	return root;
 }
 
 /* ---- reading ---- */

@@ -17,6 +17,9 @@ enum gw_tree_set {
  * `turn` are changed in place, and older ones are copied into `pool`. */
 struct gw_overlay_node *gw_tree_put(struct arena *pool, uint64_t turn,
     struct gw_overlay_node *root, const struct gw_row_change *c);
+/* As gw_tree_put, for a key above all others. */
+struct gw_overlay_node *gw_tree_append(struct arena *pool, uint64_t turn,
+    struct gw_overlay_node *root, const struct gw_row_change *c);
 
 const struct gw_row_change *gw_tree_find(
     const struct gw_overlay_node *root, uint32_t table, struct str key);

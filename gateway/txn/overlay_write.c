@@ -165,10 +165,10 @@ look_below(struct writing *wr, size_t from)
 	struct gw_reads *reads = wr->os->rules.reads;
 	struct sql_scan_req what = {
 	    .table = wr->w[from].table, .lock = lock_for(&wr->w[from])};
-	struct str *keys = NEW_N(wr->arena, struct str, wr->n - from);
-	size_t *at = NEW_N(wr->arena, size_t, wr->n - from);
-	struct sql_row *rows = NEW_N(wr->arena, struct sql_row, wr->n - from);
-	bool *found = NEW_N(wr->arena, bool, wr->n - from);
+	struct str *keys = arena_alloc_raw(wr->arena, wr->n * sizeof *keys);
+	size_t *at = arena_alloc_raw(wr->arena, wr->n * sizeof *at);
+	struct sql_row *rows;
+	bool *found;
 	size_t n = 0;
 
 	for (size_t i = from; i < wr->n; i++) {
@@ -183,6 +183,8 @@ look_below(struct writing *wr, size_t from)
 	}
 	if (!n)
 		return NULL;
+	rows = NEW_N(wr->arena, struct sql_row, n);
+	found = NEW_N(wr->arena, bool, n);
 	TRY(cluster->ops->get(cluster, wr->arena, &what, keys, n, rows, found));
 	/* Whoever has locked a row may be about to give its key up. */
 	if (what.lock == SQL_ROW_UPDATE && any(found, n) &&

@@ -2,6 +2,7 @@
 
 #include "cluster/shape.h"
 #include "expr/table.h"
+#include "gateway/worker/router.h"
 
 bool
 gw_route_slot(const struct cl_catalog *c, uint32_t placement, uint16_t slot,
@@ -31,19 +32,37 @@ gw_route_placement(const struct cl_catalog *c, const struct cl_table *t)
 }
 
 bool
-gw_route_row(const struct cl_catalog *c, const struct cl_table *t,
-    struct str pk, struct gw_route *out)
+gw_router_init(
+    struct gw_router *r, const struct cl_catalog *c, const struct cl_table *t)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 	const struct cl_placement *p =
 	    cl_catalog_placement(c, gw_route_placement(c, t));
-	uint16_t key_slot;
 
 	if (!cluster || !p || !p->n_slots)
 		return false;
-	key_slot = cl_key_slot(
-	    p, ex_table_slot(t, cluster->slots, pk), cluster->slots);
-	if (!gw_route_slot(c, p->id, cl_group_of(key_slot, p->n_slots), out))
+	*r = (struct gw_router){t, p, cluster->slots};
+	return true;
+}
+
+uint16_t
+gw_router_slot(const struct gw_router *r, struct str pk, uint16_t *key_slot)
+{
+	*key_slot = cl_key_slot(
+	    r->placement, ex_table_slot(r->table, r->slots, pk), r->slots);
+	return cl_group_of(*key_slot, r->placement->n_slots);
+}
+
+bool
+gw_route_row(const struct cl_catalog *c, const struct cl_table *t,
+    struct str pk, struct gw_route *out)
+{
+	struct gw_router r;
+	uint16_t key_slot;
+
+	if (!gw_router_init(&r, c, t) ||
+	    !gw_route_slot(
+		c, r.placement->id, gw_router_slot(&r, pk, &key_slot), out))
 		return false;
 	out->key_slot = key_slot;
 	return true;

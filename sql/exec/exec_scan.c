@@ -1,6 +1,7 @@
 /* Rows of a table: by keys, or by one or more ranges of keys. */
 #include <stdlib.h>
 
+#include "base/guard_copy.h"
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/scan_hints.h"
@@ -87,10 +88,19 @@ sql_scan_stored(const struct sql_node *n, struct arena *a)
 	const struct scan *s = scan_of(n);
 	struct val *row = NEW_N(a, struct val, s->width + 1);
 
-	for (uint32_t i = 0; i < s->width; i++)
-		row[i] = val_null(s->flat[i].type);
-	for (uint32_t i = 0; i < s->req.n_columns; i++)
-		row[s->pos[i]] = val_copy(a, s->cur.stored[i]);
+	/* In place, which is several times faster than passing values. */
+	for (uint32_t i = 0; i < s->width; i++) {
+		row[i].type = s->flat[i].type;
+		row[i].null = true;
+	}
+	for (uint32_t i = 0; i < s->req.n_columns; i++) {
+		struct val *v = &row[s->pos[i]];
+
+		*v = s->cur.stored[i];
+		if (!v->null && val_has_bytes(v->type))
+			v->u.s =
+			    guard_copy(arena_alloc_raw(a, v->u.s.len), v->u.s);
+	}
 	return row;
 }
 

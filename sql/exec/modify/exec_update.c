@@ -296,11 +296,13 @@ static struct err *
 flush(struct update *u, bool last)
 {
 	TRY(write_batch(u, last));
+	/* A full batch is likely to be followed by another. */
+	u->cap = u->n == SQL_WRITE_BATCH ? u->n : 0;
 	u->n = 0;
 	u->bytes = 0;
-	u->rows = NULL;
-	u->cap = 0;
 	arena_reset(u->arena);
+	u->rows =
+	    u->cap ? arena_alloc_raw(u->arena, u->cap * sizeof *u->rows) : NULL;
 	return NULL;
 }
 

@@ -265,15 +265,32 @@ add_edit(
 	return NULL;
 }
 
+static void
+reserve(struct writing *wr, struct gathered *g, uint32_t n)
+{
+	if (!n)
+		return;
+	g->w = arena_alloc_raw(wr->arena, n * sizeof *g->w);
+	g->of = arena_alloc_raw(wr->arena, n * sizeof(struct sql_edit *));
+	g->cap = g->of_cap = n;
+}
+
 static struct err *
 add_edits(struct writing *wr, struct sql_edit *const *es, uint32_t n)
 {
 	struct sql_unique_row *was = wr->was =
 	    NEW_N(wr->arena, struct sql_unique_row, n + 1);
+	uint32_t existing = 0;
 
-	for (uint32_t i = 0; i < n; i++)
-		was[i] = (struct sql_unique_row){
-		    .vals = es[i]->old, .key = es[i]->key};
+	for (uint32_t i = 0; i < n; i++) {
+		was[i].vals = es[i]->old;
+		was[i].key = es[i]->key;
+		existing += es[i]->old != NULL;
+	}
+	if (!wr->unique) {
+		reserve(wr, &wr->first, existing);
+		reserve(wr, &wr->then, n - existing);
+	}
 	if (wr->unique)
 		TRY(sql_unique_held(wr->unique, wr->x->src, wr->arena, was, n));
 	for (uint32_t i = 0; i < n; i++)

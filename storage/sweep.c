@@ -23,7 +23,7 @@
 #include "storage/txn/settle.h"
 
 #define SLICE_ROWS         1000u
-#define SLICE_LIST_BYTES   (64u << 10)
+#define SLICE_LIST_BYTES   (16u << 10)
 #define LEAD_WAIT_US       5000000u
 #define BULKY_NODE_LOG     (4u << 20)
 #define BULKY_LOG          (16u << 10)
@@ -199,18 +199,18 @@ struct lists {
 
 /* Adds the tombstones of a list. Returns false if it is no longer needed. */
 static bool
-take_list(struct kv *kv, struct lists *l, struct str value, cl_stamp stamp)
+take_list(struct kv *kv, struct lists *l, const struct cl_row *list)
 {
 	struct stones *s = &l->stones;
 	uint32_t end =
-	    s->n + st_tombstones_left(kv, value, stamp, s->list + s->n);
+	    s->n + st_tombstones_left(kv, s->arena, list, s->list + s->n);
 	bool keep = end > s->n;
 
 	for (uint32_t i = s->n; i < end && keep && l->catalog; i++)
 		keep = !is_misfiled(l->catalog, s, i);
 	for (uint32_t i = s->n; i < end && !keep; i++)
 		st_books_refile(
-		    kv, s->arena, l->catalog, s->list[i].key, stamp);
+		    kv, s->arena, l->catalog, s->list[i].key, s->list[i].stamp);
 	if (keep)
 		s->n = end;
 	return keep;
@@ -235,7 +235,7 @@ lists_job(struct kv *kv, void *arg)
 		if (!read_due(s, ST_TOMBSTONE_LIST, k, &f))
 			break;
 		bytes += v.len;
-		if (take_list(kv, l, arena_str(s->arena, v), f.stamp))
+		if (take_list(kv, l, &(struct cl_row){k, v}))
 			continue;
 		kv_del(kv, KV_META, arena_str(s->arena, k));
 		l->removed = true;

@@ -108,6 +108,7 @@ read_as_history(struct str bytes, enum st_history_kind kind)
 	struct cl_old_version v;
 
 	buf_init(&w.row_key, a);
+	st_key_reader_open(&w.changes, bytes, 1, &w.row_key);
 	while (st_history_walk_item(&w, &v))
 		ASSERT(v.key.len >= CL_KEY_PREFIX && is_within(v.row, bytes));
 	arena_free(a);
@@ -138,11 +139,13 @@ read_as_tombstones(struct str bytes)
 	    CL_ROW_FORMAT, CL_ROW_TOMBSTONE};
 	struct store s = store_of(str_of(row, sizeof row));
 	struct st_forget left[ST_TOMBSTONE_LIST_KEYS];
-	uint32_t n = st_tombstones_left(&s.kv, bytes, 0, left);
+	struct arena *a = arena_new(NULL, "fuzz");
+	uint32_t n = st_tombstones_left(
+	    &s.kv, a, &(struct cl_row){STR("Q"), bytes}, left);
 
 	for (uint32_t i = 0; i < n; i++)
-		ASSERT(left[i].key.len >= CL_KEY_PREFIX &&
-		       is_within(left[i].key, bytes));
+		ASSERT(left[i].key.len >= CL_KEY_PREFIX);
+	arena_free(a);
 }
 
 /* The record's key has a length before it, and the rest is its value. */

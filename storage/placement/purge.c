@@ -131,7 +131,7 @@ keep_tombstones(
 	left->key = cur_bytes(&c, c.left);
 	if (p->what->letter == ST_TOMBSTONE_LIST) {
 		n = st_tombstones_left(
-		    kv, arena_str(p->arena, value), stamp, left);
+		    kv, p->arena, &(struct cl_row){record, value}, left);
 		p->removed += n; /* bounds the slice */
 	}
 	for (uint32_t i = 0; i < n; i++)

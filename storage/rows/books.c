@@ -201,7 +201,7 @@ delta_of(struct st_books *b, struct str key)
 	buf_init(&d->ascent.last, b->arena);
 	st_tombstones_init(&d->tombstones, b->arena, b->gid);
 	if (b->index)
-		buf_init(&d->changes.list, b->arena);
+		st_key_list_init(&d->changes.list, b->arena, b->packs);
 	st_indexes_open(&d->indexes, b->arena, b->catalog, table, b->gid.slot);
 	d->indexes.budget = b->budget;
 	return d;

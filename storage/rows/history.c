@@ -159,13 +159,8 @@ st_history_note(struct st_changes *c, struct str key, cl_stamp stamp)
 {
 	if (stamp > c->newest)
 		c->newest = stamp;
-	if (!c->list.arena)
-		return;
-	if (!c->list.len)
-		buf_u8(&c->list, ST_HISTORY_FORMAT);
-	buf_be64(&c->list, stamp);
-	buf_be16(&c->list, cl_key_slot_of(key));
-	buf_lenstr(&c->list, str_skip(key, CL_KEY_PREFIX));
+	if (c->list.bytes.arena)
+		st_key_list_add(&c->list, key, stamp);
 }
 
 void
@@ -235,7 +230,8 @@ st_history_end(struct st_history *h, struct kv *kv, uint32_t table,
 	put_be(tail, c->newest, STAMP_BYTES);
 	put_be(tail + STAMP_BYTES, group, sizeof group);
 	put_be(tail + STAMP_BYTES + sizeof group, index, sizeof index);
-	kv_put(kv, KV_HISTORY, str_of(key, sizeof key), buf_view(&c->list));
+	kv_put(
+	    kv, KV_HISTORY, str_of(key, sizeof key), buf_view(&c->list.bytes));
 }
 
 void
@@ -295,22 +291,16 @@ st_history_next_epoch(
 
 /* Returns false if `each` has. */
 static bool
-each_change(struct str list, cl_stamp since,
+each_change(struct st_key_reader *r, cl_stamp since,
     bool (*each)(void *arg, uint16_t slot, struct str pk, cl_stamp stamp),
     void *arg)
 {
-	struct cur c = cur_of(list);
+	while (st_key_reader_next(r)) {
+		struct str key = buf_view(r->key);
 
-	if (cur_u8(&c) != ST_HISTORY_FORMAT)
-		return true;
-	while (c.left) {
-		cl_stamp stamp = cur_be64(&c);
-		uint16_t slot = cur_be16(&c);
-		struct str pk = cur_lenstr(&c);
-
-		if (!cur_ok(&c))
-			break;
-		if (stamp > since && !each(arg, slot, pk, stamp))
+		if (r->stamp > since &&
+		    !each(arg, cl_key_slot_of(key),
+			str_skip(key, CL_KEY_PREFIX), r->stamp))
 			return false;
 	}
 	return true;
@@ -325,9 +315,11 @@ st_history_changes(struct kv *kv, struct arena *a, uint32_t table,
 	struct kv_cur *c = kv_open(kv, KV_HISTORY);
 	struct str k, v;
 	bool goes_on = true;
-	struct buf b;
+	struct st_key_reader list;
+	struct buf b, key;
 
 	buf_init(&b, a);
+	buf_init(&key, a);
 	for (uint32_t epoch = st_history_epoch(since);
 	     goes_on &&
 	     (epoch = st_history_next_epoch(c, &b, table, epoch)) != UINT32_MAX;
@@ -337,8 +329,10 @@ st_history_changes(struct kv *kv, struct arena *a, uint32_t table,
 		for (bool more = kv_seek(c, buf_view(&b), &k, &v);
 		     goes_on && more &&
 		     str_has_prefix(k, str_of(b.p, ST_HISTORY_HEAD));
-		     more = kv_next(c, &k, &v))
-			goes_on = each_change(v, since, each, arg);
+		     more = kv_next(c, &k, &v)) {
+			st_key_reader_open(&list, v, table, &key);
+			goes_on = each_change(&list, since, each, arg);
+		}
 	}
 	kv_close(c);
 }

@@ -9,7 +9,7 @@
  *   id 4 | epoch 4 | 'I' | slot 2 | index key
  *        -> slot 2 | stamp 8 | the value of the entry that was removed then
  *   id 4 | epoch 4 | 'C' | highest stamp 8 | group 2 | log index 8
- *        -> format 1 | { stamp 8 | slot 2 | length (varint) | primary key }
+ *        -> a list of keys and their stamps (key_list.h)
  *   id 4 | 0 4 | 'H'
  *        -> stamp 8
  *
@@ -24,7 +24,7 @@
 
 #include "base/buf.h"
 #include "base/engine.h"
-#include "cluster/stamp.h"
+#include "storage/rows/key_list.h"
 
 /* What a node has of its history in memory. */
 struct st_history;
@@ -49,7 +49,7 @@ void st_history_note_large(struct st_history *h, struct kv *kv);
 
 /* The changes of one table in one job. */
 struct st_changes {
-	struct buf list; /* without an arena, no list is kept */
+	struct st_key_list list; /* without an arena, no list is kept */
 	cl_stamp newest;
 	/* The old versions will be imported, so the horizon need not rise. */
 	bool history_follows;
@@ -80,7 +80,8 @@ cl_stamp st_history_horizon(
 bool st_history_before(struct kv *kv, struct arena *a, struct str key,
     cl_stamp stamp, struct str *row);
 /* Calls `each` for every version of the table above `since`, which must not be
- * below the horizon, in no order, until `each` returns false. */
+ * below the horizon, in no order, until `each` returns false. `pk` is valid
+ * only during the call. */
 void st_history_changes(struct kv *kv, struct arena *a, uint32_t table,
     cl_stamp since,
     bool (*each)(void *arg, uint16_t slot, struct str pk, cl_stamp stamp),

@@ -183,7 +183,7 @@ import_run(struct st_history *h, struct kv *kv,
 	uint32_t n = 0;
 
 	buf_init(&scratch, r->arena);
-	buf_init(&changes.list, r->arena);
+	st_key_list_init(&changes.list, r->arena, true);
 	for (; n < max && table_of(v->key) == table &&
 	       st_history_epoch(v->stamp) == epoch;
 	     n++, v++) {
@@ -203,7 +203,7 @@ import_run(struct st_history *h, struct kv *kv,
 	}
 	st_history_pack_flush(&pack, kv, &scratch);
 	st_history_end(h, kv, table, &changes, r->gid.slot,
-	    IMPORTED | cl_row_digest(buf_view(&changes.list), 0, 0));
+	    IMPORTED | cl_row_digest(buf_view(&changes.list.bytes), 0, 0));
 	return n;
 }
 
@@ -222,18 +222,21 @@ st_history_import(struct st_history *h, struct kv *kv,
 static void
 clear_changes(struct kv *kv, struct st_history_walk *w)
 {
-	struct st_changes others = {.newest = 0};
+	struct st_key_list others;
+	bool has_own = false;
 	struct cl_old_version v;
 	struct str key = arena_str(w->range->arena, w->key);
 
-	buf_init(&others.list, w->range->arena);
+	st_key_list_init(&others, w->range->arena, w->changes.compressed);
 	while (st_history_walk_item(w, &v))
-		if (!cl_span_has(w->span, cl_key_slot_of(v.key)))
-			st_history_note(&others, v.key, v.stamp);
-	if (!others.list.len)
+		if (cl_span_has(w->span, cl_key_slot_of(v.key)))
+			has_own = true;
+		else
+			st_key_list_add(&others, v.key, v.stamp);
+	if (!others.bytes.len)
 		kv_del(kv, KV_HISTORY, key);
-	else if (others.list.len < w->value.len)
-		kv_put(kv, KV_HISTORY, key, buf_view(&others.list));
+	else if (has_own)
+		kv_put(kv, KV_HISTORY, key, buf_view(&others.bytes));
 }
 
 void

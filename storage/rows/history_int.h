@@ -12,7 +12,7 @@ enum st_history_kind {
 	ST_HISTORY_ROW = 'R'
 };
 
-#define ST_HISTORY_FORMAT 1u /* of change lists and packs */
+#define ST_HISTORY_FORMAT 1u /* of packs */
 
 #define ST_HISTORY_HEAD 9u /* id, epoch and kind */
 #define ST_EPOCH_SHIFT  27u

@@ -83,7 +83,8 @@ open_record(struct st_history_walk *w)
 	w->items = cur_of(w->value);
 	switch (w->kind) {
 	case ST_HISTORY_CHANGES:
-		return cur_u8(&w->items) == ST_HISTORY_FORMAT;
+		st_key_reader_open(&w->changes, w->value, table, &w->row_key);
+		return true;
 	case ST_HISTORY_PACK:
 	case ST_HISTORY_ROW:
 		return open_versions(w, key);
@@ -125,17 +126,19 @@ bool
 st_history_walk_item(struct st_history_walk *w, struct cl_old_version *v)
 {
 	struct cur *c = &w->items;
-	uint16_t slot = w->slot;
 	struct str pk;
 
+	if (w->kind == ST_HISTORY_CHANGES) {
+		bool more = st_key_reader_next(&w->changes);
+
+		*v = (struct cl_old_version){
+		    .stamp = w->changes.stamp, .key = buf_view(&w->row_key)};
+		return more;
+	}
 	if (!c->left)
 		return false;
 	*v = (struct cl_old_version){.stamp = w->stamp};
-	if (w->kind == ST_HISTORY_CHANGES) {
-		v->stamp = cur_be64(c);
-		slot = cur_be16(c);
-		pk = cur_lenstr(c);
-	} else if (w->kind == ST_HISTORY_PACK) {
+	if (w->kind == ST_HISTORY_PACK) {
 		pk = cur_lenstr(c);
 		v->row = cur_lenstr(c);
 	} else {
@@ -144,7 +147,7 @@ st_history_walk_item(struct st_history_walk *w, struct cl_old_version *v)
 		v->row = w->value;
 	}
 	w->row_key.len = 0;
-	cl_key_prefix(&w->row_key, w->table, slot);
+	cl_key_prefix(&w->row_key, w->table, w->slot);
 	buf_str(&w->row_key, pk);
 	v->key = buf_view(&w->row_key);
 	return cur_ok(c);

@@ -34,7 +34,8 @@ struct st_history_walk {
 	enum st_history_kind kind;
 	cl_stamp stamp; /* this and the slot: not of a change list */
 	uint16_t slot;
-	struct cur items; /* those that are left */
+	struct cur items;             /* those that are left */
+	struct st_key_reader changes; /* in their place */
 };
 
 void st_history_walk_open(struct st_history_walk *w, struct kv *kv,

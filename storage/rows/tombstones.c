@@ -4,8 +4,7 @@
 #include "cluster/row.h"
 #include "storage/rows/probe.h"
 
-#define LIST_FORMAT 1u
-#define LIST_BYTES  4096u
+#define LIST_BYTES 4096u
 /* Fewer tombstones get a record each. */
 #define LIST_KEYS_MIN 4u
 
@@ -13,7 +12,7 @@ void
 st_tombstones_init(struct st_tombstones *t, struct arena *a, struct st_gid gid)
 {
 	*t = (struct st_tombstones){.gid = gid};
-	buf_init(&t->value, a);
+	st_key_list_init(&t->keys, a, true);
 }
 
 void
@@ -21,68 +20,80 @@ st_tombstones_add(
     struct st_tombstones *t, struct kv *kv, struct str key, cl_stamp stamp)
 {
 	if (t->stamp != stamp || t->n == ST_TOMBSTONE_LIST_KEYS ||
-	    t->value.len >= LIST_BYTES)
+	    t->keys.bytes.len >= LIST_BYTES)
 		st_tombstones_flush(t, kv);
 	if (!t->n++)
-		buf_u8(&t->value, LIST_FORMAT);
+		t->first = key;
 	t->stamp = stamp;
-	buf_lenstr(&t->value, key);
+	st_key_list_add(&t->keys, key, 0);
 }
 
 /* Returns false if the record exists, as when an entry is applied again after a
  * resync. */
 static bool
-put_list(const struct st_tombstones *t, struct kv *kv, struct cur keys,
-    struct buf *record)
+put_list(const struct st_tombstones *t, struct kv *kv, struct buf *record)
 {
 	struct str old;
 
-	st_key_tombstone(record, t->gid, t->stamp, cur_lenstr(&keys));
+	st_key_tombstone(record, t->gid, t->stamp, t->first);
 	record->p[0] = ST_TOMBSTONE_LIST;
 	if (kv_get(kv, KV_META, buf_view(record), &old))
 		return false;
-	kv_put(kv, KV_META, buf_view(record), buf_view(&t->value));
+	kv_put(kv, KV_META, buf_view(record), buf_view(&t->keys.bytes));
 	return true;
+}
+
+static void
+put_singly(const struct st_tombstones *t, struct kv *kv, struct buf *record)
+{
+	struct cur table = cur_of(t->first);
+	struct st_key_reader r;
+	struct buf key;
+
+	buf_init(&key, record->arena);
+	st_key_reader_open(
+	    &r, buf_view(&t->keys.bytes), cur_be32(&table), &key);
+	while (st_key_reader_next(&r)) {
+		record->len = 0;
+		st_key_tombstone(record, t->gid, t->stamp, buf_view(&key));
+		kv_put(kv, KV_META, buf_view(record), STR_NONE);
+	}
 }
 
 void
 st_tombstones_flush(struct st_tombstones *t, struct kv *kv)
 {
-	struct cur keys;
 	struct buf record;
 
 	if (!t->n)
 		return;
-	keys = cur_of(str_skip(buf_view(&t->value), 1));
-	buf_init(&record, t->value.arena);
-	if (t->n < LIST_KEYS_MIN || !put_list(t, kv, keys, &record))
-		while (keys.left) {
-			record.len = 0;
-			st_key_tombstone(
-			    &record, t->gid, t->stamp, cur_lenstr(&keys));
-			kv_put(kv, KV_META, buf_view(&record), STR_NONE);
-		}
+	buf_init(&record, t->keys.bytes.arena);
+	if (t->n < LIST_KEYS_MIN || !put_list(t, kv, &record))
+		put_singly(t, kv, &record);
 	t->n = 0;
-	t->value.len = 0;
+	t->keys.bytes.len = 0;
 }
 
 uint32_t
-st_tombstones_left(
-    struct kv *kv, struct str value, cl_stamp stamp, struct st_forget *out)
+st_tombstones_left(struct kv *kv, struct arena *a, const struct cl_row *list,
+    struct st_forget *out)
 {
-	struct cur keys = cur_of(value);
+	struct cur head = cur_of(list->key);
+	struct st_key_reader r;
 	struct st_probe probe;
+	struct buf room;
 	uint32_t n = 0;
+	cl_stamp stamp;
 
-	if (cur_u8(&keys) != LIST_FORMAT)
-		return 0;
+	(void)cur_bytes(&head, 1 + ST_GID_LEN);
+	stamp = cur_be64(&head);
+	buf_init(&room, a);
+	st_key_reader_open(&r, list->value, cur_be32(&head), &room);
 	st_probe_open(&probe, kv, ST_TOMBSTONE_LIST_KEYS);
-	while (keys.left && n < ST_TOMBSTONE_LIST_KEYS) {
-		struct str key = cur_lenstr(&keys), row;
+	while (n < ST_TOMBSTONE_LIST_KEYS && st_key_reader_next(&r)) {
+		struct str key = arena_str(a, buf_view(&room)), row;
 		struct cl_row_head h;
 
-		if (key.len < CL_KEY_PREFIX)
-			break;
 		if (st_probe_get(&probe, key, &row) && cl_row_head(row, &h) &&
 		    (h.flags & CL_ROW_TOMBSTONE) && h.stamp == stamp)
 			out[n++] = (struct st_forget){key, stamp};

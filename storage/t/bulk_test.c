@@ -180,7 +180,8 @@ runs_keep_every_version(void)
 #define KEY(pk)  "\0\0\100\77\0\3" pk
 #define PACK_KEY STR("\0\0\100\77\0\0\0\2P\0\0\0\0\20\0\0\5\0\3d")
 #define PACK     STR("\1\1a\2xy\1b\2xy\1c\2xy\1d\2xy")
-#define LIST     STR("\1\7" KEY("a") "\7" KEY("b") "\7" KEY("c") "\7" KEY("d"))
+#define LIST_KEY STR("Q\0\0\0\2\0\3\0\0\0\4\0\0\0\0\20\0\0\5" KEY("a"))
+#define LIST     STR("\2\0\0\3\1a\0\0\3\1b\0\0\3\1c\0\0\3\1d")
 #define STAMP    0x10000005u
 
 static struct str
@@ -214,15 +215,15 @@ formats_job(struct kv *kv, void *arg)
 	st_history_pack_flush(&pack, kv, &scratch);
 	st_tombstones_flush(&list, kv);
 	CHECK(kv_get(kv, KV_HISTORY, PACK_KEY, &v) && str_eq(v, PACK));
-	CHECK(kv_get(kv, KV_META,
-		  STR("Q\0\0\0\2\0\3\0\0\0\4\0\0\0\0\20\0\0\5" KEY("a")), &v) &&
-	      str_eq(v, LIST));
+	CHECK(kv_get(kv, KV_META, LIST_KEY, &v) && str_eq(v, LIST));
 	for (int i = 0; i < 2000; i++) {
 		kv_put(kv, KV_HISTORY, PACK_KEY, damaged(PACK));
 		CHECK(!st_history_pack_find(
 			  c, &scratch, four[i % 4], STAMP, &v) ||
 		      v.len < PACK.len);
-		CHECK(st_tombstones_left(kv, damaged(LIST), STAMP, left) == 0);
+		CHECK(
+		    st_tombstones_left(kv, arg,
+			&(struct cl_row){LIST_KEY, damaged(LIST)}, left) == 0);
 	}
 }
 
@@ -236,6 +237,37 @@ static void
 records_have_their_vectors_and_may_be_damaged(void)
 {
 	run(RIG_MEM, 1, formats);
+}
+
+static void
+key_lists_have_their_vectors(void)
+{
+	const struct str vectors[] = {
+	    STR("\1\0\0\0\0\0\0\0\5\0\3\2ab\0\0\0\0\0\0\0\5\0\3\3abc"
+		"\0\0\0\0\0\0\0\6\0\3\2ax"),
+	    STR("\2\1\0\0\0\0\0\0\0\5\0\3\2ab\4\0\3\1c"
+		"\3\0\0\0\0\0\0\0\6\0\3\1x")};
+	const struct str three[] = {
+	    STR(KEY("ab")), STR(KEY("abc")), STR(KEY("ax"))};
+	struct arena *a = arena_new(NULL, "lists");
+
+	for (int compressed = 0; compressed < 2; compressed++) {
+		struct st_key_reader r;
+		struct st_key_list l;
+		struct buf key;
+
+		buf_init(&key, a);
+		st_key_list_init(&l, a, compressed);
+		st_key_reader_open(&r, vectors[compressed], 0x403f, &key);
+		for (unsigned i = 0; i < 3; i++) {
+			st_key_list_add(&l, three[i], 5 + i / 2);
+			CHECK(st_key_reader_next(&r) && r.stamp == 5 + i / 2 &&
+			      str_eq(buf_view(&key), three[i]));
+		}
+		CHECK(!st_key_reader_next(&r));
+		CHECK(str_eq(buf_view(&l.bytes), vectors[compressed]));
+	}
+	arena_free(a);
 }
 
 /* ---- tombstones ---- */
@@ -368,6 +400,7 @@ a_write_outdates_the_rows_read_for_its_group(void)
 CU_MAIN("bulk", {"runs_keep_every_version", runs_keep_every_version},
     {"records_have_their_vectors_and_may_be_damaged",
 	records_have_their_vectors_and_may_be_damaged},
+    {"key_lists_have_their_vectors", key_lists_have_their_vectors},
     {"a_deleted_key_is_not_vacant_even_after_the_sweep",
 	a_deleted_key_is_not_vacant_even_after_the_sweep},
     {"listed_tombstones_pass_to_the_new_group_of_their_table",

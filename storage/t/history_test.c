@@ -118,7 +118,7 @@ write_row(
 	struct buf scratch;
 
 	buf_init(&scratch, arena);
-	buf_init(&changes.list, arena);
+	st_key_list_init(&changes.list, arena, stamp % 2);
 	if (kv_get(kv, KV_ROWS, k, &old)) {
 		was = value_of(old);
 		st_history_put_row(

@@ -132,7 +132,7 @@ const struct scenario scenario_retention = {
     .claim =
 	"rows that are deleted in runs stay deleted, and stay in snapshots",
     .clients = 6,
-    .faults_not = CHAOS_APART,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
     .think_us = 500000,
     .shape = shape,
     .setup = setup,

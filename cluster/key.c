@@ -11,6 +11,7 @@
 
 #define INT_ZERO 0x80
 
+#define BYTEWISE_MAX 64u
 #define BYTES_ESCAPE 0x00
 #define BYTES_ZERO   0xff /* after the escape: a zero byte */
 #define BYTES_END    0x01 /* after the escape: the end */
@@ -220,6 +221,23 @@ cl_key_read_double(struct cur *c, struct cl_key_order o, double *v)
 
 /* Zero bytes are escaped, so that the end mark sorts below every continuation:
  * 00 01 (end) < 00 ff (a zero byte) < any other byte. */
+/* For a short value with zero bytes, which often come in numbers. */
+static void
+escape_bytewise(struct buf *b, bool desc, struct str v)
+{
+	uint8_t *start = buf_reserve(b, 2 * v.len), *to = start;
+	uint8_t flip = desc ? UINT8_MAX : 0;
+
+	for (size_t i = 0; i < v.len; i++) {
+		uint8_t byte = (uint8_t)v.p[i];
+
+		to[0] = byte ^ flip;
+		to[1] = BYTES_ZERO ^ flip;
+		to += 1 + (byte == BYTES_ESCAPE);
+	}
+	b->len += (size_t)(to - start);
+}
+
 void
 cl_key_bytes(struct buf *b, enum cl_tag t, struct cl_key_order o, struct str v)
 {
@@ -231,6 +249,10 @@ cl_key_bytes(struct buf *b, enum cl_tag t, struct cl_key_order o, struct str v)
 		const char *z = memchr(v.p, 0, v.len);
 		size_t n = z ? (size_t)(z - v.p) : v.len;
 
+		if (z && v.len <= BYTEWISE_MAX) {
+			escape_bytewise(b, o.desc, v);
+			break;
+		}
 		cl_key_body(b, o.desc, (const uint8_t *)v.p, n);
 		v = str_skip(v, n);
 		if (v.len) {

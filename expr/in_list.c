@@ -19,6 +19,7 @@ struct sorted {
 	struct str array; /* instead of those, for ANY and ALL */
 	int (*cmp)(struct val x, struct val y);
 	bool has_null;
+	bool disordered; /* as they were added */
 	uint32_t n;
 	struct val values[];
 };
@@ -40,13 +41,16 @@ sorted_new(struct arena *a, uint32_t type, uint32_t room)
 }
 
 static void
-sorted_add(struct sorted *s, struct val v)
+sorted_add(struct sorted *s, const struct val *v)
 {
 	guard_poll();
-	if (v.null)
+	if (v->null) {
 		s->has_null = true;
-	else
-		s->values[s->n++] = v;
+		return;
+	}
+	if (s->n && !s->disordered)
+		s->disordered = by_value(&s->values[s->n - 1], v) > 0;
+	s->values[s->n++] = *v;
 }
 
 static struct ex_site *
@@ -54,7 +58,8 @@ sorted_end(struct arena *a, struct sorted *s)
 {
 	struct ex_site *site = ex_site_new(a);
 
-	guard_sort(s->values, s->n, sizeof *s->values, by_value);
+	if (s->disordered)
+		guard_sort(s->values, s->n, sizeof *s->values, by_value);
 	site->state = s;
 	return site;
 }
@@ -74,7 +79,7 @@ sort_list(struct arena *a, const struct expr *e)
 	s->first = e->args[1];
 	s->last = e->args[e->n_args - 1];
 	for (uint32_t i = 1; i < e->n_args; i++)
-		sorted_add(s, e->args[i]->u.con);
+		sorted_add(s, &e->args[i]->u.con);
 	return sorted_end(a, s);
 }
 
@@ -217,7 +222,7 @@ with_sorted_array(struct arena *a, struct expr *e, struct ex_array *r)
 
 	s->array = e->args[1]->u.con.u.s;
 	while (ex_array_next(r, &v))
-		sorted_add(s, v);
+		sorted_add(s, &v);
 	e = arena_dup(a, e, sizeof *e);
 	e->site = sorted_end(a, s);
 	return e;
@@ -229,9 +234,8 @@ list_of_array(struct arena *a, struct expr *e)
 	struct expr *x = unlabelled(e->args[0]);
 	uint32_t type = x->type, n = 1;
 	int64_t max = int_max(type);
-	struct expr **args, *in;
+	struct expr **args, *items, *in;
 	struct ex_array r;
-	struct val v;
 
 	if (e->args[1]->node != EX_CONST || e->args[1]->u.con.null ||
 	    !tests_equality(e) || sorted_of(e))
@@ -241,11 +245,16 @@ list_of_array(struct arena *a, struct expr *e)
 		return with_sorted_array(a, e, &r);
 	args = NEW_N(a, struct expr *, r.n + 1);
 	args[0] = x;
-	while (ex_array_next(&r, &v) && !arena_check(a)) {
-		v.type = type;
+	items = NEW_N(a, struct expr, r.n + 1);
+	for (; ex_array_next(&r, &items->u.con); guard_poll()) {
+		struct val *v = &items->u.con;
+
+		items->node = EX_CONST;
+		items->type = v->type = type;
+		items->typmod = -1;
 		/* An integer beyond the type's range equals nothing. */
-		if (v.null || !max || (v.u.i <= max && v.u.i >= -max - 1))
-			args[n++] = ex_const(a, v);
+		if (v->null || !max || (v->u.i <= max && v->u.i >= -max - 1))
+			args[n++] = items++;
 	}
 	if (n == 1 || arena_check(a))
 		return e;

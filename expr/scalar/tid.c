@@ -158,7 +158,7 @@ ex_tid_check_known(struct arena *a, struct val tid)
 {
 	uint64_t handle;
 
-	return is_handle(plain_of(tid.u.s), &handle)
+	return !is_row_id(tid) && is_handle(plain_of(tid.u.s), &handle)
 		   ? ex_tid_check_lookup(a, tid)
 		   : NULL;
 }

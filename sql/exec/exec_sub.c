@@ -261,7 +261,7 @@ hash_rows(struct sql_sub_state *s)
 	struct str key;
 
 	s->set = sql_key_set_new(s->home);
-	for (;;) {
+	for (sql_reader_seek(s->reader, 0);;) {
 		TRY(sql_tick(s->home));
 		TRY(sql_reader_next(s->reader, &row));
 		if (!row)
@@ -285,9 +285,20 @@ sql_sub_load_rows(struct sql_sub_state *s, struct sql_exec *x)
 	s->rows = sql_store_new(sql_temp_of(x), s->home->work, s->sub->n_left);
 	s->reader = sql_reader_new(s->rows);
 	e = run_query(s, x, NULL, NULL, NULL);
-	if (!e && find_keys(s))
-		e = hash_rows(s);
+	s->hashable = !e && find_keys(s);
 	s->failed = e ? err_copy(s->home->arena, e) : NULL;
+	return s->failed;
+}
+
+struct err *
+sql_sub_load_set(struct sql_sub_state *s, struct sql_exec *x)
+{
+	struct err *e;
+
+	TRY(sql_sub_load_rows(s, x));
+	e = s->hashable && !s->set ? hash_rows(s) : NULL;
+	if (e)
+		s->failed = err_copy(s->home->arena, e);
 	return s->failed;
 }
 
@@ -300,7 +311,7 @@ compare_with_rows(struct sql_sub_state *s, struct sql_exec *x,
 	struct val *row;
 	struct str key;
 
-	TRY(sql_sub_load_rows(s, x));
+	TRY(sql_sub_load_set(s, x));
 	*out = result_of_no_rows(sub);
 	if (sub->kind == SQL_SUB_COMPARE && sql_store_count(s->rows) > 1)
 		return too_many_rows(x->arena);

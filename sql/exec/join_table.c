@@ -1,5 +1,6 @@
 #include "sql/exec/join_table.h"
 
+#include "expr/scalar/tid.h"
 #include "sql/exec/row_key.h"
 
 #define SLOTS_MIN 8u
@@ -21,6 +22,14 @@ sql_hash_bytes(struct str bytes)
 	return sql_hash_int(hash ^ word);
 }
 
+/* A single value needs no escaping to be told from the next. */
+static struct err *
+put_tid(struct buf *b, const struct val *v)
+{
+	buf_str(b, v->u.s);
+	return ex_tid_check_known(b->arena, *v);
+}
+
 struct err *
 sql_hash_values(struct buf *b, const struct val *vals, uint32_t n,
     struct sql_hashed_key *out)
@@ -34,6 +43,8 @@ sql_hash_values(struct buf *b, const struct val *vals, uint32_t n,
 	for (uint32_t i = 0; i < n; i++) {
 		if (sql_hashes_as_int(vals[i].type))
 			buf_put(b, &vals[i].u.i, sizeof vals[i].u.i);
+		else if (n == 1 && vals->type == EX_TID && !vals->null)
+			TRY(put_tid(b, vals));
 		else
 			TRY(sql_hash_key(b, &vals[i], 1));
 	}

@@ -1,5 +1,6 @@
 /* Runs uncorrelated subqueries while their statement is planned. Their results
  * become constants, which can select keys and be sent to the nodes. */
+#include "expr/scalar/tid.h"
 #include "sql/exec/batch/hashed_exists.h"
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/row_key.h"
@@ -62,8 +63,10 @@ list_ahead(struct sql_exec *x, struct expr *e, uint32_t column, uint32_t most)
 	size_t bytes = 0;
 	uint32_t n = 1;
 
-	if (sql_sub_load_rows(s, x) || !s->set ||
-	    sql_store_count(s->rows) > most)
+	/* A list of one column replaces the subquery, which needs no set then.
+	 */
+	if ((e->n_args == 1 ? sql_sub_load_rows : sql_sub_load_set)(s, x) ||
+	    !s->hashable || sql_store_count(s->rows) > most)
 		return e;
 	args = NEW_N(x->arena, struct expr *, sql_store_count(s->rows) + 1);
 	args[0] = sql_substitute(x->arena, s->keys[0][column], e->args);
@@ -74,7 +77,9 @@ list_ahead(struct sql_exec *x, struct expr *e, uint32_t column, uint32_t most)
 			break;
 		s->pair[e->n_args + column] = row[column];
 		if (ex_eval(&ctx, s->keys[1][column], &v) ||
-		    bytes > AHEAD_BYTES_MAX)
+		    bytes > AHEAD_BYTES_MAX ||
+		    (v.type == EX_TID && !v.null &&
+			ex_tid_check_known(x->arena, v)))
 			return e;
 		bytes += sql_row_bytes(&v, 1);
 		if (sql_value_as(args[0]->type, &v))
@@ -147,11 +152,10 @@ sql_run_ahead(struct sql_exec *x, struct expr *e)
 static struct expr *
 negated_list_ahead(struct sql_exec *x, struct expr *e)
 {
-	const struct sql_sub_state *s =
-	    sql_sub_state_of(x, sql_sub_of(e->args[0]));
+	struct sql_sub_state *s = sql_sub_state_of(x, sql_sub_of(e->args[0]));
 	struct expr *list = list_ahead(x, e->args[0], 0, FILTER_VALUES_MAX);
 
-	if (s->failed || !s->set)
+	if (sql_sub_load_set(s, x) || !s->set)
 		return e;
 	if (s->set_has_null || !sql_store_count(s->rows))
 		return ex_const(x->arena, val_bool(!s->set_has_null));

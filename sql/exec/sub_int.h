@@ -19,6 +19,7 @@ struct sql_sub_state {
 	/* The rows of a comparison without captures: */
 	struct sql_store *rows;
 	struct sql_reader *reader;
+	bool hashable;           /* `keys` is set */
 	struct sql_key_set *set; /* their keys; NULL: they are not hashed */
 	bool set_has_null;
 	struct expr **keys[2]; /* left and right sides of the equalities */
@@ -27,7 +28,9 @@ struct sql_sub_state {
 /* Returns the state in the subquery's home run, and creates it at first. */
 struct sql_sub_state *sql_sub_state_of(
     struct sql_exec *x, const struct sql_sub *sub);
-/* Fills `rows` and `set`, once. Later calls repeat the error of the first. */
+/* Fills `rows`, once. Later calls repeat the error of the first. */
 struct err *sql_sub_load_rows(struct sql_sub_state *s, struct sql_exec *x);
+/* As sql_sub_load_rows, and also fills `set` if the rows are hashable. */
+struct err *sql_sub_load_set(struct sql_sub_state *s, struct sql_exec *x);
 
 #endif

@@ -298,6 +298,7 @@ overlay_get(struct sql_source *s, struct arena *a,
 	    .at = NEW_N(a, size_t, n + 1),
 	    .rows = rows,
 	    .found = found};
+	bool may_have = view.root || gw_series_has_chunks(os, what->table);
 	const struct gw_pinned *p;
 
 	if (what->conflicts)
@@ -305,9 +306,10 @@ overlay_get(struct sql_source *s, struct arena *a,
 		    os, a, what->table, keys, n, rows, found);
 	TRY(confined(os, a, what, &p));
 	for (size_t i = 0; i < n; i++) {
-		const struct gw_row_change *c;
+		const struct gw_row_change *c = NULL;
 
-		TRY(find_change(&g, view, keys[i], &c));
+		if (may_have)
+			TRY(find_change(&g, view, keys[i], &c));
 		found[i] = false;
 		/* Who is to be written has to be within. */
 		if (p && what->fresh)

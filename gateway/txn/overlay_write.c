@@ -108,10 +108,15 @@ static bool
 must_look(const struct writing *wr, const struct sql_write *w)
 {
 	const struct gw_rowlocks *locks = wr->os->src.stmt->locks;
-	bool touched = change_now(wr, w) != NULL;
-	enum sql_row_lock has =
-	    locks ? gw_rowlocks_has(locks, w->table->id, w->key) : SQL_ROW_FREE;
+	enum sql_row_lock has;
+	bool touched;
 
+	if (!locks && !wr->rereads && w->kind != SQL_INSERT &&
+	    !sql_unique_is_guard(w))
+		return false;
+	touched = change_now(wr, w) != NULL;
+	has =
+	    locks ? gw_rowlocks_has(locks, w->table->id, w->key) : SQL_ROW_FREE;
 	if (wr->rereads)
 		return !touched && w->kind != SQL_INSERT && w->stamp &&
 		       !w->table->index && !wr->changed[w - wr->w];
@@ -455,7 +460,7 @@ is_unfenced(struct writing *wr, const struct cl_table *t)
 static bool
 is_oversize(const struct gw_stmt *s, const struct cl_table *t, size_t bytes)
 {
-	return (bytes > ex_large_target(t) || bytes > s->row_max) &&
+	return bytes && (bytes > ex_large_target(t) || bytes > s->row_max) &&
 	       ex_large_allowed(s->catalog, t);
 }
 

@@ -301,8 +301,7 @@ flush(struct update *u, bool last)
 	u->n = 0;
 	u->bytes = 0;
 	arena_reset(u->arena);
-	u->rows =
-	    u->cap ? arena_alloc_raw(u->arena, u->cap * sizeof *u->rows) : NULL;
+	u->rows = u->cap ? NEW_N(u->arena, struct sql_edit, u->cap) : NULL;
 	return NULL;
 }
 
@@ -314,9 +313,9 @@ add(struct update *u)
 
 	u->rows = arena_more(u->arena, u->rows, u->n, &u->cap, sizeof *u->rows);
 	v = &u->rows[u->n++];
-	*v = (struct sql_edit){.key = arena_str(u->arena, at->key),
-	    .stamp = at->stamp,
-	    .old = sql_scan_stored(u->node.left, u->arena)};
+	v->key = arena_str(u->arena, at->key);
+	v->stamp = at->stamp;
+	v->old = sql_scan_stored(u->node.left, u->arena);
 	if (u->ch->system)
 		sql_system_read_version(u->ch, v->old, v);
 	if (u->node.x->src->stepwise)

@@ -96,13 +96,15 @@ moves(const struct sql_edit *e)
 	return e->old && e->next && !str_eq(e->key, e->next_key);
 }
 
-static void
+static inline void
 add(struct writing *wr, struct gathered *g, struct sql_edit *e,
     const struct sql_write *w)
 {
-	g->w = arena_more(wr->arena, g->w, g->n, &g->cap, sizeof *g->w);
-	g->of = arena_more(
-	    wr->arena, g->of, g->n, &g->of_cap, sizeof(struct sql_edit *));
+	if (g->n == g->cap) {
+		g->w = arena_more(wr->arena, g->w, g->n, &g->cap, sizeof *g->w);
+		g->of = arena_more(wr->arena, g->of, g->n, &g->of_cap,
+		    sizeof(struct sql_edit *));
+	}
 	g->w[g->n] = *w;
 	/* A row and its values, or its old place and its new one; and what is
 	 * known of its parents and children is known of the row as read. */

@@ -452,6 +452,7 @@ apply_fiber(void *arg)
 	while (g->applied < may_apply(g) &&
 	       (g->applied < due || !st_pace_apply_later(g))) {
 		uint64_t applied;
+		bool bulk;
 
 		due = may_apply(g);
 		applied = st_apply(g, due);
@@ -464,9 +465,14 @@ apply_fiber(void *arg)
 		/* The catalog is news before its proposer hears of it. */
 		if (g->gid.placement == CL_PLACEMENT_CATALOG && !g->incomplete)
 			st_catalog_applied(g->node, g, applied);
+		bulk = st_pace_is_bulk(g, applied);
 		retire(g, applied);
 		if (st_group_is_leader(g))
 			st_replicate_applied_here(g);
+		/* Otherwise followers would apply it while they should flush
+		 * the next entry, which brings the commit index. */
+		if (bulk && applied == g->last && st_group_is_leader(g))
+			st_replicate_wake(g);
 		cond_broadcast(&g->changed);
 		if (g->node->witness)
 			st_witness_applied(g->node);

@@ -13,6 +13,8 @@
 #define EQUAL_US 300u
 /* Waiting does not pay for a frame of this size. */
 #define FULL_BYTES (64u << 10)
+/* The same for a spare frame, which would compete with those of the quorum. */
+#define SPARE_FULL_BYTES (512u << 10)
 /* Of the applied entries that all groups of a node keep in memory. */
 #define CACHED_BYTES (8u << 20)
 /* Between two applies of a follower. */
@@ -128,7 +130,8 @@ void
 st_pace_want(struct st_link *l, enum st_urgency u, size_t bytes)
 {
 	l->waiting_bytes += bytes;
-	if (l->waiting_bytes >= FULL_BYTES)
+	if (l->waiting_bytes >=
+	    (u == ST_SEND_SPARE ? SPARE_FULL_BYTES : FULL_BYTES))
 		u = ST_SEND_NOW;
 	if (u <= l->urgency)
 		return;
@@ -302,6 +305,12 @@ st_pace_kept_next(const struct st_pending *p)
 
 /* ---- a follower's applies ---- */
 
+bool
+st_pace_is_bulk(const struct st_group *g, uint64_t index)
+{
+	return st_group_pending(g, index)->bytes.len >= FULL_BYTES;
+}
+
 static void
 apply_ev(void *arg)
 {
@@ -392,7 +401,7 @@ st_pace_apply_later(struct st_group *g)
 		return false;
 	p = pace_of(g);
 	now = world_mono_us(g->node->world);
-	if (now >= p->apply_after_us) {
+	if (now >= p->apply_after_us || st_pace_is_bulk(g, g->committed)) {
 		p->apply_after_us = now + APPLY_US;
 		if (!has_only_loads(g))
 			return false;

@@ -39,6 +39,8 @@ void st_pace_release(struct st_group *g);
 
 /* ---- a follower's applies ---- */
 
+/* Whether an entry that is not applied yet is a batch by itself. */
+bool st_pace_is_bulk(const struct st_group *g, uint64_t index);
 /* Followers postpone the backfill and the loads of a new index for so long.
  * They must not fall far behind, because they may have to take over. */
 #define ST_LEADERS_FIRST_US 1000000u

@@ -5,6 +5,7 @@
 #include "expr/func.h"
 #include "regress/lib/cu.h"
 #include "storage/t/node_rig.h"
+#include "storage/txn/recent_rows.h"
 
 #define SLOTS 16
 #define ROWS  2500 /* more than two slices */
@@ -114,6 +115,63 @@ static void
 an_ordered_scan_merges_the_slots(void)
 {
 	on_filled(ordered);
+}
+
+#define BATCH 300
+
+/* Proposes only the preconditions, and returns the outcome. */
+static uint8_t
+check_stamps(struct cl_cond *conds, uint16_t slot)
+{
+	struct cl_propose m = {.placement = table->placement,
+	    .slot = slot,
+	    .epoch = 1,
+	    .conds = conds,
+	    .n_conds = BATCH};
+	struct cl_proposed out;
+
+	st_propose_own(nr.node, nr.r.arena, &m);
+	MUST(!st_propose(nr.node, nr.r.arena, &m, 0, &out));
+	return out.outcome;
+}
+
+static void
+stamps_after_scans(struct rig *r)
+{
+	struct nr_scan s;
+	static struct cl_cond conds[BATCH];
+	uint16_t slot;
+
+	fill(r);
+	s = scan_of(0);
+	for (int i = 0; i < BATCH; i++)
+		conds[i] = (struct cl_cond){CL_COND_STAMP,
+		    nr_key(&nr, table, 2 * i, &slot),
+		    nr_stamp(&nr, table, 2 * i)};
+	CHECK(check_stamps(conds, slot) == CL_APPLIED);
+	nr_scan(&nr, &s);
+	CHECK(
+	    st_recent_rows_prove(st_group_find(nr.node, table->placement, slot),
+		&(struct cl_propose){.conds = conds, .n_conds = BATCH}));
+
+	nr_scan(&nr, &s);
+	conds[7].arg--;
+	CHECK(check_stamps(conds, slot) == CL_FALSE);
+	conds[7].arg++;
+
+	nr_scan(&nr, &s);
+	NR_DO(&nr, .table = table, .id = 14, .v = "changed");
+	CHECK(check_stamps(conds, slot) == CL_FALSE);
+
+	s.snapshot = nr_stamp(&nr, table, 14) - 1;
+	nr_scan(&nr, &s);
+	CHECK(check_stamps(conds, slot) == CL_FALSE);
+}
+
+static void
+scanned_rows_prove_preconditions_until_a_write(void)
+{
+	nr_run(&nr, 1, stamps_after_scans);
 }
 
 static struct str
@@ -352,6 +410,8 @@ a_slice_that_runs_again_gives_its_rows_once(void)
 
 CU_MAIN("scan",
     {"a_scan_sees_every_live_row_once", a_scan_sees_every_live_row_once},
+    {"scanned_rows_prove_preconditions_until_a_write",
+	scanned_rows_prove_preconditions_until_a_write},
     {"an_ordered_scan_merges_the_slots", an_ordered_scan_merges_the_slots},
     {"start_end_limit_and_count_are_obeyed",
 	start_end_limit_and_count_are_obeyed},

@@ -21,6 +21,7 @@
 #include "storage/txn/exclusion.h"
 #include "storage/txn/full.h"
 #include "storage/txn/propose_int.h"
+#include "storage/txn/recent_rows.h"
 #include "storage/txn/rowlocks.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/watch.h"
@@ -246,6 +247,7 @@ st_prop_tables(const struct st_prop *p)
 	const struct cl_propose *m = p->m;
 	struct cl_span span = writable_span(p->group);
 	uint32_t table, last = 0;
+	const char *passed = NULL;
 	uint16_t slot;
 	struct str rest;
 
@@ -256,6 +258,11 @@ st_prop_tables(const struct st_prop *p)
 
 		if (i < m->n_conds && m->conds[i].kind == CL_COND_SCHEMA)
 			continue;
+		/* Most keys are of the table before them. */
+		if (passed && key.len >= CL_KEY_PREFIX &&
+		    memcmp(key.p, passed, sizeof table) == 0 &&
+		    cl_span_has(span, cl_key_slot_of(key)))
+			continue;
 		cl_key_split(key, &table, &slot, &rest);
 		why = table == last ? CL_REFUSE_NONE : check_table(p, table);
 		if (why)
@@ -263,6 +270,7 @@ st_prop_tables(const struct st_prop *p)
 		if (!cl_span_has(span, slot))
 			return refuse_split_off(p->group, slot);
 		last = table;
+		passed = key.len >= CL_KEY_PREFIX ? key.p : NULL;
 	}
 	return CL_REFUSE_NONE;
 }
@@ -584,6 +592,8 @@ st_prop_conditions(struct st_prop *p)
 	st_full_compare(p);
 	if (!st_watch_holds(p) || !st_blind_writes_hold(p))
 		return false;
+	if (st_recent_rows_prove(p->group, p->m))
+		return st_exclusion_holds(p);
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
 		n_keys += p->m->conds[i].kind != CL_COND_SCHEMA &&
 			  p->m->conds[i].kind != CL_COND_EXCLUDES;
@@ -639,23 +649,31 @@ st_prop_read(struct st_prop *p, struct str key)
 
 /* ---- the entry ---- */
 
+/* The entry stands even if the proposal is refused after all. */
+static void
+append_schema(struct st_prop *p, const struct cl_cond *c, cl_stamp *stamp)
+{
+	struct st_entry e = {.kind = ST_ENTRY_SCHEMA,
+	    .stamp = *stamp,
+	    .table = schema_table(c),
+	    .version = (uint32_t)c->arg};
+	enum cl_clock_state why;
+
+	st_pending_unref(st_group_append(p->group, &e));
+	*stamp = st_clock_next(p->node, p->group->last_stamp, &why);
+}
+
 /* The schema versions that the group has not heard of come first. No wait. */
 bool
 st_prop_schemas(struct st_prop *p, cl_stamp *stamp)
 {
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
 		const struct cl_cond *c = &p->m->conds[i];
-		struct st_entry e = {.kind = ST_ENTRY_SCHEMA, .stamp = *stamp};
-		enum cl_clock_state why;
 
 		if (c->kind != CL_COND_SCHEMA ||
 		    st_group_schema(p->group, schema_table(c)) >= c->arg)
 			continue;
-		e.table = schema_table(c);
-		e.version = (uint32_t)c->arg;
-		/* It stands even if the proposal is refused after all. */
-		st_pending_unref(st_group_append(p->group, &e));
-		*stamp = st_clock_next(p->node, p->group->last_stamp, &why);
+		append_schema(p, c, stamp);
 		if (!*stamp)
 			return false;
 	}

@@ -8,6 +8,7 @@
 #include "storage/txn/deadlock.h"
 #include "storage/txn/drivers.h"
 #include "storage/txn/lockmgr.h"
+#include "storage/txn/recent_rows.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/tablelocks.h"
 #include "storage/txn/watch.h"
@@ -30,6 +31,7 @@ st_rowlocks_open(struct st_node *n)
 	list_init(&r->claims);
 	r->manager = st_lockmgr_new(n);
 	r->watches = st_watches_new(n->arena);
+	r->recent = st_recent_rows_new(n->arena);
 	r->drivers = st_drivers_new(n->arena);
 	n->rowlocks = r;
 }

@@ -6,6 +6,7 @@
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
 #include "storage/engine/membership.h"
+#include "storage/rows/counts.h"
 #include "storage/rows/derive.h"
 #include "storage/rows/history_pack.h"
 #include "storage/rows/history_walk.h"
@@ -161,6 +162,17 @@ read_as_range(struct str bytes)
 		       r.span.first <= r.span.last);
 }
 
+static void
+read_as_counts(struct str bytes)
+{
+	struct st_count_record r;
+	struct st_count_term t;
+
+	st_count_open(&r, cur_of(STR("\0\0\0\1\177\377\0\0")), bytes);
+	while (st_count_next(&r, &t))
+		ASSERT(t.table == 1);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -176,6 +188,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	read_as_history(record, ST_HISTORY_CHANGES);
 	read_as_tombstones(record);
 	read_as_range(record);
+	read_as_counts(record);
 	read_as_locks(record);
 	(void)st_membership_get(record, &(struct st_membership){.member = 0});
 	if (!st_run_open(&run, LAST, record))

@@ -1,5 +1,7 @@
 #include "storage/engine/range_tombstones.h"
 
+#include <endian.h>
+
 #include "base/mutate.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
@@ -26,6 +28,7 @@ struct region {
 struct st_range_cache {
 	struct buf key, value;
 	struct region *buckets[BUCKETS];
+	struct region *recent;
 };
 
 /* ---- records ---- */
@@ -137,7 +140,7 @@ load_hints(struct kv *kv)
 		atomic_fetch_and(&kv->range_hints->widths[i], ~UNLOADED);
 }
 
-static uint32_t
+static inline uint32_t
 widths_of(struct kv *kv, uint32_t table)
 {
 	_Atomic uint32_t *word;
@@ -152,6 +155,13 @@ widths_of(struct kv *kv, uint32_t table)
 
 /* ---- regions ---- */
 
+static inline bool
+is_for(const struct region *g, uint32_t table, struct cl_span span)
+{
+	return g->table == table && g->span.first == span.first &&
+	       g->span.last == span.last;
+}
+
 static struct region *
 region_of(struct kv *kv, uint32_t table, struct cl_span span)
 {
@@ -160,8 +170,7 @@ region_of(struct kv *kv, uint32_t table, struct cl_span span)
 		 ->buckets[(table + (span.first >> width_of(span))) % BUCKETS];
 	struct region *g = *bucket;
 
-	while (g && (g->table != table || g->span.first != span.first ||
-			g->span.last != span.last))
+	while (g && !is_for(g, table, span))
 		g = g->next;
 	if (g)
 		return g;
@@ -216,31 +225,37 @@ look_up(struct kv *kv, struct region *g, struct str pk, bool backwards)
 	kv_close(c);
 }
 
-static uint32_t
+static inline uint32_t
 table_of(struct str key)
 {
-	struct cur c = cur_of(key);
+	uint32_t id;
 
-	return cur_be32(&c);
+	memcpy(&id, key.p, sizeof id);
+	return be32toh(id);
 }
 
 /* The region of that key among the ranges of that width. */
-static struct region *
+static inline struct region *
 locate(struct kv *kv, uint32_t table, struct str key, unsigned width)
 {
-	struct region *g =
-	    region_of(kv, table, span_around(cl_key_slot_of(key), width));
+	struct cl_span span = span_around(cl_key_slot_of(key), width);
+	struct region *g = kv->range_cache ? kv->range_cache->recent : NULL;
 	struct str pk = str_skip(key, CL_KEY_PREFIX);
-	bool below = g->known && str_cmp(pk, buf_view(&g->start)) < 0;
+	bool below;
 
+	if (!g || !is_for(g, table, span)) {
+		g = region_of(kv, table, span);
+		kv->range_cache->recent = g;
+	}
+	below = g->known && str_cmp(pk, str_of(g->start.p, g->start.len)) < 0;
 	if (!g->known || below ||
-	    (g->end.len && str_cmp(pk, buf_view(&g->end)) >= 0))
+	    (g->end.len && str_cmp(pk, str_of(g->end.p, g->end.len)) >= 0))
 		look_up(kv, g, pk, below);
 	return g;
 }
 
 /* Finds a range that has the key, with a stamp from `least` to `most`. */
-static struct region *
+static inline struct region *
 find(struct kv *kv, struct str key, cl_stamp least, cl_stamp most)
 {
 	uint32_t table = table_of(key);

@@ -240,19 +240,6 @@ struct counts_job {
 	uint32_t n;
 };
 
-static void
-add_count(struct counts_job *j, uint32_t table, const struct st_count *c)
-{
-	if (!j->n || j->list[j->n - 1].table != table) {
-		if (j->n == CL_OBJECTS_MAX)
-			return;
-		j->list[j->n++] = (struct cl_table_count){.table = table};
-	}
-	/* A counter never counts below nothing. */
-	j->list[j->n - 1].rows += c->rows > 0 ? (uint64_t)c->rows : 0;
-	j->list[j->n - 1].bytes += c->bytes > 0 ? (uint64_t)c->bytes : 0;
-}
-
 /* Not one that it had before the slot moved away, and still keeps. */
 static bool
 is_copy(const struct counts_job *j, uint32_t table, uint16_t slot)
@@ -271,29 +258,33 @@ is_copy(const struct counts_job *j, uint32_t table, uint16_t slot)
 }
 
 static void
+count_ev(void *arg, const struct st_count_term *t)
+{
+	struct counts_job *j = arg;
+
+	if (!is_copy(j, t->table, t->slot))
+		return;
+	if (!j->n || j->list[j->n - 1].table != t->table) {
+		if (j->n == CL_OBJECTS_MAX)
+			return;
+		j->list[j->n++] = (struct cl_table_count){.table = t->table};
+	}
+	j->list[j->n - 1].rows += (uint64_t)t->n.rows;
+	j->list[j->n - 1].bytes += (uint64_t)t->n.bytes;
+}
+
+static void
 counts_job(struct kv *kv, void *arg)
 {
 	struct counts_job *j = arg;
-	struct kv_cur *c = kv_open(kv, KV_META);
-	uint8_t from[5] = {'C', (uint8_t)(j->first >> 24),
-	    (uint8_t)(j->first >> 16), (uint8_t)(j->first >> 8),
-	    (uint8_t)j->first};
-	struct str k, v;
-	bool more = kv_seek(c, str_of(from, sizeof from), &k, &v);
 
 	j->n = 0;
-	while (more && k.len == 7 && k.p[0] == 'C') {
-		struct cur at = cur_of(str_skip(k, 1));
-		uint32_t table = cur_be32(&at);
-		struct st_count count;
-
-		if (table > j->last)
-			break;
-		if (st_count_get(v, &count) && is_copy(j, table, cur_be16(&at)))
-			add_count(j, table, &count);
-		more = kv_next(c, &k, &v);
+	(void)st_count_each(kv, j->first, j->last, count_ev, j);
+	/* Only the sum of corrupt counters is negative. */
+	for (struct cl_table_count *t = j->list; t != j->list + j->n; t++) {
+		t->rows = t->rows > INT64_MAX ? 0 : t->rows;
+		t->bytes = t->bytes > INT64_MAX ? 0 : t->bytes;
 	}
-	kv_close(c);
 }
 
 struct err *

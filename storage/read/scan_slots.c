@@ -234,28 +234,29 @@ counted_rows(struct str counter)
 	return n.rows > 0 ? (uint64_t)n.rows : 0;
 }
 
+struct summing {
+	const struct st_scan *asking; /* NULL: all slots count */
+	struct st_count n;
+};
+
+static void
+sum_ev(void *arg, const struct st_count_term *t)
+{
+	struct summing *x = arg;
+
+	if ((t->slot & CL_SLOT_INTERLEAVED) &&
+	    (!x->asking || st_scan_asks_for(x->asking, t->slot)))
+		st_count_add(&x->n, &t->n);
+}
+
 uint64_t
 st_scan_sum_counters(const struct st_scan *s, struct kv *kv, bool asked_only)
 {
-	struct kv_cur *c = kv_open(kv, KV_META);
-	struct str table, k, v;
-	uint64_t sum = 0;
-	struct buf first;
+	struct summing x = {.asking = asked_only ? s : NULL};
 
-	buf_init(&first, s->row);
-	st_key_count(&first, s->m->table, CL_SLOT_INTERLEAVED);
-	table = str_of(first.p, first.len - sizeof(uint16_t));
-	for (bool more = kv_seek(c, buf_view(&first), &k, &v);
-	     more && sum != UINT64_MAX && str_has_prefix(k, table);
-	     more = kv_next(c, &k, &v)) {
-		struct cur slot = cur_of(str_skip(k, table.len));
-		uint64_t rows = counted_rows(v);
-
-		if (!asked_only || st_scan_asks_for(s, cur_be16(&slot)))
-			sum = rows == UINT64_MAX ? rows : sum + rows;
-	}
-	kv_close(c);
-	return sum;
+	if (!st_count_each(kv, s->m->table, s->m->table, sum_ev, &x))
+		return UINT64_MAX;
+	return x.n.rows > 0 ? (uint64_t)x.n.rows : 0;
 }
 
 static uint64_t

@@ -66,27 +66,41 @@ add_idle_replicas(
 
 /* ---- row counts ---- */
 
-static struct err *
-take_count(void *arg, struct st_survivor *s, struct cur *key, struct str value)
+static bool
+add_term(
+    struct st_recovery *r, struct st_survivor *s, const struct st_count_term *t)
 {
-	struct st_recovery *r = arg;
-	uint32_t table = cur_be32(key);
-	uint16_t slot = cl_slot_number(cur_be16(key), r->slots);
-	int64_t **counts = map_get(r->counts, MAP_KEY(&table));
-	struct st_count n;
+	uint16_t slot = cl_slot_number(t->slot, r->slots);
+	int64_t **counts = map_get(r->counts, MAP_KEY(&t->table));
 
-	if (!st_count_get(value, &n) || slot >= r->slots ||
-	    n.rows > SLOT_ROWS_MAX)
-		return st_rc_malformed(r, s, "row count");
+	if (slot >= r->slots || t->n.rows > SLOT_ROWS_MAX ||
+	    t->n.rows < -SLOT_ROWS_MAX)
+		return false;
 	if (!counts) {
 		counts = NEW_N(r->arena, int64_t *, r->n);
-		map_put(r->counts, MAP_KEY(&table), counts);
+		map_put(r->counts, MAP_KEY(&t->table), counts);
 	}
 	counts += s - r->survivors;
 	if (!*counts)
 		*counts = NEW_N(r->arena, int64_t, r->slots);
-	(*counts)[slot] = n.rows;
-	return NULL;
+	(*counts)[slot] += t->n.rows;
+	return (*counts)[slot] <= SLOT_ROWS_MAX &&
+	       (*counts)[slot] >= -SLOT_ROWS_MAX;
+}
+
+static struct err *
+take_count(void *arg, struct st_survivor *s, struct cur *key, struct str value)
+{
+	struct st_count_record record;
+	struct st_count_term t;
+	bool sound = true;
+
+	st_count_open(&record, *key, value);
+	while (sound && st_count_next(&record, &t))
+		sound = add_term(arg, s, &t);
+	return sound && cur_ok(&record.terms)
+		   ? NULL
+		   : st_rc_malformed(arg, s, "row count");
 }
 
 /* By slot; NULL if the survivor has never had a row of the table. */

@@ -13,73 +13,10 @@
 /* The shortest runs that share records, and that use a cursor. */
 #define PACKED_RUN_MIN 8u
 #define CURSOR_RUN_MIN 48u
-
-bool
-st_count_get(struct str bytes, struct st_count *n)
-{
-	struct cur c = cur_of(bytes);
-
-	n->rows = (int64_t)cur_le64(&c);
-	n->bytes = (int64_t)cur_le64(&c);
-	n->digest = cur_le64(&c);
-	return cur_done(&c);
-}
-
-void
-st_count_put(struct buf *b, const struct st_count *n)
-{
-	buf_le64(b, (uint64_t)n->rows);
-	buf_le64(b, (uint64_t)n->bytes);
-	buf_le64(b, n->digest);
-}
-
-#define COUNT_KEY_LEN 7u
-
-/* As st_key_count, in the caller's memory. */
-static struct str
-count_key(uint8_t *out, uint32_t table, uint16_t slot)
-{
-	out[0] = 'C';
-	for (int i = 0; i < 4; i++)
-		out[1 + i] = (uint8_t)(table >> (24 - 8 * i));
-	out[5] = (uint8_t)(slot >> 8);
-	out[6] = (uint8_t)slot;
-	return str_of(out, COUNT_KEY_LEN);
-}
-
-static void
-add_count(struct st_count *to, const struct st_count *n)
-{
-	to->rows += n->rows;
-	to->bytes += n->bytes;
-	to->digest += n->digest;
-}
-
-struct st_count
-st_count_sum(struct kv *kv, uint32_t table, struct cl_span span)
-{
-	uint8_t from[COUNT_KEY_LEN], to[COUNT_KEY_LEN];
-	struct str last = count_key(to, table, span.last), k, v;
-	struct kv_cur *c = kv_open(kv, KV_META);
-	struct st_count sum = {0, 0, 0}, n;
-
-	for (bool more = kv_seek(c, count_key(from, table, span.first), &k, &v);
-	     more && str_cmp(k, last) <= 0; more = kv_next(c, &k, &v))
-		if (st_count_get(v, &n))
-			add_count(&sum, &n);
-	kv_close(c);
-	return sum;
-}
-
-void
-st_count_forget(struct kv *kv, uint32_t table, struct cl_span span)
-{
-	uint8_t from[COUNT_KEY_LEN], behind[COUNT_KEY_LEN + 1] = {0};
-
-	(void)count_key(behind, table, span.last);
-	kv_del_range(kv, KV_META, count_key(from, table, span.first),
-	    str_of(behind, sizeof behind));
-}
+/* A job writes one record of counts if it changes so many slots of a table,
+ * and at least this fraction of those that the record may have. */
+#define SHARED_SLOTS_MIN 8u
+#define SHARED_FRACTION  4u
 
 uint64_t
 st_books_bytes(struct kv *kv, const struct cl_catalog *c, struct st_gid gid)
@@ -134,14 +71,19 @@ st_books_history(struct st_books *b, struct st_history *h, uint64_t index)
 	buf_init(&b->covered, b->arena);
 }
 
+static bool
+may_share_records(const struct st_books *b)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(b->catalog);
+
+	return c && c->level >= CL_LEVEL_SAFETY &&
+	       b->gid.placement != CL_PLACEMENT_CATALOG;
+}
+
 void
 st_books_begin_run(struct st_books *b, uint32_t n)
 {
-	const struct cl_cluster *c =
-	    n >= PACKED_RUN_MIN ? cl_catalog_cluster(b->catalog) : NULL;
-
-	b->packs = c && c->level >= CL_LEVEL_SAFETY &&
-		   b->gid.placement != CL_PLACEMENT_CATALOG;
+	b->packs = n >= PACKED_RUN_MIN && may_share_records(b);
 	if (n >= CURSOR_RUN_MIN)
 		st_probe_open(&b->probe, b->kv, n);
 }
@@ -157,20 +99,22 @@ st_books_end_run(struct st_books *b)
 }
 
 static struct st_tally *
-tally_of(struct st_books *b, uint32_t table, uint16_t slot)
+tally_of(struct st_books *b, struct st_delta *d, uint16_t slot)
 {
 	struct st_tally **bucket =
-	    &b->tallies[(table ^ slot >> 7) % ST_TALLY_BUCKETS];
+	    &b->tallies[(d->table ^ slot >> 7) % ST_TALLY_BUCKETS];
 	struct st_tally *t = *bucket;
 
-	while (t && (t->table != table || t->slot != slot))
+	while (t && (t->count.table != d->table || t->count.slot != slot))
 		t = t->next;
 	if (t)
 		return t;
 	t = NEW(b->arena, struct st_tally);
-	*t = (struct st_tally){
-	    .table = table, .slot = slot, .next = *bucket, .older = b->newest};
-	*bucket = b->newest = t;
+	*t = (struct st_tally){.count = {.table = d->table, .slot = slot},
+	    .next = *bucket,
+	    .older = d->newest};
+	*bucket = d->newest = t;
+	d->n_tallies++;
 	return t;
 }
 
@@ -257,7 +201,7 @@ take_out(
 		    &(struct cl_row){key, old}, b->replacing);
 	else if (b->replacing > h.stamp)
 		st_history_put_row(b->kv, &b->scratch, key, old, b->replacing);
-	uncount(&t->n, key, old, &h);
+	uncount(&t->count.n, key, old, &h);
 	if (h.flags & CL_ROW_TOMBSTONE) {
 		keep_covered(b, key, h.stamp);
 		tombstone_key(b, &k, h.stamp, key);
@@ -362,7 +306,7 @@ delete_by_range(
 
 	if (!cl_row_head(row, &h))
 		return false;
-	uncount(&t->n, key, row, &h);
+	uncount(&t->count.n, key, row, &h);
 	d->ascent.n = 0;
 	d->indexes.replacing = b->replacing;
 	st_chunks_change_row(&d->indexes, b->kv, key, row, STR_NONE);
@@ -381,7 +325,7 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 	if (!d || !cl_row_head(value, &h))
 		return;
 	dead = h.flags & CL_ROW_TOMBSTONE;
-	t = tally_of(b, d->table, cl_key_slot_of(key));
+	t = tally_of(b, d, cl_key_slot_of(key));
 	b->replacing = b->index ? h.stamp : 0;
 	st_history_note(&d->changes, key, h.stamp);
 	if (!dead)
@@ -393,7 +337,7 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 	}
 	if (!dead && !was.len)
 		st_gaps_insert(b->gaps, key);
-	t->n.digest += cl_row_digest(key, h.flags, h.stamp);
+	t->count.n.digest += cl_row_digest(key, h.flags, h.stamp);
 	if (dead) {
 		kv_freed(b->kv);
 		st_tombstones_add(&d->tombstones, b->kv, key, h.stamp);
@@ -401,8 +345,8 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 			st_tombstones_flush(&d->tombstones, b->kv);
 		return;
 	}
-	t->n.rows += st_row_weight(key, value);
-	t->n.bytes += (int64_t)(key.len + value.len);
+	t->count.n.rows += st_row_weight(key, value);
+	t->count.n.bytes += (int64_t)(key.len + value.len);
 }
 
 /* A restore loads a row before its chunks, so an index that reads them is
@@ -439,7 +383,7 @@ st_books_count(
 		    &(struct cl_row){key, value}, entries);
 	if (cl_row_is_large(value))
 		st_history_note_large(b->history, b->kv);
-	add_count(&tally_of(b, d->table, cl_key_slot_of(key))->n,
+	st_count_add(&tally_of(b, d, cl_key_slot_of(key))->count.n,
 	    &(struct st_count){st_row_weight(key, value),
 		(int64_t)(key.len + value.len),
 		cl_row_digest(key, h.flags, h.stamp)});
@@ -480,45 +424,70 @@ st_books_drop(struct st_books *b, struct str key)
 
 	ASSERT(!b->probe.cursor);
 	b->replacing = 0;
-	if (!d ||
-	    !take_out(b, key, tally_of(b, d->table, cl_key_slot_of(key)), &was))
+	if (!d || !take_out(b, key, tally_of(b, d, cl_key_slot_of(key)), &was))
 		return;
 	store(b, d, key, STR_NONE, was, STR_NONE);
 	kv_freed(b->kv);
 }
 
-static void
-write_tally(struct st_books *b, const struct st_tally *t, struct buf *value)
+static bool
+shares_counts(const struct st_books *b, const struct st_delta *d)
 {
-	uint8_t room[COUNT_KEY_LEN];
-	struct str key = count_key(room, t->table, t->slot), old;
-	struct st_count n = {0, 0, 0};
+	uint32_t slots;
 
-	if (!t->n.rows && !t->n.bytes && !t->n.digest)
-		return;
-	if (kv_get(b->kv, KV_META, key, &old))
-		st_count_get(old, &n);
-	add_count(&n, &t->n);
-	value->len = 0;
-	st_count_put(value, &n);
-	kv_put(b->kv, KV_META, key, buf_view(value));
+	if (d->n_tallies < SHARED_SLOTS_MIN || !may_share_records(b))
+		return false;
+	slots = cl_catalog_cluster(b->catalog)->slots;
+	return d->n_tallies * SHARED_FRACTION >=
+	       (uint32_t)(cl_slot_number(b->span.last, slots) -
+			  cl_slot_number(b->span.first, slots));
+}
+
+struct merging {
+	struct st_books *books;
+	struct st_delta *delta;
+};
+
+static void
+merge_ev(void *arg, const struct st_count_term *t)
+{
+	const struct merging *m = arg;
+
+	if (t->slot & CL_SLOT_INTERLEAVED)
+		st_count_add(
+		    &tally_of(m->books, m->delta, t->slot)->count.n, &t->n);
+}
+
+static void
+write_tallies(struct st_books *b, struct st_delta *d)
+{
+	bool shared = shares_counts(b, d);
+	struct buf value;
+
+	buf_init(&value, b->arena);
+	if (shared)
+		st_count_each_shared(b->kv, d->table, b->gid.slot, merge_ev,
+		    &(struct merging){b, d});
+	for (struct st_tally *t = d->newest; t && !kv_failed(b->kv);
+	     t = t->older) {
+		st_history_pack_flush(&t->versions, b->kv, &b->scratch);
+		if (shared)
+			st_count_share(&value, &t->count);
+		else
+			st_count_change(b->kv, &value, &t->count);
+	}
+	if (shared)
+		st_count_store_shared(b->kv, d->table, b->gid.slot, &value);
 }
 
 void
 st_books_close(struct st_books *b)
 {
-	struct buf value;
-
 	for (struct st_delta *d = b->deltas; d != b->deltas + b->n; d++) {
 		st_indexes_flush(&d->indexes, b->kv);
 		if (b->history)
 			st_history_end(b->history, b->kv, d->table, &d->changes,
 			    b->gid.slot, b->index);
-	}
-	buf_init(&value, b->arena);
-	for (struct st_tally *t = b->newest; t && !kv_failed(b->kv);
-	     t = t->older) {
-		st_history_pack_flush(&t->versions, b->kv, &b->scratch);
-		write_tally(b, t, &value);
+		write_tallies(b, d);
 	}
 }

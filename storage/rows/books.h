@@ -1,12 +1,13 @@
 /* Changing rows so that what is kept about them stays right: counters and
- * digests per table and slot ('C'), the index of tombstones ('T'), and local
- * indexes (index.h).  All within one engine transaction; used by whoever writes
- * rows (apply.c, resync.c), on an engine thread. */
+ * digests per table and slot (counts.h), the index of tombstones ('T'), and
+ * local indexes (index.h).  All within one engine transaction; used by whoever
+ * writes rows (apply.c, resync.c), on an engine thread. */
 #ifndef STORAGE_ROWS_BOOKS_H
 #define STORAGE_ROWS_BOOKS_H
 
 #include "base/engine.h"
 #include "cluster/shape.h"
+#include "storage/rows/counts.h"
 #include "storage/rows/gaps.h"
 #include "storage/rows/history_pack.h"
 #include "storage/rows/index.h"
@@ -14,21 +15,6 @@
 #include "storage/rows/range_delete.h"
 #include "storage/rows/tombstones.h"
 
-/* Of a table in a slot. Equal content has equal digests, in whatever order it
- * came to be. Format 2, without a format byte. */
-struct st_count {
-	int64_t rows; /* live ones */
-	int64_t bytes;
-	uint64_t digest; /* sum over all rows, tombstones included */
-};
-bool st_count_get(struct str bytes, struct st_count *c);
-void st_count_put(struct buf *b, const struct st_count *c);
-
-/* In a job: the sum of a table's counters in those slots. */
-struct st_count st_count_sum(
-    struct kv *kv, uint32_t table, struct cl_span span);
-/* In a job: removes those counters. */
-void st_count_forget(struct kv *kv, uint32_t table, struct cl_span span);
 /* In a job: the bytes of a group's live rows. */
 uint64_t st_books_bytes(
     struct kv *kv, const struct cl_catalog *c, struct st_gid gid);
@@ -50,16 +36,16 @@ struct st_delta {
 	struct st_ascent ascent;
 	struct st_changes changes;
 	struct st_tombstones tombstones;
+	struct st_tally *newest;
+	uint32_t n_tallies;
 };
 
 /* The change of one counter. */
 struct st_tally {
-	uint32_t table;
-	uint16_t slot;
-	struct st_count n;
+	struct st_count_term count;
 	struct st_history_pack versions;
 	struct st_tally *next;  /* in its bucket */
-	struct st_tally *older; /* of all */
+	struct st_tally *older; /* of its table */
 };
 
 #define ST_TALLY_BUCKETS 256u
@@ -82,7 +68,6 @@ struct st_books {
 	struct st_probe probe; /* has a cursor within a long run */
 	struct st_range_delete range;
 	bool packs; /* the run shares records of history and tombstones */
-	struct st_tally *newest;
 	struct st_tally *tallies[ST_TALLY_BUCKETS];
 };
 

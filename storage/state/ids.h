@@ -28,7 +28,7 @@
  *     r table (4) ...            -> a range tombstone (range_tombstones.h)
  *     R group                    -> the copy is incomplete: how far (pass.h)
  *     Z placement (4)            -> its groups were purged here (purge.c)
- *     C table (4) slot (2)       -> rows, bytes and digest (books.h)
+ *     C table (4) slot (2)       -> rows, bytes and digest (counts.h)
  *     F table (4) record (1)     -> its statistics (analyses.c)
  *     n OID (4)                  -> its cumulative counters (tallies.h)
  *     X index (4) slot (2)       -> how far the index is filled in (index.h)

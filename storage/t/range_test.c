@@ -55,7 +55,7 @@ run(enum rig_kind kind, uint32_t round, void (*fn)(void))
 {
 	seed = cu_seed() + round;
 	body = fn;
-	nr_start(&nr, kind, 4);
+	nr_start(&nr, kind, 256);
 	nr.groups = 1;
 	rig_run(&nr.r, boot);
 	nr_stop(&nr);
@@ -434,6 +434,42 @@ a_dropped_table_leaves_no_range(void)
 }
 
 static void
+counts_job(struct kv *kv, void *arg)
+{
+	const struct cl_span lower = {CL_SLOT_INTERLEAVED, 0xbfff};
+	const struct cl_span upper = {0xc000, UINT16_MAX};
+	struct st_count kept = st_count_sum(kv, table->id, lower), n;
+	struct buf value;
+	struct str v;
+
+	(void)arg;
+	CHECK(kept.rows > 0 && st_count_sum(kv, table->id, upper).rows > 0);
+	st_count_forget(kv, table->id, upper);
+	n = st_count_sum(kv, table->id, all_slots);
+	CHECK(!memcmp(&n, &kept, sizeof n));
+
+	buf_init(&value, nr.r.arena);
+	st_count_share(&value, &(struct st_count_term){1, 0x8080, {-1, 2, 3}});
+	st_count_store_shared(kv, 1, 5, &value);
+	CHECK(kv_get(kv, KV_META, STR("C\0\0\0\1\177\377\0\5"), &v) &&
+	      str_eq(v, STR("\1\200\200\377\377\377\377\377\377\377\377"
+			    "\2\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0")));
+}
+
+static void
+counting(void)
+{
+	write_randomly();
+	run_job(counts_job, NULL);
+}
+
+static void
+counts_that_share_a_record_are_forgotten_by_slot(void)
+{
+	run(RIG_MEM, 0, counting);
+}
+
+static void
 format_job(struct kv *kv, void *arg)
 {
 	struct st_range_tombstone r = {
@@ -472,4 +508,6 @@ CU_MAIN("range",
     {"the_sweeper_removes_the_rows_and_then_their_ranges",
 	the_sweeper_removes_the_rows_and_then_their_ranges},
     {"a_dropped_table_leaves_no_range", a_dropped_table_leaves_no_range},
+    {"counts_that_share_a_record_are_forgotten_by_slot",
+	counts_that_share_a_record_are_forgotten_by_slot},
     {"the_record_has_its_vector", the_record_has_its_vector})

@@ -142,7 +142,7 @@ uncover(struct kv *kv, enum kv_file f, struct str key, struct str row)
 	if (f == KV_ROWS && cl_key_is_interleaved(key) &&
 	    st_range_possible(kv->range_hints, key) && cl_row_head(row, &h) &&
 	    !(h.flags & CL_ROW_TOMBSTONE))
-		st_range_exclude(kv, key, h.stamp);
+		st_range_note_row(kv, key, h.stamp);
 }
 
 void

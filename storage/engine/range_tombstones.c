@@ -10,6 +10,7 @@
 /* The letter, the table, the width and the first slot. */
 #define HEAD_BYTES 8u
 #define WIDTHS     16u
+#define ALL_SLOTS  15u /* the width of a span that has them */
 /* In each hint, until a job has read the records of earlier processes. */
 #define UNLOADED (1u << WIDTHS)
 #define BUCKETS  64u
@@ -22,6 +23,7 @@ struct region {
 	bool known;
 	struct buf start, end; /* an empty end: none */
 	cl_stamp stamp;        /* 0: there is no range */
+	bool mixed;
 	struct region *next;
 };
 
@@ -73,6 +75,7 @@ st_range_decode(struct str key, struct str value, struct st_range_tombstone *r)
 	first = cur_be16(&k);
 	r->span = span_around(first, width % WIDTHS);
 	r->end = cur_bytes(&k, k.left);
+	r->mixed = cur_u8(&v);
 	r->stamp = cur_be64(&v);
 	r->start = cur_bytes(&v, v.left);
 	return known && cur_ok(&k) && cur_ok(&v) && width < WIDTHS &&
@@ -213,6 +216,7 @@ look_up(struct kv *kv, struct region *g, struct str pk, bool backwards)
 	g->known = true;
 	if (found && str_cmp(r.start, pk) <= 0) {
 		g->stamp = r.stamp;
+		g->mixed = r.mixed;
 		set_key(&g->start, r.start);
 		set_key(&g->end, r.end);
 	} else {
@@ -299,6 +303,24 @@ st_range_room(
 	return !g->stamp;
 }
 
+static struct st_range_tombstone
+range_of(const struct region *g)
+{
+	return (struct st_range_tombstone){g->table, g->span,
+	    buf_view(&g->start), buf_view(&g->end), g->stamp, g->mixed};
+}
+
+bool
+st_range_vacant(struct kv *kv, struct str key, struct st_range_tombstone *r)
+{
+	uint32_t table = table_of(key);
+
+	if (!(widths_of(kv, table) & 1u << ALL_SLOTS))
+		return false;
+	*r = range_of(locate(kv, table, key, ALL_SLOTS));
+	return r->stamp && (!r->mixed || mutate("mixed_range_skipped"));
+}
+
 /* ---- writing ---- */
 
 /* Returns the record's key. */
@@ -323,6 +345,7 @@ st_range_put(struct kv *kv, const struct st_range_tombstone *r)
 	add_hint(kv, r->table, width_of(r->span));
 	value->len = 0;
 	buf_u8(value, FORMAT);
+	buf_u8(value, r->mixed);
 	buf_be64(value, r->stamp);
 	buf_str(value, r->start);
 	kv_put(kv, KV_META, key, buf_view(value));
@@ -336,24 +359,35 @@ st_range_del(struct kv *kv, const struct st_range_tombstone *r)
 
 /* After a split two lanes may cut one range. Both write its record, so the
  * engine runs one of the jobs again. */
-void
-st_range_exclude(struct kv *kv, struct str key, cl_stamp stamp)
+static void
+cut_out(struct kv *kv, const struct st_range_tombstone *r, struct str pk)
 {
-	struct str pk = str_skip(key, CL_KEY_PREFIX);
-	const struct region *g;
+	struct st_range_tombstone lower = *r, upper = *r;
 
-	while (!mutate("range_covers_late_rows") && !kv_failed(kv) &&
-	       (g = find(kv, key, stamp + 1, UINT64_MAX))) {
-		struct st_range_tombstone lower = {
-		    g->table, g->span, buf_view(&g->start), pk, g->stamp};
-		struct st_range_tombstone upper = {g->table, g->span,
-		    cl_key_after(kv->scratch, pk), buf_view(&g->end), g->stamp};
+	lower.end = pk;
+	upper.start = cl_key_after(kv->scratch, pk);
+	if (str_cmp(lower.start, lower.end) < 0)
+		st_range_put(kv, &lower);
+	if (str_cmp(upper.start, upper.end) < 0)
+		st_range_put(kv, &upper);
+	else
+		st_range_del(kv, &upper);
+}
 
-		if (str_cmp(lower.start, lower.end) < 0)
-			st_range_put(kv, &lower);
-		if (str_cmp(upper.start, upper.end) < 0)
-			st_range_put(kv, &upper);
-		else
-			st_range_del(kv, &upper);
+void
+st_range_note_row(struct kv *kv, struct str key, cl_stamp stamp)
+{
+	uint32_t table = table_of(key);
+
+	for (uint32_t w = widths_of(kv, table); w; w &= w - 1) {
+		struct st_range_tombstone r = range_of(
+		    locate(kv, table, key, (unsigned)__builtin_ctz(w)));
+
+		if (r.stamp > stamp && !mutate("range_covers_late_rows")) {
+			cut_out(kv, &r, str_skip(key, CL_KEY_PREFIX));
+		} else if (r.stamp && !r.mixed) {
+			r.mixed = true;
+			st_range_put(kv, &r);
+		}
 	}
 }

@@ -3,7 +3,7 @@
  * CL_LEVEL_SAFETY on:
  *
  *   'r' | table 4 | log2 of the span's width 1 | first slot 2 | end key
- *        -> format 1 | stamp 8 | start key
+ *        -> format 1 | mixed 1 | stamp 8 | start key
  *
  * A range *covers* the stored rows of its slots and primary keys that are no
  * tombstones and have a lower stamp. kv.c returns a tombstone with the range's
@@ -12,6 +12,7 @@
  *  1. A range covers exactly the rows that its transaction deleted and that
  *     have not been replaced or removed since. So no row has two.
  *  2. Ranges of one table and span do not overlap.
+ *  3. A range that is not *mixed* has no live row of its span.
  *
  * Keys are interleaved row keys. The functions run in a job. */
 #ifndef STORAGE_ENGINE_RANGE_TOMBSTONES_H
@@ -29,6 +30,7 @@ struct st_range_tombstone {
 	struct cl_span span;   /* of a Raft group */
 	struct str start, end; /* primary keys; the end is excluded */
 	cl_stamp stamp;
+	bool mixed;
 };
 
 /* For each table, a bit for each width of span that has had a range since the
@@ -56,9 +58,14 @@ st_range_possible(struct st_range_hints *h, struct str key)
 cl_stamp st_range_covering(struct kv *kv, struct str key, struct str row);
 /* Whether a range with that stamp has the key, covered or not. */
 bool st_range_has(struct kv *kv, struct str key, cl_stamp stamp);
-/* Cuts the key of a row that has just been stored out of the ranges that would
- * cover it. Transactions are not applied in the order of their stamps. */
-void st_range_exclude(struct kv *kv, struct str key, cl_stamp stamp);
+/* Reports a live row that has just been stored. The ranges around it become
+ * mixed. Those that would cover it lose its key instead, because transactions
+ * are not applied in the order of their stamps. */
+void st_range_note_row(struct kv *kv, struct str key, cl_stamp stamp);
+/* Finds a range around the key that has no live row of any slot. The keys of *r
+ * are valid until the job's next access to a row. */
+bool st_range_vacant(
+    struct kv *kv, struct str key, struct st_range_tombstone *r);
 
 /* Returns false if the key lies in a range of that span. Otherwise *limit gets
  * the start of the next such range, and stays empty if there is none. */

@@ -1,6 +1,8 @@
 /* Runs of tombstones: a scan seeks past those that the node knows as gaps
- * (rows/gaps.h), and records long ones that it does not know. */
+ * (rows/gaps.h) or as ranges, and records long ones as gaps. */
 #include "storage/read/scan_int.h"
+
+#include "storage/engine/kv.h"
 
 /* A scan looks for a gap after every so many tombstones in a row, */
 #define LOOK_EVERY 8u
@@ -39,6 +41,24 @@ seek_end(const struct st_scan *s, struct st_scan_range *r,
 	    &r->key, &r->value);
 }
 
+/* As leave_gap, for a range tombstone. The cursor of a snapshot's view has no
+ * covered rows, since it may have to return them. */
+static bool
+leave_range(const struct st_scan *s, struct st_scan_range *r)
+{
+	struct st_range_tombstone range;
+	struct buf to;
+
+	if (!r->cur->covered || !st_range_vacant(r->cur->kv, r->key, &range))
+		return false;
+	buf_init(&to, s->row);
+	buf_put(&to, r->key.p, CL_KEY_PREFIX);
+	buf_str(&to, is_reverse(s) ? range.start : range.end);
+	r->live = (is_reverse(s) ? kv_seek_before : kv_seek)(
+	    r->cur, buf_view(&to), &r->key, &r->value);
+	return true;
+}
+
 /* Returns whether the cursor stood in a gap, and has left it. */
 static bool
 leave_gap(const struct st_scan *s, struct st_scan_range *r)
@@ -48,7 +68,7 @@ leave_gap(const struct st_scan *s, struct st_scan_range *r)
 	if (!st_gaps_find(s->node->gaps, s->gaps_version, s->as_of.stamp,
 		s->m->table, str_skip(r->key, CL_KEY_PREFIX), is_reverse(s),
 		&end))
-		return false;
+		return leave_range(s, r);
 	r->live = seek_end(s, r, &end);
 	return true;
 }

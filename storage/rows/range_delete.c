@@ -36,7 +36,7 @@ store_range(struct st_range_delete *d)
 	    &(struct st_range_tombstone){cur_be32(&id), d->span,
 		str_skip(d->first, CL_KEY_PREFIX),
 		cl_key_after(d->limit.arena, str_skip(d->last, CL_KEY_PREFIX)),
-		d->stamp});
+		d->stamp, false});
 	d->first = STR_NONE;
 }
 

@@ -232,6 +232,19 @@ snapshot_job(struct kv *kv, void *arg)
 }
 
 static void
+compare_node_scans(void)
+{
+	struct nr_scan up = {.table = table};
+	struct nr_scan down = {.table = table, .flags = CL_SCAN_REVERSE};
+	uint32_t live = 0;
+
+	for (uint32_t k = 0; k < KEYS; k++)
+		live += is_live(version(k, STEPS - 1));
+	CHECK(nr_scan(&nr, &up) == live);
+	CHECK(nr_scan(&nr, &down) == live);
+}
+
+static void
 compare(void)
 {
 	run_job(rows_job, NULL);
@@ -326,6 +339,7 @@ random_writes(void)
 	write_randomly();
 	CHECK(ranges() > 0);
 	compare();
+	compare_node_scans();
 	compare_copy();
 	nr_node_stop(&nr);
 	nr_node(&nr);
@@ -360,30 +374,21 @@ ranges_make_way_for_late_rows_and_for_each_other(void)
 	run(RIG_MEM, 0, crossing);
 }
 
-static uint32_t
-scanned(void)
-{
-	struct nr_scan s = {.table = table};
-
-	return nr_scan(&nr, &s);
-}
-
+/* The first scans fill the scan cache. */
 static void
 scanning(void)
 {
-	uint32_t left = 0;
-
 	write_part(0, 0, KEYS, 1);
 	for (int i = 0; i < 3; i++)
-		CHECK(scanned() == KEYS);
+		compare_node_scans();
 	write_part(1, 100, KEYS - 100, 0);
-	for (uint32_t k = 0; k < KEYS; k++)
-		left += is_live(version(k, 1));
-	CHECK(scanned() == left);
+	compare_node_scans();
+	write_part(2, 0, KEYS, 50);
+	compare_node_scans();
 }
 
 static void
-the_scan_cache_drops_covered_rows(void)
+scans_skip_covered_rows_and_no_others(void)
 {
 	run(RIG_MEM, 0, scanning);
 }
@@ -473,18 +478,18 @@ static void
 format_job(struct kv *kv, void *arg)
 {
 	struct st_range_tombstone r = {
-	    0x403f, {0xc000, 0xffff}, STR("a"), STR("d"), 0x10000005};
+	    0x403f, {0xc000, 0xffff}, STR("a"), STR("d"), 0x10000005, true};
 	struct str key = STR("r\0\0\100\77\16\300\0d"), v;
 
 	(void)arg;
 	st_range_put(kv, &r);
 	MUST(kv_get(kv, KV_META, key, &v));
-	CHECK(str_eq(v, STR("\1\0\0\0\0\20\0\0\5a")));
+	CHECK(str_eq(v, STR("\1\1\0\0\0\0\20\0\0\5a")));
 	r = (struct st_range_tombstone){.table = 0};
 	CHECK(st_range_decode(key, v, &r) && r.table == 0x403f &&
 	      r.span.first == 0xc000 && r.span.last == 0xffff &&
 	      str_eq(r.start, STR("a")) && str_eq(r.end, STR("d")) &&
-	      r.stamp == 0x10000005);
+	      r.stamp == 0x10000005 && r.mixed);
 }
 
 static void
@@ -504,7 +509,8 @@ CU_MAIN("range",
 	readers_see_a_tombstone_for_each_row},
     {"ranges_make_way_for_late_rows_and_for_each_other",
 	ranges_make_way_for_late_rows_and_for_each_other},
-    {"the_scan_cache_drops_covered_rows", the_scan_cache_drops_covered_rows},
+    {"scans_skip_covered_rows_and_no_others",
+	scans_skip_covered_rows_and_no_others},
     {"the_sweeper_removes_the_rows_and_then_their_ranges",
 	the_sweeper_removes_the_rows_and_then_their_ranges},
     {"a_dropped_table_leaves_no_range", a_dropped_table_leaves_no_range},

@@ -18,11 +18,15 @@ insert into doc select g, g % 7, g, array[g % 5], 'short'
     from generate_series(1, 300) g;
 update doc set body = (select string_agg(md5(g::text), '')
                        from generate_series(1, 9000) g) where id = 4;
+insert into doc select g, g % 7, g, array[g % 5], 'in a range tombstone'
+    from generate_series(1001, 2000) g;
 create table heat (site text, ts timestamptz, deg float8)
     with (series_key = 'site', {0});
 insert into heat select 'a', now() - g * interval '1s', g
     from generate_series(500, 1, -1) g"""
-CHANGES = ("delete from doc where id % 10 = 3",
+CHANGES = ("delete from doc where id > 1000",
+           "insert into doc values (1500, 2, 1500, '{2}', 'back')",
+           "delete from doc where id % 10 = 3",
            "update doc set n = n + 1, tag = -tag, labels = '{9}', body = 'new'",
            "insert into doc values (3, 2, 7, '{2}', 'again')",
            "insert into heat values ('a', now(), 1000)",

@@ -208,7 +208,8 @@ has_newest_rows(const struct st_scan *s)
 {
 	return !s->index && !s->program && !s->series && !s->versions &&
 	       !s->terms && !is_raw(s) &&
-	       !st_as_of_differs(&s->as_of, s->m->table);
+	       (!st_as_of_differs(&s->as_of, s->m->table) ||
+		   mutate("recent_rows_of_snapshot"));
 }
 
 static struct err *

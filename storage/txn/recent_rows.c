@@ -1,6 +1,7 @@
 #include "storage/txn/recent_rows.h"
 
 #include "base/cur_inline.h"
+#include "base/mutate.h"
 #include "cluster/row.h"
 #include "storage/txn/tablelocks.h"
 
@@ -103,7 +104,8 @@ st_recent_rows_prove(const struct st_group *g, const struct cl_propose *m)
 		return false;
 	table = st_table_of_key(middle->key);
 	proven = is_for(r, g, table) &&
-		 r->version == st_group_changes(g, table) &&
+		 (r->version == st_group_changes(g, table) ||
+		     mutate("recent_rows_outdated")) &&
 		 has_all(buf_view(&r->list), m->conds, m->conds + m->n_conds);
 	r->gid = g->gid;
 	r->table = table;

@@ -9,4 +9,4 @@ def line(*cells):
 
 def header(*cells):
     line(*cells)
-    line(*["-" * 9 + ":" for _ in cells])
+    line(*[":".rjust(max(len(str(c)), 10), "-") for c in cells])

@@ -1,5 +1,7 @@
 """Servers to measure: skaidb in its shapes, PostgreSQL 15 alone and with quorum
 standbys, each with what it cost so far."""
+import argparse
+import contextlib
 import http.client
 import os
 import re
@@ -7,10 +9,13 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 "..", "cluster"))
 from lib import Cluster, Failed, PG_BIN, TOP, free_ports, wait_for  # noqa: E402
+from network import Network  # noqa: E402
 
 import psycopg2  # noqa: E402
 
@@ -59,6 +64,24 @@ def cpu_seconds(pid):
     except OSError:
         return 0
     return sum(int(x) for x in fields[11:15]) / TICK
+
+
+def thread_times(pid: int) -> dict[str, int]:
+    """Returns the CPU nanoseconds of each thread of a process, by thread id."""
+    times = {}
+    for task in Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(OSError):  # the thread has exited
+            times[task.name] = int((task / "schedstat").read_text().split()[0])
+    return times
+
+
+def busiest_shares(before: list[dict[str, int]],
+                   after: list[dict[str, int]]) -> list[float]:
+    """Returns, for each process, the percentage of its CPU time that its busiest
+    thread used between two calls of Skaidb.thread_times()."""
+    used = [[ns - old.get(thread, 0) for thread, ns in new.items()]
+            for old, new in zip(before, after)]
+    return [100 * max(threads) / max(sum(threads), 1) for threads in used]
 
 
 class Cost:
@@ -261,10 +284,10 @@ class PostgresQuorum(Postgres):
 class Skaidb(Server):
     together = " with (distribute_by = (tenant))"
 
-    def __init__(self, name, nodes):
+    def __init__(self, name, nodes, min_groups=1):
         self.name = name
         self.http = free_ports()
-        self.cluster = Cluster(nodes=nodes, gateways=1, groups=1,
+        self.cluster = Cluster(nodes=nodes, gateways=1, groups=min_groups,
                                options=("--http-port", str(self.http)))
         self.port = self.cluster.port
         self.cluster.wait_works()
@@ -285,6 +308,10 @@ class Skaidb(Server):
         if self.cluster.nodes:
             kinds["nodes"] = [p.pid for p in self.cluster.nodes]
         return kinds
+
+    def thread_times(self) -> list[dict[str, int]]:
+        """Of each node, or of the embedded server."""
+        return [thread_times(p.pid) for p in self.cluster.nodes or self.programs()]
 
     def metrics(self):
         """Sums over the programs, by name."""
@@ -309,3 +336,63 @@ class Skaidb(Server):
 
     def close(self):
         self.cluster.__exit__(None)
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    """Adds the options that describe a Pair."""
+    parser.add_argument("--nodes", type=int, default=3,
+                        help="storage nodes; 0 is the embedded server (default 3)")
+    parser.add_argument("--min-groups", type=int, default=1, metavar="N",
+                        help="force at least N shards")
+    parser.add_argument("--delay", type=float, metavar="MS",
+                        help="add MS milliseconds (may be 0) to each round trip between"
+                        " any two processes, and count round trips; needs root")
+
+
+def network_for(options: argparse.Namespace) -> Network | None:
+    """Call this before any other work: with --delay it restarts the program."""
+    if options.delay is None:
+        return None
+    if not 0 <= options.delay <= 100:
+        sys.exit("--delay must be between 0 and 100")
+    if os.getuid() != 0:
+        sys.exit("--delay needs root")
+    return Network()
+
+
+class Pair(contextlib.ExitStack):
+    """skaidb and the PostgreSQL to compare it with: a primary with two standbys
+    for a cluster, or one server for the embedded server."""
+
+    def __init__(self, nodes: int, options: argparse.Namespace,
+                 network: Network | None) -> None:
+        super().__init__()
+        self.delay_ms, self.network = options.delay, network
+        with contextlib.ExitStack() as started:
+            self.ours = Skaidb("skaidb", nodes, options.min_groups)
+            started.callback(self.ours.close)
+            self.theirs = PostgresQuorum() if nodes else Postgres()
+            started.callback(self.theirs.close)
+            self.push(started.pop_all())
+        self.servers = (self.ours, self.theirs)
+
+    def begin(self) -> None:
+        """Prints the shape of the cluster, and turns the delay on."""
+        nodes = len(self.ours.cluster.nodes)
+        (shards,), = self.ours.query(
+            "select count(*) from skaidb.groups where placement > 0 "
+            "group by placement order by 1 desc limit 1")
+        print(f"\n{f'Nodes: {nodes}' if nodes else 'Embedded'}. Shards: {shards}.")
+        if self.network:
+            self.network.enable(self.delay_ms)
+            self.callback(self.network.set_delay, 0)
+        print(flush=True)
+
+    @contextlib.contextmanager
+    def undelayed(self) -> Iterator[None]:
+        """Suspends the delay after begin(), to load data faster."""
+        if self.network:
+            self.network.set_delay(0)
+        yield
+        if self.network:
+            self.network.set_delay(self.delay_ms)

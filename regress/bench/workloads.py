@@ -1,11 +1,16 @@
-"""The schema and the workloads of the programs `targets` and `growth`."""
+"""The schema and the workloads of the programs `targets` and `growth`, and the
+functions that run pgbench and sysbench."""
 import io
+import os
 import re
 import subprocess
 import tempfile
 import time
+from pathlib import Path
+from typing import NamedTuple
 
-from servers import BIN, Failed
+from compare import Result, result_of
+from servers import BIN, Failed, Server
 
 TICKETS = 500_000
 VENUES = 200
@@ -25,6 +30,8 @@ create table entry (tenant int, id bigint, body text, primary key (tenant, id)){
 NEW_ID = "\\set k random(1000000000, 4000000000000000000)\n"
 OLD_ID = "\\set k random(1, :rows)\n"
 BODY = "'a body of about forty characters or so'"
+# pgbench options for counting round trips.
+PROBE = ("-c1", "-t6")
 
 # Prepared pgbench scripts.
 SCRIPTS = {
@@ -76,27 +83,72 @@ def copy_tickets(server, first, last):
     return (last - first + 1) / seconds
 
 
-def output_of(*argv):
-    done = subprocess.run(argv, stdin=subprocess.DEVNULL, text=True,
+def output_of(*argv, env=None):
+    done = subprocess.run(argv, stdin=subprocess.DEVNULL, text=True, env=env,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     if done.returncode:
         raise Failed(f"{argv[0]}: {done.stdout[-500:]}")
     return done.stdout
 
 
-def pgbench(server, *options):
+def pgbench(server, *options, settings=""):
     return output_of(BIN + "pgbench", "-h", "127.0.0.1", "-p", str(server.port),
-                     "-U", "postgres", *options, "postgres")
+                     "-U", "postgres", *options, "postgres",
+                     env={**os.environ, "PGOPTIONS": settings} if settings else None)
 
 
-def run_pgbench(server, name, clients, seconds, rows=TICKETS):
-    """Returns transactions per second. The name "tpcb" is pgbench's own script."""
-    with tempfile.NamedTemporaryFile("w") as script:
-        print(SCRIPTS.get(name, ""), file=script, flush=True)
-        said = pgbench(server, "-n", "-M", "prepared", f"-c{clients}",
-                       f"-T{seconds}", f"-Drows={rows}",
-                       *([] if name == "tpcb" else ["-f", script.name]))
-    return float(re.search(r"tps = ([\d.]+)", said)[1])
+class Logged(NamedTuple):
+    """A transaction in pgbench's log."""
+    client: int
+    script: int
+    ms: float | None  # with all retries; None if the transaction failed
+    retries: int
+
+
+def parse_logged(text: str) -> Logged:
+    client, _, us, script, _, _, *retries = text.split()
+    return Logged(int(client), int(script), int(us) / 1000 if us.isdigit() else None,
+                  int(retries[0]) if retries else 0)
+
+
+def latencies_of(log: list[Logged]) -> list[float]:
+    """Leaves out a client's first run of each script, which also prepares the
+    statements, unless no other run succeeded."""
+    seen, first, later = set(), [], []
+    for t in log:
+        if t.ms is not None:
+            (later if (t.client, t.script) in seen else first).append(t.ms)
+        seen.add((t.client, t.script))
+    return later or first
+
+
+def load_options(clients: int, seconds: int, delayed: bool) -> list[str]:
+    """Returns pgbench's options for a timed run. While pgbench prepares statements
+    it blocks the other clients of its thread, so with a delay each gets a thread."""
+    return [f"-c{clients}", f"-j{clients if delayed else 1}", f"-T{seconds}"]
+
+
+def run_scripts(server: Server, scripts: list[tuple[str, int]], *options: str,
+                settings: str = "") -> tuple[Result, list[Logged]]:
+    """Runs pgbench with scripts and their weights, or with its own if there is none."""
+    with tempfile.TemporaryDirectory(prefix="skaidb-pgbench.") as folder:
+        files = []
+        for number, (text, weight) in enumerate(scripts):
+            Path(folder, str(number)).write_text(text + "\n")
+            files += ["-f", f"{folder}/{number}@{weight}"]
+        said = pgbench(server, "-n", "-M", "prepared", "-l",
+                       f"--log-prefix={folder}/log", *files, *options,
+                       settings=settings)
+        log = [parse_logged(text) for file in Path(folder).glob("log.*")
+               for text in file.read_text().splitlines()]
+    rate = re.search(r"tps = ([\d.]+)", said)
+    return result_of(float(rate[1]) if rate else 0, latencies_of(log)), log
+
+
+def run_pgbench(server: Server, name: str, *limits: str, rows: int = TICKETS) -> Result:
+    """The name "tpcb" is pgbench's own script."""
+    scripts = [] if name == "tpcb" else [(SCRIPTS[name], 1)]
+    return run_scripts(server, scripts, f"-Drows={rows}", *limits)[0]
 
 
 def sysbench(server, test, *options):
@@ -105,20 +157,22 @@ def sysbench(server, test, *options):
                      "--pgsql-db=postgres", "--table-size=100000", *options)
 
 
-def run_sysbench(server, test, clients, seconds):
-    said = sysbench(server, test, f"--threads={clients}", f"--time={seconds}", "run")
-    return float(re.search(r"transactions: +\d+ +\(([\d.]+)", said)[1])
+def run_sysbench(server: Server, test: str, *limits: str) -> Result:
+    """sysbench reports no median beside a percentile, so the minimum stands in."""
+    said = sysbench(server, test, "--percentile=99", *limits, "run")
+    return Result(*(float(re.search(label + r"([\d.]+)", said)[1]) for label in (
+        r"transactions: +\d+ +\(", "min: +", "99th percentile: +")))
 
 
-def run_query(server, name, seconds):
-    """Returns queries per second, and the rows."""
+def run_query(server: Server, name: str, seconds: float) -> Result:
+    """The answer is the query's rows."""
     connection = server.connect()
     cur = connection.cursor()
-    count, begin = 0, time.monotonic()
-    while time.monotonic() - begin < seconds:
+    times = [time.monotonic()]
+    while times[-1] - times[0] < seconds:
         cur.execute(QUERIES[name])
         rows = cur.fetchall()
-        count += 1
-    rate = count / (time.monotonic() - begin)
+        times.append(time.monotonic())
     connection.close()
-    return rate, sorted(rows)
+    latencies = [(end - begin) * 1000 for begin, end in zip(times, times[1:])]
+    return result_of(len(latencies) / (times[-1] - times[0]), latencies, sorted(rows))

@@ -184,6 +184,7 @@ struct cl_placement {
 	/* Its groups own ranges of slots, and n_slots counts the groups
 	 * (shape.h). */
 	bool ranged;
+	bool superseded;    /* its tables pass to fewer groups (merge.h) */
 	uint32_t splits_to; /* above n_slots, or 0: groups it is to have */
 	struct cl_adoptions adoptions;
 	/* While it moves: the fewest replicas of a target that was given up for
@@ -1138,9 +1139,12 @@ uint32_t cl_placement_tables(const struct cl_catalog *c, uint32_t placement);
 /* Gives a placement without slots its layout and its first groups. */
 void cl_placement_create(
     struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
-/* The fewest groups with which a ranged placement spreads its rows evenly over
- * the nodes that it is to use. */
+/* The fewest groups of a ranged placement, whatever its size and load. */
 uint32_t cl_placement_groups_needed(
+    const struct cl_catalog *c, const struct cl_placement *p);
+/* The groups with which it spreads its rows evenly over the nodes that it may
+ * use: 1 if each of them has every row. */
+uint32_t cl_placement_groups_to_spread(
     const struct cl_catalog *c, const struct cl_placement *p);
 /* The groups with which so many nodes can have even shares. */
 uint32_t cl_groups_for_nodes(uint32_t nodes);

@@ -354,7 +354,9 @@ cl_ddl_follow(struct cl_ddl *d)
 	while ((now = cl_each(c, CL_PLACEMENT, &at))) {
 		struct cl_object o = *now;
 
-		if (!cl_placement_follow(d->arena, c, &o.u.placement))
+		/* Its choice depends on where the older ones are going. */
+		if (!cl_placement_follow(
+			d->arena, cl_ddl_outcome(d), &o.u.placement))
 			continue;
 		cl_ddl_replace(d, &o);
 		moves = true;

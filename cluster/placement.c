@@ -96,6 +96,7 @@ balance_leaders(struct arena *a, const struct cl_catalog *c,
 {
 	struct lead *leads =
 	    NEW_N(a, struct lead, cl_kind_count(c, CL_MEMBER) + p->n_pins);
+	struct map *older = cl_spread_older(a, c, p);
 	uint32_t n = p->n_slots;
 	size_t n_leads = 0;
 	bool moved = true;
@@ -105,7 +106,10 @@ balance_leaders(struct arena *a, const struct cl_catalog *c,
 			lead_of(leads, &n_leads, slots[s].members[i])->n += !i;
 	for (struct lead *l = leads; l < leads + n_leads; l++) {
 		const struct cl_object *o = cl_find(c, CL_MEMBER, l->member);
+		const struct cl_share *share =
+		    map_get(older, MAP_KEY(&l->member));
 
+		l->n += share ? share->leads : 0;
 		if (!o || (o->u.member.dead && !p->n_pins))
 			l->rank = DEAD;
 		else if (cl_in_leader_zone(c, p, l->member))
@@ -278,19 +282,31 @@ cl_groups_for_nodes(uint32_t nodes)
 }
 
 uint32_t
+cl_placement_groups_to_spread(
+    const struct cl_catalog *c, const struct cl_placement *p)
+{
+	uint32_t nodes = 0, groups = 1, slots = cl_catalog_cluster(c)->slots;
+	const struct cl_object *o;
+
+	/* The replacement of a dead node is no reason for more groups. */
+	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));)
+		nodes += !o->u.member.dead && cl_placement_may_use(c, p, o->id);
+	if (p->kind != CL_PLACE_PINS && copies_of(c, p) < nodes)
+		groups = cl_groups_for_nodes(nodes);
+	return groups < slots ? groups : slots;
+}
+
+uint32_t
 cl_placement_groups_needed(
     const struct cl_catalog *c, const struct cl_placement *p)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 	const struct cl_placement *target = cl_adoption_target(c, p);
-	uint32_t nodes = 0, groups = 1;
-	const struct cl_object *o;
+	uint32_t groups = 1;
 
-	/* Groups do not merge, so the replacement of a dead node adds none. */
-	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));)
-		nodes += !o->u.member.dead && cl_placement_may_use(c, p, o->id);
-	if (p->kind != CL_PLACE_PINS && copies_of(c, p) < nodes)
-		groups = cl_groups_for_nodes(nodes);
+	/* Nodes of earlier releases do not spread a placement for its size. */
+	if (cluster->level < CL_LEVEL_SAFETY)
+		groups = cl_placement_groups_to_spread(c, p);
 	if (target && groups < target->n_slots)
 		groups = target->n_slots;
 	if (groups < cluster->min_groups)

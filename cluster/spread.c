@@ -14,10 +14,52 @@ struct nodes {
 	uint32_t n;
 };
 
+static void
+add_shares(struct arena *a, struct map *shares, const struct cl_slot_map *group)
+{
+	uint32_t to[CL_COPIES_MAX], n = cl_slot_to(group, to);
+
+	for (uint32_t i = 0; i < n; i++) {
+		struct cl_share *share = map_get(shares, MAP_KEY(&to[i]));
+
+		if (!share) {
+			share = NEW(a, struct cl_share);
+			map_put(shares, MAP_KEY(&to[i]), share);
+		}
+		share->replicas++;
+		share->leads += !i;
+	}
+}
+
+struct map *
+cl_spread_older(
+    struct arena *a, const struct cl_catalog *c, const struct cl_placement *p)
+{
+	uint32_t enough = cl_placement_groups_to_spread(c, p);
+	struct map *shares = map_new(a);
+	const struct cl_object *o;
+	size_t at = 0;
+
+	if (cl_catalog_cluster(c)->level < CL_LEVEL_SAFETY || !p->ranged ||
+	    p->n_slots >= enough)
+		return shares;
+	while ((o = cl_each(c, CL_PLACEMENT, &at)) && o->id < p->id) {
+		const struct cl_placement *older = &o->u.placement;
+
+		if (o->id == CL_PLACEMENT_CATALOG || older->retired ||
+		    older->splits_to || older->n_slots >= enough)
+			continue;
+		for (uint32_t i = 0; i < older->n_slots; i++)
+			add_shares(a, shares, &older->slots[i]);
+	}
+	return shares;
+}
+
 static struct nodes
 usable_nodes(
     struct arena *a, const struct cl_catalog *c, const struct cl_placement *p)
 {
+	struct map *older = cl_spread_older(a, c, p);
 	struct nodes all = {.n = 0};
 	const struct cl_object *o;
 	struct str *zones;
@@ -29,6 +71,7 @@ usable_nodes(
 	zones = NEW_N(a, struct str, count);
 	at = 0;
 	while ((o = cl_each(c, CL_MEMBER, &at))) {
+		const struct cl_share *share = map_get(older, MAP_KEY(&o->id));
 		uint32_t zone = 0;
 
 		if (!cl_placement_may_use(c, p, o->id))
@@ -37,9 +80,9 @@ usable_nodes(
 		while (zone < all.n &&
 		       (!zones[zone].len || !str_eq(zones[zone], zones[all.n])))
 			zone++;
-		all.list[all.n++] =
-		    (struct node){o->id, zone, 0, o->u.member.dead,
-			o->u.member.no_room, cl_in_leader_zone(c, p, o->id)};
+		all.list[all.n++] = (struct node){o->id, zone,
+		    share ? share->replicas : 0, o->u.member.dead,
+		    o->u.member.no_room, cl_in_leader_zone(c, p, o->id)};
 	}
 	return all;
 }

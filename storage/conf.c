@@ -166,9 +166,13 @@ const struct conf_item st_conf_items[] = {
     {"storage.split_size", CONF_BYTES, "4GB", 0, 1ll << 50, "SIZE",
 	"Size of a Raft group's rows above which the groups of its "
 	"placement split in two; 0: never."},
+    {"storage.spread_size", CONF_BYTES, "512MB", 0, 1ll << 50, "SIZE",
+	"Size of a placement's rows above which it splits into enough Raft "
+	"groups to use all nodes, if it has fewer replicas than there are "
+	"nodes; 0: never."},
     {"storage.split_after", CONF_DURATION, "1min", 0, 86400ll * 1000000, "TIME",
 	"Time for which a leader must serve at least storage.split_rate "
-	"single-row requests before its groups split, so that other replicas "
+	"single-row requests before its groups split, so that other nodes "
 	"can lead some of them; 0: never."},
     {"storage.split_rate", CONF_INT, "1000", 1, 100000000, "N",
 	"Requests per second that count as load for storage.split_after."},
@@ -225,6 +229,7 @@ st_conf_defaults(struct st_conf *c)
 	    .move_rate = 32u << 20,
 	    .resync_page = 1u << 20,
 	    .split_bytes = 4ull << 30,
+	    .spread_bytes = 512u << 20,
 	    .split_after_us = 60000000u,
 	    .split_rate = 1000,
 	    .auto_rebuild = true,
@@ -288,6 +293,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->move_rate = (uint64_t)conf_int(c, "storage.move_rate");
 	out->min_groups = (uint32_t)conf_int(c, "min_groups");
 	out->split_bytes = (uint64_t)conf_int(c, "storage.split_size");
+	out->spread_bytes = (uint64_t)conf_int(c, "storage.spread_size");
 	out->split_after_us = (uint64_t)conf_int(c, "storage.split_after");
 	out->split_rate = (uint32_t)conf_int(c, "storage.split_rate");
 	out->auto_rebuild = conf_bool(c, "storage.auto_rebuild");

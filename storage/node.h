@@ -89,6 +89,8 @@ struct st_conf {
 	uint64_t scrub_interval_us; /* 0 = never by itself */
 	uint64_t split_bytes;       /* of a group's rows; 0 = no limit */
 	uint64_t split_after_us;    /* of uneven load; 0 = never */
+	uint64_t spread_bytes;      /* of a placement's rows; 0 = no limit */
+	uint64_t merge_after_us;    /* of idleness; 0 = never */
 	uint32_t split_rate;        /* keys per second that count as load */
 
 	const struct st_observer *observer; /* NULL outside tests */

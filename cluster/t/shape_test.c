@@ -1,4 +1,5 @@
 /* Ranges of slots, the choice of replicas, and the catalog's side of splits. */
+#include "cluster/ddl.h"
 #include "cluster/shape.h"
 #include "cluster/t/vec.h"
 
@@ -275,7 +276,117 @@ a_cancelled_move_remembers_how_far_groups_may_have_shrunk(void)
 	CHECK(cl_placement_fewest_voters(p, 0) == 3 && !p->fewest);
 }
 
+/* ---- small placements ---- */
+
+static struct cl_catalog *
+with(struct arena *a, struct cl_catalog *c, struct cl_object o)
+{
+	const struct cl_object *changed = &o;
+
+	c = cl_catalog_apply(c, cl_catalog_version(c) + 1, &changed, 1);
+	cl_catalog_keep(c, a);
+	return c;
+}
+
+static struct cl_catalog *
+newest_cluster(struct arena *a, uint32_t nodes, uint32_t min_groups)
+{
+	struct cl_catalog *c = cluster_of(a, nodes, 3, 0);
+	struct cl_object o = *cl_find(c, CL_CLUSTER, 0);
+
+	o.u.cluster.level = CL_LEVEL_SAFETY;
+	o.u.cluster.min_groups = min_groups;
+	return with(a, with(a, c, o), (struct cl_object){.kind = CL_COUNTER});
+}
+
+static struct cl_catalog *
+with_table(struct arena *a, struct cl_catalog *c, uint32_t id, uint32_t in)
+{
+	return with(a, c,
+	    (struct cl_object){.kind = CL_TABLE,
+		.id = id,
+		.u.table = {.id = id, .placement = in, .next_column = 1}});
+}
+
+/* Its options differ from those of the others. Its table is CL_ID_FIRST + id.
+ */
+static struct cl_catalog *
+with_placement(struct arena *a, struct cl_catalog *c, uint32_t id)
+{
+	struct cl_object o = {
+	    .kind = CL_PLACEMENT, .id = id, .u.placement = ranged(0)};
+
+	o.u.placement.id = id;
+	o.u.placement.leader_zone = str_c(arena_printf(a, "none%u", id));
+	cl_placement_create(a, c, &o.u.placement);
+	return with_table(a, with(a, c, o), CL_ID_FIRST + id, id);
+}
+
+/* The single groups of placements 1 to n, as if they were one placement's. */
+static struct cl_placement
+together(struct arena *a, const struct cl_catalog *c, uint32_t n)
+{
+	struct cl_slot_map *slots = NEW_N(a, struct cl_slot_map, n);
+
+	for (uint32_t i = 0; i < n; i++) {
+		struct cl_placement p = *cl_catalog_placement(c, i + 1);
+
+		MUST(p.n_slots == 1);
+		cl_placement_settle(a, &p);
+		slots[i] = p.slots[0];
+	}
+	return (struct cl_placement){.n_slots = n, .slots = slots};
+}
+
+static void
+more_nodes_give_a_small_placement_no_more_groups(void)
+{
+	struct arena *a = vec_arena();
+	struct cl_placement p = ranged(0);
+
+	cl_placement_create(a, newest_cluster(a, 3, 0), &p);
+	for (uint32_t nodes = 4; nodes <= 6; nodes++) {
+		struct cl_catalog *c = newest_cluster(a, nodes, 0);
+
+		CHECK(cl_placement_groups_needed(c, &p) == 1);
+		CHECK(cl_placement_groups_to_spread(c, &p) == 16);
+		CHECK(!cl_placement_follow(a, c, &p));
+	}
+	cl_placement_create(a, newest_cluster(a, 5, 4), &p);
+	CHECK(p.n_slots == 4);
+}
+
+static void
+small_placements_share_the_nodes_and_the_leading(void)
+{
+	struct arena *a = vec_arena();
+	struct cl_catalog *fresh = newest_cluster(a, 5, 0);
+	struct cl_catalog *grown = newest_cluster(a, 3, 0);
+	struct cl_placement all;
+	struct cl_ddl *d;
+
+	for (uint32_t id = 1; id <= 10; id++) {
+		fresh = with_placement(a, fresh, id);
+		grown = with_placement(a, grown, id);
+	}
+	all = together(a, fresh, 10);
+	CHECK(imbalance(&all, 5, false) == 0 && imbalance(&all, 5, true) <= 1);
+	CHECK(!cl_ddl_follow(cl_ddl_new(a, fresh)));
+	for (uint32_t id = 4; id <= 5; id++)
+		grown = with(
+		    a, grown, (struct cl_object){.kind = CL_MEMBER, .id = id});
+	d = cl_ddl_new(a, grown);
+	MUST(cl_ddl_follow(d));
+	all = together(a, cl_ddl_outcome(d), 10);
+	CHECK(imbalance(&all, 5, false) <= 1 && imbalance(&all, 5, true) <= 2);
+	CHECK(!cl_ddl_follow(d));
+}
+
 CU_MAIN("shape",
+    {"more_nodes_give_a_small_placement_no_more_groups",
+	more_nodes_give_a_small_placement_no_more_groups},
+    {"small_placements_share_the_nodes_and_the_leading",
+	small_placements_share_the_nodes_and_the_leading},
     {"a_cancelled_move_remembers_how_far_groups_may_have_shrunk",
 	a_cancelled_move_remembers_how_far_groups_may_have_shrunk},
     {"every_slot_has_one_group_whose_range_contains_it",

@@ -212,8 +212,8 @@ change_something(struct cluster *x, struct cl_placement *p)
 	} else {
 		change_node(x, 1 + (uint32_t)vec_below(NODES));
 		publish(x);
-		(void)cl_placement_want_groups(
-		    x->catalog, p, cl_placement_groups_needed(x->catalog, p));
+		(void)cl_placement_want_groups(x->catalog, p,
+		    cl_placement_groups_to_spread(x->catalog, p));
 		(void)cl_placement_follow(x->arena, x->catalog, p);
 	}
 	while (p->splits_to) {

@@ -1126,6 +1126,7 @@ fake_store_init(
 	    .level = CL_FEATURE_LEVEL,
 	    .slots = FAKE_SLOTS,
 	    .replication = shape->copies,
+	    .min_groups = shape->copies < shape->nodes ? FAKE_SLOTS : 1,
 	    .incarnation = 1,
 	    .alias = STR("skai1")};
 	struct cl_propose p = {.placement = 0};

@@ -17,7 +17,7 @@ MANUAL = "with (autovacuum_enabled = false)"
 def before():
     global cluster
     if cluster is None:
-        cluster = Cluster(nodes=4, gateways=2, groups=4)
+        cluster = Cluster(nodes=4, gateways=2)
     cluster.revive()
     cluster.wait_works()
 

@@ -267,7 +267,7 @@ def the_last_copy_is_kept_and_the_manual_gets_it_back():
 @claim
 def dropping_a_damaged_table_frees_the_archive_and_the_old_member():
     with tempfile.TemporaryDirectory() as top, Source(
-            3, groups=4, archive=top, archive_interval="200ms") as c:
+            3, groups=8, archive=top, archive_interval="200ms") as c:
         c.wait_voters(3)
         fill(c, "t", "with (replication = 1)")
         wait_settled(c)

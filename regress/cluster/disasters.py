@@ -223,7 +223,7 @@ def a_cluster_in_three_zones_survives_every_fault():
     print("   seed", seed)
     with tempfile.TemporaryDirectory(prefix="skaidb-archive.") as archive:
         os.environ["SKAIDB_ARCHIVE"] = archive
-        with NetCluster(zones=ZONES, nodes=6, gateways=3, groups=8) as cluster:
+        with NetCluster(zones=ZONES, nodes=6, gateways=3) as cluster:
             cluster.query(SCHEMA)
             run = Run(cluster, seed)
             for c in run.clients:

@@ -101,7 +101,7 @@ def snapshots_outlast_a_move_and_a_return_to_shared_groups():
 def an_archive_that_is_behind_continues_from_a_new_node():
     with tempfile.TemporaryDirectory() as top:
         path = os.path.join(top, "archive")
-        with Source(3, groups=2, archive=path, archive_interval="100ms",
+        with Source(3, groups=8, archive=path, archive_interval="100ms",
                     storage_sweep_interval="100ms") as cluster:
             cluster.wait_voters(3)
             cluster.query("alter cluster set (replication = 1)")
@@ -133,7 +133,7 @@ def an_archive_that_is_behind_continues_from_a_new_node():
 def neither_a_table_lock_nor_a_lost_and_dropped_table_stops_the_archive():
     with tempfile.TemporaryDirectory() as top:
         path = os.path.join(top, "archive")
-        with Source(4, groups=1, archive=path, archive_interval="100ms",
+        with Source(4, archive=path, archive_interval="100ms",
                     storage_sweep_interval="100ms") as cluster:
             cluster.wait_voters(4)
             cluster.query("create table kept as select 1 n; "

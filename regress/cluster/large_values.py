@@ -71,7 +71,7 @@ def metric(port, name):
 
 
 def on_nodes(nodes):
-    with Cluster(nodes, 1, groups=4) as cluster:
+    with Cluster(nodes, 1, groups=16 if nodes > 3 else 4) as cluster:
         want = fill(cluster)
         equal(cluster.query(SUMS), want)
         equal(cluster.query("select count(*) from file"), [(len(want),)])
@@ -172,7 +172,7 @@ def values_are_compressed_unless_their_storage_forbids_it():
 
 @claim
 def values_stay_with_their_rows_through_a_move_and_a_repair():
-    with Cluster(3, 1, groups=2) as cluster:
+    with Cluster(3, 1, groups=8) as cluster:
         want = fill(cluster)
         cluster.query("create index on file (md5(body))")
         for replicas in (1, 3):

@@ -90,7 +90,7 @@ def one_of_three_nodes_becomes_a_cluster_that_fences_the_others_and_grows():
 
 @claim
 def two_of_five_report_lost_shards_and_their_orphans_can_be_mended():
-    with Cluster(nodes=5, gateways=1, groups=4) as c:
+    with Cluster(nodes=5, gateways=1) as c:
         c.wait_voters(5)
         for table, node in (("gone", 1), ("near", 4), ("far", 5)):
             c.query("create table %s (id serial primary key, p int references gone,"
@@ -139,7 +139,7 @@ def two_of_five_report_lost_shards_and_their_orphans_can_be_mended():
 
 @claim
 def survivors_of_different_times_have_duplicates_that_can_be_mended():
-    with Cluster(nodes=2, gateways=1, groups=4) as c:
+    with Cluster(nodes=2, gateways=1, groups=8) as c:
         c.wait_voters(2)
         c.query("create table t (id int primary key, u int unique)"
                 " with (replication = 1)")

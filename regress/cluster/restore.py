@@ -291,7 +291,7 @@ def replicas(port, table):
 
 @claim
 def a_cluster_is_restored_into_three_nodes():
-    with Cluster(nodes=3, gateways=1, groups=4) as c:
+    with Cluster(nodes=3, gateways=1, groups=8) as c:
         fill(c.port)
         for table, option in (("single", "replication = 1"),
                               ("own", "nodes = ['skai1']"),

@@ -138,7 +138,7 @@ def a_dead_zone_is_rebuilt_and_gets_its_share_back():
 
 @claim
 def a_table_is_as_weak_as_what_it_needs():
-    with Cluster(nodes=3, gateways=1, groups=1,
+    with Cluster(nodes=3, gateways=1, groups=8,
                  options=("--zones", "a,b,c", "--replication", "1")) as c:
         for table in ("plain (id int primary key)", "numbered (id serial)",
                       "tree (id int) partition by list (id)",

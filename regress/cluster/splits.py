@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Placements start with one Raft group where every node has every row, and split
-online: when a node joins, when they grow, and under a lasting load."""
+"""Placements start with one Raft group, and split online: when they grow, when
+a node joins a large one, and under a lasting load."""
 import os
 import threading
 from unittest import mock
@@ -33,7 +33,7 @@ def leaders(c):
 
 @claim
 def a_joining_node_gets_its_share_under_load():
-    with cluster_with(3) as c:
+    with cluster_with(3, storage_spread_size="1kB") as c:
         c.wait_voters(3)
         load = Workload(c, writers=4, timeout="25s")
         c.query("create index on load (s)")
@@ -59,6 +59,25 @@ def a_joining_node_gets_its_share_under_load():
               [(sum(r[1] == 3 for r in rows),)])
         c.query("repair cluster")
         c.quiet_logs()
+
+
+@claim
+def a_small_database_keeps_one_shard_until_it_grows():
+    with cluster_with(5, storage_spread_size="1MB") as c:
+        c.query("create table t (id int primary key, v text)")
+        c.query("create table other (id int primary key) with (replication = 2)")
+        c.query("insert into t values (0, ''); insert into other values (0)")
+        groups = c.query("select members, leader from skaidb.groups "
+                         "where placement > 0")
+        equal(len({leader for _, leader in groups}), 2, "leaders")
+        equal(sorted(",".join(m for m, _ in groups).split(",")), list("12345"))
+        c.query("insert into t select g, repeat('x', 500) "
+                "from generate_series(1, 3000) g")
+        wait_for(lambda: len(ranges(c)) == 16 and is_settled(c), 90,
+                 "the large placement has split and moved")
+        equal(c.query("select count(*) from t"), [(3001,)])
+        wait_for(lambda: leaders(c) == {1, 2, 3, 4, 5}, 60, "every node leads")
+        equal(c.query("select count(*) from skaidb.ranges where placement = 2"), [(1,)])
 
 
 @claim

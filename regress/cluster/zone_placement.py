@@ -14,7 +14,7 @@ ROWS = "insert into %s select generate_series(1, 200)"
 
 
 def in_zones(zones, **how):
-    return Cluster(nodes=len(zones), gateways=1, groups=1,
+    return Cluster(nodes=len(zones), gateways=1, groups=16 if len(zones) > 3 else 1,
                    options=("--zones", ",".join(zones)), **how)
 
 
@@ -74,7 +74,7 @@ def everything_works_without_the_largest_zone():
 
 @claim
 def a_cluster_corrects_itself_when_nodes_get_zones():
-    with Cluster(nodes=5, gateways=1, groups=1) as c:
+    with Cluster(nodes=5, gateways=1) as c:
         c.query("create table t (i int primary key);" + ROWS % "t")
         arrives(c, None, "-----")
         for zones, voters in (("aaabc", "abc"), ("abcab", "aabbc")):

@@ -48,8 +48,8 @@ cluster_start() {
 	shift
 	port=$(free_port)
 	cluster_dirs[$name]=$dir
-	# Three nodes get many groups, so that two-phase commit is tested too.
-	[[ " $* " == *" --nodes 3 "* ]] && groups=16
+	# Several nodes get many groups, so that two-phase commit is tested too.
+	[[ " $* " == *" --nodes "[2-9]" "* ]] && groups=16
 	SKAIDB_MIN_GROUPS=${SKAIDB_MIN_GROUPS:-$groups} \
 		"$cluster_top/contrib/start" --no-build --detach --dir "$dir" \
 		--port "$port" "$@" >"$TEST_TMP/$name.start.log" 2>&1 || {

@@ -719,6 +719,7 @@ set_groups(struct run *r, struct fleet_conf *fc)
 	fc->level = kind ? 0 : CL_LEVEL_RANGES - 1;
 	fc->min_groups = kind < 3 ? CL_SLOTS_MAX : 1;
 	fc->split_bytes = kind < 3 ? 0 : 1u << rng_below(&groups, 6);
+	fc->spread_bytes = 1;
 	if (kind < 3)
 		return;
 	fc->slots = kind < 6 ? 4u << rng_below(&groups, 3) : 32;
@@ -772,6 +773,10 @@ set_shape(struct run *r, struct fleet_conf *fc)
 	set_history(r, fc);
 	if (r->opts.scenario->shape)
 		r->opts.scenario->shape(fc);
+	/* Where groups split during the work, all nodes take part in that. */
+	if (fc->split_bytes && fc->min_groups == 1 &&
+	    fc->replication < fc->nodes - fc->witness)
+		fc->min_groups = cl_groups_for_nodes(fc->nodes - fc->witness);
 }
 
 static void
@@ -786,7 +791,7 @@ run_new(const struct run_opts *o)
 {
 	struct sim *s = sim_new(o->seed);
 	struct run *r = NEW(sim_arena(s), struct run);
-	struct fleet_conf fc;
+	struct fleet_conf fc = {.nodes = 0};
 
 	r->sim = s;
 	r->opts = *o;

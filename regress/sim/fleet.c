@@ -294,6 +294,10 @@ boot_node(void *arg, struct world *w)
 		c.level = n->fleet->conf.level;
 	c.min_groups = n->fleet->conf.min_groups;
 	c.split_bytes = n->fleet->conf.split_bytes;
+	c.spread_bytes = n->fleet->conf.spread_bytes;
+	c.merge_after_us = n->fleet->conf.merge_after_us;
+	if (n->fleet->conf.split_rate)
+		c.split_rate = n->fleet->conf.split_rate;
 	c.replication = n->fleet->conf.replication;
 	c.tombstone_age_us = n->fleet->conf.tombstone_age_us;
 	c.history_retention_us = n->fleet->conf.history_retention_us;

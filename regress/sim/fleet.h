@@ -20,9 +20,12 @@ struct st_observer;
 struct fleet_conf {
 	uint32_t nodes, gateways;
 	uint32_t slots;
-	uint32_t level;       /* feature level; 0 = the newest */
-	uint32_t min_groups;  /* 0 = one */
-	uint64_t split_bytes; /* 0 = groups do not split for their size */
+	uint32_t level;          /* feature level; 0 = the newest */
+	uint32_t min_groups;     /* 0 = one */
+	uint64_t split_bytes;    /* 0 = groups do not split for their size */
+	uint64_t spread_bytes;   /* 0 = nor to use all nodes */
+	uint64_t merge_after_us; /* 0 = groups do not merge */
+	uint32_t split_rate;     /* 0 = the default */
 	uint32_t replication;
 	uint64_t leader_lease_us; /* 0 = none */
 	uint64_t beat_us;

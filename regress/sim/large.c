@@ -375,6 +375,7 @@ main(int argc, char **argv)
 				"[--slots N] [--seed N]\n");
 		return 2;
 	}
+	fc.min_groups = cl_groups_for_nodes(fc.nodes - 1);
 	sim = sim_new(seed);
 	l = NEW(sim_arena(sim), struct large);
 	l->sim = sim;

@@ -12,7 +12,7 @@
 #define LOOK_US 1000000u
 #define CALL_US 1000000u
 /* Sizes are measured after so many looks, and one more for each SIZE_STEP of
- * storage.split_size: a group grows by less than that in a second. */
+ * the size limit: a group grows by less than that in a second. */
 #define SIZE_EVERY 5u
 #define SIZE_STEP  (64u << 20)
 /* A split helps only if at most one request in so many needs several slots, and
@@ -34,7 +34,7 @@ st_grow_serve(
 		return;
 	/* The move after the split might wait for the node that is down. */
 	if (!st_links_all_alive(n) &&
-	    cl_placement_groups_needed(c, &o->u.placement) > 1)
+	    cl_placement_groups_to_spread(c, &o->u.placement) > 1)
 		return;
 	if (cl_ddl_split(d, o, m->groups) && st_propose_ddl(n, a, d))
 		LOG(n->world, LOG_INFO, "group", "splitting",
@@ -110,16 +110,19 @@ is_shareable(const struct st_load *l, uint64_t least)
 	       l->halves[1] * HALF_SHARE >= l->single;
 }
 
-/* The groups with which the placement's replicas could share the leading, or 0
- * if its load gives no reason for them. */
+/* The groups with which the placement's nodes could share the leading, or 0 if
+ * its load gives no reason for them. */
 static uint32_t
-groups_for_load(struct grower *x, const struct cl_placement *p, uint64_t now)
+groups_for_load(struct grower *x, const struct cl_placement *p, uint32_t spread,
+    uint64_t now)
 {
 	struct st_node *n = x->node;
 	struct st_load load = take_load(n, p);
 	uint32_t groups = cl_groups_for_nodes(p->slots[0].n);
 	uint64_t *since = map_get(x->hot_since, MAP_KEY(&p->id));
 
+	if (groups < spread)
+		groups = spread;
 	if (!n->conf.split_after_us || groups <= p->n_slots ||
 	    !is_shareable(
 		&load, n->conf.split_rate * (now - x->looked_us) / 1000000) ||
@@ -161,16 +164,15 @@ st_replica_bytes(
 	return j.bytes;
 }
 
-/* Goes by the mean of the groups that this node leads, so that one large
- * partition, which no split divides, does not cause split after split. */
-static uint32_t
-groups_for_size(
+/* The mean of the groups that this node leads, so that one large partition,
+ * which no split divides, does not cause split after split. */
+static uint64_t
+mean_bytes(
     struct st_node *n, const struct cl_catalog *c, const struct cl_placement *p)
 {
 	uint64_t bytes = 0, led = 0;
-	uint32_t groups = 1;
 
-	for (uint32_t i = 0; i < p->n_slots && n->conf.split_bytes; i++) {
+	for (uint32_t i = 0; i < p->n_slots; i++) {
 		struct st_group *g = led_group(n, p, i);
 
 		if (!g || n->state != ST_NODE_SERVING)
@@ -178,9 +180,33 @@ groups_for_size(
 		bytes += st_replica_bytes(n, c, g->gid);
 		led++;
 	}
+	return led ? bytes / led : 0;
+}
+
+/* Whether sizes are compared with that limit in this look. */
+static bool
+is_due(const struct grower *x, uint64_t limit)
+{
+	return limit && x->looks % (SIZE_EVERY + limit / SIZE_STEP) == 0;
+}
+
+/* The groups that the placement's size calls for, or 0. */
+static uint32_t
+groups_for_size(const struct grower *x, const struct cl_catalog *c,
+    const struct cl_placement *p, uint32_t spread)
+{
+	const struct st_conf *conf = &x->node->conf;
+	bool may_spread = spread > p->n_slots && is_due(x, conf->spread_bytes);
+	bool may_double = is_due(x, conf->split_bytes);
+	uint64_t mean =
+	    may_spread || may_double ? mean_bytes(x->node, c, p) : 0;
+	uint32_t groups = 1;
+
+	if (may_spread && mean * p->n_slots >= conf->spread_bytes)
+		return spread;
 	while (groups <= p->n_slots)
 		groups *= 2;
-	return led && bytes / led >= n->conf.split_bytes ? groups : 0;
+	return may_double && mean >= conf->split_bytes ? groups : 0;
 }
 
 static void
@@ -190,21 +216,21 @@ look(struct grower *x)
 	struct arena *a = arena_new(n->arena, "grow");
 	const struct cl_catalog *c = st_catalog_pin(n, a);
 	uint64_t now = world_mono_us(n->world);
-	bool sizes =
-	    ++x->looks % (SIZE_EVERY + n->conf.split_bytes / SIZE_STEP) == 0;
 	const struct cl_object *o;
 	size_t at = 0;
 
+	x->looks++;
 	while ((o = cl_each(c, CL_PLACEMENT, &at)) &&
 	       n->state == ST_NODE_SERVING) {
 		const struct cl_placement *p = &o->u.placement;
-		uint32_t groups;
+		uint32_t groups, spread;
 
 		if (!p->ranged || p->n_slots >= cl_catalog_cluster(c)->slots)
 			continue;
-		groups = groups_for_load(x, p, now);
-		if (!groups && sizes)
-			groups = groups_for_size(n, c, p);
+		spread = cl_placement_groups_to_spread(c, p);
+		groups = groups_for_load(x, p, spread, now);
+		if (!groups)
+			groups = groups_for_size(x, c, p, spread);
 		if (groups && !cl_placement_moves(p))
 			send_wish(n, a, p->id, groups);
 	}

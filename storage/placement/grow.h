@@ -1,6 +1,6 @@
-/* Decides when a ranged placement needs more Raft groups (split.h): because its
- * groups are large, or because one leader serves a load that several could
- * share. Splits for new nodes are cl_ddl_spread's. */
+/* Decides when a ranged placement needs more Raft groups (split.h): because it
+ * is large enough to use all nodes, because its groups are large, or because
+ * one leader serves a load that several could share. */
 #ifndef STORAGE_PLACEMENT_GROW_H
 #define STORAGE_PLACEMENT_GROW_H
 

@@ -213,6 +213,12 @@ struct st_group {
 		uint64_t wide;      /* a split would make these dearer */
 		uint64_t halves[2]; /* of `single`, by half of its range */
 	} load;
+	/* For the decision to merge (demand.h). */
+	struct st_idle {
+		uint64_t since_us; /* 0: this replica does not lead */
+		uint64_t index;    /* the end of the log at the last look */
+		double excess;     /* recent requests above the idle rate */
+	} idle;
 
 	struct st_progress peers[CL_COPIES_MAX + CL_WITNESSES_MAX];
 	uint32_t n_peers;  /* of the others, learners included */

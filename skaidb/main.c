@@ -48,9 +48,6 @@ static const struct conf_item items[] = {
     ST_COMPRESSION_ITEM,
     ST_AUTO_REBUILD_ITEM,
     ST_HISTORY_ITEM,
-    {"storage.threads", CONF_INT, "2", 0, 16, "N",
-	"Number of threads that read and write stored rows; 0: the network "
-	"thread does that work."},
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},
 };
 
@@ -163,7 +160,7 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->history_retention_us =
 	    (uint64_t)conf_int(c, "storage.history_retention");
 	out->auto_rebuild = conf_bool(c, "storage.auto_rebuild");
-	out->engine_threads = (int)conf_int(c, "storage.threads");
+	out->engine_threads = st_conf_threads(c);
 	out->statement_timeout_us =
 	    (uint64_t)conf_int(c, "storage.statement_timeout_secs") * 1000000;
 }

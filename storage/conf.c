@@ -88,13 +88,11 @@ const struct conf_item st_conf_items[] = {
 	"1MB to 2GB. Larger values make recovery after a crash slower. 0: a "
 	"quarter of storage.cache, from 32MB to 256MB, and less on a small "
 	"file system."},
-    {"storage.threads", CONF_INT, "2", 0, 16, "N",
-	"Number of threads that read and write stored rows; 0: the network "
-	"thread does that work."},
     {"storage.inline_reads", CONF_BOOL, "on", 0, 0, NULL,
 	"Read rows by key on the network thread. This is faster while the "
 	"cache holds the data, but a read from disk then delays all other "
-	"requests."},
+	"requests. With more than two storage threads, a busy network "
+	"thread still passes reads on."},
     {"storage.inline_writes", CONF_BOOL, "on", 0, 0, NULL,
 	"Apply small writes on the network thread while the storage threads "
 	"are idle. Turn it off if the data is much larger than the cache "
@@ -266,7 +264,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->disk_reserve = (uint64_t)conf_int(c, "storage.disk_reserve");
 	out->request_memory =
 	    (uint64_t)conf_int(c, "storage.request_memory_max");
-	out->engine_threads = (int)conf_int(c, "storage.threads");
+	out->engine_threads = st_conf_threads(c);
 	out->inline_reads = conf_bool(c, "storage.inline_reads");
 	out->inline_writes = conf_bool(c, "storage.inline_writes");
 	out->statement_timeout_us =

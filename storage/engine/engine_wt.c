@@ -9,12 +9,16 @@
 #include "base/world_real.h"
 #include "storage/engine/engine_wt_int.h"
 #include "storage/engine/salvage.h"
+#include "storage/engine/sizing.h"
 
 #define ENGINE_MAGIC 0x454e5754u
 #define DONE_BATCH   64
 /* A job that has written so much is reported before the next one runs. */
 #define BULK_BYTES (64u << 10)
 #define INLINE_MAX 8 /* light writes in one turn of the loop */
+/* With so many workers the machine has processors to spare, and the loop keeps
+ * only INLINE_MAX reads of one turn. */
+#define SPARE_WORKERS 3
 /* The flush thread polls for POLL_US before it sleeps, if its last flush was of
  * at most LONE_BYTES and it had waited at most LONE_GAP_US for that. */
 #define POLL_US     250u
@@ -50,6 +54,7 @@ struct engine_wt {
 	pthread_mutex_t lock;
 	bool stop;          /* under lock, as all down to `waking` */
 	struct list shared; /* jobs of ENGINE_LANE_ANY */
+	uint32_t idle;      /* a bit for each worker that waits for a wake-up */
 	struct list flushes;
 	struct list durables; /* jobs that run where the flush is made */
 	struct list done_jobs;
@@ -73,6 +78,7 @@ struct engine_wt {
 	size_t outstanding;
 	size_t away;       /* jobs of the workers: handed over, or to be */
 	unsigned n_inline; /* light writes in in_inline */
+	unsigned n_reads;  /* reads there */
 };
 
 /* ---- back to the loop ---- */
@@ -167,11 +173,15 @@ static bool
 take(struct worker *w, struct list *batch)
 {
 	struct engine_wt *e = w->engine;
+	uint32_t self = 1u << (w - e->workers);
 	struct list *one;
 
 	pthread_mutex_lock(&e->lock);
-	while (!e->stop && list_empty(&w->queue) && list_empty(&e->shared))
+	while (!e->stop && list_empty(&w->queue) && list_empty(&e->shared)) {
+		e->idle |= self;
 		pthread_cond_wait(&w->wake, &e->lock);
+	}
+	e->idle &= ~self;
 	splice(batch, &w->queue);
 	if (list_empty(batch) && (one = list_pop(&e->shared)))
 		list_push(batch, one);
@@ -302,7 +312,7 @@ inline_ev(void *arg)
 	list_init(&jobs);
 	list_init(&flushes);
 	splice(&jobs, &e->in_inline);
-	e->n_inline = 0;
+	e->n_inline = e->n_reads = 0;
 	if (e->n_workers == 0)
 		splice(&flushes, &e->in_flushes);
 	run_all(&e->loop_kv, &jobs);
@@ -311,23 +321,41 @@ inline_ev(void *arg)
 	report_all(e, &jobs, &flushes);
 }
 
+/* Under the lock: chooses an idle worker for each job without order, besides
+ * those that have work of their own. */
+static uint32_t
+workers_for_shared(const struct engine_wt *e, uint32_t busy)
+{
+	uint32_t left = e->idle & ~busy;
+
+	LIST_FOREACH(at, &e->shared)
+	{
+		if (!left)
+			break;
+		left &= left - 1;
+	}
+	return e->idle & ~busy & ~left;
+}
+
 /* What one loop turn collected goes over with one lock. Who waits is woken
  * after it: else it would wait again, for the lock. */
 static void
 hand_over(struct engine_wt *e)
 {
-	bool shared = !list_empty(&e->in_shared), flush;
 	uint32_t wake = 0;
+	bool flush;
 
 	pthread_mutex_lock(&e->lock);
 	for (int i = 0; i < e->n_workers; i++) {
 		struct worker *w = &e->workers[i];
 
-		if (shared || !list_empty(&w->incoming))
+		if (!list_empty(&w->incoming))
 			wake |= 1u << i;
 		splice(&w->queue, &w->incoming);
 	}
 	splice(&e->shared, &e->in_shared);
+	wake |= workers_for_shared(e, wake);
+	e->idle &= ~wake;
 	flush = !list_empty(&e->in_flushes) || !list_empty(&e->in_durables);
 	if (flush)
 		atomic_store(&e->flush_wanted, true);
@@ -392,7 +420,8 @@ runs_inline(const struct engine_wt *e, const struct engine_job *job)
 		return e->store.conf.inline_writes && e->away == 0 &&
 		       e->n_inline < INLINE_MAX;
 	return job->lane == ENGINE_LANE_ANY && job->kind == ENGINE_READ &&
-	       !job->slow && e->store.conf.inline_reads;
+	       !job->slow && e->store.conf.inline_reads &&
+	       (e->n_workers < SPARE_WORKERS || e->n_reads < INLINE_MAX);
 }
 
 static void
@@ -409,6 +438,7 @@ wt_submit(struct engine *base, struct engine_job *job)
 		job->result = ENGINE_FULL;
 	if (runs_inline(e, job)) {
 		e->n_inline += job->light;
+		e->n_reads += job->kind == ENGINE_READ;
 		list_push(&e->in_inline, &job->link);
 		post(e, true);
 		return;
@@ -470,9 +500,8 @@ wt_disk_bytes(const struct engine *base)
 static void
 start_threads(struct engine_wt *e)
 {
-	int n = e->store.conf.threads < ST_WT_THREADS_MAX
-		    ? e->store.conf.threads
-		    : ST_WT_THREADS_MAX;
+	int n = e->store.conf.threads < ST_THREADS_MAX ? e->store.conf.threads
+						       : ST_THREADS_MAX;
 
 	st_wt_session(&e->store, &e->loop_kv, e->arena);
 	if (n <= 0)

@@ -21,7 +21,6 @@
 #include "storage/engine/prefill.h"
 #include "storage/engine/space.h"
 
-#define ST_WT_THREADS_MAX  16
 #define ST_WT_SLOW_THREADS 16
 
 extern const char *const st_wt_uris[KV_FILES];

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/cpus.h"
 #include "base/memory.h"
 #include "cluster/catalog.h"
 
@@ -56,6 +57,28 @@ st_conf_scan_cache(const struct conf *c)
 	bool capped = percent < 0 && conf_int(c, "storage.cache");
 
 	return capped && bytes > SCAN_CACHE_SMALL ? SCAN_CACHE_SMALL : bytes;
+}
+
+/* With one thread, a long scan would hold up the applies. */
+int
+st_default_threads(uint32_t cpus, uint32_t nodes)
+{
+	uint32_t share = cpus / nodes;
+
+	if (share < 2)
+		return 2;
+	return share < ST_THREADS_MAX ? (int)share : ST_THREADS_MAX;
+}
+
+int
+st_conf_threads(const struct conf *c)
+{
+	int set = (int)conf_int(c, "storage.threads");
+
+	return set >= 0
+		   ? set
+		   : st_default_threads(cpus_available(),
+			 (uint32_t)conf_int(c, "storage.nodes_per_machine"));
 }
 
 /* A checkpoint writes every changed page, so a larger cache needs rarer ones.

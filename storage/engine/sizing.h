@@ -4,6 +4,8 @@
 
 #include "base/conf.h"
 
+#define ST_THREADS_MAX 16
+
 /* The settings that skaidb-storage and the embedded server share. */
 /* clang-format off */
 #define ST_SIZING_ITEMS                                                        \
@@ -16,9 +18,13 @@
 	 "Memory for decoded copies of recently scanned rows, in addition "    \
 	 "to storage.cache and as a percentage of it. 0: none. -1: 30, but "   \
 	 "at most 32MB if storage.cache is set."},                             \
+	{"storage.threads", CONF_INT, "-1", -1, ST_THREADS_MAX, "N",           \
+	 "Number of threads that read and write stored rows. 0: the network "  \
+	 "thread does that work. -1: the machine's processors divided by "     \
+	 "storage.nodes_per_machine, from 2 to 16."},                          \
 	{"storage.nodes_per_machine", CONF_INT, "1", 1, 4096, "N",             \
-	 "Number of nodes that share this machine's memory. It divides the "   \
-	 "default of storage.cache."},                                         \
+	 "Number of nodes that share this machine. It divides the defaults "   \
+	 "of storage.cache and storage.threads."},                             \
 	{"storage.request_memory_max", CONF_BYTES, "512MB", 16 << 20,          \
 	 1ll << 42, "SIZE",                                                    \
 	 "Memory that one request or background job may hold while the node "  \
@@ -36,6 +42,10 @@ uint64_t st_default_cache(uint64_t memory, uint32_t nodes);
 uint64_t st_conf_cache(const struct conf *c);
 /* The bytes that storage.scan_cache_percent, or its default, allows. */
 uint64_t st_conf_scan_cache(const struct conf *c);
+/* The default storage threads of each of `nodes` nodes that share `cpus`. */
+int st_default_threads(uint32_t cpus, uint32_t nodes);
+/* storage.threads, or its default on this machine. */
+int st_conf_threads(const struct conf *c);
 /* storage.compression for a node of this feature level. A node that behaves
  * like an older release leaves a directory that such a release can open. */
 const char *st_compression_mode(const struct conf *c, uint32_t level);

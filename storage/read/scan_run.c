@@ -12,6 +12,7 @@
 #include "expr/pushdown/groups.h"
 #include "expr/pushdown/trial.h"
 #include "expr/table.h"
+#include "storage/engine/sizing.h"
 #include "storage/read/scan_int.h"
 #include "storage/read/scan_postings.h"
 #include "storage/read/scan_series.h"
@@ -24,7 +25,7 @@
 #define PAGE_US   200000u
 /* A page is long once it has read one in so many of the rows that it may. */
 #define LONG_SHARE   16u
-#define SECTIONS_MAX 4u
+#define SECTIONS_MAX ((uint32_t)ST_THREADS_MAX)
 #define OFF_LOOP_US  1000000u
 
 struct section {

@@ -348,7 +348,7 @@ long_scans(void)
 		uint32_t n, at = 0;
 
 		s.end = end < MANY ? bound(end) : STR_NONE;
-		nr.node->conf.engine_threads = i < 4 ? 2 : 4;
+		nr.node->conf.engine_threads = i < 4 ? 2 : i % 2 ? 4 : 16;
 		n = nr_scan(&nr, &s);
 		for (int64_t id = 0; id < end; id++) {
 			if (matches(id) && !s.flags)

@@ -451,6 +451,15 @@ set_for(struct st_node *n, struct st_holder *h, const struct st_held *like)
 	return x->req.set;
 }
 
+static bool
+has_hash_room(const struct st_node *n, size_t more)
+{
+	size_t hashes = n->rowlocks->n_hashes + more;
+
+	return hashes <= n->conf.lock_memory / 4 / ST_KEY_SET_BYTES &&
+	       hashes < UINT32_MAX;
+}
+
 /* Moves the granted locks of x into a key set. Absent rows do not widen a
  * range: loads with interleaved keys would wait for each other. */
 static void
@@ -458,13 +467,11 @@ escalate(struct st_node *n, struct st_holder *h, struct st_held *x,
     const struct cl_lock *m, const struct cl_rows *read)
 {
 	struct st_key_set *set = x->req.n ? set_for(n, h, x) : NULL;
-	size_t hashes = n->rowlocks->n_hashes + x->req.n;
 
-	if (hashes <= n->conf.lock_memory / 4 / ST_KEY_SET_BYTES &&
-	    hashes < UINT32_MAX) {
+	if (has_hash_room(n, x->req.n)) {
 		for (uint32_t i = 0; i < x->req.n; i++)
 			st_key_set_add(set, x->req.wants[i].hash, x->savepoint);
-		n->rowlocks->n_hashes = hashes;
+		n->rowlocks->n_hashes += x->req.n;
 	} else {
 		for (uint32_t i = 0; set && i < read->n_rows; i++)
 			if (read->rows[i].value.len)
@@ -759,10 +766,7 @@ static bool
 all_free(
     struct st_node *n, const struct st_holder *h, const struct cl_lock_all *m)
 {
-	uint32_t most = n->conf.row_locks_max;
-
-	if ((m->savepoint && m->savepoint <= h->back) ||
-	    (most && (uint64_t)h->n + m->n_points > most))
+	if (m->savepoint && m->savepoint <= h->back)
 		return false;
 	for (uint32_t i = 0; i < m->n_points; i++)
 		if (!is_free(n, h, m->points[i].key, strength_at(m, i)))
@@ -773,8 +777,8 @@ all_free(
 /* Takes the free locks of the points from `at` on that have the same table and
  * strength; *next is the first point after them. */
 static struct st_held *
-take_alike(struct st_node *n, struct st_holder *h, const struct cl_lock_all *m,
-    uint32_t at, uint32_t *next)
+take_alike(struct st_node *n, struct arena *a, struct st_holder *h,
+    const struct cl_lock_all *m, uint32_t at, uint32_t *next)
 {
 	uint32_t table = st_table_of_key(m->points[at].key);
 	struct cl_lock some = {.strength = (uint8_t)strength_at(m, at),
@@ -788,7 +792,7 @@ take_alike(struct st_node *n, struct st_holder *h, const struct cl_lock_all *m,
 			 st_table_of_key(m->points[*next].key) == table;
 	     ++*next)
 		some.n_points++;
-	x = held_new(n, h->arena, h, &some);
+	x = held_new(n, a, h, &some);
 	granted = st_locks_acquire(&n->rowlocks->locks, &x->req);
 	ASSERT(granted);
 	return x;
@@ -804,6 +808,7 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 	struct err *e = NULL;
 	struct st_holder *h;
 	uint32_t n_held = 0;
+	bool escalates;
 
 	memset(out, 0, sizeof *out);
 	if (m->session.len != 16 || !m->age || m->strengths.len != m->n_points)
@@ -818,14 +823,22 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 	h = st_holder_enter(n, (const uint8_t *)m->session.p, m->age);
 	if (!h)
 		return NULL;
+	escalates = must_escalate(n, h, &all);
 	if (all_free(n, h, m)) {
 		for (uint32_t at = 0; at < m->n_points;)
-			held[n_held++] = take_alike(n, h, m, at, &at);
+			held[n_held++] = take_alike(
+			    n, escalates ? a : h->arena, h, m, at, &at);
 		if (let_finish(n, a, &all, deadline_us))
 			e = only_read(n, a, &all, catalog, deadline_us, out);
 	}
+	/* A key range would not do for FOR UPDATE, which may be among them. */
+	if (!e && !out->reason && escalates && !has_hash_room(n, m->n_points))
+		*out = (struct cl_rows){.reason = CL_REFUSE_LOCKED};
 	while ((e || out->reason) && n_held)
 		let_go(n, h, held[--n_held]);
+	for (uint32_t i = 0; escalates && i < n_held; i++)
+		if (!held[i]->over)
+			escalate(n, h, held[i], &all, out);
 	st_holder_leave(n, h);
 	return e;
 }

@@ -1,6 +1,7 @@
 #include "expr/guarded.h"
 
 #include "base/utf8.h"
+#include "expr/routines.h"
 
 #define MESSAGE_VALUE_MAX (64u << 10)
 
@@ -20,6 +21,19 @@ run_body(void *arg)
 	return c->f->fn(c->ctx, c->args, c->n, c->out);
 }
 
+/* The binder also makes volatile functions of its own, and volatile copies of
+ * stable ones. */
+struct err *
+ex_admit_call(const struct ex_ctx *ctx, const struct ex_func *f)
+{
+	const struct ex_func *listed =
+	    f->volatility == EX_VOLATILE && !f->stored ? ex_func(f->id) : NULL;
+
+	return listed && listed->volatility == EX_VOLATILE
+		   ? ex_admit(ctx->env, ctx->arena, listed->name)
+		   : NULL;
+}
+
 /* The gateway's stable functions read the catalog. Subqueries, stored routines
  * and volatile functions may have requests in flight; the expressions in them
  * have guards of their own. */
@@ -29,11 +43,14 @@ ex_call_stateful(const struct ex_ctx *ctx, const struct ex_func *f,
 {
 	struct guard g = {.arena = ctx->arena, .last_resort = true};
 	struct call c = {ctx, f, args, n, out};
-	struct guard_frame *outer = guard_suspend();
-	struct err *e = f->volatility == EX_STABLE && ex_func(f->id) == f
-			    ? guard_run(&g, run_body, &c)
-			    : run_body(&c);
+	struct guard_frame *outer;
+	struct err *e;
 
+	TRY(ex_admit_call(ctx, f));
+	outer = guard_suspend();
+	e = f->volatility == EX_STABLE && ex_func(f->id) == f
+		? guard_run(&g, run_body, &c)
+		: run_body(&c);
 	guard_resume(outer);
 	return e;
 }

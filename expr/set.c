@@ -4,6 +4,7 @@
 #include "expr/expr_int.h"
 #include "expr/guarded.h"
 #include "expr/record/record.h"
+#include "expr/routines.h"
 #include "expr/xml/xml.h"
 
 struct ex_rows {
@@ -44,6 +45,8 @@ call_body(void *arg)
 static struct err *
 run_step(struct step *s)
 {
+	if (!s->rows->opened)
+		TRY(ex_admit_call(s->ctx, s->rows->e->u.func));
 	return ex_only_computes(s->rows->e->u.func)
 		   ? ex_guarded(s->ctx->arena, s->ctx->env, call_body, s)
 		   : call_body(s);

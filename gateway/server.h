@@ -77,6 +77,9 @@ struct gw_server_conf {
 	    {"fast_path.batches", CONF_BOOL, "on", 0, 0, NULL,                 \
 		"A non-atomic statement writes to each Raft group "            \
 		"separately. Turn off only for diagnosis."},                   \
+	    {"fast_path.speculation", CONF_BOOL, "on", 0, 0, NULL,             \
+		"Routines and triggers batch the reads and row locks of "      \
+		"several statements. Turn off only for diagnosis."},           \
 	    {"row_size_max", CONF_BYTES, "1MB", 1024, 2 << 20, "SIZE",         \
 		"Maximum size of one row, without its values that are "        \
 		"stored in chunks. A larger row fails with SQLSTATE 54000."},  \

@@ -22,6 +22,7 @@
 struct ex_func;
 struct sql_body;
 struct sql_deferred;
+struct sql_steps; /* routine/steps.h */
 struct sql_stored_names;
 struct sql_trigger_data; /* ast/ast_trigger.h */
 
@@ -86,6 +87,10 @@ struct sql_env {
 	 * row type, or NULL. The result and errors are in `a`. */
 	struct err *(*run_trigger)(void *arg, struct arena *a,
 	    const struct sql_trigger_data *data, struct val *out);
+	/* Runs all the steps, and batches their requests where it can. It is
+	 * called with ex->arg. NULL: there is no session. */
+	struct err *(*run_steps)(
+	    void *arg, struct arena *a, const struct sql_steps *steps);
 	/* Runs a foreign key's action with `owner` as the current role of the
 	 * session and of `env`. NULL: there is no session. */
 	struct err *(*cascade_as)(const struct sql_env *env, uint32_t owner,

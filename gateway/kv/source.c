@@ -226,8 +226,10 @@ gw_source_row(struct gw_source *src, struct arena *a,
 	if (head.flags & CL_ROW_TOMBSTONE)
 		return NULL;
 	if (gw_wants_stored(in->what)) {
-		*out = (struct sql_row){
-		    .key = in->key, .vals = NEW(a, struct val)};
+		out->key = in->key;
+		out->stamp = 0;
+		out->computed = false;
+		out->vals = out->stored = NEW(a, struct val);
 		*out->vals = val_str(EX_BYTEA, in->value);
 		*found = true;
 		return NULL;

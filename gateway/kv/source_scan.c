@@ -18,6 +18,7 @@
 #include "expr/series/layout.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/retained.h"
+#include "gateway/kv/source_large.h"
 #include "gateway/kv/trace.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/worker/worker.h"
@@ -133,7 +134,8 @@ gw_scan_flags(const struct sql_scan *sc)
 	if (sc->what->count_only && !sc->local_filter)
 		return (uint8_t)(flags | CL_SCAN_COUNT | CL_SCAN_SOME |
 				 of[sc->tally]);
-	if (!sc->whole_rows && !(sc->what->rewrites && sc->what->table->open))
+	if (!sc->whole_rows && !gw_wants_stored(sc->what) &&
+	    !(sc->what->rewrites && sc->what->table->open))
 		flags |= CL_SCAN_SOME;
 	if (sc->what->reverse)
 		flags |= CL_SCAN_REVERSE;

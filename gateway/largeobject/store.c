@@ -98,7 +98,8 @@ struct err *
 gw_lo_execute(struct gw_lo *x, const char *sql, const struct val *params,
     uint32_t n, gw_lo_visit *visit, void *arg)
 {
-	const struct gw_sink sink = {pass_row, &(struct visitor){visit, arg}};
+	const struct gw_sink sink = {
+	    pass_row, &(struct visitor){visit, arg}, NULL};
 	struct gw_statement *st;
 	struct gw_portal *p;
 	struct err *e;

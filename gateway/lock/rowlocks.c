@@ -459,6 +459,12 @@ gw_rowlocks_have_table(struct gw_rowlocks *l, uint32_t table,
 	l->blocks_reads |= barrier && mode == CL_ACCESS_EXCLUSIVE;
 }
 
+bool
+gw_rowlocks_had_barrier(const struct gw_rowlocks *l)
+{
+	return l->had_barrier;
+}
+
 void
 gw_rowlocks_doubt_barriers(struct gw_rowlocks *l)
 {

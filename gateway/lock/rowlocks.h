@@ -111,6 +111,8 @@ uint8_t gw_rowlocks_passes(const struct gw_rowlocks *l, uint32_t table);
 /* Returns whether the transaction may have locked a table against readers.
  * `l` may be NULL. */
 bool gw_rowlocks_blocks_reads(const struct gw_rowlocks *l);
+/* Returns whether the transaction has ever set a barrier. */
+bool gw_rowlocks_had_barrier(const struct gw_rowlocks *l);
 /* Records that a node may have missed or lost a barrier of the transaction. */
 void gw_rowlocks_doubt_barriers(struct gw_rowlocks *l);
 bool gw_rowlocks_trusts_barriers(const struct gw_rowlocks *l);

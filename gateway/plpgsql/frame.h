@@ -10,6 +10,7 @@
 #include "gateway/plpgsql/call.h"
 #include "gateway/session/cursor.h"
 #include "gateway/session/nested.h"
+#include "gateway/session/speculate.h"
 #include "sql/plpgsql/program.h"
 
 struct pl_slot {
@@ -41,6 +42,15 @@ struct pl_cached {
 	struct sql_declared cast_to;
 };
 
+/* What is known about speculation at a statement (pl_steps.c). */
+struct pl_site {
+	struct sql_pace pace;
+	bool alone;   /* it is left out of runs */
+	bool planned; /* the next two describe the run that it begins */
+	uint32_t queries;
+	const struct pl_stmt *last;
+};
+
 /* A parsed body with its variables and plans; one run at a time uses it. */
 struct pl_instance {
 	struct list link;
@@ -57,6 +67,7 @@ struct pl_instance {
 	struct pl_slot *slots;    /* by pl_var.index */
 	struct val *values;       /* by pl_var.index */
 	struct pl_cached *cached; /* by pl_sql.index */
+	struct pl_site *sites;    /* by pl_sql.index */
 	struct str schema;        /* current_schema, when last seen */
 	struct pl_shape *shapes;  /* that its records have had */
 	uint64_t types_version;   /* grows when a variable's type changes */
@@ -124,6 +135,7 @@ struct pl_frame {
 	const struct pl_stmt *at;
 	struct pl_running running;
 	bool entered;
+	bool has_steps; /* it outlasts any speculation that is running */
 	uint32_t subtransactions;
 	bool broken; /* a rollback has failed: no handler may run */
 	enum pl_flow flow;
@@ -183,6 +195,10 @@ struct err *gw_pl_store(struct pl_frame *f, struct arena *a,
     const struct pl_var *var, struct val v);
 struct err *gw_pl_set(struct pl_frame *f, struct arena *a,
     const struct pl_var *var, struct val v);
+/* Gives variable i an earlier type and value. The bytes of v are copied if
+ * was->arena is set. */
+void gw_pl_reset_variable(
+    struct pl_frame *f, uint32_t i, const struct pl_slot *was, struct val v);
 void gw_pl_set_found(struct pl_frame *f, bool found);
 struct err *gw_pl_assign(struct pl_frame *f, struct arena *a,
     const struct pl_target *t, struct val v);
@@ -331,6 +347,23 @@ struct err *gw_pl_return(
 struct err *gw_pl_return_query(
     struct pl_frame *f, struct arena *a, const struct pl_stmt *s);
 
+/* ---- pl_steps.c ---- */
+
+/* The variables and the control flow of a frame. */
+struct pl_saved *gw_pl_save(const struct pl_frame *f, struct arena *a);
+void gw_pl_restore(struct pl_frame *f, const struct pl_saved *saved);
+/* Returns NULL for a statement without SQL of its own. */
+struct pl_site *gw_pl_site(const struct pl_frame *f, const struct pl_stmt *s);
+struct err *gw_pl_run_steps(struct pl_frame *f, const struct sql_steps *steps);
+/* Gives up any speculation before a statement that cannot be undone. */
+struct err *gw_pl_admit(struct pl_frame *f, const struct pl_stmt *s);
+/* Returns the last statement of the run of queries that s begins, or NULL if
+ * that is too short for speculation. */
+const struct pl_stmt *gw_pl_run_end(
+    struct pl_frame *f, const struct pl_stmt *s);
+struct err *gw_pl_run_together(struct pl_frame *f, const struct pl_stmt *first,
+    const struct pl_stmt *last);
+
 /* ---- pl_define.c ---- */
 
 /* Refuses every language but PL/pgSQL. */
@@ -338,6 +371,7 @@ struct err *gw_pl_return_query(
 
 /* Runs a statement and those that follow it. An error is in f->scratch. */
 struct err *gw_pl_run(struct pl_frame *f, const struct pl_stmt *s);
+struct err *gw_pl_run_one(struct pl_frame *f, const struct pl_stmt *s);
 /* Comes between statements and between iterations. Now and then it empties
  * f->scratch, yields, and checks for a cancel, the deadline and the memory
  * limit. */

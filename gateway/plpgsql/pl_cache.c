@@ -98,6 +98,7 @@ gw_pl_compile(struct gw_session *s, struct arena *a,
 	for (uint32_t i = 0; i < in->program->n_vars; i++)
 		in->values[i] = val_null(EX_TEXT);
 	in->cached = NEW_N(own, struct pl_cached, in->program->n_sql + 1);
+	in->sites = NEW_N(own, struct pl_site, in->program->n_sql + 1);
 	in->types_version = 1;
 	in->resized = true;
 	*out = in;

@@ -34,12 +34,12 @@ bind_value(
 }
 
 /* After a cancel or a timeout no further statement can run, so no handler is
- * tried. */
+ * tried. An error during speculation has to occur again without it. */
 static const struct pl_branch *
 find_handler(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
     const struct err *e)
 {
-	if (e->severity != ERR_ERROR ||
+	if (e->severity != ERR_ERROR || gw_speculating(f->session) ||
 	    gw_session_info(f->session).disconnected ||
 	    gw_stmt_breathe(gw_session_stmt(f->session), a))
 		return NULL;
@@ -230,7 +230,29 @@ gw_pl_tick(struct pl_frame *f)
 		return NULL;
 	arena_reset(f->scratch);
 	TRY(gw_stmt_breathe(gw_session_stmt(s), f->scratch));
+	TRY(gw_speculation_check(s, f->scratch));
 	return arena_check(f->scratch);
+}
+
+struct err *
+gw_pl_run_one(struct pl_frame *f, const struct pl_stmt *s)
+{
+	struct err *e = gw_pl_tick(f);
+
+	f->at = s;
+	if (e)
+		return gw_pl_at(f, e, s);
+	if (s->kind >= PL_FOR_CURSOR)
+		e = gw_pl_admit(f, s);
+	if (!e)
+		e = kinds[s->kind](f, f->scratch, s);
+	if (e && !gw_speculation_excuses(f->session))
+		return gw_pl_at(f, e, s);
+	if (e)
+		f->located = false;
+	if (f->flow == PL_FLOW_EXIT && f->leaves == s)
+		f->flow = PL_FLOW_NEXT;
+	return NULL;
 }
 
 struct err *
@@ -240,13 +262,14 @@ gw_pl_run(struct pl_frame *f, const struct pl_stmt *s)
 		return ERR(f->scratch, ERRCODE_STATEMENT_TOO_COMPLEX,
 		    "stack depth limit exceeded");
 	for (; s && f->flow == PL_FLOW_NEXT; s = s->next) {
-		struct err *e = gw_pl_tick(f);
+		const struct pl_stmt *last =
+		    s->kind == PL_SQL || s->kind == PL_PERFORM
+			? gw_pl_run_end(f, s)
+			: NULL;
 
-		f->at = s;
-		if (e || (e = kinds[s->kind](f, f->scratch, s)))
-			return gw_pl_at(f, e, s);
-		if (f->flow == PL_FLOW_EXIT && f->leaves == s)
-			f->flow = PL_FLOW_NEXT;
+		TRY(last ? gw_pl_run_together(f, s, last)
+			 : gw_pl_run_one(f, s));
+		s = last ? last : s;
 	}
 	return NULL;
 }

@@ -224,24 +224,91 @@ open_loop(struct pl_frame *f, struct arena *own, struct loop *l)
 	}
 }
 
+struct iteration {
+	struct pl_frame *frame;
+	struct loop *loop;
+	bool ran;
+	/* For speculation. */
+	struct pl_saved *saved;
+	struct loop saved_loop;
+	bool saved_ran;
+};
+
+static struct err *
+step_ev(void *arg, bool *more)
+{
+	struct iteration *it = arg;
+	struct pl_frame *f = it->frame;
+	const struct pl_stmt *s = it->loop->stmt;
+
+	f->at = s;
+	TRY(advance(f, f->scratch, it->loop, more));
+	if (!*more)
+		return NULL;
+	it->ran = true;
+	TRY(s->body ? gw_pl_run(f, s->body) : gw_pl_tick(f));
+	if (f->flow == PL_FLOW_CONTINUE && f->leaves == s)
+		f->flow = PL_FLOW_NEXT;
+	*more = f->flow == PL_FLOW_NEXT;
+	return NULL;
+}
+
+static void
+save_ev(void *arg, struct arena *a)
+{
+	struct iteration *it = arg;
+
+	it->saved = gw_pl_save(it->frame, a);
+	it->saved_loop = *it->loop;
+	it->saved_ran = it->ran;
+}
+
+static void
+restore_ev(void *arg)
+{
+	struct iteration *it = arg;
+
+	gw_pl_restore(it->frame, it->saved);
+	*it->loop = it->saved_loop;
+	it->ran = it->saved_ran;
+}
+
+/* Returns the most iterations, or 0 if that is unknown. */
+static uint64_t
+count_iterations(const struct loop *l)
+{
+	int64_t steps;
+
+	switch (l->stmt->kind) {
+	case PL_FOR_INTEGER:
+		steps = (l->end - l->at) / l->step;
+		return steps > 0 ? (uint64_t)steps + 1 : 1;
+	case PL_FOR_QUERY:
+		return l->rows.n;
+	case PL_FOREACH:
+		return l->array.n;
+	default:
+		return 0;
+	}
+}
+
 static struct err *
 iterate(struct pl_frame *f, struct loop *l)
 {
 	const struct pl_stmt *s = l->stmt;
-	bool ran = false, more;
+	struct iteration it = {.frame = f, .loop = l};
+	struct pl_site *site = gw_pl_site(f, s);
+	struct sql_pace pace = {0};
+	const struct sql_steps steps = {step_ev, save_ev, restore_ev, &it,
+	    count_iterations(l), site ? &site->pace : &pace, false};
 
-	while (f->flow == PL_FLOW_NEXT) {
-		f->at = s;
-		TRY(advance(f, f->scratch, l, &more));
-		if (!more)
-			break;
-		ran = true;
-		TRY(s->body ? gw_pl_run(f, s->body) : gw_pl_tick(f));
-		if (f->flow == PL_FLOW_CONTINUE && f->leaves == s)
-			f->flow = PL_FLOW_NEXT;
-	}
+	/* An open query cannot go back. */
+	for (bool more = l->walk.portal != NULL; more;)
+		TRY(step_ev(&it, &more));
+	if (!l->walk.portal)
+		TRY(gw_pl_run_steps(f, &steps));
 	if (s->kind != PL_LOOP)
-		gw_pl_set_found(f, ran);
+		gw_pl_set_found(f, it.ran);
 	return NULL;
 }
 

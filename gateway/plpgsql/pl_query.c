@@ -46,6 +46,15 @@ row_ev(void *arg, struct arena *a, const struct gw_plan *plan,
 	return gw_pl_rows_add(r, a, vals, plan->n_columns);
 }
 
+static void
+retract_ev(void *arg)
+{
+	struct pl_rows *r = arg;
+
+	r->n = 0;
+	r->first = r->last = NULL;
+}
+
 struct ex_shape
 gw_pl_shape(struct arena *a, const struct gw_plan *plan)
 {
@@ -148,7 +157,7 @@ is_read_in_batches(
 struct err *
 gw_pl_read_on(struct pl_frame *f, struct arena *a, struct pl_rows *rows)
 {
-	struct gw_sink sink = {row_ev, rows};
+	struct gw_sink sink = {row_ev, rows, NULL};
 	struct gw_portal *p = rows->rest->portal;
 	struct err *e;
 
@@ -166,7 +175,7 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
     struct gw_statement *st, struct val *params, struct pl_rows *rows)
 {
 	struct gw_session *s = f->session;
-	struct gw_sink sink = {row_ev, rows};
+	struct gw_sink sink = {row_ev, rows, rows->n ? NULL : retract_ev};
 	const struct sql_prepared *pr;
 	struct gw_portal *p;
 	uint64_t limit = rows->limit;
@@ -187,6 +196,7 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	p->n_params = st->n_given;
 	if (pauses) {
 		limit = rows->batch;
+		sink.retract = NULL;
 		p->pauses = p->for_loop = true;
 		/* The loop may assign the variables. */
 		gw_portal_bind(p, params, st->n_given);

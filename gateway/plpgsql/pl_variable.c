@@ -298,6 +298,24 @@ gw_pl_store(
 	return v.u.s.len > BUFFER_MIN ? arena_check(a) : NULL;
 }
 
+void
+gw_pl_reset_variable(
+    struct pl_frame *f, uint32_t i, const struct pl_slot *was, struct val v)
+{
+	struct pl_slot *slot = &f->slots[i];
+
+	/* A variable without a type is declared before it is read. */
+	if (was->type.type)
+		set_type(f, slot, was->type);
+	f->in->types_version +=
+	    slot->shape != was->shape || f->values[i].type != v.type;
+	slot->shape = was->shape;
+	slot->origin = was->origin;
+	if (was->arena)
+		v.u.s = keep_bytes(f, slot, v.u.s);
+	f->values[i] = v;
+}
+
 /* The collations of the first n fields of a composite or row type. */
 static const uint32_t *
 field_collations(struct pl_frame *f, struct arena *a, uint32_t type, uint32_t n)

@@ -2,6 +2,7 @@
 #include "expr/record/record.h"
 #include "gateway/routine/invocation.h"
 #include "gateway/routine/routine.h"
+#include "gateway/session/speculate.h"
 #include "sql/ast/ast_trigger.h"
 
 static struct gw_invocation
@@ -80,7 +81,8 @@ close_ev(void *state)
 }
 
 static const struct ex_set set_of_results = {open_ev, next_ev, close_ev};
-const struct ex_routines gw_routines = {call_ev, &set_of_results};
+const struct ex_routines gw_routines = {
+    call_ev, &set_of_results, gw_speculation_admit};
 
 struct err *
 gw_routine_trigger(void *arg, struct arena *a,

@@ -217,7 +217,7 @@ static struct err *
 run_statement(struct running *r, struct gw_statement *st)
 {
 	struct gw_session *s = r->in->session;
-	struct gw_sink sink = {row_ev, r};
+	struct gw_sink sink = {row_ev, r, NULL};
 	const struct sql_prepared *pr;
 	struct gw_portal *p;
 	struct err *e;
@@ -282,7 +282,7 @@ static struct err *
 resume(struct running *r)
 {
 	struct gw_portal *p = r->in->results->rest;
-	struct gw_sink sink = {row_ev, r};
+	struct gw_sink sink = {row_ev, r, NULL};
 	struct err *e;
 
 	if (p->failed)

@@ -7,6 +7,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/session/services.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/speculate.h"
 #include "gateway/session/txn/txn_deferred.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "sql/access/need.h"
@@ -53,6 +54,7 @@ gw_activation_begin(
 	    (outer ? outer->trigger_depth : 0) + (act->trigger != NULL);
 	act->reads_as =
 	    act->read_only && !act->trigger ? calling_statement(s) : NULL;
+	TRY(gw_speculation_enter(s, a, act));
 	act->may_commit =
 	    act->procedure && !s->n_savepoints &&
 	    (outer ? outer->may_commit : s->txn == GW_TXN_IDLE || n->promoted);

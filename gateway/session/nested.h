@@ -95,6 +95,9 @@ struct gw_sink {
 	struct err *(*row)(void *arg, struct arena *a,
 	    const struct gw_plan *plan, const struct val *vals);
 	void *arg;
+	/* Forgets the rows so far, so that the statement can restart. If it is
+	 * set, the portal is not run again after a row limit. May be NULL. */
+	void (*retract)(void *arg);
 };
 
 /* Runs p for at most max_rows rows (0: all) while its caller waits. A statement

@@ -9,6 +9,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/restart.h"
+#include "gateway/session/speculate.h"
 #include "gateway/session/timing.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_route.h"
@@ -16,6 +17,7 @@
 #include "gateway/session/txn/txn_series.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "gateway/session/txn/txn_travel.h"
+#include "gateway/txn/guess.h"
 #include "gateway/txn/reads.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
@@ -383,12 +385,24 @@ authorize(struct gw_session *s, struct gw_portal *p)
 	}
 }
 
+/* Whether a rollback leaves nothing of it, and it reads the present. */
+static bool
+is_repeatable(const struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+
+	return !pr->utility && !pr->as_of && !pr->n_new && !p->pauses &&
+	       !p->st->for_cursor && p->st->stmt->kind != SQL_STMT_EXPLAIN;
+}
+
 struct err *
 gw_portal_open(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_prepared *pr;
 
 	TRY(renew_plan(s, p));
+	if (!is_repeatable(p))
+		TRY(gw_speculation_refuse(s, p->arena));
 	TRY(check_read_only(s, p));
 	TRY(gw_txn_may_run(s, p->arena, p->st->stmt));
 	TRY(gw_txn_may_insert(s, p));
@@ -634,6 +648,7 @@ attempt(struct gw_portal *p, const void *request, bool *more)
 	struct gw_session *s = p->session;
 
 	if (p->run->opened) {
+		TRY(gw_speculation_refuse(s, p->arena));
 		TRY(gw_identity_check(s, p->arena, p->st->stmt));
 		gw_session_begin(s, p);
 	} else {
@@ -668,12 +683,37 @@ wants_none(const struct gw_portal *p)
 		   stmt->u.insert->conflict.action != SQL_CONFLICT_UPDATE);
 }
 
+/* The routines of a nested statement could send notices to the client. */
+static bool
+is_restartable(const struct gw_portal *p, const struct request *r)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+
+	if (p->run->opened || p->run->scroll != GW_SCROLL_NEVER)
+		return false;
+	if (!r->sink)
+		return !r->max_rows;
+	return r->sink->retract && !pr->utility && !pr->calls_routines &&
+	       !pr->fires_triggers;
+}
+
+/* An INSERT that finds its key taken first waits for that row's lock. */
+static void
+unlock_guesses(struct gw_portal *p, struct gw_guesses *g, uint32_t mark)
+{
+	if (p->st->stmt->kind == SQL_STMT_INSERT && gw_guesses_mark(g) > mark)
+		(void)gw_guesses_abandon(g, p->arena);
+	gw_guesses_unlock(g, mark);
+}
+
 static struct err *
 run_statement(struct gw_session *s, struct gw_portal *p,
     const struct request *r, bool *more)
 {
 	struct gw_rowlocks *locks = s->locks;
 	uint32_t before = locks ? gw_rowlocks_savepoint(locks) : 0;
+	struct gw_guesses *guesses = s->ops.guesses;
+	uint32_t guessed = guesses ? gw_guesses_mark(guesses) : 0;
 	uint32_t scans = gw_reads_scans(s->reads);
 	uint64_t nested = s->nesting.statements;
 	struct gw_settings_span span;
@@ -684,8 +724,8 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	    p->run->outer ? (uint16_t)(p->run->outer->run->depth + 1) : 0;
 	s->nesting.portal = p;
 	gw_settings_span_begin(s->settings, &span);
-	p->run->restartable = !p->run->opened && !r->max_rows && !r->sink &&
-			      p->run->scroll == GW_SCROLL_NEVER;
+	p->run->restartable = is_restartable(p, r);
+	p->run->sink = r->sink;
 	p->run->end_us = doer(p)->run->end_us = r->end_us;
 	e = gw_restart_run(p, attempt, r, more);
 	e = gw_txn_statement_end(s, p, partly(p, e));
@@ -699,10 +739,14 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	if (e && !s->snapshot && gw_reads_scans(s->reads) > scans)
 		e = gw_reads_blame(s->reads, &p->stmt, p->arena, e);
 	p->failed = e != NULL;
-	if (!e && p->run->idle && wants_none(p) && locks && locks == s->locks &&
-	    nested == s->nesting.statements)
+	if (e || !p->run->idle || !wants_none(p) || !locks ||
+	    locks != s->locks || nested != s->nesting.statements)
+		return e;
+	if (guesses)
+		unlock_guesses(p, guesses, guessed);
+	else
 		gw_rowlocks_back(locks, before);
-	return e;
+	return NULL;
 }
 
 struct err *

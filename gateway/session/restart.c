@@ -29,6 +29,8 @@ retract_output(struct gw_portal *p, const struct restart *r)
 {
 	ASSERT(p->session->out.len >= r->out_len);
 	p->session->out.len = r->out_len;
+	if (p->run->sink && p->run->sink->retract && p->run->sent)
+		p->run->sink->retract(p->run->sink->arg);
 	p->run->untold = r->untold;
 	p->run->sent = p->run->taken = p->run->position = 0;
 }
@@ -150,6 +152,9 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 	uint32_t blocker = gw_pending_view(s->pending)->blocker;
 
 	gw_pending_view(s->pending)->blocker = 0;
+	/* Another attempt would get the same answers. */
+	if (s->ops.guesses)
+		return e;
 	/* FETCH or a routine's notices may have taken rows to the client. */
 	if (r->resumed || (s->nesting.calls != r->calls && p->run->sent &&
 			      s->flushes != r->flushes))

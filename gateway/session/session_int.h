@@ -41,7 +41,8 @@ struct gw_portal_run {
 	struct gw_overlay_view view; /* the write buffer when it was opened */
 	bool restartable; /* it runs to its end, and its rows can be taken back
 			   */
-	uint8_t restarts; /* for a newer snapshot */
+	const struct gw_sink *sink; /* while it runs; NULL: the client */
+	uint8_t restarts;           /* for a newer snapshot */
 	/* The catalog when it first waited for a schema change, or NULL. */
 	struct cl_catalog *before_wait;
 	uint16_t *formats; /* result formats as bound */
@@ -123,6 +124,7 @@ struct gw_nesting {
 	bool promoted; /* the block began for the statement that runs */
 	/* The open queries of set-returning SQL functions, newest first. */
 	struct gw_portal *suspended;
+	struct gw_speculation *speculation; /* speculate.c; NULL at first */
 	struct map *built_in; /* gw_nested_statements; NULL at first */
 };
 

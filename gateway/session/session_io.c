@@ -5,6 +5,7 @@
 #include "gateway/session/counting.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/speculate.h"
 #include "wire/oversize.h"
 
 /* Bytes read per step of a large message: what a client must send before more
@@ -278,7 +279,7 @@ gw_session_notice(void *session, struct err *e)
 	bool wanted = e->severity == ERR_INFO || least == ERR_NOTICE ||
 		      (least == ERR_WARNING && e->severity == ERR_WARNING);
 
-	if (wanted)
+	if (wanted && !gw_speculation_refuse(s, s->msg_arena))
 		gw_session_error(s, e);
 }
 

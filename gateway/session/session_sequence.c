@@ -7,6 +7,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/login.h"
+#include "gateway/session/sequence_guess.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_travel.h"
 #include "gateway/system/functions/regclass.h"
@@ -14,18 +15,6 @@
 #include "gateway/worker/access.h"
 #include "gateway/worker/view.h"
 #include "sql/bind/system.h"
-
-/* What a session remembers of a sequence.  Values last + increment, ... cached
- * are its own and not used yet. */
-struct seq_state {
-	uint32_t id; /* when it was last used; the map's key is the OID */
-	bool valid;  /* currval() is defined */
-	int64_t last, cached, increment;
-	/* How many values the statement `stmt` is still going to ask for. */
-	uint64_t stmt;
-	uint64_t reserved;
-	bool own; /* drawn from what the block keeps: for this statement only */
-};
 
 /* ---- names ---- */
 
@@ -359,19 +348,26 @@ note_use(struct gw_session *s, struct arena *a, const struct cl_sequence *q)
 		gw_sequence_note_use(s->stmt, a, q);
 }
 
+/* `guess` is set during speculation. */
 static struct err *
 draw(struct gw_session *s, struct arena *a, struct seq_state *st,
-    const struct cl_sequence *q)
+    const struct cl_sequence *q, struct gw_sequence_guess *guess)
 {
 	uint64_t reserved = st->stmt == s->statements_run ? st->reserved : 0;
 	struct gw_draw d;
 
 	TRY(gw_sequence_own_draw(
 	    a, s->overlay, q, reserved ? reserved : 1, &d, &st->own));
-	if (cl_id_is_temp(q->id))
+	if (guess) {
+		if (st->own || cl_id_is_temp(q->id) ||
+		    !gw_sequence_guess(guess, q, wanted(s, st, q), &d))
+			return gw_guesses_abandon(s->ops.guesses, a);
+	} else if (cl_id_is_temp(q->id)) {
 		TRY(gw_sequence_temp_draw(s->stmt, a, q->id, &d));
-	else if (!st->own)
+	} else if (!st->own) {
 		TRY(draw_shared(s, a, q->id, wanted(s, st, q), &d));
+		gw_sequence_note_draw(st, &d);
+	}
 	st->last = d.first;
 	st->cached = d.last;
 	st->increment = d.increment;
@@ -381,6 +377,8 @@ draw(struct gw_session *s, struct arena *a, struct seq_state *st,
 static struct err *
 nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 {
+	struct gw_sequence_guesses *guesses = gw_speculation_sequences(s);
+	struct gw_sequence_guess *guess = NULL;
 	const struct cl_object *o;
 	struct seq_state *st;
 
@@ -389,13 +387,15 @@ nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	    call->value == EX_DRAW_FOR_IDENTITY ? 0 : CL_USAGE | CL_UPDATE,
 	    &o));
 	st = state_of(s, call->id);
+	if (guesses && !(guess = gw_sequence_guess_for(guesses, st)))
+		return gw_guesses_abandon(s->ops.guesses, a);
 	note_use(s, a, &o->u.sequence);
 	drop_ahead(s, st);
 	if (st->last != st->cached)
 		st->last =
 		    (int64_t)((uint64_t)st->last + (uint64_t)st->increment);
 	else
-		TRY(draw(s, a, st, &o->u.sequence));
+		TRY(draw(s, a, st, &o->u.sequence, guess));
 	st->valid = true;
 	st->reserved -= st->reserved > 0;
 	s->last_sequence = call->id;

@@ -7,6 +7,7 @@
 #include "gateway/session/login.h"
 #include "gateway/session/services.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/speculate.h"
 #include "gateway/session/txn/txn_deferred.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/settings/settings_checks.h"
@@ -224,6 +225,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->in_cascade = gw_identity_context(s) & GW_IN_CASCADE;
 	env->cascade_as = gw_cascade_as;
 	env->run_trigger = gw_routine_trigger;
+	env->run_steps = gw_run_steps;
 	env->trigger = s->nesting.routine ? s->nesting.routine->trigger : NULL;
 	env->notice = gw_session_notice;
 	env->notice_arg = s;

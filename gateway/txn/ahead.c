@@ -1,11 +1,9 @@
 #include "gateway/txn/ahead.h"
 
-#include "cluster/key.h"
 #include "cluster/row.h"
-#include "expr/table.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
-#include "gateway/kv/trace.h"
+#include "gateway/kv/source_points.h"
 #include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/txn/exclusion.h"
@@ -64,18 +62,25 @@ all_known(const struct gw_rowlocks *l, const struct sql_scan_req *what,
 	return true;
 }
 
-static struct err *
-ahead_get(struct sql_source *s, struct arena *a,
+bool
+gw_ahead_knows(const struct gw_stmt *s, const struct sql_scan_req *what,
+    const struct str *keys, size_t n)
+{
+	/* A locked row may be newer than the block's snapshot. */
+	return !(s->snapshot && s->snapshot->lasting) &&
+	       all_known(s->locks, what, keys, n) &&
+	       !feeds_unique_values(s, what);
+}
+
+struct err *
+gw_ahead_get(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found)
 {
 	struct gw_source *src = gw_source_of(s);
 	const struct gw_rowlocks *l = src->stmt->locks;
-	const struct gw_snapshot *snap = src->stmt->snapshot;
 
-	/* A locked row may be newer than the block's snapshot. */
-	if ((snap && snap->lasting) || !all_known(l, what, keys, n) ||
-	    feeds_unique_values(src->stmt, what))
+	if (!gw_ahead_knows(src->stmt, what, keys, n))
 		return gw_source_get(s, a, what, keys, n, rows, found);
 	for (size_t i = 0; i < n; i++) {
 		struct gw_row_in in = {
@@ -95,7 +100,7 @@ gw_ahead_source(struct arena *a, struct gw_stmt *s)
 	struct sql_source *src = gw_source_new(a, s);
 	struct sql_source_ops *ops = arena_dup(a, src->ops, sizeof *ops);
 
-	ops->get = ahead_get;
+	ops->get = gw_ahead_get;
 	src->ops = ops;
 	return src;
 }
@@ -163,96 +168,34 @@ want_parent(struct wanting *w, const struct sql_parent *p)
 
 /* ---- asking ---- */
 
-/* Returns the node that leads all the keys, or 0 if there is none. */
-static uint32_t
-make_request(const struct wanting *w, struct arena *a, struct cl_lock_all *m)
-{
-	const struct gw_stmt *s = w->stmt;
-	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
-	uint8_t *strengths = arena_alloc_raw(a, w->n);
-	uint32_t member = 0;
-
-	*m = (struct cl_lock_all){
-	    .session = str_of(s->ops->session, sizeof s->ops->session),
-	    .age = gw_rowlocks_age(s->locks),
-	    .savepoint = gw_rowlocks_savepoint_now(s->locks),
-	    .strengths = str_of(strengths, w->n),
-	    .points = NEW_N(a, struct cl_point, w->n),
-	    .n_points = w->n};
-	for (uint32_t i = 0; i < w->n; i++) {
-		const struct want *x = &w->wants[i];
-		struct gw_route to;
-		uint32_t leader;
-		struct buf key;
-
-		if (CL_KEY_PREFIX + x->key.len > CL_KEY_MAX ||
-		    !gw_route_row(now, x->table, x->key, &to))
-			return 0;
-		leader = gw_leaders_find(s->worker->leaders, &to);
-		if (member && leader != member)
-			return 0;
-		member = leader;
-		buf_init(&key, a);
-		ex_table_row_key(&key, x->table, to.key_slot, x->key);
-		m->points[i] = (struct cl_point){
-		    to.placement, to.slot, to.epoch, buf_view(&key)};
-		strengths[i] = (uint8_t)(x->lock - SQL_ROW_KEY_SHARE);
-	}
-	return member;
-}
-
 /* A write checks what it has read only when it lacks the lock. So the lock of a
  * row that has changed or appeared since the read is not recorded. */
 static void
-take_rows(const struct wanting *w, const struct cl_rows *in)
+take_row(struct gw_rowlocks *l, const struct want *x, struct str value)
 {
-	struct gw_rowlocks *l = w->stmt->locks;
+	struct cl_row_head head;
 
-	for (uint32_t i = 0; i < in->n_rows && i < w->n; i++) {
-		const struct want *x = &w->wants[i];
-		struct str value = in->rows[i].value;
-		struct cl_row_head head;
-
-		gw_rowlocks_imply(l, x->table->id,
-		    (enum cl_row_lock)(x->lock - SQL_ROW_KEY_SHARE));
-		if (x->absent && value.len)
-			continue;
-		if (x->stamp &&
-		    (!cl_row_head(value, &head) || head.stamp != x->stamp))
-			continue;
-		gw_rowlocks_have(l, x->table, x->key, x->lock, value);
-	}
+	gw_rowlocks_imply(
+	    l, x->table->id, (enum cl_row_lock)(x->lock - SQL_ROW_KEY_SHARE));
+	if (x->absent && value.len)
+		return;
+	if (x->stamp && (!cl_row_head(value, &head) || head.stamp != x->stamp))
+		return;
+	gw_rowlocks_have(l, x->table, x->key, x->lock, value);
 }
 
 static void
 ask(const struct wanting *w, struct arena *a)
 {
-	struct gw_stmt *s = w->stmt;
-	struct gw_worker *worker = s->worker;
-	struct cl_lock_all m;
-	struct cond answered;
-	struct gw_call call = {.arena = a, .wake = &answered};
-	struct gw_span span = {.call = &call,
-	    .begun_us = world_mono_us(worker->world),
-	    .node = make_request(w, a, &m),
-	    .n_slots = 1};
-	uint64_t until = span.begun_us + worker->conf->answer_us;
-	struct gw_peer *peer = gw_peers_member(
-	    worker->peers, gw_catalog_now(worker->catalog), span.node);
+	struct gw_point *points = NEW_N(a, struct gw_point, w->n);
 
-	if (!peer || gw_peer_lost(peer, CL_MSG_LOCK_ALL))
+	for (uint32_t i = 0; i < w->n; i++)
+		points[i] = (struct gw_point){w->wants[i].table,
+		    w->wants[i].key, w->wants[i].lock, STR_NONE};
+	if (!gw_points_lock(w->stmt, a, points, w->n))
 		return;
-	cond_init(&answered, worker->world);
-	gw_rowlocks_at(s->locks, span.node);
-	gw_call_begin(peer, &call, CL_MSG_LOCK_ALL, &m);
-	if (gw_call_wait(&call,
-		until < s->deadline_us ? until : s->deadline_us) == GW_OK &&
-	    call.reply_kind == CL_MSG_ROWS &&
-	    !((const struct cl_rows *)call.reply)->reason)
-		take_rows(w, call.reply);
-	span.placement = m.points[0].placement;
-	span.slot = m.points[0].slot;
-	gw_trace_add(s->trace, &span);
+	for (uint32_t i = 0; i < w->n; i++)
+		take_row(w->stmt->locks, &w->wants[i], points[i].value);
 }
 
 void
@@ -279,6 +222,5 @@ gw_ahead_lock(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
 	if (!w.several || w.bytes > BYTES_MAX ||
 	    !gw_has_level(s, CL_LEVEL_RANGES))
 		return;
-	gw_stmt_progress(s);
 	ask(&w, a);
 }

@@ -1,5 +1,6 @@
 #include "gateway/txn/overlay_source.h"
 #include "cluster/key.h"
+#include "cluster/row.h"
 #include "cluster/skip.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/kv/xmin.h"
@@ -11,9 +12,11 @@
 #include "gateway/kv/retained.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_network.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/txn/ahead.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/exclusion.h"
+#include "gateway/txn/guess.h"
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
@@ -283,6 +286,28 @@ find_change(const struct getting *g, struct gw_overlay_view view,
 	return NULL;
 }
 
+/* Finds the row that came with the lock of FOR UPDATE, for a query. If that
+ * lock was lost and the row has changed, COMMIT fails. */
+static bool
+find_locked(const struct getting *g, struct str key, struct str *value)
+{
+	const struct gw_stmt *s = g->os->src.stmt;
+	const struct sql_scan_req *what = g->what;
+	const struct gw_row_change *c;
+	struct cl_row_head head;
+
+	if (!s->locks || what->lock || !what->in_snapshot || !s->snapshot ||
+	    s->snapshot->lasting || s->snapshot->past || g->os->rules.reads)
+		return false;
+	c = gw_overlay_any(g->os->overlay, what->table->id, key);
+	return c && c->idle && c->locked && c->cond == GW_IF_STAMP &&
+	       gw_rowlocks_value(s->locks, what->table, key, value) >=
+		   SQL_ROW_NO_KEY_UPDATE &&
+	       cl_row_head(*value, &head) && head.stamp == c->stamp &&
+	       (!s->snapshot->kept.stamp ||
+		   head.stamp <= s->snapshot->kept.stamp);
+}
+
 static struct err *
 overlay_get(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, const struct str *keys, size_t n,
@@ -301,12 +326,15 @@ overlay_get(struct sql_source *s, struct arena *a,
 	bool may_have = view.root || gw_series_has_chunks(os, what->table);
 	const struct gw_pinned *p;
 
+	if (what->conflicts && os->src.stmt->ops->guesses)
+		return gw_guesses_reject(os->src.stmt->ops->guesses, a);
 	if (what->conflicts)
 		return gw_exclusion_get(
 		    os, a, what->table, keys, n, rows, found);
 	TRY(confined(os, a, what, &p));
 	for (size_t i = 0; i < n; i++) {
 		const struct gw_row_change *c = NULL;
+		struct str locked;
 
 		if (may_have)
 			TRY(find_change(&g, view, keys[i], &c));
@@ -326,6 +354,13 @@ overlay_get(struct sql_source *s, struct arena *a,
 		}
 		if (c) {
 			TRY(change_row(os, a, what, c, &rows[i], &found[i]));
+			continue;
+		}
+		if (may_have && find_locked(&g, keys[i], &locked)) {
+			TRY(gw_source_row(&os->src, a,
+			    &(struct gw_row_in){what, keys[i],
+				arena_str(a, locked), what->filter, NULL},
+			    &rows[i], &found[i]));
 			continue;
 		}
 		g.keys[g.n] = keys[i];
@@ -833,7 +868,7 @@ overlay_ahead(
 
 	os->assumes = may_assume(os, next);
 	os->has_assumed |= os->assumes;
-	if (os->rules.applied == GW_AT_COMMIT)
+	if (os->rules.applied == GW_AT_COMMIT && !os->src.stmt->ops->guesses)
 		gw_ahead_lock(os->src.stmt, a, os->overlay, next);
 }
 
@@ -858,12 +893,35 @@ static struct err *
 overlay_check(struct sql_source *s, struct arena *a)
 {
 	struct sql_source *below = gw_overlay_source_of(s)->below;
+	struct gw_guesses *g = gw_source_of(s)->stmt->ops->guesses;
 
+	if (g)
+		TRY(gw_guesses_check(g, a));
 	return below->ops->check(below, a);
 }
 
+/* The next two ask the nodes about changes, which guesses do not cover. */
+static struct err *
+overlay_trace(
+    struct sql_source *s, struct arena *a, struct sql_row_trace *rows, size_t n)
+{
+	struct gw_guesses *g = gw_source_of(s)->stmt->ops->guesses;
+
+	return g ? gw_guesses_reject(g, a) : gw_conflict_trace(s, a, rows, n);
+}
+
+static struct err *
+overlay_changes(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint64_t *changes)
+{
+	struct gw_guesses *g = gw_source_of(s)->stmt->ops->guesses;
+
+	return g ? gw_guesses_reject(g, a)
+		 : gw_scan_changes(s, a, what, changes);
+}
+
 /* Nodes know nothing of a pinned partition, and a serializable transaction has
- * to see every row that it reads. */
+ * to see every row that it reads. So has speculation. */
 static bool
 overlay_runs_programs(struct sql_source *s, const struct cl_table *t)
 {
@@ -874,7 +932,7 @@ overlay_runs_programs(struct sql_source *s, const struct cl_table *t)
 			   !gw_has_level(os->src.stmt, CL_LEVEL_SAFETY)))
 		return false;
 	return !os->rules.pins && !os->rules.reads &&
-	       gw_source_runs_programs(s, t);
+	       !os->src.stmt->ops->guesses && gw_source_runs_programs(s, t);
 }
 
 static bool
@@ -893,13 +951,15 @@ overlay_table_rows(struct sql_source *s, const struct cl_table *t)
 		   gw_overlay_source_of(s)->view, t->id, STR_NONE, STR_NONE);
 }
 
-/* A read set needs the stamps of its rows, and takes them in key order. */
+/* A read set needs the stamps of its rows, and takes them in key order.
+ * Speculation needs scans with bounds. */
 static void
 overlay_network(
     struct sql_source *s, const struct cl_table *t, struct sql_network *out)
 {
 	gw_source_network(s, t, out);
-	if (gw_overlay_source_of(s)->rules.reads)
+	if (gw_overlay_source_of(s)->rules.reads ||
+	    gw_source_of(s)->stmt->ops->guesses)
 		out->takes_candidates = out->takes_hints = false;
 }
 
@@ -923,12 +983,12 @@ change_at_leader(
 
 static const struct sql_source_ops overlay_ops = {
     .get = overlay_get,
-    .trace = gw_conflict_trace,
+    .trace = overlay_trace,
     .scan_open = overlay_scan_open,
     .scan_next = overlay_scan_next,
     .scan_close = overlay_scan_close,
     .scan_count = overlay_scan_count,
-    .changes = gw_scan_changes,
+    .changes = overlay_changes,
     .write = gw_overlay_write,
     .finish = overlay_finish,
     .ahead = overlay_ahead,
@@ -959,9 +1019,13 @@ gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
 	struct gw_overlay_source *os = NEW(a, struct gw_overlay_source);
 	struct gw_large_seen *seen = NEW(a, struct gw_large_seen);
 
-	os->below = os->cluster = rules->applied == GW_AT_COMMIT
-				      ? gw_ahead_source(a, s)
-				      : gw_source_new(a, s);
+	if (rules->applied != GW_AT_COMMIT)
+		os->cluster = gw_source_new(a, s);
+	else if (s->ops->guesses)
+		os->cluster = gw_guess_source(a, s);
+	else
+		os->cluster = gw_ahead_source(a, s);
+	os->below = os->cluster;
 	seen->arena = a;
 	gw_source_of(os->cluster)->large_seen = seen;
 	if (rules->reads)

@@ -14,6 +14,7 @@
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/departure.h"
 #include "gateway/txn/exclusion.h"
+#include "gateway/txn/guess.h"
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/rekey.h"
@@ -101,6 +102,16 @@ must_pass_barrier(const struct writing *wr, const struct sql_write *w)
 	       cl_pending_any(gw_catalog_now(s->worker->catalog));
 }
 
+static enum sql_row_lock
+lock_held(const struct gw_stmt *s, const struct sql_write *w)
+{
+	enum sql_row_lock has = gw_rowlocks_has(s->locks, w->table->id, w->key);
+	enum sql_row_lock due =
+	    gw_guesses_lock(s->ops->guesses, w->table->id, w->key);
+
+	return has > due ? has : due;
+}
+
 /* An INSERT finds out whether its key is taken; rows that are changed get their
  * locks. What the transaction has touched it has looked at, but it may need a
  * stronger lock now. */
@@ -115,8 +126,7 @@ must_look(const struct writing *wr, const struct sql_write *w)
 	    !sql_unique_is_guard(w))
 		return false;
 	touched = change_now(wr, w) != NULL;
-	has =
-	    locks ? gw_rowlocks_has(locks, w->table->id, w->key) : SQL_ROW_FREE;
+	has = locks ? lock_held(wr->os->src.stmt, w) : SQL_ROW_FREE;
 	if (wr->rereads)
 		return !touched && w->kind != SQL_INSERT && w->stamp &&
 		       !w->table->index && !wr->changed[w - wr->w];
@@ -1000,6 +1010,7 @@ struct err *
 gw_overlay_write(
     struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 {
+	TRY(gw_guesses_admit(gw_source_of(s)->stmt->ops->guesses, a, w, n));
 	if (n && w[0].table->series.window_us)
 		return gw_series_write(gw_overlay_source_of(s), a, w, n, false);
 	return write_rows(s, a, w, n, false);
@@ -1011,6 +1022,7 @@ gw_overlay_finish(
 {
 	struct gw_overlay_source *os = gw_overlay_source_of(s);
 
+	TRY(gw_guesses_admit(os->src.stmt->ops->guesses, a, w, n));
 	if (n && w[0].table->series.window_us) {
 		TRY(gw_series_write(os, a, w, n, true));
 		n = 0;

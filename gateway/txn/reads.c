@@ -62,6 +62,36 @@ gw_reads_full(const struct gw_reads *r)
 	return r->full;
 }
 
+struct gw_reads_mark
+gw_reads_mark(const struct gw_reads *r)
+{
+	return r ? (struct gw_reads_mark){r->n_rows, r->n_ranges, r->full}
+		 : (struct gw_reads_mark){0, 0, false};
+}
+
+void
+gw_reads_cut(struct gw_reads *r, struct gw_reads_mark m)
+{
+	struct buf name;
+
+	if (!r)
+		return;
+	buf_init(&name, r->arena);
+	for (; r->n_rows > m.n_rows; r->n_rows--) {
+		struct gw_read_row *row =
+		    LIST_ENTRY(r->rows.prev, struct gw_read_row, link);
+
+		name.len = 0;
+		buf_be32(&name, row->table);
+		buf_str(&name, row->key);
+		map_del(r->by_key, buf_view(&name));
+		list_del(&row->link);
+	}
+	for (; r->n_ranges > m.n_ranges; r->n_ranges--)
+		list_del(r->ranges.prev);
+	r->full = m.full;
+}
+
 /* ---- remembering ---- */
 
 struct err *

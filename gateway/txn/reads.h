@@ -25,6 +25,14 @@ void gw_reads_unref(struct gw_reads *r);
 /* More was read than is remembered. */
 bool gw_reads_full(const struct gw_reads *r);
 
+/* gw_reads_cut forgets what was read since the mark. `r` may be NULL. */
+struct gw_reads_mark {
+	uint32_t n_rows, n_ranges;
+	bool full;
+};
+struct gw_reads_mark gw_reads_mark(const struct gw_reads *r);
+void gw_reads_cut(struct gw_reads *r, struct gw_reads_mark m);
+
 /* A table source, in `a`, that gives what `below` gives (the cluster's) and
  * remembers it. A row that is another one than before ends the statement with
  * 40001: COMMIT would. */

@@ -35,6 +35,8 @@ struct gw_ops {
 	struct gw_journal *journal;
 	/* Of the statement that runs outside of blocks, once it needs them. */
 	struct gw_rowlocks *locks;
+	/* Of the statements that run speculatively (txn/guess.h), or NULL. */
+	struct gw_guesses *guesses;
 	/* Its table and advisory locks; NULL before the first one. */
 	struct gw_object_locks *objects;
 	/* Statistics of rows that only it sees; NULL without a session. */

@@ -35,6 +35,7 @@ struct gw_conf {
 	struct gw_fast_paths {
 		bool at_leader, proposal, message, watch, batches;
 	} fast;
+	bool speculates; /* session/speculate.h */
 };
 /* Fills everything but seeds and the cluster key. */
 void gw_conf_defaults(struct gw_conf *c);

@@ -149,7 +149,14 @@ def a_block_is_one_request_a_statement_and_one_entry():
 def a_locked_row_is_not_read_again():
     """Rows of a table with a unique index are the exception."""
     costs(2, 1, "begin", "select * from region where id = 2 for update",
+          "select visits from region where id = 2",
           "update region set visits = 1 where id = 2", "commit")
+
+
+@claim
+def a_nested_query_by_key_needs_no_request_for_its_snapshot():
+    costs(1, 0, "do $$ declare x int; begin "
+          "select visits into strict x from region where id = 1; end $$")
 
 
 @claim

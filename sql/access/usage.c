@@ -25,6 +25,47 @@ sql_usage_clear(struct sql_usage *u)
 	}
 }
 
+struct sql_usage_mark {
+	struct cl_tally database;
+	const struct sql_used *used; /* later ones come before it */
+	struct cl_tally *tallies;    /* of that one and its successors */
+};
+
+struct sql_usage_mark *
+sql_usage_mark(const struct sql_usage *u, struct arena *a)
+{
+	struct sql_usage_mark *m = NEW(a, struct sql_usage_mark);
+	uint32_t n = 0, cap = 0;
+
+	if (!u)
+		return m;
+	m->database = u->database;
+	m->used = u->used;
+	for (const struct sql_used *x = u->used; x; x = x->next) {
+		m->tallies =
+		    arena_more(a, m->tallies, n, &cap, sizeof *m->tallies);
+		m->tallies[n++] = x->tally;
+	}
+	return m;
+}
+
+void
+sql_usage_cut(struct sql_usage *u, const struct sql_usage_mark *m)
+{
+	uint32_t n = 0;
+
+	if (!u)
+		return;
+	u->database = m->database;
+	u->latest = NULL;
+	for (; u->used != m->used; u->used = u->used->next) {
+		u->used->listed = false;
+		u->used->tally = (struct cl_tally){0};
+	}
+	for (struct sql_used *x = u->used; x; x = x->next)
+		x->tally = m->tallies[n++];
+}
+
 static uint64_t *
 counters_of(struct sql_usage *u, uint32_t oid)
 {

@@ -26,6 +26,12 @@ struct sql_usage {
 void sql_usage_init(struct sql_usage *u, struct arena *parent);
 void sql_usage_clear(struct sql_usage *u);
 
+/* sql_usage_cut undoes the counting since the mark, which is made in `a`. `u`
+ * may be NULL. */
+struct sql_usage_mark *sql_usage_mark(
+    const struct sql_usage *u, struct arena *a);
+void sql_usage_cut(struct sql_usage *u, const struct sql_usage_mark *m);
+
 /* Counts the searches of each index that a scan uses, or else a sequential
  * scan. Returns whether the rows of the scan are to be counted. */
 bool sql_count_scan(struct sql_source *s, const struct sql_scan_req *what);

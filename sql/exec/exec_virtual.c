@@ -1,4 +1,5 @@
 /* Rows of virtual tables. */
+#include "expr/routines.h"
 #include "sql/exec/virtual_rows.h"
 #include "sql/plan/virtual_key.h"
 #include "sql/routine/trigger_bind.h"
@@ -98,6 +99,7 @@ virtual_next(struct sql_node *n, struct val **row)
 	*row = NULL;
 	TRY(sql_tick(n->x));
 	if (!s->filled) {
+		TRY(ex_admit(n->x->env->ex, n->x->work, NULL));
 		TRY(t->fill(t, n->x->env, n->x->src, n->x->work, &s->rows));
 		TRY(sql_work_check(n->x));
 		s->filled = true;

@@ -35,6 +35,11 @@ static struct err *
 call_ev(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
     struct val *out)
 {
+	const struct sql_call_results *ahead =
+	    *sql_callable_of(ctx->call)->results;
+
+	if (ahead && ahead->find(ahead, ctx, args, n, out))
+		return NULL;
 	TRY(check_runner(ctx));
 	return ctx->env->routines->call(ctx, args, n, out);
 }
@@ -123,6 +128,7 @@ describe(struct arena *a, const struct sql_env *env, const struct cl_routine *r,
 	for (uint32_t k = 0; k <= r->n_args; k++)
 		args[k] = sql_type_declared(env->catalog, types[k]);
 	f->routine = r;
+	f->results = NEW(a, const struct sql_call_results *);
 	f->args = args;
 	f->result = args[r->n_args];
 	/* The arguments are coerced before the call is made. */

@@ -4,7 +4,16 @@
 #define SQL_ROUTINE_CALL_H
 
 #include "expr/func.h"
+#include "expr/routines.h"
 #include "sql/sql.h"
+
+/* Results that a running statement has computed ahead of their rows. `find`
+ * returns false if it has none for this call. */
+struct sql_call_results {
+	bool (*find)(const struct sql_call_results *results,
+	    const struct ex_ctx *ctx, const struct val *args, uint32_t n,
+	    struct val *out);
+};
 
 /* A routine as one call sees it, with polymorphic types resolved. It lives in
  * the arena of the prepared statement. */
@@ -24,16 +33,7 @@ struct sql_callable {
 	 * the column definition list; NULL if they are not known. */
 	const struct ex_shape *shape;
 	bool in_select_list; /* its set may be computed row by row */
-};
-
-/* The gateway's part (ex_env.routines). Both get one value for each input
- * argument, in declared order: defaults are filled in, a VARIADIC argument is
- * one array, and domains have been checked. set->next writes one value for each
- * of func.columns if there are several, else a single one. */
-struct ex_routines {
-	struct err *(*call)(const struct ex_ctx *ctx, const struct val *args,
-	    uint32_t n, struct val *out);
-	const struct ex_set *set;
+	const struct sql_call_results **results; /* *results may be NULL */
 };
 
 /* The routine that ctx->call calls. */

@@ -2,6 +2,7 @@
  * which spill to disk. WHEN is tested when an event is queued. */
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/exec/constraint/ties_int.h"
+#include "sql/routine/steps.h"
 #include "sql/trigger/trigger_int.h"
 
 /* The values of an entry. */
@@ -173,26 +174,67 @@ is_early(const struct sql_firing *f, const struct val *entry)
 	       precedes_actions(t->trigger);
 }
 
+struct firing_steps {
+	struct sql_exec *x;
+	bool early;
+	uint64_t until;
+	uint64_t saved; /* a position in the queue */
+};
+
+static struct err *
+step_ev(void *arg, bool *more)
+{
+	const struct firing_steps *s = arg;
+	struct sql_exec *x = s->x;
+	struct sql_firing *f = x->firing;
+	struct val *entry;
+	struct err *e;
+
+	do {
+		*more = sql_events_fired(x) < s->until;
+		if (*more)
+			TRY(sql_reader_next(f->reader, &entry));
+		*more = *more && entry;
+		if (!*more)
+			return NULL;
+	} while (is_early(f, entry) != s->early);
+	arena_reset(f->scratch);
+	e = fire_entry(x, f->scratch, entry);
+	return e ? err_copy(x->arena, e) : sql_tick(x);
+}
+
+static void
+save_ev(void *arg, struct arena *a)
+{
+	struct firing_steps *s = arg;
+
+	(void)a;
+	s->saved = sql_events_fired(s->x);
+}
+
+static void
+restore_ev(void *arg)
+{
+	const struct firing_steps *s = arg;
+
+	sql_reader_seek(s->x->firing->reader, s->saved);
+}
+
 static struct err *
 fire_all(struct sql_exec *x, bool early, uint64_t until)
 {
-	struct sql_firing *f = x->firing;
+	uint64_t queued = sql_events_queued(x), fired = sql_events_fired(x);
+	struct firing_steps s = {x, early, until < queued ? until : queued, 0};
+	struct sql_pace pace = {0};
 
-	while (f && f->queue && sql_events_fired(x) < until) {
-		struct val *entry;
-		struct err *e;
-
-		TRY(sql_reader_next(f->reader, &entry));
-		if (!entry)
-			break;
-		if (is_early(f, entry) != early)
-			continue;
-		arena_reset(f->scratch);
-		e = fire_entry(x, f->scratch, entry);
-		if (e)
-			return err_copy(x->arena, e);
-		TRY(sql_tick(x));
-	}
+	if (fired >= s.until)
+		return NULL;
+	if (x->env->run_steps)
+		return x->env->run_steps(x->env->ex->arg, x->arena,
+		    &(struct sql_steps){step_ev, save_ev, restore_ev, &s,
+			s.until - fired, &pace, false});
+	for (bool more = true; more;)
+		TRY(step_ev(&s, &more));
 	return NULL;
 }
 

@@ -105,7 +105,7 @@ row_ev(void *arg, struct arena *a, const struct gw_plan *plan,
 static struct err *
 put_rows(struct mapping *m, const char *name, struct str sql, bool is_fetch)
 {
-	struct gw_query_text q = {sql, is_fetch, NULL, {row_ev, m}};
+	struct gw_query_text q = {sql, is_fetch, NULL, {row_ev, m, NULL}};
 
 	m->row_name = name && m->forest ? name : "row";
 	if (!m->forest)

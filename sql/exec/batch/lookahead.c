@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "sql/exec/batch/batch_int.h"
+#include "sql/exec/batch/calls_ahead.h"
 #include "sql/exec/rescan.h"
 #include "sql/exec/row_key.h"
 #include "sql/plan/demand.h"
@@ -32,6 +33,27 @@ try_row(void *arg, struct sql_exec *trial, uint32_t i)
 	sql_side_load(&l->side, l->rows[i], s->row);
 	return s->fn ? s->fn(s->arg, trial)
 		     : sql_sites_try(s->sites, trial, s->row, s->width);
+}
+
+static const struct val *
+load_row(const void *arg, uint32_t i)
+{
+	const struct lookahead *l = arg;
+
+	sql_side_load(&l->side, l->rows[i], l->spec.row);
+	return l->spec.row;
+}
+
+static struct err *
+prepare_rows(struct lookahead *l)
+{
+	struct sql_held_rows rows = {load_row, l, l->spec.width, 0};
+
+	if (!l->spec.calls)
+		return sql_prefetch(&l->trials, l->at, l->n, &l->prepared);
+	TRY(sql_calls_ahead_run(l->spec.calls, &rows, l->at, l->n));
+	l->prepared = rows.prepared;
+	return NULL;
 }
 
 /* The last row of a batch needs no copy, so a huge row is never copied. */
@@ -78,7 +100,7 @@ lookahead_next(struct sql_node *n, struct val **row)
 	if (l->at == l->n)
 		return l->failed;
 	if (l->at == l->prepared)
-		TRY(sql_prefetch(&l->trials, l->at, l->n, &l->prepared));
+		TRY(prepare_rows(l));
 	sql_side_load(&l->side, l->rows[l->at++], l->spec.row);
 	*row = l->spec.row;
 	return NULL;
@@ -139,7 +161,8 @@ sql_lookahead_node(struct sql_node *child, const struct sql_lookahead *spec)
 	unsigned traits;
 	double rows;
 
-	if ((!spec->sites && !spec->fn) || !sql_may_prefetch(x))
+	if (!spec->calls &&
+	    ((!spec->sites && !spec->fn) || !sql_may_prefetch(x)))
 		return child;
 	traits = x->trial ? 0 : sql_input_traits(x, spec->query);
 	rows = rows_expected(x, spec->query);
@@ -197,7 +220,10 @@ sql_lookahead_exprs(struct sql_node *child, const struct sql_query *q,
 
 	for (uint32_t i = 0; child->x->plan->nested.n_slots && i < n; i++)
 		spec.sites = sql_sites_add(child->x, spec.sites, es[i]);
-	return spec.sites ? with_own_row(child, spec, es, n) : child;
+	if (!spec.sites)
+		spec.calls = sql_calls_ahead_new(child->x, q, es, n);
+	return spec.sites || spec.calls ? with_own_row(child, spec, es, n)
+					: child;
 }
 
 struct sql_node *
@@ -207,7 +233,7 @@ sql_lookahead_groups(struct sql_node *child, const struct sql_query *q,
 	struct arena *a = child->x->arena;
 	struct sql_expr_list es = {0};
 
-	if (!child->x->plan->nested.n_subs)
+	if (!child->x->plan->nested.n_subs && !child->x->plan->calls_routines)
 		return child;
 	for (uint32_t i = 0; i < n; i++)
 		sql_expr_list_add(a, &es, others[i]);

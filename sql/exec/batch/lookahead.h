@@ -51,6 +51,7 @@ struct sql_lookahead {
 	/* Instead of sites: tries the row that is in `row`. */
 	struct err *(*fn)(void *arg, struct sql_exec *trial);
 	void *arg;
+	struct sql_calls_ahead *calls; /* instead of either */
 };
 struct sql_node *sql_lookahead_node(
     struct sql_node *child, const struct sql_lookahead *spec);

@@ -54,9 +54,11 @@ enum sql_trait {
 	SQL_READS_TABLE = 4,
 	SQL_RECURSES = 8
 };
-/* Each returns a set of sql_trait. The input is all but the select list. */
+/* Each returns a set of sql_trait. The input is all but the select list;
+ * sql_where_traits covers FROM and WHERE. */
 unsigned sql_expr_traits(struct sql_exec *x, const struct expr *e);
 unsigned sql_input_traits(struct sql_exec *x, const struct sql_query *q);
+unsigned sql_where_traits(struct sql_exec *x, const struct sql_query *q);
 unsigned sql_query_traits(struct sql_exec *x, const struct sql_query *q);
 /* Whether something with these traits may run in a trial, and gains by it. */
 bool sql_suits_trial(unsigned traits);

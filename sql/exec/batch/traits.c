@@ -189,6 +189,17 @@ sql_input_traits(struct sql_exec *x, const struct sql_query *q)
 }
 
 unsigned
+sql_where_traits(struct sql_exec *x, const struct sql_query *q)
+{
+	struct walk w = {x, note_call, note_rel, 0};
+
+	if (q->from)
+		walk_tree(&w, q->from);
+	walk_expr(&w, q->where);
+	return w.found;
+}
+
+unsigned
 sql_query_traits(struct sql_exec *x, const struct sql_query *q)
 {
 	struct walk w = {x, note_call, note_rel, 0};

@@ -1,0 +1,33 @@
+/* The hooks through which expressions reach the session's stored routines
+ * (ex_env.routines). */
+#ifndef EXPR_ROUTINES_H
+#define EXPR_ROUTINES_H
+
+#include "expr/func.h"
+
+struct ex_routines {
+	/* These two run a routine. Both get one value for each input argument,
+	 * in declared order: defaults are filled in, a VARIADIC argument is one
+	 * array, and domains have been checked. set->next writes one value for
+	 * each of func.columns if there are several, else a single one. */
+	struct err *(*call)(const struct ex_ctx *ctx, const struct val *args,
+	    uint32_t n, struct val *out);
+	const struct ex_set *set;
+	/* Precedes a call of the volatile built-in function `name`, or with
+	 * NULL a read of a virtual table. A routine that runs speculatively
+	 * returns an error to prevent it. May be NULL. */
+	struct err *(*admit)(void *arg, struct arena *a, const char *name);
+};
+
+static inline struct err *
+ex_admit(const struct ex_env *env, struct arena *a, const char *name)
+{
+	return env && env->routines && env->routines->admit
+		   ? env->routines->admit(env->arg, a, name)
+		   : NULL;
+}
+
+/* Calls ex_admit if f is a volatile built-in function. */
+struct err *ex_admit_call(const struct ex_ctx *ctx, const struct ex_func *f);
+
+#endif

@@ -1,0 +1,27 @@
+/* Reads or locks rows of any tables with one request to each leader. There is
+ * one attempt: after a failure the caller uses gw_source_get, which retries and
+ * waits. */
+#ifndef GATEWAY_KV_SOURCE_POINTS_H
+#define GATEWAY_KV_SOURCE_POINTS_H
+
+#include "gateway/worker/stmt.h"
+#include "sql/source.h"
+
+struct gw_point {
+	const struct cl_table *table;
+	struct str key;         /* primary-key bytes */
+	enum sql_row_lock lock; /* for gw_points_lock */
+	struct str value; /* out: the stored row; empty if there is none */
+};
+
+/* Reads n > 0 rows from s->snapshot, or else the newest ones. Returns false on
+ * any failure. Yields. */
+bool gw_points_read(
+    struct gw_stmt *s, struct arena *a, struct gw_point *points, uint32_t n);
+/* Takes n > 0 locks if all are free, and reads their rows. Returns false, with
+ * none taken, otherwise. The caller records them with gw_rowlocks_have. Yields.
+ */
+bool gw_points_lock(
+    struct gw_stmt *s, struct arena *a, struct gw_point *points, uint32_t n);
+
+#endif

@@ -1,0 +1,39 @@
+/* Speculative execution of nested statements (doc/internals/speculation.md). A
+ * batch of steps runs in a subtransaction without waiting for nodes. It is kept
+ * if its reads and locks are confirmed, and otherwise undone and run again. */
+#ifndef GATEWAY_SESSION_SPECULATE_H
+#define GATEWAY_SESSION_SPECULATE_H
+
+#include "sql/routine/steps.h"
+
+struct gw_activation;
+struct gw_session;
+
+/* Fewer statements save no round trip. */
+#define GW_SPECULATION_STATEMENTS_MIN 6u
+
+/* Runs all the steps; this is sql_env.run_steps. An error is that of a step
+ * that ran without speculation, or is in `a`. */
+struct err *gw_run_steps(
+    void *session, struct arena *a, const struct sql_steps *steps);
+
+bool gw_speculating(const struct gw_session *s);
+/* Precedes an action that a rollback would not undo. During speculation it
+ * returns an error instead, and the pass will not be kept. */
+struct err *gw_speculation_refuse(struct gw_session *s, struct arena *a);
+/* Whether the running speculation was given up for such an action, or for an
+ * unsupported statement. */
+bool gw_speculation_refused(const struct gw_session *s);
+/* This is ex_routines.admit. */
+struct err *gw_speculation_admit(
+    void *session, struct arena *a, const char *function);
+/* Refuses a routine that optional steps must not call. */
+struct err *gw_speculation_enter(
+    struct gw_session *s, struct arena *a, const struct gw_activation *act);
+/* Returns such an error if the running speculation is to end. */
+struct err *gw_speculation_check(struct gw_session *s, struct arena *a);
+/* A statement has failed. Returns whether a wrong guess may be the cause, so
+ * that the routine is to go on and show which other rows it reads. */
+bool gw_speculation_excuses(struct gw_session *s);
+
+#endif

@@ -10,6 +10,7 @@
 #include "cluster/shape.h"
 #include "expr/sample/sample.h"
 #include "gateway/kv/source.h"
+#include "gateway/worker/latency.h"
 #include "gateway/worker/stats.h"
 
 #define SAMPLE_BYTES (16u << 20)
@@ -28,6 +29,7 @@
 #define REPLY_US         20000000u
 #define BARRIER_US       2000000u
 #define PLAN_BARRIER_US  500000u
+#define FOLLOWERS_US     100000u
 #define BREATHE_ROWS     1024u
 
 struct collecting {
@@ -69,10 +71,10 @@ gw_committed_rows(struct gw_stmt *s, const struct cl_table *t)
 	return gw_sum_leaves(s->catalog, t, leaf_rows, &s);
 }
 
-/* A commit can be acknowledged before its rows are applied. An ordered scan
- * waits for that at every group, and also finds the leaders. */
+/* An ordered scan waits at every group, and also finds the leaders. */
 static bool
-await_commits(struct gw_stmt s, const struct cl_table *t, uint64_t wait_us)
+scan_groups(struct gw_stmt s, const struct cl_table *t,
+    enum cl_consistency consistency, uint64_t wait_us)
 {
 	struct sql_scan_req what = {.table = t, .limit = 1, .ordered = true};
 	struct arena *a = arena_new(s.worker->world->arena, "barrier");
@@ -81,7 +83,7 @@ await_commits(struct gw_stmt s, const struct cl_table *t, uint64_t wait_us)
 	struct sql_row row;
 	bool more, done = false;
 
-	s.consistency = CL_QUORUM;
+	s.consistency = consistency;
 	s.snapshot = NULL;
 	s.trace = NULL;
 	s.as_role = 0;
@@ -93,6 +95,34 @@ await_commits(struct gw_stmt s, const struct cl_table *t, uint64_t wait_us)
 	}
 	arena_free(a);
 	return done;
+}
+
+static bool
+all_nodes_answer(const struct gw_worker *w)
+{
+	const struct cl_catalog *c = gw_catalog_now(w->catalog);
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));) {
+		struct gw_peer *p = gw_peers_member(w->peers, c, o->id);
+
+		if (!p || gw_peer_lost(p, CL_MSG_SCAN) ||
+		    gw_peer_latency(p)->overdue)
+			return false;
+	}
+	return true;
+}
+
+/* A commit can be acknowledged before its rows are applied. Row counts are a
+ * mean over all replicas, so followers get a moment too. */
+static bool
+await_commits(struct gw_stmt s, const struct cl_table *t, uint64_t wait_us)
+{
+	if (!scan_groups(s, t, CL_QUORUM, wait_us))
+		return false;
+	if (all_nodes_answer(s.worker))
+		(void)scan_groups(s, t, CL_ALL, FOLLOWERS_US);
+	return true;
 }
 
 uint64_t

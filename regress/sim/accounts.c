@@ -2,8 +2,9 @@
 
 #include <inttypes.h>
 
-#define SECOND 1000000ull
-#define FIXED  4u /* the first accounts of each table keep their keys */
+#define IDLE_LAG_US 4400000u /* as in gateway/kv/snapshot.c */
+#define SECOND      1000000ull
+#define FIXED       4u /* the first accounts of each table keep their keys */
 
 /* One account's side of a transfer. */
 struct side {
@@ -313,6 +314,18 @@ accounts_history_is_reliable(const struct run *r)
 	       !chaos_count(r->chaos, CHAOS_K_HOUR);
 }
 
+/* A snapshot has the timestamp of the newest write. The gateway raises it only
+ * after a pause that is longer than the history of some runs. */
+static uint64_t
+idle_lag_us(struct run *r, uint64_t wall_us)
+{
+	int64_t before[ACCOUNTS], after[ACCOUNTS];
+
+	accounts_known_at(r, wall_us - ACCOUNTS_MARGIN_US, before);
+	accounts_known_at(r, wall_us, after);
+	return memcmp(before, after, sizeof after) ? 0 : IDLE_LAG_US;
+}
+
 void
 accounts_expect_history(
     struct client *c, const struct sim_pg_result *r, uint64_t wall_us)
@@ -323,7 +336,7 @@ accounts_expect_history(
 	if (r->status == SIM_PG_ERROR &&
 	    strcmp(r->sqlstate, ERRCODE_SNAPSHOT_TOO_OLD) == 0 &&
 	    strcmp(r->message, "snapshot too old") == 0 &&
-	    age_us + ACCOUNTS_MARGIN_US <
+	    age_us + idle_lag_us(c->run, wall_us) + ACCOUNTS_MARGIN_US <
 		f->history_retention_us + f->history_grace_us &&
 	    accounts_history_is_reliable(c->run))
 		run_fail(c->run,

@@ -104,7 +104,9 @@ class Process:
             return False
         try:
             with open("/proc/%d/stat" % self.pid) as f:
-                return f.read().rsplit(")", 1)[1].split()[0] != "Z"
+                state, *fields = f.read().rsplit(")", 1)[1].split()
+            # A zombie keeps its files open until its other threads have ended.
+            return state != "Z" or int(fields[16]) > 1
         except OSError:
             return False
 

@@ -365,6 +365,7 @@ burst(struct rig *r)
 	CHECK(g->node->log.cached_bytes == 0);
 	stop_second(&s[1]);
 	stop_second(&s[0]);
+	nr_node_stop(&nr);
 }
 
 static void

@@ -97,6 +97,11 @@ const struct conf_item st_conf_items[] = {
 	"Apply small writes on the network thread while the storage threads "
 	"are idle. Turn it off if the data is much larger than the cache "
 	"and the disk is slow."},
+    {"storage.parallel_commit", CONF_BOOL, "on", 0, 0, NULL,
+	"Acknowledge a transaction over several shards after one round of "
+	"consensus instead of two. It takes one more log entry. If the "
+	"coordinator fails, its rows stay locked until all those shards "
+	"have a quorum."},
     {"storage.statement_timeout_secs", CONF_INT, "30", 1, 3600, "SECONDS",
 	"Longest time that this node works on one request of a gateway."},
     {"storage.retry_window", CONF_DURATION, "10min", 2000000, 86400ll * 1000000,
@@ -201,6 +206,7 @@ st_conf_defaults(struct st_conf *c)
 	    .engine_threads = 2,
 	    .inline_reads = true,
 	    .inline_writes = true,
+	    .parallel_commit = true,
 	    .statement_timeout_us = 30000000u,
 	    .retry_window_us = 600000000u,
 	    .tombstone_age_us = 60000000u,
@@ -267,6 +273,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->engine_threads = st_conf_threads(c);
 	out->inline_reads = conf_bool(c, "storage.inline_reads");
 	out->inline_writes = conf_bool(c, "storage.inline_writes");
+	out->parallel_commit = conf_bool(c, "storage.parallel_commit");
 	out->statement_timeout_us =
 	    (uint64_t)conf_int(c, "storage.statement_timeout_secs") * 1000000;
 	out->retry_window_us = (uint64_t)conf_int(c, "storage.retry_window");

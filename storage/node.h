@@ -56,6 +56,7 @@ struct st_conf {
 	int engine_threads;
 	bool inline_reads;
 	bool inline_writes;
+	bool parallel_commit;
 	bool auto_rebuild; /* after damage: member/successor.h */
 
 	uint64_t statement_timeout_us; /* upper bound of a request's work */

@@ -839,7 +839,7 @@ serve_resolve(struct st_request *r, void *msg)
 	uint32_t from;
 
 	TRY(member(r, &from));
-	if (m->outcome != CL_COMMIT && m->outcome != CL_ABORT)
+	if (m->outcome > CL_ABORT)
 		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed outcome of a transaction");
 	st_resolve_serve(r->node, m, r->frame.catalog, &out);

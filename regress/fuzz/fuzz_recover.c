@@ -182,6 +182,7 @@ add_shard(uint32_t survivor)
 	    .txn = {shard, 1, 1},
 	    .outcome = CL_COMMIT,
 	    .decides = shard,
+	    .parallel = true,
 	    .participants = &shard,
 	    .n_participants = 1};
 

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
+#include "base/mutate.h"
 #include "regress/sim/replicas.h"
 #include "regress/sim/rest.h"
 
@@ -741,6 +742,15 @@ set_history(struct run *r, struct fleet_conf *fc)
 		fc->level = CL_LEVEL_SNAPSHOTS - 1;
 }
 
+/* These mutants break steps that a parallel commit does not take. */
+static bool
+mutates_second_round(void)
+{
+	return mutate("resolve_before_decide") || mutate("own_writes_apart") ||
+	       mutate("decide_any_ballot") || mutate("txn_second_decide") ||
+	       mutate("undecided_is_abort") || mutate("left_by_deposed");
+}
+
 static void
 set_shape(struct run *r, struct fleet_conf *fc)
 {
@@ -762,6 +772,7 @@ set_shape(struct run *r, struct fleet_conf *fc)
 	if (r->opts.scenario->log_retention)
 		fc->log_retention = r->opts.scenario->log_retention;
 	fc->transactions = false;
+	fc->two_rounds = r->opts.seed % 5 == 0 || mutates_second_round();
 	fc->staged = 0;
 	fc->row_locks_max = 0;
 	fc->txn_abort_after_us = fc->decision_age_us = 0;

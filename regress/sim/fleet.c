@@ -292,6 +292,7 @@ boot_node(void *arg, struct world *w)
 	c.slots = n->fleet->conf.slots;
 	if (n->fleet->conf.level)
 		c.level = n->fleet->conf.level;
+	c.parallel_commit = !n->fleet->conf.two_rounds;
 	c.min_groups = n->fleet->conf.min_groups;
 	c.split_bytes = n->fleet->conf.split_bytes;
 	c.spread_bytes = n->fleet->conf.spread_bytes;

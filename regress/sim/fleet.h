@@ -37,6 +37,7 @@ struct fleet_conf {
 	uint64_t sweep_interval_us;
 	bool witness;      /* the first node is one, and joins the others */
 	bool transactions; /* there are some over several groups */
+	bool two_rounds;   /* storage.parallel_commit is off */
 	bool damage;       /* nodes have a damaged_disk.h */
 	uint32_t row_locks_max; /* 0: the default */
 	uint32_t staged;        /* bits: gateways that send them in stages */

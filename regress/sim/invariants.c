@@ -53,6 +53,8 @@ struct txn {
 	struct st_ballot begun; /* by its Prepares */
 	uint8_t decision;       /* the first one */
 	uint8_t resolved;       /* before a decision was heard of */
+	bool parallel, vetoed;
+	cl_stamp prepared; /* the stamp of its latest Prepare */
 };
 
 struct invariants {
@@ -256,8 +258,21 @@ txn_of(struct invariants *v, const struct st_txn *id)
 	return t;
 }
 
-/* It is committed in the ballot in which it was begun, and resolved as the
- * first Decide says, which was applied before. */
+static void
+check_parallel(struct invariants *v, const struct inv_event *e,
+    const struct txn *t, const struct st_entry *decide)
+{
+	if (t->vetoed)
+		complain(v, e, "a transaction is committed after a veto");
+	if (decide->committed < t->prepared)
+		complain(v, e, "a transaction is committed below a Prepare");
+	if (decide->stamp > decide->deadline)
+		complain(
+		    v, e, "a Decide is later than the deadline that it names");
+}
+
+/* It is committed in the ballot in which it was begun, unless it is a parallel
+ * commit. It is resolved as the first Decide says, which was applied before. */
 static void
 check_txn(struct invariants *v, const struct inv_event *e,
     const struct st_entry *entry)
@@ -266,6 +281,11 @@ check_txn(struct invariants *v, const struct inv_event *e,
 
 	if (entry->kind == ST_ENTRY_PREPARE) {
 		t->begun = entry->coordinator;
+		t->parallel = entry->parallel;
+		if (entry->stamp > t->prepared)
+			t->prepared = entry->stamp;
+	} else if (st_entry_is_veto(entry)) {
+		t->vetoed = true;
 	} else if (entry->kind == ST_ENTRY_DECIDE && !t->decision) {
 		t->decision = entry->outcome;
 		if (t->resolved && t->resolved != t->decision)
@@ -273,8 +293,10 @@ check_txn(struct invariants *v, const struct inv_event *e,
 			    "a transaction is decided with outcome %u, and was "
 			    "resolved otherwise",
 			    t->decision);
-		if (entry->outcome == CL_COMMIT && t->begun.round &&
-		    st_ballot_cmp(&t->begun, &entry->ballot) != 0)
+		if (entry->outcome == CL_COMMIT && t->parallel)
+			check_parallel(v, e, t, entry);
+		else if (entry->outcome == CL_COMMIT && t->begun.round &&
+			 st_ballot_cmp(&t->begun, &entry->ballot) != 0)
 			complain(v, e,
 			    "a transaction of ballot %s was committed in "
 			    "ballot %s",

@@ -741,11 +741,12 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_travel, &scenario_retention, &scenario_snapshot_rules,
     &scenario_history_rules, &scenario_large_values,
     &scenario_large_values_move, &scenario_series, &scenario_absent,
-    &scenario_search, &scenario_search_resync, &scenario_poison,
-    &scenario_forward, &scenario_acknowledged, &scenario_concurrently,
-    &scenario_reindex, &scenario_exclusion, &scenario_statistics,
-    &scenario_counters, &scenario_witness_crash, &scenario_backfill,
-    &scenario_own_duplicate, &scenario_bulk, NULL};
+    &scenario_parallel, &scenario_parallel_witness, &scenario_search,
+    &scenario_search_resync, &scenario_poison, &scenario_forward,
+    &scenario_acknowledged, &scenario_concurrently, &scenario_reindex,
+    &scenario_exclusion, &scenario_statistics, &scenario_counters,
+    &scenario_witness_crash, &scenario_backfill, &scenario_own_duplicate,
+    &scenario_bulk, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

@@ -242,8 +242,12 @@ reset_tables(struct script *s)
 void
 script_setup(struct client *c)
 {
-	struct script *s = NEW(sim_arena(c->run->sim), struct script);
+	script_setup_in(c, NEW(sim_arena(c->run->sim), struct script));
+}
 
+void
+script_setup_in(struct client *c, struct script *s)
+{
 	s->client = c;
 	s->fleet = c->run->fleet;
 	c->run->state = s;

@@ -65,6 +65,8 @@ struct script {
 void script_shape(struct fleet_conf *f);
 /* Creates the tables, and makes a struct script the run's state. */
 void script_setup(struct client *c);
+/* The same with a script that the caller has allocated for the whole run. */
+void script_setup_in(struct client *c, struct script *s);
 /* Sets v = 0 in the three tables and runs `play`. Then it ends the sessions and
  * faults. Returns false if the script was abandoned. */
 bool script_play(

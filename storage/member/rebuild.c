@@ -1,6 +1,7 @@
 #include "storage/member/rebuild.h"
 
 #include "base/log.h"
+#include "base/mutate.h"
 #include "cluster/adoption.h"
 #include "cluster/ddl.h"
 #include "cluster/key.h"
@@ -26,6 +27,7 @@
 struct slice {
 	struct arena *arena; /* a root */
 	struct str from;     /* of KV_META */
+	struct str next;     /* demote_job: where to continue */
 	struct st_members alone;
 	bool done;
 };
@@ -124,6 +126,56 @@ cut_groups(struct st_node *n, struct arena *a)
 	return NULL;
 }
 
+/* The lost cluster may have aborted a parallel commit whose parts are all here.
+ * So its commit record becomes a plain Prepare, which is aborted unless there
+ * is a Decide. One job handles one prepared part. */
+static void
+demote_job(struct kv *kv, void *arg)
+{
+	struct slice *s = arg;
+	struct kv_cur *c = kv_open(kv, KV_META);
+	struct st_entry e = {.kind = ST_ENTRY_EMPTY};
+	struct buf next, plain;
+	struct str k, v;
+
+	s->done = !kv_seek(c, s->from, &k, &v) || !str_has_prefix(k, STR("Y"));
+	if (!s->done) {
+		k = arena_str(s->arena, k);
+		v = arena_str(s->arena, v);
+	}
+	kv_close(c);
+	if (s->done)
+		return;
+	buf_init(&next, s->arena);
+	buf_put(&next, k.p, k.len);
+	buf_u8(&next, 0);
+	s->next = buf_view(&next);
+	if (st_entry_decode(s->arena, v, &e) || !st_entry_is_commit_record(&e))
+		return;
+	e.parallel = false;
+	buf_init(&plain, s->arena);
+	st_entry_encode(&plain, &e);
+	kv_put(kv, KV_META, k, buf_view(&plain));
+}
+
+static struct err *
+demote_commit_records(struct st_node *n, struct arena *a)
+{
+	struct slice s = {.next = STR("Y")};
+	struct err *e = NULL;
+
+	while (!e && !s.done && !mutate("rebuild_recovers_commits")) {
+		struct st_scratch *x = st_scratch_new(n, "rebuild");
+
+		s.arena = x->arena;
+		s.from = s.next;
+		e = run_job(n, a, demote_job, &s);
+		s.next = arena_str(a, s.next);
+		st_scratch_free(x);
+	}
+	return e;
+}
+
 static void
 incomplete_job(struct kv *kv, void *arg)
 {
@@ -182,6 +234,7 @@ st_rebuild(struct st_node *n, struct arena *a)
 		TRY(st_identity_save(n, a));
 		st_addrs_save(n, STR(""));
 	}
+	TRY(demote_commit_records(n, a));
 	return cut_groups(n, a);
 }
 

@@ -215,8 +215,9 @@ add_pending(struct st_group *g, struct st_pending *p, bool write)
 	g->last = e->index;
 	g->last_ballot = e->ballot;
 	g->last_stamp = e->stamp;
+	/* A parallel commit is acknowledged with the stamp of a Prepare. */
 	if (e->kind == ST_ENTRY_PROPOSAL || e->kind == ST_ENTRY_DECIDE ||
-	    e->committed)
+	    e->committed || (e->parallel && !mutate("round_without_prepares")))
 		note_write(g->node, st_entry_row_stamp(e));
 	g->born = true;
 	if (e->kind == ST_ENTRY_MEMBERS || e->kind == ST_ENTRY_LEAVE ||

@@ -171,7 +171,8 @@ st_replicate_stop(struct st_group *g)
 static bool
 is_awaited(const struct st_group *g, const struct st_entry *e)
 {
-	return e->kind != ST_ENTRY_RESOLVE || !list_empty(&g->locks.waiting) ||
+	return e->kind != ST_ENTRY_RESOLVE || st_entry_is_veto(e) ||
+	       !list_empty(&g->locks.waiting) ||
 	       !list_empty(&g->settled.waiters);
 }
 

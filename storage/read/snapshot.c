@@ -124,14 +124,17 @@ st_snapshot_reached(const struct st_serving *on, cl_stamp stamp)
 
 /* Its commit may have been acknowledged, with a stamp above this group's. */
 static bool
-has_foreign_part(const struct st_group *g)
+has_unsettled_part(const struct st_group *g)
 {
 	if (!g->txns || mutate("anchor_always_settled"))
 		return false;
 	LIST_FOREACH(at, st_txns_parts(g->txns))
 	{
-		if (!st_gid_eq(LIST_ENTRY(at, struct st_part, link)->e.txn.gid,
-			g->gid))
+		const struct st_entry *e =
+		    &LIST_ENTRY(at, struct st_part, link)->e;
+
+		if (!st_gid_eq(e->txn.gid, g->gid) ||
+		    (e->parallel && !mutate("anchor_ignores_record")))
 			return true;
 	}
 	return false;
@@ -147,7 +150,7 @@ st_snapshot_begin(const struct st_serving *on, uint64_t snapshot, bool strict,
 		return at;
 	at.stamp = on->groups[0]->applied_stamp;
 	at.strict = false;
-	*unsettled = has_foreign_part(on->groups[0]);
+	*unsettled = has_unsettled_part(on->groups[0]);
 	return at;
 }
 

@@ -118,7 +118,8 @@ replay(struct st_recovery *r, const struct trace *t, cl_stamp committed)
 static bool
 is_trace(const struct st_entry *e)
 {
-	return st_entry_of_txn(e->kind) && e->kind != ST_ENTRY_SETTLED;
+	return st_entry_of_txn(e->kind) && e->kind != ST_ENTRY_SETTLED &&
+	       !st_entry_is_veto(e);
 }
 
 static void
@@ -239,6 +240,56 @@ is_unresolved(const struct trace *t)
 	return t->entry.kind == ST_ENTRY_PREPARE && !t->in_rows;
 }
 
+/* Returns the unresolved Prepare in the group's best replica, or NULL. */
+static const struct st_entry *
+prepared_in(const struct st_recovery *r, const struct txn *t, struct st_gid gid)
+{
+	for (const struct trace *x = t->traces; x; x = x->next)
+		if (is_unresolved(x) && x->replica == group_of(r, gid)->best)
+			return &x->entry;
+	return NULL;
+}
+
+static const struct st_entry *
+commit_record(const struct st_recovery *r, const struct txn *t)
+{
+	const struct st_entry *e = prepared_in(r, t, t->id.gid);
+
+	return e && st_entry_is_commit_record(e) ? e : NULL;
+}
+
+/* A parallel commit without a Decide may be acknowledged. It commits if all its
+ * parts are prepared and no abort can be lost. Returns false if a lost part
+ * leaves the outcome open. */
+static bool
+decide_parallel(const struct st_recovery *r, struct txn *t)
+{
+	const struct st_entry *record = commit_record(r, t);
+	cl_stamp committed;
+	bool complete = true;
+
+	if (t->outcome != CL_UNDECIDED || !record ||
+	    !group_of(r, t->id.gid)->has_quorum ||
+	    mutate("recover_aborts_parallel"))
+		return true;
+	committed = record->stamp;
+	for (uint32_t i = 0; i < record->n_participants; i++) {
+		struct st_gid gid = record->participants[i];
+		const struct st_entry *part = prepared_in(r, t, gid);
+
+		if (!part && group_of(r, gid)->has_quorum)
+			return true;
+		complete = complete && part;
+		if (part && part->stamp > committed)
+			committed = part->stamp;
+	}
+	if (complete) {
+		t->outcome = CL_COMMIT;
+		t->committed = committed;
+	}
+	return complete;
+}
+
 /* Whether the outcome comes from a tail that a later leader may have replaced
  * with the opposite decision. */
 static bool
@@ -274,7 +325,8 @@ has_parts(const struct st_recovery *r, const struct txn *t,
 static bool
 has_all_writes(const struct st_recovery *r, const struct txn *t)
 {
-	const struct st_entry *decide = NULL;
+	const struct st_entry *decide = NULL, *record = commit_record(r, t);
+	struct st_entry implied;
 
 	/* Traces from logs were added last, and so come first. */
 	for (const struct trace *x = t->traces; x && !decide; x = x->next)
@@ -282,6 +334,12 @@ has_all_writes(const struct st_recovery *r, const struct txn *t)
 		    x->entry.outcome == CL_COMMIT &&
 		    st_rc_is_complete(x->replica))
 			decide = &x->entry;
+	/* The Decide of a parallel commit may follow the deadline. */
+	if (!decide && record) {
+		implied = *record;
+		implied.committed = t->committed;
+		decide = &implied;
+	}
 	if (!decide)
 		return reaches(r, t->id.gid, t->traces->entry.deadline);
 	for (uint32_t i = 0; i < decide->n_participants; i++)
@@ -344,10 +402,11 @@ add_doubt(struct st_recovery *r, const struct txn *t, const char *fate)
 }
 
 static void
-settle(struct st_recovery *r, const struct txn *t)
+settle(struct st_recovery *r, struct txn *t)
 {
+	bool certain = decide_parallel(r, t);
 	bool commits = t->outcome == CL_COMMIT;
-	bool open = false, resolved = false, certain = true;
+	bool open = false, resolved = false;
 
 	if (t->outcome == CL_UNDECIDED && mutate("recover_commits_undecided"))
 		commits = true;

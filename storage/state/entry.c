@@ -6,6 +6,7 @@
 #include "cluster/row.h"
 
 #define LIST_MAX 65536u
+#define PARALLEL 1u /* begins the last section of a prepare */
 
 void
 st_outcome_put(struct buf *b, uint8_t outcome, struct str reply)
@@ -62,6 +63,14 @@ put_proposal(struct buf *b, const struct st_entry *e)
 }
 
 static void
+put_participants(struct buf *b, const struct st_entry *e)
+{
+	buf_varint(b, e->n_participants);
+	for (uint32_t i = 0; i < e->n_participants; i++)
+		st_gid_put(b, e->participants[i]);
+}
+
+static void
 put_prepare(struct buf *b, const struct st_entry *e)
 {
 	st_txn_put(b, &e->txn);
@@ -74,6 +83,12 @@ put_prepare(struct buf *b, const struct st_entry *e)
 	for (uint32_t i = 0; i < e->n_shared; i++)
 		buf_lenstr(b, e->shared[i]);
 	put_writes(b, e);
+	if (!e->parallel)
+		return;
+	buf_u8(b, PARALLEL);
+	put_participants(b, e);
+	if (e->n_participants)
+		put_op(b, &e->op);
 }
 
 static void
@@ -110,9 +125,7 @@ put_decide(struct buf *b, const struct st_entry *e)
 	    (uint8_t)((e->with_op ? WITH_OP : 0) | (several ? WITH_PARTS : 0)));
 	if (e->with_op)
 		put_op(b, &e->op);
-	buf_varint(b, e->n_participants);
-	for (uint32_t i = 0; i < e->n_participants; i++)
-		st_gid_put(b, e->participants[i]);
+	put_participants(b, e);
 	for (uint32_t i = 0; several && i < e->n_participants; i++)
 		buf_varint(b, e->parts[i]);
 	put_writes(b, e);
@@ -295,6 +308,33 @@ get_proposal(struct arena *a, struct cur *c, struct st_entry *e)
 }
 
 static bool
+get_participants(struct arena *a, struct cur *c, struct st_entry *e)
+{
+	uint64_t n = cur_varint(c);
+	struct st_gid *list;
+
+	if (!cur_ok(c) || n > c->left / ST_GID_LEN)
+		return false;
+	list = NEW_N(a, struct st_gid, n);
+	for (uint64_t i = 0; i < n; i++)
+		st_gid_get(c, &list[i]);
+	e->participants = list;
+	e->n_participants = (uint32_t)n;
+	return true;
+}
+
+static bool
+get_parallel(struct arena *a, struct cur *c, struct st_entry *e)
+{
+	e->parallel = true;
+	if (cur_u8(c) != PARALLEL || !get_participants(a, c, e))
+		return false;
+	return !e->n_participants ||
+	       (get_op(c, &e->op) && e->op.outcome == CL_APPLIED &&
+		   !e->op.reply.len);
+}
+
+static bool
 get_prepare(struct arena *a, struct cur *c, struct st_entry *e)
 {
 	struct str *shared;
@@ -315,7 +355,7 @@ get_prepare(struct arena *a, struct cur *c, struct st_entry *e)
 		shared[i] = cur_lenstr(c);
 	e->shared = shared;
 	e->n_shared = (uint32_t)n;
-	return get_writes(a, c, e);
+	return get_writes(a, c, e) && (!c->left || get_parallel(a, c, e));
 }
 
 static bool
@@ -329,7 +369,8 @@ get_outcome(struct cur *c, struct st_entry *e)
 		e->committed = cur_le64(c);
 		return e->committed && e->committed <= e->stamp;
 	}
-	return e->outcome == CL_COMMIT || e->outcome == CL_ABORT;
+	return e->outcome == CL_COMMIT || e->outcome == CL_ABORT ||
+	       st_entry_is_veto(e);
 }
 
 static bool
@@ -351,9 +392,7 @@ get_parts(struct arena *a, struct cur *c, struct st_entry *e)
 static bool
 get_decide(struct arena *a, struct cur *c, struct st_entry *e)
 {
-	struct st_gid *list;
 	unsigned flags;
-	uint64_t n;
 
 	if (!get_outcome(c, e))
 		return false;
@@ -362,15 +401,8 @@ get_decide(struct arena *a, struct cur *c, struct st_entry *e)
 	if (flags > (WITH_OP | WITH_PARTS) ||
 	    (e->with_op && !get_op(c, &e->op)))
 		return false;
-	n = cur_varint(c);
-	if (!cur_ok(c) || n > c->left / ST_GID_LEN)
-		return false;
-	list = NEW_N(a, struct st_gid, n);
-	for (uint64_t i = 0; i < n; i++)
-		st_gid_get(c, &list[i]);
-	e->participants = list;
-	e->n_participants = (uint32_t)n;
-	return (!(flags & WITH_PARTS) || get_parts(a, c, e)) &&
+	return get_participants(a, c, e) &&
+	       (!(flags & WITH_PARTS) || get_parts(a, c, e)) &&
 	       get_writes(a, c, e);
 }
 

@@ -9,7 +9,9 @@
  *   forget:   floor 8 | count | { key | stamp 8 }
  *   prepare:  txn 22 | part | age 8 | coordinator's ballot 16 | group that
  *             decides 10 | deadline 8 | count | { key to share } | count |
- *             { kind 1 | key | value }
+ *             { kind 1 | key | value }; in a parallel commit also the byte 1 |
+ *             count | { group 10 } | unless that count is 0: session 16,
+ *             sequence, answered, outcome 1
  *   decide:   txn 22 | outcome 1 | deadline 8 | flags 1 | flag 1: session 16,
  *             sequence, answered, outcome 1 | count | { group 10 } | flag 2:
  *             { parts of each }, else one | count | { kind 1 | key | value }
@@ -30,7 +32,10 @@
  *
  * From CL_LEVEL_SNAPSHOTS on, a committing decide or resolve has the outcome
  * with ST_OUTCOME_STAMPED, and after the deadline the commit stamp (8). The
- * prepared rows get that stamp instead. */
+ * prepared rows get that stamp instead.
+ *
+ * Parallel commits (txn/parallel.h) need CL_LEVEL_SAFETY. So does a resolve
+ * with the outcome CL_UNDECIDED, which only rejects later Prepares. */
 #ifndef STORAGE_STATE_ENTRY_H
 #define STORAGE_STATE_ENTRY_H
 
@@ -137,6 +142,9 @@ struct st_entry {
 	struct st_gid decides;
 	const struct str *shared; /* keys of conditions */
 	uint32_t n_shared;
+	/* prepare: of a parallel commit. The coordinator's own Prepare also has
+	 * `participants` and `op`. */
+	bool parallel;
 	bool with_op; /* decide: `op` is the operation's result */
 	const struct st_gid *participants;
 	const uint32_t *parts; /* how many each has; NULL: one */
@@ -152,6 +160,20 @@ struct st_entry {
 	const struct st_schema *adopted;
 	uint32_t n_adopted;
 };
+
+/* Whether it is the coordinator's Prepare of a parallel commit. */
+static inline bool
+st_entry_is_commit_record(const struct st_entry *e)
+{
+	return e->kind == ST_ENTRY_PREPARE && e->n_participants;
+}
+
+/* Whether it is a Resolve that rejects later Prepares and has no outcome. */
+static inline bool
+st_entry_is_veto(const struct st_entry *e)
+{
+	return e->kind == ST_ENTRY_RESOLVE && e->outcome == CL_UNDECIDED;
+}
 
 /* The stamp of the rows that the entry writes. */
 cl_stamp st_entry_row_stamp(const struct st_entry *e);

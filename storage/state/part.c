@@ -76,6 +76,10 @@ st_part_new(
 	p->large = form != ST_PART_WHOLE;
 	err = st_entry_decode(p->rows, p->bytes, &p->e);
 	ASSERT(!err);
+	/* The list outlasts the rows. */
+	if (e->n_participants)
+		p->e.participants = arena_dup(a, e->participants,
+		    e->n_participants * sizeof *e->participants);
 	if (p->large)
 		make_runs(p, form == ST_PART_FINGERPRINTS);
 	else

@@ -26,6 +26,7 @@ struct st_part {
 	size_t memory;      /* what it takes when that is written, about */
 	uint64_t gone;      /* the entry by which it is resolved; 0: none */
 	uint64_t since_us;  /* by the caller: when somebody waited first */
+	bool recovering;    /* by the caller: a fiber asks the participants */
 	struct st_lock_req locks;
 };
 

@@ -139,6 +139,18 @@ st_txns_part(const struct st_txns *t, const struct st_txn *id, uint32_t part)
 	return NULL;
 }
 
+struct st_part *
+st_txns_commit_record(const struct st_txns *t, const struct st_txn *id)
+{
+	const struct st_tx *x = t ? st_txns_find(t, id) : NULL;
+	struct st_part *p =
+	    x && !list_empty(&x->parts)
+		? LIST_ENTRY(x->parts.next, struct st_part, mate)
+		: NULL;
+
+	return p && st_entry_is_commit_record(&p->e) ? p : NULL;
+}
+
 const struct list *
 st_txns_parts(const struct st_txns *t)
 {
@@ -508,34 +520,6 @@ put_decision(struct arena *a, struct st_gid gid, const struct st_txn *id,
 	op->value = buf_view(&value);
 }
 
-/* The first one counts, with all that it brings; a later one does nothing. */
-static void
-take_decide(struct st_txns *t, struct arena *a, struct st_gid gid,
-    const struct st_entry *e, struct st_effect *out)
-{
-	struct st_tx *x = st_txns_find(t, &e->txn);
-
-	out->counts = true;
-	if (x && x->decision && x->decision->index != e->index) {
-		if (!mutate("txn_second_decide")) {
-			out->counts = false;
-			return;
-		}
-		drop_decision(t, x);
-		x = NULL;
-	}
-	if (!x || !x->decision)
-		st_txns_add_decision(t, e);
-	x = st_txns_find(t, &e->txn);
-	put_decision(a, gid, &e->txn, x->decision, out);
-	if (e->outcome == CL_COMMIT && e->n_writes)
-		*add_rows(a, out) = (struct st_effect_rows){
-		    .writes = arena_dup(
-			a, e->writes, e->n_writes * sizeof *e->writes),
-		    .n_writes = e->n_writes,
-		    .bytes = write_bytes(e)};
-}
-
 /* Copies, with the stamp of the entry that makes them rows. */
 static struct st_effect_rows
 rows_in_memory(
@@ -570,6 +554,7 @@ resolve_part(struct arena *a, struct st_gid gid, struct st_part *p,
 	st_key_part(&key, gid, &e->txn, p->e.part);
 	op->key = buf_view(&key);
 	op->del = true;
+	ASSERT(!st_entry_is_veto(e));
 	if (e->outcome == CL_ABORT)
 		return;
 	if (!p->rows)
@@ -577,6 +562,37 @@ resolve_part(struct arena *a, struct st_gid gid, struct st_part *p,
 		    .record = op->key, .bytes = p->size + p->deletions};
 	else if (p->e.n_writes)
 		*add_rows(a, out) = rows_in_memory(a, p, e);
+}
+
+/* The first one counts, with all that it brings; a later one does nothing. */
+static void
+take_decide(struct st_txns *t, struct arena *a, struct st_gid gid,
+    const struct st_entry *e, struct st_effect *out)
+{
+	struct st_tx *x = st_txns_find(t, &e->txn);
+	struct st_part *own = st_txns_commit_record(t, &e->txn);
+
+	out->counts = true;
+	if (x && x->decision && x->decision->index != e->index) {
+		if (!mutate("txn_second_decide")) {
+			out->counts = false;
+			return;
+		}
+		drop_decision(t, x);
+		x = NULL;
+	}
+	if (!x || !x->decision)
+		st_txns_add_decision(t, e);
+	x = st_txns_find(t, &e->txn);
+	put_decision(a, gid, &e->txn, x->decision, out);
+	if (own && !own->gone)
+		resolve_part(a, gid, own, e, out);
+	if (e->outcome == CL_COMMIT && e->n_writes)
+		*add_rows(a, out) = (struct st_effect_rows){
+		    .writes = arena_dup(
+			a, e->writes, e->n_writes * sizeof *e->writes),
+		    .n_writes = e->n_writes,
+		    .bytes = write_bytes(e)};
 }
 
 static void

@@ -11,6 +11,8 @@
  *   decision   none --Decide--> made --Settled--> settled --by stamp--> none
  *   resolved   none --Resolve--> known --stamp above deadline--> none
  *
+ * The coordinator's part of a parallel commit is resolved by the Decide.
+ *
  * The parts of a large transaction are resolved by several entries, the oldest
  * first; the first of them makes it known.
  *
@@ -76,6 +78,10 @@ struct st_tx *st_txns_find(const struct st_txns *t, const struct st_txn *id);
 /* One that is prepared, or will be when its entry is applied. */
 struct st_part *st_txns_part(
     const struct st_txns *t, const struct st_txn *id, uint32_t part);
+/* The coordinator's part of a parallel commit, until its Decide is applied;
+ * NULL: there is none. `t` may be NULL. */
+struct st_part *st_txns_commit_record(
+    const struct st_txns *t, const struct st_txn *id);
 /* All parts (st_part.link), and decisions (st_decision.link), oldest first. */
 const struct list *st_txns_parts(const struct st_txns *t);
 const struct list *st_txns_decisions(const struct st_txns *t);

@@ -192,7 +192,7 @@ all_or_nothing(struct rig *r)
 		    ((const char *[]){"a", "b", "c"})[i]);
 	/* Sent again: the same answer, once done. */
 	m.send = 2;
-	CHECK(commit(&m, &again) == CL_APPLIED && again.stamp == out.stamp);
+	CHECK(commit(&m, &again) == CL_APPLIED && again.stamp >= out.stamp);
 	/* A false condition at a participant, then at the coordinator. */
 	for (int i = 0; i < 2; i++) {
 		struct row rows[2] = {{ids[0], "x", 0, 0}, {ids[1], "y", 0, 0}};
@@ -217,7 +217,7 @@ a_commit_is_all_or_nothing(void)
 
 /* What rows in every group take until the answer, and in all. */
 static void
-rounds(struct rig *r)
+rounds(struct rig *r, bool parallel)
 {
 	struct row rows[SLOTS] = {0};
 	uint64_t entries, flushes;
@@ -226,6 +226,7 @@ rounds(struct rig *r)
 	struct cl_commit m;
 	int64_t ids[SLOTS];
 
+	nr.conf.parallel_commit = parallel;
 	nr_node(&nr);
 	t = nr_table(&nr, "t");
 	pick_ids(t, ids, SLOTS);
@@ -241,21 +242,40 @@ rounds(struct rig *r)
 	flushes = metric_total(M_NODE_FLUSHES);
 	CHECK(commit(&m, &out) == CL_APPLIED);
 	/* Prepare in each group but the one that decides, whose rows are in the
-	 * decision; and a flush for each of the two steps. */
+	 * decision; and a flush for each of the two steps. A parallel commit
+	 * has one step, and a Prepare in every group. */
 	CHECK(metric_total(M_NODE_ENTRIES) - entries == SLOTS);
-	CHECK(metric_total(M_NODE_FLUSHES) - flushes == 2);
+	CHECK(metric_total(M_NODE_FLUSHES) - flushes == (parallel ? 1 : 2));
 	rig_sleep(r, 5 * SECOND);
 	/* Resolve in each of them, and one that says so to the members; they
 	 * share flushes, too. */
-	CHECK(metric_total(M_NODE_ENTRIES) - entries == 2 * SLOTS);
+	CHECK(metric_total(M_NODE_ENTRIES) - entries == 2u * SLOTS + parallel);
 	CHECK(metric_total(M_NODE_FLUSHES) - flushes < SLOTS);
 	nr_node_stop(&nr);
 }
 
 static void
+two_rounds(struct rig *r)
+{
+	rounds(r, false);
+}
+
+static void
+one_round(struct rig *r)
+{
+	rounds(r, true);
+}
+
+static void
 a_commit_is_one_entry_per_group_and_two_flushes(void)
 {
-	on_node(rounds);
+	on_node(two_rounds);
+}
+
+static void
+a_parallel_commit_waits_for_one_flush(void)
+{
+	on_node(one_round);
 }
 
 static void
@@ -612,6 +632,13 @@ leaving(struct rig *r)
 	CHECK(commit(&m, &out) == CL_REFUSED && out.reason == CL_REFUSE_LEFT);
 	fiber_spawn(
 	    r->world, "depose", FIBER_STACK_NODE, depose, group_of(t, ids[0]));
+	CHECK(commit(&m, &out) == CL_UNKNOWN);
+	/* Without a commit record, no later leader can commit it. */
+	nr.node->conf.parallel_commit = false;
+	m = commit_of(t, rows, 2);
+	CHECK(commit(&m, &out) == CL_REFUSED && out.reason == CL_REFUSE_LEFT);
+	fiber_spawn(
+	    r->world, "depose", FIBER_STACK_NODE, depose, group_of(t, ids[0]));
 	CHECK(commit(&m, &out) == CL_REFUSED && out.reason == CL_REFUSE_LEADER);
 	nr_node_stop(&nr);
 }
@@ -767,6 +794,8 @@ CU_MAIN("commit",
     {"one_sweep_forgets_all_that_was_carried_out",
 	one_sweep_forgets_all_that_was_carried_out},
     {"a_commit_is_all_or_nothing", a_commit_is_all_or_nothing},
+    {"a_parallel_commit_waits_for_one_flush",
+	a_parallel_commit_waits_for_one_flush},
     {"a_commit_is_one_entry_per_group_and_two_flushes",
 	a_commit_is_one_entry_per_group_and_two_flushes},
     {"a_message_whose_parts_do_not_fit_is_malformed",

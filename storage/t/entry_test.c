@@ -196,6 +196,15 @@ encodings_are_what_they_were(void)
 	"02"                                                                   \
 	"026b32"                                                               \
 	"00"
+#define PREPARED                                                               \
+	"0105" HEAD TXN "02"                                                   \
+	"0500000000000000"                                                     \
+	"06000000000000000700000008000000"                                     \
+	"00000009000a0000000b"                                                 \
+	"0c00000000000000"                                                     \
+	"02"                                                                   \
+	"027331"                                                               \
+	"027332" PUTS
 
 static void
 encodings_of_transactions_are_what_they_were(void)
@@ -208,14 +217,14 @@ encodings_of_transactions_are_what_they_were(void)
 	arena = arena_new(NULL, "entry");
 	both[1].member = 5;
 	e = prepare(w, row);
-	check_golden(&e, "0105" HEAD TXN "02"
-			 "0500000000000000"
-			 "06000000000000000700000008000000"
-			 "00000009000a0000000b"
-			 "0c00000000000000"
-			 "02"
-			 "027331"
-			 "027332" PUTS);
+	check_golden(&e, PREPARED);
+	e.parallel = true;
+	check_golden(&e, PREPARED "0100");
+	e.participants = &txn.gid;
+	e.n_participants = 1;
+	check_golden(&e, PREPARED "0101"
+				  "00000001000200000003"
+				  "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaac020701");
 	e = decide(w, row);
 	check_golden(&e, "0106" HEAD TXN "01"
 			 "0c00000000000000"
@@ -233,8 +242,10 @@ encodings_of_transactions_are_what_they_were(void)
 			 "000000");
 	e = base(ST_ENTRY_RESOLVE);
 	e.txn = txn;
-	e.outcome = CL_COMMIT;
 	e.deadline = 12;
+	check_golden(&e, "0107" HEAD TXN "00"
+			 "0c00000000000000");
+	e.outcome = CL_COMMIT;
 	check_golden(&e, "0107" HEAD TXN "01"
 			 "0c00000000000000");
 	e.committed = 14;

@@ -42,11 +42,13 @@ add_log(struct rig *r, uint32_t survivor, struct st_gid gid, const char *terms,
 	    disks[survivor], KV_META, buf_view(&key), buf_view(&value));
 }
 
+/* `majorities` has a bit for each group with a surviving majority. */
 static struct st_recovery *
-load(struct rig *r)
+load_with(struct rig *r, uint32_t majorities)
 {
 	struct st_recovery *x = NEW(r->arena, struct st_recovery);
 	struct cl_catalog *none = cl_catalog_new();
+	struct st_rc_group *g;
 	struct st_conf conf;
 
 	st_conf_defaults(&conf);
@@ -65,9 +67,17 @@ load(struct rig *r)
 		disks[i] = NULL;
 	}
 	MUST(!st_rc_replicas_load(x));
+	for (size_t at = 0; (g = st_rc_group_next(x, &at));)
+		g->has_quorum = majorities >> g->gid.slot & 1;
 	MUST(!st_rc_outcomes_settle(x));
 	st_recovery_close(x);
 	return x;
+}
+
+static struct st_recovery *
+load(struct rig *r)
+{
+	return load_with(r, 0);
 }
 
 static void
@@ -140,6 +150,47 @@ outcomes(struct rig *r)
 	CHECK(settled(r, CL_COMMIT, 0, 1)->n_doubts == 1);
 }
 
+/* The coordinator has a commit record, and the participant's log ends with an
+ * entry of that kind. */
+static const struct st_recovery *
+parallel(struct rig *r, enum st_entry_kind kind, uint32_t majorities)
+{
+	struct st_entry e = {.kind = ST_ENTRY_PREPARE,
+	    .txn = {coordinator, 1, 1},
+	    .decides = coordinator,
+	    .deadline = 100,
+	    .parallel = true,
+	    .op.outcome = CL_APPLIED,
+	    .participants = &participant,
+	    .n_participants = 1};
+
+	add_log(r, 1, coordinator, "11", 1, &e);
+	e.kind = kind;
+	e.n_participants = 0;
+	add_log(r, 0, participant, "111", 1, &e);
+	return load_with(r, majorities);
+}
+
+static void
+parallel_outcomes(struct rig *r)
+{
+	const struct st_recovery *x = parallel(r, ST_ENTRY_PREPARE, 3);
+
+	CHECK(x->committed == 1 && !x->n_doubts);
+	x = parallel(r, ST_ENTRY_PREPARE, 1);
+	CHECK(x->committed == 1 && !x->n_doubts);
+	/* An abort may be lost. */
+	x = parallel(r, ST_ENTRY_PREPARE, 2);
+	CHECK(x->aborted == 1 && x->n_doubts == 1);
+	x = parallel(r, ST_ENTRY_EMPTY, 3);
+	CHECK(x->aborted == 1 && !x->n_doubts);
+	/* The part may be lost, also where a deposed leader has a veto. */
+	x = parallel(r, ST_ENTRY_EMPTY, 1);
+	CHECK(x->aborted == 1 && x->n_doubts == 1);
+	x = parallel(r, ST_ENTRY_RESOLVE, 1);
+	CHECK(x->aborted == 1 && x->n_doubts == 1);
+}
+
 static void
 saved_head(struct rig *r)
 {
@@ -177,6 +228,12 @@ any_group_can_prove_an_outcome(void)
 }
 
 static void
+a_parallel_commit_needs_no_decide(void)
+{
+	on_rig(parallel_outcomes);
+}
+
+static void
 the_saved_catalog_has_its_golden_head(void)
 {
 	on_rig(saved_head);
@@ -184,5 +241,6 @@ the_saved_catalog_has_its_golden_head(void)
 
 CU_MAIN("recover", {"divergent_tails_are_cut", divergent_tails_are_cut},
     {"any_group_can_prove_an_outcome", any_group_can_prove_an_outcome},
+    {"a_parallel_commit_needs_no_decide", a_parallel_commit_needs_no_decide},
     {"the_saved_catalog_has_its_golden_head",
 	the_saved_catalog_has_its_golden_head})

@@ -8,7 +8,10 @@
  *     -> answer -> Resolve to every other group, in the background
  *
  * It decides in the ballot in which it began, or not at all: who comes after
- * finds what the log says, and gives up what it says nothing of. */
+ * finds what the log says, and gives up what it says nothing of.
+ *
+ * A parallel commit (parallel.h) checks the own conditions first, prepares the
+ * own part along with the others, and answers before Decide{commit}. */
 #include "storage/txn/coordinate.h"
 
 #include "base/metrics.h"
@@ -18,6 +21,7 @@
 #include "storage/raft/elect.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/operation.h"
+#include "storage/txn/parallel.h"
 #include "storage/txn/prepare.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
@@ -27,6 +31,8 @@
 #define PREPARE_US   6000000u
 #define AGAIN_US     4000u /* the pause after the first try, at most */
 #define AGAIN_MAX_US 200000u
+/* A larger own part would lose more by its second write than it gains. */
+#define PARALLEL_BYTES (32u << 10)
 
 /* What one group beside the own one is asked to prepare. */
 struct part {
@@ -46,6 +52,7 @@ struct commit {
 	struct st_gid *gids;
 	uint32_t n;
 	cl_stamp age;
+	bool parallel;    /* the present try has a commit record */
 	uint32_t running; /* fibers of the present try */
 	struct cond ended;
 };
@@ -178,8 +185,9 @@ prepare_fiber(void *arg)
 		cond_signal(&c->ended);
 }
 
+/* Does not yield. */
 static void
-prepare_all(struct commit *c)
+start_prepares(struct commit *c)
 {
 	struct st_txn *t = &c->o.txn;
 
@@ -197,9 +205,15 @@ prepare_all(struct commit *c)
 		m->member = c->o.p.ballot.member;
 		m->incarnation = c->o.p.ballot.incarnation;
 		m->deadline = c->o.deadline;
+		m->parallel = c->parallel;
 		fiber_spawn(c->node->world, "prepare", FIBER_STACK_NODE,
 		    prepare_fiber, &c->parts[i]);
 	}
+}
+
+static void
+await_prepares(struct commit *c)
+{
 	while (c->running)
 		cond_wait_hard(&c->ended);
 }
@@ -287,8 +301,15 @@ refuse(struct commit *c, enum cl_refusal why)
 static enum try_end
 undecided(struct commit *c, enum cl_refusal why)
 {
+	bool aborted = give_up(c);
+
+	/* The next leader commits it if it finds all parts prepared. */
+	if (!aborted && c->parallel && !mutate("refused_with_record")) {
+		st_operation_unknown(&c->o);
+		return TRY_ANSWERED;
+	}
 	/* LEFT speaks of all sends: another leader may have committed one. */
-	if (!give_up(c) && why == CL_REFUSE_LEFT && !mutate("left_by_deposed"))
+	if (!aborted && why == CL_REFUSE_LEFT && !mutate("left_by_deposed"))
 		why = CL_REFUSE_LEADER;
 	c->o.p.out->n_rows = 0;
 	return why && why != CL_REFUSE_BUSY ? refuse(c, why) : TRY_AGAIN;
@@ -301,7 +322,7 @@ not_prepared(struct commit *c)
 	enum try_end end =
 	    undecided(c, a ? (enum cl_refusal)a->reason : CL_REFUSE_NONE);
 
-	if (a) {
+	if (a && end == TRY_REFUSED) {
 		/* The row that is locked. */
 		c->o.p.out->rows = a->rows;
 		c->o.p.out->n_rows = a->n_rows;
@@ -348,6 +369,95 @@ conclude(struct commit *c)
 	return TRY_ANSWERED;
 }
 
+/* ---- one parallel try ---- */
+
+/* Recovery must be able to ask every participant, so none may be retired before
+ * the coordinator's group is. A split would have to wait for the own part. */
+static bool
+suits_parallel(const struct commit *c)
+{
+	const struct st_node *n = c->node;
+	const struct cl_cluster *cluster = cl_catalog_cluster(n->catalog.snap);
+	size_t bytes = 0;
+
+	if (!n->conf.parallel_commit || !cluster ||
+	    cluster->level < CL_LEVEL_SAFETY || c->o.p.group->split_until_us ||
+	    n->lock_memory > n->conf.lock_memory)
+		return false;
+	for (uint32_t i = 0; i < c->n; i++)
+		if (c->gids[i].placement != c->own.placement)
+			return false;
+	for (uint32_t i = 0; i < c->own.n_conds; i++)
+		bytes += c->own.conds[i].key.len;
+	for (uint32_t i = 0; i < c->own.n_writes; i++)
+		bytes += c->own.writes[i].key.len + c->own.writes[i].value.len;
+	return bytes <= PARALLEL_BYTES;
+}
+
+/* A false one is reported by conclude(), after those of the participants. */
+static bool
+own_conditions_hold(struct commit *c)
+{
+	if (st_prop_conditions(&c->o.p))
+		return true;
+	c->o.p.out->n_rows = c->o.p.out->failed = 0;
+	return false;
+}
+
+static void
+acknowledge(struct commit *c, cl_stamp recorded)
+{
+	struct cl_proposed *out = c->o.p.out;
+
+	follow_parts(c);
+	out->outcome = CL_APPLIED;
+	out->stamp = c->own.after > recorded ? c->own.after : recorded;
+	metric_inc(M_NODE_TXN_COMMITTED);
+	metric_inc(M_NODE_TXN_PARALLEL);
+	st_parallel_finish(c->o.p.group, &c->o.txn, out->stamp);
+}
+
+static enum try_end
+commit_parallel(struct commit *c)
+{
+	struct st_pending *record;
+	cl_stamp recorded;
+	enum cl_refusal why = st_operation_stamp(&c->o, &recorded);
+
+	if (why)
+		return undecided(c, why);
+	c->parallel = true;
+	/* These fibers run after the append, and before the log's. So Prepares
+	 * at this node share the record's flush and frames. */
+	start_prepares(c);
+	record = st_operation_record(&c->o, recorded);
+	c->o.p.out->index = record->entry.index;
+	await_prepares(c);
+	if (!all_prepared(c)) {
+		st_pending_unref(record);
+		return conclude(c);
+	}
+	if (mutate("acknowledged_without_record")) {
+		st_pending_unref(record);
+	} else if (st_pending_wait(record) != ST_APPLIED) {
+		st_operation_unknown(&c->o);
+		return TRY_ANSWERED;
+	}
+	acknowledge(c, recorded);
+	return TRY_ANSWERED;
+}
+
+static enum try_end
+commit_locked(struct commit *c)
+{
+	c->parallel = false;
+	if (suits_parallel(c) && own_conditions_hold(c))
+		return commit_parallel(c);
+	start_prepares(c);
+	await_prepares(c);
+	return conclude(c);
+}
+
 static enum try_end
 try_once(struct commit *c)
 {
@@ -363,8 +473,7 @@ try_once(struct commit *c)
 		return refuse(c, why);
 	switch (st_prop_lock(&c->o.p)) {
 	case ST_LOCKS_GRANTED:
-		prepare_all(c);
-		end = conclude(c);
+		end = commit_locked(c);
 		break;
 	case ST_LOCKS_BUSY:
 		metric_inc(M_NODE_TXN_BUSY);

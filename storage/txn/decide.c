@@ -6,6 +6,7 @@
 #include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
 #include "storage/txn/drivers.h"
+#include "storage/txn/parallel.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/settle.h"
@@ -113,6 +114,13 @@ answer(struct st_group *g, const struct cl_outcome_get *m, uint64_t until,
 			     mutate("decision_unapplied"))) {
 			out->outcome = outcome_for(g, d, m);
 			out->committed = d->committed;
+			return;
+		}
+		/* It may be acknowledged, so only its participants can tell. */
+		if (!d && st_txns_commit_record(g->txns, &txn) &&
+		    !mutate("commit_record_aborted")) {
+			st_parallel_recover(g, &txn);
+			out->outcome = CL_UNDECIDED;
 			return;
 		}
 		if (!d && may_commit(g, m) &&
@@ -236,6 +244,45 @@ resolve(struct st_group *g, const struct cl_resolve *m, uint64_t until)
 	}
 }
 
+/* Sets *prepared to the stamp of the part, or to 0 once a Prepare can no longer
+ * succeed. Nothing yields between the lookup and the veto's append. */
+static bool
+inquire(struct st_group *g, const struct cl_resolve *m, uint64_t until,
+    uint64_t *prepared)
+{
+	struct st_ballot ballot = g->ballot;
+	struct st_entry veto = {.kind = ST_ENTRY_RESOLVE,
+	    .txn = ST_MSG_TXN(m),
+	    .outcome = CL_UNDECIDED,
+	    .deadline = m->deadline};
+	enum cl_clock_state why;
+
+	while (
+	    st_group_leads(g, &ballot) && g->node->state <= ST_NODE_SERVING) {
+		const struct st_tx *x =
+		    g->txns ? st_txns_find(g->txns, &veto.txn) : NULL;
+
+		if (x && x->resolved)
+			return wait_applied(g, &ballot, x->resolved, until);
+		*prepared = st_txns_prepared_at(x);
+		if (*prepared)
+			return wait_applied(g, &ballot,
+			    LIST_ENTRY(x->parts.prev, struct st_part, mate)
+				->e.index,
+			    until);
+		if (mutate("absent_without_veto"))
+			return true;
+		veto.stamp = st_clock_next(g->node, g->last_stamp, &why);
+		if (veto.stamp)
+			return st_pending_wait(st_group_append(g, &veto)) ==
+			       ST_APPLIED;
+		if (why == CL_CLOCK_SKEW)
+			break;
+		st_clock_wait(g->node);
+	}
+	return false;
+}
+
 void
 st_resolve_serve(struct st_node *n, const struct cl_resolve *m,
     uint64_t catalog, struct cl_resolved *out)
@@ -252,6 +299,7 @@ st_resolve_serve(struct st_node *n, const struct cl_resolve *m,
 		out->leader = why.leader;
 		return;
 	}
-	if (!resolve(g, m, until))
+	if (m->outcome == CL_UNDECIDED ? !inquire(g, m, until, &out->prepared)
+				       : !resolve(g, m, until))
 		out->reason = CL_REFUSE_LEADER;
 }

@@ -9,7 +9,9 @@
  * is given up by an entry if nobody can decide it otherwise any more. */
 void st_outcome_serve(struct st_node *n, const struct cl_outcome_get *m,
     uint64_t catalog, struct cl_told *out);
-/* In a fiber: what was decided is an entry here, and applied. */
+/* In a fiber: what was decided is an entry here, and applied. With the outcome
+ * CL_UNDECIDED it reports whether the part is prepared, and vetoes it if not.
+ */
 void st_resolve_serve(struct st_node *n, const struct cl_resolve *m,
     uint64_t catalog, struct cl_resolved *out);
 

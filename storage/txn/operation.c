@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
+#include "storage/txn/prepare.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/settle.h"
 
@@ -35,6 +36,42 @@ st_txn_new(
 
 /* ---- once at a time ---- */
 
+bool
+st_operation_drives(const struct st_group *g, const struct st_txn *txn)
+{
+	LIST_FOREACH(at, &g->operations)
+	{
+		const struct st_operation *x =
+		    LIST_ENTRY(at, struct st_operation, link);
+
+		if (st_txn_eq(&x->txn, txn) && st_group_leads(g, &x->p.ballot))
+			return true;
+	}
+	return false;
+}
+
+/* An earlier send may be committed already, although it has no result yet. */
+static bool
+has_commit_record(const struct st_operation *o)
+{
+	const struct st_txns *t = o->p.group->txns;
+
+	if (!t || mutate("retried_beside_record"))
+		return false;
+	LIST_FOREACH(at, st_txns_parts(t))
+	{
+		const struct st_entry *e =
+		    &LIST_ENTRY(at, struct st_part, link)->e;
+
+		if (st_entry_is_commit_record(e) &&
+		    e->op.sequence == o->p.m->sequence &&
+		    str_eq(str_of(e->op.session, sizeof e->op.session),
+			o->p.m->session))
+			return true;
+	}
+	return false;
+}
+
 /* The same operation, from an earlier send. */
 static bool
 is_running(const struct st_operation *o)
@@ -48,14 +85,20 @@ is_running(const struct st_operation *o)
 		    str_eq(x->p.m->session, o->p.m->session))
 			return true;
 	}
-	return false;
+	return has_commit_record(o);
 }
 
-/* Until the earlier send is over. */
+/* Until the earlier send may be over. A commit record may need recovery. */
 static bool
 wait_for_other(struct st_operation *o)
 {
-	if (cond_wait(&o->p.group->settled, o->p.deadline_us) == WAKE_EVENT)
+	uint64_t next = world_mono_us(o->p.node->world) + ST_SETTLE_PAUSE_US;
+	bool last = next >= o->p.deadline_us;
+	enum wake why;
+
+	st_settle_old(o->p.group);
+	why = cond_wait(&o->p.group->settled, last ? o->p.deadline_us : next);
+	if (why == WAKE_EVENT || (why == WAKE_DEADLINE && !last))
 		return true;
 	st_prop_refuse(&o->p, CL_REFUSE_DEADLINE);
 	return false;
@@ -150,6 +193,18 @@ commit_stamp(const struct st_operation *o, cl_stamp entry)
 	return st_has_snapshots(o->p.node) ? entry : 0;
 }
 
+static struct st_op
+result_of(const struct st_operation *o, enum cl_outcome outcome)
+{
+	const struct cl_propose *m = o->p.m;
+	struct st_op op = {.sequence = m->sequence,
+	    .answered = m->answered,
+	    .outcome = (uint8_t)outcome};
+
+	memcpy(op.session, m->session.p, sizeof op.session);
+	return op;
+}
+
 static struct st_pending *
 append(struct st_operation *o, enum cl_outcome outcome, cl_stamp stamp)
 {
@@ -161,13 +216,10 @@ append(struct st_operation *o, enum cl_outcome outcome, cl_stamp stamp)
 	    .txn = o->txn,
 	    .outcome = commit ? CL_COMMIT : CL_ABORT,
 	    .deadline = o->deadline,
+	    .op = result_of(o, outcome),
 	    .with_op = true};
 	struct st_pending *pending;
 
-	memcpy(e.op.session, m->session.p, sizeof e.op.session);
-	e.op.sequence = m->sequence;
-	e.op.answered = m->answered;
-	e.op.outcome = (uint8_t)outcome;
 	if (commit) {
 		e.participants = o->participants;
 		e.committed = commit_stamp(o, stamp);
@@ -248,18 +300,51 @@ look(struct st_operation *o, cl_stamp *stamp)
 }
 
 enum cl_refusal
+st_operation_stamp(struct st_operation *o, cl_stamp *stamp)
+{
+	enum cl_refusal why;
+
+	do
+		why = look(o, stamp);
+	while (!why && !*stamp);
+	return why;
+}
+
+struct st_pending *
+st_operation_record(struct st_operation *o, cl_stamp stamp)
+{
+	struct st_entry e = {.kind = ST_ENTRY_PREPARE,
+	    .stamp = stamp,
+	    .txn = o->txn,
+	    .age = o->p.age,
+	    .coordinator = o->p.ballot,
+	    .decides = o->txn.gid,
+	    .deadline = o->deadline,
+	    .parallel = true,
+	    .participants = o->participants,
+	    .n_participants = o->n_participants,
+	    .op = result_of(o, CL_APPLIED)};
+
+	return st_prepare_append(&o->p, &e);
+}
+
+void
+st_operation_unknown(struct st_operation *o)
+{
+	o->p.out->outcome = CL_UNKNOWN;
+	o->p.out->leader = o->p.group->leader;
+	o->p.out->n_rows = 0;
+	metric_inc(M_NODE_UNKNOWN);
+}
+
+enum cl_refusal
 st_operation_decide(struct st_operation *o, enum cl_outcome outcome,
     struct st_pending **pending)
 {
-	enum cl_refusal why;
 	cl_stamp stamp;
+	enum cl_refusal why = st_operation_stamp(o, &stamp);
 
-	*pending = NULL;
-	do
-		why = look(o, &stamp);
-	while (!why && !stamp);
-	if (!why)
-		*pending = append(o, outcome, stamp);
+	*pending = why ? NULL : append(o, outcome, stamp);
 	return why;
 }
 
@@ -275,10 +360,7 @@ st_operation_wait(
 		st_settle_tell(o->p.group, &o->txn);
 	if (st_pending_wait(pending) != ST_APPLIED) {
 		/* Another leads now, and its log says what became of it. */
-		out->outcome = CL_UNKNOWN;
-		out->leader = o->p.group->leader;
-		out->n_rows = 0;
-		metric_inc(M_NODE_UNKNOWN);
+		st_operation_unknown(o);
 		return;
 	}
 	out->outcome = (uint8_t)outcome;

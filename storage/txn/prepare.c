@@ -101,7 +101,7 @@ may_prepare(const struct prepare *x)
 /* Lists the keys of the conditions, except those that the writes lock anyway,
  * as far as one pass over both in key order finds them. */
 static uint32_t
-shared_keys(const struct cl_prepare *m, struct str *shared)
+shared_keys(const struct cl_propose *m, struct str *shared)
 {
 	uint32_t n = 0, w = 0;
 
@@ -120,12 +120,29 @@ shared_keys(const struct cl_prepare *m, struct str *shared)
 	return n;
 }
 
+struct st_pending *
+st_prepare_append(struct st_prop *p, struct st_entry *e)
+{
+	struct st_group *g = p->group;
+	struct str *shared = NEW_N(p->arena, struct str, p->m->n_conds + 1);
+	struct st_pending *pending;
+
+	e->shared = shared;
+	e->n_shared = shared_keys(p->m, shared);
+	e->writes = p->m->writes;
+	e->n_writes = p->m->n_writes;
+	pending = st_group_append(g, e);
+	st_txns_hold(
+	    st_txns_part(g->txns, &e->txn, e->part), &g->locks, &p->locks);
+	if (mutate("txn_locks_at_apply"))
+		st_locks_release(&g->locks, &p->locks);
+	return pending;
+}
+
 static struct st_pending *
 append(struct prepare *x, cl_stamp stamp)
 {
 	const struct cl_prepare *m = x->m;
-	struct st_group *g = x->p.group;
-	struct str *shared = NEW_N(x->p.arena, struct str, m->n_conds + 1);
 	struct st_entry e = {.kind = ST_ENTRY_PREPARE,
 	    .stamp = stamp,
 	    .txn = x->txn,
@@ -134,20 +151,10 @@ append(struct prepare *x, cl_stamp stamp)
 	    .coordinator = {m->round, m->member, m->incarnation},
 	    .decides = x->txn.gid,
 	    .deadline = m->deadline,
-	    .shared = shared,
-	    .writes = m->writes,
-	    .n_writes = m->n_writes};
-	struct st_pending *pending;
+	    .parallel = m->parallel != 0};
 
-	if (!mutate("prepare_unconditioned"))
-		e.n_shared = shared_keys(m, shared);
-	pending = st_group_append(g, &e);
-	st_txns_hold(
-	    st_txns_part(g->txns, &x->txn, m->part), &g->locks, &x->p.locks);
-	if (mutate("txn_locks_at_apply"))
-		st_locks_release(&g->locks, &x->p.locks);
 	metric_inc(M_NODE_PREPARED);
-	return pending;
+	return st_prepare_append(&x->p, &e);
 }
 
 static void

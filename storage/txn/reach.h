@@ -11,6 +11,22 @@
 	((struct st_txn){{(m)->txn_placement, (m)->txn_slot, (m)->txn_epoch},  \
 	    (m)->txn_stamp, (m)->txn_member})
 
+static inline struct cl_resolve
+st_resolve_message(struct st_gid to, const struct st_txn *txn, uint8_t outcome,
+    cl_stamp deadline)
+{
+	return (struct cl_resolve){.placement = to.placement,
+	    .slot = to.slot,
+	    .epoch = to.epoch,
+	    .txn_placement = txn->gid.placement,
+	    .txn_slot = txn->gid.slot,
+	    .txn_epoch = txn->gid.epoch,
+	    .txn_stamp = txn->stamp,
+	    .txn_member = txn->member,
+	    .outcome = outcome,
+	    .deadline = deadline};
+}
+
 struct st_reached {
 	uint16_t kind; /* of the answer; 0: there is none, and `why` */
 	const void *msg;

@@ -252,16 +252,7 @@ tell(struct st_node *n, const struct st_txn *txn, uint8_t outcome,
 	    outcome == CL_COMMIT ? decision_of(n, txn) : NULL;
 
 	*t = (struct tell){n, a, *txn, to, number,
-	    {.placement = to.placement,
-		.slot = to.slot,
-		.epoch = to.epoch,
-		.txn_placement = txn->gid.placement,
-		.txn_slot = txn->gid.slot,
-		.txn_epoch = txn->gid.epoch,
-		.txn_stamp = txn->stamp,
-		.txn_member = txn->member,
-		.outcome = outcome,
-		.deadline = deadline}};
+	    st_resolve_message(to, txn, outcome, deadline)};
 	if (d)
 		t->m.committed = d->committed;
 	st_background(n, "tell outcome", tell_fiber, t);

@@ -1,0 +1,644 @@
+/* Scripts (script.h) for parallel commit. One transaction adds 1 to two rows of
+ * the table `wide`. The participant's leader is no replica of the coordinator's
+ * group, so frames of that group can wait while the Prepare passes. */
+#include "regress/sim/mirrored.h"
+#include "regress/sim/scenarios.h"
+#include "regress/sim/script.h"
+#include "storage/raft/elect.h"
+#include "storage/state/txns.h"
+
+#define MS     SCRIPT_MS
+#define GROUPS 8u
+#define KEYS   40u
+#define ROUNDS 3u
+#define CREATE "CREATE TABLE IF NOT EXISTS wide (k int PRIMARY KEY, v int)"
+#define FILL                                                                   \
+	"INSERT INTO wide SELECT generate_series(0, %u), 0 "                   \
+	"ON CONFLICT DO NOTHING"
+
+struct layout {
+	struct script script; /* the run's state */
+	uint16_t group_of[KEYS];
+	/* Keys: two in the coordinator's group, and one in the participant's.
+	 */
+	uint32_t own, neighbor, other;
+	uint32_t coordinator;           /* the node, when the script began */
+	bool follows[SCRIPT_NODES + 1]; /* that node's followers */
+};
+
+static struct layout *
+layout_of(const struct script *s)
+{
+	return CONTAINER((struct script *)(uintptr_t)s, struct layout, script);
+}
+
+/* ---- looking at the nodes ---- */
+
+static struct st_group *
+replica(const struct fleet_node *at, uint16_t group)
+{
+	struct st_node *n = at->ready ? at->node : NULL;
+	uint32_t id = n ? script_table_id(n->catalog.snap, "wide") : 0;
+
+	return id ? st_group_find(n,
+			cl_catalog_table(n->catalog.snap, id)->placement, group)
+		  : NULL;
+}
+
+/* SCRIPT_NODES if the group has no leader. */
+static uint32_t
+leader_node(const struct script *s, uint16_t group)
+{
+	for (uint32_t i = 0; i < SCRIPT_NODES; i++) {
+		const struct st_group *g = replica(&s->fleet->nodes[i], group);
+
+		if (g && g->state == ST_GROUP_LEADING)
+			return i;
+	}
+	return SCRIPT_NODES;
+}
+
+static struct st_group *
+leader_of(const struct script *s, uint32_t key)
+{
+	uint16_t group = layout_of(s)->group_of[key];
+	uint32_t node = leader_node(s, group);
+
+	return node < SCRIPT_NODES ? replica(&s->fleet->nodes[node], group)
+				   : NULL;
+}
+
+static uint32_t
+applied_parts(const struct st_group *g)
+{
+	uint32_t n = 0;
+
+	if (g && g->txns)
+		LIST_FOREACH(at, st_txns_parts(g->txns))
+	n += LIST_ENTRY(at, struct st_part, link)->e.index <= g->applied;
+	return n;
+}
+
+static bool
+has_record(const struct script *s)
+{
+	return applied_parts(leader_of(s, layout_of(s)->own));
+}
+
+static bool
+has_part(const struct script *s)
+{
+	return applied_parts(leader_of(s, layout_of(s)->other));
+}
+
+static bool
+all_prepared(const struct script *s)
+{
+	return has_record(s) && has_part(s);
+}
+
+static bool
+is_resolved(const struct script *s)
+{
+	return leader_of(s, layout_of(s)->own) && !has_record(s) &&
+	       !has_part(s);
+}
+
+static bool
+has_member(const struct st_group *g, const struct st_node *n)
+{
+	return st_group_rank(g, n->id.member) < g->n_members;
+}
+
+/* ---- choosing the keys ---- */
+
+static uint64_t
+writes_in(const struct script *s, uint16_t group)
+{
+	uint32_t node = leader_node(s, group);
+	uint64_t sum = 0;
+
+	for (uint32_t i = 0; node < SCRIPT_NODES && i < ST_GROUP_WRITES; i++)
+		sum += replica(&s->fleet->nodes[node], group)->writes[i];
+	return sum;
+}
+
+static void
+find_group(struct layout *l, uint32_t key)
+{
+	uint64_t before[GROUPS];
+	struct sim_pg_result r;
+
+	for (uint16_t g = 0; g < GROUPS; g++)
+		before[g] = writes_in(&l->script, g);
+	client_insist(
+	    l->script.client, &r, "UPDATE wide SET v = 0 WHERE k = %u", key);
+	for (uint16_t g = 0; g < GROUPS; g++)
+		if (writes_in(&l->script, g) > before[g])
+			l->group_of[key] = g;
+}
+
+static const char *
+add_sql(const struct script *s, int delta)
+{
+	return arena_printf(s->client->arena,
+	    "UPDATE wide SET v = v + %d WHERE k IN (%u, %u)", delta,
+	    layout_of(s)->own, layout_of(s)->other);
+}
+
+/* Whether the keys suit the scripts. A trial shows which group coordinates. */
+static bool
+try_keys(struct layout *l)
+{
+	struct script *s = &l->script;
+	const struct st_group *g = leader_of(s, l->own),
+			      *p = leader_of(s, l->other);
+	struct sim_pg_result r;
+	size_t unsettled;
+
+	for (l->neighbor = 0; l->neighbor < KEYS; l->neighbor++)
+		if (l->neighbor != l->own &&
+		    l->group_of[l->neighbor] == l->group_of[l->own])
+			break;
+	if (!g || !p || has_member(g, p->node) || l->neighbor == KEYS)
+		return false;
+	/* A round needs the nodes of the tables that have one replica. */
+	l->coordinator = leader_node(s, l->group_of[l->own]);
+	if (l->coordinator == SCRIPT_ONE || l->coordinator == SCRIPT_FAST)
+		return false;
+	unsettled = g->txns ? st_txns_n_unsettled(g->txns) : 0;
+	client_insist(s->client, &r, "%s", add_sql(s, 0));
+	script_wait(s, is_resolved, 1000);
+	if (!g->txns || st_txns_n_unsettled(g->txns) <= unsettled)
+		return false;
+	for (uint32_t i = 0; i < SCRIPT_NODES; i++)
+		l->follows[i] = i != l->coordinator &&
+				has_member(g, s->fleet->nodes[i].node);
+	return true;
+}
+
+static struct layout *
+choose_keys(struct script *s)
+{
+	struct layout *l = layout_of(s);
+	struct sim_pg_result r;
+
+	client_insist(s->client, &r, "UPDATE wide SET v = 0 WHERE v <> 0");
+	for (l->own = 0; l->own < KEYS; l->own++)
+		for (l->other = 0; l->other < KEYS; l->other++)
+			if (try_keys(l))
+				return l;
+	l->own = l->other = l->coordinator = 0;
+	s->abandoned = true;
+	return l;
+}
+
+/* ---- frames that wait ---- */
+
+static bool
+to_follower(const struct script *s, const struct script_frame *f)
+{
+	const struct layout *l = layout_of(s);
+
+	return f->from == l->coordinator && l->follows[f->to] &&
+	       f->kind == CL_MSG_APPEND;
+}
+
+static const struct st_group *
+at_coordinator(const struct script *s)
+{
+	const struct layout *l = layout_of(s);
+
+	return replica(&s->fleet->nodes[l->coordinator], l->group_of[l->own]);
+}
+
+static bool
+brings_record(const struct script *s, const struct script_frame *f)
+{
+	const struct st_group *g = at_coordinator(s);
+
+	return to_follower(s, f) &&
+	       (!g || (g->txns && !list_empty(st_txns_parts(g->txns))));
+}
+
+static bool
+brings_decide(const struct script *s, const struct script_frame *f)
+{
+	const struct st_group *g = at_coordinator(s);
+
+	return to_follower(s, f) && (!g || applied_parts(g));
+}
+
+static bool
+is_prepare(const struct script *s, const struct script_frame *f)
+{
+	return f->from == layout_of(s)->coordinator && f->to < SCRIPT_NODES &&
+	       (f->kind == CL_MSG_PREPARE || f->kind == CL_MSG_BATCH);
+}
+
+static bool
+answers_prepare(const struct script *s, const struct script_frame *f)
+{
+	return f->to == layout_of(s)->coordinator && f->from < SCRIPT_NODES &&
+	       f->kind == CL_MSG_PROPOSED;
+}
+
+static bool
+tells_outcome(const struct script *s, const struct script_frame *f)
+{
+	return f->from != layout_of(s)->coordinator && !has_record(s) &&
+	       (f->kind == CL_MSG_RESOLVE || f->kind == CL_MSG_BATCH ||
+		   f->kind == CL_MSG_OUTCOME);
+}
+
+static bool
+is_prepare_or_outcome(const struct script *s, const struct script_frame *f)
+{
+	return is_prepare(s, f) || tells_outcome(s, f);
+}
+
+static bool
+answers_inquiry(const struct script *s, const struct script_frame *f)
+{
+	return answers_prepare(s, f) || f->kind == CL_MSG_RESOLVED;
+}
+
+/* ---- steps ---- */
+
+static struct script_session *
+begin(struct script *s,
+    bool (*held)(const struct script *s, const struct script_frame *f))
+{
+	struct script_session *writer = script_session(s);
+
+	(void)choose_keys(s);
+	s->held.when = held;
+	script_send(s, writer, add_sql(s, 1));
+	return writer;
+}
+
+static void
+crash(struct script *s, uint32_t node, uint64_t down_ms)
+{
+	s->abandoned |= node == SCRIPT_NODES;
+	if (!s->abandoned)
+		fleet_crash_node(&s->fleet->nodes[node], false, down_ms * MS);
+}
+
+static void
+expect_sum(struct script *s, struct script_session *x, const char *sum,
+    const char *claim)
+{
+	const char *sql = arena_printf(s->client->arena,
+	    "SELECT sum(v) FROM wide WHERE k IN (%u, %u)", layout_of(s)->own,
+	    layout_of(s)->other);
+
+	script_expect(s, script_run(s, x, sql), sum, claim);
+}
+
+/* A read that meets the commit record asks for the outcome. */
+static void
+ask_outcome(struct script *s)
+{
+	script_send(s, script_session(s),
+	    arena_printf(s->client->arena, "SELECT v FROM wide WHERE k = %u",
+		layout_of(s)->own));
+}
+
+/* Commits while the coordinator's group can commit nothing after the record. */
+static void
+commit_without_decide(struct script *s)
+{
+	struct script_session *writer = begin(s, brings_decide);
+
+	script_wait(s, all_prepared, 100);
+	client_sleep(s->client, 20 * MS);
+	if (!s->abandoned && writer->busy)
+		run_fail(s->client->run,
+		    "%s: the client waits for a second round", s->name);
+	script_await(s, writer);
+	s->abandoned |= !all_prepared(s);
+}
+
+/* ---- scripts ---- */
+
+/* The block takes its snapshot before the next leader has logged the commit. */
+static void
+decide_is_lost(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+
+	commit_without_decide(s);
+	crash(s, layout_of(s)->coordinator, 3000);
+	script_run(s, reader, "BEGIN ISOLATION LEVEL REPEATABLE READ");
+	expect_sum(s, reader, "2", "an acknowledged commit must be recovered");
+}
+
+static void
+anchor_has_record(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+	const struct layout *l = layout_of(s);
+
+	commit_without_decide(s);
+	script_send(s, reader,
+	    arena_printf(s->client->arena,
+		"SELECT v FROM wide WHERE k = (SELECT v + %u FROM wide WHERE k "
+		"= %u)",
+		l->own, l->neighbor));
+	client_sleep(s->client, 20 * MS);
+	s->held.when = NULL;
+	script_expect(s, script_await(s, reader), "1",
+	    "a read must find an acknowledged commit");
+}
+
+static void
+crash_at(struct script *s, struct script_session *writer,
+    bool (*met)(const struct script *s))
+{
+	script_wait(s, met, 100);
+	client_sleep(s->client, 20 * MS);
+	crash(s, layout_of(s)->coordinator, 3000);
+	script_await(s, writer);
+	expect_sum(s, NULL, "2", "a retried commit must apply exactly once");
+}
+
+static void
+record_is_lost(struct script *s)
+{
+	crash_at(s, begin(s, brings_record), has_part);
+}
+
+static void
+prepare_is_lost(struct script *s)
+{
+	crash_at(s, begin(s, is_prepare), has_record);
+}
+
+static void
+answer_is_lost(struct script *s)
+{
+	struct script_session *writer = begin(s, answers_prepare);
+	const struct st_group *g = at_coordinator(s);
+
+	script_wait(s, all_prepared, 100);
+	ask_outcome(s);
+	client_sleep(s->client, 200 * MS);
+	if (!s->abandoned && applied_parts(g) &&
+	    LIST_ENTRY(st_txns_parts(g->txns)->next, struct st_part, link)
+		->recovering)
+		run_fail(s->client->run,
+		    "%s: a recovery runs beside the coordinator", s->name);
+	crash_at(s, writer, all_prepared);
+}
+
+static void
+depose_fiber(void *arg)
+{
+	struct st_group *g = arg;
+	uint32_t next =
+	    (st_group_rank(g, g->node->id.member) + 1) % g->n_members;
+
+	if (g->state == ST_GROUP_LEADING)
+		st_group_hand_over(g, g->members[next]);
+}
+
+/* The deposed coordinator's Prepare arrives after the recovery has aborted, and
+ * before the participant learns that. */
+static void
+prepare_is_late(struct script *s)
+{
+	struct script_session *writer = begin(s, is_prepare_or_outcome);
+	const struct layout *l = layout_of(s);
+
+	script_wait(s, has_record, 100);
+	if (s->abandoned)
+		return;
+	sim_spawn(s->fleet->nodes[l->coordinator].host, "depose", depose_fiber,
+	    leader_of(s, l->own));
+	client_sleep(s->client, 30 * MS);
+	ask_outcome(s);
+	script_wait(s, is_resolved, 500);
+	s->held.when = tells_outcome;
+	client_sleep(s->client, 30 * MS);
+	s->held.when = NULL;
+	script_await(s, writer);
+	expect_sum(s, NULL, "2", "a late Prepare must not commit");
+}
+
+/* The coordinator stops before it has an answer, and cannot log the abort. Its
+ * group has no quorum until the statement has timed out. */
+static void
+abort_is_unlogged(struct script *s)
+{
+	struct script_session *writer = begin(s, answers_prepare);
+	const struct layout *l = layout_of(s);
+
+	script_wait(s, all_prepared, 100);
+	client_sleep(s->client, 30 * MS);
+	for (uint32_t i = 0; i < SCRIPT_NODES; i++)
+		if (l->follows[i])
+			crash(s, i, 35000);
+	crash(s, leader_node(s, l->group_of[l->other]), 35000);
+	if (!s->abandoned)
+		fleet_restart_node(&s->fleet->nodes[l->coordinator]);
+	while (writer->busy)
+		client_sleep(s->client, MS);
+	s->held.when = NULL;
+	script_wait(s, is_resolved, 60000);
+	if (writer->result.status == SIM_PG_ERROR)
+		expect_sum(s, NULL, "0", "a failed statement must not commit");
+}
+
+/* The coordinator's part only shares its key, so no lock stops the retry. */
+static void
+retry_meets_record(struct script *s)
+{
+	struct script_session *writer = script_session(s);
+	const struct layout *l = choose_keys(s);
+
+	script_run(s, writer,
+	    arena_printf(s->client->arena,
+		"BEGIN; SELECT v FROM wide WHERE k = %u FOR SHARE; "
+		"UPDATE wide SET v = v + 2 WHERE k = %u",
+		l->own, l->other));
+	s->held.when = answers_inquiry;
+	script_send(s, writer, "COMMIT");
+	script_wait(s, all_prepared, 100);
+	client_sleep(s->client, 30 * MS);
+	crash(s, l->coordinator, 3000);
+	for (uint32_t ms = 0; !s->abandoned && ms < 2000; ms++) {
+		client_sleep(s->client, MS / 4);
+		if (applied_parts(leader_of(s, l->own)) < 2)
+			continue;
+		run_fail(s->client->run,
+		    "%s: an operation has two commit records", s->name);
+		break;
+	}
+	s->held.when = NULL;
+	script_await(s, writer);
+	expect_sum(s, NULL, "2", "a retried commit must apply exactly once");
+}
+
+/* ---- the scenario ---- */
+
+static void
+shape(struct fleet_conf *f)
+{
+	script_shape(f);
+	f->slots = f->min_groups = GROUPS;
+	f->replication = 3;
+}
+
+static void
+create_table(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (client_insist(c, &r, CREATE))
+		client_insist(c, &r, FILL, KEYS - 1);
+}
+
+static void
+setup(struct client *c)
+{
+	struct layout *l = NEW(sim_arena(c->run->sim), struct layout);
+
+	script_setup_in(c, &l->script);
+	create_table(c);
+}
+
+static void
+work(struct client *c)
+{
+	static const struct {
+		const char *name;
+		void (*play)(struct script *s);
+	} scripts[] = {{"decide_is_lost", decide_is_lost},
+	    {"anchor_has_record", anchor_has_record},
+	    {"record_is_lost", record_is_lost},
+	    {"prepare_is_lost", prepare_is_lost},
+	    {"answer_is_lost", answer_is_lost},
+	    {"prepare_is_late", prepare_is_late},
+	    {"retry_meets_record", retry_meets_record},
+	    {"abort_is_unlogged", abort_is_unlogged}};
+	size_t n = sizeof scripts / sizeof *scripts;
+	size_t pick = c->run->opts.seed % n;
+
+	/* Moves end, and leaders reach their preferred nodes. */
+	client_sleep(c, 15000 * MS);
+	layout_of(c->run->state)->script.client = c;
+	for (uint32_t k = 0; k < KEYS; k++)
+		find_group(layout_of(c->run->state), k);
+	for (unsigned i = 1;
+	     !script_play(c, scripts[pick].name, scripts[pick].play); i++)
+		if (i == ROUNDS) {
+			run_fail(c->run, "%s was abandoned in every round",
+			    scripts[pick].name);
+			break;
+		}
+	while (c->run->phase == RUN_WORK)
+		client_sleep(c, 1000 * MS);
+}
+
+static void
+check(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (client_insist(c, &r, "SELECT mod(sum(v), 2) FROM wide") &&
+	    !str_eq(sim_pg_value(&r, 0, 0), STR("0")))
+		run_fail(c->run, "a transaction is half applied");
+}
+
+const struct scenario scenario_parallel = {
+    .name = "parallel",
+    .claim = "a commit after one round of consensus survives its coordinator",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = MS,
+    .shape = shape,
+    .setup = setup,
+    .work = work,
+    .check = check,
+};
+
+/* ---- a witness with all parts and no Decide ---- */
+
+static void
+witness_shape(struct fleet_conf *f)
+{
+	shape(f);
+	f->witness = true;
+	f->gateways = 1;
+}
+
+static bool
+prepares_unanswered_ev(
+    void *arg, struct sim_host *from, struct sim_host *to, struct str frame)
+{
+	const struct fleet *f = arg;
+	struct cur head = cur_of(frame);
+
+	(void)from;
+	(void)cur_le32(&head);
+	return cur_le16(&head) != CL_MSG_PROPOSED || to == f->gateways[0].host;
+}
+
+static bool
+witness_has_parts(const struct fleet *f)
+{
+	for (uint16_t g = 0; g < GROUPS; g++)
+		if (!applied_parts(replica(&f->nodes[0], g)))
+			return false;
+	return true;
+}
+
+/* The lost coordinator may have aborted, and its client may know that. */
+static void
+witness_work(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct script s = {.client = c, .fleet = f};
+	struct script_session *writer = script_session(&s);
+
+	writer->client.by_gateway = 1;
+	client_sleep(c, 15000 * MS);
+	while (!mirrored_whole(c->run))
+		client_sleep(c, MS);
+	sim_net_gate(c->run->sim, prepares_unanswered_ev, f);
+	script_send(&s, writer, "UPDATE wide SET v = 1");
+	while (writer->busy && !witness_has_parts(f))
+		client_sleep(c, MS);
+	if (!writer->busy)
+		run_fail(c->run, "the witness never had all parts");
+	fleet_crash_gateway(&f->gateways[0], false, 0);
+	fleet_rebuild(f);
+	sim_net_gate(c->run->sim, NULL, NULL);
+	while (writer->busy || c->run->phase == RUN_WORK)
+		client_sleep(c, 1000 * MS);
+	client_leave(&writer->client);
+}
+
+static void
+witness_check(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (client_insist(c, &r, "SELECT k FROM wide WHERE v = 0") &&
+	    r.n_rows != KEYS)
+		run_fail(c->run, "the new cluster has committed a transaction "
+				 "without a Decide");
+}
+
+const struct scenario scenario_parallel_witness = {
+    .name = "parallel_witness",
+    .claim = "a cluster built from a witness aborts undecided parallel commits",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = MS,
+    .shape = witness_shape,
+    .setup = create_table,
+    .work = witness_work,
+    .check = witness_check,
+};

@@ -10,6 +10,8 @@
 #include "storage/raft/silenced.h"
 #include "storage/read/scan_int.h"
 #include "storage/rows/books.h"
+#include "storage/rows/slice.h"
+#include "storage/runtime/dropped.h"
 #include "storage/txn/settle.h"
 
 #define COUNTER_STEPS_MAX 12
@@ -74,11 +76,26 @@ st_scan_find_groups(struct st_scan *s, struct st_serving *on, uint64_t catalog)
 	return CL_REFUSE_NONE;
 }
 
+/* A table may be dropped after its fence and before its arrival. Its rows then
+ * stay here, and st_scan_raw_table decides whether a backup may read them. */
+static bool
+reads_dropped_table(const struct st_scan *s)
+{
+	uint32_t placement;
+
+	return s->m->flags & CL_SCAN_VERSIONS &&
+	       st_dropped_is_listed(s->node, s->m->table) &&
+	       st_slice_owner(s->node->catalog.snap, s->m->table, &placement) ==
+		   ST_OWNER_GONE &&
+	       !mutate("dropped_behind_fence");
+}
+
 enum cl_refusal
 st_scan_check_owners(const struct st_scan *s, const struct st_serving *on)
 {
 	for (size_t i = 0; i < on->n; i++) {
-		if (st_group_left(on->groups[i], s->m->table))
+		if (st_group_left(on->groups[i], s->m->table) &&
+		    !reads_dropped_table(s))
 			return CL_REFUSE_EPOCH;
 		if (!cl_span_covers(st_group_span(on->groups[i]),
 			cl_range_span(s->m->slots[i].slot)) &&

@@ -1,5 +1,6 @@
 #include "cluster/adoption.h"
 
+#include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/shape.h"
 
@@ -11,6 +12,17 @@ may_adopt(const struct cl_placement *p)
 	       !p->waits && !p->former;
 }
 
+struct cl_placement
+cl_adoption_options(const struct cl_placement *p)
+{
+	return (struct cl_placement){.kind = p->kind,
+	    .replication = p->replication,
+	    .n_pins = p->n_pins,
+	    .pins = p->pins,
+	    .zones = p->zones,
+	    .leader_zone = p->leader_zone};
+}
+
 const struct cl_placement *
 cl_adoption_target(const struct cl_catalog *c, const struct cl_placement *p)
 {
@@ -20,12 +32,16 @@ cl_adoption_target(const struct cl_catalog *c, const struct cl_placement *p)
 
 	if (!cluster || cluster->level < CL_LEVEL_RANGES || p->retired)
 		return NULL;
-	while ((o = cl_each(c, CL_PLACEMENT, &at)) && o->id < p->id) {
-		const struct cl_placement *older = &o->u.placement;
+	while ((o = cl_each(c, CL_PLACEMENT, &at)) &&
+	       (o->id < p->id || p->superseded)) {
+		const struct cl_placement *other = &o->u.placement;
 
-		if (may_adopt(older) && older->ranged == p->ranged &&
-		    cl_placement_same_wish(older, p))
-			return older;
+		if (o->id == p->id ||
+		    (other->superseded && !mutate("superseded_adopts")))
+			continue;
+		if (may_adopt(other) && other->ranged == p->ranged &&
+		    cl_placement_same_wish(other, p))
+			return other;
 	}
 	return NULL;
 }

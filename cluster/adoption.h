@@ -1,6 +1,7 @@
 /* Adoption in the catalog: a table passes from a placement of its own (the
  * source) into the groups of an older placement with the same options (the
- * target). See doc/internals/groups.md, "Adoption". */
+ * target). The target of a superseded placement (merge.h) may be newer. See
+ * doc/internals/groups.md, "Adoption". */
 #ifndef CLUSTER_ADOPTION_H
 #define CLUSTER_ADOPTION_H
 
@@ -10,9 +11,14 @@
 enum cl_adopt_step {
 	CL_ADOPT_FREEZE = 1, /* source groups: fence the table */
 	CL_ADOPT_HOLDS = 2,  /* target groups: has this node the frozen rows? */
-	CL_ADOPT_TAKE = 3    /* target groups: log the adoption */
+	CL_ADOPT_TAKE = 3,   /* target groups: log the adoption */
+	/* From CL_LEVEL_SAFETY on, before a merge: are the groups of the
+	 * request's placement small and idle? */
+	CL_ADOPT_IDLE = 4
 };
 
+/* A placement with the options of `p`, and without an id or groups. */
+struct cl_placement cl_adoption_options(const struct cl_placement *p);
 /* The placement that is to adopt the tables of `p`, or NULL. */
 const struct cl_placement *cl_adoption_target(
     const struct cl_catalog *c, const struct cl_placement *p);

@@ -6,6 +6,7 @@
 
 #include "cluster/adoption.h"
 #include "cluster/catalog_link.h"
+#include "cluster/merge.h"
 #include "cluster/shape.h"
 #include "cluster/spread.h"
 #include "cluster/zones.h"
@@ -499,7 +500,7 @@ static bool
 is_unused(const struct cl_catalog *c, const struct cl_placement *p)
 {
 	return p->id != CL_PLACEMENT_DEFAULT && !p->waits &&
-	       !cl_placement_tables(c, p->id);
+	       !cl_placement_tables(c, p->id) && !cl_merge_is_target(c, p);
 }
 
 /* One that is being removed. Only for that a retired placement moves: it may
@@ -664,6 +665,7 @@ cl_placement_send(struct arena *a, const struct cl_catalog *c,
 
 	set_wish(former, p);
 	set_wish(p, want);
+	p->superseded = false; /* its table no longer suits the target */
 	p->former = former;
 	p->finalized = false;
 	plan_splits(c, p);

@@ -1,5 +1,6 @@
 #include "cluster/spread.h"
 
+#include "base/mutate.h"
 #include "cluster/zones.h"
 
 struct node {
@@ -46,6 +47,9 @@ cl_spread_older(
 	while ((o = cl_each(c, CL_PLACEMENT, &at)) && o->id < p->id) {
 		const struct cl_placement *older = &o->u.placement;
 
+		/* A superseded placement follows a newer one. */
+		if (older->superseded && !mutate("superseded_counted"))
+			continue;
 		if (o->id == CL_PLACEMENT_CATALOG || older->retired ||
 		    older->splits_to || older->n_slots >= enough)
 			continue;

@@ -179,6 +179,12 @@ const struct conf_item st_conf_items[] = {
 	"can lead some of them; 0: never."},
     {"storage.split_rate", CONF_INT, "1000", 1, 100000000, "N",
 	"Requests per second that count as load for storage.split_after."},
+    {"storage.merge_after", CONF_DURATION, "1h", 0, 30 * 86400ll * 1000000,
+	"TIME",
+	"Time for which a placement must serve less than a tenth of "
+	"storage.split_rate before its Raft groups merge. It must also hold "
+	"less than a quarter of storage.spread_size and of "
+	"storage.split_size. 0: never."},
     TLS_CONF_ITEMS,
     FILESTORE_CONF_ITEMS,
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},
@@ -236,6 +242,7 @@ st_conf_defaults(struct st_conf *c)
 	    .spread_bytes = 512u << 20,
 	    .split_after_us = 60000000u,
 	    .split_rate = 1000,
+	    .merge_after_us = 3600000000u,
 	    .auto_rebuild = true,
 	    .scrub_interval_us = 3600000000u};
 }
@@ -301,6 +308,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->spread_bytes = (uint64_t)conf_int(c, "storage.spread_size");
 	out->split_after_us = (uint64_t)conf_int(c, "storage.split_after");
 	out->split_rate = (uint32_t)conf_int(c, "storage.split_rate");
+	out->merge_after_us = (uint64_t)conf_int(c, "storage.merge_after");
 	out->auto_rebuild = conf_bool(c, "storage.auto_rebuild");
 	out->scrub_interval_us =
 	    (uint64_t)conf_int(c, "storage.scrub_interval");

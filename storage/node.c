@@ -25,6 +25,7 @@
 #include "storage/placement/balance.h"
 #include "storage/placement/grow.h"
 #include "storage/placement/leave.h"
+#include "storage/placement/merge.h"
 #include "storage/placement/move.h"
 #include "storage/placement/retire.h"
 #include "storage/placement/self_repair.h"
@@ -370,6 +371,7 @@ start_fiber(void *arg)
 		st_adopt_start(n);
 		st_split_start(n);
 		st_grow_start(n);
+		st_merge_start(n);
 		st_retire_start(n);
 		st_balance_start(n);
 		st_self_repair_start(n);

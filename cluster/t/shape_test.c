@@ -1,10 +1,12 @@
 /* Ranges of slots, the choice of replicas, and the catalog's side of splits. */
-#include "cluster/ddl.h"
+#include "cluster/adoption.h"
+#include "cluster/merge.h"
 #include "cluster/shape.h"
 #include "cluster/t/vec.h"
 
 #define SLOTS     256u
 #define NODES_MAX 12u
+#define FIRST_NEW 20u /* the next placement id */
 
 static struct cl_placement
 ranged(uint32_t groups)
@@ -296,7 +298,9 @@ newest_cluster(struct arena *a, uint32_t nodes, uint32_t min_groups)
 
 	o.u.cluster.level = CL_LEVEL_SAFETY;
 	o.u.cluster.min_groups = min_groups;
-	return with(a, with(a, c, o), (struct cl_object){.kind = CL_COUNTER});
+	return with(a, with(a, c, o),
+	    (struct cl_object){
+		.kind = CL_COUNTER, .u.counter.next_placement = FIRST_NEW});
 }
 
 static struct cl_catalog *
@@ -382,7 +386,130 @@ small_placements_share_the_nodes_and_the_leading(void)
 	CHECK(!cl_ddl_follow(d));
 }
 
+/* ---- merges ---- */
+
+static struct cl_catalog *
+changed_by(struct arena *a, struct cl_catalog *c, struct cl_ddl *d)
+{
+	size_t n;
+	const struct cl_object **changed = cl_ddl_objects(d, &n);
+
+	for (size_t i = 0; i < n; i++)
+		c = with(a, c, *changed[i]);
+	return c;
+}
+
+/* Five nodes, and a default placement with one table and so many groups. */
+static struct cl_catalog *
+spread_cluster(struct arena *a, uint32_t groups, uint32_t min_groups)
+{
+	struct cl_catalog *c = newest_cluster(a, 5, min_groups);
+	struct cl_object o = {
+	    .kind = CL_PLACEMENT, .id = 1, .u.placement = ranged(groups)};
+
+	cl_placement_assign(a, c, &o.u.placement);
+	return with_table(a, with(a, c, o), CL_ID_FIRST, 1);
+}
+
+static struct cl_catalog *
+merging(struct arena *a, struct cl_catalog *c)
+{
+	struct cl_object counter = *cl_find(c, CL_COUNTER, 0);
+	struct cl_ddl *d = cl_ddl_new(a, c);
+
+	cl_merge_begin(a, d, 1);
+	counter.u.counter.next_placement++;
+	return with(a, changed_by(a, c, d), counter);
+}
+
+static bool
+may_merge(const struct cl_catalog *c)
+{
+	return cl_merge_is_possible(c, cl_catalog_placement(c, 1));
+}
+
+static void
+a_merge_keeps_the_minimum_and_waits_for_adoptions(void)
+{
+	struct arena *a = vec_arena();
+	struct cl_catalog *c = spread_cluster(a, 16, 4);
+	struct cl_object o = *cl_find(c, CL_PLACEMENT, 1);
+
+	MUST(may_merge(c));
+	CHECK(cl_catalog_placement(merging(a, c), FIRST_NEW)->n_slots == 4);
+	CHECK(!may_merge(merging(a, c)));
+	CHECK(!may_merge(spread_cluster(a, 4, 4)));
+	CHECK(!may_merge(spread_cluster(a, 1, 0)));
+	o.id = o.u.placement.id = 2;
+	CHECK(!may_merge(with_table(a, with(a, c, o), CL_ID_FIRST + 1, 2)));
+	o = *cl_find(c, CL_CLUSTER, 0);
+	o.u.cluster.level = CL_LEVEL_ROUTINES;
+	CHECK(!may_merge(with(a, c, o)));
+}
+
+static void
+a_superseded_placement_moves_to_its_target_which_stays(void)
+{
+	struct arena *a = vec_arena();
+	struct cl_catalog *c = merging(a, spread_cluster(a, 8, 0));
+	struct cl_object source = *cl_find(c, CL_PLACEMENT, 1);
+	struct cl_placement target = *cl_catalog_placement(c, FIRST_NEW);
+
+	MUST(target.n_slots == 1 && !cl_adoption_target(c, &target));
+	CHECK(!cl_adoption_next(c, &target, &source.u.placement));
+	MUST(cl_placement_follow(a, c, &source.u.placement));
+	cl_placement_settle(a, &source.u.placement);
+	c = with(a, c, source);
+	CHECK(!cl_placement_follow(a, c, &target));
+	CHECK(cl_adoption_next(c, &target, &source.u.placement) != NULL);
+}
+
+static void
+a_merge_gets_a_new_target_if_the_first_changes_its_options(void)
+{
+	struct arena *a = vec_arena();
+	struct cl_catalog *c = merging(a, spread_cluster(a, 8, 0));
+	struct cl_object target = *cl_find(c, CL_PLACEMENT, FIRST_NEW);
+
+	CHECK(!cl_merge_lacks_target(c, cl_catalog_placement(c, 1)));
+	target.u.placement.kind = CL_PLACE_REPLICATION;
+	target.u.placement.replication = 2;
+	c = with(a, c, target);
+	MUST(cl_merge_lacks_target(c, cl_catalog_placement(c, 1)));
+	c = merging(a, c);
+	CHECK(cl_adoption_target(c, cl_catalog_placement(c, 1)) ==
+	      cl_catalog_placement(c, FIRST_NEW + 1));
+}
+
+static void
+a_superseded_placement_keeps_its_encoding(void)
+{
+	static const struct cl_slot_map slot = {
+	    .epoch = 1, .n = 1, .members = {7}};
+	struct cl_object o = {.kind = CL_PLACEMENT, .id = 1}, back;
+	struct buf b;
+
+	o.u.placement = ranged(1);
+	o.u.placement.slots = &slot;
+	o.u.placement.superseded = true;
+	buf_init(&b, vec_arena());
+	cl_object_encode(&b, &o);
+	GOLDEN(&b, "81 010000 01 010107 3d00 970100 00");
+	CHECK(cl_object_level(&o) == CL_LEVEL_SAFETY);
+	MUST(!cl_object_decode(b.arena, CL_PLACEMENT, 1, buf_view(&b), &back));
+	CHECK(back.u.placement.superseded);
+	vec_hostile_object(CL_PLACEMENT, buf_view(&b));
+}
+
 CU_MAIN("shape",
+    {"a_merge_keeps_the_minimum_and_waits_for_adoptions",
+	a_merge_keeps_the_minimum_and_waits_for_adoptions},
+    {"a_superseded_placement_moves_to_its_target_which_stays",
+	a_superseded_placement_moves_to_its_target_which_stays},
+    {"a_merge_gets_a_new_target_if_the_first_changes_its_options",
+	a_merge_gets_a_new_target_if_the_first_changes_its_options},
+    {"a_superseded_placement_keeps_its_encoding",
+	a_superseded_placement_keeps_its_encoding},
     {"more_nodes_give_a_small_placement_no_more_groups",
 	more_nodes_give_a_small_placement_no_more_groups},
     {"small_placements_share_the_nodes_and_the_leading",

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Placements start with one Raft group, and split online: when they grow, when
-a node joins a large one, and under a lasting load."""
+a node joins a large one, and under a lasting load. They merge again when they are
+small and idle."""
 import os
 import threading
 from unittest import mock
@@ -62,7 +63,7 @@ def a_joining_node_gets_its_share_under_load():
 
 
 @claim
-def a_small_database_keeps_one_shard_until_it_grows():
+def a_small_database_keeps_one_shard_until_it_grows() -> None:
     with cluster_with(5, storage_spread_size="1MB") as c:
         c.query("create table t (id int primary key, v text)")
         c.query("create table other (id int primary key) with (replication = 2)")
@@ -119,6 +120,56 @@ def a_lasting_load_of_single_rows_gets_more_leaders():
             reader.join()
         equal(wrong, [])
         equal(len(ranges(c)), 8)
+
+
+def shards_of(c: Cluster, table: str) -> int:
+    return c.query("select count(*) from skaidb.ranges where placement = "
+                   "(skaidb.placement_of(%s, 1) ->> 'placement')::int", (table,))[0][0]
+
+
+@claim
+def small_and_idle_shards_merge_and_split_again() -> None:
+    with cluster_with(4, storage_spread_size="2MB", storage_merge_after="1s",
+                      storage_split_rate="1000000", slots="8") as c:
+        fill = ("insert into ballast select g, repeat('x', 1000) "
+                "from generate_series(1, 3000) g")
+        c.query("create table ballast (id int primary key, v text);"
+                "create table parent (id serial primary key, u int unique, v text);"
+                "create table child (id serial primary key, p int references parent);"
+                "create index on child (p)")
+        c.query(fill)
+        c.query("insert into parent (u) select -g from generate_series(1, 100) g;"
+                "insert into child (p) select id from parent")
+
+        def has_shards(n: int) -> bool:
+            return is_settled(c) and all(
+                shards_of(c, t) == n for t in ("ballast", "parent", "child", "works"))
+
+        # The second merge leaves a placement that can be removed.
+        for turn in (1, 2):
+            wait_for(lambda: has_shards(8), 90, "the placement is spread")
+            c.query("delete from ballast")
+            wait_for(lambda: has_shards(1), 90, "its shards have merged")
+            equal(c.refusal("insert into parent values (0, -7)").pgcode, "23505")
+            equal(c.refusal("delete from parent where id = 7").pgcode, "23503")
+            c.query("with p as (insert into parent (u) values (%s) returning id) "
+                    "insert into child (p) select id from p", (turn,))
+            equal(c.query("select count(distinct p) from child where p > 0"),
+                  [(100 + turn,)])
+            c.query("begin; create table t%d (id int primary key); "
+                    "insert into t%d values (1); commit" % (turn, turn))
+            equal(shards_of(c, "t%d" % turn), 1)
+            if turn == 1:
+                c.query(fill)
+        wait_for(lambda: c.query("select count(distinct placement) from skaidb.ranges "
+                                 "where placement > 1") == [(1,)], 90,
+                 "the superseded placement is removed")
+        c.stop()
+        c.start()
+        c.query("reclaim")
+        equal(c.query("select count(*) from parent join child on p = parent.id"),
+              [(102,)])
+        equal(c.query("repair cluster")[0][1:3], (0, 0), "skipped, different")
 
 
 if __name__ == "__main__":

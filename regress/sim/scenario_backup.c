@@ -528,3 +528,40 @@ const struct scenario scenario_backup_move = {
     BACKUP_SCENARIO,
     .work = move_work,
 };
+
+static void
+shape_merging(struct fleet_conf *f)
+{
+	shape(f);
+	merge_shape(f);
+}
+
+static void
+setup_merging(struct client *c)
+{
+	setup(c);
+	merge_setup(c);
+}
+
+static void
+work_merging(struct client *c)
+{
+	if (c->index == 6)
+		grow_and_shrink(c);
+	else
+		work(c);
+}
+
+const struct scenario scenario_backup_merge = {
+    .name = "backup_merge",
+    .claim = "backups and the archive are exact while groups split and merge",
+    .clients = 6,
+    .faults = CHAOS_SKEW,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 80000,
+    .holds_us = HOLD_US,
+    .shape = shape_merging,
+    .setup = setup_merging,
+    .work = work_merging,
+    .check = check,
+};

@@ -693,6 +693,49 @@ const struct scenario scenario_bank_return = {
 };
 
 static void
+shape_merging(struct fleet_conf *f)
+{
+	shape_staged(f);
+	merge_shape(f);
+}
+
+static void
+setup_merging(struct client *c)
+{
+	setup(c);
+	merge_setup(c);
+}
+
+static void
+work_merging(struct client *c)
+{
+	if (c->index == 1)
+		grow_and_shrink(c);
+	else
+		work(c);
+}
+
+static void
+check_merged(struct client *c)
+{
+	if (all_merge(c))
+		check(c);
+}
+
+const struct scenario scenario_bank_merge = {
+    .name = "bank_merge",
+    .claim = "transfers are whole while groups split and merge",
+    .clients = 6,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 50000,
+    .shape = shape_merging,
+    .setup = setup_merging,
+    .work = work_merging,
+    .check = check_merged,
+    .apart = true,
+};
+
+static void
 replace_work(struct client *c)
 {
 	if (c->index == 1)

@@ -7,24 +7,26 @@
 #define SECOND  1000000ull
 #define MERGE_S 180u /* until the last placement is removed, without faults */
 
-/* A move may be in progress, or over already. */
-static void
-command(struct client *c, const char *sql)
+bool
+scenario_command(struct client *c, const char *sql)
 {
 	struct sim_pg_result r;
 	uint64_t started;
 
-	if (c->run->phase == RUN_WORK &&
-	    client_query(c, &r, &started, "%s", sql) &&
-	    strcmp(r.sqlstate, "55000") != 0 &&
+	if (c->run->phase != RUN_WORK ||
+	    !client_query(c, &r, &started, "%s", sql))
+		return false;
+	if (strcmp(r.sqlstate, "55000") != 0 &&
 	    strcmp(r.sqlstate, "55006") != 0)
 		client_expect_fair(c, &r);
+	return r.status == SIM_PG_OK;
 }
 
 static void
 alter(struct client *c, const char *table, const char *how)
 {
-	command(c, arena_printf(c->arena, "ALTER TABLE %s %s", table, how));
+	(void)scenario_command(
+	    c, arena_printf(c->arena, "ALTER TABLE %s %s", table, how));
 }
 
 /* With the cluster's own replication factor the table leaves its groups, but
@@ -100,9 +102,10 @@ work(struct client *c)
 	leave_and_return(c, tables, 2);
 	client_sleep(c, rng_exp(&c->rng, SECOND / 20));
 	if (!rng_below(&c->rng, 3))
-		command(c, rng_below(&c->rng, 2)
-			       ? "CREATE INDEX IF NOT EXISTS t_vk ON t (v, k)"
-			       : "DROP INDEX IF EXISTS t_vk");
+		(void)scenario_command(
+		    c, rng_below(&c->rng, 2)
+			   ? "CREATE INDEX IF NOT EXISTS t_vk ON t (v, k)"
+			   : "DROP INDEX IF EXISTS t_vk");
 }
 
 static void

@@ -26,16 +26,8 @@ struct outage {
 static const struct cl_catalog *
 newest_catalog(const struct fleet *f)
 {
-	const struct cl_catalog *best = NULL;
+	const struct cl_catalog *best = scenario_newest_catalog(f);
 
-	for (uint32_t i = 0; i < f->conf.nodes; i++) {
-		const struct fleet_node *n = &f->nodes[i];
-
-		if (n->ready &&
-		    (!best || cl_catalog_version(n->node->catalog.snap) >
-				  cl_catalog_version(best)))
-			best = n->node->catalog.snap;
-	}
 	ASSERT(best);
 	return best;
 }

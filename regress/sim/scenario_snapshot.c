@@ -430,3 +430,40 @@ const struct scenario scenario_snapshot_move = {
     .work = move_work,
     .check = move_check,
 };
+
+static void
+shape_merging(struct fleet_conf *f)
+{
+	accounts_shape(f);
+	merge_shape(f);
+}
+
+static void
+setup_merging(struct client *c)
+{
+	accounts_setup(c);
+	merge_setup(c);
+}
+
+static void
+work_merging(struct client *c)
+{
+	if (c->index == 1)
+		grow_and_shrink(c);
+	else
+		work(c);
+}
+
+const struct scenario scenario_snapshot_merge = {
+    .name = "snapshot_merge",
+    .claim = "snapshots are exact while groups split and merge",
+    .clients = 6,
+    .faults = CHAOS_SKEW,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 80000,
+    .shape = shape_merging,
+    .setup = setup_merging,
+    .work = work_merging,
+    .check = move_check,
+    .apart = true,
+};

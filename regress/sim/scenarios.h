@@ -60,6 +60,11 @@ extern const struct scenario scenario_late;
 extern const struct scenario scenario_lease;
 extern const struct scenario scenario_move;
 extern const struct scenario scenario_return;
+extern const struct scenario scenario_merge;
+extern const struct scenario scenario_merge_rules;
+extern const struct scenario scenario_bank_merge;
+extern const struct scenario scenario_snapshot_merge;
+extern const struct scenario scenario_backup_merge;
 extern const struct scenario scenario_self_repair;
 extern const struct scenario scenario_self_repair_move;
 extern const struct scenario scenario_pages;
@@ -110,11 +115,23 @@ extern const struct scenario scenario_unique;
  */
 void move_somewhere(struct client *c, const char *const *what, uint32_t n);
 bool move_ends(struct client *c);
+/* Runs a statement during the work, and returns whether it has succeeded. It
+ * may be refused because a move is in progress, or is over already. */
+bool scenario_command(struct client *c, const char *sql);
 /* Sends one of the tables out of the default placement and back. all_return
  * waits until all of them share its groups again; false if the run has failed.
  */
 void leave_and_return(struct client *c, const char *const *tables, uint32_t n);
 bool all_return(struct client *c, const char *const *tables, uint32_t n);
+/* Splits and merges (scenario_merge.c). merge_shape and merge_setup come after
+ * a scenario's own. One client calls grow_and_shrink as its work. all_merge
+ * waits until all tables share one group; false if the run has failed. */
+void merge_shape(struct fleet_conf *f);
+void merge_setup(struct client *c);
+void grow_and_shrink(struct client *c);
+bool all_merge(struct client *c);
+/* The newest catalog of a node that is ready, or NULL. */
+const struct cl_catalog *scenario_newest_catalog(const struct fleet *f);
 /* Removes a node that has lost its disk; false if there is none. */
 bool remove_lost(struct client *c);
 /* The same where members are lost: they are removed, and others take over. */

@@ -319,6 +319,7 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 			    .waits = p->waits,
 			    .retired = p->retired,
 			    .ranged = p->ranged,
+			    .superseded = p->superseded,
 			    .splits_to = p->splits_to,
 			    .adoptions = p->adoptions};
 		/* No other replica is left to repair one that missed an

@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/adoption.h"
 #include "storage/placement/leave.h"
+#include "storage/placement/merge.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
@@ -307,6 +308,10 @@ st_adopt_serve(struct st_node *n, struct arena *a, const void *msg,
 	    .node = n, .arena = a, .m = m, .deadline_us = deadline_us};
 
 	st_rounds_unknown(a, m->slots, m->n_slots, out);
+	if (m->step == CL_ADOPT_IDLE) {
+		st_merge_serve(n, a, m, catalog, deadline_us, out);
+		return;
+	}
 	if (!open_request(&x, catalog))
 		return;
 	if (m->step == CL_ADOPT_FREEZE || m->step == CL_ADOPT_TAKE)
@@ -452,7 +457,7 @@ next_adoption(const struct cl_catalog *c, uint32_t after)
 	while ((o = cl_each(c, CL_PLACEMENT, &at))) {
 		const struct cl_placement *p = &o->u.placement;
 
-		if (o->id > after &&
+		if (o->id > after && cl_placement_tables(c, o->id) &&
 		    (cl_adoption_table(c, p) || cl_adoption_target(c, p)))
 			return o->id;
 	}

@@ -4,6 +4,7 @@
 #include "cluster/ddl.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/demand.h"
 #include "storage/raft/link.h"
 #include "storage/rows/books.h"
 #include "storage/runtime/peer.h"
@@ -19,6 +20,8 @@
  * if each half of the range gets at least one in so many. */
 #define WIDE_SHARE 10u
 #define HALF_SHARE 5u
+/* A placement is idle below storage.split_rate divided by this. */
+#define IDLE_DIVISOR 10.0
 
 /* ---- at the leader of the catalog ---- */
 
@@ -83,14 +86,17 @@ led_group(struct st_node *n, const struct cl_placement *p, uint32_t group)
 
 /* Sums and resets the load of the groups that this node leads. */
 static struct st_load
-take_load(struct st_node *n, const struct cl_placement *p)
+take_load(struct st_node *n, const struct cl_placement *p, uint64_t elapsed_us)
 {
+	double idle_rate = n->conf.split_rate / IDLE_DIVISOR / p->n_slots;
 	struct st_load sum = {.single = 0};
 
 	for (uint32_t i = 0; i < p->n_slots; i++) {
-		struct st_group *g = led_group(n, p, i);
+		struct st_group *g = st_group_find(n, p->id, (uint16_t)i);
 
-		if (!g)
+		if (g)
+			st_demand_review(g, idle_rate, elapsed_us);
+		if (!g || g->state != ST_GROUP_LEADING)
 			continue;
 		sum.single += g->load.single;
 		sum.wide += g->load.wide;
@@ -117,7 +123,7 @@ groups_for_load(struct grower *x, const struct cl_placement *p, uint32_t spread,
     uint64_t now)
 {
 	struct st_node *n = x->node;
-	struct st_load load = take_load(n, p);
+	struct st_load load = take_load(n, p, now - x->looked_us);
 	uint32_t groups = cl_groups_for_nodes(p->slots[0].n);
 	uint64_t *since = map_get(x->hot_since, MAP_KEY(&p->id));
 
@@ -225,10 +231,13 @@ look(struct grower *x)
 		const struct cl_placement *p = &o->u.placement;
 		uint32_t groups, spread;
 
-		if (!p->ranged || p->n_slots >= cl_catalog_cluster(c)->slots)
+		if (!p->ranged || !p->n_slots)
 			continue;
 		spread = cl_placement_groups_to_spread(c, p);
 		groups = groups_for_load(x, p, spread, now);
+		/* The target of a merge splits instead. */
+		if (p->superseded || p->n_slots >= cl_catalog_cluster(c)->slots)
+			continue;
 		if (!groups)
 			groups = groups_for_size(x, c, p, spread);
 		if (groups && !cl_placement_moves(p))

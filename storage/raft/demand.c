@@ -1,5 +1,9 @@
 #include "storage/raft/demand.h"
 
+/* A burst may have the requests of so many seconds, and so many more. */
+#define BURST_SECONDS  10
+#define BURST_REQUESTS 10
+
 void
 st_demand_note(struct st_group *g, struct str key)
 {
@@ -26,4 +30,49 @@ st_demand_note_writes(
 			       cl_key_slot_of(writes[0].key))
 		same++;
 	st_demand_note(g, same == n ? writes[0].key : STR_NONE);
+}
+
+/* The log also shows writes that g->load does not count, such as Prepares. */
+static uint64_t
+requests_of(const struct st_group *g)
+{
+	uint64_t counted = g->load.single + g->load.wide;
+	uint64_t logged = g->last > g->idle.index ? g->last - g->idle.index : 0;
+
+	return counted > logged ? counted : logged;
+}
+
+/* A leaky bucket. */
+void
+st_demand_review(struct st_group *g, double rate, uint64_t elapsed_us)
+{
+	double burst = rate * BURST_SECONDS + BURST_REQUESTS;
+	uint64_t now = world_mono_us(g->node->world);
+	struct st_idle *idle = &g->idle;
+
+	if (g->state != ST_GROUP_LEADING) {
+		idle->since_us = 0;
+		return;
+	}
+	if (!idle->since_us) {
+		*idle = (struct st_idle){.since_us = now, .index = g->last};
+		return;
+	}
+	idle->excess +=
+	    (double)requests_of(g) - rate * (double)elapsed_us / 1e6;
+	idle->index = g->last;
+	if (idle->excess < 0)
+		idle->excess = 0;
+	if (idle->excess > burst) {
+		idle->excess = burst;
+		idle->since_us = now;
+	}
+}
+
+uint64_t
+st_demand_idle_us(const struct st_group *g)
+{
+	return g->state == ST_GROUP_LEADING && g->idle.since_us
+		   ? world_mono_us(g->node->world) - g->idle.since_us
+		   : 0;
 }

@@ -2,6 +2,7 @@
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/ddl_int.h"
 
+#include "base/mutate.h"
 #include "cluster/adoption.h"
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/system/skaidb/transition.h"
@@ -83,6 +84,8 @@ is_open_to(const struct cl_object *p, const struct cl_placement *want)
 {
 	return p->id != CL_PLACEMENT_CATALOG && !p->u.placement.waits &&
 	       !p->u.placement.former && !p->u.placement.retired &&
+	       (!p->u.placement.superseded ||
+		   mutate("created_in_superseded")) &&
 	       !(p->u.placement.n_pins &&
 		   cl_placement_moves(&p->u.placement)) &&
 	       cl_placement_same_wish(&p->u.placement, want);
@@ -143,14 +146,7 @@ gw_place_copy(struct gw_change *ch, uint32_t *id)
 
 	if (!p || has_present_layout(ch->catalog, p) || cl_placement_moves(p))
 		return NULL;
-	return place(ch,
-	    (struct cl_placement){.kind = p->kind,
-		.replication = p->replication,
-		.n_pins = p->n_pins,
-		.pins = p->pins,
-		.zones = p->zones,
-		.leader_zone = p->leader_zone},
-	    id);
+	return place(ch, cl_adoption_options(p), id);
 }
 
 static bool

@@ -6,7 +6,7 @@
 void
 gw_sequence_note_draw(struct seq_state *st, const struct gw_draw *d)
 {
-	if (st->valid &&
+	if (st->continues &&
 	    (uint64_t)d->first != (uint64_t)st->last + (uint64_t)d->increment)
 		st->contended = CALM_DRAWS;
 	else if (st->contended)
@@ -45,7 +45,7 @@ gw_sequence_guess(struct gw_sequence_guess *g, const struct cl_sequence *q,
 
 	if (!g->drawn && !g->taken) {
 		v->increment = q->increment;
-		if (!g->state->valid ||
+		if (!g->state->continues ||
 		    !advance(q, g->state->last, 1, &v->first))
 			return false;
 	}

@@ -11,8 +11,9 @@
 /* What a session remembers of a sequence.  Values last + increment, ... cached
  * are its own and not used yet. */
 struct seq_state {
-	uint32_t id; /* when it was last used; the map's key is the OID */
-	bool valid;  /* currval() is defined */
+	uint32_t id;    /* when it was last used; the map's key is the OID */
+	bool valid;     /* currval() is defined */
+	bool continues; /* this session has not restarted it since `last` */
 	int64_t last, cached, increment;
 	/* How many values the statement `stmt` is still going to ask for. */
 	uint64_t stmt;

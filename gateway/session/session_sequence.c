@@ -144,6 +144,14 @@ state_of(struct gw_session *s, uint32_t id)
 	return st;
 }
 
+/* Ends the cached values, and the prediction of further ones. */
+static void
+note_restart(struct seq_state *st)
+{
+	st->cached = st->last;
+	st->continues = false;
+}
+
 void
 gw_session_sequence_forget(struct gw_session *s, uint32_t id)
 {
@@ -152,7 +160,7 @@ gw_session_sequence_forget(struct gw_session *s, uint32_t id)
 	struct seq_state *st = map_get(s->sequences, MAP_KEY(&oid));
 
 	if (st)
-		st->cached = st->last;
+		note_restart(st);
 }
 
 void
@@ -201,7 +209,7 @@ find_by_oid(struct gw_session *s, uint32_t oid)
 	if (o && o->kind == CL_SEQUENCE) {
 		st = state_of(s, oid);
 		st->id = o->id;
-		st->cached = st->last;
+		note_restart(st);
 	}
 	return o;
 }
@@ -396,7 +404,7 @@ nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 		    (int64_t)((uint64_t)st->last + (uint64_t)st->increment);
 	else
 		TRY(draw(s, a, st, &o->u.sequence, guess));
-	st->valid = true;
+	st->valid = st->continues = true;
 	st->reserved -= st->reserved > 0;
 	s->last_sequence = call->id;
 	call->value = st->last;
@@ -460,7 +468,7 @@ setval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 		st->last = call->value;
 		st->valid = true;
 	}
-	st->cached = st->last;
+	note_restart(st);
 	return NULL;
 }
 

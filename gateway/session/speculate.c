@@ -23,6 +23,9 @@
 #define WARM_UP         4u
 #define PENALTY_MAX     255u
 #define PENALTY_CHAINED 15u
+/* A guess can keep a loop from ending. So a pass that has guessed is abandoned
+ * if it uses no new key during so many checks. */
+#define IDLE_CHECKS_MAX 32u
 
 struct gw_speculation {
 	struct gw_session *session;
@@ -44,7 +47,9 @@ struct gw_speculation {
 	uint32_t n_steps;
 	uint64_t statements;
 	bool more;
-	bool failed; /* a statement has */
+	bool failed;           /* a statement has */
+	uint64_t checked_keys; /* their number at the last check */
+	uint32_t idle_checks;
 };
 
 /* ---- calls from the steps ---- */
@@ -108,7 +113,18 @@ gw_speculation_enter(
 struct err *
 gw_speculation_check(struct gw_session *s, struct arena *a)
 {
-	return s->ops.guesses ? gw_guesses_check(s->ops.guesses, a) : NULL;
+	struct gw_speculation *sp = s->nesting.speculation;
+	const struct gw_guess_state *state;
+
+	if (!s->ops.guesses)
+		return NULL;
+	state = gw_guesses_state(s->ops.guesses);
+	if (!state->doubtful || state->keys != sp->checked_keys)
+		sp->idle_checks = 0;
+	sp->checked_keys = state->keys;
+	return sp->idle_checks++ < IDLE_CHECKS_MAX
+		   ? gw_guesses_check(s->ops.guesses, a)
+		   : gw_guesses_abandon(s->ops.guesses, a);
 }
 
 bool
@@ -169,6 +185,7 @@ run_pass(struct gw_speculation *sp, uint32_t pass, uint32_t *most)
 
 	gw_guesses_begin(sp->guesses, pass && !sp->draws ? FETCHES : 0);
 	sp->failed = false;
+	sp->idle_checks = 0;
 	sp->more = true;
 	s->ops.guesses = sp->guesses;
 	for (sp->n_steps = 0; !e && sp->more && sp->n_steps < *most;) {

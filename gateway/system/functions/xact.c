@@ -1,6 +1,7 @@
 /* Transaction ids, their status and age, and the current snapshot. */
 #include "base/guard.h"
 #include "expr/scalar/system_types.h"
+#include "gateway/session/speculate.h"
 #include "gateway/session/txn/txn_xid.h"
 #include "gateway/system/caller.h"
 #include "sql/bind/system.h"
@@ -31,6 +32,8 @@ BODY(xact_id)
 	if (ctx->env->standby)
 		return ERR(ctx->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
 		    "cannot execute pg_current_xact_id() during recovery");
+	if (!gw_txn_xid(s))
+		TRY(gw_speculation_refuse(s, ctx->arena));
 	guard = guard_suspend();
 	e = gw_txn_xid_assign(s, ctx->arena);
 	guard_resume(guard);

@@ -189,3 +189,44 @@ declare sum int := 0; begin
 end $$;
 update item set n = total(60) where id between 50 and 52;
 select id, n from item where id between 50 and 52 order by id;
+
+-- A guess of "no row" would keep this loop from ending.
+create table tree (id int primary key, parent int);
+insert into tree select g, g / 2 from generate_series(1, 300) g;
+create function depth(p int) returns int stable language plpgsql as $$
+declare d int := 0; begin
+  loop select parent into p from tree where id = p; exit when p = 0; d := d + 1; end loop;
+  return d;
+end $$;
+select sum(depth(id)) from tree where id <= 20;
+
+-- A restarted sequence skips no value.
+create table ticket (id serial primary key, u int unique);
+create function issue(n int) returns void language plpgsql as $$
+declare x int; begin
+  for i in 1..n loop
+    insert into ticket (u) values (i) returning id into x;
+    perform from ticket where id = x - 1;
+  end loop;
+end $$;
+select issue(20);
+truncate ticket restart identity;
+select issue(20);
+select min(id), max(id) from ticket;
+delete from ticket where u <> 10;
+select setval('ticket_id_seq', 100, false);
+select issue(30);
+select nextval('ticket_id_seq');
+delete from ticket;
+alter sequence ticket_id_seq restart 1000;
+select issue(20);
+select min(id), max(id), nextval('ticket_id_seq') from ticket;
+
+-- A branch that only a guess takes assigns no transaction id.
+begin;
+do $$ begin for i in 1..20 loop
+  perform from tree where id = i;
+  if not found then perform txid_current(); end if;
+end loop; end $$;
+select txid_current_if_assigned() is null;
+commit;

@@ -633,3 +633,9 @@ st_node_catalog_version(const struct st_node *n)
 {
 	return cl_catalog_version(n->catalog.snap);
 }
+
+const struct cl_catalog *
+st_node_catalog(const struct st_node *n)
+{
+	return n->catalog.snap;
+}

@@ -14,6 +14,7 @@
 
 #define ST_KEY_MIN 32u /* bytes of the cluster key */
 
+struct cl_catalog;
 struct st_node;
 
 /* Strings must outlive the node. st_conf_defaults fills every field; zero is
@@ -170,5 +171,7 @@ void st_node_status(struct st_node *n, struct buf *json);
 /* 0 before forming or joining. */
 uint32_t st_node_member(const struct st_node *n);
 uint64_t st_node_catalog_version(const struct st_node *n);
+/* Valid until the node handles its next event. */
+const struct cl_catalog *st_node_catalog(const struct st_node *n);
 
 #endif

@@ -3,7 +3,7 @@
 #include "cluster/catalog.h"
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
-#include "storage/runtime/node_int.h"
+#include "storage/node.h"
 
 #define SECOND  1000000ull
 #define POLL_US (SECOND / 10)
@@ -23,10 +23,9 @@ scenario_newest_catalog(const struct fleet *f)
 	for (uint32_t i = 0; i < f->conf.nodes; i++) {
 		const struct fleet_node *n = &f->nodes[i];
 
-		if (n->ready &&
-		    (!best || cl_catalog_version(n->node->catalog.snap) >
-				  cl_catalog_version(best)))
-			best = n->node->catalog.snap;
+		if (n->ready && (!best || st_node_catalog_version(n->node) >
+					      cl_catalog_version(best)))
+			best = st_node_catalog(n->node);
 	}
 	return best;
 }

@@ -233,7 +233,8 @@ rows_leave_early(struct script *s)
 static void
 gap_of_later_deletes(struct script *s)
 {
-	static const char scan[] = "SELECT k FROM one WHERE k > 1 ORDER BY k";
+	static const char scan[] =
+	    "SELECT k FROM one WHERE k > 1 ORDER BY k LIMIT 1";
 	struct script_session *reader = script_session(s);
 	struct script_session *writer = script_session(s);
 
@@ -242,12 +243,16 @@ gap_of_later_deletes(struct script *s)
 	    "ON CONFLICT DO NOTHING");
 	script_run(s, writer, "DELETE FROM one WHERE k BETWEEN 2 AND 40");
 	script_run(s, reader, BEGIN_BLOCK);
-	script_expect(s, script_run(s, reader, scan), "400",
-	    "the last row has not been deleted yet");
-	script_run(s, writer, "DELETE FROM one WHERE k > 1");
+	script_expect(s, script_run(s, reader, scan), "41",
+	    "the next row has not been deleted yet");
+	/* A larger batch would write a range tombstone, which needs no gap. */
+	for (int last = 80; last <= 400; last += 40)
+		script_run(s, writer,
+		    arena_printf(s->client->arena,
+			"DELETE FROM one WHERE k BETWEEN 2 AND %d", last));
 	script_expect(s, script_run(s, writer, scan), "no row",
 	    "the rows have been deleted");
-	script_expect(s, script_run(s, reader, scan), "400",
+	script_expect(s, script_run(s, reader, scan), "41",
 	    "a block must find rows that were deleted after its snapshot");
 }
 

@@ -125,13 +125,16 @@ gw_snapshot_chosen(struct gw_stmt *s, struct arena *a,
     const struct gw_anchor *group, cl_stamp stamp)
 {
 	struct gw_snapshot *snap = s->snapshot;
+	uint64_t catalog = mutate("anchor_catalog_at_reply")
+			       ? gw_catalog_version(s->worker->catalog)
+			       : snap->anchor.catalog;
 
 	/* A concurrent request of this statement has set the stamp already. */
 	if (snap->kept.stamp || stamp <= CL_SNAPSHOT_NEW)
 		return too_early(snap, a);
 	snap->open = true;
 	snap->anchor = *group;
-	snap->anchor.catalog = gw_catalog_version(s->worker->catalog);
+	snap->anchor.catalog = catalog;
 	set_stamp(snap, stamp, false);
 	gw_stmt_saw(s, stamp);
 	return NULL;
@@ -197,6 +200,10 @@ gw_snapshot_read(struct gw_stmt *s, struct arena *a,
 		return NULL;
 	if (!snap->kept.stamp && !(snap->lazy && only))
 		TRY(gw_snapshot_take(snap, s, a, 0));
+	/* A table that joins the anchor while the request is under way may have
+	 * commits above the stamp that the leader chooses. */
+	if (!snap->kept.stamp && !snap->anchor.catalog)
+		snap->anchor.catalog = gw_catalog_version(s->worker->catalog);
 	out->snapshot = snap->kept.stamp ? snap->kept.stamp : CL_SNAPSHOT_NEW;
 	if (!s->within)
 		gw_stmt_saw(s, snap->kept.stamp);

@@ -1,10 +1,12 @@
 /* Statements from tree to cursor: binding, result columns, running. */
 #include "sql/access/need.h"
 #include "sql/bind/match.h"
+#include "sql/bind/modify/carried.h"
 #include "sql/bind/user_type.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/explain/explain.h"
 #include "sql/parse/newer_syntax.h"
+#include "sql/plan/point.h"
 #include "sql/plan/session_use.h"
 #include "sql/rewrite/database_update.h"
 #include "sql/routine/call.h"
@@ -242,6 +244,8 @@ prepare_query(
 	sql_note_triggers(b->arena, b->env, p);
 	note_call_effects(b, p);
 	describe_plan(b->arena, p);
+	p->plan->points = sql_find_points(b->arena, p);
+	sql_note_kept_columns(b->env->catalog, p);
 	return NULL;
 }
 

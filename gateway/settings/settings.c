@@ -812,6 +812,8 @@ gw_settings_mark(struct gw_settings *s)
 void
 gw_settings_back(struct gw_settings *s, const struct gw_setting_was *mark)
 {
+	bool changed = s->newest != mark;
+
 	for (; s->newest != mark; s->newest = s->newest->older) {
 		struct value *v = s->newest->value;
 
@@ -819,7 +821,8 @@ gw_settings_back(struct gw_settings *s, const struct gw_setting_was *mark)
 		copy(s, &v->kept, s->newest->kept);
 	}
 	s->marks++;
-	derive(s);
+	if (changed)
+		derive(s);
 	if (s->roles[GW_CURRENT_ROLE].changed_in_txn)
 		s->hooks->changed(s->hook_arg);
 }

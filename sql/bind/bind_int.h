@@ -141,6 +141,9 @@ struct sql_plan {
 	bool analyze;
 	bool costs;
 	bool verbose;
+	const struct sql_points *points; /* plan/point.h; may be NULL */
+	/* An UPDATE that changes no column of a foreign key; of an index. */
+	bool keeps_references, keeps_indexes;
 };
 
 /* ---- the state of binding one statement ---- */

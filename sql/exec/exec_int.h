@@ -265,6 +265,9 @@ struct sql_node *sql_lock_node(struct sql_exec *x, const struct sql_query *q,
     struct sql_node *child, uint64_t wanted);
 
 /* ---- exec_change.c ---- */
+/* "Update on t" for EXPLAIN, and otherwise only the verb. */
+const char *sql_change_title(
+    struct sql_exec *x, const char *verb, const struct sql_change *ch);
 struct sql_returning {
 	uint32_t n;
 	struct expr **es;       /* folded */

@@ -19,6 +19,7 @@
 #include "sql/plan/fallible.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/plan_tid.h"
+#include "sql/plan/point.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/step_cost.h"
 #include "sql/plan/timing.h"
@@ -813,6 +814,23 @@ sql_scan_node(struct sql_exec *x, const struct sql_query *q, struct sql_rel *r,
 	if (r->partitions)
 		return sql_append_node(x, q, r, conjs, flat, out);
 	return plan_scan(scan_new(x, r, flat, out), q, conjs, false);
+}
+
+struct sql_node *
+sql_point_scan_node(struct sql_exec *x, const struct sql_query *q,
+    struct str *key, struct val *flat)
+{
+	struct sql_node *node;
+	struct scan *s = scan_new(x, q->rels[0], flat, &node);
+
+	s->width = q->width;
+	s->req.table = s->rel->table;
+	s->req.in_snapshot = true;
+	s->access.points = true;
+	s->access.keys = key;
+	s->access.n_keys = 1;
+	set_columns(s, true);
+	return node;
 }
 
 struct err *

@@ -7,6 +7,7 @@
 #include "sql/plan/driver.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/methods.h"
+#include "sql/plan/point.h"
 #include "sql/plan/subquery.h"
 #include "sql/plan/timing.h"
 #include "sql/plan/virtual_key.h"
@@ -510,6 +511,12 @@ sql_plan_from(
 	struct sql_part part;
 	struct sql_path *path;
 
+	if (x->plan->points) {
+		TRY(sql_plan_point(
+		    x, q, NEW_N(x->arena, struct val, q->width + 1), out));
+		if (*out)
+			return NULL;
+	}
 	sql_begin_from(x, q, &p, &part);
 	if (!q->from) {
 		*out = filtered(&p, sql_once_node(x), 0, &part.conjs);

@@ -4,6 +4,7 @@
 #include "sql/constraint/foreign.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
+#include "sql/exec/exec_int.h"
 
 struct uses {
 	const struct cl_table *table;
@@ -55,8 +56,10 @@ note_table(struct uses *u, struct arena *a, const struct sql_env *env)
 		note_expr(u, e);
 	}
 	for (uint32_t i = 0; i < t->n_columns; i++) {
-		TRY(sql_computed_bind(a, env, t, t->columns[i].id, &e));
-		note_expr(u, e);
+		if (sql_column_is_computed(t, &t->columns[i])) {
+			TRY(sql_computed_bind(a, env, t, t->columns[i].id, &e));
+			note_expr(u, e);
+		}
 		if (!t->columns[i].generated)
 			continue;
 		TRY(sql_generated_bind(a, env, t, &t->columns[i], &e));
@@ -91,4 +94,43 @@ sql_carried_columns(struct arena *a, const struct sql_env *env,
 			ids[(*n)++] = c->id;
 	}
 	return ids;
+}
+
+/* Whether SET names every column that changes. */
+static bool
+changes_only_set(const struct sql_plan *p)
+{
+	const struct sql_change *ch = p->change;
+
+	if (!ch || ch->kind != SQL_STMT_UPDATE || p->writing_ctes ||
+	    ch->joining || ch->key_set || ch->table->open ||
+	    ch->table->partitioning.strategy ||
+	    ch->table->partitioning.parent || sql_table_has_computed(ch->table))
+		return false;
+	for (uint32_t i = 0; i < ch->table->n_columns; i++)
+		if (ch->table->columns[i].generated)
+			return false;
+	return true;
+}
+
+void
+sql_note_kept_columns(const struct cl_catalog *c, struct sql_prepared *p)
+{
+	struct sql_plan *plan = p->plan;
+	const struct sql_change *ch = plan->change;
+	const struct cl_index *x;
+	size_t at = 0;
+
+	if (p->fires_triggers || !changes_only_set(plan))
+		return;
+	plan->keeps_references = plan->keeps_indexes = true;
+	for (uint32_t i = 0; i < ch->n_set; i++)
+		if (ch->set[i].source != SQL_ASSIGN_RECORD &&
+		    sql_foreign_needs(
+			c, ch->table, ch->table->columns[ch->set[i].index].id))
+			plan->keeps_references = false;
+	/* An index that is being built may not have seen the row yet. */
+	while ((x = cl_index_each(c, ch->table->id, &at)))
+		if (x->state != CL_INDEX_PUBLIC || sql_index_is_set(x, ch))
+			plan->keeps_indexes = false;
 }

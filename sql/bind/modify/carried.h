@@ -9,4 +9,7 @@
 const uint32_t *sql_carried_columns(struct arena *a, const struct sql_env *env,
     const struct sql_change *ch, uint32_t *n);
 
+/* Sets keeps_references and keeps_indexes in p->plan. */
+void sql_note_kept_columns(const struct cl_catalog *c, struct sql_prepared *p);
+
 #endif

@@ -176,7 +176,11 @@ sql_ties_open(
 		x->family->arena = arena_new(x->work, "foreign keys");
 		arena_spill(x->family->arena, x->env->spill);
 	}
-	ties = arena_dup(x->arena, &found, sizeof found);
+	*out = ties = arena_dup(x->arena, &found, sizeof found);
+	/* The rows still have to be the versions that were read. */
+	if (x->plan && x->plan->keeps_references && !x->src->bit_by_bit &&
+	    t == x->plan->change->table)
+		return NULL;
 	ties->up = NEW_N(x->arena, struct sql_tie *, up + 1);
 	ties->down = NEW_N(x->arena, struct sql_tie *, down + 1);
 	ties->as_parent = NEW_N(x->arena, const struct sql_foreign *, down + 1);
@@ -187,7 +191,6 @@ sql_ties_open(
 	if (down)
 		TRY(open_all_down(x, ties, down));
 	ties->apart = x->src->bit_by_bit && only_others_act(x, t->id);
-	*out = ties;
 	return NULL;
 }
 

@@ -18,6 +18,15 @@
 /* PostgreSQL shows no more of a value in "Failing row contains". */
 #define SHOWN_MAX 64
 
+const char *
+sql_change_title(
+    struct sql_exec *x, const char *verb, const struct sql_change *ch)
+{
+	return x->plan->explain ? arena_printf(x->arena, "%s on %.*s", verb,
+				      STR_FMT(ch->table->name))
+				: verb;
+}
+
 struct map *
 sql_written_keys(struct sql_exec *x)
 {
@@ -287,6 +296,8 @@ sql_check_update(struct sql_exec *x, const struct sql_change *ch,
 	e->next_key = e->key;
 	if (ch->key_set)
 		TRY(sql_row_key(x, ch->table, e->next, a, &e->next_key));
+	if (x->plan && x->plan->keeps_indexes && ch == x->plan->change)
+		return NULL;
 	return sql_check_indexes(x, ix, ch->table, e->next, e->next_key);
 }
 

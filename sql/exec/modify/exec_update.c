@@ -20,6 +20,7 @@
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/exec/partition/route.h"
+#include "sql/plan/point.h"
 #include "sql/trigger/fire.h"
 
 struct update {
@@ -656,9 +657,9 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
     struct sql_node **out)
 {
 	struct update *u = sql_node_new(x, sizeof *u,
-	    arena_printf(x->arena, "%s on %.*s",
-		is_delete ? "Delete" : "Update", STR_FMT(ch->table->name)),
+	    sql_change_title(x, is_delete ? "Delete" : "Update", ch),
 	    update_next);
+	struct val *flat = null_row(x, ch->table);
 	struct sql_conjs conjs = {0};
 	const struct cl_index *index;
 
@@ -672,7 +673,8 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 	u->is_delete = is_delete;
 	u->steps = (struct sql_steps){.begin = begin, .step = step};
 	u->node.changed = &u->done;
-	if (ch->query->where)
+	TRY(sql_plan_point(x, ch->query, flat, &u->node.left));
+	if (ch->query->where && !u->node.left)
 		sql_split_and(
 		    x, ch->query, sql_fold(x, ch->query->where), &conjs);
 	sql_returning_init(&u->returning, x, ch);
@@ -684,8 +686,9 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 		u->arena = arena_new(x->arena, "batch");
 		return NULL;
 	}
-	TRY(sql_scan_node(x, ch->query, ch->query->rels[0], &conjs,
-	    null_row(x, ch->table), &u->node.left));
+	if (!u->node.left)
+		TRY(sql_scan_node(x, ch->query, ch->query->rels[0], &conjs,
+		    flat, &u->node.left));
 	/* A row that a policy hides must not be locked. */
 	if (!ch->need ||
 	    !sql_row_security_active(x->env->catalog,

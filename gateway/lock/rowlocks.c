@@ -430,6 +430,12 @@ gw_rowlocks_has_table(
 }
 
 bool
+gw_rowlocks_writes_table(const struct gw_rowlocks *l, uint32_t table)
+{
+	return has_table(l, table, CL_ROW_EXCLUSIVE, true);
+}
+
+bool
 gw_rowlocks_in_table(const struct gw_rowlocks *l, uint32_t table)
 {
 	for (const struct table *t = newest(l, table); t; t = older(l, t))

@@ -104,6 +104,8 @@ void gw_rowlocks_have_table(struct gw_rowlocks *l, uint32_t table,
     enum cl_table_mode mode, bool barrier);
 bool gw_rowlocks_has_table(
     const struct gw_rowlocks *l, uint32_t table, enum cl_table_mode mode);
+/* Returns whether a row lock has given it ROW EXCLUSIVE on the table. */
+bool gw_rowlocks_writes_table(const struct gw_rowlocks *l, uint32_t table);
 /* Returns whether the transaction may have row locks in the table. */
 bool gw_rowlocks_in_table(const struct gw_rowlocks *l, uint32_t table);
 /* Returns the cl_lock_passes flags for a row lock request on the table. */

@@ -460,6 +460,20 @@ store_row(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
 	    rows->n ? rows->first->vals : NULL);
 }
 
+/* Returns whether a speculative pass does without the statement. */
+static bool
+is_left_out(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
+{
+	const struct gw_statement *st;
+
+	if (s->dynamic || !gw_speculation_scouts(f->session))
+		return false;
+	st = f->in->cached[s->sql->index].statement;
+	return st && st->plan &&
+	       gw_speculation_scout(f->session, a, st->plan->prepared,
+		   gw_pl_params(f, a, s->sql), s->sql->n_params);
+}
+
 struct err *
 gw_pl_sql(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 {
@@ -469,6 +483,8 @@ gw_pl_sql(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	struct pl_rows rows = {.arena = a, .discard = !s->targets};
 	struct err *e;
 
+	if (is_left_out(f, a, s))
+		return NULL;
 	if (kind == SQL_STMT_CALL && !s->targets)
 		return call_procedure(f, a, s->sql);
 	if (s->targets)

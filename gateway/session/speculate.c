@@ -8,6 +8,7 @@
 #include "gateway/txn/reads.h"
 #include "gateway/worker/view.h"
 #include "sql/access/usage.h"
+#include "sql/plan/point.h"
 
 #define PASSES_MAX 3u
 /* Unknown reads that a pass after the first may fetch one by one. */
@@ -47,6 +48,7 @@ struct gw_speculation {
 	uint32_t n_steps;
 	uint64_t statements;
 	bool more;
+	bool scouts;           /* it may leave out statements */
 	bool failed;           /* a statement has */
 	uint64_t checked_keys; /* their number at the last check */
 	uint32_t idle_checks;
@@ -139,6 +141,42 @@ gw_speculation_excuses(struct gw_session *s)
 	return state->doubtful && !state->abandoned;
 }
 
+bool
+gw_speculation_scouts(const struct gw_session *s)
+{
+	return s->ops.guesses && s->nesting.speculation->scouts;
+}
+
+bool
+gw_speculation_scout(struct gw_session *s, struct arena *a,
+    const struct sql_prepared *p, const struct val *params, uint32_t n_params)
+{
+	const struct sql_points *points = sql_points_of(p);
+	const struct ex_ctx ctx = {.arena = a,
+	    .env = &ex_env_default,
+	    .params = params,
+	    .n_params = n_params};
+	/* A block takes its snapshot with its first query. */
+	bool known = points && !p->as_of && n_params == p->n_params &&
+		     (s->nesting.speculation->fixed ||
+			 !gw_settings_derived(s->settings)->serializable);
+	struct str key;
+
+	for (uint32_t i = 0; known && i < n_params; i++)
+		known = params[i].type == p->params[i];
+	for (uint32_t i = 0; known && i < points->n; i++)
+		known = sql_point_key(&ctx, &points->items[i], &key) &&
+			gw_guesses_expect(
+			    s->ops.guesses, points->items[i].table, key);
+	if (!points)
+		return false;
+	/* The pass is not kept, because it has guessed reads that it did not
+	 * make. */
+	gw_guesses_doubt(s->ops.guesses);
+	s->nesting.speculation->failed = true;
+	return known && points->complete;
+}
+
 struct gw_sequence_guesses *
 gw_speculation_sequences(const struct gw_session *s)
 {
@@ -184,6 +222,7 @@ run_pass(struct gw_speculation *sp, uint32_t pass, uint32_t *most)
 	struct err *e = NULL;
 
 	gw_guesses_begin(sp->guesses, pass && !sp->draws ? FETCHES : 0);
+	sp->scouts = !pass && sp->steps->pace->scouts;
 	sp->failed = false;
 	sp->idle_checks = 0;
 	sp->more = true;
@@ -212,17 +251,23 @@ draw(struct gw_speculation *sp)
  * is locked. So a value is used only if it was drawn with the locks held, or
  * after reading rows that are then confirmed to be unchanged. */
 static enum gw_verdict
-judge(struct gw_speculation *sp)
+judge(struct gw_speculation *sp, bool first)
 {
 	const struct gw_guess_state *state = gw_guesses_state(sp->guesses);
 	struct gw_session *s = sp->session;
 	bool has_drawn = sp->draws > 0;
 	enum gw_verdict v = GW_GUESSED_RIGHT;
 
+	if (first)
+		sp->steps->pace->scouts = false;
 	if (gw_guesses_check(sp->guesses, sp->arena) ||
 	    (has_drawn && state->doubtful))
 		return GW_GUESSES_FAILED;
-	if (state->doubtful && (v = gw_guesses_fetch(sp->guesses, false)))
+	if (state->doubtful)
+		v = gw_guesses_fetch(sp->guesses, false);
+	if (first)
+		sp->steps->pace->scouts = v == GW_GUESSED_WRONG;
+	if (v)
 		return v;
 	if (sp->failed)
 		return state->doubtful ? GW_GUESSED_WRONG : GW_GUESSES_FAILED;
@@ -257,7 +302,7 @@ run_passes(struct gw_speculation *sp, uint32_t most, bool *kept)
 		if (gw_subtxn_begin(s, sp->arena))
 			return NULL;
 		run_pass(sp, pass, &most);
-		v = judge(sp);
+		v = judge(sp, !pass);
 		*kept = v == GW_GUESSED_RIGHT;
 		if (*kept)
 			gw_guesses_keep(sp->guesses);

@@ -8,6 +8,8 @@
 
 struct gw_activation;
 struct gw_session;
+struct sql_prepared;
+struct val;
 
 /* Fewer statements save no round trip. */
 #define GW_SPECULATION_STATEMENTS_MIN 6u
@@ -21,7 +23,7 @@ bool gw_speculating(const struct gw_session *s);
 /* Precedes an action that a rollback would not undo. During speculation it
  * returns an error instead, and the pass will not be kept. */
 struct err *gw_speculation_refuse(struct gw_session *s, struct arena *a);
-/* Whether the running speculation was given up for such an action, or for an
+/* Whether the running speculation was abandoned for such an action, or for an
  * unsupported statement. */
 bool gw_speculation_refused(const struct gw_session *s);
 /* This is ex_routines.admit. */
@@ -35,5 +37,12 @@ struct err *gw_speculation_check(struct gw_session *s, struct arena *a);
 /* A statement has failed. Returns whether a wrong guess may be the cause, so
  * that the routine is to go on and show which other rows it reads. */
 bool gw_speculation_excuses(struct gw_session *s);
+/* Whether the running pass only serves to find the rows that will be read. */
+bool gw_speculation_scouts(const struct gw_session *s);
+/* In such a pass, notes the rows that a statement names by key. Returns true if
+ * running it would show no others, so that it is to be left out. `p` may be out
+ * of date. */
+bool gw_speculation_scout(struct gw_session *s, struct arena *a,
+    const struct sql_prepared *p, const struct val *params, uint32_t n_params);
 
 #endif

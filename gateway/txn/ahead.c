@@ -7,6 +7,7 @@
 #include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/txn/exclusion.h"
+#include "gateway/txn/new_parent.h"
 #include "gateway/worker/worker.h"
 
 /* A statement with more keys gains little from saving a few requests. */
@@ -117,6 +118,7 @@ struct want {
 
 struct wanting {
 	struct gw_stmt *stmt;
+	struct arena *arena;
 	const struct gw_overlay *overlay;
 	struct want *wants;
 	uint32_t n;
@@ -148,7 +150,8 @@ want_write(struct wanting *w, const struct sql_write *x)
 		return;
 	if (x->kind == SQL_INSERT && !touched &&
 	    (!cl_table_has_key(x->table) ||
-		(x->looked && has >= SQL_ROW_NO_KEY_UPDATE)))
+		(x->looked && has >= SQL_ROW_NO_KEY_UPDATE) ||
+		gw_is_below_new_parent(w->stmt, w->arena, w->overlay, x)))
 		return;
 	if (!touched) {
 		want.stamp = x->stamp;
@@ -203,7 +206,7 @@ gw_ahead_lock(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
     const struct sql_ahead *next)
 {
 	size_t most = next->n_writes + next->n_parents;
-	struct wanting w = {.stmt = s, .overlay = o};
+	struct wanting w = {.stmt = s, .arena = a, .overlay = o};
 
 	if (!s->locks || most < 2 || most > KEYS_MAX ||
 	    !gw_rowlocks_keeps_values(s->locks))

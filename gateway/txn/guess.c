@@ -171,6 +171,27 @@ use_row(struct gw_guesses *g, const struct cl_table *t, struct str key)
 	return r;
 }
 
+bool
+gw_guesses_expect(
+    struct gw_guesses *g, const struct cl_table *of, struct str key)
+{
+	const struct cl_table *t = cl_catalog_table(g->catalog, of->id);
+	struct gw_guess_row *r;
+
+	if (!t || t->version != of->version || !is_supported(t) ||
+	    cl_id_is_temp(t->id) || key.len > CL_KEY_MAX - CL_KEY_PREFIX)
+		return false;
+	r = use_row(g, t, key);
+	r->use.guess = r->use.absent = true;
+	return true;
+}
+
+void
+gw_guesses_doubt(struct gw_guesses *g)
+{
+	g->state.doubtful = true;
+}
+
 enum sql_row_lock
 gw_guesses_lock(const struct gw_guesses *g, uint32_t table, struct str key)
 {
@@ -178,6 +199,22 @@ gw_guesses_lock(const struct gw_guesses *g, uint32_t table, struct str key)
 	    g ? map_get(g->rows, row_name(g, table, key)) : NULL;
 
 	return r && r->use.pass == g->pass ? r->use.lock : SQL_ROW_FREE;
+}
+
+#define RECENT_LOCKS 64u
+
+bool
+gw_guesses_write_table(const struct gw_guesses *g, uint32_t table)
+{
+	for (uint32_t i = 0; g && i < g->n_changes && i < RECENT_LOCKS; i++) {
+		const struct gw_guess_row *r =
+		    g->changes[g->n_changes - 1 - i].row;
+
+		if (r->table->id == table &&
+		    r->use.lock >= SQL_ROW_NO_KEY_UPDATE)
+			return true;
+	}
+	return false;
 }
 
 static void

@@ -22,16 +22,25 @@ void gw_guesses_begin(struct gw_guesses *g, uint32_t fetches);
 
 /* As gw_ahead_source, for a statement whose session has guesses. */
 struct sql_source *gw_guess_source(struct arena *a, struct gw_stmt *s);
-/* Gives up the speculation, and returns an error that unwinds the statements.
+/* Stands for a statement that the pass has left out, and that would have read
+ * this row. Returns false if the row cannot be fetched for it. */
+bool gw_guesses_expect(
+    struct gw_guesses *g, const struct cl_table *t, struct str key);
+/* The pass has left out a statement, so its later answers may be wrong. */
+void gw_guesses_doubt(struct gw_guesses *g);
+/* Abandons the speculation, and returns an error that unwinds the statements.
  */
 struct err *gw_guesses_abandon(struct gw_guesses *g, struct arena *a);
 /* The same for a statement that would be unsupported the next time too. */
 struct err *gw_guesses_reject(struct gw_guesses *g, struct arena *a);
-/* Returns such an error if it was given up, or if the pass takes too long. */
+/* Returns such an error if it was abandoned, or if the pass takes too long. */
 struct err *gw_guesses_check(struct gw_guesses *g, struct arena *a);
-/* Gives up unless speculation supports these writes. `g` may be NULL. */
+/* Abandons it unless speculation supports these writes. `g` may be NULL. */
 struct err *gw_guesses_admit(
     struct gw_guesses *g, struct arena *a, const struct sql_write *w, size_t n);
+/* Returns whether the pass has lately recorded a lock to write a row of the
+ * table. `g` may be NULL. */
+bool gw_guesses_write_table(const struct gw_guesses *g, uint32_t table);
 /* Returns the lock that the pass has recorded for a row. `g` may be NULL. */
 enum sql_row_lock gw_guesses_lock(
     const struct gw_guesses *g, uint32_t table, struct str key);

@@ -16,6 +16,7 @@
 #include "gateway/txn/exclusion.h"
 #include "gateway/txn/guess.h"
 #include "gateway/txn/later_index.h"
+#include "gateway/txn/new_parent.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/rekey.h"
 #include "gateway/txn/series_write.h"
@@ -140,7 +141,9 @@ must_look(const struct writing *wr, const struct sql_write *w)
 		/* A random key of 64 bits is not looked for: COMMIT does that.
 		 */
 		return cl_table_has_key(w->table) &&
-		       (!w->looked || (locks && has < SQL_ROW_NO_KEY_UPDATE));
+		       (!w->looked || (locks && has < SQL_ROW_NO_KEY_UPDATE)) &&
+		       (has || !gw_is_below_new_parent(wr->os->src.stmt,
+				   wr->arena, wr->os->overlay, w));
 	if (!locks || w->table->series.window_us)
 		return false;
 	if (has && !touched && w->stamp && is_outdated(wr, w))

@@ -72,7 +72,11 @@ enum cl_cond_kind {
 	CL_COND_VACANT = 6,
 	/* The key is an entry of an exclusion constraint, and at most this many
 	 * other entries conflict with it. From CL_LEVEL_SAFETY on. */
-	CL_COND_EXCLUDES = 7
+	CL_COND_EXCLUDES = 7,
+	/* The key is a read set (read_set.h), which no write above this stamp
+	 * has affected. Only as the last condition of a commit in one group,
+	 * from CL_LEVEL_SAFETY on. */
+	CL_COND_UNCHANGED = 8
 };
 
 /* How CONFLICTS_GET treats the open transactions of other sessions. */

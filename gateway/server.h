@@ -77,6 +77,9 @@ struct gw_server_conf {
 	    {"fast_path.batches", CONF_BOOL, "on", 0, 0, NULL,                 \
 		"A non-atomic statement writes to each Raft group "            \
 		"separately. Turn off only for diagnosis."},                   \
+	    {"fast_path.validation", CONF_BOOL, "on", 0, 0, NULL,              \
+		"A leader validates the reads of a serializable transaction "  \
+		"in one Raft group. Turn off only for diagnosis."},            \
 	    {"fast_path.speculation", CONF_BOOL, "on", 0, 0, NULL,             \
 		"Routines and triggers batch the reads and row locks of "      \
 		"several statements. Turn off only for diagnosis."},           \

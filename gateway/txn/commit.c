@@ -322,6 +322,40 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
 		   : NULL;
 }
 
+static bool
+stays_in_group(const struct gw_commit *c, const struct gw_reads_condition *of)
+{
+	return c->n == 1 && !c->large && !c->samples && !c->parts->n_fenced &&
+	       c->parts->msg.placement == of->placement &&
+	       c->parts->msg.slot == of->slot;
+}
+
+struct err *
+gw_commit_parts_reading(struct gw_stmt *s, struct arena *a,
+    const struct sql_env *env, struct gw_overlay *o, struct gw_reads *reads,
+    struct gw_commit *out)
+{
+	struct gw_reads_condition one;
+	bool look;
+
+	if (gw_overlay_bytes(o) && !gw_overlay_has_large(o) &&
+	    !gw_commit_in_slices(
+		s, gw_overlay_bytes(o), gw_overlay_size(gw_overlay_now(o))) &&
+	    gw_reads_as_condition(reads, s, a, &one)) {
+		TRY(gw_reads_rely_newest(reads, s, a, o));
+		TRY(gw_commit_parts(s, a, env, gw_overlay_now(o), out));
+		if (stays_in_group(out, &one)) {
+			out->reads = reads;
+			out->unchanged = one.cond;
+			return NULL;
+		}
+	}
+	TRY(gw_reads_rely(reads, s, a, o, &look));
+	TRY(gw_commit_parts(s, a, env, gw_overlay_now(o), out));
+	out->reads = look ? reads : NULL;
+	return NULL;
+}
+
 /* ---- what came of it ---- */
 
 #define NOTHING_HINT "Nothing was applied. Retry the transaction."
@@ -649,6 +683,35 @@ carry_out(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
 		count_writes(s, &c->parts[i].msg);
 }
 
+/* Lets the leader validate the reads. If it cannot, and they still seem to
+ * hold, two-phase commit validates them exactly. */
+static struct err *
+carry_out_unchanged(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
+    struct gw_transact *t)
+{
+	struct gw_transact_part *part = arena_dup(a, t->parts, sizeof *part);
+	struct gw_transact one = *t;
+
+	part->conds = NEW_N(a, struct cl_cond, part->n_conds + 1);
+	memcpy(
+	    part->conds, t->parts->conds, part->n_conds * sizeof *part->conds);
+	part->conds[part->n_conds++] = c->unchanged;
+	one.parts = part;
+	one.look_again.look = NULL;
+	if (gw_commit_path(s, &one) != GW_PATH_STAGED) {
+		carry_out(s, a, c, &one);
+		if (one.outcome == GW_END_FALSE)
+			TRY(gw_reads_precheck(c->reads, a));
+		if (one.outcome != GW_END_FALSE || one.answer->n_rows) {
+			*t = one;
+			return NULL;
+		}
+		gw_stmt_progress(s);
+	}
+	carry_out(s, a, c, t);
+	return NULL;
+}
+
 static bool
 is_elsewhere(const struct cl_catalog *now, const struct cl_propose *m)
 {
@@ -733,7 +796,10 @@ gw_commit_run(
 	*open = false;
 	t = gw_commit_transact(s, a, c, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
 	t.last = true;
-	carry_out(s, a, c, &t);
+	if (c->unchanged.key.len)
+		TRY(carry_out_unchanged(s, a, c, &t));
+	else
+		carry_out(s, a, c, &t);
 	if (has_moved(s, c, &t))
 		return NULL;
 	switch (t.outcome) {

@@ -33,6 +33,8 @@ struct gw_commit {
 	size_t samples; /* that must not replace others (series_write.h) */
 	/* By the caller: what is to be looked at again; or NULL. */
 	struct gw_reads *reads;
+	/* Those reads as a precondition of the only part; or without a key. */
+	struct cl_cond unchanged;
 	/* Set by a run without an error that applied nothing, because a table
 	 * has moved to other groups or a row has other chunks. The caller must
 	 * rebuild the parts. */
@@ -43,6 +45,12 @@ struct gw_commit {
  * `a`. 57P03 when it knows none for a row. */
 struct err *gw_commit_parts(struct gw_stmt *s, struct arena *a,
     const struct sql_env *env, struct gw_overlay_view v, struct gw_commit *out);
+
+/* The same for a transaction with a read set, which is to hold at its commit.
+ * That may add preconditions to the overlay. 40001 if it cannot hold. */
+struct err *gw_commit_parts_reading(struct gw_stmt *s, struct arena *a,
+    const struct sql_env *env, struct gw_overlay *o, struct gw_reads *reads,
+    struct gw_commit *out);
 
 /* For large.c: replaces c's parts by those of the changes with ranks in [first,
  * end); and describes c's parts as an operation. */

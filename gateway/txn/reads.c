@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
+#include "expr/digest.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/staged.h"
@@ -110,9 +111,10 @@ has_room(struct gw_reads *r)
 	return !r->full;
 }
 
-struct err *
-gw_reads_row(struct gw_reads *r, struct arena *a, const struct cl_table *t,
-    struct str key, cl_stamp stamp)
+/* *out is NULL if there is no room for the row. */
+static struct err *
+remember(struct gw_reads *r, struct arena *a, const struct cl_table *t,
+    struct str key, cl_stamp stamp, struct gw_read_row **out)
 {
 	struct gw_read_row *row;
 	struct buf name;
@@ -120,12 +122,12 @@ gw_reads_row(struct gw_reads *r, struct arena *a, const struct cl_table *t,
 	buf_init(&name, a);
 	buf_be32(&name, t->id);
 	buf_str(&name, key);
-	row = map_get(r->by_key, buf_view(&name));
+	*out = row = map_get(r->by_key, buf_view(&name));
 	if (row)
 		return row->stamp == stamp ? NULL : gw_reads_changed(a);
 	if (!has_room(r))
 		return NULL;
-	row = NEW(r->arena, struct gw_read_row);
+	*out = row = NEW(r->arena, struct gw_read_row);
 	row->table = t->id;
 	row->origin = gw_read_origin(t, NULL);
 	row->key = arena_str(r->arena, key);
@@ -134,6 +136,46 @@ gw_reads_row(struct gw_reads *r, struct arena *a, const struct cl_table *t,
 	map_put(r->by_key, buf_view(&name), row);
 	r->n_rows++;
 	r->has_samples |= t->series.window_us != 0;
+	return NULL;
+}
+
+struct err *
+gw_reads_row(struct gw_reads *r, struct arena *a, const struct cl_table *t,
+    struct str key, cl_stamp stamp)
+{
+	struct gw_read_row *row;
+
+	TRY(remember(r, a, t, key, stamp, &row));
+	if (row)
+		row->of_newest = row->exact = true;
+	return NULL;
+}
+
+/* Hashing more would cost more than the retries that it may save. */
+#define DIGESTED_MAX 1024u
+
+struct err *
+gw_reads_values(struct gw_reads *r, struct arena *a,
+    const struct sql_scan_req *what, struct str key, cl_stamp stamp,
+    const struct val *vals)
+{
+	struct gw_read_row *row;
+
+	TRY(remember(r, a, what->table, key, stamp, &row));
+	if (!row)
+		return NULL;
+	row->exact |= !vals || what->table->open;
+	for (uint32_t i = 0; !row->exact && i < what->n_columns; i++) {
+		uint32_t id = what->columns[i];
+
+		if (id < 64 && row->columns >> id & 1)
+			continue;
+		row->exact = id >= 64 || !cl_table_column_id(what->table, id) ||
+			     (!vals[i].null && val_has_bytes(vals[i].type) &&
+				 vals[i].u.s.len > DIGESTED_MAX) ||
+			     !ex_value_digest(a, id, vals[i], &row->digest);
+		row->columns |= (uint64_t)1 << id % 64;
+	}
 	return NULL;
 }
 
@@ -163,6 +205,7 @@ gw_reads_range(struct gw_reads *r, const struct sql_scan_req *what)
 	for (uint32_t i = 0; i < what->n_places; i++)
 		x->places[i] = arena_str(r->arena, what->places[i]);
 	x->reverse = what->reverse;
+	x->of_newest = !what->in_snapshot;
 	buf_init(&x->last, r->arena);
 	if (what->filter) {
 		buf_init(&filter, r->arena);
@@ -257,6 +300,32 @@ look_at_lost_entry(struct looking *l, const struct gw_read_row *row)
 	return e;
 }
 
+/* Sets l->same by the values of a row that has another version now. Without a
+ * snapshot, only versions show that nothing changed in between. */
+static struct err *
+look_at_values(struct looking *l, struct arena *a, struct sql_scan_req what,
+    const struct gw_read_row *row)
+{
+	uint32_t *ids = NEW_N(a, uint32_t, 64);
+	uint64_t digest = 0;
+	struct sql_row now;
+
+	l->same = !row->exact && l->reads->snapshot;
+	what.columns = ids;
+	for (uint32_t id = 0; l->same && id < 64; id++)
+		if (row->columns >> id & 1) {
+			l->same = cl_table_column_id(what.table, id) != NULL;
+			ids[what.n_columns++] = id;
+		}
+	if (l->same)
+		TRY(l->src->ops->get(
+		    l->src, a, &what, &row->key, 1, &now, &l->same));
+	for (uint32_t i = 0; l->same && i < what.n_columns; i++)
+		l->same = ex_value_digest(a, ids[i], now.vals[i], &digest);
+	l->same &= digest == row->digest;
+	return NULL;
+}
+
 /* Rows of one table, from *at on; leaves it at the first one of another. */
 static struct err *
 look_at_rows(struct looking *l, const struct gw_reads *r, struct list **at)
@@ -268,7 +337,8 @@ look_at_rows(struct looking *l, const struct gw_reads *r, struct list **at)
 	    .in_snapshot = true};
 	struct arena *a = arena_new(l->arena, "rows");
 	struct str *keys = NEW_N(a, struct str, BATCH);
-	cl_stamp *stamps = NEW_N(a, cl_stamp, BATCH);
+	const struct gw_read_row **read =
+	    NEW_N(a, const struct gw_read_row *, BATCH);
 	struct sql_row *rows = NEW_N(a, struct sql_row, BATCH);
 	bool *found = NEW_N(a, bool, BATCH);
 	struct err *e = NULL;
@@ -281,28 +351,40 @@ look_at_rows(struct looking *l, const struct gw_reads *r, struct list **at)
 		if (row->table != first->table)
 			break;
 		keys[n] = row->key;
-		stamps[n] = row->stamp;
+		read[n] = row;
 	}
 	l->same = what.table != NULL;
 	if (l->same)
 		e = l->src->ops->get(l->src, a, &what, keys, n, rows, found);
 	for (size_t i = 0; l->same && !e && i < n; i++)
-		l->same = (found[i] ? rows[i].stamp : 0) == stamps[i];
+		if ((found[i] ? rows[i].stamp : 0) != read[i]->stamp)
+			e = look_at_values(l, a, what, read[i]);
 	if (e)
 		e = err_copy(l->arena, e);
 	arena_free(a);
 	return e;
 }
 
-/* Narrows a scan to the part that the transaction has consumed. */
+struct cl_key_range
+gw_read_range_consumed(struct arena *a, const struct gw_read_range *r)
+{
+	struct cl_key_range keys = {r->start, r->end};
+
+	if (!r->whole && r->reverse)
+		keys.start = buf_view(&r->last);
+	else if (!r->whole)
+		keys.end = cl_key_after(a, buf_view(&r->last));
+	return keys;
+}
+
 static struct sql_scan_req
 consumed(
     struct arena *a, const struct gw_read_range *r, struct sql_scan_req what)
 {
-	if (!r->whole && r->reverse)
-		what.start = buf_view(&r->last);
-	else if (!r->whole)
-		what.end = cl_key_after(a, buf_view(&r->last));
+	struct cl_key_range keys = gw_read_range_consumed(a, r);
+
+	what.start = keys.start;
+	what.end = keys.end;
 	return what;
 }
 
@@ -622,6 +704,23 @@ gw_reads_look(void *reads, struct arena *a, bool *fine)
 	return look_at_all(r, r->stmt, a, fine);
 }
 
+struct err *
+gw_reads_precheck(struct gw_reads *r, struct arena *a)
+{
+	struct gw_stmt s = *r->stmt;
+	struct looking l = {.reads = r, .stmt = &s, .arena = a, .same = true};
+
+	s.as_role = 0;
+	s.consistency = CL_QUORUM;
+	s.locks = NULL;
+	s.snapshot = NULL;
+	l.src = gw_source_new(a, &s);
+	take_catalog(&l);
+	note_gaps(&l, r);
+	/* The validation that follows reports any failure. */
+	return look_once(&l, r) || l.same ? NULL : gw_reads_changed(a);
+}
+
 size_t
 gw_reads_bytes(const struct gw_reads *r)
 {
@@ -723,6 +822,8 @@ rely_on(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
 	struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
 	const struct cl_table *t = cl_catalog_table(now, row->table);
 
+	if (old && old->cond == GW_IF_STAMP && old->stamp == row->stamp)
+		return NULL;
 	if (old)
 		c = *old;
 	else
@@ -734,19 +835,43 @@ rely_on(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
 	return gw_overlay_put(o, &c);
 }
 
+bool
+gw_reads_have_keys(const struct gw_reads *r, const struct gw_stmt *s)
+{
+	if (map_count(r->shapes) || r->has_samples || r->n_rows > RELY_MAX)
+		return false;
+	LIST_FOREACH(at, &r->rows)
+	if (has_lost_index(gw_catalog_now(s->worker->catalog),
+		LIST_ENTRY(at, struct gw_read_row, link)))
+		return false;
+	return true;
+}
+
 struct err *
 gw_reads_rely(struct gw_reads *r, struct gw_stmt *s, struct arena *a,
     struct gw_overlay *o, bool *look)
 {
 	r->stmt = s;
-	*look = !only_rows(r) || r->has_samples || r->n_rows > RELY_MAX;
-	for (struct list *at = r->rows.next; at != &r->rows && !*look;
-	     at = at->next)
-		*look = has_lost_index(gw_catalog_now(s->worker->catalog),
-		    LIST_ENTRY(at, struct gw_read_row, link));
+	*look = r->n_ranges || !gw_reads_have_keys(r, s);
 	if (*look)
 		return NULL;
 	LIST_FOREACH(at, &r->rows)
 	TRY(rely_on(s, a, o, LIST_ENTRY(at, struct gw_read_row, link)));
+	return NULL;
+}
+
+struct err *
+gw_reads_rely_newest(struct gw_reads *r, struct gw_stmt *s, struct arena *a,
+    struct gw_overlay *o)
+{
+	r->stmt = s;
+	LIST_FOREACH(at, &r->rows)
+	{
+		const struct gw_read_row *row =
+		    LIST_ENTRY(at, struct gw_read_row, link);
+
+		if (row->of_newest)
+			TRY(rely_on(s, a, o, row));
+	}
 	return NULL;
 }

@@ -55,6 +55,22 @@ struct err *gw_reads_changed(struct arena *a);
  * a row was written as another one than it was read as. */
 struct err *gw_reads_rely(struct gw_reads *r, struct gw_stmt *s,
     struct arena *a, struct gw_overlay *o, bool *look);
+/* The alternative for a transaction that stays in one group. The condition
+ * covers the reads of the snapshot, and gw_reads_rely_newest adds the others to
+ * the overlay. Returns false if the reads are too many, or in several groups.
+ */
+struct gw_reads_condition {
+	uint32_t placement;
+	uint16_t slot;
+	struct cl_cond cond;
+};
+bool gw_reads_as_condition(const struct gw_reads *r, const struct gw_stmt *s,
+    struct arena *a, struct gw_reads_condition *out);
+struct err *gw_reads_rely_newest(struct gw_reads *r, struct gw_stmt *s,
+    struct arena *a, struct gw_overlay *o);
+/* Repeats the reads once, without locks. 40001 if they have changed; success
+ * proves nothing. */
+struct err *gw_reads_precheck(struct gw_reads *r, struct arena *a);
 /* For gw_transact.look_again, after that: fine when all is as it was. */
 struct err *gw_reads_look(void *reads, struct arena *a, bool *fine);
 /* About how many bytes it looks at. */

@@ -21,7 +21,15 @@ struct gw_read_row {
 	struct gw_read_origin origin;
 	struct str key;
 	cl_stamp stamp; /* 0: it was not there */
+	bool of_newest; /* it was also locked, or read without the snapshot */
+	/* Unless `exact` is set, a version with the same values in these
+	 * columns would have done as well. */
+	bool exact;
+	uint64_t columns; /* bits by id */
+	uint64_t digest;  /* ex_value_digest */
 };
+
+#define GW_RANGE_KEYS 64u
 
 /* A scan, and what came of it. */
 struct gw_read_range {
@@ -45,6 +53,9 @@ struct gw_read_range {
 	bool whole;
 	uint64_t digest;
 	struct buf last;
+	struct str *keys; /* of an index scan's first GW_RANGE_KEYS rows */
+	uint32_t cap_keys;
+	bool of_newest;           /* it did not read the snapshot */
 	const struct err *failed; /* its filter, on a row behind these */
 };
 
@@ -70,6 +81,17 @@ struct gw_reads {
 	struct map *queried; /* ids of the tables that queries have read */
 	struct map *shapes;  /* by table */
 };
+
+/* As gw_reads_row, for a query that has read `row` from the snapshot, without a
+ * lock. `vals` is NULL if it has seen more than their values, or no row. */
+struct err *gw_reads_values(struct gw_reads *r, struct arena *a,
+    const struct sql_scan_req *what, struct str key, cl_stamp stamp,
+    const struct val *vals);
+/* Whether keys and ranges of existing tables describe all reads. */
+bool gw_reads_have_keys(const struct gw_reads *r, const struct gw_stmt *s);
+/* The part of a scan's range that the transaction has consumed. */
+struct cl_key_range gw_read_range_consumed(
+    struct arena *a, const struct gw_read_range *r);
 
 /* NULL when there is no room for it. */
 struct gw_read_range *gw_reads_range(

@@ -71,8 +71,12 @@ reads_get(struct sql_source *s, struct arena *a,
 		if (found[i] && what->rewrites && !what->lock &&
 		    !what->in_snapshot)
 			continue;
-		TRY(gw_reads_row(
-		    rs->reads, a, what->table, keys[i], rows[i].stamp));
+		if (what->in_snapshot && !what->lock && !what->rewrites)
+			TRY(gw_reads_values(rs->reads, a, what, keys[i],
+			    rows[i].stamp, found[i] ? rows[i].vals : NULL));
+		else
+			TRY(gw_reads_row(
+			    rs->reads, a, what->table, keys[i], rows[i].stamp));
 	}
 	return NULL;
 }
@@ -126,6 +130,16 @@ reads_scan_open(struct sql_source *s, struct arena *a,
 	return NULL;
 }
 
+static void
+note_key(struct gw_read_range *r, struct arena *a, struct str key)
+{
+	if (!r->index || r->n >= GW_RANGE_KEYS)
+		return;
+	r->keys = arena_more(
+	    a, r->keys, (uint32_t)r->n, &r->cap_keys, sizeof *r->keys);
+	r->keys[r->n] = arena_str(a, key);
+}
+
 static struct err *
 reads_scan_next(
     struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
@@ -141,6 +155,7 @@ reads_scan_next(
 		if (gw_reads_filter_failed(&sc->req, e))
 			r->failed = err_copy(sc->rs->reads->arena, e);
 	} else if (*more) {
+		note_key(r, sc->rs->reads->arena, row->key);
 		r->n++;
 		r->digest += cl_row_digest(row->key, 0, row->stamp);
 		r->last.len = 0;

@@ -140,7 +140,7 @@ def a_domain_of_another_database_leaves_the_write_path_alone():
 @claim
 def all_fast_paths_and_none_give_the_same_results():
     run_without()
-    run_without(*PATHS)
+    run_without("validation", *PATHS)
 
 
 @claim

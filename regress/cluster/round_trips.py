@@ -154,6 +154,48 @@ def a_locked_row_is_not_read_again():
 
 
 @claim
+def rows_below_a_new_parent_need_no_lock():
+    """The first one locks the table."""
+    cluster.query("""
+        create table cart (id int primary key);
+        create table line (cart int references cart, n int,
+                           primary key (cart, n))""")
+    cart = "insert into cart values ({n})"
+    lines = ["insert into line values ({n}, %d)" % i for i in range(3)]
+    costs(3, 1, "begin", cart, *lines, "commit")
+    costs(4, 1, "begin", *lines, "commit", setup=[cart])
+    c = cluster.connect()
+    cur = c.cursor()
+    for sql in ("begin", cart, *lines):
+        cur.execute(sql.format(n=1))
+    equal(code_of(cur, lines[2].format(n=1)), ("23505", "line_pkey"))
+    c.close()
+
+
+@claim
+def a_serializable_block_in_one_group_is_one_entry():
+    costs(None, 1, "begin isolation level serializable",
+          "select count(*) from bill where id between {n} and {n} + 5",
+          "select visits from region where id = 1", CLIENT, "commit")
+
+
+@claim
+def a_serializable_query_by_key_depends_on_the_columns_that_it_read():
+    c = cluster.connect()
+    cur = c.cursor()
+    for change, error in (("visits = visits + 1", None),
+                          ("phone = -phone", ("40001", None))):
+        n = next(numbers)
+        cluster.query(CLIENT.format(n=n))
+        cur.execute("begin isolation level serializable")
+        cur.execute("select phone from client where id = %d" % n)
+        cluster.query("update client set %s where id = %d" % (change, n))
+        cur.execute("insert into note values ('seen')")
+        equal(code_of(cur, "commit"), error, change)
+    c.close()
+
+
+@claim
 def a_nested_query_by_key_needs_no_request_for_its_snapshot():
     costs(1, 0, "do $$ declare x int; begin "
           "select visits into strict x from region where id = 1; end $$")

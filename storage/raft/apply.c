@@ -10,6 +10,7 @@
 #include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
+#include "storage/raft/journal.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/analyses.h"
@@ -701,6 +702,17 @@ count_writes(struct st_group *g, const struct step *s)
 			g->writes[table % ST_GROUP_WRITES]++;
 }
 
+static void
+add_to_journal(struct st_group *g, const struct step *s)
+{
+	if (st_entry_is_fence(s->e->kind) || s->e->kind == ST_ENTRY_ADOPT)
+		st_journal_drop(g);
+	else if (s->record.len)
+		st_journal_miss(g, s->e->stamp);
+	else
+		st_journal_add(g, s->e);
+}
+
 uint64_t
 st_apply(struct st_group *g, uint64_t upto)
 {
@@ -722,6 +734,7 @@ st_apply(struct st_group *g, uint64_t upto)
 	if (ok) {
 		for (uint32_t i = 0; i < j.n_steps; i++) {
 			count_writes(g, &j.steps[i]);
+			add_to_journal(g, &j.steps[i]);
 			if (j.steps[i].e->kind == ST_ENTRY_SCHEMA)
 				take_schema(g, j.steps[i].e);
 			if (st_entry_is_fence(j.steps[i].e->kind))

@@ -11,6 +11,7 @@
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
+#include "storage/raft/journal.h"
 #include "storage/raft/link.h"
 #include "storage/raft/pace.h"
 #include "storage/raft/replicate.h"
@@ -523,6 +524,7 @@ st_group_step_down(struct st_group *g)
 			st_txns_abandon(g->txns);
 		cond_broadcast(&g->settled);
 		st_replicate_stop(g);
+		st_journal_drop(g);
 		g->matched = g->committed;
 	}
 	st_group_move(g, ST_GROUP_FOLLOWING);

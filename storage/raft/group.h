@@ -229,10 +229,11 @@ struct st_group {
 
 	struct list held; /* node.held: an entry waits for another group */
 	uint64_t mark;    /* a committed index: node.mirrored */
-	struct list applied_link; /* log.applied */
-	struct list trim_link;    /* log.trims */
-	uint64_t durable_next;    /* what the flush under way makes durable */
-	struct st_pace *pace;     /* pace.c; NULL until it is needed */
+	struct list applied_link;   /* log.applied */
+	struct list trim_link;      /* log.trims */
+	uint64_t durable_next;      /* what the flush under way makes durable */
+	struct st_pace *pace;       /* pace.c; NULL until it is needed */
+	struct st_journal *journal; /* journal.h; usually NULL */
 };
 
 uint64_t st_group_lane(struct st_gid gid);

@@ -159,7 +159,9 @@ take_message(struct commit *c)
 	}
 	if (conds != m->n_conds || writes != m->n_writes)
 		return malformed(c->arena, "more than its parts");
-	TRY(st_prop_message(c->arena, &c->own));
+	/* st_propose checks a lone part. */
+	if (c->n)
+		TRY(st_prop_message(c->arena, &c->own));
 	for (uint32_t i = 0; i < c->n; i++)
 		TRY(check_part(c, &c->parts[i]));
 	return NULL;

@@ -24,6 +24,7 @@
 #include "storage/txn/recent_rows.h"
 #include "storage/txn/rowlocks.h"
 #include "storage/txn/settle.h"
+#include "storage/txn/unchanged.h"
 #include "storage/txn/watch.h"
 
 /* Rows of an answer, so that it fits a frame whatever they are. */
@@ -227,6 +228,13 @@ writable_span(const struct st_group *g)
 	if (!p || groups <= p->n_slots || mutate("split_by_apply"))
 		return st_group_span(g);
 	return cl_group_span_at(p, g->gid.slot, groups);
+}
+
+bool
+st_prop_has_rows(const struct st_prop *p, uint32_t table, struct cl_span slots)
+{
+	return !check_table(p, table) &&
+	       cl_span_covers(writable_span(p->group), slots);
 }
 
 /* For a key outside those slots; as refuse_closed. */
@@ -817,7 +825,7 @@ st_prop_append(struct st_prop *p, bool applied)
 	}
 	return stamp && st_prop_schemas(p, &stamp) &&
 		       (stamp <= p->m->deadline || mutate("deadline_unchecked"))
-		   ? append(p, stamp, applied)
+		   ? append(p, stamp, applied && st_unchanged_holds(p))
 		   : NULL;
 }
 
@@ -860,7 +868,8 @@ run_locked(struct st_prop *p)
 
 	if (st_prop_result(p, &again))
 		return;
-	applied = mutate("conditions_unlocked") || st_prop_conditions(p);
+	applied = (mutate("conditions_unlocked") || st_prop_conditions(p)) &&
+		  st_unchanged_holds(p);
 	if (!applied)
 		metric_inc(M_NODE_FALSE);
 	if (applied || (p->m->send > 1 && !mutate("false_unrecorded"))) {
@@ -966,6 +975,8 @@ run(struct st_prop *p)
 		p->out->outcome = CL_FALSE;
 	else if (st_prop_lock_or_refuse(p))
 		run_locked(p);
+	/* The gateway may still commit it in two phases. */
+	p->rows.goes_on |= p->reads && p->out->outcome == CL_FALSE;
 	st_prop_unlock(
 	    p, p->out->outcome == CL_APPLIED || p->out->outcome == CL_FALSE);
 	p->group->n_proposals--;
@@ -983,7 +994,8 @@ st_propose(struct st_node *n, struct arena *a, const struct cl_propose *m,
 	uint64_t from = world_mono_us(n->world);
 
 	memset(out, 0, sizeof *out);
-	TRY(st_prop_message(a, m));
+	TRY(st_unchanged_take(&p));
+	TRY(st_prop_message(a, p.m));
 	if (m->placement == CL_PLACEMENT_CATALOG)
 		TRY(check_objects(a, m));
 	if (!st_prop_in_time(&p) || !st_prop_open(&p, catalog))

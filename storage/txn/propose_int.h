@@ -23,6 +23,7 @@ struct st_prop {
 	struct st_lock_req locks;
 	struct cond granted;
 	struct st_new_entries *entries; /* exclusion_locks.c; or NULL */
+	struct st_reads *reads;         /* unchanged.h; or NULL */
 	struct str reply; /* the row that its answer has, also on a retry */
 	bool grows;       /* it was found to add data to a full disk: full.h */
 };
@@ -33,6 +34,9 @@ struct err *st_prop_message(struct arena *a, const struct cl_propose *m);
 void st_prop_refuse(struct st_prop *p, enum cl_refusal why);
 /* Do the tables belong to this group? */
 enum cl_refusal st_prop_tables(const struct st_prop *p);
+/* Are the rows of that table and those slots this group's to write? */
+bool st_prop_has_rows(
+    const struct st_prop *p, uint32_t table, struct cl_span slots);
 /* Is this node still the leader, and does the group own the keys? */
 enum cl_refusal st_prop_owns(const struct st_prop *p);
 /* Everything that may have changed while it waited. */

@@ -457,7 +457,7 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	struct gw_reads *reads = s->reads;
 	struct arena *a = p->arena;
 	struct gw_commit c;
-	bool look = false, full = reads && gw_reads_full(reads);
+	bool full = reads && gw_reads_full(reads);
 
 	*open = true;
 	if (!s->overlay)
@@ -468,15 +468,14 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	    &p->stmt, a, gw_overlay_bytes(s->overlay) > 0));
 	TRY(gw_pending_prepare(&p->stmt, a));
 	TRY(gw_txn_xid_prepare(s, a));
-	if (reads && !full) {
-		*open = false;
+	if (reads)
 		gw_reads_set_snapshot(reads, s->snapshot);
-		TRY(gw_reads_rely(reads, &p->stmt, a, s->overlay, &look));
-		*open = true;
-	}
 	do {
-		TRY(gw_commit_parts(
-		    &p->stmt, a, &p->env, gw_overlay_now(s->overlay), &c));
+		*open = !reads || full;
+		TRY(*open ? gw_commit_parts(&p->stmt, a, &p->env,
+				gw_overlay_now(s->overlay), &c)
+			  : gw_commit_parts_reading(
+				&p->stmt, a, &p->env, s->overlay, reads, &c));
 		*open = !reads;
 		if (s->snapshot && !c.n)
 			return NULL;
@@ -484,7 +483,6 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 			TRY(read_too_much(s, p, c.n > 0));
 		else if (reads && !c.n)
 			return gw_reads_verify(reads, &p->stmt, a);
-		c.reads = look ? reads : NULL;
 		TRY(gw_commit_run(&p->stmt, a, &c, open));
 	} while (c.moved);
 	return NULL;

@@ -1,0 +1,168 @@
+/* The read set as a precondition that one leader can validate by itself
+ * (cluster/read_set.h). */
+#include "base/mutate.h"
+#include "cluster/read_set.h"
+#include "expr/table.h"
+#include "gateway/kv/snapshot.h"
+#include "gateway/txn/reads_int.h"
+#include "gateway/worker/router.h"
+#include "gateway/worker/worker.h"
+
+struct listing {
+	struct arena *arena;
+	const struct cl_catalog *catalog;
+	struct gw_router router; /* of the present table */
+	struct gw_reads_condition *out;
+	struct buf set;
+	uint32_t n;
+};
+
+static bool
+begin_table(struct listing *l, uint32_t id)
+{
+	const struct cl_table *t = cl_catalog_table(l->catalog, id);
+
+	return t && !t->open && !t->series.window_us &&
+	       gw_router_init(&l->router, l->catalog, t) &&
+	       l->router.placement->ranged;
+}
+
+/* Returns false if the read is in another group than the earlier ones. */
+static bool
+add_read(struct listing *l, struct cl_read_item r)
+{
+	const struct cl_placement *p = l->router.placement;
+	uint16_t group = cl_group_of(r.slots.first, p->n_slots);
+
+	if (!l->n++) {
+		l->out->placement = p->id;
+		l->out->slot = group;
+	}
+	r.table = l->router.table->id;
+	r.version = l->router.table->version;
+	cl_read_set_add(&l->set, &r);
+	return l->n <= CL_READS_MAX && l->set.len <= CL_KEY_MAX &&
+	       l->out->placement == p->id && l->out->slot == group &&
+	       cl_group_of(r.slots.last, p->n_slots) == group;
+}
+
+/* r.start is the primary key. */
+static bool
+add_row(struct listing *l, struct cl_read_item r)
+{
+	(void)gw_router_slot(&l->router, r.start, &r.slots.first);
+	r.slots.last = r.slots.first;
+	return add_read(l, r);
+}
+
+static bool
+add_rows(struct listing *l, const struct gw_reads *r)
+{
+	LIST_FOREACH(at, &r->rows)
+	{
+		const struct gw_read_row *x =
+		    LIST_ENTRY(at, struct gw_read_row, link);
+
+		if (!x->of_newest &&
+		    !(begin_table(l, x->table) &&
+			add_row(l,
+			    (struct cl_read_item){
+				.kind = x->exact ? CL_READ_ROW : CL_READ_VALUES,
+				.start = x->key,
+				.columns = x->columns,
+				.digest = x->digest})))
+			return false;
+	}
+	return true;
+}
+
+static struct cl_span
+slots_of(const struct listing *l, const struct gw_read_range *x)
+{
+	const struct gw_router *r = &l->router;
+	struct cl_span s = {UINT16_MAX, 0};
+
+	if (!x->n_places)
+		return cl_group_span_at(r->placement, 0, 1);
+	for (uint32_t i = 0; i < x->n_places; i++) {
+		uint16_t slot = cl_key_slot(r->placement,
+		    ex_table_slot(r->table, r->slots, x->places[i]), r->slots);
+
+		s.first = slot < s.first ? slot : s.first;
+		s.last = slot > s.last ? slot : s.last;
+	}
+	return s;
+}
+
+static struct cl_key_range
+intersection(struct cl_key_range x, struct cl_key_range y)
+{
+	if (str_cmp(y.start, x.start) > 0)
+		x.start = y.start;
+	if (y.end.len && (!x.end.len || str_cmp(y.end, x.end) < 0))
+		x.end = y.end;
+	return x;
+}
+
+/* The leader ignores the scan's filter. It cannot tell where a changed row was
+ * in an index before, so the rows of an index scan are listed too. */
+static bool
+add_range(struct listing *l, const struct gw_read_range *x)
+{
+	struct cl_key_range all = gw_read_range_consumed(l->arena, x);
+
+	if (x->failed || x->of_newest || !begin_table(l, x->table) ||
+	    l->router.table->version != x->version ||
+	    (x->index && x->n > GW_RANGE_KEYS))
+		return false;
+	for (uint32_t i = 0; i < x->n_among + !x->n_among; i++) {
+		struct cl_key_range keys =
+		    x->n_among ? intersection(all, x->among[i]) : all;
+
+		if (!add_read(l, (struct cl_read_item){.kind = CL_READ_RANGE,
+				     .slots = slots_of(l, x),
+				     .start = keys.start,
+				     .end = keys.end,
+				     .index = x->index}))
+			return false;
+	}
+	for (uint32_t i = 0; x->index && i < x->n; i++)
+		if (!mutate("index_rows_unlisted") &&
+		    !add_row(l, (struct cl_read_item){
+				    .kind = CL_READ_ROW, .start = x->keys[i]}))
+			return false;
+	return true;
+}
+
+static bool
+add_ranges(struct listing *l, const struct gw_reads *r)
+{
+	LIST_FOREACH(at, &r->ranges)
+	{
+		const struct gw_read_range *x =
+		    LIST_ENTRY(at, struct gw_read_range, link);
+
+		if ((x->whole || x->n || x->failed) && !add_range(l, x))
+			return false;
+	}
+	return true;
+}
+
+bool
+gw_reads_as_condition(const struct gw_reads *r, const struct gw_stmt *s,
+    struct arena *a, struct gw_reads_condition *out)
+{
+	struct listing l = {.arena = a,
+	    .catalog = gw_catalog_now(s->worker->catalog),
+	    .out = out};
+
+	if (!s->worker->conf->fast.validation || !r->snapshot ||
+	    !gw_has_level(s, CL_LEVEL_SAFETY) || !gw_reads_have_keys(r, s))
+		return false;
+	buf_init(&l.set, a);
+	if (!add_rows(&l, r) || !add_ranges(&l, r) || !l.n)
+		return false;
+	out->cond = (struct cl_cond){
+	    CL_COND_UNCHANGED, buf_view(&l.set), r->snapshot->kept.stamp};
+	return true;
+}

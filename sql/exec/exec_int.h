@@ -306,9 +306,6 @@ struct sql_indexes {
  * 54000 when a key is too long. */
 struct err *sql_check_indexes(struct sql_exec *x, struct sql_indexes *ix,
     const struct cl_table *t, const struct val *vals, struct str key);
-/* Whether an index looks at one of the columns that SET changes. */
-bool sql_index_is_set(
-    const struct cl_index *index, const struct sql_change *ch);
 struct err *sql_twice_error(struct arena *a);
 
 /* ---- exec_write.c ---- */

@@ -4,7 +4,6 @@
 #include "sql/constraint/foreign.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
-#include "sql/exec/exec_int.h"
 
 struct uses {
 	const struct cl_table *table;
@@ -94,6 +93,28 @@ sql_carried_columns(struct arena *a, const struct sql_env *env,
 			ids[(*n)++] = c->id;
 	}
 	return ids;
+}
+
+static bool
+is_set(const struct sql_change *ch, uint32_t id)
+{
+	for (uint32_t i = 0; i < ch->n_set; i++)
+		if (ch->set[i].source != SQL_ASSIGN_RECORD &&
+		    ch->table->columns[ch->set[i].index].id == id)
+			return true;
+	return false;
+}
+
+bool
+sql_index_is_set(const struct cl_index *index, const struct sql_change *ch)
+{
+	for (uint32_t i = 0; i < index->n_columns; i++)
+		if (is_set(ch, index->columns[i].column))
+			return true;
+	for (uint32_t i = 0; i < index->n_inputs; i++)
+		if (is_set(ch, index->inputs[i]))
+			return true;
+	return false;
 }
 
 /* Whether SET names every column that changes. */

@@ -395,28 +395,6 @@ sql_check_indexes(struct sql_exec *x, struct sql_indexes *ix,
 	return NULL;
 }
 
-static bool
-is_set(const struct sql_change *ch, uint32_t id)
-{
-	for (uint32_t i = 0; i < ch->n_set; i++)
-		if (ch->set[i].source != SQL_ASSIGN_RECORD &&
-		    ch->table->columns[ch->set[i].index].id == id)
-			return true;
-	return false;
-}
-
-bool
-sql_index_is_set(const struct cl_index *index, const struct sql_change *ch)
-{
-	for (uint32_t i = 0; i < index->n_columns; i++)
-		if (is_set(ch, index->columns[i].column))
-			return true;
-	for (uint32_t i = 0; i < index->n_inputs; i++)
-		if (is_set(ch, index->inputs[i]))
-			return true;
-	return false;
-}
-
 /* ---- RETURNING ---- */
 
 static bool

@@ -1,6 +1,7 @@
 /* ON CONFLICT: the rows that proposed ones meet, and what becomes of these. */
 #include "base/map.h"
 #include "sql/access/usage.h"
+#include "sql/bind/modify/carried.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/exec_computed.h"

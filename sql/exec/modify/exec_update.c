@@ -13,6 +13,7 @@
 #include "sql/access/need.h"
 #include "sql/access/usage.h"
 #include "sql/bind/check.h"
+#include "sql/bind/modify/carried.h"
 #include "sql/constraint/vanished.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"

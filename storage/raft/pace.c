@@ -17,8 +17,11 @@
 #define SPARE_FULL_BYTES (512u << 10)
 /* Of the applied entries that all groups of a node keep in memory. */
 #define CACHED_BYTES (8u << 20)
-/* Between two applies of a follower. */
-#define APPLY_US 10000u
+/* Between two applies of a follower; the second value holds for READ_US after
+ * it has served a read. */
+#define APPLY_US      100000u
+#define APPLY_READ_US 10000u
+#define READ_US       60000000u
 /* The most log entries of an index build that a follower postpones. */
 #define LOADS_MAX 32u
 /* Of the committed entries that a follower has yet to apply, estimated from so
@@ -33,6 +36,7 @@ struct st_pace {
 	 * log has finished with; item.ballot is that of the entry before. */
 	struct list kept;
 	uint64_t apply_after_us;
+	uint64_t read_until_us;
 	uint64_t last_load;  /* the newest entry that has_only_loads accepted */
 	uint32_t load_index; /* the newest index with such an entry */
 	uint64_t load_until_us;
@@ -391,6 +395,12 @@ has_only_loads(struct st_group *g)
 	return true;
 }
 
+void
+st_pace_note_read(struct st_group *g)
+{
+	pace_of(g)->read_until_us = world_mono_us(g->node->world) + READ_US;
+}
+
 bool
 st_pace_apply_later(struct st_group *g)
 {
@@ -402,7 +412,11 @@ st_pace_apply_later(struct st_group *g)
 	p = pace_of(g);
 	now = world_mono_us(g->node->world);
 	if (now >= p->apply_after_us || st_pace_is_bulk(g, g->committed)) {
-		p->apply_after_us = now + APPLY_US;
+		uint64_t period =
+		    now < p->read_until_us ? APPLY_READ_US : APPLY_US;
+
+		/* The groups of a node apply in the same turn of the loop. */
+		p->apply_after_us = now - now % period + period;
 		if (!has_only_loads(g))
 			return false;
 	}

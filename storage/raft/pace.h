@@ -1,7 +1,7 @@
 /* When entries are sent and applied. A frame, a flush and an engine transaction
  * each cost far more than an entry, so a busy group works in batches. No rule
  * here affects safety, and none delays anything but the load of a new index by
- * more than 20 ms (doc/internals/write-path.md). */
+ * more than 100 ms (doc/internals/write-path.md). */
 #ifndef STORAGE_RAFT_PACE_H
 #define STORAGE_RAFT_PACE_H
 
@@ -48,6 +48,9 @@ bool st_pace_is_bulk(const struct st_group *g, uint64_t index);
 /* True if the group is to apply its committed entries later; a timer then calls
  * st_group_committed. */
 bool st_pace_apply_later(struct st_group *g);
+/* The replica serves a read of consistency ONE, so it is to apply more often.
+ */
+void st_pace_note_read(struct st_group *g);
 /* True if so many committed entries wait in memory to be applied that the
  * follower is to accept no more for now. */
 bool st_pace_is_swamped(const struct st_group *g);

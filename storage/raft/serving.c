@@ -5,6 +5,7 @@
 #include "storage/raft/adopted.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
+#include "storage/raft/pace.h"
 #include "storage/raft/replicate.h"
 
 static void
@@ -33,6 +34,7 @@ begin_any(struct st_serving *s, uint64_t catalog)
 		}
 		if (!g)
 			return false;
+		st_pace_note_read(g);
 		s->groups[i] = g;
 	}
 	s->why = CL_REFUSE_NONE;

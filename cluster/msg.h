@@ -76,8 +76,15 @@ enum cl_cond_kind {
 	/* The key is a read set (read_set.h), which no write above this stamp
 	 * has affected. Only as the last condition of a commit in one group,
 	 * from CL_LEVEL_SAFETY on. */
-	CL_COND_UNCHANGED = 8
+	CL_COND_UNCHANGED = 8,
+	/* The entry's stamp is at most this, at which a key lease ends. The key
+	 * is that of a write. Only as the last condition of a part, from
+	 * CL_LEVEL_SAFETY on. */
+	CL_COND_LEASED = 9
 };
+
+/* A key lease ends so long after an applied entry of its group. */
+#define CL_KEY_LEASE CL_STAMP_OF_MS(500)
 
 /* How CONFLICTS_GET treats the open transactions of other sessions. */
 enum cl_conflict_mode {

@@ -105,6 +105,7 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	out->worker.fast.message = conf_bool(c, "fast_path.message");
 	out->worker.fast.watch = conf_bool(c, "fast_path.watch");
 	out->worker.fast.validation = conf_bool(c, "fast_path.validation");
+	out->worker.fast.key_leases = conf_bool(c, "fast_path.key_leases");
 	out->worker.speculates = conf_bool(c, "fast_path.speculation");
 	out->worker.fast.batches = conf_bool(c, "fast_path.batches");
 	out->worker.row_size_max = (size_t)conf_int(c, "row_size_max");

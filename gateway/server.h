@@ -80,6 +80,9 @@ struct gw_server_conf {
 	    {"fast_path.validation", CONF_BOOL, "on", 0, 0, NULL,              \
 		"A leader validates the reads of a serializable transaction "  \
 		"in one Raft group. Turn off only for diagnosis."},            \
+	    {"fast_path.key_leases", CONF_BOOL, "on", 0, 0, NULL,              \
+		"A commit leaves out shards in which it only needs parent "    \
+		"rows that are leased. Turn off only for diagnosis."},         \
 	    {"fast_path.speculation", CONF_BOOL, "on", 0, 0, NULL,             \
 		"Routines and triggers batch the reads and row locks of "      \
 		"several statements. Turn off only for diagnosis."},           \

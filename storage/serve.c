@@ -39,6 +39,7 @@
 #include "storage/txn/draw.h"
 #include "storage/txn/drivers.h"
 #include "storage/txn/exclusion.h"
+#include "storage/txn/key_leases.h"
 #include "storage/txn/locklist.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/prepare.h"
@@ -343,7 +344,7 @@ serve_within(struct st_request *r, void *msg)
 	const struct cl_read_within *m = msg;
 	struct st_reader *as = NEW(r->arena, struct st_reader);
 
-	*as = (struct st_reader){ST_MSG_TXN(m), m->age};
+	*as = (struct st_reader){ST_MSG_TXN(m), m->age, m->fence};
 	r->as = as;
 	return serve_inner(r, m->kind, m->read);
 }
@@ -759,6 +760,16 @@ serve_watch(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_key_lease(struct st_request *r, void *msg)
+{
+	struct cl_proposed out;
+
+	TRY(st_key_lease_serve(r->node, r->arena, msg, r->frame.catalog, &out));
+	st_reply(r, CL_MSG_PROPOSED, &out);
+	return NULL;
+}
+
+static struct err *
 serve_unlock(struct st_request *r, void *msg)
 {
 	struct cl_pong out = {0};
@@ -959,6 +970,7 @@ static const struct {
     {CL_MSG_LOCK, serve_lock},
     {CL_MSG_LOCK_ALL, serve_lock_all},
     {CL_MSG_WATCH, serve_watch},
+    {CL_MSG_KEY_LEASE, serve_key_lease},
     {CL_MSG_CONFLICTS_GET, serve_conflicts},
     {CL_MSG_UNLOCK, serve_unlock},
     {CL_MSG_WAITS_GET, serve_waits},

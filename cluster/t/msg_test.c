@@ -454,6 +454,8 @@ static const struct cl_draw draw_msg = {1, 2, 3, {"k", 1}, 4, 5, 6, 7, 8, 1};
 static struct cl_row probed = {{"kk", 2}, {"k", 1}};
 static const struct cl_conflicts_get conflicts_msg = {
     1, 2, 3, {"s", 1}, 4, 5, CL_CONFLICTS_CLAIM, 6, &probed, 1};
+static struct cl_cond present = {CL_COND_PRESENT, {"kk", 2}, 4};
+static const struct cl_key_lease key_lease_msg = {1, 2, 3, &present, 1};
 static const struct cl_watch watch_msg = {1, 2, 3, writes + 1, 1};
 static const struct cl_read_as read_as_msg = {{"s", 1}, 22, {"r", 1}};
 static struct cl_lock_info lock_infos[] = {{1, 2, 3, 4, 5, 1, 7, {"abcd", 4}}};
@@ -695,6 +697,8 @@ static const struct sample {
 	"01000000 0200 03000000 0173 0400000000000000 05000000 02 06000000 "
 	"01 026b6b 016b"},
     {CL_MSG_WATCH, &watch_msg, "01000000 0200 03000000 01 02 026b6b 00"},
+    {CL_MSG_KEY_LEASE, &key_lease_msg,
+	"01000000 0200 03000000 01 02 026b6b 0400000000000000"},
     {CL_MSG_UNLOCK, &unlock_msg,
 	"10 30313233343536373839616263646566 0200000000000000 03000000"},
     {CL_MSG_WAITS_GET, &waits_get_msg, "10 30313233343536373839616263646566"},

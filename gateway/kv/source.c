@@ -276,7 +276,8 @@ gw_source_call(struct gw_stmt *s, struct gw_peer *peer, struct gw_call *call,
 	    .txn_member = t->id.opened.member,
 	    .age = t->age,
 	    .kind = kind,
-	    .read = buf_view(&read)};
+	    .read = buf_view(&read),
+	    .fence = t->leased};
 	gw_call_begin(peer, call, CL_MSG_READ_WITHIN, m);
 }
 

@@ -389,9 +389,12 @@ run_wave(struct gw_staged *t, struct rest *r)
 	worst = worst_of(w.ps, w.n);
 	end = end_of(t, worst);
 	t->stamp = end == GW_STAGED_DONE ? worst->answer->stamp : 0;
-	for (uint32_t i = 0; end == GW_STAGED_DONE && i < w.n; i++)
+	for (uint32_t i = 0; end == GW_STAGED_DONE && i < w.n; i++) {
 		if (w.ps[i].answer->stamp > t->newest)
 			t->newest = w.ps[i].answer->stamp;
+		if (w.ps[i].answer->leased > t->leased)
+			t->leased = w.ps[i].answer->leased;
+	}
 	t->part = CONTAINER(worst->errand, struct piece, errand)->of;
 	if (end == GW_STAGED_AGAIN && mutate("staged_part_missing"))
 		end = GW_STAGED_DONE;

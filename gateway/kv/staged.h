@@ -45,6 +45,7 @@ struct gw_staged {
 	cl_stamp stamp;     /* of the entry of a part of the last wave */
 	cl_stamp newest;    /* of all its parts */
 	cl_stamp validated; /* the commit stamp, once its reads hold there */
+	cl_stamp leased;    /* no lease on its locked parent keys ends later */
 	unsigned tries;
 	uint64_t until_us; /* no new try after that */
 };

@@ -56,6 +56,8 @@ kind_text(uint16_t kind)
 		return "check exclusion at";
 	case CL_MSG_WATCH:
 		return "watch parent keys at";
+	case CL_MSG_KEY_LEASE:
+		return "lease parent keys at";
 	case CL_MSG_TXN_OPEN:
 		return "open a transaction at";
 	case CL_MSG_PREPARE:

@@ -184,9 +184,10 @@ watch_message_ev(struct gw_errand *e, const struct cl_propose *p,
 /* Adds a precondition for each key of `keys` to `part`. Returns false if the
  * leader gave no token. */
 static bool
-watch(struct gw_stmt *s, struct arena *a, const struct gw_transact_part *keys,
+watch(struct gw_staged *reader, const struct gw_transact_part *keys,
     struct gw_transact_part *part)
 {
+	struct arena *a = reader->arena;
 	struct watching x = {.errand = {.kind = CL_MSG_WATCH,
 				 .what = "transaction",
 				 .message = watch_message_ev,
@@ -200,9 +201,10 @@ watch(struct gw_stmt *s, struct arena *a, const struct gw_transact_part *keys,
 	    .errand = &x.errand};
 	struct cl_cond *conds;
 
-	gw_propose_run(s, a, &p, 1);
+	gw_propose_run(reader->stmt, a, &p, 1);
 	if (p.outcome != GW_END_APPLIED)
 		return false;
+	reader->leased = p.answer->leased;
 	conds =
 	    NEW_N(a, struct cl_cond, (size_t)part->n_conds + keys->n_writes);
 	for (uint32_t i = 0; i < part->n_conds; i++)
@@ -227,7 +229,7 @@ run_watched(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 
 	one.parts = &part;
 	one.n_first = 0;
-	if (!watch(s, a, c->first, &part) ||
+	if (!watch(&reader, c->first, &part) ||
 	    gw_commit_path(s, &one) == GW_PATH_STAGED)
 		return false;
 	end = gw_staged_look(&reader, &c->look);

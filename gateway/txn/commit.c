@@ -10,6 +10,7 @@
 #include "gateway/txn/chunking.h"
 #include "gateway/txn/exclusion.h"
 #include "gateway/txn/fence.h"
+#include "gateway/txn/key_leases.h"
 #include "gateway/txn/large.h"
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/series_write.h"
@@ -671,16 +672,48 @@ count_writes(struct gw_stmt *s, const struct cl_propose *m)
 }
 
 static void
-carry_out(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
+run_parts(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
     struct gw_transact *t)
 {
-	if (c->large) {
-		gw_large_run(s, a, c, t);
-		return;
-	}
 	gw_transact_run(s, a, t);
 	for (size_t i = 0; t->outcome == GW_END_APPLIED && i < c->n; i++)
 		count_writes(s, &c->parts[i].msg);
+}
+
+/* Commits without the groups in which it has leases on all parents. Returns
+ * false if it has applied nothing, and all groups are to take part. */
+static bool
+run_leased(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
+    struct gw_transact *t)
+{
+	struct gw_transact fewer;
+	struct gw_commit rest;
+
+	if (c->n < 2 || gw_commit_path(s, t) != GW_PATH_MESSAGE ||
+	    !gw_key_leases_apply(s, a, c, &rest))
+		return false;
+	choose_coordinator(&rest, gw_catalog_now(s->worker->catalog));
+	fewer = gw_commit_transact(s, a, &rest, t->unknown_sqlstate);
+	fewer.last = t->last;
+	if (gw_commit_path(s, &fewer) == GW_PATH_STAGED)
+		return false;
+	run_parts(s, a, &rest, &fewer);
+	if (fewer.outcome == GW_END_FALSE && !fewer.answer->n_rows) {
+		gw_stmt_progress(s);
+		return false;
+	}
+	*t = fewer;
+	return true;
+}
+
+static void
+carry_out(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
+    struct gw_transact *t)
+{
+	if (c->large)
+		gw_large_run(s, a, c, t);
+	else if (!run_leased(s, a, c, t))
+		run_parts(s, a, c, t);
 }
 
 /* Lets the leader validate the reads. If it cannot, and they still seem to

@@ -33,7 +33,8 @@ struct gw_conf {
 	uint32_t reads_max;    /* rows and scans that COMMIT looks at again */
 	/* The fast paths of a commit that are enabled (kv/commit_path.h). */
 	struct gw_fast_paths {
-		bool at_leader, proposal, message, watch, batches, validation;
+		bool at_leader, proposal, message, watch, batches, validation,
+		    key_leases;
 	} fast;
 	bool speculates; /* session/speculate.h */
 };
@@ -53,6 +54,7 @@ struct gw_worker {
 	struct gw_analyzer *analyzer; /* analyze/; NULL before its first use */
 	void (*stop_analyzer)(struct gw_analyzer *z);
 	struct gw_snapshots *snapshots; /* kv/holds.c; NULL before the first */
+	struct gw_key_leases *key_leases; /* txn/key_leases.c; may be NULL */
 	struct gw_auth *auth;
 	/* sql/partition/cache.h; NULL before the first statement. */
 	struct sql_part_cache *partitions;

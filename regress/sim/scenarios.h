@@ -48,7 +48,7 @@ extern const struct scenario scenario_witness_crash;
 extern const struct scenario scenario_notify;
 extern const struct scenario scenario_definitions;
 extern const struct scenario scenario_sequence;
-extern const struct scenario scenario_family;
+extern const struct scenario scenario_family, scenario_key_lease;
 extern const struct scenario scenario_deferred;
 extern const struct scenario scenario_finalize;
 extern const struct scenario scenario_zones, scenario_zone_steps;

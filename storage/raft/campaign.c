@@ -345,6 +345,7 @@ take_office(struct st_group *g, const struct campaign *c)
 	/* From now on, not only once that entry has its stamp: members may
 	 * acknowledge older ones before. */
 	g->term_start = g->last + 1;
+	g->inherited_stamp = g->last_stamp;
 	st_group_move(g, ST_GROUP_ELECTED);
 	st_replicate_start(g);
 	st_witness_feed(g);

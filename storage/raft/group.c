@@ -224,6 +224,8 @@ add_pending(struct st_group *g, struct st_pending *p, bool write)
 	if (e->kind == ST_ENTRY_MEMBERS || e->kind == ST_ENTRY_LEAVE ||
 	    e->kind == ST_ENTRY_SPLIT || e->kind == ST_ENTRY_ADOPT)
 		g->moved_at = e->index;
+	if (e->kind == ST_ENTRY_ADOPT)
+		g->inherited_stamp = e->stamp;
 	g->log_bytes += p->bytes.len;
 	g->node->log.bytes += p->bytes.len;
 	g->n_schemas_ahead += is_of_schemas(e);

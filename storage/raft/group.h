@@ -234,6 +234,9 @@ struct st_group {
 	uint64_t durable_next;      /* what the flush under way makes durable */
 	struct st_pace *pace;       /* pace.c; NULL until it is needed */
 	struct st_journal *journal; /* journal.h; usually NULL */
+	/* No entry of an earlier leader, or of a group whose tables this one
+	 * has adopted, is above this stamp (txn/key_leases.h). */
+	cl_stamp inherited_stamp;
 };
 
 uint64_t st_group_lane(struct st_gid gid);

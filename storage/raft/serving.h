@@ -12,6 +12,7 @@
 struct st_reader {
 	struct st_txn txn;
 	uint64_t age;
+	cl_stamp fence; /* as in READ_WITHIN */
 };
 
 struct st_serving {

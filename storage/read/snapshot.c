@@ -69,30 +69,39 @@ is_one_group(const struct st_serving *on)
 	return on->n > 0;
 }
 
+static bool
+fence(struct st_serving *on, cl_stamp stamp)
+{
+	for (size_t i = 0; i < on->n; i++) {
+		if (stamp > on->groups[i]->last_stamp &&
+		    !st_clock_serve(on->node, stamp))
+			return refuse(on, CL_REFUSE_CLOCK);
+		log_bound(on->groups[i], stamp);
+		if (on->node->state > ST_NODE_SERVING &&
+		    on->groups[i]->last_stamp + CL_READ_BOUND < stamp)
+			return refuse(on, CL_REFUSE_STOPPING);
+	}
+	for (size_t i = 0; i < on->n; i++)
+		if (!await_fence(on, i, stamp))
+			return refuse(on, CL_REFUSE_LEADER);
+	return true;
+}
+
 bool
 st_snapshot_fence(struct st_serving *on, uint64_t snapshot, bool strict)
 {
-	if (!snapshot)
+	if (!snapshot && (!on->as || !on->as->fence))
 		return true;
 	if (on->consistency == CL_ONE)
 		return refuse(on, CL_REFUSE_LEADER);
+	if (!snapshot)
+		return mutate("key_leases_unfenced") ||
+		       fence(on, on->as->fence);
 	if (snapshot == CL_SNAPSHOT_NEW)
 		return is_one_group(on) || refuse(on, CL_REFUSE_UNCERTAIN);
 	if (!strict || mutate("strict_past_prepared"))
 		on->prepared_upto = snapshot;
-	for (size_t i = 0; i < on->n; i++) {
-		if (snapshot > on->groups[i]->last_stamp &&
-		    !st_clock_serve(on->node, snapshot))
-			return refuse(on, CL_REFUSE_CLOCK);
-		log_bound(on->groups[i], snapshot);
-		if (on->node->state > ST_NODE_SERVING &&
-		    on->groups[i]->last_stamp + CL_READ_BOUND < snapshot)
-			return refuse(on, CL_REFUSE_STOPPING);
-	}
-	for (size_t i = 0; i < on->n; i++)
-		if (!await_fence(on, i, snapshot))
-			return refuse(on, CL_REFUSE_LEADER);
-	return true;
+	return fence(on, snapshot);
 }
 
 static bool

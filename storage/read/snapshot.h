@@ -10,7 +10,8 @@
 
 /* In a fiber. Returns once no entry of the groups can be stamped at or below
  * `snapshot` any more, and all such entries are applied. False, with on->why,
- * if the read is refused. `snapshot` and `strict` are those of the message. */
+ * if the read is refused. `snapshot` and `strict` are those of the message.
+ * Without a snapshot, it does the same for on->as->fence. */
 bool st_snapshot_fence(struct st_serving *on, uint64_t snapshot, bool strict);
 /* Returns what to read; for CL_SNAPSHOT_NEW it chooses the stamp. *unsettled:
  * it did, and a transaction that another group decides is prepared here. */

@@ -7,6 +7,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/state/txns.h"
+#include "storage/txn/key_leases.h"
 #include "storage/txn/propose_int.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/settle.h"
@@ -108,7 +109,8 @@ shared_keys(const struct cl_propose *m, struct str *shared)
 	for (uint32_t i = 0; i < m->n_conds; i++) {
 		struct str key = m->conds[i].key;
 
-		if (m->conds[i].kind == CL_COND_SCHEMA)
+		if (m->conds[i].kind == CL_COND_SCHEMA ||
+		    m->conds[i].kind == CL_COND_LEASED)
 			continue;
 		while (w < m->n_writes && cl_key_cmp(m->writes[w].key, key) < 0)
 			w++;
@@ -335,5 +337,8 @@ st_prepare_serve(struct st_node *n, struct arena *a, const struct cl_prepare *m,
 	p->ballot = p->group->ballot;
 	yield_to_split(p->group);
 	run(&x);
+	if (out->outcome == CL_APPLIED && st_locks_parent_keys(&x.as))
+		out->leased =
+		    st_key_leases_end(p->group, m->writes, m->n_writes);
 	return NULL;
 }

@@ -20,6 +20,7 @@
 #include "storage/txn/blind.h"
 #include "storage/txn/exclusion.h"
 #include "storage/txn/full.h"
+#include "storage/txn/key_leases.h"
 #include "storage/txn/propose_int.h"
 #include "storage/txn/recent_rows.h"
 #include "storage/txn/rowlocks.h"
@@ -135,7 +136,8 @@ st_prop_message(struct arena *a, const struct cl_propose *m)
 	for (uint32_t i = 0; i < m->n_conds; i++) {
 		const struct cl_cond *c = &m->conds[i];
 
-		if (c->kind < CL_COND_ABSENT || c->kind > CL_COND_EXCLUDES)
+		if ((c->kind < CL_COND_ABSENT || c->kind > CL_COND_EXCLUDES) &&
+		    (c->kind != CL_COND_LEASED || i + 1 < m->n_conds))
 			return malformed(a, "unknown kind of condition");
 		if (c->kind == CL_COND_SCHEMA && c->key.len != 4)
 			return malformed(a, "a table id has four bytes");
@@ -423,6 +425,9 @@ st_prop_unlock(struct st_prop *p, bool ended)
 {
 	st_locks_release(&p->group->locks, &p->locks);
 	st_exclusion_unlock(p);
+	/* The gateway may still commit it by a slower path. */
+	p->rows.goes_on |=
+	    p->out->outcome == CL_FALSE && (p->reads || st_is_leased(p->m));
 	st_rowlocks_leave(p->node, &p->rows, ended);
 }
 
@@ -440,6 +445,7 @@ wants_of(const struct cl_propose *m, struct st_lock_want *wants)
 			const struct cl_cond *cond = &m->conds[c];
 
 			if (cond->kind == CL_COND_SCHEMA ||
+			    cond->kind == CL_COND_LEASED ||
 			    str_eq(cond->key, key))
 				continue;
 			if (key.len && cl_key_cmp(cond->key, key) > 0)
@@ -521,6 +527,13 @@ holds(const struct cl_cond *c, bool live, cl_stamp stamp)
 	}
 }
 
+static bool
+needs_row(const struct cl_cond *c)
+{
+	return c->kind != CL_COND_SCHEMA && c->kind != CL_COND_EXCLUDES &&
+	       c->kind != CL_COND_LEASED;
+}
+
 /* Runs on an engine thread. */
 static void
 cond_job(struct kv *kv, void *arg)
@@ -538,7 +551,7 @@ cond_job(struct kv *kv, void *arg)
 
 		r->rows[i] = STR_NONE;
 		r->holds[i] = true;
-		if (c->kind == CL_COND_SCHEMA || c->kind == CL_COND_EXCLUDES)
+		if (!needs_row(c))
 			continue;
 		live = st_probe_get(&probe, c->key, &row) &&
 		       cl_row_head(row, &h) && !(h.flags & CL_ROW_TOMBSTONE);
@@ -598,13 +611,13 @@ st_prop_conditions(struct st_prop *p)
 	bool vacant = false;
 
 	st_full_compare(p);
-	if (!st_watch_holds(p) || !st_blind_writes_hold(p))
+	if (!st_key_leases_hold(p) || !st_watch_holds(p) ||
+	    !st_blind_writes_hold(p))
 		return false;
 	if (st_recent_rows_prove(p->group, p->m))
 		return st_exclusion_holds(p);
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
-		n_keys += p->m->conds[i].kind != CL_COND_SCHEMA &&
-			  p->m->conds[i].kind != CL_COND_EXCLUDES;
+		n_keys += needs_row(&p->m->conds[i]);
 		vacant |= p->m->conds[i].kind == CL_COND_VACANT;
 	}
 	if (!n_keys)
@@ -671,6 +684,12 @@ append_schema(struct st_prop *p, const struct cl_cond *c, cl_stamp *stamp)
 	*stamp = st_clock_next(p->node, p->group->last_stamp, &why);
 }
 
+static bool
+is_past_leases(const struct st_prop *p, cl_stamp stamp)
+{
+	return p->stamp_max && stamp > p->stamp_max;
+}
+
 /* The schema versions that the group has not heard of come first. No wait. */
 bool
 st_prop_schemas(struct st_prop *p, cl_stamp *stamp)
@@ -682,7 +701,7 @@ st_prop_schemas(struct st_prop *p, cl_stamp *stamp)
 		    st_group_schema(p->group, schema_table(c)) >= c->arg)
 			continue;
 		append_schema(p, c, stamp);
-		if (!*stamp)
+		if (!*stamp || is_past_leases(p, *stamp))
 			return false;
 	}
 	return true;
@@ -725,8 +744,8 @@ defined_at(const struct cl_catalog *c, uint32_t id)
 
 /* The entry follows what its transaction has read, and the definitions of what
  * it writes. */
-static cl_stamp
-stamp_floor(const struct st_prop *p)
+cl_stamp
+st_prop_stamp_floor(const struct st_prop *p)
 {
 	cl_stamp floor = p->group->last_stamp, defined;
 	uint32_t last = 0;
@@ -753,7 +772,9 @@ st_prop_stamp(struct st_prop *p, cl_stamp *stamp)
 {
 	enum cl_clock_state why;
 
-	*stamp = st_clock_next(p->node, stamp_floor(p), &why);
+	*stamp = st_clock_next(p->node, st_prop_stamp_floor(p), &why);
+	if (is_past_leases(p, *stamp))
+		return CL_REFUSE_BUSY;
 	if (*stamp && mutate("deadline_unchecked"))
 		return CL_REFUSE_NONE;
 	if (*stamp)
@@ -975,8 +996,6 @@ run(struct st_prop *p)
 		p->out->outcome = CL_FALSE;
 	else if (st_prop_lock_or_refuse(p))
 		run_locked(p);
-	/* The gateway may still commit it in two phases. */
-	p->rows.goes_on |= p->reads && p->out->outcome == CL_FALSE;
 	st_prop_unlock(
 	    p, p->out->outcome == CL_APPLIED || p->out->outcome == CL_FALSE);
 	p->group->n_proposals--;

@@ -24,8 +24,9 @@ struct st_prop {
 	struct cond granted;
 	struct st_new_entries *entries; /* exclusion_locks.c; or NULL */
 	struct st_reads *reads;         /* unchanged.h; or NULL */
-	struct str reply; /* the row that its answer has, also on a retry */
-	bool grows;       /* it was found to add data to a full disk: full.h */
+	cl_stamp stamp_max; /* of its entry, by key leases; 0: none */
+	struct str reply;   /* the row that its answer has, also on a retry */
+	bool grows; /* it was found to add data to a full disk: full.h */
 };
 
 /* Is the message well-formed? */
@@ -53,6 +54,8 @@ void st_prop_held(struct st_prop *p);
 void st_prop_unlock(struct st_prop *p, bool ended);
 /* In a fiber: true when all conditions hold; else the answer has the rows. */
 bool st_prop_conditions(struct st_prop *p);
+/* Returns a stamp that its entry has to be above. */
+cl_stamp st_prop_stamp_floor(const struct st_prop *p);
 /* A stamp for the append, or a refusal; *stamp 0 and none: it waited, and
  * everything is to be looked at again. */
 enum cl_refusal st_prop_stamp(struct st_prop *p, cl_stamp *stamp);

@@ -7,6 +7,7 @@
 #include "storage/read/read.h"
 #include "storage/txn/deadlock.h"
 #include "storage/txn/drivers.h"
+#include "storage/txn/key_leases.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/recent_rows.h"
 #include "storage/txn/settle.h"
@@ -31,6 +32,7 @@ st_rowlocks_open(struct st_node *n)
 	list_init(&r->claims);
 	r->manager = st_lockmgr_new(n);
 	r->watches = st_watches_new(n->arena);
+	r->leases = st_key_leases_new(n->arena);
 	r->recent = st_recent_rows_new(n->arena);
 	r->drivers = st_drivers_new(n->arena);
 	n->rowlocks = r;
@@ -566,10 +568,14 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 	out->reason = (uint8_t)take(n, h, x, wait_end(n, m, deadline_us));
 	if (out->reason)
 		return NULL;
-	if (!let_finish(n, a, m, deadline_us))
-		out->reason = CL_REFUSE_LOCKED;
-	else
+	if (let_finish(n, a, m, deadline_us)) {
+		for (uint32_t i = 0;
+		     m->strength == CL_ROW_UPDATE && i < m->n_points; i++)
+			st_key_leases_await(n, m->points[i].key);
 		e = st_read(&ask, out);
+	} else {
+		out->reason = CL_REFUSE_LOCKED;
+	}
 	if (e || out->reason ||
 	    (mode_of(m) == CL_LOCK_THERE && out->n_rows == 1 &&
 		m->n_points == 1 && !out->rows[0].value.len))
@@ -798,6 +804,14 @@ take_alike(struct st_node *n, struct arena *a, struct st_holder *h,
 	return x;
 }
 
+static void
+await_leases(struct st_node *n, const struct cl_lock_all *m)
+{
+	for (uint32_t i = 0; i < m->n_points; i++)
+		if (strength_at(m, i) == CL_ROW_UPDATE)
+			st_key_leases_await(n, m->points[i].key);
+}
+
 struct err *
 st_lock_all_serve(struct st_node *n, struct arena *a,
     const struct cl_lock_all *m, uint64_t catalog, uint64_t deadline_us,
@@ -828,8 +842,10 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 		for (uint32_t at = 0; at < m->n_points;)
 			held[n_held++] = take_alike(
 			    n, escalates ? a : h->arena, h, m, at, &at);
-		if (let_finish(n, a, &all, deadline_us))
+		if (let_finish(n, a, &all, deadline_us)) {
+			await_leases(n, m);
 			e = only_read(n, a, &all, catalog, deadline_us, out);
+		}
 	}
 	/* A key range would not do for FOR UPDATE, which may be among them. */
 	if (!e && !out->reason && escalates && !has_hash_room(n, m->n_points))

@@ -78,6 +78,7 @@ struct st_rowlocks {
 	struct cond barrier_removed;
 	struct st_lockmgr *manager;
 	struct st_watches *watches;
+	struct st_key_leases *leases;
 	struct st_recent_rows *recent;
 	struct st_drivers *drivers;
 	/* exclusion_locks.c */

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "storage/raft/group.h"
 #include "storage/txn/deadlock.h"
+#include "storage/txn/key_leases.h"
 
 /* A new barrier polls for the end of the writers that were there first. */
 #define POLL_MIN_US 500u
@@ -359,6 +360,14 @@ has_writes_in_flight(struct st_node *n, uint32_t table)
 	return false;
 }
 
+/* A key lease stands for the ROW SHARE lock of a foreign key check. */
+static bool
+meets_leases(const struct st_node *n, const struct barrier *b)
+{
+	return (cl_mode_conflicts(b->mode) & CL_MODE_BIT(CL_ROW_SHARE_MODE)) &&
+	       st_key_leases_in_table(n, b->table);
+}
+
 /* A schema change orders itself against writes in flight by the table's
  * version. */
 static bool
@@ -366,7 +375,7 @@ is_drained(struct st_node *n, const struct barrier *b)
 {
 	return !find_users(n, wait_of(b), &b->holder->by, false, NULL) &&
 	       (b->mode == CL_SCHEMA_CHANGE ||
-		   !has_writes_in_flight(n, b->table));
+		   (!has_writes_in_flight(n, b->table) && !meets_leases(n, b)));
 }
 
 /* Waits for the writers that were there before the barrier. */

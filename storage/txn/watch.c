@@ -4,6 +4,8 @@
 
 #include "base/mutate.h"
 #include "storage/raft/elect.h"
+#include "storage/runtime/clock.h"
+#include "storage/txn/key_leases.h"
 #include "storage/txn/tablelocks.h"
 
 /* Keys with the same hash share a mark, which can only invalidate a token that
@@ -59,6 +61,11 @@ st_watch_serve(struct st_node *n, const struct cl_watch *m, uint64_t catalog,
 	if (!g) {
 		out->reason = (uint8_t)why.why;
 		out->leader = why.leader;
+		return;
+	}
+	out->leased = st_key_leases_end(g, m->keys, m->n_keys);
+	if (out->leased >= st_now(n)) {
+		out->reason = CL_REFUSE_BUSY;
 		return;
 	}
 	if (!w->marks)

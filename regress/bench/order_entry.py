@@ -46,10 +46,11 @@ create table payment (
 create index on customer (site, region, surname);
 create index on purchase (site, region, customer, purchase)
 """
+# {sites} is their number.
 ROWS = f"""
 insert into product select p, 'product ' || p, 50 + p * 37 % 950
     from generate_series(1, {PRODUCTS}) p;
-insert into site select s, 15 + s, 0 from generate_series(1, {SITES}) s;
+insert into site select s, 15 + s, 0 from generate_series(1, {{sites}}) s;
 insert into region select site, r, {FIRST_ORDERS}, 0
     from site cross join generate_series(1, {REGIONS}) r;
 insert into customer
@@ -83,10 +84,12 @@ class Transaction(NamedTuple):
 
 def other_site(percent: int) -> str:
     """An expression that is the next site this often, and else the client's."""
-    return f"case when random(0, 99) < {percent} then 1 + :s % {SITES} else :s end"
+    return f"case when random(0, 99) < {percent} then 1 + :s % :sites else :s end"
 
 
-SITE = {"s": f"1 + :client_id % {SITES}"}
+# Each client keeps to one site, unless there are more sites than usual.
+SITE = {"s": f"case when :sites = {SITES} then 1 + :client_id % :sites "
+             "else random(1, :sites) end"}
 REGION = {**SITE, "r": f"random(1, {REGIONS})"}
 CUSTOMER = {**REGION, "c": f"random(1, {CUSTOMERS})"}
 IN_REGION = "site = {s} and region = {r}"

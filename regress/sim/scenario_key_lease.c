@@ -5,7 +5,8 @@
 
 #include "regress/sim/scenarios.h"
 
-#define REPLACE_US (3 * SECOND)
+#define REPLACE_US 3000000u
+#define LINGER_US  250000u
 
 struct parents {
 	uint32_t current;
@@ -64,7 +65,7 @@ replace_parent(struct client *c, struct parents *p)
 	if (client_query(c, &r, &started, "DELETE FROM p%u WHERE id = %u",
 		p->current % TABLES, p->current))
 		expect(c, &r);
-	client_sleep(c, SECOND / 4);
+	client_sleep(c, LINGER_US);
 	p->current++;
 	p->replaced_us = sim_wall_us(c->run->sim);
 }

@@ -111,7 +111,7 @@ has_room(struct gw_reads *r)
 	return !r->full;
 }
 
-/* *out is NULL if there is no room for the row. */
+/* *out is NULL if the row is not recorded. */
 static struct err *
 remember(struct gw_reads *r, struct arena *a, const struct cl_table *t,
     struct str key, cl_stamp stamp, struct gw_read_row **out)
@@ -119,6 +119,10 @@ remember(struct gw_reads *r, struct arena *a, const struct cl_table *t,
 	struct gw_read_row *row;
 	struct buf name;
 
+	*out = NULL;
+	/* No row can ever have such a key, and no message has room for it. */
+	if (key.len > CL_KEY_MAX - CL_KEY_PREFIX)
+		return NULL;
 	buf_init(&name, a);
 	buf_be32(&name, t->id);
 	buf_str(&name, key);

@@ -11,3 +11,8 @@ delete from p where k = repeat('a', 20000);
 update p set u = null where u = repeat('a', 20000) or k = '9';
 merge into p using (select repeat('a', 20000) s) v on k = s when matched then delete;
 commit;
+begin isolation level serializable;
+select k from p where k = repeat('a', 8190);
+select k from p where k = repeat('a', 8190) for update;
+insert into p values ('new', 'new');
+commit;

@@ -95,7 +95,7 @@ atomic_depth(const struct pl_parser *p, uint32_t depth)
 static struct err *
 sql_statement(struct pl_parser *p, struct pl_stmt *s)
 {
-	size_t start = p->token.start, from = start, to = start;
+	size_t start = p->token.start, from = start, to = start, len;
 	bool is_clause = true, creates = sql_pl_at(p, "create");
 	uint32_t depth = 0;
 	char *text;
@@ -121,9 +121,10 @@ sql_statement(struct pl_parser *p, struct pl_stmt *s)
 	text = arena_cstr(
 	    p->arena, str_of(p->lexer.text.p + start, p->consumed - start));
 	memset(text + (from - start), ' ', to - from);
-	return sql_pl_fragment(p,
-	    str_of(text, (to == p->consumed ? from : p->consumed) - start),
-	    false, &s->sql);
+	len = p->consumed - start;
+	while (len && strchr(" \t\n\r\f", text[len - 1]))
+		len--;
+	return sql_pl_fragment(p, str_of(text, len), false, &s->sql);
 }
 
 static struct err *using(

@@ -134,6 +134,7 @@ term_body(struct rig *r)
 	(void)nr_key(nr, table, PARENT, &slot);
 	st_group_step_down(st_group_find(nr->node, CL_PLACEMENT_DEFAULT, slot));
 	CHECK(delete_parent(nr, token) == CL_FALSE);
+	rig_sleep(r, SECOND); /* past any key lease of the earlier term */
 	CHECK(delete_parent(nr, watch(nr).stamp) == CL_APPLIED);
 	nr_node_stop(nr);
 }

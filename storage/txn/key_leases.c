@@ -280,7 +280,8 @@ st_key_leases_hold(struct st_prop *p)
 	if (!st_is_leased(m) || mutate("key_lease_never_ends"))
 		return true;
 	if (st_prop_stamp_floor(p) + MARGIN < m->conds[last].arg &&
-	    st_now(p->node) + MARGIN < m->conds[last].arg) {
+	    later(st_now(p->node), p->node->served) + MARGIN <
+		m->conds[last].arg) {
 		p->stamp_max = m->conds[last].arg;
 		return true;
 	}

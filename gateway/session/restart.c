@@ -11,6 +11,7 @@
 #include "sql/constraint/vanished.h"
 
 #define RESTARTS_MAX 8u       /* for a newer catalog, or a newer snapshot */
+#define REPLANS_MAX  200u     /* while the catalog keeps changing */
 #define CATALOG_US   3000000u /* the longest wait for a newer catalog */
 
 struct restart {
@@ -105,7 +106,12 @@ may_restart(struct gw_session *s, struct gw_portal *p, const struct restart *r)
 	if (p->run->sent)
 		return false;
 	if (!at->stmt.again)
-		return at->stmt.stale && r->tries < RESTARTS_MAX;
+		return at->stmt.stale &&
+		       r->tries <
+			   (gw_catalog_version(s->w->catalog) >
+				       cl_catalog_version(at->plan->catalog)
+				   ? REPLANS_MAX
+				   : RESTARTS_MAX);
 	now = world_mono_us(s->world);
 	if (!p->run->contended_us)
 		p->run->contended_us = now;

@@ -168,7 +168,13 @@ sql_bind_collate(struct sql_ectx *c, const struct sql_expr *e,
 	    c->b->arena, c->b->env, e->u.collation, (*out)->type, &named.id);
 	if (r)
 		return err_at(r, e->position);
-	*out = sql_with_collation(c->b, *out, named);
+	/* A literal still takes the type of its context. */
+	if (args[0]->node == EX_CONST && args[0]->type == EX_UNKNOWN) {
+		*out = arena_dup(c->b->arena, args[0], sizeof **out);
+		(*out)->collation = named;
+	} else {
+		*out = sql_with_collation(c->b, *out, named);
+	}
 	return NULL;
 }
 

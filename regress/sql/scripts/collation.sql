@@ -60,3 +60,10 @@ drop table word, copied;
 select string_agg(distinct s, ','), array_agg(distinct s), array_agg(distinct s order by s desc),
   json_object_agg(distinct s, s), count(distinct s), max(distinct s)
 from (select t collate "de-x-icu" from (values ('Zoe'), ('bo'), ('Ärne'), ('bo')) v(t)) w(s);
+-- COLLATE leaves the type of a literal open.
+select 'a'::char(3) = 'a ' collate "C", 'a ' collate "C" = 'a'::char(3), 'a' collate "C" < 'B';
+select pg_typeof(x), pg_collation_for(x) from (select 'a' collate "POSIX") s (x);
+select 'a' collate "C" = 'a' collate "POSIX";
+select ('a' collate "C") collate "POSIX" = 'a' collate "POSIX", null collate "C" is null;
+select pg_collation_for(coalesce('a' collate "POSIX", 'b')), pg_collation_for('a' collate "POSIX");
+select pg_collation_for(x) from (select 'a' collate "POSIX" union select 'b') s (x);

@@ -100,8 +100,8 @@ def a_delete_that_ignores_foreign_keys_ends_the_lease():
 
 @claim
 def a_locked_parent_makes_its_children_wait():
-    for lock in ("select from %s where id = 1 for update",
-                 "lock table %s in exclusive mode"):
+    for lock in ("select from %s where id = 1 for update nowait",
+                 "lock table %s in exclusive mode nowait"):
         f = Family()
         holder = cluster.connect().cursor()
         f.lease()

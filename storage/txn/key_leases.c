@@ -230,10 +230,14 @@ st_key_leases_await(struct st_node *n, struct str key)
 	await_end(n, revoke(n, key));
 }
 
-bool
-st_key_leases_in_table(const struct st_node *n, uint32_t table)
+void
+st_key_leases_await_table(struct st_node *n, uint32_t table)
 {
-	return table_of(n, table)->end >= st_now(n);
+	struct table *t = table_of(n, table);
+
+	if (t->end >= st_now(n))
+		keep_quiet(n, t, LONG_QUIET_US);
+	await_end(n, t->end);
 }
 
 /* ---- a proposal ---- */

@@ -23,8 +23,8 @@ cl_stamp st_key_leases_end(
 /* In a fiber, with the key locked: waits for the leases that this node has
  * granted. */
 void st_key_leases_await(struct st_node *n, struct str key);
-/* Whether this node has granted a lease in the table that has not ended. */
-bool st_key_leases_in_table(const struct st_node *n, uint32_t table);
+/* The same for all keys of a table that is locked. */
+void st_key_leases_await_table(struct st_node *n, uint32_t table);
 
 /* Whether the part relies on leases. */
 bool st_is_leased(const struct cl_propose *m);

@@ -360,14 +360,6 @@ has_writes_in_flight(struct st_node *n, uint32_t table)
 	return false;
 }
 
-/* A key lease stands for the ROW SHARE lock of a foreign key check. */
-static bool
-meets_leases(const struct st_node *n, const struct barrier *b)
-{
-	return (cl_mode_conflicts(b->mode) & CL_MODE_BIT(CL_ROW_SHARE_MODE)) &&
-	       st_key_leases_in_table(n, b->table);
-}
-
 /* A schema change orders itself against writes in flight by the table's
  * version. */
 static bool
@@ -375,7 +367,7 @@ is_drained(struct st_node *n, const struct barrier *b)
 {
 	return !find_users(n, wait_of(b), &b->holder->by, false, NULL) &&
 	       (b->mode == CL_SCHEMA_CHANGE ||
-		   (!has_writes_in_flight(n, b->table) && !meets_leases(n, b)));
+		   !has_writes_in_flight(n, b->table));
 }
 
 /* Waits for the writers that were there before the barrier. */
@@ -412,6 +404,20 @@ drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 	h->wait.until_us = 0;
 	b->granted = true;
 	return CL_LOCKS_OK;
+}
+
+/* A key lease stands for the ROW SHARE lock of a foreign key check, but no
+ * session has it. So NOWAIT waits for it too. */
+static enum cl_lock_state
+drain_with_leases(struct st_node *n, struct barrier *b, uint64_t wait_us)
+{
+	enum cl_lock_state state = drain(n, b, wait_us);
+
+	if (state != CL_LOCKS_OK || b->mode == CL_SCHEMA_CHANGE ||
+	    !(cl_mode_conflicts(b->mode) & CL_MODE_BIT(CL_ROW_SHARE_MODE)))
+		return state;
+	st_key_leases_await_table(n, b->table);
+	return list_linked(&b->link) ? CL_LOCKS_OK : CL_LOCKS_WAITING;
 }
 
 static enum cl_lock_state
@@ -466,7 +472,7 @@ run_step(struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
 	if (m->step != CL_AWAIT_WRITERS)
 		b->last_holder = 0;
 	if (m->step != CL_BLOCK_READERS)
-		return drain(n, b, m->wait_us);
+		return drain_with_leases(n, b, m->wait_us);
 	b->blocks_reads = true;
 	return CL_LOCKS_OK;
 }

@@ -474,6 +474,20 @@ is_left_out(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 		   gw_pl_params(f, a, s->sql), s->sql->n_params);
 }
 
+/* Leaves the variables as a guessed answer would. Their old values could keep a
+ * loop running. */
+static struct err *
+guess_no_row(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
+{
+	static const struct ex_shape none;
+
+	f->row_count = s->sql->stmt->kind == SQL_STMT_INSERT;
+	gw_pl_set_found(f, f->row_count > 0);
+	return s->targets
+		   ? gw_pl_assign_row(f, a, s->targets, &none, NULL, NULL)
+		   : NULL;
+}
+
 struct err *
 gw_pl_sql(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 {
@@ -484,7 +498,7 @@ gw_pl_sql(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	struct err *e;
 
 	if (is_left_out(f, a, s))
-		return NULL;
+		return guess_no_row(f, a, s);
 	if (kind == SQL_STMT_CALL && !s->targets)
 		return call_procedure(f, a, s->sql);
 	if (s->targets)

@@ -97,6 +97,8 @@ const struct sql_column_out *gw_utility_columns(struct gw_session *s,
 /* Where a statement reads, and writes if it does. */
 struct sql_source *gw_txn_source(
     struct gw_session *s, struct gw_portal *p, bool writes);
+/* Returns the block's read set, or NULL if its reads are not validated. */
+struct gw_reads *gw_txn_reads(struct gw_session *s);
 /* A utility begins. Below CL_LEVEL_QUERY, one that changes definitions is not
  * part of its block, and commits what the block has written just before it does
  * so. */

@@ -13,6 +13,7 @@
 #include "gateway/txn/key_leases.h"
 #include "gateway/txn/large.h"
 #include "gateway/txn/later_index.h"
+#include "gateway/txn/reads_schema.h"
 #include "gateway/txn/series_write.h"
 #include "gateway/worker/router.h"
 #include "gateway/worker/stats.h"
@@ -339,6 +340,8 @@ gw_commit_parts_reading(struct gw_stmt *s, struct arena *a,
 	struct gw_reads_condition one;
 	bool look;
 
+	if (gw_overlay_bytes(o) && !gw_reads_same_names(reads, s, a))
+		return gw_reads_changed(a);
 	if (gw_overlay_bytes(o) && !gw_overlay_has_large(o) &&
 	    !gw_commit_in_slices(
 		s, gw_overlay_bytes(o), gw_overlay_size(gw_overlay_now(o))) &&

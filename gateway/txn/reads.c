@@ -1,5 +1,6 @@
 #include "expr/inverted/request.h"
 #include "gateway/txn/reads_int.h"
+#include "gateway/txn/reads_schema.h"
 
 #include "base/mutate.h"
 #include "cluster/key.h"
@@ -35,6 +36,7 @@ gw_reads_new(struct arena *parent, uint32_t max)
 	r->max = max;
 	r->by_key = map_new(a);
 	r->queried = map_new(a);
+	r->bound = map_new(r->arena);
 	r->shapes = map_new(a);
 	list_init(&r->rows);
 	list_init(&r->ranges);
@@ -544,8 +546,8 @@ take_newest_catalog(struct looking *l)
 	if (!mutate("shapes_unconfirmed") &&
 	    !gw_catalog_confirm(w->catalog, until))
 		return gw_stmt_unreached(l->stmt, l->arena,
-		    "Could not reach the catalog leader to check whether an "
-		    "open (schemaless) table has new columns.");
+		    "Could not reach the catalog leader to check whether a "
+		    "table has new partitions, or an open table new columns.");
 	take_catalog(l);
 	return NULL;
 }
@@ -577,8 +579,10 @@ look_at_shapes(struct looking *l, const struct gw_reads *r)
 	size_t at = 0;
 	void *shape;
 
-	if (map_count(r->shapes))
+	if (map_count(r->shapes) || r->has_trees) {
 		TRY(take_newest_catalog(l));
+		l->same = gw_reads_same_names(r, l->stmt, l->arena);
+	}
 	while (l->same && map_next(r->shapes, &at, &key, &shape))
 		TRY(look_at_shape(l, shape, r->max));
 	return NULL;
@@ -842,7 +846,8 @@ rely_on(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
 bool
 gw_reads_have_keys(const struct gw_reads *r, const struct gw_stmt *s)
 {
-	if (map_count(r->shapes) || r->has_samples || r->n_rows > RELY_MAX)
+	if (map_count(r->shapes) || r->has_trees || r->has_samples ||
+	    r->n_rows > RELY_MAX)
 		return false;
 	LIST_FOREACH(at, &r->rows)
 	if (has_lost_index(gw_catalog_now(s->worker->catalog),

@@ -80,6 +80,10 @@ struct gw_reads {
 	struct list rows, ranges;
 	struct map *queried; /* ids of the tables that queries have read */
 	struct map *shapes;  /* by table */
+	/* The catalog of the first statement that named each table, by its id.
+	 */
+	struct map *bound;
+	bool has_trees; /* one of them has partitions or inheritance children */
 };
 
 /* As gw_reads_row, for a query that has read `row` from the snapshot, without a

@@ -1,8 +1,12 @@
 #include "gateway/txn/reads_schema.h"
 
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "cluster/pending.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/txn/reads_int.h"
+#include "gateway/worker/view.h"
+#include "sql/access/need.h"
 #include "sql/partition/tree.h"
 
 void
@@ -19,6 +23,107 @@ gw_read_origin(const struct cl_table *t, const struct cl_index *index)
 	return x ? (struct gw_read_origin){x->table, cl_index_oid(x)}
 		 : (struct gw_read_origin){t->id, 0};
 }
+
+/* ---- what the statements have named ---- */
+
+void
+gw_reads_note_tables(struct gw_reads *r, const struct cl_catalog *c,
+    const struct sql_prepared *query)
+{
+	for (const struct sql_need *n = query->needs; n; n = n->next) {
+		const struct cl_table *t;
+		struct cl_catalog *kept;
+
+		if (n->kind != CL_TABLE || n->system ||
+		    n->privileges == CL_INSERT || cl_id_is_temp(n->id) ||
+		    map_get(r->bound, MAP_KEY(&n->id)) ||
+		    !(t = cl_catalog_table(c, n->id)))
+			continue;
+		kept = cl_catalog_ref((struct cl_catalog *)(uintptr_t)c);
+		cl_catalog_keep(kept, r->arena);
+		map_put(r->bound, MAP_KEY(&n->id), kept);
+		r->has_trees |= t->partitioning.strategy || t->was_inherited;
+	}
+}
+
+static bool
+is_own_change(const struct gw_stmt *s, struct arena *a, uint32_t table)
+{
+	struct cl_hold hold;
+
+	return s->view && s->view->txn &&
+	       cl_hold_read(a,
+		   cl_find(gw_catalog_now(s->worker->catalog), CL_HOLD, table),
+		   &hold) &&
+	       hold.txn == s->view->txn;
+}
+
+static bool
+has_replaced_column(const struct cl_table *was, const struct cl_table *t)
+{
+	for (uint32_t i = 0; !t->open && i < was->n_columns; i++) {
+		const struct cl_column *c =
+		    cl_table_column(t, was->columns[i].name);
+
+		if (c && c->id != was->columns[i].id)
+			return true;
+	}
+	return false;
+}
+
+/* No read has covered the rows of such a table. */
+static bool
+has_new_descendant(const struct gw_stmt *s, struct arena *a,
+    const struct cl_catalog *then, const struct cl_catalog *now,
+    const struct cl_table *t)
+{
+	const struct cl_table *root = cl_catalog_table(then, t->id), **all;
+	uint32_t n;
+
+	all = cl_descendants(a, now, t, &n);
+	for (uint32_t i = 1; i < n; i++) {
+		const struct cl_table *was = cl_catalog_table(then, all[i]->id);
+		const struct cl_partitioning *p = &all[i]->partitioning;
+
+		if ((!cl_descends_from(then, was, root) ||
+			(p->parent && (was->partitioning.parent != p->parent ||
+					  !str_eq(was->partitioning.bound->text,
+					      p->bound->text)))) &&
+		    !is_own_change(s, a, all[i]->id))
+			return true;
+	}
+	return false;
+}
+
+/* A table that is gone fails the validation of its rows. */
+bool
+gw_reads_same_names(
+    const struct gw_reads *r, const struct gw_stmt *s, struct arena *a)
+{
+	const struct cl_catalog *now = gw_view_now(s->view, s->worker);
+	struct str key;
+	size_t at = 0;
+	void *then;
+
+	while (map_next(r->bound, &at, &key, &then)) {
+		const struct cl_table *was, *t;
+		const struct cl_object *named;
+		uint32_t id;
+
+		memcpy(&id, key.p, sizeof id);
+		if (then == now || !(t = cl_catalog_table(now, id)) ||
+		    is_own_change(s, a, id))
+			continue;
+		was = cl_catalog_table(then, id);
+		named = cl_find_name(now, CL_TABLE, was->schema, was->name);
+		if ((named && named->id != id) || has_replaced_column(was, t) ||
+		    has_new_descendant(s, a, then, now, t))
+			return false;
+	}
+	return true;
+}
+
+/* ---- repeating reads ---- */
 
 /* reads_open.c validates the new columns and types of an open table. */
 static bool

@@ -4,9 +4,18 @@
 
 #include "gateway/kv/snapshot.h"
 #include "gateway/txn/reads.h"
+#include "sql/sql.h"
 
 /* Names the snapshot of the reads, which must outlive their validation. With
  * NULL, every schema change of a scanned table counts as a conflict. */
 void gw_reads_set_snapshot(struct gw_reads *r, struct gw_snapshot *snap);
+/* Records the definitions that a statement was bound with. Readers hold no
+ * locks, so these may change before COMMIT. */
+void gw_reads_note_tables(struct gw_reads *r, const struct cl_catalog *c,
+    const struct sql_prepared *query);
+/* Whether, by the gateway's catalog, the statements would still read the same
+ * tables and columns. */
+bool gw_reads_same_names(
+    const struct gw_reads *r, const struct gw_stmt *s, struct arena *a);
 
 #endif

@@ -430,6 +430,38 @@ def so_is_a_cursor_that_is_held_outside_of_blocks():
 
 
 @claim
+def a_table_that_takes_over_what_was_read_is_a_conflict():
+    """The other transaction writes where the first would have read."""
+    parted = ("create table ser_new (id int primary key, n int) "
+              "partition by range (id)")
+    plain = "create table ser_new (id int primary key, n int)"
+    partition = ("create table ser_more partition of ser_new "
+                 "for values from (10) to (20)")
+    insert = "insert into ser_new values (15, 0)"
+    for create, change, write in (
+            (parted, partition, insert),
+            (parted + "; create table ser_rest partition of ser_new default",
+             partition, insert),
+            (plain, "create table ser_more () inherits (ser_new)",
+             "insert into ser_more values (15, 0)"),
+            (plain, "alter table ser_new rename to ser_more; " + plain, insert),
+            (plain + "; " + insert, "alter table ser_new drop n, add n int default 1",
+             "update ser_flag set n = 0 where id = 2")):
+        for read in ("select n from ser_new where id = 15", "select n from ser_new"):
+            watch = table("ser_flag", "id int primary key, n int", [(1, 0), (2, 0)])
+            run(watch, "drop table if exists ser_new, ser_more cascade; " + create)
+            a, b = connect(), connect()
+            run(a, read)
+            run(watch, change)
+            run(b, "select n from ser_flag where id = 1")
+            check(commits(b, write))
+            check(not commits(a, "update ser_flag set n = 1 where id = 1"),
+                  change, read)
+            a.close()
+            b.close()
+
+
+@claim
 def rows_that_are_written_are_no_burden():
     """More of them than reads are remembered."""
     table("ser_bulk", "id int primary key, n int", [])

@@ -196,6 +196,15 @@ tracks_reads(struct gw_session *s, const struct gw_derived *d)
 		   "serializable") == 0;
 }
 
+struct gw_reads *
+gw_txn_reads(struct gw_session *s)
+{
+	if (!s->reads && s->overlay &&
+	    tracks_reads(s, gw_settings_derived(s->settings)))
+		s->reads = gw_reads_new(s->txn_arena, s->w->conf->reads_max);
+	return s->reads;
+}
+
 static struct gw_overlay_rules
 block_rules(const struct gw_session *s, const struct gw_derived *d)
 {
@@ -234,9 +243,7 @@ shared_source(struct gw_session *s, struct gw_portal *p, bool writes)
 			   : gw_overlay_now(s->overlay);
 	rules.view = &p->run->view;
 	s->queried = true;
-	if (!s->reads && tracks_reads(s, d))
-		s->reads = gw_reads_new(s->txn_arena, s->w->conf->reads_max);
-	rules.reads = s->reads;
+	rules.reads = gw_txn_reads(s);
 	rules.repeatable = d->serializable;
 	/* What any copy says may be behind, and would not be there at COMMIT.
 	 */

@@ -4,6 +4,7 @@
 #include "gateway/schema/pending_read.h"
 #include "gateway/session/txn/past_access.h"
 #include "gateway/session/txn/txn_nested.h"
+#include "gateway/txn/reads_schema.h"
 #include "sql/constraint/vanished.h"
 
 /* Other utilities check constraints or copy tables, which takes the newest
@@ -106,6 +107,8 @@ gw_txn_snapshot_check(struct gw_portal *p, const struct sql_prepared *query)
 {
 	TRY(gw_locked_read_note(&p->stmt, p->arena, query));
 	TRY(gw_txn_snapshot_partitions(p, query));
+	if (gw_txn_reads(p->session))
+		gw_reads_note_tables(p->session->reads, p->env.catalog, query);
 	return p->run->snapshot && p->run->snapshot->past
 		   ? gw_past_access_check(p, query)
 		   : NULL;

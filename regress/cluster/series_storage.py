@@ -277,15 +277,15 @@ def a_snapshot_outlasts_compaction():
 def a_serializable_block_validates_samples_in_chunks():
     cur.execute("create table ser (s int, ts timestamptz, v int) "
                 "with (series_key = 's')")
-    load = ("insert into ser select 1, %s + i * interval '1 min', 1 "
+    load = ("insert into ser select 1, %s + i * interval '1 min', %d "
             "from generate_series(0, %d) i")
-    cur.execute(load % (START, 20))
+    cur.execute(load % (START, 1, 20))
     for minute, last, fails in (5, None, False), (6, 20, True), (25, 30, True):
         cur.execute("begin isolation level serializable")
         rows("select v from ser where s = 1 and ts = " + at(minute))
         cur.execute("insert into ser values (2, %s, 2)" % at(minute))
         if last:
-            cluster.query(load % (START, last))
+            cluster.query(load % (START, minute, last))
         try:
             cur.execute("commit")
             check(not fails, "a changed sample was not noticed")

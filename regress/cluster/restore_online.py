@@ -73,7 +73,9 @@ class Database:
                       if not re.match(r"\\(un)?restrict|SELECT pg_catalog.setval", x))
 
     def answers(self):
-        return self.run("psql", "-X", "-f", LEVEL8 / "verify.sql")
+        """Leaves out a new row's serial key, for the same reason."""
+        return [re.sub(r"(?<=Failing row contains \()\d+", "", x)
+                for x in self.run("psql", "-X", "-f", LEVEL8 / "verify.sql")]
 
 
 def same_lines(got, want):

@@ -155,14 +155,16 @@ def nodes_read_only_candidates_and_the_best_rows():
         equal(rows_read(http + 1, cur, tagged), 60)
         # A slice that runs out of time reads its own best rows.
         check(rows_read(http + 1, cur, best) < 1000, "a top 10 reads most rows")
+        # A commit in another Raft group repeats the scan.
+        cur.execute("create table far (id int) with (replication = 1)")
         equal(rows_read(http + 1, cur, f"""begin isolation level serializable; {tagged};
-            insert into doc values (0); commit"""), 120)
+            insert into far values (0); commit"""), 120)
         # Many rows have equal scores; the prefix has a posting in each row.
         queries = [best, best.replace("'a')", "'a') and id % 7 = 0"),
                    "select sum(id) from doc where search('b*')",
                    "select id from doc where search('b*') order by id limit 3"]
         compare(queries, answers(cur, queries, "on"), answers(cur, queries, "off"))
-        equal(rows_read(http + 1, cur, tagged), 6001)
+        equal(rows_read(http + 1, cur, tagged), 6000)
 
 
 @claim

@@ -1,5 +1,6 @@
 #include "storage/placement/rounds.h"
 
+#include "base/mutate.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
@@ -197,6 +198,10 @@ st_rounds_run(struct st_rounds *r)
 	r->slots = NEW_N(r->arena, struct st_round_slot, r->left + 1);
 	for (uint32_t i = 0; i < r->placement->n_slots; i++) {
 		r->slots[i].member = first_to_ask(r, i);
+		/* A turn may end before all members are asked, so the next
+		 * one must not begin with the same ones. */
+		if (!mutate("leader_search_restarts"))
+			r->slots[i].next = (uint16_t)(world_mono_us(w) / 1000);
 		r->slots[i].done = r->only && r->only != i + 1;
 		r->left -= r->slots[i].done;
 	}

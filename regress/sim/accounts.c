@@ -95,8 +95,19 @@ accounts_learn(struct client *c, uint32_t account, int64_t t)
 	a->known[account] = t;
 	a->versions = arena_more(sim_arena(c->run->sim), a->versions,
 	    a->n_versions, &a->cap_versions, sizeof *a->versions);
-	a->versions[a->n_versions++] =
-	    (struct accounts_version){account, t, sim_wall_us(c->run->sim)};
+	a->versions[a->n_versions++] = (struct accounts_version){
+	    account, t, sim_wall_us(c->run->sim), false};
+}
+
+static void
+learn_written(struct client *c, uint32_t account, int64_t t)
+{
+	struct accounts *a = accounts_of(c->run);
+	uint32_t n = a->n_versions;
+
+	accounts_learn(c, account, t);
+	if (a->n_versions > n)
+		a->versions[n].written = true;
 }
 
 void
@@ -261,7 +272,7 @@ transfer_in_block(struct client *c)
 		return;
 	}
 	for (size_t i = 0; i < 2; i++)
-		accounts_learn(c, sides[i].account, sides[i].t);
+		learn_written(c, sides[i].account, sides[i].t);
 }
 
 /* ---- single statements ---- */
@@ -292,7 +303,7 @@ transfer_in_statement(struct client *c)
 		run_fail(c->run, "client-%u: a transfer changed %u rows",
 		    c->index, r.n_rows);
 	for (uint32_t i = 0; i < r.n_rows; i++)
-		accounts_learn(c,
+		learn_written(c,
 		    (uint32_t)accounts_number(c, &r, i, 0) % ACCOUNTS,
 		    accounts_number(c, &r, i, 1));
 }
@@ -319,11 +330,14 @@ accounts_history_is_reliable(const struct run *r)
 static uint64_t
 idle_lag_us(struct run *r, uint64_t wall_us)
 {
-	int64_t before[ACCOUNTS], after[ACCOUNTS];
+	const struct accounts *a = accounts_of(r);
 
-	accounts_known_at(r, wall_us - ACCOUNTS_MARGIN_US, before);
-	accounts_known_at(r, wall_us, after);
-	return memcmp(before, after, sizeof after) ? 0 : IDLE_LAG_US;
+	for (uint32_t i = 0; i < a->n_versions; i++)
+		if (a->versions[i].written &&
+		    a->versions[i].wall_us < wall_us &&
+		    a->versions[i].wall_us + ACCOUNTS_MARGIN_US > wall_us)
+			return 0;
+	return IDLE_LAG_US;
 }
 
 void

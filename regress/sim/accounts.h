@@ -22,6 +22,7 @@ struct accounts_version {
 	uint32_t account;
 	int64_t t;
 	uint64_t wall_us; /* when the client got its answer */
+	bool written;     /* a reader may have found it much later */
 };
 
 struct accounts {

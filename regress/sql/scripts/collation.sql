@@ -66,4 +66,4 @@ select pg_typeof(x), pg_collation_for(x) from (select 'a' collate "POSIX") s (x)
 select 'a' collate "C" = 'a' collate "POSIX";
 select ('a' collate "C") collate "POSIX" = 'a' collate "POSIX", null collate "C" is null;
 select pg_collation_for(coalesce('a' collate "POSIX", 'b')), pg_collation_for('a' collate "POSIX");
-select pg_collation_for(x) from (select 'a' collate "POSIX" union select 'b') s (x);
+select distinct pg_collation_for(x) from (select 'a' collate "POSIX" union select 'b') s (x);

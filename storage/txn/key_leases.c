@@ -187,7 +187,7 @@ keep_quiet(const struct st_node *n, struct table *t, uint64_t us)
 /* Returns the end of the leases that this node has granted for a key that is to
  * be removed or locked. */
 static cl_stamp
-revoke(const struct st_node *n, struct str key)
+note_removal(const struct st_node *n, struct str key)
 {
 	struct table *t = table_of(n, st_table_of_key(key));
 	cl_stamp end = t->end ? earlier(t->end, *end_of(n, key)) : 0;
@@ -220,14 +220,14 @@ st_key_leases_end(
 			   : g->inherited_stamp + CL_KEY_LEASE;
 
 	for (uint32_t i = 0; i < n; i++)
-		end = later(end, revoke(g->node, keys[i].key));
+		end = later(end, note_removal(g->node, keys[i].key));
 	return has_level(g->node) ? end : 0;
 }
 
 void
 st_key_leases_await(struct st_node *n, struct str key)
 {
-	await_end(n, revoke(n, key));
+	await_end(n, note_removal(n, key));
 }
 
 void
@@ -263,7 +263,8 @@ removals_end(const struct st_prop *p)
 	     i++)
 		if (m->writes[i].kind == CL_WRITE_DELETE &&
 		    table_of(p->node, st_table_of_key(m->writes[i].key))->end)
-			end = later(end, revoke(p->node, m->writes[i].key));
+			end =
+			    later(end, note_removal(p->node, m->writes[i].key));
 	return end;
 }
 

@@ -20,7 +20,11 @@
 #define RECORD_FORMAT 2
 #define BATCH_BYTES   (1u << 20)
 #define BATCH_ENTRIES 512u
-#define FULL_PAUSE_US 100000u
+/* Each change may keep a page of its own in the cache until its job commits. A
+ * job that fills the cache makes the engine thrash. */
+#define CACHE_PER_CHANGE (256u << 10)
+#define CHANGES_LEAST    128u
+#define FULL_PAUSE_US    100000u
 /* A job of no more than this is light: one batch of single-row writes. */
 /* A posting takes about 500 bytes until its job commits. */
 #define CACHE_A_POSTING  2000u
@@ -552,7 +556,10 @@ prepare(
 		const struct st_pending *p = st_group_pending(g, i);
 
 		if (j->n_entries == BATCH_ENTRIES ||
-		    (j->bytes && j->bytes + p->bytes.len > BATCH_BYTES))
+		    (j->bytes && j->bytes + p->bytes.len > BATCH_BYTES) ||
+		    (j->n_changes >= CHANGES_LEAST &&
+			j->n_changes >=
+			    g->node->conf.cache_bytes / CACHE_PER_CHANGE))
 			break;
 		j->bytes += p->bytes.len;
 		if (!st_entry_of_txn(p->entry.kind)) {

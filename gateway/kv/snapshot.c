@@ -200,7 +200,7 @@ gw_snapshot_read(struct gw_stmt *s, struct arena *a,
 		return NULL;
 	if (!snap->kept.stamp && !(snap->lazy && only))
 		TRY(gw_snapshot_take(snap, s, a, 0));
-	/* A table that joins the anchor while the request is under way may have
+	/* A table that joins the anchor while the request is in flight may have
 	 * commits above the stamp that the leader chooses. */
 	if (!snap->kept.stamp && !snap->anchor.catalog)
 		snap->anchor.catalog = gw_catalog_version(s->worker->catalog);

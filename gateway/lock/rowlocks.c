@@ -23,6 +23,14 @@
 #define VALUES_BYTES (256u << 10)
 #define FEW_TABLES   8u
 
+#define GW_PREFIXES 4u
+
+struct gw_known_prefix {
+	uint32_t table; /* 0: unused */
+	enum gw_prefix state;
+	struct buf key;
+};
+
 struct gw_rowlocks {
 	struct gw_worker *worker;
 	struct arena *arena;
@@ -54,6 +62,8 @@ struct gw_rowlocks {
 	uint32_t n_unlocked, cap_unlocked, n_noted;
 	struct list link; /* gw_worker.unlocked_writers, if `listed` */
 	bool listed;
+	struct gw_known_prefix prefixes[GW_PREFIXES];
+	uint32_t n_prefixes; /* ever noted */
 };
 
 struct table {
@@ -433,6 +443,32 @@ bool
 gw_rowlocks_writes_table(const struct gw_rowlocks *l, uint32_t table)
 {
 	return has_table(l, table, CL_ROW_EXCLUSIVE, true);
+}
+
+enum gw_prefix
+gw_rowlocks_prefix(const struct gw_rowlocks *l, uint32_t table, struct str key)
+{
+	for (unsigned i = 0; i < GW_PREFIXES; i++) {
+		const struct gw_known_prefix *p = &l->prefixes[i];
+
+		if (p->table == table && str_eq(buf_view(&p->key), key))
+			return p->state;
+	}
+	return GW_PREFIX_UNKNOWN;
+}
+
+void
+gw_rowlocks_note_prefix(
+    struct gw_rowlocks *l, uint32_t table, struct str key, enum gw_prefix state)
+{
+	struct gw_known_prefix *p = &l->prefixes[l->n_prefixes++ % GW_PREFIXES];
+
+	if (!p->table)
+		buf_init(&p->key, l->arena);
+	p->table = table;
+	p->state = state;
+	p->key.len = 0;
+	buf_str(&p->key, key);
 }
 
 bool

@@ -106,6 +106,13 @@ bool gw_rowlocks_has_table(
     const struct gw_rowlocks *l, uint32_t table, enum cl_table_mode mode);
 /* Returns whether a row lock has given it ROW EXCLUSIVE on the table. */
 bool gw_rowlocks_writes_table(const struct gw_rowlocks *l, uint32_t table);
+/* Whether the cluster had rows whose keys begin with `key`, for the last few
+ * prefixes that the transaction has noted (gateway/txn/new_parent.h). */
+enum gw_prefix { GW_PREFIX_UNKNOWN, GW_PREFIX_EMPTY, GW_PREFIX_USED };
+enum gw_prefix gw_rowlocks_prefix(
+    const struct gw_rowlocks *l, uint32_t table, struct str key);
+void gw_rowlocks_note_prefix(struct gw_rowlocks *l, uint32_t table,
+    struct str key, enum gw_prefix state);
 /* Returns whether the transaction may have row locks in the table. */
 bool gw_rowlocks_in_table(const struct gw_rowlocks *l, uint32_t table);
 /* Returns the cl_lock_passes flags for a row lock request on the table. */

@@ -201,22 +201,6 @@ gw_guesses_lock(const struct gw_guesses *g, uint32_t table, struct str key)
 	return r && r->use.pass == g->pass ? r->use.lock : SQL_ROW_FREE;
 }
 
-#define RECENT_LOCKS 64u
-
-bool
-gw_guesses_write_table(const struct gw_guesses *g, uint32_t table)
-{
-	for (uint32_t i = 0; g && i < g->n_changes && i < RECENT_LOCKS; i++) {
-		const struct gw_guess_row *r =
-		    g->changes[g->n_changes - 1 - i].row;
-
-		if (r->table->id == table &&
-		    r->use.lock >= SQL_ROW_NO_KEY_UPDATE)
-			return true;
-	}
-	return false;
-}
-
 static void
 record_lock(
     struct gw_guesses *g, struct gw_guess_row *r, enum sql_row_lock lock)

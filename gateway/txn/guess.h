@@ -38,9 +38,6 @@ struct err *gw_guesses_check(struct gw_guesses *g, struct arena *a);
 /* Abandons it unless speculation supports these writes. `g` may be NULL. */
 struct err *gw_guesses_admit(
     struct gw_guesses *g, struct arena *a, const struct sql_write *w, size_t n);
-/* Returns whether the pass has lately recorded a lock to write a row of the
- * table. `g` may be NULL. */
-bool gw_guesses_write_table(const struct gw_guesses *g, uint32_t table);
 /* Returns the lock that the pass has recorded for a row. `g` may be NULL. */
 enum sql_row_lock gw_guesses_lock(
     const struct gw_guesses *g, uint32_t table, struct str key);

@@ -1,15 +1,17 @@
 /* Rows below a parent that the transaction has inserted itself, such as the
- * lines of a new order (doc/internals/locking.md). */
+ * lines of a new order (doc/internals/locking.md). No other transaction can add
+ * such a row, but one may be left from a time when the foreign key was off. */
 #ifndef GATEWAY_TXN_NEW_PARENT_H
 #define GATEWAY_TXN_NEW_PARENT_H
 
-#include "gateway/txn/overlay.h"
-#include "gateway/worker/stmt.h"
-#include "sql/source.h"
+#include "gateway/txn/overlay_int.h"
 
-/* Whether an INSERT in a block needs neither a lookup nor a lock, because its
- * primary key begins with that of such a parent. No other transaction can have
- * a row with that key, or add one. COMMIT still checks that it is free. */
+/* If w is a further row below such a parent, asks the cluster once whether it
+ * has any rows there. */
+struct err *gw_new_parent_probe(
+    struct gw_overlay_source *os, struct arena *a, const struct sql_write *w);
+/* Whether an INSERT in a block needs neither a lookup nor a lock, because the
+ * probe has found none. COMMIT still checks that the key is free. */
 bool gw_is_below_new_parent(const struct gw_stmt *s, struct arena *a,
     const struct gw_overlay *o, const struct sql_write *w);
 

@@ -255,6 +255,8 @@ look_all(struct writing *wr)
 	    NEW_N(wr->arena, const struct sql_write *, wr->n + 1);
 	size_t n = 0;
 
+	if (wr->n)
+		TRY(gw_new_parent_probe(wr->os, wr->arena, wr->w));
 	for (size_t i = 0; i < wr->n; i++) {
 		size_t k = 0;
 

@@ -155,20 +155,43 @@ def a_locked_row_is_not_read_again():
 
 @claim
 def rows_below_a_new_parent_need_no_lock():
-    """The first one locks the table."""
+    """The first one locks the table, and the second looks for orphans."""
     cluster.query("""
         create table cart (id int primary key);
         create table line (cart int references cart, n int,
                            primary key (cart, n))""")
     cart = "insert into cart values ({n})"
-    lines = ["insert into line values ({n}, %d)" % i for i in range(3)]
-    costs(3, 1, "begin", cart, *lines, "commit")
-    costs(4, 1, "begin", *lines, "commit", setup=[cart])
+    lines = ["insert into line values ({n}, %d)" % i for i in range(5)]
+    costs(4, 1, "begin", cart, *lines, "commit")
+    costs(6, 1, "begin", *lines, "commit", setup=[cart])
     c = cluster.connect()
     cur = c.cursor()
     for sql in ("begin", cart, *lines):
         cur.execute(sql.format(n=1))
     equal(code_of(cur, lines[2].format(n=1)), ("23505", "line_pkey"))
+    c.close()
+
+
+@claim
+def an_orphan_below_a_new_parent_is_a_duplicate_at_once():
+    cluster.query("""
+        create table box (id int primary key);
+        create table part (box int references box on delete cascade, n int,
+                           primary key (box, n));
+        set session_replication_role = replica;
+        insert into part values (1, 4);
+        reset session_replication_role""")
+    c = cluster.connect()
+    cur = c.cursor()
+    steps = ["insert into box values (1)",
+             *(f"insert into part values (1, {n})" for n in range(1, 5))]
+    for sql in ("begin", *steps[:-1]):
+        cur.execute(sql)
+    equal(code_of(cur, steps[-1]), ("23505", "part_pkey"))
+    cur.execute("rollback")
+    body = ";".join([*steps, "delete from box where id = 1"])
+    for _ in range(3):
+        equal(code_of(cur, f"do $$ begin {body}; end $$"), ("23505", "part_pkey"))
     c.close()
 
 

@@ -231,7 +231,7 @@ struct st_group {
 	uint64_t mark;    /* a committed index: node.mirrored */
 	struct list applied_link;   /* log.applied */
 	struct list trim_link;      /* log.trims */
-	uint64_t durable_next;      /* what the flush under way makes durable */
+	uint64_t durable_next;      /* what the running flush makes durable */
 	struct st_pace *pace;       /* pace.c; NULL until it is needed */
 	struct st_journal *journal; /* journal.h; usually NULL */
 	/* No entry of an earlier leader, or of a group whose tables this one

@@ -221,7 +221,15 @@ st_key_leases_end(
 
 	for (uint32_t i = 0; i < n; i++)
 		end = later(end, note_removal(g->node, keys[i].key));
-	return has_level(g->node) ? end : 0;
+	return g->node->conf.level >= CL_LEVEL_SAFETY ? end : 0;
+}
+
+/* A predecessor may have known of the feature level before this node. Until it
+ * does too, it only waits for the bound, which older callers cannot decode. */
+cl_stamp
+st_key_leases_report(const struct st_node *n, cl_stamp end)
+{
+	return has_level(n) ? end : 0;
 }
 
 void

@@ -338,7 +338,7 @@ st_prepare_serve(struct st_node *n, struct arena *a, const struct cl_prepare *m,
 	yield_to_split(p->group);
 	run(&x);
 	if (out->outcome == CL_APPLIED && st_locks_parent_keys(&x.as))
-		out->leased =
-		    st_key_leases_end(p->group, m->writes, m->n_writes);
+		out->leased = st_key_leases_report(
+		    n, st_key_leases_end(p->group, m->writes, m->n_writes));
 	return NULL;
 }

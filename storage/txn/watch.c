@@ -56,6 +56,7 @@ st_watch_serve(struct st_node *n, const struct cl_watch *m, uint64_t catalog,
 	struct st_watches *w = n->rowlocks->watches;
 	struct st_refusal why;
 	struct st_group *g = st_group_lead(n, gid, catalog, deadline_us, &why);
+	cl_stamp leased;
 
 	*out = (struct cl_proposed){.outcome = CL_REFUSED};
 	if (!g) {
@@ -63,8 +64,9 @@ st_watch_serve(struct st_node *n, const struct cl_watch *m, uint64_t catalog,
 		out->leader = why.leader;
 		return;
 	}
-	out->leased = st_key_leases_end(g, m->keys, m->n_keys);
-	if (out->leased >= st_now(n)) {
+	leased = st_key_leases_end(g, m->keys, m->n_keys);
+	out->leased = st_key_leases_report(n, leased);
+	if (leased >= st_now(n)) {
 		out->reason = CL_REFUSE_BUSY;
 		return;
 	}

@@ -224,3 +224,14 @@ addr_lookups_join(struct lookups *all)
 	while ((i = list_pop(&all->running)))
 		world_real_join(LIST_ENTRY(i, struct lookup, link)->thread);
 }
+
+const char *
+addr_of_peer(struct arena *a, int fd)
+{
+	struct sockaddr_storage ss;
+	socklen_t len = sizeof ss;
+
+	if (getpeername(fd, (struct sockaddr *)&ss, &len) != 0)
+		return "";
+	return addr_text(a, (struct sockaddr *)&ss, len);
+}

@@ -150,7 +150,9 @@ fiber_stack_left(void)
 	return current ? here - (uintptr_t)current->low : SIZE_MAX;
 }
 
-struct fiber *
+/* In a strand a fiber may change threads while it waits. A function that waits
+ * therefore reads `current` only through this one, which is never inlined. */
+__attribute__((noinline)) struct fiber *
 fiber_self(void)
 {
 	return current;
@@ -165,6 +167,14 @@ fiber_local(void)
 }
 
 /* ---- waiting ---- */
+
+static bool
+runs_in(const struct world *w)
+{
+	const struct fiber *f = fiber_self();
+
+	return f && f->sched == w->sched;
+}
 
 static void
 make_ready(struct fiber *f, enum wake why)
@@ -188,7 +198,7 @@ deadline_ev(void *arg)
 static enum wake
 wait_on(struct list *waiters, uint64_t deadline_us, bool deaf)
 {
-	struct fiber *f = current;
+	struct fiber *f = fiber_self();
 	struct world *w;
 
 	ASSERT(f && f->magic == FIBER_MAGIC && f->state == FIBER_RUNNING);
@@ -220,14 +230,14 @@ cond_init(struct cond *c, struct world *w)
 enum wake
 cond_wait(struct cond *c, uint64_t deadline_us)
 {
-	ASSERT(current && current->sched == c->world->sched);
+	ASSERT(runs_in(c->world));
 	return wait_on(&c->waiters, deadline_us, false);
 }
 
 void
 cond_wait_hard(struct cond *c)
 {
-	ASSERT(current && current->sched == c->world->sched);
+	ASSERT(runs_in(c->world));
 	wait_on(&c->waiters, WORLD_FOREVER, true);
 }
 
@@ -249,14 +259,14 @@ cond_broadcast(struct cond *c)
 enum wake
 fiber_sleep(struct world *w, uint64_t until_us)
 {
-	ASSERT(current && current->sched == w->sched);
+	ASSERT(runs_in(w));
 	return wait_on(NULL, until_us, false);
 }
 
 void
 fiber_yield(struct world *w)
 {
-	struct fiber *f = current;
+	struct fiber *f = fiber_self();
 
 	ASSERT(f && f->sched == w->sched && f->state == FIBER_RUNNING);
 	f->state = FIBER_READY;

@@ -43,6 +43,14 @@ covers(const struct guard_frame *outer, const struct guard *g)
 	       (outer->guard->check || !g->check);
 }
 
+/* A region that has waited may end on another thread (base/strand.h), so its
+ * caller must not reuse the address of guard_state. */
+__attribute__((noinline)) static void
+leave(const struct guard_frame *f)
+{
+	guard_state.top = f->before.top;
+}
+
 struct err *
 guard_run(const struct guard *g, struct err *(*fn)(void *arg), void *arg)
 {
@@ -61,7 +69,7 @@ guard_run(const struct guard *g, struct err *(*fn)(void *arg), void *arg)
 		guard_state.top = &f;
 		f.error = fn(arg);
 	}
-	guard_state.top = f.before.top;
+	leave(&f);
 	return f.error;
 }
 

@@ -85,6 +85,8 @@ struct http_pages {
 	/* May be NULL. Gets all other paths, and returns false for an unknown
 	 * one. Otherwise it calls http_reply, http_fail or http_spawn. */
 	bool (*route)(void *arg, struct http_exchange *x);
+	/* If not NULL, `ready`, `status` and `authorize` run in this world. */
+	struct world *world;
 };
 
 /* Serves from the world's loop, until the world ends. `conf` and `pages` are

@@ -360,8 +360,9 @@ http_exchange_spawn(struct http_exchange *x, enum http_kind kind,
     void *arg)
 {
 	struct http_server *s = x->server;
-	uint32_t max =
-	    s->conf.connections_max / (kind == HTTP_KIND_ROUTE ? 2 : 4);
+	static const uint32_t share[HTTP_KINDS] = {
+	    [HTTP_KIND_ROUTE] = 2, [HTTP_KIND_PAGE] = 4, [HTTP_KIND_PROBE] = 1};
+	uint32_t max = s->conf.connections_max / share[kind];
 
 	if (s->stopped) {
 		http_fail(x, HTTP_SERVUNAVAIL,

@@ -15,7 +15,8 @@ struct evhttp_request;
 
 /* Handlers are limited by kind, so that admin requests cannot crowd out
  * monitoring, and both together leave connections for /readyz. */
-enum http_kind { HTTP_KIND_ROUTE, HTTP_KIND_PAGE, HTTP_KINDS };
+/* A probe is a page that needs no login, and so never waits. */
+enum http_kind { HTTP_KIND_ROUTE, HTTP_KIND_PAGE, HTTP_KIND_PROBE, HTTP_KINDS };
 
 struct http_server {
 	struct list link; /* in the thread's servers */

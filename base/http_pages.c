@@ -43,6 +43,24 @@ report(struct http_server *s, struct http_exchange *x, struct arena *a)
 }
 
 static void
+report_ev(struct http_exchange *x, struct arena *a, void *arg)
+{
+	report(arg, x, a);
+}
+
+static void
+readiness_ev(struct http_exchange *x, struct arena *a, void *arg)
+{
+	const struct http_server *s = arg;
+
+	(void)a;
+	if (s->pages.ready(s->pages.arg))
+		http_reply(x, 200, TEXT, STR("ready\n"));
+	else
+		http_reply(x, 503, TEXT, STR("not ready\n"));
+}
+
+static void
 report_after_login(struct http_exchange *x, struct arena *a, void *arg)
 {
 	const struct http_request *r = http_request_of(x);
@@ -68,6 +86,8 @@ http_page(struct http_server *s, struct http_exchange *x)
 	const struct http_request *r = http_request_of(x);
 	bool health = str_eq(r->path, STR("/healthz"));
 	bool readiness = str_eq(r->path, STR("/readyz"));
+	void (*answer)(struct http_exchange *, struct arena *, void *) =
+	    readiness ? readiness_ev : report_ev;
 
 	if (!health && !readiness && !str_eq(r->path, STR("/metrics")) &&
 	    !str_eq(r->path, STR("/status")))
@@ -79,14 +99,14 @@ http_page(struct http_server *s, struct http_exchange *x)
 			"this path requires the method GET"));
 	} else if (health)
 		http_reply(x, 200, TEXT, STR("ok\n"));
-	else if (readiness && s->pages.ready(s->pages.arg))
-		http_reply(x, 200, TEXT, STR("ready\n"));
-	else if (readiness)
-		http_reply(x, 503, TEXT, STR("not ready\n"));
-	else if (s->conf.auth)
+	else if (!readiness && s->conf.auth)
+		http_exchange_spawn(x, HTTP_KIND_PAGE,
+		    s->pages.world ? s->pages.world : s->world,
+		    report_after_login, s);
+	else if (s->pages.world)
 		http_exchange_spawn(
-		    x, HTTP_KIND_PAGE, s->world, report_after_login, s);
+		    x, HTTP_KIND_PROBE, s->pages.world, answer, s);
 	else
-		report(s, x, http_arena(x));
+		answer(x, http_arena(x), s);
 	return true;
 }

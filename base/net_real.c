@@ -26,8 +26,6 @@
 #define HANDSHAKE_BYTES  65536u
 /* Pause before looking again at an opening that is too short to tell. */
 #define PEEK_AGAIN_US 10000u
-/* Frames handed over before other sockets get their turn. */
-#define FRAMES_PER_TURN 256
 
 enum conn_state { CONN_CONNECTING, CONN_OPEN, CONN_DEAD };
 
@@ -38,6 +36,7 @@ struct net_conn {
 	struct arena *arena;
 	const struct net_events *ev;
 	void *owner;
+	void (*flushed)(void *owner); /* usually NULL */
 	const char *peer;
 	struct sock sock;
 	struct buf early; /* sent while connecting */
@@ -66,8 +65,7 @@ struct net_listener {
 	struct listener *listener;
 	void (*accept_ev)(void *owner, struct net_conn *c);
 	void *owner;
-	enum tls_mode tls_mode;
-	struct tls_context *tls;
+	const char *addr;
 };
 
 /* ---- death ---- */
@@ -156,13 +154,12 @@ real_net_close(struct net_conn *c)
 
 /* ---- frames in ---- */
 
-/* The length of the next frame; 0 when there are not yet 4 bytes of it. */
-static size_t
-next_frame(struct net_conn *c)
+size_t
+real_frame_length(struct evbuffer *in)
 {
 	uint8_t head[4];
 
-	if (evbuffer_copyout(c->sock.in, head, sizeof head) < 4)
+	if (evbuffer_copyout(in, head, sizeof head) < 4)
 		return 0;
 	return (size_t)head[0] | (size_t)head[1] << 8 | (size_t)head[2] << 16 |
 	       (size_t)head[3] << 24;
@@ -208,7 +205,7 @@ static bool
 take_frames(struct net_conn *c, int max)
 {
 	while (c->state == CONN_OPEN && !c->paused && c->ev) {
-		size_t len = next_frame(c);
+		size_t len = real_frame_length(c->sock.in);
 
 		if (len == 0 && evbuffer_get_length(c->sock.in) < 4)
 			break;
@@ -246,7 +243,7 @@ more_ev(void *arg)
 	struct net_conn *c = TAKE(struct net_conn, arg, CONN_MAGIC);
 
 	c->more_posted = false;
-	if (take_frames(c, FRAMES_PER_TURN))
+	if (take_frames(c, REAL_FRAMES_PER_TURN))
 		update_reading(c);
 }
 
@@ -256,7 +253,7 @@ readable(void *arg)
 	struct net_conn *c = TAKE(struct net_conn, arg, CONN_MAGIC);
 	enum sock_result r = c->sock.input;
 
-	if (!take_frames(c, r == SOCK_OK ? FRAMES_PER_TURN : INT32_MAX))
+	if (!take_frames(c, r == SOCK_OK ? REAL_FRAMES_PER_TURN : INT32_MAX))
 		return;
 	if (r == SOCK_EOF)
 		lost(c, "closed by peer");
@@ -302,6 +299,8 @@ flush(struct net_conn *c)
 		sock_failed(c);
 		return;
 	}
+	if (c->flushed)
+		c->flushed(c->owner);
 	if (c->over && sock_unsent(&c->sock) < NET_BACKLOG_HIGH / 2) {
 		c->over = false;
 		if (c->ev && c->ev->drained)
@@ -348,6 +347,28 @@ real_net_send(struct net_conn *c, struct str frame)
 	}
 	if (real_net_backlog(c) > NET_BACKLOG_HIGH)
 		c->over = true;
+}
+
+void
+real_net_send_all(struct net_conn *c, struct evbuffer *frames)
+{
+	size_t n = evbuffer_get_length(frames);
+
+	ASSERT(c->magic == CONN_MAGIC && c->state != CONN_DEAD);
+	if (c->state == CONN_CONNECTING) {
+		ASSERT(
+		    evbuffer_remove(frames, buf_reserve(&c->early, n), n) >= 0);
+		c->early.len += n;
+	} else {
+		ASSERT(evbuffer_add_buffer(c->sock.out, frames) == 0);
+		post_flush(c);
+	}
+}
+
+void
+real_net_on_flush(struct net_conn *c, void (*flushed)(void *owner))
+{
+	c->flushed = flushed;
 }
 
 /* ---- birth ---- */
@@ -478,23 +499,24 @@ peek_ev(evutil_socket_t fd, short what, void *arg)
 	}
 }
 
-/* The owner gets the connection before any handshake, so that its limit on
- * connections covers those that never finish one. */
-static void
-accepted(void *arg, int fd)
+/* Unix sockets do not leave the machine. */
+static enum tls_mode
+tls_mode_for(const char *addr)
 {
-	struct net_listener *l = TAKE(struct net_listener, arg, NET_LIST_MAGIC);
-	struct net_conn *c = conn_new(l->world);
-	struct sockaddr_storage ss;
-	socklen_t len = sizeof ss;
+	return addr_is_unix(addr) ? TLS_OFF : tls_process()->cluster_mode;
+}
+
+struct net_conn *
+real_net_accept(struct world *w, int fd, const char *addr)
+{
+	struct net_conn *c = conn_new(w);
 
 	c->state = CONN_CONNECTING;
 	c->accepted = true;
 	c->fd = fd;
-	c->tls_mode = l->tls_mode;
-	c->tls = l->tls;
-	if (getpeername(fd, (struct sockaddr *)&ss, &len) == 0)
-		c->peer = addr_text(c->arena, (struct sockaddr *)&ss, len);
+	c->tls_mode = tls_mode_for(addr);
+	c->tls = tls_process()->cluster;
+	c->peer = addr_of_peer(c->arena, fd);
 	if (c->tls_mode == TLS_OFF) {
 		take_socket(c);
 		opened(c);
@@ -503,6 +525,17 @@ accepted(void *arg, int fd)
 		timer_set(c->world, &c->limit,
 		    world_mono_us(c->world) + CONNECT_LIMIT_US, limit_ev, c);
 	}
+	return c;
+}
+
+/* The owner gets the connection before any handshake, so that its limit on
+ * connections covers those that never finish one. */
+static void
+accepted(void *arg, int fd)
+{
+	struct net_listener *l = TAKE(struct net_listener, arg, NET_LIST_MAGIC);
+	struct net_conn *c = real_net_accept(l->world, fd, l->addr);
+
 	l->accept_ev(l->owner, c);
 	/* Nobody wanted it. */
 	if (c->state != CONN_DEAD && !c->ev)
@@ -519,13 +552,6 @@ real_net_adopt(struct net_conn *c, const struct net_events *ev, void *owner)
 		update_reading(c);
 }
 
-/* Unix sockets do not leave the machine. */
-static enum tls_mode
-tls_mode_for(const char *addr)
-{
-	return addr_is_unix(addr) ? TLS_OFF : tls_process()->cluster_mode;
-}
-
 struct err *
 real_net_listen(struct world *w, struct arena *a, const char *addr,
     void (*accept_ev)(void *owner, struct net_conn *c), void *owner,
@@ -540,8 +566,7 @@ real_net_listen(struct world *w, struct arena *a, const char *addr,
 	l->arena = own;
 	l->accept_ev = accept_ev;
 	l->owner = owner;
-	l->tls_mode = tls_mode_for(addr);
-	l->tls = tls_process()->cluster;
+	l->addr = arena_strdup(own, addr);
 	e = listener_open(w, a, addr, accepted, l, &l->listener);
 	if (e) {
 		arena_free(own);

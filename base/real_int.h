@@ -17,6 +17,24 @@ struct bufferevent;
 struct ssl_st;
 struct tls_context;
 
+/* ---- the loop (world_real.c) ---- */
+
+/* A queue of calls from other threads. */
+struct real_calls {
+	struct real_call *v;
+	size_t n;
+	size_t cap;
+};
+
+void real_calls_add(
+    struct real_calls *q, struct arena *a, void (*fn)(void *arg), void *arg);
+/* Moves all calls to a queue that is empty. */
+void real_calls_take(struct real_calls *to, struct real_calls *from);
+void real_calls_run(struct real_calls *q);
+
+/* A real world for one thread of a strand, which times its turns itself. */
+struct world *real_loop_for_strand(const char *name);
+
 /* ---- addresses (addr.c) ---- */
 
 #define ADDRS_MAX 8
@@ -43,6 +61,8 @@ const char *addr_split(
 /* As text, in `a`. */
 const char *addr_text(
     struct arena *a, const struct sockaddr *sa, socklen_t len);
+/* The other end of a socket; empty if that is unknown. */
+const char *addr_of_peer(struct arena *a, int fd);
 bool addr_is_local(const struct sockaddr *sa);
 
 /* Asks the resolver on a thread of its own; done runs later on the loop, with
@@ -181,6 +201,19 @@ const char *net_tls_refused(struct world *w, const char *peer, bool accepted,
     enum net_refusal kind, const char *detail);
 
 /* ---- frames (net_real.c) ---- */
+
+/* Frames handed over before other sockets get their turn. */
+#define REAL_FRAMES_PER_TURN 256
+
+/* The length of the next frame; 0 when there are not yet 4 bytes of it. */
+size_t real_frame_length(struct evbuffer *in);
+/* A connection for a descriptor that was accepted at `addr`. The caller adopts
+ * or closes it. */
+struct net_conn *real_net_accept(struct world *w, int fd, const char *addr);
+/* Sends and removes whole frames, without counting them in the metrics. */
+void real_net_send_all(struct net_conn *c, struct evbuffer *frames);
+/* Calls flushed(owner) whenever the backlog may have shrunk. */
+void real_net_on_flush(struct net_conn *c, void (*flushed)(void *owner));
 
 struct err *real_net_connect(struct world *w, struct arena *a, const char *addr,
     const struct net_events *ev, void *owner, struct net_conn **out);

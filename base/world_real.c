@@ -11,19 +11,13 @@
 #include "base/clock.h"
 #include "base/fiber.h"
 #include "base/metrics.h"
-#include "base/real_int.h"
+#include "base/strand_int.h"
 
 #define SIGNALS 3
 
-struct call {
+struct real_call {
 	void (*fn)(void *arg);
 	void *arg;
-};
-
-struct calls {
-	struct call *v;
-	size_t n;
-	size_t cap;
 };
 
 /* ---- clocks and the loop ---- */
@@ -55,6 +49,7 @@ struct real_world {
 	struct event_base *base;
 	struct event *tick;
 	bool ticking;
+	bool in_strand;
 	/* A timer of our own: libevent's takes a system call in every turn, and
 	 * its clock stands still while the machine sleeps. */
 	int alarm_fd;
@@ -70,8 +65,8 @@ struct real_world {
 	 * the lock, `batch` to the loop. */
 	pthread_mutex_t lock;
 	struct arena *call_arena;
-	struct calls inbox;
-	struct calls batch;
+	struct real_calls inbox;
+	struct real_calls batch;
 	struct lookups lookups;
 	struct computer *computer, *blocking;
 };
@@ -126,7 +121,9 @@ real_compute(struct world *w, struct compute *job)
 void
 real_compute_alone(struct world *w, struct compute *job)
 {
-	compute_submit_alone(&real(w)->blocking, w, job);
+	compute_submit_alone(
+	    world_is_strand(w) ? &strand_of(w)->blocking : &real(w)->blocking,
+	    w, job);
 }
 
 static void
@@ -139,7 +136,8 @@ tick_ev(evutil_socket_t fd, short what, void *arg)
 	r->ticking = true;
 	sched_run(r->w.sched);
 	r->ticking = false;
-	metric_time(M_LOOP_TURN, clock_mono_us() - start_us);
+	if (!r->in_strand)
+		metric_time(M_LOOP_TURN, clock_mono_us() - start_us);
 }
 
 static void
@@ -157,22 +155,48 @@ alarm_ev(evutil_socket_t fd, short what, void *arg)
 
 /* ---- calls from other threads ---- */
 
+void
+real_calls_add(
+    struct real_calls *q, struct arena *a, void (*fn)(void *arg), void *arg)
+{
+	if (q->n == q->cap) {
+		size_t cap = q->cap ? q->cap * 2 : 64;
+
+		q->v = arena_grow(
+		    a, q->v, q->cap * sizeof *q->v, cap * sizeof *q->v);
+		q->cap = cap;
+	}
+	q->v[q->n++] = (struct real_call){fn, arg};
+}
+
+void
+real_calls_take(struct real_calls *to, struct real_calls *from)
+{
+	struct real_calls empty = *to;
+
+	ASSERT(empty.n == 0);
+	*to = *from;
+	*from = empty;
+}
+
+void
+real_calls_run(struct real_calls *q)
+{
+	for (size_t i = 0; i < q->n; i++)
+		q->v[i].fn(q->v[i].arg);
+	q->n = 0;
+}
+
 /* A post of the scheduler, so that these take turns with everything else. */
 static void
 run_batch(void *arg)
 {
 	struct real_world *r = TAKE(struct real_world, arg, REAL_WORLD_MAGIC);
-	struct calls swap;
 
 	pthread_mutex_lock(&r->lock);
-	swap = r->batch;
-	r->batch = r->inbox;
-	r->inbox = swap;
-	r->inbox.n = 0;
+	real_calls_take(&r->batch, &r->inbox);
 	pthread_mutex_unlock(&r->lock);
-	for (size_t i = 0; i < r->batch.n; i++)
-		r->batch.v[i].fn(r->batch.v[i].arg);
-	r->batch.n = 0;
+	real_calls_run(&r->batch);
 }
 
 static void
@@ -190,21 +214,18 @@ call_ev(evutil_socket_t fd, short what, void *arg)
 void
 world_real_call(struct world *w, void (*fn)(void *arg), void *arg)
 {
-	struct real_world *r = real(w);
-	struct calls *in = &r->inbox;
+	struct real_world *r;
 	uint64_t one = 1;
 	bool first;
 
-	pthread_mutex_lock(&r->lock);
-	if (in->n == in->cap) {
-		size_t cap = in->cap ? in->cap * 2 : 64;
-
-		in->v = arena_grow(r->call_arena, in->v,
-		    in->cap * sizeof *in->v, cap * sizeof *in->v);
-		in->cap = cap;
+	if (world_is_strand(w)) {
+		strand_call(w, fn, arg);
+		return;
 	}
-	first = in->n == 0;
-	in->v[in->n++] = (struct call){fn, arg};
+	r = real(w);
+	pthread_mutex_lock(&r->lock);
+	first = r->inbox.n == 0;
+	real_calls_add(&r->inbox, r->call_arena, fn, arg);
 	/* Inside the lock, so that a world that was drained and freed has no
 	 * late writer to its descriptor. */
 	if (first)
@@ -290,22 +311,36 @@ world_real_new(const char *name,
 	return &r->w;
 }
 
+struct world *
+real_loop_for_strand(const char *name)
+{
+	struct world *w = world_real_new(name, NULL);
+
+	real(w)->in_strand = true;
+	return w;
+}
+
 void
 world_real_run(struct world *w)
 {
-	struct real_world *r = real(w);
-
-	ASSERT(event_base_loop(r->base, EVLOOP_NO_EXIT_ON_EMPTY) >= 0);
+	if (world_is_strand(w))
+		strand_run(w);
+	else
+		ASSERT(event_base_loop(
+			   real(w)->base, EVLOOP_NO_EXIT_ON_EMPTY) >= 0);
 }
 
 void
 world_real_stop(struct world *w)
 {
-	event_base_loopbreak(real(w)->base);
+	if (world_is_strand(w))
+		strand_stop(w);
+	else
+		event_base_loopbreak(real(w)->base);
 }
 
-void
-world_real_free(struct world *w)
+static void
+real_free(struct world *w)
 {
 	struct real_world *r = real(w);
 	struct event_base *base = r->base;
@@ -331,6 +366,15 @@ world_real_free(struct world *w)
 	event_free(alarm);
 	close(alarm_fd);
 	event_base_free(base);
+}
+
+void
+world_real_free(struct world *w)
+{
+	if (world_is_strand(w))
+		strand_free(w);
+	else
+		real_free(w);
 }
 
 struct lookups *
@@ -360,8 +404,13 @@ void
 world_real_on_signal(struct world *w, void (*fn)(void *arg, int sig), void *arg)
 {
 	static const int sigs[SIGNALS] = {SIGTERM, SIGINT, SIGHUP};
-	struct real_world *r = real(w);
+	struct real_world *r;
 
+	if (world_is_strand(w)) {
+		strand_on_signal(w, fn, arg);
+		return;
+	}
+	r = real(w);
 	r->signal_fn = fn;
 	r->signal_arg = arg;
 	for (int i = 0; i < SIGNALS; i++) {

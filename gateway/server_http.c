@@ -66,7 +66,7 @@ gw_server_http_start(
 {
 	const struct gw_worker *w = gw_server_control(s);
 	struct http_pages pages = {
-	    page_ready, page_status, s, page_authorize, route};
+	    page_ready, page_status, s, page_authorize, route, NULL};
 	struct http_conf conf;
 
 	http_conf_read(w->settings, &conf);

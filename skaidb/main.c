@@ -8,6 +8,7 @@
 #include "base/filestore_conf.h"
 #include "base/log.h"
 #include "base/program.h"
+#include "base/strand.h"
 #include "base/tls.h"
 #include "base/world_real.h"
 #include "cluster/secrets.h"
@@ -166,12 +167,13 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 }
 
 static struct err *
-start_node(struct skaidb *s, struct arena *a, const struct st_conf *sc)
+start_node(struct skaidb *s, struct arena *a, const struct st_conf *sc,
+    unsigned n_threads)
 {
 	struct st_events ev = {
 	    .failed = node_failed_ev, .stopped = node_stopped_ev, .arg = s};
 
-	s->node_world = world_real_new("node", engine_wt_open);
+	s->node_world = strand_new("node", n_threads, engine_wt_open);
 	TRY(st_node_start(s->node_world, a, sc, &ev, &s->node));
 	world_real_thread("node", node_thread, s, &s->node_thread);
 	return NULL;
@@ -227,7 +229,7 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	gc.with_node = true;
 	gc.worker.seeds = socket;
 	gc.worker.peer.key = sc.key;
-	TRY(start_node(s, a, &sc));
+	TRY(start_node(s, a, &sc, st_conf_network_threads(c)));
 	return gw_server_start(p->world, a, &gc, &s->server);
 }
 

@@ -2,6 +2,7 @@
  * failed. */
 #include "base/http.h"
 #include "base/program.h"
+#include "base/strand.h"
 #include "base/tls.h"
 #include "base/world_real.h"
 #include "cluster/secrets.h"
@@ -79,8 +80,9 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	struct storage *s = (void *)p;
 	struct st_events ev = {
 	    .failed = failed_ev, .stopped = stopped_ev, .arg = s};
-	struct http_pages pages = {
-	    page_ready, page_status, NULL, st_status_authorize, NULL};
+	struct http_pages pages = {.ready = page_ready,
+	    .status = page_status,
+	    .authorize = st_status_authorize};
 	struct http_conf http;
 	struct st_conf sc;
 
@@ -90,7 +92,8 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	TRY(st_recover_option(a, c, &sc));
 	if (conf_bool(c, "init_only"))
 		ev.ready = initialized_ev;
-	p->world = world_real_new("storage", engine_wt_open);
+	p->world =
+	    strand_new("storage", st_conf_network_threads(c), engine_wt_open);
 	TRY(st_restore_option(a, c, &sc));
 	TRY(cl_bootstrap_verifier(
 	    p->world, a, c, sc.init, &sc.bootstrap_verifier));
@@ -99,8 +102,12 @@ start(struct program *p, struct arena *a, const struct conf *c)
 	    a, sc.dir, st_compression_mode(c, sc.level)));
 	TRY(st_node_start(p->world, a, &sc, &ev, &s->node));
 	pages.arg = s->node;
+	if (world_is_strand(p->world))
+		pages.world = p->world;
 	http_conf_read(c, &http);
-	return *http.addr ? http_serve(p->world, a, &http, &pages, NULL) : NULL;
+	return *http.addr
+		   ? http_serve(strand_home(p->world), a, &http, &pages, NULL)
+		   : NULL;
 }
 
 static void

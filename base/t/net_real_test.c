@@ -11,8 +11,14 @@
 #include "base/fiber.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/strand.h"
 #include "base/world_real.h"
 #include "regress/lib/cu.h"
+
+/* strand_net_test is this program with more threads. */
+#ifndef THREADS
+#define THREADS 1
+#endif
 
 /* Ports of this process, so that test runs side by side do not meet. */
 static int port;
@@ -39,10 +45,23 @@ struct end {
 static struct end client, server;
 static struct net_listener *listener;
 
+static bool has_enough_frames;
+static int drains_wanted;
+
+/* The two ends may get their events in either order. */
+static void
+stop_if_complete(void)
+{
+	if (has_enough_frames && client.opened &&
+	    client.drained >= drains_wanted)
+		world_real_stop(w);
+}
+
 static void
 end_opened(void *arg)
 {
 	((struct end *)arg)->opened = true;
+	stop_if_complete();
 }
 
 static void
@@ -64,8 +83,8 @@ end_frame(void *arg, struct str frame)
 		net_close(w, e->conn);
 		CHECK(frame.p[frame.len - 1] == 'x');
 	}
-	if (e->stop_after == e->frames)
-		world_real_stop(w);
+	has_enough_frames |= e->stop_after == e->frames;
+	stop_if_complete();
 }
 
 static void
@@ -83,6 +102,7 @@ static void
 end_drained(void *arg)
 {
 	((struct end *)arg)->drained++;
+	stop_if_complete();
 }
 
 static const struct net_events events = {
@@ -125,9 +145,11 @@ begin(void)
 	port = 10000 + (int)getpid() % 10000 * 2;
 	snprintf(tcp_addr, sizeof tcp_addr, "127.0.0.1:%d", port);
 	snprintf(name_addr, sizeof name_addr, "localhost:%d", port + 1);
-	w = world_real_new("test", NULL);
+	w = strand_new("test", THREADS, NULL);
 	scratch = arena_new(NULL, "test");
 	client = server = (struct end){.in_order = true};
+	has_enough_frames = false;
+	drains_wanted = 0;
 	log_set_level(LOG_ERROR);
 }
 
@@ -360,6 +382,7 @@ backlog_drains_when_the_peer_reads_again(void)
 	while (net_backlog(w, client.conn) <= 3 * NET_BACKLOG_HIGH)
 		send_frame(&client, (uint32_t)n++, 1u << 20);
 	server.stop_after = (int)n;
+	drains_wanted = 1;
 	timer_set(w, &t, world_mono_us(w) + 200000, resume_ev, &server);
 	run();
 	CHECK(server.frames == (int)n);

@@ -313,18 +313,27 @@ class Skaidb(Server):
         """Of each node, or of the embedded server."""
         return [thread_times(p.pid) for p in self.cluster.nodes or self.programs()]
 
+    def turn_seconds(self) -> list[float]:
+        """Returns how long each node has spent in turns, which never overlap."""
+        first = len(self.cluster.gateways)
+        return [self.metrics_of(first + i)["skaidb_loop_turn_seconds_sum"]
+                for i in range(len(self.cluster.nodes))]
+
+    def metrics_of(self, at: int) -> dict[str, float]:
+        """Of one program; the gateways come first."""
+        c = http.client.HTTPConnection("127.0.0.1", self.http + at, timeout=10)
+        c.request("GET", "/metrics")
+        lines = c.getresponse().read().decode().splitlines()
+        c.close()
+        samples = (line.rpartition(" ") for line in lines if not line.startswith("#"))
+        return {name: float(value) for name, _, value in samples}
+
     def metrics(self):
         """Sums over the programs, by name."""
         total = {}
         for at in range(len(self.programs())):
-            c = http.client.HTTPConnection("127.0.0.1", self.http + at,
-                                           timeout=10)
-            c.request("GET", "/metrics")
-            for line in c.getresponse().read().decode().splitlines():
-                name, _, value = line.rpartition(" ")
-                if not line.startswith("#"):
-                    total[name] = total.get(name, 0) + float(value)
-            c.close()
+            for name, value in self.metrics_of(at).items():
+                total[name] = total.get(name, 0) + value
         return total
 
     def cost(self):

@@ -721,6 +721,8 @@ def main(before=None, after=None):
     os.environ.setdefault("SKAIDB_STORAGE_CACHE", "64MB")
     # A small machine would get one worker, and test nothing between workers.
     os.environ.setdefault("SKAIDB_THREADS", "2")
+    # The tiers that start their servers from a shell test a single network thread.
+    os.environ.setdefault("SKAIDB_STORAGE_NETWORK_THREADS", "3")
     try:
         claims.main(before, after)
     finally:

@@ -134,7 +134,7 @@ authorize(void *arg, struct arena *a, const struct http_login *login)
 static void
 start_server(struct arena *a)
 {
-	struct http_pages pages = {ready, status, NULL, authorize, route};
+	struct http_pages pages = {ready, status, NULL, authorize, route, NULL};
 	struct http_conf conf = {.auth = true,
 	    .timeout_us = 10000000,
 	    .body_max = 2048,

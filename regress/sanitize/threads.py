@@ -65,5 +65,6 @@ subprocess.run([os.path.join(TOP, "contrib", "build"), "tsan"], check=True,
                stdout=subprocess.DEVNULL)
 os.environ.update(
     SKAIDB_VARIANT="tsan", SKAIDB_STORAGE_THREADS="8", SKAIDB_THREADS="3",
+    SKAIDB_STORAGE_NETWORK_THREADS="8",
     TSAN_OPTIONS="suppressions=" + os.path.join(HERE, "..", "unit", "tsan.supp"))
 main()

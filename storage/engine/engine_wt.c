@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 
 #include "base/fiber.h"
+#include "base/strand.h"
 #include "base/world_real.h"
 #include "storage/engine/engine_wt_int.h"
 #include "storage/engine/salvage.h"
@@ -44,6 +45,20 @@ struct worker {
 	struct wt_kv kv;
 };
 
+/* If the loop is a strand, each of its threads runs the short jobs of its own
+ * turns after them, and wakes the engine's threads only then. */
+struct network_thread {
+	struct engine_wt *engine;
+	struct strand_task task;
+	struct list jobs;
+	unsigned n_reads;
+	uint32_t replaces; /* a bit for each worker whose jobs it has */
+	uint32_t wake;
+	bool wake_flusher;
+	struct arena *arena; /* NULL until it has a session */
+	struct wt_kv kv;
+};
+
 struct engine_wt {
 	struct engine base;
 	uint32_t magic;
@@ -55,6 +70,8 @@ struct engine_wt {
 	bool stop;          /* under lock, as all down to `waking` */
 	struct list shared; /* jobs of ENGINE_LANE_ANY */
 	uint32_t idle;      /* a bit for each worker that waits for a wake-up */
+	uint32_t
+	    replaced; /* ... and whose queue has to wait for a network thread */
 	struct list flushes;
 	struct list durables; /* jobs that run where the flush is made */
 	struct list done_jobs;
@@ -67,7 +84,8 @@ struct engine_wt {
 	/* The loop's. */
 	struct worker *workers;
 	int n_workers;
-	struct list in_shared; /* collected in this loop turn */
+	struct network_thread *network; /* NULL unless the loop is a strand */
+	struct list in_shared;          /* collected in this loop turn */
 	struct list in_flushes;
 	struct list in_durables;
 	struct list in_inline; /* run on the loop itself */
@@ -177,12 +195,14 @@ take(struct worker *w, struct list *batch)
 	struct list *one;
 
 	pthread_mutex_lock(&e->lock);
-	while (!e->stop && list_empty(&w->queue) && list_empty(&e->shared)) {
+	while (!e->stop && (list_empty(&w->queue) || e->replaced & self) &&
+	       list_empty(&e->shared)) {
 		e->idle |= self;
 		pthread_cond_wait(&w->wake, &e->lock);
 	}
 	e->idle &= ~self;
-	splice(batch, &w->queue);
+	if (!(e->replaced & self))
+		splice(batch, &w->queue);
 	if (list_empty(batch) && (one = list_pop(&e->shared)))
 		list_push(batch, one);
 	pthread_mutex_unlock(&e->lock);
@@ -190,38 +210,42 @@ take(struct worker *w, struct list *batch)
 }
 
 static void
+run_batch(struct engine_wt *e, struct wt_kv *kv, struct list *batch)
+{
+	struct list done, *l;
+	unsigned n = 0;
+
+	list_init(&done);
+	while ((l = list_pop(batch))) {
+		struct engine_job *job = LIST_ENTRY(l, struct engine_job, link);
+
+		if (st_wt_slow_wants(e->slow, job)) {
+			/* Jobs also complete in their lane's order. */
+			if (!list_empty(&done))
+				hand_back(e, &done, NULL);
+			st_wt_slow_submit(e->slow, job);
+			continue;
+		}
+		st_wt_run(kv, job);
+		list_push(&done, &job->link);
+		if (++n % DONE_BATCH == 0 || kv->churn.written >= BULK_BYTES)
+			hand_back(e, &done, NULL);
+	}
+	if (!list_empty(&done))
+		hand_back(e, &done, NULL);
+}
+
+static void
 worker_main(void *arg)
 {
 	struct worker *w = arg;
 	struct arena *arena = arena_new(NULL, "engine thread");
-	struct list batch, done;
-	struct list *l;
-	unsigned n = 0;
+	struct list batch;
 
 	list_init(&batch);
-	list_init(&done);
 	st_wt_session(&w->engine->store, &w->kv, arena);
-	while (take(w, &batch)) {
-		while ((l = list_pop(&batch))) {
-			struct engine_job *job =
-			    LIST_ENTRY(l, struct engine_job, link);
-
-			if (st_wt_slow_wants(w->engine->slow, job)) {
-				/* Jobs also complete in their lane's order. */
-				if (!list_empty(&done))
-					hand_back(w->engine, &done, NULL);
-				st_wt_slow_submit(w->engine->slow, job);
-				continue;
-			}
-			st_wt_run(&w->kv, job);
-			list_push(&done, &job->link);
-			if (++n % DONE_BATCH == 0 ||
-			    w->kv.churn.written >= BULK_BYTES)
-				hand_back(w->engine, &done, NULL);
-		}
-		if (!list_empty(&done))
-			hand_back(w->engine, &done, NULL);
-	}
+	while (take(w, &batch))
+		run_batch(w->engine, &w->kv, &batch);
 	(void)w->kv.session->close(w->kv.session, NULL);
 	arena_free(arena);
 }
@@ -291,6 +315,79 @@ flusher_main(void *arg)
 	arena_free(arena);
 }
 
+static void
+wake_threads(struct engine_wt *e, uint32_t workers, bool flusher)
+{
+	if (flusher)
+		pthread_cond_signal(&e->flush_wake);
+	for (int i = 0; i < e->n_workers; i++)
+		if (workers & 1u << i)
+			pthread_cond_signal(&e->workers[i].wake);
+}
+
+/* ---- the threads of a strand ---- */
+
+static void
+release_workers(struct engine_wt *e, uint32_t workers)
+{
+	uint32_t wake = 0;
+
+	pthread_mutex_lock(&e->lock);
+	e->replaced &= ~workers;
+	for (int i = 0; i < e->n_workers; i++)
+		if (workers & 1u << i && !list_empty(&e->workers[i].queue))
+			wake |= 1u << i;
+	e->idle &= ~wake;
+	pthread_mutex_unlock(&e->lock);
+	wake_threads(e, wake, false);
+}
+
+static void
+after_turn(void *arg)
+{
+	struct network_thread *t = arg;
+	struct engine_wt *e = t->engine;
+
+	wake_threads(e, t->wake, t->wake_flusher);
+	if (!list_empty(&t->jobs) && !t->arena) {
+		t->arena = arena_new(NULL, "engine session");
+		st_wt_session(&e->store, &t->kv, t->arena);
+	}
+	run_batch(e, &t->kv, &t->jobs);
+	if (t->replaces)
+		release_workers(e, t->replaces);
+	t->wake = t->replaces = t->n_reads = 0;
+	t->wake_flusher = false;
+}
+
+/* In a turn: its thread, which will call after_turn. */
+static struct network_thread *
+this_thread(struct engine_wt *e)
+{
+	struct network_thread *t = &e->network[strand_thread(e->base.world)];
+
+	strand_defer(e->base.world, &t->task);
+	return t;
+}
+
+/* Under the lock: whether a network thread may run the worker's next jobs in
+ * its place. They overtake nothing then, because the worker has nothing. */
+static bool
+can_replace(const struct worker *w)
+{
+	const struct engine_wt *e = w->engine;
+	uint32_t self = 1u << (w - e->workers);
+	unsigned n = 0;
+
+	if (!e->store.conf.inline_writes || !(e->idle & ~e->replaced & self) ||
+	    !list_empty(&w->queue))
+		return false;
+	LIST_FOREACH(at, &w->incoming)
+	if (!LIST_ENTRY(at, struct engine_job, link)->light || ++n > INLINE_MAX)
+		return false;
+	return true;
+}
+
 /* ---- from the loop ---- */
 
 static bool
@@ -342,6 +439,7 @@ workers_for_shared(const struct engine_wt *e, uint32_t busy)
 static void
 hand_over(struct engine_wt *e)
 {
+	struct network_thread *t = e->network ? this_thread(e) : NULL;
 	uint32_t wake = 0;
 	bool flush;
 
@@ -349,8 +447,15 @@ hand_over(struct engine_wt *e)
 	for (int i = 0; i < e->n_workers; i++) {
 		struct worker *w = &e->workers[i];
 
-		if (!list_empty(&w->incoming))
-			wake |= 1u << i;
+		if (list_empty(&w->incoming))
+			continue;
+		if (t && !t->replaces && can_replace(w)) {
+			t->replaces = 1u << i;
+			e->replaced |= t->replaces;
+			splice(&t->jobs, &w->incoming);
+			continue;
+		}
+		wake |= 1u << i;
 		splice(&w->queue, &w->incoming);
 	}
 	splice(&e->shared, &e->in_shared);
@@ -362,11 +467,12 @@ hand_over(struct engine_wt *e)
 	splice(&e->flushes, &e->in_flushes);
 	splice(&e->durables, &e->in_durables);
 	pthread_mutex_unlock(&e->lock);
-	if (flush)
-		pthread_cond_signal(&e->flush_wake);
-	for (int i = 0; i < e->n_workers; i++)
-		if (wake & 1u << i)
-			pthread_cond_signal(&e->workers[i].wake);
+	if (t) {
+		t->wake |= wake;
+		t->wake_flusher |= flush;
+	} else {
+		wake_threads(e, wake, flush);
+	}
 }
 
 static void
@@ -406,6 +512,29 @@ engine_wt(const struct engine *base)
 	return e;
 }
 
+static bool
+is_short_read(const struct engine_wt *e, const struct engine_job *job)
+{
+	return job->lane == ENGINE_LANE_ANY && job->kind == ENGINE_READ &&
+	       !job->slow && e->store.conf.inline_reads;
+}
+
+/* Whether the thread of this turn has taken the job. */
+static bool
+keep_read(struct engine_wt *e, struct engine_job *job)
+{
+	struct network_thread *t;
+
+	if (!e->network || !is_short_read(e, job))
+		return false;
+	t = this_thread(e);
+	if (t->n_reads == INLINE_MAX)
+		return false;
+	t->n_reads++;
+	list_push(&t->jobs, &job->link);
+	return true;
+}
+
 /* On the loop's thread? Never what asks for a flush, or would overtake its
  * lane. A light write runs here while the workers have nothing to do: the way
  * to one and back takes longer than the write. When more come in one turn, it
@@ -416,11 +545,12 @@ runs_inline(const struct engine_wt *e, const struct engine_job *job)
 {
 	if (job->result == ENGINE_FULL || e->n_workers == 0)
 		return true;
+	if (e->network)
+		return false;
 	if (job->light && !job->durable)
 		return e->store.conf.inline_writes && e->away == 0 &&
 		       e->n_inline < INLINE_MAX;
-	return job->lane == ENGINE_LANE_ANY && job->kind == ENGINE_READ &&
-	       !job->slow && e->store.conf.inline_reads &&
+	return is_short_read(e, job) &&
 	       (e->n_workers < SPARE_WORKERS || e->n_reads < INLINE_MAX);
 }
 
@@ -444,6 +574,8 @@ wt_submit(struct engine *base, struct engine_job *job)
 		return;
 	}
 	e->away += !job->durable;
+	if (keep_read(e, job))
+		return;
 	if (job->durable)
 		list_push(&e->in_durables, &job->link);
 	else if (job->lane == ENGINE_LANE_ANY || job->lane == ENGINE_LANE_POOL)
@@ -498,6 +630,19 @@ wt_disk_bytes(const struct engine *base)
 /* ---- opening and closing ---- */
 
 static void
+prepare_network_threads(struct engine_wt *e)
+{
+	e->network = NEW_N(e->arena, struct network_thread, STRAND_THREADS_MAX);
+	for (unsigned i = 0; i < STRAND_THREADS_MAX; i++) {
+		struct network_thread *t = &e->network[i];
+
+		t->engine = e;
+		t->task = (struct strand_task){.fn = after_turn, .arg = t};
+		list_init(&t->jobs);
+	}
+}
+
+static void
 start_threads(struct engine_wt *e)
 {
 	int n = e->store.conf.threads < ST_THREADS_MAX ? e->store.conf.threads
@@ -508,6 +653,8 @@ start_threads(struct engine_wt *e)
 		return;
 	e->workers = NEW_N(e->arena, struct worker, (size_t)n);
 	e->n_workers = n;
+	if (world_is_strand(e->base.world))
+		prepare_network_threads(e);
 	e->slow = st_wt_slow_open(&e->store, e->arena, hand_back_one, e);
 	for (int i = 0; i < n; i++) {
 		struct worker *w = &e->workers[i];
@@ -552,6 +699,9 @@ wt_close(struct engine *base)
 	if (e->store.bulk)
 		st_wt_bulk_close(e->store.bulk);
 	st_wt_close(&e->store);
+	for (unsigned i = 0; e->network && i < STRAND_THREADS_MAX; i++)
+		if (e->network[i].arena)
+			arena_free(e->network[i].arena);
 	e->magic = 0;
 }
 

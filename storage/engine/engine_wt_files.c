@@ -215,7 +215,8 @@ try_open(struct st_wt *e, struct arena *a, const char *more)
 	    "checkpoint=(wait=300,log_size=%" PRIu64 "),"
 	    "eviction_dirty_target=%" PRIu64 ",eviction_dirty_trigger=%" PRIu64
 	    ",eviction=(threads_min=1,threads_max=2)%s",
-	    c->cache_bytes, ST_THREADS_MAX + ST_WT_SLOW_THREADS + 32,
+	    c->cache_bytes,
+	    ST_THREADS_MAX + ST_WT_SLOW_THREADS + (int)STRAND_THREADS_MAX + 32,
 	    c->log_file_bytes, e->compressed ? ",compressor=snappy" : "",
 	    c->checkpoint_log_bytes, dirty_target(e), e->dirty_max, more);
 

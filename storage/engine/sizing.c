@@ -12,6 +12,8 @@
 #define CHECKPOINT_MIN (32 * MB)
 #define CHECKPOINT_MAX (256 * MB) /* recovery replays it in some seconds */
 
+#define MANY_THREADS 4
+
 #define SCAN_CACHE_PERCENT 30u
 #define SCAN_CACHE_SMALL   (32 * MB)
 
@@ -79,6 +81,18 @@ st_conf_threads(const struct conf *c)
 		   ? set
 		   : st_default_threads(cpus_available(),
 			 (uint32_t)conf_int(c, "storage.nodes_per_machine"));
+}
+
+/* With few processors, switching between threads costs more than it gains. */
+unsigned
+st_conf_network_threads(const struct conf *c)
+{
+	unsigned set = (unsigned)conf_int(c, "storage.network_threads");
+	int threads = st_conf_threads(c);
+
+	if (set)
+		return set;
+	return threads >= MANY_THREADS ? (unsigned)threads : 1;
 }
 
 /* A checkpoint writes every changed page, so a larger cache needs rarer ones.

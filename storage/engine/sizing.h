@@ -3,6 +3,7 @@
 #define STORAGE_ENGINE_SIZING_H
 
 #include "base/conf.h"
+#include "base/strand.h"
 
 #define ST_THREADS_MAX 16
 
@@ -22,6 +23,10 @@
 	 "Number of threads that read and write stored rows. 0: the network "  \
 	 "thread does that work. -1: the machine's processors divided by "     \
 	 "storage.nodes_per_machine, from 2 to 16."},                          \
+	{"storage.network_threads", CONF_INT, "0", 0, STRAND_THREADS_MAX, "N", \
+	 "Number of threads that serve a node's connections: requests, Raft "  \
+	 "messages, locks and short reads. 0: as many as storage.threads if "  \
+	 "that is at least 4, otherwise one."},                                \
 	{"storage.nodes_per_machine", CONF_INT, "1", 1, 4096, "N",             \
 	 "Number of nodes that share this machine. It divides the defaults "   \
 	 "of storage.cache and storage.threads."},                             \
@@ -46,6 +51,8 @@ uint64_t st_conf_scan_cache(const struct conf *c);
 int st_default_threads(uint32_t cpus, uint32_t nodes);
 /* storage.threads, or its default on this machine. */
 int st_conf_threads(const struct conf *c);
+/* storage.network_threads, or its default on this machine. */
+unsigned st_conf_network_threads(const struct conf *c);
 /* storage.compression for a node of this feature level. A node that behaves
  * like an older release leaves a directory that such a release can open. */
 const char *st_compression_mode(const struct conf *c, uint32_t level);

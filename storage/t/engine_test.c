@@ -7,7 +7,8 @@
 #define MANY   300
 #define YIELDS 1000
 
-static const enum rig_kind kinds[] = {RIG_MEM, RIG_WT, RIG_WT_INLINE};
+static const enum rig_kind kinds[] = {
+    RIG_MEM, RIG_WT, RIG_WT_INLINE, RIG_WT_STRAND};
 
 static void
 on_each(void (*fn)(struct rig *r))

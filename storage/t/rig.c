@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/strand.h"
 #include "base/world_real.h"
 #include "regress/lib/cu.h"
 #include "storage/engine/engine_wt.h"
@@ -108,6 +109,7 @@ rig_start(struct rig *r, enum rig_kind kind)
 	    .log_file_bytes = 2u << 20,
 	    .checkpoint_log_bytes = 8u << 20,
 	    .disk_reserve = 1u << 20,
+	    .inline_reads = kind == RIG_WT_STRAND,
 	    .inline_writes = true,
 	    .threads = kind == RIG_WT_INLINE ? 0 : 2};
 	if (kind == RIG_MEM) {
@@ -118,7 +120,8 @@ rig_start(struct rig *r, enum rig_kind kind)
 	snprintf(r->dir, sizeof r->dir, "/tmp/skaidb-rig-XXXXXX");
 	MUST(mkdtemp(r->dir) != NULL);
 	r->conf.dir = r->dir;
-	r->world = world_real_new("rig", engine_wt_open);
+	r->world =
+	    strand_new("rig", kind == RIG_WT_STRAND ? 2 : 1, engine_wt_open);
 }
 
 void

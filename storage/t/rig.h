@@ -12,7 +12,7 @@
  * for many seconds. */
 #define RIG_WAIT_MS 60000
 
-enum rig_kind { RIG_MEM, RIG_WT, RIG_WT_INLINE };
+enum rig_kind { RIG_MEM, RIG_WT, RIG_WT_INLINE, RIG_WT_STRAND };
 
 struct rig {
 	enum rig_kind kind;

@@ -25,7 +25,6 @@ struct strand_thread {
 	/* The lock's. */
 	struct list orders; /* connections with something to carry out */
 	bool woken;         /* a visit is certain to follow */
-	unsigned n_conns;
 };
 
 struct strand {
@@ -47,7 +46,7 @@ struct strand {
 	struct real_calls inbox;
 	struct list arrivals; /* connections with published events */
 	struct list conns;
-	unsigned next_thread;
+	unsigned n_made[2]; /* connections ever opened, and accepted */
 
 	/* The turn's. */
 	struct real_calls calls;

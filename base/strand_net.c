@@ -102,26 +102,10 @@ pass_on(struct parcel *from, struct list *queue, struct parcel *to)
 
 /* ---- birth and death ---- */
 
-/* The thread with the fewest connections; among those, each in turn. */
-static struct strand_thread *
-choose_thread(struct strand *s)
-{
-	struct strand_thread *best = NULL;
-
-	for (unsigned i = 1; i <= s->n_threads; i++) {
-		struct strand_thread *t =
-		    &s->threads[(s->next_thread + i) % s->n_threads];
-
-		if (!best || t->n_conns < best->n_conns)
-			best = t;
-	}
-	ASSERT(best);
-	s->next_thread = (unsigned)(best - s->threads);
-	return best;
-}
-
+/* The threads take accepted connections in rotation, so that those of one
+ * gateway get different ones; and likewise the others. */
 static struct proxy *
-proxy_new(struct strand *s)
+proxy_new(struct strand *s, bool accepted)
 {
 	struct arena *a = arena_new(NULL, "connection");
 	struct proxy *p = NEW(a, struct proxy);
@@ -135,8 +119,7 @@ proxy_new(struct strand *s)
 		ASSERT(parcels[i]->frames);
 	}
 	pthread_mutex_lock(&s->lock);
-	p->thread = choose_thread(s);
-	p->thread->n_conns++;
+	p->thread = &s->threads[++s->n_made[accepted] % s->n_threads];
 	list_push(&s->conns, &p->link);
 	pthread_mutex_unlock(&s->lock);
 	return p;
@@ -149,7 +132,6 @@ proxy_free(struct proxy *p)
 	struct parcel *parcels[] = PARCELS(p);
 
 	pthread_mutex_lock(&s->lock);
-	p->thread->n_conns--;
 	list_del(&p->link);
 	list_del(&p->arrived.link);
 	pthread_mutex_unlock(&s->lock);
@@ -312,7 +294,7 @@ accepted_ev(void *arg, int fd)
 {
 	struct strand_listener *l = arg;
 	struct strand *s = l->strand;
-	struct proxy *p = proxy_new(s);
+	struct proxy *p = proxy_new(s, true);
 
 	p->listener = l;
 	p->fd = fd;
@@ -443,7 +425,7 @@ static struct err *
 op_connect(struct world *w, struct arena *a, const char *addr,
     const struct net_events *ev, void *owner, struct net_conn **out)
 {
-	struct proxy *p = proxy_new(strand_of(w));
+	struct proxy *p = proxy_new(strand_of(w), false);
 
 	(void)a;
 	p->peer = arena_strdup(p->arena, addr);

@@ -753,6 +753,8 @@ arena_vprintf(struct arena *a, const char *fmt, va_list ap)
 	char *p;
 	int n;
 
+	if (!strchr(fmt, '%'))
+		return arena_strdup(a, fmt);
 	va_copy(again, ap);
 	n = vsnprintf(small, sizeof small, fmt, ap);
 	ASSERT(n >= 0);

@@ -203,6 +203,9 @@ struct fold_frame {
 	bool variable;
 };
 
+/* Trees up to this depth need no memory for their frames. */
+#define SHALLOW 6u
+
 struct fold_stack {
 	struct arena *arena;
 	struct fold_frame *frame;
@@ -216,9 +219,9 @@ push(struct fold_stack *s, struct expr *e)
 	if (s->n == s->cap) {
 		size_t old = s->cap * sizeof *s->frame;
 
-		s->cap = s->cap ? 2 * s->cap : 16;
-		s->frame = arena_grow(
-		    s->arena, s->frame, old, s->cap * sizeof *s->frame);
+		s->cap *= 2;
+		s->frame =
+		    memcpy(arena_alloc_raw(s->arena, 2 * old), s->frame, old);
 	}
 	s->frame[s->n++] =
 	    (struct fold_frame){e, NULL, 0, varies(e, s->settings_vary)};
@@ -241,9 +244,14 @@ replace_arg(const struct ex_ctx *ctx, struct fold_frame *f, struct expr *x)
 static struct expr *
 fold(const struct ex_ctx *ctx, struct expr *e, bool settings_vary)
 {
-	struct fold_stack s = {
-	    .arena = ctx->arena, .settings_vary = settings_vary};
+	struct fold_frame shallow[SHALLOW];
+	struct fold_stack s = {.arena = ctx->arena,
+	    .frame = shallow,
+	    .cap = SHALLOW,
+	    .settings_vary = settings_vary};
 
+	if (e->node == EX_CONST || e->node == EX_COLUMN)
+		return e;
 	push(&s, e);
 	for (;;) {
 		struct fold_frame *f = &s.frame[s.n - 1];

@@ -556,6 +556,14 @@ is_scan_of_backup(const struct script *s, const struct script_frame *f)
 }
 
 static bool
+lagging_leads(const struct script *s)
+{
+	const struct st_group *g = script_group(s, LAGGING, "three");
+
+	return g && g->state == ST_GROUP_LEADING;
+}
+
+static bool
 lagging_has_resynced(const struct script *s)
 {
 	const struct st_group *g = script_group(s, LAGGING, "three");
@@ -603,8 +611,8 @@ drop_then_resync(struct script *s, bool purged)
 	if (script_leader(s) != LAGGING)
 		sim_spawn(nodes[script_leader(s)].host, "hand over",
 		    lead_at_lagging_fiber, s);
-	client_sleep(s->client, 300 * MS);
-	s->abandoned |= script_leader(s) != LAGGING;
+	/* The next sweep returns the group to its preferred leader. */
+	script_wait(s, lagging_leads, 300);
 	s->held.when = NULL;
 	purged &= !s->abandoned;
 	check_backup(s, j, table);

@@ -46,7 +46,8 @@ create table payment (
 create index on customer (site, region, surname);
 create index on purchase (site, region, customer, purchase)
 """
-# {sites} is their number.
+# {sites} is their number. The first orders have scattered products, as later ones do.
+# Otherwise a site's new index entries would share one page until that has split.
 ROWS = f"""
 insert into product select p, 'product ' || p, 50 + p * 37 % 950
     from generate_series(1, {PRODUCTS}) p;
@@ -63,7 +64,8 @@ insert into purchase select site, region, p, 3 * p, null
     from region cross join generate_series(1, {FIRST_ORDERS}) p;
 insert into backlog select site, region, purchase from purchase;
 insert into purchase_line
-    select site, region, purchase, n, site, purchase * {LINES} + n, 0, 100 * n, false
+    select site, region, purchase, n, site,
+        1 + (purchase * 7919 + region * 104729 + n * 613) % {PRODUCTS}, 0, 100 * n, false
     from purchase cross join generate_series(1, {LINES}) n;
 vacuum analyze
 """

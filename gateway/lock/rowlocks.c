@@ -451,7 +451,7 @@ gw_rowlocks_prefix(const struct gw_rowlocks *l, uint32_t table, struct str key)
 	for (unsigned i = 0; i < GW_PREFIXES; i++) {
 		const struct gw_known_prefix *p = &l->prefixes[i];
 
-		if (p->table == table && str_eq(buf_view(&p->key), key))
+		if (p->state && p->table == table && str_eq(buf_view(&p->key), key))
 			return p->state;
 	}
 	return GW_PREFIX_UNKNOWN;
@@ -748,6 +748,8 @@ gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint)
 	void *value;
 	size_t at = 0;
 
+	for (unsigned i = 0; i < GW_PREFIXES; i++)
+		l->prefixes[i].state = GW_PREFIX_UNKNOWN;
 	forget_tables(l, savepoint);
 	gw_objects_rollback(l->objects, savepoint);
 	if (l->asked < savepoint)

@@ -189,6 +189,16 @@ def an_orphan_below_a_new_parent_is_a_duplicate_at_once():
         cur.execute(sql)
     equal(code_of(cur, steps[-1]), ("23505", "part_pkey"))
     cur.execute("rollback")
+    other = ["insert into box values (2)",
+             *(f"insert into part values (2, {n})" for n in range(1, 4))]
+    for sql in ("begin", "savepoint s", *other, "rollback to s"):
+        cur.execute(sql)
+    cluster.query("set session_replication_role = replica; "
+                  "insert into part values (2, 4); reset session_replication_role")
+    for sql in other:
+        cur.execute(sql)
+    equal(code_of(cur, "insert into part values (2, 4)"), ("23505", "part_pkey"))
+    cur.execute("rollback")
     body = ";".join([*steps, "delete from box where id = 1"])
     for _ in range(3):
         equal(code_of(cur, f"do $$ begin {body}; end $$"), ("23505", "part_pkey"))

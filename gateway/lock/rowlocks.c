@@ -451,7 +451,8 @@ gw_rowlocks_prefix(const struct gw_rowlocks *l, uint32_t table, struct str key)
 	for (unsigned i = 0; i < GW_PREFIXES; i++) {
 		const struct gw_known_prefix *p = &l->prefixes[i];
 
-		if (p->state && p->table == table && str_eq(buf_view(&p->key), key))
+		if (p->state && p->table == table &&
+		    str_eq(buf_view(&p->key), key))
 			return p->state;
 	}
 	return GW_PREFIX_UNKNOWN;

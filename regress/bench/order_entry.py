@@ -65,7 +65,8 @@ insert into purchase select site, region, p, 3 * p, null
 insert into backlog select site, region, purchase from purchase;
 insert into purchase_line
     select site, region, purchase, n, site,
-        1 + (purchase * 7919 + region * 104729 + n * 613) % {PRODUCTS}, 0, 100 * n, false
+        1 + (purchase * 7919 + region * 104729 + n * 613) % {PRODUCTS},
+        0, 100 * n, false
     from purchase cross join generate_series(1, {LINES}) n;
 vacuum analyze
 """

@@ -78,7 +78,8 @@ work(struct client *c)
 	(c->index == 1 ? migrate : insert)(c);
 }
 
-/* The pause lets faults strike between the copy and the schema change. */
+/* The pause lets faults strike between the copy and the schema change. An
+ * earlier migration whose client has gone may create `old` after the DROP. */
 static void
 migrate_locked(struct client *c)
 {
@@ -96,7 +97,8 @@ migrate_locked(struct client *c)
 		"CREATE TABLE copy (id bigint PRIMARY KEY); "
 		"INSERT INTO copy TABLE t; SELECT pg_sleep(1); %s; COMMIT",
 		mode, swaps[rng_below(&c->rng, 4)]) &&
-	    strcmp(r.sqlstate, "08006") != 0)
+	    strcmp(r.sqlstate, "08006") != 0 &&
+	    strcmp(r.sqlstate, "42P07") != 0)
 		(void)client_went_well(c, &r);
 	client_leave(c);
 }

@@ -320,6 +320,9 @@ gw_pending_commit(struct gw_pending *p, struct arena *a, struct err *e)
 {
 	bool undecided = p->by_rows && is_unknown(e);
 
+	/* Undoing the changes has dropped the transaction's own tables. */
+	if (e && err_is(e, ERRCODE_UNDEFINED_TABLE) && gw_pending_check(p, a))
+		e = gw_pending_lost(a);
 	if (!e && p->doomed)
 		e = gw_pending_lost(a);
 	if (!e && p->n_undo) {

@@ -582,6 +582,20 @@ lead_at_lagging_fiber(void *arg)
 		    g, st_node_member(s->fleet->nodes[LAGGING].node));
 }
 
+/* A request can make the old leader win the election, and the next sweep
+ * returns the group to it. */
+static void
+lead_at_lagging(struct script *s)
+{
+	for (unsigned ms = 0; !s->abandoned && !lagging_leads(s); ms++) {
+		if (ms % 300 == 0)
+			sim_spawn(s->fleet->nodes[script_leader(s)].host,
+			    "hand over", lead_at_lagging_fiber, s);
+		client_sleep(s->client, MS);
+		s->abandoned |= ms == 1000;
+	}
+}
+
 /* A replica is down while a table is filled, and dropped under a backup. It
  * then gets a snapshot, and answers the backup's scan. */
 static void
@@ -608,11 +622,7 @@ drop_then_resync(struct script *s, bool purged)
 		nodes[i].disk.low_until = sim_now(s->fleet->sim) + 800 * MS;
 	script_wait(s, lagging_has_resynced, 10000);
 	client_sleep(s->client, 300 * MS);
-	if (script_leader(s) != LAGGING)
-		sim_spawn(nodes[script_leader(s)].host, "hand over",
-		    lead_at_lagging_fiber, s);
-	/* The next sweep returns the group to its preferred leader. */
-	script_wait(s, lagging_leads, 300);
+	lead_at_lagging(s);
 	s->held.when = NULL;
 	purged &= !s->abandoned;
 	check_backup(s, j, table);

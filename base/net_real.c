@@ -65,7 +65,7 @@ struct net_listener {
 	struct listener *listener;
 	void (*accept_ev)(void *owner, struct net_conn *c);
 	void *owner;
-	const char *addr;
+	struct net_security security;
 };
 
 /* ---- death ---- */
@@ -506,16 +506,23 @@ tls_mode_for(const char *addr)
 	return addr_is_unix(addr) ? TLS_OFF : tls_process()->cluster_mode;
 }
 
+struct net_security
+real_net_security(const char *addr)
+{
+	return (struct net_security){
+	    tls_mode_for(addr), tls_process()->cluster};
+}
+
 struct net_conn *
-real_net_accept(struct world *w, int fd, const char *addr)
+real_net_accept(struct world *w, int fd, struct net_security security)
 {
 	struct net_conn *c = conn_new(w);
 
 	c->state = CONN_CONNECTING;
 	c->accepted = true;
 	c->fd = fd;
-	c->tls_mode = tls_mode_for(addr);
-	c->tls = tls_process()->cluster;
+	c->tls_mode = security.mode;
+	c->tls = security.tls;
 	c->peer = addr_of_peer(c->arena, fd);
 	if (c->tls_mode == TLS_OFF) {
 		take_socket(c);
@@ -534,7 +541,7 @@ static void
 accepted(void *arg, int fd)
 {
 	struct net_listener *l = TAKE(struct net_listener, arg, NET_LIST_MAGIC);
-	struct net_conn *c = real_net_accept(l->world, fd, l->addr);
+	struct net_conn *c = real_net_accept(l->world, fd, l->security);
 
 	l->accept_ev(l->owner, c);
 	/* Nobody wanted it. */
@@ -566,7 +573,7 @@ real_net_listen(struct world *w, struct arena *a, const char *addr,
 	l->arena = own;
 	l->accept_ev = accept_ev;
 	l->owner = owner;
-	l->addr = arena_strdup(own, addr);
+	l->security = real_net_security(addr);
 	e = listener_open(w, a, addr, accepted, l, &l->listener);
 	if (e) {
 		arena_free(own);

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include "base/net.h"
+#include "base/tls.h"
 #include "base/world_real.h"
 
 #define REAL_WORLD_MAGIC 0x5245414cu
@@ -207,9 +208,15 @@ const char *net_tls_refused(struct world *w, const char *peer, bool accepted,
 
 /* The length of the next frame; 0 when there are not yet 4 bytes of it. */
 size_t real_frame_length(struct evbuffer *in);
-/* A connection for a descriptor that was accepted at `addr`. The caller adopts
- * or closes it. */
-struct net_conn *real_net_accept(struct world *w, int fd, const char *addr);
+/* How a listener secures its connections. */
+struct net_security {
+	enum tls_mode mode;
+	struct tls_context *tls;
+};
+struct net_security real_net_security(const char *addr);
+/* A connection for an accepted descriptor. The caller adopts or closes it. */
+struct net_conn *real_net_accept(
+    struct world *w, int fd, struct net_security security);
 /* Sends and removes whole frames, without counting them in the metrics. */
 void real_net_send_all(struct net_conn *c, struct evbuffer *frames);
 /* Calls flushed(owner) whenever the backlog may have shrunk. */

@@ -38,7 +38,7 @@ struct parcel {
 struct strand_listener {
 	struct strand *strand;
 	struct listener *listener; /* the first thread's */
-	const char *addr;
+	struct net_security security;
 	/* The turn's; NULL once it has stopped listening. */
 	void (*accept_ev)(void *owner, struct net_conn *c);
 	void *owner;
@@ -207,7 +207,7 @@ open_real(struct proxy *p)
 	struct world *loop = p->thread->loop;
 
 	if (p->listener) {
-		p->real = real_net_accept(loop, p->fd, p->listener->addr);
+		p->real = real_net_accept(loop, p->fd, p->listener->security);
 		p->fd = -1;
 		real_net_adopt(p->real, &real_events, p);
 	} else {
@@ -447,7 +447,7 @@ op_listen(struct world *w, struct arena *a, const char *addr,
 
 	ASSERT(s->state == STRAND_NEW);
 	l->strand = s;
-	l->addr = arena_strdup(home->arena, addr);
+	l->security = real_net_security(addr);
 	l->accept_ev = accept_ev;
 	l->owner = owner;
 	TRY(listener_open(home, a, addr, accepted_ev, l, &l->listener));

@@ -5,9 +5,9 @@
  * the real one (world_real.h: libevent, clock_gettime, getrandom, WiredTiger)
  * and the simulated one (regress/sim), where one seed gives one exact run.
  *
- * One world serves one thread (in the simulator: one simulated process), has
- * one scheduler of fibers, and one arena that everything of that thread or
- * process hangs from: a simulated crash is freeing that arena.
+ * A world runs on one thread at a time (strand.h; in the simulator it is one
+ * process). It has one scheduler of fibers, and one arena that owns all its
+ * memory: a simulated crash frees that arena.
  *
  * Completion is always later: no call here runs a callback or resumes a fiber
  * before it returns. */

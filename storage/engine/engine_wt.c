@@ -8,7 +8,7 @@
 #include "base/fiber.h"
 #include "base/strand.h"
 #include "base/world_real.h"
-#include "storage/engine/engine_wt_int.h"
+#include "storage/engine/engine_wt_threads.h"
 #include "storage/engine/salvage.h"
 #include "storage/engine/sizing.h"
 
@@ -16,7 +16,6 @@
 #define DONE_BATCH   64
 /* A job that has written so much is reported before the next one runs. */
 #define BULK_BYTES (64u << 10)
-#define INLINE_MAX 8 /* light writes in one turn of the loop */
 /* With so many workers the machine has processors to spare, and the loop keeps
  * only INLINE_MAX reads of one turn. */
 #define SPARE_WORKERS 3
@@ -26,92 +25,7 @@
 #define LONE_BYTES  2048u
 #define LONE_GAP_US 1000u
 
-struct engine_wt;
-
-/* A wait for the flush barrier. */
-struct flush {
-	struct list link;
-	struct flush *next_spare;
-	void (*done)(void *arg);
-	void *arg;
-};
-
-struct worker {
-	struct engine_wt *engine;
-	void *thread;
-	pthread_cond_t wake;
-	struct list queue;    /* under engine->lock */
-	struct list incoming; /* the loop's: not yet handed over */
-	struct wt_kv kv;
-};
-
-/* If the loop is a strand, each of its threads runs the short jobs of its own
- * turns after them, and wakes the engine's threads only then. */
-struct network_thread {
-	struct engine_wt *engine;
-	struct strand_task task;
-	struct list jobs;
-	unsigned n_reads;
-	uint32_t replaces; /* a bit for each worker whose jobs it has */
-	uint32_t wake;
-	bool wake_flusher;
-	struct arena *arena; /* NULL until it has a session */
-	struct wt_kv kv;
-};
-
-struct engine_wt {
-	struct engine base;
-	uint32_t magic;
-	struct arena *arena;
-	struct st_wt store;
-	struct st_wt_slow *slow; /* NULL without workers */
-
-	pthread_mutex_t lock;
-	bool stop;          /* under lock, as all down to `waking` */
-	struct list shared; /* jobs of ENGINE_LANE_ANY */
-	uint32_t idle;      /* a bit for each worker that waits for a wake-up */
-	uint32_t
-	    replaced; /* ... and whose queue has to wait for a network thread */
-	struct list flushes;
-	struct list durables; /* jobs that run where the flush is made */
-	struct list done_jobs;
-	struct list done_flushes;
-	bool waking; /* a wake-up of the loop is under way */
-	pthread_cond_t flush_wake;
-	void *flusher;
-	atomic_bool flush_wanted; /* a hint; the lists above decide */
-
-	/* The loop's. */
-	struct worker *workers;
-	int n_workers;
-	struct network_thread *network; /* NULL unless the loop is a strand */
-	struct list in_shared;          /* collected in this loop turn */
-	struct list in_flushes;
-	struct list in_durables;
-	struct list in_inline; /* run on the loop itself */
-	bool posted;
-	bool posted_inline;
-	struct wt_kv loop_kv;
-	struct flush *spare_flush;
-	size_t outstanding;
-	size_t away;       /* jobs of the workers: handed over, or to be */
-	unsigned n_inline; /* light writes in in_inline */
-	unsigned n_reads;  /* reads there */
-};
-
 /* ---- back to the loop ---- */
-
-static void
-splice(struct list *to, struct list *from)
-{
-	if (list_empty(from))
-		return;
-	from->next->prev = to->prev;
-	to->prev->next = from->next;
-	from->prev->next = to;
-	to->prev = from->prev;
-	list_init(from);
-}
 
 static void
 report_all(struct engine_wt *e, struct list *jobs, struct list *flushes)
@@ -209,8 +123,8 @@ take(struct worker *w, struct list *batch)
 	return !list_empty(batch);
 }
 
-static void
-run_batch(struct engine_wt *e, struct wt_kv *kv, struct list *batch)
+void
+st_wt_run_batch(struct engine_wt *e, struct wt_kv *kv, struct list *batch)
 {
 	struct list done, *l;
 	unsigned n = 0;
@@ -245,7 +159,7 @@ worker_main(void *arg)
 	list_init(&batch);
 	st_wt_session(&w->engine->store, &w->kv, arena);
 	while (take(w, &batch))
-		run_batch(w->engine, &w->kv, &batch);
+		st_wt_run_batch(w->engine, &w->kv, &batch);
 	(void)w->kv.session->close(w->kv.session, NULL);
 	arena_free(arena);
 }
@@ -315,77 +229,14 @@ flusher_main(void *arg)
 	arena_free(arena);
 }
 
-static void
-wake_threads(struct engine_wt *e, uint32_t workers, bool flusher)
+void
+st_wt_wake(struct engine_wt *e, uint32_t workers, bool flusher)
 {
 	if (flusher)
 		pthread_cond_signal(&e->flush_wake);
 	for (int i = 0; i < e->n_workers; i++)
 		if (workers & 1u << i)
 			pthread_cond_signal(&e->workers[i].wake);
-}
-
-/* ---- the threads of a strand ---- */
-
-static void
-release_workers(struct engine_wt *e, uint32_t workers)
-{
-	uint32_t wake = 0;
-
-	pthread_mutex_lock(&e->lock);
-	e->replaced &= ~workers;
-	for (int i = 0; i < e->n_workers; i++)
-		if (workers & 1u << i && !list_empty(&e->workers[i].queue))
-			wake |= 1u << i;
-	e->idle &= ~wake;
-	pthread_mutex_unlock(&e->lock);
-	wake_threads(e, wake, false);
-}
-
-static void
-after_turn(void *arg)
-{
-	struct network_thread *t = arg;
-	struct engine_wt *e = t->engine;
-
-	wake_threads(e, t->wake, t->wake_flusher);
-	if (!list_empty(&t->jobs) && !t->arena) {
-		t->arena = arena_new(NULL, "engine session");
-		st_wt_session(&e->store, &t->kv, t->arena);
-	}
-	run_batch(e, &t->kv, &t->jobs);
-	if (t->replaces)
-		release_workers(e, t->replaces);
-	t->wake = t->replaces = t->n_reads = 0;
-	t->wake_flusher = false;
-}
-
-/* In a turn: its thread, which will call after_turn. */
-static struct network_thread *
-this_thread(struct engine_wt *e)
-{
-	struct network_thread *t = &e->network[strand_thread(e->base.world)];
-
-	strand_defer(e->base.world, &t->task);
-	return t;
-}
-
-/* Under the lock: whether a network thread may run the worker's next jobs in
- * its place. They overtake nothing then, because the worker has nothing. */
-static bool
-can_replace(const struct worker *w)
-{
-	const struct engine_wt *e = w->engine;
-	uint32_t self = 1u << (w - e->workers);
-	unsigned n = 0;
-
-	if (!e->store.conf.inline_writes || !(e->idle & ~e->replaced & self) ||
-	    !list_empty(&w->queue))
-		return false;
-	LIST_FOREACH(at, &w->incoming)
-	if (!LIST_ENTRY(at, struct engine_job, link)->light || ++n > INLINE_MAX)
-		return false;
-	return true;
 }
 
 /* ---- from the loop ---- */
@@ -439,7 +290,6 @@ workers_for_shared(const struct engine_wt *e, uint32_t busy)
 static void
 hand_over(struct engine_wt *e)
 {
-	struct network_thread *t = e->network ? this_thread(e) : NULL;
 	uint32_t wake = 0;
 	bool flush;
 
@@ -449,12 +299,8 @@ hand_over(struct engine_wt *e)
 
 		if (list_empty(&w->incoming))
 			continue;
-		if (t && !t->replaces && can_replace(w)) {
-			t->replaces = 1u << i;
-			e->replaced |= t->replaces;
-			splice(&t->jobs, &w->incoming);
+		if (e->network && st_wt_strand_replace(w))
 			continue;
-		}
 		wake |= 1u << i;
 		splice(&w->queue, &w->incoming);
 	}
@@ -467,12 +313,10 @@ hand_over(struct engine_wt *e)
 	splice(&e->flushes, &e->in_flushes);
 	splice(&e->durables, &e->in_durables);
 	pthread_mutex_unlock(&e->lock);
-	if (t) {
-		t->wake |= wake;
-		t->wake_flusher |= flush;
-	} else {
-		wake_threads(e, wake, flush);
-	}
+	if (e->network)
+		st_wt_strand_wake(e, wake, flush);
+	else
+		st_wt_wake(e, wake, flush);
 }
 
 static void
@@ -519,22 +363,6 @@ is_short_read(const struct engine_wt *e, const struct engine_job *job)
 	       !job->slow && e->store.conf.inline_reads;
 }
 
-/* Whether the thread of this turn has taken the job. */
-static bool
-keep_read(struct engine_wt *e, struct engine_job *job)
-{
-	struct network_thread *t;
-
-	if (!e->network || !is_short_read(e, job))
-		return false;
-	t = this_thread(e);
-	if (t->n_reads == INLINE_MAX)
-		return false;
-	t->n_reads++;
-	list_push(&t->jobs, &job->link);
-	return true;
-}
-
 /* On the loop's thread? Never what asks for a flush, or would overtake its
  * lane. A light write runs here while the workers have nothing to do: the way
  * to one and back takes longer than the write. When more come in one turn, it
@@ -574,7 +402,7 @@ wt_submit(struct engine *base, struct engine_job *job)
 		return;
 	}
 	e->away += !job->durable;
-	if (keep_read(e, job))
+	if (e->network && is_short_read(e, job) && st_wt_strand_read(e, job))
 		return;
 	if (job->durable)
 		list_push(&e->in_durables, &job->link);
@@ -630,19 +458,6 @@ wt_disk_bytes(const struct engine *base)
 /* ---- opening and closing ---- */
 
 static void
-prepare_network_threads(struct engine_wt *e)
-{
-	e->network = NEW_N(e->arena, struct network_thread, STRAND_THREADS_MAX);
-	for (unsigned i = 0; i < STRAND_THREADS_MAX; i++) {
-		struct network_thread *t = &e->network[i];
-
-		t->engine = e;
-		t->task = (struct strand_task){.fn = after_turn, .arg = t};
-		list_init(&t->jobs);
-	}
-}
-
-static void
 start_threads(struct engine_wt *e)
 {
 	int n = e->store.conf.threads < ST_THREADS_MAX ? e->store.conf.threads
@@ -654,7 +469,7 @@ start_threads(struct engine_wt *e)
 	e->workers = NEW_N(e->arena, struct worker, (size_t)n);
 	e->n_workers = n;
 	if (world_is_strand(e->base.world))
-		prepare_network_threads(e);
+		st_wt_strand_open(e);
 	e->slow = st_wt_slow_open(&e->store, e->arena, hand_back_one, e);
 	for (int i = 0; i < n; i++) {
 		struct worker *w = &e->workers[i];
@@ -699,9 +514,8 @@ wt_close(struct engine *base)
 	if (e->store.bulk)
 		st_wt_bulk_close(e->store.bulk);
 	st_wt_close(&e->store);
-	for (unsigned i = 0; e->network && i < STRAND_THREADS_MAX; i++)
-		if (e->network[i].arena)
-			arena_free(e->network[i].arena);
+	if (e->network)
+		st_wt_strand_close(e);
 	e->magic = 0;
 }
 

@@ -108,10 +108,21 @@ def no_other_online_change_is_a_conflict():
         write_after(level, [PARENT, ATTACH], [UNIQUE])
         write_after(level, [PARENT, ATTACH],
                     ["alter table p detach partition t concurrently"])
+
+
+@slow_claim
+def a_new_partition_conflicts_only_with_a_serializable_scan():
+    for level, read in itertools.product(LEVELS, ("table p", "table t")):
         a = fresh(PARENT, ATTACH, "create table q (like t)")
-        old = user("begin isolation level " + level, "table p")
+        old = user("begin isolation level " + level, read)
         run(a, "alter table p attach partition q for values from (99) to (200)")
-        run(old, *WRITES, "update p set m = m", "commit")
+        run(old, *WRITES)
+        if (level, read) == ("serializable", "table p"):
+            fails(old, "commit", errors.SerializationFailure)
+            continue
+        if level != "serializable":
+            run(old, "update p set m = m")
+        run(old, "commit")
         equal(rows(a, "table p order by id"), RESULT)
 
 

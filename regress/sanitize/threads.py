@@ -53,6 +53,10 @@ def mixed_work_has_no_data_race():
     with Cluster(nodes=3, gateways=1, groups=4) as cluster:
         cluster.wait_works()
         cluster.query(SCHEMA)
+        # After a restart, the threads of a node share pages that come from disk.
+        cluster.nodes[0].terminate()
+        cluster.nodes[0].start()
+        cluster.wait_works()
         with ThreadPoolExecutor(len(CLIENTS)) as pool:
             list(pool.map(lambda n: client(cluster, n), range(len(CLIENTS))))
         equal(cluster.query("select sum(stock) + (select count(*) from sale) "

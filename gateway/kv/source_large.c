@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "expr/large.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/worker/retry.h"
 
 #define SEEN_MAX       65536u
@@ -207,6 +208,10 @@ gw_large_fill(struct gw_source *src, struct arena *a, struct gw_row_in *in,
 		    (in->what->index && s->consistency != CL_ONE))
 			return replaced(a, t);
 		TRY(gw_get_stored(s, a, t, false, &in->key, 1, stored));
+		/* The old version may be one that came with a lock, which has
+		 * been lost. A retry would start from that version again. */
+		if (stamp_of(*stored) != stamp && s->locks)
+			gw_rowlocks_forget_value(s->locks, t, in->key);
 		if (stamp_of(*stored) != stamp && in->what->index)
 			return replaced(a, t);
 		if (stamp_of(*stored) != stamp)

@@ -348,6 +348,14 @@ gw_rowlocks_has(const struct gw_rowlocks *l, uint32_t table, struct str key)
 	return r ? r->lock : SQL_ROW_FREE;
 }
 
+void
+gw_rowlocks_forget_value(
+    struct gw_rowlocks *l, const struct cl_table *t, struct str key)
+{
+	for (struct row *r = row_of(l, t->id, key); r; r = r->weaker)
+		r->known = false;
+}
+
 enum sql_row_lock
 gw_rowlocks_value(const struct gw_rowlocks *l, const struct cl_table *t,
     struct str key, struct str *value)

@@ -71,6 +71,8 @@ enum sql_row_lock gw_rowlocks_has(
  * is still known. *value lives as long as `l`. */
 enum sql_row_lock gw_rowlocks_value(const struct gw_rowlocks *l,
     const struct cl_table *t, struct str key, struct str *value);
+void gw_rowlocks_forget_value(
+    struct gw_rowlocks *l, const struct cl_table *t, struct str key);
 /* Returns whether the rows that come with further locks would be kept. */
 bool gw_rowlocks_keeps_values(const struct gw_rowlocks *l);
 

@@ -357,6 +357,30 @@ gw_call_end_all(struct gw_link *l, const char *why)
 }
 
 static void
+forget_calls(struct list *calls)
+{
+	while (!list_empty(calls)) {
+		LIST_ENTRY(calls->next, struct gw_call, link)->state =
+		    GW_CALL_DONE;
+		list_del(calls->next);
+	}
+}
+
+void
+gw_peers_forget_calls(struct gw_peers *ps)
+{
+	void *first;
+
+	for (size_t at = 0; map_next(ps->by_addr, &at, NULL, &first);)
+		for (struct gw_peer *p = first; p; p = p->next)
+			for (unsigned lane = 0; lane < GW_LANES; lane++) {
+				forget_calls(&p->links[lane].waiting);
+				for (unsigned i = 0; i < GW_LINK_BUCKETS; i++)
+					forget_calls(&p->links[lane].sent[i]);
+			}
+}
+
+static void
 call_send(struct gw_link *l, struct gw_call *c)
 {
 	ASSERT(l->state == GW_LINK_UP && c->state == GW_CALL_WAITING);

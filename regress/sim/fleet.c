@@ -426,6 +426,8 @@ gateway_gone(void *arg)
 
 	if (g->fleet->gateway_ended)
 		g->fleet->gateway_ended(g->fleet->gateway_arg, g);
+	if (g->worker)
+		gw_peers_forget_calls(g->worker->peers);
 	g->worker = NULL;
 	boot_later(g->fleet, g->host, 0, &g->down_us);
 }

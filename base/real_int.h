@@ -153,6 +153,12 @@ void sock_shutdown(struct sock *s);
 size_t sock_in_transit(const struct sock *s);
 size_t sock_unsent(const struct sock *s);
 
+/* ---- outgoing streams (stream_connect.c) ---- */
+
+struct stream;
+struct err *real_stream_connect(struct world *w, struct arena *a,
+    const char *addr, uint64_t deadline_us, struct stream **out);
+
 /* ---- listeners (listener.c) ---- */
 
 struct listener;

@@ -208,3 +208,14 @@ stream_tls_error(const struct stream *s)
 {
 	return s->tls_error;
 }
+
+struct err *
+stream_connect(struct world *w, struct arena *a, const char *addr,
+    uint64_t deadline_us, struct stream **out)
+{
+	*out = NULL;
+	if (!w->ops->stream_connect)
+		return ERR(a, ERRCODE_UNABLE_TO_CONNECT,
+		    "this process makes no outgoing connections");
+	return w->ops->stream_connect(w, a, addr, deadline_us, out);
+}

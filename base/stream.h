@@ -59,10 +59,18 @@ void stream_set_peer(struct stream *s, const char *peer, const char *own);
  * send at most *budget bytes, and *budget is reduced by what it sent. */
 enum stream_status stream_start_tls(struct stream *s, struct tls_context *ctx,
     size_t *budget, uint64_t deadline_us);
+/* The same for the side that has connected to `host`. */
+enum stream_status stream_connect_tls(struct stream *s, struct tls_context *ctx,
+    const char *host, uint64_t deadline_us);
 /* NULL unless the stream is encrypted; valid until stream_close. */
 const struct tls_info *stream_tls(const struct stream *s);
 /* Why stream_start_tls failed, for the log. */
 const char *stream_tls_error(const struct stream *s);
+
+/* In a fiber: connects to host:port or unix:/path. The message of the error,
+ * 08001, is only the reason. */
+struct err *stream_connect(struct world *w, struct arena *a, const char *addr,
+    uint64_t deadline_us, struct stream **out);
 
 /* Real: accepts on host:port or unix:/path. accept_ev runs on the loop and
  * usually spawns a fiber. */

@@ -13,7 +13,8 @@
 /* How long a closed stream may take to send the rest and to hear the peer
  * close: closing at once would reset a connection with unread input, and the
  * last message, why we close, would be lost with it. */
-#define LINGER_US 2000000u
+#define LINGER_US              2000000u
+#define SERVER_HANDSHAKE_BYTES 65536u
 
 struct real_stream {
 	struct stream s;
@@ -205,9 +206,10 @@ tls_failed(struct stream *s, enum stream_status r, const char *why)
 	return r;
 }
 
-enum stream_status
-stream_start_tls(struct stream *s, struct tls_context *ctx, size_t *budget,
-    uint64_t deadline_us)
+/* `host` is NULL on the accepting side. */
+static enum stream_status
+shake_hands(struct stream *s, struct tls_context *ctx, const char *host,
+    size_t *budget, uint64_t deadline_us)
 {
 	enum stream_status r = STREAM_OK;
 	struct sock *sock;
@@ -225,7 +227,7 @@ stream_start_tls(struct stream *s, struct tls_context *ctx, size_t *budget,
 	while (r == STREAM_OK && !s->eof && sock_unsent(sock) > 0)
 		r = stream_status_of(cond_wait(&s->writable, deadline_us));
 	if (r == STREAM_OK && !s->eof)
-		sock_start_tls(sock, ctx, NULL, *budget);
+		sock_start_tls(sock, ctx, host, *budget);
 	while (r == STREAM_OK && sock->handshaking)
 		r = stream_status_of(cond_wait(&s->readable, deadline_us));
 	if (r == STREAM_OK && sock->input != SOCK_OK)
@@ -238,6 +240,22 @@ stream_start_tls(struct stream *s, struct tls_context *ctx, size_t *budget,
 	s->tls = tls_describe(s->arena, sock->ssl);
 	refill(s);
 	return STREAM_OK;
+}
+
+enum stream_status
+stream_start_tls(struct stream *s, struct tls_context *ctx, size_t *budget,
+    uint64_t deadline_us)
+{
+	return shake_hands(s, ctx, NULL, budget, deadline_us);
+}
+
+enum stream_status
+stream_connect_tls(struct stream *s, struct tls_context *ctx, const char *host,
+    uint64_t deadline_us)
+{
+	size_t budget = SERVER_HANDSHAKE_BYTES;
+
+	return shake_hands(s, ctx, host, &budget, deadline_us);
 }
 
 /* ---- birth ---- */

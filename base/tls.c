@@ -26,6 +26,7 @@ struct tls_context {
 	uint32_t magic;
 	struct tls_files files;
 	const char *host;     /* that the certificate must name, or NULL */
+	bool any_host;        /* a server may have any name */
 	pthread_mutex_t lock; /* of `current` */
 	SSL_CTX *current;     /* each connection holds a reference of its own */
 };
@@ -252,10 +253,10 @@ load(struct arena *a, const struct tls_files *f, SSL_CTX **out)
 	SSL_CTX *c = ssl_ctx_new();
 	struct err *e;
 
-	ASSERT(given(f->cert) && given(f->key) && (given(f->ca) || !f->mutual));
+	ASSERT(given(f->cert) == given(f->key) && (given(f->ca) || !f->mutual));
 	ERR_clear_error();
-	e = load_certificate(a, c, f->cert);
-	if (!e)
+	e = given(f->cert) ? load_certificate(a, c, f->cert) : NULL;
+	if (!e && given(f->key))
 		e = load_key(a, c, f);
 	if (!e && given(f->ca))
 		e = load_authorities(a, c, f);
@@ -288,6 +289,16 @@ tls_context_new(
 	ASSERT(pthread_mutex_init(&ctx->lock, NULL) == 0);
 	arena_cleanup(a, release, ctx);
 	*out = ctx;
+	return NULL;
+}
+
+struct err *
+tls_context_outgoing(struct arena *a, const struct tls_files *files,
+    bool checks_host, struct tls_context **out)
+{
+	ASSERT(given(files->ca) || !checks_host);
+	TRY(tls_context_new(a, files, out));
+	(*out)->any_host = !checks_host;
 	return NULL;
 }
 
@@ -351,6 +362,15 @@ expect_host(SSL *ssl, const char *host)
 	ASSERT(X509_VERIFY_PARAM_set1_host(param, host, 0) == 1);
 }
 
+/* Proxies route by this name (SNI), which must not be an IP address. */
+static void
+announce_host(SSL *ssl, const char *host)
+{
+	if (!strchr(host, ':') && host[strspn(host, "0123456789.")])
+		(void)SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME,
+		    TLSEXT_NAMETYPE_host_name, (void *)(uintptr_t)host);
+}
+
 SSL *
 tls_ssl_new(struct tls_context *ctx, const char *host)
 {
@@ -361,7 +381,9 @@ tls_ssl_new(struct tls_context *ctx, const char *host)
 	ssl = SSL_new(ctx->current);
 	pthread_mutex_unlock(&ctx->lock);
 	ASSERT(ssl);
-	if (host) {
+	if (host)
+		announce_host(ssl, host);
+	if (host && !ctx->any_host) {
 		ASSERT(given(ctx->files.ca));
 		expect_host(ssl, host);
 	}

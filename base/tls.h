@@ -109,6 +109,11 @@ struct tls_files {
 /* The context lives until `a` is freed, and the paths must live as long. */
 struct err *tls_context_new(
     struct arena *a, const struct tls_files *files, struct tls_context **out);
+/* A context for connecting to another server. All files are optional. Without
+ * `ca` the server's certificate is not verified at all, and without
+ * `checks_host` its names are not. */
+struct err *tls_context_outgoing(struct arena *a, const struct tls_files *files,
+    bool checks_host, struct tls_context **out);
 /* Loads the files again.  After an error the context is unchanged. */
 struct err *tls_context_reload(struct arena *a, struct tls_context *ctx);
 

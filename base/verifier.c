@@ -68,7 +68,7 @@ verifier_take(struct str *rest, char end, struct str *out)
 
 static bool
 derive(struct str password, const uint8_t *salt, size_t n_salt, int iterations,
-    uint8_t stored[KEY], uint8_t server[KEY])
+    uint8_t stored[KEY], uint8_t server[KEY], uint8_t *client_out)
 {
 	uint8_t salted[KEY], client[KEY];
 	bool ok =
@@ -79,6 +79,8 @@ derive(struct str password, const uint8_t *salt, size_t n_salt, int iterations,
 
 	if (ok)
 		SHA256(client, KEY, stored);
+	if (ok && client_out)
+		memcpy(client_out, client, KEY);
 	OPENSSL_cleanse(salted, KEY);
 	OPENSSL_cleanse(client, KEY);
 	return ok;
@@ -126,7 +128,7 @@ verifier_make(
 
 	if (password.len > VERIFIER_PASSWORD_MAX ||
 	    !derive(prepared(a, password), salt, VERIFIER_SALT,
-		VERIFIER_ITERATIONS, stored, server))
+		VERIFIER_ITERATIONS, stored, server, NULL))
 		return NULL;
 	salt64 = verifier_base64(a, salt, VERIFIER_SALT);
 	stored64 = verifier_base64(a, stored, KEY);
@@ -174,8 +176,23 @@ verifier_matches(struct str text, struct str password)
 	salt = arena_alloc(a, v.salt64.len);
 	n_salt = unbase64(v.salt64, salt);
 	ok = derive(prepared(a, password), salt, n_salt, (int)v.iterations,
-		 stored, server) &&
+		 stored, server, NULL) &&
 	     CRYPTO_memcmp(stored, v.stored_key, KEY) == 0 && n_salt && ok;
+	arena_free(a);
+	return ok;
+}
+
+bool
+verifier_derive(struct str password, struct verifier *v, uint8_t client[KEY])
+{
+	struct arena *a = arena_new(NULL, "password");
+	uint8_t *salt = arena_alloc(a, v->salt64.len + 1);
+	size_t n_salt = unbase64(v->salt64, salt);
+	bool ok = n_salt && password.len <= VERIFIER_PASSWORD_MAX &&
+		  v->iterations && v->iterations <= ITERATIONS_MAX &&
+		  derive(prepared(a, password), salt, n_salt,
+		      (int)v->iterations, v->stored_key, v->server_key, client);
+
 	arena_free(a);
 	return ok;
 }

@@ -38,4 +38,9 @@ struct str verifier_base64(struct arena *a, const void *p, size_t n);
 /* Returns false unless `text` is the base64 form of exactly one key. */
 bool verifier_key_parse(struct str text, uint8_t out[VERIFIER_KEY]);
 
+/* For a client: derives its ClientKey and the server's keys from the salt and
+ * the iteration count in *v. Thread-safe, and slow. */
+bool verifier_derive(
+    struct str password, struct verifier *v, uint8_t client[VERIFIER_KEY]);
+
 #endif

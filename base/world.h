@@ -25,6 +25,7 @@ struct net_conn;
 struct net_events;
 struct net_listener;
 struct sched;
+struct stream;
 struct world;
 
 struct world_ops {
@@ -58,6 +59,10 @@ struct world_ops {
 	void (*net_pause)(struct net_conn *c, bool paused);
 	void (*net_close)(struct net_conn *c);
 	const char *(*net_peer)(const struct net_conn *c);
+
+	/* See stream.h. NULL: the world has no outgoing streams. */
+	struct err *(*stream_connect)(struct world *w, struct arena *a,
+	    const char *addr, uint64_t deadline_us, struct stream **out);
 
 	/* See engine.h. */
 	struct err *(*engine_open)(struct world *w, struct arena *a,

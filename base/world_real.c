@@ -252,6 +252,7 @@ static const struct world_ops real_ops = {
     .net_pause = real_net_pause,
     .net_close = real_net_close,
     .net_peer = real_net_peer,
+    .stream_connect = real_stream_connect,
 };
 
 static struct event_base *

@@ -58,6 +58,28 @@ read_count(struct reader *r, uint32_t max, size_t min)
 	return cur_ok(&r->c) ? n : 0;
 }
 
+static inline void
+put_u32s(struct buf *b, const uint32_t *v, uint32_t n)
+{
+	buf_varint(b, n);
+	for (uint32_t i = 0; i < n; i++)
+		buf_varint(b, v[i]);
+}
+
+static inline const uint32_t *
+read_u32s(struct reader *r, uint32_t max, uint32_t *n)
+{
+	uint32_t *v;
+
+	*n = read_count(r, max, 1);
+	if (!*n)
+		return NULL;
+	v = NEW_N(r->arena, uint32_t, *n);
+	for (uint32_t i = 0; i < *n; i++)
+		v[i] = read_u32(r);
+	return v;
+}
+
 /* Signed: small either way is short. */
 static inline void
 put_i64(struct buf *b, int64_t v)
@@ -139,6 +161,17 @@ void cl_cast_put(struct buf *b, const struct cl_object *o);
 void cl_cast_read(struct reader *r, struct cl_object *o);
 void cl_event_trigger_put(struct buf *b, const struct cl_object *o);
 void cl_event_trigger_read(struct reader *r, struct cl_object *o);
+
+/* ---- catalog_replication.c ---- */
+
+void cl_publication_put(struct buf *b, const struct cl_object *o);
+void cl_publication_read(struct reader *r, struct cl_object *o);
+void cl_publication_entry_put(struct buf *b, const struct cl_object *o);
+void cl_publication_entry_read(struct reader *r, struct cl_object *o);
+void cl_subscription_put(struct buf *b, const struct cl_object *o);
+void cl_subscription_read(struct reader *r, struct cl_object *o);
+void cl_replication_slot_put(struct buf *b, const struct cl_object *o);
+void cl_replication_slot_read(struct reader *r, struct cl_object *o);
 
 /* ---- catalog_optional.c ---- */
 

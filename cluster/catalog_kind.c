@@ -24,28 +24,6 @@
 #define SEQUENCE_FLAGS    3u
 
 static void
-put_u32s(struct buf *b, const uint32_t *v, uint32_t n)
-{
-	buf_varint(b, n);
-	for (uint32_t i = 0; i < n; i++)
-		buf_varint(b, v[i]);
-}
-
-static const uint32_t *
-read_u32s(struct reader *r, uint32_t max, uint32_t *n)
-{
-	uint32_t *v;
-
-	*n = read_count(r, max, 1);
-	if (!*n)
-		return NULL;
-	v = NEW_N(r->arena, uint32_t, *n);
-	for (uint32_t i = 0; i < *n; i++)
-		v[i] = read_u32(r);
-	return v;
-}
-
-static void
 put_counter(struct buf *b, const struct cl_object *o)
 {
 	buf_varint(b, o->u.counter.next_id);
@@ -915,4 +893,24 @@ const struct cl_kind_info cl_kinds[CL_KIND_MAX + 1] = {
 	IN(CL_DATABASE, event_trigger.database),
 	.owner_at = AT(uint32_t, event_trigger.owner),
 	SHOWN_IN(3466, "pg_event_trigger")},
+    [CL_PUBLICATION] = {"publication", CL_LEVEL_SAFETY, cl_publication_put,
+	cl_publication_read, NAME(publication.name),
+	IN(CL_DATABASE, publication.database),
+	.owner_at = AT(uint32_t, publication.owner),
+	SHOWN_IN(6104, "pg_publication")},
+    [CL_PUBLICATION_TABLE] = {"publication relation", CL_LEVEL_SAFETY,
+	cl_publication_entry_put, cl_publication_entry_read,
+	NAME(entry.signature), IN(CL_PUBLICATION, entry.publication),
+	SHOWN_IN(6106, "pg_publication_rel")},
+    [CL_PUBLICATION_SCHEMA] = {"publication namespace", CL_LEVEL_SAFETY,
+	cl_publication_entry_put, cl_publication_entry_read,
+	NAME(entry.signature), IN(CL_PUBLICATION, entry.publication),
+	SHOWN_IN(6237, "pg_publication_namespace")},
+    [CL_SUBSCRIPTION] = {"subscription", CL_LEVEL_SAFETY, cl_subscription_put,
+	cl_subscription_read, NAME(subscription.name),
+	IN(CL_DATABASE, subscription.database),
+	.owner_at = AT(uint32_t, subscription.owner),
+	SHOWN_IN(6100, "pg_subscription")},
+    [CL_REPLICATION_SLOT] = {"replication slot", CL_LEVEL_SAFETY,
+	cl_replication_slot_put, cl_replication_slot_read, NAME(slot.name)},
 };

@@ -194,6 +194,7 @@ static const struct field fields[] = {
     [141] = {COLUMN, FLAG, IN_COLUMN(inherited), 0},
     [142] = {CHECK, FLAG, offsetof(struct cl_check, no_inherit), 0},
     [143] = {CL_TABLE, FLAG, IN_OBJECT(u.table.was_inherited), 0},
+    [152] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.generation), 0},
     [151] = {CL_PLACEMENT, FLAG, IN_OBJECT(u.placement.superseded), 0},
     [150] = {INDEX_COLUMN, TEXT, offsetof(struct cl_index_column, locale), 0},
     [147] = {CL_TRIGGER, NUMBER, IN_OBJECT(u.trigger.extension), 0},

@@ -257,6 +257,16 @@ of_ts_config(struct walk *w, const struct cl_ts_config *c)
 		need(w, CL_TS_DICTIONARY, &c->mappings[i].dictionary, 0);
 }
 
+static void
+of_published_table(struct walk *w, const struct cl_publication_entry *e)
+{
+	need(w, CL_PUBLICATION, &e->publication, CL_NEED_OWNED);
+	need(w, CL_TABLE, &e->target, CL_NEED_OID | CL_NEED_OWNED);
+	need_columns(w, &e->target, e->columns, e->n_columns, CL_NEED_OID);
+	need_columns(w, &e->target, e->inputs, e->n_inputs, CL_NEED_OID);
+	of_sql(w, e->filter);
+}
+
 void
 cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 {
@@ -322,6 +332,23 @@ cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 	case CL_TS_DICTIONARY:
 		need(&w, CL_SCHEMA, &o->u.ts_dictionary.schema, 0);
 		need(&w, CL_EXTENSION, &o->u.ts_dictionary.extension, 0);
+		break;
+	case CL_PUBLICATION:
+	case CL_SUBSCRIPTION:
+	case CL_REPLICATION_SLOT:
+		need(&w, CL_DATABASE,
+		    o->kind == CL_PUBLICATION    ? &o->u.publication.database
+		    : o->kind == CL_SUBSCRIPTION ? &o->u.subscription.database
+						 : &o->u.slot.database,
+		    CL_NEED_OWNED);
+		break;
+	case CL_PUBLICATION_TABLE:
+		of_published_table(&w, &o->u.entry);
+		break;
+	case CL_PUBLICATION_SCHEMA:
+		need(
+		    &w, CL_PUBLICATION, &o->u.entry.publication, CL_NEED_OWNED);
+		need(&w, CL_SCHEMA, &o->u.entry.target, CL_NEED_OWNED);
 		break;
 	case CL_POLICY:
 		need(&w, CL_TABLE, &o->u.policy.table,

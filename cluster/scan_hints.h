@@ -12,6 +12,10 @@
 #define CL_HINT_SKIP_FIRST 4u
 /* The ranges probably have more than CL_ENTRIES_MANY entries. */
 #define CL_HINT_MANY 8u
+/* For a scan of versions, and no mere hint: chunks are left out, and each key
+ * ends with the live version that its first change replaced, if there is one.
+ */
+#define CL_HINT_CHANGES 16u
 
 /* A node reads so many index entries at once. Of more, it lists the keys. */
 #define CL_ENTRIES_MANY 1000u

@@ -1,5 +1,7 @@
 #include "expr/outcome_row.h"
 
+#include "cluster/row.h"
+
 static const struct cl_column columns[] = {
     {.id = 1, .type = EX_UUID, .typmod = -1, .flags = CL_COL_NOT_NULL},
     {.id = 2, .type = EX_BOOL, .typmod = -1}};
@@ -33,4 +35,20 @@ ex_outcome_row(struct arena *a, const uint8_t id[16], struct val committed,
 	struct val vals[2] = {val_str(EX_UUID, str_of(id, 16)), committed};
 
 	return ex_table_row(a, &ex_outcomes, vals, SIZE_MAX, out);
+}
+
+bool
+ex_outcome_id(struct arena *a, struct str key, uint8_t id[16])
+{
+	struct buf row;
+	struct val v;
+
+	buf_init(&row, a);
+	cl_row_begin(&row, 0);
+	if (ex_table_read(
+		a, &ex_outcomes, key, buf_view(&row), key_columns, 1, &v) ||
+	    v.null || v.u.s.len != 16)
+		return false;
+	memcpy(id, v.u.s.p, 16);
+	return true;
 }

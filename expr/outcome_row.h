@@ -11,6 +11,8 @@ extern const struct cl_table ex_outcomes;
 /* Gives the primary key of a transaction's row, in `a`. */
 struct err *ex_outcome_key(
     struct arena *a, const uint8_t id[16], struct str *out);
+/* The reverse. Returns false for a malformed key. */
+bool ex_outcome_id(struct arena *a, struct str key, uint8_t id[16]);
 /* Appends the value of a transaction's row, without a stamp. */
 struct err *ex_outcome_row(struct arena *a, const uint8_t id[16],
     struct val committed, struct buf *out);

@@ -14,6 +14,7 @@
 #include "expr/text/collation.h"
 #include "expr/text/regex.h"
 #include "gateway/auth/auth.h"
+#include "gateway/replication/keeper.h"
 #include "gateway/server_http.h"
 #include "gateway/session/services.h"
 #include "gateway/session/session.h"
@@ -436,6 +437,9 @@ seat_start(struct gw_server *s, uint32_t i)
 	seat->worker->forward_cancel = forward_cancel;
 	seat->worker->forward_arg = seat;
 	seat->worker->settings = s->conf.settings;
+	if (!i && s->conf.settings)
+		gw_keeper_start(seat->worker,
+		    (uint64_t)conf_int(s->conf.settings, "slot_retention"));
 	world_real_thread(name, seat_thread, seat, &seat->thread);
 }
 

@@ -112,6 +112,10 @@ struct gw_server_conf {
 		"TIME",                                                        \
 		"How often new commits are added to the archive. A restore "   \
 		"after the loss of the cluster lacks about this much."},       \
+	    {"slot_retention", CONF_DURATION, "72h", 1000000,                  \
+		3660ll * 86400 * 1000000, "TIME",                              \
+		"How far a replication slot may fall behind before it is "     \
+		"invalidated. The lowest value among the gateways applies."},  \
 	    {"archive_retention", CONF_DURATION, "168h", 0,                    \
 		3660ll * 86400 * 1000000, "TIME",                              \
 		"How far back the archive can be restored; older files are "   \

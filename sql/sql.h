@@ -82,6 +82,7 @@ struct sql_env {
 	 * are made when the statement ends. */
 	struct sql_deferred *deferred;
 	bool replica; /* session_replication_role: foreign keys are ignored */
+	bool applies; /* for a subscription: UPDATE may set identity columns */
 	/* Runs a stored trigger function; it is called with ex->arg. For a
 	 * BEFORE ROW or INSTEAD OF trigger, *out is a record of the relation's
 	 * row type, or NULL. The result and errors are in `a`. */

@@ -28,8 +28,8 @@ segment_name(struct arena *a, uint64_t position)
 		(uint32_t)last >> SEGMENT_BITS)));
 }
 
-static uint64_t
-position_of(struct val lsn)
+uint64_t
+ex_lsn_position(struct val lsn)
 {
 	struct cur c = cur_of(lsn.u.s);
 
@@ -63,7 +63,7 @@ advance(struct arena *a, struct val lsn, struct str bytes, const char *with_nan,
 	if (num_is_nan(bytes))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED, "cannot %s pg_lsn",
 		    with_nan);
-	TRY(num_add(a, num_of_i128(a, position_of(lsn)), bytes, &bytes));
+	TRY(num_add(a, num_of_i128(a, ex_lsn_position(lsn)), bytes, &bytes));
 	return from_numeric(a, bytes, out);
 }
 
@@ -92,21 +92,22 @@ BODY(subtract)
 BODY(distance)
 {
 	UNUSED(n);
-	ex_set_str(out, num_of_i128(ctx->arena, (__int128)position_of(args[0]) -
-						    position_of(args[1])));
+	ex_set_str(out,
+	    num_of_i128(ctx->arena,
+		(__int128)ex_lsn_position(args[0]) - ex_lsn_position(args[1])));
 	return NULL;
 }
 
 BODY(file_name)
 {
 	UNUSED(n);
-	*out = segment_name(ctx->arena, position_of(args[0]));
+	*out = segment_name(ctx->arena, ex_lsn_position(args[0]));
 	return NULL;
 }
 
 BODY(file_name_offset)
 {
-	uint64_t position = position_of(args[0]);
+	uint64_t position = ex_lsn_position(args[0]);
 	struct val fields[] = {segment_name(ctx->arena, position),
 	    val_int(EX_INT4, (int64_t)(position % (1u << SEGMENT_BITS)))};
 

@@ -5,5 +5,6 @@
 #include "expr/val.h"
 
 struct val ex_lsn(struct arena *a, uint64_t position);
+uint64_t ex_lsn_position(struct val lsn);
 
 #endif

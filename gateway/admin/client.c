@@ -4,7 +4,7 @@
 #include "expr/type.h"
 #include "gateway/session/session.h"
 #include "gateway/worker/worker.h"
-#include "wire/msg.h"
+#include "wire/client.h"
 
 #define NOTICES_MAX      100u
 #define NOTICE_BYTES_MAX (1u << 20) /* of all together */
@@ -14,51 +14,6 @@
 #define HEADER          5u /* type and length of a message */
 
 /* ---- writing ---- */
-
-/* Returns where the length goes, for message_end. */
-static size_t
-message_begin(struct gw_admin_client *c, uint8_t type)
-{
-	if (type)
-		buf_u8(&c->out, type);
-	buf_be32(&c->out, 0);
-	return c->out.len - 4;
-}
-
-static void
-message_end(struct gw_admin_client *c, size_t at)
-{
-	size_t end = c->out.len;
-
-	c->out.len = at;
-	buf_be32(&c->out, (uint32_t)(end - at));
-	c->out.len = end;
-}
-
-static void
-put_cstr(struct gw_admin_client *c, struct str s)
-{
-	buf_str(&c->out, s);
-	buf_u8(&c->out, 0);
-}
-
-static void
-put_message(struct gw_admin_client *c, uint8_t type, struct str body)
-{
-	size_t at = message_begin(c, type);
-
-	buf_str(&c->out, body);
-	message_end(c, at);
-}
-
-static void
-put_text_message(struct gw_admin_client *c, uint8_t type, struct str text)
-{
-	size_t at = message_begin(c, type);
-
-	put_cstr(c, text);
-	message_end(c, at);
-}
 
 /* If the session has ended, the next read reports that. */
 static void
@@ -107,50 +62,6 @@ fill(struct gw_admin_client *c, size_t need)
 	return true;
 }
 
-/* The field of an ErrorResponse or NoticeResponse; p NULL if it is absent. */
-static struct str
-field_of(struct cur body, uint8_t code)
-{
-	uint8_t found;
-
-	while ((found = cur_u8(&body))) {
-		struct str value = cur_cstr(&body);
-
-		if (found == code)
-			return value;
-	}
-	return STR_NONE;
-}
-
-static const char *
-copy_field(struct arena *a, struct cur body, uint8_t code)
-{
-	struct str value = field_of(body, code);
-
-	return value.p ? arena_cstr(a, value) : NULL;
-}
-
-static struct err *
-error_of(struct arena *a, struct cur body)
-{
-	struct err *e = ERR(a, arena_cstr(a, field_of(body, 'C')), "%.*s",
-	    STR_FMT(field_of(body, 'M')));
-	uint64_t position;
-
-	if (str_eq(field_of(body, 'S'), STR("FATAL")))
-		e->severity = ERR_FATAL;
-	e->detail = copy_field(a, body, 'D');
-	e->hint = copy_field(a, body, 'H');
-	e->context = copy_field(a, body, 'W');
-	e->schema = copy_field(a, body, 's');
-	e->table = copy_field(a, body, 't');
-	e->column = copy_field(a, body, 'c');
-	e->constraint = copy_field(a, body, 'n');
-	if (str_u64(field_of(body, 'P'), &position))
-		e->position = (int)position;
-	return e;
-}
-
 static void
 keep_notice(struct gw_admin_client *c, struct cur body)
 {
@@ -165,7 +76,8 @@ keep_notice(struct gw_admin_client *c, struct cur body)
 		return;
 	buf_str(b, c->n_notices++ ? STR(",{") : STR("{"));
 	for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
-		struct str value = field_of(body, members[i].code);
+		struct str value = wire_error_field(
+		    str_of(body.p, body.left), members[i].code);
 
 		if (!value.p)
 			continue;
@@ -208,23 +120,6 @@ session_ended(struct gw_admin_client *c)
 
 /* ---- logging in and out ---- */
 
-static void
-put_startup(struct gw_admin_client *c, struct str user, struct str database,
-    const char *const *settings)
-{
-	size_t at = message_begin(c, 0);
-
-	buf_be32(&c->out, WIRE_PROTOCOL_3);
-	put_cstr(c, STR("user"));
-	put_cstr(c, user);
-	put_cstr(c, STR("database"));
-	put_cstr(c, database);
-	for (; *settings; settings++)
-		put_cstr(c, str_c(*settings));
-	buf_u8(&c->out, 0);
-	message_end(c, at);
-}
-
 struct err *
 gw_admin_connect(struct gw_admin_client *c, const struct http_login *login,
     struct str database, const char *const *settings)
@@ -241,15 +136,17 @@ gw_admin_connect(struct gw_admin_client *c, const struct http_login *login,
 	gw_session_serve(c->worker, far,
 	    &(struct gw_http_client){
 		.peer = r->peer, .encrypted = r->encrypted});
-	put_startup(c, login->user, database, settings);
+	wire_startup_put(&c->out, login->user, database, settings);
 	flush(c);
 	while ((type = next_message(c, &body)) != 'Z') {
 		if (!type)
 			return session_ended(c);
 		if (type == 'E')
-			return error_of(c->arena, body);
+			return wire_error_read(
+			    c->arena, str_of(body.p, body.left));
 		if (type == 'R' && cur_be32(&body) == AUTH_CLEARTEXT) {
-			put_text_message(c, WIRE_PASSWORD, login->password);
+			wire_text_message_put(
+			    &c->out, WIRE_PASSWORD, login->password);
 			flush(c);
 		} else if (type == 'S' &&
 			   str_eq(cur_cstr(&body), STR("is_superuser"))) {
@@ -270,7 +167,7 @@ gw_admin_disconnect(struct gw_admin_client *c)
 	if (!c->stream)
 		return;
 	c->cancels = false;
-	put_message(c, WIRE_TERMINATE, STR(""));
+	wire_message_put(&c->out, WIRE_TERMINATE, STR(""));
 	flush(c);
 	while (next_message(c, &body))
 		;
@@ -361,14 +258,8 @@ pass_row(struct replies *r)
 static void
 on_row(struct replies *r, struct cur body)
 {
-	ASSERT(r->sink && cur_be16(&body) == r->n_columns);
-	for (uint32_t i = 0; i < r->n_columns; i++) {
-		uint32_t len = cur_be32(&body);
-
-		r->values[i] =
-		    len == UINT32_MAX ? STR_NONE : cur_bytes(&body, len);
-	}
-	ASSERT(cur_done(&body));
+	ASSERT(r->sink && wire_row_read(str_of(body.p, body.left), r->values,
+			      r->n_columns));
 	pass_row(r);
 }
 
@@ -403,9 +294,10 @@ on_copy_in(struct replies *r)
 	r->error = err_hint(ERR(c->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 				"COPY FROM STDIN is not supported over HTTP"),
 	    "Use INSERT with parameters, or a PostgreSQL client.");
-	put_text_message(c, WIRE_COPY_FAIL, STR("not supported over HTTP"));
+	wire_text_message_put(
+	    &c->out, WIRE_COPY_FAIL, STR("not supported over HTTP"));
 	if (r->extended)
-		put_message(c, WIRE_SYNC, STR(""));
+		wire_message_put(&c->out, WIRE_SYNC, STR(""));
 	flush(c);
 }
 
@@ -419,7 +311,8 @@ on_message(struct replies *r, uint8_t type, struct cur body)
 	else if (type == 'C' && r->sink && r->sink->done)
 		r->sink->done(r->sink->arg, cur_cstr(&body));
 	else if (type == 'E' && !r->error)
-		r->error = error_of(r->client->arena, body);
+		r->error = wire_error_read(
+		    r->client->arena, str_of(body.p, body.left));
 	else if (type == 'H')
 		on_copy_out(r, body);
 	else if (type == 'd')
@@ -468,7 +361,7 @@ static void
 put_bind(struct gw_admin_client *c, const struct gw_admin_param *params,
     const uint32_t *types, uint32_t n)
 {
-	size_t at = message_begin(c, WIRE_BIND);
+	size_t at = wire_begin(&c->out, WIRE_BIND);
 
 	/* Unnamed portal and statement; all parameters are text. */
 	buf_str(&c->out, STR("\0\0\0\0"));
@@ -482,7 +375,7 @@ put_bind(struct gw_admin_client *c, const struct gw_admin_param *params,
 		buf_str(&c->out, v);
 	}
 	buf_be16(&c->out, 0); /* so are the results */
-	message_end(c, at);
+	wire_end(&c->out, at);
 }
 
 struct err *
@@ -494,25 +387,25 @@ gw_admin_run(struct gw_admin_client *c, struct str sql,
 	size_t at;
 
 	if (!n_params) {
-		put_text_message(c, WIRE_QUERY, sql);
+		wire_text_message_put(&c->out, WIRE_QUERY, sql);
 		r.sink = sink;
 		return read_replies(&r);
 	}
 	r.extended = true;
 	r.param_types = NEW_N(c->arena, uint32_t, n_params);
-	at = message_begin(c, WIRE_PARSE);
-	put_cstr(c, STR(""));
-	put_cstr(c, sql);
+	at = wire_begin(&c->out, WIRE_PARSE);
+	wire_cstr_put(&c->out, STR(""));
+	wire_cstr_put(&c->out, sql);
 	buf_be16(&c->out, 0);
-	message_end(c, at);
-	put_text_message(c, WIRE_DESCRIBE, STR("S"));
-	put_message(c, WIRE_SYNC, STR(""));
+	wire_end(&c->out, at);
+	wire_text_message_put(&c->out, WIRE_DESCRIBE, STR("S"));
+	wire_message_put(&c->out, WIRE_SYNC, STR(""));
 	TRY(read_replies(&r));
 
 	put_bind(c, params, r.param_types, n_params);
-	put_text_message(c, WIRE_DESCRIBE, STR("P"));
-	put_message(c, WIRE_EXECUTE, STR("\0\0\0\0\0"));
-	put_message(c, WIRE_SYNC, STR(""));
+	wire_text_message_put(&c->out, WIRE_DESCRIBE, STR("P"));
+	wire_message_put(&c->out, WIRE_EXECUTE, STR("\0\0\0\0\0"));
+	wire_message_put(&c->out, WIRE_SYNC, STR(""));
 	r.sink = sink;
 	return read_replies(&r);
 }

@@ -57,8 +57,12 @@ gw_copy_rows(struct gw_job *j, struct arena *a, struct gw_copy *c,
 
 	while (!e && closed < c->n_tables) {
 		if (opened < c->n_tables && opened - closed < SCANS_MAX) {
-			struct gw_raw_request req = {
-			    c->tables[opened], c->until, c->since};
+			struct gw_raw_request req = {.table = c->tables[opened],
+			    .until = c->until,
+			    .since = c->since,
+			    .changes = c->changes,
+			    .start = c->start,
+			    .end = c->end};
 
 			e = gw_raw_open(
 			    j->stmt, a, &req, &scans[opened % SCANS_MAX]);

@@ -12,6 +12,8 @@
  * versions in (since, until]. */
 struct gw_copy {
 	cl_stamp since, until;
+	bool changes; /* this and the range: as in gw_raw_request */
+	struct str start, end;
 	/* Set by gw_copy_plan. */
 	struct gw_raw_table *tables;
 	uint32_t n_tables;
@@ -26,6 +28,14 @@ struct gw_copy {
 typedef struct err *gw_copy_fn(
     void *arg, struct arena *a, const struct gw_raw_page *page);
 
+/* Catalog objects in the order of their stamps; deleted ones are included. */
+struct gw_catalog_versions {
+	const struct cl_object **items;
+	uint32_t n;
+};
+/* Reads the catalog's own rows or versions into `a`. Replaces c->tables. */
+struct err *gw_copy_catalog(struct gw_job *j, struct arena *a,
+    struct gw_copy *c, struct gw_catalog_versions *out);
 /* Reads the catalog, and lists every table that exists as of `until` or at any
  * time since `since`. `before` is the catalog as of `since`, or NULL if that is
  * 0. The results live as long as `a`. */

@@ -136,13 +136,9 @@ replay(struct gw_job *j, struct arena *a, const struct versions *v,
 }
 
 static struct err *
-plan(struct gw_job *j, struct arena *a, struct versions *v, struct gw_copy *c)
+read_versions(
+    struct gw_job *j, struct arena *a, struct versions *v, struct gw_copy *c)
 {
-	struct map *tables = map_new(v->arena);
-	struct str key;
-	size_t at = 0;
-	void *t;
-
 	c->tables = NEW(a, struct gw_raw_table);
 	*c->tables =
 	    (struct gw_raw_table){CL_TABLE_OBJECTS, CL_PLACEMENT_CATALOG};
@@ -152,6 +148,29 @@ plan(struct gw_job *j, struct arena *a, struct versions *v, struct gw_copy *c)
 	if (v->n)
 		qsort(
 		    v->items, v->n, sizeof(const struct cl_object *), by_stamp);
+	return NULL;
+}
+
+struct err *
+gw_copy_catalog(struct gw_job *j, struct arena *a, struct gw_copy *c,
+    struct gw_catalog_versions *out)
+{
+	struct versions v = {.arena = a, .bounded = c->since != 0};
+	struct err *e = read_versions(j, a, &v, c);
+
+	*out = (struct gw_catalog_versions){v.items, v.n};
+	return e;
+}
+
+static struct err *
+plan(struct gw_job *j, struct arena *a, struct versions *v, struct gw_copy *c)
+{
+	struct map *tables = map_new(v->arena);
+	struct str key;
+	size_t at = 0;
+	void *t;
+
+	TRY(read_versions(j, a, v, c));
 	add_tables(tables, a, c);
 	TRY(replay(j, a, v, c, tables));
 	c->n_tables = 0;

@@ -39,7 +39,10 @@ send_hold(struct gw_job *j, struct arena *a)
 	}
 	j->obsolete_id = 0;
 	buf_init(&note, a);
-	gw_backup_status_encode(&note, &status);
+	if (j->describe)
+		j->describe(j->describe_arg, &note);
+	else
+		gw_backup_status_encode(&note, &status);
 	gw_hold_send(j->worker, &(struct cl_history_hold){.id = j->hold_id,
 				    .stamp = j->held,
 				    .lasts_us = j->lasts_us,
@@ -119,11 +122,18 @@ gw_job_begin_pass(struct gw_job *j, struct arena *a, struct gw_ops *ops)
 }
 
 void
+gw_job_publish_soon(struct gw_job *j)
+{
+	j->requested++;
+	cond_broadcast(&j->changed);
+}
+
+void
 gw_job_publish(struct gw_job *j)
 {
-	uint64_t request = ++j->requested;
+	uint64_t request = j->requested + 1;
 
-	cond_broadcast(&j->changed);
+	gw_job_publish_soon(j);
 	while (j->sent < request)
 		cond_wait_hard(&j->changed);
 }

@@ -21,6 +21,9 @@ struct gw_job {
 	uint64_t hold_id;
 	cl_stamp held;     /* history above it is kept; 0: none */
 	uint64_t lasts_us; /* of the hold, from each renewal */
+	/* Writes the hold's note in place of `status`, unless it is NULL. */
+	void (*describe)(void *arg, struct buf *note);
+	void *describe_arg;
 
 	struct cond changed;
 	uint64_t requested, sent; /* requests to publish */
@@ -40,6 +43,8 @@ struct gw_job *gw_job_start(struct gw_worker *w, struct arena *a,
 void gw_job_begin_pass(struct gw_job *j, struct arena *a, struct gw_ops *ops);
 /* Sends the hold and waits for the nodes that are up. Deaf to cancel. */
 void gw_job_publish(struct gw_job *j);
+/* The same without waiting. */
+void gw_job_publish_soon(struct gw_job *j);
 /* Publishes the hold under another id, and then ends the old one. */
 void gw_job_replace_hold(struct gw_job *j, uint64_t id);
 /* Publishes the hold, and then ends the hold of a job that this one replaces.

@@ -333,6 +333,23 @@ must_own(struct dropping *x, enum cl_kind kind, uint32_t id)
 	return t.object ? gw_target_must_own(x->p, &t) : NULL;
 }
 
+/* Its slot would stay on the publisher. */
+static struct err *
+check_subscriptions(struct dropping *x, uint32_t database)
+{
+	const struct cl_catalog *c = x->p->env.catalog;
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_SUBSCRIPTION, &at));)
+		if (o->u.subscription.database == database)
+			return ERR(x->p->arena, ERRCODE_OBJECT_IN_USE,
+			    "database \"%.*s\" is being used by logical "
+			    "replication subscription",
+			    STR_FMT(cl_find(c, CL_DATABASE, database)
+					->u.database.name));
+	return NULL;
+}
+
 static struct err *
 check_drop(struct dropping *x, enum cl_kind kind, uint32_t id)
 {
@@ -350,7 +367,7 @@ check_drop(struct dropping *x, enum cl_kind kind, uint32_t id)
 	if (kind == CL_SCHEMA && cl_id_is_temp(id))
 		return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
 		    "schema \"pg_temp\" does not exist");
-	return NULL;
+	return kind == CL_DATABASE ? check_subscriptions(x, id) : NULL;
 }
 
 static struct err *

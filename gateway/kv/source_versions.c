@@ -4,6 +4,7 @@
 #include "gateway/kv/source_versions.h"
 
 #include "cluster/row.h"
+#include "cluster/scan_hints.h"
 #include "gateway/kv/scan_int.h"
 #include "gateway/worker/catalog.h"
 #include "gateway/worker/worker.h"
@@ -52,6 +53,7 @@ gw_raw_prepare(struct gw_raw_scan *r, struct cl_scan *m)
 	m->snapshot = r->req.until;
 	m->strict = 0;
 	m->since = r->req.since;
+	m->hints = r->req.changes ? CL_HINT_CHANGES : 0;
 }
 
 static void
@@ -67,7 +69,7 @@ was_asked_for(const struct gw_raw_request *req, struct str value)
 	struct cl_row_head h;
 
 	return cl_row_head(value, &h) && h.stamp <= req->until &&
-	       (req->since ? h.stamp > req->since
+	       (req->since ? h.stamp > req->since || req->changes
 			   : !(h.flags & CL_ROW_TOMBSTONE));
 }
 
@@ -196,7 +198,7 @@ gw_raw_open(struct gw_stmt *s, struct arena *a,
 		.consistency = CL_QUORUM},
 	    .req = *req,
 	    .table = {.id = req->table.id, .placement = req->table.placement},
-	    .what = {.table = &r->table},
+	    .what = {.table = &r->table, .start = req->start, .end = req->end},
 	    .state.status = GW_RAW_ROWS};
 	gw_stmt_progress(&r->stmt);
 	if (req->since < req->until)

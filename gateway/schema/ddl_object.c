@@ -271,6 +271,25 @@ keep_schemas(struct gw_change *ch, const struct cl_database *db)
 			give(ch, o, db->owner);
 }
 
+static bool
+needs_superuser(const struct gw_change *ch, const struct cl_object *o)
+{
+	const struct cl_catalog *c = ch->catalog;
+	const struct cl_object *entry;
+
+	if (o->kind != CL_PUBLICATION)
+		return o->kind == CL_EVENT_TRIGGER ||
+		       o->kind == CL_SUBSCRIPTION;
+	/* A superuser may give any publication to any role. */
+	if (!ch->stmt->as_role)
+		return false;
+	for (size_t at = 0;
+	     (entry = cl_linked(c, CL_LINK_CHILDREN, o->id, &at));)
+		if (entry->kind == CL_PUBLICATION_SCHEMA)
+			return true;
+	return o->u.publication.all_tables;
+}
+
 static struct err *
 apply_owner(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 {
@@ -278,13 +297,16 @@ apply_owner(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 	if (ch->nothing)
 		return NULL;
 	TRY(require_role(ch, e->id));
-	if (o->kind == CL_EVENT_TRIGGER &&
-	    !cl_role_is_superuser(ch->catalog, e->id))
-		return err_hint(ERR(ch->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-				    "permission denied to change owner of "
-				    "event trigger \"%.*s\"",
-				    STR_FMT(cl_object_label(o))),
-		    "The owner of an event trigger must be a superuser.");
+	if (needs_superuser(ch, o) && !cl_role_is_superuser(ch->catalog, e->id))
+		return err_hint(
+		    ERR(ch->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+			"permission denied to change owner of %s \"%.*s\"",
+			cl_object_noun(o), STR_FMT(cl_object_label(o))),
+		    "The owner of %s must be a superuser.",
+		    o->kind == CL_EVENT_TRIGGER ? "an event trigger"
+		    : o->kind == CL_SUBSCRIPTION
+			? "a subscription"
+			: "a publication of all tables or of a schema");
 	if (o->kind == CL_TABLE)
 		give_sequences(ch, o->id, e->id);
 	if (o->kind == CL_DATABASE)

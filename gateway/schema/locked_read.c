@@ -168,12 +168,16 @@ compare(struct gw_stmt *s, struct arena *a, struct gw_raw_table t,
 		if (snap->uncovered[i] == t.placement)
 			return NULL;
 	now = snap->kept.stamp;
-	TRY(scan_digest(s, a, (struct gw_raw_request){t, now, then}, &is));
+	TRY(scan_digest(s, a,
+	    (struct gw_raw_request){.table = t, .until = now, .since = then},
+	    &is));
 	*same = is.complete && !is.rows;
 	if (*same)
 		return NULL;
-	TRY(scan_digest(s, a, (struct gw_raw_request){t, then, 0}, &was));
-	TRY(scan_digest(s, a, (struct gw_raw_request){t, now, 0}, &is));
+	TRY(scan_digest(
+	    s, a, (struct gw_raw_request){.table = t, .until = then}, &was));
+	TRY(scan_digest(
+	    s, a, (struct gw_raw_request){.table = t, .until = now}, &is));
 	*same = was.complete && is.complete && was.rows == is.rows &&
 		was.sum == is.sum;
 	return NULL;

@@ -96,4 +96,8 @@ struct err *gw_pending_await(struct gw_stmt *s, struct arena *a, uint32_t txn);
  * if such changes may still be unpublished. */
 bool gw_pending_catch_up(struct gw_pending *p, uint32_t database);
 
+/* Whether the statement's block has uncommitted changes to rows of the table.
+ */
+bool gw_pending_has_written(const struct gw_stmt *s, uint32_t table);
+
 #endif

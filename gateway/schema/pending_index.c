@@ -148,3 +148,11 @@ gw_pending_index_fill(struct gw_stmt *s, struct arena *a, uint32_t index)
 	gw_stmt_progress(s);
 	return e;
 }
+
+bool
+gw_pending_has_written(const struct gw_stmt *s, uint32_t table)
+{
+	return s->pending && s->pending->block &&
+	       gw_overlay_from(
+		   gw_overlay_now(s->pending->block), table, STR_NONE, false);
+}

@@ -216,6 +216,10 @@ update(struct gw_renumbering *m, const struct cl_object *old)
 	if (o.kind == CL_INDEX || (o.kind == CL_TABLE && o.unnamed))
 		return;
 	make_private(m->ch->own, &o);
+	/* Without a prepared successor, the table continues without rows. */
+	if (o.kind == CL_TABLE && m->changed &&
+	    !cl_find(m->ch->catalog, CL_TABLE, gw_renumbered(m, o.id)))
+		o.u.table.generation = 0;
 	if (o.kind == CL_SEQUENCE && m->changed)
 		o.u.sequence.first = o.u.sequence.start;
 	if (o.kind == CL_FOREIGN)

@@ -1,4 +1,4 @@
-#include "gateway/session/session_int.h"
+#include "gateway/session/login.h"
 
 struct gw_session *
 gw_session_of(void *arg)
@@ -28,8 +28,9 @@ struct gw_session_info
 gw_session_info(const struct gw_session *s)
 {
 	return (struct gw_session_info){s->pid, s->role, s->database, s->user,
-	    s->database_name, s->superuser, s->broken, s->statements_run,
-	    s->stream, s->statements};
+	    s->database_name, s->superuser, s->broken,
+	    s->login && s->login->applies, s->statements_run, s->stream,
+	    s->statements};
 }
 
 struct gw_txn_info
@@ -37,6 +38,19 @@ gw_txn_info(const struct gw_session *s)
 {
 	return (struct gw_txn_info){
 	    s->txn != GW_TXN_IDLE, s->atomic, s->overlay, s->snapshot, s->temp};
+}
+
+struct err *
+gw_txn_require_none(
+    const struct gw_session *s, struct arena *a, const char *what)
+{
+	if (s->nesting.routine)
+		return ERR(a, ERRCODE_ACTIVE_SQL_TRANSACTION,
+		    "%s cannot be executed from a function", what);
+	if (s->txn != GW_TXN_IDLE && !s->nesting.promoted)
+		return ERR(a, ERRCODE_ACTIVE_SQL_TRANSACTION,
+		    "%s cannot run inside a transaction block", what);
+	return NULL;
 }
 
 struct gw_session_caches *

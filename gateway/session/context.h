@@ -23,6 +23,7 @@ struct gw_session_info {
 	uint32_t pid, role, database; /* `role` is the current role */
 	struct str user, database_name;
 	bool superuser, disconnected;
+	bool applies; /* it works for a subscription */
 	uint64_t statements_run;
 	const struct stream *stream;
 	const struct map *prepared; /* struct gw_statement by name */
@@ -36,12 +37,16 @@ struct gw_txn_info {
 	struct gw_temp *temp;
 };
 struct gw_txn_info gw_txn_info(const struct gw_session *s);
+/* 25001 unless the running statement is a transaction by itself. */
+struct err *gw_txn_require_none(
+    const struct gw_session *s, struct arena *a, const char *what);
 
 /* State that other folders create in `arena` on first use. */
 struct gw_session_caches {
 	struct arena *arena; /* lives as long as the session */
 	struct gw_pl_state *plpgsql;
-	struct gw_bodies *bodies; /* of SQL functions */
+	struct gw_bodies *bodies;  /* of SQL functions */
+	struct gw_slot_use *slots; /* its temporary replication slots */
 };
 struct gw_session_caches *gw_session_caches(struct gw_session *s);
 

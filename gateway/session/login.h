@@ -11,8 +11,10 @@
 
 struct gw_login {
 	struct gw_auth *auth;
-	bool http;      /* a request of the admin API */
-	bool encrypted; /* by TLS or HTTPS */
+	bool http;       /* a request of the admin API */
+	bool applies;    /* the local session of an apply worker */
+	bool replicates; /* it accepts replication commands */
+	bool encrypted;  /* by TLS or HTTPS */
 	struct str user;
 
 	/* Only during the handshake. */

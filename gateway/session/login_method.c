@@ -344,15 +344,18 @@ gw_login_authenticate(struct gw_session *s)
 	const struct gw_rules *rules = gw_auth_rules(l->auth, l->arena);
 	const struct cl_role *role;
 
-	TRY(find_rule(s, l->arena, rules, s->database_name, &l->rule));
-	l->rule.map = arena_str(s->arena, l->rule.map);
-	TRY(run_method(s, rules));
+	l->rule.method = GW_HBA_TRUST;
+	if (!l->applies) {
+		TRY(find_rule(s, l->arena, rules, s->database_name, &l->rule));
+		l->rule.map = arena_str(s->arena, l->rule.map);
+		TRY(run_method(s, rules));
+	}
 	wire_auth_ok(&s->out);
 	role = find_role(s, l->user);
 	if (!role)
 		return REFUSED(
 		    l->arena, "role \"%.*s\" does not exist", STR_FMT(l->user));
-	if (!role->login)
+	if (!role->login && !l->applies)
 		return REFUSED(l->arena,
 		    "role \"%.*s\" is not permitted to log in",
 		    STR_FMT(l->user));

@@ -103,6 +103,13 @@ gw_nested_portal(const struct gw_session *s)
 }
 
 void
+gw_nested_forbid_restart(struct gw_session *s)
+{
+	for (struct gw_portal *p = s->nesting.portal; p; p = p->run->outer)
+		p->spent = true;
+}
+
+void
 gw_nested_idle_begin(
     struct gw_session *s, struct gw_stmt *stmt, const struct cl_catalog *c)
 {

@@ -38,6 +38,8 @@ struct err *gw_nested_end_transaction(
 /* The innermost running routine and portal; each may be NULL. */
 const struct gw_activation *gw_nested_routine(const struct gw_session *s);
 struct gw_portal *gw_nested_portal(const struct gw_session *s);
+/* The running statements have done what a restart would not undo. */
+void gw_nested_forbid_restart(struct gw_session *s);
 /* Between two statements, makes `stmt` the running one until the second call.
  */
 void gw_nested_idle_begin(

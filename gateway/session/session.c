@@ -9,6 +9,7 @@
 #include "gateway/analyze/analyze.h"
 #include "gateway/kv/trace.h"
 #include "gateway/lock/objlocks.h"
+#include "gateway/replication/slot.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/session_locks.h"
 
@@ -316,6 +317,7 @@ session_close(struct gw_session *s)
 	gw_session_drop_portals(s, NULL, true);
 	gw_pending_abort(s->pending);
 	gw_rowlocks_end(s->locks);
+	gw_slots_end_session(s);
 	gw_activity_end(s);
 	if (s->cancel)
 		gw_cancel_remove(s->w, s->cancel);
@@ -332,6 +334,7 @@ struct start {
 	struct stream *stream;
 	struct arena *arena;
 	const struct gw_http_client *http; /* NULL for a SQL client */
+	bool applies;
 };
 
 static void
@@ -342,6 +345,7 @@ session_fiber(void *arg)
 	bool idle = true;
 
 	gw_login_new(s, st->http);
+	s->login->applies = st->applies;
 	arena_free(st->arena);
 	if (gw_session_startup(s))
 		while (turn(s, &idle))
@@ -349,9 +353,9 @@ session_fiber(void *arg)
 	session_close(s);
 }
 
-void
-gw_session_serve(struct gw_worker *w, struct stream *stream,
-    const struct gw_http_client *http)
+static void
+serve(struct gw_worker *w, struct stream *stream,
+    const struct gw_http_client *http, bool applies)
 {
 	struct world *world = w->world;
 	struct arena *a = arena_new(world->arena, "session start");
@@ -360,10 +364,23 @@ gw_session_serve(struct gw_worker *w, struct stream *stream,
 	gw_worker_joined(w);
 	if (http)
 		stream_set_peer(stream, http->peer, "");
-	*st = (struct start){
-	    w, stream, a, http ? arena_dup(a, http, sizeof *http) : NULL};
+	*st = (struct start){w, stream, a,
+	    http ? arena_dup(a, http, sizeof *http) : NULL, applies};
 	(void)fiber_spawn(
 	    world, "session", FIBER_STACK_SESSION, session_fiber, st);
+}
+
+void
+gw_session_serve(struct gw_worker *w, struct stream *stream,
+    const struct gw_http_client *http)
+{
+	serve(w, stream, http, false);
+}
+
+void
+gw_session_serve_apply(struct gw_worker *w, struct stream *stream)
+{
+	serve(w, stream, NULL, true);
 }
 
 struct err *

@@ -17,4 +17,8 @@ struct gw_http_client {
 void gw_session_serve(
     struct gw_worker *w, struct stream *s, const struct gw_http_client *http);
 
+/* The same for an apply worker's in-memory stream. The session needs no
+ * authentication. */
+void gw_session_serve_apply(struct gw_worker *w, struct stream *s);
+
 #endif

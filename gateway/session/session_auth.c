@@ -4,6 +4,7 @@
 #include "base/log_text.h"
 #include "base/metrics.h"
 #include "base/tls.h"
+#include "gateway/replication/slot.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/login.h"
 #include "gateway/session/session_proxy.h"
@@ -123,7 +124,7 @@ over_tcp(const struct gw_session *s)
 {
 	struct cidr address;
 
-	return !s->login->http &&
+	return !s->login->http && !s->login->applies &&
 	       cidr_of_endpoint(stream_peer(s->stream), &address);
 }
 
@@ -134,7 +135,7 @@ read_proxy_header(struct gw_session *s)
 	const struct gw_proxies *proxies = s->w->conf->proxies;
 	struct err *e = NULL;
 
-	if (l->http)
+	if (l->http || l->applies)
 		return NULL;
 	if (proxies)
 		l->bytes_left -= PROXY_BYTES;
@@ -271,18 +272,25 @@ handshake(struct gw_session *s, struct wire_startup *p)
 }
 
 static struct err *
-check_replication(struct arena *a, struct str value)
+check_replication(struct gw_session *s, struct str value)
 {
 	struct val wanted = val_bool(true);
+	struct arena *a = s->arena;
 
-	if (!str_eq(value, STR("database")) &&
-	    ex_in(a, &ex_env_default, EX_BOOL, -1, value, &wanted))
+	s->login->replicates = str_eq(value, STR("database"));
+	if (s->login->replicates)
+		return gw_slot_check_role(a, gw_worker_catalog(s->w),
+		    s->login->role, "start walsender");
+	if (ex_in(a, &ex_env_default, EX_BOOL, -1, value, &wanted))
 		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "invalid value for parameter \"replication\": \"%.*s\"",
 		    STR_FMT(value));
-	return wanted.u.b ? ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				"replication connections are not supported")
-			  : NULL;
+	if (!wanted.u.b)
+		return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		"physical replication connections are not supported"),
+	    "For logical replication, connect with replication=database.");
 }
 
 static struct err *
@@ -309,7 +317,7 @@ apply_settings(struct gw_session *s, const struct wire_param_pair *p, size_t n)
 	}
 	for (size_t i = 0; i < n; i++)
 		if (str_eq(p[i].name, STR("replication")))
-			TRY(check_replication(s->arena, p[i].value));
+			TRY(check_replication(s, p[i].value));
 		else if (!str_eq(p[i].name, STR("options")))
 			TRY(apply_setting(s, &p[i]));
 	return NULL;

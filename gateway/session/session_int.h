@@ -339,6 +339,12 @@ void gw_session_extended(struct gw_session *s, uint8_t type, struct str body);
 void gw_session_begin(struct gw_session *s, struct gw_portal *p);
 void gw_session_end(struct gw_session *s);
 
+/* ---- session_replication.c ---- */
+/* Runs the text if the session and the text are those of a replication command.
+ */
+struct err *gw_session_replicate(
+    struct gw_session *s, struct str text, bool *taken);
+
 /* ---- txn.c ---- */
 /* 25P02 unless this statement may run in a failed block. */
 struct err *gw_txn_allow(

@@ -331,6 +331,13 @@ gw_session_output(struct gw_session *s)
 	return &s->out;
 }
 
+struct stream *
+gw_session_stream(struct gw_session *s)
+{
+	ASSERT(!s->in.open);
+	return s->stream;
+}
+
 struct err *
 gw_session_copy_read(struct gw_portal *p, struct gw_copy_input *out)
 {

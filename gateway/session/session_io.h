@@ -16,6 +16,8 @@ struct err *gw_session_copy_read(
     struct gw_portal *p, struct gw_copy_input *out);
 /* The buffer that gathers messages for the client. */
 struct buf *gw_session_output(struct gw_session *s);
+/* For a caller that has flushed that buffer and speaks for the session. */
+struct stream *gw_session_stream(struct gw_session *s);
 /* Hands gathered output to the stream; waits for a slow client. */
 void gw_session_flush(struct gw_session *s);
 /* The same once GW_OUT_CHUNK has gathered: 57014 or 08006 when the client went

@@ -61,8 +61,12 @@ run_all(struct gw_session *s, struct gw_timing *t, struct arena *trees,
 	struct sql_stmt *stmts;
 	size_t n;
 	struct err *e;
+	bool taken;
 
 	gw_activity_query(s, text);
+	e = gw_session_replicate(s, text, &taken);
+	if (taken)
+		return e;
 	e = gw_session_parse(s, trees, text, &stmts, &n);
 	if (!e && n == 0)
 		wire_empty_query(&s->out);

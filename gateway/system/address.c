@@ -2,6 +2,7 @@
 
 #include "base/utf8.h"
 #include "cluster/catalog_kind.h"
+#include "cluster/publication.h"
 #include "expr/array/array.h"
 #include "gateway/system/pg_catalog/triggers.h"
 #include "sql/bind/extension.h"
@@ -200,6 +201,26 @@ name_cast(
 }
 
 static struct gw_address *
+add_published(struct listing *l, const struct cl_object *o,
+    const struct cl_object *publication)
+{
+	const struct cl_object *t = cl_publication_target(l->env->catalog, o);
+	struct str name = publication->u.publication.name;
+	struct gw_address *x =
+	    add(l, cl_kinds[o->kind].catalog, o->id, cl_object_noun(o),
+		t && t->kind == CL_TABLE ? schema_name(l, t->u.table.schema)
+					 : STR_NONE,
+		t ? cl_object_label(t) : STR_NONE);
+
+	x->identity = arena_printf(
+	    l->a, "%s in publication %.*s", x->identity, STR_FMT(name));
+	x->args = text_array(l->a, &name, 1);
+	x->schema = STR_NONE;
+	x->unique = false;
+	return x;
+}
+
+static struct gw_address *
 add_whole(struct listing *l, const struct cl_object *o)
 {
 	const struct cl_kind_info *kind = &cl_kinds[o->kind];
@@ -214,6 +235,8 @@ add_whole(struct listing *l, const struct cl_object *o)
 		return add_constraint(l, oid, parent, name);
 	if (kind->attached)
 		return add_on(l, kind->catalog, oid, kind->name, parent, name);
+	if (kind->parent == CL_PUBLICATION)
+		return add_published(l, o, parent);
 	x = add(l, kind->catalog, oid, cl_object_noun(o),
 	    kind->parent == CL_SCHEMA ? schema_name(l, parent->id) : STR_NONE,
 	    name);

@@ -1,4 +1,5 @@
 #include "regress/sim/world_sim.h"
+#include "regress/sim/tunnel.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -267,6 +268,16 @@ op_engine_open(struct world *w, struct arena *a,
 	return h->opts.engine_open(h->opts.arg, w, a, conf, out);
 }
 
+static struct err *
+sim_stream_connect(struct world *w, struct arena *a, const char *addr,
+    uint64_t deadline_us, struct stream **out)
+{
+	(void)a;
+	(void)deadline_us;
+	*out = sim_tunnel_connect(w, addr);
+	return NULL;
+}
+
 static const struct world_ops sim_ops = {
     .mono_us = op_mono,
     .wall_us = op_wall,
@@ -281,6 +292,7 @@ static const struct world_ops sim_ops = {
     .net_pause = sim_net_pause,
     .net_close = sim_net_close,
     .net_peer = sim_net_peer,
+    .stream_connect = sim_stream_connect,
     .engine_open = op_engine_open,
 };
 

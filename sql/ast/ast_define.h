@@ -1,5 +1,5 @@
-/* Trees of the statements about operators, casts, event triggers, collations
- * and text search objects. */
+/* Trees of the statements about operators, casts, event triggers, collations,
+ * text search objects, publications and subscriptions. */
 #ifndef SQL_AST_AST_DEFINE_H
 #define SQL_AST_AST_DEFINE_H
 
@@ -12,6 +12,8 @@ enum sql_define_kind {
 	SQL_DEF_COLLATION,
 	SQL_DEF_TS_CONFIG,
 	SQL_DEF_TS_DICTIONARY,
+	SQL_DEF_PUBLICATION,
+	SQL_DEF_SUBSCRIPTION,
 	SQL_DEF_LARGE_OBJECT, /* its name is its OID */
 	/* Users cannot create the following kinds, so only DROP has a tree. */
 	SQL_DEF_DROP_ONLY,
@@ -21,10 +23,8 @@ enum sql_define_kind {
 	SQL_DEF_LANGUAGE,
 	SQL_DEF_OPCLASS,
 	SQL_DEF_OPFAMILY,
-	SQL_DEF_PUBLICATION,
 	SQL_DEF_RULE,
 	SQL_DEF_SERVER,
-	SQL_DEF_SUBSCRIPTION,
 	SQL_DEF_TABLESPACE,
 	SQL_DEF_TRANSFORM,
 	SQL_DEF_TS_PARSER,
@@ -68,6 +68,38 @@ struct sql_ts_mapping {
 	uint32_t n_tokens, n_dictionaries;
 };
 
+/* A table or a schema in CREATE or ALTER PUBLICATION. */
+struct sql_published {
+	bool is_schema;
+	struct sql_name name; /* name.name is NULL for CURRENT_SCHEMA */
+	bool only;
+	const char **columns;
+	uint32_t n_columns;
+	struct sql_expr *filter;
+};
+
+/* The clauses of a statement on a publication or a subscription. */
+struct sql_replication {
+	enum sql_replication_form {
+		SQL_REPLICATION_OPTIONS,
+		/* These change the tables, or a subscription's publications. */
+		SQL_REPLICATION_ADD,
+		SQL_REPLICATION_DROP,
+		SQL_REPLICATION_SET,
+		SQL_REPLICATION_CONNECTION,
+		SQL_REPLICATION_REFRESH,
+		SQL_REPLICATION_ENABLE,
+		SQL_REPLICATION_SKIP
+	} form;
+	struct sql_options options;
+	bool all_tables;
+	struct sql_published *objects;
+	uint32_t n_objects;
+	const char *conninfo;
+	const char **publications;
+	uint32_t n_publications;
+};
+
 struct sql_define {
 	enum sql_define_kind kind;
 	enum sql_define_action action;
@@ -87,6 +119,7 @@ struct sql_define {
 	struct sql_options filters; /* WHEN: each is a list of strings */
 	char enabled;               /* as in pg_event_trigger */
 	struct sql_ts_mapping mapping;
+	struct sql_replication replication;
 };
 
 #endif

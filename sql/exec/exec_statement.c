@@ -2,6 +2,7 @@
  * foreign keys, AFTER triggers, and the end of its writes. */
 #include "expr/guarded.h"
 #include "expr/numeric/currency.h"
+#include "sql/constraint/published.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/spill/store.h"
@@ -17,6 +18,10 @@ sql_change_node(
 	ASSERT(!x->parent);
 	if (sql_change_is_instead(ch))
 		return sql_instead_node(x, ch, out);
+	if (ch->kind == SQL_STMT_UPDATE || ch->kind == SQL_STMT_DELETE ||
+	    ch->n_set)
+		TRY(sql_check_published(x->arena, x->env->catalog, ch->table,
+		    ch->kind == SQL_STMT_DELETE));
 	if (ch->joining)
 		return sql_modify_node(x, ch, out);
 	if (ch->kind == SQL_STMT_INSERT)

@@ -262,7 +262,7 @@ starts_with_string(struct str rest)
 struct str
 sql_before_password(struct str text)
 {
-	bool defines = false, defines_role = false;
+	bool defines = false, defines_role = false, subscribes = false;
 	size_t at = 0;
 
 	while (at < text.len) {
@@ -271,6 +271,10 @@ sql_before_password(struct str text)
 		if (str_ieq(word, STR("password")) &&
 		    (defines_role || starts_with_string(str_skip(text, at))))
 			return str_of(text.p, at);
+		/* A connection string may have a password in several forms. */
+		if (subscribes && str_ieq(word, STR("connection")))
+			return str_of(text.p, at);
+		subscribes |= str_ieq(word, STR("subscription")) && defines;
 		defines_role |= defines && (str_ieq(word, STR("role")) ||
 					       str_ieq(word, STR("user")) ||
 					       str_ieq(word, STR("group")));

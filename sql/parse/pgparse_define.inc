@@ -248,6 +248,108 @@ drop_named(struct conv *c, ObjectType type, const char *name, bool if_exists)
 	return d;
 }
 
+/* ---- publications and subscriptions ---- */
+
+static struct sql_define *
+new_replication(struct conv *c, ObjectType type, enum sql_define_action action,
+    const char *name, const List *with)
+{
+	struct sql_define *d = new_define(c, type, action, NULL);
+
+	d->objects->name.name = dup(c, name);
+	d->replication.options = options(c, with);
+	return d;
+}
+
+static struct sql_define *
+with_published(struct conv *c, struct sql_define *d, const List *list)
+{
+	struct sql_replication *r = &d->replication;
+	const ListCell *lc;
+
+	r->objects = NEW_N(c->arena, struct sql_published, (size_t)list_length(list));
+	foreach (lc, list) {
+		const PublicationObjSpec *spec = lfirst(lc);
+		const PublicationTable *t = spec->pubtable;
+		struct sql_published *x = &r->objects[r->n_objects++];
+
+		x->is_schema = spec->pubobjtype != PUBLICATIONOBJ_TABLE;
+		if (x->is_schema) {
+			x->name.name = dup(c, spec->name);
+			continue;
+		}
+		x->name = relation(c, t->relation);
+		x->only = !t->relation->inh;
+		x->columns = strings(c, t->columns, &x->n_columns);
+		defer_expr(c, t->whereClause, &x->filter);
+	}
+	return d;
+}
+
+static struct sql_define *
+create_publication(struct conv *c, const CreatePublicationStmt *q)
+{
+	struct sql_define *d = new_replication(
+	    c, OBJECT_PUBLICATION, SQL_DEFINE_CREATE, q->pubname, q->options);
+
+	d->replication.form = SQL_REPLICATION_ADD;
+	d->replication.all_tables = q->for_all_tables;
+	return with_published(c, d, q->pubobjects);
+}
+
+static struct sql_define *
+alter_publication(struct conv *c, const AlterPublicationStmt *q)
+{
+	struct sql_define *d = new_replication(
+	    c, OBJECT_PUBLICATION, SQL_DEFINE_ALTER, q->pubname, q->options);
+
+	d->replication.form = q->options                   ? SQL_REPLICATION_OPTIONS
+			      : q->action == AP_AddObjects  ? SQL_REPLICATION_ADD
+			      : q->action == AP_DropObjects ? SQL_REPLICATION_DROP
+							    : SQL_REPLICATION_SET;
+	return with_published(c, d, q->pubobjects);
+}
+
+static struct sql_define *
+with_publisher(struct conv *c, struct sql_define *d, const char *conninfo,
+    const List *publications)
+{
+	struct sql_replication *r = &d->replication;
+
+	r->conninfo = dup(c, conninfo);
+	r->publications = strings(c, publications, &r->n_publications);
+	return d;
+}
+
+static struct sql_define *
+create_subscription(struct conv *c, const CreateSubscriptionStmt *q)
+{
+	return with_publisher(c,
+	    new_replication(c, OBJECT_SUBSCRIPTION, SQL_DEFINE_CREATE, q->subname, q->options),
+	    q->conninfo, q->publication);
+}
+
+static struct sql_define *
+alter_subscription(struct conv *c, const AlterSubscriptionStmt *q)
+{
+	static const enum sql_replication_form forms[] = {
+	    [ALTER_SUBSCRIPTION_OPTIONS] = SQL_REPLICATION_OPTIONS,
+	    [ALTER_SUBSCRIPTION_CONNECTION] = SQL_REPLICATION_CONNECTION,
+	    [ALTER_SUBSCRIPTION_SET_PUBLICATION] = SQL_REPLICATION_SET,
+	    [ALTER_SUBSCRIPTION_ADD_PUBLICATION] = SQL_REPLICATION_ADD,
+	    [ALTER_SUBSCRIPTION_DROP_PUBLICATION] = SQL_REPLICATION_DROP,
+	    [ALTER_SUBSCRIPTION_REFRESH] = SQL_REPLICATION_REFRESH,
+	    [ALTER_SUBSCRIPTION_ENABLED] = SQL_REPLICATION_ENABLE,
+	    [ALTER_SUBSCRIPTION_SKIP] = SQL_REPLICATION_SKIP};
+	struct sql_define *d = new_replication(
+	    c, OBJECT_SUBSCRIPTION, SQL_DEFINE_ALTER, q->subname, q->options);
+
+	d->replication.form = forms[q->kind];
+	return with_publisher(c, d, q->conninfo, q->publication);
+}
+
+/* ---- all kinds ---- */
+
 static struct sql_define *
 define_of(struct conv *c, const void *n)
 {
@@ -266,6 +368,14 @@ define_of(struct conv *c, const void *n)
 		return create_cast(c, n);
 	case T_CreateEventTrigStmt:
 		return create_event_trigger(c, n);
+	case T_CreatePublicationStmt:
+		return create_publication(c, n);
+	case T_AlterPublicationStmt:
+		return alter_publication(c, n);
+	case T_CreateSubscriptionStmt:
+		return create_subscription(c, n);
+	case T_AlterSubscriptionStmt:
+		return alter_subscription(c, n);
 	case T_AlterEventTrigStmt:
 		return enable_event_trigger(c, n);
 	case T_AlterOperatorStmt:

@@ -1,6 +1,7 @@
 #include "sql/print/print_object.h"
 
 #include "cluster/catalog_kind.h"
+#include "cluster/publication.h"
 #include "sql/bind/operator.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/user_type.h"
@@ -36,6 +37,11 @@ sql_describe_object(struct arena *a, const struct cl_catalog *c,
 
 	if (o->kind == CL_OPERATOR || o->kind == CL_CAST)
 		return describe_by_types(a, c, env, o);
+	if (parent && parent->kind == CL_PUBLICATION &&
+	    cl_publication_target(c, o))
+		return arena_printf(a, "publication of %s in %s",
+		    sql_describe_object(a, c, env, cl_publication_target(c, o)),
+		    sql_describe_object(a, c, env, parent));
 	if (parent && cl_kinds[parent->kind].is_relation)
 		return arena_printf(a, "%s %.*s on %s", noun, STR_FMT(name),
 		    sql_describe_object(a, c, env, parent));

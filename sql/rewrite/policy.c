@@ -73,6 +73,18 @@ sql_policy_define(struct arena *a, const struct sql_env *env,
 	return NULL;
 }
 
+struct err *
+sql_policy_bind(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_stored_sql *sql,
+    struct expr **out)
+{
+	struct sql_bind b = {.arena = a, .env = sql_stored_env(a, env, sql)};
+	const struct sql_expr *tree;
+
+	TRY(sql_stored_expr(a, sql->text, &tree));
+	return bind_tree(&b, t, tree, out);
+}
+
 /* Only a subquery can lead back to a table whose policies are being bound. */
 static struct err *
 check_recursion(

@@ -67,6 +67,10 @@ struct err *sql_secure_locked(
 struct err *sql_policy_define(struct arena *a, const struct sql_env *env,
     const struct cl_object *table, const struct sql_expr *e, struct str text,
     struct cl_stored_sql *out);
+/* Binds such a condition, which has no subquery, over the table row. */
+struct err *sql_policy_bind(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_stored_sql *sql,
+    struct expr **out);
 /* Makes the query over which a condition of a policy on `t` is bound. b->env is
  * that of the stored text. */
 struct err *sql_policy_query(

@@ -6,6 +6,8 @@
  * snapshot] of consecutive primary keys. The keys come from the change lists,
  * or from the rows themselves where the lists are incomplete or too long. */
 #include "base/mutate.h"
+#include "cluster/chunk.h"
+#include "cluster/scan_hints.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/read/scan_int.h"
@@ -43,8 +45,8 @@ st_scan_raw_check(const struct st_scan *s, uint32_t index)
 	if (!(m->flags & CL_SCAN_VERSIONS))
 		return NULL;
 	if (m->flags != CL_SCAN_VERSIONS || index || m->filter.len ||
-	    m->n_columns || m->limit || m->end.len || m->after.len ||
-	    s->n_among || s->n_candidates || s->program)
+	    m->n_columns || m->limit || (m->end.len && m->since) ||
+	    m->after.len || s->n_among || s->n_candidates || s->program)
 		return st_scan_malformed(
 		    s->arena, "row versions cannot be ordered or filtered");
 	if (m->snapshot <= CL_SNAPSHOT_NEW || m->strict ||
@@ -151,15 +153,22 @@ st_scan_take_versions(
 	uint32_t rows = s->n_rows;
 	uint64_t bytes = s->bytes;
 	cl_stamp later = UINT64_MAX;
+	bool changes = s->m->hints & CL_HINT_CHANGES;
 	struct cl_row_head h;
 
+	if (changes && cl_key_is_chunk(key))
+		return;
 	do {
 		if (!cl_row_head(value, &h) || h.stamp >= later) {
 			fail(s, ERRCODE_DATA_CORRUPTED, "a malformed version");
 			return;
 		}
-		if (h.stamp <= s->m->since)
+		if (h.stamp <= s->m->since) {
+			if (changes && s->n_rows > rows &&
+			    !(h.flags & CL_ROW_TOMBSTONE))
+				add_version(s, key, value, rows, bytes);
 			return;
+		}
 		if (h.stamp <= s->m->snapshot)
 			add_version(s, key, value, rows, bytes);
 		if (h.stamp <= v->horizon) {

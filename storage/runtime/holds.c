@@ -1,6 +1,7 @@
 #include "storage/runtime/holds.h"
 
 #include "base/mutate.h"
+#include "cluster/publication.h"
 #include "storage/runtime/peer.h"
 
 #define HOLDS_MAX    8192u
@@ -255,7 +256,10 @@ static struct cl_lowest_hold
 lowest_here(struct st_node *n, bool with_restart)
 {
 	const struct st_holds *all = holds_of(n);
-	struct cl_lowest_hold least = {UINT64_MAX, UINT64_MAX};
+	/* A replication slot is a hold that needs no renewal. */
+	cl_stamp slots =
+	    n->witness ? UINT64_MAX : cl_slots_lowest(n->catalog.snap);
+	struct cl_lowest_hold least = {slots, slots};
 
 	LIST_FOREACH(at, &all->all)
 	{

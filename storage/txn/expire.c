@@ -2,7 +2,9 @@
 
 #include "cluster/key.h"
 #include "cluster/pending.h"
+#include "cluster/publication.h"
 #include "cluster/row.h"
+#include "expr/outcome_row.h"
 #include "storage/raft/group.h"
 #include "storage/txn/propose.h"
 
@@ -12,10 +14,22 @@ struct old {
 	struct arena *arena; /* a root */
 	struct str prefix, from;
 	cl_stamp before;
+	struct cl_catalog *catalog;
 	struct cl_span span;
 	struct cl_cond *conds; /* that they are still the same */
 	uint32_t n, cap;
 };
+
+/* A node that is behind may not know a young subscription, but the row of such
+ * a subscription is young too. */
+static bool
+is_live_progress(const struct old *o, struct str key)
+{
+	uint8_t id[16];
+
+	return ex_outcome_id(o->arena, str_skip(key, CL_KEY_PREFIX), id) &&
+	       cl_find(o->catalog, CL_SUBSCRIPTION, cl_progress_owner(id));
+}
 
 /* Runs on an engine thread. Ids begin with the time: behind a young row there
  * are none that could not wait for it. */
@@ -32,7 +46,8 @@ old_job(struct kv *kv, void *arg)
 
 		if (!cl_key_is_under(k, o->prefix))
 			break;
-		if (!cl_row_head(v, &h) || (h.flags & CL_ROW_TOMBSTONE))
+		if (!cl_row_head(v, &h) || (h.flags & CL_ROW_TOMBSTONE) ||
+		    is_live_progress(o, k))
 			continue;
 		if (h.stamp >= o->before)
 			break;
@@ -82,8 +97,10 @@ expire_group(struct st_group *g, struct arena *a, cl_stamp before)
 		    .prefix = buf_view(&prefix),
 		    .from = from,
 		    .before = before,
+		    .catalog = cl_catalog_ref(g->node->catalog.snap),
 		    .span = st_group_span(g)};
 
+		cl_catalog_keep(o.catalog, s->arena);
 		engine_run(
 		    g->node->engine, ENGINE_LANE_ANY, ENGINE_READ, old_job, &o);
 		from = o.n && delete_old(g, &o) && o.n == SLICE_ROWS

@@ -13,6 +13,8 @@ static const struct gw_definable *const kinds[SQL_DEF_DROP_ONLY + 1] = {
     [SQL_DEF_COLLATION] = &gw_collations,
     [SQL_DEF_TS_CONFIG] = &gw_ts_configs,
     [SQL_DEF_TS_DICTIONARY] = &gw_ts_dictionaries,
+    [SQL_DEF_PUBLICATION] = &gw_publications,
+    [SQL_DEF_SUBSCRIPTION] = &gw_subscriptions,
     [SQL_DEF_DROP_ONLY] = &gw_absent_kinds,
 };
 
@@ -27,6 +29,30 @@ gw_written_name(struct arena *a, const struct sql_name *n)
 {
 	return n->schema ? arena_printf(a, "%s.%s", n->schema, n->name)
 			 : n->name;
+}
+
+struct err *
+gw_define_find_in_database(struct gw_portal *p,
+    const struct sql_define_object *name, const struct cl_object **out)
+{
+	enum cl_kind kind = kind_of(p->st->stmt->u.define)->kind;
+
+	*out = cl_find_name(
+	    p->env.catalog, kind, p->env.database, str_c(name->name.name));
+	return *out ? NULL
+		    : cl_undefined(p->arena, kind, str_c(name->name.name));
+}
+
+struct err *
+gw_define_option_once(
+    struct arena *a, const struct sql_options *options, uint32_t i)
+{
+	for (uint32_t k = 0; k < i; k++)
+		if (strcmp(options->items[k].name, options->items[i].name) == 0)
+			return err_at(ERR(a, ERRCODE_SYNTAX_ERROR,
+					  "conflicting or redundant options"),
+			    options->items[i].position);
+	return NULL;
 }
 
 struct err *
@@ -136,6 +162,8 @@ drop(struct gw_portal *p, const struct sql_define *d)
 			continue;
 		}
 		TRY(e);
+		if (kind_of(d)->before_drop)
+			TRY(kind_of(d)->before_drop(p, o));
 		names[what.n] = cl_object_label(o);
 		ids[what.n++] = o->id;
 	}

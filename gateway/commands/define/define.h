@@ -17,6 +17,9 @@ struct gw_definable {
 	struct err *(*alter)(struct gw_portal *p, const struct sql_define *d);
 	/* Replaces the usual test of ownership, unless it is NULL. */
 	struct err *(*must_own)(struct gw_portal *p, const struct cl_object *o);
+	/* Runs for each object that is about to be dropped; may be NULL. */
+	struct err *(*before_drop)(
+	    struct gw_portal *p, const struct cl_object *o);
 	struct err *(*after_drop)(struct gw_portal *p); /* may be NULL */
 };
 

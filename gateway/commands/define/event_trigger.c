@@ -8,17 +8,6 @@
 #include "sql/routine/callee.h"
 
 static struct err *
-find(struct gw_portal *p, const struct sql_define_object *n,
-    const struct cl_object **out)
-{
-	struct str name = str_c(n->name.name);
-
-	*out = cl_find_name(
-	    p->env.catalog, CL_EVENT_TRIGGER, p->env.database, name);
-	return *out ? NULL : cl_undefined(p->arena, CL_EVENT_TRIGGER, name);
-}
-
-static struct err *
 read_tag(
     struct arena *a, enum cl_event event, const char *written, struct str *out)
 {
@@ -140,4 +129,4 @@ enable(struct gw_portal *p, const struct sql_define *d)
 }
 
 const struct gw_definable gw_event_triggers = {
-    CL_EVENT_TRIGGER, find, create, .alter = enable};
+    CL_EVENT_TRIGGER, gw_define_find_in_database, create, .alter = enable};

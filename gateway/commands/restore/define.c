@@ -3,6 +3,7 @@
  * except for roles (roles.c), placements and partition bounds (create.c). */
 #include "cluster/needs.h"
 #include "cluster/options.h"
+#include "cluster/publication.h"
 #include "expr/scalar/reg.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/system/objects.h"
@@ -108,7 +109,7 @@ define_table(struct gw_restore *r, struct cl_table *t)
 
 	t->database = gw_restore_id(r, CL_DATABASE, t->database);
 	t->version = 1;
-	t->goes_to = t->row_type = 0;
+	t->goes_to = t->row_type = t->generation = 0;
 	t->replica_index = gw_restore_oid(r, t->replica_index);
 	t->cluster_index = gw_restore_oid(r, t->cluster_index);
 	t->partitioning.parent = gw_restore_oid(r, t->partitioning.parent);
@@ -292,6 +293,17 @@ define_by_kind(struct gw_restore *r, struct arena *a, struct cl_object *o)
 	case CL_POLICY:
 		define_sql(r, o->u.policy.visible);
 		define_sql(r, o->u.policy.check);
+		break;
+	case CL_PUBLICATION:
+		break;
+	case CL_PUBLICATION_TABLE:
+	case CL_PUBLICATION_SCHEMA:
+		o->u.entry.target =
+		    o->kind == CL_PUBLICATION_TABLE
+			? gw_restore_oid(r, o->u.entry.target)
+			: gw_restore_id(r, CL_SCHEMA, o->u.entry.target);
+		define_sql(r, o->u.entry.filter);
+		cl_publication_sign(a, &o->u.entry);
 		break;
 	case CL_STATISTICS:
 		o->u.statistics.table =

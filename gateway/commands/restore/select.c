@@ -124,7 +124,10 @@ request(struct gw_restore *r, const struct cl_object *o)
 {
 	struct gw_restore_item *item = gw_restore_item(r, o);
 
-	if (item->requested || o->unnamed)
+	/* A copy of a subscription would take changes away from the original,
+	 * and a single table is restored without its publications. */
+	if (item->requested || o->unnamed || o->kind == CL_SUBSCRIPTION ||
+	    (o->kind == CL_PUBLICATION_TABLE && r->root->kind == CL_TABLE))
 		return;
 	item->requested = item->copied = true;
 	item->existing = NULL;

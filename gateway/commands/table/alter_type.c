@@ -2,6 +2,7 @@
  * it is, only the catalog changes. Otherwise the table is rewritten. */
 #include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/routine/event.h"
 #include "gateway/schema/depend.h"
@@ -134,6 +135,9 @@ check_users(struct gw_alter_run *x, const struct cl_column *c)
 
 		if (o->kind == CL_ROUTINE)
 			use = "by a function or procedure";
+		if (o->kind == CL_PUBLICATION_TABLE &&
+		    cl_ids_have(o->u.entry.inputs, o->u.entry.n_inputs, c->id))
+			use = "by a publication WHERE clause";
 		if (cl_kinds[o->kind].attached)
 			use = arena_printf(
 			    x->a, "in a %s definition", cl_object_noun(o));

@@ -1,11 +1,13 @@
 /* The requests of a table rewrite, and the table and indexes that they define.
  */
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "expr/text/collation.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/pending.h"
 #include "gateway/schema/renumber.h"
 #include "sql/bind/stored.h"
 #include "sql/define/bind_exclusion.h"
@@ -426,6 +428,12 @@ gw_rewrite_create(
 		columns[i].missing = STR_NONE;
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	TRY(gw_place_copy(ch, &t->placement));
+	/* Uncommitted changes are in the copy, where no slot can tell them from
+	 * the other rows. */
+	t->generation = gw_has_level(ch->stmt, CL_LEVEL_SAFETY) &&
+				!gw_pending_has_written(ch->stmt, t->id)
+			    ? cl_table_generation(t)
+			    : 0;
 	r->id = t->id = o.id = cl_ddl_ids_in(ch->ddl, old->id, GW_TABLE_IDS);
 	t->oid = t->row_type = 0;
 	t->pkey_name = STR_NONE;

@@ -377,3 +377,31 @@ gw_travel_import(struct gw_session *s, struct gw_portal *p)
 	give_to_block(s, p);
 	return NULL;
 }
+
+/* ---- snapshots of replication slots ---- */
+
+struct str
+gw_travel_identifier(struct gw_session *s, struct arena *a, cl_stamp stamp)
+{
+	return identifier(
+	    s, a, &(struct exported){stamp, s->database, EXPORTED_READ_ONLY});
+}
+
+struct err *
+gw_travel_may_adopt(struct gw_session *s, struct arena *a, const char *what)
+{
+	if (s->txn == GW_TXN_IDLE || !has_isolation(s, "repeatable read"))
+		return ERR(a, ERRCODE_INVALID_TRANSACTION_STATE,
+		    "%s must be called in a REPEATABLE READ transaction", what);
+	return check_first(s, a, what);
+}
+
+void
+gw_travel_adopt(struct gw_session *s, cl_stamp stamp)
+{
+	ASSERT(!s->snapshot);
+	s->snapshot = gw_snapshot_new(s->txn_arena, s->w);
+	s->snapshot->lasting = s->snapshot->past = true;
+	gw_snapshot_fix(s->snapshot, stamp);
+	s->queried = true;
+}

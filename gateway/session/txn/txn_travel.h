@@ -22,4 +22,12 @@ struct err *gw_travel_export(
 /* SET TRANSACTION SNAPSHOT. Yields. */
 struct err *gw_travel_import(struct gw_session *s, struct gw_portal *p);
 
+/* For a new replication slot, whose position `stamp` is: the identifier for SET
+ * TRANSACTION SNAPSHOT, or the block's own snapshot. `what` is for errors. */
+struct str gw_travel_identifier(
+    struct gw_session *s, struct arena *a, cl_stamp stamp);
+struct err *gw_travel_may_adopt(
+    struct gw_session *s, struct arena *a, const char *what);
+void gw_travel_adopt(struct gw_session *s, cl_stamp stamp);
+
 #endif

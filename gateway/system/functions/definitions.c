@@ -513,6 +513,8 @@ BODY(get_expr)
 		TRY(print_default(&p, id, number, &text));
 	else if (str_eq(kind, STR("{POLICY")))
 		TRY(gw_policy_expr(&p, id, number, &text));
+	else if (str_eq(kind, STR("{PUBLICATION")))
+		TRY(gw_publication_expr(&p, id, &text));
 	else if (str_eq(kind, STR("{STATISTICS")))
 		TRY(gw_statistics_exprs(&p, id, &text));
 	else if (str_eq(kind, STR("{CHECK")))

@@ -1,6 +1,7 @@
 /* Functions that answer questions about relations, indexes and keywords. */
 #include <strings.h>
 
+#include "cluster/publication.h"
 #include "expr/array/array.h"
 #include "gateway/system/objects.h"
 #include "sql/access/need.h"
@@ -68,14 +69,16 @@ BODY(column_is_updatable)
 
 BODY(relation_is_publishable)
 {
+	struct gw_caller call;
 	struct gw_class c;
 
 	UNUSED(n);
+	TRY(gw_caller_of(ctx, &call));
 	TRY(class_argument(ctx, args[0], &c));
 	if (c.kind)
-		ex_set_bool(out, c.kind == 'r' && !c.system &&
-				     c.schema != CL_SCHEMA_TEMP &&
-				     !c.table->unlogged);
+		ex_set_bool(out, (c.kind == 'r' || c.kind == 'p') &&
+				     !c.system &&
+				     cl_is_publishable(call.catalog, c.table));
 	return NULL;
 }
 

@@ -1,12 +1,13 @@
 /* What monitoring tools ask about a PostgreSQL server's log and control file.
- * A cluster has no single log, so its position is the volume of all writes. */
+ * A cluster has no single log, so its position is that of logical replication.
+ */
 #include "expr/record/record.h"
 #include "expr/scalar/lsn.h"
 #include "expr/scalar/system_types.h"
-#include "gateway/session/counting.h"
+#include "gateway/kv/snapshot.h"
+#include "gateway/replication/sender.h"
 #include "gateway/system/caller.h"
 
-#define FIRST_LSN         0x1000000u /* clients treat 0/0 as invalid */
 #define FN_CONTROL_SYSTEM 3441u
 /* Those of PostgreSQL 15. */
 #define CONTROL_VERSION 1300
@@ -14,7 +15,7 @@
 
 BODY(current_lsn)
 {
-	struct cl_tally writes;
+	uint64_t lsn;
 	struct gw_session *s;
 
 	UNUSED(args);
@@ -26,8 +27,10 @@ BODY(current_lsn)
 			"recovery is in progress"),
 		    "WAL control functions cannot be executed during "
 		    "recovery.");
-	TRY(gw_counting_read_now(s, ctx->arena, CL_TALLY_WRITES, &writes));
-	*out = ex_lsn(ctx->arena, FIRST_LSN + writes.n[CL_N_WRITTEN_BYTES]);
+	TRY(gw_snapshots_check(
+	    gw_session_worker(s), ctx->arena, "pg_current_wal_lsn()"));
+	TRY(gw_current_lsn(gw_session_stmt(s), ctx->arena, &lsn));
+	*out = ex_lsn(ctx->arena, lsn);
 	return NULL;
 }
 

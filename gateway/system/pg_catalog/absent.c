@@ -7,10 +7,6 @@ static const struct gw_relation relations[] = {
 	.name = "pg_rules",
 	.columns = "schemaname name, tablename name, rulename name, definition "
 		   "text"},
-    {.oid = 12068,
-	.name = "pg_publication_tables",
-	.columns = "pubname name, schemaname name, tablename name, attnames "
-		   "name[], rowfilter text"},
     {.oid = 12090,
 	.name = "pg_prepared_xacts",
 	.columns =

@@ -312,11 +312,17 @@ gw_set_options(struct gw_fill *f, const char *column, struct str list)
 	gw_set_strs(f, column, entries, n);
 }
 
+const char *
+gw_tree_handle(struct arena *a, const char *kind, uint32_t id, uint32_t part)
+{
+	return arena_printf(a, "{%s %u %u}", kind, id, part);
+}
+
 void
 gw_set_tree(struct gw_fill *f, const char *column, const char *kind,
     uint32_t id, uint32_t part)
 {
 	if (gw_wants(f, column))
-		gw_set_text(f, column,
-		    arena_printf(f->scratch, "{%s %u %u}", kind, id, part));
+		gw_set_text(
+		    f, column, gw_tree_handle(f->scratch, kind, id, part));
 }

@@ -95,6 +95,8 @@ void gw_set_options(struct gw_fill *f, const char *column, struct str list);
 /* Sets a column of type pg_node_tree to a handle that pg_get_expr resolves. */
 void gw_set_tree(struct gw_fill *f, const char *column, const char *kind,
     uint32_t id, uint32_t part);
+const char *gw_tree_handle(
+    struct arena *a, const char *kind, uint32_t id, uint32_t part);
 
 /* ---- pg_attribute.c ---- */
 
@@ -138,5 +140,11 @@ uint32_t gw_collation_oid(uint32_t type, uint32_t collation);
 struct sql_print;
 struct err *gw_policy_expr(
     const struct sql_print *p, uint32_t id, bool with_check, struct str *out);
+
+/* ---- publications.c ---- */
+
+/* Prints the row filter of a publication's entry, if there is one. */
+struct err *gw_publication_expr(
+    const struct sql_print *p, uint32_t id, struct str *out);
 
 #endif

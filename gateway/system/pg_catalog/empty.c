@@ -29,15 +29,6 @@ static const struct gw_relation relations[] = {
 		   "privtype char!, initprivs aclitem[]!"},
     {GW_TABLE(6243, "pg_parameter_acl", 10097, 10096), .shared = true,
 	.columns = "oid oid!, parname text!, paracl aclitem[]"},
-    {GW_TABLE(6104, "pg_publication", 10107, 10106),
-	.columns = "oid oid!, pubname name!, pubowner oid!, "
-		   "puballtables bool!, pubinsert bool!, pubupdate bool!, "
-		   "pubdelete bool!, pubtruncate bool!, pubviaroot bool!"},
-    {GW_TABLE(6237, "pg_publication_namespace", 10109, 10108),
-	.columns = "oid oid!, pnpubid oid!, pnnspid oid!"},
-    {GW_TABLE(6106, "pg_publication_rel", 10111, 10110),
-	.columns = "oid oid!, prpubid oid!, prrelid oid!, "
-		   "prqual pg_node_tree, prattrs int2vector"},
     {GW_TABLE(6000, "pg_replication_origin", 10086, 10085), .shared = true,
 	.columns = "roident oid!, roname text!"},
     {GW_TABLE(3596, "pg_seclabel", 10092, 10091),
@@ -58,16 +49,6 @@ static const struct gw_relation relations[] = {
 		   "stanumbers5 float4[], stavalues1 anyarray, "
 		   "stavalues2 anyarray, stavalues3 anyarray, "
 		   "stavalues4 anyarray, stavalues5 anyarray"},
-    {GW_TABLE(6100, "pg_subscription", 6101, 10112), .shared = true,
-	.columns = "oid oid!, subdbid oid!, subskiplsn pg_lsn!, "
-		   "subname name!, subowner oid!, subenabled bool!, "
-		   "subbinary bool!, substream bool!, "
-		   "subtwophasestate char!, subdisableonerr bool!, "
-		   "subconninfo text!, subslotname name, "
-		   "subsynccommit text!, subpublications text[]!"},
-    {GW_TABLE(6102, "pg_subscription_rel", 10114, 10113),
-	.columns = "srsubid oid!, srrelid oid!, srsubstate char!, "
-		   "srsublsn pg_lsn"},
     {GW_TABLE(3576, "pg_transform", 10103, 10102),
 	.columns = "oid oid!, trftype oid!, trflang oid!, "
 		   "trffromsql regproc!, trftosql regproc!"},

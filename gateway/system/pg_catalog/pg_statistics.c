@@ -243,16 +243,6 @@ static const struct gw_relation relations[] = {
 	"skip_init int8, skip_new int8, skip_fpw int8, "
 	"skip_rep int8, wal_distance int4, block_distance int4, "
 	"io_depth int4"),
-    VIEW(12227, "pg_stat_replication", NULL,
-	"pid int4, usesysid oid, usename name, "
-	"application_name text, client_addr inet, "
-	"client_hostname text, client_port int4, "
-	"backend_start timestamptz, backend_xmin xid, "
-	"state text, sent_lsn pg_lsn, write_lsn pg_lsn, "
-	"flush_lsn pg_lsn, replay_lsn pg_lsn, "
-	"write_lag interval, flush_lag interval, "
-	"replay_lag interval, sync_priority int4, "
-	"sync_state text, reply_time timestamptz"),
     VIEW(12232, "pg_stat_slru", NULL,
 	"name text, blks_zeroed int8, blks_hit int8, "
 	"blks_read int8, blks_written int8, blks_exists int8, "
@@ -266,25 +256,6 @@ static const struct gw_relation relations[] = {
 	"latest_end_lsn pg_lsn, latest_end_time timestamptz, "
 	"slot_name text, sender_host text, sender_port int4, "
 	"conninfo text"),
-    VIEW(12244, "pg_stat_subscription", NULL,
-	"subid oid, subname name, pid int4, relid oid, "
-	"received_lsn pg_lsn, last_msg_send_time timestamptz, "
-	"last_msg_receipt_time timestamptz, "
-	"latest_end_lsn pg_lsn, latest_end_time timestamptz"),
-    VIEW(12336, "pg_stat_subscription_stats", NULL,
-	"subid oid, subname name, apply_error_count int8, "
-	"sync_error_count int8, stats_reset timestamptz"),
-    VIEW(12257, "pg_replication_slots", NULL,
-	"slot_name name, plugin name, slot_type text, "
-	"datoid oid, database name, temporary bool, active bool, "
-	"active_pid int4, xmin xid, catalog_xmin xid, "
-	"restart_lsn pg_lsn, confirmed_flush_lsn pg_lsn, "
-	"wal_status text, safe_wal_size int8, two_phase bool"),
-    VIEW(12262, "pg_stat_replication_slots", NULL,
-	"slot_name text, spill_txns int8, spill_count int8, "
-	"spill_bytes int8, stream_txns int8, stream_count int8, "
-	"stream_bytes int8, total_txns int8, total_bytes int8, "
-	"stats_reset timestamptz"),
     VIEW(12275, "pg_stat_user_functions", NULL,
 	"funcid oid, schemaname name, funcname name, calls int8, "
 	"total_time float8, self_time float8"),

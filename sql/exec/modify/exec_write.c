@@ -10,6 +10,7 @@
 #include "sql/access/usage.h"
 #include "sql/constraint/backfilled.h"
 #include "sql/constraint/exclusion.h"
+#include "sql/constraint/published.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/exec_computed.h"
 #include "sql/exec/modify/modify.h"
@@ -574,6 +575,25 @@ write_once(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
  * same edits are then written again, so that their triggers and functions run
  * only once.
  */
+/* The statement's own table has been checked. These may be of a partition, or
+ * of a table that a foreign key's action reaches. */
+static struct err *
+check_published(struct sql_exec *x, const struct cl_table *t,
+    struct sql_edit **es, uint32_t n)
+{
+	bool updates = false, deletes = false;
+
+	if (!cl_kind_count(x->env->catalog, CL_PUBLICATION))
+		return NULL;
+	for (uint32_t i = 0; i < n; i++)
+		if (es[i]->old)
+			*(es[i]->next ? &updates : &deletes) = true;
+	if (updates)
+		TRY(sql_check_published(x->arena, x->env->catalog, t, false));
+	return deletes ? sql_check_published(x->arena, x->env->catalog, t, true)
+		       : NULL;
+}
+
 struct err *
 sql_write_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit **es, uint32_t *n, bool last)
@@ -582,6 +602,7 @@ sql_write_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	struct sql_changed *c;
 	bool again = true;
 
+	TRY(check_published(x, t, es, *n));
 	TRY(changed_of(x, t, &c));
 	if (c->computed)
 		TRY(sql_compute_edits(x, t, a, es, *n));

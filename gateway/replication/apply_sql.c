@@ -1,0 +1,240 @@
+/* The statements that apply changes. Values travel as parameters of type text:
+ * one row as single values, and several rows as one array for each column. */
+#include "expr/type.h"
+#include "gateway/replication/apply_int.h"
+
+#define STATEMENTS_MAX 1000u /* that stay prepared */
+
+struct statement {
+	const struct gw_apply_table *table;
+	const struct gw_apply_row *rows;
+	uint32_t n_rows;
+	struct buf sql;
+	struct buf params; /* as in Bind */
+	uint32_t n_params;
+};
+
+/* ---- parameters ---- */
+
+static void
+put_field(struct buf *b, const struct wire_field *f)
+{
+	buf_be32(
+	    b, f->kind == WIRE_FIELD_TEXT ? (uint32_t)f->text.len : UINT32_MAX);
+	buf_str(b, f->text);
+}
+
+static void
+add_param(struct statement *s, uint32_t column, bool of_key)
+{
+	struct buf *b = &s->params;
+	size_t at = 0;
+
+	s->n_params++;
+	if (s->n_rows > 1) {
+		at = wire_field_begin(b);
+		buf_be32(b, 1); /* dimensions */
+		buf_be32(b, 1); /* it may have NULLs */
+		buf_be32(b, EX_TEXT);
+		buf_be32(b, s->n_rows);
+		buf_be32(b, 1); /* the lower bound */
+	}
+	for (uint32_t i = 0; i < s->n_rows; i++)
+		put_field(
+		    b, &(of_key ? s->rows[i].key : s->rows[i].values)[column]);
+	if (s->n_rows > 1)
+		wire_field_end(b, at);
+}
+
+/* Returns the expression for a column's value. */
+static const char *
+value(struct statement *s, uint32_t column, bool of_key)
+{
+	add_param(s, column, of_key);
+	return arena_printf(s->sql.arena, "%s%u::%s",
+	    s->n_rows > 1 ? "u.c" : "$", s->n_params,
+	    s->table->columns[column].type);
+}
+
+/* The rows of the arrays, once all parameters are known. */
+static void
+put_source(struct statement *s, const char *keyword)
+{
+	if (s->n_rows == 1)
+		return;
+	buf_printf(&s->sql, " %s ROWS FROM (", keyword);
+	for (uint32_t i = 1; i <= s->n_params; i++)
+		buf_printf(
+		    &s->sql, "%spg_catalog.unnest($%u)", i > 1 ? ", " : "", i);
+	for (uint32_t i = 1; i <= s->n_params; i++)
+		buf_printf(&s->sql, "%sc%u", i > 1 ? ", " : ") u (", i);
+	buf_u8(&s->sql, ')');
+}
+
+/* ---- statements ---- */
+
+/* Without a key, one of the equal rows is chosen. They are compared as text,
+ * because some types have no equality. */
+static void
+put_lookup(struct statement *s, const char *keyword)
+{
+	const struct gw_apply_table *t = s->table;
+	struct buf where;
+
+	buf_init(&where, s->sql.arena);
+	buf_str(&where, STR("true"));
+	for (uint32_t i = 0; i < t->remote.n_columns; i++) {
+		if (t->columns[i].finds && t->has_key)
+			buf_printf(&where, " AND t.%s = %s", t->columns[i].name,
+			    value(s, i, true));
+		else if (t->columns[i].finds)
+			buf_printf(&where,
+			    " AND t.%s::text IS NOT DISTINCT FROM %s::text",
+			    t->columns[i].name, value(s, i, true));
+	}
+	put_source(s, keyword);
+	if (t->has_key)
+		buf_printf(&s->sql, " WHERE %s", buf_cstr(&where));
+	else
+		buf_printf(&s->sql,
+		    " WHERE (tableoid, ctid) = (SELECT tableoid, ctid FROM "
+		    "%s%s t WHERE %s LIMIT 1)",
+		    t->only, t->name, buf_cstr(&where));
+}
+
+static void
+put_insert(struct statement *s)
+{
+	const struct gw_apply_table *t = s->table;
+
+	buf_printf(&s->sql, "INSERT INTO %s ", t->name);
+	if (!t->remote.n_columns) {
+		buf_str(&s->sql, STR("DEFAULT VALUES"));
+		return;
+	}
+	for (uint32_t i = 0; i < t->remote.n_columns; i++)
+		buf_printf(&s->sql, "%s%s", i ? ", " : "(", t->columns[i].name);
+	buf_printf(&s->sql, ") OVERRIDING SYSTEM VALUE %s",
+	    s->n_rows > 1 ? "SELECT " : "VALUES (");
+	for (uint32_t i = 0; i < t->remote.n_columns; i++)
+		buf_printf(&s->sql, "%s%s", i ? ", " : "", value(s, i, false));
+	if (s->n_rows == 1)
+		buf_u8(&s->sql, ')');
+	put_source(s, "FROM");
+}
+
+/* A key that stays is left out, unless a trigger needs the update anyway. */
+static bool
+is_assigned(const struct statement *s, uint32_t i)
+{
+	const struct wire_field *key = &s->rows->key[i],
+				*given = &s->rows->values[i];
+
+	return given->kind != WIRE_FIELD_UNCHANGED &&
+	       (!s->table->columns[i].finds || s->table->has_triggers ||
+		   key->kind != given->kind || !str_eq(key->text, given->text));
+}
+
+/* Returns false if there is nothing to set. */
+static bool
+put_update(struct statement *s)
+{
+	const struct gw_apply_table *t = s->table;
+
+	buf_printf(&s->sql, "UPDATE %s%s t", t->only, t->name);
+	for (uint32_t i = 0; i < t->remote.n_columns; i++) {
+		const char *before = s->n_params ? "," : " SET";
+
+		if (is_assigned(s, i))
+			buf_printf(&s->sql, "%s %s = %s", before,
+			    t->columns[i].name, value(s, i, false));
+	}
+	if (!s->n_params)
+		return false;
+	put_lookup(s, "FROM");
+	return true;
+}
+
+/* ---- running ---- */
+
+/* Returns the statement's name, after a Parse if it is new. */
+static const char *
+prepare(struct gw_apply *x, const struct statement *s)
+{
+	struct buf *out = &x->local->out;
+	char *name = map_get(x->statements, buf_view(&s->sql));
+	size_t at;
+
+	if (name)
+		return name;
+	name =
+	    arena_printf(x->statements_arena, "s%zu", map_count(x->statements));
+	map_put(x->statements, buf_view(&s->sql), name);
+	at = wire_begin(out, WIRE_PARSE);
+	wire_cstr_put(out, str_c(name));
+	wire_cstr_put(out, buf_view(&s->sql));
+	buf_be16(out, (uint16_t)s->n_params);
+	for (uint32_t i = 0; i < s->n_params; i++)
+		buf_be32(out, s->n_rows > 1 ? EX_TEXT_ARRAY : EX_TEXT);
+	wire_end(out, at);
+	return name;
+}
+
+static struct err *
+make_room(struct gw_apply *x, struct arena *a)
+{
+	if (x->statements && map_count(x->statements) < STATEMENTS_MAX)
+		return NULL;
+	arena_free(x->statements_arena);
+	x->statements_arena = arena_new(x->arena, "statements");
+	x->statements = map_new(x->statements_arena);
+	return gw_client_query(x->local, a, "DEALLOCATE ALL", NULL);
+}
+
+static void
+put_execution(struct gw_apply *x, const struct statement *s)
+{
+	const char *name = prepare(x, s);
+	struct buf *out = &x->local->out;
+	size_t at = wire_begin(out, WIRE_BIND);
+
+	wire_cstr_put(out, STR(""));
+	wire_cstr_put(out, str_c(name));
+	buf_be16(out, 1); /* one format for all parameters: */
+	buf_be16(out, 1); /* binary */
+	buf_be16(out, (uint16_t)s->n_params);
+	buf_str(out, buf_view(&s->params));
+	buf_be16(out, 0);
+	wire_end(out, at);
+	wire_message_put(out, WIRE_EXECUTE, STR("\0\0\0\0\0"));
+	wire_message_put(out, WIRE_SYNC, STR(""));
+}
+
+struct err *
+gw_apply_rows(struct gw_apply *x, struct arena *a,
+    const struct gw_apply_table *t, enum wire_logical_type type,
+    const struct gw_apply_row *rows, uint32_t n)
+{
+	struct statement s = {.table = t, .rows = rows, .n_rows = n};
+	struct arena *scratch;
+	bool needed = true;
+
+	ASSERT(n == 1 || (n && (t->has_key || type == WIRE_LOGICAL_INSERT)));
+	TRY(gw_apply_begin(x, a));
+	TRY(make_room(x, a));
+	scratch = arena_new(a, "statement");
+	buf_init(&s.sql, scratch);
+	buf_init(&s.params, scratch);
+	if (type == WIRE_LOGICAL_INSERT) {
+		put_insert(&s);
+	} else if (type == WIRE_LOGICAL_UPDATE) {
+		needed = put_update(&s);
+	} else {
+		buf_printf(&s.sql, "DELETE FROM %s%s t", t->only, t->name);
+		put_lookup(&s, "USING");
+	}
+	if (needed)
+		put_execution(x, &s);
+	arena_free(scratch);
+	return needed ? gw_client_await(x->local, a, 'Z') : NULL;
+}

@@ -1,0 +1,173 @@
+#include "gateway/replication/keeper.h"
+
+#include "base/metrics.h"
+#include "cluster/publication.h"
+#include "gateway/replication/apply.h"
+#include "gateway/replication/slot.h"
+#include "gateway/worker/view.h"
+
+#define PASS_US  1000000u
+#define PAUSE_US 50000u /* at least, if the catalog changes often */
+/* A worker that fails keeps its subscription, and goes on reporting. */
+#define SILENT_US 4000000u
+/* The creator of a temporary slot has locked it by this age. */
+#define UNCLAIMED_US 30000000u
+
+struct keeper {
+	struct gw_worker *worker;
+	struct arena *arena;
+	uint64_t retention_us;
+	struct gw_owner owner;
+	struct map *running; /* the subscriptions that have a fiber here */
+};
+
+struct pass {
+	struct arena *arena;
+	const struct cl_catalog *catalog;
+	struct gw_stream_reports reports;
+	uint64_t slot_lag_us, subscription_lag_us;
+	uint32_t lost, failing;
+};
+
+/* ---- subscriptions ---- */
+
+struct launch {
+	struct arena *arena;
+	struct keeper *keeper;
+	uint32_t id;
+};
+
+static void
+worker_fiber(void *arg)
+{
+	struct launch *l = arg;
+
+	gw_apply_run(l->keeper->worker, l->id);
+	(void)map_del(l->keeper->running, MAP_KEY(&l->id));
+	arena_free(l->arena);
+}
+
+static void
+keep_subscription(struct keeper *k, struct pass *p, const struct cl_object *o)
+{
+	struct gw_stream_status s = gw_stream_report(&p->reports, o->id);
+	uint64_t lag_us = gw_stream_lag_us(&s, world_wall_us(k->worker->world));
+	struct launch *l;
+	struct arena *a;
+
+	p->failing += s.error.len > 0;
+	if (!cl_subscription_runs(p->catalog, &o->u.subscription))
+		return;
+	if (lag_us > p->subscription_lag_us)
+		p->subscription_lag_us = lag_us;
+	if (k->worker->draining || map_get(k->running, MAP_KEY(&o->id)) ||
+	    (s.state != GW_STREAM_STOPPED && s.age_us < SILENT_US))
+		return;
+	a = arena_new(k->arena, "launch");
+	l = NEW(a, struct launch);
+	*l = (struct launch){a, k, o->id};
+	map_put(k->running, MAP_KEY(&o->id), l);
+	(void)fiber_spawn(k->worker->world, "subscription", FIBER_STACK_GATEWAY,
+	    worker_fiber, l);
+}
+
+/* ---- slots ---- */
+
+/* The next pass repeats what fails. */
+static void
+keep_slot(struct keeper *k, struct pass *p, const struct cl_object *o)
+{
+	struct gw_stream_status s = gw_stream_report(&p->reports, o->id);
+	/* One gateway with a wrong clock must not invalidate a slot. */
+	uint64_t now_us = cl_stamp_us(gw_clock_now(
+	    gw_peers_clock(k->worker->peers), world_mono_us(k->worker->world)));
+	uint64_t at_us = cl_stamp_us(gw_slot_confirmed(&o->u.slot, &s));
+	uint64_t lag_us = now_us > at_us ? now_us - at_us : 0;
+	bool granted;
+
+	if (o->u.slot.temporary && lag_us > UNCLAIMED_US) {
+		if (!gw_owner_try(&k->owner, p->arena, o->id, &granted) &&
+		    granted)
+			(void)gw_slot_remove(&k->owner, p->arena, o->id);
+		gw_owner_release(&k->owner);
+	}
+	if (cl_slot_loss(p->catalog, &o->u.slot).len)
+		p->lost++;
+	else if (lag_us > k->retention_us)
+		(void)gw_slot_invalidate(&k->owner, p->arena, o->id,
+		    "It was further behind than slot_retention allows.");
+	else if (lag_us > p->slot_lag_us)
+		p->slot_lag_us = lag_us;
+}
+
+/* ---- the loop ---- */
+
+static void
+run_pass(struct keeper *k, struct arena *a)
+{
+	struct cl_catalog *c =
+	    cl_catalog_ref(gw_view_now(k->worker->view, k->worker));
+	struct pass p = {.arena = a, .catalog = c};
+	const struct cl_object *o;
+
+	cl_catalog_keep(c, a);
+	p.reports = gw_stream_reports(k->worker, a);
+	for (size_t at = 0; (o = cl_each(c, CL_SUBSCRIPTION, &at));)
+		keep_subscription(k, &p, o);
+	for (size_t at = 0; (o = cl_each(c, CL_REPLICATION_SLOT, &at));)
+		keep_slot(k, &p, o);
+	metric_set(M_GW_SLOT_LAG, (int64_t)(p.slot_lag_us / 1000000));
+	metric_set(M_GW_SLOTS_LOST, p.lost);
+	metric_set(
+	    M_GW_SUBSCRIPTION_LAG, (int64_t)(p.subscription_lag_us / 1000000));
+	metric_set(M_GW_SUBSCRIPTIONS_FAILING, p.failing);
+}
+
+static bool
+has_work(const struct gw_worker *w)
+{
+	const struct cl_catalog *c = gw_catalog_now(w->catalog);
+
+	return c && !cl_catalog_is_mirror(c) &&
+	       (cl_kind_count(c, CL_SUBSCRIPTION) ||
+		   cl_kind_count(c, CL_REPLICATION_SLOT));
+}
+
+static void
+keeper_fiber(void *arg)
+{
+	struct keeper *k = arg;
+	struct gw_worker *w = k->worker;
+	struct arena *a = arena_new(k->arena, "pass");
+	bool had_work = false;
+
+	while (!gw_worker_stopping(w)) {
+		uint64_t version = gw_catalog_version(w->catalog);
+		bool works = has_work(w);
+
+		/* One more pass resets the metrics. */
+		if (works || had_work)
+			run_pass(k, a);
+		had_work = works;
+		arena_reset(a);
+		(void)fiber_sleep(w->world, world_mono_us(w->world) + PAUSE_US);
+		if (!gw_worker_stopping(w))
+			(void)gw_catalog_wait(w->catalog, version + 1,
+			    world_mono_us(w->world) + PASS_US);
+	}
+}
+
+void
+gw_keeper_start(struct gw_worker *w, uint64_t slot_retention_us)
+{
+	struct arena *a = arena_new(w->world->arena, "replication keeper");
+	struct keeper *k = NEW(a, struct keeper);
+
+	*k = (struct keeper){.worker = w,
+	    .arena = a,
+	    .retention_us = slot_retention_us,
+	    .running = map_new(a)};
+	gw_owner_init(&k->owner, w, a, 0);
+	(void)fiber_spawn(
+	    w->world, "keeper", FIBER_STACK_GATEWAY, keeper_fiber, k);
+}

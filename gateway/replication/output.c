@@ -1,0 +1,36 @@
+#include "gateway/replication/output.h"
+
+#define FIRST_XID 3u /* PostgreSQL reserves the lower ones */
+
+struct err *
+gw_plugin_find(struct arena *a, struct str name, const struct gw_plugin **out)
+{
+	*out = str_eq(name, str_c(gw_pgoutput.name)) ? &gw_pgoutput
+						     : &gw_test_decoding;
+	if (str_eq(name, str_c((*out)->name)))
+		return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		"output plugin \"%.*s\" is not supported", STR_FMT(name)),
+	    "Use pgoutput or test_decoding.");
+}
+
+uint32_t
+gw_output_xid(const struct gw_output *o)
+{
+	return (uint32_t)(o->stamp % (INT32_MAX - FIRST_XID)) + FIRST_XID;
+}
+
+struct err *
+gw_option_bool(struct arena *a, const struct wire_param_pair *option, bool *out)
+{
+	struct val v = val_bool(true);
+
+	if (option->value.p &&
+	    ex_in(a, &ex_env_default, EX_BOOL, -1, option->value, &v))
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "could not parse value \"%.*s\" for parameter \"%.*s\"",
+		    STR_FMT(option->value), STR_FMT(option->name));
+	*out = v.u.b;
+	return NULL;
+}

@@ -1,0 +1,75 @@
+/* Output plugins: they turn decoded transactions into messages. */
+#ifndef GATEWAY_REPLICATION_OUTPUT_H
+#define GATEWAY_REPLICATION_OUTPUT_H
+
+#include "cluster/catalog.h"
+#include "expr/text/charset.h"
+#include "sql/sql.h"
+#include "wire/msg.h"
+
+/* A table as its changes are shown, for as long as the catalog stays the same.
+ * The arrays are by position in table->columns. */
+struct gw_shown_table {
+	const struct sql_env *env; /* with the catalog of that time */
+	const struct cl_table *table;
+	bool *listed; /* the column list has it */
+	bool *is_key; /* it is part of the replica identity */
+	bool has_identity, full_identity;
+	bool described; /* for the plugin's use */
+};
+
+enum gw_event_kind { GW_EVENT_INSERT, GW_EVENT_UPDATE, GW_EVENT_DELETE };
+
+struct gw_row_event {
+	enum gw_event_kind kind;
+	struct gw_shown_table *shown;
+	/* By position in shown->table->columns; NULL if the kind has none. */
+	const struct val *before, *after;
+	const bool *unchanged; /* large values of `after` that were not read */
+	bool key_changed;
+};
+
+struct gw_output;
+
+/* Errors and scratch memory are in `a`. */
+struct gw_plugin {
+	const char *name;
+	bool textual; /* its messages are text */
+	struct err *(*start)(struct gw_output *o, struct arena *a,
+	    const struct wire_param_pair *options, uint32_t n);
+	struct err *(*begin)(struct gw_output *o, struct arena *a);
+	struct err *(*change)(
+	    struct gw_output *o, struct arena *a, const struct gw_row_event *e);
+	struct err *(*truncate)(struct gw_output *o, struct arena *a,
+	    struct gw_shown_table *const *tables, uint32_t n);
+	struct err *(*commit)(struct gw_output *o, struct arena *a);
+};
+extern const struct gw_plugin gw_pgoutput, gw_test_decoding;
+
+struct gw_output {
+	/* Set by the consumer. */
+	const struct gw_plugin *plugin;
+	struct arena *arena;
+	const struct ex_env *ex;
+	const struct ex_charset *charset;
+	struct err *(*emit)(
+	    void *arg, struct arena *a, uint64_t lsn, struct str message);
+	void *arg;
+	/* Set by the plugin. Without publications it wants every table. */
+	void *state;
+	struct str *publications;
+	uint32_t n_publications;
+	/* Set by the feed. */
+	cl_stamp stamp; /* of the transaction */
+};
+
+/* 0A000 for a plugin that is not built in. */
+struct err *gw_plugin_find(
+    struct arena *a, struct str name, const struct gw_plugin **out);
+/* A transaction's id in messages. It follows from the stamp. */
+uint32_t gw_output_xid(const struct gw_output *o);
+/* An option without a value is true. */
+struct err *gw_option_bool(
+    struct arena *a, const struct wire_param_pair *option, bool *out);
+
+#endif

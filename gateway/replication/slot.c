@@ -1,0 +1,452 @@
+#include "gateway/replication/slot.h"
+
+#include "base/log.h"
+#include "base/mutate.h"
+#include "cluster/catalog_kind.h"
+#include "cluster/locks.h"
+#include "cluster/publication.h"
+#include "cluster/roles.h"
+#include "gateway/backup/copy.h"
+#include "gateway/kv/snapshot.h"
+#include "gateway/replication/output.h"
+#include "gateway/schema/ddl_int.h"
+
+/* Until then every node has heard of a new slot, or keeps all history. */
+#define CREATION_HOLD_US 60000000u
+#define LOCK_POLL_US     200000u
+#define LOCK_WAIT_US     (CL_LOCK_LEASE_US + 4000000u)
+/* A session that has just disconnected needs a moment to release its slot. */
+#define LEAVING_US 1000000u
+
+struct err *
+gw_slot_check_name(struct arena *a, struct str name)
+{
+	const char *text = arena_cstr(a, name);
+
+	if (!name.len || name.len > GW_NAME_MAX)
+		return ERR(a,
+		    name.len ? ERRCODE_NAME_TOO_LONG : ERRCODE_INVALID_NAME,
+		    "replication slot name \"%s\" is too %s", text,
+		    name.len ? "long" : "short");
+	if (strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789_") == name.len)
+		return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_INVALID_NAME,
+		"replication slot name \"%s\" contains invalid character",
+		text),
+	    "Use lower case letters, digits and underscores.");
+}
+
+struct err *
+gw_slot_check_role(struct arena *a, const struct cl_catalog *c, uint32_t role,
+    const char *action)
+{
+	const struct cl_role *r = cl_catalog_role(c, role);
+
+	if (r && (r->superuser || r->replication != (role == CL_ROLE_POSTGRES)))
+		return NULL;
+	return ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+	    "must be superuser or replication role to %s", action);
+}
+
+cl_stamp
+gw_slot_confirmed(const struct cl_replication_slot *slot,
+    const struct gw_stream_status *report)
+{
+	return report->flushed > slot->position ? report->flushed - 1
+						: slot->position;
+}
+
+/* ---- catalog changes ---- */
+
+struct edit {
+	uint32_t id;
+	cl_stamp position;
+	const char *lost;
+	bool drop;
+};
+
+static struct err *
+decide_edit(struct gw_change *ch, void *arg)
+{
+	const struct edit *e = arg;
+	const struct cl_object *old =
+	    cl_find(ch->catalog, CL_REPLICATION_SLOT, e->id);
+	struct cl_object o;
+
+	ch->apart = true;
+	ch->nothing =
+	    !old || (!e->drop &&
+			(old->u.slot.lost.len ||
+			    (!e->lost && e->position <= old->u.slot.position)));
+	if (ch->nothing)
+		return NULL;
+	o = *old;
+	if (e->lost)
+		o.u.slot.lost = str_c(e->lost);
+	else
+		o.u.slot.position = e->position;
+	if (e->drop)
+		cl_ddl_drop(ch->ddl, o.kind, o.id);
+	else
+		cl_ddl_replace(ch->ddl, &o);
+	return NULL;
+}
+
+struct err *
+gw_slot_invalidate(
+    struct gw_owner *o, struct arena *a, uint32_t id, const char *why)
+{
+	struct edit e = {.id = id, .lost = why};
+
+	TRY(gw_change_run(gw_owner_stmt(o), a, decide_edit, &e));
+	LOG(o->worker->world, LOG_WARN, "replication", "slot_invalidated",
+	    "slot=%u why=\"%s\"", id, why);
+	return NULL;
+}
+
+struct err *
+gw_slot_remove(struct gw_owner *o, struct arena *a, uint32_t id)
+{
+	struct edit e = {.id = id, .drop = true};
+
+	return gw_change_run(gw_owner_stmt(o), a, decide_edit, &e);
+}
+
+struct err *
+gw_slot_store(struct gw_slot_use *u, struct arena *a)
+{
+	struct edit e = {.id = u->id, .position = u->confirmed};
+
+	if (e.position > u->slot.position)
+		TRY(gw_change_run(
+		    gw_owner_stmt(&u->owner), a, decide_edit, &e));
+	u->slot.position = e.position;
+	return NULL;
+}
+
+/* ---- using a slot ---- */
+
+static struct gw_slot_use *
+use_new(struct gw_session *s)
+{
+	struct arena *a = arena_new(gw_session_caches(s)->arena, "slot");
+	struct gw_slot_use *u = NEW(a, struct gw_slot_use);
+
+	u->arena = a;
+	u->session = s;
+	gw_owner_init(
+	    &u->owner, gw_session_worker(s), a, gw_session_info(s).pid);
+	return u;
+}
+
+/* The link to it if it is one of the session's temporary slots, or NULL. */
+static struct gw_slot_use **
+find_kept(struct gw_session *s, uint32_t id)
+{
+	struct gw_slot_use **at = &gw_session_caches(s)->slots;
+
+	while (*at && (*at)->id != id)
+		at = &(*at)->next;
+	return *at ? at : NULL;
+}
+
+static void
+use_free(struct gw_slot_use *u)
+{
+	struct gw_slot_use **kept = find_kept(u->session, u->id);
+
+	if (kept && *kept == u)
+		*kept = u->next;
+	gw_owner_release(&u->owner);
+	arena_free(u->arena);
+}
+
+void
+gw_slot_release(struct gw_slot_use *u)
+{
+	if (!find_kept(u->session, u->id))
+		use_free(u);
+}
+
+static struct err *
+lost_error(const struct gw_slot_use *u, struct arena *a, struct str why)
+{
+	return err_hint(
+	    err_detail(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			   "cannot read from logical replication slot \"%.*s\"",
+			   STR_FMT(u->slot.name)),
+		"This slot has been invalidated. %.*s", STR_FMT(why)),
+	    "Drop the slot, create a new one, and copy the tables again.");
+}
+
+struct err *
+gw_slot_lose(struct gw_slot_use *u, struct arena *a, const char *why)
+{
+	TRY(gw_slot_invalidate(&u->owner, a, u->id, why));
+	return lost_error(u, a, str_c(why));
+}
+
+struct err *
+gw_slot_check(struct gw_slot_use *u, struct arena *a)
+{
+	const struct cl_catalog *c = gw_catalog_now(u->owner.worker->catalog);
+	const struct cl_object *o = cl_find(c, CL_REPLICATION_SLOT, u->id);
+
+	if (!o)
+		return cl_undefined(a, CL_REPLICATION_SLOT, u->slot.name);
+	if (cl_slot_loss(c, &o->u.slot).len)
+		return lost_error(u, a, cl_slot_loss(c, &o->u.slot));
+	return gw_owner_check(&u->owner, a);
+}
+
+/* A holder that has reported since this wait began is alive. */
+static struct err *
+lock(struct gw_slot_use *u, struct arena *a, bool wait)
+{
+	struct world *w = u->owner.worker->world;
+	uint64_t begun_us = world_mono_us(w);
+
+	for (;;) {
+		uint64_t waited_us = world_mono_us(w) - begun_us;
+		struct gw_stream_reports all;
+		struct arena *scratch;
+		bool granted, alive;
+
+		TRY(gw_owner_try(&u->owner, a, u->id, &granted));
+		scratch = arena_new(a, "reports");
+		all = gw_stream_reports(u->owner.worker, scratch);
+		u->status = gw_stream_report(&all, u->id);
+		u->status.gateway = u->status.error = STR_NONE;
+		arena_free(scratch);
+		if (granted)
+			return NULL;
+		alive = u->slot.temporary || (gw_stream_is_active(&u->status) &&
+						 u->status.age_us < waited_us);
+		if (!wait && waited_us > (alive ? LEAVING_US : LOCK_WAIT_US))
+			return ERR(a, ERRCODE_OBJECT_IN_USE,
+			    "replication slot \"%.*s\" is active for PID %u",
+			    STR_FMT(u->slot.name), (unsigned)u->status.pid);
+		(void)fiber_sleep(w, world_mono_us(w) + LOCK_POLL_US);
+		TRY(gw_stmt_breathe(&u->owner.stmt, a));
+	}
+}
+
+static struct err *
+read_slot(struct gw_slot_use *u, struct arena *a, struct str name)
+{
+	const struct cl_object *o;
+
+	TRY(gw_owner_catch_up(&u->owner, a));
+	o = cl_find_name(u->owner.stmt.catalog, CL_REPLICATION_SLOT, 0, name);
+	if (!o || (u->id && u->id != o->id))
+		return cl_undefined(a, CL_REPLICATION_SLOT, name);
+	u->id = o->id;
+	u->slot = o->u.slot;
+	u->slot.name = arena_str(u->arena, name);
+	u->slot.plugin = arena_str(u->arena, o->u.slot.plugin);
+	u->slot.lost = STR_NONE;
+	u->confirmed = gw_slot_confirmed(&u->slot, &u->status);
+	return NULL;
+}
+
+static struct err *
+check_session(struct gw_session *s, struct arena *a)
+{
+	struct gw_worker *w = gw_session_worker(s);
+
+	TRY(gw_slot_check_role(a, gw_catalog_now(w->catalog),
+	    gw_session_info(s).role, "use replication slots"));
+	TRY(gw_snapshots_check(w, a, "logical replication"));
+	return gw_need_level(w, a, CL_LEVEL_SAFETY, "logical replication");
+}
+
+static struct err *
+take(struct gw_session *s, struct arena *a, struct str name, bool wait,
+    struct gw_slot_use **out)
+{
+	struct gw_slot_use *u, **kept;
+	struct err *e;
+
+	TRY(check_session(s, a));
+	*out = u = use_new(s);
+	e = read_slot(u, a, name);
+	kept = e ? NULL : find_kept(s, u->id);
+	if (kept)
+		*out = *kept;
+	if (!e && !kept)
+		e = lock(u, a, wait);
+	/* The previous user may have moved or dropped it. */
+	if (!e && !kept)
+		e = read_slot(u, a, name);
+	if (e || kept)
+		use_free(u);
+	return e;
+}
+
+struct err *
+gw_slot_acquire(struct gw_session *s, struct arena *a, struct str name,
+    struct gw_slot_use **out)
+{
+	struct err *e;
+
+	TRY(take(s, a, name, false, out));
+	e = (*out)->slot.database == gw_session_info(s).database
+		? gw_slot_check(*out, a)
+		: ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		      "replication slot \"%.*s\" was not created in this "
+		      "database",
+		      STR_FMT(name));
+	if (e)
+		gw_slot_release(*out);
+	return e;
+}
+
+struct err *
+gw_slot_drop(struct gw_session *s, struct arena *a, struct str name, bool wait)
+{
+	struct gw_slot_use *u;
+	struct err *e;
+
+	TRY(take(s, a, name, wait, &u));
+	e = gw_slot_remove(&u->owner, a, u->id);
+	use_free(u);
+	return e;
+}
+
+/* After an error, a keeper drops the slot. */
+void
+gw_slots_end_session(struct gw_session *s)
+{
+	struct gw_slot_use *u;
+
+	while ((u = gw_session_caches(s)->slots)) {
+		if (!gw_worker_stopping(u->owner.worker))
+			(void)gw_slot_remove(&u->owner, u->arena, u->id);
+		use_free(u);
+	}
+}
+
+/* ---- creation ---- */
+
+static struct err *
+ignore_rows(void *arg, struct arena *a, const struct gw_raw_page *page)
+{
+	(void)arg;
+	(void)a;
+	(void)page;
+	return NULL;
+}
+
+/* A leader with a slow clock could still commit at or below the stamp. It does
+ * not once it has served a read as of that stamp. */
+struct err *
+gw_slot_seal(struct gw_slot_use *u, struct arena *a, cl_stamp stamp)
+{
+	struct gw_job *j = &(struct gw_job){.stmt = gw_owner_stmt(&u->owner)};
+	struct gw_copy c = {
+	    .since = stamp - 1, .until = stamp, .names = map_new(a)};
+	struct map *seen = map_new(a);
+	uint32_t n;
+
+	c.tables = gw_raw_tables(a, j->stmt->catalog, &n);
+	for (uint32_t i = 0; i < n; i++) {
+		if (map_get(seen, MAP_KEY(&c.tables[i].placement)))
+			continue;
+		map_put(seen, MAP_KEY(&c.tables[i].placement), seen);
+		c.tables[c.n_tables++] = c.tables[i];
+	}
+	return mutate("slot_start_unsealed")
+		   ? NULL
+		   : gw_copy_rows(j, a, &c, ignore_rows, NULL);
+}
+
+static struct err *
+check_room(struct arena *a, const struct cl_catalog *c, struct str name)
+{
+	if (cl_find_name(c, CL_REPLICATION_SLOT, 0, name))
+		return ERR(a, ERRCODE_DUPLICATE_OBJECT,
+		    "replication slot \"%.*s\" already exists", STR_FMT(name));
+	if (cl_kind_count(c, CL_REPLICATION_SLOT) < GW_SLOTS_MAX)
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_CONFIGURATION_LIMIT_EXCEEDED,
+			    "all replication slots are in use"),
+	    "Drop one. A cluster can have %u.", GW_SLOTS_MAX);
+}
+
+static struct err *
+decide_create(struct gw_change *ch, void *arg)
+{
+	struct gw_slot_use *u = arg;
+	struct cl_object o = {.kind = CL_REPLICATION_SLOT, .u.slot = u->slot};
+
+	TRY(check_room(ch->arena, ch->catalog, u->slot.name));
+	if (!cl_find(ch->catalog, CL_DATABASE, u->slot.database))
+		return ERR(ch->arena, ERRCODE_INVALID_CATALOG_NAME,
+		    "the database was dropped while the statement ran");
+	u->id = o.id = cl_ddl_ids(ch->ddl, 1);
+	o.u.slot.cluster = cl_cluster_tag(ch->catalog);
+	cl_ddl_create(ch->ddl, &o);
+	return NULL;
+}
+
+static void
+no_note(void *arg, struct buf *note)
+{
+	(void)arg;
+	(void)note;
+}
+
+static struct err *
+establish(struct gw_slot_use *u, struct gw_job *j, struct arena *a)
+{
+	bool granted = true;
+
+	TRY(gw_owner_catch_up(&u->owner, a));
+	TRY(check_room(a, u->owner.stmt.catalog, u->slot.name));
+	TRY(gw_job_take_stamp(j, a, 0, &u->slot.position));
+	TRY(gw_owner_catch_up(&u->owner, a));
+	TRY(gw_slot_seal(u, a, u->slot.position));
+	u->confirmed = u->slot.position;
+	gw_stmt_saw(gw_owner_stmt(&u->owner), u->confirmed);
+	TRY(gw_change_run(&u->owner.stmt, a, decide_create, u));
+	if (u->slot.temporary)
+		TRY(gw_owner_try(&u->owner, a, u->id, &granted));
+	return granted
+		   ? NULL
+		   : ERR(a, ERRCODE_OBJECT_IN_USE,
+			 "another session has taken the new replication slot");
+}
+
+struct err *
+gw_slot_create(struct gw_session *s, struct arena *a, struct str name,
+    struct str plugin, bool temporary, cl_stamp *position)
+{
+	const struct gw_plugin *known;
+	struct gw_slot_use *u;
+	struct gw_job *j;
+	struct err *e;
+
+	TRY(check_session(s, a));
+	TRY(gw_slot_check_name(a, name));
+	TRY(gw_plugin_find(a, plugin, &known));
+	u = use_new(s);
+	u->slot = (struct cl_replication_slot){
+	    .database = gw_session_info(s).database,
+	    .name = arena_str(u->arena, name),
+	    .plugin = str_c(known->name),
+	    .temporary = temporary};
+	j = gw_job_start(u->owner.worker, u->arena, "", true, CREATION_HOLD_US);
+	j->describe = no_note;
+	j->stmt = &u->owner.stmt;
+	e = establish(u, j, a);
+	gw_job_end(j, GW_BACKUP_STOPPED);
+	*position = u->confirmed;
+	if (e || !temporary) {
+		use_free(u);
+		return e;
+	}
+	u->next = gw_session_caches(s)->slots;
+	gw_session_caches(s)->slots = u;
+	return NULL;
+}

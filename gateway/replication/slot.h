@@ -1,0 +1,71 @@
+/* Logical replication slots (doc/internals/logical-replication.md).
+ *
+ * A slot's position is a stamp, and the nodes keep the history above it. The
+ * commit with stamp S has the LSN S and ends at S + 1, so the LSN of a position
+ * is one above it. */
+#ifndef GATEWAY_REPLICATION_SLOT_H
+#define GATEWAY_REPLICATION_SLOT_H
+
+#include "gateway/replication/owner.h"
+#include "gateway/session/context.h"
+
+#define GW_SLOTS_MAX 100u /* max_replication_slots */
+
+static inline uint64_t
+gw_lsn_after(cl_stamp position)
+{
+	return position + 1;
+}
+
+/* A slot that a session has to itself. */
+struct gw_slot_use {
+	struct arena *arena;
+	struct gw_session *session;
+	struct gw_slot_use *next; /* among the session's temporary slots */
+	struct gw_owner owner;
+	uint32_t id;
+	struct cl_replication_slot slot; /* as stored */
+	cl_stamp confirmed;              /* at or above slot.position */
+	struct gw_stream_status status;
+};
+
+/* 42602 or 42622 unless a slot may have this name. */
+struct err *gw_slot_check_name(struct arena *a, struct str name);
+/* 42501 unless the role is a superuser or has REPLICATION. */
+struct err *gw_slot_check_role(struct arena *a, const struct cl_catalog *c,
+    uint32_t role, const char *action);
+/* The position of a slot, with the confirmations that are not stored yet. */
+cl_stamp gw_slot_confirmed(const struct cl_replication_slot *slot,
+    const struct gw_stream_status *report);
+
+/* Every commit that begins after this call is above *position. A snapshot at
+ * that stamp has all the other commits. */
+struct err *gw_slot_create(struct gw_session *s, struct arena *a,
+    struct str name, struct str plugin, bool temporary, cl_stamp *position);
+struct err *gw_slot_drop(
+    struct gw_session *s, struct arena *a, struct str name, bool wait);
+
+/* 55006 if another session uses the slot, and 55000 if it is lost or of another
+ * database. It waits for the lock of a session whose gateway has died. */
+struct err *gw_slot_acquire(struct gw_session *s, struct arena *a,
+    struct str name, struct gw_slot_use **out);
+/* An error if the slot has been lost, dropped or taken over since. */
+struct err *gw_slot_check(struct gw_slot_use *u, struct arena *a);
+/* Afterwards no commit gets a stamp at or below this one. */
+struct err *gw_slot_seal(
+    struct gw_slot_use *u, struct arena *a, cl_stamp stamp);
+/* Writes u->confirmed to the catalog, which lets the nodes discard history. */
+struct err *gw_slot_store(struct gw_slot_use *u, struct arena *a);
+/* Invalidates the slot, and returns the error that says so. */
+struct err *gw_slot_lose(
+    struct gw_slot_use *u, struct arena *a, const char *why);
+void gw_slot_release(struct gw_slot_use *u);
+/* Drops the temporary slots of a session that ends. */
+void gw_slots_end_session(struct gw_session *s);
+
+/* For the keeper. Both do nothing if the slot is gone. */
+struct err *gw_slot_invalidate(
+    struct gw_owner *o, struct arena *a, uint32_t id, const char *why);
+struct err *gw_slot_remove(struct gw_owner *o, struct arena *a, uint32_t id);
+
+#endif

@@ -1,0 +1,13 @@
+/* What publications require of the tables whose updates or deletes they cover.
+ */
+#ifndef SQL_CONSTRAINT_PUBLISHED_H
+#define SQL_CONSTRAINT_PUBLISHED_H
+
+#include "cluster/catalog.h"
+
+/* 55000 if the table needs a replica identity, and 42P10 if a row filter or a
+ * column list does not agree with it. */
+struct err *sql_check_published(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, bool deletes);
+
+#endif

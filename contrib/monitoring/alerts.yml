@@ -164,6 +164,31 @@ groups:
         annotations:
           summary: "Witness {{ $labels.instance }} is more than five minutes behind the cluster."
 
+      - alert: SkaidbSubscriptionLag
+        expr: max by (job) (skaidb_gateway_subscription_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A subscription is more than five minutes behind its publisher."
+      - alert: SkaidbSubscriptionFailing
+        expr: max by (job) (skaidb_gateway_subscriptions_failing) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "An error has stopped a subscription."
+      - alert: SkaidbSlotLag
+        expr: max by (job) (skaidb_gateway_replication_slot_lag_seconds) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The consumer of a replication slot is more than 15 minutes behind."
+      - alert: SkaidbSlotLost
+        expr: max by (job) (skaidb_gateway_replication_slots_lost) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A replication slot has been invalidated."
+
       - alert: SkaidbArchiveBehind
         expr: time() - (skaidb_gateway_archive_complete_timestamp_seconds > 0) > 600
         for: 5m

@@ -524,3 +524,63 @@ tests:
           - exp_labels: {severity: warning, job: bad}
             exp_annotations:
               summary: "Self-repair has been suspended for twelve hours."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_gateway_subscription_lag_seconds{job="skaidb-gateway",instance="one"}', values: '300x10 301x20'}
+      - {series: 'skaidb_gateway_subscription_lag_seconds{job="skaidb-gateway",instance="two"}', values: '300x10 301x20'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: SkaidbSubscriptionLag
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: SkaidbSubscriptionLag
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway}
+            exp_annotations:
+              summary: "A subscription is more than five minutes behind its publisher."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_gateway_subscriptions_failing{job="skaidb-gateway",instance="one"}', values: '0x10 1x20'}
+      - {series: 'skaidb_gateway_subscriptions_failing{job="skaidb-gateway",instance="two"}', values: '0x10 1x20'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: SkaidbSubscriptionFailing
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: SkaidbSubscriptionFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway}
+            exp_annotations:
+              summary: "An error has stopped a subscription."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_gateway_replication_slot_lag_seconds{job="skaidb-gateway",instance="one"}', values: '900x10 901x20'}
+      - {series: 'skaidb_gateway_replication_slot_lag_seconds{job="skaidb-gateway",instance="two"}', values: '900x10 901x20'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: SkaidbSlotLag
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: SkaidbSlotLag
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway}
+            exp_annotations:
+              summary: "The consumer of a replication slot is more than 15 minutes behind."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_gateway_replication_slots_lost{job="skaidb-gateway",instance="one"}', values: '0x10 1x20'}
+      - {series: 'skaidb_gateway_replication_slots_lost{job="skaidb-gateway",instance="two"}', values: '0x10 1x20'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: SkaidbSlotLost
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: SkaidbSlotLost
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-gateway}
+            exp_annotations:
+              summary: "A replication slot has been invalidated."

@@ -1,4 +1,4 @@
-/* GET /tables, /transitions, /sessions, /backups and /config. */
+/* GET /tables, /transitions, /sessions, /backups, /replication and /config. */
 #include "gateway/admin/call.h"
 
 #include "base/conf_list.h"
@@ -64,6 +64,23 @@ gw_admin_backups(struct gw_admin_call *c)
 	    "to_json(as_of) AS as_of, b.rows, bytes, progress, error, "
 	    "schedule, to_json(due) AS due "
 	    "FROM skaidb.backups b ORDER BY kind, b.started DESC",
+	    NULL));
+	buf_u8(&c->out, ']');
+	return NULL;
+}
+
+struct err *
+gw_admin_replication(struct gw_admin_call *c)
+{
+	buf_str(&c->out, STR("\"streams\":["));
+	TRY(gw_admin_objects(c, &c->out,
+	    "SELECT 'subscription' AS kind, name, database, state, gateway, "
+	    "transactions, s.rows, tables, tables_copied, "
+	    "date_part('epoch', lag) AS lag_seconds, error "
+	    "FROM skaidb.subscriptions s UNION ALL "
+	    "SELECT 'slot', name, database, state, gateway, transactions, "
+	    "s.rows, NULL, NULL, date_part('epoch', lag), error "
+	    "FROM skaidb.replication_slots s ORDER BY 1 DESC, 3, 2",
 	    NULL));
 	buf_u8(&c->out, ']');
 	return NULL;

@@ -16,6 +16,7 @@ static const struct route {
     {"/transitions", false, "db", gw_admin_transitions},
     {"/sessions", false, "db", gw_admin_sessions},
     {"/backups", false, "", gw_admin_backups},
+    {"/replication", false, "", gw_admin_replication},
     {"/config", false, "", gw_admin_config},
     {"/query", true, "sql!,params,db,consistency,format", gw_admin_query},
     {"/admin/status", true, "", gw_admin_cluster},

@@ -112,7 +112,7 @@ database_matches(const struct gw_token *t, const struct gw_hba_client *c)
 		return str_eq(c->database, c->user);
 	if (gw_token_is(t, "samerole") || gw_token_is(t, "samegroup"))
 		return c->in_role(c->arg, c->database);
-	/* There are no replication connections. */
+	/* There are no physical replication connections. */
 	if (gw_token_is(t, "replication"))
 		return false;
 	return gw_token_is(t, "all") || str_eq(t->text, c->database);

@@ -1,10 +1,11 @@
-// The Admin tab: actions on the cluster, its backups, and the settings of this gateway.
+// The Admin tab: actions on the cluster, its backups and logical replication, and the settings of this gateway.
 import { ApiError, administer, get } from './api.js';
 import { backupList } from './backups.js';
 import { confirmAction } from './dialog.js';
 import { button, h, update } from './dom.js';
 import { NONE } from './format.js';
 import { poll } from './poll.js';
+import { streamList } from './replication.js';
 import { badge, empty, loaded, note, notice, panel, table } from './widgets.js';
 
 /** @typedef {import('./api.js').Cluster} Cluster */
@@ -128,6 +129,7 @@ export function adminTab({ user }) {
     const filter = h('input', { type: 'search', placeholder: 'Filter', 'aria-label': 'Filter settings' });
     const list = h('div');
     const backupPanel = h('div', { hidden: true });
+    const streamPanel = h('div');
 
     const drawActions = () => {
       actions.hidden = !cluster.value;
@@ -147,11 +149,14 @@ export function adminTab({ user }) {
       update(backupPanel, !backupPanel.hidden &&
         panel('Backups', '', loaded(backups, (answer) => backupList(answer.backups))));
     };
+    const drawStreams = () => update(streamPanel,
+      panel('Logical replication', '', loaded(replication, (answer) => streamList(answer.streams))));
+    const replication = poll(signal, 2000, (s) => get('replication', s), drawStreams);
     const backups = poll(signal, 2000, (s) => get('backups', s), drawBackups);
     const cluster = poll(signal, 2000, (s) => get('cluster', s), drawActions);
     const config = poll(signal, 30000, (s) => get('config', s), drawSettings);
     filter.oninput = drawSettings;
-    root.append(state, actions, backupPanel, panel('Settings', filter, list));
+    root.append(state, actions, backupPanel, streamPanel, panel('Settings', filter, list));
     drawActions();
     drawSettings();
   };

@@ -64,6 +64,12 @@
  *   gateway: string, directory: string, started: string, as_of: string | null, rows: number, bytes: number,
  *   progress: number | null, error: string | null, schedule: string | null, due: string | null}} Backup
  */
+/**
+ * @typedef {{kind: 'subscription' | 'slot', name: string, database: string,
+ *   state: 'startup' | 'copying' | 'catchup' | 'streaming' | 'failed' | 'lost' | 'disabled' | 'inactive',
+ *   gateway: string | null, transactions: number, rows: number, tables: number | null,
+ *   tables_copied: number | null, lag_seconds: number | null, error: string | null}} Stream
+ */
 /** @typedef {{name: string, value: string, default: string, source: string, description: string}} Setting */
 /** @typedef {{severity: string, message: string, detail?: string, hint?: string}} Notice */
 /**
@@ -77,7 +83,7 @@
 /**
  * @typedef {{cluster: Cluster, tables: {tables: Table[], notices?: Notice[]},
  *   transitions: {transitions: Transition[]}, backups: {backups: Backup[]},
- *   config: {settings: Setting[]}}} Pages
+ *   replication: {streams: Stream[]}, config: {settings: Setting[]}}} Pages
  */
 
 const CREDENTIALS = 'skaidb.credentials';

@@ -373,11 +373,11 @@ decode_hex(enum cl_kind kind, const char *hex)
 static void
 the_unknown_is_refused_and_named(void)
 {
-	struct err *e = decode_hex((enum cl_kind)30, "01");
+	struct err *e = decode_hex((enum cl_kind)32, "01");
 
 	MUST(e != NULL);
 	CHECK(err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED));
-	CHECK_STR(e->message, "catalog object 7 is of kind 30, which this "
+	CHECK_STR(e->message, "catalog object 7 is of kind 32, which this "
 			      "build does not know");
 	e = decode_hex(CL_ROLE, "02");
 	MUST(e != NULL);

@@ -88,6 +88,27 @@ static const struct sample {
 	 .u.ts_config = {1, 7, 10, STR("c"), 9, 1,
 	     &(const struct cl_ts_mapping){2, 20}}},
 	"01 07 0a 0163 09  01 02 14"},
+    {{.kind = CL_PUBLICATION,
+	 .u.publication = {5, 10, STR("p"), CL_PUBLISH_DELETE, false, true}},
+	"01 05 0a 0170 04 02"},
+    {{.kind = CL_PUBLICATION_TABLE,
+	 .u.entry = {9, 20, STR("20"), 1, ids, &one, 1, ids}},
+	"01 09 14  01 03  01 03  01" ONE},
+    {{.kind = CL_PUBLICATION_SCHEMA,
+	 .u.entry = {.publication = 9, .target = 7}},
+	"01 09 07 00 00 00"},
+    {{.kind = CL_SUBSCRIPTION,
+	 .u.subscription = {5, 10, STR("s"), 2, true, false, false, true,
+	     STR("c"), STR("l"), STR("on"), 6, 1, &STR("p"), 4, 1,
+	     &(const struct cl_subscribed){20, 3, true}}},
+	"01 05 0a 0173 0200000000000000 09 0163 016c 026f6e 06  01 0170  04 01 "
+	"14 03 01"},
+    {{.kind = CL_REPLICATION_SLOT,
+	 .u.slot = {5, STR("s"), 2, STR("p"), true, 9, STR("x")}},
+	"01 05 0173 0200000000000000 0170 01 09 0178"},
+    {{.kind = CL_TABLE,
+	 .u.table = {.name = STR("t"), .next_column = 1, .generation = 20}},
+	"81 00 00 00 0174 00 00 00 00 00 00 00 01  9801 00 14 00"},
     {{.kind = CL_POLICY,
 	 .u.policy = {.table = 20,
 	     .name = STR("p"),
@@ -147,8 +168,10 @@ objects_match_their_vectors(void)
 		MUST(!cl_object_decode(
 		    arena, s->o.kind, 1, vec_unhex(s->hex), &back));
 		CHECK(cl_object_level(&back) ==
-		      (back.kind >= CL_STATISTICS || (back.kind == CL_TABLE &&
-							 back.u.table.n_parents)
+		      (back.kind >= CL_STATISTICS ||
+				  (back.kind == CL_TABLE &&
+				      (back.u.table.n_parents ||
+					  back.u.table.generation))
 			      ? CL_LEVEL_SAFETY
 			      : CL_LEVEL_ROUTINES));
 		vec_hostile_object(s->o.kind, vec_unhex(s->hex));

@@ -98,6 +98,7 @@ gw_apply_copy(struct gw_apply *x)
 		const struct cl_table *t =
 		    cl_table_by_oid(x->catalog, s->tables[i].table);
 		uint64_t unused;
+		struct err *e;
 
 		if (!t ||
 		    gw_progress_table(&x->progress, &s->tables[i], &unused))
@@ -106,7 +107,10 @@ gw_apply_copy(struct gw_apply *x)
 		if (!c.lsn)
 			TRY(gw_publisher_begin_snapshot(
 			    x->remote, c.arena, slot, &c.lsn));
-		TRY(copy_table(&c, t));
+		if ((e = copy_table(&c, t)) != NULL)
+			return err_context(e, "copying table \"%.*s.%.*s\"",
+			    STR_FMT(sql_schema_name(x->catalog, t->schema)),
+			    STR_FMT(t->name));
 		if (c.bytes >= COMMIT_BYTES)
 			TRY(commit_up_to(&c, s->tables[i].serial));
 	}

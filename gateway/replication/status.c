@@ -5,6 +5,7 @@
 
 #define NOTE_MAGIC  'R'
 #define NOTE_FORMAT 1u
+#define LATE_US     1500000u
 #define SILENT_US   4000000u
 #define LASTS_US    (UINT64_C(24) * 3600 * 1000000)
 /* The high half of a hold's id. A successor replaces the report. */
@@ -12,9 +13,10 @@
 
 #define NUMBERS(X)                                                             \
 	X(object)                                                              \
-	X(state) X(pid) X(sent) X(written) X(flushed) X(applied) X(sent_us)    \
-	    X(heard_us) X(current_us) X(lag_us) X(transactions) X(rows)        \
-		X(bytes) X(apply_errors) X(sync_errors) X(failed_lsn)
+	X(state)                                                               \
+	X(pid) X(sent) X(written) X(flushed) X(applied) X(sent_us) X(heard_us) \
+	    X(current_us) X(lag_us) X(transactions) X(rows) X(bytes)           \
+		X(apply_errors) X(sync_errors) X(failed_lsn)
 #define PUT(field) buf_varint(b, s->field);
 #define GET(field) out->field = cur_varint(&c);
 
@@ -53,7 +55,7 @@ gw_stream_is_active(const struct gw_stream_status *s)
 uint64_t
 gw_stream_lag_us(const struct gw_stream_status *s, uint64_t wall_us)
 {
-	if (gw_stream_is_active(s) && s->state == GW_STREAM_STREAMING)
+	if (s->age_us < LATE_US && s->state == GW_STREAM_STREAMING)
 		return s->lag_us;
 	return s->current_us && wall_us > s->current_us
 		   ? wall_us - s->current_us

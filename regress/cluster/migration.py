@@ -107,22 +107,23 @@ def the_manual_moves_a_database_in_and_out_under_load_and_faults():
 
         run("pgbench", 'pgbench -qi "$OLD"')
         old("create table orders (tenant int, id serial, primary key (tenant, id))",
-            "insert into orders select g % 3 from generate_series(1, 10) g")
+            "insert into orders select g % 3 from generate_series(1, 10) g",
+            "create sequence unused", "alter sequence unused restart with 50")
         with pgbench(old):
-            run("pg_dump")
             equal(run("relreplident"), "pgbench_history\n")
+            run("pg_dump")
             run("distribute_by")
             with Auditor(new) as auditor:
                 run("CREATE SUBSCRIPTION move_in")
                 copied = next(steps)
-                wait_for(lambda: run("tables_copied", copied) == "t\n", 120, "the copy ends")
+                wait_for(lambda: run("tables_copied", copied) == "t|\n", 120, "the copy ends")
                 run("lag")
                 disturb(cluster, new, auditor, "subscriptions", (1, 2, 3))
         for about in "confirmed_flush_lsn", "checksums", "setval", "DROP SUBSCRIPTION":
             run(about)
         same_rows(old, new, *TABLES)
         equal(old("table pg_replication_slots"), [])
-        equal(new("insert into orders values (1) returning id"), [(11,)])
+        equal(new("insert into orders values (1) returning id, nextval('unused')"), [(11, 50)])
 
         with pgbench(new):
             run("CREATE SUBSCRIPTION way_back")

@@ -114,7 +114,7 @@ class Postgres(Database):
         shutil.rmtree(self.dir)
 
 
-def caught_up(source, target, slot, seconds=int(os.environ.get("T", 60))):
+def caught_up(source, target, slot, seconds=60):
     """Waits until the subscriber has all that the publisher has committed."""
     wait_for(lambda: not target("select from pg_subscription_rel where srsubstate <> 'r'"),
              seconds, "the tables are copied")

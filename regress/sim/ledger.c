@@ -1,0 +1,139 @@
+#include "regress/sim/ledger.h"
+
+#include <inttypes.h>
+
+#include "gateway/replication/keeper.h"
+
+#define SECOND       UINT64_C(1000000)
+#define RETENTION_US (SECOND * 3600 * 72)
+
+const char ledger_tables[] =
+    "CREATE TABLE IF NOT EXISTS account (id int PRIMARY KEY, balance bigint, "
+    "version bigint, seat int UNIQUE); "
+    "CREATE TABLE IF NOT EXISTS ledger (id bigint, rows int, steps int); "
+    "CREATE TABLE IF NOT EXISTS note (id bigint PRIMARY KEY)";
+const char ledger_digest[] =
+    "SELECT concat_ws(' ', (SELECT string_agg(a::text, '' ORDER BY id) FROM "
+    "account a), "
+    "(SELECT count(*) || ':' || sum(id) FROM ledger), (SELECT sum(id) FROM "
+    "note))";
+
+/* Without the slots, the history would be gone within seconds. */
+void
+ledger_shape(struct fleet_conf *f)
+{
+	f->level = 0;
+	f->transactions = true;
+	f->history_retention_us = 2 * SECOND;
+}
+
+static void
+start_keeper(void *arg, struct fleet_gateway *g)
+{
+	(void)arg;
+	gw_keeper_start(g->worker, RETENTION_US);
+}
+
+void
+ledger_setup(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct sim_pg_result r;
+
+	f->gateway_started = start_keeper;
+	for (uint32_t i = 0; i < f->conf.gateways; i++)
+		fleet_crash_gateway(&f->gateways[i], false, 0);
+	client_leave(c);
+	client_insist(c, &r, "%s", ledger_tables);
+	client_insist(c, &r,
+	    "INSERT INTO account SELECT g, 0, 0, g FROM generate_series(0, %u) "
+	    "g "
+	    "ON CONFLICT DO NOTHING",
+	    LEDGER_ACCOUNTS - 1);
+}
+
+static const char *
+transfer(struct client *c, uint64_t from, uint64_t to)
+{
+	return arena_printf(c->arena,
+	    "UPDATE account SET balance = balance - 7, version = version + 1 "
+	    "WHERE id = %" PRIu64 "; "
+	    "UPDATE account SET balance = balance + 7, version = version + 1 "
+	    "WHERE id = %" PRIu64,
+	    from, to);
+}
+
+static const char *
+swap_seats(struct client *c, uint64_t x, uint64_t y)
+{
+	const char *both = arena_printf(
+	    c->arena, "WHERE id IN (%" PRIu64 ", %" PRIu64 ")", x, y);
+
+	return arena_printf(c->arena,
+	    "UPDATE account SET seat = -seat - 1, version = version + 1 %s; "
+	    "UPDATE account SET seat = seat - 1 - (SELECT sum(seat) FROM "
+	    "account %s) %s",
+	    both, both, both);
+}
+
+void
+ledger_write(struct client *c, bool defines)
+{
+	uint64_t x = rng_below(&c->rng, LEDGER_ACCOUNTS - 1),
+		 id = client_value(c), started;
+	uint64_t y = x + 1 + rng_below(&c->rng, LEDGER_ACCOUNTS - 1 - x);
+	uint64_t kind = rng_below(&c->rng, 40);
+	const char *sql, *counts = "2, 2";
+	struct sim_pg_result r;
+
+	if (kind < 2) {
+		counts = "1, 0";
+		sql = arena_printf(c->arena, "%s VALUES (%" PRIu64 ")",
+		    kind && defines ? "DROP TABLE IF EXISTS brief; CREATE "
+				      "TABLE brief (id bigint); "
+				      "INSERT INTO brief"
+				    : "TRUNCATE note; INSERT INTO note",
+		    id);
+	} else {
+		sql = (kind < 8 ? swap_seats : transfer)(c, x, y);
+	}
+	/* Two clients may create `brief` at once. */
+	if (client_query(c, &r, &started,
+		"%s; INSERT INTO ledger VALUES (%" PRIu64 ", %s)", sql, id,
+		counts) &&
+	    (kind >= 2 || strncmp(r.sqlstate, "42P", 3) != 0))
+		(void)client_went_well(c, &r);
+}
+
+void
+ledger_move(struct client *c)
+{
+	static const char *const what[] = {
+	    "CLUSTER", "TABLE account", "TABLE ledger"};
+	static const char *const tables[] = {"account", "ledger"};
+
+	if (rng_below(&c->rng, 3))
+		move_somewhere(c, what, 3);
+	else
+		leave_and_return(c, tables, 2);
+}
+
+/* A slot stays in use until the lock of a dead gateway has expired. */
+void
+ledger_drop_slots(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	client_leave(c);
+	for (int i = 0; i < 100; i++) {
+		if (client_query(c, &r, &started,
+			"SELECT pg_drop_replication_slot(slot_name) FROM "
+			"pg_replication_slots") &&
+		    r.status == SIM_PG_OK && !r.n_rows)
+			return;
+		client_sleep(c, SECOND);
+	}
+	run_fail(c->run, "the slots could not be dropped: %s",
+	    r.message ? r.message : "");
+}

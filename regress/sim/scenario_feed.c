@@ -1,0 +1,282 @@
+/* A consumer reads a slot through any gateway, and rebuilds the tables from the
+ * lines of test_decoding. Every transaction must be whole and the next one. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "regress/sim/ledger.h"
+
+#define SECOND  1000000ull
+#define NO_SEAT (-1)
+
+struct account {
+	int64_t balance, version, seat;
+};
+
+struct consumer {
+	struct account accounts[LEDGER_ACCOUNTS];
+	uint64_t lsn; /* the end of the last transaction taken */
+	uint64_t entries,
+	    total; /* of the ledger: rows, and the sum of their ids */
+	int64_t notes;
+	int64_t owed; /* rows that the transaction's ledger rows promise */
+};
+
+static int64_t
+field(const char *line, const char *name)
+{
+	const char *at = strstr(line, name);
+
+	return at ? strtoll(strstr(at, "]:") + 2, NULL, 10) : 0;
+}
+
+static void
+take_account(struct client *c, struct consumer *s, const char *line)
+{
+	struct account *a =
+	    &s->accounts[(uint64_t)field(line, " id[") % LEDGER_ACCOUNTS];
+	struct account next = {field(line, " balance["),
+	    field(line, " version["), field(line, " seat[")};
+
+	a->seat = NO_SEAT;
+	if (strstr(line, ": DELETE:"))
+		return;
+	if (next.version != a->version + 1)
+		run_fail(c->run, "after version %" PRId64 " came: %s",
+		    a->version, line);
+	for (uint32_t i = 0; i < LEDGER_ACCOUNTS; i++)
+		if (s->accounts[i].seat == next.seat)
+			run_fail(c->run, "account %u still has that seat: %s",
+			    i, line);
+	*a = next;
+	s->owed--;
+}
+
+static void
+take_commit(struct client *c, const struct consumer *s)
+{
+	int64_t sum = 0;
+
+	for (uint32_t i = 0; i < LEDGER_ACCOUNTS; i++)
+		sum += s->accounts[i].balance;
+	if (sum || s->owed || s->notes > 1)
+		run_fail(c->run,
+		    "a transaction is not whole: balance %" PRId64 ", %" PRId64
+		    " rows missing, %" PRId64 " notes",
+		    sum, s->owed, s->notes);
+}
+
+static void
+take_line(struct client *c, struct consumer *s, const char *line)
+{
+	if (strstr(line, "public.account:")) {
+		take_account(c, s, line);
+	} else if (strstr(line, "public.ledger:")) {
+		s->entries++;
+		s->total += (uint64_t)field(line, " id[");
+		s->owed += field(line, " rows[");
+	} else if (strstr(line, "public.note: TRUNCATE")) {
+		s->notes = 0;
+	} else if (strstr(line, "public.note:") ||
+		   strstr(line, "public.brief:")) {
+		s->notes += strstr(line, "public.note:") != NULL;
+		s->owed--;
+	} else if (strncmp(line, "COMMIT", 6) == 0) {
+		take_commit(c, s);
+	}
+}
+
+/* The slot may still be in use by a session whose client has given up. */
+static bool
+succeeds(struct client *c, struct sim_pg_result *r, const char *sql)
+{
+	uint64_t started;
+
+	if (!client_query(c, r, &started, "%s", sql))
+		return false;
+	if (strcmp(r->sqlstate, "55006") != 0 &&
+	    strcmp(r->sqlstate, "08006") != 0)
+		client_expect_fair(c, r);
+	return r->status == SIM_PG_OK;
+}
+
+/* Returns true if the slot had nothing more. What it has taken comes again
+ * until the slot has been advanced. */
+static bool
+consume(struct client *c)
+{
+	struct consumer *s = c->run->state;
+	struct sim_pg_result r, advanced;
+
+	if (!succeeds(c, &r,
+		"SELECT lsn - '0/0', data FROM "
+		"pg_logical_slot_peek_changes('feed', NULL, 500)"))
+		return false;
+	for (uint32_t i = 0; i < r.n_rows; i++) {
+		const char *line = arena_cstr(c->arena, sim_pg_value(&r, i, 1));
+		bool ends = strncmp(line, "COMMIT", 6) == 0;
+		uint64_t lsn = 0;
+
+		(void)str_number(sim_pg_value(&r, i, 0), &lsn);
+		if (lsn - ends < s->lsn)
+			continue;
+		take_line(c, s, line);
+		if (ends)
+			s->lsn = lsn;
+	}
+	if (r.n_rows)
+		(void)succeeds(c, &advanced,
+		    arena_printf(c->arena,
+			"SELECT pg_replication_slot_advance('feed', "
+			"'0/0'::pg_lsn + %" PRIu64 ")",
+			s->lsn));
+	return !r.n_rows;
+}
+
+/* A new slot has every commit that begins after its creation. */
+static void
+probe(struct client *c)
+{
+	uint64_t id = client_value(c);
+	struct sim_pg_result r;
+
+	if (succeeds(c, &r,
+		arena_printf(c->arena,
+		    "SELECT pg_create_logical_replication_slot('p%" PRIu64
+		    "', 'test_decoding', true)",
+		    id))) {
+		uint64_t connection = c->connects;
+
+		if (succeeds(c, &r,
+			arena_printf(c->arena,
+			    "INSERT INTO ledger VALUES (%" PRIu64 ", 0, 0)",
+			    id)) &&
+		    c->connects == connection &&
+		    succeeds(c, &r,
+			arena_printf(c->arena,
+			    "SELECT 1 FROM "
+			    "pg_logical_slot_get_changes('p%" PRIu64
+			    "', NULL, NULL) "
+			    "WHERE data LIKE '%%:%" PRIu64 " rows%%'",
+			    id, id)) &&
+		    r.n_rows != 1)
+			run_fail(c->run,
+			    "a new slot has %u rows for a later insert",
+			    r.n_rows);
+	}
+	client_leave(c);
+	client_sleep(c, rng_exp(&c->rng, 2 * SECOND));
+}
+
+static void
+setup(struct client *c)
+{
+	struct consumer *s = c->run->state =
+	    NEW(sim_arena(c->run->sim), struct consumer);
+	struct sim_pg_result r;
+
+	for (uint32_t i = 0; i < LEDGER_ACCOUNTS; i++)
+		s->accounts[i].seat = i;
+	ledger_setup(c);
+	client_insist(c, &r,
+	    "SELECT pg_create_logical_replication_slot('feed', "
+	    "'test_decoding') "
+	    "WHERE NOT EXISTS (SELECT FROM pg_replication_slots)");
+}
+
+static void
+work(struct client *c)
+{
+	if (c->index == 1) {
+		(void)consume(c);
+		/* Now and then it falls far behind the retention. */
+		client_sleep(
+		    c, rng_exp(&c->rng,
+			   rng_below(&c->rng, 8) ? SECOND / 4 : 15 * SECOND));
+	} else if (c->index == 2) {
+		probe(c);
+	} else if (c->index == 6) {
+		ledger_move(c);
+	} else {
+		ledger_write(c, true);
+	}
+}
+
+static void
+check(struct client *c)
+{
+	const struct consumer *s = c->run->state;
+	uint64_t entries = 0, total = 0;
+	struct sim_pg_result r;
+
+	for (int i = 0; i < 200 && !c->run->n_failures && !consume(c); i++)
+		client_sleep(c, SECOND / 5);
+	if (!client_insist(
+		c, &r, "SELECT count(*), coalesce(sum(id), 0) FROM ledger"))
+		return;
+	(void)str_number(sim_pg_value(&r, 0, 0), &entries);
+	(void)str_number(sim_pg_value(&r, 0, 1), &total);
+	if (entries != s->entries || total != s->total)
+		run_fail(c->run,
+		    "the ledger has %" PRIu64
+		    " rows, and the feed gave %" PRIu64,
+		    entries, s->entries);
+	ledger_drop_slots(c);
+}
+
+#define FEED_SCENARIO                                                          \
+	.think_us = 120000, .holds_us = LEDGER_HOLDS_US, .check = check,       \
+	.apart = true
+
+const struct scenario scenario_feed = {
+    .name = "feed",
+    .claim = "a slot gives every transaction once, whole and in order",
+    .clients = 5,
+    .faults = CHAOS_SKEW,
+    .faults_not = CHAOS_APART,
+    .shape = ledger_shape,
+    .setup = setup,
+    .work = work,
+    FEED_SCENARIO,
+};
+
+const struct scenario scenario_feed_move = {
+    .name = "feed_move",
+    .claim = "a slot loses nothing while tables move",
+    .clients = 6,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .shape = ledger_shape,
+    .setup = setup,
+    .work = work,
+    FEED_SCENARIO,
+};
+
+static void
+shape_merging(struct fleet_conf *f)
+{
+	ledger_shape(f);
+	merge_shape(f);
+}
+
+static void
+setup_merging(struct client *c)
+{
+	setup(c);
+	merge_setup(c);
+}
+
+static void
+work_merging(struct client *c)
+{
+	(c->index == 6 ? grow_and_shrink : work)(c);
+}
+
+const struct scenario scenario_feed_merge = {
+    .name = "feed_merge",
+    .claim = "a slot loses nothing while groups split and merge",
+    .clients = 6,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .shape = shape_merging,
+    .setup = setup_merging,
+    .work = work_merging,
+    FEED_SCENARIO,
+};

@@ -19,7 +19,8 @@ struct gw_apply_table {
 	const char *name, *only; /* for statements */
 	struct gw_apply_column { /* by position in `remote` */
 		const char *name, *type;
-		bool finds; /* rows are looked up by it */
+		const char *stored_type; /* it rounds as the column does */
+		bool finds;              /* rows are looked up by it */
 	} * columns;
 	bool has_key;      /* those columns identify one row */
 	bool has_uniques;  /* other columns can conflict too */

@@ -4,6 +4,7 @@
 #include "gateway/replication/apply_int.h"
 
 #define STATEMENTS_MAX 1000u /* that stay prepared */
+#define TAG_WORD       7u    /* "UPDATE " or "DELETE " */
 
 struct statement {
 	const struct gw_apply_table *table;
@@ -53,7 +54,8 @@ value(struct statement *s, uint32_t column, bool of_key)
 	add_param(s, column, of_key);
 	return arena_printf(s->sql.arena, "%s%u::%s",
 	    s->n_rows > 1 ? "u.c" : "$", s->n_params,
-	    s->table->columns[column].type);
+	    of_key ? s->table->columns[column].stored_type
+		   : s->table->columns[column].type);
 }
 
 /* The rows of the arrays, once all parameters are known. */
@@ -210,6 +212,33 @@ put_execution(struct gw_apply *x, const struct statement *s)
 	wire_message_put(out, WIRE_SYNC, STR(""));
 }
 
+/* The publisher's identity need not be unique here. PostgreSQL, for one, leaves
+ * generated columns out of it. */
+static struct err *
+finish(struct gw_apply *x, struct arena *a, const struct statement *s,
+    enum wire_logical_type type)
+{
+	uint64_t count = 0;
+	struct str body;
+	uint8_t got;
+
+	gw_client_send(x->local);
+	do {
+		TRY(gw_client_read(x->local, a, &got, &body));
+		if (got == 'C' && type != WIRE_LOGICAL_INSERT)
+			(void)str_u64(
+			    str_skip(str_of(body.p, body.len - 1), TAG_WORD),
+			    &count);
+	} while (got != 'Z');
+	return count <= s->n_rows
+		   ? NULL
+		   : err_hint(ERR(a, ERRCODE_CARDINALITY_VIOLATION,
+				  "the publisher's replica identity matches "
+				  "several rows of table %s",
+				  s->table->name),
+			 "Give the publisher's table REPLICA IDENTITY FULL.");
+}
+
 struct err *
 gw_apply_rows(struct gw_apply *x, struct arena *a,
     const struct gw_apply_table *t, enum wire_logical_type type,
@@ -236,5 +265,5 @@ gw_apply_rows(struct gw_apply *x, struct arena *a,
 	if (needed)
 		put_execution(x, &s);
 	arena_free(scratch);
-	return needed ? gw_client_await(x->local, a, 'Z') : NULL;
+	return needed ? finish(x, a, &s, type) : NULL;
 }

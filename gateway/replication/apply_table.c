@@ -114,6 +114,16 @@ choose_key(struct gw_apply_table *t, const struct cl_catalog *c,
 	t->has_uniques |= id.n > 0;
 }
 
+/* A cast with these modifiers would cut a long value, and find another row. */
+static bool
+limits_length(uint32_t type)
+{
+	uint32_t t = ex_type_elem(type) ? ex_type_elem(type) : type;
+
+	return t == EX_VARCHAR || t == EX_BPCHAR || t == EX_BIT ||
+	       t == EX_VARBIT;
+}
+
 /* Values are cast to the base type without its modifier. The assignment then
  * applies the column's checks, where a cast would cut a long value. */
 static struct err *
@@ -121,15 +131,14 @@ map_columns(struct gw_apply *x, struct arena *a, struct gw_apply_table *t,
     const struct cl_catalog *c, const struct cl_table *local)
 {
 	const struct wire_relation *r = &t->remote;
-	struct gw_client_rows types = {.width = 1};
+	struct gw_client_rows types = {.width = 2};
 	uint32_t *ids = NEW_N(a, uint32_t, r->n_columns + 1);
-	struct buf sql;
+	struct buf oids, modifiers;
 
 	t->columns =
 	    NEW_N(t->mapping, struct gw_apply_column, r->n_columns + 1);
-	buf_init(&sql, a);
-	buf_str(&sql, STR("SELECT pg_catalog.format_type(t, -1) FROM "
-			  "pg_catalog.unnest('{"));
+	buf_init(&oids, a);
+	buf_init(&modifiers, a);
 	for (uint32_t i = 0; i < r->n_columns; i++) {
 		const struct cl_column *column =
 		    cl_table_column(local, r->columns[i].name);
@@ -144,15 +153,27 @@ map_columns(struct gw_apply *x, struct arena *a, struct gw_apply_table *t,
 		ids[i] = column->id;
 		t->columns[i].name =
 		    gw_quoted_name(t->mapping, STR_NONE, column->name);
-		buf_printf(&sql, "%s%u", i ? "," : "", column->type);
+		buf_printf(&oids, "%s%u", i ? "," : "", column->type);
+		buf_printf(&modifiers, "%s%d", i ? "," : "",
+		    limits_length(column->type) ? -1 : column->typmod);
 	}
-	buf_str(&sql, STR("}'::pg_catalog.oid[]) t"));
 	inspect_tree(t, c, local);
 	choose_key(t, c, local, ids);
-	TRY(gw_client_query(x->local, a, buf_cstr(&sql), &types));
+	TRY(gw_client_query(x->local, a,
+	    arena_printf(a,
+		"SELECT pg_catalog.format_type(t, -1), "
+		"pg_catalog.format_type(t, m) FROM ROWS FROM ("
+		"pg_catalog.unnest('{%s}'::pg_catalog.oid[]), "
+		"pg_catalog.unnest('{%s}'::pg_catalog.int4[])) u (t, m)",
+		buf_cstr(&oids), buf_cstr(&modifiers)),
+	    &types));
 	ASSERT(types.n == r->n_columns);
-	for (uint32_t i = 0; i < types.n; i++)
-		t->columns[i].type = arena_cstr(t->mapping, types.values[i]);
+	for (size_t i = 0; i < types.n; i++) {
+		t->columns[i].type =
+		    arena_cstr(t->mapping, types.values[2 * i]);
+		t->columns[i].stored_type =
+		    arena_cstr(t->mapping, types.values[2 * i + 1]);
+	}
 	return NULL;
 }
 

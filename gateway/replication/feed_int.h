@@ -84,6 +84,7 @@ struct gw_feed_change {
 	cl_stamp stamp;
 	struct gw_feed_table *table;
 	struct str pk, before, after;
+	bool of_update; /* it is a half of one, and is published like it */
 };
 
 /* Within a transaction, changes are sent in this order. */

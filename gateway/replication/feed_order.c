@@ -96,16 +96,12 @@ send_row(struct sender *s, const struct gw_feed_change *c)
 	return gw_feed_send_row(s->pass, s->row, c);
 }
 
-/* A publication without both operations would lose or double the row. */
 static struct err *
 split(struct sender *s, const struct gw_feed_change *c)
 {
-	const uint32_t both = CL_PUBLISH_INSERT | CL_PUBLISH_DELETE;
 	struct gw_feed_change deletion = *c;
 
-	if ((c->table->operations & both) != both ||
-	    !(c->table->operations & CL_PUBLISH_UPDATE))
-		return send_row(s, c);
+	deletion.of_update = true;
 	deletion.after = STR_NONE;
 	TRY(send_row(s, &deletion));
 	if (!s->inserts)
@@ -137,7 +133,7 @@ take_update(struct sender *s, const struct gw_feed_change *c)
 	w = NEW(s->group, struct waiting);
 	w->change = (struct gw_feed_change){c->stamp, c->table,
 	    arena_str(s->group, c->pk), arena_str(s->group, c->before),
-	    arena_str(s->group, c->after)};
+	    arena_str(s->group, c->after), false};
 	w->takes = arena_dup(s->group, taken, n * sizeof *taken);
 	if (!s->givers)
 		s->givers = map_new(s->group);
@@ -186,7 +182,7 @@ end_group(struct sender *s)
 {
 	struct gw_output *o = &s->pass->feed->f.output;
 	enum gw_feed_phase phase;
-	struct gw_feed_change c;
+	struct gw_feed_change c = {.of_update = true};
 	bool more = true;
 
 	if (s->truncated) {
@@ -249,7 +245,7 @@ gw_feed_send(struct gw_feed_pass *p)
 	    .group = arena_new(p->arena, "group")};
 	struct gw_feed *f = &p->feed->f;
 	enum gw_feed_phase phase;
-	struct gw_feed_change c;
+	struct gw_feed_change c = {0};
 	bool more;
 
 	if (p->n_vacated)

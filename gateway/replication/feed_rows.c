@@ -211,9 +211,10 @@ gw_feed_send_row(
 	struct gw_output *o = &p->feed->f.output;
 	struct gw_row_event e = {.shown = &c->table->shown};
 	struct reader r = {p, c, c->stamp - 1, NULL};
-	uint32_t operation = !c->before.len  ? CL_PUBLISH_INSERT
-			     : !c->after.len ? CL_PUBLISH_DELETE
-					     : CL_PUBLISH_UPDATE;
+	uint32_t operation = c->of_update || (c->before.len && c->after.len)
+				 ? CL_PUBLISH_UPDATE
+			     : c->after.len ? CL_PUBLISH_INSERT
+					    : CL_PUBLISH_DELETE;
 
 	if (!(c->table->operations & operation))
 		return NULL;

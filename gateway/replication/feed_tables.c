@@ -134,10 +134,11 @@ map_columns(struct gw_feed_table *t, const struct cl_publication_entry *entry)
 	}
 }
 
-/* The identity is that of the table with the rows. If the listed columns do not
- * have it, the whole row stands in, because the history has the old row. */
+/* The identity is that of the table with the rows. If the columns that are sent
+ * do not have it, the whole row stands in, because the history has the old row.
+ */
 static void
-choose_identity(struct gw_feed_table *t)
+choose_identity(struct gw_feed_table *t, bool sends_generated)
 {
 	struct cl_replica_identity id =
 	    cl_replica_identity(t->shown.env->catalog, t->stored);
@@ -147,6 +148,8 @@ choose_identity(struct gw_feed_table *t)
 	for (uint32_t i = 0; i < t->n_ids; i++)
 		found += shown->is_key[t->positions[i]] =
 		    shown->listed[t->positions[i]] &&
+		    (sends_generated ||
+			!shown->table->columns[t->positions[i]].generated) &&
 		    cl_ids_have(id.columns, id.n, t->ids[i]);
 	shown->has_identity = id.full || id.n;
 	shown->full_identity = !id.n || found < id.n;
@@ -214,7 +217,7 @@ gw_feed_epoch_new(struct gw_feed_state *feed, struct cl_catalog *view,
 		t.shown =
 		    (struct gw_shown_table){.env = &epoch->env, .table = c.as};
 		map_columns(&t, c.entry);
-		choose_identity(&t);
+		choose_identity(&t, !feed->f.output.n_publications);
 		open_uniques(&t);
 		if (before)
 			compare_with(&t, before);

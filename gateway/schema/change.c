@@ -8,6 +8,7 @@
 #include "gateway/schema/drop_fence.h"
 #include "gateway/schema/journal.h"
 #include "gateway/schema/pending_change.h"
+#include "gateway/schema/published.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
 
@@ -328,6 +329,8 @@ run(struct gw_stmt *s, struct arena *a, struct table_locks *own,
 		begin_try(&ch);
 		base = ch.catalog;
 		e = decide(&ch, arg);
+		if (!e && !ch.nothing)
+			e = gw_published_check(&ch, base);
 		if (e && ch.waited) {
 			arena_free(ch.own);
 			TRY(gw_stmt_check(s, a));

@@ -141,7 +141,12 @@ def definitions_fail_as_in_postgresql():
         "create table bare (a int)", "create view v as table t", "create unlogged table u (a int)",
         "create table p (a int) partition by list (a)", "create table p1 partition of p default",
         "create function f(int) returns bool immutable language plpgsql as 'begin return true; end'",
+        "create function inlined(int) returns bool immutable language sql as 'select $1 > 0'",
+        "create operator @@@ (rightarg = int, function = inlined)", "create type e as enum ('a')",
+        "create domain d as int", "create table typed (e e, d d)",
         *("create publication x for table " + what for what in (
+            "t where (inlined(a))", "t where (@@@ a)", "t where (a::d > 0)", "typed where (e = 'a')",
+            "typed where (d > 0)",
             "v", "u", "missing", "t (g)", "t (a, a)", "t (nothing)", "p (a)",
             "t where (f(a))", "t where (a > random())", "t where (a in (select 1))", "t where (a)",
             "t where (ctid = '(0,1)')", "p where (a > 1)", "t (a), t", "t (id), tables in schema public",

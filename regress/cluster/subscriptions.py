@@ -146,7 +146,7 @@ def a_rewrite_sends_no_row_again_and_loses_none():
     for db in source, target:
         db("create table t (id int primary key, n int)")
     source("insert into t select g, 0 from generate_series(1, 50) g",
-           "create publication p for table t where (id > 0)")
+           "create publication p for table t")
     with subscribed(source, target) as settle:
         for sql in ("alter table t alter n type bigint", "vacuum full t",
                     "update t set n = 1 where id = 1; alter table t alter n type int",
@@ -158,6 +158,71 @@ def a_rewrite_sends_no_row_again_and_loses_none():
             settle()
             same_rows(source, target, "t")
         equal(target("select apply_error_count from pg_stat_subscription_stats"), [(0,)])
+
+
+@claim
+def schema_changes_that_would_hide_earlier_writes_are_refused():
+    db = database("skaidb")
+    db("create table t (id int, n int) partition by list (id)", "create table t1 partition of t default",
+       *("create table %s (id int primary key, n int)" % name for name in ("u", "up", "some_of")),
+       "create table down (id int references up)",
+       "create publication p for table t, u, up, some_of where (id > 0) with (publish_via_partition_root)")
+    for table, change in (
+            ("t", "alter table t detach partition t1"), ("t", "drop table t1"),
+            ("t", "alter table t1 add primary key (id)"), ("up", "alter table up alter n type bigint"),
+            ("some_of", "alter table some_of alter n type bigint"),
+            ("t", "alter publication p set (publish_via_partition_root = false)"),
+            ("u", "alter publication p drop table u"), ("u", "alter publication p set (publish = 'update')"),
+            ("u", "alter publication p set table u (id)"), ("some_of", "alter publication p set table some_of")):
+        write = "insert into %s values (1, 1)" % table
+        for first, second, state in (write, change, "0A000"), (change, "select", None):
+            db("begin", first)
+            equal(db.state(second), state, change)
+            db("rollback")
+    equal(db.state("truncate u; alter publication p drop table u"), "0A000")
+    db("insert into u values (1); alter table u add m int; drop table u",
+       "create table v (id int); alter publication p add table v; insert into v values (1);"
+       "alter publication p drop table v")
+
+
+@claim
+def swaps_arrive_without_published_deletes():
+    source, target = database("skaidb"), database("skaidb")
+    source("create table t (id int primary key, u int not null unique)",
+           "alter table t replica identity using index t_u_key", "insert into t values (1, 1), (2, 2)",
+           "create publication p for table t with (publish = 'update')")
+    target("create table t (id int, u int)")
+    with subscribed(source, target) as settle:
+        settle()
+        source("update t set u = 0 where id = 1; update t set u = 1 where id = 2;"
+               "update t set u = 2 where id = 1")
+        settle()
+        same_rows(source, target, "t")
+
+
+@claim
+def keys_are_rounded_like_their_columns_and_name_one_row():
+    for kind in "skaidb", "postgresql":
+        source, target = database(kind), database("skaidb")
+        for db, number in (source, "numeric"), (target, "numeric(5, 2)"):
+            db("create table k (id %s primary key, n int)" % number, "create table f (id %s, n int)" % number,
+               "create table g (a int, b int, c int generated always as (b * 2) stored, primary key (a, c))")
+        source("alter table f replica identity full", "insert into k values (1.234), (2), (3)",
+               "insert into f table k", "insert into g values (1, 1), (1, 2)",
+               "create publication p for all tables")
+        with subscribed(source, target) as settle:
+            settle()
+            source(*("update %s set n = 1; delete from %s where id = 2" % (t, t) for t in "kf"))
+            settle()
+            for table in "kf":
+                equal(target.contents(table), [("(1.23,1)",), ("(3.00,1)",)])
+            source("delete from g where b = 2")
+            if kind == "skaidb":
+                settle()
+                same_rows(source, target, "g")
+            else:
+                check(failure(target)[0].startswith("21000"))
+                equal(len(target("table g")), 2)
 
 
 @claim

@@ -12,6 +12,7 @@
 #include "gateway/worker/access.h"
 #include "sql/bind/check.h"
 #include "sql/bind/system.h"
+#include "sql/bind/user_type.h"
 #include "sql/rewrite/policy.h"
 
 /* A table or schema that the statement names, or an inheritance child. */
@@ -252,6 +253,23 @@ mark_inputs(const struct expr *e, const struct cl_table *t, bool *read)
 	return true;
 }
 
+/* The owner of a routine or a type could change it later, and so run code as
+ * the role that reads the slot. The bound form does not show an inlined call.
+ */
+static bool
+is_built_in(const struct cl_catalog *c, const struct cl_stored_sql *sql,
+    const struct cl_table *t, const bool *read)
+{
+	for (uint32_t i = 0; i < sql->n_references; i++)
+		if (sql->references[i].kind != CL_TABLE)
+			return false;
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (read[i] && (t->columns[i].domain ||
+				   sql_type_object(c, t->columns[i].type)))
+			return false;
+	return true;
+}
+
 static struct err *
 define_filter(struct gw_change *ch, const struct command *c,
     const struct cl_object *table, const struct sql_expr *tree,
@@ -273,11 +291,13 @@ define_filter(struct gw_change *ch, const struct command *c,
 		TRY(gw_without_position(
 		    sql_policy_bind(a, &env, t, sql, &bound)));
 	}
-	if (!bound || !ex_can_travel(bound) || !mark_inputs(bound, t, read))
+	if (!bound || !ex_can_travel(bound) || !mark_inputs(bound, t, read) ||
+	    !is_built_in(ch->catalog, sql, t, read))
 		return err_detail(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				      "invalid publication WHERE expression"),
 		    "Only columns, constants, built-in operators and immutable "
-		    "built-in functions are allowed.");
+		    "built-in functions are allowed, and no user-defined "
+		    "type.");
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (read[i])
 			ids[e->n_inputs++] = t->columns[i].id;

@@ -8,6 +8,7 @@
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/published.h"
 #include "gateway/schema/renumber.h"
 #include "sql/bind/stored.h"
 #include "sql/define/bind_exclusion.h"
@@ -402,6 +403,7 @@ gw_rewrite_create(
 {
 	struct cl_object o = *old, added = {.kind = CL_INDEX};
 	struct cl_table *t = &o.u.table;
+	bool written = gw_pending_has_written(ch->stmt, t->id);
 	struct cl_column *columns;
 
 	r->id = 0;
@@ -430,8 +432,9 @@ gw_rewrite_create(
 	TRY(gw_place_copy(ch, &t->placement));
 	/* Uncommitted changes are in the copy, where no slot can tell them from
 	 * the other rows. */
-	t->generation = gw_has_level(ch->stmt, CL_LEVEL_SAFETY) &&
-				!gw_pending_has_written(ch->stmt, t->id)
+	if (written)
+		TRY(gw_published_check_rewrite(ch, t));
+	t->generation = gw_has_level(ch->stmt, CL_LEVEL_SAFETY) && !written
 			    ? cl_table_generation(t)
 			    : 0;
 	r->id = t->id = o.id = cl_ddl_ids_in(ch->ddl, old->id, GW_TABLE_IDS);

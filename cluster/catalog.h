@@ -18,6 +18,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "cluster/catalog_replication.h"
 #include "cluster/stamp.h"
 #include "cluster/token.h"
 
@@ -859,72 +860,6 @@ struct cl_event_trigger {
 	uint32_t enabled; /* 'O', 'D', 'R' or 'A' */
 	uint32_t n_tags;  /* none: it fires for every command */
 	const struct str *tags;
-};
-
-/* The operations that a publication covers; the bits are on disk. */
-#define CL_PUBLISH_INSERT   1u
-#define CL_PUBLISH_UPDATE   2u
-#define CL_PUBLISH_DELETE   4u
-#define CL_PUBLISH_TRUNCATE 8u
-#define CL_PUBLISH_ALL      15u
-
-/* Names are unique within the database. */
-struct cl_publication {
-	uint32_t database;
-	uint32_t owner;
-	struct str name;
-	uint32_t operations;
-	bool all_tables, via_root;
-};
-
-/* A table or a schema that a publication lists. */
-struct cl_publication_entry {
-	uint32_t publication;
-	uint32_t target;      /* the table's OID, or the schema's id */
-	struct str signature; /* not stored; cl_publication_sign sets it */
-	uint32_t n_columns;   /* none: all, including later ones */
-	const uint32_t *columns;
-	const struct cl_stored_sql *filter; /* in a policy's form; or NULL */
-	uint32_t n_inputs;                  /* the columns that it reads */
-	const uint32_t *inputs;
-};
-
-#define CL_PUBLICATIONS_MAX 1000u   /* of one subscription */
-#define CL_SUBSCRIBED_MAX   100000u /* tables of one subscription */
-
-struct cl_subscribed {
-	uint32_t table;  /* its OID; it may have been dropped */
-	uint32_t serial; /* rises with each table that is added */
-	bool copy;       /* its existing rows are wanted */
-};
-
-/* Names are unique within the database. */
-struct cl_subscription {
-	uint32_t database;
-	uint32_t owner;
-	struct str name;
-	uint64_t cluster; /* cl_cluster_tag of the cluster that may run it */
-	bool enabled, binary, streaming, disable_on_error;
-	struct str conninfo;
-	struct str slot; /* empty: NONE */
-	struct str synchronous_commit;
-	uint64_t skip_lsn;
-	uint32_t n_publications;
-	const struct str *publications;
-	uint32_t last_serial;
-	uint32_t n_tables;
-	const struct cl_subscribed *tables; /* by serial */
-};
-
-/* A logical replication slot. Names are unique within the cluster. */
-struct cl_replication_slot {
-	uint32_t database;
-	struct str name;
-	uint64_t cluster; /* cl_cluster_tag of the cluster with its history */
-	struct str plugin;
-	bool temporary;
-	cl_stamp position; /* the consumer has confirmed all commits up to it */
-	struct str lost;   /* why it was invalidated; empty: it is valid */
 };
 
 /* The types that an object brings along, which have no object of their own. */

@@ -267,6 +267,24 @@ of_published_table(struct walk *w, const struct cl_publication_entry *e)
 	of_sql(w, e->filter);
 }
 
+static void
+of_replication(struct walk *w, const struct cl_object *o)
+{
+	if (o->kind == CL_PUBLICATION) {
+		need(w, CL_DATABASE, &o->u.publication.database, CL_NEED_OWNED);
+	} else if (o->kind == CL_SUBSCRIPTION) {
+		need(
+		    w, CL_DATABASE, &o->u.subscription.database, CL_NEED_OWNED);
+	} else if (o->kind == CL_REPLICATION_SLOT) {
+		need(w, CL_DATABASE, &o->u.slot.database, CL_NEED_OWNED);
+	} else if (o->kind == CL_PUBLICATION_TABLE) {
+		of_published_table(w, &o->u.entry);
+	} else if (o->kind == CL_PUBLICATION_SCHEMA) {
+		need(w, CL_PUBLICATION, &o->u.entry.publication, CL_NEED_OWNED);
+		need(w, CL_SCHEMA, &o->u.entry.target, CL_NEED_OWNED);
+	}
+}
+
 void
 cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 {
@@ -333,23 +351,6 @@ cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 		need(&w, CL_SCHEMA, &o->u.ts_dictionary.schema, 0);
 		need(&w, CL_EXTENSION, &o->u.ts_dictionary.extension, 0);
 		break;
-	case CL_PUBLICATION:
-	case CL_SUBSCRIPTION:
-	case CL_REPLICATION_SLOT:
-		need(&w, CL_DATABASE,
-		    o->kind == CL_PUBLICATION    ? &o->u.publication.database
-		    : o->kind == CL_SUBSCRIPTION ? &o->u.subscription.database
-						 : &o->u.slot.database,
-		    CL_NEED_OWNED);
-		break;
-	case CL_PUBLICATION_TABLE:
-		of_published_table(&w, &o->u.entry);
-		break;
-	case CL_PUBLICATION_SCHEMA:
-		need(
-		    &w, CL_PUBLICATION, &o->u.entry.publication, CL_NEED_OWNED);
-		need(&w, CL_SCHEMA, &o->u.entry.target, CL_NEED_OWNED);
-		break;
 	case CL_POLICY:
 		need(&w, CL_TABLE, &o->u.policy.table,
 		    CL_NEED_OID | CL_NEED_OWNED);
@@ -357,6 +358,7 @@ cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 		of_sql(&w, o->u.policy.check);
 		break;
 	default:
+		of_replication(&w, o);
 		break;
 	}
 }

@@ -46,5 +46,7 @@ bool wire_scram_challenge(struct wire_scram_client *s, struct str message);
 struct str wire_scram_answer(struct wire_scram_client *s);
 /* Whether server-final-message proves that the server knows the password. */
 bool wire_scram_verify(const struct wire_scram_client *s, struct str message);
+/* The MD5 sum of both parts in hexadecimal, for the older password method. */
+struct str wire_md5_hex(struct arena *a, struct str first, struct str second);
 
 #endif

@@ -1,5 +1,8 @@
 #include "wire/client.h"
 
+#include <openssl/evp.h>
+#include <openssl/md5.h>
+
 /* A server could otherwise keep a thread of the gateway busy for seconds. */
 #define ITERATIONS_MAX 1000000u
 
@@ -76,4 +79,20 @@ wire_scram_verify(const struct wire_scram_client *s, struct str message)
 	return take_attribute(&message, 'v', &text) &&
 	       verifier_key_parse(text, signature) &&
 	       memcmp(signature, s->expected, sizeof signature) == 0;
+}
+
+struct str
+wire_md5_hex(struct arena *a, struct str first, struct str second)
+{
+	uint8_t sum[EVP_MAX_MD_SIZE] = {0};
+	struct buf in, hex;
+
+	buf_init(&in, a);
+	buf_init(&hex, a);
+	buf_str(&in, first);
+	buf_str(&in, second);
+	(void)EVP_Digest(in.p, in.len, sum, NULL, EVP_md5(), NULL);
+	for (size_t i = 0; i < MD5_DIGEST_LENGTH; i++)
+		buf_printf(&hex, "%02x", sum[i]);
+	return buf_view(&hex);
 }

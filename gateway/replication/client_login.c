@@ -1,6 +1,4 @@
 /* Opens a client: the connection, TLS and authentication. */
-#include <openssl/evp.h>
-
 #include "base/tls.h"
 #include "gateway/replication/client.h"
 #include "gateway/session/session.h"
@@ -10,7 +8,6 @@
 /* A publisher may wait for its transactions before it creates a slot. */
 #define QUERY_SILENCE_US (UINT64_C(3600) * 1000000)
 #define SCRAM            "SCRAM-SHA-256"
-#define MD5_BYTES        16u
 
 enum request {
 	AUTH_OK = 0,
@@ -45,22 +42,6 @@ failure(struct arena *a, const char *why)
 }
 
 /* ---- authentication ---- */
-
-static struct str
-md5_hex(struct arena *a, struct str first, struct str second)
-{
-	uint8_t sum[EVP_MAX_MD_SIZE] = {0};
-	struct buf in, hex;
-
-	buf_init(&in, a);
-	buf_init(&hex, a);
-	buf_str(&in, first);
-	buf_str(&in, second);
-	(void)EVP_Digest(in.p, in.len, sum, NULL, EVP_md5(), NULL);
-	for (size_t i = 0; i < MD5_BYTES; i++)
-		buf_printf(&hex, "%02x", sum[i]);
-	return buf_view(&hex);
-}
 
 static struct err *
 begin_scram(struct login *x, struct cur mechanisms)
@@ -141,8 +122,8 @@ answer_request(struct login *x, struct str body)
 	if (request == SASL)
 		return begin_scram(x, c);
 	if (request == MD5) {
-		secret =
-		    md5_hex(a, md5_hex(a, secret, x->user), cur_bytes(&c, 4));
+		secret = wire_md5_hex(
+		    a, wire_md5_hex(a, secret, x->user), cur_bytes(&c, 4));
 		secret = str_c(arena_printf(a, "md5%.*s", STR_FMT(secret)));
 	}
 	wire_text_message_put(&x->client->out, WIRE_PASSWORD, secret);

@@ -163,7 +163,8 @@ send_waiting(struct sender *s, struct waiting *w)
 			TRY(send_row(s, &w->change));
 			continue;
 		}
-		giver = map_get(s->givers, MAP_KEY(&w->takes[w->next++]));
+		giver = map_get(s->givers, MAP_KEY(&w->takes[w->next]));
+		w->next++;
 		if (giver && giver->state == UNSEEN) {
 			giver->caller = w;
 			w = giver;

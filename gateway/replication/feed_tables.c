@@ -3,7 +3,6 @@
 #include "cluster/oid.h"
 #include "cluster/publication.h"
 #include "gateway/replication/feed_int.h"
-#include "sql/bind/bind_int.h"
 #include "sql/bind/user_type.h"
 
 /* ---- the epoch's user-defined types ---- */

@@ -11,12 +11,12 @@
 /* The high half of a hold's id. A successor replaces the report. */
 #define HOLD_IDS (UINT64_C(0x5245504c) << 32)
 
+/* clang-format off */
 #define NUMBERS(X)                                                             \
-	X(object)                                                              \
-	X(state)                                                               \
-	X(pid) X(sent) X(written) X(flushed) X(applied) X(sent_us) X(heard_us) \
-	    X(current_us) X(lag_us) X(transactions) X(rows) X(bytes)           \
-		X(apply_errors) X(sync_errors) X(failed_lsn)
+	X(object) X(state) X(pid) X(sent) X(written) X(flushed) X(applied)     \
+	X(sent_us) X(heard_us) X(current_us) X(lag_us) X(transactions) X(rows) \
+	X(bytes) X(apply_errors) X(sync_errors) X(failed_lsn)
+/* clang-format on */
 #define PUT(field) buf_varint(b, s->field);
 #define GET(field) out->field = cur_varint(&c);
 

@@ -17,7 +17,10 @@ class Database:
     def conninfo(self, user="postgres"):
         return "host=%s port=%s user=%s dbname=%s" % (
             ",".join("127.0.0.1" for _ in self.ports),
-            ",".join(map(str, self.ports)), user, self.name)
+            ",".join(map(str, self.ports)),
+            user,
+            self.name,
+        )
 
     def connect(self, user="postgres", **more):
         c = psycopg2.connect(self.conninfo(user), connect_timeout=10, **more)
@@ -53,7 +56,7 @@ class Database:
             self.link.close()
 
     def contents(self, table):
-        return self("select t::text from %s t order by t::text collate \"C\"" % table)
+        return self('select t::text from %s t order by t::text collate "C"' % table)
 
 
 def of_cluster(cluster):
@@ -68,11 +71,25 @@ class Postgres(Database):
         self.dir = tempfile.mkdtemp(prefix="skaidb-postgres.")
         if os.getuid() == 0:
             shutil.chown(self.dir, "postgres")
-        self.run("initdb", "-N", "-D", self.dir, "-U", "postgres", "--locale=C",
-                 "--encoding=UTF8", "-A", "trust")
-        self.write("postgresql.auto.conf", "wal_level = logical\n"
-                   "wal_retrieve_retry_interval = 100ms\nmax_wal_senders = 40\n"
-                   "max_replication_slots = 40\n" + settings)
+        self.run(
+            "initdb",
+            "-N",
+            "-D",
+            self.dir,
+            "-U",
+            "postgres",
+            "--locale=C",
+            "--encoding=UTF8",
+            "-A",
+            "trust",
+        )
+        self.write(
+            "postgresql.auto.conf",
+            "wal_level = logical\n"
+            "wal_retrieve_retry_interval = 100ms\nmax_wal_senders = 40\n"
+            "max_replication_slots = 40\n"
+            + settings,
+        )
         self.write("pg_hba.conf", hba + "host all all 127.0.0.1/32 trust\n")
         self.start()
 
@@ -87,14 +104,30 @@ class Postgres(Database):
     @staticmethod
     def run(name, *argv):
         user = ["runuser", "-u", "postgres", "--"] if os.getuid() == 0 else []
-        p = subprocess.run([*user, PG_BIN + name, *argv], stdin=subprocess.DEVNULL,
-                           capture_output=True, text=True, cwd="/", check=False)
+        p = subprocess.run(
+            [*user, PG_BIN + name, *argv],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            cwd="/",
+            check=False,
+        )
         if p.returncode:
             raise Failed("%s: %s" % (name, p.stdout + p.stderr))
 
     def start(self):
-        self.run("pg_ctl", "-D", self.dir, "-w", "-s", "-l", self.dir + "/log", "-o",
-                 "-h 127.0.0.1 -p %d -k %s" % (self.ports[0], self.dir), "start")
+        self.run(
+            "pg_ctl",
+            "-D",
+            self.dir,
+            "-w",
+            "-s",
+            "-l",
+            self.dir + "/log",
+            "-o",
+            "-h 127.0.0.1 -p %d -k %s" % (self.ports[0], self.dir),
+            "start",
+        )
 
     def stop(self):
         self.close()
@@ -116,20 +149,34 @@ class Postgres(Database):
 
 def caught_up(source, target, slot, seconds=60):
     """Waits until the subscriber has all that the publisher has committed."""
-    wait_for(lambda: not target("select from pg_subscription_rel where srsubstate <> 'r'"),
-             seconds, "the tables are copied")
+    wait_for(
+        lambda: not target("select from pg_subscription_rel where srsubstate <> 'r'"),
+        seconds,
+        "the tables are copied",
+    )
     lsn = source.one("select pg_current_wal_insert_lsn()")
     source("select pg_current_xact_id()")  # PostgreSQL flushes its log for a commit
-    wait_for(lambda: source("select from pg_replication_slots where slot_name = '%s' and "
-                            "confirmed_flush_lsn >= '%s'" % (slot, lsn)),
-             seconds, "slot %s reaches %s" % (slot, lsn))
+    wait_for(
+        lambda: source(
+            "select from pg_replication_slots where slot_name = '%s' and "
+            "confirmed_flush_lsn >= '%s'" % (slot, lsn)
+        ),
+        seconds,
+        "slot %s reaches %s" % (slot, lsn),
+    )
 
 
 def same_rows(source, target, *tables):
     for table in tables:
         got, want = target.contents(table), source.contents(table)
-        check(got == want, table, "differs:", [str(r)[:200] for r in set(got) ^ set(want)][:6],
-              len(got), len(want))
+        check(
+            got == want,
+            table,
+            "differs:",
+            [str(r)[:200] for r in set(got) ^ set(want)][:6],
+            len(got),
+            len(want),
+        )
 
 
 def same_states(here, oracle, statements):

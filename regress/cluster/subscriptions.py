@@ -17,18 +17,29 @@ shared = {}
 numbers = itertools.count()
 LARGE = "(select string_agg(md5(g::text || '%d'), '') from generate_series(1, 9000) g)"
 SCHEMA = (
-    "create type mood as enum ('sad', 'ok')", "create domain short as varchar(5)",
-    "create type pair as (m mood, n numeric)", 'create schema "Odd one"',
-    """create table kinds (id int generated always as identity, k text primary key, m mood[],
-       s short, p pair, f float8, i interval, t timestamptz, b bytea, x bit(3), c char(4),
-       j json, big text, twice int generated always as (length(k) * 2) stored)""",
-    'create table "Odd one"."it\'s ""t""" (a int, "B" int, u int unique, primary key (a, "B"))',
-    "create table heap (a int, j jsonb)", "alter table heap replica identity full",
+    "create type mood as enum ('sad', 'ok')",
+    "create domain short as varchar(5)",
+    "create type pair as (m mood, n numeric)",
+    'create schema "Odd one"',
+    """create table kinds (id int generated always as identity, k text primary key,
+       m mood[], s short, p pair, f float8, i interval, t timestamptz, b bytea,
+       x bit(3), c char(4), j json, big text,
+       twice int generated always as (length(k) * 2) stored)""",
+    (
+        'create table "Odd one"."it\'s ""t""" (a int, "B" int, u int unique, primary'
+        ' key (a, "B"))'
+    ),
+    "create table heap (a int, j jsonb)",
+    "alter table heap replica identity full",
     "create table parts (id int primary key, n int) partition by hash (id)",
-    *("create table part%d partition of parts for values with (modulus 2, remainder %d)" % (i, i)
-      for i in range(2)),
+    *(
+        "create table part%d partition of parts for values with (modulus 2,"
+        " remainder %d)" % (i, i)
+        for i in range(2)
+    ),
     "create table kids (id int primary key, up int references parts on delete cascade)",
-    "create table ranks (id int primary key, r int unique deferrable)")
+    "create table ranks (id int primary key, r int unique deferrable)",
+)
 ODD = '"Odd one"."it\'s ""t"""'
 TABLES = ("kinds", ODD, "heap", "parts", "kids", "ranks")
 
@@ -36,7 +47,9 @@ TABLES = ("kinds", ODD, "heap", "parts", "kids", "ranks")
 def database(kind):
     if not shared:
         shared["http"] = free_ports()
-        shared["cluster"] = Cluster(groups=4, options=("--http-port", str(shared["http"])))
+        shared["cluster"] = Cluster(
+            groups=4, options=("--http-port", str(shared["http"]))
+        )
         shared["skaidb"] = of_cluster(shared["cluster"])
         shared["postgresql"] = servers.enter_context(Postgres())
     return shared[kind].fresh("d%d" % next(numbers))
@@ -46,8 +59,10 @@ def database(kind):
 def subscribed(source, target, options="enabled"):
     """Yields the function that waits for the subscription."""
     name = target.name
-    target("create subscription %s connection '%s' publication p with (%s)"
-           % (name, source.conninfo(), options))
+    target(
+        "create subscription %s connection '%s' publication p with (%s)"
+        % (name, source.conninfo(), options)
+    )
     try:
         yield lambda: caught_up(source, target, name)
     except Exception:
@@ -56,49 +71,69 @@ def subscribed(source, target, options="enabled"):
         raise
     finally:
         target("drop subscription " + name)
-    wait_for(lambda: not source("select from pg_replication_slots where database = "
-                                "current_database()"), 30, "no slot is left")
+    wait_for(
+        lambda: not source(
+            "select from pg_replication_slots where database = current_database()"
+        ),
+        30,
+        "no slot is left",
+    )
 
 
 def random_statement(r):
     k, n = r.randrange(8), r.randrange(8)
-    return r.choice((
-        "insert into kinds (k, m, s, p, f, i, t, b, x, c, j) values ('k\\%d', '{ok,NULL}', '', "
-        "('sad', 1.50), 0.1 + %d, '-1 day 2 sec', now(), '\\x00ff', '101', 'é', '{\"a\":  1}') "
-        "on conflict (k) do update set id = default" % (k, n),
-        "update kinds set big = %s where k = 'k\\%d'" % (LARGE % n, k),
-        "update kinds set f = f * 3, s = null where id %% 2 = %d" % (n % 2),
-        "update kinds set k = k || id where k = 'k\\%d'" % k,
-        "delete from kinds where id %% 8 = %d" % k,
-        "insert into %s values (%d, 1, %d) on conflict do nothing" % (ODD, k, n),
-        "update %s set u = %d where a = %d and not exists (select from %s where u = %d)"
-        % (ODD, n, k, ODD, n),
-        "update %s set u = -u - 100; update %s set u = (-u - 99) %% 8" % (ODD, ODD),
-        "delete from %s where a = %d" % (ODD, k),
-        "insert into heap values (%d, null), (%d, '[%d]')" % (k, k, n),
-        "update heap set a = nullif(%d, 0) where a = %d" % (n, k),
-        "delete from heap where ctid = (select ctid from heap where a = %d limit 1)" % k,
-        "insert into parts values (%d, 0) on conflict (id) do update set n = parts.n + 1" % k,
-        "insert into kids select %d, id from parts where id = %d on conflict do nothing" % (n, k),
-        "delete from parts where id = %d" % k,
-        "insert into ranks select %d, coalesce(max(r), 0) + 1 from ranks "
-        "on conflict (id) do nothing" % k,
-        "update ranks set r = r + 1",
-        "truncate heap" if n else "truncate parts cascade"))
+    return r.choice(
+        (
+            "insert into kinds (k, m, s, p, f, i, t, b, x, c, j) values ('k\\%d',"
+            " '{ok,NULL}', '', ('sad', 1.50), 0.1 + %d, '-1 day 2 sec', now(),"
+            " '\\x00ff', '101', 'é', '{\"a\":  1}') on conflict (k) do update set id ="
+            " default" % (k, n),
+            "update kinds set big = %s where k = 'k\\%d'" % (LARGE % n, k),
+            "update kinds set f = f * 3, s = null where id %% 2 = %d" % (n % 2),
+            "update kinds set k = k || id where k = 'k\\%d'" % k,
+            "delete from kinds where id %% 8 = %d" % k,
+            "insert into %s values (%d, 1, %d) on conflict do nothing" % (ODD, k, n),
+            "update %s set u = %d where a = %d and not exists (select from %s where u"
+            " = %d)" % (ODD, n, k, ODD, n),
+            "update %s set u = -u - 100; update %s set u = (-u - 99) %% 8" % (ODD, ODD),
+            "delete from %s where a = %d" % (ODD, k),
+            "insert into heap values (%d, null), (%d, '[%d]')" % (k, k, n),
+            "update heap set a = nullif(%d, 0) where a = %d" % (n, k),
+            "delete from heap where ctid = (select ctid from heap where a = %d limit 1)"
+            % k,
+            "insert into parts values (%d, 0) on conflict (id) do update set n ="
+            " parts.n + 1" % k,
+            "insert into kids select %d, id from parts where id = %d on conflict do"
+            " nothing" % (n, k),
+            "delete from parts where id = %d" % k,
+            "insert into ranks select %d, coalesce(max(r), 0) + 1 from ranks "
+            "on conflict (id) do nothing" % k,
+            "update ranks set r = r + 1",
+            "truncate heap" if n else "truncate parts cascade",
+        )
+    )
 
 
 def random_changes_arrive(source, target):
     r = random.Random(source.name)
     for db in source, target:
         db(*SCHEMA)
-    source("create publication p for all tables", *(random_statement(r) for _ in range(40)))
+    source(
+        "create publication p for all tables", *(random_statement(r) for _ in range(40))
+    )
     with subscribed(source, target) as settle:
         for _ in range(3):
             for _ in range(60):
-                source("; ".join(random_statement(r) for _ in range(r.choice((1, 1, 3, 12)))))
+                source(
+                    "; ".join(
+                        random_statement(r) for _ in range(r.choice((1, 1, 3, 12)))
+                    )
+                )
             settle()
             same_rows(source, target, *TABLES)
-        return target("select * from pg_stat_subscription_stats where apply_error_count > 0")
+        return target(
+            "select * from pg_stat_subscription_stats where apply_error_count > 0"
+        )
 
 
 @claim
@@ -118,21 +153,40 @@ def random_changes_arrive_from_a_cluster():
 
 @claim
 def lists_filters_and_roots_apply_to_the_copy_and_the_stream():
-    for kinds in ("postgresql", "skaidb"), ("skaidb", "postgresql"), ("skaidb", "skaidb"):
+    for kinds in (
+        ("postgresql", "skaidb"),
+        ("skaidb", "postgresql"),
+        ("skaidb", "skaidb"),
+    ):
         source, target = map(database, kinds)
-        source("create table t (id int primary key, secret int, a int) partition by range (id)",
-               "create table t1 partition of t default", "create table later (id int primary key)",
-               "insert into t select g, g, g from generate_series(1, 4) g",
-               "insert into later values (1)", "create publication p for table t (id, a) "
-               "where (id % 2 = 0) with (publish_via_partition_root)")
-        target("create table t (own int default 7, a bigint, id int primary key)",
-               "create table later (id int primary key)")
+        source(
+            (
+                "create table t (id int primary key, secret int, a int) partition by"
+                " range (id)"
+            ),
+            "create table t1 partition of t default",
+            "create table later (id int primary key)",
+            "insert into t select g, g, g from generate_series(1, 4) g",
+            "insert into later values (1)",
+            (
+                "create publication p for table t (id, a) "
+                "where (id % 2 = 0) with (publish_via_partition_root)"
+            ),
+        )
+        target(
+            "create table t (own int default 7, a bigint, id int primary key)",
+            "create table later (id int primary key)",
+        )
         with subscribed(source, target) as settle:
             settle()
             target("update t set own = 8 where id = 2")
-            source("insert into t values (5, 5, 5), (6, 6, 6)", "update t set a = 0",
-                   "delete from t where id = 4", "alter publication p add table later",
-                   "insert into later values (2)")
+            source(
+                "insert into t values (5, 5, 5), (6, 6, 6)",
+                "update t set a = 0",
+                "delete from t where id = 4",
+                "alter publication p add table later",
+                "insert into later values (2)",
+            )
             target("alter subscription %s refresh publication" % target.name)
             source("insert into later values (3)")
             settle()
@@ -145,57 +199,92 @@ def a_rewrite_sends_no_row_again_and_loses_none():
     source, target = database("skaidb"), database("postgresql")
     for db in source, target:
         db("create table t (id int primary key, n int)")
-    source("insert into t select g, 0 from generate_series(1, 50) g",
-           "create publication p for table t")
+    source(
+        "insert into t select g, 0 from generate_series(1, 50) g",
+        "create publication p for table t",
+    )
     with subscribed(source, target) as settle:
-        for sql in ("alter table t alter n type bigint", "vacuum full t",
-                    "update t set n = 1 where id = 1; alter table t alter n type int",
-                    "alter table t alter n type bigint; delete from t where id = 2; "
-                    "update t set n = 3 where id = 3; insert into t values (51, 0)",
-                    "truncate t; insert into t values (1, 1); alter table t alter n type int",
-                    "alter table t rename n to m; alter table t rename m to n; update t set n = 9"):
+        for sql in (
+            "alter table t alter n type bigint",
+            "vacuum full t",
+            "update t set n = 1 where id = 1; alter table t alter n type int",
+            (
+                "alter table t alter n type bigint; delete from t where id = 2; "
+                "update t set n = 3 where id = 3; insert into t values (51, 0)"
+            ),
+            "truncate t; insert into t values (1, 1); alter table t alter n type int",
+            (
+                "alter table t rename n to m; alter table t rename m to n; update t set"
+                " n = 9"
+            ),
+        ):
             source(sql)
             settle()
             same_rows(source, target, "t")
-        equal(target("select apply_error_count from pg_stat_subscription_stats"), [(0,)])
+        equal(
+            target("select apply_error_count from pg_stat_subscription_stats"), [(0,)]
+        )
 
 
 @claim
 def schema_changes_that_would_hide_earlier_writes_are_refused():
     db = database("skaidb")
-    db("create table t (id int, n int) partition by list (id)", "create table t1 partition of t default",
-       *("create table %s (id int primary key, n int)" % name for name in ("u", "up", "some_of")),
-       "create table down (id int references up)",
-       "create publication p for table t, u, up, some_of where (id > 0) with (publish_via_partition_root)")
+    db(
+        "create table t (id int, n int) partition by list (id)",
+        "create table t1 partition of t default",
+        *(
+            "create table %s (id int primary key, n int)" % name
+            for name in ("u", "up", "some_of")
+        ),
+        "create table down (id int references up)",
+        (
+            "create publication p for table t, u, up, some_of where (id > 0) with"
+            " (publish_via_partition_root)"
+        )
+    )
     for table, change in (
-            ("t", "alter table t detach partition t1"), ("t", "drop table t1"),
-            ("t", "alter table t1 add primary key (id)"), ("up", "alter table up alter n type bigint"),
-            ("some_of", "alter table some_of alter n type bigint"),
-            ("t", "alter publication p set (publish_via_partition_root = false)"),
-            ("u", "alter publication p drop table u"), ("u", "alter publication p set (publish = 'update')"),
-            ("u", "alter publication p set table u (id)"), ("some_of", "alter publication p set table some_of")):
+        ("t", "alter table t detach partition t1"),
+        ("t", "drop table t1"),
+        ("t", "alter table t1 add primary key (id)"),
+        ("up", "alter table up alter n type bigint"),
+        ("some_of", "alter table some_of alter n type bigint"),
+        ("t", "alter publication p set (publish_via_partition_root = false)"),
+        ("u", "alter publication p drop table u"),
+        ("u", "alter publication p set (publish = 'update')"),
+        ("u", "alter publication p set table u (id)"),
+        ("some_of", "alter publication p set table some_of"),
+    ):
         write = "insert into %s values (1, 1)" % table
         for first, second, state in (write, change, "0A000"), (change, "select", None):
             db("begin", first)
             equal(db.state(second), state, change)
             db("rollback")
     equal(db.state("truncate u; alter publication p drop table u"), "0A000")
-    db("insert into u values (1); alter table u add m int; drop table u",
-       "create table v (id int); alter publication p add table v; insert into v values (1);"
-       "alter publication p drop table v")
+    db(
+        "insert into u values (1); alter table u add m int; drop table u",
+        (
+            "create table v (id int); alter publication p add table v; insert into v"
+            " values (1);alter publication p drop table v"
+        ),
+    )
 
 
 @claim
 def swaps_arrive_without_published_deletes():
     source, target = database("skaidb"), database("skaidb")
-    source("create table t (id int primary key, u int not null unique)",
-           "alter table t replica identity using index t_u_key", "insert into t values (1, 1), (2, 2)",
-           "create publication p for table t with (publish = 'update')")
+    source(
+        "create table t (id int primary key, u int not null unique)",
+        "alter table t replica identity using index t_u_key",
+        "insert into t values (1, 1), (2, 2)",
+        "create publication p for table t with (publish = 'update')",
+    )
     target("create table t (id int, u int)")
     with subscribed(source, target) as settle:
         settle()
-        source("update t set u = 0 where id = 1; update t set u = 1 where id = 2;"
-               "update t set u = 2 where id = 1")
+        source(
+            "update t set u = 0 where id = 1; update t set u = 1 where id = 2;"
+            "update t set u = 2 where id = 1"
+        )
         settle()
         same_rows(source, target, "t")
 
@@ -205,14 +294,29 @@ def keys_are_rounded_like_their_columns_and_name_one_row():
     for kind in "skaidb", "postgresql":
         source, target = database(kind), database("skaidb")
         for db, number in (source, "numeric"), (target, "numeric(5, 2)"):
-            db("create table k (id %s primary key, n int)" % number, "create table f (id %s, n int)" % number,
-               "create table g (a int, b int, c int generated always as (b * 2) stored, primary key (a, c))")
-        source("alter table f replica identity full", "insert into k values (1.234), (2), (3)",
-               "insert into f table k", "insert into g values (1, 1), (1, 2)",
-               "create publication p for all tables")
+            db(
+                "create table k (id %s primary key, n int)" % number,
+                "create table f (id %s, n int)" % number,
+                (
+                    "create table g (a int, b int, c int generated always as (b * 2)"
+                    " stored, primary key (a, c))"
+                ),
+            )
+        source(
+            "alter table f replica identity full",
+            "insert into k values (1.234), (2), (3)",
+            "insert into f table k",
+            "insert into g values (1, 1), (1, 2)",
+            "create publication p for all tables",
+        )
         with subscribed(source, target) as settle:
             settle()
-            source(*("update %s set n = 1; delete from %s where id = 2" % (t, t) for t in "kf"))
+            source(
+                *(
+                    "update %s set n = 1; delete from %s where id = 2" % (t, t)
+                    for t in "kf"
+                )
+            )
             settle()
             for table in "kf":
                 equal(target.contents(table), [("(1.23,1)",), ("(3.00,1)",)])
@@ -231,51 +335,101 @@ def only_replica_triggers_fire():
     for db in source, target:
         db("create table t (id int primary key, n int)")
     source("create publication p for table t")
-    target("create table fired (i serial, what text)",
-           "create function note() returns trigger language plpgsql as $$ begin insert into "
-           "public.fired (what) values (tg_name || tg_op || new.n); return null; end $$",
-           *("create trigger %s after insert or update on t for each row execute function note()" % n
-             for n in "ab"), "alter table t enable replica trigger b")
+    target(
+        "create table fired (i serial, what text)",
+        (
+            "create function note() returns trigger language plpgsql as $$ begin insert"
+            " into public.fired (what) values (tg_name || tg_op || new.n); return null;"
+            " end $$"
+        ),
+        *(
+            "create trigger %s after insert or update on t for each row execute"
+            " function note()" % n
+            for n in "ab"
+        ),
+        "alter table t enable replica trigger b"
+    )
     with subscribed(source, target) as settle:
         settle()
         source("insert into t values (1, 1); update t set n = 2; update t set n = 3")
         settle()
-        equal(target("select what from fired order by i"),
-              [("bINSERT1",), ("bUPDATE2",), ("bUPDATE3",)])
+        equal(
+            target("select what from fired order by i"),
+            [("bINSERT1",), ("bUPDATE2",), ("bUPDATE3",)],
+        )
 
 
 def failure(db):
-    return wait_for(lambda: db("select error, failed_lsn from skaidb.subscriptions where name = "
-                               "current_database() and error is not null"), 30, "it fails")[0]
+    return wait_for(
+        lambda: db(
+            "select error, failed_lsn from skaidb.subscriptions where name = "
+            "current_database() and error is not null"
+        ),
+        30,
+        "it fails",
+    )[0]
 
 
 def metric(name):
-    with urllib.request.urlopen("http://127.0.0.1:%d/metrics" % shared["http"], timeout=20) as r:
+    with urllib.request.urlopen(
+        "http://127.0.0.1:%d/metrics" % shared["http"], timeout=20
+    ) as r:
         return int(re.search(r"^%s (\d+)" % name, r.read().decode(), re.M)[1])
 
 
 @claim
 def a_conflict_names_table_and_key_and_skip_resumes():
     source, target = database("postgresql"), database("skaidb")
-    source("create table t (id int primary key, v text)", "create publication p for table t")
-    target("create table t (id int primary key, v varchar(3))", "insert into t values (3, 'own')")
+    source(
+        "create table t (id int primary key, v text)",
+        "create publication p for table t",
+    )
+    target(
+        "create table t (id int primary key, v varchar(3))",
+        "insert into t values (3, 'own')",
+    )
     alter = "alter subscription %s " % target.name
     with subscribed(source, target, "enabled = false, copy_data = false") as settle:
-        source("insert into t values (1)", "insert into t values (2), (3)", "insert into t values (4)")
+        source(
+            "insert into t values (1)",
+            "insert into t values (2), (3)",
+            "insert into t values (4)",
+        )
         target(alter + "enable")
         error, lsn = failure(target)
-        check(re.search(r'23505.*\(id\)=\(3\).*table "(public\.)?t"', error, re.S), error)
+        check(
+            re.search(r'23505.*\(id\)=\(3\).*table "(public\.)?t"', error, re.S), error
+        )
         equal(target("select id from t order by 1"), [(1,), (3,)])
-        wait_for(lambda: metric("skaidb_gateway_subscriptions_failing") == 1, 20, "the metric rises")
+        wait_for(
+            lambda: metric("skaidb_gateway_subscriptions_failing") == 1,
+            20,
+            "the metric rises",
+        )
         target(alter + "skip (lsn = '%s')" % lsn)
         settle()
         equal(target("table t order by 1"), [(1, None), (3, "own"), (4, None)])
-        wait_for(lambda: target("select from pg_subscription where subskiplsn = '0/0'"), 20, "cleared")
-        wait_for(lambda: metric("skaidb_gateway_subscriptions_failing") == 0, 20, "the metric falls")
+        wait_for(
+            lambda: target("select from pg_subscription where subskiplsn = '0/0'"),
+            20,
+            "cleared",
+        )
+        wait_for(
+            lambda: metric("skaidb_gateway_subscriptions_failing") == 0,
+            20,
+            "the metric falls",
+        )
         target(alter + "set (disable_on_error)")
         source("update t set v = 'too long' where id = 4")
-        check(re.search(r"22001.*key \(id\)=\(4\)", failure(target)[0], re.S), failure(target))
-        wait_for(lambda: not target.one("select subenabled from pg_subscription"), 20, "disabled")
+        check(
+            re.search(r"22001.*key \(id\)=\(4\)", failure(target)[0], re.S),
+            failure(target),
+        )
+        wait_for(
+            lambda: not target.one("select subenabled from pg_subscription"),
+            20,
+            "disabled",
+        )
         target("alter table t alter v type text", alter + "enable")
         settle()
         equal(target("select v from t where id = 4"), [("too long",)])
@@ -285,8 +439,11 @@ def a_conflict_names_table_and_key_and_skip_resumes():
 def a_failed_copy_leaves_no_row_and_is_retried():
     source, target = database("postgresql"), database("skaidb")
     for db in source, target:
-        db("create table a (id int primary key)", "create table b (id int primary key)",
-           "insert into b values (1)")
+        db(
+            "create table a (id int primary key)",
+            "create table b (id int primary key)",
+            "insert into b values (1)",
+        )
     source("insert into a values (1)", "create publication p for all tables")
     with subscribed(source, target) as settle:
         check("23505" in failure(target)[0])
@@ -299,46 +456,105 @@ def a_failed_copy_leaves_no_row_and_is_retried():
 @claim
 def passwords_and_tls_work_and_the_password_stays_secret():
     target = database("skaidb")
-    rules = "".join("hostssl all %s 127.0.0.1/32 %s\n" % (user, method) for user, method in (
-        ("scram", "scram-sha-256"), ("old", "md5"), ("plain", "password")))
+    rules = "".join(
+        "hostssl all %s 127.0.0.1/32 %s\n" % (user, method)
+        for user, method in (
+            ("scram", "scram-sha-256"),
+            ("old", "md5"),
+            ("plain", "password"),
+        )
+    )
     with Postgres(hba=rules) as source, tempfile.TemporaryDirectory() as place:
         for name in "own", "other":
-            subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                            "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=localhost", "-keyout",
-                            name + ".key", "-out", name + ".crt"], cwd=place, check=True,
-                           capture_output=True)
+            subprocess.run(
+                [
+                    "openssl",
+                    "req",
+                    "-x509",
+                    "-newkey",
+                    "ec",
+                    "-pkeyopt",
+                    "ec_paramgen_curve:P-256",
+                    "-nodes",
+                    "-subj",
+                    "/CN=localhost",
+                    "-keyout",
+                    name + ".key",
+                    "-out",
+                    name + ".crt",
+                ],
+                cwd=place,
+                check=True,
+                capture_output=True,
+            )
         for suffix in ".key", ".crt":
             with open(place + "/own" + suffix) as f:
                 source.write("server" + suffix, f.read())
-        source("alter system set ssl = on", "create publication p",
-               *("set password_encryption = '%s'; create role %s login replication "
-                 "password 'sésame 42'" % ("md5" if user == "old" else "scram-sha-256", user)
-                 for user in ("scram", "old", "plain")))
+        source(
+            "alter system set ssl = on",
+            "create publication p",
+            *(
+                "set password_encryption = '%s'; create role %s login replication "
+                "password 'sésame 42'"
+                % ("md5" if user == "old" else "scram-sha-256", user)
+                for user in ("scram", "old", "plain")
+            )
+        )
         source.stop()
         source.start()
         target("alter database %s set log_min_duration_statement = 0" % target.name)
         target.close()
-        uri = "postgresql://%%s:s%%%%C3%%%%A9same%%%%2042@%%s:%d/postgres?%%s" % source.ports[0]
+        uri = (
+            "postgresql://%%s:s%%%%C3%%%%A9same%%%%2042@%%s:%d/postgres?%%s"
+            % source.ports[0]
+        )
         trusts = "sslmode=verify-%%s&sslrootcert=%s/%%s.crt" % place
         for user, host, more, state in (
-                ("scram", "localhost", trusts % ("full", "own"), None),
-                ("old", "127.0.0.1", trusts % ("ca", "own"), None), ("plain", "127.0.0.1", "", None),
-                ("scram", "127.0.0.1", trusts % ("full", "own"), "08006"),
-                ("scram", "localhost", trusts % ("ca", "other"), "08006"),
-                ("scram", "localhost", "password=sesame", "08006"),
-                ("scram", "localhost", "channel_binding=require", "0A000")):
-            equal(target.state("create subscription s connection '%s' publication p"
-                               % (uri % (user, host, more))), state, (user, host, more))
+            ("scram", "localhost", trusts % ("full", "own"), None),
+            ("old", "127.0.0.1", trusts % ("ca", "own"), None),
+            ("plain", "127.0.0.1", "", None),
+            ("scram", "127.0.0.1", trusts % ("full", "own"), "08006"),
+            ("scram", "localhost", trusts % ("ca", "other"), "08006"),
+            ("scram", "localhost", "password=sesame", "08006"),
+            ("scram", "localhost", "channel_binding=require", "0A000"),
+        ):
+            equal(
+                target.state(
+                    "create subscription s connection '%s' publication p"
+                    % (uri % (user, host, more))
+                ),
+                state,
+                (user, host, more),
+            )
             if state:
                 continue
-            wait_for(lambda: source("select from pg_stat_replication where state = 'streaming'"),
-                     30, "it streams")
-            target("create role nosy", "set role nosy", "select subname from pg_subscription")
+            wait_for(
+                lambda: source(
+                    "select from pg_stat_replication where state = 'streaming'"
+                ),
+                30,
+                "it streams",
+            )
+            target(
+                "create role nosy",
+                "set role nosy",
+                "select subname from pg_subscription",
+            )
             equal(target.state("table pg_subscription"), "42501")
             target("reset role", "drop role nosy", "drop subscription s")
-    check("same" not in str(target("select query from pg_stat_activity")).replace("same as", ""))
+    check(
+        "same"
+        not in str(target("select query from pg_stat_activity")).replace("same as", "")
+    )
     for name in "gateway-1.log", "gateway-2.log":
-        equal([x for x in shared["cluster"].log_lines(name) if re.search("A9same|sesame", x)], [])
+        equal(
+            [
+                x
+                for x in shared["cluster"].log_lines(name)
+                if re.search("A9same|sesame", x)
+            ],
+            [],
+        )
 
 
 if __name__ == "__main__":

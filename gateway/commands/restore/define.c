@@ -233,6 +233,17 @@ define_ts_config(struct gw_restore *r, struct cl_ts_config *c)
 		    gw_restore_id(r, CL_TS_DICTIONARY, m[i].dictionary);
 }
 
+static void
+define_entry(struct gw_restore *r, struct arena *a, enum cl_kind kind,
+    struct cl_publication_entry *e)
+{
+	e->target = kind == CL_PUBLICATION_TABLE
+			? gw_restore_oid(r, e->target)
+			: gw_restore_id(r, CL_SCHEMA, e->target);
+	define_sql(r, e->filter);
+	cl_publication_sign(a, e);
+}
+
 static struct err *
 define_by_kind(struct gw_restore *r, struct arena *a, struct cl_object *o)
 {
@@ -298,12 +309,7 @@ define_by_kind(struct gw_restore *r, struct arena *a, struct cl_object *o)
 		break;
 	case CL_PUBLICATION_TABLE:
 	case CL_PUBLICATION_SCHEMA:
-		o->u.entry.target =
-		    o->kind == CL_PUBLICATION_TABLE
-			? gw_restore_oid(r, o->u.entry.target)
-			: gw_restore_id(r, CL_SCHEMA, o->u.entry.target);
-		define_sql(r, o->u.entry.filter);
-		cl_publication_sign(a, &o->u.entry);
+		define_entry(r, a, o->kind, &o->u.entry);
 		break;
 	case CL_STATISTICS:
 		o->u.statistics.table =

@@ -69,8 +69,9 @@ def test_decoding_prints_what_postgresql_prints():
         db(
             "create type mood as enum ('sad', 'ok')",
             "create domain d as int check (value > 0)",
-            """create table t (id int primary key, gone int, "A b" text, n numeric(5, 2),
-              m mood, d d, b bool, f float8, a int[], j jsonb, v varbit, c char(3), big text,
+            """create table t (id int primary key, gone int, "A b" text,
+              n numeric(5, 2), m mood, d d, b bool, f float8, a int[], j jsonb,
+              v varbit, c char(3), big text,
               g int generated always as (id * 2) stored)""",
             "alter table t drop gone",
             "create table bare (a int, b text)",

@@ -3,7 +3,6 @@
  * The changes of one key are combined into at most one of each step: a delete,
  * an update, an insert, and a delete of what was inserted. The steps run in
  * that order. A change that does not fit ends the batch first. */
-#include "base/mutate.h"
 #include "base/utf8.h"
 #include "gateway/replication/apply_int.h"
 
@@ -78,7 +77,7 @@ gw_apply_flush(struct gw_apply *x, struct arena *a)
 	}
 	x->n_batched = 0;
 	arena_reset(x->batch);
-	return mutate("apply_commits_parts") ? gw_apply_commit(x, a) : NULL;
+	return NULL;
 }
 
 /* ---- one change alone ---- */

@@ -81,15 +81,28 @@ take_outcome(void *arg, struct arena *a, const struct gw_raw_page *page)
 }
 
 static struct err *
-find_commit(struct planner *x, const struct cl_object *o)
+read_outcome(struct gw_feed_pass *p, const struct cl_pending *record,
+    cl_stamp as_of, struct commit *c)
 {
-	struct gw_feed_pass *p = x->pass;
 	struct gw_raw_table outcomes = {
 	    CL_TABLE_OUTCOMES, CL_PLACEMENT_DEFAULT};
-	struct gw_copy copy = {.until = p->copy.until,
+	struct gw_copy copy = {.until = as_of,
 	    .tables = &outcomes,
 	    .n_tables = 1,
 	    .names = p->copy.names};
+
+	TRY(ex_outcome_key(p->arena, record->outcome, &copy.start));
+	copy.end = cl_key_after(p->arena, copy.start);
+	return merged(p, &copy,
+	    gw_copy_rows(p->feed->f.job, p->arena, &copy, take_outcome, c));
+}
+
+/* An outcome row may expire once its record has been removed. So a long
+ * interval may have the row only as of that removal. */
+static struct err *
+find_commit(struct planner *x, const struct cl_object *o)
+{
+	struct gw_feed_pass *p = x->pass;
 	struct cl_pending record;
 	struct commit *c;
 
@@ -100,10 +113,15 @@ find_commit(struct planner *x, const struct cl_object *o)
 		return NULL;
 	c = NEW(p->arena, struct commit);
 	map_put(x->commits, MAP_KEY(&record.outcome), c);
-	TRY(ex_outcome_key(p->arena, record.outcome, &copy.start));
-	copy.end = cl_key_after(p->arena, copy.start);
-	return merged(p, &copy,
-	    gw_copy_rows(p->feed->f.job, p->arena, &copy, take_outcome, c));
+	TRY(read_outcome(p, &record, p->copy.until, c));
+	for (uint32_t i = 0; !c->stamp && i < x->versions.n; i++) {
+		const struct cl_object *v = x->versions.items[i];
+
+		if (v->kind == CL_PENDING && v->id == o->id && v->deleted &&
+		    v->stamp > o->stamp)
+			return read_outcome(p, &record, v->stamp, c);
+	}
+	return NULL;
 }
 
 /* ---- epochs ---- */

@@ -88,7 +88,7 @@ def startup_parameters_are_read_and_checked_as_in_postgresql():
     equal(shown("application_name", application_name="a",
                 options="-c application_name=b"), "a")
     for error, parameters in [("permission denied", {"options": "--log-statement=all"}),
-                              ("not supported", {"replication": "database"}),
+                              ("replication role", {"replication": "database"}),
                               ("invalid value", {"replication": "perhaps"})]:
         check(error in shown("work_mem", **parameters), parameters)
 

@@ -119,6 +119,7 @@ consume(struct client *c)
 		(void)str_number(sim_pg_value(&r, i, 0), &lsn);
 		if (lsn - ends < s->lsn)
 			continue;
+		sim_trace(c->run->sim, "consumer", "%s", line);
 		take_line(c, s, line);
 		if (ends)
 			s->lsn = lsn;

@@ -1,5 +1,6 @@
 #include "storage/prune.h"
 
+#include "cluster/publication.h"
 #include "storage/raft/apply.h"
 #include "storage/rows/history.h"
 #include "storage/rows/range_delete.h"
@@ -209,6 +210,18 @@ st_prune_prepare(struct st_node *n, struct arena *a)
 	note_complete(n, a);
 	st_dropped_store(n);
 	st_holds_poll(n);
+}
+
+void
+st_prune_keep_for_slots(struct st_node *n)
+{
+	struct arena *a;
+
+	if (n->witness || cl_slots_lowest(n->catalog.snap) == UINT64_MAX)
+		return;
+	a = arena_new(n->arena, "history record");
+	note_complete(n, a);
+	arena_free(a);
 }
 
 void

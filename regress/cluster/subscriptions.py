@@ -122,6 +122,9 @@ def random_changes_arrive(source, target):
         "create publication p for all tables", *(random_statement(r) for _ in range(40))
     )
     with subscribed(source, target) as settle:
+        # PostgreSQL cannot truncate a parent while it is still copying the child.
+        if target.ports == shared["postgresql"].ports:
+            settle()
         for _ in range(3):
             for _ in range(60):
                 source(

@@ -11,6 +11,7 @@
 #include "storage/member/mirrored.h"
 #include "storage/placement/handover.h"
 #include "storage/placement/past_drops.h"
+#include "storage/prune.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
@@ -887,6 +888,7 @@ finish(struct pull *p, struct finish *f)
 		engine_sync(p->node->engine);
 		if (g->gid.placement == CL_PLACEMENT_CATALOG)
 			adopt_catalog(g);
+		st_prune_keep_for_slots(p->node);
 		g->resync.begun = g->resync.damaged = false;
 		g->resync.again = false;
 		note_incomplete(g, false);

@@ -240,6 +240,20 @@ replay(struct planner *x)
 	}
 }
 
+/* A dropped table is read from its last placement. It can still move between
+ * the commit that drops it, after which no epoch has it, and the publishing. */
+static void
+follow_moves(struct planner *x)
+{
+	for (uint32_t i = 0; i < x->versions.n; i++) {
+		const struct cl_object *o = x->versions.items[i];
+		struct gw_raw_table *raw = map_get(x->tables, MAP_KEY(&o->id));
+
+		if (o->kind == CL_TABLE && !o->deleted && raw)
+			raw->placement = o->u.table.placement;
+	}
+}
+
 struct err *
 gw_feed_plan(struct gw_feed_pass *p)
 {
@@ -261,6 +275,7 @@ gw_feed_plan(struct gw_feed_pass *p)
 			  : gw_feed_epoch_new(
 				p->feed, view_at(&x, p->copy.since), 0, NULL));
 	TRY(replay(&x));
+	follow_moves(&x);
 	p->copy.tables =
 	    NEW_N(p->arena, struct gw_raw_table, map_count(x.tables) + 1);
 	for (size_t at = 0; map_next(x.tables, &at, &id, &raw);)

@@ -73,7 +73,7 @@ struct gw_feed_pass {
 	uint32_t n_epochs, cap_epochs;
 	struct sql_sorter *changes;
 	uint64_t bytes;
-	/* Hashes of the unique values that updates have given up; see
+	/* Hashes of the unique values that updates have released; see
 	 * feed_order.c. */
 	uint64_t *vacated;
 	uint32_t n_vacated, cap_vacated;

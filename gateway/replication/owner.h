@@ -19,7 +19,7 @@ struct gw_owner {
 /* `pid` is for pg_locks, and may be 0. */
 void gw_owner_init(
     struct gw_owner *o, struct gw_worker *w, struct arena *a, uint32_t pid);
-/* Begins o->stmt anew, with the newest catalog, and returns it. */
+/* Restarts o->stmt with the newest catalog, and returns it. */
 struct gw_stmt *gw_owner_stmt(struct gw_owner *o);
 /* Waits until the gateway's catalog has every acknowledged change. */
 struct err *gw_owner_catch_up(struct gw_owner *o, struct arena *a);

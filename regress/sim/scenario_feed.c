@@ -85,7 +85,7 @@ take_line(struct client *c, struct consumer *s, const char *line)
 	}
 }
 
-/* The slot may still be in use by a session whose client has given up. */
+/* The slot may still be in use by a session whose client has timed out. */
 static bool
 succeeds(struct client *c, struct sim_pg_result *r, const char *sql)
 {

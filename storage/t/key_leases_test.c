@@ -111,6 +111,32 @@ a_new_leader_has_a_bound_for_earlier_leases(void)
 }
 
 static void
+level_body(struct rig *r)
+{
+	struct node_rig *nr = start(r);
+	union {
+		const struct cl_cluster *shared;
+		struct cl_cluster *own;
+	} c = {cl_catalog_cluster(nr->node->catalog.snap)};
+	cl_stamp end = lease(nr);
+
+	/* As on a node whose catalog is behind that of its predecessor. */
+	c.own->level = CL_LEVEL_SAFETY - 1;
+	CHECK(end && watch(nr).reason == CL_REFUSE_BUSY);
+	rig_sleep(r, SECOND);
+	CHECK(watch(nr).outcome == CL_APPLIED && !watch(nr).leased);
+	nr_node_stop(nr);
+}
+
+static void
+a_leader_waits_for_leases_before_it_knows_the_level(void)
+{
+	struct node_rig nr;
+
+	nr_run(&nr, 1, level_body);
+}
+
+static void
 fence_body(struct rig *r)
 {
 	struct node_rig *nr = start(r);
@@ -138,5 +164,7 @@ CU_MAIN("key_leases",
 	a_removal_learns_the_end_of_a_lease},
     {"a_new_leader_has_a_bound_for_earlier_leases",
 	a_new_leader_has_a_bound_for_earlier_leases},
+    {"a_leader_waits_for_leases_before_it_knows_the_level",
+	a_leader_waits_for_leases_before_it_knows_the_level},
     {"no_child_follows_the_search_although_the_clock_is_behind",
 	no_child_follows_the_search_although_the_clock_is_behind})

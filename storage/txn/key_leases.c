@@ -221,6 +221,8 @@ st_key_leases_end(
 
 	for (uint32_t i = 0; i < n; i++)
 		end = later(end, note_removal(g->node, keys[i].key));
+	if (!has_level(g->node) && mutate("key_leases_need_known_level"))
+		return 0;
 	return g->node->conf.level >= CL_LEVEL_SAFETY ? end : 0;
 }
 

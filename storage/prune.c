@@ -1,21 +1,17 @@
 #include "storage/prune.h"
 
-#include "cluster/publication.h"
 #include "storage/raft/apply.h"
 #include "storage/rows/history.h"
 #include "storage/rows/range_delete.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/dropped.h"
+#include "storage/runtime/history_record.h"
 #include "storage/runtime/holds.h"
-#include "storage/runtime/record.h"
 #include "storage/state/logrun.h"
 #include "storage/state/pass.h"
 
 /* The sweeper has other work too. */
 #define PRUNE_US 2000000u
-/* This record says that no release without history can open the directory. */
-#define COMPLETE STR("K")
-#define FORMAT   STR("\x02") /* its value: the format of the history */
 
 /* ---- the start ---- */
 
@@ -100,14 +96,6 @@ start_job(struct kv *kv, void *arg)
 	st_history_start(s->history, kv, s->newest, s->complete);
 }
 
-static bool
-is_complete(struct st_node *n, struct arena *a)
-{
-	struct str v;
-
-	return st_record_get(n, COMPLETE, a, &v) && str_eq(v, FORMAT);
-}
-
 struct err *
 st_prune_start(struct st_node *n, struct arena *a)
 {
@@ -117,7 +105,7 @@ st_prune_start(struct st_node *n, struct arena *a)
 	enum engine_result r;
 	bool keeps_dropped;
 
-	s.complete = is_complete(n, a);
+	s.complete = st_history_is_complete(n, a);
 	r = engine_run(n->engine, ST_LANE_META,
 	    s.complete ? ENGINE_READ : ENGINE_WRITE, start_job, &s);
 	st_scratch_free(scratch);
@@ -195,33 +183,12 @@ is_dropped(struct st_node *n, uint32_t id)
 	       st_slice_owner(c, id, &placement) == ST_OWNER_GONE;
 }
 
-static void
-note_complete(struct st_node *n, struct arena *a)
-{
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-
-	if (c && c->level >= CL_LEVEL_SNAPSHOTS && !is_complete(n, a))
-		(void)st_record_put(n, COMPLETE, FORMAT);
-}
-
 void
 st_prune_prepare(struct st_node *n, struct arena *a)
 {
-	note_complete(n, a);
+	st_history_note_complete(n, a);
 	st_dropped_store(n);
 	st_holds_poll(n);
-}
-
-void
-st_prune_keep_for_slots(struct st_node *n)
-{
-	struct arena *a;
-
-	if (n->witness || cl_slots_lowest(n->catalog.snap) == UINT64_MAX)
-		return;
-	a = arena_new(n->arena, "history record");
-	note_complete(n, a);
-	arena_free(a);
 }
 
 void

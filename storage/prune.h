@@ -10,9 +10,6 @@ struct err *st_prune_start(struct st_node *n, struct arena *a);
 /* At the start of a sweep: records what the node keeps, and learns the holds.
  */
 void st_prune_prepare(struct st_node *n, struct arena *a);
-/* In a fiber, after a replica has arrived. A restart before the first sweep
- * would discard its history, which a replication slot cannot do without. */
-void st_prune_keep_for_slots(struct st_node *n);
 /* In the sweeper: removes the history that nothing needs any more. */
 void st_prune(struct st_node *n);
 

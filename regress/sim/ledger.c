@@ -97,11 +97,13 @@ ledger_write(struct client *c, bool defines)
 	} else {
 		sql = (kind < 8 ? swap_seats : transfer)(c, x, y);
 	}
-	/* Two clients may create `brief` at once. */
+	/* Two clients may create `brief` at once, and TRUNCATE is refused while
+	 * its table changes its placement. */
 	if (client_query(c, &r, &started,
 		"%s; INSERT INTO ledger VALUES (%" PRIu64 ", %s)", sql, id,
 		counts) &&
-	    (kind >= 2 || strncmp(r.sqlstate, "42P", 3) != 0))
+	    (kind >= 2 || (strncmp(r.sqlstate, "42P", 3) != 0 &&
+			      strcmp(r.sqlstate, "55006") != 0)))
 		(void)client_went_well(c, &r);
 }
 

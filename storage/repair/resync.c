@@ -11,7 +11,6 @@
 #include "storage/member/mirrored.h"
 #include "storage/placement/handover.h"
 #include "storage/placement/past_drops.h"
-#include "storage/prune.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
@@ -25,6 +24,7 @@
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/dropped.h"
+#include "storage/runtime/history_record.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/pass.h"
 #include "storage/state/txns.h"
@@ -888,7 +888,7 @@ finish(struct pull *p, struct finish *f)
 		engine_sync(p->node->engine);
 		if (g->gid.placement == CL_PLACEMENT_CATALOG)
 			adopt_catalog(g);
-		st_prune_keep_for_slots(p->node);
+		st_history_keep_for_slots(p->node);
 		g->resync.begun = g->resync.damaged = false;
 		g->resync.again = false;
 		note_incomplete(g, false);

@@ -70,5 +70,6 @@ subprocess.run([os.path.join(TOP, "contrib", "build"), "tsan"], check=True,
 os.environ.update(
     SKAIDB_VARIANT="tsan", SKAIDB_STORAGE_THREADS="8", SKAIDB_THREADS="3",
     SKAIDB_STORAGE_NETWORK_THREADS="8",
-    TSAN_OPTIONS="suppressions=" + os.path.join(HERE, "..", "unit", "tsan.supp"))
+    LD_PRELOAD="libsnappy.so.1",
+    TSAN_OPTIONS="suppressions=" + os.path.join(HERE, "threads.supp"))
 main()

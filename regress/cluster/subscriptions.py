@@ -10,7 +10,7 @@ import urllib.request
 
 from lib import Cluster, check, equal, free_ports, main, wait_for
 from claims import claim
-from replication_lib import Postgres, caught_up, of_cluster, same_rows
+from replication_lib import Database, Postgres, caught_up, of_cluster, same_rows
 
 servers = contextlib.ExitStack()
 shared = {}
@@ -290,6 +290,69 @@ def swaps_arrive_without_published_deletes():
         )
         settle()
         same_rows(source, target, "t")
+
+
+@claim
+def key_changes_that_would_arrive_in_half_are_refused():
+    db = database("skaidb")
+    db(
+        "create table t (id int primary key, n int)",
+        "create table parts (id int primary key) partition by range (id)",
+        "create table low partition of parts for values from (0) to (10)",
+        "create table high partition of parts default",
+        "create table up (id int primary key)",
+        "create table down (id int primary key references up on update cascade)",
+        *("insert into %s values (1)" % t for t in ("t", "parts", "up", "down")),
+        "create publication p for table t, parts, down",
+    )
+    rekeying = (
+        "update t set id = 2",
+        "insert into t values (1) on conflict (id) do update set id = 2",
+        "merge into t using up on true when matched then update set id = 2",
+        "update parts set id = 2",
+        "update up set id = 2",
+    )
+    # PostgreSQL too sends a move between partitions as a delete and an insert.
+    others = ("update t set id = id, n = 2", "update parts set id = 20")
+    operations = ("insert", "update", "delete")
+    for n in range(4):
+        for listed in itertools.combinations(operations, n):
+            db("alter publication p set (publish = '%s')" % ", ".join(listed))
+            for sql in rekeying + others:
+                refused = n in (1, 2) and sql in rekeying
+                db("begin")
+                equal(db.state(sql), "0A000" if refused else None, (listed, sql))
+                db("rollback")
+
+
+@claim
+def policies_hide_no_change_of_serializable_writers():
+    source, target = database("skaidb"), database("skaidb")
+    source("create role tenant")
+    for db in source, target:
+        db(
+            "create table t (id int primary key, n int)",
+            "alter table t enable row level security, force row level security",
+            "create policy odd on t using (id % 2 = 1)",
+            "grant all on t to tenant",
+        )
+    source(
+        "insert into t select g, 0 from generate_series(1, 4) g",
+        "create publication p for table t",
+    )
+    with subscribed(source, target) as settle:
+        settle()
+        other = Database(source.ports, source.name)
+        for db in source, other:
+            db("begin isolation level serializable", "select sum(n) from t")
+        source("set local role tenant", "update t set n = 1")
+        other("update t set n = 2 where id = 2")
+        source("commit")
+        equal(other.state("commit"), "40001")
+        other("delete from t where id = 4")
+        other.close()
+        settle()
+        equal(target("table t order by id"), [(1, 1), (2, 0), (3, 1)])
 
 
 @claim

@@ -73,3 +73,30 @@ sql_check_published(struct arena *a, const struct cl_catalog *c,
 	}
 	return NULL;
 }
+
+struct err *
+sql_check_published_key(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const uint32_t all =
+	    CL_PUBLISH_INSERT | CL_PUBLISH_UPDATE | CL_PUBLISH_DELETE;
+	const struct cl_object *pub;
+
+	for (size_t at = 0; (pub = cl_each(c, CL_PUBLICATION, &at));) {
+		uint32_t listed = pub->u.publication.operations & all;
+		struct cl_coverage coverage;
+
+		if (listed && listed != all &&
+		    cl_publishes(c, pub, t, &coverage))
+			return err_hint(
+			    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				"cannot change the key of a row in table "
+				"\"%.*s\", because publication \"%.*s\" omits "
+				"inserts, updates or deletes",
+				STR_FMT(t->name),
+				STR_FMT(pub->u.publication.name)),
+			    "Delete the row and insert it with the new key, or "
+			    "publish all three operations.");
+	}
+	return NULL;
+}

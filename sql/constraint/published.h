@@ -9,5 +9,10 @@
  * column list does not agree with it. */
 struct err *sql_check_published(struct arena *a, const struct cl_catalog *c,
     const struct cl_table *t, bool deletes);
+/* Checks an update that changes the key under which a row is stored. History
+ * shows it as a delete and an insert, so this gives 0A000 if a publication of
+ * the table treats the three operations differently. */
+struct err *sql_check_published_key(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t);
 
 #endif

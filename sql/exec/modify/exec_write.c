@@ -571,29 +571,33 @@ write_once(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
 	return settle(wr, es, n);
 }
 
-/* The backfill of an index may add the entry of a row that was just locked. The
- * same edits are then written again, so that their triggers and functions run
- * only once.
- */
 /* The statement's own table has been checked. These may be of a partition, or
  * of a table that a foreign key's action reaches. */
 static struct err *
 check_published(struct sql_exec *x, const struct cl_table *t,
     struct sql_edit **es, uint32_t n)
 {
-	bool updates = false, deletes = false;
+	bool updates = false, deletes = false, rekeys = false;
 
 	if (!cl_kind_count(x->env->catalog, CL_PUBLICATION))
 		return NULL;
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
 		if (es[i]->old)
 			*(es[i]->next ? &updates : &deletes) = true;
+		rekeys |= moves(es[i]);
+	}
 	if (updates)
 		TRY(sql_check_published(x->arena, x->env->catalog, t, false));
+	if (rekeys)
+		TRY(sql_check_published_key(x->arena, x->env->catalog, t));
 	return deletes ? sql_check_published(x->arena, x->env->catalog, t, true)
 		       : NULL;
 }
 
+/* The backfill of an index may add the entry of a row that was just locked. The
+ * same edits are then written again, so that their triggers and functions run
+ * only once.
+ */
 struct err *
 sql_write_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit **es, uint32_t *n, bool last)

@@ -799,6 +799,7 @@ static const struct alter_name {
     {AT_NoForceRowSecurity, SQL_ALTER_NO_FORCE_ROW_SECURITY, NULL},
     {AT_AttachPartition, SQL_ALTER_ATTACH, NULL},
     {AT_DetachPartition, SQL_ALTER_DETACH, NULL},
+    {AT_DetachPartitionFinalize, SQL_ALTER_OTHER, "DETACH PARTITION ... FINALIZE"},
     {AT_AddIdentity, SQL_ALTER_ADD_IDENTITY, NULL},
     {AT_SetIdentity, SQL_ALTER_SET_IDENTITY, NULL},
     {AT_DropIdentity, SQL_ALTER_DROP_IDENTITY, NULL},
@@ -813,7 +814,7 @@ alter_kind(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 		return;
 	}
 	s->kind = SQL_ALTER_OTHER;
-	s->name = "this form of ALTER";
+	s->name = "with this action";
 	for (size_t i = 0; i < lengthof(alter_names); i++) {
 		if (alter_names[i].type != q->subtype)
 			continue;

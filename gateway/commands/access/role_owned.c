@@ -134,6 +134,8 @@ reassign(struct gw_roles *x, const struct owners *w)
 
 /* ---- DROP OWNED ---- */
 
+/* Subscriptions stay, because only DROP SUBSCRIPTION removes the slot that each
+ * has on its publisher. */
 static struct err *
 drop_objects(struct gw_roles *x, const struct owners *w)
 {
@@ -148,7 +150,8 @@ drop_objects(struct gw_roles *x, const struct owners *w)
 
 	CL_EACH_KIND (kind)
 		for (size_t at = 0; (o = next_of(w, kind, &at));) {
-			if (kind == CL_DATABASE || !is_owned(w, o))
+			if (kind == CL_DATABASE || kind == CL_SUBSCRIPTION ||
+			    !is_owned(w, o))
 				continue;
 			if (kind == CL_TABLE)
 				TRY(gw_deferred_allow_drop(x->p, &o->u.table));

@@ -8,6 +8,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "cluster/options.h"
+#include "cluster/publication.h"
 #include "gateway/commands/table/alter.h"
 #include "sql/bind/system.h"
 
@@ -339,6 +340,25 @@ replica_identity(struct gw_edit *e)
 	return NULL;
 }
 
+/* A publication that lists the table would silently stop sending it. */
+static struct err *
+check_unlisted(struct gw_edit *e)
+{
+	const struct cl_catalog *c = e->ch->catalog;
+	const struct cl_object *pub;
+
+	for (size_t at = 0; (pub = cl_each(c, CL_PUBLICATION, &at));)
+		if (cl_publication_entry(c, CL_PUBLICATION_TABLE, pub->id,
+			cl_table_oid(e->table)))
+			return err_detail(
+			    ERR(e->a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+				"cannot change table \"%.*s\" to unlogged "
+				"because it is part of a publication",
+				STR_FMT(e->table->name)),
+			    "Unlogged relations cannot be replicated.");
+	return NULL;
+}
+
 /* The sequences that the table owns change with it. */
 static void
 set_unlogged(struct gw_edit *e, bool unlogged)
@@ -386,6 +406,8 @@ edit_table(struct gw_edit *e)
 			    "because it "
 			    "is temporary",
 			    STR_FMT(e->table->name));
+		if (cmd->kind == SQL_ALTER_SET_UNLOGGED)
+			TRY(check_unlisted(e));
 		set_unlogged(e, cmd->kind == SQL_ALTER_SET_UNLOGGED);
 		return NULL;
 	}

@@ -135,7 +135,8 @@ cl_slot_loss(const struct cl_catalog *c, const struct cl_replication_slot *s)
 {
 	return s->cluster == cl_cluster_tag(c)
 		   ? s->lost
-		   : STR("The cluster was restored from a backup.");
+		   : STR("The cluster was restored from a backup, recovered or "
+			 "rebuilt.");
 }
 
 cl_stamp

@@ -1,5 +1,6 @@
 /* DROP COLUMN, and changes to a column's default and NOT NULL. */
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/depend_drop.h"
@@ -196,6 +197,8 @@ gw_alter_set_not_null(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 static struct err *
 drop_not_null(struct gw_edit *e)
 {
+	struct cl_replica_identity identity =
+	    cl_replica_identity(e->ch->catalog, e->table);
 	struct cl_primary key;
 
 	if (gw_is_identity(e->column))
@@ -206,6 +209,11 @@ drop_not_null(struct gw_edit *e)
 		if (key.columns[i] == e->column->id)
 			return ERR(e->a, ERRCODE_INVALID_TABLE_DEFINITION,
 			    "column \"%s\" is in a primary key", e->cmd->name);
+	/* A subscriber could not find a row by a NULL. */
+	if (cl_ids_have(identity.columns, identity.n, e->column->id))
+		return ERR(e->a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "column \"%s\" is in index used as replica identity",
+		    e->cmd->name);
 	e->unchanged = !(e->column->flags & CL_COL_NOT_NULL);
 	e->column->flags &= ~CL_COL_NOT_NULL;
 	return NULL;

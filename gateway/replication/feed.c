@@ -175,8 +175,6 @@ end_pass(struct gw_feed_pass *p, bool complete)
 	for (uint32_t i = 0; i < p->n_epochs; i++)
 		if (p->epochs[i] != cached)
 			arena_free(p->epochs[i]->arena);
-	if (p->catalog)
-		cl_catalog_unref(p->catalog);
 	arena_free(p->arena);
 }
 

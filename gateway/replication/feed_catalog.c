@@ -15,6 +15,7 @@ struct commit {
 
 struct planner {
 	struct gw_feed_pass *pass;
+	struct arena *reference; /* to pass->catalog */
 	struct gw_catalog_versions versions;
 	struct map *commits; /* struct commit, by outcome */
 	struct map *tables;  /* struct gw_raw_table, by id */
@@ -32,14 +33,21 @@ merged(struct gw_feed_pass *p, const struct gw_copy *c, struct err *e)
 	return e;
 }
 
+/* Takes over the caller's reference. It belongs to an arena and not to the
+ * fiber, which may never resume. */
 static void
-apply(struct gw_feed_pass *p, const struct cl_object *const *objects,
-    uint32_t n, cl_stamp stamp)
+set_catalog(struct planner *x, struct cl_catalog *c)
 {
-	struct cl_catalog *old = p->catalog;
+	arena_reset(x->reference);
+	cl_catalog_keep(c, x->reference);
+	x->pass->catalog = c;
+}
 
-	p->catalog = cl_catalog_apply(old, stamp, objects, n);
-	cl_catalog_unref(old);
+static void
+apply(struct planner *x, const struct cl_object *const *objects, uint32_t n,
+    cl_stamp stamp)
+{
+	set_catalog(x, cl_catalog_apply(x->pass->catalog, stamp, objects, n));
 }
 
 static struct err *
@@ -52,12 +60,12 @@ read_catalog(struct planner *x)
 	struct gw_job *job = p->feed->f.job;
 
 	if (p->feed->catalog) {
-		p->catalog = cl_catalog_ref(p->feed->catalog);
+		set_catalog(x, cl_catalog_ref(p->feed->catalog));
 	} else {
 		TRY(merged(p, &start,
 		    gw_copy_catalog(job, p->arena, &start, &x->versions)));
-		p->catalog = cl_catalog_new();
-		apply(p, x->versions.items, x->versions.n, start.until);
+		set_catalog(x, cl_catalog_new());
+		apply(x, x->versions.items, x->versions.n, start.until);
 	}
 	return merged(p, &changes,
 	    gw_copy_catalog(job, p->arena, &changes, &x->versions));
@@ -231,7 +239,7 @@ replay(struct planner *x)
 		for (; end < x->versions.n && v[end]->stamp == stamp; end++)
 			affected |= affects_decoding(v[end]);
 		if (end > first)
-			apply(p, v + first, end - first, stamp);
+			apply(x, v + first, end - first, stamp);
 		if (affected)
 			add_epoch(
 			    x, gw_feed_epoch_new(p->feed, view_at(x, stamp),
@@ -258,6 +266,7 @@ struct err *
 gw_feed_plan(struct gw_feed_pass *p)
 {
 	struct planner x = {.pass = p,
+	    .reference = arena_new(p->arena, "catalog"),
 	    .commits = map_new(p->arena),
 	    .tables = map_new(p->arena)};
 	const struct cl_object *o;

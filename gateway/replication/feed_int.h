@@ -67,7 +67,7 @@ struct gw_feed_pass {
 	struct gw_feed_state *feed;
 	struct arena *arena;
 	struct gw_copy copy;
-	struct cl_catalog *catalog; /* as of copy.until, with a reference */
+	struct cl_catalog *catalog; /* as of copy.until */
 	struct gw_feed_epoch *
 	    *epochs; /* the first begins before the interval */
 	uint32_t n_epochs, cap_epochs;

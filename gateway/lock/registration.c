@@ -10,25 +10,41 @@
 #include "gateway/worker/worker.h"
 #include "sql/partition/tree.h"
 
+/* How long a slow worker can prolong the pause of all writers. */
+#define SPREAD_US      250000u
+#define SPREAD_POLL_US 1000u
+
+/* Sends the letter once. Returns false if it has not reached every worker by
+ * the deadline; otherwise *done says whether all have acknowledged it. */
+static bool
+ask_workers(struct gw_stmt *s, struct arena *a, uint64_t version,
+    uint64_t deadline_us, bool *done)
+{
+	const struct cl_catalog_get m = {.since = version};
+	const struct gw_letter letter = {
+	    .kind = GW_LETTER_REGISTER, .msg = &m, .deadline_us = deadline_us};
+	struct arena *own = arena_new(a, "registration");
+	const struct cl_relay_sent *sent;
+	bool relayed;
+
+	ASSERT(s->worker->relay);
+	sent = gw_relay_send(s->worker->relay, own, &letter);
+	relayed = sent != NULL;
+	*done = sent && !sent->n_answers;
+	arena_free(own);
+	return relayed;
+}
+
 /* A worker cannot wait while it handles a letter, so the sender asks again. */
 struct err *
 gw_registration_await(struct gw_stmt *s, struct arena *a)
 {
-	const struct cl_catalog_get m = {
-	    .since = gw_catalog_version(s->worker->catalog)};
-	const struct gw_letter letter = {.kind = GW_LETTER_REGISTER,
-	    .msg = &m,
-	    .deadline_us = s->deadline_us};
+	uint64_t version = gw_catalog_version(s->worker->catalog);
 
-	ASSERT(s->worker->relay);
 	for (unsigned tries = 1; !mutate("registration_unasked"); tries++) {
-		struct arena *own = arena_new(a, "registration");
-		const struct cl_relay_sent *sent =
-		    gw_relay_send(s->worker->relay, own, &letter);
-		bool relayed = sent != NULL, done = sent && !sent->n_answers;
+		bool done;
 
-		arena_free(own);
-		if (!relayed)
+		if (!ask_workers(s, a, version, s->deadline_us, &done))
 			return gw_relay_unreached(s, a);
 		if (done)
 			break;
@@ -37,6 +53,23 @@ gw_registration_await(struct gw_stmt *s, struct arena *a)
 	}
 	gw_stmt_progress(s);
 	return NULL;
+}
+
+void
+gw_registration_spread(struct gw_stmt *s, struct arena *a)
+{
+	struct world *w = s->worker->world;
+	uint64_t version = gw_catalog_version(s->worker->catalog);
+	uint64_t until = world_mono_us(w) + SPREAD_US;
+	bool done = mutate("change_unspread");
+
+	while (!done && world_mono_us(w) < until &&
+	       ask_workers(s, a, version, until, &done))
+		if (!done &&
+		    fiber_sleep(w, world_mono_us(w) + SPREAD_POLL_US) !=
+			WAKE_DEADLINE)
+			break;
+	gw_stmt_progress(s);
 }
 
 /* A writer that starts later finds the pending record and registers itself. */

@@ -14,6 +14,10 @@
 /* Returns when each worker in the relay's roster has this worker's catalog
  * version, and the nodes have answered its registrations. */
 struct err *gw_registration_await(struct gw_stmt *s, struct arena *a);
+/* Waits a moment for each worker to have this worker's catalog version. Call it
+ * between a change and the removal of its barriers: a worker that lacks the
+ * change lets writers use the old schema version, which aborts them. */
+void gw_registration_spread(struct gw_stmt *s, struct arena *a);
 /* Handles the letter. Does not yield. */
 void gw_registration_serve(
     struct gw_worker *w, const struct cl_catalog_get *m, struct buf *answer);

@@ -118,8 +118,8 @@ check_unchanged(struct gw_stmt *s, struct arena *a, uint32_t table)
 	    "Retry the statement.");
 }
 
-struct err *
-gw_table_waited(struct gw_stmt *s, struct arena *a)
+static struct err *
+renew_snapshot(struct gw_stmt *s, struct arena *a)
 {
 	struct gw_snapshot *snap = s->snapshot;
 
@@ -129,6 +129,20 @@ gw_table_waited(struct gw_stmt *s, struct arena *a)
 	snap->outdated = true;
 	return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
 	    "the table was locked after the statement began");
+}
+
+/* The row lock can arrive before the catalog change that the barrier was set
+ * for. A write under the old schema version would then abort its transaction.
+ */
+struct err *
+gw_table_waited(struct gw_stmt *s, struct arena *a)
+{
+	uint64_t until = now_us(s) + ANSWER_US;
+
+	if (!mutate("barrier_change_unfetched"))
+		(void)gw_catalog_confirm(s->worker->catalog,
+		    until < s->deadline_us ? until : s->deadline_us);
+	return renew_snapshot(s, a);
 }
 
 struct err *
@@ -148,7 +162,7 @@ gw_table_await_read(
 	if (st.n)
 		return gw_lock_timeout_error(a);
 	TRY(check_unchanged(s, a, table));
-	return gw_table_waited(s, a);
+	return renew_snapshot(s, a);
 }
 
 /* ---- locking ---- */

@@ -3,6 +3,7 @@
 #include "base/fiber.h"
 #include "base/mutate.h"
 #include "gateway/kv/propose.h"
+#include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/drop_fence.h"
@@ -368,6 +369,8 @@ gw_change_run(struct gw_stmt *s, struct arena *a,
 	struct err *e = run(s, a, &own, decide, arg);
 
 	gw_pending_unreserve(s->pending);
+	if (!e && own.of && is_announced(s))
+		gw_registration_spread(s, a);
 	unlock_tables(&own);
 	return e;
 }

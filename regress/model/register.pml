@@ -1,9 +1,10 @@
-/* Writers without row locks beside a CONCURRENTLY statement; see README.md. */
+/* Writers beside a CONCURRENTLY statement; see README.md. */
 #define WRITERS 2
 
 bool record, changed;		/* the catalog: the pending record, the new index */
 bool has_record, has_change;	/* what the writers' gateway has fetched */
 bool acknowledged;
+bool timed_out;			/* the wait for the gateway to have the change */
 bool barrier;			/* closed, at the node */
 byte unsent, in_flight, registered;	/* sets of writers */
 
@@ -20,6 +21,12 @@ active proctype statement() {
 		fi
 	od;
 	changed = true;
+#ifndef UNSPREAD
+	if
+	:: has_change
+	:: timed_out = true
+	fi;
+#endif
 	barrier = false
 }
 
@@ -43,10 +50,12 @@ end:	do
 
 active [WRITERS] proctype writer() {
 	byte me = 1 << _pid;
-	bool knows_index;
+	bool knows_index, locks_rows;
 
 	if
 	:: atomic { !has_record -> unsent = unsent | me }
+	:: atomic { !barrier -> registered = registered | me; locks_rows = true };
+		knows_index = has_change
 	:: has_record ->
 		atomic {
 #ifndef PAST_BARRIER
@@ -59,7 +68,7 @@ active [WRITERS] proctype writer() {
 		knows_index = has_change
 	fi;
 	atomic {			/* COMMIT */
-		assert(knows_index == changed);
+		assert(knows_index == changed || (locks_rows && timed_out));
 		unsent = unsent & ~me; in_flight = in_flight & ~me;
 		registered = registered & ~me }
 }

@@ -110,6 +110,36 @@ child_beside_reindex(struct script *s)
 	script_run(s, NULL, "DROP TABLE child; DROP INDEX u");
 }
 
+/* Without CONCURRENTLY, the barrier does not wait for the gateways. A writer
+ * that has waited there gets its row lock before the new catalog. */
+static void
+waiter_learns_late(struct script *s)
+{
+	struct script_session *writer = script_session(s);
+	struct script_session *owner = script_session(s);
+	struct script_session *first = script_session(s);
+	struct delay *d = NEW(sim_arena(s->fleet->sim), struct delay);
+
+	owner->client.by_gateway = 1;
+	script_run(s, first, "BEGIN; UPDATE one SET v = v");
+	script_run(s, writer, "BEGIN");
+	*d = (struct delay){s->fleet->gateways[1].host, CL_MSG_CATALOG};
+	sim_net_gate(s->fleet->sim, gate_ev, d);
+	script_send(s, owner, "CREATE UNIQUE INDEX u ON one (v)");
+	client_sleep(s->client, LATE_US / 4);
+	script_send(s, writer, "INSERT INTO one VALUES (2, 2)");
+	client_sleep(s->client, LATE_US / 4);
+	script_run(s, first, "COMMIT");
+	client_sleep(s->client, LATE_US / 2);
+	d->kind = 0;
+	script_await(s, writer);
+	script_await(s, owner);
+	if (!script_run(s, writer, "COMMIT"))
+		run_fail(s->client->run, "%s: the writer failed: %s", s->name,
+		    writer->result.message);
+	script_run(s, NULL, "DELETE FROM one WHERE v = 2; DROP INDEX u");
+}
+
 static void
 play(struct client *c, const char *name, void (*script)(struct script *s))
 {
@@ -124,6 +154,7 @@ work(struct client *c)
 	play(c, "atomic_learns_late", atomic_learns_late);
 	play(c, "copy_begins_late", copy_begins_late);
 	play(c, "child_beside_reindex", child_beside_reindex);
+	play(c, "waiter_learns_late", waiter_learns_late);
 }
 
 static void

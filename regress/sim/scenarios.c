@@ -749,7 +749,7 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_acknowledged, &scenario_concurrently, &scenario_reindex,
     &scenario_exclusion, &scenario_statistics, &scenario_counters,
     &scenario_witness_crash, &scenario_backfill, &scenario_own_duplicate,
-    &scenario_bulk, NULL};
+    &scenario_bulk, &scenario_reindex_writers, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

@@ -42,6 +42,7 @@ extern const struct scenario scenario_forward;
 extern const struct scenario scenario_acknowledged;
 extern const struct scenario scenario_parallel, scenario_parallel_witness;
 extern const struct scenario scenario_concurrently, scenario_reindex;
+extern const struct scenario scenario_reindex_writers;
 extern const struct scenario scenario_exclusion;
 extern const struct scenario scenario_statistics;
 extern const struct scenario scenario_counters;

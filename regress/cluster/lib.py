@@ -125,8 +125,21 @@ class Process:
         self.signal(signal.SIGTERM)
         self.wait_end(seconds)
 
+    def is_paused(self):
+        tasks = "/proc/%d/task/" % self.pid
+        try:
+            for thread in os.listdir(tasks):
+                with open(tasks + thread + "/stat") as f:
+                    if f.read().rsplit(")", 1)[1].split()[0] not in "TtZ":
+                        return False
+        except OSError:  # a thread has just ended
+            return False
+        return True
+
     def pause(self):
+        """On a busy machine, threads keep working for milliseconds after SIGSTOP."""
         self.signal(signal.SIGSTOP)
+        wait_for(self.is_paused, 30, self.name + " stops")
 
     def resume(self):
         self.signal(signal.SIGCONT)

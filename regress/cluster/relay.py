@@ -147,9 +147,11 @@ def a_listener_that_missed_one_is_disconnected() -> None:
     notify(sender, "m", 2)
     cluster.gateways[1].resume()
     for c in there:
-        got = c.until("E")
+        got = [c.read()]
         # The first one can have been in the gateway's socket already.
-        check(len(got) <= 2, got)
+        if got[0][0] == "A":
+            got.append(c.read())
+        equal(got[-1][0], "E", got)
         equal(w.error(got)["C"], "08006")
 
 

@@ -24,6 +24,7 @@
 #include "gateway/worker/worker.h"
 #include "sql/access/usage.h"
 #include "sql/constraint/foreign.h"
+#include "sql/constraint/published.h"
 #include "sql/constraint/unique.h"
 
 /* A call with this many writes is part of a bulk load. */
@@ -576,6 +577,25 @@ check_guard(struct writing *wr, const struct sql_write *w)
 						 : run_again(os, wr->arena);
 }
 
+/* w changes a row that the transaction has changed before. */
+static struct err *
+check_published(const struct writing *wr, const struct sql_write *w,
+    const struct gw_row_change *old)
+{
+	uint32_t first = CL_PUBLISH_UPDATE, second = CL_PUBLISH_UPDATE;
+
+	if (gw_change_deletes(old))
+		first = CL_PUBLISH_DELETE;
+	else if (old->cond == GW_IF_ABSENT || old->cond == GW_IF_STILL_ABSENT)
+		first = CL_PUBLISH_INSERT;
+	if (w->kind == SQL_DELETE)
+		second = CL_PUBLISH_DELETE;
+	else if (first == CL_PUBLISH_DELETE)
+		second = CL_PUBLISH_INSERT;
+	return sql_check_published_again(
+	    wr->arena, wr->os->src.stmt->catalog, w->table, first, second);
+}
+
 static struct err *
 write_one(struct writing *wr, struct sql_write *w)
 {
@@ -607,6 +627,8 @@ write_one(struct writing *wr, struct sql_write *w)
 			   ? gw_reads_changed(wr->arena)
 			   : NULL;
 	}
+	if (old)
+		TRY(check_published(wr, w, old));
 	/* Its INSERT has seen that the key was free. */
 	if (c.idle && os->rules.reads)
 		TRY(gw_reads_row(

@@ -326,6 +326,84 @@ def key_changes_that_would_arrive_in_half_are_refused():
 
 
 @claim
+def net_changes_that_would_mislead_a_subscriber_are_refused():
+    db = database("skaidb")
+    db(
+        "create table t (id int primary key, n int)",
+        "insert into t values (1, 0)",
+        "create publication p for table t",
+    )
+    sql = {
+        "insert": "insert into t values (%(id)d, %(n)d)",
+        "update": "update t set n = %(n)d where id = %(id)d",
+        "delete": "delete from t where id = %(id)d",
+    }
+    # Two operations, and the initials of each `publish` that refuses them.
+    cases = (
+        ("insert", "update", {"i", "u", "id", "ud"}),
+        ("insert", "delete", {"i", "d", "iu", "ud"}),
+        ("update", "update", set()),
+        ("update", "delete", {"u", "iu"}),
+        ("delete", "insert", {"i", "u", "d", "iu", "id", "ud"}),
+    )
+    for size in range(4):
+        for listed in itertools.combinations(sql, size):
+            db("alter publication p set (publish = '%s')" % ", ".join(listed))
+            for first, second, refusing in cases:
+                key = 2 if first == "insert" else 1
+                refused = "".join(name[0] for name in listed) in refusing
+                db("begin", sql[first] % {"id": key, "n": 1})
+                state = db.state(sql[second] % {"id": key, "n": 2})
+                equal(state, "0A000" if refused else None, (listed, first, second))
+                db("rollback")
+
+
+@claim
+def single_changes_pass_a_partial_publication():
+    source, target = database("skaidb"), database("skaidb")
+    for db in source, target:
+        db("create table t (id int primary key, u int unique, up int, body text)")
+    source(
+        "alter table t add foreign key (up) references t",
+        "create publication p for table t with (publish = 'insert')",
+    )
+    with subscribed(source, target) as settle:
+        settle()
+        for block in (), ("begin",), ("begin atomic",):
+            base = len(source("select id from t")) * 10
+            for sql in block + (
+                "insert into t values (@1, @1, @2), (@2, @2, @1)",
+                "insert into t values (@3, @1), (@4, @4), (@5, @4) "
+                "on conflict do nothing",
+                "insert into t values (@6, @6, @1, %s) "
+                "on conflict (u) do update set body = ''" % (LARGE % 0),
+            ):
+                source(sql.replace("@", "%d + " % base))
+            source("commit")
+        settle()
+        same_rows(source, target, "t")
+        equal(len(target("select id from t")), 12)
+
+
+@claim
+def a_subscriber_republishes_inserts_of_short_lived_rows():
+    source, middle, target = (database("skaidb") for _ in range(3))
+    for db in source, middle, target:
+        db("create table t (id int primary key)")
+    source("create publication p for table t")
+    middle("create publication p for table t with (publish = 'insert')")
+    with subscribed(source, middle) as first, subscribed(middle, target) as second:
+        first()
+        second()
+        for i in range(20):
+            source("insert into t values (%d)" % i, "delete from t")
+        first()
+        second()
+        equal(middle("select id from t"), [])
+        equal(len(target("select id from t")), 20)
+
+
+@claim
 def policies_hide_no_change_of_serializable_writers():
     source, target = database("skaidb"), database("skaidb")
     source("create role tenant")

@@ -74,29 +74,69 @@ sql_check_published(struct arena *a, const struct cl_catalog *c,
 	return NULL;
 }
 
+/* Returns a publication of the table that lists one of the operations `any`,
+ * but not all of `needed`, or NULL. */
+static const struct cl_object *
+find_partial(const struct cl_catalog *c, const struct cl_table *t, uint32_t any,
+    uint32_t needed)
+{
+	const struct cl_object *pub;
+
+	if (!cl_kind_count(c, CL_PUBLICATION))
+		return NULL;
+	for (size_t at = 0; (pub = cl_each(c, CL_PUBLICATION, &at));) {
+		uint32_t listed = pub->u.publication.operations;
+		struct cl_coverage coverage;
+
+		if ((listed & any) && (listed & needed) != needed &&
+		    cl_publishes(c, pub, t, &coverage))
+			return pub;
+	}
+	return NULL;
+}
+
 struct err *
 sql_check_published_key(
     struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
 {
 	const uint32_t all =
 	    CL_PUBLISH_INSERT | CL_PUBLISH_UPDATE | CL_PUBLISH_DELETE;
+	const struct cl_object *pub = find_partial(c, t, all, all);
+
+	if (!pub)
+		return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		"cannot change the key of a row in table \"%.*s\", because "
+		"publication \"%.*s\" omits inserts, updates or deletes",
+		STR_FMT(t->name), STR_FMT(pub->u.publication.name)),
+	    "Delete the row and insert it with the new key, or publish all "
+	    "three operations.");
+}
+
+struct err *
+sql_check_published_again(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, uint32_t first, uint32_t second)
+{
+	uint32_t involved = first | second;
 	const struct cl_object *pub;
 
-	for (size_t at = 0; (pub = cl_each(c, CL_PUBLICATION, &at));) {
-		uint32_t listed = pub->u.publication.operations & all;
-		struct cl_coverage coverage;
-
-		if (listed && listed != all &&
-		    cl_publishes(c, pub, t, &coverage))
-			return err_hint(
-			    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-				"cannot change the key of a row in table "
-				"\"%.*s\", because publication \"%.*s\" omits "
-				"inserts, updates or deletes",
-				STR_FMT(t->name),
-				STR_FMT(pub->u.publication.name)),
-			    "Delete the row and insert it with the new key, or "
-			    "publish all three operations.");
-	}
-	return NULL;
+	/* History shows a delete and an insert as an update. */
+	if (first == CL_PUBLISH_DELETE && second == CL_PUBLISH_INSERT)
+		involved |= CL_PUBLISH_UPDATE;
+	/* After a delete that is sent, it does not matter what the row was. */
+	if (first == CL_PUBLISH_UPDATE && second == CL_PUBLISH_DELETE)
+		pub = find_partial(c, t, first, second);
+	else
+		pub = find_partial(c, t, involved, involved);
+	if (!pub)
+		return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		"cannot change a row in table \"%.*s\" a second time in this "
+		"transaction, because publication \"%.*s\" omits inserts, "
+		"updates or deletes",
+		STR_FMT(t->name), STR_FMT(pub->u.publication.name)),
+	    "Only the net change of a row is published. Commit the first "
+	    "change before the second, or publish all three operations.");
 }

@@ -14,5 +14,11 @@ struct err *sql_check_published(struct arena *a, const struct cl_catalog *c,
  * the table treats the three operations differently. */
 struct err *sql_check_published_key(
     struct arena *a, const struct cl_catalog *c, const struct cl_table *t);
+/* Checks a transaction's second operation on a row; both are CL_PUBLISH_ flags.
+ * History has only their net change, so this gives 0A000 if a publication would
+ * leave its subscriber with another row than the two operations do. */
+struct err *sql_check_published_again(struct arena *a,
+    const struct cl_catalog *c, const struct cl_table *t, uint32_t first,
+    uint32_t second);
 
 #endif

@@ -54,8 +54,8 @@ explain_format(struct arena *a, const struct sql_option *o)
 }
 
 static struct err *
-explain_options(
-    struct arena *a, const struct sql_options *o, struct sql_plan *p)
+explain_options(struct arena *a, const struct sql_options *o, bool unbound,
+    struct sql_plan *p)
 {
 	static const char *const known[] = {"analyze", "verbose", "costs",
 	    "buffers", "settings", "generic_plan", "timing", "summary", "wal",
@@ -86,6 +86,13 @@ explain_options(
 			p->verbose = on;
 		else if (k == 2)
 			p->costs = on;
+		else if (on && unbound && strcmp(x->name, "generic_plan") == 0)
+			return err_hint(
+			    err_at(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				       "GENERIC_PLAN is not supported for "
+				       "parameters without values"),
+				x->position),
+			    "Use PREPARE and EXPLAIN EXECUTE.");
 	}
 	return NULL;
 }
@@ -467,7 +474,8 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 	p->plan = NEW(a, struct sql_plan);
 	if (inner != stmt) {
 		p->plan->explain = true;
-		TRY(explain_options(a, &stmt->u.explain.options, p->plan));
+		TRY(explain_options(a, &stmt->u.explain.options,
+		    stmt->n_params > b.n_params, p->plan));
 	}
 	return prepare_query(&b, inner, p);
 }

@@ -24,6 +24,8 @@ table ee;
 explain (costs off) execute by_id;
 explain (costs off) execute absent;
 explain (nothing) execute by_id (1);
+explain (generic_plan) select $1::int;
+explain (generic_plan, costs off) select 1;
 begin read only;
 explain (analyze, costs off) execute put (3, 3);
 rollback;

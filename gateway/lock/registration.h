@@ -1,6 +1,8 @@
 /* Before a CONCURRENTLY statement waits for writers, it has every gateway
  * worker register its writers without row locks with a node, and waits for the
- * acknowledgements. See doc/internals/schema-changes.md. */
+ * acknowledgements. The same letter brings the statement's changes to the
+ * workers before its barriers are removed. See doc/internals/schema-changes.md.
+ */
 #ifndef GATEWAY_LOCK_REGISTRATION_H
 #define GATEWAY_LOCK_REGISTRATION_H
 

@@ -1,5 +1,7 @@
 /* Each client repeats one kind of transaction beside REINDEX CONCURRENTLY. They
- * change different rows and there are no faults, so every one must commit. */
+ * change different rows and there are no faults, so every one must commit,
+ * unless a split brings a new leader, which lacks the old one's row locks. */
+#include "regress/sim/invariants.h"
 #include "regress/sim/scenarios.h"
 
 #define CLIENTS   10u
@@ -44,20 +46,35 @@ setup(struct client *c)
 	    "INSERT INTO parent SELECT g, g, g FROM generate_series(1, 8) g");
 }
 
+static uint64_t
+elections(const struct client *c)
+{
+	struct inv_counts counts;
+
+	invariants_counts(c->run->invariants, &counts);
+	return counts.elections;
+}
+
 static void
 work(struct client *c)
 {
 	const char *const *steps = transactions[c->index - 1];
 	struct sim_pg_result r;
-	uint64_t started;
+	uint64_t started, before = elections(c);
 
 	for (uint32_t i = 0; i < STEPS_MAX && steps[i]; i++) {
-		if (!client_query(c, &r, &started, "%s", steps[i]))
+		if (!client_query(c, &r, &started, "%s", steps[i])) {
 			run_fail(
 			    c->run, "client %u could not connect", c->index);
-		else if (r.status != SIM_PG_OK)
-			run_fail(c->run, "client %u, %s: %s %s", c->index,
-			    steps[i], r.sqlstate, r.message ? r.message : "");
+		} else if (r.status != SIM_PG_OK) {
+			if (strcmp(r.sqlstate, "40001") != 0 ||
+			    elections(c) == before)
+				run_fail(c->run, "client %u, %s: %s %s",
+				    c->index, steps[i], r.sqlstate,
+				    r.message ? r.message : "");
+			(void)client_query(c, &r, &started, "ROLLBACK");
+			return;
+		}
 	}
 	c->run->acked++;
 }

@@ -57,23 +57,29 @@ conninfo(struct client *c)
 	return buf_cstr(&b);
 }
 
+/* `tables` creates the subscriber's tables. The subscription is disabled. */
 static void
-setup(struct client *c)
+subscribe(struct client *c, const char *published, const char *tables)
 {
 	struct sim_pg_result r;
 
-	c->run->state = NEW(sim_arena(c->run->sim), struct state);
-	ledger_setup(c);
-	client_insist(
-	    c, &r, "CREATE PUBLICATION p FOR TABLE account, ledger, note");
+	client_insist(c, &r, "CREATE PUBLICATION p FOR TABLE %s", published);
 	client_insist(c, &r, "CREATE DATABASE copy");
-	insist_at_copy(c, ledger_tables, "none");
+	insist_at_copy(c, tables, "none");
 	insist_at_copy(c,
 	    arena_printf(c->arena,
 		"CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION p WITH "
 		"(enabled = false)",
 		conninfo(c)),
 	    "42710");
+}
+
+static void
+setup(struct client *c)
+{
+	c->run->state = NEW(sim_arena(c->run->sim), struct state);
+	ledger_setup(c);
+	subscribe(c, "account, ledger, note", ledger_tables);
 }
 
 static void
@@ -126,25 +132,26 @@ work(struct client *c)
 }
 
 static bool
-has_converged(struct client *c)
+has_converged(struct client *c, const char *digest)
 {
 	struct sim_pg_result here, there;
 
 	(void)at_copy(c, &there, "ALTER SUBSCRIPTION s ENABLE");
-	audit(c);
-	return client_insist(c, &here, "%s", ledger_digest) &&
-	       at_copy(c, &there, ledger_digest) &&
+	if (c->run->state)
+		audit(c);
+	return client_insist(c, &here, "%s", digest) &&
+	       at_copy(c, &there, digest) &&
 	       str_eq(sim_pg_value(&here, 0, 0), sim_pg_value(&there, 0, 0));
 }
 
 /* A worker notices a connection that has gone silent only after a minute. */
 static void
-check(struct client *c)
+await_copy(struct client *c, const char *digest)
 {
 	struct sim_pg_result r;
 	int tries = 0;
 
-	while (!has_converged(c) && !c->run->n_failures) {
+	while (!has_converged(c, digest) && !c->run->n_failures) {
 		if (++tries < 60)
 			client_sleep(c, 3 * SECOND);
 		else if (client_insist(c, &r,
@@ -155,6 +162,12 @@ check(struct client *c)
 	}
 	insist_at_copy(c, "DROP SUBSCRIPTION s", "42704");
 	ledger_drop_slots(c);
+}
+
+static void
+check(struct client *c)
+{
+	await_copy(c, ledger_digest);
 }
 
 #define SUBSCRIPTION_SCENARIO                                                  \
@@ -178,4 +191,63 @@ const struct scenario scenario_subscription_move = {
     .clients = 6,
     .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
     SUBSCRIPTION_SCENARIO,
+};
+
+/* ---- a worker that wakes up after its successor has applied its rows ---- */
+
+/* Without a key, only the position keeps a row from being inserted twice. */
+static const char events[] = "CREATE TABLE event (n int)";
+
+static void
+freeze_setup(struct client *c)
+{
+	struct sim_pg_result r;
+
+	ledger_setup(c);
+	client_insist(c, &r, "%s", events);
+	subscribe(c, "event", events);
+	insist_at_copy(c, "ALTER SUBSCRIPTION s ENABLE", "none");
+}
+
+static void
+freeze_work(struct client *c)
+{
+	const struct fleet *f = c->run->fleet;
+	struct sim_pg_result r;
+	uint64_t started, frozen_us;
+
+	if (c->index > 1) {
+		if (client_query(c, &r, &started,
+			"INSERT INTO event VALUES (%u)", c->index) &&
+		    r.status == SIM_PG_OK)
+			c->run->acked++;
+		return;
+	}
+	client_sleep(c, rng_between(&c->rng, SECOND, 4 * SECOND));
+	/* Long enough for the worker's lease to expire. */
+	frozen_us = rng_between(&c->rng, 15 * SECOND, 20 * SECOND);
+	sim_pause(f->gateways[rng_below(&c->rng, f->conf.gateways)].host,
+	    sim_now(c->run->sim) + frozen_us);
+	client_sleep(c, frozen_us);
+}
+
+static void
+freeze_check(struct client *c)
+{
+	await_copy(c, "SELECT count(*) || ' ' || sum(n) FROM event");
+}
+
+const struct scenario scenario_subscription_freeze = {
+    .name = "subscription_freeze",
+    .claim = "a worker that was frozen repeats nothing that its successor has "
+	     "applied",
+    .clients = 4,
+    .faults_not = CHAOS_ALL,
+    .think_us = 50000,
+    .holds_us = LEDGER_HOLDS_US,
+    .shape = ledger_shape,
+    .setup = freeze_setup,
+    .work = freeze_work,
+    .check = freeze_check,
+    .apart = true,
 };

@@ -34,7 +34,8 @@ extern const struct scenario scenario_ddl_race;
 extern const struct scenario scenario_failover;
 extern const struct scenario scenario_feed, scenario_feed_move,
     scenario_feed_merge;
-extern const struct scenario scenario_subscription, scenario_subscription_move;
+extern const struct scenario scenario_subscription, scenario_subscription_move,
+    scenario_subscription_freeze;
 extern const struct scenario scenario_migration;
 extern const struct scenario scenario_large_migration;
 extern const struct scenario scenario_online;

@@ -14,7 +14,7 @@ from quorum_lib import Procedure
 
 HERE = Path(__file__).resolve().parent
 FULL = LONG or os.environ.get("SKAIDB_FULL") == "1"
-NEW_LEVEL = 9
+NEW_LEVEL = 10
 # Nodes know each other by address, so the nodes of an archive listen on the ports
 # after this one. No other test uses these ports.
 ARCHIVE_PORT = 19430

@@ -1,0 +1,12 @@
+/* The feature level from which a cluster may use each feature.
+ *
+ * Code tests the level of the feature that it needs, never a bare number, so
+ * that a search for the name finds every branch that depends on it. The levels
+ * up to 9 have one name each, in catalog.h. */
+#ifndef CLUSTER_FEATURE_H
+#define CLUSTER_FEATURE_H
+
+/* Nodes report their sickness, and forward requests around a broken link. */
+#define CL_FEATURE_SICKNESS 10u
+
+#endif

@@ -197,6 +197,32 @@ def stopping_what_is_not_there_says_so():
     check(status == 0 and "nothing runs" in said, said)
 
 
+# On SIGTERM it removes its pid file and ends its main thread, but keeps its port.
+SLOW_TO_END = """
+import ctypes, os, signal, socket, sys, threading
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+listener = socket.create_server(("127.0.0.1", int(sys.argv[2])))
+open("/proc/self/comm", "w").write("skaidb-slow")
+open(sys.argv[1], "w").write(str(os.getpid()))
+print(flush=True)
+signal.sigwait([signal.SIGTERM])
+os.remove(sys.argv[1])
+threading.Timer(1, os._exit, [0]).start()
+ctypes.CDLL(None).pthread_exit(None)
+"""
+
+
+@claim
+def stop_returns_only_when_the_ports_are_closed():
+    with subprocess.Popen(
+            ["/usr/bin/python3", "-c", SLOW_TO_END, os.path.join(place, "node-1.pid"),
+             str(port)], stdout=subprocess.PIPE) as slow, socket.socket() as s:
+        slow.stdout.readline()
+        equal(s.connect_ex(("127.0.0.1", port)), 0)
+        equal(start("--stop")[0], 0)
+        socket.create_server(("127.0.0.1", port)).close()
+
+
 @claim
 def another_shape_for_the_same_data_is_refused():
     up()

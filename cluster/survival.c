@@ -100,6 +100,7 @@ cl_placement_tolerance(struct cl_survival *v, uint32_t id)
 {
 	struct cl_tolerance *t = map_get(v->placements, MAP_KEY(&id));
 	const struct cl_placement *p;
+	struct cl_placement wanted;
 
 	if (t)
 		return *t;
@@ -109,7 +110,11 @@ cl_placement_tolerance(struct cl_survival *v, uint32_t id)
 		    CL_SURVIVES_NOTHING, CL_SURVIVES_NOTHING, "replicas"};
 	t = NEW(v->arena, struct cl_tolerance);
 	t->actual = CL_SURVIVES_ZONE;
-	t->intended = intended_by(v->catalog, p);
+	/* A stranded table lacks replicas against its owner's intention. */
+	wanted = *p;
+	if (cl_placement_is_stranded(v->catalog, p))
+		wanted.zones = STR_NONE;
+	t->intended = intended_by(v->catalog, &wanted);
 	for (uint32_t i = 0; i < p->n_slots; i++) {
 		struct cl_voters voters = cl_survey_voters(v->survey, p, i);
 

@@ -75,6 +75,32 @@ cl_zones_nodes(const struct cl_catalog *c, struct str list)
 }
 
 bool
+cl_placement_is_stranded(
+    const struct cl_catalog *c, const struct cl_placement *p)
+{
+	return p->zones.len && !cl_zones_nodes(c, p->zones);
+}
+
+/* Stranded rows spread no further. Only a placement that has no node to stay
+ * on, such as a new one, takes any. */
+static bool
+may_strand_on(
+    const struct cl_catalog *c, const struct cl_placement *p, uint32_t member)
+{
+	bool has_node = false;
+
+	for (uint32_t s = 0; p->slots && s < p->n_slots; s++)
+		for (unsigned i = 0; i < p->slots[s].n; i++) {
+			uint32_t holder = p->slots[s].members[i];
+
+			if (holder == member)
+				return true;
+			has_node |= cl_member_stays(member_of(c, holder));
+		}
+	return !has_node;
+}
+
+bool
 cl_placement_may_use(
     const struct cl_catalog *c, const struct cl_placement *p, uint32_t member)
 {
@@ -85,7 +111,8 @@ cl_placement_may_use(
 		listed |= p->pins[i] == member;
 	return listed && cl_member_stays(m) &&
 	       (!p->zones.len || cl_zones_have(p->zones, m->zone) ||
-		   !cl_zones_nodes(c, p->zones) ||
+		   (cl_placement_is_stranded(c, p) &&
+		       may_strand_on(c, p, member)) ||
 		   mutate("zones_not_confined"));
 }
 

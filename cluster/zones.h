@@ -22,9 +22,11 @@ struct str cl_zones_text(struct arena *a, struct str list);
 /* Counts the nodes in these zones that can be given replicas. */
 uint32_t cl_zones_nodes(const struct cl_catalog *c, struct str list);
 
+/* Whether it has `zones`, and none of them has a node, as after a restore. */
+bool cl_placement_is_stranded(
+    const struct cl_catalog *c, const struct cl_placement *p);
 /* Whether the placement's options allow a replica on the node, even if it is
- * down. `zones` is ignored while none of them has a node, as after a restore.
- */
+ * down. A stranded placement may use only the nodes that it is on. */
 bool cl_placement_may_use(
     const struct cl_catalog *c, const struct cl_placement *p, uint32_t member);
 /* Counts the nodes that the placement may use. */

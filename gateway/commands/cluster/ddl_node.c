@@ -223,7 +223,7 @@ static bool
 is_last_in_zones(
     const struct cl_catalog *c, const struct cl_placement *p, uint32_t member)
 {
-	return p->zones.len && cl_zones_nodes(c, p->zones) == 1 &&
+	return p->zones.len && cl_placement_nodes(c, p) == 1 &&
 	       cl_placement_may_use(c, p, member);
 }
 

@@ -151,7 +151,8 @@ gw_placing_warn(struct gw_stmt *s, struct arena *a, struct str table,
 		    ERR(a, ERRCODE_WARNING,
 			"the zones of table \"%.*s\" have no nodes",
 			STR_FMT(table)),
-		    "The table uses any node until one joins its zones.");
+		    "The table is stored outside its zones until a node joins "
+		    "them.");
 	else if (how->zones.len && nodes < wanted)
 		warn(s,
 		    ERR(a, ERRCODE_WARNING,

@@ -8,5 +8,7 @@
 
 /* Nodes report their sickness, and forward requests around a broken link. */
 #define CL_FEATURE_SICKNESS 10u
+/* Nodes store and announce generations, which expose copies of directories. */
+#define CL_FEATURE_GENERATIONS 10u
 
 #endif

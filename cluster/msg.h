@@ -28,6 +28,8 @@
 #define CL_TEXT_MAX      8192u
 #define CL_NAME_MAX      255u
 #define CL_EXPR_MAX      (1u << 20)
+#define CL_LIFE          16u /* bytes of a process' random id */
+#define CL_LINEAGE_MAX   64u
 #define CL_OBJECTS_MAX   4096u
 #define CL_CONDS_MAX     65536u
 #define CL_BATCH_MAX     512u       /* requests */

@@ -10,6 +10,7 @@
 #include "cluster/identity.h"
 #include "cluster/redundancy.h"
 #include "cluster/token.h"
+#include "cluster/zones.h"
 #include "storage/index/build.h"
 #include "storage/index/fill.h"
 #include "storage/index/unique.h"
@@ -18,6 +19,7 @@
 #include "storage/member/mirrored.h"
 #include "storage/member/rebuild.h"
 #include "storage/member/restore.h"
+#include "storage/member/roll_call.h"
 #include "storage/member/seeds.h"
 #include "storage/member/successor.h"
 #include "storage/member/witness.h"
@@ -46,6 +48,7 @@
 #include "storage/runtime/analyses.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
+#include "storage/runtime/generation.h"
 #include "storage/runtime/identity.h"
 #include "storage/runtime/life.h"
 #include "storage/runtime/peer.h"
@@ -164,8 +167,10 @@ st_rest_until(struct st_node *n, uint64_t until_us)
 /* ---- starting ---- */
 
 static struct err *
-check_conf(struct arena *a, const struct st_conf *c)
+check_conf(struct arena *a, const struct st_node *n)
 {
+	const struct st_conf *c = &n->conf;
+
 	if (c->key.len < ST_KEY_MIN)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "the cluster key is shorter than %u bytes", ST_KEY_MIN);
@@ -178,7 +183,38 @@ check_conf(struct arena *a, const struct st_conf *c)
 	if (!c->dir[0] || !c->listen[0])
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "the settings dir and listen must not be empty");
+	if (st_own_addr(n).len > CL_NAME_MAX || !st_own_addr(n).len)
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "the advertised address must have 1 to %u bytes",
+		    CL_NAME_MAX);
 	return NULL;
+}
+
+static const char *
+refusal_hint(const char *why)
+{
+	if (strstr(why, ST_LIFE_REPLACED))
+		return "Rename this data directory, and let the node join "
+		       "the recovered cluster with an empty one.";
+	if (strstr(why, ST_LIFE_COPY))
+		return "Start the node on its latest data directory, or let it "
+		       "join as a new node with an empty one. To make a "
+		       "separate cluster from copies, use --recover with "
+		       "--fork.";
+	return "Restore the node's latest data directory, or let it join as a "
+	       "new node with an empty directory.";
+}
+
+/* A refusal stops only a node that serves, so the start must check for one
+ * after its last wait. */
+static struct err *
+check_refusal(struct st_node *n, struct arena *a)
+{
+	if (!n->outdated)
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "the cluster refuses this node: %s", n->outdated),
+	    "%s", refusal_hint(n->outdated));
 }
 
 /* Who this node is: as it was, newly formed, or newly joined. */
@@ -195,12 +231,20 @@ become(struct st_node *n, struct arena *a)
 				"already",
 				c->dir),
 			    "Start without --init.");
+		/* A refused copy stores no incarnation, or repeated starts
+		 * would carry it past the original's. */
 		n->id.incarnation++;
+		st_life_begin(n, st_own_addr(n));
+		st_roll_call(n);
+		TRY(check_refusal(n, a));
 		return st_identity_save(n, a);
 	}
 	if (c->init || c->init_if_empty)
-		return st_form(n, a);
-	return c->join[0] ? st_join(n, a) : st_invited(n, a);
+		TRY(st_form(n, a));
+	else
+		TRY(c->join[0] ? st_join(n, a) : st_invited(n, a));
+	st_life_begin(n, st_own_addr(n));
+	return NULL;
 }
 
 /* The founder, when there is no catalog yet: not one whose copy of it is being
@@ -212,24 +256,6 @@ has_to_found(struct st_node *n)
 
 	return n->id.founder && !cl_catalog_version(n->catalog.snap) &&
 	       !(g && g->incomplete);
-}
-
-/* A refusal stops only a node that serves, so the start must check for one
- * after its last wait. */
-static struct err *
-check_refusal(struct st_node *n, struct arena *a)
-{
-	if (n->outdated)
-		return err_hint(
-		    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-			"the cluster refuses this node: %s", n->outdated),
-		    strstr(n->outdated, ST_LIFE_REPLACED)
-			? "Rename this data directory, and let the node join "
-			  "the recovered cluster with an empty one."
-			: "Restore the node's latest data directory, or let it "
-			  "join "
-			  "as a new node with an empty directory.");
-	return NULL;
 }
 
 /* What was decided while it was down comes before it serves. */
@@ -285,18 +311,41 @@ start(struct st_node *n, struct arena *a)
 	if (n->conf.rebuild || n->conf.rebuild_anyway || n->id.rebuilds)
 		TRY(st_rebuild(n, a));
 	st_lives_load(n);
+	TRY(st_generation_load(n, a));
 	TRY(become(n, a));
+	st_generation_start(n);
 	n->introduced = true;
 	TRY(st_prune_start(n, a));
 	st_clock_start(n);
 	st_log_start(n);
 	st_lease_open(n);
 	st_links_start(n);
+	st_discovery_start(n);
 	TRY(first_catalog(n, a));
 	TRY(st_witness_check(n, a));
 	TRY(check_level(n, a));
 	st_barriers_recover(n);
 	return check_refusal(n, a);
+}
+
+/* Warns when the number of such tables has changed from *before. */
+static void
+warn_of_stranded_tables(struct st_node *n, uint32_t *before)
+{
+	const struct cl_catalog *c = n->catalog.snap;
+	const struct cl_object *o;
+	uint32_t tables = 0;
+
+	for (size_t at = 0; (o = cl_each(c, CL_PLACEMENT, &at));)
+		if (cl_placement_is_stranded(c, &o->u.placement))
+			tables += cl_placement_tables(c, o->id);
+	if (tables && tables != *before)
+		LOG(n->world, LOG_WARN, "node", "zones_without_nodes",
+		    "tables=%u why=\"these tables stay on their present nodes, "
+		    "outside their zones\" hint=\"add a node to the zones in "
+		    "skaidb.placements, or reset the option\"",
+		    tables);
+	*before = tables;
 }
 
 /* The catalog gets other voters as members come and go; one at a time. */
@@ -305,9 +354,11 @@ voters_fiber(void *arg)
 {
 	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
 	bool warned = false;
+	uint32_t stranded = 0;
 
 	while (n->state <= ST_NODE_SERVING) {
 		cl_single_replica_warn(n->world, n->catalog.snap, &warned);
+		warn_of_stranded_tables(n, &stranded);
 		st_move_voters(n);
 		cond_wait(&n->catalog.changed,
 		    world_mono_us(n->world) + VOTERS_CHECK_US);
@@ -396,6 +447,7 @@ init_node(struct st_node *n)
 	struct world *w = n->world;
 
 	list_init(&n->scratches);
+	n->lives = st_lives_new(n->arena);
 	n->gaps = st_gaps_new(n->arena);
 	n->analyses = st_analyses_new(n->arena);
 	n->history = st_history_new(n->arena);
@@ -495,7 +547,7 @@ st_node_start(struct world *w, struct arena *a, const struct st_conf *conf,
 	if (ev)
 		n->events = *ev;
 	sandbox_limit(conf->request_memory);
-	TRY_TO(failed, e, check_conf(a, conf));
+	TRY_TO(failed, e, check_conf(a, n));
 	/* --rebuild means that no other replica is left. */
 	ec.auto_rebuild = conf->auto_rebuild && !conf->offer &&
 			  !conf->rebuild && !conf->rebuild_anyway;

@@ -6,6 +6,7 @@
 #include "storage/member/invite.h"
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
+#include "storage/member/roll_call.h"
 #include "storage/member/successor.h"
 #include "storage/placement/adopt.h"
 #include "storage/placement/grow.h"
@@ -936,6 +937,7 @@ static const struct {
     {CL_MSG_COUNTERS_PUT, st_tallies_put},
     {CL_MSG_PING, serve_ping},
     {CL_MSG_JOIN, serve_join},
+    {CL_MSG_ADDRESSES_GET, st_addresses_serve},
     {CL_MSG_INVITE, serve_invite},
     {CL_MSG_VOTE, serve_vote},
     {CL_MSG_CANVASS, serve_canvass},

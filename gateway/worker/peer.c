@@ -1,6 +1,7 @@
 #include "gateway/worker/peer_int.h"
 
 #include "base/metrics.h"
+#include "base/mutate.h"
 
 void
 gw_peer_conf_defaults(struct gw_peer_conf *c)
@@ -61,6 +62,10 @@ find_peer(struct gw_peer *first, uint32_t member)
 	struct gw_peer *best = NULL;
 
 	for (struct gw_peer *p = first; p; p = p->next) {
+		/* After nodes have swapped addresses, only a seed can supply
+		 * the catalog that says so. */
+		if (!member && p->displaced && !mutate("seed_keeps_its_member"))
+			continue;
 		if (member ? p->expect == member
 			   : !best || p->expect > best->expect)
 			best = p;
@@ -184,7 +189,7 @@ gw_peers_clock(const struct gw_peers *ps)
 }
 
 /* Members that were removed have no clock that counts, and nobody waits for
- * their return. */
+ * their return. The same holds for a member's former address. */
 static void
 part_with_removed(struct gw_peers *ps, const struct cl_catalog *c)
 {
@@ -194,13 +199,19 @@ part_with_removed(struct gw_peers *ps, const struct cl_catalog *c)
 
 	while (map_next(ps->by_addr, &at, &addr, &v))
 		for (struct gw_peer *p = v; p; p = p->next) {
-			if (!p->expect || cl_find(c, CL_MEMBER, p->expect))
+			const struct cl_object *o =
+			    cl_find(c, CL_MEMBER, p->expect);
+
+			if (!p->expect || (o && str_eq(o->u.member.addr, addr)))
 				continue;
 			p->expect = 0;
+			p->displaced = false;
 			p->clock = (struct gw_clock_node){.since_us = 0};
 			for (int i = 0; i < GW_LANES; i++)
 				gw_link_close(&p->links[i],
-				    "the node was removed from the cluster");
+				    o ? "the node has another address"
+				      : "the node was removed from the "
+					"cluster");
 		}
 }
 

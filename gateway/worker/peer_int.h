@@ -67,6 +67,7 @@ struct gw_peer {
 			       * and who came after it */
 	bool voted;           /* `vote` is its cluster: pin.h */
 	bool foreign;         /* it was logged as a node of another cluster */
+	bool displaced;       /* another member than `expect` answered last */
 	uint8_t vote[16];
 	struct gw_clock_node clock;
 	struct gw_latency latency;

@@ -344,6 +344,7 @@ link_welcome(struct gw_link *l, const struct cl_welcome *m)
 	uint8_t mine[CL_PROOF];
 	struct cl_prove prove;
 
+	l->peer->displaced = l->peer->expect && m->id != l->peer->expect;
 	if (refused) {
 		LOG(all->world, LOG_WARN, "peer", "refused",
 		    "addr=%s member=%u why=\"%s\"", l->peer->addr, m->id,

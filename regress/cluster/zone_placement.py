@@ -155,6 +155,24 @@ def options_are_checked_and_inherited():
 
 
 @claim
+def rows_do_not_spread_when_their_zones_have_no_node():
+    with in_zones("abc") as c:
+        c.query("create table t (i int primary key) with (zones = c);" + ROWS % "t")
+        c.query("create table u (i int primary key) with (zones = 'b,c')")
+        c.stop()
+        c.options = ("--zones", "a,b,x")
+        c.start()
+        arrives(c, "u", "b")
+        c.query("alter table t alter i type bigint")
+        arrives(c, "t", "x")
+        check("event=zones_without_nodes" in "".join(c.log_lines("node-1.log")),
+              "no warning")
+        refused(c, "alter cluster remove node 'skai3'", "2BP01")
+        c.query("alter table t reset (zones)")
+        arrives(c, "t", "abx")
+
+
+@claim
 def options_need_their_feature_level():
     with in_zones("a", level=8) as c:
         refused(c, "create table t (i int) with (zones = a)", "55000")

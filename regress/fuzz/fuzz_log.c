@@ -12,12 +12,24 @@
 #include "storage/rows/history_walk.h"
 #include "storage/rows/tombstones.h"
 #include "storage/state/entry.h"
+#include "storage/state/lineage.h"
 #include "storage/state/logrun.h"
 #include "storage/txn/lock_log.h"
 
 #define LAST 1000u
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void
+read_as_roster(struct str record)
+{
+	struct arena *a = arena_new(NULL, "fuzz");
+	struct st_roster r;
+
+	if (st_roster_get(a, record, &r))
+		(void)st_lineage_check(r.lineage, r.lineage.processes);
+	arena_free(a);
+}
 
 static void
 read_as_derived(struct str bytes)
@@ -190,6 +202,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	read_as_range(record);
 	read_as_counts(record);
 	read_as_locks(record);
+	read_as_roster(record);
 	(void)st_membership_get(record, &(struct st_membership){.member = 0});
 	if (!st_run_open(&run, LAST, record))
 		return 0;

@@ -330,7 +330,8 @@ boot_node(void *arg, struct world *w)
 	c.rebuild = n->fleet->rebuilds;
 	c.init_if_empty = n->index == n->fleet->conf.witness && n->wiped == 0;
 	c.one_cluster = true;
-	c.join = c.init_if_empty ? "" : n->others;
+	c.join =
+	    c.init_if_empty && sim_host_boots(n->host) == 1 ? "" : n->others;
 	n->ready = false;
 	n->node = NULL;
 	e = st_node_start(w, w->arena, &c, &ev, &n->node);
@@ -475,6 +476,18 @@ make_node(struct fleet *f, uint32_t i)
 	    .reset = reset_ev,
 	    .arg = n};
 	n->host = sim_host_new(f->sim, &o);
+}
+
+struct fleet_node *
+fleet_spare_node(struct fleet *f, uint32_t i)
+{
+	uint32_t index = f->conf.nodes + i;
+
+	ASSERT(index < SIM_NODES_MAX);
+	if (!f->nodes[index].host)
+		make_node(f, index);
+	f->nodes[index].observer = NULL;
+	return &f->nodes[index];
 }
 
 static void

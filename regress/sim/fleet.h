@@ -113,6 +113,9 @@ struct fleet {
 struct fleet *fleet_new(struct sim *s, const struct fleet_conf *conf);
 /* Switches everything on: node 1 forms the cluster, the others join it. */
 void fleet_boot(struct fleet *f);
+/* The i-th machine outside the cluster. The caller gives it a disk and boots
+ * it. It has no supervisor, and the invariants ignore it. */
+struct fleet_node *fleet_spare_node(struct fleet *f, uint32_t i);
 /* Kills it, or cuts its power; the supervisor starts it again after `down_us`
  * (0: some random short time). */
 void fleet_crash_node(struct fleet_node *n, bool power, uint64_t down_us);

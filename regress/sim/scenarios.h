@@ -29,6 +29,7 @@ extern const struct scenario scenario_bank_witness_move;
 extern const struct scenario scenario_block;
 extern const struct scenario scenario_change;
 extern const struct scenario scenario_consistency;
+extern const struct scenario scenario_copies, scenario_addresses;
 extern const struct scenario scenario_damage;
 extern const struct scenario scenario_ddl_race;
 extern const struct scenario scenario_failover;

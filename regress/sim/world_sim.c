@@ -314,6 +314,16 @@ sim_host_new(struct sim *s, const struct sim_host_opts *o)
 	return h;
 }
 
+void
+sim_host_swap_names(struct sim_host *x, struct sim_host *y)
+{
+	const char *name = x->opts.name;
+
+	ASSERT(!x->up && !y->up);
+	x->opts.name = y->opts.name;
+	y->opts.name = name;
+}
+
 const char *
 sim_host_name(const struct sim_host *h)
 {

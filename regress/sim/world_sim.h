@@ -67,6 +67,8 @@ struct sim_host_opts {
 
 struct sim_host *sim_host_new(struct sim *s, const struct sim_host_opts *o);
 const char *sim_host_name(const struct sim_host *h);
+/* Two hosts that are down exchange their addresses. */
+void sim_host_swap_names(struct sim_host *x, struct sim_host *y);
 struct sim *sim_host_sim(struct sim_host *h);
 struct sim_host *sim_host_of(struct world *w);
 /* NULL while it has no process. */

@@ -19,6 +19,7 @@
 #include "storage/raft/silenced.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/identity.h"
+#include "storage/runtime/introduction.h"
 #include "storage/runtime/life.h"
 #include "storage/runtime/peer.h"
 #include "storage/runtime/record.h"
@@ -104,6 +105,13 @@ addresses(struct st_node *n, struct arena *a)
 		if (b.len && lists[i].len)
 			buf_u8(&b, ',');
 		buf_str(&b, lists[i]);
+	}
+	if (!lists[0].len) {
+		struct cl_addresses met = st_announced(n, a);
+
+		for (uint32_t i = 0; i < met.n_members; i++)
+			buf_printf(&b, "%s%.*s", b.len ? "," : "",
+			    STR_FMT(met.members[i].addr));
 	}
 	return buf_view(&b);
 }

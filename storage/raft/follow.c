@@ -10,6 +10,7 @@
 #include "storage/raft/pace.h"
 #include "storage/raft/room.h"
 #include "storage/repair/resync.h"
+#include "storage/runtime/generation.h"
 
 #define WAIT_US 1000000u
 
@@ -315,5 +316,6 @@ st_append_serve(struct st_node *n, struct arena *a, uint32_t from,
 	}
 	for (uint32_t i = 0; i < m->n_groups; i++)
 		end_part(&parts[i], deadline);
+	out->generation = st_generation(n);
 	return NULL;
 }

@@ -11,6 +11,8 @@
 #include "storage/raft/lease.h"
 #include "storage/raft/replicate.h"
 #include "storage/runtime/clock.h"
+#include "storage/runtime/generation.h"
+#include "storage/runtime/introduction.h"
 #include "storage/runtime/life.h"
 #include "storage/runtime/peer.h"
 
@@ -63,9 +65,7 @@ st_link_get(struct st_node *n, uint32_t member)
 struct str
 st_link_addr(const struct st_node *n, uint32_t member)
 {
-	const struct cl_object *o = cl_find(n->catalog.snap, CL_MEMBER, member);
-
-	return o ? o->u.member.addr : STR("");
+	return st_member_addr(n, member);
 }
 
 bool
@@ -202,6 +202,8 @@ st_beat_serve(struct st_node *n, struct arena *a, uint32_t from,
 
 	*out = (struct cl_beaten){
 	    .sent = m->sent, .incarnation = n->id.incarnation};
+	out->generation = st_generation(n);
+	st_generation_seen(n, from, m->incarnation, m->generation);
 	out->applied = NEW_N(a, struct cl_group_index, m->n_commits + 1);
 	if (m->incarnation < l->given_incarnation)
 		return NULL; /* of a process that is no more */
@@ -280,6 +282,7 @@ take_beaten(struct st_link *l, const struct cl_beaten *m)
 	heard(l);
 	l->answered_us = world_mono_us(n->world);
 	st_link_incarnation(l, m->incarnation);
+	st_generation_seen(n, l->member, m->incarnation, m->generation);
 	take_lost(n, m);
 	l->lost_seen = m->lost_number;
 	take_applied(l, m);
@@ -336,6 +339,7 @@ beat_once(struct st_link *l)
 	if (n->clock.wrong)
 		m.deaf_us = CL_BEAT_RESTS;
 	list_news(l, a, &m);
+	m.generation = st_generation(n);
 	e = st_member_call(
 	    n, a, l->member, CL_MSG_BEAT, &m, m.sent + BEAT_CALL_US, &reply);
 	metric_inc(M_NODE_BEATS);
@@ -360,6 +364,7 @@ leave_fiber(void *arg)
 	struct arena *a = arena_new(n->arena, "leave");
 	struct cl_beat m = {.incarnation = n->id.incarnation,
 	    .sent = world_mono_us(n->world),
+	    .generation = st_generation(n),
 	    .deaf_us = CL_BEAT_LEAVES};
 	struct st_reply_msg reply;
 

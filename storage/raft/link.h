@@ -26,20 +26,18 @@ struct st_link {
 	uint32_t magic;
 	struct st_node *node;
 	uint32_t member;
-	struct list link;         /* node.links */
-	bool running;             /* its fibers */
-	bool rests;               /* it leads nothing, as it says */
-	bool shares;              /* groups with this member */
-	uint64_t used_us;         /* st_link_use */
-	uint64_t beat_us;         /* between two heartbeats to it */
-	struct cond turn;         /* that may have changed */
-	uint64_t heard_us;        /* it answered a heartbeat, or sent one */
-	uint64_t up_us;           /* since when it is heard of all the time */
-	uint64_t since_us;        /* when the first heartbeat went to it */
-	uint64_t answered_us;     /* it answered one */
-	uint32_t incarnation;     /* of its process; 0: not known */
-	uint32_t met_incarnation; /* the newest ever met: life.h */
-	uint8_t met_life[ST_LIFE];
+	struct list link;           /* node.links */
+	bool running;               /* its fibers */
+	bool rests;                 /* it leads nothing, as it says */
+	bool shares;                /* groups with this member */
+	uint64_t used_us;           /* st_link_use */
+	uint64_t beat_us;           /* between two heartbeats to it */
+	struct cond turn;           /* that may have changed */
+	uint64_t heard_us;          /* it answered a heartbeat, or sent one */
+	uint64_t up_us;             /* since when it is heard of all the time */
+	uint64_t since_us;          /* when the first heartbeat went to it */
+	uint64_t answered_us;       /* it answered one */
+	uint32_t incarnation;       /* of its process; 0: not known */
 	struct cl_clock_read clock; /* as its last answer says */
 
 	/* How long it has not answered, or has answered without a break. Only

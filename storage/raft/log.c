@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "storage/raft/logfile.h"
+#include "storage/runtime/generation.h"
 #include "storage/state/gather.h"
 #include "storage/state/logrun.h"
 
@@ -51,6 +52,7 @@ struct batch {
 	uint32_t n, cap, n_steps, cap_steps;
 	struct trim *trims;
 	uint32_t n_trims, cap_trims;
+	uint64_t generation; /* 0: none */
 };
 
 /* Runs on an engine thread. */
@@ -70,6 +72,8 @@ append_job(struct kv *kv, void *arg)
 	}
 	for (uint32_t i = 0; i < b->n_trims; i++)
 		kv_del_range(kv, KV_LOG, b->trims[i].from, b->trims[i].to);
+	if (b->generation)
+		st_generation_write(kv, b->generation);
 }
 
 static struct str
@@ -310,6 +314,18 @@ applied_are_durable(struct st_node *n, struct list *flushing)
 	}
 }
 
+static enum engine_result
+append_durably(struct st_node *n, struct batch *b)
+{
+	enum engine_result r;
+
+	b->generation = st_generation_take(n);
+	r = engine_run_durable(n->engine, ST_LANE_LOG, append_job, b);
+	if (r == ENGINE_OK)
+		st_generation_flushed(n, b->generation);
+	return r;
+}
+
 /* Appends and flushes are one request of the engine, which makes one flush for
  * all that it is given; they stay two steps: an entry counts as flushed, and
  * may be committed, only after it. */
@@ -325,8 +341,7 @@ append_and_flush(struct st_node *n, struct batch *b)
 			r = engine_run(n->engine, ST_LANE_LOG, ENGINE_WRITE,
 			    append_job, b);
 		else
-			r = engine_run_durable(
-			    n->engine, ST_LANE_LOG, append_job, b);
+			r = append_durably(n, b);
 		if (r != ENGINE_FULL)
 			return;
 		fiber_sleep(n->world, world_mono_us(n->world) + FULL_PAUSE_US);

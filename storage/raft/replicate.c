@@ -8,6 +8,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/logfile.h"
 #include "storage/raft/pace.h"
+#include "storage/runtime/generation.h"
 #include "storage/runtime/peer.h"
 
 #define FRAME_BYTES  (1u << 20)
@@ -691,6 +692,10 @@ on_gap(const struct st_group *g, struct st_progress *p, const struct part *part,
 	uint64_t next = a->last + 1;
 	uint64_t oldest = g->trimmed ? g->trimmed + 2 : 1;
 
+	/* The follower lacks an entry that it has acknowledged: it runs on a
+	 * copy that was too recent to be refused. */
+	if (part->prev <= p->match)
+		p->match = 0;
 	if (next <= p->match)
 		next = p->match + 1;
 	if (next < oldest && part->prev >= oldest && oldest <= g->last)
@@ -889,6 +894,8 @@ call_fiber(void *arg)
 		frame_lost(f);
 	} else {
 		l->pause_us = 0;
+		st_generation_seen(
+		    n, l->member, reply.incarnation, out->generation);
 		for (uint32_t i = 0; i < out->n_acks; i++)
 			take_ack(l, &f->parts[i], &out->acks[i]);
 	}

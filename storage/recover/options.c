@@ -125,8 +125,8 @@ recover(struct command *x, struct st_recovery *r)
 	}
 	buf_printf(&x->report,
 	    "This report is in %s/" ST_RECOVERY_REPORT
-	    ". Now start the node without --recover and --confirm.\n",
-	    x->conf.dir);
+	    ". Now start the node without --recover%s and --confirm.\n",
+	    x->conf.dir, conf_bool(x->settings, "fork") ? ", --fork" : "");
 	return st_datadir_finish_restore(a, x->conf.dir, marker);
 }
 
@@ -138,6 +138,8 @@ command_fiber(void *arg)
 
 	x->error = st_recovery_open(x->world, x->arena, &x->conf,
 	    conf_text(x->settings, "recover"), &r);
+	if (conf_bool(x->settings, "fork"))
+		st_recovery_fork(r);
 	if (!x->error)
 		x->error = recover(x, r);
 	st_recovery_close(r);
@@ -152,6 +154,9 @@ check_options(struct arena *a, const struct conf *c, const struct st_conf *conf)
 	if (!recovers && *conf_text(c, "confirm"))
 		return ERR(
 		    a, ERRCODE_CONFIG_FILE_ERROR, "--confirm needs --recover");
+	if (!recovers && conf_bool(c, "fork"))
+		return ERR(
+		    a, ERRCODE_CONFIG_FILE_ERROR, "--fork needs --recover");
 	if (!recovers && !conf->offer)
 		return NULL;
 	if ((recovers && conf->offer) || conf->init || conf->rebuild ||

@@ -13,6 +13,9 @@
     {"confirm", CONF_TEXT, "", 1, 0, "CODE", \
 	"Carry out the recovery for which --recover has printed this code: " \
 	"create a new cluster in the empty data directory, and exit."}, \
+    {"fork", CONF_BOOL, "off", 0, 0, NULL, \
+	"With --recover: make a separate cluster from copies of data " \
+	"directories, and leave the original cluster in service."}, \
     {"sequence_gap", CONF_INT, "1000000", 0, INT64_MAX, "N", \
 	"Number of values that --recover skips in a sequence whose latest " \
 	"state may be lost; at most a quarter of the remaining values."}, \

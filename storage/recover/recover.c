@@ -69,6 +69,12 @@ st_recovery_open(struct world *w, struct arena *a, const struct st_conf *conf,
 }
 
 void
+st_recovery_fork(struct st_recovery *r)
+{
+	r->forks = true;
+}
+
+void
 st_recovery_close(struct st_recovery *r)
 {
 	st_peers_close(r->client);
@@ -104,6 +110,20 @@ predecessor_job(struct kv *kv, void *arg)
 	kv_put(kv, KV_META, ST_KEY_PREDECESSOR, str_of(arg, CL_CLUSTER_ID));
 }
 
+static struct err *
+fence(
+    struct st_recovery *r, const struct st_restored *target, const uint8_t *id)
+{
+	if (engine_run(target->engine, ST_LANE_META, ENGINE_WRITE,
+		predecessor_job, r->survivors->id.cluster) != ENGINE_OK)
+		return ERR(r->arena, ERRCODE_DISK_FULL,
+		    "not enough disk space for the recovery");
+	for (uint32_t i = 0; i < r->n && !mutate("recover_unfenced"); i++)
+		TRY(st_survivor_fence(
+		    &r->survivors[i], r->arena, str_of(id, CL_CLUSTER_ID)));
+	return NULL;
+}
+
 /* The fences come after all that is likely to fail, and before the identity:
  * once the new node can start, no survivor can. */
 static struct err *
@@ -120,13 +140,8 @@ finish(void *arg, const struct st_restored *target)
 	buf_printf(c.report, "\nChecks:\n");
 	TRY(st_rc_check_constraints(&c));
 	TRY(st_rc_advance_sequences(&c, run->sequence_gap));
-	if (engine_run(target->engine, ST_LANE_META, ENGINE_WRITE,
-		predecessor_job, r->survivors->id.cluster) != ENGINE_OK)
-		return ERR(r->arena, ERRCODE_DISK_FULL,
-		    "not enough disk space for the recovery");
-	for (uint32_t i = 0; i < r->n && !mutate("recover_unfenced"); i++)
-		TRY(st_survivor_fence(
-		    &r->survivors[i], r->arena, str_of(id, CL_CLUSTER_ID)));
+	if (!r->forks)
+		TRY(fence(r, target, id));
 	buf_printf(c.report,
 	    "  Findings that need your attention: %u.\n\n"
 	    "The new cluster's id is %s.\n",

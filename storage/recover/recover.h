@@ -13,6 +13,8 @@ struct err *st_recovery_open(struct world *w, struct arena *a,
     const struct st_conf *conf, const char *survivors,
     struct st_recovery **out);
 void st_recovery_close(struct st_recovery *r);
+/* Makes the new cluster a separate one, which fences nothing. */
+void st_recovery_fork(struct st_recovery *r);
 
 /* Appends what may be lost. Returns a code that identifies this loss. */
 const char *st_recovery_report(struct st_recovery *r, struct buf *out);

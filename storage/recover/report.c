@@ -4,6 +4,7 @@
 #include <xxhash.h>
 
 #include "cluster/identity.h"
+#include "cluster/zones.h"
 #include "storage/member/restore_catalog.h"
 #include "storage/recover/state.h"
 
@@ -93,12 +94,17 @@ put_lost_slots(
 }
 
 static void
-put_lost_pin(
+put_placement(
     const struct st_recovery *r, const struct cl_table *t, struct buf *out)
 {
 	const struct cl_placement *p = cl_catalog_placement(
 	    r->catalog, t->goes_to ? t->goes_to : t->placement);
 
+	if (p && p->zones.len &&
+	    !cl_zones_have(p->zones, str_c(r->client->conf.zone)))
+		buf_printf(
+		    out, "    The new node is outside its zones, and keeps its "
+			 "only replica until a node joins there.\n");
 	if (!p || p->kind != CL_PLACE_PINS ||
 	    st_restore_keeps_pin(&r->client->conf, r->catalog, p))
 		return;
@@ -140,7 +146,7 @@ put_table(
 				"rows may be lost too.\n");
 	if (l.in_doubt)
 		buf_printf(out, "    Transactions in doubt have written it.\n");
-	put_lost_pin(r, &o->u.table, out);
+	put_placement(r, &o->u.table, out);
 	return st_rc_nothing_lost(l);
 }
 
@@ -207,6 +213,23 @@ put_transactions(const struct st_recovery *r, struct buf *out)
 		    cl_backup_time(r->arena, r->doubts[r->n_doubts - 1].stamp));
 }
 
+/* Slots and subscriptions are bound to the id of their cluster. */
+static void
+put_replication(const struct st_recovery *r, enum cl_kind kind,
+    const char *title, struct buf *out)
+{
+	const struct cl_object *o;
+	uint32_t n = 0, parent;
+	struct str name;
+
+	for (size_t at = 0; (o = cl_each(r->catalog, kind, &at));)
+		if (cl_object_name(o, &parent, &name))
+			buf_printf(out, "%s%s", n++ ? ", " : title,
+			    st_rc_identifier(r->arena, name));
+	if (n)
+		buf_printf(out, ".\n");
+}
+
 const char *
 st_recovery_report(struct st_recovery *r, struct buf *out)
 {
@@ -216,7 +239,14 @@ st_recovery_report(struct st_recovery *r, struct buf *out)
 	uint64_t hash;
 
 	put_nodes(r, out);
+	if (r->forks)
+		buf_printf(out,
+		    "This is a fork: the original cluster stays in service.\n");
 	put_catalog(r, out);
+	put_replication(r, CL_REPLICATION_SLOT,
+	    "Replication slots that are invalidated: ", out);
+	put_replication(
+	    r, CL_SUBSCRIPTION, "Subscriptions that are disabled: ", out);
 	buf_printf(out, "\nTables:\n");
 	for (size_t at = 0; (o = cl_each(r->catalog, CL_TABLE, &at));)
 		if (!o->u.table.partitioning.strategy)
@@ -230,12 +260,12 @@ st_recovery_report(struct st_recovery *r, struct buf *out)
 	hash = XXH3_64bits(out->p + start, out->len - start);
 	for (uint32_t i = 0; i < r->n; i++)
 		fenced |= r->survivors[i].successor.len > 0;
-	if (fenced)
+	if (fenced && !r->forks)
 		buf_printf(out,
 		    "\nAn earlier recovery has used these survivors. "
 		    "If its cluster runs, stop it: this one will "
 		    "lack its writes.\n");
-	else if (intact)
+	else if (intact && !r->forks)
 		buf_printf(out,
 		    "\nEvery table still has a quorum. Starting the "
 		    "survivors as usual is enough.\n");

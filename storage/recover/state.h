@@ -51,6 +51,7 @@ struct st_recovery {
 	struct st_node *client;
 	struct st_survivor *survivors; /* by node id */
 	uint32_t n, cap;
+	bool forks; /* the old cluster stays in service */
 	struct map *groups;
 	struct map *counts; /* by table id: rows by survivor, then by slot */
 	cl_stamp newest;    /* at or above every stamp of the survivors */

@@ -6,6 +6,7 @@
 #include "base/metrics.h"
 #include "cluster/handshake.h"
 #include "storage/runtime/clock.h"
+#include "storage/runtime/introduction.h"
 #include "storage/runtime/life.h"
 
 #define CONN_MAGIC   0x5354434eu
@@ -33,6 +34,7 @@ struct st_conn {
 	uint32_t level;       /* the feature level of the caller's build */
 	uint32_t incarnation; /* of a member */
 	uint8_t life[ST_LIFE];
+	bool introduces; /* introduction.h */
 	uint8_t caller_nonce[CL_NONCE];
 	uint8_t own_nonce[CL_NONCE];
 	uint32_t n_requests;
@@ -200,6 +202,10 @@ static struct err *
 check_hello(struct st_conn *c, struct arena *a, const struct cl_hello *h)
 {
 	const struct st_node *n = c->node;
+	bool greets =
+	    n->introduced || n->waits ||
+	    (h->role == CL_PEER_MEMBER && st_life_begun(n) &&
+		(h->id == n->id.member || st_introduces(n, h->id, h->level)));
 
 	if (h->format_min > CL_FORMAT || h->format_max < CL_FORMAT)
 		return err_hint(
@@ -214,7 +220,7 @@ check_hello(struct st_conn *c, struct arena *a, const struct cl_hello *h)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION, "malformed HELLO");
 	/* With the incarnation of the process before, it would be taken for a
 	 * copy of that one's directory. */
-	if ((!n->introduced && !n->waits) || n->state > ST_NODE_SERVING)
+	if (!greets || n->state > ST_NODE_SERVING)
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW, "%s",
 		    n->introduced ? "this node is shutting down"
 		    : n->id.known ? "this node is starting"
@@ -274,7 +280,10 @@ on_hello(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 	c->level = h->level;
 	TRY(check_gateway_level(c, a));
 	if (c->role == CL_PEER_MEMBER) {
-		TRY(st_life_check(n, a, h->id, h->incarnation, h->life));
+		c->introduces = st_introduces(n, h->id, h->level);
+		TRY(c->introduces
+			? st_life_check_member(n, a, h->id, h->life)
+			: st_life_check(n, a, h->id, h->incarnation, h->life));
 		c->incarnation = h->incarnation;
 		memcpy(c->life, h->life.p, ST_LIFE);
 	}
@@ -297,31 +306,73 @@ on_hello(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 }
 
 static struct err *
+check_proof(const struct st_conn *c, struct arena *a, struct str proof)
+{
+	if (cl_proof_ok(
+		c->node->conf.key, 'c', c->caller_nonce, c->own_nonce, proof))
+		return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
+		"the connecting program does not know the cluster key"),
+	    "All programs of a cluster need the same cluster.key_file.");
+}
+
+static void
+open_conn(struct st_conn *c)
+{
+	move(c, CONN_OPEN);
+	timer_clear(c->node->world, &c->timer);
+	LOG(c->node->world, LOG_TRACE, "conn", "open", "peer=%s role=%u id=%u",
+	    c->peer, c->role, c->id);
+}
+
+static struct err *
 on_prove(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 {
 	struct st_node *n = c->node;
 	struct cl_ready ready = {cl_catalog_version(n->catalog.snap)};
-	struct cl_prove *p;
+	struct str life = str_of(c->life, ST_LIFE);
 	void *msg;
 
 	TRY(cl_msg_decode(a, f->kind, f->body, &msg));
-	p = msg;
-	if (!cl_proof_ok(
-		n->conf.key, 'c', c->caller_nonce, c->own_nonce, p->proof))
-		return err_hint(
-		    ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
-			"the connecting program does not know the cluster key"),
-		    "All programs of a cluster need the same "
-		    "cluster.key_file.");
-	move(c, CONN_OPEN);
-	if (c->role == CL_PEER_MEMBER)
-		st_life_met(n, c->id, c->incarnation, str_of(c->life, ST_LIFE));
-	timer_clear(n->world, &c->timer);
+	TRY(check_proof(c, a, ((struct cl_prove *)msg)->proof));
+	if (c->role == CL_PEER_MEMBER) {
+		if (!n->introduced && !n->waits)
+			return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+			    "this node is starting");
+		TRY(st_life_check(n, a, c->id, c->incarnation, life));
+		st_life_met(n, c->id, c->incarnation, life);
+	}
+	open_conn(c);
 	net_send(n->world, c->net,
 	    st_frame(n, a, f->request, CL_FLAG_REPLY, CL_MSG_READY, &ready));
-	LOG(n->world, LOG_TRACE, "conn", "open", "peer=%s role=%u id=%u",
-	    c->peer, c->role, c->id);
 	return NULL;
+}
+
+/* A refused caller gets the reply too, and draws its own conclusion. */
+static struct err *
+on_introduce(struct st_conn *c, struct arena *a, const struct cl_frame *f)
+{
+	struct st_node *n = c->node;
+	struct cl_introduce own = st_introduction(n, a, c->id);
+	struct err *e;
+	void *msg;
+
+	TRY(cl_msg_decode(a, f->kind, f->body, &msg));
+	TRY(check_proof(c, a, ((struct cl_introduce *)msg)->proof));
+	e = st_introduction_take(n, a, c->id, msg);
+	own.tentative = e != NULL;
+	if (!e)
+		open_conn(c);
+	net_send(n->world, c->net,
+	    st_frame(n, a, f->request, CL_FLAG_REPLY, CL_MSG_INTRODUCE, &own));
+	return e;
+}
+
+enum log_level
+st_refusal_log_level(const struct err *e)
+{
+	return err_is(e, ERRCODE_CANNOT_CONNECT_NOW) ? LOG_TRACE : LOG_WARN;
 }
 
 static void
@@ -334,6 +385,9 @@ handshake(struct st_conn *c, const struct cl_frame *f)
 		e = on_hello(c, a, f);
 	else if (c->state == CONN_WELCOMED && f->kind == CL_MSG_PROVE)
 		e = on_prove(c, a, f);
+	else if (c->state == CONN_WELCOMED && f->kind == CL_MSG_INTRODUCE &&
+		 c->introduces)
+		e = on_introduce(c, a, f);
 	else
 		e = ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "frame of kind %u before the handshake is over", f->kind);
@@ -342,8 +396,8 @@ handshake(struct st_conn *c, const struct cl_frame *f)
 		return;
 	}
 	send_fail(c, f->request, e);
-	LOG(c->node->world, LOG_WARN, "conn", "refused", "peer=%s why=\"%s\"",
-	    c->peer, e->message);
+	LOG(c->node->world, st_refusal_log_level(e), "conn", "refused",
+	    "peer=%s why=\"%s\"", c->peer, e->message);
 	arena_free(a);
 	drop(c);
 }
@@ -534,6 +588,19 @@ st_conns_pause(struct st_node *n)
 {
 	LIST_FOREACH(at, &n->conns)
 	pause_for(LIST_ENTRY(at, struct st_conn, link), PAUSE_STOPPING, true);
+}
+
+void
+st_conns_close_before(struct st_node *n, uint32_t member, uint32_t incarnation)
+{
+	LIST_FOREACH_SAFE(at, &n->conns)
+	{
+		struct st_conn *c = LIST_ENTRY(at, struct st_conn, link);
+
+		if (c->state == CONN_OPEN && c->role == CL_PEER_MEMBER &&
+		    c->id == member && c->incarnation < incarnation)
+			drop(c);
+	}
 }
 
 void

@@ -12,6 +12,7 @@
 #ifndef STORAGE_RUNTIME_CONN_H
 #define STORAGE_RUNTIME_CONN_H
 
+#include "base/log.h"
 #include "storage/runtime/node_int.h"
 
 struct st_conn;
@@ -46,6 +47,11 @@ void st_conn_malformed(struct st_request *r, const char *why);
 /* Stops reading requests on all connections (drain), or closes them all. */
 void st_conns_pause(struct st_node *n);
 void st_conns_close(struct st_node *n);
+/* Closes the connections from a member's earlier processes. */
+void st_conns_close_before(
+    struct st_node *n, uint32_t member, uint32_t incarnation);
+/* For a failed handshake. One with a node that starts or stops is routine. */
+enum log_level st_refusal_log_level(const struct err *e);
 
 /* serve.c: runs the request and answers it. */
 void st_serve(struct st_request *r);

@@ -1,7 +1,6 @@
-#include "storage/runtime/life.h"
+#include "storage/runtime/life_int.h"
 
 #include "base/log.h"
-#include "storage/raft/link.h"
 #include "storage/runtime/record.h"
 
 #define FORMAT     1u
@@ -29,6 +28,62 @@ st_life_get(struct str bytes, uint32_t *incarnation, uint8_t *life)
 		return false;
 	memcpy(life, v.p, ST_LIFE);
 	return true;
+}
+
+/* ---- in memory ---- */
+
+struct st_lives *
+st_lives_new(struct arena *a)
+{
+	struct st_lives *l = NEW(a, struct st_lives);
+
+	l->known = map_new(a);
+	return l;
+}
+
+struct st_known *
+st_known_find(const struct st_node *n, uint32_t member)
+{
+	return map_get(n->lives->known, MAP_KEY(&member));
+}
+
+struct st_known *
+st_known(struct st_node *n, uint32_t member)
+{
+	struct st_known *k = st_known_find(n, member);
+
+	if (!k) {
+		k = NEW(n->arena, struct st_known);
+		k->announced.member = member;
+		map_put(n->lives->known, MAP_KEY(&member), k);
+	}
+	return k;
+}
+
+struct cl_process
+st_known_process(const struct st_node *n, uint32_t member)
+{
+	const struct st_known *k = st_known_find(n, member);
+
+	if (!k)
+		return (struct cl_process){.life = STR("")};
+	return (struct cl_process){
+	    k->incarnation, str_of(k->life, ST_LIFE), k->generation};
+}
+
+bool
+st_life_begun(const struct st_node *n)
+{
+	return n->lives->addr.len > 0;
+}
+
+void
+st_life_begin(struct st_node *n, struct str addr)
+{
+	n->lives->addr = addr;
+	st_lineage_add(&n->lives->lineage, n->arena,
+	    (struct cl_process){
+		n->id.incarnation, str_of(n->life, ST_LIFE), 0});
 }
 
 /* ---- on disk ---- */
@@ -76,10 +131,10 @@ st_lives_load(struct st_node *n)
 
 	engine_run(n->engine, ST_LANE_META, ENGINE_READ, load_job, &j);
 	for (const struct piece *p = j.pieces; p; p = p->next) {
-		struct st_link *l = st_link_get(n, p->member);
+		struct st_known *l = st_known(n, p->member);
 
-		l->met_incarnation = p->incarnation;
-		memcpy(l->met_life, p->life, ST_LIFE);
+		l->incarnation = p->incarnation;
+		memcpy(l->life, p->life, ST_LIFE);
 	}
 	st_scratch_free(s);
 }
@@ -116,50 +171,63 @@ st_life_removed(const struct st_node *n, uint32_t member)
 }
 
 struct err *
-st_life_check(struct st_node *n, struct arena *a, uint32_t member,
-    uint32_t incarnation, struct str life)
+st_life_outdated(struct arena *a, uint32_t member, uint32_t peer,
+    enum st_descent why, const struct cl_process *seen)
 {
-	const struct st_link *l = st_link_get(n, member);
+	return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "member %u has an older " ST_LIFE_COPY ": member %u has seen its "
+	    "incarnation %u %s",
+	    member, peer, seen->incarnation,
+	    why == ST_STALE ? "keep running after this copy was made"
+			    : "run on another directory");
+}
 
+struct err *
+st_life_check_member(
+    const struct st_node *n, struct arena *a, uint32_t member, struct str life)
+{
 	if (life.len != ST_LIFE)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed handshake: the node's process id is missing");
-	if (!member)
-		return NULL; /* it waits to become one */
-	if (st_life_removed(n, member))
+	if (member && st_life_removed(n, member))
 		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "member %u was removed from the cluster", member);
-	if (incarnation > l->met_incarnation ||
-	    (incarnation == l->met_incarnation &&
-		memcmp(l->met_life, life.p, ST_LIFE) == 0))
+	return NULL;
+}
+
+struct err *
+st_life_check(struct st_node *n, struct arena *a, uint32_t member,
+    uint32_t incarnation, struct str life)
+{
+	struct cl_process seen = st_known_process(n, member);
+
+	TRY(st_life_check_member(n, a, member, life));
+	/* Member 0 waits to become one. st_twin_check covers this node's id. */
+	if (!member || member == n->id.member ||
+	    incarnation > seen.incarnation ||
+	    (incarnation == seen.incarnation && str_eq(life, seen.life)))
 		return NULL;
-	return err_hint(
-	    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		"member %u has an older copy of its data directory: it was "
-		"last seen as incarnation %u and now connects as %s %u",
-		member, l->met_incarnation,
-		incarnation == l->met_incarnation ? "another" : "incarnation",
-		incarnation),
-	    "Restore the node's latest data directory, or let it join as a new "
-	    "node with an empty directory.");
+	return st_life_outdated(a, member, n->id.member, ST_DIVERGED, &seen);
 }
 
 void
 st_life_met(
     struct st_node *n, uint32_t member, uint32_t incarnation, struct str life)
 {
-	struct st_link *l = st_link_get(n, member);
+	struct st_known *l;
 	struct arena *a;
 	struct keep *k;
 	struct buf b;
 
 	/* A recovery calls nodes without having a directory of its own. */
-	if (!n->engine)
+	if (!n->engine || !member || member == n->id.member)
 		return;
-	if (incarnation <= l->met_incarnation || life.len != ST_LIFE)
+	l = st_known(n, member);
+	if (incarnation <= l->incarnation || life.len != ST_LIFE)
 		return;
-	l->met_incarnation = incarnation;
-	memcpy(l->met_life, life.p, ST_LIFE);
+	l->incarnation = incarnation;
+	l->generation = 0;
+	memcpy(l->life, life.p, ST_LIFE);
 	a = arena_new(n->arena, "life");
 	k = NEW(a, struct keep);
 	k->arena = a;

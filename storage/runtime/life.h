@@ -10,9 +10,17 @@
 
 #include "storage/runtime/node_int.h"
 
+struct st_lives *st_lives_new(struct arena *a);
 /* In the start fiber: what was met before. */
 void st_lives_load(struct st_node *n);
-/* 55000 when that process cannot be; NULL also for who was never met. */
+/* Adds this process to the lineage, in memory. It advertises `addr`. */
+void st_life_begin(struct st_node *n, struct str addr);
+bool st_life_begun(const struct st_node *n);
+/* 55000 if the member was removed. */
+struct err *st_life_check_member(
+    const struct st_node *n, struct arena *a, uint32_t member, struct str life);
+/* For a handshake without introductions (introduction.h).
+ * 55000 when that process cannot be; NULL also for who was never met. */
 struct err *st_life_check(struct st_node *n, struct arena *a, uint32_t member,
     uint32_t incarnation, struct str life);
 /* It proved that it knows the cluster key. Does not wait. */
@@ -25,6 +33,8 @@ void st_life_look(struct st_node *n);
 /* This node cannot be a member any more, as another one says, or the catalog.
  * It stops, or does not start. */
 void st_life_refused(struct st_node *n, const char *why);
+/* Occurs in every refusal of a copied directory. */
+#define ST_LIFE_COPY "copy of its data directory"
 /* Ends the refusal that a recovered cluster sends to its old members. */
 #define ST_LIFE_REPLACED "was replaced by a recovery"
 

@@ -13,7 +13,7 @@
 #include "storage/state/ids.h"
 
 #define ST_NODE_MAGIC 0x53544e44u
-#define ST_LIFE       16u /* bytes of a process' random number */
+#define ST_LIFE       CL_LIFE
 
 /* Lanes of the engine (base/engine.h). A group's is its placement and slot,
  * above zero. */
@@ -123,7 +123,8 @@ struct st_node {
 	bool waits;             /* for an invitation: nothing else is served */
 	struct st_invitation *invitation; /* under way */
 	bool introduced; /* the identity of this very process is on disk */
-	uint8_t life[ST_LIFE]; /* of this process */
+	uint8_t life[ST_LIFE];  /* of this process */
+	struct st_lives *lives; /* life_int.h */
 	const char *outdated; /* why it may not be a member any more, or NULL */
 	struct st_clock clock;
 	struct st_log log;

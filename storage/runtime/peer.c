@@ -7,6 +7,7 @@
 #include "storage/raft/silenced.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
+#include "storage/runtime/introduction.h"
 #include "storage/runtime/life.h"
 
 #define PEER_MAGIC 0x53545052u
@@ -52,6 +53,7 @@ struct peer {
 	uint8_t cluster[16];
 	uint32_t incarnation;
 	uint8_t life[ST_LIFE];
+	bool introduces; /* introduction.h */
 	struct net_conn *net;
 	struct cond changed;
 	uint64_t heard_us; /* when the last frame came */
@@ -161,7 +163,10 @@ on_welcome(struct peer *p, struct arena *a, const struct cl_welcome *w)
 	    w->cluster.len != sizeof p->cluster)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION, "malformed WELCOME");
 	memcpy(p->nonce, w->nonce.p, CL_NONCE);
-	TRY(st_life_check(n, a, w->id, w->incarnation, w->life));
+	p->introduces = st_introduces(n, w->id, w->level);
+	TRY(p->introduces
+		? st_life_check_member(n, a, w->id, w->life)
+		: st_life_check(n, a, w->id, w->incarnation, w->life));
 	p->member = w->id;
 	memcpy(p->cluster, w->cluster.p, sizeof p->cluster);
 	p->incarnation = w->incarnation;
@@ -169,9 +174,21 @@ on_welcome(struct peer *p, struct arena *a, const struct cl_welcome *w)
 	if (!cl_proof_ok(n->conf.key, 's', p->own_nonce, p->nonce, w->proof))
 		return ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
 		    "the other node does not know the cluster key");
+	TRY(st_twin_check(n, a, str_c(p->addr), w));
 	cl_proof(n->conf.key, 'c', p->own_nonce, p->nonce, proof);
 	prove.proof = str_of(proof, CL_PROOF);
 	p->state = PEER_PROVING;
+	if (p->introduces) {
+		struct cl_introduce own = st_introduction(n, a, w->id);
+
+		own.proof = prove.proof;
+		send(p, a, 0, CL_MSG_INTRODUCE, &own);
+		return NULL;
+	}
+	/* PROVE would make the other node record this process. */
+	if (n->id.known && !n->introduced)
+		return ERR(
+		    a, ERRCODE_CANNOT_CONNECT_NOW, "this node is starting");
 	send(p, a, 0, CL_MSG_PROVE, &prove);
 	return NULL;
 }
@@ -191,9 +208,13 @@ handshake(struct peer *p, struct arena *a, const struct cl_frame *f)
 	}
 	if (p->state == PEER_GREETING && f->kind == CL_MSG_WELCOME)
 		return on_welcome(p, a, msg);
-	if (p->state == PEER_PROVING && f->kind == CL_MSG_READY) {
-		st_life_met(p->node, p->member, p->incarnation,
-		    str_of(p->life, ST_LIFE));
+	if (p->state == PEER_PROVING &&
+	    f->kind == (p->introduces ? CL_MSG_INTRODUCE : CL_MSG_READY)) {
+		if (p->introduces)
+			TRY(st_introduction_take(p->node, a, p->member, msg));
+		else
+			st_life_met(p->node, p->member, p->incarnation,
+			    str_of(p->life, ST_LIFE));
 		p->state = PEER_OPEN;
 		cond_broadcast(&p->changed);
 		return NULL;
@@ -243,7 +264,7 @@ frame_ev(void *owner, struct str bytes)
 	else if (!e)
 		on_answer(p, &f);
 	if (e) {
-		LOG(p->node->world, LOG_WARN, "peer", "refused",
+		LOG(p->node->world, st_refusal_log_level(e), "peer", "refused",
 		    "addr=%s why=\"%s\"", p->addr, e->message);
 		drop(p, e->message);
 		/* A refusal in the handshake tells more than a lost
@@ -453,6 +474,15 @@ st_peer_call(struct st_node *n, struct arena *a, struct str addr,
     struct st_reply_msg *out)
 {
 	return call_at(n, a, addr, 0, kind, msg, deadline_us, out);
+}
+
+bool
+st_peer_greet(
+    struct st_node *n, struct arena *a, struct str addr, uint64_t deadline_us)
+{
+	struct peer *p = find_or_make(n, addr, false);
+
+	return !connect_peer(p, a, deadline_us) && p->introduces;
 }
 
 struct err *

@@ -29,6 +29,10 @@ struct err *st_member_call(struct st_node *n, struct arena *a, uint32_t member,
     struct st_reply_msg *out);
 /* All connections end; calls under way fail. */
 void st_peers_close(struct st_node *n);
+/* In a fiber: connects if need be. Returns whether the node there is a member
+ * that has introduced itself (introduction.h). */
+bool st_peer_greet(
+    struct st_node *n, struct arena *a, struct str addr, uint64_t deadline_us);
 /* In a fiber: the id of the cluster that the node at `addr` belongs to. */
 struct err *st_peer_cluster(struct st_node *n, struct arena *a, struct str addr,
     uint64_t deadline_us, uint8_t cluster[16]);

@@ -8,6 +8,7 @@
  *     A                          -> addresses of the catalog's members
  *     L                          -> longest lease ever granted (clock.h)
  *     N member                   -> its newest process (life.h)
+ *     m; g                       -> roster; generation of the log (lineage.h)
  *     W                          -> which databases this witness mirrors
  *     K                          -> format of its gapless history (prune.c)
  *     H                          -> this witness' groups may not fit together

@@ -1,0 +1,381 @@
+/* Copies of data directories, and changes of address
+ * (doc/internals/node-identity.md). One client plays the operator. */
+#include "regress/sim/scenarios.h"
+
+#define SECOND 1000000ull
+#define NEVER  (100000 * SECOND)
+/* A copy of this age is outdated on the peers' disks, even without writes. */
+#define AGED_US    (5 * SECOND / 2)
+#define VERDICT_US (8 * SECOND)
+#define START_US   (15 * SECOND)
+
+static void
+shape(struct fleet_conf *f)
+{
+	f->level = 0;
+	f->leader_lease_us = 600000; /* for fleet_catalog_is_grown */
+}
+
+static struct fleet_node *
+some_node(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+
+	return &f->nodes[rng_below(&c->rng, f->conf.nodes)];
+}
+
+static struct engine_mem_disk *
+snapshot(const struct fleet_node *n)
+{
+	return engine_mem_copy(sim_arena(n->fleet->sim), n->disk.disk);
+}
+
+static void
+boot_ev(void *arg)
+{
+	struct fleet_node *n = arg;
+
+	if (!sim_host_up(n->host))
+		sim_boot(n->host);
+}
+
+static void
+boot_in(struct fleet_node *n, uint64_t us)
+{
+	sim_at(n->fleet->sim, sim_now(n->fleet->sim) + us, boot_ev, n);
+}
+
+/* It stays down until boot_in. */
+static void
+halt(struct client *c, struct fleet_node *n)
+{
+	fleet_crash_node(n, rng_below(&c->rng, 2), NEVER);
+	client_sleep(c, 1000);
+}
+
+static void
+await_fleet(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	uint64_t until = run_now(c->run) + START_US;
+
+	while (!(fleet_ready(f) && fleet_catalog_is_grown(f)) &&
+	       run_now(c->run) < until)
+		client_sleep(c, SECOND / 10);
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		if (!f->nodes[i].ready || f->nodes[i].failed_starts)
+			run_fail(c->run, "node-%u %s", i + 1,
+			    f->nodes[i].failed_starts ? "was refused"
+						      : "does not serve");
+}
+
+static void
+await_refusal(struct client *c, struct fleet_node *n)
+{
+	uint64_t until = run_now(c->run) + VERDICT_US;
+
+	while (!n->failed_starts && !n->ready && run_now(c->run) < until)
+		client_sleep(c, SECOND / 20);
+	if (!n->failed_starts)
+		run_fail(c->run, "the copy on %s was not refused", n->addr);
+	n->failed_starts = 0;
+}
+
+/* Starts a halted node on a stale disk, and then on its own again. */
+static void
+restore_in_place(
+    struct client *c, struct fleet_node *n, struct engine_mem_disk *stale)
+{
+	struct engine_mem_disk *latest = n->disk.disk;
+
+	n->disk.disk = stale;
+	for (int i = 0; i < 2; i++) {
+		n->down_us = NEVER;
+		boot_in(n, 0);
+		await_refusal(c, n);
+		halt(c, n);
+	}
+	n->disk.disk = latest;
+	boot_in(n, 0);
+}
+
+/* ---- copies ---- */
+
+struct drill {
+	struct fleet_node *copies[SIM_NODES_MAX];
+	uint32_t n;
+	struct fleet_node *original; /* of the first copy */
+	const char *addrs;
+};
+
+static struct drill
+copy_nodes(struct client *c, uint32_t count)
+{
+	struct fleet *f = c->run->fleet;
+	struct drill d = {.n = count, .original = some_node(c), .addrs = ""};
+	bool joins_originals = rng_below(&c->rng, 2);
+
+	for (uint32_t i = 0; i < count; i++) {
+		d.copies[i] = fleet_spare_node(f, i);
+		d.copies[i]->failed_starts = 0;
+		d.copies[i]->disk.disk = snapshot(
+		    &f->nodes[(d.original->index + i) % f->conf.nodes]);
+		d.addrs = arena_printf(sim_arena(f->sim), "%s%s%s", d.addrs,
+		    i ? "," : "", d.copies[i]->addr);
+	}
+	for (uint32_t i = 0; i < count; i++)
+		d.copies[i]->others = joins_originals ? f->seeds : d.addrs;
+	return d;
+}
+
+static void
+isolate(const struct drill *d, const struct fleet_node *except)
+{
+	struct fleet *f = d->original->fleet;
+
+	for (uint32_t i = 0; i < d->n; i++)
+		for (uint32_t k = 0; k < f->conf.nodes; k++)
+			sim_net_block(d->copies[i]->host, f->nodes[k].host,
+			    &f->nodes[k] != except);
+}
+
+/* A supervisor starts a refused process again. */
+static void
+start_refused(struct client *c, const struct drill *d)
+{
+	for (int round = 0; round < 2; round++) {
+		for (uint32_t i = 0; i < d->n; i++)
+			boot_in(
+			    d->copies[i], rng_below(&c->rng, 2) * SECOND / 2);
+		for (uint32_t i = 0; i < d->n; i++)
+			await_refusal(c, d->copies[i]);
+	}
+}
+
+static struct drill
+copy_some(struct client *c)
+{
+	return copy_nodes(
+	    c, 1 + (uint32_t)rng_below(&c->rng, c->run->fleet->conf.nodes));
+}
+
+static void
+beside_originals(struct client *c)
+{
+	struct drill d = copy_some(c);
+
+	start_refused(c, &d);
+}
+
+static void
+reaching_only_its_original(struct client *c)
+{
+	struct drill d = copy_nodes(c, 1);
+
+	isolate(&d, d.original);
+	start_refused(c, &d);
+}
+
+static void
+while_an_original_is_down(struct client *c)
+{
+	struct drill d = copy_some(c);
+
+	client_sleep(c, AGED_US);
+	halt(c, d.original);
+	start_refused(c, &d);
+	boot_in(d.original, 0);
+}
+
+static void
+in_place(struct client *c)
+{
+	struct fleet_node *n = some_node(c);
+	struct engine_mem_disk *stale = snapshot(n);
+
+	client_sleep(c, AGED_US);
+	halt(c, n);
+	restore_in_place(c, n, stale);
+}
+
+/* Copies that reach no original take themselves for a cluster that has moved.
+ * Then the networks are connected, and a restarting original calls them. */
+static void
+after_isolation(struct client *c)
+{
+	struct drill d = copy_nodes(
+	    c, c->run->fleet->conf.nodes - (uint32_t)rng_below(&c->rng, 2));
+	const char *others = d.original->others;
+
+	isolate(&d, NULL);
+	for (uint32_t i = 0; i < d.n; i++) {
+		d.copies[i]->others = d.addrs;
+		boot_in(d.copies[i], 0);
+	}
+	client_sleep(c, 9 * SECOND);
+	halt(c, d.original);
+	sim_net_heal(c->run->sim);
+	d.original->others = d.addrs;
+	boot_in(d.original, 0);
+	await_fleet(c);
+	d.original->others = others;
+	for (uint32_t i = 0; i < d.n; i++)
+		halt(c, d.copies[i]);
+}
+
+/* The other clients require every statement to succeed within seconds. */
+static void
+copies_work(struct client *c)
+{
+	static void (*const drills[])(struct client * c) = {beside_originals,
+	    reaching_only_its_original, while_an_original_is_down, in_place,
+	    after_isolation};
+
+	if (c->index != 1) {
+		scenario_failover.work(c);
+		return;
+	}
+	await_fleet(c);
+	client_sleep(c, AGED_US);
+	if (c->run->phase != RUN_WORK || c->run->n_failures)
+		return;
+	drills[(c->run->opts.seed + c->sequence++) %
+	       (sizeof drills / sizeof *drills)](c);
+	sim_net_heal(c->run->sim);
+	await_fleet(c);
+}
+
+static void
+copies_setup(struct client *c)
+{
+	scenario_failover.setup(c);
+}
+
+static void
+copies_check(struct client *c)
+{
+	scenario_failover.check(c);
+}
+
+const struct scenario scenario_copies = {
+    .name = "copies",
+    .claim = "copies of nodes are refused, and hold up no statement",
+    .clients = 4,
+    .faults_not = CHAOS_ALL,
+    .think_us = 60000,
+    .replication = 3,
+    .shape = shape,
+    .setup = copies_setup,
+    .work = copies_work,
+    .check = copies_check,
+};
+
+/* ---- addresses ---- */
+
+/* The gateways keep running, and keep their seeds. */
+static void
+rotate_addresses(struct fleet *f)
+{
+	for (struct fleet_node *n = f->nodes + 1; n < f->nodes + f->conf.nodes;
+	     n++) {
+		const char *addr = n->addr;
+
+		sim_host_swap_names(n->host, f->nodes->host);
+		n->addr = f->nodes->addr;
+		f->nodes->addr = addr;
+	}
+}
+
+/* Sometimes all nodes are told only one of the new addresses. */
+static void
+renumber_addresses(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct arena *a = sim_arena(f->sim);
+	const char *join;
+
+	f->seeds = "";
+	for (uint32_t i = 0; i < f->conf.nodes; i++) {
+		struct fleet_node *n = &f->nodes[i];
+
+		n->addr = arena_printf(a, "%s:%u", sim_host_name(n->host),
+		    8000 + sim_host_boots(n->host) + 100 * i);
+		f->seeds =
+		    arena_printf(a, "%s%s%s", f->seeds, i ? "," : "", n->addr);
+	}
+	join = rng_below(&c->rng, 2) ? f->seeds : some_node(c)->addr;
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		f->nodes[i].others = join;
+	for (uint32_t i = 0; i < f->conf.gateways; i++)
+		fleet_crash_gateway(&f->gateways[i], false, 0);
+}
+
+static void
+await_gateways(struct client *c)
+{
+	uint64_t until = run_now(c->run) + START_US;
+	struct sim_pg_result r;
+
+	for (uint32_t i = 1; i <= c->run->fleet->conf.gateways; i++) {
+		client_leave(c);
+		c->by_gateway = i;
+		if (client_insist(c, &r, "SELECT * FROM c") &&
+		    run_now(c->run) > until)
+			run_fail(c->run, "gateway-%u finds the nodes late", i);
+	}
+}
+
+/* One disk stalls before the outage, so its node dies with a generation that is
+ * not flushed. */
+static void
+restart_all(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct fleet_node *restored = some_node(c);
+	struct engine_mem_disk *stale = snapshot(restored);
+	uint64_t kind = (c->run->opts.seed + c->sequence++) % 3;
+
+	client_sleep(c, AGED_US);
+	some_node(c)->disk.stall_until = sim_now(f->sim) + SECOND;
+	client_sleep(c, SECOND / 2);
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		halt(c, &f->nodes[i]);
+	if (kind == 1)
+		rotate_addresses(f);
+	else if (kind == 2)
+		renumber_addresses(c);
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		if (kind || &f->nodes[i] != restored)
+			boot_in(&f->nodes[i], rng_below(&c->rng, 2 * SECOND));
+	if (!kind)
+		restore_in_place(c, restored, stale);
+}
+
+static void
+addresses_work(struct client *c)
+{
+	if (c->index != 1) {
+		takeover_work(c);
+		return;
+	}
+	if (c->run->n_failures)
+		return;
+	await_fleet(c);
+	restart_all(c);
+	await_fleet(c);
+	await_gateways(c);
+}
+
+const struct scenario scenario_addresses = {
+    .name = "addresses",
+    .claim =
+	"a whole cluster restarts at other addresses, but on no stale disk",
+    .clients = 4,
+    .faults_not = CHAOS_ALL,
+    .think_us = 60000,
+    .replication = 3,
+    .shape = shape,
+    .setup = takeover_setup,
+    .work = addresses_work,
+    .check = takeover_check,
+};

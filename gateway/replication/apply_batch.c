@@ -269,7 +269,8 @@ gw_apply_change(struct gw_apply *x, struct arena *a, struct gw_apply_table *t,
 		    t->name);
 	x->status->rows++;
 	if (x->commit_lsn <= x->careful_lsn || t->has_triggers ||
-	    !t->remote.n_columns || (!inserts && !t->has_key) ||
+	    t->has_text_casts || !t->remote.n_columns ||
+	    (!inserts && !t->has_key) ||
 	    (row.values && row.key != row.values &&
 		!str_eq(key_of(a, t, row.key), key_of(a, t, row.values))))
 		return run_alone(x, a, t, m->type, &row);

@@ -25,6 +25,8 @@ struct gw_apply_table {
 	bool has_key;      /* those columns identify one row */
 	bool has_uniques;  /* other columns can conflict too */
 	bool has_triggers; /* that fire, and must see each change in turn */
+	/* A user has defined a cast between text and a column's type. */
+	bool has_text_casts;
 
 	/* Its part of the batch (apply_batch.c). */
 	struct gw_batched **rows;

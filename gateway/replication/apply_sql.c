@@ -1,5 +1,7 @@
 /* The statements that apply changes. Values travel as parameters of type text:
- * one row as single values, and several rows as one array for each column. */
+ * one row as single values, and several rows as one array for each column.
+ * Where a user's cast would take the place of a type's input function, rows are
+ * applied singly, with untyped parameters in text format. */
 #include "expr/type.h"
 #include "gateway/replication/apply_int.h"
 
@@ -89,6 +91,11 @@ put_lookup(struct statement *s, const char *keyword)
 		if (t->columns[i].finds && t->has_key)
 			buf_printf(&where, " AND t.%s = %s", t->columns[i].name,
 			    value(s, i, true));
+		else if (t->columns[i].finds && t->has_text_casts)
+			buf_printf(&where,
+			    " AND pg_catalog.format('%%L', t.%s) = "
+			    "pg_catalog.format('%%L', %s)",
+			    t->columns[i].name, value(s, i, true));
 		else if (t->columns[i].finds)
 			buf_printf(&where,
 			    " AND t.%s::text IS NOT DISTINCT FROM %s::text",
@@ -165,6 +172,7 @@ prepare(struct gw_apply *x, const struct statement *s)
 {
 	struct buf *out = &x->local->out;
 	char *name = map_get(x->statements, buf_view(&s->sql));
+	uint32_t typed = s->table->has_text_casts ? 0 : s->n_params;
 	size_t at;
 
 	if (name)
@@ -175,8 +183,8 @@ prepare(struct gw_apply *x, const struct statement *s)
 	at = wire_begin(out, WIRE_PARSE);
 	wire_cstr_put(out, str_c(name));
 	wire_cstr_put(out, buf_view(&s->sql));
-	buf_be16(out, (uint16_t)s->n_params);
-	for (uint32_t i = 0; i < s->n_params; i++)
+	buf_be16(out, (uint16_t)typed);
+	for (uint32_t i = 0; i < typed; i++)
 		buf_be32(out, s->n_rows > 1 ? EX_TEXT_ARRAY : EX_TEXT);
 	wire_end(out, at);
 	return name;
@@ -203,7 +211,7 @@ put_execution(struct gw_apply *x, const struct statement *s)
 	wire_cstr_put(out, STR(""));
 	wire_cstr_put(out, str_c(name));
 	buf_be16(out, 1); /* one format for all parameters: */
-	buf_be16(out, 1); /* binary */
+	buf_be16(out, !s->table->has_text_casts); /* binary */
 	buf_be16(out, (uint16_t)s->n_params);
 	buf_str(out, buf_view(&s->params));
 	buf_be16(out, 0);
@@ -249,11 +257,15 @@ gw_apply_rows(struct gw_apply *x, struct arena *a,
 	bool needed = true;
 
 	ASSERT(n == 1 || (n && (t->has_key || type == WIRE_LOGICAL_INSERT)));
+	ASSERT(n == 1 || !t->has_text_casts);
 	TRY(gw_apply_begin(x, a));
 	TRY(make_room(x, a));
 	scratch = arena_new(a, "statement");
 	buf_init(&s.sql, scratch);
 	buf_init(&s.params, scratch);
+	/* Prepared statements are found by their text. */
+	if (t->has_text_casts)
+		buf_str(&s.sql, STR("/* untyped */ "));
 	if (type == WIRE_LOGICAL_INSERT) {
 		put_insert(&s);
 	} else if (type == WIRE_LOGICAL_UPDATE) {

@@ -124,6 +124,16 @@ limits_length(uint32_t type)
 	       t == EX_VARBIT;
 }
 
+static bool
+has_text_cast(
+    const struct gw_apply *x, const struct cl_catalog *c, uint32_t type)
+{
+	uint32_t database = x->subscription->database;
+
+	return cl_find_cast(c, database, EX_TEXT, type) ||
+	       cl_find_cast(c, database, type, EX_TEXT);
+}
+
 /* Values are cast to the base type without its modifier. The assignment then
  * applies the column's checks, where a cast would cut a long value. */
 static struct err *
@@ -137,6 +147,7 @@ map_columns(struct gw_apply *x, struct arena *a, struct gw_apply_table *t,
 
 	t->columns =
 	    NEW_N(t->mapping, struct gw_apply_column, r->n_columns + 1);
+	t->has_text_casts = false;
 	buf_init(&oids, a);
 	buf_init(&modifiers, a);
 	for (uint32_t i = 0; i < r->n_columns; i++) {
@@ -151,6 +162,7 @@ map_columns(struct gw_apply *x, struct arena *a, struct gw_apply_table *t,
 			    STR_FMT(r->schema), STR_FMT(r->name),
 			    STR_FMT(r->columns[i].name));
 		ids[i] = column->id;
+		t->has_text_casts |= has_text_cast(x, c, column->type);
 		t->columns[i].name =
 		    gw_quoted_name(t->mapping, STR_NONE, column->name);
 		buf_printf(&oids, "%s%u", i ? "," : "", column->type);

@@ -207,11 +207,16 @@ gw_publisher_copy(struct gw_client *l, struct arena *a,
 		    ERR(a, ERRCODE_UNDEFINED_TABLE,
 			"the publisher no longer publishes table %s", name),
 		    "Use ALTER SUBSCRIPTION ... REFRESH PUBLICATION.");
+	/* PostgreSQL 18 can publish generated columns, and lists only those
+	 * that it does publish. Earlier versions may list them, but never send
+	 * them. */
 	TRY(ask(l, a, what,
 	    arena_printf(a,
 		"SELECT attname FROM pg_catalog.pg_attribute WHERE attrelid = "
 		"%s AND "
-		"attnum > 0 AND NOT attisdropped AND attgenerated = '' AND "
+		"attnum > 0 AND NOT attisdropped AND (attgenerated = '' OR "
+		"pg_catalog.current_setting('server_version_num')::int >= "
+		"180000) AND "
 		"attname IN "
 		"(SELECT pg_catalog.unnest(attnames) %s) ORDER BY attnum",
 		oid, from),

@@ -474,6 +474,38 @@ def keys_are_rounded_like_their_columns_and_name_one_row():
 
 
 @claim
+def casts_of_users_change_no_value():
+    source, target = database("postgresql"), database("skaidb")
+    for db in source, target:
+        db(
+            "create type mood as enum ('sad', 'ok')",
+            "create table keyed (m mood primary key, n numeric(3, 1), c char(3))",
+            "create table heap (m mood, j json)",
+            "alter table heap replica identity full",
+        )
+    source("create publication p for all tables")
+    with subscribed(source, target) as settle:
+        settle()
+        source("insert into heap values ('sad')")
+        settle()
+        target(
+            "create function parse(text) returns mood return null::mood",
+            "create function print(mood) returns text return 'any'",
+            "create cast (text as mood) with function parse",
+            "create cast (mood as text) with function print",
+        )
+        source(
+            "insert into keyed values ('sad', 1, 'abc'), ('ok', 2, null)",
+            "update keyed set n = n + 0.5",
+            "insert into heap values ('ok'), (null), ('sad'), ('sad')",
+            "update heap set j = '[]' where m = 'ok'",
+            "delete from heap where m is null",
+        )
+        settle()
+        same_rows(source, target, "keyed", "heap")
+
+
+@claim
 def only_replica_triggers_fire():
     source, target = database("postgresql"), database("skaidb")
     for db in source, target:

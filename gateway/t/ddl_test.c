@@ -220,7 +220,9 @@ call_back_body(struct bench *b)
 	CHECK(strstr(e->hint, "CANCEL MOVE") != NULL);
 	e = gw_ddl_level(&b->stmt, b->arena, 1);
 	MUST(e);
-	CHECK_STR(e->message, "cannot lower the feature level below 9");
+	CHECK_STR(e->message,
+	    arena_printf(b->arena, "cannot lower the feature level below %d",
+		CL_FEATURE_LEVEL));
 	/* Who comes to stay there is not called back with it. */
 	def.place.nodes = &other;
 	CHECK(!create(b, &def, STR("y")));

@@ -182,7 +182,7 @@ def a_late_request_of_a_replaced_writer_does_no_harm():
 
 def raises_level(cluster):
     with contextlib.suppress(psycopg2.errors.ObjectNotInPrerequisiteState):
-        cluster.query("alter cluster set feature level 9")
+        cluster.query("alter cluster set feature level 10")
         return True
 
 

@@ -214,7 +214,7 @@ def reindex_makes_a_recorded_gin_index_real():
         cluster.stop()
         cluster.settings = {}
         cluster.start()
-        wait_for(lambda: not cluster.refusal("alter cluster set feature level 9"), 60,
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"), 60,
                  "the feature level is raised")
         equal(cluster.query("explain (costs off) " + sql)[0], ("Seq Scan on t",))
         cluster.query("reindex index t_tags")
@@ -233,7 +233,7 @@ def a_recorded_gist_index_is_used_only_after_reindex():
         cluster.stop()
         cluster.settings = {}
         cluster.start()
-        wait_for(lambda: not cluster.refusal("alter cluster set feature level 9"), 60,
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"), 60,
                  "the feature level is raised")
         for index, how, test in [("t_r", "concurrently", "r @> 2"),
                                  ("t_e", "", "int8range(id, id + 1) && '[2,9]'")]:

@@ -187,7 +187,7 @@ def an_upgraded_cluster_gets_its_tables_on_first_use():
         c.settings = {}
         c.start()
         link = c.connect()
-        wait_for(lambda: not run(link, "alter cluster set feature level 9"), 30,
+        wait_for(lambda: not run(link, "alter cluster set feature level 10"), 30,
                  "both nodes support the level")
         do(link, "select lo_from_bytea(1, 'a')")
         equal(text(link, "lo_get(1)"), "a")

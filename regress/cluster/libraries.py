@@ -89,7 +89,7 @@ def raising_the_level_records_the_versions_of_older_indexes():
             cluster.stop()
             cluster.settings = {}
             cluster.start()
-            wait_for(lambda: not cluster.refusal("alter cluster set feature level 9"),
+            wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"),
                      60, "the level is raised")
             check_upgrade_of_icu(cluster)
 

@@ -84,12 +84,12 @@ def an_upgrade_leaves_a_database_named_template1_private():
             c.settings = {}
             c.start()
             wait_for(lambda: c.query(TEMPLATES) if nodes == 1 else
-                     not c.refusal("alter cluster set feature level 9"), 60, "level 9")
+                     not c.refusal("alter cluster set feature level 10"), 60, "a level")
             equal(c.query(TEMPLATES), [("template0",)])
             c.query("create database x")
             check(c.refusal("table x.secret"), "the table was copied")
             c.query("alter database template1 rename to mine")
-            c.query("alter cluster set feature level 9")
+            c.query("alter cluster set feature level 10")
             equal(c.query(TEMPLATES), [("template0",), ("template1",)])
 
 

@@ -6,3 +6,34 @@
 full() {
 	[[ ${SKAIDB_FULL:-0} == 1 || ${SKAIDB_LONG:-0} == 1 ]]
 }
+
+# The sample depends on this number, which comes from the commit.
+if [[ -z ${SKAIDB_ROTATION:-} ]]; then
+	SKAIDB_ROTATION=$(git -C "${BASH_SOURCE[0]%/*}" rev-parse HEAD 2>/dev/null)
+	SKAIDB_ROTATION=$((16#0${SKAIDB_ROTATION:0:6}))
+fi
+export SKAIDB_ROTATION
+
+# Prints every Nth line of its input. N consecutive rotations cover all lines.
+every() { # N
+	awk -v n="$1" -v rotation="$SKAIDB_ROTATION" '(NR + rotation) % n == 0'
+}
+
+# Prints the lines of its input in an order that depends only on the rotation.
+rotated() {
+	python3 -c 'import random, sys
+lines = sys.stdin.readlines()
+random.Random(sys.argv[1]).shuffle(lines)
+sys.stdout.writelines(lines)' "$SKAIDB_ROTATION"
+}
+
+# Prints the command that repeats a failure, with the settings of this run.
+to_repeat() { # COMMAND...
+	local name settings=''
+
+	for name in SKAIDB_{BUILD,QUICK,VARIANT,FULL,LONG}; do
+		[[ ${!name:-0} == 0 ]] || settings+=$(printf '%s=%q ' "$name" "${!name}")
+	done
+	echo "to repeat: $settings$*"
+}
+export -f to_repeat

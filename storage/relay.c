@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "cluster/catalog_lease.h"
 #include "storage/raft/serving.h"
 
@@ -446,6 +447,8 @@ fill_mail(struct st_relay *y, struct worker *w, struct arena *a,
 		    a, out->letters, out->n_letters, &cap, sizeof *letter);
 		out->letters[out->n_letters++] = *letter;
 	}
+	CODE_PROBE("serial_held_for_roster",
+	    vouched_serial(y, w, out->serial) < out->serial);
 	out->serial = vouched_serial(y, w, out->serial);
 	if (m->epoch == y->epoch && m->roster == y->roster)
 		return;

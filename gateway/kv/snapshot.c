@@ -1,6 +1,7 @@
 #include "gateway/kv/snapshot.h"
 
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "gateway/kv/snapshot_schema.h"
 
 /* More than an epoch of the nodes' history (storage/rows/history.h). */
@@ -132,6 +133,8 @@ gw_snapshot_chosen(struct gw_stmt *s, struct arena *a,
 	/* A concurrent request of this statement has set the stamp already. */
 	if (snap->kept.stamp || stamp <= CL_SNAPSHOT_NEW)
 		return too_early(snap, a);
+	CODE_PROBE("catalog_changed_during_first_read",
+	    catalog != gw_catalog_version(s->worker->catalog));
 	snap->open = true;
 	snap->anchor = *group;
 	snap->anchor.catalog = catalog;

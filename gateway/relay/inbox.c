@@ -1,6 +1,7 @@
 #include "gateway/relay/inbox.h"
 
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "gateway/relay/marker.h"
 
 /* A sender that is not in the roster is forgotten after this long. */
@@ -285,6 +286,7 @@ note_unseen(struct gw_inbox *in, struct sender *s, const struct cl_notify *m)
 static void
 drop_overtaken(struct gw_inbox *in, const struct gw_batch *b)
 {
+	CODE_PROBE("notification_overtaken", b->stamp < in->newest && b->n);
 	if (b->stamp >= in->newest || mutate("notify_delivers_overtaken"))
 		return;
 	for (uint32_t i = 0; i < b->n; i++)

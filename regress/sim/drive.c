@@ -30,6 +30,8 @@
 
 /* ---- failures ---- */
 
+bool run_exits_at_failure;
+
 void
 run_fail(struct run *r, const char *fmt, ...)
 {
@@ -41,6 +43,11 @@ run_fail(struct run *r, const char *fmt, ...)
 	va_end(ap);
 	r->n_failures++;
 	sim_trace(r->sim, "run", "FAILURE: %s", text);
+	if (run_exits_at_failure) {
+		printf("FAILED 1:\n%s\n", text);
+		fflush(stdout);
+		_Exit(1);
+	}
 	/* The first tell enough. */
 	if (r->n_failures <= 5)
 		buf_printf(&r->failures, "%.3f: %s\n",

@@ -129,6 +129,8 @@ uint64_t run_now(const struct run *r);
 void run_print_faults(const struct run *r, FILE *f);
 void run_free(struct run *r);
 
+/* A mutant may hang or crash after a check has failed. */
+extern bool run_exits_at_failure;
 void run_fail(struct run *r, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -2,7 +2,12 @@
  *
  *   sim --scenario S --seed N [--seconds V] [--nodes N] [--gateways G]
  *       [--rf N] [--lease MS] [--no-faults] [--trace]
+ *       [--shape | --first-failure]
  *   sim --list
+ *
+ * --shape only prints the cluster that the seed chooses. --first-failure ends
+ * the process when a check fails. Each code probe that the run reaches is
+ * printed once.
  *
  * The exit status is 0 when all claims held, 1 when one did not, 2 for wrong
  * arguments; a failed assertion aborts. */
@@ -10,7 +15,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/map.h"
+#include "base/probe.h"
 #include "regress/sim/drive.h"
+
+static bool only_shape;
+static struct map *probes_reached;
+
+static void
+probe_ev(const char *name)
+{
+	if (map_get(probes_reached, str_c(name)))
+		return;
+	map_put(probes_reached, str_c(name), probes_reached);
+	printf("probe %s\n", name);
+}
 
 static int
 list(void)
@@ -26,7 +45,7 @@ usage(void)
 	fprintf(stderr,
 	    "usage: sim --scenario S --seed N [--seconds V] [--nodes N]\n"
 	    "           [--gateways G] [--rf N] [--lease MS] [--no-faults]\n"
-	    "           [--trace] | --list\n");
+	    "           [--trace] [--shape | --first-failure] | --list\n");
 	return 2;
 }
 
@@ -44,6 +63,14 @@ parse(int argc, char **argv, struct run_opts *o)
 		}
 		if (strcmp(name, "--no-faults") == 0) {
 			o->no_faults = true;
+			continue;
+		}
+		if (strcmp(name, "--shape") == 0) {
+			only_shape = true;
+			continue;
+		}
+		if (strcmp(name, "--first-failure") == 0) {
+			run_exits_at_failure = true;
 			continue;
 		}
 		if (!value)
@@ -90,13 +117,23 @@ main(int argc, char **argv)
 	r = run_new(&o);
 	/* First, for whoever reads the output of an abort. */
 	printf("scenario=%s seed=%" PRIu64 " seconds=%u nodes=%u gateways=%u "
-	       "rf=%u slots=%u lease_ms=%u\n",
+	       "rf=%u slots=%u lease_ms=%u level=%s\n",
 	    o.scenario->name, o.seed, o.seconds, r->fleet->conf.nodes,
 	    r->fleet->conf.gateways, r->fleet->conf.replication,
 	    r->fleet->conf.slots,
-	    (unsigned)(r->fleet->conf.leader_lease_us / 1000));
+	    (unsigned)(r->fleet->conf.leader_lease_us / 1000),
+	    r->fleet->conf.level
+		? arena_printf(sim_arena(r->sim), "%u", r->fleet->conf.level)
+		: "newest");
 	fflush(stdout);
+	if (only_shape) {
+		run_free(r);
+		return 0;
+	}
+	probes_reached = map_new(sim_arena(r->sim));
+	probe_observer = probe_ev;
 	run_go(r, &out);
+	probe_observer = NULL;
 	run_print_faults(r, stdout);
 	printf("virtual_s=%.1f events=%" PRIu64 " acked=%" PRIu64
 	       " unknown=%" PRIu64 " refused=%" PRIu64 " hash=%016" PRIx64 "\n",

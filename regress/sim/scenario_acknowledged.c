@@ -12,12 +12,6 @@
 #define ROUNDS   2u
 #define EPOCH    "timestamptz '2000-01-01 00:00+00'"
 
-static uint32_t
-member_of(const struct script *s, uint32_t node)
-{
-	return st_node_member(s->fleet->nodes[node].node);
-}
-
 /* ---- a sample whose earlier write is unresolved ---- */
 
 static bool
@@ -176,16 +170,9 @@ read_before_apply(struct script *s)
 }
 
 static bool
-brings_catalog(const struct script *s, const struct script_frame *f)
-{
-	(void)s;
-	return f->second_gateway && f->kind == CL_MSG_CATALOG;
-}
-
-static bool
 completes_round(const struct script *s, const struct script_frame *f)
 {
-	return brings_catalog(s, f) ||
+	return script_brings_catalog(s, f) ||
 	       (f->second_gateway && f->to == SCRIPT_FAST &&
 		   f->kind == CL_MSG_NEWEST_GET);
 }
@@ -201,7 +188,7 @@ attach_during_round(struct script *s)
 	script_send(s, reader, COUNT);
 	client_sleep(s->client, 20 * MS);
 	script_run(s, owner, "DELETE FROM leaf; " ATTACH);
-	s->held.when = brings_catalog;
+	s->held.when = script_brings_catalog;
 	client_sleep(s->client, ROUND_US);
 	s->held.when = NULL;
 	script_expect(s, script_await(s, reader), "1",
@@ -233,7 +220,7 @@ setup(struct client *c)
 	uint32_t fast;
 
 	script_setup(c);
-	fast = member_of(c->run->state, SCRIPT_FAST);
+	fast = script_member(c->run->state, SCRIPT_FAST);
 	client_insist(c, &r,
 	    "CREATE TABLE IF NOT EXISTS samples (s int, ts timestamptz, v int) "
 	    "WITH (series_key = 's', nodes = '%u')",
@@ -241,7 +228,7 @@ setup(struct client *c)
 	client_insist(c, &r,
 	    "CREATE TABLE IF NOT EXISTS tree (k int PRIMARY KEY, v int) "
 	    "PARTITION BY LIST (k) WITH (nodes = '%u')",
-	    member_of(c->run->state, SCRIPT_ONE));
+	    script_member(c->run->state, SCRIPT_ONE));
 	client_insist(c, &r,
 	    "CREATE TABLE IF NOT EXISTS leaf PARTITION OF tree "
 	    "FOR VALUES IN (0) WITH (nodes = '%u')",
@@ -250,24 +237,14 @@ setup(struct client *c)
 	    c, &r, "INSERT INTO tree VALUES (0, 0) ON CONFLICT DO NOTHING");
 }
 
-/* A script that never reaches its end checks nothing, so that fails the run. */
-static void
-play(struct client *c, const char *name, void (*script)(struct script *s))
-{
-	for (unsigned i = 0; i < ROUNDS; i++)
-		if (script_play(c, name, script))
-			return;
-	run_fail(c->run, "%s was abandoned in every round", name);
-}
-
 static void
 work(struct client *c)
 {
-	play(c, "overwrite_unresolved", overwrite_unresolved);
-	play(c, "read_after_attach", read_after_attach);
-	play(c, "read_before_apply", read_before_apply);
-	play(c, "attach_during_round", attach_during_round);
-	play(c, "read_without_leader", read_without_leader);
+	script_insist(c, "overwrite_unresolved", overwrite_unresolved, ROUNDS);
+	script_insist(c, "read_after_attach", read_after_attach, ROUNDS);
+	script_insist(c, "read_before_apply", read_before_apply, ROUNDS);
+	script_insist(c, "attach_during_round", attach_during_round, ROUNDS);
+	script_insist(c, "read_without_leader", read_without_leader, ROUNDS);
 	while (c->run->phase == RUN_WORK)
 		client_sleep(c, 1000 * MS);
 }

@@ -556,44 +556,11 @@ is_scan_of_backup(const struct script *s, const struct script_frame *f)
 }
 
 static bool
-lagging_leads(const struct script *s)
-{
-	const struct st_group *g = script_group(s, LAGGING, "three");
-
-	return g && g->state == ST_GROUP_LEADING;
-}
-
-static bool
 lagging_has_resynced(const struct script *s)
 {
 	const struct st_group *g = script_group(s, LAGGING, "three");
 
 	return g && g->resync.rows && st_group_complete(g);
-}
-
-static void
-lead_at_lagging_fiber(void *arg)
-{
-	struct script *s = arg;
-	struct st_group *g = script_group(s, script_leader(s), "three");
-
-	if (!s->abandoned)
-		st_group_hand_over(
-		    g, st_node_member(s->fleet->nodes[LAGGING].node));
-}
-
-/* A request can make the old leader win the election, and the next sweep
- * returns the group to it. */
-static void
-lead_at_lagging(struct script *s)
-{
-	for (unsigned ms = 0; !s->abandoned && !lagging_leads(s); ms++) {
-		if (ms % 300 == 0)
-			sim_spawn(s->fleet->nodes[script_leader(s)].host,
-			    "hand over", lead_at_lagging_fiber, s);
-		client_sleep(s->client, MS);
-		s->abandoned |= ms == 1000;
-	}
 }
 
 /* A replica is down while a table is filled, and dropped under a backup. It
@@ -622,7 +589,7 @@ drop_then_resync(struct script *s, bool purged)
 		nodes[i].disk.low_until = sim_now(s->fleet->sim) + 800 * MS;
 	script_wait(s, lagging_has_resynced, 10000);
 	client_sleep(s->client, 300 * MS);
-	lead_at_lagging(s);
+	script_lead_at(s, LAGGING);
 	s->held.when = NULL;
 	purged &= !s->abandoned;
 	check_backup(s, j, table);

@@ -747,10 +747,10 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_large_values_move, &scenario_series, &scenario_absent,
     &scenario_parallel, &scenario_parallel_witness, &scenario_search,
     &scenario_search_resync, &scenario_poison, &scenario_forward,
-    &scenario_acknowledged, &scenario_concurrently, &scenario_reindex,
-    &scenario_exclusion, &scenario_statistics, &scenario_counters,
-    &scenario_witness_crash, &scenario_backfill, &scenario_own_duplicate,
-    &scenario_bulk, &scenario_reindex_writers, NULL};
+    &scenario_acknowledged, &scenario_rare_races, &scenario_concurrently,
+    &scenario_reindex, &scenario_exclusion, &scenario_statistics,
+    &scenario_counters, &scenario_witness_crash, &scenario_backfill,
+    &scenario_own_duplicate, &scenario_bulk, &scenario_reindex_writers, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

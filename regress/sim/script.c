@@ -1,6 +1,7 @@
 #include "regress/sim/script.h"
 
 #include "cluster/msg.h"
+#include "storage/raft/elect.h"
 #include "storage/raft/group.h"
 #include "storage/state/txns.h"
 
@@ -65,7 +66,49 @@ script_leader(struct script *s)
 	return 0;
 }
 
+uint32_t
+script_member(const struct script *s, uint32_t node)
+{
+	return st_node_member(s->fleet->nodes[node].node);
+}
+
+static void
+transfer_fiber(void *arg)
+{
+	struct script *s = arg;
+	struct st_group *g = script_group(s, script_leader(s), "three");
+
+	if (!s->abandoned)
+		st_group_hand_over(g, script_member(s, s->successor));
+}
+
+/* A request can make the old leader win the election, and the next sweep
+ * returns the group to it. */
+void
+script_lead_at(struct script *s, uint32_t node)
+{
+	s->successor = node;
+	for (unsigned ms = 0; !s->abandoned; ms++) {
+		const struct st_group *g = script_group(s, node, "three");
+
+		if (g && g->state == ST_GROUP_LEADING)
+			return;
+		if (ms % 300 == 0)
+			sim_spawn(s->fleet->nodes[script_leader(s)].host,
+			    "hand over", transfer_fiber, s);
+		client_sleep(s->client, MS);
+		s->abandoned |= ms == 1000;
+	}
+}
+
 /* ---- faults ---- */
+
+bool
+script_brings_catalog(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->second_gateway && f->kind == CL_MSG_CATALOG;
+}
 
 /* SCRIPT_NODES for a host that is no node. */
 static uint32_t
@@ -78,8 +121,8 @@ node_at(const struct script *s, const struct sim_host *h)
 	return i;
 }
 
-static bool
-fast_has_part(const struct script *s)
+bool
+script_fast_has_part(const struct script *s)
 {
 	const struct st_group *g = script_group(s, SCRIPT_FAST, "fast");
 
@@ -104,7 +147,7 @@ gate_ev(void *arg, struct sim_host *from, struct sim_host *to, struct str frame)
 	if (x < SCRIPT_NODES && y < SCRIPT_NODES)
 		return !(x == s->held.from && s->held.to[y]) &&
 		       !(y == SCRIPT_FAST && s->held.resolves &&
-			   fast_has_part(s));
+			   script_fast_has_part(s));
 	if (y < SCRIPT_NODES && kind == CL_MSG_DRAW)
 		s->drawn_at = y;
 	if (!s->held.round || x != SCRIPT_FAST ||
@@ -309,4 +352,14 @@ script_play(struct client *c, const char *name, void (*play)(struct script *s))
 	}
 	await_true_time(s);
 	return completed;
+}
+
+void
+script_insist(struct client *c, const char *name,
+    void (*play)(struct script *s), unsigned attempts)
+{
+	while (attempts--)
+		if (script_play(c, name, play))
+			return;
+	run_fail(c->run, "%s was abandoned in every round", name);
 }

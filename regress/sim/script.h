@@ -57,9 +57,10 @@ struct script {
 		bool (*when)(
 		    const struct script *s, const struct script_frame *f);
 	} held;
-	bool round_waits;  /* such an answer is waiting */
-	uint32_t drawn_at; /* the node that got the last DRAW */
-	cl_stamp deleted;  /* a time before a DELETE of the script */
+	bool round_waits;   /* such an answer is waiting */
+	uint32_t drawn_at;  /* the node that got the last DRAW */
+	cl_stamp deleted;   /* a time before a DELETE of the script */
+	uint32_t successor; /* of script_lead_at() */
 };
 
 void script_shape(struct fleet_conf *f);
@@ -71,6 +72,10 @@ void script_setup_in(struct client *c, struct script *s);
  * faults. Returns false if the script was abandoned. */
 bool script_play(
     struct client *c, const char *name, void (*play)(struct script *s));
+/* Repeats an abandoned script. One that never reaches its end checks nothing,
+ * so that fails the run. */
+void script_insist(struct client *c, const char *name,
+    void (*play)(struct script *s), unsigned attempts);
 
 /* A new session at the second gateway. It has seen no timestamp yet. */
 struct script_session *script_session(struct script *s);
@@ -103,5 +108,13 @@ struct st_group *script_group(
     const struct script *s, uint32_t node, const char *table);
 /* The node that leads `three`. Without one it abandons the script. */
 uint32_t script_leader(struct script *s);
+/* Transfers the leadership of `three` to that node. */
+void script_lead_at(struct script *s, uint32_t node);
+uint32_t script_member(const struct script *s, uint32_t node);
+/* Whether a transaction is prepared in the group of `fast`. */
+bool script_fast_has_part(const struct script *s);
+/* For held.when: keeps the second gateway at its catalog. */
+bool script_brings_catalog(
+    const struct script *s, const struct script_frame *f);
 
 #endif

@@ -5,6 +5,7 @@
  * slots (cluster/shape.h). Their keys are interleaved, so that one walk serves
  * them all and passes over the keys of other slots. */
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "expr/series/layout.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/silenced.h"
@@ -94,6 +95,9 @@ enum cl_refusal
 st_scan_check_owners(const struct st_scan *s, const struct st_serving *on)
 {
 	for (size_t i = 0; i < on->n; i++) {
+		CODE_PROBE("dropped_table_behind_fence",
+		    st_group_left(on->groups[i], s->m->table) &&
+			reads_dropped_table(s));
 		if (st_group_left(on->groups[i], s->m->table) &&
 		    !reads_dropped_table(s))
 			return CL_REFUSE_EPOCH;

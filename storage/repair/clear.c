@@ -1,6 +1,7 @@
 #include "storage/repair/clear.h"
 
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/books.h"
@@ -101,6 +102,7 @@ remove_row(struct kv *kv, struct st_clearing *x, struct str key, struct str row)
 		st_key_tombstone(&b, x->gid, h.stamp, key);
 		kv_del(kv, KV_META, buf_view(&b));
 	} else if (cl_key_is_chunk(key) && !mutate("cleared_chunks_indexed")) {
+		CODE_PROBE("chunk_cleared", true);
 		remove_entries(kv, x, key);
 	}
 	x->rows++;

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/index/fill.h"
@@ -452,6 +453,8 @@ is_sound(struct st_node *n, const struct state *s)
 static void
 promise_state(struct st_group *g, const struct state *s)
 {
+	CODE_PROBE("snapshot_of_later_term",
+	    st_ballot_cmp(&s->record.ballot, &g->promise) > 0);
 	if (st_ballot_cmp(&s->record.ballot, &g->promise) > 0 &&
 	    !mutate("state_unpromised"))
 		st_group_promise(g, &s->record.ballot);

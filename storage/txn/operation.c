@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
 #include "storage/txn/prepare.h"
@@ -271,6 +272,9 @@ look(struct st_operation *o, cl_stamp *stamp)
 	enum cl_refusal why;
 
 	*stamp = 0;
+	CODE_PROBE("coordinator_leads_again",
+	    o->p.group->state == ST_GROUP_LEADING &&
+		!st_group_leads(o->p.group, &o->p.ballot));
 	if (mutate("decide_any_ballot") &&
 	    o->p.group->state == ST_GROUP_LEADING)
 		o->p.ballot = o->p.group->ballot;

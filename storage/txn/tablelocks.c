@@ -1,6 +1,7 @@
 #include "storage/txn/tablelocks.h"
 
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "storage/raft/group.h"
 #include "storage/txn/deadlock.h"
 #include "storage/txn/key_leases.h"
@@ -267,6 +268,7 @@ reuse(struct st_node *n, struct barrier *b, const struct cl_table_lock *m)
 {
 	if (m->step == CL_AWAIT_WRITERS && m->savepoint > b->savepoint &&
 	    !mutate("barrier_left_over")) {
+		CODE_PROBE("barrier_taken_over", true);
 		b->savepoint = m->savepoint;
 		b->last_holder = n->rowlocks->last_holder;
 		b->granted = false;

@@ -1,0 +1,3 @@
+#include "base/probe.h"
+
+void (*probe_observer)(const char *name);

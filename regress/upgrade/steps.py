@@ -33,11 +33,12 @@ def psql(cluster, script, *options):
     return done.stdout
 
 
-def answers_as_recorded(cluster, name):
-    want = (HERE / (name + ".out")).read_text(encoding="utf-8")
-    got = psql(cluster, name + ".sql", "-a")
-    check(got == want, "\n".join(difflib.unified_diff(
-        want.splitlines(), got.splitlines(), name + ".out", "now", lineterm="")))
+def answers_as_recorded(cluster, *names):
+    for name in names:
+        want = (HERE / (name + ".out")).read_text(encoding="utf-8")
+        got = psql(cluster, name + ".sql", "-a")
+        check(got == want, "\n".join(difflib.unified_diff(
+            want.splitlines(), got.splitlines(), name + ".out", "now", lineterm="")))
 
 
 def restart_with_current_build(process):
@@ -46,8 +47,8 @@ def restart_with_current_build(process):
     process.start()
 
 
-def roll_under_load(cluster, script):
-    """Upgrades one process after the other, and runs the script after each."""
+def roll_under_load(cluster, *scripts):
+    """Upgrades one process after the other, and runs the scripts after each."""
     load = Workload(cluster, timeout="25s")
     for number, node in enumerate(cluster.nodes, 1):
         load.wait_more(100)
@@ -56,16 +57,28 @@ def roll_under_load(cluster, script):
                  [(r[0], r[4], r[5]) for r in cluster.query("show cluster")],
                  60, "node %d is up with the current build" % number)
         load.wait_all_writers()
-        answers_as_recorded(cluster, script)
+        answers_as_recorded(cluster, *scripts)
     load.only()
     # After the first of these, gateways of both builds serve side by side.
     for number, gateway in enumerate(cluster.gateways):
         restart_with_current_build(gateway)
         wait_for(lambda: cluster.works(number), 60, "the gateway serves")
         load.wait_more(100)
-        answers_as_recorded(cluster, script)
+        answers_as_recorded(cluster, *scripts)
     load.stop()
     load.verify_copies()
+
+
+@contextlib.contextmanager
+def clock_set_back(seconds):
+    """Applies to the programs that start within it."""
+    with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as directory:
+        past = os.path.join(directory, "past.so")
+        subprocess.run(["gcc", "-shared", "-fPIC", f"-DSECONDS={seconds}", "-o", past,
+                        HERE / "past.c"], check=True)
+        with mock.patch.dict(os.environ, LD_PRELOAD=past,
+                             ASAN_OPTIONS="verify_asan_link_order=0"):
+            yield
 
 
 @contextlib.contextmanager
@@ -73,17 +86,14 @@ def recording():
     """A directory for a cluster that is to be packed. A node does not serve until
     its clock has passed the timestamps in its data, so programs run in the past."""
     with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as directory:
-        past = os.path.join(directory, "past.so")
-        subprocess.run(["gcc", "-shared", "-fPIC", "-o", past, HERE / "past.c"],
-                       check=True)
         Path(directory, "node-port").write_text("%d\n" % ARCHIVE_PORT)
-        with mock.patch.dict(os.environ, LD_PRELOAD=past):
+        with clock_set_back(5 * 365 * 86400):
             yield directory
 
 
 def pack(directory, archive):
     subprocess.run(["tar", "-C", directory, "--sparse", "--exclude=*.log",
-                    "--exclude=past.so", "--exclude=WiredTiger[PT]*log.*", "-I",
+                    "--exclude=WiredTiger[PT]*log.*", "-I",
                     "xz -9e", "-cf", archive, "."], check=True)
 
 
@@ -95,7 +105,7 @@ def unpacked(archive):
         yield directory
 
 
-def recover_recorded(archive, script, refill):
+def recover_recorded(archive, scripts, refill):
     """Recovers from a node's directory that the current build has never opened,
     alone and with a second one that is offered. `refill` inserts the rows of the
     table that has one replica."""
@@ -115,4 +125,4 @@ def recover_recorded(archive, script, refill):
                 equal(report.count("No complete replica"), 1, report)
                 check(cluster.query(refill + " on conflict do nothing"), "none lost")
                 cluster.query("drop table works")
-                answers_as_recorded(cluster, script)
+                answers_as_recorded(cluster, *scripts)

@@ -1,6 +1,6 @@
 """Data written by the previous release opens whole with the current build, stays
 writable, and reaches the new feature level. See run. Here the previous release is
-that of feature level 2; level8.py tests the one of level 8.
+that of feature level 2; releases.py tests the later ones.
 
 The previous release writes the data when its programs are at hand. In the sample, and
 without git history, the test unpacks data directories that it wrote earlier."""
@@ -12,7 +12,7 @@ from unittest import mock
 
 import psycopg2
 
-import level8
+import releases
 from claims import check, claim, equal, wait_for
 from lib import Cluster, main
 from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, pack, psql, recording,
@@ -209,7 +209,7 @@ def the_archive_of_three_killed_nodes_is_upgraded():
 
 
 def survivors_of_level_2_are_recovered():
-    recover_recorded(ARCHIVES[3], "verify",
+    recover_recorded(ARCHIVES[3], ["verify"],
                      "insert into lone select generate_series(1, 100)")
 
 
@@ -321,9 +321,10 @@ def choose_claims():
 
 if sys.argv[1:] == ["--record"]:
     record()
-elif sys.argv[1:] == ["--record-level8"]:
-    level8.record()
+elif sys.argv[1:] and sys.argv[1].startswith("--record-level"):
+    releases.record(releases.Release(int(sys.argv[1].removeprefix("--record-level"))))
 else:
     choose_claims()
-    level8.choose_claims()
+    for level in releases.LEVELS:
+        releases.choose_claims(releases.Release(level))
     main()

@@ -1,0 +1,233 @@
+"""Upgrades from the releases of feature level 8 and later, and restores of their
+backups and archives. By default the tests use files that a release wrote earlier.
+The full run also uses its programs."""
+import contextlib
+import functools
+import os
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
+from pathlib import Path
+from unittest import mock
+
+from claims import claim, equal, wait_for
+from lib import Cluster
+from restored import Restored
+from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, clock_set_back, pack,
+                   psql, recording, recover_recorded, restart_with_current_build,
+                   roll_under_load, unpacked)
+
+LEVELS = 8, 9
+
+
+class Release:
+    """It runs the scripts in the folders of its own level and of the lower ones."""
+
+    def __init__(self, level):
+        self.level = level
+        self.programs = os.environ.get(f"SKAIDB_PREVIOUS_{level}")
+        self.recorded = {0: HERE / f"level{level}/embedded.tar.xz",
+                         3: HERE / f"level{level}/three-nodes.tar.xz"}
+        self.restorable = self.scripts("verify")
+        self.checks = self.restorable + self.scripts("live")
+
+    def scripts(self, name):
+        names = (f"level{n}/{name}" for n in LEVELS if n <= self.level)
+        return [x for x in names if (HERE / (x + ".sql")).exists()]
+
+    def run(self, cluster, name):
+        for script in self.scripts(name):
+            psql(cluster, script + ".sql", "-v", "ON_ERROR_STOP=1",
+                 "-v", f"has_nodes={bool(cluster.nodes)}")
+
+
+def archive_all(cluster):
+    """Waits until the archive has all commits so far, and returns that time."""
+    now = cluster.query("select clock_timestamp()::text")[0][0]
+    wait_for(lambda: cluster.query("select 1 from skaidb.backups where "
+                                   "kind = 'archive' and as_of > %s", (now,)),
+             60, "the archive reaches " + now)
+    return now
+
+
+def start_old(old, cluster):
+    cluster.stop()
+    with mock.patch.dict(os.environ, SKAIDB_BIN=old.programs):
+        cluster.start()
+
+
+@contextlib.contextmanager
+def old_cluster(old, nodes, gateways=1, directory=None):
+    """A loaded cluster of the old release. Its directory also has a backup, an
+    archive, and the time between the two rows of the table "stage"."""
+    with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as scratch:
+        top = Path(directory or scratch)
+        zones = ("--zones", "a,b,c") if nodes and old.level >= 9 else ()
+        with mock.patch.dict(os.environ, SKAIDB_BIN=old.programs):
+            cluster = Cluster(nodes, gateways, dir=str(top), groups=4, options=zones)
+        with cluster:
+            if nodes:
+                cluster.wait_voters(nodes)
+            old.run(cluster, "load")
+            # The restart puts the load into a checkpoint and into a base backup.
+            cluster.settings.update(SKAIDB_ARCHIVE=str(top / "archive"),
+                                    SKAIDB_ARCHIVE_INTERVAL="200ms")
+            start_old(old, cluster)
+            archive_all(cluster)
+            old.run(cluster, "change")
+            cluster.query("create table stage as select 1 as n")
+            cluster.query("backup to %s", (str(top / "backup"),))
+            (top / "time").write_text(archive_all(cluster))
+            cluster.query("insert into stage values (2)")
+            archive_all(cluster)
+            yield cluster
+
+
+def kill(cluster):
+    with contextlib.closing(cluster.connect()) as session:
+        session.cursor().execute("begin; delete from logbook")
+        for process in cluster.nodes + cluster.gateways:
+            process.kill()
+
+
+def check_upgraded(old, cluster):
+    if cluster.nodes:
+        answers_as_recorded(cluster, *old.checks)
+        raising = "alter cluster set feature level %d" % NEW_LEVEL
+        wait_for(lambda: not cluster.refusal(raising), 60, "the level is raised")
+    lowering = "alter cluster set feature level %d" % old.level
+    equal(cluster.refusal(lowering).pgcode, "55000")
+    cluster.query("insert into stage values (3)")
+    equal(cluster.query("repair cluster")[0][2], 0, "replicas that differ")
+    if FULL:
+        cluster.stop()
+        cluster.start()
+    answers_as_recorded(cluster, *old.checks)
+    equal(cluster.query("select sum(n) from stage"), [(6,)])
+
+
+def check_restored(old, directory, source, stage, *options):
+    with Restored(os.path.join(directory, source), *options) as server:
+        answers_as_recorded(server, *old.restorable)
+        equal(server.query("select max(n) from stage"), [(stage,)], source)
+
+
+def upgrade_recorded(old, nodes):
+    with unpacked(old.recorded[nodes]) as directory:
+        # A slot expires, so a release with slots is upgraded an hour after its end.
+        then = datetime.fromisoformat(Path(directory, "time").read_text())
+        age = int(time.time() - then.timestamp()) - 3600
+        with clock_set_back(age) if old.scripts("live") else contextlib.nullcontext():
+            with Cluster(nodes, 1, dir=directory) as cluster:
+                check_upgraded(old, cluster)
+
+
+def three_recorded_nodes_of_level_n_are_upgraded(old):
+    upgrade_recorded(old, 3)
+
+
+def a_recorded_embedded_server_of_level_n_is_upgraded(old):
+    upgrade_recorded(old, 0)
+
+
+def survivors_of_level_n_are_recovered(old):
+    recover_recorded(old.recorded[3], old.restorable, "insert into buoy values (6)")
+
+
+def a_backup_and_an_archive_of_level_n_are_restored(old):
+    with unpacked(old.recorded[3]) as directory:
+        check_restored(old, directory, "backup", 1)
+        check_restored(old, directory, "archive", 2)
+        if FULL:
+            check_restored(old, directory, "archive", 1,
+                           "--until=" + Path(directory, "time").read_text())
+
+
+def an_archive_of_level_n_is_continued_after_the_upgrade(old):
+    for nodes, end in (0, kill), (3, Cluster.stop):
+        with old_cluster(old, nodes) as cluster:
+            end(cluster)
+            cluster.start()
+            check_upgraded(old, cluster)
+            archive_all(cluster)
+            cluster.stop()
+            check_restored(old, cluster.dir, "archive", 3)
+
+
+def a_rolling_upgrade_from_level_n_loses_nothing(old):
+    with old_cluster(old, 3, gateways=2) as cluster:
+        roll_under_load(cluster, *old.checks)
+        check_upgraded(old, cluster)
+
+
+def the_release_of_level_n_takes_over_again_until_the_level_is_raised(old):
+    with old_cluster(old, 3) as cluster:
+        restart_with_current_build(cluster.gateways[0])
+        cluster.wait_works()
+        answers_as_recorded(cluster, *old.checks)
+        cluster.stop()
+        cluster.start()
+        answers_as_recorded(cluster, *old.checks)
+        cluster.query("reindex table ship")
+        start_old(old, cluster)
+        answers_as_recorded(cluster, *old.checks)
+
+
+def a_cluster_that_an_index_build_keeps_crashing_starts_after_the_upgrade(old):
+    with mock.patch.dict(os.environ, SKAIDB_BIN=old.programs):
+        cluster = Cluster(3, 1, groups=1)
+    with cluster:
+        def lacks_quorum():
+            return sum(node.alive() for node in cluster.nodes) < 2
+
+        cluster.wait_voters(3)
+        cluster.query("create table t (x numeric); insert into t values (9), (1e-2100)")
+        cluster.query("create table other as select 1 as n")
+        with ThreadPoolExecutor() as pool:
+            pool.submit(cluster.refusal, "create index on t (sqrt(x))")
+            wait_for(lacks_quorum, 60, "the build crashes the nodes")
+            cluster.gateways[0].kill()
+        for node in cluster.nodes:
+            if not node.alive():
+                node.start()
+        wait_for(lacks_quorum, 60, "the build crashes them again")
+        cluster.stop()
+        cluster.start()
+        wait_for(lambda: cluster.query("select indisvalid from pg_index where "
+                                       "indrelid = 't'::regclass") == [(True,)],
+                 60, "the build ends")
+        equal(cluster.query("select n from other, t where sqrt(x) = 3"), [(1,)])
+        cluster.query("drop table t")
+        cluster.revive()
+
+
+def record(old):
+    for nodes, archive in old.recorded.items():
+        with recording() as directory:
+            with old_cluster(old, nodes, directory=directory) as cluster:
+                for script in old.checks:
+                    if script.startswith(f"level{old.level}/"):
+                        (HERE / (script + ".out")).write_text(
+                            psql(cluster, script + ".sql", "-a"), encoding="utf-8")
+                kill(cluster)
+            pack(directory, archive)
+
+
+def choose_claims(old):
+    def add(test):
+        bound = functools.partial(test, old)
+        bound.__name__ = test.__name__.replace("level_n", f"level_{old.level}")
+        claim(bound)
+
+    add(three_recorded_nodes_of_level_n_are_upgraded)
+    add(a_backup_and_an_archive_of_level_n_are_restored)
+    if FULL:
+        add(a_recorded_embedded_server_of_level_n_is_upgraded)
+        add(survivors_of_level_n_are_recovered)
+    if FULL and old.programs:
+        add(an_archive_of_level_n_is_continued_after_the_upgrade)
+        add(a_rolling_upgrade_from_level_n_loses_nothing)
+        add(the_release_of_level_n_takes_over_again_until_the_level_is_raised)
+    if FULL and old.programs and old.level == 8:
+        add(a_cluster_that_an_index_build_keeps_crashing_starts_after_the_upgrade)

@@ -290,8 +290,18 @@ BODY(to_reg)
 	    ERRCODE_UNDEFINED_OBJECT, ERRCODE_UNDEFINED_FUNCTION,
 	    ERRCODE_AMBIGUOUS_FUNCTION, ERRCODE_INVALID_SCHEMA_NAME};
 	struct err *e = find(ctx->arena, env_of(ctx), args[0].u.s, out);
+	const struct ex_env *env = env_of(ctx);
+	const char *schema, *name;
 
 	UNUSED(n);
+	/* A test for existence must not take a missing schema for a database.
+	 */
+	if (!e && out->type == EX_REGCLASS && out->u.i >= CL_ID_FIRST &&
+	    env->names) {
+		e = env->names->split(
+		    env->arg, ctx->arena, args[0].u.s, &schema, &name);
+		out->null = e != NULL;
+	}
 	for (size_t i = 0; e && i < sizeof absent / sizeof *absent; i++)
 		if (err_is(e, absent[i]))
 			return NULL;

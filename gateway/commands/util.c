@@ -22,6 +22,7 @@
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/routine/trigger.h"
 #include "gateway/commands/table/statistics.h"
+#include "sql/bind/system.h"
 
 void
 gw_util_notice(struct gw_portal *p, const char *sqlstate, const char *fmt, ...)
@@ -40,7 +41,8 @@ struct err *
 gw_util_find(struct gw_portal *p, const struct sql_name *n, bool if_exists,
     const struct cl_object **out)
 {
-	struct err *e = sql_find_relation(p->arena, &p->env, n, out);
+	struct err *e =
+	    sql_find_command_relation(p->arena, &p->env, n, if_exists, out);
 
 	if (!e)
 		return NULL;

@@ -249,10 +249,13 @@ look_up_relation(struct dropping *x, const struct sql_name *n,
 {
 	struct arena *a = x->p->arena;
 	const struct cl_object *o;
-	struct err *e = sql_find_relation(a, &x->p->env, n, &o);
+	struct err *e =
+	    sql_find_command_relation(a, &x->p->env, n, x->d->if_exists, &o);
 	struct gw_target key;
 
-	if (e && kind == CL_INDEX && !gw_target_relation(x->p, n, false, &key))
+	if (e && kind == CL_INDEX &&
+	    !gw_target_relation(x->p, n, false, &key) &&
+	    key.part == GW_TARGET_KEY_INDEX)
 		return key_needs_index(a, &key.object->u.table);
 	if (err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE))
 		return gw_without_position(e);

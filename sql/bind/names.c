@@ -124,6 +124,18 @@ sql_visible_relation(const struct sql_env *env, struct str name)
 	return o;
 }
 
+/* The database that a qualifier means if it is no schema, or NULL. A dump runs
+ * with an empty search path, and must stay in its database even if one of its
+ * schemas is missing. */
+static const struct cl_object *
+qualifying_database(const struct sql_env *env, const struct sql_name *n)
+{
+	if (!env->n_path || n->catalog || strcmp(n->schema, "pg_temp") == 0 ||
+	    strcmp(n->schema, SQL_TEMP_SCHEMA_NAME) == 0)
+		return NULL;
+	return cl_find_name(env->catalog, CL_DATABASE, 0, str_c(n->schema));
+}
+
 /* a.b: schema a of this database, or else database a. */
 static struct err *
 qualified(struct arena *a, const struct sql_env *env, const struct sql_name *n,
@@ -131,8 +143,7 @@ qualified(struct arena *a, const struct sql_env *env, const struct sql_name *n,
 {
 	const struct cl_catalog *c = env->catalog;
 	uint32_t schema = sql_schema_id(c, env->database, str_c(n->schema));
-	const struct cl_object *o =
-	    schema ? NULL : cl_find_name(c, CL_DATABASE, 0, str_c(n->schema));
+	const struct cl_object *o = schema ? NULL : qualifying_database(env, n);
 	struct err *e = NULL;
 
 	if (o && o->id != env->database)
@@ -220,6 +231,17 @@ sql_find_relation(struct arena *a, const struct sql_env *env,
 		return no_table(a, n);
 	sql_stored_note_relation(env, n, *out);
 	return NULL;
+}
+
+struct err *
+sql_find_command_relation(struct arena *a, const struct sql_env *env,
+    const struct sql_name *n, bool if_exists, const struct cl_object **out)
+{
+	struct sql_env local = *env;
+
+	if (if_exists && n->schema)
+		local.n_path = 0;
+	return sql_find_relation(a, &local, n, out);
 }
 
 static struct err *

@@ -46,6 +46,11 @@ struct str sql_schema_name(const struct cl_catalog *c, uint32_t id);
 uint32_t sql_full_path(
     const struct sql_env *env, uint32_t out[SQL_FULL_PATH_MAX]);
 
+/* As sql_find_relation. With IF EXISTS a qualifier is never a database, because
+ * PostgreSQL accepts such a command and skips it if the schema is missing. */
+struct err *sql_find_command_relation(struct arena *a,
+    const struct sql_env *env, const struct sql_name *n, bool if_exists,
+    const struct cl_object **out);
 /* The OID of what a name means as a regclass: also a system relation, a
  * composite type or the index of a primary key. 42P01. */
 struct err *sql_relation_oid(struct arena *a, const struct sql_env *env,

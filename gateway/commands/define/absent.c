@@ -87,7 +87,8 @@ find_rule(struct gw_portal *p, const struct sql_define_object *n)
 	const char *table = gw_written_name(p->arena, &n->name);
 	const struct cl_object *o;
 
-	TRY(sql_find_relation(p->arena, &p->env, &n->name, &o));
+	TRY(sql_find_command_relation(
+	    p->arena, &p->env, &n->name, p->st->stmt->u.define->if_exists, &o));
 	if (strcmp(n->word, "_RETURN") == 0 &&
 	    (o->kind == CL_VIEW || (o->kind == CL_TABLE && o->u.table.query)))
 		return ERR(p->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
@@ -110,7 +111,8 @@ find(struct gw_portal *p, const struct sql_define_object *n,
 	case SQL_DEF_RULE:
 		return find_rule(p, n);
 	case SQL_DEF_FOREIGN_TABLE:
-		if (!sql_find_relation(a, &p->env, &n->name, out))
+		if (!sql_find_command_relation(a, &p->env, &n->name,
+			p->st->stmt->u.define->if_exists, out))
 			return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
 			    "\"%s\" is not a foreign table", n->name.name);
 		return ERR(a, ERRCODE_UNDEFINED_OBJECT,

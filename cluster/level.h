@@ -31,8 +31,7 @@ uint32_t cl_index_level(const struct cl_index *x);
 uint32_t cl_user_type_level(const struct cl_type *t);
 
 /* Whether a built-in type, or the element type of an array, came after the row
- * tags were used up. Open tables cannot hold it, and a user's type may have had
- * its name first. */
+ * tags were used up. Open tables cannot hold it. */
 bool cl_is_late_type(uint32_t type);
 
 #endif

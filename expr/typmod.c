@@ -152,9 +152,9 @@ plain_name(struct arena *a, const struct ex_type *t)
 	const struct ex_user_types *hook = ex_user_types();
 	struct ex_user_type member = {0};
 
-	/* The session knows whether the name needs the extension's schema. */
-	if (ex_is_extension_type(t->oid) && hook && hook->describe &&
-	    hook->describe(hook->arg, a, t->oid, &member))
+	/* The session knows whether the name needs its schema. */
+	if ((!keyword || ex_is_extension_type(t->oid)) && hook &&
+	    hook->describe && hook->describe(hook->arg, a, t->oid, &member))
 		return arena_strdup(a, member.name);
 	if (t->oid == EX_ANY || (!keyword && ex_quotes_all()))
 		return arena_printf(a, "\"%s\"", t->name);

@@ -5,6 +5,7 @@
 #include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/member_conflict.h"
 #include "sql/bind/system.h"
 
 struct request {

@@ -78,17 +78,16 @@ static struct err *
 type_of_relation(struct pl_frame *f, struct arena *a, const struct pl_var *var,
     struct sql_declared *out)
 {
-	struct sql_typename name = {.name = var->table};
 	struct ex_user_type row;
 	struct gw_env env;
 	uint32_t oid;
 
 	gw_env_now(f->session, &env);
-	TRY(sql_user_type_find(a, &env.sql, &name.name, &oid));
+	TRY(sql_user_type_find(a, &env.sql, &var->table, &oid));
 	if (!ex_type_is_record(oid))
 		return ERR(a, ERRCODE_UNDEFINED_TABLE,
 		    "relation \"%s\" does not exist", var->table.name);
-	TRY(sql_type_find(a, &env.sql, &name, out));
+	*out = sql_type_declared(env.sql.catalog, oid);
 	if (var->kind == PL_TYPE_ROW)
 		return NULL;
 	TRY(ex_user_type_get(a, oid, &row));

@@ -9,6 +9,7 @@
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/journal.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/member_conflict.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
@@ -44,6 +45,9 @@ decide(struct gw_change *ch, void *arg)
 	o = *old;
 	gw_journal_subject(ch->stmt, &e->target);
 	TRY(e->apply(ch, &o, e));
+	if (cl_object_parent_id(&o) != cl_object_parent_id(old) ||
+	    !str_eq(cl_object_label(&o), cl_object_label(old)))
+		TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
 	if (!ch->nothing)
 		cl_ddl_replace(ch->ddl, &o);
 	return NULL;

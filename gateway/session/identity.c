@@ -382,35 +382,55 @@ gw_identity_has(struct gw_session *s, uint32_t role)
 
 /* ---- the schemas that the current role sees ---- */
 
+/* Reads the next name of a search path, and returns its schema or 0. Earlier
+ * releases did not fold unquoted names, so that spelling is tried second. */
+static uint32_t
+next_schema(struct gw_session *s, const struct cl_catalog *c, const char **at)
+{
+	static const char separators[] = " ,\t\n\r\f";
+	const char *start = *at + strspn(*at, separators);
+	const bool quoted = *start == '"';
+	const char *p = start + quoted;
+	char name[CL_NAME_MAX];
+	size_t len = 0;
+	uint32_t id;
+
+	for (; *p && (quoted || !strchr(separators, *p)); p++) {
+		if (quoted && *p == '"' && *++p != '"')
+			break;
+		if (len < sizeof name)
+			name[len++] = (char)(!quoted && *p >= 'A' && *p <= 'Z'
+						 ? *p - 'A' + 'a'
+						 : *p);
+	}
+	*at = p;
+	if (!len)
+		return 0;
+	id = sql_schema_id(c, s->database,
+	    str_eq(str_of(name, len), STR("$user")) ? s->user
+						    : str_of(name, len));
+	return id || quoted ? id
+			    : sql_schema_id(c, s->database, str_of(start, len));
+}
+
 static uint32_t
 resolve_path(struct gw_session *s, const struct cl_catalog *c, uint32_t *path)
 {
 	const char *p = gw_settings_derived(s->settings)->search_path;
 	uint32_t n = 0;
 
-	while (*p && n < GW_PATH_MAX) {
-		struct str name;
-		uint32_t id;
-		size_t len;
+	while (*p) {
+		uint32_t id = next_schema(s, c, &p);
 
-		p += strspn(p, " ,");
-		if (*p == '"') {
-			len = strcspn(++p, "\"");
-			name = str_of(p, len);
-			p += len + (p[len] == '"');
-		} else {
-			len = strcspn(p, " ,");
-			name = str_of(p, len);
-			p += len;
-		}
-		if (str_eq(name, STR("$user")))
-			name = s->user;
-		id = name.len ? sql_schema_id(c, s->database, name) : 0;
 		for (uint32_t i = 0; i < n; i++)
 			if (path[i] == id)
 				id = 0;
-		if (id && (s->superuser || !cl_find(c, CL_SCHEMA, id) ||
-			      cl_may(c, s->role, CL_SCHEMA, id, CL_USAGE)))
+		/* If pg_temp were cut off, it would be searched first. */
+		if (id == CL_SCHEMA_TEMP && n == GW_PATH_MAX)
+			n--;
+		if (id && n < GW_PATH_MAX &&
+		    (s->superuser || !cl_find(c, CL_SCHEMA, id) ||
+			cl_may(c, s->role, CL_SCHEMA, id, CL_USAGE)))
 			path[n++] = id;
 	}
 	return n;

@@ -108,9 +108,9 @@ def open_tables_refuse_xml():
 
 
 @claim
-def a_users_type_keeps_the_name():
-    equal(answer("create schema own; set search_path = own; create domain xml as text;"
-                 "select '<'::xml"), "<")
+def a_users_type_before_pg_catalog_has_the_name():
+    equal(answer("create schema own; set search_path = own, pg_catalog;"
+                 "create domain xml as text; select '<'::xml"), "<")
 
 
 main(before)

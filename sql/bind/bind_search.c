@@ -2,6 +2,7 @@
  *
  * Each term is wrapped in a query that computes them from the term's columns
  * c0, c1, ... and, in the recursive term, from those of the previous row. */
+#include "expr/extension/extension.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/stored.h"
 
@@ -103,19 +104,17 @@ bind_text(struct sql_bind *b, struct sql_query *q, const char *text,
 {
 	struct sql_scope scope = {.query = q};
 	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "WITH"};
-	struct sql_trace *trace = b->env->stored ? b->env->stored->trace : NULL;
+	const struct sql_env *env = b->env;
 	struct sql_stmt *stmts;
 	struct err *e;
 	size_t n;
 
 	TRY(sql_parse(b->arena,
 	    str_c(arena_printf(b->arena, "SELECT %s", text)), &stmts, &n));
-	/* Its positions are not those of the traced text. */
-	if (trace)
-		b->env->stored->trace = NULL;
+	/* Without notes, its operators and types are the built-in ones. */
+	b->env = sql_stored_env(b->arena, env, &(struct cl_stored_sql){0});
 	e = sql_bind_expr(&c, stmts[0].u.select->targets.items[0].expr, out);
-	if (trace)
-		b->env->stored->trace = trace;
+	b->env = env;
 	if (e)
 		e->position = 0;
 	return e;
@@ -222,7 +221,15 @@ add_cycle(struct sql_bind *b, const struct sql_bound_cte *cte, bool recursive,
 	TRY(add_text(b, q, c->path,
 	    arena_printf(b->arena, "%sARRAY[ROW(%s)]",
 		recursive ? "path || " : "", columns)));
-	return recursive ? bind_text(b, q, "mark <> yes", &q->where) : NULL;
+	if (!recursive)
+		return NULL;
+	/* Arrays compare by the equality of their element type, also an
+	 * extension's. */
+	return bind_text(b, q,
+	    ex_is_extension_type(q->outs[q->n_outs - 2].expr->type)
+		? "ARRAY[mark] <> ARRAY[yes]"
+		: "mark <> yes",
+	    &q->where);
 }
 
 struct err *

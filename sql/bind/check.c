@@ -197,16 +197,6 @@ default_env(struct sql_bind *b, const struct cl_column *column)
 	struct sql_env *env;
 	struct ex_env *ex;
 
-	if (!column->n_default_types &&
-	    !cl_kind_count(b->env->catalog, CL_CAST)) {
-		/* It called no stored function, so it must not find one. */
-		env = arena_dup(b->arena, b->env, sizeof *env);
-		env->n_path = 0;
-		env->ex = ex = arena_dup(b->arena, env->ex, sizeof *ex);
-		ex->null_word = EX_NULL_IS_NULL;
-		ex->currency = &ex_currency_any;
-		return env;
-	}
 	env = sql_stored_env(b->arena, b->env, &stored);
 	ex = arena_dup(b->arena, env->ex, sizeof *ex);
 	ex->relation_id = b->env->ex->relation_id;

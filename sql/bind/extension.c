@@ -104,10 +104,8 @@ sql_member_use(struct arena *a, const struct sql_env *env,
 		return NULL;
 	if (env->stored && !is_noted(env->stored, x, o->id, qualifier))
 		sql_stored_note_member(env, o->id, qualifier);
-	/* Earlier releases did not require USAGE for their extensions. */
-	return qualifier && !x->level
-		   ? sql_require_schema(a, env, o->u.extension.schema)
-		   : NULL;
+	return qualifier ? sql_require_schema(a, env, o->u.extension.schema)
+			 : NULL;
 }
 
 const char *
@@ -290,24 +288,4 @@ uint32_t
 sql_base_type_schema(const struct sql_env *env, uint32_t type)
 {
 	return sql_member_schema(env, ex_extension_of_type(type));
-}
-
-struct err *
-sql_extension_fits(struct arena *a, const struct cl_catalog *c,
-    struct str extension, uint32_t schema)
-{
-	const struct ex_extension *x = ex_extension_named(extension);
-
-	for (uint32_t i = 0; x && i < EX_EXTENSION_TYPES_MAX; i++) {
-		uint32_t oid = EX_EXTENSION_TYPE(i), other;
-
-		if (ex_extension_of_type(oid) != x)
-			continue;
-		other =
-		    sql_type_in_schema(c, schema, str_c(ex_type(oid)->name));
-		if (other && other != oid)
-			return ERR(a, ERRCODE_DUPLICATE_OBJECT,
-			    "type \"%s\" already exists", ex_type(oid)->name);
-	}
-	return NULL;
 }

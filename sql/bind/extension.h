@@ -60,9 +60,6 @@ uint32_t sql_extension_type_noted(
 /* Returns the schema of a type that is no catalog object, or 0 if its extension
  * is not installed. */
 uint32_t sql_base_type_schema(const struct sql_env *env, uint32_t type);
-/* 42710 if the schema has a type with the name of one of the extension's. */
-struct err *sql_extension_fits(struct arena *a, const struct cl_catalog *c,
-    struct str extension, uint32_t schema);
 
 /* The views and functions of pg_stat_statements are always in pg_catalog.
  * Returns whether the name is one of theirs in the extension's schema. */

@@ -4,7 +4,6 @@
 
 #include <ctype.h>
 
-#include "cluster/level.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
@@ -68,10 +67,7 @@ sql_type_find(struct arena *a, const struct sql_env *env,
     const struct sql_typename *t, struct sql_declared *out)
 {
 	const struct sql_name *n = &t->name;
-	const struct ex_type *builtin = ex_type_by_name(str_c(n->name));
-	bool system =
-	    builtin && (n->schema ? strcmp(n->schema, "pg_catalog") == 0
-				  : !cl_is_late_type(builtin->oid));
+	bool system = sql_means_builtin_type(env, n);
 	struct err *e = NULL;
 	uint32_t oid = 0;
 

@@ -5,6 +5,7 @@
 #include "expr/scalar/reg.h"
 #include "sql/access/need.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/member_conflict.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_cast.h"
@@ -59,6 +60,18 @@ add(struct search *s, struct sql_operator op, uint32_t rank)
 	s->n_users += op.user != NULL;
 }
 
+static bool
+yields_to_member(const struct sql_env *env, const struct cl_operator *op)
+{
+	const struct ex_op *member =
+	    ex_op_exact(op->name, op->args[0], op->args[1]);
+
+	return member &&
+	       sql_member_schema(env, ex_extension_of_op(member)) ==
+		   op->schema &&
+	       !sql_may_replace_member(env, op->owner);
+}
+
 static void
 add_schema(struct search *s, uint32_t schema, uint32_t rank)
 {
@@ -67,7 +80,8 @@ add_schema(struct search *s, uint32_t schema, uint32_t rank)
 
 	while ((op = cl_operator_each(
 		    s->env->catalog, schema, str_c(s->name.name), &at)))
-		add(s, of_user(op), rank);
+		if (!yields_to_member(s->env, op))
+			add(s, of_user(op), rank);
 }
 
 /* Stored SQL sees only the operators that it used when it was stored. They

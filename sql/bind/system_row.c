@@ -1,6 +1,7 @@
 #include "sql/bind/system_row.h"
 
 #include "sql/bind/standard_domain.h"
+#include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 
 #define TYPES_MAX  256u
@@ -46,6 +47,19 @@ sql_system_row_find(
 			   CL_LEVEL_SAFETY
 		   ? row_type_of(view->oid)
 		   : NULL;
+}
+
+uint32_t
+sql_system_row_in(const struct cl_catalog *c, uint32_t schema, struct str name)
+{
+	if (schema == SQL_SCHEMA_CATALOG && !str_has_prefix(name, STR("pg_")))
+		return 0;
+	for (uint32_t i = 0; i < n_types; i++)
+		if (types[i].u.type.schema == schema &&
+		    str_eq(types[i].u.type.name, name) &&
+		    cl_catalog_cluster(c)->level >= CL_LEVEL_SAFETY)
+			return sql_type_oid(&types[i]);
+	return 0;
 }
 
 const struct cl_object *

@@ -10,6 +10,9 @@ uint32_t sql_system_row_define(const struct sql_virtual *view, uint32_t schema);
 /* The row type of that name, or NULL. */
 const struct cl_object *sql_system_row_find(
     struct arena *a, const struct sql_env *env, const struct sql_name *name);
+/* The OID of the row type with this name in a system schema, or 0. */
+uint32_t sql_system_row_in(
+    const struct cl_catalog *c, uint32_t schema, struct str name);
 /* The row type or standard domain with this OID or array type OID, or NULL. */
 const struct cl_object *sql_builtin_type_object(uint32_t oid);
 

@@ -5,6 +5,7 @@
 
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
+#include "cluster/roles.h"
 #include "expr/domain.h"
 #include "expr/range/range.h"
 #include "sql/bind/statistics_name.h"
@@ -110,27 +111,86 @@ type_or_array(const struct sql_env *env, uint32_t schema, struct str name)
 		? sql_extension_type_in(c, env->database, schema, name)
 		: sql_type_in_schema(c, schema, name);
 
+	if (!oid && schema == SQL_SCHEMA_CATALOG)
+		oid = sql_system_row_in(c, schema, name);
 	if (oid || !str_has_prefix(name, STR("_")))
 		return oid;
 	oid = sql_type_in_schema(c, schema, str_skip(name, 1));
 	return ex_type_array(oid);
 }
 
-static uint32_t
-visible_type(const struct sql_env *env, struct str name, uint32_t *schema)
+/* Unless the path lists pg_temp, it comes before pg_catalog. A temporary type
+ * then hides a built-in one only from its owner, and so never in code that runs
+ * as another role. PostgreSQL has no such exception. */
+static bool
+temp_type_hides(const struct sql_env *env, uint32_t type)
 {
-	uint32_t oid = type_or_array(env, *schema = CL_SCHEMA_TEMP, name);
+	const struct cl_object *o = sql_type_object(env->catalog, type);
+	uint32_t owner = cl_object_owner(env->catalog, o);
 
-	if (!oid)
-		oid = type_or_array(env, *schema = SQL_SCHEMA_CATALOG, name);
-	for (uint32_t i = 0; !oid && i < env->n_path; i++)
-		oid = type_or_array(env, *schema = env->path[i], name);
+	for (uint32_t i = 0; i < env->n_path; i++)
+		if (env->path[i] == CL_SCHEMA_TEMP)
+			return true;
+	return env->role ? owner == env->role
+			 : cl_role_is_superuser(env->catalog, owner);
+}
+
+/* Whether the path has a type of this name before pg_catalog. Stored defaults
+ * name their sequences by casts to regclass, so nothing hides that type. */
+static bool
+hides_builtin(const struct sql_env *env, struct str name)
+{
+	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path);
+
+	for (uint32_t i = 0; i < n && path[i] != SQL_SCHEMA_CATALOG; i++) {
+		uint32_t type = type_or_array(env, path[i], name);
+
+		if (type &&
+		    (path[i] != CL_SCHEMA_TEMP || temp_type_hides(env, type)))
+			return !str_eq(name, STR("regclass"));
+	}
+	return false;
+}
+
+/* A spelling such as integer is a keyword, and no name in pg_catalog. */
+static bool
+is_builtin_name(struct str name)
+{
+	const struct ex_type *t = ex_type_by_name(name);
+
+	return t && (str_eq(name, str_c(t->name)) || str_eq(name, STR("char")));
+}
+
+bool
+sql_means_builtin_type(const struct sql_env *env, const struct sql_name *n)
+{
+	if (!is_builtin_name(str_c(n->name)))
+		return false;
+	if (n->schema)
+		return strcmp(n->schema, "pg_catalog") == 0;
+	if (env->stored && !env->stored->recording)
+		return !sql_stored_find(env->stored, true, n);
+	return !hides_builtin(env, str_c(n->name));
+}
+
+/* The first type of this name in the path, apart from the built-in base types.
+ */
+static uint32_t
+visible_type(const struct sql_env *env, struct str name, bool with_temp,
+    uint32_t *schema)
+{
+	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path), oid = 0;
+
+	*schema = 0;
+	for (uint32_t i = 0; !oid && i < n; i++)
+		if (with_temp || path[i] != CL_SCHEMA_TEMP)
+			oid = type_or_array(env, *schema = path[i], name);
 	return oid;
 }
 
-struct err *
-sql_user_type_find(struct arena *a, const struct sql_env *env,
-    const struct sql_name *name, uint32_t *oid)
+static struct err *
+find_type(struct arena *a, const struct sql_env *env,
+    const struct sql_name *name, bool with_temp, uint32_t *oid)
 {
 	const struct cl_reference *r;
 	const struct cl_object *row;
@@ -156,7 +216,7 @@ sql_user_type_find(struct arena *a, const struct sql_env *env,
 		if (*oid)
 			TRY(sql_check_database(a, env, name));
 	} else {
-		*oid = visible_type(env, str_c(name->name), &schema);
+		*oid = visible_type(env, str_c(name->name), with_temp, &schema);
 	}
 	if (!*oid && (row = sql_system_row_find(a, env, name))) {
 		*oid = sql_type_oid(row);
@@ -168,6 +228,13 @@ sql_user_type_find(struct arena *a, const struct sql_env *env,
 	if (*oid)
 		sql_stored_note_type(env, name, *oid, schema);
 	return NULL;
+}
+
+struct err *
+sql_user_type_find(struct arena *a, const struct sql_env *env,
+    const struct sql_name *name, uint32_t *oid)
+{
+	return find_type(a, env, name, true, oid);
 }
 
 /* ---- to names ---- */
@@ -194,8 +261,9 @@ is_visible_type(const struct sql_env *env, uint32_t schema, struct str name)
 {
 	uint32_t found;
 
-	return !env || (!ex_type_by_name(name) &&
-			   visible_type(env, name, &found) && found == schema);
+	return !env ||
+	       ((!is_builtin_name(name) || hides_builtin(env, name)) &&
+		   visible_type(env, name, true, &found) && found == schema);
 }
 
 const struct cl_object *
@@ -308,6 +376,12 @@ sql_user_type_describe(struct arena *a, const struct sql_env *env, uint32_t oid,
 		out->name = extension_type_name(a, env, oid);
 		return true;
 	}
+	if (ex_type_kind(oid) == EX_KIND_BUILTIN && ex_type(oid) &&
+	    hides_builtin(env, str_c(ex_type(oid)->name))) {
+		out->name =
+		    arena_printf(a, "pg_catalog.%s", ex_type(oid)->name);
+		return true;
+	}
 	if (!o)
 		return false;
 	if (!out->nameless)
@@ -396,18 +470,35 @@ construct(struct sql_bind *b, const struct sql_expr *call, uint32_t type,
 	return NULL;
 }
 
+/* Finds the type that a call names. As for functions, pg_temp is not searched.
+ */
+static bool
+find_called_type(
+    struct sql_bind *b, const struct sql_name *name, struct sql_declared *out)
+{
+	uint32_t oid;
+
+	if (name->schema)
+		return !sql_type_find(b->arena, b->env,
+		    &(struct sql_typename){.name = *name}, out);
+	if (sql_means_builtin_type(b->env, name) ||
+	    find_type(b->arena, b->env, name, false, &oid) || !oid)
+		return false;
+	*out = sql_type_declared(b->env->catalog, oid);
+	return out->type != 0;
+}
+
 struct err *
 sql_bind_type_call(struct sql_bind *b, const struct sql_expr *call,
     struct expr **args, uint32_t n, struct expr **out)
 {
-	const struct sql_typename name = {.name = call->u.call->name};
 	struct sql_declared to;
 	enum ex_type_kind kind;
 
 	*out = NULL;
 	ASSERT(n == call->n_args);
 	if (call->u.call->arg_names || call->u.call->variadic ||
-	    sql_type_find(b->arena, b->env, &name, &to))
+	    !find_called_type(b, &call->u.call->name, &to))
 		return NULL;
 	kind = ex_type_kind(to.domain ? to.domain : to.type);
 	if ((kind == EX_KIND_RANGE || kind == EX_KIND_MULTIRANGE) &&

@@ -4,6 +4,7 @@
 #include "expr/resolve_parts.h"
 #include "sql/access/need.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/member_conflict.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_cast.h"
@@ -189,8 +190,9 @@ add(struct search *s, const struct sql_match *m)
 		order = order ? order : x->packs - m->packs;
 		if (order > 0)
 			*x = *m;
-		/* A routine hides a member of an extension in its schema. */
-		x->ambiguous |= order == 0 && m->routine;
+		x->ambiguous |=
+		    order == 0 && (m->routine || !sql_routine_replaces_member(
+						     s->b->env, x->routine));
 		return;
 	}
 	s->matches = arena_more(
@@ -262,15 +264,6 @@ add_routines(struct search *s)
 	return sql_require_schema(s->b->arena, env, schema);
 }
 
-/* Earlier releases have no large objects, so a program may keep them in a table
- * through routines of these names. Those routines must still be called. */
-static bool
-yields_to_routine(struct str name)
-{
-	return str_has_prefix(name, STR("lo_")) ||
-	       str_eq(name, STR("loread")) || str_eq(name, STR("lowrite"));
-}
-
 /* The best built-in function or member of an extension competes with the
  * routines. */
 static void
@@ -292,10 +285,7 @@ add_built_in(struct search *s)
 		memcpy(m.declared, g->args, s->n * sizeof *g->args);
 		add(s, &m);
 	} else if (!sql_find_function(a, env, schema, &form, &f)) {
-		m.rank =
-		    yields_to_routine(form.name)
-			? INT32_MAX
-			: sql_member_rank(env, sql_extension_of(f), schema);
+		m.rank = sql_member_rank(env, sql_extension_of(f), schema);
 		for (uint32_t i = 0; i < s->n; i++)
 			m.declared[i] = ex_func_arg(
 			    f, form.names && form.names[i]

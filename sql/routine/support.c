@@ -82,7 +82,7 @@ add(struct lookup *x, struct candidate c)
 }
 
 static void
-add_built_in(struct lookup *x)
+add_built_in(struct lookup *x, uint32_t schema)
 {
 	const struct ex_func *f;
 
@@ -92,8 +92,7 @@ add_built_in(struct lookup *x)
 
 		if (f->n_args != x->n || f->variadic || f->ret == EX_ANY ||
 		    strcmp(ex_member_name(f->name), x->name->name) != 0 ||
-		    !sql_member_rank(
-			x->env, sql_extension_of(f), x->name->schema))
+		    sql_member_schema(x->env, sql_extension_of(f)) != schema)
 			continue;
 		memcpy(c.declared, f->args, x->n * sizeof *f->args);
 		add(x, c);
@@ -106,6 +105,8 @@ add_schema(struct lookup *x, uint32_t schema)
 	const struct cl_routine *r;
 	size_t at[2] = {0};
 
+	if (schema)
+		add_built_in(x, schema);
 	while ((r = sql_routine_each(
 		    x->env->catalog, schema, str_c(x->name->name), at))) {
 		struct candidate c = {
@@ -125,13 +126,12 @@ add_candidates(struct lookup *x)
 {
 	const struct sql_env *env = x->env;
 	const char *schema = x->name->schema;
-	uint32_t id;
+	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path), id;
 
 	ex_candidates_init(&x->list, x->arena, x->n);
-	add_built_in(x);
-	for (uint32_t i = 0; !schema && i < env->n_path; i++)
-		if (env->path[i] != CL_SCHEMA_TEMP)
-			add_schema(x, env->path[i]);
+	for (uint32_t i = 0; !schema && i < n; i++)
+		if (path[i] != CL_SCHEMA_TEMP)
+			add_schema(x, path[i]);
 	if (!schema)
 		return NULL;
 	TRY(sql_check_database(x->arena, env, x->name));

@@ -68,7 +68,8 @@ add_configuration(const struct sql_armed *t, struct buf *text)
 		    "text search configuration name \"%.*s\" must be "
 		    "schema-qualified",
 		    STR_FMT(given));
-	buf_printf(text, "%s::regconfig", sql_print_literal(a, given));
+	buf_printf(
+	    text, "%s::pg_catalog.regconfig", sql_print_literal(a, given));
 	return NULL;
 }
 

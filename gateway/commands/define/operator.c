@@ -8,6 +8,7 @@
 #include "gateway/schema/journal.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/member_conflict.h"
 #include "sql/routine/callee.h"
 
 enum link { COMMUTATOR, NEGATOR, LINKS };
@@ -282,13 +283,9 @@ decide_create(struct gw_change *ch, void *arg)
 	const struct definition *d = arg;
 	const struct cl_object *shell = cl_find_name(
 	    ch->catalog, CL_OPERATOR, d->op.schema, d->op.signature);
-	const struct ex_op *member =
-	    ex_op_exact(d->op.name, d->op.args[0], d->op.args[1]);
 	struct cl_object o = {.kind = CL_OPERATOR};
 
-	if ((shell && shell->u.op.result) ||
-	    (member && sql_member_schema(&d->p->env,
-			   ex_extension_of_op(member)) == d->op.schema))
+	if (shell && shell->u.op.result)
 		return ERR(ch->arena, ERRCODE_DUPLICATE_FUNCTION,
 		    "operator %.*s already exists", STR_FMT(d->op.name));
 	if (shell) {
@@ -297,6 +294,7 @@ decide_create(struct gw_change *ch, void *arg)
 		o = *shell;
 	}
 	o.u.op = d->op;
+	TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
 	TRY(store(ch, &o));
 	for (enum link link = COMMUTATOR; link < LINKS; link++)
 		if (d->links[link])

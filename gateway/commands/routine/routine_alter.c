@@ -3,6 +3,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/member_conflict.h"
 #include "sql/bind/system.h"
 
 struct err *
@@ -96,6 +97,7 @@ decide_alter(struct gw_change *ch, void *arg)
 			f->name = str_c(x->tree->to);
 		cl_routine_sign(ch->own, f);
 		TRY(check_name_free(ch, f));
+		TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
 	}
 	cl_ddl_replace(ch->ddl, &o);
 	return NULL;

@@ -5,6 +5,7 @@
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/member_conflict.h"
 
 struct store {
 	struct gw_portal *p;
@@ -118,6 +119,8 @@ decide_store(struct gw_change *ch, void *arg)
 		o.comment = old->comment;
 		f->owner = old->u.routine.owner;
 		f->acl = old->u.routine.acl;
+	} else {
+		TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
 	}
 	o.id = f->id = old ? old->id : cl_ddl_ids_in(ch->ddl, f->schema, 1);
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));

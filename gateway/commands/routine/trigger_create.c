@@ -8,6 +8,7 @@
 #include "gateway/schema/depend.h"
 #include "sql/access/need.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/member_conflict.h"
 #include "sql/bind/system.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/routine/trigger_bind.h"
@@ -267,18 +268,17 @@ find_function(struct creating *x)
 		      : n->name;
 	uint32_t schema =
 	    n->schema ? sql_schema_id(c, x->env.database, str_c(n->schema)) : 0;
+	const uint32_t built_in = sql_builtin_trigger_oid(n->name);
 	const struct ex_extension *extension =
-	    sql_extension_of(ex_func(EX_FN_MODDATETIME));
-	uint32_t rank = strcmp(n->name, "moddatetime") == 0
+	    strcmp(n->name, "moddatetime") == 0
+		? sql_extension_of(ex_func(EX_FN_MODDATETIME))
+		: NULL;
+	uint32_t rank = built_in || extension
 			    ? sql_member_rank(&x->env, extension, n->schema)
 			    : 0;
 	const struct cl_routine *f = NULL;
 
 	TRY(sql_check_database(x->a, &x->env, n));
-	if (!n->schema || schema == SQL_SCHEMA_CATALOG)
-		x->trigger.routine = sql_builtin_trigger_oid(n->name);
-	if (x->trigger.routine)
-		return NULL;
 	if (n->schema && !schema)
 		return ERR(x->a, ERRCODE_INVALID_SCHEMA_NAME,
 		    "schema \"%s\" does not exist", n->schema);
@@ -290,6 +290,13 @@ find_function(struct creating *x)
 		if (x->env.path[i] != CL_SCHEMA_TEMP &&
 		    (!rank || i + 2 <= rank))
 			f = without_inputs(c, x->env.path[i], n->name);
+	if (f && rank && f->schema == sql_member_schema(&x->env, extension) &&
+	    !sql_may_replace_member(&x->env, f->owner))
+		f = NULL;
+	if (!f && rank && !extension) {
+		x->trigger.routine = built_in;
+		return NULL;
+	}
 	if (!f && rank) {
 		x->trigger.routine = EX_MODDATETIME_ROUTINE;
 		x->trigger.extension =

@@ -1,0 +1,158 @@
+#include "sql/bind/member_conflict.h"
+
+#include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
+#include "cluster/roles.h"
+#include "expr/agg/agg.h"
+#include "expr/op.h"
+#include "expr/register.h"
+#include "sql/bind/extension.h"
+#include "sql/bind/user_type.h"
+
+/* Whether the inputs of r are the first `least` to `most` of these types. */
+static bool
+takes(const struct cl_routine *r, const uint32_t *types, uint32_t least,
+    uint32_t most)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < r->n_args; i++)
+		if (cl_arg_is_input(&r->args[i]) &&
+		    (n == most || r->args[i].type != types[n++]))
+			return false;
+	return n >= least;
+}
+
+/* The functions of pg_stat_statements are built in, and have aliases in the
+ * schema of the extension. */
+static bool
+is_member_named(const struct ex_extension *x, const char *full, struct str name)
+{
+	if (strcmp(x->name, "pg_stat_statements") == 0)
+		return str_has_prefix(name, str_c(x->name)) &&
+		       str_eq(name, str_c(full));
+	return str_has_prefix(str_c(full), str_c(x->name)) &&
+	       ex_extension_of_name(full) == x &&
+	       str_eq(name, str_c(ex_member_name(full)));
+}
+
+static bool
+has_routine(const struct ex_extension *x, const struct cl_routine *r)
+{
+	const struct ex_func *f;
+
+	if (!ex_func_count(r->name) &&
+	    !ex_extension_next_with(r->name, &(size_t){0}))
+		return false;
+	for (size_t at = 0; (f = ex_func_at(at)); at++)
+		if (is_member_named(x, f->name, r->name) &&
+		    takes(r, f->args, f->n_args - (f->defaults ? 0u : f->n_opt),
+			f->n_args))
+			return true;
+	for (size_t i = 0; i < x->n_aggs; i++) {
+		const struct ex_agg *g = &x->aggs[i];
+
+		if (is_member_named(x, g->name, r->name) &&
+		    takes(r, g->args, g->n_args, g->n_args))
+			return true;
+	}
+	return false;
+}
+
+static bool
+duplicates(const struct ex_extension *x, const struct cl_object *o)
+{
+	const struct ex_op *op;
+
+	switch (o->kind) {
+	case CL_ROUTINE:
+		return has_routine(x, &o->u.routine);
+	case CL_OPERATOR:
+		op =
+		    ex_op_exact(o->u.op.name, o->u.op.args[0], o->u.op.args[1]);
+		return op && ex_extension_of_op(op) == x;
+	case CL_TS_DICTIONARY:
+		return strcmp(x->name, "unaccent") == 0 &&
+		       str_eq(cl_object_label(o), STR("unaccent"));
+	default:
+		return false;
+	}
+}
+
+static bool
+duplicates_installed(const struct cl_catalog *c, const struct cl_object *o)
+{
+	const struct cl_object *schema =
+	    cl_find(c, CL_SCHEMA, cl_object_parent_id(o));
+	const struct sql_env env = {
+	    .catalog = c, .database = schema ? schema->u.schema.database : 0};
+	const struct ex_extension *x;
+
+	for (size_t i = 0; schema && (x = ex_extension_at(i)); i++)
+		if (sql_member_schema(&env, x) == schema->id &&
+		    duplicates(x, o))
+			return true;
+	return false;
+}
+
+static struct err *
+conflict(struct arena *a, const struct cl_object *o)
+{
+	if (o->kind == CL_ROUTINE)
+		return ERR(a, ERRCODE_DUPLICATE_FUNCTION,
+		    "function \"%.*s\" already exists with same argument types",
+		    STR_FMT(o->u.routine.name));
+	if (o->kind == CL_OPERATOR)
+		return ERR(a, ERRCODE_DUPLICATE_FUNCTION,
+		    "operator %.*s already exists", STR_FMT(o->u.op.name));
+	return ERR(a, ERRCODE_DUPLICATE_OBJECT, "%s \"%.*s\" already exists",
+	    cl_kind_name(o->kind), STR_FMT(cl_object_label(o)));
+}
+
+struct err *
+sql_member_name_free(
+    struct arena *a, const struct cl_catalog *c, const struct cl_object *o)
+{
+	return duplicates_installed(c, o) ? conflict(a, o) : NULL;
+}
+
+struct err *
+sql_extension_fits(struct arena *a, const struct cl_catalog *c,
+    struct str extension, uint32_t schema)
+{
+	const struct ex_extension *x = ex_extension_named(extension);
+	const struct cl_object *o;
+
+	for (size_t at = 0;
+	     x && (o = cl_linked(c, CL_LINK_CHILDREN, schema, &at));)
+		if (duplicates(x, o))
+			return conflict(a, o);
+	for (uint32_t i = 0; x && i < EX_EXTENSION_TYPES_MAX; i++) {
+		uint32_t oid = EX_EXTENSION_TYPE(i), other;
+
+		if (ex_extension_of_type(oid) != x)
+			continue;
+		other =
+		    sql_type_in_schema(c, schema, str_c(ex_type(oid)->name));
+		if (other && other != oid)
+			return ERR(a, ERRCODE_DUPLICATE_OBJECT,
+			    "type \"%s\" already exists", ex_type(oid)->name);
+	}
+	return NULL;
+}
+
+bool
+sql_may_replace_member(const struct sql_env *env, uint32_t owner)
+{
+	return owner == env->role || cl_role_is_superuser(env->catalog, owner);
+}
+
+bool
+sql_routine_replaces_member(
+    const struct sql_env *env, const struct cl_routine *r)
+{
+	const struct cl_object o = {.kind = CL_ROUTINE, .u.routine = *r};
+
+	return sql_may_replace_member(env, r->owner) &&
+	       duplicates_installed(env->catalog, &o);
+}

@@ -373,7 +373,11 @@ is_named_by_step(const struct report *r, const struct gw_address *x)
 static bool
 is_key(const struct cl_object *o, const struct gw_address *x)
 {
-	return o->kind == CL_TABLE && x->oid == sql_pkey_oid(cl_object_oid(o));
+	uint32_t index = sql_pkey_oid(cl_object_oid(o));
+
+	return o->kind == CL_TABLE &&
+	       x->oid == (x->catalog == GW_PG_CONSTRAINT ? sql_key_oid(index)
+							 : index);
 }
 
 /* `left` has the addresses that remain of `o`. */

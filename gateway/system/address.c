@@ -277,9 +277,9 @@ add_columns(struct listing *l, const struct cl_object *o)
 		    CL_SUB_COLUMN, i)
 		    ->attnum = attnum;
 		if (gw_has_default(c))
-			as_part(
-			    add_on(l, GW_PG_ATTRDEF, sql_part_oid(oid, attnum),
-				"default value", o, c->name),
+			as_part(add_on(l, GW_PG_ATTRDEF,
+				    sql_default_oid(oid, attnum),
+				    "default value", o, c->name),
 			    CL_SUB_DEFAULT, i);
 	}
 }
@@ -298,8 +298,8 @@ add_implied(struct listing *l, const struct cl_object *o, struct str schema)
 		    o->u.type.name)
 		    ->internal = true;
 	if (o->kind == CL_VIEW || (t && t->query)) {
-		struct gw_address *x =
-		    add_on(l, GW_PG_REWRITE, oid, "rule", o, STR("_RETURN"));
+		struct gw_address *x = add_on(l, GW_PG_REWRITE,
+		    sql_rule_oid(oid), "rule", o, STR("_RETURN"));
 
 		x->schema = STR_NONE;
 		x->internal = true;
@@ -308,7 +308,8 @@ add_implied(struct listing *l, const struct cl_object *o, struct str schema)
 		add(l, GW_PG_CLASS, sql_pkey_oid(oid), "index", schema,
 		    t->pkey_name)
 		    ->internal = true;
-		add_constraint(l, sql_pkey_oid(oid), o, t->pkey_name);
+		add_constraint(
+		    l, sql_key_oid(sql_pkey_oid(oid)), o, t->pkey_name);
 	}
 }
 
@@ -340,7 +341,7 @@ gw_addresses_of(
 		    add_constraint(&l, sql_check_oid(o, i), o, checks[i].name),
 		    CL_SUB_CHECK, i);
 	if (o->kind == CL_INDEX && o->u.index.constraint)
-		add_constraint(&l, cl_object_oid(o),
+		add_constraint(&l, sql_key_oid(cl_object_oid(o)),
 		    cl_find(c, CL_TABLE, o->u.index.table), o->u.index.name);
 	if (o->kind == CL_TRIGGER && o->u.trigger.constraint)
 		add_constraint(&l, gw_trigger_constraint_oid(&o->u.trigger),
@@ -398,6 +399,8 @@ owner_of(const struct cl_catalog *c, uint32_t catalog, uint32_t oid)
 	       sql_part_each(oid, &at, &table, &attnum))
 		if ((o = cl_relation_by_oid(c, table)))
 			return o;
+	if (sql_implied_by(oid))
+		return cl_relation_by_oid(c, sql_implied_by(oid));
 	if (sql_pkey_table(oid))
 		return cl_relation_by_oid(c, sql_pkey_table(oid));
 	CL_EACH_KIND (k)

@@ -235,6 +235,56 @@ sql_part_each(uint32_t oid, uint32_t *at, uint32_t *owner, uint32_t *number)
 	return oid - PART_FIRST < PART_RANGE && *owner < CL_ID_TEMP_END;
 }
 
+uint32_t
+sql_key_oid(uint32_t index)
+{
+	return sql_part_oid(index & ~SQL_OID_PKEY, 0);
+}
+
+uint32_t
+sql_key_index(const struct cl_catalog *c, uint32_t oid)
+{
+	uint32_t owner = sql_implied_by(oid);
+	const struct cl_object *o = cl_relation_by_oid(c, owner);
+
+	if (o && o->kind == CL_TABLE)
+		return sql_pkey_oid(owner);
+	return o && o->kind == CL_INDEX ? owner : 0;
+}
+
+uint32_t
+sql_rule_oid(uint32_t view)
+{
+	return sql_part_oid(view, 0);
+}
+
+uint32_t
+sql_implied_by(uint32_t oid)
+{
+	uint32_t at = 0, owner, number;
+
+	while (sql_part_each(oid, &at, &owner, &number))
+		if (!number)
+			return owner;
+	return 0;
+}
+
+/* Defaults are numbered downwards from here. CHECK constraints are numbered
+ * upwards from 1, or in old catalogs downwards from PARTS_MAX. */
+#define DEFAULTS_END 1900u
+
+uint32_t
+sql_default_oid(uint32_t table, uint32_t attnum)
+{
+	return sql_part_oid(table, (DEFAULTS_END - attnum) % PARTS_MAX);
+}
+
+uint32_t
+sql_default_attnum(uint32_t number)
+{
+	return (DEFAULTS_END - number) % PARTS_MAX;
+}
+
 static const struct cl_check *
 checks_of(const struct cl_object *o, uint32_t *n)
 {

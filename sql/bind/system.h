@@ -1,19 +1,19 @@
 /* The schemas that every database has without an entry in the catalog, and the
  * OIDs of objects that have no id of their own.
  *
- * An OID is unique within one relation of pg_catalog. Each one is computed from
- * numbers that a restart, a rename, TRUNCATE and a rewrite preserve:
+ * Objects of different relations of pg_catalog have different OIDs too, because
+ * programs join by OID alone. Each one is computed from numbers that a restart,
+ * a rename, TRUNCATE and a rewrite preserve:
  *
  *   pg_class       table, view, sequence, index   cl_object_oid()
  *                  composite type                 the type's id
  *                  index of a primary key         sql_pkey_oid(table)
- *   pg_constraint  primary key                    sql_pkey_oid(table)
- *                  unique constraint              the OID of its index
+ *   pg_constraint  primary key, unique, exclusion sql_key_oid(index)
  *                  foreign key                    its id
  *                  CHECK                          sql_part_oid(owner, number)
- *   pg_attrdef     default                        sql_part_oid(table, attnum)
- *   pg_enum        label                          sql_part_oid(type id, number)
- *   pg_rewrite     rule of a view                 the view's OID
+ *   pg_attrdef     default                        sql_default_oid(table,
+ * attnum) pg_enum        label                          sql_part_oid(type id,
+ * number) pg_rewrite     rule of a view                 sql_rule_oid(view)
  *   pg_type        row, array and user types      sql_type_oid(), user_type.h
  *
  * All are below 2^31, because some drivers read OIDs as signed integers. */
@@ -71,7 +71,7 @@ uint32_t sql_catalog_xid(const struct cl_catalog *c);
 
 #define SQL_OID_PKEY 0x08000000u
 
-/* Of the index and the constraint of the key that orders a table's rows. */
+/* Of the index of the key that orders a table's rows. */
 static inline uint32_t
 sql_pkey_oid(uint32_t table_oid)
 {
@@ -93,6 +93,18 @@ uint32_t sql_part_oid(uint32_t owner, uint32_t number);
  * first; *at from 0. False after the last. */
 bool sql_part_each(
     uint32_t oid, uint32_t *at, uint32_t *owner, uint32_t *number);
+/* The OID of the constraint that the index with this OID enforces. */
+uint32_t sql_key_oid(uint32_t index);
+/* The inverse of sql_key_oid; 0 if there is no such table or index. */
+uint32_t sql_key_index(const struct cl_catalog *c, uint32_t oid);
+/* The OID of the rule of a view or materialized view. */
+uint32_t sql_rule_oid(uint32_t view);
+/* A key constraint or rule is part 0 of its table, index or view. Returns the
+ * OID of that relation, or 0. */
+uint32_t sql_implied_by(uint32_t oid);
+/* The OID of a column's default, and the attnum for its part number. */
+uint32_t sql_default_oid(uint32_t table, uint32_t attnum);
+uint32_t sql_default_attnum(uint32_t number);
 /* The OID of the i-th CHECK constraint of a table or domain. */
 uint32_t sql_check_oid(const struct cl_object *owner, uint32_t i);
 /* The CHECK constraint with this OID, and its table or domain; NULL: none. */

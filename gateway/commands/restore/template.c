@@ -5,6 +5,7 @@
 #include "cluster/catalog_link.h"
 #include "expr/seq_row.h"
 #include "gateway/commands/restore/plan.h"
+#include "gateway/commands/restore/stale_oid.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_catalog.h"
 #include "gateway/schema/pending.h"
@@ -29,6 +30,7 @@ struct reader {
 	struct table_scan scans[SCANS_AHEAD];
 	gw_template_visit *visit;
 	void *arg;
+	struct gw_stale_oids oids;
 };
 
 static struct err *
@@ -66,6 +68,8 @@ finish_scan(struct reader *x, struct table_scan *s)
 		TRY(x->source->ops->scan_next(s->scan, a, &row, &more));
 		if (!more)
 			break;
+		gw_stale_oids_note(
+		    &x->oids, a, s->what.table, row.stored, s->what.n_columns);
 		TRY(x->visit(x->arg, s->what.table->id, row.stored));
 	}
 	x->source->ops->scan_close(s->scan);
@@ -189,6 +193,7 @@ gw_template_rows(struct gw_restore *r, gw_template_visit *visit, void *arg)
 	struct err *e;
 
 	*x = (struct reader){r, r->portal->stmt, .visit = visit, .arg = arg};
+	x->oids.restore = r;
 	x->stmt.consistency = CL_QUORUM;
 	x->stmt.snapshot = gw_snapshot_new(r->arena, x->stmt.worker);
 	x->source = gw_source_new(r->arena, &x->stmt);
@@ -200,7 +205,7 @@ gw_template_rows(struct gw_restore *r, gw_template_visit *visit, void *arg)
 			x->source->ops->scan_close(x->scans[i].scan);
 	gw_snapshot_unref(x->stmt.snapshot);
 	TRY(check_unchanged(r));
-	return e;
+	return e ? e : gw_stale_oids_check(&x->oids);
 }
 
 /* ---- the statement ---- */

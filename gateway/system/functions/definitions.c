@@ -428,7 +428,8 @@ BODY(get_constraintdef)
 		buf_str(
 		    &b, str_c(gw_trigger_constraint_text(call.catalog, oid)));
 	} else {
-		c = gw_class_of(ctx->arena, &call.env, oid);
+		c = gw_class_of(
+		    ctx->arena, &call.env, sql_key_index(call.catalog, oid));
 		if (c.kind == 'i' && c.index->exclusion)
 			TRY(put_exclusion(&p, &b, c.table, c.index));
 		else if (c.kind == 'i' && c.index->constraint)
@@ -576,7 +577,8 @@ BODY(get_ruledef)
 	struct str query;
 
 	TRY(gw_caller_of(ctx, &call));
-	c = gw_class_of(ctx->arena, &call.env, (uint32_t)args[0].u.i);
+	c = gw_class_of(
+	    ctx->arena, &call.env, sql_implied_by((uint32_t)args[0].u.i));
 	if (c.kind != 'v' || c.system)
 		return NULL;
 	TRY(sql_print_view(&p, &c.object->u.view, &query));

@@ -83,8 +83,8 @@ constraint(struct arena *a, const struct sql_env *env, uint32_t oid)
 		return o->kind == CL_TYPE ? named(a, "constraint", check->name)
 					  : constraint_on(a, env, check->name,
 						cl_object_oid(o));
-	if (gw_class_by_oid(env, oid, &c) && c.kind == 'i' &&
-	    (!c.index || c.index->constraint))
+	if (gw_class_by_oid(env, sql_key_index(env->catalog, oid), &c) &&
+	    c.kind == 'i' && (!c.index || c.index->constraint))
 		return constraint_on(a, env, c.name, cl_table_oid(c.table));
 	if ((o = gw_foreign_by_oid(env->catalog, oid)) && !o->unnamed &&
 	    (t = gw_shown_table(env, o->u.foreign.table)))
@@ -100,11 +100,13 @@ constraint(struct arena *a, const struct sql_env *env, uint32_t oid)
 static const char *
 default_value(struct arena *a, const struct sql_env *env, uint32_t oid)
 {
-	uint32_t at = 0, table, attnum;
+	uint32_t at = 0, table, number;
 	const char *column;
 
-	while (sql_part_each(oid, &at, &table, &attnum))
-		if (attnum && (column = relation(a, env, table, attnum)))
+	while (sql_part_each(oid, &at, &table, &number))
+		if (sql_default_attnum(number) &&
+		    (column = relation(
+			 a, env, table, sql_default_attnum(number))))
 			return named(a, "default value for", str_c(column));
 	return NULL;
 }
@@ -207,6 +209,7 @@ describe(struct arena *a, const struct sql_env *env, uint32_t catalog,
 	case GW_PG_ATTRDEF:
 		return default_value(a, env, oid);
 	case GW_PG_REWRITE:
+		oid = sql_implied_by(oid);
 		return gw_class_by_oid(env, oid, &view) &&
 			       (view.kind == 'v' ||
 				   (view.table && view.table->query))

@@ -24,13 +24,14 @@ of_class(struct arena *a, const struct sql_env *env, uint32_t oid)
 static struct str
 of_constraint(struct arena *a, const struct sql_env *env, uint32_t oid)
 {
-	struct gw_class c = gw_class_of(a, env, oid);
+	uint32_t index = sql_key_index(env->catalog, oid);
+	struct gw_class c = gw_class_of(a, env, index);
 	const struct cl_object *owner;
 	const struct cl_check *check;
 
 	if (c.kind == 'i')
-		return sql_pkey_table(oid) ? c.table->pkey_comment
-					   : c.index->constraint_comment;
+		return sql_pkey_table(index) ? c.table->pkey_comment
+					     : c.index->constraint_comment;
 	owner = cl_find(env->catalog, CL_TRIGGER, oid - 1);
 	if (owner && gw_trigger_constraint_oid(&owner->u.trigger) == oid)
 		return owner->u.trigger.constraint_comment;

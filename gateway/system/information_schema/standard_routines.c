@@ -88,7 +88,8 @@
 #define SEQUENCE_USAGE RELATION_USAGE("sequence", "'S'", "", "")
 #define VIEW_USERS                                                             \
 	USERS(NAME_OF("table", "cn.nspname", "relname"), "2618",               \
-	    "JOIN pg_class c ON c.oid = d.objid AND relkind = 'v' JOIN "       \
+	    "JOIN pg_rewrite w ON w.oid = d.objid "                            \
+	    "JOIN pg_class c ON c.oid = ev_class AND relkind = 'v' JOIN "      \
 	    "pg_namespace cn ON cn.oid = relnamespace")
 #define CHECK_USERS                                                            \
 	USERS(NAME_OF("constraint", "cn.nspname", "conname"), "2606",          \

@@ -228,7 +228,7 @@ emit_defaults(struct gw_fill *f, const struct gw_pg_class *c)
 		attnum += !(column->flags & CL_COL_HIDDEN);
 		if (!gw_has_default(column))
 			continue;
-		gw_set_int(f, "oid", sql_part_oid(c->oid, attnum));
+		gw_set_int(f, "oid", sql_default_oid(c->oid, attnum));
 		gw_set_int(f, "adrelid", c->oid);
 		gw_set_int(f, "adnum", attnum);
 		gw_set_tree(f, "adbin", "DEFAULT", c->object->id, column->id);

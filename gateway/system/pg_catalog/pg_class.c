@@ -399,7 +399,7 @@ emit_rule(struct gw_fill *f, const struct gw_pg_class *c)
 {
 	if (c->kind != 'v' && !(c->object && c->kind == 'r' && c->table->query))
 		return NULL;
-	gw_set_int(f, "oid", c->oid);
+	gw_set_int(f, "oid", sql_rule_oid(c->oid));
 	gw_set_text(f, "rulename", "_RETURN");
 	gw_set_int(f, "ev_class", c->oid);
 	gw_set_char(f, "ev_type", '1');

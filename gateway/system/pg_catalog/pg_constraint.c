@@ -52,7 +52,7 @@ emit_key(struct gw_fill *f, const struct gw_pg_class *c)
 	ASSERT(n <= CL_INDEX_COLUMNS_MAX);
 	for (uint32_t i = 0; i < n; i++)
 		attnums[i] = gw_index_column(c, i).attnum;
-	begin(f, c->oid, c->name, c->schema,
+	begin(f, sql_key_oid(c->oid), c->name, c->schema,
 	    !x || x->primary ? 'p'
 	    : x->exclusion   ? 'x'
 			     : 'u');
@@ -64,7 +64,8 @@ emit_key(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_int(f, "conindid", c->oid);
 	gw_set_ints(f, "conkey", attnums, n);
 	if (gw_class_parent(f->catalog, c))
-		gw_constraint_inherited(f, gw_class_parent(f->catalog, c));
+		gw_constraint_inherited(
+		    f, sql_key_oid(gw_class_parent(f->catalog, c)));
 	return gw_emit(f);
 }
 

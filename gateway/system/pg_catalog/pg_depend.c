@@ -116,7 +116,7 @@ part_address(const struct cl_object *o, enum cl_subobject part, uint32_t i)
 	if (part == CL_SUB_COLUMN)
 		return x;
 	return object(GW_PG_ATTRDEF,
-	    gw_has_default(&c[i]) ? sql_part_oid(x.oid, x.attnum) : 0);
+	    gw_has_default(&c[i]) ? sql_default_oid(x.oid, x.attnum) : 0);
 }
 
 /* ---- needs ---- */
@@ -128,9 +128,9 @@ dependent(const struct cl_object *o, const struct cl_need *need)
 	if (need->part != CL_SUB_WHOLE)
 		return part_address(o, need->part, need->index);
 	if (need->reference && (o->kind == CL_VIEW || gw_is_matview(o)))
-		return object(GW_PG_REWRITE, cl_object_oid(o));
+		return object(GW_PG_REWRITE, sql_rule_oid(cl_object_oid(o)));
 	if (o->kind == CL_INDEX && o->u.index.constraint && need->column)
-		return object(GW_PG_CONSTRAINT, cl_object_oid(o));
+		return object(GW_PG_CONSTRAINT, sql_key_oid(cl_object_oid(o)));
 	return address_of(o, 0);
 }
 
@@ -222,7 +222,7 @@ static void
 of_rule(struct listing *l, const struct cl_view *v)
 {
 	const struct sql_print how = {l->arena, &l->env, false};
-	struct address x = object(GW_PG_REWRITE, v->id);
+	struct address x = object(GW_PG_REWRITE, sql_rule_oid(v->id));
 	uint32_t *tables = NULL;
 	uint32_t n = gw_grouping_keys(l->arena, &l->env, l->o, &tables);
 
@@ -237,8 +237,9 @@ of_rule(struct listing *l, const struct cl_view *v)
 		if (t && cl_table_primary(l->f->catalog, t, &key))
 			add(l, x,
 			    object(GW_PG_CONSTRAINT,
-				key.index ? cl_index_oid(key.index)
-					  : sql_pkey_oid(cl_table_oid(t))),
+				sql_key_oid(
+				    key.index ? cl_index_oid(key.index)
+					      : sql_pkey_oid(cl_table_oid(t)))),
 			    NORMAL);
 	}
 }
@@ -262,7 +263,8 @@ of_relation(struct listing *l)
 		    columns[i].generated ? INTERNAL : AUTOMATIC);
 		on_own_columns(l, x, columns[i].generated);
 	}
-	if (is_wanted(l->f, object(GW_PG_REWRITE, cl_object_oid(l->o))) &&
+	if (is_wanted(l->f,
+		object(GW_PG_REWRITE, sql_rule_oid(cl_object_oid(l->o)))) &&
 	    gw_as_view(l->arena, l->o, &v))
 		of_rule(l, &v);
 }
@@ -296,7 +298,8 @@ of_parts(struct listing *l, const struct cl_object *o)
 	if (o->kind == CL_TYPE)
 		of_type(l, x, &o->u.type);
 	if (o->kind == CL_INDEX && o->u.index.constraint)
-		add(l, x, object(GW_PG_CONSTRAINT, x.oid), INTERNAL);
+		add(l, x, object(GW_PG_CONSTRAINT, sql_key_oid(x.oid)),
+		    INTERNAL);
 	if (o->kind == CL_FOREIGN)
 		add(l, x,
 		    relation(
@@ -318,12 +321,13 @@ of_parts(struct listing *l, const struct cl_object *o)
 static void
 of_primary_key(struct listing *l, uint32_t table)
 {
-	struct address key = object(GW_PG_CONSTRAINT, sql_pkey_oid(table));
+	struct address key =
+	    object(GW_PG_CONSTRAINT, sql_key_oid(sql_pkey_oid(table)));
 	struct gw_pg_class c;
 
-	if (!gw_class_by_oid(&l->env, key.oid, &c))
+	if (!gw_class_by_oid(&l->env, sql_pkey_oid(table), &c))
 		return;
-	add(l, relation(key.oid, 0), key, INTERNAL);
+	add(l, relation(c.oid, 0), key, INTERNAL);
 	for (uint32_t i = 0; i < gw_index_n_columns(&c); i++)
 		add(l, key, relation(table, gw_index_column(&c, i).attnum),
 		    AUTOMATIC);
@@ -420,6 +424,7 @@ look_up(struct gw_fill *f, uint32_t oid, bool referenced)
 	}
 	note_owner(&k, cl_relation_by_oid(c, oid));
 	note_owner(&k, cl_relation_by_oid(c, sql_pkey_table(oid)));
+	note_owner(&k, cl_relation_by_oid(c, sql_implied_by(oid)));
 	note_owner(&k, sql_type_object(c, oid));
 	if (ex_extension_of_type(oid))
 		note_owner(&k,

@@ -49,7 +49,7 @@ emit_of_class(struct gw_fill *f, const struct gw_pg_class *c)
 	if (c->kind == 'i') {
 		TRY(emit_comment(f, GW_PG_CLASS, c->oid, 0,
 		    c->index ? c->object->comment : t->pkey_index_comment));
-		return emit_comment(f, GW_PG_CONSTRAINT, c->oid, 0,
+		return emit_comment(f, GW_PG_CONSTRAINT, sql_key_oid(c->oid), 0,
 		    c->index ? c->index->constraint_comment : t->pkey_comment);
 	}
 	if (c->object && c->kind != 'c') {

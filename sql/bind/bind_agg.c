@@ -553,7 +553,7 @@ bind_grouping(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		return err_at(ERR(c->b->arena, ERRCODE_TOO_MANY_ARGUMENTS,
 				  "GROUPING must have fewer than 32 arguments"),
 		    e->position);
-	return sql_place_aggregate(c, &call, out);
+	return sql_place_aggregate(c, &call, args, n, out);
 }
 
 /* `stored` is a user's aggregate, whose arguments are coerced; or NULL. */
@@ -601,7 +601,7 @@ bind_call(struct sql_ectx *c, const struct sql_expr *e,
 	} else {
 		TRY(bind_input_order(&g, keyed));
 		series_order(g.arena, e, &g.out);
-		TRY(sql_place_aggregate(c, &g.out, out));
+		TRY(sql_place_aggregate(c, &g.out, g.written, n_all, out));
 	}
 	if (keyed)
 		*out = sql_collated_value(c->b, *out);

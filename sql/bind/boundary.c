@@ -1,5 +1,6 @@
 /* Boundaries between nested queries, and the values that cross them. */
 #include "base/fiber.h"
+#include "base/map.h"
 #include "sql/bind/bind_int.h"
 
 /* An expression gets as much stack as it has at a node. */
@@ -156,14 +157,24 @@ is_column(const struct expr *e, void *arg)
 	return e->node == EX_COLUMN;
 }
 
+struct release {
+	struct sql_boundary *from;
+	struct map *seen;
+};
+
+/* BETWEEN and its like repeat an operand, which was counted as one use. */
 static bool
 release_slot(const struct expr *e, void *arg)
 {
-	struct sql_boundary *x = arg;
-	uint32_t i = capture_of(x, e);
+	struct release *r = arg;
+	struct sql_boundary *x = r->from;
+	const uint32_t i = capture_of(x, e), use[] = {i, (uint32_t)e->position};
 
-	if (i < x->n_captures && x->captures[i].uses)
+	if (i < x->n_captures && x->captures[i].uses &&
+	    !map_get(r->seen, MAP_KEY(&use))) {
+		map_put(r->seen, MAP_KEY(&use), r);
 		x->captures[i].uses--;
+	}
 	return false;
 }
 
@@ -199,10 +210,8 @@ lift(struct sql_bind *b, struct sql_boundary *x, struct expr **es, uint32_t n)
 
 	for (uint32_t i = 0; i < x->n_captures; i++)
 		args[i] = x->captures[i].expr;
-	for (uint32_t i = 0; i < n; i++) {
-		sql_expr_any(es[i], release_slot, x);
+	for (uint32_t i = 0; i < n; i++)
 		es[i] = sql_fill_slots(b->arena, x, args, es[i]);
-	}
 }
 
 static bool
@@ -215,13 +224,14 @@ find_aggregate(const struct expr *e, void *arg)
 }
 
 struct err *
-sql_place_aggregate(
-    struct sql_ectx *c, struct sql_agg_call *call, struct expr **out)
+sql_place_aggregate(struct sql_ectx *c, struct sql_agg_call *call,
+    struct expr *const *written, uint32_t n, struct expr **out)
 {
 	struct sql_bind *b = c->b;
 	struct expr inputs = {.node = EX_COALESCE,
 	    .args = NEW_N(b->arena, struct expr *, call->n_args + 1)};
 	struct sql_boundary *x;
+	struct release release;
 	int nested = 0;
 
 	for (uint32_t i = 0; i < call->n_args; i++)
@@ -250,6 +260,14 @@ sql_place_aggregate(
 				"outer-level aggregate cannot contain a "
 				"lower-level variable in its direct arguments"),
 			    sql_leftmost(call->direct[i]));
+	/* Uses were counted as written. Since then the call has merged sort
+	 * keys with equal arguments, and repeated arguments in collation keys.
+	 */
+	release = (struct release){x, map_new(b->arena)};
+	for (uint32_t i = 0; i < n; i++)
+		sql_expr_any(written[i], release_slot, &release);
+	if (call->filter)
+		sql_expr_any(call->filter, release_slot, &release);
 	lift(b, x, inputs.args, inputs.n_args);
 	lift(b, x, call->direct, call->n_direct);
 	if (sql_expr_any(&inputs, find_aggregate, &nested))

@@ -296,9 +296,10 @@ void sql_boundary_need(struct sql_bind *b, struct sql_boundary *on);
 struct expr *sql_capture(
     struct sql_bind *b, struct sql_boundary *exit, struct expr *e);
 /* Adds an aggregate to the innermost query whose columns it reads. Returns
- * 42803 if the clause of that query allows none. */
-struct err *sql_place_aggregate(
-    struct sql_ectx *c, struct sql_agg_call *call, struct expr **out);
+ * 42803 if the clause of that query allows none. `written` has its n arguments
+ * and sort keys, each once as it was bound. */
+struct err *sql_place_aggregate(struct sql_ectx *c, struct sql_agg_call *call,
+    struct expr *const *written, uint32_t n, struct expr **out);
 /* Notes a call of a volatile function. */
 void sql_note_volatile(struct sql_bind *b);
 /* Returns 54001 when the fiber's stack is nearly used up. */

@@ -509,7 +509,7 @@ start(struct sql_exec *x, const struct sql_prepared *p, struct sql_node **out)
 	x->explain = x->plan->explain && !x->plan->analyze;
 	if (!x->plan->explain)
 		return sql_plan_root(x, out);
-	TRY(sql_explain_node(x, out));
+	TRY(sql_explain_node(x, p->needs, out));
 	if (p->columns[0].type == EX_JSON)
 		sql_explain_as_json(*out);
 	return NULL;

@@ -34,6 +34,7 @@ struct sql_virtual {
 	/* Columns with few values. One constant for such a column is passed as
 	 * a key if the query gives no other key. */
 	uint64_t coarse_keys;
+	const char *secret; /* a column that only superusers may read */
 };
 
 /* A new row, all NULL: its values, by column. */

@@ -234,7 +234,10 @@ gw_system_fill(const struct sql_virtual *t, const struct sql_env *env,
 	    .out = out};
 	struct err *e;
 
-	TRY(sql_require_virtual(a, env->catalog, env->role, t));
+	/* In PostgreSQL these views call a restricted function, and a view does
+	 * not lend its owner's EXECUTE privilege. */
+	if (t->restricted && !t->is_table && !t->secret)
+		TRY(sql_require_virtual(a, env->catalog, env->role, t));
 	if (!f.system->def->fill)
 		return NULL;
 	f.scratch = arena_new(a, "catalog row");

@@ -82,6 +82,7 @@ add_relation(const struct gw_relation *def)
 	    .oid = def->oid,
 	    .is_table = def->is_table,
 	    .restricted = def->restricted,
+	    .secret = def->secret,
 	    .query = def->query,
 	    .rows = def->fill ? def->rows : 1};
 	if (strcmp(s->table.schema, "pg_catalog") == 0)

@@ -43,6 +43,9 @@ struct gw_relation {
 	bool is_table;   /* pg_class shows a table instead of a view */
 	bool shared;     /* the same in all databases */
 	bool restricted; /* only superusers may read it */
+	/* Its column with passwords, which only superusers and their views may
+	 * read. */
+	const char *secret;
 };
 
 /* The start of the entry of a base relation. */

@@ -74,7 +74,7 @@ sql_require_virtual(struct arena *a, const struct cl_catalog *c, uint32_t role,
 {
 	const struct cl_object *o;
 
-	if (!v->restricted || !role)
+	if (!role)
 		return NULL;
 	o = cl_find(c, CL_ROLE, role);
 	if (o && o->u.role.superuser)

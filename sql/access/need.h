@@ -53,7 +53,7 @@ bool sql_may_see(const struct sql_env *env, uint32_t table,
 /* The same for the key of an index. */
 bool sql_may_see_key(const struct sql_env *env, const struct cl_index *x);
 
-/* Refuses a restricted system relation unless `role` is 0 or a superuser. */
+/* Refuses a system relation unless `role` is 0 or a superuser. */
 struct err *sql_require_virtual(struct arena *a, const struct cl_catalog *c,
     uint32_t role, const struct sql_virtual *v);
 /* For using an object of another database than the session's: CONNECT, and

@@ -60,6 +60,9 @@ sql_rel_expr(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
 
 	/* A view's columns have ids from 1, and a query's from 0. */
 	sql_need_column(r->need, r->cols[col].id + !r->table, CL_SELECT);
+	if (r->kind == SQL_REL_VIRTUAL && r->virtual->secret &&
+	    !strcmp(r->virtual->columns[col].name, r->virtual->secret))
+		sql_bind_need(b, CL_VIEW, 0, 0)->system = r->virtual;
 	e->shape = r->cols[col].shape;
 	e->collation = r->cols[col].collation;
 	e->domain = r->cols[col].domain;

@@ -4,6 +4,7 @@
 #include "sql/bind/match.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
+#include "sql/explain/conceal.h"
 #include "sql/plan/timing.h"
 #include "sql/routine/effects.h"
 
@@ -82,6 +83,8 @@ fold(struct sql_exec *x, struct expr *e, bool settings_vary)
 	ctx.executor = NULL;
 	if (x->explain && x->plan->nested.n_slots)
 		e = sql_sample_slots(x, e);
+	if (x->concealed)
+		e = sql_conceal_calls(x, e);
 	e = settings_vary ? ex_fold_invariant(&ctx, e) : ex_fold(&ctx, e);
 	return x->plan->nested.n_searches ? sql_fold_searches(x, e) : e;
 }

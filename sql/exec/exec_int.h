@@ -55,6 +55,7 @@ struct sql_exec {
 	struct sql_rankings *rankings; /* plan_match.c */
 	/* Set in a trial run, which reads no table (batch/prefetch.h). */
 	struct sql_prefetch *trial;
+	struct sql_concealment *concealed; /* explain/conceal.h; or NULL */
 };
 
 /* A line of EXPLAIN under a node: "Filter: (a > 1)". */
@@ -455,7 +456,8 @@ struct err *sql_conflicts_met(
  * the group row. */
 const char *sql_expr_text(struct arena *a, const struct sql_query *q,
     const struct expr *e, bool grouped);
-struct err *sql_explain_node(struct sql_exec *x, struct sql_node **out);
+struct err *sql_explain_node(
+    struct sql_exec *x, const struct sql_need *needs, struct sql_node **out);
 /* The plan's tree without running it. */
 struct err *sql_plan_root(struct sql_exec *x, struct sql_node **out);
 

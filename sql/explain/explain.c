@@ -3,12 +3,17 @@
 
 #include "expr/json/to_json.h"
 #include "sql/exec/nested.h"
+#include "sql/explain/conceal.h"
 #include "sql/explain/explain_cost.h"
 #include "sql/plan/subquery.h"
 
 struct explain {
 	struct sql_node node;
-	struct sql_node *root;
+	struct sql_node *root; /* the plan that ANALYZE runs */
+	/* The plan to show and its run: those of `root`, unless it is
+	 * concealed. */
+	struct sql_node *shown;
+	struct sql_exec *run;
 	struct buf text;
 	size_t at;
 	struct val line;
@@ -100,7 +105,7 @@ show_counts(struct buf *b, const struct sql_node *n, const struct sql_plan *p)
 
 static void
 show_node(struct buf *b, const struct sql_node *n, int depth,
-    const struct sql_plan *plan)
+    const struct sql_plan *plan, bool counted)
 {
 	struct sql_node_estimate e = sql_explain_costs(n);
 
@@ -109,7 +114,7 @@ show_node(struct buf *b, const struct sql_node *n, int depth,
 	if (plan->costs)
 		buf_printf(b, "  (cost=%.2f..%.2f rows=%.0f width=%u)",
 		    e.startup, e.total, e.rows, e.width);
-	if (plan->analyze)
+	if (counted)
 		show_counts(b, n, plan);
 	buf_u8(b, '\n');
 	for (const struct sql_prop *p = n->props; p; p = p->next) {
@@ -208,7 +213,7 @@ node_type(const char *title)
 }
 
 static void
-json_node(struct explain *e, const struct sql_node *n, int depth)
+json_node(struct explain *e, const struct sql_node *n, int depth, bool counted)
 {
 	const struct sql_plan *plan = e->node.x->plan;
 	uint64_t loops = n->loops ? n->loops : 1;
@@ -221,11 +226,11 @@ json_node(struct explain *e, const struct sql_node *n, int depth)
 		json_text(e, "Subplan Name", e->subplan);
 	if (plan->costs)
 		json_costs(e, n);
-	if (plan->analyze) {
+	if (counted) {
 		/* Programs that read this key expect the mean of the loops. */
 		json_count(e, "Actual Rows", (n->rows + loops / 2) / loops);
 		json_count(e, "Actual Loops", n->loops);
-		if (plan->costs)
+		if (plan->costs && !e->run->concealed)
 			json_count(e, "Round Trips", n->round_trips);
 	}
 	for (const struct sql_prop *p = n->props; p; p = p->next)
@@ -242,11 +247,12 @@ show(struct explain *e, const struct sql_node *n, int depth)
 	TRY(sql_check_stack(e->node.x->arena, 0));
 	for (; n; n = n->sibling ? n->sibling : n->right) {
 		int below = depth + (n->title != NULL);
+		bool counted = e->run->plan->analyze || n->loops;
 
 		if (n->title && e->json)
-			json_node(e, n, depth);
+			json_node(e, n, depth, counted);
 		else if (n->title)
-			show_node(&e->text, n, depth, e->node.x->plan);
+			show_node(&e->text, n, depth, e->node.x->plan, counted);
 		TRY(show(e, n->left, below));
 		if (n->sibling)
 			TRY(show(e, n->right, below));
@@ -272,7 +278,7 @@ show_subplan(struct explain *e, const char *name, struct sql_node *n)
 static struct err *
 show_nested(struct explain *e)
 {
-	struct sql_exec *x = e->node.x;
+	struct sql_exec *x = e->run;
 	const struct sql_nested *nested = &x->plan->nested;
 	struct sql_states *states = sql_states_of(x);
 
@@ -308,6 +314,18 @@ show_nested(struct explain *e)
 		   : NULL;
 }
 
+/* The top of a concealed plan gets the number of rows in the result. */
+static void
+count_result(struct explain *e)
+{
+	struct sql_node *top = e->shown;
+
+	while (!top->title && top->left)
+		top = top->left;
+	top->rows = e->root->rows;
+	top->loops = 1;
+}
+
 static struct err *
 make(struct explain *e)
 {
@@ -320,12 +338,14 @@ make(struct explain *e)
 		while (row);
 		/* Nested runs that are still open report when they close. */
 		sql_close_nodes(x);
+		if (e->run->concealed)
+			count_result(e);
 	}
 	buf_init(&e->text, x->arena);
 	if (e->json)
 		buf_u8(&e->text, '[');
-	TRY(sql_explain_estimate(x->arena, e->root));
-	TRY(show(e, e->root, 0));
+	TRY(sql_explain_estimate(x->arena, e->shown));
+	TRY(show(e, e->shown, 0));
 	e->done = true;
 	TRY(show_nested(e));
 	if (e->open)
@@ -335,6 +355,15 @@ make(struct explain *e)
 	return NULL;
 }
 
+static void
+explain_close(struct sql_node *n)
+{
+	struct explain *e = (struct explain *)(void *)n;
+
+	if (e->run->concealed)
+		sql_close_nodes(e->run);
+}
+
 static struct err *
 explain_next(struct sql_node *n, struct val **row)
 {
@@ -342,8 +371,12 @@ explain_next(struct sql_node *n, struct val **row)
 	const char *line, *end;
 
 	*row = NULL;
-	if (!e->done)
-		TRY(make(e));
+	if (!e->done) {
+		struct err *failed = make(e);
+
+		explain_close(n);
+		TRY(failed);
+	}
 	if (e->at == e->text.len)
 		return NULL;
 	*row = &e->line;
@@ -361,12 +394,21 @@ explain_next(struct sql_node *n, struct val **row)
 }
 
 struct err *
-sql_explain_node(struct sql_exec *x, struct sql_node **out)
+sql_explain_node(
+    struct sql_exec *x, const struct sql_need *needs, struct sql_node **out)
 {
 	struct explain *e = sql_node_new(x, sizeof *e, NULL, explain_next);
 
 	*out = &e->node;
-	return sql_plan_root(x, &e->root);
+	e->node.close = explain_close;
+	e->run = x;
+	if (sql_reads_hidden_data(x->arena, x->env, needs))
+		TRY(sql_concealed_run(x, &e->run));
+	TRY(sql_plan_root(e->run, &e->shown));
+	e->root = e->shown;
+	return e->run->concealed && x->plan->analyze
+		   ? sql_plan_root(x, &e->root)
+		   : NULL;
 }
 
 void

@@ -5,6 +5,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/system_column.h"
+#include "sql/explain/conceal.h"
 #include "sql/plan/plan_int.h"
 
 #define ROWS_UNKNOWN     1000.0 /* the source has no row counts */
@@ -22,9 +23,12 @@ static const struct sql_statistics *
 statistics_of(struct sql_exec *x, const struct cl_table *t)
 {
 	/* The statistics of an inheritance parent describe its own rows. */
-	return t && !cl_is_hierarchy(t) && x->src && x->src->ops->statistics
-		   ? x->src->ops->statistics(x->src, t)
-		   : NULL;
+	const struct sql_statistics *s =
+	    t && !cl_is_hierarchy(t) && x->src && x->src->ops->statistics
+		? x->src->ops->statistics(x->src, t)
+		: NULL;
+
+	return s && x->concealed ? sql_conceal_statistics(x, t, s) : s;
 }
 
 static const struct cl_table *

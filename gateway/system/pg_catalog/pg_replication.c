@@ -164,8 +164,7 @@ pg_subscription_row(struct gw_fill *f, const struct cl_object *o)
 	gw_set_bool(f, "substream", s->streaming);
 	gw_set_char(f, "subtwophasestate", 'd');
 	gw_set_bool(f, "subdisableonerr", s->disable_on_error);
-	if (!f->env->role)
-		gw_set_str(f, "subconninfo", s->conninfo);
+	gw_set_str(f, "subconninfo", s->conninfo);
 	if (s->slot.len)
 		gw_set_str(f, "subslotname", s->slot);
 	gw_set_str(f, "subsynccommit", s->synchronous_commit);
@@ -178,9 +177,6 @@ fill_pg_subscription(struct gw_fill *f)
 {
 	const struct cl_object *o;
 
-	if (f->env->role && gw_wants(f, "subconninfo"))
-		return ERR(f->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-		    "permission denied for table pg_subscription");
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_SUBSCRIPTION, &at));)
 		TRY(pg_subscription_row(f, o));
 	return NULL;
@@ -297,7 +293,7 @@ FILL(subscription, CL_SUBSCRIPTION)
 
 static const struct gw_relation relations[] = {
     {GW_TABLE(6100, "pg_subscription", 6101, 10112), .shared = true,
-	.fill = fill_pg_subscription, .rows = 5,
+	.fill = fill_pg_subscription, .rows = 5, .secret = "subconninfo",
 	.columns = "oid oid!, subdbid oid!, subskiplsn pg_lsn!, "
 		   "subname name!, subowner oid!, subenabled bool!, "
 		   "subbinary bool!, substream bool!, "

@@ -36,7 +36,7 @@ emit_roles(struct gw_fill *f, bool with_passwords)
 		if (!with_passwords) {
 			gw_set_text(f, "rolpassword", HIDDEN_PASSWORD);
 			gw_set_options(f, "rolconfig", r->settings);
-		} else if (r->verifier.len && !f->env->role) {
+		} else if (r->verifier.len) {
 			gw_set_str(f, "rolpassword", r->verifier);
 		}
 		TRY(gw_emit(f));
@@ -150,6 +150,7 @@ static const struct gw_relation relations[] = {
 	    " userepl bool, usebypassrls bool, passwd text, valuntil "
 	    "timestamptz, useconfig text[]",
 	.fill = fill_shadow,
+	.secret = "passwd",
 	.rows = 8,
 	.restricted = true},
     {.oid = 12010,

@@ -54,7 +54,7 @@ create view unlinks as select lo_unlink(0);
 create aggregate total(int) (sfunc = int4pl, stype = int);
 with recursive r (n) as (select 1 union all select 3 - n from r)
     search breadth first by n set s cycle n set c using p
-select * from r;
+select * from r order by s;
 reset search_path;
 select total(n), (table unlinks) from generate_series(1, 2) n;
 reset role;

@@ -88,7 +88,8 @@ def a_stale_majority_in_place_is_refused():
             node.terminate()
         c.nodes[0].start()
         wait_for(c.nodes[0].listens, 60, "the first node listens")
-        expect_refusal(*(start_copy(n, d, n.option("listen")) for n, d in stale.items()))
+        expect_refusal(*(start_copy(n, d, n.option("listen"))
+                         for n, d in stale.items()))
         for node in stale:
             node.start()
         is_whole(c, 20)

@@ -10,5 +10,10 @@
 #define CL_FEATURE_SICKNESS 10u
 /* Nodes store and announce generations, which expose copies of directories. */
 #define CL_FEATURE_GENERATIONS 10u
+/* Leaders report their lock horizon, and reads and commits name the locks that
+ * their statements imply. */
+#define CL_FEATURE_IMPLIED_LOCKS 10u
+/* ALTER SEQUENCE asks the gateways for the sequence's users. */
+#define CL_FEATURE_SEQUENCE_USERS 10u
 
 #endif

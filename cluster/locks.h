@@ -96,6 +96,31 @@ cl_lock_passes(enum cl_table_mode mode)
 	return (uint8_t)(0x10u << (mode - CL_SHARE));
 }
 
+/* The table lock that a statement implies if it changes or locks rows. Its
+ * reads carry it from CL_FEATURE_IMPLIED_LOCKS on, so that the statement waits
+ * for a conflicting table lock even if it finds no row. */
+struct cl_intent {
+	uint32_t table;          /* 0: there is no intent */
+	enum cl_table_mode mode; /* ROW SHARE or ROW EXCLUSIVE */
+	uint8_t passes;          /* cl_lock_passes */
+};
+
+static inline uint64_t
+cl_intent_pack(struct cl_intent i)
+{
+	return (uint64_t)i.table << 8 | i.passes | i.mode;
+}
+
+/* Every number gives a valid intent. */
+static inline struct cl_intent
+cl_intent_unpack(uint64_t packed)
+{
+	return (struct cl_intent){(uint32_t)(packed >> 8),
+	    (packed & 0x0f) == CL_ROW_EXCLUSIVE ? CL_ROW_EXCLUSIVE
+						: CL_ROW_SHARE_MODE,
+	    (uint8_t)(packed & 0xf0)};
+}
+
 /* In `failed` of the answer to a COMMIT that was applied: the transaction has
  * no locks left at the node that answers, so it needs no UNLOCK there. */
 #define CL_COMMIT_UNLOCKED UINT32_MAX

@@ -82,7 +82,10 @@ enum cl_cond_kind {
 	/* The entry's stamp is at most this, at which a key lease ends. The key
 	 * is that of a write. Only as the last condition of a part, from
 	 * CL_LEVEL_SAFETY on. */
-	CL_COND_LEASED = 9
+	CL_COND_LEASED = 9,
+	/* Always true. The write of this key changes a unique value, so it
+	 * waits for KEY SHARE locks too. From CL_FEATURE_IMPLIED_LOCKS on. */
+	CL_COND_UNSHARED = 10
 };
 
 /* A key lease ends so long after an applied entry of its group. */

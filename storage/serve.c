@@ -156,10 +156,10 @@ serve_draw(struct st_request *r, void *msg)
 /* Table locks do not block a transaction that has prepared, or the work of
  * other nodes. */
 static bool
-is_unreadable(const struct st_request *r, uint32_t table)
+is_unreadable(const struct st_request *r, uint32_t table, uint64_t intent)
 {
 	return !r->as && !st_request_member(r) &&
-	       st_table_unreadable(r->node, r->session, table);
+	       st_table_unreadable(r->node, r->session, table, intent);
 }
 
 /* Refuses the scan if another session has locked its table. Backups and the
@@ -169,7 +169,8 @@ refuse_scan(struct st_request *r, const struct cl_scan *m)
 {
 	struct cl_page out = {.reason = CL_REFUSE_LOCKED};
 
-	if (m->flags & CL_SCAN_VERSIONS || !is_unreadable(r, m->table))
+	if (m->flags & CL_SCAN_VERSIONS ||
+	    !is_unreadable(r, m->table, m->intent))
 		return false;
 	st_reply(r, CL_MSG_PAGE, &out);
 	return true;
@@ -184,7 +185,7 @@ serve_read(struct st_request *r, void *msg)
 	struct cl_rows out = {.reason = CL_REFUSE_LOCKED};
 
 	if (!m->n_points ||
-	    !is_unreadable(r, st_table_of_key(m->points[0].key)))
+	    !is_unreadable(r, st_table_of_key(m->points[0].key), m->intent))
 		TRY(st_read(&ask, &out));
 	st_reply(r, CL_MSG_ROWS, &out);
 	return NULL;

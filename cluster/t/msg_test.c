@@ -445,7 +445,8 @@ static const struct cl_objects_lock objects_lock_msg = {.session = {"s", 1},
     .wait_us = 6};
 static const struct cl_objects_locked objects_locked_msg = {1, 2, 3, 0, 0, 0};
 static struct cl_barrier barrier = {{"s", 1}, 2, 3, 4};
-static const struct cl_table_lock table_lock_msg = {{"s", 1}, 1, 2, 3, 4, 1, 6};
+static const struct cl_table_lock table_lock_msg = {
+    {"s", 1}, 1, 2, 3, 4, 1, 6, 0};
 static const struct cl_lock_all lock_all_msg = {
     {"s", 1}, 1, 2, {"\3", 1}, points, 1};
 static const struct cl_change_row change_row_msg = {
@@ -778,6 +779,12 @@ static const struct sample {
 	"01 02000000 01 01 73 0200000000000000 03000000 04"},
     {CL_MSG_TABLE_LOCK, &table_lock_msg,
 	"0173 0100000000000000 02000000 03000000 04 01 0600000000000000"},
+    {CL_MSG_TABLE_LOCK,
+	&(const struct cl_table_lock){{"s", 1}, 1, 2, 3, 0, 2, 6, 0x383},
+	"0173 0100000000000000 02000000 03000000 00 02 0600000000000000 "
+	"8303000000000000"},
+    {CL_MSG_SEQUENCE_USERS, &(const struct cl_sequence_users){{"s", 1}, 2, 3},
+	"0173 02000000 0300000000000000"},
     {CL_MSG_READ_AS, &read_as_msg, "0173 1600 0172"},
     {CL_MSG_LOCK_LIST_GET, &lock_list_get_msg, "02000000"},
     {CL_MSG_LOCK_LIST, &lock_list_msg,
@@ -1063,6 +1070,9 @@ optional_fields_end_at_the_last_that_is_set(void)
 	MUST(!cl_msg_decode(b.arena, CL_MSG_READ, buf_view(&b), &msg));
 	m = *(struct cl_read *)msg;
 	CHECK(m.snapshot == 0 && m.strict == 1);
+	m.intent = 0x383;
+	b = encoded(&s);
+	GOLDEN(&b, "01 00 0000000000000000 0100000000000000 8303000000000000");
 	CHECK(decode_hex(CL_MSG_READ, "01 00 07000000") != NULL);
 	b = encoded(&(struct sample){
 	    CL_MSG_PROPOSED, &(struct cl_proposed){.logged = 9}, NULL});

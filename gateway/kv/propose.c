@@ -41,7 +41,7 @@ proposal_route(
 static uint16_t
 kind_of(const struct gw_proposal *p)
 {
-	return p->errand ? p->errand->kind : CL_MSG_PROPOSE;
+	return p->errand && !p->withdrawal ? p->errand->kind : CL_MSG_PROPOSE;
 }
 
 /* An answer of a member that does not lead. */
@@ -251,6 +251,57 @@ event_of_call(struct run *r, struct gw_proposal *p)
 	return ev;
 }
 
+/* ---- withdrawing (doc/internals/locking.md) ---- */
+
+struct cl_cond
+gw_propose_false_cond(const struct cl_propose *m)
+{
+	struct cl_cond never = {
+	    CL_COND_STAMP, m->n_writes ? m->writes[0].key : STR_NONE, 0};
+
+	for (uint32_t i = 0; i < m->n_conds && !never.key.len; i++)
+		if (m->conds[i].kind != CL_COND_SCHEMA)
+			never.key = m->conds[i].key;
+	return never;
+}
+
+/* The caller can wait for a locked row only when no attempt can be applied any
+ * more. So further attempts get a false precondition and no writes. The leader
+ * then returns an earlier attempt's result, or records the failure for all. */
+static void
+withdraw(struct run *r, struct gw_proposal *p)
+{
+	p->held = p->answer;
+	if (p->errand && p->errand->withdraw) {
+		p->errand->withdraw(p->errand, r->arena);
+		return;
+	}
+	p->withdrawal = arena_dup(r->arena, &p->msg, sizeof p->msg);
+	p->withdrawal->conds = NEW(r->arena, struct cl_cond);
+	p->withdrawal->conds[0] = gw_propose_false_cond(&p->msg);
+	p->withdrawal->n_conds = 1;
+	p->withdrawal->n_writes = 0;
+}
+
+/* A withdrawn operation ends as if its first attempt had met the lock. */
+static enum gw_action
+step_or_withdraw(
+    struct run *r, struct gw_proposal *p, const struct gw_event *ev)
+{
+	enum gw_action act = gw_propose_step(&p->op, ev);
+
+	if (act == GW_END_FALSE && p->held) {
+		p->answer = p->held;
+		return GW_END_FAILED;
+	}
+	if (act != GW_DO_PAUSE || ev->kind != GW_EVENT_REFUSED ||
+	    ev->reason != CL_REFUSE_LOCKED || !p->answer->n_rows || p->held ||
+	    mutate("resend_never_withdrawn"))
+		return act;
+	withdraw(r, p);
+	return GW_DO_SEND;
+}
+
 /* ---- acting ---- */
 
 static void
@@ -333,9 +384,14 @@ proposal_send(struct run *r, struct gw_proposal *p)
 	proposal_number(r, p);
 	if (gw_snapshots_possible(r->stmt->worker))
 		p->msg.after = r->stmt->ops->seen;
-	if (p->errand)
+	if (p->withdrawal) {
+		p->withdrawal->epoch = p->msg.epoch;
+		p->withdrawal->send = p->msg.send;
+		msg = p->withdrawal;
+	} else if (p->errand) {
 		msg = p->errand->message(p->errand, &p->msg,
 		    gw_catalog_now(r->stmt->worker->catalog));
+	}
 	p->call = NEW(r->arena, struct gw_call);
 	*p->call = (struct gw_call){.arena = r->arena, .wake = &r->wake};
 	p->sent_us = world_mono_us(r->world);
@@ -500,7 +556,7 @@ proposal_advance(struct run *r, struct gw_proposal *p)
 		} else if (!pause_event(r, p, &ev)) {
 			return;
 		}
-		proposal_do(r, p, gw_propose_step(&p->op, &ev));
+		proposal_do(r, p, step_or_withdraw(r, p, &ev));
 	}
 }
 
@@ -631,7 +687,8 @@ gw_propose_run(
 		ps[i].op = (struct gw_op){
 		    .stage = ps[i].errand && ps[i].errand->stage};
 		ps[i].aim = (struct gw_aim){0};
-		ps[i].answer = NULL;
+		ps[i].answer = ps[i].held = NULL;
+		ps[i].withdrawal = NULL;
 		ps[i].call = ps[i].earlier = NULL;
 		ps[i].doing = ps[i].outcome = GW_DO_PAUSE;
 		ps[i].until_us = 0;

@@ -82,6 +82,9 @@ struct gw_errand {
 	 * would have to wait for others, and when one beside it has not ended
 	 * as GW_END_APPLIED. */
 	bool stage;
+	/* Changes the later messages into ones that only fail a precondition.
+	 * NULL: such a proposal is sent in their place. */
+	void (*withdraw)(struct gw_errand *e, struct arena *a);
 };
 
 struct gw_proposal {
@@ -108,6 +111,10 @@ struct gw_proposal {
 	const char *why;   /* the last thing that went wrong */
 	const char *sqlstate, *fail_hint;
 	bool away; /* a group of it has no majority */
+	/* Set while the operation is withdrawn: the refusal that names a locked
+	 * row, and the proposal that is sent instead, if any. */
+	const struct cl_proposed *held;
+	struct cl_propose *withdrawal;
 };
 
 /* Carries out n proposals side by side, in the calling fiber, to their ends;
@@ -119,6 +126,8 @@ void gw_propose_run(
  * one, to be waited for (gw_rowlocks_await) before it is proposed again. Or
  * NULL. */
 const struct cl_proposed *gw_proposal_held(const struct gw_proposal *p);
+/* Returns a precondition that is never true, on a key of the proposal. */
+struct cl_cond gw_propose_false_cond(const struct cl_propose *m);
 /* Marks the statement as stale, and returns the error that says so. */
 struct err *gw_propose_stale(struct gw_stmt *s, struct arena *a);
 

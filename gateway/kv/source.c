@@ -253,7 +253,7 @@ gw_source_call(struct gw_stmt *s, struct gw_peer *peer, struct gw_call *call,
 	struct cl_read_within *m;
 	struct buf read;
 
-	if (!t && !gw_rowlocks_blocks_reads(s->locks)) {
+	if (!t && !s->names_session && !gw_rowlocks_blocks_reads(s->locks)) {
 		gw_call_begin(peer, call, kind, msg);
 		return;
 	}

@@ -198,6 +198,7 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 {
 	struct gw_leaders *l = g->src->stmt->worker->leaders;
 	const struct ex_reader *reader;
+	cl_stamp horizon = in->snapshot ? in->snapshot : UINT64_MAX;
 
 	if (in->n_rows > b->msg.n_points)
 		return ERR(g->arena, ERRCODE_PROTOCOL_VIOLATION,
@@ -208,6 +209,8 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 		    &(struct gw_anchor){b->msg.points[0].placement,
 			b->msg.points[0].slot, !in->unsettled, 0},
 		    in->snapshot));
+	if (g->locks && horizon > g->src->lock_horizon)
+		g->src->lock_horizon = horizon;
 	reader = reader_for(g, in->n_rows);
 	for (uint32_t r = 0; r < in->n_rows; r++) {
 		size_t i = b->keys[r];
@@ -391,8 +394,7 @@ get_answer(struct get *g, struct batch *b)
 	} else if (in->reason == CL_REFUSE_OLDER) {
 		return gw_source_older(g->arena);
 	} else if (in->reason == CL_REFUSE_LOCKED && !g->locks) {
-		return gw_table_await_read(
-		    stmt, g->arena, g->what->table->id, b->member);
+		return gw_table_await_read(stmt, g->arena, g->what, b->member);
 	} else if (in->reason == CL_REFUSE_LOCKED ||
 		   in->reason == CL_REFUSE_DEADLOCK) {
 		/* All of the batch again, at once. */
@@ -476,6 +478,7 @@ batch_send(struct get *g, struct batch *b)
 	b->sent_us = world_mono_us(g->src->stmt->worker->world);
 	if (!g->locks) {
 		batch_as_of(g, &b->msg);
+		b->msg.intent = gw_table_intent(g->src->stmt, g->what);
 		gw_source_call(
 		    g->src->stmt, b->peer, &b->call, CL_MSG_READ, &b->msg);
 		return;

@@ -198,6 +198,7 @@ feed_begin(struct feed *st, struct gw_peer *peer)
 	}
 	if (st->scan->raw)
 		gw_raw_prepare(st->scan->raw, &st->msg);
+	st->msg.intent = gw_table_intent(stmt, st->scan->what);
 	st->program = st->program && st->scan->program.len;
 	if (st->program || st->scan->n_candidates ||
 	    st->scan->term_request.len) {
@@ -723,8 +724,8 @@ feed_refused(struct feed *st, enum cl_refusal reason)
 		    "the replica may lack entries of index \"%.*s\"",
 		    STR_FMT(sc->what->table->index->name));
 	if (reason == CL_REFUSE_LOCKED)
-		TRY(gw_table_await_read(sc->src->stmt, sc->arena,
-		    sc->what->table->id, gw_peer_member(st->peer)));
+		TRY(gw_table_await_read(sc->src->stmt, sc->arena, sc->what,
+		    gw_peer_member(st->peer)));
 	if (reason == CL_REFUSE_CATALOG && !sc->raw)
 		TRY(scan_fresh(sc));
 	metric_inc(M_GW_REFUSED);

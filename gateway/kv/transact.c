@@ -118,6 +118,28 @@ commit_group(
 	return true;
 }
 
+/* The withdrawal of a two-phase commit keeps two parts. Unlike a proposal, it
+ * then waits at the coordinator for an attempt that is still running. */
+static void
+commit_withdraw(struct gw_errand *e, struct arena *a)
+{
+	struct cl_commit *m = &CONTAINER(e, struct commit, errand)->m;
+	struct cl_propose part = {.conds = m->conds, .writes = m->writes};
+
+	m->n_conds = m->n_parts = m->n_parts > 1 ? 2 : 1;
+	m->conds = NEW_N(a, struct cl_cond, m->n_conds);
+	m->n_writes = 0;
+	for (uint32_t i = 0; i < m->n_parts; i++) {
+		part.n_conds = m->parts[i].conds;
+		part.n_writes = m->parts[i].writes;
+		m->conds[i] = gw_propose_false_cond(&part);
+		part.conds += part.n_conds;
+		part.writes += part.n_writes;
+		m->parts[i].conds = 1;
+		m->parts[i].writes = 0;
+	}
+}
+
 static void
 make_message(struct arena *a, const struct gw_transact *c, struct cl_commit *m)
 {
@@ -146,7 +168,8 @@ run_several(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
 			       .what = "transaction",
 			       .message = message_ev,
 			       .moved = commit_moved,
-			       .group = commit_group},
+			       .group = commit_group,
+			       .withdraw = commit_withdraw},
 	    .m = {.age = c->age ? c->age : gw_transact_age(s)}};
 	struct gw_proposal p = {
 	    .errand = &x.errand, .unknown_sqlstate = c->unknown_sqlstate};

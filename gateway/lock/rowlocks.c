@@ -685,6 +685,14 @@ gw_rowlocks_note_later(struct gw_rowlocks *l, uint32_t table)
 		send_late_notes(l);
 }
 
+void
+gw_rowlocks_note_now(struct gw_rowlocks *l, uint32_t table)
+{
+	if (!gw_rowlocks_notes_later(l, table))
+		gw_rowlocks_note_later(l, table);
+	send_late_notes(l);
+}
+
 /* A barrier whose mode conflicts with a lock of this transaction cannot have
  * been granted yet. */
 uint8_t

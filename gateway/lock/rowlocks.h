@@ -92,6 +92,8 @@ void gw_rowlocks_note_insert(
 /* The transaction writes the table without row locks. Notifies a node in the
  * background if a CONCURRENTLY statement is announced before it ends. */
 void gw_rowlocks_note_later(struct gw_rowlocks *l, uint32_t table);
+/* The same, but notifies the node at once, unless it has done so before. */
+void gw_rowlocks_note_now(struct gw_rowlocks *l, uint32_t table);
 /* Sends these notifications for all transactions of the worker. Returns whether
  * every reachable node has answered them, and those of gw_rowlocks_note_insert.
  * Does not yield. */

@@ -1,6 +1,8 @@
 #include "gateway/lock/tablelock.h"
 
 #include "base/mutate.h"
+#include "cluster/feature.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "gateway/kv/snapshot.h"
@@ -8,6 +10,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
+#include "sql/access/need.h"
 
 #define ANSWER_US 1500000u /* on top of the request's own wait */
 /* NOWAIT still lets writes in flight, and releases on their way, complete. */
@@ -145,15 +148,62 @@ gw_table_waited(struct gw_stmt *s, struct arena *a)
 	return renew_snapshot(s, a);
 }
 
-struct err *
-gw_table_await_read(
-    struct gw_stmt *s, struct arena *a, uint32_t table, uint32_t member)
+/* A locking clause needs the UPDATE privilege, but on no particular column. */
+static enum cl_table_mode
+implied_mode(const struct sql_need *n)
 {
+	if (n->privileges & (CL_INSERT | CL_DELETE) || n->whole & CL_UPDATE)
+		return CL_ROW_EXCLUSIVE;
+	if (!(n->privileges & CL_UPDATE))
+		return CL_ACCESS_SHARE;
+	for (uint32_t i = 0; i < n->n_columns; i++)
+		if (n->columns[i] & CL_UPDATE)
+			return CL_ROW_EXCLUSIVE;
+	return CL_ROW_SHARE_MODE;
+}
+
+uint64_t
+gw_table_intent(const struct gw_stmt *s, const struct sql_scan_req *what)
+{
+	const struct gw_rowlocks *l = s->locks ? s->locks : s->ops->locks;
+	const struct cl_table *t = what->table;
+	struct cl_intent i = {.table = t->index ? t->index->table : t->id,
+	    .mode = CL_ACCESS_SHARE};
+
+	if (!s->needs || !what->in_snapshot || s->atomic_locks ||
+	    !gw_has_level(s, CL_FEATURE_IMPLIED_LOCKS) ||
+	    mutate("read_without_intent"))
+		return 0;
+	t = cl_catalog_table(s->catalog, i.table);
+	for (const struct sql_need *n = s->needs; n; n = n->next) {
+		enum cl_table_mode mode = implied_mode(n);
+		const struct cl_table *named =
+		    mode > i.mode && !n->system
+			? cl_catalog_table(s->catalog, n->id)
+			: NULL;
+
+		if (named && cl_descends_from(s->catalog, t, named))
+			i.mode = mode;
+	}
+	i.passes = l ? gw_rowlocks_passes(l, i.table) : 0;
+	/* Its own lock already excludes every holder that could write. */
+	if (i.mode == CL_ACCESS_SHARE ||
+	    i.passes & cl_lock_passes(CL_SHARE_ROW_EXCLUSIVE))
+		return 0;
+	return cl_intent_pack(i);
+}
+
+struct err *
+gw_table_await_read(struct gw_stmt *s, struct arena *a,
+    const struct sql_scan_req *what, uint32_t member)
+{
+	const struct cl_table *t = what->table;
 	struct step st = {.stmt = s,
 	    .arena = a,
 	    .msg = {.age = s->ops->age ? s->ops->age : 1,
-		.table = table,
-		.step = CL_AWAIT_READ},
+		.table = t->id,
+		.step = CL_AWAIT_READ,
+		.intent = gw_table_intent(s, what)},
 	    .members = &member,
 	    .n = 1,
 	    .until_us = gw_lock_timeout_at(s)};
@@ -161,7 +211,9 @@ gw_table_await_read(
 	TRY(step_run(&st));
 	if (st.n)
 		return gw_lock_timeout_error(a);
-	TRY(check_unchanged(s, a, table));
+	/* The barrier may still stand, and let only this session pass. */
+	s->names_session = true;
+	TRY(check_unchanged(s, a, t->index ? t->index->table : t->id));
 	return renew_snapshot(s, a);
 }
 

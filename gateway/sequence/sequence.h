@@ -64,6 +64,15 @@ struct err *gw_sequence_temp_draw(
 bool gw_sequence_take(const struct cl_sequence *q, struct gw_seq_value *v,
     uint64_t want, struct gw_draw *out);
 
+/* Locks the sequence's row, which makes the draws of other sessions wait. */
+struct err *gw_sequence_lock(
+    const struct gw_stmt *s, struct arena *a, const struct cl_sequence *q);
+/* Waits for the other transactions that have drawn from the sequence so far.
+ * With `exclusive` it returns with the row locked and no such transaction left.
+ * Needs CL_FEATURE_SEQUENCE_USERS. Fails with 55P03, 40P01 or 57014. */
+struct err *gw_sequence_await_users(struct gw_stmt *s, struct arena *a,
+    const struct cl_sequence *q, bool exclusive);
+
 /* Makes gw_table_await_writers on the sequence wait for the statement's block.
  * Does not yield. */
 void gw_sequence_note_use(

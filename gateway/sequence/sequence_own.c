@@ -27,22 +27,32 @@ put(struct arena *a, struct gw_overlay *o, const struct gw_seq_row *r,
 }
 
 struct err *
-gw_sequence_own_begin(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
-    const struct cl_sequence *q, struct gw_seq_value to)
+gw_sequence_lock(
+    const struct gw_stmt *s, struct arena *a, const struct cl_sequence *q)
 {
 	struct gw_stmt own = *s;
 	struct sql_source *src = gw_source_new(a, &own);
 	struct gw_seq_row r;
 	struct sql_scan_req req = {.table = &r.table, .lock = SQL_ROW_UPDATE};
 	struct sql_row row = {0};
-	struct cl_table *t;
 	bool found;
+
+	own.as_role = 0;
+	TRY(gw_sequence_row(a, q, &r));
+	return src->ops->get(src, a, &req, &r.key, 1, &row, &found);
+}
+
+struct err *
+gw_sequence_own_begin(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
+    const struct cl_sequence *q, struct gw_seq_value to)
+{
+	struct gw_seq_row r;
+	struct cl_table *t;
 
 	if (cl_id_is_temp(q->id))
 		return gw_sequence_set(s, a, q->id, to);
-	own.as_role = 0;
+	TRY(gw_sequence_lock(s, a, q));
 	TRY(gw_sequence_row(a, q, &r));
-	TRY(src->ops->get(src, a, &req, &r.key, 1, &row, &found));
 	if (!gw_overlay_table(o, q->id)) {
 		t = arena_dup(gw_overlay_arena(o), &r.table, sizeof r.table);
 		t->name = arena_str(gw_overlay_arena(o), q->name);

@@ -317,6 +317,21 @@ gw_activity_serve_signal(struct gw_services *v, const struct cl_signal *m)
 	}
 }
 
+void
+gw_activity_serve_sequence(struct gw_services *v,
+    const struct cl_sequence_users *m, struct buf *answer)
+{
+	bool used = false;
+
+	LIST_FOREACH(n, &v->sessions)
+	{
+		used |= gw_session_register_sequence(
+		    LIST_ENTRY(n, struct gw_activity, link)->session, m);
+	}
+	if (used)
+		buf_u8(answer, 1);
+}
+
 /* ---- asking other workers ---- */
 
 static struct err *

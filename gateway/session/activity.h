@@ -91,5 +91,12 @@ void gw_activity_serve_list(
 void gw_activity_serve_tls(struct gw_services *v,
     const struct cl_sessions_tls_get *m, struct buf *answer);
 void gw_activity_serve_signal(struct gw_services *v, const struct cl_signal *m);
+void gw_activity_serve_sequence(struct gw_services *v,
+    const struct cl_sequence_users *m, struct buf *answer);
+/* Returns whether the session's transaction is a user that the letter asks for,
+ * and if so registers it with a node as a writer of that OID. Does not yield.
+ */
+bool gw_session_register_sequence(
+    struct gw_session *s, const struct cl_sequence_users *m);
 
 #endif

@@ -20,6 +20,9 @@ struct seq_state {
 	uint64_t reserved;
 	bool own; /* drawn from what the block keeps: for this statement only */
 	uint8_t contended; /* nonzero if others drew between recent draws */
+	/* The last transaction that drew a value, as transactions_ended + 1,
+	 * and the monotonic time of its first draw. */
+	uint64_t used_in, used_us;
 };
 
 struct gw_sequence_guesses {

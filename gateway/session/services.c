@@ -27,6 +27,8 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_outbox_report(v->outbox, answer);
 	else if (kind == GW_LETTER_REGISTER)
 		gw_registration_serve(v->w, msg, answer);
+	else if (kind == CL_MSG_SEQUENCE_USERS)
+		gw_activity_serve_sequence(v, msg, answer);
 	else if (kind == CL_MSG_SESSIONS_GET)
 		gw_activity_serve_list(v, msg, answer);
 	else if (kind == CL_MSG_STATEMENTS_GET)

@@ -174,6 +174,7 @@ gw_session_end(struct gw_session *s)
 		return;
 	s->running = false;
 	s->stmt = NULL;
+	s->transactions_ended += s->txn == GW_TXN_IDLE;
 	gw_rowlocks_end(s->ops.locks);
 	s->ops.locks = NULL;
 	gw_trace_tell(s->trace, gw_session_notice, s);

@@ -220,6 +220,7 @@ struct gw_session {
 	uint64_t portals_made;
 	struct gw_statement *unnamed;
 	struct gw_portal *unnamed_portal;
+	uint64_t transactions_ended; /* blocks, and statements outside them */
 };
 
 /* ---- session_io.c ---- */

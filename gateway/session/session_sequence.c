@@ -1,11 +1,13 @@
 /* Sequences as one session sees them: names, and the values it was given. */
 #include "cluster/catalog_link.h"
+#include "cluster/feature.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "expr/func.h"
 #include "expr/scalar/identity.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/sequence/sequence.h"
+#include "gateway/session/activity.h"
 #include "gateway/session/login.h"
 #include "gateway/session/sequence_guess.h"
 #include "gateway/session/session_int.h"
@@ -343,8 +345,8 @@ draw_shared(struct gw_session *s, struct arena *a, uint32_t id, uint64_t want,
 	}
 }
 
-/* Lets ALTER SEQUENCE wait for the block. A statement that writes is spared the
- * message, which every INSERT with a serial column would pay. */
+/* Below CL_FEATURE_SEQUENCE_USERS, lets ALTER SEQUENCE wait for the block. A
+ * statement that writes is spared the message. */
 static void
 note_use(struct gw_session *s, struct arena *a, const struct cl_sequence *q)
 {
@@ -352,8 +354,28 @@ note_use(struct gw_session *s, struct arena *a, const struct cl_sequence *q)
 
 	if (s->txn == GW_TXN_BLOCK && !s->implicit && p && !p->run->outer &&
 	    p->st->stmt->kind == SQL_STMT_SELECT &&
-	    !p->plan->prepared->writes && !cl_id_is_temp(q->id))
+	    !p->plan->prepared->writes && !cl_id_is_temp(q->id) &&
+	    !gw_has_level(s->stmt, CL_FEATURE_SEQUENCE_USERS))
 		gw_sequence_note_use(s->stmt, a, q);
+}
+
+/* A statement without locks is not registered: it waits for no other session,
+ * so deadlock detection does not need it. */
+bool
+gw_session_register_sequence(
+    struct gw_session *s, const struct cl_sequence_users *m)
+{
+	const struct seq_state *st = map_get(s->sequences, MAP_KEY(&m->oid));
+	struct gw_rowlocks *locks = s->locks ? s->locks : s->ops.locks;
+
+	if (!st || st->used_in <= s->transactions_ended ||
+	    (s->txn == GW_TXN_FAILED && !s->locks) ||
+	    world_mono_us(s->world) - st->used_us < m->age_us ||
+	    str_eq(m->session, str_of(s->ops.session, sizeof s->ops.session)))
+		return false;
+	if (locks)
+		gw_rowlocks_note_now(locks, m->oid);
+	return true;
 }
 
 /* `guess` is set during speculation. */
@@ -405,6 +427,10 @@ nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 	else
 		TRY(draw(s, a, st, &o->u.sequence, guess));
 	st->valid = st->continues = true;
+	if (st->used_in <= s->transactions_ended) {
+		st->used_in = s->transactions_ended + 1;
+		st->used_us = world_mono_us(s->world);
+	}
 	st->reserved -= st->reserved > 0;
 	s->last_sequence = call->id;
 	call->value = st->last;

@@ -35,8 +35,9 @@ struct group {
 	const struct gw_row_change **changes;
 	uint16_t *key_slots; /* of the changes */
 	uint32_t n, cap, cap_slots;
-	uint32_t n_tables; /* changes come by table */
-	size_t key_bytes;  /* of their row keys */
+	uint32_t n_tables;   /* changes come by table */
+	uint32_t n_unshared; /* changes with a second condition */
+	size_t key_bytes;    /* of their row keys */
 };
 
 struct sharing {
@@ -130,6 +131,7 @@ share_ev(void *arg, const struct gw_row_change *c)
 	g->key_slots[g->n] = key_slot;
 	g->key_bytes += CL_KEY_PREFIX + c->key.len;
 	g->n_tables += !g->n || g->changes[g->n - 1]->table != c->table;
+	g->n_unshared += c->unshared;
 	g->changes[g->n++] = c;
 }
 
@@ -208,6 +210,11 @@ part_change(const struct gw_stmt *s, struct arena *a, struct gw_commit_part *p,
 		m->conds[m->n_conds++] =
 		    (struct cl_cond){(uint8_t)kind, key, c->stamp};
 	}
+	if (c->unshared) {
+		p->asked[m->n_conds - p->n_schemas] = c;
+		m->conds[m->n_conds++] =
+		    (struct cl_cond){CL_COND_UNSHARED, key, 0};
+	}
 	if (c->idle && !blocks_backfill(c)) {
 		if (c->locked)
 			m->writes[m->n_writes++] = (struct cl_write){
@@ -229,9 +236,11 @@ part_of(const struct gw_stmt *s, struct arena *a, const struct group *g,
 	buf_reserve(&keys, g->key_bytes);
 	p->msg.placement = g->placement;
 	p->msg.slot = g->slot;
-	p->msg.conds = NEW_N(a, struct cl_cond, (size_t)g->n + g->n_tables);
+	p->msg.conds = NEW_N(
+	    a, struct cl_cond, (size_t)g->n + g->n_unshared + g->n_tables);
 	p->msg.writes = NEW_N(a, struct cl_write, g->n);
-	p->asked = NEW_N(a, const struct gw_row_change *, g->n);
+	p->asked = NEW_N(
+	    a, const struct gw_row_change *, (size_t)g->n + g->n_unshared);
 	p->tables = NEW_N(a, const struct gw_overlay_table *, g->n_tables);
 	part_schemas(a, g, p);
 	for (uint32_t i = 0; i < g->n; i++) {

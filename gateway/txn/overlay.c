@@ -45,6 +45,7 @@ struct gw_overlay {
 	size_t paged_in; /* bytes since the last eviction */
 	const struct spill *spill;
 	bool has_large, ordered, has_departures;
+	struct gw_tables_read tables_read;
 };
 
 /* A change in memory. Its key and value follow. */
@@ -192,7 +193,9 @@ gw_change_bytes(const struct gw_row_change *c)
 	if (!c->value.len && cl_is_chunk(c->key))
 		return CL_CHUNK_DELETION_BYTES;
 	/* The key stands in the condition and in the write. */
-	return c->idle ? 0 : 2 * c->key.len + c->value.len + CHANGE_BYTES;
+	return c->idle && !c->restamps
+		   ? 0
+		   : 2 * c->key.len + c->value.len + CHANGE_BYTES;
 }
 
 void
@@ -411,7 +414,14 @@ gw_overlay_now(struct gw_overlay *o)
 struct gw_overlay_mark
 gw_overlay_mark(struct gw_overlay *o)
 {
-	return (struct gw_overlay_mark){gw_overlay_now(o), gw_overlay_bytes(o)};
+	return (struct gw_overlay_mark){
+	    gw_overlay_now(o), gw_overlay_bytes(o), o->tables_read.n};
+}
+
+struct gw_tables_read *
+gw_overlay_tables_read(struct gw_overlay *o)
+{
+	return &o->tables_read;
 }
 
 void
@@ -420,6 +430,8 @@ gw_overlay_cut(struct gw_overlay *o, struct gw_overlay_mark m)
 	/* The tree is the overlay's own; views only keep others from
 	 * changing it. */
 	o->root = (struct gw_overlay_node *)(uintptr_t)m.view.root;
+	if (m.tables_read < o->tables_read.n)
+		o->tables_read.n = (uint32_t)m.tables_read;
 	o->turn++;
 }
 

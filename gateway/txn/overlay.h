@@ -49,6 +49,8 @@ struct gw_row_change {
 	bool unfenced;  /* it was written with foreign keys ignored */
 	bool large;     /* its row, or the one it replaces, may need chunks */
 	uint16_t depth; /* of its statement: gw_overlay_rules.depth */
+	bool unshared;  /* it changes a unique value, without the row's lock */
+	bool restamps;  /* `locked`, and committed even without other writes */
 	uint64_t seq;   /* what its readers are told as its stamp */
 	const struct gw_row_change *older; /* the one put before, of any key */
 };
@@ -108,6 +110,14 @@ const struct gw_row_change *gw_overlay_newest(const struct gw_overlay *o);
  * whether the commit will be stamped above all earlier ones. */
 struct ex_chunk_id *gw_overlay_chunks(struct gw_overlay *o);
 bool *gw_overlay_ordered(struct gw_overlay *o);
+/* Storage for truncated.c; gw_overlay_cut shortens it. */
+struct gw_tables_read {
+	struct gw_table_read {
+		uint32_t oid, generation;
+	} * items;
+	uint32_t n, cap;
+};
+struct gw_tables_read *gw_overlay_tables_read(struct gw_overlay *o);
 /* Storage for overlay_index.c; gw_overlay_tidy may empty it. */
 struct gw_overlay_index {
 	uint32_t id, version;               /* of the index, and of its table */

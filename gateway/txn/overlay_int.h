@@ -22,6 +22,7 @@ struct gw_overlay_source {
 	/* Foreign key checks report parents as found without reading them, and
 	 * the commit checks them. A statement tries that once. */
 	bool assumes, has_assumed;
+	bool relied; /* on the version of a row that it has locked */
 };
 
 static inline bool

@@ -1,3 +1,4 @@
+#include "base/mutate.h"
 #include "gateway/txn/overlay_source.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
@@ -22,6 +23,7 @@
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/own_rows.h"
 #include "gateway/txn/series_view.h"
+#include "gateway/txn/truncated.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/plan/plan_tid.h"
@@ -80,12 +82,15 @@ overlay_reach(
 				     : NULL;
 }
 
-/* The partition that a read has to stay in; NULL: none. */
+/* Admits a read. *out is the partition that it has to stay in, or NULL. */
 static struct err *
 confined(struct gw_overlay_source *os, struct arena *a,
     const struct sql_scan_req *what, const struct gw_pinned **out)
 {
 	*out = NULL;
+	if (os->rules.applied == GW_AT_COMMIT && what->in_snapshot)
+		TRY(gw_truncated_check(
+		    os->src.stmt, a, os->overlay, what->table));
 	return what->anywhere ? NULL
 			      : gw_overlay_pinned(os, a, what->table, out);
 }
@@ -145,8 +150,14 @@ struct getting {
 static bool
 relies(const struct getting *g)
 {
-	return g->what->relies && g->os->rules.applied == GW_AT_COMMIT &&
-	       g->os->rules.validate;
+	enum gw_applied applied = g->os->rules.applied;
+
+	/* Outside a block, only the rows of a locking clause count. */
+	return g->what->relies && g->os->rules.validate &&
+	       (applied == GW_AT_COMMIT ||
+		   (applied == GW_AT_ITS_END && g->what->untouched &&
+		       g->what->lock >= SQL_ROW_SHARE &&
+		       !mutate("statement_locks_trusted")));
 }
 
 static void
@@ -970,7 +981,7 @@ changes_rows(struct sql_source *s, const struct cl_table *t)
 {
 	const struct gw_overlay_source *os = gw_overlay_source_of(s);
 
-	return os->rules.applied != GW_AT_COMMIT && !os->wrote &&
+	return os->rules.applied != GW_AT_COMMIT && !os->wrote && !os->relied &&
 	       gw_commit_at_leader(os->src.stmt, t);
 }
 

@@ -14,6 +14,7 @@ struct gw_overlay_view {
 struct gw_overlay_mark {
 	struct gw_overlay_view view;
 	size_t bytes;
+	size_t tables_read; /* gw_tables_read.n */
 };
 
 #endif

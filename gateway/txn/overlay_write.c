@@ -1,6 +1,7 @@
 /* Writes of a transaction go into its overlay.  A statement that is a
  * transaction by itself is committed when it finishes. */
 #include "base/mutate.h"
+#include "cluster/feature.h"
 #include "cluster/pending.h"
 #include "cluster/row.h"
 #include "expr/large.h"
@@ -596,6 +597,22 @@ check_published(const struct writing *wr, const struct sql_write *w,
 	    wr->arena, wr->os->src.stmt->catalog, w->table, first, second);
 }
 
+/* Whether the commit must wait for KEY SHARE locks on the row. A leader takes
+ * any new row version for a change of non-key columns, unless it is told. */
+static bool
+needs_unshared(const struct gw_stmt *s, const struct sql_write *w,
+    const struct gw_row_change *old)
+{
+	bool changes_key =
+	    (w->kind == SQL_UPDATE && w->tied && !w->key_stays) ||
+	    (old && (old->unshared || gw_change_deletes(old)));
+
+	return changes_key && !w->table->index &&
+	       (!s->locks || lock_held(s, w) < SQL_ROW_UPDATE) &&
+	       gw_has_level(s, CL_FEATURE_IMPLIED_LOCKS) &&
+	       !mutate("key_change_shared");
+}
+
 static struct err *
 write_one(struct writing *wr, struct sql_write *w)
 {
@@ -639,6 +656,8 @@ write_one(struct writing *wr, struct sql_write *w)
 	c.table = wr->entry;
 	if (known && !old)
 		keep_asking(os->overlay, &c);
+	c.unshared =
+	    w->kind != SQL_DELETE && needs_unshared(os->src.stmt, w, old);
 	c.unfenced = w->kind == SQL_DELETE && is_unfenced(wr, w->table);
 	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));
 	sql_count_write(&os->src.base, w->key.len + c.value.len);
@@ -829,6 +848,7 @@ gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
 	    .guarded = lock >= SQL_ROW_SHARE,
 	    .locked = os->src.stmt->locks && lock >= SQL_ROW_NO_KEY_UPDATE};
 
+	os->relied = true;
 	TRY(table_of(&wr, t, &c.table));
 	keep_asking(os->overlay, &c);
 	return gw_overlay_put(os->overlay, &c);
@@ -887,7 +907,7 @@ lost_race(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 {
 	for (size_t i = 0; i < n; i++)
 		w[i].result = SQL_WRITE_CHANGED;
-	return os->wrote ? run_again(os, a) : NULL;
+	return os->wrote || os->relied ? run_again(os, a) : NULL;
 }
 
 static bool

@@ -46,8 +46,8 @@ gw_reads_note_tables(struct gw_reads *r, const struct cl_catalog *c,
 	}
 }
 
-static bool
-is_own_change(const struct gw_stmt *s, struct arena *a, uint32_t table)
+bool
+gw_is_own_change(const struct gw_stmt *s, struct arena *a, uint32_t table)
 {
 	struct cl_hold hold;
 
@@ -89,7 +89,7 @@ has_new_descendant(const struct gw_stmt *s, struct arena *a,
 			(p->parent && (was->partitioning.parent != p->parent ||
 					  !str_eq(was->partitioning.bound->text,
 					      p->bound->text)))) &&
-		    !is_own_change(s, a, all[i]->id))
+		    !gw_is_own_change(s, a, all[i]->id))
 			return true;
 	}
 	return false;
@@ -112,7 +112,7 @@ gw_reads_same_names(
 
 		memcpy(&id, key.p, sizeof id);
 		if (then == now || !(t = cl_catalog_table(now, id)) ||
-		    is_own_change(s, a, id))
+		    gw_is_own_change(s, a, id))
 			continue;
 		was = cl_catalog_table(then, id);
 		named = cl_find_name(now, CL_TABLE, was->schema, was->name);

@@ -17,5 +17,7 @@ void gw_reads_note_tables(struct gw_reads *r, const struct cl_catalog *c,
  * tables and columns. */
 bool gw_reads_same_names(
     const struct gw_reads *r, const struct gw_stmt *s, struct arena *a);
+/* Whether the statement's transaction has created or changed the table. */
+bool gw_is_own_change(const struct gw_stmt *s, struct arena *a, uint32_t table);
 
 #endif

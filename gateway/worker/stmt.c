@@ -38,6 +38,8 @@ gw_stmt_begin(struct gw_stmt *s, struct gw_worker *w, struct gw_ops *ops,
 	s->pending = NULL;
 	s->atomic_locks = NULL;
 	s->alone = false;
+	s->needs = NULL;
+	s->names_session = false;
 	s->away.n = 0;
 	s->stale = s->again = s->remains = false;
 	s->applied = 0;

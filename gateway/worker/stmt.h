@@ -114,6 +114,12 @@ struct gw_stmt {
 	bool remains; /* failed, and has left definitions behind: it is not to
 		       * be run again */
 	uint64_t applied; /* rows surely written so far */
+
+	/* The privileges of a statement that changes or locks rows; else NULL.
+	 */
+	const struct sql_need *needs;
+	/* Its reads name their session, since one has met a barrier. */
+	bool names_session;
 };
 
 void gw_ops_init(struct gw_ops *ops, struct gw_worker *w);

@@ -216,6 +216,88 @@ def locking_a_view_locks_its_tables():
     fails(run(a, "begin"), "lock xl_missing", errors.UndefinedTable)
 
 
+# ---- locks that statements imply ----
+
+def jobs():
+    return run(session(), "drop table if exists xl_job",
+               "create table xl_job (id serial primary key, code text unique, n int)",
+               "insert into xl_job (code) values ('a'), (null)")
+
+
+@claim
+def a_statement_without_matches_waits_for_a_table_lock_and_finds_the_new_row():
+    a, b = jobs(), session()
+    for begin, mode, sql in (
+            ("select", "share", "update xl_job set n = 1 where id = 9 returning id"),
+            ("begin", "exclusive", "update xl_job set n = 1 where id = 9 returning id"),
+            ("select", "access exclusive",
+             "delete from xl_job where code = 'x' returning id"),
+            ("begin", "share", "delete from xl_job where n = 5 returning id"),
+            ("begin", "exclusive", "select id from xl_job where n = 5 for share")):
+        run(a, "delete from xl_job where id = 9", "begin",
+            "lock xl_job in %s mode" % mode, "insert into xl_job values (9, 'x', 5)")
+        later = blocked(run(b, begin), sql, a)
+        run(a, "commit")
+        equal((later.end(), later.rows), (None, [(9,)]))
+        run(b, "commit")
+
+
+@claim
+def key_share_blocks_only_changes_of_unique_values():
+    a, b = jobs(), run(session(), "set lock_timeout = '10s'")
+    for key in 1, 2:
+        run(a, "begin", "select from xl_job where id = %d for key share" % key)
+        run(b, "update xl_job set n = 1, code = code")
+        later = blocked(b, "update xl_job set code = id where id = %d" % key, a)
+        run(a, "commit")
+        equal(later.end(), None)
+
+
+@claim
+def a_transaction_that_only_locks_a_row_does_not_abort_an_older_snapshot():
+    a = jobs()
+    b = run(session(), "begin isolation level repeatable read", "table xl_job")
+    run(a, "begin", "select from xl_job for update", "commit")
+    run(b, "update xl_job set n = 1", "commit")
+
+
+@claim
+def an_open_reader_never_sees_the_effect_of_another_truncate():
+    a, count = jobs(), "select count(*) from xl_job"
+    run(a, "begin", count, "savepoint s", "truncate xl_job")
+    equal(one(a, count), 0)
+    equal(one(run(a, "rollback to s"), count), 2)
+    if os.environ.get("CLIENTS_ORACLE"):
+        blocked(session(), "truncate xl_job", a)
+        run(a, "commit")
+        return
+    run(a, "commit", "begin", count)
+    b = run(session(), "vacuum full xl_job")
+    equal(one(a, count), 2)
+    run(b, "truncate xl_job")
+    fails(a, count, errors.SerializationFailure)
+    equal(one(run(a, "rollback", "begin"), count), 0)
+
+
+@claim
+def alter_sequence_waits_for_inserters_but_not_for_other_writers():
+    a, b, insert = jobs(), session(), "insert into xl_job default values"
+    run(session(), "begin", "update xl_job set n = 1")
+    for change in "restart 100", "increment 5":
+        alter = "alter sequence xl_job_id_seq " + change
+        run(a, "begin", insert)
+        fails(run(session(), "set lock_timeout = 50"), alter, errors.LockNotAvailable)
+        later = blocked(b, alter, a)
+        run(a, insert, "commit")
+        equal(later.end(), None)
+    equal(rows(a, "select id from xl_job where id > 2 order by 1"),
+          [(3,), (4,), (100,), (101,)])
+    run(a, "begin", insert)
+    later = blocked(run(b, "begin", "select pg_advisory_xact_lock(120)"), alter, a)
+    waits = later, Later(a, "select pg_advisory_xact_lock(120)")
+    equal([e.pgcode for e in (w.end() for w in waits) if e], ["40P01"])
+
+
 # ---- pg_locks ----
 
 @claim

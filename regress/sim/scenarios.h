@@ -13,6 +13,7 @@
 extern const struct scenario scenario_advisory;
 extern const struct scenario scenario_own_duplicate;
 extern const struct scenario scenario_lock_failover;
+extern const struct scenario scenario_lock_loss, scenario_lock_implied;
 extern const struct scenario scenario_atomic;
 extern const struct scenario scenario_atomic_move;
 extern const struct scenario scenario_backup;

@@ -196,7 +196,8 @@ send_fiber(void *arg)
 	struct script_session *x = arg;
 	uint64_t started;
 
-	if (client_query(&x->client, &x->result, &started, "%s", x->sql))
+	if (client_query(&x->client, &x->result, &started, "%s", x->sql) &&
+	    !(x->may_deadlock && strcmp(x->result.sqlstate, "40P01") == 0))
 		client_expect_fair(&x->client, &x->result);
 	x->busy = false;
 }

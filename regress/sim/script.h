@@ -28,6 +28,7 @@ struct script_session {
 	const char *sql;
 	struct sim_pg_result result;
 	bool busy;
+	bool may_deadlock; /* 40P01 is a fair error */
 };
 
 struct script_frame {

@@ -298,7 +298,7 @@ arbitrary(struct rig *r)
 		    .n_wanted = below(2),
 		    .wait_us = below(2)};
 		struct cl_table_lock t = {m.session, below(3), below(3),
-		    below(2), below(11), below(5), below(2)};
+		    below(2), below(11), below(5), below(2), below(2) * 0x103u};
 		struct cl_objects_locked out;
 
 		for (int k = 0; k < 3; k++)

@@ -1,6 +1,8 @@
 #include "storage/txn/deadlock.h"
 
+#include "base/map.h"
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "storage/raft/link.h"
 #include "storage/runtime/peer.h"
 #include "storage/txn/lockmgr.h"
@@ -71,26 +73,72 @@ struct search {
 	struct st_lock_owner *reached;
 	uint32_t n, n_done, cap;
 	uint32_t asks;
+	struct map *silent; /* nodes that have failed to answer, by id */
+	uint32_t running;   /* inquiries */
+	struct cond answered;
 };
 
-/* Asks another node for the session's blockers, until an answer repeats. */
-static void
-remote_blockers(struct search *s, uint32_t member,
-    const struct st_lock_owner *of, struct st_blockers *out)
-{
-	struct cl_waits_get m = {str_of(of->session, sizeof of->session)};
-	struct st_lock_owner next;
-	struct st_reply_msg in;
-	uint32_t before;
+/* The requests to one node about one session. */
+struct inquiry {
+	struct search *search;
+	uint32_t member;
+	const struct st_lock_owner *of;
+	struct st_blockers *out;
+};
 
-	do {
-		before = out->n;
-		if (s->asks++ < ASKS_MAX && st_link_alive(s->node, member) &&
-		    !st_member_call(s->node, s->arena, member, CL_MSG_WAITS_GET,
-			&m, world_mono_us(s->node->world) + ASK_US, &in) &&
-		    in.kind == CL_MSG_WAITS && take_answer(in.msg, &next))
-			st_blockers_add(out, &next);
-	} while (out->n > before);
+static bool
+ask_once(const struct inquiry *q, struct st_lock_owner *blocker)
+{
+	struct cl_waits_get m = {str_of(q->of->session, sizeof q->of->session)};
+	struct search *s = q->search;
+	struct st_reply_msg in;
+
+	if (s->asks++ >= ASKS_MAX)
+		return false;
+	if (!st_member_call(s->node, s->arena, q->member, CL_MSG_WAITS_GET, &m,
+		world_mono_us(s->node->world) + ASK_US, &in))
+		return in.kind == CL_MSG_WAITS && take_answer(in.msg, blocker);
+	if (!mutate("silent_node_asked_again"))
+		map_put(s->silent, MAP_KEY(&q->member), s);
+	return false;
+}
+
+/* Asks for the session's blockers, until an answer repeats. */
+static void
+inquiry_fiber(void *arg)
+{
+	const struct inquiry *q = arg;
+	struct st_blockers named = {.n = 0};
+	struct st_lock_owner next;
+
+	for (uint32_t i = 0; i == named.n && ask_once(q, &next); i++) {
+		st_blockers_add(&named, &next);
+		st_blockers_add(q->out, &next);
+	}
+	if (--q->search->running == 0)
+		cond_signal(&q->search->answered);
+}
+
+/* Asks all other nodes at once. Nodes that hang but still send heartbeats thus
+ * cost a search one ASK_US together, however long the cycle is. */
+static void
+remote_blockers(
+    struct search *s, const struct st_lock_owner *of, struct st_blockers *out)
+{
+	LIST_FOREACH(at, &s->node->links)
+	{
+		struct inquiry q = {
+		    s, LIST_ENTRY(at, struct st_link, link)->member, of, out};
+
+		if (!st_link_alive(s->node, q.member) ||
+		    map_get(s->silent, MAP_KEY(&q.member)))
+			continue;
+		s->running++;
+		fiber_spawn(s->node->world, "deadlock", FIBER_STACK_NODE,
+		    inquiry_fiber, arena_dup(s->arena, &q, sizeof q));
+	}
+	while (s->running)
+		cond_wait_hard(&s->answered);
 }
 
 /* Only a barrier waits at several nodes at once. */
@@ -102,13 +150,8 @@ all_blockers(
 
 	out->n = 0;
 	local_blockers(s->node, of->session, out);
-	if (out->n && !(h && h->n_barriers))
-		return;
-	LIST_FOREACH(at, &s->node->links)
-	{
-		remote_blockers(
-		    s, LIST_ENTRY(at, struct st_link, link)->member, of, out);
-	}
+	if (!out->n || (h && h->n_barriers))
+		remote_blockers(s, of, out);
 }
 
 /* The later it began, the younger; sessions part those of one stamp. */
@@ -165,6 +208,8 @@ st_deadlock(struct st_node *n, const struct st_lock_owner *who)
 	struct st_blockers blockers = {.n = 0};
 	bool cycle;
 
+	s.silent = map_new(s.arena);
+	cond_init(&s.answered, n->world);
 	local_blockers(n, who->session, &blockers);
 	while (!(cycle = reach(&s, &blockers)) && s.n_done < s.n &&
 	       s.asks < ASKS_MAX) {

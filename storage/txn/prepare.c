@@ -110,7 +110,9 @@ shared_keys(const struct cl_propose *m, struct str *shared)
 		struct str key = m->conds[i].key;
 
 		if (m->conds[i].kind == CL_COND_SCHEMA ||
-		    m->conds[i].kind == CL_COND_LEASED)
+		    m->conds[i].kind == CL_COND_LEASED ||
+		    (m->conds[i].kind == CL_COND_UNSHARED && w &&
+			str_eq(m->writes[w - 1].key, key)))
 			continue;
 		while (w < m->n_writes && cl_key_cmp(m->writes[w].key, key) < 0)
 			w++;

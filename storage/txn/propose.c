@@ -137,6 +137,7 @@ st_prop_message(struct arena *a, const struct cl_propose *m)
 		const struct cl_cond *c = &m->conds[i];
 
 		if ((c->kind < CL_COND_ABSENT || c->kind > CL_COND_EXCLUDES) &&
+		    c->kind != CL_COND_UNSHARED &&
 		    (c->kind != CL_COND_LEASED || i + 1 < m->n_conds))
 			return malformed(a, "unknown kind of condition");
 		if (c->kind == CL_COND_SCHEMA && c->key.len != 4)
@@ -531,7 +532,7 @@ static bool
 needs_row(const struct cl_cond *c)
 {
 	return c->kind != CL_COND_SCHEMA && c->kind != CL_COND_EXCLUDES &&
-	       c->kind != CL_COND_LEASED;
+	       c->kind != CL_COND_LEASED && c->kind != CL_COND_UNSHARED;
 }
 
 /* Runs on an engine thread. */

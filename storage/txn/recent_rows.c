@@ -75,7 +75,7 @@ has_all(struct str list, const struct cl_cond *c, const struct cl_cond *end)
 		struct str key;
 		cl_stamp stamp;
 
-		if (c->kind == CL_COND_SCHEMA)
+		if (c->kind == CL_COND_SCHEMA || c->kind == CL_COND_UNSHARED)
 			continue;
 		if (c->kind != CL_COND_STAMP)
 			return false;

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/feature.h"
 #include "cluster/key.h"
 #include "storage/raft/serving.h"
 #include "storage/read/read.h"
@@ -196,6 +197,15 @@ st_holder_leave(struct st_node *n, struct st_holder *h)
 		holder_end(n, h);
 }
 
+/* Ends a holder whose transaction may still be running. */
+static void
+holder_revoke(struct st_node *n, struct st_holder *h)
+{
+	if (h->n && !mutate("revocation_unrecorded"))
+		n->rowlocks->revoked_stamp = n->newest_write;
+	holder_end(n, h);
+}
+
 void
 st_rowlocks_forget(struct st_node *n)
 {
@@ -208,7 +218,7 @@ st_rowlocks_forget(struct st_node *n)
 			    LIST_ENTRY(at, struct st_holder, link);
 
 			if (h->until_us < now && !h->running)
-				holder_end(n, h);
+				holder_revoke(n, h);
 		}
 }
 
@@ -226,7 +236,7 @@ st_holders_evict(struct st_node *n, const struct st_blockers *blockers)
 
 		if (h && !h->n_barriers &&
 		    now > h->heard_us + ST_SESSION_SILENT_US)
-			holder_end(n, h);
+			holder_revoke(n, h);
 	}
 }
 
@@ -274,7 +284,9 @@ look_and_wait(struct st_node *n, struct st_lock_req *req, struct cond *granted,
 					      : CL_REFUSE_NONE;
 		if (look < check)
 			continue;
-		if (x && req->n_blocked && st_deadlock(n, req->by))
+		/* The lock may be granted during the search. */
+		if (x && req->n_blocked && st_deadlock(n, req->by) &&
+		    req->n_blocked)
 			return CL_REFUSE_DEADLOCK;
 		check = world_mono_us(n->world) + ST_DEADLOCK_LOOK_US;
 	}
@@ -680,6 +692,10 @@ serve(struct st_node *n, struct arena *a, struct st_holder *h,
 		is_free(n, h, m->points[0].key, (enum cl_row_lock)m->strength));
 
 	if (mode_of(m) == CL_LOCK_THERE && !at_once) {
+		/* The holder of a table lock may be inserting the row. */
+		out->reason = (uint8_t)pass_barriers(n, h, m, deadline_us);
+		if (out->reason)
+			return NULL;
 		TRY(look(n, a, m, catalog, deadline_us, wanted, out));
 		if (out->reason)
 			return NULL;
@@ -722,6 +738,27 @@ check_leading(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	return NULL;
 }
 
+/* Returns the lock horizon of the points: any lost lock on these rows was
+ * granted on a version below it. A lock is lost with a leader, with a table's
+ * change of group, or by holder_revoke. */
+static cl_stamp
+lock_horizon(struct st_node *n, const struct cl_lock *m)
+{
+	cl_stamp last = n->rowlocks->revoked_stamp;
+
+	for (uint32_t i = 0; i < m->n_points; i++) {
+		const struct st_group *g =
+		    st_group_find(n, m->points[i].placement, m->points[i].slot);
+
+		if (!g || !n->conf.row_locks_max)
+			return UINT64_MAX;
+		if (g->inherited_stamp > last &&
+		    !mutate("earlier_leaders_locks_ignored"))
+			last = g->inherited_stamp;
+	}
+	return last + 1;
+}
+
 static struct err *
 malformed(struct arena *a)
 {
@@ -751,6 +788,10 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 		return NULL;
 	}
 	e = serve(n, a, h, m, catalog, deadline_us, out);
+	if (m->n_points && !m->wait_us &&
+	    cl_catalog_cluster(n->catalog.snap)->level >=
+		CL_FEATURE_IMPLIED_LOCKS)
+		out->snapshot = lock_horizon(n, m);
 	if (h->was_barred && m->n_points &&
 	    cl_catalog_cluster(n->catalog.snap)->level >= CL_LEVEL_SAFETY) {
 		out->unsettled = CL_ROWS_AFTER_BARRIER;
@@ -931,6 +972,9 @@ wants_of(const struct cl_propose *m, struct st_lock_want *wants)
 	for (uint32_t i = 0; i < m->n_conds; i++)
 		if (m->conds[i].kind == CL_COND_PRESENT) {
 			wants[n].lock = CL_ROW_KEY_SHARE;
+			wants[n++].key = m->conds[i].key;
+		} else if (m->conds[i].kind == CL_COND_UNSHARED) {
+			wants[n].lock = CL_ROW_UPDATE;
 			wants[n++].key = m->conds[i].key;
 		}
 	for (uint32_t i = 0; i < m->n_writes; i++) {

@@ -25,6 +25,7 @@ struct st_table_wait {
 	uint32_t table;
 	enum cl_table_mode mode;
 	uint8_t passes;       /* cl_lock_passes */
+	bool reads;           /* a read waits, and not a lock request */
 	uint64_t last_holder; /* later holders are not waited for; 0: all are */
 	uint64_t until_us;    /* the wait is over after this time */
 };
@@ -84,6 +85,8 @@ struct st_rowlocks {
 	/* exclusion_locks.c */
 	struct list new_entries, claims;
 	size_t claim_bytes;
+	/* No row version was above this when a session last lost its locks. */
+	cl_stamp revoked_stamp;
 };
 
 struct st_holder *st_holder_find(struct st_node *n, const uint8_t *session);

@@ -150,7 +150,8 @@ blocks(struct st_node *n, const struct barrier *b,
 	if (b->table != what->table || b->last_holder ||
 	    st_lock_same_owner(&b->holder->by, by))
 		return false;
-	if (what->mode == CL_ACCESS_SHARE)
+	if (what->reads && (b->blocks_reads || what->mode == CL_ACCESS_SHARE ||
+			       b->mode == CL_SCHEMA_CHANGE))
 		return b->blocks_reads;
 	return (cl_mode_conflicts(b->mode) & CL_MODE_BIT(what->mode)) &&
 	       !(what->passes & cl_lock_passes(b->mode)) &&
@@ -187,10 +188,24 @@ st_barriers_block(struct st_node *n, const struct st_lock_owner *by,
 	return find_barriers(n, by, &what, NULL);
 }
 
-bool
-st_table_unreadable(struct st_node *n, const uint8_t *session, uint32_t table)
+/* Returns what a read of the table waits for. The intent's table differs from
+ * that for the entries of a unique index. */
+static struct st_table_wait
+wait_of_read(uint32_t table, uint64_t intent)
 {
-	struct st_table_wait what = {.table = table, .mode = CL_ACCESS_SHARE};
+	struct cl_intent i = cl_intent_unpack(intent);
+
+	return (struct st_table_wait){.table = i.table ? i.table : table,
+	    .mode = i.table ? i.mode : CL_ACCESS_SHARE,
+	    .passes = i.passes,
+	    .reads = true};
+}
+
+bool
+st_table_unreadable(
+    struct st_node *n, const uint8_t *session, uint32_t table, uint64_t intent)
+{
+	struct st_table_wait what = wait_of_read(table, intent);
 	struct st_lock_owner by = {.age = 0};
 
 	if (session)
@@ -220,7 +235,7 @@ st_barriers_await(struct st_node *n, struct st_holder *h,
 	if (!find_barriers(n, &h->by, what, NULL))
 		return CL_REFUSE_NONE;
 	begin_wait(n, h, what, until_us);
-	h->was_barred |= what->mode != CL_ACCESS_SHARE;
+	h->was_barred |= !what->reads;
 	while (!why && find_barriers(n, &h->by, what, NULL)) {
 		enum wake w = cond_wait(&n->rowlocks->barrier_removed,
 		    check_us < until_us ? check_us : until_us);
@@ -426,8 +441,7 @@ static enum cl_lock_state
 await_read(
     struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
 {
-	struct st_table_wait what = {
-	    .table = m->table, .mode = CL_ACCESS_SHARE};
+	struct st_table_wait what = wait_of_read(m->table, m->intent);
 	enum cl_refusal why = st_barriers_await(
 	    n, h, &what, world_mono_us(n->world) + m->wait_us);
 

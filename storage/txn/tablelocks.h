@@ -11,9 +11,9 @@
 struct err *st_table_lock_serve(struct st_node *n, struct arena *a,
     const struct cl_table_lock *m, struct cl_objects_locked *out);
 /* Returns whether a barrier keeps the session from reading the table.
- * `session` is NULL for one that has no table locks. */
+ * `session` is NULL for one that has no table locks; `intent` is as in READ. */
 bool st_table_unreadable(
-    struct st_node *n, const uint8_t *session, uint32_t table);
+    struct st_node *n, const uint8_t *session, uint32_t table, uint64_t intent);
 
 /* ---- for rowlocks.c and barrier_recovery.c ---- */
 

@@ -1,4 +1,5 @@
 /* CREATE and ALTER SEQUENCE. */
+#include "cluster/feature.h"
 #include "gateway/commands/create.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/pending.h"
@@ -171,7 +172,10 @@ gw_sequence_alter(struct gw_portal *p, const struct cl_sequence *q,
 	struct gw_seq_value to = {0, false};
 
 	TRY(gw_seq_options_read(p->arena, options, false, &o));
-	if (changes_values(&o))
+	if (changes_values(&o) &&
+	    gw_has_level(&p->stmt, CL_FEATURE_SEQUENCE_USERS))
+		TRY(gw_sequence_await_users(&p->stmt, p->arena, q, o.restart));
+	else if (changes_values(&o))
 		TRY(gw_table_await_writers(&p->stmt, p->arena, q->id,
 		    gw_settings_derived(gw_session_settings(s))->ddl_wait_us));
 	TRY(check_value(p, &o, q, &to.last));

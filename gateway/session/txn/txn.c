@@ -23,6 +23,7 @@
 #include "gateway/session/txn/txn_snapshot.h"
 #include "gateway/session/txn/txn_xid.h"
 #include "gateway/txn/commit.h"
+#include "gateway/txn/held_rows.h"
 #include "gateway/txn/reads_schema.h"
 #include "gateway/txn/temp_nested.h"
 #include "sql/access/need.h"
@@ -485,14 +486,17 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 				&p->stmt, a, &p->env, s->overlay, reads, &c));
 		*open = !reads;
 		if (s->snapshot && !c.n)
-			return NULL;
+			break;
 		if (full)
 			TRY(read_too_much(s, p, c.n > 0));
 		else if (reads && !c.n)
-			return gw_reads_verify(reads, &p->stmt, a);
+			TRY(gw_reads_verify(reads, &p->stmt, a));
 		TRY(gw_commit_run(&p->stmt, a, &c, open));
 	} while (c.moved);
-	return NULL;
+	if (c.n || s->atomic)
+		return NULL;
+	return gw_held_rows_commit(
+	    &p->stmt, a, &p->env, gw_overlay_now(s->overlay));
 }
 
 /* ---- DDL in a block below CL_LEVEL_QUERY ---- */
@@ -830,6 +834,7 @@ static void
 end_block(struct gw_session *s, const struct gw_portal *p, bool committed)
 {
 	s->blocks_ended++;
+	s->transactions_ended++;
 	s->nesting.promoted = false;
 	gw_descriptors_end_txn(s);
 	end_writes(s, committed);

@@ -125,6 +125,8 @@ gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
 	p->stmt.snapshot = p->run->snapshot = NULL;
 	if (!is_query(p))
 		return NULL;
+	if (p->plan->prepared->writes || p->plan->prepared->locks)
+		p->stmt.needs = p->plan->prepared->needs;
 	TRY(gw_pending_before_read(&p->stmt, p->arena, p->plan->prepared));
 	TRY(gw_txn_snapshot_query(s, p));
 	return gw_txn_snapshot_check(p, p->plan->prepared);

@@ -1,0 +1,21 @@
+/* COMMIT of a transaction that has locked rows and written none.
+ *
+ * A row lock can be lost, and such a transaction has no preconditions that
+ * would show it. So it locks its rows again, without waiting, and compares
+ * their versions. A version below the leader's *lock horizon* may also be held
+ * by a transaction that has lost its lock. The commit gives such a row a new
+ * version, so that only one of the two succeeds. See doc/internals/locking.md.
+ */
+#ifndef GATEWAY_TXN_HELD_ROWS_H
+#define GATEWAY_TXN_HELD_ROWS_H
+
+#include "gateway/txn/overlay.h"
+#include "gateway/worker/stmt.h"
+#include "sql/sql.h"
+
+/* Fails with 40001 if another transaction has locked or changed one of the
+ * rows, or as gw_commit_run does. Sends nothing if no row is locked. Yields. */
+struct err *gw_held_rows_commit(struct gw_stmt *s, struct arena *a,
+    const struct sql_env *env, struct gw_overlay_view rows);
+
+#endif

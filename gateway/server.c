@@ -562,5 +562,5 @@ bool
 gw_server_ready(const struct gw_server *s)
 {
 	return s->state == SERVER_RUNNING && gw_worker_ready(s->control) &&
-	       !gw_probe_out_of_disk(s->probe);
+	       !gw_probe_out_of_disk(s->probe) && !gw_probe_cut_off(s->probe);
 }

@@ -147,6 +147,13 @@ const struct conf_item st_conf_items[] = {
 	"last heard from a quorum. Failover takes at least this long. 0: a "
 	"quorum confirms every batch of reads. Use the same value on all "
 	"nodes."},
+    {"storage.disk_stall", CONF_DURATION, "3s", 0, 3600ll * 1000000, "TIME",
+	"Duration of one flush from which this node's disk counts as stalled. "
+	"It counts as slow if most flushes take a tenth of that. Healthier "
+	"nodes then lead its shards. 0: flushes are not timed."},
+    {"storage.forwarding", CONF_BOOL, "on", 0, 0, NULL,
+	"Forward the connections of nodes and gateways that have lost their "
+	"direct link to another node."},
     {"storage.heartbeat", CONF_DURATION, "100ms", 10000, 10000000, "TIME",
 	"Time between heartbeats of two nodes that hold replicas of the "
 	"same shard. Other pairs of nodes use ten times this value."},
@@ -234,6 +241,8 @@ st_conf_defaults(struct st_conf *c)
 	    .drain_us = 10000000u,
 	    .leader_lease_us = 600000u,
 	    .beat_us = 100000u,
+	    .disk_stall_us = 3000000u,
+	    .forwarding = true,
 	    .log_retention = 64u << 20,
 	    .resync_rate = 32u << 20,
 	    .move_rate = 32u << 20,
@@ -300,6 +309,8 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->drain_us = (uint64_t)conf_int(c, "storage.drain");
 	out->leader_lease_us = (uint64_t)conf_int(c, "storage.leader_lease");
 	out->beat_us = (uint64_t)conf_int(c, "storage.heartbeat");
+	out->disk_stall_us = (uint64_t)conf_int(c, "storage.disk_stall");
+	out->forwarding = conf_bool(c, "storage.forwarding");
 	out->log_retention = (uint64_t)conf_int(c, "storage.log_retention");
 	out->resync_rate = (uint64_t)conf_int(c, "storage.resync_rate");
 	out->move_rate = (uint64_t)conf_int(c, "storage.move_rate");

@@ -5,6 +5,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/group.h"
 #include "storage/raft/link.h"
+#include "storage/raft/sickness.h"
 #include "storage/read/read.h"
 
 #define PAGE_GROUPS 1024u
@@ -127,6 +128,7 @@ st_facts_member(struct st_node *n, struct arena *a, struct cl_member_info *out)
 	out->held = st_facts_held(n);
 	out->leading = n->n_leading;
 	out->incomplete = n->n_incomplete;
+	out->has_problems = st_sickness_has_problems(n);
 	st_facts_others(n, a, &out->others, &out->n_others);
 	return NULL;
 }

@@ -48,7 +48,8 @@ stopped_ev(void *arg)
 static bool
 page_ready(void *arg)
 {
-	return st_node_ready(arg) && !st_node_out_of_disk(arg);
+	return st_node_ready(arg) && !st_node_out_of_disk(arg) &&
+	       !st_node_withdrawn(arg);
 }
 
 static void

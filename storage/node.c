@@ -674,6 +674,12 @@ st_node_out_of_disk(const struct st_node *n)
 	return n->state <= ST_NODE_SERVING && !engine_writable(n->engine);
 }
 
+bool
+st_node_withdrawn(const struct st_node *n)
+{
+	return n->withdrawn;
+}
+
 uint32_t
 st_node_member(const struct st_node *n)
 {

@@ -94,6 +94,8 @@ struct st_conf {
 	uint64_t spread_bytes;      /* of a placement's rows; 0 = no limit */
 	uint64_t merge_after_us;    /* of idleness; 0 = never */
 	uint32_t split_rate;        /* keys per second that count as load */
+	uint64_t disk_stall_us; /* of one flush; 0 = flushes are not timed */
+	bool forwarding;        /* for the detours of other programs */
 
 	const struct st_observer *observer; /* NULL outside tests */
 };
@@ -165,6 +167,8 @@ bool st_node_closed(const struct st_node *n);
 bool st_node_ready(const struct st_node *n);
 /* True while the node refuses writes for lack of disk space. */
 bool st_node_out_of_disk(const struct st_node *n);
+/* True while the node is so sick that it refuses gateways. */
+bool st_node_withdrawn(const struct st_node *n);
 /* One JSON object: version, member, cluster, catalog, groups, tables... Fields
  * are only ever added. */
 void st_node_status(struct st_node *n, struct buf *json);

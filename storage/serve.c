@@ -22,6 +22,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/follow.h"
 #include "storage/raft/link.h"
+#include "storage/raft/sickness.h"
 #include "storage/read/read.h"
 #include "storage/read/sample.h"
 #include "storage/recover/survivor.h"
@@ -945,6 +946,8 @@ static const struct {
     {CL_MSG_LEAD, serve_lead},
     {CL_MSG_APPEND, serve_append},
     {CL_MSG_BEAT, serve_beat},
+    {CL_MSG_FORWARD, st_forward_serve},
+    {CL_MSG_PROBLEMS_GET, st_problems_serve},
     {CL_MSG_RESYNC_GET, serve_resync_get},
     {CL_MSG_HISTORY_GET, serve_history_get},
     {CL_MSG_LOWEST_HOLD_GET, serve_lowest_hold},
@@ -997,6 +1000,7 @@ dispatch(struct st_request *r)
 	if (r->node->waits && r->frame.kind != CL_MSG_INVITE)
 		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
 		    "this node is not yet part of a cluster");
+	TRY(st_sickness_admit(r));
 	for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {
 		if (requests[i].kind != r->frame.kind)
 			continue;

@@ -12,6 +12,7 @@
 #include "storage/member/join.h"
 #include "storage/raft/group.h"
 #include "storage/raft/link.h"
+#include "storage/raft/sickness.h"
 #include "storage/runtime/node_int.h"
 #include "storage/status.h"
 
@@ -226,6 +227,16 @@ disk(const struct st_node *n)
 	return j;
 }
 
+static json_t *
+problem(const struct st_node *n, struct arena *a)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_sickness_describe(&b, st_sickness_report(n).flags);
+	return b.len ? text(buf_view(&b)) : json_null();
+}
+
 void
 st_node_status(struct st_node *n, struct buf *out)
 {
@@ -235,6 +246,7 @@ st_node_status(struct st_node *n, struct buf *out)
 	json_object_set_new(j, "program", text(STR("skaidb-storage")));
 	json_object_set_new(j, "version", text(str_c(PACKAGE_VERSION)));
 	json_object_set_new(j, "state", text(str_c(states[n->state])));
+	json_object_set_new(j, "problem", problem(n, out->arena));
 	json_object_set_new(j, "member", json_integer(st_node_member(n)));
 	json_object_set_new(j, "incarnation", json_integer(n->id.incarnation));
 	json_object_set_new(j, "address", text(st_own_addr(n)));

@@ -243,6 +243,10 @@ static const struct cl_pages_checked pages_checked = {
 static const struct cl_repair repair = {.groups = elsewhere, .n_groups = 1};
 static const struct cl_repaired repaired = {
     .different = 3, .rows = 4, .bytes = 5, .groups = elsewhere, .n_groups = 1};
+static const struct cl_forward forward = {.addr = {"a:1", 3}};
+static const struct cl_problems_get problems_get = {.unused = 0};
+static struct cl_problem problem = {.member = 1, .flags = 0x104, .via = 3};
+static const struct cl_problems problems = {.items = &problem, .n_items = 1};
 static const struct cl_member_get member_get = {.unused = 0};
 static const struct cl_member_info member_info = {.serving = 1,
     .level = 2,
@@ -619,6 +623,9 @@ static const struct sample {
 	"01000000 0200 03000000 04000000"},
     {CL_MSG_PAGES_CHECK, &pages_check, "0170 01"},
     {CL_MSG_PAGES_CHECKED, &pages_checked, "0170 0164 016f"},
+    {CL_MSG_FORWARD, &forward, "03613a31"},
+    {CL_MSG_PROBLEMS_GET, &problems_get, "00"},
+    {CL_MSG_PROBLEMS, &problems, "01 01000000 0401000000000000 03000000"},
     {CL_MSG_MEMBER_GET, &member_get, "00"},
     {CL_MSG_MEMBER_INFO, &member_info,
 	"01 02000000 03000000 04000000 05000000 "

@@ -46,6 +46,41 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} keeps winning elections, so leadership keeps changing."
 
+      - alert: SkaidbDiskStalled
+        expr: skaidb_node_disk_stalled > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of node {{ $labels.instance }} does not complete its flushes."
+
+      - alert: SkaidbDiskSlow
+        expr: skaidb_node_disk_slow > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of node {{ $labels.instance }} is slow."
+
+      - alert: SkaidbIncomingBlocked
+        expr: skaidb_node_incoming_blocked > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Other nodes cannot connect to node {{ $labels.instance }}."
+
+      - alert: SkaidbOutgoingBlocked
+        expr: skaidb_node_outgoing_blocked > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot connect to the other nodes."
+
+      - alert: SkaidbLinkBroken
+        expr: skaidb_net_detours > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reaches a node only through another node."
+
       - alert: SkaidbClockSkew
         expr: skaidb_node_clock_wrong == 1
         for: 1m

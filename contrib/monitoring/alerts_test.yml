@@ -89,6 +89,66 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'skaidb_node_disk_stalled{job="skaidb-storage",instance="bad"}', values: '1x40'}
+      - {series: 'skaidb_node_disk_stalled{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbDiskStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "The disk of node bad does not complete its flushes."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_disk_slow{job="skaidb-storage",instance="bad"}', values: '1x40'}
+      - {series: 'skaidb_node_disk_slow{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbDiskSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "The disk of node bad is slow."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_incoming_blocked{job="skaidb-storage",instance="bad"}', values: '1x40'}
+      - {series: 'skaidb_node_incoming_blocked{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbIncomingBlocked
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Other nodes cannot connect to node bad."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_node_outgoing_blocked{job="skaidb-storage",instance="bad"}', values: '1x40'}
+      - {series: 'skaidb_node_outgoing_blocked{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbOutgoingBlocked
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "Node bad cannot connect to the other nodes."
+
+  - interval: 1m
+    input_series:
+      - {series: 'skaidb_net_detours{job="skaidb-storage",instance="bad"}', values: '1x40'}
+      - {series: 'skaidb_net_detours{job="skaidb-storage",instance="good"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: SkaidbLinkBroken
+        exp_alerts:
+          - exp_labels: {severity: warning, job: skaidb-storage, instance: bad}
+            exp_annotations:
+              summary: "bad reaches a node only through another node."
+
+  - interval: 1m
+    input_series:
       - {series: 'skaidb_node_clock_wrong{job="skaidb-storage",instance="bad"}', values: '1x40'}
       - {series: 'skaidb_node_clock_wrong{job="skaidb-storage",instance="good"}', values: '0x40'}
     alert_rule_test:

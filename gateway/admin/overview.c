@@ -97,8 +97,17 @@ static void
 warn_of_member(struct gw_admin_call *c, const json_t *m)
 {
 	const json_t *disk = json_object_get(m, "disk");
-	const char *name = text_of(m, "alias");
+	const char *name = text_of(m, "alias"),
+		   *problem = text_of(m, "problem");
 
+	/* A full disk has a warning of its own. */
+	if (*problem && strcmp(problem, "disk full") != 0 &&
+	    strcmp(problem, "recovering") != 0)
+		warn(c, "node_sick",
+		    arena_printf(
+			c->arena, "Node %s has a problem: %s.", name, problem),
+		    "Repair the machine or its network. The node recovers by "
+		    "itself.");
 	if (is_down(m))
 		warn(c, "node_down",
 		    arena_printf(c->arena, "Node %s does not answer.", name),

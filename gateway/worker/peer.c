@@ -19,6 +19,42 @@ gw_peer_conf_defaults(struct gw_peer_conf *c)
 	};
 }
 
+static const struct cl_catalog *
+catalog_ev(void *owner)
+{
+	return TAKE(struct gw_peers, owner, GW_PEERS_MAGIC)->newest;
+}
+
+static bool
+reaches_ev(void *owner, const struct cl_member *m)
+{
+	struct gw_peers *ps = TAKE(struct gw_peers, owner, GW_PEERS_MAGIC);
+	const struct gw_peer *p = map_get(ps->by_addr, m->addr);
+
+	/* A node that the worker has not needed yet is worth a try. */
+	return !p || (!p->links[GW_LANE_SHORT].failures &&
+			 !p->links[GW_LANE_SHORT].suspected);
+}
+
+static void
+rerouted_ev(void *owner, const char *addr)
+{
+	struct gw_peers *ps = TAKE(struct gw_peers, owner, GW_PEERS_MAGIC);
+
+	for (struct gw_peer *p = map_get(ps->by_addr, str_c(addr)); p;
+	     p = p->next)
+		for (int i = 0; i < GW_LANES; i++) {
+			gw_link_close(&p->links[i], "the route has changed");
+			gw_link_want(&p->links[i]);
+		}
+}
+
+uint32_t
+gw_peers_via(const struct gw_peers *ps, struct str addr)
+{
+	return cl_route_via(&ps->router, addr);
+}
+
 struct gw_peers *
 gw_peers_new(struct world *w, const struct gw_peer_conf *conf)
 {
@@ -35,6 +71,14 @@ gw_peers_new(struct world *w, const struct gw_peer_conf *conf)
 	ps->conf.key = arena_str(a, conf->key);
 	ps->by_addr = map_new(a);
 	ps->id = (uint32_t)world_random_below(w, UINT32_MAX) + 1;
+	ps->router = (struct cl_router){.world = w,
+	    .arena = a,
+	    .key = ps->conf.key,
+	    .cluster = ps->cluster,
+	    .owner = ps,
+	    .catalog = catalog_ev,
+	    .reaches = reaches_ev,
+	    .rerouted = rerouted_ev};
 	return ps;
 }
 
@@ -46,6 +90,7 @@ gw_peers_close(struct gw_peers *ps)
 	void *v;
 
 	timer_clear(ps->world, &ps->ask);
+	cl_router_close(&ps->router);
 	while (map_next(ps->by_addr, &at, &addr, &v))
 		for (struct gw_peer *p = v; p; p = p->next)
 			for (int i = 0; i < GW_LANES; i++)
@@ -219,6 +264,7 @@ void
 gw_peers_set_catalog(struct gw_peers *ps, const struct cl_catalog *c)
 {
 	ASSERT(cl_catalog_version(c) >= ps->catalog);
+	ps->newest = c;
 	part_with_removed(ps, c);
 	meet_clocks(ps, c);
 	ps->catalog = cl_catalog_version(c);

@@ -53,11 +53,13 @@ struct gw_peer *gw_peers_at(
 /* The peer of a member of the catalog; NULL when it has no such member. */
 struct gw_peer *gw_peers_member(
     struct gw_peers *ps, const struct cl_catalog *c, uint32_t member);
+/* The node through which `addr` is reached (cluster/detour.h), or 0. */
+uint32_t gw_peers_via(const struct gw_peers *ps, struct str addr);
 
 /* Cluster time. */
 const struct gw_clock *gw_peers_clock(const struct gw_peers *ps);
 /* The newest catalog: its version goes on frames, and its members are asked for
- * the time. */
+ * the time. It must live until the next call. */
 void gw_peers_set_catalog(struct gw_peers *ps, const struct cl_catalog *c);
 /* Called, on the loop, with the catalog version of each frame that arrives. */
 void gw_peers_on_catalog(

@@ -4,6 +4,7 @@
 
 #include "base/list.h"
 #include "base/map.h"
+#include "cluster/detour.h"
 #include "cluster/handshake.h"
 #include "gateway/worker/latency.h"
 #include "gateway/worker/peer.h"
@@ -37,6 +38,7 @@ struct gw_link {
 	struct gw_peer *peer;
 	enum gw_link_state state;
 	struct net_conn *conn;
+	struct cl_dial dial;
 	unsigned failures;  /* in a row */
 	uint64_t down_us;   /* of the first of them */
 	uint64_t failed_us; /* of the last */
@@ -92,6 +94,8 @@ struct gw_peers {
 	uint64_t catalog;
 	void (*on_catalog)(void *arg, uint64_t version);
 	void *on_catalog_arg;
+	const struct cl_catalog *newest; /* borrowed; NULL before the first */
+	struct cl_router router;
 };
 
 /* Is this step of the graph above allowed? */

@@ -209,6 +209,7 @@ gw_link_break(struct gw_link *l, const char *why)
 		l->down_us = world_mono_us(all->world);
 	l->failed_us = world_mono_us(all->world);
 	link_down(l, GW_LINK_BACKOFF, why);
+	cl_route_failed(&all->router, l->peer->addr);
 	pause = gw_backoff_us(&all->conf, l->failures,
 	    (unsigned)world_random_below(all->world, 1000));
 	link_timer_in(l, pause);
@@ -238,8 +239,9 @@ gw_link_want(struct gw_link *l)
 	if (l->state != GW_LINK_IDLE)
 		return;
 	arena_reset(all->in);
-	e = net_connect(
-	    all->world, all->in, l->peer->addr, &link_events, l, &l->conn);
+	e = net_connect(all->world, all->in,
+	    cl_dial_begin(&l->dial, &all->router, all->in, l->peer->addr),
+	    &link_events, l, &l->conn);
 	if (e) {
 		l->conn = NULL;
 		gw_link_break(l, e->message);
@@ -293,9 +295,8 @@ gw_link_send(
 }
 
 static void
-link_opened_ev(void *owner)
+link_greet(struct gw_link *l)
 {
-	struct gw_link *l = TAKE(struct gw_link, owner, GW_LINK_MAGIC);
 	struct gw_peers *all = l->peer->all;
 	struct cl_hello h = {.role = CL_PEER_GATEWAY,
 	    .id = all->id,
@@ -311,6 +312,29 @@ link_opened_ev(void *owner)
 	link_move(l, GW_LINK_GREETING);
 	link_expect(l, all->conf.greet_us);
 	gw_link_send(l, CL_MSG_HELLO, ++l->next_request, &h);
+}
+
+static void
+link_opened_ev(void *owner)
+{
+	struct gw_link *l = TAKE(struct gw_link, owner, GW_LINK_MAGIC);
+
+	if (l->dial.state == CL_DIAL_THROUGH)
+		link_greet(l);
+	else
+		cl_dial_opened(&l->dial, l->conn);
+}
+
+static void
+link_dial_frame(struct gw_link *l, struct str frame)
+{
+	struct err *e =
+	    cl_dial_frame(&l->dial, l->peer->all->in, l->conn, frame);
+
+	if (e)
+		gw_link_break(l, e->message);
+	else if (l->dial.state == CL_DIAL_THROUGH)
+		link_greet(l);
 }
 
 /* NULL, or why this welcome is not accepted. */
@@ -478,6 +502,10 @@ link_frame_ev(void *owner, struct str frame)
 	struct err *e;
 
 	arena_reset(all->in);
+	if (l->dial.state != CL_DIAL_THROUGH) {
+		link_dial_frame(l, frame);
+		return;
+	}
 	e = cl_frame_read(all->in, frame, &f);
 	if (e) {
 		metric_inc(M_NET_REFUSED);

@@ -100,8 +100,12 @@ class NetCluster(Cluster):
             pid_file, [*options, "--pid-file=" + pid_file, "--cluster-key-file="
                        + os.path.join(self.dir, "cluster.key")],
             ("ip", "netns", "exec", host.name)))
+        self.prepare(into[-1])
         into[-1].start()
         return into[-1]
+
+    def prepare(self, process):
+        """Lets a subclass change a process before its first start."""
 
     def start_node(self, h):
         how = ["--init", "--replication=3",

@@ -35,6 +35,8 @@ delay_ev(void *arg, enum engine_mem_step step, uint64_t lane)
 	(void)lane;
 	us = rng_exp(&d->rng, step == ENGINE_MEM_FLUSH ? 1500 : 30);
 	us *= d->slow;
+	if (step == ENGINE_MEM_FLUSH)
+		us += d->flush_us;
 	if (d->stall_until > now && step != ENGINE_MEM_DONE)
 		us += d->stall_until - now;
 	return us;
@@ -293,6 +295,7 @@ boot_node(void *arg, struct world *w)
 	if (n->fleet->conf.level)
 		c.level = n->fleet->conf.level;
 	c.parallel_commit = !n->fleet->conf.two_rounds;
+	c.forwarding = !n->fleet->conf.no_forwarding;
 	c.min_groups = n->fleet->conf.min_groups;
 	c.split_bytes = n->fleet->conf.split_bytes;
 	c.spread_bytes = n->fleet->conf.spread_bytes;
@@ -669,7 +672,7 @@ fleet_heal(struct fleet *f)
 		struct fleet_node *n = &f->nodes[i];
 
 		n->disk.full_until = n->disk.low_until = 0;
-		n->disk.stall_until = 0;
+		n->disk.stall_until = n->disk.flush_us = 0;
 		n->disk.io_error = false;
 		n->disk.slow = 1;
 		sim_clock_skew(n->host, 0);

@@ -35,10 +35,11 @@ struct fleet_conf {
 	uint64_t history_retention_us;
 	uint64_t history_grace_us; /* 0 = as usual */
 	uint64_t sweep_interval_us;
-	bool witness;      /* the first node is one, and joins the others */
-	bool transactions; /* there are some over several groups */
-	bool two_rounds;   /* storage.parallel_commit is off */
-	bool damage;       /* nodes have a damaged_disk.h */
+	bool witness;       /* the first node is one, and joins the others */
+	bool transactions;  /* there are some over several groups */
+	bool two_rounds;    /* storage.parallel_commit is off */
+	bool damage;        /* nodes have a damaged_disk.h */
+	bool no_forwarding; /* a cut link stays cut: there are no detours */
 	uint32_t row_locks_max; /* 0: the default */
 	uint32_t staged;        /* bits: gateways that send them in stages */
 	uint64_t txn_abort_after_us; /* 0 = as usual */
@@ -55,6 +56,7 @@ struct fleet_disk {
 	uint64_t stall_until; /* nothing completes */
 	bool io_error;        /* the next flush fails */
 	uint32_t slow;        /* times slower than usual */
+	uint64_t flush_us;    /* added to every flush */
 	uint32_t conflict_ppm;
 	struct rng rng;
 };

@@ -114,6 +114,14 @@ blocked(const struct sim *s, const struct sim_host *a, const struct sim_host *b)
 	       !b->powered;
 }
 
+static enum sim_firewall
+firewall(const struct link *l)
+{
+	return l->host[1]
+		   ? l->sim->firewall[l->host[0]->index][l->host[1]->index]
+		   : SIM_FIREWALL_OFF;
+}
+
 static bool
 paused(const struct sim_host *h)
 {
@@ -413,7 +421,9 @@ deliver(struct dir *d, struct frame *f)
 			trace(l, !d->from, "frame",
 			    sim_describe(s, f->arena, f->data));
 		sim_enter(h);
+		s->delivering = f->data.p;
 		c->ev->frame(c->owner, f->data);
+		s->delivering = NULL;
 		sim_leave(h);
 	}
 	arena_free(f->arena);
@@ -448,7 +458,8 @@ dir_ev(void *arg)
 		else if (!f->end && s->blocked[from->index][to->index] &&
 			 l->state == LINK_BROKEN)
 			drop_frame(d, f);
-		else if (!f->end && s->blocked[from->index][to->index])
+		else if ((!f->end && s->blocked[from->index][to->index]) ||
+			 firewall(l) == SIM_FIREWALL_ALL)
 			/* As TCP does it: again and again. */
 			schedule(d,
 			    s->now + rng_between(&s->net_rng, 200000, 1500000));
@@ -502,7 +513,8 @@ sim_net_send(struct net_conn *c, struct str frame)
 	schedule(d, s->now);
 	if (l->state == LINK_OPEN)
 		watch(l);
-	for (uint32_t i = 0; i < s->n_taps && l->host[1]; i++)
+	for (uint32_t i = 0;
+	     i < s->n_taps && l->host[1] && frame.p != s->delivering; i++)
 		s->taps[i].fn(
 		    s->taps[i].arg, l->host[c->side], l->host[!c->side], frame);
 }
@@ -676,7 +688,7 @@ syn_ev(void *arg)
 		unpend(l);
 		return;
 	}
-	if (to && (blocked(s, l->host[0], to) ||
+	if (to && (blocked(s, l->host[0], to) || firewall(l) ||
 		      rng_ppm(&s->net_rng, s->net.connect_lost_ppm))) {
 		if (!may_retry(l, syn_ev)) {
 			s->counts.timed_out++;
@@ -887,6 +899,15 @@ sim_net_block(struct sim_host *from, struct sim_host *to, bool on)
 	}
 }
 
+void
+sim_net_firewall(
+    struct sim_host *from, struct sim_host *to, enum sim_firewall how)
+{
+	sim_trace(from->sim, "net", "%s -> %s firewall %d", from->opts.name,
+	    to->opts.name, (int)how);
+	from->sim->firewall[from->index][to->index] = (uint8_t)how;
+}
+
 static void
 end_stall(struct dir *d)
 {
@@ -899,6 +920,7 @@ end_stall(struct dir *d)
 void
 sim_net_heal(struct sim *s)
 {
+	memset(s->firewall, SIM_FIREWALL_OFF, sizeof s->firewall);
 	for (uint32_t i = 0; i < s->n_hosts; i++)
 		for (uint32_t j = 0; j < s->n_hosts; j++)
 			if (s->blocked[i][j])

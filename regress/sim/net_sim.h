@@ -32,6 +32,14 @@ void sim_net_conf_get(const struct sim *s, struct sim_net_conf *c);
 /* Nothing passes from one host to the other: connections stand still, and die
  * when it lasts. */
 void sim_net_block(struct sim_host *from, struct sim_host *to, bool blocked);
+/* Blocks only the connections that `from` opens to `to`. */
+enum sim_firewall {
+	SIM_FIREWALL_OFF,
+	SIM_FIREWALL_NEW, /* established ones go on */
+	SIM_FIREWALL_ALL
+};
+void sim_net_firewall(
+    struct sim_host *from, struct sim_host *to, enum sim_firewall how);
 void sim_net_heal(struct sim *s); /* undoes every block */
 /* A random connection breaks, or stands still for so long. */
 void sim_net_break_one(struct sim *s, struct rng *r);
@@ -42,7 +50,8 @@ void sim_net_stall_where(struct sim *s, uint64_t stall_us,
     bool (*which)(void *arg, struct sim_host *from, struct sim_host *to),
     void *arg);
 /* Is told, with a few others, of every frame when it has been sent, in the
- * middle of the sender's turn: it may kill, block and stall. */
+ * middle of the sender's turn: it may kill, block and stall. A frame on a
+ * detour is told only for its first hop. */
 void sim_net_tap(struct sim *s,
     void (*fn)(void *arg, struct sim_host *from, struct sim_host *to,
 	struct str frame),

@@ -24,6 +24,7 @@ static void
 shape(struct fleet_conf *f)
 {
 	f->level = 0; /* the newest */
+	f->no_forwarding = true;
 }
 
 static void

@@ -458,6 +458,7 @@ shape(struct fleet_conf *f)
 	f->gateways = GATEWAYS;
 	f->split_bytes = 0;
 	f->history_retention_us = SECOND;
+	f->no_forwarding = true;
 }
 
 const struct scenario scenario_shared_store = {

@@ -753,6 +753,7 @@ shape(struct fleet_conf *f)
 	f->leader_lease_us = LEASE;
 	f->beat_us = 100 * MS;
 	f->log_retention = 64u << 20;
+	f->no_forwarding = true;
 }
 
 const struct scenario scenario_stale = {

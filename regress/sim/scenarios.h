@@ -32,6 +32,7 @@ extern const struct scenario scenario_change;
 extern const struct scenario scenario_consistency;
 extern const struct scenario scenario_copies, scenario_addresses;
 extern const struct scenario scenario_damage;
+extern const struct scenario scenario_sick_disk, scenario_sick_link;
 extern const struct scenario scenario_ddl_race;
 extern const struct scenario scenario_failover;
 extern const struct scenario scenario_feed, scenario_feed_move,

@@ -20,6 +20,7 @@ script_shape(struct fleet_conf *f)
 	    .slots = 4,
 	    .min_groups = 1,
 	    .replication = 1,
+	    .no_forwarding = true,
 	    .beat_us = 30 * MS,
 	    .log_retention = 1u << 20,
 	    .page_bytes = 64u << 10,

@@ -74,6 +74,8 @@ struct sim {
 	void *gate_arg;
 	/* Since when frames from one host to another are stopped; 0 = not. */
 	uint64_t blocked[SIM_HOSTS_MAX][SIM_HOSTS_MAX];
+	uint8_t firewall[SIM_HOSTS_MAX][SIM_HOSTS_MAX]; /* enum sim_firewall */
+	const char *delivering; /* the bytes of the frame that is arriving */
 };
 
 /* Around every piece of code of a process. */

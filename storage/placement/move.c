@@ -13,6 +13,7 @@
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
+#include "storage/raft/sickness.h"
 #include "storage/txn/propose.h"
 
 #define WAIT_US   1000000u /* for groups to get there, per question */
@@ -292,7 +293,7 @@ next_leader(const struct st_group *g, const struct st_members *want)
 		if (st_group_rank(g, m) < g->n_members &&
 		    st_replicate_keeps_up(g, m) &&
 		    (m == g->node->id.member ||
-			(st_link_leads(g->node, m) &&
+			(st_link_leads(g, m) &&
 			    st_link_get(g->node, m)->incarnation)))
 			return m;
 	}
@@ -449,6 +450,7 @@ can_take_over(const struct st_group *g, uint32_t member)
 	struct st_node *n = g->node;
 
 	return next_leader(g, &(struct st_members){1, {member}}) &&
+	       !(st_sickness_of(n, member) & CL_SICK_SHOWN) &&
 	       world_mono_us(n->world) - st_link_get(n, member)->up_us >=
 		   STEADY_US;
 }

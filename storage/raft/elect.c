@@ -6,6 +6,7 @@
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/load.h"
+#include "storage/raft/sickness.h"
 #include "storage/runtime/clock.h"
 
 /* How long a request waits for a catalog that its sender has seen. */
@@ -78,7 +79,7 @@ alive_before(struct st_group *g)
 	for (uint32_t i = 0; i < g->n_members; i++) {
 		if (g->members[i] == g->node->id.member)
 			break;
-		alive += st_link_leads(g->node, g->members[i]);
+		alive += st_link_leads(g, g->members[i]);
 	}
 	return alive;
 }
@@ -89,7 +90,7 @@ first_alive(struct st_group *g)
 {
 	for (uint32_t i = 0; i < g->n_members; i++)
 		if (g->members[i] == g->node->id.member ||
-		    st_link_leads(g->node, g->members[i]))
+		    st_link_leads(g, g->members[i]))
 			return g->members[i];
 	return 0;
 }
@@ -101,7 +102,7 @@ st_group_turn(struct st_group *g)
 		return false;
 	if (g->leader)
 		return g->leader == g->node->id.member ||
-		       !st_link_leads(g->node, g->leader);
+		       !st_link_leads(g, g->leader);
 	return alive_before(g) == 0;
 }
 
@@ -112,7 +113,7 @@ known_leader(struct st_group *g)
 	struct st_node *n = g->node;
 
 	return g->leader && g->leader != n->id.member &&
-	       st_link_leads(n, g->leader) &&
+	       st_link_leads(g, g->leader) &&
 	       st_link_get(n, g->leader)->incarnation <= g->promise.incarnation;
 }
 
@@ -190,12 +191,13 @@ st_group_term_floor(const struct st_group *g)
 	return g->last_stamp + CL_READ_BOUND;
 }
 
-/* Its copy, its place in the group and its clock let it lead. */
+/* Its copy, its place in the group, its clock and its health let it lead. */
 static bool
 is_eligible(struct st_group *g)
 {
 	return st_clock_may_stamp(g->node, st_group_term_floor(g)) &&
-	       st_group_complete(g) && !g->resync.deaf && st_config_may_lead(g);
+	       st_group_complete(g) && !g->resync.deaf &&
+	       st_config_may_lead(g) && st_sickness_may_stand(g);
 }
 
 bool

@@ -10,6 +10,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/replicate.h"
+#include "storage/raft/sickness.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/generation.h"
 #include "storage/runtime/introduction.h"
@@ -17,9 +18,7 @@
 #include "storage/runtime/peer.h"
 
 #define BEAT_CALL_US 500000u
-/* Members that have nothing to do with each other beat so many times slower. */
-#define FAR_TIMES 10u
-/* For so long after it was asked something a member is no such one. */
+/* For so long after a request a member gets heartbeats at the full rate. */
 #define USED_US 10000000u
 /* A member that was not heard of for so many beats is not counted on. */
 #define ALIVE_BEATS 4u
@@ -78,9 +77,11 @@ st_link_alive(struct st_node *n, uint32_t member)
 }
 
 bool
-st_link_leads(struct st_node *n, uint32_t member)
+st_link_leads(const struct st_group *g, uint32_t member)
 {
-	return st_link_alive(n, member) && !st_link_get(n, member)->rests;
+	return st_link_alive(g->node, member) &&
+	       !st_link_get(g->node, member)->rests &&
+	       !st_sickness_shuns(g, member);
 }
 
 /* For how long it has owed an answer to a heartbeat; 0 also for who was not
@@ -199,14 +200,21 @@ st_beat_serve(struct st_node *n, struct arena *a, uint32_t from,
 {
 	struct st_link *l = st_link_get(n, from);
 	uint64_t until = world_mono_us(n->world) + n->conf.leader_lease_us;
+	struct cl_condition own = st_sickness_report(n);
+	bool alive;
 
-	*out = (struct cl_beaten){
-	    .sent = m->sent, .incarnation = n->id.incarnation};
+	*out = (struct cl_beaten){.sent = m->sent,
+	    .incarnation = n->id.incarnation,
+	    .flags = own.flags,
+	    .flush_us = own.flush_us,
+	    .headroom = own.headroom};
 	out->generation = st_generation(n);
 	st_generation_seen(n, from, m->incarnation, m->generation);
 	out->applied = NEW_N(a, struct cl_group_index, m->n_commits + 1);
 	if (m->incarnation < l->given_incarnation)
 		return NULL; /* of a process that is no more */
+	alive = st_sickness_heard(
+	    l, (struct cl_condition){m->flags, m->flush_us, m->headroom}, true);
 	if (m->deaf_us == CL_BEAT_LEAVES) {
 		take_leave(l, m->incarnation);
 		return NULL;
@@ -214,12 +222,14 @@ st_beat_serve(struct st_node *n, struct arena *a, uint32_t from,
 	l->rests = m->deaf_us == CL_BEAT_RESTS;
 	/* One that hears nothing of this node (a partition one way), or rests,
 	 * gets no lease out of it, and cannot lead it. */
-	if (m->deaf_us > DEAF_US) {
+	if (m->deaf_us > DEAF_US || !alive) {
 		st_lease_list_lost(l, a, m, out);
 		return NULL;
 	}
 	heard(l);
-	out->granted = n->conf.leader_lease_us > 0;
+	out->granted =
+	    n->conf.leader_lease_us > 0 &&
+	    (!(m->flags & CL_SICK_YIELDS) || mutate("sick_node_keeps_lease"));
 	if (out->granted && until > l->given_until_us)
 		l->given_until_us = until;
 	if (m->incarnation > l->given_incarnation) {
@@ -277,7 +287,10 @@ take_beaten(struct st_link *l, const struct cl_beaten *m)
 	struct st_node *n = l->node;
 	uint64_t from = m->sent;
 
-	if (m->incarnation < l->incarnation)
+	if (m->incarnation < l->incarnation ||
+	    !st_sickness_heard(l,
+		(struct cl_condition){m->flags, m->flush_us, m->headroom},
+		false))
 		return;
 	heard(l);
 	l->answered_us = world_mono_us(n->world);
@@ -326,10 +339,14 @@ beat_once(struct st_link *l)
 {
 	struct st_node *n = l->node;
 	struct arena *a = arena_new(n->arena, "beat");
+	struct cl_condition own = st_sickness_report(n);
 	struct cl_beat m = {.incarnation = n->id.incarnation,
 	    .sent = world_mono_us(n->world),
 	    .lost_of = l->incarnation,
-	    .lost_seen = l->lost_seen};
+	    .lost_seen = l->lost_seen,
+	    .flags = st_sickness_beat_flags(l),
+	    .flush_us = own.flush_us,
+	    .headroom = own.headroom};
 	struct st_reply_msg reply;
 	struct err *e;
 
@@ -343,6 +360,9 @@ beat_once(struct st_link *l)
 	e = st_member_call(
 	    n, a, l->member, CL_MSG_BEAT, &m, m.sent + BEAT_CALL_US, &reply);
 	metric_inc(M_NODE_BEATS);
+	l->beat_failed = e != NULL;
+	if (e)
+		l->connect_failed_us = 0; /* the node was down, not blocked */
 	if (!e && reply.kind == CL_MSG_BEATEN) {
 		l->clock = (struct cl_clock_read){
 		    reply.stamp, m.sent, world_mono_us(n->world)};
@@ -444,7 +464,7 @@ look_who_shares(struct st_node *n)
 static uint64_t
 pause_of(const struct st_link *l)
 {
-	return l->node->conf.beat_us * (is_far(l) ? FAR_TIMES : 1);
+	return l->node->conf.beat_us * (is_far(l) ? ST_FAR_TIMES : 1);
 }
 
 /* When the pause changes, a heartbeat goes at once, and timeouts follow with
@@ -514,21 +534,6 @@ check_quiet(struct st_node *n)
 		else if (now - g->quiet_us > QUIET_US)
 			st_group_step_down(g);
 	}
-}
-
-/* Others take over what they can: stamps far ahead would be in the way of
- * every later leader. What nobody else has stays, to be read. */
-static void
-check_clock(struct st_node *n)
-{
-	struct st_group *g;
-	size_t at = 0;
-
-	if (!st_clock_watch(n))
-		return;
-	while ((g = next_led(n, &at)))
-		if (g->n_members > 1)
-			st_group_step_down(g);
 }
 
 /* Only an answer shows that the link works in both directions. */
@@ -607,7 +612,8 @@ links_fiber(void *arg)
 				start_link(st_link_get(n, o->id));
 		st_life_look(n);
 		check_quiet(n);
-		check_clock(n);
+		(void)st_clock_watch(n);
+		st_sickness_review(n);
 		time_contacts(n, now - timed);
 		timed = now;
 		if (now - measured >= MEASURE_US) {

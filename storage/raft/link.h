@@ -10,9 +10,12 @@
 #ifndef STORAGE_RAFT_LINK_H
 #define STORAGE_RAFT_LINK_H
 
+#include "cluster/sickness.h"
 #include "storage/raft/group.h"
 
 #define ST_LINK_MAGIC 0x53544c4bu
+/* Members that have nothing to do with each other beat so many times slower. */
+#define ST_FAR_TIMES 10u
 
 /* How soon what waits for a link is to be sent (pace.h). */
 enum st_urgency {
@@ -76,6 +79,14 @@ struct st_link {
 	} * lost;
 	uint32_t n_lost, cap_lost;
 	uint64_t lost_number;
+
+	/* Its last report (sickness.h). The times, by world_watch_us, are those
+	 * of that report, of its last heartbeat and of its last reply. */
+	struct cl_condition condition;
+	uint64_t reported_us, inbound_us, outbound_us;
+	bool beat_failed; /* the last heartbeat got no reply */
+	uint64_t
+	    connect_failed_us; /* of a detour to it; 0: the last one opened */
 };
 
 /* Heartbeats and senders to all members of the catalog, those to come
@@ -94,8 +105,8 @@ void st_link_use(struct st_node *n, uint32_t member);
 bool st_link_alive(struct st_node *n, uint32_t member);
 /* Whether every other node is alive, except witnesses and dead nodes. */
 bool st_links_all_alive(struct st_node *n);
-/* The same, and it would lead: a node whose clock is wrong does not. */
-bool st_link_leads(struct st_node *n, uint32_t member);
+/* Whether another node is alive, and fit to lead the group. */
+bool st_link_leads(const struct st_group *g, uint32_t member);
 /* Has a majority answered this member's heartbeats of late? One that is cut off
  * can neither lead nor be elected. */
 bool st_group_heard(const struct st_group *g);

@@ -6,6 +6,7 @@
 #include "base/metrics.h"
 #include "cluster/handshake.h"
 #include "storage/runtime/clock.h"
+#include "storage/runtime/forward.h"
 #include "storage/runtime/introduction.h"
 #include "storage/runtime/life.h"
 
@@ -41,6 +42,7 @@ struct st_conn {
 	unsigned paused;
 	uint64_t heard_us; /* by world_watch_us */
 	struct timer timer;
+	struct st_forward *forward; /* NULL unless it is a detour */
 };
 
 static void
@@ -85,6 +87,8 @@ end(struct st_conn *c)
 	if (c->state == CONN_CLOSED)
 		return;
 	move(c, CONN_CLOSED);
+	if (c->forward)
+		st_forward_close(c->forward);
 	timer_clear(n->world, &c->timer);
 	c->net = NULL;
 	n->n_conns--;
@@ -225,6 +229,9 @@ check_hello(struct st_conn *c, struct arena *a, const struct cl_hello *h)
 		    n->introduced ? "this node is shutting down"
 		    : n->id.known ? "this node is starting"
 				  : "this node is not yet part of a cluster");
+	if (n->withdrawn && h->role == CL_PEER_GATEWAY)
+		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+		    "this node is sick; SHOW CLUSTER gives the cause");
 	if (n->conf.offer && h->role != CL_PEER_JOINER)
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "this node only offers its data to a recovery");
@@ -455,9 +462,8 @@ st_request_unpack(struct st_request *r, const struct cl_request *one)
 }
 
 static void
-frame_ev(void *owner, struct str bytes)
+take_frame(struct st_conn *c, struct str bytes)
 {
-	struct st_conn *c = TAKE(struct st_conn, owner, CONN_MAGIC);
 	struct arena *a = arena_new(c->arena, "frame");
 	struct cl_frame f;
 	struct err *e = cl_frame_read(a, bytes, &f);
@@ -482,6 +488,17 @@ frame_ev(void *owner, struct str bytes)
 }
 
 static void
+frame_ev(void *owner, struct str bytes)
+{
+	struct st_conn *c = TAKE(struct st_conn, owner, CONN_MAGIC);
+
+	if (c->forward)
+		st_forward_frame(c->forward, bytes);
+	else
+		take_frame(c, bytes);
+}
+
+static void
 closed_ev(void *owner, const char *why)
 {
 	struct st_conn *c = TAKE(struct st_conn, owner, CONN_MAGIC);
@@ -497,6 +514,8 @@ drained_ev(void *owner)
 	struct st_conn *c = TAKE(struct st_conn, owner, CONN_MAGIC);
 
 	pause_for(c, PAUSE_BACKLOG, false);
+	if (c->forward)
+		st_forward_drained(c->forward);
 }
 
 static void
@@ -608,4 +627,41 @@ st_conns_close(struct st_node *n)
 {
 	LIST_FOREACH_SAFE(at, &n->conns)
 	drop(LIST_ENTRY(at, struct st_conn, link));
+}
+
+void
+st_conns_close_gateways(struct st_node *n)
+{
+	LIST_FOREACH_SAFE(at, &n->conns)
+	{
+		struct st_conn *c = LIST_ENTRY(at, struct st_conn, link);
+
+		if (c->role == CL_PEER_GATEWAY)
+			drop(c);
+	}
+}
+
+static void
+forward_ended_ev(void *arg)
+{
+	drop(TAKE(struct st_conn, arg, CONN_MAGIC));
+}
+
+struct err *
+st_conn_forward(struct st_request *r, struct str addr, bool *unreachable)
+{
+	struct st_conn *c = r->conn;
+
+	/* The reply to another request would seem to come from the target. */
+	if (!c->net || c->forward || c->n_requests > 1)
+		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "FORWARD must be the only request of its connection");
+	c->forward = NEW(c->arena, struct st_forward);
+	*c->forward = (struct st_forward){.world = r->node->world,
+	    .caller = c->net,
+	    .ended = forward_ended_ev,
+	    .arg = c};
+	TRY(st_forward_open(c->forward, r->arena, addr, unreachable));
+	st_reply(r, CL_MSG_PONG, &(struct cl_pong){0});
+	return NULL;
 }

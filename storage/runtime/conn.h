@@ -52,6 +52,11 @@ void st_conns_close_before(
     struct st_node *n, uint32_t member, uint32_t incarnation);
 /* For a failed handshake. One with a node that starts or stops is routine. */
 enum log_level st_refusal_log_level(const struct err *e);
+void st_conns_close_gateways(struct st_node *n);
+/* Turns the request's connection into a detour to `addr`, and replies. For
+ * `unreachable` see st_forward_open. */
+struct err *st_conn_forward(
+    struct st_request *r, struct str addr, bool *unreachable);
 
 /* serve.c: runs the request and answers it. */
 void st_serve(struct st_request *r);

@@ -150,8 +150,11 @@ struct st_node {
 	struct cond idle;   /* one of the two fell to 0 */
 	struct cond wakeup; /* the state changed, or a sweep is wanted */
 	struct list peers;
-	struct list resyncs; /* groups that wait for one: resync.c */
-	uint32_t n_resyncs;  /* workers */
+	struct cl_router *router;     /* peer.c; NULL before the first call */
+	struct st_sickness *sickness; /* raft/sickness.h; may be NULL */
+	bool withdrawn;               /* as CL_SICK_WITHDRAWN */
+	struct list resyncs;          /* groups that wait for one: resync.c */
+	uint32_t n_resyncs;           /* workers */
 	uint32_t n_incomplete;
 	uint32_t n_moves;        /* groups whose members are being changed */
 	struct cond moved;       /* one of them ended */

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "cluster/detour.h"
 #include "cluster/handshake.h"
 #include "storage/raft/link.h"
 #include "storage/raft/silenced.h"
@@ -12,6 +13,8 @@
 
 #define PEER_MAGIC 0x53545052u
 #define WATCH_US   250000u
+/* A detour takes more round trips to open than a heartbeat waits for. */
+#define DETOUR_US 2000000u
 
 /*   CONNECTING -> GREETING -> PROVING -> OPEN
  *        |            |          |        |
@@ -55,6 +58,8 @@ struct peer {
 	uint8_t life[ST_LIFE];
 	bool introduces; /* introduction.h */
 	struct net_conn *net;
+	struct cl_dial dial;
+	uint64_t dial_until_us; /* it is not given up before */
 	struct cond changed;
 	uint64_t heard_us; /* when the last frame came */
 	struct list calls;
@@ -105,6 +110,14 @@ drop(struct peer *p, const char *why)
 	ended(p, why);
 }
 
+/* Drops a connection that another route might repair. */
+static void
+drop_route(struct peer *p, const char *why)
+{
+	cl_route_failed(p->node->router, p->addr);
+	drop(p, why);
+}
+
 static void
 send(struct peer *p, struct arena *a, uint64_t request, enum cl_msg_kind kind,
     const void *msg)
@@ -114,9 +127,8 @@ send(struct peer *p, struct arena *a, uint64_t request, enum cl_msg_kind kind,
 }
 
 static void
-opened_ev(void *owner)
+greet(struct peer *p)
 {
-	struct peer *p = TAKE(struct peer, owner, PEER_MAGIC);
 	struct st_node *n = p->node;
 	struct arena *a = arena_new(n->arena, "hello");
 	struct cl_hello h = {
@@ -136,6 +148,17 @@ opened_ev(void *owner)
 	p->state = PEER_GREETING;
 	send(p, a, 0, CL_MSG_HELLO, &h);
 	arena_free(a);
+}
+
+static void
+opened_ev(void *owner)
+{
+	struct peer *p = TAKE(struct peer, owner, PEER_MAGIC);
+
+	if (p->dial.state == CL_DIAL_THROUGH)
+		greet(p);
+	else
+		cl_dial_opened(&p->dial, p->net);
 }
 
 static struct err *
@@ -249,9 +272,8 @@ on_answer(struct peer *p, const struct cl_frame *f)
 }
 
 static void
-frame_ev(void *owner, struct str bytes)
+take_frame(struct peer *p, struct str bytes)
 {
-	struct peer *p = TAKE(struct peer, owner, PEER_MAGIC);
 	struct arena *a = arena_new(p->node->arena, "frame");
 	struct cl_frame f;
 	struct err *e = cl_frame_read(a, bytes, &f);
@@ -275,9 +297,33 @@ frame_ev(void *owner, struct str bytes)
 }
 
 static void
+frame_ev(void *owner, struct str bytes)
+{
+	struct peer *p = TAKE(struct peer, owner, PEER_MAGIC);
+	struct arena *a;
+	struct err *e;
+
+	if (p->dial.state == CL_DIAL_THROUGH) {
+		take_frame(p, bytes);
+		return;
+	}
+	a = arena_new(p->node->arena, "frame");
+	e = cl_dial_frame(&p->dial, a, p->net, bytes);
+	if (e)
+		drop_route(p, e->message);
+	else if (p->dial.state == CL_DIAL_THROUGH)
+		greet(p);
+	arena_free(a);
+}
+
+static void
 closed_ev(void *owner, const char *why)
 {
-	ended(TAKE(struct peer, owner, PEER_MAGIC), why ? why : "closed");
+	struct peer *p = TAKE(struct peer, owner, PEER_MAGIC);
+
+	if (p->state != PEER_OPEN)
+		cl_route_failed(p->node->router, p->addr);
+	ended(p, why ? why : "closed");
 }
 
 static const struct net_events events = {
@@ -285,6 +331,62 @@ static const struct net_events events = {
     .frame = frame_ev,
     .closed = closed_ev,
 };
+
+/* ---- routes ---- */
+
+static const struct cl_catalog *
+catalog_ev(void *owner)
+{
+	return TAKE(struct st_node, owner, ST_NODE_MAGIC)->catalog.snap;
+}
+
+static bool
+reaches_ev(void *owner, const struct cl_member *m)
+{
+	struct st_node *n = TAKE(struct st_node, owner, ST_NODE_MAGIC);
+
+	return m->id != n->id.member && st_link_alive(n, m->id) &&
+	       !st_link_get(n, m->id)->beat_failed;
+}
+
+static void
+rerouted_ev(void *owner, const char *addr)
+{
+	struct st_node *n = TAKE(struct st_node, owner, ST_NODE_MAGIC);
+
+	LIST_FOREACH(at, &n->peers)
+	{
+		struct peer *p = LIST_ENTRY(at, struct peer, link);
+
+		if (p->state != PEER_CLOSED && strcmp(p->addr, addr) == 0)
+			drop(p, "the route has changed");
+	}
+}
+
+static struct cl_router *
+router_of(struct st_node *n)
+{
+	if (!n->router) {
+		n->router = NEW(n->arena, struct cl_router);
+		*n->router = (struct cl_router){.world = n->world,
+		    .arena = n->arena,
+		    .key = n->conf.key,
+		    .cluster = n->id.cluster,
+		    .owner = n,
+		    .catalog = catalog_ev,
+		    .reaches = reaches_ev,
+		    .rerouted = rerouted_ev};
+	}
+	return n->router;
+}
+
+uint32_t
+st_peer_via(struct st_node *n, struct str addr)
+{
+	return cl_route_via(router_of(n), addr);
+}
+
+/* ---- connecting ---- */
 
 static struct peer *
 find_or_make(struct st_node *n, struct str addr, bool urgent)
@@ -314,7 +416,18 @@ connect_peer(struct peer *p, struct arena *a, uint64_t deadline_us)
 	struct st_node *n = p->node;
 
 	if (p->state == PEER_CLOSED) {
-		TRY(net_connect(n->world, a, p->addr, &events, p, &p->net));
+		const char *addr =
+		    cl_dial_begin(&p->dial, router_of(n), a, p->addr);
+		struct err *e =
+		    net_connect(n->world, a, addr, &events, p, &p->net);
+
+		if (e) {
+			cl_route_failed(n->router, p->addr);
+			return e;
+		}
+		p->dial_until_us = p->dial.state == CL_DIAL_THROUGH
+				       ? 0
+				       : world_mono_us(n->world) + DETOUR_US;
 		p->state = PEER_CONNECTING;
 	}
 	while (p->state != PEER_OPEN) {
@@ -324,7 +437,8 @@ connect_peer(struct peer *p, struct arena *a, uint64_t deadline_us)
 			    p->why_text);
 		if (cond_wait(&p->changed, deadline_us) == WAKE_EVENT)
 			continue;
-		drop(p, "the handshake timed out");
+		if (world_mono_us(n->world) >= p->dial_until_us)
+			drop_route(p, "the handshake timed out");
 		return ERR(a, ERRCODE_CONNECTION_FAILURE,
 		    "could not connect to node %s: timed out", p->addr);
 	}
@@ -461,7 +575,7 @@ call_at(struct st_node *n, struct arena *a, struct str addr, uint32_t member,
 		if (p->state == PEER_OPEN && p->heard_us < sent_us &&
 		    (!is_watched(kind) ||
 			world_mono_us(n->world) >= deadline_us))
-			drop(p, "silent");
+			drop_route(p, "silent");
 		return ERR(a, ERRCODE_QUERY_CANCELED,
 		    "node %s did not answer in time", p->addr);
 	}
@@ -537,6 +651,8 @@ st_member_call(struct st_node *n, struct arena *a, uint32_t member,
 void
 st_peers_close(struct st_node *n)
 {
+	if (n->state > ST_NODE_SERVING)
+		cl_router_close(router_of(n));
 	LIST_FOREACH(at, &n->peers)
 	{
 		struct peer *p = LIST_ENTRY(at, struct peer, link);

@@ -36,5 +36,7 @@ bool st_peer_greet(
 /* In a fiber: the id of the cluster that the node at `addr` belongs to. */
 struct err *st_peer_cluster(struct st_node *n, struct arena *a, struct str addr,
     uint64_t deadline_us, uint8_t cluster[16]);
+/* The node through which `addr` is reached (cluster/detour.h), or 0. */
+uint32_t st_peer_via(struct st_node *n, struct str addr);
 
 #endif

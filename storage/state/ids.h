@@ -13,6 +13,7 @@
  *     K                          -> format of its gapless history (prune.c)
  *     H                          -> this witness' groups may not fit together
  *     O                          -> nothing: it has stored a large value
+ *     d                          -> nothing: written to time the disk
  *     c [kind (1) id (4)]        -> the saved catalog (saved_catalog.h)
  *     p; s                       -> previous and next cluster (survivor.h)
  *     h                          -> the horizon of dropped tables (dropped.c)

@@ -12,6 +12,7 @@
 #include "expr/table.h"
 #include "storage/raft/lease.h"
 #include "storage/runtime/clock.h"
+#include "storage/txn/full.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/propose_int.h"
 
@@ -212,7 +213,7 @@ append_row(struct drawing *d, struct ex_seq_state s)
 	while (!e.stamp && !why) {
 		why = st_prop_owns(p);
 		if (!why && engine_room(p->node->engine) == ENGINE_ROOM_NONE)
-			why = CL_REFUSE_FULL;
+			why = st_full_refusal(p);
 		if (!why)
 			why = st_prop_stamp(p, &e.stamp);
 	}

@@ -2,6 +2,7 @@
 
 #include "cluster/key.h"
 #include "cluster/system_column.h"
+#include "storage/raft/sickness.h"
 
 /* True for a write that stores a row of a table or of a unique index. */
 static bool
@@ -60,6 +61,12 @@ st_full_refuses(const struct st_prop *p)
 			return true;
 	}
 	return false;
+}
+
+enum cl_refusal
+st_full_refusal(const struct st_prop *p)
+{
+	return st_sickness_yields(p->group) ? CL_REFUSE_LEADER : CL_REFUSE_FULL;
 }
 
 struct comparison {

@@ -351,7 +351,7 @@ st_prop_now(const struct st_prop *p)
 	if (!st_group_leads(p->group, &p->ballot))
 		return CL_REFUSE_LEADER;
 	if (st_full_refuses(p))
-		return CL_REFUSE_FULL;
+		return st_full_refusal(p);
 	why = st_prop_tables(p);
 	return why ? why : check_schemas(p);
 }

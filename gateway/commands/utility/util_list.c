@@ -8,6 +8,7 @@
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/counts.h"
 #include "gateway/system/skaidb/facts.h"
+#include "gateway/system/skaidb/problems.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/virtual.h"
 
@@ -40,7 +41,7 @@ static const struct sql_column_out databases_columns[] = {
 static const struct sql_column_out cluster_columns[] = {I("id"), T("alias"),
     T("address"), T("zone"), I("level"), T("state"), I("groups"), I("leading"),
     I("lag_entries"), F("lag_seconds"), I("rows"), I("bytes"),
-    I("last_heard_ms"), I("moves")};
+    I("last_heard_ms"), I("moves"), T("problem")};
 static const struct sql_column_out describe_columns[] = {
     T("column"), T("type"), B("nullable"), T("default"), T("key")};
 
@@ -370,7 +371,8 @@ info_of(const struct gw_member_info *infos, uint32_t n, uint32_t member)
  * nobody knows. */
 static void
 member_row(struct listing *p, const struct cl_member *m,
-    const struct cl_member_info *info, const struct cl_member_seen *seen)
+    const struct cl_member_info *info, const struct cl_member_seen *seen,
+    struct str problem)
 {
 	struct val none = val_null(EX_INT8);
 	struct val *v = gw_rows_add(p->rows);
@@ -398,11 +400,13 @@ member_row(struct listing *p, const struct cl_member *m,
 	v[12] =
 	    seen->heard_us == UINT64_MAX ? none : number(seen->heard_us / 1000);
 	v[13] = number(copies_moving(p->env->catalog, m->id));
+	v[14] = problem.len ? text(p, problem) : val_null(EX_TEXT);
 }
 
 static struct err *
 list_cluster(struct listing *p)
 {
+	const struct gw_problems *problems;
 	struct gw_member_info *infos;
 	const struct cl_object *o;
 	uint32_t n;
@@ -410,12 +414,15 @@ list_cluster(struct listing *p)
 
 	gw_facts_infos(gw_session_worker(p->session), p->arena,
 	    gw_facts_deadline(p->stmt), &infos, &n);
+	problems = gw_problems_ask(p->stmt, p->arena, infos, n);
 	TRY(gw_stmt_check(p->stmt, p->arena));
 	while ((o = cl_each(p->env->catalog, CL_MEMBER, &at))) {
 		struct cl_member_seen seen;
 
 		gw_facts_seen(infos, n, o->id, &seen);
-		member_row(p, &o->u.member, info_of(infos, n, o->id), &seen);
+		member_row(p, &o->u.member, info_of(infos, n, o->id), &seen,
+		    gw_problems_of(
+			problems, p->arena, p->env->catalog, &o->u.member));
 	}
 	return NULL;
 }
@@ -594,7 +601,7 @@ static const struct gw_relation relations[] = {
 	.columns = "id int8, alias text, address text, zone text, "
 		   "level int8, state text, groups int8, leading int8, "
 		   "lag_entries int8, lag_seconds float8, rows int8, "
-		   "bytes int8, last_heard_ms int8, moves int8",
+		   "bytes int8, last_heard_ms int8, moves int8, problem text",
 	.fill = fill_cluster},
     {.oid = 14734,
 	.schema = "skaidb",

@@ -17,6 +17,9 @@
 #define PROBE_EVERY_US  1000000u
 #define PROBE_ANSWER_US 2000000u
 #define INFO_ANSWER_US  1000000u
+/* A gateway is cut off after so long without a quorum. Until then a detour or a
+ * restarted node may restore it. */
+#define CUT_OFF_US 3000000u
 
 struct gw_asked *
 gw_facts_ask(struct gw_worker *w, struct arena *a, const struct gw_question *q,
@@ -261,8 +264,10 @@ struct gw_probe {
 	struct cond wake;
 	bool stop;
 	bool out_of_disk;
-	bool warned;         /* of a single replica */
-	struct arena *arena; /* of the facts; replaced with them */
+	bool cut_off;
+	uint64_t no_quorum_us; /* since when; 0: it reaches one */
+	bool warned;           /* of a single replica */
+	struct arena *arena;   /* of the facts; replaced with them */
 	struct gw_member_fact *facts;
 	uint32_t n;
 	struct map *counted; /* by member; NULL: nothing is summed up */
@@ -346,6 +351,47 @@ gw_probe_out_of_disk(const struct gw_probe *p)
 	return p->out_of_disk;
 }
 
+static bool
+reaches_catalog(const struct gw_probe *p)
+{
+	const struct cl_catalog *c = gw_catalog_now(p->worker->catalog);
+	const struct cl_placement *own =
+	    cl_catalog_placement(c, CL_PLACEMENT_CATALOG);
+	unsigned up = 0;
+
+	for (unsigned i = 0; own && i < own->slots[0].n; i++) {
+		const struct gw_member_fact *f =
+		    gw_probe_member(p, own->slots[0].members[i]);
+
+		up += f && f->up;
+	}
+	return own && up * 2 > own->slots[0].n;
+}
+
+static void
+look_at_quorum(struct gw_probe *p)
+{
+	uint64_t now = world_mono_us(p->worker->world);
+
+	if (reaches_catalog(p)) {
+		p->no_quorum_us = 0;
+		p->cut_off = false;
+	} else if (!p->no_quorum_us) {
+		p->no_quorum_us = now;
+	} else if (!p->cut_off && now >= p->no_quorum_us + CUT_OFF_US) {
+		p->cut_off = true;
+		LOG(p->worker->world, LOG_WARN, "server", "cut_off",
+		    "why=\"%s\"",
+		    "this gateway reaches no quorum of the catalog's voters");
+	}
+}
+
+bool
+gw_probe_cut_off(const struct gw_probe *p)
+{
+	return p->cut_off;
+}
+
 static void
 probe_once(struct gw_probe *p)
 {
@@ -378,6 +424,7 @@ probe_fiber(void *arg)
 
 		probe_once(p);
 		look_at_disks(p);
+		look_at_quorum(p);
 		cl_single_replica_warn(
 		    w, gw_catalog_now(p->worker->catalog), &p->warned);
 		if (!p->stop)

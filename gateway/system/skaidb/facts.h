@@ -72,6 +72,8 @@ void gw_probe_stop(struct gw_probe *p);
 /* True if every node that answers refuses writes for lack of disk space, or if
  * this gateway's temp_directory is full. Sessions are admitted regardless. */
 bool gw_probe_out_of_disk(const struct gw_probe *p);
+/* True if the gateway has reached no quorum of the catalog for some seconds. */
+bool gw_probe_cut_off(const struct gw_probe *p);
 /* NULL: not asked yet. */
 const struct gw_member_fact *gw_probe_member(
     const struct gw_probe *p, uint32_t member);

@@ -15,6 +15,7 @@
  * @property {number | null} lag_seconds
  * @property {number | null} bytes
  * @property {number | null} last_heard_ms
+ * @property {string | null} problem
  * @property {number} moves
  * @property {{total_bytes: number, free_bytes: number, writable: boolean} | null} disk
  */

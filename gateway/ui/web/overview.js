@@ -35,8 +35,8 @@ function diskUse(disk) {
 
 /** @param {Member} node */
 function nodeCard(node) {
-  const tone = STATE_TONES[node.state];
   const down = node.state === 'down';
+  const tone = node.problem && !down ? 'warn' : STATE_TONES[node.state];
   const facts = {
     Zone: node.zone ?? NONE,
     Data: bytes(node.bytes),
@@ -54,6 +54,7 @@ function nodeCard(node) {
         badge(tone, node.state)),
       h('dl', { class: 'facts' }, Object.entries(facts).map(([label, value]) =>
         h('div', {}, h('dt', {}, label), h('dd', {}, value))))),
+    node.problem !== null && note(`Problem: ${node.problem}`),
     down ? note(heard) : diskUse(node.disk),
     node.moves > 0 && note(`${plural(node.moves, 'replica')} to receive or hand over`));
 }

@@ -1,0 +1,62 @@
+"""A cluster in network namespaces whose machines can half fail. Each fault takes a
+node, and returns what SHOW CLUSTER has to say about that node. heal() ends it."""
+from hosts import NetCluster
+from preload import preload
+
+FLUSH_MS, WRITE_MS, FREE_BYTES = range(3)  # struct faults of sick_disk.c
+FOREVER = 1 << 40
+NODE_PORT = ("-p", "tcp", "--dport", "7433")
+
+
+class SickCluster(NetCluster):
+    def prepare(self, process):
+        process.disk = preload(process, "sick_disk", "SKAIDB_DISK_FAULTS", 3)
+        process.argv.append("--http-listen=127.0.0.1:7480")
+
+    def heal(self):
+        super().heal()
+        for node in self.nodes:
+            node.disk[FLUSH_MS] = node.disk[WRITE_MS] = node.disk[FREE_BYTES] = 0
+
+    def shown(self, node, gateway=0):
+        """The node's problem, or else its state; and the groups that it leads."""
+        return self.query(
+            'select coalesce(problem, state), coalesce("leading", 0) from '
+            "skaidb.cluster where address = %s", (node.option("listen"),), gateway)[-1]
+
+    def stall_flushes(self, node):
+        node.disk[FLUSH_MS] = FOREVER
+        return "disk stalled|down"
+
+    def stall_writes(self, node):
+        """A write may also block the event loop, and the node then seems dead."""
+        node.disk[WRITE_MS] = FOREVER
+        return self.stall_flushes(node)
+
+    def slow_disk(self, node):
+        node.disk[FLUSH_MS] = 500
+        return "disk slow"
+
+    def fill_disk(self, node):
+        node.disk[FREE_BYTES] = 40 << 20
+        return "disk full"
+
+    def block_port(self, node):
+        self.host(node).rule(*NODE_PORT, "-j", "DROP")
+        return "incoming connections blocked"
+
+    def block_outgoing(self, node):
+        for other in self.others(self.host(node)):
+            other.rule("-s", self.host(node).address, *NODE_PORT, "-j", "DROP")
+        return "outgoing connections blocked"
+
+    def cut_link(self, node):
+        self.host(node).hears_not(self.node_hosts[self.nodes.index(node) - 1])
+        return "no link from skai"
+
+    def hide_from_gateway(self, node):
+        self.host(node).hears_not(self.gateway_hosts[0])
+        return "no link from this gateway"
+
+    FAULTS = (stall_flushes, stall_writes, slow_disk, fill_disk, block_port,
+              block_outgoing, cut_link, hide_from_gateway)

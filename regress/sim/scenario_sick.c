@@ -1,0 +1,413 @@
+/* One machine at a time is half dead, for longer than any client may wait. The
+ * checks apply while the fault lasts: every statement succeeds in time, a sick
+ * node leads nothing, and SHOW CLUSTER names the cause. */
+#include <inttypes.h>
+
+#include "regress/sim/scenarios.h"
+#include "storage/runtime/node_int.h"
+
+#define MS       1000ull
+#define SECOND   1000000ull
+#define LIMIT_US (10 * SECOND)
+#define ROWS     24u
+
+struct sick {
+	uint64_t added; /* to the sum of n, by acknowledged statements */
+	uint64_t inserted;
+	uint64_t worst_us;
+	const char *fault; /* the latest */
+	uint32_t n_faults;
+	bool paused;      /* the clients begin no statement */
+	uint32_t working; /* clients in a statement */
+};
+
+static struct sick *
+sick_of(const struct client *c)
+{
+	if (!c->run->state)
+		c->run->state = NEW(sim_arena(c->run->sim), struct sick);
+	return c->run->state;
+}
+
+/* The limit is promised for the default timers. */
+static void
+shape(struct fleet_conf *f)
+{
+	f->level = 0;
+	f->leader_lease_us = 600 * MS;
+	f->beat_us = 100 * MS;
+	f->history_grace_us = 20 * SECOND;
+	f->transactions = true;
+}
+
+static void
+setup(struct client *c)
+{
+	struct sim_pg_result r;
+
+	sick_of(c)->fault = "no fault";
+	(void)client_insist(c, &r,
+	    "CREATE TABLE s (k bigint PRIMARY KEY, n bigint); "
+	    "CREATE TABLE added (id bigserial PRIMARY KEY, u bigint UNIQUE); "
+	    "INSERT INTO s SELECT k, 0 FROM generate_series(0, %u) k",
+	    ROWS - 1);
+}
+
+/* ---- the clients ---- */
+
+/* A change of leader loses row locks, so a transaction may have to be retried.
+ * The time for that counts. */
+static bool
+serve(struct client *c, const char *sql)
+{
+	struct sick *s = sick_of(c);
+	uint64_t begun = sim_now(c->run->sim), started, took;
+	struct sim_pg_result r;
+	bool sent;
+
+	do {
+		sent = client_query(c, &r, &started, "%s", sql);
+		took = sim_now(c->run->sim) - begun;
+	} while (sent && r.status == SIM_PG_ERROR && took <= LIMIT_US &&
+		 (!strcmp(r.sqlstate, ERRCODE_SERIALIZATION_FAILURE) ||
+		     !strcmp(r.sqlstate, "40P01")));
+	if (took > s->worst_us)
+		s->worst_us = took;
+	if (sent && r.status == SIM_PG_OK && took <= LIMIT_US)
+		return true;
+	run_fail(c->run, "%s: %s took %.1f s: %s", s->fault, sql,
+	    (double)took / SECOND,
+	    !sent                   ? "no connection"
+	    : r.status == SIM_PG_OK ? "too long"
+				    : r.message);
+	return sent && r.status == SIM_PG_OK;
+}
+
+static void
+administer(struct client *c)
+{
+	static const char *const steps[] = {
+	    "CREATE TABLE scratch (k bigint PRIMARY KEY, v bigint)",
+	    "INSERT INTO scratch SELECT k, k FROM generate_series(1, 9) k",
+	    "CREATE INDEX ON scratch (v)",
+	    "SELECT k FROM scratch WHERE v = 3",
+	    "LOCK scratch; SELECT pg_advisory_xact_lock(1)",
+	    "ALTER TABLE scratch ADD w int",
+	    "ANALYZE scratch",
+	    "TRUNCATE scratch",
+	    "DROP TABLE scratch",
+	};
+
+	client_leave(c);
+	serve(c, steps[c->sequence++ % (sizeof steps / sizeof *steps)]);
+	client_sleep(c, 300 * MS);
+}
+
+static void
+use(struct client *c)
+{
+	struct sick *s = sick_of(c);
+	unsigned k = (unsigned)rng_below(&c->rng, ROWS - 1);
+	const char *add = "UPDATE s SET n = n + 1 WHERE k";
+
+	switch (rng_below(&c->rng, 5)) {
+	case 0:
+		if (serve(c, arena_printf(c->arena, "%s = %u", add, k)))
+			s->added++;
+		break;
+	case 1:
+		if (serve(c, arena_printf(c->arena, "%s = %u; %s = %u", add, k,
+				 add, k + 1)))
+			s->added += 2;
+		break;
+	case 2:
+		if (serve(c, arena_printf(c->arena,
+				 "INSERT INTO added (u) VALUES (%" PRIu64 ")",
+				 client_value(c))))
+			s->inserted++;
+		break;
+	case 3:
+		serve(c, "SELECT sum(n) FROM s");
+		break;
+	default:
+		serve(c,
+		    arena_printf(c->arena, "SELECT n FROM s WHERE k = %u", k));
+	}
+}
+
+/* ---- the faults ---- */
+
+static struct fleet_node *
+node_after(const struct fleet_node *n)
+{
+	return &n->fleet->nodes[(n->index + 1) % n->fleet->conf.nodes];
+}
+
+static void
+expect_problem(struct client *c, const struct fleet_node *n, const char *cause)
+{
+	struct sim_pg_result r;
+
+	if (c->run->phase == RUN_WORK &&
+	    client_insist(c, &r,
+		"SELECT coalesce(problem, 'none') FROM skaidb.cluster "
+		"WHERE address = '%s'",
+		n->addr) &&
+	    c->run->phase == RUN_WORK &&
+	    !strstr(arena_cstr(c->arena, sim_pg_value(&r, 0, 0)), cause))
+		run_fail(c->run, "%s: the problem shown for %s is %.*s",
+		    sick_of(c)->fault, n->addr,
+		    STR_FMT(sim_pg_value(&r, 0, 0)));
+}
+
+static void
+heal(struct client *c)
+{
+	sim_net_heal(c->run->sim);
+	fleet_heal(c->run->fleet);
+}
+
+/* The node must give its groups up, and not get them back at once. */
+static void
+endure_sickness(struct client *c, struct fleet_node *n, const char *cause)
+{
+	sick_of(c)->fault = cause;
+	client_sleep(c, LIMIT_US + 4 * SECOND);
+	expect_problem(c, n, cause);
+	if (c->run->phase == RUN_WORK && n->node->n_leading)
+		run_fail(c->run, "%s: %s still leads", cause, n->addr);
+	if (n->disk.stall_until > sim_now(c->run->sim))
+		client_sleep(c, n->disk.stall_until - sim_now(c->run->sim));
+	heal(c);
+	client_sleep(c, 8 * SECOND);
+	expect_problem(c, n, "recovering");
+}
+
+static void
+stalled_disk(struct client *c, struct fleet_node *n)
+{
+	n->disk.stall_until = sim_now(c->run->sim) + LIMIT_US + 7 * SECOND;
+	endure_sickness(c, n, "disk stalled");
+}
+
+static void
+slow_disk(struct client *c, struct fleet_node *n)
+{
+	n->disk.flush_us = rng_between(&c->rng, 320 * MS, 1400 * MS);
+	/* A write that queues behind three such flushes counts as stalled. */
+	endure_sickness(
+	    c, n, n->disk.flush_us < 700 * MS ? "disk slow" : "disk s");
+}
+
+static void
+full_disk(struct client *c, struct fleet_node *n)
+{
+	n->disk.low_until = UINT64_MAX;
+	n->disk.full_until = rng_below(&c->rng, 2) ? UINT64_MAX : 0;
+	endure_sickness(c, n, "disk full");
+}
+
+static void
+pause_clients(struct client *c)
+{
+	sick_of(c)->paused = true;
+	while (sick_of(c)->working)
+		client_sleep(c, 10 * MS);
+}
+
+static void
+expect_no_step_down(struct client *c, struct fleet_node *n)
+{
+	uint32_t leading = n->node->n_leading;
+
+	for (int i = 0; i < 100 && c->run->phase == RUN_WORK; i++) {
+		if (n->node->n_leading < leading) {
+			run_fail(c->run, "%s: %s gave up a group",
+			    sick_of(c)->fault, n->addr);
+			return;
+		}
+		client_sleep(c, 100 * MS);
+	}
+}
+
+/* A change of leader would gain nothing if all disks are about as slow, or all
+ * are full. */
+static void
+all_disks(struct client *c, struct fleet_node *n)
+{
+	struct fleet *f = n->fleet;
+	bool full = rng_below(&c->rng, 2);
+
+	/* Later, groups also return to nodes that have recovered. */
+	if (sick_of(c)->n_faults > 1)
+		return;
+	sick_of(c)->fault = full ? "all disks full" : "all disks slow";
+	pause_clients(c);
+	client_sleep(c, 25 * SECOND);
+	for (uint32_t i = 0; i < f->conf.nodes; i++) {
+		f->nodes[i].disk.low_until =
+		    full && i != n->index ? UINT64_MAX : 0;
+		f->nodes[i].disk.flush_us = full ? 0 : 230 * MS;
+	}
+	client_sleep(c, 3 * SECOND);
+	n->disk.low_until = full ? UINT64_MAX : 0;
+	n->disk.flush_us = full ? 0 : 350 * MS;
+	expect_no_step_down(c, n);
+	serve(c, "SELECT sum(n) FROM s");
+	heal(c);
+	client_sleep(c, 2 * SECOND);
+	sick_of(c)->paused = false;
+}
+
+static void
+block_port(struct fleet_node *n, enum sim_firewall how)
+{
+	struct fleet *f = n->fleet;
+
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		sim_net_firewall(f->nodes[i].host, n->host, how);
+	for (uint32_t i = 0; i < f->conf.gateways; i++)
+		sim_net_firewall(
+		    f->gateways[i].host, n->host, SIM_FIREWALL_ALL);
+}
+
+static void
+blocked_port(struct client *c, struct fleet_node *n)
+{
+	block_port(n, SIM_FIREWALL_ALL);
+	endure_sickness(c, n, "incoming connections blocked");
+}
+
+/* The nodes' old connections survive, but the gateways have lost theirs. */
+static void
+no_new_connections(struct client *c, struct fleet_node *n)
+{
+	sick_of(c)->fault = "no new connections";
+	block_port(n, SIM_FIREWALL_NEW);
+	client_sleep(c, LIMIT_US + 4 * SECOND);
+	heal(c);
+	client_sleep(c, 10 * SECOND);
+}
+
+static void
+blocked_outbound(struct client *c, struct fleet_node *n)
+{
+	for (uint32_t i = 0; i < n->fleet->conf.nodes; i++)
+		sim_net_firewall(
+		    n->host, n->fleet->nodes[i].host, SIM_FIREWALL_ALL);
+	endure_sickness(c, n, "outgoing connections blocked");
+}
+
+static void
+endure_cut(struct client *c, struct fleet_node *n, const char *cause)
+{
+	sick_of(c)->fault = cause;
+	client_sleep(c, LIMIT_US + 4 * SECOND);
+	expect_problem(c, n, cause);
+	heal(c);
+	client_sleep(c, rng_between(&c->rng, SECOND, 15 * SECOND));
+}
+
+static void
+cut_link(struct client *c, struct fleet_node *n)
+{
+	if (rng_below(&c->rng, 2))
+		sim_net_firewall(
+		    node_after(n)->host, n->host, SIM_FIREWALL_ALL);
+	else
+		sim_net_block(node_after(n)->host, n->host, true);
+	endure_cut(c, n, "no link from skai");
+}
+
+static void
+gateways_miss_node(struct client *c, struct fleet_node *n)
+{
+	for (uint32_t i = 0; i < n->fleet->conf.gateways; i++)
+		sim_net_block(n->fleet->gateways[i].host, n->host, true);
+	endure_cut(c, n, "no link from this gateway");
+}
+
+typedef void fault_fn(struct client *c, struct fleet_node *n);
+
+/* Most faults hit a leader. The seed decides the first kind. */
+static void
+work(struct client *c, fault_fn *const *faults, size_t count)
+{
+	struct fleet *f = c->run->fleet;
+	struct fleet_node *n = &f->nodes[rng_below(&c->rng, f->conf.nodes)];
+	struct sick *s = sick_of(c);
+
+	if (c->index != 1) {
+		if (s->paused)
+			return;
+		s->working++;
+		(c->index == 2 ? administer : use)(c);
+		s->working--;
+		return;
+	}
+	client_sleep(c, rng_below(&c->rng, 2 * SECOND));
+	if (c->run->phase != RUN_WORK || !fleet_catalog_is_grown(f))
+		return;
+	while (!n->node->n_leading && rng_below(&c->rng, 8))
+		n = node_after(n);
+	sim_trace(c->run->sim, "run", "the next fault hits %s", n->addr);
+	faults[(c->run->opts.seed + s->n_faults++) % count](c, n);
+}
+
+static void
+work_with_disks(struct client *c)
+{
+	static fault_fn *const faults[] = {
+	    all_disks, stalled_disk, slow_disk, full_disk};
+
+	work(c, faults, sizeof faults / sizeof *faults);
+}
+
+static void
+work_with_links(struct client *c)
+{
+	static fault_fn *const faults[] = {no_new_connections, blocked_port,
+	    cut_link, blocked_outbound, gateways_miss_node};
+
+	work(c, faults, sizeof faults / sizeof *faults);
+}
+
+static void
+check(struct client *c)
+{
+	struct sick *s = sick_of(c);
+	uint64_t added = 0, inserted = 0;
+	struct sim_pg_result r;
+
+	if (!client_insist(
+		c, &r, "SELECT sum(n), (SELECT count(*) FROM added) FROM s"))
+		return;
+	(void)str_number(sim_pg_value(&r, 0, 0), &added);
+	(void)str_number(sim_pg_value(&r, 0, 1), &inserted);
+	if (added != s->added || inserted != s->inserted)
+		run_fail(c->run,
+		    "found %" PRIu64 " updates and %" PRIu64
+		    " inserts, but %" PRIu64 " and %" PRIu64
+		    " were acknowledged",
+		    added, inserted, s->added, s->inserted);
+	sim_trace(c->run->sim, "run", "the slowest statement took %.3f s",
+	    (double)s->worst_us / SECOND);
+}
+
+#define SICK_SCENARIO                                                          \
+	.clients = 6, .faults_not = CHAOS_ALL, .think_us = 150000,             \
+	.replication = 3, .shape = shape, .setup = setup, .check = check
+
+const struct scenario scenario_sick_disk = {
+    .name = "sick_disk",
+    .claim = "clients are served while one disk is stalled, slow or full",
+    .work = work_with_disks,
+    SICK_SCENARIO,
+};
+
+const struct scenario scenario_sick_link = {
+    .name = "sick_link",
+    .claim = "clients are served while a port is blocked or a link is cut",
+    .work = work_with_links,
+    SICK_SCENARIO,
+};

@@ -1,0 +1,450 @@
+#include "storage/raft/sickness.h"
+
+#include "base/log.h"
+#include "base/metrics.h"
+#include "base/mutate.h"
+#include "cluster/feature.h"
+#include "storage/raft/elect.h"
+#include "storage/runtime/disk_probe.h"
+#include "storage/runtime/peer.h"
+
+/* A disk is slow if its flushes take this part of storage.disk_stall. */
+#define SLOW_PART 10u
+/* A heartbeat or its reply is missed when it is overdue by this much. */
+#define MISSED_US 1000000u
+/* Links must work in one direction only for so long. Until then a detour may
+ * repair them. */
+#define ONE_WAY_US 2000000u
+/* A failure to connect to a live node is reported to it for so long. */
+#define CONNECT_FAILED_US 12000000u
+/* A node counts as recovering for so long. The time doubles with each relapse
+ * that comes within RELAPSE_US. */
+#define PROBATION_MIN_US 10000000u
+#define PROBATION_MAX_US 320000000u
+#define RELAPSE_US       120000000u
+/* If the fitter nodes elect no leader for so long after their leases ended, a
+ * sick node leads for as long again, so that they can catch up. */
+#define LAST_RESORT_US 4000000u
+/* A leader with a full disk has so long to finish the entries in flight. */
+#define FINISH_US 1000000u
+
+struct st_sickness {
+	struct cl_condition own;
+	struct st_disk_probe disk;
+	uint64_t one_way_since_us; /* by world_watch_us; 0: links are fine */
+	uint64_t yields_since_us;
+	uint64_t probation_us, recovered_at_us;
+};
+
+/* ---- reports ---- */
+
+static bool
+is_recent(const struct st_node *n, uint64_t at_us)
+{
+	return at_us && world_watch_us(n->world) <
+			    at_us + n->conf.beat_us * ST_FAR_TIMES + MISSED_US;
+}
+
+/* A full disk is noticed at once, before the first write is refused for it. */
+struct cl_condition
+st_sickness_report(const struct st_node *n)
+{
+	struct cl_condition c = {0};
+
+	if (!n->sickness || n->state != ST_NODE_SERVING)
+		return c;
+	c = n->sickness->own;
+	c.headroom = engine_headroom(n->engine);
+	if (!engine_writable(n->engine))
+		c.flags |= CL_SICK_DISK_FULL;
+	return c;
+}
+
+uint64_t
+st_sickness_beat_flags(const struct st_link *l)
+{
+	uint64_t flags = st_sickness_report(l->node).flags;
+
+	if (flags && l->connect_failed_us &&
+	    world_mono_us(l->node->world) <
+		l->connect_failed_us + CONNECT_FAILED_US)
+		flags |= CL_SICK_CANNOT_CONNECT;
+	return flags;
+}
+
+bool
+st_sickness_heard(struct st_link *l, struct cl_condition c, bool inbound)
+{
+	l->condition = c;
+	l->reported_us = world_watch_us(l->node->world);
+	if (!inbound)
+		l->outbound_us = l->reported_us;
+	else
+		l->inbound_us =
+		    c.flags & CL_SICK_CANNOT_CONNECT ? 0 : l->reported_us;
+	return !(c.flags & CL_SICK_WITHDRAWN);
+}
+
+static struct cl_condition
+condition_of(struct st_node *n, uint32_t member)
+{
+	const struct st_link *l;
+
+	if (member == n->id.member)
+		return st_sickness_report(n);
+	l = st_link_get(n, member);
+	return is_recent(n, l->reported_us) ? l->condition
+					    : (struct cl_condition){0};
+}
+
+uint64_t
+st_sickness_of(struct st_node *n, uint32_t member)
+{
+	return condition_of(n, member).flags;
+}
+
+/* ---- the choice of a leader ---- */
+
+static bool
+has_fitter_quorum(
+    struct st_node *n, const uint32_t *voters, uint32_t count, uint32_t member)
+{
+	struct cl_condition sick = condition_of(n, member);
+	uint32_t fitter = 0;
+
+	if (!(sick.flags & CL_SICK_CAUSES) || mutate("sick_node_leads"))
+		return false;
+	for (uint32_t i = 0; i < count; i++) {
+		struct cl_condition other = condition_of(n, voters[i]);
+
+		fitter += cl_is_fitter(&other, &sick);
+	}
+	return fitter * 2 > count || mutate("yields_without_quorum");
+}
+
+bool
+st_sickness_shuns(const struct st_group *g, uint32_t member)
+{
+	return has_fitter_quorum(g->node, g->members, g->n_members, member);
+}
+
+bool
+st_sickness_yields(const struct st_group *g)
+{
+	struct st_node *n = g->node;
+
+	if (g->n_members <= 1)
+		return false;
+	/* Timestamps far ahead would block every later leader. */
+	if (n->clock.wrong || n->withdrawn)
+		return true;
+	return world_mono_us(n->world) >= g->last_resort_until_us &&
+	       st_sickness_shuns(g, n->id.member);
+}
+
+bool
+st_sickness_may_stand(struct st_group *g)
+{
+	struct st_node *n = g->node;
+	uint64_t now = world_mono_us(n->world);
+
+	if (!st_sickness_yields(g))
+		return true;
+	if (n->withdrawn || engine_room(n->engine) == ENGINE_ROOM_NONE)
+		return false;
+	if (!g->leaderless_us)
+		g->leaderless_us = now;
+	if (now < g->leaderless_us + n->conf.leader_lease_us + LAST_RESORT_US)
+		return false;
+	g->last_resort_until_us = now + LAST_RESORT_US;
+	return true;
+}
+
+/* ---- diagnosis ---- */
+
+static uint64_t
+disk_causes(struct st_node *n)
+{
+	struct st_sickness *s = n->sickness;
+	uint64_t causes = engine_writable(n->engine) ? 0 : CL_SICK_DISK_FULL;
+	uint64_t slow_us = n->conf.disk_stall_us / SLOW_PART, latest, usual;
+
+	if (!n->conf.disk_stall_us || list_empty(&n->links))
+		return causes;
+	st_disk_probe_tick(&s->disk);
+	latest = st_disk_probe_latest_us(&s->disk);
+	usual = st_disk_probe_usual_us(&s->disk);
+	s->own.flush_us = latest > usual ? latest : usual;
+	/* A diagnosis ends only well below the limit at which it began. */
+	if (latest >= n->conf.disk_stall_us /
+			  (s->own.flags & CL_SICK_DISK_STALLED ? 2 : 1))
+		return causes | CL_SICK_DISK_STALLED;
+	if (usual < (s->own.flags & CL_SICK_DISK_SLOW ? slow_us / 2 : slow_us))
+		return causes;
+	/* A disk that has just become fast again, with all others, is no reason
+	 * to yield. */
+	s->own.flush_us = latest < usual ? latest : usual;
+	return causes | CL_SICK_DISK_SLOW;
+}
+
+/* A node blames itself if most of its links to live nodes work in one direction
+ * only. A single such link is left to a detour. */
+static uint64_t
+network_causes(struct st_node *n)
+{
+	struct st_sickness *s = n->sickness;
+	uint64_t now = world_watch_us(n->world);
+	uint32_t both = 0, no_inbound = 0, no_outbound = 0;
+
+	LIST_FOREACH(at, &n->links)
+	{
+		const struct st_link *l = LIST_ENTRY(at, struct st_link, link);
+
+		if (!is_recent(n, l->reported_us) || !l->condition.flags)
+			continue;
+		if (!is_recent(n, l->outbound_us))
+			no_outbound++;
+		else if (!is_recent(n, l->inbound_us))
+			no_inbound++;
+		else
+			both++;
+	}
+	if (no_inbound + no_outbound <= both || mutate("one_way_unnoticed")) {
+		s->one_way_since_us = 0;
+		return 0;
+	}
+	if (!s->one_way_since_us)
+		s->one_way_since_us = now;
+	if (now < s->one_way_since_us + ONE_WAY_US)
+		return 0;
+	return no_inbound >= no_outbound ? CL_SICK_NO_INBOUND
+					 : CL_SICK_NO_OUTBOUND;
+}
+
+/* Returns the causes, or CL_SICK_RECOVERING for a while after they ended. */
+static uint64_t
+with_probation(struct st_node *n, uint64_t causes)
+{
+	struct st_sickness *s = n->sickness;
+	uint64_t now = world_mono_us(n->world);
+
+	if (!causes)
+		return now < s->recovered_at_us && !mutate("no_probation")
+			   ? CL_SICK_RECOVERING
+			   : 0;
+	if (!s->probation_us || now >= s->recovered_at_us + RELAPSE_US)
+		s->probation_us = PROBATION_MIN_US;
+	else if (now >= s->recovered_at_us &&
+		 s->probation_us < PROBATION_MAX_US)
+		s->probation_us *= 2;
+	s->recovered_at_us = now + s->probation_us;
+	return causes;
+}
+
+/* The catalog's voters stand in for the groups of a node that has loaded none.
+ */
+static bool
+is_shunned_anywhere(struct st_node *n)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG);
+	const struct st_group *g;
+	size_t at = 0;
+
+	while ((g = st_group_next(n, &at)))
+		if (st_group_loaded(g) && st_sickness_shuns(g, n->id.member))
+			return true;
+	return p && has_fitter_quorum(
+			n, p->slots[0].members, p->slots[0].n, n->id.member);
+}
+
+static void
+announce(struct st_node *n, uint64_t flags)
+{
+	struct arena *a = arena_new(n->arena, "sickness");
+	struct buf text;
+
+	metric_set(M_NODE_DISK_STALLED, !!(flags & CL_SICK_DISK_STALLED));
+	metric_set(M_NODE_DISK_SLOW, !!(flags & CL_SICK_DISK_SLOW));
+	metric_set(M_NODE_NO_INBOUND, !!(flags & CL_SICK_NO_INBOUND));
+	metric_set(M_NODE_NO_OUTBOUND, !!(flags & CL_SICK_NO_OUTBOUND));
+	buf_init(&text, a);
+	cl_sickness_describe(&text, flags);
+	if (flags & CL_SICK_CAUSES)
+		LOG(n->world, LOG_WARN, "node", "sick",
+		    "why=\"%s\" yields=%d withdrawn=%d", buf_cstr(&text),
+		    !!(flags & CL_SICK_YIELDS), n->withdrawn);
+	else
+		LOG(n->world, LOG_INFO, "node",
+		    flags & CL_SICK_RECOVERING ? "recovering" : "well",
+		    "member=%u", n->id.member);
+	arena_free(a);
+}
+
+static void
+diagnose(struct st_node *n)
+{
+	struct st_sickness *s = n->sickness;
+	uint64_t was = s->own.flags;
+	uint64_t causes = disk_causes(n) | network_causes(n) |
+			  (n->clock.wrong ? CL_SICK_CLOCK : 0);
+
+	s->own.flags = CL_SICK_REPORTED | with_probation(n, causes);
+	if (causes && is_shunned_anywhere(n))
+		s->own.flags |= causes & CL_SICK_GRAVE
+				    ? CL_SICK_YIELDS | CL_SICK_WITHDRAWN
+				    : CL_SICK_YIELDS;
+	if (!(was & CL_SICK_YIELDS))
+		s->yields_since_us = world_mono_us(n->world);
+	n->withdrawn = s->own.flags & CL_SICK_WITHDRAWN;
+	/* The gateways then retry their requests at other nodes. */
+	if (n->withdrawn && !(was & CL_SICK_WITHDRAWN))
+		st_conns_close_gateways(n);
+	if (s->own.flags != was)
+		announce(n, s->own.flags);
+}
+
+/* The outcome of an abandoned entry is unknown until its retry succeeds, which
+ * it would not if the other disks were full by then. */
+static bool
+is_finishing(const struct st_group *g)
+{
+	const struct st_sickness *s = g->node->sickness;
+
+	return s && (s->own.flags & CL_SICK_CAUSES) == CL_SICK_DISK_FULL &&
+	       g->applied < g->last &&
+	       world_mono_us(g->node->world) < s->yields_since_us + FINISH_US;
+}
+
+void
+st_sickness_review(struct st_node *n)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
+	uint64_t was = st_sickness_report(n).flags;
+	struct st_group *g;
+	size_t at = 0;
+
+	if (!n->sickness && n->state == ST_NODE_SERVING && c &&
+	    c->level >= CL_FEATURE_SICKNESS) {
+		n->sickness = NEW(n->arena, struct st_sickness);
+		n->sickness->own.flags = CL_SICK_REPORTED;
+		n->sickness->disk.node = n;
+	}
+	if (n->sickness)
+		diagnose(n);
+	if (!n->clock.wrong &&
+	    !((was | st_sickness_report(n).flags) & CL_SICK_CAUSES))
+		return;
+	while ((g = st_group_next(n, &at))) {
+		bool yields = st_group_loaded(g) && st_sickness_yields(g);
+
+		if (!yields || st_group_follows(g))
+			g->leaderless_us = 0;
+		if (yields && st_group_is_leader(g) && !is_finishing(g))
+			st_group_step_down(g);
+	}
+}
+
+/* ---- requests ---- */
+
+struct err *
+st_sickness_admit(const struct st_request *r)
+{
+	const struct st_node *n = r->node;
+	uint16_t kind = r->frame.kind;
+
+	if (!n->sickness || !(n->sickness->own.flags & CL_SICK_YIELDS) ||
+	    n->state != ST_NODE_SERVING || kind == CL_MSG_BEAT ||
+	    kind == CL_MSG_BATCH)
+		return NULL;
+	if (n->sickness->own.flags & CL_SICK_DISK_STALLED)
+		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
+		    "the disk of this node has stalled");
+	if ((kind == CL_MSG_APPEND || kind == CL_MSG_VOTE) &&
+	    engine_room(n->engine) == ENGINE_ROOM_NONE)
+		return ERR(r->arena, ERRCODE_DISK_FULL,
+		    "this node has no disk space for its log");
+	return NULL;
+}
+
+static bool
+next_problem(struct st_node *n, size_t *at, struct cl_problem *out)
+{
+	const struct cl_object *o;
+
+	while (n->sickness && (o = cl_each(n->catalog.snap, CL_MEMBER, at))) {
+		*out = (struct cl_problem){.member = o->id,
+		    .flags = st_sickness_of(n, o->id) & CL_SICK_SHOWN,
+		    .via = st_peer_via(n, o->u.member.addr)};
+		if (out->flags || out->via)
+			return true;
+	}
+	return false;
+}
+
+bool
+st_sickness_has_problems(struct st_node *n)
+{
+	struct cl_problem first;
+	size_t at = 0;
+
+	return next_problem(n, &at, &first);
+}
+
+struct err *
+st_problems_serve(struct st_request *r, void *msg)
+{
+	struct cl_problems out = {.n_items = 0};
+	struct cl_problem p;
+	uint32_t cap = 0;
+	size_t at = 0;
+
+	(void)msg;
+	while (out.n_items < CL_OBJECTS_MAX && next_problem(r->node, &at, &p)) {
+		out.items = arena_more(
+		    r->arena, out.items, out.n_items, &cap, sizeof p);
+		out.items[out.n_items++] = p;
+	}
+	st_reply(r, CL_MSG_PROBLEMS, &out);
+	return NULL;
+}
+
+/* A node forwards only to a member that replies to it directly. So detours form
+ * no chains, and reach no address outside the cluster. */
+static struct st_link *
+direct_link(struct st_node *n, struct str addr)
+{
+	LIST_FOREACH(at, &n->links)
+	{
+		struct st_link *l = LIST_ENTRY(at, struct st_link, link);
+
+		if (str_eq(st_link_addr(n, l->member), addr) &&
+		    !l->beat_failed && is_recent(n, l->outbound_us) &&
+		    !st_peer_via(n, addr))
+			return l;
+	}
+	return NULL;
+}
+
+struct err *
+st_forward_serve(struct st_request *r, void *msg)
+{
+	const struct cl_forward *m = msg;
+	struct st_node *n = r->node;
+	struct st_link *l = direct_link(n, m->addr);
+	bool unreachable = false;
+	struct err *e;
+
+	if (!l || !n->conf.forwarding)
+		return ERR(r->arena, ERRCODE_CONNECTION_FAILURE, "%s",
+		    l ? "storage.forwarding is off"
+		      : "it does not reach that node either");
+	e = st_conn_forward(r, m->addr, &unreachable);
+	/* A firewall may let old connections live and block only new ones. The
+	 * heartbeats alone would not show that. */
+	if (!e)
+		l->connect_failed_us = 0;
+	else if (unreachable && !l->beat_failed)
+		l->connect_failed_us = world_mono_us(n->world);
+	return e;
+}

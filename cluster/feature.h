@@ -6,6 +6,9 @@
 #ifndef CLUSTER_FEATURE_H
 #define CLUSTER_FEATURE_H
 
+/* Nodes compare their system clocks, and give gateways the expiry time. */
+#define CL_FEATURE_TIME_SYNC 10u
+
 /* Nodes report their sickness, and forward requests around a broken link. */
 #define CL_FEATURE_SICKNESS 10u
 /* Nodes store and announce generations, which expose copies of directories. */

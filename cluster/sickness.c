@@ -48,6 +48,7 @@ cl_sickness_describe(struct buf *out, uint64_t flags)
 	    {CL_SICK_NO_INBOUND, "incoming connections blocked"},
 	    {CL_SICK_NO_OUTBOUND, "outgoing connections blocked"},
 	    {CL_SICK_CLOCK, "clock wrong"},
+	    {CL_SICK_CLOCK_IGNORED, "system clock ignored"},
 	    {CL_SICK_RECOVERING, "recovering"},
 	};
 

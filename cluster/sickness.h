@@ -18,8 +18,11 @@
 	(CL_SICK_DISK_STALLED | CL_SICK_NO_INBOUND | CL_SICK_NO_OUTBOUND)
 /* The causes have ended, but the node is not given groups back yet. */
 #define CL_SICK_RECOVERING 0x100u
+/* The node keeps time without its system clock, and so can still lead. */
+#define CL_SICK_CLOCK_IGNORED 0x8000u
 /* What operators are shown. */
-#define CL_SICK_SHOWN (CL_SICK_CAUSES | CL_SICK_RECOVERING)
+#define CL_SICK_SHOWN                                                          \
+	(CL_SICK_CAUSES | CL_SICK_RECOVERING | CL_SICK_CLOCK_IGNORED)
 /* The node leaves some group to fitter nodes, and so asks for no lease. */
 #define CL_SICK_YIELDS 0x200u
 /* It yields for a grave cause, and is to be treated as dead. */

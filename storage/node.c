@@ -1,4 +1,5 @@
 #include "storage/prune.h"
+#include "storage/raft/time_sync.h"
 #include "storage/rows/gaps.h"
 #include "storage/rows/history.h"
 #include "storage/runtime/node_int.h"
@@ -324,6 +325,7 @@ start(struct st_node *n, struct arena *a)
 	TRY(first_catalog(n, a));
 	TRY(st_witness_check(n, a));
 	TRY(check_level(n, a));
+	st_time_await(n);
 	st_barriers_recover(n);
 	return check_refusal(n, a);
 }

@@ -23,6 +23,7 @@
 #include "storage/raft/follow.h"
 #include "storage/raft/link.h"
 #include "storage/raft/sickness.h"
+#include "storage/raft/time_sync.h"
 #include "storage/read/read.h"
 #include "storage/read/sample.h"
 #include "storage/recover/survivor.h"
@@ -32,6 +33,7 @@
 #include "storage/repair/scrub.h"
 #include "storage/repair/source.h"
 #include "storage/runtime/analyses.h"
+#include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/holds.h"
 #include "storage/runtime/tallies.h"
@@ -562,6 +564,7 @@ serve_beat(struct st_request *r, void *msg)
 
 	TRY(member(r, &from));
 	TRY(st_beat_serve(r->node, r->arena, from, msg, &out));
+	st_time_report(r->node, &out);
 	st_reply(r, CL_MSG_BEATEN, &out);
 	return NULL;
 }
@@ -588,6 +591,16 @@ serve_history_get(struct st_request *r, void *msg)
 	TRY(member(r, &from));
 	st_source_history(r->node, r->arena, from, msg, r->frame.catalog, &out);
 	st_reply(r, CL_MSG_HISTORY_PAGE, &out);
+	return NULL;
+}
+
+static struct err *
+serve_expiry(struct st_request *r, void *msg)
+{
+	const struct cl_expiry_get *m = msg;
+	struct cl_expiry out = {cl_stamp_us(st_expiry_now(r->node, m->age_us))};
+
+	st_reply(r, CL_MSG_EXPIRY, &out);
 	return NULL;
 }
 
@@ -951,6 +964,7 @@ static const struct {
     {CL_MSG_RESYNC_GET, serve_resync_get},
     {CL_MSG_HISTORY_GET, serve_history_get},
     {CL_MSG_LOWEST_HOLD_GET, serve_lowest_hold},
+    {CL_MSG_EXPIRY_GET, serve_expiry},
     {CL_MSG_PAST_DROPS_GET, serve_past_drops},
     {CL_MSG_DIGEST_GET, serve_digest_get},
     {CL_MSG_RESYNC_ASK, serve_resync_ask},

@@ -279,18 +279,19 @@ static void
 drop_tombstones(struct st_node *n, struct arena *a)
 {
 	cl_stamp age = CL_STAMP_OF_MS(n->conf.tombstone_age_us / 1000);
-	cl_stamp now = st_now(n);
+	cl_stamp now, cut;
 	struct str from = STR("T");
 
 	/* The tombstones of short rows are as large as the rows were. */
 	if (engine_room(n->engine) != ENGINE_ROOM_OK &&
 	    age > FULL_TOMBSTONE_AGE)
 		age = FULL_TOMBSTONE_AGE;
+	now = st_expiry_now(n, cl_stamp_us(age));
 	if (now <= age)
 		return;
 	/* The history of a deleted row is found through its tombstone. */
-	if (st_has_snapshots(n) && now - age > st_holds_cut(n))
-		age = now - st_holds_cut(n);
+	if (st_has_snapshots(n) && now - age > (cut = st_holds_cut(n)))
+		age = now - cut;
 	drop_listed(n, a, now - age);
 	while (n->state == ST_NODE_SERVING) {
 		struct st_scratch *scratch = st_scratch_new(n, "tombstones");

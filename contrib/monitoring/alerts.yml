@@ -86,7 +86,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The clock of node {{ $labels.instance }} differs from the other nodes' clocks; it leads no shard."
+          summary: "The clock of node {{ $labels.instance }} has jumped, or differs from the other nodes' clocks."
 
   - name: skaidb-replication
     rules:

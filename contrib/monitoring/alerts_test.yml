@@ -157,7 +157,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: skaidb-storage, instance: bad}
             exp_annotations:
-              summary: "The clock of node bad differs from the other nodes' clocks; it leads no shard."
+              summary: "The clock of node bad has jumped, or differs from the other nodes' clocks."
 
   - interval: 1m
     input_series:

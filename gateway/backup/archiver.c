@@ -10,6 +10,7 @@
 #include "cluster/backup/reader.h"
 #include "gateway/backup/base.h"
 #include "gateway/backup/segment.h"
+#include "gateway/kv/expiry.h"
 #include "gateway/kv/snapshot.h"
 
 /* How long the nodes keep history for an archiver that has stopped or fails. */
@@ -406,7 +407,8 @@ prune(struct gw_archiver *ar, struct arena *a)
 
 	if (!ar->conf.retention_us || end_us <= ar->conf.retention_us)
 		return NULL;
-	ar->keep_from = cl_stamp_of_us(end_us - ar->conf.retention_us);
+	ar->keep_from = cl_stamp_of_us(
+	    gw_expired_before(ar->worker, a, end_us, ar->conf.retention_us));
 	return gw_job_offload(ar->job, a, prune_files, ar);
 }
 

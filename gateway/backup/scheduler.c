@@ -6,6 +6,7 @@
 #include "base/metrics.h"
 #include "cluster/backup/backup_set.h"
 #include "gateway/backup/backup.h"
+#include "gateway/kv/expiry.h"
 #include "gateway/kv/snapshot.h"
 
 #define SECOND       UINT64_C(1000000)
@@ -33,6 +34,7 @@ struct gw_scheduler {
 	 */
 	struct cl_backup_set set;
 	uint64_t now_us;
+	uint64_t expired_us; /* earlier backups may be removed; 0: none */
 	struct filestore *folder;
 	const struct cl_set_attempt *newest;
 	struct cl_backup_report report; /* of `newest` */
@@ -97,13 +99,13 @@ clean_up(void *arg, struct arena *a)
 {
 	struct gw_scheduler *sc = arg;
 	struct cl_backup_set *s = &sc->set;
-	uint64_t age_us = sc->conf.retention_us, own = s->last.number;
+	uint64_t own = s->last.number;
 
 	(void)a;
 	TRY(cl_set_open(s));
 	/* A change of SCHEDULE would fence another gateway's attempt. */
-	if (s->last.number == own && age_us && age_us < sc->now_us)
-		TRY(cl_set_expire(s, sc->now_us - age_us, sc->conf.keep));
+	if (s->last.number == own && sc->expired_us)
+		TRY(cl_set_expire(s, sc->expired_us, sc->conf.keep));
 	return cl_set_sweep(s);
 }
 
@@ -122,8 +124,7 @@ close_set(void *arg)
 static void
 read_clock(struct gw_scheduler *sc)
 {
-	sc->now_us = cl_stamp_us(gw_clock_now(
-	    gw_peers_clock(sc->worker->peers), world_mono_us(sc->world)));
+	sc->now_us = gw_peers_time_us(sc->worker->peers);
 }
 
 /* One backup makes up for all missed times. The first one is due at once. */
@@ -205,6 +206,8 @@ back_up(struct gw_scheduler *sc, struct arena *a)
 		return e;
 	if (!e)
 		gw_job_succeeded(j);
+	sc->expired_us =
+	    gw_expired_before(sc->worker, a, sc->now_us, sc->conf.retention_us);
 	untidy = gw_job_offload(j, a, clean_up, sc);
 	if (untidy && !e && !err_is(untidy, FILESTORE_CHANGED)) {
 		gw_job_set_error(j, untidy);

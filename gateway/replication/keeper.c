@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "cluster/publication.h"
+#include "gateway/kv/expiry.h"
 #include "gateway/replication/apply.h"
 #include "gateway/replication/slot.h"
 #include "gateway/worker/view.h"
@@ -78,9 +79,7 @@ static void
 keep_slot(struct keeper *k, struct pass *p, const struct cl_object *o)
 {
 	struct gw_stream_status s = gw_stream_report(&p->reports, o->id);
-	/* One gateway with a wrong clock must not invalidate a slot. */
-	uint64_t now_us = cl_stamp_us(gw_clock_now(
-	    gw_peers_clock(k->worker->peers), world_mono_us(k->worker->world)));
+	uint64_t now_us = gw_peers_time_us(k->worker->peers);
 	uint64_t at_us = cl_stamp_us(gw_slot_confirmed(&o->u.slot, &s));
 	uint64_t lag_us = now_us > at_us ? now_us - at_us : 0;
 	bool granted;
@@ -93,7 +92,9 @@ keep_slot(struct keeper *k, struct pass *p, const struct cl_object *o)
 	}
 	if (cl_slot_loss(p->catalog, &o->u.slot).len)
 		p->lost++;
-	else if (lag_us > k->retention_us)
+	else if (lag_us > k->retention_us &&
+		 at_us < gw_expired_before(
+			     k->worker, p->arena, now_us, k->retention_us))
 		(void)gw_slot_invalidate(&k->owner, p->arena, o->id,
 		    "It was further behind than slot_retention allows.");
 	else if (lag_us > p->slot_lag_us)

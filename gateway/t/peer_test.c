@@ -157,6 +157,10 @@ the_middle_clock_counts(void)
 	CHECK(gw_clock_middle((cl_stamp[]){1, 9, 7}, 3) == 7);
 	CHECK(gw_clock_middle((cl_stamp[]){4, 3, 2, 1}, 4) == 2);
 	CHECK(gw_clock_middle((cl_stamp[]){5, 1, 4, 2, 3}, 5) == 3);
+	CHECK(gw_clock_choose((cl_stamp[]){7, 1ull << 40}, 2, 1ull << 40) ==
+	      1ull << 40);
+	CHECK(gw_clock_choose((cl_stamp[]){7, 1ull << 40}, 2, 1ull << 50) == 7);
+	CHECK(gw_clock_choose((cl_stamp[]){7, 9}, 2, 9) == 7);
 }
 
 /* ---- with nodes ---- */

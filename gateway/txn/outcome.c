@@ -12,7 +12,7 @@ static const uint32_t value_columns[] = {2};
 void
 gw_outcome_id(struct gw_worker *w, uint8_t id[16])
 {
-	uint64_t ms = world_wall_us(w->world) / 1000;
+	uint64_t ms = gw_peers_time_us(w->peers) / 1000;
 
 	world_random(w->world, id, 16);
 	for (int i = 0; i < 6; i++)

@@ -428,12 +428,24 @@ store_if_absent(struct gw_overlay_source *os, struct arena *a,
 	return NULL;
 }
 
+/* Either clock may be ahead, so a sample must be too old by both. */
+static int64_t
+time_for_retention(const struct gw_overlay_source *os)
+{
+	int64_t own = os->env->ex->statement_us;
+	int64_t cluster = ex_series_time_of(
+	    cl_stamp_of_us(gw_peers_time_us(os->src.stmt->worker->peers)));
+
+	return own < cluster || mutate("series_by_gateway_clock") ? own
+								  : cluster;
+}
+
 struct err *
 gw_series_write(struct gw_overlay_source *os, struct arena *a,
     struct sql_write *w, size_t n, bool last)
 {
 	const struct cl_table *t = w[0].table;
-	int64_t oldest = ex_series_oldest(t, os->env->ex->statement_us);
+	int64_t oldest = ex_series_oldest(t, time_for_retention(os));
 	struct ex_series_key *keys = arena_alloc_raw(a, n * sizeof *keys);
 	struct sql_write *kept = arena_alloc_raw(a, n * sizeof *kept);
 	size_t m = 0;

@@ -55,3 +55,19 @@ gw_clock_middle(cl_stamp *said, size_t n)
 	}
 	return said[(n - 1) / 2];
 }
+
+static bool
+is_near(cl_stamp x, cl_stamp y)
+{
+	return (x > y ? x - y : y - x) <=
+	       CL_STAMP_OF_MS(2 * CL_MAX_CLOCK_SKEW_MS);
+}
+
+cl_stamp
+gw_clock_choose(cl_stamp *said, size_t n, cl_stamp expected)
+{
+	cl_stamp lower = gw_clock_middle(said, n), higher = said[n / 2];
+
+	return !is_near(lower, expected) && is_near(higher, expected) ? higher
+								      : lower;
+}

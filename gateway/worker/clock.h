@@ -38,5 +38,8 @@ cl_stamp gw_clock_said(const struct gw_clock_node *c, uint64_t mono_us);
 /* The middle one of n > 0, which it sorts; of two the lower: clocks that run
  * ahead are the ones to fear. */
 cl_stamp gw_clock_middle(cl_stamp *said, size_t n);
+/* Like gw_clock_middle, but takes the higher of the two in the middle if only
+ * that one is near `expected`. A starting node reports its unchecked clock. */
+cl_stamp gw_clock_choose(cl_stamp *said, size_t n, cl_stamp expected);
 
 #endif

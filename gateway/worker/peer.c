@@ -192,7 +192,8 @@ gw_peer_said(struct gw_peer *p, cl_stamp s)
 	n = clocks(ps, now, true, said);
 	if (!n)
 		n = clocks(ps, now, false, said);
-	ps->clock = (struct gw_clock){gw_clock_middle(said, n), now};
+	ps->clock = (struct gw_clock){
+	    gw_clock_choose(said, n, gw_clock_now(&ps->clock, now)), now};
 }
 
 static void
@@ -231,6 +232,12 @@ const struct gw_clock *
 gw_peers_clock(const struct gw_peers *ps)
 {
 	return &ps->clock;
+}
+
+uint64_t
+gw_peers_time_us(const struct gw_peers *ps)
+{
+	return cl_stamp_us(gw_clock_now(&ps->clock, world_mono_us(ps->world)));
 }
 
 /* Members that were removed have no clock that counts, and nobody waits for

@@ -58,6 +58,8 @@ uint32_t gw_peers_via(const struct gw_peers *ps, struct str addr);
 
 /* Cluster time. */
 const struct gw_clock *gw_peers_clock(const struct gw_peers *ps);
+/* The cluster time in microseconds since 1970; 0 before any node answered. */
+uint64_t gw_peers_time_us(const struct gw_peers *ps);
 /* The newest catalog: its version goes on frames, and its members are asked for
  * the time. It must live until the next call. */
 void gw_peers_set_catalog(struct gw_peers *ps, const struct cl_catalog *c);

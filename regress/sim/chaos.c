@@ -193,8 +193,8 @@ clock_right_ev(void *arg)
 	sim_clock_skew(s->host, 0);
 }
 
-/* Ahead only as far as can be waited for: a node whose stamps ran ahead serves
- * again when the clocks have caught up, and not before. */
+/* Any number of clocks may be wrong at once, so the cluster may follow them.
+ * scenario_wrong_clock.c has the large errors. */
 static void
 jump(struct chaos *c)
 {

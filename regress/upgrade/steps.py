@@ -83,8 +83,8 @@ def clock_set_back(seconds):
 
 @contextlib.contextmanager
 def recording():
-    """A directory for a cluster that is to be packed. A node does not serve until
-    its clock has passed the timestamps in its data, so programs run in the past."""
+    """A directory for a cluster that is to be packed. Its timestamps must not be
+    ahead of the clock of any machine that opens it, so programs run in the past."""
     with tempfile.TemporaryDirectory(prefix="skaidb-upgrade.") as directory:
         Path(directory, "node-port").write_text("%d\n" % ARCHIVE_PORT)
         with clock_set_back(5 * 365 * 86400):

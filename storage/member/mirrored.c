@@ -438,7 +438,7 @@ look(struct st_node *n)
 	/* A group may wait for one that was only loaded since. */
 	st_witness_applied(n);
 	if (!n->catalog.followed || n->n_incomplete || n->clock.wrong ||
-	    m->writing)
+	    !n->clock.time.settled || m->writing)
 		return;
 	m->holds = true;
 	if (!m->next) {

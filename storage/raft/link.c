@@ -11,6 +11,7 @@
 #include "storage/raft/lease.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/sickness.h"
+#include "storage/raft/time_sync.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/generation.h"
 #include "storage/runtime/introduction.h"
@@ -366,6 +367,7 @@ beat_once(struct st_link *l)
 	if (!e && reply.kind == CL_MSG_BEATEN) {
 		l->clock = (struct cl_clock_read){
 		    reply.stamp, m.sent, world_mono_us(n->world)};
+		st_time_heard(l, reply.msg);
 		take_beaten(l, reply.msg);
 	} else {
 		metric_inc(M_NODE_BEATS_LOST);
@@ -610,6 +612,7 @@ links_fiber(void *arg)
 		while ((o = cl_each(n->catalog.snap, CL_MEMBER, &at)))
 			if (o->id != n->id.member)
 				start_link(st_link_get(n, o->id));
+		st_time_sync(n);
 		st_life_look(n);
 		check_quiet(n);
 		(void)st_clock_watch(n);

@@ -42,6 +42,8 @@ struct st_link {
 	uint64_t answered_us;       /* it answered one */
 	uint32_t incarnation;       /* of its process; 0: not known */
 	struct cl_clock_read clock; /* as its last answer says */
+	/* The clocks in that answer (time_sync.h); 0: not reported. */
+	uint64_t system_us, calendar_us;
 
 	/* How long it has not answered, or has answered without a break. Only
 	 * time in which this node could have heard it counts. */

@@ -5,6 +5,7 @@
 #include "base/mutate.h"
 #include "cluster/feature.h"
 #include "storage/raft/elect.h"
+#include "storage/runtime/clock.h"
 #include "storage/runtime/disk_probe.h"
 #include "storage/runtime/peer.h"
 
@@ -290,6 +291,8 @@ diagnose(struct st_node *n)
 			  (n->clock.wrong ? CL_SICK_CLOCK : 0);
 
 	s->own.flags = CL_SICK_REPORTED | with_probation(n, causes);
+	if (st_clock_error_ms(n))
+		s->own.flags |= CL_SICK_CLOCK_IGNORED;
 	if (causes && is_shunned_anywhere(n))
 		s->own.flags |= causes & CL_SICK_GRAVE
 				    ? CL_SICK_YIELDS | CL_SICK_WITHDRAWN

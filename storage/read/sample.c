@@ -14,6 +14,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/read/series_cursor.h"
 #include "storage/rows/books.h"
+#include "storage/runtime/clock.h"
 
 #define REPLY_ROWS     30000u
 #define REPLY_BYTES    (3u << 20)
@@ -319,7 +320,8 @@ answer(struct st_request *r, struct sampling *x)
 {
 	const struct cl_catalog *c = st_catalog_pin(r->node, r->arena);
 	const struct cl_table *t = cl_catalog_table(c, x->m->table);
-	int64_t now = ex_series_time_of(st_now(r->node));
+	int64_t now =
+	    ex_series_time_of(st_calendar_of(r->node, st_now(r->node)));
 	struct cl_sample out;
 
 	if (!t)

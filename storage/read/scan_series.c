@@ -5,6 +5,7 @@
 #include "expr/pushdown/groups.h"
 #include "expr/series/aggregate.h"
 #include "storage/read/series_cursor.h"
+#include "storage/runtime/clock.h"
 
 #define DEPTH_MAX     8u /* of the expressions that are analyzed */
 #define RESET_SAMPLES 16u
@@ -134,6 +135,7 @@ st_scan_series_open(struct st_scan *s, const struct expr *filter)
 	now = s->as_of.stamp ? s->as_of.stamp : st_now(s->node);
 	if (s->m->since > now && !mutate("series_expiry_by_write"))
 		now = s->m->since;
+	now = st_calendar_of(s->node, now);
 	x = s->series = NEW(s->arena, struct st_scan_series);
 	x->view = (struct st_series_view){.table = s->table,
 	    .times = {ex_series_oldest(s->table, ex_series_time_of(now)),

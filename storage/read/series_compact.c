@@ -7,6 +7,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/read/series_plan.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
 #include "storage/txn/propose.h"
 
@@ -157,11 +158,16 @@ take_turn(struct compaction *c, struct buf *at)
 	do {
 		struct st_scratch *s = st_scratch_new(n, "compaction");
 		uint64_t begun = world_mono_us(n->world);
-		struct job j = {.plan = {.arena = s->arena,
-				    .table = c->table,
-				    .now = ex_series_time_of(st_now(n)),
-				    .eager = c->eager,
-				    .upto = UINT64_MAX},
+		int64_t now = ex_series_time_of(st_calendar_of(n, st_now(n)));
+		int64_t proven = ex_series_time_of(
+		    st_expiry_now(n, (uint64_t)c->table->series.retention_us));
+		struct job j = {
+		    .plan = {.arena = s->arena,
+			.table = c->table,
+			.now = now,
+			.unproven_us = now > proven ? now - proven : 0,
+			.eager = c->eager,
+			.upto = UINT64_MAX},
 		    .key = at->len ? buf_view(at)
 				   : first_key(n, s->arena, c->table)};
 		bool found = engine_run(n->engine, ENGINE_LANE_POOL,

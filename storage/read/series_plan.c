@@ -150,7 +150,8 @@ overlapping(const struct window *w, uint32_t from)
 static uint32_t
 count_expired(const struct window *w)
 {
-	int64_t oldest = ex_series_oldest(w->plan->table, w->plan->now);
+	int64_t oldest = ex_series_oldest(
+	    w->plan->table, w->plan->now - w->plan->unproven_us);
 	uint32_t n = 0;
 
 	while (n < w->n) {

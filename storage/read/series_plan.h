@@ -11,7 +11,8 @@ struct st_series_plan {
 	struct arena *arena;
 	const struct cl_table *table;
 	int64_t now;
-	bool eager; /* open windows are treated as closed */
+	int64_t unproven_us; /* so much of `now` does not count for expiry */
+	bool eager;          /* open windows are treated as closed */
 	/* Later writes are left alone. No write with an earlier timestamp may
 	 * be applied in future. */
 	cl_stamp upto;

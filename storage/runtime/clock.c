@@ -8,9 +8,6 @@
 #include "storage/raft/link.h"
 
 #define START_PAUSE_US 20000u
-/* What a member's clock showed counts for so long; by then clocks that run
- * apart as far as leases allow differ by less than the skew. */
-#define HEARD_US 5000000u
 /* Between two complaints about the stamps of others. */
 #define WARN_EVERY_US 60000000u
 
@@ -73,10 +70,18 @@ keep_ahead(void *arg)
 		if (n->state >= ST_NODE_STOPPED)
 			break;
 		bound = cl_clock_want_bound(&n->clock.c, st_wall_ms(n));
-		if (bound)
+		if (bound && n->clock.time.settled)
 			flush_bound(n, bound);
 	}
 	st_background_end(n);
+}
+
+void
+st_clock_reach_bound(struct st_node *n)
+{
+	cl_time_raise(&n->clock.time, st_instant(n),
+	    (int64_t)cl_stamp_us(n->clock.c.bound) -
+		CL_STAMP_AHEAD_MS * INT64_C(1000));
 }
 
 /* After a crash the bound lies ahead of the clock: stamps below it may have
@@ -85,21 +90,13 @@ keep_ahead(void *arg)
 static void
 wait_for_bound(struct st_node *n)
 {
-	uint64_t wall_ms = st_wall_ms(n), ms;
-	bool crash;
-
-	if (cl_clock_why(&n->clock.c, wall_ms, 0) != CL_CLOCK_SKEW)
-		return;
-	ms = CL_STAMP_MS(n->clock.c.last) - wall_ms - CL_MAX_CLOCK_SKEW_MS;
-	crash = ms <= CL_STAMP_AHEAD_MS;
-	LOG(n->world, crash ? LOG_INFO : LOG_WARN, "clock", "start_waits",
-	    "seconds=%" PRIu64 " why=\"%s\"", ms / 1000 + 1,
-	    crash ? "the node was not stopped cleanly"
-		  : "this machine's clock was ahead when the node ran last, or "
-		    "is behind now");
-	while (n->state == ST_NODE_STARTING &&
-	       cl_clock_why(&n->clock.c, st_wall_ms(n), 0) == CL_CLOCK_SKEW)
+	while (n->state == ST_NODE_STARTING) {
+		st_clock_reach_bound(n);
+		if (cl_clock_why(&n->clock.c, st_wall_ms(n), 0) !=
+		    CL_CLOCK_SKEW)
+			return;
 		fiber_sleep(n->world, world_mono_us(n->world) + START_PAUSE_US);
+	}
 }
 
 void
@@ -126,9 +123,13 @@ st_clock_stop(struct st_node *n)
 cl_stamp
 st_clock_next(struct st_node *n, cl_stamp floor, enum cl_clock_state *why)
 {
-	uint64_t wall_us = world_wall_us(n->world), wall_ms = wall_us / 1000;
+	uint64_t wall_us = st_wall_us(n), wall_ms = wall_us / 1000;
 	cl_stamp s = cl_stamp_of_us(wall_us);
 
+	if (!n->clock.time.settled) {
+		*why = CL_CLOCK_BOUND;
+		return 0;
+	}
 	if (floor < n->served && !mutate("stamped_below_served"))
 		floor = n->served;
 	if (floor + 1 < s)
@@ -174,6 +175,8 @@ st_has_snapshots(const struct st_node *n)
 void
 st_clock_wait(struct st_node *n)
 {
+	if (!n->clock.wanted_us)
+		n->clock.wanted_us = world_mono_us(n->world);
 	cond_signal(&n->clock.want);
 	cond_wait(&n->clock.flushed, world_mono_us(n->world) + 100000);
 }
@@ -189,7 +192,8 @@ votes(const struct st_node *n)
 	{
 		const struct st_link *l = LIST_ENTRY(at, struct st_link, link);
 
-		if (l->clock.told_us && now - l->clock.told_us < HEARD_US)
+		if (l->clock.told_us &&
+		    now - l->clock.told_us < ST_CLOCK_HEARD_US)
 			cl_clock_vote(&v, &l->clock, own, now);
 	}
 	return v;
@@ -212,16 +216,91 @@ st_clock_may_stamp(const struct st_node *n, cl_stamp floor)
 	       cl_clock_why(&n->clock.c, st_wall_ms(n), floor) != CL_CLOCK_SKEW;
 }
 
+int64_t
+st_clock_error_ms(const struct st_node *n)
+{
+	struct cl_instant at = st_instant(n);
+
+	return (at.system_us - cl_time_calendar(&n->clock.time, at)) / 1000;
+}
+
+/* How far the cluster time is ahead of the calendar time. */
+static int64_t
+lead_us(const struct st_node *n, struct cl_instant at)
+{
+	return cl_time_cluster(&n->clock.time, at) -
+	       cl_time_calendar(&n->clock.time, at);
+}
+
+/* A gateway advances this timestamp at the full rate, and nodes adopt the
+ * result. If that returned to the gateway, it would outrun a slewing node. */
+cl_stamp
+st_clock_for_gateways(const struct st_node *n)
+{
+	return n->clock.time.floor_us && lead_us(n, st_instant(n))
+		   ? CL_STAMP_OF_MS(st_wall_ms(n))
+		   : st_now(n);
+}
+
+cl_stamp
+st_expiry_now(const struct st_node *n, uint64_t age_us)
+{
+	if (st_clock_is_wrong(n))
+		return 0;
+	return cl_stamp_of_us(
+	    (uint64_t)cl_time_expiry(&n->clock.time, st_instant(n), age_us));
+}
+
+cl_stamp
+st_calendar_of(const struct st_node *n, cl_stamp s)
+{
+	struct cl_instant at = st_instant(n);
+	cl_stamp calendar =
+	    cl_stamp_of_us((uint64_t)cl_time_calendar(&n->clock.time, at));
+
+	return s > calendar && lead_us(n, at) > CL_TIME_SKEW_US &&
+		       !mutate("series_by_cluster_time")
+		   ? calendar
+		   : s;
+}
+
+static void
+report_time(struct st_node *n, bool wrong)
+{
+	struct st_clock *c = &n->clock;
+	int64_t error_ms = st_clock_error_ms(n);
+	int64_t lead_s = lead_us(n, st_instant(n)) / 1000000;
+
+	metric_set(M_NODE_CLOCK_WRONG, wrong || error_ms);
+	metric_set(M_NODE_CLOCK_LEAD, lead_s);
+	if (error_ms && !c->ignored)
+		LOG(n->world, LOG_WARN, "clock", "ignored",
+		    "ahead_ms=%" PRId64
+		    " why=\"the system clock has jumped, or "
+		    "differs from those of other nodes\"",
+		    error_ms);
+	if (!error_ms && c->ignored)
+		LOG(n->world, LOG_INFO, "clock", "followed", "member=%u",
+		    n->id.member);
+	if (lead_s && !c->slewing)
+		LOG(n->world, LOG_WARN, "clock", "slewing",
+		    "ahead_s=%" PRId64 " why=\"stored timestamps are ahead of "
+		    "the clock\"",
+		    lead_s);
+	c->ignored = error_ms != 0;
+	c->slewing = lead_s != 0;
+}
+
 bool
 st_clock_watch(struct st_node *n)
 {
 	bool wrong = st_clock_is_wrong(n);
 	struct cl_clock_votes v = votes(n);
 
+	report_time(n, wrong);
 	if (wrong == n->clock.wrong)
 		return wrong;
 	n->clock.wrong = wrong;
-	metric_set(M_NODE_CLOCK_WRONG, wrong);
 	if (wrong)
 		LOG(n->world, LOG_WARN, "clock", "wrong",
 		    "ahead_ms=%" PRId64
@@ -242,7 +321,8 @@ st_clock_observe(struct st_node *n, cl_stamp s)
 	/* Most frames of a busy node say nothing new, and to ask whether its
 	 * clock is wrong is to ask about each member.  What a wrong clock takes
 	 * for near would stay when it is right. */
-	if (s <= n->clock.c.last || st_clock_is_wrong(n) ||
+	if (s <= n->clock.c.last || !n->clock.time.settled ||
+	    st_clock_is_wrong(n) ||
 	    cl_clock_observe(&n->clock.c, s, st_wall_ms(n)) ||
 	    now < n->clock.warn_after_us)
 		return;

@@ -5,6 +5,10 @@
 
 #include "storage/runtime/node_int.h"
 
+/* A reading of another node's clock counts for so long. By then, clocks that
+ * drift as much as leases allow differ by less than the skew. */
+#define ST_CLOCK_HEARD_US 5000000u
+
 /* In the start fiber: reads the bound from disk, waits until the clock may
  * issue stamps above it (up to CL_STAMP_AHEAD_MS after a crash), starts the
  * fiber that flushes new ones. */
@@ -34,5 +38,19 @@ bool st_clock_may_stamp(const struct st_node *n, cl_stamp floor);
 bool st_clock_watch(struct st_node *n);
 /* Another's stamp from a frame. */
 void st_clock_observe(struct st_node *n, cl_stamp s);
+/* Raises the cluster time to that at which the stored bound was set. */
+void st_clock_reach_bound(struct st_node *n);
+/* How far the system clock is ahead of the time that the node uses instead;
+ * negative if it is behind, and 0 if the node follows it. */
+int64_t st_clock_error_ms(const struct st_node *n);
+/* The timestamp for frames to gateways. */
+cl_stamp st_clock_for_gateways(const struct st_node *n);
+
+/* The time by which to judge whether data is `age_us` old. Whatever removes
+ * data for its age must use this instead of st_now. 0: not known yet. */
+cl_stamp st_expiry_now(const struct st_node *n, uint64_t age_us);
+/* Makes a timestamp comparable with times that users supply: while the cluster
+ * time is ahead, the result is at most the calendar time. */
+cl_stamp st_calendar_of(const struct st_node *n, cl_stamp s);
 
 #endif

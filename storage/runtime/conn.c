@@ -117,16 +117,16 @@ give_up(struct st_conn *c, const char *why)
 
 /* ---- frames out ---- */
 
-struct str
-st_frame(struct st_node *n, struct arena *a, uint64_t request, uint8_t flags,
-    enum cl_msg_kind kind, const void *msg)
+static struct str
+frame_at(struct st_node *n, struct arena *a, cl_stamp stamp, uint64_t request,
+    uint8_t flags, enum cl_msg_kind kind, const void *msg)
 {
 	struct cl_frame f = {.kind = (uint16_t)kind,
 	    .flags = flags,
 	    .request = request,
 	    .catalog = cl_catalog_version(n->catalog.snap),
 	    .slots = n->catalog.slots_version,
-	    .stamp = st_now(n)};
+	    .stamp = stamp};
 	struct buf b;
 
 	buf_init(&b, a);
@@ -136,6 +136,13 @@ st_frame(struct st_node *n, struct arena *a, uint64_t request, uint8_t flags,
 	cl_msg_encode(&b, kind, msg);
 	cl_frame_end(&b);
 	return buf_view(&b);
+}
+
+struct str
+st_frame(struct st_node *n, struct arena *a, uint64_t request, uint8_t flags,
+    enum cl_msg_kind kind, const void *msg)
+{
+	return frame_at(n, a, st_now(n), request, flags, kind, msg);
 }
 
 static struct str
@@ -182,8 +189,10 @@ st_reply(struct st_request *r, enum cl_msg_kind kind, const void *msg)
 		metric_inc(M_NODE_DROPPED);
 		return;
 	}
-	frame = st_frame(
-	    r->node, r->arena, r->frame.request, CL_FLAG_REPLY, kind, msg);
+	frame = frame_at(r->node, r->arena,
+	    c->role == CL_PEER_GATEWAY ? st_clock_for_gateways(r->node)
+				       : st_now(r->node),
+	    r->frame.request, CL_FLAG_REPLY, kind, msg);
 	ASSERT(frame.len <= NET_FRAME_MAX);
 	net_send(r->node->world, c->net, frame);
 	if (net_backlog(r->node->world, c->net) > BACKLOG_MAX)

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/publication.h"
+#include "storage/runtime/clock.h"
 #include "storage/runtime/peer.h"
 
 #define HOLDS_MAX    8192u
@@ -338,6 +339,6 @@ st_holds_cut(struct st_node *n)
 
 	if (engine_room(n->engine) != ENGINE_ROOM_OK)
 		return now > FULL_AGE ? now - FULL_AGE : 0;
-	now = lower(now, k.at);
+	now = lower(st_expiry_now(n, cl_stamp_us(age)), k.at);
 	return lower(k.least.stamp, now > age ? now - age : 0);
 }

@@ -9,6 +9,7 @@
 #include "base/net.h"
 #include "cluster/catalog.h"
 #include "cluster/msg.h"
+#include "cluster/timekeeper.h"
 #include "storage/node.h"
 #include "storage/state/ids.h"
 
@@ -44,6 +45,9 @@ struct st_clock {
 	struct cond flushed;
 	bool wrong;             /* as last looked: this node leads nothing */
 	uint64_t warn_after_us; /* of others' stamps */
+	struct cl_timekeeper time;
+	uint64_t wanted_us;    /* when the node first waited for its time */
+	bool ignored, slewing; /* as last logged */
 };
 
 /* The append pipeline, one for all groups: see log.h. */
@@ -208,10 +212,25 @@ void st_rest_until(struct st_node *n, uint64_t until_us);
 /* Moves to `to` if the graph (node.c) allows it. */
 void st_node_move(struct st_node *n, enum st_node_state to);
 
+static inline struct cl_instant
+st_instant(const struct st_node *n)
+{
+	int64_t system_us = (int64_t)world_wall_us(n->world);
+
+	return (struct cl_instant){system_us, (int64_t)world_mono_us(n->world)};
+}
+
+/* The cluster time, which replaces the system clock (cluster/timekeeper.h). */
+static inline uint64_t
+st_wall_us(const struct st_node *n)
+{
+	return (uint64_t)cl_time_cluster(&n->clock.time, st_instant(n));
+}
+
 static inline uint64_t
 st_wall_ms(const struct st_node *n)
 {
-	return world_wall_us(n->world) / 1000;
+	return st_wall_us(n) / 1000;
 }
 
 /* A stamp for frames: the node's idea of cluster time. Not an issued one. */

@@ -406,7 +406,7 @@ queued(struct rig *r)
 	    r->world, "second", FIBER_STACK_GATEWAY, preparer_fiber, &b);
 	rig_sleep(r, 10 * MS);
 	CHECK(!a.done && !b.done);
-	r->wall_offset_us += 4 * SECOND;
+	nr_step_time(&nr, 4 * SECOND);
 	while (!a.done || !b.done)
 		rig_sleep(r, MS);
 	CHECK(a.out.outcome == CL_APPLIED);

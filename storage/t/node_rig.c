@@ -499,3 +499,10 @@ nr_counts(struct node_rig *nr, uint32_t table, uint64_t *rows, uint64_t *bytes)
 	*bytes = out.tables[0].bytes;
 	return true;
 }
+
+void
+nr_step_time(struct node_rig *nr, int64_t us)
+{
+	nr->r.wall_offset_us += (uint64_t)us;
+	nr->node->clock.time.offset += us;
+}

@@ -117,5 +117,7 @@ uint32_t nr_scan(struct node_rig *nr, struct nr_scan *s);
 /* Live rows and bytes by the counters. */
 bool nr_counts(
     struct node_rig *nr, uint32_t table, uint64_t *rows, uint64_t *bytes);
+/* Steps the system clock, and lets the node follow it at once. */
+void nr_step_time(struct node_rig *nr, int64_t us);
 
 #endif

@@ -496,10 +496,10 @@ refusals(struct rig *r)
 	CHECK_STR(nr_get(nr, t, 1), "a");
 	space = ENGINE_MEM_ROOM;
 	/* The clock fell behind what the group has seen. */
-	r->wall_offset_us -= 5000000;
+	nr_step_time(nr, -5000000);
 	nr_do(nr, &(struct nr_op){.table = t, .id = 1, .v = "b"}, &out);
 	CHECK(out.outcome == CL_REFUSED && out.reason == CL_REFUSE_CLOCK);
-	r->wall_offset_us += 5000000;
+	nr_step_time(nr, 5000000);
 	CHECK(NR_DO(nr, .table = t, .id = 1, .v = "b") == CL_APPLIED);
 	nr_node_stop(nr);
 	nr_do(nr, &(struct nr_op){.table = t, .id = 1, .v = "c"}, &out);

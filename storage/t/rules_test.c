@@ -72,7 +72,7 @@ queued(struct rig *r)
 	fiber_spawn(r->world, "second", FIBER_STACK_GATEWAY, writer_fiber, &b);
 	rig_sleep(r, 10 * MS);
 	CHECK(!a.done && !b.done);
-	r->wall_offset_us += 2000 * MS;
+	nr_step_time(nr, 2000 * MS);
 	while (!a.done || !b.done)
 		rig_sleep(r, MS);
 	CHECK(a.out.outcome == CL_APPLIED);
@@ -274,11 +274,8 @@ contradict(struct rig *r)
 	op.table = t = nr_table(nr, "t");
 	NR_DO(nr, .table = t, .id = 1, .v = "old");
 	for (int i = 0; i < 4; i++) {
-		uint64_t right_us = world_wall_us(r->world);
-
-		r->wall_offset_us += jumps_ms[i] * (int64_t)MS;
-		hear_others(nr, right_us);
-		/* One that went back shows the newest stamp for a while. */
+		hear_others(
+		    nr, world_wall_us(r->world) - jumps_ms[i] * (int64_t)MS);
 		rig_sleep(r, 1000 * MS);
 		CHECK(!st_clock_next(nr->node, 0, &why));
 		CHECK(why == CL_CLOCK_SKEW);
@@ -290,7 +287,7 @@ contradict(struct rig *r)
 		CHECK_STR(nr_get(nr, t, 1), "old");
 		CHECK(st_clock_watch(nr->node));
 		CHECK(metric_total(M_NODE_CLOCK_WRONG) == 1);
-		r->wall_offset_us -= jumps_ms[i] * (int64_t)MS;
+		hear_others(nr, world_wall_us(r->world));
 		CHECK(first_stamp(nr, &why) > 0);
 		CHECK(!st_clock_watch(nr->node));
 		CHECK(metric_total(M_NODE_CLOCK_WRONG) == 0);

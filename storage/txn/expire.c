@@ -6,6 +6,7 @@
 #include "cluster/row.h"
 #include "expr/outcome_row.h"
 #include "storage/raft/group.h"
+#include "storage/runtime/clock.h"
 #include "storage/txn/propose.h"
 
 #define SLICE_ROWS 1000u
@@ -144,7 +145,7 @@ void
 st_expire(struct st_node *n, struct arena *a)
 {
 	cl_stamp age = CL_STAMP_OF_MS(n->conf.txn_retention_us / 1000);
-	cl_stamp now = st_now(n);
+	cl_stamp now = st_expiry_now(n, n->conf.txn_retention_us);
 	const struct cl_placement *p =
 	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_DEFAULT);
 

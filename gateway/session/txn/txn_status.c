@@ -65,7 +65,7 @@ gw_session_txn_status(
 	    [GW_OUTCOME_ABORTED] = "aborted",
 	    [GW_OUTCOME_RUNNING] = "in progress"};
 	struct gw_session *s = gw_session_of(arg);
-	uint64_t now = world_wall_us(s->world) / 1000;
+	uint64_t now = gw_peers_time_us(s->w->peers) / 1000;
 	uint64_t begun = gw_outcome_ms(id);
 	bool standby = gw_settings_derived(s->settings)->standby;
 	enum gw_outcome outcome;

@@ -1,0 +1,233 @@
+#include "storage/raft/time_sync.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "base/mutate.h"
+#include "cluster/feature.h"
+#include "storage/runtime/clock.h"
+
+/* A larger cluster takes the time from its first nodes. */
+#define CLOCKS_MAX 64u
+/* A node that could serve waits so long for a second clock. */
+#define LONELY_US 3000000u
+/* Right clocks leave timestamps up to twice the skew ahead of another node. */
+#define RAN_AHEAD_US (4 * CL_TIME_SKEW_US)
+
+/* The system clocks that count, beginning with this node's. */
+struct poll {
+	struct cl_time_range clocks[CLOCKS_MAX];
+	uint32_t n, total;
+	int64_t earliest_settled; /* offset of a calendar time, or INT64_MAX */
+};
+
+static int64_t
+earlier(int64_t x, int64_t y)
+{
+	return x < y ? x : y;
+}
+
+static bool
+shares_clocks(const struct st_node *n)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
+
+	return c && c->level >= CL_FEATURE_TIME_SYNC;
+}
+
+static int64_t
+issued_us(const struct st_node *n)
+{
+	return (int64_t)cl_stamp_us(n->clock.c.last);
+}
+
+void
+st_time_report(const struct st_node *n, struct cl_beaten *out)
+{
+	const struct cl_timekeeper *k = &n->clock.time;
+	struct cl_instant at = st_instant(n);
+	int64_t calendar = cl_time_calendar(k, at);
+	int64_t cluster = cl_time_cluster(k, at);
+
+	if (!shares_clocks(n))
+		return;
+	out->system_us = (uint64_t)at.system_us;
+	if (!k->settled)
+		return;
+	out->calendar_us = (uint64_t)calendar;
+	/* Only timestamps oblige other nodes to follow; a clock does not. */
+	out->reached_us =
+	    (uint64_t)(cluster > calendar ? cluster
+					  : earlier(cluster, issued_us(n)));
+}
+
+/* The peer read its clock between the request and the reply. */
+static struct cl_time_range
+range_of(const struct st_link *l, uint64_t us)
+{
+	return (struct cl_time_range){(int64_t)us - (int64_t)l->clock.told_us,
+	    (int64_t)us - (int64_t)l->clock.asked_us};
+}
+
+static void
+take_poll(struct st_node *n, struct cl_instant at, struct poll *p)
+{
+	int64_t own = at.system_us - at.mono_us;
+	const struct cl_object *o;
+	size_t next = 0;
+
+	*p = (struct poll){{{own, own}}, 1, 1, INT64_MAX};
+	while (shares_clocks(n) && p->total < CLOCKS_MAX &&
+	       (o = cl_each(n->catalog.snap, CL_MEMBER, &next))) {
+		const struct st_link *l;
+
+		if (o->id == n->id.member || o->u.member.witness ||
+		    o->u.member.dead)
+			continue;
+		p->total++;
+		l = st_link_get(n, o->id);
+		if (!l->system_us || (uint64_t)at.mono_us - l->clock.told_us >=
+					 ST_CLOCK_HEARD_US)
+			continue;
+		p->clocks[p->n++] = range_of(l, l->system_us);
+		if (l->calendar_us)
+			p->earliest_settled = earlier(p->earliest_settled,
+			    range_of(l, l->calendar_us).least);
+	}
+}
+
+/* Finds the earliest clock from the offset `from` on, and counts those clocks.
+ */
+static uint32_t
+earliest_from(const struct poll *p, int64_t from, int64_t *offset)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < p->n; i++)
+		if (p->clocks[i].most >= from &&
+		    (!count++ || p->clocks[i].most < *offset))
+			*offset = p->clocks[i].most;
+	return count;
+}
+
+static bool
+may_settle(const struct st_node *n, struct cl_instant at, const struct poll *p)
+{
+	uint64_t wanted_us = n->clock.wanted_us;
+
+	if (p->total == 1)
+		return wanted_us || cl_catalog_version(n->catalog.snap);
+	return p->n > 1 ||
+	       (wanted_us && (uint64_t)at.mono_us >= wanted_us + LONELY_US);
+}
+
+/* A starting node cannot tell whether its clock has jumped. It takes the time
+ * of a running node, or else the earliest clock that its stored bound does not
+ * refute: a time that is too early expires nothing, and leaves no trace. */
+static void
+settle(struct st_node *n, struct cl_instant at, const struct poll *p)
+{
+	struct st_clock *c = &n->clock;
+	int64_t offset = p->earliest_settled, proven = 0;
+
+	/* A running node may still follow clocks that have been corrected. */
+	for (uint32_t i = 0; i < p->n; i++)
+		if (proven < at.mono_us + p->clocks[i].most)
+			proven = at.mono_us + p->clocks[i].most;
+	if (offset == INT64_MAX) {
+		uint32_t plausible = earliest_from(
+		    p, issued_us(n) - RAN_AHEAD_US - at.mono_us, &offset);
+
+		if (!plausible)
+			(void)earliest_from(p, INT64_MIN, &offset);
+		/* No second clock confirms how long the node was down. */
+		if (plausible == 1 && c->c.last)
+			proven = issued_us(n);
+	}
+	if (mutate("clock_trusted_at_start"))
+		offset = p->clocks[0].least;
+	cl_time_settle(
+	    &c->time, at, offset, earlier(proven, at.mono_us + offset));
+	/* The system clock may have hidden how far ahead the bound is. */
+	st_clock_reach_bound(n);
+	cond_broadcast(&c->flushed);
+}
+
+/* Timestamps in a log are permanent, even if the node that issued them is gone.
+ */
+static void
+reach_logs(struct st_node *n, struct cl_instant at)
+{
+	int64_t now = cl_time_cluster(&n->clock.time, at);
+	size_t next = 0;
+	void *v;
+
+	while (map_next(n->groups, &next, NULL, &v)) {
+		const struct st_group *g =
+		    TAKE(struct st_group, v, ST_GROUP_MAGIC);
+		int64_t us = (int64_t)cl_stamp_us(g->last_stamp);
+
+		if (us > now + RAN_AHEAD_US && us < CL_TIME_MAX_US)
+			cl_time_raise(&n->clock.time, at, us);
+	}
+}
+
+void
+st_time_sync(struct st_node *n)
+{
+	struct cl_timekeeper *k = &n->clock.time;
+	struct cl_instant at = st_instant(n);
+	struct cl_time_range majority;
+	struct poll p;
+	int64_t step;
+
+	take_poll(n, at, &p);
+	if (!k->settled && may_settle(n, at, &p))
+		settle(n, at, &p);
+	if (!k->settled)
+		return;
+	/* An outvoted node serves nothing, so waiting would protect nothing. */
+	if (n->clock.wrong)
+		k->confirmed = false;
+	at = st_instant(n);
+	step = cl_time_steer(k, at,
+	    cl_time_majority(p.clocks, p.n, p.total, &majority) ? &majority
+								: NULL,
+	    issued_us(n));
+	if (llabs(step) > 2 * CL_TIME_SKEW_US)
+		LOG(n->world, LOG_WARN, "clock", "stepped",
+		    "by_ms=%" PRId64 " clocks=%u", step / 1000, p.n);
+	reach_logs(n, at);
+}
+
+void
+st_time_heard(struct st_link *l, const struct cl_beaten *m)
+{
+	struct st_node *n = l->node;
+	struct cl_timekeeper *k = &n->clock.time;
+	struct cl_instant at;
+	int64_t tolerated;
+
+	l->system_us = 0;
+	if ((m->system_us | m->calendar_us | m->reached_us) >= CL_TIME_MAX_US)
+		return;
+	l->system_us = m->system_us;
+	l->calendar_us = m->calendar_us;
+	if (!k->settled)
+		st_time_sync(n);
+	/* While nodes slew, no system clock keeps them together. */
+	at = st_instant(n);
+	tolerated = cl_time_calendar(k, at) + CL_TIME_SKEW_US;
+	if (k->settled && (int64_t)m->reached_us > tolerated)
+		cl_time_raise(k, at, (int64_t)m->reached_us);
+}
+
+void
+st_time_await(struct st_node *n)
+{
+	st_time_sync(n);
+	while (n->state == ST_NODE_STARTING && !n->witness && !n->outdated &&
+	       !n->clock.time.settled)
+		st_clock_wait(n);
+}

@@ -6,7 +6,17 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_int.h"
+#include "gateway/worker/route.h"
 #include "gateway/worker/worker.h"
+
+static bool
+records_have_shards(const struct gw_stmt *s)
+{
+	struct gw_route to;
+
+	return gw_route_slot(
+	    gw_catalog_now(s->worker->catalog), ex_outcomes.placement, 0, &to);
+}
 
 /* Reads the newest records. An absent one has stamp 0. */
 static struct err *
@@ -23,6 +33,11 @@ read_records(struct gw_stmt *s, struct arena *a, const struct str *keys,
 	bool *found = NEW_N(a, bool, n);
 	struct err *e;
 
+	/* The default placement gets its shards only when it is first used. */
+	if (!records_have_shards(s) &&
+	    gw_catalog_confirm(s->worker->catalog, s->deadline_us) &&
+	    !records_have_shards(s))
+		return NULL;
 	t.columns = columns;
 	t.next_column = GW_FORWARD_COLUMN + 1;
 	s->as_role = 0;

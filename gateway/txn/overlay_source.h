@@ -32,6 +32,9 @@ struct gw_overlay_rules {
 	uint16_t depth;         /* how many statements this one runs inside */
 	/* The state that it reads; NULL: the present one. */
 	const struct gw_overlay_view *view;
+	/* Gives the default placement its shards, if it has none; may be NULL.
+	 */
+	struct err *(*place_default)(const struct gw_stmt *s, struct arena *a);
 };
 
 /* In `a`; it holds a reference to the overlay of a block (one of the

@@ -169,6 +169,8 @@ gw_rekey_note(struct gw_overlay_source *os, struct arena *a,
 		    ex_outcomes.id, STR_NONE, STR_NONE);
 	if (!entries || !gw_has_level(os->src.stmt, CL_LEVEL_SAFETY))
 		return NULL;
+	if (os->rules.place_default)
+		TRY(os->rules.place_default(os->src.stmt, a));
 	origins = NEW_N(a, uint64_t, n + 1);
 	for (size_t i = 0; i < n; i++) {
 		bool covered;

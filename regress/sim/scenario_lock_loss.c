@@ -207,6 +207,9 @@ resent_commit(struct script *s)
 	script_send(s, x, "COMMIT");
 	client_sleep(s->client, 100 * SCRIPT_MS);
 	crash_leader(s);
+	/* The first successor may transfer the leadership, and lose y's lock.
+	 */
+	client_sleep(s->client, 2 * SECOND);
 	script_run(s, y, "BEGIN; UPDATE three SET v = v + 10");
 	script_send(s, y, next);
 	s->held.when = NULL;
@@ -312,9 +315,14 @@ implied_locks(struct script *s)
 	    "UPDATE job SET v = 1 WHERE code = 5 RETURNING k",
 	    "BEGIN; UPDATE job SET v = 1 WHERE k = 1 RETURNING k; COMMIT",
 	    "UPDATE job SET v = 1 RETURNING k", "SELECT k FROM job FOR SHARE"};
-	struct script_session *reader;
+	struct script_session *other = script_session(s), *reader;
 
-	script_run(s, NULL,
+	/* The first time, no table has used the default placement yet. */
+	behind(s, "BEGIN; UPDATE one SET v = 1",
+	    "BEGIN; UPDATE one SET v = v + 1");
+	script_run(s, other,
+	    "UPDATE fast SET k = (SELECT max(k) + 1 FROM fast) WHERE k = 1");
+	script_run(s, other,
 	    "CREATE TABLE IF NOT EXISTS job (k serial PRIMARY KEY, code int "
 	    "UNIQUE, v int)");
 	script_expect(s,
@@ -326,7 +334,7 @@ implied_locks(struct script *s)
 	behind(s, "BEGIN; SELECT FROM job FOR KEY SHARE",
 	    "UPDATE job SET code = 6");
 	reader = holder(s, "BEGIN; TABLE job");
-	script_run(s, NULL, "TRUNCATE job");
+	script_run(s, other, "TRUNCATE job");
 	script_send(s, reader, "TABLE job");
 	require(s, !succeeds(s, reader, 2), "the reader must notice TRUNCATE");
 	behind(s, "BEGIN; INSERT INTO job DEFAULT VALUES; DELETE FROM job",

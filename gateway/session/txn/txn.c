@@ -175,6 +175,7 @@ own_transaction(
 	struct gw_overlay_rules rules = {
 	    .applied = whole ? GW_AT_ITS_END : GW_BATCH_BY_BATCH,
 	    .validate = true,
+	    .place_default = gw_ddl_default_slots,
 	    /* What cannot go bit by bit is one transaction of any size. */
 	    .bytes_max = d->statement_atomicity ? d->statement_bytes : 0,
 	    .bytes_name = "statement_size_limit"};
@@ -213,6 +214,7 @@ block_rules(const struct gw_session *s, const struct gw_derived *d)
 	    .depth = s->nesting.portal->run->depth,
 	    .pins = s->pins,
 	    .validate = validates(s, d),
+	    .place_default = gw_ddl_default_slots,
 	    .bytes_max = s->atomic ? d->transaction_bytes : d->statement_bytes,
 	    .bytes_name =
 		s->atomic ? "transaction_size_limit" : "statement_size_limit"};

@@ -303,7 +303,7 @@ diagnose(struct st_node *n)
 	/* The gateways then retry their requests at other nodes. */
 	if (n->withdrawn && !(was & CL_SICK_WITHDRAWN))
 		st_conns_close_gateways(n);
-	if (s->own.flags != was)
+	if ((s->own.flags ^ was) & ~(uint64_t)CL_SICK_CLOCK_IGNORED)
 		announce(n, s->own.flags);
 }
 

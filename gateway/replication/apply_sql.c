@@ -98,7 +98,8 @@ put_lookup(struct statement *s, const char *keyword)
 			    t->columns[i].name, value(s, i, true));
 		else if (t->columns[i].finds)
 			buf_printf(&where,
-			    " AND t.%s::text IS NOT DISTINCT FROM %s::text",
+			    " AND t.%s::pg_catalog.text IS NOT DISTINCT FROM "
+			    "%s::pg_catalog.text",
 			    t->columns[i].name, value(s, i, true));
 	}
 	put_source(s, keyword);

@@ -7,14 +7,17 @@ import datetime
 import glob
 import os
 import random
+import re
 import tempfile
 import time
 
 from lib import LONG, main
 from claims import check, claim, equal, wait_for
+from copies_lib import expect_refusal, start_copy
 from disaster_load import CHECKSUMS, REFUSED, SCHEMA, UNKNOWN, Client, verify
-from hosts import NetCluster, own_network
+from hosts import own_network
 from restored import Restored
+from sick_cluster import SickCluster
 
 import psycopg2
 
@@ -22,6 +25,8 @@ ZONES = ("a", "b", "c")
 SECONDS = 1800 if LONG else 60
 POINTS = 20 if LONG else 3
 WAIT_MAX = 5
+SICK_WAIT_MAX = 10  # a sick machine takes longer to recognize than a dead one
+DAY = 86400
 
 
 def timestamp(moment):
@@ -35,6 +40,7 @@ class Run:
         self.hosts = cluster.node_hosts + cluster.gateway_hosts
         self.faults = []    # (time, description)
         self.outages = []   # (gateway, from, to)
+        self.sick_spells = []  # (from, to)
         self.minority = None  # the gateway that is down or cut off
         self.checksums = {}   # by point in time
         self.moves = 0
@@ -149,11 +155,41 @@ class Run:
                 else "reset (replication, leader_zone)"))
         self.kill_node()
 
+    def pick_leader(self):
+        leaders = [n for n in self.cluster.nodes if self.cluster.shown(n)[1]]
+        node = self.random.choice(leaders)
+        print("     ", node.name)
+        return node
+
+    def sicken(self, fault):
+        since, node = time.time(), self.pick_leader()
+        problem = getattr(self.cluster, fault)(node)
+        wait_for(lambda: time.sleep(0.2) or
+                 re.search(problem, self.cluster.shown(node)[0]), 60, problem)
+        self.endure()
+        self.sick_spells.append((since, time.time()))
+
+    def wrong_clock(self, seconds):
+        """A node is down as well, so fewer clocks can contradict the leader's."""
+        node = self.pick_leader()
+        other = self.random.choice([n for n in self.cluster.nodes if n is not node])
+        other.kill()
+        node.clock.set(seconds)
+        self.endure()
+        other.start()
+
+    def copy_nodes(self):
+        expect_refusal(*map(start_copy, self.random.sample(self.cluster.nodes, 2)))
+        self.endure()
+
     def round_of_faults(self):
         faults = [(self.kill_node,), (self.kill_gateway,), (self.damage_file,),
                   (self.move,), (self.partition, True, True),
                   (self.partition, True, False), (self.partition, False, True),
-                  *((self.lose_zone, z) for z in ZONES)]
+                  *((self.lose_zone, z) for z in ZONES),
+                  *((self.sicken, f.__name__) for f in SickCluster.FAULTS),
+                  (self.wrong_clock, self.random.choice((DAY, DAY, -DAY))),
+                  (self.copy_nodes,)]
         return self.random.sample(faults, len(faults))
 
     def go(self):
@@ -175,12 +211,13 @@ class Run:
 
     # ---- checks ----
 
-    def longest_waits(self):
+    def longest_waits(self, besides=()):
         """Of clients on the majority side: seconds, start and the last fault."""
         waits = sorted(
             (end - start, start) for c in self.clients for start, end in c.waits
             if not any(g == c.gateway and start < to and end > since
-                       for g, since, to in self.outages))
+                       for g, since, to in self.outages)
+            and not any(start < to and end > since for since, to in besides))
         return [(round(took, 2), timestamp(start),
                  [name for t, name in self.faults if t < start + took][-1:])
                 for took, start in waits[:-9:-1]]
@@ -214,6 +251,8 @@ class Run:
         verify(self.cluster.query, self.clients, float("inf"))
         self.check_restores(archive)
         equal({k: x[0] for k, x in errors.items() if k not in REFUSED | UNKNOWN}, {})
+        check(waits[0][0] <= SICK_WAIT_MAX, "a client waited too long:", waits[0])
+        waits = self.longest_waits(besides=self.sick_spells)
         check(waits[0][0] <= WAIT_MAX, "a client waited too long:", waits[0])
 
 
@@ -223,7 +262,7 @@ def a_cluster_in_three_zones_survives_every_fault():
     print("   seed", seed)
     with tempfile.TemporaryDirectory(prefix="skaidb-archive.") as archive:
         os.environ["SKAIDB_ARCHIVE"] = archive
-        with NetCluster(zones=ZONES, nodes=6, gateways=3) as cluster:
+        with SickCluster(zones=ZONES, nodes=6, gateways=3) as cluster:
             cluster.query(SCHEMA)
             run = Run(cluster, seed)
             for c in run.clients:

@@ -2,6 +2,7 @@
 node, and returns what SHOW CLUSTER has to say about that node. heal() ends it."""
 from hosts import NetCluster
 from preload import preload
+from wrong_clock import Clock
 
 FLUSH_MS, WRITE_MS, FREE_BYTES = range(3)  # struct faults of sick_disk.c
 FOREVER = 1 << 40
@@ -11,12 +12,14 @@ NODE_PORT = ("-p", "tcp", "--dport", "7433")
 class SickCluster(NetCluster):
     def prepare(self, process):
         process.disk = preload(process, "sick_disk", "SKAIDB_DISK_FAULTS", 3)
+        process.clock = Clock(process)
         process.argv.append("--http-listen=127.0.0.1:7480")
 
     def heal(self):
         super().heal()
         for node in self.nodes:
             node.disk[FLUSH_MS] = node.disk[WRITE_MS] = node.disk[FREE_BYTES] = 0
+            node.clock.set(0)
 
     def shown(self, node, gateway=0):
         """The node's problem, or else its state; and the groups that it leads."""

@@ -234,6 +234,46 @@ def a_table_uses_or_brings_the_objects_that_it_needs():
 
 
 @claim
+def a_table_does_not_use_the_namesakes_of_another_role():
+    objects = {
+        "schema app": "",
+        "type mood": "as enum ('ok')",
+        "domain size": "as int",
+        "sequence numbers": "",
+        "collation plain": "(locale = 'C')",
+        "function twice(int)": "returns int immutable return $1 * 2",
+        "function note()":
+            "returns trigger language plpgsql as 'begin return new; end'",
+        "operator ===": "(leftarg = int, rightarg = int, function = int4eq)",
+        "text search configuration words": "(copy = simple)",
+        "table allowed": "(k int)",
+    }
+    as_role = "grant all on schema public to public; grant all on database {0} to {1};" \
+        "set role {1};"
+    Database("postgres")("create role author; create role squatter")
+    definitions = "".join("create %s %s;" % o for o in objects.items())
+    db = new_database("owned", as_role.format("owned", "author") + definitions + """
+        create table app.t (m mood, s size, n int default nextval('numbers'),
+          c text collate plain, d int default twice(1) check (d === 2),
+          v tsvector default to_tsvector('words', 'a'));
+        create trigger note before insert on app.t for each row execute function note();
+        create policy p on app.t using (n in (table allowed));
+        insert into app.t default values""")
+    path = back_up(db)
+    restore = "restore table owned.app.t from %s as copy"
+    other = new_database("squatted")
+    for definition in objects.items():
+        other(as_role.format("squatted", "squatter") + "create %s %s" % definition)
+        other.fails("42501", restore + " -- " + definition[0], path)
+        other("drop owned by squatter")
+    other(as_role.format("squatted", "author") + definitions)
+    db("reassign owned by author to squatter")  # the same objects as in the backup
+    for target in other, db:
+        target(restore, path)
+        equal(target("select d from app.copy"), [(2,)])
+
+
+@claim
 def pins_stay_only_where_their_nodes_exist():
     db = new_database("pins", "create table t (k int) with (nodes = 'skai2,skai3');"
                       "insert into t select generate_series(1, 50)")

@@ -1,4 +1,5 @@
 /* Finds the cluster's object that stands for one of the backup. */
+#include "cluster/roles.h"
 #include "gateway/commands/restore/plan.h"
 #include "sql/bind/user_type.h"
 
@@ -84,6 +85,38 @@ find_existing(struct gw_restore *r, const struct cl_object *o)
 	return NULL;
 }
 
+/* Whether the existing object is a later state of the backup's. */
+static bool
+is_original(const struct gw_restore *r, const struct gw_restore_item *item)
+{
+	return r->same_cluster &&
+	       cl_object_oid(&item->def) == cl_object_oid(item->existing);
+}
+
+/* The owner of an object can make the copy's users run its code, and can drop
+ * the copy or its columns. A role must not gain that by taking a free name. The
+ * caller has chosen the database, and an extension's code is built in. */
+static bool
+has_trusted_owner(struct gw_restore *r, const struct gw_restore_item *item)
+{
+	const struct cl_object *o = item->existing, *role;
+	uint32_t then = cl_object_owner(r->source, &item->def);
+	uint32_t now = cl_object_owner(r->target, o);
+
+	if (o->kind == CL_DATABASE || o->kind == CL_EXTENSION ||
+	    o->kind == CL_CAST || is_original(r, item) ||
+	    cl_role_is_superuser(r->target, now))
+		return true;
+	if (o->kind == CL_SCHEMA && now == CL_ROLE_DATABASE_OWNER &&
+	    str_eq(cl_object_label(o), STR("public")))
+		return true;
+	role = cl_find(r->source, CL_ROLE, then);
+	if (!role)
+		return then == now; /* a predefined role */
+	role = gw_restore_item(r, role)->existing;
+	return role && role->id == now;
+}
+
 struct gw_restore_item *
 gw_restore_item(struct gw_restore *r, const struct cl_object *o)
 {
@@ -96,18 +129,14 @@ gw_restore_item(struct gw_restore *r, const struct cl_object *o)
 	item->def = *o;
 	map_put(r->items, MAP_KEY(&key), item);
 	item->existing = find_existing(r, o);
+	if (item->existing && !has_trusted_owner(r, item)) {
+		item->namesake = item->existing;
+		item->existing = NULL;
+	}
 	return item;
 }
 
 /* ---- compatibility ---- */
-
-/* Whether the existing object is a later state of the backup's. */
-static bool
-is_original(const struct gw_restore *r, const struct gw_restore_item *item)
-{
-	return r->same_cluster &&
-	       cl_object_oid(&item->def) == cl_object_oid(item->existing);
-}
 
 /* The labels must keep their order, on which ranges and partitions rely. */
 static bool
@@ -236,6 +265,12 @@ matches(struct gw_restore *r, struct gw_restore_item *item)
 struct err *
 gw_restore_check_match(struct gw_restore *r, struct gw_restore_item *item)
 {
+	if (item->namesake)
+		return err_hint(ERR(r->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+				    "%s has another owner than in the backup",
+				    gw_restore_describe(r, &item->def)),
+		    "Rename or drop that object, or restore into an empty "
+		    "database. If you trust it, change its owner.");
 	if (matches(r, item))
 		return NULL;
 	return err_hint(ERR(r->arena, ERRCODE_DATATYPE_MISMATCH,

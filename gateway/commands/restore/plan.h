@@ -14,6 +14,8 @@ struct gw_restore_item {
 	 * in, or neither. */
 	bool copied;
 	const struct cl_object *existing;
+	/* Another role's object of that name, which must not stand in. */
+	const struct cl_object *namesake;
 	bool requested;    /* the database or table, or a part of it */
 	bool needed;       /* by a copy */
 	bool as_type;      /* copies have values of its type */
@@ -70,7 +72,8 @@ const char *gw_restore_describe(
 /* Returns the item of an object of the backup. A new one is not copied. */
 struct gw_restore_item *gw_restore_item(
     struct gw_restore *r, const struct cl_object *o);
-/* 42804 unless item->existing can stand in for the backup's object. */
+/* 42804 or 42501 unless the cluster's object of that name can stand in for the
+ * backup's. */
 struct err *gw_restore_check_match(
     struct gw_restore *r, struct gw_restore_item *item);
 

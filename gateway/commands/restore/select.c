@@ -130,7 +130,7 @@ request(struct gw_restore *r, const struct cl_object *o)
 	    (o->kind == CL_PUBLICATION_TABLE && r->root->kind == CL_TABLE))
 		return;
 	item->requested = item->copied = true;
-	item->existing = NULL;
+	item->existing = item->namesake = NULL;
 	enqueue(r, item);
 }
 
@@ -385,7 +385,7 @@ gw_restore_select(struct gw_restore *r, struct gw_change *ch)
 		struct walk w = {r, r->work[i], NULL};
 
 		TRY(gw_stmt_breathe(ch->stmt, r->arena));
-		if (w.item->existing)
+		if (w.item->existing || w.item->namesake)
 			TRY(gw_restore_check_match(r, w.item));
 		if (w.item->copied || (w.item->existing && w.item->as_type))
 			cl_each_need(&w.item->def, add_need, &w);

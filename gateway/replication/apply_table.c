@@ -77,8 +77,9 @@ inspect_tree(struct gw_apply_table *t, const struct cl_catalog *c,
 	while (n--) {
 		for (size_t at = 0;
 		     (trigger = cl_trigger_each(c, cl_table_oid(all[n]), &at));)
-			t->has_triggers |=
-			    trigger->enabled == 'R' || trigger->enabled == 'A';
+			t->has_triggers |= trigger->type & CL_TRIGGER_ROW &&
+					   (trigger->enabled == 'R' ||
+					       trigger->enabled == 'A');
 		for (size_t at = 0; (x = cl_index_each(c, all[n]->id, &at));)
 			t->has_uniques |= x->unique || x->exclusion;
 	}

@@ -221,7 +221,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 		env->client_charset = gw_session_charset(s);
 	env->deferred = gw_deferred_of(s);
 	env->refuses_policies = !gw_settings_derived(s->settings)->row_security;
-	env->applies = s->login && s->login->applies;
+	env->applies = s->login && s->login->applies && !s->nesting.routine;
 	env->replica = gw_settings_derived(s->settings)->replica;
 	env->in_cascade = gw_identity_context(s) & GW_IN_CASCADE;
 	env->cascade_as = gw_cascade_as;

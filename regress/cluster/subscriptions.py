@@ -535,6 +535,36 @@ def only_replica_triggers_fire():
         )
 
 
+@claim
+def statement_triggers_fire_only_for_the_copy_and_truncate():
+    for kind in "postgresql", "skaidb":
+        source, target = database("skaidb"), database(kind)
+        for db in source, target:
+            db("create table t (id int primary key, n int)")
+        source("insert into t values (0, 0)", "create publication p for table t")
+        target("""
+            create table fired (i serial, what text);
+            create table nested (n int);
+            create function note() returns trigger language plpgsql as $$ begin
+              insert into public.fired (what) values (tg_table_name || ' ' || tg_op);
+              return null; end $$;
+            create function nest() returns trigger language plpgsql as $$ begin
+              insert into public.nested values (1); return null; end $$;
+            create trigger s after insert or update or delete or truncate on t
+              execute function note();
+            create trigger r after delete on t for each row execute function nest();
+            create trigger s before insert on nested execute function note();
+            alter table t enable always trigger s, enable replica trigger r;
+            alter table nested enable replica trigger s""")
+        with subscribed(source, target) as settle:
+            settle()
+            source("insert into t values (1, 1), (2, 2)", "update t set n = 3",
+                   "delete from t where id = 1", "truncate t")
+            settle()
+        equal(target("select what from fired order by i"),
+              [("t INSERT",), ("nested INSERT",), ("t TRUNCATE",)], kind)
+
+
 def failure(db):
     return wait_for(
         lambda: db(

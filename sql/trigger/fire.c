@@ -18,6 +18,16 @@ is_enabled(const struct sql_env *env, const struct cl_trigger *t)
 	return t->enabled == 'A' || t->enabled == (env->replica ? 'R' : 0);
 }
 
+/* The statements of a subscription's worker stand for single rows, except for
+ * TRUNCATE and the initial COPY. */
+static bool
+fires_on(const struct sql_env *env, const struct cl_trigger *t, uint32_t event)
+{
+	return t->type & event && is_enabled(env, t) &&
+	       (!env->applies || t->type & CL_TRIGGER_ROW ||
+		   event == CL_TRIGGER_TRUNCATE);
+}
+
 static bool
 is_assigned(const struct sql_triggers *ts, uint32_t column)
 {
@@ -182,7 +192,7 @@ sql_triggers_open(struct sql_exec *x, const struct cl_table *t, uint32_t event,
 	}
 	while ((
 	    trigger = cl_trigger_each(x->env->catalog, cl_table_oid(t), &at))) {
-		if (!(trigger->type & event) || !is_enabled(x->env, trigger) ||
+		if (!fires_on(x->env, trigger, event) ||
 		    (t->partitioning.key && trigger->type & CL_TRIGGER_ROW))
 			continue;
 		if (!*out)

@@ -662,5 +662,7 @@ gw_util_copy(struct gw_session *s, struct gw_portal *p)
 				    "COPY to or from a file on the server is "
 				    "not supported"),
 		    "Use COPY FROM STDIN, COPY TO STDOUT, or psql's \\copy.");
+	/* A subscription's initial copy fires statement triggers too. */
+	p->env.applies = false;
 	return copy->from ? copy_from(s, p, copy) : copy_to(s, p, copy);
 }

@@ -48,6 +48,7 @@ struct gw_row_change {
 	bool locked;
 	bool unfenced;  /* it was written with foreign keys ignored */
 	bool large;     /* its row, or the one it replaces, may need chunks */
+	bool inserted;  /* the transaction's first change of it was an insert */
 	uint16_t depth; /* of its statement: gw_overlay_rules.depth */
 	bool unshared;  /* it changes a unique value, without the row's lock */
 	bool restamps;  /* `locked`, and committed even without other writes */

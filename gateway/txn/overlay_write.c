@@ -587,7 +587,7 @@ check_published(const struct writing *wr, const struct sql_write *w,
 
 	if (gw_change_deletes(old))
 		first = CL_PUBLISH_DELETE;
-	else if (old->cond == GW_IF_ABSENT || old->cond == GW_IF_STILL_ABSENT)
+	else if (old->inserted)
 		first = CL_PUBLISH_INSERT;
 	if (w->kind == SQL_DELETE)
 		second = CL_PUBLISH_DELETE;
@@ -658,6 +658,7 @@ write_one(struct writing *wr, struct sql_write *w)
 		keep_asking(os->overlay, &c);
 	c.unshared =
 	    w->kind != SQL_DELETE && needs_unshared(os->src.stmt, w, old);
+	c.inserted = old ? old->inserted : w->kind == SQL_INSERT;
 	c.unfenced = w->kind == SQL_DELETE && is_unfenced(wr, w->table);
 	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));
 	sql_count_write(&os->src.base, w->key.len + c.value.len);

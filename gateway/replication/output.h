@@ -68,6 +68,13 @@ struct err *gw_plugin_find(
     struct arena *a, struct str name, const struct gw_plugin **out);
 /* A transaction's id in messages. It follows from the stamp. */
 uint32_t gw_output_xid(const struct gw_output *o);
+/* The LSN of a transaction's messages other than its commit. A consumer may
+ * confirm a message's LSN plus one, which must stay below the commit's end. */
+static inline uint64_t
+gw_output_lsn(const struct gw_output *o)
+{
+	return o->stamp - 1;
+}
 /* An option without a value is true. */
 struct err *gw_option_bool(
     struct arena *a, const struct wire_param_pair *option, bool *out);

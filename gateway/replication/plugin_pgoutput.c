@@ -86,7 +86,7 @@ message(struct arena *a, enum wire_logical_type type)
 static struct err *
 send_message(struct gw_output *o, struct buf *b)
 {
-	return o->emit(o->arg, b->arena, o->stamp, buf_view(b));
+	return o->emit(o->arg, b->arena, gw_output_lsn(o), buf_view(b));
 }
 
 static void

@@ -64,7 +64,8 @@ boundary(struct gw_output *o, struct arena *a, bool ends)
 			.u.i = gw_timestamp_of(cl_stamp_us(o->stamp))});
 		buf_u8(&b, ')');
 	}
-	return send_line(o, &b, ends ? gw_lsn_after(o->stamp) : o->stamp);
+	return send_line(
+	    o, &b, ends ? gw_lsn_after(o->stamp) : gw_output_lsn(o));
 }
 
 static struct err *
@@ -167,7 +168,7 @@ change(struct gw_output *o, struct arena *a, const struct gw_row_event *e)
 	}
 	if (e->after)
 		put_tuple(o, &b, e, false);
-	return send_line(o, &b, o->stamp);
+	return send_line(o, &b, gw_output_lsn(o));
 }
 
 static struct err *
@@ -177,7 +178,7 @@ truncate_tables(struct gw_output *o, struct arena *a,
 	struct buf b = name_tables(a, tables, n);
 
 	buf_str(&b, STR(": TRUNCATE: (no-flags)"));
-	return send_line(o, &b, o->stamp);
+	return send_line(o, &b, gw_output_lsn(o));
 }
 
 const struct gw_plugin gw_test_decoding = {

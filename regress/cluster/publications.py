@@ -459,6 +459,45 @@ def psycopg2_gets_a_snapshot_and_resumes_through_another_gateway():
 
 
 @claim
+def a_confirmed_row_does_not_confirm_its_transaction():
+    db = pair()[0]
+    db("create table t (id int primary key)", "create publication p for table t")
+    pgoutput = {"proto_version": "1", "publication_names": "p"}
+    for plugin, options in ("test_decoding", {}), ("pgoutput", pgoutput):
+        create_slot(db, plugin)
+        db("insert into t select g + (select count(*) from t) "
+           "from generate_series(1, 3) g")
+        seen = []
+        for _ in range(2):
+            cur = stream(db, 0)
+            cur.start_replication(db.name, options=options)
+            got = [wait_for(cur.read_message, 30, "a message") for _ in range(3)]
+            seen.append([m.payload for m in got])
+            lsn = got[-1].data_start + 1
+            cur.send_feedback(write_lsn=lsn, flush_lsn=lsn, force=True)
+            shown = "select from pg_stat_replication where flush_lsn - '0/0' = %d" % lsn
+            wait_for(lambda sql=shown: db(sql), 20, "the confirmation is shown")
+            cur.connection.close()
+        equal(seen[1], seen[0])
+        db("select pg_drop_replication_slot('%s')" % db.name)
+
+
+@claim
+def an_upsert_that_inserts_counts_as_an_insert():
+    db = pair()[0]
+    db("create table t (id int primary key, n int)",
+       "create publication p for table t with (publish = 'insert')")
+    upsert = "insert into t values (1, 1) on conflict (id) do update set n = 2"
+    for begin in "begin", "begin atomic":
+        for second in "update t set n = 3", "delete from t", upsert:
+            db(begin, upsert)
+            equal(db.state(second), "0A000", begin + ": " + second)
+            db("rollback")
+    db(upsert, "begin atomic", upsert, "update t set n = 3", "commit")
+    equal(db("table t"), [(1, 3)])
+
+
+@claim
 def pg_recvlogical_resumes_through_another_gateway():
     db = pair()[0]
 

@@ -18,5 +18,9 @@
 #define CL_FEATURE_IMPLIED_LOCKS 10u
 /* ALTER SEQUENCE asks the gateways for the sequence's users. */
 #define CL_FEATURE_SEQUENCE_USERS 10u
+/* A leader that lacks old row versions reads them from a follower. */
+#define CL_FEATURE_FOLLOWER_HISTORY 10u
+/* Backups, the archive and slots continue without unreachable tables. */
+#define CL_FEATURE_PARTIAL_BACKUPS 10u
 
 #endif

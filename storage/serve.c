@@ -240,6 +240,25 @@ serve_scan_more(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_follower_scan(struct st_request *r, void *msg)
+{
+	const struct cl_follower_scan *m = msg;
+	struct st_scan_ask ask;
+	struct cl_page out;
+	void *scan;
+
+	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
+	ask = scan_ask(r, scan, m->resume);
+	ask.delegated = m;
+	if (ask.m->flags != CL_SCAN_VERSIONS || ask.m->n_slots != m->n_applied)
+		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "malformed scan: it cannot be delegated");
+	TRY(st_scan(&ask, &out));
+	st_reply(r, CL_MSG_PAGE, &out);
+	return NULL;
+}
+
+static struct err *
 serve_scan_index(struct st_request *r, void *msg)
 {
 	const struct cl_scan_index *m = msg;
@@ -605,6 +624,16 @@ serve_expiry(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_room(struct st_request *r, void *msg)
+{
+	struct cl_room out = {engine_room(r->node->engine) != ENGINE_ROOM_OK};
+
+	(void)msg;
+	st_reply(r, CL_MSG_ROOM, &out);
+	return NULL;
+}
+
+static struct err *
 serve_lowest_hold(struct st_request *r, void *msg)
 {
 	struct cl_lowest_hold out = st_holds_placed(r->node);
@@ -965,6 +994,8 @@ static const struct {
     {CL_MSG_HISTORY_GET, serve_history_get},
     {CL_MSG_LOWEST_HOLD_GET, serve_lowest_hold},
     {CL_MSG_EXPIRY_GET, serve_expiry},
+    {CL_MSG_FOLLOWER_SCAN, serve_follower_scan},
+    {CL_MSG_ROOM_GET, serve_room},
     {CL_MSG_PAST_DROPS_GET, serve_past_drops},
     {CL_MSG_DIGEST_GET, serve_digest_get},
     {CL_MSG_RESYNC_ASK, serve_resync_ask},

@@ -100,6 +100,8 @@ struct sql_scan {
 	struct gw_retained_rows *retained; /* NULL: it retains no rows */
 	bool whole_rows;         /* it requests all columns for that */
 	struct gw_raw_scan *raw; /* NULL unless it is one */
+	bool by_replicas; /* the groups of each new feed have the same replicas
+			   */
 };
 
 /* As gw_scan_open, of one in `stride` slots of a plain placement. */
@@ -134,6 +136,10 @@ void gw_scan_share_all(struct sql_scan *sc, const struct cl_catalog *c,
     const struct cl_placement *p, uint32_t stride);
 /* Whether the feed's slots are to be requested elsewhere, or divided. */
 bool gw_feed_moved(const struct feed *st);
+/* Whether a raw scan's leader lacks history, and could not ask its followers
+ * because the feed's groups have different replicas. If so, gw_feed_reroute
+ * keeps such groups apart from now on. */
+bool gw_feed_needs_division(struct feed *st, const struct cl_page *in);
 /* Gives what the feed has left to new feeds. Its pages at hand stay valid. */
 void gw_feed_reroute(struct feed *st);
 

@@ -755,6 +755,11 @@ feed_poll(struct feed *st)
 		feed_missed(st, st->call.why);
 		return NULL;
 	}
+	if (st->scan->raw && gw_feed_needs_division(st, in)) {
+		feed_retry(st, "lacks old row versions", 0);
+		gw_feed_reroute(st);
+		return NULL;
+	}
 	if (st->scan->raw)
 		TRY(gw_raw_inspect(st->scan->raw, in));
 	if (in->reason)

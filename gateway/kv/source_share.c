@@ -1,6 +1,8 @@
 /* Shares the slots of a scan out to feeds, one for each node that serves some
  * of them: at its start, and again when leaders change or groups split. */
 #include "base/mutate.h"
+#include "cluster/feature.h"
+#include "cluster/page_history.h"
 #include "cluster/scan_hints.h"
 #include "cluster/shape.h"
 #include "expr/table.h"
@@ -133,14 +135,52 @@ scan_whom(
 	return gw_aim_at(&whom->aim, sc->src->stmt->worker->leaders, to);
 }
 
+/* During a move only the group's log says which replicas vote. */
+static bool
+have_same_replicas(const struct sql_scan *sc, uint16_t range, uint16_t other)
+{
+	const struct cl_placement *p = scan_groups(sc);
+	struct gw_route x, y;
+	uint32_t common = 0;
+
+	if (!gw_scan_route(sc, range, &x) || !gw_scan_route(sc, other, &y) ||
+	    x.slot == y.slot)
+		return true;
+	for (uint32_t i = 0; i < x.n; i++)
+		for (uint32_t k = 0; k < y.n; k++)
+			common += x.members[i] == y.members[k];
+	return common == x.n && common == y.n && !p->slots[x.slot].to &&
+	       !p->slots[y.slot].to;
+}
+
+bool
+gw_feed_needs_division(struct feed *st, const struct cl_page *in)
+{
+	struct sql_scan *sc = st->scan;
+
+	if (!cl_page_lacks_history(in) ||
+	    !gw_has_level(sc->src->stmt, CL_FEATURE_FOLLOWER_HISTORY))
+		return false;
+	for (uint32_t i = 1; i < st->msg.n_slots; i++)
+		if (!have_same_replicas(
+			sc, st->msg.slots[0].slot, st->msg.slots[i].slot)) {
+			sc->by_replicas = true;
+			return true;
+		}
+	return false;
+}
+
 /* A feed that may take more slots that `leader` serves. */
 static struct feed *
-feed_open(const struct sql_scan *sc, size_t first, uint32_t leader, bool paused)
+feed_open(const struct sql_scan *sc, size_t first, uint32_t leader, bool paused,
+    uint16_t range)
 {
 	for (size_t i = first; i < sc->n; i++) {
 		struct feed *st = sc->feeds[i];
 
-		if (st->leader == leader && st->failed == paused)
+		if (st->leader == leader && st->failed == paused &&
+		    (!sc->by_replicas ||
+			have_same_replicas(sc, st->msg.slots[0].slot, range)))
 			return st;
 	}
 	return NULL;
@@ -154,7 +194,8 @@ share_whole(struct sql_scan *sc, const struct share *keys, uint16_t range,
 	struct gw_route to;
 	/* Unknown: a feed of its own that asks again. */
 	uint32_t leader = scan_whom(sc, range, &whom, &to), n;
-	struct feed *st = feed_open(sc, keys->first, leader, whom.paused);
+	struct feed *st =
+	    feed_open(sc, keys->first, leader, whom.paused, range);
 
 	if (!st) {
 		st = feed_new(sc, leader, keys);

@@ -42,6 +42,8 @@ struct st_scan_ask {
 	uint64_t catalog;
 	uint64_t deadline_us;
 	const struct st_reader *as; /* may be NULL */
+	/* Set if the leader has passed the scan on (scan_follower.h). */
+	const struct cl_follower_scan *delegated;
 };
 struct err *st_scan(const struct st_scan_ask *ask, struct cl_page *out);
 /* The same by an index: bounds, ranges, order and resume key are of its keys.

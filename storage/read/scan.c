@@ -15,6 +15,7 @@
 #include "storage/raft/demand.h"
 #include "storage/read/read.h"
 #include "storage/read/scan_entry.h"
+#include "storage/read/scan_follower.h"
 #include "storage/read/scan_postings.h"
 #include "storage/read/series_compact.h"
 #include "storage/read/snapshot.h"
@@ -407,6 +408,20 @@ may_lack_entry_rows(const struct st_scan *s, const struct st_serving *on)
 	       !st_snapshot_reached(on, o->stamp);
 }
 
+/* Waits until the groups may be read. Returns false with on->why. A follower
+ * reports a purged table at once, since its parts may never be resolved. */
+static bool
+admit(const struct st_scan_ask *ask, struct st_scan *s, struct st_serving *on,
+    bool by_index)
+{
+	if (ask->delegated)
+		return wait_for_snapshot(s, on, false) &&
+		       st_scan_catch_up(ask, on);
+	return st_snapshot_fence(on, s->m->snapshot, s->m->strict) &&
+	       (s->m->flags & CL_SCAN_CHANGES ||
+		   wait_for_snapshot(s, on, by_index));
+}
+
 /* index 0: by primary key. */
 static struct err *
 scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
@@ -418,7 +433,7 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	struct st_serving on = {.node = n,
 	    .arena = a,
 	    .as = ask->as,
-	    .consistency = m->consistency,
+	    .consistency = ask->delegated ? CL_ONE : m->consistency,
 	    .n = m->n_slots,
 	    .deadline_us = ask->deadline_us};
 	enum cl_refusal why;
@@ -434,14 +449,16 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 		return NULL;
 	}
 	on.why = st_scan_find_groups(s, &on, ask->catalog);
-	if (on.why || !st_serving_begin(&on, ask->catalog) ||
-	    !st_snapshot_fence(&on, m->snapshot, m->strict) ||
-	    (!(m->flags & CL_SCAN_CHANGES) &&
-		!wait_for_snapshot(s, &on, index != 0))) {
+	if (on.why || !st_serving_begin(&on, ask->catalog)) {
 		out->reason = (uint8_t)on.why;
 		out->elsewhere = on.elsewhere;
 		out->n_elsewhere = on.n_elsewhere;
 		return NULL;
+	}
+	if (!admit(ask, s, &on, index != 0)) {
+		out->reason = (uint8_t)on.why;
+		return is_raw(s) ? st_scan_delegate(ask, &on, false, out)
+				 : NULL;
 	}
 	/* Nothing has yielded since the wait for prepared parts. */
 	s->as_of =
@@ -461,7 +478,7 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	if (why) {
 		out->reason = (uint8_t)why;
 		metric_inc(M_NODE_REFUSED);
-		return NULL;
+		return is_raw(s) ? st_scan_delegate(ask, &on, true, out) : NULL;
 	}
 	if (m->flags & CL_SCAN_CHANGES) {
 		tell_changes(s, &on, out);
@@ -469,7 +486,8 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	}
 	if (m->flags & EX_SERIES_SCAN_COMPACT)
 		return compact_series(s, out);
-	return scan_page(s, &on, out);
+	TRY(scan_page(s, &on, out));
+	return is_raw(s) ? st_scan_delegate(ask, &on, true, out) : NULL;
 }
 
 struct err *

@@ -330,6 +330,12 @@ st_holds_keep_dropped(struct st_node *n)
 }
 
 cl_stamp
+st_holds_lowest(struct st_node *n)
+{
+	return knowledge_of(n).least.stamp;
+}
+
+cl_stamp
 st_holds_cut(struct st_node *n)
 {
 	struct knowledge k = knowledge_of(n);

@@ -1,0 +1,164 @@
+#include "storage/read/scan_follower.h"
+
+#include "base/mutate.h"
+#include "cluster/feature.h"
+#include "cluster/page_history.h"
+#include "storage/raft/replicate.h"
+#include "storage/runtime/peer.h"
+#include "storage/state/txns.h"
+
+#define CALL_US     5000000u
+#define CATCH_UP_US 1000000u
+#define POLL_US     10000u
+
+/* ---- at the leader ---- */
+
+static bool
+votes_in_all(const struct st_serving *on, uint32_t member)
+{
+	for (size_t i = 0; i < on->n; i++)
+		if (st_group_rank(on->groups[i], member) ==
+		    on->groups[i]->n_members)
+			return false;
+	return true;
+}
+
+/* Lists the followers that have all the groups, those that keep up first. If
+ * the groups have different replicas, the gateway divides the scan. */
+static uint32_t
+list_followers(const struct st_serving *on, uint32_t out[CL_COPIES_MAX])
+{
+	const struct st_group *g = on->groups[0];
+	uint32_t n = 0;
+
+	for (int lagging = 0; lagging < 2; lagging++)
+		for (uint32_t i = 0; i < g->n_members; i++)
+			if (g->members[i] != on->node->id.member &&
+			    st_replicate_keeps_up(g, g->members[i]) !=
+				lagging &&
+			    votes_in_all(on, g->members[i]))
+				out[n++] = g->members[i];
+	return n;
+}
+
+static struct cl_follower_scan
+request_for(
+    const struct st_scan_ask *ask, const struct st_serving *on, bool settled)
+{
+	struct cl_follower_scan m = {.resume = ask->resume,
+	    .unsettled = !settled,
+	    .applied = NEW_N(ask->arena, struct cl_log_index, on->n),
+	    .n_applied = (uint32_t)on->n};
+	struct buf scan;
+
+	buf_init(&scan, ask->arena);
+	cl_msg_encode(&scan, CL_MSG_SCAN, ask->m);
+	m.scan = buf_view(&scan);
+	for (size_t i = 0; i < on->n; i++) {
+		m.applied[i] = (struct cl_log_index){
+		    on->gids[i].slot, on->groups[i]->applied};
+		st_replicate_wake(on->groups[i]);
+	}
+	return m;
+}
+
+/* *out is NULL if the follower gave no answer. Only a row with too many
+ * versions is an error, because any replica would report it. */
+static struct err *
+ask_follower(const struct st_scan_ask *ask, const struct cl_follower_scan *m,
+    uint32_t member, const struct cl_page **out)
+{
+	uint64_t until_us = world_mono_us(ask->node->world) + CALL_US;
+	struct st_reply_msg reply;
+	struct err *e;
+
+	*out = NULL;
+	if (!st_link_alive(ask->node, member))
+		return NULL;
+	e = st_member_call(ask->node, ask->arena, member, CL_MSG_FOLLOWER_SCAN,
+	    m, until_us < ask->deadline_us ? until_us : ask->deadline_us,
+	    &reply);
+	if (!e && reply.kind == CL_MSG_PAGE)
+		*out = reply.msg;
+	return e && err_is(e, ERRCODE_CARDINALITY_VIOLATION) ? e : NULL;
+}
+
+struct err *
+st_scan_delegate(const struct st_scan_ask *ask, struct st_serving *on,
+    bool settled, struct cl_page *page)
+{
+	const struct cl_cluster *c =
+	    cl_catalog_cluster(ask->node->catalog.snap);
+	uint32_t followers[CL_COPIES_MAX], n, lacking = 1;
+	struct cl_follower_scan m;
+
+	if (ask->delegated || !cl_page_lacks_history(page) || !c ||
+	    c->level < CL_FEATURE_FOLLOWER_HISTORY ||
+	    mutate("history_of_leader_only"))
+		return NULL;
+	if (!st_serving_end(on)) {
+		*page = (struct cl_page){.reason = (uint8_t)on->why};
+		return NULL;
+	}
+	n = list_followers(on, followers);
+	m = request_for(ask, on, settled);
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_page *other;
+
+		TRY(ask_follower(ask, &m, followers[i], &other));
+		if (other && cl_page_lacks_history(other)) {
+			lacking++;
+		} else if (other && !other->reason) {
+			*page = *other;
+			return NULL;
+		}
+	}
+	if (2 * lacking <= n + 1)
+		*page = (struct cl_page){.reason = CL_REFUSE_BUSY};
+	return NULL;
+}
+
+/* ---- at the follower ---- */
+
+static bool
+has_part_up_to(const struct st_group *g, cl_stamp stamp)
+{
+	const struct list *parts = g->txns ? st_txns_parts(g->txns) : NULL;
+
+	return parts && !list_empty(parts) &&
+	       LIST_ENTRY(parts->next, struct st_part, link)->e.stamp <= stamp;
+}
+
+static bool
+has_caught_up(const struct st_scan_ask *ask, const struct st_serving *on)
+{
+	const struct cl_follower_scan *m = ask->delegated;
+
+	for (size_t i = 0; i < on->n; i++) {
+		const struct st_group *g = on->groups[i];
+
+		/* After a split or a merge, the index may be of another log. */
+		if (!st_group_loaded(g) || g->gid.slot != m->applied[i].group ||
+		    g->applied < m->applied[i].index ||
+		    (m->unsettled && has_part_up_to(g, ask->m->snapshot)))
+			return mutate("history_of_lagging_follower");
+	}
+	return true;
+}
+
+bool
+st_scan_catch_up(const struct st_scan_ask *ask, struct st_serving *on)
+{
+	struct world *w = ask->node->world;
+	uint64_t until_us = world_mono_us(w) + CATCH_UP_US;
+
+	ASSERT(ask->delegated->n_applied == on->n);
+	while (!has_caught_up(ask, on))
+		if (world_mono_us(w) >= until_us ||
+		    fiber_sleep(w, world_mono_us(w) + POLL_US) == WAKE_CANCEL) {
+			on->why = CL_REFUSE_BUSY;
+			return false;
+		}
+	/* A resynchronization may have begun during the wait. */
+	return st_serving_end(on);
+}

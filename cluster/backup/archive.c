@@ -23,6 +23,7 @@ struct cl_segment {
 	struct cl_archive *archive;
 	struct cl_rows_writer file; /* its arena is a root */
 	bool keep;
+	struct cl_omissions omitted;
 };
 
 static struct cl_chain *
@@ -38,7 +39,10 @@ add_chain(struct cl_archive *ar, const struct cl_chain *chain)
 
 	h->chains =
 	    arena_more(ar->arena, h->chains, h->n, &ar->cap, sizeof *chain);
-	h->chains[h->n++] = *chain;
+	h->chains[h->n] = *chain;
+	h->chains[h->n].omitted = (struct cl_omissions){0};
+	cl_omissions_copy(
+	    &h->chains[h->n++].omitted, ar->arena, &chain->omitted);
 }
 
 static struct err *
@@ -193,6 +197,27 @@ cl_archive_state(const struct cl_archive *ar)
 		return (struct cl_archive_state){0};
 	return (struct cl_archive_state){c->base, c->from, c->segments,
 	    c->until, c->base_stored, c->chain_stored};
+}
+
+const struct cl_omissions *
+cl_archive_omitted(const struct cl_archive *ar)
+{
+	static const struct cl_omissions none;
+
+	return ar->head.n ? &newest(ar)->omitted : &none;
+}
+
+cl_stamp
+cl_archive_last_whole(const struct cl_archive *ar)
+{
+	for (uint32_t i = ar->head.n; i > 0; i--) {
+		const struct cl_chain *c = &ar->head.chains[i - 1];
+		cl_stamp whole = cl_omissions_last_whole(&c->omitted, c->until);
+
+		if (whole)
+			return whole;
+	}
+	return 0;
 }
 
 /* One listing is cheaper than a look at each of many small files. Removes the
@@ -357,13 +382,21 @@ struct err *
 cl_archive_prune(struct cl_archive *ar, struct arena *a, cl_stamp keep_from)
 {
 	struct cl_head *h = &ar->head;
-	uint32_t old = 0;
+	uint32_t old = 0, kept = 0;
+	bool partial;
 
 	while (old + 1 < h->n && h->chains[old + 1].from <= keep_from)
 		old++;
-	if (!old)
+	partial = old && cl_omissions_grow(NULL, &h->chains[old].omitted) &&
+		  !mutate("retention_counts_partial");
+	for (uint32_t i = 0; i < h->n; i++)
+		if (i >= old ||
+		    (partial && cl_omissions_grow(&h->chains[i].omitted,
+				    &h->chains[i + 1].omitted)))
+			h->chains[kept++] = h->chains[i];
+	if (kept == h->n)
 		return NULL;
-	forget_oldest(h, old);
+	h->n = kept;
 	TRY(write_head(ar, a));
 	ASSERT(newest(ar));
 	return remove_unnamed(ar, a, newest(ar)->base);
@@ -421,13 +454,21 @@ cl_segment_begin(struct cl_archive *ar, cl_stamp to)
 	s->archive = ar;
 	s->file = (struct cl_rows_writer){.store = ar->store,
 	    .arena = own,
-	    .limits = {CL_FILE_SEGMENT, chain->until, to},
+	    .limits = {CL_FILE_SEGMENT,
+		cl_omissions_segment_floor(&chain->omitted, chain->until), to},
 	    .trailer = {.base = chain->manifest,
 		.number = chain->segments + 1,
 		.previous = chain->last,
 		.from = chain->until,
 		.to = to}};
+	cl_segment_omit(s, &chain->omitted);
 	return s;
+}
+
+void
+cl_segment_omit(struct cl_segment *s, const struct cl_omissions *omitted)
+{
+	cl_omissions_copy(&s->omitted, s->file.arena, omitted);
 }
 
 static struct err *
@@ -475,6 +516,7 @@ cl_segment_finish(struct cl_segment *s, struct arena *a, cl_stamp exact_from,
 		chain->chain_stored += s->file.size;
 	}
 	chain->until = t->to;
+	cl_omissions_copy(&chain->omitted, ar->arena, &s->omitted);
 	/* HEAD may name the segment even if writing HEAD fails. */
 	s->keep = true;
 	if (totals) {

@@ -21,7 +21,7 @@ struct cl_archive_state {
 	uint32_t base;     /* number of the newest base, from 1 */
 	cl_stamp from;     /* stamp of that base */
 	uint64_t segments; /* length of its chain */
-	cl_stamp until;    /* the archive is complete up to this stamp */
+	cl_stamp until;    /* its chain ends at this stamp */
 	/* Bytes in the files of that base, and of its segments. */
 	uint64_t base_stored, chain_stored;
 };
@@ -46,6 +46,12 @@ void cl_archive_free(struct cl_archive *ar);
 /* Does not block. */
 struct cl_archive_state cl_archive_state(const struct cl_archive *ar);
 
+/* Returns the omissions of the newest chain, which are valid until the archive
+ * changes. Does not block. */
+const struct cl_omissions *cl_archive_omitted(const struct cl_archive *ar);
+/* Returns the last stamp at which it lacks no table, or 0. Does not block. */
+cl_stamp cl_archive_last_whole(const struct cl_archive *ar);
+
 /* Checks that the newest base and its segments are still there, without reading
  * their rows. 58P01: a file is missing. XX001: one is truncated or replaced. */
 struct err *cl_archive_check(const struct cl_archive *ar, struct arena *a);
@@ -61,7 +67,8 @@ struct err *cl_archive_base_finish(struct cl_archive *ar, struct arena *a,
     struct cl_backup *b, struct cl_backup_totals *totals);
 
 /* Removes the oldest bases, with their segments, that no restore at or after
- * `keep_from` needs; never the newest one. Does not block if there is none. */
+ * `keep_from` needs; never the newest one, nor the last one with a table that
+ * is missing at that time. Does not block if there is none. */
 struct err *cl_archive_prune(
     struct cl_archive *ar, struct arena *a, cl_stamp keep_from);
 
@@ -73,6 +80,9 @@ struct cl_segment *cl_segment_begin(struct cl_archive *ar, cl_stamp to);
  * allowed. XX001: the row is malformed, or its stamp outside the interval. */
 struct err *cl_segment_add(
     struct cl_segment *s, struct arena *a, struct str key, struct str value);
+/* Sets the omissions that the chain has once the segment is committed. The
+ * archive must have been claimed. Does not block. */
+void cl_segment_omit(struct cl_segment *s, const struct cl_omissions *omitted);
 /* Commits the segment. An exact one without versions only advances `until`.
  * `exact_from` is 0 if the segment has every version. Otherwise the state at
  * stamps between the segment's start and `exact_from`, both excluded, cannot

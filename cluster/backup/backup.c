@@ -146,6 +146,12 @@ cl_backup_totals(const struct cl_backup *b)
 	return t;
 }
 
+void
+cl_backup_omit(struct cl_backup *b, const struct cl_omissions *omitted)
+{
+	cl_omissions_copy(&b->manifest.omitted, b->arena, omitted);
+}
+
 struct err *
 cl_backup_finish(
     struct cl_backup *b, struct arena *a, struct cl_backup_totals *totals)
@@ -197,7 +203,8 @@ cl_backup_chain(const struct cl_backup *b)
 	    .from = m->source.stamp,
 	    .until = m->source.stamp,
 	    .last = m->checksum,
-	    .base_stored = stored};
+	    .base_stored = stored,
+	    .omitted = m->omitted};
 }
 
 /* What cannot be removed stays: without a manifest it is no backup. */

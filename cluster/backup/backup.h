@@ -7,6 +7,7 @@
 #define CLUSTER_BACKUP_BACKUP_H
 
 #include "base/filestore.h"
+#include "cluster/backup/omission.h"
 #include "cluster/stamp.h"
 
 /* The cluster and the stamp that a backup was taken from. */
@@ -55,6 +56,8 @@ struct err *cl_backup_put(
     struct cl_backup *b, struct arena *a, struct str key, struct str value);
 /* Returns what the streams have been given so far. Does not block. */
 struct cl_backup_totals cl_backup_totals(const struct cl_backup *b);
+/* Records the tables that the backup lacks. Does not block. */
+void cl_backup_omit(struct cl_backup *b, const struct cl_omissions *omitted);
 /* Flushes all streams and then writes the manifest. `totals` may be NULL. */
 struct err *cl_backup_finish(
     struct cl_backup *b, struct arena *a, struct cl_backup_totals *totals);

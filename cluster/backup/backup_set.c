@@ -189,11 +189,15 @@ inspect(const struct cl_backup_set *s, const struct cl_set_attempt *at,
 {
 	struct arena *a = arena_new(s->arena, "backup");
 	struct filestore *folder;
+	struct cl_omissions omitted = {0};
 	struct err *e =
 	    filestore_sub(s->store, a, cl_set_folder(s, at), false, &folder);
 
+	*report = (struct cl_backup_report){0};
 	if (!e)
 		e = cl_survey_ends(folder, a, report);
+	cl_omissions_copy(&omitted, s->arena, &report->omitted);
+	report->omitted = omitted;
 	report->periods = NULL;
 	report->n_periods = 0;
 	e = e ? err_copy(s->arena, e) : NULL;
@@ -210,7 +214,7 @@ cl_set_find_whole(const struct cl_backup_set *s, uint32_t nth,
 	for (uint32_t i = s->n; i >= nth; i--) {
 		struct err *e = inspect(s, &s->backups[i - 1], report);
 
-		if (e && !err_is(e, FILESTORE_MISSING) &&
+		if (e && !report->partial && !err_is(e, FILESTORE_MISSING) &&
 		    !err_is(e, ERRCODE_DATA_CORRUPTED))
 			return e;
 		if ((!e || mutate("retention_counts_damaged")) && --nth == 0) {
@@ -221,6 +225,32 @@ cl_set_find_whole(const struct cl_backup_set *s, uint32_t nth,
 	return NULL;
 }
 
+struct cl_omissions
+cl_set_omitted(const struct cl_backup_set *s)
+{
+	struct cl_backup_report report = {0};
+
+	if (s->n)
+		(void)inspect(s, &s->backups[s->n - 1], &report);
+	return report.omitted;
+}
+
+/* Without this rule, the store would fill up while one table stays lost. */
+static bool
+is_superseded(const struct cl_backup_set *s, uint32_t i, uint32_t keep)
+{
+	struct cl_backup_report own, later;
+
+	if (s->n - i <= keep || !inspect(s, &s->backups[i], &own) ||
+	    !own.partial)
+		return false;
+	for (uint32_t k = i + 1; k <= i + keep; k++)
+		if ((inspect(s, &s->backups[k], &later) && !later.partial) ||
+		    cl_omissions_grow(&own.omitted, &later.omitted))
+			return false;
+	return true;
+}
+
 struct err *
 cl_set_expire(struct cl_backup_set *s, uint64_t before_us, uint32_t keep)
 {
@@ -229,11 +259,10 @@ cl_set_expire(struct cl_backup_set *s, uint64_t before_us, uint32_t keep)
 	uint32_t n = 0;
 
 	TRY(cl_set_find_whole(s, keep, &kept, &report));
-	if (!kept)
-		return NULL;
 	for (uint32_t i = 0; i < s->n; i++)
-		if (&s->backups[i] >= kept ||
-		    s->backups[i].started_us >= before_us)
+		if (s->backups[i].started_us >= before_us ||
+		    ((!kept || &s->backups[i] >= kept) &&
+			!is_superseded(s, i, keep)))
 			s->backups[n++] = s->backups[i];
 	if (n == s->n)
 		return NULL;

@@ -49,12 +49,15 @@ struct err *cl_set_begin(
 /* Lists the last attempt, whose backup must be finished. */
 struct err *cl_set_commit(struct cl_backup_set *s);
 
-/* Finds the nth newest backup, from 1, whose files are all there. *out is NULL
- * if there are fewer. Reads only the ends of the files. */
+/* Finds the nth newest backup, from 1, whose files and tables are all there.
+ * *out is NULL if there are fewer. Reads only the ends of the files. */
 struct err *cl_set_find_whole(const struct cl_backup_set *s, uint32_t nth,
     const struct cl_set_attempt **out, struct cl_backup_report *report);
+/* Returns the tables that the newest backup lacks; none if it is unreadable. */
+struct cl_omissions cl_set_omitted(const struct cl_backup_set *s);
 /* Takes the backups off the list that started before `before_us`, and are older
- * than the `keep` newest whole ones. */
+ * than the `keep` newest whole ones. Such a partial backup also goes if
+ * the next `keep` backups have all its tables. */
 struct err *cl_set_expire(
     struct cl_backup_set *s, uint64_t before_us, uint32_t keep);
 /* Removes the files of expired backups and of failed attempts. */

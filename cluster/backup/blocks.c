@@ -295,7 +295,7 @@ cl_rows_open_segment(
 	r->limits.kind = CL_FILE_SEGMENT;
 	TRY(open_file(r, names,
 	    cl_segment_name(names, chain->base, number, term_of(r, number))));
-	r->limits.after = t->from;
+	r->limits.after = cl_omissions_segment_floor(&chain->omitted, t->from);
 	r->limits.upto = t->to;
 	if (t->base != chain->manifest)
 		return cl_file_damaged(

@@ -26,6 +26,9 @@ struct input {
 	struct str key, value;
 };
 
+/* Only the first mode refuses a state that lacks tables. */
+enum mode { WHOLE, PARTIAL, UNMERGED };
+
 enum phase { BASE_CATALOG, CHANGED_CATALOG, CHANGED_ROWS, BASE_ROWS, DONE };
 
 struct cl_cut {
@@ -37,6 +40,7 @@ struct cl_cut {
 	uint64_t segments; /* that the cut needs */
 	bool unmerged;     /* it has no notes */
 	bool only_catalog;
+	struct cl_omissions omitted;
 
 	struct arena *table; /* of `notes` */
 	struct note *notes;  /* open addressing */
@@ -151,15 +155,19 @@ note_segments(struct cl_cut *c)
 {
 	const struct cl_trailer *t = &c->reader.trailer;
 	cl_stamp until = c->source.stamp, reached = c->chain.from;
+	cl_stamp end = mutate("restore_skips_catch_up")
+			   ? until
+			   : cl_omissions_read_until(&c->chain.omitted, until);
 	struct str key, value;
 
-	for (; c->segments < c->chain.segments && reached < until;
+	for (; c->segments < c->chain.segments && reached < end;
 	     c->segments++) {
 		TRY(cl_rows_open_segment(
 		    &c->reader, &c->chain, c->segments > 0));
-		if (t->from >= until)
+		if (t->from >= end)
 			break;
-		if (until < t->exact_from && !mutate("restore_inexact"))
+		if (t->from < until && until < t->exact_from &&
+		    !mutate("restore_inexact"))
 			return refuse(c->reader.file.store, c->arena, until,
 			    arena_printf(c->arena,
 				"file \"%s\" lacks the intermediate row "
@@ -178,11 +186,18 @@ note_segments(struct cl_cut *c)
 
 static struct err *
 open_chain(struct filestore *s, struct arena *a, const struct cl_chain *chain,
-    cl_stamp until, bool unmerged, struct cl_cut **out)
+    cl_stamp until, enum mode mode, struct cl_cut **out)
 {
 	struct cl_cut *c = NEW(a, struct cl_cut);
 
-	c->unmerged = unmerged;
+	c->omitted = cl_omissions_at(&chain->omitted, a, until);
+	if (c->omitted.n && mode == WHOLE)
+		return err_hint(refuse(s, a, until,
+				    arena_printf(a, "it lacks %s",
+					cl_omissions_text(&c->omitted, a))),
+		    "Choose another time or backup, or use --restore-partial "
+		    "to leave the missing tables empty.");
+	c->unmerged = mode == UNMERGED;
 	c->arena = a;
 	c->chain = *chain;
 	buf_init(&c->catalog, a);
@@ -223,20 +238,24 @@ why_outside(const struct cl_head *h, cl_stamp until)
 }
 
 /* Chains may overlap. The newest one that has the stamp is the shortest, and
- * an older one may serve where that one fails. */
+ * an older one may serve where that one fails. Chains that lack tables at the
+ * stamp come in a second pass. */
 static struct err *
 open_at(struct filestore *s, struct arena *a, const struct cl_head *h,
-    cl_stamp until, bool unmerged, struct cl_cut **out)
+    cl_stamp until, enum mode mode, struct cl_cut **out)
 {
 	struct err *first = NULL;
 
-	for (uint32_t i = h->n; i > 0; i--) {
-		const struct cl_chain *chain = &h->chains[i - 1];
+	for (uint32_t i = 2 * h->n; i > 0; i--) {
+		const struct cl_chain *chain = &h->chains[(i - 1) % h->n];
+		bool whole =
+		    cl_omissions_last_whole(&chain->omitted, until) == until;
 		struct err *e;
 
-		if (until < chain->from || until > chain->until)
+		if (until < chain->from || until > chain->until ||
+		    whole != (i > h->n))
 			continue;
-		e = open_chain(s, a, chain, until, unmerged, out);
+		e = open_chain(s, a, chain, until, mode, out);
 		if (!e)
 			return NULL;
 		first = first ? first : e;
@@ -251,7 +270,7 @@ open_at(struct filestore *s, struct arena *a, const struct cl_head *h,
 }
 
 static struct err *
-open_stamp(struct filestore *s, struct arena *a, cl_stamp until, bool unmerged,
+open_stamp(struct filestore *s, struct arena *a, cl_stamp until, enum mode mode,
     struct cl_cut **out)
 {
 	struct cl_head h;
@@ -259,44 +278,57 @@ open_stamp(struct filestore *s, struct arena *a, cl_stamp until, bool unmerged,
 
 	*out = NULL;
 	TRY(cl_survey_chains(s, a, &h));
-	e = open_at(s, a, &h, until == CL_CUT_LATEST ? end_of(&h) : until,
-	    unmerged, out);
+	e = open_at(
+	    s, a, &h, until == CL_CUT_LATEST ? end_of(&h) : until, mode, out);
 	/* The ends of a file do not show damage inside it. */
 	return e && !err_is(e, ERRCODE_DATA_CORRUPTED) ? cl_survey_explain(s, e)
 						       : e;
 }
 
 static struct err *
-open_time(struct filestore *s, struct arena *a, uint64_t us, bool unmerged,
+open_time(struct filestore *s, struct arena *a, uint64_t us, enum mode mode,
     struct cl_cut **out)
 {
-	struct err *e =
-	    open_stamp(s, a, cl_stamp_of_us(us + 1) - 1, unmerged, out);
+	struct err *e = open_stamp(s, a, cl_stamp_of_us(us + 1) - 1, mode, out);
 	cl_stamp end = e ? cl_survey_end_within(s, a, us) : 0;
 
-	return end ? open_stamp(s, a, end, unmerged, out) : e;
+	return end ? open_stamp(s, a, end, mode, out) : e;
 }
 
 struct err *
 cl_cut_open(
     struct filestore *s, struct arena *a, cl_stamp until, struct cl_cut **out)
 {
-	return open_stamp(s, a, until, false, out);
+	return open_stamp(s, a, until, WHOLE, out);
 }
 
 struct err *
 cl_cut_open_time(
     struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out)
 {
-	return open_time(s, a, us, false, out);
+	return open_time(s, a, us, WHOLE, out);
 }
 
 struct err *
 cl_cut_open_unmerged(
     struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out)
 {
-	return us == CL_CUT_LATEST ? open_stamp(s, a, us, true, out)
-				   : open_time(s, a, us, true, out);
+	return us == CL_CUT_LATEST ? open_stamp(s, a, us, UNMERGED, out)
+				   : open_time(s, a, us, UNMERGED, out);
+}
+
+struct err *
+cl_cut_open_partial(
+    struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out)
+{
+	return us == CL_CUT_LATEST ? open_stamp(s, a, us, PARTIAL, out)
+				   : open_time(s, a, us, PARTIAL, out);
+}
+
+const struct cl_omissions *
+cl_cut_omitted(const struct cl_cut *c)
+{
+	return &c->omitted;
 }
 
 const struct cl_backup_source *

@@ -194,13 +194,25 @@ cl_small_seal(struct buf *b)
 	return seal(b, 0);
 }
 
+/* Only omissions can make a file too large to be read. */
+static struct err *
+check_size(const struct cl_file *f, size_t size)
+{
+	if (size <= SMALL_FILE_MAX)
+		return NULL;
+	return ERR(f->arena, ERRCODE_CANNOT_CONNECT_NOW,
+	    "too many tables are unreachable to list them in \"%s/%s\"",
+	    filestore_path(f->store), f->name);
+}
+
 struct err *
 cl_small_swap(const struct cl_file *f, struct str expected, struct str bytes)
 {
-	struct err *e =
-	    filestore_swap(f->store, f->arena, f->name, expected, bytes);
 	struct str found;
+	struct err *e;
 
+	TRY(check_size(f, bytes.len));
+	e = filestore_swap(f->store, f->arena, f->name, expected, bytes);
 	if (!e || !err_is(e, FILESTORE_CHANGED))
 		return e;
 	TRY(filestore_load(
@@ -225,9 +237,14 @@ cl_manifest_write(
 	struct buf b;
 
 	buf_init(&b, a);
-	cl_header_put(&b, CL_FILE_MANIFEST, m->source.tag ? 2 : 1);
-	if (m->source.tag)
+	cl_header_put(&b, CL_FILE_MANIFEST,
+	    m->omitted.n    ? 3
+	    : m->source.tag ? 2
+			    : 1);
+	if (m->omitted.n || m->source.tag)
 		buf_le64(&b, m->source.tag);
+	if (m->omitted.n)
+		cl_omissions_put(&b, &m->omitted);
 	buf_put(&b, m->source.cluster, sizeof m->source.cluster);
 	buf_le32(&b, m->source.level);
 	buf_le64(&b, m->source.stamp);
@@ -239,6 +256,7 @@ cl_manifest_write(
 		buf_le64(&b, m->files[i].checksum);
 	}
 	m->checksum = seal(&b, 0);
+	TRY(check_size(&f, b.len));
 	if (m->source.tag && !mutate("backup_manifest_replaced")) {
 		struct err *e = cl_small_swap(&f, STR_NONE, buf_view(&b));
 
@@ -287,18 +305,31 @@ cl_manifest_read(
 	TRY(cl_small_read(&f, CL_FILE_MANIFEST, &file));
 	m->checksum = file.checksum;
 	m->source.tag = file.format > 1 ? cur_le64(&file.body) : 0;
+	m->omitted = file.format > 2 ? cl_omissions_get(&file.body, a)
+				     : (struct cl_omissions){0};
 	return get_manifest(&file.body, a, m)
 		   ? NULL
 		   : cl_file_damaged(&f, "it is malformed");
 }
 
+uint16_t
+cl_head_format(const struct cl_head *h)
+{
+	for (uint32_t i = 0; i < h->n; i++)
+		if (h->chains[i].omitted.n)
+			return 3;
+	return h->term ? 2 : 1;
+}
+
 struct str
 cl_head_encode(struct arena *a, const struct cl_head *h)
 {
+	uint16_t format = cl_head_format(h);
 	struct buf b;
 
 	buf_init(&b, a);
-	cl_header_put(&b, CL_FILE_HEAD, h->term ? 2 : 1);
+	ASSERT(h->term || format == 1);
+	cl_header_put(&b, CL_FILE_HEAD, format);
 	if (h->term) {
 		buf_le64(&b, h->term);
 		buf_le64(&b, h->writer);
@@ -318,6 +349,8 @@ cl_head_encode(struct arena *a, const struct cl_head *h)
 		buf_le64(&b, chain->last);
 		buf_le64(&b, chain->base_stored);
 		buf_le64(&b, chain->chain_stored);
+		if (format > 2)
+			cl_omissions_put(&b, &chain->omitted);
 	}
 	(void)seal(&b, 0);
 	return buf_view(&b);
@@ -335,7 +368,7 @@ get_writer(struct cur *c, struct cl_head *h)
 }
 
 static bool
-get_head(struct cur *c, struct arena *a, struct cl_head *h)
+get_head(struct cur *c, struct arena *a, unsigned format, struct cl_head *h)
 {
 	struct cl_chain before = {0};
 
@@ -355,6 +388,8 @@ get_head(struct cur *c, struct arena *a, struct cl_head *h)
 		chain->last = cur_le64(c);
 		chain->base_stored = cur_le64(c);
 		chain->chain_stored = cur_le64(c);
+		if (format > 2)
+			chain->omitted = cl_omissions_get(c, a);
 		if (chain->base <= before.base || chain->base == UINT32_MAX ||
 		    chain->from < before.from || chain->until < chain->from ||
 		    chain->until == UINT64_MAX)
@@ -373,7 +408,7 @@ cl_head_read(struct filestore *s, struct arena *a, struct cl_head *h)
 	TRY(cl_small_read(&f, CL_FILE_HEAD, &file));
 	*h = (struct cl_head){.bytes = file.bytes};
 	return (file.format == 1 || get_writer(&file.body, h)) &&
-		       get_head(&file.body, a, h)
+		       get_head(&file.body, a, file.format, h)
 		   ? NULL
 		   : cl_file_damaged(&f, "it is malformed");
 }

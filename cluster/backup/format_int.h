@@ -5,9 +5,9 @@
 #include "base/buf.h"
 #include "cluster/backup/backup.h"
 
-/* Format 2 adds fields to manifests and HEAD. A file without them has format 1.
- */
-#define CL_BACKUP_FORMAT 2u
+/* Formats 2 and 3 add fields to manifests and HEAD. A file has the lowest
+ * format that can hold it. Releases that know no omissions refuse format 3. */
+#define CL_BACKUP_FORMAT 3u
 #define CL_FILE_HEADER   12u
 #define CL_FILE_TRAILER  80u
 #define CL_BASES_MAX     10000u
@@ -46,6 +46,7 @@ struct cl_manifest {
 	struct cl_backup_source source;
 	uint32_t n;
 	struct cl_manifest_file *files; /* by kind, then by stream */
+	struct cl_omissions omitted;
 	uint64_t checksum;
 };
 
@@ -57,6 +58,7 @@ struct cl_chain {
 	uint64_t segments;
 	uint64_t last; /* checksum of the last segment, or `manifest` */
 	uint64_t base_stored, chain_stored; /* bytes in files */
+	struct cl_omissions omitted;
 };
 
 struct cl_head {
@@ -131,6 +133,7 @@ struct err *cl_manifest_write(
     struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m);
 struct err *cl_manifest_read(
     struct filestore *s, struct arena *a, uint32_t base, struct cl_manifest *m);
+uint16_t cl_head_format(const struct cl_head *h);
 struct str cl_head_encode(struct arena *a, const struct cl_head *h);
 struct err *cl_head_read(
     struct filestore *s, struct arena *a, struct cl_head *h);

@@ -27,6 +27,12 @@ struct err *cl_cut_open(
  */
 struct err *cl_cut_open_time(
     struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out);
+/* As cl_cut_open_time, or cl_cut_open for CL_CUT_LATEST, but the state may lack
+ * tables. The caller must not use their rows. */
+struct err *cl_cut_open_partial(
+    struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out);
+/* Returns the tables that the state lacks. */
+const struct cl_omissions *cl_cut_omitted(const struct cl_cut *c);
 /* Returns the source of the base, but with the stamp of the cut. */
 const struct cl_backup_source *cl_cut_source(const struct cl_cut *c);
 /* Gives the next live row; each key comes once. Rows of CL_TABLE_OBJECTS and
@@ -38,8 +44,8 @@ struct err *cl_cut_next(struct cl_cut *c, struct str *key, struct str *value);
  * base's rows outside the catalog. Their keys usually rise. */
 bool cl_cut_in_base(const struct cl_cut *c);
 
-/* As cl_cut_open_time, or cl_cut_open for CL_CUT_LATEST, but in constant
- * memory: the caller has to find the newest version of each row. */
+/* As cl_cut_open_partial, but in constant memory: the caller has to find the
+ * newest version of each row. */
 struct err *cl_cut_open_unmerged(
     struct filestore *s, struct arena *a, uint64_t us, struct cl_cut **out);
 /* Starts a pass over such a cut. With `only_catalog` it skips the base's other
@@ -64,11 +70,14 @@ struct cl_backup_report {
 	uint64_t segments;
 	struct cl_backup_totals in_bases, in_segments;
 	size_t n_periods;
-	const struct cl_period *periods; /* ascending */
+	const struct cl_period *periods; /* ascending; with all tables */
+	struct cl_omissions omitted;     /* of all chains */
+	/* The files are intact, but their newest state lacks tables. */
+	bool partial;
 };
 
 /* Reads and checks every file. Returns the first problem. The report is filled
- * even then, with what can still be restored. */
+ * even then, with what can still be restored. 22023: it is `partial`. */
 struct err *cl_backup_verify(
     struct filestore *s, struct arena *a, struct cl_backup_report *r);
 /* Appends the report as lines of text. */

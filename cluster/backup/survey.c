@@ -62,6 +62,7 @@ cl_survey_chains(struct filestore *s, struct arena *a, struct cl_head *h)
 	h->chains = NEW(a, struct cl_chain);
 	h->chains->manifest = h->chains->last = m.checksum;
 	h->chains->from = h->chains->until = m.source.stamp;
+	h->chains->omitted = m.omitted;
 	return NULL;
 }
 
@@ -132,6 +133,63 @@ walk_chain(struct survey *s, const struct cl_chain *chain)
 	return NULL;
 }
 
+/* Takes the omission's stamps out of the periods from `first` on. */
+static void
+subtract(struct survey *s, uint32_t first, const struct cl_omission *o)
+{
+	for (uint32_t i = s->n; i-- > first;) {
+		struct cl_period p = s->periods[i];
+
+		if (p.to <= o->after || p.from >= o->until)
+			continue;
+		if (p.to >= o->until) {
+			begin_period(s, o->until);
+			s->periods[s->n - 1].to = p.to;
+		}
+		if (p.from <= o->after)
+			s->periods[i].to = o->after;
+		else
+			s->periods[i] = s->periods[--s->n];
+	}
+}
+
+/* A catch-up counts only if the chain is intact up to its segment. */
+static void
+subtract_omitted(struct survey *s, uint32_t first, const struct cl_chain *chain)
+{
+	cl_stamp intact = s->n > first ? s->periods[s->n - 1].to : 0;
+
+	for (uint32_t i = 0; i < chain->omitted.n; i++) {
+		const struct cl_omission *o = &chain->omitted.items[i];
+
+		if (o->id || o->until > intact)
+			subtract(s, first, o);
+		if (o->id)
+			cl_omissions_add(&s->report->omitted, s->arena, o);
+	}
+}
+
+/* Chains may overlap, so the newest state need not be in the last one. */
+static struct err *
+check_end(struct survey *s, const struct cl_head *h)
+{
+	struct cl_backup_report *r = s->report;
+	const struct cl_chain *last = h->chains;
+	struct cl_omissions missing;
+
+	for (uint32_t i = 1; i < h->n; i++)
+		if (h->chains[i].until >= last->until)
+			last = &h->chains[i];
+	missing = cl_omissions_at(&last->omitted, s->arena, last->until);
+	r->partial = missing.n > 0;
+	if (!r->partial)
+		return NULL;
+	return ERR(s->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+	    "\"%s\" is intact but partial: as of %s it lacks %s",
+	    filestore_path(s->store), cl_backup_time(s->arena, last->until),
+	    cl_omissions_text(&missing, s->arena));
+}
+
 static int
 compare_periods(const void *x, const void *y)
 {
@@ -173,13 +231,15 @@ walk(struct filestore *store, struct arena *a, bool reads_rows,
 	r->is_archive = h.chains[0].base != 0;
 	cl_rows_reader_init(&s.reader, store, a);
 	for (uint32_t i = r->bases_removed; i < h.n; i++) {
+		uint32_t periods = s.n;
 		struct err *e = walk_chain(&s, &h.chains[i]);
 
+		subtract_omitted(&s, periods, &h.chains[i]);
 		first = first ? first : e;
 	}
 	merge_periods(&s);
-	r->format = h.term || r->source.tag ? 2 : 1;
-	return first;
+	r->format = r->source.tag && !r->omitted.n ? 2 : cl_head_format(&h);
+	return first ? first : check_end(&s, &h);
 }
 
 struct err *
@@ -239,7 +299,7 @@ cl_survey_explain(struct filestore *s, struct err *e)
 	    r.n_periods > PERIODS_SHOWN ? r.n_periods - PERIODS_SHOWN : 0;
 	struct buf b;
 
-	if (problem && strcmp(problem->message, e->message) != 0)
+	if (problem && !r.partial && strcmp(problem->message, e->message) != 0)
 		err_hint(e, "Some times are lost: %s.", problem->message);
 	if (!r.n_periods)
 		return e;
@@ -258,6 +318,18 @@ put_totals(struct buf *b, const char *what, const struct cl_backup_totals *t)
 	buf_printf(b,
 	    "%-15s%" PRIu64 " (%" PRIu64 " bytes, stored in %" PRIu64 ")\n",
 	    what, t->rows, t->bytes, t->stored);
+}
+
+static void
+put_omission(struct buf *b, const struct cl_omission *o)
+{
+	buf_printf(b, "missing:       %s%s",
+	    o->id == o->owner ? "" : "an index of ", o->name);
+	if (o->after)
+		buf_printf(b, " after %s", cl_backup_time(b->arena, o->after));
+	if (o->until != CL_OMISSION_OPEN)
+		buf_printf(b, " before %s", cl_backup_time(b->arena, o->until));
+	buf_u8(b, '\n');
 }
 
 void
@@ -284,4 +356,6 @@ cl_backup_report_text(struct buf *b, const struct cl_backup_report *r)
 		put_period(b, &r->periods[i]);
 		buf_u8(b, '\n');
 	}
+	for (uint32_t i = 0; i < r->omitted.n; i++)
+		put_omission(b, &r->omitted.items[i]);
 }

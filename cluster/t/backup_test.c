@@ -16,6 +16,7 @@
 
 static struct arena *a;
 static struct filestore *store;
+static struct cl_omissions omitted; /* by the next files that are written */
 static const uint8_t cluster[16] = {1, 2, 3};
 
 static bool
@@ -41,6 +42,7 @@ begin(void)
 {
 	a = vec_arena();
 	store = filestore_memory(a, "dir");
+	omitted = (struct cl_omissions){0};
 }
 
 static struct cl_backup_source *
@@ -174,6 +176,7 @@ add_base(struct cl_archive *ar, uint64_t ms)
 	s = cl_backup_stream(b);
 	OK(cl_backup_add(s, a, key_of(0), row_of(1, STR("c"))));
 	OK(cl_backup_add(s, a, key_of(1), row_of(1, STR("r"))));
+	cl_backup_omit(b, &omitted);
 	e = cl_archive_base_finish(ar, a, b, NULL);
 	cl_backup_free(b);
 	return e;
@@ -187,6 +190,7 @@ add_segment(struct cl_archive *ar, uint64_t ms, uint64_t exact_from)
 	struct err *e;
 
 	OK(cl_segment_add(s, a, key_of(1), row_of(ms, STR("s"))));
+	cl_segment_omit(s, &omitted);
 	e = cl_segment_finish(s, a, AT(exact_from), NULL);
 	cl_segment_free(s);
 	return e;
@@ -681,6 +685,7 @@ attempted(uint64_t us)
 	OK(cl_set_begin(s, 7, us));
 	OK(filestore_sub(store, a, cl_set_folder(s, &s->last), true, &folder));
 	OK(cl_backup_begin(folder, a, source, &b));
+	cl_backup_omit(b, &omitted);
 	OK(cl_backup_put(b, a, key_of(1), row_of(1, STR("r"))));
 	OK(cl_backup_finish(b, a, NULL));
 	cl_backup_free(b);
@@ -757,6 +762,102 @@ only_the_last_attempt_commits(void)
 	CHECK(says(cl_set_commit(first), FILESTORE_CHANGED, "SCHEDULE"));
 	CHECK_STR(after_expiry(99, 1), "2E");
 	OK(cl_set_commit(second));
+}
+
+/* ---- missing tables ---- */
+
+static void
+omit(uint32_t id, cl_stamp after, cl_stamp until)
+{
+	cl_omissions_add(
+	    &omitted, a, &(struct cl_omission){id, id, 2, after, until, "t"});
+}
+
+static void
+a_missing_table_is_refused_until_the_catch_up(void)
+{
+	struct cl_archive *ar;
+	struct cl_segment *s;
+	struct str rows[KEYS];
+
+	begin();
+	ar = claimed_by(7);
+	OK(add_base(ar, 10));
+	omit(TABLE, AT(10), CL_OMISSION_OPEN);
+	OK(add_segment(ar, 20, 0));
+	CHECK_STR(periods(), "10-10 ");
+	CHECK(cl_archive_last_whole(ar) == AT(10));
+	CHECK(says(restore(CL_CUT_LATEST), "22023", "lacks \"t\""));
+	CHECK(says(verify(), "22023", "partial"));
+	s = cl_segment_begin(ar, AT(30));
+	OK(cl_segment_add(s, a, key_of(2), row_of(12, STR("late"))));
+	omitted.n = 0;
+	omit(0, AT(10), AT(30));
+	cl_segment_omit(s, &omitted);
+	OK(cl_segment_finish(s, a, 0, NULL));
+	cl_segment_free(s);
+	OK(read_cut(AT(15), rows));
+	CHECK(str_eq(rows[2], row_of(12, STR("late"))));
+	CHECK(str_eq(rows[1], row_of(1, STR("r"))));
+	omit(TABLE, AT(30), AT(40));
+	OK(add_segment(ar, 50, 0));
+	OK(verify());
+	CHECK_STR(periods(), "10-30 40-50 ");
+	OK(filestore_remove(store, a, "base-000001/segment-0000000002"));
+	CHECK_STR(periods(), "10-10 ");
+	CHECK(says(restore(AT(15)), "58P01", "segment-0000000002"));
+	cl_archive_free(ar);
+}
+
+static void
+retention_keeps_the_last_files_with_a_missing_table(void)
+{
+	struct cl_archive *ar;
+
+	begin();
+	ar = claimed_by(7);
+	for (uint64_t ms = 10; ms <= 40; ms += 10) {
+		if (ms == 30)
+			omit(TABLE, 0, CL_OMISSION_OPEN);
+		OK(add_base(ar, ms));
+	}
+	OK(cl_archive_prune(ar, a, AT(99)));
+	CHECK_STR(periods(), "20-20 ");
+	CHECK(!has_file("base-000003/MANIFEST"));
+	omitted.n = 0;
+	OK(add_base(ar, 50));
+	OK(cl_archive_prune(ar, a, AT(99)));
+	CHECK_STR(periods(), "50-50 ");
+	cl_archive_free(ar);
+	begin();
+	for (uint32_t us = 1; us <= 6; us++) {
+		if (us == 3 || us == 5)
+			omit(TABLE + us, 0, CL_OMISSION_OPEN);
+		OK(cl_set_commit(attempted(us)));
+	}
+	CHECK_STR(after_expiry(99, 1), "246E");
+}
+
+/* The checksums at the ends are left out. */
+static void
+format_3_is_stable(void)
+{
+	const char *list = "01 00010000 00010000 02000000 0000000000000000 "
+			   "ffffffffffffffff 0174";
+	struct cl_archive *ar;
+	struct str head;
+
+	begin();
+	ar = claimed_by(7);
+	omit(256, 0, CL_OMISSION_OPEN);
+	OK(add_base(ar, 10));
+	cl_archive_free(ar);
+	CHECK(str_has_prefix(content_of("base-000001/MANIFEST"),
+	    vec_unhex(arena_printf(a,
+		"736b61696462424b03000100 0000000000000000 %s 010203", list))));
+	head = content_of("HEAD");
+	CHECK(str_has_prefix(head, vec_unhex("736b61696462424b03000200 01")));
+	CHECK(str_eq(str_of(head.p + 113, head.len - 121), vec_unhex(list)));
 }
 
 static void
@@ -881,9 +982,9 @@ a_newer_format_is_refused(void)
 	cl_archive_free(small_archive(10));
 	head = content_of("HEAD");
 	copy = arena_cstr(a, head);
-	copy[8] = 3;
+	copy[8] = 4;
 	OK(filestore_replace(store, a, "HEAD", str_of(copy, head.len)));
-	CHECK(says(verify(), "0A000", "dir/HEAD\" has format 3"));
+	CHECK(says(verify(), "0A000", "dir/HEAD\" has format 4"));
 }
 
 /* ---- golden vectors ---- */
@@ -965,6 +1066,11 @@ CU_MAIN("backup",
 	retention_keeps_the_newest_whole_backups},
     {"retention_spares_foreign_files", retention_spares_foreign_files},
     {"only_the_last_attempt_commits", only_the_last_attempt_commits},
+    {"a_missing_table_is_refused_until_the_catch_up",
+	a_missing_table_is_refused_until_the_catch_up},
+    {"retention_keeps_the_last_files_with_a_missing_table",
+	retention_keeps_the_last_files_with_a_missing_table},
+    {"format_3_is_stable", format_3_is_stable},
     {"level_9_formats_are_stable", level_9_formats_are_stable},
     {"each_changed_or_missing_byte_is_refused_by_name",
 	each_changed_or_missing_byte_is_refused_by_name},

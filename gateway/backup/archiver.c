@@ -19,6 +19,8 @@
 #define POLL_MAX_US  (2u * 1000000u)  /* of a standby */
 #define RETRY_MIN_US 100000u
 #define RETRY_MAX_US (10u * 1000000u)
+/* Between two bases for the sake of tables that have returned. */
+#define RECOVERY_US (60u * 1000000u)
 /* Stamps that one pass tries, if moves keep invalidating them. */
 #define STAMPS_MAX 5u
 /* What a file costs besides its contents. */
@@ -45,12 +47,14 @@ struct gw_archiver {
 	cl_stamp catalog_at;
 	cl_stamp span; /* of the longest segment to try */
 	cl_stamp keep_from;
-	cl_stamp base_at; /* of the base that it is writing; 0: none */
-	uint64_t due_us;  /* of the next segment, during that base */
-	cl_stamp target;  /* of this pass */
-	unsigned stamps;  /* that it has taken for that */
-	bool chain_lost;  /* the nodes lack the versions after its end */
-	uint64_t passes;  /* since it has opened the archive */
+	cl_stamp base_at;    /* of the base that it is writing; 0: none */
+	uint64_t due_us;     /* of the next segment, during that base */
+	cl_stamp target;     /* of this pass */
+	unsigned stamps;     /* that it has taken for that */
+	bool chain_lost;     /* the nodes lack the versions after its end */
+	bool needs_base;     /* for an omitted table that has returned */
+	uint64_t recover_us; /* the earliest time for such a base */
+	uint64_t passes;     /* since it has opened the archive */
 	uint64_t pause_us;
 	uint64_t failing_us; /* since when; 0: the last pass succeeded */
 	/* Since when the archive has ended at `stuck_at`, after a failure of
@@ -136,7 +140,9 @@ set_metric(const struct gw_archiver *ar)
 	int64_t seconds = (int64_t)(CL_STAMP_MS(ar->job->status.as_of) / 1000);
 
 	metric_set(M_GW_ARCHIVE_TIME,
-	    seconds ? seconds : ar->failing_us || ar->stuck_us);
+	    seconds ? seconds
+		    : ar->failing_us || ar->stuck_us ||
+			  ar->job->status.state == GW_BACKUP_PARTIAL);
 }
 
 /* History must not fill the nodes' disks for a broken archive. */
@@ -164,15 +170,17 @@ static void
 publish_end(struct gw_archiver *ar)
 {
 	struct cl_archive_state at = cl_archive_state(ar->archive);
+	cl_stamp whole = cl_archive_last_whole(ar->archive);
 	struct gw_job *j = ar->job;
 
 	notice_progress(ar);
-	j->held = is_stuck_too_long(ar) ? 0 : at.until;
+	j->held =
+	    is_stuck_too_long(ar) ? 0 : gw_segment_needs_from(ar->archive);
 	if (ar->base_at)
 		j->held = ar->base_at;
 	/* A new chain starts below the end of its predecessor. */
-	if (at.until > j->status.as_of)
-		j->status.as_of = at.until;
+	if (whole > j->status.as_of)
+		j->status.as_of = whole;
 	j->lasts_us = HOLD_US;
 	j->status.bytes = at.base_stored + at.chain_stored;
 	set_metric(ar);
@@ -251,6 +259,15 @@ open_archive(struct gw_archiver *ar, struct arena *a)
 	return NULL;
 }
 
+/* The feature level may have risen since this pass found no need for a claim.
+ */
+static void
+allow_partial(struct gw_archiver *ar, struct arena *a, struct gw_copy *copy)
+{
+	if (cl_archive_writer(ar->archive))
+		gw_copy_allow_partial(ar->job, a, copy);
+}
+
 static struct err *
 write_segment(struct gw_archiver *ar, struct arena *a, struct gw_copy *copy)
 {
@@ -261,7 +278,8 @@ write_segment(struct gw_archiver *ar, struct arena *a, struct gw_copy *copy)
 		remember_catalog(ar, start.catalog, start.until);
 	}
 	TRY(gw_copy_plan(ar->job, a, ar->catalog, copy));
-	TRY(gw_segment_write(ar->job, a, ar->archive, copy));
+	allow_partial(ar, a, copy);
+	TRY(gw_segment_write(ar->job, a, ar->archive, copy, &ar->needs_base));
 	remember_catalog(ar, copy->catalog, copy->until);
 	if (copy->exact_from)
 		LOG(ar->world, LOG_INFO, "archive", "times_not_restorable",
@@ -358,6 +376,17 @@ chain_is_too_old(const struct gw_archiver *ar)
 		   ar->conf.retention_us;
 }
 
+/* A base would end the chain's chance to catch up on an omitted table. */
+static bool
+wants_base(const struct gw_archiver *ar)
+{
+	if (ar->needs_base && world_mono_us(ar->world) >= ar->recover_us)
+		return true;
+	return (chain_is_too_long(ar) || chain_is_too_old(ar)) &&
+	       gw_segment_needs_from(ar->archive) ==
+		   cl_archive_state(ar->archive).until;
+}
+
 /* Keeps the old chain current while a new base is written. */
 static struct err *
 between_pages(void *arg, struct arena *a)
@@ -376,6 +405,8 @@ write_base(struct gw_archiver *ar, struct arena *a)
 {
 	struct gw_base_target to = {ar->store, ar->archive, between_pages, ar};
 	struct gw_copy copy = {.until = ar->target};
+	struct cl_omissions missing =
+	    cl_omissions_at(cl_archive_omitted(ar->archive), a, copy.until);
 	struct err *e;
 
 	/* The reason may be a disk that is not mounted. */
@@ -386,11 +417,17 @@ write_base(struct gw_archiver *ar, struct arena *a)
 	ar->job->held = copy.until;
 	ar->due_us = world_mono_us(ar->world) + ar->conf.interval_us;
 	TRY(gw_copy_plan(ar->job, a, NULL, &copy));
+	allow_partial(ar, a, &copy);
+	/* A base must not replace a chain that has more tables. */
+	copy.may_omit = has_chain(ar) ? &missing : NULL;
 	ar->base_at = copy.until;
 	e = gw_base_write(ar->job, a, &to, &copy);
 	ar->base_at = 0;
 	TRY(e);
 	remember_catalog(ar, copy.catalog, copy.until);
+	if (ar->needs_base && copy.omitted.n)
+		ar->recover_us = world_mono_us(ar->world) + RECOVERY_US;
+	ar->needs_base = false;
 	ar->chain_lost = false;
 	ar->span = UINT64_MAX;
 	LOG(ar->world, LOG_INFO, "archive", "base_completed",
@@ -444,8 +481,7 @@ run_pass(struct gw_archiver *ar, struct arena *a)
 	/* The target may be old by now, and its history gone as well. */
 	if (ar->chain_lost)
 		TRY(take_target(ar, a));
-	if (!has_chain(ar) ||
-	    ((chain_is_too_long(ar) || chain_is_too_old(ar)) && !ar->stopping))
+	if (!has_chain(ar) || (wants_base(ar) && !ar->stopping))
 		TRY(write_base(ar, a));
 	return NULL;
 }
@@ -453,8 +489,11 @@ run_pass(struct gw_archiver *ar, struct arena *a)
 /* ---- between passes ---- */
 
 static void
-passed(struct gw_archiver *ar)
+passed(struct gw_archiver *ar, struct arena *a)
 {
+	struct cl_omissions missing =
+	    cl_omissions_at(cl_archive_omitted(ar->archive), a,
+		cl_archive_state(ar->archive).until);
 	struct gw_job *j = ar->job;
 
 	if (ar->failing_us)
@@ -465,9 +504,12 @@ passed(struct gw_archiver *ar)
 	ar->failing_us = ar->stuck_us = 0;
 	ar->pause_us = ar->conf.interval_us;
 	gw_job_succeeded(j);
-	if (j->status.state == GW_BACKUP_ARCHIVING)
+	if (missing.n)
+		gw_job_set_partial(j, a, &missing);
+	else if (j->status.state == GW_BACKUP_ARCHIVING)
 		return;
-	j->status.state = GW_BACKUP_ARCHIVING;
+	else
+		j->status.state = GW_BACKUP_ARCHIVING;
 	publish_end(ar);
 }
 
@@ -535,7 +577,7 @@ pass(struct gw_archiver *ar)
 	gw_job_begin_pass(ar->job, a, &ar->ops);
 	e = run_pass(ar, a);
 	if (!e)
-		passed(ar);
+		passed(ar, a);
 	else if (!err_is(e, ERRCODE_OBJECT_IN_USE))
 		failed(ar, e);
 	else if (ar->is_writer || ar->job->status.writing)
@@ -581,7 +623,7 @@ archiver_fiber(void *arg)
 		ar->own_id = j->hold_id;
 		run_passes(ar);
 		/* Only the hold of an archive is of use to a successor. */
-		if (!j->status.as_of)
+		if (!j->status.as_of && j->status.state != GW_BACKUP_PARTIAL)
 			j->lasts_us = 0;
 		gw_job_end(j, GW_BACKUP_STOPPED);
 		gw_job_call(j, close_files, ar);

@@ -22,7 +22,18 @@ attempt(struct gw_job *j, struct arena *a, struct filestore *store)
 	TRY(gw_job_take_stamp(j, a, j->held, &copy.until));
 	j->held = j->status.as_of = copy.until;
 	TRY(gw_copy_plan(j, a, NULL, &copy));
-	return gw_base_write(j, a, &to, &copy);
+	gw_copy_allow_partial(j, a, &copy);
+	TRY(gw_base_write(j, a, &to, &copy));
+	if (!copy.omitted.n)
+		return NULL;
+	/* A script that ignores warnings must not take this backup for whole.
+	 */
+	j->status.state = GW_BACKUP_PARTIAL;
+	return err_hint(ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+			    "the backup is partial: %s cannot be reached",
+			    cl_omissions_text(&copy.omitted, a)),
+	    "The files are kept, and the other tables can be restored from "
+	    "them. Use a new directory for the next backup.");
 }
 
 struct err *
@@ -47,14 +58,17 @@ static void
 end_job(struct gw_job *j, const struct err *e)
 {
 	struct buf directory;
+	bool partial = j->status.state == GW_BACKUP_PARTIAL;
 
 	gw_job_set_error(j, e);
 	j->held = 0;
 	j->lasts_us = LISTED_US;
-	gw_job_end(j, e ? GW_BACKUP_FAILED : GW_BACKUP_COMPLETED);
+	gw_job_end(j, partial ? GW_BACKUP_PARTIAL
+		      : e     ? GW_BACKUP_FAILED
+			      : GW_BACKUP_COMPLETED);
 	if (e) {
 		metric_inc(M_GW_BACKUPS_FAILED);
-		gw_job_log_error(j, "failed", e);
+		gw_job_log_error(j, partial ? "partial" : "failed", e);
 		return;
 	}
 	buf_init(&directory, j->arena);

@@ -13,10 +13,12 @@ struct gw_backup_result {
 
 /* Writes a backup into an empty store, in a fiber. Of the statement it needs
  * only what gw_stmt_begin fills in. After an error, the store holds nothing
- * that passes as a backup. */
+ * that passes as a whole backup. A partial one is kept, and reported as 57P03.
+ */
 struct err *gw_backup_run(struct gw_stmt *s, struct arena *a,
     struct filestore *store, struct gw_backup_result *out);
-/* The same within the caller's job, whose status gets the result. */
+/* The same within the caller's job, whose status gets the result. Its state
+ * becomes GW_BACKUP_PARTIAL if the error is that of a partial backup. */
 struct err *gw_backup_write(
     struct gw_job *j, struct arena *a, struct filestore *store);
 /* Lists and logs the outcome of such a backup. */

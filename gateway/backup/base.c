@@ -141,6 +141,7 @@ write_base(struct base *b, struct arena *a, struct gw_copy *copy)
 	TRY(estimate_rows(b, a, copy->catalog));
 	TRY(copy_rows(b, a, copy));
 	TRY(gw_stmt_check(b->job->stmt, a));
+	cl_backup_omit(b->backup, &copy->omitted);
 	TRY(gw_job_offload(b->job, a, finish_files, b));
 	show_progress(b);
 	return NULL;
@@ -152,6 +153,7 @@ gw_base_write(struct gw_job *j, struct arena *a,
 {
 	struct arena *own = arena_new(a, "base backup");
 	struct base *b = NEW(own, struct base);
+	struct cl_omissions omitted = {0};
 	struct err *e;
 
 	*b = (struct base){.job = j, .to = *to};
@@ -161,6 +163,8 @@ gw_base_write(struct gw_job *j, struct arena *a,
 	e = write_base(b, own, copy);
 	if (e)
 		e = err_copy(a, e);
+	cl_omissions_copy(&omitted, a, &copy->omitted);
+	copy->omitted = omitted;
 	gw_job_call(j, free_files, b);
 	arena_free(own);
 	return e;

@@ -1,7 +1,12 @@
 #include "gateway/backup/copy.h"
 
+#include <stdio.h>
+
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/catalog_kind.h"
+#include "cluster/feature.h"
+#include "gateway/worker/worker.h"
 
 /* Scans that are open at once. Small tables then cost no round trip each. */
 #define SCANS_MAX 8u
@@ -21,15 +26,115 @@ name_table(const struct gw_copy *c, uint32_t id, struct err *e)
 	return e;
 }
 
+/* ---- unreachable tables ---- */
+
+void
+gw_copy_allow_partial(struct gw_job *j, struct arena *a, struct gw_copy *c)
+{
+	if (gw_has_level(j->stmt, CL_FEATURE_PARTIAL_BACKUPS))
+		c->reach = gw_reach_new(j, a, c->until);
+}
+
+static bool
+may_omit(const struct gw_copy *c, struct gw_raw_table t)
+{
+	return c->reach && t.placement != CL_PLACEMENT_CATALOG &&
+	       (!c->may_omit || cl_omissions_find(c->may_omit, t.id, c->until));
+}
+
+static const char *
+full_name(struct arena *a, const struct gw_copy *c, uint32_t id)
+{
+	const struct cl_object *o = cl_relation_by_id(c->catalog, id);
+	const char *name = o ? arena_cstr(a, cl_object_label(o))
+			     : map_get(c->names, MAP_KEY(&id));
+
+	if (!name)
+		return id == CL_TABLE_OUTCOMES ? "transaction outcomes"
+					       : "a dropped relation";
+	while (o && (o = cl_object_parent(c->catalog, o)))
+		name = arena_printf(
+		    a, "%.*s.%s", STR_FMT(cl_object_label(o)), name);
+	return name;
+}
+
+static void
+omit(struct arena *a, struct gw_copy *c, struct gw_raw_table t)
+{
+	const struct cl_index *index = cl_catalog_index(c->catalog, t.id);
+	struct cl_omission o = {.id = t.id,
+	    .owner = index ? index->table : t.id,
+	    .placement = t.placement,
+	    .after = c->since,
+	    .until = CL_OMISSION_OPEN};
+	size_t bad;
+
+	(void)snprintf(o.name, sizeof o.name, "%s", full_name(a, c, o.owner));
+	if (!str_utf8(str_c(o.name), &bad))
+		o.name[bad] = '\0';
+	if (!mutate("omission_unrecorded"))
+		cl_omissions_add(&c->omitted, a, &o);
+}
+
+/* Omits the table if it is known to be unreachable. */
+static bool
+skips(struct arena *a, struct gw_copy *c, struct gw_raw_table t)
+{
+	if (!may_omit(c, t) || gw_reach_expects(c->reach, t))
+		return false;
+	omit(a, c, t);
+	return true;
+}
+
+/* Returns a scan's error, unless it omits the table. */
 static struct err *
-drain(struct gw_job *j, struct arena *a, struct gw_copy *c, uint32_t table,
-    struct gw_raw_scan *scan, gw_copy_fn *fn, void *arg)
+scan_failed(
+    struct arena *a, struct gw_copy *c, struct gw_raw_table t, struct err *e)
+{
+	if (!may_omit(c, t) || !gw_reach_explains(c->reach, t, e))
+		return name_table(c, t.id, e);
+	omit(a, c, t);
+	return NULL;
+}
+
+/* ---- scans ---- */
+
+/* *out is NULL if the table is omitted. */
+static struct err *
+open_scan(struct gw_job *j, struct arena *a, struct gw_copy *c,
+    struct gw_raw_table table, struct gw_raw_scan **out)
+{
+	const struct gw_raw_request req = {.table = table,
+	    .until = c->until,
+	    .since = c->since,
+	    .changes = c->changes,
+	    .start = c->start,
+	    .end = c->end};
+	struct err *e;
+
+	*out = NULL;
+	if (skips(a, c, table))
+		return NULL;
+	e = gw_raw_open(j->stmt, a, &req, out);
+	return e ? scan_failed(a, c, table, e) : NULL;
+}
+
+static struct err *
+drain(struct gw_job *j, struct arena *a, struct gw_copy *c,
+    struct gw_raw_table table, struct gw_raw_scan *scan, gw_copy_fn *fn,
+    void *arg)
 {
 	struct gw_raw_page page;
 
+	if (!scan || skips(a, c, table))
+		return NULL;
 	do {
+		struct err *e;
+
 		TRY(gw_stmt_breathe(j->stmt, a));
-		TRY(name_table(c, table, gw_raw_next(scan, a, &page)));
+		e = gw_raw_next(scan, a, &page);
+		if (e)
+			return scan_failed(a, c, table, e);
 		if (page.status == GW_RAW_ROWS)
 			TRY(fn(arg, a, &page));
 	} while (page.status == GW_RAW_ROWS);
@@ -57,24 +162,17 @@ gw_copy_rows(struct gw_job *j, struct arena *a, struct gw_copy *c,
 
 	while (!e && closed < c->n_tables) {
 		if (opened < c->n_tables && opened - closed < SCANS_MAX) {
-			struct gw_raw_request req = {.table = c->tables[opened],
-			    .until = c->until,
-			    .since = c->since,
-			    .changes = c->changes,
-			    .start = c->start,
-			    .end = c->end};
-
-			e = gw_raw_open(
-			    j->stmt, a, &req, &scans[opened % SCANS_MAX]);
-			e = name_table(c, req.table.id, e);
+			e = open_scan(j, a, c, c->tables[opened],
+			    &scans[opened % SCANS_MAX]);
 			opened += !e;
 			continue;
 		}
-		e = drain(j, a, c, c->tables[closed].id,
-		    scans[closed % SCANS_MAX], fn, arg);
+		e = drain(j, a, c, c->tables[closed], scans[closed % SCANS_MAX],
+		    fn, arg);
 		gw_raw_close(scans[closed++ % SCANS_MAX]);
 	}
 	while (closed < opened)
 		gw_raw_close(scans[closed++ % SCANS_MAX]);
-	return e;
+	/* A cancel also fails a probe. */
+	return e || !c->omitted.n ? e : gw_stmt_breathe(j->stmt, a);
 }

@@ -2,7 +2,9 @@
 #ifndef GATEWAY_BACKUP_COPY_H
 #define GATEWAY_BACKUP_COPY_H
 
+#include "cluster/backup/omission.h"
 #include "gateway/backup/job.h"
+#include "gateway/backup/reach.h"
 #include "gateway/kv/source_versions.h"
 
 /* The error that asks for a shorter interval. */
@@ -22,6 +24,13 @@ struct gw_copy {
 
 	cl_stamp exact_from; /* as in gw_raw_page, over all scans so far */
 	bool too_old;        /* after 72000: a later `until` may succeed */
+
+	/* With `reach`, unreachable tables are listed instead of failing the
+	 * copy. */
+	struct gw_reach *reach;
+	const struct cl_omissions
+	    *may_omit; /* only those as of `until`; NULL: any */
+	struct cl_omissions omitted;
 };
 
 /* Takes a page of rows, which are valid only during the call. May yield. */
@@ -41,6 +50,9 @@ struct err *gw_copy_catalog(struct gw_job *j, struct arena *a,
  * 0. The results live as long as `a`. */
 struct err *gw_copy_plan(struct gw_job *j, struct arena *a,
     struct cl_catalog *before, struct gw_copy *c);
+/* Lets a planned copy omit tables, if the feature level allows it. */
+void gw_copy_allow_partial(
+    struct gw_job *j, struct arena *a, struct gw_copy *c);
 /* Passes the rows of c->tables to fn, one table after the other. 72000: the
  * nodes no longer have them. */
 struct err *gw_copy_rows(struct gw_job *j, struct arena *a, struct gw_copy *c,

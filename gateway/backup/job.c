@@ -8,6 +8,7 @@
 #include "base/log_text.h"
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
+#include "cluster/feature.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/retry.h"
 #include "gateway/worker/route.h"
@@ -16,6 +17,10 @@
 #define RENEW_US   1000000u
 #define LOGGED_MAX 300u            /* bytes of a directory or a message */
 #define SILENT_US  (5u * RENEW_US) /* until a writer is taken for dead */
+/* For a continuous job, a failure to connect counts for so long. */
+#define FAILURE_US (10u * RENEW_US)
+/* How long a stamp waits for a quorum whose nodes are connected but silent. */
+#define QUORUM_US (6u * RENEW_US)
 /* Renewals until a call of the store counts as stalled. */
 #define PATIENCE_MIN 15u
 #define PATIENCE_MAX 480u
@@ -205,6 +210,20 @@ gw_job_set_error(struct gw_job *j, const struct err *e)
 }
 
 void
+gw_job_set_partial(
+    struct gw_job *j, struct arena *a, const struct cl_omissions *missing)
+{
+	struct err *e = ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+	    "unreachable tables are missing: %s",
+	    cl_omissions_text(missing, a));
+
+	if (j->status.state != GW_BACKUP_PARTIAL)
+		gw_job_log_error(j, "partial", e);
+	j->status.state = GW_BACKUP_PARTIAL;
+	gw_job_set_error(j, e);
+}
+
+void
 gw_job_log_error(const struct gw_job *j, const char *event, const struct err *e)
 {
 	struct arena *a = arena_new(j->arena, "log line");
@@ -225,9 +244,9 @@ gw_job_log_error(const struct gw_job *j, const char *event, const struct err *e)
 /* Whether a group of that placement has had no quorum for some seconds. The
  * statement's error then names one of its tables. */
 static bool
-lacks_quorum(struct gw_job *j, uint32_t placement)
+lacks_quorum(struct gw_stmt *s, uint32_t placement)
 {
-	const struct cl_catalog *c = gw_catalog_now(j->worker->catalog);
+	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
 	const struct cl_placement *p = cl_catalog_placement(c, placement);
 	struct gw_route to = {.placement = placement};
 	size_t at = 0;
@@ -235,14 +254,37 @@ lacks_quorum(struct gw_job *j, uint32_t placement)
 	    cl_linked(c, CL_LINK_PLACED_TABLES, placement, &at);
 
 	for (; p && to.slot < p->n_slots; to.slot++)
-		if (gw_stmt_away(j->stmt, &to, table ? table->id : 0, UINT_MAX))
+		if (gw_stmt_away(s, &to, table ? table->id : 0, UINT_MAX))
 			return true;
 	return false;
 }
 
+bool
+gw_job_misses(const struct gw_job *j, uint32_t placement)
+{
+	struct gw_stmt s = *j->stmt;
+
+	for (uint32_t i = 0; i < j->n_unreached; i++)
+		if (j->unreached[i] == placement)
+			return true;
+	if (j->status.archive)
+		s.begun_us -= s.begun_us < FAILURE_US ? s.begun_us : FAILURE_US;
+	return lacks_quorum(&s, placement);
+}
+
+static bool
+may_go_without(const struct gw_job *j, uint32_t placement)
+{
+	return placement != CL_PLACEMENT_CATALOG &&
+	       j->n_unreached < GW_JOB_UNREACHED_MAX &&
+	       gw_has_level(j->stmt, CL_FEATURE_PARTIAL_BACKUPS) &&
+	       !mutate("stamp_needs_all_tables");
+}
+
 /* *out is 0 if an acknowledged commit may be above the stamp of this round. */
 static struct err *
-one_round(struct gw_job *j, struct arena *a, cl_stamp at_least, cl_stamp *out)
+one_round(struct gw_job *j, struct arena *a, cl_stamp at_least, bool late,
+    cl_stamp *out)
 {
 	struct gw_snapshot *snap = gw_snapshot_new(a, j->worker);
 	struct err *e;
@@ -251,10 +293,17 @@ one_round(struct gw_job *j, struct arena *a, cl_stamp at_least, cl_stamp *out)
 	 */
 	snap->uncapped = !j->status.archive;
 	e = gw_snapshot_take(snap, j->stmt, a, at_least);
-	*out = e || snap->n_uncovered ? 0 : snap->kept.stamp;
-	for (uint32_t i = 0; !e && i < snap->n_uncovered; i++)
-		if (lacks_quorum(j, snap->uncovered[i]))
+	j->n_unreached = 0;
+	for (uint32_t i = 0; !e && i < snap->n_uncovered; i++) {
+		uint32_t placement = snap->uncovered[i];
+
+		if (may_go_without(j, placement) &&
+		    (late || gw_job_misses(j, placement)))
+			j->unreached[j->n_unreached++] = placement;
+		else if (lacks_quorum(j->stmt, placement))
 			e = gw_stmt_unreached(j->stmt, a, NO_QUORUM);
+	}
+	*out = e || snap->n_uncovered > j->n_unreached ? 0 : snap->kept.stamp;
 	gw_snapshot_unref(snap);
 	return e;
 }
@@ -265,7 +314,7 @@ gw_job_take_stamp(
 {
 	cl_stamp now = gw_clock_now(
 	    gw_peers_clock(j->worker->peers), world_mono_us(j->world));
-	uint64_t deadline_us;
+	uint64_t deadline_us, late_us;
 
 	if (now > at_least)
 		at_least = now;
@@ -275,8 +324,10 @@ gw_job_take_stamp(
 	}
 	gw_stmt_progress(j->stmt);
 	deadline_us = j->stmt->deadline_us;
+	late_us = world_mono_us(j->world) + QUORUM_US;
 	for (unsigned n = 1;; n++) {
-		TRY(one_round(j, a, at_least, out));
+		TRY(one_round(
+		    j, a, at_least, world_mono_us(j->world) >= late_us, out));
 		if (*out)
 			return NULL;
 		/* Each round renews the deadline, even without a quorum. */

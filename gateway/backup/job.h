@@ -5,8 +5,11 @@
 
 #include "base/fiber.h"
 #include "base/filestore.h"
+#include "cluster/backup/omission.h"
 #include "gateway/system/skaidb/backup_status.h"
 #include "gateway/worker/stmt.h"
+
+#define GW_JOB_UNREACHED_MAX 256u
 
 /* One fiber, the owner, runs the job. A second one sends the hold with the
  * status to the nodes, once a second and on request. */
@@ -34,6 +37,8 @@ struct gw_job {
 	/* Renewals during that wait, and how many make it a stall. */
 	uint32_t waited, patience;
 	char error[GW_BACKUP_TEXT_MAX];
+	/* The placements that the last stamp was taken without. */
+	uint32_t unreached[GW_JOB_UNREACHED_MAX], n_unreached;
 };
 
 /* Starts the job in `a`, which must last until gw_job_end has returned. */
@@ -62,15 +67,22 @@ void gw_job_log_error(
 void gw_job_succeeded(struct gw_job *j);
 /* Puts the error into the status; NULL removes it. */
 void gw_job_set_error(struct gw_job *j, const struct err *e);
+/* Sets the state GW_BACKUP_PARTIAL, with the tables as its error. */
+void gw_job_set_partial(
+    struct gw_job *j, struct arena *a, const struct cl_omissions *missing);
 
 /* Takes a stamp at or above `at_least`, the cluster time and every acknowledged
  * commit; an archiver ignores commits that are stamped in the future. A job
- * that holds nothing first publishes a hold below that stamp. */
+ * that holds nothing first publishes a hold below that stamp. From
+ * CL_FEATURE_PARTIAL_BACKUPS on, only the catalog must have a quorum. */
 struct err *gw_job_take_stamp(
     struct gw_job *j, struct arena *a, cl_stamp at_least, cl_stamp *out);
-/* Takes a stamp only to reach a quorum of every group. A gateway that hears a
+/* Takes a stamp only to reach the quorums that it needs. A gateway that hears a
  * minority of the nodes must not replace a writer that they cannot hear. */
 struct err *gw_job_reach_quorum(struct gw_job *j, struct arena *a);
+/* Whether a group of the placement has had no quorum for some seconds, or had
+ * none for the job's last stamp. Does not yield. */
+bool gw_job_misses(const struct gw_job *j, uint32_t placement);
 
 /* Runs fn through filestore_offload. While the store stalls, the job does not
  * report `writing`, so that another gateway takes over. */

@@ -7,6 +7,7 @@
 #include "cluster/backup/backup_set.h"
 #include "gateway/backup/backup.h"
 #include "gateway/kv/expiry.h"
+#include "gateway/backup/reach.h"
 #include "gateway/kv/snapshot.h"
 
 #define SECOND       UINT64_C(1000000)
@@ -38,6 +39,7 @@ struct gw_scheduler {
 	struct filestore *folder;
 	const struct cl_set_attempt *newest;
 	struct cl_backup_report report; /* of `newest` */
+	struct cl_omissions omitted;    /* by the last backup */
 
 	struct fiber *fiber;
 	void (*stopped)(void *arg);
@@ -67,7 +69,10 @@ find_newest(void *arg, struct arena *a)
 	struct gw_scheduler *sc = arg;
 
 	(void)a;
-	return cl_set_find_whole(&sc->set, 1, &sc->newest, &sc->report);
+	TRY(cl_set_find_whole(&sc->set, 1, &sc->newest, &sc->report));
+	if (sc->set.n && sc->newest != &sc->set.backups[sc->set.n - 1])
+		sc->omitted = cl_set_omitted(&sc->set);
+	return NULL;
 }
 
 static struct err *
@@ -164,22 +169,26 @@ write_backup(struct gw_scheduler *sc, struct arena *a)
 {
 	struct gw_job *j = sc->job;
 	struct gw_backup_status before = j->status, row;
-	struct err *e;
+	struct err *e, *outcome;
 
 	j->status.state = GW_BACKUP_RUNNING;
 	j->status.as_of = j->status.rows = j->status.bytes =
 	    j->status.permille = 0;
-	e = gw_backup_write(j, a, sc->folder);
-	if (!e)
+	e = outcome = gw_backup_write(j, a, sc->folder);
+	if (!e || j->status.state == GW_BACKUP_PARTIAL)
 		e = gw_job_offload(j, a, commit_attempt, sc);
 	row = j->status;
+	if (e) {
+		outcome = e;
+		row.state = GW_BACKUP_FAILED;
+	}
 	row.started_us = sc->set.last.started_us;
 	row.directory = str_c(filestore_path(sc->folder));
 	row.schedule = STR_NONE;
 	j->held = 0;
-	if (e)
+	if (outcome)
 		j->status = before;
-	gw_backup_list(&sc->stmt, a, &row, e);
+	gw_backup_list(&sc->stmt, a, &row, outcome);
 	return e;
 }
 
@@ -216,6 +225,31 @@ back_up(struct gw_scheduler *sc, struct arena *a)
 	return e;
 }
 
+/* A partial backup is repeated once one of its missing tables answers, or has
+ * been dropped. The pause limits the backups for a table that comes and goes.
+ */
+static bool
+can_do_better(struct gw_scheduler *sc, struct arena *a)
+{
+	const struct cl_backup_set *s = &sc->set;
+	struct gw_reach *reach;
+	cl_stamp stamp;
+
+	if (!sc->omitted.n ||
+	    sc->now_us < s->backups[s->n - 1].started_us + WAITING_US ||
+	    gw_job_take_stamp(sc->job, a, 0, &stamp))
+		return false;
+	reach = gw_reach_new(sc->job, a, stamp);
+	for (uint32_t i = 0; i < sc->omitted.n; i++) {
+		struct gw_raw_table t = {.id = sc->omitted.items[i].id};
+
+		if (!cl_catalog_rows_of(sc->stmt.catalog, t.id, &t.placement) ||
+		    gw_reach_probe(reach, t))
+			return true;
+	}
+	return false;
+}
+
 static struct err *
 run_pass(struct gw_scheduler *sc, struct arena *a)
 {
@@ -236,12 +270,15 @@ run_pass(struct gw_scheduler *sc, struct arena *a)
 	TRY(gw_job_offload(sc->job, a, open_set, sc));
 	read_clock(sc);
 	status->due_us = due_after(sc, s->n ? &s->backups[s->n - 1] : NULL);
+	sc->omitted = (struct cl_omissions){0};
 	/* A standby polls often, so it checks each backup only once. */
 	if (status->state != GW_BACKUP_STANDBY || !s->writer ||
 	    s->last.number != sc->seen)
 		unchecked = show_newest(sc, a);
 	sc->seen = s->last.number;
 	sc->pause_us = 0;
+	if (status->due_us > sc->now_us && can_do_better(sc, a))
+		status->due_us = sc->now_us;
 	if (status->due_us <= sc->now_us)
 		return back_up(sc, a);
 	sc->pause_us = status->due_us - sc->now_us;
@@ -273,11 +310,14 @@ pass(struct gw_scheduler *sc)
 	e = run_pass(sc, a);
 	j->held = 0;
 	j->status.writing = false;
-	if (j->status.state == GW_BACKUP_RETRYING)
+	if (j->status.state == GW_BACKUP_RETRYING ||
+	    j->status.state == GW_BACKUP_PARTIAL)
 		gw_job_set_error(j, NULL);
 	if (!e) {
 		sc->retry_us = 0;
 		j->status.state = GW_BACKUP_WAITING;
+		if (sc->omitted.n && sc->pause_us)
+			gw_job_set_partial(j, a, &sc->omitted);
 	} else if (err_is(e, ERRCODE_OBJECT_IN_USE)) {
 		sc->pause_us = STANDBY_US;
 		j->status.state = GW_BACKUP_STANDBY;

@@ -158,7 +158,7 @@ gw_feed_needs_division(struct feed *st, const struct cl_page *in)
 {
 	struct sql_scan *sc = st->scan;
 
-	if (!cl_page_lacks_history(in) ||
+	if (!cl_page_lacks_history(in) || mutate("history_scan_undivided") ||
 	    !gw_has_level(sc->src->stmt, CL_FEATURE_FOLLOWER_HISTORY))
 		return false;
 	for (uint32_t i = 1; i < st->msg.n_slots; i++)

@@ -111,14 +111,9 @@ placement_now(const struct gw_raw_scan *r)
 	return cl_catalog_placement(c, gw_route_placement(c, &r->table));
 }
 
-/* Whether the table is dropped, and a quorum of one of its groups needs nodes
- * that are dead or being removed. A removal waits for the reader's hold. */
-static bool
-is_abandoned(const struct gw_raw_scan *r)
+bool
+gw_raw_is_abandoned(const struct cl_catalog *c, const struct cl_placement *p)
 {
-	const struct cl_catalog *c = gw_catalog_now(r->stmt.worker->catalog);
-	const struct cl_placement *p = placement_now(r);
-
 	for (uint32_t i = 0; p && p->retired && i < p->n_slots; i++) {
 		uint32_t voters[CL_COPIES_MAX], staying = 0;
 		uint32_t n = cl_slot_from(&p->slots[i], voters);
@@ -146,7 +141,9 @@ classify(struct gw_raw_scan *r, struct arena *a, struct err *e)
 	r->state.too_old = err_is(e, ERRCODE_UNDEFINED_TABLE);
 	if (r->state.too_old)
 		lose(r, "the rows of a dropped table have been removed");
-	else if (err_is(e, ERRCODE_CANNOT_CONNECT_NOW) && is_abandoned(r))
+	else if (err_is(e, ERRCODE_CANNOT_CONNECT_NOW) &&
+		 gw_raw_is_abandoned(
+		     gw_catalog_now(r->stmt.worker->catalog), placement_now(r)))
 		lose(r, "the nodes of a dropped table are lost");
 	else if (err_is(e, ERRCODE_CARDINALITY_VIOLATION))
 		r->state.status = GW_RAW_TOO_MANY;

@@ -20,6 +20,12 @@ struct gw_raw_table {
 struct gw_raw_table *gw_raw_tables(
     struct arena *a, const struct cl_catalog *c, uint32_t *n);
 
+/* Whether the placement, which may be NULL, has only dropped tables, and a
+ * quorum of one of its groups needs nodes that are dead or being removed. A
+ * removal waits for the reader's hold. */
+bool gw_raw_is_abandoned(
+    const struct cl_catalog *c, const struct cl_placement *p);
+
 struct gw_raw_request {
 	struct gw_raw_table table;
 	cl_stamp until; /* not 0 */

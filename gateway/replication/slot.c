@@ -15,6 +15,8 @@
 #define CREATION_HOLD_US 60000000u
 #define LOCK_POLL_US     200000u
 #define LOCK_WAIT_US     (CL_LOCK_LEASE_US + 4000000u)
+/* A stamp may be twice the allowed skew ahead, and a clock once behind. */
+#define SKEW_US (UINT64_C(3000) * CL_MAX_CLOCK_SKEW_MS)
 /* A session that has just disconnected needs a moment to release its slot. */
 #define LEAVING_US 1000000u
 
@@ -339,26 +341,37 @@ ignore_rows(void *arg, struct arena *a, const struct gw_raw_page *page)
 }
 
 /* A leader with a slow clock could still commit at or below the stamp. It does
- * not once it has served a read as of that stamp. */
+ * not once it has served a read as of that stamp. For an unreachable table,
+ * the caller instead waits until all clocks have passed the stamp. */
 struct err *
 gw_slot_seal(struct gw_slot_use *u, struct arena *a, cl_stamp stamp)
 {
-	struct gw_job *j = &(struct gw_job){.stmt = gw_owner_stmt(&u->owner)};
-	struct gw_copy c = {
-	    .since = stamp - 1, .until = stamp, .names = map_new(a)};
+	struct gw_job *j = &(struct gw_job){
+	    .stmt = gw_owner_stmt(&u->owner), .status.archive = true};
+	struct gw_copy c = {.since = stamp - 1,
+	    .until = stamp,
+	    .names = map_new(a),
+	    .catalog =
+		cl_catalog_ref(gw_catalog_now(u->owner.worker->catalog))};
+	struct world *w = u->owner.worker->world;
 	struct map *seen = map_new(a);
 	uint32_t n;
 
-	c.tables = gw_raw_tables(a, j->stmt->catalog, &n);
+	cl_catalog_keep(c.catalog, a);
+	c.tables = gw_raw_tables(a, c.catalog, &n);
 	for (uint32_t i = 0; i < n; i++) {
 		if (map_get(seen, MAP_KEY(&c.tables[i].placement)))
 			continue;
 		map_put(seen, MAP_KEY(&c.tables[i].placement), seen);
 		c.tables[c.n_tables++] = c.tables[i];
 	}
-	return mutate("slot_start_unsealed")
-		   ? NULL
-		   : gw_copy_rows(j, a, &c, ignore_rows, NULL);
+	if (mutate("slot_start_unsealed"))
+		return NULL;
+	gw_copy_allow_partial(j, a, &c);
+	TRY(gw_copy_rows(j, a, &c, ignore_rows, NULL));
+	if (c.omitted.n)
+		(void)fiber_sleep(w, world_mono_us(w) + SKEW_US);
+	return gw_stmt_breathe(j->stmt, a);
 }
 
 static struct err *

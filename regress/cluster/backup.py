@@ -5,60 +5,17 @@ import os
 import random
 import shutil
 import subprocess
-import tempfile
 import threading
 from urllib.request import urlopen
 
 from lib import Cluster, free_ports, main
+from backup_lib import archived, bases, new_path, now, sqlstate, states, wait_archived
 from claims import check, claim, equal, wait_for
 from restored import Restored, Source
 
 import psycopg2
 
 ACCOUNTS, CENTS = 100, 1000
-scratch = tempfile.TemporaryDirectory(prefix="skaidb-backup.")
-numbers = itertools.count(1)
-
-
-def new_path():
-    return os.path.join(scratch.name, str(next(numbers)))
-
-
-def archived(nodes, gateways=1, **settings):
-    """A cluster whose gateways share one archive directory."""
-    path = new_path()
-    cluster = Source(nodes, gateways, archive=path,
-                     **{"archive_interval": "100ms", **settings})
-    cluster.archive = path
-    return cluster
-
-
-def now(cluster):
-    return cluster.query("select clock_timestamp()")[0][0]
-
-
-def states(cluster, gateway=0):
-    return sorted(state for state, in cluster.query(
-        "select state from skaidb.backups where kind = 'archive'",
-        gateway=gateway))
-
-
-def wait_archived(cluster, time, gateway=0):
-    wait_for(lambda: cluster.query(
-        "select 1 from skaidb.backups where kind = 'archive' and as_of > %s",
-        (time,), gateway), 60, "the archive reaches %s" % time)
-
-
-def bases(cluster):
-    return sorted(n for n in os.listdir(cluster.archive) if "base" in n)
-
-
-def sqlstate(cluster, sql, **more):
-    try:
-        cluster.query(sql, **more)
-    except psycopg2.Error as e:
-        return e.pgcode
-    return None
 
 
 class Repeating:

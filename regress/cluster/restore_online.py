@@ -248,8 +248,8 @@ def a_table_does_not_use_the_namesakes_of_another_role():
         "text search configuration words": "(copy = simple)",
         "table allowed": "(k int)",
     }
-    as_role = "grant all on schema public to public; grant all on database {0} to {1};" \
-        "set role {1};"
+    as_role = ("grant all on schema public to public;"
+               "grant all on database {0} to {1}; set role {1};")
     Database("postgres")("create role author; create role squatter")
     definitions = "".join("create %s %s;" % o for o in objects.items())
     db = new_database("owned", as_role.format("owned", "author") + definitions + """

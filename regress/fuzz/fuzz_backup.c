@@ -19,8 +19,9 @@ static const char *const names[] = {"HEAD", "base-000001/MANIFEST",
     "base-000001/rows-00", "base-000001/segment-0000000001"};
 
 static void
-make_archive(struct filestore *s, struct arena *a, bool claimed)
+make_archive(struct filestore *s, struct arena *a, bool claimed, bool partial)
 {
+	struct cl_omission table = {CL_ID_FIRST, CL_ID_FIRST, 1, 0, 20, "t"};
 	const struct cl_backup_source source = {.level = 6, .stamp = 10};
 	struct cl_segment *segment;
 	struct cl_archive *ar;
@@ -36,6 +37,8 @@ make_archive(struct filestore *s, struct arena *a, bool claimed)
 	ASSERT(!cl_archive_base(ar, a, &source, &b));
 	ASSERT(!cl_backup_add(
 	    cl_backup_stream(b), a, buf_view(&key), buf_view(&row)));
+	if (claimed && partial)
+		cl_backup_omit(b, &(struct cl_omissions){&table, 1, 1});
 	ASSERT(!cl_archive_base_finish(ar, a, b, NULL));
 	cl_backup_free(b);
 	segment = cl_segment_begin(ar, 20);
@@ -121,7 +124,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct err *damage;
 	struct buf text;
 
-	make_archive(s, a, size && data[0] & 0x40);
+	make_archive(s, a, size && data[0] & 0x40, size && data[0] & 0x10);
 	if (size && data[0] & 0x20)
 		use_set(s, a, str_of(data + 1, size - 1));
 	if (size)

@@ -116,6 +116,15 @@ is_fine(struct client *c, const struct err *e)
 	return !e;
 }
 
+/* Files may lack a table during an outage, if they say so. */
+static bool
+is_intact(struct client *c, struct filestore *store, struct cl_backup_report *r)
+{
+	struct err *e = cl_backup_verify(store, c->arena, r);
+
+	return r->partial || is_fine(c, e);
+}
+
 static struct filestore *
 folder(struct client *c, const char *name)
 {
@@ -133,7 +142,7 @@ check_archive(struct client *c)
 	struct cl_backup_report r;
 
 	(void)writer(s);
-	if (!is_fine(c, cl_backup_verify(folder(c, "archive"), c->arena, &r)))
+	if (!is_intact(c, folder(c, "archive"), &r))
 		return;
 	memcpy(s->cluster, r.source.cluster, sizeof s->cluster);
 	for (size_t i = 0; i + 1 < r.n_periods; i++)
@@ -152,6 +161,7 @@ check_set(struct client *c)
 	    .store = folder(c, "set"), .arena = c->arena};
 	struct cl_backup_report r;
 	uint64_t newest = 0;
+	bool after_whole = false;
 
 	memcpy(set.cluster, s->cluster, sizeof set.cluster);
 	(void)is_fine(c, cl_set_open(&set));
@@ -160,12 +170,13 @@ check_set(struct client *c)
 		const char *name =
 		    arena_printf(c->arena, "set/%s", cl_set_folder(&set, b));
 
-		(void)is_fine(
-		    c, cl_backup_verify(folder(c, name), c->arena, &r));
-		if (i && b->started_us <
-			     cron_next(&s->scheduler.times, b[-1].started_us))
+		(void)is_intact(c, folder(c, name), &r);
+		if (after_whole &&
+		    b->started_us <
+			cron_next(&s->scheduler.times, b[-1].started_us))
 			run_fail(c->run, "%s was not due", name);
 		newest = b->number;
+		after_whole = !r.partial;
 	}
 	if (newest < s->scheduled)
 		run_fail(c->run, "scheduled backup %" PRIu64 " is lost",
@@ -186,8 +197,8 @@ check_address(struct client *c, uint32_t i)
 	if (!s->reported[i] &&
 	    filestore_size(store, c->arena, "MANIFEST", &size))
 		return;
-	if (is_fine(c, cl_backup_verify(store, c->arena, &r)) &&
-	    s->reported[i] && r.source.stamp != s->reported[i])
+	if (is_intact(c, store, &r) && s->reported[i] &&
+	    (r.partial || r.source.stamp != s->reported[i]))
 		run_fail(c->run, "b%u holds another backup", i);
 }
 

@@ -14,7 +14,6 @@
 
 #define MS       SCRIPT_MS
 #define AHEAD_MS 420 /* within the allowed skew */
-#define ROUNDS   2u
 
 #define BEGIN_BLOCK  "BEGIN ISOLATION LEVEL REPEATABLE READ"
 #define READ(table)  "SELECT v FROM " table " WHERE k = 1"
@@ -662,54 +661,25 @@ dropped_while_prepared(struct script *s)
 
 /* ---- the scenarios ---- */
 
-#define SCRIPT(name)                                                           \
-	{                                                                      \
-#name, name                                                    \
-	}
-struct named_script {
-	const char *name;
-	void (*play)(struct script *s);
-};
-
-static const struct named_script scripts[] = {SCRIPT(same_leader),
-    SCRIPT(leader_hands_over), SCRIPT(commit_after_read),
-    SCRIPT(change_after_read), SCRIPT(write_after_validation),
-    SCRIPT(write_after_draw), SCRIPT(slow_coordinator),
-    SCRIPT(acknowledged_but_prepared), SCRIPT(rows_leave_early),
-    SCRIPT(gap_of_later_deletes), SCRIPT(dropped_tombstone),
-    SCRIPT(index_after_snapshot), SCRIPT(drop_during_backup),
-    SCRIPT(leader_dies)};
+static const struct named_script scripts[] = {NAMED_SCRIPT(same_leader),
+    NAMED_SCRIPT(leader_hands_over), NAMED_SCRIPT(commit_after_read),
+    NAMED_SCRIPT(change_after_read), NAMED_SCRIPT(write_after_validation),
+    NAMED_SCRIPT(write_after_draw), NAMED_SCRIPT(slow_coordinator),
+    NAMED_SCRIPT(acknowledged_but_prepared), NAMED_SCRIPT(rows_leave_early),
+    NAMED_SCRIPT(gap_of_later_deletes), NAMED_SCRIPT(dropped_tombstone),
+    NAMED_SCRIPT(index_after_snapshot), NAMED_SCRIPT(drop_during_backup),
+    NAMED_SCRIPT(leader_dies)};
 /* The hold of an import or a backup would hide failures of the first three. */
 static const struct named_script history_scripts[] = {
-    SCRIPT(block_outlives_partition), SCRIPT(block_after_idle_time),
-    SCRIPT(block_outlives_move), SCRIPT(pruned_before_move),
-    SCRIPT(dropped_while_prepared), SCRIPT(kept_table_is_copied),
-    SCRIPT(purged_table_is_refused)};
-
-/* Plays every script in each round. A script that never reaches its end checks
- * nothing, so that fails the run too. */
-static void
-play_all(struct client *c, const struct named_script *all, size_t count)
-{
-	bool *completed = NEW_N(sim_arena(c->run->sim), bool, count);
-
-	for (size_t n = 0; n < ROUNDS * count; n++) {
-		size_t i = n % count;
-
-		completed[i] |= script_play(c, all[i].name, all[i].play);
-	}
-	for (size_t i = 0; i < count; i++)
-		if (!completed[i])
-			run_fail(c->run, "%s was abandoned in every round",
-			    all[i].name);
-	while (c->run->phase == RUN_WORK)
-		client_sleep(c, 1000 * MS);
-}
+    NAMED_SCRIPT(block_outlives_partition), NAMED_SCRIPT(block_after_idle_time),
+    NAMED_SCRIPT(block_outlives_move), NAMED_SCRIPT(pruned_before_move),
+    NAMED_SCRIPT(dropped_while_prepared), NAMED_SCRIPT(kept_table_is_copied),
+    NAMED_SCRIPT(purged_table_is_refused)};
 
 static void
 work(struct client *c)
 {
-	play_all(c, scripts, sizeof scripts / sizeof *scripts);
+	script_play_all(c, scripts, sizeof scripts / sizeof *scripts);
 }
 
 static void
@@ -750,7 +720,7 @@ history_shape(struct fleet_conf *f)
 static void
 history_work(struct client *c)
 {
-	play_all(c, history_scripts,
+	script_play_all(c, history_scripts,
 	    sizeof history_scripts / sizeof *history_scripts);
 }
 

@@ -110,6 +110,8 @@ extern const struct scenario scenario_snapshot_clocks;
 extern const struct scenario scenario_snapshot_move;
 extern const struct scenario scenario_snapshot_rules;
 extern const struct scenario scenario_history_rules;
+extern const struct scenario scenario_lost_table, scenario_slot_rules;
+extern const struct scenario scenario_slot_shards;
 extern const struct scenario scenario_snapshot_takeover;
 extern const struct scenario scenario_recover;
 extern const struct scenario scenario_staged;

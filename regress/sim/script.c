@@ -7,6 +7,7 @@
 
 #define MS SCRIPT_MS
 /* A script begins with logs that are older than CL_READ_BOUND. */
+#define ROUNDS  2u
 #define REST_US (300 * MS)
 
 /* ---- the cluster ---- */
@@ -364,4 +365,22 @@ script_insist(struct client *c, const char *name,
 		if (script_play(c, name, play))
 			return;
 	run_fail(c->run, "%s was abandoned in every round", name);
+}
+
+void
+script_play_all(struct client *c, const struct named_script *all, size_t count)
+{
+	bool *completed = NEW_N(sim_arena(c->run->sim), bool, count);
+
+	for (size_t n = 0; n < ROUNDS * count; n++) {
+		size_t i = n % count;
+
+		completed[i] |= script_play(c, all[i].name, all[i].play);
+	}
+	for (size_t i = 0; i < count; i++)
+		if (!completed[i])
+			run_fail(c->run, "%s was abandoned in every round",
+			    all[i].name);
+	while (c->run->phase == RUN_WORK)
+		client_sleep(c, 1000 * MS);
 }

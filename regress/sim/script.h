@@ -78,6 +78,20 @@ bool script_play(
 void script_insist(struct client *c, const char *name,
     void (*play)(struct script *s), unsigned attempts);
 
+#define NAMED_SCRIPT(name)                                                     \
+	{                                                                      \
+#name, name                                                    \
+	}
+struct named_script {
+	const char *name;
+	void (*play)(struct script *s);
+};
+
+/* Plays every script in each round. A script that never reaches its end checks
+ * nothing, so that fails the run too. */
+void script_play_all(
+    struct client *c, const struct named_script *all, size_t count);
+
 /* A new session at the second gateway. It has seen no timestamp yet. */
 struct script_session *script_session(struct script *s);
 /* Sends SQL without waiting for its result. */

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/log.h"
+#include "base/log_text.h"
 #include "base/map.h"
 #include "cluster/identity.h"
 #include "cluster/key.h"
@@ -51,6 +52,7 @@ struct restore {
 	struct cl_span span;
 	struct st_restored_catalog made;
 	struct st_gaps *gaps;
+	struct map *omitted; /* ids whose rows are left out; may be NULL */
 	struct lane lanes[LANES];
 	struct cond done;
 	bool full; /* the engine has refused a job */
@@ -275,6 +277,8 @@ add_row(struct restore *r, struct str key, struct str value)
 	struct buf *rows;
 	struct lane *l;
 
+	if (r->omitted && map_get(r->omitted, MAP_KEY(&table)))
+		return NULL;
 	if (!has_group(r, table, key))
 		return st_slice_owner(r->made.catalog, table, &placement) !=
 			       ST_OWNER_KNOWN
@@ -438,6 +442,32 @@ read_catalog(struct restore *r, const struct st_restore_input *in,
 	}
 }
 
+/* A table and the entries of its indexes are restored together or not at all.
+ */
+static struct err *
+omit_table(struct restore *r, const struct cl_omission *o)
+{
+	const struct cl_index *index;
+	struct buf fields;
+
+	if (o->id == CL_TABLE_OUTCOMES && cl_pending_any(r->made.catalog))
+		return ERR(r->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "the backup lacks the outcome of a schema change that was "
+		    "in progress");
+	if (!r->omitted)
+		r->omitted = map_new(r->arena);
+	if (map_get(r->omitted, MAP_KEY(&o->owner)))
+		return NULL;
+	map_put(r->omitted, MAP_KEY(&o->owner), r);
+	for (size_t at = 0;
+	     (index = cl_index_each(r->made.catalog, o->owner, &at));)
+		map_put(r->omitted, MAP_KEY(&index->id), r);
+	buf_init(&fields, r->arena);
+	log_put_text(&fields, "table", str_c(o->name), CL_OMISSION_NAME);
+	log_always(r->world, "restore", "table_missing", &fields);
+	return NULL;
+}
+
 static struct err *
 write_rows(struct restore *r, const struct st_restore_input *in)
 {
@@ -445,6 +475,8 @@ write_rows(struct restore *r, const struct st_restore_input *in)
 	struct str key, value;
 
 	TRY(read_catalog(r, in, &key, &value));
+	for (uint32_t i = 0; i < in->omitted.n; i++)
+		TRY(omit_table(r, &in->omitted.items[i]));
 	TRY(write_groups(r));
 	for (uint32_t i = 0; i < made->n_rows; i++)
 		TRY(add_row(r, made->rows[i].key, made->rows[i].value));
@@ -533,7 +565,8 @@ st_restore_bulk(struct world *w, struct arena *a, const struct st_conf *conf,
 	    .cluster = source->cluster,
 	    .next = cut_next,
 	    .rising = cut_rising,
-	    .arg = cut};
+	    .arg = cut,
+	    .omitted = *cl_cut_omitted(cut)};
 
 	return st_restore_rows(w, a, conf, &in, open_bulk);
 }

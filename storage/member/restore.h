@@ -43,6 +43,7 @@ struct st_restore_input {
 	/* May change the rows, or fail the restore. May be NULL. */
 	struct err *(*finish)(void *arg, const struct st_restored *target);
 	void *arg;
+	struct cl_omissions omitted; /* tables that stay empty */
 };
 /* As st_restore_bulk, for rows of any origin. `open_bulk` may be NULL. */
 struct err *st_restore_rows(struct world *w, struct arena *a,

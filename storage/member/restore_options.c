@@ -85,6 +85,9 @@ open_cut(const struct run *r, struct cl_cut **cut)
 	if (*until)
 		TRY(parse_until(r, until, &us));
 	TRY(open_backup(r->arena, conf_text(r->settings, "restore"), &store));
+	if (conf_bool(r->settings, "restore_partial"))
+		return cl_cut_open_partial(
+		    store, r->arena, *until ? us : CL_CUT_LATEST, cut);
 	return *until ? cl_cut_open_time(store, r->arena, us, cut)
 		      : cl_cut_open(store, r->arena, CL_CUT_LATEST, cut);
 }

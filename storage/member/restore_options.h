@@ -16,6 +16,9 @@
 	"Time to which --restore restores an archive, such as '2026-01-31 " \
 	"12:00:00.5+01'. A time without a zone is UTC. Without it: the end of " \
 	"the archive."}, \
+    {"restore_partial", CONF_BOOL, "off", 0, 0, NULL, \
+	"Let --restore use a backup or a time that lacks some tables. Those " \
+	"tables are then empty."}, \
     {"verify_backup", CONF_TEXT, "", 1, 0, "DIR", \
 	"Check every file of the backup or archive in this directory " \
 	"or at this s3:// address, print " \

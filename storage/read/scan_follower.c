@@ -90,6 +90,7 @@ st_scan_delegate(const struct st_scan_ask *ask, struct st_serving *on,
 	const struct cl_cluster *c =
 	    cl_catalog_cluster(ask->node->catalog.snap);
 	uint32_t followers[CL_COPIES_MAX], n, lacking = 1;
+	bool awaited = false;
 	struct cl_follower_scan m;
 
 	if (ask->delegated || !cl_page_lacks_history(page) || !c ||
@@ -111,9 +112,12 @@ st_scan_delegate(const struct st_scan_ask *ask, struct st_serving *on,
 		} else if (other && !other->reason) {
 			*page = *other;
 			return NULL;
+		} else {
+			/* A healthy follower will soon be able to answer. */
+			awaited |= st_link_leads(ask->node, followers[i]);
 		}
 	}
-	if (2 * lacking <= n + 1)
+	if (awaited || 2 * lacking <= n + 1)
 		*page = (struct cl_page){.reason = CL_REFUSE_BUSY};
 	return NULL;
 }

@@ -10,8 +10,9 @@
 #include "storage/read/read.h"
 
 /* At the leader, after its own attempt. If the page lacks history, replaces it
- * by a follower's, or by CL_REFUSE_BUSY until a majority is known to lack that
- * history. `settled`: the attempt has waited for prepared parts. Yields. */
+ * by a follower's, or by CL_REFUSE_BUSY until a majority, with all healthy
+ * replicas, is known to lack that history. `settled`: the attempt has waited
+ * for prepared parts. Yields. */
 struct err *st_scan_delegate(const struct st_scan_ask *ask,
     struct st_serving *on, bool settled, struct cl_page *page);
 /* At the follower, after st_serving_begin: waits until it has caught up with

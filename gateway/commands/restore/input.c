@@ -291,6 +291,29 @@ read_sorted(struct pass *x)
 	}
 }
 
+static struct err *
+check_omitted(const struct gw_backup_input *in, const struct map *tables)
+{
+	const struct cl_omissions *all = cl_cut_omitted(in->cut);
+	struct arena *a = in->portal->arena;
+
+	for (uint32_t i = 0; i < all->n; i++) {
+		const struct cl_omission *o = &all->items[i];
+		struct err *e;
+
+		if (!map_get(tables, MAP_KEY(&o->id)))
+			continue;
+		e = ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "the backup lacks \"%s\", which was unreachable at %s",
+		    o->name, cl_backup_time(a, cl_cut_source(in->cut)->stamp));
+		return o->after
+			   ? err_hint(e, "Choose a time before %s.",
+				 cl_backup_time(a, o->after))
+			   : err_hint(e, "Choose an earlier time or backup.");
+	}
+	return NULL;
+}
+
 struct err *
 gw_input_rows(struct gw_backup_input *in, const struct map *tables,
     gw_input_visit *visit, void *arg)
@@ -305,6 +328,7 @@ gw_input_rows(struct gw_backup_input *in, const struct map *tables,
 	    .sorter = gw_input_sorter(in->portal, a),
 	    .large = arena_new(a, "chunks")};
 
+	TRY(check_omitted(in, tables));
 	buf_init(&x.key, a);
 	buf_init(&x.record, a);
 	in->tables = tables;

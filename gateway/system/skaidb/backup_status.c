@@ -77,7 +77,7 @@ gw_backup_status_decode(struct str note, struct gw_backup_status *out)
 	if (cur_u8(&c) != MAGIC || number(&c, FORMAT) != FORMAT)
 		return false;
 	*out = (struct gw_backup_status){.archive = number(&c, 1)};
-	out->state = (enum gw_backup_state)number(&c, GW_BACKUP_WAITING);
+	out->state = (enum gw_backup_state)number(&c, GW_BACKUP_PARTIAL);
 	out->started_us = number(&c, TIME_MAX_US);
 	out->finished_us = number(&c, TIME_MAX_US);
 	out->as_of = number(&c, INT64_MAX);

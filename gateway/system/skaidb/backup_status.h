@@ -17,7 +17,8 @@ enum gw_backup_state {         /* numbers are sent */
 	GW_BACKUP_RETRYING = 5,
 	GW_BACKUP_STANDBY = 6,
 	GW_BACKUP_STOPPED = 7,
-	GW_BACKUP_WAITING = 8 /* for the next time of a schedule */
+	GW_BACKUP_WAITING = 8, /* for the next time of a schedule */
+	GW_BACKUP_PARTIAL = 9  /* from CL_FEATURE_PARTIAL_BACKUPS on */
 };
 
 struct gw_backup_status {

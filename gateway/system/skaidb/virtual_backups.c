@@ -51,6 +51,7 @@ static const char *const states[] = {
     [GW_BACKUP_STANDBY] = "standby",
     [GW_BACKUP_STOPPED] = "stopped",
     [GW_BACKUP_WAITING] = "waiting",
+    [GW_BACKUP_PARTIAL] = "partial",
 };
 
 static void

@@ -8,7 +8,7 @@ import { badge, empty, note, table } from './widgets.js';
 /** @type {Record<Backup['state'], import('./widgets.js').Tone>} */
 const TONES = {
   running: 'info', completed: 'good', failed: 'bad', archiving: 'good', retrying: 'bad',
-  standby: 'info', stopped: 'warn', waiting: 'good', unreachable: 'bad',
+  standby: 'info', stopped: 'warn', waiting: 'good', unreachable: 'bad', partial: 'bad',
 };
 
 /** @param {string | null} time in ISO 8601 */

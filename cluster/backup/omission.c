@@ -1,0 +1,160 @@
+#include "cluster/backup/omission.h"
+
+#define NAMES_SHOWN 4u
+
+void
+cl_omissions_add(
+    struct cl_omissions *all, struct arena *a, const struct cl_omission *o)
+{
+	all->items = arena_more(a, all->items, all->n, &all->cap, sizeof *o);
+	all->items[all->n++] = *o;
+}
+
+void
+cl_omissions_copy(
+    struct cl_omissions *to, struct arena *a, const struct cl_omissions *from)
+{
+	to->n = 0;
+	for (uint32_t i = 0; i < from->n; i++)
+		cl_omissions_add(to, a, &from->items[i]);
+}
+
+static bool
+covers(const struct cl_omission *o, cl_stamp stamp)
+{
+	return o->after < stamp && stamp < o->until;
+}
+
+struct cl_omissions
+cl_omissions_at(const struct cl_omissions *all, struct arena *a, cl_stamp stamp)
+{
+	struct cl_omissions some = {0};
+
+	for (uint32_t i = 0; i < all->n; i++)
+		if (all->items[i].id && covers(&all->items[i], stamp))
+			cl_omissions_add(&some, a, &all->items[i]);
+	return some;
+}
+
+const struct cl_omission *
+cl_omissions_find(const struct cl_omissions *all, uint32_t id, cl_stamp stamp)
+{
+	for (uint32_t i = 0; i < all->n; i++)
+		if (all->items[i].id == id && covers(&all->items[i], stamp))
+			return &all->items[i];
+	return NULL;
+}
+
+/* Only an omission of the base covers the stamp 1. */
+bool
+cl_omissions_grow(
+    const struct cl_omissions *earlier, const struct cl_omissions *later)
+{
+	for (uint32_t i = 0; i < later->n; i++)
+		if (!later->items[i].after &&
+		    (!earlier ||
+			!cl_omissions_find(earlier, later->items[i].id, 1)))
+			return true;
+	return false;
+}
+
+cl_stamp
+cl_omissions_last_whole(const struct cl_omissions *all, cl_stamp stamp)
+{
+	cl_stamp before;
+
+	do {
+		before = stamp;
+		for (uint32_t i = 0; i < all->n; i++)
+			if (all->items[i].id && covers(&all->items[i], stamp))
+				stamp = all->items[i].after;
+	} while (stamp != before);
+	return stamp;
+}
+
+cl_stamp
+cl_omissions_read_until(const struct cl_omissions *all, cl_stamp stamp)
+{
+	cl_stamp end = stamp;
+
+	for (uint32_t i = 0; i < all->n; i++) {
+		const struct cl_omission *o = &all->items[i];
+
+		if (!o->id && covers(o, stamp) && o->until > end)
+			end = o->until;
+	}
+	return end;
+}
+
+cl_stamp
+cl_omissions_segment_floor(const struct cl_omissions *all, cl_stamp from)
+{
+	for (uint32_t i = 0; i < all->n; i++)
+		if (all->items[i].after && all->items[i].after < from)
+			from = all->items[i].after;
+	return from;
+}
+
+/* An index has the name of its table. */
+const char *
+cl_omissions_text(const struct cl_omissions *all, struct arena *a)
+{
+	uint32_t shown[NAMES_SHOWN], n = 0;
+	struct buf b;
+
+	buf_init(&b, a);
+	for (uint32_t i = 0; i < all->n; i++) {
+		uint32_t k = 0;
+
+		while (k < n && shown[k] != all->items[i].owner)
+			k++;
+		if (k < n)
+			continue;
+		if (n == NAMES_SHOWN) {
+			buf_str(&b, STR(" and others"));
+			break;
+		}
+		buf_printf(&b, "%s\"%s\"", n ? ", " : "", all->items[i].name);
+		shown[n++] = all->items[i].owner;
+	}
+	return buf_cstr(&b);
+}
+
+void
+cl_omissions_put(struct buf *b, const struct cl_omissions *all)
+{
+	buf_varint(b, all->n);
+	for (uint32_t i = 0; i < all->n; i++) {
+		const struct cl_omission *o = &all->items[i];
+
+		buf_le32(b, o->id);
+		buf_le32(b, o->owner);
+		buf_le32(b, o->placement);
+		buf_le64(b, o->after);
+		buf_le64(b, o->until);
+		buf_lenstr(b, str_c(o->name));
+	}
+}
+
+struct cl_omissions
+cl_omissions_get(struct cur *c, struct arena *a)
+{
+	struct cl_omissions all = {0};
+
+	for (uint64_t n = cur_varint(c); n && cur_ok(c); n--) {
+		struct cl_omission o = {.id = cur_le32(c)};
+		struct str name;
+
+		o.owner = cur_le32(c);
+		o.placement = cur_le32(c);
+		o.after = cur_le64(c);
+		o.until = cur_le64(c);
+		name = cur_lenstr(c);
+		c->bad |= o.after >= o.until || name.len >= sizeof o.name ||
+			  !str_utf8(name, NULL);
+		if (cur_ok(c) && name.len)
+			memcpy(o.name, name.p, name.len);
+		cl_omissions_add(&all, a, &o);
+	}
+	return all;
+}

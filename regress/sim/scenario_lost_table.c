@@ -1,0 +1,386 @@
+/* Scripts (script.h) in which one table or one disk fails beside a backup, the
+ * archive and a slot. They check progress while the fault lasts. */
+#include "cluster/backup/reader.h"
+#include "gateway/backup/archiver.h"
+#include "gateway/worker/worker.h"
+#include "regress/sim/backup_job.h"
+#include "regress/sim/scenarios.h"
+#include "regress/sim/script.h"
+#include "storage/raft/elect.h"
+
+#define SECOND    UINT64_C(1000000)
+#define OUTAGE_US (35 * SECOND)
+#define FULL_US   (7 * SECOND) /* enough to prune all history */
+#define MISSING   (-1)
+#define REFUSED   (-2)
+
+#define CHANGES                                                                \
+	"SELECT count(*) FROM pg_logical_slot_peek_changes('s', NULL, NULL) "  \
+	"WHERE data LIKE 'table %'"
+#define DROP_SLOT                                                              \
+	"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
+#define CREATE_SLOT(plugin)                                                    \
+	"SELECT pg_create_logical_replication_slot('s', '" plugin "')"
+
+struct state {
+	struct script script;
+	struct filestore *archive;
+	struct gw_archiver *archiver;
+	uint32_t lagging; /* a node */
+};
+
+static struct state *
+state_of(const struct script *s)
+{
+	return s->client->run->state;
+}
+
+static void
+insist(struct script *s, const char *sql)
+{
+	struct sim_pg_result r;
+
+	s->abandoned |= !client_insist(s->client, &r, "%s", sql);
+}
+
+static void
+require(struct script *s, bool holds, const char *claim)
+{
+	if (!holds && !s->abandoned)
+		run_fail(s->client->run, "%s: %s", s->name, claim);
+}
+
+/* ---- an unreachable table ---- */
+
+/* Returns the table's rows at that time, MISSING or REFUSED. */
+static int
+count_rows(
+    struct script *s, struct filestore *store, uint64_t us, const char *name)
+{
+	uint32_t table = script_table_id(
+	    s->fleet->nodes[SCRIPT_ONE].node->catalog.snap, name);
+	struct arena *a = arena_new(s->client->arena, "cut");
+	struct str key, value;
+	struct cl_cut *cut;
+	struct err *e = cl_cut_open_partial(store, a, us, &cut);
+	int rows = 0;
+
+	while (!e && !(e = cl_cut_next(cut, &key, &value)) && key.len) {
+		struct cur c = cur_of(key);
+
+		rows += cur_be32(&c) == table;
+	}
+	if (e)
+		rows = REFUSED;
+	else if (cl_omissions_find(
+		     cl_cut_omitted(cut), table, cl_cut_source(cut)->stamp))
+		rows = MISSING;
+	arena_free(a);
+	return rows;
+}
+
+static void
+await_archived(
+    struct script *s, uint64_t us, const char *table, uint64_t limit_us)
+{
+	uint64_t until = sim_now(s->fleet->sim) + limit_us;
+
+	while (count_rows(s, state_of(s)->archive, us, table) < 0 &&
+	       sim_now(s->fleet->sim) < until)
+		client_sleep(s->client, SECOND / 2);
+}
+
+static void
+check_partial(struct script *s, struct filestore *store, uint64_t us)
+{
+	struct arena *a = s->client->arena;
+	struct cl_backup_report report;
+	struct cl_cut *cut;
+
+	require(s, count_rows(s, store, us, "three") == 2,
+	    "the healthy table must be restorable");
+	require(s, count_rows(s, store, us, "fast") == MISSING,
+	    "the unreachable table must be listed as missing");
+	require(s,
+	    cl_cut_open(store, a, CL_CUT_LATEST, &cut) &&
+		cl_backup_verify(store, a, &report) && report.partial,
+	    "partial files must not pass as whole");
+}
+
+static void
+table_is_lost(struct script *s)
+{
+	const struct state *x = state_of(s);
+	struct sim *sim = s->fleet->sim;
+	struct backup_job *j;
+	uint64_t during;
+
+	insist(
+	    s, "DELETE FROM fast WHERE k > 1; DELETE FROM three WHERE k > 1");
+	await_archived(s, sim_wall_us(sim), "fast", OUTAGE_US);
+	script_run(s, NULL, "INSERT INTO fast VALUES (2, 0)");
+	fleet_crash_node(&s->fleet->nodes[SCRIPT_FAST],
+	    rng_below(&s->client->rng, 2), OUTAGE_US);
+	script_run(s, NULL, CREATE_SLOT("pgoutput"));
+	script_run(s, NULL, "INSERT INTO three VALUES (2, 0)");
+	during = sim_wall_us(sim) + SECOND;
+	await_archived(s, during, "three", 10 * SECOND);
+	check_partial(s, x->archive, during);
+	require(s, gw_archiver_until(x->archiver) < cl_stamp_of_us(during),
+	    "the archiver must not report a partial time as complete");
+	script_expect(s,
+	    script_run(s, NULL,
+		"SELECT count(*) FROM pg_logical_slot_peek_binary_changes('s', "
+		"NULL, NULL, "
+		"'proto_version', '1', 'publication_names', 'healthy') WHERE "
+		"get_byte(data, 0) = ascii('I')"),
+	    "1", "a slot must send the healthy table");
+	insist(s, DROP_SLOT);
+	j = backup_job_start(s->client, 1);
+	ASSERT(j);
+	require(s, !backup_job_join(s->client, j),
+	    "a partial backup must be reported");
+	check_partial(s, j->store, CL_CUT_LATEST);
+	await_archived(s, during, "fast", 2 * OUTAGE_US);
+	require(s, count_rows(s, x->archive, during, "fast") == 2,
+	    "the archive must catch up on the time of the outage");
+}
+
+static void
+started_ev(void *arg, struct fleet_gateway *g)
+{
+	const struct gw_archiver_conf conf = {
+	    .interval_us = SECOND, .chain_bytes = 1u << 20};
+	struct state *x = arg;
+
+	if (g->index == 0)
+		x->archiver = gw_archiver_start(g->worker, x->archive, &conf);
+}
+
+static void
+setup(struct client *c)
+{
+	struct state *x = NEW(sim_arena(c->run->sim), struct state);
+
+	script_setup_in(c, &x->script);
+}
+
+static void
+setup_archive(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct state *x;
+
+	setup(c);
+	x = f->gateway_arg = c->run->state;
+	insist(&x->script, "CREATE PUBLICATION healthy FOR TABLE three");
+	x->archive = filestore_memory(sim_arena(f->sim), "archive");
+	f->gateway_started = started_ev;
+	fleet_crash_gateway(&f->gateways[0], false, SECOND);
+	await_archived(&x->script, CL_CUT_LATEST, "fast", OUTAGE_US);
+}
+
+/* ---- a full disk ---- */
+
+static void
+fill_disk(struct script *s, uint32_t node)
+{
+	s->fleet->nodes[node].disk.low_until = sim_now(s->fleet->sim) + FULL_US;
+}
+
+static void
+full_node_leads_again(struct script *s)
+{
+	uint32_t leader = script_leader(s);
+
+	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	script_run(s, NULL, "UPDATE three SET v = 1");
+	script_run(s, NULL, "DELETE FROM three");
+	client_sleep(s->client, 4 * SECOND); /* the tombstone becomes due */
+	fill_disk(s, leader);
+	client_sleep(s->client, FULL_US - SECOND);
+	script_expect(s, script_run(s, NULL, CHANGES), "2",
+	    "a slot must be readable beside a full disk");
+	for (int i = 0;
+	     i < 120 && !s->abandoned &&
+	     script_group(s, leader, "three")->state != ST_GROUP_LEADING;
+	     i++)
+		client_sleep(s->client, SECOND);
+	s->abandoned |= script_leader(s) != leader;
+	script_expect(s, script_run(s, NULL, CHANGES), "2",
+	    "a slot must outlast its leader's full disk");
+	insist(s, DROP_SLOT);
+}
+
+static bool
+is_entry_for_lagging(const struct script *s, const struct script_frame *f)
+{
+	return f->from == s->held.from && f->to == state_of(s)->lagging &&
+	       f->kind == CL_MSG_APPEND;
+}
+
+/* The only replica that keeps its history has yet to apply the change. */
+static void
+follower_lags(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+	uint32_t leader = script_leader(s),
+		 lagging = SCRIPT_ONE + 1 + leader % 3;
+
+	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	state_of(s)->lagging = lagging;
+	s->held =
+	    (struct script_held){.from = leader, .when = is_entry_for_lagging};
+	script_run(s, NULL, "UPDATE three SET v = 1");
+	for (uint32_t i = SCRIPT_ONE + 1; i < SCRIPT_FAST; i++)
+		if (i != lagging)
+			fill_disk(s, i);
+	client_sleep(s->client, FULL_US);
+	script_send(s, reader, CHANGES);
+	client_sleep(s->client, 3 * SECOND);
+	s->held.when = NULL;
+	script_expect(s, script_await(s, reader), "1",
+	    "a slot must not read a follower that lags");
+	insist(s, DROP_SLOT);
+}
+
+/* A leader's groups have different followers, and it purges the table. */
+static void
+shards_beside_full_disk(struct script *s)
+{
+	struct rng *rng = &s->client->rng;
+
+	insist(s, "CREATE TABLE wide (k int PRIMARY KEY, v int) WITH "
+		  "(replication = 3)");
+	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	script_run(
+	    s, NULL, "INSERT INTO wide SELECT generate_series(1, 100), 0");
+	script_run(s, NULL, "UPDATE wide SET v = 1");
+	script_run(s, NULL, "DELETE FROM wide WHERE k > 50");
+	if (rng_below(rng, 2))
+		script_run(s, NULL, "DROP TABLE wide");
+	fill_disk(s, (uint32_t)rng_below(rng, SCRIPT_NODES));
+	client_sleep(s->client, FULL_US + rng_below(rng, 40 * SECOND));
+	script_expect(s, script_run(s, NULL, CHANGES), "250",
+	    "a slot must outlast one full disk");
+	insist(s, DROP_SLOT);
+	insist(s, "DROP TABLE IF EXISTS wide");
+}
+
+/* ---- a slow clock ---- */
+
+/* SCRIPT_FAST and the first gateway hear nothing from the other nodes. */
+static bool
+would_spread_time(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->from < SCRIPT_FAST && f->to >= SCRIPT_FAST &&
+	       !f->second_gateway;
+}
+
+static void
+commit_after_creation(struct script *s)
+{
+	struct script_session *writer = script_session(s);
+
+	client_leave(&writer->client);
+	writer->client.by_gateway = 1;
+	script_run(s, writer, "UPDATE fast SET v = 1 WHERE k = 1");
+	s->held.when = would_spread_time;
+	script_hurry(s, SCRIPT_ONE, 420);
+	memset(s->held.to, 0, sizeof s->held.to);
+	script_run(s, NULL, "UPDATE one SET v = 1 WHERE k = 1");
+	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	script_send(s, writer, "UPDATE fast SET v = 2 WHERE k = 1");
+	client_sleep(s->client, SECOND / 10);
+	s->held.when = NULL;
+	script_await(s, writer);
+	script_expect(s, script_run(s, NULL, CHANGES), "1",
+	    "a slot must send a commit that began after its creation");
+	insist(s, DROP_SLOT);
+}
+
+/* ---- the scenarios ---- */
+
+static void
+shape(struct fleet_conf *f)
+{
+	script_shape(f);
+	f->beat_us = SECOND / 5;
+}
+
+static void
+check(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (client_insist(
+		c, &r, "SELECT slot_name FROM pg_replication_slots") &&
+	    r.n_rows)
+		run_fail(c->run, "a dropped slot remains");
+}
+
+static void
+lost_table_work(struct client *c)
+{
+	static const struct named_script script = NAMED_SCRIPT(table_is_lost);
+
+	script_play_all(c, &script, 1);
+}
+
+static void
+slot_work(struct client *c)
+{
+	static const struct named_script all[] = {
+	    NAMED_SCRIPT(commit_after_creation),
+	    NAMED_SCRIPT(full_node_leads_again), NAMED_SCRIPT(follower_lags)};
+
+	script_play_all(c, all, sizeof all / sizeof *all);
+}
+
+static void
+shards_shape(struct fleet_conf *f)
+{
+	shape(f);
+	f->slots = f->min_groups = 16;
+}
+
+static void
+shards_work(struct client *c)
+{
+	static const struct named_script script =
+	    NAMED_SCRIPT(shards_beside_full_disk);
+
+	script_play_all(c, &script, 1);
+}
+
+#define SCRIPTED                                                               \
+	.clients = 1, .faults_not = CHAOS_ALL, .think_us = SCRIPT_MS,          \
+	.holds_us = 60 * SECOND, .check = check
+
+const struct scenario scenario_lost_table = {
+    .name = "lost_table",
+    .claim = "backups, the archive and slots continue beside a lost table",
+    SCRIPTED,
+    .shape = shape,
+    .setup = setup_archive,
+    .work = lost_table_work,
+};
+
+const struct scenario scenario_slot_rules = {
+    .name = "slot_rules",
+    .claim = "a slot misses no commit because of a slow clock or a full disk",
+    SCRIPTED,
+    .shape = shape,
+    .setup = setup,
+    .work = slot_work,
+};
+
+const struct scenario scenario_slot_shards = {
+    .name = "slot_shards",
+    .claim = "a slot over many shards outlasts one full disk",
+    SCRIPTED,
+    .shape = shards_shape,
+    .setup = setup,
+    .work = shards_work,
+};

@@ -2,6 +2,11 @@
 
 #include <stdlib.h>
 
+/* Stamps are issued as multiples of this. A commit S takes the LSNs from S - 1
+ * to S + 2 in logical replication, which those of another commit must not
+ * overlap. */
+#define CL_STAMP_STEP UINT64_C(4)
+
 /* The candidate that cl_clock_next would issue. */
 static cl_stamp
 clock_candidate(const struct cl_clock *c, uint64_t wall_ms, cl_stamp floor)
@@ -9,9 +14,11 @@ clock_candidate(const struct cl_clock *c, uint64_t wall_ms, cl_stamp floor)
 	cl_stamp above = c->last > floor ? c->last : floor;
 	cl_stamp wall = CL_STAMP_OF_MS(wall_ms);
 
-	if (above == UINT64_MAX)
-		return above;
-	return wall > above ? wall : above + 1;
+	if (above > UINT64_MAX - 2 * CL_STAMP_STEP)
+		return UINT64_MAX;
+	/* At least 3 above, also if `above` is a snapshot and no multiple. */
+	above = (above + 2) / CL_STAMP_STEP * CL_STAMP_STEP + CL_STAMP_STEP;
+	return wall > above ? wall : above;
 }
 
 void

@@ -23,10 +23,10 @@ stamps_rise_above_floor_and_last(void)
 	cl_stamp floor = CL_STAMP_OF_MS(WALL + 100) + 7;
 
 	CHECK(a == CL_STAMP_OF_MS(WALL));
-	CHECK(b == a + 1);
-	CHECK(cl_clock_next(&c, WALL, floor) == floor + 1);
+	CHECK(b == a + 4);
+	CHECK(cl_clock_next(&c, WALL, floor) == floor + 5);
 	CHECK(cl_clock_next(&c, WALL - 5000, 0) == 0);
-	CHECK(cl_clock_next(&c, WALL + 1, 0) == floor + 2);
+	CHECK(cl_clock_next(&c, WALL + 1, 0) == floor + 9);
 	CHECK(CL_STAMP_MS(cl_clock_next(&c, WALL + 200, 0)) == WALL + 200);
 }
 
@@ -89,7 +89,7 @@ a_stamp_from_too_far_ahead_is_not_observed(void)
 	CHECK(c.last == ok - 9);
 	CHECK(cl_clock_observe(&c, 1, WALL));
 	CHECK(c.last == ok - 9);
-	CHECK(cl_clock_next(&c, WALL, 0) == ok - 8);
+	CHECK(cl_clock_next(&c, WALL, 0) == ok - 3);
 }
 
 /* Crashes that lose everything but the flushed bound, clocks that jump. */

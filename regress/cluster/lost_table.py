@@ -58,7 +58,7 @@ def other_tables_are_saved_and_the_archive_catches_up():
         check_partial(cluster, cluster.archive)
         cluster.gateways[0].terminate()
         cluster.nodes[2].start()
-        cluster.gateways[0].start()
+        cluster.gateways[0].start("--archive=" + cluster.archive)
         cluster.wait_works()
         wait_archived(cluster, during)
         equal(restore(cluster, "lost", cluster.archive, during), 1)

@@ -10,6 +10,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/runtime/dropped.h"
+#include "storage/runtime/holds.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/txns.h"
 #include "storage/txn/propose.h"
@@ -156,6 +157,18 @@ next_retired(const struct cl_catalog *c, uint32_t after)
 	return 0;
 }
 
+/* A node that was short of disk space has forgotten drops that a hold covers.
+ * The other replicas may still have those tables. */
+static bool
+may_be_read(struct st_node *n, const struct cl_object *placement)
+{
+	cl_stamp held = st_holds_keep_dropped(n);
+
+	return st_dropped_keeps_placement(n, placement->id) ||
+	       (st_shares_history(n) && st_holds_do_keep_dropped(n) &&
+		   held < st_dropped_horizon(n) && held < placement->stamp);
+}
+
 /* All that are retired now, at once. Until the pause is over whoever has lost
  * an answer of theirs can ask again. Those stay whose dropped tables a backup
  * may still read. */
@@ -170,7 +183,7 @@ remove_retired(struct st_node *n, uint32_t first)
 	st_rest_until(n, world_mono_us(n->world) + n->conf.sweep_interval_us);
 	known = st_past_drops_learn(n, cl_catalog_version(c));
 	for (uint32_t id = 0; known && (id = next_retired(c, id));) {
-		if (st_dropped_keeps_placement(n, id))
+		if (may_be_read(n, cl_find(c, CL_PLACEMENT, id)))
 			continue;
 		cl_ddl_drop(d, CL_PLACEMENT, id);
 		first = any ? first : id;

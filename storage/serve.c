@@ -624,16 +624,6 @@ serve_expiry(struct st_request *r, void *msg)
 }
 
 static struct err *
-serve_room(struct st_request *r, void *msg)
-{
-	struct cl_room out = {engine_room(r->node->engine) != ENGINE_ROOM_OK};
-
-	(void)msg;
-	st_reply(r, CL_MSG_ROOM, &out);
-	return NULL;
-}
-
-static struct err *
 serve_lowest_hold(struct st_request *r, void *msg)
 {
 	struct cl_lowest_hold out = st_holds_placed(r->node);
@@ -995,7 +985,6 @@ static const struct {
     {CL_MSG_LOWEST_HOLD_GET, serve_lowest_hold},
     {CL_MSG_EXPIRY_GET, serve_expiry},
     {CL_MSG_FOLLOWER_SCAN, serve_follower_scan},
-    {CL_MSG_ROOM_GET, serve_room},
     {CL_MSG_PAST_DROPS_GET, serve_past_drops},
     {CL_MSG_DIGEST_GET, serve_digest_get},
     {CL_MSG_RESYNC_ASK, serve_resync_ask},

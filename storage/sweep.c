@@ -11,14 +11,13 @@
 #include "storage/prune.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
-#include "storage/raft/link.h"
 #include "storage/raft/log.h"
+#include "storage/raft/sickness.h"
 #include "storage/read/series_compact.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/holds.h"
-#include "storage/runtime/peer.h"
 #include "storage/state/txns.h"
 #include "storage/txn/expire.h"
 #include "storage/txn/lockmgr.h"
@@ -29,7 +28,6 @@
 #define SLICE_ROWS         1000u
 #define SLICE_LIST_BYTES   (16u << 10)
 #define LEAD_WAIT_US       5000000u
-#define ROOM_CALL_US       500000u
 #define BULKY_NODE_LOG     (4u << 20)
 #define BULKY_LOG          (16u << 10)
 #define BULKY_AGE          CL_STAMP_OF_MS(2000)
@@ -156,24 +154,8 @@ all_have_applied(const struct st_group *g, const struct st_forget *f)
 	return g->n_members == 1 || f->stamp <= g->all_applied;
 }
 
-static bool
-is_full(struct st_node *n, struct arena *a, uint32_t member)
-{
-	struct st_reply_msg reply;
-
-	if (member == n->id.member)
-		return engine_room(n->engine) != ENGINE_ROOM_OK;
-	return st_link_alive(n, member) &&
-	       !st_member_call(n, a, member, CL_MSG_ROOM_GET,
-		   &(struct cl_room_get){0},
-		   world_mono_us(n->world) + ROOM_CALL_US, &reply) &&
-	       reply.kind == CL_MSG_ROOM &&
-	       ((const struct cl_room *)reply.msg)->full;
-}
-
 /* Returns the stamp from which the tombstones must stay. Every replica drops
- * them, so the leader overrides holds only if most replicas need the space.
- * Yields. */
+ * them, so the leader overrides holds only if most replicas need the space. */
 static cl_stamp
 held_from(const struct st_group *g, const struct stones *s)
 {
@@ -182,11 +164,13 @@ held_from(const struct st_group *g, const struct stones *s)
 	cl_stamp held = st_holds_lowest(n);
 	uint32_t full = 0;
 
-	if (held >= s->before || !c || c->level < CL_FEATURE_FOLLOWER_HISTORY ||
+	if (g->n_members == 1 || held >= s->before || !c ||
+	    c->level < CL_FEATURE_FOLLOWER_HISTORY ||
 	    mutate("full_leader_drops_held"))
 		return UINT64_MAX;
 	for (uint32_t i = 0; i < g->n_members; i++)
-		full += is_full(n, s->arena, g->members[i]);
+		full +=
+		    (st_sickness_of(n, g->members[i]) & CL_SICK_DISK_FULL) != 0;
 	return 2 * full > g->n_members ? UINT64_MAX : held;
 }
 
@@ -204,10 +188,10 @@ forget(struct st_node *n, const struct stones *s)
 	/* The leader does it, or who should become that. */
 	if (!g || !st_group_turn(g))
 		return false;
-	held = held_from(g, s);
 	g = st_group_lead(n, s->gid, 0, until, &why);
 	if (!g)
 		return false;
+	held = held_from(g, s);
 	/* A tombstone stays until every member has applied past it: one that
 	 * has not might bring back what was deleted. */
 	while (e.n_forget < s->n && s->list[e.n_forget].stamp < held &&

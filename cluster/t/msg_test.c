@@ -618,8 +618,6 @@ static const struct sample {
 	&(const struct cl_follower_scan){
 	    {"r", 1}, {"s", 1}, 1, (struct cl_log_index[]){{2, 3}}, 1},
 	"0172 0173 01 01 0200 0300000000000000"},
-    {CL_MSG_ROOM_GET, &(const struct cl_room_get){0}, "00"},
-    {CL_MSG_ROOM, &(const struct cl_room){1}, "01"},
     {CL_MSG_PAST_DROPS_GET, &(const struct cl_past_drops_get){1},
 	"0100000000000000"},
     {CL_MSG_PAST_DROPS,

@@ -4,6 +4,7 @@
 #include "cluster/feature.h"
 #include "cluster/page_history.h"
 #include "storage/raft/replicate.h"
+#include "storage/raft/sickness.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/txns.h"
 
@@ -114,7 +115,9 @@ st_scan_delegate(const struct st_scan_ask *ask, struct st_serving *on,
 			return NULL;
 		} else {
 			/* A healthy follower will soon be able to answer. */
-			awaited |= st_link_leads(ask->node, followers[i]);
+			awaited |= st_link_alive(ask->node, followers[i]) &&
+				   !(st_sickness_of(ask->node, followers[i]) &
+				       CL_SICK_CAUSES);
 		}
 	}
 	if (awaited || 2 * lacking <= n + 1)

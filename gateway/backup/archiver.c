@@ -281,6 +281,12 @@ write_segment(struct gw_archiver *ar, struct arena *a, struct gw_copy *copy)
 	allow_partial(ar, a, copy);
 	TRY(gw_segment_write(ar->job, a, ar->archive, copy, &ar->needs_base));
 	remember_catalog(ar, copy->catalog, copy->until);
+	if (copy->omitted.n)
+		gw_job_log_error(ar->job, "tables_omitted",
+		    ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
+			"%s cannot be read after %s",
+			cl_omissions_text(&copy->omitted, a),
+			cl_backup_time(a, copy->since)));
 	if (copy->exact_from)
 		LOG(ar->world, LOG_INFO, "archive", "times_not_restorable",
 		    "after=\"%s\" before=\"%s\"",

@@ -6,8 +6,8 @@
 #include "base/metrics.h"
 #include "cluster/backup/backup_set.h"
 #include "gateway/backup/backup.h"
-#include "gateway/kv/expiry.h"
 #include "gateway/backup/reach.h"
+#include "gateway/kv/expiry.h"
 #include "gateway/kv/snapshot.h"
 
 #define SECOND       UINT64_C(1000000)

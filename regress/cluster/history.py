@@ -161,10 +161,9 @@ def a_rolled_back_table_on_a_dead_node_does_not_stop_the_archive():
             cluster.nodes[2].kill()
             equal(cluster.refusal("create table t (n int) with (nodes = ['skai3']); "
                                   "insert into t values (1)").pgcode, "57P03")
-            wait_for(lambda: 'table "t"' in str(cluster.query(
-                "select error from skaidb.backups")), 60, "the error names the table")
-            cluster.query("alter cluster set (repair_after = '1s')")
             wait_archived(cluster)
+            log = cluster.log_lines(cluster.gateways[0].log)
+            equal(sum("event=tables_omitted" in line for line in log), 1)
 
 
 main()

@@ -26,6 +26,10 @@ with_columns(struct gw_session *s)
 
 	if (c->n == c->recorded)
 		return now;
+	/* An error in building the snapshot names types, and so comes back
+	 * here. */
+	if (c->own && !c->with)
+		return now;
 	if (c->with && cl_catalog_version(c->with) == cl_catalog_version(now))
 		return c->with;
 	forget(c);

@@ -13,6 +13,11 @@
 #include "storage/engine/sizing.h"
 #include "storage/engine/wal_check.h"
 
+/* WT-10461 and WT-10584 (doc/internals/wiredtiger.md) */
+#ifndef __x86_64__
+#error "WiredTiger 3.2.1 can store keys out of order except on x86-64"
+#endif
+
 /* It comes with the library, in a directory that the dynamic linker searches.
  */
 #define SNAPPY_EXTENSION "libwiredtiger_snappy.so"
@@ -171,7 +176,12 @@ on_error(WT_EVENT_HANDLER *h, WT_SESSION *s, int error, const char *message)
 	    message);
 	st_wt_notice_damage(
 	    CONTAINER(h, struct st_wt, handler), error, message);
-	if (error == WT_PANIC || strstr(message, "checksum error"))
+	/* After a failed eviction, a checkpoint could omit the page (WT-7984).
+	 */
+	if (error == WT_PANIC || error == ENOMEM ||
+	    strstr(message, "checksum error") ||
+	    (CONTAINER(h, struct st_wt, handler)->conn &&
+		strstr(message, "WiredTigerLAS.wt")))
 		_exit(ENGINE_WT_EXIT);
 	return 0;
 }
@@ -212,13 +222,13 @@ try_open(struct st_wt *e, struct arena *a, const char *more)
 	    "extensions=[" SNAPPY_EXTENSION "],"
 	    "log=(enabled=true,file_max=%" PRIu64 "%s),"
 	    "transaction_sync=(enabled=false),"
-	    "checkpoint=(wait=300,log_size=%" PRIu64 "),"
+	    "checkpoint=(wait=300),"
 	    "eviction_dirty_target=%" PRIu64 ",eviction_dirty_trigger=%" PRIu64
 	    ",eviction=(threads_min=1,threads_max=2)%s",
 	    c->cache_bytes,
 	    ST_THREADS_MAX + ST_WT_SLOW_THREADS + (int)STRAND_THREADS_MAX + 32,
 	    c->log_file_bytes, e->compressed ? ",compressor=snappy" : "",
-	    c->checkpoint_log_bytes, dirty_target(e), e->dirty_max, more);
+	    dirty_target(e), e->dirty_max, more);
 
 	return wiredtiger_open(e->conf.dir, &e->handler, config, &e->conn);
 }
@@ -448,6 +458,7 @@ st_wt_open(struct st_wt *e, struct arena *a)
 	    "cache_mb=%" PRIu64 " checkpoint_log_mb=%" PRIu64 " compression=%s",
 	    e->conf.cache_bytes >> 20, e->conf.checkpoint_log_bytes >> 20,
 	    e->compressed ? "on" : "off");
+	e->checkpointer = st_wt_checkpointer_start(e);
 	st_space_start(e->space, &reclaimer);
 	e->prefill = st_prefill_start(e->world, e->conf.dir);
 	return NULL;
@@ -458,6 +469,7 @@ st_wt_close(struct st_wt *e)
 {
 	int r;
 
+	st_wt_checkpointer_stop(e->checkpointer);
 	st_prefill_stop(e->prefill);
 	st_horizon_close(&e->horizon);
 	r = e->conn->close(e->conn, NULL);

@@ -42,6 +42,7 @@ struct st_wt {
 	/* Bytes committed since the last mark; at least one for each job. */
 	_Atomic uint64_t committed;
 	struct st_prefill *prefill;
+	struct st_wt_checkpointer *checkpointer;
 	struct st_segments *segments;       /* or NULL */
 	struct st_range_hints *range_hints; /* NULL during a bulk load */
 	/* Has KV_ROWS and KV_INDEX to itself; usually NULL. */
@@ -78,6 +79,11 @@ struct err *st_wt_open(struct st_wt *e, struct arena *a);
 void st_wt_close(struct st_wt *e);
 /* Logs WiredTiger's error `r` and ends the process. */
 _Noreturn void st_wt_die(const struct st_wt *e, const char *what, int r);
+
+/* ---- engine_wt_checkpoint.c ---- */
+
+struct st_wt_checkpointer *st_wt_checkpointer_start(struct st_wt *e);
+void st_wt_checkpointer_stop(struct st_wt_checkpointer *c);
 
 /* ---- engine_wt_damage.c ---- */
 

@@ -6,6 +6,9 @@
 
 #include "base/real_int.h"
 
+/* With several threads, one long job does not delay the short ones. */
+#define SHARED_THREADS 4
+
 struct computer {
 	struct world *world;
 	pthread_mutex_t lock;
@@ -47,8 +50,8 @@ computer_main(void *arg)
 	}
 }
 
-void
-compute_submit(struct computer **all, struct world *w, struct compute *job)
+static void
+enqueue(struct computer **all, struct world *w, struct compute *job)
 {
 	struct computer *c = *all;
 
@@ -68,12 +71,26 @@ compute_submit(struct computer **all, struct world *w, struct compute *job)
 }
 
 void
+compute_submit(struct computer **all, struct world *w, struct compute *job)
+{
+	struct computer **least = all;
+
+	for (int i = 1; i < SHARED_THREADS && *least && (*least)->unfinished;
+	     i++) {
+		all = &(*all)->next;
+		if (!*all || (*all)->unfinished < (*least)->unfinished)
+			least = all;
+	}
+	enqueue(least, w, job);
+}
+
+void
 compute_submit_alone(
     struct computer **all, struct world *w, struct compute *job)
 {
 	while (*all && (*all)->unfinished)
 		all = &(*all)->next;
-	compute_submit(all, w, job);
+	enqueue(all, w, job);
 }
 
 bool

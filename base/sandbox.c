@@ -5,6 +5,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <spawn.h>
 #include <sys/prctl.h>
@@ -20,31 +22,58 @@
 
 #define CHILD_NAME "skaidb-sandbox"
 #define REPLY_MAX  (UINT64_C(1) << 30)
+#define POLL_NS    200000
+#define IDLE_MAX   8
+/* A child that has handled a larger message is ended to release its memory. */
+#define REUSE_BYTES (4u << 20)
 
 struct header {
 	uint64_t bytes;
-	uint64_t function, memory_max; /* of a request */
+	uint64_t function, memory_max, timed; /* of a request */
 };
 
 static enum { IN_PLACE, PARENT, CHILD } role;
 static atomic_size_t memory_max;
 static _Thread_local bool inside;
-static _Thread_local struct {
+static bool timed; /* in a child: the request has a time limit */
+
+struct child {
 	pid_t pid; /* 0: there is none */
 	int socket;
-} child;
+};
+
+static _Thread_local struct child thread_child;
+
+/* The children of cancellable calls, between those calls. */
+static struct {
+	pthread_mutex_t lock;
+	struct child list[IDLE_MAX];
+	unsigned n;
+} idle = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 /* ---- messages ---- */
+
+/* After a failed system call: returns whether to repeat it. Only the socket of
+ * a cancellable call is non-blocking. */
+static bool
+await_socket(int socket, short events)
+{
+	if (errno != EAGAIN)
+		return errno == EINTR;
+	(void)ppoll(&(struct pollfd){.fd = socket, .events = events}, 1,
+	    &(struct timespec){.tv_nsec = POLL_NS}, NULL);
+	return true;
+}
 
 static bool
 receive(int socket, void *to, size_t bytes)
 {
-	for (size_t at = 0; at < bytes;) {
+	for (size_t at = 0; at < bytes; guard_poll()) {
 		ssize_t n = recv(socket, (char *)to + at, bytes - at, 0);
 
 		if (n > 0)
 			at += (size_t)n;
-		else if (n == 0 || errno != EINTR)
+		else if (n == 0 || !await_socket(socket, POLLIN))
 			return false;
 	}
 	return true;
@@ -72,8 +101,9 @@ send_message(int socket, struct header h, struct str body)
 	while (parts[0].iov_len || parts[1].iov_len) {
 		ssize_t n = sendmsg(socket, &m, MSG_NOSIGNAL);
 
-		if (n < 0 && errno != EINTR)
+		if (n < 0 && !await_socket(socket, POLLOUT))
 			return false;
+		guard_poll();
 		for (struct iovec *p = parts; n > 0 && p < parts + 2; p++) {
 			size_t sent =
 			    (size_t)n < p->iov_len ? (size_t)n : p->iov_len;
@@ -121,7 +151,7 @@ sandbox_step(void)
 {
 	const struct itimerval limit = {.it_value = {SANDBOX_STEP_SECONDS, 0}};
 
-	if (role == CHILD)
+	if (timed)
 		(void)setitimer(ITIMER_PROF, &limit, NULL);
 }
 
@@ -187,6 +217,7 @@ serve(int socket)
 		if (!receive(socket, &h, sizeof h) ||
 		    !receive_body(socket, a, h.bytes, &request))
 			return;
+		timed = h.timed;
 		arena_limit(a, h.memory_max ? h.memory_max + h.bytes : 0);
 		reply =
 		    run(a, (sandbox_fn *)((uintptr_t)sandbox_main + h.function),
@@ -215,21 +246,21 @@ sandbox_limit(size_t bytes)
 
 /* Returns the signal that ended the child, or 0. */
 static int
-end_child(void)
+end_child(struct child *c)
 {
 	int status = 0;
 
-	(void)kill(child.pid, SIGKILL);
-	(void)close(child.socket);
-	while (waitpid(child.pid, &status, 0) < 0 && errno == EINTR)
+	(void)kill(c->pid, SIGKILL);
+	(void)close(c->socket);
+	while (waitpid(c->pid, &status, 0) < 0 && errno == EINTR)
 		continue;
-	child.pid = 0;
+	c->pid = 0;
 	return WIFSIGNALED(status) ? WTERMSIG(status) : 0;
 }
 
 /* Returns 0 or an error number. */
 static int
-start_child(void)
+start_child(struct child *c, bool blocks)
 {
 	char name[] = CHILD_NAME, *argv[] = {name, NULL};
 	posix_spawn_file_actions_t files;
@@ -250,18 +281,20 @@ start_child(void)
 		(void)close(ends[0]);
 		return error;
 	}
-	child.pid = pid;
-	child.socket = ends[0];
-	if (receive(child.socket, &ready, sizeof ready))
+	c->pid = pid;
+	c->socket = ends[0];
+	if (!blocks)
+		(void)fcntl(c->socket, F_SETFL, O_NONBLOCK);
+	if (receive(c->socket, &ready, sizeof ready))
 		return 0;
-	(void)end_child();
+	(void)end_child(c);
 	return ENOEXEC;
 }
 
 static bool
-has_child(void)
+has_child(struct child *c)
 {
-	int error = child.pid ? 0 : start_child();
+	int error = c->pid ? 0 : start_child(c, true);
 
 	if (error)
 		LOG(NULL, LOG_WARN, "sandbox", "unavailable",
@@ -272,30 +305,34 @@ has_child(void)
 }
 
 static bool
-exchange(struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
+exchange(const struct child *c, struct arena *a, sandbox_fn *fn,
+    struct str request, struct str *reply)
 {
+	bool limited = c == &thread_child;
 	struct header h = {.function = (uintptr_t)fn - (uintptr_t)sandbox_main,
-	    .memory_max = memory_max};
+	    .memory_max = limited ? memory_max : 0,
+	    .timed = limited};
 
-	return send_message(child.socket, h, request) &&
-	       receive(child.socket, &h, sizeof h) && h.bytes <= REPLY_MAX &&
-	       receive_body(child.socket, a, h.bytes, reply);
+	return send_message(c->socket, h, request) &&
+	       receive(c->socket, &h, sizeof h) && h.bytes <= REPLY_MAX &&
+	       receive_body(c->socket, a, h.bytes, reply);
 }
 
 /* One death proves nothing: an operator may have killed the child. */
 static struct err *
 call(struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
 {
+	struct child *c = &thread_child;
 	int ended_by = 0;
 
-	if (role != PARENT || !has_child()) {
+	if (role != PARENT || !has_child(c)) {
 		*reply = run(a, fn, request);
 		return NULL;
 	}
-	for (int attempt = 0; attempt < 2 && has_child(); attempt++) {
-		if (exchange(a, fn, request, reply))
+	for (int attempt = 0; attempt < 2 && has_child(c); attempt++) {
+		if (exchange(c, a, fn, request, reply))
 			return NULL;
-		ended_by = end_child();
+		ended_by = end_child(c);
 		if (ended_by == SIGPROF)
 			return ERR(a, ERRCODE_QUERY_CANCELED,
 			    "an expression took more than %d seconds for one "
@@ -314,5 +351,85 @@ sandbox_call(
 	struct err *e = call(a, fn, request, reply);
 
 	guard_resume(guard);
+	return e;
+}
+
+/* ---- cancellable calls ---- */
+
+static struct child
+take_idle_child(void)
+{
+	struct child c = {.pid = 0};
+
+	pthread_mutex_lock(&idle.lock);
+	if (idle.n)
+		c = idle.list[--idle.n];
+	pthread_mutex_unlock(&idle.lock);
+	return c;
+}
+
+/* Clears c->pid if there is room for the child. */
+static void
+keep_idle_child(struct child *c)
+{
+	pthread_mutex_lock(&idle.lock);
+	if (idle.n < IDLE_MAX) {
+		idle.list[idle.n++] = *c;
+		c->pid = 0;
+	}
+	pthread_mutex_unlock(&idle.lock);
+}
+
+static void
+discard_child(void *arg)
+{
+	struct child *c = arg;
+
+	if (c->pid)
+		(void)end_child(c);
+}
+
+/* An idle child may have ended with the thread that started it. */
+static struct err *
+call_polling(struct child *c, struct arena *a, sandbox_fn *fn,
+    struct str request, struct str *reply)
+{
+	int error;
+
+	if (c->pid && exchange(c, a, fn, request, reply))
+		return NULL;
+	discard_child(c);
+	error = start_child(c, false);
+	if (error)
+		return ERR(a, ERRCODE_OUT_OF_MEMORY,
+		    "could not start a sandbox process: %s", strerror(error));
+	return exchange(c, a, fn, request, reply)
+		   ? NULL
+		   : crash_error(a, end_child(c));
+}
+
+struct err *
+sandbox_call_cancellable(
+    struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
+{
+	struct guard_undo undo;
+	struct child c;
+	struct err *e;
+
+	if (role != PARENT || !guard_has_check()) {
+		struct buf here;
+
+		buf_init(&here, a);
+		fn(a, request, &here);
+		*reply = buf_view(&here);
+		return NULL;
+	}
+	c = take_idle_child();
+	guard_undo_push(&undo, discard_child, &c);
+	e = call_polling(&c, a, fn, request, reply);
+	guard_undo_pop(&undo);
+	if (!e && request.len + reply->len <= REUSE_BYTES)
+		keep_idle_child(&c);
+	discard_child(&c);
 	return e;
 }

@@ -18,6 +18,12 @@ typedef void sandbox_fn(struct arena *a, struct str request, struct buf *reply);
  * (crash.h) if two children in a row die, and with 57014 at the time limit. */
 struct err *sandbox_call(struct arena *a, sandbox_fn *fn, struct str request,
     struct str *reply) MUST_USE;
+/* For a long call into a library that cannot poll. The caller polls its guard
+ * meanwhile, and the child is killed if the region is abandoned. The sandbox's
+ * limits do not apply. Fails with 53200 if no child can be started. If the
+ * guard has no check, the function runs in place. */
+struct err *sandbox_call_cancellable(struct arena *a, sandbox_fn *fn,
+    struct str request, struct str *reply) MUST_USE;
 /* In the function: begins a step. */
 void sandbox_step(void);
 bool sandbox_is_inside(void);

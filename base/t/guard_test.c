@@ -156,7 +156,7 @@ each_fiber_has_its_own_guards(void)
 	fake_stop(&fw);
 }
 
-static atomic_int checks, freed;
+static atomic_int checks;
 
 static struct err *
 count_and_cancel(void *arg, struct arena *a)
@@ -174,30 +174,7 @@ await_checks(void *ended)
 	count(ended);
 }
 
-static void
-tick_until_abandoned(void *arg, const atomic_bool *abandoned)
-{
-	for ((void)arg; !*abandoned; guard_ticks++)
-		usleep(100);
-}
-
-static void
-note_freed(void *arg)
-{
-	(void)arg;
-	freed++;
-}
-
-static struct err *
-offload_endless_call(void *own)
-{
-	static atomic_int n_abandoned;
-	arena_cleanup(own, note_freed, NULL);
-	guard_offload_owned(&n_abandoned, own, tick_until_abandoned, NULL);
-	return NULL;
-}
-
-/* Neither call can end unless the check runs beside it. */
+/* The call cannot end unless the check runs beside it. */
 static void
 checks_run_beside_an_offloaded_call(void)
 {
@@ -210,12 +187,6 @@ checks_run_beside_an_offloaded_call(void)
 	guard_offload(g.arena, await_checks, &ended);
 	guard_state.ambient = NULL;
 	CHECK(ended == 1);
-	for (int i = 0; i < 10; i++)
-		CHECK(err_is(guard_run(&g, offload_endless_call,
-				 arena_new(NULL, "call")),
-		    ERRCODE_QUERY_CANCELED));
-	while (freed < 10)
-		usleep(100);
 	arena_free(g.arena);
 }
 

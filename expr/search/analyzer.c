@@ -315,8 +315,8 @@ static void
 divide_long(struct analysis *x, size_t start, size_t end)
 {
 	size_t len = end - start, from = 0;
-	const uint8_t *breaks = ex_word_breaks(x->word.arena, x->breaks,
-	    str_of(x->text.p + start, len), &x->status);
+	const uint8_t *breaks = ex_word_breaks(
+	    x->word.arena, str_of(x->text.p + start, len), &x->status);
 
 	for (size_t to = 1; to <= len && U_SUCCESS(x->status); to++) {
 		guard_poll();

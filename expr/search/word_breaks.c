@@ -1,88 +1,51 @@
 #include "expr/search/word_breaks.h"
 
 #include "base/guard.h"
-#include "base/guard_offload.h"
 #include "base/memory.h"
+#include "base/sandbox.h"
 
 /* What ICU's dictionaries allocate for each byte of text, roughly. */
-#define ICU_BYTES  12u
-#define COPY_BYTES (1u << 20)
+#define ICU_BYTES   12u
+#define LARGE_BYTES (1u << 20)
 
-struct search {
-	struct str text;
-	UBreakIterator *breaks;
-	uint8_t *bits;
-	UErrorCode status;
-};
-
-static void
-find_breaks(void *arg, const atomic_bool *abandoned)
+static size_t
+bitmap_bytes(struct str text)
 {
-	struct search *s = arg;
-	UText *text =
-	    utext_openUTF8(NULL, s->text.p, (int64_t)s->text.len, &s->status);
+	return text.len / 8 + 1;
+}
+
+/* The reply is the bitmap, or empty if ICU fails. */
+static void
+find_breaks(struct arena *a, struct str text, struct buf *reply)
+{
+	uint8_t *bits = arena_alloc(a, bitmap_bytes(text));
+	UErrorCode status = U_ZERO_ERROR;
+	UBreakIterator *breaks = ubrk_open(UBRK_WORD, "", NULL, 0, &status);
+	UText *units = utext_openUTF8(NULL, text.p, (int64_t)text.len, &status);
 	int32_t at;
 
-	if (U_SUCCESS(s->status))
-		ubrk_setUText(s->breaks, text, &s->status);
-	while (U_SUCCESS(s->status) && !atomic_load(abandoned) &&
-	       (at = ubrk_next(s->breaks)) != UBRK_DONE)
-		s->bits[at / 8] |= (uint8_t)(1u << at % 8);
-	utext_close(text);
-}
-
-static void
-close_iterator(void *arg)
-{
-	const struct search *s = arg;
-
-	if (s->breaks)
-		ubrk_close(s->breaks);
-}
-
-static void
-free_arena(void *own)
-{
-	arena_free(own);
-}
-
-static struct str
-copy_text(struct arena *a, struct str text)
-{
-	char *to = arena_alloc_raw(a, text.len);
-
-	for (size_t at = 0; at < text.len; at += COPY_BYTES) {
-		guard_poll();
-		memcpy(to + at, text.p + at,
-		    text.len - at < COPY_BYTES ? text.len - at : COPY_BYTES);
-	}
-	return str_of(to, text.len);
+	if (U_SUCCESS(status))
+		ubrk_setUText(breaks, units, &status);
+	while (U_SUCCESS(status) && (at = ubrk_next(breaks)) != UBRK_DONE)
+		bits[at / 8] |= (uint8_t)(1u << at % 8);
+	utext_close(units);
+	ubrk_close(breaks);
+	if (U_SUCCESS(status))
+		buf_put(reply, bits, bitmap_bytes(text));
 }
 
 const uint8_t *
-ex_word_breaks(struct arena *a, const UBreakIterator *model, struct str text,
-    UErrorCode *status)
+ex_word_breaks(struct arena *a, struct str text, UErrorCode *status)
 {
-	static atomic_int n_abandoned;
-	size_t size = text.len / 8 + 1;
-	uint8_t *bits = arena_alloc_raw(a, size);
-	struct guard_undo undo;
-	struct arena *own;
-	struct search *s;
+	struct str bits = STR_NONE;
+	struct err *e;
 
-	if (text.len >= COPY_BYTES && !memory_take(ICU_BYTES * text.len))
+	if (text.len >= LARGE_BYTES && !memory_take(ICU_BYTES * text.len))
 		guard_allocation_failed(ICU_BYTES * text.len);
-	own = arena_new(NULL, "word breaks");
-	guard_undo_push(&undo, free_arena, own);
-	s = NEW(own, struct search);
-	s->text = copy_text(own, text);
-	s->bits = arena_alloc(own, size);
-	arena_cleanup(own, close_iterator, s);
-	s->breaks = ubrk_clone(model, &s->status);
-	guard_undo_pop(&undo);
-	guard_offload_owned(&n_abandoned, own, find_breaks, s);
-	memcpy(bits, s->bits, size);
-	*status = s->status;
-	arena_free(own);
-	return bits;
+	e = sandbox_call_cancellable(a, find_breaks, text, &bits);
+	if (e)
+		guard_fail(e);
+	if (e || bits.len != bitmap_bytes(text))
+		*status = U_MEMORY_ALLOCATION_ERROR;
+	return (const uint8_t *)bits.p;
 }

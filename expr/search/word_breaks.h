@@ -8,8 +8,8 @@
 #include "base/arena.h"
 
 /* Returns a bitmap, in `a`, with a bit for each byte offset up to
- * text.len at which `model` would break. Polls the guard meanwhile. */
-const uint8_t *ex_word_breaks(struct arena *a, const UBreakIterator *model,
-    struct str text, UErrorCode *status);
+ * text.len at which a word begins or ends. Polls the guard meanwhile. */
+const uint8_t *ex_word_breaks(
+    struct arena *a, struct str text, UErrorCode *status);
 
 #endif

@@ -1,15 +1,14 @@
 /* Runs requests within limits of memory and time.
  *
  * A small request is first tried in place, with limits that keep it short.
- * Otherwise it runs in a thread of its own while the caller polls. */
+ * Otherwise it runs in the sandbox, which a cancel kills. */
 #include "expr/xml/job.h"
 
 #include <malloc.h>
-#include <pthread.h>
 
 #include "base/guard_copy.h"
-#include "base/guard_offload.h"
 #include "base/memory.h"
+#include "base/sandbox.h"
 #include "base/stack.h"
 
 #define SMALL_BYTES (16u << 10)
@@ -24,52 +23,14 @@ _Thread_local struct xml_job *ex_xml_running;
 
 /* ---- stopping ---- */
 
-static pthread_mutex_t watch_lock = PTHREAD_MUTEX_INITIALIZER;
-static struct xml_job *watched;
-
-/* XPath has no callback, but it reads its limit at each step. */
-static void
-end_evaluation(struct xml_job *j)
-{
-	if (j->xpath)
-		__atomic_store_n(&j->xpath->opLimit, 1, __ATOMIC_RELAXED);
-}
-
-void
-ex_xml_job_watch(struct xml_job *j, xmlXPathContext *xpath)
-{
-	struct xml_job **link = &watched;
-
-	if (!j->abandoned) {
-		j->xpath = xpath;
-		return;
-	}
-	pthread_mutex_lock(&watch_lock);
-	while (*link && *link != j)
-		link = &(*link)->next;
-	*link = xpath ? j : j->next;
-	j->xpath = xpath;
-	pthread_mutex_unlock(&watch_lock);
-}
-
-/* The caller's job may be freed already, so it is found through the list. */
-static void
-end_abandoned(void *arg)
-{
-	(void)arg;
-	pthread_mutex_lock(&watch_lock);
-	for (struct xml_job *j = watched; j; j = j->next)
-		if (*j->abandoned)
-			end_evaluation(j);
-	pthread_mutex_unlock(&watch_lock);
-}
-
 static void
 stop(struct xml_job *j, const char *sqlstate, const char *message)
 {
 	if (!j->stop)
 		j->stop = ERR(j->arena, sqlstate, "%s", message);
-	end_evaluation(j);
+	/* XPath has no callback, but it reads its limit at each step. */
+	if (j->xpath)
+		j->xpath->opLimit = 1;
 }
 
 static void
@@ -87,8 +48,6 @@ ex_xml_job_exceed(struct xml_job *j, const char *message)
 bool
 ex_xml_job_stopped(struct xml_job *j)
 {
-	if (j->abandoned && *j->abandoned)
-		stop(j, ERRCODE_QUERY_CANCELED, "XML processing was canceled");
 	return j->stop != NULL;
 }
 
@@ -100,7 +59,7 @@ ex_xml_job_charge(struct xml_job *j, size_t bytes)
 	j->memory += bytes;
 	if (j->memory > (int64_t)j->limits.memory)
 		ex_xml_job_exceed(j, "XML processing needs too much memory");
-	else if (j->abandoned && !j->stop && !memory_take(bytes))
+	else if (j->is_last && !j->stop && !memory_take(bytes))
 		out_of_memory(j);
 }
 
@@ -262,47 +221,67 @@ work(void *arg)
 	xmlSetStructuredErrorFunc(NULL, NULL);
 }
 
+/* A text in a request ends with NUL, so that the library reads it in place. */
 static void
-attempt(void *arg, const atomic_bool *abandoned)
+put_text(struct buf *b, struct str s)
 {
-	struct xml_job *j = arg;
-
-	j->abandoned = abandoned;
-	buf_init(&j->messages, j->arena);
-	buf_init(&j->items, j->arena);
-	/* A thread that ends would leak a stack of the size that is kept. */
-	if (!stack_call(STACK_KEPT_BYTES + (abandoned != NULL), work, j))
-		out_of_memory(j);
-}
-
-static size_t
-copy_text(struct arena *a, struct str *s)
-{
-	char *copy = arena_alloc_raw(a, s->len + 1);
-
 	guard_poll();
-	copy[s->len] = '\0';
-	*s = guard_copy(copy, *s);
-	return s->len;
+	buf_varint(b, s.len);
+	(void)buf_reserve(b, s.len + 1);
+	guard_append(b, s);
+	buf_u8(b, 0);
 }
 
-/* Returns the length of all its texts. */
-static size_t
-copy_request(struct arena *a, struct ex_xml_request *r)
+static struct str
+get_text(struct cur *c)
 {
-	size_t size = copy_text(a, &r->text) + copy_text(a, &r->path);
+	struct str s = cur_lenstr(c);
 
-	if (r->n_namespaces)
-		r->namespaces = arena_dup(a, r->namespaces,
-		    sizeof *r->namespaces * 2 * r->n_namespaces);
-	if (r->n_columns)
-		r->columns =
-		    arena_dup(a, r->columns, r->n_columns * sizeof *r->columns);
+	(void)cur_u8(c);
+	return s;
+}
+
+static struct str
+encode_request(struct arena *a, const struct ex_xml_request *r)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_u8(&b, (uint8_t)r->task);
+	buf_le32(&b, r->n_namespaces);
+	buf_le32(&b, r->n_columns);
 	for (uint32_t i = 0; i < 2 * r->n_namespaces; i++)
-		size += copy_text(a, &r->namespaces[i]);
-	for (uint32_t i = 0; i < r->n_columns; i++)
-		size += copy_text(a, &r->columns[i].path);
-	return size;
+		put_text(&b, r->namespaces[i]);
+	for (uint32_t i = 0; i < r->n_columns; i++) {
+		put_text(&b, r->columns[i].path);
+		buf_u8(&b, r->columns[i].is_xml);
+		buf_u8(&b, r->columns[i].is_number);
+	}
+	put_text(&b, r->path);
+	put_text(&b, r->text);
+	return buf_view(&b);
+}
+
+static void
+decode_request(struct arena *a, struct str bytes, struct ex_xml_request *r)
+{
+	struct cur c = cur_of(bytes);
+
+	r->task = cur_u8(&c);
+	r->n_namespaces = cur_le32(&c);
+	r->n_columns = cur_le32(&c);
+	r->namespaces = NEW_N(a, struct str, 2 * r->n_namespaces + 1);
+	r->columns = NEW_N(a, struct ex_xml_column, r->n_columns + 1);
+	for (uint32_t i = 0; i < 2 * r->n_namespaces; i++)
+		r->namespaces[i] = get_text(&c);
+	for (uint32_t i = 0; i < r->n_columns; i++) {
+		r->columns[i].path = get_text(&c);
+		r->columns[i].is_xml = cur_u8(&c);
+		r->columns[i].is_number = cur_u8(&c);
+	}
+	r->path = get_text(&c);
+	r->text = get_text(&c);
+	ASSERT(cur_done(&c));
 }
 
 static void
@@ -330,35 +309,70 @@ full_limits(size_t size)
 	    .comparisons = (uint64_t)1 << 32};
 }
 
+/* Returns false if a limit has stopped it. The job is in `a`. */
+static bool
+attempt(struct xml_job *j, struct arena *a, struct str request, bool is_last)
+{
+	*j = (struct xml_job){.arena = a,
+	    .limits = (is_last ? full_limits : limits_in_place)(request.len),
+	    .is_last = is_last};
+	decode_request(a, request, &j->request);
+	buf_init(&j->messages, a);
+	buf_init(&j->items, a);
+	if (!stack_call(STACK_KEPT_BYTES, work, j))
+		out_of_memory(j);
+	return !j->stop;
+}
+
+/* The reply is the error and its detail, or else the items. */
+static void
+serve_request(struct arena *a, struct str request, struct buf *reply)
+{
+	struct xml_job j;
+	const struct err *e = attempt(&j, a, request, true) ? j.error : j.stop;
+
+	sandbox_put_error(reply, e);
+	if (!e)
+		buf_str(reply, buf_view(&j.items));
+	else if (e->detail)
+		buf_str(reply, str_c(e->detail));
+}
+
+static struct err *
+run_request(struct arena *a, struct str request, struct str *items)
+{
+	struct xml_job j;
+	struct str reply;
+	struct err *e;
+	struct cur c;
+
+	if (request.len <= SMALL_BYTES && attempt(&j, a, request, false)) {
+		*items = buf_view(&j.items);
+		return j.error;
+	}
+	TRY(sandbox_call_cancellable(a, serve_request, request, &reply));
+	c = cur_of(reply);
+	e = sandbox_get_error(a, &c);
+	*items = cur_bytes(&c, c.left);
+	return e && items->len ? err_detail(e, "%.*s", STR_FMT(*items)) : e;
+}
+
 struct err *
 ex_xml_run(struct arena *a, const struct ex_xml_request *r, struct cur *items)
 {
-	static atomic_int n_abandoned;
-	struct xml_job fresh = {.arena = arena_new(NULL, "XML"), .request = *r};
+	struct arena *own = arena_new(NULL, "XML");
+	struct str found = STR_NONE;
 	struct guard_undo undo;
-	struct xml_job *j;
 	struct err *e;
-	size_t size;
 
-	guard_undo_push(&undo, free_job, fresh.arena);
-	size = copy_request(fresh.arena, &fresh.request);
-	j = arena_dup(fresh.arena, &fresh, sizeof fresh);
-	j->limits = limits_in_place(size);
-	if (size <= SMALL_BYTES)
-		attempt(j, NULL);
-	if (size > SMALL_BYTES || j->stop) {
-		*j = fresh;
-		j->limits = full_limits(size);
-		undo.fn = end_abandoned;
-		guard_offload_owned(&n_abandoned, j->arena, attempt, j);
-		undo.fn = free_job;
-	}
-	if ((e = j->stop ? j->stop : j->error))
+	guard_undo_push(&undo, free_job, own);
+	e = run_request(own, encode_request(own, r), &found);
+	if (e)
 		e = err_copy(a, e);
 	else if (items)
-		*items = cur_of(guard_copy(
-		    arena_alloc_raw(a, j->items.len + 1), buf_view(&j->items)));
+		*items = cur_of(
+		    guard_copy(arena_alloc_raw(a, found.len + 1), found));
 	guard_undo_pop(&undo);
-	arena_free(fresh.arena);
+	arena_free(own);
 	return e;
 }

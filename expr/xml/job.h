@@ -1,11 +1,10 @@
 /* One attempt at a request. It runs outside guards, on a stack of its own and
- * perhaps in another thread, and touches only its own arena. */
+ * perhaps in the sandbox, and touches only its own arena. */
 #ifndef EXPR_XML_JOB_H
 #define EXPR_XML_JOB_H
 
 #include <libxml/parser.h>
 #include <libxml/xpath.h>
-#include <stdatomic.h>
 
 #include "expr/xml/request.h"
 
@@ -20,9 +19,8 @@ struct xml_job {
 	struct arena *arena;
 	struct ex_xml_request request; /* paths and namespaces end with NUL */
 	struct xml_limits limits;
-	const atomic_bool *abandoned; /* NULL in the first attempt */
-	struct xml_job *next;         /* in the list of watched jobs */
-	xmlXPathContext *xpath;       /* or NULL */
+	bool is_last;           /* the attempt with the full limits */
+	xmlXPathContext *xpath; /* or NULL */
 	bool evaluating;
 	int64_t memory;
 	size_t taken_since_stop;
@@ -40,8 +38,6 @@ void ex_xml_job_exceed(struct xml_job *j, const char *message);
 bool ex_xml_job_stopped(struct xml_job *j);
 /* Counts bytes that the job takes; it may stop as a result. */
 void ex_xml_job_charge(struct xml_job *j, size_t bytes);
-/* Sets j->xpath, which must be set to NULL before the context is freed. */
-void ex_xml_job_watch(struct xml_job *j, xmlXPathContext *xpath);
 /* An error with the library's messages as its detail. */
 struct err *ex_xml_job_error(
     struct xml_job *j, const char *sqlstate, const char *message);

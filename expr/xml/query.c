@@ -283,10 +283,10 @@ ex_xml_query(struct xml_job *j, xmlDoc *doc)
 	xmlXPathOrderDocElems(doc);
 	context->opLimit = j->limits.steps;
 	xmlXPathRegisterFuncLookup(context, find_function_ev, NULL);
-	ex_xml_job_watch(j, context);
+	j->xpath = context;
 	if (!(e = prepare(&q, &path)))
 		e = put_result(&q, path, doc);
-	ex_xml_job_watch(j, NULL);
+	j->xpath = NULL;
 	for (uint32_t i = 0; i < n; i++)
 		xmlXPathFreeCompExpr(q.columns[i]);
 	xmlXPathFreeCompExpr(path);

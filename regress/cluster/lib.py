@@ -192,6 +192,19 @@ class Process:
         with open(self.log) as log:
             return "event=waits" in log.read()
 
+    def children(self):
+        """Maps the process ids of its children, the sandboxes, to their states."""
+        found = {}
+        for pid in filter(str.isdigit, os.listdir("/proc")):
+            try:
+                with open("/proc/%s/stat" % pid) as f:
+                    state, parent = f.read().rsplit(")", 1)[1].split()[:2]
+            except (OSError, IndexError):
+                continue
+            if int(parent) == self.pid:
+                found[int(pid)] = state
+        return found
+
     def status_kb(self, field):
         """VmHWM, VmRSS, ... of /proc/PID/status."""
         with open("/proc/%d/status" % self.pid) as f:

@@ -10,7 +10,7 @@ import tempfile
 import psycopg2
 
 from lib import Cluster, main
-from claims import claim, equal
+from claims import claim, equal, wait_for
 
 cluster = None
 
@@ -71,8 +71,23 @@ def expensive_paths_end():
     equal(xpath("count(//b[position() < 50][//b])", wide), "49")
     for _ in range(6):
         equal(xpath("//b[//b[//b[//c]]]", wide, "set statement_timeout = 50;"), "57014")
-    # This would wait if the cancelled evaluations were still running.
     equal(xpath("count(//b[//b])", wide, "set statement_timeout = '5s';"), "2000")
+
+
+@claim
+def a_cancelled_library_call_leaves_no_work_behind():
+    wide = f"<r>{'<a/><b/>' * 200000}</r>"
+    cluster.query("create extension pgcrypto")
+    for _ in range(5):
+        # The library cannot be stopped while it merges these node sets, for minutes.
+        equal(xpath("count(//a | //b)", wide, "set statement_timeout = 600;"), "57014")
+        equal(answer("set statement_timeout = 100; "
+                     "select crypt('a', gen_salt('bf', 16))"), "57014")
+    equal(answer("set statement_timeout = '20s'; "
+                 "select xml_is_well_formed(repeat('<a/>', 5000))"), True)
+    equal(answer("select crypt('a', 'ab')"), "abxxB7HlIeckU")
+    wait_for(lambda: "R" not in cluster.gateways[0].children().values(), 10,
+             "no sandbox computes")
 
 
 @claim

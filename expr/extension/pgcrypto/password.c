@@ -3,7 +3,7 @@
 
 #include <crypt.h>
 
-#include "base/guard_offload.h"
+#include "base/sandbox.h"
 #include "expr/scalar/crypto.h"
 
 #define SALT_ENTROPY 16
@@ -97,25 +97,32 @@ check_salt(struct arena *a, const struct algorithm *x, struct str salt)
 			 BCRYPT_COST_MAX);
 }
 
-static void
-compute_hash(void *arg, const atomic_bool *abandoned)
-{
-	struct crypt_data *d = arg;
+/* A request to the sandbox. Both strings end with NUL. */
+struct hashing {
+	char input[CRYPT_MAX_PASSPHRASE_SIZE];
+	char setting[CRYPT_OUTPUT_SIZE];
+};
 
-	UNUSED(abandoned);
-	if (!crypt_rn(d->input, d->setting, d, sizeof *d))
-		d->output[0] = 0;
+/* The reply is empty if the salt is invalid. */
+static void
+compute_hash(struct arena *a, struct str request, struct buf *reply)
+{
+	const struct hashing *h = (const void *)request.p;
+	struct crypt_data *d = NEW(a, struct crypt_data);
+
+	ASSERT(request.len == sizeof *h);
+	if (crypt_rn(h->input, h->setting, d, sizeof *d))
+		buf_str(reply, str_c(d->output));
 }
 
 BODY(hash_password)
 {
-	static atomic_int n_abandoned;
 	struct str password = args[0].u.s, salt = args[1].u.s;
 	const struct algorithm *x = algorithm_of(salt);
 	char *hash = arena_alloc(ctx->arena, CRYPT_OUTPUT_SIZE);
 	bool is_des = x >= &algorithms[EXTENDED_DES];
-	struct crypt_data *d;
-	struct arena *own;
+	struct hashing *d = NEW(ctx->arena, struct hashing);
+	struct str reply;
 
 	UNUSED(n);
 	if (str_has_prefix(salt, STR("$2$")))
@@ -131,8 +138,6 @@ BODY(hash_password)
 		return ERR(ctx->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 		    "password exceeds the maximum length of %d bytes",
 		    CRYPT_MAX_PASSPHRASE_SIZE - 1);
-	own = arena_new(NULL, "password hash");
-	d = NEW(own, struct crypt_data);
 	if (password.len)
 		memcpy(d->input, password.p, password.len);
 	memcpy(d->setting, salt.p, salt.len);
@@ -142,11 +147,11 @@ BODY(hash_password)
 	for (size_t i = strlen(x->prefix); is_des && i < salt.len; i++)
 		if (!strchr(ALPHABET, d->setting[i]))
 			d->setting[i] = ALPHABET[0];
-	guard_offload_owned(&n_abandoned, own, compute_hash, d);
-	memcpy(hash, d->output, CRYPT_OUTPUT_SIZE);
-	arena_free(own);
-	if (!*hash)
+	TRY(sandbox_call_cancellable(
+	    ctx->arena, compute_hash, str_of(d, sizeof *d), &reply));
+	if (!reply.len || reply.len >= CRYPT_OUTPUT_SIZE)
 		return invalid_salt(ctx->arena);
+	memcpy(hash, reply.p, reply.len);
 	if (is_des)
 		memcpy(hash, salt.p, salt.len);
 	ex_set_str(out, str_c(hash));

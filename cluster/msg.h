@@ -172,7 +172,7 @@ enum cl_refusal {
 	CL_REFUSE_LOCKED = 12,   /* a row is locked, and the wait is over; of
 				  * writes: `rows` has its key */
 	CL_REFUSE_DEADLOCK = 13, /* this transaction has to go */
-	CL_REFUSE_MEMORY = 14,   /* too many keys are locked by transactions */
+	CL_REFUSE_MEMORY = 14,   /* too many locked keys, or index `failed` */
 	CL_REFUSE_OLDER = 15,    /* an older transaction has it prepared */
 	/* The table goes to another group, or is there. No earlier send was
 	 * applied here either, and none will be. */

@@ -21,6 +21,7 @@
 #include "gateway/session/session_proxy.h"
 #include "gateway/session/timing.h"
 #include "gateway/stats/counters.h"
+#include "gateway/system/skaidb/index_status.h"
 #include "gateway/worker/catalog_pace.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/threads.h"
@@ -434,6 +435,7 @@ seat_start(struct gw_server *s, uint32_t i)
 	seat->worker =
 	    gw_worker_new(seat->world, &s->conf.worker, i, s->conf.threads);
 	gw_stats_share(seat->worker->stats, s->writes);
+	seat->worker->index_reports = s->control->index_reports;
 	seat->worker->forward_cancel = forward_cancel;
 	seat->worker->forward_arg = seat;
 	seat->worker->settings = s->conf.settings;
@@ -512,6 +514,7 @@ gw_server_start(struct world *w, struct arena *a,
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
 	gw_catalog_pace_polls(s->control->catalog);
 	s->control->settings = conf->settings;
+	s->control->index_reports = gw_index_reports_new(w->arena);
 	s->probe = gw_probe_start(s->control, !s->conf.with_node);
 	s->writes = gw_write_counts_new(w->arena);
 	s->seats = NEW_N(w->arena, struct seat, s->conf.threads);

@@ -46,6 +46,7 @@
 #include "storage/repair/pages.h"
 #include "storage/repair/resync.h"
 #include "storage/repair/scrub.h"
+#include "storage/rows/derive_cache.h"
 #include "storage/runtime/analyses.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
@@ -452,6 +453,7 @@ init_node(struct st_node *n)
 	n->lives = st_lives_new(n->arena);
 	n->gaps = st_gaps_new(n->arena);
 	n->analyses = st_analyses_new(n->arena);
+	n->precomputed = st_derive_cache_new(n->arena);
 	n->history = st_history_new(n->arena);
 	list_init(&n->listeners);
 	list_init(&n->conns);

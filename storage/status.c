@@ -11,6 +11,7 @@
 #include "storage/facts.h"
 #include "storage/member/join.h"
 #include "storage/raft/group.h"
+#include "storage/raft/index_health.h"
 #include "storage/raft/link.h"
 #include "storage/raft/sickness.h"
 #include "storage/runtime/node_int.h"
@@ -168,6 +169,18 @@ transactions(void)
 	return totals(shown, sizeof shown / sizeof *shown);
 }
 
+static json_t *
+unusable_indexes(const struct st_index_health *h)
+{
+	json_t *list = json_array();
+
+	for (uint32_t i = 0; h && i < h->n; i++)
+		json_array_append_new(list,
+		    json_pack("{sIso}", "id", (json_int_t)h->list[i].index,
+			"failure", text(h->list[i].failure)));
+	return list;
+}
+
 /* All tables, or those whose rows are moving. */
 static json_t *
 tables(const struct st_node *n, bool moving)
@@ -256,6 +269,8 @@ st_node_status(struct st_node *n, struct buf *out)
 	json_object_set_new(j, "members", members(n, out->arena));
 	json_object_set_new(j, "tables", tables(n, false));
 	json_object_set_new(j, "transitions", tables(n, true));
+	json_object_set_new(
+	    j, "unusable_indexes", unusable_indexes(n->index_health));
 	json_object_set_new(j, "groups", groups(n));
 	json_object_set_new(j, "replication", replication());
 	json_object_set_new(j, "transactions", transactions());

@@ -11,10 +11,12 @@
 #include "storage/prune.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/index_health.h"
 #include "storage/raft/log.h"
 #include "storage/raft/sickness.h"
 #include "storage/read/series_compact.h"
 #include "storage/rows/books.h"
+#include "storage/rows/derive_cache.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/holds.h"
@@ -462,6 +464,8 @@ st_sweep(struct st_node *n)
 	st_lockmgr_sweep(n);
 	st_expire(n, a);
 	st_fill_sweep(n, a);
+	st_index_health_check(n);
+	st_derive_cache_expire(n->precomputed, world_mono_us(n->world));
 	st_purge(n, a);
 	st_prune(n);
 	st_log_trim_all(n);

@@ -236,6 +236,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A scheduled backup of {{ $labels.instance }} is overdue."
+      - alert: SkaidbIndexFailed
+        expr: max by (job) (skaidb_gateway_failed_indexes) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Indexes have failed on some nodes, and queries cannot use them there."
       - alert: SkaidbIndexOutdated
         expr: skaidb_gateway_outdated_indexes > 0
         for: 1m

@@ -365,6 +365,19 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'skaidb_gateway_failed_indexes{job="skaidb-gateway",instance="bad"}', values: '1x120 0x10'}
+    alert_rule_test:
+      - eval_time: 125m
+        alertname: SkaidbIndexFailed
+      - eval_time: 120m
+        alertname: SkaidbIndexFailed
+        exp_alerts:
+          - exp_labels: {severity: critical, job: skaidb-gateway}
+            exp_annotations:
+              summary: "Indexes have failed on some nodes, and queries cannot use them there."
+
+  - interval: 1m
+    input_series:
       - {series: 'skaidb_gateway_outdated_indexes{job="skaidb-gateway",instance="bad"}', values: '1x40'}
       - {series: 'skaidb_gateway_outdated_indexes{job="skaidb-gateway",instance="good"}', values: '0x40'}
     alert_rule_test:

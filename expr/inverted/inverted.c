@@ -63,8 +63,8 @@ list_postings(struct arena *a, const struct cl_index *index,
 		sort_again(out);
 }
 
-static void
-match_always(struct arena *a, struct ex_postings *out)
+void
+ex_postings_always(struct arena *a, struct ex_postings *out)
 {
 	static const uint8_t always[] = {EX_POSTING_ALWAYS};
 
@@ -106,7 +106,7 @@ find_postings(struct arena *a, const struct ex_index *x,
 	*out = (struct ex_postings){.n = 0};
 	e = ex_index_values(a, x, inputs, v, &out->in);
 	if (ex_gist_tolerates(index, e)) {
-		match_always(a, out);
+		ex_postings_always(a, out);
 		return NULL;
 	}
 	TRY(e);
@@ -123,7 +123,7 @@ find_postings(struct arena *a, const struct ex_index *x,
 		n += terms[i].n;
 	}
 	if (n > EX_POSTINGS_MAX) {
-		match_always(a, out);
+		ex_postings_always(a, out);
 	} else if (n) {
 		out->list = NEW_N(a, struct ex_posting, n);
 		list_postings(a, index, terms, out);

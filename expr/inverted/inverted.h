@@ -35,6 +35,8 @@ ex_index_is_search(const struct cl_index *x)
  * as an expression or the predicate does, unless ex_gist_tolerates that. */
 struct err *ex_postings_of(struct arena *a, const struct ex_index *x,
     const struct val *inputs, struct ex_postings *out);
+/* Gives a row without postings the single posting EX_POSTING_ALWAYS. */
+void ex_postings_always(struct arena *a, struct ex_postings *out);
 /* Adds the row to the counts of a request for statistics (request.h). */
 struct ex_term_request;
 void ex_postings_tally(struct arena *scratch, const struct ex_postings *row,

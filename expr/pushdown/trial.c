@@ -24,6 +24,12 @@ is_trusted(const struct expr *call)
 	return is_in(&ex_funcs_compare, f) || is_in(&ex_funcs_int, f);
 }
 
+bool
+ex_call_is_elementary(const struct expr *call)
+{
+	return is_trusted(call) || is_in(&ex_funcs_cast, call->u.func);
+}
+
 uint64_t
 ex_untrusted_calls(const struct expr *e)
 {

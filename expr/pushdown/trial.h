@@ -12,6 +12,8 @@
 uint64_t ex_untrusted_calls(const struct expr *e);
 /* The same for the expressions and the predicate of an index. */
 uint64_t ex_index_untrusted_calls(const struct cl_index *x);
+/* Whether the call is trusted or a cast, whatever its arguments call. */
+bool ex_call_is_elementary(const struct expr *call);
 
 struct ex_trials {
 	struct arena *arena; /* for the failure */

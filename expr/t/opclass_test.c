@@ -28,6 +28,35 @@ terms_keep_their_format(void)
 	    "4c61 41e6c632b61e964e1f 4c62 45e8b979c9572dc50c");
 }
 
+static struct str
+distinct_trigram_terms(struct arena *a, struct str text)
+{
+	struct ex_term_set s = ex_term_set_new(a);
+	struct ex_terms terms;
+
+	ex_trigram_terms(&s, val_str(EX_TEXT, text));
+	terms = ex_term_set_distinct(&s);
+	for (uint32_t i = 0; i < terms.n; i++)
+		buf_str(&s.term, terms.list[i].bytes);
+	return buf_view(&s.term);
+}
+
+/* A long text is scanned in pieces, which end inside words. */
+static void
+repetition_adds_no_trigram_terms(void)
+{
+	const struct str words = STR("long w\u00f6rds, repeated it ");
+	struct arena *a = arena_new(NULL, "test");
+	struct buf text;
+
+	buf_init(&text, a);
+	for (int i = 0; i < 10000; i++)
+		buf_str(&text, words);
+	CHECK(str_eq(distinct_trigram_terms(a, buf_view(&text)),
+	    distinct_trigram_terms(a, words)));
+	arena_free(a);
+}
+
 static void
 a_threshold_keeps_its_format(void)
 {
@@ -59,5 +88,6 @@ omitted_terms_lower_a_threshold(void)
 }
 
 CU_MAIN("opclass", {"terms_keep_their_format", terms_keep_their_format},
+    {"repetition_adds_no_trigram_terms", repetition_adds_no_trigram_terms},
     {"a_threshold_keeps_its_format", a_threshold_keeps_its_format},
     {"omitted_terms_lower_a_threshold", omitted_terms_lower_a_threshold})

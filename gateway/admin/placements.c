@@ -9,6 +9,7 @@
 #include "gateway/session/context.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/counts.h"
+#include "gateway/system/skaidb/index_status.h"
 #include "gateway/system/skaidb/survey.h"
 #include "gateway/system/skaidb/transition.h"
 #include "gateway/worker/access.h"
@@ -119,7 +120,7 @@ set_columns(struct gw_fill *f, const char *column, const struct cl_table *t,
 }
 
 static void
-put_index(struct buf *b, const struct cl_index *x)
+put_index(struct buf *b, const struct cl_index *x, enum cl_index_state state)
 {
 	buf_printf(b, "%s{\"name\":", b->len > 1 ? "," : "");
 	http_json_string(b, x->name);
@@ -127,14 +128,13 @@ put_index(struct buf *b, const struct cl_index *x)
 	http_json_string(b, x->method.len ? x->method : STR("btree"));
 	buf_printf(b, ",\"unique\":%s,\"primary\":%s,\"state\":\"%s\"}",
 	    x->unique ? "true" : "false", x->primary ? "true" : "false",
-	    x->state == CL_INDEX_BUILDING ? "building"
-	    : x->state == CL_INDEX_FAILED ? "failed"
-					  : "public");
+	    gw_index_state_name(state));
 }
 
 static void
 set_indexes(struct listing *l, const struct cl_table *t)
 {
+	const struct gw_worker *w = gw_session_stmt(l->fill->session)->worker;
 	const struct cl_index *x;
 	size_t at = 0;
 	struct buf b;
@@ -144,9 +144,10 @@ set_indexes(struct listing *l, const struct cl_table *t)
 	if (cl_table_has_key(t))
 		put_index(&b,
 		    &(struct cl_index){
-			.name = t->pkey_name, .unique = true, .primary = true});
+			.name = t->pkey_name, .unique = true, .primary = true},
+		    CL_INDEX_PUBLIC);
 	while ((x = cl_index_each(l->catalog, t->id, &at)))
-		put_index(&b, x);
+		put_index(&b, x, gw_index_status(w, b.arena, x).state);
 	buf_u8(&b, ']');
 	gw_set(l->fill, "indexes", val_str(EX_JSON, buf_view(&b)));
 }

@@ -137,6 +137,20 @@ proposal_orphaned(const struct run *r, const struct gw_proposal *p)
 }
 
 static void
+explain_unindexable(struct run *r, struct gw_proposal *p)
+{
+	const struct cl_index *x = cl_catalog_index(
+	    gw_catalog_now(r->stmt->worker->catalog), p->answer->failed);
+	struct str name = x ? x->name : STR("?");
+
+	p->why = arena_printf(r->arena,
+	    "needs too much memory or time to add a row to index \"%.*s\"",
+	    STR_FMT(name));
+	p->fail_hint =
+	    "Shorten the value, or raise storage.request_memory_max.";
+}
+
+static void
 event_refused(struct run *r, struct gw_proposal *p, struct gw_event *ev)
 {
 	metric_inc(M_GW_REFUSED);
@@ -153,6 +167,8 @@ event_refused(struct run *r, struct gw_proposal *p, struct gw_event *ev)
 	}
 	if (ev->reason == CL_REFUSE_MEMORY)
 		p->sqlstate = ERRCODE_OUT_OF_MEMORY;
+	if (ev->reason == CL_REFUSE_MEMORY && p->answer->failed)
+		explain_unindexable(r, p);
 	if (ev->reason == CL_REFUSE_DROPPED)
 		p->sqlstate = ERRCODE_UNDEFINED_TABLE;
 }

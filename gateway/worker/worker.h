@@ -98,6 +98,8 @@ struct gw_worker {
 	 * and since when that has failed; 0: it succeeded (session/identity.c).
 	 */
 	uint64_t rights_asked_us, rights_unconfirmed_us;
+	/* system/skaidb/index_status.h; NULL without a server. */
+	struct gw_index_reports *index_reports;
 };
 
 /* `conf` must outlive the worker. Starts following the catalog. */

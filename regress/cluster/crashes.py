@@ -7,6 +7,7 @@ import os
 import re
 import signal
 import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
@@ -96,17 +97,6 @@ def restart(cluster, nodes):
     wait_for(lambda: logged(cluster, "event=serving") >= before + len(nodes), 60,
              "the nodes serve")
     cluster.wait_works()
-
-
-def sandboxes(node):
-    """Maps the process ids of the node's children to their states."""
-    found = {}
-    for stat in Path("/proc").glob("[0-9]*/stat"):
-        with contextlib.suppress(OSError):
-            state, parent = stat.read_text().rsplit(")", 1)[1].split()[:2]
-            if int(parent) == node.pid:
-                found[int(stat.parent.name)] = state
-    return found
 
 
 @claim
@@ -239,7 +229,7 @@ def a_fault_at_some_replicas_gives_no_wrong_answer():
             node.prefix = ["env", "SKAIDB_NO_FAULTS=%s/%s" % (switches, node.name)]
         restart(cluster, cluster.nodes)
         cluster.query(having(INDEXES[0], "node assert"))
-        for pid in sandboxes(cluster.nodes[0]):
+        for pid in cluster.nodes[0].children():
             os.kill(pid, signal.SIGKILL)
         cluster.query("insert into t values (41, 1)")
         cluster.rows("t", "all")
@@ -254,26 +244,112 @@ def a_fault_at_some_replicas_gives_no_wrong_answer():
         equal(cluster.query(lookup), [(1,)])
 
 
+def run_beside_writer(cluster, pool, sql, stall_seconds):
+    """A writer of another table in the same group does not wait for the stall."""
+    cursor = cluster.connect().cursor()
+    slow, waits = pool.submit(cluster.query, sql), []
+
+    def write():
+        begun = time.monotonic()
+        cursor.execute("update u set w = w + 1 where k = 1")
+        waits.append(time.monotonic() - begun)
+        return slow.done()
+
+    wait_for(write, 120, "the statement ends")
+    slow.result()
+    check(max(waits) < 0.8 * stall_seconds, "a write waited", max(waits), "s for", sql)
+
+
 @claim
 @with_faults
 def a_slow_index_expression_delays_no_other_work():
     with mock.patch.dict(os.environ, SKAIDB_LOG_LEVEL="trace"), \
             loaded(groups=1) as cluster, ThreadPoolExecutor() as pool:
-        cluster.query("create table apart (k int primary key) with (replication = 2)")
-        # A group has its first election when it is first used.
-        cluster.query("select * from apart; update t set bad = 8000 * bad")
-        leader = cluster.leader("select * from t where k = 7")
+        cluster.query("update t set bad = 3000 * bad")
         elections = logged(cluster, "event=elected")
         check(elections)
-        for sql, table in ((having(INDEXES[0], "node stall"), "u"),
-                           ("insert into t values (41, 8000)", "apart")):
-            slow = pool.submit(cluster.query, sql)
-            wait_for(lambda: "R" in sandboxes(leader).values(), 30, "it computes")
-            for k in range(100, 110):
-                cluster.query("insert into %s values (%d)" % (table, k))
-            check(not slow.done(), "the writes waited for:", sql)
-            slow.result()
+        for sql in (having(INDEXES[0], "node stall"), "insert into t values (41, 3000)",
+                    "delete from t where k = 7"):
+            run_beside_writer(cluster, pool, sql, 3)
         equal(logged(cluster, "event=elected"), elections)
+
+
+@claim
+@with_faults
+def a_costly_value_in_many_parts_delays_no_other_writer():
+    with loaded(nodes=1, groups=1) as cluster, ThreadPoolExecutor() as pool:
+        cluster.query("""create table long (k int primary key, s text);
+            create index on long (skaidb_fault('node stall', length(s) / 2000))""")
+        run_beside_writer(cluster, pool, """begin; insert into long select 1,
+            string_agg(md5(g::text), '') from generate_series(1, 187500) g;
+            commit; select k from long""", 3)
+        restart(cluster, cluster.nodes)
+        run_beside_writer(cluster, pool, "delete from long", 3)
+
+
+@claim
+@with_faults
+def a_row_over_the_limit_is_indexed_or_refused():
+    with loaded() as cluster:
+        cluster.query("update t set bad = 0")
+        cluster.rows("t", "all")
+        cluster.query(having(INDEXES[0], "node allocate"))
+        for sql in ("insert into t values (41, 1)", "update t set bad = 1 where k = 7",
+                    "update t set bad = (k = 8)::int",
+                    "update t set bad = (k = 9)::int",
+                    "insert into t select g, (g = 50)::int, 0 "
+                    "from generate_series(41, 40000) g"):
+            error = cluster.refusal(sql)
+            check(error and error.pgcode == "53200" and '"i"' in str(error), sql, error)
+        equal(cluster.query("select count(*), sum(bad) from t"), [(40, 0)])
+        cluster.query("drop index i")
+        cluster.query(having(INDEXES[3], "node allocate"))
+        cluster.query("""create extension pg_trgm; create table page (k int, s text);
+            create index on page using gin (s gin_trgm_ops);
+            insert into page values (1, repeat('ab c ', 1600000) || 'needle');
+            update t set bad = 1 where k = 7""")
+        equal(cluster.query("set enable_seqscan = off; "
+                            "select k from page where s like '%needle%'"), [(1,)])
+        # The row is a candidate, so the node evaluates the expression for it.
+        lookup = having("set enable_seqscan = off; select k from t "
+                        "where array[{f}] @> array[1::bigint]", "node allocate")
+        fails(cluster, lookup, "53200")
+        cluster.query("update t set bad = 0 where k = 7")
+        equal(cluster.query(lookup), [])
+        cluster.query("repair cluster")
+        equal(logged(cluster, "event=fault"), 0)
+        equal({row[6] for row in cluster.query("show indexes")}, {"public"})
+
+
+@claim
+@with_faults
+def an_index_that_is_out_of_use_is_shown():
+    def shown():
+        return cluster.query("""select state, failure like 'XX000 %(on node 1)'
+            from skaidb.indexes where name = 'i'""")[0] + cluster.query(valid)[0]
+
+    def has_metric(value):
+        with urlopen("http://127.0.0.1:%d/metrics" % port) as page:
+            return b"\nskaidb_gateway_failed_indexes %d\n" % value in page.read()
+
+    valid = "select indisvalid from pg_index where indexrelid = 'i'::regclass"
+    port = free_ports()
+    with loaded(nodes=1, options=("--http-port", str(port))) as cluster:
+        cluster.query("update t set bad = 0")
+        cluster.query(having(INDEXES[3], "node assert"))
+        equal(shown(), ("public", None, True))
+        cluster.query("insert into t values (41, 1)")
+        equal(shown(), ("failed", True, False))
+        equal(cluster.query("set application_name = pg_dump;" + valid), [(True,)])
+        (listed,), = cluster.query(
+            "select indexes from skaidb.placements where name = 't'")
+        equal([i["name"] for i in listed if i["state"] == "failed"], ["i"])
+        restart(cluster, cluster.nodes)
+        wait_for(lambda: shown()[0] == "failed" and has_metric(1), 30, "it is failed")
+        cluster.query("delete from t where k = 41")
+        cluster.query("repair cluster")
+        wait_for(lambda: shown() == ("public", None, True) and has_metric(0), 30,
+                 "it is repaired")
 
 
 main()

@@ -10,6 +10,7 @@
 #include "storage/index/read_ahead.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/index_health.h"
 #include "storage/raft/pace.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/history.h"
@@ -749,6 +750,8 @@ fill_index(struct st_node *n, const struct cl_catalog *c,
 		    s->slots[i] == SLOT_DONE ||
 		    !st_catalog_is_member(n,
 			(struct st_gid){p->id, (uint16_t)i, p->slots[i].epoch});
+	if (s->whole)
+		st_index_health_recheck(n, def->id);
 	return true;
 }
 

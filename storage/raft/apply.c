@@ -10,6 +10,7 @@
 #include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
+#include "storage/raft/index_health.h"
 #include "storage/raft/journal.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
@@ -88,6 +89,7 @@ struct job {
 	const struct cl_catalog *catalog; /* pinned; says which indexes */
 	struct st_gaps *gaps;
 	struct st_analyses *analyses;
+	struct st_derive_cache *precomputed;
 	struct st_history *history;
 	uint64_t history_index; /* as for st_books_history */
 	struct step *steps;
@@ -266,6 +268,7 @@ apply_rows(struct kv *kv, struct job *j)
 	if (j->postings_extra > POSTINGS_RETRIED)
 		j->postings_extra /= 8;
 	b.budget = &j->postings;
+	b.precomputed = j->precomputed;
 	for (uint32_t i = 0; i < j->n_steps; i++) {
 		const struct step *s = &j->steps[i];
 		const struct st_entry *e =
@@ -651,6 +654,7 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 	arena_limit(j->arena, 0);
 	j->gaps = n->gaps;
 	j->analyses = n->analyses;
+	j->precomputed = n->precomputed;
 	j->postings_cached = n->conf.cache_bytes / CACHE_A_POSTING;
 	j->postings_extra = POSTINGS_LEAST;
 	j->with_rows = rows;
@@ -671,6 +675,8 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 	}
 	for (uint32_t i = 0; rows && i < j->postings.n; i++)
 		st_fill_note_cleared(g, j->postings.abandoned[i]);
+	if (rows && (j->postings.n || j->postings.failed))
+		st_index_health_check(n);
 	return true;
 }
 

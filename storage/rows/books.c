@@ -148,6 +148,7 @@ delta_of(struct st_books *b, struct str key)
 		st_key_list_init(&d->changes.list, b->arena, b->packs);
 	st_indexes_open(&d->indexes, b->arena, b->catalog, table, b->gid.slot);
 	d->indexes.budget = b->budget;
+	d->indexes.precomputed = b->precomputed;
 	return d;
 }
 

@@ -63,7 +63,8 @@ struct st_books {
 	uint64_t index;             /* as for st_history_end */
 	cl_stamp replacing; /* the stamp being written, if history is kept */
 	struct st_postings_budget *budget; /* may be set after st_books_open */
-	bool history_follows;              /* likewise; as in st_changes */
+	struct st_derive_cache *precomputed; /* likewise */
+	bool history_follows;                /* likewise; as in st_changes */
 	struct buf scratch, covered;
 	struct st_probe probe; /* has a cursor within a long run */
 	struct st_range_delete range;

@@ -14,17 +14,22 @@ struct reader {
 	uint32_t table;
 	uint16_t slot;
 	struct buf key;
+	const struct map *pending; /* or NULL */
 };
 
 static bool
 get_chunk(struct reader *r, struct str pk, const struct ex_large *v, uint32_t n,
     struct str *bytes)
 {
+	const struct cl_write *w;
 	struct str row;
 
 	r->key.len = 0;
 	cl_key_prefix(&r->key, r->table, r->slot);
 	cl_chunk_key(&r->key, pk, v->id, n);
+	w = r->pending ? map_get(r->pending, buf_view(&r->key)) : NULL;
+	if (w)
+		return w->value.len && cl_chunk_bytes(w->value, bytes);
 	return kv_get(r->kv, KV_ROWS, buf_view(&r->key), &row) &&
 	       cl_chunk_bytes(row, bytes);
 }
@@ -64,18 +69,24 @@ has_ends(
 	return true;
 }
 
-struct err *
-st_chunks_fill(struct kv *kv, struct arena *a, uint32_t table, uint16_t slot,
-    const struct cl_row *row, const uint32_t *ids, uint32_t n, struct str *out)
+static struct err *
+fill_from(struct reader r, struct arena *a, const struct cl_row *row,
+    const uint32_t *ids, uint32_t n, struct str *out)
 {
-	struct reader r = {.kv = kv, .table = table, .slot = slot};
-
 	*out = STR_NONE;
 	buf_init(&r.key, a);
 	if (!has_ends(&r, row, ids, n))
 		return NULL;
 	return ex_large_fill(a, &(struct ex_chunk_reader){read_chunks, &r},
 	    row->key, row->value, ids, n, out);
+}
+
+struct err *
+st_chunks_fill(struct kv *kv, struct arena *a, uint32_t table, uint16_t slot,
+    const struct cl_row *row, const uint32_t *ids, uint32_t n, struct str *out)
+{
+	return fill_from((struct reader){kv, table, slot, .pending = NULL}, a,
+	    row, ids, n, out);
 }
 
 /* ---- indexes ---- */
@@ -85,12 +96,21 @@ st_chunks_for_index(struct kv *kv, struct arena *a,
     const struct cl_index *index, uint16_t slot, const struct cl_row *row,
     struct str *out)
 {
+	return st_chunks_for_index_after(kv, NULL, a, index, slot, row, out);
+}
+
+struct err *
+st_chunks_for_index_after(struct kv *kv, const struct map *pending,
+    struct arena *a, const struct cl_index *index, uint16_t slot,
+    const struct cl_row *row, struct str *out)
+{
 	uint32_t ids[EX_INDEX_IDS_MAX];
 
 	*out = row->value;
 	if (!cl_row_is_large(row->value))
 		return NULL;
-	return st_chunks_fill(kv, a, index->table, slot,
+	return fill_from(
+	    (struct reader){kv, index->table, slot, .pending = pending}, a,
 	    &(struct cl_row){arena_str(a, row->key), arena_str(a, row->value)},
 	    ids, ex_large_index_ids(index, ids), out);
 }
@@ -129,8 +149,8 @@ st_chunks_indexed(const struct cl_index *index, struct str row)
 	return cl_row_is_large(row) && reads_pointer(index, row, NULL);
 }
 
-static bool
-is_unchanged(const struct cl_index *index, struct str was, struct str is)
+bool
+st_chunks_unchanged(const struct cl_index *index, struct str was, struct str is)
 {
 	uint32_t ids[EX_INDEX_IDS_MAX], n = ex_large_index_ids(index, ids);
 
@@ -190,7 +210,7 @@ st_chunks_change_row(struct st_indexes *x, struct kv *kv, struct str key,
 	if (was.len)
 		was = arena_str(x->arena, was);
 	for (uint32_t i = 0; i < x->n; i++)
-		if (!is_unchanged(x->list[i].def, was, is))
+		if (!st_chunks_unchanged(x->list[i].def, was, is))
 			change_in(x, i, kv, key, was, is);
 }
 

@@ -23,6 +23,15 @@ struct err *st_chunks_fill(struct kv *kv, struct arena *a, uint32_t table,
 struct err *st_chunks_for_index(struct kv *kv, struct arena *a,
     const struct cl_index *index, uint16_t slot, const struct cl_row *row,
     struct str *out);
+/* The same as if the writes in `pending`, which maps keys to struct cl_write,
+ * had been applied. It may be NULL. */
+struct err *st_chunks_for_index_after(struct kv *kv, const struct map *pending,
+    struct arena *a, const struct cl_index *index, uint16_t slot,
+    const struct cl_row *row, struct str *out);
+/* Whether both rows exist, and store the same bytes or pointers in the columns
+ * that the index reads. */
+bool st_chunks_unchanged(
+    const struct cl_index *index, struct str was, struct str is);
 /* Whether the index reads a column that is a pointer in this row. */
 bool st_chunks_indexed(const struct cl_index *index, struct str row);
 

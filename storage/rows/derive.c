@@ -25,6 +25,13 @@ st_is_fault(struct str text)
 	       str_has_prefix(text, STR(ERRCODE_QUERY_CANCELED));
 }
 
+bool
+st_is_over_limit(const struct err *e)
+{
+	return e && (err_is(e, ERRCODE_OUT_OF_MEMORY) ||
+			err_is(e, ERRCODE_QUERY_CANCELED));
+}
+
 /* ---- messages ---- */
 
 static void
@@ -47,8 +54,8 @@ get_object(
 	return cl_object_decode(a, kind, id, cur_lenstr(c), o);
 }
 
-static void
-put_result(struct buf *b, const struct st_derived *d, uint32_t n_columns)
+void
+st_derived_put(struct buf *b, const struct st_derived *d, uint32_t n_columns)
 {
 	const struct ex_postings *p = &d->postings;
 
@@ -152,7 +159,7 @@ derive_rows(struct arena *a, struct str request, struct buf *reply)
 		x.row.row = cur_lenstr(&c);
 		x.row.error = e = guard_run(
 		    &(struct guard){.arena = x.arena}, derive_row, &x);
-		put_result(
+		st_derived_put(
 		    reply, &x.row, ex_index_definition(x.index)->n_columns);
 	}
 	arena_free(x.arena);
@@ -178,6 +185,7 @@ st_derive(struct arena *a, const struct cl_table *t, const struct cl_index *x,
     struct st_derived *list, uint32_t n)
 {
 	struct str reply = STR_NONE;
+	uint32_t sent = 0;
 	struct buf request;
 	struct cur c;
 
@@ -193,9 +201,16 @@ st_derive(struct arena *a, const struct cl_table *t, const struct cl_index *x,
 			continue;
 		buf_lenstr(&request, list[i].pk);
 		buf_lenstr(&request, list[i].row);
+		sent++;
 	}
 	list->error = call(a, buf_view(&request), &reply);
 	arena_free(request.arena);
+	/* The time limit ends the sandbox without naming the row. */
+	if (sent > 1 && st_is_over_limit(list->error)) {
+		for (uint32_t i = 0; i < n; i++)
+			st_derive(a, t, x, &list[i], 1);
+		return;
+	}
 	if (list->error) {
 		list->done = true;
 		return;

@@ -19,6 +19,9 @@ bool st_index_is_computed(const struct cl_index *x);
 /* Whether an error with the SQLSTATE that begins this text is a *fault*: one
  * that another replica or another attempt need not get for the same row. */
 bool st_is_fault(struct str text);
+/* Whether the error, which may be NULL, is an exceeded limit of memory or time.
+ */
+bool st_is_over_limit(const struct err *e);
 
 /* Completes list[0], and as many of the following rows as fit into one reply.
  * Rows that are done are passed over. The results live in `a`. */
@@ -27,5 +30,7 @@ void st_derive(struct arena *a, const struct cl_table *t,
 
 /* Reads one row's part of the sandbox's reply; false if it is malformed. */
 bool st_derived_get(struct arena *a, struct cur *c, struct st_derived *d);
+void st_derived_put(
+    struct buf *b, const struct st_derived *d, uint32_t n_columns);
 
 #endif

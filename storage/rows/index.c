@@ -10,6 +10,7 @@
 #include "storage/engine/kv.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/culprit.h"
+#include "storage/rows/derive_cache.h"
 #include "storage/rows/index_terms.h"
 #include "storage/rows/slice.h"
 
@@ -222,8 +223,13 @@ void
 st_index_fail(struct st_indexes *x, struct st_index *i, struct kv *kv,
     const struct err *e)
 {
+	struct st_index_record was;
+
 	if (i->faulted || (i->failure.len && !is_fault(e)))
 		return;
+	st_index_read(kv, x->row, i->def->id, x->slot, &was);
+	if (x->budget && was.state != ST_INDEX_FAILED)
+		x->budget->failed = true;
 	i->failure = st_index_failure(x->arena, e);
 	i->faulted = is_fault(e);
 	st_index_write(kv, x->row, i->def->id, x->slot,
@@ -298,12 +304,16 @@ static void
 finish_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
     const struct change *c, struct st_derived *old, struct st_derived *new)
 {
+	st_terms_waive(i->batch->arena, i->def, new);
 	if (i->looks_ahead) {
 		map_put(i->known, c->key, new);
 		i->faulted = is_fault(new->error);
 		return;
 	}
 	arena_reset(x->row);
+	if (i->def->inverted && st_is_over_limit(old->error) &&
+	    st_terms_were_waived(x, i, kv, c->key))
+		st_terms_waive(x->row, i->def, old);
 	note_errors(x, i, kv, old->error, new->error);
 	if (i->faulted)
 		return;
@@ -331,7 +341,7 @@ finish_batch(struct st_indexes *x, struct st_index *i, struct kv *kv)
 		uint32_t left = 2 * (b->n - k);
 
 		st_derive(b->arena, i->table, i->def, old, left);
-		if (!is_fault(old->error))
+		if (!is_fault(old->error) || st_is_over_limit(old->error))
 			st_derive(b->arena, i->table, i->def, new, left - 1);
 		finish_change(x, i, kv, &b->changes[k], old, new);
 	}
@@ -360,9 +370,9 @@ begin_batch(struct st_indexes *x, struct st_index *i, struct kv *kv)
 	i->batch->arena = a;
 }
 
-static bool
-has_same_inputs(struct st_indexes *x, const struct st_index *i, struct str key,
-    struct str was, struct str is)
+bool
+st_index_same_inputs(struct st_indexes *x, const struct st_index *i,
+    struct str key, struct str was, struct str is)
 {
 	struct str pk = str_skip(key, CL_KEY_PREFIX);
 	struct val *before, *after;
@@ -374,12 +384,15 @@ has_same_inputs(struct st_indexes *x, const struct st_index *i, struct str key,
 }
 
 static struct st_derived
-batch_row(const struct st_index *i, struct str key, struct str row)
+batch_row(const struct st_indexes *x, const struct st_index *i, struct str key,
+    struct str row)
 {
+	struct st_derived input = input_of(key, row);
 	const struct st_derived *d;
 
-	if (!row.len)
-		return input_of(key, row);
+	if (input.done || st_derive_cache_get(
+			      x->precomputed, i->batch->arena, i->def, &input))
+		return input;
 	d = i->known ? map_get(i->known, key) : NULL;
 	return d && str_eq(d->row, row)
 		   ? *d
@@ -393,7 +406,7 @@ add_to_batch(struct st_indexes *x, struct st_index *i, struct kv *kv,
 	struct st_index_batch *b;
 
 	if (!is_maintained(i, kv) || (!was.len && !is.len) ||
-	    has_same_inputs(x, i, key, was, is) ||
+	    st_index_same_inputs(x, i, key, was, is) ||
 	    (i->def->inverted && !st_terms_wanted(x, i, kv, key)))
 		return;
 	if (!i->batch)
@@ -405,8 +418,8 @@ add_to_batch(struct st_indexes *x, struct st_index *i, struct kv *kv,
 	    b->arena, b->rows, b->n, &b->cap_rows, 2 * sizeof *b->rows);
 	key = arena_str(b->arena, key);
 	b->changes[b->n] = (struct change){key, x->replacing};
-	b->rows[2 * b->n] = batch_row(i, key, was);
-	b->rows[2 * b->n + 1] = batch_row(i, key, is);
+	b->rows[2 * b->n] = batch_row(x, i, key, was);
+	b->rows[2 * b->n + 1] = batch_row(x, i, key, is);
 	b->bytes += was.len + is.len;
 	if (++b->n == BATCH_CHANGES || b->bytes >= BATCH_BYTES)
 		finish_batch(x, i, kv);

@@ -93,6 +93,7 @@ struct st_postings_budget {
 	uint64_t left;
 	uint32_t *abandoned; /* the ids of such indexes, in the job's arena */
 	uint32_t n, cap;
+	bool failed; /* the job has put an index out of use */
 };
 
 /* The indexes of one table that are kept, in one slot. */
@@ -105,7 +106,8 @@ struct st_indexes {
 	struct st_index *list;
 	/* Removed entries go to the history with this stamp, unless it is 0. */
 	cl_stamp replacing;
-	struct st_postings_budget *budget; /* NULL: the job is small anyway */
+	struct st_postings_budget *budget;   /* NULL: the job is small anyway */
+	struct st_derive_cache *precomputed; /* or NULL */
 };
 
 /* Those that the catalog knows, but for failed ones. n 0, at no cost, for a
@@ -119,6 +121,9 @@ void st_indexes_open(struct st_indexes *x, struct arena *a,
 void st_indexes_change(struct st_indexes *x, struct kv *kv, struct str key,
     struct str was, struct str is);
 void st_indexes_flush(struct st_indexes *x, struct kv *kv);
+/* Whether both rows exist, and agree in the columns that the index reads. */
+bool st_index_same_inputs(struct st_indexes *x, const struct st_index *i,
+    struct str key, struct str was, struct str is);
 /* Makes the index failed in this group on this node. */
 void st_index_fail(struct st_indexes *x, struct st_index *i, struct kv *kv,
     const struct err *e);

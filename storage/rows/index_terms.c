@@ -82,6 +82,31 @@ st_terms_sums_add(struct st_terms_sums *to, struct str value, int sign)
 
 /* ---- a row's postings ---- */
 
+void
+st_terms_waive(struct arena *a, const struct cl_index *x, struct st_derived *d)
+{
+	if (!x->inverted || !st_is_over_limit(d->error))
+		return;
+	d->error = NULL;
+	d->postings = (struct ex_postings){.n = 0};
+	ex_postings_always(a, &d->postings);
+}
+
+bool
+st_terms_were_waived(
+    struct st_indexes *x, struct st_index *i, struct kv *kv, struct str key)
+{
+	static const uint8_t head[] = {EX_POSTING_ALWAYS};
+	struct str value;
+	struct buf b;
+
+	/* This job may have added the row. */
+	st_index_writes_flush(&i->writes, kv);
+	buf_init(&b, x->row);
+	return kv_get(kv, KV_INDEX,
+	    entry_key(&b, i->def, key, str_of(head, sizeof head)), &value);
+}
+
 struct err *
 st_terms_of_row(struct kv *kv, struct arena *a, const struct cl_table *t,
     const struct cl_index *x, struct str key, struct str row,
@@ -101,6 +126,7 @@ st_terms_of_row(struct kv *kv, struct arena *a, const struct cl_table *t,
 		return NULL;
 	d.row = row;
 	st_derive(a, t, x, &d, 1);
+	st_terms_waive(a, x, &d);
 	*out = d.postings;
 	return d.error;
 }

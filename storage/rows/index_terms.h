@@ -2,7 +2,7 @@
  * id and the slot, and their values begin with format 1. Numbers are varints.
  *
  *   column (1) term, 0, primary key   -> count, length (search indexes only)
- *   0xfc, primary key                 a row with too many terms
+ *   0xfc, primary key                 too many terms, or over a limit
  *   0xfd, slot (2)                    the slot's entries are unreliable
  *   0xfe, primary key                 -> 1, the length of each column
  *   0xff, slot (2)                    -> the sums of the slot's 0xfe entries
@@ -36,6 +36,13 @@ void st_terms_sums_add(struct st_terms_sums *to, struct str value, int sign);
 struct err *st_terms_of_row(struct kv *kv, struct arena *a,
     const struct cl_table *t, const struct cl_index *x, struct str key,
     struct str row, struct ex_postings *out);
+/* If the row has exceeded a limit in an inverted index, replaces that error by
+ * the posting that makes the row a candidate of every query. */
+void st_terms_waive(
+    struct arena *a, const struct cl_index *x, struct st_derived *d);
+/* Whether the row with that key has this posting. */
+bool st_terms_were_waived(
+    struct st_indexes *x, struct st_index *i, struct kv *kv, struct str key);
 /* Returns whether the postings of a row that changes are to be computed. If
  * this node's libraries make other terms, it marks the slot as unreliable. */
 bool st_terms_wanted(

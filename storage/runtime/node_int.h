@@ -189,6 +189,8 @@ struct st_node {
 	uint64_t purge_version; /* of the catalog, by which rows were purged */
 	uint32_t purge_skipped; /* sweeps since */
 	struct err *failure;
+	struct st_derive_cache *precomputed;  /* rows/derive_cache.h */
+	struct st_index_health *index_health; /* raft/index_health.h; or NULL */
 };
 
 /* An arena that an engine thread may use while its owner waits: a root, since

@@ -27,6 +27,7 @@ struct st_part {
 	uint64_t gone;      /* the entry by which it is resolved; 0: none */
 	uint64_t since_us;  /* by the caller: when somebody waited first */
 	bool recovering;    /* by the caller: a fiber asks the participants */
+	bool precomputing, precomputed; /* by storage/txn/precompute.c */
 	struct st_lock_req locks;
 };
 

@@ -15,6 +15,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/raft/lease.h"
+#include "storage/rows/index_cost.h"
 #include "storage/runtime/suspects.h"
 #include "storage/txn/propose_int.h"
 
@@ -177,6 +178,27 @@ has_index_keys(const struct evaluation *v)
 	return true;
 }
 
+/* Such a change is left to a proposal, which is precomputed (precompute.h). */
+static bool
+is_costly_to_index(const struct evaluation *v)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0;
+	     (x = cl_index_each(v->catalog, v->table->id, &at));) {
+		enum st_index_cost cost;
+
+		if (v->old.len && v->to.row.len &&
+		    !changes_index(v->change, v->table, x))
+			continue;
+		cost = st_index_cost(x);
+		if (cost == ST_COST_ANY ||
+		    (cost == ST_COST_BY_SIZE && st_row_is_long(v->to.row)))
+			return true;
+	}
+	return false;
+}
+
 static struct err *
 compute_row(void *arg)
 {
@@ -185,7 +207,7 @@ compute_row(void *arg)
 	v->result =
 	    ex_change_run(v->ctx, v->change, v->table, v->pk, v->old, &v->to);
 	if (v->result == EX_CHANGE_WRITES &&
-	    (v->to.returned.len > ST_REPLY_MAX ||
+	    (v->to.returned.len > ST_REPLY_MAX || is_costly_to_index(v) ||
 		(v->old.len && v->to.row.len && !has_index_keys(v))))
 		v->result = EX_CHANGE_DECLINED;
 	return NULL;

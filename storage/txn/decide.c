@@ -7,6 +7,7 @@
 #include "storage/state/txns.h"
 #include "storage/txn/drivers.h"
 #include "storage/txn/parallel.h"
+#include "storage/txn/precompute.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/settle.h"
@@ -226,12 +227,23 @@ resolve(struct st_group *g, const struct cl_resolve *m, uint64_t until)
 	for (;;) {
 		const struct st_tx *x =
 		    g->txns ? st_txns_find(g->txns, &txn) : NULL;
+		enum st_precomputed ready = ST_PRECOMPUTED;
 		struct st_entry e;
 
 		if (!next_resolve(g, m, x, &e))
 			return wait_applied(g, &ballot, x->newest, until);
 		if (x && x->newest > g->applied) {
 			if (!wait_applied(g, &ballot, x->newest, until))
+				return false;
+			continue;
+		}
+		if (x && m->outcome == CL_COMMIT)
+			ready = st_precompute_parts(g, x, e.upto);
+		if (ready == ST_PRECOMPUTE_BUSY &&
+		    cond_wait(&g->changed, until) != WAKE_EVENT)
+			return false;
+		if (ready != ST_PRECOMPUTED) {
+			if (!st_group_leads(g, &ballot))
 				return false;
 			continue;
 		}

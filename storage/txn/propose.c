@@ -21,6 +21,7 @@
 #include "storage/txn/exclusion.h"
 #include "storage/txn/full.h"
 #include "storage/txn/key_leases.h"
+#include "storage/txn/precompute.h"
 #include "storage/txn/propose_int.h"
 #include "storage/txn/recent_rows.h"
 #include "storage/txn/rowlocks.h"
@@ -42,6 +43,8 @@ st_prop_refuse(struct st_prop *p, enum cl_refusal why)
 {
 	p->out->outcome = CL_REFUSED;
 	p->out->reason = (uint8_t)why;
+	if (why == CL_REFUSE_MEMORY)
+		p->out->failed = p->unindexable;
 	if (p->group && !p->out->leader &&
 	    p->group->leader != p->node->id.member)
 		p->out->leader = p->group->leader;
@@ -352,6 +355,8 @@ st_prop_now(const struct st_prop *p)
 		return CL_REFUSE_LEADER;
 	if (st_full_refuses(p))
 		return st_full_refusal(p);
+	if (p->unindexable)
+		return CL_REFUSE_MEMORY;
 	why = st_prop_tables(p);
 	return why ? why : check_schemas(p);
 }
@@ -603,8 +608,8 @@ check_floor(const struct st_prop *p, struct cond_read *r)
 }
 
 /* True when all hold; else the answer has the rows. */
-bool
-st_prop_conditions(struct st_prop *p)
+static bool
+conditions_hold(struct st_prop *p)
 {
 	struct st_scratch *s;
 	struct cond_read r;
@@ -636,6 +641,14 @@ st_prop_conditions(struct st_prop *p)
 		give_rows(p, &r);
 	st_scratch_free(s);
 	return r.n_false == 0 && st_exclusion_holds(p);
+}
+
+bool
+st_prop_conditions(struct st_prop *p)
+{
+	/* This may take long, and leases and watches must hold afterwards. */
+	st_precompute_proposal(p);
+	return conditions_hold(p);
 }
 
 struct row_read {

@@ -27,6 +27,7 @@ struct st_prop {
 	cl_stamp stamp_max; /* of its entry, by key leases; 0: none */
 	struct str reply;   /* the row that its answer has, also on a retry */
 	bool grows; /* it was found to add data to a full disk: full.h */
+	uint32_t unindexable; /* the index whose limits a row exceeds; or 0 */
 };
 
 /* Is the message well-formed? */

@@ -10,6 +10,7 @@
 #define WILDCARD       0u
 #define CRC_POLYNOMIAL 0xedb88320u
 #define INSERTION_MAX  64u /* insertion sort is faster up to here */
+#define PIECE_TRIGRAMS 4096u
 
 /* ---- extraction ---- */
 
@@ -117,6 +118,30 @@ struct ex_trigrams
 ex_trigrams_of_pattern(struct arena *a, struct str pattern)
 {
 	return scan(a, pattern, true);
+}
+
+void
+ex_trigrams_in_pieces(struct arena *a, struct str text,
+    void (*take)(void *arg, struct ex_trigrams piece), void *arg)
+{
+	struct scanner s = {.before = {' ', ' '}};
+
+	buf_init(&s.bytes, a);
+	for (; text.len; text = str_skip(text, ex_char_len(text))) {
+		uint32_t c = (uint8_t)text.p[0];
+
+		guard_poll();
+		feed(&s, ex_trigram_char(c < 0x80 ? c : ex_char_first(text)));
+		if (s.out.n < PIECE_TRIGRAMS)
+			continue;
+		/* The last trigram may still lack its next character. */
+		s.out.n--;
+		take(arg, s.out);
+		s.out.list[0] = s.out.list[s.out.n];
+		s.out.n = 1;
+	}
+	feed(&s, ' ');
+	take(arg, s.out);
 }
 
 /* ---- sets ---- */

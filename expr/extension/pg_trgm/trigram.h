@@ -33,6 +33,9 @@ struct ex_trigram_set {
 /* Returns the lower case of a letter or digit, and a blank for the rest. */
 uint32_t ex_trigram_char(uint32_t c);
 struct ex_trigrams ex_trigrams_of(struct arena *a, struct str text);
+/* Passes the same trigrams to `take`, and needs a fixed amount of memory. */
+void ex_trigrams_in_pieces(struct arena *a, struct str text,
+    void (*take)(void *arg, struct ex_trigrams piece), void *arg);
 /* Returns trigrams that every text has which matches the ILIKE pattern. */
 struct ex_trigrams ex_trigrams_of_pattern(struct arena *a, struct str pattern);
 struct ex_trigram_set ex_trigram_set_of(struct arena *a, struct str text);

@@ -13,6 +13,9 @@
 
 #define BUCKETS           4u
 #define PATTERN_TERMS_MAX 24u
+#define CODES             (1u << 24)
+/* From this length on, a bitmap of all terms costs less than sorting. */
+#define LONG_TEXT (32u << 10)
 
 enum operator_function {
 	TEXT_EQUAL = 67,
@@ -49,21 +52,36 @@ add_term(struct ex_term_set *s, uint32_t code, uint32_t bucket)
 	ex_term_set_add(s);
 }
 
+struct collection {
+	struct ex_term_set *terms;
+	uint8_t *seen; /* a bit for each code and bucket; or NULL */
+};
+
+static void
+collect_terms(void *arg, struct ex_trigrams t)
+{
+	const struct collection *c = arg;
+
+	for (uint32_t i = 0; i < t.n; i++) {
+		uint32_t bucket = bucket_of(t.list[i]);
+		uint32_t bit = t.list[i].code * BUCKETS + bucket;
+
+		if (c->seen && c->seen[bit / 8] >> bit % 8 & 1)
+			continue;
+		if (c->seen)
+			c->seen[bit / 8] |= (uint8_t)(1u << bit % 8);
+		add_term(c->terms, t.list[i].code, bucket);
+	}
+}
+
 void
 ex_trigram_terms(struct ex_term_set *out, struct val v)
 {
-	struct ex_trigrams t = ex_trigrams_of(out->arena, v.u.s);
-	uint32_t compact_at = 1u << 16;
+	struct collection c = {out, NULL};
 
-	for (uint32_t i = 0; i < t.n; i++) {
-		guard_poll();
-		add_term(out, t.list[i].code, bucket_of(t.list[i]));
-		/* A long text repeats most of its terms. */
-		if (out->n == compact_at) {
-			out->n = ex_term_set_distinct(out).n;
-			compact_at += out->n > compact_at / 2 ? compact_at : 0;
-		}
-	}
+	if (v.u.s.len >= LONG_TEXT)
+		c.seen = arena_alloc(out->arena, CODES * BUCKETS / 8);
+	ex_trigrams_in_pieces(out->arena, v.u.s, collect_terms, &c);
 }
 
 static struct ex_term_query

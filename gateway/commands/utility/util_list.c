@@ -1,6 +1,5 @@
 /* SHOW TABLES, INDEXES, DATABASES, CLUSTER; DESCRIBE. Columns are only ever
  * appended: scripts rely on their order. */
-#include "expr/index_libraries.h"
 #include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
 #include "gateway/commands/utility/utility.h"
@@ -8,6 +7,7 @@
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/counts.h"
 #include "gateway/system/skaidb/facts.h"
+#include "gateway/system/skaidb/index_status.h"
 #include "gateway/system/skaidb/problems.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/virtual.h"
@@ -257,22 +257,18 @@ static void
 secondary_row(
     struct listing *p, const struct cl_table *t, const struct cl_index *x)
 {
-	const struct err *mismatch = ex_index_check_libraries(p->arena, x);
+	struct gw_index_status status =
+	    gw_index_status(p->stmt->worker, p->arena, x);
 	struct val *v = index_row(p, t, x->name);
 
 	v[3] = text(p, sql_index_columns(p->arena, t, x));
 	v[4] = val_bool(x->unique);
 	v[5] = val_bool(x->primary);
-	if (x->state == CL_INDEX_BUILDING)
-		v[6] = text(p, STR("building"));
-	if (x->state == CL_INDEX_FAILED)
-		v[6] = text(p, STR("failed"));
+	v[6] = text(p, str_c(gw_index_state_name(status.state)));
 	if (x->where_sql.len)
 		v[7] = text(p, x->where_sql);
-	if (x->failure.len)
-		v[8] = text(p, x->failure);
-	else if (mismatch)
-		v[8] = text(p, str_c(mismatch->message));
+	if (status.failure.len)
+		v[8] = text(p, status.failure);
 	else if (lacks_entries(p->arena, t, x))
 		v[8] = text(p, STR("index has no entries; run REINDEX at the "
 				   "latest feature level"));
@@ -509,6 +505,7 @@ list(struct listing *p, enum sql_show_list what)
 	case SQL_SHOW_TABLES:
 		return list_tables(p);
 	case SQL_SHOW_INDEXES:
+		gw_index_reports_refresh(p->stmt, p->arena);
 		list_indexes(p);
 		return NULL;
 	case SQL_SHOW_CLUSTER:

@@ -2,11 +2,13 @@
  * pg_sequence and pg_rewrite. */
 #include "cluster/options.h"
 #include "cluster/zones.h"
+#include "gateway/session/context.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/dump.h"
 #include "gateway/system/functions/sizes.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/partitions.h"
+#include "gateway/system/skaidb/index_status.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
@@ -308,6 +310,18 @@ set_index_columns(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_ints(f, "indoption", options, n_keys);
 }
 
+/* pg_dump leaves out an invalid index and its constraint, although a restore
+ * would repair one that has failed only at some replicas. */
+static bool
+is_usable(struct gw_fill *f, const struct cl_index *x)
+{
+	const struct gw_worker *w = gw_session_stmt(f->session)->worker;
+
+	return x->state == CL_INDEX_PUBLIC &&
+	       (gw_index_status(w, f->scratch, x).state == CL_INDEX_PUBLIC ||
+		   gw_session_dumps(f->session));
+}
+
 static struct err *
 emit_index(struct gw_fill *f, const struct gw_pg_class *c)
 {
@@ -326,7 +340,7 @@ emit_index(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_bool(f, "indimmediate", !x || !x->deferrable);
 	gw_set_bool(f, "indisclustered", c->table->cluster_index == c->oid);
 	gw_set_bool(f, "indisvalid",
-	    (!x || x->state == CL_INDEX_PUBLIC) && gw_index_is_complete(f, c));
+	    (!x || is_usable(f, x)) && gw_index_is_complete(f, c));
 	gw_set_bool(f, "indisready", !x || x->state != CL_INDEX_FAILED);
 	gw_set_bool(f, "indislive", true);
 	gw_set_bool(f, "indisreplident", c->table->replica_index == c->oid);

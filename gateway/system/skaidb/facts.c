@@ -11,6 +11,7 @@
 #include "base/metrics.h"
 #include "cluster/redundancy.h"
 #include "gateway/system/skaidb/health.h"
+#include "gateway/system/skaidb/index_status.h"
 #include "gateway/system/skaidb/pages.h"
 
 #define TEMP_FREE_MIN   (1u << 20)
@@ -397,6 +398,7 @@ probe_once(struct gw_probe *p)
 {
 	struct world *w = p->worker->world;
 	struct arena *a = arena_new(w->arena, "probe");
+	uint64_t asked_us = world_mono_us(w);
 	struct gw_member_fact *facts;
 	uint32_t n;
 
@@ -406,6 +408,8 @@ probe_once(struct gw_probe *p)
 	p->arena = a;
 	p->facts = facts;
 	p->n = n;
+	metric_set(M_GW_FAILED_INDEXES,
+	    gw_index_reports_take(p->worker, facts, n, asked_us));
 	gw_health_measure(gw_catalog_now(p->worker->catalog), facts, n);
 	for (uint32_t i = 0; i < n && p->counted; i++)
 		if (facts[i].up)

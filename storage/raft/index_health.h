@@ -1,0 +1,27 @@
+/* The public indexes that this node cannot use. Each replica derives its own
+ * index entries, so the catalog does not know of them. Gateways learn of them
+ * from the node's status. */
+#ifndef STORAGE_RAFT_INDEX_HEALTH_H
+#define STORAGE_RAFT_INDEX_HEALTH_H
+
+#include "storage/raft/group.h"
+
+struct st_unusable_index {
+	uint32_t index;
+	/* Empty: a group that this node leads is being backfilled again. */
+	struct str failure;
+};
+
+struct st_index_health {
+	struct arena *arena;
+	uint64_t checked_us;
+	struct st_unusable_index *list;
+	uint32_t n;
+};
+
+/* In a fiber: reads the records of all indexes, and sets n->index_health. */
+void st_index_health_check(struct st_node *n);
+/* In a fiber: the same, but only if that index is listed. */
+void st_index_health_recheck(struct st_node *n, uint32_t index);
+
+#endif

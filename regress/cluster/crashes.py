@@ -258,6 +258,7 @@ def run_beside_writer(cluster, pool, sql, stall_seconds):
     wait_for(write, 120, "the statement ends")
     slow.result()
     check(max(waits) < 0.8 * stall_seconds, "a write waited", max(waits), "s for", sql)
+    return waits
 
 
 @claim
@@ -271,6 +272,10 @@ def a_slow_index_expression_delays_no_other_work():
         for sql in (having(INDEXES[0], "node stall"), "insert into t values (41, 3000)",
                     "delete from t where k = 7"):
             run_beside_writer(cluster, pool, sql, 3)
+        # A reader that waits for the followers does not delay their acknowledgements.
+        waits = run_beside_writer(
+            cluster, pool, "set skaidb.consistency = 'all'; table t", 3)
+        check(sorted(waits)[len(waits) // 2] < 0.5, waits)
         equal(logged(cluster, "event=elected"), elections)
 
 

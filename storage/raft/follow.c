@@ -13,6 +13,9 @@
 #include "storage/runtime/generation.h"
 
 #define WAIT_US 1000000u
+/* The reply also acknowledges entries, so it waits only briefly for an apply
+ * that the leader has asked for. The leader then asks again. */
+#define APPLY_WAIT_US 20000u
 
 /* One group's part of a frame on its way. */
 struct part {
@@ -297,7 +300,7 @@ st_append_serve(struct st_node *n, struct arena *a, uint32_t from,
     const struct cl_append *m, uint64_t catalog, struct cl_appended *out)
 {
 	struct part *parts = NEW_N(a, struct part, m->n_groups + 1);
-	uint64_t deadline = world_mono_us(n->world) + WAIT_US;
+	uint64_t deadline = world_mono_us(n->world) + APPLY_WAIT_US;
 	uint32_t at = 0;
 
 	out->acks = NEW_N(a, struct cl_append_ack, m->n_groups + 1);

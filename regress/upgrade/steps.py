@@ -2,6 +2,7 @@
 import contextlib
 import difflib
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -11,6 +12,7 @@ from unittest import mock
 from claims import check, equal, wait_for
 from lib import LONG, Cluster, Workload, program
 from quorum_lib import Procedure
+from replication_lib import Database
 
 HERE = Path(__file__).resolve().parent
 FULL = LONG or os.environ.get("SKAIDB_FULL") == "1"
@@ -121,7 +123,11 @@ def recover_recorded(archive, scripts, refill):
                 steps = Procedure(cluster, *survivors)
                 steps.prepare()
                 report = steps.confirm()
-                check("need your attention: 0." in report, report)
+                unchecked = re.findall(
+                    r" of (\w+)\S* cannot be checked offline.\n.* run: (.*)", report)
+                check(f"need your attention: {len(unchecked)}." in report, report)
+                for database, validation in unchecked:
+                    Database([cluster.port], database)(validation)
                 equal(report.count("No complete replica"), 1, report)
                 check(cluster.query(refill + " on conflict do nothing"), "none lost")
                 cluster.query("drop table works")

@@ -33,6 +33,14 @@ cu_stop(const char *file, int line, const char *cond)
 	_exit(1);
 }
 
+/* One failure catches a mutant, which may hang or crash in a later case. */
+static void
+after_case(void)
+{
+	if (CU_get_number_of_failures() && getenv("SKAIDB_MUTATE"))
+		cu_stop(__FILE__, __LINE__, "a case has failed under a mutant");
+}
+
 int
 cu_main(const char *suite, const struct cu_case *cases, int argc, char **argv)
 {
@@ -42,7 +50,8 @@ cu_main(const char *suite, const struct cu_case *cases, int argc, char **argv)
 
 	if (CU_initialize_registry() != CUE_SUCCESS)
 		return 2;
-	s = CU_add_suite(suite, NULL, NULL);
+	s = CU_add_suite_with_setup_and_teardown(
+	    suite, NULL, NULL, NULL, after_case);
 	for (; s && cases->name; cases++)
 		if (strstr(cases->name, filter))
 			CU_add_test(s, cases->name, cases->fn);

@@ -7,7 +7,13 @@
 #include "storage/placement/rounds.h"
 
 #define MS       SCRIPT_MS
-#define ATTEMPTS 4u
+#define ATTEMPTS 8u
+#define CREATE_SLOT                                                            \
+	"SELECT pg_create_logical_replication_slot('s', 'test_decoding', "     \
+	"true)"
+#define CHANGES_OF(table)                                                      \
+	"SELECT count(*) FROM pg_logical_slot_get_changes('s', NULL, NULL) "   \
+	"WHERE data ~ '" table "'"
 
 static struct script_session *
 at_first_gateway(struct script *s)
@@ -186,7 +192,8 @@ brings_later_time(const struct script *s, const struct script_frame *f)
 	if (f->second_gateway)
 		return f->from != SLOW_NODE && f->to != SLOW_NODE;
 	return f->to == SLOW_NODE && f->from < SCRIPT_NODES &&
-	       st_now(s->fleet->nodes[SCRIPT_ONE].node) > soon;
+	       st_now(s->fleet->nodes[SCRIPT_ONE].node) > soon &&
+	       st_now(s->fleet->nodes[SLOW_NODE].node) <= soon;
 }
 
 static void
@@ -200,19 +207,95 @@ write_after_slot(struct script *s)
 	s->held.when = brings_later_time;
 	script_hurry(s, SCRIPT_FAST, 420);
 	script_run(s, at_first_gateway(s), "UPDATE fast SET v = 1 WHERE k = 1");
-	script_send(s, owner,
-	    "SELECT pg_create_logical_replication_slot('s', 'test_decoding', "
-	    "true)");
+	script_send(s, owner, CREATE_SLOT);
 	client_sleep(s->client, 100 * MS);
 	s->abandoned |= owner->busy;
 	script_await(s, owner);
 	script_run(s, writer, "UPDATE slow SET v = 1 WHERE k = 1");
 	s->held = (struct script_held){.when = NULL};
-	script_expect(s,
-	    script_run(s, owner,
-		"SELECT count(*) FROM pg_logical_slot_get_changes('s', NULL, "
-		"NULL) WHERE data ~ 'slow'"),
-	    "1", "a slot must have every commit that follows its creation");
+	script_expect(s, script_run(s, owner, CHANGES_OF("slow")), "1",
+	    "a slot must have every commit that follows its creation");
+}
+
+/* ---- a table that is dropped while it leaves its group ---- */
+
+static bool
+is_fenced(const struct script *s)
+{
+	uint32_t id = script_table_id(
+	    s->fleet->nodes[SCRIPT_FAST].node->catalog.snap, "brief");
+
+	return id && st_group_left(script_group(s, SCRIPT_FAST, "fast"), id);
+}
+
+static bool
+reports_fence(const struct script *s, const struct script_frame *f)
+{
+	return f->from == SCRIPT_FAST && f->kind == CL_MSG_PROGRESS &&
+	       is_fenced(s);
+}
+
+static void
+drop_behind_fence(struct script *s)
+{
+	struct script_session *owner = script_session(s);
+
+	script_create(s, "brief", SCRIPT_FAST, 1);
+	script_run(s, owner, CREATE_SLOT);
+	script_run(s, owner, "UPDATE brief SET v = 1");
+	s->held.when = reports_fence;
+	script_run(s, owner,
+	    arena_printf(s->client->arena,
+		"ALTER TABLE brief SET (nodes = '%u')",
+		script_member(s, SCRIPT_ONE)));
+	script_wait(s, is_fenced, 5000);
+	script_run(s, owner, "DROP TABLE brief");
+	s->held.when = NULL;
+	if (s->abandoned)
+		return;
+	script_expect(s, script_run(s, owner, CHANGES_OF("brief")), "1",
+	    "a slot must have the changes of a dropped table");
+	if (s->abandoned)
+		run_fail(s->client->run, "a slot cannot read a table that was "
+					 "dropped during its move");
+}
+
+/* ---- a notification from a gateway that was cut off ---- */
+
+static bool
+cuts_off_sender(const struct script *s, const struct script_frame *f)
+{
+	return f->second_gateway &&
+	       script_group(s, SCRIPT_FAST, "fast")->last > s->index;
+}
+
+/* The listener begins after the first sender has left the roster, so nothing
+ * tells it of that sender's commit. */
+static void
+notification_overtaken(struct script *s)
+{
+	struct script_session *sender = script_session(s);
+	struct script_session *listener = at_first_gateway(s);
+	struct sim_pg_result r;
+	uint64_t started;
+
+	script_run(s, sender,
+	    "BEGIN; UPDATE fast SET v = 1 WHERE k = 1; NOTIFY c, '1'");
+	s->index = script_group(s, SCRIPT_FAST, "fast")->last;
+	s->held.when = cuts_off_sender;
+	script_send(s, sender, "COMMIT");
+	client_sleep(s->client, 8000 * MS);
+	script_run(s, listener, "LISTEN c");
+	script_run(
+	    s, listener, "UPDATE fast SET v = 2 WHERE k = 1; NOTIFY c, '2'");
+	script_run(s, listener, "SELECT 1");
+	s->held.when = NULL;
+	script_await(s, sender);
+	if (!s->abandoned &&
+	    client_query(&listener->client, &r, &started, "SELECT 1") &&
+	    r.n_notified)
+		run_fail(s->client->run,
+		    "a notification arrived after that of a later commit");
 }
 
 /* ---- a search for a leader whose turns end early ---- */
@@ -297,9 +380,12 @@ work(struct client *c)
 	script_insist(
 	    c, "search_in_short_turns", search_in_short_turns, ATTEMPTS);
 	script_insist(
-	    c, "join_during_first_read", join_during_first_read, 2 * ATTEMPTS);
+	    c, "join_during_first_read", join_during_first_read, ATTEMPTS);
 	script_insist(c, "retry_after_leaving", retry_after_leaving, ATTEMPTS);
 	script_insist(c, "write_after_slot", write_after_slot, ATTEMPTS);
+	script_insist(c, "drop_behind_fence", drop_behind_fence, ATTEMPTS);
+	script_insist(
+	    c, "notification_overtaken", notification_overtaken, ATTEMPTS);
 	while (c->run->phase == RUN_WORK)
 		client_sleep(c, 1000 * MS);
 }
@@ -318,7 +404,7 @@ check(struct client *c)
 const struct scenario scenario_rare_races = {
     .name = "rare_races",
     .claim =
-	"late replies stay correct across elections, moves and new columns",
+	"late messages stay harmless across elections, moves and new columns",
     .clients = 1,
     .faults_not = CHAOS_ALL,
     .think_us = MS,

@@ -62,6 +62,7 @@ struct script {
 	uint32_t drawn_at;  /* the node that got the last DRAW */
 	cl_stamp deleted;   /* a time before a DELETE of the script */
 	uint32_t successor; /* of script_lead_at() */
+	uint64_t index;     /* a log position, for held.when */
 };
 
 void script_shape(struct fleet_conf *f);

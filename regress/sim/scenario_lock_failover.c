@@ -76,20 +76,11 @@ expect_blocked(struct script *s, const char *sql)
 		    s->client->run, "%s: %s passed a table lock", s->name, sql);
 }
 
-static struct script_session *
-at_first_gateway(struct script *s)
-{
-	struct script_session *x = script_session(s);
-
-	x->client.by_gateway = 1;
-	return x;
-}
-
 /* The second manager dies right after its first grant. */
 static void
 successive_managers(struct script *s)
 {
-	struct script_session *holder = at_first_gateway(s),
+	struct script_session *holder = script_at_first_gateway(s),
 			      *leaver = script_session(s),
 			      *other = script_session(s);
 
@@ -123,7 +114,7 @@ table_lock_after_failover(struct script *s)
 static void
 manager_and_gateway(struct script *s)
 {
-	struct script_session *holder = at_first_gateway(s),
+	struct script_session *holder = script_at_first_gateway(s),
 			      *other = script_session(s);
 	uint64_t crashed;
 
@@ -145,7 +136,8 @@ row_lock_of_dead_gateway(struct script *s)
 {
 	uint64_t crashed;
 
-	script_run(s, at_first_gateway(s), "BEGIN; UPDATE three SET v = 1");
+	script_run(
+	    s, script_at_first_gateway(s), "BEGIN; UPDATE three SET v = 1");
 	fleet_crash_gateway(&s->fleet->gateways[0], true, 5 * SECOND);
 	crashed = now(s);
 	script_run(s, NULL, "UPDATE three SET v = 2");
@@ -163,7 +155,7 @@ is_commit(const struct script *s, const struct script_frame *f)
 static void
 commit_of_dead_gateway(struct script *s)
 {
-	struct script_session *x = at_first_gateway(s);
+	struct script_session *x = script_at_first_gateway(s);
 	uint64_t crashed;
 
 	script_run(s, x,
@@ -190,7 +182,7 @@ is_ready(const struct script *s)
 static void
 restarted_node(struct script *s)
 {
-	struct script_session *holder = at_first_gateway(s),
+	struct script_session *holder = script_at_first_gateway(s),
 			      *reader = script_session(s);
 
 	script_run(s, reader,
@@ -212,7 +204,7 @@ restarted_node(struct script *s)
 static void
 restart_before_grant(struct script *s)
 {
-	struct script_session *holder = at_first_gateway(s),
+	struct script_session *holder = script_at_first_gateway(s),
 			      *first = script_session(s);
 
 	script_run(s, first, "BEGIN; LOCK fast IN ROW EXCLUSIVE MODE");
@@ -231,7 +223,7 @@ restart_before_grant(struct script *s)
 static void
 unreached_node(struct script *s)
 {
-	struct script_session *holder = at_first_gateway(s),
+	struct script_session *holder = script_at_first_gateway(s),
 			      *writer = script_session(s);
 	struct sim_pg_result r;
 	uint64_t started;

@@ -15,15 +15,6 @@
 	"SELECT count(*) FROM pg_logical_slot_get_changes('s', NULL, NULL) "   \
 	"WHERE data ~ '" table "'"
 
-static struct script_session *
-at_first_gateway(struct script *s)
-{
-	struct script_session *x = script_session(s);
-
-	x->client.by_gateway = 1;
-	return x;
-}
-
 /* ---- a coordinator that leads again in a later term ---- */
 
 /* invariants.c fails the run if the later term commits the first attempt. */
@@ -71,7 +62,7 @@ column_unknown_at_commit(struct script *s)
 	    "0; "
 	    "INSERT INTO o (k, known) VALUES (1, 1)");
 	s->held.when = script_brings_catalog;
-	script_run(s, at_first_gateway(s),
+	script_run(s, script_at_first_gateway(s),
 	    "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT k FROM o WHERE known > "
 	    "0; "
 	    "INSERT INTO o (k, added) VALUES (2, 1); COMMIT");
@@ -110,7 +101,7 @@ create_mover(struct script *s)
 static void
 move_to_fast(struct script *s)
 {
-	script_run(s, at_first_gateway(s),
+	script_run(s, script_at_first_gateway(s),
 	    arena_printf(s->client->arena,
 		"ALTER TABLE mover SET (nodes = '%u')",
 		script_member(s, SCRIPT_FAST)));
@@ -155,7 +146,7 @@ static void
 join_during_first_read(struct script *s)
 {
 	struct script_session *reader = script_session(s);
-	struct script_session *writer = at_first_gateway(s);
+	struct script_session *writer = script_at_first_gateway(s);
 	bool joined = false;
 
 	create_mover(s);
@@ -199,14 +190,15 @@ brings_later_time(const struct script *s, const struct script_frame *f)
 static void
 write_after_slot(struct script *s)
 {
-	struct script_session *owner = at_first_gateway(s);
+	struct script_session *owner = script_at_first_gateway(s);
 	struct script_session *writer = script_session(s);
 
 	script_create(s, "slow", SLOW_NODE, 1);
 	script_run(s, writer, "TABLE slow");
 	s->held.when = brings_later_time;
 	script_hurry(s, SCRIPT_FAST, 420);
-	script_run(s, at_first_gateway(s), "UPDATE fast SET v = 1 WHERE k = 1");
+	script_run(
+	    s, script_at_first_gateway(s), "UPDATE fast SET v = 1 WHERE k = 1");
 	script_send(s, owner, CREATE_SLOT);
 	client_sleep(s->client, 100 * MS);
 	s->abandoned |= owner->busy;
@@ -275,7 +267,7 @@ static void
 notification_overtaken(struct script *s)
 {
 	struct script_session *sender = script_session(s);
-	struct script_session *listener = at_first_gateway(s);
+	struct script_session *listener = script_at_first_gateway(s);
 	struct sim_pg_result r;
 	uint64_t started;
 

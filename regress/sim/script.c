@@ -192,6 +192,15 @@ script_session(struct script *s)
 	return x;
 }
 
+struct script_session *
+script_at_first_gateway(struct script *s)
+{
+	struct script_session *x = script_session(s);
+
+	x->client.by_gateway = 1;
+	return x;
+}
+
 static void
 send_fiber(void *arg)
 {
@@ -379,8 +388,7 @@ script_play_all(struct client *c, const struct named_script *all, size_t count)
 	}
 	for (size_t i = 0; i < count; i++)
 		if (!completed[i])
-			run_fail(c->run, "%s was abandoned in every round",
-			    all[i].name);
+			script_insist(c, all[i].name, all[i].play, 1);
 	while (c->run->phase == RUN_WORK)
 		client_sleep(c, 1000 * MS);
 }

@@ -95,6 +95,7 @@ void script_play_all(
 
 /* A new session at the second gateway. It has seen no timestamp yet. */
 struct script_session *script_session(struct script *s);
+struct script_session *script_at_first_gateway(struct script *s);
 /* Sends SQL without waiting for its result. */
 void script_send(struct script *s, struct script_session *x, const char *sql);
 /* Waits for that result. Returns it, or NULL if the script is abandoned. */

@@ -5,6 +5,7 @@
 
 #include <sys/socket.h>
 
+#include "base/keepalive.h"
 #include "base/net.h"
 #include "base/tls.h"
 #include "base/world_real.h"
@@ -144,6 +145,8 @@ void sock_start_tls(
 void sock_stop(struct sock *s);
 /* Everything, but not from a callback. Idempotent; zeroed counts as closed. */
 void sock_close(struct sock *s);
+/* Sets TCP_NODELAY and the keepalive options; nothing for unix sockets. */
+void sock_tune(int fd, const struct keepalive *k);
 void sock_reading(struct sock *s, bool on);
 /* Writes what the system takes; asks for `writable` if not all. */
 enum sock_result sock_flush(struct sock *s);

@@ -26,18 +26,33 @@
 #define PIECE           (3 * RECORD)
 #define NOTIFY_RETRY_US 10000u
 
-/* TCP_NODELAY, keepalive; nothing for unix sockets. */
-static void
-tune(int fd)
+/* Linux refuses larger values. */
+#define KEEPALIVE_SECS_MAX  32767
+#define KEEPALIVE_COUNT_MAX 127
+
+static int
+option_value(int wanted, int usual, int most)
 {
-	static const struct {
+	if (!wanted)
+		return usual;
+	return wanted < most ? wanted : most;
+}
+
+void
+sock_tune(int fd, const struct keepalive *k)
+{
+	const struct {
 		int level, name, value;
 	} options[] = {
 	    {IPPROTO_TCP, TCP_NODELAY, 1},
 	    {SOL_SOCKET, SO_KEEPALIVE, 1},
-	    {IPPROTO_TCP, TCP_KEEPIDLE, 10},
-	    {IPPROTO_TCP, TCP_KEEPINTVL, 5},
-	    {IPPROTO_TCP, TCP_KEEPCNT, 4},
+	    {IPPROTO_TCP, TCP_KEEPIDLE,
+		option_value(k->idle_secs, 10, KEEPALIVE_SECS_MAX)},
+	    {IPPROTO_TCP, TCP_KEEPINTVL,
+		option_value(k->interval_secs, 5, KEEPALIVE_SECS_MAX)},
+	    {IPPROTO_TCP, TCP_KEEPCNT,
+		option_value(k->count, 4, KEEPALIVE_COUNT_MAX)},
+	    {IPPROTO_TCP, TCP_USER_TIMEOUT, k->user_timeout_ms},
 	};
 
 	/* A unix socket refuses some of them, which does not matter. */
@@ -432,7 +447,7 @@ sock_open(struct sock *s, struct world *w, int fd)
 	s->out = evbuffer_new();
 	ASSERT(s->in && s->out);
 	evutil_make_socket_nonblocking(fd);
-	tune(fd);
+	sock_tune(fd, &(struct keepalive){0});
 	attach(s, bufferevent_socket_new(world_real_base(w), fd, 0));
 	s->plain = event_new(
 	    world_real_base(w), fd, EV_READ | EV_PERSIST, plain_read_ev, s);

@@ -168,6 +168,13 @@ stream_end_input(struct stream *s)
 	stream_gone(s, false);
 }
 
+void
+stream_set_keepalive(struct stream *s, const struct keepalive *k)
+{
+	if (s->ops->set_keepalive)
+		s->ops->set_keepalive(s, k);
+}
+
 const char *
 stream_peer(const struct stream *s)
 {

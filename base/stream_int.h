@@ -3,6 +3,7 @@
 #ifndef BASE_STREAM_INT_H
 #define BASE_STREAM_INT_H
 
+#include "base/keepalive.h"
 #include "base/stream.h"
 
 #define STREAM_MAGIC 0x5354524du
@@ -19,6 +20,8 @@ struct stream_ops {
 	void (*close)(struct stream *s);
 	/* Bytes that have left `out` but are not sent yet.  May be NULL. */
 	size_t (*in_transit)(const struct stream *s);
+	/* May be NULL. */
+	void (*set_keepalive)(struct stream *s, const struct keepalive *k);
 };
 
 struct stream {

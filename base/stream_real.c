@@ -22,6 +22,7 @@ struct real_stream {
 	bool closing;
 	bool said_end; /* our end of file is sent */
 	struct timer linger;
+	struct keepalive keepalive;
 };
 
 struct stream_listener {
@@ -163,7 +164,19 @@ in_transit(const struct stream *s)
 	return sock_in_transit(&r->sock);
 }
 
+static void
+set_keepalive(struct stream *s, const struct keepalive *k)
+{
+	struct real_stream *r = real_of(s);
+
+	if (memcmp(&r->keepalive, k, sizeof *k) == 0 || r->sock.fd < 0)
+		return;
+	r->keepalive = *k;
+	sock_tune(r->sock.fd, k);
+}
+
 static const struct stream_ops real_ops = {
+    .set_keepalive = set_keepalive,
     .refill = refill,
     .push = push,
     .close = real_close,

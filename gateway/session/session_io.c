@@ -311,6 +311,9 @@ void
 gw_session_report(struct gw_session *s)
 {
 	gw_settings_report(s->settings, send_parameter, s);
+	if (s->stream)
+		stream_set_keepalive(
+		    s->stream, &gw_settings_derived(s->settings)->keepalive);
 }
 
 void

@@ -231,6 +231,21 @@ derive_planning(const struct gw_settings *s, struct gw_derived *d)
 	d->join_collapse_limit = (uint32_t)limit;
 }
 
+static struct keepalive
+keepalive_of(struct gw_settings *s)
+{
+	int64_t count = 0;
+
+	str_i64(str_c(now(s, "tcp_keepalives_count")), &count);
+	return (struct keepalive){
+	    .idle_secs =
+		(int)(gw_setting_ms(now(s, "tcp_keepalives_idle")) / 1000),
+	    .interval_secs =
+		(int)(gw_setting_ms(now(s, "tcp_keepalives_interval")) / 1000),
+	    .count = (int)count,
+	    .user_timeout_ms = (int)gw_setting_ms(now(s, "tcp_user_timeout"))};
+}
+
 static void
 derive(struct gw_settings *s)
 {
@@ -285,6 +300,7 @@ derive(struct gw_settings *s)
 	d->track_statements =
 	    strcmp(now(s, "pg_stat_statements.track"), "none") != 0;
 	d->track_utilities = on(s, "pg_stat_statements.track_utility");
+	d->keepalive = keepalive_of(s);
 	d->work_mem = bytes(s, "work_mem");
 	d->statement_atomicity = on(s, "skaidb.statement_atomicity");
 }

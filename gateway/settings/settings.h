@@ -8,6 +8,7 @@
 #define GATEWAY_SETTINGS_SETTINGS_H
 
 #include "base/err.h"
+#include "base/keepalive.h"
 #include "expr/text/charset.h"
 #include "expr/type.h"
 #include "sql/ast/ast.h"
@@ -46,6 +47,7 @@ struct gw_derived {
 	bool statement_atomicity;
 	uint64_t slow_us; /* log_min_duration_statement; UINT64_MAX: off */
 	bool track_statements, track_utilities; /* pg_stat_statements */
+	struct keepalive keepalive;             /* the tcp_* parameters */
 };
 
 /* Facts that some read-only parameters show. */

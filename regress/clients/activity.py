@@ -155,4 +155,26 @@ def force_wins_against_a_pool_that_reconnects() -> None:
         t.join()
 
 
+def seconds_to_keepalive(c: w.Conn) -> float:
+    """Reads the timer of the server's socket; -1 while another timer runs."""
+    ports = [c.sock.getpeername()[1], c.sock.getsockname()[1]]
+    with open("/proc/net/tcp", encoding="ascii") as sockets:
+        for fields in map(str.split, list(sockets)[1:]):
+            timer, ticks = fields[5].split(":")
+            if [int(end[-4:], 16) for end in fields[1:3]] == ports and timer == "02":
+                return int(ticks, 16) / os.sysconf("SC_CLK_TCK")
+    return -1
+
+
+@claim
+def keepalive_parameters_reach_the_socket() -> None:
+    c = w.Conn(options="-c tcp_keepalives_idle=500")
+    for sql, seconds in (("select", 500), ("set tcp_keepalives_idle = '1h'", 3600),
+                         ("begin; set local tcp_keepalives_idle = 900", 900),
+                         ("commit", 3600), ("reset all", 500)):
+        equal(w.error(c.query(sql)), {})
+        wait_for(lambda due=seconds: due - 60 < seconds_to_keepalive(c) <= due, 30, sql)
+    c.close()
+
+
 main()

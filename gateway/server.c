@@ -110,6 +110,8 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	out->worker.fast.key_leases = conf_bool(c, "fast_path.key_leases");
 	out->worker.speculates = conf_bool(c, "fast_path.speculation");
 	out->worker.fast.batches = conf_bool(c, "fast_path.batches");
+	if (!conf_bool(c, "shortcuts"))
+		gw_conf_without_shortcuts(&out->worker);
 	out->worker.row_size_max = (size_t)conf_int(c, "row_size_max");
 	out->worker.statement_timeout_us =
 	    (uint64_t)conf_int(c, "storage.statement_timeout_secs") * 1000000;

@@ -62,6 +62,10 @@ struct gw_server_conf {
 	    {"insert_batch", CONF_BYTES, "8MB", 1 << 16, 1 << 28, "SIZE",      \
 		"Amount of row data that COPY and INSERT buffer before they "  \
 		"write it as one batch."},                                     \
+	    {"shortcuts", CONF_BOOL, "on", 0, 0, NULL,                         \
+		"Off turns off every fast_path option, pushdown, read-ahead, " \
+		"cached rows and predictions about routines. Statements get "  \
+		"much slower. Turn off only for diagnosis."},                  \
 	    {"fast_path.at_leader", CONF_BOOL, "on", 0, 0, NULL,               \
 		"A leader evaluates and commits a change of one row. Turn "    \
 		"off only for diagnosis."},                                    \

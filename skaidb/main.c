@@ -162,6 +162,8 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	    (uint64_t)conf_int(c, "storage.history_retention");
 	out->auto_rebuild = conf_bool(c, "storage.auto_rebuild");
 	out->engine_threads = st_conf_threads(c);
+	if (!conf_bool(c, "shortcuts"))
+		st_conf_without_shortcuts(out);
 	out->statement_timeout_us =
 	    (uint64_t)conf_int(c, "storage.statement_timeout_secs") * 1000000;
 }

@@ -3,6 +3,7 @@
 #include "sql/bind/privilege.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/prediction.h"
 #include "sql/routine/effects.h"
 #include "sql/trigger/fire.h"
 
@@ -128,6 +129,7 @@ sql_insert_begin(struct arena *a, const struct sql_env *env,
     struct sql_source *src, struct sql_inserter **out)
 {
 	struct sql_inserter *in = NEW(a, struct sql_inserter);
+	struct sql_need *target = NEW(a, struct sql_need);
 
 	*out = NULL;
 	in->instead = cl_find(env->catalog, CL_VIEW, t->id) != NULL;
@@ -148,11 +150,12 @@ sql_insert_begin(struct arena *a, const struct sql_env *env,
 	in->plan.change = &in->change;
 	in->plan.triggers_run_sql =
 	    sql_triggers_run_sql(a, env, t, CL_TRIGGER_INSERT);
-	in->plan.effects = sql_routine_effects(a, env,
-	    &(struct sql_need){
-		.kind = CL_TABLE, .id = t->id, .privileges = CL_INSERT});
+	*target = (struct sql_need){
+	    .kind = CL_TABLE, .id = t->id, .privileges = CL_INSERT};
+	in->plan.effects = sql_routine_effects(a, env, target);
 	in->plan.settings_vary = true;
 	TRY(sql_exec_new(a, env, &in->plan, NULL, src, &in->exec));
+	sql_prediction_watch(in->exec, target);
 	in->scratch = arena_new(in->exec->arena, "row");
 	in->row = NEW_N(a, struct val, t->n_columns + 1);
 	sql_batch_init(&in->batch, in->exec, &in->change);
@@ -196,7 +199,9 @@ sql_insert_where(struct sql_inserter *in, const struct sql_expr *where)
 			    STR_FMT(in->change.table->columns[i].name));
 	TRY(sql_coerce_bool(&b, in->where, "WHERE", &in->where));
 	sql_bind_need(&b, CL_TABLE, in->change.table->id, CL_INSERT);
-	if (sql_routine_effects(in->arena, b.env, b.needs) & SQL_TOUCHES_TARGET)
+	in->plan.effects |=
+	    b.effects | sql_routine_effects(in->arena, b.env, b.needs);
+	if (in->plan.effects & SQL_TOUCHES_TARGET)
 		in->exec->src->stepwise = true;
 	in->where = sql_fold(in->exec, in->where);
 	return NULL;

@@ -4,10 +4,12 @@
 #include "sql/bind/modify/carried.h"
 #include "sql/bind/user_type.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/prediction.h"
 #include "sql/explain/explain.h"
 #include "sql/parse/newer_syntax.h"
 #include "sql/plan/point.h"
 #include "sql/plan/session_use.h"
+#include "sql/plan/xmin_order.h"
 #include "sql/rewrite/database_update.h"
 #include "sql/routine/call.h"
 #include "sql/routine/effects.h"
@@ -234,6 +236,7 @@ prepare_query(
 	else if (p->plan->change && p->plan->change->n_returning)
 		note_collations(b->arena, p->plan->change->returning,
 		    p->plan->change->n_returning, p);
+	TRY(sql_check_xmin_order(b, p->plan));
 	TRY(sql_rewrite_queries(b));
 	sql_finish_changes(b, p->plan);
 	if (b->env->for_cursor && p->plan->query)
@@ -534,6 +537,7 @@ sql_open(struct arena *a, const struct sql_env *env,
 	c->arena = a;
 	c->prepared = p;
 	TRY(sql_exec_new(a, env, p->plan, params, src, &c->exec));
+	sql_prediction_watch(c->exec, p->needs);
 	e = sql_check_searches(c->exec);
 	/* Key ranges take the parameters of the first fetch. */
 	if (!e && (p->writes || !(p->plan->effects & SQL_OTHERS_SET_CONFIG)))

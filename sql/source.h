@@ -320,6 +320,9 @@ struct sql_source {
 	/* Counts the read requests sent to nodes so far. May be NULL. */
 	uint64_t *round_trips;
 	struct sql_usage *usage; /* sql/access/usage.h; may be NULL */
+	/* The run of its statement (sql/exec/prediction.h), or NULL. */
+	const struct sql_exec *run;
+	bool wrote; /* the statement has changed a row */
 };
 
 #endif

@@ -101,6 +101,7 @@ struct sql_env {
 	const struct sql_trigger_data *trigger;
 	void (*notice)(void *arg, struct err *e); /* WARNING, NOTICE */
 	void *notice_arg;
+	bool no_predictions; /* routines may do anything (routine/effects.h) */
 };
 
 /* Statements of a string, in order; none for an empty one. Text must be valid

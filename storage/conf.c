@@ -71,6 +71,9 @@ const struct conf_item st_conf_items[] = {
     {"max_clock_skew", CONF_DURATION, "500ms", 500000, 500000, "TIME",
 	"Largest tolerated difference between the clocks of two nodes. It "
 	"cannot be changed."},
+    {"shortcuts", CONF_BOOL, "on", 0, 0, NULL,
+	"Off turns off the scan cache, parallel commit, inline reads and "
+	"writes, and the reuse of scanned rows. Turn off only for diagnosis."},
     {"cluster.key_file", CONF_TEXT, "", 0, 0, "FILE",
 	"File with the secret key that all nodes and gateways of a cluster "
 	"share, at least 64 hexadecimal digits; empty: cluster.key in the "
@@ -257,6 +260,14 @@ st_conf_defaults(struct st_conf *c)
 }
 
 void
+st_conf_without_shortcuts(struct st_conf *c)
+{
+	c->scan_cache_bytes = 0;
+	c->inline_reads = c->inline_writes = c->parallel_commit = false;
+	c->no_shortcuts = true;
+}
+
+void
 st_conf_read(const struct conf *c, struct st_conf *out)
 {
 	st_conf_defaults(out);
@@ -290,6 +301,8 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->inline_reads = conf_bool(c, "storage.inline_reads");
 	out->inline_writes = conf_bool(c, "storage.inline_writes");
 	out->parallel_commit = conf_bool(c, "storage.parallel_commit");
+	if (!conf_bool(c, "shortcuts"))
+		st_conf_without_shortcuts(out);
 	out->statement_timeout_us =
 	    (uint64_t)conf_int(c, "storage.statement_timeout_secs") * 1000000;
 	out->retry_window_us = (uint64_t)conf_int(c, "storage.retry_window");

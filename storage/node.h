@@ -59,6 +59,7 @@ struct st_conf {
 	bool inline_writes;
 	bool parallel_commit;
 	bool auto_rebuild; /* after damage: member/successor.h */
+	bool no_shortcuts; /* st_conf_without_shortcuts */
 
 	uint64_t statement_timeout_us; /* upper bound of a request's work */
 	uint64_t retry_window_us;
@@ -124,6 +125,8 @@ struct st_observer {
 };
 
 void st_conf_defaults(struct st_conf *c);
+/* Applies shortcuts = off (doc/internals/shortcuts.md). */
+void st_conf_without_shortcuts(struct st_conf *c);
 
 /* Settings that the embedded server has too. */
 /* clang-format off */

@@ -110,6 +110,7 @@ struct pl_rows {
 	struct pl_walk *rest;
 	uint64_t batch;
 	const struct pl_stmt *loop;
+	bool predicted; /* the loop is expected to set no parameter */
 };
 
 enum pl_flow { PL_FLOW_NEXT, PL_FLOW_EXIT, PL_FLOW_CONTINUE, PL_FLOW_RETURN };
@@ -286,8 +287,8 @@ struct err *gw_pl_walk_begin(struct pl_frame *f, struct arena *a,
 struct err *gw_pl_walk_adopt(struct pl_frame *f, struct arena *a,
     struct gw_portal *p, struct pl_walk *w);
 /* Whether the loop could notice that its query runs to its end first. */
-bool gw_pl_loop_observes(struct pl_frame *f, const struct pl_stmt *loop,
-    const struct gw_plan *query);
+bool gw_pl_loop_observes(
+    struct pl_frame *f, struct pl_rows *rows, const struct gw_plan *query);
 void gw_pl_walk_end(
     struct pl_frame *f, const struct pl_stmt *s, struct pl_walk *w);
 

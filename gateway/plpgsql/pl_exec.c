@@ -1,5 +1,6 @@
 /* Control flow: blocks, exception handlers and conditionals. */
 #include "gateway/plpgsql/frame.h"
+#include "gateway/session/misprediction.h"
 
 #define CASE_NOT_FOUND "20000"
 /* A nested SQL statement needs this much stack for itself. */
@@ -40,6 +41,7 @@ find_handler(struct pl_frame *f, struct arena *a, const struct pl_stmt *s,
     const struct err *e)
 {
 	if (e->severity != ERR_ERROR || gw_speculating(f->session) ||
+	    gw_is_mispredicted(f->session) ||
 	    gw_session_info(f->session).disconnected ||
 	    gw_stmt_breathe(gw_session_stmt(f->session), a))
 		return NULL;

@@ -2,6 +2,7 @@
 #include "expr/array/array.h"
 #include "expr/record/record.h"
 #include "gateway/plpgsql/frame.h"
+#include "gateway/session/misprediction.h"
 #include "sql/plan/session_use.h"
 #include "sql/routine/effects.h"
 
@@ -57,7 +58,7 @@ batch_size(const struct pl_frame *f, uint64_t usual)
  */
 bool
 gw_pl_loop_observes(
-    struct pl_frame *f, const struct pl_stmt *loop, const struct gw_plan *query)
+    struct pl_frame *f, struct pl_rows *rows, const struct gw_plan *query)
 {
 	const struct sql_prepared *pr = query->prepared;
 	struct sql_env env = {0};
@@ -68,11 +69,16 @@ gw_pl_loop_observes(
 		return true;
 	if (!pr->calls_routines && !sql_reads_settings(pr->plan))
 		return false;
+	if (!gw_predicts(f->session))
+		return true;
 	gw_session_env(f->session, query->catalog, &ex, path, &env);
 	if (pr->calls_routines &&
 	    sql_routine_effects(f->scratch, &env, pr->needs))
 		return true;
-	return sql_body_sets_config(f->scratch, &env, loop->body_text);
+	if (sql_body_sets_config(f->scratch, &env, rows->loop->body_text))
+		return true;
+	rows->predicted = sql_reads_settings(pr->plan);
+	return false;
 }
 
 /* The query runs to its end at once, unless the loop could notice that. */
@@ -319,9 +325,16 @@ gw_pl_loop(struct pl_frame *f, struct arena *a, const struct pl_stmt *s)
 	    s->kind > PL_FOR_INTEGER ? arena_new(f->in->arena, "loop") : NULL;
 	struct loop l = {.stmt = s};
 	struct err *e = open_loop(f, own, &l);
+	/* PostgreSQL also computes the first batch before the body runs. */
+	const bool early =
+	    l.rows.predicted && l.rows.n > batch_size(f, FIRST_BATCH);
 
+	if (early)
+		gw_fix_settings(f->session, true);
 	if (!e)
 		e = iterate(f, &l);
+	if (early)
+		gw_fix_settings(f->session, false);
 	if (e)
 		e = err_copy(a, e);
 	gw_pl_walk_end(f, s, &l.walk);

@@ -144,14 +144,14 @@ gw_pl_check_writes(
 
 static bool
 is_read_in_batches(
-    struct pl_frame *f, const struct gw_plan *plan, const struct pl_rows *rows)
+    struct pl_frame *f, const struct gw_plan *plan, struct pl_rows *rows)
 {
 	const struct sql_prepared *pr = plan->prepared;
 
 	if (!rows->rest || pr->writes || pr->utility ||
 	    pr->stmt->kind != SQL_STMT_SELECT)
 		return false;
-	return gw_pl_loop_observes(f, rows->loop, plan);
+	return gw_pl_loop_observes(f, rows, plan);
 }
 
 struct err *

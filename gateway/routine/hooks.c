@@ -2,6 +2,7 @@
 #include "expr/record/record.h"
 #include "gateway/routine/invocation.h"
 #include "gateway/routine/routine.h"
+#include "gateway/session/misprediction.h"
 #include "gateway/session/speculate.h"
 #include "sql/ast/ast_trigger.h"
 
@@ -82,7 +83,7 @@ close_ev(void *state)
 
 static const struct ex_set set_of_results = {open_ev, next_ev, close_ev};
 const struct ex_routines gw_routines = {
-    call_ev, &set_of_results, gw_speculation_admit};
+    call_ev, &set_of_results, gw_admit_builtin};
 
 struct err *
 gw_routine_trigger(void *arg, struct arena *a,

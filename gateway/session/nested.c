@@ -253,34 +253,6 @@ gw_nested_uses_table(struct gw_portal *p, uint32_t table)
 	return false;
 }
 
-/* A write may depend on any table through its constraints and triggers. */
-static bool
-depends_on(struct gw_portal *p, const struct gw_portal *outer)
-{
-	const struct sql_prepared *pr = p->plan->prepared;
-
-	for (const struct sql_need *n = pr->needs; n; n = n->next)
-		if (n->kind == CL_TABLE && uses_table(outer, p->arena, n->id))
-			return true;
-	return pr->writes;
-}
-
-void
-gw_nested_opened(struct gw_portal *p)
-{
-	for (const struct gw_activation *act = p->session->nesting.routine;
-	     act && !act->trigger && !act->read_only; act = act->outer) {
-		const struct gw_portal *outer =
-		    CONTAINER(act->stmt, struct gw_portal, stmt);
-
-		if (!outer->source || outer->source->stepwise)
-			continue;
-		if (outer->plan->prepared->writes ||
-		    outer->plan->prepared->utility)
-			outer->source->stepwise = depends_on(p, outer);
-	}
-}
-
 /* ---- notices ---- */
 
 struct err *

@@ -20,6 +20,7 @@ struct gw_activation {
 	struct gw_portal *reads_as;
 	uint32_t depth, trigger_depth;
 	bool may_commit;
+	int fixed_settings; /* open brackets of gw_fix_settings */
 };
 
 /* Brackets a run. After an error (54001), gw_activation_end is not due. */

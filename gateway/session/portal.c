@@ -7,6 +7,7 @@
 #include "gateway/schema/journal.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/misprediction.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/restart.h"
 #include "gateway/session/speculate.h"
@@ -21,6 +22,7 @@
 #include "gateway/txn/reads.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
+#include "sql/exec/prediction.h"
 #include "sql/plan/session_use.h"
 #include "sql/trigger/fire.h"
 
@@ -220,6 +222,7 @@ set_env(struct gw_session *s, struct gw_portal *p)
 	gw_session_env(s, p->plan->catalog, &p->ex, p->path, &p->env);
 	p->env.may_use_index = may_use_index;
 	p->env.may_use_index_arg = p;
+	p->env.no_predictions = !gw_predicts(s);
 	p->env.may_route = gw_txn_may_route;
 	p->env.formats = p->run->formats;
 	p->env.n_formats = p->run->n_formats;
@@ -415,6 +418,10 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	pr = p->plan->prepared;
 	set_env(s, p);
 	TRY(fit_params(p));
+	if (s->nesting.routine)
+		TRY(gw_admit_statement(p));
+	if (p->env.no_predictions)
+		pr = sql_without_predictions(p->arena, pr);
 	/* Their routines may run after the statement's last write. */
 	if (pr->triggers_run_sql || (pr->calls_routines && pr->indivisible))
 		TRY(gw_nested_block(s, p->arena));
@@ -427,8 +434,6 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 		p->run->snapshot->renewable =
 		    !pr->utility && p->run->restarts < TABLE_RESTARTS_MAX;
 	p->run->opened = true;
-	if (s->nesting.routine)
-		gw_nested_opened(p);
 	if (pr->utility)
 		return run_command(s, p);
 	p->source = pr->as_of ? gw_travel_source(s, p)
@@ -719,6 +724,7 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	struct gw_settings_span span;
 	struct err *e;
 
+	p->run->no_predictions |= !gw_predicts(s);
 	p->run->outer = s->nesting.portal;
 	p->run->depth =
 	    p->run->outer ? (uint16_t)(p->run->outer->run->depth + 1) : 0;
@@ -778,6 +784,8 @@ gw_portal_run(
 		return NULL;
 	p->pauses |= max_rows > 0;
 	e = run_statement(s, p, &(struct request){.max_rows = max_rows}, more);
+	s->nesting.no_predictions |= gw_is_mispredicted(s);
+	s->nesting.mispredicted = 0;
 	/* A block that is left is implicit: Sync or the error ends it. */
 	s->nesting.promoted = false;
 	s->nesting.own_source = NULL;

@@ -4,6 +4,7 @@
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/session/descriptors.h"
+#include "gateway/session/misprediction.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/txn/conflict.h"
@@ -92,6 +93,21 @@ for_snapshot(struct gw_portal *p, const struct restart *r)
 	return true;
 }
 
+/* A statement restarts at most once for this reason. */
+static bool
+for_misprediction(
+    struct gw_session *s, struct gw_portal *p, const struct restart *r)
+{
+	if (!gw_misprediction_arrived(s) || p->run->no_predictions ||
+	    p->spent || r->doer->spent ||
+	    (p->run->sent &&
+		(p->run->sink ? !p->run->sink->retract : !p->run->restartable)))
+		return false;
+	s->nesting.mispredicted = 0;
+	p->run->no_predictions = true;
+	return true;
+}
+
 /* A write conflict is limited by time, and a stale plan by count. */
 static bool
 may_restart(struct gw_session *s, struct gw_portal *p, const struct restart *r)
@@ -101,6 +117,8 @@ may_restart(struct gw_session *s, struct gw_portal *p, const struct restart *r)
 
 	if (!at->plan || at->plan->prepared->utility || at->stmt.applied)
 		return false;
+	if (gw_is_mispredicted(s))
+		return for_misprediction(s, p, r);
 	if (for_snapshot(p, r))
 		return true;
 	if (p->run->sent)

@@ -85,6 +85,7 @@ struct gw_portal_run {
 	 */
 	uint32_t checked_settings;
 	struct gw_portal *next_suspended; /* see gw_nesting.suspended */
+	bool no_predictions;              /* misprediction.h */
 };
 
 struct gw_savepoint {
@@ -126,6 +127,10 @@ struct gw_nesting {
 	struct gw_portal *suspended;
 	struct gw_speculation *speculation; /* speculate.c; NULL at first */
 	struct map *built_in; /* gw_nested_statements; NULL at first */
+	/* misprediction.h: the depth of the routine whose caller has to
+	 * restart, or 0; and whether a restart has ever been impossible. */
+	uint32_t mispredicted;
+	bool no_predictions;
 };
 
 struct gw_session {
@@ -221,6 +226,7 @@ struct gw_session {
 	struct gw_statement *unnamed;
 	struct gw_portal *unnamed_portal;
 	uint64_t transactions_ended; /* blocks, and statements outside them */
+	bool has_written; /* a statement that has ended (txn/txn_xid.h) */
 };
 
 /* ---- session_io.c ---- */

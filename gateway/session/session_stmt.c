@@ -17,6 +17,7 @@
 #include "sql/access/need.h"
 #include "sql/ast/event_tag.h"
 #include "sql/partition/cache.h"
+#include "sql/plan/methods.h"
 
 /* How long news of the catalog are waited for before an error is told: longer
  * than it takes to leave a node that hangs. */
@@ -215,6 +216,12 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	env->spill = &s->w->conf->spill;
 	env->no_pushdown = !gw_settings_derived(s->settings)->pushdown;
 	env->disabled = gw_settings_derived(s->settings)->disabled;
+	if (s->w->conf->no_shortcuts) {
+		env->no_pushdown = true;
+		env->disabled |= SQL_METHOD_MATERIAL | SQL_METHOD_MEMOIZE |
+				 SQL_METHOD_ASYNC_APPEND |
+				 SQL_METHOD_INDEXONLYSCAN;
+	}
 	env->join_collapse_limit =
 	    gw_settings_derived(s->settings)->join_collapse_limit;
 	if (gw_session_charset(s)->form != EX_FORM_UTF8)

@@ -69,6 +69,7 @@ gw_ahead_knows(const struct gw_stmt *s, const struct sql_scan_req *what,
 {
 	/* A locked row may be newer than the block's snapshot. */
 	return !(s->snapshot && s->snapshot->lasting) &&
+	       !s->worker->conf->no_shortcuts &&
 	       all_known(s->locks, what, keys, n) &&
 	       !feeds_unique_values(s, what);
 }

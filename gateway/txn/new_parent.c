@@ -3,6 +3,7 @@
 #include "cluster/key.h"
 #include "expr/table.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/worker/worker.h"
 
 /* Whether the foreign key holds at all times, and its columns form the parent's
  * primary key and a proper prefix of the child's. */
@@ -110,7 +111,7 @@ gw_new_parent_probe(
 	struct str prefix;
 	bool found;
 
-	if (!n)
+	if (!n || s->worker->conf->no_shortcuts)
 		return NULL;
 	prefix = key_prefix(a, w->table, n, w);
 	if (gw_rowlocks_prefix(s->locks, id, prefix) != GW_PREFIX_UNKNOWN ||

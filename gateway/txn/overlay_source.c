@@ -877,6 +877,8 @@ overlay_ahead(
 {
 	struct gw_overlay_source *os = gw_overlay_source_of(s);
 
+	if (os->src.stmt->worker->conf->no_shortcuts)
+		return;
 	os->assumes = may_assume(os, next);
 	os->has_assumed |= os->assumes;
 	if (os->rules.applied == GW_AT_COMMIT && !os->src.stmt->ops->guesses)
@@ -1065,7 +1067,8 @@ gw_overlay_source_expect(struct sql_source *s, const struct sql_plan *plan)
 {
 	bool whole;
 
-	if (plan && sql_may_change_by_tid(plan, &whole))
+	if (plan && !gw_source_of(s)->stmt->worker->conf->no_shortcuts &&
+	    sql_may_change_by_tid(plan, &whole))
 		gw_retained_enable(
 		    gw_source_of(gw_overlay_source_of(s)->cluster), whole);
 }

@@ -20,6 +20,14 @@
 #define READY_AGE_US (30u * 1000000u)
 
 void
+gw_conf_without_shortcuts(struct gw_conf *c)
+{
+	c->fast = (struct gw_fast_paths){0};
+	c->speculates = false;
+	c->no_shortcuts = true;
+}
+
+void
 gw_conf_defaults(struct gw_conf *c)
 {
 	*c = (struct gw_conf){

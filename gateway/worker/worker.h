@@ -36,10 +36,13 @@ struct gw_conf {
 		bool at_leader, proposal, message, watch, batches, validation,
 		    key_leases;
 	} fast;
-	bool speculates; /* session/speculate.h */
+	bool speculates;   /* session/speculate.h */
+	bool no_shortcuts; /* gw_conf_without_shortcuts */
 };
 /* Fills everything but seeds and the cluster key. */
 void gw_conf_defaults(struct gw_conf *c);
+/* Applies shortcuts = off (doc/internals/shortcuts.md). */
+void gw_conf_without_shortcuts(struct gw_conf *c);
 
 struct gw_worker {
 	uint32_t magic;

@@ -90,10 +90,10 @@ def result(cur, sql):
     return cur.fetchall() if cur.description else cur.rowcount
 
 
-def run_without(*off):
+def run_without(*off, options=None):
     gateway = cluster.gateways[0]
     gateway.terminate()
-    gateway.start(*["--fast-path-%s=off" % path for path in off])
+    gateway.start(*(options or ["--fast-path-%s=off" % path for path in off]))
     cluster.wait_works()
     c = cluster.connect()
     cur = c.cursor()
@@ -141,6 +141,7 @@ def a_domain_of_another_database_leaves_the_write_path_alone():
 def all_fast_paths_and_none_give_the_same_results():
     run_without()
     run_without("validation", *PATHS)
+    run_without(*PATHS, options=["--shortcuts=off"])
 
 
 @claim

@@ -188,6 +188,7 @@ void
 sql_count_change(
     struct sql_source *s, const struct cl_table *t, enum cl_count_kind kind)
 {
+	s->wrote = true;
 	if (s->usage)
 		counters_of(s->usage, cl_table_oid(t))[kind]++;
 }

@@ -40,6 +40,7 @@ struct sql_trigger_data {
 	struct str old_id, new_id; /* the bytes of ctid; empty if not needed */
 	/* The transition tables, with the visible columns only, or NULL. */
 	struct sql_store *old_rows, *new_rows;
+	bool batched; /* earlier rows of its statement may be unwritten */
 };
 
 #endif

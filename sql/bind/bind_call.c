@@ -91,16 +91,19 @@ runs_statements(const struct ex_func *f)
 		   strcmp(f->name, "ts_stat") == 0 || f->ret == EX_XML);
 }
 
-/* After set_config, current_setting cannot be computed ahead of the rows. */
+/* After set_config, current_setting cannot be computed ahead of the rows.
+ * Nor can the functions that tell whether the transaction has written. */
 static const struct ex_func *
 follow_settings(struct sql_bind *b, const struct ex_func *f)
 {
+	const bool follows_writes = f->volatility == EX_STABLE && !f->stored &&
+				    strstr(f->name, "_if_assigned");
 	struct ex_func *late;
 
-	if (f->volatility == EX_VOLATILE)
+	if (f->volatility == EX_VOLATILE || follows_writes)
 		b->effects |= sql_builtin_effects(f->name);
-	if (!(b->effects & SQL_SETS_CONFIG) ||
-	    strcmp(f->name, "current_setting") != 0)
+	if (!follows_writes && (!(b->effects & SQL_SETS_CONFIG) ||
+				   strcmp(f->name, "current_setting") != 0))
 		return f;
 	late = arena_dup(b->arena, f, sizeof *f);
 	late->volatility = EX_VOLATILE;

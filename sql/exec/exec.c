@@ -204,6 +204,8 @@ void
 sql_exec_close(struct sql_exec *x)
 {
 	sql_close_nodes(x);
+	if (x->src && x->src->run == x)
+		x->src->run = NULL;
 	if (x->parent)
 		arena_free(x->work);
 	arena_free(x->arena);

@@ -167,9 +167,8 @@ draws_in_second_part(const struct expr *e, void *arg)
 }
 
 bool
-sql_parts_share_sequence(struct arena *a, const struct sql_plan *p)
+sql_returning_may_draw(const struct sql_plan *p)
 {
-	struct walk w = {.test = draws_in_second_part};
 	bool returns = false;
 
 	for (uint32_t i = 0; p->change && i < p->change->n_returning; i++)
@@ -179,7 +178,15 @@ sql_parts_share_sequence(struct arena *a, const struct sql_plan *p)
 
 		returns |= ch && ch->n_returning;
 	}
-	if (!returns)
+	return returns;
+}
+
+bool
+sql_parts_share_sequence(struct arena *a, const struct sql_plan *p)
+{
+	struct walk w = {.test = draws_in_second_part};
+
+	if (!sql_returning_may_draw(p))
 		return false;
 	w.parts = map_new(a);
 	return (p->calls_routines && p->effects & SQL_ROUTINE_DRAWS) ||

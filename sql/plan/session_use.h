@@ -9,6 +9,8 @@ struct sql_query;
 
 /* Whether a call in the statement may depend on a parameter. */
 bool sql_reads_settings(const struct sql_plan *p);
+/* Whether RETURNING, or a reader of its rows, may draw from a sequence. */
+bool sql_returning_may_draw(const struct sql_plan *p);
 /* Whether a change and a reader of its RETURNING rows may use one sequence. */
 bool sql_parts_share_sequence(struct arena *a, const struct sql_plan *p);
 /* Returns the form of a query whose reader runs other statements between its

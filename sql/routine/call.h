@@ -83,9 +83,13 @@ struct err *sql_body_check(
 /* ---- indirect calls ---- */
 
 /* Whether writing a row of t may run a routine through a default, a generated
- * column, a CHECK constraint or a domain. Triggers are not considered. */
+ * column, a CHECK constraint, a domain or the WHEN clause of a trigger. */
 bool sql_table_calls_routines(
     const struct cl_catalog *c, const struct cl_table *t);
+bool sql_when_calls_routines(const struct cl_trigger *t);
+/* Lists t and the tables that a write to it may change as well. */
+const struct cl_table **sql_tables_affected(struct arena *a,
+    const struct cl_catalog *c, const struct cl_table *t, uint32_t *n);
 /* Whether checking a value of this declared type may run a routine. */
 bool sql_type_calls_routines(const struct cl_catalog *c, uint32_t type);
 

@@ -1,9 +1,11 @@
 /* A body is bound only when it runs, so its effects are estimated from its
  * tokens: each name stands for every routine and relation that it could mean.
- * The estimate may be too large, which costs only speed. */
+ * An estimate that is too large costs speed, and one that is too small a
+ * restart of the statement. */
 #include "sql/routine/effects.h"
 
 #include "base/map.h"
+#include "base/mutate.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
@@ -11,9 +13,7 @@
 #include "sql/access/need.h"
 #include "sql/parse/lex.h"
 #include "sql/partition/tree.h"
-
-#define ANYTHING                                                               \
-	(SQL_SETS_CONFIG | SQL_USES_SEQUENCE_STATE | SQL_TOUCHES_TARGET)
+#include "sql/routine/call.h"
 
 struct search {
 	struct arena *arena;
@@ -22,10 +22,14 @@ struct search {
 	const struct cl_object **found;
 	uint32_t n, cap;
 	struct map *seen;
-	bool any_schema; /* a SET clause may have changed the search path */
+	bool any_schema; /* a routine may have changed the search path */
 	bool any_volatile;
-	bool callees_reached;
-	bool cascades; /* follow foreign key actions, defaults and checks */
+	bool callees_reached, domains_reached;
+	/* The text is expected only to compute. If it `acts` instead, the
+	 * search ends. */
+	bool only_computes, acts;
+	bool notifies; /* a routine raises a notice */
+	bool skips_cascades;
 	unsigned effects;
 };
 
@@ -47,6 +51,9 @@ sql_builtin_effects(const char *name)
 
 	if (is_one_of(name, setters))
 		return SQL_SETS_CONFIG;
+	if (strstr(name, "_to_xml") || strcmp(name, "ts_stat") == 0 ||
+	    strstr(name, "_if_assigned"))
+		return SQL_TOUCHES_TARGET;
 	return is_one_of(name, state) ? SQL_USES_SEQUENCE_STATE : 0;
 }
 
@@ -87,31 +94,45 @@ reach_stored(struct search *s, const struct cl_stored_sql *sql, bool relations)
 		    s, sql->references, sql->n_references, relations);
 }
 
-/* The routines that run for each row that is written to the table. */
 static void
-reach_row_routines(struct search *s, const struct cl_table *t)
+reach_domains(struct search *s)
 {
 	const struct cl_catalog *c = s->env->catalog;
 	const struct cl_object *o;
-	bool domains = false;
 
-	for (uint32_t i = 0; i < t->n_columns; i++) {
-		reach_references(s, t->columns[i].default_types,
-		    t->columns[i].n_default_types, false);
-		domains |= t->columns[i].domain != 0;
-	}
-	for (uint32_t i = 0; i < t->n_checks; i++)
-		reach_stored(s, &t->checks[i].condition, false);
-	for (size_t at = 0;
-	     domains && (o = cl_linked(c, CL_LINK_DOMAINS, 0, &at));) {
+	if (s->domains_reached)
+		return;
+	s->domains_reached = true;
+	for (size_t at = 0; (o = cl_linked(c, CL_LINK_DOMAINS, 0, &at));) {
 		if (!cl_id_is_temp(o->id) &&
-		    cl_object_database(c, o) != t->database)
+		    cl_object_database(c, o) != s->env->database)
 			continue;
 		reach_references(s, o->u.type.base.default_types,
 		    o->u.type.base.n_default_types, false);
 		for (uint32_t i = 0; i < o->u.type.n_checks; i++)
 			reach_stored(s, &o->u.type.checks[i].condition, false);
 	}
+}
+
+/* The routines that run for each row that is written to the table. */
+static void
+reach_row_routines(struct search *s, const struct cl_table *t)
+{
+	const struct cl_trigger *trigger;
+
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		const struct cl_column *c = &t->columns[i];
+
+		reach_references(
+		    s, c->default_types, c->n_default_types, false);
+		if (c->domain || ex_type_kind(c->type) > EX_KIND_ENUM)
+			reach_domains(s);
+	}
+	for (uint32_t i = 0; i < t->n_checks; i++)
+		reach_stored(s, &t->checks[i].condition, false);
+	for (size_t at = 0; (trigger = cl_trigger_each(
+				 s->env->catalog, cl_table_oid(t), &at));)
+		reach_stored(s, trigger->when, false);
 }
 
 static void
@@ -154,42 +175,46 @@ reach_cascades(struct search *s, const struct cl_table *t)
 		reach(s, cl_find(c, CL_TABLE, f->table));
 }
 
+/* `as_field`: the name follows a row, so it can only be a function of that row.
+ */
 static void
-reach_in_schema(struct search *s, uint32_t schema, struct str name)
+reach_in_schema(
+    struct search *s, uint32_t schema, struct str name, bool as_field)
 {
 	const struct cl_routine *r;
 
-	reach(s, cl_find_relation(s->env->catalog, schema, name));
+	if (!as_field && !s->only_computes)
+		reach(s, cl_find_relation(s->env->catalog, schema, name));
 	for (size_t at = 0;
 	     (r = cl_routine_each(s->env->catalog, schema, name, &at));)
-		reach_routine(s, r->id);
+		if (!as_field || r->n_args)
+			reach_routine(s, r->id);
 }
 
 static void
 reach_name(struct search *s, const char *qualifier, struct str name)
 {
 	const struct sql_env *env = s->env;
-	const struct cl_object *o;
+	const bool as_field = qualifier != NULL;
+	const struct cl_object *o = qualifier
+					? cl_find_name(env->catalog, CL_SCHEMA,
+					      env->database, str_c(qualifier))
+					: NULL;
 
-	if (qualifier) {
-		o = cl_find_name(
-		    env->catalog, CL_SCHEMA, env->database, str_c(qualifier));
-		if (o)
-			reach_in_schema(s, o->id, name);
-	} else if (s->any_schema) {
-		for (size_t at = 0;
-		     (o = cl_linked(
-			  env->catalog, CL_LINK_CHILDREN, env->database, &at));)
-			if (o->kind == CL_SCHEMA)
-				reach_in_schema(s, o->id, name);
-	} else {
-		reach_in_schema(s, CL_SCHEMA_TEMP, name);
-		for (uint32_t i = 0; i < env->n_path; i++)
-			reach_in_schema(s, env->path[i], name);
-	}
+	if (o)
+		reach_in_schema(s, o->id, name, false);
+	if (!qualifier || strcmp(qualifier, "pg_temp") == 0)
+		reach_in_schema(s, CL_SCHEMA_TEMP, name, false);
+	for (uint32_t i = 0; i < env->n_path; i++)
+		reach_in_schema(s, env->path[i], name, as_field);
+	for (size_t at = 0; s->any_schema && !qualifier &&
+			    (o = cl_linked(env->catalog, CL_LINK_CHILDREN,
+				 env->database, &at));)
+		if (o->kind == CL_SCHEMA)
+			reach_in_schema(s, o->id, name, false);
 }
 
-/* A body can use an operator or a cast without naming it. */
+/* A body can use an operator, a cast or a domain without naming it. */
 static void
 reach_callees(struct search *s)
 {
@@ -199,6 +224,7 @@ reach_callees(struct search *s)
 	if (s->callees_reached)
 		return;
 	s->callees_reached = true;
+	reach_domains(s);
 	for (size_t at = 0; (o = cl_each(c, CL_OPERATOR, &at));)
 		if (cl_object_shown_in(c, o, s->env->database))
 			reach_routine(s, o->u.op.function.routine);
@@ -214,13 +240,13 @@ static unsigned
 keyword_effects(const char *word, bool first)
 {
 	static const char *const writes[] = {
-	    "insert", "update", "delete", "merge", NULL};
+	    "insert", "update", "delete", "merge", "truncate", NULL};
 	static const char *const opaque[] = {"do", "fetch", "move", NULL};
 	static const char *const sets[] = {"set", "reset", NULL};
 
 	if (strcmp(word, "execute") == 0 || strstr(word, "_to_xml") ||
 	    (first && is_one_of(word, opaque)))
-		return ANYTHING;
+		return SQL_ANY_EFFECT;
 	if (first && is_one_of(word, sets))
 		return SQL_SETS_CONFIG;
 	if (strcmp(word, "nextval") == 0)
@@ -229,38 +255,113 @@ keyword_effects(const char *word, bool first)
 				       : sql_builtin_effects(word);
 }
 
+/* A name or keyword of a body, with its surroundings. */
+struct word {
+	struct str text; /* of the body */
+	struct sql_token before, token, after;
+	const char *name;
+	bool first; /* a statement may start with it */
+};
+
+/* Whether the word suggests that a PL/pgSQL body does more than to compute.
+ * `begun`: the declarations have ended. */
+static bool
+word_acts(const struct search *s, const struct word *w, bool begun)
+{
+	static const char *const queries[] = {
+	    "select", "values", "table", "from", NULL};
+	static const char *const control[] = {"if", "elsif", "elseif", "else",
+	    "end", "case", "when", "return", "null", "begin", "raise", NULL};
+	const bool calls = sql_token_is_char(w->text, w->after, '(');
+
+	if (calls && (sql_token_is_char(w->text, w->before, '.') ||
+			 strncmp(w->name, "pg_", 3) == 0))
+		return true;
+	for (uint32_t i = 0; calls && i < s->env->n_path; i++)
+		if (cl_routine_each(s->env->catalog, s->env->path[i],
+			str_c(w->name), &(size_t){0}))
+			return true;
+	if (w->token.kind != SQL_TOK_WORD)
+		return false;
+	if (is_one_of(w->name, queries))
+		return !sql_token_is_word(w->text, w->before, "distinct");
+	return begun && w->first && !is_one_of(w->name, control) &&
+	       !(w->after.kind == SQL_TOK_CHAR &&
+		   strchr(":=.[", w->text.p[w->after.start]));
+}
+
 static void
 visit_text(struct search *s, struct str text)
 {
 	static const char *const openers[] = {
 	    "begin", "then", "else", "loop", NULL};
+	static const char *const levels[] = {
+	    "debug", "log", "info", "notice", "warning", NULL};
 	struct sql_lexer lexer = {.text = text};
-	const char *name = NULL, *qualifier = NULL;
-	struct sql_token t;
-	bool first = true;
+	struct word w = {
+	    .text = text, .before.kind = SQL_TOK_END, .first = true};
+	bool begun = false;
 
-	reach_callees(s);
-	while ((t = sql_lex_next(&lexer)).kind != SQL_TOK_END) {
-		if (t.kind == SQL_TOK_QUOTED && text.p[t.start] != '"') {
-			s->effects |= ANYTHING;
-		} else if (t.kind == SQL_TOK_WORD || t.kind == SQL_TOK_QUOTED) {
-			name = sql_token_name(s->arena, text, t);
-			s->effects |= keyword_effects(name, first);
-			reach_name(s, qualifier, str_c(name));
-			first = is_one_of(name, openers);
-		} else {
-			first = sql_token_is_char(text, t, ';');
+	s->any_schema |= text.len && memmem(text.p, text.len, "search_path",
+					 strlen("search_path"));
+	for (w.token = sql_lex_next(&lexer);
+	     w.token.kind != SQL_TOK_END && !s->acts;
+	     w.before = w.token, w.token = w.after) {
+		const char *qualifier =
+		    sql_token_is_char(text, w.before, '.') ? w.name : NULL;
+
+		w.after = sql_lex_next(&lexer);
+		if (w.token.kind != SQL_TOK_WORD &&
+		    w.token.kind != SQL_TOK_QUOTED) {
+			w.first = sql_token_is_char(text, w.token, ';');
+			continue;
 		}
-		qualifier = sql_token_is_char(text, t, '.') ? name : NULL;
+		if (w.token.kind == SQL_TOK_QUOTED &&
+		    text.p[w.token.start] != '"') {
+			s->effects |= SQL_ANY_EFFECT;
+			continue;
+		}
+		w.name = sql_token_name(s->arena, text, w.token);
+		s->effects |= keyword_effects(w.name, w.first);
+		s->notifies |= sql_token_is_word(text, w.before, "raise") &&
+			       is_one_of(w.name, levels);
+		s->acts = s->only_computes && word_acts(s, &w, begun);
+		reach_name(s, qualifier, str_c(w.name));
+		w.first = is_one_of(w.name, openers);
+		begun |= strcmp(w.name, "begin") == 0;
 	}
+	if (!s->acts)
+		reach_callees(s);
 }
 
 static const struct cl_table *
-written_table(const struct search *s, const struct sql_need *n)
+written_table(const struct cl_catalog *c, const struct sql_need *n)
 {
 	return n->kind == CL_TABLE && n->privileges & ~CL_SELECT
-		   ? cl_catalog_table(s->env->catalog, n->id)
+		   ? cl_catalog_table(c, n->id)
 		   : NULL;
+}
+
+static bool
+has_relatives(const struct cl_catalog *c, const struct cl_table *t)
+{
+	return t->n_parents || t->partitioning.parent ||
+	       t->partitioning.strategy || cl_has_inheritors(c, t);
+}
+
+bool
+sql_is_written(const struct cl_catalog *c, const struct sql_need *needs,
+    const struct cl_table *t)
+{
+	for (const struct sql_need *n = needs; n && t; n = n->next) {
+		const struct cl_table *target = written_table(c, n);
+
+		if (target &&
+		    (target->id == t->id ||
+			(has_relatives(c, t) && has_relatives(c, target))))
+			return true;
+	}
+	return false;
 }
 
 static void
@@ -268,16 +369,8 @@ visit_table(struct search *s, const struct cl_table *t)
 {
 	const struct cl_policy *p;
 
-	/* A partitioned table may share its rows with the other table. */
-	for (const struct sql_need *n = s->needs; n; n = n->next) {
-		const struct cl_table *target = written_table(s, n);
-
-		if (target &&
-		    (target->id == t->id || t->n_parents || target->n_parents ||
-			t->partitioning.strategy ||
-			target->partitioning.strategy))
-			s->effects |= SQL_TOUCHES_TARGET;
-	}
+	if (sql_is_written(s->env->catalog, s->needs, t))
+		s->effects |= SQL_TOUCHES_TARGET;
 	for (size_t at = 0;
 	     (p = cl_policy_each(s->env->catalog, cl_table_oid(t), &at));)
 		reach_stored(s, p->visible, true);
@@ -299,33 +392,66 @@ visit(struct search *s, const struct cl_object *o)
 	} else if (o->kind == CL_TABLE) {
 		visit_table(s, &o->u.table);
 	}
-	/* Without this effect, no routine so far writes. */
-	if (!(s->effects & SQL_TOUCHES_TARGET))
-		return;
-	reach_triggers(s, o, false);
-	if (o->kind == CL_TABLE && s->cascades)
+}
+
+static void
+visit_written(struct search *s, const struct cl_object *o)
+{
+	if (o->kind != CL_ROUTINE)
+		reach_triggers(s, o, false);
+	if (o->kind == CL_TABLE && !s->skips_cascades)
 		reach_cascades(s, &o->u.table);
 }
+
+static struct search
+begin(struct arena *a, const struct sql_env *env, const struct sql_need *needs)
+{
+	struct arena *own = arena_new(a, "effects");
+
+	return (struct search){
+	    .arena = own, .env = env, .needs = needs, .seen = map_new(own)};
+}
+
+/* Visits all that can be reached. Once a routine may write, it is taken to
+ * write every relation that was found. */
+static void
+complete(struct search *s)
+{
+	uint32_t written = 0;
+
+	if (mutate("effects_unpredicted") && !s->env->no_predictions)
+		s->effects = s->n = 0;
+	for (uint32_t i = 0; i < s->n; i++) {
+		visit(s, s->found[i]);
+		while (s->effects & SQL_TOUCHES_TARGET && written <= i)
+			visit_written(s, s->found[written++]);
+	}
+}
+
+/* ---- predictions ---- */
 
 unsigned
 sql_routine_effects(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs)
 {
-	struct search s = {
-	    .arena = arena_new(a, "effects"), .env = env, .needs = needs};
+	struct search s = begin(a, env, needs);
 
-	s.seen = map_new(s.arena);
 	for (const struct sql_need *n = needs; n; n = n->next) {
-		const struct cl_table *t = written_table(&s, n);
+		const struct cl_table *t = written_table(env->catalog, n);
+		uint32_t count = 0;
+		const struct cl_table **all =
+		    t ? sql_tables_affected(s.arena, env->catalog, t, &count)
+		      : NULL;
 
-		if (t)
-			reach_row_routines(&s, t);
-		else if (n->kind == CL_ROUTINE)
+		for (uint32_t i = 0; i < count; i++)
+			reach_row_routines(&s, all[i]);
+		if (n->kind == CL_ROUTINE)
 			reach_routine(&s, n->id);
 	}
-	for (uint32_t i = 0; i < s.n; i++)
-		visit(&s, s.found[i]);
+	complete(&s);
 	arena_free(s.arena);
+	if (env->no_predictions && s.n)
+		return SQL_ANY_EFFECT;
 	/* The others read the rows as they were at the statement's start. */
 	return s.any_volatile ? s.effects
 			      : s.effects & ~(unsigned)SQL_TOUCHES_TARGET;
@@ -335,9 +461,8 @@ bool
 sql_triggers_set_config(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs)
 {
-	struct search s = {.arena = arena_new(a, "effects"), .env = env};
+	struct search s = begin(a, env, NULL);
 
-	s.seen = map_new(s.arena);
 	for (const struct sql_need *n = needs; n; n = n->next) {
 		const struct cl_object *o =
 		    cl_find(env->catalog, n->kind, n->id);
@@ -347,8 +472,7 @@ sql_triggers_set_config(
 			continue;
 		reach_triggers(&s, o, o->kind != CL_VIEW);
 	}
-	for (uint32_t i = 0; i < s.n; i++)
-		visit(&s, s.found[i]);
+	complete(&s);
 	arena_free(s.arena);
 	return s.effects & SQL_SETS_CONFIG;
 }
@@ -357,13 +481,10 @@ bool
 sql_body_sets_config(
     struct arena *a, const struct sql_env *env, struct str text)
 {
-	struct search s = {
-	    .arena = arena_new(a, "effects"), .env = env, .cascades = true};
+	struct search s = begin(a, env, NULL);
 
-	s.seen = map_new(s.arena);
 	visit_text(&s, text);
-	for (uint32_t i = 0; i < s.n; i++)
-		visit(&s, s.found[i]);
+	complete(&s);
 	arena_free(s.arena);
 	return s.effects & SQL_SETS_CONFIG;
 }
@@ -372,16 +493,51 @@ bool
 sql_routine_uses(struct arena *a, const struct sql_env *env, uint32_t routine,
     struct map *tables)
 {
-	struct search s = {.arena = arena_new(a, "effects"), .env = env};
-	bool uses = false;
+	struct search s = begin(a, env, NULL);
+	bool uses;
 
-	s.seen = map_new(s.arena);
+	s.skips_cascades = true;
 	reach_routine(&s, routine);
-	for (uint32_t i = 0; i < s.n && !uses; i++) {
-		visit(&s, s.found[i]);
-		uses = (s.effects & ANYTHING) == ANYTHING ||
-		       map_get(tables, MAP_KEY(&s.found[i]->id));
-	}
+	complete(&s);
+	uses = env->no_predictions ||
+	       (s.effects & SQL_ANY_EFFECT) == SQL_ANY_EFFECT;
+	for (uint32_t i = 0; i < s.n && !uses; i++)
+		uses = map_get(tables, MAP_KEY(&s.found[i]->id));
 	arena_free(s.arena);
 	return uses;
+}
+
+bool
+sql_trigger_is_simple(struct arena *a, const struct sql_env *env,
+    const struct cl_trigger *t, uint32_t event)
+{
+	const uint32_t before_row = CL_TRIGGER_BEFORE | CL_TRIGGER_ROW;
+	const struct cl_object *o =
+	    cl_find(env->catalog, CL_ROUTINE, t->routine);
+	const struct cl_table *table =
+	    cl_table_by_oid(env->catalog, t->relation);
+	const struct sql_need target = {.kind = CL_TABLE,
+	    .id = table ? table->id : 0,
+	    .privileges = CL_INSERT};
+	struct search s;
+
+	if ((t->type & before_row) != before_row || sql_when_calls_routines(t))
+		return false;
+	if (!o)
+		return t->routine < CL_ID_FIRST;
+	if (env->no_predictions || o->u.routine.settings.len ||
+	    o->u.routine.security_definer)
+		return false;
+	s = begin(a, env, &target);
+	s.only_computes = !mutate("effects_unpredicted");
+	visit_text(&s, o->u.routine.body.text);
+	s.only_computes = false;
+	if (!s.acts)
+		complete(&s);
+	arena_free(s.arena);
+	if (s.acts || s.effects & SQL_ANY_EFFECT)
+		return false;
+	/* Only an existing row can be lost to another transaction. */
+	return event == CL_TRIGGER_INSERT ||
+	       !(s.notifies || s.effects & SQL_ROUTINE_DRAWS);
 }

@@ -1,6 +1,7 @@
 /* What the functions of a statement may do that the rest of it can observe. The
  * executor folds stable calls and writes rows in batches only where that makes
- * no difference. */
+ * no difference. The effects of stored routines are predictions, which are
+ * verified while the routines run (sql/exec/prediction.h). */
 #ifndef SQL_ROUTINE_EFFECTS_H
 #define SQL_ROUTINE_EFFECTS_H
 
@@ -19,6 +20,9 @@ enum sql_effect {
 	SQL_READS_AHEAD = 64    /* its reader is expected to take all rows */
 };
 
+#define SQL_ANY_EFFECT                                                         \
+	(SQL_SETS_CONFIG | SQL_USES_SEQUENCE_STATE | SQL_TOUCHES_TARGET)
+
 /* Both return a set of sql_effect. */
 unsigned sql_builtin_effects(const char *name);
 /* Covers the routines in `needs`, and those in the defaults and constraints of
@@ -35,5 +39,12 @@ bool sql_body_sets_config(
 struct map;
 bool sql_routine_uses(struct arena *a, const struct sql_env *env,
     uint32_t routine, struct map *tables);
+/* Whether the trigger is *simple*: it fires BEFORE each row and only computes.
+ * It can then fire among the rows of a batch, and again after a lost race. */
+bool sql_trigger_is_simple(struct arena *a, const struct sql_env *env,
+    const struct cl_trigger *t, uint32_t event);
+/* Whether t may share rows with a table that `needs` lists as written. */
+bool sql_is_written(const struct cl_catalog *c, const struct sql_need *needs,
+    const struct cl_table *t);
 
 #endif

@@ -70,10 +70,22 @@ sql_type_calls_routines(const struct cl_catalog *c, uint32_t type)
 }
 
 bool
+sql_when_calls_routines(const struct cl_trigger *t)
+{
+	return t->when &&
+	       any_routine(t->when->references, t->when->n_references);
+}
+
+bool
 sql_table_calls_routines(const struct cl_catalog *c, const struct cl_table *t)
 {
+	const struct cl_trigger *trigger;
 	bool user_types = false;
 
+	for (size_t at = 0;
+	     (trigger = cl_trigger_each(c, cl_table_oid(t), &at));)
+		if (sql_when_calls_routines(trigger))
+			return true;
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		const struct cl_column *col = &t->columns[i];
 
@@ -127,25 +139,37 @@ add_affected(
 		add_written(w, part);
 }
 
+const struct cl_table **
+sql_tables_affected(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, uint32_t *n)
+{
+	struct written w = {.arena = a, .seen = map_new(a)};
+
+	add_written(&w, t);
+	for (uint32_t i = 0; i < w.n; i++)
+		add_affected(&w, c, w.tables[i]);
+	*n = w.n;
+	return w.tables;
+}
+
 /* Whether writing the table may run a routine, also by a foreign key action. */
 static bool
 write_calls(struct arena *a, const struct cl_catalog *c, uint32_t table)
 {
 	const struct cl_table *t = cl_catalog_table(c, table);
-	struct written w = {0};
+	const struct cl_table **all;
+	struct arena *own;
+	uint32_t n;
 	bool calls = false;
 
 	if (!cl_foreign_to_rows(c, table, &(size_t){0}) &&
 	    !(t && cl_has_inheritors(c, t)))
 		return t && sql_table_calls_routines(c, t);
-	w.arena = arena_new(a, "written tables");
-	w.seen = map_new(w.arena);
-	add_written(&w, t);
-	for (uint32_t i = 0; i < w.n && !calls; i++) {
-		calls = sql_table_calls_routines(c, w.tables[i]);
-		add_affected(&w, c, w.tables[i]);
-	}
-	arena_free(w.arena);
+	own = arena_new(a, "written tables");
+	all = sql_tables_affected(own, c, t, &n);
+	for (uint32_t i = 0; i < n && !calls; i++)
+		calls = sql_table_calls_routines(c, all[i]);
+	arena_free(own);
 	return calls;
 }
 

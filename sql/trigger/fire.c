@@ -8,6 +8,7 @@
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/partition/tree.h"
+#include "sql/routine/effects.h"
 #include "sql/trigger/trigger_int.h"
 
 /* ---- the triggers of a change ---- */
@@ -429,6 +430,8 @@ call_before(const struct sql_armed *t, struct arena *a,
 
 	TRY(sql_trigger_values(t->of, a, e, false, rows));
 	data = sql_trigger_call_data(t, t->of->event, rows);
+	data.batched = t->trigger->type & CL_TRIGGER_BEFORE &&
+		       t->trigger->type & CL_TRIGGER_ROW && !t->of->stepwise;
 	return sql_trigger_run(a, t->of->x->env, &data, out);
 }
 

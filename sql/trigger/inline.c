@@ -8,6 +8,7 @@
 #include "expr/record/record.h"
 #include "sql/bind/bind_int.h"
 #include "sql/plpgsql/program.h"
+#include "sql/routine/effects.h"
 #include "sql/trigger/trigger_int.h"
 
 /* Inlining costs about as much as it saves on this many rows. */

@@ -84,6 +84,8 @@ sql_triggers_observe_actions(
 	for (uint32_t i = 0; i < r.n && !found; i++)
 		found = any_observes(&r, cl_table_oid(r.tables[i]),
 		    CL_TRIGGER_UPDATE | CL_TRIGGER_DELETE, true);
-	arena_free(r.arena);
+	x->cascaded = found ? NULL : r.ids;
+	if (found)
+		arena_free(r.arena);
 	return found;
 }

@@ -82,12 +82,6 @@ struct err *sql_trigger_wanted(const struct sql_armed *t, struct arena *a,
 struct sql_trigger_data sql_trigger_call_data(const struct sql_armed *t,
     const struct sql_event *e, const struct val rows[SQL_CALL_VALUES]);
 
-/* ---- effects.c ---- */
-/* Whether the trigger can fire among the rows of a batch, and fire again after
- * a lost race, without anybody noticing. */
-bool sql_trigger_is_simple(struct arena *a, const struct sql_env *env,
-    const struct cl_trigger *t, uint32_t event);
-
 /* ---- inline.c ---- */
 /* Fires a BEFORE ROW trigger without calling its function. Returns false, with
  * `next` unchanged, if the caller has to call the function. */

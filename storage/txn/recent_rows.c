@@ -97,7 +97,7 @@ st_recent_rows_prove(const struct st_group *g, const struct cl_propose *m)
 	uint32_t table;
 	bool proven;
 
-	if (m->n_conds < CONDS_MIN)
+	if (m->n_conds < CONDS_MIN || g->node->conf.no_shortcuts)
 		return false;
 	middle = &m->conds[m->n_conds / 2];
 	if (middle->kind != CL_COND_STAMP)

@@ -429,8 +429,10 @@ gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 	e = e ? e : unwritten;
 	if (lost && !err_is(e, ERRCODE_QUERY_CANCELED))
 		e = lost;
-	if (s->txn != GW_TXN_IDLE)
+	if (s->txn != GW_TXN_IDLE) {
+		gw_txn_xid_note(s, p);
 		return e;
+	}
 	if (!e)
 		e = gw_ddl_on_commit(&p->stmt, p->arena);
 	e = gw_pending_commit(s->pending, p->arena, e);

@@ -25,9 +25,6 @@ bool gw_nested_is_active(const struct gw_portal *p);
 struct err *gw_nested_check_idle(const struct gw_portal *p, struct arena *a);
 /* Whether a statement that p runs inside reads or writes the table. */
 bool gw_nested_uses_table(struct gw_portal *p, uint32_t table);
-/* The nested statement p begins. Outer ones whose rows it may depend on go
- * stepwise (sql/source.h). */
-void gw_nested_opened(struct gw_portal *p);
 /* The statement whose snapshot p has to read, or NULL. */
 const struct gw_portal *gw_nested_reads_as(
     const struct gw_session *s, const struct gw_portal *p);

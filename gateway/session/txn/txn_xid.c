@@ -35,6 +35,36 @@ gw_txn_xid(struct gw_session *s)
 				: gw_activity_xid(s, false);
 }
 
+static bool
+has_changed_rows(const struct gw_portal *p)
+{
+	for (; p; p = p->inner)
+		if ((p->source && p->source->wrote) ||
+		    (p->run->taken && p->plan->prepared->locks))
+			return true;
+	return false;
+}
+
+bool
+gw_txn_xid_is_due(const struct gw_session *s)
+{
+	for (const struct gw_portal *p = s->nesting.portal; p;
+	     p = p->run->outer)
+		if (has_changed_rows(p))
+			return true;
+	return s->has_written;
+}
+
+void
+gw_txn_xid_note(struct gw_session *s, const struct gw_portal *p)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+
+	s->has_written =
+	    s->has_written || has_changed_rows(p) ||
+	    (p->done && stmt->kind != SQL_STMT_COPY && gw_utility_writes(stmt));
+}
+
 struct err *
 gw_txn_xid_assign(struct gw_session *s, struct arena *a)
 {
@@ -68,6 +98,7 @@ gw_txn_xid_prepare(struct gw_session *s, struct arena *a)
 void
 gw_txn_xid_end(struct gw_session *s, struct gw_portal *p, bool committed)
 {
+	s->has_written = false;
 	s->ops.xmin = 0;
 	s->ops.stores_xmin = false;
 	gw_tid_handles_end_txn(s->tids);

@@ -10,6 +10,11 @@ struct gw_session;
 
 /* Returns 0 if the transaction has no id. */
 uint64_t gw_txn_xid(struct gw_session *s);
+/* Whether PostgreSQL would have given it one, because it has changed or locked
+ * a row, or changed the schema. */
+bool gw_txn_xid_is_due(const struct gw_session *s);
+/* Notes such a change at the end of a run of p. */
+void gw_txn_xid_note(struct gw_session *s, const struct gw_portal *p);
 /* Gives it one, unless it has one. A statement outside a block is promoted. */
 struct err *gw_txn_xid_assign(struct gw_session *s, struct arena *a);
 /* Describes the running statement's snapshot. */

@@ -10,24 +10,14 @@
 /* A 32-bit id that is further above the catalog's is taken for a row's xmin. */
 #define CATALOG_AHEAD_MAX (1u << 20)
 
-BODY(xact_id_if_assigned)
-{
-	struct gw_session *s;
-
-	UNUSED(args);
-	UNUSED(n);
-	TRY(gw_running_session(ctx, &s));
-	ex_set_int(out, (int64_t)gw_txn_xid(s));
-	out->null = !out->u.i;
-	return NULL;
-}
-
 BODY(xact_id)
 {
 	struct guard_frame *guard;
 	struct gw_session *s;
 	struct err *e;
 
+	UNUSED(args);
+	UNUSED(n);
 	TRY(gw_running_session(ctx, &s));
 	if (ctx->env->standby)
 		return ERR(ctx->arena, ERRCODE_READ_ONLY_SQL_TRANSACTION,
@@ -37,7 +27,21 @@ BODY(xact_id)
 	guard = guard_suspend();
 	e = gw_txn_xid_assign(s, ctx->arena);
 	guard_resume(guard);
-	return e ? e : xact_id_if_assigned(ctx, args, n, out);
+	TRY(e);
+	ex_set_int(out, (int64_t)gw_txn_xid(s));
+	return NULL;
+}
+
+/* An id costs a commit, so a writer gets one only when it asks. */
+BODY(xact_id_if_assigned)
+{
+	struct gw_session *s;
+
+	TRY(gw_running_session(ctx, &s));
+	if (gw_txn_xid(s) || gw_txn_xid_is_due(s))
+		return xact_id(ctx, args, n, out);
+	out->null = true;
+	return NULL;
 }
 
 BODY(current_snapshot)

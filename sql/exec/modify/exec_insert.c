@@ -333,6 +333,7 @@ add_row(struct sql_batch *b, const struct val *given)
 	if (b->n == SQL_INSERT_BATCH || arena_bytes(b->arena) >= b->bytes_max ||
 	    is_stepwise(b))
 		return write_batch(b, false);
+	b->x->batched = true;
 	return NULL;
 }
 

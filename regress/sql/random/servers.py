@@ -8,6 +8,11 @@ import pgwire
 # transaction is open, as every answer ends with it.
 Answer = namedtuple("Answer", "tags columns rows error state")
 
+# skaidb takes this as a custom setting. PostgreSQL reads and joins by primary key
+# from then on.
+KEY_ORDER = "set random.key_order = on"
+BY_KEY = "; ".join(f"set enable_{method} = off"
+                   for method in ("seqscan", "bitmapscan", "hashjoin", "mergejoin"))
 AT_ONCE = re.compile(r"(update \w+ set \w+ = \w+)( [-+] \d+) /\* at once \*/")
 
 
@@ -60,6 +65,8 @@ class Postgres(Server):
 
     def run(self, statement):
         statement = re.sub(r" with \(distribute_by.*\)", "", statement)
+        if statement.startswith(KEY_ORDER):
+            self.conn.query(BY_KEY)
         moves = AT_ONCE.fullmatch(statement)
         if moves:
             return self.run_by_detour(*moves.groups())

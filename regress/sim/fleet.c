@@ -296,6 +296,8 @@ boot_node(void *arg, struct world *w)
 		c.level = n->fleet->conf.level;
 	c.parallel_commit = !n->fleet->conf.two_rounds;
 	c.forwarding = !n->fleet->conf.no_forwarding;
+	if (n->fleet->conf.no_shortcuts)
+		st_conf_without_shortcuts(&c);
 	c.min_groups = n->fleet->conf.min_groups;
 	c.split_bytes = n->fleet->conf.split_bytes;
 	c.spread_bytes = n->fleet->conf.spread_bytes;
@@ -405,6 +407,8 @@ boot_gateway(void *arg, struct world *w)
 	struct err *e;
 
 	gw_conf_defaults(c);
+	if (g->fleet->conf.no_shortcuts)
+		gw_conf_without_shortcuts(c);
 	c->seeds = g->fleet->seeds;
 	c->page_bytes = g->fleet->conf.page_bytes;
 	c->peer.key = str_of(cluster_key, sizeof cluster_key);

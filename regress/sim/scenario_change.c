@@ -189,7 +189,8 @@ check(struct client *c)
 		if (client_insist(c, &r,
 			"SELECT n FROM h WHERE n >= 0 AND k + 0 = %d", key))
 			(void)saw(c, key, &r, least_of(row_of(c, key)), &n);
-	if (!c->run->fleet->conf.level && all->rows[0].acked > 100 &&
+	if (!c->run->fleet->conf.level && !c->run->fleet->conf.no_shortcuts &&
+	    all->rows[0].acked > 100 &&
 	    metric_total(M_NODE_ROW_CHANGES) == all->changes_before)
 		run_fail(c->run, "no leader evaluated a change");
 }

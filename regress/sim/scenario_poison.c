@@ -45,6 +45,7 @@ crash(struct arena *a, struct str what)
 static void
 poison_shape(struct fleet_conf *f)
 {
+	f->no_shortcuts = false; /* the nodes have to run the function */
 	f->nodes = 3;
 	f->level = 0;
 	f->leader_lease_us = 600000;

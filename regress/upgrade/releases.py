@@ -132,7 +132,9 @@ def a_recorded_embedded_server_of_level_n_is_upgraded(old):
 
 
 def survivors_of_level_n_are_recovered(old):
-    recover_recorded(old.recorded[3], old.restorable, "insert into buoy values (6)")
+    # In the recording of level 9, the surviving first node has the row.
+    recover_recorded(old.recorded[3], old.restorable, "insert into buoy values (6)",
+                     loses_rows=old.level == 8)
 
 
 def a_backup_and_an_archive_of_level_n_are_restored(old):

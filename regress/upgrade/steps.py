@@ -107,10 +107,10 @@ def unpacked(archive):
         yield directory
 
 
-def recover_recorded(archive, scripts, refill):
+def recover_recorded(archive, scripts, refill, loses_rows=True):
     """Recovers from a node's directory that the current build has never opened,
     alone and with a second one that is offered. `refill` inserts the rows of the
-    table that has one replica."""
+    table that has one replica, and `loses_rows` says whether a lost node had any."""
     for survivors in (1,), (1, 3):
         with unpacked(archive) as directory, unpacked(archive) as untouched:
             # The first start only provides the command lines.
@@ -129,6 +129,7 @@ def recover_recorded(archive, scripts, refill):
                 for database, validation in unchecked:
                     Database([cluster.port], database)(validation)
                 equal(report.count("No complete replica"), 1, report)
-                check(cluster.query(refill + " on conflict do nothing"), "none lost")
+                equal(cluster.query(refill + " on conflict do nothing") > 0, loses_rows,
+                      "rows were lost")
                 cluster.query("drop table works")
                 answers_as_recorded(cluster, *scripts)

@@ -39,8 +39,8 @@ class Writer:
         self.calls = []  # templates
         self.domains = []
         self.last_id = 12
-        # A scan returns the new rows of its own transaction last. Once these may
-        # fill gaps between keys, UPDATE and DELETE take only one row.
+        # A scan returns last the rows that its transaction has written. Once these
+        # may lie between other keys, UPDATE and DELETE take only one row.
         self.unordered = False
 
     def tables(self):
@@ -224,7 +224,7 @@ def script(seed):
         out.append(f"alter table t add check ({w.call('id')} < 1000) not valid")
     for k in range(STATEMENTS // 2):
         first, block = w.statement(), r.random() < 0.4
-        w.unordered = block and ("on conflict" in first or "merge" in first)
+        w.unordered = block and ("on conflict" in first or "update" in first)
         steps = [first, STATE, w.statement(), STATE]
         w.unordered = False
         if block:

@@ -50,10 +50,12 @@ sql_concealed_run(struct sql_exec *x, struct sql_exec **out)
 static const struct sql_distribution *
 without_values(struct arena *a, const struct sql_distribution *d)
 {
-	struct sql_distribution *copy = d ? arena_dup(a, d, sizeof *d) : NULL;
+	struct sql_distribution *copy;
 
-	if (copy)
-		copy->n_common = copy->n_bounds = copy->n_elements = 0;
+	if (!d)
+		return NULL;
+	copy = arena_dup(a, d, sizeof *d);
+	copy->n_common = copy->n_bounds = copy->n_elements = 0;
 	return copy;
 }
 

@@ -579,6 +579,16 @@ struct arrived {
 	size_t n;
 };
 
+/* During a transfer of leadership the successor has this node's vote already.
+ * Without that hint the driver might ask a target that is slow to answer. */
+static uint32_t
+likely_leader(const struct st_group *g)
+{
+	if (g->leader || g->promise.member == g->node->id.member)
+		return g->leader;
+	return g->promise.member;
+}
+
 /* True when there is nothing to wait for. */
 static bool
 look(struct st_node *n, const struct cl_move *m, const struct st_refusal *who,
@@ -594,7 +604,7 @@ look(struct st_node *n, const struct cl_move *m, const struct st_refusal *who,
 		if (who[i].why || !g || g->state != ST_GROUP_LEADING) {
 			p->state = CL_SLOT_ELSEWHERE;
 			p->leader = who[i].leader ? who[i].leader
-				    : g           ? g->leader
+				    : g           ? likely_leader(g)
 						  : 0;
 			continue;
 		}

@@ -300,9 +300,14 @@ diagnose(struct st_node *n)
 	if (!(was & CL_SICK_YIELDS))
 		s->yields_since_us = world_mono_us(n->world);
 	n->withdrawn = s->own.flags & CL_SICK_WITHDRAWN;
-	/* The gateways then retry their requests at other nodes. */
-	if (n->withdrawn && !(was & CL_SICK_WITHDRAWN))
-		st_conns_close_gateways(n);
+	/* The callers then retry their requests at other nodes. Behind a
+	 * firewall, the nodes' remaining connections carry the reports. */
+	if (n->withdrawn && !(was & CL_SICK_WITHDRAWN)) {
+		if (causes & CL_SICK_DISK_STALLED)
+			st_conns_close(n);
+		else
+			st_conns_close_gateways(n);
+	}
 	if ((s->own.flags ^ was) & ~(uint64_t)CL_SICK_CLOCK_IGNORED)
 		announce(n, s->own.flags);
 }

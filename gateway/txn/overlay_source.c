@@ -1,5 +1,5 @@
-#include "base/mutate.h"
 #include "gateway/txn/overlay_source.h"
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "cluster/skip.h"

@@ -31,8 +31,9 @@ gw_truncated_check(const struct gw_stmt *s, struct arena *a,
 	if (t->index)
 		t = cl_catalog_table(s->catalog, t->index->table);
 	/* REFRESH replaces the rows of a materialized view in one step. An
-	 * older generation is that of an open cursor. */
-	if (!t || t->query ||
+	 * older generation is that of an open cursor. No other session can
+	 * truncate a temporary table. */
+	if (!t || t->query || cl_id_is_temp(t->id) ||
 	    first_generation(o, t) >= cl_table_generation(t) ||
 	    gw_is_own_change(s, a, t->id) ||
 	    !gw_has_level(s, CL_LEVEL_SAFETY) || mutate("truncation_unnoticed"))

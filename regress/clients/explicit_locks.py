@@ -280,6 +280,17 @@ def an_open_reader_never_sees_the_effect_of_another_truncate():
 
 
 @claim
+def a_transaction_rereads_a_temporary_table_that_it_has_truncated_or_rewritten():
+    count = "select count(*) from xl_scratch"
+    a = run(session(), "create temp table xl_scratch as select 1 n", "begin", count)
+    equal(one(run(a, "truncate xl_scratch"), count), 0)
+    run(a, "insert into xl_scratch values (2)",
+        "alter table xl_scratch alter n type text")
+    equal(one(a, count), 1)
+    run(a, "commit")
+
+
+@claim
 def alter_sequence_waits_for_inserters_but_not_for_other_writers():
     a, b, insert = jobs(), session(), "insert into xl_job default values"
     run(session(), "begin", "update xl_job set n = 1")

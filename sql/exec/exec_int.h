@@ -56,7 +56,7 @@ struct sql_exec {
 	/* Set in a trial run, which reads no table (batch/prefetch.h). */
 	struct sql_prefetch *trial;
 	struct sql_concealment *concealed; /* explain/conceal.h; or NULL */
-	const struct sql_need *needs; /* set if this is sql_source.run */
+	const struct sql_need *needs;      /* set if this is sql_source.run */
 	/* The ids of the tables whose foreign key actions have run ahead of the
 	 * AFTER triggers (trigger/order.c), or NULL. */
 	struct map *cascaded;

@@ -233,6 +233,22 @@ reach_callees(struct search *s)
 			reach_routine(s, o->u.cast.function.routine);
 }
 
+/* `word` starts a statement. */
+static void
+reach_event_triggers(struct search *s, const char *word)
+{
+	static const char *const ddl[] = {"create", "alter", "drop", "comment",
+	    "grant", "revoke", "refresh", NULL};
+	const struct cl_object *o;
+
+	if (!is_one_of(word, ddl))
+		return;
+	for (size_t at = 0;
+	     (o = cl_each(s->env->catalog, CL_EVENT_TRIGGER, &at));)
+		if (o->u.event_trigger.database == s->env->database)
+			reach_routine(s, o->u.event_trigger.routine);
+}
+
 /* ---- their effects ---- */
 
 /* `first`: a statement may start with this word. */
@@ -327,6 +343,8 @@ visit_text(struct search *s, struct str text)
 			       is_one_of(w.name, levels);
 		s->acts = s->only_computes && word_acts(s, &w, begun);
 		reach_name(s, qualifier, str_c(w.name));
+		if (w.first)
+			reach_event_triggers(s, w.name);
 		w.first = is_one_of(w.name, openers);
 		begun |= strcmp(w.name, "begin") == 0;
 	}

@@ -102,9 +102,9 @@ put_placement(
 
 	if (p && p->zones.len &&
 	    !cl_zones_have(p->zones, str_c(r->client->conf.zone)))
-		buf_printf(
-		    out, "    The new node is outside its zones, and keeps its "
-			 "only replica until a node joins there.\n");
+		buf_printf(out,
+		    "    The new node is outside its zones, and keeps its "
+		    "only replica until a node joins there.\n");
 	if (!p || p->kind != CL_PLACE_PINS ||
 	    st_restore_keeps_pin(&r->client->conf, r->catalog, p))
 		return;

@@ -79,3 +79,17 @@ create function remember(i int) returns bool language plpgsql as
   $$begin perform set_config('my.last', i::text, false); return true; end$$;
 create domain remembered as int check (remember(value));
 select current_setting('my.last'), g::remembered from generate_series(1, 3) g;
+
+-- A parameter that an event trigger sets, in a loop that cannot restart.
+create function on_ddl() returns event_trigger language plpgsql as
+  $$begin perform remember(99); end$$;
+create event trigger on_ddl on ddl_command_end execute function on_ddl();
+do $$
+declare r record;
+begin
+  for r in select g, current_setting('my.last') s from generate_series(1, 80) g loop
+    if r.g = 1 then create table made_in_loop (); end if;
+  end loop;
+  raise notice 'the last row has %', r.s;
+end$$;
+drop event trigger on_ddl;

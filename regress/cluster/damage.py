@@ -276,9 +276,10 @@ def dropping_a_damaged_table_frees_the_archive_and_the_old_member():
         scribble(path(node, "rows.wt"))
         node.start()
         wait_for(lambda: "event=last_copy" in log(node), 60, "the node warns")
-        wait_for(lambda: 'table "t"' in str(c.query("table skaidb.backups")), 60,
+        wait_for(lambda: c.query("select from skaidb.backups where state = 'partial' "
+                                 "and error ~ '\\mt\\M'"), 60,
                  "the archive's error names the table")
-        says(str(c.refusal("backup to '%s/b'" % top)), 'table "t" cannot be reached')
+        says(str(c.refusal("backup to '%s/b'" % top)), "the backup is partial")
         c.query("drop table t")
         [now] = c.query("select now()")
         wait_for(lambda: c.query("select 1 from skaidb.backups where as_of > %s", now),

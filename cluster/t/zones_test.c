@@ -159,6 +159,16 @@ can_move(const struct cluster *x, const struct cl_placement *p)
 	return true;
 }
 
+static unsigned
+holders(const struct cl_placement *p)
+{
+	unsigned set = 0;
+
+	for (uint32_t g = 0; g < p->n_slots; g++)
+		set |= set_of(p->slots[g].members, p->slots[g].n);
+	return set;
+}
+
 static void
 check_groups(const struct cluster *x, const struct cl_placement *p)
 {
@@ -167,6 +177,9 @@ check_groups(const struct cluster *x, const struct cl_placement *p)
 
 	for (struct str list = p->zones, zone; cl_zones_next(&list, &zone);)
 		usable |= zone_nodes(x, zone) & x->staying;
+	/* While its zones have no node, a placement stays where it is. */
+	if (!usable && p->zones.len)
+		usable = holders(p) & x->staying;
 	usable = usable ? usable : x->staying;
 	live = usable & ~x->dead;
 	leaders = live & zone_nodes(x, p->leader_zone);

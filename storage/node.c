@@ -288,13 +288,16 @@ static struct err *
 check_level(struct st_node *n, struct arena *a)
 {
 	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
+	struct err *e;
 
 	if (!c || n->conf.level >= c->level || n->state != ST_NODE_STARTING)
 		return NULL;
-	return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "the cluster is at feature level %u, this node "
-			    "supports level %u",
-			    c->level, n->conf.level),
+	e = ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "the cluster is at feature level %u, this node supports level %u",
+	    c->level, n->conf.level);
+	if (c->level >= CL_LEVEL_RANGES)
+		return err_hint(e, "Upgrade this node.");
+	return err_hint(e,
 	    "Upgrade this node, or lower the level with ALTER CLUSTER SET "
 	    "FEATURE LEVEL %u.",
 	    n->conf.level);

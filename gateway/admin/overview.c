@@ -111,8 +111,10 @@ warn_of_member(struct gw_admin_call *c, const json_t *m)
 	if (is_down(m))
 		warn(c, "node_down",
 		    arena_printf(c->arena, "Node %s does not answer.", name),
-		    "Restart the node. If it is lost, add a new node and then "
-		    "remove the lost one.");
+		    *problem ? "Remove the cause of its problem."
+			     : "Restart the node. If it is lost, add a new "
+			       "node and then "
+			       "remove the lost one.");
 	else if (json_is_false(json_object_get(disk, "writable")))
 		warn(c, "disk_full",
 		    arena_printf(c->arena,

@@ -22,5 +22,7 @@
 #define CL_FEATURE_FOLLOWER_HISTORY 10u
 /* Backups, the archive and slots continue without unreachable tables. */
 #define CL_FEATURE_PARTIAL_BACKUPS 10u
+/* Nodes store the archive's hold. */
+#define CL_FEATURE_STORED_HOLDS 10u
 
 #endif

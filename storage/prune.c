@@ -114,6 +114,7 @@ st_prune_start(struct st_node *n, struct arena *a)
 		    a, ERRCODE_DISK_FULL, "the data directory's disk is full");
 	if (s.newest > n->newest_write)
 		n->newest_write = s.newest;
+	st_holds_load(n, a);
 	keeps_dropped = st_dropped_load(n, a, !s.has_rows);
 	if (s.complete)
 		st_holds_restarted(n, keeps_dropped);
@@ -188,6 +189,7 @@ st_prune_prepare(struct st_node *n, struct arena *a)
 {
 	st_history_note_complete(n, a);
 	st_dropped_store(n);
+	st_holds_store(n, a);
 	st_holds_poll(n);
 }
 

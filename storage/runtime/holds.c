@@ -1,9 +1,11 @@
 #include "storage/runtime/holds.h"
 
 #include "base/mutate.h"
+#include "cluster/feature.h"
 #include "cluster/publication.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/peer.h"
+#include "storage/runtime/record.h"
 
 #define HOLDS_MAX    8192u
 #define LASTS_MAX_US (UINT64_C(24) * 3600 * 1000000)
@@ -18,12 +20,20 @@
 /* The last answer of a silent voter counts for so long, because the others may
  * have restarted. */
 #define ANSWER_AGE CL_STAMP_OF_MS(30000)
+/* A hold of this length is meant to outlast its gateway, and is stored. */
+#define LONG_US (UINT64_C(10) * 60 * 1000000)
+/* In KV_META. Its value: format (1), then for each hold its id (8), stamp (8)
+ * and remaining microseconds (8). */
+#define STORED_KEY    STR("a")
+#define STORED_FORMAT 1u
+#define STORED_BYTES  24u
 
 struct hold {
 	struct list link;
 	struct arena *arena;
 	struct cl_history_hold m;
 	uint64_t renewed_us;
+	bool is_long;
 };
 
 struct voter {
@@ -40,6 +50,7 @@ struct st_holds {
 	struct voter voters[CL_COPIES_MAX]; /* in the order of the catalog */
 	uint32_t n_busy;
 	struct cond answered;
+	bool has_stored; /* the record on disk may list holds */
 };
 
 static void
@@ -98,8 +109,8 @@ make_room(struct st_holds *all, const struct cl_history_hold *m)
 	}
 }
 
-void
-st_hold_serve(struct st_node *n, const struct cl_history_hold *m)
+static void
+place(struct st_node *n, const struct cl_history_hold *m, bool is_long)
 {
 	struct st_holds *all = holds_of(n);
 	struct arena *a;
@@ -112,12 +123,69 @@ st_hold_serve(struct st_node *n, const struct cl_history_hold *m)
 	h = NEW(a, struct hold);
 	*h = (struct hold){
 	    .arena = a, .m = *m, .renewed_us = world_mono_us(n->world)};
+	h->is_long = is_long;
 	h->m.note = arena_str(a, m->note);
 	if (h->m.lasts_us > LASTS_MAX_US)
 		h->m.lasts_us = LASTS_MAX_US;
 	list_push(&all->all, &h->link);
 	all->n++;
 	all->n_notes += m->note.len > 0;
+}
+
+void
+st_hold_serve(struct st_node *n, const struct cl_history_hold *m)
+{
+	place(n, m,
+	    m->id != RESTART_ID && m->keeps_dropped && m->lasts_us >= LONG_US);
+}
+
+void
+st_holds_store(struct st_node *n, struct arena *a)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
+	uint64_t now = world_mono_us(n->world);
+	struct st_holds *all = holds_of(n);
+	struct buf b;
+
+	if (!c || c->level < CL_FEATURE_STORED_HOLDS)
+		return;
+	buf_init(&b, a);
+	buf_u8(&b, STORED_FORMAT);
+	LIST_FOREACH(at, &all->all)
+	{
+		const struct hold *h = LIST_ENTRY(at, struct hold, link);
+
+		if (!h->is_long)
+			continue;
+		buf_le64(&b, h->m.id);
+		buf_le64(&b, h->m.stamp);
+		buf_le64(&b, h->renewed_us + h->m.lasts_us - now);
+	}
+	if ((b.len > 1 || all->has_stored) &&
+	    st_record_put(n, STORED_KEY, buf_view(&b)) == ENGINE_OK)
+		all->has_stored = b.len > 1;
+}
+
+void
+st_holds_load(struct st_node *n, struct arena *a)
+{
+	struct str v;
+	struct cur c;
+
+	if (!st_record_get(n, STORED_KEY, a, &v))
+		return;
+	c = cur_of(v);
+	if (cur_u8(&c) != STORED_FORMAT)
+		return;
+	for (size_t i = 0; i < (v.len - 1) / STORED_BYTES; i++) {
+		struct cl_history_hold m = {.keeps_dropped = true};
+
+		m.id = cur_le64(&c);
+		m.stamp = cur_le64(&c);
+		m.lasts_us = cur_le64(&c);
+		place(n, &m, true);
+		n->holds->has_stored = true;
+	}
 }
 
 void

@@ -1,5 +1,5 @@
 /* Holds: gateways' requests to keep the history above a stamp. They live in
- * memory, and expire unless they are renewed.
+ * memory, and expire unless they are renewed. Long ones are also stored.
  *
  * A node that is new or cut off may have missed a hold. From CL_LEVEL_SAFETY on
  * it therefore also honours the holds at the catalog's voters, and removes only
@@ -11,8 +11,12 @@
 #include "storage/runtime/node_int.h"
 
 void st_hold_serve(struct st_node *n, const struct cl_history_hold *m);
-/* A restart has ended all holds. Keeps all history until their owners have had
- * the time to renew them. */
+/* In the sweeper: stores the long holds, such as the archive's. */
+void st_holds_store(struct st_node *n, struct arena *a);
+/* Places them again. The node's downtime does not count against them. */
+void st_holds_load(struct st_node *n, struct arena *a);
+/* A restart has ended the other holds. Keeps all history until their owners
+ * have had the time to renew them. */
 void st_holds_restarted(struct st_node *n, bool keeps_dropped);
 /* In the sweeper: asks the voters, and waits briefly for their answers. */
 void st_holds_poll(struct st_node *n);

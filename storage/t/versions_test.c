@@ -2,6 +2,7 @@
  * that a node keeps after a drop. */
 #include <stdlib.h>
 
+#include "cluster/feature.h"
 #include "cluster/row.h"
 #include "cluster/shape.h"
 #include "regress/lib/cu.h"
@@ -707,6 +708,43 @@ a_restart_keeps_a_dropped_table_unless_it_was_purged(void)
 	in_both_layouts(restarted_twice);
 }
 
+static void
+restart_and_wait(uint64_t us)
+{
+	nr_node_stop(&nr);
+	nr_node(&nr);
+	rig_sleep(&nr.r, us);
+	st_sweep(nr.node);
+}
+
+static void
+unrenewed(void)
+{
+	struct raw r = drop_under_hold();
+	struct str record;
+
+	hold(r.since, HOUR_US / 4);
+	st_sweep(nr.node);
+	MUST(st_record_get(nr.node, STR("a"), nr.r.arena, &record));
+	CHECK(record.len == 25 &&
+	      str_has_prefix(record, STR("\1\1\0\0\0\0\0\0\0")));
+	for (int i = 0; i < 2; i++) {
+		restart_and_wait(HOUR_US / 10);
+		CHECK(st_holds_lowest(nr.node) == r.since);
+		CHECK(!check(r).exact_from);
+	}
+	restart_and_wait(HOUR_US / 10);
+	CHECK(refusal(0, r.until) == CL_REFUSE_DROPPED);
+	restart_and_wait(1);
+	CHECK(st_holds_placed(nr.node).stamp == UINT64_MAX);
+}
+
+static void
+a_long_hold_outlasts_restarts_until_it_expires(void)
+{
+	at_level(CL_FEATURE_STORED_HOLDS, unrenewed);
+}
+
 /* Gives the empty table a placement that no other one can adopt it from. */
 static uint32_t
 pin_table(void)
@@ -794,6 +832,8 @@ CU_MAIN("versions",
 	a_restart_keeps_a_dropped_table_unless_it_was_purged},
     {"a_write_without_history_raises_the_horizon",
 	a_write_without_history_raises_the_horizon},
+    {"a_long_hold_outlasts_restarts_until_it_expires",
+	a_long_hold_outlasts_restarts_until_it_expires},
     {"a_hold_keeps_a_dropped_table", a_hold_keeps_a_dropped_table},
     {"a_kept_table_keeps_its_placement", a_kept_table_keeps_its_placement},
     {"a_table_that_a_node_never_saw_is_kept",

@@ -4,6 +4,8 @@
 
 #include "base/mutate.h"
 
+#define RECORD_FORMAT 1u
+
 static int64_t
 clamp(int64_t x, int64_t least, int64_t most)
 {
@@ -54,17 +56,31 @@ cl_time_expiry(
 	return now > 0 ? now : 0;
 }
 
-/* The oldest step joins its successor, which only delays expiry. */
+/* How much a step delays expiry by joining its successor, and for how long,
+ * both relative to the shortest retention that is affected. */
+static double
+merge_cost(const struct cl_time_step *s, struct cl_instant at)
+{
+	double age = (double)(at.mono_us - s[1].at + 1);
+
+	return (double)s->size_us * (double)(s[1].at - s->at) / (age * age);
+}
+
+/* One step joins its successor, which only delays expiry. If that were always
+ * the oldest, regular restarts would keep it young forever. */
 static void
 note_step(struct cl_timekeeper *k, struct cl_instant at, int64_t size_us)
 {
-	struct cl_time_step *s = k->steps;
+	struct cl_time_step *s = k->steps, *last = s + CL_TIME_STEPS - 1;
 
 	if (size_us <= CL_TIME_SKEW_US)
 		return;
+	for (struct cl_time_step *x = s + 1; x < last; x++)
+		if (merge_cost(x, at) < merge_cost(s, at))
+			s = x;
 	s[1].size_us = clamp(s[0].size_us + s[1].size_us, 0, CL_TIME_MAX_US);
-	memmove(s, s + 1, (CL_TIME_STEPS - 1) * sizeof *s);
-	s[CL_TIME_STEPS - 1] = (struct cl_time_step){size_us, at.mono_us};
+	memmove(s, s + 1, (size_t)(last - s) * sizeof *s);
+	*last = (struct cl_time_step){size_us, at.mono_us};
 }
 
 /* Each bound is one that a majority vouches for, and so a right clock. */
@@ -176,4 +192,41 @@ cl_time_raise(struct cl_timekeeper *k, struct cl_instant at, int64_t to_us)
 	if (k->settled)
 		note_step(k, at, to_us - cl_time_cluster(k, at));
 	slew_from(k, at, to_us);
+}
+
+void
+cl_time_put(struct buf *b, const struct cl_timekeeper *k, struct cl_instant at)
+{
+	buf_u8(b, RECORD_FORMAT);
+	buf_le64(b, (uint64_t)cl_time_cluster(k, at));
+	for (uint32_t i = 0; i < CL_TIME_STEPS; i++) {
+		const struct cl_time_step *s = &k->steps[i];
+
+		buf_le64(b, (uint64_t)s->size_us);
+		buf_le64(b, s->size_us ? (uint64_t)(at.mono_us - s->at) : 0);
+	}
+}
+
+static int64_t
+get_time(struct cur *c)
+{
+	return clamp((int64_t)cur_le64(c), 0, CL_TIME_MAX_US);
+}
+
+int64_t
+cl_time_get(struct str record, struct cl_timekeeper *k, struct cl_instant at)
+{
+	struct cl_time_step steps[CL_TIME_STEPS];
+	struct cur c = cur_of(record);
+	uint8_t format = cur_u8(&c);
+	int64_t stored_us = get_time(&c);
+
+	for (uint32_t i = 0; i < CL_TIME_STEPS; i++) {
+		steps[i].size_us = get_time(&c);
+		steps[i].at = at.mono_us - get_time(&c);
+	}
+	if (format != RECORD_FORMAT || !cur_done(&c))
+		return 0;
+	memcpy(k->steps, steps, sizeof steps);
+	return stored_us;
 }

@@ -14,6 +14,7 @@
 #ifndef CLUSTER_TIMEKEEPER_H
 #define CLUSTER_TIMEKEEPER_H
 
+#include "base/buf.h"
 #include "cluster/stamp.h"
 
 #define CL_TIME_SKEW_US (CL_MAX_CLOCK_SKEW_MS * INT64_C(1000))
@@ -72,5 +73,14 @@ int64_t cl_time_steer(struct cl_timekeeper *k, struct cl_instant at,
 /* Raises the cluster time to a timestamp that exists. */
 void cl_time_raise(
     struct cl_timekeeper *k, struct cl_instant at, int64_t to_us);
+
+/* What outlasts a restart: format (1), cluster time (8), and the size (8) and
+ * age (8) of each step. A step ages only while the node runs. */
+void cl_time_put(
+    struct buf *b, const struct cl_timekeeper *k, struct cl_instant at);
+/* Restores the steps, and returns the cluster time at which they were stored.
+ * Returns 0 and changes nothing if the record is malformed. */
+int64_t cl_time_get(
+    struct str record, struct cl_timekeeper *k, struct cl_instant at);
 
 #endif

@@ -456,6 +456,7 @@ st_sweep(struct st_node *n)
 {
 	struct arena *a = arena_new(n->arena, "sweep");
 
+	st_clock_sweep(n);
 	st_prune_prepare(n, a);
 	drop_tombstones(n, a);
 	forget_results(n, a);

@@ -128,7 +128,66 @@ steps_do_not_count_as_age(void)
 	CHECK(cl_time_expiry(&n.k, n.at, DAY) == RIGHT + n.at.mono_us);
 }
 
+static void
+restart(struct node *n, int64_t down_us)
+{
+	struct buf b;
+	int64_t stored_us;
+
+	buf_init(&b, vec_arena());
+	cl_time_put(&b, &n->k, n->at);
+	n->k = (struct cl_timekeeper){0};
+	n->at = (struct cl_instant){n->at.system_us + down_us, SECOND};
+	stored_us = cl_time_get(buf_view(&b), &n->k, n->at);
+	cl_time_settle(&n->k, n->at, n->at.system_us - SECOND, stored_us);
+}
+
+static void
+steps_outlast_restarts_but_not_forever(void)
+{
+	struct node n = started(0, 1);
+
+	for (int64_t i = 1; i <= 1000; i++) {
+		int64_t omitted;
+
+		restart(&n, DAY);
+		omitted =
+		    n.at.system_us - cl_time_expiry(&n.k, n.at, 20 * HOUR);
+		MUST(omitted >= (i < 20 ? i : 20) * DAY);
+		MUST(omitted <= 200 * DAY);
+		n.at.system_us += HOUR;
+		n.at.mono_us += HOUR;
+	}
+}
+
+static void
+read_record(struct str bytes)
+{
+	struct node n = started(0, 1);
+
+	(void)cl_time_get(bytes, &n.k, n.at);
+	CHECK(cl_time_expiry(&n.k, n.at, HOUR) <= n.at.system_us);
+}
+
+#define NO_STEP "0000000000000000 0000000000000000"
+
+static void
+the_record_keeps_its_format(void)
+{
+	const struct cl_timekeeper k = {.steps[CL_TIME_STEPS - 1] = {5, 1}};
+	struct buf b;
+
+	buf_init(&b, vec_arena());
+	cl_time_put(&b, &k, (struct cl_instant){9, 3});
+	GOLDEN(&b, "01 0900000000000000" NO_STEP NO_STEP NO_STEP NO_STEP NO_STEP
+		       NO_STEP NO_STEP "0500000000000000 0200000000000000");
+	vec_hostile(buf_view(&b), read_record);
+}
+
 CU_MAIN("timekeeper",
+    {"steps_outlast_restarts_but_not_forever",
+	steps_outlast_restarts_but_not_forever},
+    {"the_record_keeps_its_format", the_record_keeps_its_format},
     {"one_clock_of_three_is_never_followed",
 	one_clock_of_three_is_never_followed},
     {"small_jumps_do_not_add_up", small_jumps_do_not_add_up},

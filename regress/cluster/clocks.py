@@ -103,11 +103,26 @@ def a_single_node_recovers_from_a_start_in_the_future():
         wait_for(lambda: "system clock ignored" in str(cluster.query("show cluster")),
                  10, "SHOW CLUSTER names the clock")
         cluster.verify()
-        cluster.restart(node)
-        cluster.provoke_expiry()
+        for _ in range(2):
+            cluster.restart(node)
+            cluster.provoke_expiry()
         cluster.clocks[node].set(0)
         cluster.restart(node)
         cluster.await_event(node, "slewing")
+        cluster.verify()
+
+
+@claim
+def nothing_expires_if_all_nodes_start_in_the_future():
+    with Aging(3) as cluster:
+        for error in (YEAR, YEAR, 0):
+            for node in cluster.nodes:
+                node.kill()
+                cluster.clocks[node].set(error)
+            for node in cluster.nodes:
+                node.start()
+            cluster.wait_works()
+            cluster.provoke_expiry()
         cluster.verify()
 
 

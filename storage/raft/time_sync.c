@@ -142,9 +142,12 @@ settle(struct st_node *n, struct cl_instant at, const struct poll *p)
 		if (!plausible)
 			(void)earliest_from(p, INT64_MIN, &offset);
 		/* No second clock confirms how long the node was down. */
-		if (plausible == 1 && c->c.last)
+		if (plausible == 1 && c->c.last && !c->stored_us)
 			proven = issued_us(n);
 	}
+	/* All clocks may have stepped while the node was down. */
+	if (c->stored_us)
+		proven = earlier(proven, c->stored_us);
 	if (mutate("clock_trusted_at_start"))
 		offset = p->clocks[0].least;
 	cl_time_settle(

@@ -5,14 +5,20 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/feature.h"
 #include "storage/raft/link.h"
+#include "storage/runtime/record.h"
 
 #define START_PAUSE_US 20000u
 /* Between two complaints about the stamps of others. */
 #define WARN_EVERY_US 60000000u
+#define STEPS_KEY     STR("t")
+/* After a crash, up to this much of an idle node's uptime counts as a step. */
+#define STORE_EVERY_US 600000000u
 
 struct bound_job {
-	cl_stamp bound;
+	cl_stamp bound;   /* 0: none */
+	struct str steps; /* empty: none */
 };
 
 static void
@@ -37,18 +43,57 @@ write_bound(struct kv *kv, void *arg)
 
 	for (int i = 0; i < 8; i++)
 		b[i] = (uint8_t)(j->bound >> (8 * i));
-	kv_put(kv, KV_META, STR("B"), str_of(b, sizeof b));
+	if (j->bound)
+		kv_put(kv, KV_META, STR("B"), str_of(b, sizeof b));
+	if (j->steps.len)
+		kv_put(kv, KV_META, STEPS_KEY, j->steps);
+}
+
+/* A starting node may issue timestamps before it knows the feature level. */
+static bool
+stores_steps(const struct st_node *n)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
+
+	return n->clock.time.settled &&
+	       (n->clock.stored_us || (c && c->level >= CL_FEATURE_TIME_SYNC));
+}
+
+static bool
+are_steps_due(const struct st_node *n)
+{
+	return world_mono_us(n->world) >= n->clock.store_due_us &&
+	       stores_steps(n);
+}
+
+/* The steps go with every bound. The next start takes the time above the stored
+ * one for a step, so a crash loses none. */
+static enum engine_result
+store(struct st_node *n, cl_stamp bound)
+{
+	struct st_scratch *s = st_scratch_new(n, "clock");
+	enum engine_result r = ENGINE_OK;
+	struct buf steps;
+
+	buf_init(&steps, s->arena);
+	if (stores_steps(n)) {
+		cl_time_put(&steps, &n->clock.time, st_instant(n));
+		n->clock.store_due_us =
+		    world_mono_us(n->world) + STORE_EVERY_US;
+	}
+	if (bound || steps.len)
+		r = engine_run(n->engine, ST_LANE_META, ENGINE_WRITE,
+		    write_bound, &(struct bound_job){bound, buf_view(&steps)});
+	st_scratch_free(s);
+	return r;
 }
 
 static void
 flush_bound(struct st_node *n, cl_stamp bound)
 {
-	struct bound_job j = {bound};
-
 	/* A full disk must not stop the clock for ever: the guard lets go when
 	 * there is space again. */
-	while (engine_run(n->engine, ST_LANE_META, ENGINE_WRITE, write_bound,
-		   &j) == ENGINE_FULL)
+	while (store(n, bound) == ENGINE_FULL)
 		fiber_sleep(n->world, world_mono_us(n->world) + 100000);
 	if (!mutate("clock_bound_unflushed"))
 		engine_sync(n->engine);
@@ -102,8 +147,13 @@ wait_for_bound(struct st_node *n)
 void
 st_clock_start(struct st_node *n)
 {
+	struct arena *a = arena_new(n->arena, "clock");
 	struct bound_job j = {0};
 
+	if (st_record_get(n, STEPS_KEY, a, &j.steps))
+		n->clock.stored_us =
+		    cl_time_get(j.steps, &n->clock.time, st_instant(n));
+	arena_free(a);
 	engine_run(n->engine, ST_LANE_META, ENGINE_READ, read_bound, &j);
 	cl_clock_init(&n->clock.c, j.bound);
 	wait_for_bound(n);
@@ -113,11 +163,14 @@ st_clock_start(struct st_node *n)
 void
 st_clock_stop(struct st_node *n)
 {
-	struct bound_job j = {n->clock.c.last};
+	(void)store(n, n->clock.c.last);
+}
 
-	if (j.bound)
-		engine_run(
-		    n->engine, ST_LANE_META, ENGINE_WRITE, write_bound, &j);
+void
+st_clock_sweep(struct st_node *n)
+{
+	if (are_steps_due(n))
+		(void)store(n, 0);
 }
 
 cl_stamp

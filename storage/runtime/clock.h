@@ -16,6 +16,8 @@ void st_clock_start(struct st_node *n);
 /* No stamp is issued any more: the last one becomes the bound, so that the next
  * start need not wait. To be flushed by the caller. */
 void st_clock_stop(struct st_node *n);
+/* In the sweeper: stores the time of a node that issues no timestamps. */
+void st_clock_sweep(struct st_node *n);
 /* The next stamp above `floor`; 0 with *why = CL_CLOCK_BOUND: wait, then try
  * again; CL_CLOCK_SKEW: refuse. */
 cl_stamp st_clock_next(

@@ -48,6 +48,8 @@ struct st_clock {
 	struct cl_timekeeper time;
 	uint64_t wanted_us;    /* when the node first waited for its time */
 	bool ignored, slewing; /* as last logged */
+	int64_t stored_us;     /* the cluster time on disk at the start, or 0 */
+	uint64_t store_due_us; /* of the steps */
 };
 
 /* The append pipeline, one for all groups: see log.h. */

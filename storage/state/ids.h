@@ -5,6 +5,8 @@
  *     I                          -> identity
  *     J                          -> token of its JOIN (16 bytes)
  *     B                          -> clock bound
+ *     t                          -> steps of the cluster time (timekeeper.h)
+ *     a                          -> the archive's holds (holds.c)
  *     A                          -> addresses of the catalog's members
  *     L                          -> longest lease ever granted (clock.h)
  *     N member                   -> its newest process (life.h)

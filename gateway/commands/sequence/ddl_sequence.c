@@ -72,7 +72,7 @@ decide_create(struct gw_change *ch, void *arg)
 	if (!cl_find(ch->catalog, CL_SCHEMA, q->schema))
 		return ERR(ch->arena, ERRCODE_INVALID_SCHEMA_NAME,
 		    "the schema was dropped while the statement ran");
-	if (cl_find_relation(ch->catalog, q->schema, q->name)) {
+	if (gw_name_taken(ch, q->schema, q->name)) {
 		ch->nothing = c->def->if_not_exists;
 		return ch->nothing ? NULL : gw_taken_error(ch, q->name);
 	}
@@ -106,7 +106,7 @@ rename_to(struct gw_change *ch, struct cl_sequence *q, struct str name)
 {
 	if (!name.len || str_eq(name, q->name))
 		return NULL;
-	if (cl_find_relation(ch->catalog, q->schema, name))
+	if (gw_name_taken(ch, q->schema, name))
 		return gw_taken_error(ch, name);
 	q->name = name;
 	return NULL;

@@ -21,7 +21,7 @@ table_name_free(struct gw_change *ch, struct table_create *c, bool *is_free)
 {
 	const struct gw_table_def *def = c->def;
 
-	*is_free = !cl_find_relation(ch->catalog, def->schema, def->name);
+	*is_free = !gw_name_taken(ch, def->schema, def->name);
 	if (*is_free)
 		return gw_row_type_name_free(ch, def->schema, def->name);
 	if (def->if_not_exists)

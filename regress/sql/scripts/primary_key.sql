@@ -58,6 +58,26 @@ create table taken_pkey (a int);
 create table taken (a int);
 alter table taken add primary key (a);
 insert into taken values (1), (1);
+-- no relation takes the name of a key
+create table k_pkey (a int);
+create table k_pkey as select 1;
+create table if not exists k_pkey (a int);
+create table if not exists k_pkey as select 1;
+create materialized view k_pkey as select 1;
+create sequence k_pkey;
+create sequence if not exists k_pkey;
+create sequence spare;
+alter sequence spare rename to k_pkey;
+alter table spare rename to k_pkey;
+drop sequence spare;
+begin;
+alter table k drop constraint k_pkey;
+create table k_pkey (a int);
+rollback;
+begin;
+drop table k;
+create sequence k_pkey;
+rollback;
 -- an index that is there
 create table u (a int not null, b int);
 create unique index u_a on u (a);

@@ -168,6 +168,27 @@ def a_page_that_a_statement_reads_costs_no_acknowledged_write():
         wait_intact(c, "t")
 
 
+@claim
+def a_damaged_copy_does_not_displace_its_node():
+    with cluster() as c:
+        node, before = c.nodes[1], ids(c)
+        node.terminate()
+        copy = c.new_node(4)
+        shutil.copytree(path(node), path(copy),
+                        ignore=shutil.ignore_patterns("SPARE", "rows.wt"))
+        wait_for(lambda: c.members()[before["skai2"]][1] != "up", 30, "it is down")
+        status, said = copy.run()
+        equal(status, 1)
+        says(said, "may be a copy of member")
+        node.start()
+        wait_settled(c)
+        copy.start("--advertise=" + node.option("listen"))
+        wait_for(lambda: "is still running" in log(copy), 30, "the copy is refused")
+        copy.kill()
+        equal(ids(c), before)
+        wait_intact(c, "t")
+
+
 def halve(file):
     os.truncate(file, os.path.getsize(file) // 2)
 

@@ -478,13 +478,20 @@ check_predecessor(struct st_node *n, struct arena *a, const struct cl_join *m,
 			"this node was member %u, which was removed",
 			again->member),
 		    "Start it with a new, empty data directory.");
-	/* The damaged directory may be a copy of a healthy node's. */
-	if (str_eq(o->u.member.addr, again->addr) &&
-	    !str_eq(m->addr, again->addr) &&
-	    (o->id == n->id.member || st_link_alive(n, o->id)))
+	/* The damaged directory may be a copy of a healthy node's. Its
+	 * lineage is unreadable, so only its address identifies it. */
+	if (!str_eq(m->addr, again->addr) && !str_eq(m->addr, o->u.member.addr))
+		return err_hint(
+		    ERR(a, ERRCODE_DUPLICATE_OBJECT,
+			"this damaged directory may be a copy of member %u, "
+			"whose address is %.*s",
+			o->id, STR_FMT(o->u.member.addr)),
+		    "If it is the original, start it at that address, or "
+		    "replace the node.");
+	if (o->id == n->id.member || st_link_alive(n, o->id))
 		return ERR(a, ERRCODE_OBJECT_IN_USE,
 		    "member %u is still running at %.*s", o->id,
-		    STR_FMT(again->addr));
+		    STR_FMT(o->u.member.addr));
 	return NULL;
 }
 

@@ -162,6 +162,17 @@ implied_mode(const struct sql_need *n)
 	return CL_ROW_SHARE_MODE;
 }
 
+/* A waiting read has no place in a queue. If it also waited for later holders,
+ * a series of table locks would starve it. */
+static bool
+has_awaited(const struct gw_stmt *s, uint32_t table)
+{
+	for (uint32_t i = 0; i < s->n_awaited && i < GW_AWAITED_MAX; i++)
+		if (s->awaited[i] == table)
+			return true;
+	return false;
+}
+
 uint64_t
 gw_table_intent(const struct gw_stmt *s, const struct sql_scan_req *what)
 {
@@ -171,6 +182,7 @@ gw_table_intent(const struct gw_stmt *s, const struct sql_scan_req *what)
 	    .mode = CL_ACCESS_SHARE};
 
 	if (!s->needs || !what->in_snapshot || s->atomic_locks ||
+	    has_awaited(s, i.table) ||
 	    !gw_has_level(s, CL_FEATURE_IMPLIED_LOCKS) ||
 	    mutate("read_without_intent"))
 		return 0;
@@ -198,6 +210,7 @@ gw_table_await_read(struct gw_stmt *s, struct arena *a,
     const struct sql_scan_req *what, uint32_t member)
 {
 	const struct cl_table *t = what->table;
+	const uint32_t table = t->index ? t->index->table : t->id;
 	struct step st = {.stmt = s,
 	    .arena = a,
 	    .msg = {.age = s->ops->age ? s->ops->age : 1,
@@ -213,7 +226,9 @@ gw_table_await_read(struct gw_stmt *s, struct arena *a,
 		return gw_lock_timeout_error(a);
 	/* The barrier may still stand, and let only this session pass. */
 	s->names_session = true;
-	TRY(check_unchanged(s, a, t->index ? t->index->table : t->id));
+	if (st.granted && st.msg.intent)
+		s->awaited[s->n_awaited++ % GW_AWAITED_MAX] = table;
+	TRY(check_unchanged(s, a, table));
 	return renew_snapshot(s, a);
 }
 

@@ -40,6 +40,7 @@ gw_stmt_begin(struct gw_stmt *s, struct gw_worker *w, struct gw_ops *ops,
 	s->alone = false;
 	s->needs = NULL;
 	s->names_session = false;
+	s->n_awaited = 0;
 	s->away.n = 0;
 	s->stale = s->again = s->remains = false;
 	s->applied = 0;

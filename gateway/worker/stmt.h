@@ -66,6 +66,8 @@ struct gw_away {
 	uint32_t n, of; /* away, of so many; 0: there is no such group */
 };
 
+#define GW_AWAITED_MAX 8u
+
 struct gw_stmt {
 	struct gw_worker *worker;
 	struct gw_ops *ops;
@@ -120,6 +122,8 @@ struct gw_stmt {
 	const struct sql_need *needs;
 	/* Its reads name their session, since one has met a barrier. */
 	bool names_session;
+	/* A ring of the tables whose barriers its reads have waited for. */
+	uint32_t awaited[GW_AWAITED_MAX], n_awaited;
 };
 
 void gw_ops_init(struct gw_ops *ops, struct gw_worker *w);

@@ -243,6 +243,25 @@ def a_statement_without_matches_waits_for_a_table_lock_and_finds_the_new_row():
 
 
 @claim
+def a_series_of_table_locks_does_not_starve_a_statement():
+    a, b = jobs(), session()
+    lock = "begin; lock xl_job in exclusive mode"
+    for sql in ("delete from xl_job where n = 5",
+                "update xl_job set n = 1 where code = 'x'") * 3:
+        run(a, lock)
+        later = blocked(b, sql, a)
+        # Each of its three attempts can wait, and a node can miss a short gap.
+        for _ in range(8):
+            run(a, "commit; " + lock)
+            wait_for(lambda: not later.thread.is_alive() or one(
+                a, "select pg_blocking_pids(%d)" % b.pid),
+                30, "the statement ends or waits")
+        starved = later.thread.is_alive()
+        run(a, "commit")
+        equal((later.end(), starved), (None, False))
+
+
+@claim
 def key_share_blocks_only_changes_of_unique_values():
     a, b = jobs(), run(session(), "set lock_timeout = '10s'")
     for key in 1, 2:

@@ -7,9 +7,9 @@ from lib import Cluster, main
 from claims import check, claim, equal
 from manual_lib import Psql, blocks, pages
 
-# Their SQL adds, removes or waits for nodes, so manual_operations.py runs it.
+# Their SQL adds, removes or waits for nodes, so other programs run it.
 NEED_OWN_CLUSTER = {"membership", "placement", "replacing-a-node",
-                    "zones", "recovery"}
+                    "zones", "recovery", "tutorial"}
 cluster = None
 
 

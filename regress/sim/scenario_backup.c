@@ -455,6 +455,9 @@ check_quiet_time(struct client *c)
 	if ((!chaos_count(c->run->chaos, CHAOS_K_DISK_LOSS) && !move_ends(c)) ||
 	    !archive_reaches(c, sim_wall_us(c->run->sim) + MARGIN_US))
 		return;
+	/* A base that has just ended a gap may be stamped ahead of real time.
+	 */
+	client_sleep(c, MARGIN_US);
 	for (int i = 0; i < 5; i++)
 		accounts_write(c);
 	at = sim_wall_us(c->run->sim);

@@ -429,10 +429,14 @@ emit_rule(struct gw_fill *f, const struct gw_pg_class *c)
 static struct err *
 fill_rewrite(struct gw_fill *f)
 {
+	struct gw_pg_class c;
 	uint32_t oid;
 
-	return gw_each_class(
-	    f, gw_key_oid(f, "oid", &oid) ? "oid" : "ev_class", emit_rule);
+	if (!gw_key_oid(f, "oid", &oid))
+		return gw_each_class(f, "ev_class", emit_rule);
+	return gw_class_by_oid(f->env, sql_implied_by(oid), &c)
+		   ? emit_rule(f, &c)
+		   : NULL;
 }
 
 static const struct gw_relation relations[] = {

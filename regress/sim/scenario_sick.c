@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "regress/sim/scenarios.h"
-#include "storage/runtime/node_int.h"
+#include "storage/raft/group.h"
 
 #define MS       1000ull
 #define SECOND   1000000ull

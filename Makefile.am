@@ -65,6 +65,7 @@ list-distributed:
 check-headers: $(BUILT_SOURCES)
 	@cd $(srcdir) && ls base/*.h cluster/*.h expr/*.h wire/*.h sql/*.h \
 	  storage/*.h gateway/*.h */*/*.h gateway/*/*/*.h sql/*/*/*.h | \
+	grep -v ^build/ | \
 	xargs -P 2 -I HEADER sh -c 'echo "#include \"HEADER\"" | \
 	  $(CC) -I$(abs_top_builddir) $(AM_CPPFLAGS) $(CPPFLAGS) \
 	    $(JANSSON_CFLAGS) $(WIREDTIGER_CFLAGS) $(AM_CFLAGS) \

@@ -60,8 +60,8 @@
  */
 /**
  * @typedef {{kind: 'backup' | 'archive' | 'schedule',
-
- *   *   state: 'running' | 'completed' | 'failed' | 'archiving' | 'retrying' | 'partial' | 'standby' | 'stopped' | 'waiting'
+ *   state: 'running' | 'completed' | 'failed' | 'archiving' | 'retrying' | 'partial' | 'standby'
+ *     | 'stopped' | 'waiting'
  *     | 'unreachable',
  *   gateway: string, directory: string, started: string, as_of: string | null, rows: number, bytes: number,
  *   progress: number | null, error: string | null, schedule: string | null, due: string | null}} Backup

@@ -7,9 +7,11 @@ full() {
 	[[ ${SKAIDB_FULL:-0} == 1 || ${SKAIDB_LONG:-0} == 1 ]]
 }
 
-# The sample depends on this number, which comes from the commit.
+# The sample depends on this number, which comes from the product's source. So
+# a commit that only repairs a test runs the sample in which the test failed.
 if [[ -z ${SKAIDB_ROTATION:-} ]]; then
-	SKAIDB_ROTATION=$(git -C "${BASH_SOURCE[0]%/*}" rev-parse HEAD 2>/dev/null)
+	SKAIDB_ROTATION=$(git -C "${BASH_SOURCE[0]%/*}" ls-tree -d --full-tree HEAD 2>/dev/null |
+		grep -vwE 'contrib|doc|regress' | sha1sum)
 	SKAIDB_ROTATION=$((16#0${SKAIDB_ROTATION:0:6}))
 fi
 export SKAIDB_ROTATION

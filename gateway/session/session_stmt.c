@@ -321,6 +321,15 @@ plan_new(struct gw_session *s)
 	return p;
 }
 
+/* SHOW CLUSTER is left out, because it must answer quickly in an outage. */
+static bool
+lists_objects(const struct sql_stmt *stmt)
+{
+	return stmt->kind == SQL_STMT_DESCRIBE ||
+	       (stmt->kind == SQL_STMT_SHOW_LIST &&
+		   stmt->u.show_list != SQL_SHOW_CLUSTER);
+}
+
 static struct err *
 plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 {
@@ -344,7 +353,7 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 	if (!e)
 		e = gw_temp_fields_check(
 		    gw_temp_fields(s->temp), a, p->catalog, p->prepared->needs);
-	p->reads_catalog = s->names_catalog;
+	p->reads_catalog = s->names_catalog || lists_objects(st->stmt);
 	/* Who sent a simple query has not been told of columns yet. */
 	if (!e && st->plan && !st->no_params &&
 	    !same_columns(st->plan->prepared, p->prepared))

@@ -237,8 +237,8 @@ struct st_group {
 	/* No entry of an earlier leader, or of a group whose tables this one
 	 * has adopted, is above this stamp (txn/key_leases.h). */
 	cl_stamp inherited_stamp;
-	/* While this node is sick (sickness.c): since when the group has been
-	 * asked for in vain, and until when this node may lead it anyway. */
+	/* While this node is sick (sickness.c): since when requests have found
+	 * no leader, and until when this node may lead it anyway. */
 	uint64_t leaderless_us, last_resort_until_us;
 };
 

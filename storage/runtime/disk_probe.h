@@ -1,5 +1,5 @@
 /* Measures how long a flush takes, with one small write a second. The probe
- * does not depend on the load, so a node that has given up its groups still
+ * does not depend on the load, so a node that has handed over its groups still
  * learns whether its disk has recovered. */
 #ifndef STORAGE_RUNTIME_DISK_PROBE_H
 #define STORAGE_RUNTIME_DISK_PROBE_H

@@ -59,7 +59,7 @@ struct peer {
 	bool introduces; /* introduction.h */
 	struct net_conn *net;
 	struct cl_dial dial;
-	uint64_t dial_until_us; /* it is not given up before */
+	uint64_t dial_until_us; /* the timeout of the attempt */
 	struct cond changed;
 	uint64_t heard_us; /* when the last frame came */
 	struct list calls;

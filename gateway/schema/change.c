@@ -206,6 +206,7 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 	bool reserved, excluded, announced;
 	struct cl_propose m = {.placement = 0};
 	struct gw_claims claims = {0};
+	struct gw_dropped_partitions partitions;
 	uint32_t blocker;
 	struct err *e;
 
@@ -237,7 +238,8 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 	}
 	TRY(gw_stmt_settle(ch->stmt, ch->arena));
 	claims.large = gw_pending_is_large(ch, &claims, losing);
-	if (claims.large) {
+	partitions = gw_dropped_partitions(ch, &claims);
+	if (claims.large || partitions.n) {
 		ch->online = false;
 		gw_stmt_progress(ch->stmt);
 		TRY(gw_pending_begin(ch->stmt, ch->arena));
@@ -258,10 +260,13 @@ carry_out(struct gw_change *ch, struct table_locks *own, bool losing,
 	}
 	TRY(staged ? gw_pending_stage(ch, &m, &claims, &again)
 		   : propose(ch, &m, &again));
-	if (again)
+	if (again) {
 		*result = LOST_RACE;
-	else
-		apply_temp(ch);
+		return NULL;
+	}
+	if (partitions.n)
+		TRY(gw_drop_fence_partitions(ch, partitions));
+	apply_temp(ch);
 	return NULL;
 }
 

@@ -200,3 +200,62 @@ gw_drop_fence(
 		warn(ch);
 	gw_stmt_progress(ch->stmt);
 }
+
+/* Whether an ancestor of the partition outlives it. */
+static bool
+leaves_ancestor(struct gw_change *ch, const struct gw_claims *claims,
+    const struct cl_table *t)
+{
+	const struct cl_object *o;
+
+	while (t->partitioning.parent &&
+	       (o = cl_relation_by_oid(ch->stored, t->partitioning.parent))) {
+		if (!map_get(claims->dropped, MAP_KEY(&o->id)))
+			return true;
+		t = &o->u.table;
+	}
+	return false;
+}
+
+struct gw_dropped_partitions
+gw_dropped_partitions(struct gw_change *ch, const struct gw_claims *claims)
+{
+	struct gw_dropped_partitions out = {0};
+	const struct gw_stmt *s = ch->stmt;
+	const struct cl_catalog *after = NULL;
+	uint32_t cap = 0;
+
+	if (!s->pending || s->pending->drop_unreachable ||
+	    !(s->locks || s->alone) || !gw_has_level(s, CL_LEVEL_SAFETY) ||
+	    mutate("partition_drop_unfenced"))
+		return out;
+	for (uint32_t i = 0; i < claims->n; i++) {
+		const struct cl_object *o = claims->items[i].after;
+		const struct cl_table *t = cl_catalog_table(ch->stored, o->id);
+
+		if (!o->deleted || !t || t->partitioning.strategy ||
+		    !leaves_ancestor(ch, claims, t))
+			continue;
+		/* TRUNCATE and rewrites leave a table with the same OID. */
+		after = after ? after : cl_ddl_outcome(ch->ddl);
+		if (cl_relation_by_oid(after, cl_table_oid(t)))
+			continue;
+		out.ids =
+		    arena_more(ch->own, out.ids, out.n, &cap, sizeof *out.ids);
+		out.ids[out.n++] = t->id;
+	}
+	return out;
+}
+
+struct err *
+gw_drop_fence_partitions(
+    struct gw_change *ch, struct gw_dropped_partitions dropped)
+{
+	struct err *e =
+	    gw_await_writes_of(ch->stmt, ch->arena, dropped.ids, dropped.n);
+
+	if (!err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
+		return e;
+	return err_hint(e, "If the partition's replicas are lost for good, use "
+			   "SET skaidb.drop_unreachable = on.");
+}

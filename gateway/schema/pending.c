@@ -32,6 +32,7 @@ reset(struct gw_pending *p)
 	    .ops = p->ops,
 	    .view = p->view,
 	    .manner = p->manner,
+	    .drop_unreachable = p->drop_unreachable,
 	    .writers_us = p->writers_us};
 }
 
@@ -51,11 +52,12 @@ gw_pending_enter(struct gw_pending *p, uint32_t database,
 }
 
 void
-gw_pending_wait_for_writers(
-    struct gw_pending *p, enum gw_ddl_manner manner, uint64_t us)
+gw_pending_wait_for_writers(struct gw_pending *p, enum gw_ddl_manner manner,
+    uint64_t us, bool drop_unreachable)
 {
 	p->manner = manner;
 	p->writers_us = us;
+	p->drop_unreachable = drop_unreachable;
 }
 
 void

@@ -50,9 +50,10 @@ void gw_pending_enter(struct gw_pending *p, uint32_t database,
     struct gw_overlay *block, struct gw_reads *reads);
 /* Sets how long the next statement's changes wait for open transactions that
  * have written their tables. The COMMIT of those fails with 40001 afterwards.
- * GW_DDL_CONCURRENT waits without that limit. */
-void gw_pending_wait_for_writers(
-    struct gw_pending *p, enum gw_ddl_manner manner, uint64_t us);
+ * GW_DDL_CONCURRENT waits without that limit. With `drop_unreachable`, dropping
+ * a partition does not wait for its shards (drop_fence.h). */
+void gw_pending_wait_for_writers(struct gw_pending *p,
+    enum gw_ddl_manner manner, uint64_t us, bool drop_unreachable);
 /* Gives the transaction the id of its outcome row and locks that row among
  * `locks`, unless it has one already. */
 struct err *gw_pending_identify(struct gw_pending *p, const struct gw_stmt *s,

@@ -293,6 +293,7 @@ derive(struct gw_settings *s)
 	d->pushdown = on(s, "skaidb.pushdown") && nodes_agree(&d->ex);
 	derive_planning(s, d);
 	d->trace = on(s, "skaidb.trace");
+	d->drop_unreachable = on(s, "skaidb.drop_unreachable");
 	d->validate_writes = now(s, "skaidb.validate_writes");
 	d->transaction_bytes = bytes(s, "transaction_size_limit");
 	d->statement_bytes = bytes(s, "statement_size_limit");

@@ -48,6 +48,7 @@ struct gw_derived {
 	uint64_t slow_us; /* log_min_duration_statement; UINT64_MAX: off */
 	bool track_statements, track_utilities; /* pg_stat_statements */
 	struct keepalive keepalive;             /* the tcp_* parameters */
+	bool drop_unreachable;
 };
 
 /* Facts that some read-only parameters show. */

@@ -576,6 +576,8 @@ const struct setting gw_setting_table[] = {
     MS("skaidb.ddl_wait", "5s",
 	"Sets how long a schema change waits for open transactions that have "
 	"written to its table."),
+    BOOL("skaidb.drop_unreachable", "off",
+	"Allows dropping a partition whose replicas cannot be reached."),
     ENUM("skaidb.dump_mode", "auto", 0, "auto,on,off",
 	"Makes the system catalogs describe tables in the form that pg_dump "
 	"needs; auto means on if application_name is pg_dump."),

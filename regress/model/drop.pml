@@ -23,6 +23,18 @@ end:	do
 
 active proctype drop()
 {
+#if PARTITION
+	/* The group may be unreachable.  DROP then fails, and drops nothing. */
+	if
+	:: marked = 1
+#ifdef ONLY_WARNS
+	:: skip
+#else
+	:: goto failed
+#endif
+	fi;
+	dropped = 1;
+#else
 	dropped = 1;
 	if
 #ifdef MAJORITY_INFORMED
@@ -36,5 +48,7 @@ active proctype drop()
 	:: marked = 1
 #endif
 	fi;
-	returned = 1
+#endif
+	returned = 1;
+failed:	skip
 }

@@ -66,11 +66,52 @@ play(struct script *s)
 	sim_net_heal(s->fleet->sim);
 }
 
+/* Here the gateway that drops cannot reach the partition's node either. */
+static void
+play_partition(struct script *s)
+{
+	struct script_session *writer = script_session(s),
+			      *owner = script_at_first_gateway(s);
+	struct fleet *f = s->fleet;
+	struct sim_pg_result r;
+	uint64_t started;
+
+	script_run(s, owner, "DROP TABLE IF EXISTS parent");
+	script_run(s, owner,
+	    "CREATE TABLE parent (k int PRIMARY KEY, v int) PARTITION BY RANGE "
+	    "(k)");
+	script_create(s, "doomed", SCRIPT_FAST, 1);
+	script_run(
+	    s, owner, "ALTER TABLE parent ATTACH PARTITION doomed DEFAULT");
+	script_run(s, writer, "SHOW TABLES");
+	script_run(s, writer, "INSERT INTO parent VALUES (8, 0)");
+	isolate_writer(s, writer, owner);
+	sim_net_block(f->gateways[0].host, f->nodes[SCRIPT_FAST].host, true);
+	if (!s->abandoned &&
+	    client_query(&owner->client, &r, &started, "DROP TABLE doomed") &&
+	    r.status == SIM_PG_OK &&
+	    client_query(&writer->client, &r, &started,
+		"INSERT INTO parent VALUES (9, 0)") &&
+	    r.status == SIM_PG_OK)
+		run_fail(s->client->run, "a dropped partition accepted a row");
+	script_run(s, owner, "SET skaidb.drop_unreachable = on");
+	script_run(s, owner, "DROP TABLE IF EXISTS doomed");
+	sim_net_heal(f->sim);
+	script_run(s, owner, "DROP TABLE parent");
+}
+
 static void
 work(struct client *c)
 {
 	(void)script_play(c, "write after DROP", play);
 	(void)script_play(c, "write after TRUNCATE", play_truncate);
+}
+
+static void
+check(struct client *c)
+{
+	work(c);
+	script_insist(c, "write after DROP of a partition", play_partition, 3);
 }
 
 const struct scenario scenario_drop_missed = {
@@ -83,6 +124,6 @@ const struct scenario scenario_drop_missed = {
     .shape = script_shape,
     .setup = script_setup,
     .work = work,
-    .check = work,
+    .check = check,
     .apart = true,
 };

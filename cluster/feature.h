@@ -18,6 +18,8 @@
 #define CL_FEATURE_IMPLIED_LOCKS 10u
 /* ALTER SEQUENCE asks the gateways for the sequence's users. */
 #define CL_FEATURE_SEQUENCE_USERS 10u
+/* Nodes select the rows whose dense_rank() is within a bound. */
+#define CL_FEATURE_DENSE_RANK 10u
 /* A leader that lacks old row versions reads them from a follower. */
 #define CL_FEATURE_FOLLOWER_HISTORY 10u
 /* Backups, the archive and slots continue without unreachable tables. */

@@ -193,7 +193,6 @@ note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
 		p->verb = arena_printf(b->arena, "SELECT %s", b->locks);
 }
 
-/* The client may change parameters between the fetches from a cursor. */
 static void
 note_call_effects(const struct sql_bind *b, struct sql_prepared *p)
 {
@@ -210,8 +209,7 @@ note_call_effects(const struct sql_bind *b, struct sql_prepared *p)
 	    sql_triggers_set_config(b->arena, b->env, b->needs))
 		plan->effects |= SQL_OTHERS_SET_CONFIG;
 	plan->settings_vary = plan->effects & SQL_SETS_CONFIG ||
-			      b->calls_routines || p->triggers_run_sql ||
-			      b->env->for_cursor;
+			      b->calls_routines || p->triggers_run_sql;
 }
 
 /* Rewriting replaces expressions without regard to their collations. */

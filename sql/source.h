@@ -316,7 +316,7 @@ struct sql_source {
 	bool stepwise;
 	bool repeatable;    /* the isolation level is above READ COMMITTED */
 	bool locks_rows;    /* get takes a lock that is not `always`, too */
-	bool ignores_reach; /* calling `reach` would have no effect */
+	bool ignores_reach; /* `reach` matters only for open tables */
 	/* Counts the read requests sent to nodes so far. May be NULL. */
 	uint64_t *round_trips;
 	struct sql_usage *usage; /* sql/access/usage.h; may be NULL */

@@ -289,9 +289,10 @@ ex_program_encode(struct buf *b, const struct ex_program *p)
 	buf_varint(b, p->n_keys);
 	for (uint32_t i = 0; i < p->n_keys; i++) {
 		put_expr(b, p->keys[i].e);
-		buf_u8(b, (uint8_t)(p->keys[i].order.desc |
-				    p->keys[i].order.nulls_first << 1 |
-				    (i < p->n_group_keys) << 2 | p->ties << 3));
+		buf_u8(b,
+		    (uint8_t)(p->keys[i].order.desc |
+			      p->keys[i].order.nulls_first << 1 |
+			      (i < p->n_group_keys) << 2 | (int)p->ties << 3));
 	}
 	buf_varint(b, p->n_aggs);
 	for (uint32_t i = 0; i < p->n_aggs; i++) {
@@ -447,11 +448,14 @@ ex_program_decode(struct arena *a, struct str bytes, struct ex_program **out)
 		uint32_t order;
 
 		TRY(get_expr(a, &c, &p->keys[i].e));
-		order = get_number(&c, kind == EX_PROGRAM_TOP ? 15 : 3);
+		order = get_number(
+		    &c, kind == EX_PROGRAM_TOP ? EX_TIES_DENSE << 3 | 7 : 3);
 		p->keys[i].order = (struct cl_key_order){order & 1, order & 2};
 		c.bad |= order & 4 && p->n_group_keys++ != i;
 		c.bad |= i && p->ties != order >> 3;
-		p->ties = order & 8;
+		p->ties = (enum ex_ties)(order >> 3);
+		c.bad |=
+		    p->ties == EX_TIES_DENSE && p->limit > EX_PROGRAM_DENSE_MAX;
 	}
 	p->n_aggs = get_number(&c, EX_PROGRAM_LIST_MAX);
 	p->aggs = NEW_N(a, struct ex_program_agg, p->n_aggs + 1);

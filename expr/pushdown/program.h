@@ -30,6 +30,14 @@
 #define EX_PROGRAM_SIDE_BYTES  (640u << 10) /* the rows of all sides */
 #define EX_PROGRAM_PLAIN_BYTES (120u << 10) /* the keys, with their lengths */
 #define EX_PROGRAM_SIDES_MAX   16u
+#define EX_PROGRAM_DENSE_MAX   100u /* the limit with EX_TIES_DENSE */
+
+/* How a limit treats rows with equal keys. */
+enum ex_ties {
+	EX_TIES_NONE, /* each row counts, as in row_number() */
+	EX_TIES_LAST, /* rows that equal the last one stay too, as in rank() */
+	EX_TIES_DENSE /* equal rows count once; from CL_FEATURE_DENSE_RANK on */
+};
 
 enum ex_program_kind { /* numbers travel */
 	/* One computed row per group: the keys, then partial states. */
@@ -94,7 +102,7 @@ struct ex_program {
 	/* TOP, from CL_LEVEL_SAFETY on: the limit holds for each value of so
 	 * many leading keys, and rows that equal the last one are kept too. */
 	uint32_t n_group_keys;
-	bool ties;
+	enum ex_ties ties;
 	struct ex_program_key *keys;
 	uint32_t n_keys;
 	struct ex_program_agg *aggs;

@@ -22,7 +22,7 @@ struct group {
 struct ex_ranked {
 	struct arena *arena;
 	uint64_t limit, arrivals;
-	bool ties;
+	enum ex_ties ties;
 	struct map *groups;
 	struct list kept;
 	uint32_t n;
@@ -34,7 +34,7 @@ struct ex_ranked {
 };
 
 struct ex_ranked *
-ex_ranked_new(struct arena *a, uint64_t limit, bool ties)
+ex_ranked_new(struct arena *a, uint64_t limit, enum ex_ties ties)
 {
 	struct ex_ranked *r = NEW(a, struct ex_ranked);
 
@@ -146,12 +146,35 @@ replace_root(struct group *g, struct entry *e)
 	return root;
 }
 
+/* The heap has one entry for each order, to which its ties are linked. */
+static void
+keep_dense(struct ex_ranked *r, struct group *g, struct entry *e)
+{
+	for (uint32_t i = 0; i < g->n; i++)
+		if (str_eq(e->order, g->heap[i]->order)) {
+			e->next = g->heap[i]->next;
+			g->heap[i]->next = e;
+			return;
+		}
+	e->next = NULL;
+	if (g->n < r->limit) {
+		push(r, g, e);
+		return;
+	}
+	g->ties = replace_root(g, e);
+	drop_ties(r, g);
+}
+
 void
 ex_ranked_keep(struct ex_ranked *r, struct cl_row row)
 {
 	struct entry *e = entry_new(r, row);
 	struct group *g = r->group;
 
+	if (r->ties == EX_TIES_DENSE) {
+		keep_dense(r, g, e);
+		return;
+	}
 	if (g->n < r->limit) {
 		push(r, g, e);
 		return;

@@ -3,12 +3,13 @@
 #define EXPR_PUSHDOWN_RANKED_H
 
 #include "cluster/msg.h"
+#include "expr/pushdown/program.h"
 
 struct ex_ranked;
 
-/* With `ties`, the rows whose order equals that of the last of a group's
- * `limit` rows are kept too. Otherwise the earliest of equal rows are kept. */
-struct ex_ranked *ex_ranked_new(struct arena *a, uint64_t limit, bool ties);
+/* With EX_TIES_NONE, the earliest of equal rows are kept. */
+struct ex_ranked *ex_ranked_new(
+    struct arena *a, uint64_t limit, enum ex_ties ties);
 /* Whether a row is among the first of its group so far. If it is, the caller
  * passes it to ex_ranked_keep next, and leaves `order` valid until then. */
 bool ex_ranked_admits(struct ex_ranked *r, struct str group, struct str order);

@@ -1,5 +1,6 @@
 #include "expr/sample/table_sample.h"
 
+#include <endian.h>
 #include <xxhash.h>
 
 #include "expr/func_int.h"
@@ -28,18 +29,41 @@ BODY(checked_seed)
 	return NULL;
 }
 
+static bool
+is_chosen(struct str bytes, double share, double seed)
+{
+	uint64_t bits;
+
+	memcpy(&bits, &seed, sizeof bits);
+	return (double)(XXH64(bytes.p, bytes.len, bits) >> 11) * 0x1p-53 <
+	       share;
+}
+
 BODY(in_sample)
 {
 	struct ex_row_id row;
-	uint64_t seed, hash;
 
 	UNUSED(ctx);
 	UNUSED(n);
-	if (!ex_tid_row(args[0], &row))
-		return NULL;
-	memcpy(&seed, &args[2].u.d, sizeof seed);
-	hash = XXH64(row.key.p, row.key.len, seed);
-	ex_set_bool(out, (double)(hash >> 11) * 0x1p-53 < args[1].u.d);
+	if (ex_tid_row(args[0], &row))
+		ex_set_bool(out, is_chosen(row.key, args[1].u.d, args[2].u.d));
+	return NULL;
+}
+
+bool
+ex_in_block_sample(int64_t key, double share, double seed)
+{
+	uint64_t block = htole64((uint64_t)ex_sample_block(key));
+
+	return is_chosen(str_of(&block, sizeof block), share, seed);
+}
+
+BODY(in_block_sample)
+{
+	UNUSED(ctx);
+	UNUSED(n);
+	ex_set_bool(
+	    out, ex_in_block_sample(args[0].u.i, args[1].u.d, args[2].u.d));
 	return NULL;
 }
 
@@ -50,5 +74,7 @@ static const struct ex_func funcs[] = {
 	EX_IMMUTABLE, EX_FLOAT8, EX_FLOAT8),
     FN(EX_FN_IN_SAMPLE, "skaidb.in_sample", in_sample, EX_BOOL, EX_TID,
 	EX_FLOAT8, EX_FLOAT8),
+    FN(EX_FN_IN_BLOCK_SAMPLE, "skaidb.in_block_sample", in_block_sample,
+	EX_BOOL, EX_INT8, EX_FLOAT8, EX_FLOAT8),
 };
 EX_FUNCS(ex_funcs_table_sample);

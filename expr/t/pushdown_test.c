@@ -304,11 +304,16 @@ check_top_of_groups(const struct ex_program *p)
 	}
 	ex_top_finish(top);
 	for (uint32_t i = 0; i < ROWS; i++) {
-		uint32_t before = 0;
+		uint32_t before = 0, lower_keys = 0;
 
 		for (uint32_t k = 0; k < ROWS; k++)
-			before += groups[k] == groups[i] &&
-				  keys[k] < keys[i] + (k < i && !p->ties);
+			if (groups[k] == groups[i] &&
+			    keys[k] < keys[i] + (k < i && !p->ties)) {
+				before++;
+				lower_keys |= 1u << keys[k];
+			}
+		if (p->ties == EX_TIES_DENSE)
+			before = (uint32_t)__builtin_popcount(lower_keys);
 		if (before >= p->limit)
 			continue;
 		MUST(kept < ex_top_count(top));
@@ -325,11 +330,13 @@ top_keeps_the_first_rows_of_each_group(void)
 
 	state = cu_seed();
 	p.n_group_keys = 1;
-	for (uint32_t i = 0; i < 10; i++) {
-		p.limit = 1 + i / 2;
-		p.ties = i % 2;
+	for (uint32_t i = 0; i < 15; i++) {
+		p.limit = 1 + i / 3;
+		p.ties = (enum ex_ties)(i % 3);
 		check_top_of_groups(&p);
 	}
+	check_golden(p, "0102050205010217000014050102170001100000");
+	p.ties = EX_TIES_LAST;
 	check_golden(p, "010205020501021700000c050102170001080000");
 }
 

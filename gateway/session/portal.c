@@ -1,4 +1,6 @@
 /* Portals: a bound statement and how far its result has been sent. */
+#include <stdlib.h>
+
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
@@ -398,6 +400,16 @@ is_repeatable(const struct gw_portal *p)
 	       !p->st->for_cursor && p->st->stmt->kind != SQL_STMT_EXPLAIN;
 }
 
+/* Drivers use a row limit in Execute to read all rows in pieces. */
+static double
+fetched_fraction(const struct gw_session *s, const struct gw_portal *p)
+{
+	return p->st->for_cursor ? strtod(gw_setting_get(s->settings,
+					      "cursor_tuple_fraction"),
+				       NULL)
+				 : 1;
+}
+
 struct err *
 gw_portal_open(struct gw_session *s, struct gw_portal *p)
 {
@@ -441,7 +453,8 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	/* Conditions keep the values that access to past rows was checked with.
 	 */
 	if (p->st->for_cursor || (p->pauses && !p->run->checked_settings))
-		pr = sql_with_pauses(p->arena, pr, p->for_loop);
+		pr = sql_with_pauses(
+		    p->arena, pr, p->for_loop, fetched_fraction(s, p));
 	return sql_open(p->arena, &p->env, pr, p->params, p->n_params,
 	    p->source, &p->run->cursor);
 }

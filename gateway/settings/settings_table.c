@@ -342,7 +342,9 @@ const struct setting gw_setting_table[] = {
     UNUSED(REAL, "cpu_index_tuple_cost", "0.005", 0, DBL_MAX),
     UNUSED(REAL, "cpu_operator_cost", "0.0025", 0, DBL_MAX),
     UNUSED(REAL, "cpu_tuple_cost", "0.01", 0, DBL_MAX),
-    UNUSED(REAL, "cursor_tuple_fraction", "0.1", 0, 1),
+    {"cursor_tuple_fraction", SETTING_REAL, "0.1", 0, 0, 1, NULL, NULL,
+	"Sets the fraction of a sorted cursor's rows that the planner expects "
+	"to be fetched."},
     SHOWN(BOOL, "data_checksums", "on",
 	"Always on: the storage engine checksums its pages."),
     SHOWN(TEXT, "data_directory", "",

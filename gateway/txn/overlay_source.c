@@ -1046,7 +1046,7 @@ gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
 	os->src = *gw_source_of(os->below);
 	os->src.base.ops = &overlay_ops;
 	os->src.base.bit_by_bit = rules->applied == GW_BATCH_BY_BATCH;
-	os->src.base.ignores_reach = !rules->pins && !rules->reads;
+	os->src.base.ignores_reach = !rules->pins;
 	os->src.base.repeatable = rules->repeatable;
 	os->src.base.locks_rows = s->locks != NULL;
 	os->overlay = o;

@@ -144,6 +144,8 @@ struct sql_plan {
 	const struct sql_points *points; /* plan/point.h; may be NULL */
 	/* An UPDATE that changes no column of a foreign key; of an index. */
 	bool keeps_references, keeps_indexes;
+	float
+	    unfetched; /* the share of its rows that a cursor probably leaves */
 };
 
 /* ---- the state of binding one statement ---- */

@@ -1,11 +1,13 @@
 #include "sql/bind/from_sample.h"
 
+#include "cluster/hierarchy.h"
 #include "expr/sample/table_sample.h"
+#include "expr/scalar/integer.h"
+#include "expr/scalar/tid.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/value.h"
 
-/* There are no pages, so SYSTEM chooses single rows, as BERNOULLI does. */
 static struct err *
 check_method(struct arena *a, const struct sql_table_sample *sample)
 {
@@ -71,6 +73,25 @@ bind_argument(
 	return NULL;
 }
 
+/* Binds what decides whether a row is in the sample. There are no pages, so
+ * SYSTEM chooses blocks of an integer key, or else single rows as BERNOULLI
+ * does. */
+static struct err *
+bind_unit(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
+    const char *method, struct expr **out)
+{
+	const struct cl_table *t = r->table;
+	bool blocks = strcmp(method, "system") == 0 && t->n_pkey == 1 &&
+		      !t->open && !cl_is_hierarchy(t);
+
+	for (uint32_t i = 0; blocks && i < r->n_cols; i++)
+		if (r->cols[i].id == t->pkey[0] &&
+		    ex_is_integer(r->cols[i].type))
+			return sql_coerce(b, sql_rel_expr(b, q, r, i, 0),
+			    EX_INT8, -1, EX_ASSIGNMENT, out);
+	return sql_system_expr(b, q, r, CL_COLUMN_CTID, 0, out);
+}
+
 struct err *
 sql_bind_sample(struct sql_bind *b, const struct sql_scope *s,
     const struct sql_from *f, struct sql_rel *r)
@@ -96,12 +117,16 @@ sql_bind_sample(struct sql_bind *b, const struct sql_scope *s,
 	TRY(bind_argument(
 	    &c, sample->args.items[0], EX_FN_SAMPLE_FRACTION, &args[1]));
 	TRY(bind_argument(&c, sample->seed, EX_FN_SAMPLE_SEED, &args[2]));
-	/* Reading ctid for this purpose needs no privilege. */
+	/* Reading the key for this purpose needs no privilege. */
 	r->need = NULL;
-	e = sql_system_expr(b, s->query, r, CL_COLUMN_CTID, 0, &args[0]);
+	e = bind_unit(b, s->query, r, sample->method.name, &args[0]);
 	r->need = need;
 	TRY(e);
 	r->security = sql_both(b->arena,
-	    sql_call_of(b, EX_FN_IN_SAMPLE, EX_BOOL, args, 3, 0), r->security);
+	    sql_call_of(b,
+		args[0]->type == EX_TID ? EX_FN_IN_SAMPLE
+					: EX_FN_IN_BLOCK_SAMPLE,
+		EX_BOOL, args, 3, 0),
+	    r->security);
 	return NULL;
 }

@@ -9,6 +9,7 @@
  * since, between two FETCHes, is passed over, as in PostgreSQL. */
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/spill/store.h"
+#include "sql/plan/subquery.h"
 
 /* A table whose rows are locked. */
 struct locked {
@@ -26,6 +27,7 @@ struct joined {
 struct lock_row {
 	struct val *vals; /* NULL: nobody gets it */
 	bool changed;
+	bool rejoin; /* a column of lock.unnested has changed */
 };
 
 struct lock {
@@ -35,6 +37,11 @@ struct lock {
 	struct locked *tables;
 	struct joined *joins; /* the lower ones first */
 	struct expr *where;
+	/* The IN conditions that the plan has turned into joins, and by
+	 * position the columns that they read. Testing them reads their whole
+	 * subqueries. */
+	struct expr *unnested;
+	bool *unnested_reads;
 	struct expr **outs;
 	bool *lateral; /* by position: a LATERAL subquery has read the column */
 	struct arena *arena; /* of the batch */
@@ -82,6 +89,9 @@ take_over(const struct lock *l, const struct locked *t,
 			return ERR(l->arena, ERRCODE_SERIALIZATION_FAILURE,
 			    "could not serialize access due to concurrent "
 			    "update");
+		r->rejoin |=
+		    l->unnested_reads[t->pos[i]] &&
+		    !same_value(l->arena, &base[t->pos[i]], &now->vals[i]);
 		base[t->pos[i]] = now->vals[i];
 	}
 	stamp->u.i = (int64_t)now->stamp;
@@ -139,7 +149,7 @@ make_null(const struct sql_join_node *j, struct val *base)
 
 static struct err *
 still_matches(
-    struct lock *l, const struct ex_ctx *ctx, struct val *base, bool *match)
+    struct lock *l, const struct ex_ctx *ctx, struct lock_row *r, bool *match)
 {
 	*match = true;
 	for (uint32_t i = 0; i < l->n_joins; i++) {
@@ -151,10 +161,12 @@ still_matches(
 			continue;
 		if (j->node->kind != SQL_FROM_LEFT)
 			return NULL;
-		make_null(j->node->right, base);
-		*match = true;
+		make_null(j->node->right, base_of(l, r));
+		*match = r->rejoin = true;
 	}
-	return l->where ? ex_test(ctx, l->where, match) : NULL;
+	if (l->unnested && r->rejoin)
+		TRY(ex_test(ctx, l->unnested, match));
+	return *match && l->where ? ex_test(ctx, l->where, match) : NULL;
 }
 
 /* vals become NULL when the row is not wanted any more. */
@@ -165,7 +177,7 @@ compute_again(struct lock *l, struct lock_row *r)
 	struct ex_ctx ctx = sql_ctx(l->node.x, l->arena, base, l->q->width);
 	bool match;
 
-	TRY(still_matches(l, &ctx, base, &match));
+	TRY(still_matches(l, &ctx, r, &match));
 	r->vals = match ? NEW_N(l->arena, struct val, l->q->n_outs) : NULL;
 	return match ? sql_eval_all(&ctx, l->outs, l->q->n_outs, r->vals)
 		     : NULL;
@@ -294,6 +306,32 @@ lateral_inputs(struct arena *a, const struct sql_query *q)
 	return read;
 }
 
+static void
+split_where(struct lock *l)
+{
+	struct sql_exec *x = l->node.x;
+	struct sql_operands all = {0}, others = {0};
+
+	l->unnested_reads = NEW_N(x->arena, bool, l->q->width + 1);
+	if (l->q->where && x->plan->nested.n_subs)
+		all = sql_operands_of(x->arena, l->q->where, EX_AND);
+	for (uint32_t i = 0; i < all.n; i++) {
+		struct expr *e = all.items[i];
+		const struct sql_sub *sub =
+		    sql_sub_of(e->node == EX_NOT ? e->args[0] : e);
+
+		if (sub && sql_is_joined(x, sub)) {
+			l->unnested = sql_both(x->arena, l->unnested, e);
+			sql_expr_any(e, note_column, l->unnested_reads);
+		} else {
+			sql_operands_add(x->arena, &others, e);
+		}
+	}
+	l->where = sql_retest(x, l->q,
+	    l->unnested ? sql_join_and(x, others.items, others.n)
+			: l->q->where);
+}
+
 static bool
 is_locked_below(const struct sql_node *n, const struct sql_rel *r)
 {
@@ -325,7 +363,7 @@ sql_lock_node(struct sql_exec *x, const struct sql_query *q,
 			l->joins[l->n_joins++] = (struct joined){
 			    &policies, sql_retest(x, q, q->rels[i]->security)};
 	add_joins(l, q->from);
-	l->where = sql_retest(x, q, q->where);
+	split_where(l);
 	l->outs = NEW_N(x->arena, struct expr *, q->n_outs + 1);
 	for (uint32_t i = 0; i < q->n_outs; i++)
 		l->outs[i] = sql_fold(x, q->outs[i].expr);

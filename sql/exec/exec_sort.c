@@ -50,7 +50,7 @@ struct sort {
 	/* The first rows of each group are selected before they are sorted. */
 	uint32_t n_group;
 	uint64_t per_group; /* 0: they are not */
-	bool ties;
+	enum ex_ties ties;
 	struct arena *ranked_arena;
 	struct ex_ranked *ranked; /* NULL: it is empty */
 	uint64_t offered;
@@ -218,7 +218,8 @@ sql_sort_presorted(struct sql_node *sort, uint32_t n)
 }
 
 void
-sql_sort_per_group(struct sql_node *sort, uint32_t n, uint64_t rows, bool ties)
+sql_sort_per_group(
+    struct sql_node *sort, uint32_t n, uint64_t rows, enum ex_ties ties)
 {
 	struct sort *s = sort_of(sort);
 

@@ -3,6 +3,8 @@
  * A subquery without captures runs once for each run of the boundary that it
  * needs. One with captures runs for each distinct set of values; its results
  * are memoized, often by a batch that ran ahead (batch/prefetch.h). */
+#include <math.h>
+
 #include "base/arena_room.h"
 #include "expr/array/array.h"
 #include "sql/exec/batch/hashed_exists.h"
@@ -422,15 +424,27 @@ sql_run_subquery(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 }
 
 void
-sql_note_joined(struct sql_exec *x, const struct sql_sub *sub)
+sql_note_joined(struct sql_exec *x, const struct sql_sub *sub, double cost)
 {
-	sql_sub_state_of(x, sub)->joined = true;
+	struct sql_sub_state *s = sql_sub_state_of(x, sub);
+
+	s->joined = true;
+	s->cost_of_joins += cost;
+}
+
+double
+sql_cost_of_joins(struct sql_exec *x, const struct sql_sub *sub)
+{
+	const struct sql_sub_state *s = sql_sub_state_of(x, sub);
+
+	return s->rows ? INFINITY : s->cost_of_joins;
 }
 
 bool
 sql_is_joined(struct sql_exec *x, const struct sql_sub *sub)
 {
-	const struct sql_sub_state *s = sql_states_of(x)->subs[sub->number];
+	const struct sql_sub_state *s =
+	    sql_states_of(sql_home(x, sub->boundary->needs))->subs[sub->number];
 
 	return sub->joined || (s && s->joined);
 }

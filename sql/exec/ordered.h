@@ -4,6 +4,7 @@
 #ifndef SQL_EXEC_ORDERED_H
 #define SQL_EXEC_ORDERED_H
 
+#include "expr/pushdown/program.h"
 #include "sql/exec/exec_int.h"
 
 /* ---- exec_sort.c ---- */
@@ -11,9 +12,9 @@
  * keys. */
 void sql_sort_presorted(struct sql_node *sort, uint32_t n);
 /* Lets a sort node discard all but the first `rows` rows of each value of its
- * first n keys. With `ties` it keeps the rows that equal the last one. */
+ * first n keys. */
 void sql_sort_per_group(
-    struct sql_node *sort, uint32_t n, uint64_t rows, bool ties);
+    struct sql_node *sort, uint32_t n, uint64_t rows, enum ex_ties ties);
 /* Returns the first `rows` rows of each run. */
 struct sql_node *sql_run_limit_node(struct sql_exec *x, struct sql_node *child,
     const struct sql_sort_key *keys, uint32_t n, uint64_t rows);

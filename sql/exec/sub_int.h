@@ -16,6 +16,7 @@ struct sql_sub_state {
 	struct sql_hashed_exists *hashed, *listed;
 	struct err *failed;
 	bool joined; /* see sql_note_joined */
+	double cost_of_joins;
 	/* The rows of a comparison without captures: */
 	struct sql_store *rows;
 	struct sql_reader *reader;

@@ -2,14 +2,16 @@
 #ifndef SQL_PLAN_DEMAND_H
 #define SQL_PLAN_DEMAND_H
 
+#include "expr/pushdown/program.h"
 #include "sql/exec/exec_int.h"
 
 struct sql_demand {
-	double rows; /* that the reader will probably pull; 0: all */
+	double rows;  /* that the reader will probably pull; 0: all */
+	double share; /* and at least this share of all rows, a few at a time */
 	/* The reader discards the rows whose rank in their window partition is
 	 * above this. Without `ties` the rank is the row number. 0: none. */
 	uint64_t rank;
-	bool ties;
+	enum ex_ties ties;
 	uint64_t per_group; /* rows that DISTINCT ON keeps; 0: one */
 	double cost;        /* out: of `rows` rows; infinite if unknown */
 	/* It reads one of so many partitions that their parent's statistics

@@ -297,11 +297,13 @@ bound_scan(const struct search *s, const struct candidate *c,
 	double bytes;
 
 	if (g->first && !g->n_groups && c->fanout != SQL_FANOUT_ANY &&
-	    !hard_limit(s, c) && sql_end_after_ties(scan, sorted, g->first))
+	    g->ties != EX_TIES_DENSE && !hard_limit(s, c) &&
+	    sql_end_after_ties(scan, sorted, g->first))
 		return;
 	if (c->share >= 1 && !s->p.q->n_locked)
 		return;
-	bytes = rows_read(c) * (sql_row_width(s->p.x, r) + SQL_PAGE_ROW_BYTES) /
+	bytes = (g->share > 0 ? g->wanted : rows_read(c)) *
+		(sql_row_width(s->p.x, r) + SQL_PAGE_ROW_BYTES) /
 		fmax(1, sql_rel_network(s->p.x, r).nodes);
 	sql_scan_expect_few(scan);
 	sql_scan_expect_more(
@@ -362,14 +364,16 @@ first_stage(const struct search *s, const struct candidate *c)
 	    .first = hard_limit(s, c),
 	    .n_inputs = 1};
 	double rows = STAGE_MARGIN * rows_read(c);
+	bool staged =
+	    !g.first && sql_rel_network(s->p.x, c->rel->rel).one_snapshot &&
+	    rows <= STAGE_ROWS_MAX && STAGE_MARGIN * rows <= c->rel->rows;
 
-	g.ties = !g.first &&
-		 sql_rel_network(s->p.x, c->rel->rel).one_snapshot &&
-		 rows <= STAGE_ROWS_MAX && STAGE_MARGIN * rows <= c->rel->rows;
 	for (uint32_t i = 0; i < c->rel->filter.n; i++)
-		g.ties &= !sql_expr_volatile(c->rel->filter.items[i].e);
-	if (g.ties)
+		staged &= !sql_expr_volatile(c->rel->filter.items[i].e);
+	if (staged) {
 		g.first = (uint64_t)rows;
+		g.ties = EX_TIES_LAST;
+	}
 	return g;
 }
 
@@ -684,6 +688,7 @@ price_plain(struct search *s, struct sql_input *in)
 	if (g->wanted > 0 && g->n_groups)
 		s->rows_wanted *= rows / sql_values_under(&s->p, &s->part.conjs,
 					     g->groups, g->n_groups, rows);
+	s->rows_wanted = fmax(s->rows_wanted, g->share * rows);
 	if (!(in->cost > 0))
 		in->cost = sql_plain_cost(&s->p, g, s->plain);
 	return NULL;

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <math.h>
 
+#include "cluster/feature.h"
 #include "cluster/skip.h"
 #include "sql/exec/ordered.h"
 #include "sql/exec/partition/append.h"
@@ -336,7 +337,8 @@ may_skip(
 {
 	const struct sql_rel *r = q->from->rel;
 
-	return g->first && (g->n_groups || g->n_terms) && q->n_rels == 1 && r &&
+	return g->first && g->ties != EX_TIES_DENSE &&
+	       (g->n_groups || g->n_terms) && q->n_rels == 1 && r &&
 	       r->kind == SQL_REL_TABLE && !r->lock &&
 	       !r->table->series.window_us && nodes_select_rows(x) &&
 	       sql_may_be_keyed(
@@ -448,6 +450,9 @@ sql_push_first_rows(
 	if (!(sql_is_scan(scan) || (sql_is_append(scan) && !scan->sorted)) ||
 	    !g->first || g->first > EX_PROGRAM_LIMIT_MAX ||
 	    ((g->n_groups || g->ties) && !nodes_select_rows(x)) ||
+	    (g->ties == EX_TIES_DENSE &&
+		cl_catalog_cluster(x->env->catalog)->level <
+		    CL_FEATURE_DENSE_RANK) ||
 	    (g->n_groups && (q->n_rels != 1 || !ranking_pays(x, q, g))))
 		return false;
 	p.keys = NEW_N(

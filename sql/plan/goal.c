@@ -259,7 +259,7 @@ limit_window(struct sql_exec *x, const struct sql_query *q, uint64_t limit,
 		return;
 	reach = sql_window_reach(x, w, 0);
 	g->first = reach < UINT32_MAX ? limit + reach : 0;
-	g->ties = true;
+	g->ties = EX_TIES_LAST;
 }
 
 static bool
@@ -276,7 +276,7 @@ window_goal(struct sql_exec *x, const struct sql_query *q, uint64_t limit,
 			return false;
 	s = &q->windows->specs[first];
 	block_by_windows(x, q, s, g);
-	if (demand->rank && !s->n_partition)
+	if (demand->rank && !s->n_partition && demand->ties != EX_TIES_DENSE)
 		g->wanted = (double)demand->rank;
 	set_terms(x, q, s->keys, n_keys(s), g);
 	if (demand->rank && !q->grouped) {
@@ -369,7 +369,8 @@ sql_goal_of(struct sql_exec *x, const struct sql_query *q,
 	bool one_to_one =
 	    !q->grouped && !q->windows && !q->distinct && !q->n_distinct_on;
 
-	*g = (struct sql_goal){.wanted = (double)limit, .n_inputs = 1};
+	*g = (struct sql_goal){
+	    .wanted = (double)limit, .share = demand->share, .n_inputs = 1};
 	if (demand->rows > 0 &&
 	    (!limit || demand->rows + (double)offset < g->wanted))
 		g->wanted = demand->rows + (double)offset;
@@ -381,7 +382,7 @@ sql_goal_of(struct sql_exec *x, const struct sql_query *q,
 	/* A set may be empty, so LIMIT does not bound the base rows. */
 	if (one_to_one && !q->returns_sets && !q->n_locked && !g->exact) {
 		g->first = limit;
-		g->ties = q->n_ties > 0;
+		g->ties = q->n_ties ? EX_TIES_LAST : EX_TIES_NONE;
 		g->offset = offset && sql_may_skip_outputs(q) ? offset : 0;
 	}
 	g->needs_snapshot = !one_to_one;

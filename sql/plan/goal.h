@@ -36,10 +36,11 @@ struct sql_goal {
 	uint32_t n_groups;
 	bool aggregates; /* the groups are complete only at the end of a run */
 	double wanted;   /* groups, or else rows, probably; 0: all */
+	double share;    /* as in sql_demand */
 	/* Only so many first rows of each group matter, or of all rows if there
 	 * are no groups; with `ties` also those that equal the last. 0: all. */
 	uint64_t first;
-	bool ties;
+	enum ex_ties ties;
 	uint64_t offset; /* so many of these rows are only counted */
 	/* The query needs so many such inputs in place of its plain one. */
 	uint32_t n_inputs;

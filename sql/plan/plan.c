@@ -283,6 +283,8 @@ first_batch(const struct building *b, const struct sql_path *j)
 {
 	const struct sql_query *q = b->p.q;
 
+	if (b->driver.path && b->p.x->plan->unfetched > 0 && !q->limit)
+		return 2 * FIRST_BATCH_LIMITED;
 	if (b->driver.path)
 		return (uint32_t)fmin(SQL_LOOKUP_BATCH,
 		    fmax(FIRST_BATCH_LIMITED / fmax(1, j->partners),

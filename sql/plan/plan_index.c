@@ -17,6 +17,7 @@
 #include "sql/plan/index_tree.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/plan_sample.h"
 #include "sql/plan/plan_tid.h"
 #include "sql/plan/simplify.h"
 #include "sql/rewrite/leakproof.h"
@@ -554,6 +555,8 @@ sql_plan_access(struct sql_exec *x, const struct sql_query *q,
 		describe(x, &c, &out->estimate);
 	key = c.chosen ? c.chosen->key : c.best;
 	TRY(guarded(x, make_keys, (struct keying){&c, key, out}));
+	if (r->security)
+		sql_narrow_to_sample(conjs, n, out);
 	if (out->probe)
 		out->hints = 0;
 	if (n > 1 && c.chosen &&
@@ -571,7 +574,8 @@ sql_tell_reach(struct sql_exec *x, const struct sql_rel *r,
 	struct sql_conj *own;
 	struct sql_key *k;
 
-	if (!x->src || !x->src->ops->reach || x->src->ignores_reach)
+	if (!x->src || !x->src->ops->reach ||
+	    (x->src->ignores_reach && !r->table->open))
 		return NULL;
 	/* Conditions get marked, and these are the access's. */
 	own = arena_dup(x->arena, conjs, (n + 1) * sizeof *own);

@@ -24,10 +24,14 @@
 /* With LIMIT, an output with more calls than this is computed after the sort.
  */
 #define CHEAP_CALLS_MAX 10
+/* A cursor is planned for at least so many rows. */
+#define FETCHED_ROWS_MIN 50.0
 
 struct planning {
 	struct sql_exec *x;
 	const struct sql_query *q;
+	const struct sql_query
+	    *written;          /* of which q may be a rewritten copy */
 	struct sql_node *node; /* the top of the plan so far */
 	uint32_t width;        /* of its rows */
 	uint64_t skip, count;  /* OFFSET and LIMIT */
@@ -120,6 +124,14 @@ plan_plain(struct planning *p)
 	return NULL;
 }
 
+/* Whether the query is that of a cursor that may be closed before its end. */
+static bool
+starts_fast(const struct planning *p)
+{
+	return p->x->plan->unfetched > 0 && p->written == p->x->plan->query &&
+	       !p->q->limit;
+}
+
 /* Lets the scan of the plain plan omit the rows that the query discards. */
 static void
 push_into_scan(struct planning *p)
@@ -133,7 +145,7 @@ push_into_scan(struct planning *p)
 		sql_append_take_limit(p->node, q, wanted(p));
 	if (!may_push(q) || !sql_is_scan(p->node))
 		return;
-	if (q->n_locked && p->sorted && wanted(p))
+	if (p->sorted && (q->n_locked ? wanted(p) > 0 : starts_fast(p)))
 		sql_scan_expect_few(p->node);
 	if (q->n_locked && q->n_rels == 1)
 		sql_scan_lock_key(p->node);
@@ -318,7 +330,7 @@ sort_for_window(struct planning *p, const struct sql_window_spec *s,
 		sql_sort_per_group(
 		    p->node, s->n_partition, p->demand.rank, p->demand.ties);
 	else if (p->has_goal)
-		sql_sort_per_group(p->node, 0, p->goal.first, true);
+		sql_sort_per_group(p->node, 0, p->goal.first, EX_TIES_LAST);
 	if (p->x->plan->explain)
 		sql_explain_sort(
 		    p->node, p->q, p->q->windows->inputs, s->keys, n);
@@ -351,6 +363,7 @@ plan_windows(struct planning *p)
 		if (sort_for_window(p, s, order))
 			order = s;
 		if (p->demand.rank && !s->n_partition &&
+		    p->demand.ties != EX_TIES_DENSE &&
 		    (s->n_order || !p->demand.ties))
 			p->node = sql_cost_limit(
 			    sql_limit_node(x, p->node, 0, p->demand.rank,
@@ -461,7 +474,7 @@ reserve_draws(struct planning *p, struct expr **es, uint32_t n, bool thinned)
 	const struct sql_query *q = p->q;
 	const struct sql_plan *plan = p->x->plan;
 	bool inserts =
-	    plan->kind == SQL_STMT_INSERT && plan->change->query == q;
+	    plan->kind == SQL_STMT_INSERT && plan->change->query == p->written;
 	bool streams = p->sorted; /* else a sort reads all rows */
 	uint32_t i = 0;
 
@@ -470,7 +483,7 @@ reserve_draws(struct planning *p, struct expr **es, uint32_t n, bool thinned)
 	if (i == n || sql_input_is_volatile(q))
 		return;
 	if (streams && (thinned || q->n_ties || q->n_locked ||
-			   (!inserts && plan->query != q)))
+			   (!inserts && plan->query != p->written)))
 		return;
 	p->node = sql_reserve_node(p->x, p->node, p->width, es, n,
 	    streams ? wanted(p) : 0, streams && !inserts);
@@ -586,8 +599,9 @@ read_ahead(struct planning *p)
 	const struct sql_plan *plan = p->x->plan;
 	bool sorts =
 	    !q->n_sort && sql_locks_in_steps(plan, q) && !scan_orders_locks(p);
-	bool buffers = plan->effects & SQL_READS_AHEAD && q == plan->query &&
-		       p->sorted && !q->n_locked && !q->grouped && !q->windows;
+	bool buffers = plan->effects & SQL_READS_AHEAD &&
+		       p->written == plan->query && p->sorted && !q->n_locked &&
+		       !q->grouped && !q->windows;
 	struct expr *filter = NULL;
 	bool one_to_one;
 
@@ -675,14 +689,14 @@ plan_order(struct planning *p)
 	if (q->distinct)
 		plan_distinct(p);
 	if (!p->sorted && sql_locks_in_steps(p->x->plan, q)) {
-		sort_for_locks(p, q->n_outs - q->width);
+		sort_for_locks(p, q->n_outs - p->written->width);
 	} else if (!p->sorted) {
 		sort(p, q->sort, q->n_sort, bounded ? wanted(p) : 0);
 		if (q->n_distinct_on)
 			sql_sort_per_group(
-			    p->node, q->n_distinct_on, per_group, false);
+			    p->node, q->n_distinct_on, per_group, EX_TIES_NONE);
 		else if (bounded && q->n_ties)
-			sql_sort_per_group(p->node, 0, untied(p), true);
+			sql_sort_per_group(p->node, 0, untied(p), EX_TIES_LAST);
 		explain_order(p, q->sort, q->n_sort);
 	}
 	if (q->n_distinct_on) {
@@ -720,17 +734,31 @@ must_buffer_result(const struct planning *p)
 	const struct sql_query *q = p->q;
 
 	return p->x->plan->effects & SQL_READS_AHEAD &&
-	       q == p->x->plan->query && p->input.node && !q->n_locked &&
+	       p->written == p->x->plan->query && p->input.node &&
+	       !q->n_locked &&
 	       (!p->sorted || q->grouped || q->windows || q->distinct ||
 		   q->n_distinct_on) &&
 	       !sql_has_volatile_output(q);
+}
+
+/* Without ORDER BY, the plan for all rows returns its first ones early too. */
+static void
+set_demand(struct planning *p)
+{
+	const struct sql_query *q = p->q;
+
+	if (q->demand)
+		p->demand = *q->demand;
+	else if (starts_fast(p) && q->from && q->n_sort && !q->n_locked)
+		p->demand = (struct sql_demand){.rows = FETCHED_ROWS_MIN,
+		    .share = 1 - (double)p->x->plan->unfetched};
 }
 
 struct err *
 sql_plan_query(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
 {
-	struct planning p = {.x = x, .q = q, .count = UINT64_MAX};
+	struct planning p = {.x = x, .q = q, .written = q, .count = UINT64_MAX};
 	bool buffers;
 
 	TRY(sql_unnest_large(x, &p.q));
@@ -740,8 +768,7 @@ sql_plan_query(
 	    ERRCODE_INVALID_ROW_COUNT_IN_RESULT_OFFSET_CLAUSE, &p.skip));
 	TRY(eval_count(x, q->limit, "LIMIT",
 	    ERRCODE_INVALID_ROW_COUNT_IN_LIMIT_CLAUSE, &p.count));
-	if (q->demand)
-		p.demand = *q->demand;
+	set_demand(&p);
 	p.has_goal = !x->trial &&
 		     sql_goal_of(x, q, &p.demand, untied(&p), p.skip, &p.goal);
 	TRY(q->grouped ? plan_group(&p) : plan_rows(&p));
@@ -754,7 +781,7 @@ sql_plan_query(
 	plan_select_list(&p);
 	plan_order(&p);
 	if (q->n_locked)
-		p.node = sql_lock_node(x, q, p.node, wanted(&p));
+		p.node = sql_lock_node(x, p.written, p.node, wanted(&p));
 	if (q->limit || q->offset)
 		p.node = sql_cost_limit(sql_limit_node(x, p.node, p.skip,
 					    p.count, q->sort, q->n_ties),

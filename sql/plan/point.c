@@ -238,7 +238,7 @@ sql_plan_point(struct sql_exec *x, const struct sql_query *q, struct val *flat,
 	key = NEW(x->arena, struct str);
 	if (!sql_point_key(&ctx, p->items, key))
 		return NULL;
-	if (src->ops->reach && !src->ignores_reach)
+	if (src->ops->reach && (!src->ignores_reach || q->rels[0]->table->open))
 		TRY(src->ops->reach(src, x->arena,
 		    &(struct sql_bounds){p->items->table, key, .n_keys = 1}));
 	*out = sql_point_scan_node(x, q, key, flat);

@@ -228,11 +228,13 @@ bound_rank(struct sql_exec *x, struct sql_query **q, const struct expr *e)
 	if (e->node != EX_COLUMN || e->u.col < w->n_inputs)
 		return;
 	kind = w->calls[e->u.col - w->n_inputs].agg->variant;
-	if (kind == EX_DENSE_RANK && rank > 1)
+	if (kind == EX_DENSE_RANK && rank > EX_PROGRAM_DENSE_MAX)
 		return;
 	*q = sql_with_demand(x->arena, *q);
 	(*q)->demand->rank = rank;
-	(*q)->demand->ties = kind != EX_ROW_NUMBER;
+	(*q)->demand->ties = kind == EX_ROW_NUMBER               ? EX_TIES_NONE
+			     : kind == EX_DENSE_RANK && rank > 1 ? EX_TIES_DENSE
+								 : EX_TIES_LAST;
 }
 
 const struct sql_query *

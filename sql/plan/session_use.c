@@ -131,6 +131,22 @@ sql_reads_settings(const struct sql_plan *p)
 }
 
 bool
+sql_query_reads_settings(const struct sql_query *q)
+{
+	struct walk w = {.test = reads_setting};
+
+	walk_query(&w, q);
+	return w.found;
+}
+
+bool
+sql_observes_own_effects(const struct sql_plan *p)
+{
+	return p->effects & SQL_READER_PAUSES ? p->effects & SQL_ANY_EFFECT
+					      : p->effects;
+}
+
+bool
 sql_input_varies(const struct sql_plan *p, const struct sql_query *q)
 {
 	struct walk w = {.test = reads_setting};
@@ -194,7 +210,8 @@ sql_parts_share_sequence(struct arena *a, const struct sql_plan *p)
 }
 
 const struct sql_prepared *
-sql_with_pauses(struct arena *a, const struct sql_prepared *pr, bool for_loop)
+sql_with_pauses(struct arena *a, const struct sql_prepared *pr, bool for_loop,
+    double fraction)
 {
 	struct sql_prepared *copy;
 
@@ -203,6 +220,7 @@ sql_with_pauses(struct arena *a, const struct sql_prepared *pr, bool for_loop)
 	copy = arena_dup(a, pr, sizeof *pr);
 	copy->plan = arena_dup(a, pr->plan, sizeof *pr->plan);
 	copy->plan->effects |= SQL_READER_PAUSES;
+	copy->plan->unfetched = (float)(1 - fraction);
 	if (for_loop && !pr->calls_volatile)
 		copy->plan->effects |= SQL_READS_AHEAD;
 	if (sql_reads_settings(pr->plan)) {

@@ -9,14 +9,19 @@ struct sql_query;
 
 /* Whether a call in the statement may depend on a parameter. */
 bool sql_reads_settings(const struct sql_plan *p);
+/* The same for one query, apart from the subqueries in its expressions. */
+bool sql_query_reads_settings(const struct sql_query *q);
+/* Whether its calls or triggers can tell in which order its parts run. */
+bool sql_observes_own_effects(const struct sql_plan *p);
 /* Whether RETURNING, or a reader of its rows, may draw from a sequence. */
 bool sql_returning_may_draw(const struct sql_plan *p);
 /* Whether a change and a reader of its RETURNING rows may use one sequence. */
 bool sql_parts_share_sequence(struct arena *a, const struct sql_plan *p);
 /* Returns the form of a query whose reader runs other statements between its
- * rows. It refers to pr. */
-const struct sql_prepared *sql_with_pauses(
-    struct arena *a, const struct sql_prepared *pr, bool for_loop);
+ * rows. It refers to pr. The reader is expected to fetch this fraction of them.
+ */
+const struct sql_prepared *sql_with_pauses(struct arena *a,
+    const struct sql_prepared *pr, bool for_loop, double fraction);
 /* Whether it matters when the FROM and WHERE clauses of q are computed. */
 bool sql_input_varies(const struct sql_plan *p, const struct sql_query *q);
 /* Whether q waits for row locks while it holds those of earlier fetches. */

@@ -4,6 +4,7 @@
 #include "sql/plan/goal.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/quantified.h"
+#include "sql/plan/session_use.h"
 #include "sql/plan/timing.h"
 #include "sql/rewrite/replace.h"
 #include "sql/rewrite/truth_test.h"
@@ -300,15 +301,15 @@ may_simplify_order(const struct sql_query *q)
 	return false;
 }
 
-/* Batches, row locks and readers that pause know a query by its address. */
+/* A trial run knows its query by its address. */
 const struct sql_query *
 sql_simplify_order(struct sql_exec *x, const struct sql_query *q)
 {
 	struct sql_query *copy;
 
 	if (!may_simplify_order(q) || x->plan->nested.n_searches ||
-	    q->n_distinct_on || q->n_ties || q->n_locked || x->parent ||
-	    x->plan->effects || sql_has_volatile_output(q))
+	    q->n_distinct_on || q->n_ties || x->trial ||
+	    sql_observes_own_effects(x->plan) || sql_has_volatile_output(q))
 		return q;
 	copy = arena_dup(x->arena, q, sizeof *q);
 	copy->outs = arena_dup(x->arena, q->outs, q->n_outs * sizeof *q->outs);

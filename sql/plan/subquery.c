@@ -1,10 +1,13 @@
 #include "sql/plan/subquery.h"
 
+#include <math.h>
+
 #include "cluster/hierarchy.h"
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/nested.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/estimate.h"
+#include "sql/plan/session_use.h"
 #include "sql/rewrite/leakproof.h"
 
 #define LIST_ROWS_MAX  1000.0 /* of a subquery that is always read first */
@@ -12,6 +15,7 @@
 #define REPEATS_MIN    8.0
 #define REFS_MAX       4u /* of a WITH query that each of them computes */
 #define FEW_ROWS       100.0
+#define DEPTH_MAX      8u /* of the subqueries in FROM of one that is joined */
 
 static struct expr *const *
 conjuncts(const struct sql_query *q, uint32_t *n)
@@ -85,6 +89,23 @@ sql_postpone_subqueries(const struct sql_planning *p, const struct sql_path *j)
 	return copy;
 }
 
+/* Whether the statement may start this run, or one around it, many times. */
+static bool
+is_repeated(const struct sql_exec *x)
+{
+	const struct sql_nested *n = &x->plan->nested;
+
+	for (; x->parent; x = x->parent) {
+		if (!x->boundary || x->boundary->n_captures ||
+		    x->boundary->needs)
+			return true;
+		for (uint32_t i = 0; i < n->n_ctes; i++)
+			if (n->ctes[i]->iteration == x->boundary)
+				return true;
+	}
+	return false;
+}
+
 /* ---- IN and NOT IN ---- */
 
 /* Whether r is in the tree, and no outer join there can leave it out. */
@@ -152,8 +173,34 @@ sql_list_repeats(struct sql_exec *x, const struct sql_sub *sub)
 	       rows > REPEATS_MIN * sql_distinct_values(x, r, q->outs[0].expr);
 }
 
-/* The rows of a grouped subquery are too hard to estimate. NOT IN is an anti
- * join only where neither side can be NULL. */
+/* The keys of an open table also find values of other types. */
+static bool
+may_read_open_table(const struct sql_query *q, unsigned depth)
+{
+	if (depth == DEPTH_MAX)
+		return true;
+	for (uint32_t i = 0; q->setop && i < q->setop->n; i++)
+		if (may_read_open_table(q->setop->branches[i], depth + 1))
+			return true;
+	for (uint32_t i = 0; i < q->n_rels; i++) {
+		const struct sql_rel *r = q->rels[i];
+
+		if (r->kind == SQL_REL_QUERY
+			? may_read_open_table(r->query, depth + 1)
+			: r->table && r->table->open)
+			return true;
+	}
+	return false;
+}
+
+/* Whether the estimate of its rows can be trusted. */
+static bool
+is_plain_list(const struct sql_query *q)
+{
+	return has_only_plain_tables(q) && sql_select_is_projection(q);
+}
+
+/* NOT IN is an anti join only where neither side can be NULL. */
 static bool
 may_join(struct sql_exec *x, const struct sql_query *q, const struct expr *call,
     bool negated)
@@ -168,13 +215,13 @@ may_join(struct sql_exec *x, const struct sql_query *q, const struct expr *call,
 		return false;
 	s = sub->query;
 	r = table_of(q, call->args[0], &c);
-	if (!r || r->table->open || !has_only_plain_tables(s) || s->limit ||
-	    s->offset || !sql_select_is_projection(s) ||
-	    sql_output_is_guarded(s, 0) ||
+	if (!r || r->table->open || may_read_open_table(s, 0) || s->limit ||
+	    s->offset || sql_output_is_guarded(s, 0) ||
 	    !sql_suits_trial(sql_query_traits(x, s)))
 		return false;
-	return !negated || (is_never_null(x, q, call->args[0]) &&
-			       is_never_null(x, s, s->outs[0].expr));
+	return !negated ||
+	       (is_plain_list(s) && is_never_null(x, q, call->args[0]) &&
+		   is_never_null(x, s, s->outs[0].expr));
 }
 
 /* Returns a copy of q that joins the subquery as its last relation. */
@@ -265,8 +312,19 @@ move_conditions(
 	return true;
 }
 
+/* Whether a join may replace a long list even if it reads all of its rows. A
+ * list serves every run, and locks rows in key order. */
+static bool
+may_join_whole(const struct sql_exec *x, const struct sql_query *q,
+    const struct sql_query *list)
+{
+	return is_plain_list(list) && !is_repeated(x) &&
+	       (!q->n_locked || q->limit);
+}
+
 /* Joins the subquery of a condition if it has many rows, or if lookups make the
- * whole query cheaper than the subquery alone. */
+ * whole query cheaper than the subquery alone. Repeated runs look up until they
+ * have spent the cost of the list, and then share it. */
 static struct err *
 try_join(struct sql_exec *x, const struct sql_query **q, const struct expr *e,
     bool fallible)
@@ -276,10 +334,15 @@ try_join(struct sql_exec *x, const struct sql_query **q, const struct expr *e,
 	const struct sql_sub *sub = sql_sub_of(call);
 	const struct sql_planning p = {.x = x, .q = *q};
 	struct sql_path list = {0}, join = {0};
+	const struct sql_rel_col *column;
 	struct sql_query *with;
 	struct sql_rel *r;
+	double spent;
 
 	if (!may_join(x, *q, call, negated))
+		return NULL;
+	spent = is_repeated(x) ? sql_cost_of_joins(x, sub) : 0;
+	if (isinf(spent))
 		return NULL;
 	with = with_join(x->arena, *q, call, negated);
 	if (!move_conditions(x, with, e))
@@ -287,18 +350,20 @@ try_join(struct sql_exec *x, const struct sql_query **q, const struct expr *e,
 	r = with->rels[with->n_rels - 1];
 	TRY(sql_price_subquery(&p, r->query, &list));
 	if (list.cost >
-	    LIST_TRIPS_MAX * sql_round_trip_cost(x, r->query->rels[0]->table)) {
+	    LIST_TRIPS_MAX * sql_round_trip_cost(x,
+				 table_of(*q, call->args[0], &column)->table)) {
 		TRY(sql_price_subquery(&p, with, &join));
-		looks_up = join.cost < list.cost;
+		looks_up = spent + join.cost < list.cost;
 	}
-	if (!looks_up && (fallible || list.rows <= LIST_ROWS_MAX))
+	if (!looks_up && (fallible || list.rows <= LIST_ROWS_MAX ||
+			     !may_join_whole(x, *q, r->query)))
 		return NULL;
 	/* A lookup can then skip all rows of a value but the first. */
 	if (looks_up && sql_list_repeats(x, sub)) {
 		r->query = arena_dup(x->arena, r->query, sizeof *r->query);
 		r->query->distinct = true;
 	}
-	sql_note_joined(x, sub);
+	sql_note_joined(x, sub, join.cost);
 	*q = with;
 	return NULL;
 }
@@ -325,8 +390,9 @@ is_repeatable(struct sql_exec *x, const struct sql_bound_cte *cte)
 {
 	const struct sql_query *q = cte->query;
 
-	if (cte->change || cte->ast->materialized || x->plan->change ||
-	    x->plan->writing_ctes || x->plan->settings_vary || !x->src ||
+	if (x->plan->calls_routines || cte->change || cte->ast->materialized ||
+	    x->plan->change || x->plan->writing_ctes ||
+	    (x->plan->settings_vary && sql_query_reads_settings(q)) ||
 	    x->src->lags || !sql_query_is_simple(q) ||
 	    !has_only_plain_tables(q) ||
 	    (q->where && sql_has_subquery(q->where)))
@@ -382,18 +448,18 @@ inline_large_cte(struct sql_exec *x, const struct sql_query **q, uint32_t i)
 	return NULL;
 }
 
-/* A nested run reuses the rows of the run before it. BEGIN ATOMIC PARTITION
- * needs the values of a list, and a recheck of a locked row its condition. */
+/* BEGIN ATOMIC PARTITION needs the values of a list. A trial run knows its
+ * query by its address. */
 struct err *
 sql_unnest_large(struct sql_exec *x, const struct sql_query **q)
 {
 	const struct sql_nested *n = &x->plan->nested;
 
-	if ((!n->n_subs && !n->n_ctes) || n->n_searches || x->parent ||
+	if ((!n->n_subs && !n->n_ctes) || n->n_searches || x->trial ||
 	    !x->src || (x->src->ops->reach && !x->src->ignores_reach) ||
-	    (*q)->n_locked || (*q)->locking || x->plan->effects)
+	    sql_observes_own_effects(x->plan))
 		return NULL;
-	for (uint32_t i = 0; i < (*q)->n_rels; i++)
+	for (uint32_t i = 0; i < (*q)->n_rels && !is_repeated(x); i++)
 		TRY(inline_large_cte(x, q, i));
 	return join_large_lists(x, q);
 }

@@ -1,6 +1,7 @@
 #include "sql/plan/timing.h"
 
 #include "expr/fold.h"
+#include "expr/sample/table_sample.h"
 #include "sql/bind/match.h"
 #include "sql/exec/exec_int.h"
 #include "sql/exec/nested.h"
@@ -113,6 +114,8 @@ sql_compute_early(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 	if (!varies && !observed)
 		return sql_run_arms_ahead(x, q, e);
 	once = !sql_rels_of(q, e) || sql_has_search(e) ||
+	       sql_is_call_of(e, EX_FN_IN_SAMPLE) ||
+	       sql_is_call_of(e, EX_FN_IN_BLOCK_SAMPLE) ||
 	       sql_expr_any(e, compares_key, &o);
 	if (!observed || (once && !wants_no_rows(x, q)))
 		e = sql_run_ahead(x, e);

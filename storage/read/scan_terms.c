@@ -31,7 +31,7 @@ find_score(struct st_scan *s, struct st_scan_terms *t)
 	struct expr *filter;
 
 	if (!p || p->kind != EX_PROGRAM_TOP || !p->keys[0].order.desc ||
-	    !ex_index_is_search(index))
+	    p->ties == EX_TIES_DENSE || !ex_index_is_search(index))
 		return;
 	for (uint32_t i = 0; i < index->n_columns; i++)
 		for (uint32_t k = 0; k < s->wanted.n; k++)

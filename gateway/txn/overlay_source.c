@@ -933,8 +933,15 @@ overlay_changes(struct sql_source *s, struct arena *a,
 		 : gw_scan_changes(s, a, what, changes);
 }
 
-/* Nodes know nothing of a pinned partition, and a serializable transaction has
- * to see every row that it reads. So has speculation. */
+/* Whether every row that a scan of t matches has to reach the gateway. */
+static bool
+needs_all_rows(const struct gw_overlay_source *os, const struct cl_table *t)
+{
+	return os->src.stmt->ops->guesses ||
+	       (os->rules.reads && !gw_reads_may_omit(os->src.stmt, t));
+}
+
+/* Nodes know nothing of a pinned partition. */
 static bool
 overlay_runs_programs(struct sql_source *s, const struct cl_table *t)
 {
@@ -944,14 +951,16 @@ overlay_runs_programs(struct sql_source *s, const struct cl_table *t)
 	if (written && (written > PROGRAM_WRITES_MAX || t->series.window_us ||
 			   !gw_has_level(os->src.stmt, CL_LEVEL_SAFETY)))
 		return false;
-	return !os->rules.pins && !os->rules.reads &&
-	       !os->src.stmt->ops->guesses && gw_source_runs_programs(s, t);
+	return !os->rules.pins && !needs_all_rows(os, t) &&
+	       gw_source_runs_programs(s, t);
 }
 
+/* A read set would miss the rows that a program joins to. */
 static bool
 overlay_has_written(struct sql_source *s, const struct cl_table *t)
 {
-	return gw_overlay_count(gw_overlay_source_of(s)->view, t->id, STR_NONE,
+	return gw_overlay_source_of(s)->rules.reads ||
+	       gw_overlay_count(gw_overlay_source_of(s)->view, t->id, STR_NONE,
 		   STR_NONE) > 0;
 }
 
@@ -964,15 +973,12 @@ overlay_table_rows(struct sql_source *s, const struct cl_table *t)
 		   gw_overlay_source_of(s)->view, t->id, STR_NONE, STR_NONE);
 }
 
-/* A read set needs the stamps of its rows, and takes them in key order.
- * Speculation needs scans with bounds. */
 static void
 overlay_network(
     struct sql_source *s, const struct cl_table *t, struct sql_network *out)
 {
 	gw_source_network(s, t, out);
-	if (gw_overlay_source_of(s)->rules.reads ||
-	    gw_source_of(s)->stmt->ops->guesses)
+	if (needs_all_rows(gw_overlay_source_of(s), t))
 		out->takes_candidates = out->takes_hints = false;
 }
 

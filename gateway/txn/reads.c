@@ -19,6 +19,10 @@
 /* What a look costs, about: of a row, and of a scan at least. */
 #define ROW_BYTES  100u
 #define RANGE_ROWS 100u
+/* A guess at the rows that nodes have omitted from ranges of large tables. */
+#define OMITTED_ROWS 100000u
+/* So many of those count as one row, since most will not match the filter. */
+#define OMITTED_PER_ROW 10u
 /* So often others may write to the same tables while it looks. */
 #define LOOKS_MAX 10u
 /* How long the catalog's leader is waited for, with rows locked: longer than it
@@ -410,6 +414,47 @@ same_rows(struct looking *l, struct arena *a, const struct gw_read_range *r,
 	return gw_reads_filter_failed(&what, e) ? NULL : e;
 }
 
+/* Sets l->same by the digests of a scan in the transaction's snapshot and now.
+ */
+static struct err *
+compare_with_snapshot(
+    struct looking *l, struct arena *a, const struct sql_scan_req *what)
+{
+	struct gw_snapshot *commit = l->stmt->snapshot;
+	uint64_t then, now;
+	struct err *e;
+
+	ASSERT(l->reads->snapshot);
+	if (!mutate("omitted_rows_unchecked"))
+		l->stmt->snapshot = l->reads->snapshot;
+	e = gw_scan_digest(l->src, a, what, &then);
+	l->stmt->snapshot = commit;
+	TRY(e);
+	TRY(gw_scan_digest(l->src, a, what, &now));
+	l->same = then == now;
+	return NULL;
+}
+
+/* The filter may fail on a row that the scan has passed over. Then, or if it
+ * has failed before, no row in the range may have changed. */
+static struct err *
+same_omitted_rows(struct looking *l, struct arena *a,
+    const struct gw_read_range *r, struct sql_scan_req what)
+{
+	if (!r->failed) {
+		struct err *e;
+
+		what = consumed(a, r, what);
+		e = compare_with_snapshot(l, a, &what);
+		if (!gw_reads_filter_failed(&what, e))
+			return e;
+	}
+	what.filter = NULL;
+	what.inverted = NULL;
+	what.terms = NULL;
+	return compare_with_snapshot(l, a, &what);
+}
+
 /* The filter still fails as it did: its message may tell of a row's values. */
 static struct err *
 same_failure(struct looking *l, struct arena *a, const struct gw_read_range *r,
@@ -484,7 +529,8 @@ look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 		if (!what.table && x && !r->filter.len)
 			return gw_reads_same_entries(l->reads, a, x,
 			    consumed(a, r, what), r->n, &l->same);
-		if (r->index && !what.index)
+		/* The snapshot is older than the new index. */
+		if (r->index && !what.index && !r->omitted)
 			what.index = x;
 		if (!what.table || (r->index && !what.index))
 			return look_at_table(l, a, r->origin.table);
@@ -500,6 +546,8 @@ look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 		TRY(ex_term_request_decode(a, r->term_request, &terms));
 		what.terms = &terms.query;
 	}
+	if (r->omitted)
+		return same_omitted_rows(l, a, r, what);
 	TRY(same_rows(l, a, r, what));
 	return l->same && r->failed ? same_failure(l, a, r, &what) : NULL;
 }
@@ -732,11 +780,20 @@ gw_reads_precheck(struct gw_reads *r, struct arena *a)
 size_t
 gw_reads_bytes(const struct gw_reads *r)
 {
-	size_t rows = r->n_rows;
+	size_t rows = r->n_rows, omitted = 0;
 
 	LIST_FOREACH(at, &r->ranges)
-	rows += LIST_ENTRY(at, struct gw_read_range, link)->n + RANGE_ROWS;
-	return rows * ROW_BYTES;
+	{
+		const struct gw_read_range *x =
+		    LIST_ENTRY(at, struct gw_read_range, link);
+
+		rows += x->n + RANGE_ROWS;
+		if (x->whole && !x->start.len && !x->end.len)
+			rows += x->omitted / OMITTED_PER_ROW;
+		else if (x->omitted > OMITTED_ROWS)
+			omitted = OMITTED_ROWS;
+	}
+	return (rows + omitted) * ROW_BYTES;
 }
 
 static bool

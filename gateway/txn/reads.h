@@ -39,6 +39,10 @@ void gw_reads_cut(struct gw_reads *r, struct gw_reads_mark m);
 struct sql_source *gw_reads_source(
     struct arena *a, struct sql_source *below, struct gw_reads *r);
 
+/* Whether that source can validate a scan of t without seeing all of its rows.
+ */
+bool gw_reads_may_omit(const struct gw_stmt *s, const struct cl_table *t);
+
 /* Remembers a row that was read by key; stamp 0: it was not there. 40001 when
  * it was read as another one before. */
 struct err *gw_reads_row(struct gw_reads *r, struct arena *a,

@@ -113,7 +113,7 @@ add_range(struct listing *l, const struct gw_read_range *x)
 
 	if (x->failed || x->of_newest || !begin_table(l, x->table) ||
 	    l->router.table->version != x->version ||
-	    (x->index && x->n > GW_RANGE_KEYS))
+	    (x->index && (x->summarized || x->n > GW_RANGE_KEYS)))
 		return false;
 	for (uint32_t i = 0; i < x->n_among + !x->n_among; i++) {
 		struct cl_key_range keys =

@@ -57,6 +57,11 @@ struct gw_read_range {
 	uint32_t cap_keys;
 	bool of_newest;           /* it did not read the snapshot */
 	const struct err *failed; /* its filter, on a row behind these */
+	/* The nodes have omitted some of at most so many rows, so `digest` is
+	 * not valid. Validation computes it from the snapshot. 0: all rows
+	 * came. */
+	uint64_t omitted;
+	bool summarized; /* rows that did not come have affected the result */
 };
 
 /* The columns of an open table, as all statements that read it knew them. */

@@ -1,8 +1,13 @@
 /* The table source that remembers what is read through it. */
+#include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/txn/reads_int.h"
+#include "gateway/worker/view.h"
 
 #include "cluster/row.h"
+#include "cluster/scan_hints.h"
+#include "cluster/skip.h"
+#include "expr/pushdown/program.h"
 
 struct reads_source {
 	struct gw_source src; /* first: what serves any source serves it */
@@ -99,6 +104,70 @@ reads_scan_close(struct sql_scan *sc)
 	arena_free(sc->arena);
 }
 
+/* COMMIT must be able to repeat the scan in the transaction's snapshot. */
+bool
+gw_reads_may_omit(const struct gw_stmt *s, const struct cl_table *t)
+{
+	return s->snapshot && s->snapshot->catalog && !s->ops->guesses &&
+	       !(s->view && s->view->txn) && !t->open && !t->index &&
+	       !t->series.window_us;
+}
+
+static bool
+may_omit(const struct reads_source *rs, const struct sql_scan_req *what)
+{
+	return what->in_snapshot &&
+	       gw_reads_may_omit(rs->src.stmt, what->table);
+}
+
+/* A leader can validate a short range of an index if it gets the rows' keys. */
+static bool
+may_summarize(const struct reads_source *rs, const struct sql_scan_req *what)
+{
+	return may_omit(rs, what) &&
+	       (!what->index || what->hints & CL_HINT_MANY);
+}
+
+/* Records a scan of which not all rows come. Without an order, nothing tells
+ * how far its reader gets. */
+static struct gw_read_range *
+note_partial(struct reads_source *rs, const struct sql_scan_req *what)
+{
+	struct gw_read_range *r = gw_reads_range(rs->reads, what);
+
+	if (!r)
+		return NULL;
+	r->omitted = 1 + gw_source_table_rows(rs->below, what->table);
+	r->whole = r->summarized = !what->ordered;
+	return r;
+}
+
+/* Removes from a request what could not be validated. Returns whether the nodes
+ * may still omit rows. */
+static bool
+restrict_request(const struct reads_source *rs, struct sql_scan_req *req)
+{
+	if (!may_summarize(rs, req) ||
+	    (req->program && req->program->join.table))
+		req->program = NULL;
+	/* The end of such a scan would count as a read of its whole range. */
+	if (req->skip && !cl_skip_unpack(req->skip).columns && !req->n_among) {
+		req->skip = 0;
+		req->few = true;
+	}
+	if (may_omit(rs, req) &&
+	    (req->program || req->skip || req->n_candidates))
+		return true;
+	/* Its reader may stop anywhere: the first rows are some that can be
+	 * asked for again. */
+	req->ordered = true;
+	req->skip = 0;
+	req->candidates = NULL;
+	req->n_candidates = 0;
+	req->hints -= req->hints % CL_HINT_PAGE_UNIT;
+	return false;
+}
+
 static struct err *
 reads_scan_open(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, struct sql_scan **out)
@@ -107,25 +176,21 @@ reads_scan_open(struct sql_source *s, struct arena *a,
 	struct arena *own = arena_new(a, "remembered scan");
 	struct sql_scan *sc = NEW(own, struct sql_scan);
 	struct err *e;
+	bool partial;
 
 	*out = NULL;
 	note_query(rs->reads, what);
 	sc->rs = rs;
 	sc->arena = own;
 	sc->req = *what;
-	/* Its reader may stop anywhere: the first rows are some that can be
-	 * asked for again. */
-	sc->req.ordered = true;
-	sc->req.skip = 0;
-	sc->req.candidates = NULL;
-	sc->req.n_candidates = 0;
-	sc->req.hints = 0;
+	partial = restrict_request(rs, &sc->req);
 	e = rs->below->ops->scan_open(rs->below, a, &sc->req, &sc->below);
 	if (e) {
 		reads_scan_close(sc);
 		return e;
 	}
-	sc->range = gw_reads_range(rs->reads, &sc->req);
+	sc->range = partial ? note_partial(rs, &sc->req)
+			    : gw_reads_range(rs->reads, &sc->req);
 	*out = sc;
 	return NULL;
 }
@@ -154,6 +219,8 @@ reads_scan_next(
 		/* That tells of a row, too, and the transaction may go on. */
 		if (gw_reads_filter_failed(&sc->req, e))
 			r->failed = err_copy(sc->rs->reads->arena, e);
+	} else if (r->summarized) {
+		return NULL;
 	} else if (*more) {
 		note_key(r, sc->rs->reads->arena, row->key);
 		r->n++;
@@ -168,7 +235,7 @@ reads_scan_next(
 
 /* How many there are, and which, has to be of one scan: so rows come here. */
 static struct err *
-reads_scan_count(struct sql_source *s, struct arena *a,
+count_here(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint64_t *count)
 {
 	struct sql_scan_req req = *what;
@@ -191,6 +258,21 @@ reads_scan_count(struct sql_source *s, struct arena *a,
 	reads_scan_close(sc);
 	arena_free(row_arena);
 	return e;
+}
+
+static struct err *
+reads_scan_count(struct sql_source *s, struct arena *a,
+    const struct sql_scan_req *what, uint64_t *count)
+{
+	struct reads_source *rs = reads_source_of(s);
+	struct sql_scan_req req = *what;
+
+	if (what->limit || !may_summarize(rs, what))
+		return count_here(s, a, what, count);
+	req.ordered = false;
+	note_query(rs->reads, what);
+	note_partial(rs, &req);
+	return rs->below->ops->scan_count(rs->below, a, what, count);
 }
 
 /* ---- the rest ---- */

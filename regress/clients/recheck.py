@@ -55,6 +55,18 @@ def move(*pairs):
 
 
 @claim
+def a_waiter_tests_a_joined_subquery_again():
+    create()
+    run(A, "create table rck_other (id int primary key); insert into rck_other"
+        " select generate_series(1, 5000); analyze rck_other")
+    sql = ("select tag, n from rck where id = 1 and n < 9"
+           " and tag in (select id from rck_other) for update")
+    for change, wanted in ("n = 5", [(1, 5)]), ("n = 9", []), ("tag = -1", []):
+        run(A, ROWS)
+        equal(behind(f"update rck set {change} where id = 1", sql), wanted, change)
+
+
+@claim
 def a_waiter_follows_its_row_and_no_other():
     create()
     for change, wanted in (

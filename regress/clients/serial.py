@@ -472,6 +472,55 @@ def rows_that_are_written_are_no_burden():
         check(commits(c, sql), sql)
 
 
+def large_table():
+    watch = table("ser_large", "id int primary key, room int, seat int, n int", [])
+    run(watch, "insert into ser_large select g, mod(g, 3), g, 1"
+        " from generate_series(1, 4000) g; create index on ser_large (room, seat);"
+        " create index on ser_large (seat); analyze ser_large")
+    return watch
+
+
+# The nodes return only some of the rows that these queries depend on.
+SUMMARIES = [
+    "select sum(n) from ser_large",
+    "select sum(n) from ser_large where room = 1",
+    "select count(*) from ser_large where seat < 1200",
+    "select id from ser_large order by n, seat limit 1",
+    "select distinct on (room) id from ser_large order by room, seat",
+    "select n from ser_large where seat = 1 or id = 2000",
+    "select sum(b.n) from ser_large a join ser_large b using (id)",
+]
+
+
+@claim
+def rows_that_nodes_summarize_are_validated():
+    watch, a, b = large_table(), connect(), connect()
+    table("ser_mark", "id int primary key, n int", [(1, 0)])
+    mark = "update ser_mark set n = n + 1 where id = 1"
+    for sql in SUMMARIES:
+        for change in ("delete from ser_large where id = 1",
+                       "insert into ser_large values (1, 1, 1, 1)"):
+            run(a, sql)
+            check(commits(b, "select n from ser_mark where id = 1", change), change)
+            check(not commits(a, mark), sql, change)
+        check(commits(a, sql, mark), sql)
+    equal(run(watch, "select n from ser_mark"), [(len(SUMMARIES),)])
+
+
+@claim
+def a_summary_does_not_conflict_with_the_transactions_own_changes():
+    large_table()
+    for change in ("update ser_large set n = 2 where id = 1",
+                   "alter table ser_large add note text",
+                   "create index on ser_large (n)",
+                   "drop index ser_large_seat_idx",
+                   "alter table ser_large alter n type bigint",
+                   "truncate ser_large"):
+        check(commits(connect(), *SUMMARIES, change, *SUMMARIES,
+                      "insert into ser_large select coalesce(max(id), 0) + 1"
+                      " from ser_large"), change)
+
+
 @claim
 def many_who_keep_a_sum_keep_it():
     """Each takes from one account only if both together allow it."""

@@ -8,11 +8,14 @@
 #define TEAMS   2u
 #define MEMBERS 4u
 
-/* By key, by a range of the key, and by an index. Each takes the team. */
+/* By key, by a range of the key, by an index, and as a sum that the node
+ * computes. Each takes the team. */
 static const char *const queries[] = {
     "SELECT id, duty FROM member WHERE id IN (0, 1, 2, 3) AND team = ",
     "SELECT id, duty FROM member WHERE team = ",
-    "SELECT id, duty FROM member WHERE duty = 1 + "};
+    "SELECT id, duty FROM member WHERE duty = 1 + ",
+    ("SELECT generate_series(0, 3), sum((duty > 0)::int << id) >> "
+     "generate_series(0, 3) & 1 FROM member WHERE team = ")};
 #define N_QUERIES (sizeof queries / sizeof *queries)
 
 static void

@@ -530,6 +530,9 @@ struct cl_index {
 	uint32_t copy_of;
 	bool exclusion;      /* it enforces an exclusion constraint */
 	bool where_computed; /* as cl_index_column.computed */
+	/* A gist, spgist or brin index has entries, which were built with the
+	 * operator classes of CL_FEATURE_ALL_INDEX_CLASSES. */
+	bool all_classes;
 };
 
 enum cl_action { /* numbers are on disk */

@@ -5,6 +5,7 @@
 #include <stddef.h>
 
 #include "cluster/catalog_codec.h"
+#include "cluster/feature.h"
 #include "cluster/key.h"
 
 /* The structure that holds a field, if it is not the object of one kind. */
@@ -201,6 +202,8 @@ static const struct field fields[] = {
     [148] = {CL_EXTENSION, NUMBER, IN_OBJECT(u.extension.prerequisite), 0},
     [149] = {INDEX_COLUMN, NUMBER, offsetof(struct cl_index_column, statistics),
 	0},
+    /* From here on, level 10. */
+    [164] = {CL_INDEX, FLAG, IN_OBJECT(u.index.all_classes), 0},
 };
 
 /* By feature level: the first tag that needs it. */
@@ -209,7 +212,8 @@ static const uint16_t first_tags[] = {[CL_LEVEL_QUERY] = 1,
     [CL_LEVEL_RANGES] = 61,
     [CL_LEVEL_CONTENT] = 70,
     [CL_LEVEL_ROUTINES] = 77,
-    [CL_LEVEL_SAFETY] = 113};
+    [CL_LEVEL_SAFETY] = 113,
+    [CL_FEATURE_ALL_INDEX_CLASSES] = 164};
 
 #define N_TAGS (sizeof fields / sizeof *fields)
 

@@ -26,5 +26,11 @@
 #define CL_FEATURE_PARTIAL_BACKUPS 10u
 /* Nodes store the archive's hold. */
 #define CL_FEATURE_STORED_HOLDS 10u
+/* The types box, polygon and circle, the operators of points, and the hash
+ * functions of numbers. */
+#define CL_FEATURE_GEOMETRY 10u
+/* brin indexes have entries, and so have gist and spgist indexes on shapes,
+ * networks, tsvector and text. */
+#define CL_FEATURE_ALL_INDEX_CLASSES 10u
 
 #endif

@@ -1,5 +1,6 @@
 #include "cluster/level.h"
 
+#include "cluster/feature.h"
 #include "cluster/needs.h"
 
 /* The types and the immutable functions of feature levels 1 and 2, sorted. */
@@ -103,10 +104,19 @@ higher(uint32_t x, uint32_t y)
 	return x > y ? x : y;
 }
 
+/* box, polygon, circle and their arrays. */
+static bool
+is_figure(uint32_t type)
+{
+	static const uint32_t types[] = {603, 604, 718, 719, 1020, 1027};
+
+	return is_listed(types, sizeof types / sizeof *types, type);
+}
+
 bool
 cl_is_late_type(uint32_t type)
 {
-	return type == 142 || type == 143; /* xml */
+	return type == 142 || type == 143 /* xml */ || is_figure(type);
 }
 
 uint32_t
@@ -116,6 +126,8 @@ cl_type_level(uint32_t type)
 	static const uint32_t content[] = {
 	    3614, 3615, 3643, 3645, 3734, 3735, 3769, 3770};
 
+	if (is_figure(type))
+		return CL_FEATURE_GEOMETRY;
 	if (cl_is_extension_type(type) || cl_is_late_type(type) ||
 	    type == 1263 /* cstring[] */)
 		return CL_LEVEL_SAFETY;
@@ -141,7 +153,13 @@ cl_function_level(uint64_t id)
 	 */
 	static const uint32_t safety[] = {
 	    3052, 3053, 3914, 3915, 3922, 3923, 3924, 3925, 3928, 3929, 3930};
+	/* Functions of points alone, and hash functions. */
+	static const uint32_t geometry[] = {131, 132, 133, 134, 135, 425, 441,
+	    442, 443, 444, 445, 447, 449, 450, 451, 452, 453, 455, 949, 988,
+	    989, 990, 992, 1406, 1407, 1441, 1442, 1443, 1444};
 
+	if (is_listed(geometry, sizeof geometry / sizeof *geometry, id))
+		return CL_FEATURE_GEOMETRY;
 	if (is_listed(lsn, sizeof lsn / sizeof *lsn, id) ||
 	    is_listed(safety, sizeof safety / sizeof *safety, id))
 		return CL_LEVEL_SAFETY;

@@ -3,6 +3,7 @@
 #include "expr/cast_user.h"
 
 #include "expr/func_int.h"
+#include "expr/geometry/shape.h"
 #include "expr/range/range.h"
 #include "expr/resolve_parts.h"
 #include "expr/scalar/oid.h"
@@ -90,6 +91,9 @@ text_depends(uint32_t type)
 	case EX_FLOAT8:
 	case EX_INTERVAL:
 	case EX_POINT:
+	case EX_BOX:
+	case EX_POLYGON:
+	case EX_CIRCLE:
 		return true;
 	default:
 		return ex_is_oid_type(t->oid) && t->oid != EX_OID;

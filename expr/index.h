@@ -18,13 +18,14 @@
 /* An index made ready to compute keys; read-only, for any number of rows. */
 struct ex_index;
 
-/* Whether rows have keys in the index. A gin, gist, spgist or brin index is
- * inverted or only recorded in the catalog; a hash index is stored like a
- * btree. */
+/* Whether rows have keys in the index. Hash indexes and some brin indexes are
+ * stored like a btree. The others are inverted, or only recorded in the
+ * catalog. */
 static inline bool
 ex_index_is_stored(const struct cl_index *x)
 {
-	return !x->method.len || str_eq(x->method, STR("hash"));
+	return !x->method.len || str_eq(x->method, STR("hash")) ||
+	       (x->all_classes && !x->inverted);
 }
 
 /* Decodes its trees and finds its columns. Lives in `a`; table and index must

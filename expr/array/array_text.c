@@ -3,6 +3,7 @@
 
 #include "base/guard.h"
 #include "expr/array/array_int.h"
+#include "expr/geometry/shape.h"
 #include "expr/type_impl.h"
 
 /* ---- input ---- */
@@ -13,6 +14,7 @@ struct reader {
 	struct str rest;
 	struct ex_dims dims; /* as found; a length of 0 is not known yet */
 	enum ex_null_word null_word;
+	char delimiter;
 	int depth;
 	int32_t count[EX_DIMS_MAX]; /* members of each open level */
 	struct buf texts;           /* the elements, as items of type text */
@@ -148,7 +150,8 @@ read_element(struct reader *r)
 		}
 		len = r->element.len;
 	} else {
-		while (peek(r) && !strchr("{},\"", peek(r))) {
+		while (peek(r) && peek(r) != r->delimiter &&
+		       !strchr("{}\"", peek(r))) {
 			bool space = isspace((unsigned char)peek(r));
 
 			guard_poll();
@@ -190,7 +193,7 @@ read_member(struct reader *r)
 		(void)accept(r, '{');
 		r->count[r->depth++] = 0;
 	}
-	if (!peek(r) || peek(r) == '}' || peek(r) == ',')
+	if (!peek(r) || peek(r) == '}' || peek(r) == r->delimiter)
 		return unexpected(r);
 	if (!r->dims.n)
 		r->dims.n = r->depth;
@@ -200,7 +203,8 @@ read_member(struct reader *r)
 	return read_element(r);
 }
 
-/* Reads any closing braces and then, unless the array has ended, a comma. */
+/* Reads any closing braces and then, unless the array has ended, a delimiter.
+ */
 static struct err *
 read_separator(struct reader *r)
 {
@@ -213,7 +217,7 @@ read_separator(struct reader *r)
 		if (r->depth > 0)
 			r->count[r->depth - 1]++;
 	}
-	return r->depth == 0 || accept(r, ',') ? NULL : unexpected(r);
+	return r->depth == 0 || accept(r, r->delimiter) ? NULL : unexpected(r);
 }
 
 /* Reads what follows the first opening brace. */
@@ -266,6 +270,7 @@ ex_array_in(struct arena *a, const struct ex_env *env, struct str text,
 	struct reader r = {.arena = a,
 	    .whole = text,
 	    .rest = text,
+	    .delimiter = ex_array_delimiter(ex_type_elem(out->type)),
 	    .null_word = env ? env->null_word : EX_NULL_IS_NULL};
 	struct ex_array_builder b;
 	struct cur texts;
@@ -298,6 +303,8 @@ put_element(struct buf *b, const struct ex_env *env, struct val v)
 		return;
 	}
 	ex_out(b, env, v);
+	if (v.type == EX_BOX)
+		return; /* its commas are not delimiters */
 	text = str_of(b->p + at, b->len - at);
 	if (ex_item_needs_quotes(text, "{}") || str_ieq(text, STR("NULL")))
 		ex_item_quote(b, at, false);
@@ -329,6 +336,6 @@ ex_array_out(struct buf *b, const struct ex_env *env, struct val v)
 			buf_u8(b, '}');
 		}
 		if (open > 0)
-			buf_u8(b, ',');
+			buf_u8(b, (uint8_t)ex_array_delimiter(x.type));
 	}
 }

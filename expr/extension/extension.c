@@ -2,8 +2,8 @@
 #include "expr/extension/extension.h"
 
 #include "expr/agg/agg.h"
+#include "expr/geometry/shape.h"
 #include "expr/guarded.h"
-#include "expr/scalar/point_subscript.h"
 
 #define EXTENSION(id) extern const struct ex_extension ex_extension_##id;
 #include "expr/extension/extensions.def"
@@ -160,7 +160,9 @@ ex_subscript_of(uint32_t type)
 	for (size_t i = 0; x && i < x->n_subscripts; i++)
 		if (x->subscripts[i].type == type)
 			return &x->subscripts[i];
-	return type == EX_POINT ? &ex_point_subscript : NULL;
+	return type == EX_POINT ? &ex_point_subscript
+	       : type == EX_BOX ? &ex_box_subscript
+				: NULL;
 }
 
 const struct ex_funcs *

@@ -2,12 +2,11 @@
 
 #include "base/err.h"
 
-#define CLASS_MAX 32u
-
-static uint64_t
-longest(unsigned scale)
+uint64_t
+ex_box_longest(unsigned scale)
 {
-	return scale == CLASS_MAX ? UINT64_MAX : (UINT64_C(1) << 2 * scale) - 1;
+	return scale == EX_BOX_CLASS_MAX ? UINT64_MAX
+					 : (UINT64_C(1) << 2 * scale) - 1;
 }
 
 struct ex_box_point
@@ -15,7 +14,7 @@ ex_box_point_of(struct ex_extent interval)
 {
 	struct ex_box_point p = {0, interval.min, interval.max};
 
-	while (p.upper - p.lower > longest(p.scale))
+	while (p.upper - p.lower > ex_box_longest(p.scale))
 		p.scale += 1;
 	return p;
 }
@@ -72,8 +71,8 @@ ex_box_decode(struct str bytes)
 static bool
 advance_in_class(const struct ex_box *box, struct ex_box_point *p)
 {
-	uint64_t most = longest(p->scale);
-	uint64_t least = p->scale ? longest(p->scale - 1u) + 1 : 0;
+	uint64_t most = ex_box_longest(p->scale);
+	uint64_t least = p->scale ? ex_box_longest(p->scale - 1u) + 1 : 0;
 	uint64_t first = box->upper.min > most ? box->upper.min - most : 0;
 
 	if (first < box->lower.min)
@@ -96,7 +95,7 @@ advance_in_class(const struct ex_box *box, struct ex_box_point *p)
 bool
 ex_box_advance(const struct ex_box *box, struct ex_box_point *p)
 {
-	while (p->scale <= CLASS_MAX && !advance_in_class(box, p))
+	while (p->scale <= EX_BOX_CLASS_MAX && !advance_in_class(box, p))
 		*p = (struct ex_box_point){.scale = (uint8_t)(p->scale + 1)};
-	return p->scale <= CLASS_MAX;
+	return p->scale <= EX_BOX_CLASS_MAX;
 }

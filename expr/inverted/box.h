@@ -16,6 +16,7 @@
 
 #define EX_BOX_BYTES       36u
 #define EX_BOX_GROUP_BYTES 4u
+#define EX_BOX_CLASS_MAX   32u
 /* The group that has every row of the index. */
 #define EX_BOX_ALL_ROWS UINT32_MAX
 
@@ -35,6 +36,8 @@ struct ex_box_point {
 	uint64_t lower, upper;
 };
 
+/* Returns the greatest upper - lower of a class. */
+uint64_t ex_box_longest(unsigned scale);
 struct ex_box_point ex_box_point_of(struct ex_extent interval);
 void ex_box_put_term(struct buf *b, uint32_t group, struct ex_box_point p);
 /* Reads what follows the group in a term; false if that is malformed. */

@@ -3,11 +3,12 @@
 #include <math.h>
 #include <xxhash.h>
 
+#include "cluster/feature.h"
 #include "expr/array/item.h"
 #include "expr/extension/extension.h"
 #include "expr/index_libraries.h"
-#include "expr/inverted/box.h"
 #include "expr/inverted/opclass.h"
+#include "expr/inverted/region.h"
 #include "expr/inverted/request.h"
 #include "expr/numeric/numeric.h"
 #include "expr/range/range.h"
@@ -53,8 +54,8 @@ ex_gist_is_scalar(uint32_t type)
 	       ex_type(type)->key_enc;
 }
 
-static bool
-is_scalar(const struct cl_index *x, uint32_t column)
+bool
+ex_gist_column_is_scalar(const struct cl_index *x, uint32_t column)
 {
 	const struct cl_index_column *c = &x->columns[column];
 
@@ -62,7 +63,7 @@ is_scalar(const struct cl_index *x, uint32_t column)
 	return ex_gist_is_scalar(c->type) && !ex_opclass_of(x, column) &&
 	       (str_eq(x->method, STR("gist"))
 		       ? !str_eq(c->opclass, STR("inet_ops"))
-		       : str_eq(x->method, STR("gin")));
+		       : x->all_classes || str_eq(x->method, STR("gin")));
 }
 
 /* Returns n_columns if the index has no scalar column. */
@@ -71,28 +72,59 @@ first_scalar(const struct cl_index *x)
 {
 	uint32_t i = 0;
 
-	while (i < x->n_columns && !is_scalar(x, i))
+	while (i < x->n_columns && !ex_gist_column_is_scalar(x, i))
 		i++;
 	return i;
 }
 
-bool
-ex_gist_has_terms(const struct cl_index *x)
+static uint32_t
+columns_with_terms(const struct cl_index *x)
 {
-	for (uint32_t i = 0; i < x->n_columns && ex_index_is_gist(x); i++)
-		if (has_spans(x->columns[i].type) || is_scalar(x, i) ||
-		    ex_opclass_of(x, i))
-			return true;
-	return false;
+	uint32_t n = 0;
+
+	if (str_eq(x->method, STR("brin")) && !x->all_classes)
+		return 0;
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		n += has_spans(x->columns[i].type) ||
+		     ex_gist_column_is_scalar(x, i) || ex_opclass_of(x, i);
+	return n;
+}
+
+/* A btree serves only its first column, and refuses long keys and rows on which
+ * an expression fails. Where none of that matters, it is the better index. */
+static bool
+fits_btree(const struct cl_index *x)
+{
+	const struct cl_index_column *c = x->columns;
+
+	return str_eq(x->method, STR("brin")) && x->n_columns == 1 &&
+	       c->column && !x->where.len && ex_gist_is_scalar(c->type) &&
+	       (ex_type(c->type)->by_value || c->type == EX_UUID);
 }
 
 void
-ex_gist_define(struct arena *a, const struct cl_table *t, struct cl_index *x)
+ex_gist_define(struct arena *a, const struct cl_table *t, uint32_t level,
+    struct cl_index *x)
 {
-	if (!ex_index_is_gist(x))
+	if (!ex_index_is_gist(x) || level < CL_LEVEL_SAFETY)
 		return;
-	x->inverted = !t->open && ex_gist_has_terms(x);
+	x->all_classes = level >= CL_FEATURE_ALL_INDEX_CLASSES;
+	if (t->open || !columns_with_terms(x))
+		x->all_classes = x->inverted = false;
+	else
+		x->inverted = !fits_btree(x);
 	x->term_libraries = x->inverted ? ex_index_libraries(a, x) : STR_NONE;
+}
+
+bool
+ex_gist_lacks_entries(const struct cl_index *x)
+{
+	struct cl_index rebuilt = *x;
+
+	rebuilt.all_classes = true;
+	return ex_index_is_gist(x) && !x->all_classes &&
+	       columns_with_terms(&rebuilt) >
+		   (x->inverted ? columns_with_terms(x) : 0);
 }
 
 /* Every replica has to get the same postings, so the row alone must cause the
@@ -235,7 +267,7 @@ ex_gist_terms(struct arena *a, const struct cl_index *x, const struct val *row,
 	struct ex_spans spans;
 	struct ex_extent e;
 
-	if (is_scalar(x, column))
+	if (ex_gist_column_is_scalar(x, column))
 		out.list[out.n++].bytes = key_of(a, row[column]);
 	if (!has_spans(x->columns[column].type))
 		return out;
@@ -369,10 +401,18 @@ ex_gist_query(struct arena *a, const struct cl_index *x, uint32_t column,
 		return is_op(op, "=") || has_spans(type) ? none : any;
 	if (has_spans(type))
 		return range_query(a, type, column, op, v, flipped);
-	if (!is_scalar(x, column) || !is_op(op, "=") ||
+	if (!ex_gist_column_is_scalar(x, column) || !is_op(op, "=") ||
 	    !share_keys(type, v.type))
 		return any;
 	return (struct ex_term_query){EX_TERM_IS, column, .term = key_of(a, v)};
+}
+
+struct ex_term_query
+ex_gist_between(struct arena *a, uint32_t column, const struct val *low,
+    const struct val *high)
+{
+	return ex_term_range(a, column, low ? key_of(a, *low) : STR(""),
+	    high ? key_of(a, *high) : STR(""));
 }
 
 /* Returns the arms of an OR, or else q itself. */

@@ -7,6 +7,7 @@
 #include "expr/extension/extension.h"
 #include "expr/func.h"
 #include "expr/index_libraries.h"
+#include "expr/inverted/classes.h"
 #include "expr/inverted/gin.h"
 #include "expr/inverted/gist.h"
 #include "expr/inverted/opclass.h"
@@ -257,13 +258,13 @@ ex_inverted_search(struct arena *a, const struct cl_index *index,
 	return s;
 }
 
-/* Removes the casts between string types that keep the bytes. */
+/* Removes the casts that keep the bytes. */
 static const struct expr *
 as_stored(const struct expr *e)
 {
-	while (
-	    e->node == EX_TYPMOD && e->typmod < 0 &&
-	    (e->type == EX_TEXT || e->type == EX_VARCHAR || e->type == EX_CUBE))
+	while (e->node == EX_TYPMOD && e->typmod < 0 &&
+	       (e->type == EX_TEXT || e->type == EX_VARCHAR ||
+		   e->type == EX_CUBE || e->type == EX_INET))
 		e = e->args[0];
 	return e;
 }
@@ -302,6 +303,8 @@ query_of_column(const struct indexed *x, const struct expr *call, uint32_t i)
 
 	if (value->node != EX_CONST || !x->columns[i])
 		return any;
+	if (class && e->type == EX_FLOAT8)
+		return ex_distance_query(x->arena, call, x->columns[i], i);
 	if (class)
 		return query_of_class(x, class,
 		    &(struct ex_term_condition){call, side, value->u.con, i});

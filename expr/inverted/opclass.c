@@ -1,6 +1,7 @@
 #include "expr/inverted/opclass.h"
 
 #include "expr/extension/extension.h"
+#include "expr/inverted/classes.h"
 #include "expr/inverted/gist.h"
 
 const struct ex_opclass *
@@ -9,8 +10,11 @@ ex_opclass_of(const struct cl_index *x, uint32_t column)
 	const struct cl_index_column *c = &x->columns[column];
 	enum ex_index_method method = ex_index_is_gist(x) ? EX_GIST : EX_GIN;
 	uint32_t type = c->type == EX_EARTH ? EX_CUBE : c->type;
+	const struct ex_opclass *built_in = ex_built_in_class(x, column);
 	const struct ex_extension *e;
 
+	if (built_in)
+		return built_in;
 	if ((!c->opclass.len && !ex_is_extension_type(type) &&
 		!(type == EX_INT4_ARRAY && method == EX_GIST)) ||
 	    !str_eq(x->method, method == EX_GIST ? STR("gist") : STR("gin")))

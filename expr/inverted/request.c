@@ -4,7 +4,7 @@
 #include <xxhash.h>
 
 #include "cluster/catalog.h"
-#include "expr/inverted/box.h"
+#include "expr/inverted/region.h"
 
 #define FORMAT 1u
 #define ESCAPE 1u
@@ -12,7 +12,7 @@
 static bool
 is_leaf(enum ex_term_op op)
 {
-	return op == EX_TERM_IS || op == EX_TERM_PREFIX || op == EX_TERM_BOX;
+	return op == EX_TERM_IS || op == EX_TERM_PREFIX || ex_is_region(op);
 }
 
 static bool
@@ -107,7 +107,7 @@ shortened(const struct ex_term_query *leaf, uint8_t *room)
 
 	if (leaf->op == EX_TERM_PREFIX && term.len > EX_TERM_KEPT)
 		return str_of(term.p, EX_TERM_KEPT);
-	if (term.len <= EX_TERM_BYTES_MAX)
+	if (term.len <= EX_TERM_BYTES_MAX || ex_is_region(leaf->op))
 		return term;
 	hash = htobe64(XXH3_64bits(term.p, term.len));
 	memcpy(room, term.p, EX_TERM_KEPT);
@@ -186,7 +186,7 @@ get_query(struct decoder *d, uint32_t depth, struct ex_term_query *q)
 	unsigned op = cur_u8(&d->in);
 	uint64_t n;
 
-	if (op > EX_TERM_SOME || depth == EX_TERM_DEPTH_MAX)
+	if (op > EX_TERM_RANGE || depth == EX_TERM_DEPTH_MAX)
 		return false;
 	*q = (struct ex_term_query){.op = (enum ex_term_op)op};
 	if (!is_leaf(q->op) && !has_args(q->op))
@@ -195,8 +195,9 @@ get_query(struct decoder *d, uint32_t depth, struct ex_term_query *q)
 	if (is_leaf(q->op)) {
 		q->column = (uint32_t)n;
 		q->term = cur_lenstr(&d->in);
-		if (q->op == EX_TERM_BOX && q->term.len != EX_BOX_BYTES)
-			return false;
+		if (ex_is_region(q->op))
+			return n < CL_INDEX_COLUMNS_MAX &&
+			       ex_region_is_valid(q);
 		return n < CL_INDEX_COLUMNS_MAX &&
 		       q->term.len <= (q->op == EX_TERM_IS ? EX_TERM_BYTES_MAX
 							   : EX_TERM_KEPT);
@@ -225,7 +226,7 @@ fits_kind(const struct ex_term_query *q, unsigned kind)
 	if (kind != EX_TERM_ROWS)
 		return kind == EX_TERM_CANDIDATES || kind == EX_TERM_TOTALS;
 	for (uint32_t i = 0; i < q->n_args; i++)
-		if (!is_leaf(q->args[i].op) || q->args[i].op == EX_TERM_BOX)
+		if (!is_leaf(q->args[i].op) || ex_is_region(q->args[i].op))
 			return false;
 	return q->op == EX_TERM_OR;
 }

@@ -26,7 +26,11 @@ enum ex_term_op {
 	/* The column has a range within the box that `term` encodes (box.h). */
 	EX_TERM_BOX,
 	/* At least `least` arguments hold. From feature level 9 on. */
-	EX_TERM_SOME
+	EX_TERM_SOME,
+	/* The column has a term in the window or range that `term` encodes
+	 * (region.h). Only for indexes with cl_index.all_classes. */
+	EX_TERM_WINDOW,
+	EX_TERM_RANGE
 };
 
 #define EX_TERM_DEPTH_MAX 32u

@@ -75,8 +75,7 @@ static const struct {
 	const char *name;
 } named_only[] = {{22, 1006, "int2vector"}, {30, 1013, "oidvector"},
     {269, 0, "table_am_handler"}, {325, 0, "index_am_handler"},
-    {601, 1018, "lseg"}, {602, 1019, "path"}, {603, 1020, "box"},
-    {604, 1027, "polygon"}, {628, 629, "line"}, {718, 719, "circle"},
+    {601, 1018, "lseg"}, {602, 1019, "path"}, {628, 629, "line"},
     {2275, 1263, "cstring"}, {3115, 0, "fdw_handler"}, {3310, 0, "tsm_handler"},
     {3642, 3644, "gtsvector"}, {4600, 0, "pg_brin_bloom_summary"},
     {4601, 0, "pg_brin_minmax_multi_summary"}};

@@ -247,4 +247,32 @@ def a_recorded_gist_index_is_used_only_after_reindex():
                 cluster.query(f"reindex index {how} {index}")
 
 
+@claim
+def columns_without_entries_at_level_9_hide_no_row():
+    tests = {"t_n": "n > 1", "t_mixed": "p <@ box '1,1,3,3'", "t_net": "net >> '10.1.1.1'"}
+    with Cluster(1, 1, level=9) as cluster:
+        cluster.query("create table t (id int primary key, n int, r int4range, p point, net cidr);"
+                      "create index t_n on t using brin (n); "
+                      "create index t_mixed on t using gist (r, p); "
+                      "create index t_net on t using spgist (net); "
+                      "insert into t values (1, 1, '[1,2)', '0,0', '11/8'), "
+                      "(2, 2, '[2,)', '2,2', '10/8')")
+        for sql in ("create table u (b box)", "create view v as select p + p from t",
+                    "create index on t (hashint4(n))"):
+            equal("feature level 10" in str(cluster.refusal(sql)), True)
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"), 60,
+                 "the feature level is raised")
+        for index, test in tests.items():
+            sql = "set enable_seqscan = off; %s select id from t where " + test
+            for used in False, True:
+                equal(index in cluster.query(sql % "explain")[0][0], used)
+                equal(cluster.query(sql % ""), [(2,)])
+                equal([not row[8] for row in cluster.query("show indexes") if row[0] == index],
+                      [used])
+                cluster.query(f"reindex index {'concurrently' * (index != 't_net')} {index}")
+
+
 main()

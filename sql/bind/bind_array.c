@@ -2,6 +2,7 @@
 #include "expr/array/array.h"
 #include "expr/array/syntax.h"
 #include "expr/extension/extension.h"
+#include "expr/geometry/shape.h"
 #include "expr/scalar/system_types.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/value.h"
@@ -154,7 +155,7 @@ key_subscript(struct sql_bind *b, struct expr **operands, uint32_t n,
 	const struct ex_func *f = ex_func(ex_subscript_of(t->oid)->fetch);
 
 	out->type = f->ret;
-	if (out->slice && t->oid == EX_POINT)
+	if (out->slice && ex_is_shape(t->oid))
 		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "slices of fixed-length arrays not implemented");
 	if (out->slice || n != 3)
@@ -163,7 +164,7 @@ key_subscript(struct sql_bind *b, struct expr **operands, uint32_t n,
 	if (!can_coerce(b, operands[2], f->args[1], EX_ASSIGNMENT))
 		return err_at(ERR(b->arena, ERRCODE_DATATYPE_MISMATCH,
 				  "%s subscript must have type %s",
-				  t->oid == EX_POINT ? "array" : t->name,
+				  ex_is_shape(t->oid) ? "array" : t->name,
 				  ex_type_format(b->arena, f->args[1], -1)),
 		    sql_leftmost(operands[2]));
 	return sql_coerce(b, operands[2], f->args[1], -1, EX_ASSIGNMENT,

@@ -3,6 +3,7 @@
  * Arguments are bound before the node that has them, by an explicit stack, so
  * that depth costs no C stack; each kind of node then has one function that
  * makes the typed node out of its bound arguments. */
+#include "cluster/feature.h"
 #include "cluster/level.h"
 #include "expr/corrected.h"
 #include "expr/set.h"
@@ -438,6 +439,17 @@ has_late_type(const struct expr *e)
 	return cl_is_late_type(e->type);
 }
 
+static bool
+needs_geometry(const struct expr *e)
+{
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if (cl_type_level(e->args[i]->type) == CL_FEATURE_GEOMETRY)
+			return true;
+	return cl_type_level(e->type) == CL_FEATURE_GEOMETRY ||
+	       (e->node == EX_CALL && !e->u.func->stored &&
+		   cl_function_level(e->u.func->id) == CL_FEATURE_GEOMETRY);
+}
+
 /* Every gateway binds stored text again, so the text may use only the types and
  * functions that all of them have. */
 static struct err *
@@ -460,6 +472,10 @@ check_level(const struct sql_bind *b, const struct sql_expr *written,
 	if (has_late_type(e)) {
 		is_new = true;
 		level = CL_LEVEL_SAFETY;
+	}
+	if (needs_geometry(e)) {
+		is_new = true;
+		level = CL_FEATURE_GEOMETRY;
 	}
 	if (!is_new || !cluster || cluster->level >= level)
 		return NULL;

@@ -13,7 +13,7 @@
 
 /* Types of PostgreSQL that are not there yet. */
 static const char *const other_types[] = {
-    "box", "circle", "jsonpath", "line", "lseg", "path", "polygon", "xid8"};
+    "jsonpath", "line", "lseg", "path", "xid8"};
 
 /* A name that finds no type here. */
 static struct err *

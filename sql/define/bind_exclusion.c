@@ -1,6 +1,7 @@
 #include "sql/define/bind_exclusion.h"
 
 #include "expr/exclusion/footprint.h"
+#include "expr/geometry/shape.h"
 #include "expr/inverted/gist.h"
 #include "expr/inverted/opclass.h"
 #include "sql/bind/operator.h"
@@ -60,7 +61,8 @@ unfit(struct arena *a, const struct cl_index *x,
 
 	if (is_one_of(c->excludes, unsupported) ||
 	    (str_eq(c->excludes, STR("&&")) &&
-		ex_opclass_of(x, (uint32_t)(c - x->columns))) ||
+		(ex_is_shape(c->type) ||
+		    ex_opclass_of(x, (uint32_t)(c - x->columns)))) ||
 	    (str_eq(c->excludes, STR("%")) &&
 		ex_type(c->type)->category == 'S'))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,

@@ -2,6 +2,7 @@
 #include "expr/array/syntax.h"
 #include "expr/extension/extension.h"
 #include "expr/guarded.h"
+#include "expr/op.h"
 #include "expr/record/record.h"
 #include "sql/exec/exec_int.h"
 #include "sql/explain/explain_search.h"
@@ -160,7 +161,10 @@ prefix_name(const struct ex_func *f)
 static void
 show_call(struct buf *b, struct shown *s, const struct expr *e)
 {
-	const char *op = e->n_args == 2   ? sql_op_name(e->u.func)
+	const struct ex_op *infix = e->n_args == 2 && e->u.func->n_args == 2
+					? ex_op_of(e->u.func)
+					: NULL;
+	const char *op = infix            ? infix->name
 			 : e->n_args == 1 ? prefix_name(e->u.func)
 					  : NULL;
 	const struct expr *search = sql_search_as_written(s->arena, e);

@@ -170,7 +170,8 @@ selectivity(
 	if (e->node == EX_ANY_OF && has_operator(e->args[2], "="))
 		return fmin(
 		    SEL_OTHER, ARRAY_ELEMENTS / distinct_values(g, e->args[0]));
-	if (has_operator(e, "&& @> <@ ? ?| ?& @@") ||
+	if (has_operator(e, "&& @> <@ ? ?| ?& @@ ~=") ||
+	    (has_operator(e, "<< <<= >> >>=") && e->args[0]->type == EX_INET) ||
 	    (e->node == EX_CALL && ex_trgm_is_test(e->u.func)))
 		return band_selectivity(g, rels);
 	return has_operator(e, "<>") || e->node == EX_DISTINCT ? SEL_UNEQUAL

@@ -152,7 +152,9 @@ sql_join_term(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 		return true;
 	}
 	out->kind = SQL_TERM_SEARCH;
-	return sql_is_one_of(op, "? ?| ?& @@");
+	return sql_is_one_of(op, "? ?| ?& @@ ~=") ||
+	       (e->args[0]->type == EX_INET &&
+		   sql_is_one_of(op, "<< <<= >> >>="));
 }
 
 struct expr *

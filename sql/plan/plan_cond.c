@@ -1,4 +1,5 @@
 /* What conditions say of the columns of a key: values, bounds, NULL. */
+#include "expr/geometry/shape.h"
 #include "expr/op.h"
 #include "expr/scalar/oid.h"
 #include "sql/plan/plan_int.h"
@@ -8,6 +9,10 @@ sql_op_name(const struct ex_func *f)
 {
 	const struct ex_op *op = f->n_args == 2 ? ex_op_of(f) : NULL;
 
+	/* Comparisons of shapes have a tolerance, and follow from no order. */
+	if (op && ex_is_shape(op->left) &&
+	    (sql_is_comparison(op->name) || strcmp(op->name, "<>") == 0))
+		return NULL;
 	return op ? op->name : NULL;
 }
 

@@ -7,6 +7,7 @@
 #include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
 #include "expr/inverted/opclass.h"
+#include "expr/inverted/region.h"
 #include "expr/inverted/request.h"
 #include "sql/plan/plan_int.h"
 
@@ -15,6 +16,8 @@
 /* A scan is priced with a cheap filter, and a similarity takes this many times
  * as long. The postings that save it are discounted instead. */
 #define SIMILARITY_WEIGHT 10.0
+/* Enough sample rows to tell a wide region from a narrow one. */
+#define REGION_TRIALS 32u
 
 static struct ex_term_query
 query_of(const struct sql_key *k, struct expr *all)
@@ -143,6 +146,51 @@ size_of(struct arena *a, const struct sql_index_statistics *s,
 	    fmin(postings, least * q->n_args * SQL_COST_SEEK)};
 }
 
+/* Returns the fraction of a few sample rows that lie in the query's regions.
+ * The first hit may be chance, and does not count. */
+static double
+region_fraction(struct sql_profile *p, const struct cl_index *index,
+    const struct ex_term_query *q)
+{
+	const struct ex_opclass *class =
+	    ex_is_region(q->op) ? ex_opclass_of(index, q->column) : NULL;
+	const struct cl_index_column *of = &index->columns[q->column];
+	const struct sql_column_statistics *c =
+	    class ? sql_profile_column(p, of->column) : NULL;
+	struct ex_term_set set = ex_term_set_new(p->x->arena);
+	double fraction = q->op == EX_TERM_AND, hits = 0;
+	struct ex_region region;
+
+	for (uint32_t i = 0; i < q->n_args && i < REGION_TRIALS; i++)
+		fraction = (q->op == EX_TERM_AND ? fmin : fmax)(
+		    fraction, region_fraction(p, index, &q->args[i]));
+	if (!c || !c->sample || c->values.type != of->type ||
+	    p->statistics->n_sample < REGION_TRIALS)
+		return fraction;
+	for (uint32_t i = 0; i < REGION_TRIALS; i++) {
+		struct val v =
+		    c->sample[i * p->statistics->n_sample / REGION_TRIALS];
+
+		if (!v.null)
+			class->terms(&set, v);
+	}
+	region = ex_region_of(q);
+	for (uint32_t i = 0; i < set.n; i++)
+		hits += ex_region_has(&region, set.list[i].bytes);
+	return fmax(0, hits - 1) / REGION_TRIALS;
+}
+
+static bool
+serves(const struct sql_key *k, const struct sql_conj *conj)
+{
+	const struct sql_key_col *c = &k->cols[k->terms->column];
+
+	if (k->terms->op != EX_TERM_RANGE)
+		return query_of(k, conj->e).op != EX_TERM_ANY;
+	return (c->lo_conj && c->lo_conj->e == conj->e) ||
+	       (c->hi_conj && c->hi_conj->e == conj->e);
+}
+
 /* Returns the fraction of the conditions that the index serves, or of the rest.
  */
 static double
@@ -152,8 +200,7 @@ fraction_of(struct sql_profile *p, const struct sql_key *k,
 	struct sql_clauses some = {0};
 
 	for (uint32_t i = 0; i < n; i++)
-		if ((n == 1 || query_of(k, conjs[i].e).op != EX_TERM_ANY) ==
-		    served)
+		if ((n == 1 || serves(k, &conjs[i])) == served)
 			sql_clauses_add_condition(p, &some, conjs[i].e);
 	return sql_clauses_fraction(p, &some);
 }
@@ -179,8 +226,8 @@ sql_inverted_passing(struct sql_choice *c, const struct sql_access_path *a)
 	       c->profile.rows / a->key->size.rows;
 }
 
-struct sql_key *
-sql_key_with_terms(struct sql_choice *c, const struct sql_key *index,
+static struct sql_key *
+key_by_operators(struct sql_choice *c, const struct sql_key *index,
     const struct sql_conj *conjs, uint32_t n)
 {
 	struct sql_profile *p = &c->profile;
@@ -206,11 +253,64 @@ sql_key_with_terms(struct sql_choice *c, const struct sql_key *index,
 		if (s && ex_index_has_opclass(k->index))
 			lead_with_rare_terms(a, s, &q);
 		size = size_of(a, s, &q);
+		size.rows = fmax(size.rows, region_fraction(p, k->index, &q));
+		if (k->index->all_classes)
+			size.postings = fmax(size.postings, size.rows);
 	}
 	k->size = (struct sql_key_size){.rows = size.rows * p->rows,
 	    .ranges = 1,
 	    .postings = size.postings * p->rows};
 	return k;
+}
+
+/* Returns the key that reads scalar column i between the bounds that a btree on
+ * it would have, or NULL if there are none. */
+static struct sql_key *
+key_by_bounds(struct sql_profile *p, const struct sql_key *index, uint32_t i,
+    const struct sql_conj *conjs, uint32_t n)
+{
+	struct arena *a = p->x->arena;
+	struct sql_conj *own = arena_dup(a, conjs, n * sizeof *own);
+	struct sql_key_col col = {.col = index->cols[i].col,
+	    .tree = index->cols[i].tree,
+	    .type = index->cols[i].type};
+	struct sql_key alone = *index, *k;
+	struct ex_term_query q;
+
+	alone.cols = &col;
+	alone.n = alone.n_all = 1;
+	for (uint32_t at = 0; at < n; at++)
+		sql_key_note(&alone, &own[at]);
+	if (!col.has_lo && !col.has_hi)
+		return NULL;
+	q = ex_gist_between(
+	    a, i, col.has_lo ? &col.lo : NULL, col.has_hi ? &col.hi : NULL);
+	k = arena_dup(a, index, sizeof *k);
+	k->terms = arena_dup(a, &q, sizeof q);
+	k->cols = arena_dup(a, k->cols, (k->n_all + 1) * sizeof col);
+	k->cols[i].lo_conj = col.lo_conj;
+	k->cols[i].hi_conj = col.hi_conj;
+	k->size = (struct sql_key_size){.ranges = 1};
+	k->size.rows = k->size.postings =
+	    gist_fraction(p, k, conjs, n) * p->rows;
+	return k;
+}
+
+/* A node lists all postings of a range, so a wide one would slow down an AND.
+ * Ranges therefore compete with the other terms. */
+struct sql_key *
+sql_key_with_terms(struct sql_choice *c, const struct sql_key *index,
+    const struct sql_conj *conjs, uint32_t n)
+{
+	struct sql_key *best = key_by_operators(c, index, conjs, n), *k;
+	const struct cl_index *x = index->index;
+
+	for (uint32_t i = 0; x->all_classes && i < x->n_columns; i++)
+		if (ex_gist_column_is_scalar(x, i) &&
+		    (k = key_by_bounds(&c->profile, index, i, conjs, n)) &&
+		    (!best || k->size.rows < best->size.rows))
+			best = k;
+	return best;
 }
 
 static void

@@ -10,8 +10,8 @@
 
 #include "base/mutate.h"
 #include "cluster/chunk.h"
-#include "expr/inverted/box.h"
 #include "expr/inverted/opclass.h"
+#include "expr/inverted/region.h"
 
 /* Entries that one slice may read for lists, on the loop and in a thread. */
 #define LISTED_LOOP   4096u
@@ -109,77 +109,72 @@ list_prefix(struct st_postings *p, struct st_cursor *c)
 	list_end(p, c);
 }
 
-/* Returns the key of a box's group in this walk, with *at unless that is NULL.
- */
+/* Returns the key in this walk before the column's terms with this prefix. */
 static struct str
-box_key(struct st_postings *p, const struct ex_term_query *leaf,
-    const struct ex_box_point *at)
+term_key(struct st_postings *p, uint32_t column, struct str prefix)
 {
-	struct ex_term_query head = {EX_TERM_PREFIX, leaf->column,
-	    .term = str_of(leaf->term.p, EX_BOX_GROUP_BYTES)};
-	struct buf term;
-
-	if (at) {
-		buf_init(&term, p->slice->arena);
-		ex_box_put_term(&term, ex_box_decode(leaf->term).group, *at);
-		head.term = buf_view(&term);
-	}
 	p->scratch.len = 0;
-	ex_term_key(&p->scratch, &head);
+	ex_term_key(&p->scratch,
+	    &(struct ex_term_query){EX_TERM_PREFIX, column, .term = prefix});
 	return key_prefix(p, buf_view(&p->scratch));
 }
 
-/* Steps over a few terms outside the box, and then seeks past the others. */
+/* Steps over a few terms outside the region, and then seeks past the others. */
 static void
-list_box(struct st_postings *p, struct st_cursor *c, struct kv_cur *cur,
+list_region(struct st_postings *p, struct st_cursor *c, struct kv_cur *cur,
     const struct ex_term_query *leaf)
 {
-	const struct ex_box box = ex_box_decode(leaf->term);
-	struct str group = box_key(p, leaf, NULL), k, v;
-	struct ex_box_point at = {.scale = 0};
-	bool more = ex_box_advance(&box, &at) &&
-		    kv_seek(cur, box_key(p, leaf, &at), &k, &v);
+	const struct ex_region r = ex_region_of(leaf);
+	struct str all = term_key(p, leaf->column, r.prefix), k, v;
 	unsigned misses = 0;
+	struct buf to;
+	bool more;
 
-	while (more && is_under(p->slice->scan, k, group) &&
+	buf_init(&to, p->slice->arena);
+	more = ex_region_next(&r, r.prefix, &to) &&
+	       kv_seek(cur, term_key(p, leaf->column, buf_view(&to)), &k, &v);
+	while (more && is_under(p->slice->scan, k, all) &&
 	       p->listed <= listed_max(p)) {
-		struct cur rest = cur_of(str_skip(k, group.len));
+		struct cur rest = cur_of(str_skip(k, CL_KEY_PREFIX + 1));
 		uint8_t room[EX_TERM_BYTES_MAX];
-		bool valid =
-		    ex_box_get_point(ex_term_unescape(&rest, room), &at) &&
-		    cur_ok(&rest) && rest.left;
+		struct str term = ex_term_unescape(&rest, room);
+		bool valid = cur_ok(&rest) && rest.left;
 
-		if (valid && ex_box_has(&box, at)) {
+		to.len = 0;
+		if (valid && ex_region_has(&r, term)) {
 			list_add(
 			    p, c, cl_key_slot_of(k), str_of(rest.p, rest.left));
 			misses = 0;
 		} else if (valid && ++misses % STEPS_A_SEEK == 0) {
 			p->listed += STEPS_A_SEEK;
-			more = ex_box_advance(&box, &at) &&
-			       kv_seek(cur, box_key(p, leaf, &at), &k, &v);
-			continue;
+			if (!ex_region_next(&r, term, &to))
+				return;
 		}
-		more = kv_next(cur, &k, &v);
+		more =
+		    str_cmp(buf_view(&to), term) > 0
+			? kv_seek(cur, term_key(p, leaf->column, buf_view(&to)),
+			      &k, &v)
+			: kv_next(cur, &k, &v);
 	}
 }
 
-/* Returns one list for the OR of the boxes among n queries; NULL if there is no
- * box. */
+/* Returns one list for the OR of the regions among n queries; NULL if there is
+ * no region. */
 static struct st_cursor *
-list_boxes(struct st_postings *p, const struct ex_term_query *qs, uint32_t n)
+list_regions(struct st_postings *p, const struct ex_term_query *qs, uint32_t n)
 {
 	struct st_cursor *c = NULL;
 	struct kv_cur *cur = NULL;
 
 	for (uint32_t i = 0; i < n; i++) {
-		if (qs[i].op != EX_TERM_BOX)
+		if (!ex_is_region(qs[i].op))
 			continue;
 		if (!c) {
 			c = NEW(p->slice->arena, struct st_cursor);
-			c->op = EX_TERM_BOX;
+			c->op = qs[i].op;
 			cur = kv_open(p->kv, KV_INDEX);
 		}
-		list_box(p, c, cur, &qs[i]);
+		list_region(p, c, cur, &qs[i]);
 	}
 	if (c) {
 		kv_close(cur);
@@ -479,10 +474,10 @@ static struct st_cursor *
 cursor_of(struct st_postings *p, const struct ex_term_query *q, enum place at)
 {
 	struct arena *a = p->slice->arena;
-	struct st_cursor *c, *boxes = NULL;
+	struct st_cursor *c, *regions = NULL;
 
-	if (q->op == EX_TERM_BOX)
-		return list_boxes(p, q, 1);
+	if (ex_is_region(q->op))
+		return list_regions(p, q, 1);
 	if (q->op == EX_TERM_IS || q->op == EX_TERM_PREFIX) {
 		c = leaf_new(p, q->op, leaf_prefix(p, q));
 		c->shared = at != IN_AND_IN_OR;
@@ -500,10 +495,10 @@ cursor_of(struct st_postings *p, const struct ex_term_query *q, enum place at)
 	for (uint32_t i = 0; i < q->n_args; i++) {
 		struct st_cursor *arg;
 
-		if (q->op != EX_TERM_OR || q->args[i].op != EX_TERM_BOX)
+		if (q->op != EX_TERM_OR || !ex_is_region(q->args[i].op))
 			arg = cursor_of(p, &q->args[i], at);
-		else if (!boxes)
-			arg = boxes = list_boxes(p, q->args, q->n_args);
+		else if (!regions)
+			arg = regions = list_regions(p, q->args, q->n_args);
 		else
 			continue;
 		if (arg->op != EX_TERM_ANY)

@@ -4,7 +4,7 @@
 #include <math.h>
 
 #include "expr/extension/cube/cube.h"
-#include "expr/scalar/point_subscript.h"
+#include "expr/geometry/shape.h"
 
 #define RADIUS_METERS 6378168.0
 #define RADIUS_MILES  3958.747716
@@ -123,7 +123,9 @@ BODY(earth_box)
 static double
 angle_of(struct val point, size_t i)
 {
-	return ex_point_coordinate(point, i) / 360 * (2 * M_PI);
+	struct ex_point p = ex_point_of(point);
+
+	return (i ? p.y : p.x) / 360 * (2 * M_PI);
 }
 
 /* The haversine formula, for points of longitude and latitude. */

@@ -154,12 +154,11 @@ void
 gw_index_define_terms(
     struct gw_change *ch, const struct cl_table *t, struct cl_index *x)
 {
-	if (ex_index_is_stored(x))
-		define_locales(ch, t, x);
 	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_CONTENT)
 		ex_inverted_define(ch->arena, t, x);
-	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_SAFETY)
-		ex_gist_define(ch->arena, t, x);
+	ex_gist_define(ch->arena, t, cl_catalog_cluster(ch->catalog)->level, x);
+	if (ex_index_is_stored(x))
+		define_locales(ch, t, x);
 	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_SAFETY &&
 	    ex_index_is_stored(x))
 		x->term_libraries = ex_index_libraries(ch->arena, x);

@@ -125,8 +125,8 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 		drop_unstorable(p->arena, &index);
 	if (cl_catalog_cluster(p->env.catalog)->level >= CL_LEVEL_CONTENT)
 		ex_inverted_define(p->arena, t, &index);
-	if (cl_catalog_cluster(p->env.catalog)->level >= CL_LEVEL_SAFETY)
-		ex_gist_define(p->arena, t, &index);
+	ex_gist_define(
+	    p->arena, t, cl_catalog_cluster(p->env.catalog)->level, &index);
 	def.parts = parts;
 	def.name = ci->name ? str_c(ci->name) : STR_NONE;
 	TRY(t->partitioning.strategy

@@ -72,7 +72,7 @@ is_rebuilt(const struct cl_index *x)
 	for (uint32_t i = 0; i < x->n_columns; i++)
 		terms = terms && ex_gin_has_terms(&x->columns[i]);
 	return ex_index_is_stored(x) || x->inverted || x->exclusion || terms ||
-	       ex_gist_has_terms(x);
+	       ex_gist_lacks_entries(x);
 }
 
 /* A primary key has no entries of its own: the rows are stored by it. */

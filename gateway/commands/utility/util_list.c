@@ -249,8 +249,9 @@ lacks_entries(
 	struct cl_index rebuilt = *x;
 
 	ex_inverted_define(a, t, &rebuilt);
-	ex_gist_define(a, t, &rebuilt);
-	return rebuilt.inverted && !x->inverted && !t->partitioning.strategy;
+	return ((rebuilt.inverted && !x->inverted) ||
+		   ex_gist_lacks_entries(x)) &&
+	       !t->open && !t->partitioning.strategy;
 }
 
 static void

@@ -1,5 +1,6 @@
 /* pg_type, pg_enum and pg_range. */
 #include "base/utf8.h"
+#include "expr/geometry/shape.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/pg_catalog/class.h"
@@ -62,7 +63,9 @@ emit_type(struct gw_fill *f, const struct type_row *r)
 	gw_set_char(f, "typcategory", r->category);
 	gw_set_bool(f, "typispreferred", t && t->preferred);
 	gw_set_bool(f, "typisdefined", true);
-	gw_set_char(f, "typdelim", ',');
+	gw_set_char(f, "typdelim",
+	    ex_array_delimiter(
+		ex_type_elem(r->like) ? ex_type_elem(r->like) : r->like));
 	gw_set_int(f, "typrelid", r->relation);
 	gw_set_int(f, "typelem", r->element);
 	gw_set_int(f, "typarray", r->array);
@@ -115,6 +118,7 @@ emit_builtin(struct gw_fill *f, const struct ex_type *t)
 	    .like = t->oid,
 	    .element = t->oid == EX_NAME    ? EX_CHAR
 		       : t->oid == EX_POINT ? EX_FLOAT8
+		       : t->oid == EX_BOX   ? EX_POINT
 					    : ex_type_elem(t->oid),
 	    .array = ex_type_array(t->oid)};
 

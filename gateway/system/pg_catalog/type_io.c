@@ -1,6 +1,7 @@
 /* The input and output functions of types, by whose names drivers recognise
  * arrays and choose their decoders, and how PostgreSQL stores each type. */
 #include "expr/extension/extension.h"
+#include "expr/geometry/shape.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 #include "expr/scalar/xid_snapshot.h"

@@ -12,13 +12,13 @@ create database refused_2 locale_provider icu;
 drop database refused_2;
 drop table t;
 -- types
-create table t (a box, b nosuch);
+create table t (a line, b nosuch);
 create table t (a public.int4range);
 create table t (a serial, b _nosuch);
-select '1'::box, 'x'::nosuch;
+select '1'::line, 'x'::nosuch;
 select 'x'::nosuch[];
 select 'x'::nosuch;
-prepare p (box) as select 1;
+prepare p (line) as select 1;
 -- a refusal names the missing form, not a statement that works
 create type pair as (a int);
 create view one as select 1 a;

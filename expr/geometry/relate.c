@@ -1,0 +1,301 @@
+/* Predicates on two shapes, and their distance. */
+#include "expr/func_int.h"
+#include "expr/geometry/polygon.h"
+
+struct operand {
+	struct ex_shape_view shape;
+	struct ex_rect bounds;
+};
+
+static struct operand
+operand_of(struct val v)
+{
+	struct ex_shape_view s = ex_shape_open(v);
+
+	return (struct operand){s, ex_shape_bounds(&s)};
+}
+
+static double
+between_centers(const struct ex_shape_view *s, const struct ex_shape_view *t)
+{
+	return ex_point_distance(ex_shape_center(s), ex_shape_center(t));
+}
+
+static bool
+covers(struct ex_rect r, struct ex_rect s, double slack)
+{
+	return r.low.x <= s.low.x + slack && s.high.x <= r.high.x + slack &&
+	       r.low.y <= s.low.y + slack && s.high.y <= r.high.y + slack;
+}
+
+static bool
+has(struct arena *a, const struct operand *outer, const struct operand *inner)
+{
+	const struct ex_shape_view *s = &outer->shape, *t = &inner->shape;
+	double slack =
+	    t->type == EX_POINT && s->type != EX_POLYGON ? 0 : EX_TOLERANCE;
+
+	if (s->type == EX_CIRCLE)
+		return between_centers(s, t) <= s->radius - t->radius + slack;
+	if (!covers(outer->bounds, inner->bounds, slack))
+		return false;
+	if (t->type == EX_POLYGON)
+		return ex_polygon_contains(a, s, t);
+	return s->type == EX_BOX ||
+	       ex_polygon_point_distance(s, inner->bounds.low) == 0;
+}
+
+static bool
+intersect(const struct operand *l, const struct operand *r)
+{
+	const struct ex_shape_view *s = &l->shape, *t = &r->shape;
+
+	if (s->type == EX_CIRCLE)
+		return between_centers(s, t) <=
+		       s->radius + t->radius + EX_TOLERANCE;
+	return ex_rect_overlaps(l->bounds, r->bounds) &&
+	       (s->type == EX_BOX || ex_polygon_distance(s, t) == 0);
+}
+
+static bool
+coincide(const struct ex_shape_view *s, const struct ex_shape_view *t)
+{
+	if (s->type == EX_POLYGON)
+		return ex_polygon_same(s, t);
+	for (uint32_t i = 0; i < s->n; i++)
+		if (!ex_point_same(ex_shape_point(s, i), ex_shape_point(t, i)))
+			return false;
+	return ex_is_near(s->radius, t->radius) ||
+	       (isnan(s->radius) && isnan(t->radius));
+}
+
+/* `test` is an expression of the operands l and r. */
+#define PREDICATE(name, test)                                                  \
+	BODY(name)                                                             \
+	{                                                                      \
+		struct operand l = operand_of(args[0]);                        \
+		struct operand r = operand_of(args[1]);                        \
+		UNUSED(ctx);                                                   \
+		UNUSED(n);                                                     \
+		ex_set_bool(out, test);                                        \
+		return NULL;                                                   \
+	}
+/* The positions of polygons are compared exactly. */
+#define SLACK         (l.shape.type == EX_POLYGON ? 0 : EX_TOLERANCE)
+#define LESS(x, y)    ((x) + SLACK < (y))
+#define AT_MOST(x, y) ((x) <= (y) + SLACK)
+#define SIZE(operand) ex_shape_area(&(operand).shape)
+
+PREDICATE(contains, has(ctx->arena, &l, &r))
+PREDICATE(contained, has(ctx->arena, &r, &l))
+PREDICATE(overlaps, intersect(&l, &r))
+PREDICATE(same, coincide(&l.shape, &r.shape))
+PREDICATE(differs, !coincide(&l.shape, &r.shape))
+PREDICATE(left, LESS(l.bounds.high.x, r.bounds.low.x))
+PREDICATE(right, LESS(r.bounds.high.x, l.bounds.low.x))
+PREDICATE(below, LESS(l.bounds.high.y, r.bounds.low.y))
+PREDICATE(above, LESS(r.bounds.high.y, l.bounds.low.y))
+PREDICATE(not_right, AT_MOST(l.bounds.high.x, r.bounds.high.x))
+PREDICATE(not_left, AT_MOST(r.bounds.low.x, l.bounds.low.x))
+PREDICATE(not_above, AT_MOST(l.bounds.high.y, r.bounds.high.y))
+PREDICATE(not_below, AT_MOST(r.bounds.low.y, l.bounds.low.y))
+PREDICATE(at_or_below, AT_MOST(l.bounds.high.y, r.bounds.low.y))
+PREDICATE(at_or_above, AT_MOST(r.bounds.high.y, l.bounds.low.y))
+PREDICATE(vertical, ex_is_near(l.bounds.low.x, r.bounds.low.x))
+PREDICATE(horizontal, ex_is_near(l.bounds.low.y, r.bounds.low.y))
+PREDICATE(area_eq, ex_is_near(SIZE(l), SIZE(r)))
+PREDICATE(area_ne, fabs(SIZE(l) - SIZE(r)) > EX_TOLERANCE)
+PREDICATE(area_lt, LESS(SIZE(l), SIZE(r)))
+PREDICATE(area_gt, LESS(SIZE(r), SIZE(l)))
+PREDICATE(area_le, AT_MOST(SIZE(l), SIZE(r)))
+PREDICATE(area_ge, AT_MOST(SIZE(r), SIZE(l)))
+
+/* Measures from the center of a circle. If only one shape is a polygon or a
+ * box, that is s. As in PostgreSQL, two boxes are as far apart as their
+ * centers. */
+static double
+core_distance(const struct ex_shape_view *s, const struct ex_shape_view *t)
+{
+	struct ex_point p = ex_shape_point(t, 0);
+
+	if (s->type == EX_POLYGON)
+		return t->type == EX_POLYGON ? ex_polygon_distance(s, t)
+					     : ex_polygon_point_distance(s, p);
+	if (t->type == EX_BOX)
+		return between_centers(s, t);
+	return ex_point_distance(p, s->type == EX_BOX
+					? ex_rect_nearest(ex_shape_bounds(s), p)
+					: ex_shape_point(s, 0));
+}
+
+BODY(distance)
+{
+	bool swap = args[1].type == EX_POLYGON || args[1].type == EX_BOX;
+	struct ex_shape_view s = ex_shape_open(args[swap]);
+	struct ex_shape_view t = ex_shape_open(args[!swap]);
+	double d = core_distance(&s, &t) - (s.radius + t.radius);
+
+	*out = val_double(EX_FLOAT8, d < 0 ? 0 : d);
+	return ex_shape_check_overflow(ctx->arena, args, n, *out);
+}
+
+static const struct ex_func funcs[] = {
+    FN(131, "point_above", above, EX_BOOL, EX_POINT, EX_POINT),
+    FN(1461, "circle_above", above, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(2565, "box_above", above, EX_BOOL, EX_BOX, EX_BOX),
+    FN(2569, "poly_above", above, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN(128, "box_eq", area_eq, EX_BOOL, EX_BOX, EX_BOX),
+    FN(1462, "circle_eq", area_eq, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(126, "box_ge", area_ge, EX_BOOL, EX_BOX, EX_BOX),
+    FN(1467, "circle_ge", area_ge, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(127, "box_gt", area_gt, EX_BOOL, EX_BOX, EX_BOX),
+    FN(1465, "circle_gt", area_gt, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(130, "box_le", area_le, EX_BOOL, EX_BOX, EX_BOX),
+    FN(1466, "circle_le", area_le, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(129, "box_lt", area_lt, EX_BOOL, EX_BOX, EX_BOX),
+    FN(1464, "circle_lt", area_lt, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(1463, "circle_ne", area_ne, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(115, "box_above_eq", at_or_above, EX_BOOL, EX_BOX, EX_BOX),
+    FN(116, "box_below_eq", at_or_below, EX_BOOL, EX_BOX, EX_BOX),
+    FN(134, "point_below", below, EX_BOOL, EX_POINT, EX_POINT),
+    FN(1460, "circle_below", below, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(2562, "box_below", below, EX_BOOL, EX_BOX, EX_BOX),
+    FN(2566, "poly_below", below, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN(136, "on_pb", contained, EX_BOOL, EX_POINT, EX_BOX),
+    FN(192, "box_contained", contained, EX_BOOL, EX_BOX, EX_BOX),
+    FN(345, "poly_contained", contained, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN(1429, "pt_contained_poly", contained, EX_BOOL, EX_POINT, EX_POLYGON),
+    FN(1458, "circle_contained", contained, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(1478, "pt_contained_circle", contained, EX_BOOL, EX_POINT, EX_CIRCLE),
+    FN(187, "box_contain", contains, EX_BOOL, EX_BOX, EX_BOX),
+    FN(193, "box_contain_pt", contains, EX_BOOL, EX_BOX, EX_POINT),
+    FN(340, "poly_contain", contains, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN(1428, "poly_contain_pt", contains, EX_BOOL, EX_POLYGON, EX_POINT),
+    FN(1453, "circle_contain", contains, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(1477, "circle_contain_pt", contains, EX_BOOL, EX_CIRCLE, EX_POINT),
+    FN(988, "point_ne", differs, EX_BOOL, EX_POINT, EX_POINT),
+    FN(364, "dist_pb", distance, EX_FLOAT8, EX_POINT, EX_BOX),
+    FN(357, "dist_bp", distance, EX_FLOAT8, EX_BOX, EX_POINT),
+    FN(728, "dist_cpoly", distance, EX_FLOAT8, EX_CIRCLE, EX_POLYGON),
+    FN(785, "dist_polyc", distance, EX_FLOAT8, EX_POLYGON, EX_CIRCLE),
+    FN(729, "poly_distance", distance, EX_FLOAT8, EX_POLYGON, EX_POLYGON),
+    FN(3275, "dist_ppoly", distance, EX_FLOAT8, EX_POINT, EX_POLYGON),
+    FN(3292, "dist_polyp", distance, EX_FLOAT8, EX_POLYGON, EX_POINT),
+    FN(3290, "dist_cpoint", distance, EX_FLOAT8, EX_CIRCLE, EX_POINT),
+    FN(978, "box_distance", distance, EX_FLOAT8, EX_BOX, EX_BOX),
+    FN(991, "point_distance", distance, EX_FLOAT8, EX_POINT, EX_POINT),
+    FN(1471, "circle_distance", distance, EX_FLOAT8, EX_CIRCLE, EX_CIRCLE),
+    FN(1476, "dist_pc", distance, EX_FLOAT8, EX_POINT, EX_CIRCLE),
+    FN(990, "point_horiz", horizontal, EX_BOOL, EX_POINT, EX_POINT),
+    FN(1407, "ishorizontal", horizontal, EX_BOOL, EX_POINT, EX_POINT),
+    FN(132, "point_left", left, EX_BOOL, EX_POINT, EX_POINT),
+    FN(188, "box_left", left, EX_BOOL, EX_BOX, EX_BOX),
+    FN(341, "poly_left", left, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN(1454, "circle_left", left, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(2563, "box_overbelow", not_above, EX_BOOL, EX_BOX, EX_BOX),
+    FN(2567, "poly_overbelow", not_above, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN(2587, "circle_overbelow", not_above, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(2564, "box_overabove", not_below, EX_BOOL, EX_BOX, EX_BOX),
+    FN(2568, "poly_overabove", not_below, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN(2588, "circle_overabove", not_below, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(190, "box_overright", not_left, EX_BOOL, EX_BOX, EX_BOX),
+    FN(343, "poly_overright", not_left, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN(1456, "circle_overright", not_left, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(189, "box_overleft", not_right, EX_BOOL, EX_BOX, EX_BOX),
+    FN(342, "poly_overleft", not_right, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN(1455, "circle_overleft", not_right, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(125, "box_overlap", overlaps, EX_BOOL, EX_BOX, EX_BOX),
+    FN(346, "poly_overlap", overlaps, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN(1459, "circle_overlap", overlaps, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(133, "point_right", right, EX_BOOL, EX_POINT, EX_POINT),
+    FN(191, "box_right", right, EX_BOOL, EX_BOX, EX_BOX),
+    FN(344, "poly_right", right, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN(1457, "circle_right", right, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(135, "point_eq", same, EX_BOOL, EX_POINT, EX_POINT),
+    FN(186, "box_same", same, EX_BOOL, EX_BOX, EX_BOX),
+    FN(339, "poly_same", same, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN(1452, "circle_same", same, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN(989, "point_vert", vertical, EX_BOOL, EX_POINT, EX_POINT),
+    FN(1406, "isvertical", vertical, EX_BOOL, EX_POINT, EX_POINT),
+};
+static const struct ex_op ops[] = {
+    {"|>>", EX_POINT, EX_POINT, 131},
+    {">^", EX_POINT, EX_POINT, 131},
+    {"|>>", EX_CIRCLE, EX_CIRCLE, 1461},
+    {"|>>", EX_BOX, EX_BOX, 2565},
+    {"|>>", EX_POLYGON, EX_POLYGON, 2569},
+    {"=", EX_BOX, EX_BOX, 128},
+    {"=", EX_CIRCLE, EX_CIRCLE, 1462},
+    {">=", EX_BOX, EX_BOX, 126},
+    {">=", EX_CIRCLE, EX_CIRCLE, 1467},
+    {">", EX_BOX, EX_BOX, 127},
+    {">", EX_CIRCLE, EX_CIRCLE, 1465},
+    {"<=", EX_BOX, EX_BOX, 130},
+    {"<=", EX_CIRCLE, EX_CIRCLE, 1466},
+    {"<", EX_BOX, EX_BOX, 129},
+    {"<", EX_CIRCLE, EX_CIRCLE, 1464},
+    {"<>", EX_CIRCLE, EX_CIRCLE, 1463},
+    {">^", EX_BOX, EX_BOX, 115},
+    {"<^", EX_BOX, EX_BOX, 116},
+    {"<<|", EX_POINT, EX_POINT, 134},
+    {"<^", EX_POINT, EX_POINT, 134},
+    {"<<|", EX_CIRCLE, EX_CIRCLE, 1460},
+    {"<<|", EX_BOX, EX_BOX, 2562},
+    {"<<|", EX_POLYGON, EX_POLYGON, 2566},
+    {"<@", EX_POINT, EX_BOX, 136},
+    {"<@", EX_BOX, EX_BOX, 192},
+    {"<@", EX_POLYGON, EX_POLYGON, 345},
+    {"<@", EX_POINT, EX_POLYGON, 1429},
+    {"<@", EX_CIRCLE, EX_CIRCLE, 1458},
+    {"<@", EX_POINT, EX_CIRCLE, 1478},
+    {"@>", EX_BOX, EX_BOX, 187},
+    {"@>", EX_BOX, EX_POINT, 193},
+    {"@>", EX_POLYGON, EX_POLYGON, 340},
+    {"@>", EX_POLYGON, EX_POINT, 1428},
+    {"@>", EX_CIRCLE, EX_CIRCLE, 1453},
+    {"@>", EX_CIRCLE, EX_POINT, 1477},
+    {"<>", EX_POINT, EX_POINT, 988},
+    {"<->", EX_POINT, EX_BOX, 364},
+    {"<->", EX_BOX, EX_POINT, 357},
+    {"<->", EX_CIRCLE, EX_POLYGON, 728},
+    {"<->", EX_POLYGON, EX_CIRCLE, 785},
+    {"<->", EX_POLYGON, EX_POLYGON, 729},
+    {"<->", EX_POINT, EX_POLYGON, 3275},
+    {"<->", EX_POLYGON, EX_POINT, 3292},
+    {"<->", EX_CIRCLE, EX_POINT, 3290},
+    {"<->", EX_BOX, EX_BOX, 978},
+    {"<->", EX_POINT, EX_POINT, 991},
+    {"<->", EX_CIRCLE, EX_CIRCLE, 1471},
+    {"<->", EX_POINT, EX_CIRCLE, 1476},
+    {"?-", EX_POINT, EX_POINT, 990},
+    {"<<", EX_POINT, EX_POINT, 132},
+    {"<<", EX_BOX, EX_BOX, 188},
+    {"<<", EX_POLYGON, EX_POLYGON, 341},
+    {"<<", EX_CIRCLE, EX_CIRCLE, 1454},
+    {"&<|", EX_BOX, EX_BOX, 2563},
+    {"&<|", EX_POLYGON, EX_POLYGON, 2567},
+    {"&<|", EX_CIRCLE, EX_CIRCLE, 2587},
+    {"|&>", EX_BOX, EX_BOX, 2564},
+    {"|&>", EX_POLYGON, EX_POLYGON, 2568},
+    {"|&>", EX_CIRCLE, EX_CIRCLE, 2588},
+    {"&>", EX_BOX, EX_BOX, 190},
+    {"&>", EX_POLYGON, EX_POLYGON, 343},
+    {"&>", EX_CIRCLE, EX_CIRCLE, 1456},
+    {"&<", EX_BOX, EX_BOX, 189},
+    {"&<", EX_POLYGON, EX_POLYGON, 342},
+    {"&<", EX_CIRCLE, EX_CIRCLE, 1455},
+    {"&&", EX_BOX, EX_BOX, 125},
+    {"?#", EX_BOX, EX_BOX, 125},
+    {"&&", EX_POLYGON, EX_POLYGON, 346},
+    {"&&", EX_CIRCLE, EX_CIRCLE, 1459},
+    {">>", EX_POINT, EX_POINT, 133},
+    {">>", EX_BOX, EX_BOX, 191},
+    {">>", EX_POLYGON, EX_POLYGON, 344},
+    {">>", EX_CIRCLE, EX_CIRCLE, 1457},
+    {"~=", EX_POINT, EX_POINT, 135},
+    {"~=", EX_BOX, EX_BOX, 186},
+    {"~=", EX_POLYGON, EX_POLYGON, 339},
+    {"~=", EX_CIRCLE, EX_CIRCLE, 1452},
+    {"?|", EX_POINT, EX_POINT, 989},
+};
+EX_AREA(ex_funcs_shape_relate, EX_WITH(ops));

@@ -1,0 +1,24 @@
+/* The built-in operator classes of gist, spgist and brin that only an index
+ * with cl_index.all_classes has.
+ *
+ *   shape     its envelope (window.h)
+ *   network   the interval of its addresses (box.h)
+ *   tsvector  each lexeme */
+#ifndef EXPR_INVERTED_CLASSES_H
+#define EXPR_INVERTED_CLASSES_H
+
+#include "expr/inverted/opclass.h"
+
+/* Returns NULL if the column has none of them. */
+const struct ex_opclass *ex_built_in_class(
+    const struct cl_index *x, uint32_t column);
+
+/* If e is the distance between an expression and a constant shape, returns the
+ * expression and sets *from. Otherwise returns NULL. */
+const struct expr *ex_distance_operand(const struct expr *e, struct val *from);
+/* Returns the term query of a call that limits the distance of `indexed`, which
+ * is the index's column; EX_TERM_ANY for any other call. */
+struct ex_term_query ex_distance_query(struct arena *a, const struct expr *call,
+    const struct expr *indexed, uint32_t column);
+
+#endif

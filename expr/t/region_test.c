@@ -22,7 +22,7 @@ terms_keep_their_format(void)
 	    {EX_CIDR, "10.1.2.0/24",
 		"0000000404000000000a010200000000000a0102ff"},
 	    {EX_INET, "1::2", "000000070000010000000000000001000000000000"}};
-	struct arena *a = arena_new(NULL, "test");
+	struct arena *a = vec_arena();
 
 	for (size_t i = 0; i < sizeof golden / sizeof *golden; i++) {
 		struct cl_index_column c = {.type = golden[i].type};
@@ -39,7 +39,6 @@ terms_keep_their_format(void)
 	}
 	CHECK(ex_window_coordinate(0x1p38) == 0xc000000000000000);
 	CHECK(ex_window_coordinate(-HUGE_VAL) == 0x0260000000000000);
-	arena_free(a);
 }
 
 static struct ex_window
@@ -71,7 +70,7 @@ seeks_well(const struct ex_window *w, const struct ex_terms *all, uint32_t at,
 static void
 a_window_search_passes_no_match(void)
 {
-	struct arena *a = arena_new(NULL, "test");
+	struct arena *a = vec_arena();
 	struct ex_term_set set = ex_term_set_new(a);
 	struct ex_terms all;
 	bool safe = true;
@@ -90,7 +89,6 @@ a_window_search_passes_no_match(void)
 			safe &= seeks_well(&w, &all, at, &set.term);
 	}
 	CHECK(safe);
-	arena_free(a);
 }
 
 static void
@@ -98,7 +96,7 @@ requests_are_checked(void)
 {
 	static const char *const bad[] = {
 	    "010100090000", "0101000900020261", "01010008000100", "0101000a"};
-	struct arena *a = arena_new(NULL, "test");
+	struct arena *a = vec_arena();
 	struct ex_term_request r;
 	struct ex_region region;
 
@@ -112,7 +110,6 @@ requests_are_checked(void)
 	      !ex_region_has(&region, STR("d")));
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
 		CHECK(ex_term_request_decode(a, vec_unhex(bad[i]), &r) != NULL);
-	arena_free(a);
 }
 
 static void
@@ -122,7 +119,7 @@ binary_shapes_are_checked(void)
 	    "0000000100", "00000000000000000000000000000000bff0000000000000"};
 	static const uint32_t types[] = {
 	    EX_POINT, EX_BOX, EX_POLYGON, EX_CIRCLE};
-	struct arena *a = arena_new(NULL, "test");
+	struct arena *a = vec_arena();
 	struct val v;
 
 	for (size_t k = 0; k < sizeof types / sizeof *types; k++)
@@ -132,7 +129,6 @@ binary_shapes_are_checked(void)
 	MUST(!ex_recv(a, EX_POLYGON, -1,
 	    vec_unhex("000000013ff00000000000004000000000000000"), &v));
 	CHECK(ex_point_same(ex_point_of(v), (struct ex_point){1, 2}));
-	arena_free(a);
 }
 
 CU_MAIN("region", {"terms_keep_their_format", terms_keep_their_format},

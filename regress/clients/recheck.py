@@ -67,6 +67,19 @@ def a_waiter_tests_a_joined_subquery_again():
 
 
 @claim
+def a_sort_continues_when_its_first_rows_are_locked_or_deleted():
+    create()
+    run(A, "insert into rck select g, -g / 7, 0 from generate_series(1, 5000) g;"
+        " analyze rck")
+    sql = "select id from rck order by tag, -id limit 2 for update"
+    run(A, "begin; select from rck where id > 4800 for update")
+    equal(result(Later(B, sql + " skip locked")), [(4800,), (4799,)])
+    run(A, "rollback")
+    equal(behind("delete from rck where id between 4700 and 4999", sql),
+          [(5000,), (4699,)])
+
+
+@claim
 def a_waiter_follows_its_row_and_no_other():
     create()
     for change, wanted in (

@@ -1078,7 +1078,7 @@ sql_scan_run(struct sql_node *scan, const struct ex_program *base,
 
 	if (s->access.empty || s->access.points || s->access.probe ||
 	    s->residual || s->req.ordered || s->req.limit ||
-	    !sql_can_push(scan->x, s->rel) || gathers_search(s))
+	    !sql_can_run(scan->x, s->rel, base->kind) || gathers_search(s))
 		return false;
 	p = ex_program_rewrite(scan->x->arena, base, localise_in_program, &l);
 	if (l.missing || !ex_program_can_travel(scan->x->arena, p))

@@ -22,6 +22,9 @@ void sql_push_top(
     struct sql_node *scan, const struct sql_query *q, uint64_t top);
 /* Whether nodes may run programs over the relation. */
 bool sql_can_push(struct sql_exec *x, const struct sql_rel *r);
+/* The same for one kind of program, over a table or its partitions. */
+bool sql_can_run(
+    struct sql_exec *x, const struct sql_rel *r, enum ex_program_kind kind);
 /* Whether the cluster has the feature level for programs of format 2. */
 bool sql_has_extended_programs(const struct sql_exec *x);
 /* Whether the statement sees uncommitted writes to the table of r. */

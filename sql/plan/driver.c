@@ -28,6 +28,7 @@
 /* The first stage of a sort has so many times the rows that are expected. */
 #define STAGE_MARGIN       8.0
 #define STAGE_ROWS_MAX     2000.0
+#define STAGE_LOCKED_ROWS  64.0 /* that others may have locked or changed */
 #define PAGE_ROWS          4000.0
 #define FIRST_PAGE_KIB_MAX 30.0
 /* A plain plan of this cost for each relation is not worth a search. */
@@ -363,7 +364,8 @@ first_stage(const struct search *s, const struct candidate *c)
 	    .n_terms = c->n,
 	    .first = hard_limit(s, c),
 	    .n_inputs = 1};
-	double rows = STAGE_MARGIN * rows_read(c);
+	double rows = is_join(s) ? STAGE_MARGIN * rows_read(c)
+				 : rows_read(c) + STAGE_LOCKED_ROWS;
 	bool staged =
 	    !g.first && sql_rel_network(s->p.x, c->rel->rel).one_snapshot &&
 	    rows <= STAGE_ROWS_MAX && STAGE_MARGIN * rows <= c->rel->rows;
@@ -384,12 +386,15 @@ try_sort(const struct search *s, struct candidate c, struct candidate *best)
 
 	c.method = BY_SORT;
 	add_safe_terms(s, &c, c.fanout != SQL_FANOUT_ANY);
-	if (!is_join(s) || !c.n || !is_useful(s, c.n) || s->goal->exact)
+	/* Row locks may reject rows, as joins do. */
+	if (!(is_join(s) || s->p.q->n_locked) || !c.n || !is_useful(s, c.n) ||
+	    s->goal->exact)
 		return;
 	price_reader(s, &c);
 	stage = first_stage(s, &c);
 	c.cost += sql_plain_cost(&s->p, &stage, c.rel);
-	if (joined_share(s, &c) <= 1 / SHARE_MARGIN)
+	if (joined_share(s, &c) <= 1 / SHARE_MARGIN &&
+	    (is_join(s) || stage.first))
 		offer(s, &c, best);
 }
 
@@ -589,9 +594,9 @@ may_drive(const struct search *s, uint32_t i)
 		    g->n_terms ? g->terms[0].e : g->groups[k],
 		    UINT64_C(1) << i);
 
-		if (e &&
-		    (r->kind == SQL_REL_QUERY || (g->n_terms && is_join(s)) ||
-			sql_may_be_keyed(s->p.x, s->p.q, r, e)))
+		if (e && (r->kind == SQL_REL_QUERY ||
+			     (g->n_terms && (is_join(s) || s->p.q->n_locked)) ||
+			     sql_may_be_keyed(s->p.x, s->p.q, r, e)))
 			return true;
 	}
 	return !n && i < DRIVERS_MAX && g->wanted > 0;
@@ -668,8 +673,10 @@ build(const struct search *s, const struct candidate *c, struct sql_input *in)
 		TRY(build_sort(s, c, &driver.node));
 	if (!driver.node)
 		return NULL;
-	*in = (struct sql_input){
-	    .cost = c->cost, .terms = c->terms, .n_sorted = c->n};
+	*in = (struct sql_input){.cost = c->cost,
+	    .terms = c->terms,
+	    .n_sorted = c->n,
+	    .streams = c->method != BY_SORT};
 	driver.node = limited(s, c, driver.node, &in->offset_done);
 	return sql_build_from(&s->p, &s->part, c->path, driver, &in->node);
 }

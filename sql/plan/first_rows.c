@@ -287,7 +287,7 @@ try_key(const struct sql_planning *p, const struct sql_path *table,
 	if (p->x->plan->explain)
 		explain_skip(scan, p->q, &m, &e);
 	*in = (struct sql_input){scan, goal_cost(p->x, g, &m, &e), g->terms,
-	    sorted_terms(&m, g), false};
+	    sorted_terms(&m, g), false, false};
 	return NULL;
 }
 
@@ -339,7 +339,7 @@ may_skip(
 
 	return g->first && g->ties != EX_TIES_DENSE &&
 	       (g->n_groups || g->n_terms) && q->n_rels == 1 && r &&
-	       r->kind == SQL_REL_TABLE && !r->lock &&
+	       r->kind == SQL_REL_TABLE && !q->n_locked &&
 	       !r->table->series.window_us && nodes_select_rows(x) &&
 	       sql_may_be_keyed(
 		   x, q, r, g->n_groups ? g->groups[0] : g->terms[0].e) &&

@@ -323,13 +323,37 @@ projection_goal(struct sql_exec *x, const struct sql_query *q,
 	return true;
 }
 
-/* Whether calls or locks could tell that a sort or a grouping has left some of
- * its input for later. */
+/* Whether the reader could tell, by changing a parameter between two fetches,
+ * when a row was computed. A subquery in an expression runs without a pause. */
 static bool
-observes_timing(const struct sql_plan *plan, const struct sql_query *q)
+reader_observes(const struct sql_exec *x)
 {
-	return sql_has_volatile_output(q) || sql_locks_in_steps(plan, q) ||
-	       (plan->settings_vary && plan->effects & SQL_READER_PAUSES);
+	const struct sql_nested *n = &x->plan->nested;
+
+	if (!x->plan->settings_vary || !(x->plan->effects & SQL_READER_PAUSES))
+		return false;
+	for (; x->parent; x = x->parent)
+		for (uint32_t i = 0; i < n->n_subs; i++)
+			if (n->subs[i]->boundary == x->boundary)
+				return false;
+	return true;
+}
+
+/* Calls, locks or the reader may be able to tell that a sort or a grouping has
+ * left some of its input for later. A sort computes the outputs at the first
+ * fetch, and a buffer can do that in its place. */
+static void
+note_timing(
+    const struct sql_exec *x, const struct sql_query *q, struct sql_goal *g)
+{
+	g->exact = sql_has_volatile_output(q) || sql_locks_in_steps(x->plan, q);
+	if (g->exact || !reader_observes(x))
+		return;
+	g->buffered = q->n_sort && (q->limit || q->n_distinct_on) &&
+		      !q->grouped && !q->windows && !q->returns_sets &&
+		      !q->n_locked && !x->plan->calls_routines &&
+		      !sql_observes_own_effects(x->plan);
+	g->exact = !g->buffered;
 }
 
 /* Every plan computes the first sort key for all rows, or finds it in an index.
@@ -378,7 +402,7 @@ sql_goal_of(struct sql_exec *x, const struct sql_query *q,
 	    q->n_sets || q->partial || (q->grouped && !q->n_groups) ||
 	    (one_to_one && !q->n_sort && !(g->wanted > 0)))
 		return false;
-	g->exact = observes_timing(x->plan, q);
+	note_timing(x, q, g);
 	/* A set may be empty, so LIMIT does not bound the base rows. */
 	if (one_to_one && !q->returns_sets && !q->n_locked && !g->exact) {
 		g->first = limit;

@@ -24,6 +24,9 @@ struct sql_goal {
 	struct sql_term *terms;
 	uint32_t n_terms;
 	bool exact; /* an order by only some of the terms is of no use */
+	/* A plan that avoids a full sort must return its rows through a buffer.
+	 */
+	bool buffered;
 	/* Without a snapshot, an ordered scan may miss a row that moves. That
 	 * is accepted only where the query asks for the order of single rows.
 	 */
@@ -55,6 +58,7 @@ struct sql_input {
 	const struct sql_term *terms;
 	uint32_t n_sorted;
 	bool offset_done;
+	bool streams; /* that order needs no sort, and no rows are skipped */
 };
 
 /* ---- goal.c ---- */

@@ -163,7 +163,8 @@ sql_plain_cost(const struct sql_planning *p, const struct sql_goal *g,
 					  g->groups, g->n_groups, rows));
 	if (reduces && (g->aggregates || kept <= EX_PROGRAM_LIMIT_MAX) &&
 	    path->kind == SQL_PATH_REL &&
-	    sql_can_push_to_partitions(p->x, path->rel))
+	    sql_can_run(p->x, path->rel,
+		g->aggregates ? EX_PROGRAM_GROUP : EX_PROGRAM_TOP))
 		cost = fmax(1, cost - (rows - kept) * SQL_COST_ROW_SENT) +
 		       rows * per_row;
 	else if (reduces)

@@ -26,6 +26,19 @@ sql_can_push(struct sql_exec *x, const struct sql_rel *r)
 	       x->src->ops->runs_programs(x->src, r->table);
 }
 
+/* Selected rows keep their keys and versions, so they can be locked. */
+bool
+sql_can_run(
+    struct sql_exec *x, const struct sql_rel *r, enum ex_program_kind kind)
+{
+	struct sql_rel read = *r;
+
+	read.partitions = NULL;
+	if (kind == EX_PROGRAM_TOP)
+		read.lock = SQL_ROW_FREE;
+	return sql_can_push(x, &read);
+}
+
 bool
 sql_has_written(struct sql_exec *x, const struct sql_rel *r)
 {

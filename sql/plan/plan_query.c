@@ -189,10 +189,10 @@ improve_scan(struct planning *p)
 		return NULL;
 	if (!p->sorted || (q->where && sql_expr_any(q->where, is_list, NULL)))
 		TRY(sql_try_skip_scan(p->x, q, &p->goal, &p->input));
-	if (p->input.node ||
-	    ((!p->sorted || sql_append_sorts(p->node)) &&
-		(q->n_sort > 1 || p->goal.offset >= SQL_OFFSET_BY_KEYS_MIN ||
-		    p->x->env->disabled & SQL_METHOD_SORT)))
+	if (p->input.node || ((!p->sorted || sql_append_sorts(p->node)) &&
+				 (q->n_sort > 1 || (q->n_locked && q->limit) ||
+				     p->goal.offset >= SQL_OFFSET_BY_KEYS_MIN ||
+				     p->x->env->disabled & SQL_METHOD_SORT)))
 		TRY(sql_try_driver(p->x, q, &p->goal, &p->input));
 	if (!p->input.node && !p->sorted)
 		TRY(sql_try_deep_page(p->x, q, &p->goal, &p->input));
@@ -733,6 +733,10 @@ must_buffer_result(const struct planning *p)
 {
 	const struct sql_query *q = p->q;
 
+	if (p->goal.buffered && p->input.node &&
+	    !(p->sorted && p->input.streams && !q->distinct &&
+		!q->n_distinct_on))
+		return true;
 	return p->x->plan->effects & SQL_READS_AHEAD &&
 	       p->written == p->x->plan->query && p->input.node &&
 	       !q->n_locked &&

@@ -200,28 +200,43 @@ is_plain_list(const struct sql_query *q)
 	return has_only_plain_tables(q) && sql_select_is_projection(q);
 }
 
+/* Returns the table that operand i of IN is computed from, or NULL. */
+static const struct sql_rel *
+operand_table(const struct sql_query *q, const struct expr *call, uint32_t i)
+{
+	return sql_only_table(q, sql_rels_of(q, call->args[i]));
+}
+
 /* NOT IN is an anti join only where neither side can be NULL. */
 static bool
 may_join(struct sql_exec *x, const struct sql_query *q, const struct expr *call,
     bool negated)
 {
 	const struct sql_sub *sub = sql_sub_of(call);
-	const struct sql_rel_col *c;
+	uint32_t n = call->n_args;
 	const struct sql_query *s;
-	const struct sql_rel *r;
 
-	if (!sub || sub->kind != SQL_SUB_ANY || call->n_args != 1 ||
-	    !sql_is_hashable(sub->test) || q->n_rels == SQL_RELS_MAX)
+	if (!sub || sub->kind != SQL_SUB_ANY || !n || n != sub->n_left ||
+	    (n > 1 && (sub->test->node != EX_AND || sub->test->n_args != n)) ||
+	    q->n_rels == SQL_RELS_MAX)
 		return false;
 	s = sub->query;
-	r = table_of(q, call->args[0], &c);
-	if (!r || r->table->open || may_read_open_table(s, 0) || s->limit ||
-	    s->offset || sql_output_is_guarded(s, 0) ||
-	    !sql_suits_trial(sql_query_traits(x, s)))
+	if (may_read_open_table(s, 0) || s->limit || s->offset ||
+	    (negated && !is_plain_list(s)))
 		return false;
-	return !negated ||
-	       (is_plain_list(s) && is_never_null(x, q, call->args[0]) &&
-		   is_never_null(x, s, s->outs[0].expr));
+	for (uint32_t i = 0; i < n; i++) {
+		const struct sql_rel *r = operand_table(q, call, i);
+		const struct expr *e = call->args[i];
+
+		if (!r || r->table->open || sql_has_subquery(e) ||
+		    sql_expr_volatile(e) ||
+		    !sql_is_hashable(n > 1 ? sub->test->args[i] : sub->test) ||
+		    sql_output_is_guarded(s, i) ||
+		    (negated && !(is_never_null(x, q, e) &&
+				    is_never_null(x, s, s->outs[i].expr))))
+			return false;
+	}
+	return sql_suits_trial(sql_query_traits(x, s));
 }
 
 /* Returns a copy of q that joins the subquery as its last relation. */
@@ -230,22 +245,28 @@ with_join(struct arena *a, const struct sql_query *from,
     const struct expr *call, bool negated)
 {
 	const struct sql_sub *sub = sql_sub_of(call);
-	const struct expr *out = sub->query->outs[0].expr;
+	const uint32_t n = sub->n_left;
 	struct sql_query *q = arena_dup(a, from, sizeof *q);
-	struct expr *pair[2] = {
-	    call->args[0], sql_column_for(a, q->width, out)};
+	struct expr **pair = NEW_N(a, struct expr *, 2 * n);
 	struct sql_join_node *j = NEW_N(a, struct sql_join_node, 2);
 	struct sql_rel *r = NEW(a, struct sql_rel);
 
 	*r = (struct sql_rel){.kind = SQL_REL_QUERY,
 	    .name = "ANY_subquery",
 	    .query = sub->query,
-	    .n_cols = 1,
-	    .cols = NEW(a, struct sql_rel_col),
-	    .n_used = 1,
-	    .used = NEW(a, uint32_t)};
-	r->cols[0] = sql_column_like(sub->query->outs[0].name, out, 0);
-	r->cols[0].pos = ++q->width;
+	    .n_cols = n,
+	    .cols = NEW_N(a, struct sql_rel_col, n),
+	    .n_used = n,
+	    .used = NEW_N(a, uint32_t, n)};
+	for (uint32_t i = 0; i < n; i++) {
+		const struct sql_out *out = &sub->query->outs[i];
+
+		pair[i] = call->args[i];
+		pair[n + i] = sql_column_for(a, q->width, out->expr);
+		r->cols[i] = sql_column_like(out->name, out->expr, i);
+		r->cols[i].pos = ++q->width;
+		r->used[i] = i;
+	}
 	q->rels = NEW_N(a, struct sql_rel *, q->n_rels + 1);
 	memcpy(q->rels, from->rels, q->n_rels * sizeof *q->rels);
 	q->rels[q->n_rels++] = r;
@@ -293,11 +314,14 @@ move_conditions(
 	uint32_t n;
 	struct expr *const *es = conjuncts(q, &n);
 	struct sql_operands safe = {0};
+	bool key_may_fail = false;
 
 	for (uint32_t i = 0; i < n; i++) {
 		if (!sql_expr_any(es[i], may_fail, NULL)) {
 			if (es[i] != joined)
 				sql_operands_add(x->arena, &safe, es[i]);
+		} else if (es[i] == joined && q->n_rels == 2) {
+			key_may_fail = true;
 		} else if (j->kind != SQL_FROM_SEMI || q->n_rels > 2 ||
 			   sql_has_subquery(es[i]) ||
 			   sql_expr_volatile(es[i])) {
@@ -309,7 +333,7 @@ move_conditions(
 	q->where = sql_join_and(x, safe.items, safe.n);
 	if (moved)
 		j->on = sql_behind(x->arena, j->on, moved);
-	return true;
+	return !(moved && key_may_fail);
 }
 
 /* Whether a join may replace a long list even if it reads all of its rows. A
@@ -334,7 +358,6 @@ try_join(struct sql_exec *x, const struct sql_query **q, const struct expr *e,
 	const struct sql_sub *sub = sql_sub_of(call);
 	const struct sql_planning p = {.x = x, .q = *q};
 	struct sql_path list = {0}, join = {0};
-	const struct sql_rel_col *column;
 	struct sql_query *with;
 	struct sql_rel *r;
 	double spent;
@@ -350,8 +373,8 @@ try_join(struct sql_exec *x, const struct sql_query **q, const struct expr *e,
 	r = with->rels[with->n_rels - 1];
 	TRY(sql_price_subquery(&p, r->query, &list));
 	if (list.cost >
-	    LIST_TRIPS_MAX * sql_round_trip_cost(x,
-				 table_of(*q, call->args[0], &column)->table)) {
+	    LIST_TRIPS_MAX *
+		sql_round_trip_cost(x, operand_table(*q, call, 0)->table)) {
 		TRY(sql_price_subquery(&p, with, &join));
 		looks_up = spent + join.cost < list.cost;
 	}

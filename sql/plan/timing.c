@@ -100,6 +100,19 @@ wants_no_rows(struct sql_exec *x, const struct sql_query *q)
 	return n && n->node == EX_CONST && !n->u.con.null && !n->u.con.u.i;
 }
 
+/* Grouping and sorting read their whole input before the reader can pause. */
+static bool
+reads_input_at_once(struct operand o)
+{
+	const struct sql_query *q = o.q;
+	const struct expr *first;
+
+	if (q->grouped || !q->n_sort || q->windows)
+		return q->grouped;
+	first = q->outs[q->sort[0].out].expr;
+	return sql_rels_of(q, first) && !is_key(o, first);
+}
+
 /* PostgreSQL computes the bounds of an index scan once, and also a condition
  * without columns. It computes any other condition for each row. */
 struct expr *
@@ -119,6 +132,6 @@ sql_compute_early(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 	       sql_expr_any(e, compares_key, &o);
 	if (!observed || (once && !wants_no_rows(x, q)))
 		e = sql_run_ahead(x, e);
-	/* Grouping reads its whole input before the reader can pause. */
-	return varies && (once || q->grouped) ? sql_fold_now(x, e) : e;
+	return varies && (once || reads_input_at_once(o)) ? sql_fold_now(x, e)
+							  : e;
 }

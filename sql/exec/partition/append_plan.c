@@ -323,7 +323,7 @@ sql_append_run(struct sql_node *n, const struct ex_program *program)
 
 	if (n->sorted || p->limit || p->top || !p->leaves.n ||
 	    program->join.table ||
-	    !sql_can_push_to_partitions(n->x, p->leaves.rel))
+	    !sql_can_run(n->x, p->leaves.rel, program->kind))
 		return false;
 	p->program = arena_dup(n->x->arena, program, sizeof *program);
 	complete_branches(p);

@@ -22,6 +22,10 @@
 #define CL_FEATURE_DENSE_RANK 10u
 /* A leader that lacks old row versions reads them from a follower. */
 #define CL_FEATURE_FOLLOWER_HISTORY 10u
+/* Nodes tell the planner how much of a table their scan cache can serve. */
+#define CL_FEATURE_SCAN_PRICES 10u
+/* Nodes evaluate calls that read the session's time zone. */
+#define CL_FEATURE_ZONED_CALLS 10u
 /* Backups, the archive and slots continue without unreachable tables. */
 #define CL_FEATURE_PARTIAL_BACKUPS 10u
 /* Nodes store the archive's hold. */

@@ -212,6 +212,7 @@ struct sql_network {
 	bool one_snapshot; /* all scans of the statement see the same rows */
 	bool takes_candidates; /* this and the next: of struct sql_scan_req */
 	bool takes_hints;
+	uint8_t uncached; /* percent of the table that the scan cache lacks */
 };
 
 struct sql_term_statistics; /* of an inverted index, for ranking */

@@ -426,6 +426,8 @@ serve_counts(struct st_request *r, void *msg)
 	struct cl_counts out = {.n_tables = 0};
 
 	TRY(st_counts(r->node, r->arena, m->table, (uint32_t)m->after, &out));
+	if (m->for_planner && m->table && out.n_tables)
+		out.uncached = st_uncached_percent(r->node, out.tables);
 	st_reply(r, CL_MSG_COUNTS, &out);
 	return NULL;
 }

@@ -171,6 +171,8 @@ static const struct cl_read_within read_within = {.txn_placement = 4,
     .read = {"r", 1}};
 static const struct cl_counts_get counts_get = {.table = 16384};
 static const struct cl_counts_get counts_after = {.after = 16384};
+static const struct cl_counts_get counts_planned = {.for_planner = 1};
+static const struct cl_counts counts_uncached = {.uncached = 100};
 static const struct cl_counts counts = {.tables = tables, .n_tables = 1};
 static const struct cl_status_get status_get = {.unused = 0};
 static const struct cl_status status = {.json = {"{}", 2}};
@@ -543,6 +545,9 @@ static const struct sample {
 	"0800000000000000 1600 0172"},
     {CL_MSG_COUNTS_GET, &counts_get, "00400000"},
     {CL_MSG_COUNTS_GET, &counts_after, "000000000040000000000000"},
+    {CL_MSG_COUNTS_GET, &counts_planned,
+	"00000000 0000000000000000 0100000000000000"},
+    {CL_MSG_COUNTS, &counts_uncached, "00 6400000000000000"},
     {CL_MSG_COUNTS, &counts,
 	"01 "
 	"00400000 0500000000000000 0600000000000000"},

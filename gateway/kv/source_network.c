@@ -2,6 +2,7 @@
 
 #include "gateway/kv/source_int.h"
 #include "gateway/worker/latency.h"
+#include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 
 /* The leaders of so many groups stand for all. */
@@ -39,6 +40,7 @@ gw_source_network(
 
 	*out = (struct sql_network){.nodes = 1,
 	    .slots = 1,
+	    .uncached = (uint8_t)gw_stats_uncached(stmt->worker->stats, t->id),
 	    .one_snapshot = stmt->snapshot != NULL,
 	    .takes_candidates = gw_source_runs_programs(s, t),
 	    .takes_hints = gw_has_level(stmt, CL_LEVEL_SAFETY)};

@@ -2,6 +2,7 @@
 
 #include <stdatomic.h>
 
+#include "cluster/feature.h"
 #include "gateway/worker/latency.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/worker.h"
@@ -35,6 +36,7 @@ struct gw_write_counts {
 
 struct entry {
 	uint32_t table;
+	uint32_t uncached; /* a percentage */
 	uint64_t rows;
 	uint64_t written; /* the write counter when the count was fetched */
 	uint64_t fetched_us;
@@ -170,16 +172,17 @@ expects_reply(const struct request *list, uint32_t n)
 /* Scales what the members that answer hold to the whole placement. A follower
  * may be behind, so the result is at least the largest single count. */
 static bool
-fetch(
-    struct gw_stmt *s, struct arena *a, const struct cl_table *t, uint64_t *out)
+fetch(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    struct entry *out)
 {
 	struct gw_worker *w = s->worker;
 	const struct cl_catalog *now = gw_catalog_now(w->catalog);
 	const struct cl_placement *p =
 	    cl_catalog_placement(now, gw_route_placement(now, t));
-	struct cl_counts_get msg = {.table = t->id};
+	struct cl_counts_get msg = {.table = t->id,
+	    .for_planner = gw_has_level(s, CL_FEATURE_SCAN_PRICES)};
 	uint64_t deadline_us = world_mono_us(w->world) + WAIT_US;
-	uint64_t sum = 0, most = 0, replicas = 0, rows;
+	uint64_t sum = 0, most = 0, replicas = 0, uncached = 0, rows;
 	uint32_t n = 0, n_slots = p ? p->n_slots : 0;
 	struct request *list = p ? list_members(a, p, &n) : NULL;
 	struct cond wake;
@@ -200,17 +203,22 @@ fetch(
 	       cond_wait(&wake, deadline_us) == WAKE_EVENT)
 		continue;
 	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_counts *in = list[i].call.reply;
+
 		gw_call_time_out(&list[i].call);
 		if (!reply_rows(&list[i], &rows))
 			continue;
 		sum += rows;
 		replicas += list[i].slots;
 		most = rows > most ? rows : most;
+		/* Only the leaders see scans. */
+		uncached = in->uncached > uncached ? in->uncached : uncached;
 	}
 	if (!replicas)
 		return false;
 	rows = (uint64_t)((double)sum * n_slots / (double)replicas);
-	*out = rows > most ? rows : most;
+	out->rows = rows > most ? rows : most;
+	out->uncached = uncached < 100 ? (uint32_t)uncached : 100;
 	return true;
 }
 
@@ -240,20 +248,31 @@ gw_stats_rows(struct gw_stmt *s, const struct cl_table *t)
 {
 	struct gw_worker *w = s->worker;
 	struct entry *e = &w->stats->entries[t->id % ENTRIES];
-	uint64_t now_us = world_mono_us(w->world), rows;
+	uint64_t now_us = world_mono_us(w->world);
 	uint64_t written = atomic_load_explicit(
 	    &w->stats->writes->rows[t->id % ENTRIES], memory_order_relaxed);
+	struct entry got;
 	struct arena *a;
 
 	if (e->table == t->id && is_fresh(e, written, now_us))
 		return e->rows;
 	/* Other sessions use the old count while this one waits, and after it
 	 * has timed out. */
-	rows = e->table == t->id ? e->rows : ROWS_UNKNOWN;
-	*e = (struct entry){t->id, rows, written, now_us};
+	got = e->table == t->id ? *e : (struct entry){.rows = ROWS_UNKNOWN};
+	*e = (struct entry){t->id, got.uncached, got.rows, written, now_us};
 	a = arena_new(w->world->arena, "row counts");
-	if (fetch(s, a, t, &rows) && e->table == t->id)
-		e->rows = rows;
+	if (fetch(s, a, t, &got) && e->table == t->id) {
+		e->rows = got.rows;
+		e->uncached = got.uncached;
+	}
 	arena_free(a);
-	return rows;
+	return got.rows;
+}
+
+uint32_t
+gw_stats_uncached(const struct gw_stats *st, uint32_t table)
+{
+	const struct entry *e = &st->entries[table % ENTRIES];
+
+	return e->table == table ? e->uncached : 0;
 }

@@ -31,5 +31,8 @@ void gw_stats_expire(struct gw_stats *st, uint32_t table);
 bool gw_stats_is_outrun(const struct gw_stats *st, uint32_t table);
 /* Returns the estimated number of committed rows. May yield. */
 uint64_t gw_stats_rows(struct gw_stmt *s, const struct cl_table *t);
+/* Returns the percentage of the table that the scan caches could not serve when
+ * its count was fetched; 0 if that is not known. */
+uint32_t gw_stats_uncached(const struct gw_stats *st, uint32_t table);
 
 #endif

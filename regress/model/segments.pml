@@ -1,5 +1,5 @@
 /*
- * One range of the scan cache (storage/engine/segments.h). Its rows are a
+ * One range of the scan cache (storage/engine/segments.h). Its one row is a
  * version number, which each commit raises. An atomic step holds the lock.
  */
 #define NONE 255
@@ -8,6 +8,13 @@ byte version, last_writer, ended;
 bool running[3]; /* by the writer's number */
 bool has_range;
 byte range_writer, content = NONE;
+byte change_writer, change_row = NONE; /* no writer: the key is not listed */
+
+inline unlist()
+{
+	change_writer = 0;
+	change_row = NONE
+}
 
 active [2] proctype writer()
 {
@@ -18,7 +25,8 @@ active [2] proctype writer()
 		number = last_writer;
 		running[number] = true;
 		if
-		:: has_range -> range_writer = last_writer; content = NONE
+		:: has_range -> range_writer = last_writer; content = NONE; unlist()
+		:: content != NONE -> change_writer = last_writer; change_row = NONE
 		:: else
 		fi
 	}
@@ -29,7 +37,7 @@ active [2] proctype writer()
 	}
 }
 
-active [2] proctype reader()
+active [3] proctype reader()
 {
 	byte seen_ended, snapshot;
 
@@ -40,25 +48,60 @@ active [2] proctype reader()
 	seen_ended = ended;
 	snapshot = version;
 #endif
-#ifdef USED_UNCHECKED
-	assert(content == NONE || content == snapshot);
-#else
-	assert(content == NONE || range_writer > seen_ended || content == snapshot);
-#endif
 	atomic {
-#ifndef NEW_IS_CLEAN
-		range_writer = (has_range -> range_writer : last_writer);
-#endif
-		has_range = true;
-#ifdef KEPT_UNCHECKED
-		content = snapshot
+		if
+#ifdef USED_UNCHECKED
+		:: content != NONE && !change_writer ->
 #else
-		content = (range_writer <= seen_ended -> snapshot : NONE)
+		:: content != NONE && !change_writer && range_writer <= seen_ended ->
 #endif
+			assert(content == snapshot)
+#ifdef ROW_USED_UNCHECKED
+		:: change_row != NONE ->
+#else
+		:: change_row != NONE && change_writer <= seen_ended ->
+#endif
+			assert(change_row == snapshot)
+		:: else
+		fi
+	}
+	/* It offers the row of the change, or fills the range. */
+	atomic {
+		if
+#ifdef ROW_KEPT_UNCHECKED
+		:: change_writer -> change_row = snapshot
+#else
+		:: change_writer && change_writer <= seen_ended -> change_row = snapshot
+#endif
+		:: true ->
+#ifndef NEW_IS_CLEAN
+			range_writer = (has_range -> range_writer : last_writer);
+#endif
+			has_range = true;
+			if
+#ifdef KEPT_UNCHECKED
+			:: true ->
+#else
+			:: range_writer <= seen_ended ->
+#endif
+				content = snapshot;
+				if
+#ifndef CHANGE_LOST
+				:: change_writer > seen_ended -> change_row = NONE
+#endif
+				:: else ->
+#ifndef MARK_LOST
+					range_writer = (change_writer > range_writer -> change_writer : range_writer);
+#endif
+					unlist()
+				fi
+			:: else
+			fi
+		fi
 	}
 }
 
 active proctype eviction()
 {
-	atomic { has_range = false; range_writer = 0; content = NONE }
+	atomic { has_range = false; range_writer = 0; content = NONE; unlist() }
 }

@@ -14,6 +14,9 @@ static const struct {
 	uint64_t answer;
 } queries[] = {
     {"SELECT sum(v) FROM c", SUM(ROWS)},
+    /* A stale row in the scan cache would show half of a transfer. */
+    {"SELECT sum(v + d) FROM c", SUM(ROWS)},
+    {"SELECT sum(v + d) FROM c WHERE a < 2", SUM(ROWS)},
     {"SELECT sum(s) FROM (SELECT sum(v) s FROM c GROUP BY v % 50) x",
 	SUM(ROWS)},
     {"SELECT sum(v) FROM c WHERE k < 100", SUM(ROWS)},
@@ -58,7 +61,8 @@ pushdown_setup(struct client *c)
 {
 	static const char *const objects[] = {
 	    "TABLE IF NOT EXISTS p (id int PRIMARY KEY, w int)",
-	    "TABLE IF NOT EXISTS c (p int, v int, k int, a int, b int, "
+	    "TABLE IF NOT EXISTS c (p int, v int, k int, a int, b int, d int "
+	    "DEFAULT 0, "
 	    "PRIMARY KEY (p, v)) WITH (distribute_by = 'p')",
 	    "INDEX IF NOT EXISTS ck ON c (k)",
 	    "INDEX IF NOT EXISTS cv ON c ((v % 3))",
@@ -118,6 +122,21 @@ move_row(struct client *c)
 		client_expect_fair(c, &r);
 }
 
+/* It keeps the answers only for statements with snapshots. */
+static void
+transfer(struct client *c)
+{
+	unsigned v = (unsigned)rng_between(&c->rng, 1, 8 * PARENTS);
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (client_query(c, &r, &started,
+		"UPDATE c SET d = d + CASE v WHEN %u THEN 1 ELSE -1 END "
+		"WHERE p = %u AND v IN (%u, %u)",
+		v, v % PARENTS, v, v + PARENTS))
+		client_expect_fair(c, &r);
+}
+
 /* The row is then both at the nodes and in the write buffer. */
 static void
 query_after_write(struct client *c)
@@ -141,6 +160,9 @@ pushdown_work(struct client *c)
 
 	if (c->index == 1)
 		move_somewhere(c, what, 3);
+	else if (c->index == 2 && !c->run->fleet->conf.level &&
+		 rng_below(&c->rng, 2))
+		transfer(c);
 	else if (c->index == 2)
 		move_row(c);
 	else if (c->index == 3 && rng_below(&c->rng, 2))

@@ -20,7 +20,7 @@
 #define COST_SEARCH     10.0 /* matching a document */
 #define COST_TOP        0.5  /* offering a row to a bounded sort */
 /* A row in the scan cache costs 1/20 of one under a cursor, and so do its
- * comparisons. This allows for a part of the table not being there. */
+ * comparisons. This allows for changed rows, and for filling the cache. */
 #define CACHED           0.15
 #define CACHED_ROWS_MAX  4e6 /* of each node */
 #define COST_PER_US      5.0
@@ -56,6 +56,7 @@ sql_network_of(struct sql_exec *x, const struct cl_table *t)
 	if (x->env->disabled & SQL_METHOD_NETWORK_COSTS) {
 		net.nodes = net.slots = NODES_ASSUMED;
 		net.round_trip_us = 0;
+		net.uncached = 0;
 	}
 	return net;
 }
@@ -413,7 +414,7 @@ cache_discount(
 		return 1;
 	if (a->sorted)
 		sql_key_order(k, sql_key_pinned(k), c->query, &reverse);
-	return reverse ? 1 : CACHED;
+	return reverse ? 1 : CACHED + (1 - CACHED) * c->net.uncached / 100;
 }
 
 static void

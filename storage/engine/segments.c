@@ -20,6 +20,15 @@
 #define IDLE_US            20000000u
 #define IDLE_SAME_TABLE_US 600000000u
 #define EVICTION_STEPS     64u
+/* A segment is dropped when more than one in so many of its keys change. */
+#define CHANGED_SHARE    8u
+#define CHANGES_MIN      4u
+#define CHANGE_BYTES_MAX (256u << 10)
+/* A range is filled only if a segment would last for so many scans. */
+#define SCANS_TO_PAY 4u
+/* Beside a row's bytes: its offsets, its abbreviation and a few vectors. */
+#define ROW_OVERHEAD   56u
+#define RANGES_SAMPLED 64u
 
 struct content {
 	struct st_segment rows;
@@ -29,6 +38,15 @@ struct content {
 	struct str common; /* the prefix of all primary keys */
 	uint64_t *abbreviated; /* the next eight bytes of each */
 	struct st_segment_part *_Atomic parts;
+	/* A bit for each row that a change replaces; read without the lock. */
+	_Atomic uint64_t replaced[ST_SEGMENT_ROWS / 64];
+	/* The rest is under the lock. Readers share the keys and values in
+	 * `changed`, so these are never overwritten. */
+	struct arena *changed; /* a root, or NULL */
+	size_t changed_bytes;  /* its part of `bytes` */
+	struct st_segment_change *changes;
+	uint32_t n_changes, cap_changes;
+	uint64_t wear; /* the changes that scans have been given */
 };
 
 /* A range outlives its content, because it has to observe the writes. */
@@ -37,7 +55,8 @@ struct range {
 	uint32_t table;
 	struct str start, end;
 	uint64_t writer;
-	bool written; /* since a scan last asked to fill it */
+	uint64_t writes;   /* since a scan last asked to fill it */
+	uint64_t refusals; /* consecutive scans that found too many writes */
 	struct content *content;
 	struct list link;
 	uint64_t used_us;
@@ -56,7 +75,8 @@ struct st_segments {
 	uint32_t n, cap;
 	struct list ranges; /* the least recently used first */
 	uint64_t bytes, bytes_max, now_us;
-	struct list writers; /* running jobs, by their numbers */
+	uint32_t rows_max, changes_max; /* of a segment */
+	struct list writers;            /* running jobs, by their numbers */
 	uint64_t last_writer;
 	_Atomic uint64_t ended;
 };
@@ -161,6 +181,7 @@ st_segment_release(const struct st_segment *g)
 		next = p->next;
 		arena_free(p->arena);
 	}
+	arena_free(c->changed);
 	arena_free(c->arena);
 }
 
@@ -231,6 +252,7 @@ destroy(void *arg)
 struct st_segments *
 st_segments_new(struct arena *a, uint64_t bytes)
 {
+	uint64_t rows = bytes / BYTES_PER_SEGMENT_ROW + 1;
 	struct st_segments *c;
 
 	if (!bytes)
@@ -239,10 +261,117 @@ st_segments_new(struct arena *a, uint64_t bytes)
 	pthread_mutex_init(&c->lock, NULL);
 	c->arena = arena_new(NULL, "scan cache");
 	c->bytes_max = bytes;
+	c->rows_max = rows < ST_SEGMENT_ROWS ? (uint32_t)rows : ST_SEGMENT_ROWS;
+	c->changes_max = CHANGES_MIN + c->rows_max / CHANGED_SHARE;
 	list_init(&c->ranges);
 	list_init(&c->writers);
 	arena_cleanup(a, destroy, c);
 	return c;
+}
+
+/* ---- changed keys ---- */
+
+/* Returns the change of a key, or NULL. *place is its position in the list. */
+static struct st_segment_change *
+find_change(const struct content *g, struct str key, uint32_t *place)
+{
+	struct str pk = str_skip(key, CL_KEY_PREFIX);
+	uint32_t high = g->n_changes;
+
+	for (*place = 0; *place < high;) {
+		uint32_t at = *place + (high - *place) / 2;
+		int order =
+		    str_cmp(str_skip(g->changes[at].key, CL_KEY_PREFIX), pk);
+
+		if (!order)
+			return &g->changes[*place = at];
+		if (order < 0)
+			*place = at + 1;
+		else
+			high = at;
+	}
+	return NULL;
+}
+
+static bool
+has_room_for(const struct st_segments *c, const struct content *g, size_t bytes)
+{
+	return g->changed_bytes + bytes <= CHANGE_BYTES_MAX &&
+	       c->bytes + bytes <= c->bytes_max;
+}
+
+static void
+account_changes(struct st_segments *c, struct content *g)
+{
+	size_t bytes = arena_bytes(g->changed);
+
+	account(c, bytes, g->changed_bytes);
+	g->bytes = g->bytes - g->changed_bytes + bytes;
+	g->changed_bytes = bytes;
+}
+
+/* Returns false if the list is full. */
+static bool
+list_change(
+    struct st_segments *c, struct content *g, struct str key, uint64_t writer)
+{
+	struct str pk = str_skip(key, CL_KEY_PREFIX);
+	uint32_t i, at;
+	struct st_segment_change *x = find_change(g, key, &i);
+
+	if (x) {
+		x->writer = writer;
+		x->known &= mutate("change_outlives_write");
+		return true;
+	}
+	if (g->n_changes == c->changes_max || !has_room_for(c, g, key.len))
+		return false;
+	if (!g->changed)
+		g->changed = arena_new(NULL, "changed keys");
+	g->changes = arena_more(
+	    g->changed, g->changes, g->n_changes, &g->cap_changes, sizeof *x);
+	x = &g->changes[i];
+	memmove(x + 1, x, (g->n_changes++ - i) * sizeof *x);
+	at = st_segment_search(&g->rows, pk);
+	*x = (struct st_segment_change){.key = arena_str(g->changed, key),
+	    .writer = writer,
+	    .at = at,
+	    .replaces = at < g->rows.n && str_eq(pk_at(&g->rows, at), pk)};
+	if (x->replaces)
+		atomic_fetch_or(&g->replaced[at / 64], UINT64_C(1) << at % 64);
+	account_changes(c, g);
+	return true;
+}
+
+/* For a write that is not listed. */
+static void
+invalidate(struct st_segments *c, struct range *r)
+{
+	r->writer = c->last_writer;
+	drop_content(c, r);
+}
+
+void
+st_segment_learn(struct st_segment_job *j, const struct st_segment *rows,
+    struct str key, struct str value)
+{
+	struct st_segments *c = j->cache;
+	struct content *g = content_of(rows);
+	struct st_segment_change *x;
+	uint32_t i;
+
+	pthread_mutex_lock(&c->lock);
+	x = find_change(g, key, &i);
+	ASSERT(x);
+	if (g->bytes && !x->known && has_room_for(c, g, key.len + value.len) &&
+	    (x->writer <= j->ended || mutate("change_of_other_moment"))) {
+		if (!str_eq(x->key, key))
+			x->key = arena_str(g->changed, key);
+		x->value = arena_str(g->changed, value);
+		x->known = true;
+		account_changes(c, g);
+	}
+	pthread_mutex_unlock(&c->lock);
 }
 
 /* ---- jobs ---- */
@@ -288,6 +417,7 @@ st_segments_write(struct st_segment_job *j, struct str first, struct str last)
 	struct st_segments *c = j->cache;
 	uint32_t table = table_of(last), i;
 	struct str from = STR_NONE, to = CL_CHUNKS_FROM;
+	bool one_key;
 
 	if (!c || mutate("segment_outlives_write"))
 		return;
@@ -297,6 +427,7 @@ st_segments_write(struct st_segment_job *j, struct str first, struct str last)
 		from = str_skip(first, CL_KEY_PREFIX);
 	if (cl_key_is_interleaved(last))
 		to = str_skip(last, CL_KEY_PREFIX);
+	one_key = cl_key_is_interleaved(first) && str_eq(first, last);
 	pthread_mutex_lock(&c->lock);
 	if (!j->number) {
 		j->number = ++c->last_writer;
@@ -308,9 +439,10 @@ st_segments_write(struct st_segment_job *j, struct str first, struct str last)
 
 		if (r->table == table && str_cmp(r->start, to) > 0)
 			break;
-		r->writer = c->last_writer;
-		r->written = true;
-		drop_content(c, r);
+		r->writes += one_key ? 1 : c->changes_max;
+		if (!one_key || !r->content ||
+		    !list_change(c, r->content, first, c->last_writer))
+			invalidate(c, r);
 	}
 	if (!range_at(c, i, table) && !(i && range_at(c, i - 1, table)))
 		j->uncached = table;
@@ -361,10 +493,45 @@ st_segments_get(struct st_segment_job *j, struct str key, struct str *row)
 	if (!g)
 		return false;
 	i = st_segment_search(g, pk);
-	if (i == g->n || !str_eq(pk_at(g, i), pk))
+	if (i == g->n || !str_eq(pk_at(g, i), pk) ||
+	    atomic_load(&content_of(g)->replaced[i / 64]) >> i % 64 & 1)
 		return false;
 	*row = st_segment_value(g, i);
 	return true;
+}
+
+/* A changed row costs a scan about as much as copying a row does. */
+static void
+copy_changes(const struct st_segment_job *j, struct arena *a,
+    struct st_segment_lookup *l)
+{
+	struct content *g = content_of(l->segment);
+
+	if (!g->n_changes)
+		return;
+	l->n_changes = g->n_changes;
+	l->changes =
+	    arena_dup(a, g->changes, g->n_changes * sizeof *g->changes);
+	for (uint32_t i = 0; i < l->n_changes; i++)
+		l->changes[i].known &= l->changes[i].writer <= j->ended;
+	if (!l->would_fill || !str_eq(l->start, l->pk))
+		return;
+	l->worn = g->wear > g->rows.n;
+	g->wear = l->worn ? 0 : g->wear + g->n_changes;
+}
+
+/* Rows that change too fast are not copied. */
+static bool
+admits(const struct st_segments *c, struct range *r,
+    const struct st_segment_lookup *l)
+{
+	bool calm = l->segment || r->writes <= c->changes_max / SCANS_TO_PAY;
+
+	if (l->would_fill && str_eq(l->start, l->pk)) {
+		r->refusals = calm ? 0 : r->refusals + 1;
+		r->writes = 0;
+	}
+	return calm;
 }
 
 void
@@ -372,12 +539,13 @@ st_segments_find(
     struct st_segment_job *j, struct arena *a, struct st_segment_lookup *l)
 {
 	struct st_segments *c = j->cache;
-	uint64_t rows = c->bytes_max / BYTES_PER_SEGMENT_ROW + 1;
 	bool is_short = l->would_fill && memory_is_short();
 	bool fills = l->would_fill && !is_short;
 	struct range *r;
 
 	l->segment = NULL;
+	l->n_changes = 0;
+	l->worn = false;
 	l->start = l->pk;
 	l->end = CL_CHUNKS_FROM;
 	pthread_mutex_lock(&c->lock);
@@ -392,15 +560,44 @@ st_segments_find(
 		l->start = arena_str(a, r->start);
 		l->end = arena_str(a, r->end);
 		l->segment = acquire(j, r);
-		/* Rows that change between any two scans are not copied. */
-		fills &= !r->written && is_current(j, r);
-		r->written &= !l->would_fill;
+		if (l->segment)
+			copy_changes(j, a, l);
+		fills &= admits(c, r, l) && is_current(j, r);
 	}
-	fills = fills && make_room(c, l->table,
-			     c->bytes_max - c->bytes_max / PARTS_SHARE);
+	/* The successor of a worn segment takes its room. */
+	fills = fills &&
+		(l->worn || make_room(c, l->table,
+				c->bytes_max - c->bytes_max / PARTS_SHARE));
 	pthread_mutex_unlock(&c->lock);
-	rows = rows < ST_SEGMENT_ROWS ? rows : ST_SEGMENT_ROWS;
-	l->fill_rows = fills ? (uint32_t)rows : 0;
+	l->fill_rows = fills ? c->rows_max : 0;
+}
+
+/* A plain hit rate would keep a table that no scan has read from ever being
+ * scanned. */
+uint32_t
+st_segments_missing(const struct st_segment_job *j, uint32_t table,
+    uint64_t rows, uint64_t bytes)
+{
+	struct st_segments *c = j->cache;
+	uint32_t first, n, sampled = 0, calm = 0;
+	uint64_t found = 100;
+
+	if (!c)
+		return 100;
+	bytes += rows * ROW_OVERHEAD;
+	if (bytes > c->bytes_max)
+		found = 100 * c->bytes_max / bytes;
+	pthread_mutex_lock(&c->lock);
+	first = locate(c, table, STR_NONE);
+	n = locate(c, table, CL_CHUNKS_FROM) - first;
+	for (uint32_t i = 0; i < n; i += n / RANGES_SAMPLED + 1, sampled++) {
+		const struct range *r = c->entries[first + i].range;
+
+		calm += r->refusals < SCANS_TO_PAY ||
+			r->used_us + IDLE_SAME_TABLE_US <= c->now_us;
+	}
+	pthread_mutex_unlock(&c->lock);
+	return (uint32_t)(100 - (sampled ? found * calm / sampled : found));
 }
 
 /* ---- filling ---- */
@@ -432,23 +629,14 @@ copy_rows(const struct st_segment *g)
 	return c;
 }
 
-/* Returns a range with the bounds of g; NULL if another one overlaps them. */
+/* Inserts a range with the bounds of g, which no other one overlaps. */
 static struct range *
-place_range(struct st_segments *c, const struct st_segment *g)
+place_range(struct st_segments *c, const struct st_segment *g, uint64_t writer)
 {
 	uint32_t i = locate(c, g->table, g->start);
-	struct range *r = range_at(c, i, g->table);
-	uint64_t writer = c->last_writer;
-	struct arena *a;
+	struct arena *a = arena_new(NULL, "segment range");
+	struct range *r = NEW(a, struct range);
 
-	if (r && str_eq(r->start, g->start) && str_cmp(g->end, r->end) <= 0) {
-		writer = r->writer;
-		drop_range(c, r);
-	} else if (r && str_cmp(r->start, g->end) < 0) {
-		return NULL;
-	}
-	a = arena_new(NULL, "segment range");
-	r = NEW(a, struct range);
 	*r = (struct range){.arena = a,
 	    .table = g->table,
 	    .start = arena_str(a, g->start),
@@ -465,6 +653,45 @@ place_range(struct st_segments *c, const struct st_segment *g)
 	return r;
 }
 
+static void
+keep(struct st_segments *c, struct range *r, struct content *copy)
+{
+	r->content = copy;
+	copy->references++;
+	copy->bytes = arena_bytes(copy->arena);
+	account(c, copy->bytes, 0);
+}
+
+/* Replaces r by a range with the copy, which may end earlier. The changes that
+ * the job may not have seen stay listed, and the others raise the mark. */
+static void
+refill(struct st_segment_job *j, struct range *r, struct content *copy)
+{
+	struct st_segments *c = j->cache;
+	struct content *old = r->content;
+	uint64_t writer = r->writer;
+
+	if (old)
+		old->references++;
+	drop_range(c, r);
+	r = place_range(c, &copy->rows, writer);
+	keep(c, r, copy);
+	if (!old)
+		return;
+	for (uint32_t i = 0; i < old->n_changes && r->content; i++) {
+		const struct st_segment_change *x = &old->changes[i];
+
+		if (str_cmp(str_skip(x->key, CL_KEY_PREFIX), r->end) >= 0)
+			break;
+		if (x->writer <= j->ended || mutate("change_lost_in_refill"))
+			r->writer =
+			    x->writer > r->writer ? x->writer : r->writer;
+		else if (!list_change(c, copy, x->key, x->writer))
+			invalidate(c, r);
+	}
+	st_segment_release(&old->rows);
+}
+
 const struct st_segment *
 st_segments_add(struct st_segment_job *j, const struct st_segment *rows)
 {
@@ -472,14 +699,17 @@ st_segments_add(struct st_segment_job *j, const struct st_segment *rows)
 	struct content *copy = copy_rows(rows);
 	struct range *r;
 
-	ASSERT(str_cmp(rows->start, rows->end) < 0);
+	ASSERT(
+	    str_cmp(rows->start, rows->end) < 0 && rows->n <= ST_SEGMENT_ROWS);
 	pthread_mutex_lock(&c->lock);
-	r = place_range(c, rows);
-	if (r && is_current(j, r)) {
-		r->content = copy;
-		copy->references++;
-		copy->bytes = arena_bytes(copy->arena);
-		account(c, copy->bytes, 0);
+	r = range_at(c, locate(c, rows->table, rows->start), rows->table);
+	if (!r || str_cmp(r->start, rows->end) >= 0) {
+		r = place_range(c, rows, c->last_writer);
+		if (is_current(j, r))
+			keep(c, r, copy);
+	} else if (is_current(j, r) && str_eq(r->start, rows->start) &&
+		   str_cmp(rows->end, r->end) <= 0) {
+		refill(j, r, copy);
 	}
 	pthread_mutex_unlock(&c->lock);
 	return &copy->rows;

@@ -1,11 +1,12 @@
 /* The scan cache: copies of consecutive rows of tables with interleaved keys,
  * and of their decoded columns (doc/internals/scan-cache.md).
  *
- * A job gets a segment only if the segment has exactly the rows that the job's
- * own transaction has in that range. Writing jobs are numbered, and a range
- * remembers the last number that had been given out when it was created or
- * written to. A job may use or fill a range only if all writers up to that
- * number had ended before its transaction began.
+ * A job gets a segment with a list of changed keys. Under all other keys, the
+ * segment has exactly the rows of the job's own transaction. Writing jobs are
+ * numbered. A range has a mark that is at least the number of each writer whose
+ * keys are not listed, and a listed key has such a mark of its own. A job may
+ * use or fill either only if all writers up to its mark had ended before the
+ * job's transaction began.
  *
  * All functions may be called from any thread. */
 #ifndef STORAGE_ENGINE_SEGMENTS_H
@@ -49,6 +50,17 @@ st_segment_value(const struct st_segment *g, uint32_t i)
 /* Returns the first row whose primary key is not below pk; g->n if none is. */
 uint32_t st_segment_search(const struct st_segment *g, struct str pk);
 
+/* A key that may have been written since its segment was filled. */
+struct st_segment_change {
+	struct str key; /* its slot is valid only with a value */
+	/* If `known`: the row or its tombstone; empty if neither is stored. */
+	struct str value;
+	uint64_t writer;
+	uint32_t at;   /* the segment's first row that is not below the key */
+	bool replaces; /* that row has the key */
+	bool known;
+};
+
 /* One attempt of a job, as the cache knows it. */
 struct st_segment_job {
 	struct st_segments *cache; /* NULL: there is none */
@@ -87,8 +99,12 @@ struct st_segment_lookup {
 	/* Out. */
 	const struct st_segment *segment; /* to be released; or NULL */
 	struct str start, end;            /* the range that the answer is for */
-	uint32_t
-	    fill_rows; /* 0, or the size of a segment to add from `start` */
+	/* In key order. Their bytes live as long as the segment. */
+	struct st_segment_change *changes;
+	uint32_t n_changes;
+	bool worn; /* the changes have cost as much as a new segment would */
+	/* 0, or the size of a segment to add from `start`. */
+	uint32_t fill_rows;
 };
 void st_segments_find(
     struct st_segment_job *j, struct arena *a, struct st_segment_lookup *l);
@@ -96,8 +112,16 @@ void st_segments_find(
  * overtaken it. Either way the job may use the copy, and must release it. */
 const struct st_segment *st_segments_add(
     struct st_segment_job *j, const struct st_segment *rows);
+/* Offers what the job has read under a changed key to later jobs. */
+void st_segment_learn(struct st_segment_job *j, const struct st_segment *g,
+    struct str key, struct str value);
 /* `g` may be NULL. */
 void st_segment_release(const struct st_segment *g);
+
+/* Estimates the percentage of a table that repeated scans do not find: the part
+ * that does not fit, and the part that recent scans found changing too fast. */
+uint32_t st_segments_missing(const struct st_segment_job *j, uint32_t table,
+    uint64_t rows, uint64_t bytes);
 
 /* Data that is derived from a segment lives as long as the segment. */
 struct st_segment_part {

@@ -16,6 +16,7 @@
 
 #define SCAN_CACHE_PERCENT 30u
 #define SCAN_CACHE_SMALL   (32 * MB)
+#define SPARE_SHARE        5u
 
 /* The rest is for the operating system's cache, which holds the compressed
  * pages, for the node's other needs, and for a gateway. */
@@ -49,16 +50,27 @@ st_conf_cache(const struct conf *c)
 			 (uint32_t)conf_int(c, "storage.nodes_per_machine"));
 }
 
-/* An operator that sets storage.cache expects the node to take little more. */
+/* A cache that the operator has set may take most of the memory already. */
+uint64_t
+st_default_scan_cache(uint64_t cache, uint64_t memory)
+{
+	uint64_t bytes = cache / 100 * SCAN_CACHE_PERCENT;
+	uint64_t room = memory > cache ? (memory - cache) / SPARE_SHARE : 0;
+
+	if (room < SCAN_CACHE_SMALL)
+		room = SCAN_CACHE_SMALL;
+	return bytes < room ? bytes : room;
+}
+
 uint64_t
 st_conf_scan_cache(const struct conf *c)
 {
 	int64_t percent = conf_int(c, "storage.scan_cache_percent");
-	uint64_t bytes = st_conf_cache(c) / 100 *
-			 (percent < 0 ? SCAN_CACHE_PERCENT : (uint64_t)percent);
-	bool capped = percent < 0 && conf_int(c, "storage.cache");
+	uint64_t nodes = (uint64_t)conf_int(c, "storage.nodes_per_machine");
 
-	return capped && bytes > SCAN_CACHE_SMALL ? SCAN_CACHE_SMALL : bytes;
+	return percent < 0 ? st_default_scan_cache(
+				 st_conf_cache(c), usable_memory() / nodes)
+			   : st_conf_cache(c) / 100 * (uint64_t)percent;
 }
 
 /* With one thread, a long scan would hold up the applies. */

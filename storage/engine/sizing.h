@@ -18,7 +18,7 @@
 	{"storage.scan_cache_percent", CONF_INT, "-1", -1, 400, "PERCENT",     \
 	 "Memory for decoded copies of recently scanned rows, in addition "    \
 	 "to storage.cache and as a percentage of it. 0: none. -1: 30, but "   \
-	 "at most 32MB if storage.cache is set."},                             \
+	 "beyond 32MB at most a fifth of the memory that the cache leaves."},  \
 	{"storage.threads", CONF_INT, "-1", -1, ST_THREADS_MAX, "N",           \
 	 "Number of threads that read and write stored rows. 0: the network "  \
 	 "thread does that work. -1: the machine's processors divided by "     \
@@ -45,6 +45,8 @@
 uint64_t st_default_cache(uint64_t memory, uint32_t nodes);
 /* storage.cache, or its default on this machine. */
 uint64_t st_conf_cache(const struct conf *c);
+/* The default scan cache of a node that has `memory` bytes to itself. */
+uint64_t st_default_scan_cache(uint64_t cache, uint64_t memory);
 /* The bytes that storage.scan_cache_percent, or its default, allows. */
 uint64_t st_conf_scan_cache(const struct conf *c);
 /* The default storage threads of each of `nodes` nodes that share `cpus`. */

@@ -303,3 +303,26 @@ st_counts(struct st_node *n, struct arena *a, uint32_t table, uint32_t after,
 	out->n_tables = j.n;
 	return NULL;
 }
+
+struct missing_job {
+	const struct cl_table_count *table;
+	uint32_t percent;
+};
+
+static void
+missing_job(struct kv *kv, void *arg)
+{
+	struct missing_job *j = arg;
+
+	j->percent = st_segments_missing(
+	    &kv->cached, j->table->table, j->table->rows, j->table->bytes);
+}
+
+uint32_t
+st_uncached_percent(struct st_node *n, const struct cl_table_count *t)
+{
+	struct missing_job j = {.table = t};
+
+	engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, missing_job, &j);
+	return j.percent;
+}

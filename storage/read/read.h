@@ -55,5 +55,8 @@ struct err *st_scan_index(
  * tables above `after`; more may follow a page of CL_OBJECTS_MAX. */
 struct err *st_counts(struct st_node *n, struct arena *a, uint32_t table,
     uint32_t after, struct cl_counts *out);
+/* Estimates how much of that table a repeated scan reads past the scan cache.
+ */
+uint32_t st_uncached_percent(struct st_node *n, const struct cl_table_count *t);
 
 #endif

@@ -2,7 +2,8 @@
  *
  * The walk alternates between segments and a cursor, which reads the ranges
  * that have none. In a segment the filter's simple conjuncts select rows from
- * column vectors, and only these rows are looked at one by one. */
+ * column vectors, and only these rows are looked at one by one. The
+ * rows that have changed since it was filled are merged in by key. */
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/chunk.h"
@@ -39,7 +40,12 @@ struct walk {
 	uint16_t *batch;
 	uint32_t n_batch;
 	struct ex_selection selected;
-	uint32_t taken; /* of the selected rows */
+	/* Of the selected rows: those that are done, and those that precede the
+	 * next change. */
+	uint32_t taken, stop;
+	const struct st_segment_change *changes; /* that are left */
+	uint32_t n_changes;
+	struct kv_cur *cursor; /* for their rows; NULL until it is needed */
 };
 
 static bool
@@ -109,6 +115,24 @@ read_rows(struct walk *w, uint32_t rows_max, struct st_segment *g)
 	return sound && g->n && !kv_failed(kv);
 }
 
+/* A segment that has outgrown its limits is halved. Otherwise each refill would
+ * leave a few rows to a segment of their own. */
+static uint32_t
+rows_to_fill(const struct st_segment_lookup *l)
+{
+	const struct st_segment *old = l->segment;
+	uint32_t rows;
+
+	if (!l->worn)
+		return l->fill_rows;
+	rows = old->n;
+	for (uint32_t i = 0; i < l->n_changes; i++)
+		rows += !l->changes[i].replaces;
+	return rows > l->fill_rows || old->offsets[2 * old->n] >= SEGMENT_BYTES
+		   ? old->n / 2 + 1
+		   : l->fill_rows;
+}
+
 static const struct st_segment *
 fill(struct walk *w, const struct st_segment_lookup *l)
 {
@@ -123,8 +147,8 @@ fill(struct walk *w, const struct st_segment_lookup *l)
 	g.slots = slots = NEW_N(s->row, uint16_t, g.n_slots);
 	for (uint32_t i = 0; i < g.n_slots; i++)
 		slots[i] = s->m->slots[i].slot;
-	return read_rows(w, l->fill_rows, &g) ? st_segments_add(w->job, &g)
-					      : NULL;
+	return read_rows(w, rows_to_fill(l), &g) ? st_segments_add(w->job, &g)
+						 : NULL;
 }
 
 /* ---- vectors ---- */
@@ -207,6 +231,93 @@ find_vectors(struct walk *w)
 	return true;
 }
 
+/* ---- changed keys ---- */
+
+static bool
+is_after_snapshot(const struct st_scan *s, struct str row)
+{
+	struct cl_row_head h;
+
+	return s->differs && cl_row_head(row, &h) && h.stamp > s->as_of.stamp;
+}
+
+/* Reads the newest version. Only a cursor tells the slot of a stored key. */
+static bool
+read_change(struct walk *w, struct st_segment_change *x)
+{
+	struct kv *kv = st_view_below(w->kv);
+	struct str k, v;
+	bool found;
+
+	if (!w->cursor)
+		w->cursor = kv_open(kv, KV_ROWS);
+	found =
+	    kv_seek(w->cursor, x->key, &k, &v) && cl_key_cmp(k, x->key) == 0;
+	x->key = found ? k : x->key;
+	x->value = found ? v : STR_NONE;
+	/* An empty row is malformed, and must not pass for an absent one. */
+	if (!kv_failed(kv) && (!found || v.len))
+		st_segment_learn(w->job, w->segment, x->key, x->value);
+	return found;
+}
+
+static void
+take_change(struct walk *w)
+{
+	struct st_scan *s = w->scan;
+	struct st_segment_change x = *w->changes++;
+	struct str pk = str_skip(x.key, CL_KEY_PREFIX);
+
+	w->n_changes--;
+	if (s->n_among && !cl_ranges_have(s->among, s->n_among, pk))
+		return;
+	if (x.known ? !x.value.len : !read_change(w, &x))
+		return;
+	if (!st_scan_asks_for(s, cl_key_slot_of(x.key)))
+		return;
+	if (is_after_snapshot(s, x.value) && !mutate("change_past_snapshot")) {
+		if (!kv_get(w->kv, KV_ROWS, x.key, &x.value))
+			return;
+	} else if (x.known && st_scan_is_tombstone(x.value)) {
+		return;
+	}
+	st_scan_take(s, w->kv, x.key, x.value);
+	w->ended = st_scan_slice_ends(w->slice, ++*w->looked);
+	if (w->ended)
+		st_scan_stand_at(s, 0, x.key);
+}
+
+/* Returns how many changes precede a primary key. */
+static uint32_t
+changes_below(const struct st_segment_lookup *l, struct str pk)
+{
+	uint32_t low = 0, high = l->n_changes;
+
+	while (low < high) {
+		uint32_t at = low + (high - low) / 2;
+
+		if (str_cmp(str_skip(l->changes[at].key, CL_KEY_PREFIX), pk) <
+		    0)
+			low = at + 1;
+		else
+			high = at;
+	}
+	return low;
+}
+
+/* Returns the end of the ascending rows[from..n) that precede the next change.
+ */
+static uint32_t
+before_change(
+    const struct walk *w, const uint16_t *rows, uint32_t from, uint32_t n)
+{
+	if (!w->n_changes || from == n)
+		return n;
+	for (n -= from; n > 1; n -= n / 2)
+		from += rows[from + n / 2 - 1] < w->changes->at ? n / 2 : 0;
+	return from + (rows[from] < w->changes->at);
+}
+
 /* ---- batches ---- */
 
 static inline void
@@ -240,9 +351,9 @@ group_selected(void *arg)
 	struct st_scan *s = w->scan;
 	struct ex_ctx ctx = {.arena = s->row, .env = s->env};
 
-	while (w->taken < w->selected.n && !w->ended) {
+	while (w->taken < w->stop && !w->ended) {
 		struct ex_selection some = {w->columns,
-		    w->selected.rows + w->taken, w->selected.n - w->taken};
+		    w->selected.rows + w->taken, w->stop - w->taken};
 
 		some.n = some.n < EX_BATCH_ROWS ? some.n : EX_BATCH_ROWS;
 		arena_reset(s->row);
@@ -270,7 +381,7 @@ take_selected(void *arg)
 	struct ex_ctx ctx = {
 	    .arena = s->row, .env = s->env, .row = s->vals, .n_row = width};
 
-	while (w->taken < w->selected.n && !w->ended) {
+	while (w->taken < w->stop && !w->ended) {
 		uint32_t row = w->selected.rows[w->taken++];
 		struct str key = st_segment_key(w->segment, row);
 		struct st_scan_found f = {key,
@@ -296,23 +407,27 @@ take_selected(void *arg)
 	return NULL;
 }
 
-/* Returns how many rows of the batch are done. */
+/* Takes batch[from..done), and returns how far it has come. */
 static uint32_t
-take_by_vectors(struct walk *w)
+take_by_vectors(struct walk *w, uint32_t from, uint32_t done)
 {
 	struct st_scan *s = w->scan;
-	uint32_t done = w->n_batch, skimmed;
+	uint32_t first, skimmed;
 	struct err *e = NULL;
 
-	w->taken = 0;
-	w->selected.n = done;
-	memcpy(w->selected.rows, w->batch, done * sizeof *w->batch);
-	if (s->filter)
-		ex_filter_select(s->filter, s->row, &w->selected);
-	if ((s->m->flags & (CL_SCAN_COUNT | CL_SCAN_DIGEST)) == CL_SCAN_COUNT &&
-	    !s->m->limit && (!s->filter || ex_filter_is_simple(s->filter))) {
-		s->count += w->selected.n;
-		s->at.returned += w->selected.n;
+	/* Changes have replaced these rows. */
+	while (w->stop < w->selected.n &&
+	       w->selected.rows[w->stop] < w->batch[from])
+		w->stop++;
+	first = w->taken = w->stop;
+	w->stop = before_change(w, w->selected.rows, first, w->selected.n);
+	if (first == w->stop ||
+	    ((s->m->flags & (CL_SCAN_COUNT | CL_SCAN_DIGEST)) ==
+		    CL_SCAN_COUNT &&
+		!s->m->limit &&
+		(!s->filter || ex_filter_is_simple(s->filter)))) {
+		s->count += w->stop - first;
+		s->at.returned += w->stop - first;
 	} else if (s->reader && !s->join) {
 		/* One guard saves each evaluation its own. */
 		e = ex_guarded(s->row, s->env,
@@ -324,7 +439,7 @@ take_by_vectors(struct walk *w)
 		s->err = err_copy(s->job, e);
 	while (w->ended && w->batch[done - 1] > w->selected.rows[w->taken - 1])
 		done--;
-	skimmed = done - w->taken;
+	skimmed = done - from - (w->taken - first);
 	s->scanned += skimmed;
 	s->skimmed += skimmed - skimmed / SKIMMED_PER_ROW;
 	*w->looked += skimmed / SKIMMED_PER_ROW;
@@ -332,28 +447,69 @@ take_by_vectors(struct walk *w)
 	return done;
 }
 
-static void
-take_batch(struct walk *w)
+/* Takes the batch's rows from that one to the next change, and returns how far
+ * it has come. */
+static uint32_t
+take_unchanged(struct walk *w, uint32_t from, bool by_vectors)
 {
 	const struct st_segment *g = w->segment;
 	struct st_scan *s = w->scan;
-	uint32_t done = 0;
+	uint32_t end = before_change(w, w->batch, from, w->n_batch);
+	uint32_t done = by_vectors ? take_by_vectors(w, from, end) : from;
 
-	if (!w->n_batch)
-		return;
-	if (find_vectors(w))
-		done = take_by_vectors(w);
-	for (; done < w->n_batch && !w->ended; done++) {
+	for (; done < end && !w->ended; done++) {
 		st_scan_take(s, w->kv, st_segment_key(g, w->batch[done]),
 		    st_segment_value(g, w->batch[done]));
 		w->ended = st_scan_slice_ends(w->slice, ++*w->looked);
 	}
-	metric_add(M_NODE_ROWS_CACHED, done);
-	w->ended |= st_scan_page_ends(s) || *w->looked >= w->slice->rows_max ||
-		    (done >= BATCH_FEW &&
-			world_mono_us(s->node->world) >= w->slice->until_us);
+	metric_add(M_NODE_ROWS_CACHED, done - from);
+	w->ended |= st_scan_page_ends(s);
 	if (w->ended)
 		st_scan_stand_at(s, 0, st_segment_key(g, w->batch[done - 1]));
+	return done;
+}
+
+/* Simple conjuncts cannot fail, so they may test rows that have been replaced.
+ */
+static void
+select_rows(struct walk *w)
+{
+	w->stop = 0;
+	w->selected.n = w->n_batch;
+	memcpy(w->selected.rows, w->batch, w->n_batch * sizeof *w->batch);
+	if (w->scan->filter)
+		ex_filter_select(w->scan->filter, w->scan->row, &w->selected);
+}
+
+static void
+take_batch(struct walk *w)
+{
+	struct st_scan *s = w->scan;
+	uint32_t done = 0;
+	bool by_vectors;
+
+	if (!w->n_batch)
+		return;
+	by_vectors = find_vectors(w);
+	if (by_vectors)
+		select_rows(w);
+	while (done < w->n_batch && !w->ended) {
+		if (w->n_changes && w->changes->at <= w->batch[done]) {
+			done += w->changes->replaces &&
+				w->changes->at == w->batch[done];
+			take_change(w);
+		} else {
+			done = take_unchanged(w, done, by_vectors);
+		}
+	}
+	if (!w->ended &&
+	    (*w->looked >= w->slice->rows_max ||
+		(done >= BATCH_FEW &&
+		    world_mono_us(s->node->world) >= w->slice->until_us))) {
+		w->ended = true;
+		st_scan_stand_at(
+		    s, 0, st_segment_key(w->segment, w->batch[done - 1]));
+	}
 	w->n_batch = 0;
 	if (w->batch_max < ST_SEGMENT_ROWS)
 		w->batch_max *= 2;
@@ -409,6 +565,8 @@ take_segment(struct walk *w)
 		first = to > first ? to : first;
 	}
 	take_batch(w);
+	while (w->n_changes && !w->ended)
+		take_change(w);
 }
 
 /* ---- the walk ---- */
@@ -435,6 +593,17 @@ has_slots(struct walk *w, const struct st_segment *g)
 	return true;
 }
 
+/* A new segment would be of no use to a snapshot that precedes a change. */
+static bool
+wants_refill(const struct walk *w, const struct st_segment_lookup *l)
+{
+	for (uint32_t i = 0; l->worn && i < l->n_changes; i++)
+		if (l->changes[i].known &&
+		    is_after_snapshot(w->scan, l->changes[i].value))
+			return false;
+	return l->worn && l->fill_rows && !w->foreign;
+}
+
 /* Sets w->segment for the keys from w->at on, and returns where that ends. */
 static struct str
 find_segment(struct walk *w)
@@ -448,13 +617,19 @@ find_segment(struct walk *w)
 
 	st_segments_find(w->job, w->slice->arena, &l);
 	g = l.segment;
-	if (!g || !has_slots(w, g)) {
-		st_segment_release(g);
+	w->n_changes = 0;
+	if (!g || !has_slots(w, g) || wants_refill(w, &l)) {
 		/* An earlier slice has had its chance to fill the range. */
 		g = l.fill_rows && str_eq(l.start, w->at) ? fill(w, &l) : NULL;
+		st_segment_release(l.segment);
 		w->foreign = false;
 		if (g)
 			l.end = arena_str(w->slice->arena, g->end);
+	} else if (l.n_changes) {
+		uint32_t passed = changes_below(&l, w->at);
+
+		w->changes = l.changes + passed;
+		w->n_changes = changes_below(&l, w->end) - passed;
 	}
 	if (g && s->differs && g->newest > s->as_of.stamp) {
 		st_segment_release(g);
@@ -529,5 +704,7 @@ st_scan_walk_keys(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 		}
 		w.at = end;
 	}
+	if (w.cursor)
+		kv_close(w.cursor);
 	return !w.ended;
 }

@@ -416,6 +416,8 @@ take_page(struct node_rig *nr, struct nr_scan *s, const struct cl_page *p,
 		if (*rows < s->max)
 			s->ids[*rows] = v.u.i;
 		s->value_bytes += p->rows[i].value.len;
+		s->digest +=
+		    cl_row_digest(p->rows[i].value, 0, (cl_stamp)v.u.i);
 		(*rows)++;
 	}
 }
@@ -456,6 +458,7 @@ nr_scan(struct node_rig *nr, struct nr_scan *s)
 	s->pages = 0;
 	s->count = 0;
 	s->value_bytes = 0;
+	s->digest = 0;
 	for (;;) {
 		struct cl_page p;
 		struct st_scan_ask ask = {.node = nr->node,

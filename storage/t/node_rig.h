@@ -111,6 +111,7 @@ struct nr_scan {
 	uint8_t reason;
 	char sqlstate[6];
 	size_t value_bytes;
+	uint64_t digest; /* of the versions of the rows, in any order */
 };
 uint32_t nr_scan(struct node_rig *nr, struct nr_scan *s);
 

@@ -365,6 +365,102 @@ sections_of_a_long_scan_add_up(void)
 	on_filled(long_scans);
 }
 
+/* ---- the scan cache ---- */
+
+#define CACHED_IDS 400
+#define SNAPSHOTS  8
+
+/* A backward scan does not use the cache. */
+static void
+compare_with_cursor(struct nr_scan s)
+{
+	static int64_t expected[ROWS];
+	struct nr_scan back = s;
+	uint32_t n;
+
+	back.flags = BACK;
+	back.ids = expected;
+	back.limit = 0;
+	n = nr_scan(&nr, &back);
+	MUST(!back.reason && !back.sqlstate[0]);
+	if (s.flags & CL_SCAN_COUNT) {
+		MUST(nr_scan(&nr, &s) == 0 && s.count == n);
+		return;
+	}
+	MUST(nr_scan(&nr, &s) == (s.limit && s.limit < n ? s.limit : n));
+	MUST(!s.reason && (s.limit || s.digest == back.digest));
+	for (uint32_t i = 0; i < n && (!s.limit || i < s.limit); i++)
+		MUST(ids[i] == expected[n - 1 - i]);
+}
+
+static void
+random_scan(cl_stamp snapshot)
+{
+	static const uint8_t flags[] = {0, FORWARD, CL_SCAN_COUNT};
+	static const uint32_t columns[] = {3};
+	uint16_t range = cl_range_half(cl_range_half(WHOLE, true), rand() % 2);
+	struct nr_scan s = scan_of(flags[rand() % 3]);
+	struct cl_key_range among[CACHED_IDS / 20];
+
+	s.snapshot = snapshot;
+	s.columns = columns;
+	s.n_columns = 1;
+	s.filter = rand() % 2 ? n_is_one() : STR_NONE;
+	s.bytes = rand() % 2 ? 1024 : 0;
+	s.ranges = &range;
+	s.n_ranges = rand() % 6 == 0;
+	s.among = among;
+	if (s.flags == FORWARD && rand() % 2)
+		s.limit = 1 + (unsigned)rand() % 100;
+	if (rand() % 4 == 0) {
+		s.start = bound(rand() % (CACHED_IDS / 2));
+		s.end = bound(CACHED_IDS - rand() % (CACHED_IDS / 2));
+	} else if (rand() % 4 == 0) {
+		for (int64_t id = 0; id < CACHED_IDS; id += 20)
+			among[s.n_among++] = (struct cl_key_range){
+			    bound(id), bound(id + 1 + rand() % 18)};
+	}
+	compare_with_cursor(s);
+}
+
+static void
+scans_between_writes(struct rig *r)
+{
+	uint64_t before = metric_total(M_NODE_ROWS_CACHED);
+	cl_stamp snapshots[SNAPSHOTS] = {0};
+
+	(void)r;
+	nr_node(&nr);
+	table = nr_table(&nr, "t");
+	memset(live, 0, sizeof live);
+	for (int64_t id = 0; id < CACHED_IDS; id += 2)
+		put(id, rand() % 2);
+	for (int i = 0; i < 300; i++) {
+		int64_t id = rand() % CACHED_IDS;
+
+		delete_from(id, id + rand() % (i % 50 ? 3 : 80));
+		for (int k = 0; k < 3; k++) {
+			id = rand() % CACHED_IDS;
+			put(id, rand() % 2);
+		}
+		snapshots[i % SNAPSHOTS] = nr_stamp(&nr, table, id);
+		random_scan(0);
+		random_scan(snapshots[rand() % SNAPSHOTS]);
+	}
+	CHECK(metric_total(M_NODE_ROWS_CACHED) - before > 100 * CACHED_IDS);
+}
+
+static void
+cached_scans_agree_with_the_cursor(void)
+{
+	srand((unsigned)cu_seed());
+	nr_start(&nr, RIG_MEM, SLOTS);
+	nr.groups = GROUPS;
+	nr.conf.tombstone_age_us = 86400000000u;
+	rig_run(&nr.r, scans_between_writes);
+	nr_stop(&nr);
+}
+
 /* ---- key lists ---- */
 
 #define INDEXED 200
@@ -516,6 +612,7 @@ CU_MAIN("ranged_scan",
     {"a_gap_hides_no_row", a_gap_hides_no_row},
     {"a_gap_counts_inserts_from_its_watch_on",
 	a_gap_counts_inserts_from_its_watch_on},
+    {"cached_scans_agree_with_the_cursor", cached_scans_agree_with_the_cursor},
     {"sections_of_a_long_scan_add_up", sections_of_a_long_scan_add_up},
     {"a_row_that_moves_in_the_index_is_met_once",
 	a_row_that_moves_in_the_index_is_met_once},

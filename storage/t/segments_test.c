@@ -53,7 +53,7 @@ fill(struct arena *a, struct job *j, uint32_t table, uint32_t i, uint64_t now)
 
 	st_segments_find(&j->cached, a, &l);
 	st_segment_release(l.segment);
-	if (l.segment || !l.fill_rows || !str_eq(l.start, l.pk))
+	if ((l.segment && !l.worn) || !l.fill_rows || !str_eq(l.start, l.pk))
 		return false;
 	g.start = g.end = l.pk;
 	while (i < KEYS && g.n < l.fill_rows && str_cmp(g.end, l.end) < 0) {
@@ -66,6 +66,36 @@ fill(struct arena *a, struct job *j, uint32_t table, uint32_t i, uint64_t now)
 	g.bytes = buf_cstr(&bytes);
 	st_segment_release(st_segments_add(&j->cached, &g));
 	return true;
+}
+
+/* Reads a segment as a scan does, and returns the number of wrong rows. */
+static uint32_t
+check_segment(struct arena *a, struct job *j, uint32_t i, uint32_t *learned)
+{
+	struct st_segment_lookup l = {
+	    .table = TABLE, .pk = str_skip(key_of(a, TABLE, i), CL_KEY_PREFIX)};
+	uint32_t wrong = 0, next = 0;
+
+	st_segments_find(&j->cached, a, &l);
+	if (!l.segment)
+		return 0;
+	i -= st_segment_search(l.segment, l.pk);
+	for (uint32_t at = 0; at < l.segment->n; at++) {
+		struct str row = st_segment_value(l.segment, at);
+		struct buf own = {.arena = a};
+
+		buf_le32(&own, j->rows[i + at]);
+		if (next < l.n_changes && l.changes[next].at == at) {
+			const struct st_segment_change *x = &l.changes[next++];
+
+			*learned += x->known;
+			row = x->known ? x->value : buf_view(&own);
+			st_segment_learn(&j->cached, l.segment, x->key, row);
+		}
+		wrong += !str_eq(row, buf_view(&own));
+	}
+	st_segment_release(l.segment);
+	return wrong;
 }
 
 static void
@@ -86,7 +116,7 @@ a_job_sees_its_own_snapshot(void)
 	struct arena *root = arena_new(NULL, "test"),
 		     *a = arena_new(root, "step");
 	struct st_segments *c = st_segments_new(root, BYTES);
-	uint32_t rows[KEYS] = {0}, hits = 0, wrong = 0;
+	uint32_t rows[KEYS] = {0}, hits = 0, learned = 0, wrong = 0;
 	struct job jobs[JOBS] = {0};
 
 	for (uint32_t step = 1; step < 100000; step++, arena_reset(a)) {
@@ -106,8 +136,10 @@ a_job_sees_its_own_snapshot(void)
 		} else if (j->state == COMMITTED || !below(12)) {
 			st_segments_end(&j->cached);
 			j->state = IDLE;
-		} else if (st_segments_get(
-			       &j->cached, key_of(a, TABLE, i), &row)) {
+		} else if (!below(4)) {
+			wrong += check_segment(a, j, i, &learned);
+		} else if (below(2) && st_segments_get(&j->cached,
+					   key_of(a, TABLE, i), &row)) {
 			struct cur value = cur_of(row);
 
 			hits++;
@@ -119,7 +151,7 @@ a_job_sees_its_own_snapshot(void)
 	for (uint32_t i = 0; i < JOBS; i++)
 		if (jobs[i].state != IDLE)
 			st_segments_end(&jobs[i].cached);
-	CHECK(wrong == 0 && hits > 10000);
+	CHECK(wrong == 0 && hits > 5000 && learned > 1000);
 	arena_free(root);
 }
 
@@ -151,14 +183,17 @@ rows_that_keep_changing_are_not_copied(void)
 	struct st_segments *c = st_segments_new(a, BYTES);
 	struct job j = {0};
 
-	for (int scan = 0; scan < 5; scan++) {
+	for (int scan = 0; scan < 8; scan++) {
 		st_segments_begin(&j.cached, c);
-		CHECK(fill(a, &j, TABLE, 0, 0) == (scan == 0 || scan == 4));
-		if (scan < 3)
-			st_segments_write(&j.cached, key_of(a, TABLE, 1),
-			    key_of(a, TABLE, 1));
+		CHECK(fill(a, &j, TABLE, 0, 0) == (scan == 0 || scan == 6));
+		CHECK(st_segments_missing(&j.cached, TABLE, KEYS, 1000) ==
+		      (scan == 4 || scan == 5 ? 100 : 0));
+		for (uint32_t i = 0; i < (scan < 5 ? 8 : 1); i++)
+			st_segments_write(&j.cached, key_of(a, TABLE, i),
+			    key_of(a, TABLE, i));
 		st_segments_end(&j.cached);
 	}
+	CHECK(st_segments_missing(&j.cached, TABLE, 0, 4 * BYTES) == 75);
 	arena_free(a);
 }
 

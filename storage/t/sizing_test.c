@@ -219,7 +219,9 @@ the_scan_cache_follows_the_cache(void)
 	char half[] = "--storage-scan-cache-percent=50";
 
 	CHECK(scan_cache(small, NULL) == 30 * MB);
-	CHECK(scan_cache(large, NULL) == 32 * MB);
+	CHECK(st_default_scan_cache(2000 * MB, 16 * GB) == 600 * MB);
+	CHECK(st_default_scan_cache(11 * GB, 16 * GB) == GB);
+	CHECK(st_default_scan_cache(20 * GB, 16 * GB) == 32 * MB);
 	CHECK(scan_cache(large, half) == 50 * GB);
 }
 

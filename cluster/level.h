@@ -16,6 +16,10 @@
 #define CL_SAFETY_FUNCTIONS_FROM 2000000u
 #define CL_SAFETY_FUNCTIONS_TO   2999999u
 
+/* The ids of functions that need CL_FEATURE_ZONED_CALLS. */
+#define CL_ZONED_FUNCTIONS_FROM 3100000u
+#define CL_ZONED_FUNCTIONS_TO   3109999u
+
 /* The lowest feature level whose builds know the type with this OID. */
 uint32_t cl_type_level(uint32_t type);
 /* The same for the function or aggregate with this id. */

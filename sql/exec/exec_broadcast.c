@@ -1,6 +1,8 @@
 /* The broadcast join. It returns no row before it has read all sides, so it can
  * still change to the ordinary plan. A row that the source returns as it is
  * gets joined here, by the code that the nodes use. */
+#include <float.h>
+
 #include "expr/pushdown/keymap.h"
 #include "expr/pushdown/sides.h"
 #include "sql/exec/broadcast.h"
@@ -84,6 +86,34 @@ add_row(struct broadcast *b, uint32_t i, const struct val *row,
 	return sql_tick(b->node.x);
 }
 
+static bool
+needs_match(const struct ex_program_side *side)
+{
+	return side->kind == EX_SIDE_INNER || side->kind == EX_SIDE_SEMI;
+}
+
+/* An empty side may save reading the others. So the next one is that which is
+ * cheap, and has few rows. */
+static uint32_t
+next_side(const struct broadcast *b, const bool *is_read)
+{
+	uint32_t best = UINT32_MAX;
+	double least = 0;
+
+	for (uint32_t i = 0; i < b->spec.program.n_sides; i++) {
+		const struct sql_path *path = b->spec.sides[i].path;
+		double rank = needs_match(&b->spec.program.sides[i])
+				  ? path->cost * path->rows
+				  : DBL_MAX;
+
+		if (!is_read[i] && (best == UINT32_MAX || rank < least)) {
+			best = i;
+			least = rank;
+		}
+	}
+	return best;
+}
+
 static struct err *
 read_side(struct broadcast *b, uint32_t i)
 {
@@ -106,8 +136,7 @@ read_side(struct broadcast *b, uint32_t i)
 	b->bytes += rows.len;
 	if (row)
 		b->state = ORDINARY;
-	else if (!side->n_rows &&
-		 (side->kind == EX_SIDE_INNER || side->kind == EX_SIDE_SEMI))
+	else if (!side->n_rows && needs_match(side))
 		b->state = EMPTY;
 	for (uint32_t k = 0; b->state == AT_NODES && k < side->n_keys; k++)
 		if (lists[k].seen)
@@ -143,10 +172,16 @@ plan_scan(struct broadcast *b)
 static struct err *
 start(struct broadcast *b)
 {
+	bool is_read[EX_PROGRAM_SIDES_MAX] = {false};
+
 	b->state = AT_NODES;
 	for (uint32_t i = 0;
-	     i < b->spec.program.n_sides && b->state == AT_NODES; i++)
-		TRY(read_side(b, i));
+	     i < b->spec.program.n_sides && b->state == AT_NODES; i++) {
+		uint32_t side = next_side(b, is_read);
+
+		is_read[side] = true;
+		TRY(read_side(b, side));
+	}
 	sql_clear_row(&b->spec.planning);
 	if (b->state == EMPTY)
 		return NULL;

@@ -22,6 +22,7 @@
 #include "sql/plan/point.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/step_cost.h"
+#include "sql/plan/time_zone.h"
 #include "sql/plan/timing.h"
 #include "sql/rewrite/value_types.h"
 
@@ -489,7 +490,7 @@ localise(struct localising *l, struct expr *e)
 	    e ? sql_expr_rewrite(l->scan->node.x->arena, e, &how, &e) : NULL;
 
 	ASSERT(!r); /* nothing in it can fail */
-	return e;
+	return sql_with_zone(l->scan->node.x, e);
 }
 
 static void
@@ -684,7 +685,7 @@ set_filters(struct scan *s, const struct sql_query *q, struct sql_conj *mine,
 			continue;
 		all[n_all++] = mine[i].e;
 		if (!s->access.points && !x->env->no_pushdown &&
-		    sql_nodes_can_test(x, mine[i].e))
+		    sql_nodes_can_test(x, sql_with_zone(x, mine[i].e)))
 			push[n_push++] = localise(&l, mine[i].e);
 		else
 			keep[n_keep++] = mine[i].e;

@@ -8,6 +8,7 @@
 #include "sql/plan/join_terms.h"
 #include "sql/plan/partition_cost.h"
 #include "sql/plan/push_choice.h"
+#include "sql/plan/union_groups.h"
 #include "sql/plan/virtual_key.h"
 
 #define ROWS_FUNCTION   100.0
@@ -41,8 +42,13 @@ price_from(const struct sql_planning *outer, const struct sql_query *q,
 	struct sql_exec *x = outer->x;
 	struct sql_planning p = {.x = x, .q = q, .trials = outer->trials};
 	struct sql_part part = {.tree = q->from};
+	const struct sql_query *branches = NULL;
 	struct sql_path *path;
 
+	if (q->partial)
+		TRY(sql_group_branches(x, q, &branches));
+	if (branches)
+		return price_query(outer, branches, out);
 	if (q->where)
 		sql_split_and(
 		    x, q, sql_fold_condition(x, q->where), &part.conjs);

@@ -11,6 +11,7 @@
 #include "sql/plan/partition_cost.h"
 #include "sql/plan/push_choice.h"
 #include "sql/plan/session_use.h"
+#include "sql/plan/time_zone.h"
 
 #define TABLE_ROWS_MIN  500.0
 #define FULL_COPIES_MAX 8.0 /* of the largest sides, in the gateway */
@@ -255,7 +256,7 @@ may_receive(struct sql_exec *x, const struct sql_path *t)
 	    !sql_has_extended_programs(x))
 		return false;
 	for (uint32_t i = 0; i < t->filter.n; i++)
-		if (!ex_can_travel(t->filter.items[i].e))
+		if (!ex_can_travel(sql_with_zone(x, t->filter.items[i].e)))
 			return false;
 	return true;
 }
@@ -298,7 +299,7 @@ sql_offer_broadcast(struct sql_push_choice *c)
 	b->cost += sql_pushed_result_cost(c, table->rel);
 	/* The ordinary plan may have to read the sides a second time. */
 	if (b->cost >= c->cost || sql_input_varies(x->plan, q) ||
-	    !ex_program_can_travel(x->arena, p))
+	    !sql_nodes_can_run(x, p))
 		return;
 	c->cost = b->cost;
 	c->build = build;

@@ -4,6 +4,7 @@
 #include "sql/plan/driver.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/push_choice.h"
+#include "sql/plan/time_zone.h"
 
 static bool
 is_plain_union(const struct sql_query *u)
@@ -67,9 +68,16 @@ grouped_branch(
 	return b;
 }
 
+bool
+sql_may_group_branches(const struct sql_exec *x, const struct sql_rel *r)
+{
+	return r->kind == SQL_REL_QUERY && !r->lateral && !r->security &&
+	       !r->mark.pos && !x->env->no_pushdown && is_plain_union(r->query);
+}
+
 struct err *
-sql_plan_union_groups(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+sql_group_branches(
+    struct sql_exec *x, const struct sql_query *q, const struct sql_query **out)
 {
 	const struct sql_rel *r = q->n_rels == 1 ? q->rels[0] : NULL;
 	struct arena *a = x->arena;
@@ -79,9 +87,7 @@ sql_plan_union_groups(
 	struct sql_query *u;
 
 	*out = NULL;
-	if (!r || r->kind != SQL_REL_QUERY || r->lateral || r->security ||
-	    r->mark.pos || x->env->no_pushdown || !is_plain_union(r->query) ||
-	    !sql_agg_is_partial(q))
+	if (!r || !sql_may_group_branches(x, r) || !sql_agg_is_partial(q))
 		return NULL;
 	sql_begin_from(x, q, &p, &part);
 	u = arena_dup(a, sql_push_down(x, q, r, &part.conjs), sizeof *u);
@@ -94,9 +100,21 @@ sql_plan_union_groups(
 
 		TRY(arena_check(a));
 		if (!sql_agg_is_partial(b) ||
-		    !ex_program_can_travel(a, sql_group_program(x, b)))
+		    !sql_nodes_can_run(x, sql_group_program(x, b)))
 			return NULL;
 		op->branches[i] = b;
 	}
-	return sql_plan_setop(x, u, out);
+	*out = u;
+	return NULL;
+}
+
+struct err *
+sql_plan_union_groups(
+    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+{
+	const struct sql_query *u;
+
+	*out = NULL;
+	TRY(sql_group_branches(x, q, &u));
+	return u ? sql_plan_setop(x, u, out) : NULL;
 }

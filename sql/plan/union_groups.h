@@ -5,8 +5,13 @@
 
 #include "sql/exec/exec_int.h"
 
-/* Sets *out to a node of the partial groups of q, or to NULL unless q reads
- * only a UNION ALL whose branches can compute them. */
+/* Whether r is a UNION ALL whose branches only join, filter and compute. */
+bool sql_may_group_branches(const struct sql_exec *x, const struct sql_rel *r);
+/* Sets *out to a UNION ALL of the partial groups of q, or to NULL unless q
+ * reads only such a relation, and its branches can compute them. */
+struct err *sql_group_branches(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_query **out);
+/* Plans that query, if there is one. */
 struct err *sql_plan_union_groups(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
 

@@ -9,6 +9,33 @@ INSERT INTO shop VALUES (4294967297, 1, NULL, NULL);
 INSERT INTO sale SELECT g, nullif(g % 41, 40), 'c' || g % 13, nullif(g % 700, 3) / 4.0, date '2024-01-01' + g % 90,
     nullif(g % 3, 2) = 1, 'note ' || g FROM generate_series(1, 6000) g;
 ANALYZE shop, region, sale;
+-- Pivots: conditions on one table choose among the values of another.
+CREATE VIEW sales AS SELECT shop, id, amount FROM sale UNION ALL SELECT id % 7 + 25, -id, 1.5 FROM sale WHERE paid;
+SELECT h.code, sum(CASE WHEN h.region = 1 THEN amount END), sum(CASE WHEN h.region = 2 THEN amount ELSE 0 END),
+    max(CASE WHEN h.region = 0 THEN s.id WHEN h.id > s.shop / 2 + 9 THEN -1 END), count(*) FILTER (WHERE h.region > 2),
+    count(CASE WHEN 6 / h.region > 2 THEN amount END) FILTER (WHERE h.region <> 0), count(*)
+    FROM sales s JOIN shop h ON h.id = s.shop WHERE s.id < 5000 GROUP BY 1 ORDER BY 1;
+SELECT h.region, sum(CASE WHEN h.rate > 3 THEN coalesce(amount, 7) ELSE 1 END), count(*) FILTER (WHERE h.rate < 7)
+    FROM shop h LEFT JOIN sales s ON h.id * 2 = s.shop AND s.id > -90 GROUP BY 1 ORDER BY 1;
+SELECT sum(CASE WHEN h.id IS NULL THEN amount END), avg(s.id) FILTER (WHERE h.region = 1)
+    FROM sale s LEFT JOIN shop h ON h.code = s.code AND h.id > s.shop / 20;
+SELECT sum(CASE WHEN h.id > 1 THEN 100 / (s.shop - 1) END) FROM sales s JOIN shop h ON h.id = s.shop;
+SELECT count(*) FROM (SELECT shop, 9 / (id % 4) AS n FROM sale WHERE id % 4 > 0 UNION ALL SELECT shop, id FROM sale) s
+    JOIN shop h ON h.id = s.shop WHERE n > 3;
+DROP VIEW sales;
+-- Nodes use the session's time zone. CET is also an abbreviation without summer time.
+CREATE TABLE visit AS SELECT timestamptz '2024-10-26 20:00+00' + g * interval '10 minutes' AS at FROM generate_series(1, 200) g;
+PREPARE visits AS SELECT date_trunc('day', at), to_char(at, 'DD TZ'), count(*), sum(extract(hour FROM at)), min(at::time),
+    max(at + interval '1 day'), min(at::timestamp::timestamptz), max(at::date::timestamptz)
+    FROM visit WHERE at::date < '2024-10-28' AND date_part('minute', at - interval '1 day') < 40 GROUP BY 1, 2 ORDER BY 1, 2;
+SET TIME ZONE 'CET';
+EXECUTE visits;
+SET TIME ZONE -3.5;
+EXECUTE visits;
+RESET TIME ZONE;
+EXECUTE visits;
+SELECT count(*) FROM visit WHERE date_trunc('eon', at) = at;
+DROP TABLE visit;
 CREATE VIEW totals AS SELECT r.name, count(*), sum(s.amount * h.rate)::numeric(12,2) AS total
     FROM sale s JOIN shop h ON h.id = s.shop JOIN region r ON r.id = h.region GROUP BY 1 ORDER BY 1;
 TABLE totals ORDER BY 1;

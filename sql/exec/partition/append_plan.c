@@ -8,6 +8,7 @@
 #include "sql/plan/partition_cost.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/step_cost.h"
+#include "sql/plan/time_zone.h"
 
 #define PARTITIONS_MANY 32u
 
@@ -336,7 +337,7 @@ sql_append_groups(struct sql_node *n, const struct sql_query *q)
 	const struct ex_program *program =
 	    sql_agg_is_partial(q) ? sql_group_program(n->x, q) : NULL;
 
-	return program && ex_program_can_travel(n->x->arena, program) &&
+	return program && sql_nodes_can_run(n->x, program) &&
 		       sql_append_run(n, program)
 		   ? sql_partial_node(n, n, program, q->width)
 		   : NULL;

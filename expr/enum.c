@@ -274,12 +274,12 @@ BODY(enum_range)
 #define E EX_ANYENUM
 
 static const struct ex_func funcs[] = {
-    FN(3508, "enum_eq", enum_eq, EX_BOOL, E, E),
-    FN(3509, "enum_ne", enum_ne, EX_BOOL, E, E),
-    FN(3510, "enum_lt", enum_lt, EX_BOOL, E, E),
-    FN(3511, "enum_gt", enum_gt, EX_BOOL, E, E),
-    FN(3512, "enum_le", enum_le, EX_BOOL, E, E),
-    FN(3513, "enum_ge", enum_ge, EX_BOOL, E, E),
+    FN_SAFE(3508, "enum_eq", enum_eq, EX_BOOL, E, E),
+    FN_SAFE(3509, "enum_ne", enum_ne, EX_BOOL, E, E),
+    FN_SAFE(3510, "enum_lt", enum_lt, EX_BOOL, E, E),
+    FN_SAFE(3511, "enum_gt", enum_gt, EX_BOOL, E, E),
+    FN_SAFE(3512, "enum_le", enum_le, EX_BOOL, E, E),
+    FN_SAFE(3513, "enum_ge", enum_ge, EX_BOOL, E, E),
     FN(3514, "enum_cmp", enum_cmp, EX_INT4, E, E),
     FN(3524, "enum_smaller", enum_smaller, E, E, E),
     FN(3525, "enum_larger", enum_larger, E, E, E),

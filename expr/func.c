@@ -54,6 +54,7 @@ index_one(const struct ex_func *f)
 	ASSERT(!ex_func(f->id));
 	ASSERT(f->n_args <= EX_ARGS_MAX && f->n_opt <= f->n_args);
 	ASSERT(!f->fn != !f->set);
+	ASSERT(f->volatility != EX_VOLATILE || !(f->properties & EX_SAFE));
 	all[n_all++] = f;
 	next_id[n_all - 1] = by_id[hi];
 	by_id[hi] = n_all;
@@ -107,6 +108,17 @@ ex_func_count(struct str name)
 	for (uint32_t i = by_name[hash_name(name)]; i; i = next_name[i - 1])
 		n += str_eq(str_c(all[i - 1]->name), name);
 	return n;
+}
+
+unsigned
+ex_properties_named(struct str name)
+{
+	unsigned properties = 0;
+
+	for (uint32_t i = by_name[hash_name(name)]; i; i = next_name[i - 1])
+		if (str_eq(str_c(all[i - 1]->name), name))
+			properties |= all[i - 1]->properties;
+	return properties;
 }
 
 const struct ex_func *

@@ -59,6 +59,7 @@ struct ex_func {
 	/* A stored routine (sql/routine/call.h). It never travels, and ex_fold
 	 * runs it only if `early` is set. */
 	bool stored, early;
+	unsigned properties; /* a set of ex_property (property.h) */
 	/* For a stable function: returns an immutable call that has the current
 	 * settings as arguments, so that it can travel; or else `call`. */
 	struct expr *(*specialize)(const struct ex_ctx *ctx, struct expr *call);

@@ -249,16 +249,16 @@ BODY(int_char)
 	return NULL;
 }
 
-#define OUT_TO(t, tname)                                                       \
-	FN(EX_FN_OUT + (t), "skaidb_out_" tname, cast_out, t, EX_ANY),         \
-	    FN_STABLE(EX_FN_OUT_STABLE + (t), "skaidb_out_stable_" tname,      \
-		cast_out, t, EX_ANY)
+#define OUT_TO(is, t, tname)                                                   \
+	FN_IS(is, EX_FN_OUT + (t), "skaidb_out_" tname, cast_out, t, EX_ANY),  \
+	    FN_STABLE_IS(is, EX_FN_OUT_STABLE + (t),                           \
+		"skaidb_out_stable_" tname, cast_out, t, EX_ANY)
 
 static const struct ex_func funcs[] = {
-    OUT_TO(EX_TEXT, "text"),
-    OUT_TO(EX_VARCHAR, "varchar"),
-    OUT_TO(EX_BPCHAR, "bpchar"),
-    OUT_TO(EX_NAME, "name"),
+    OUT_TO(EX_ROBUST, EX_TEXT, "text"),
+    OUT_TO(EX_ROBUST, EX_VARCHAR, "varchar"),
+    OUT_TO(0, EX_BPCHAR, "bpchar"),
+    OUT_TO(0, EX_NAME, "name"),
     FN(EX_FN_READ, "skaidb_in", ex_cast_in, EX_ANY, EX_ANY),
     FN_STABLE(
 	EX_FN_READ_STABLE, "skaidb_in_stable", ex_cast_in, EX_ANY, EX_ANY),
@@ -285,8 +285,8 @@ static const struct ex_func funcs[] = {
     IN_TO_STABLE(EX_TIMESTAMPTZ, "timestamptz"),
     IN_TO_STABLE(EX_INTERVAL, "interval"),
     IN_TO(EX_CHAR, "char"),
-    FN(946, "text", cast_out, EX_TEXT, EX_CHAR),
-    FN(1000106, "varchar", cast_out, EX_VARCHAR, EX_CHAR),
+    FN_IS(EX_INFALLIBLE, 946, "text", cast_out, EX_TEXT, EX_CHAR),
+    FN_ROBUST(1000106, "varchar", cast_out, EX_VARCHAR, EX_CHAR),
     FN(EX_FN_CHAR_BPCHAR, "bpchar", cast_out, EX_BPCHAR, EX_CHAR),
     FN(EX_FN_CHAR_BPCHAR_CORRECTED, "skaidb_bpchar", char_bpchar, EX_BPCHAR,
 	EX_CHAR),
@@ -295,16 +295,16 @@ static const struct ex_func funcs[] = {
     FN(1000108, "char", text_char, EX_CHAR, EX_BPCHAR),
     FN(77, "int4", char_int, EX_INT4, EX_CHAR),
     FN(78, "char", int_char, EX_CHAR, EX_INT4),
-    FN(401, "text", bpchar_text, EX_TEXT, EX_BPCHAR),
-    FN(1000100, "varchar", bpchar_text, EX_VARCHAR, EX_BPCHAR),
-    FN(406, "text", cast_keep, EX_TEXT, EX_NAME),
-    FN(1401, "varchar", cast_keep, EX_VARCHAR, EX_NAME),
+    FN_SAFE(401, "text", bpchar_text, EX_TEXT, EX_BPCHAR),
+    FN_ROBUST(1000100, "varchar", bpchar_text, EX_VARCHAR, EX_BPCHAR),
+    FN_SAFE(406, "text", cast_keep, EX_TEXT, EX_NAME),
+    FN_ROBUST(1401, "varchar", cast_keep, EX_VARCHAR, EX_NAME),
     FN(408, "bpchar", cast_keep, EX_BPCHAR, EX_NAME),
-    FN(407, "name", text_name, EX_NAME, EX_TEXT),
-    FN(1400, "name", text_name, EX_NAME, EX_VARCHAR),
-    FN(409, "name", text_name, EX_NAME, EX_BPCHAR),
-    FN(2971, "text", bool_text, EX_TEXT, EX_BOOL),
-    FN(1000101, "varchar", bool_text, EX_VARCHAR, EX_BOOL),
+    FN_ROBUST(407, "name", text_name, EX_NAME, EX_TEXT),
+    FN_ROBUST(1400, "name", text_name, EX_NAME, EX_VARCHAR),
+    FN_ROBUST(409, "name", text_name, EX_NAME, EX_BPCHAR),
+    FN_ROBUST(2971, "text", bool_text, EX_TEXT, EX_BOOL),
+    FN_ROBUST(1000101, "varchar", bool_text, EX_VARCHAR, EX_BOOL),
     FN(1000102, "bpchar", bool_text, EX_BPCHAR, EX_BOOL),
     FN(2557, "bool", int_bool, EX_BOOL, EX_INT4),
     FN(2558, "int4", bool_int, EX_INT4, EX_BOOL),

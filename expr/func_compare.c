@@ -104,14 +104,14 @@ OPERATORS(moment)
 
 /* = <> < <= > >= of one pair of types. */
 #define SIX_AS(F, kind, l, r, i1, n1, i2, n2, i3, n3, i4, n4, i5, n5, i6, n6)  \
-	F(i1, n1, kind##_eq, EX_BOOL, l, r),                                   \
-	    F(i2, n2, kind##_ne, EX_BOOL, l, r),                               \
-	    F(i3, n3, kind##_lt, EX_BOOL, l, r),                               \
-	    F(i4, n4, kind##_le, EX_BOOL, l, r),                               \
-	    F(i5, n5, kind##_gt, EX_BOOL, l, r),                               \
-	    F(i6, n6, kind##_ge, EX_BOOL, l, r)
-#define SIX(...)        SIX_AS(FN, __VA_ARGS__)
-#define SIX_STABLE(...) SIX_AS(FN_STABLE, __VA_ARGS__)
+	F(EX_SAFE, i1, n1, kind##_eq, EX_BOOL, l, r),                          \
+	    F(EX_SAFE, i2, n2, kind##_ne, EX_BOOL, l, r),                      \
+	    F(EX_SAFE, i3, n3, kind##_lt, EX_BOOL, l, r),                      \
+	    F(EX_SAFE, i4, n4, kind##_le, EX_BOOL, l, r),                      \
+	    F(EX_SAFE, i5, n5, kind##_gt, EX_BOOL, l, r),                      \
+	    F(EX_SAFE, i6, n6, kind##_ge, EX_BOOL, l, r)
+#define SIX(...)        SIX_AS(FN_IS, __VA_ARGS__)
+#define SIX_STABLE(...) SIX_AS(FN_STABLE_IS, __VA_ARGS__)
 
 static const struct ex_func funcs[] = {
     SIX(truth, EX_BOOL, EX_BOOL, 60, "booleq", 84, "boolne", 56, "boollt", 1691,

@@ -31,6 +31,7 @@ struct ex_funcs {
 
 #define AREA(name) extern const struct ex_funcs ex_funcs_##name;
 #include "expr/areas.def"
+#include "expr/property.h"
 #undef AREA
 /* The n-th area; NULL past the end. */
 const struct ex_funcs *ex_area_at(size_t n);
@@ -102,6 +103,21 @@ const struct ex_funcs *ex_area_at(size_t n);
 		FN_HEAD(id, name, ret, ##__VA_ARGS__), .set = set_,            \
 						       .strict = true          \
 	}
+
+/* Strict functions with properties (property.h). */
+#define FN_WITH(properties_, vol, id, name, body, ret, ...)                    \
+	{                                                                      \
+		FN_HEAD(id, name, ret, ##__VA_ARGS__),                         \
+		    .fn = body, .strict = true, .volatility = vol,             \
+		    .properties = properties_                                  \
+	}
+#define FN_IS(properties, ...) FN_WITH(properties, EX_IMMUTABLE, __VA_ARGS__)
+#define FN_STABLE_IS(properties, ...)                                          \
+	FN_WITH(properties, EX_STABLE, __VA_ARGS__)
+#define FN_VOLATILE_IS(properties, ...)                                        \
+	FN_WITH(properties, EX_VOLATILE, __VA_ARGS__)
+#define FN_SAFE(...)   FN_IS(EX_SAFE, __VA_ARGS__)
+#define FN_ROBUST(...) FN_IS(EX_ROBUST, __VA_ARGS__)
 
 /* The heads of a set-returning function's open and next. */
 #define SET_OPEN(fname)                                                        \

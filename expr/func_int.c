@@ -247,61 +247,63 @@ BODY(int_lcm)
 }
 
 /* op over (l, r) giving ret, for every pair of widths. */
-#define MIXED(body, i22, n22, i44, n44, i88, n88, i24, n24, i42, n42, i28,     \
+#define MIXED(is, body, i22, n22, i44, n44, i88, n88, i24, n24, i42, n42, i28, \
     n28, i82, n82, i48, n48, i84, n84)                                         \
-	FN(i22, n22, body, EX_INT2, EX_INT2, EX_INT2),                         \
-	    FN(i44, n44, body, EX_INT4, EX_INT4, EX_INT4),                     \
-	    FN(i88, n88, body, EX_INT8, EX_INT8, EX_INT8),                     \
-	    FN(i24, n24, body, EX_INT4, EX_INT2, EX_INT4),                     \
-	    FN(i42, n42, body, EX_INT4, EX_INT4, EX_INT2),                     \
-	    FN(i28, n28, body, EX_INT8, EX_INT2, EX_INT8),                     \
-	    FN(i82, n82, body, EX_INT8, EX_INT8, EX_INT2),                     \
-	    FN(i48, n48, body, EX_INT8, EX_INT4, EX_INT8),                     \
-	    FN(i84, n84, body, EX_INT8, EX_INT8, EX_INT4)
-#define WIDTHS(body, i2, n2, i4, n4, i8, n8)                                   \
-	FN(i2, n2, body, EX_INT2, EX_INT2, EX_INT2),                           \
-	    FN(i4, n4, body, EX_INT4, EX_INT4, EX_INT4),                       \
-	    FN(i8, n8, body, EX_INT8, EX_INT8, EX_INT8)
-#define UNARY(body, i2, n2, i4, n4, i8, n8)                                    \
-	FN(i2, n2, body, EX_INT2, EX_INT2),                                    \
-	    FN(i4, n4, body, EX_INT4, EX_INT4),                                \
-	    FN(i8, n8, body, EX_INT8, EX_INT8)
+	FN_IS(is, i22, n22, body, EX_INT2, EX_INT2, EX_INT2),                  \
+	    FN_IS(is, i44, n44, body, EX_INT4, EX_INT4, EX_INT4),              \
+	    FN_IS(is, i88, n88, body, EX_INT8, EX_INT8, EX_INT8),              \
+	    FN_IS(is, i24, n24, body, EX_INT4, EX_INT2, EX_INT4),              \
+	    FN_IS(is, i42, n42, body, EX_INT4, EX_INT4, EX_INT2),              \
+	    FN_IS(is, i28, n28, body, EX_INT8, EX_INT2, EX_INT8),              \
+	    FN_IS(is, i82, n82, body, EX_INT8, EX_INT8, EX_INT2),              \
+	    FN_IS(is, i48, n48, body, EX_INT8, EX_INT4, EX_INT8),              \
+	    FN_IS(is, i84, n84, body, EX_INT8, EX_INT8, EX_INT4)
+#define WIDTHS(is, body, i2, n2, i4, n4, i8, n8)                               \
+	FN_IS(is, i2, n2, body, EX_INT2, EX_INT2, EX_INT2),                    \
+	    FN_IS(is, i4, n4, body, EX_INT4, EX_INT4, EX_INT4),                \
+	    FN_IS(is, i8, n8, body, EX_INT8, EX_INT8, EX_INT8)
+#define UNARY(is, body, i2, n2, i4, n4, i8, n8)                                \
+	FN_IS(is, i2, n2, body, EX_INT2, EX_INT2),                             \
+	    FN_IS(is, i4, n4, body, EX_INT4, EX_INT4),                         \
+	    FN_IS(is, i8, n8, body, EX_INT8, EX_INT8)
 
 static const struct ex_func funcs[] = {
-    MIXED(int_add, 176, "int2pl", 177, "int4pl", 463, "int8pl", 178, "int24pl",
-	179, "int42pl", 841, "int28pl", 837, "int82pl", 1278, "int48pl", 1274,
-	"int84pl"),
-    MIXED(int_sub, 180, "int2mi", 181, "int4mi", 464, "int8mi", 182, "int24mi",
-	183, "int42mi", 942, "int28mi", 838, "int82mi", 1279, "int48mi", 1275,
-	"int84mi"),
-    MIXED(int_mul, 152, "int2mul", 141, "int4mul", 465, "int8mul", 170,
-	"int24mul", 171, "int42mul", 943, "int28mul", 839, "int82mul", 1280,
-	"int48mul", 1276, "int84mul"),
-    MIXED(int_div, 153, "int2div", 154, "int4div", 466, "int8div", 172,
-	"int24div", 173, "int42div", 948, "int28div", 840, "int82div", 1281,
-	"int48div", 1277, "int84div"),
-    WIDTHS(int_mod, 155, "int2mod", 156, "int4mod", 945, "int8mod"),
-    WIDTHS(int_and, 1892, "int2and", 1898, "int4and", 1904, "int8and"),
-    WIDTHS(int_or, 1893, "int2or", 1899, "int4or", 1905, "int8or"),
-    WIDTHS(int_xor, 1894, "int2xor", 1900, "int4xor", 1906, "int8xor"),
-    WIDTHS(int_mod, 940, "mod", 941, "mod", 947, "mod"),
-    UNARY(int_neg, 213, "int2um", 212, "int4um", 462, "int8um"),
-    UNARY(int_plus, 1911, "int2up", 1912, "int4up", 1910, "int8up"),
-    UNARY(int_not, 1895, "int2not", 1901, "int4not", 1907, "int8not"),
-    UNARY(int_abs, 1253, "int2abs", 1251, "int4abs", 1230, "int8abs"),
-    UNARY(int_abs, 1398, "abs", 1397, "abs", 1396, "abs"),
-    FN(1896, "int2shl", int_shl, EX_INT2, EX_INT2, EX_INT4),
-    FN(1902, "int4shl", int_shl, EX_INT4, EX_INT4, EX_INT4),
-    FN(1908, "int8shl", int_shl, EX_INT8, EX_INT8, EX_INT4),
-    FN(1897, "int2shr", int_shr, EX_INT2, EX_INT2, EX_INT4),
-    FN(1903, "int4shr", int_shr, EX_INT4, EX_INT4, EX_INT4),
-    FN(1909, "int8shr", int_shr, EX_INT8, EX_INT8, EX_INT4),
+    MIXED(EX_OVERFLOWS, int_add, 176, "int2pl", 177, "int4pl", 463, "int8pl",
+	178, "int24pl", 179, "int42pl", 841, "int28pl", 837, "int82pl", 1278,
+	"int48pl", 1274, "int84pl"),
+    MIXED(EX_OVERFLOWS, int_sub, 180, "int2mi", 181, "int4mi", 464, "int8mi",
+	182, "int24mi", 183, "int42mi", 942, "int28mi", 838, "int82mi", 1279,
+	"int48mi", 1275, "int84mi"),
+    MIXED(EX_OVERFLOWS, int_mul, 152, "int2mul", 141, "int4mul", 465, "int8mul",
+	170, "int24mul", 171, "int42mul", 943, "int28mul", 839, "int82mul",
+	1280, "int48mul", 1276, "int84mul"),
+    MIXED(EX_CHECKS_LAST, int_div, 153, "int2div", 154, "int4div", 466,
+	"int8div", 172, "int24div", 173, "int42div", 948, "int28div", 840,
+	"int82div", 1281, "int48div", 1277, "int84div"),
+    WIDTHS(EX_CHECKS_LAST, int_mod, 155, "int2mod", 156, "int4mod", 945,
+	"int8mod"),
+    WIDTHS(
+	EX_ROBUST, int_and, 1892, "int2and", 1898, "int4and", 1904, "int8and"),
+    WIDTHS(EX_ROBUST, int_or, 1893, "int2or", 1899, "int4or", 1905, "int8or"),
+    WIDTHS(0, int_xor, 1894, "int2xor", 1900, "int4xor", 1906, "int8xor"),
+    WIDTHS(0, int_mod, 940, "mod", 941, "mod", 947, "mod"),
+    UNARY(0, int_neg, 213, "int2um", 212, "int4um", 462, "int8um"),
+    UNARY(0, int_plus, 1911, "int2up", 1912, "int4up", 1910, "int8up"),
+    UNARY(0, int_not, 1895, "int2not", 1901, "int4not", 1907, "int8not"),
+    UNARY(0, int_abs, 1253, "int2abs", 1251, "int4abs", 1230, "int8abs"),
+    UNARY(EX_ROBUST, int_abs, 1398, "abs", 1397, "abs", 1396, "abs"),
+    FN_ROBUST(1896, "int2shl", int_shl, EX_INT2, EX_INT2, EX_INT4),
+    FN_ROBUST(1902, "int4shl", int_shl, EX_INT4, EX_INT4, EX_INT4),
+    FN_ROBUST(1908, "int8shl", int_shl, EX_INT8, EX_INT8, EX_INT4),
+    FN_ROBUST(1897, "int2shr", int_shr, EX_INT2, EX_INT2, EX_INT4),
+    FN_ROBUST(1903, "int4shr", int_shr, EX_INT4, EX_INT4, EX_INT4),
+    FN_ROBUST(1909, "int8shr", int_shr, EX_INT8, EX_INT8, EX_INT4),
     FN(314, "int2", int_cast, EX_INT2, EX_INT4),
     FN(714, "int2", int_cast, EX_INT2, EX_INT8),
-    FN(313, "int4", int_cast, EX_INT4, EX_INT2),
+    FN_SAFE(313, "int4", int_cast, EX_INT4, EX_INT2),
     FN(480, "int4", int_cast, EX_INT4, EX_INT8),
-    FN(754, "int8", int_cast, EX_INT8, EX_INT2),
-    FN(481, "int8", int_cast, EX_INT8, EX_INT4),
+    FN_SAFE(754, "int8", int_cast, EX_INT8, EX_INT2),
+    FN_SAFE(481, "int8", int_cast, EX_INT8, EX_INT4),
     FN(1287, "oid", int_cast, EX_OID, EX_INT8),
     FN(1288, "int8", int_cast, EX_INT8, EX_OID),
     FN(1000103, "oid", int2_oid, EX_OID, EX_INT2),

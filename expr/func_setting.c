@@ -81,8 +81,9 @@ static const struct ex_func funcs[] = {
     FN_STABLE(2077, "current_setting", current_setting, EX_TEXT, EX_TEXT),
     FN_STABLE(
 	3294, "current_setting", current_setting, EX_TEXT, EX_TEXT, EX_BOOL),
-    FN_NULLS(2078, "set_config", set_config, EX_VOLATILE, EX_TEXT, EX_TEXT,
-	EX_TEXT, EX_BOOL),
+    {FN_HEAD(2078, "set_config", EX_TEXT, EX_TEXT, EX_TEXT, EX_BOOL),
+	.fn = set_config, .volatility = EX_VOLATILE,
+	.properties = EX_SETS_CONFIG},
     FN_STABLE(810, "pg_client_encoding", client_encoding, EX_NAME),
     FN_STABLE(1039, "getdatabaseencoding", database_encoding, EX_NAME),
     FN_STABLE(1264, "pg_char_to_encoding", char_to_encoding, EX_INT4, EX_NAME),

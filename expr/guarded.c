@@ -30,7 +30,7 @@ ex_admit_call(const struct ex_ctx *ctx, const struct ex_func *f)
 	    f->volatility == EX_VOLATILE && !f->stored ? ex_func(f->id) : NULL;
 
 	return listed && listed->volatility == EX_VOLATILE
-		   ? ex_admit(ctx->env, ctx->arena, listed->name)
+		   ? ex_admit(ctx->env, ctx->arena, listed->properties)
 		   : NULL;
 }
 

@@ -6,6 +6,7 @@
 #include "expr/exclusion/footprint.h"
 #include "expr/func.h"
 #include "expr/inverted/gist.h"
+#include "expr/property.h"
 #include "expr/table.h"
 #include "expr/text/equality.h"
 
@@ -68,24 +69,6 @@ decode_tree(struct arena *a, const struct cl_index *index, struct str tree,
 	return NULL;
 }
 
-static bool
-may_fail(const struct expr *e)
-{
-	static const char *const safe[] = {
-	    "to_tsvector", "skaidb_to_tsvector", "textcat", "tsvector_concat"};
-	bool fails = e->node != EX_COLUMN && e->node != EX_CONST &&
-		     e->node != EX_COALESCE;
-
-	for (size_t i = 0; e->node == EX_CALL && i < sizeof safe / sizeof *safe;
-	     i++)
-		fails = fails && strcmp(e->u.func->name, safe[i]) != 0;
-	/* The configuration in a column may be unknown to the index. */
-	fails |= e->type == EX_REGCONFIG && e->node != EX_CONST;
-	for (uint32_t i = 0; i < e->n_args && !fails; i++)
-		fails = may_fail(e->args[i]);
-	return fails;
-}
-
 static struct err *
 decode_trees(struct arena *a, struct ex_index *x)
 {
@@ -103,7 +86,11 @@ decode_trees(struct arena *a, struct ex_index *x)
 		if (c->expr.len)
 			TRY(decode_tree(
 			    a, index, c->expr, c->type, &x->trees[i]));
-		x->may_fail |= x->trees[i] && may_fail(x->trees[i]);
+		/* Other infallible calls can make a long value of a short one.
+		 */
+		x->may_fail |=
+		    x->trees[i] &&
+		    !ex_tree_is(x->trees[i], EX_LEAKPROOF | EX_LENGTH_LIMIT);
 	}
 	if (index->where.len)
 		TRY(decode_tree(a, index, index->where, EX_BOOL, &x->where));

@@ -13,17 +13,17 @@ struct ex_routines {
 	struct err *(*call)(const struct ex_ctx *ctx, const struct val *args,
 	    uint32_t n, struct val *out);
 	const struct ex_set *set;
-	/* Precedes a call of the volatile built-in function `name`, or with
-	 * NULL a read of a virtual table. A routine that runs speculatively
-	 * returns an error to prevent it. May be NULL. */
-	struct err *(*admit)(void *arg, struct arena *a, const char *name);
+	/* Precedes a call of a volatile built-in function, or a read of a
+	 * virtual table, which has no properties. A routine that runs
+	 * speculatively returns an error to prevent it. May be NULL. */
+	struct err *(*admit)(void *arg, struct arena *a, unsigned properties);
 };
 
 static inline struct err *
-ex_admit(const struct ex_env *env, struct arena *a, const char *name)
+ex_admit(const struct ex_env *env, struct arena *a, unsigned properties)
 {
 	return env && env->routines && env->routines->admit
-		   ? env->routines->admit(env->arg, a, name)
+		   ? env->routines->admit(env->arg, a, properties)
 		   : NULL;
 }
 

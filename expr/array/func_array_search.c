@@ -248,18 +248,18 @@ BODY(width_bucket)
 #define I  EX_IMMUTABLE
 
 static const struct ex_func funcs[] = {
-    FN(744, "array_eq", array_eq, EX_BOOL, A, A),
-    FN(390, "array_ne", array_ne, EX_BOOL, A, A),
-    FN(391, "array_lt", array_lt, EX_BOOL, A, A),
-    FN(393, "array_le", array_le, EX_BOOL, A, A),
-    FN(392, "array_gt", array_gt, EX_BOOL, A, A),
-    FN(396, "array_ge", array_ge, EX_BOOL, A, A),
+    FN_SAFE(744, "array_eq", array_eq, EX_BOOL, A, A),
+    FN_SAFE(390, "array_ne", array_ne, EX_BOOL, A, A),
+    FN_SAFE(391, "array_lt", array_lt, EX_BOOL, A, A),
+    FN_SAFE(393, "array_le", array_le, EX_BOOL, A, A),
+    FN_SAFE(392, "array_gt", array_gt, EX_BOOL, A, A),
+    FN_SAFE(396, "array_ge", array_ge, EX_BOOL, A, A),
     FN(382, "btarraycmp", array_order, EX_INT4, A, A),
     FN(515, "array_larger", array_larger, A, A, A),
     FN(516, "array_smaller", array_smaller, A, A, A),
-    FN(2747, "arrayoverlap", array_overlap, EX_BOOL, A, A),
-    FN(2748, "arraycontains", array_contains, EX_BOOL, A, A),
-    FN(2749, "arraycontained", array_contained, EX_BOOL, A, A),
+    FN_SAFE(2747, "arrayoverlap", array_overlap, EX_BOOL, A, A),
+    FN_SAFE(2748, "arraycontains", array_contains, EX_BOOL, A, A),
+    FN_SAFE(2749, "arraycontained", array_contained, EX_BOOL, A, A),
     FN_NULLS(3277, "array_position", array_position, I, EX_INT4, CA, C),
     FN_NULLS(
 	3278, "array_position", array_position, I, EX_INT4, CA, C, EX_INT4),

@@ -684,23 +684,32 @@ BODY(trunc_interval)
 #define F8  EX_FLOAT8
 
 static const struct ex_func funcs[] = {
-    FN(6199, "extract", extract_date, NUM, TXT, EX_DATE),
-    FN(6200, "extract", extract_time, NUM, TXT, EX_TIME),
-    FN(6201, "extract", extract_timetz, NUM, TXT, EX_TIMETZ),
-    FN(1273, "date_part", extract_timetz, F8, TXT, EX_TIMETZ),
-    FN(6202, "extract", extract_ts, NUM, TXT, EX_TIMESTAMP),
-    FN_STABLE(6203, "extract", extract_tstz, NUM, TXT, EX_TIMESTAMPTZ),
-    FN(6204, "extract", extract_interval, NUM, TXT, EX_INTERVAL),
-    FN(1384, "date_part", part_date, F8, TXT, EX_DATE),
-    FN(1385, "date_part", extract_time, F8, TXT, EX_TIME),
-    FN(2021, "date_part", extract_ts, F8, TXT, EX_TIMESTAMP),
-    FN_STABLE(1171, "date_part", extract_tstz, F8, TXT, EX_TIMESTAMPTZ),
-    FN(1172, "date_part", extract_interval, F8, TXT, EX_INTERVAL),
-    FN(2020, "date_trunc", trunc_ts, EX_TIMESTAMP, TXT, EX_TIMESTAMP),
-    FN_STABLE(
-	1217, "date_trunc", trunc_tstz, EX_TIMESTAMPTZ, TXT, EX_TIMESTAMPTZ),
-    FN_STABLE(1284, "date_trunc", trunc_tstz, EX_TIMESTAMPTZ, TXT,
-	EX_TIMESTAMPTZ, TXT),
-    FN(1218, "date_trunc", trunc_interval, EX_INTERVAL, TXT, EX_INTERVAL),
+    FN_IS(EX_CHECKS_FIRST, 6199, "extract", extract_date, NUM, TXT, EX_DATE),
+    FN_IS(EX_CHECKS_FIRST, 6200, "extract", extract_time, NUM, TXT, EX_TIME),
+    FN_IS(
+	EX_CHECKS_FIRST, 6201, "extract", extract_timetz, NUM, TXT, EX_TIMETZ),
+    FN_IS(
+	EX_CHECKS_FIRST, 1273, "date_part", extract_timetz, F8, TXT, EX_TIMETZ),
+    FN_IS(EX_CHECKS_FIRST, 6202, "extract", extract_ts, NUM, TXT, EX_TIMESTAMP),
+    FN_STABLE_IS(EX_CHECKS_FIRST, 6203, "extract", extract_tstz, NUM, TXT,
+	EX_TIMESTAMPTZ),
+    FN_IS(EX_CHECKS_FIRST, 6204, "extract", extract_interval, NUM, TXT,
+	EX_INTERVAL),
+    FN_IS(EX_CHECKS_FIRST, 1384, "date_part", part_date, F8, TXT, EX_DATE),
+    FN_IS(EX_CHECKS_FIRST, 1385, "date_part", extract_time, F8, TXT, EX_TIME),
+    FN_IS(
+	EX_CHECKS_FIRST, 2021, "date_part", extract_ts, F8, TXT, EX_TIMESTAMP),
+    FN_STABLE_IS(EX_CHECKS_FIRST, 1171, "date_part", extract_tstz, F8, TXT,
+	EX_TIMESTAMPTZ),
+    FN_IS(EX_CHECKS_FIRST, 1172, "date_part", extract_interval, F8, TXT,
+	EX_INTERVAL),
+    FN_IS(EX_CHECKS_FIRST, 2020, "date_trunc", trunc_ts, EX_TIMESTAMP, TXT,
+	EX_TIMESTAMP),
+    FN_STABLE_IS(EX_CHECKS_FIRST, 1217, "date_trunc", trunc_tstz,
+	EX_TIMESTAMPTZ, TXT, EX_TIMESTAMPTZ),
+    FN_STABLE_IS(EX_CHECKS_FIRST, 1284, "date_trunc", trunc_tstz,
+	EX_TIMESTAMPTZ, TXT, EX_TIMESTAMPTZ, TXT),
+    FN_IS(EX_CHECKS_FIRST, 1218, "date_trunc", trunc_interval, EX_INTERVAL, TXT,
+	EX_INTERVAL),
 };
 EX_FUNCS(ex_funcs_extract);

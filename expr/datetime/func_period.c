@@ -170,6 +170,6 @@ static const struct ex_func funcs[] = {
     FN(6178, "date_bin", date_bin, TZ, IV, TZ, TZ),
     FN_VOLATILE(3935, "pg_sleep_for", sleep_period, EX_VOID, IV),
     FN_VOLATILE(3936, "pg_sleep_until", sleep_period, EX_VOID, TZ),
-    FN_VOLATILE(274, "timeofday", timeofday, EX_TEXT),
+    FN_VOLATILE_IS(EX_NO_EFFECT, 274, "timeofday", timeofday, EX_TEXT),
 };
 EX_FUNCS(ex_funcs_period);

@@ -290,17 +290,17 @@ BODY(at_zone)
 
 static const struct ex_func funcs[] = {
     ORDER_FUNCS("timetz_", TZ, 1352, 1353, 1354, 1355, 1357, 1356),
-    FN(1749, "timetz_pl_interval", plus_interval, TZ, TZ, IV),
-    FN(2547, "interval_pl_timetz", plus_interval, TZ, IV, TZ),
-    FN(1750, "timetz_mi_interval", minus_interval, TZ, TZ, IV),
-    FN(1297, "datetimetz_pl", on_date, EX_TIMESTAMPTZ, EX_DATE, TZ),
-    FN(1298, "timetzdate_pl", on_date, EX_TIMESTAMPTZ, TZ, EX_DATE),
+    FN_ROBUST(1749, "timetz_pl_interval", plus_interval, TZ, TZ, IV),
+    FN_ROBUST(2547, "interval_pl_timetz", plus_interval, TZ, IV, TZ),
+    FN_ROBUST(1750, "timetz_mi_interval", minus_interval, TZ, TZ, IV),
+    FN_ROBUST(1297, "datetimetz_pl", on_date, EX_TIMESTAMPTZ, EX_DATE, TZ),
+    FN_ROBUST(1298, "timetzdate_pl", on_date, EX_TIMESTAMPTZ, TZ, EX_DATE),
     FN(1359, "timestamptz", on_date, EX_TIMESTAMPTZ, EX_DATE, TZ),
-    FN_STABLE(1388, "timetz", of_timestamptz, TZ, EX_TIMESTAMPTZ),
-    FN_STABLE(2047, "timetz", of_time, TZ, EX_TIME),
+    FN_STABLE_IS(EX_ROBUST, 1388, "timetz", of_timestamptz, TZ, EX_TIMESTAMPTZ),
+    FN_STABLE_IS(EX_ROBUST, 2047, "timetz", of_time, TZ, EX_TIME),
     FN(2046, "time", to_time, EX_TIME, TZ),
-    FN_STABLE(2037, "timezone", at_zone, TZ, EX_TEXT, TZ),
-    FN(2038, "timezone", at_zone, TZ, IV, TZ),
+    FN_STABLE_IS(EX_CHECKS_FIRST, 2037, "timezone", at_zone, TZ, EX_TEXT, TZ),
+    FN_IS(EX_CHECKS_FIRST, 2038, "timezone", at_zone, TZ, IV, TZ),
 };
 static const struct ex_op ops[] = {
     ORDER_OPS(TZ, 1352, 1353, 1354, 1355, 1357, 1356),

@@ -224,10 +224,11 @@ struct err *ex_ts_test_span(struct ts_matcher *m,
     bool *out);
 
 /* Table lines of a function whose configuration may be left out. */
-#define FN_CONFIGURED(id, default_id, name, body, ret, ...)                    \
-	FN(id, name, body, ret, EX_REGCONFIG, __VA_ARGS__),                    \
-	    FN(EX_FN_DEFINED(id), "skaidb_" name, body, ret, EX_BYTEA,         \
+#define FN_CONFIGURED_IS(is, id, default_id, name, body, ret, ...)             \
+	FN_IS(is, id, name, body, ret, EX_REGCONFIG, __VA_ARGS__),             \
+	    FN_IS(is, EX_FN_DEFINED(id), "skaidb_" name, body, ret, EX_BYTEA,  \
 		__VA_ARGS__),                                                  \
-	    FN_STABLE(default_id, name, body, ret, __VA_ARGS__)
+	    FN_STABLE_IS(is, default_id, name, body, ret, __VA_ARGS__)
+#define FN_CONFIGURED(...) FN_CONFIGURED_IS(0, __VA_ARGS__)
 
 #endif

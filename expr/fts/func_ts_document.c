@@ -333,9 +333,12 @@ static const struct ex_set debug = {debug_open, debug_next, NULL};
 #define BYTEA_ARRAY 1001u
 #define V           EX_TSVECTOR
 static const struct ex_func funcs[] = {
-    FN_CONFIGURED(3745, 3749, "to_tsvector", ex_ts_to_vector, V, EX_TEXT),
-    FN_CONFIGURED(4211, 4209, "to_tsvector", ex_ts_to_vector, V, EX_JSONB),
-    FN_CONFIGURED(4212, 4210, "to_tsvector", ex_ts_to_vector, V, EX_JSON),
+    FN_CONFIGURED_IS(EX_LENGTH_LIMIT, 3745, 3749, "to_tsvector",
+	ex_ts_to_vector, V, EX_TEXT),
+    FN_CONFIGURED_IS(EX_LENGTH_LIMIT, 4211, 4209, "to_tsvector",
+	ex_ts_to_vector, V, EX_JSONB),
+    FN_CONFIGURED_IS(
+	EX_ROBUST, 4212, 4210, "to_tsvector", ex_ts_to_vector, V, EX_JSON),
     FN_CONFIGURED(4214, 4213, "jsonb_to_tsvector", ex_ts_to_vector, V, EX_JSONB,
 	EX_JSONB),
     FN_CONFIGURED(

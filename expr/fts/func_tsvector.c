@@ -250,18 +250,18 @@ static const struct ex_set unnest = {unnest_open, unnest_next, NULL};
 
 #define V EX_TSVECTOR
 static const struct ex_func funcs[] = {
-    FN(3711, "length", length, EX_INT4, V),
+    FN_ROBUST(3711, "length", length, EX_INT4, V),
     FN(3623, "strip", strip, V, V),
     FN(3624, "setweight", setweight, V, V, EX_CHAR),
     FN(3320, "setweight", setweight, V, V, EX_CHAR, EX_TEXT_ARRAY),
     FN(3321, "ts_delete", delete_lexemes, V, V, EX_TEXT),
     FN(3323, "ts_delete", delete_lexemes, V, V, EX_TEXT_ARRAY),
     FN(3319, "ts_filter", filter, V, V, EX_CHAR_ARRAY),
-    FN(3625, "tsvector_concat", concat, V, V, V),
+    FN_IS(EX_LENGTH_LIMIT, 3625, "tsvector_concat", concat, V, V, V),
     FN(3326, "tsvector_to_array", to_array, EX_TEXT_ARRAY, V),
     FN(3327, "array_to_tsvector", from_array, V, EX_TEXT_ARRAY),
-    {FN_HEAD(3322, "unnest", EX_RECORD, V), .set = &unnest, .strict = true,
-	FN_NAMES("tsvector"),
+    {FN_HEAD(3322, "unnest", EX_RECORD, V), .properties = EX_ROBUST,
+	.set = &unnest, .strict = true, FN_NAMES("tsvector"),
 	FN_COLUMNS({"lexeme", EX_TEXT, -1}, {"positions", EX_INT2_ARRAY, -1},
 	    {"weights", EX_TEXT_ARRAY, -1})},
 };

@@ -453,7 +453,8 @@ BODY(jsonb_pretty)
 #define TEXT_PATH(id, name, ret, arg)                                          \
 	{                                                                      \
 		FN_HEAD(id, name, ret, arg, TXT),                              \
-		    .fn = json_path, .strict = true, .typed_args = 2           \
+		    .fn = json_path, .strict = true, .typed_args = 2,          \
+		    .properties = EX_ROBUST                                    \
 	}
 #define STEPS(id, name, ...)                                                   \
 	{                                                                      \
@@ -464,32 +465,34 @@ BODY(jsonb_pretty)
 static const struct ex_func funcs[] = {
     FN(3949, "json_array_element", json_element, J, J, I4),
     FN(3947, "json_object_field", json_field, J, J, TXT),
-    FN(3215, "jsonb_array_element", json_element, JB, JB, I4),
-    FN(3478, "jsonb_object_field", json_field, JB, JB, TXT),
+    FN_IS(EX_INFALLIBLE, 3215, "jsonb_array_element", json_element, JB, JB, I4),
+    FN_IS(EX_INFALLIBLE, 3478, "jsonb_object_field", json_field, JB, JB, TXT),
     FN(3950, "json_array_element_text", json_element, TXT, J, I4),
     FN(3948, "json_object_field_text", json_field, TXT, J, TXT),
-    FN(3216, "jsonb_array_element_text", json_element, TXT, JB, I4),
-    FN(3214, "jsonb_object_field_text", json_field, TXT, JB, TXT),
-    FN(4050, "jsonb_contained", jsonb_contained, EX_BOOL, JB, JB),
-    FN(4047, "jsonb_exists", jsonb_exists, EX_BOOL, JB, TXT),
-    FN(4046, "jsonb_contains", jsonb_contains, EX_BOOL, JB, JB),
-    FN(4048, "jsonb_exists_any", jsonb_exists_any, EX_BOOL, JB, TXTS),
-    FN(4049, "jsonb_exists_all", jsonb_exists_all, EX_BOOL, JB, TXTS),
+    FN_IS(EX_INFALLIBLE, 3216, "jsonb_array_element_text", json_element, TXT,
+	JB, I4),
+    FN_IS(EX_INFALLIBLE, 3214, "jsonb_object_field_text", json_field, TXT, JB,
+	TXT),
+    FN_SAFE(4050, "jsonb_contained", jsonb_contained, EX_BOOL, JB, JB),
+    FN_SAFE(4047, "jsonb_exists", jsonb_exists, EX_BOOL, JB, TXT),
+    FN_SAFE(4046, "jsonb_contains", jsonb_contains, EX_BOOL, JB, JB),
+    FN_SAFE(4048, "jsonb_exists_any", jsonb_exists_any, EX_BOOL, JB, TXTS),
+    FN_SAFE(4049, "jsonb_exists_all", jsonb_exists_all, EX_BOOL, JB, TXTS),
     TEXT_PATH(1000001, "skaidb_json_extract_path", J, J),
     TEXT_PATH(1000002, "skaidb_json_extract_path_text", TXT, J),
     TEXT_PATH(1000003, "skaidb_jsonb_extract_path", JB, JB),
     TEXT_PATH(1000004, "skaidb_jsonb_extract_path_text", TXT, JB),
-    FN(1420201, "skaidb_json_at", json_path, J, J, TXTS),
-    FN(1420202, "skaidb_json_text_at", json_path, TXT, J, TXTS),
-    FN(1420203, "skaidb_jsonb_at", json_path, JB, JB, TXTS),
-    FN(1420204, "skaidb_jsonb_text_at", json_path, TXT, JB, TXTS),
+    FN_ROBUST(1420201, "skaidb_json_at", json_path, J, J, TXTS),
+    FN_ROBUST(1420202, "skaidb_json_text_at", json_path, TXT, J, TXTS),
+    FN_ROBUST(1420203, "skaidb_jsonb_at", json_path, JB, JB, TXTS),
+    FN_ROBUST(1420204, "skaidb_jsonb_text_at", json_path, TXT, JB, TXTS),
     STEPS(3951, "json_extract_path", J, J, TXT),
     STEPS(3953, "json_extract_path_text", TXT, J, TXT),
     STEPS(3217, "jsonb_extract_path", JB, JB, TXT),
     STEPS(3940, "jsonb_extract_path_text", TXT, JB, TXT),
     STEPS(EX_FN_JSONB_ELEMENT, "skaidb_jsonb_subscript", JB, JB, EX_ANY),
     FN(3968, "json_typeof", json_typeof, TXT, J),
-    FN(3210, "jsonb_typeof", json_typeof, TXT, JB),
+    FN_ROBUST(3210, "jsonb_typeof", json_typeof, TXT, JB),
     FN(3956, "json_array_length", json_array_length, I4, J),
     FN(3207, "jsonb_array_length", json_array_length, I4, JB),
     FN(3306, "jsonb_pretty", jsonb_pretty, TXT, JB),

@@ -381,7 +381,7 @@ BODY(assign)
 #define TXTS EX_TEXT_ARRAY
 
 static const struct ex_func funcs[] = {
-    FN(3301, "jsonb_concat", concat, JB, JB, JB),
+    FN_ROBUST(3301, "jsonb_concat", concat, JB, JB, JB),
     FN(3302, "jsonb_delete", delete_keys, JB, JB, TXT),
     FN(3303, "jsonb_delete", delete_index, JB, JB, EX_INT4),
     FN(3343, "jsonb_delete", delete_key_array, JB, JB, TXTS),

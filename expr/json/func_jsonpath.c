@@ -210,7 +210,8 @@ static const struct ex_func funcs[] = {
     {FN_HEAD(4010, "jsonb_path_exists_opr", EX_BOOL, JB, EX_JSONPATH),
 	.fn = path_exists, .strict = true, .wants_call = true},
     {FN_HEAD(4011, "jsonb_path_match_opr", EX_BOOL, JB, EX_JSONPATH),
-	.fn = path_match, .strict = true, .wants_call = true},
+	.properties = EX_ROBUST, .fn = path_match, .strict = true,
+	.wants_call = true},
 };
 static const struct ex_op ops[] = {
     {"@?", JB, EX_JSONPATH, 4010},

@@ -272,18 +272,18 @@ BODY(to_numeric)
 
 #define M EX_MONEY
 #define SCALING(t, name, mul, mul_swapped, div)                                \
-	FN(mul, "cash_mul_" name, times, M, M, t),                             \
-	    FN(mul_swapped, name "_mul_cash", times, M, t, M),                 \
-	    FN(div, "cash_div_" name, divide, M, M, t)
+	FN_ROBUST(mul, "cash_mul_" name, times, M, M, t),                      \
+	    FN_ROBUST(mul_swapped, name "_mul_cash", times, M, t, M),          \
+	    FN_IS(EX_CHECKS_LAST, div, "cash_div_" name, divide, M, M, t)
 #define SCALING_OPS(t, mul, mul_swapped, div)                                  \
 	OPERATOR_LINE("*", M, t, mul), OPERATOR_LINE("*", t, M, mul_swapped),  \
 	    OPERATOR_LINE("/", M, t, div)
 
 static const struct ex_func funcs[] = {
     ORDER_FUNCS("cash_", M, 888, 889, 890, 891, 892, 893),
-    FN(894, "cash_pl", plus, M, M, M),
-    FN(895, "cash_mi", minus, M, M, M),
-    FN(3822, "cash_div_cash", divide, EX_FLOAT8, M, M),
+    FN_ROBUST(894, "cash_pl", plus, M, M, M),
+    FN_ROBUST(895, "cash_mi", minus, M, M, M),
+    FN_IS(EX_CHECKS_LAST, 3822, "cash_div_cash", divide, EX_FLOAT8, M, M),
     SCALING(EX_INT2, "int2", 866, 863, 867),
     SCALING(EX_INT4, "int4", 864, 862, 865),
     SCALING(EX_INT8, "int8", 3344, 3399, 3345),

@@ -494,19 +494,21 @@ BODY(float_width_bucket)
 #define F4 EX_FLOAT4
 #define F8 EX_FLOAT8
 /* An operator over the four pairs of widths. */
-#define PAIRS(body, i44, n44, i88, n88, i48, n48, i84, n84)                    \
-	FN(i44, n44, body, F4, F4, F4), FN(i88, n88, body, F8, F8, F8),        \
-	    FN(i48, n48, body, F8, F4, F8), FN(i84, n84, body, F8, F8, F4)
+#define PAIRS(is, body, i44, n44, i88, n88, i48, n48, i84, n84)                \
+	FN_IS(is, i44, n44, body, F4, F4, F4),                                 \
+	    FN_IS(is, i88, n88, body, F8, F8, F8),                             \
+	    FN_IS(is, i48, n48, body, F8, F4, F8),                             \
+	    FN_IS(is, i84, n84, body, F8, F8, F4)
 
 static const struct ex_func funcs[] = {
-    PAIRS(float_add, 204, "float4pl", 218, "float8pl", 281, "float48pl", 285,
-	"float84pl"),
-    PAIRS(float_sub, 205, "float4mi", 219, "float8mi", 282, "float48mi", 286,
-	"float84mi"),
-    PAIRS(float_mul, 202, "float4mul", 216, "float8mul", 279, "float48mul", 283,
-	"float84mul"),
-    PAIRS(float_div, 203, "float4div", 217, "float8div", 280, "float48div", 284,
-	"float84div"),
+    PAIRS(EX_ROBUST, float_add, 204, "float4pl", 218, "float8pl", 281,
+	"float48pl", 285, "float84pl"),
+    PAIRS(EX_ROBUST, float_sub, 205, "float4mi", 219, "float8mi", 282,
+	"float48mi", 286, "float84mi"),
+    PAIRS(EX_ROBUST, float_mul, 202, "float4mul", 216, "float8mul", 279,
+	"float48mul", 283, "float84mul"),
+    PAIRS(EX_CHECKS_LAST, float_div, 203, "float4div", 217, "float8div", 280,
+	"float48div", 284, "float84div"),
     FN(206, "float4um", float_neg, F4, F4),
     FN(220, "float8um", float_neg, F8, F8),
     FN(1913, "float4up", float_keep, F4, F4),
@@ -523,7 +525,7 @@ static const struct ex_func funcs[] = {
     FN(1602, "atan", float_atan, F8, F8),
     FN(2467, "atanh", float_atanh, F8, F8),
     FN(1345, "cbrt", float_cbrt, F8, F8),
-    FN(2308, "ceil", float_ceil, F8, F8),
+    FN_ROBUST(2308, "ceil", float_ceil, F8, F8),
     FN(2320, "ceiling", float_ceil, F8, F8),
     FN(1605, "cos", float_cos, F8, F8),
     FN(2736, "cosd", float_cosd, F8, F8),
@@ -541,12 +543,12 @@ static const struct ex_func funcs[] = {
     FN(1607, "cot", float_cot, F8, F8),
     FN(1608, "degrees", float_degrees, F8, F8),
     FN(1347, "exp", float_exp, F8, F8),
-    FN(2309, "floor", float_floor, F8, F8),
+    FN_ROBUST(2309, "floor", float_floor, F8, F8),
     FN(1341, "ln", float_ln, F8, F8),
     FN(1340, "log", float_log10, F8, F8),
     FN(1194, "log10", float_log10, F8, F8),
     FN(1609, "radians", float_radians, F8, F8),
-    FN(1342, "round", float_round, F8, F8),
+    FN_ROBUST(1342, "round", float_round, F8, F8),
     FN(2310, "sign", float_sign, F8, F8),
     FN(1604, "sin", float_sin, F8, F8),
     FN(2735, "sind", float_sind, F8, F8),
@@ -559,18 +561,18 @@ static const struct ex_func funcs[] = {
     FN(1368, "power", float_power, F8, F8, F8),
     FN(1346, "pow", float_power, F8, F8, F8),
     FN(1603, "atan2", float_atan2, F8, F8, F8),
-    FN(1394, "abs", float_abs, F4, F4),
-    FN(1395, "abs", float_abs, F8, F8),
+    FN_ROBUST(1394, "abs", float_abs, F4, F4),
+    FN_ROBUST(1395, "abs", float_abs, F8, F8),
     FN(1610, "pi", float_pi, F8),
     FN(320, "width_bucket", float_width_bucket, EX_INT4, F8, F8, F8, EX_INT4),
-    FN(311, "float8", float_cast, F8, F4),
+    FN_ROBUST(311, "float8", float_cast, F8, F4),
     FN(312, "float4", float_cast, F4, F8),
-    FN(236, "float4", int_float, F4, EX_INT2),
-    FN(318, "float4", int_float, F4, EX_INT4),
-    FN(652, "float4", int_float, F4, EX_INT8),
-    FN(235, "float8", int_float, F8, EX_INT2),
-    FN(316, "float8", int_float, F8, EX_INT4),
-    FN(482, "float8", int_float, F8, EX_INT8),
+    FN_ROBUST(236, "float4", int_float, F4, EX_INT2),
+    FN_ROBUST(318, "float4", int_float, F4, EX_INT4),
+    FN_ROBUST(652, "float4", int_float, F4, EX_INT8),
+    FN_SAFE(235, "float8", int_float, F8, EX_INT2),
+    FN_SAFE(316, "float8", int_float, F8, EX_INT4),
+    FN_SAFE(482, "float8", int_float, F8, EX_INT8),
     FN(238, "int2", float_int, EX_INT2, F4),
     FN(237, "int2", float_int, EX_INT2, F8),
     FN(319, "int4", float_int, EX_INT4, F4),

@@ -118,10 +118,10 @@ BODY(file_name_offset)
 
 static const struct ex_func funcs[] = {
     FN(6103, "pg_lsn", convert, EX_PG_LSN, EX_NUMERIC),
-    FN(5022, "pg_lsn_pli", add, EX_PG_LSN, EX_PG_LSN, EX_NUMERIC),
-    FN(5023, "numeric_pl_pg_lsn", add, EX_PG_LSN, EX_NUMERIC, EX_PG_LSN),
-    FN(5024, "pg_lsn_mii", subtract, EX_PG_LSN, EX_PG_LSN, EX_NUMERIC),
-    FN(3237, "pg_lsn_mi", distance, EX_NUMERIC, EX_PG_LSN, EX_PG_LSN),
+    FN_ROBUST(5022, "pg_lsn_pli", add, EX_PG_LSN, EX_PG_LSN, EX_NUMERIC),
+    FN_ROBUST(5023, "numeric_pl_pg_lsn", add, EX_PG_LSN, EX_NUMERIC, EX_PG_LSN),
+    FN_ROBUST(5024, "pg_lsn_mii", subtract, EX_PG_LSN, EX_PG_LSN, EX_NUMERIC),
+    FN_ROBUST(3237, "pg_lsn_mi", distance, EX_NUMERIC, EX_PG_LSN, EX_PG_LSN),
     FN(3165, "pg_wal_lsn_diff", distance, EX_NUMERIC, EX_PG_LSN, EX_PG_LSN),
     FN(2851, "pg_walfile_name", file_name, EX_TEXT, EX_PG_LSN),
     {FN_HEAD(2850, "pg_walfile_name_offset", EX_RECORD, EX_PG_LSN),

@@ -70,7 +70,7 @@ BODY(setseed)
 }
 
 static const struct ex_func funcs[] = {
-    FN_VOLATILE(1598, "random", random_double, EX_FLOAT8),
+    FN_VOLATILE_IS(EX_NO_EFFECT, 1598, "random", random_double, EX_FLOAT8),
     FN_VOLATILE(1599, "setseed", setseed, EX_VOID, EX_FLOAT8),
 };
 EX_FUNCS(ex_funcs_random);

@@ -127,11 +127,16 @@ BODY(text_regclass)
 }
 
 static const struct ex_func funcs[] = {
-    FN_VOLATILE(1574, "nextval", nextval, EX_INT8, EX_REGCLASS),
-    FN_VOLATILE(1575, "currval", currval, EX_INT8, EX_REGCLASS),
-    FN_VOLATILE(1576, "setval", setval, EX_INT8, EX_REGCLASS, EX_INT8),
-    FN_VOLATILE(1765, "setval", setval, EX_INT8, EX_REGCLASS, EX_INT8, EX_BOOL),
-    FN_VOLATILE(2559, "lastval", lastval, EX_INT8),
+    FN_VOLATILE_IS(
+	EX_DRAWS | EX_UNDOABLE, 1574, "nextval", nextval, EX_INT8, EX_REGCLASS),
+    FN_VOLATILE_IS(EX_USES_SEQUENCE_STATE | EX_UNDOABLE, 1575, "currval",
+	currval, EX_INT8, EX_REGCLASS),
+    FN_VOLATILE_IS(EX_USES_SEQUENCE_STATE, 1576, "setval", setval, EX_INT8,
+	EX_REGCLASS, EX_INT8),
+    FN_VOLATILE_IS(EX_USES_SEQUENCE_STATE, 1765, "setval", setval, EX_INT8,
+	EX_REGCLASS, EX_INT8, EX_BOOL),
+    FN_VOLATILE_IS(EX_USES_SEQUENCE_STATE | EX_UNDOABLE, 2559, "lastval",
+	lastval, EX_INT8),
     FN_STABLE(1665, "pg_get_serial_sequence", serial_sequence, EX_TEXT, EX_TEXT,
 	EX_TEXT),
     FN_STABLE(1079, "regclass", text_regclass, EX_REGCLASS, EX_TEXT),

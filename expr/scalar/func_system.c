@@ -213,7 +213,8 @@ static const struct ex_func funcs[] = {
     FN_STABLE(1299, "now", transaction_time, EX_TIMESTAMPTZ),
     FN_STABLE(2647, "transaction_timestamp", transaction_time, EX_TIMESTAMPTZ),
     FN_STABLE(2648, "statement_timestamp", statement_time, EX_TIMESTAMPTZ),
-    FN_VOLATILE(2649, "clock_timestamp", clock_time, EX_TIMESTAMPTZ),
+    FN_VOLATILE_IS(
+	EX_NO_EFFECT, 2649, "clock_timestamp", clock_time, EX_TIMESTAMPTZ),
     FN_VOLATILE(2626, "pg_sleep", sleep_seconds, EX_VOID, EX_FLOAT8),
     FN_VARIADIC(1000400, "skaidb.placement_of", placement_of, EX_STABLE,
 	EX_JSON, EX_TEXT, EX_ANY),
@@ -222,6 +223,6 @@ static const struct ex_func funcs[] = {
 	3830, "pg_last_xact_replay_timestamp", last_replay, EX_TIMESTAMPTZ),
     FN_VOLATILE(1000401, "skaidb.txn_id", txn_id, EX_UUID),
     FN_VOLATILE(1000402, "skaidb.txn_status", txn_status, EX_TEXT, EX_UUID),
-    FN_VOLATILE(3432, "gen_random_uuid", random_uuid, EX_UUID),
+    FN_VOLATILE_IS(EX_NO_EFFECT, 3432, "gen_random_uuid", random_uuid, EX_UUID),
 };
 EX_FUNCS(ex_funcs_system);

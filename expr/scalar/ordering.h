@@ -19,12 +19,12 @@ EX_BODY(ex_order_cmp); /* -1, 0 or 1 */
 /* Table lines for = <> < <= > >=, whose functions are named <prefix>eq and so
  * on. */
 #define ORDER_FUNCS(prefix, t, eq, ne, lt, le, gt, ge)                         \
-	FN(eq, prefix "eq", ex_order_eq, EX_BOOL, t, t),                       \
-	    FN(ne, prefix "ne", ex_order_ne, EX_BOOL, t, t),                   \
-	    FN(lt, prefix "lt", ex_order_lt, EX_BOOL, t, t),                   \
-	    FN(le, prefix "le", ex_order_le, EX_BOOL, t, t),                   \
-	    FN(gt, prefix "gt", ex_order_gt, EX_BOOL, t, t),                   \
-	    FN(ge, prefix "ge", ex_order_ge, EX_BOOL, t, t)
+	FN_SAFE(eq, prefix "eq", ex_order_eq, EX_BOOL, t, t),                  \
+	    FN_SAFE(ne, prefix "ne", ex_order_ne, EX_BOOL, t, t),              \
+	    FN_SAFE(lt, prefix "lt", ex_order_lt, EX_BOOL, t, t),              \
+	    FN_SAFE(le, prefix "le", ex_order_le, EX_BOOL, t, t),              \
+	    FN_SAFE(gt, prefix "gt", ex_order_gt, EX_BOOL, t, t),              \
+	    FN_SAFE(ge, prefix "ge", ex_order_ge, EX_BOOL, t, t)
 #define OPERATOR_LINE(name, left, right, id)                                   \
 	{                                                                      \
 		name, left, right, id                                          \

@@ -417,9 +417,9 @@ static const struct ex_func funcs[] = {
     FN_NULLS(1410020, "pg_typeof", type_of, EX_STABLE, EX_REGTYPE, EX_ANY),
     FN_NULLS(
 	1081, "format_type", format_type, EX_STABLE, EX_TEXT, EX_OID, EX_INT4),
-    FN(1410021, "skaidb_regtype_eq", ex_order_eq, EX_BOOL, EX_REGTYPE,
+    FN_SAFE(1410021, "skaidb_regtype_eq", ex_order_eq, EX_BOOL, EX_REGTYPE,
 	EX_REGTYPE),
-    FN(1410022, "skaidb_regtype_ne", ex_order_ne, EX_BOOL, EX_REGTYPE,
+    FN_SAFE(1410022, "skaidb_regtype_ne", ex_order_ne, EX_BOOL, EX_REGTYPE,
 	EX_REGTYPE),
     FUNCS(EX_REGCLASS, "regclass", 2210, 3495, 1410100) EACH_TYPE(FUNCS)
 	EACH_SEARCH_TYPE(WIDTH_FUNCS)};

@@ -313,12 +313,12 @@ static const struct ex_type *const types[] = {
     TYPE(EX_EVENT_TRIGGER, "event_trigger", 4, 'P', PSEUDO),
 };
 static const struct ex_func funcs[] = {
-    FN(68, "xideq", counter_eq, EX_BOOL, EX_XID, EX_XID),
-    FN(3308, "xidneq", counter_ne, EX_BOOL, EX_XID, EX_XID),
-    FN(1319, "xideqint4", counter_eq, EX_BOOL, EX_XID, EX_INT4),
-    FN(3309, "xidneqint4", counter_ne, EX_BOOL, EX_XID, EX_INT4),
-    FN(69, "cideq", counter_eq, EX_BOOL, EX_CID, EX_CID),
-    FN(1062, "aclitemeq", ex_order_eq, EX_BOOL, EX_ACLITEM, EX_ACLITEM),
+    FN_SAFE(68, "xideq", counter_eq, EX_BOOL, EX_XID, EX_XID),
+    FN_SAFE(3308, "xidneq", counter_ne, EX_BOOL, EX_XID, EX_XID),
+    FN_SAFE(1319, "xideqint4", counter_eq, EX_BOOL, EX_XID, EX_INT4),
+    FN_SAFE(3309, "xidneqint4", counter_ne, EX_BOOL, EX_XID, EX_INT4),
+    FN_SAFE(69, "cideq", counter_eq, EX_BOOL, EX_CID, EX_CID),
+    FN_SAFE(1062, "aclitemeq", ex_order_eq, EX_BOOL, EX_ACLITEM, EX_ACLITEM),
     ORDER_FUNCS("pg_lsn_", EX_PG_LSN, 3233, 3236, 3231, 3232, 3235, 3234),
 };
 static const struct ex_op ops[] = {

@@ -139,7 +139,8 @@ static const struct ex_func funcs[] = {
 	EX_BYTEA, EX_TEXT),
     {FN_HEAD(
 	 EX_FN_SEARCH_MATCH, "skaidb.search_match", EX_BOOL, EX_BYTEA, EX_ANY),
-	.fn = match, .variadic = true, .wants_call = true},
+	.properties = EX_ROBUST | EX_LEAKPROOF, .fn = match, .variadic = true,
+	.wants_call = true},
     {FN_HEAD(EX_FN_SEARCH_SCORE, "skaidb.search_score", EX_FLOAT8, EX_BYTEA,
 	 EX_ANY),
 	.fn = score, .variadic = true, .wants_call = true},

@@ -593,8 +593,8 @@ BODY(collation_for)
 #define I4  EX_INT4
 
 static const struct ex_func funcs[] = {
-    FN_STABLE(EX_FN_COLLATION_KEY, "skaidb_collation_key", key_or_value, ANY,
-	ANY, I4),
+    FN_STABLE_IS(EX_ROBUST, EX_FN_COLLATION_KEY, "skaidb_collation_key",
+	key_or_value, ANY, ANY, I4),
     FN_STABLE(EX_FN_COLLATION_VALUE, "skaidb_collation_value", key_or_value,
 	ANY, ANY),
     FN(EX_FN_COLLATED_LOWER, "skaidb_lower", lower, TXT, TXT, I4),

@@ -247,8 +247,8 @@ static const struct ex_type *const types[] = {
 	.row_enc = ex_row_enc_bytes,
 	.row_dec = ex_row_dec_bytes}};
 static const struct ex_func funcs[] = {
-    FN(EX_FN_EQUALITY_KEY, "skaidb_equality_key", equality_key, EX_TEXT, EX_ANY,
-	EX_TEXT, EX_INT4),
+    FN_ROBUST(EX_FN_EQUALITY_KEY, "skaidb_equality_key", equality_key, EX_TEXT,
+	EX_ANY, EX_TEXT, EX_INT4),
     FN(EX_FN_EQUALITY_KEYS, "skaidb_equality_keys", equality_key, EX_ANYARRAY,
 	EX_ANYARRAY, EX_TEXT, EX_INT4),
     FN_STABLE(EX_FN_FIELD_KEY, "skaidb_field_key", field_key, EX_ANYELEMENT,

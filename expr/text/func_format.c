@@ -405,9 +405,12 @@ BODY(format)
 #define TXT EX_TEXT
 
 static const struct ex_func funcs[] = {
-    FN_STABLE(2003, "textanycat", any_cat, TXT, TXT, EX_ANYNONARRAY),
-    FN_STABLE(2004, "anytextcat", any_cat, TXT, EX_ANYNONARRAY, TXT),
-    FN_VARIADIC(3058, "concat", concat, EX_STABLE, TXT, EX_ANY),
+    FN_STABLE_IS(
+	EX_ROBUST, 2003, "textanycat", any_cat, TXT, TXT, EX_ANYNONARRAY),
+    FN_STABLE_IS(
+	EX_ROBUST, 2004, "anytextcat", any_cat, TXT, EX_ANYNONARRAY, TXT),
+    {FN_HEAD(3058, "concat", TXT, EX_ANY), .fn = concat, .variadic = true,
+	.volatility = EX_STABLE, .properties = EX_ROBUST},
     FN_VARIADIC(3059, "concat_ws", concat_ws, EX_STABLE, TXT, TXT, EX_ANY),
     FN_NULLS(3540, "format", format, EX_STABLE, TXT, TXT),
     FN_VARIADIC(3539, "format", format, EX_STABLE, TXT, TXT, EX_ANY),

@@ -515,20 +515,32 @@ BODY(similar_escape)
 #define RETIRED(name) EX_RETIRED_PREFIX name
 
 static const struct ex_func funcs[] = {
-    FN(1631, "bpcharlike", text_like, YES, EX_BPCHAR, EX_TEXT),
-    FN(2005, "bytealike", text_like, YES, EX_BYTEA, EX_BYTEA),
-    FN(858, "namelike", text_like, YES, EX_NAME, EX_TEXT),
-    FN(850, "textlike", text_like, YES, EX_TEXT, EX_TEXT),
-    FN(1632, "bpcharnlike", text_not_like, YES, EX_BPCHAR, EX_TEXT),
-    FN(2006, "byteanlike", text_not_like, YES, EX_BYTEA, EX_BYTEA),
-    FN(859, "namenlike", text_not_like, YES, EX_NAME, EX_TEXT),
-    FN(851, "textnlike", text_not_like, YES, EX_TEXT, EX_TEXT),
-    FN(1660, "bpchariclike", text_ilike, YES, EX_BPCHAR, EX_TEXT),
-    FN(1635, "nameiclike", text_ilike, YES, EX_NAME, EX_TEXT),
-    FN(1633, "texticlike", text_ilike, YES, EX_TEXT, EX_TEXT),
-    FN(1661, "bpcharicnlike", text_not_ilike, YES, EX_BPCHAR, EX_TEXT),
-    FN(1636, "nameicnlike", text_not_ilike, YES, EX_NAME, EX_TEXT),
-    FN(1634, "texticnlike", text_not_ilike, YES, EX_TEXT, EX_TEXT),
+    FN_IS(
+	EX_CHECKS_LIKE, 1631, "bpcharlike", text_like, YES, EX_BPCHAR, EX_TEXT),
+    FN_IS(
+	EX_CHECKS_LIKE, 2005, "bytealike", text_like, YES, EX_BYTEA, EX_BYTEA),
+    FN_IS(EX_CHECKS_LIKE, 858, "namelike", text_like, YES, EX_NAME, EX_TEXT),
+    FN_IS(EX_CHECKS_LIKE, 850, "textlike", text_like, YES, EX_TEXT, EX_TEXT),
+    FN_IS(EX_CHECKS_LIKE, 1632, "bpcharnlike", text_not_like, YES, EX_BPCHAR,
+	EX_TEXT),
+    FN_IS(EX_CHECKS_LIKE, 2006, "byteanlike", text_not_like, YES, EX_BYTEA,
+	EX_BYTEA),
+    FN_IS(
+	EX_CHECKS_LIKE, 859, "namenlike", text_not_like, YES, EX_NAME, EX_TEXT),
+    FN_IS(
+	EX_CHECKS_LIKE, 851, "textnlike", text_not_like, YES, EX_TEXT, EX_TEXT),
+    FN_IS(EX_CHECKS_LIKE, 1660, "bpchariclike", text_ilike, YES, EX_BPCHAR,
+	EX_TEXT),
+    FN_IS(
+	EX_CHECKS_LIKE, 1635, "nameiclike", text_ilike, YES, EX_NAME, EX_TEXT),
+    FN_IS(
+	EX_CHECKS_LIKE, 1633, "texticlike", text_ilike, YES, EX_TEXT, EX_TEXT),
+    FN_IS(EX_CHECKS_LIKE, 1661, "bpcharicnlike", text_not_ilike, YES, EX_BPCHAR,
+	EX_TEXT),
+    FN_IS(EX_CHECKS_LIKE, 1636, "nameicnlike", text_not_ilike, YES, EX_NAME,
+	EX_TEXT),
+    FN_IS(EX_CHECKS_LIKE, 1634, "texticnlike", text_not_ilike, YES, EX_TEXT,
+	EX_TEXT),
     FN(1658, RETIRED("bpcharregexeq"), regex_eq, YES, EX_BPCHAR, EX_TEXT),
     FN(79, RETIRED("nameregexeq"), regex_eq, YES, EX_NAME, EX_TEXT),
     FN(1254, RETIRED("textregexeq"), regex_eq, YES, EX_TEXT, EX_TEXT),

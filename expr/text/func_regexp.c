@@ -424,25 +424,28 @@ BODY(substring_similar)
 /* func_match.c keeps pg_proc's OIDs of these for stored expressions. */
 #define RENEWED(number, name, body, ...)                                       \
 	FN_PAIR(1420000 + (number), number, name, .fn = body, __VA_ARGS__)
+#define MATCH(number, name, body, ...)                                         \
+	FN_PAIR_IS(EX_CHECKS_LAST, 1420000 + (number), number, name,           \
+	    .fn = body, __VA_ARGS__)
 #define PAIR(id, number, name, body, ...)                                      \
 	FN_PAIR(id, number, name, .fn = body, __VA_ARGS__)
 
 static const struct ex_func funcs[] = {
-    RENEWED(0, "textregexeq", matches, YES, TXT, TXT),
-    RENEWED(1, "nameregexeq", matches, YES, EX_NAME, TXT),
-    RENEWED(2, "bpcharregexeq", matches, YES, EX_BPCHAR, TXT),
-    RENEWED(3, "textregexne", differs, YES, TXT, TXT),
-    RENEWED(4, "nameregexne", differs, YES, EX_NAME, TXT),
-    RENEWED(5, "bpcharregexne", differs, YES, EX_BPCHAR, TXT),
-    RENEWED(6, "texticregexeq", matches_icase, YES, TXT, TXT),
-    RENEWED(7, "nameicregexeq", matches_icase, YES, EX_NAME, TXT),
-    RENEWED(8, "bpcharicregexeq", matches_icase, YES, EX_BPCHAR, TXT),
-    RENEWED(9, "texticregexne", differs_icase, YES, TXT, TXT),
-    RENEWED(10, "nameicregexne", differs_icase, YES, EX_NAME, TXT),
-    RENEWED(11, "bpcharicregexne", differs_icase, YES, EX_BPCHAR, TXT),
+    MATCH(0, "textregexeq", matches, YES, TXT, TXT),
+    MATCH(1, "nameregexeq", matches, YES, EX_NAME, TXT),
+    MATCH(2, "bpcharregexeq", matches, YES, EX_BPCHAR, TXT),
+    MATCH(3, "textregexne", differs, YES, TXT, TXT),
+    MATCH(4, "nameregexne", differs, YES, EX_NAME, TXT),
+    MATCH(5, "bpcharregexne", differs, YES, EX_BPCHAR, TXT),
+    MATCH(6, "texticregexeq", matches_icase, YES, TXT, TXT),
+    MATCH(7, "nameicregexeq", matches_icase, YES, EX_NAME, TXT),
+    MATCH(8, "bpcharicregexeq", matches_icase, YES, EX_BPCHAR, TXT),
+    MATCH(9, "texticregexne", differs_icase, YES, TXT, TXT),
+    MATCH(10, "nameicregexne", differs_icase, YES, EX_NAME, TXT),
+    MATCH(11, "bpcharicregexne", differs_icase, YES, EX_BPCHAR, TXT),
     RENEWED(12, "regexp_like", matches, YES, TXT, TXT),
     RENEWED(13, "regexp_like", matches, YES, TXT, TXT, TXT),
-    RENEWED(14, "substring", substring, TXT, TXT, TXT),
+    MATCH(14, "substring", substring, TXT, TXT, TXT),
     RENEWED(15, "regexp_substr", regexp_substr, TXT, TXT, TXT),
     RENEWED(16, "regexp_count", regexp_count, I4, TXT, TXT),
     RENEWED(17, "regexp_instr", regexp_instr, I4, TXT, TXT),
@@ -456,7 +459,8 @@ static const struct ex_func funcs[] = {
     FN(1420024, "similar_to_escape", similar_to_escape, TXT, TXT, TXT),
     FN_NULLS(
 	1623, "similar_escape", similar_to_escape, EX_IMMUTABLE, TXT, TXT, TXT),
-    PAIR(2074, 25, "substring", substring_similar, TXT, TXT, TXT, TXT),
+    FN_PAIR_IS(EX_CHECKS_LAST, 2074, 25, "substring", .fn = substring_similar,
+	TXT, TXT, TXT, TXT),
     PAIR(6255, 26, "regexp_count", regexp_count, I4, TXT, TXT, I4),
     PAIR(6256, 27, "regexp_count", regexp_count, I4, TXT, TXT, I4, TXT),
     PAIR(6258, 28, "regexp_instr", regexp_instr, I4, TXT, TXT, I4),

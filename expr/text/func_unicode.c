@@ -295,6 +295,7 @@ static const struct ex_func funcs[] = {
     FN(1714, "convert_from", convert_from, TXT, BYT, EX_NAME),
     FN(1717, "convert_to", convert_to, BYT, TXT, EX_NAME),
     FN_STABLE(1813, "convert", convert, BYT, BYT, EX_NAME, EX_NAME),
-    FN_STABLE(1713, "length", encoded_length, EX_INT4, BYT, EX_NAME),
+    FN_STABLE_IS(
+	EX_ROBUST, 1713, "length", encoded_length, EX_INT4, BYT, EX_NAME),
 };
 EX_FUNCS(ex_funcs_unicode);

@@ -111,15 +111,10 @@ gw_admit_statement(struct gw_portal *p)
 }
 
 struct err *
-gw_admit_builtin(void *session, struct arena *a, const char *name)
+gw_admit_builtin(void *session, struct arena *a, unsigned properties)
 {
 	struct gw_session *s = gw_session_of(session);
 
-	TRY(gw_speculation_admit(s, a, name));
-	if (!s->nesting.routine || !name)
-		return NULL;
-	return admit(s, a,
-	    strcmp(name, "nextval") == 0 ? SQL_ROUTINE_DRAWS
-					 : sql_builtin_effects(name),
-	    NULL);
+	TRY(gw_speculation_admit(s, a, properties));
+	return admit(s, a, sql_builtin_effects(properties), NULL);
 }

@@ -11,7 +11,8 @@ bool gw_predicts(const struct gw_session *s);
 /* These two return an error if the nested statement, or the volatile built-in
  * function, must not run. The second is ex_routines.admit. */
 struct err *gw_admit_statement(struct gw_portal *p);
-struct err *gw_admit_builtin(void *session, struct arena *a, const char *name);
+struct err *gw_admit_builtin(
+    void *session, struct arena *a, unsigned properties);
 /* Brackets a part of the innermost routine that is predicted to set no
  * parameter. */
 void gw_fix_settings(struct gw_session *s, bool fixed);

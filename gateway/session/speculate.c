@@ -1,6 +1,7 @@
 #include "gateway/session/speculate.h"
 
 #include "cluster/pending.h"
+#include "expr/property.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/session/sequence_guess.h"
@@ -82,21 +83,11 @@ gw_speculation_refused(const struct gw_session *s)
 }
 
 struct err *
-gw_speculation_admit(void *session, struct arena *a, const char *function)
+gw_speculation_admit(struct gw_session *s, struct arena *a, unsigned properties)
 {
-	static const char *const repeatable[] = {"nextval", "currval",
-	    "lastval", "random", "clock_timestamp", "timeofday",
-	    "gen_random_uuid", "pgcrypto.gen_random_uuid",
-	    "uuid-ossp.uuid_generate_v4", "pg_notify", NULL};
-	struct gw_session *s = gw_session_of(session);
-
-	if (!s->ops.guesses)
+	if (!s->ops.guesses || (properties & (EX_NO_EFFECT | EX_UNDOABLE) &&
+				   !s->nesting.speculation->steps->optional))
 		return NULL;
-	if (s->nesting.speculation->steps->optional)
-		function = NULL;
-	for (size_t i = 0; function && repeatable[i]; i++)
-		if (strcmp(function, repeatable[i]) == 0)
-			return NULL;
 	return gw_speculation_refuse(s, a);
 }
 

@@ -26,9 +26,9 @@ struct err *gw_speculation_refuse(struct gw_session *s, struct arena *a);
 /* Whether the running speculation was abandoned for such an action, or for an
  * unsupported statement. */
 bool gw_speculation_refused(const struct gw_session *s);
-/* This is ex_routines.admit. */
+/* Refuses a volatile built-in function whose call cannot be taken back. */
 struct err *gw_speculation_admit(
-    void *session, struct arena *a, const char *function);
+    struct gw_session *s, struct arena *a, unsigned properties);
 /* Refuses a routine that optional steps must not call. */
 struct err *gw_speculation_enter(
     struct gw_session *s, struct arena *a, const struct gw_activation *act);

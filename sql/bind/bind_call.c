@@ -1,4 +1,5 @@
 /* Calls of functions. */
+#include "expr/property.h"
 #include "expr/xml/xml.h"
 #include "sql/bind/bind_xml.h"
 #include "sql/bind/collate.h"
@@ -80,28 +81,16 @@ with_defaults(struct sql_bind *b, const struct ex_func *f, struct expr **given,
 	return args;
 }
 
-/* Whether the function runs nested statements, as a stored routine can. */
-static bool
-runs_statements(const struct ex_func *f)
-{
-	return f->volatility == EX_VOLATILE &&
-	       (strncmp(f->name, "lo_", 3) == 0 ||
-		   strcmp(f->name, "loread") == 0 ||
-		   strcmp(f->name, "lowrite") == 0 ||
-		   strcmp(f->name, "ts_stat") == 0 || f->ret == EX_XML);
-}
-
 /* After set_config, current_setting cannot be computed ahead of the rows.
  * Nor can the functions that tell whether the transaction has written. */
 static const struct ex_func *
 follow_settings(struct sql_bind *b, const struct ex_func *f)
 {
-	const bool follows_writes = f->volatility == EX_STABLE && !f->stored &&
-				    strstr(f->name, "_if_assigned");
+	const bool follows_writes =
+	    f->volatility == EX_STABLE && f->properties & EX_SEES_WRITES;
 	struct ex_func *late;
 
-	if (f->volatility == EX_VOLATILE || follows_writes)
-		b->effects |= sql_builtin_effects(f->name);
+	b->effects |= sql_builtin_effects(f->properties & ~(unsigned)EX_DRAWS);
 	if (!follows_writes && (!(b->effects & SQL_SETS_CONFIG) ||
 				   strcmp(f->name, "current_setting") != 0))
 		return f;
@@ -139,7 +128,7 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 	}
 	if (f->volatility == EX_VOLATILE)
 		sql_note_volatile(b);
-	b->calls_routines |= runs_statements(f);
+	b->calls_routines |= (f->properties & EX_RUNS_STATEMENTS) != 0;
 	*out = ex_call(b->arena, f, args, n);
 	(*out)->type = ret;
 	(*out)->position = position;

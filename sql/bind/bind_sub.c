@@ -1,5 +1,6 @@
 /* Binds subqueries in expressions. */
 #include "expr/array/array.h"
+#include "expr/property.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/operator.h"
 #include "sql/bind/value.h"
@@ -116,6 +117,7 @@ call_of(struct sql_bind *b, struct sql_sub *sub, struct expr *const *left,
 	    .args = {EX_ANY},
 	    .volatility =
 		x->volatile_ && x->n_captures ? EX_VOLATILE : EX_STABLE,
+	    .properties = EX_ROBUST,
 	    .fn = sql_run_subquery,
 	    .wants_call = true};
 	for (uint32_t i = 0; i < n; i++)

@@ -1,52 +1,15 @@
 /* Walking and rewriting bound expressions.  Trees may be deeper than a fiber's
  * stack could follow, so both keep their place in memory of their own. */
+#include "expr/property.h"
 #include "sql/bind/bind_int.h"
 
-#define LOCAL_DEPTH 32
-
 /* ---- looking ---- */
-
-struct look {
-	const struct expr *e;
-	uint32_t next;
-};
 
 bool
 sql_expr_any(const struct expr *e, bool (*fn)(const struct expr *e, void *arg),
     void *arg)
 {
-	struct look local[LOCAL_DEPTH], *stack = local;
-	struct arena *more = NULL;
-	uint32_t depth = 0, cap = LOCAL_DEPTH;
-	bool found = fn(e, arg);
-
-	local[0] = (struct look){e, 0};
-	for (depth = 1; !found && depth > 0;) {
-		struct look *top = &stack[depth - 1];
-		const struct expr *x;
-
-		if (top->next == top->e->n_args) {
-			depth--;
-			continue;
-		}
-		x = top->e->args[top->next++];
-		found = fn(x, arg);
-		if (x->n_args == 0)
-			continue;
-		if (depth == cap) {
-			struct look *grown;
-
-			if (!more)
-				more = arena_new(NULL, "walk");
-			cap *= 2;
-			grown = NEW_N(more, struct look, cap);
-			memcpy(grown, stack, depth * sizeof *grown);
-			stack = grown;
-		}
-		stack[depth++] = (struct look){x, 0};
-	}
-	arena_free(more);
-	return found;
+	return ex_any_node(e, fn, arg);
 }
 
 static bool

@@ -99,7 +99,7 @@ virtual_next(struct sql_node *n, struct val **row)
 	*row = NULL;
 	TRY(sql_tick(n->x));
 	if (!s->filled) {
-		TRY(ex_admit(n->x->env->ex, n->x->work, NULL));
+		TRY(ex_admit(n->x->env->ex, n->x->work, 0));
 		TRY(t->fill(t, n->x->env, n->x->src, n->x->work, &s->rows));
 		TRY(sql_work_check(n->x));
 		s->filled = true;

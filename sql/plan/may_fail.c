@@ -1,9 +1,6 @@
 /* Decides whether an expression can raise an error. A plan may evaluate only
  * those that cannot for rows that the query as written would not reach. */
-#include "expr/scalar/integer.h"
-#include "expr/search/search.h"
-#include "expr/text/collation.h"
-#include "expr/text/equality.h"
+#include "expr/property.h"
 #include "sql/exec/pushdown.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/fallible.h"
@@ -26,43 +23,10 @@ sql_is_one_of(const char *name, const char *names)
 	return false;
 }
 
-/* LIKE rejects a pattern that ends with the escape character. */
-static bool
-is_valid_pattern(const struct expr *e)
-{
-	const struct val *v = &e->u.con;
-
-	return e->node == EX_CONST &&
-	       (v->null || !v->u.s.len || v->u.s.p[v->u.s.len - 1] != '\\');
-}
-
-static bool
-call_may_fail(const struct expr *e)
-{
-	const struct ex_func *f = e->u.func;
-	const char *op;
-
-	if (f->stored || sql_sub_of(e) || f->volatility == EX_VOLATILE)
-		return true;
-	if (sql_behind_cast(e))
-		return e->type != EX_INT4 && e->type != EX_INT8 &&
-		       e->type != EX_NUMERIC && e->type != EX_TEXT;
-	op = sql_op_name(f);
-	if (!op)
-		return !sql_is_one_of(f->name, "lower upper starts_with");
-	if (ex_type_is_record(e->args[0]->type) || e->args[0]->type == EX_JSON)
-		return true;
-	if (sql_is_one_of(op, "= <> < <= > >= && @> <@ ? ?| ?& -> ->>"))
-		return false;
-	return !sql_is_one_of(op, "~~ ~~* !~~ !~~*") ||
-	       !is_valid_pattern(e->args[1]);
-}
-
 bool
 sql_node_may_fail(const struct expr *e)
 {
-	return e->node == EX_CALL ? call_may_fail(e)
-				  : e->node == EX_TYPMOD && e->typmod >= 0;
+	return !ex_node_is(e, EX_INFALLIBLE);
 }
 
 /* Follows an output of a query down to the columns of tables. */
@@ -168,67 +132,16 @@ sql_may_test_early(const struct sql_query *q, const struct expr *e)
 
 /* ---- failures that depend on ordinary values ---- */
 
-static bool
-is_moment(uint32_t type)
-{
-	return type == EX_DATE || type == EX_TIMESTAMP ||
-	       type == EX_TIMESTAMPTZ;
-}
-
-static bool
-is_fallible_operator(const struct expr *e, const char *op, bool overflows)
-{
-	if (sql_is_one_of(op, "+ - *"))
-		return e->type == EX_JSONB ||
-		       (overflows && ex_is_integer(e->type));
-	/* A bad constant fails for every row. */
-	if (sql_is_one_of(op, "/ % ~ ~* !~ !~*"))
-		return e->args[1]->node != EX_CONST;
-	return !sql_is_one_of(op, "|| & | #> #>> @@ << >> <<= >>=");
-}
-
-static bool
-is_fallible_node(const struct expr *e, void *overflows)
-{
-	const struct ex_func *f = e->u.func, *cast;
-	const char *op;
-
-	if (!e->n_args || !sql_node_may_fail(e) || sql_behind_cast(e))
-		return false;
-	if (e->node != EX_CALL)
-		return e->type == EX_NUMERIC;
-	if (sql_sub_of(e) || f->id == EX_FN_SEARCH_MATCH ||
-	    f->id == EX_FN_COLLATION_KEY || f->id == EX_FN_EQUALITY_KEY)
-		return false;
-	if (f->stored)
-		return true;
-	if ((op = sql_op_name(f)))
-		return is_fallible_operator(e, op, *(const bool *)overflows);
-	if (e->n_args == 1 &&
-	    ex_find_cast(e->args[0]->type, e->type, EX_EXPLICIT, &cast) &&
-	    cast == f)
-		return e->type != EX_TEXT && e->type != EX_VARCHAR &&
-		       !is_moment(e->args[0]->type);
-	if (sql_is_one_of(f->name, "date_part date_trunc extract timezone"))
-		return e->args[0]->node != EX_CONST;
-	if (sql_is_one_of(f->name, "split_part substr substring"))
-		return e->args[e->n_args - 1]->node != EX_CONST;
-	return !sql_is_one_of(f->name,
-	    "abs array_length btrim cardinality ceil char_length concat floor "
-	    "jsonb_typeof left length ltrim md5 position replace right round "
-	    "rtrim strpos to_tsvector unnest");
-}
-
 bool
 sql_is_fallible(const struct expr *e)
 {
-	return sql_expr_any(e, is_fallible_node, &(bool){true});
+	return !ex_tree_is(e, EX_RARELY_FAILS);
 }
 
 bool
 sql_is_fallible_in_join(const struct expr *e)
 {
-	return sql_expr_any(e, is_fallible_node, &(bool){false});
+	return !ex_tree_is(e, EX_RARELY_FAILS | EX_OVERFLOWS);
 }
 
 bool

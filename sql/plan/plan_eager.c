@@ -10,6 +10,7 @@
  * then has a state of its own, and the conditions choose one after the join. */
 #include <float.h>
 
+#include "expr/property.h"
 #include "expr/pushdown/groups.h"
 #include "expr/scalar/integer.h"
 #include "sql/plan/fallible.h"
@@ -48,20 +49,9 @@ struct eager {
 
 /* An argument is computed for rows that the join would drop, too. */
 static bool
-may_fail(const struct expr *e, void *arg)
+may_fail(const struct expr *e)
 {
-	const char *op;
-
-	(void)arg;
-	if (e->node != EX_CALL)
-		return e->node > EX_LEAST ||
-		       (e->node == EX_TYPMOD && e->typmod >= 0);
-	op = sql_op_name(e->u.func);
-	if (!op)
-		return !(e->type == EX_NUMERIC || e->type == EX_INT8) ||
-		       !sql_behind_cast(e);
-	return !(e->type == EX_BOOL && strchr("<=>", op[0])) &&
-	       !(e->type == EX_NUMERIC && strchr("+-*", op[0]));
+	return !ex_tree_is(e, EX_INFALLIBLE | EX_DIGIT_LIMIT);
 }
 
 static bool
@@ -221,10 +211,10 @@ state_column(struct eager *g, const struct ex_program_agg *c)
 	struct arena *a = g->x->arena;
 	uint32_t i = 0;
 
-	g->refused |= (c->filter && sql_expr_any(c->filter, may_fail, NULL)) ||
+	g->refused |= (c->filter && may_fail(c->filter)) ||
 		      g->n_aggs >= g->q->n_aggs + EXTRA_STATES_MAX;
 	for (uint32_t k = 0; k < c->n_args; k++)
-		g->refused |= sql_expr_any(c->args[k], may_fail, NULL);
+		g->refused |= may_fail(c->args[k]);
 	while (!g->refused && i < g->n_aggs && !is_same_call(&g->aggs[i], c))
 		i++;
 	if (i == g->n_aggs) {

@@ -1,6 +1,7 @@
 #include "sql/plan/simplify.h"
 
 #include "expr/lenient.h"
+#include "expr/property.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/quantified.h"
@@ -214,13 +215,6 @@ is_mixed(const struct expr *e, void *arg)
 	return sql_is_mixed(*(const struct sql_query **)arg, e);
 }
 
-static bool
-may_fail(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return sql_node_may_fail(e);
-}
-
 /* The planner takes an exposed AND or OR apart, so no operand may rely on
  * another to keep it from failing. */
 static bool
@@ -228,7 +222,7 @@ may_expose(const struct sql_query *q, const struct expr *e)
 {
 	if (!is_junction(e))
 		return !q || !sql_expr_any(e, is_mixed, &q);
-	return q ? sql_may_test_early(q, e) : !sql_expr_any(e, may_fail, NULL);
+	return q ? sql_may_test_early(q, e) : ex_tree_is(e, EX_INFALLIBLE);
 }
 
 static struct expr *

@@ -1,4 +1,5 @@
 /* Simple expressions: those that the evaluator can compute without a query. */
+#include "expr/property.h"
 #include "sql/bind/bind_int.h"
 #include "sql/plpgsql/program.h"
 #include "sql/routine/effects.h"
@@ -25,19 +26,6 @@ is_plain(const struct sql_prepared *pr)
 	       q->n_visible == 1;
 }
 
-/* These volatile functions change neither settings nor the catalog. */
-static bool
-is_harmless(const struct ex_func *f)
-{
-	static const char *const names[] = {
-	    "random", "clock_timestamp", "gen_random_uuid", "nextval"};
-
-	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-		if (strcmp(f->name, names[i]) == 0)
-			return true;
-	return false;
-}
-
 static struct expr *
 rewrite_ev(struct expr *e, void *arg)
 {
@@ -55,9 +43,10 @@ rewrite_ev(struct expr *e, void *arg)
 		r->out->mutable = true;
 		r->out->needs_snapshot |=
 		    e->u.func->stored && e->u.func->volatility == EX_STABLE;
-		r->out->has_effects |= e->u.func->stored ||
-				       (e->u.func->volatility == EX_VOLATILE &&
-					   !is_harmless(e->u.func));
+		r->out->has_effects |=
+		    e->u.func->stored ||
+		    (e->u.func->volatility == EX_VOLATILE &&
+			!(e->u.func->properties & (EX_NO_EFFECT | EX_DRAWS)));
 		return e;
 	}
 	for (uint32_t i = 0; i < e->n_args; i++)

@@ -10,6 +10,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "expr/property.h"
 #include "sql/access/need.h"
 #include "sql/parse/lex.h"
 #include "sql/partition/tree.h"
@@ -42,19 +43,13 @@ is_one_of(const char *name, const char *const *words)
 }
 
 unsigned
-sql_builtin_effects(const char *name)
+sql_builtin_effects(unsigned properties)
 {
-	static const char *const state[] = {
-	    "currval", "lastval", "setval", NULL};
-	static const char *const setters[] = {
-	    "set_config", "set_limit", "pg_trgm.set_limit", NULL};
-
-	if (is_one_of(name, setters))
-		return SQL_SETS_CONFIG;
-	if (strstr(name, "_to_xml") || strcmp(name, "ts_stat") == 0 ||
-	    strstr(name, "_if_assigned"))
-		return SQL_TOUCHES_TARGET;
-	return is_one_of(name, state) ? SQL_USES_SEQUENCE_STATE : 0;
+	return (properties & EX_SETS_CONFIG ? SQL_SETS_CONFIG : 0) |
+	       (properties & EX_SEES_WRITES ? SQL_TOUCHES_TARGET : 0) |
+	       (properties & EX_DRAWS ? SQL_ROUTINE_DRAWS : 0) |
+	       (properties & EX_USES_SEQUENCE_STATE ? SQL_USES_SEQUENCE_STATE
+						    : 0);
 }
 
 /* ---- finding objects ---- */
@@ -259,16 +254,17 @@ keyword_effects(const char *word, bool first)
 	    "insert", "update", "delete", "merge", "truncate", NULL};
 	static const char *const opaque[] = {"do", "fetch", "move", NULL};
 	static const char *const sets[] = {"set", "reset", NULL};
+	const unsigned properties = ex_properties_named(
+	    str_c(strcmp(word, "set_limit") ? word : "pg_trgm.set_limit"));
 
-	if (strcmp(word, "execute") == 0 || strstr(word, "_to_xml") ||
+	if (strcmp(word, "execute") == 0 ||
+	    (properties & EX_RUNS_QUERY) == EX_RUNS_QUERY ||
 	    (first && is_one_of(word, opaque)))
 		return SQL_ANY_EFFECT;
 	if (first && is_one_of(word, sets))
 		return SQL_SETS_CONFIG;
-	if (strcmp(word, "nextval") == 0)
-		return SQL_ROUTINE_DRAWS;
 	return is_one_of(word, writes) ? SQL_TOUCHES_TARGET
-				       : sql_builtin_effects(word);
+				       : sql_builtin_effects(properties);
 }
 
 /* A name or keyword of a body, with its surroundings. */

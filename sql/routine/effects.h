@@ -24,7 +24,7 @@ enum sql_effect {
 	(SQL_SETS_CONFIG | SQL_USES_SEQUENCE_STATE | SQL_TOUCHES_TARGET)
 
 /* Both return a set of sql_effect. */
-unsigned sql_builtin_effects(const char *name);
+unsigned sql_builtin_effects(unsigned properties);
 /* Covers the routines in `needs`, and those in the defaults and constraints of
  * the tables that are written. Their triggers are left to sql/trigger. */
 unsigned sql_routine_effects(

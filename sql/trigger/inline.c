@@ -5,6 +5,7 @@
  * one fails, or the row reaches another kind of statement, the interpreter
  * starts again with the unchanged row, and reports errors with their context.
  */
+#include "expr/property.h"
 #include "expr/record/record.h"
 #include "sql/bind/bind_int.h"
 #include "sql/plpgsql/program.h"
@@ -91,7 +92,7 @@ static bool
 is_nextval_ev(const struct expr *e, void *arg)
 {
 	(void)arg;
-	return e->node == EX_CALL && strcmp(e->u.func->name, "nextval") == 0;
+	return e->node == EX_CALL && e->u.func->properties & EX_DRAWS;
 }
 
 /* The expression over the function's variables; NULL if it is not simple, or if

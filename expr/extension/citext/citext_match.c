@@ -160,14 +160,15 @@ static const struct ex_set pieces = {open_rows, next_row, NULL};
 #define TXTS  EX_TEXT_ARRAY
 #define FIRST 2020100u
 #define LAST  2020199u
-#define LINE(n, name, body, ...)                                               \
+#define LINE_IS(is, n, name, body, ...)                                        \
 	{                                                                      \
 		FN_HEAD(FIRST + (n), "citext." name, __VA_ARGS__), body,       \
-		    .strict = true, .wants_call = true                         \
+		    .strict = true, .wants_call = true, .properties = is       \
 	}
-#define OPERATOR_FUNCS(n, name, body)                                          \
-	LINE(n, name, .fn = body, EX_BOOL, CI, CI),                            \
-	    LINE((n) + 1, name, .fn = body, EX_BOOL, CI, TXT)
+#define LINE(...) LINE_IS(0, __VA_ARGS__)
+#define OPERATOR_FUNCS(is, n, name, body)                                      \
+	LINE_IS(is, n, name, .fn = body, EX_BOOL, CI, CI),                     \
+	    LINE_IS(is, (n) + 1, name, .fn = body, EX_BOOL, CI, TXT)
 #define WITH_FLAGS(n, name, body, ...)                                         \
 	LINE(n, name, body, __VA_ARGS__),                                      \
 	    LINE((n) + 1, name, body, __VA_ARGS__, TXT)
@@ -176,14 +177,14 @@ static const struct ex_set pieces = {open_rows, next_row, NULL};
 	    OPERATOR_LINE(name, CI, TXT, FIRST + (n) + 1)
 
 static const struct ex_func funcs[] = {
-    OPERATOR_FUNCS(0, "texticlike", like),
-    OPERATOR_FUNCS(2, "texticnlike", not_like),
-    OPERATOR_FUNCS(4, "texticregexeq", matches),
-    OPERATOR_FUNCS(6, "texticregexne", not_matches),
-    OPERATOR_FUNCS(8, "citext_like", like),
-    OPERATOR_FUNCS(10, "citext_nlike", not_like),
-    OPERATOR_FUNCS(12, "citext_regexeq", matches),
-    OPERATOR_FUNCS(14, "citext_regexne", not_matches),
+    OPERATOR_FUNCS(EX_CHECKS_LIKE, 0, "texticlike", like),
+    OPERATOR_FUNCS(EX_CHECKS_LIKE, 2, "texticnlike", not_like),
+    OPERATOR_FUNCS(EX_CHECKS_LAST, 4, "texticregexeq", matches),
+    OPERATOR_FUNCS(EX_CHECKS_LAST, 6, "texticregexne", not_matches),
+    OPERATOR_FUNCS(EX_CHECKS_LIKE, 8, "citext_like", like),
+    OPERATOR_FUNCS(EX_CHECKS_LIKE, 10, "citext_nlike", not_like),
+    OPERATOR_FUNCS(EX_CHECKS_LAST, 12, "citext_regexeq", matches),
+    OPERATOR_FUNCS(EX_CHECKS_LAST, 14, "citext_regexne", not_matches),
     WITH_FLAGS(16, "regexp_match", .fn = regexp_match, TXTS, CI, CI),
     WITH_FLAGS(18, "regexp_matches", .set = &pieces, TXTS, CI, CI),
     WITH_FLAGS(20, "regexp_replace", .fn = regexp_replace, TXT, CI, CI, TXT),

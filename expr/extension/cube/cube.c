@@ -272,13 +272,13 @@ FORMULA(contained, ex_set_bool, encloses(args[1], args[0]))
 
 static const struct ex_func funcs[] = {
     EX_TYPE_IO("cube.cube_", C),
-    FN(CUBE_FN_OVERLAP, "cube.cube_overlap", overlap, EX_BOOL, C, C),
-    FN(CUBE_FN_CONTAINS, "cube.cube_contains", contains, EX_BOOL, C, C),
-    FN(CUBE_FN_CONTAINED, "cube.cube_contained", contained, EX_BOOL, C, C),
+    FN_SAFE(CUBE_FN_OVERLAP, "cube.cube_overlap", overlap, EX_BOOL, C, C),
+    FN_SAFE(CUBE_FN_CONTAINS, "cube.cube_contains", contains, EX_BOOL, C, C),
+    FN_SAFE(CUBE_FN_CONTAINED, "cube.cube_contained", contained, EX_BOOL, C, C),
     ORDER_FUNCS("cube.cube_", C, CUBE_FN_EQUAL, 2140204, 2140205, 2140206,
 	2140207, 2140208),
     FN(2140209, "cube.cube_cmp", ex_order_cmp, I4, C, C),
-    FN(2140210, "cube.cube_coord", coordinate, F8, C, I4),
+    FN_IS(EX_CHECKS_LAST, 2140210, "cube.cube_coord", coordinate, F8, C, I4),
     FN(2140211, "cube.cube_coord_llur", bound, F8, C, I4),
     FN(2140212, "cube.cube_distance", euclidean, F8, C, C),
     FN(2140213, "cube.distance_taxicab", taxicab, F8, C, C),

@@ -255,15 +255,19 @@ BODY(test_paths)
 	X(LQUERY, FIRST, "?~", "_ltq_extract_regex", PATHS, EX_LQUERY) \
 	X(LTXTQUERY, FIRST, "?@", "_ltxtq_extract_exec", PATHS, EX_LTXTQUERY)
 
-#define LINE(id, name, ...) \
-	{FN_HEAD(id, "ltree." name, __VA_ARGS__), \
+/* An array must have one dimension and no NULL. */
+#define PROPERTIES(left, right) \
+	((left) == PATH && (right) == PATH ? EX_SAFE : EX_ROBUST)
+#define LINE(is, id, name, ...) \
+	{FN_HEAD(id, "ltree." name, __VA_ARGS__), .properties = is, \
 	    .fn = test_paths, .strict = true, .wants_call = true},
 #define TEST(test, form, op, name, left, right) \
-	LINE(LT_ID(LT_##test, LT_##form), name, EX_BOOL, left, right) \
-	LINE(LT_ID(LT_##test, LT_##form) + NO_INDEX, name "_no_index", \
+	LINE(PROPERTIES(left, right), LT_ID(LT_##test, LT_##form), name, \
+	    EX_BOOL, left, right) \
+	LINE(0, LT_ID(LT_##test, LT_##form) + NO_INDEX, name "_no_index", \
 	    EX_BOOL, left, right)
 #define SEARCH(test, form, op, name, left, right) \
-	LINE(LT_ID(LT_##test, LT_##form), name, PATH, left, right)
+	LINE(0, LT_ID(LT_##test, LT_##form), name, PATH, left, right)
 #define OPERATOR(test, form, op, name, left, right) \
 	{op, left, right, LT_ID(LT_##test, LT_##form)},
 #define SYNONYM(test, form, op, name, left, right) \

@@ -178,7 +178,8 @@ BODY(show_trgm)
 #define TESTS(m, name)                                                         \
 	{HEAD(REACHES_SETTING, m, "pg_trgm." name "_op", reaches, EX_BOOL,     \
 	     EX_TEXT, EX_TEXT),                                                \
-	    .volatility = EX_STABLE, .specialize = with_threshold},            \
+	    .volatility = EX_STABLE, .specialize = with_threshold,             \
+	    .properties = EX_CHECKS_LAST},                                     \
 	{                                                                      \
 		HEAD(REACHES, m, "skaidb." name "_at_least", reaches, EX_BOOL, \
 		    EX_TEXT, EX_TEXT, EX_FLOAT8)                               \
@@ -202,7 +203,8 @@ static const struct ex_func funcs[] = {
     TESTS(STRICT_FLIPPED, "strict_word_similarity_commutator"),
     FN(2030040, "pg_trgm.show_trgm", show_trgm, EX_TEXT_ARRAY, EX_TEXT),
     FN_STABLE(2030041, "pg_trgm.show_limit", limit, EX_FLOAT4),
-    FN_VOLATILE(2030042, "pg_trgm.set_limit", limit, EX_FLOAT4, EX_FLOAT4),
+    FN_VOLATILE_IS(EX_SETS_CONFIG, 2030042, "pg_trgm.set_limit", limit,
+	EX_FLOAT4, EX_FLOAT4),
 };
 
 #define OPERATORS(m, test, distance)                                           \

@@ -101,7 +101,8 @@ static const struct ex_func funcs[] = {
     FN(1474003, "pgcrypto.hmac", hmac, EX_BYTEA, EX_BYTEA, EX_BYTEA, EX_TEXT),
     FN_VOLATILE(1474004, "pgcrypto.gen_random_bytes", gen_random_bytes,
 	EX_BYTEA, EX_INT4),
-    FN_VOLATILE(1474005, "pgcrypto.gen_random_uuid", ex_uuid_random, EX_UUID),
+    FN_VOLATILE_IS(EX_NO_EFFECT, 1474005, "pgcrypto.gen_random_uuid",
+	ex_uuid_random, EX_UUID),
 };
 static EX_FUNCS(area);
 

@@ -90,7 +90,8 @@ static const struct ex_func funcs[] = {
     FN_VOLATILE(1474025, "uuid-ossp.uuid_generate_v1", uuid_timed, EX_UUID),
     FN_VOLATILE(1474026, "uuid-ossp.uuid_generate_v1mc", uuid_timed, EX_UUID),
     NAMED(1474027, "uuid-ossp.uuid_generate_v3", uuid_md5),
-    FN_VOLATILE(1474028, "uuid-ossp.uuid_generate_v4", ex_uuid_random, EX_UUID),
+    FN_VOLATILE_IS(EX_NO_EFFECT, 1474028, "uuid-ossp.uuid_generate_v4",
+	ex_uuid_random, EX_UUID),
     NAMED(1474029, "uuid-ossp.uuid_generate_v5", uuid_sha1),
 };
 static EX_FUNCS(area);

@@ -73,7 +73,8 @@ static const struct ex_set channels = {channels_open, channels_next, NULL};
 static const struct ex_func funcs[] = {
     {FN_HEAD(3035, "pg_listening_channels", EX_TEXT), .set = &channels,
 	.strict = true, .volatility = EX_STABLE},
-    FN_NULLS(3036, "pg_notify", notify, EX_VOLATILE, EX_VOID, EX_TEXT, EX_TEXT),
+    {FN_HEAD(3036, "pg_notify", EX_VOID, EX_TEXT, EX_TEXT), .fn = notify,
+	.volatility = EX_VOLATILE, .properties = EX_UNDOABLE},
     FN_VOLATILE(3296, "pg_notification_queue_usage", queue_usage, EX_FLOAT8),
 };
 GW_FUNCTIONS(notify);

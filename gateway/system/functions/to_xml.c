@@ -275,7 +275,8 @@ BODY(refuse)
 #define NAMES "nulls", "tableforest", "targetns"
 #define HEAD(id, name, body, ...)                                              \
 	FN_HEAD(id, name, EX_XML, __VA_ARGS__), .fn = body, .strict = true,    \
-						.volatility = EX_VOLATILE
+						.volatility = EX_VOLATILE,     \
+						.properties = EX_RUNS_QUERY
 #define OF(id, name, body, type, arg)                                          \
 	{                                                                      \
 		HEAD(id, name, body, type, TYPES), FN_NAMES(arg, NAMES)        \

@@ -107,6 +107,7 @@ static const struct ex_set statistics = {stat_open, stat_next, NULL};
 
 #define STAT_ROWS                                                              \
 	.set = &statistics, .strict = true, .volatility = EX_VOLATILE,         \
+	.properties = EX_RUNS_QUERY,                                           \
 	FN_COLUMNS({"word", EX_TEXT, -1}, {"ndoc", EX_INT4, -1},               \
 	    {"nentry", EX_INT4, -1})
 static const struct ex_func funcs[] = {

@@ -122,12 +122,13 @@ BODY(xid_age)
 
 static const struct ex_func funcs[] = {
     FN_STABLE(5059, "pg_current_xact_id", xact_id, EX_XID8),
-    FN_STABLE(
-	5060, "pg_current_xact_id_if_assigned", xact_id_if_assigned, EX_XID8),
+    FN_STABLE_IS(EX_SEES_WRITES, 5060, "pg_current_xact_id_if_assigned",
+	xact_id_if_assigned, EX_XID8),
     FN_STABLE(5061, "pg_current_snapshot", current_snapshot, EX_PG_SNAPSHOT),
     FN_VOLATILE(5066, "pg_xact_status", xact_status, EX_TEXT, EX_XID8),
     FN_STABLE(2943, "txid_current", xact_id, EX_INT8),
-    FN_STABLE(3348, "txid_current_if_assigned", xact_id_if_assigned, EX_INT8),
+    FN_STABLE_IS(EX_SEES_WRITES, 3348, "txid_current_if_assigned",
+	xact_id_if_assigned, EX_INT8),
     FN_STABLE(
 	2944, "txid_current_snapshot", current_snapshot, EX_TXID_SNAPSHOT),
     FN_VOLATILE(3360, "txid_status", xact_status, EX_TEXT, EX_INT8),

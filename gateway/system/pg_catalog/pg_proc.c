@@ -1,5 +1,6 @@
 /* pg_proc, pg_aggregate, pg_operator, pg_cast and pg_language. */
 #include "expr/agg/agg.h"
+#include "expr/property.h"
 #include "expr/scalar/reg.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/system/pg_catalog/class.h"
@@ -82,6 +83,7 @@ emit_function(struct gw_fill *f, const struct ex_func *func)
 	begin_routine(f, func->id, dot ? dot + 1 : func->name,
 	    o ? o->u.extension.schema : schema, 'f');
 	gw_set_int(f, "prorows", func->set ? SET_ROWS : 0);
+	gw_set_bool(f, "proleakproof", func->properties & EX_LEAKPROOF);
 	gw_set_bool(f, "proisstrict", func->strict);
 	gw_set_bool(f, "proretset", func->set != NULL);
 	gw_set_char(f, "provolatile", volatility[func->volatility]);

@@ -41,3 +41,12 @@ DROP VIEW found;
 DROP EXTENSION intarray;
 DROP EXTENSION intarray CASCADE;
 SELECT ARRAY[4, NULL] @> ARRAY[4];
+
+-- Operators that reject some values do not see hidden rows.
+create extension if not exists intarray;
+create table mixed (id int primary key, tags int[], docs json[]);
+insert into mixed values (1, '{1}', '{}'), (2, '{NULL}', '{1}');
+create function shown(i int) returns bool stable language plpgsql as $$begin return i = 1; end$$;
+create view some_rows with (security_barrier) as select * from mixed where shown(id);
+select id from some_rows where tags @> '{1}';
+select id from some_rows where docs <> '{1}';

@@ -697,6 +697,13 @@ gw_objects_unlock_at(struct gw_object_locks *l, uint32_t depth,
 }
 
 bool
+gw_objects_can_rewind(const struct gw_object_locks *l, uint32_t depth)
+{
+	return !l || depth >= l->n_frames ||
+	       map_count(l->frames[depth].tallies) < TALLIES_MAX;
+}
+
+bool
 gw_objects_rewind(struct gw_object_locks *l, uint32_t depth)
 {
 	struct str key;
@@ -705,7 +712,7 @@ gw_objects_rewind(struct gw_object_locks *l, uint32_t depth)
 
 	if (!l || depth >= l->n_frames)
 		return true;
-	if (map_count(l->frames[depth].tallies) >= TALLIES_MAX)
+	if (!gw_objects_can_rewind(l, depth))
 		return false;
 	while (map_next(l->frames[depth].tallies, &at, &key, &value)) {
 		struct tally *t = value;

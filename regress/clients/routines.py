@@ -260,6 +260,41 @@ def raise_log_and_debug_follow_client_min_messages() -> None:
               levels)
 
 
+def while_replaced(sql: str, body: str) -> list:
+    """Runs sql, and gives rt_late() this body while rt_gate(2) waits."""
+    holder, c = w.Conn(), w.Conn()
+    late = """create or replace function rt_late() returns int
+        language plpgsql as $$ begin %s; end $$"""
+    run(holder, late % "return 0")
+    run(holder, """create or replace function rt_gate(g int) returns int
+        language plpgsql as $$ begin
+            if g < 2 then return 0; end if;
+            perform pg_advisory_xact_lock(61);
+            return (select rt_late());
+        end $$; select pg_advisory_lock(61)""")
+    send(c, sql, "Lock")
+    run(holder, late % body)
+    run(holder, "select pg_advisory_unlock(61)")
+    answer = c.until_ready()
+    check(not w.error(answer), sql, w.error(answer))
+    return answer
+
+
+@claim
+def a_function_that_is_replaced_midway_fails_no_statement() -> None:
+    run(admin, "create table rt_seen (id int primary key, n int)")
+    answer = while_replaced("""insert into rt_seen
+        select g, rt_gate(g) from generate_series(1, 3) g returning n""",
+                            "return (select count(*) from rt_seen)")
+    equal(w.rows(answer), [[b"0"], [b"1"], [b"2"]])
+    equal(w.types(answer).count("N"), 0, "warnings after a restart")
+    answer = while_replaced("""do $$ declare r record; begin
+        for r in select g, current_setting('timezone')
+            from generate_series(1, 30) g loop perform rt_gate(r.g); end loop;
+        end $$""", "set my.late = 1; return 0")
+    equal(w.types(answer).count("N"), 1, "warnings without a restart")
+
+
 @claim
 def a_large_volatile_operand_is_computed_for_each_comparison() -> None:
     run(admin, "create sequence rt_draw")

@@ -23,7 +23,7 @@ struct search {
 	const struct cl_object **found;
 	uint32_t n, cap;
 	struct map *seen;
-	bool any_schema; /* a routine may have changed the search path */
+	bool any_schema; /* a routine may have a search path of its own */
 	bool any_volatile;
 	bool callees_reached, domains_reached;
 	/* The text is expected only to compute. If it `acts` instead, the
@@ -228,44 +228,7 @@ reach_callees(struct search *s)
 			reach_routine(s, o->u.cast.function.routine);
 }
 
-/* `word` starts a statement. */
-static void
-reach_event_triggers(struct search *s, const char *word)
-{
-	static const char *const ddl[] = {"create", "alter", "drop", "comment",
-	    "grant", "revoke", "refresh", NULL};
-	const struct cl_object *o;
-
-	if (!is_one_of(word, ddl))
-		return;
-	for (size_t at = 0;
-	     (o = cl_each(s->env->catalog, CL_EVENT_TRIGGER, &at));)
-		if (o->u.event_trigger.database == s->env->database)
-			reach_routine(s, o->u.event_trigger.routine);
-}
-
 /* ---- their effects ---- */
-
-/* `first`: a statement may start with this word. */
-static unsigned
-keyword_effects(const char *word, bool first)
-{
-	static const char *const writes[] = {
-	    "insert", "update", "delete", "merge", "truncate", NULL};
-	static const char *const opaque[] = {"do", "fetch", "move", NULL};
-	static const char *const sets[] = {"set", "reset", NULL};
-	const unsigned properties = ex_properties_named(
-	    str_c(strcmp(word, "set_limit") ? word : "pg_trgm.set_limit"));
-
-	if (strcmp(word, "execute") == 0 ||
-	    (properties & EX_RUNS_QUERY) == EX_RUNS_QUERY ||
-	    (first && is_one_of(word, opaque)))
-		return SQL_ANY_EFFECT;
-	if (first && is_one_of(word, sets))
-		return SQL_SETS_CONFIG;
-	return is_one_of(word, writes) ? SQL_TOUCHES_TARGET
-				       : sql_builtin_effects(properties);
-}
 
 /* A name or keyword of a body, with its surroundings. */
 struct word {
@@ -274,6 +237,63 @@ struct word {
 	const char *name;
 	bool first; /* a statement may start with it */
 };
+
+/* Whether SET, RESET or a call that sets a parameter may change what names
+ * mean.
+ */
+static bool
+may_set_path(struct arena *a, const struct word *w)
+{
+	static const char *const path[] = {"search_path", "schema", "role",
+	    "authorization", "session_authorization", "all", NULL};
+	struct sql_lexer lexer = {w->text, w->after.end};
+	struct sql_token t = w->after;
+	const bool is_call = sql_token_is_char(w->text, t, '(');
+
+	while (sql_token_is_char(w->text, t, '(') ||
+	       sql_token_is_word(w->text, t, "local") ||
+	       sql_token_is_word(w->text, t, "session"))
+		t = sql_lex_next(&lexer);
+	if (t.kind != (is_call ? SQL_TOK_STRING : SQL_TOK_WORD))
+		return true;
+	if (is_call)
+		t = (struct sql_token){SQL_TOK_WORD, t.start + 1, t.end - 1};
+	return is_one_of(sql_token_name(a, w->text, t), path);
+}
+
+/* Whether the word starts a statement that runs code which the text does not
+ * show. DDL fires event triggers, and changes what later names mean. */
+static bool
+is_opaque(const struct word *w)
+{
+	static const char *const verbs[] = {"do", "fetch", "move", "create",
+	    "alter", "drop", "grant", "revoke", "refresh", NULL};
+
+	if (strcmp(w->name, "comment") == 0)
+		return w->first && sql_token_is_word(w->text, w->after, "on");
+	return strcmp(w->name, "execute") == 0 ||
+	       (w->first && is_one_of(w->name, verbs));
+}
+
+static unsigned
+word_effects(struct arena *a, const struct word *w)
+{
+	static const char *const writes[] = {
+	    "insert", "update", "delete", "merge", "truncate", NULL};
+	static const char *const sets[] = {"set", "reset", NULL};
+	const unsigned properties = ex_properties_named(str_c(w->name));
+
+	if (is_opaque(w) || (properties & EX_RUNS_QUERY) == EX_RUNS_QUERY)
+		return SQL_ANY_EFFECT;
+	if (properties & EX_SETS_CONFIG ||
+	    (w->first && is_one_of(w->name, sets)))
+		return may_set_path(a, w) ? SQL_ANY_EFFECT : SQL_SETS_CONFIG;
+	/* pg_trgm's function is registered under a qualified name. */
+	if (strcmp(w->name, "set_limit") == 0)
+		return SQL_SETS_CONFIG;
+	return is_one_of(w->name, writes) ? SQL_TOUCHES_TARGET
+					  : sql_builtin_effects(properties);
+}
 
 /* Whether the word suggests that a PL/pgSQL body does more than to compute.
  * `begun`: the declarations have ended. */
@@ -314,8 +334,6 @@ visit_text(struct search *s, struct str text)
 	    .text = text, .before.kind = SQL_TOK_END, .first = true};
 	bool begun = false;
 
-	s->any_schema |= text.len && memmem(text.p, text.len, "search_path",
-					 strlen("search_path"));
 	for (w.token = sql_lex_next(&lexer);
 	     w.token.kind != SQL_TOK_END && !s->acts;
 	     w.before = w.token, w.token = w.after) {
@@ -334,13 +352,11 @@ visit_text(struct search *s, struct str text)
 			continue;
 		}
 		w.name = sql_token_name(s->arena, text, w.token);
-		s->effects |= keyword_effects(w.name, w.first);
+		s->effects |= word_effects(s->arena, &w);
 		s->notifies |= sql_token_is_word(text, w.before, "raise") &&
 			       is_one_of(w.name, levels);
 		s->acts = s->only_computes && word_acts(s, &w, begun);
 		reach_name(s, qualifier, str_c(w.name));
-		if (w.first)
-			reach_event_triggers(s, w.name);
 		w.first = is_one_of(w.name, openers);
 		begun |= strcmp(w.name, "begin") == 0;
 	}
@@ -394,7 +410,6 @@ static void
 visit(struct search *s, const struct cl_object *o)
 {
 	if (o->kind == CL_ROUTINE) {
-		s->any_schema |= o->u.routine.settings.len > 0;
 		s->any_volatile |= o->u.routine.volatility == CL_VOLATILE;
 		reach_stored(s, &o->u.routine.body, true);
 		visit_text(s, o->u.routine.body.text);
@@ -436,6 +451,14 @@ complete(struct search *s)
 	if (mutate("effects_unpredicted") && !s->env->no_predictions)
 		s->effects = s->n = 0;
 	for (uint32_t i = 0; i < s->n; i++) {
+		const struct cl_object *o = s->found[i];
+
+		/* Its path also applies to callees that were visited before. */
+		if (!s->any_schema && o->kind == CL_ROUTINE &&
+		    o->u.routine.settings.len) {
+			s->any_schema = true;
+			i = 0;
+		}
 		visit(s, s->found[i]);
 		while (s->effects & SQL_TOUCHES_TARGET && written <= i)
 			visit_written(s, s->found[written++]);

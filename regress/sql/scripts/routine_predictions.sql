@@ -93,3 +93,38 @@ begin
   raise notice 'the last row has %', r.s;
 end$$;
 drop event trigger on_ddl;
+
+-- Statements that cannot restart: a loop that creates its callee, and COPY.
+do $$
+declare r record;
+begin
+  for r in select g, current_setting('my.last') s from generate_series(1, 80) g loop
+    if r.g = 1 then
+      create function made() returns text language sql as 'select set_config(''my.last'', ''7'', false)';
+      perform made();
+    end if;
+  end loop;
+  raise notice 'the last row has %', r.s;
+end$$;
+create sequence turn;
+create function so_far() returns bigint language plpgsql as
+  $$begin return (select count(*) from t); end$$;
+create function widened() returns bigint language plpgsql as
+  $$begin perform widen(); return so_far(); end$$;
+create table far.t (id int primary key, n bigint default case nextval('turn') % 2 when 0 then widened() end);
+copy far.t (id) from stdin;
+1
+2
+\.
+select * from far.t order by id;
+drop table far.t;
+create function own_path() returns bigint language plpgsql set search_path = far, public as
+  $$begin return so_far(); end$$;
+create function either() returns bigint language plpgsql as
+  $$begin if false then return so_far(); end if; return own_path(); end$$;
+create table far.t (id int primary key, n bigint default case nextval('turn') % 2 when 0 then either() end);
+copy far.t (id) from stdin;
+1
+2
+\.
+select * from far.t order by id;

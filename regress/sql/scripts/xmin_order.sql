@@ -12,6 +12,25 @@ with v as (table versions union all table versions) select id from v where 5 < v
 select t.id from t join versions v on v.version > t.id;
 update t set id = 2 where xmin::text::bigint > 5;
 delete from t where xmin::text::bigint > any (array[5]);
+table versions union all table versions order by version;
+select row_number() over (order by version) from versions;
+select max(version) over () from versions;
+select lag(version) over (order by id) < 5 from versions;
+select id from (select *, count(*) over () from versions) v where version > 5;
+select array_agg(id order by version) from versions;
+select 5 < (select version from versions);
+select 5 < all (select version from versions);
+select id from versions where version > any (select id from t);
+select id from versions v where exists (select from t where t.id < v.version);
+select id from t, lateral (select xmin::text::bigint n) l where n > 5;
+select id from versions where version <@ int8range(5, null);
+select id from t where lpad(xmin::text, 10, '0') > '5';
+select txid_visible_in_snapshot(version, txid_current_snapshot()) from versions;
+select pg_xact_status(xmin::text::xid8) from t;
+create function number(x xid) returns bigint language plpgsql as $$begin return x::text; end$$;
+select id from t where number(xmin) > 5;
+create function newer(x xid) returns bool language plpgsql as $$begin return x::text::bigint > 5; end$$;
+select id from t where newer(xmin);
 
 -- Equality, age() and the catalogs are not affected.
 select version from versions \gset
@@ -19,3 +38,9 @@ select id from t where xmin::text::bigint = :version and id > 0;
 select id from versions where version <> 0 and version in (1, :version) order by id;
 select id from t where age(xmin) > 0 and length(xmin::text) > 0 order by age(xmin);
 select count(*) from pg_class where relname = 't' and xmin::text::bigint > 0;
+select count(*) over (partition by version), count(version) over () > 0, lag(version) over (order by id) = version from versions;
+select count(distinct version), length(md5(string_agg(version::text, ',' order by version::text))) from versions;
+select id from t where number(xmin) in (select version from versions) and (select count(version) from versions) > 0;
+prepare save as update t set id = 2 where id > 0 and xmin = $1 returning id;
+execute save(:'version');
+execute save(:'version');

@@ -499,7 +499,7 @@ sql_plan_root(struct sql_exec *x, struct sql_node **out)
 	const struct sql_plan *p = x->plan;
 
 	TRY(p->change ? sql_change_node(x, p->change, out)
-		      : sql_plan_query(x, p->query, out));
+		      : sql_query_node(x, p->query, out));
 	*out = sql_statement_node(x, *out);
 	return NULL;
 }

@@ -1,14 +1,9 @@
-/* Runs: their memory, folding, and the node that is pulled. */
+/* Runs: their memory, and the node that is pulled. */
 #include "base/arena_room.h"
-#include "expr/fold.h"
-#include "sql/bind/match.h"
+#include "sql/exec/build.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
-#include "sql/explain/conceal.h"
-#include "sql/plan/timing.h"
 #include "sql/routine/effects.h"
-
-#define TICKS 16
 
 void *
 sql_node_new(struct sql_exec *x, size_t size, const char *title,
@@ -55,78 +50,7 @@ sql_node_prop(struct sql_node *n, const char *name, const char *text)
 	return *at;
 }
 
-struct ex_ctx
-sql_ctx(const struct sql_exec *x, struct arena *a, const struct val *row,
-    uint32_t n)
-{
-	return (struct ex_ctx){
-	    .arena = a,
-	    .env = x->env->ex,
-	    .row = row,
-	    .n_row = n,
-	    .params = x->params,
-	    .n_params = x->n_params,
-	    .executor = (void *)(uintptr_t)x,
-	};
-}
-
-/* ---- folding ---- */
-
-static struct expr *
-fold(struct sql_exec *x, struct expr *e, bool settings_vary)
-{
-	struct ex_ctx ctx = sql_ctx(x, x->arena, NULL, 0);
-
-	if (e->node == EX_COLUMN || e->node == EX_CONST)
-		return e;
-	/* A subquery runs when its value is needed, not before. */
-	ctx.executor = NULL;
-	if (x->explain && x->plan->nested.n_slots)
-		e = sql_sample_slots(x, e);
-	if (x->concealed)
-		e = sql_conceal_calls(x, e);
-	e = settings_vary ? ex_fold_invariant(&ctx, e) : ex_fold(&ctx, e);
-	return x->plan->nested.n_searches ? sql_fold_searches(x, e) : e;
-}
-
-struct expr *
-sql_fold(struct sql_exec *x, struct expr *e)
-{
-	return fold(x, e, x->plan->settings_vary);
-}
-
-struct expr *
-sql_fold_now(struct sql_exec *x, struct expr *e)
-{
-	return fold(x, e, false);
-}
-
-bool
-sql_filters_vary(const struct sql_plan *p)
-{
-	return p->effects & SQL_OTHERS_SET_CONFIG &&
-	       !(p->effects & SQL_SETS_CONFIG);
-}
-
-struct expr *
-sql_fold_condition(struct sql_exec *x, struct expr *e)
-{
-	return fold(x, e,
-	    x->plan->effects & SQL_SETS_CONFIG || sql_filters_vary(x->plan));
-}
-
 /* ---- limits ---- */
-
-struct err *
-sql_tick(struct sql_exec *x)
-{
-	/* A few large rows take as long as many small ones. */
-	guard_poll();
-	if ((++x->ticks % TICKS && guard_state.ticks_seen < 2) || !x->src ||
-	    !x->src->ops->check)
-		return NULL;
-	return x->src->ops->check(x->src, x->arena);
-}
 
 struct err *
 sql_work_check(struct sql_exec *x)
@@ -182,6 +106,7 @@ sql_exec_new(struct arena *a, const struct sql_env *env,
 	x->env = env;
 	x->plan = plan;
 	x->src = src;
+	x->services = &sql_executor_services;
 	if (src && observes_batches(plan))
 		src->stepwise = true;
 	x->n_params = plan->n_params + plan->nested.n_slots;
@@ -206,7 +131,5 @@ sql_exec_close(struct sql_exec *x)
 	sql_close_nodes(x);
 	if (x->src && x->src->run == x)
 		x->src->run = NULL;
-	if (x->parent)
-		arena_free(x->work);
 	arena_free(x->arena);
 }

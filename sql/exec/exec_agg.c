@@ -14,12 +14,13 @@
 #include <stdlib.h>
 
 #include "sql/exec/batch/lookahead.h"
-#include "sql/exec/ordered.h"
+#include "sql/exec/build.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/hasher.h"
 #include "sql/exec/spill/sorter.h"
 #include "sql/exec/spill/temp.h"
 #include "sql/plan/methods.h"
+#include "sql/plan/pushdown.h"
 
 enum strategy { SINGLE, HASHED, SORTED };
 
@@ -716,12 +717,6 @@ plan_sets(struct agg *g)
 	g->n_sets = 1;
 }
 
-static bool
-is_partial(const struct sql_agg_call *c)
-{
-	return ex_agg_is_partial(c->agg) && !c->n_order;
-}
-
 /* Whether the call has DISTINCT, and the order of its input does not matter. */
 static bool
 hashes_distinct(const struct sql_agg_call *c)
@@ -745,16 +740,17 @@ choose_strategy(const struct agg *g)
 		return SINGLE;
 	for (uint32_t i = 0; i < q->n_aggs && !g->combines; i++)
 		if (q->aggs[i].agg->kind != EX_AGG_GROUPING &&
-		    !is_partial(&q->aggs[i]) && !hashes_distinct(&q->aggs[i]))
+		    !sql_call_is_partial(&q->aggs[i]) &&
+		    !hashes_distinct(&q->aggs[i]))
 			return SORTED;
 	return may_hash(g) ? HASHED : SORTED;
 }
 
 static void
-explain(struct agg *g)
+explain(struct agg *g, const struct sql_query *q)
 {
 	struct arena *a = g->node.x->arena;
-	const struct sql_query *q = g->query;
+	struct buf runs = {.arena = a};
 
 	for (uint32_t k = 0; k < g->n_sets && (q->n_groups || g->n_sets > 1);
 	     k++) {
@@ -769,12 +765,19 @@ explain(struct agg *g)
 		sql_node_prop(
 		    &g->node, "Group Key", s->n ? buf_cstr(&b) : "()");
 	}
+	for (uint32_t i = 0; i < g->n_run_keys; i++)
+		buf_printf(&runs, "%s%s", i ? ", " : "",
+		    sql_expr_text(a, q, g->run_keys[i], false));
+	if (runs.len)
+		sql_node_prop(&g->node, "Presorted Key", buf_cstr(&runs));
 }
 
-static struct sql_node *
-agg_node(struct sql_exec *x, const struct sql_query *q, struct sql_node *child,
-    bool combines)
+struct sql_node *
+sql_build_agg(const struct sql_plan_node *plan, struct sql_node *child)
 {
+	const struct sql_query *q = plan->query;
+	bool combines = plan->u.agg.combines;
+	struct sql_exec *x = child->x;
 	static const char *const titles[][2] = {
 	    [SINGLE] = {"Aggregate", "Finalize Aggregate"},
 	    [HASHED] = {"HashAggregate", "Finalize HashAggregate"},
@@ -784,7 +787,11 @@ agg_node(struct sql_exec *x, const struct sql_query *q, struct sql_node *child,
 	g->query = q;
 	g->combines = combines;
 	g->child_width = q->width;
+	g->run_keys = plan->u.agg.run_keys;
+	g->n_run_keys = plan->u.agg.n_run_keys;
 	if (!combines) {
+		child =
+		    sql_lookahead_groups(child, q, g->run_keys, g->n_run_keys);
 		g->groups = fold_all(x, q->groups, q->n_groups);
 		sql_expand_sets(
 		    x, &child, &g->child_width, g->groups, q->n_groups);
@@ -797,10 +804,14 @@ agg_node(struct sql_exec *x, const struct sql_query *q, struct sql_node *child,
 		g->calls[i].hashes = g->strategy != SORTED && may_hash(g) &&
 				     hashes_distinct(&q->aggs[i]);
 	g->node.title = titles[g->strategy][combines];
+	if (plan->u.agg.complete) {
+		g->strategy = SINGLE;
+		g->node.title = "GroupAggregate";
+	}
 	g->tuple = NEW_N(x->arena, struct val, g->width + 1);
 	g->row = NEW_N(x->arena, struct val, q->n_aggs + q->n_groups + 1);
 	if (x->plan->explain)
-		explain(g);
+		explain(g, plan->u.agg.named);
 	return &g->node;
 }
 
@@ -808,55 +819,5 @@ struct sql_node *
 sql_agg_node(
     struct sql_exec *x, const struct sql_query *q, struct sql_node *child)
 {
-	return agg_node(x, q, sql_lookahead_groups(child, q, NULL, 0), false);
-}
-
-struct sql_node *
-sql_agg_runs_node(struct sql_exec *x, const struct sql_query *q,
-    struct sql_node *child, struct expr **keys, uint32_t n, bool complete)
-{
-	struct agg *g = (struct agg *)(void *)agg_node(
-	    x, q, sql_lookahead_groups(child, q, keys, n), false);
-	struct buf b = {.arena = x->arena};
-
-	ASSERT(n && q->n_groups && !q->n_sets);
-	g->run_keys = keys;
-	g->n_run_keys = n;
-	if (complete) {
-		g->strategy = SINGLE;
-		g->node.title = "GroupAggregate";
-	}
-	if (!x->plan->explain)
-		return &g->node;
-	for (uint32_t i = 0; i < n; i++)
-		buf_printf(&b, "%s%s", i ? ", " : "",
-		    sql_expr_text(x->arena, q, keys[i], false));
-	sql_node_prop(&g->node, "Presorted Key", buf_cstr(&b));
-	return &g->node;
-}
-
-/* Whether each page of the query's only scan gives the call its rows in order,
- * and no two partial groups that are combined interleave. */
-static bool
-has_scan_order(const struct sql_query *q, const struct sql_agg_call *c)
-{
-	return c->n_order && c->order[0].implied && q->n_rels == 1 &&
-	       !q->n_sets;
-}
-
-bool
-sql_agg_is_partial(const struct sql_query *q)
-{
-	for (uint32_t i = 0; i < q->n_aggs; i++)
-		if (!is_partial(&q->aggs[i]) && !has_scan_order(q, &q->aggs[i]))
-			return false;
-	return true;
-}
-
-struct sql_node *
-sql_agg_combine_node(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node *child)
-{
-	ASSERT(sql_agg_is_partial(q));
-	return agg_node(x, q, child, true);
+	return sql_build_agg(sql_agg_plan(x, q, NULL), child);
 }

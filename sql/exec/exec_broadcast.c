@@ -6,7 +6,7 @@
 #include "expr/pushdown/keymap.h"
 #include "expr/pushdown/sides.h"
 #include "sql/exec/broadcast.h"
-#include "sql/exec/partition/append.h"
+#include "sql/exec/build.h"
 #include "sql/plan/push_choice.h"
 
 /* The distinct values of one key, as the arguments of IN. */
@@ -147,26 +147,22 @@ read_side(struct broadcast *b, uint32_t i)
 /* ---- starting ---- */
 
 static struct err *
-build_path(
-    struct broadcast *b, const struct sql_path *path, struct sql_node **out)
+open_ordinary(struct broadcast *b)
 {
-	return sql_build_from(&b->spec.planning, &(struct sql_part){0}, path,
-	    (struct sql_driver){0}, out);
+	struct sql_plan_node *plan;
+
+	TRY(sql_build_from(&b->spec.planning, &(struct sql_part){0},
+	    b->spec.ordinary, (struct sql_driver){0}, &plan));
+	return sql_build(b->node.x, plan, &b->node.left);
 }
 
 static struct err *
-plan_scan(struct broadcast *b)
+open_scan(struct broadcast *b)
 {
-	const struct sql_planning *p = &b->spec.planning;
+	struct sql_plan_node *plan;
 
-	TRY(sql_scan_node(
-	    p->x, p->q, b->spec.table->rel, &b->conjs, p->flat, &b->node.left));
-	/* If the scan refuses, all rows are joined here. */
-	if (sql_is_append(b->node.left))
-		(void)sql_append_run(b->node.left, &b->spec.program);
-	else
-		(void)sql_scan_run(b->node.left, &b->spec.program, NULL);
-	return NULL;
+	TRY(sql_plan_receiver(&b->spec, &b->conjs, &plan));
+	return sql_build(b->node.x, plan, &b->node.left);
 }
 
 static struct err *
@@ -187,14 +183,14 @@ start(struct broadcast *b)
 		return NULL;
 	if (b->state == AT_NODES &&
 	    !ex_sides_new(b->arena, &b->spec.program, 0, &b->local))
-		return plan_scan(b);
+		return open_scan(b);
 	if (b->node.x->plan->explain)
 		sql_node_prop(&b->node, "Joined At Gateway",
 		    b->state == ORDINARY ? "a side is too large"
 					 : "a key has too many rows");
 	b->state = ORDINARY;
 	arena_reset(b->arena);
-	return build_path(b, b->spec.ordinary, &b->node.left);
+	return open_ordinary(b);
 }
 
 /* ---- rows ---- */
@@ -305,9 +301,10 @@ explain_side(struct broadcast *b, uint32_t i)
 }
 
 struct err *
-sql_broadcast_node(const struct sql_broadcast *spec, struct sql_node **out)
+sql_build_broadcast(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
-	struct sql_exec *x = spec->planning.x;
+	const struct sql_broadcast *spec = plan->u.broadcast;
 	struct broadcast *b =
 	    sql_node_new(x, sizeof *b, "Broadcast Join", broadcast_next);
 	struct sql_node *last = *out = &b->node;
@@ -319,7 +316,7 @@ sql_broadcast_node(const struct sql_broadcast *spec, struct sql_node **out)
 		sql_conjs_add(x, &b->conjs, spec->table->filter.items[i]);
 	b->inputs = NEW_N(x->arena, struct sql_node *, spec->program.n_sides);
 	for (uint32_t i = 0; i < spec->program.n_sides; i++) {
-		TRY(build_path(b, spec->sides[i].path, &b->inputs[i]));
+		TRY(sql_build(x, spec->sides[i].plan, &b->inputs[i]));
 		if (!x->plan->explain)
 			continue;
 		/* Nodes without a title make the sides children of the join. */
@@ -332,5 +329,5 @@ sql_broadcast_node(const struct sql_broadcast *spec, struct sql_node **out)
 	if (spec->indexed_key)
 		sql_split_and(x, spec->planning.q,
 		    sql_sample_condition(x, spec->indexed_key), &b->conjs);
-	return plan_scan(b);
+	return open_scan(b);
 }

@@ -3,13 +3,12 @@
  * The nodes join the rows. An outer row that the source returns as it is gets
  * joined here, by a scan of its matches. */
 #include "sql/access/usage.h"
-#include "sql/exec/pushdown.h"
+#include "sql/exec/build.h"
+#include "sql/plan/pushdown.h"
 
 struct colocated {
 	struct sql_node node;
 	struct sql_colocated spec;
-	struct ex_program program;
-	bool passes;
 	/* While an outer row is joined here. */
 	struct arena *arena;
 	struct sql_scan_req req;
@@ -92,7 +91,7 @@ static struct err *
 colocated_next(struct sql_node *n, struct val **row)
 {
 	struct colocated *c = (struct colocated *)(void *)n;
-	const struct ex_program *p = &c->program;
+	const struct ex_program *p = &c->spec.rows;
 
 	for (;;) {
 		bool found = false;
@@ -109,7 +108,7 @@ colocated_next(struct sql_node *n, struct val **row)
 			TRY(open_matches(c));
 			continue;
 		}
-		if (c->passes)
+		if (c->spec.passes)
 			return NULL;
 		for (uint32_t i = 0; i < c->spec.query->width; i++)
 			c->spec.flat[i].null = true;
@@ -119,16 +118,6 @@ colocated_next(struct sql_node *n, struct val **row)
 	}
 	*row = c->spec.flat;
 	return NULL;
-}
-
-static void
-add_columns(const struct sql_colocated *s, const struct sql_rel *r,
-    struct ex_program *p)
-{
-	for (uint32_t i = 0; i < r->n_used; i++)
-		if (s->read[position(r, i)])
-			p->keys[p->n_keys++].e = ex_column(s->scan->x->arena,
-			    position(r, i), r->cols[r->used[i]].type, -1);
 }
 
 static void
@@ -151,22 +140,15 @@ explain(struct colocated *c)
 }
 
 struct sql_node *
-sql_colocated_node(const struct sql_colocated *spec)
+sql_build_colocated(const struct sql_plan_node *plan, struct sql_node *child)
 {
-	struct sql_exec *x = spec->scan->x;
+	const struct sql_colocated *spec = plan->u.colocated;
+	struct sql_exec *x = child->x;
 	struct colocated *c = sql_node_new(x, sizeof *c,
 	    spec->join.left ? "Partitionwise Left Join" : "Partitionwise Join",
 	    colocated_next);
-	struct ex_program *p = &c->program;
 
-	*p = (struct ex_program){.kind = EX_PROGRAM_ROWS, .join = spec->join};
-	p->keys = NEW_N(x->arena, struct ex_program_key,
-	    spec->outer->n_used + spec->inner->n_used + 1);
-	add_columns(spec, spec->outer, p);
-	add_columns(spec, spec->inner, p);
-	if (!sql_scan_run(spec->scan, p, spec->inner))
-		return NULL;
-	c->node.left = spec->scan;
+	c->node.left = child;
 	c->node.close = colocated_close;
 	c->spec = *spec;
 	c->arena = arena_new(x->arena, "matches");
@@ -179,11 +161,4 @@ sql_colocated_node(const struct sql_colocated *spec)
 	if (x->plan->explain)
 		explain(c);
 	return &c->node;
-}
-
-void
-sql_colocated_pass(struct sql_node *n)
-{
-	ASSERT(n->next == colocated_next);
-	((struct colocated *)(void *)n)->passes = true;
 }

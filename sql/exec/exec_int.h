@@ -1,81 +1,29 @@
-/* What the files of the planner and the executor share.
+/* What the files of the executor share.
  *
- * A statement is planned each time it runs, with its parameters known: folding
- * and looking at keys costs microseconds, and the plan fits the values.  The
- * plan is a tree of nodes that are pulled; each node owns the memory of the row
- * it returned last, which stays valid until it is pulled again. */
+ * The executor builds a tree of nodes from a plan (plan/tree.h), and pulls
+ * them. Each node owns the memory of the row it returned last, which stays
+ * valid until it is pulled again. */
 #ifndef SQL_EXEC_EXEC_INT_H
 #define SQL_EXEC_EXEC_INT_H
 
-#include "sql/bind/bind_int.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/vanished.h"
 #include "sql/exec/select_nodes.h"
+#include "sql/plan/tree.h"
 
-#define SQL_MEMORY_DEFAULT (256u << 20)
-#define SQL_POINTS_MAX     65536u        /* keys of one statement */
-#define SQL_RANGES_MAX     CL_RANGES_MAX /* ranges of one scan */
-#define SQL_AMONG_BYTES    (1u << 20)    /* of the ranges of one call */
-#define SQL_GET_BATCH      256u          /* keys per call of the source */
-#define SQL_PLACES_MAX     64u           /* partitions that are told apart */
-#define SQL_WRITE_BATCH    1000u         /* rows per call of the source */
-#define SQL_WRITE_BYTES    (1u << 20)
-#define SQL_INSERT_BATCH   50000u /* the same of INSERT and COPY */
-#define SQL_INSERT_BYTES   (8u << 20)
+#define SQL_WRITE_BATCH  1000u /* rows per call of the source */
+#define SQL_WRITE_BYTES  (1u << 20)
+#define SQL_INSERT_BATCH 50000u /* the same of INSERT and COPY */
+#define SQL_INSERT_BYTES (8u << 20)
 /* Of a row that others keep changing: of a hundred writers one wins each time,
  * so that it is the deadline that ends a statement, not this. */
 #define SQL_RETRY_MAX 100000
-
-/* One run of a statement. */
-struct sql_exec {
-	struct arena *arena; /* of the run */
-	struct arena *work;  /* sorts, groups, joins: limited */
-	const struct sql_env *env;
-	const struct sql_plan *plan;
-	struct sql_source *src;
-	struct val *params; /* the client's, then the slots (from.h) */
-	uint32_t n_params;
-	struct sql_changed *changed;     /* tables that it changes */
-	struct sql_table_checks *checks; /* exec_check.c */
-	struct sql_family *family;       /* exec_foreign.c */
-	struct sql_firing *firing;       /* trigger/fire.h */
-	struct sql_routing *routing;     /* exec/partition/route.c */
-	bool no_ties;                    /* foreign keys are somebody else's */
-	bool alone;     /* in a transaction of a part of its rows */
-	uint32_t ahead; /* levels of sql_cascade_ahead */
-	uint64_t asked; /* see sql_ask */
-	uint32_t ticks;
-	struct sql_temp *temp;   /* sql_temp_of */
-	bool explain;            /* plan only: subqueries do not run */
-	struct sql_exec *parent; /* of a nested run (nested.h) */
-	const struct sql_boundary
-	    *boundary;                 /* whose slots this run has fixed */
-	struct sql_states *states;     /* of subqueries and WITH queries */
-	struct sql_node *nodes;        /* all, newest first, for closing */
-	struct sql_rankings *rankings; /* plan_match.c */
-	/* Set in a trial run, which reads no table (batch/prefetch.h). */
-	struct sql_prefetch *trial;
-	struct sql_concealment *concealed; /* explain/conceal.h; or NULL */
-	const struct sql_need *needs;      /* set if this is sql_source.run */
-	/* The ids of the tables whose foreign key actions have run ahead of the
-	 * AFTER triggers (trigger/order.c), or NULL. */
-	struct map *cascaded;
-	bool batched; /* an inserted row has waited for later ones */
-};
 
 /* A line of EXPLAIN under a node: "Filter: (a > 1)". */
 struct sql_prop {
 	const char *name;
 	const char *text; /* NULL: not shown */
 	struct sql_prop *next;
-};
-
-/* The planner's estimates for one run of a node, in the units of estimate.h.
- * EXPLAIN derives them from the children where `total` is 0. */
-struct sql_node_estimate {
-	double startup, total; /* cost of the first row, and of all */
-	double rows;
-	uint32_t width; /* bytes of a row */
 };
 
 struct sql_node {
@@ -90,9 +38,8 @@ struct sql_node {
 	struct sql_node *older; /* in x->nodes */
 	const char *title;
 	struct sql_prop *props;
-	const struct sql_query *query; /* for column names in EXPLAIN */
-	uint64_t rows;                 /* returned: EXPLAIN ANALYZE */
-	const uint64_t *changed;       /* rows changed; NULL: not a change */
+	uint64_t rows;           /* returned: EXPLAIN ANALYZE */
+	const uint64_t *changed; /* rows changed; NULL: not a change */
 	struct sql_node_estimate estimate;
 };
 
@@ -103,15 +50,6 @@ void *sql_node_new(struct sql_exec *x, size_t size, const char *title,
 struct err *sql_pull(struct sql_node *n, struct val **row);
 struct sql_prop *sql_node_prop(
     struct sql_node *n, const char *name, const char *text);
-struct ex_ctx sql_ctx(const struct sql_exec *x, struct arena *a,
-    const struct val *row, uint32_t n);
-/* e for this run: parameters and stable functions as constants. */
-struct expr *sql_fold(struct sql_exec *x, struct expr *e);
-/* The same for a condition that may select a key range. Its stable calls stay
- * only if the statement's own calls may set a parameter. */
-struct expr *sql_fold_condition(struct sql_exec *x, struct expr *e);
-/* Cancel and deadline, looked at every so many calls. */
-struct err *sql_tick(struct sql_exec *x);
 /* The limit of x->work: 53200 with a hint. */
 struct err *sql_work_check(struct sql_exec *x);
 /* Evaluates n expressions into vals. */
@@ -123,98 +61,16 @@ struct err *sql_exec_new(struct arena *a, const struct sql_env *env,
     struct sql_source *src, struct sql_exec **out);
 void sql_exec_close(struct sql_exec *x);
 
-/* ---- plan_cond.c ---- */
-/* WHERE or ON (NULL: none), folded, for a row that it has found and that others
- * have changed since. */
-struct expr *sql_retest(
-    struct sql_exec *x, const struct sql_query *q, struct expr *e);
-
-/* ---- plan.c ---- */
-/* Conditions joined by AND; `taken` ones are somebody's already. */
-struct sql_conj {
-	struct expr *e;
-	uint64_t rels; /* which relations of the query it looks at */
-	bool taken;
-};
-struct sql_conjs {
-	struct sql_conj *items;
-	uint32_t n, cap;
-};
-/* FROM and WHERE of a plain query: a node that returns its base rows. */
-struct err *sql_plan_from(
+/* ---- build.c ---- */
+/* Builds the nodes of a plan in x, which is the plan's run or one inside it. */
+struct err *sql_build(struct sql_exec *x, const struct sql_plan_node *plan,
+    struct sql_node **out);
+/* These plan as sql_plan_query and sql_scan_plan do, and build the result. */
+struct err *sql_query_node(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
-/* The rows of a set operation, before DISTINCT, ORDER BY and LIMIT. */
-struct err *sql_plan_setop(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
-void sql_split_and(struct sql_exec *x, const struct sql_query *q,
-    struct expr *e, struct sql_conjs *out);
-struct expr *sql_join_and(
-    struct sql_exec *x, struct expr *const *es, uint32_t n);
-
-/* ---- plan_query.c ---- */
-struct err *sql_plan_query(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
-
-/* ---- plan_index.c ---- */
-/* Some values of a unique or global index are looked for, and rows lie on
- * several nodes: who has them is told by entries. */
-struct sql_probe {
-	const struct cl_table *entries;
-	struct str *values; /* how their keys begin; in order, each once */
-	uint32_t n_values;
-	struct expr *where; /* what else rows with an entry have, or NULL */
-};
-/* How to reach the rows of a table. */
-struct sql_key; /* plan_int.h */
-struct sql_reach {
-	const struct sql_key *key;
-	const struct cl_index *index; /* NULL: by the primary key */
-	bool empty;                   /* nothing can match */
-	bool points;                  /* keys, in key order */
-	uint32_t n_keys;
-	struct str *keys;
-	uint32_t n_ranges; /* in key order; without points */
-	struct cl_key_range *ranges;
-	struct str *places; /* as in sql_scan_req */
-	uint32_t n_places;
-	uint32_t n_pinned;        /* leading key columns of one value each */
-	struct expr **index_cond; /* for EXPLAIN */
-	uint32_t n_index_cond;
-	const struct cl_index_range *candidates; /* as in sql_scan_req */
-	uint32_t n_candidates;
-	const struct cl_index *inverted; /* this and the next: likewise */
-	const struct ex_term_query *terms;
-	const struct sql_probe *probe; /* tried before the ranges; or NULL */
-	uint32_t hints;                /* as in sql_scan_req */
-	struct sql_node_estimate estimate; /* only for EXPLAIN */
-};
-/* For qsort, of struct str. */
-int sql_by_bytes(const void *x, const void *y);
-/* Sorts them, and keeps each once; how many that is. */
-uint32_t sql_distinct_keys(struct str *keys, size_t n);
-/* Where the base row of ctx, with this primary key, stands in the index of a
- * probe. Not of open tables. */
-struct err *sql_key_of_row(const struct sql_key *k, const struct ex_ctx *ctx,
-    struct str pk, struct str *out);
-/* Of open tables: has the base row, as stored, one of the probe's values? These
- * may be more than the conditions accept. */
-bool sql_probe_has(
-    const struct sql_reach *r, struct arena *a, const struct val *row);
-/* Marks the conditions that the access alone satisfies as taken. */
-struct err *sql_plan_access(struct sql_exec *x, const struct sql_query *q,
-    const struct sql_rel *r, struct sql_conj *conjs, uint32_t n,
-    struct sql_reach *out);
-/* Whether rows in the order of the key, the first n_pinned columns of which
- * have one value each, are in the order that q sorts by; *reverse: read
- * backwards. */
-bool sql_key_order(const struct sql_key *k, uint32_t n_pinned,
-    const struct sql_query *q, bool *reverse);
-/* Tells the source what the conditions leave of the table, by primary key:
- * whatever the access is going to be. */
-struct err *sql_tell_reach(struct sql_exec *x, const struct sql_rel *r,
-    const struct sql_conj *conjs, uint32_t n);
-/* The comparison a call is: "=", "<", ...; NULL for other functions. */
-const char *sql_op_name(const struct ex_func *f);
+struct err *sql_scan_node(struct sql_exec *x, const struct sql_query *q,
+    struct sql_rel *r, struct sql_conjs *conjs, struct val *flat,
+    struct sql_node **out);
 
 /* ---- exec_probe.c ---- */
 enum sql_probed {
@@ -233,42 +89,23 @@ struct err *sql_probe_count(struct sql_exec *x, struct arena *a,
     const struct sql_probe *p, uint64_t *count, enum sql_probed *how);
 
 /* ---- exec_scan.c ---- */
-/* Rows of a table at their positions of `flat` (the base row). Takes the
- * conditions that look at nothing else. */
-struct err *sql_scan_node(struct sql_exec *x, const struct sql_query *q,
-    struct sql_rel *r, struct sql_conjs *conjs, struct val *flat,
-    struct sql_node **out);
-/* The rows come in the order of q's sort keys: no sort is needed. */
-bool sql_scan_order(struct sql_node *n, const struct sql_query *q);
-/* The reader will probably stop early. */
-void sql_scan_expect_few(struct sql_node *n);
-/* Nobody wants more than `limit` rows. */
-void sql_scan_limit(struct sql_node *n, uint64_t limit);
-/* The rows are going to be changed: those read by key are locked by it. */
-void sql_scan_lock(struct sql_node *n, enum sql_row_lock lock);
-/* And written back, so that nothing of them may be missed. */
-void sql_scan_rewrites(struct sql_node *n);
 bool sql_is_scan(const struct sql_node *n);
-/* A node that counts the rows of this scan; NULL when it has to see them. */
-struct sql_node *sql_count_node(struct sql_node *scan);
 /* Key and stamp of the row returned last. */
 const struct sql_row *sql_scan_row(const struct sql_node *n);
 /* A copy of it as a base row, with values as they are stored. */
 struct val *sql_scan_stored(const struct sql_node *n, struct arena *a);
-/* The index that it reads by; NULL: the primary key. */
-const struct cl_index *sql_scan_index(const struct sql_node *n);
+
+/* ---- scan_offset.c ---- */
+/* Narrows the bounds of an ordered request by up to *offset matching rows, and
+ * lowers *offset by their number. *left is false if no row can be left. */
+struct err *sql_pass_offset(
+    struct sql_exec *x, struct sql_scan_req *req, uint64_t *offset, bool *left);
 
 /* ---- exec_rel.c ---- */
 struct sql_node *sql_values_node(struct sql_exec *x, const struct sql_query *q);
 struct sql_node *sql_once_node(struct sql_exec *x);
 struct sql_node *sql_filter_node(struct sql_exec *x, const struct sql_query *q,
     struct sql_node *child, struct expr *cond, uint32_t width);
-
-/* ---- exec_lock.c ---- */
-/* Locks the rows of a query that says so, as they are given out: `wanted` of
- * them; 0: all. */
-struct sql_node *sql_lock_node(struct sql_exec *x, const struct sql_query *q,
-    struct sql_node *child, uint64_t wanted);
 
 /* ---- exec_change.c ---- */
 /* "Update on t" for EXPLAIN, and otherwise only the verb. */

@@ -8,11 +8,13 @@
  * it gets one pass for each piece of its partners, as they arrive. */
 #include <math.h>
 
+#include "sql/exec/build.h"
 #include "sql/exec/join_index.h"
 #include "sql/exec/join_lookup.h"
 #include "sql/exec/rescan.h"
 #include "sql/exec/spill/store.h"
 #include "sql/plan/estimate.h"
+#include "sql/plan/scan.h"
 
 #define PARTITIONS       32u
 #define FIRST_PIECE_ROWS 64u /* at least, if the rest may not be needed */
@@ -156,6 +158,17 @@ table_add(struct join *j, bool *full)
 /* ---- outer rows ---- */
 
 static struct err *
+open_outer(struct join *j, struct expr *const *filters, uint32_t n)
+{
+	const struct sql_join_spec *s = &j->spec;
+	struct sql_plan_node *plan;
+
+	TRY(sql_plan_outer(s, filters, n, &plan));
+	return sql_side_node(
+	    j->node.x, s, s->path->outer->rels, plan, &j->node.left);
+}
+
+static struct err *
 pull_outer(struct join *j, bool *more)
 {
 	*more = j->pending;
@@ -253,8 +266,8 @@ spill(struct join *j, struct sql_node *inner)
 	for (uint32_t i = 0; i < p->n; i++)
 		if (p->inner[i])
 			TRY(sql_store_flush(p->inner[i]));
-	if (s->plan_outer)
-		TRY(s->plan_outer(s->arg, NULL, 0, &j->node.left));
+	if (s->filters_outer)
+		TRY(open_outer(j, NULL, 0));
 	for (;;) {
 		TRY(next_unspilled(j, &more));
 		if (!more)
@@ -352,7 +365,7 @@ build_with_key_filters(struct join *j)
 		    &j->node, s, &j->table, i, s->filter_max[i], &conds[n]));
 		n += conds[n] != NULL;
 	}
-	return s->plan_outer(s->arg, conds, n, &j->node.left);
+	return open_outer(j, conds, n);
 }
 
 static struct err *
@@ -410,7 +423,7 @@ weigh_batch(
 	    (s->looks_up && j->outer_done && j->batch.spent == 0 &&
 		j->batch.n <= 2 * s->expected_rows + VALUES_SLACK))
 		return NULL;
-	TRY(s->price_lookup(s->arg, run, &s->arms, sought->n_values, &cost));
+	TRY(sql_price_batch(s, run, sought->n_values, &cost));
 	j->batch.spent += cost;
 	j->whole = j->batch.spent >= s->budget;
 	return NULL;
@@ -469,6 +482,7 @@ plan_partners(struct join *j, const struct sql_sought *sought)
 {
 	const struct sql_join_spec *s = &j->spec;
 	struct partners *p = &j->partners;
+	struct sql_plan_node *plan;
 	struct expr *cond;
 
 	TRY(weigh_batch(j, p->run, sought));
@@ -480,19 +494,19 @@ plan_partners(struct join *j, const struct sql_sought *sought)
 		sql_node_prop(&j->node, "Switched To",
 		    j->whole ? "reading all rows" : "a lookup");
 	cond = j->whole ? NULL : sql_sought_condition(sought, p->run);
-	TRY(s->plan_inner(s->arg, p->run, &cond, cond != NULL, &p->node));
+	TRY(sql_plan_inner(s, p->run, cond, &plan));
 	p->in_pieces = cond && (!s->in_order || s->any_order || j->outer_once ||
 				   j->batch.n == 1);
 	p->piece_rows = s->in_order || j->outer_once
 			    ? FIRST_PIECE_ROWS + 4 * j->batch.n
 			    : SIZE_MAX;
-	p->keys = j->one_per_key && s->n_keys == 1 && sql_is_scan(p->node)
+	p->keys = j->one_per_key && s->n_keys == 1 && sql_is_scan_plan(plan)
 		      ? sought->n_values
 		      : SIZE_MAX;
 	if (p->in_pieces && s->in_order && j->batch.n <= VALUES_SLACK &&
-	    sql_is_scan(p->node) && !s->query->n_locked)
-		sql_scan_expect_few(p->node);
-	return NULL;
+	    sql_is_scan_plan(plan) && !s->query->n_locked)
+		sql_scan_expect_few(plan);
+	return sql_side_node(p->run, s, s->path->inner->rels, plan, &p->node);
 }
 
 /* Builds the first table for the next batch of a lookup join. */
@@ -535,10 +549,10 @@ next_pass(struct join *j)
 		return NULL;
 	}
 	table_reset(j);
-	if (s->price_lookup) {
+	if (s->may_look_up) {
 		TRY(look_up(j));
 		size_next_batch(j);
-	} else if (s->plan_outer) {
+	} else if (s->filters_outer) {
 		TRY(build_with_key_filters(j));
 	} else {
 		/* Without outer rows the inner side need not be read. */
@@ -740,14 +754,14 @@ join_next(struct sql_node *n, struct val **row)
 }
 
 /* A table of the whole inner side is kept. Lookups get a new budget, because
- * plan/table_copy.c weighs those of all iterations. */
+ * batch/table_copy.c weighs those of all iterations. */
 bool
 sql_join_rescan(struct sql_node *n)
 {
 	struct join *j = (struct join *)(void *)n;
 
 	if (n->next != join_next || !j->outer_done || j->spill_arena ||
-	    j->spec.keeps_inner || j->spec.plan_outer ||
+	    j->spec.keeps_inner || j->spec.filters_outer ||
 	    !(j->whole || j->spec.looks_up))
 		return false;
 	j->phase = j->whole ? NEXT_OUTER : NEXT_PASS;
@@ -757,25 +771,24 @@ sql_join_rescan(struct sql_node *n)
 }
 
 struct err *
-sql_hash_join_node(struct sql_exec *x, struct sql_node *outer,
-    const struct sql_join_spec *spec, struct sql_node **out)
+sql_build_join(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
+	const struct sql_join_spec *spec = plan->u.join;
 	struct join *j = sql_node_new(x, sizeof *j, "Join", join_next);
 	bool once = spec->kind == SQL_FROM_SEMI || spec->kind == SQL_FROM_ANTI;
-	struct expr *sample;
 
 	ASSERT(
-	    !spec->price_lookup || (!spec->keeps_inner && !spec->plan_outer));
-	ASSERT(spec->arms.n || (!spec->price_lookup && !spec->by_terms));
+	    !spec->may_look_up || (!spec->keeps_inner && !spec->filters_outer));
+	ASSERT(spec->arms.n || (!spec->may_look_up && !spec->by_terms));
 	*out = &j->node;
-	j->node.left = outer;
 	j->node.close = join_close;
 	j->spec = *spec;
 	j->outer_once = once && !spec->keeps_inner;
 	j->inner_once = once && spec->keeps_inner;
 	j->one_per_key = j->outer_once && !spec->cond && !spec->by_terms;
 	j->table.arena = arena_new(x->work, "join");
-	if (spec->price_lookup)
+	if (spec->may_look_up)
 		j->batch.arena = arena_new(x->work, "join batch");
 	j->batch.size = spec->first_batch;
 	j->batch.resume = NEW_N(x->arena, struct val, spec->outer.n + 1);
@@ -783,9 +796,10 @@ sql_hash_join_node(struct sql_exec *x, struct sql_node *outer,
 	j->key_vals = NEW_N(x->arena, struct val, spec->n_keys + 1);
 	buf_init(&j->key, x->arena);
 	sql_explain_join(&j->node, spec);
-	if (spec->looks_up && !x->explain)
-		return NULL;
-	sample = spec->looks_up ? sql_arms_sample(x, &spec->arms) : NULL;
-	return spec->plan_inner(
-	    spec->arg, x, &sample, sample != NULL, &j->node.right);
+	if (plan->left)
+		TRY(sql_side_node(x, spec, spec->path->outer->rels, plan->left,
+		    &j->node.left));
+	return plan->right ? sql_side_node(x, spec, spec->path->inner->rels,
+				 plan->right, &j->node.right)
+			   : NULL;
 }

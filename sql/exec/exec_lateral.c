@@ -3,6 +3,7 @@
 #include "base/arena_room.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/batch/memo.h"
+#include "sql/exec/build.h"
 #include "sql/exec/lateral.h"
 #include "sql/exec/rescan.h"
 #include "sql/exec/row_key.h"
@@ -15,6 +16,7 @@
 struct lateral {
 	struct sql_node node;
 	struct sql_join_spec spec;
+	struct sql_lateral_inner source;
 	bool tries_cond; /* the join condition has subqueries to batch */
 	/* Of a memoized subquery; else NULL. */
 	const struct sql_rel *rel;
@@ -74,7 +76,7 @@ open_subquery(struct lateral *l, struct sql_exec *x)
 	}
 	buf_init(&l->result, l->arena);
 	l->run = sql_nested_open(x, b, values);
-	return sql_plan_query(l->run, l->query, &l->inner);
+	return sql_query_node(l->run, l->query, &l->inner);
 }
 
 static struct err *
@@ -85,7 +87,7 @@ open_inner(struct lateral *l, struct sql_exec *x)
 	if (l->rel)
 		return open_subquery(l, x);
 	l->run = sql_nested_open(x, NULL, NULL);
-	return l->spec.plan_inner(l->spec.arg, l->run, NULL, 0, &l->inner);
+	return l->source.open(l->source.arg, l->run, &l->inner);
 }
 
 static void
@@ -312,8 +314,8 @@ memoize(
 
 struct err *
 sql_lateral_node(struct sql_node *outer, const struct sql_join_spec *spec,
-    const struct sql_rel *rel, const struct sql_conjs *filter,
-    struct sql_node **out)
+    struct sql_lateral_inner inner, const struct sql_rel *rel,
+    const struct sql_conjs *filter, struct sql_node **out)
 {
 	struct sql_exec *x = outer->x;
 	struct lateral *l =
@@ -324,13 +326,14 @@ sql_lateral_node(struct sql_node *outer, const struct sql_join_spec *spec,
 	l->node.left = outer;
 	l->node.close = lateral_close;
 	l->spec = *spec;
+	l->source = inner;
 	if (rel && rel->kind == SQL_REL_QUERY && !rel->lock &&
 	    (x->trial || (sql_may_run_ahead(x) &&
 			     sql_suits_trial(inner_traits(x, rel, filter)))))
 		memoize(l, rel, filter);
 	sql_explain_join(&l->node, &l->spec);
 	if (x->explain)
-		return spec->plan_inner(spec->arg, x, NULL, 0, &l->node.right);
+		return inner.open(inner.arg, x, &l->node.right);
 	l->tries_cond = sql_suits_trial(sql_expr_traits(x, l->spec.cond));
 	if (l->rel || (x->trial && (!rel || l->tries_cond)))
 		l->node.left = sql_lookahead_node(
@@ -340,4 +343,30 @@ sql_lateral_node(struct sql_node *outer, const struct sql_join_spec *spec,
 			       .fn = try_outer_row,
 			       .arg = l});
 	return NULL;
+}
+
+static struct err *
+open_planned(const void *arg, struct sql_exec *run, struct sql_node **out)
+{
+	const struct sql_plan_node *join = arg;
+	const struct sql_join_spec *s = join->u.join;
+	struct sql_plan_node *plan = join->right;
+
+	if (!plan)
+		TRY(sql_plan_inner(s, run, NULL, &plan));
+	return sql_side_node(run, s, s->path->inner->rels, plan, out);
+}
+
+struct err *
+sql_build_lateral(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
+{
+	const struct sql_join_spec *s = plan->u.join;
+	const struct sql_path *inner = s->path->inner;
+	struct sql_node *outer;
+
+	TRY(sql_side_node(x, s, s->path->outer->rels, plan->left, &outer));
+	return sql_lateral_node(outer, s,
+	    (struct sql_lateral_inner){open_planned, plan}, inner->rel,
+	    &inner->filter, out);
 }

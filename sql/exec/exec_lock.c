@@ -7,7 +7,9 @@
  * joins, WHERE and outputs are computed again with it: those of other tables
  * stay as they were read, or locked.  What the transaction itself has changed
  * since, between two FETCHes, is passed over, as in PostgreSQL. */
+#include "sql/exec/build.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/nested.h"
 #include "sql/exec/spill/store.h"
 #include "sql/plan/subquery.h"
 
@@ -341,9 +343,10 @@ is_locked_below(const struct sql_node *n, const struct sql_rel *r)
 }
 
 struct sql_node *
-sql_lock_node(struct sql_exec *x, const struct sql_query *q,
-    struct sql_node *child, uint64_t wanted)
+sql_build_lock(const struct sql_plan_node *plan, struct sql_node *child)
 {
+	const struct sql_query *q = plan->query;
+	struct sql_exec *x = child->x;
 	/* The policies are tested first, as an inner join would be. */
 	static const struct sql_join_node policies = {.kind = SQL_FROM_INNER};
 	struct lock *l = sql_node_new(x, sizeof *l, "LockRows", lock_next);
@@ -351,7 +354,7 @@ sql_lock_node(struct sql_exec *x, const struct sql_query *q,
 	l->node.left = child;
 	l->q = q;
 	l->arena = arena_new(x->arena, "locked rows");
-	l->wanted = wanted;
+	l->wanted = plan->u.limit.count;
 	l->lateral = lateral_inputs(x->arena, q);
 	l->tables = NEW_N(x->arena, struct locked, q->n_rels);
 	for (uint32_t i = 0; i < q->n_rels; i++)

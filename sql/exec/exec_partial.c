@@ -2,6 +2,7 @@
  * they are get aggregated here in the same way. */
 #include "expr/pushdown/groups.h"
 #include "sql/exec/broadcast.h"
+#include "sql/exec/build.h"
 
 #define LOCAL_BYTES_MAX (1u << 20)
 
@@ -76,25 +77,21 @@ partial_next(struct sql_node *n, struct val **row)
 	}
 }
 
-bool
-sql_is_partial_node(const struct sql_node *n)
-{
-	return n->next == partial_next;
-}
-
 struct sql_node *
-sql_partial_node(struct sql_node *child, struct sql_node *scan,
-    const struct ex_program *program, uint32_t width)
+sql_build_partial(const struct sql_plan_node *plan, struct sql_node *child)
 {
+	const struct ex_program *program = plan->u.partial.program;
 	struct sql_exec *x = child->x;
 	struct partial *p = sql_node_new(x, sizeof *p,
 	    program->n_keys ? "Partial HashAggregate" : "Partial Aggregate",
 	    partial_next);
 
 	p->node.left = child;
-	p->scan = scan;
+	if (plan->u.partial.at_nodes)
+		p->scan = plan->left->kind == SQL_PLAN_COLOCATED ? child->left
+								 : child;
 	p->program = program;
-	p->width = width;
+	p->width = plan->width;
 	p->arena = arena_new(x->arena, "partial aggregates");
 	p->row =
 	    NEW_N(x->arena, struct val, program->n_keys + program->n_aggs + 1);

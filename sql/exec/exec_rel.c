@@ -1,6 +1,7 @@
 /* Rows that come from no table, and what happens to single rows on their way:
  * subqueries, VALUES, filters. */
 #include "base/arena_room.h"
+#include "sql/exec/build.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/rescan.h"
 #include "sql/exec/row_key.h"
@@ -36,7 +37,7 @@ plan_lateral(struct subquery *s)
 		TRY(ex_eval(&ctx, lateral->captures[i].expr, &values[i]));
 	TRY(arena_room(x->arena, sql_row_bytes(values, lateral->n_captures)));
 	s->run = sql_nested_open(x, lateral, values);
-	return sql_plan_query(s->run, s->query, &s->node.left);
+	return sql_query_node(s->run, s->query, &s->node.left);
 }
 
 static struct err *
@@ -68,10 +69,10 @@ subquery_close(struct sql_node *n)
 }
 
 struct err *
-sql_subquery_node(struct sql_exec *x, const struct sql_query *q,
-    const struct sql_rel *r, const struct sql_query *query, struct val *flat,
-    struct sql_node **out)
+sql_build_subquery(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
+	const struct sql_rel *r = plan->u.rel.rel;
 	struct subquery *s =
 	    sql_node_new(x, sizeof *s, "Subquery Scan", subquery_next);
 
@@ -80,13 +81,22 @@ sql_subquery_node(struct sql_exec *x, const struct sql_query *q,
 		    arena_printf(x->arena, "Subquery Scan on %s", r->name);
 	s->node.close = subquery_close;
 	s->rel = r;
-	s->query = query;
-	s->flat = flat;
-	s->width = q->width;
+	s->query = plan->u.rel.query;
+	s->flat = plan->flat;
+	s->width = plan->query->width;
 	*out = &s->node;
-	if (r->lateral && !x->explain)
-		return NULL;
-	return sql_plan_query(x, query, &s->node.left);
+	return plan->left ? sql_build(x, plan->left, &s->node.left) : NULL;
+}
+
+struct err *
+sql_subquery_node(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_rel *r, const struct sql_query *query, struct val *flat,
+    struct sql_node **out)
+{
+	struct sql_plan_node *plan;
+
+	TRY(sql_subquery_plan(x, q, r, query, flat, &plan));
+	return sql_build(x, plan, out);
 }
 
 /* ---- marks ---- */

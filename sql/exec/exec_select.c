@@ -191,7 +191,10 @@ sql_select_node(struct sql_exec *x, struct sql_node *child, uint32_t width,
 {
 	struct select *s;
 
-	sql_expand_sets(x, &child, &width, es, n);
+	if (any_returns_set(es, n)) {
+		es = arena_dup(x->arena, es, n * sizeof *es);
+		sql_expand_sets(x, &child, &width, es, n);
+	}
 	s = sql_node_new(x, sizeof *s, NULL, select_next);
 	s->es = es;
 	s->n = n;

@@ -1,6 +1,7 @@
 /* UNION, INTERSECT and EXCEPT. */
 #include <math.h>
 
+#include "sql/exec/build.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/hasher.h"
@@ -29,17 +30,18 @@ append_next(struct sql_node *n, struct val **row)
 	return NULL;
 }
 
-static struct err *
-append_node(
-    struct sql_exec *x, const struct sql_setop *op, struct sql_node **out)
+struct err *
+sql_build_union(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
 	struct append *a = sql_node_new(x, sizeof *a, "Append", append_next);
 	struct sql_node **link = &a->node.left;
 
 	*out = &a->node;
-	for (uint32_t i = 0; i < op->n; i++, link = &(*link)->right) {
+	for (uint32_t i = 0; i < plan->u.inputs.n;
+	     i++, link = &(*link)->right) {
 		*link = NEW(x->arena, struct sql_node);
-		TRY(sql_plan_query(x, op->branches[i], &(*link)->left));
+		TRY(sql_build(x, plan->u.inputs.items[i], &(*link)->left));
 		TRY(arena_check(x->arena));
 	}
 	a->link = a->node.left;
@@ -183,28 +185,22 @@ estimate_setop(struct setop *s)
 }
 
 struct err *
-sql_plan_setop(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+sql_build_setop(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
-	const struct sql_setop *op = q->setop;
-	struct setop *s;
-
-	TRY(sql_check_stack(x->arena, 0));
-	if (op->recursion)
-		return sql_recursion_node(x, q, out);
-	if (q->kind == SQL_SELECT_UNION)
-		return append_node(x, op, out);
-	s = sql_node_new(x, sizeof *s,
+	const struct sql_query *q = plan->query;
+	struct setop *s = sql_node_new(x, sizeof *s,
 	    arena_printf(x->arena, "HashSetOp %s%s",
 		q->kind == SQL_SELECT_EXCEPT ? "Except" : "Intersect",
-		op->all ? " All" : ""),
+		q->setop->all ? " All" : ""),
 	    setop_next);
+
 	*out = &s->node;
 	s->query = q;
 	s->hasher = sql_hasher_new(x, sizeof(struct tally), q->width + 1);
 	s->tagged = NEW_N(x->arena, struct val, q->width + 1);
 	buf_init(&s->key, x->arena);
-	TRY(sql_plan_query(x, op->branches[0], &s->node.left));
-	TRY(sql_plan_query(x, op->branches[1], &s->node.right));
+	TRY(sql_build(x, plan->left, &s->node.left));
+	TRY(sql_build(x, plan->right, &s->node.right));
 	return x->plan->explain ? estimate_setop(s) : NULL;
 }

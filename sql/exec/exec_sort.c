@@ -1,7 +1,7 @@
 /* ORDER BY, DISTINCT, DISTINCT ON and LIMIT. */
 #include "base/arena_room.h"
 #include "expr/pushdown/ranked.h"
-#include "sql/exec/ordered.h"
+#include "sql/exec/build.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/hasher.h"
 #include "sql/exec/spill/sorter.h"
@@ -187,72 +187,24 @@ sort_next(struct sql_node *n, struct val **row)
 }
 
 struct sql_node *
-sql_sort_node(struct sql_exec *x, struct sql_node *child, uint32_t width,
-    const struct sql_sort_key *keys, uint32_t n, uint64_t top)
+sql_build_sort(const struct sql_plan_node *plan, struct sql_node *child)
 {
+	struct sql_exec *x = child->x;
 	struct sort *s = sql_node_new(x, sizeof *s, "Sort", sort_next);
 
-	s->keys = keys;
-	s->n_keys = n;
-	s->width = width;
-	s->top = top;
+	s->keys = plan->keys;
+	s->n_keys = plan->n_keys;
+	s->width = plan->width;
+	s->top = plan->u.sort.top;
+	s->n_group = plan->u.sort.n_group;
+	s->per_group = plan->u.sort.per_group;
+	s->ties = plan->u.sort.ties;
+	s->runs =
+	    neighbors_of(s->node.scratch, s->keys, plan->u.sort.presorted);
+	if (s->runs.n_keys)
+		s->node.title = "Incremental Sort";
 	s->node.left = child;
 	return &s->node;
-}
-
-static struct sort *
-sort_of(struct sql_node *n)
-{
-	ASSERT(n->next == sort_next);
-	return (struct sort *)(void *)n;
-}
-
-void
-sql_sort_presorted(struct sql_node *sort, uint32_t n)
-{
-	struct sort *s = sort_of(sort);
-
-	ASSERT(n < s->n_keys);
-	s->runs = neighbors_of(sort->scratch, s->keys, n);
-	sort->title = n ? "Incremental Sort" : "Sort";
-}
-
-void
-sql_sort_per_group(
-    struct sql_node *sort, uint32_t n, uint64_t rows, enum ex_ties ties)
-{
-	struct sort *s = sort_of(sort);
-
-	ASSERT(n <= s->n_keys && !s->top);
-	s->n_group = n;
-	s->per_group = rows;
-	s->ties = ties;
-}
-
-void
-sql_explain_sort(struct sql_node *n, const struct sql_query *q,
-    struct expr *const *es, const struct sql_sort_key *keys, uint32_t n_keys)
-{
-	uint32_t n_presorted =
-	    n->next == sort_next ? sort_of(n)->runs.n_keys : 0;
-	struct arena *a = n->x->arena;
-	struct buf all = {.arena = a}, presorted = {.arena = a};
-
-	for (const struct sql_sort_key *k = keys; k < keys + n_keys; k++) {
-		const char *comma = k > keys ? ", " : "";
-		const char *text = sql_expr_text(a, q, es[k->out], q->grouped);
-
-		buf_printf(&all, "%s%s%s%s", comma, text,
-		    k->desc ? " DESC" : "",
-		    k->nulls_first == k->desc ? ""
-		    : k->nulls_first          ? " NULLS FIRST"
-					      : " NULLS LAST");
-		if (k < keys + n_presorted)
-			buf_printf(&presorted, "%s%s", comma, text);
-	}
-	sql_node_prop(n, "Sort Key", buf_cstr(&all));
-	if (n_presorted)
-		sql_node_prop(n, "Presorted Key", buf_cstr(&presorted));
 }
 
 /* ---- DISTINCT ---- */
@@ -325,26 +277,18 @@ distinct_next(struct sql_node *n, struct val **row)
 }
 
 struct sql_node *
-sql_distinct_node(
-    struct sql_exec *x, struct sql_node *child, uint32_t width, uint32_t n)
+sql_build_distinct(const struct sql_plan_node *plan, struct sql_node *child)
 {
+	struct sql_exec *x = child->x;
 	struct distinct *d =
 	    sql_node_new(x, sizeof *d, "HashAggregate", distinct_next);
 
-	d->width = width;
-	d->n_keys = n;
+	d->width = plan->width;
+	d->n_keys = plan->u.n_distinct;
+	d->runs = neighbors_of(d->node.scratch, plan->keys, plan->n_keys);
 	d->node.left = child;
 	buf_init(&d->key, d->node.scratch);
 	return &d->node;
-}
-
-void
-sql_distinct_keep_order(
-    struct sql_node *n, const struct sql_sort_key *keys, uint32_t n_keys)
-{
-	ASSERT(n->next == distinct_next);
-	((struct distinct *)(void *)n)->runs =
-	    neighbors_of(n->scratch, keys, n_keys);
 }
 
 /* ---- DISTINCT ON ---- */
@@ -372,23 +316,16 @@ unique_next(struct sql_node *n, struct val **row)
 }
 
 struct sql_node *
-sql_run_limit_node(struct sql_exec *x, struct sql_node *child,
-    const struct sql_sort_key *keys, uint32_t n, uint64_t rows)
+sql_build_run_limit(const struct sql_plan_node *plan, struct sql_node *child)
 {
-	struct unique *u = sql_node_new(
-	    x, sizeof *u, rows == 1 ? "Unique" : "Group Limit", unique_next);
+	struct sql_exec *x = child->x;
+	struct unique *u = sql_node_new(x, sizeof *u,
+	    plan->u.limit.count == 1 ? "Unique" : "Group Limit", unique_next);
 
-	u->rows = neighbors_of(u->node.scratch, keys, n);
-	u->per_run = rows;
+	u->rows = neighbors_of(u->node.scratch, plan->keys, plan->n_keys);
+	u->per_run = plan->u.limit.count;
 	u->node.left = child;
 	return &u->node;
-}
-
-struct sql_node *
-sql_unique_node(struct sql_exec *x, struct sql_node *child,
-    const struct sql_sort_key *keys, uint32_t n)
-{
-	return sql_run_limit_node(x, child, keys, n, 1);
 }
 
 /* ---- LIMIT ---- */

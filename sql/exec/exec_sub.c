@@ -193,7 +193,7 @@ run_query(struct sql_sub_state *s, struct sql_exec *x, const struct val *args,
 	/* Its outcome is kept for the whole home run, so it must be final. */
 	if (!sub->boundary->n_captures)
 		run->trial = s->home->trial;
-	e = sql_plan_query(run, query_to_run(run, sub), &n);
+	e = sql_query_node(run, query_to_run(run, sub), &n);
 	if (!e)
 		e = out ? consume(s, n, a, out) : keep_rows(s, n);
 	/* An error may live in the memory of a node, until it is copied. */

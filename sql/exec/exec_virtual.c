@@ -1,5 +1,6 @@
 /* Rows of virtual tables. */
 #include "expr/routines.h"
+#include "sql/exec/nested.h"
 #include "sql/exec/virtual_rows.h"
 #include "sql/plan/virtual_key.h"
 #include "sql/routine/trigger_bind.h"

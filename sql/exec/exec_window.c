@@ -5,8 +5,8 @@
  * An aggregate follows the frame: it adds the rows that enter and removes the
  * rows that leave. It starts over if it cannot remove a row, and for each frame
  * that EXCLUDE splits. */
+#include "sql/exec/build.h"
 #include "sql/exec/frame.h"
-#include "sql/exec/ordered.h"
 #include "sql/exec/spill/sorter.h"
 #include "sql/routine/aggregate.h"
 
@@ -459,16 +459,18 @@ stream_next(struct sql_node *n, struct val **row)
 }
 
 struct sql_node *
-sql_window_node(struct sql_exec *x, const struct sql_windows *all,
-    uint32_t window, struct sql_node *child)
+sql_build_window(const struct sql_plan_node *plan, struct sql_node *child)
 {
+	const struct sql_windows *all = plan->query->windows;
+	uint32_t window = plan->u.window.number;
+	struct sql_exec *x = child->x;
 	struct window *w = sql_node_new(x, sizeof *w, "WindowAgg", window_next);
 	bool streams = true;
 	uint32_t cap = 0;
 
 	buf_init(&w->keys[0], x->arena);
 	buf_init(&w->keys[1], x->arena);
-	w->reach = SQL_WHOLE_PARTITION;
+	w->reach = plan->u.window.reach;
 	w->spec = &all->specs[window];
 	w->width = all->n_inputs + all->n_calls;
 	for (uint32_t i = 0; i < all->n_calls; i++) {
@@ -488,61 +490,4 @@ sql_window_node(struct sql_exec *x, const struct sql_windows *all,
 		w->node.next = stream_next;
 	w->node.left = child;
 	return &w->node;
-}
-
-/* ---- reading no further than needed ---- */
-
-static uint64_t
-offset_reach(struct sql_exec *x, struct expr *offset)
-{
-	const struct expr *e = sql_fold(x, offset);
-
-	return e->node == EX_CONST && !e->u.con.null && e->u.con.u.i >= 0
-		   ? (uint64_t)e->u.con.u.i
-		   : SQL_WHOLE_PARTITION;
-}
-
-static uint64_t
-frame_reach(struct sql_exec *x, const struct sql_window_spec *s)
-{
-	if (s->frame.bounds[1] == SQL_BOUND_CURRENT)
-		return 0;
-	return s->frame.unit == SQL_FRAME_ROWS && s->offsets[1]
-		   ? offset_reach(x, s->offsets[1])
-		   : SQL_WHOLE_PARTITION;
-}
-
-static uint64_t
-call_reach(struct sql_exec *x, const struct sql_windows *all,
-    const struct sql_window_call *c)
-{
-	if (c->agg->kind != EX_AGG_WINDOW || c->agg->variant >= EX_FIRST_VALUE)
-		return frame_reach(x, &all->specs[c->spec]);
-	if (c->agg->variant == EX_LAG || c->agg->variant == EX_LEAD)
-		return c->n_args > 1
-			   ? offset_reach(x, all->inputs[c->inputs[1]])
-			   : 1;
-	return c->agg->variant <= EX_DENSE_RANK ? 0 : SQL_WHOLE_PARTITION;
-}
-
-uint64_t
-sql_window_reach(
-    struct sql_exec *x, const struct sql_windows *all, uint32_t window)
-{
-	uint64_t most = 0;
-
-	for (uint32_t i = 0; i < all->n_calls; i++) {
-		const struct sql_window_call *c = &all->calls[i];
-		uint64_t reach = c->spec == window ? call_reach(x, all, c) : 0;
-
-		most = reach > most ? reach : most;
-	}
-	return most;
-}
-
-void
-sql_window_read_lazily(struct sql_node *window, uint64_t reach)
-{
-	ASSERT(window->next == window_next || window->next == stream_next);
-	((struct window *)(void *)window)->reach = reach;
 }

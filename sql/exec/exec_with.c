@@ -1,5 +1,6 @@
 /* WITH queries that keep their rows, and recursion. */
 #include "sql/exec/batch/prefetch.h"
+#include "sql/exec/build.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/rescan.h"
@@ -29,7 +30,7 @@ sql_plan_cte(
 {
 	TRY(sql_check_stack(x->arena, 0));
 	return cte->change ? sql_change_node(x, cte->change, out)
-			   : sql_plan_query(x, cte->query, out);
+			   : sql_query_node(x, cte->query, out);
 }
 
 static struct err *
@@ -219,7 +220,7 @@ iterate(struct recursion *r)
 	    sql_settings_stay(x) &&
 	    !(sql_input_traits(x, op->branches[1]) & SQL_HAS_EFFECTS))
 		r->rescans = RESCANS_MAX;
-	return sql_plan_query(r->run, op->branches[1], &r->term);
+	return sql_query_node(r->run, op->branches[1], &r->term);
 }
 
 /* Starts the next iteration with the plan of the last one, if the working table
@@ -293,11 +294,11 @@ recursion_next(struct sql_node *n, struct val **row)
 }
 
 static struct err *
-explain_recursion(struct recursion *r)
+explain_recursion(struct recursion *r, const struct sql_plan_node *term)
 {
 	struct sql_node *n = &r->node;
 
-	TRY(sql_plan_query(n->x, r->query->setop->branches[1], &n->right));
+	TRY(sql_build(n->x, term, &n->right));
 	TRY(sql_explain_estimate(n->x->arena, n));
 	n->estimate = n->left->estimate;
 	n->estimate.rows *= 1 + ITERATIONS_GUESS * n->right->estimate.rows;
@@ -306,9 +307,10 @@ explain_recursion(struct recursion *r)
 }
 
 struct err *
-sql_recursion_node(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+sql_build_recursion(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
+	const struct sql_query *q = plan->query;
 	struct recursion *r =
 	    sql_node_new(x, sizeof *r, "Recursive Union", recursion_next);
 
@@ -318,7 +320,7 @@ sql_recursion_node(
 	r->working = sql_store_new(sql_temp_of(x), x->work, q->width);
 	r->next = sql_store_new(sql_temp_of(x), x->work, q->width);
 	r->seen = q->setop->all ? NULL : map_new(x->work);
-	TRY(sql_plan_query(x, q->setop->branches[0], &r->node.left));
+	TRY(sql_build(x, plan->left, &r->node.left));
 	r->term = r->node.left;
-	return x->explain ? explain_recursion(r) : NULL;
+	return x->explain ? explain_recursion(r, plan->right) : NULL;
 }

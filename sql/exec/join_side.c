@@ -1,7 +1,24 @@
 /* What the join nodes share, and the node for distinct keys. */
+#include "sql/exec/batch/lookahead.h"
+#include "sql/exec/build.h"
 #include "sql/exec/join.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/hasher.h"
+
+struct err *
+sql_side_node(struct sql_exec *x, const struct sql_join_spec *spec,
+    uint64_t rels, const struct sql_plan_node *plan, struct sql_node **out)
+{
+	const struct sql_conjs *on = &spec->path->on;
+	struct sql_sites *sites = NULL;
+
+	TRY(sql_build(x, plan, out));
+	for (uint32_t i = 0; i < on->n; i++)
+		sites = sql_sites_within(
+		    x, sites, spec->query, rels, on->items[i].e);
+	*out = sql_lookahead_rels(*out, spec->query, rels, spec->flat, sites);
+	return NULL;
+}
 
 struct err *
 sql_pull_side(const struct sql_join_spec *spec, const struct sql_side *side,
@@ -113,6 +130,8 @@ sql_explain_join(struct sql_node *n, const struct sql_join_spec *s)
 	if (s->cond)
 		sql_node_prop(n, "Join Filter",
 		    sql_expr_text(a, s->query, s->cond, false));
+	if (s->filters_outer && s->path->filters_outer)
+		sql_node_prop(n, "Key Filter", "sent to the nodes");
 }
 
 /* ---- distinct keys ---- */
@@ -179,9 +198,10 @@ unique_next(struct sql_node *n, struct val **row)
 }
 
 struct sql_node *
-sql_unique_keys_node(struct sql_exec *x, struct sql_node *child,
-    const struct sql_join_spec *spec)
+sql_build_unique_keys(const struct sql_plan_node *plan, struct sql_node *child)
 {
+	const struct sql_join_spec *spec = plan->u.join;
+	struct sql_exec *x = child->x;
 	struct unique *u = sql_node_new(x, sizeof *u, "Unique", unique_next);
 
 	u->node.left = child;

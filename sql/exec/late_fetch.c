@@ -1,6 +1,6 @@
 /* Late materialization: rows are sorted with only their primary keys, and those
  * that are left after LIMIT and OFFSET are read again with their columns. */
-#include "sql/exec/ordered.h"
+#include "sql/exec/build.h"
 
 struct keyed {
 	struct sql_node node;
@@ -23,14 +23,15 @@ keyed_next(struct sql_node *n, struct val **row)
 }
 
 struct sql_node *
-sql_keyed_node(
-    struct sql_node *scan, uint32_t width, struct expr **es, uint32_t n)
+sql_build_keyed(const struct sql_plan_node *plan, struct sql_node *child)
 {
-	struct sql_exec *x = scan->x;
+	uint32_t n = plan->u.select.n;
+	struct sql_exec *x = child->x;
 	struct keyed *k = sql_node_new(x, sizeof *k, NULL, keyed_next);
 
-	k->node.left = sql_select_node(x, scan, width, es, n);
-	ASSERT(k->node.left->left == scan);
+	k->node.left =
+	    sql_select_node(x, child, plan->width, plan->u.select.es, n);
+	ASSERT(k->node.left->left == child);
 	k->width = n;
 	k->row = NEW_N(x->arena, struct val, n + 1);
 	return &k->node;
@@ -91,9 +92,9 @@ fetch_next(struct sql_node *n, struct val **row)
 }
 
 struct sql_node *
-sql_late_fetch_node(struct sql_node *child, uint32_t key_at,
-    const struct sql_rel *r, struct val *flat)
+sql_build_late_fetch(const struct sql_plan_node *plan, struct sql_node *child)
 {
+	const struct sql_rel *r = plan->u.rel.rel;
 	struct sql_exec *x = child->x;
 	struct fetch *f = sql_node_new(x, sizeof *f,
 	    arena_printf(x->arena, "Fetch from %.*s", STR_FMT(r->table->name)),
@@ -107,8 +108,8 @@ sql_late_fetch_node(struct sql_node *child, uint32_t key_at,
 	    .n_columns = r->n_used,
 	    .in_snapshot = true};
 	f->rel = r;
-	f->flat = flat;
-	f->key_at = key_at;
+	f->flat = plan->flat;
+	f->key_at = plan->width - 1;
 	f->node.left = child;
 	return &f->node;
 }

@@ -17,8 +17,7 @@ struct sql_states {
 	struct sql_store *working;
 	struct map *laterals; /* struct sql_memo, by boundary */
 	/* Of the outermost run: */
-	struct map *copies;             /* plan/table_copy.c */
-	uint8_t *traits;                /* batch/traits.c */
+	struct map *copies;             /* batch/table_copy.c */
 	uint64_t batches;               /* begun so far */
 	struct sql_node *shown_batches; /* their reads, for EXPLAIN ANALYZE */
 	/* Of the outermost run, for EXPLAIN ANALYZE; by number. */
@@ -28,10 +27,6 @@ struct sql_states {
 /* ---- exec.c, exec_nested.c ---- */
 /* Closes the nodes of a run, once, and keeps their memory. */
 void sql_close_nodes(struct sql_exec *x);
-/* Starts a run inside x. If `boundary` is not NULL, its slots take `values`,
- * one for each capture. */
-struct sql_exec *sql_nested_open(struct sql_exec *x,
-    const struct sql_boundary *boundary, const struct val *values);
 /* Ends the run, which may be NULL. Returns a copy of e in the parent's arena,
  * or NULL if e is. */
 struct err *sql_nested_close(struct sql_exec *run, struct err *e);
@@ -39,20 +34,24 @@ struct err *sql_nested_close(struct sql_exec *run, struct err *e);
  * parent's arena (sql_explain_keep). */
 struct err *sql_nested_end(struct sql_exec *run, const struct sql_node *plan,
     struct sql_node **shown, struct err *e);
-/* Returns the run of `needs` that encloses x; the outermost one for NULL. */
-struct sql_exec *sql_home(struct sql_exec *x, const struct sql_boundary *needs);
 struct sql_states *sql_states_of(struct sql_exec *x);
-/* Returns a constant that stands for a value which is not known yet, so that a
- * plan can be priced or shown. EXPLAIN shows it as $number, or as ? for 0. */
-struct expr *sql_sample(struct sql_exec *x, uint32_t type, uint32_t number);
-/* Returns e with a sample in place of each slot. */
-struct expr *sql_sample_slots(struct sql_exec *x, struct expr *e);
 
 /* ---- exec_sub.c ---- */
 /* Runs the uncorrelated subqueries that a folded condition compares with, and
  * returns the condition with their values, so that these can select keys. A
  * subquery that fails stays; it fails again if the condition is evaluated. */
 struct expr *sql_run_ahead(struct sql_exec *x, struct expr *e);
+/* As sql_run_ahead, for a conjunct of q and also under its ORs. */
+struct expr *sql_run_arms_ahead(
+    struct sql_exec *x, const struct sql_query *q, struct expr *e);
+
+/* Records that a plan of this cost has a join in place of the subquery. */
+void sql_note_joined(
+    struct sql_exec *x, const struct sql_sub *sub, double cost);
+/* Returns the sum of those costs; infinity once the subquery's rows are stored.
+ */
+double sql_cost_of_joins(struct sql_exec *x, const struct sql_sub *sub);
+bool sql_is_joined(struct sql_exec *x, const struct sql_sub *sub);
 
 /* ---- exec_with.c ---- */
 struct err *sql_cte_node(struct sql_exec *x, const struct sql_rel *r,
@@ -61,8 +60,6 @@ struct sql_node *sql_working_node(
     struct sql_exec *x, const struct sql_rel *r, struct val *flat);
 /* Returns the number of rows that sql_working_node would read. */
 uint64_t sql_working_rows(struct sql_exec *x, const struct sql_rel *r);
-struct err *sql_recursion_node(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
 /* Plans the body of a WITH query. */
 struct err *sql_plan_cte(
     struct sql_exec *x, const struct sql_bound_cte *cte, struct sql_node **out);
@@ -89,5 +86,10 @@ void sql_place_row(
  * *shown, a copy in x's arena. Does nothing for other statements. */
 void sql_explain_keep(
     struct sql_exec *x, struct sql_node **shown, const struct sql_node *plan);
+
+/* ---- exec_virtual.c ---- */
+/* Reads the rows that the conditions may hold for, and tests none of them. */
+struct err *sql_virtual_node(struct sql_exec *x, const struct sql_rel *r,
+    const struct sql_conjs *conjs, struct val *flat, struct sql_node **out);
 
 #endif

@@ -2,19 +2,9 @@
  * omit, and the columns that the filter needs. The real scan starts behind it.
  */
 #include "cluster/scan_hints.h"
-#include "sql/exec/ordered.h"
+#include "sql/exec/exec_int.h"
 #include "sql/plan/methods.h"
 #include "sql/rewrite/replace.h"
-
-bool
-sql_may_pass_offset(struct sql_exec *x, const struct cl_table *t)
-{
-	struct sql_network net = {0};
-
-	if (x->src && x->src->ops->network)
-		x->src->ops->network(x->src, t, &net);
-	return net.one_snapshot && net.takes_hints && !t->series.window_us;
-}
 
 struct narrowing {
 	struct arena *arena;

@@ -1,6 +1,6 @@
 /* Nodes that combine sorted inputs, or hand them to joins. */
 #include "base/heap.h"
-#include "sql/exec/ordered.h"
+#include "sql/exec/build.h"
 #include "sql/exec/spill/sorter.h"
 
 /* ---- merging ---- */
@@ -69,25 +69,27 @@ merge_next(struct sql_node *n, struct val **row)
 	return NULL;
 }
 
-struct sql_node *
-sql_merge_sorted_node(struct sql_exec *x, struct sql_node *const *children,
-    uint32_t n, const struct sql_sort_key *keys, uint32_t n_keys)
+struct err *
+sql_build_merge(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
+	uint32_t n = plan->u.inputs.n;
 	struct merge *m =
 	    sql_node_new(x, sizeof *m, "Merge Append", merge_next);
 	struct sql_node **link = &m->node.left;
 
-	m->keys = keys;
-	m->n_keys = n_keys;
+	*out = &m->node;
+	m->keys = plan->keys;
+	m->n_keys = plan->n_keys;
 	m->inputs = NEW_N(x->arena, struct input, n);
 	heap_init(&m->heap, x->arena, n);
 	m->n_inputs = n;
 	for (uint32_t i = 0; i < n; i++, link = &(*link)->right) {
 		*link = &m->inputs[i].link;
-		(*link)->left = children[i];
+		TRY(sql_build(x, plan->u.inputs.items[i], &(*link)->left));
 		buf_init(&m->inputs[i].key, m->node.scratch);
 	}
-	return &m->node;
+	return NULL;
 }
 
 /* ---- sorting in two stages ---- */
@@ -117,16 +119,17 @@ staged_next(struct sql_node *n, struct val **row)
 	return NULL;
 }
 
-struct sql_node *
-sql_staged_node(struct sql_node *first, struct sql_node *all, uint64_t count)
+struct err *
+sql_build_staged(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
 	struct staged *s =
-	    sql_node_new(first->x, sizeof *s, "Staged Sort", staged_next);
+	    sql_node_new(x, sizeof *s, "Staged Sort", staged_next);
 
-	s->node.left = first;
-	s->node.right = all;
-	s->count = count;
-	return &s->node;
+	*out = &s->node;
+	s->count = plan->u.limit.count;
+	TRY(sql_build(x, plan->left, &s->node.left));
+	return sql_build(x, plan->right, &s->node.right);
 }
 
 /* ---- back into the base row ---- */
@@ -153,15 +156,14 @@ scatter_next(struct sql_node *n, struct val **row)
 }
 
 struct sql_node *
-sql_scatter_node(struct sql_node *child, const uint32_t *positions, uint32_t n,
-    struct val *flat)
+sql_build_scatter(const struct sql_plan_node *plan, struct sql_node *child)
 {
 	struct scatter *s =
 	    sql_node_new(child->x, sizeof *s, NULL, scatter_next);
 
 	s->node.left = child;
-	s->positions = positions;
-	s->n = n;
-	s->flat = flat;
+	s->positions = plan->u.scatter.positions;
+	s->n = plan->width;
+	s->flat = plan->flat;
 	return &s->node;
 }

@@ -3,8 +3,8 @@
 
 #include "expr/json/to_json.h"
 #include "sql/exec/nested.h"
-#include "sql/explain/conceal.h"
 #include "sql/explain/explain_cost.h"
+#include "sql/plan/conceal.h"
 #include "sql/plan/subquery.h"
 
 struct explain {
@@ -286,7 +286,7 @@ show_nested(struct explain *e)
 		const struct sql_sub *sub = nested->subs[i];
 
 		if (x->explain && !sql_is_joined(x, sub))
-			TRY(sql_plan_query(
+			TRY(sql_query_node(
 			    x, sub->query, &states->shown_subs[i]));
 	}
 	for (uint32_t i = 0; i < nested->n_ctes; i++) {
@@ -402,8 +402,15 @@ sql_explain_node(
 	*out = &e->node;
 	e->node.close = explain_close;
 	e->run = x;
-	if (sql_reads_hidden_data(x->arena, x->env, needs))
-		TRY(sql_concealed_run(x, &e->run));
+	if (sql_reads_hidden_data(x->arena, x->env, needs)) {
+		struct sql_plan *plan =
+		    arena_dup(x->arena, x->plan, sizeof *plan);
+
+		plan->analyze = false;
+		TRY(sql_exec_new(
+		    x->arena, x->env, plan, x->params, x->src, &e->run));
+		sql_conceal(e->run);
+	}
 	TRY(sql_plan_root(e->run, &e->shown));
 	e->root = e->shown;
 	return e->run->concealed && x->plan->analyze

@@ -1,7 +1,6 @@
 #include "sql/plan/condition.h"
 
 #include "expr/scalar/integer.h"
-#include "sql/exec/nested.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/simplify.h"
 #include "sql/plan/timing.h"

@@ -2,7 +2,7 @@
 #ifndef SQL_PLAN_CONDITION_H
 #define SQL_PLAN_CONDITION_H
 
-#include "sql/exec/exec_int.h"
+#include "sql/plan/tree.h"
 #include "sql/rewrite/operands.h"
 
 /* Returns the relations of q that e reads, as bits by their index. */

@@ -1,9 +1,8 @@
 /* A page at a large OFFSET of an order that no key has. The sort gets only the
  * columns that it needs, and the page's rows are then read by key. */
-#include "sql/exec/ordered.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/goal.h"
-#include "sql/plan/step_cost.h"
+#include "sql/plan/scan.h"
 
 /* The plan must save so many bytes of each row, and fetch only few of them. */
 #define SAVED_BYTES_MIN 32u
@@ -50,16 +49,16 @@ sql_narrowed_rel(struct sql_exec *x, const struct sql_path *table,
 }
 
 /* Returns the terms and the primary key of each row of the page. */
-static struct sql_node *
-page_keys(
-    struct sql_node *scan, const struct sql_query *q, const struct sql_goal *g)
+static struct sql_plan_node *
+page_keys(struct sql_plan_node *scan, const struct sql_query *q,
+    const struct sql_goal *g)
 {
 	struct sql_exec *x = scan->x;
 	struct expr **es = NEW_N(x->arena, struct expr *, g->n_terms);
 	struct sql_sort_key *keys =
 	    NEW_N(x->arena, struct sql_sort_key, g->n_terms);
 	uint64_t count = g->first - g->offset;
-	struct sql_node *n;
+	struct sql_plan_node *n;
 
 	for (uint32_t i = 0; i < g->n_terms; i++) {
 		es[i] = sql_fold(x, g->terms[i].e);
@@ -67,13 +66,11 @@ page_keys(
 		    .desc = g->terms[i].desc,
 		    .nulls_first = g->terms[i].nulls_first};
 	}
-	n = sql_keyed_node(scan, q->width, es, g->n_terms);
-	n = sql_sort_node(x, n, g->n_terms + 1, keys, g->n_terms, g->first);
-	if (x->plan->explain)
-		sql_explain_sort(
-		    sql_cost_sort(n, g->first, false), q, es, keys, g->n_terms);
-	return sql_cost_limit(
-	    sql_limit_node(x, n, g->offset, count, NULL, 0), g->offset, count);
+	n = SQL_PLAN(x, KEYED, .left = scan, .width = q->width,
+	    .u.select = {.es = es, .n = g->n_terms});
+	n = sql_sort_plan(x, n, g->n_terms + 1, keys, g->n_terms, g->first);
+	sql_note_sort(n, q, es);
+	return sql_limit_plan(x, n, g->offset, count, NULL, 0);
 }
 
 struct err *
@@ -84,7 +81,7 @@ sql_try_deep_page(struct sql_exec *x, const struct sql_query *q,
 	struct sql_path *table;
 	struct sql_planning p;
 	struct sql_part part;
-	struct sql_node *scan;
+	struct sql_plan_node *scan;
 
 	if (g->offset < SQL_OFFSET_BY_KEYS_MIN || g->first <= g->offset ||
 	    g->ties || g->first - g->offset > g->offset / FETCHED_SHARE ||
@@ -99,12 +96,12 @@ sql_try_deep_page(struct sql_exec *x, const struct sql_query *q,
 		return NULL;
 	TRY(sql_goal_scan(
 	    &p, table, sql_sorted_query(&p, table->rel, NULL, 0, 0), &scan));
-	if (!sql_is_scan(scan))
+	if (!sql_is_scan_plan(scan))
 		return NULL;
 	sql_push_first_rows(scan, q, g);
 	*in = (struct sql_input){
-	    .node = sql_late_fetch_node(
-		page_keys(scan, q, g), g->n_terms, r, p.flat),
+	    .node = SQL_PLAN(x, LATE_FETCH, .left = page_keys(scan, q, g),
+		.width = g->n_terms + 1, .flat = p.flat, .u.rel.rel = r),
 	    .terms = g->terms,
 	    .n_sorted = g->n_terms,
 	    .offset_done = true};

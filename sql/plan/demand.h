@@ -3,7 +3,7 @@
 #define SQL_PLAN_DEMAND_H
 
 #include "expr/pushdown/program.h"
-#include "sql/exec/exec_int.h"
+#include "sql/plan/tree.h"
 
 struct sql_demand {
 	double rows;  /* that the reader will probably pull; 0: all */

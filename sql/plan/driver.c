@@ -5,15 +5,12 @@
 
 #include "expr/text/collation.h"
 #include "sql/bind/match.h"
-#include "sql/exec/nested.h"
-#include "sql/exec/ordered.h"
-#include "sql/exec/partition/append.h"
-#include "sql/exec/pushdown.h"
+#include "sql/plan/append.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/join_facts.h"
 #include "sql/plan/methods.h"
-#include "sql/plan/step_cost.h"
+#include "sql/plan/pushdown.h"
 #include "sql/rewrite/leakproof.h"
 
 /* Without an order, so many relations are tried. */
@@ -53,8 +50,8 @@ struct candidate {
 	struct sql_term *terms, *local;
 	uint32_t n;
 	double share, cost;
-	struct sql_node *node; /* BY_SUBQUERY */
-	struct sql_path *path; /* with the joins */
+	struct sql_plan_node *node; /* BY_SUBQUERY */
+	struct sql_path *path;      /* with the joins */
 };
 
 static bool
@@ -291,7 +288,7 @@ try_keys(const struct search *s, struct candidate c, struct candidate *best)
 /* Keeps a scan from reading far beyond the rows that the goal needs. */
 static void
 bound_scan(const struct search *s, const struct candidate *c,
-    const struct sql_query *sorted, struct sql_node *scan)
+    const struct sql_query *sorted, struct sql_plan_node *scan)
 {
 	const struct sql_goal *g = s->goal;
 	const struct sql_rel *r = c->rel->rel;
@@ -313,8 +310,8 @@ bound_scan(const struct search *s, const struct candidate *c,
 
 /* Sets *out to NULL if the scan has no such order after all. */
 static struct err *
-build_key(
-    const struct search *s, const struct candidate *c, struct sql_node **out)
+build_key(const struct search *s, const struct candidate *c,
+    struct sql_plan_node **out)
 {
 	struct sql_query *q = sql_sorted_query(&s->p, c->rel->rel, c->local,
 	    c->n, c->share < 1 ? rows_read(c) : 0);
@@ -322,14 +319,15 @@ build_key(
 
 	unlimited.limit = NULL;
 	TRY(sql_goal_scan(&s->p, c->rel, q, out));
-	if (q->n_sort && !(sql_is_scan(*out) ? sql_scan_order(*out, &unlimited)
-					     : (*out)->sorted))
+	if (q->n_sort &&
+	    !(sql_is_scan_plan(*out) ? sql_scan_order(*out, &unlimited)
+				     : (*out)->sorted))
 		*out = NULL;
-	else if (sql_is_scan(*out))
+	else if (sql_is_scan_plan(*out))
 		bound_scan(s, c, q, *out);
-	else if (sql_is_append(*out) && hard_limit(s, c))
+	else if (sql_is_append_plan(*out) && hard_limit(s, c))
 		sql_append_take_limit(*out, q, hard_limit(s, c));
-	else if (sql_is_append(*out) && c->share < 1)
+	else if (sql_is_append_plan(*out) && c->share < 1)
 		sql_append_expect_few(*out);
 	return NULL;
 }
@@ -438,30 +436,28 @@ lay_out(struct sql_exec *x, const struct candidate *c)
 	return l;
 }
 
-static struct sql_node *
+static struct sql_plan_node *
 sorted(const struct search *s, const struct candidate *c,
-    const struct layout *l, struct sql_node *n)
+    const struct layout *l, struct sql_plan_node *n)
 {
 	struct sql_exec *x = s->p.x;
 	struct sql_query base = *s->p.q;
 
-	n = sql_select_node(x, n, base.width, l->es, l->n + c->n);
-	n = sql_sort_node(x, n, l->n + c->n, l->keys, c->n, hard_limit(s, c));
-	sql_cost_sort(n, hard_limit(s, c), false);
+	n = sql_select_plan(x, n, base.width, l->es, l->n + c->n);
+	n = sql_sort_plan(x, n, l->n + c->n, l->keys, c->n, hard_limit(s, c));
 	base.grouped = false;
-	if (x->plan->explain)
-		sql_explain_sort(n, &base, l->es, l->keys, c->n);
+	sql_note_sort(n, &base, l->es);
 	return n;
 }
 
 static struct err *
-build_sort(
-    const struct search *s, const struct candidate *c, struct sql_node **out)
+build_sort(const struct search *s, const struct candidate *c,
+    struct sql_plan_node **out)
 {
 	struct sql_goal stage = first_stage(s, c);
 	struct layout l = lay_out(s->p.x, c);
 	struct sql_driver none = {0};
-	struct sql_node *n, *all;
+	struct sql_plan_node *n, *all;
 	bool pushed;
 
 	TRY(sql_build_from(&s->p, &s->part, c->rel, none, &n));
@@ -469,12 +465,13 @@ build_sort(
 	n = sorted(s, c, &l, n);
 	if (pushed && stage.ties) {
 		TRY(sql_build_from(&s->p, &s->part, c->rel, none, &all));
-		n = sql_cost_limit(
-		    sql_limit_node(s->p.x, n, 0, stage.first, l.keys, c->n), 0,
-		    stage.first);
-		n = sql_staged_node(n, sorted(s, c, &l, all), stage.first);
+		n = sql_limit_plan(s->p.x, n, 0, stage.first, l.keys, c->n);
+		n = SQL_PLAN(n->x, STAGED, .left = n,
+		    .right = sorted(s, c, &l, all),
+		    .u.limit.count = stage.first);
 	}
-	*out = sql_scatter_node(n, l.positions, l.n, s->p.flat);
+	*out = SQL_PLAN(n->x, SCATTER, .left = n, .width = l.n,
+	    .flat = s->p.flat, .u.scatter.positions = l.positions);
 	return NULL;
 }
 
@@ -537,10 +534,10 @@ try_subquery(const struct search *s, struct candidate c, struct candidate *best)
 	    filter ? 0 : hard_limit(s, &c));
 	if (!q || !is_useful(s, c.n))
 		return NULL;
-	TRY(sql_subquery_node(x, s->p.q, r, q, s->p.flat, &c.node));
+	TRY(sql_subquery_plan(x, s->p.q, r, q, s->p.flat, &c.node));
 	if (filter)
 		c.node =
-		    sql_filter_node(x, s->p.q, c.node, filter, s->p.q->width);
+		    sql_filter_plan(x, s->p.q, c.node, filter, s->p.q->width);
 	/* Unless it has got a sort without a bound, it costs no more than
 	 * before. */
 	c.cost += q->limit || q->n_sort == r->query->n_sort
@@ -635,9 +632,9 @@ price_driver(const struct search *s, uint32_t i, struct candidate *best)
 }
 
 /* Applies LIMIT and OFFSET below the joins, as far as they allow it. */
-static struct sql_node *
-limited(const struct search *s, const struct candidate *c, struct sql_node *n,
-    bool *offset_done)
+static struct sql_plan_node *
+limited(const struct search *s, const struct candidate *c,
+    struct sql_plan_node *n, bool *offset_done)
 {
 	uint64_t limit = hard_limit(s, c), offset = 0;
 	struct sql_exec *x = s->p.x;
@@ -646,20 +643,18 @@ limited(const struct search *s, const struct candidate *c, struct sql_node *n,
 		return n;
 	if (c->fanout == SQL_FANOUT_ONE && s->goal->offset < limit)
 		offset = s->goal->offset;
-	if (offset >= SQL_OFFSET_BY_KEYS_MIN && sql_is_scan(n) &&
+	if (offset >= SQL_OFFSET_BY_KEYS_MIN && sql_is_scan_plan(n) &&
 	    sql_scan_offset(n, offset)) {
 		*offset_done = true;
 		limit -= offset;
 		offset = 0;
 	}
-	if (sql_is_scan(n))
+	if (sql_is_scan_plan(n))
 		sql_scan_limit(n, limit);
 	if (!is_join(s))
 		return n;
 	*offset_done |= offset > 0;
-	return sql_cost_limit(
-	    sql_limit_node(x, n, offset, limit - offset, NULL, 0), offset,
-	    limit - offset);
+	return sql_limit_plan(x, n, offset, limit - offset, NULL, 0);
 }
 
 static struct err *

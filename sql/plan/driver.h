@@ -7,7 +7,7 @@
 
 struct sql_driver {
 	const struct sql_path *path; /* NULL: the joins keep no order */
-	struct sql_node *node;       /* made already */
+	struct sql_plan_node *node;  /* made already */
 };
 
 /* ---- plan.c ---- */
@@ -16,6 +16,6 @@ void sql_begin_from(struct sql_exec *x, const struct sql_query *q,
     struct sql_planning *p, struct sql_part *part);
 struct err *sql_build_from(const struct sql_planning *p,
     const struct sql_part *part, const struct sql_path *path,
-    struct sql_driver driver, struct sql_node **out);
+    struct sql_driver driver, struct sql_plan_node **out);
 
 #endif

@@ -6,7 +6,7 @@
 #ifndef SQL_PLAN_ESTIMATE_H
 #define SQL_PLAN_ESTIMATE_H
 
-#include "sql/exec/exec_int.h"
+#include "sql/plan/tree.h"
 
 /* Costs are in units of one row that a cursor reads at a node. */
 #define SQL_COST_ROW_SENT   3.0   /* sending a row to the gateway */

@@ -4,19 +4,17 @@
  * The prefix of a skip scan may be finer than a group, because the first rows
  * of a group are among the first rows of its parts. */
 #include "sql/plan/first_rows.h"
+#include "sql/plan/append.h"
 #include "sql/plan/partition_cost.h"
 
-#include <inttypes.h>
 #include <math.h>
 
 #include "cluster/feature.h"
 #include "cluster/skip.h"
-#include "sql/exec/ordered.h"
-#include "sql/exec/partition/append.h"
-#include "sql/exec/pushdown.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/pushdown.h"
 
 #define NOWHERE   UINT32_MAX
 #define COST_SKIP (2 * SQL_COST_SEEK) /* some steps, and a seek */
@@ -27,7 +25,7 @@
 
 struct err *
 sql_plan_first_rows(struct sql_exec *x, const struct sql_query *q,
-    uint32_t n_group, uint64_t k, struct sql_node **out)
+    uint32_t n_group, uint64_t k, struct sql_plan_node **out)
 {
 	struct sql_query *copy = sql_with_demand(x->arena, q);
 
@@ -250,17 +248,15 @@ goal_cost(const struct sql_exec *x, const struct sql_goal *g,
 }
 
 static void
-explain_skip(struct sql_node *scan, const struct sql_query *q,
-    const struct match *m, const struct sql_estimate *e)
+note_skip(struct sql_plan_node *scan, const struct match *m,
+    const struct sql_estimate *e)
 {
-	struct buf b = {.arena = scan->x->arena};
+	struct expr **es =
+	    NEW_N(scan->x->arena, struct expr *, m->skip.columns + 1u);
 
-	buf_printf(&b, "first %" PRIu64 "%s of each", m->skip.rows,
-	    m->skip.tie_columns ? " with ties" : "");
 	for (uint32_t i = 0; i < m->skip.columns; i++)
-		buf_printf(&b, "%s %s", i ? "," : "",
-		    sql_expr_text(b.arena, q, column_expr(m->key, i), false));
-	sql_node_prop(scan, "Skip Scan", buf_cstr(&b));
+		es[i] = column_expr(m->key, i);
+	scan->u.scan->skipped = es;
 	scan->estimate = (struct sql_node_estimate){
 	    e->startup, e->cost, e->rows, scan->estimate.width};
 }
@@ -271,21 +267,21 @@ try_key(const struct sql_planning *p, const struct sql_path *table,
 {
 	const struct sql_key *key;
 	struct sql_estimate e;
-	struct sql_node *scan;
+	struct sql_plan_node *scan;
 
 	if (!price_skip(p, table, &m, &e) ||
 	    goal_cost(p->x, g, &m, &e) >= in->cost)
 		return NULL;
 	TRY(sql_goal_scan(p, table, key_query(p, &m, 0), &scan));
 	/* The scan may have chosen another key with the same order. */
-	key = sql_is_scan(scan) ? sql_scan_plain_key(scan) : NULL;
+	key = sql_is_scan_plan(scan) ? sql_scan_plain_key(scan) : NULL;
 	if (!key || !match_key(key, g, &m) || !key_query(p, &m, 0))
 		return NULL;
 	sql_scan_skip(scan, cl_skip_pack(m.skip), m.reverse);
 	if (stops_early(g, &m))
 		sql_scan_expect_few(scan);
 	if (p->x->plan->explain)
-		explain_skip(scan, p->q, &m, &e);
+		note_skip(scan, &m, &e);
 	*in = (struct sql_input){scan, goal_cost(p->x, g, &m, &e), g->terms,
 	    sorted_terms(&m, g), false, false};
 	return NULL;
@@ -300,7 +296,7 @@ try_partitions(const struct sql_planning *p, const struct sql_path *table,
 	double n = sql_tables_read(p->x, table->rel, &table->filter);
 	struct sql_rel rel = *table->rel;
 	struct sql_path whole = *table;
-	struct sql_node *append, **scans;
+	struct sql_plan_node *append, **scans;
 	struct sql_estimate e;
 	double cost;
 
@@ -314,7 +310,7 @@ try_partitions(const struct sql_planning *p, const struct sql_path *table,
 	if (cost >= in->cost)
 		return NULL;
 	TRY(sql_goal_scan(p, table, key_query(p, &m, 0), &append));
-	if (!sql_is_append(append))
+	if (!sql_is_append_plan(append))
 		return NULL;
 	TRY(sql_append_unmerged(append, &scans));
 	for (; *scans; scans++) {
@@ -324,7 +320,7 @@ try_partitions(const struct sql_planning *p, const struct sql_path *table,
 			continue;
 		sql_scan_skip(*scans, cl_skip_pack(m.skip), m.reverse);
 		if (p->x->plan->explain)
-			explain_skip(*scans, p->q, &m, &e);
+			note_skip(*scans, &m, &e);
 	}
 	*in =
 	    (struct sql_input){.node = append, .cost = cost, .terms = g->terms};
@@ -385,7 +381,7 @@ sql_try_skip_scan(struct sql_exec *x, const struct sql_query *q,
 
 bool
 sql_end_after_ties(
-    struct sql_node *scan, const struct sql_query *sorted, uint64_t rows)
+    struct sql_plan_node *scan, const struct sql_query *sorted, uint64_t rows)
 {
 	const struct sql_key *k = sql_scan_plain_key(scan);
 	struct cl_skip skip = {.rows = rows};
@@ -438,8 +434,8 @@ ranking_pays(
 }
 
 bool
-sql_push_first_rows(
-    struct sql_node *scan, const struct sql_query *q, const struct sql_goal *g)
+sql_push_first_rows(struct sql_plan_node *scan, const struct sql_query *q,
+    const struct sql_goal *g)
 {
 	struct sql_exec *x = scan->x;
 	struct ex_program p = {.kind = EX_PROGRAM_TOP,
@@ -447,7 +443,8 @@ sql_push_first_rows(
 	    .n_group_keys = g->n_groups,
 	    .ties = g->ties};
 
-	if (!(sql_is_scan(scan) || (sql_is_append(scan) && !scan->sorted)) ||
+	if (!(sql_is_scan_plan(scan) ||
+		(sql_is_append_plan(scan) && !scan->sorted)) ||
 	    !g->first || g->first > EX_PROGRAM_LIMIT_MAX ||
 	    ((g->n_groups || g->ties) && !nodes_select_rows(x)) ||
 	    (g->ties == EX_TIES_DENSE &&
@@ -466,6 +463,6 @@ sql_push_first_rows(
 			p.keys[p.n_keys++] = (struct ex_program_key){
 			    sql_fold(x, t->e), {t->desc, t->nulls_first}};
 	}
-	return sql_is_scan(scan) ? sql_scan_run(scan, &p, NULL)
-				 : sql_append_run(scan, &p);
+	return sql_is_scan_plan(scan) ? sql_scan_run(scan, &p, NULL)
+				      : sql_append_run(scan, &p);
 }

@@ -3,7 +3,6 @@
 
 #include <math.h>
 
-#include "sql/exec/ordered.h"
 #include "sql/plan/session_use.h"
 #include "sql/rewrite/leakproof.h"
 #include "sql/routine/effects.h"
@@ -419,4 +418,54 @@ sql_goal_of(struct sql_exec *x, const struct sql_query *q,
 	else if (!window_goal(x, q, limit, demand, g))
 		return false;
 	return !q->grouped || group_goal(q, g);
+}
+
+/* ---- how far a window reads ---- */
+
+static uint64_t
+offset_reach(struct sql_exec *x, struct expr *offset)
+{
+	const struct expr *e = sql_fold(x, offset);
+
+	return e->node == EX_CONST && !e->u.con.null && e->u.con.u.i >= 0
+		   ? (uint64_t)e->u.con.u.i
+		   : SQL_WHOLE_PARTITION;
+}
+
+static uint64_t
+frame_reach(struct sql_exec *x, const struct sql_window_spec *s)
+{
+	if (s->frame.bounds[1] == SQL_BOUND_CURRENT)
+		return 0;
+	return s->frame.unit == SQL_FRAME_ROWS && s->offsets[1]
+		   ? offset_reach(x, s->offsets[1])
+		   : SQL_WHOLE_PARTITION;
+}
+
+static uint64_t
+call_reach(struct sql_exec *x, const struct sql_windows *all,
+    const struct sql_window_call *c)
+{
+	if (c->agg->kind != EX_AGG_WINDOW || c->agg->variant >= EX_FIRST_VALUE)
+		return frame_reach(x, &all->specs[c->spec]);
+	if (c->agg->variant == EX_LAG || c->agg->variant == EX_LEAD)
+		return c->n_args > 1
+			   ? offset_reach(x, all->inputs[c->inputs[1]])
+			   : 1;
+	return c->agg->variant <= EX_DENSE_RANK ? 0 : SQL_WHOLE_PARTITION;
+}
+
+uint64_t
+sql_window_reach(
+    struct sql_exec *x, const struct sql_windows *all, uint32_t window)
+{
+	uint64_t most = 0;
+
+	for (uint32_t i = 0; i < all->n_calls; i++) {
+		const struct sql_window_call *c = &all->calls[i];
+		uint64_t reach = c->spec == window ? call_reach(x, all, c) : 0;
+
+		most = reach > most ? reach : most;
+	}
+	return most;
 }

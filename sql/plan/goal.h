@@ -51,8 +51,8 @@ struct sql_goal {
 
 /* The cheapest plan for the base rows so far. */
 struct sql_input {
-	struct sql_node *node; /* NULL: the plain plan */
-	double cost;           /* 0: not priced yet */
+	struct sql_plan_node *node; /* NULL: the plain plan */
+	double cost;                /* 0: not priced yet */
 	/* Its order: the first terms of the goal, and after all of these maybe
 	 * some of its groups. */
 	const struct sql_term *terms;
@@ -73,6 +73,10 @@ bool sql_goal_of(struct sql_exec *x, const struct sql_query *q,
     struct sql_goal *out);
 /* Returns the pending window to run next, or n_specs. NULL: all are pending. */
 uint32_t sql_next_window(const struct sql_windows *w, const bool *pending);
+/* Returns how many rows after the current one, apart from its peers, the calls
+ * over a window may read. */
+uint64_t sql_window_reach(
+    struct sql_exec *x, const struct sql_windows *all, uint32_t window);
 /* Returns how many leading keys two windows have in common. */
 uint32_t sql_shared_window_keys(
     const struct sql_window_spec *s, const struct sql_window_spec *t);
@@ -102,7 +106,7 @@ struct sql_query *sql_sorted_query(const struct sql_planning *p,
  * yet. */
 struct err *sql_goal_scan(const struct sql_planning *p,
     const struct sql_path *table, const struct sql_query *sorted,
-    struct sql_node **out);
+    struct sql_plan_node **out);
 /* Estimates the distinct values of n expressions among so many rows that
  * satisfy the conditions. */
 double sql_values_under(const struct sql_planning *p,
@@ -119,11 +123,11 @@ struct err *sql_try_skip_scan(struct sql_exec *x, const struct sql_query *q,
 /* Ends a scan that has the order of `sorted` after so many rows and their ties.
  * Returns false if the nodes cannot do that. */
 bool sql_end_after_ties(
-    struct sql_node *scan, const struct sql_query *sorted, uint64_t rows);
+    struct sql_plan_node *scan, const struct sql_query *sorted, uint64_t rows);
 /* Lets the nodes select the goal's first rows from an unordered scan. Returns
  * false if they cannot, or if it would save little. */
-bool sql_push_first_rows(
-    struct sql_node *scan, const struct sql_query *q, const struct sql_goal *g);
+bool sql_push_first_rows(struct sql_plan_node *scan, const struct sql_query *q,
+    const struct sql_goal *g);
 
 /* ---- driver.c ---- */
 /* Replaces *in by a plan that streams one relation in order, if that is

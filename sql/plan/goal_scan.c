@@ -1,11 +1,12 @@
 /* Scans and estimates that the plans for a goal share. */
 #include <math.h>
 
-#include "sql/exec/pushdown.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/partition_cost.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/pushdown.h"
+#include "sql/plan/scan.h"
 
 #define ALL_ROWS 1e15
 /* Of one row at a node. */
@@ -85,7 +86,7 @@ sql_sorted_query(const struct sql_planning *p, struct sql_rel *r,
 
 struct err *
 sql_goal_scan(const struct sql_planning *p, const struct sql_path *table,
-    const struct sql_query *sorted, struct sql_node **out)
+    const struct sql_query *sorted, struct sql_plan_node **out)
 {
 	struct sql_conjs conjs = {0};
 
@@ -95,7 +96,7 @@ sql_goal_scan(const struct sql_planning *p, const struct sql_path *table,
 		c.rels = c.rels != 0;
 		sql_conjs_add(p->x, &conjs, c);
 	}
-	TRY(sql_scan_node(p->x, sorted, table->rel, &conjs, p->flat, out));
+	TRY(sql_scan_plan(p->x, sorted, table->rel, &conjs, p->flat, out));
 	ASSERT(!sql_conjs_expr(p->x, &conjs));
 	return NULL;
 }

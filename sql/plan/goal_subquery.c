@@ -2,7 +2,6 @@
  * UNION. The bound query stays as it is; the plan gets a shallow copy. */
 #include <math.h>
 
-#include "sql/exec/ordered.h"
 #include "sql/plan/goal.h"
 
 /* A merge keeps all its branches open. */
@@ -106,8 +105,8 @@ struct merging {
 };
 
 static struct err *
-plan_branch(
-    struct merging *m, const struct sql_query *branch, struct sql_node **out)
+plan_branch(struct merging *m, const struct sql_query *branch,
+    struct sql_plan_node **out)
 {
 	uint32_t n = m->q->n_sort, width = m->q->width + n;
 	struct sql_exec *x = m->x;
@@ -116,19 +115,20 @@ plan_branch(
 
 	TRY(sql_plan_query(x, copy ? copy : branch, out));
 	m->cost += copy ? copy->demand->cost : INFINITY;
-	*out = sql_select_node(x, *out, m->q->width, m->es, width);
+	*out = sql_select_plan(x, *out, m->q->width, m->es, width);
 	if (!copy || n < m->q->n_sort)
-		*out = sql_sort_node(
+		*out = sql_sort_plan(
 		    x, *out, width, m->keys, m->q->n_sort, m->limit);
 	return arena_check(x->arena);
 }
 
 static struct err *
-merge_branches(struct merging *m, struct sql_node **out)
+merge_branches(struct merging *m, struct sql_plan_node **out)
 {
 	const struct sql_query *q = m->q;
 	struct arena *a = m->x->arena;
-	struct sql_node **nodes = NEW_N(a, struct sql_node *, q->setop->n);
+	struct sql_plan_node **nodes =
+	    NEW_N(a, struct sql_plan_node *, q->setop->n);
 
 	m->terms = NEW_N(a, struct sql_term, q->n_sort);
 	m->keys = arena_dup(a, q->sort, q->n_sort * sizeof *q->sort);
@@ -146,15 +146,14 @@ merge_branches(struct merging *m, struct sql_node **out)
 	}
 	for (uint32_t i = 0; i < q->setop->n; i++)
 		TRY(plan_branch(m, q->setop->branches[i], &nodes[i]));
-	*out =
-	    sql_merge_sorted_node(m->x, nodes, q->setop->n, m->keys, q->n_sort);
-	if (m->x->plan->explain)
-		sql_explain_sort(*out, q, m->es, m->keys, q->n_sort);
+	*out = SQL_PLAN(m->x, MERGE, .keys = m->keys, .n_keys = q->n_sort,
+	    .u.inputs = {nodes, q->setop->n});
+	sql_note_sort(*out, q, m->es);
 	return NULL;
 }
 
 static struct err *
-append_branches(struct merging *m, struct sql_node **out)
+append_branches(struct merging *m, struct sql_plan_node **out)
 {
 	struct arena *a = m->x->arena;
 	struct sql_query *q = arena_dup(a, m->q, sizeof *q);

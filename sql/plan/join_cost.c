@@ -3,7 +3,6 @@
 #include <math.h>
 
 #include "expr/array/array.h"
-#include "sql/exec/nested.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/join_terms.h"
 #include "sql/plan/partition_cost.h"
@@ -162,7 +161,7 @@ sql_price_subquery(const struct sql_planning *p, const struct sql_query *q,
 
 	dry.x = sql_nested_open(p->x, NULL, NULL);
 	dry.x->explain = true;
-	return sql_nested_close(dry.x, price_query(&dry, q, out));
+	return sql_nested_free(dry.x, price_query(&dry, q, out));
 }
 
 /* A chain of WITH queries may refer to each one several times, so only its last
@@ -214,7 +213,7 @@ sql_price_rel(const struct sql_planning *p, struct sql_path *path)
 		TRY(price_cte(p, r->with, path));
 		break;
 	case SQL_REL_WORKING:
-		path->rows = (double)sql_working_rows(p->x, r);
+		path->rows = (double)p->x->services->working_rows(p->x, r);
 		break;
 	}
 	if (r->kind != SQL_REL_QUERY)

@@ -3,10 +3,10 @@
 #include <math.h>
 
 #include "cluster/hierarchy.h"
-#include "sql/exec/batch/prefetch.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/fallible.h"
 #include "sql/plan/join_terms.h"
+#include "sql/plan/traits.h"
 #include "sql/plan/virtual_key.h"
 #include "sql/rewrite/leakproof.h"
 #include "sql/routine/effects.h"

@@ -1,10 +1,9 @@
 /* Estimates the rows of one join of two paths, and chooses its method. */
 #include <math.h>
 
-#include "sql/exec/join.h"
-#include "sql/exec/spill/temp.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/fallible.h"
+#include "sql/plan/join.h"
 #include "sql/plan/join_graph.h"
 #include "sql/plan/methods.h"
 #include "sql/rewrite/leakproof.h"
@@ -310,8 +309,8 @@ spills(const struct step *s, const struct sql_path *hashed)
 	double bytes = hashed->rows * (2 + hashed->columns) * 32;
 
 	return bytes > SQL_WORK_MEM_MIN &&
-	       bytes > SQL_HASH_MEM_FACTOR *
-			   (double)sql_temp_work_mem(sql_temp_of(s->g->p->x));
+	       bytes >
+		   SQL_HASH_MEM_FACTOR * (double)sql_work_mem(s->g->p->x->env);
 }
 
 /* Returns the surcharge for reading a side whole (rule 3 of fallible.h). */

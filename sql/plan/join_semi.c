@@ -56,7 +56,7 @@ table_query(const struct sql_planning *p, const struct sql_path *table,
 
 struct err *
 sql_thin_out(const struct sql_planning *p, const struct sql_path *side,
-    const struct sql_conjs *on, struct sql_node **node)
+    const struct sql_conjs *on, struct sql_plan_node **node)
 {
 	const struct sql_rel *r = sql_only_table(p->q, side->rels);
 	struct sql_goal g = {.first = 1, .n_inputs = 1};

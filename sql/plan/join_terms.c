@@ -4,7 +4,6 @@
 #include "expr/index.h"
 #include "expr/inverted/opclass.h"
 #include "expr/scalar/integer.h"
-#include "sql/exec/nested.h"
 #include "sql/plan/fallible.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/index_tree.h"

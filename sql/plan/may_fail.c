@@ -1,10 +1,10 @@
 /* Decides whether an expression can raise an error. A plan may evaluate only
  * those that cannot for rows that the query as written would not reach. */
 #include "expr/property.h"
-#include "sql/exec/pushdown.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/fallible.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/pushdown.h"
 #include "sql/routine/effects.h"
 
 /* The expression nodes that are visited behind a subquery's column. */

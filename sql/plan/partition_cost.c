@@ -5,10 +5,10 @@
 
 #include <math.h>
 
-#include "sql/exec/partition/leaves.h"
-#include "sql/exec/pushdown.h"
 #include "sql/partition/tree.h"
+#include "sql/plan/leaves.h"
 #include "sql/plan/methods.h"
+#include "sql/plan/pushdown.h"
 
 #define COUNTED_MAX 8u   /* partitions whose rows are counted */
 #define ROWS_AHEAD  20.0 /* in the first page of a merged partition */

@@ -1,4 +1,4 @@
-/* Paths: the priced plan of a FROM clause, before it has executor nodes. */
+/* Paths: the priced plan of a FROM clause, before it has plan nodes. */
 #ifndef SQL_PLAN_PATH_H
 #define SQL_PLAN_PATH_H
 
@@ -55,7 +55,7 @@ struct sql_path {
 	bool by_terms; /* more than the keys lead to partners (join_terms.h) */
 	double partners; /* inner rows that are tested for each outer row */
 	bool scans; /* its one lookup has no index, and only filters a scan */
-	bool filters_outer; /* the cost assumes a key filter (exec/join.h) */
+	bool filters_outer; /* the cost assumes a key filter (join.h) */
 	/* The inner side, to be planned for each batch of lookups; or NULL. */
 	const struct sql_part *part;
 };
@@ -116,12 +116,6 @@ double sql_filter_keys_max(const struct sql_path *target, double distinct);
  * change the result. It may replace the node by one with its own base row. */
 struct err *sql_thin_out(const struct sql_planning *p,
     const struct sql_path *side, const struct sql_conjs *on,
-    struct sql_node **node);
-
-/* ---- table_copy.c ---- */
-/* Sets *out to a node that reads table r from a copy in memory, if nested runs
- * have read it often enough; else to NULL. The node tests no condition. */
-struct err *sql_copy_node(const struct sql_planning *p, struct sql_rel *r,
-    const struct sql_conjs *conjs, struct sql_node **out);
+    struct sql_plan_node **node);
 
 #endif

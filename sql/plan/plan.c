@@ -1,15 +1,16 @@
-/* Plans FROM and WHERE: from the best path to executor nodes. */
+/* Plans FROM and WHERE: from the best path to plan nodes. */
 #include <math.h>
 
-#include "sql/exec/batch/lookahead.h"
-#include "sql/exec/lateral.h"
-#include "sql/exec/pushdown.h"
 #include "sql/plan/driver.h"
 #include "sql/plan/estimate.h"
+#include "sql/plan/join.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/point.h"
+#include "sql/plan/pushdown.h"
+#include "sql/plan/scan.h"
 #include "sql/plan/subquery.h"
 #include "sql/plan/timing.h"
+#include "sql/plan/traits.h"
 #include "sql/plan/virtual_key.h"
 
 #define FIRST_BATCH_LIMITED  32u /* outer rows, if the query may stop early */
@@ -23,15 +24,15 @@ struct key_filter {
 	struct sql_conj conj;
 };
 
-/* Makes the nodes of one path. */
-struct building {
+/* What the plan nodes of a path depend on. */
+struct sql_path_context {
 	struct sql_planning p;
 	struct sql_driver driver;
 	const struct key_filter *filters;
 };
 
-static struct err *build(const struct building *b, const struct sql_path *path,
-    struct sql_node **out);
+static struct err *build(const struct sql_path_context *b,
+    const struct sql_path *path, struct sql_plan_node **out);
 
 /* Scans mark the conditions that they take, and a path may be built again. */
 static struct sql_conjs
@@ -44,17 +45,18 @@ conjs_copy(struct sql_exec *x, const struct sql_conjs *conjs)
 	return copy;
 }
 
-static struct sql_node *
-filtered(const struct sql_planning *p, struct sql_node *n, uint64_t rels,
+static struct sql_plan_node *
+filtered(const struct sql_planning *p, struct sql_plan_node *n, uint64_t rels,
     const struct sql_conjs *conjs)
 {
 	struct expr *cond = conjs->n ? sql_conjs_expr(p->x, conjs) : NULL;
 
 	if (!cond)
 		return n;
-	n = sql_lookahead_rels(
-	    n, p->q, rels, p->flat, sql_sites_add(p->x, NULL, cond));
-	return sql_filter_node(p->x, p->q, n, cond, p->q->width);
+	n = sql_filter_plan(p->x, p->q, n, cond, p->q->width);
+	n->flat = p->flat;
+	n->u.filter.rels = rels;
+	return n;
 }
 
 /* ---- relations ---- */
@@ -65,9 +67,17 @@ reads_mark(const struct expr *e, void *arg)
 	return e->node == EX_COLUMN && e->u.col + 1 == *(const uint32_t *)arg;
 }
 
+static struct sql_plan_node *
+relation_plan(const struct sql_planning *p, const struct sql_rel *r,
+    struct sql_conjs conjs)
+{
+	return SQL_PLAN(p->x, RELATION, .query = p->q, .flat = p->flat,
+	    .u.rel = {.rel = r, .conjs = conjs});
+}
+
 static struct err *
 build_rel(const struct sql_planning *p, const struct sql_path *path,
-    struct sql_node **out)
+    struct sql_plan_node **out)
 {
 	struct sql_conjs conjs = {0}, late = {0};
 	struct sql_rel *r = path->rel;
@@ -81,40 +91,38 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 	}
 	switch (r->kind) {
 	case SQL_REL_TABLE:
-		TRY(sql_copy_node(p, r, &conjs, out));
+		TRY(p->x->services->copied_rows(p, r, &conjs, out));
 		if (!*out)
-			TRY(sql_scan_node(p->x, p->q, r, &conjs, p->flat, out));
+			TRY(sql_scan_plan(p->x, p->q, r, &conjs, p->flat, out));
 		if (p->sent && conjs.n && !late.n && sql_scan_may_omit(*out))
 			sql_scan_send_only(*out, p->sent);
 		break;
 	case SQL_REL_QUERY:
-		TRY(sql_subquery_node(p->x, p->q, r,
+		TRY(sql_subquery_plan(p->x, p->q, r,
 		    sql_push_down(p->x, p->q, r, &conjs), p->flat, out));
 		break;
 	case SQL_REL_VIRTUAL:
-		TRY(sql_copy_node(p, r, &conjs, out));
+		TRY(p->x->services->copied_rows(p, r, &conjs, out));
 		if (!*out)
-			TRY(sql_virtual_node(p->x, r, &conjs, p->flat, out));
+			*out = relation_plan(p, r, conjs);
 		break;
 	case SQL_REL_FUNCTION:
-		*out = sql_function_node(p->x, p->q, r, p->flat);
-		break;
 	case SQL_REL_CTE:
-		TRY(sql_cte_node(p->x, r, p->flat, out));
-		break;
 	case SQL_REL_WORKING:
-		*out = sql_working_node(p->x, r, p->flat);
+		*out = relation_plan(p, r, conjs);
 		break;
 	}
 	*out = filtered(p, *out, path->rels, &conjs);
 	if (r->mark.pos)
-		*out = filtered(p, sql_mark_node(p->x, r, p->flat, *out),
+		*out = filtered(p,
+		    SQL_PLAN(p->x, MARK, .left = *out, .flat = p->flat,
+			.u.rel.rel = r),
 		    path->rels, &late);
 	return NULL;
 }
 
 static const struct sql_path *
-with_key_filters(const struct building *b, const struct sql_path *path)
+with_key_filters(const struct sql_path_context *b, const struct sql_path *path)
 {
 	struct sql_path *copy;
 	uint32_t keys = 0;
@@ -135,6 +143,27 @@ with_key_filters(const struct building *b, const struct sql_path *path)
 }
 
 /* ---- joins ---- */
+
+struct sql_side
+sql_side_of(struct arena *a, const struct sql_query *q, uint64_t rels)
+{
+	uint32_t *cols = NEW_N(a, uint32_t, q->width + 1);
+	struct sql_side side = {.cols = cols};
+
+	for (uint32_t i = 0; i < q->n_rels; i++) {
+		const struct sql_rel *r = q->rels[i];
+
+		if (!(rels >> i & 1))
+			continue;
+		for (uint32_t k = 0; k < r->n_used; k++)
+			cols[side.n++] = r->cols[r->used[k]].pos - 1;
+		for (uint32_t k = 0; r->lock && k < 2; k++)
+			cols[side.n++] = r->lock_pos + k;
+		if (r->mark.pos)
+			cols[side.n++] = r->mark.pos - 1;
+	}
+	return side;
+}
 
 /* Divides the conditions of a join into keys and the rest. */
 static void
@@ -161,42 +190,18 @@ list_conditions(const struct sql_planning *p, const struct sql_path *j,
 	s->cond = sql_conjs_expr(p->x, &rest);
 }
 
-/* Builds one side of join j, and batches the subqueries of ON that read only
- * this side. */
-static struct err *
-build_side(const struct building *b, const struct sql_path *j,
-    const struct sql_path *side, struct sql_node **out)
-{
-	const struct sql_planning *p = &b->p;
-	struct sql_sites *sites = NULL;
-
-	TRY(build(b, side, out));
-	for (uint32_t i = 0; i < j->on.n; i++)
-		sites = sql_sites_within(
-		    p->x, sites, p->q, side->rels, j->on.items[i].e);
-	*out = sql_lookahead_rels(*out, p->q, side->rels, p->flat, sites);
-	return NULL;
-}
-
-/* What a join needs to plan its sides while it runs. */
-struct sides {
-	struct building b;
-	const struct sql_path *join;
-};
-
 static bool
 is_semi_or_anti(const struct sql_path *j)
 {
 	return j->join == SQL_FROM_SEMI || j->join == SQL_FROM_ANTI;
 }
 
-static struct err *
-plan_outer(const void *arg, struct expr *const *conds, uint32_t n,
-    struct sql_node **out)
+struct err *
+sql_plan_outer(const struct sql_join_spec *s, struct expr *const *conds,
+    uint32_t n, struct sql_plan_node **out)
 {
-	const struct sides *side = arg;
-	const struct sql_path *j = side->join, *path = j->outer;
-	struct building b = side->b;
+	const struct sql_path *j = s->path, *path = j->outer;
+	struct sql_path_context b = *s->context;
 
 	for (uint32_t i = 0; i < n; i++) {
 		struct key_filter f = {b.filters,
@@ -204,45 +209,43 @@ plan_outer(const void *arg, struct expr *const *conds, uint32_t n,
 
 		b.filters = arena_dup(b.p.x->arena, &f, sizeof f);
 	}
-	TRY(build_side(&b, j, path, out));
+	TRY(build(&b, path, out));
 	return is_semi_or_anti(j) && j->keeps_inner
 		   ? sql_thin_out(&b.p, with_key_filters(&b, path), &j->on, out)
 		   : NULL;
 }
 
-static struct err *
-price_lookup(const void *arg, struct sql_exec *run,
-    const struct sql_join_arms *arms, uint32_t n, double *cost)
+struct err *
+sql_price_batch(const struct sql_join_spec *s, struct sql_exec *run, uint32_t n,
+    double *cost)
 {
-	const struct sides *side = arg;
-	struct sql_planning p = side->b.p;
+	struct sql_planning p = s->context->p;
 
 	p.x = run;
 	return sql_price_lookup(
-	    &p, side->join->part, side->join->inner, arms, n, cost);
+	    &p, s->path->part, s->path->inner, &s->arms, n, cost);
 }
 
-static struct err *
-plan_inner(const void *arg, struct sql_exec *run, struct expr *const *conds,
-    uint32_t n, struct sql_node **out)
+struct err *
+sql_plan_inner(const struct sql_join_spec *s, struct sql_exec *run,
+    struct expr *cond, struct sql_plan_node **out)
 {
-	const struct sides *side = arg;
-	struct building b = {.p = side->b.p, .filters = side->b.filters};
-	const struct sql_path *j = side->join;
+	struct sql_path_context b = {
+	    .p = s->context->p, .filters = s->context->filters};
+	const struct sql_path *j = s->path;
 	struct sql_path *path = j->inner;
 	struct sql_part part;
 
 	b.p.x = run;
-	if (n) {
+	if (cond) {
 		part.tree = j->part->tree;
 		part.conjs = conjs_copy(run, &j->part->conjs);
-		for (uint32_t i = 0; i < n; i++)
-			sql_split_and(run, b.p.q, conds[i], &part.conjs);
+		sql_split_and(run, b.p.q, cond, &part.conjs);
 		TRY(part.tree->kind == SQL_FROM_REL
 			? sql_rel_path(&b.p, &part, run->plan->explain, &path)
 			: sql_best_path(&b.p, &part, &path));
 	}
-	TRY(build_side(&b, j, path, out));
+	TRY(build(&b, path, out));
 	return is_semi_or_anti(j) && !j->keeps_inner &&
 		       j->partners >= THINNED_PARTNERS_MIN
 		   ? sql_thin_out(&b.p, path, &j->on, out)
@@ -270,7 +273,7 @@ tell_reach(const struct sql_planning *p, const struct sql_path *path)
 
 /* Whether a table drives the joins only so that the reader can stop early. */
 static bool
-drives_without_order(const struct building *b)
+drives_without_order(const struct sql_path_context *b)
 {
 	const struct sql_query *q = b->p.q;
 
@@ -279,7 +282,7 @@ drives_without_order(const struct building *b)
 }
 
 static uint32_t
-first_batch(const struct building *b, const struct sql_path *j)
+first_batch(const struct sql_path_context *b, const struct sql_path *j)
 {
 	const struct sql_query *q = b->p.q;
 
@@ -301,7 +304,7 @@ allow_lookups(const struct sql_planning *p, const struct sql_path *j,
 {
 	if (!s->arms.n)
 		s->arms = sql_join_arms(p->x, p->q, &j->on, j->inner, true);
-	s->price_lookup = price_lookup;
+	s->may_look_up = true;
 	s->budget = j->inner->cost + SQL_COST_HASH_ROW * j->inner->rows;
 	if (!s->looks_up)
 		return;
@@ -327,7 +330,7 @@ allow_key_filters(const struct sql_planning *p, const struct sql_path *j,
 			continue;
 		most[i] = sql_filter_keys_max(
 		    target, sql_domain_size(p, key, target->rows));
-		s->plan_outer = plan_outer;
+		s->filters_outer = true;
 	}
 	s->filter_max = most;
 }
@@ -349,33 +352,62 @@ allow_adapting(const struct sql_planning *p, const struct sql_path *j,
 	    (j->filters_outer || !j->part ||
 		(!known && inner->cost <= j->outer->cost)))
 		allow_key_filters(p, j, s);
-	if (!s->plan_outer && j->part && (s->n_keys || s->by_terms) &&
+	if (!s->filters_outer && j->part && (s->n_keys || s->by_terms) &&
 	    inner->rows >= SQL_LOOKUP_BATCH &&
 	    !(p->x->env->disabled & SQL_METHOD_NESTLOOP))
 		allow_lookups(p, j, s);
 }
 
+/* Whether the plan of the inner side depends on the outer rows. One plan of a
+ * lateral function serves them all. */
+static bool
+inner_varies(const struct sql_join_spec *s)
+{
+	const struct sql_rel *r = s->path->inner->rel;
+
+	if (s->path->kind != SQL_PATH_LATERAL)
+		return s->looks_up;
+	return s->path->inner->kind != SQL_PATH_REL ||
+	       r->kind != SQL_REL_FUNCTION;
+}
+
+/* Plans the sides that need no values from the running join. EXPLAIN gets the
+ * others too. */
 static struct err *
-build_join(
-    const struct building *b, const struct sql_path *j, struct sql_node **out)
+plan_sides(const struct sql_planning *p, struct sql_plan_node *join)
+{
+	const struct sql_join_spec *s = join->u.join;
+	struct sql_exec *x = p->x;
+
+	TRY(s->filters_outer && !x->plan->explain
+		? tell_reach(p, s->path->outer)
+		: sql_plan_outer(s, NULL, 0, &join->left));
+	if (s->path->kind != SQL_PATH_HASH)
+		TRY(tell_reach(p, s->path->inner));
+	if (inner_varies(s) && !x->explain)
+		return NULL;
+	return sql_plan_inner(s, x,
+	    s->looks_up ? sql_arms_sample(x, &s->arms) : NULL, &join->right);
+}
+
+static struct err *
+build_join(const struct sql_path_context *b, const struct sql_path *j,
+    struct sql_plan_node **out)
 {
 	const struct sql_planning *p = &b->p;
-	struct sides *side = NEW(p->x->arena, struct sides);
 	struct sql_join_spec s = {.query = p->q,
 	    .flat = p->flat,
 	    .kind = j->join,
 	    .keeps_inner = j->keeps_inner,
 	    .in_order = b->driver.path != NULL,
 	    .any_order = drives_without_order(b),
-	    .plan_inner = plan_inner,
-	    .arg = side,
+	    .path = j,
+	    .context = arena_dup(p->x->arena, b, sizeof *b),
 	    .looks_up = j->kind == SQL_PATH_LOOKUP,
 	    .scans = j->scans,
 	    .first_batch = first_batch(b, j),
 	    .expected_rows = j->outer->rows};
-	struct sql_node *outer = NULL;
 
-	*side = (struct sides){*b, j};
 	if (j->by_terms)
 		s.arms = sql_join_arms(p->x, p->q, &j->on, j->inner, false);
 	s.by_terms = s.arms.n > 0;
@@ -387,51 +419,36 @@ build_join(
 		allow_lookups(p, j, &s);
 	else if (j->kind == SQL_PATH_HASH)
 		allow_adapting(p, j, &s);
-	TRY(s.plan_outer && !p->x->plan->explain
-		? tell_reach(p, j->outer)
-		: plan_outer(side, NULL, 0, &outer));
-	if (j->kind != SQL_PATH_HASH)
-		TRY(tell_reach(p, j->inner));
+	*out = SQL_PLAN(
+	    p->x, JOIN, .u.join = arena_dup(p->x->arena, &s, sizeof s));
 	if (j->kind == SQL_PATH_LATERAL)
-		return sql_lateral_node(
-		    outer, &s, j->inner->rel, &j->inner->filter, out);
-	TRY(sql_hash_join_node(p->x, outer, &s, out));
-	if (s.plan_outer && j->filters_outer && p->x->plan->explain)
-		sql_node_prop(*out, "Key Filter", "sent to the nodes");
-	return NULL;
+		(*out)->kind = SQL_PLAN_LATERAL;
+	return plan_sides(p, *out);
 }
 
-/* EXPLAIN shows a filter as part of the node below. A scan has its own
- * estimate. */
 static void
 set_estimate(const struct sql_planning *p, const struct sql_path *path,
-    struct sql_node *n)
+    struct sql_plan_node *n)
 {
-	double startup = 0;
+	struct sql_plan_notes *notes = sql_notes_of(n);
 
-	while (!n->title && n->left)
-		n = n->left;
-	if (n->estimate.total || !path->rows)
-		return;
-	if (path->inner && n->left)
-		startup = n->left->estimate.startup;
-	if (path->kind == SQL_PATH_HASH)
-		startup += path->inner->cost;
-	n->estimate = (struct sql_node_estimate){
-	    fmin(startup, path->cost), path->cost, path->rows, 0};
+	notes->joins = path->inner != NULL;
+	notes->path = (struct sql_node_estimate){
+	    path->kind == SQL_PATH_HASH ? path->inner->cost : 0, path->cost,
+	    path->rows, 0};
 	for (uint32_t i = 0; i < p->q->n_rels; i++) {
 		const struct sql_rel *r = p->q->rels[i];
 
 		if (path->rels >> i & 1)
-			n->estimate.width += r->kind == SQL_REL_TABLE
+			notes->path.width += r->kind == SQL_REL_TABLE
 						 ? sql_row_width(p->x, r)
 						 : COLUMN_WIDTH * r->n_used;
 	}
 }
 
 static struct err *
-build_unique(const struct building *b, const struct sql_path *path,
-    struct sql_node **out)
+build_unique(const struct sql_path_context *b, const struct sql_path *path,
+    struct sql_plan_node **out)
 {
 	struct sql_join_spec s = {.query = b->p.q, .flat = b->p.flat};
 
@@ -439,13 +456,14 @@ build_unique(const struct building *b, const struct sql_path *path,
 	TRY(sql_thin_out(&b->p, path->outer, &path->on, out));
 	s.inner = sql_side_of(b->p.x->arena, b->p.q, path->rels);
 	list_conditions(&b->p, path, path->rels, &s);
-	*out = sql_unique_keys_node(b->p.x, *out, &s);
+	*out = SQL_PLAN(b->p.x, UNIQUE_KEYS, .left = *out,
+	    .u.join = arena_dup(b->p.x->arena, &s, sizeof s));
 	return NULL;
 }
 
 static struct err *
-build(const struct building *b, const struct sql_path *path,
-    struct sql_node **out)
+build(const struct sql_path_context *b, const struct sql_path *path,
+    struct sql_plan_node **out)
 {
 	TRY(sql_check_stack(b->p.x->arena, 0));
 	if (path == b->driver.path) {
@@ -495,19 +513,19 @@ sql_begin_from(struct sql_exec *x, const struct sql_query *q,
 struct err *
 sql_build_from(const struct sql_planning *p, const struct sql_part *part,
     const struct sql_path *path, struct sql_driver driver,
-    struct sql_node **out)
+    struct sql_plan_node **out)
 {
-	struct building b = {.p = *p, .driver = driver};
+	struct sql_path_context b = {.p = *p, .driver = driver};
 
 	TRY(build(&b, path, out));
 	if (!p->x->explain && must_stay_unread(p->q, &part->conjs))
-		*out = sql_limit_node(p->x, *out, 0, 0, NULL, 0);
+		*out = sql_limit_plan(p->x, *out, 0, 0, NULL, 0);
 	return NULL;
 }
 
 struct err *
 sql_plan_from(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+    struct sql_exec *x, const struct sql_query *q, struct sql_plan_node **out)
 {
 	struct sql_planning p;
 	struct sql_part part;
@@ -521,7 +539,8 @@ sql_plan_from(
 	}
 	sql_begin_from(x, q, &p, &part);
 	if (!q->from) {
-		*out = filtered(&p, sql_once_node(x), 0, &part.conjs);
+		*out =
+		    filtered(&p, SQL_PLAN(x, ONCE, .query = q), 0, &part.conjs);
 		return NULL;
 	}
 	TRY(sql_best_path(&p, &part, &path));

@@ -6,7 +6,7 @@
 
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/keymap.h"
-#include "sql/exec/broadcast.h"
+#include "sql/plan/append.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/partition_cost.h"
 #include "sql/plan/push_choice.h"
@@ -234,14 +234,18 @@ static struct err *
 build(void *plan, struct sql_pushed *out)
 {
 	struct plan *b = plan;
-	struct sql_node *join;
+	struct sql_plan_node *join;
 
-	TRY(sql_broadcast_node(&b->spec, &join));
+	for (uint32_t i = 0; i < b->spec.program.n_sides; i++)
+		TRY(sql_build_from(&b->spec.planning, &(struct sql_part){0},
+		    b->spec.sides[i].path, (struct sql_driver){0},
+		    &b->spec.sides[i].plan));
+	join = SQL_PLAN(b->spec.planning.x, BROADCAST, .u.broadcast = &b->spec);
 	join->estimate = (struct sql_node_estimate){
 	    .total = b->cost, .rows = b->spec.ordinary->rows};
 	if (b->spec.program.kind == EX_PROGRAM_GROUP)
 		out->partial =
-		    sql_partial_node(join, join, &b->spec.program, b->q->width);
+		    sql_partial_plan(join, b->q, &b->spec.program, true);
 	else
 		out->base = join;
 	return NULL;
@@ -304,4 +308,19 @@ sql_offer_broadcast(struct sql_push_choice *c)
 	c->cost = b->cost;
 	c->build = build;
 	c->plan = b;
+}
+
+struct err *
+sql_plan_receiver(const struct sql_broadcast *b, struct sql_conjs *conjs,
+    struct sql_plan_node **out)
+{
+	const struct sql_planning *p = &b->planning;
+
+	TRY(sql_scan_plan(p->x, p->q, b->table->rel, conjs, p->flat, out));
+	/* If the scan refuses, the gateway joins all rows. */
+	if (sql_is_append_plan(*out))
+		(void)sql_append_run(*out, &b->program);
+	else
+		(void)sql_scan_run(*out, &b->program, NULL);
+	return NULL;
 }

@@ -10,6 +10,7 @@
 #include "sql/plan/fallible.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/push_choice.h"
+#include "sql/plan/scan.h"
 
 /* At a node: finding the matches of a row, and reading one of them. */
 #define COST_SEARCH (0.6 * SQL_COST_ROW_SENT)
@@ -149,9 +150,38 @@ price(struct pair *p)
 					     SQL_COST_ROW_SENT);
 }
 
-static struct sql_node *
+static void
+add_columns(struct sql_colocated *s, const struct sql_rel *r)
+{
+	for (uint32_t i = 0; i < r->n_used; i++) {
+		const struct sql_rel_col *c = &r->cols[r->used[i]];
+
+		if (s->read[c->pos - 1])
+			s->rows.keys[s->rows.n_keys++].e = ex_column(
+			    s->scan->x->arena, c->pos - 1, c->type, -1);
+	}
+}
+
+/* Returns NULL if the nodes cannot run the join. */
+static struct sql_plan_node *
+join_plan(const struct sql_colocated *spec)
+{
+	struct sql_exec *x = spec->scan->x;
+	struct sql_colocated *s = arena_dup(x->arena, spec, sizeof *s);
+
+	s->rows = (struct ex_program){.kind = EX_PROGRAM_ROWS, .join = s->join};
+	s->rows.keys = NEW_N(x->arena, struct ex_program_key,
+	    s->outer->n_used + s->inner->n_used + 1);
+	add_columns(s, s->outer);
+	add_columns(s, s->inner);
+	return sql_scan_run(s->scan, &s->rows, s->inner)
+		   ? SQL_PLAN(x, COLOCATED, .left = s->scan, .u.colocated = s)
+		   : NULL;
+}
+
+static struct sql_plan_node *
 push_groups(const struct pair *p, const struct sql_colocated *spec,
-    struct sql_node *join)
+    struct sql_plan_node *join)
 {
 	struct ex_program *groups =
 	    arena_dup(p->x->arena, p->groups, sizeof *groups);
@@ -159,8 +189,8 @@ push_groups(const struct pair *p, const struct sql_colocated *spec,
 	groups->join = spec->join;
 	if (!sql_scan_run(spec->scan, groups, spec->inner))
 		return NULL;
-	sql_colocated_pass(join);
-	return sql_partial_node(join, spec->scan, groups, p->q->width);
+	join->u.colocated->passes = true;
+	return sql_partial_plan(join, p->q, groups, true);
 }
 
 /* Makes the fallible conditions of the outer scan lenient, and returns their
@@ -192,26 +222,26 @@ build(void *plan, struct sql_pushed *out)
 		.prefix = arena_dup(x->arena, p->prefix, sizeof p->prefix),
 		.n_prefix = p->n_prefix,
 		.left = p->left}};
-	struct sql_node *join;
+	struct sql_plan_node *join;
 	struct expr *above, *checks = defer_errors(p);
 
 	for (uint32_t i = 0; i < inner->n_used; i++)
 		spec.join.columns[i] = inner->cols[inner->used[i]].id;
 	for (uint32_t i = 0; i < p->n_prefix; i++)
 		p->equal[i]->taken = true;
-	TRY(sql_range_scan_node(x, p->q, p->outer.rel,
+	TRY(sql_range_scan_plan(x, p->q, p->outer.rel,
 	    p->left ? &p->where : &p->on, spec.flat, &spec.scan));
 	spec.join.cond = sql_both(x->arena, sql_conjs_expr(x, &p->on), checks);
 	above = sql_conjs_expr(x, &p->where);
 	spec.read = sql_columns_above(x, p->q);
 	sql_note_columns(spec.read, above);
-	join = sql_colocated_node(&spec);
+	join = join_plan(&spec);
 	if (!join)
 		return NULL;
 	join->estimate =
 	    (struct sql_node_estimate){.total = p->cost, .rows = p->rows};
 	if (above)
-		join = sql_filter_node(x, p->q, join, above, p->q->width);
+		join = sql_filter_plan(x, p->q, join, above, p->q->width);
 	else if (p->groups)
 		out->partial = push_groups(p, &spec, join);
 	out->base = out->partial ? NULL : join;

@@ -128,14 +128,14 @@ next_columns(
 	return es;
 }
 
-struct sql_node *
+struct sql_plan_node *
 sql_distinct_finish(struct sql_exec *x, const struct sql_query *q,
-    const struct ex_program *p, struct sql_node *partial)
+    const struct ex_program *p, struct sql_plan_node *partial)
 {
 	struct arena *a = x->arena;
 	struct sql_query *second = arena_dup(a, q, sizeof *q);
 	uint32_t key = 0, state = p->n_keys;
-	struct sql_node *n;
+	struct sql_plan_node *n;
 
 	second->width = p->n_keys + p->n_aggs;
 	second->groups = next_columns(a, p, &key, q->n_groups);
@@ -154,9 +154,8 @@ sql_distinct_finish(struct sql_exec *x, const struct sql_query *q,
 			c->filter = *next_columns(a, p, &key, 1);
 	}
 	ASSERT(key == p->n_keys && state == second->width);
-	n = sql_agg_node(x, second, partial);
+	n = sql_agg_plan(x, second, partial);
 	/* Only the query itself has names for the keys. */
-	if (x->plan->explain)
-		n->props = sql_agg_node(x, q, partial)->props;
+	n->u.agg.named = q;
 	return n;
 }

@@ -421,7 +421,7 @@ or_unmatched(struct eager *g, struct expr *e, const struct val *unmatched)
 /* Puts a node above the join that returns the group values and the states. */
 static struct err *
 select_states(
-    struct eager *g, const struct ex_program *p, struct sql_node **node)
+    struct eager *g, const struct ex_program *p, struct sql_plan_node **node)
 {
 	struct arena *a = g->x->arena;
 	uint32_t n = p->n_keys + p->n_aggs;
@@ -437,7 +437,7 @@ select_states(
 		es[p->n_keys + i] =
 		    g->nullable ? or_unmatched(g, g->states[i], unmatched)
 				: g->states[i];
-	*node = sql_select_node(g->x, *node, g->q->width + g->n_aggs, es, n);
+	*node = sql_select_plan(g->x, *node, g->q->width + g->n_aggs, es, n);
 	return NULL;
 }
 

@@ -3,32 +3,22 @@
  * For each aggregate the plan reads these rows: from an end of a key, as a sort
  * with LIMIT 1 would, or by a skip scan. All of them satisfy WHERE and no
  * aggregate counts duplicates, so aggregating them gives the result. */
-#include "sql/exec/partition/append.h"
-#include "sql/exec/pushdown.h"
+#include "sql/plan/append.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/plan_int.h"
-#include "sql/plan/step_cost.h"
+#include "sql/plan/pushdown.h"
+#include "sql/plan/traits.h"
 #include "sql/rewrite/leakproof.h"
 
 #define EXTREMES_MAX 8u
 
-/* A child that has ended keeps returning no row. */
-static struct err *
-both_next(struct sql_node *n, struct val **row)
+static struct sql_plan_node *
+both_node(struct sql_plan_node *left, struct sql_plan_node *right)
 {
-	TRY(sql_pull(n->left, row));
-	return *row ? NULL : sql_pull(n->right, row);
-}
+	struct sql_plan_node *both[] = {left, right};
 
-static struct sql_node *
-both_node(struct sql_node *left, struct sql_node *right)
-{
-	struct sql_node *n =
-	    sql_node_new(left->x, sizeof *n, "Append", both_next);
-
-	n->left = left;
-	n->right = right;
-	return n;
+	return SQL_PLAN(left->x, UNION,
+	    .u.inputs = {arena_dup(left->x->arena, both, sizeof both), 2});
 }
 
 /* SELECT arg FROM ... WHERE ... AND arg IS NOT NULL ORDER BY arg LIMIT 1 */
@@ -115,12 +105,12 @@ extreme_goal(
 
 static struct err *
 plan_key_end(
-    struct sql_exec *x, const struct sql_query *one, struct sql_node **out)
+    struct sql_exec *x, const struct sql_query *one, struct sql_plan_node **out)
 {
 	TRY(sql_plan_from(x, one, out));
-	if (sql_is_append(*out) && (*out)->sorted)
+	if (sql_is_append_plan(*out) && (*out)->sorted)
 		sql_append_take_limit(*out, one, 1);
-	else if (sql_is_scan(*out) && sql_scan_order(*out, one))
+	else if (sql_is_scan_plan(*out) && sql_scan_order(*out, one))
 		sql_scan_limit(*out, 1);
 	else
 		*out = NULL;
@@ -129,7 +119,7 @@ plan_key_end(
 
 static struct err *
 plan_extreme(struct sql_exec *x, const struct sql_query *q,
-    const struct sql_agg_call *call, struct sql_node **out)
+    const struct sql_agg_call *call, struct sql_plan_node **out)
 {
 	struct sql_query *one = first_row_query(x->arena, q, call);
 	struct sql_goal g = extreme_goal(x->arena, q, call);
@@ -146,16 +136,15 @@ plan_extreme(struct sql_exec *x, const struct sql_query *q,
 		*out = in.node;
 	}
 	if (*out && (!in.node || in.n_sorted))
-		*out = sql_cost_limit(
-		    sql_limit_node(x, *out, 0, 1, NULL, 0), 0, 1);
+		*out = sql_limit_plan(x, *out, 0, 1, NULL, 0);
 	return NULL;
 }
 
 struct err *
 sql_plan_extremes(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+    struct sql_exec *x, const struct sql_query *q, struct sql_plan_node **out)
 {
-	struct sql_node *all = NULL, *n;
+	struct sql_plan_node *all = NULL, *n;
 	uint32_t n_extremes;
 
 	*out = NULL;

@@ -1,10 +1,9 @@
 /* Decides which joins, aggregates and top-k the nodes compute. */
 #include <math.h>
 
-#include "sql/exec/partition/append.h"
+#include "sql/plan/append.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/push_choice.h"
-#include "sql/plan/step_cost.h"
 #include "sql/plan/union_groups.h"
 
 /* Beyond this a page of the first rows saves little over a page of all. */
@@ -137,12 +136,13 @@ scan_has_duplicates(
 /* ---- FROM and WHERE ---- */
 
 static struct err *
-plan_one(struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+plan_one(
+    struct sql_exec *x, const struct sql_query *q, struct sql_plan_node **out)
 {
 	TRY(sql_plan_from(x, q, out));
 	if (q->where && sql_scan_may_omit(*out))
 		sql_scan_send_only(*out, sql_columns_above(x, q));
-	else if (q->where && sql_is_append(*out))
+	else if (q->where && sql_is_append_plan(*out))
 		sql_append_send_only(*out, sql_columns_above(x, q));
 	return NULL;
 }
@@ -190,7 +190,7 @@ plan_join(struct sql_exec *x, const struct sql_query *q,
 
 struct err *
 sql_plan_base(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+    struct sql_exec *x, const struct sql_query *q, struct sql_plan_node **out)
 {
 	struct sql_pushed rows = {0};
 
@@ -204,7 +204,8 @@ sql_plan_base(
 /* ---- the first rows ---- */
 
 void
-sql_push_top(struct sql_node *scan, const struct sql_query *q, uint64_t top)
+sql_push_top(
+    struct sql_plan_node *scan, const struct sql_query *q, uint64_t top)
 {
 	struct sql_exec *x = scan->x;
 	struct ex_program p = {.kind = EX_PROGRAM_TOP, .limit = (uint32_t)top};
@@ -225,6 +226,31 @@ sql_push_top(struct sql_node *scan, const struct sql_query *q, uint64_t top)
 }
 
 /* ---- aggregates ---- */
+
+bool
+sql_call_is_partial(const struct sql_agg_call *c)
+{
+	return ex_agg_is_partial(c->agg) && !c->n_order;
+}
+
+/* Whether each page of the query's only scan gives the call its rows in order,
+ * and no two partial groups that are combined interleave. */
+static bool
+has_scan_order(const struct sql_query *q, const struct sql_agg_call *c)
+{
+	return c->n_order && c->order[0].implied && q->n_rels == 1 &&
+	       !q->n_sets;
+}
+
+bool
+sql_agg_is_partial(const struct sql_query *q)
+{
+	for (uint32_t i = 0; i < q->n_aggs; i++)
+		if (!sql_call_is_partial(&q->aggs[i]) &&
+		    !has_scan_order(q, &q->aggs[i]))
+			return false;
+	return true;
+}
 
 struct ex_program *
 sql_group_program(struct sql_exec *x, const struct sql_query *q)
@@ -272,20 +298,20 @@ is_grouped_by_key(const struct sql_query *q, const struct sql_rel *r)
 }
 
 /* Returns a node of partial results if `base` is a scan, or NULL. */
-static struct sql_node *
+static struct sql_plan_node *
 push_groups(struct sql_exec *x, const struct sql_query *q,
-    const struct ex_program *p, struct sql_node *base)
+    const struct ex_program *p, struct sql_plan_node *base)
 {
-	bool append = sql_is_append(base);
+	bool append = sql_is_append_plan(base);
 
-	if (!p || !(append || sql_is_scan(base)) ||
+	if (!p || !(append || sql_is_scan_plan(base)) ||
 	    (q->n_rels == 1 && is_grouped_by_key(q, q->rels[0])) ||
 	    (p->n_keys > q->n_groups && !scan_has_duplicates(x, q, p)))
 		return NULL;
 	if (append && p->n_keys == q->n_groups)
 		return q->n_rels == 1 ? sql_append_groups(base, q) : NULL;
 	return (append ? sql_append_run(base, p) : sql_scan_run(base, p, NULL))
-		   ? sql_partial_node(base, base, p, q->width)
+		   ? sql_partial_plan(base, q, p, true)
 		   : NULL;
 }
 
@@ -298,17 +324,19 @@ only_counts(const struct sql_query *q)
 
 /* The nodes' plain count cannot leave out the rows that the transaction has
  * written, but a program can. */
-static struct sql_node *
-push_count(struct sql_exec *x, const struct sql_query *q, struct sql_node *base)
+static struct sql_plan_node *
+push_count(
+    struct sql_exec *x, const struct sql_query *q, struct sql_plan_node *base)
 {
 	if (!only_counts(q) || q->partial)
 		return NULL;
-	if (sql_is_append(base))
+	if (sql_is_append_plan(base))
 		return sql_append_count(base);
-	if (!sql_is_scan(base) || (q->n_rels == 1 && sql_scan_may_omit(base) &&
-				      sql_has_written(x, q->rels[0])))
+	if (!sql_is_scan_plan(base) ||
+	    (q->n_rels == 1 && sql_scan_may_omit(base) &&
+		sql_has_written(x, q->rels[0])))
 		return NULL;
-	return sql_count_node(base);
+	return sql_count_plan(base);
 }
 
 /* Returns the first step of the aggregates of q, or NULL if they have none. */
@@ -321,7 +349,7 @@ first_step(struct sql_exec *x, const struct sql_query *q)
 
 struct err *
 sql_plan_groups(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+    struct sql_exec *x, const struct sql_query *q, struct sql_plan_node **out)
 {
 	const struct ex_program *p = NULL;
 	struct sql_pushed rows = {0};
@@ -341,16 +369,15 @@ sql_plan_groups(
 			rows.partial = push_groups(x, q, p, rows.base);
 	}
 	if (q->partial && !rows.partial)
-		rows.partial = sql_partial_node(rows.base, NULL, p, q->width);
-	if (rows.partial && sql_is_partial_node(rows.partial))
-		sql_cost_partial(rows.partial, q, p);
+		rows.partial = sql_partial_plan(rows.base, q, p, false);
 	if (q->partial) /* for plan_eager.c or union_groups.c */
 		*out = rows.partial;
 	else if (!rows.partial)
-		*out = sql_agg_node(x, q, rows.base);
+		*out = sql_agg_plan(x, q, rows.base);
 	else if (p->n_keys > q->n_groups)
 		*out = sql_distinct_finish(x, q, p, rows.partial);
 	else
-		*out = sql_agg_combine_node(x, q, rows.partial);
+		*out = SQL_PLAN(x, AGG, .left = rows.partial, .query = q,
+		    .u.agg = {.combines = true, .named = q});
 	return NULL;
 }

@@ -5,19 +5,16 @@
 
 #include "expr/search/search.h"
 #include "sql/bind/match.h"
-#include "sql/exec/batch/lookahead.h"
-#include "sql/exec/modify/modify.h"
-#include "sql/exec/ordered.h"
-#include "sql/exec/partition/append.h"
-#include "sql/exec/pushdown.h"
+#include "sql/plan/append.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
+#include "sql/plan/pushdown.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/simplify.h"
-#include "sql/plan/step_cost.h"
 #include "sql/plan/subquery.h"
 #include "sql/plan/timing.h"
+#include "sql/plan/traits.h"
 #include "sql/rewrite/replace.h"
 #include "sql/routine/effects.h"
 
@@ -31,11 +28,11 @@ struct planning {
 	struct sql_exec *x;
 	const struct sql_query *q;
 	const struct sql_query
-	    *written;          /* of which q may be a rewritten copy */
-	struct sql_node *node; /* the top of the plan so far */
-	uint32_t width;        /* of its rows */
-	uint64_t skip, count;  /* OFFSET and LIMIT */
-	bool sorted;           /* its rows are in the order of q->sort */
+	    *written;               /* of which q may be a rewritten copy */
+	struct sql_plan_node *node; /* the top of the plan so far */
+	uint32_t width;             /* of its rows */
+	uint64_t skip, count;       /* OFFSET and LIMIT */
+	bool sorted;                /* its rows are in the order of q->sort */
 	uint32_t
 	    presorted; /* keys of the next sort that they are in order of */
 	struct sql_demand demand;
@@ -119,8 +116,9 @@ plan_plain(struct planning *p)
 	TRY(sql_plan_base(p->x, q, &p->node));
 	if ((may_push(q) || sql_sets_follow_sort(q)) && !p->sorted &&
 	    q->n_rels == 1)
-		p->sorted = sql_is_scan(p->node) ? sql_scan_order(p->node, q)
-						 : p->node->sorted;
+		p->sorted = sql_is_scan_plan(p->node)
+				? sql_scan_order(p->node, q)
+				: p->node->sorted;
 	return NULL;
 }
 
@@ -141,9 +139,9 @@ push_into_scan(struct planning *p)
 
 	if (p->has_goal && (g->n_groups || g->ties || q->windows))
 		sql_push_first_rows(p->node, q, g);
-	if (may_push(q) && sql_is_append(p->node))
+	if (may_push(q) && sql_is_append_plan(p->node))
 		sql_append_take_limit(p->node, q, wanted(p));
-	if (!may_push(q) || !sql_is_scan(p->node))
+	if (!may_push(q) || !sql_is_scan_plan(p->node))
 		return;
 	if (p->sorted && (q->n_locked ? wanted(p) > 0 : starts_fast(p)))
 		sql_scan_expect_few(p->node);
@@ -185,7 +183,8 @@ improve_scan(struct planning *p)
 {
 	const struct sql_query *q = p->q;
 
-	if (p->goal.exact || !(sql_is_scan(p->node) || sql_is_append(p->node)))
+	if (p->goal.exact ||
+	    !(sql_is_scan_plan(p->node) || sql_is_append_plan(p->node)))
 		return NULL;
 	if (!p->sorted || (q->where && sql_expr_any(q->where, is_list, NULL)))
 		TRY(sql_try_skip_scan(p->x, q, &p->goal, &p->input));
@@ -205,7 +204,8 @@ plan_base_rows(struct planning *p)
 	bool simple = p->has_goal && is_simple_goal(p);
 
 	if (p->x->trial) {
-		TRY(sql_trial_from(p->x, p->q, wanted(p), &p->node));
+		TRY(p->x->services->trial_rows(
+		    p->x, p->q, wanted(p), &p->node));
 		p->sorted |= p->node->sorted;
 		return NULL;
 	}
@@ -232,7 +232,7 @@ plan_rows(struct planning *p)
 	if (p->q->kind == SQL_SELECT_PLAIN)
 		return plan_base_rows(p);
 	if (p->q->kind == SQL_SELECT_VALUES) {
-		p->node = sql_values_node(p->x, p->q);
+		p->node = SQL_PLAN(p->x, VALUES, .query = p->q);
 		return NULL;
 	}
 	if (!p->x->trial)
@@ -259,8 +259,11 @@ group_input(struct planning *p)
 		complete &= sql_is_among(q->groups[i], keys, n);
 	for (uint32_t i = 0; i < n; i++)
 		keys[i] = sql_fold(p->x, keys[i]);
-	p->node = n ? sql_agg_runs_node(p->x, q, p->node, keys, n, complete)
-		    : sql_agg_node(p->x, q, p->node);
+	ASSERT(!n || (q->n_groups && !q->n_sets));
+	p->node = sql_agg_plan(p->x, q, p->node);
+	p->node->u.agg.run_keys = keys;
+	p->node->u.agg.n_run_keys = n;
+	p->node->u.agg.complete = n && complete;
 }
 
 static struct err *
@@ -275,28 +278,29 @@ plan_group(struct planning *p)
 	if (p->input.node)
 		group_input(p);
 	else if (p->x->trial)
-		TRY(sql_trial_groups(p->x, q, &p->node));
+		TRY(p->x->services->trial_rows(p->x, q, 0, &p->node));
 	else
 		TRY(sql_plan_groups(p->x, q, &p->node));
 	if (!q->partial)
-		sql_cost_groups(p->node, q, q->groups,
+		sql_note_groups(p->node, q, q->groups,
 		    q->n_groups - q->n_dependent, p->input.n_sorted > 0);
 	p->width = q->n_aggs + q->n_groups;
 	if (!q->having)
 		return NULL;
 	having = sql_fold(p->x, q->having);
-	p->node = sql_lookahead_having(p->node, q, having);
-	p->node = sql_is_never_true(having) && !p->x->explain
-		      ? sql_limit_node(p->x, p->node, 0, 0, NULL, 0)
-		      : sql_filter_node(p->x, q, p->node, having, p->width);
+	p->node =
+	    sql_is_never_true(having) && !p->x->explain
+		? sql_limit_plan(p->x, p->node, 0, 0, NULL, 0)
+		: SQL_PLAN(p->x, HAVING, .left = p->node, .width = p->width,
+		      .query = q, .u.filter.cond = having);
 	return NULL;
 }
 
 static void
 project(struct planning *p, struct expr **es, uint32_t n)
 {
-	p->node = sql_lookahead_exprs(p->node, p->q, p->width, es, n);
-	p->node = sql_select_node(p->x, p->node, p->width, es, n);
+	p->node = sql_select_plan(p->x, p->node, p->width, es, n);
+	p->node->query = p->q; /* its subqueries may run in batches */
 	p->width = n;
 }
 
@@ -308,9 +312,9 @@ sort(struct planning *p, const struct sql_sort_key *keys, uint32_t n,
 {
 	if (p->x->env->disabled & SQL_METHOD_INCREMENTAL_SORT)
 		p->presorted = 0;
-	p->node = sql_sort_node(p->x, p->node, p->width, keys, n, top);
-	sql_sort_presorted(p->node, p->presorted);
-	sql_cost_sort(p->node, top, p->presorted > 0);
+	p->node = sql_sort_plan(p->x, p->node, p->width, keys, n, top);
+	ASSERT(p->presorted < n);
+	p->node->u.sort.presorted = p->presorted;
 }
 
 /* Gives the rows the order of a window. They have that of `last`, or else of
@@ -331,9 +335,7 @@ sort_for_window(struct planning *p, const struct sql_window_spec *s,
 		    p->node, s->n_partition, p->demand.rank, p->demand.ties);
 	else if (p->has_goal)
 		sql_sort_per_group(p->node, 0, p->goal.first, EX_TIES_LAST);
-	if (p->x->plan->explain)
-		sql_explain_sort(
-		    p->node, p->q, p->q->windows->inputs, s->keys, n);
+	sql_note_sort(p->node, p->q, p->q->windows->inputs);
 	return true;
 }
 
@@ -365,14 +367,12 @@ plan_windows(struct planning *p)
 		if (p->demand.rank && !s->n_partition &&
 		    p->demand.ties != EX_TIES_DENSE &&
 		    (s->n_order || !p->demand.ties))
-			p->node = sql_cost_limit(
-			    sql_limit_node(x, p->node, 0, p->demand.rank,
-				s->keys, p->demand.ties ? s->n_order : 0),
-			    0, p->demand.rank);
-		p->node = sql_cost_window(sql_window_node(x, w, i, p->node));
+			p->node = sql_limit_plan(x, p->node, 0, p->demand.rank,
+			    s->keys, p->demand.ties ? s->n_order : 0);
+		p->node = SQL_PLAN(x, WINDOW, .left = p->node, .query = p->q,
+		    .u.window = {i, SQL_WHOLE_PARTITION});
 		if (p->input.node)
-			sql_window_read_lazily(
-			    p->node, sql_window_reach(x, w, i));
+			p->node->u.window.reach = sql_window_reach(x, w, i);
 	}
 	p->presorted = order ? sql_window_presorts(p->q, order) : 0;
 	p->sorted = p->presorted == p->q->n_sort;
@@ -410,7 +410,7 @@ name_window_column(struct expr *e, void *arg, struct expr **out)
 }
 
 static void
-explain_order(struct planning *p, const struct sql_sort_key *keys, uint32_t n)
+explain_order(struct planning *p)
 {
 	const struct sql_query *q = p->q;
 	struct arena *a = p->x->arena;
@@ -425,7 +425,7 @@ explain_order(struct planning *p, const struct sql_sort_key *keys, uint32_t n)
 		if (q->windows)
 			es[i] = sql_rewritten(a, es[i], &how);
 	}
-	sql_explain_sort(p->node, q, es, keys, n);
+	sql_note_sort(p->node, q, es);
 }
 
 /* ---- the select list ---- */
@@ -485,8 +485,9 @@ reserve_draws(struct planning *p, struct expr **es, uint32_t n, bool thinned)
 	if (streams && (thinned || q->n_ties || q->n_locked ||
 			   (!inserts && plan->query != p->written)))
 		return;
-	p->node = sql_reserve_node(p->x, p->node, p->width, es, n,
-	    streams ? wanted(p) : 0, streams && !inserts);
+	p->node = SQL_PLAN(p->x, RESERVE, .left = p->node, .width = p->width,
+	    .u.select = {es, n, .to_client = streams && !inserts,
+		.limit = streams ? wanted(p) : 0});
 }
 
 struct carrying {
@@ -576,14 +577,14 @@ sort_for_locks(struct planning *p, uint32_t base)
 	for (uint32_t i = 0; i < q->n_rels; i++)
 		if (q->rels[i]->lock && q->rels[i]->lock_wait == SQL_ROW_WAIT)
 			keys[n++].out = base + q->rels[i]->lock_pos;
-	p->node = sql_sort_node(p->x, p->node, p->width, keys, n, 0);
+	p->node = sql_sort_plan(p->x, p->node, p->width, keys, n, 0);
 }
 
 /* The order of an index has to do if only a few rows may be wanted. */
 static bool
 scan_orders_locks(struct planning *p)
 {
-	if (!sql_is_scan(p->node) || !sql_scan_order(p->node, p->q))
+	if (!sql_is_scan_plan(p->node) || !sql_scan_order(p->node, p->q))
 		return false;
 	return !sql_scan_index(p->node) || wanted(p) ||
 	       !(p->x->plan->effects & SQL_READS_AHEAD);
@@ -607,17 +608,18 @@ read_ahead(struct planning *p)
 
 	if (!sorts && !buffers)
 		return;
-	if (sql_is_scan(p->node) ? !sql_scan_take_filter(p->node, &filter)
-				 : sql_input_varies(plan, q))
+	if (sql_is_scan_plan(p->node) ? !sql_scan_take_filter(p->node, &filter)
+				      : sql_input_varies(plan, q))
 		return;
 	one_to_one =
 	    !filter && !q->distinct && !q->n_distinct_on && !q->returns_sets;
 	if (sorts)
 		sort_for_locks(p, 0);
 	else if (one_to_one || !wanted(p))
-		p->node = sql_buffer_node(p->x, p->node, p->width, wanted(p));
+		p->node = SQL_PLAN(p->x, BUFFER, .left = p->node,
+		    .width = p->width, .u.limit.count = wanted(p));
 	if (filter)
-		p->node = sql_filter_node(p->x, q, p->node, filter, p->width);
+		p->node = sql_filter_plan(p->x, q, p->node, filter, p->width);
 }
 
 /* ---- the query ---- */
@@ -634,7 +636,7 @@ cost_distinct(struct planning *p, const struct sql_sort_key *keys, uint32_t n)
 	es = NEW_N(p->x->arena, struct expr *, n + 1);
 	for (uint32_t i = 0; i < n && p->q->from; i++)
 		es[i] = sql_base_output(p->x, p->q, keys ? keys[i].out : i);
-	sql_cost_groups(p->node, p->q, es, n, true);
+	sql_note_groups(p->node, p->q, es, n, true);
 }
 
 /* Sorts by ORDER BY and then by the other outputs, so that duplicates meet. */
@@ -653,9 +655,10 @@ distinct_by_sorting(struct planning *p)
 			keys[n++].out = i;
 	if (p->presorted < n) {
 		sort(p, keys, n, 0);
-		explain_order(p, keys, n);
+		explain_order(p);
 	}
-	p->node = sql_unique_node(p->x, p->node, keys, n);
+	p->node = SQL_PLAN(p->x, RUN_LIMIT, .left = p->node, .keys = keys,
+	    .n_keys = n, .u.limit.count = 1);
 	p->sorted = true;
 }
 
@@ -671,9 +674,9 @@ plan_distinct(struct planning *p)
 	    !(q->setop && q->setop->recursion)) {
 		distinct_by_sorting(p);
 	} else {
-		p->node =
-		    sql_distinct_node(p->x, p->node, p->width, q->n_visible);
-		sql_distinct_keep_order(p->node, q->sort, p->presorted);
+		p->node = SQL_PLAN(p->x, DISTINCT, .left = p->node,
+		    .width = p->width, .keys = q->sort, .n_keys = p->presorted,
+		    .u.n_distinct = q->n_visible);
 	}
 	cost_distinct(p, NULL, q->n_visible);
 }
@@ -697,11 +700,12 @@ plan_order(struct planning *p)
 			    p->node, q->n_distinct_on, per_group, EX_TIES_NONE);
 		else if (bounded && q->n_ties)
 			sql_sort_per_group(p->node, 0, untied(p), EX_TIES_LAST);
-		explain_order(p, q->sort, q->n_sort);
+		explain_order(p);
 	}
 	if (q->n_distinct_on) {
-		p->node = sql_run_limit_node(
-		    p->x, p->node, q->sort, q->n_distinct_on, per_group);
+		p->node =
+		    SQL_PLAN(p->x, RUN_LIMIT, .left = p->node, .keys = q->sort,
+			.n_keys = q->n_distinct_on, .u.limit.count = per_group);
 		cost_distinct(p, q->sort, q->n_distinct_on);
 	}
 	if (!p->late)
@@ -760,7 +764,7 @@ set_demand(struct planning *p)
 
 struct err *
 sql_plan_query(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+    struct sql_exec *x, const struct sql_query *q, struct sql_plan_node **out)
 {
 	struct planning p = {.x = x, .q = q, .written = q, .count = UINT64_MAX};
 	bool buffers;
@@ -785,14 +789,14 @@ sql_plan_query(
 	plan_select_list(&p);
 	plan_order(&p);
 	if (q->n_locked)
-		p.node = sql_lock_node(x, p.written, p.node, wanted(&p));
+		p.node = SQL_PLAN(x, LOCK, .left = p.node, .query = p.written,
+		    .u.limit.count = wanted(&p));
 	if (q->limit || q->offset)
-		p.node = sql_cost_limit(sql_limit_node(x, p.node, p.skip,
-					    p.count, q->sort, q->n_ties),
-		    p.skip, p.count);
+		p.node = sql_limit_plan(
+		    x, p.node, p.skip, p.count, q->sort, q->n_ties);
 	if (buffers)
-		p.node = sql_buffer_node(x, p.node, p.width, 0);
-	p.node->query = q;
+		p.node = SQL_PLAN(x, BUFFER, .left = p.node, .width = p.width,
+		    .u.limit.count = 0);
 	*out = p.node;
 	return NULL;
 }

@@ -2,9 +2,9 @@
 
 #include "expr/scalar/integer.h"
 #include "expr/table.h"
-#include "sql/exec/nested.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/scan.h"
 
 /* Larger statements gain little, and are left to the planner. */
 #define RELS_MAX       4u
@@ -223,7 +223,7 @@ sql_point_key(
 
 struct err *
 sql_plan_point(struct sql_exec *x, const struct sql_query *q, struct val *flat,
-    struct sql_node **out)
+    struct sql_plan_node **out)
 {
 	const struct sql_points *p = x->plan->points;
 	struct sql_source *src = x->src;
@@ -241,6 +241,6 @@ sql_plan_point(struct sql_exec *x, const struct sql_query *q, struct val *flat,
 	if (src->ops->reach && (!src->ignores_reach || q->rels[0]->table->open))
 		TRY(src->ops->reach(src, x->arena,
 		    &(struct sql_bounds){p->items->table, key, .n_keys = 1}));
-	*out = sql_point_scan_node(x, q, key, flat);
+	*out = sql_point_scan_plan(x, q, key, flat);
 	return NULL;
 }

@@ -6,7 +6,7 @@
 #include "sql/sql.h"
 
 struct sql_exec;
-struct sql_node;
+struct sql_plan_node;
 struct sql_query;
 
 struct sql_point {
@@ -36,10 +36,6 @@ bool sql_point_key(
 /* Sets *out to the scan for FROM and WHERE of q, or to NULL if that takes the
  * planner. `flat` is the base row. */
 struct err *sql_plan_point(struct sql_exec *x, const struct sql_query *q,
-    struct val *flat, struct sql_node **out);
-
-/* ---- exec/exec_scan.c ---- */
-struct sql_node *sql_point_scan_node(struct sql_exec *x,
-    const struct sql_query *q, struct str *key, struct val *flat);
+    struct val *flat, struct sql_plan_node **out);
 
 #endif

@@ -5,7 +5,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/system_column.h"
-#include "sql/explain/conceal.h"
+#include "sql/plan/conceal.h"
 #include "sql/plan/plan_int.h"
 
 #define ROWS_UNKNOWN     1000.0 /* the source has no row counts */

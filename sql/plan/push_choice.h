@@ -4,9 +4,9 @@
 #ifndef SQL_PLAN_PUSH_CHOICE_H
 #define SQL_PLAN_PUSH_CHOICE_H
 
-#include "sql/exec/pushdown.h"
 #include "sql/plan/driver.h"
 #include "sql/plan/estimate.h"
+#include "sql/plan/pushdown.h"
 
 /* For one row: looking it up in a hash table at a node, and grouping it at the
  * gateway. */
@@ -15,8 +15,9 @@
 
 /* The result of FROM and WHERE. Exactly one of the nodes is set. */
 struct sql_pushed {
-	struct sql_node *base;    /* returns base rows */
-	struct sql_node *partial; /* returns the computed rows of `groups` */
+	struct sql_plan_node *base; /* returns base rows */
+	struct sql_plan_node
+	    *partial; /* returns the computed rows of `groups` */
 };
 
 struct sql_push_choice {
@@ -74,8 +75,8 @@ sql_columns sql_columns_sent(const struct sql_planning *p,
 struct ex_program *sql_distinct_program(
     struct sql_exec *x, const struct sql_query *q);
 /* Turns the computed rows of that program into the group rows of q. */
-struct sql_node *sql_distinct_finish(struct sql_exec *x,
+struct sql_plan_node *sql_distinct_finish(struct sql_exec *x,
     const struct sql_query *q, const struct ex_program *p,
-    struct sql_node *partial);
+    struct sql_plan_node *partial);
 
 #endif

@@ -3,8 +3,8 @@
 #ifndef SQL_PLAN_SELECTIVITY_H
 #define SQL_PLAN_SELECTIVITY_H
 
-#include "sql/exec/exec_int.h"
 #include "sql/plan/statistics.h"
+#include "sql/plan/tree.h"
 
 /* What the planner knows of one table. Statistics are fetched on first use. */
 struct sql_profile {

@@ -3,9 +3,8 @@
 #include "base/map.h"
 #include "expr/fold.h"
 #include "sql/bind/change.h"
-#include "sql/exec/exec_int.h"
-#include "sql/exec/nested.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/traits.h"
 #include "sql/routine/effects.h"
 
 struct walk {

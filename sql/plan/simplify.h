@@ -4,7 +4,7 @@
 #ifndef SQL_PLAN_SIMPLIFY_H
 #define SQL_PLAN_SIMPLIFY_H
 
-#include "sql/exec/exec_int.h"
+#include "sql/plan/tree.h"
 
 /* Returns a condition that is true for the same rows as the folded condition e.
  * It may be false where e is NULL. q is NULL for the predicate of an index. */

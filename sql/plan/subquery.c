@@ -3,11 +3,10 @@
 #include <math.h>
 
 #include "cluster/hierarchy.h"
-#include "sql/exec/batch/prefetch.h"
-#include "sql/exec/nested.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/session_use.h"
+#include "sql/plan/traits.h"
 #include "sql/rewrite/leakproof.h"
 
 #define LIST_ROWS_MAX  1000.0 /* of a subquery that is always read first */
@@ -364,7 +363,7 @@ try_join(struct sql_exec *x, const struct sql_query **q, const struct expr *e,
 
 	if (!may_join(x, *q, call, negated))
 		return NULL;
-	spent = is_repeated(x) ? sql_cost_of_joins(x, sub) : 0;
+	spent = is_repeated(x) ? x->services->cost_of_joins(x, sub) : 0;
 	if (isinf(spent))
 		return NULL;
 	with = with_join(x->arena, *q, call, negated);
@@ -386,7 +385,7 @@ try_join(struct sql_exec *x, const struct sql_query **q, const struct expr *e,
 		r->query = arena_dup(x->arena, r->query, sizeof *r->query);
 		r->query->distinct = true;
 	}
-	sql_note_joined(x, sub, join.cost);
+	x->services->note_joined(x, sub, join.cost);
 	*q = with;
 	return NULL;
 }

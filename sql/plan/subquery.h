@@ -19,16 +19,4 @@ const struct sql_path *sql_postpone_subqueries(
  */
 bool sql_list_repeats(struct sql_exec *x, const struct sql_sub *sub);
 
-/* ---- exec/sub_ahead.c, exec/exec_sub.c ---- */
-/* As sql_run_ahead, for a conjunct of q and also under its ORs. */
-struct expr *sql_run_arms_ahead(
-    struct sql_exec *x, const struct sql_query *q, struct expr *e);
-/* Records that a plan of this cost has a join in place of the subquery. */
-void sql_note_joined(
-    struct sql_exec *x, const struct sql_sub *sub, double cost);
-/* Returns the sum of those costs; infinity once the subquery's rows are stored.
- */
-double sql_cost_of_joins(struct sql_exec *x, const struct sql_sub *sub);
-bool sql_is_joined(struct sql_exec *x, const struct sql_sub *sub);
-
 #endif

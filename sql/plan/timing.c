@@ -3,8 +3,6 @@
 #include "expr/fold.h"
 #include "expr/sample/table_sample.h"
 #include "sql/bind/match.h"
-#include "sql/exec/exec_int.h"
-#include "sql/exec/nested.h"
 #include "sql/partition/tree.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/plan_int.h"
@@ -125,13 +123,15 @@ sql_compute_early(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 	bool once;
 
 	if (!varies && !observed)
-		return sql_run_arms_ahead(x, q, e);
+		return x->plan->nested.n_subs
+			   ? x->services->run_arms_ahead(x, q, e)
+			   : e;
 	once = !sql_rels_of(q, e) || sql_has_search(e) ||
 	       sql_is_call_of(e, EX_FN_IN_SAMPLE) ||
 	       sql_is_call_of(e, EX_FN_IN_BLOCK_SAMPLE) ||
 	       sql_expr_any(e, compares_key, &o);
 	if (!observed || (once && !wants_no_rows(x, q)))
-		e = sql_run_ahead(x, e);
+		e = x->services->run_ahead(x, e);
 	return varies && (once || reads_input_at_once(o)) ? sql_fold_now(x, e)
 							  : e;
 }

@@ -1,6 +1,5 @@
 #include "sql/plan/union_groups.h"
 
-#include "sql/exec/nested.h"
 #include "sql/plan/driver.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/push_choice.h"
@@ -110,7 +109,7 @@ sql_group_branches(
 
 struct err *
 sql_plan_union_groups(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+    struct sql_exec *x, const struct sql_query *q, struct sql_plan_node **out)
 {
 	const struct sql_query *u;
 

@@ -3,7 +3,7 @@
 #ifndef SQL_PLAN_UNION_GROUPS_H
 #define SQL_PLAN_UNION_GROUPS_H
 
-#include "sql/exec/exec_int.h"
+#include "sql/plan/tree.h"
 
 /* Whether r is a UNION ALL whose branches only join, filter and compute. */
 bool sql_may_group_branches(const struct sql_exec *x, const struct sql_rel *r);
@@ -13,6 +13,6 @@ struct err *sql_group_branches(struct sql_exec *x, const struct sql_query *q,
     const struct sql_query **out);
 /* Plans that query, if there is one. */
 struct err *sql_plan_union_groups(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
+    struct sql_exec *x, const struct sql_query *q, struct sql_plan_node **out);
 
 #endif

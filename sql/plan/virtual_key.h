@@ -2,7 +2,7 @@
 #ifndef SQL_PLAN_VIRTUAL_KEY_H
 #define SQL_PLAN_VIRTUAL_KEY_H
 
-#include "sql/exec/exec_int.h"
+#include "sql/plan/tree.h"
 
 /* Every row that the conditions hold for has one of these keys. */
 struct sql_virtual_lookup {
@@ -21,9 +21,6 @@ void sql_virtual_derive(struct sql_exec *x, const struct sql_query *q,
 /* Estimates how many rows the table makes for that lookup. */
 double sql_virtual_estimate(
     const struct sql_rel *r, const struct sql_virtual_lookup *by);
-/* Reads the rows that the conditions may hold for, and tests none of them. */
-struct err *sql_virtual_node(struct sql_exec *x, const struct sql_rel *r,
-    const struct sql_conjs *conjs, struct val *flat, struct sql_node **out);
 /* Finds a constant for a coarse key. It only makes a scan cheaper, so the
  * planner does not count it as a lookup. */
 struct sql_virtual_lookup sql_virtual_coarse_lookup(

@@ -2,7 +2,6 @@
 
 #include "cluster/system_column.h"
 #include "expr/scalar/system_types.h"
-#include "sql/exec/nested.h"
 #include "sql/plan/condition.h"
 
 /* Subqueries can use each column of the next one many times. */

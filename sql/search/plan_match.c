@@ -2,7 +2,7 @@
 #include "expr/inverted/statistics.h"
 #include "expr/search/search.h"
 #include "sql/bind/match.h"
-#include "sql/exec/exec_int.h"
+#include "sql/plan/plan.h"
 
 /* A query that differs from row to row would fill any cache. */
 #define KEPT_BYTES_MAX (4u << 20)

@@ -2,6 +2,7 @@
 #include "base/spill.h"
 #include "regress/lib/cu.h"
 #include "sql/exec/spill/store.h"
+#include "sql/plan/run.h"
 #include "sql/t/fixture.h"
 
 #define ROWS 6000

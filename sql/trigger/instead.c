@@ -132,7 +132,7 @@ sql_instead_node(
 	    ch->set, ch->n_set, &in->triggers));
 	/* Plain VALUES have no outputs of their own: see bind_insert.c. */
 	if (ch->query->kind != SQL_SELECT_VALUES || ch->query->outs)
-		return sql_plan_query(x, ch->query, &in->node.left);
+		return sql_query_node(x, ch->query, &in->node.left);
 	in->node.left = sql_values_node(x, ch->query);
 	return NULL;
 }

@@ -107,14 +107,6 @@ void sql_expr_list_add(
 void sql_requests_add(
     struct arena *a, struct sql_requests *l, struct sql_request *r);
 
-/* ---- traits.c ---- */
-/* Whether e has an EX_BOUND node, and so may need the expression around it. */
-bool sql_reads_bound_value(const struct expr *e);
-/* Whether it reads a value that no run around x has fixed. e may be NULL. */
-bool sql_expr_varies(struct sql_exec *x, const struct expr *e);
-bool sql_tree_varies(struct sql_exec *x, const struct sql_join_node *j);
-bool sql_grouping_varies(struct sql_exec *x, const struct sql_query *q);
-
 /* ---- sites.c ---- */
 /* Returns CASE WHEN guard THEN e END, or e if `guard` is NULL. */
 struct expr *sql_only_if(struct arena *a, struct expr *guard, struct expr *e);

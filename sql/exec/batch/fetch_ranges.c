@@ -11,6 +11,7 @@
 #include "sql/plan/path.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/plan_tid.h"
+#include "sql/plan/scan.h"
 
 #define RANGES_MAX (32 * SQL_RANGES_MAX) /* of all requests */
 
@@ -338,6 +339,7 @@ scan_ranges(struct reading *g)
 {
 	struct arena *a = g->run->arena;
 	struct sql_batch_fetch *f = g->f;
+	struct sql_plan_node *plan;
 
 	g->cols = NEW_N(a, struct sql_key_col, g->reach.key->n_all + 1);
 	g->index_cond = NEW_N(a, struct expr *, g->n_conjs + 1);
@@ -353,8 +355,9 @@ scan_ranges(struct reading *g)
 	}
 	g->limit = g->sorted ? sql_fetch_limit(f, g->rs, g->exact) : 0;
 	cut_pieces(g);
-	TRY(sql_reach_scan_node(g->run, &f->query, &g->reach, &g->fixed,
-	    g->limit, g->reverse, &g->scan));
+	TRY(sql_reach_scan_plan(g->run, &f->query, &g->reach, &g->fixed,
+	    g->limit, g->reverse, &plan));
+	TRY(sql_build(g->run, plan, &g->scan));
 	TRY(read_rows(g));
 	for (uint32_t i = 0;
 	     i < g->rs->n && !f->no_ranges && !sql_batch_is_full(f->owner); i++)

@@ -316,13 +316,17 @@ plan_query(struct reading *g)
 		select_groups(g);
 	else
 		select_rows(g);
-	if (g->form == FIRST_ROWS)
-		return sql_plan_first_rows(
-		    g->run, &g->query, g->keys.n, g->limit, &g->plan);
+	if (g->form == FIRST_ROWS) {
+		struct sql_plan_node *plan;
+
+		TRY(sql_plan_first_rows(
+		    g->run, &g->query, g->keys.n, g->limit, &plan));
+		return sql_build(g->run, plan, &g->plan);
+	}
 	if (g->limit && !g->keys.n)
 		g->query.limit =
 		    ex_const(g->run->arena, val_int(EX_INT8, g->limit));
-	return sql_plan_query(g->run, &g->query, &g->plan);
+	return sql_query_node(g->run, &g->query, &g->plan);
 }
 
 /* A summary reads all rows of a frequent value, where a run of its own may find

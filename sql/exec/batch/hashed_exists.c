@@ -123,7 +123,7 @@ hash_keys(
 	struct buf key;
 
 	buf_init(&key, run->arena);
-	TRY(sql_plan_query(run, &h->query, plan));
+	TRY(sql_query_node(run, &h->query, plan));
 	for (;;) {
 		TRY(sql_pull(*plan, &row));
 		if (!row)
@@ -188,7 +188,7 @@ list_keys(
 	if (h->cost >
 	    LIST_TRIPS_MAX * sql_round_trip_cost(run, h->query.rels[0]->table))
 		return NULL;
-	TRY(sql_plan_query(run, &h->query, plan));
+	TRY(sql_query_node(run, &h->query, plan));
 	list = NEW_N(a, struct val, LIST_ROWS_MAX);
 	for (;;) {
 		TRY(sql_pull(*plan, &row));

@@ -264,27 +264,6 @@ sql_lookahead_having(
 
 /* ---- within FROM ---- */
 
-struct sql_side
-sql_side_of(struct arena *a, const struct sql_query *q, uint64_t rels)
-{
-	uint32_t *cols = NEW_N(a, uint32_t, q->width + 1);
-	struct sql_side side = {.cols = cols};
-
-	for (uint32_t i = 0; i < q->n_rels; i++) {
-		const struct sql_rel *r = q->rels[i];
-
-		if (!(rels >> i & 1))
-			continue;
-		for (uint32_t k = 0; k < r->n_used; k++)
-			cols[side.n++] = r->cols[r->used[k]].pos - 1;
-		for (uint32_t k = 0; r->lock && k < 2; k++)
-			cols[side.n++] = r->lock_pos + k;
-		if (r->mark.pos)
-			cols[side.n++] = r->mark.pos - 1;
-	}
-	return side;
-}
-
 struct sql_node *
 sql_lookahead_rels(struct sql_node *child, const struct sql_query *q,
     uint64_t rels, struct val *flat, struct sql_sites *sites)

@@ -68,9 +68,6 @@ struct sql_node *sql_lookahead_having(
 struct sql_node *sql_lookahead_rels(struct sql_node *child,
     const struct sql_query *q, uint64_t rels, struct val *flat,
     struct sql_sites *sites);
-/* Lists the positions of the base row that these relations fill in. */
-struct sql_side sql_side_of(
-    struct arena *a, const struct sql_query *q, uint64_t rels);
 
 /* ---- lookahead_scan.c ---- */
 /* A scan tests its filter itself, so it reads ahead on its source's rows. */
@@ -88,12 +85,5 @@ struct sql_scan_ahead *sql_scan_ahead_new(const struct sql_scan_input *in,
     const struct sql_query *q, struct expr *filter);
 /* Takes the place of in->next. */
 struct err *sql_scan_ahead_next(struct sql_scan_ahead *s, bool *more);
-
-/* ---- exec_scan.c ---- */
-/* Scans the only table of q by the given keys or ranges, in key order. If
- * `each` is not 0, it may omit all but so many first rows of each range. */
-struct err *sql_reach_scan_node(struct sql_exec *x, const struct sql_query *q,
-    const struct sql_reach *reach, struct sql_conjs *conjs, uint32_t each,
-    bool reverse, struct sql_node **out);
 
 #endif

@@ -13,28 +13,6 @@
 #define MEMORY_SHARES   32u /* of the statement's memory limit */
 #define BACKOFF_MAX     (16 * SQL_PREFETCH_ROWS)
 
-bool
-sql_settings_stay(const struct sql_exec *x)
-{
-	return !(x->plan->effects & (SQL_SETS_CONFIG | SQL_OTHERS_SET_CONFIG));
-}
-
-bool
-sql_may_run_ahead(const struct sql_exec *x)
-{
-	const struct sql_plan *p = x->plan;
-
-	return p->nested.n_slots && !p->nested.n_searches && !x->explain &&
-	       x->src && !x->src->stepwise && sql_settings_stay(x);
-}
-
-bool
-sql_may_prefetch(const struct sql_exec *x)
-{
-	return x->trial || (sql_may_run_ahead(x) &&
-			       !(x->env->disabled & SQL_METHOD_MATERIAL));
-}
-
 size_t
 sql_batch_memory(struct sql_exec *x)
 {

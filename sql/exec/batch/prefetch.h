@@ -11,6 +11,7 @@
 #define SQL_EXEC_BATCH_PREFETCH_H
 
 #include "sql/exec/exec_int.h"
+#include "sql/plan/traits.h"
 
 #define SQL_PREFETCH_ROWS 1024u /* outer rows of one batch */
 
@@ -26,12 +27,6 @@ struct sql_trials {
 	struct sql_prefetch *state; /* NULL at first */
 };
 
-/* Whether no parameter that the statement reads can change while it runs. */
-bool sql_settings_stay(const struct sql_exec *x);
-/* Whether the statement may evaluate subqueries ahead of their rows. */
-bool sql_may_run_ahead(const struct sql_exec *x);
-/* Whether it also may batch them. */
-bool sql_may_prefetch(const struct sql_exec *x);
 /* Prepares the rows from `first` up to *until, which is above `first` and at
  * most `end`. Inside a trial run it may return "pending". */
 struct err *sql_prefetch(
@@ -47,22 +42,6 @@ struct err *sql_trial_spend(const struct sql_exec *trial);
 /* Whether e outlives the trial run, and so needs no copy. */
 bool sql_trial_keeps(const struct sql_exec *trial, const struct err *e);
 
-/* ---- traits.c ---- */
-enum sql_trait {
-	SQL_HAS_EFFECTS = 1, /* it locks, writes or calls a volatile function */
-	SQL_CALLS_ROUTINE = 2,
-	SQL_READS_TABLE = 4,
-	SQL_RECURSES = 8
-};
-/* Each returns a set of sql_trait. The input is all but the select list;
- * sql_where_traits covers FROM and WHERE. */
-unsigned sql_expr_traits(struct sql_exec *x, const struct expr *e);
-unsigned sql_input_traits(struct sql_exec *x, const struct sql_query *q);
-unsigned sql_where_traits(struct sql_exec *x, const struct sql_query *q);
-unsigned sql_query_traits(struct sql_exec *x, const struct sql_query *q);
-/* Whether something with these traits may run in a trial, and gains by it. */
-bool sql_suits_trial(unsigned traits);
-
 /* ---- trial_from.c ---- */
 /* Take the place of sql_plan_base and sql_plan_groups in a trial run. LIMIT
  * reads `wanted` rows; 0: all. */
@@ -70,5 +49,11 @@ struct err *sql_trial_from(struct sql_exec *x, const struct sql_query *q,
     uint64_t wanted, struct sql_node **out);
 struct err *sql_trial_groups(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
+
+/* ---- table_copy.c ---- */
+/* Sets *out to a node that reads table r from a copy in memory, if nested runs
+ * have read it often enough; else to NULL. The node tests no condition. */
+struct err *sql_copy_node(const struct sql_planning *p, struct sql_rel *r,
+    const struct sql_conjs *conjs, struct sql_node **out);
 
 #endif

@@ -99,14 +99,12 @@ struct step_run {
 };
 
 static struct err *
-plan_step(const void *arg, struct sql_exec *x, struct expr *const *conds,
-    uint32_t n, struct sql_node **out)
+plan_step(const void *arg, struct sql_exec *x, struct sql_node **out)
 {
 	const struct step_run *s = arg;
 	const struct sql_rel *r = s->step->rel;
 	const struct sql_request *request = NULL;
 
-	ASSERT(!conds && n == 0);
 	if (!r) {
 		TRY(find_request(
 		    x, s->step->fetch, s->flat, s->wanted, &request));
@@ -135,12 +133,12 @@ join_step(struct sql_exec *x, struct step_run s, struct sql_node **node)
 	    .kind = step->kind,
 	    .outer = step->outer,
 	    .inner = step->inner,
-	    .cond = step->cond,
-	    .plan_inner = plan_step};
+	    .cond = step->cond};
+	struct sql_lateral_inner inner = {.open = plan_step};
 
 	s.wanted = step->kind == SQL_FROM_SEMI || step->kind == SQL_FROM_ANTI;
-	spec.arg = arena_dup(x->arena, &s, sizeof s);
-	return sql_lateral_node(*node, &spec, step->rel, NULL, node);
+	inner.arg = arena_dup(x->arena, &s, sizeof s);
+	return sql_lateral_node(*node, &spec, inner, step->rel, NULL, node);
 }
 
 static struct sql_node *
@@ -178,7 +176,7 @@ sql_trial_from(struct sql_exec *x, const struct sql_query *q, uint64_t wanted,
 	s.flat = NEW_N(x->arena, struct val, q->width + 1);
 	if (c->limits && wanted <= SQL_PREFETCH_ROWS)
 		s.wanted = (uint32_t)wanted;
-	TRY(plan_step(&s, x, NULL, 0, out));
+	TRY(plan_step(&s, x, out));
 	sorted = c->limits && (*out)->sorted;
 	for (; s.step < c->steps + c->n; s.step++) {
 		if (s.step > c->steps)

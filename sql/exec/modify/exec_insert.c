@@ -682,5 +682,5 @@ sql_insert_node(
 		in->node.left = sql_values_node(x, ch->query);
 		return NULL;
 	}
-	return sql_plan_query(x, ch->query, &in->node.left);
+	return sql_query_node(x, ch->query, &in->node.left);
 }

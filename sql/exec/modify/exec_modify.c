@@ -633,5 +633,5 @@ sql_modify_node(
 		arena_spill(m->arena, x->env->spill);
 	m->returning_sites = sql_sites_of_returning(x, ch);
 	sql_returning_init(&m->returning, x, ch);
-	return sql_plan_query(x, ch->query, &m->node.left);
+	return sql_query_node(x, ch->query, &m->node.left);
 }

@@ -22,12 +22,14 @@
 #include "sql/exec/modify/system_values.h"
 #include "sql/exec/partition/route.h"
 #include "sql/plan/point.h"
+#include "sql/plan/scan.h"
 #include "sql/trigger/fire.h"
 
 struct update {
 	struct sql_node node;
 	const struct sql_change *ch;
 	const struct cl_table *table;
+	struct sql_plan_node *scan;
 	bool is_delete;
 	struct expr *where; /* made when a row is first judged again */
 	struct expr **set;
@@ -111,7 +113,7 @@ wants_one_key(const struct update *u)
 
 	return u->node.left && !u->node.x->src->repeatable &&
 	       !u->table->partitioning.parent &&
-	       sql_scan_one_key(u->node.left, &key, &rest);
+	       sql_scan_one_key(u->scan, &key, &rest);
 }
 
 /* What somebody else made of the rows meanwhile: those that are gone, or match
@@ -546,8 +548,7 @@ update_at_leader(struct update *u, bool *handled)
 	    .change.deletes = u->is_delete};
 
 	*handled = false;
-	return !u->triggers &&
-		       sql_scan_one_key(u->node.left, &s.key, &s.where) &&
+	return !u->triggers && sql_scan_one_key(u->scan, &s.key, &s.where) &&
 		       may_send(s.x, s.ch)
 		   ? send_change(&s, &u->done, handled)
 		   : NULL;
@@ -674,8 +675,8 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 	u->is_delete = is_delete;
 	u->steps = (struct sql_steps){.begin = begin, .step = step};
 	u->node.changed = &u->done;
-	TRY(sql_plan_point(x, ch->query, flat, &u->node.left));
-	if (ch->query->where && !u->node.left)
+	TRY(sql_plan_point(x, ch->query, flat, &u->scan));
+	if (ch->query->where && !u->scan)
 		sql_split_and(
 		    x, ch->query, sql_fold(x, ch->query->where), &conjs);
 	sql_returning_init(&u->returning, x, ch);
@@ -687,23 +688,23 @@ sql_update_node(struct sql_exec *x, const struct sql_change *ch, bool is_delete,
 		u->arena = arena_new(x->arena, "batch");
 		return NULL;
 	}
-	if (!u->node.left)
-		TRY(sql_scan_node(x, ch->query, ch->query->rels[0], &conjs,
-		    flat, &u->node.left));
+	if (!u->scan)
+		TRY(sql_scan_plan(
+		    x, ch->query, ch->query->rels[0], &conjs, flat, &u->scan));
 	/* A row that a policy hides must not be locked. */
 	if (!ch->need ||
 	    !sql_row_security_active(x->env->catalog,
 		ch->need->role ? ch->need->role : x->env->role, ch->table))
-		sql_scan_lock(u->node.left,
+		sql_scan_lock(u->scan,
 		    is_delete ? SQL_ROW_UPDATE : SQL_ROW_NO_KEY_UPDATE);
 	if (!is_delete)
-		sql_scan_rewrites(u->node.left);
-	index = sql_scan_index(u->node.left);
+		sql_scan_rewrites(u->scan);
+	index = sql_scan_index(u->scan);
 	u->reads_first =
 	    ch->key_set || (index && sql_index_is_set(index, ch)) ||
 	    (x->src && x->src->bit_by_bit && sql_also_reads(x, ch->table));
 	u->arena = arena_new(u->reads_first ? x->work : x->arena, "batch");
 	if (u->reads_first)
 		arena_spill(u->arena, x->env->spill);
-	return NULL;
+	return sql_build(x, u->scan, &u->node.left);
 }

@@ -46,15 +46,8 @@ struct err *sql_modify_node(
 struct err *sql_upsert_at_leader(struct sql_batch *b, bool *handled);
 
 /* ---- exec_scan.c ---- */
-/* Whether the scan reads exactly one primary key. *rest is then the condition
- * on the base row that remains to be tested, or NULL. */
-bool sql_scan_one_key(
-    const struct sql_node *n, struct str *key, struct expr **rest);
 /* The scan need not fetch the large values that the UPDATE does not read. */
 void sql_scan_carries(struct sql_node *n, const struct sql_change *ch);
-/* For FOR UPDATE and the like: if the scan's only condition is one primary key,
- * it locks the row as it reads it. */
-void sql_scan_lock_key(struct sql_node *n);
 /* Whether the node is such a scan of that relation. */
 bool sql_scan_locks(const struct sql_node *n, const struct sql_rel *rel);
 

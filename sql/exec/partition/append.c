@@ -1,13 +1,68 @@
 /* Reads the partitions of a table in turn, or merges them. The scans of the
  * next partitions are in flight while one is read. */
-#include "sql/exec/partition/append_int.h"
+#include "sql/exec/partition/append.h"
+#include "base/heap.h"
+#include "sql/exec/build.h"
 #include "sql/exec/partition/route.h"
 #include "sql/exec/spill/sorter.h"
+#include "sql/plan/append.h"
 #include "sql/plan/methods.h"
 
 /* The window grows with each partition that is opened, so a reader that stops
  * early wastes requests only in proportion to those that it needs. */
 #define WINDOW_FIRST 4u
+#define WINDOW_MAX   32u
+
+struct branch {
+	uint32_t number; /* in `branches` */
+	struct sql_node *scan, *top;
+	/* In a merge: its next row, and the sort key of that. */
+	const struct val *row;
+	struct buf key;
+};
+
+struct append {
+	struct sql_node node;
+	struct sql_append_spec *spec;
+	struct branch **branches;
+	/* The numbers of branches that have nodes, have requested rows, and
+	 * have been read from. */
+	uint32_t built, started, opened;
+	uint32_t window;   /* branches that may be started and not yet read */
+	uint32_t current;  /* the branch of the last row */
+	struct heap heap;  /* the branches of a merge that have a row */
+	uint32_t n_staged; /* of these, those not of SQL_STAGE_ANY */
+};
+
+static struct append *
+append_of(const struct sql_node *n)
+{
+	ASSERT(sql_is_append(n));
+	return (struct append *)(uintptr_t)n;
+}
+
+/* Plans and builds the first n branches, unless that is done. May yield. */
+static struct err *
+build_branches(struct append *p, uint32_t n)
+{
+	struct sql_exec *x = p->node.x;
+
+	TRY(sql_plan_branches(p->spec, n));
+	for (; p->built < n; p->built++) {
+		uint32_t i = p->built;
+		struct branch *b = p->branches[i] =
+		    NEW(x->arena, struct branch);
+
+		b->number = i;
+		buf_init(&b->key, x->arena);
+		TRY(sql_build(x, p->spec->branches[i]->top, &b->top));
+		for (b->scan = b->top; !sql_is_scan(b->scan);)
+			b->scan = b->scan->left;
+		*(i ? &p->branches[i - 1]->top->sibling : &p->node.left) =
+		    b->top;
+	}
+	return NULL;
+}
 
 /* ---- requests ---- */
 
@@ -15,13 +70,11 @@ static void
 widen_window(struct append *p)
 {
 	if (p->window)
-		p->window = p->window < SQL_APPEND_WINDOW_MAX
-				? 2 * p->window
-				: SQL_APPEND_WINDOW_MAX;
-	else if (p->program || p->top)
-		p->window = SQL_APPEND_WINDOW_MAX;
+		p->window = p->window < WINDOW_MAX ? 2 * p->window : WINDOW_MAX;
+	else if (p->spec->program || p->spec->top)
+		p->window = WINDOW_MAX;
 	else
-		p->window = p->limit || p->few ? 1 : WINDOW_FIRST;
+		p->window = p->spec->limit || p->spec->few ? 1 : WINDOW_FIRST;
 }
 
 /* Plans and starts the branches before `end`, which are about to be read. The
@@ -30,15 +83,15 @@ static struct err *
 open_until(struct append *p, uint32_t end)
 {
 	p->opened = end;
-	if (p->leaves.n == 1 ||
+	if (p->spec->leaves.n == 1 ||
 	    p->node.x->env->disabled & SQL_METHOD_ASYNC_APPEND)
-		return sql_append_plan(p, end);
+		return build_branches(p, end);
 	widen_window(p);
 	if (p->started >= end + p->window / 2)
 		return NULL;
 	end += p->window - 1;
-	end = end < p->leaves.n ? end : p->leaves.n;
-	TRY(sql_append_plan(p, end));
+	end = end < p->spec->leaves.n ? end : p->spec->leaves.n;
+	TRY(build_branches(p, end));
 	/* One scan by itself gains nothing from an early start. */
 	if (end == 1)
 		p->started = 1;
@@ -60,7 +113,7 @@ pull(const struct branch *b, struct val **row)
 static struct err *
 next_in_turn(struct append *p, struct val **row)
 {
-	for (; p->current < p->leaves.n; p->current++) {
+	for (; p->current < p->spec->leaves.n; p->current++) {
 		if (p->opened == p->current)
 			TRY(open_until(p, p->current + 1));
 		TRY(pull(p->branches[p->current], row));
@@ -84,7 +137,7 @@ precedes(const void *left, const void *right)
 static bool
 is_staged(const struct append *p, uint32_t branch)
 {
-	return p->leaves.items[branch].stage != SQL_STAGE_ANY;
+	return p->spec->leaves.items[branch].stage != SQL_STAGE_ANY;
 }
 
 /* Reads the next row of a branch; b->row is NULL at its end. */
@@ -98,8 +151,9 @@ advance(struct append *p, struct branch *b)
 	b->key.len = 0;
 	if (!row)
 		p->n_staged -= is_staged(p, b->number);
-	else if (p->leaves.merged > 1)
-		TRY(sql_sort_key_put(&b->key, p->keys, p->query->n_sort, row));
+	else if (p->spec->leaves.merged > 1)
+		TRY(sql_sort_key_put(
+		    &b->key, p->spec->keys, p->spec->node.query->n_sort, row));
 	return NULL;
 }
 
@@ -107,10 +161,10 @@ advance(struct append *p, struct branch *b)
 static struct err *
 open_stage(struct append *p)
 {
-	const struct sql_scanned_leaf *leaves = p->leaves.items;
+	const struct sql_scanned_leaf *leaves = p->spec->leaves.items;
 	uint32_t first = p->opened, end = first + 1;
 
-	while (end < p->leaves.n &&
+	while (end < p->spec->leaves.n &&
 	       (!is_staged(p, end - 1) ||
 		   leaves[end].stage == leaves[end - 1].stage))
 		end++;
@@ -134,15 +188,15 @@ next_in_order(struct append *p, struct val **row)
 		TRY(advance(p, b));
 		heap_replace_top(&p->heap, b->row ? b : NULL, precedes);
 	}
-	while (!p->n_staged && p->opened < p->leaves.n)
+	while (!p->n_staged && p->opened < p->spec->leaves.n)
 		TRY(open_stage(p));
 	b = heap_top(&p->heap);
 	if (!b)
 		return NULL;
 	p->current = b->number;
-	for (uint32_t i = p->query->n_sort; i < p->n_outs; i++)
-		p->flat[p->outs[i]->u.col] = b->row[i];
-	*row = p->flat;
+	for (uint32_t i = p->spec->node.query->n_sort; i < p->spec->n_outs; i++)
+		p->spec->node.flat[p->spec->outs[i]->u.col] = b->row[i];
+	*row = p->spec->node.flat;
 	return NULL;
 }
 
@@ -152,24 +206,37 @@ static struct err *
 append_next(struct sql_node *n, struct val **row)
 {
 	struct append *p = append_of(n);
-	const struct sql_rel *r = p->leaves.rel;
+	const struct sql_rel *r = p->spec->leaves.rel;
 
 	*row = NULL;
-	TRY(p->outs ? next_in_order(p, row) : next_in_turn(p, row));
+	TRY(p->spec->outs ? next_in_order(p, row) : next_in_turn(p, row));
 	if (*row && r->lock) {
 		struct val *key = &(*row)[r->lock_pos];
 
 		arena_reset(n->scratch);
-		key->u.s = sql_routed_key(
-		    n->scratch, p->leaves.items[p->current].table, key->u.s);
+		key->u.s = sql_routed_key(n->scratch,
+		    p->spec->leaves.items[p->current].table, key->u.s);
 	}
 	return NULL;
 }
 
-struct append *
-sql_append_new(struct sql_exec *x)
+struct err *
+sql_build_append(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
-	return sql_node_new(x, sizeof(struct append), "Append", append_next);
+	struct append *p = sql_node_new(x, sizeof *p, "Append", append_next);
+	struct sql_append_spec *spec = p->spec = plan->u.append;
+
+	*out = &p->node;
+	if (spec->leaves.n < 2)
+		p->node.title = spec->leaves.n ? NULL : "Result";
+	else if (spec->outs && spec->leaves.merged > 1)
+		p->node.title = "Merge Append";
+	if (spec->outs)
+		heap_init(&p->heap, x->arena, spec->leaves.merged);
+	p->window = spec->reads_all ? WINDOW_MAX : 0;
+	p->branches = NEW_N(x->arena, struct branch *, spec->leaves.n + 1);
+	return build_branches(p, spec->planned);
 }
 
 bool

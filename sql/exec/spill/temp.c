@@ -38,22 +38,13 @@ struct sql_temp *
 sql_temp_new(struct arena *a, const struct sql_env *env)
 {
 	struct sql_temp *t = NEW(a, struct sql_temp);
-	size_t limit = env->memory_max ? env->memory_max : SQL_MEMORY_DEFAULT;
 
 	t->arena = a;
 	t->fd = -1;
-	if (env->spill && env->spill->dir) {
+	if (env->spill && env->spill->dir)
 		t->spill = env->spill;
-		/* This is a fraction of the memory limit of the session. */
-		if (t->spill->memory && t->spill->memory < limit / 4)
-			limit = 4 * t->spill->memory;
-	}
-	t->crowded = limit / 2;
-	t->work_mem = env->work_mem ? env->work_mem : SQL_WORK_MEM_DEFAULT;
-	if (t->work_mem > limit / 4)
-		t->work_mem = limit / 4;
-	if (t->work_mem < SQL_WORK_MEM_MIN)
-		t->work_mem = SQL_WORK_MEM_MIN;
+	t->crowded = sql_memory_limit(env) / 2;
+	t->work_mem = sql_work_mem(env);
 	return t;
 }
 

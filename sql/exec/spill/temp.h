@@ -9,9 +9,6 @@
 
 #include "sql/sql.h"
 
-#define SQL_WORK_MEM_DEFAULT (4u << 20)
-#define SQL_WORK_MEM_MIN     (64u << 10)
-
 struct sql_exec;
 struct sql_temp;
 

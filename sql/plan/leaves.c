@@ -1,4 +1,4 @@
-#include "sql/exec/partition/leaves.h"
+#include "sql/plan/leaves.h"
 
 #include "cluster/system_column.h"
 #include "sql/partition/tree.h"

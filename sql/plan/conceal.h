@@ -5,17 +5,16 @@
  * a statement reads, EXPLAIN shows a *concealed* plan. That plan is made
  * without those values and never runs. With ANALYZE, the ordinary plan runs
  * beside it. */
-#ifndef SQL_EXPLAIN_CONCEAL_H
-#define SQL_EXPLAIN_CONCEAL_H
+#ifndef SQL_PLAN_CONCEAL_H
+#define SQL_PLAN_CONCEAL_H
 
-#include "sql/exec/exec_int.h"
+#include "sql/plan/tree.h"
 
 /* Whether a statement with these needs reads data that env->role cannot. */
 bool sql_reads_hidden_data(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs);
-/* Starts the run that makes the concealed plan of x, in x's arena. The caller
- * closes its nodes. */
-struct err *sql_concealed_run(struct sql_exec *x, struct sql_exec **out);
+/* Makes a new run produce a concealed plan. */
+void sql_conceal(struct sql_exec *x);
 
 /* The following functions are for such a run. */
 

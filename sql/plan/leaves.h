@@ -1,8 +1,8 @@
 /* The partitions that a scan has to read, and how their bounds order them. */
-#ifndef SQL_EXEC_PARTITION_LEAVES_H
-#define SQL_EXEC_PARTITION_LEAVES_H
+#ifndef SQL_PLAN_LEAVES_H
+#define SQL_PLAN_LEAVES_H
 
-#include "sql/exec/exec_int.h"
+#include "sql/plan/tree.h"
 
 /* The stage of a partition whose rows may sort anywhere among the others. */
 #define SQL_STAGE_ANY 0u

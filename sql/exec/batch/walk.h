@@ -1,8 +1,8 @@
 /* Detects *walks*: repeated lookups whose integer key moves in one direction,
  * as in a recursion over rows that were inserted one after another. One read of
  * the *window* of keys ahead then serves the next lookups (table_copy.c). */
-#ifndef SQL_PLAN_WALK_H
-#define SQL_PLAN_WALK_H
+#ifndef SQL_EXEC_BATCH_WALK_H
+#define SQL_EXEC_BATCH_WALK_H
 
 #include "sql/plan/path.h"
 

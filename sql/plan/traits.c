@@ -1,7 +1,10 @@
 /* Finds what a part of a bound statement does, and what it depends on. */
-#include "sql/exec/batch/batch_int.h"
+#include "sql/plan/traits.h"
+#include "sql/plan/condition.h"
+#include "sql/plan/methods.h"
+#include "sql/routine/effects.h"
 
-#define KNOWN 0x80u /* in sql_states.traits */
+#define KNOWN 0x80u /* in sql_exec.traits */
 
 /* Visits a query and the subqueries of its FROM. */
 struct walk {
@@ -104,13 +107,12 @@ cached_traits(struct sql_exec *x, uint32_t number, const struct sql_query *q)
 {
 	const struct sql_nested *n = &x->plan->nested;
 	struct sql_exec *top = sql_home(x, NULL);
-	struct sql_states *s = sql_states_of(top);
 
-	if (!s->traits)
-		s->traits = NEW_N(top->arena, uint8_t, n->n_subs + n->n_ctes);
-	if (!s->traits[number])
-		s->traits[number] = (uint8_t)(sql_query_traits(x, q) | KNOWN);
-	return s->traits[number] & ~KNOWN;
+	if (!top->traits)
+		top->traits = NEW_N(top->arena, uint8_t, n->n_subs + n->n_ctes);
+	if (!top->traits[number])
+		top->traits[number] = (uint8_t)(sql_query_traits(x, q) | KNOWN);
+	return top->traits[number] & ~KNOWN;
 }
 
 static bool
@@ -292,4 +294,85 @@ sql_grouping_varies(struct sql_exec *x, const struct sql_query *q)
 
 	walk_grouping(&w, q);
 	return w.found;
+}
+
+/* ---- whether rows may be read ahead ---- */
+
+/* Deeper queries and joins count as volatile. */
+#define DEPTH_MAX 16
+
+static bool query_is_volatile(const struct sql_query *q, int depth);
+
+static bool
+is_volatile(const struct expr *e)
+{
+	return e && sql_expr_volatile(e);
+}
+
+static bool
+from_is_volatile(const struct sql_join_node *j, int depth)
+{
+	const struct sql_rel *r = j->rel;
+
+	if (depth > DEPTH_MAX)
+		return true;
+	if (j->kind != SQL_FROM_REL)
+		return is_volatile(j->on) ||
+		       from_is_volatile(j->left, depth + 1) ||
+		       from_is_volatile(j->right, depth + 1);
+	for (uint32_t i = 0; i < r->n_calls; i++)
+		if (is_volatile(r->calls[i].call))
+			return true;
+	if (r->kind == SQL_REL_CTE)
+		return r->with->boundary->volatile_;
+	return r->kind == SQL_REL_QUERY &&
+	       query_is_volatile(r->query, depth + 1);
+}
+
+static bool
+input_is_volatile(const struct sql_query *q, int depth)
+{
+	return q->kind != SQL_SELECT_PLAIN || is_volatile(q->where) ||
+	       is_volatile(q->having) || q->returns_sets ||
+	       (q->from && from_is_volatile(q->from, depth));
+}
+
+static bool
+query_is_volatile(const struct sql_query *q, int depth)
+{
+	for (uint32_t i = 0; i < q->n_outs; i++)
+		if (is_volatile(q->outs[i].expr))
+			return true;
+	for (uint32_t i = 0; i < q->n_rows * q->width; i++)
+		if (is_volatile(q->rows[i / q->width][i % q->width]))
+			return true;
+	return q->kind != SQL_SELECT_VALUES && input_is_volatile(q, depth);
+}
+
+bool
+sql_input_is_volatile(const struct sql_query *q)
+{
+	return input_is_volatile(q, 0);
+}
+
+bool
+sql_settings_stay(const struct sql_exec *x)
+{
+	return !(x->plan->effects & (SQL_SETS_CONFIG | SQL_OTHERS_SET_CONFIG));
+}
+
+bool
+sql_may_run_ahead(const struct sql_exec *x)
+{
+	const struct sql_plan *p = x->plan;
+
+	return p->nested.n_slots && !p->nested.n_searches && !x->explain &&
+	       x->src && !x->src->stepwise && sql_settings_stay(x);
+}
+
+bool
+sql_may_prefetch(const struct sql_exec *x)
+{
+	return x->trial || (sql_may_run_ahead(x) &&
+			       !(x->env->disabled & SQL_METHOD_MATERIAL));
 }

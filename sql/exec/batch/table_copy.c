@@ -5,13 +5,14 @@
  * and answers the remaining runs from memory, through hash indexes that it
  * builds for the columns that they compare. Until then, it may copy a window of
  * the table (walk.h). */
+#include "sql/exec/batch/prefetch.h"
+#include "sql/exec/batch/walk.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/spill/temp.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/path.h"
 #include "sql/plan/virtual_key.h"
-#include "sql/plan/walk.h"
 
 #define READS_MIN       2u  /* before a copy is considered */
 #define BATCHES_MIN     16u /* the same for the batches of a join */

@@ -1,4 +1,4 @@
-#include "sql/plan/walk.h"
+#include "sql/exec/batch/walk.h"
 
 #include <math.h>
 

@@ -2,43 +2,47 @@
  * and indexes, and is usually planned only when the reader gets near it. */
 #include <math.h>
 
-#include "sql/exec/partition/append_int.h"
+#include "sql/plan/append.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/demand.h"
 #include "sql/plan/partition_cost.h"
 #include "sql/plan/session_use.h"
-#include "sql/plan/step_cost.h"
 #include "sql/plan/time_zone.h"
 
 #define PARTITIONS_MANY 32u
 
+static struct sql_append_spec *
+append_of(const struct sql_plan_node *n)
+{
+	ASSERT(sql_is_append_plan(n));
+	return n->u.append;
+}
+
 /* ---- branches ---- */
 
 /* Returns a node with the rows that a merge takes. */
-static struct sql_node *
-merge_input(const struct append *p, const struct branch *b)
+static struct sql_plan_node *
+merge_input(const struct sql_append_spec *p, const struct sql_branch *b)
 {
 	struct sql_exec *x = p->node.x;
 	const struct sql_query *q = b->query;
-	struct sql_node *n =
-	    sql_select_node(x, b->scan, q->width, p->outs, p->n_outs);
+	struct sql_plan_node *n =
+	    sql_select_plan(x, b->scan, q->width, p->outs, p->n_outs);
 
 	if (b->ordered)
 		return n;
 	sql_push_top(b->scan, q, p->limit);
-	n = sql_sort_node(x, n, p->n_outs, p->keys, q->n_sort, p->limit);
-	if (x->plan->explain)
-		sql_explain_sort(n, q, p->outs, p->keys, q->n_sort);
+	n = sql_sort_plan(x, n, p->n_outs, p->keys, q->n_sort, p->limit);
+	sql_note_sort(n, q, p->outs);
 	return n;
 }
 
 /* Passes on to branch i what the reader has asked for so far. */
 static void
-complete_branch(struct append *p, uint32_t i)
+complete_branch(struct sql_append_spec *p, uint32_t i)
 {
-	struct branch *b = p->branches[i];
+	struct sql_branch *b = p->branches[i];
 
-	b->scan->sibling = NULL;
 	b->top = p->outs ? merge_input(p, b) : b->scan;
 	if (p->few && (b->ordered || !p->outs))
 		sql_scan_expect_few(b->scan);
@@ -53,17 +57,14 @@ complete_branch(struct append *p, uint32_t i)
 	}
 	if (p->top && b->ordered) {
 		sql_scan_limit(b->scan, p->top);
-		b->top = sql_cost_limit(
-		    sql_limit_node(p->node.x, b->scan, 0, p->top, NULL, 0), 0,
-		    p->top);
+		b->top = sql_limit_plan(p->node.x, b->scan, 0, p->top, NULL, 0);
 	} else if (p->top) {
 		sql_push_top(b->scan, b->query, p->top);
 	}
-	*(i ? &p->branches[i - 1]->top->sibling : &p->node.left) = b->top;
 }
 
 static void
-complete_branches(struct append *p)
+complete_branches(struct sql_append_spec *p)
 {
 	for (uint32_t i = 0; i < p->planned; i++)
 		complete_branch(p, i);
@@ -78,11 +79,12 @@ add_estimate(struct sql_node_estimate *sum, const struct sql_node_estimate *e)
 }
 
 static struct err *
-plan_branch(struct append *p, uint32_t i)
+plan_branch(struct sql_append_spec *p, uint32_t i)
 {
 	struct sql_exec *x = p->node.x;
-	struct sql_query *q = arena_dup(x->arena, p->query, sizeof *q);
-	struct branch *b = p->branches[i] = NEW(x->arena, struct branch);
+	struct sql_query *q = arena_dup(x->arena, p->node.query, sizeof *q);
+	struct sql_branch *b = p->branches[i] =
+	    NEW(x->arena, struct sql_branch);
 	struct sql_conjs conjs;
 	struct sql_rel *r;
 
@@ -94,10 +96,8 @@ plan_branch(struct append *p, uint32_t i)
 		q->n_sort = 0;
 		q->limit = q->offset = NULL;
 	}
-	b->number = i;
 	b->query = q;
-	buf_init(&b->key, x->arena);
-	TRY(sql_scan_node(x, q, r, &conjs, p->flat, &b->scan));
+	TRY(sql_scan_plan(x, q, r, &conjs, p->node.flat, &b->scan));
 	if (!p->limited)
 		q->limit = NULL;
 	b->ordered = p->wants_order && sql_scan_order(b->scan, q);
@@ -108,7 +108,7 @@ plan_branch(struct append *p, uint32_t i)
 }
 
 struct err *
-sql_append_plan(struct append *p, uint32_t n)
+sql_plan_branches(struct sql_append_spec *p, uint32_t n)
 {
 	for (; p->planned < n; p->planned++)
 		TRY(plan_branch(p, p->planned));
@@ -147,16 +147,15 @@ has_volatile_key(const struct sql_query *q)
 }
 
 static void
-make_merge(struct append *p)
+make_merge(struct sql_append_spec *p)
 {
-	const struct sql_query *q = p->query;
+	const struct sql_query *q = p->node.query;
 	const struct sql_rel *r = p->leaves.rel;
 	struct sql_exec *x = p->node.x;
 	struct arena *a = x->arena;
 
 	p->outs = NEW_N(a, struct expr *, q->n_sort + r->n_used + 2);
 	p->keys = arena_dup(a, q->sort, q->n_sort * sizeof *q->sort);
-	heap_init(&p->heap, a, p->leaves.merged);
 	for (uint32_t i = 0; i < q->n_sort; i++) {
 		p->outs[p->n_outs++] =
 		    sql_fold(x, q->outs[q->sort[i].out].expr);
@@ -175,19 +174,19 @@ make_merge(struct append *p)
 	}
 	p->few = p->limited;
 	complete_branches(p);
-	if (p->leaves.merged == 1 || !x->plan->explain)
-		return;
-	p->node.title = "Merge Append";
-	sql_explain_sort(&p->node, q, p->outs, p->keys, q->n_sort);
+	p->node.keys = p->keys;
+	p->node.n_keys = q->n_sort;
+	if (p->leaves.merged > 1)
+		sql_note_sort(&p->node, q, p->outs);
 }
 
 /* If the bounds order the partitions, a limit saves the later ones even if each
  * has to be sorted. Otherwise a merge needs scans that return the order. */
 static struct err *
-choose_order(struct append *p)
+choose_order(struct sql_append_spec *p)
 {
 	const struct sql_leaves *all = &p->leaves;
-	const struct sql_query *q = p->query;
+	const struct sql_query *q = p->node.query;
 	bool limited = p->limited = stops_early(p->node.x, q);
 	uint32_t checked =
 	    sql_leaves_can_sort(all, q) ? !limited && all->n : all->n;
@@ -195,14 +194,14 @@ choose_order(struct append *p)
 	if (!sql_leaves_can_merge(all, limited) || has_volatile_key(q))
 		return NULL;
 	for (uint32_t i = 0; i < checked; i++) {
-		TRY(sql_append_plan(p, i + 1));
+		TRY(sql_plan_branches(p, i + 1));
 		if (!p->branches[i]->ordered)
 			return NULL;
 	}
 	p->node.sorted = true;
 	if (all->n > 1 || (all->n && !checked))
 		make_merge(p);
-	return sql_append_plan(p, all->n > 0);
+	return sql_plan_branches(p, all->n > 0);
 }
 
 /* ---- the node ---- */
@@ -216,15 +215,17 @@ plans_lazily(const struct sql_exec *x)
 }
 
 struct err *
-sql_append_node(struct sql_exec *x, const struct sql_query *q,
+sql_append_plan(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, struct sql_conjs *conjs, struct val *flat,
-    struct sql_node **out)
+    struct sql_plan_node **out)
 {
-	struct append *p = sql_append_new(x);
+	struct sql_append_spec *p = NEW(x->arena, struct sql_append_spec);
 	uint64_t bit = sql_rel_bit(q, r);
 	struct sql_query *own = sql_with_demand(x->arena, q);
 	struct sql_conjs mine = {0};
 
+	p->node = (struct sql_plan_node){
+	    .kind = SQL_PLAN_APPEND, .x = x, .u.append = p};
 	*out = &p->node;
 	for (uint32_t i = 0; i < conjs->n; i++) {
 		struct sql_conj *c = &conjs->items[i];
@@ -236,53 +237,49 @@ sql_append_node(struct sql_exec *x, const struct sql_query *q,
 	}
 	/* The caller's query may be gone when a later branch is planned. */
 	own->rels = arena_dup(x->arena, q->rels, q->n_rels * sizeof r);
-	p->query = own;
-	p->flat = flat;
+	p->node.query = own;
+	p->node.flat = flat;
 	p->wants_order = wants_order(x, q);
 	sql_leaves_find(
 	    x, r, mine.items, mine.n, p->wants_order ? q : NULL, &p->leaves);
 	own->demand->among_many = p->leaves.n >= PARTITIONS_MANY;
-	p->branches = NEW_N(x->arena, struct branch *, p->leaves.n + 1);
-	if (p->leaves.n < 2)
-		p->node.title = p->leaves.n ? NULL : "Result";
+	p->branches = NEW_N(x->arena, struct sql_branch *, p->leaves.n + 1);
 	if (p->wants_order)
 		TRY(choose_order(p));
 	return p->leaves.n > 1 && plans_lazily(x)
 		   ? NULL
-		   : sql_append_plan(p, p->leaves.n);
+		   : sql_plan_branches(p, p->leaves.n);
 }
 
-/* ---- what the planner asks of it ---- */
+/* ---- what the steps above ask of it ---- */
 
 bool
-sql_append_sorts(const struct sql_node *n)
+sql_append_sorts(const struct sql_plan_node *n)
 {
-	return sql_is_append(n) && append_of(n)->outs &&
+	return sql_is_append_plan(n) && append_of(n)->outs &&
 	       !append_of(n)->branches[0]->ordered;
 }
 
 struct err *
-sql_append_unmerged(struct sql_node *n, struct sql_node ***scans)
+sql_append_unmerged(struct sql_plan_node *n, struct sql_plan_node ***scans)
 {
-	struct append *p = append_of(n);
+	struct sql_append_spec *p = append_of(n);
 
-	if (p->outs) {
-		n->title = "Append";
-		n->props = NULL;
-	}
+	if (n->notes)
+		n->notes->sort_exprs = NULL;
 	n->sorted = false;
 	p->outs = NULL;
-	p->window = SQL_APPEND_WINDOW_MAX;
+	p->reads_all = true;
 	complete_branches(p);
-	TRY(sql_append_plan(p, p->leaves.n));
-	*scans = NEW_N(n->x->arena, struct sql_node *, p->leaves.n + 1);
+	TRY(sql_plan_branches(p, p->leaves.n));
+	*scans = NEW_N(n->x->arena, struct sql_plan_node *, p->leaves.n + 1);
 	for (uint32_t i = 0; i < p->leaves.n; i++)
 		(*scans)[i] = p->branches[i]->scan;
 	return NULL;
 }
 
 void
-sql_append_send_only(struct sql_node *n, const struct expr **read)
+sql_append_send_only(struct sql_plan_node *n, const struct expr **read)
 {
 	append_of(n)->sent = read;
 	complete_branches(append_of(n));
@@ -290,7 +287,7 @@ sql_append_send_only(struct sql_node *n, const struct expr **read)
 
 void
 sql_append_take_limit(
-    struct sql_node *n, const struct sql_query *q, uint64_t wanted)
+    struct sql_plan_node *n, const struct sql_query *q, uint64_t wanted)
 {
 	bool streams = n->sorted || !q->n_sort;
 
@@ -302,15 +299,14 @@ sql_append_take_limit(
 	} else if (streams) {
 		append_of(n)->limit = wanted;
 		complete_branches(append_of(n));
-	} else if (append_of(n)->wants_order &&
-		   append_of(n)->query->sort == q->sort) {
+	} else if (append_of(n)->wants_order && n->query->sort == q->sort) {
 		append_of(n)->top = wanted;
 		complete_branches(append_of(n));
 	}
 }
 
 void
-sql_append_expect_few(struct sql_node *n)
+sql_append_expect_few(struct sql_plan_node *n)
 {
 	append_of(n)->few = true;
 	complete_branches(append_of(n));
@@ -318,9 +314,9 @@ sql_append_expect_few(struct sql_node *n)
 
 /* A partition whose nodes cannot run the program returns plain rows. */
 bool
-sql_append_run(struct sql_node *n, const struct ex_program *program)
+sql_append_run(struct sql_plan_node *n, const struct ex_program *program)
 {
-	struct append *p = append_of(n);
+	struct sql_append_spec *p = append_of(n);
 
 	if (n->sorted || p->limit || p->top || !p->leaves.n ||
 	    program->join.table ||
@@ -331,23 +327,23 @@ sql_append_run(struct sql_node *n, const struct ex_program *program)
 	return true;
 }
 
-struct sql_node *
-sql_append_groups(struct sql_node *n, const struct sql_query *q)
+struct sql_plan_node *
+sql_append_groups(struct sql_plan_node *n, const struct sql_query *q)
 {
 	const struct ex_program *program =
 	    sql_agg_is_partial(q) ? sql_group_program(n->x, q) : NULL;
 
 	return program && sql_nodes_can_run(n->x, program) &&
 		       sql_append_run(n, program)
-		   ? sql_partial_node(n, n, program, q->width)
+		   ? sql_partial_plan(n, q, program, true)
 		   : NULL;
 }
 
 /* Several partitions are counted by a program, whose requests can overlap. */
-struct sql_node *
-sql_append_count(struct sql_node *n)
+struct sql_plan_node *
+sql_append_count(struct sql_plan_node *n)
 {
-	const struct append *p = append_of(n);
+	const struct sql_append_spec *p = append_of(n);
 
-	return p->leaves.n == 1 ? sql_count_node(p->branches[0]->scan) : NULL;
+	return p->leaves.n == 1 ? sql_count_plan(p->branches[0]->scan) : NULL;
 }

@@ -1,8 +1,7 @@
-#include "sql/explain/conceal.h"
+#include "sql/plan/conceal.h"
 
 #include "base/map.h"
 #include "sql/access/need.h"
-#include "sql/exec/nested.h"
 #include "sql/plan/statistics.h"
 
 struct sql_concealment {
@@ -31,18 +30,12 @@ sql_reads_hidden_data(
 	return false;
 }
 
-struct err *
-sql_concealed_run(struct sql_exec *x, struct sql_exec **out)
+void
+sql_conceal(struct sql_exec *x)
 {
-	struct sql_plan *plan = arena_dup(x->arena, x->plan, sizeof *plan);
-	struct sql_concealment *c = NEW(x->arena, struct sql_concealment);
-
-	*c = (struct sql_concealment){x->arena, map_new(x->arena)};
-	plan->analyze = false;
-	TRY(sql_exec_new(x->arena, x->env, plan, x->params, x->src, out));
-	(*out)->explain = true;
-	(*out)->concealed = c;
-	return NULL;
+	x->explain = true;
+	x->concealed = NEW(x->arena, struct sql_concealment);
+	*x->concealed = (struct sql_concealment){x->arena, map_new(x->arena)};
 }
 
 /* ---- statistics: only counts and averages over all rows remain ---- */

@@ -1,0 +1,209 @@
+/* The boundary between the planner and the executor: builds the nodes of a
+ * plan, and provides the planner's services. */
+#include "sql/exec/build.h"
+
+#include "sql/exec/batch/lookahead.h"
+#include "sql/exec/nested.h"
+#include "sql/explain/explain_plan.h"
+#include "sql/plan/path.h"
+#include "sql/plan/scan.h"
+
+static struct err *
+build_relation(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
+{
+	const struct sql_rel *r = plan->u.rel.rel;
+
+	switch (r->kind) {
+	case SQL_REL_QUERY:
+		return sql_build_subquery(x, plan, out);
+	case SQL_REL_VIRTUAL:
+		return sql_virtual_node(
+		    x, r, &plan->u.rel.conjs, plan->flat, out);
+	case SQL_REL_CTE:
+		return sql_cte_node(x, r, plan->flat, out);
+	case SQL_REL_FUNCTION:
+		*out = sql_function_node(x, plan->query, r, plan->flat);
+		return NULL;
+	case SQL_REL_WORKING:
+		*out = sql_working_node(x, r, plan->flat);
+		return NULL;
+	case SQL_REL_TABLE:
+		break;
+	}
+	UNREACHABLE();
+}
+
+static struct err *
+build_leaf(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
+{
+	if (plan->kind == SQL_PLAN_ONCE)
+		*out = sql_once_node(x);
+	else if (plan->kind == SQL_PLAN_VALUES)
+		*out = sql_values_node(x, plan->query);
+	else
+		*out = plan->u.supplied;
+	ASSERT((*out)->x == x);
+	return NULL;
+}
+
+static struct sql_node *
+build_mark(const struct sql_plan_node *plan, struct sql_node *child)
+{
+	return sql_mark_node(child->x, plan->u.rel.rel, plan->flat, child);
+}
+
+static struct sql_node *
+build_filter(const struct sql_plan_node *plan, struct sql_node *child)
+{
+	struct expr *cond = plan->u.filter.cond;
+	struct sql_exec *x = child->x;
+
+	if (plan->kind == SQL_PLAN_HAVING)
+		child = sql_lookahead_having(child, plan->query, cond);
+	else if (plan->flat)
+		child =
+		    sql_lookahead_rels(child, plan->query, plan->u.filter.rels,
+			plan->flat, sql_sites_add(x, NULL, cond));
+	return sql_filter_node(x, plan->query, child, cond, plan->width);
+}
+
+static struct sql_node *
+build_select(const struct sql_plan_node *plan, struct sql_node *child)
+{
+	struct expr **es = plan->u.select.es;
+	uint32_t n = plan->u.select.n;
+
+	if (plan->query)
+		child =
+		    sql_lookahead_exprs(child, plan->query, plan->width, es, n);
+	return sql_select_node(child->x, child, plan->width, es, n);
+}
+
+static struct sql_node *
+build_limit(const struct sql_plan_node *plan, struct sql_node *child)
+{
+	return sql_limit_node(child->x, child, plan->u.limit.skip,
+	    plan->u.limit.count, plan->keys, plan->n_keys);
+}
+
+static const struct {
+	sql_build_fn *above;
+	sql_build_tree_fn *tree;
+} builders[] = {
+    [SQL_PLAN_ONCE] = {.tree = build_leaf},
+    [SQL_PLAN_VALUES] = {.tree = build_leaf},
+    [SQL_PLAN_SCAN] = {.tree = sql_build_scan},
+    [SQL_PLAN_APPEND] = {.tree = sql_build_append},
+    [SQL_PLAN_RELATION] = {.tree = build_relation},
+    [SQL_PLAN_SUPPLIED] = {.tree = build_leaf},
+    [SQL_PLAN_MARK] = {.above = build_mark},
+    [SQL_PLAN_FILTER] = {.above = build_filter},
+    [SQL_PLAN_HAVING] = {.above = build_filter},
+    [SQL_PLAN_JOIN] = {.tree = sql_build_join},
+    [SQL_PLAN_LATERAL] = {.tree = sql_build_lateral},
+    [SQL_PLAN_UNIQUE_KEYS] = {.above = sql_build_unique_keys},
+    [SQL_PLAN_COLOCATED] = {.above = sql_build_colocated},
+    [SQL_PLAN_BROADCAST] = {.tree = sql_build_broadcast},
+    [SQL_PLAN_COUNT] = {.above = sql_build_count},
+    [SQL_PLAN_PARTIAL] = {.above = sql_build_partial},
+    [SQL_PLAN_AGG] = {.above = sql_build_agg},
+    [SQL_PLAN_WINDOW] = {.above = sql_build_window},
+    [SQL_PLAN_SELECT] = {.above = build_select},
+    [SQL_PLAN_KEYED] = {.above = sql_build_keyed},
+    [SQL_PLAN_LATE_FETCH] = {.above = sql_build_late_fetch},
+    [SQL_PLAN_SCATTER] = {.above = sql_build_scatter},
+    [SQL_PLAN_RESERVE] = {.above = sql_build_reserve},
+    [SQL_PLAN_SORT] = {.above = sql_build_sort},
+    [SQL_PLAN_DISTINCT] = {.above = sql_build_distinct},
+    [SQL_PLAN_RUN_LIMIT] = {.above = sql_build_run_limit},
+    [SQL_PLAN_LIMIT] = {.above = build_limit},
+    [SQL_PLAN_BUFFER] = {.above = sql_build_buffer},
+    [SQL_PLAN_LOCK] = {.above = sql_build_lock},
+    [SQL_PLAN_STAGED] = {.tree = sql_build_staged},
+    [SQL_PLAN_UNION] = {.tree = sql_build_union},
+    [SQL_PLAN_MERGE] = {.tree = sql_build_merge},
+    [SQL_PLAN_SETOP] = {.tree = sql_build_setop},
+    [SQL_PLAN_RECURSION] = {.tree = sql_build_recursion},
+};
+
+struct err *
+sql_build(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
+{
+	struct sql_node *n = NULL;
+
+	TRY(sql_check_stack(x->arena, 0));
+	if (builders[plan->kind].tree) {
+		TRY(builders[plan->kind].tree(x, plan, &n));
+	} else {
+		TRY(sql_build(x, plan->left, &n));
+		n = builders[plan->kind].above(plan, n);
+	}
+	if (x->plan->explain)
+		sql_explain_plan(n, plan);
+	*out = n;
+	return NULL;
+}
+
+struct err *
+sql_query_node(
+    struct sql_exec *x, const struct sql_query *q, struct sql_node **out)
+{
+	struct sql_plan_node *plan;
+
+	TRY(sql_plan_query(x, q, &plan));
+	return sql_build(x, plan, out);
+}
+
+struct err *
+sql_scan_node(struct sql_exec *x, const struct sql_query *q, struct sql_rel *r,
+    struct sql_conjs *conjs, struct val *flat, struct sql_node **out)
+{
+	struct sql_plan_node *plan;
+
+	TRY(sql_scan_plan(x, q, r, conjs, flat, &plan));
+	return sql_build(x, plan, out);
+}
+
+/* ---- services ---- */
+
+static struct sql_plan_node *
+supplied(struct sql_node *n)
+{
+	return n ? SQL_PLAN(
+		       n->x, SUPPLIED, .sorted = n->sorted, .u.supplied = n)
+		 : NULL;
+}
+
+static struct err *
+copied_rows(const struct sql_planning *p, struct sql_rel *r,
+    const struct sql_conjs *conjs, struct sql_plan_node **out)
+{
+	struct sql_node *n;
+
+	TRY(sql_copy_node(p, r, conjs, &n));
+	*out = supplied(n);
+	return NULL;
+}
+
+static struct err *
+trial_rows(struct sql_exec *x, const struct sql_query *q, uint64_t wanted,
+    struct sql_plan_node **out)
+{
+	struct sql_node *n;
+
+	TRY(q->grouped ? sql_trial_groups(x, q, &n)
+		       : sql_trial_from(x, q, wanted, &n));
+	*out = supplied(n);
+	return NULL;
+}
+
+const struct sql_services sql_executor_services = {.run_ahead = sql_run_ahead,
+    .run_arms_ahead = sql_run_arms_ahead,
+    .note_joined = sql_note_joined,
+    .cost_of_joins = sql_cost_of_joins,
+    .working_rows = sql_working_rows,
+    .copied_rows = copied_rows,
+    .trial_rows = trial_rows};

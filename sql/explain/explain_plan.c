@@ -1,0 +1,169 @@
+#include "sql/explain/explain_plan.h"
+
+#include <math.h>
+
+#include "sql/exec/partition/append.h"
+#include "sql/explain/explain_cost.h"
+#include "sql/plan/estimate.h"
+#include "sql/plan/goal.h"
+#include "sql/plan/push_choice.h"
+
+#define COST_WINDOW_ROW 0.5
+#define RUN_ROWS        4.0
+
+/* Starts with the estimate of the child; NULL if there is none. */
+static struct sql_node_estimate *
+begin(struct sql_node *n)
+{
+	if (!n->left || sql_explain_estimate(n->x->arena, n->left))
+		return NULL;
+	n->estimate = n->left->estimate;
+	n->estimate.rows = fmax(1, n->estimate.rows);
+	return &n->estimate;
+}
+
+static void
+cost_sort(struct sql_node *n, uint64_t top, bool streams)
+{
+	struct sql_node_estimate *e = begin(n);
+
+	if (!e)
+		return;
+	e->total += sql_sort_cost(e->rows, streams ? RUN_ROWS : (double)top);
+	if (!streams)
+		e->startup = e->total;
+}
+
+static void
+cost_groups(struct sql_node *n, const struct sql_query *q,
+    struct expr *const *es, uint32_t count, bool streams)
+{
+	struct sql_node_estimate *e = begin(n);
+
+	if (!e)
+		return;
+	e->total += e->rows * SQL_COST_GROUP_ROW;
+	if (!streams)
+		e->startup = e->total;
+	for (uint32_t i = 0; i < count; i++)
+		if (!es[i])
+			return;
+	e->rows = count ? sql_group_count(n->x, q, es, count, e->rows) : 1;
+}
+
+static void
+cost_partial(
+    struct sql_node *n, const struct sql_query *q, const struct ex_program *p)
+{
+	struct sql_node_estimate *e = begin(n);
+	uint32_t i = 0;
+	double cost;
+
+	if (!e)
+		return;
+	while (i < q->n_rels && q->rels[i]->kind != SQL_REL_TABLE)
+		i++;
+	if (i == q->n_rels)
+		return;
+	cost =
+	    sql_node_grouping_cost(n->x, q, q->rels[i], p, e->rows, &e->rows);
+	/* The cost of a join at the nodes includes its grouping. */
+	if (sql_is_scan(n->left) || sql_is_append(n->left))
+		e->total += cost;
+	e->startup = e->total;
+}
+
+static void
+cost_window(struct sql_node *n)
+{
+	struct sql_node_estimate *e = begin(n);
+
+	if (e)
+		e->total += e->rows * COST_WINDOW_ROW;
+}
+
+static void
+cost_limit(struct sql_node *n, uint64_t skip, uint64_t count)
+{
+	struct sql_node_estimate *e = begin(n);
+	double per_row, skipped;
+
+	if (!e)
+		return;
+	per_row = (e->total - e->startup) / e->rows;
+	skipped = fmin(e->rows, (double)skip);
+	e->rows = fmax(1, fmin(e->rows - skipped, (double)count));
+	e->startup += per_row * skipped;
+	e->total = e->startup + per_row * e->rows;
+}
+
+/* EXPLAIN shows a filter as part of the node below. A scan has its own
+ * estimate. */
+static void
+cost_path(struct sql_node *n, const struct sql_plan_notes *notes)
+{
+	while (!n->title && n->left)
+		n = n->left;
+	if (n->estimate.total || !notes->path.rows)
+		return;
+	n->estimate = notes->path;
+	if (notes->joins && n->left)
+		n->estimate.startup += n->left->estimate.startup;
+	n->estimate.startup = fmin(n->estimate.startup, n->estimate.total);
+}
+
+static void
+explain_keys(struct sql_node *n, const struct sql_plan_node *plan)
+{
+	const struct sql_query *q = plan->notes->sort_query;
+	struct expr *const *es = plan->notes->sort_exprs;
+	const struct sql_sort_key *keys = plan->keys;
+	uint32_t n_presorted =
+	    plan->kind == SQL_PLAN_SORT ? plan->u.sort.presorted : 0;
+	struct arena *a = n->x->arena;
+	struct buf all = {.arena = a}, presorted = {.arena = a};
+
+	for (const struct sql_sort_key *k = keys; k < keys + plan->n_keys;
+	     k++) {
+		const char *comma = k > keys ? ", " : "";
+		const char *text = sql_expr_text(a, q, es[k->out], q->grouped);
+
+		buf_printf(&all, "%s%s%s%s", comma, text,
+		    k->desc ? " DESC" : "",
+		    k->nulls_first == k->desc ? ""
+		    : k->nulls_first          ? " NULLS FIRST"
+					      : " NULLS LAST");
+		if (k < keys + n_presorted)
+			buf_printf(&presorted, "%s%s", comma, text);
+	}
+	sql_node_prop(n, "Sort Key", buf_cstr(&all));
+	if (n_presorted)
+		sql_node_prop(n, "Presorted Key", buf_cstr(&presorted));
+}
+
+void
+sql_explain_plan(struct sql_node *n, const struct sql_plan_node *plan)
+{
+	const struct sql_plan_notes *notes = plan->notes;
+
+	if (plan->estimate.total || plan->kind == SQL_PLAN_SCAN)
+		n->estimate = plan->estimate;
+	if (plan->kind == SQL_PLAN_SCAN)
+		sql_explain_scan(n, plan->u.scan);
+	else if (plan->kind == SQL_PLAN_SORT)
+		cost_sort(n, plan->u.sort.top, plan->u.sort.presorted > 0);
+	else if (plan->kind == SQL_PLAN_PARTIAL)
+		cost_partial(n, plan->query, plan->u.partial.program);
+	else if (plan->kind == SQL_PLAN_WINDOW)
+		cost_window(n);
+	else if (plan->kind == SQL_PLAN_LIMIT)
+		cost_limit(n, plan->u.limit.skip, plan->u.limit.count);
+	if (!notes)
+		return;
+	cost_path(n, notes);
+	if (notes->grouped)
+		cost_groups(n, notes->grouped, notes->groups, notes->n_groups,
+		    notes->streams);
+	if (notes->sort_exprs)
+		explain_keys(n, plan);
+}

@@ -566,7 +566,8 @@ gw_past_access_check(struct gw_portal *p, const struct sql_prepared *query)
 		snap->access = NEW(snap->arena, struct gw_past_access);
 		snap->access->unchanged = map_new(snap->arena);
 	}
-	x.steady = query->plan && !query->plan->settings_vary;
+	x.steady =
+	    query->plan && !query->plan->settings_vary && !p->st->for_cursor;
 	x.state = snap->access;
 	x.arena = arena_new(p->arena, "past access");
 	x.views = map_new(x.arena);

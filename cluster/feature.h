@@ -20,6 +20,8 @@
 #define CL_FEATURE_SEQUENCE_USERS 10u
 /* Nodes select the rows whose dense_rank() is within a bound. */
 #define CL_FEATURE_DENSE_RANK 10u
+/* Nodes know the function behind TABLESAMPLE SYSTEM. */
+#define CL_FEATURE_BLOCK_SAMPLES 10u
 /* A leader that lacks old row versions reads them from a follower. */
 #define CL_FEATURE_FOLLOWER_HISTORY 10u
 /* Nodes tell the planner how much of a table their scan cache can serve. */

@@ -160,6 +160,8 @@ cl_function_level(uint64_t id)
 
 	if (is_listed(geometry, sizeof geometry / sizeof *geometry, id))
 		return CL_FEATURE_GEOMETRY;
+	if (id == 2140013) /* skaidb.in_block_sample */
+		return CL_FEATURE_BLOCK_SAMPLES;
 	if (is_listed(lsn, sizeof lsn / sizeof *lsn, id) ||
 	    is_listed(safety, sizeof safety / sizeof *safety, id))
 		return CL_LEVEL_SAFETY;

@@ -15,7 +15,7 @@ enum {
 };
 
 /* For SYSTEM, so many consecutive values of an integer key stand for a page. */
-#define EX_SAMPLE_BLOCK 64
+#define EX_SAMPLE_BLOCK 128
 
 /* Returns the first key of the block that contains `key`. */
 static inline int64_t

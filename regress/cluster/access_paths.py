@@ -3,8 +3,9 @@
 finds the rows of a full scan."""
 import re
 
-from lib import Cluster, main
+from lib import Cluster, free_ports, main
 from claims import check, claim, equal, wait_for
+from scanned import rows_read
 
 ROWS = 20000
 FULL_SCAN = "set enable_indexscan = off; set enable_bitmapscan = off; "
@@ -95,6 +96,29 @@ def costs_choose_the_path():
         answers("select " + sql)
     for change in "update job set step = 0", "delete from job":
         uses(change + " where state = 'done' and team = 77", "using job_team_idx")
+
+
+@claim
+def nodes_read_few_rows_in_every_setting():
+    http = free_ports()
+    with Cluster(1, 1, options=("--http-port", str(http)), groups=1) as cluster:
+        cur = cluster.connect(options="-c skaidb.network_costs=off").cursor()
+        cur.execute("""create table t (id int primary key, other int)
+            with (autovacuum_enabled = off); create index on t (other);
+            insert into t select i, i / 2 from generate_series(1, 10000) i""")
+        cur.execute("analyze t")
+        one = "select id from t where id = 7 and id in (select other from t %s)"
+        queries = [setting % (one % groups)
+                   for groups in ("", "group by 1 having count(*) > 1")
+                   for setting in (
+                       "%s for update", "select exists (%s)",
+                       "declare c cursor for %s; fetch c",
+                       "set transaction isolation level serializable; %s")]
+        for sql in queries + [
+                "declare c cursor for select * from t a join t b on b.id = a.other"
+                " order by a.id; fetch c",
+                "select sum(other) from t tablesample system (2) repeatable (1)"]:
+            equal(rows_read(http + 1, cur, sql) < 2000, True, sql)
 
 
 @claim

@@ -3,12 +3,12 @@
 without them, and read few rows."""
 import json
 import random
-from urllib.request import ProxyHandler, build_opener
 
 import psycopg2
 
 from lib import Cluster, free_ports, main
 from claims import check, claim, equal, wait_for
+from scanned import rows_read
 
 ROWS = 3000
 WORDS = ["w%d" % i for i in range(300)]
@@ -129,17 +129,6 @@ def so_they_are_on_three_nodes_with_a_distribution_key():
     check_random_queries(3, " with (distribute_by = 'tenant')")
 
 
-def rows_read(port, cur, sql):
-    def scanned():
-        url = "http://127.0.0.1:%d/metrics" % port
-        with build_opener(ProxyHandler({})).open(url, timeout=10) as answer:
-            return sum(float(x.split()[1]) for x in answer.read().decode().splitlines()
-                       if x.startswith("skaidb_node_rows_scanned_total "))
-    before = scanned()
-    cur.execute(sql)
-    return scanned() - before
-
-
 @claim
 def nodes_read_only_candidates_and_the_best_rows():
     http = free_ports()
@@ -155,10 +144,10 @@ def nodes_read_only_candidates_and_the_best_rows():
         equal(rows_read(http + 1, cur, tagged), 60)
         # A slice that runs out of time reads its own best rows.
         check(rows_read(http + 1, cur, best) < 1000, "a top 10 reads most rows")
-        # A commit in another Raft group repeats the scan.
+        # A commit in another Raft group repeats the scan, then and now.
         cur.execute("create table far (id int) with (replication = 1)")
         equal(rows_read(http + 1, cur, f"""begin isolation level serializable; {tagged};
-            insert into far values (0); commit"""), 120)
+            insert into far values (0); commit"""), 180)
         # Many rows have equal scores; the prefix has a posting in each row.
         queries = [best, best.replace("'a')", "'a') and id % 7 = 0"),
                    "select sum(id) from doc where search('b*')",

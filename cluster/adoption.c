@@ -30,7 +30,8 @@ cl_adoption_target(const struct cl_catalog *c, const struct cl_placement *p)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	if (!cluster || cluster->level < CL_LEVEL_RANGES || p->retired)
+	if (!cluster || cluster->level < CL_FEATURE_RANGED_PLACEMENTS ||
+	    p->retired)
 		return NULL;
 	while ((o = cl_each(c, CL_PLACEMENT, &at)) &&
 	       (o->id < p->id || p->superseded)) {

@@ -12,8 +12,8 @@ enum cl_adopt_step {
 	CL_ADOPT_FREEZE = 1, /* source groups: fence the table */
 	CL_ADOPT_HOLDS = 2,  /* target groups: has this node the frozen rows? */
 	CL_ADOPT_TAKE = 3,   /* target groups: log the adoption */
-	/* From CL_LEVEL_SAFETY on, before a merge: are the groups of the
-	 * request's placement small and idle? */
+	/* From CL_FEATURE_SHARD_MERGES on, before a merge: are the groups of
+	 * the request's placement small and idle? */
 	CL_ADOPT_IDLE = 4
 };
 

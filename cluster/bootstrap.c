@@ -15,9 +15,9 @@ create_cluster(struct cl_ddl *d, const struct cl_bootstrap *how)
 	o.u.cluster.slots = how->slots;
 	o.u.cluster.replication = how->replication;
 	o.u.cluster.level = how->level;
-	if (how->min_groups > 1 && how->level >= CL_LEVEL_RANGES)
+	if (how->min_groups > 1 && how->level >= CL_FEATURE_RANGED_PLACEMENTS)
 		o.u.cluster.min_groups = how->min_groups;
-	if (how->level >= CL_LEVEL_SAFETY)
+	if (how->level >= CL_FEATURE_SELF_REPAIR)
 		o.u.cluster.repair_after_s = CL_REPAIR_AFTER_S;
 	cl_ddl_create(d, &o);
 	m.u.member = (struct cl_member){.id = 1,
@@ -75,7 +75,7 @@ cl_ddl_create_public(
 
 	o.u.schema = (struct cl_schema){id, database, .name = STR("public")};
 	/* A comment would keep the cluster from returning to level 2. */
-	if (level >= CL_LEVEL_SAFETY)
+	if (level >= CL_FEATURE_TEMPLATES)
 		o.comment = STR("standard public schema");
 	cl_ddl_create(d, &o);
 }
@@ -109,7 +109,7 @@ create_template(
 	if (cl_find_name(c, CL_DATABASE, 0, name))
 		return;
 	/* The fixed ids may have been used by then, and no id is used twice. */
-	if (cluster && cluster->u.cluster.level >= CL_LEVEL_SAFETY) {
+	if (cluster && cluster->u.cluster.level >= CL_FEATURE_TEMPLATES) {
 		o.id = cl_ddl_ids(d, 2);
 		public = o.id + 1;
 	}
@@ -119,7 +119,7 @@ create_template(
 	o.comment = sealed ? STR("unmodifiable empty database")
 			   : STR("default template for new databases");
 	cl_ddl_create(d, &o);
-	cl_ddl_create_public(d, public, o.id, CL_LEVEL_SAFETY);
+	cl_ddl_create_public(d, public, o.id, CL_FEATURE_TEMPLATES);
 }
 
 void
@@ -128,7 +128,7 @@ cl_ddl_create_templates(
 {
 	struct arena *a;
 
-	if (level < CL_LEVEL_SAFETY)
+	if (level < CL_FEATURE_TEMPLATES)
 		return;
 	a = arena_new(NULL, "templates");
 	create_template(a, d, c, CL_DB_TEMPLATE1);

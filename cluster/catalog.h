@@ -19,6 +19,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "cluster/catalog_replication.h"
+#include "cluster/feature.h"
 #include "cluster/stamp.h"
 #include "cluster/token.h"
 
@@ -935,23 +936,6 @@ struct err *cl_object_row_read(
     struct arena *a, struct str key, struct str value, struct cl_object *o);
 
 /* The feature level from which on builds read the object as it is now. */
-#define CL_LEVEL_MOVES                                                         \
-	2u /* slots, tables and members that move; global indexes */
-/* The types, functions, expression nodes, catalog kinds and messages that the
- * builds of level 2 lack (level.h). */
-#define CL_LEVEL_QUERY 3u
-/* Privileges, role membership, connection limits and password expiry. */
-#define CL_LEVEL_ACCESS 4u
-/* Ranged placements and their splits, and more work at the leaders. */
-#define CL_LEVEL_RANGES 5u
-/* Commit timestamps, snapshot reads and backups. */
-#define CL_LEVEL_SNAPSHOTS 6u
-/* Large values, inverted indexes and time-series tables. */
-#define CL_LEVEL_CONTENT 7u
-/* Routines, triggers, partitions, policies and materialized views. */
-#define CL_LEVEL_ROUTINES 8u
-/* The catalog fields and messages that the builds of level 8 lack. */
-#define CL_LEVEL_SAFETY 9u
 uint32_t cl_object_level(const struct cl_object *o);
 
 /* What a CATALOG message carries (msg.h): the body is the encoding, empty for a

@@ -223,7 +223,8 @@ cl_object_level(const struct cl_object *o)
 	const uint32_t needs[] = {k ? k->level : 1,
 	    k ? k->format_levels[format_of(k, o)] : 1, cl_optional_level(o),
 	    level_of_parts(o),
-	    o->kind == CL_TABLE && o->u.table.unmirrored ? CL_LEVEL_MOVES : 1};
+	    o->kind == CL_TABLE && o->u.table.unmirrored ? CL_FEATURE_WITNESSES
+							 : 1};
 	uint32_t level = 1;
 
 	for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)

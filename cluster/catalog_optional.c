@@ -88,7 +88,7 @@ static const struct field fields[] = {
 	IN_OBJECT(u.index.n_references)},
     [42] = {CHECK, NUMBER, offsetof(struct cl_check, number), 0},
     [43] = {LABEL, NUMBER, offsetof(struct cl_label, number), 0},
-    /* From here on, CL_LEVEL_ACCESS. */
+    /* From here on, CL_FEATURE_PRIVILEGES. */
     [44] = {CL_ROLE, FLAG, IN_OBJECT(u.role.noinherit), 0},
     [45] = {CL_ROLE, FLAG, IN_OBJECT(u.role.replication), 0},
     [46] = {CL_ROLE, FLAG, IN_OBJECT(u.role.bypassrls), 0},
@@ -107,7 +107,7 @@ static const struct field fields[] = {
     [58] = {COLUMN, TEXT, IN_COLUMN(acl), 0},
     [59] = {CL_SEQUENCE, TEXT, IN_OBJECT(u.sequence.acl), 0},
     [60] = {CL_TYPE, TEXT, IN_OBJECT(u.type.acl), 0},
-    /* From here on, CL_LEVEL_RANGES. */
+    /* From here on, CL_FEATURE_RANGED_PLACEMENTS. */
     [61] = {CL_PLACEMENT, FLAG, IN_OBJECT(u.placement.ranged), 0},
     [62] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.splits_to), 0},
     [63] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.min_groups), 0},
@@ -115,9 +115,9 @@ static const struct field fields[] = {
     [65] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.adoptions.table), 0},
     [66] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.adoptions.done), 0},
     [68] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.adoptions.groups), 0},
-    /* Only set from CL_LEVEL_SNAPSHOTS on, which is never lowered. */
+    /* Only set from CL_FEATURE_SNAPSHOTS on, which is never lowered. */
     [69] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.fewest), 0},
-    /* From here on, CL_LEVEL_CONTENT. */
+    /* From here on, CL_FEATURE_INVERTED_INDEXES. */
     [70] = {CL_TABLE, BIG, IN_OBJECT(u.table.series.window_us), 0},
     [71] = {CL_TABLE, BIG, IN_OBJECT(u.table.series.retention_us), 0},
     [72] = {CL_TABLE, BIG, IN_OBJECT(u.table.series.late_us), 0},
@@ -125,7 +125,7 @@ static const struct field fields[] = {
     [74] = {CL_INDEX, TEXT, IN_OBJECT(u.index.term_libraries), 0},
     [75] = {INDEX_COLUMN, TEXT, offsetof(struct cl_index_column, analyzer), 0},
     [76] = {INDEX_COLUMN, NUMBER, offsetof(struct cl_index_column, boost), 0},
-    /* From here on, CL_LEVEL_ROUTINES. */
+    /* From here on, CL_FEATURE_ROUTINES. */
     [77] = {CL_ROUTINE, FLAG, IN_OBJECT(u.routine.standard_body), 0},
     [78] = {CL_ROUTINE, FLAG, IN_OBJECT(u.routine.returns_set), 0},
     [79] = {CL_ROUTINE, FLAG, IN_OBJECT(u.routine.strict), 0},
@@ -164,7 +164,7 @@ static const struct field fields[] = {
     [110] = {CL_INDEX, NUMBER, IN_OBJECT(u.index.inherited_from), 0},
     [111] = {CL_FOREIGN, NUMBER, IN_OBJECT(u.foreign.inherited_from), 0},
     [112] = {CHECK, FLAG, offsetof(struct cl_check, inherited), 0},
-    /* From here on, CL_LEVEL_SAFETY. */
+    /* From here on, level 9. */
     [113] = {CL_SEQUENCE, FLAG, IN_OBJECT(u.sequence.unlogged), 0},
     [114] = {CL_TYPE, NUMBER, IN_OBJECT(u.type.subtype_diff), 0},
     [115] = {CL_INDEX, NUMBER, IN_OBJECT(u.index.copy_of), 0},
@@ -207,12 +207,12 @@ static const struct field fields[] = {
 };
 
 /* By feature level: the first tag that needs it. */
-static const uint16_t first_tags[] = {[CL_LEVEL_QUERY] = 1,
-    [CL_LEVEL_ACCESS] = 44,
-    [CL_LEVEL_RANGES] = 61,
-    [CL_LEVEL_CONTENT] = 70,
-    [CL_LEVEL_ROUTINES] = 77,
-    [CL_LEVEL_SAFETY] = 113,
+static const uint16_t first_tags[] = {[CL_FEATURE_OPTIONAL_FIELDS] = 1,
+    [CL_FEATURE_PRIVILEGES] = 44,
+    [CL_FEATURE_RANGED_PLACEMENTS] = 61,
+    [CL_FEATURE_INVERTED_INDEXES] = 70,
+    [CL_FEATURE_ROUTINES] = 77,
+    [CL_LEVEL_9] = 113,
     [CL_FEATURE_ALL_INDEX_CLASSES] = 164};
 
 #define N_TAGS (sizeof fields / sizeof *fields)

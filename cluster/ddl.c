@@ -345,7 +345,7 @@ cl_ddl_follow(struct cl_ddl *d)
 	bool moves = false;
 	size_t at = 0;
 
-	if (cl_catalog_cluster(c)->level < CL_LEVEL_MOVES)
+	if (cl_catalog_cluster(c)->level < CL_FEATURE_MOVES)
 		return false;
 	/* A table that is about to leave needs the members where it is, and
 	 * takes a placement's id. */
@@ -576,7 +576,9 @@ cl_ddl_need(struct cl_ddl *d, uint32_t level)
 	/* The change itself may raise the level. */
 	if (cl_ddl_find(d, CL_CLUSTER, 0)->u.cluster.level >= level)
 		return NULL;
-	return c->level < level ? level_error(d, level, c->level) : NULL;
+	return c->level < level
+		   ? level_error(d, CL_RELEASED_LEVEL(level), c->level)
+		   : NULL;
 }
 
 /* Whoever lowers the level looks at all objects. */

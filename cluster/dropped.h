@@ -1,5 +1,5 @@
 /* The mark that closes a Raft group for a dropped table
- * (doc/internals/schema-changes.md). From CL_LEVEL_SAFETY on. */
+ * (doc/internals/schema-changes.md). From CL_FEATURE_DROP_FENCES on. */
 #ifndef CLUSTER_DROPPED_H
 #define CLUSTER_DROPPED_H
 

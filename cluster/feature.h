@@ -1,10 +1,124 @@
 /* The feature level from which a cluster may use each feature.
  *
  * Code tests the level of the feature that it needs, never a bare number, so
- * that a search for the name finds every branch that depends on it. The levels
- * up to 9 have one name each, in catalog.h. */
+ * that a search for the name finds every branch that depends on it. */
 #ifndef CLUSTER_FEATURE_H
 #define CLUSTER_FEATURE_H
+
+/* The levels of the earlier releases, for tests and for lists of what a release
+ * can decode. This release has CL_FEATURE_LEVEL (msg.h). */
+#define CL_LEVEL_2 2u
+#define CL_LEVEL_8 8u
+#define CL_LEVEL_9 9u
+
+/* The level of the first release with a feature. Messages name only these. */
+#define CL_RELEASED_LEVEL(feature)                                             \
+	((feature) > CL_LEVEL_2 && (feature) < CL_LEVEL_8 ? CL_LEVEL_8         \
+							  : (feature))
+
+/* Former names. */
+#define CL_LEVEL_MOVES     2u
+#define CL_LEVEL_QUERY     3u
+#define CL_LEVEL_ACCESS    4u
+#define CL_LEVEL_RANGES    5u
+#define CL_LEVEL_SNAPSHOTS 6u
+#define CL_LEVEL_CONTENT   7u
+#define CL_LEVEL_ROUTINES  8u
+#define CL_LEVEL_SAFETY    9u
+
+/* ---- the level 2 release ---- */
+
+#define CL_FEATURE_MOVES          2u
+#define CL_FEATURE_GLOBAL_INDEXES 2u
+#define CL_FEATURE_WITNESSES      2u
+
+/* ---- the level 8 release ---- */
+
+/* No release has a level from 3 to 7, but a user can set one. Such a cluster
+ * has stored data of the features up to its number, and during an upgrade its
+ * older processes use exactly those. So these numbers must stay, and only this
+ * table knows them. */
+
+#define CL_FEATURE_VIEWS             3u
+#define CL_FEATURE_EXTENSIONS        3u
+#define CL_FEATURE_TRANSACTIONAL_DDL 3u
+#define CL_FEATURE_OBJECT_LOCKS      3u
+#define CL_FEATURE_PUSHDOWN          3u
+#define CL_FEATURE_RELAY             3u
+/* User-defined types, and the built-ins that level 2 lacks (level.h). */
+#define CL_FEATURE_TYPES 3u
+/* Tagged fields of catalog objects, such as collations and schema owners. */
+#define CL_FEATURE_OPTIONAL_FIELDS 3u
+/* DO and temporary functions. */
+#define CL_FEATURE_TEMP_ROUTINES        3u
+#define CL_FEATURE_PRIVILEGES           4u
+#define CL_FEATURE_STATEMENTS_EXTENSION 4u
+#define CL_FEATURE_RANGED_PLACEMENTS    5u
+#define CL_FEATURE_LEADER_EVALUATION    5u
+#define CL_FEATURE_LARGE_TRANSACTIONS   5u
+#define CL_FEATURE_COMPRESSION          5u
+/* Requests that read and lock rows together, or watch them. */
+#define CL_FEATURE_LOCKING_READS 5u
+/* Log records that level 2 cannot read, so the level cannot be lowered. */
+#define CL_FEATURE_COMPACT_LOG      5u
+#define CL_FEATURE_SNAPSHOTS        6u
+#define CL_FEATURE_LARGE_VALUES     7u
+#define CL_FEATURE_TEXT_SEARCH      7u
+#define CL_FEATURE_INVERTED_INDEXES 7u
+#define CL_FEATURE_ROUTINES         8u
+#define CL_FEATURE_TRIGGERS         8u
+#define CL_FEATURE_POLICIES         8u
+#define CL_FEATURE_DOMAIN_RANGES    8u
+
+/* ---- the level 9 release ---- */
+
+#define CL_FEATURE_COMPUTED_INDEXES       9u
+#define CL_FEATURE_COUNTERS               9u
+#define CL_FEATURE_DAMAGE_REPAIR          9u
+#define CL_FEATURE_DROP_FENCES            9u
+#define CL_FEATURE_EVENT_TRIGGERS         9u
+#define CL_FEATURE_GIST_INDEXES           9u
+#define CL_FEATURE_INDEX_LIBRARIES        9u
+#define CL_FEATURE_INHERITANCE            9u
+#define CL_FEATURE_KEY_FORWARDING         9u
+#define CL_FEATURE_KEY_LEASES             9u
+#define CL_FEATURE_LARGE_DDL              9u
+#define CL_FEATURE_LARGE_OBJECTS          9u
+#define CL_FEATURE_LOCK_RECOVERY          9u
+#define CL_FEATURE_LOGICAL_REPLICATION    9u
+#define CL_FEATURE_ONLINE_DDL             9u
+#define CL_FEATURE_ONLINE_RESTORE         9u
+#define CL_FEATURE_ORDERED_NOTIFY         9u
+#define CL_FEATURE_PARALLEL_COMMIT        9u
+#define CL_FEATURE_PARENT_KEY_LOCKS       9u
+#define CL_FEATURE_PARTITIONED_REFERENCES 9u
+#define CL_FEATURE_READ_SET_CONDITIONS    9u
+#define CL_FEATURE_SAVED_CATALOGS         9u
+#define CL_FEATURE_SELF_REPAIR            9u
+#define CL_FEATURE_STATISTICS             9u
+#define CL_FEATURE_SYSTEM_COLUMNS         9u
+#define CL_FEATURE_TEMPLATES              9u
+#define CL_FEATURE_ZONES                  9u
+/* Scheduled and encrypted backups, S3, and archive format 2. */
+#define CL_FEATURE_BACKUP_SERVICES 9u
+/* Range tombstones, packed history, and the newer forms of counts and keys. */
+#define CL_FEATURE_BULK_RECORDS 9u
+/* Replies show a gateway that its catalog is outdated. */
+#define CL_FEATURE_CATALOG_FRESHNESS 9u
+/* User-defined operators, casts, collations and text search objects. */
+#define CL_FEATURE_DEFINED_OBJECTS 9u
+/* Further fields of older objects, such as UNLOGGED of a sequence. */
+#define CL_FEATURE_OBJECT_DETAILS 9u
+/* Hints, skips, trial runs, and the newer filters and programs of scans. */
+#define CL_FEATURE_SCAN_OPTIONS 9u
+/* Shards merge, and a placement is spread only when it grows. */
+#define CL_FEATURE_SHARD_MERGES 9u
+/* A node asks the others for history holds that it may have missed. */
+#define CL_FEATURE_SHARED_HOLDS 9u
+/* The row types of system views, and the domains of information_schema. */
+#define CL_FEATURE_SYSTEM_TYPES 9u
+
+/* ---- 0.4.0 ---- */
 
 /* Nodes compare their system clocks, and give gateways the expiry time. */
 #define CL_FEATURE_TIME_SYNC 10u

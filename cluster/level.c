@@ -130,15 +130,15 @@ cl_type_level(uint32_t type)
 		return CL_FEATURE_GEOMETRY;
 	if (cl_is_extension_type(type) || cl_is_late_type(type) ||
 	    type == 1263 /* cstring[] */)
-		return CL_LEVEL_SAFETY;
+		return CL_LEVEL_9;
 	/* txid_snapshot, pg_snapshot and their arrays. */
 	if (type == 2970 || type == 2949 || type == 5038 || type == 5039)
-		return CL_LEVEL_SAFETY;
+		return CL_LEVEL_9;
 	if (type == 1790 || type == 2201) /* refcursor and its array */
-		return CL_LEVEL_ROUTINES;
+		return CL_FEATURE_ROUTINES;
 	if (is_listed(content, sizeof content / sizeof *content, type))
-		return CL_LEVEL_CONTENT;
-	return is_old_type(type) ? 1 : CL_LEVEL_QUERY;
+		return CL_FEATURE_TEXT_SEARCH;
+	return is_old_type(type) ? 1 : CL_FEATURE_TYPES;
 }
 
 uint32_t
@@ -164,16 +164,16 @@ cl_function_level(uint64_t id)
 		return CL_FEATURE_BLOCK_SAMPLES;
 	if (is_listed(lsn, sizeof lsn / sizeof *lsn, id) ||
 	    is_listed(safety, sizeof safety / sizeof *safety, id))
-		return CL_LEVEL_SAFETY;
+		return CL_LEVEL_9;
 	if (id >= CL_SAFETY_FUNCTIONS_FROM && id <= CL_SAFETY_FUNCTIONS_TO)
-		return CL_LEVEL_SAFETY;
+		return CL_LEVEL_9;
 	if (id >= CL_ZONED_FUNCTIONS_FROM && id <= CL_ZONED_FUNCTIONS_TO)
 		return CL_FEATURE_ZONED_CALLS;
 	if ((id >= CL_CONTENT_FUNCTIONS_FROM &&
 		id <= CL_CONTENT_FUNCTIONS_TO) ||
 	    is_listed(content, sizeof content / sizeof *content, id))
-		return CL_LEVEL_CONTENT;
-	return is_old_function(id) ? 1 : CL_LEVEL_QUERY;
+		return CL_FEATURE_TEXT_SEARCH;
+	return is_old_function(id) ? 1 : CL_FEATURE_TYPES;
 }
 
 /* Skips one node, without its arguments, which follow it as further nodes.
@@ -183,8 +183,8 @@ skip_node(struct cur *c)
 {
 	uint8_t node = cur_u8(c);
 	uint64_t type = cur_varint(c);
-	uint32_t level =
-	    type > UINT32_MAX ? CL_LEVEL_QUERY : cl_type_level((uint32_t)type);
+	uint32_t level = type > UINT32_MAX ? CL_FEATURE_TYPES
+					   : cl_type_level((uint32_t)type);
 
 	(void)cur_varint(c); /* typmod */
 	if (node == OLD_CALL)
@@ -194,7 +194,7 @@ skip_node(struct cur *c)
 	if (cur_varint(c) == 0 && node == OLD_CONST)
 		(void)cur_lenstr(c);
 	if (!node || node == OLD_PARAM || node > OLD_LAST_NODE || !cur_ok(c))
-		return higher(level, CL_LEVEL_QUERY);
+		return higher(level, CL_FEATURE_TYPES);
 	return level;
 }
 
@@ -207,7 +207,7 @@ cl_expr_level(struct str tree)
 	if (!tree.len)
 		return 1;
 	if (cur_u8(&c) != OLD_FORMAT)
-		return CL_LEVEL_QUERY;
+		return CL_FEATURE_TYPES;
 	while (c.left && cur_ok(&c))
 		level = higher(level, skip_node(&c));
 	return level;

@@ -1,18 +1,19 @@
 /* What builds of an earlier feature level understand.  The lists behind these
  * functions describe released builds and never change, so every type, function
- * and expression node that is added later needs CL_LEVEL_QUERY without being
- * listed anywhere.  CL_LEVEL_CONTENT is needed by the types of text search, by
- * any call that takes or returns one, and by the function ids below. */
+ * and expression node that is added later needs CL_FEATURE_TYPES without being
+ * listed anywhere.  CL_FEATURE_TEXT_SEARCH is needed by the types of text
+ * search, by any call that takes or returns one, and by the function ids below.
+ */
 #ifndef CLUSTER_LEVEL_H
 #define CLUSTER_LEVEL_H
 
 #include "cluster/catalog.h"
 
-/* The ids of functions and aggregates that need CL_LEVEL_CONTENT. */
+/* The ids of functions and aggregates that need CL_FEATURE_TEXT_SEARCH. */
 #define CL_CONTENT_FUNCTIONS_FROM 1700000u
 #define CL_CONTENT_FUNCTIONS_TO   1799999u
 
-/* The ids of functions and aggregates that need CL_LEVEL_SAFETY. */
+/* The ids of functions and aggregates that need level 9. */
 #define CL_SAFETY_FUNCTIONS_FROM 2000000u
 #define CL_SAFETY_FUNCTIONS_TO   2999999u
 

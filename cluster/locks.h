@@ -51,7 +51,7 @@ enum cl_table_mode {
 	/* For schema changes: conflicts like ACCESS EXCLUSIVE, but does not
 	 * block plain reads.  Losing it does not end the session. */
 	CL_SCHEMA_CHANGE = 9,
-	/* For VACUUM and online schema changes, from CL_LEVEL_SAFETY on:
+	/* For VACUUM and online schema changes, from level 9 on:
 	 * conflicts like SHARE UPDATE EXCLUSIVE, and may be lost too. */
 	CL_MAINTENANCE = 10
 };
@@ -83,7 +83,8 @@ cl_mode_of_row_lock(enum cl_row_lock lock)
 					    : CL_ROW_SHARE_MODE;
 }
 
-/* From CL_LEVEL_QUERY on, lock.mode has flags above its enum cl_lock_mode. */
+/* From CL_FEATURE_OBJECT_LOCKS on, lock.mode has flags above its enum
+ * cl_lock_mode. */
 #define CL_LOCK_MODE_MASK 0x07u
 #define CL_LOCK_EVERY_ROW 0x08u /* fail instead of leaving rows unlocked */
 /* The request may pass table locks of this mode (SHARE or stronger), which are
@@ -125,7 +126,7 @@ cl_intent_unpack(uint64_t packed)
  * no locks left at the node that answers, so it needs no UNLOCK there. */
 #define CL_COMMIT_UNLOCKED UINT32_MAX
 
-/* In `unsettled` of the answer to LOCK, from CL_LEVEL_SAFETY on: the request
+/* In `unsettled` of the answer to LOCK, from level 9 on: the request
  * has waited for a table lock. */
 #define CL_ROWS_AFTER_BARRIER 2u
 
@@ -145,12 +146,12 @@ enum cl_table_step {
 	CL_AWAIT_READ = 2,    /* only wait until the table can be read */
 	/* The transaction has inserted rows without locking them.  Later
 	 * barriers wait for it, unless a barrier is already there. From
-	 * CL_LEVEL_SAFETY on, the request waits `wait_us` for that one. */
+	 * level 9 on, the request waits `wait_us` for that one. */
 	CL_NOTE_INSERT = 3,
-	/* From CL_LEVEL_SAFETY on: wait for the writers in progress, and let
+	/* From level 9 on: wait for the writers in progress, and let
 	 * new ones pass until CL_BLOCK_WRITERS follows. */
 	CL_AWAIT_WRITERS = 4,
-	/* From CL_LEVEL_SAFETY on: has the barrier stood since it was granted?
+	/* From level 9 on: has the barrier stood since it was granted?
 	 */
 	CL_CONFIRM_BARRIER = 5
 };

@@ -27,8 +27,8 @@ cl_merge_is_possible(const struct cl_catalog *c, const struct cl_placement *p)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 
-	if (cluster->level < CL_LEVEL_SAFETY || !p->ranged || p->superseded ||
-	    p->n_slots < 2)
+	if (cluster->level < CL_FEATURE_SHARD_MERGES || !p->ranged ||
+	    p->superseded || p->n_slots < 2)
 		return false;
 	return (p->n_slots > cluster->min_groups ||
 		   mutate("merged_at_minimum")) &&

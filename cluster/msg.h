@@ -70,18 +70,18 @@ enum cl_cond_kind {
 	CL_COND_SCHEMA = 4,  /* table at this schema version */
 	CL_COND_WATCHED = 5, /* no write has relied on the key since a WATCH */
 	/* The key is absent, and was not deleted above this stamp. From
-	 * CL_LEVEL_SAFETY on. */
+	 * level 9 on. */
 	CL_COND_VACANT = 6,
 	/* The key is an entry of an exclusion constraint, and at most this many
-	 * other entries conflict with it. From CL_LEVEL_SAFETY on. */
+	 * other entries conflict with it. From level 9 on. */
 	CL_COND_EXCLUDES = 7,
 	/* The key is a read set (read_set.h), which no write above this stamp
 	 * has affected. Only as the last condition of a commit in one group,
-	 * from CL_LEVEL_SAFETY on. */
+	 * from level 9 on. */
 	CL_COND_UNCHANGED = 8,
 	/* The entry's stamp is at most this, at which a key lease ends. The key
 	 * is that of a write. Only as the last condition of a part, from
-	 * CL_LEVEL_SAFETY on. */
+	 * level 9 on. */
 	CL_COND_LEASED = 9,
 	/* Always true. The write of this key changes a unique value, so it
 	 * waits for KEY SHARE locks too. From CL_FEATURE_IMPLIED_LOCKS on. */
@@ -105,7 +105,7 @@ enum cl_write_kind {
 	 * wait for it. */
 	CL_WRITE_LOCK = 3,
 	CL_WRITE_TOUCH = 4,  /* the row stays as it is, with a new stamp */
-	CL_WRITE_RESTAMP = 5 /* also keeps its xmin; from CL_LEVEL_SAFETY */
+	CL_WRITE_RESTAMP = 5 /* also keeps its xmin; from level 9 */
 };
 
 enum cl_outcome {

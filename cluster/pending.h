@@ -10,7 +10,7 @@
 
 #include "cluster/catalog.h"
 
-/* From CL_LEVEL_SAFETY on, a transaction that is too large for one catalog
+/* From CL_FEATURE_LARGE_DDL on, a transaction that is too large for one catalog
  * entry records its decision first. Later entries release its holds, and the
  * record does not change again. The numbers are on disk. */
 enum cl_pending_decision {
@@ -26,10 +26,10 @@ struct cl_pending {
 	bool
 	    committing; /* its holds are final, and its rows may be committed */
 	/* A CONCURRENTLY statement asks writers without row locks to register.
-	 * From CL_LEVEL_SAFETY on. */
+	 * From CL_FEATURE_LARGE_DDL on. */
 	bool concurrent;
 	/* A statement stores its holds in several entries, and other DDL waits.
-	 * From CL_LEVEL_SAFETY on. */
+	 * From CL_FEATURE_LARGE_DDL on. */
 	bool reserved;
 	enum cl_pending_decision decision;
 };
@@ -44,7 +44,7 @@ struct cl_hold {
 	bool exposed;
 	/* The change does not concern the table's writers. The stored table
 	 * stays as it is, and other sessions use it freely. From
-	 * CL_LEVEL_SAFETY on. */
+	 * CL_FEATURE_LARGE_DDL on. */
 	bool passive;
 	bool loaded; /* a created table whose rows bypass the write set */
 	/* Encoded objects. `before` is kept only for a table that existed, and

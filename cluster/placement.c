@@ -261,7 +261,8 @@ void
 cl_placement_create(
     struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
 {
-	p->ranged = cl_catalog_cluster(c)->level >= CL_LEVEL_RANGES;
+	p->ranged =
+	    cl_catalog_cluster(c)->level >= CL_FEATURE_RANGED_PLACEMENTS;
 	p->n_slots = p->ranged ? cl_placement_groups_needed(c, p) : 0;
 	p->slots = NULL;
 	cl_placement_assign(a, c, p);
@@ -306,7 +307,7 @@ cl_placement_groups_needed(
 	uint32_t groups = 1;
 
 	/* Nodes of earlier releases do not spread a placement for its size. */
-	if (cluster->level < CL_LEVEL_SAFETY)
+	if (cluster->level < CL_FEATURE_SHARD_MERGES)
 		groups = cl_placement_groups_to_spread(c, p);
 	if (target && groups < target->n_slots)
 		groups = target->n_slots;
@@ -553,7 +554,7 @@ note_fewest(const struct cl_catalog *c, struct cl_placement *p,
 {
 	struct cl_placement next = *p;
 
-	if (cl_catalog_cluster(c)->level < CL_LEVEL_SNAPSHOTS)
+	if (cl_catalog_cluster(c)->level < CL_FEATURE_SNAPSHOTS)
 		return;
 	next.slots = slots;
 	for (uint32_t i = 0; i < p->n_slots; i++)

@@ -217,7 +217,7 @@ cl_acl_initial(struct arena *a, const struct cl_catalog *c,
 	if (!cl_acl_equal(&acl, &usual))
 		return cl_acl_encode(a, &acl);
 	return kind == CL_ACL_SCHEMA &&
-		       cl_catalog_cluster(c)->level >= CL_LEVEL_ACCESS
+		       cl_catalog_cluster(c)->level >= CL_FEATURE_PRIVILEGES
 		   ? CL_ACL_MARKED_DEFAULT
 		   : STR_NONE;
 }
@@ -345,7 +345,7 @@ cl_object_acls_give(struct arena *a, const struct cl_catalog *c,
 		return;
 	if (!cl_acl_is_default(s.stored) ||
 	    (o->kind == CL_SCHEMA && !s.stored.len &&
-		cl_catalog_cluster(c)->level >= CL_LEVEL_ACCESS))
+		cl_catalog_cluster(c)->level >= CL_FEATURE_PRIVILEGES))
 		give(a, cl_securable_acl(a, &s), s.context.owner, owner,
 		    cl_acl_field(o));
 	columns = s.n_columns ? cl_acl_columns(a, o) : NULL;

@@ -5,8 +5,8 @@
  * Format 3, for ranged placements only, has list (8, little-endian) before the
  * key.
  *
- * The node writes it and gets it back. From CL_LEVEL_QUERY on the gateway reads
- * it too, to continue a scan with a program at another node. */
+ * The node writes it and gets it back. From CL_FEATURE_PUSHDOWN on the gateway
+ * reads it too, to continue a scan with a program at another node. */
 #ifndef CLUSTER_RESUME_H
 #define CLUSTER_RESUME_H
 

@@ -1,5 +1,5 @@
 /* Bits of the `hints` of a scan request. Each one allows a node to read less.
- * They are sent from CL_LEVEL_SAFETY on. */
+ * They are sent from CL_FEATURE_SCAN_OPTIONS on. */
 #ifndef CLUSTER_SCAN_HINTS_H
 #define CLUSTER_SCAN_HINTS_H
 

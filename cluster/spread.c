@@ -41,8 +41,8 @@ cl_spread_older(
 	const struct cl_object *o;
 	size_t at = 0;
 
-	if (cl_catalog_cluster(c)->level < CL_LEVEL_SAFETY || !p->ranged ||
-	    p->n_slots >= enough)
+	if (cl_catalog_cluster(c)->level < CL_FEATURE_SHARD_MERGES ||
+	    !p->ranged || p->n_slots >= enough)
 		return shares;
 	while ((o = cl_each(c, CL_PLACEMENT, &at)) && o->id < p->id) {
 		const struct cl_placement *older = &o->u.placement;

@@ -1,5 +1,6 @@
 /* System columns of tables (doc/internals/system-columns.md). From
- * CL_LEVEL_SAFETY on, a read names them by id like any other column. */
+ * CL_FEATURE_SYSTEM_COLUMNS on, a read names them by id like any other column.
+ */
 #ifndef CLUSTER_SYSTEM_COLUMN_H
 #define CLUSTER_SYSTEM_COLUMN_H
 

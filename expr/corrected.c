@@ -21,8 +21,8 @@ static const struct correction {
 	 * old id, so that they still match old indexes. */
 	bool (*affects)(const struct expr *call);
 } corrections[] = {
-    {EX_FN_ENCODE, EX_FN_ENCODE_CORRECTED, CL_LEVEL_SAFETY, may_be_base64},
-    {EX_FN_CHAR_BPCHAR, EX_FN_CHAR_BPCHAR_CORRECTED, CL_LEVEL_SAFETY, NULL},
+    {EX_FN_ENCODE, EX_FN_ENCODE_CORRECTED, CL_LEVEL_9, may_be_base64},
+    {EX_FN_CHAR_BPCHAR, EX_FN_CHAR_BPCHAR_CORRECTED, CL_LEVEL_9, NULL},
 };
 
 void

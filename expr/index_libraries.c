@@ -121,8 +121,9 @@ ex_index_record_libraries(
 	struct arena *a;
 	size_t at = 0;
 
-	if (from < CL_LEVEL_CONTENT || from >= CL_LEVEL_SAFETY ||
-	    level < CL_LEVEL_SAFETY)
+	if (from < CL_FEATURE_INVERTED_INDEXES ||
+	    from >= CL_FEATURE_INDEX_LIBRARIES ||
+	    level < CL_FEATURE_INDEX_LIBRARIES)
 		return;
 	a = arena_new(NULL, "index libraries");
 	while (n < RECORDED_MAX && (old = cl_each(c, CL_INDEX, &at))) {

@@ -15,7 +15,7 @@ struct str ex_index_libraries(struct arena *a, const struct cl_index *x);
 /* Returns 55000 if the index records other versions than this process has. */
 struct err *ex_index_check_libraries(struct arena *a, const struct cl_index *x);
 /* For the change that raises the feature level of `c` to `level`: records the
- * present versions in the indexes from before CL_LEVEL_SAFETY. */
+ * present versions in the indexes from before CL_FEATURE_INDEX_LIBRARIES. */
 void ex_index_record_libraries(
     struct cl_ddl *d, const struct cl_catalog *c, uint32_t level);
 

@@ -176,8 +176,8 @@ ex_large_allowed(const struct cl_catalog *c, const struct cl_table *t)
 {
 	const struct cl_cluster *cluster = c ? cl_catalog_cluster(c) : NULL;
 
-	return cluster && cluster->level >= CL_LEVEL_CONTENT && !t->index &&
-	       !t->series.window_us;
+	return cluster && cluster->level >= CL_FEATURE_LARGE_VALUES &&
+	       !t->index && !t->series.window_us;
 }
 
 /* ---- reading ---- */

@@ -4,7 +4,7 @@
  *
  * The mark is a typmod of the top node, which a boolean otherwise lacks. It
  * survives rewrites and encoding, and ex_equal ignores it, so the condition
- * still matches indexes. Nodes honour it from CL_LEVEL_SAFETY on. */
+ * still matches indexes. Nodes honour it from CL_FEATURE_SCAN_OPTIONS on. */
 #ifndef EXPR_LENIENT_H
 #define EXPR_LENIENT_H
 

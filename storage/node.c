@@ -295,7 +295,7 @@ check_level(struct st_node *n, struct arena *a)
 	e = ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 	    "the cluster is at feature level %u, this node supports level %u",
 	    c->level, n->conf.level);
-	if (c->level >= CL_LEVEL_RANGES)
+	if (c->level >= CL_FEATURE_COMPACT_LOG)
 		return err_hint(e, "Upgrade this node.");
 	return err_hint(e,
 	    "Upgrade this node, or lower the level with ALTER CLUSTER SET "

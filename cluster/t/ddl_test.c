@@ -504,14 +504,14 @@ what_older_builds_do_not_read_needs_the_level_for_it(void)
 	struct err *e;
 
 	o.u.member.leaves = true;
-	CHECK(cl_object_level(&o) == CL_LEVEL_MOVES);
+	CHECK(cl_object_level(&o) == CL_FEATURE_MOVES);
 	cl_ddl_replace(d, &o);
 	e = cl_ddl_propose(d, &p);
 	MUST(e && err_is(e, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE));
 	CHECK_STR(e->detail, "These nodes run an older release: \"skai1\".");
 	/* Nor does anything move by itself. */
 	CHECK(!cl_ddl_follow(ddl(&g)));
-	raise_level(&g, CL_LEVEL_MOVES);
+	raise_level(&g, CL_FEATURE_MOVES);
 	o = *cl_find(g.catalog, CL_MEMBER, 1);
 	o.u.member.leaves = true;
 	late = ddl(&g);

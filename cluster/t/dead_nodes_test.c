@@ -51,7 +51,7 @@ start(const char *zones, uint32_t replication, bool ranged)
 	put((struct cl_object){
 	    CL_CLUSTER, .u.cluster = {.slots = GROUPS,
 			    .replication = replication,
-			    .level = CL_LEVEL_SAFETY,
+			    .level = CL_LEVEL_9,
 			    .repair_after_s = CL_REPAIR_AFTER_S}});
 	for (uint32_t m = 1; m <= rig.n; m++) {
 		put((struct cl_object){CL_MEMBER, m,

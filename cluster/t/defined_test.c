@@ -162,8 +162,8 @@ level_of(const struct cl_object *o)
 	    o->type_comments[CL_ARRAY_TYPE].len ||
 	    (o->kind == CL_EXTENSION && o->u.extension.owner) ||
 	    (o->kind == CL_TYPE && o->u.type.subtype_diff))
-		return CL_LEVEL_SAFETY;
-	return CL_LEVEL_QUERY;
+		return CL_LEVEL_9;
+	return CL_FEATURE_OPTIONAL_FIELDS;
 }
 
 static void

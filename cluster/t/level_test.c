@@ -20,10 +20,10 @@ an_expression_needs_the_level_of_its_newest_part(void)
 	CHECK(level_of("0101190000026162") == 1);
 	CHECK(cl_expr_level(STR_NONE) == 1);
 	/* A new function, type, node kind and format. */
-	CHECK(level_of("01041700c0b9550102170000") == CL_LEVEL_QUERY);
-	CHECK(level_of("010810000102ef070000") == CL_LEVEL_QUERY);
-	CHECK(level_of("011717000102170000") == CL_LEVEL_QUERY);
-	CHECK(level_of("0202170000") == CL_LEVEL_QUERY);
+	CHECK(level_of("01041700c0b9550102170000") == CL_FEATURE_TYPES);
+	CHECK(level_of("010810000102ef070000") == CL_FEATURE_TYPES);
+	CHECK(level_of("011717000102170000") == CL_FEATURE_TYPES);
+	CHECK(level_of("0202170000") == CL_FEATURE_TYPES);
 }
 
 static void
@@ -37,9 +37,9 @@ a_table_needs_the_level_of_its_column_types(void)
 	o.u.table.n_columns = 1;
 	CHECK(cl_object_level(&o) == 1);
 	o.u.table.n_columns = 2;
-	CHECK(cl_object_level(&o) == CL_LEVEL_QUERY);
+	CHECK(cl_object_level(&o) == CL_FEATURE_TYPES);
 	columns[1].type = CL_ID_FIRST;
-	CHECK(cl_object_level(&o) == CL_LEVEL_QUERY);
+	CHECK(cl_object_level(&o) == CL_FEATURE_TYPES);
 }
 
 static void
@@ -53,10 +53,10 @@ an_index_needs_the_level_of_its_expressions(void)
 	o.u.index.n_columns = 1;
 	CHECK(cl_object_level(&o) == 1);
 	o.u.index.where = vec_unhex("011717000102170000");
-	CHECK(cl_object_level(&o) == CL_LEVEL_QUERY);
+	CHECK(cl_object_level(&o) == CL_FEATURE_TYPES);
 	column.expr = o.u.index.where;
 	o.u.index.where = STR_NONE;
-	CHECK(cl_object_level(&o) == CL_LEVEL_QUERY);
+	CHECK(cl_object_level(&o) == CL_FEATURE_TYPES);
 }
 
 static void
@@ -69,15 +69,16 @@ text_search_and_new_functions_need_the_content_level(void)
 	table.u.table.columns = &column;
 	table.u.table.n_columns = 1;
 	domain.u.type.base = column;
-	CHECK(cl_object_level(&table) == CL_LEVEL_CONTENT);
-	CHECK(cl_object_level(&domain) == CL_LEVEL_CONTENT);
+	CHECK(cl_object_level(&table) == CL_FEATURE_TEXT_SEARCH);
+	CHECK(cl_object_level(&domain) == CL_FEATURE_TEXT_SEARCH);
 	domain.u.type.base.type = 1790; /* refcursor */
-	CHECK(cl_object_level(&domain) == CL_LEVEL_ROUTINES);
+	CHECK(cl_object_level(&domain) == CL_FEATURE_ROUTINES);
 	/* length() of a tsvector column, and a call of function 1700000. */
 	CHECK(cl_expr_level(vec_unhex("01041700ff1c01029e1c0000")) ==
-	      CL_LEVEL_CONTENT);
-	CHECK(cl_expr_level(vec_unhex("01041700a0e16700")) == CL_LEVEL_CONTENT);
-	CHECK(cl_expr_level(vec_unhex("010417009fe16700")) == CL_LEVEL_QUERY);
+	      CL_FEATURE_TEXT_SEARCH);
+	CHECK(cl_expr_level(vec_unhex("01041700a0e16700")) ==
+	      CL_FEATURE_TEXT_SEARCH);
+	CHECK(cl_expr_level(vec_unhex("010417009fe16700")) == CL_FEATURE_TYPES);
 }
 
 static void
@@ -85,9 +86,9 @@ check_level_in_range(struct str bytes)
 {
 	uint32_t level = cl_expr_level(bytes);
 
-	CHECK(level == 1 || level == CL_LEVEL_QUERY ||
-	      level == CL_LEVEL_CONTENT || level == CL_LEVEL_ROUTINES ||
-	      level == CL_LEVEL_SAFETY);
+	CHECK(level == 1 || level == CL_FEATURE_TYPES ||
+	      level == CL_FEATURE_TEXT_SEARCH || level == CL_FEATURE_ROUTINES ||
+	      level == CL_LEVEL_9);
 }
 
 static void

@@ -77,7 +77,7 @@ fields_have_golden_encodings_and_need_level_4(void)
 		buf_init(&b, a);
 		cl_object_encode(&b, &back);
 		GOLDEN(&b, s->hex);
-		CHECK(cl_object_level(&back) == CL_LEVEL_ACCESS);
+		CHECK(cl_object_level(&back) == CL_FEATURE_PRIVILEGES);
 	}
 }
 

@@ -172,8 +172,8 @@ objects_match_their_vectors(void)
 				  (back.kind == CL_TABLE &&
 				      (back.u.table.n_parents ||
 					  back.u.table.generation))
-			      ? CL_LEVEL_SAFETY
-			      : CL_LEVEL_ROUTINES));
+			      ? CL_LEVEL_9
+			      : CL_FEATURE_ROUTINES));
 		vec_hostile_object(s->o.kind, vec_unhex(s->hex));
 	}
 }

@@ -94,7 +94,7 @@ a_splitting_placement_keeps_its_encoding(void)
 	buf_init(&b, vec_arena());
 	cl_object_encode(&b, &o);
 	GOLDEN(&b, "81 01 00 00 01 01 01 07 3d00 3e0008 00");
-	CHECK(cl_object_level(&o) == CL_LEVEL_RANGES);
+	CHECK(cl_object_level(&o) == CL_FEATURE_RANGED_PLACEMENTS);
 	o.u.placement.former = &(struct cl_placement){.kind = CL_PLACE_CLUSTER};
 	b.len = 0;
 	cl_object_encode(&b, &o);
@@ -116,7 +116,7 @@ cluster_of(struct arena *a, uint32_t n, uint32_t replication, uint32_t zones)
 	o[0].kind = CL_CLUSTER;
 	o[0].u.cluster = (struct cl_cluster){.slots = SLOTS,
 	    .replication = replication,
-	    .level = CL_LEVEL_SNAPSHOTS};
+	    .level = CL_FEATURE_SNAPSHOTS};
 	v[0] = &o[0];
 	for (uint32_t i = 1; i <= n; i++) {
 		o[i].kind = CL_MEMBER;
@@ -296,7 +296,7 @@ newest_cluster(struct arena *a, uint32_t nodes, uint32_t min_groups)
 	struct cl_catalog *c = cluster_of(a, nodes, 3, 0);
 	struct cl_object o = *cl_find(c, CL_CLUSTER, 0);
 
-	o.u.cluster.level = CL_LEVEL_SAFETY;
+	o.u.cluster.level = CL_LEVEL_9;
 	o.u.cluster.min_groups = min_groups;
 	return with(a, with(a, c, o),
 	    (struct cl_object){
@@ -443,7 +443,7 @@ a_merge_keeps_the_minimum_and_waits_for_adoptions(void)
 	o.id = o.u.placement.id = 2;
 	CHECK(!may_merge(with_table(a, with(a, c, o), CL_ID_FIRST + 1, 2)));
 	o = *cl_find(c, CL_CLUSTER, 0);
-	o.u.cluster.level = CL_LEVEL_ROUTINES;
+	o.u.cluster.level = CL_FEATURE_ROUTINES;
 	CHECK(!may_merge(with(a, c, o)));
 }
 
@@ -495,7 +495,7 @@ a_superseded_placement_keeps_its_encoding(void)
 	buf_init(&b, vec_arena());
 	cl_object_encode(&b, &o);
 	GOLDEN(&b, "81 010000 01 010107 3d00 970100 00");
-	CHECK(cl_object_level(&o) == CL_LEVEL_SAFETY);
+	CHECK(cl_object_level(&o) == CL_LEVEL_9);
 	MUST(!cl_object_decode(b.arena, CL_PLACEMENT, 1, buf_view(&b), &back));
 	CHECK(back.u.placement.superseded);
 	vec_hostile_object(CL_PLACEMENT, buf_view(&b));

@@ -113,8 +113,8 @@ random_cluster(void)
 {
 	struct cluster x = {.arena = vec_arena(), .voters = 2, .leader = 1};
 
-	/* Below CL_LEVEL_RANGES a placement is on the ring. */
-	x.level = vec_below(8) ? CL_LEVEL_SAFETY : CL_LEVEL_RANGES - 1;
+	/* Below CL_FEATURE_RANGED_PLACEMENTS a placement is on the ring. */
+	x.level = vec_below(8) ? CL_LEVEL_9 : CL_LEVEL_2;
 	for (uint32_t id = 1; id <= NODES; id++)
 		change_node(&x, id);
 	publish(&x);
@@ -363,7 +363,7 @@ zone_options_keep_their_encoding(void)
 	cl_object_encode(&b, &o);
 	GOLDEN(&b, "83 010000 00 00 010000 7d00 04 61006300 7e00 01 61 "
 		   "7f00 02 6300 800100 01 63 00");
-	CHECK(cl_object_level(&o) == CL_LEVEL_SAFETY);
+	CHECK(cl_object_level(&o) == CL_LEVEL_9);
 	MUST(!cl_object_decode(a, CL_PLACEMENT, 2, buf_view(&b), &back));
 	CHECK(cl_placement_same_wish(&back.u.placement, &o.u.placement));
 	CHECK(cl_placement_same_wish(back.u.placement.former, &former));

@@ -106,7 +106,7 @@ void
 ex_gist_define(struct arena *a, const struct cl_table *t, uint32_t level,
     struct cl_index *x)
 {
-	if (!ex_index_is_gist(x) || level < CL_LEVEL_SAFETY)
+	if (!ex_index_is_gist(x) || level < CL_LEVEL_9)
 		return;
 	x->all_classes = level >= CL_FEATURE_ALL_INDEX_CLASSES;
 	if (t->open || !columns_with_terms(x))

@@ -44,7 +44,7 @@ void ex_postings_tally(struct arena *scratch, const struct ex_postings *row,
 
 /* Makes a gin index inverted if all its columns have terms, and records this
  * build's libraries in an inverted index whose terms may depend on them. For an
- * index without entries, from CL_LEVEL_CONTENT on. */
+ * index without entries, from CL_FEATURE_INVERTED_INDEXES on. */
 void ex_inverted_define(
     struct arena *a, const struct cl_table *t, struct cl_index *x);
 /* Whether this build makes the same terms as the one that defined the index. */

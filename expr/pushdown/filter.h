@@ -35,7 +35,7 @@ struct err *ex_filter_test_rest(
     const struct ex_filter *f, const struct ex_ctx *ctx, bool *out);
 
 /* As ex_encode, but conjuncts `integer column IN (many constants)` take a byte
- * or two for each value. For nodes of CL_LEVEL_SAFETY. */
+ * or two for each value. For nodes of CL_FEATURE_SCAN_OPTIONS. */
 void ex_filter_encode(struct buf *b, const struct expr *cond);
 /* Decodes either form; safe on any bytes. *weaker reads the same columns, and
  * holds for all rows that pass: it has IS NOT NULL in place of such lists. */

@@ -12,7 +12,8 @@
  *   joined table (0: none, and the end)
  *   n_columns { id } n_prefix { expression } condition (empty: none) left (1)
  *
- * Format 2, from CL_LEVEL_SAFETY on, is for programs that need what it appends:
+ * Format 2, from CL_FEATURE_SCAN_OPTIONS on, is for programs that need what it
+ * appends:
  *
  *   n_plain { length key }
  *   n_sides { kind n_keys { expression } n_columns { type }
@@ -99,8 +100,9 @@ struct ex_program_side {
 struct ex_program {
 	enum ex_program_kind kind;
 	uint32_t limit;
-	/* TOP, from CL_LEVEL_SAFETY on: the limit holds for each value of so
-	 * many leading keys, and rows that equal the last one are kept too. */
+	/* TOP, from CL_FEATURE_SCAN_OPTIONS on: the limit holds for each value
+	 * of so many leading keys, and rows that equal the last one are kept
+	 * too. */
 	uint32_t n_group_keys;
 	enum ex_ties ties;
 	struct ex_program_key *keys;

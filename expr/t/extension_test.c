@@ -23,7 +23,7 @@ check_area(const struct ex_extension *x, const struct ex_funcs *area)
 		if (str_has_prefix(str_c(f->name), STR("skaidb.")))
 			continue;
 		CHECK(ex_extension_of_name(f->name) == x);
-		CHECK(x->level || cl_function_level(f->id) == CL_LEVEL_SAFETY);
+		CHECK(x->level || cl_function_level(f->id) == CL_LEVEL_9);
 	}
 	for (size_t i = 0; i < area->n_ops; i++) {
 		const struct ex_op *op = &area->ops[i];
@@ -38,7 +38,7 @@ check_area(const struct ex_extension *x, const struct ex_funcs *area)
 
 		CHECK(ex_extension_type_named(x, str_c(t->name)) == t->oid);
 		CHECK(t->array == t->oid + 1 && ex_func(t->oid + EX_IO_SEND));
-		CHECK(cl_type_level(t->array) == CL_LEVEL_SAFETY);
+		CHECK(cl_type_level(t->array) == CL_LEVEL_9);
 	}
 }
 

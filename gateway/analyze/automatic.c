@@ -324,7 +324,8 @@ enqueue(void *analyzer, uint32_t table)
 	struct gw_analyzer *z = analyzer;
 	struct gw_cached *e;
 
-	if (z->worker->stopping || gw_level(z->worker) < CL_LEVEL_SAFETY ||
+	if (z->worker->stopping ||
+	    gw_level(z->worker) < CL_FEATURE_STATISTICS ||
 	    !cl_find(gw_worker_catalog(z->worker), CL_TABLE, table))
 		return;
 	e = gw_cache_find(z, table, true);

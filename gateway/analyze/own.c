@@ -162,7 +162,7 @@ gw_statistics_for_plan(struct gw_stmt *s, struct arena *a,
 	const struct kept *k;
 
 	if (!o || !s->ops->statistics || s->within ||
-	    !(cl_id_is_temp(t->id) || gw_has_level(s, CL_LEVEL_SAFETY)))
+	    !(cl_id_is_temp(t->id) || gw_has_level(s, CL_FEATURE_STATISTICS)))
 		return NULL;
 	t = &o->u.table;
 	guard = guard_suspend();
@@ -233,7 +233,7 @@ gw_analyze(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 {
 	if (cl_id_is_temp(t->id))
 		return gw_collect(s, a, t, job, GW_BY_COMMAND);
-	if (!gw_has_level(s, CL_LEVEL_SAFETY))
+	if (!gw_has_level(s, CL_FEATURE_STATISTICS))
 		return NULL;
 	job->uncommitted |= find(s, t->id) || gw_sum_leaves(job->how.catalog, t,
 						  leaf_keys, job->own);

@@ -161,7 +161,7 @@ gw_store_survey(struct gw_stmt *s, struct arena *a,
 	const struct cl_object *o;
 
 	cl_catalog_keep(c, a);
-	if (!gw_has_level(s, CL_LEVEL_SAFETY))
+	if (!gw_has_level(s, CL_FEATURE_STATISTICS))
 		return NULL;
 	*st = (struct gw_store){s->worker, c,
 	    arena_dup(a, tables, n * sizeof *tables),

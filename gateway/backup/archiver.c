@@ -233,7 +233,7 @@ needs_claim(const struct gw_archiver *ar)
 {
 	return !ar->job->status.writing &&
 	       (cl_archive_writer(ar->archive) ||
-		   gw_has_level(&ar->stmt, CL_LEVEL_SAFETY));
+		   gw_has_level(&ar->stmt, CL_FEATURE_BACKUP_SERVICES));
 }
 
 static struct err *
@@ -243,7 +243,7 @@ open_archive(struct gw_archiver *ar, struct arena *a)
 	    sizeof ar->cluster);
 	if (filestore_is_remote(filestore_path(ar->store)) ||
 	    filestore_is_encrypted(ar->store))
-		TRY(gw_need_level(ar->worker, a, CL_LEVEL_SAFETY,
+		TRY(gw_need_level(ar->worker, a, CL_FEATURE_BACKUP_SERVICES,
 		    "an encrypted or remote archive"));
 	TRY(gw_job_offload(ar->job, a, open_files, ar));
 	notice_progress(ar);

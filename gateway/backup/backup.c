@@ -10,7 +10,7 @@
 #define HOLD_US   (60u * 1000000u)
 #define LISTED_US (24 * 3600ull * 1000000) /* after the end */
 /* A full disk can invalidate the stamp of a backup. So can a table that changes
- * its placement and is then dropped, and below CL_LEVEL_SAFETY any move. */
+ * its placement and is then dropped, and below level 9 any move. */
 #define ATTEMPTS_MAX 5u
 
 static struct err *

@@ -124,11 +124,11 @@ replay(struct gw_job *j, struct arena *a, const struct versions *v,
 		holder = arena_new(a, "catalog");
 		cl_catalog_keep(c->catalog, holder);
 		cluster = cl_catalog_cluster(c->catalog);
-		if (!cluster || cluster->level < CL_LEVEL_SNAPSHOTS)
+		if (!cluster || cluster->level < CL_FEATURE_SNAPSHOTS)
 			return err_detail(ERR(a, ERRCODE_SNAPSHOT_TOO_OLD,
 					      "snapshot too old"),
 			    "The cluster's feature level was below %u.",
-			    CL_LEVEL_SNAPSHOTS);
+			    CL_RELEASED_LEVEL(CL_FEATURE_SNAPSHOTS));
 		add_tables(tables, a, c);
 		TRY(gw_stmt_breathe(j->stmt, a));
 	}

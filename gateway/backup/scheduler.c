@@ -258,7 +258,8 @@ run_pass(struct gw_scheduler *sc, struct arena *a)
 	struct err *unchecked = NULL;
 
 	TRY(gw_snapshots_check(sc->worker, a, "a backup schedule"));
-	TRY(gw_need_level(sc->worker, a, CL_LEVEL_SAFETY, "a backup schedule"));
+	TRY(gw_need_level(
+	    sc->worker, a, CL_FEATURE_BACKUP_SERVICES, "a backup schedule"));
 	status->schedule = str_c(sc->conf.schedule);
 	read_clock(sc);
 	*s = (struct cl_backup_set){.store = sc->conf.store,

@@ -140,7 +140,7 @@ gw_declare_column(
 	return gw_may_use_types(p, column, 1);
 }
 
-/* Below feature level 3 a column cannot record that its collation is "C",
+/* At feature level 2 a column cannot record that its collation is "C",
  * which orders as the default does. */
 struct err *
 gw_declare_collation(
@@ -151,7 +151,8 @@ gw_declare_collation(
 	if (!name)
 		return NULL;
 	if (ex_collation_orders_bytes(column->collation) &&
-	    cl_catalog_cluster(p->env.catalog)->level < CL_LEVEL_QUERY)
+	    cl_catalog_cluster(p->env.catalog)->level <
+		CL_FEATURE_OPTIONAL_FIELDS)
 		column->collation = EX_COLLATION_DEFAULT;
 	return NULL;
 }

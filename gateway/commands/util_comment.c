@@ -176,7 +176,7 @@ gw_util_comment(struct gw_session *s, struct gw_portal *p)
 	}
 	TRY(e);
 	if (t.part == GW_TARGET_TYPE || t.object->kind == CL_TRIGGER)
-		TRY(gw_need_level(p->stmt.worker, p->arena, CL_LEVEL_SAFETY,
-		    "a comment on this object"));
+		TRY(gw_need_level(p->stmt.worker, p->arena,
+		    CL_FEATURE_OBJECT_DETAILS, "a comment on this object"));
 	return gw_ddl_comment(&p->stmt, p->arena, &t, str_c(c->text));
 }

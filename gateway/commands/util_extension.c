@@ -51,10 +51,10 @@ add_extension(struct gw_change *ch, const struct ex_extension *x,
 {
 	struct cl_object o = {.kind = CL_EXTENSION, .u.extension = def};
 
-	TRY(cl_ddl_need(ch->ddl, x->level ? x->level : CL_LEVEL_SAFETY));
+	TRY(cl_ddl_need(ch->ddl, x->level ? x->level : CL_LEVEL_9));
 	TRY(sql_extension_fits(
 	    ch->arena, ch->catalog, str_c(x->name), def.schema));
-	if (cl_catalog_cluster(ch->catalog)->level < CL_LEVEL_SAFETY)
+	if (cl_catalog_cluster(ch->catalog)->level < CL_FEATURE_OBJECT_DETAILS)
 		o.u.extension.owner = 0;
 	o.u.extension.name = str_c(x->name);
 	o.comment = str_c(x->comment);

@@ -173,12 +173,12 @@ gw_util_create_schema(struct gw_session *s, struct gw_portal *p)
 	    CL_CREATE));
 	for (uint32_t i = 0; i < cs->n_elements; i++)
 		TRY(check_element(p->arena, cs->elements[i], name));
-	/* Below feature level 3 every schema is its database's owner's. */
+	/* At feature level 2 every schema is its database's owner's. */
 	if (db && owner != db->u.database.owner &&
-	    (cs->owner ||
-		cl_catalog_cluster(p->env.catalog)->level >= CL_LEVEL_QUERY))
+	    (cs->owner || cl_catalog_cluster(p->env.catalog)->level >=
+			      CL_FEATURE_OPTIONAL_FIELDS))
 		def.owner = owner;
-	if (cl_catalog_cluster(p->env.catalog)->level >= CL_LEVEL_ACCESS)
+	if (cl_catalog_cluster(p->env.catalog)->level >= CL_FEATURE_PRIVILEGES)
 		def.owner = owner;
 	e = gw_check_schema_name(p->arena, name);
 	if (e && !(cs->if_not_exists && err_is(e, ERRCODE_DUPLICATE_SCHEMA)))

@@ -17,8 +17,8 @@ bool
 gw_commit_at_leader(const struct gw_stmt *s, const struct cl_table *t)
 {
 	return s->worker->conf->fast.at_leader &&
-	       gw_has_level(s, CL_LEVEL_RANGES) && !s->locks && !s->within &&
-	       !t->open && t->version && !cl_id_is_temp(t->id) &&
+	       gw_has_level(s, CL_FEATURE_LEADER_EVALUATION) && !s->locks &&
+	       !s->within && !t->open && t->version && !cl_id_is_temp(t->id) &&
 	       !cl_find(gw_catalog_now(s->worker->catalog), CL_HOLD, t->id);
 }
 
@@ -117,7 +117,7 @@ may_watch(const struct gw_stmt *s, const struct gw_transact *c)
 	if (mutate("children_read_first") || mutate("own_group_unlocked"))
 		return false;
 	return c->n_parts == 1 && c->first->n_writes <= WATCHED_MAX &&
-	       gw_has_level(s, CL_LEVEL_RANGES);
+	       gw_has_level(s, CL_FEATURE_LOCKING_READS);
 }
 
 enum gw_commit_path

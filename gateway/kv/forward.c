@@ -119,7 +119,7 @@ gw_forward_trace(
 {
 	struct gw_stmt *stmt = gw_source_of(s)->stmt;
 	cl_stamp snapshot = stmt->snapshot ? stmt->snapshot->kept.stamp : 0;
-	bool recorded = gw_has_level(stmt, CL_LEVEL_SAFETY);
+	bool recorded = gw_has_level(stmt, CL_FEATURE_KEY_FORWARDING);
 	struct str *keys = NEW_N(a, struct str, 2 * n + 1);
 	const struct sql_row *of_table = NULL;
 	const struct cl_table *t = NULL;

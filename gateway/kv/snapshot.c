@@ -10,7 +10,7 @@
 bool
 gw_snapshots_possible(const struct gw_worker *w)
 {
-	return gw_level(w) >= CL_LEVEL_SNAPSHOTS &&
+	return gw_level(w) >= CL_FEATURE_SNAPSHOTS &&
 	       !cl_catalog_is_mirror(gw_worker_catalog(w));
 }
 
@@ -21,7 +21,7 @@ gw_snapshots_check(const struct gw_worker *w, struct arena *a, const char *what)
 		return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				    "%s is not supported on a witness", what),
 		    "Use a gateway of the cluster's voting nodes.");
-	return gw_need_level(w, a, CL_LEVEL_SNAPSHOTS, what);
+	return gw_need_level(w, a, CL_FEATURE_SNAPSHOTS, what);
 }
 
 static void

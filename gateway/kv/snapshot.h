@@ -65,7 +65,8 @@ gw_stmt_saw(const struct gw_stmt *s, cl_stamp stamp)
 		s->ops->seen = stamp;
 }
 
-/* Whether the cluster has CL_LEVEL_SNAPSHOTS, and the gateway reads no witness.
+/* Whether the cluster has CL_FEATURE_SNAPSHOTS, and the gateway reads no
+ * witness.
  */
 bool gw_snapshots_possible(const struct gw_worker *w);
 /* Returns the error for the feature `what` if they are not. */

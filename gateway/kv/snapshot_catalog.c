@@ -80,8 +80,8 @@ gw_snapshot_confirm_catalog(struct gw_stmt *s, struct arena *a)
 {
 	struct gw_catalog *c = s->worker->catalog;
 
-	for (unsigned i = 0; i < ROUNDS && gw_has_level(s, CL_LEVEL_SAFETY);
-	     i++) {
+	for (unsigned i = 0;
+	     i < ROUNDS && gw_has_level(s, CL_FEATURE_CATALOG_FRESHNESS); i++) {
 		uint64_t known = gw_catalog_version(c);
 
 		if (ask_replicas(s, a))

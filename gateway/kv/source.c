@@ -348,7 +348,7 @@ gw_source_runs_programs(struct sql_source *s, const struct cl_table *t)
 	const struct gw_stmt *stmt = gw_source_of(s)->stmt;
 	const struct cl_cluster *c = cl_catalog_cluster(stmt->catalog);
 
-	return c && c->level >= CL_LEVEL_QUERY && !stmt->within &&
+	return c && c->level >= CL_FEATURE_PUSHDOWN && !stmt->within &&
 	       (!t->open || t->series.window_us);
 }
 

@@ -445,7 +445,7 @@ lock_flags(const struct get *g)
 {
 	bool for_update = g->what->relies && g->what->untouched;
 
-	if (!gw_has_level(g->src->stmt, CL_LEVEL_QUERY))
+	if (!gw_has_level(g->src->stmt, CL_FEATURE_OBJECT_LOCKS))
 		return 0;
 	return (uint8_t)(gw_rowlocks_passes(g->locks, g->what->table->id) |
 			 (for_update ? CL_LOCK_EVERY_ROW : 0));
@@ -809,7 +809,7 @@ gw_source_locks_only_key(
 	size_t at = 0;
 
 	if (what->lock != SQL_ROW_KEY_SHARE || !what->relies ||
-	    !what->in_snapshot || !gw_has_level(s, CL_LEVEL_SAFETY))
+	    !what->in_snapshot || !gw_has_level(s, CL_FEATURE_PARENT_KEY_LOCKS))
 		return false;
 	while ((x = cl_index_each(s->catalog, what->table->id, &at)))
 		if (x->unique)

@@ -43,7 +43,7 @@ gw_source_network(
 	    .uncached = (uint8_t)gw_stats_uncached(stmt->worker->stats, t->id),
 	    .one_snapshot = stmt->snapshot != NULL,
 	    .takes_candidates = gw_source_runs_programs(s, t),
-	    .takes_hints = gw_has_level(stmt, CL_LEVEL_SAFETY)};
+	    .takes_hints = gw_has_level(stmt, CL_FEATURE_SCAN_OPTIONS)};
 	if (!p || !p->n_slots || !members)
 		return;
 	out->nodes = p->n_slots < members ? p->n_slots : members;

@@ -264,7 +264,7 @@ feed_as_of(struct feed *st)
 	st->msg.strict = as_of.strict;
 	/* Samples expire also while nothing is written. */
 	if (sc->what->table->series.retention_us && snap && !snap->past &&
-	    !sc->raw && gw_has_level(sc->src->stmt, CL_LEVEL_SAFETY))
+	    !sc->raw && gw_has_level(sc->src->stmt, CL_FEATURE_SCAN_OPTIONS))
 		st->msg.since = snap->created;
 }
 
@@ -279,7 +279,7 @@ feed_suspect(struct feed *st)
 	if (st->call.result != GW_UNKNOWN || mutate("scan_retry_trusted") ||
 	    (!sc->filter.len && !sc->program.len))
 		return;
-	sc->suspect = gw_has_level(stmt, CL_LEVEL_SAFETY);
+	sc->suspect = gw_has_level(stmt, CL_FEATURE_SCAN_OPTIONS);
 	st->tried = 0;
 }
 
@@ -938,7 +938,7 @@ scan_prepare(struct sql_scan *sc)
 		/* Searches and time series need the whole condition as a tree.
 		 */
 		if (what->terms || t->series.window_us ||
-		    !gw_has_level(sc->src->stmt, CL_LEVEL_SAFETY))
+		    !gw_has_level(sc->src->stmt, CL_FEATURE_SCAN_OPTIONS))
 			ex_encode(&b, what->filter);
 		else
 			ex_filter_encode(&b, what->filter);

@@ -69,7 +69,7 @@ feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 	st->msg.limit = sc->local_filter ? 0 : what->limit;
 	st->msg.bytes = (uint32_t)sc->src->stmt->worker->conf->page_bytes;
 	if (what->skip && !sc->local_filter &&
-	    gw_has_level(sc->src->stmt, CL_LEVEL_SAFETY))
+	    gw_has_level(sc->src->stmt, CL_FEATURE_SCAN_OPTIONS))
 		st->msg.skip = what->skip;
 	if (what->few && may_start_small(sc) && !st->msg.limit &&
 	    st->msg.bytes > first_page)

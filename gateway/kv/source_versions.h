@@ -32,7 +32,8 @@ struct gw_raw_request {
 	/* 0: the live rows as of `until`. Otherwise every version with a stamp
 	 * in (since, until], tombstones included. */
 	cl_stamp since;
-	/* With `since`, from CL_LEVEL_SAFETY on: see CL_HINT_CHANGES. */
+	/* With `since`, from CL_FEATURE_LOGICAL_REPLICATION on: see
+	 * CL_HINT_CHANGES. */
 	bool changes;
 	/* Without it, from that level on: a range of primary keys; may be
 	 * empty. */

@@ -419,7 +419,7 @@ extend(struct gw_staged *t)
 	enum gw_staged_end end;
 
 	if (!t->span || now + t->span < old + t->span / 4 ||
-	    gw_level(w) < CL_LEVEL_RANGES)
+	    gw_level(w) < CL_FEATURE_LARGE_TRANSACTIONS)
 		return GW_STAGED_DONE;
 	t->id.opened.deadline = now + t->span;
 	end = run_wave(t, &r);
@@ -451,7 +451,7 @@ gw_staged_prepare(
 /* ---- reading ---- */
 
 /* Not below any part, and above all that the session has read; 0 below
- * CL_LEVEL_SNAPSHOTS. */
+ * CL_FEATURE_SNAPSHOTS. */
 static cl_stamp
 commit_stamp(const struct gw_staged *t)
 {

@@ -589,7 +589,7 @@ gw_rowlocks_note_insert(
 	struct gw_route to;
 	uint32_t member;
 
-	if (!l || !gw_has_level(s, CL_LEVEL_QUERY))
+	if (!l || !gw_has_level(s, CL_FEATURE_OBJECT_LOCKS))
 		return;
 	for (const struct table *x = newest(l, t->id); x; x = older(l, x))
 		if (x->mode >= CL_ROW_EXCLUSIVE)

@@ -390,9 +390,9 @@ gw_table_lock(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	k.oid = cl_table_oid(t);
 	k.nowait = nowait;
 	k.has_rows = mode != CL_MAINTENANCE;
-	if (mode == CL_MAINTENANCE && !gw_has_level(s, CL_LEVEL_SAFETY))
+	if (mode == CL_MAINTENANCE && !gw_has_level(s, CL_FEATURE_ONLINE_DDL))
 		return NULL;
-	return gw_has_level(s, CL_LEVEL_QUERY) ? lock(&k) : NULL;
+	return gw_has_level(s, CL_FEATURE_OBJECT_LOCKS) ? lock(&k) : NULL;
 }
 
 struct err *
@@ -418,7 +418,7 @@ gw_relation_lock(struct gw_stmt *s, struct arena *a, uint32_t id,
 
 	k.nowait = nowait;
 	k.has_rows = false;
-	return gw_has_level(s, CL_LEVEL_QUERY) ? lock(&k) : NULL;
+	return gw_has_level(s, CL_FEATURE_OBJECT_LOCKS) ? lock(&k) : NULL;
 }
 
 struct err *
@@ -430,7 +430,7 @@ gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
 	k.oid = cl_table_oid(t);
 	if (writers_us < WORLD_FOREVER - now_us(s))
 		k.writers_until_us = now_us(s) + writers_us;
-	return gw_has_level(s, CL_LEVEL_QUERY) ? lock(&k) : NULL;
+	return gw_has_level(s, CL_FEATURE_OBJECT_LOCKS) ? lock(&k) : NULL;
 }
 
 /* ---- waiting without stopping writers ---- */
@@ -443,7 +443,7 @@ gw_table_await_writers(
 	uint32_t before;
 	struct err *e;
 
-	if (cl_id_is_temp(id) || !gw_has_level(s, CL_LEVEL_SAFETY) ||
+	if (cl_id_is_temp(id) || !gw_has_level(s, CL_FEATURE_ONLINE_DDL) ||
 	    !gw_rowlocks_of(s))
 		return NULL;
 	before = gw_rowlocks_savepoint(s->locks);
@@ -563,7 +563,8 @@ gw_table_register_writer(
 	uint32_t member;
 	struct step st = {.stmt = s, .arena = a, .members = &member, .n = 1};
 
-	if (!l || cl_id_is_temp(table) || !gw_has_level(s, CL_LEVEL_SAFETY) ||
+	if (!l || cl_id_is_temp(table) ||
+	    !gw_has_level(s, CL_FEATURE_ONLINE_DDL) ||
 	    gw_rowlocks_in_table(l, table) || gw_rowlocks_notes_later(l, table))
 		return NULL;
 	member = cl_pending_any_concurrent(gw_catalog_now(s->worker->catalog))

@@ -21,12 +21,12 @@ struct err *gw_table_lock(struct gw_stmt *s, struct arena *a,
 struct err *gw_relation_lock(struct gw_stmt *s, struct arena *a, uint32_t id,
     struct str name, enum cl_table_mode mode, bool nowait);
 /* Sets *held if every node has enforced the transaction's lock without a gap.
- * Needs CL_LEVEL_SAFETY. Yields. */
+ * Needs CL_FEATURE_ONLINE_DDL. Yields. */
 struct err *gw_table_lock_confirm(struct gw_stmt *s, struct arena *a,
     uint32_t id, enum cl_table_mode mode, bool *held);
 /* Takes CL_SCHEMA_CHANGE.  Waits for the holders of table locks without limit,
  * and for transactions with row locks in the table for at most writers_us.
- * Does nothing below CL_LEVEL_QUERY. */
+ * Does nothing below CL_FEATURE_OBJECT_LOCKS. */
 struct err *gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, uint64_t writers_us);
 
@@ -49,7 +49,7 @@ struct err *gw_table_await_writers(
     struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us);
 /* For CONCURRENTLY: takes `mode` at the lock manager, and sets barriers at a
  * moment when the tables have no writers. It aborts no writer, and delays new
- * ones only briefly. Needs CL_LEVEL_SAFETY and s->locks. */
+ * ones only briefly. Needs CL_FEATURE_ONLINE_DDL and s->locks. */
 struct err *gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
     const struct cl_table *const *tables, uint32_t n, enum cl_table_mode mode);
 /* For COPY and BEGIN ATOMIC, which write without row locks: makes CONCURRENTLY

@@ -82,13 +82,13 @@ gw_relay_in_roster(const struct gw_relay *r, uint64_t worker)
 bool
 gw_relay_possible(const struct gw_relay *r)
 {
-	return gw_level(r->w) >= CL_LEVEL_QUERY;
+	return gw_level(r->w) >= CL_FEATURE_RELAY;
 }
 
 bool
 gw_relay_is_strict(const struct gw_relay *r)
 {
-	return gw_level(r->w) >= CL_LEVEL_SAFETY &&
+	return gw_level(r->w) >= CL_FEATURE_ORDERED_NOTIFY &&
 	       !cl_catalog_is_mirror(gw_worker_catalog(r->w));
 }
 

@@ -28,7 +28,7 @@ struct gw_relay *gw_relay_start(
 void gw_relay_stop(struct gw_relay *r);
 uint64_t gw_relay_id(const struct gw_relay *r);
 bool gw_relay_in_roster(const struct gw_relay *r, uint64_t worker);
-/* False below feature level 3, whose nodes have no relay. */
+/* False at feature level 2, whose nodes have no relay. */
 bool gw_relay_possible(const struct gw_relay *r);
 /* Waits briefly for the first attempt to attach, which settles w->number. */
 void gw_relay_await_number(struct gw_relay *r);

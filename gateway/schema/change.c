@@ -77,7 +77,7 @@ drops_entries(
 static enum gw_ddl_manner
 manner_of(const struct gw_stmt *s)
 {
-	return s->pending && gw_has_level(s, CL_LEVEL_SAFETY)
+	return s->pending && gw_has_level(s, CL_FEATURE_ONLINE_DDL)
 		   ? s->pending->manner
 		   : GW_DDL_EXCLUSIVE;
 }

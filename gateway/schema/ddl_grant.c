@@ -257,7 +257,7 @@ store(struct gw_change *ch, const struct cl_object *old,
 
 	if (same_object(ch->own, old, o))
 		return NULL;
-	e = cl_ddl_need(ch->ddl, CL_LEVEL_ACCESS);
+	e = cl_ddl_need(ch->ddl, CL_FEATURE_PRIVILEGES);
 	if (e)
 		return err_copy(ch->arena, e);
 	ch->nothing = false;
@@ -288,7 +288,8 @@ change_object(struct granting *x, const struct cl_object *named)
 		acl = cl_securable_acl(ch->own, &s);
 		TRY(change_acl(x, &c, &acl));
 		/* Below that level, what changes nothing still succeeds. */
-		if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_ACCESS ||
+		if (cl_catalog_cluster(ch->catalog)->level >=
+			CL_FEATURE_PRIVILEGES ||
 		    !cl_acl_equal(&acl, &c.held))
 			*cl_acl_field(&o) = cl_acl_encode(ch->own, &acl);
 	}

@@ -190,7 +190,7 @@ gw_drop_fence(
 		if (t)
 			add_mark(&f, t->placement, t->id);
 	}
-	if (!f.batches || !gw_has_level(ch->stmt, CL_LEVEL_SAFETY) ||
+	if (!f.batches || !gw_has_level(ch->stmt, CL_FEATURE_DROP_FENCES) ||
 	    mutate("drop_unfenced"))
 		return;
 	ask_nodes(&f, version);
@@ -226,7 +226,8 @@ gw_dropped_partitions(struct gw_change *ch, const struct gw_claims *claims)
 	uint32_t cap = 0;
 
 	if (!s->pending || s->pending->drop_unreachable ||
-	    !(s->locks || s->alone) || !gw_has_level(s, CL_LEVEL_SAFETY) ||
+	    !(s->locks || s->alone) ||
+	    !gw_has_level(s, CL_FEATURE_DROP_FENCES) ||
 	    mutate("partition_drop_unfenced"))
 		return out;
 	for (uint32_t i = 0; i < claims->n; i++) {

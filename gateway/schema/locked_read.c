@@ -49,7 +49,7 @@ gw_locked_read_begin(
 	struct gw_locked_table *l;
 
 	if (!p || t->partitioning.strategy || is_locked(s, t->id) ||
-	    !gw_has_level(s, CL_LEVEL_SAFETY))
+	    !gw_has_level(s, CL_FEATURE_CATALOG_FRESHNESS))
 		return;
 	if (!p->undo_arena)
 		p->undo_arena = arena_new(p->arena, "schema undo");

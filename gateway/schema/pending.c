@@ -101,7 +101,8 @@ gw_pending_possible(const struct gw_stmt *s)
 {
 	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
 
-	return s->pending && cl_catalog_cluster(now)->level >= CL_LEVEL_QUERY;
+	return s->pending &&
+	       cl_catalog_cluster(now)->level >= CL_FEATURE_TRANSACTIONAL_DDL;
 }
 
 bool
@@ -119,8 +120,8 @@ gw_pending_active(const struct gw_stmt *s)
 struct err *
 gw_pending_begin(struct gw_stmt *s, struct arena *a)
 {
-	TRY(cl_ddl_need(
-	    cl_ddl_new(a, gw_catalog_now(s->worker->catalog)), CL_LEVEL_QUERY));
+	TRY(cl_ddl_need(cl_ddl_new(a, gw_catalog_now(s->worker->catalog)),
+	    CL_FEATURE_TRANSACTIONAL_DDL));
 	ASSERT(s->pending);
 	s->pending->begun = true;
 	return NULL;

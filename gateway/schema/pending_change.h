@@ -58,7 +58,8 @@ void gw_hold_publish(struct gw_change *ch, const struct cl_hold *h);
 const struct cl_object *gw_namesake(
     const struct cl_catalog *c, const struct cl_object *o);
 
-/* The size of a batch of holds, in bytes; unlimited below CL_LEVEL_SAFETY. */
+/* The size of a batch of holds, in bytes; unlimited below CL_FEATURE_LARGE_DDL.
+ */
 #define GW_BATCH_BYTES_MIN 2048u
 size_t gw_batch_bytes(const struct gw_stmt *s);
 /* Whether the hold belongs in the next batch. A batch takes at least one. */

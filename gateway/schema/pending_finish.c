@@ -100,7 +100,7 @@ decide_cut(struct gw_change *ch, void *arg)
 		else
 			gw_hold_undo(ch->ddl, ch->own, &h);
 	}
-	if (gw_has_level(ch->stmt, CL_LEVEL_SAFETY))
+	if (gw_has_level(ch->stmt, CL_FEATURE_LARGE_DDL))
 		skip_turn(ch, txn);
 	c->from = kept(ch->arena, ch->stored);
 	c->to = kept(ch->arena, cl_ddl_outcome(ch->ddl));
@@ -177,7 +177,8 @@ decide_finish(struct gw_change *ch, void *arg)
 		ch->nothing = true;
 		return NULL;
 	}
-	if (f->attempts++ >= RACES && gw_has_level(ch->stmt, CL_LEVEL_SAFETY))
+	if (f->attempts++ >= RACES &&
+	    gw_has_level(ch->stmt, CL_FEATURE_LARGE_DDL))
 		limit = GW_BATCH_BYTES_MIN;
 	record.decision = f->decision;
 	record.reserved = false;

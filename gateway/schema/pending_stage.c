@@ -6,8 +6,9 @@
 #include "gateway/schema/pending_change.h"
 #include "gateway/worker/worker.h"
 
-/* Below CL_LEVEL_SAFETY, one catalog entry publishes a transaction. This bounds
- * its size, in which a hold costs its object, its keys and their conditions. */
+/* Below CL_FEATURE_LARGE_DDL, one catalog entry publishes a transaction. This
+ * bounds its size, in which a hold costs its object, its keys and their
+ * conditions. */
 #define PUBLISH_BYTES_MAX (3u << 20)
 #define HOLD_BYTES        320u
 /* One entry takes a change of up to so many batches. */
@@ -256,7 +257,7 @@ check_size(const struct staging *x)
 	size_t bytes = 0;
 	struct cl_hold h;
 
-	if (gw_has_level(x->ch->stmt, CL_LEVEL_SAFETY))
+	if (gw_has_level(x->ch->stmt, CL_FEATURE_LARGE_DDL))
 		return NULL;
 	for (uint32_t i = 0; i < x->n; i++)
 		bytes += HOLD_BYTES + x->holds[i].after.len;
@@ -270,7 +271,7 @@ check_size(const struct staging *x)
 			    "too many schema changes in one transaction"),
 	    "Split it into several transactions, or use ALTER CLUSTER SET "
 	    "FEATURE LEVEL %u.",
-	    CL_LEVEL_SAFETY);
+	    CL_FEATURE_LARGE_DDL);
 }
 
 /* ---- the change ---- */
@@ -409,7 +410,7 @@ gw_pending_is_large(
 	size_t bytes;
 
 	if (claims->n < 2 || ch->apart || !s->pending ||
-	    !(s->locks || s->alone) || !gw_has_level(s, CL_LEVEL_SAFETY))
+	    !(s->locks || s->alone) || !gw_has_level(s, CL_FEATURE_LARGE_DDL))
 		return false;
 	if (losing && claims->n >= SLOW_CLAIMS && !ch->online)
 		return true;

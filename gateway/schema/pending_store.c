@@ -199,7 +199,7 @@ gw_batch_bytes(const struct gw_stmt *s)
 {
 	size_t bytes = s->worker->conf->proposal_bytes / 2;
 
-	if (!gw_has_level(s, CL_LEVEL_SAFETY))
+	if (!gw_has_level(s, CL_FEATURE_LARGE_DDL))
 		return SIZE_MAX;
 	return bytes > GW_BATCH_BYTES_MIN ? bytes : GW_BATCH_BYTES_MIN;
 }

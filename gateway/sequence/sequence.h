@@ -1,9 +1,9 @@
 /* Values of sequences.  A sequence's state is a row of the default placement
  * (cluster/README.md).  The row's leader hands out the values
- * (doc/internals/leader-evaluation.md); below CL_LEVEL_RANGES each draw moves
- * the row on by a compare-and-set.  Draws of one worker that come while a
- * request is in flight share the next one.  A draw whose outcome is unknown is
- * made again, which leaves a gap at most. */
+ * (doc/internals/leader-evaluation.md); below CL_FEATURE_LEADER_EVALUATION each
+ * draw moves the row on by a compare-and-set.  Draws of one worker that come
+ * while a request is in flight share the next one.  A draw whose outcome is
+ * unknown is made again, which leaves a gap at most. */
 #ifndef GATEWAY_SEQUENCE_SEQUENCE_H
 #define GATEWAY_SEQUENCE_SEQUENCE_H
 

@@ -15,8 +15,8 @@ gw_sequence_at_leader(const struct gw_stmt *s)
 {
 	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
 
-	return gw_has_level(s, CL_LEVEL_RANGES) && s->consistency != CL_ONE &&
-	       !cl_catalog_is_mirror(now);
+	return gw_has_level(s, CL_FEATURE_LEADER_EVALUATION) &&
+	       s->consistency != CL_ONE && !cl_catalog_is_mirror(now);
 }
 
 static const void *

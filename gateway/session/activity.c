@@ -341,7 +341,8 @@ ask(struct gw_session *s, struct arena *a, struct gw_letter *letter,
 	struct gw_relay *relay = s->w->services->relay;
 
 	ASSERT(s->stmt);
-	TRY(gw_need_level(s->w, a, CL_LEVEL_QUERY, "access to other sessions"));
+	TRY(gw_need_level(
+	    s->w, a, CL_FEATURE_RELAY, "access to other sessions"));
 	letter->deadline_us = s->stmt->deadline_us;
 	*out = gw_relay_send(relay, a, letter);
 	return *out ? NULL : gw_relay_unreached(s->stmt, a);
@@ -591,7 +592,7 @@ gw_activity_vacate(struct gw_session *s, struct arena *a,
 	uint32_t id = database->id, left;
 	struct err *e;
 
-	/* Below feature level 3 the sessions cannot be found. */
+	/* At feature level 2 the sessions cannot be found. */
 	if (!gw_relay_possible(s->w->services->relay))
 		return NULL;
 	/* A pool may reconnect at once; gw_activity_evict ends those sessions.

@@ -38,8 +38,9 @@ void gw_activity_terminate(struct gw_session *s, const char *sqlstate,
 /* That error, or NULL. */
 struct err *gw_activity_ending(const struct gw_session *s);
 
-/* The transaction's id below CL_LEVEL_SAFETY: unique in the cluster, and rising
- * with cluster time. It is given out at the first call with `assign`; 0 before.
+/* The transaction's id below CL_FEATURE_SYSTEM_COLUMNS: unique in the cluster,
+ * and rising with cluster time. It is given out at the first call with
+ * `assign`; 0 before.
  */
 uint64_t gw_activity_xid(struct gw_session *s, bool assign);
 
@@ -53,7 +54,7 @@ struct gw_sessions {
 	uint32_t n, cap;
 };
 /* Lists the sessions on all gateways; 0 matches any database or pid. Needs
- * feature level 3. */
+ * CL_FEATURE_RELAY. */
 struct err *gw_activity_list(struct gw_session *s, struct arena *a,
     uint32_t database, uint32_t pid, struct gw_sessions *out);
 /* Lists all sessions as they were at the transaction's first call, but with
@@ -63,7 +64,7 @@ struct err *gw_activity_snapshot(
     struct gw_session *s, struct arena *a, bool waits, struct gw_sessions *out);
 void gw_activity_clear_snapshot(struct gw_session *s);
 /* Lists the encryption of the sessions on all gateways, as a map from the bytes
- * of a pid to its struct cl_session_tls. Below feature level 4, gateways of an
+ * of a pid to its struct cl_session_tls. At feature level 2, gateways of an
  * older release may be missing. */
 struct map;
 struct err *gw_activity_list_tls(

@@ -247,7 +247,7 @@ gw_counting_read(struct gw_session *s, struct arena *a, uint32_t id,
 	*out = find(is_temp(id) ? &c->temp : &c->snapshot.totals, id);
 	if (!*out && is_temp(id))
 		*out = &zeros;
-	if (*out || c->snapshot.unknown || gw_level(s->w) < CL_LEVEL_SAFETY)
+	if (*out || c->snapshot.unknown || gw_level(s->w) < CL_FEATURE_COUNTERS)
 		return NULL;
 	TRY(fetch(s, a, id));
 	*out = find(&c->snapshot.totals, id);
@@ -270,7 +270,7 @@ gw_counting_read_now(
 	struct map *wanted = map_new(a);
 
 	*out = zeros;
-	if (gw_level(s->w) < CL_LEVEL_SAFETY)
+	if (gw_level(s->w) < CL_FEATURE_COUNTERS)
 		return NULL;
 	map_put(wanted, MAP_KEY(&id), out);
 	TRY(flush_all(s, a));
@@ -307,7 +307,8 @@ gw_counting_reset(struct gw_session *s, struct arena *a, uint32_t oid)
 	struct map *tallies =
 	    oid ? map_new(a) : gw_tallies_of(a, s->stmt->catalog, s->database);
 
-	TRY(gw_need_level(s->w, a, CL_LEVEL_SAFETY, "resetting statistics"));
+	TRY(gw_need_level(
+	    s->w, a, CL_FEATURE_COUNTERS, "resetting statistics"));
 	TRY(flush_all(s, a));
 	TRY(note_reset(s, a));
 	gw_counting_forget(s);

@@ -187,7 +187,7 @@ available(struct gw_session *s, struct arena *a, const char *verb)
 	if (gw_settings_derived(s->settings)->standby)
 		return ERR(a, ERRCODE_READ_ONLY_SQL_TRANSACTION,
 		    "cannot execute %s during recovery", verb);
-	return gw_need_level(s->w, a, CL_LEVEL_QUERY, verb);
+	return gw_need_level(s->w, a, CL_FEATURE_RELAY, verb);
 }
 
 static struct err *

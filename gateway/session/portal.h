@@ -99,9 +99,9 @@ struct sql_source *gw_txn_source(
     struct gw_session *s, struct gw_portal *p, bool writes);
 /* Returns the block's read set, or NULL if its reads are not validated. */
 struct gw_reads *gw_txn_reads(struct gw_session *s);
-/* A utility begins. Below CL_LEVEL_QUERY, one that changes definitions is not
- * part of its block, and commits what the block has written just before it does
- * so. */
+/* A utility begins. Below CL_FEATURE_TRANSACTIONAL_DDL, one that changes
+ * definitions is not part of its block, and commits what the block has written
+ * just before it does so. */
 struct err *gw_txn_definition(struct gw_session *s, struct gw_portal *p);
 /* The new columns of a statement that is about to write: for all, or outside of
  * blocks at once. 54011. */

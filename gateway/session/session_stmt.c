@@ -459,7 +459,8 @@ gw_statement_plan(
 
 	TRY(plan_statement(s, st, a));
 	/* Without a lease, the catalog may lack a new event trigger. */
-	if (!leased && st->plan && gw_level(s->w) >= CL_LEVEL_SAFETY &&
+	if (!leased && st->plan &&
+	    gw_level(s->w) >= CL_FEATURE_EVENT_TRIGGERS &&
 	    gw_utility_writes(st->stmt) && sql_fires_events(st->stmt))
 		TRY(plan_with_newest(s, st, a));
 	if (leased || !st->plan || !gw_services_needs_lease(st->plan))

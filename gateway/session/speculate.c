@@ -346,7 +346,7 @@ static bool
 is_possible(struct gw_session *s, struct arena *a)
 {
 	if (!s->w->conf->speculates || !s->nesting.portal || s->atomic ||
-	    !gw_has_level(s->stmt, CL_LEVEL_RANGES) ||
+	    !gw_has_level(s->stmt, CL_FEATURE_LOCKING_READS) ||
 	    !gw_snapshots_possible(s->w) ||
 	    cl_pending_any(gw_catalog_now(s->w->catalog)) ||
 	    gw_pending_view(s->pending)->txn || gw_nested_enter(s, a))

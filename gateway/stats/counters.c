@@ -70,7 +70,7 @@ flush(struct gw_counters *c)
 
 	c->pending = (struct gw_tally_set){0};
 	c->begun++;
-	if (gw_level(w) < CL_LEVEL_SAFETY ||
+	if (gw_level(w) < CL_FEATURE_COUNTERS ||
 	    gw_tallies_run(w, GW_TALLY_ADD, taken.map) || c->stopped) {
 		c->stored = c->begun;
 		arena_free(taken.arena);

@@ -264,7 +264,7 @@ ask(struct gw_session *s, struct arena *a, struct gw_letter letter,
 
 	ASSERT(gw_session_stmt(s));
 	TRY(gw_need_level(
-	    gw_session_worker(s), a, CL_LEVEL_QUERY, "pg_stat_statements"));
+	    gw_session_worker(s), a, CL_FEATURE_RELAY, "pg_stat_statements"));
 	letter.deadline_us = gw_session_stmt(s)->deadline_us;
 	*out = gw_relay_send(relay, a, &letter);
 	if (!*out)

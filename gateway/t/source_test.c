@@ -75,7 +75,7 @@ plain_placement(struct bench *b)
 	struct cl_propose p = {.placement = 0};
 
 	small_pages(b);
-	o.u.cluster.level = CL_LEVEL_RANGES - 1;
+	o.u.cluster.level = CL_LEVEL_2;
 	cl_ddl_replace(d, &o);
 	CHECK(!cl_ddl_propose(d, &p));
 	fake_catalog(&b->store, &p);

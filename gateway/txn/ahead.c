@@ -224,7 +224,7 @@ gw_ahead_lock(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
 	for (size_t i = 0; i < next->n_writes; i++)
 		want_write(&w, &next->writes[i]);
 	if (!w.several || w.bytes > BYTES_MAX ||
-	    !gw_has_level(s, CL_LEVEL_RANGES))
+	    !gw_has_level(s, CL_FEATURE_LOCKING_READS))
 		return;
 	ask(&w, a);
 }

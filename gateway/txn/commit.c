@@ -181,8 +181,8 @@ blocks_backfill(const struct gw_row_change *c)
 static uint8_t
 touch_kind(const struct gw_stmt *s, const struct cl_table *t)
 {
-	return gw_has_level(s, CL_LEVEL_SAFETY) && gw_table_has_xmin(t) &&
-		       !mutate("lock_changes_xmin")
+	return gw_has_level(s, CL_FEATURE_SYSTEM_COLUMNS) &&
+		       gw_table_has_xmin(t) && !mutate("lock_changes_xmin")
 		   ? CL_WRITE_RESTAMP
 		   : CL_WRITE_TOUCH;
 }

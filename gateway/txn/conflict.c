@@ -24,8 +24,9 @@ is_own(const struct gw_overlay_source *os, const struct sql_row_trace *r)
 	if (c->cond != GW_IF_STAMP)
 		return true;
 	/* The statement may have followed another row to this key. */
-	return !c->idle && (c->stamp == r->stamp || os->rules.repeatable ||
-			       !gw_has_level(os->src.stmt, CL_LEVEL_SAFETY));
+	return !c->idle &&
+	       (c->stamp == r->stamp || os->rules.repeatable ||
+		   !gw_has_level(os->src.stmt, CL_FEATURE_KEY_FORWARDING));
 }
 
 /* Returns 40001 unless the rows are unchanged, as SKIP LOCKED may leave them.

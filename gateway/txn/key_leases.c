@@ -247,7 +247,7 @@ gw_key_leases_apply(struct gw_stmt *s, struct arena *a,
 	bool *suited;
 
 	if (c->n < 2 || !s->worker->conf->fast.key_leases ||
-	    !gw_has_level(s, CL_LEVEL_SAFETY))
+	    !gw_has_level(s, CL_FEATURE_KEY_LEASES))
 		return false;
 	suited = NEW_N(a, bool, c->n);
 	prepare(s, a, c, suited);

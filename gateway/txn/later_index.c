@@ -63,12 +63,13 @@ gw_later_index_adopt(struct gw_stmt *s, const struct gw_overlay_table *t)
 	/* An index's entries keep their meaning as long as it exists. The row
 	 * that writes or references one is subject to its own table's version.
 	 */
-	if (t->t->index && x.table && gw_has_level(s, CL_LEVEL_SAFETY)) {
+	if (t->t->index && x.table && gw_has_level(s, CL_FEATURE_ONLINE_DDL)) {
 		gw_overlay_follow_table(t, now);
 		return true;
 	}
 	if ((s->locks && cl_table_has_key(t->t)) ||
-	    !gw_has_level(s, CL_LEVEL_SAFETY) || !only_adds_indexes(t, now))
+	    !gw_has_level(s, CL_FEATURE_ONLINE_DDL) ||
+	    !only_adds_indexes(t, now))
 		return false;
 	a = arena_new(s->worker->world->arena, "later indexes");
 	cl_catalog_keep(cl_catalog_ref(now), a);

@@ -13,7 +13,8 @@
 
 enum gw_outcome {
 	GW_OUTCOME_NONE, /* there is no row */
-	GW_OUTCOME_PART, /* DDL below CL_LEVEL_QUERY committed a first part */
+	GW_OUTCOME_PART, /* DDL below CL_FEATURE_TRANSACTIONAL_DDL committed a
+			    first part */
 	GW_OUTCOME_COMMITTED,
 	GW_OUTCOME_ABORTED,
 	GW_OUTCOME_RUNNING

@@ -948,8 +948,9 @@ overlay_runs_programs(struct sql_source *s, const struct cl_table *t)
 	const struct gw_overlay_source *os = gw_overlay_source_of(s);
 	size_t written = gw_overlay_count(os->view, t->id, STR_NONE, STR_NONE);
 
-	if (written && (written > PROGRAM_WRITES_MAX || t->series.window_us ||
-			   !gw_has_level(os->src.stmt, CL_LEVEL_SAFETY)))
+	if (written &&
+	    (written > PROGRAM_WRITES_MAX || t->series.window_us ||
+		!gw_has_level(os->src.stmt, CL_FEATURE_SCAN_OPTIONS)))
 		return false;
 	return !os->rules.pins && !needs_all_rows(os, t) &&
 	       gw_source_runs_programs(s, t);

@@ -866,7 +866,7 @@ parent_of(struct writing *wr, const struct cl_table *t,
 	bool waited;
 
 	if (wr->os->rules.applied != GW_AT_COMMIT || cl_id_is_temp(t->id) ||
-	    !gw_has_level(s, CL_LEVEL_SAFETY))
+	    !gw_has_level(s, CL_FEATURE_PARENT_KEY_LOCKS))
 		return table_of(wr, t, out);
 	/* Afterwards table_of does not yield for a new entry. */
 	if (s->atomic_locks)

@@ -148,7 +148,8 @@ flag_newcomer(struct gw_overlay_source *os, const struct sql_write *w)
 	    !gw_overlay_departure(os->overlay, w->table->id, w->key, 0))
 		return;
 	c = gw_overlay_get(os->overlay, w->table->id, w->key);
-	if (c && c->value.len && gw_has_level(os->src.stmt, CL_LEVEL_SAFETY))
+	if (c && c->value.len &&
+	    gw_has_level(os->src.stmt, CL_FEATURE_KEY_FORWARDING))
 		cl_row_set_newcomer(c->value, !mutate("newcomer_unflagged"));
 }
 
@@ -167,7 +168,7 @@ gw_rekey_note(struct gw_overlay_source *os, struct arena *a,
 	if (gw_overlay_table(os->overlay, ex_outcomes.id))
 		entries += gw_overlay_count(gw_overlay_now(os->overlay),
 		    ex_outcomes.id, STR_NONE, STR_NONE);
-	if (!entries || !gw_has_level(os->src.stmt, CL_LEVEL_SAFETY))
+	if (!entries || !gw_has_level(os->src.stmt, CL_FEATURE_KEY_FORWARDING))
 		return NULL;
 	if (os->rules.place_default)
 		TRY(os->rules.place_default(os->src.stmt, a));

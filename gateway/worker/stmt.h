@@ -147,8 +147,9 @@ struct err *gw_need_level(const struct gw_worker *w, struct arena *a,
 /* The level itself; 0 before the first catalog arrives. */
 uint32_t gw_level(const struct gw_worker *w);
 
-/* Below CL_LEVEL_QUERY, DDL in a block takes effect at once. This first commits
- * what the block has written. After an error the statement has done nothing. */
+/* Below CL_FEATURE_TRANSACTIONAL_DDL, DDL in a block takes effect at once. This
+ * first commits what the block has written. After an error the statement has
+ * done nothing. */
 struct err *gw_stmt_settle(struct gw_stmt *s, struct arena *a);
 
 /* 57014 once it was cancelled or its deadline has passed, else NULL. */

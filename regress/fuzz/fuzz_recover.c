@@ -128,7 +128,7 @@ add_catalog(struct arena *a)
 {
 	const struct cl_bootstrap how = {.slots = 16,
 	    .replication = 3,
-	    .level = CL_LEVEL_SAFETY,
+	    .level = CL_LEVEL_9,
 	    .incarnation = 1,
 	    .alias = STR("a"),
 	    .addr = STR("a:1")};

@@ -724,7 +724,7 @@ set_groups(struct run *r, struct fleet_conf *fc)
 	struct rng groups = sim_rng(r->sim, "groups");
 	uint64_t kind = rng_below(&groups, 8);
 
-	fc->level = kind ? 0 : CL_LEVEL_RANGES - 1;
+	fc->level = kind ? 0 : CL_FEATURE_RANGED_PLACEMENTS - 1;
 	fc->min_groups = kind < 3 ? CL_SLOTS_MAX : 1;
 	fc->split_bytes = kind < 3 ? 0 : 1u << rng_below(&groups, 6);
 	fc->spread_bytes = 1;
@@ -746,7 +746,7 @@ set_history(struct run *r, struct fleet_conf *fc)
 	    rng_below(&history, 2) ? rng_exp(&history, 4 * SECOND) : 0;
 	fc->history_grace_us = SECOND / 2 + rng_exp(&history, 2 * SECOND);
 	if (!fc->level && !rng_below(&history, 14))
-		fc->level = CL_LEVEL_SNAPSHOTS - 1;
+		fc->level = CL_FEATURE_SNAPSHOTS - 1;
 }
 
 /* These mutants break steps that a parallel commit does not take. */

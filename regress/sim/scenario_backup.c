@@ -492,7 +492,7 @@ shape(struct fleet_conf *f)
 	if (f->history_grace_us % 4)
 		f->history_retention_us = RETENTION_US;
 	else if (f->history_grace_us % 3) /* moves leave the history behind */
-		f->level = CL_LEVEL_SAFETY - 1;
+		f->level = CL_LEVEL_8;
 }
 
 #define BACKUP_SCENARIO                                                        \

@@ -60,7 +60,7 @@ all_return(struct client *c, const char *const *tables, uint32_t n)
 		    !client_insist(
 			c, &r, "ALTER TABLE %s RESET (replication)", tables[i]))
 			return false;
-	while ((!level || level >= CL_LEVEL_RANGES) &&
+	while ((!level || level >= CL_FEATURE_RANGED_PLACEMENTS) &&
 	       client_insist(c, &r,
 		   "SELECT 1 FROM skaidb.groups WHERE placement > %u",
 		   CL_PLACEMENT_DEFAULT) &&

@@ -229,7 +229,7 @@ sql_view_definer(const struct cl_catalog *c, const struct cl_view *v)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 
-	if (!cluster || cluster->level < CL_LEVEL_ACCESS ||
+	if (!cluster || cluster->level < CL_FEATURE_PRIVILEGES ||
 	    sql_view_has_option(v, STR("security_invoker")))
 		return 0;
 	return v->owner;

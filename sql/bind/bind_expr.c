@@ -457,21 +457,21 @@ check_level(const struct sql_bind *b, const struct sql_expr *written,
     const struct expr *e)
 {
 	const struct cl_cluster *cluster;
-	uint32_t level = CL_LEVEL_CONTENT;
+	uint32_t level = CL_FEATURE_TEXT_SEARCH;
 	bool is_new;
 
 	if (!b->env->stored || !b->env->stored->recording)
 		return NULL;
 	cluster = cl_catalog_cluster(b->env->catalog);
-	is_new = cl_type_level(e->type) == CL_LEVEL_CONTENT ||
-		 (e->node == EX_CALL &&
-		     cl_function_level(e->u.func->id) == CL_LEVEL_CONTENT);
+	is_new = cl_type_level(e->type) == CL_FEATURE_TEXT_SEARCH ||
+		 (e->node == EX_CALL && cl_function_level(e->u.func->id) ==
+					    CL_FEATURE_TEXT_SEARCH);
 	for (uint32_t i = 0; i < e->n_args; i++)
-		is_new = is_new ||
-			 cl_type_level(e->args[i]->type) == CL_LEVEL_CONTENT;
+		is_new = is_new || cl_type_level(e->args[i]->type) ==
+				       CL_FEATURE_TEXT_SEARCH;
 	if (has_late_type(e)) {
 		is_new = true;
-		level = CL_LEVEL_SAFETY;
+		level = CL_LEVEL_9;
 	}
 	if (needs_geometry(e)) {
 		is_new = true;
@@ -479,6 +479,7 @@ check_level(const struct sql_bind *b, const struct sql_expr *written,
 	}
 	if (!is_new || !cluster || cluster->level >= level)
 		return NULL;
+	level = CL_RELEASED_LEVEL(level);
 	return err_at(
 	    err_hint(ERR(b->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			 "storing this expression needs feature level %u, and "

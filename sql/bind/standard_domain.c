@@ -69,7 +69,7 @@ means_domain(const struct sql_env *env, const struct sql_name *n)
 
 	if (env->stored && !env->stored->recording)
 		return sql_stored_find(env->stored, true, n);
-	return cluster && cluster->level >= CL_LEVEL_SAFETY;
+	return cluster && cluster->level >= CL_FEATURE_SYSTEM_TYPES;
 }
 
 /* Returns a type OID, or 0. A domain that admits every value stands for its

@@ -49,11 +49,12 @@ sql_system_expr(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(b->env->catalog);
 
-	if (!cluster || cluster->level < CL_LEVEL_SAFETY)
+	if (!cluster || cluster->level < CL_FEATURE_SYSTEM_COLUMNS)
 		return err_at(
 		    ERR(b->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			"system column \"%s\" needs feature level %u",
-			cl_system_column(id)->name.p, CL_LEVEL_SAFETY),
+			cl_system_column(id)->name.p,
+			CL_FEATURE_SYSTEM_COLUMNS),
 		    position);
 	*out = sql_system_slot(b, q, r, id);
 	(*out)->position = position;

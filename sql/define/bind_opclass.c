@@ -122,10 +122,10 @@ sql_bind_opclass(struct arena *a, const struct sql_env *env,
 		TRY(sql_member_use(a, env, c->extension, schema));
 	if (!el->opclass_options)
 		return NULL;
-	if (cl_catalog_cluster(env->catalog)->level < CL_LEVEL_SAFETY)
+	if (cl_catalog_cluster(env->catalog)->level < CL_FEATURE_GIST_INDEXES)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "operator class options need feature level %u",
-		    CL_LEVEL_SAFETY);
+		    CL_FEATURE_GIST_INDEXES);
 	out->opclass = str_c(c->name);
 	return bind_options(
 	    a, c, shown.schema, el->opclass_options, &out->opclass_options);

@@ -50,7 +50,7 @@ sql_has_extended_programs(const struct sql_exec *x)
 {
 	const struct cl_cluster *c = cl_catalog_cluster(x->env->catalog);
 
-	return c && c->level >= CL_LEVEL_SAFETY;
+	return c && c->level >= CL_FEATURE_SCAN_OPTIONS;
 }
 
 /* ---- costs ---- */

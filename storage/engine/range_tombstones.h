@@ -1,6 +1,6 @@
 /* Range tombstones: one record in place of a tombstone for each of many
  * consecutive rows (doc/internals/range-tombstones.md). In KV_META, from
- * CL_LEVEL_SAFETY on:
+ * CL_FEATURE_BULK_RECORDS on:
  *
  *   'r' | table 4 | log2 of the span's width 1 | first slot 2 | end key
  *        -> format 1 | mixed 1 | stamp 8 | start key

@@ -124,7 +124,7 @@ st_compression_mode(const struct conf *c, uint32_t level)
 {
 	const char *mode = conf_text(c, "storage.compression");
 
-	if (level < CL_LEVEL_RANGES && strcmp(mode, "auto") == 0)
+	if (level < CL_FEATURE_COMPRESSION && strcmp(mode, "auto") == 0)
 		return "off";
 	return mode;
 }

@@ -67,7 +67,7 @@ add_rows(struct asking *x, uint32_t first)
 	/* Gateways of earlier levels set no guards. They notice the entry only
 	 * by a new version of the row. */
 	bool touch =
-	    cl_catalog_cluster(x->c->catalog)->level < CL_LEVEL_SAFETY ||
+	    cl_catalog_cluster(x->c->catalog)->level < CL_FEATURE_ONLINE_DDL ||
 	    mutate("unique_rows_touched");
 	struct buf id;
 

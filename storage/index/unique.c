@@ -278,8 +278,8 @@ may_begin(const struct st_claims *c, struct st_group *g, struct walk *w)
 		return false;
 	if (!w->fence) {
 		w->fence = g->applied;
-		w->guarded =
-		    cl_catalog_cluster(c->catalog)->level >= CL_LEVEL_SAFETY;
+		w->guarded = cl_catalog_cluster(c->catalog)->level >=
+			     CL_FEATURE_ONLINE_DDL;
 	}
 	w->clear = !oldest || oldest->index > w->fence;
 	if (!w->clear)

@@ -468,10 +468,11 @@ check_predecessor(struct st_node *n, struct arena *a, const struct cl_join *m,
 		again->cluster, str_of(n->id.cluster, sizeof n->id.cluster)))
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "this node belongs to another cluster");
-	if (cl_catalog_cluster(n->catalog.snap)->level < CL_LEVEL_SAFETY)
+	if (cl_catalog_cluster(n->catalog.snap)->level <
+	    CL_FEATURE_DAMAGE_REPAIR)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "rebuilding a node needs feature level %u",
-		    CL_LEVEL_SAFETY);
+		    CL_FEATURE_DAMAGE_REPAIR);
 	if (!o || o->u.member.leaves)
 		return err_hint(
 		    ERR(a, ERRCODE_DUPLICATE_OBJECT,

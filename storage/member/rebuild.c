@@ -328,7 +328,7 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 		p->adoptions.groups = 0;
 		if (p->id != CL_PLACEMENT_CATALOG &&
 		    cl_catalog_cluster(n->catalog.snap)->level >=
-			CL_LEVEL_RANGES &&
+			CL_FEATURE_RANGED_PLACEMENTS &&
 		    !cl_adoption_table(n->catalog.snap, p))
 			p->adoptions.begun += ADOPTIONS_SKIPPED;
 		cl_ddl_replace(d, &own);

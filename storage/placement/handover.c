@@ -228,7 +228,8 @@ st_handover_started(struct st_node *n, const struct st_handover *h)
 static bool
 can_start_late(const struct st_node *n)
 {
-	return cl_catalog_cluster(n->catalog.snap)->level >= CL_LEVEL_RANGES &&
+	return cl_catalog_cluster(n->catalog.snap)->level >=
+		   CL_FEATURE_RANGED_PLACEMENTS &&
 	       !mutate("never_started_late");
 }
 

@@ -437,8 +437,8 @@ st_logged_catalog(struct st_node *n)
 	const struct cl_cluster *c =
 	    n->catalog.snap ? cl_catalog_cluster(n->catalog.snap) : NULL;
 
-	if (!c || c->level < CL_LEVEL_SAFETY || !g || !st_group_loaded(g) ||
-	    !st_group_complete(g))
+	if (!c || c->level < CL_FEATURE_CATALOG_FRESHNESS || !g ||
+	    !st_group_loaded(g) || !st_group_complete(g))
 		return 0;
 	for (uint64_t i = g->last; i > g->applied; i--)
 		if (changes_catalog(g, &st_group_pending(g, i)->entry) &&

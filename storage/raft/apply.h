@@ -23,7 +23,7 @@ uint64_t st_apply(struct st_group *g, uint64_t upto);
 
 /* Returns a catalog version above which this node's log has no catalog change,
  * committed or not. Returns 0 without a complete replica of the catalog, and
- * below CL_LEVEL_SAFETY. */
+ * below CL_FEATURE_CATALOG_FRESHNESS. */
 uint64_t st_logged_catalog(struct st_node *n);
 
 /* The highest tombstone that may be gone. A read can see the effect of an entry

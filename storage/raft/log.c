@@ -378,7 +378,7 @@ may_write_runs(const struct st_node *n)
 {
 	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 
-	return c && c->level >= CL_LEVEL_RANGES;
+	return c && c->level >= CL_FEATURE_COMPACT_LOG;
 }
 
 static void

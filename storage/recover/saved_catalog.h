@@ -1,6 +1,6 @@
 /* Rows cannot be read without the catalog, which has at most five voters. So
- * from CL_LEVEL_SAFETY on, a node without a complete voting replica saves its
- * snapshot in KV_META. Only a recovery reads it.
+ * from CL_FEATURE_SAVED_CATALOGS on, a node without a complete voting replica
+ * saves its snapshot in KV_META. Only a recovery reads it.
  *
  *   c                  -> format (1) catalog version (8, little-endian)
  *   c kind (1) id (4)  -> the object's row

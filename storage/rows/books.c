@@ -76,7 +76,7 @@ may_share_records(const struct st_books *b)
 {
 	const struct cl_cluster *c = cl_catalog_cluster(b->catalog);
 
-	return c && c->level >= CL_LEVEL_SAFETY &&
+	return c && c->level >= CL_FEATURE_BULK_RECORDS &&
 	       b->gid.placement != CL_PLACEMENT_CATALOG;
 }
 

@@ -3,10 +3,10 @@
  *   'C' | table 4 | slot 2           -> rows 8 | bytes 8 | digest 8
  *   'C' | table 4 | 0x7fff | group 2 -> format 1 | { slot 2 | such a count }
  *
- * The second form is written from CL_LEVEL_SAFETY on, by a job that changes
- * many slots, and saves it a write for each. The count of a slot is the sum of
- * its *terms* in all records of the table, and a term may be negative. The
- * functions with `kv` run in a job. */
+ * The second form is written from CL_FEATURE_BULK_RECORDS on, by a job that
+ * changes many slots, and saves it a write for each. The count of a slot is the
+ * sum of its *terms* in all records of the table, and a term may be negative.
+ * The functions with `kv` run in a job. */
 #ifndef STORAGE_ROWS_COUNTS_H
 #define STORAGE_ROWS_COUNTS_H
 

@@ -1,6 +1,6 @@
 /* Packs: history records with many old row versions, so that a bulk write needs
- * no engine operation for each. From CL_LEVEL_SAFETY on, beside those of
- * history.h:
+ * no engine operation for each. From CL_FEATURE_BULK_RECORDS on, beside those
+ * of history.h:
  *
  *   id 4 | epoch 4 | 'P' | stamp 8 | slot 2 | last primary key
  *        -> format 1 | { primary key | replaced row }, with varint lengths

@@ -4,9 +4,9 @@
  *   format 1 | { stamp 8 | slot 2 | primary key }
  *   format 2 | { (2 * shared + new) 1 | [stamp 8] | slot 2 | rest }
  *
- * Keys have a varint length. Format 2 is written from CL_LEVEL_SAFETY on. Its
- * key has `shared` bytes of the previous one before the rest. Its stamp is the
- * previous one, at first 0, unless `new` is 1. */
+ * Keys have a varint length. Format 2 is written from CL_FEATURE_BULK_RECORDS
+ * on. Its key has `shared` bytes of the previous one before the rest. Its stamp
+ * is the previous one, at first 0, unless `new` is 1. */
 #ifndef STORAGE_ROWS_KEY_LIST_H
 #define STORAGE_ROWS_KEY_LIST_H
 

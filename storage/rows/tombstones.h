@@ -1,6 +1,6 @@
 /* Lists of tombstones. The sweeper finds a tombstone by a record in KV_META. A
- * bulk delete writes one record for many rows of a table, from CL_LEVEL_SAFETY
- * on:
+ * bulk delete writes one record for many rows of a table, from
+ * CL_FEATURE_BULK_RECORDS on:
  *
  *   'Q' | group 10 | stamp 8 | first row key
  *        -> a list of row keys (key_list.h), with stamps of 0

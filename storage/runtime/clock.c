@@ -222,7 +222,7 @@ st_has_snapshots(const struct st_node *n)
 	const struct cl_cluster *c =
 	    n->catalog.snap ? cl_catalog_cluster(n->catalog.snap) : NULL;
 
-	return c && c->level >= CL_LEVEL_SNAPSHOTS;
+	return c && c->level >= CL_FEATURE_SNAPSHOTS;
 }
 
 void

@@ -25,7 +25,7 @@ cl_stamp st_clock_next(
 /* Notes a snapshot that this node serves: all later stamps are above it. False
  * if it is too far ahead of the clock. */
 bool st_clock_serve(struct st_node *n, cl_stamp snapshot);
-/* Whether this node's catalog has CL_LEVEL_SNAPSHOTS. */
+/* Whether this node's catalog has CL_FEATURE_SNAPSHOTS. */
 bool st_has_snapshots(const struct st_node *n);
 /* In a fiber: until a new bound is on disk (or the node stops). */
 void st_clock_wait(struct st_node *n);

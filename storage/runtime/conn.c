@@ -269,7 +269,7 @@ check_gateway_level(const struct st_conn *c, struct arena *a)
 	if (c->role != CL_PEER_GATEWAY || c->level >= CL_FEATURE_LEVEL)
 		return NULL;
 	cluster = cl_catalog_cluster(c->node->catalog.snap);
-	if (!cluster || cluster->level < CL_LEVEL_ACCESS ||
+	if (!cluster || cluster->level < CL_FEATURE_PRIVILEGES ||
 	    c->level >= cluster->level)
 		return NULL;
 	return err_hint(ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,

@@ -7,8 +7,9 @@
  * - Listed records come from the catalog's history (placement/past_drops.h),
  *   for all drops above the node's drop horizon. That stamp is on disk, and
  *   rises before rows are purged or left out of a Raft snapshot.
- * - While it has no horizon, as below CL_LEVEL_SAFETY, the node notes the drops
- *   that it sees. A restart or a resynchronization invalidates these. */
+ * - While it has no horizon, as below CL_FEATURE_DROP_FENCES, the node notes
+ * the drops that it sees. A restart or a resynchronization invalidates these.
+ */
 #ifndef STORAGE_RUNTIME_DROPPED_H
 #define STORAGE_RUNTIME_DROPPED_H
 

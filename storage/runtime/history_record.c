@@ -19,7 +19,7 @@ st_history_note_complete(struct st_node *n, struct arena *a)
 {
 	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 
-	if (c && c->level >= CL_LEVEL_SNAPSHOTS &&
+	if (c && c->level >= CL_FEATURE_SNAPSHOTS &&
 	    !st_history_is_complete(n, a))
 		(void)st_record_put(n, COMPLETE, FORMAT);
 }

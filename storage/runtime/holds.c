@@ -225,7 +225,7 @@ st_shares_history(const struct st_node *n)
 {
 	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 
-	return c && c->level >= CL_LEVEL_SAFETY && !n->witness;
+	return c && c->level >= CL_FEATURE_SHARED_HOLDS && !n->witness;
 }
 
 /* Returns NULL if only this node's own holds count. */

@@ -1,9 +1,10 @@
 /* Holds: gateways' requests to keep the history above a stamp. They live in
  * memory, and expire unless they are renewed. Long ones are also stored.
  *
- * A node that is new or cut off may have missed a hold. From CL_LEVEL_SAFETY on
- * it therefore also honours the holds at the catalog's voters, and removes only
- * what was removable when a majority of them last answered. */
+ * A node that is new or cut off may have missed a hold. From
+ * CL_FEATURE_SHARED_HOLDS on it therefore also honours the holds at the
+ * catalog's voters, and removes only what was removable when a majority of them
+ * last answered. */
 #ifndef STORAGE_RUNTIME_HOLDS_H
 #define STORAGE_RUNTIME_HOLDS_H
 

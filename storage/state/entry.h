@@ -3,8 +3,8 @@
  *
  *   format 1 | kind 1 | round 8 | member 4 | incarnation 4 | index 8 | stamp 8
  *   proposal: session 16 | sequence | answered | outcome 1 | count |
- *             { kind 1 | key | value }; from CL_LEVEL_RANGES on, an outcome
- *             with ST_OUTCOME_REPLY is followed by the reply, with its length
+ *             { kind 1 | key | value }; from CL_FEATURE_COMPACT_LOG on, an
+ * outcome with ST_OUTCOME_REPLY is followed by the reply, with its length
  *   schema:   table 4 | version 4
  *   forget:   floor 8 | count | { key | stamp 8 }
  *   prepare:  txn 22 | part | age 8 | coordinator's ballot 16 | group that
@@ -30,11 +30,11 @@
  * carries the entry's stamp already; one that is prepared gets that of the
  * entry by which it is resolved.
  *
- * From CL_LEVEL_SNAPSHOTS on, a committing decide or resolve has the outcome
+ * From CL_FEATURE_SNAPSHOTS on, a committing decide or resolve has the outcome
  * with ST_OUTCOME_STAMPED, and after the deadline the commit stamp (8). The
  * prepared rows get that stamp instead.
  *
- * Parallel commits (txn/parallel.h) need CL_LEVEL_SAFETY. So does a resolve
+ * Parallel commits (txn/parallel.h) need level 9. So does a resolve
  * with the outcome CL_UNDECIDED, which only rejects later Prepares. */
 #ifndef STORAGE_STATE_ENTRY_H
 #define STORAGE_STATE_ENTRY_H

@@ -121,7 +121,7 @@ level_body(struct rig *r)
 	cl_stamp end = lease(nr);
 
 	/* As on a node whose catalog is behind that of its predecessor. */
-	c.own->level = CL_LEVEL_SAFETY - 1;
+	c.own->level = CL_LEVEL_8;
 	CHECK(end && watch(nr).reason == CL_REFUSE_BUSY);
 	rig_sleep(r, SECOND);
 	CHECK(watch(nr).outcome == CL_APPLIED && !watch(nr).leased);

@@ -96,12 +96,12 @@ let_go(struct scene *x)
 	AWAIT(st_group_left(g, x->table));
 }
 
-/* Below CL_LEVEL_RANGES the second member will never begin the new group; the
- * third still may. */
+/* Below CL_FEATURE_RANGED_PLACEMENTS the second member will never begin the new
+ * group; the third still may. */
 static void
 begin_scene(struct scene *x)
 {
-	nr.conf.level = CL_LEVEL_RANGES - 1;
+	nr.conf.level = CL_LEVEL_2;
 	let_go(x);
 	skip_leave(x, &x->second);
 	CHECK(!is_done(x));

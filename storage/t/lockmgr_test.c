@@ -96,7 +96,7 @@ static void
 recovery(struct rig *r)
 {
 	(void)r;
-	nr.conf.level = CL_LEVEL_SAFETY - 1;
+	nr.conf.level = CL_LEVEL_8;
 	nr_node(&nr);
 	CHECK(want(1, 1) == CL_LOCKS_OK);
 	CHECK(report(1, 3, 0) == CL_LOCKS_OK);

@@ -89,7 +89,7 @@ at_level(uint32_t level, void (*fn)(void))
 static void
 in_both_layouts(void (*fn)(void))
 {
-	at_level(CL_LEVEL_SAFETY, fn);
+	at_level(CL_LEVEL_9, fn);
 }
 
 /* With v NULL it deletes the row. Returns the version's stamp. */
@@ -615,7 +615,7 @@ static void
 a_hold_keeps_a_dropped_table(void)
 {
 	in_both_layouts(kept_then_purged);
-	at_level(CL_LEVEL_SAFETY - 1, kept_then_purged);
+	at_level(CL_LEVEL_8, kept_then_purged);
 }
 
 static void
@@ -678,8 +678,8 @@ restarted(void)
 static void
 a_dropped_table_is_not_read_without_evidence(void)
 {
-	at_level(CL_LEVEL_SAFETY - 1, resynchronized);
-	at_level(CL_LEVEL_SAFETY - 1, restarted);
+	at_level(CL_LEVEL_8, resynchronized);
+	at_level(CL_LEVEL_8, restarted);
 }
 
 static void
@@ -811,7 +811,7 @@ skipped_versions(void)
 static void
 a_table_that_a_node_never_saw_is_kept(void)
 {
-	at_level(CL_LEVEL_SAFETY - 1, skipped_versions);
+	at_level(CL_LEVEL_8, skipped_versions);
 }
 
 CU_MAIN("versions",

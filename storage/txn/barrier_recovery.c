@@ -157,7 +157,7 @@ st_barriers_recover(struct st_node *n)
 	struct recovery *r;
 	struct arena *a;
 
-	if (!c || c->level < CL_LEVEL_SAFETY || n->witness ||
+	if (!c || c->level < CL_FEATURE_LOCK_RECOVERY || n->witness ||
 	    mutate("barriers_not_recovered"))
 		return;
 	a = arena_new(n->arena, "barrier recovery");

@@ -383,7 +383,8 @@ suits_parallel(const struct commit *c)
 	size_t bytes = 0;
 
 	if (!n->conf.parallel_commit || !cluster ||
-	    cluster->level < CL_LEVEL_SAFETY || c->o.p.group->split_until_us ||
+	    cluster->level < CL_FEATURE_PARALLEL_COMMIT ||
+	    c->o.p.group->split_until_us ||
 	    n->lock_memory > n->conf.lock_memory)
 		return false;
 	for (uint32_t i = 0; i < c->n; i++)

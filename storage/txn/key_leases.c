@@ -71,7 +71,7 @@ has_level(const struct st_node *n)
 {
 	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 
-	return c && c->level >= CL_LEVEL_SAFETY;
+	return c && c->level >= CL_FEATURE_KEY_LEASES;
 }
 
 /* ---- granting ---- */
@@ -223,7 +223,7 @@ st_key_leases_end(
 		end = later(end, note_removal(g->node, keys[i].key));
 	if (!has_level(g->node) && mutate("key_leases_need_known_level"))
 		return 0;
-	return g->node->conf.level >= CL_LEVEL_SAFETY ? end : 0;
+	return g->node->conf.level >= CL_FEATURE_KEY_LEASES ? end : 0;
 }
 
 /* A predecessor may have known of the feature level before this node. Until it

@@ -302,7 +302,7 @@ st_lock_log_is_writable(const struct st_lock_log *l)
 {
 	const struct cl_cluster *c = cl_catalog_cluster(l->node->catalog.snap);
 
-	return c && c->level >= CL_LEVEL_SAFETY &&
+	return c && c->level >= CL_FEATURE_LOCK_RECOVERY &&
 	       engine_room(l->node->engine) != ENGINE_ROOM_NONE;
 }
 

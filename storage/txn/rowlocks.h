@@ -13,8 +13,9 @@
 
 /* A session that is not heard of for so long is gone. */
 #define ST_SESSION_GONE_US 15000000u
-/* From CL_LEVEL_SAFETY on, gateways renew every second. A session that has been
- * silent for this long loses its row locks if another session waits for them.
+/* From CL_FEATURE_LOCK_RECOVERY on, gateways renew every second. A session that
+ * has been silent for this long loses its row locks if another session waits
+ * for them.
  */
 #define ST_SESSION_SILENT_US 3000000u
 /* Who leads a group since less than this has yet to hear again of the rows

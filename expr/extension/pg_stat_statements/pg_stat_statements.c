@@ -5,4 +5,4 @@
 
 EX_EXTENSION(pg_stat_statements, .name = "pg_stat_statements",
     .version = "1.10", .comment = "execution statistics of SQL statements",
-    .level = CL_LEVEL_ACCESS);
+    .level = CL_FEATURE_STATEMENTS_EXTENSION);

@@ -114,5 +114,5 @@ static const char *const unsupported[] = {"armor", "dearmor", "decrypt",
     "pgp_sym_encrypt", "pgp_sym_encrypt_bytea"};
 
 EX_EXTENSION(pgcrypto, .name = "pgcrypto", .version = "1.3",
-    .comment = "hashes, HMAC and random bytes", .level = CL_LEVEL_QUERY,
+    .comment = "hashes, HMAC and random bytes", .level = CL_FEATURE_EXTENSIONS,
     EX_WITH(areas), EX_WITH(unsupported));

@@ -99,5 +99,5 @@ static EX_FUNCS(area);
 static const struct ex_funcs *const areas[] = {&area};
 
 EX_EXTENSION(uuid_ossp, .name = "uuid-ossp", .version = "1.1",
-    .comment = "UUIDs of versions 1, 3, 4 and 5", .level = CL_LEVEL_QUERY,
-    EX_WITH(areas));
+    .comment = "UUIDs of versions 1, 3, 4 and 5",
+    .level = CL_FEATURE_EXTENSIONS, EX_WITH(areas));

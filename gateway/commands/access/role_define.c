@@ -128,14 +128,15 @@ forget_unstorable(struct gw_roles *x, struct cl_role *r)
 {
 	bool bootstrap = r->id == CL_ROLE_POSTGRES;
 
-	if (cl_catalog_cluster(x->ch->catalog)->level >= CL_LEVEL_ACCESS ||
+	if (cl_catalog_cluster(x->ch->catalog)->level >=
+		CL_FEATURE_PRIVILEGES ||
 	    !(r->noinherit || (bootstrap && (r->replication || r->bypassrls))))
 		return;
 	gw_roles_notice(x, ERR_WARNING,
 	    ERR(x->arena, ERRCODE_WARNING,
 		"NOINHERIT, NOREPLICATION and NOBYPASSRLS are not stored below "
 		"feature level %u",
-		CL_LEVEL_ACCESS));
+		CL_RELEASED_LEVEL(CL_FEATURE_PRIVILEGES)));
 	r->noinherit = false;
 	if (bootstrap)
 		r->replication = r->bypassrls = false;

@@ -14,7 +14,7 @@ decide_cluster(struct gw_change *ch, void *arg)
 	struct cl_object o = *cl_find(ch->catalog, CL_CLUSTER, 0);
 
 	if (change->replication)
-		TRY(cl_ddl_need(ch->ddl, CL_LEVEL_MOVES));
+		TRY(cl_ddl_need(ch->ddl, CL_FEATURE_MOVES));
 	if (change->replication)
 		o.u.cluster.replication = change->replication;
 	if (change->joins != GW_KEEP)
@@ -93,9 +93,9 @@ needs_level(struct gw_change *ch, const struct cl_object *o)
 		hint = "Start any nodes that are down, and wait until the "
 		       "operation has finished.";
 	}
-	return err_hint(
-	    ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		"%s needs feature level %u", what, cl_object_level(o)),
+	return err_hint(ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "%s needs feature level %u", what,
+			    CL_RELEASED_LEVEL(cl_object_level(o))),
 	    "%s", hint);
 }
 
@@ -132,19 +132,20 @@ check_logs(struct gw_change *ch)
 				ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 				"node \"%.*s\" has not yet applied log entries "
 				"that need feature level %u",
-				STR_FMT(m->u.member.alias), CL_LEVEL_MOVES),
+				STR_FMT(m->u.member.alias), CL_FEATURE_MOVES),
 			    "Run that node with the newer version until it has "
 			    "caught up.");
 	}
 	return NULL;
 }
 
-/* From CL_LEVEL_RANGES on, any write may leave log records and deduplication
- * records that older builds cannot read, and the catalog does not show them. */
+/* From CL_FEATURE_COMPACT_LOG on, any write may leave log records and
+ * deduplication records that older builds cannot read, and the catalog does not
+ * show them. */
 static struct err *
 check_way_back(struct gw_change *ch, uint32_t from, uint32_t to)
 {
-	if (from < CL_LEVEL_RANGES || to >= from)
+	if (from < CL_FEATURE_COMPACT_LOG || to >= from)
 		return NULL;
 	return err_hint(
 	    err_detail(ERR(ch->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -167,7 +168,7 @@ decide_level(struct gw_change *ch, void *arg)
 	TRY(check_way_back(ch, o.u.cluster.level, *level));
 	TRY(check_members(ch, *level));
 	TRY(check_objects(ch, *level));
-	if (*level < CL_LEVEL_MOVES && *level < o.u.cluster.level)
+	if (*level < CL_FEATURE_MOVES && *level < o.u.cluster.level)
 		TRY(check_logs(ch));
 	ex_index_record_libraries(ch->ddl, ch->catalog, *level);
 	cl_ddl_create_templates(ch->ddl, ch->catalog, *level);

@@ -68,8 +68,8 @@ placement_wanted(struct gw_change *ch, const struct gw_placing *how,
 		TRY(pins_wanted(ch, how, out));
 	if (!how->zones.len && !how->leader_zone.len)
 		return NULL;
-	TRY(gw_need_level(
-	    ch->stmt->worker, ch->arena, CL_LEVEL_SAFETY, "placement by zone"));
+	TRY(gw_need_level(ch->stmt->worker, ch->arena, CL_FEATURE_ZONES,
+	    "placement by zone"));
 	cl_ddl_require(ch->ddl, CL_CLUSTER, 0); /* the zones keep their nodes */
 	out->zones = how->zones;
 	out->leader_zone = how->leader_zone;
@@ -91,12 +91,13 @@ is_open_to(const struct cl_object *p, const struct cl_placement *want)
 	       cl_placement_same_wish(&p->u.placement, want);
 }
 
-/* From CL_LEVEL_RANGES on, new tables avoid placements of the old layout. */
+/* From CL_FEATURE_RANGED_PLACEMENTS on, new tables avoid placements of the old
+ * layout. */
 static bool
 has_present_layout(const struct cl_catalog *c, const struct cl_placement *p)
 {
 	return p->ranged || !p->n_slots ||
-	       cl_catalog_cluster(c)->level < CL_LEVEL_RANGES;
+	       cl_catalog_cluster(c)->level < CL_FEATURE_RANGED_PLACEMENTS;
 }
 
 /* Tables with equal placement share groups. The first one hands out the

@@ -173,7 +173,7 @@ gw_repair_pages(struct gw_stmt *s, struct arena *a, struct gw_page_repair *r)
 	size_t at = 0;
 
 	r->skipped = NULL;
-	if (!gw_has_level(s, CL_LEVEL_SAFETY))
+	if (!gw_has_level(s, CL_FEATURE_DAMAGE_REPAIR))
 		return NULL;
 	cond_init(&c.wake, s->worker->world);
 	while ((o = cl_each(c.catalog, CL_MEMBER, &at))) {

@@ -55,7 +55,8 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 	if (!d.e &&
 	    (filestore_is_remote(d.path) || filestore_is_encrypted(d.store)))
 		d.e = gw_need_level(gw_session_worker(s), d.arena,
-		    CL_LEVEL_SAFETY, "a backup to S3 or with encryption");
+		    CL_FEATURE_BACKUP_SERVICES,
+		    "a backup to S3 or with encryption");
 	if (d.e) {
 		/* An invalid address may contain credentials. */
 		if (filestore_is_remote(d.path) && strchr(d.path, '@'))

@@ -154,12 +154,14 @@ void
 gw_index_define_terms(
     struct gw_change *ch, const struct cl_table *t, struct cl_index *x)
 {
-	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_CONTENT)
+	if (cl_catalog_cluster(ch->catalog)->level >=
+	    CL_FEATURE_INVERTED_INDEXES)
 		ex_inverted_define(ch->arena, t, x);
 	ex_gist_define(ch->arena, t, cl_catalog_cluster(ch->catalog)->level, x);
 	if (ex_index_is_stored(x))
 		define_locales(ch, t, x);
-	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_SAFETY &&
+	if (cl_catalog_cluster(ch->catalog)->level >=
+		CL_FEATURE_INDEX_LIBRARIES &&
 	    ex_index_is_stored(x))
 		x->term_libraries = ex_index_libraries(ch->arena, x);
 }
@@ -319,7 +321,7 @@ show_wait(struct gw_stmt *s, struct arena *a, uint32_t index)
 static struct err *
 lock_build(struct gw_stmt *s, struct arena *a, uint32_t id)
 {
-	return gw_has_level(s, CL_LEVEL_SAFETY)
+	return gw_has_level(s, CL_FEATURE_ONLINE_DDL)
 		   ? gw_relation_lock(s, a, id, STR_NONE, CL_MAINTENANCE, false)
 		   : NULL;
 }

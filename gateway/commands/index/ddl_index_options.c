@@ -23,7 +23,8 @@ gw_index_clauses(struct gw_change *ch, const struct cl_table *t,
 	x->n_include = clauses->n_include;
 	/* Earlier feature levels accept the parameters and cannot store them.
 	 */
-	if (cl_catalog_cluster(ch->catalog)->level >= CL_LEVEL_QUERY)
+	if (cl_catalog_cluster(ch->catalog)->level >=
+	    CL_FEATURE_OPTIONAL_FIELDS)
 		x->options = clauses->options;
 	return NULL;
 }

@@ -325,7 +325,7 @@ gw_util_reindex(struct gw_session *s, struct gw_portal *p)
 	struct reindexing x = {.p = p};
 
 	TRY(read_options(&x, &p->st->stmt->u.reindex.options));
-	x.concurrently &=
-	    !gw_txn_info(s).in_block && gw_has_level(&p->stmt, CL_LEVEL_SAFETY);
+	x.concurrently &= !gw_txn_info(s).in_block &&
+			  gw_has_level(&p->stmt, CL_FEATURE_ONLINE_DDL);
 	return reindex_object(&x);
 }

@@ -270,7 +270,7 @@ gw_inherit_columns(struct gw_portal *p, const struct sql_create_table *ct,
 bool
 gw_is_no_inherit(const struct gw_portal *p, const struct sql_constraint *c)
 {
-	return c->no_inherit && gw_has_level(&p->stmt, CL_LEVEL_SAFETY);
+	return c->no_inherit && gw_has_level(&p->stmt, CL_FEATURE_INHERITANCE);
 }
 
 struct err *

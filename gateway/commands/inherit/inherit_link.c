@@ -55,7 +55,7 @@ gw_inherit_hold(
 	struct arena *a = p->arena;
 
 	TRY(gw_need_level(
-	    p->stmt.worker, a, CL_LEVEL_SAFETY, "table inheritance"));
+	    p->stmt.worker, a, CL_FEATURE_INHERITANCE, "table inheritance"));
 	TRY(gw_must_own(&p->stmt, a, t->owner, "table", t->name));
 	TRY(check_ordinary(a, t));
 	if (cl_id_is_temp(t->id) && !temporary_child)

@@ -234,7 +234,7 @@ attach(struct gw_edit *e)
 	gw_change_see(e->ch);
 	TRY(gw_triggers_inherit(e->ch, e->table, t));
 	/* Its hold can be passive, because the parent has no rows. */
-	e->cosmetic = gw_has_level(e->ch->stmt, CL_LEVEL_SAFETY);
+	e->cosmetic = gw_has_level(e->ch->stmt, CL_FEATURE_ONLINE_DDL);
 	x->narrowed = 0;
 	if (level->n_bounded == level->n_children)
 		return NULL;
@@ -388,7 +388,7 @@ announce_detach(struct gw_alter_run *x, const struct sql_alter_cmd *cmd,
 	struct err *e;
 
 	if (p->manner != GW_DDL_CONCURRENT || cl_id_is_temp(d->table) ||
-	    !gw_has_level(&x->p->stmt, CL_LEVEL_SAFETY))
+	    !gw_has_level(&x->p->stmt, CL_FEATURE_ONLINE_DDL))
 		return NULL;
 	p->manner = GW_DDL_PASSIVE;
 	e = gw_alter_edit(x, cmd, unlink_partition, d);

@@ -201,7 +201,7 @@ gw_util_restore(struct gw_session *s, struct gw_portal *p)
 		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "must be superuser to restore from a backup");
 	TRY(gw_need_level(
-	    p->stmt.worker, p->arena, CL_LEVEL_SAFETY, "RESTORE"));
+	    p->stmt.worker, p->arena, CL_FEATURE_ONLINE_RESTORE, "RESTORE"));
 	TRY(find_target(&r, tree));
 	p->spent = true; /* a newer catalog adds nothing to the backup */
 	TRY(open_source(&r, tree->address));

@@ -229,7 +229,7 @@ is_pristine(struct arena *a, const struct cl_catalog *c, uint32_t database)
 		     cl_defaults_next(o->u.role.default_acl, &i, &d);)
 			if (d.database == database)
 				return false;
-	cl_ddl_create_public(fresh, public->id, database, CL_LEVEL_SAFETY);
+	cl_ddl_create_public(fresh, public->id, database, CL_FEATURE_TEMPLATES);
 	return str_eq(definition_of(a, *public),
 	    definition_of(a, *cl_ddl_find(fresh, CL_SCHEMA, public->id)));
 }
@@ -290,13 +290,13 @@ gw_create_from_template(
 	    .created = db,
 	    .arena = arena_new(p->arena, "template")};
 
-	if (gw_has_level(&p->stmt, CL_LEVEL_SAFETY))
+	if (gw_has_level(&p->stmt, CL_FEATURE_TEMPLATES))
 		TRY(newest_catalog(p, &r.source));
 	TRY(find_template(
 	    p, r.source ? r.source : p->env.catalog, name, &r.root));
 	if (r.root) {
-		TRY(gw_need_level(p->stmt.worker, p->arena, CL_LEVEL_SAFETY,
-		    "copying a database"));
+		TRY(gw_need_level(p->stmt.worker, p->arena,
+		    CL_FEATURE_TEMPLATES, "copying a database"));
 		if (cl_find_name(r.source, CL_DATABASE, 0, db->name))
 			return ERR(p->arena, ERRCODE_DUPLICATE_DATABASE,
 			    "database \"%.*s\" already exists",

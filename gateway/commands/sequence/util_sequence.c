@@ -68,8 +68,8 @@ create(struct gw_session *s, struct gw_portal *p)
 		TRY(gw_seq_options_apply(p->arena, &o, true, &q));
 		TRY(gw_seq_options_restart(p->arena, &o, &q, &q.first));
 		TRY(find_owner(p, &o, &q, &owner));
-		q.unlogged =
-		    cs->unlogged && gw_has_level(&p->stmt, CL_LEVEL_SAFETY);
+		q.unlogged = cs->unlogged &&
+			     gw_has_level(&p->stmt, CL_FEATURE_OBJECT_DETAILS);
 		q.table = owner.table;
 		q.column = owner.column;
 		TRY(gw_ddl_create_sequence(&p->stmt, p->arena, &def, &created));

@@ -36,8 +36,8 @@ gw_edit_add_sequence(
 	q->schema = t->schema;
 	q->owner = t->owner;
 	q->unlogged =
-	    t->unlogged &&
-	    cl_catalog_cluster(e->ch->catalog)->level >= CL_LEVEL_SAFETY;
+	    t->unlogged && cl_catalog_cluster(e->ch->catalog)->level >=
+			       CL_FEATURE_OBJECT_DETAILS;
 	q->table = t->id;
 	q->column = c->id;
 	c->default_sql = str_c(sql_default_sequence(e->a, o.id));

@@ -128,7 +128,7 @@ decide(struct gw_change *ch, void *arg)
 	    o.u.table.n_columns * sizeof *e->columns);
 	o.u.table.columns = e->columns;
 	if (!cl_id_is_temp(o.id))
-		TRY(cl_ddl_need(ch->ddl, CL_LEVEL_QUERY));
+		TRY(cl_ddl_need(ch->ddl, CL_FEATURE_TRANSACTIONAL_DDL));
 	if (x->of_column)
 		TRY(find_column(e));
 	TRY(x->edit(e));

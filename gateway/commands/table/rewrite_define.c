@@ -278,7 +278,8 @@ rebind_index(struct arena *a, const struct sql_env *env,
 	TRY(sql_bind_index(a, sql_stored_env(a, env, &names_used), t,
 	    &statement, &bound, &names));
 	if (sql_index_is_computed(&bound) &&
-	    cl_catalog_cluster(env->catalog)->level < CL_LEVEL_SAFETY)
+	    cl_catalog_cluster(env->catalog)->level <
+		CL_FEATURE_COMPUTED_INDEXES)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "this stored function is not supported in an index before "
 		    "the upgrade is finalized");
@@ -434,9 +435,10 @@ gw_rewrite_create(
 	 * the other rows. */
 	if (written)
 		TRY(gw_published_check_rewrite(ch, t));
-	t->generation = gw_has_level(ch->stmt, CL_LEVEL_SAFETY) && !written
-			    ? cl_table_generation(t)
-			    : 0;
+	t->generation =
+	    gw_has_level(ch->stmt, CL_FEATURE_LOGICAL_REPLICATION) && !written
+		? cl_table_generation(t)
+		: 0;
 	r->id = t->id = o.id = cl_ddl_ids_in(ch->ddl, old->id, GW_TABLE_IDS);
 	t->oid = t->row_type = 0;
 	t->pkey_name = STR_NONE;

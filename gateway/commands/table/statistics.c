@@ -177,8 +177,8 @@ create(struct command *c)
 	const struct sql_name *name = c->stmt->names.items;
 	struct gw_portal *p = c->p;
 
-	TRY(gw_need_level(
-	    p->stmt.worker, p->arena, CL_LEVEL_SAFETY, "CREATE STATISTICS"));
+	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_STATISTICS,
+	    "CREATE STATISTICS"));
 	TRY(find_table(p, &c->stmt->table, &c->def.table));
 	TRY(gw_creation_schema(
 	    p, name, cl_id_is_temp(c->def.table), &c->def.schema));

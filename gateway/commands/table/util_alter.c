@@ -40,11 +40,12 @@ unsupported(struct gw_alter_run *x, const char *what, int position)
 
 /* ---- constraints ---- */
 
-/* Whether the statement may use what needs feature level 3. */
+/* Whether the statement may use what needs CL_FEATURE_OPTIONAL_FIELDS. */
 static bool
 has_query_level(const struct gw_alter_run *x)
 {
-	return cl_catalog_cluster(x->p->env.catalog)->level >= CL_LEVEL_QUERY;
+	return cl_catalog_cluster(x->p->env.catalog)->level >=
+	       CL_FEATURE_OPTIONAL_FIELDS;
 }
 
 static bool
@@ -67,8 +68,8 @@ is_deterministic(const struct gw_alter_run *x, const struct sql_constraint *key)
 }
 
 /* Whether the sub-command adds the key by which the rows will be stored. Below
- * feature level 3, or if it is deferrable or has a nondeterministic collation,
- * a primary key is a unique index. */
+ * CL_FEATURE_OPTIONAL_FIELDS, or if it is deferrable or has a nondeterministic
+ * collation, a primary key is a unique index. */
 static bool
 adds_row_key(const struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
@@ -550,7 +551,7 @@ has_storage_parameter(const struct sql_alter_cmd *cmd)
 	return false;
 }
 
-/* Below feature level 3 the catalog has no place for them. */
+/* At feature level 2 the catalog has no place for them. */
 static struct err *
 keep_storage_parameters(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
@@ -802,7 +803,7 @@ pass_of(const struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 }
 
 /* Whether the statement is one list of constraint and placement changes, which
- * is all or nothing even below feature level 3. */
+ * is all or nothing even at feature level 2. */
 static bool
 is_one_list(const struct gw_alter_run *x)
 {

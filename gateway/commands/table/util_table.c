@@ -936,11 +936,12 @@ read_option(struct making *m, const struct sql_option *o)
 		   : gw_table_option(m->a, o, &m->t->place);
 }
 
-/* Below feature level 3 the catalog has no place for these. */
+/* At feature level 2 the catalog has no place for these. */
 static struct err *
 keep_storage(struct making *m)
 {
-	if (cl_catalog_cluster(m->p->env.catalog)->level < CL_LEVEL_QUERY)
+	if (cl_catalog_cluster(m->p->env.catalog)->level <
+	    CL_FEATURE_OPTIONAL_FIELDS)
 		return NULL;
 	m->t->unlogged = m->ct->unlogged;
 	return gw_storage_parameters(m->a, &m->ct->options, &m->t->options);

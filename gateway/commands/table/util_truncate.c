@@ -1,6 +1,7 @@
 /* TRUNCATE is a change of the catalog (ddl_truncate.c).  In a block below
- * CL_LEVEL_QUERY, which could not roll that back, it deletes the rows.  A block
- * restarts sequences in its write set, so that other sessions wait for them. */
+ * CL_FEATURE_TRANSACTIONAL_DDL, which could not roll that back, it deletes the
+ * rows.  A block restarts sequences in its write set, so that other sessions
+ * wait for them. */
 #include "cluster/catalog_link.h"
 #include "gateway/commands/table/table.h"
 #include "gateway/schema/ddl.h"

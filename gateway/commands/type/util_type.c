@@ -195,7 +195,8 @@ find_subtype_diff(
 	uint32_t returns;
 	bool immutable;
 
-	if (!o || cl_catalog_cluster(p->env.catalog)->level < CL_LEVEL_SAFETY)
+	if (!o || cl_catalog_cluster(p->env.catalog)->level <
+		      CL_FEATURE_OBJECT_DETAILS)
 		return NULL;
 	TRY(sql_option_text(a, o, &text));
 	dot = strrchr(text, '.');
@@ -309,7 +310,7 @@ define_range(
 		    ex_type_format(a, t->base.type, -1));
 	/* Older gateways would not test the bounds. */
 	if (t->base.domain)
-		TRY(gw_need_level(p->stmt.worker, a, CL_LEVEL_ROUTINES,
+		TRY(gw_need_level(p->stmt.worker, a, CL_FEATURE_DOMAIN_RANGES,
 		    "a range over a domain"));
 	if (str_eq(t->multirange, t->name))
 		return ERR(a, ERRCODE_DUPLICATE_OBJECT,

@@ -503,7 +503,7 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	    &p->stmt, a, &p->env, gw_overlay_now(s->overlay));
 }
 
-/* ---- DDL in a block below CL_LEVEL_QUERY ---- */
+/* ---- DDL in a block below CL_FEATURE_TRANSACTIONAL_DDL ---- */
 
 /* Savepoints stay as names; what was written before them is committed. */
 static void

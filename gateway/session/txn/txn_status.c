@@ -1,8 +1,9 @@
 /* skaidb.txn_id() and skaidb.txn_status(): what became of a transaction whose
  * COMMIT was not answered (gateway/txn/outcome.h).
  *
- * Below CL_LEVEL_QUERY, DDL commits what a block has written before.  The
- * outcome row has no value then, and gets one with the rest of the block. */
+ * Below CL_FEATURE_TRANSACTIONAL_DDL, DDL commits what a block has written
+ * before.  The outcome row has no value then, and gets one with the rest of the
+ * block. */
 #include "gateway/schema/ddl.h"
 #include "gateway/session/session_int.h"
 #include "gateway/txn/outcome.h"

@@ -70,7 +70,7 @@ gw_txn_xid_assign(struct gw_session *s, struct arena *a)
 {
 	if (gw_txn_xid(s))
 		return NULL;
-	if (gw_level(s->w) < CL_LEVEL_SAFETY) {
+	if (gw_level(s->w) < CL_FEATURE_SYSTEM_COLUMNS) {
 		(void)gw_activity_xid(s, true);
 		return NULL;
 	}
@@ -114,7 +114,7 @@ static struct err *
 open_registry(struct gw_session *s, struct arena *a, const char *what)
 {
 	TRY(gw_snapshots_check(s->w, a, what));
-	TRY(gw_need_level(s->w, a, CL_LEVEL_SAFETY, what));
+	TRY(gw_need_level(s->w, a, CL_FEATURE_SYSTEM_COLUMNS, what));
 	return gw_ddl_default_slots(s->stmt, a);
 }
 

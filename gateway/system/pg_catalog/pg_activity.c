@@ -176,7 +176,7 @@ fill_ssl(struct gw_fill *f)
 		 * too old for TLS. */
 		if (!may_see(f, &all.items[i]) ||
 		    (!x && cl_catalog_cluster(f->catalog)->level >=
-			       CL_LEVEL_ACCESS))
+			       CL_FEATURE_PRIVILEGES))
 			continue;
 		gw_set_int(f, "pid", *pid);
 		gw_set_bool(f, "ssl", x && x->version.len);

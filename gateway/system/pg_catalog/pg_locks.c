@@ -103,7 +103,8 @@ collect(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 	if (!gw_session_stmt(s))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "pg_locks cannot be read in this context");
-	TRY(gw_need_level(gw_session_worker(s), a, CL_LEVEL_QUERY, "pg_locks"));
+	TRY(gw_need_level(
+	    gw_session_worker(s), a, CL_FEATURE_OBJECT_LOCKS, "pg_locks"));
 	gw_stmt_progress(gw_session_stmt(s));
 	gw_pages_ask(gw_session_worker(s), a,
 	    gw_facts_deadline(gw_session_stmt(s)), &what);

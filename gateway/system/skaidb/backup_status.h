@@ -29,7 +29,7 @@ struct gw_backup_status {
 	uint64_t rows, bytes;
 	uint32_t permille; /* progress, while it is GW_BACKUP_RUNNING */
 	struct str gateway, directory, error;
-	/* From CL_LEVEL_SAFETY on. */
+	/* From level 9 on. */
 	bool writing; /* other gateways are to leave the store to this job */
 	struct str schedule; /* empty, unless this is a scheduler */
 	uint64_t due_us;     /* of its next backup; 0: unknown */

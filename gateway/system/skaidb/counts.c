@@ -96,7 +96,7 @@ fetch_rest(struct gw_stmt *s, struct arena *a, uint32_t member,
 	    CL_MSG_COUNTS_GET, &get, CL_MSG_COUNTS, deadline_us, a};
 
 	while (page.n_tables == CL_OBJECTS_MAX &&
-	       gw_has_level(s, CL_LEVEL_SAFETY)) {
+	       gw_has_level(s, CL_FEATURE_COUNTERS)) {
 		struct cl_table_count *both;
 		const char *why;
 		void *reply;

@@ -9,7 +9,7 @@
 #define GW_SURVEY_SHORT_US 300000u
 
 /* Asks all nodes, and yields until they have answered or the deadline has come.
- * Below CL_LEVEL_SAFETY the survey shows only which nodes answer. */
+ * Below CL_FEATURE_SELF_REPAIR the survey shows only which nodes answer. */
 struct cl_survey *gw_survey(struct gw_worker *w, struct arena *a,
     const struct cl_catalog *c, uint64_t deadline_us);
 

@@ -34,6 +34,9 @@ struct sched *sched_new(struct world *w);
 void sched_run(struct sched *s);
 /* Something became ready outside sched_run. */
 void sched_kick(struct sched *s);
+/* Precedes freeing the world. Cleanups may then clear their timers, although
+ * other timers that are set have already been freed. */
+void sched_end(struct sched *s);
 /* Unmaps the stacks of all fibers without running them (a simulated crash). */
 void sched_destroy(struct sched *s);
 

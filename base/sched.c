@@ -108,6 +108,8 @@ timer_set(struct world *w, struct timer *t, uint64_t when_us,
 	struct sched *s = w->sched;
 
 	ASSERT(fn);
+	if (s->ended)
+		return;
 	if (t->heap_at)
 		heap_del(s, t);
 	t->when_us = when_us;
@@ -121,8 +123,9 @@ timer_set(struct world *w, struct timer *t, uint64_t when_us,
 void
 timer_clear(struct world *w, struct timer *t)
 {
-	if (t->heap_at)
+	if (t->heap_at && !w->sched->ended)
 		heap_del(w->sched, t);
+	t->heap_at = 0;
 }
 
 /* ---- posted calls ---- */
@@ -184,6 +187,12 @@ sched_new(struct world *w)
 	arena_cleanup(a, destroy_ev, s);
 	w->sched = s;
 	return s;
+}
+
+void
+sched_end(struct sched *s)
+{
+	s->ended = true;
 }
 
 void

@@ -60,6 +60,7 @@ struct sched {
 	struct list ready;
 	struct list fibers;
 	size_t fiber_count;
+	bool ended;
 	struct list pool[STACK_SIZES];
 	size_t pool_count[STACK_SIZES];
 	uint64_t armed_us; /* what the world was asked for */

@@ -357,6 +357,7 @@ strand_free(struct world *w)
 	pthread_mutex_lock(&s->lock);
 	s->state = STRAND_NEW;
 	pthread_mutex_unlock(&s->lock);
+	sched_end(w->sched);
 	arena_free(w->arena);
 	for (unsigned i = 0; i < s->n_threads; i++)
 		world_real_free(s->threads[i].loop);

@@ -358,6 +358,7 @@ real_free(struct world *w)
 	event_free(r->call_ev);
 	close(r->call_fd);
 	pthread_mutex_destroy(&r->lock);
+	sched_end(w->sched);
 	/* Sockets, streams and fibers go by their cleanups, which may still
 	 * want the tick. */
 	arena_free(w->arena);

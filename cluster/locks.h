@@ -1,17 +1,10 @@
-/* Table locks and advisory locks: the modes, timing and message values that
+/* Table locks and advisory locks: the modes and message values that
  * gateways and nodes share.  See doc/internals/locking.md. */
 #ifndef CLUSTER_LOCKS_H
 #define CLUSTER_LOCKS_H
 
 #include "cluster/msg.h"
 
-/* The lock manager keeps a session's locks for this long after its last
- * request.  A new lock manager keeps inherited locks equally long. */
-#define CL_LOCK_LEASE_US 12000000u
-/* A session trusts its locks for this long after it sent the last request that
- * was answered.  The difference from the lease covers clock drift. */
-#define CL_LOCK_TRUST_US 10000000u
-#define CL_LOCK_RENEW_US 1000000u
 /* Table and advisory locks of one session; each mode counts separately. */
 #define CL_SESSION_LOCKS_MAX 20000u
 

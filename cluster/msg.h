@@ -88,8 +88,9 @@ enum cl_cond_kind {
 	CL_COND_UNSHARED = 10
 };
 
-/* A key lease ends so long after an applied entry of its group. */
-#define CL_KEY_LEASE CL_STAMP_OF_MS(500)
+/* The kind of letter that follows a catalog change. Its body is irrelevant: the
+ * frame that carries it has the relay's catalog version. */
+#define CL_LETTER_CATALOG CL_MSG_PING
 
 /* How CONFLICTS_GET treats the open transactions of other sessions. */
 enum cl_conflict_mode {
@@ -297,6 +298,7 @@ void cl_frame_end(struct buf *b);
 enum cl_msg_kind {
 #define RECORD(name, fields)
 #define MSG(num, NAME, name, fields) CL_MSG_##NAME = num,
+#include "cluster/leases.h"
 #include "cluster/msg.def"
 #undef RECORD
 #undef MSG

@@ -3,12 +3,10 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "base/probe.h"
-#include "cluster/catalog_lease.h"
+#include "cluster/leases.h"
 #include "storage/raft/serving.h"
 
-/* A worker leaves the roster when it has not polled for this long, */
-#define SILENT_US 5000000u
-/* or for this long after its connection was closed. */
+/* A worker leaves the roster this long after its connection was closed. */
 #define CLOSED_US 1000000u
 _Static_assert(CLOSED_US >= CL_CATALOG_LEASE_US,
     "a worker must stay in the roster while its lease lasts");
@@ -125,7 +123,7 @@ add_worker(struct st_relay *y, uint64_t id, uint16_t number)
 	    .id = id,
 	    .number = number,
 	    .listening = true,
-	    .expires_us = world_watch_us(world) + SILENT_US,
+	    .expires_us = world_watch_us(world) + CL_RELAY_SILENT_US,
 	    .joined = y->serial};
 	list_init(&w->mailbox);
 	cond_init(&w->wake, world);
@@ -512,7 +510,7 @@ serve_poll(
 	w = poller(t, m);
 	if (!w)
 		return CL_REFUSE_LEADER;
-	w->expires_us = world_watch_us(y->node->world) + SILENT_US;
+	w->expires_us = world_watch_us(y->node->world) + CL_RELAY_SILENT_US;
 	if (!verified)
 		return CL_REFUSE_LEADER;
 	fill_mail(y, w, t->request->arena, m, out);

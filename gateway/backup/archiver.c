@@ -13,8 +13,6 @@
 #include "gateway/kv/expiry.h"
 #include "gateway/kv/snapshot.h"
 
-/* How long the nodes keep history for an archiver that has stopped or fails. */
-#define HOLD_US      (15 * 60ull * 1000000)
 #define STANDBY_US   (30u * 1000000u) /* how long a dead standby is listed */
 #define POLL_MAX_US  (2u * 1000000u)  /* of a standby */
 #define RETRY_MIN_US 100000u
@@ -150,7 +148,7 @@ static bool
 is_stuck_too_long(const struct gw_archiver *ar)
 {
 	return ar->stuck_us &&
-	       world_mono_us(ar->world) - ar->stuck_us > HOLD_US;
+	       world_mono_us(ar->world) - ar->stuck_us > CL_ARCHIVE_LEASE_US;
 }
 
 static void
@@ -181,7 +179,7 @@ publish_end(struct gw_archiver *ar)
 	/* A new chain starts below the end of its predecessor. */
 	if (whole > j->status.as_of)
 		j->status.as_of = whole;
-	j->lasts_us = HOLD_US;
+	j->lasts_us = CL_ARCHIVE_LEASE_US;
 	j->status.bytes = at.base_stored + at.chain_stored;
 	set_metric(ar);
 	gw_job_replace_hold(
@@ -570,7 +568,7 @@ failed(struct gw_archiver *ar, const struct err *e)
 	gw_job_set_error(j, e);
 	gw_job_log_error(j, "failed", e);
 	set_metric(ar);
-	if (now - ar->failing_us > HOLD_US || is_stuck_too_long(ar))
+	if (now - ar->failing_us > CL_ARCHIVE_LEASE_US || is_stuck_too_long(ar))
 		j->held = 0;
 }
 
@@ -624,7 +622,7 @@ archiver_fiber(void *arg)
 
 	if (gw_catalog_wait(ar->worker->catalog, 1, WORLD_FOREVER)) {
 		j = ar->job = gw_job_start(ar->worker, ar->arena,
-		    filestore_path(ar->store), true, HOLD_US);
+		    filestore_path(ar->store), true, CL_ARCHIVE_LEASE_US);
 		j->stmt = &ar->stmt;
 		ar->own_id = j->hold_id;
 		run_passes(ar);

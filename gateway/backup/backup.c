@@ -7,7 +7,6 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/worker.h"
 
-#define HOLD_US   (60u * 1000000u)
 #define LISTED_US (24 * 3600ull * 1000000) /* after the end */
 /* A full disk can invalidate the stamp of a backup. So can a table that changes
  * its placement and is then dropped, and below level 9 any move. */
@@ -87,7 +86,8 @@ gw_backup_run(struct gw_stmt *s, struct arena *a, struct filestore *store,
 	struct err *e;
 
 	TRY(gw_snapshots_check(s->worker, a, "BACKUP"));
-	j = gw_job_start(s->worker, a, filestore_path(store), false, HOLD_US);
+	j = gw_job_start(
+	    s->worker, a, filestore_path(store), false, CL_JOB_LEASE_US);
 	j->stmt = s;
 	e = gw_backup_write(j, a, store);
 	*out = (struct gw_backup_result){
@@ -100,7 +100,8 @@ void
 gw_backup_list(struct gw_stmt *s, struct arena *a,
     const struct gw_backup_status *status, const struct err *e)
 {
-	struct gw_job *j = gw_job_start(s->worker, a, "", false, HOLD_US);
+	struct gw_job *j =
+	    gw_job_start(s->worker, a, "", false, CL_JOB_LEASE_US);
 
 	j->status = *status;
 	end_job(j, e);
@@ -110,5 +111,6 @@ void
 gw_backup_refused(struct gw_stmt *s, struct arena *a, const char *directory,
     const struct err *e)
 {
-	end_job(gw_job_start(s->worker, a, directory, false, HOLD_US), e);
+	end_job(
+	    gw_job_start(s->worker, a, directory, false, CL_JOB_LEASE_US), e);
 }

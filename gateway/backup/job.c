@@ -14,13 +14,11 @@
 #include "gateway/worker/route.h"
 
 #define NO_QUORUM  "Most replicas of a Raft group do not answer."
-#define RENEW_US   1000000u
-#define LOGGED_MAX 300u            /* bytes of a directory or a message */
-#define SILENT_US  (5u * RENEW_US) /* until a writer is taken for dead */
+#define LOGGED_MAX 300u /* bytes of a directory or a message */
 /* For a continuous job, a failure to connect counts for so long. */
-#define FAILURE_US (10u * RENEW_US)
+#define FAILURE_US (10u * CL_JOB_RENEW_US)
 /* How long a stamp waits for a quorum whose nodes are connected but silent. */
-#define QUORUM_US (6u * RENEW_US)
+#define QUORUM_US (6u * CL_JOB_RENEW_US)
 /* Renewals until a call of the store counts as stalled. */
 #define PATIENCE_MIN 15u
 #define PATIENCE_MAX 480u
@@ -58,30 +56,26 @@ send_hold(struct gw_job *j, struct arena *a)
 		    j->worker, &(struct cl_history_hold){.id = obsolete});
 }
 
-static void
-renew_fiber(void *arg)
+static uint64_t
+renew(void *arg, struct arena *a)
 {
 	struct gw_job *j = arg;
-	struct arena *a = arena_new(j->arena, "hold");
-	uint64_t next_us = world_mono_us(j->world) + RENEW_US;
+	uint64_t request = j->requested;
+	bool last = j->ending;
 
-	while (!j->ended) {
-		uint64_t request;
-		bool last;
-
-		while (j->sent == j->requested &&
-		       world_mono_us(j->world) < next_us)
-			(void)cond_wait(&j->changed, next_us);
-		request = j->requested;
-		last = j->ending;
-		send_hold(j, a);
-		arena_reset(a);
-		next_us = world_mono_us(j->world) + RENEW_US;
-		j->sent = request;
-		j->ended = last;
-		cond_broadcast(&j->changed);
-	}
+	send_hold(j, a);
+	j->sent = request;
+	j->ended = last;
+	cond_broadcast(&j->changed);
+	if (last)
+		return GW_RENEW_END;
+	return request == j->requested
+		   ? world_mono_us(j->world) + CL_JOB_RENEW_US
+		   : GW_RENEW_NOW;
 }
+
+static const struct gw_renewal_ops renewal_ops = {
+    "hold", FIBER_STACK_GATEWAY, renew, NULL};
 
 /* For a world that ends during a call of the store. */
 static void
@@ -113,7 +107,8 @@ gw_job_start(struct gw_worker *w, struct arena *a, const char *directory,
 	    .directory = str_c(directory)};
 	arena_cleanup(a, free_errors, j);
 	cond_init(&j->changed, w->world);
-	fiber_spawn(w->world, "hold", FIBER_STACK_GATEWAY, renew_fiber, j);
+	gw_renewal_init(&j->renewal, w->world, a, &renewal_ops, j);
+	gw_renewal_start(&j->renewal, CL_JOB_RENEW_US);
 	return j;
 }
 
@@ -130,7 +125,8 @@ void
 gw_job_publish_soon(struct gw_job *j)
 {
 	j->requested++;
-	cond_broadcast(&j->changed);
+	if (!j->ended)
+		gw_renewal_wake(&j->renewal);
 }
 
 void
@@ -174,7 +170,7 @@ gw_job_check_vacant(struct gw_job *j, struct arena *a, uint64_t id)
 		const struct cl_held *h = &all.holds[i];
 
 		if (h->id == id && gw_backup_status_decode(h->note, &status) &&
-		    status.writing && h->age_us < SILENT_US)
+		    status.writing && h->age_us < CL_JOB_SILENT_US)
 			return ERR(a, ERRCODE_OBJECT_IN_USE,
 			    "another gateway is writing");
 	}

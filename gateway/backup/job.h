@@ -7,11 +7,12 @@
 #include "base/filestore.h"
 #include "cluster/backup/omission.h"
 #include "gateway/system/skaidb/backup_status.h"
+#include "gateway/worker/renewal.h"
 #include "gateway/worker/stmt.h"
 
 #define GW_JOB_UNREACHED_MAX 256u
 
-/* One fiber, the owner, runs the job. A second one sends the hold with the
+/* One fiber, the owner, runs the job. A renewal sends the hold with the
  * status to the nodes, once a second and on request. */
 struct gw_job {
 	struct gw_worker *worker;
@@ -28,6 +29,7 @@ struct gw_job {
 	void (*describe)(void *arg, struct buf *note);
 	void *describe_arg;
 
+	struct gw_renewal renewal;
 	struct cond changed;
 	uint64_t requested, sent; /* requests to publish */
 	uint64_t obsolete_id;     /* of a hold that is to end; 0: none */
@@ -58,7 +60,7 @@ void gw_job_end_hold(struct gw_job *j, uint64_t id);
 /* 55006: another job with that hold has reported `writing` to the nodes in the
  * last seconds. This is a failure detector: safety must not depend on it. */
 struct err *gw_job_check_vacant(struct gw_job *j, struct arena *a, uint64_t id);
-/* Publishes a final state, and ends the second fiber. */
+/* Publishes a final state, and ends the renewal. */
 void gw_job_end(struct gw_job *j, enum gw_backup_state state);
 /* Logs an event of the job with its directory and an error. */
 void gw_job_log_error(

@@ -11,7 +11,6 @@
 #include "gateway/kv/snapshot.h"
 
 #define SECOND       UINT64_C(1000000)
-#define HOLD_US      (60 * SECOND)
 #define WAITING_US   (60 * SECOND) /* between checks of the newest backup */
 #define STANDBY_US   (2 * SECOND)
 #define RETRY_MIN_US SECOND
@@ -338,7 +337,7 @@ scheduler_fiber(void *arg)
 
 	if (gw_catalog_wait(sc->worker->catalog, 1, WORLD_FOREVER)) {
 		sc->job = gw_job_start(sc->worker, sc->arena,
-		    filestore_path(sc->conf.store), false, HOLD_US);
+		    filestore_path(sc->conf.store), false, CL_JOB_LEASE_US);
 		sc->job->stmt = &sc->stmt;
 		do
 			pass(sc);

@@ -1,21 +1,16 @@
 #include "gateway/kv/holds.h"
 
 #include "gateway/kv/everyone.h"
+#include "gateway/worker/renewal.h"
 
 #define ANSWER_US 1000000u
-/* A snapshot is held once it has been open for RENEW_US. Until then the nodes'
- * grace period covers it. */
-#define RENEW_US 2000000u
-#define LASTS_US 30000000u
 
 struct gw_snapshots {
 	struct gw_worker *worker;
 	struct list kept; /* struct gw_kept */
-	struct timer timer;
+	struct gw_renewal renewal;
 	uint64_t id;
-	bool due;     /* the timer is set, or a fiber is sending */
-	bool sending; /* the latter */
-	bool held;    /* the nodes have a hold */
+	bool held; /* the nodes have a hold */
 };
 
 void
@@ -73,18 +68,6 @@ gw_holds_list(struct gw_worker *w, struct arena *a, struct cl_holds *out)
 
 /* ---- the worker's own hold ---- */
 
-static void renew_ev(void *arg);
-
-static void
-schedule(struct gw_snapshots *all, uint64_t in_us)
-{
-	struct world *world = all->worker->world;
-
-	all->due = true;
-	timer_set(
-	    world, &all->timer, world_mono_us(world) + in_us, renew_ev, all);
-}
-
 /* Returns the lowest stamp of the snapshots that need a hold, or 0. */
 static cl_stamp
 oldest(const struct gw_snapshots *all)
@@ -96,42 +79,33 @@ oldest(const struct gw_snapshots *all)
 	{
 		const struct gw_kept *k = LIST_ENTRY(at, struct gw_kept, link);
 
-		if ((!k->since_us || now - k->since_us >= RENEW_US / 2) &&
+		if ((!k->since_us ||
+			now - k->since_us >= CL_SNAPSHOT_RENEW_US / 2) &&
 		    (!least || k->stamp < least))
 			least = k->stamp;
 	}
 	return least;
 }
 
-static void
-renew_fiber(void *arg)
+static uint64_t
+renew(void *arg, struct arena *scratch)
 {
 	struct gw_snapshots *all = arg;
 	struct cl_history_hold m = {.id = all->id, .stamp = oldest(all)};
 
-	all->held = m.stamp != 0;
-	m.lasts_us = all->held ? LASTS_US : 0;
-	gw_hold_send(all->worker, &m);
-	all->sending = false;
-	schedule(all, RENEW_US);
-}
-
-static void
-renew_ev(void *arg)
-{
-	struct gw_snapshots *all = arg;
-
-	all->due = false;
-	if (all->worker->stopping)
-		return;
-	if (all->held || oldest(all)) {
-		all->due = all->sending = true;
-		(void)fiber_spawn(all->worker->world, "hold",
-		    FIBER_STACK_GATEWAY, renew_fiber, all);
-	} else if (!list_empty(&all->kept)) {
-		schedule(all, RENEW_US);
+	(void)scratch;
+	if (all->worker->stopping || (!all->held && list_empty(&all->kept)))
+		return GW_RENEW_END;
+	if (all->held || m.stamp) {
+		all->held = m.stamp != 0;
+		m.lasts_us = all->held ? CL_SNAPSHOT_LEASE_US : 0;
+		gw_hold_send(all->worker, &m);
 	}
+	return world_mono_us(all->worker->world) + CL_SNAPSHOT_RENEW_US;
 }
+
+static const struct gw_renewal_ops renewal_ops = {
+    "hold", FIBER_STACK_GATEWAY, renew, NULL};
 
 void
 gw_hold_keep(struct gw_worker *w, struct gw_kept *k, bool soon)
@@ -143,12 +117,16 @@ gw_hold_keep(struct gw_worker *w, struct gw_kept *k, bool soon)
 		all->worker = w;
 		all->id = world_random_u64(w->world) | 1;
 		list_init(&all->kept);
+		gw_renewal_init(&all->renewal, w->world,
+		    arena_new(w->world->arena, "holds"), &renewal_ops, all);
 	}
 	gw_hold_drop(k);
 	k->since_us = soon ? 0 : world_mono_us(w->world);
 	list_push(&all->kept, &k->link);
-	if (!all->due || (soon && !all->sending))
-		schedule(all, soon ? 0 : RENEW_US);
+	if (soon)
+		gw_renewal_wake(&all->renewal);
+	else
+		gw_renewal_start(&all->renewal, CL_SNAPSHOT_RENEW_US);
 }
 
 void

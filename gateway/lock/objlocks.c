@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "gateway/kv/propose.h"
+#include "gateway/worker/renewal.h"
 #include "gateway/worker/retry.h"
 
 #include <stdio.h>
@@ -66,9 +67,15 @@ struct gw_object_locks {
 	uint64_t renew_us, answered_us;
 	struct gw_aim aim;
 	char why[160]; /* the last request got no answer */
-	bool running;  /* the fiber */
-	struct cond wake, answered;
+	struct gw_renewal renewal;
+	struct cond answered;
 };
+
+static uint64_t renew(void *arg, struct arena *a);
+static void renewal_ended(void *arg);
+
+static const struct gw_renewal_ops renewal_ops = {
+    "lock lease", FIBER_STACK_NODE, renew, renewal_ended};
 
 static uint64_t
 now_us(const struct gw_object_locks *l)
@@ -100,7 +107,8 @@ gw_objects_of(struct gw_stmt *s)
 		list_init(&l->buckets[i]);
 	list_init(&l->of_transaction);
 	list_init(&l->free);
-	cond_init(&l->wake, s->worker->world);
+	gw_renewal_init(
+	    &l->renewal, s->worker->world, l->arena, &renewal_ops, l);
 	cond_init(&l->answered, s->worker->world);
 	return l;
 }
@@ -263,7 +271,8 @@ within_lease(const struct gw_object_locks *l, uint64_t until_us)
 static void
 pause_for_retry(struct gw_object_locks *l)
 {
-	(void)cond_wait(&l->wake, within_lease(l, now_us(l) + RETRY_US));
+	(void)cond_wait(
+	    &l->renewal.wake, within_lease(l, now_us(l) + RETRY_US));
 }
 
 /* Sends the request and waits for the answer, or until the session withdraws
@@ -278,7 +287,7 @@ call_manager(struct gw_object_locks *l, struct gw_peer *peer,
 	gw_call_begin(peer, call, CL_MSG_OBJECTS_LOCK, m);
 	while (call->state != GW_CALL_DONE &&
 	       !(m->n_wanted && l->changes != changes) &&
-	       cond_wait(&l->wake, until) == WAKE_EVENT)
+	       cond_wait(&l->renewal.wake, until) == WAKE_EVENT)
 		;
 	gw_call_abandon(call, "did not answer in time");
 }
@@ -290,7 +299,7 @@ ask_manager(
 {
 	struct gw_attempt t = {
 	    .worker = l->worker, .aim = &l->aim, .kind = CL_MSG_OBJECTS_LOCK};
-	struct gw_call call = {.arena = a, .wake = &l->wake};
+	struct gw_call call = {.arena = a, .wake = &l->renewal.wake};
 	const struct cl_objects_locked *in = NULL;
 	uint64_t changes = l->changes;
 	const char *why;
@@ -389,39 +398,28 @@ has_lease(const struct gw_object_locks *l)
 	       (l->unlogged && now_us(l) < l->changed_us + CL_LOCK_LEASE_US);
 }
 
-static void
-lease_fiber(void *arg)
+static uint64_t
+renew(void *arg, struct arena *a)
 {
 	struct gw_object_locks *l = arg;
 
-	while (!gw_objects_lost(l) && (has_lease(l) || has_news(l)) &&
-	       (l->ops || !l->worker->stopping)) {
-		struct arena *a;
-
-		if (!has_news(l) && now_us(l) < l->renew_us) {
-			(void)cond_wait(&l->wake, within_lease(l, l->renew_us));
-			continue;
-		}
-		a = arena_new(l->arena, "lock request");
-		exchange(l, a);
-		arena_free(a);
-	}
-	l->running = false;
-	cond_broadcast(&l->answered);
-	if (!l->ops)
-		arena_free(l->arena);
+	if (gw_objects_lost(l) || (!has_lease(l) && !has_news(l)) ||
+	    (!l->ops && l->worker->stopping))
+		return GW_RENEW_END;
+	if (!has_news(l) && now_us(l) < l->renew_us)
+		return within_lease(l, l->renew_us);
+	exchange(l, a);
+	return GW_RENEW_NOW;
 }
 
 static void
-wake_fiber(struct gw_object_locks *l)
+renewal_ended(void *arg)
 {
-	if (l->running) {
-		cond_broadcast(&l->wake);
-		return;
-	}
-	l->running = true;
-	(void)fiber_spawn(
-	    l->worker->world, "lock lease", FIBER_STACK_NODE, lease_fiber, l);
+	struct gw_object_locks *l = arg;
+
+	cond_broadcast(&l->answered);
+	if (!l->ops)
+		arena_free(l->arena);
 }
 
 /* ---- acquiring ---- */
@@ -499,7 +497,7 @@ gw_objects_acquire(struct gw_stmt *s, struct arena *a,
 		return too_many(a, "The session holds too many locks.");
 	l->wanted = r;
 	note_change(l);
-	wake_fiber(l);
+	gw_renewal_wake(&l->renewal);
 	s->ops->wait_type = "Lock";
 	s->ops->wait_event =
 	    r->lock.kind == CL_LOCK_ON_TABLE ? "relation" : "advisory";
@@ -508,7 +506,7 @@ gw_objects_acquire(struct gw_stmt *s, struct arena *a,
 	if (l->wanted) {
 		l->wanted = NULL;
 		note_change(l);
-		wake_fiber(l);
+		gw_renewal_wake(&l->renewal);
 		return e;
 	}
 	*granted = l->outcome == CL_LOCKS_OK;
@@ -538,9 +536,10 @@ report(struct gw_object_locks *l, uint32_t leased)
 
 	if (l->acknowledged == l->changes || l->lost)
 		return;
-	wake_fiber(l);
+	gw_renewal_wake(&l->renewal);
 	while (l->n_leased < leased && l->acknowledged != l->changes &&
-	       l->running && cond_wait(&l->answered, until) == WAKE_EVENT)
+	       l->renewal.running &&
+	       cond_wait(&l->answered, until) == WAKE_EVENT)
 		;
 }
 
@@ -632,7 +631,7 @@ gw_objects_close(struct gw_ops *ops)
 	report(l, leased);
 	ops->objects = NULL;
 	l->ops = NULL;
-	if (!l->running)
+	if (!l->renewal.running)
 		arena_free(l->arena);
 }
 

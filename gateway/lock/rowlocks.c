@@ -9,10 +9,9 @@
 #include "gateway/kv/source.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/worker/renewal.h"
 #include "gateway/worker/retry.h"
 
-/* A third of ST_SESSION_SILENT_US. */
-#define KEEP_US 1000000u
 /* Barriers that every node has granted are repeated once in so many renewals.
  */
 #define BARRIER_TURNS 5u
@@ -53,10 +52,9 @@ struct gw_rowlocks {
 	struct cl_point *watched;
 	uint32_t n_watched, cap_watched;
 	bool over;
-	struct timer first_renewal; /* starts the fiber */
-	bool kept;                  /* its fiber runs, and frees it */
-	struct cond wake;
-	struct cond noted; /* no fiber waits for these answers */
+	struct gw_renewal renewal; /* once it runs, it frees this */
+	unsigned turns;            /* renewals so far */
+	struct cond noted;         /* no fiber waits for these answers */
 	/* Tables of gw_rowlocks_note_later; a node knows the first n_noted. */
 	uint32_t *unlocked;
 	uint32_t n_unlocked, cap_unlocked, n_noted;
@@ -86,13 +84,16 @@ struct row {
 	struct str value;
 };
 
-static void
-clear_timer(void *arg)
-{
-	struct gw_rowlocks *l = arg;
+static uint64_t renew(void *arg, struct arena *scratch);
 
-	timer_clear(l->worker->world, &l->first_renewal);
+static void
+free_locks(void *arg)
+{
+	arena_free(((struct gw_rowlocks *)arg)->arena);
 }
+
+static const struct gw_renewal_ops renewal_ops = {
+    "row locks", FIBER_STACK_NODE, renew, free_locks};
 
 struct gw_rowlocks *
 gw_rowlocks_new(struct gw_worker *w, struct gw_ops *ops)
@@ -114,9 +115,8 @@ gw_rowlocks_new(struct gw_worker *w, struct gw_ops *ops)
 	l->rows = map_new(a);
 	l->name = NEW(a, struct buf);
 	buf_init(l->name, a);
-	cond_init(&l->wake, w->world);
 	cond_init(&l->noted, w->world);
-	arena_cleanup(a, clear_timer, l);
+	gw_renewal_init(&l->renewal, w->world, a, &renewal_ops, l);
 	return l;
 }
 
@@ -172,15 +172,15 @@ repeat_barriers(struct gw_rowlocks *l)
 		uint64_t begun = world_mono_us(l->worker->world);
 
 		if (t->barrier && t->mode != CL_SCHEMA_CHANGE)
-			tell_all(l, CL_MSG_TABLE_LOCK, &m, KEEP_US);
+			tell_all(l, CL_MSG_TABLE_LOCK, &m, CL_ROWS_RENEW_US);
 		/* A node does not answer: do not delay the next renewal. */
-		if (world_mono_us(l->worker->world) >= begun + KEEP_US)
+		if (world_mono_us(l->worker->world) >= begun + CL_ROWS_RENEW_US)
 			return;
 	}
 }
 
-static void
-keep_fiber(void *arg)
+static uint64_t
+renew(void *arg, struct arena *scratch)
 {
 	struct gw_rowlocks *l = arg;
 	struct str session = str_of(l->session, sizeof l->session);
@@ -191,38 +191,23 @@ keep_fiber(void *arg)
 	    .wait_us = GIVE_UP_US / 2,
 	    .n_points = 1};
 	struct cl_unlock end = {.session = session, .age = l->age};
+	uint64_t next = world_mono_us(l->worker->world) + CL_ROWS_RENEW_US;
 
-	for (unsigned turn = 1; !l->over; turn++) {
-		uint64_t next = world_mono_us(l->worker->world) + KEEP_US;
+	(void)scratch;
+	for (uint32_t i = 0; i < l->n_watched && !l->over; i++) {
+		struct cl_point row = l->watched[i];
 
-		for (uint32_t i = 0; i < l->n_watched && !l->over; i++) {
-			struct cl_point row = l->watched[i];
-
-			watched.points = &row;
-			tell_all(l, CL_MSG_LOCK, &watched, KEEP_US);
-		}
-		if (!l->over)
-			tell_all(l, CL_MSG_LOCK, &still, KEEP_US);
-		if (l->barriers_in_doubt || turn % BARRIER_TURNS == 0)
-			repeat_barriers(l);
-		while (!l->over && cond_wait(&l->wake, next) == WAKE_EVENT)
-			;
+		watched.points = &row;
+		tell_all(l, CL_MSG_LOCK, &watched, CL_ROWS_RENEW_US);
 	}
+	if (!l->over)
+		tell_all(l, CL_MSG_LOCK, &still, CL_ROWS_RENEW_US);
+	if (++l->turns % BARRIER_TURNS == 0 || l->barriers_in_doubt)
+		repeat_barriers(l);
+	if (!l->over)
+		return next;
 	tell_all(l, CL_MSG_UNLOCK, &end, GIVE_UP_US);
-	arena_free(l->arena);
-}
-
-/* Most transactions end before the first renewal, and their commit releases
- * their locks: they never need the fiber. */
-static void
-start_fiber(void *arg)
-{
-	struct gw_rowlocks *l = arg;
-
-	clear_timer(l);
-	l->kept = true;
-	fiber_spawn(
-	    l->worker->world, "row locks", FIBER_STACK_NODE, keep_fiber, l);
+	return GW_RENEW_END;
 }
 
 void
@@ -236,10 +221,8 @@ gw_rowlocks_end(struct gw_rowlocks *l)
 	l->over = true;
 	if (l->listed)
 		list_del(&l->link);
-	if (l->kept)
-		cond_broadcast(&l->wake);
-	else if (l->n)
-		start_fiber(l);
+	if (l->renewal.running || l->n)
+		gw_renewal_wake(&l->renewal);
 	else
 		arena_free(l->arena);
 	gw_objects_rollback(objects, 0);
@@ -255,16 +238,14 @@ gw_rowlocks_at(struct gw_rowlocks *l, uint32_t member)
 	l->members =
 	    arena_more(l->arena, l->members, l->n, &l->cap, sizeof *l->members);
 	l->members[l->n++] = member;
-	if (l->n == 1 && !l->kept)
-		timer_set(l->worker->world, &l->first_renewal,
-		    world_mono_us(l->worker->world) + KEEP_US, start_fiber, l);
+	gw_renewal_start(&l->renewal, CL_ROWS_RENEW_US);
 }
 
 void
 gw_rowlocks_released(struct gw_rowlocks *l, uint32_t member)
 {
 	/* A renewal may have overtaken the answer and taken a lock again. */
-	if (l->kept || l->had_barrier || l->n_noted)
+	if (l->renewal.running || l->had_barrier || l->n_noted)
 		return;
 	for (uint32_t i = 0; i < l->n; i++)
 		if (l->members[i] == member)

@@ -1,15 +1,14 @@
 #include "gateway/relay/relay.h"
 
 #include "base/mutate.h"
-#include "cluster/catalog_lease.h"
+#include "cluster/leases.h"
+#include "gateway/worker/renewal.h"
 #include "gateway/worker/retry.h"
 
 /* How long the relay holds a poll, and how much later its reply may come. The
  * sum is less than the time for which a new relay waits for a known worker. */
 #define POLL_US  3000000u
 #define GRACE_US 1500000u
-/* The same with catalog leases: two polls fit into one lease. */
-#define RENEW_US 300000u
 /* How long an outage delays statements that can do without the lease. */
 #define PATIENCE_US 300000u
 /* A catalog version that is this late is requested from another node. */
@@ -30,10 +29,10 @@ struct gw_relay {
 	struct gw_relay_events events;
 	uint64_t id;
 	bool stop;
-	bool tried;          /* the first attempt to attach has ended */
-	bool interrupt;      /* the poll in flight is outdated */
-	struct cond wake;    /* of the polling fiber */
-	struct cond changed; /* for all others */
+	bool tried;     /* the first attempt to attach has ended */
+	bool interrupt; /* the poll in flight is outdated */
+	struct gw_renewal renewal;
+	struct cond changed; /* a poll has ended */
 
 	struct gw_peer *peer; /* the relay; NULL while not attached */
 	struct gw_aim aim;
@@ -172,7 +171,9 @@ hold_us(const struct gw_relay *r)
 {
 	if (!gw_relay_is_strict(r))
 		return POLL_US;
-	return now_us(r) + RENEW_US + PAUSE_US < r->lease_us ? RENEW_US : 0;
+	return now_us(r) + CL_CATALOG_RENEW_US + PAUSE_US < r->lease_us
+		   ? CL_CATALOG_RENEW_US
+		   : 0;
 }
 
 static void
@@ -216,13 +217,13 @@ static const struct cl_relay_mail *
 call_poll(struct gw_relay *r, struct arena *a, struct gw_peer *p,
     const struct cl_relay_poll *poll)
 {
-	struct gw_call call = {.arena = a, .wake = &r->wake};
+	struct gw_call call = {.arena = a, .wake = &r->renewal.wake};
 	uint64_t until = now_us(r) + poll->wait_us + GRACE_US;
 
 	gw_call_begin(p, &call, CL_MSG_RELAY_POLL, poll);
 	while (call.state != GW_CALL_DONE && !r->stop &&
 	       !(r->interrupt && poll->wait_us) &&
-	       cond_wait(&r->wake, until) == WAKE_EVENT)
+	       cond_wait(&r->renewal.wake, until) == WAKE_EVENT)
 		;
 	gw_call_abandon(&call, "poll abandoned");
 	return call.result == GW_OK && call.reply_kind == CL_MSG_RELAY_MAIL
@@ -260,31 +261,30 @@ poll_once(struct gw_relay *r, struct arena *a)
 	return at_once;
 }
 
-static void
-poll_fiber(void *arg)
+static uint64_t
+renew(void *arg, struct arena *a)
 {
 	struct gw_relay *r = arg;
-	struct world *world = r->w->world;
-	struct arena *a = arena_new(world->arena, "relay poll");
+	bool possible, at_once;
 
-	while (!r->stop) {
-		bool possible = gw_relay_possible(r);
-		bool at_once = possible && poll_once(r, a);
-
-		arena_reset(a);
-		if (!possible)
-			r->peer = NULL;
-		if (r->registered &&
-		    world_watch_us(world) - r->heard_us > CUT_OFF_US)
-			r->events.missed(r->events.arg);
-		r->tried |= r->peer || !at_once;
-		cond_broadcast(&r->changed);
-		if (!at_once && !r->stop)
-			(void)cond_wait(&r->wake,
-			    now_us(r) + (possible ? PAUSE_US : LEVEL_US));
-	}
-	arena_free(a);
+	if (r->stop)
+		return GW_RENEW_END;
+	possible = gw_relay_possible(r);
+	at_once = possible && poll_once(r, a);
+	if (!possible)
+		r->peer = NULL;
+	if (r->registered &&
+	    world_watch_us(r->w->world) - r->heard_us > CUT_OFF_US)
+		r->events.missed(r->events.arg);
+	r->tried |= r->peer || !at_once;
+	cond_broadcast(&r->changed);
+	return at_once || r->stop
+		   ? GW_RENEW_NOW
+		   : now_us(r) + (possible ? PAUSE_US : LEVEL_US);
 }
+
+static const struct gw_renewal_ops renewal_ops = {
+    "relay", FIBER_STACK_GATEWAY, renew, NULL};
 
 struct gw_relay *
 gw_relay_start(struct gw_worker *w, const struct gw_relay_events *events)
@@ -297,12 +297,13 @@ gw_relay_start(struct gw_worker *w, const struct gw_relay_events *events)
 	r->id = world_random_u64(world) | 1;
 	r->roster_arena = arena_new(world->arena, "relay roster");
 	r->answers_arena = arena_new(world->arena, "relay answers");
-	cond_init(&r->wake, world);
+	gw_renewal_init(&r->renewal, world, arena_new(world->arena, "relay"),
+	    &renewal_ops, r);
 	cond_init(&r->changed, world);
 	/* Unique by chance until the relay has confirmed it. */
 	w->number =
 	    (uint16_t)(1 + world_random_below(world, CL_RELAY_NUMBERS - 1));
-	(void)fiber_spawn(world, "relay", FIBER_STACK_GATEWAY, poll_fiber, r);
+	gw_renewal_wake(&r->renewal);
 	return r;
 }
 
@@ -310,7 +311,7 @@ void
 gw_relay_stop(struct gw_relay *r)
 {
 	r->stop = true;
-	cond_broadcast(&r->wake);
+	gw_renewal_wake(&r->renewal);
 	cond_broadcast(&r->changed);
 }
 
@@ -320,7 +321,7 @@ static void
 interrupt(struct gw_relay *r)
 {
 	r->interrupt = true;
-	cond_broadcast(&r->wake);
+	gw_renewal_wake(&r->renewal);
 }
 
 /* Waits until a poll has ended; false at the deadline, a cancel or the stop. */

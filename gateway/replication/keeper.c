@@ -9,8 +9,6 @@
 
 #define PASS_US  1000000u
 #define PAUSE_US 50000u /* at least, if the catalog changes often */
-/* A worker that fails keeps its subscription, and goes on reporting. */
-#define SILENT_US 4000000u
 /* The creator of a temporary slot has locked it by this age. */
 #define UNCLAIMED_US 30000000u
 
@@ -62,7 +60,7 @@ keep_subscription(struct keeper *k, struct pass *p, const struct cl_object *o)
 	if (lag_us > p->subscription_lag_us)
 		p->subscription_lag_us = lag_us;
 	if (k->worker->draining || map_get(k->running, MAP_KEY(&o->id)) ||
-	    (s.state != GW_STREAM_STOPPED && s.age_us < SILENT_US))
+	    (s.state != GW_STREAM_STOPPED && s.age_us < CL_STREAM_SILENT_US))
 		return;
 	a = arena_new(k->arena, "launch");
 	l = NEW(a, struct launch);

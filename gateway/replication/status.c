@@ -6,7 +6,6 @@
 #define NOTE_MAGIC  'R'
 #define NOTE_FORMAT 1u
 #define LATE_US     1500000u
-#define SILENT_US   4000000u
 #define LASTS_US    (UINT64_C(24) * 3600 * 1000000)
 /* The high half of a hold's id. A successor replaces the report. */
 #define HOLD_IDS (UINT64_C(0x5245504c) << 32)
@@ -49,7 +48,7 @@ bool
 gw_stream_is_active(const struct gw_stream_status *s)
 {
 	return s->state != GW_STREAM_STOPPED && s->state != GW_STREAM_FAILED &&
-	       s->age_us < SILENT_US;
+	       s->age_us < CL_STREAM_SILENT_US;
 }
 
 uint64_t

@@ -401,6 +401,7 @@ end(struct sim_host *h, enum sim_doom how)
 		h->opts.gone(h->opts.arg);
 	h->up = false;
 	h->doom = DOOM_NONE;
+	sched_end(h->world.sched);
 	arena_free(h->world.arena);
 	h->world.arena = NULL;
 }

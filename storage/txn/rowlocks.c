@@ -183,7 +183,7 @@ st_holder_enter(struct st_node *n, const uint8_t *session, uint64_t age)
 		list_init(&h->barriers);
 		list_push(list_of(n, session), &h->link);
 	}
-	h->until_us = world_mono_us(n->world) + ST_SESSION_GONE_US;
+	h->until_us = world_mono_us(n->world) + CL_ROWS_LEASE_US;
 	h->heard_us = world_watch_us(n->world);
 	h->running++;
 	return h;
@@ -236,7 +236,7 @@ st_holders_evict(struct st_node *n, const struct st_blockers *blockers)
 		    st_holder_find(n, blockers->owners[i].session);
 
 		if (h && !h->n_barriers &&
-		    now > h->heard_us + ST_SESSION_SILENT_US)
+		    now > h->heard_us + CL_ROWS_SILENT_US)
 			holder_revoke(n, h);
 	}
 }
@@ -337,7 +337,7 @@ may_live(struct st_node *n, const struct cl_lock *m)
 	    !is_outcome(p->key))
 		return false;
 	g = st_group_find(n, p->placement, p->slot);
-	return g && world_mono_us(n->world) < g->led_us + ST_SESSION_HEARD_US;
+	return g && world_mono_us(n->world) < g->led_us + CL_ROWS_REPORT_US;
 }
 
 static struct err *

@@ -11,17 +11,6 @@
 #include "storage/runtime/node_int.h"
 #include "storage/state/locks.h"
 
-/* A session that is not heard of for so long is gone. */
-#define ST_SESSION_GONE_US 15000000u
-/* From CL_FEATURE_LOCK_RECOVERY on, gateways renew every second. A session that
- * has been silent for this long loses its row locks if another session waits
- * for them.
- */
-#define ST_SESSION_SILENT_US 3000000u
-/* Who leads a group since less than this has yet to hear again of the rows
- * whose locks say that a transaction lives. */
-#define ST_SESSION_HEARD_US 10000000u
-
 void st_rowlocks_open(struct st_node *n);
 
 /* LOCK: in a fiber; st_read's contract for the answer, and CL_REFUSE_LOCKED or

@@ -7,6 +7,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/sickness.h"
 #include "storage/read/read.h"
+#include "storage/runtime/peer.h"
 
 #define PAGE_GROUPS 1024u
 
@@ -106,6 +107,48 @@ st_facts_held(const struct st_node *n)
 	return held;
 }
 
+static bool
+next_problem(struct st_node *n, size_t *at, struct cl_problem *out)
+{
+	const struct cl_object *o;
+
+	while (n->sickness && (o = cl_each(n->catalog.snap, CL_MEMBER, at))) {
+		*out = (struct cl_problem){.member = o->id,
+		    .flags = st_sickness_of(n, o->id) & CL_SICK_SHOWN,
+		    .via = st_peer_via(n, o->u.member.addr)};
+		if (out->flags || out->via)
+			return true;
+	}
+	return false;
+}
+
+static bool
+has_problems(struct st_node *n)
+{
+	struct cl_problem first;
+	size_t at = 0;
+
+	return next_problem(n, &at, &first);
+}
+
+struct err *
+st_problems_serve(struct st_request *r, void *msg)
+{
+	struct cl_problems out = {.n_items = 0};
+	struct cl_problem p;
+	uint32_t cap = 0;
+	size_t at = 0;
+
+	(void)msg;
+	while (out.n_items < CL_OBJECTS_MAX && next_problem(r->node, &at, &p)) {
+		out.items = arena_more(
+		    r->arena, out.items, out.n_items, &cap, sizeof p);
+		out.items[out.n_items++] = p;
+	}
+	st_reply(r, CL_MSG_PROBLEMS, &out);
+	return NULL;
+}
+
 struct err *
 st_facts_member(struct st_node *n, struct arena *a, struct cl_member_info *out)
 {
@@ -128,7 +171,7 @@ st_facts_member(struct st_node *n, struct arena *a, struct cl_member_info *out)
 	out->held = st_facts_held(n);
 	out->leading = n->n_leading;
 	out->incomplete = n->n_incomplete;
-	out->has_problems = st_sickness_has_problems(n);
+	out->has_problems = has_problems(n);
 	st_facts_others(n, a, &out->others, &out->n_others);
 	return NULL;
 }

@@ -5,6 +5,7 @@
 #define STORAGE_FACTS_H
 
 #include "cluster/msg.h"
+#include "storage/runtime/conn.h"
 #include "storage/runtime/node_int.h"
 #include "storage/state/locks.h"
 
@@ -16,6 +17,8 @@ uint32_t st_facts_held(const struct st_node *n);
 
 struct err *st_facts_member(
     struct st_node *n, struct arena *a, struct cl_member_info *out);
+/* The handler of PROBLEMS_GET: lists sick members and detours. */
+struct err *st_problems_serve(struct st_request *r, void *msg);
 /* The first group, from this one on, that this member leads; NULL: none. */
 const struct st_group *st_facts_led(
     struct st_node *n, uint32_t placement, uint32_t slot);

@@ -1,6 +1,7 @@
 /* The table of requests: what runs for each kind of message. */
 #include "base/log.h"
 #include "base/metrics.h"
+#include "storage/detour.h"
 #include "storage/facts.h"
 #include "storage/index/build.h"
 #include "storage/member/invite.h"

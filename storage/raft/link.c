@@ -29,6 +29,8 @@
 /* And no member whose heartbeats no majority answers, for so long after that
  * was due, takes new work. */
 #define SILENT_US 1000000u
+/* A heartbeat or its reply is missed when it is overdue by this much. */
+#define MISSED_US 1000000u
 /* A node that stops waits so long for the others to know. */
 #define LEAVE_US       200000u
 #define LEAVE_CHECK_US 2000u
@@ -658,4 +660,11 @@ st_links_all_alive(struct st_node *n)
 		    o->id != n->id.member && !st_link_alive(n, o->id))
 			return false;
 	return true;
+}
+
+bool
+st_link_is_recent(const struct st_node *n, uint64_t at_us)
+{
+	return at_us && world_watch_us(n->world) <
+			    at_us + n->conf.beat_us * ST_FAR_TIMES + MISSED_US;
 }

@@ -116,6 +116,9 @@ bool st_group_heard(const struct st_group *g);
  * acknowledged. */
 void st_link_incarnation(struct st_link *l, uint32_t incarnation);
 
+/* Whether no heartbeat has been missed since that time of world_watch_us. */
+bool st_link_is_recent(const struct st_node *n, uint64_t at_us);
+
 struct err *st_beat_serve(struct st_node *n, struct arena *a, uint32_t from,
     const struct cl_beat *m, struct cl_beaten *out);
 

@@ -7,12 +7,9 @@
 #include "storage/raft/elect.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/disk_probe.h"
-#include "storage/runtime/peer.h"
 
 /* A disk is slow if its flushes take this part of storage.disk_stall. */
 #define SLOW_PART 10u
-/* A heartbeat or its reply is missed when it is overdue by this much. */
-#define MISSED_US 1000000u
 /* Links must work in one direction only for so long. Until then a detour may
  * repair them. */
 #define ONE_WAY_US 2000000u
@@ -31,20 +28,12 @@
 
 struct st_sickness {
 	struct cl_condition own;
-	struct st_disk_probe disk;
 	uint64_t one_way_since_us; /* by world_watch_us; 0: links are fine */
 	uint64_t yields_since_us;
 	uint64_t probation_us, recovered_at_us;
 };
 
 /* ---- reports ---- */
-
-static bool
-is_recent(const struct st_node *n, uint64_t at_us)
-{
-	return at_us && world_watch_us(n->world) <
-			    at_us + n->conf.beat_us * ST_FAR_TIMES + MISSED_US;
-}
 
 /* A full disk is noticed at once, before the first write is refused for it. */
 struct cl_condition
@@ -94,8 +83,8 @@ condition_of(struct st_node *n, uint32_t member)
 	if (member == n->id.member)
 		return st_sickness_report(n);
 	l = st_link_get(n, member);
-	return is_recent(n, l->reported_us) ? l->condition
-					    : (struct cl_condition){0};
+	return st_link_is_recent(n, l->reported_us) ? l->condition
+						    : (struct cl_condition){0};
 }
 
 uint64_t
@@ -172,9 +161,8 @@ disk_causes(struct st_node *n)
 
 	if (!n->conf.disk_stall_us || list_empty(&n->links))
 		return causes;
-	st_disk_probe_tick(&s->disk);
-	latest = st_disk_probe_latest_us(&s->disk);
-	usual = st_disk_probe_usual_us(&s->disk);
+	latest = st_disk_probe_latest_us(n);
+	usual = st_disk_probe_usual_us(n);
 	s->own.flush_us = latest > usual ? latest : usual;
 	/* A diagnosis ends only well below the limit at which it began. */
 	if (latest >= n->conf.disk_stall_us /
@@ -201,11 +189,12 @@ network_causes(struct st_node *n)
 	{
 		const struct st_link *l = LIST_ENTRY(at, struct st_link, link);
 
-		if (!is_recent(n, l->reported_us) || !l->condition.flags)
+		if (!st_link_is_recent(n, l->reported_us) ||
+		    !l->condition.flags)
 			continue;
-		if (!is_recent(n, l->outbound_us))
+		if (!st_link_is_recent(n, l->outbound_us))
 			no_outbound++;
-		else if (!is_recent(n, l->inbound_us))
+		else if (!st_link_is_recent(n, l->inbound_us))
 			no_inbound++;
 		else
 			both++;
@@ -336,7 +325,6 @@ st_sickness_review(struct st_node *n)
 	    c->level >= CL_FEATURE_SICKNESS) {
 		n->sickness = NEW(n->arena, struct st_sickness);
 		n->sickness->own.flags = CL_SICK_REPORTED;
-		n->sickness->disk.node = n;
 	}
 	if (n->sickness)
 		diagnose(n);
@@ -373,86 +361,4 @@ st_sickness_admit(const struct st_request *r)
 		return ERR(r->arena, ERRCODE_DISK_FULL,
 		    "this node has no disk space for its log");
 	return NULL;
-}
-
-static bool
-next_problem(struct st_node *n, size_t *at, struct cl_problem *out)
-{
-	const struct cl_object *o;
-
-	while (n->sickness && (o = cl_each(n->catalog.snap, CL_MEMBER, at))) {
-		*out = (struct cl_problem){.member = o->id,
-		    .flags = st_sickness_of(n, o->id) & CL_SICK_SHOWN,
-		    .via = st_peer_via(n, o->u.member.addr)};
-		if (out->flags || out->via)
-			return true;
-	}
-	return false;
-}
-
-bool
-st_sickness_has_problems(struct st_node *n)
-{
-	struct cl_problem first;
-	size_t at = 0;
-
-	return next_problem(n, &at, &first);
-}
-
-struct err *
-st_problems_serve(struct st_request *r, void *msg)
-{
-	struct cl_problems out = {.n_items = 0};
-	struct cl_problem p;
-	uint32_t cap = 0;
-	size_t at = 0;
-
-	(void)msg;
-	while (out.n_items < CL_OBJECTS_MAX && next_problem(r->node, &at, &p)) {
-		out.items = arena_more(
-		    r->arena, out.items, out.n_items, &cap, sizeof p);
-		out.items[out.n_items++] = p;
-	}
-	st_reply(r, CL_MSG_PROBLEMS, &out);
-	return NULL;
-}
-
-/* A node forwards only to a member that replies to it directly. So detours form
- * no chains, and reach no address outside the cluster. */
-static struct st_link *
-direct_link(struct st_node *n, struct str addr)
-{
-	LIST_FOREACH(at, &n->links)
-	{
-		struct st_link *l = LIST_ENTRY(at, struct st_link, link);
-
-		if (str_eq(st_link_addr(n, l->member), addr) &&
-		    !l->beat_failed && is_recent(n, l->outbound_us) &&
-		    !st_peer_via(n, addr))
-			return l;
-	}
-	return NULL;
-}
-
-struct err *
-st_forward_serve(struct st_request *r, void *msg)
-{
-	const struct cl_forward *m = msg;
-	struct st_node *n = r->node;
-	struct st_link *l = direct_link(n, m->addr);
-	bool unreachable = false;
-	struct err *e;
-
-	if (!l || !n->conf.forwarding)
-		return ERR(r->arena, ERRCODE_CONNECTION_FAILURE, "%s",
-		    l ? "storage.forwarding is off"
-		      : "it does not reach that node either");
-	e = st_conn_forward(r, m->addr, &unreachable);
-	/* A firewall may let old connections live and block only new ones. The
-	 * heartbeats alone would not show that. */
-	if (!e)
-		l->connect_failed_us = 0;
-	else if (unreachable && !l->beat_failed)
-		l->connect_failed_us = world_mono_us(n->world);
-	return e;
 }

@@ -33,10 +33,4 @@ bool st_sickness_may_stand(struct st_group *g);
 /* Refuses a request that would only wait for this node's disk. */
 struct err *st_sickness_admit(const struct st_request *r);
 
-/* Whether PROBLEMS_GET would list anything. */
-bool st_sickness_has_problems(struct st_node *n);
-/* The handlers of PROBLEMS_GET and FORWARD. */
-struct err *st_problems_serve(struct st_request *r, void *msg);
-struct err *st_forward_serve(struct st_request *r, void *msg);
-
 #endif

@@ -6,12 +6,11 @@
 #include "storage/runtime/life_int.h"
 #include "storage/runtime/record.h"
 
-/* Two keys, because two lanes of the engine write generations. */
+/* The Raft log writes only the generation, which is cheaper than the roster. */
 #define KEY_ROSTER STR("m")
 #define KEY_LOGGED STR("g")
 
-#define SAVE_EVERY_US 1000000u
-#define LOG_EVERY_US  10000u
+#define LOG_EVERY_US 10000u
 
 static bool
 is_enabled(const struct st_node *n)
@@ -131,6 +130,12 @@ roster_of(struct st_node *n, struct arena *a)
 	return r;
 }
 
+static void
+save_job(struct kv *kv, void *roster)
+{
+	kv_put(kv, KV_META, KEY_ROSTER, buf_view(roster));
+}
+
 /* On a full disk the generation stays, and the next save tries again. */
 static bool
 save(struct st_node *n)
@@ -144,7 +149,7 @@ save(struct st_node *n)
 	r.lineage.processes[r.lineage.n - 1].generation = generation;
 	buf_init(&b, a);
 	st_roster_put(&b, &r);
-	saved = st_record_put(n, KEY_ROSTER, buf_view(&b)) == ENGINE_OK;
+	saved = st_disk_probe(n, save_job, &b) == ENGINE_OK;
 	if (saved) {
 		n->lives->has_peers = r.n > 1;
 		st_generation_flushed(n, generation);
@@ -164,7 +169,7 @@ save_fiber(void *arg)
 
 	do {
 		uint64_t members = n->catalog.members_version;
-		uint64_t due_us = world_mono_us(n->world) + SAVE_EVERY_US;
+		uint64_t due_us = world_mono_us(n->world) + ST_DISK_PROBE_US;
 
 		stops = n->state > ST_NODE_SERVING;
 		if (is_enabled(n) &&

@@ -1,7 +1,9 @@
-/* The state that life.c, generation.c and introduction.c share. */
+/* The state that life.c, generation.c, disk_probe.c and introduction.c share.
+ */
 #ifndef STORAGE_RUNTIME_LIFE_INT_H
 #define STORAGE_RUNTIME_LIFE_INT_H
 
+#include "storage/runtime/disk_probe.h"
 #include "storage/runtime/life.h"
 #include "storage/state/lineage.h"
 
@@ -27,6 +29,7 @@ struct st_lives {
 	uint64_t issued;    /* the highest generation given to a write */
 	uint64_t issued_us; /* to a batch of the log */
 	uint64_t flushed;   /* 0 until the roster lists this process */
+	struct st_disk_probe probe;
 };
 
 /* Adds the member if it is unknown. */

@@ -1,0 +1,44 @@
+#include "storage/detour.h"
+
+#include "storage/raft/link.h"
+#include "storage/runtime/peer.h"
+
+/* A node forwards only to a member that replies to it directly. So detours form
+ * no chains, and reach no address outside the cluster. */
+static struct st_link *
+direct_link(struct st_node *n, struct str addr)
+{
+	LIST_FOREACH(at, &n->links)
+	{
+		struct st_link *l = LIST_ENTRY(at, struct st_link, link);
+
+		if (str_eq(st_link_addr(n, l->member), addr) &&
+		    !l->beat_failed && st_link_is_recent(n, l->outbound_us) &&
+		    !st_peer_via(n, addr))
+			return l;
+	}
+	return NULL;
+}
+
+struct err *
+st_forward_serve(struct st_request *r, void *msg)
+{
+	const struct cl_forward *m = msg;
+	struct st_node *n = r->node;
+	struct st_link *l = direct_link(n, m->addr);
+	bool unreachable = false;
+	struct err *e;
+
+	if (!l || !n->conf.forwarding)
+		return ERR(r->arena, ERRCODE_CONNECTION_FAILURE, "%s",
+		    l ? "storage.forwarding is off"
+		      : "it does not reach that node either");
+	e = st_conn_forward(r, m->addr, &unreachable);
+	/* A firewall may let old connections live and block only new ones. The
+	 * heartbeats alone would not show that. */
+	if (!e)
+		l->connect_failed_us = 0;
+	else if (unreachable && !l->beat_failed)
+		l->connect_failed_us = world_mono_us(n->world);
+	return e;
+}

@@ -7,7 +7,7 @@
 
 #include <wiredtiger.h>
 
-#include "storage/engine/page_check.h"
+#include "storage/engine/wt_private.h"
 
 #define BLOCKS      4u /* after the file's header; the first has the ranges */
 #define SIZE_AT     28u

@@ -1,7 +1,6 @@
 /* damage.h on WiredTiger: recognizes damaged files and gives them up. */
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -10,12 +9,9 @@
 #include "base/program.h"
 #include "storage/engine/engine_wt_int.h"
 #include "storage/engine/files.h"
-#include "storage/engine/page_check.h"
 #include "storage/engine/quarantine.h"
+#include "storage/engine/wt_private.h"
 
-#define METADATA    "WiredTiger.wt"
-#define TURTLE      "WiredTiger.turtle" /* the metadata's own checkpoint */
-#define TURTLE_MAX  65536u
 #define FIELD_MAX   600u /* bytes in the log */
 #define CHECK_TRIES 20
 #define PAGED_FILES (KV_FILES + 1u)
@@ -32,7 +28,8 @@ store_of(struct engine_damage *d)
 static const char *
 file_name(uint32_t file)
 {
-	return file < KV_FILES ? st_wt_uris[file] + strlen("file:") : METADATA;
+	return file < KV_FILES ? st_wt_uris[file] + strlen("file:")
+			       : ST_WT_METADATA;
 }
 
 /* Returns WiredTiger's error number. */
@@ -77,28 +74,6 @@ check_size(struct arena *a, const char *dir, const char *name, off_t least)
 	    found ? "truncated" : "missing");
 }
 
-/* This text file has no checksum. WiredTiger would replace one that it cannot
- * parse, and guess the newest checkpoint. */
-static struct err *
-check_turtle(struct arena *a, const char *dir)
-{
-	char *text = arena_alloc(a, TURTLE_MAX);
-	bool intact;
-	ssize_t n;
-
-	TRY(check_size(a, dir, TURTLE, 1));
-	TRY(st_file_read(
-	    a, arena_printf(a, "%s/" TURTLE, dir), text, TURTLE_MAX, &n));
-	intact = n > 0 && text[n - 1] == '\n' &&
-		 strstr(text, "\nfile:" METADATA "\n") &&
-		 strstr(text, ",checkpoint=(");
-	for (ssize_t i = 0; intact && i < n; i++)
-		intact = text[i] == '\n' || (text[i] >= ' ' && text[i] <= '~');
-	return intact ? NULL
-		      : ERR(a, ERRCODE_DATA_CORRUPTED,
-			    "metadata file \"" TURTLE "\" is damaged");
-}
-
 /* Whether an earlier start is known to have created that file. Older releases
  * wrote a flush horizon, but had no history. */
 static bool
@@ -121,7 +96,10 @@ st_wt_check_files(const struct st_wt *e, struct arena *a)
 		if (st_file_exists(a, dir, file_name(f)))
 			TRY(check_size(a, dir, "WiredTiger", 0));
 	}
-	return was_created(e, a, KV_FILES) ? check_turtle(a, dir) : NULL;
+	if (!was_created(e, a, KV_FILES))
+		return NULL;
+	TRY(check_size(a, dir, ST_WT_TURTLE, 1));
+	return st_wt_check_turtle(a, dir);
 }
 
 struct err *
@@ -133,7 +111,8 @@ st_wt_check_metadata(const struct st_wt *e, struct arena *a)
 		if (was_created(e, a, f) &&
 		    read_metadata(e, a, f, &record) == WT_NOTFOUND)
 			return ERR(a, ERRCODE_DATA_CORRUPTED,
-			    "metadata file \"" METADATA "\" is damaged: it "
+			    "metadata file \"" ST_WT_METADATA
+			    "\" is damaged: it "
 			    "does not list \"%s\"",
 			    file_name(f));
 	return NULL;
@@ -202,47 +181,18 @@ op_abandon(struct engine_damage *d, const char *what)
 	_exit(ENGINE_WT_EXIT);
 }
 
-/* WiredTiger has no error number for damage, only these messages. */
-static const char *
-symptom_of(int error, const char *message)
-{
-	static const char *const symptoms[][2] = {
-	    {"read checksum error", "has a wrong checksum"},
-	    {"does not appear to be a WiredTiger file",
-		"has an invalid header"},
-	    {"impossibly small block size", "has an invalid address"},
-	    {"contains a corrupted", "has invalid contents"},
-	    {"fatal read error", "has invalid contents"},
-	};
-
-	if (strstr(message, "pread: failed to read") && error == EIO)
-		return "cannot be read";
-	if (strstr(message, "pread: failed to read") && error == WT_ERROR)
-		return "is cut off";
-	for (size_t i = 0; i < sizeof symptoms / sizeof *symptoms; i++)
-		if (strstr(message, symptoms[i][0]))
-			return symptoms[i][1];
-	return NULL;
-}
-
 void
 st_wt_notice_damage(struct st_wt *e, int error, const char *message)
 {
-	static const char key[] = " at offset ";
-	const char *symptom = symptom_of(error, message);
-	const char *offset = strstr(message, key), *name = "WiredTigerLAS.wt";
-	char page[64] = "a page", what[192];
+	const char *name = ST_WT_LOOKASIDE;
+	char symptom[96], what[192];
 
-	/* The log may end in a torn record; st_wal_check has judged that. */
-	if (!symptom || strstr(message, ST_LOG_PREFIX))
+	if (!st_wt_describe_damage(error, message, symptom, sizeof symptom))
 		return;
 	for (uint32_t f = 0; f < PAGED_FILES && !strstr(message, name); f++)
 		name = file_name(f);
-	if (offset)
-		snprintf(page, sizeof page, "the page at byte %llu",
-		    strtoull(offset + strlen(key), NULL, 10));
-	snprintf(what, sizeof what, "data file \"%s\" is damaged: %s %s", name,
-	    page, symptom);
+	snprintf(what, sizeof what, "data file \"%s\" is damaged: %s", name,
+	    symptom);
 	op_abandon(&e->damage, what);
 }
 

@@ -11,7 +11,7 @@
 #include "storage/engine/quarantine.h"
 #include "storage/engine/salvage.h"
 #include "storage/engine/sizing.h"
-#include "storage/engine/wal_check.h"
+#include "storage/engine/wt_private.h"
 
 /* WT-10461 and WT-10584 (doc/internals/wiredtiger.md) */
 #ifndef __x86_64__
@@ -176,23 +176,10 @@ on_error(WT_EVENT_HANDLER *h, WT_SESSION *s, int error, const char *message)
 	    message);
 	st_wt_notice_damage(
 	    CONTAINER(h, struct st_wt, handler), error, message);
-	/* After a failed eviction, a checkpoint could omit the page (WT-7984).
-	 */
-	if (error == WT_PANIC || error == ENOMEM ||
-	    strstr(message, "checksum error") ||
-	    (CONTAINER(h, struct st_wt, handler)->conn &&
-		strstr(message, "WiredTigerLAS.wt")))
+	if (st_wt_error_is_fatal(error, message,
+		CONTAINER(h, struct st_wt, handler)->conn != NULL))
 		_exit(ENGINE_WT_EXIT);
 	return 0;
-}
-
-/* Where the engine cuts its log, st_wal_check has seen that only a torn tail
- * goes, of which the engine says the same as of damage. */
-static bool
-is_damage(const char *message)
-{
-	return (strstr(message, "corrupted") || strstr(message, "salvage:")) &&
-	       !strstr(message, "log file");
 }
 
 static int
@@ -201,7 +188,7 @@ on_message(WT_EVENT_HANDLER *h, WT_SESSION *s, const char *message)
 	struct st_wt *e = CONTAINER(h, struct st_wt, handler);
 
 	(void)s;
-	if (is_damage(message)) {
+	if (st_wt_message_is_damage(message)) {
 		atomic_store(&e->alarm, true);
 		LOG(NULL, LOG_ERROR, "engine", "damage", "message=\"%s\"",
 		    message);
@@ -442,7 +429,10 @@ st_wt_open(struct st_wt *e, struct arena *a)
 {
 	const struct st_reclaimer reclaimer = {compact, repack, reusable, e};
 	struct err *err;
+	int major, minor;
 
+	(void)wiredtiger_version(&major, &minor, NULL);
+	TRY(st_wt_check_version(a, major, minor));
 	e->handler.handle_error = on_error;
 	e->handler.handle_message = on_message;
 	TRY(st_datadir_open(a, e->conf.dir, &e->lock_fd));

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "storage/engine/wal_check.h"
+#include "storage/engine/wt_private.h"
 
 #define FORMAT  1u
 #define CHECKED (ST_HORIZON_BYTES - 4)

@@ -4,7 +4,7 @@
  * Before each flush the engine appends a numbered mark to the log.  After the
  * flush it writes the mark's number to the file FLUSHED, which it never flushes
  * itself.  That file may therefore lag behind after a power loss, but it is
- * never ahead of the log.  wal_check.h uses both.
+ * never ahead of the log.  wal_check.c uses both.
  *
  * The file has 20 bytes, little-endian:
  *

@@ -1,4 +1,10 @@
-#include "storage/engine/page_check.h"
+/* Verifies the checksums of a WiredTiger file while the engine uses it.
+ *
+ * WiredTiger's own verify needs exclusive access, and a cursor reads cached
+ * pages and panics at a damaged one. So this reads the file directly. A
+ * checkpoint has a list of the ranges that its blocks fill, and each block
+ * starts with its size and checksum. */
+#include "storage/engine/wt_private.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,20 @@
-#include "storage/engine/wal_check.h"
+/* The check of WiredTiger's log before it is opened.
+ *
+ * Version 3.2.1 silently truncates its log at a damaged record or a missing
+ * file, acknowledged transactions included.  So the log files are read before
+ * each open: all from the last checkpoint on must be there, and what looks like
+ * the end of the log must be its end.
+ *
+ * A power loss leaves any subset of the pages that were not flushed, so a page
+ * of zeros may be a torn tail.  It is damage if it lies before the flush
+ * horizon (horizon.h), which either of two facts shows:
+ *
+ * 1. The mark that the file FLUSHED names is not in the intact part of the log.
+ * 2. Two marks follow the page.  The second was written after the flush of the
+ *    first had ended.
+ *
+ * Damage within the last flush before a power loss may show neither. */
+#include "storage/engine/wt_private.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -19,9 +35,6 @@
 #define OP_PREVIOUS_END 8u
 #define RECORD_MAX      (1u << 30)
 #define PAGE            4096u /* the least that the system writes */
-/* The engine's note of where its metadata is, and so the last checkpoint. */
-#define NOTE     "WiredTiger.turtle"
-#define NOTE_MAX 65536
 
 #ifdef __x86_64__
 /* The check reads all of the log since the last checkpoint at each start. */
@@ -336,33 +349,6 @@ list_files(struct arena *a, const char *dir, struct log_file **files, size_t *n)
 	return NULL;
 }
 
-/* The number of the first log file that the last checkpoint needs; 0 when there
- * was none. The engine flushes the log up to there first, and removes only the
- * files before it. */
-static struct err *
-first_needed(struct arena *a, const char *dir, uint32_t *number)
-{
-	static const char key[] = "checkpoint_lsn=(";
-	const char *path = arena_printf(a, "%s/%s", dir, NOTE);
-	char *text = arena_alloc(a, NOTE_MAX);
-	FILE *f = fopen(path, "rb");
-	unsigned long v = 0;
-	const char *at;
-	size_t n;
-
-	*number = 0;
-	if (!f)
-		return errno == ENOENT ? NULL : io_error(a, "open", path);
-	n = fread(text, 1, NOTE_MAX - 1, f);
-	text[n] = 0;
-	fclose(f);
-	at = strstr(text, key);
-	if (at)
-		v = strtoul(at + strlen(key), NULL, 10);
-	*number = v < UINT32_MAX ? (uint32_t)v : 0;
-	return NULL;
-}
-
 static struct err *
 missing(struct arena *a, uint32_t number)
 {
@@ -382,7 +368,7 @@ check_all_there(
 {
 	uint32_t first, next;
 
-	TRY(first_needed(a, dir, &first));
+	TRY(st_wt_checkpoint_log(a, dir, &first));
 	if (!first)
 		return NULL;
 	next = first;
@@ -407,7 +393,7 @@ check_horizon(const struct check *c, const char *dir,
 
 	if (c->intact_mark >= h->mark)
 		return NULL;
-	TRY(first_needed(c->arena, dir, &first));
+	TRY(st_wt_checkpoint_log(c->arena, dir, &first));
 	if (h->log_file < first)
 		return NULL;
 	if (!n || h->log_file > number_of(files[n - 1].name))

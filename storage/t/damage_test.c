@@ -4,7 +4,7 @@
 
 #include "regress/lib/cu.h"
 #include "storage/engine/damage.h"
-#include "storage/engine/page_check.h"
+#include "storage/engine/wt_private.h"
 #include "storage/t/rig.h"
 
 #define VALUE_BYTES 20000u

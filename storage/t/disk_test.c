@@ -15,7 +15,7 @@
 #include "storage/engine/kv.h"
 #include "storage/engine/salvage.h"
 #include "storage/engine/space.h"
-#include "storage/engine/wal_check.h"
+#include "storage/engine/wt_private.h"
 #include "storage/runtime/identity.h"
 #include "storage/t/rig.h"
 

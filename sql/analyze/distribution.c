@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "base/guard.h"
+#include "base/key_sort.h"
 #include "expr/array/array.h"
 #include "expr/array/item.h"
 #include "expr/expr.h"
@@ -18,16 +19,9 @@
 /* Standard deviations by which a common value exceeds the others. */
 #define SIGNIFICANT 2.5
 
-/* A value as bytes that sort as it does. */
-struct item {
-	uint64_t head; /* the first bytes after those that all items share */
-	const char *key;
-	uint32_t len, row;
-};
-
 /* The values that are neither NULL nor wide, ascending and then by row. */
 struct sorted {
-	struct item *items;
+	struct sort_item *items; /* the payload is the row */
 	uint32_t n;
 	struct sql_tally *tallies; /* of equal items */
 	uint32_t n_tallies;
@@ -68,18 +62,6 @@ sql_list_length(const struct sql_analysis *x, uint32_t target, uint32_t width)
 
 /* ---- sorting ---- */
 
-static int
-compare_items(const void *left, const void *right)
-{
-	const struct item *x = left, *y = right;
-
-	if (x->head != y->head)
-		return x->head < y->head ? -1 : 1;
-	if (x->len == y->len && x->len <= sizeof x->head)
-		return 0;
-	return str_cmp(str_of(x->key, x->len), str_of(y->key, y->len));
-}
-
 static struct err *
 put_key(struct arena *a, uint32_t collation, struct val v, struct buf *key)
 {
@@ -98,62 +80,12 @@ put_key(struct arena *a, uint32_t collation, struct val v, struct buf *key)
 	return NULL;
 }
 
-static void
-abbreviate(struct item *items, uint32_t n)
+static struct err *
+poll_guard(void *arg)
 {
-	uint32_t shared = items->len;
-
-	for (uint32_t i = 1; i < n; i++)
-		while (shared > items[i].len ||
-		       memcmp(items[i].key, items->key, shared) != 0)
-			shared--;
-	for (struct item *it = items; it < items + n; it++) {
-		it->key += shared;
-		it->len -= shared;
-		for (uint32_t i = 0; i < sizeof it->head; i++)
-			it->head = it->head << 8 |
-				   (i < it->len ? (uint8_t)it->key[i] : 0u);
-	}
-}
-
-/* A stable radix sort on the heads. Only long keys with equal heads are left to
- * comparisons. Returns the sorted array, which may be a new one. */
-static struct item *
-sort_items(struct arena *a, struct item *items, uint32_t n)
-{
-	struct item *other = arena_alloc_raw(a, (n + 1) * sizeof *items), *swap;
-	uint64_t varying = 0;
-
-	for (uint32_t i = 0; i < n; i++)
-		varying |= items[i].head ^ items->head;
-	for (unsigned shift = 0; shift < 64; shift += 8) {
-		uint32_t starts[UINT8_MAX + 2] = {0};
-
-		if (!(uint8_t)(varying >> shift))
-			continue;
-		for (uint32_t i = 0; i < n; i++)
-			starts[1 + (uint8_t)(items[i].head >> shift)]++;
-		for (uint32_t byte = 0; byte < UINT8_MAX; byte++)
-			starts[byte + 1] += starts[byte];
-		for (uint32_t i = 0; i < n; i++)
-			other[starts[(uint8_t)(items[i].head >> shift)]++] =
-			    items[i];
-		swap = items;
-		items = other;
-		other = swap;
-	}
-	for (uint32_t i = 0, end; i < n; i = end) {
-		bool ordered = true;
-
-		for (end = i + 1; end < n && items[end].head == items[i].head;
-		     end++)
-			ordered = ordered && compare_items(&items[end - 1],
-						 &items[end]) <= 0;
-		if (!ordered)
-			guard_sort(
-			    items + i, end - i, sizeof *items, compare_items);
-	}
-	return items;
+	(void)arg;
+	guard_poll();
+	return NULL;
 }
 
 static struct err *
@@ -161,7 +93,7 @@ sort_values(struct arena *a, const struct sql_vector *v, struct sorted *s)
 {
 	struct buf key;
 
-	*s = (struct sorted){.items = NEW_N(a, struct item, v->n + 1),
+	*s = (struct sorted){.items = NEW_N(a, struct sort_item, v->n + 1),
 	    .tallies = NEW_N(a, struct sql_tally, v->n + 1)};
 	buf_init(&key, a);
 	for (uint32_t row = 0; row < v->n; row++) {
@@ -169,15 +101,15 @@ sort_values(struct arena *a, const struct sql_vector *v, struct sorted *s)
 		if (v->values[row].null || sql_value_is_wide(v->values[row]))
 			continue;
 		TRY(put_key(a, v->collation, v->values[row], &key));
-		s->items[s->n++] = (struct item){
+		s->items[s->n++] = (struct sort_item){
 		    0, arena_dup(a, key.p, key.len), (uint32_t)key.len, row};
 	}
-	abbreviate(s->items, s->n);
-	s->items = sort_items(a, s->items, s->n);
+	TRY(key_sort(a, s->items, s->n, poll_guard, NULL));
 	for (uint32_t i = 0; i < s->n; i++) {
-		if (!i || compare_items(&s->items[i - 1], &s->items[i])) {
+		if (!i || !str_eq(sort_item_key(&s->items[i - 1]),
+			      sort_item_key(&s->items[i]))) {
 			s->tallies[s->n_tallies] = (struct sql_tally){
-			    s->n_tallies, 0, s->items[i].row};
+			    s->n_tallies, 0, s->items[i].payload};
 			s->n_tallies++;
 		}
 		s->tallies[s->n_tallies - 1].count++;
@@ -190,12 +122,12 @@ static void
 classify(struct arena *a, struct sql_vector *v, const struct sorted *s)
 {
 	struct sql_classes c = {NEW_N(a, uint32_t, v->n + 1), s->n_tallies};
-	const struct item *it = s->items;
+	const struct sort_item *it = s->items;
 	bool nulls = false;
 
 	for (uint32_t id = 0; id < s->n_tallies; id++)
 		for (uint32_t i = 0; i < s->tallies[id].count; i++)
-			c.of[it++->row] = id;
+			c.of[it++->payload] = id;
 	for (uint32_t row = 0; s->n < v->n && row < v->n; row++)
 		if (sql_value_is_wide(v->values[row]))
 			c.of[row] = c.n++;
@@ -373,7 +305,7 @@ correlation(struct arena *a, const struct sql_vector *v, const struct sorted *s)
 	double n = 0, squares = 0;
 
 	for (uint32_t i = 0; i < s->n; i++)
-		rank[s->items[i].row] = i + 1;
+		rank[s->items[i].payload] = i + 1;
 	for (uint32_t row = 0; row < v->n; row++)
 		if (rank[row]) {
 			n++;
@@ -420,7 +352,7 @@ common_elements(const struct sql_analysis *x, struct arena *a,
 {
 	struct sql_vector all = {.type = ex_type_elem(v->type)};
 	uint32_t *rows, taken = list_elements(a, v, &all, &rows), n;
-	const struct item *it;
+	const struct sort_item *it;
 	struct val *values;
 	float *frequencies;
 	struct sorted s;
@@ -431,10 +363,10 @@ common_elements(const struct sql_analysis *x, struct arena *a,
 	it = s.items;
 	for (struct sql_tally *t = s.tallies; t < s.tallies + s.n_tallies;
 	     t++) {
-		const struct item *end = it + t->count;
+		const struct sort_item *end = it + t->count;
 
 		while (++it < end)
-			t->count -= rows[it->row] == rows[it[-1].row];
+			t->count -= rows[it->payload] == rows[it[-1].payload];
 		out->elements_per_row += (double)t->count / taken;
 	}
 	sql_sort_tallies(s.tallies, s.n_tallies);

@@ -5,7 +5,7 @@
  * page whose list is gone collects the remaining keys again. */
 #include <endian.h>
 
-#include "storage/read/key_sort.h"
+#include "base/key_sort.h"
 #include "storage/read/scan_int.h"
 
 #define KEPT_MAX       8u
@@ -157,6 +157,29 @@ st_scan_list_offer_entry(struct st_scan *s, struct str entry, struct str pk)
 	return offer(s, cl_key_slot_of(entry), pk, entry);
 }
 
+/* Sorts row keys by what follows their prefixes. */
+static void
+sort_row_keys(struct arena *parent, struct str *keys, uint32_t n)
+{
+	struct sort_item *items;
+	struct arena *a;
+
+	if (n < 2)
+		return;
+	a = arena_new(parent, "key sort");
+	items = arena_alloc_raw(a, n * sizeof *items);
+	for (uint32_t i = 0; i < n; i++) {
+		struct str rest = str_skip(keys[i], CL_KEY_PREFIX);
+
+		items[i] = (struct sort_item){
+		    0, rest.p, (uint32_t)rest.len, (uint32_t)keys[i].len};
+	}
+	(void)key_sort(a, items, n, NULL, NULL);
+	for (const struct sort_item *x = items; x < items + n; x++)
+		*keys++ = str_of(x->key + x->len - x->payload, x->payload);
+	arena_free(a);
+}
+
 bool
 st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
     const struct ex_index *index, uint64_t *looked)
@@ -170,7 +193,7 @@ st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
 
 	buf_init(&value, sl->arena);
 	if (fresh)
-		st_sort_row_keys(l->arena, l->keys, l->n);
+		sort_row_keys(l->arena, l->keys, l->n);
 	l->sorted = true;
 	while (l->n && !ends) {
 		key = *l->keys++;

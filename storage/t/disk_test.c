@@ -754,7 +754,23 @@ an_identity_is_what_it_was(void)
 	end();
 }
 
-CU_MAIN("disk", {"the_checksum_is_crc32c", the_checksum_is_crc32c},
+static void
+an_unknown_wiredtiger_is_refused_without_claiming_damage(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+
+	CHECK(!st_wt_check_version(a, 3, 2));
+	CHECK(err_is(
+	    st_wt_check_version(a, 3, 1), ERRCODE_FEATURE_NOT_SUPPORTED));
+	CHECK(err_is(
+	    st_wt_check_version(a, 11, 2), ERRCODE_FEATURE_NOT_SUPPORTED));
+	arena_free(a);
+}
+
+CU_MAIN("disk",
+    {"an_unknown_wiredtiger_is_refused_without_claiming_damage",
+	an_unknown_wiredtiger_is_refused_without_claiming_damage},
+    {"the_checksum_is_crc32c", the_checksum_is_crc32c},
     {"a_torn_tail_passes_and_damage_before_a_record_does_not",
 	a_torn_tail_passes_and_damage_before_a_record_does_not},
     {"a_page_that_was_never_written_is_no_damage",

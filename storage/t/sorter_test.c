@@ -1,7 +1,7 @@
 /* The external sort of a restore, against qsort. */
 #include <errno.h>
 
-#include "base/arena.h"
+#include "base/key_sort.h"
 #include "regress/lib/cu.h"
 #include "storage/engine/sorter.h"
 
@@ -91,7 +91,34 @@ a_missing_directory_is_reported(void)
 	st_sorter_free(s);
 }
 
-CU_MAIN("sorter", {"one_run_is_sorted", one_run_is_sorted},
+static void
+equal_keys_keep_their_order(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	unsigned seed = (unsigned)cu_seed();
+
+	for (uint32_t n = 0; n < 5000; n += 1 + n / 16) {
+		struct sort_item *items = NEW_N(a, struct sort_item, n + 1);
+
+		for (uint32_t i = 0; i < n; i++) {
+			struct str key = random_key(a, &seed, 1 + n % 29);
+
+			items[i] = (struct sort_item){
+			    0, key.p, (uint32_t)key.len - n % 2, i};
+		}
+		MUST(!key_sort(a, items, n, NULL, NULL));
+		for (struct sort_item *x = items + 1; x < items + n; x++) {
+			int order =
+			    str_cmp(sort_item_key(x - 1), sort_item_key(x));
+
+			MUST(order ? order < 0 : x[-1].payload < x->payload);
+		}
+	}
+	arena_free(a);
+}
+
+CU_MAIN("sorter", {"equal_keys_keep_their_order", equal_keys_keep_their_order},
+    {"one_run_is_sorted", one_run_is_sorted},
     {"many_runs_are_merged", many_runs_are_merged},
     {"records_may_exceed_the_read_buffer", records_may_exceed_the_read_buffer},
     {"a_missing_directory_is_reported", a_missing_directory_is_reported})

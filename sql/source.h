@@ -44,16 +44,67 @@ enum sql_row_wait {
 struct ex_program;
 struct ex_term_query;
 
+/* What gets and scans have in common.
+ *
+ * columns      The ids of the wanted columns, in this order.
+ * filter       Over the positions of `columns`. NULL, or one that can travel.
+ * carried      Ids of columns that are only written back, to the same row. The
+ *              source may return EX_CARRIED (expr/large.h) for their values.
+ * in_snapshot  The statement's snapshot is read, unless rows are locked.
+ * fresh        The read sees what the statement itself has written.
+ * anywhere     The read is for a foreign key, which also holds among the rows
+ *              that the statement may not reach.
+ * rewrites     The rows will be written back. One with a column or a type that
+ *              an open `table` does not have yet is an error (40001). */
+#define SQL_READ_FIELDS                                                        \
+	const struct cl_table *table;                                          \
+	const uint32_t *columns, *carried;                                     \
+	uint32_t n_columns, n_carried;                                         \
+	const struct expr *filter;                                             \
+	bool in_snapshot, fresh, anywhere, rewrites;
+
+struct sql_read {
+	SQL_READ_FIELDS
+};
+
+/* Gives a request those fields, both by their own names and as `read`. An
+ * initializer must not use both forms. */
+#define SQL_READ_MEMBERS                                                       \
+	union {                                                                \
+		struct {                                                       \
+			SQL_READ_FIELDS                                        \
+		};                                                             \
+		struct sql_read read;                                          \
+	}
+
+/* How a get locks its rows, and what COMMIT then checks. */
+struct sql_lock_req {
+	enum sql_row_lock strength;
+	enum sql_row_wait wait;
+	bool always; /* the lock is also wanted outside of transaction blocks */
+	bool relies; /* likewise, and the rows must be unchanged at COMMIT */
+	bool stays;  /* the rows must still exist at COMMIT */
+};
+
+struct sql_get_req {
+	SQL_READ_MEMBERS;
+	struct sql_lock_req lock;
+	/* With `fresh`: a row that the transaction has written since the
+	 * statement began is not found. */
+	bool untouched;
+	/* On the entries of an exclusion constraint: finds for each key another
+	 * entry that conflicts with it, and returns only its key. */
+	bool conflicts;
+};
+
 struct sql_scan_req {
-	const struct cl_table *table;
+	SQL_READ_MEMBERS;
 	/* NULL: by primary key. Otherwise start, end and order are of its keys
 	 * (its columns, then the primary key), and rows that it leaves out are
 	 * not found. */
 	const struct cl_index *index;
-	const uint32_t *columns; /* ids wanted, in this order */
-	uint32_t n_columns;
 	struct str start, end; /* as in cl_key_range */
-	/* Of a scan: only what is in one of these is wanted. They are in order,
+	/* Only what is in one of these is wanted. They are in order,
 	 * apart from each other, and within start and end. None: all is. */
 	const struct cl_key_range *among;
 	uint32_t n_among; /* CL_RANGES_MAX at most */
@@ -74,8 +125,6 @@ struct sql_scan_req {
 	 * inverted index. NULL: none. */
 	const struct cl_index *inverted;
 	const struct ex_term_query *terms;
-	const struct expr *filter; /* over the positions of `columns`; NULL, or
-				    * one for which ex_can_travel */
 	/* For an unordered scan without a limit, if runs_programs allows it; or
 	 * NULL. The source may still return any row as it is, in place of what
 	 * the program would make of it. */
@@ -90,33 +139,9 @@ struct sql_scan_req {
 	/* A hint: scan_open is to request the first rows without waiting for
 	 * them, because the reader opens several scans before it reads one. */
 	bool eager;
-	bool count_only; /* rows have no values; one row per match is not
-			  * sent: see scan_count */
-	/* get, fresh: one that the transaction has written since the statement
-	 * began is not found. */
-	bool untouched;
-	/* The statement's snapshot is read, unless rows are locked. */
-	bool in_snapshot;
-	bool fresh;             /* with what the statement itself has written */
-	enum sql_row_lock lock; /* get */
-	enum sql_row_wait lock_wait;
-	bool always; /* get: the lock is wanted outside of blocks, too */
-	bool relies; /* so it is, and COMMIT asks whether they are still the
-		      * same */
-	bool stays;  /* get: and COMMIT asks whether they are still there */
-	/* It is for a foreign key, which holds among all rows: also those that
-	 * the statement itself may not reach. */
-	bool anywhere;
-	/* get, on the entries of an exclusion constraint: finds for each key
-	 * another entry that conflicts with it, and returns only its key. */
-	bool conflicts;
-	/* The rows are going to be written back. One with a column or a type
-	 * that an open `table` does not have yet is an error (40001). */
-	bool rewrites;
-	/* Ids of columns that are only written back, to the same row. The
-	 * source may return EX_CARRIED (expr/large.h) for their values. */
-	const uint32_t *carried;
-	uint32_t n_carried;
+	bool count_only;   /* rows have no values; one row per match is not
+			    * sent: see scan_count */
+	bool skips_locked; /* for SKIP LOCKED, which need not find every row */
 	/* Bit i: only `filter` reads columns[i], so that the source may return
 	 * any value of its type for it. */
 	uint64_t unsent;
@@ -205,6 +230,18 @@ struct sql_row_change {
 	struct str returned; /* done: a row value with the columns asked for */
 };
 
+/* A chain of rows, in which `column` of each row is the last primary key column
+ * of the next. The other key columns stay the same. */
+struct sql_links {
+	const struct cl_table *table;
+	uint32_t column;
+	const struct str *from; /* primary keys, each the start of a chain */
+	uint32_t n_from;
+	uint32_t most;
+	struct str *keys; /* out: the later ones; has room for `most` */
+	uint32_t n_keys;
+};
+
 struct sql_network {
 	uint32_t round_trip_us; /* measured; 0: not yet */
 	uint32_t nodes;         /* that a scan of the whole table asks */
@@ -223,7 +260,7 @@ struct sql_source;
 struct sql_source_ops {
 	/* Rows by key, in the order of keys; found[i] says whether. */
 	struct err *(*get)(struct sql_source *s, struct arena *a,
-	    const struct sql_scan_req *what, const struct str *keys, size_t n,
+	    const struct sql_get_req *what, const struct str *keys, size_t n,
 	    struct sql_row *rows, bool *found);
 	/* Finds out what became of n > 0 rows. Above READ COMMITTED, returns
 	 * 40001 if another transaction has changed one. May be NULL. */
@@ -303,6 +340,10 @@ struct sql_source_ops {
 	/* Describes the nodes that serve a table's reads. May be NULL. */
 	void (*network)(struct sql_source *s, const struct cl_table *t,
 	    struct sql_network *out);
+	/* Predicts the keys of the rows that a chain leads to. It is no read of
+	 * the transaction, and may be wrong or find none. May be NULL. */
+	void (*follow)(
+	    struct sql_source *s, struct arena *a, struct sql_links *l);
 };
 
 struct sql_source {

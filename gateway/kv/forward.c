@@ -26,7 +26,7 @@ read_records(struct gw_stmt *s, struct arena *a, const struct str *keys,
 	const struct cl_column columns[] = {ex_outcomes.columns[0],
 	    {.id = GW_FORWARD_COLUMN, .type = EX_BYTEA, .typmod = -1}};
 	struct cl_table t = ex_outcomes;
-	const struct sql_scan_req what = {
+	const struct sql_get_req what = {
 	    .table = &t, .columns = &columns[1].id, .n_columns = 1};
 	enum cl_consistency consistency = s->consistency;
 	uint32_t role = s->as_role;

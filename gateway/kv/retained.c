@@ -143,8 +143,8 @@ has_column(const struct gw_retained_rows *r, uint32_t id)
 }
 
 struct gw_retained_rows *
-gw_retained_for_get(const struct gw_source *src,
-    const struct sql_scan_req *what, cl_stamp snapshot)
+gw_retained_for_get(
+    const struct gw_source *src, const struct sql_read *what, cl_stamp snapshot)
 {
 	struct gw_retained_rows *r = rows_of(src->retained, what->table);
 

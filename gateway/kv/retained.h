@@ -26,7 +26,7 @@ bool gw_retained_add(
 /* Returns the rows of that snapshot if they have the wanted columns, or NULL.
  */
 struct gw_retained_rows *gw_retained_for_get(const struct gw_source *src,
-    const struct sql_scan_req *what, cl_stamp snapshot);
+    const struct sql_read *what, cl_stamp snapshot);
 /* Returns the row as the node sent it; empty if it was not retained. */
 struct str gw_retained_find(struct gw_retained_rows *r, struct str key);
 

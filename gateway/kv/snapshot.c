@@ -188,7 +188,7 @@ gw_snapshot_seal(struct gw_stmt *s, struct arena *a)
 
 struct err *
 gw_snapshot_read(struct gw_stmt *s, struct arena *a,
-    const struct sql_scan_req *what, const struct gw_route *only,
+    const struct sql_read *what, const struct gw_route *only,
     struct gw_as_of *out)
 {
 	struct gw_snapshot *snap = s->snapshot;

@@ -117,7 +117,7 @@ struct gw_as_of {
  * NULL. It may yield, to take the stamp. This is where a table that is newer
  * than a lasting snapshot is refused, or read without it. */
 struct err *gw_snapshot_read(struct gw_stmt *s, struct arena *a,
-    const struct sql_scan_req *what, const struct gw_route *only,
+    const struct sql_read *what, const struct gw_route *only,
     struct gw_as_of *out);
 /* Returns the fields for one request of that read, to the group `slot` of the
  * placement, or to several (-1). */

@@ -139,8 +139,8 @@ object_then(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 
 /* A column that has taken another's name has other values in the snapshot. */
 static struct err *
-check_columns(struct arena *a, const struct sql_scan_req *what,
-    const struct cl_table *then)
+check_columns(
+    struct arena *a, const struct sql_read *what, const struct cl_table *then)
 {
 	const struct cl_table *t = what->table;
 
@@ -162,7 +162,7 @@ check_columns(struct arena *a, const struct sql_scan_req *what,
  * column, since readers hold no locks against that. */
 static struct err *
 check_names(const struct gw_snapshot *snap, struct arena *a,
-    const struct sql_scan_req *what, const struct cl_table *t)
+    const struct sql_read *what, const struct cl_table *t)
 {
 	const struct cl_object *was =
 	    cl_find_name(snap->catalog, CL_TABLE, t->schema, t->name);
@@ -173,8 +173,8 @@ check_names(const struct gw_snapshot *snap, struct arena *a,
 }
 
 struct err *
-gw_snapshot_check_table(struct gw_stmt *s, struct arena *a,
-    const struct sql_scan_req *what, bool *own)
+gw_snapshot_check_table(
+    struct gw_stmt *s, struct arena *a, const struct sql_read *what, bool *own)
 {
 	const struct gw_snapshot *snap = s->snapshot;
 	const struct cl_index *index = what->table->index;

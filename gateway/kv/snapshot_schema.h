@@ -15,7 +15,7 @@ bool gw_snapshot_has_index(void *stmt, const struct cl_index *index);
  * of a requested column meant something else then. Sets *own if the
  * transaction itself made the table, whose newest rows are then read. May
  * yield. */
-struct err *gw_snapshot_check_table(struct gw_stmt *s, struct arena *a,
-    const struct sql_scan_req *what, bool *own);
+struct err *gw_snapshot_check_table(
+    struct gw_stmt *s, struct arena *a, const struct sql_read *what, bool *own);
 
 #endif

@@ -84,7 +84,7 @@ gw_source_fresh(
 
 struct err *
 gw_source_columns_there(
-    struct gw_source *src, struct arena *a, const struct sql_scan_req *what)
+    struct gw_source *src, struct arena *a, const struct sql_read *what)
 {
 	const struct cl_table *now = cl_catalog_table(
 	    gw_catalog_now(src->stmt->worker->catalog), what->table->id);
@@ -119,7 +119,7 @@ outgrown(struct gw_source *src, struct arena *a)
 }
 
 static bool
-types_known(const struct sql_scan_req *what, const struct val *vals)
+types_known(const struct sql_read *what, const struct val *vals)
 {
 	for (uint32_t i = 0; i < what->n_columns; i++) {
 		const struct cl_column *c =
@@ -153,7 +153,7 @@ static struct err *
 row_values(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
     struct sql_row *out)
 {
-	const struct sql_scan_req *what = in->what;
+	const struct sql_read *what = in->what;
 	const struct cl_table *t = what->table;
 	uint32_t n = what->n_columns;
 	struct err *e;

@@ -51,7 +51,7 @@ struct want {
 struct get {
 	struct gw_source *src;
 	struct arena *arena; /* of the results */
-	const struct sql_scan_req *what;
+	const struct sql_get_req *what;
 	const struct str *keys;
 	size_t n;
 	struct sql_row *rows;
@@ -184,9 +184,10 @@ batch_group(
 static const struct ex_reader *
 reader_for(const struct get *g, size_t n)
 {
-	const struct sql_scan_req *what = g->what;
+	const struct sql_get_req *what = g->what;
 
-	if (n < READER_ROWS_MIN || what->table->open || gw_wants_stored(what))
+	if (n < READER_ROWS_MIN || what->table->open ||
+	    gw_wants_stored(&what->read))
 		return NULL;
 	return ex_reader_new(
 	    g->arena, what->table, what->columns, what->n_columns, NULL);
@@ -203,7 +204,7 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 	if (in->n_rows > b->msg.n_points)
 		return ERR(g->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "a node sent more rows than were asked for");
-	TRY(gw_source_columns_there(g->src, g->arena, g->what));
+	TRY(gw_source_columns_there(g->src, g->arena, &g->what->read));
 	if (b->msg.snapshot == CL_SNAPSHOT_NEW)
 		TRY(gw_snapshot_chosen(g->src->stmt, g->arena,
 		    &(struct gw_anchor){b->msg.points[0].placement,
@@ -215,8 +216,8 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 	for (uint32_t r = 0; r < in->n_rows; r++) {
 		size_t i = b->keys[r];
 		struct gw_route to;
-		struct gw_row_in row = {g->what, g->keys[i], in->rows[r].value,
-		    g->what->filter, reader};
+		struct gw_row_in row = {&g->what->read, g->keys[i],
+		    in->rows[r].value, g->what->filter, .reader = reader};
 
 		TRY(gw_source_row(
 		    g->src, g->arena, &row, &g->rows[i], &g->found[i]));
@@ -224,11 +225,11 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 			b->msg.points[r].slot != b->msg.points[r - 1].slot) &&
 		    batch_group(g, b, r, &to))
 			gw_aim_served(&g->wants[i].aim, l, &to);
-		if (g->locks && g->what->lock_wait != SQL_ROW_PEEK &&
+		if (g->locks && g->what->lock.wait != SQL_ROW_PEEK &&
 		    (g->found[i] ||
 			(b->lock.mode & CL_LOCK_MODE_MASK) == CL_LOCK_WAIT)) {
 			gw_rowlocks_have(g->locks, g->what->table, g->keys[i],
-			    g->what->lock, row.value);
+			    g->what->lock.strength, row.value);
 			gw_rowlocks_imply(g->locks, g->what->table->id,
 			    (enum cl_row_lock)b->lock.strength);
 		}
@@ -333,7 +334,7 @@ get_locked(struct get *g, enum cl_refusal why)
 				    "deadlock detected"),
 		    "This transaction was aborted so that the others can "
 		    "proceed. Retry the transaction.");
-	if (g->what->lock_wait == SQL_ROW_NOWAIT || g->tries)
+	if (g->what->lock.wait == SQL_ROW_NOWAIT || g->tries)
 		return ERR(g->arena, ERRCODE_LOCK_NOT_AVAILABLE,
 		    "could not obtain lock on row in relation \"%.*s\"",
 		    STR_FMT(table));
@@ -394,7 +395,8 @@ get_answer(struct get *g, struct batch *b)
 	} else if (in->reason == CL_REFUSE_OLDER) {
 		return gw_source_older(g->arena);
 	} else if (in->reason == CL_REFUSE_LOCKED && !g->locks) {
-		return gw_table_await_read(stmt, g->arena, g->what, b->member);
+		return gw_table_await_read(
+		    stmt, g->arena, &g->what->read, b->member);
 	} else if (in->reason == CL_REFUSE_LOCKED ||
 		   in->reason == CL_REFUSE_DEADLOCK) {
 		/* All of the batch again, at once. */
@@ -420,7 +422,7 @@ lock_wait_us(const struct get *g, uint64_t now)
 	const struct gw_stmt *s = g->src->stmt;
 	uint64_t until = g->lock_until_us;
 
-	if (g->what->lock_wait == SQL_ROW_NOWAIT)
+	if (g->what->lock.wait == SQL_ROW_NOWAIT)
 		return 0;
 	if (g->tries)
 		return TRY_US;
@@ -443,7 +445,7 @@ static const uint8_t lock_modes[] = {
 static uint8_t
 lock_flags(const struct get *g)
 {
-	bool for_update = g->what->relies && g->what->untouched;
+	bool for_update = g->what->lock.relies && g->what->untouched;
 
 	if (!gw_has_level(g->src->stmt, CL_FEATURE_OBJECT_LOCKS))
 		return 0;
@@ -478,7 +480,7 @@ batch_send(struct get *g, struct batch *b)
 	b->sent_us = world_mono_us(g->src->stmt->worker->world);
 	if (!g->locks) {
 		batch_as_of(g, &b->msg);
-		b->msg.intent = gw_table_intent(g->src->stmt, g->what);
+		b->msg.intent = gw_table_intent(g->src->stmt, &g->what->read);
 		gw_source_call(
 		    g->src->stmt, b->peer, &b->call, CL_MSG_READ, &b->msg);
 		return;
@@ -486,13 +488,13 @@ batch_send(struct get *g, struct batch *b)
 	b->lock = (struct cl_lock){
 	    .session = str_of(ops->session, sizeof ops->session),
 	    .age = gw_rowlocks_age(g->locks),
-	    .mode = lock_modes[g->what->lock_wait] | lock_flags(g),
-	    .strength = (uint8_t)(g->what->lock - SQL_ROW_KEY_SHARE),
+	    .mode = lock_modes[g->what->lock.wait] | lock_flags(g),
+	    .strength = (uint8_t)(g->what->lock.strength - SQL_ROW_KEY_SHARE),
 	    .wait_us = lock_wait_us(g, b->sent_us),
 	    .savepoint = gw_rowlocks_savepoint_now(g->locks),
 	    .points = b->msg.points,
 	    .n_points = b->msg.n_points};
-	if (g->what->lock_wait != SQL_ROW_PEEK)
+	if (g->what->lock.wait != SQL_ROW_PEEK)
 		gw_rowlocks_at(g->locks, b->member);
 	gw_call_begin(b->peer, &b->call, CL_MSG_LOCK, &b->lock);
 }
@@ -569,11 +571,12 @@ get_pause(struct get *g)
 
 /* What is only about to be written is left to the write. */
 static struct gw_rowlocks *
-locks_of(struct gw_stmt *s, const struct sql_scan_req *what)
+locks_of(struct gw_stmt *s, const struct sql_get_req *what)
 {
-	if (!what->lock)
+	if (!what->lock.strength)
 		return NULL;
-	return what->relies || what->always ? gw_rowlocks_of(s) : s->locks;
+	return what->lock.relies || what->lock.always ? gw_rowlocks_of(s)
+						      : s->locks;
 }
 
 static void
@@ -598,12 +601,13 @@ static struct err *
 take_retained(struct get *g)
 {
 	struct gw_retained_rows *retained =
-	    gw_retained_for_get(g->src, g->what, g->as_of.snapshot);
-	struct gw_row_in row = {.what = g->what, .filter = g->what->filter};
+	    gw_retained_for_get(g->src, &g->what->read, g->as_of.snapshot);
+	struct gw_row_in row = {
+	    .what = &g->what->read, .filter = g->what->filter};
 
 	if (!retained)
 		return NULL;
-	TRY(gw_source_columns_there(g->src, g->arena, g->what));
+	TRY(gw_source_columns_there(g->src, g->arena, &g->what->read));
 	row.reader = reader_for(g, g->n);
 	for (size_t i = 0; i < g->n; i++) {
 		row.key = g->keys[i];
@@ -759,7 +763,7 @@ choose_snapshot(struct get *g)
 			  now, g->what->table, g->keys[i], i ? &to : &first) &&
 		      (!i || to.slot == first.slot);
 	return gw_snapshot_read(
-	    s, g->arena, g->what, one ? &first : NULL, &g->as_of);
+	    s, g->arena, &g->what->read, one ? &first : NULL, &g->as_of);
 }
 
 static struct err *
@@ -777,15 +781,15 @@ concurrent_update(struct arena *a)
 static struct err *
 compare_with_snapshot(const struct get *g)
 {
-	const struct sql_scan_req *what = g->what;
-	struct sql_scan_req then = *what;
+	const struct sql_get_req *what = g->what;
+	struct sql_get_req then = *what;
 	bool skips =
-	    what->lock_wait == SQL_ROW_SKIP || what->lock_wait == SQL_ROW_PEEK;
+	    what->lock.wait == SQL_ROW_SKIP || what->lock.wait == SQL_ROW_PEEK;
 	struct gw_as_of as_of;
 
 	then.in_snapshot = true;
-	then.lock = SQL_ROW_FREE;
-	TRY(gw_snapshot_read(g->src->stmt, g->arena, &then, NULL, &as_of));
+	then.lock.strength = SQL_ROW_FREE;
+	TRY(gw_snapshot_read(g->src->stmt, g->arena, &then.read, NULL, &as_of));
 	for (size_t i = 0; as_of.snapshot && i < g->n; i++) {
 		if (g->found[i] ? g->rows[i].stamp <= as_of.snapshot
 				: skips || !what->in_snapshot)
@@ -803,12 +807,12 @@ compare_with_snapshot(const struct get *g)
 
 bool
 gw_source_locks_only_key(
-    const struct gw_stmt *s, const struct sql_scan_req *what)
+    const struct gw_stmt *s, const struct sql_get_req *what)
 {
 	const struct cl_index *x;
 	size_t at = 0;
 
-	if (what->lock != SQL_ROW_KEY_SHARE || !what->relies ||
+	if (what->lock.strength != SQL_ROW_KEY_SHARE || !what->lock.relies ||
 	    !what->in_snapshot || !gw_has_level(s, CL_FEATURE_PARENT_KEY_LOCKS))
 		return false;
 	while ((x = cl_index_each(s->catalog, what->table->id, &at)))
@@ -823,9 +827,9 @@ static struct err *
 ignore_updates(const struct get *g)
 {
 	const struct gw_snapshot *snap = g->src->stmt->snapshot;
-	struct sql_scan_req then = *g->what;
+	struct sql_get_req then = *g->what;
 
-	then.lock = SQL_ROW_FREE;
+	then.lock.strength = SQL_ROW_FREE;
 	for (size_t i = 0; snap && snap->kept.stamp && i < g->n; i++) {
 		struct sql_row_trace trace = {
 		    .table = then.table, .key = g->keys[i], .occupied = true};
@@ -864,7 +868,7 @@ must_compare(const struct get *g)
 
 struct err *
 gw_source_get(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
+    const struct sql_get_req *what, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found)
 {
 	struct gw_source *src = gw_source_of(s);
@@ -883,13 +887,13 @@ gw_source_get(struct sql_source *s, struct arena *a,
 			return get_possible(&g);
 	gw_stmt_progress(src->stmt);
 	g.locks = locks_of(src->stmt, what);
-	if (g.locks && what->lock_wait != SQL_ROW_PEEK)
+	if (g.locks && what->lock.wait != SQL_ROW_PEEK)
 		TRY(gw_table_register_child(src->stmt, a, what->table->id));
 	if (!g.locks && n)
 		TRY(choose_snapshot(&g));
 	TRY(g.locks && n > 1 &&
-		    (what->lock_wait == SQL_ROW_WAIT ||
-			what->lock_wait == SQL_ROW_THERE)
+		    (what->lock.wait == SQL_ROW_WAIT ||
+			what->lock.wait == SQL_ROW_THERE)
 		? get_in_order(&g)
 		: get_all(&g));
 	if (g.locks && gw_source_locks_only_key(src->stmt, what))

@@ -29,11 +29,12 @@ struct gw_source {
 struct gw_source *gw_source_of(struct sql_source *s);
 /* A row as a node sent it; key and value must live as long as the values. */
 struct gw_row_in {
-	const struct sql_scan_req *what;
+	const struct sql_read *what;
 	struct str key; /* primary-key bytes */
 	struct str value;
 	const struct expr *filter;      /* to be tested here, or NULL */
 	const struct ex_reader *reader; /* of what->columns, or NULL */
+	bool by_index; /* a node has found it by a secondary index */
 };
 /* It, in the columns that were asked for. *found false for an absent row or one
  * that the filter rejects. */
@@ -54,7 +55,7 @@ struct err *gw_source_fresh(
 /* Fails as gw_source_stale if a wanted column has been dropped since the
  * statement was planned: rows that were written after that lack its value. */
 struct err *gw_source_columns_there(
-    struct gw_source *src, struct arena *a, const struct sql_scan_req *what);
+    struct gw_source *src, struct arena *a, const struct sql_read *what);
 /* The row of a write as nodes keep it, empty for DELETE; 54000 when it, or its
  * key, is too large. */
 struct err *gw_source_encode(struct gw_source *src, struct arena *a,
@@ -78,7 +79,7 @@ bool gw_source_hint(const struct cl_group_at *list, uint32_t n,
 
 /* Of sql_source_ops, as those below. */
 struct err *gw_source_get(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
+    const struct sql_get_req *what, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found);
 struct err *gw_scan_open(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, struct sql_scan **out);
@@ -107,6 +108,6 @@ struct err *gw_source_write(
 /* Whether the request is FOR KEY SHARE on a table without unique indexes. It
  * then relies only on the presence of the primary key. */
 bool gw_source_locks_only_key(
-    const struct gw_stmt *s, const struct sql_scan_req *what);
+    const struct gw_stmt *s, const struct sql_get_req *what);
 
 #endif

@@ -63,7 +63,7 @@ struct err *
 gw_get_stored(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
     bool in_snapshot, const struct str *keys, size_t n, struct str *rows)
 {
-	struct sql_scan_req what = {
+	struct sql_get_req what = {
 	    .table = t, .columns = gw_stored_row, .in_snapshot = in_snapshot};
 	struct sql_row *got = NEW_N(a, struct sql_row, n + 1);
 	bool *found = NEW_N(a, bool, n + 1);
@@ -78,7 +78,7 @@ gw_get_stored(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 
 struct fetch {
 	struct gw_source *src;
-	const struct sql_scan_req *what;
+	const struct sql_read *what;
 	bool in_snapshot;
 };
 
@@ -128,7 +128,7 @@ read_chunks(void *arg, struct str pk, const struct ex_large *v, struct buf *out,
 }
 
 static bool
-is_carried(const struct sql_scan_req *what, uint32_t id)
+is_carried(const struct sql_read *what, uint32_t id)
 {
 	for (uint32_t i = 0; i < what->n_carried; i++)
 		if (what->carried[i] == id)
@@ -142,7 +142,7 @@ static struct err *
 fill(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
     struct str row, struct str *out)
 {
-	const struct sql_scan_req *what = in->what;
+	const struct sql_read *what = in->what;
 	struct fetch f = {src, what, false};
 	const struct ex_chunk_reader reader = {read_chunks, &f};
 	uint32_t *ids = NEW_N(a, uint32_t, what->n_columns + 1), n = 0;
@@ -205,14 +205,14 @@ gw_large_fill(struct gw_source *src, struct arena *a, struct gw_row_in *in,
 		/* A row of the transaction itself has no stamp. A newer version
 		 * may have another place in an index. */
 		if (!stamp || tries == TRIES_MAX ||
-		    (in->what->index && s->consistency != CL_ONE))
+		    (in->by_index && s->consistency != CL_ONE))
 			return replaced(a, t);
 		TRY(gw_get_stored(s, a, t, false, &in->key, 1, stored));
 		/* The old version may be one that came with a lock, which has
 		 * been lost. A retry would start from that version again. */
 		if (stamp_of(*stored) != stamp && s->locks)
 			gw_rowlocks_forget_value(s->locks, t, in->key);
-		if (stamp_of(*stored) != stamp && in->what->index)
+		if (stamp_of(*stored) != stamp && in->by_index)
 			return replaced(a, t);
 		if (stamp_of(*stored) != stamp)
 			in->filter = in->what->filter;
@@ -229,7 +229,7 @@ struct err *
 gw_large_for_index(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
     const struct cl_index *index, struct str pk, struct str *row)
 {
-	struct sql_scan_req what = {.table = t};
+	struct sql_read what = {.table = t};
 	struct gw_row_in in = {.what = &what, .key = pk, .value = *row};
 	struct str stored;
 	uint32_t *ids;
@@ -245,8 +245,7 @@ gw_large_for_index(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 }
 
 void
-gw_large_carry(
-    const struct sql_scan_req *what, struct str stored, struct val *vals)
+gw_large_carry(const struct sql_read *what, struct str stored, struct val *vals)
 {
 	struct cl_row_cur it = cl_row_columns(stored);
 	struct cl_row_col col;

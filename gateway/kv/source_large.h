@@ -22,7 +22,7 @@ struct err *gw_get_stored(struct gw_stmt *s, struct arena *a,
 /* Whether the request is one of gw_get_stored. */
 extern const uint32_t gw_stored_row[1];
 static inline bool
-gw_wants_stored(const struct sql_scan_req *what)
+gw_wants_stored(const struct sql_read *what)
 {
 	return what->columns == gw_stored_row;
 }
@@ -39,6 +39,6 @@ struct err *gw_large_for_index(struct gw_stmt *s, struct arena *a,
     struct str *row);
 /* Puts the pointers of what->carried into the values of that row. */
 void gw_large_carry(
-    const struct sql_scan_req *what, struct str stored, struct val *vals);
+    const struct sql_read *what, struct str stored, struct val *vals);
 
 #endif

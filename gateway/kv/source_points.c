@@ -156,7 +156,7 @@ static bool
 choose_snapshot(const struct asking *k, struct gw_as_of *out)
 {
 	for (uint32_t i = 0; i < k->n; i++) {
-		const struct sql_scan_req what = {
+		const struct sql_read what = {
 		    .table = k->points[i].table, .in_snapshot = true};
 		struct gw_as_of as_of;
 

@@ -134,7 +134,7 @@ gw_scan_flags(const struct sql_scan *sc)
 	if (sc->what->count_only && !sc->local_filter)
 		return (uint8_t)(flags | CL_SCAN_COUNT | CL_SCAN_SOME |
 				 of[sc->tally]);
-	if (!sc->whole_rows && !gw_wants_stored(sc->what) &&
+	if (!sc->whole_rows && !gw_wants_stored(&sc->what->read) &&
 	    !(sc->what->rewrites && sc->what->table->open))
 		flags |= CL_SCAN_SOME;
 	if (sc->what->reverse)
@@ -198,7 +198,7 @@ feed_begin(struct feed *st, struct gw_peer *peer)
 	}
 	if (st->scan->raw)
 		gw_raw_prepare(st->scan->raw, &st->msg);
-	st->msg.intent = gw_table_intent(stmt, st->scan->what);
+	st->msg.intent = gw_table_intent(stmt, &st->scan->what->read);
 	st->program = st->program && st->scan->program.len;
 	if (st->program || st->scan->n_candidates ||
 	    st->scan->term_request.len) {
@@ -724,8 +724,8 @@ feed_refused(struct feed *st, enum cl_refusal reason)
 		    "the replica may lack entries of index \"%.*s\"",
 		    STR_FMT(sc->what->table->index->name));
 	if (reason == CL_REFUSE_LOCKED)
-		TRY(gw_table_await_read(sc->src->stmt, sc->arena, sc->what,
-		    gw_peer_member(st->peer)));
+		TRY(gw_table_await_read(sc->src->stmt, sc->arena,
+		    &sc->what->read, gw_peer_member(st->peer)));
 	if (reason == CL_REFUSE_CATALOG && !sc->raw)
 		TRY(scan_fresh(sc));
 	metric_inc(M_GW_REFUSED);
@@ -765,7 +765,7 @@ feed_poll(struct feed *st)
 	if (in->reason)
 		return feed_refused(st, (enum cl_refusal)in->reason);
 	TRY(gw_source_columns_there(
-	    st->scan->src, st->scan->arena, st->scan->what));
+	    st->scan->src, st->scan->arena, &st->scan->what->read));
 	return feed_take(st, in);
 }
 
@@ -993,7 +993,7 @@ scan_new(struct gw_source *src, struct arena *a,
 	sc->ranged = p->ranged;
 	sc->retained = gw_retained_for_scan(src, what, &sc->whole_rows);
 	gw_scan_share_all(sc, now, p, stride);
-	TRY(gw_snapshot_read(src->stmt, a, what,
+	TRY(gw_snapshot_read(src->stmt, a, &what->read,
 	    sc->n == 1 && feed_group(sc->feeds[0], &only) ? &only : NULL,
 	    &sc->as_of));
 	if (!sc->as_of.snapshot)
@@ -1055,9 +1055,10 @@ emit_stored(struct sql_scan *sc, struct arena *a, const struct cl_row *in,
     bool filtered, struct sql_row *row, bool *found)
 {
 	struct str order = row_order(sc, in->key);
-	struct gw_row_in copy = {sc->what,
+	struct gw_row_in copy = {&sc->what->read,
 	    sc->what->index ? row_pk(sc, in->key) : order, in->value,
-	    filtered ? NULL : sc->what->filter, sc->reader};
+	    filtered ? NULL : sc->what->filter, sc->reader,
+	    sc->what->index != NULL};
 
 	if (sc->retained &&
 	    gw_retained_add(sc->retained, &copy.key, &copy.value)) {

@@ -14,9 +14,8 @@ by_bytes(const void *x, const void *y)
 
 /* Adds the rows of n sorted keys to `rows`, by key. */
 static struct err *
-scan_keys(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
-    struct map *rows)
+scan_keys(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
+    const struct str *keys, size_t n, struct map *rows)
 {
 	struct cl_key_range *among = NEW_N(a, struct cl_key_range, n);
 	struct str *places = NEW_N(a, struct str, n);
@@ -53,7 +52,7 @@ scan_keys(struct sql_source *s, struct arena *a,
 
 struct err *
 gw_series_get(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
+    const struct sql_get_req *what, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found)
 {
 	struct map *got = map_new(a);

@@ -6,7 +6,7 @@
 
 /* The `get` of sql_source_ops. It takes no locks. */
 struct err *gw_series_get(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
+    const struct sql_get_req *what, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found);
 /* Makes the leaders of the table's groups compact it and delete its expired
  * samples, and waits for them. */

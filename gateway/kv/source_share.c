@@ -41,7 +41,7 @@ may_start_small(const struct sql_scan *sc)
 {
 	const struct sql_scan_req *what = sc->what;
 
-	return !what->index || what->lock_wait == SQL_ROW_SKIP ||
+	return !what->index || what->skips_locked ||
 	       (what->ordered && what->in_snapshot && sc->src->stmt->snapshot);
 }
 

@@ -94,7 +94,7 @@ gw_xmin_for_commit(const struct gw_stmt *s, struct arena *a,
 
 struct str
 gw_xmin_for_read(const struct gw_stmt *s, struct arena *a,
-    const struct sql_scan_req *what, struct str row)
+    const struct sql_read *what, struct str row)
 {
 	if (!row.len || cl_id_is_temp(what->table->id))
 		return row;

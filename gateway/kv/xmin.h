@@ -25,6 +25,6 @@ struct str gw_xmin_for_commit(const struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, struct str key, struct str row);
 /* Returns a row of the write buffer as `what` is to read it. */
 struct str gw_xmin_for_read(const struct gw_stmt *s, struct arena *a,
-    const struct sql_scan_req *what, struct str row);
+    const struct sql_read *what, struct str row);
 
 #endif

@@ -198,8 +198,7 @@ gw_lo_draw_oid(struct gw_session *s, struct arena *a, uint32_t n, uint32_t *oid)
 
 static struct err *
 visit_one(struct sql_source *source, struct arena *a,
-    const struct sql_scan_req *what, uint32_t oid, gw_lo_visit *visit,
-    void *arg)
+    const struct sql_get_req *what, uint32_t oid, gw_lo_visit *visit, void *arg)
 {
 	const struct val value = val_int(EX_OID, oid);
 	struct sql_row row;
@@ -248,6 +247,8 @@ gw_lo_scan(struct sql_source *source, struct arena *a,
 	what.table = &table->u.table;
 	what.n_columns = what.table->n_columns;
 	ASSERT(what.n_columns <= GW_LO_COLUMNS);
-	return oid ? visit_one(source, a, &what, oid, visit, arg)
+	return oid ? visit_one(source, a,
+			 &(struct sql_get_req){.read = what.read}, oid, visit,
+			 arg)
 		   : visit_all(source, a, &what, visit, arg);
 }

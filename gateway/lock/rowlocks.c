@@ -794,7 +794,7 @@ held_row(
 
 /* The statement's privileges have been checked. */
 static struct err *
-get_held(struct gw_stmt *s, struct arena *a, const struct sql_scan_req *what,
+get_held(struct gw_stmt *s, struct arena *a, const struct sql_get_req *what,
     struct str pk, bool *found)
 {
 	struct sql_source *src = gw_source_new(a, s);
@@ -816,7 +816,7 @@ gw_rowlocks_parent_missing(
     struct gw_stmt *s, struct arena *a, const struct cl_proposed *held)
 {
 	struct str pk;
-	struct sql_scan_req what = {.table = held_row(s, held, &pk)};
+	struct sql_get_req what = {.table = held_row(s, held, &pk)};
 	bool found;
 
 	return held->failed == CL_ROW_KEY_SHARE && what.table &&
@@ -828,7 +828,8 @@ gw_rowlocks_await_sequence(
     struct gw_stmt *s, struct arena *a, const struct cl_sequence *q)
 {
 	struct cl_table table = ex_seq_table(q);
-	struct sql_scan_req what = {.table = &table, .lock = SQL_ROW_KEY_SHARE};
+	struct sql_get_req what = {
+	    .table = &table, .lock.strength = SQL_ROW_KEY_SHARE};
 	struct val id = val_int(EX_INT8, q->id);
 	struct gw_stmt own = *s;
 	uint32_t before;
@@ -853,8 +854,8 @@ gw_rowlocks_await(
     struct gw_stmt *s, struct arena *a, const struct cl_proposed *held)
 {
 	struct str pk;
-	struct sql_scan_req what = {
-	    .table = held_row(s, held, &pk), .lock = SQL_ROW_UPDATE};
+	struct sql_get_req what = {
+	    .table = held_row(s, held, &pk), .lock.strength = SQL_ROW_UPDATE};
 	struct cur key = cur_of(held->rows[0].key);
 	const struct cl_sequence *q =
 	    cl_catalog_sequence(s->catalog, cur_be32(&key));
@@ -863,7 +864,7 @@ gw_rowlocks_await(
 	if (q && (s->locks || s->alone))
 		return gw_rowlocks_await_sequence(s, a, q);
 	if (held->failed <= CL_ROW_UPDATE)
-		what.lock =
+		what.lock.strength =
 		    (enum sql_row_lock)(SQL_ROW_KEY_SHARE + held->failed);
 	if (!what.table || !gw_rowlocks_of(s))
 		return gw_retry(s, a, 1, gw_refusal_text(CL_REFUSE_LOCKED));

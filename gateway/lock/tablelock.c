@@ -174,7 +174,7 @@ has_awaited(const struct gw_stmt *s, uint32_t table)
 }
 
 uint64_t
-gw_table_intent(const struct gw_stmt *s, const struct sql_scan_req *what)
+gw_table_intent(const struct gw_stmt *s, const struct sql_read *what)
 {
 	const struct gw_rowlocks *l = s->locks ? s->locks : s->ops->locks;
 	const struct cl_table *t = what->table;
@@ -207,7 +207,7 @@ gw_table_intent(const struct gw_stmt *s, const struct sql_scan_req *what)
 
 struct err *
 gw_table_await_read(struct gw_stmt *s, struct arena *a,
-    const struct sql_scan_req *what, uint32_t member)
+    const struct sql_read *what, uint32_t member)
 {
 	const struct cl_table *t = what->table;
 	const uint32_t table = t->index ? t->index->table : t->id;

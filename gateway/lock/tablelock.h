@@ -31,12 +31,11 @@ struct err *gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, uint64_t writers_us);
 
 /* Returns the packed cl_intent for a read of the statement, or 0. */
-uint64_t gw_table_intent(
-    const struct gw_stmt *s, const struct sql_scan_req *what);
+uint64_t gw_table_intent(const struct gw_stmt *s, const struct sql_read *what);
 /* Waits until the node, which has refused a read with CL_REFUSE_LOCKED, lets
  * this session read the table. */
 struct err *gw_table_await_read(struct gw_stmt *s, struct arena *a,
-    const struct sql_scan_req *what, uint32_t member);
+    const struct sql_read *what, uint32_t member);
 
 /* Call it after a wait for a table lock. At READ COMMITTED the statement must
  * see what the holder has written, so this returns an error that restarts it,

@@ -98,7 +98,7 @@ row_read(struct gw_stmt *s, struct arena *a, struct row *r)
 {
 	struct gw_stmt own = *s;
 	struct sql_source *src = gw_source_new(a, &own);
-	struct sql_scan_req req = {.table = &r->at.table,
+	struct sql_get_req req = {.table = &r->at.table,
 	    .columns = ex_seq_columns,
 	    .n_columns = EX_SEQ_COLUMNS};
 	struct sql_row row = {0};

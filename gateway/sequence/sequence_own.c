@@ -33,7 +33,8 @@ gw_sequence_lock(
 	struct gw_stmt own = *s;
 	struct sql_source *src = gw_source_new(a, &own);
 	struct gw_seq_row r;
-	struct sql_scan_req req = {.table = &r.table, .lock = SQL_ROW_UPDATE};
+	struct sql_get_req req = {
+	    .table = &r.table, .lock.strength = SQL_ROW_UPDATE};
 	struct sql_row row = {0};
 	bool found;
 

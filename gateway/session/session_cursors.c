@@ -29,11 +29,11 @@ static struct err *
 check_committed(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
     const struct sql_row_trace *r)
 {
-	const struct sql_scan_req what = {.table = r->table,
+	const struct sql_get_req what = {.table = r->table,
 	    .fresh = true,
 	    .rewrites = true,
-	    .lock = SQL_ROW_NO_KEY_UPDATE,
-	    .always = true};
+	    .lock.strength = SQL_ROW_NO_KEY_UPDATE,
+	    .lock.always = true};
 	const struct gw_row_change *c =
 	    o ? gw_overlay_any(o, r->table->id, r->key) : NULL;
 	struct sql_source *cluster;

@@ -54,7 +54,7 @@ txn_write(struct txn *x, enum sql_write_kind kind, int64_t id, const char *v)
 	struct arena *own = arena_new(b->arena, "statement");
 	struct sql_source *src =
 	    gw_overlay_source_new(own, &b->stmt, x->o, &x->rules, &x->env);
-	struct sql_scan_req what = {
+	struct sql_get_req what = {
 	    .table = x->t, .columns = columns, .n_columns = 2};
 	struct val vals[2] = {val_int(EX_INT8, id), val_str(EX_TEXT, str_c(v))};
 	struct sql_write w = {.kind = kind,

@@ -71,7 +71,7 @@ static struct err *
 read_keys(struct bench *b, const struct cl_table *t, int64_t n, size_t *found)
 {
 	static const uint32_t columns[] = {1};
-	struct sql_scan_req req = {
+	struct sql_get_req req = {
 	    .table = t, .columns = columns, .n_columns = 1};
 	struct sql_source *src = gw_source_new(b->arena, &b->stmt);
 	struct sql_row *rows = NEW_N(b->arena, struct sql_row, (size_t)n);

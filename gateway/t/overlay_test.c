@@ -277,7 +277,7 @@ static enum sql_write_result
 write_row(struct play *p, struct sql_source *src, enum sql_write_kind kind,
     int64_t id)
 {
-	struct sql_scan_req what = all_of(p);
+	struct sql_get_req what = {.read = all_of(p).read};
 	struct sql_write w = {
 	    .kind = kind, .table = p->t, .key = bench_key(p->b, p->t, id)};
 	struct sql_row row = {0};
@@ -450,7 +450,7 @@ check_count(struct play *p, struct sql_source *src, const struct rows *rows)
 static void
 check_get(struct play *p, struct sql_source *src, const struct rows *rows)
 {
-	struct sql_scan_req what = all_of(p);
+	struct sql_get_req what = {.read = all_of(p).read};
 	struct str keys[IDS];
 	struct sql_row got[IDS];
 	bool found[IDS];

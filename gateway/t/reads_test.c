@@ -39,8 +39,8 @@ get(struct play *p, int64_t id, struct sql_row *row, bool *found)
 {
 	struct str key = bench_key(p->b, p->t, id);
 
-	return p->src->ops->get(
-	    p->src, p->b->arena, &p->what, &key, 1, row, found);
+	return p->src->ops->get(p->src, p->b->arena,
+	    &(struct sql_get_req){.read = p->what.read}, &key, 1, row, found);
 }
 
 /* Somebody else's change. */

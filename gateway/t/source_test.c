@@ -87,7 +87,7 @@ static void
 written_rows_are_read_by_key_body(struct bench *b)
 {
 	const struct cl_table *t = bench_table(b);
-	struct sql_scan_req req = scan_of(t);
+	struct sql_get_req req = {.read = scan_of(t).read};
 	struct sql_source *src = gw_source_new(b->arena, &b->stmt);
 	struct sql_row *rows = NEW_N(b->arena, struct sql_row, 120);
 	struct str *keys = NEW_N(b->arena, struct str, 120);
@@ -166,7 +166,7 @@ static void
 changed_rows_body(struct bench *b)
 {
 	const struct cl_table *t = bench_table(b);
-	struct sql_scan_req req = scan_of(t);
+	struct sql_get_req req = {.read = scan_of(t).read};
 	struct sql_source *src = gw_source_new(b->arena, &b->stmt);
 	struct str key = bench_key(b, t, 7);
 	struct sql_row row;

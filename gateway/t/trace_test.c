@@ -58,7 +58,7 @@ static struct err *
 read_one(struct bench *b, const struct cl_table *t, int64_t id)
 {
 	static const uint32_t columns[] = {1};
-	struct sql_scan_req req = {
+	struct sql_get_req req = {
 	    .table = t, .columns = columns, .n_columns = 1};
 	struct sql_source *src = gw_source_new(b->arena, &b->stmt);
 	struct str key = bench_key(b, t, id);

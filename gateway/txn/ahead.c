@@ -18,21 +18,21 @@
 
 /* KEY SHARE only keeps a row from being deleted. */
 static bool
-is_known(const struct gw_rowlocks *l, const struct sql_scan_req *what,
+is_known(const struct gw_rowlocks *l, const struct sql_get_req *what,
     struct str key, struct str *value)
 {
 	enum sql_row_lock has = gw_rowlocks_value(l, what->table, key, value);
 
-	if (has < what->lock)
+	if (has < what->lock.strength)
 		return false;
 	return has >= SQL_ROW_NO_KEY_UPDATE ||
-	       (what->stays && !what->n_columns && value->len);
+	       (what->lock.stays && !what->n_columns && value->len);
 }
 
 /* Values that are computed from an old row could fail with 23505, which no
  * client retries, before COMMIT finds the conflict. */
 static bool
-feeds_unique_values(const struct gw_stmt *s, const struct sql_scan_req *what)
+feeds_unique_values(const struct gw_stmt *s, const struct sql_get_req *what)
 {
 	const struct cl_index *x;
 	size_t at = 0;
@@ -48,14 +48,14 @@ feeds_unique_values(const struct gw_stmt *s, const struct sql_scan_req *what)
  * row then fails at COMMIT. Other reads have no such check, so they always go
  * to the node. */
 static bool
-all_known(const struct gw_rowlocks *l, const struct sql_scan_req *what,
+all_known(const struct gw_rowlocks *l, const struct sql_get_req *what,
     const struct str *keys, size_t n)
 {
 	struct str value;
 
-	if (!l || !what->lock || what->relies ||
-	    (what->lock_wait != SQL_ROW_WAIT &&
-		what->lock_wait != SQL_ROW_THERE))
+	if (!l || !what->lock.strength || what->lock.relies ||
+	    (what->lock.wait != SQL_ROW_WAIT &&
+		what->lock.wait != SQL_ROW_THERE))
 		return false;
 	for (size_t i = 0; i < n; i++)
 		if (!is_known(l, what, keys[i], &value))
@@ -64,7 +64,7 @@ all_known(const struct gw_rowlocks *l, const struct sql_scan_req *what,
 }
 
 bool
-gw_ahead_knows(const struct gw_stmt *s, const struct sql_scan_req *what,
+gw_ahead_knows(const struct gw_stmt *s, const struct sql_get_req *what,
     const struct str *keys, size_t n)
 {
 	/* A locked row may be newer than the block's snapshot. */
@@ -76,7 +76,7 @@ gw_ahead_knows(const struct gw_stmt *s, const struct sql_scan_req *what,
 
 struct err *
 gw_ahead_get(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
+    const struct sql_get_req *what, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found)
 {
 	struct gw_source *src = gw_source_of(s);
@@ -85,8 +85,9 @@ gw_ahead_get(struct sql_source *s, struct arena *a,
 	if (!gw_ahead_knows(src->stmt, what, keys, n))
 		return gw_source_get(s, a, what, keys, n, rows, found);
 	for (size_t i = 0; i < n; i++) {
-		struct gw_row_in in = {
-		    .what = what, .key = keys[i], .filter = what->filter};
+		struct gw_row_in in = {.what = &what->read,
+		    .key = keys[i],
+		    .filter = what->filter};
 
 		(void)gw_rowlocks_value(l, what->table, keys[i], &in.value);
 		if (in.value.len)

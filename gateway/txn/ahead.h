@@ -13,9 +13,9 @@
 struct sql_source *gw_ahead_source(struct arena *a, struct gw_stmt *s);
 /* Its `get`, and whether that would need no request. */
 struct err *gw_ahead_get(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
+    const struct sql_get_req *what, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found);
-bool gw_ahead_knows(const struct gw_stmt *s, const struct sql_scan_req *what,
+bool gw_ahead_knows(const struct gw_stmt *s, const struct sql_get_req *what,
     const struct str *keys, size_t n);
 
 /* Tries to take the locks that `next` will need in one round trip, if they

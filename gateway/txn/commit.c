@@ -453,7 +453,7 @@ first_of_table(struct gw_stmt *s, struct arena *a,
     const struct gw_row_change *const *c, size_t n)
 {
 	struct sql_source *src = gw_source_new(a, s);
-	struct sql_scan_req what = {.table = c[0]->table->t};
+	struct sql_get_req what = {.table = c[0]->table->t};
 	struct sql_row *rows = NEW_N(a, struct sql_row, n);
 	struct str *keys = NEW_N(a, struct str, n);
 	bool *found = NEW_N(a, bool, n);

@@ -40,7 +40,7 @@ check_unchanged(struct sql_source *cluster, struct arena *a,
 	bool *found = NEW_N(a, bool, n + 1);
 
 	for (size_t k; n; rows += k, n -= k) {
-		const struct sql_scan_req what = {.table = rows->table};
+		const struct sql_get_req what = {.table = rows->table};
 
 		for (k = 0; k < n && rows[k].table == what.table; k++)
 			keys[k] = rows[k].key;
@@ -89,8 +89,9 @@ static struct err *
 peek_batch(struct gw_overlay_source *os, struct arena *a,
     const struct gw_row_change **at, bool *contended)
 {
-	struct sql_scan_req what = {
-	    .lock = SQL_ROW_UPDATE, .lock_wait = SQL_ROW_PEEK, .always = true};
+	struct sql_get_req what = {.lock.strength = SQL_ROW_UPDATE,
+	    .lock.wait = SQL_ROW_PEEK,
+	    .lock.always = true};
 	struct str *keys = NEW_N(a, struct str, PEEK_BATCH);
 	cl_stamp *read = NEW_N(a, cl_stamp, PEEK_BATCH);
 	struct sql_row *rows;
@@ -192,7 +193,7 @@ static struct err *
 snapshot_of(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t, cl_stamp *out)
 {
-	const struct sql_scan_req what = {.table = t, .in_snapshot = true};
+	const struct sql_read what = {.table = t, .in_snapshot = true};
 	struct gw_as_of as_of;
 
 	*out = 0;
@@ -213,9 +214,9 @@ check_owner(struct gw_overlay_source *os, struct arena *a,
 	const struct cl_index *x = entries->index;
 	const struct cl_table *t = cl_catalog_table(os->env->catalog, x->table);
 	uint32_t ids[CL_INDEX_COLUMNS_MAX], owner = entries->n_columns;
-	const struct sql_scan_req now = {
+	const struct sql_get_req now = {
 	    .table = entries, .columns = &owner, .n_columns = 1};
-	const struct sql_scan_req then = {.table = t,
+	const struct sql_get_req then = {.table = t,
 	    .columns = ids,
 	    .n_columns = x->n_columns,
 	    .in_snapshot = true};
@@ -244,13 +245,13 @@ check_owner(struct gw_overlay_source *os, struct arena *a,
 /* Requests the columns, apart from t's own key, whose update conflicts with FOR
  * KEY SHARE: those that a foreign key could refer to. Of an index entry, that
  * is the primary key of its row. */
-static struct sql_scan_req
+static struct sql_get_req
 key_columns(
     struct gw_overlay_source *os, struct arena *a, const struct cl_table *t)
 {
 	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns);
 	bool *listed = NEW_N(a, bool, t->n_columns);
-	struct sql_scan_req what = {.table = t, .columns = ids};
+	struct sql_get_req what = {.table = t, .columns = ids};
 	const struct cl_index *x;
 
 	if (t->index) {
@@ -281,7 +282,7 @@ static struct err *
 check_keys_kept(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct str *keys, size_t n)
 {
-	struct sql_scan_req what = key_columns(os, a, t);
+	struct sql_get_req what = key_columns(os, a, t);
 	struct sql_row *now = NEW_N(a, struct sql_row, n);
 	struct sql_row *then = NEW_N(a, struct sql_row, n);
 	bool *is = NEW_N(a, bool, n), *was = NEW_N(a, bool, n);
@@ -326,7 +327,7 @@ gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct str *keys, size_t n,
     const struct sql_row *rows, bool *found)
 {
-	const struct sql_scan_req what = {.table = t, .in_snapshot = true};
+	const struct sql_get_req what = {.table = t, .in_snapshot = true};
 	struct str *changed;
 	struct sql_row *old;
 	cl_stamp snapshot = 0;

@@ -248,7 +248,7 @@ gw_exclusion_outdated(struct gw_overlay_source *os, struct arena *a,
 		if (!c || c->cond != GW_IF_STAMP)
 			continue;
 		TRY(src->ops->get(src, a,
-		    &(struct sql_scan_req){.table = c->table->t, .fresh = true},
+		    &(struct sql_get_req){.table = c->table->t, .fresh = true},
 		    &c->key, 1, &row, &found));
 		*out |= !found || row.stamp != c->stamp;
 	}

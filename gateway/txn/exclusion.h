@@ -15,7 +15,7 @@ gw_adds_exclusion(const struct sql_write *w)
 	return w->kind == SQL_INSERT && ex_is_exclusion(w->table);
 }
 
-/* The source's `get` with sql_scan_req.conflicts. */
+/* The source's `get` with sql_get_req.conflicts. */
 struct err *gw_exclusion_get(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found);

@@ -94,8 +94,8 @@ gw_guesses_admit(
 /* Returns the table of a request in g->catalog, or NULL if the request cannot
  * be answered here. A block takes its snapshot with its first query. */
 static const struct cl_table *
-table_of(struct gw_guesses *g, const struct gw_stmt *s,
-    const struct sql_scan_req *what)
+table_of(
+    struct gw_guesses *g, const struct gw_stmt *s, const struct sql_read *what)
 {
 	const struct cl_table *t =
 	    cl_catalog_table(g->catalog, what->table->id);
@@ -113,7 +113,7 @@ table_of(struct gw_guesses *g, const struct gw_stmt *s,
 
 static bool
 needs_newest(const struct gw_guesses *g, const struct gw_stmt *s,
-    const struct sql_scan_req *what)
+    const struct sql_read *what)
 {
 	return !g->fixed || !what->in_snapshot || s->snapshot != g->fixed;
 }
@@ -231,23 +231,25 @@ gw_guesses_unlock(struct gw_guesses *g, uint32_t mark)
 
 /* Above READ COMMITTED, such a check also needs the parent's version. */
 static bool
-is_parent_check(const struct gw_guesses *g, const struct sql_scan_req *what)
+is_parent_check(const struct gw_guesses *g, const struct sql_get_req *what)
 {
-	return !g->fixed && what->stays && what->lock && !what->n_columns;
+	return !g->fixed && what->lock.stays && what->lock.strength &&
+	       !what->n_columns;
 }
 
 /* Whether the answer is all but certain: a parent exists, and the key of a new
  * row is free. The reply to the lock request checks it. */
 static bool
-is_assumed(const struct gw_guesses *g, const struct sql_scan_req *what)
+is_assumed(const struct gw_guesses *g, const struct sql_get_req *what)
 {
 	return is_parent_check(g, what) ||
-	       (what->lock && what->lock_wait == SQL_ROW_WAIT && !what->stays &&
-		   !what->n_columns && !what->in_snapshot && !what->fresh);
+	       (what->lock.strength && what->lock.wait == SQL_ROW_WAIT &&
+		   !what->lock.stays && !what->n_columns &&
+		   !what->in_snapshot && !what->fresh);
 }
 
 static void
-note_columns(struct gw_row_use *use, const struct sql_scan_req *what)
+note_columns(struct gw_row_use *use, const struct sql_get_req *what)
 {
 	for (uint32_t i = 0; i < what->n_columns; i++)
 		if (what->columns[i] < 64)
@@ -257,7 +259,7 @@ note_columns(struct gw_row_use *use, const struct sql_scan_req *what)
 }
 
 static struct err *
-answer(struct gw_source *src, struct arena *a, const struct sql_scan_req *what,
+answer(struct gw_source *src, struct arena *a, const struct sql_get_req *what,
     struct gw_guess_row *r, struct sql_row *out, bool *found)
 {
 	struct gw_guesses *g = src->stmt->ops->guesses;
@@ -267,39 +269,40 @@ answer(struct gw_source *src, struct arena *a, const struct sql_scan_req *what,
 	r->use.present |= present;
 	r->use.absent |= !present;
 	r->use.read |= !parent;
-	r->use.newest |= needs_newest(g, src->stmt, what);
+	r->use.newest |= needs_newest(g, src->stmt, &what->read);
 	r->use.guess |= !r->known && !is_assumed(g, what);
 	g->state.doubtful |= r->use.guess;
-	if (present || what->lock_wait == SQL_ROW_WAIT)
-		record_lock(g, r, what->lock);
+	if (present || what->lock.wait == SQL_ROW_WAIT)
+		record_lock(g, r, what->lock.strength);
 	if (!r->known) {
 		*out = (struct sql_row){.key = r->key};
 		*found = present;
 		return NULL;
 	}
-	r->use.exact |= g->fixed || (what->lock && !parent) || what->rewrites;
+	r->use.exact |=
+	    g->fixed || (what->lock.strength && !parent) || what->rewrites;
 	note_columns(&r->use, what);
 	if (present && cl_row_is_large(r->value))
 		return gw_guesses_abandon(g, a);
 	return gw_source_row(src, a,
-	    &(struct gw_row_in){what, r->key, r->value, what->filter, NULL},
+	    &(struct gw_row_in){
+		&what->read, r->key, r->value, .filter = what->filter},
 	    out, found);
 }
 
 static struct err *
-guess_get(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
-    struct sql_row *rows, bool *found)
+guess_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
+    const struct str *keys, size_t n, struct sql_row *rows, bool *found)
 {
 	struct gw_source *src = gw_source_of(s);
 	struct gw_guesses *g = src->stmt->ops->guesses;
-	const struct cl_table *t = table_of(g, src->stmt, what);
+	const struct cl_table *t = table_of(g, src->stmt, &what->read);
 	struct gw_guess_row **used, **unknown;
 	uint32_t n_unknown = 0, changes = g->n_changes;
 
 	if (!t || n > ROWS_MAX || what->conflicts ||
-	    (what->lock && what->lock_wait != SQL_ROW_WAIT &&
-		what->lock_wait != SQL_ROW_THERE))
+	    (what->lock.strength && what->lock.wait != SQL_ROW_WAIT &&
+		what->lock.wait != SQL_ROW_THERE))
 		return gw_guesses_reject(g, a);
 	if (gw_ahead_knows(src->stmt, what, keys, n))
 		return gw_ahead_get(s, a, what, keys, n, rows, found);
@@ -368,7 +371,7 @@ static bool
 use_ranges(struct gw_guesses *g, struct arena *a, struct sql_scan *sc)
 {
 	const struct sql_scan_req *what = sc->what;
-	const struct cl_table *t = table_of(g, sc->src->stmt, what);
+	const struct cl_table *t = table_of(g, sc->src->stmt, &what->read);
 	const struct cl_index *index =
 	    what->index ? cl_catalog_index(g->catalog, what->index->id) : NULL;
 	const struct cl_key_range whole = {what->start, what->end};
@@ -415,7 +418,7 @@ guess_scan_open(struct sql_source *s, struct arena *a,
 	for (uint32_t i = 0; i < sc->n_ranges; i++) {
 		struct gw_guess_range *r = sc->ranges[i];
 
-		r->newest |= needs_newest(g, sc->src->stmt, what);
+		r->newest |= needs_newest(g, sc->src->stmt, &what->read);
 		r->guess |= !r->known;
 		g->state.doubtful |= r->guess;
 	}
@@ -454,7 +457,7 @@ guess_scan_next(
 	while (!*more && (r = next_row(sc))) {
 		TRY(gw_source_row(sc->src, a,
 		    &(struct gw_row_in){
-			what, r->key, r->value, what->filter, NULL},
+			&what->read, r->key, r->value, .filter = what->filter},
 		    row, more));
 		row->order = r->order;
 		/* The executor counts the rows that it gets. */

@@ -80,9 +80,9 @@ confirm(const struct batch *b, struct gw_overlay *restamps)
 {
 	struct arena *a = b->arena;
 	struct sql_source *src = gw_source_new(a, b->stmt);
-	struct sql_scan_req what = {.table = b->rows[0]->table->t,
-	    .lock = b->lock,
-	    .lock_wait = SQL_ROW_NOWAIT};
+	struct sql_get_req what = {.table = b->rows[0]->table->t,
+	    .lock.strength = b->lock,
+	    .lock.wait = SQL_ROW_NOWAIT};
 	struct sql_row *now = NEW_N(a, struct sql_row, b->n);
 	struct str *keys = NEW_N(a, struct str, b->n);
 	bool *found = NEW_N(a, bool, b->n);

@@ -181,7 +181,7 @@ await_applied(struct large *l)
 	s->consistency = CL_QUORUM;
 	s->locks = NULL;
 	for (uint32_t i = 0; i < l->n_marks && !e; i++) {
-		struct sql_scan_req what = {.table = l->marks[i]->table->t};
+		struct sql_get_req what = {.table = l->marks[i]->table->t};
 		struct sql_source *src = gw_source_new(a, s);
 		struct sql_row row;
 		uint64_t spent = world_mono_us(s->worker->world) - begun;
@@ -259,7 +259,7 @@ static bool
 check_rows(struct gw_stmt *s, struct arena *a, struct check *k)
 {
 	struct sql_source *src = gw_source_new(a, s);
-	struct sql_scan_req what = {.table = k->changes[0]->table->t};
+	struct sql_get_req what = {.table = k->changes[0]->table->t};
 
 	if (gw_stmt_breathe(s, a) ||
 	    src->ops->get(src, a, &what, k->keys, k->n, k->rows, k->found))

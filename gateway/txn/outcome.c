@@ -50,11 +50,11 @@ look(struct gw_stmt *s, struct arena *a, struct str key, enum sql_row_lock lock,
     enum sql_row_wait wait, enum gw_outcome *out)
 {
 	struct sql_source *src = gw_source_new(a, s);
-	struct sql_scan_req what = {.table = &ex_outcomes,
+	struct sql_get_req what = {.table = &ex_outcomes,
 	    .columns = value_columns,
 	    .n_columns = 1,
-	    .lock = lock,
-	    .lock_wait = wait};
+	    .lock.strength = lock,
+	    .lock.wait = wait};
 	struct sql_row row = {.vals = NULL};
 	bool found;
 
@@ -92,8 +92,8 @@ struct err *
 gw_outcome_lock_row(const struct gw_stmt *s, struct arena *a,
     struct gw_rowlocks *locks, const uint8_t id[16], cl_stamp *stamp)
 {
-	const struct sql_scan_req what = {
-	    .table = &ex_outcomes, .lock = SQL_ROW_UPDATE};
+	const struct sql_get_req what = {
+	    .table = &ex_outcomes, .lock.strength = SQL_ROW_UPDATE};
 	struct gw_stmt own = gw_outcome_stmt(s, locks);
 	struct sql_source *src = gw_source_new(a, &own);
 	struct sql_row there;

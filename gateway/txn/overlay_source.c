@@ -85,7 +85,7 @@ overlay_reach(
 /* Admits a read. *out is the partition that it has to stay in, or NULL. */
 static struct err *
 confined(struct gw_overlay_source *os, struct arena *a,
-    const struct sql_scan_req *what, const struct gw_pinned **out)
+    const struct sql_read *what, const struct gw_pinned **out)
 {
 	*out = NULL;
 	if (os->rules.applied == GW_AT_COMMIT && what->in_snapshot)
@@ -100,10 +100,10 @@ confined(struct gw_overlay_source *os, struct arena *a,
 /* The row that a change leaves behind, if any and if it passes the filter. */
 static struct err *
 change_row(struct gw_overlay_source *os, struct arena *a,
-    const struct sql_scan_req *what, const struct gw_row_change *c,
+    const struct sql_read *what, const struct gw_row_change *c,
     struct sql_row *row, bool *found)
 {
-	struct gw_row_in in = {what, c->key, c->value, what->filter, NULL};
+	struct gw_row_in in = {what, c->key, c->value, .filter = what->filter};
 
 	/* An unpacked sample may live no longer than its scan. */
 	if (gw_series_has_chunks(os, what->table)) {
@@ -120,14 +120,14 @@ change_row(struct gw_overlay_source *os, struct arena *a,
  * may still have in the block's snapshot. Only one of the two could be
  * returned. */
 static bool
-may_hide_entry(const struct gw_overlay_source *os,
-    const struct sql_scan_req *what, const struct gw_row_change *c)
+may_hide_entry(const struct gw_overlay_source *os, const struct sql_read *what,
+    enum sql_row_lock lock, const struct gw_row_change *c)
 {
 	const struct gw_snapshot *snap = os->src.stmt->snapshot;
 	const struct cl_table *t = what->table;
 
 	return snap && snap->lasting && what->in_snapshot &&
-	       (t->index ? t->index->unique && !what->lock
+	       (t->index ? t->index->unique && !lock
 			 : cl_table_has_key(t) && !t->series.window_us) &&
 	       (c->cond == GW_IF_ABSENT || c->cond == GW_IF_STILL_ABSENT);
 }
@@ -137,7 +137,7 @@ may_hide_entry(const struct gw_overlay_source *os,
 struct getting {
 	struct gw_overlay_source *os;
 	struct arena *arena;
-	const struct sql_scan_req *what;
+	const struct sql_get_req *what;
 	struct str *keys; /* what the overlay does not have */
 	size_t *at;
 	size_t n;
@@ -153,10 +153,10 @@ relies(const struct getting *g)
 	enum gw_applied applied = g->os->rules.applied;
 
 	/* Outside a block, only the rows of a locking clause count. */
-	return g->what->relies && g->os->rules.validate &&
+	return g->what->lock.relies && g->os->rules.validate &&
 	       (applied == GW_AT_COMMIT ||
 		   (applied == GW_AT_ITS_END && g->what->untouched &&
-		       g->what->lock >= SQL_ROW_SHARE &&
+		       g->what->lock.strength >= SQL_ROW_SHARE &&
 		       !mutate("statement_locks_trusted")));
 }
 
@@ -176,10 +176,10 @@ static struct err *
 read_before_lock(const struct getting *g, struct sql_row *rows, bool *found)
 {
 	struct sql_source *below = g->os->below;
-	struct sql_scan_req unlocked = {.table = g->what->table};
+	struct sql_get_req unlocked = {.table = g->what->table};
 
 	if (!g->os->rules.reads || g->os->src.stmt->snapshot ||
-	    !g->what->relies || g->what->lock_wait != SQL_ROW_THERE)
+	    !g->what->lock.relies || g->what->lock.wait != SQL_ROW_THERE)
 		return NULL;
 	return below->ops->get(
 	    below, g->arena, &unlocked, g->keys, g->n, rows, found);
@@ -231,23 +231,23 @@ get_below(const struct getting *g)
 	if (!g->n)
 		return NULL;
 	TRY(read_before_lock(g, rows, found));
-	if (g->os->assumes && g->what->stays)
+	if (g->os->assumes && g->what->lock.stays)
 		assume_found(g, rows, found);
 	else
 		TRY(get_unless_abandoned(g, rows, found));
-	if (g->what->stays)
+	if (g->what->lock.stays)
 		TRY(gw_conflict_parents(g->os, g->arena, g->what->table,
 		    g->keys, g->n, rows, found));
 	for (size_t i = 0; i < g->n; i++) {
-		if (found[i] && !g->what->stays && !g->what->in_snapshot)
+		if (found[i] && !g->what->lock.stays && !g->what->in_snapshot)
 			TRY(gw_conflict_unseen(
 			    g->os, g->arena, g->what->table, rows[i].stamp));
 		g->rows[g->at[i]] = rows[i];
 		g->found[g->at[i]] = found[i];
 		if (found[i] && relies(g) && !only_key)
 			TRY(gw_overlay_rely(g->os, g->arena, locked_table(g),
-			    &rows[i], g->what->lock));
-		if (found[i] && (g->what->stays || only_key))
+			    &rows[i], g->what->lock.strength));
+		if (found[i] && (g->what->lock.stays || only_key))
 			TRY(gw_overlay_stays(
 			    g->os, g->arena, g->what->table, &rows[i]));
 	}
@@ -258,7 +258,7 @@ static struct err *
 check_claimed(const struct getting *g)
 {
 	struct sql_source *cluster = g->os->cluster;
-	struct sql_scan_req what = {
+	struct sql_get_req what = {
 	    .table = g->what->table, .in_snapshot = true};
 	struct sql_row *rows = NEW_N(g->arena, struct sql_row, g->n_claimed);
 	bool *found = NEW_N(g->arena, bool, g->n_claimed);
@@ -303,12 +303,13 @@ static bool
 find_locked(const struct getting *g, struct str key, struct str *value)
 {
 	const struct gw_stmt *s = g->os->src.stmt;
-	const struct sql_scan_req *what = g->what;
+	const struct sql_get_req *what = g->what;
 	const struct gw_row_change *c;
 	struct cl_row_head head;
 
-	if (!s->locks || what->lock || !what->in_snapshot || !s->snapshot ||
-	    s->snapshot->lasting || s->snapshot->past || g->os->rules.reads)
+	if (!s->locks || what->lock.strength || !what->in_snapshot ||
+	    !s->snapshot || s->snapshot->lasting || s->snapshot->past ||
+	    g->os->rules.reads)
 		return false;
 	c = gw_overlay_any(g->os->overlay, what->table->id, key);
 	return c && c->idle && c->locked && c->cond == GW_IF_STAMP &&
@@ -321,7 +322,7 @@ find_locked(const struct getting *g, struct str key, struct str *value)
 
 static struct err *
 overlay_get(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
+    const struct sql_get_req *what, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found)
 {
 	struct gw_overlay_source *os = gw_overlay_source_of(s);
@@ -342,7 +343,7 @@ overlay_get(struct sql_source *s, struct arena *a,
 	if (what->conflicts)
 		return gw_exclusion_get(
 		    os, a, what->table, keys, n, rows, found);
-	TRY(confined(os, a, what, &p));
+	TRY(confined(os, a, &what->read, &p));
 	for (size_t i = 0; i < n; i++) {
 		const struct gw_row_change *c = NULL;
 		struct str locked;
@@ -358,19 +359,21 @@ overlay_get(struct sql_source *s, struct arena *a,
 		if (what->untouched &&
 		    is_touched(os, what->table->id, keys[i], c))
 			continue;
-		if (c && may_hide_entry(os, what, c)) {
+		if (c &&
+		    may_hide_entry(os, &what->read, what->lock.strength, c)) {
 			if (!g.claimed)
 				g.claimed = NEW_N(a, struct str, n);
 			g.claimed[g.n_claimed++] = keys[i];
 		}
 		if (c) {
-			TRY(change_row(os, a, what, c, &rows[i], &found[i]));
+			TRY(change_row(
+			    os, a, &what->read, c, &rows[i], &found[i]));
 			continue;
 		}
 		if (may_have && find_locked(&g, keys[i], &locked)) {
 			TRY(gw_source_row(&os->src, a,
-			    &(struct gw_row_in){what, keys[i],
-				arena_str(a, locked), what->filter, NULL},
+			    &(struct gw_row_in){&what->read, keys[i],
+				arena_str(a, locked), .filter = what->filter},
 			    &rows[i], &found[i]));
 			continue;
 		}
@@ -595,7 +598,7 @@ overlay_scan_open(struct sql_source *s, struct arena *a,
 	sc->arena = own;
 	sc->what = what;
 	sc->view = what->fresh ? gw_overlay_now(os->overlay) : os->view;
-	e = confined(os, a, what, &p);
+	e = confined(os, a, &what->read, &p);
 	if (!e && gw_series_has_chunks(os, what->table))
 		e = gw_series_view(os, own, what->table,
 		    (struct cl_key_range){what->start, what->end}, &sc->view);
@@ -687,7 +690,8 @@ untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 		if (!*more || row->computed)
 			return NULL;
 		c = gw_overlay_find(sc->view, sc->what->table->id, row->key);
-		if (c && may_hide_entry(sc->os, sc->what, c))
+		if (c &&
+		    may_hide_entry(sc->os, &sc->what->read, SQL_ROW_FREE, c))
 			return gw_reads_changed(a);
 		if (!c && str_has_prefix(row->key, sc->prefix))
 			return NULL;
@@ -699,7 +703,8 @@ own_next(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 {
 	*more = false;
 	while (sc->next && !*more) {
-		TRY(change_row(sc->os, a, sc->what, sc->next, row, more));
+		TRY(change_row(
+		    sc->os, a, &sc->what->read, sc->next, row, more));
 		TRY(next_own(sc, a));
 	}
 	return NULL;
@@ -765,7 +770,7 @@ merge_next(
 			give_held(sc, a, row);
 			return NULL;
 		}
-		TRY(change_row(sc->os, a, sc->what, c, row, more));
+		TRY(change_row(sc->os, a, &sc->what->read, c, row, more));
 		row->order = arena_str(a, sc->next_order);
 		TRY(next_own(sc, a));
 		if (*more)
@@ -847,7 +852,7 @@ overlay_scan_count(struct sql_source *s, struct arena *a,
 	struct err *e;
 
 	*count = 0;
-	TRY(confined(os, a, what, &p));
+	TRY(confined(os, a, &what->read, &p));
 	if (nodes_count(os, what, p))
 		return os->below->ops->scan_count(os->below, a, what, count);
 	req.count_only = req.ordered = req.reverse = false;

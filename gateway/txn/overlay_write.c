@@ -183,8 +183,8 @@ look_below(struct writing *wr, size_t from)
 {
 	struct sql_source *cluster = wr->os->cluster;
 	struct gw_reads *reads = wr->os->rules.reads;
-	struct sql_scan_req what = {
-	    .table = wr->w[from].table, .lock = lock_for(&wr->w[from])};
+	struct sql_get_req what = {.table = wr->w[from].table,
+	    .lock.strength = lock_for(&wr->w[from])};
 	struct str *keys = arena_alloc_raw(wr->arena, wr->n * sizeof *keys);
 	size_t *at = arena_alloc_raw(wr->arena, wr->n * sizeof *at);
 	struct sql_row *rows;
@@ -196,8 +196,8 @@ look_below(struct writing *wr, size_t from)
 		    !must_look(wr, &wr->w[i]))
 			continue;
 		/* This makes the leader answer, not the row that was kept. */
-		what.relies |= wr->rereads || was_taken(wr, &wr->w[i]) ||
-			       sql_unique_is_guard(&wr->w[i]);
+		what.lock.relies |= wr->rereads || was_taken(wr, &wr->w[i]) ||
+				    sql_unique_is_guard(&wr->w[i]);
 		keys[n] = wr->w[i].key;
 		at[n++] = i;
 	}
@@ -207,7 +207,7 @@ look_below(struct writing *wr, size_t from)
 	found = NEW_N(wr->arena, bool, n);
 	TRY(cluster->ops->get(cluster, wr->arena, &what, keys, n, rows, found));
 	/* Whoever has locked a row may be about to give its key up. */
-	if (what.lock == SQL_ROW_UPDATE && any(found, n) &&
+	if (what.lock.strength == SQL_ROW_UPDATE && any(found, n) &&
 	    !wr->os->src.stmt->locks && gw_rowlocks_of(wr->os->src.stmt))
 		TRY(cluster->ops->get(
 		    cluster, wr->arena, &what, keys, n, rows, found));

@@ -166,7 +166,7 @@ gw_reads_row(struct gw_reads *r, struct arena *a, const struct cl_table *t,
 
 struct err *
 gw_reads_values(struct gw_reads *r, struct arena *a,
-    const struct sql_scan_req *what, struct str key, cl_stamp stamp,
+    const struct sql_get_req *what, struct str key, cl_stamp stamp,
     const struct val *vals)
 {
 	struct gw_read_row *row;
@@ -313,7 +313,7 @@ look_at_lost_entry(struct looking *l, const struct gw_read_row *row)
 /* Sets l->same by the values of a row that has another version now. Without a
  * snapshot, only versions show that nothing changed in between. */
 static struct err *
-look_at_values(struct looking *l, struct arena *a, struct sql_scan_req what,
+look_at_values(struct looking *l, struct arena *a, struct sql_get_req what,
     const struct gw_read_row *row)
 {
 	uint32_t *ids = NEW_N(a, uint32_t, 64);
@@ -342,7 +342,7 @@ look_at_rows(struct looking *l, const struct gw_reads *r, struct list **at)
 {
 	const struct gw_read_row *first =
 	    LIST_ENTRY(*at, struct gw_read_row, link);
-	struct sql_scan_req what = {
+	struct sql_get_req what = {
 	    .table = cl_catalog_table(l->catalog, first->table),
 	    .in_snapshot = true};
 	struct arena *a = arena_new(l->arena, "rows");

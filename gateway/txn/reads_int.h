@@ -94,7 +94,7 @@ struct gw_reads {
 /* As gw_reads_row, for a query that has read `row` from the snapshot, without a
  * lock. `vals` is NULL if it has seen more than their values, or no row. */
 struct err *gw_reads_values(struct gw_reads *r, struct arena *a,
-    const struct sql_scan_req *what, struct str key, cl_stamp stamp,
+    const struct sql_get_req *what, struct str key, cl_stamp stamp,
     const struct val *vals);
 /* Whether keys and ranges of existing tables describe all reads. */
 bool gw_reads_have_keys(const struct gw_reads *r, const struct gw_stmt *s);

@@ -229,7 +229,7 @@ same_owner(const struct gw_reads *r, struct arena *a, const struct cl_index *x,
     const struct sql_row *entry, bool *same)
 {
 	struct sql_source *src = gw_source_new(a, r->stmt);
-	const struct sql_scan_req rows = {
+	const struct sql_get_req rows = {
 	    .table = cl_catalog_table(r->stmt->catalog, x->table),
 	    .in_snapshot = true};
 	struct sql_row owner = {0};

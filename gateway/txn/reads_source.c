@@ -28,7 +28,7 @@ id_of(const struct cl_table *t)
 }
 
 static void
-note_query(struct gw_reads *r, const struct sql_scan_req *what)
+note_query(struct gw_reads *r, const struct sql_read *what)
 {
 	if (what->in_snapshot)
 		map_put(r->queried, MAP_KEY(id_of(what->table)), r);
@@ -43,22 +43,21 @@ gw_reads_queried(const struct gw_reads *r, const struct cl_table *t)
 /* A writer's lookup of its row's entry during a build. The backfill may change
  * the answer, and the write has its own precondition. */
 static bool
-races_backfill(const struct sql_scan_req *what)
+races_backfill(const struct sql_get_req *what)
 {
 	const struct cl_index *x = what->table->index;
 
-	return x && x->state == CL_INDEX_BUILDING && !what->lock &&
+	return x && x->state == CL_INDEX_BUILDING && !what->lock.strength &&
 	       !what->in_snapshot;
 }
 
 static struct err *
-reads_get(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
-    struct sql_row *rows, bool *found)
+reads_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
+    const struct str *keys, size_t n, struct sql_row *rows, bool *found)
 {
 	struct reads_source *rs = reads_source_of(s);
 
-	note_query(rs->reads, what);
+	note_query(rs->reads, &what->read);
 	/* A row that the filter rejects is not found, and has its stamp. */
 	for (size_t i = 0; i < n; i++)
 		rows[i].stamp = 0;
@@ -67,16 +66,17 @@ reads_get(struct sql_source *s, struct arena *a,
 		return NULL;
 	for (size_t i = 0; i < n; i++) {
 		/* Whether it is there was not looked at. */
-		if ((what->lock_wait == SQL_ROW_SKIP ||
-			what->lock_wait == SQL_ROW_PEEK) &&
+		if ((what->lock.wait == SQL_ROW_SKIP ||
+			what->lock.wait == SQL_ROW_PEEK) &&
 		    !found[i])
 			continue;
 		/* ON CONFLICT DO NOTHING looks again before it relies on a row.
 		 */
-		if (found[i] && what->rewrites && !what->lock &&
+		if (found[i] && what->rewrites && !what->lock.strength &&
 		    !what->in_snapshot)
 			continue;
-		if (what->in_snapshot && !what->lock && !what->rewrites)
+		if (what->in_snapshot && !what->lock.strength &&
+		    !what->rewrites)
 			TRY(gw_reads_values(rs->reads, a, what, keys[i],
 			    rows[i].stamp, found[i] ? rows[i].vals : NULL));
 		else
@@ -179,7 +179,7 @@ reads_scan_open(struct sql_source *s, struct arena *a,
 	bool partial;
 
 	*out = NULL;
-	note_query(rs->reads, what);
+	note_query(rs->reads, &what->read);
 	sc->rs = rs;
 	sc->arena = own;
 	sc->req = *what;
@@ -270,7 +270,7 @@ reads_scan_count(struct sql_source *s, struct arena *a,
 	if (what->limit || !may_summarize(rs, what))
 		return count_here(s, a, what, count);
 	req.ordered = false;
-	note_query(rs->reads, what);
+	note_query(rs->reads, &what->read);
 	note_partial(rs, &req);
 	return rs->below->ops->scan_count(rs->below, a, what, count);
 }

@@ -525,7 +525,7 @@ collect_ev(void *arg, const struct gw_row_change *c)
 static struct err *
 look_up(struct gw_stmt *s, struct arena *a, struct lookup *l, bool *absent)
 {
-	const struct sql_scan_req what = {
+	const struct sql_get_req what = {
 	    .table = l->table, .in_snapshot = true};
 	struct sql_source *cluster = gw_source_new(a, s);
 	struct sql_row *rows = NEW_N(a, struct sql_row, l->n);

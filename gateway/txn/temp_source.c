@@ -22,9 +22,8 @@ struct sql_scan {
 /* ---- the empty source ---- */
 
 static struct err *
-empty_get(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
-    struct sql_row *rows, bool *found)
+empty_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
+    const struct str *keys, size_t n, struct sql_row *rows, bool *found)
 {
 	(void)s, (void)a, (void)what, (void)keys, (void)rows;
 	memset(found, 0, n * sizeof *found);
@@ -80,9 +79,8 @@ source_for(struct sql_source *s, const struct cl_table *t)
 }
 
 static struct err *
-route_get(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
-    struct sql_row *rows, bool *found)
+route_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
+    const struct str *keys, size_t n, struct sql_row *rows, bool *found)
 {
 	struct sql_source *to = source_for(s, what->table);
 

@@ -217,9 +217,9 @@ static bool
 abort_if_orphaned(
     const struct gw_stmt *s, struct arena *a, const struct sql_row *r)
 {
-	const struct sql_scan_req probe = {.table = &ex_outcomes,
-	    .lock = SQL_ROW_KEY_SHARE,
-	    .lock_wait = SQL_ROW_NOWAIT};
+	const struct sql_get_req probe = {.table = &ex_outcomes,
+	    .lock.strength = SQL_ROW_KEY_SHARE,
+	    .lock.wait = SQL_ROW_NOWAIT};
 	struct sql_write w = removal(r->key, r->stamp);
 	struct sql_source *src;
 	struct gw_stmt own;

@@ -76,7 +76,7 @@ read_row(struct job *j, const struct cl_table *t, struct str key,
     struct sql_row *row, bool *found)
 {
 	uint32_t ids[COLUMNS];
-	struct sql_scan_req what = {
+	struct sql_get_req what = {
 	    .table = t, .columns = ids, .n_columns = t->n_columns};
 
 	for (uint32_t i = 0; i < t->n_columns && i < COLUMNS; i++)

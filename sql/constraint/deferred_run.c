@@ -40,7 +40,7 @@ static struct err *
 read_rows(struct group *g, const struct cl_table *t, const uint32_t *ids,
     uint32_t n_ids, const struct val **out)
 {
-	const struct sql_scan_req what = {.table = t,
+	const struct sql_get_req what = {.table = t,
 	    .columns = ids,
 	    .n_columns = n_ids,
 	    .fresh = true,

@@ -32,8 +32,7 @@ static const struct val *
 inputs_of(const struct describing *d, struct str entry, const struct val *row)
 {
 	const struct cl_table *t = d->table;
-	struct sql_scan_req what = {
-	    .table = t, .fresh = true, .anywhere = true};
+	struct sql_get_req what = {.table = t, .fresh = true, .anywhere = true};
 	struct str pk = ex_conflict_owner(d->arena, entry);
 	struct sql_row read;
 	bool found = true;
@@ -113,7 +112,7 @@ static struct err *
 validate_batch(struct arena *a, struct sql_source *src, struct sql_scan *scan,
     struct sql_exclusion_pair *pair, bool *more)
 {
-	const struct sql_scan_req what = {
+	const struct sql_get_req what = {
 	    .table = pair->index->entries, .fresh = true, .conflicts = true};
 	struct str *keys = NULL;
 	struct sql_row row, *rows;

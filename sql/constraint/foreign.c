@@ -383,11 +383,11 @@ struct err *
 sql_children_any(const struct sql_foreign *k, struct sql_source *src,
     struct arena *a, const struct sql_children_req *req, bool *found)
 {
-	struct sql_scan_req lock = {.table = k->child,
+	struct sql_get_req lock = {.table = k->child,
 	    .fresh = true,
 	    .anywhere = true,
-	    .lock = SQL_ROW_KEY_SHARE,
-	    .relies = true};
+	    .lock.strength = SQL_ROW_KEY_SHARE,
+	    .lock.relies = true};
 	struct sql_row row, now;
 	bool more = true;
 
@@ -415,11 +415,11 @@ sql_children_any(const struct sql_foreign *k, struct sql_source *src,
  * another partition during the wait can be told from one that is deleted. */
 static struct err *
 lock_in_partition(const struct sql_foreign *k, struct sql_source *src,
-    struct arena *a, const struct sql_scan_req *what, const struct str *keys,
+    struct arena *a, const struct sql_get_req *what, const struct str *keys,
     uint32_t n, bool *found)
 {
 	uint32_t owner = k->key->n_columns; /* an entry's last column */
-	const struct sql_scan_req unlocked = {.table = k->key,
+	const struct sql_get_req unlocked = {.table = k->key,
 	    .columns = &owner,
 	    .n_columns = k->key->index ? 1 : 0,
 	    .fresh = true,
@@ -445,12 +445,12 @@ lock_in_partition(const struct sql_foreign *k, struct sql_source *src,
 
 static struct err *
 get_in_table(const struct sql_foreign *k, struct sql_source *src,
-    struct arena *a, struct sql_scan_req what, const struct str *keys,
+    struct arena *a, struct sql_get_req what, const struct str *keys,
     uint32_t n, bool *found)
 {
 	what.table = k->key;
-	if (what.stays && k->parent->partitioning.parent && src->locks_rows &&
-	    !src->repeatable)
+	if (what.lock.stays && k->parent->partitioning.parent &&
+	    src->locks_rows && !src->repeatable)
 		TRY(lock_in_partition(k, src, a, &what, keys, n, found));
 	else
 		TRY(src->ops->get(src, a, &what, keys, n,
@@ -462,7 +462,7 @@ get_in_table(const struct sql_foreign *k, struct sql_source *src,
 /* Makes one request for each partition that may have some of the keys. */
 static struct err *
 get_in_partitions(const struct sql_foreign *k, struct sql_source *src,
-    struct arena *a, struct sql_scan_req what, const struct str *keys,
+    struct arena *a, struct sql_get_req what, const struct str *keys,
     uint32_t n, bool *found)
 {
 	const struct sql_foreign **in =
@@ -501,10 +501,10 @@ sql_foreign_parents(const struct sql_foreign *k, struct sql_source *src,
     struct arena *a, const struct str *keys, uint32_t n, bool stays,
     bool *found)
 {
-	const struct sql_scan_req what = {.fresh = true,
+	const struct sql_get_req what = {.fresh = true,
 	    .anywhere = true,
-	    .stays = stays,
-	    .lock = stays ? SQL_ROW_KEY_SHARE : SQL_ROW_FREE};
+	    .lock.stays = stays,
+	    .lock.strength = stays ? SQL_ROW_KEY_SHARE : SQL_ROW_FREE};
 
 	return (k->routes ? get_in_partitions : get_in_table)(
 	    k, src, a, what, keys, n, found);
@@ -570,7 +570,7 @@ next_batch(struct orphans *o, struct arena *a, bool *more)
 static struct err *
 look_at_parents(struct orphans *o, struct arena *a)
 {
-	struct sql_scan_req what = {.table = o->k->key};
+	struct sql_get_req what = {.table = o->k->key};
 	struct str *keys = NEW_N(a, struct str, o->n);
 	struct str *wanted = NEW_N(a, struct str, o->n);
 	bool *found = NEW_N(a, bool, o->n);
@@ -606,8 +606,9 @@ look_again(struct orphans *o, struct arena *a, const struct val **orphan)
 		return NULL;
 	for (uint32_t i = 0; i < n; i++)
 		keys[i] = o->suspects[i].key;
-	TRY(o->src->ops->get(
-	    o->src, a, &o->children.what, keys, n, rows, found));
+	TRY(o->src->ops->get(o->src, a,
+	    &(struct sql_get_req){.read = o->children.what.read}, keys, n, rows,
+	    found));
 	o->n = 0;
 	for (uint32_t i = 0; i < n && !*orphan; i++)
 		if (found[i] && rows[i].stamp == o->suspects[i].stamp)

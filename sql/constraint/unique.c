@@ -234,18 +234,16 @@ sql_is_arbiter(const struct sql_arbiters *on, const struct cl_index *x)
 static struct err *
 owners_in(const struct sql_unique *u, uint32_t i, struct sql_source *src,
     struct arena *a, const struct sql_unique_row *rows, uint32_t n,
-    const struct sql_scan_req *how, struct str *owners, cl_stamp *seen)
+    const struct sql_get_req *how, struct str *owners, cl_stamp *seen)
 {
 	uint32_t column =
 	    u->entries[i]->n_columns; /* the last: ids are places */
-	struct sql_scan_req what = {.table = u->entries[i],
+	struct sql_get_req what = {.table = u->entries[i],
 	    .columns = &column,
 	    .n_columns = 1,
 	    .fresh = true,
 	    .rewrites = how->rewrites && !u->entries[i]->open,
 	    .lock = how->lock,
-	    .lock_wait = how->lock_wait,
-	    .always = how->always,
 	    .conflicts = how->conflicts && u->entries[i]->index->exclusion};
 	struct str *keys = NEW_N(a, struct str, n + 1);
 	uint32_t *at = NEW_N(a, uint32_t, n + 1), k = 0;
@@ -279,9 +277,9 @@ struct err *
 sql_unique_owners(const struct sql_unique *u, struct sql_source *src,
     struct arena *a, const struct sql_arbiters *on,
     const struct sql_unique_row *rows, uint32_t n,
-    const struct sql_scan_req *how, struct str *owners)
+    const struct sql_get_req *how, struct str *owners)
 {
-	struct sql_scan_req any = *how;
+	struct sql_get_req any = *how;
 
 	any.conflicts = true;
 	memset(owners, 0, n * sizeof *owners);
@@ -307,7 +305,8 @@ struct err *
 sql_unique_held(const struct sql_unique *u, struct sql_source *src,
     struct arena *a, struct sql_unique_row *rows, uint32_t n)
 {
-	static const struct sql_scan_req unlocked = {.lock = SQL_ROW_FREE};
+	static const struct sql_get_req unlocked = {
+	    .lock.strength = SQL_ROW_FREE};
 	struct str *owners = NULL;
 	enum sql_held *held = NULL;
 	cl_stamp *seen = NULL;
@@ -354,7 +353,8 @@ struct err *
 sql_unique_claim(struct arena *a, const struct sql_env *env,
     struct sql_source *src, const struct cl_index *index, struct sql_claims *c)
 {
-	static const struct sql_scan_req unlocked = {.lock = SQL_ROW_FREE};
+	static const struct sql_get_req unlocked = {
+	    .lock.strength = SQL_ROW_FREE};
 	const struct cl_table *entries = index->entries;
 	struct ex_index *open;
 	const struct sql_unique u = {1, &entries, &open};

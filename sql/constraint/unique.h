@@ -112,7 +112,7 @@ bool sql_is_arbiter(const struct sql_arbiters *on, const struct cl_index *x);
 struct err *sql_unique_owners(const struct sql_unique *u,
     struct sql_source *src, struct arena *a, const struct sql_arbiters *on,
     const struct sql_unique_row *rows, uint32_t n,
-    const struct sql_scan_req *how, struct str *owners);
+    const struct sql_get_req *how, struct str *owners);
 
 /* 23505 for an entry that another row has: table and values as in the write. */
 struct err *sql_unique_error(struct arena *a, const struct sql_env *env,

@@ -16,7 +16,7 @@
 /* A table whose rows are locked. */
 struct locked {
 	const struct sql_rel *rel;
-	struct sql_scan_req req;
+	struct sql_get_req req;
 	const uint32_t *pos; /* of each column in the base row */
 };
 
@@ -266,9 +266,9 @@ lock_rel(struct sql_exec *x, const struct sql_rel *r)
 		.fresh = true,
 		.untouched = true,
 		.in_snapshot = true,
-		.lock = r->lock,
-		.lock_wait = r->lock_wait,
-		.relies = true}};
+		.lock.strength = r->lock,
+		.lock.wait = r->lock_wait,
+		.lock.relies = true}};
 }
 
 /* On the side that an outer join may leave out nothing is locked. */

@@ -20,6 +20,7 @@ struct scan {
 	const struct sql_scan_spec *spec;
 	const struct sql_rel *rel;
 	struct sql_scan_req req;
+	struct sql_lock_req lock;
 	struct sql_reach access;
 	struct expr *residual; /* what the source does not test; or NULL */
 	struct val *flat;      /* the base row */
@@ -90,6 +91,8 @@ points_fetch(struct scan *s)
 	struct sql_exec *x = s->node.x;
 	struct arena *a = s->node.scratch;
 	uint32_t left = s->access.n_keys - s->next, n = left;
+	const struct sql_get_req get = {
+	    .read = s->req.read, .lock = s->lock, .untouched = s->lock.relies};
 	const struct str *keys;
 
 	if (n > SQL_POINTS_BATCH)
@@ -102,11 +105,11 @@ points_fetch(struct scan *s)
 	s->n_rows = n;
 	s->at = 0;
 	s->next += n;
-	TRY(x->src->ops->get(x->src, a, &s->req, keys, n, s->rows, s->found));
+	TRY(x->src->ops->get(x->src, a, &get, keys, n, s->rows, s->found));
 	if (!s->access.probe)
 		sql_count_found(x->src, s->req.table, s->found, n);
-	return s->req.lock && n > 1 && !s->access.probe
-		   ? sql_recheck_absent(x, a, &s->req, keys, s->found, n)
+	return s->lock.strength && n > 1 && !s->access.probe
+		   ? sql_recheck_absent(x, a, &get, keys, s->found, n)
 		   : NULL;
 }
 
@@ -337,7 +340,7 @@ probe(struct scan *s)
 	/* Rows that other conditions reject must not be locked, or waited for.
 	 */
 	if (s->req.filter || s->residual)
-		s->req.lock = SQL_ROW_FREE;
+		s->lock.strength = SQL_ROW_FREE;
 	s->req.index = NULL;
 	s->req.filter = NULL;
 	TRY(fetch_owners(s, &how));
@@ -435,6 +438,7 @@ sql_build_scan(
 	s->spec = spec;
 	s->rel = spec->rel;
 	s->req = spec->req;
+	s->lock = spec->lock;
 	s->access = spec->access;
 	s->residual = spec->residual;
 	s->flat = plan->flat;
@@ -473,7 +477,7 @@ bool
 sql_scan_locks(const struct sql_node *n, const struct sql_rel *rel)
 {
 	return sql_is_scan(n) && scan_of(n)->rel == rel &&
-	       scan_of(n)->req.relies;
+	       scan_of(n)->lock.relies;
 }
 
 void

@@ -40,7 +40,7 @@ sql_build_keyed(const struct sql_plan_node *plan, struct sql_node *child)
 struct fetch {
 	struct sql_node node;
 	const struct sql_rel *rel;
-	struct sql_scan_req req;
+	struct sql_get_req req;
 	struct val *flat;
 	uint32_t key_at;
 	struct str keys[SQL_GET_BATCH];
@@ -103,7 +103,7 @@ sql_build_late_fetch(const struct sql_plan_node *plan, struct sql_node *child)
 
 	for (uint32_t i = 0; i < r->n_used; i++)
 		ids[i] = r->cols[r->used[i]].id;
-	f->req = (struct sql_scan_req){.table = r->table,
+	f->req = (struct sql_get_req){.table = r->table,
 	    .columns = ids,
 	    .n_columns = r->n_used,
 	    .in_snapshot = true};

@@ -321,7 +321,7 @@ sql_scan_take_filter(struct sql_plan_node *n, struct expr **filter)
 {
 	struct sql_scan_spec *s = scan_of(n);
 
-	if (s->access.probe || s->req.lock)
+	if (s->access.probe || s->lock.strength)
 		return false;
 	*filter = s->residual;
 	s->residual = NULL;
@@ -345,8 +345,8 @@ sql_scan_lock(struct sql_plan_node *n, enum sql_row_lock lock)
 	if (s->req.table->partitioning.parent ||
 	    s->access.n_keys > SQL_POINTS_BATCH)
 		return;
-	s->req.lock = lock;
-	s->req.lock_wait = SQL_ROW_THERE;
+	s->lock.strength = lock;
+	s->lock.wait = SQL_ROW_THERE;
 }
 
 bool
@@ -375,8 +375,8 @@ sql_scan_lock_key(struct sql_plan_node *n)
 	    !sql_scan_one_key(n, &key, &rest) || rest)
 		return;
 	sql_scan_lock(n, s->rel->lock);
-	if (s->req.lock)
-		s->req.fresh = s->req.untouched = s->req.relies = true;
+	if (s->lock.strength)
+		s->req.fresh = s->lock.relies = true;
 }
 
 void
@@ -398,7 +398,7 @@ sql_scan_expect_few(struct sql_plan_node *n)
 	    s->access.points || s->access.n_candidates || s->access.inverted)
 		return;
 	s->req.ordered = true;
-	s->req.lock_wait = SQL_ROW_SKIP;
+	s->req.skips_locked = true;
 	s->may_repeat = s->req.index != NULL;
 }
 

@@ -12,6 +12,7 @@ struct sql_scan_spec {
 	struct sql_plan_node node;
 	const struct sql_rel *rel;
 	struct sql_scan_req req;
+	struct sql_lock_req lock; /* of the rows that it reads by key */
 	struct sql_reach access;
 	struct expr *filter;   /* what the access leaves over; or NULL */
 	struct expr *residual; /* of that, what the source does not test */

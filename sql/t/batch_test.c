@@ -26,7 +26,7 @@ table_rows(struct sql_source *s, const struct cl_table *t)
 
 static struct err *
 counted_get(struct sql_source *s, struct arena *a,
-    const struct sql_scan_req *what, const struct str *keys, size_t n,
+    const struct sql_get_req *what, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found)
 {
 	struct forum *t = CONTAINER(s, struct forum, f.mem.source);

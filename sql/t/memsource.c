@@ -136,8 +136,8 @@ index_of(
 /* ---- reading ---- */
 
 static struct err *
-read_row(struct arena *a, const struct sql_scan_req *what,
-    const struct mem_row *r, struct sql_row *row)
+read_row(struct arena *a, const struct sql_read *what, const struct mem_row *r,
+    struct sql_row *row)
 {
 	/* Copies, so that a row kept too long shows. */
 	row->key = arena_str(a, r->key);
@@ -151,7 +151,7 @@ read_row(struct arena *a, const struct sql_scan_req *what,
 }
 
 static struct err *
-mem_get(struct sql_source *s, struct arena *a, const struct sql_scan_req *what,
+mem_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
     const struct str *keys, size_t n, struct sql_row *rows, bool *found)
 {
 	struct memsource *m = mem_of(s);
@@ -166,7 +166,7 @@ mem_get(struct sql_source *s, struct arena *a, const struct sql_scan_req *what,
 
 		found[i] = r != NULL;
 		if (r)
-			TRY(read_row(a, what, r, &rows[i]));
+			TRY(read_row(a, &what->read, r, &rows[i]));
 	}
 	return NULL;
 }
@@ -249,7 +249,7 @@ mem_scan_next(
 			return NULL;
 		if (!cl_ranges_have(sc->req.among, sc->req.n_among, sc->last))
 			continue;
-		TRY(read_row(a, &sc->req, r, row));
+		TRY(read_row(a, &sc->req.read, r, row));
 		row->order = arena_str(a, sc->last);
 		ctx.row = row->vals;
 		ctx.n_row = sc->req.n_columns;

@@ -132,7 +132,7 @@ owner_of(struct bench *b, const struct sql_write *w, struct str *owner)
 {
 	struct sql_source *src = &b->f.mem.source;
 	uint32_t column = w->table->n_columns;
-	struct sql_scan_req what = {
+	struct sql_get_req what = {
 	    .table = w->table, .columns = &column, .n_columns = 1};
 	struct sql_row row = {.vals = NULL};
 	bool found;

@@ -416,7 +416,7 @@ remove_entries(struct gw_copier *c, const struct cl_table *index,
     const struct sql_writes *entries, const struct str *owners)
 {
 	uint32_t column = index->n_columns, n = 0;
-	const struct sql_scan_req what = {
+	const struct sql_get_req what = {
 	    .table = index, .columns = &column, .n_columns = 1};
 	struct str *keys = NEW_N(c->batch, struct str, entries->n);
 	struct str *wanted = NEW_N(c->batch, struct str, entries->n);
@@ -469,7 +469,7 @@ remove_all_entries(struct gw_copier *c, const struct lookup *l)
 static struct err *
 remove_copies(struct gw_copier *c, struct lookup *l)
 {
-	const struct sql_scan_req what = {.table = c->to,
+	const struct sql_get_req what = {.table = c->to,
 	    .columns = c->columns,
 	    .n_columns = c->to->n_columns};
 
@@ -543,8 +543,10 @@ compare_scan(struct gw_copier *c, struct sql_scan *scan, struct arena *scratch)
 static struct err *
 copy_keys(struct gw_copier *c, struct arena *scratch, struct lookup *l)
 {
+	const struct sql_get_req what = {.read = c->request.read};
+
 	TRY(c->source->ops->get(
-	    c->source, scratch, &c->request, l->keys, l->n, l->rows, l->found));
+	    c->source, scratch, &what, l->keys, l->n, l->rows, l->found));
 	for (uint32_t i = 0; i < l->n; i++)
 		if (l->found[i])
 			TRY(add_row(c, &l->rows[i]));

@@ -1,5 +1,5 @@
 /* The columns whose old values an UPDATE does not look at. Their large values
- * need not be fetched (sql_scan_req.carried). */
+ * need not be fetched (sql_read.carried). */
 #ifndef SQL_BIND_MODIFY_CARRIED_H
 #define SQL_BIND_MODIFY_CARRIED_H
 

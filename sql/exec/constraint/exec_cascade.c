@@ -226,7 +226,8 @@ static struct err *
 lock_child(struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
     struct sql_edit *e)
 {
-	static const struct sql_scan_req how = {.lock = SQL_ROW_NO_KEY_UPDATE};
+	static const struct sql_get_req how = {
+	    .lock.strength = SQL_ROW_NO_KEY_UPDATE};
 	struct str was, is;
 
 	TRY(sql_foreign_of_child(a, k, e->old, &was));
@@ -242,10 +243,11 @@ lock_child(struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
 static struct err *
 lock_page(struct sql_exec *x, const struct page *p, const struct cl_table *t)
 {
-	const struct sql_scan_req req = {.table = t,
+	const struct sql_get_req req = {.table = t,
 	    .fresh = true,
 	    .rewrites = true,
-	    .lock = p->es[0]->next ? SQL_ROW_NO_KEY_UPDATE : SQL_ROW_UPDATE};
+	    .lock.strength =
+		p->es[0]->next ? SQL_ROW_NO_KEY_UPDATE : SQL_ROW_UPDATE};
 	struct sql_recheck *rows = NEW_N(p->arena, struct sql_recheck, p->n);
 
 	for (uint32_t i = 0; i < p->n; i++) {
@@ -478,10 +480,10 @@ static struct err *
 hold(
     struct sql_exec *x, const struct sql_foreign *k, struct page *p, bool *same)
 {
-	struct sql_scan_req what = {.table = k->parent,
+	struct sql_get_req what = {.table = k->parent,
 	    .fresh = true,
-	    .lock = SQL_ROW_UPDATE,
-	    .relies = true};
+	    .lock.strength = SQL_ROW_UPDATE,
+	    .lock.relies = true};
 	uint32_t n = x->ahead > 1 ? 0 : p->n_parents;
 	struct str *rows_of = NEW_N(p->arena, struct str, n + 1);
 	struct str *keys = NEW_N(p->arena, struct str, n + 1);

@@ -4,7 +4,7 @@
  *
  * All of it is as the transaction sees its tables.  That it is still so when it
  * is committed is the source's to see to: it relies on parents that were found
- * (sql_scan_req.stays), and looks for children again once it has locked the
+ * (sql_lock_req.stays), and looks for children again once it has locked the
  * keys that go. */
 #include "cluster/oid.h"
 #include "sql/constraint/foreign_route.h"

@@ -4,8 +4,8 @@ struct computing {
 	struct sql_exec *x;
 	struct arena *arena;
 	const struct sql_computed *indexes;
-	struct sql_scan_req what; /* the columns that entry rows depend on */
-	uint32_t *positions;      /* of those */
+	struct sql_get_req what; /* the columns that entry rows depend on */
+	uint32_t *positions;     /* of those */
 };
 
 static struct err *
@@ -23,7 +23,7 @@ choose_columns(struct computing *c, const struct cl_table *t)
 	uint32_t *ids = NEW_N(c->arena, uint32_t, t->n_columns);
 
 	c->what =
-	    (struct sql_scan_req){.table = t, .columns = ids, .fresh = true};
+	    (struct sql_get_req){.table = t, .columns = ids, .fresh = true};
 	c->positions = NEW_N(c->arena, uint32_t, t->n_columns);
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (sql_column_is_computed(t, &t->columns[i]) &&

@@ -50,19 +50,21 @@ update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 }
 
 /* How conflicts are looked for: rows that will be updated are locked, ... */
-static const struct sql_scan_req to_update = {.lock = SQL_ROW_NO_KEY_UPDATE};
+static const struct sql_get_req to_update = {
+    .lock.strength = SQL_ROW_NO_KEY_UPDATE};
 /* ... those that make an INSERT do nothing are not, though a block with one
  * snapshot fails if they, or their index entries, are newer than it; ... */
-static const struct sql_scan_req to_see = {
-    .lock = SQL_ROW_FREE, .rewrites = true};
+static const struct sql_get_req to_see = {
+    .lock.strength = SQL_ROW_FREE, .rewrites = true};
 /* ... but whoever has one locked may be about to give its key up. Then it is no
  * conflict: the INSERT waits, and finds out. */
-static const struct sql_scan_req to_stay = {
-    .lock = SQL_ROW_KEY_SHARE, .lock_wait = SQL_ROW_PEEK, .always = true};
+static const struct sql_get_req to_stay = {.lock.strength = SQL_ROW_KEY_SHARE,
+    .lock.wait = SQL_ROW_PEEK,
+    .lock.always = true};
 
 struct err *
 sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
-    struct sql_edit **es, uint32_t n, const struct sql_scan_req *how)
+    struct sql_edit **es, uint32_t n, const struct sql_get_req *how)
 {
 	const struct sql_arbiters *on = es[0]->on;
 	struct sql_unique_row *rows = NEW_N(a, struct sql_unique_row, n);
@@ -130,13 +132,13 @@ static struct err *
 find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 {
 	struct sql_edit **met = NEW_N(b->arena, struct sql_edit *, n + 1);
-	struct sql_scan_req locking = to_update;
+	struct sql_get_req locking = to_update;
 	uint32_t k = 0;
 
 	if (sets_key(b))
-		locking.lock = SQL_ROW_UPDATE;
+		locking.lock.strength = SQL_ROW_UPDATE;
 	/* No write would wait for a row that WHERE or a trigger rejects. */
-	locking.always = b->where || sql_fires_before_row(b->on_update);
+	locking.lock.always = b->where || sql_fires_before_row(b->on_update);
 	if (b->ch->conflict == SQL_DO_UPDATE)
 		return sql_find_met(b->x, b->table, b->arena, es, n, &locking);
 	TRY(sql_find_met(b->x, b->table, b->arena, es, n, &to_see));

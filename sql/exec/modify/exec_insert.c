@@ -111,8 +111,8 @@ keep_returning(struct sql_batch *b)
 static struct err *
 lock_rows(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 {
-	static const struct sql_scan_req how = {
-	    .lock = SQL_ROW_NO_KEY_UPDATE, .always = true};
+	static const struct sql_get_req how = {
+	    .lock.strength = SQL_ROW_NO_KEY_UPDATE, .lock.always = true};
 
 	return sql_read_edits(b->x, b->table, b->arena, es, n, &how);
 }
@@ -170,7 +170,7 @@ static struct err *
 protect_samples(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 {
 	static const struct sql_arbiters by_key = {.pkey = true};
-	static const struct sql_scan_req unlocked;
+	static const struct sql_get_req unlocked;
 	uint32_t left = 0;
 
 	TRY(sql_read_edits(b->x, b->table, b->arena, es, *n, &unlocked));

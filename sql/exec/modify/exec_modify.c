@@ -222,8 +222,8 @@ match_again(struct modify *m, struct item *it)
 static struct err *
 refresh(struct modify *m, const struct items *items, enum sql_row_lock lock)
 {
-	struct sql_scan_req how = {
-	    .lock = lock, .untouched = true, .always = true};
+	struct sql_get_req how = {
+	    .lock.strength = lock, .untouched = true, .lock.always = true};
 	cl_stamp *read = NEW_N(m->arena, cl_stamp, items->n + 1);
 	struct sql_edit **es = NEW_N(m->arena, struct sql_edit *, items->n + 1);
 	uint32_t n = 0;
@@ -366,7 +366,7 @@ read_stored(struct modify *m)
 	struct map *first = map_new(m->arena);
 	struct sql_edit **es =
 	    NEW_N(m->arena, struct sql_edit *, m->batch.n + 1);
-	struct sql_scan_req how = {.untouched = true};
+	struct sql_get_req how = {.untouched = true};
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < m->batch.n; i++) {

@@ -124,8 +124,10 @@ judge_again(struct update *u, struct sql_edit **es, uint32_t *n)
 	/* The rows are locked outside blocks, too: the changes that a leader
 	 * evaluates leave no pause for a compare-and-set. A stronger lock is
 	 * taken when the row is written. */
-	static const struct sql_scan_req how = {
-	    .lock = SQL_ROW_NO_KEY_UPDATE, .untouched = true, .always = true};
+	static const struct sql_get_req how = {
+	    .lock.strength = SQL_ROW_NO_KEY_UPDATE,
+	    .untouched = true,
+	    .lock.always = true};
 	struct sql_exec *x = u->node.x;
 	cl_stamp *read = NEW_N(u->arena, cl_stamp, *n + 1);
 	bool locks_only = sql_fires_stepwise(u->triggers) || x->src->stepwise;
@@ -579,8 +581,8 @@ sql_upsert_at_leader(struct sql_batch *b, bool *handled)
 static struct err *
 run_current(struct update *u)
 {
-	static const struct sql_scan_req how = {
-	    .lock = SQL_ROW_NO_KEY_UPDATE, .untouched = true};
+	static const struct sql_get_req how = {
+	    .lock.strength = SQL_ROW_NO_KEY_UPDATE, .untouched = true};
 	const struct sql_env *env = u->node.x->env;
 	struct ex_ctx ctx;
 	bool visible = true;

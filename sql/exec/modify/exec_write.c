@@ -23,8 +23,7 @@ struct err *
 sql_any_written(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit *const *es, uint32_t n, bool fresh, bool *out)
 {
-	struct sql_scan_req req = {
-	    .table = t, .fresh = true, .untouched = true};
+	struct sql_get_req req = {.table = t, .fresh = true, .untouched = true};
 	struct sql_row *rows = NEW_N(a, struct sql_row, n + 1);
 	struct str *keys = NEW_N(a, struct str, n + 1);
 	cl_stamp *stamps = NEW_N(a, cl_stamp, n + 1);
@@ -45,7 +44,7 @@ sql_any_written(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 			stamps[missing++] = stamps[i];
 		}
 	/* Another transaction may have deleted these instead. */
-	req = (struct sql_scan_req){.table = t, .fresh = fresh};
+	req = (struct sql_get_req){.table = t, .fresh = fresh};
 	if (missing)
 		TRY(sql_get_rows(x, a, &req, keys, missing, rows, found));
 	for (uint32_t i = 0; i < missing; i++)

@@ -15,13 +15,13 @@
 struct pending {
 	struct sql_exec *x;
 	struct arena *arena;
-	const struct sql_scan_req *req;
+	const struct sql_get_req *req;
 	struct sql_recheck **rows;
 	size_t n;
 };
 
 static struct pending
-all_pending(struct sql_exec *x, struct arena *a, const struct sql_scan_req *req,
+all_pending(struct sql_exec *x, struct arena *a, const struct sql_get_req *req,
     struct sql_recheck *rows, size_t n)
 {
 	struct pending p = {
@@ -71,7 +71,7 @@ is_in_doubt(const struct pending *p, const struct sql_recheck *r)
 	if (p->x->src->repeatable)
 		return true;
 	/* A row that has moved was locked during the statement. */
-	return p->req->lock_wait != SQL_ROW_SKIP &&
+	return p->req->lock.wait != SQL_ROW_SKIP &&
 	       !mutate("moved_row_skipped");
 }
 
@@ -158,7 +158,7 @@ check_distinct(const struct pending *p, const struct sql_recheck *rows,
 
 struct err *
 sql_recheck_rows(struct sql_exec *x, struct arena *a,
-    const struct sql_scan_req *req, struct sql_recheck *rows, size_t n)
+    const struct sql_get_req *req, struct sql_recheck *rows, size_t n)
 {
 	struct pending p = all_pending(x, a, req, rows, n);
 	struct str *read = NEW_N(a, struct str, n + 1);
@@ -177,10 +177,10 @@ sql_recheck_rows(struct sql_exec *x, struct arena *a,
 
 struct err *
 sql_recheck_absent(struct sql_exec *x, struct arena *a,
-    const struct sql_scan_req *req, const struct str *keys, const bool *found,
+    const struct sql_get_req *req, const struct str *keys, const bool *found,
     size_t n)
 {
-	const struct sql_scan_req snapshot = {
+	const struct sql_get_req snapshot = {
 	    .table = req->table, .in_snapshot = true};
 	struct sql_recheck *rows = NULL;
 	uint32_t absent = 0, missed = 0, cap = 0;
@@ -216,20 +216,17 @@ sql_recheck_absent(struct sql_exec *x, struct arena *a,
  * goes in a row by table column. */
 static void
 whole_row_req(struct arena *a, const struct cl_table *t,
-    const struct sql_scan_req *how, struct sql_scan_req *req,
-    const uint32_t **at)
+    const struct sql_get_req *how, struct sql_get_req *req, const uint32_t **at)
 {
 	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns + 1);
 	uint32_t *pos = NEW_N(a, uint32_t, t->n_columns + 1);
 
-	*req = (struct sql_scan_req){.table = t,
+	*req = (struct sql_get_req){.table = t,
 	    .columns = ids,
 	    .fresh = true,
 	    .rewrites = true,
 	    .untouched = how->untouched,
-	    .lock = how->lock,
-	    .lock_wait = how->lock_wait,
-	    .always = how->always};
+	    .lock = how->lock};
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (sql_column_visible(&t->columns[i])) {
 			ids[req->n_columns] = t->columns[i].id;
@@ -241,14 +238,14 @@ whole_row_req(struct arena *a, const struct cl_table *t,
 
 static struct err *
 lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
-    struct sql_edit *const *es, uint32_t n, const struct sql_scan_req *how,
+    struct sql_edit *const *es, uint32_t n, const struct sql_get_req *how,
     bool follows)
 {
 	struct sql_recheck *rows = NEW_N(a, struct sql_recheck, n);
 	bool with_ctid = ((x->plan && x->plan->nested.system_columns) ||
 			     sql_triggers_read_versions(x)) &&
 			 !t->open && !t->series.window_us;
-	struct sql_scan_req req;
+	struct sql_get_req req;
 	struct ex_row_id id;
 	const uint32_t *at;
 
@@ -289,14 +286,14 @@ lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 
 struct err *
 sql_recheck_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
-    struct sql_edit *const *es, uint32_t n, const struct sql_scan_req *how)
+    struct sql_edit *const *es, uint32_t n, const struct sql_get_req *how)
 {
 	return n ? lock_edits(x, t, a, es, n, how, true) : NULL;
 }
 
 struct err *
 sql_read_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
-    struct sql_edit *const *es, uint32_t n, const struct sql_scan_req *how)
+    struct sql_edit *const *es, uint32_t n, const struct sql_get_req *how)
 {
 	return n ? lock_edits(x, t, a, es, n, how, false) : NULL;
 }

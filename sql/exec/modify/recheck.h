@@ -19,22 +19,22 @@ struct sql_recheck {
  * Returns 40001 if a row cannot be followed, and above READ COMMITTED if one
  * was changed or deleted. May yield. */
 struct err *sql_recheck_rows(struct sql_exec *x, struct arena *a,
-    const struct sql_scan_req *req, struct sql_recheck *rows, size_t n);
+    const struct sql_get_req *req, struct sql_recheck *rows, size_t n);
 /* The same for whole rows: sets `key`, `stamp` and `old` of each edit. Only the
  * fields of `how` that concern locks count. */
 struct err *sql_recheck_edits(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit *const *es, uint32_t n,
-    const struct sql_scan_req *how);
+    const struct sql_get_req *how);
 /* As sql_recheck_edits, for a caller that wants whichever rows have the keys
  * now, as ON CONFLICT does. */
 struct err *sql_read_edits(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit *const *es, uint32_t n,
-    const struct sql_scan_req *how);
+    const struct sql_get_req *how);
 /* Call this after a get that has locked several keys without reading them
  * first. While it waited, a row may have moved to a key that it had passed. The
  * result is then the error that restarts the statement. */
 struct err *sql_recheck_absent(struct sql_exec *x, struct arena *a,
-    const struct sql_scan_req *req, const struct str *keys, const bool *found,
+    const struct sql_get_req *req, const struct str *keys, const bool *found,
     size_t n);
 
 #endif

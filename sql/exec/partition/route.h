@@ -17,7 +17,7 @@ struct str sql_routed_rest(struct str routed);
  * req->rewrites, the columns that only an inheritance child has follow those
  * that were asked for. */
 struct err *sql_get_rows(struct sql_exec *x, struct arena *a,
-    const struct sql_scan_req *req, const struct str *keys, size_t n,
+    const struct sql_get_req *req, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found);
 
 /* ---- route.c, route_write.c ---- */
@@ -52,7 +52,7 @@ struct err *sql_route_update(struct sql_exec *x, const struct sql_change *ch,
     struct arena *a, struct sql_edit *e);
 struct err *sql_route_find_met(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit **es, uint32_t n,
-    const struct sql_scan_req *how);
+    const struct sql_get_req *how);
 struct err *sql_route_write(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit **es, uint32_t *n, bool last);
 
@@ -60,6 +60,6 @@ struct err *sql_route_write(struct sql_exec *x, const struct cl_table *t,
 /* Finds the rows that n > 0 proposed ones meet on the keys of es[0]->on. */
 struct err *sql_find_met(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit **es, uint32_t n,
-    const struct sql_scan_req *how);
+    const struct sql_get_req *how);
 
 #endif

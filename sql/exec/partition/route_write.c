@@ -116,7 +116,7 @@ add_piece(struct groups *gs, const struct sql_edit *e, struct piece *out)
 struct err *
 sql_route_find_met(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit **es, uint32_t n,
-    const struct sql_scan_req *how)
+    const struct sql_get_req *how)
 {
 	struct groups gs = {x, t, a, .by_table = map_new(a)};
 	struct piece *pieces = NEW_N(a, struct piece, n);
@@ -253,11 +253,11 @@ static struct err *
 lock_moving(const struct groups *gs, struct sql_edit *const *es, uint32_t n,
     bool *stale)
 {
-	const struct sql_scan_req req = {.table = gs->root,
+	const struct sql_get_req req = {.table = gs->root,
 	    .fresh = true,
 	    .untouched = n && !es[0]->cascaded,
-	    .lock = SQL_ROW_UPDATE,
-	    .always = true};
+	    .lock.strength = SQL_ROW_UPDATE,
+	    .lock.always = true};
 	struct sql_row *rows;
 	struct str *keys = NULL;
 	uint32_t k = 0, cap = 0;
@@ -374,7 +374,7 @@ static struct err *
 check_vanished(struct sql_exec *x, struct arena *a, const struct cl_table *t,
     struct str key, cl_stamp stamp)
 {
-	const struct sql_scan_req without_own_writes = {.table = t};
+	const struct sql_get_req without_own_writes = {.table = t};
 	struct sql_row row;
 	bool found;
 

@@ -31,7 +31,7 @@ sql_routed_rest(struct str routed)
 
 /* Gets the rows of all keys that are in the partition of keys[0]. */
 static struct err *
-get_of_partition(struct sql_exec *x, struct arena *a, struct sql_scan_req req,
+get_of_partition(struct sql_exec *x, struct arena *a, struct sql_get_req req,
     const struct str *keys, size_t n, struct sql_row *rows, bool *found)
 {
 	const struct cl_catalog *c = x->env->catalog;
@@ -73,9 +73,8 @@ get_of_partition(struct sql_exec *x, struct arena *a, struct sql_scan_req req,
 }
 
 struct err *
-sql_get_rows(struct sql_exec *x, struct arena *a,
-    const struct sql_scan_req *req, const struct str *keys, size_t n,
-    struct sql_row *rows, bool *found)
+sql_get_rows(struct sql_exec *x, struct arena *a, const struct sql_get_req *req,
+    const struct str *keys, size_t n, struct sql_row *rows, bool *found)
 {
 	struct map *done;
 

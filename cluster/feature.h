@@ -136,6 +136,8 @@
 #define CL_FEATURE_DENSE_RANK 10u
 /* Nodes know the function behind TABLESAMPLE SYSTEM. */
 #define CL_FEATURE_BLOCK_SAMPLES 10u
+/* Nodes predict the keys along a chain of rows. */
+#define CL_FEATURE_LINKS 10u
 /* A leader that lacks old row versions reads them from a follower. */
 #define CL_FEATURE_FOLLOWER_HISTORY 10u
 /* Nodes tell the planner how much of a table their scan cache can serve. */

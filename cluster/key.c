@@ -427,3 +427,13 @@ cl_ranges_have(const struct cl_key_range *r, uint32_t n, struct str key)
 
 	return !n || (at < n && str_cmp(r[at].start, key) <= 0);
 }
+
+struct cl_key_range
+cl_range_intersection(struct cl_key_range x, struct cl_key_range y)
+{
+	if (str_cmp(y.start, x.start) > 0)
+		x.start = y.start;
+	if (y.end.len && (!x.end.len || str_cmp(y.end, x.end) < 0))
+		x.end = y.end;
+	return x;
+}

@@ -155,5 +155,9 @@ struct cl_key_range;
 uint32_t cl_ranges_at(const struct cl_key_range *r, uint32_t n, struct str key);
 /* Is the key in one of them? Where none is named all keys are. */
 bool cl_ranges_have(const struct cl_key_range *r, uint32_t n, struct str key);
+/* Returns the keys that are in both. If none are, its end is not above its
+ * start. */
+struct cl_key_range cl_range_intersection(
+    struct cl_key_range x, struct cl_key_range y);
 
 #endif

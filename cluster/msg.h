@@ -37,6 +37,7 @@
 #define CL_PARTS_MAX     4096u      /* groups of one transaction */
 #define CL_WRITES_MAX    65536u
 #define CL_POINTS_MAX    65536u
+#define CL_LINKS_MAX     4096u
 #define CL_RANGES_MAX    1024u /* of one scan */
 #define CL_PROJECT_MAX   1664u
 #define CL_PAGE_ROWS_MAX 65536u

@@ -25,6 +25,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/sickness.h"
 #include "storage/raft/time_sync.h"
+#include "storage/read/links.h"
 #include "storage/read/read.h"
 #include "storage/read/sample.h"
 #include "storage/recover/survivor.h"
@@ -968,6 +969,7 @@ static const struct {
     {CL_MSG_HEALTH_GET, serve_health},
     {CL_MSG_TXNS_GET, serve_txns},
     {CL_MSG_LOCKS_GET, serve_locks},
+    {CL_MSG_LINKS_GET, st_links_serve},
     {CL_MSG_SAMPLE_GET, st_sample_serve},
     {CL_MSG_ANALYSES_GET, st_analyses_get},
     {CL_MSG_ANALYSIS_PUT, st_analyses_put},

@@ -100,6 +100,8 @@ struct err *gw_source_statistics(struct sql_source *s, struct arena *a,
 /* The same from the rows that a scan of any source returns. */
 struct err *gw_source_statistics_here(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, struct sql_term_statistics *stats);
+void gw_source_follow(
+    struct sql_source *s, struct arena *a, struct sql_links *l);
 bool gw_source_runs_programs(struct sql_source *s, const struct cl_table *t);
 uint64_t gw_source_table_rows(struct sql_source *s, const struct cl_table *t);
 struct err *gw_source_write(

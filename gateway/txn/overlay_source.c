@@ -1026,6 +1026,7 @@ static const struct sql_source_ops overlay_ops = {
     .term_statistics = gw_source_statistics,
     .runs_programs = overlay_runs_programs,
     .has_written = overlay_has_written,
+    .follow = gw_source_follow,
     .table_rows = overlay_table_rows,
     .changes_rows = changes_rows,
     .change_row = change_at_leader,

@@ -94,16 +94,6 @@ slots_of(const struct listing *l, const struct gw_read_range *x)
 	return s;
 }
 
-static struct cl_key_range
-intersection(struct cl_key_range x, struct cl_key_range y)
-{
-	if (str_cmp(y.start, x.start) > 0)
-		x.start = y.start;
-	if (y.end.len && (!x.end.len || str_cmp(y.end, x.end) < 0))
-		x.end = y.end;
-	return x;
-}
-
 /* The leader ignores the scan's filter. It cannot tell where a changed row was
  * in an index before, so the rows of an index scan are listed too. */
 static bool
@@ -117,7 +107,7 @@ add_range(struct listing *l, const struct gw_read_range *x)
 		return false;
 	for (uint32_t i = 0; i < x->n_among + !x->n_among; i++) {
 		struct cl_key_range keys =
-		    x->n_among ? intersection(all, x->among[i]) : all;
+		    x->n_among ? cl_range_intersection(all, x->among[i]) : all;
 
 		if (!add_read(l, (struct cl_read_item){.kind = CL_READ_RANGE,
 				     .slots = slots_of(l, x),

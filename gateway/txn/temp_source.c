@@ -398,6 +398,7 @@ static const struct sql_source_ops router_ops = {
     .term_statistics = route_statistics,
     .runs_programs = route_runs_programs,
     .has_written = route_has_written,
+    .follow = gw_source_follow,
     .table_rows = route_table_rows,
     .changes_rows = route_changes_rows,
     .change_row = route_change_row,

@@ -8,6 +8,7 @@
 #include "sql/access/usage.h"
 #include "sql/bind/modify/carried.h"
 #include "sql/exec/batch/lookahead.h"
+#include "sql/exec/batch/read_ahead.h"
 #include "sql/exec/build.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/append.h"
@@ -33,6 +34,8 @@ struct scan {
 	struct sql_scan_ahead *ahead; /* for subqueries in `residual` */
 	bool probed;
 	struct map *seen; /* primary keys, if a row may come twice; or NULL */
+	bool begun;
+	struct sql_window_rows cached;
 	/* a batch of points */
 	struct sql_row *rows;
 	bool *found;
@@ -105,7 +108,7 @@ points_fetch(struct scan *s)
 	s->n_rows = n;
 	s->at = 0;
 	s->next += n;
-	TRY(x->src->ops->get(x->src, a, &get, keys, n, s->rows, s->found));
+	TRY(sql_read_ahead_get(x, a, &get, keys, n, s->rows, s->found));
 	if (!s->access.probe)
 		sql_count_found(x->src, s->req.table, s->found, n);
 	return s->lock.strength && n > 1 && !s->access.probe
@@ -357,12 +360,40 @@ probe(struct scan *s)
 
 /* ---- the node ---- */
 
+/* A read that is repeated may find all its rows in memory. */
+static struct err *
+try_window(struct scan *s)
+{
+	struct sql_exec *x = s->node.x;
+
+	s->begun = true;
+	if (s->access.empty || s->access.points || s->next || s->offset ||
+	    s->rel->lock || s->lock.strength)
+		return NULL;
+	TRY(sql_read_ahead_scan(
+	    x, &s->req, s->access.ranges, s->access.n_ranges, &s->cached));
+	if (!s->cached.hit)
+		return NULL;
+	s->probed = true;
+	take_ranges(s);
+	s->req.counted = sql_count_scan(x->src, &s->req);
+	sql_count_rows(x->src, &s->req, s->cached.n);
+	return NULL;
+}
+
 static struct err *
 source_next(struct sql_node *n, bool *more)
 {
 	struct scan *s = CONTAINER(n, struct scan, node);
 
-	return s->access.points ? points_next(s, more) : ranges_next(s, more);
+	if (!s->cached.hit)
+		return s->access.points ? points_next(s, more)
+					: ranges_next(s, more);
+	arena_reset(n->scratch);
+	*more = s->at < s->cached.n;
+	if (*more)
+		s->cur = s->cached.items[s->at++];
+	return NULL;
 }
 
 /* Returns what the current row has yet to satisfy, or NULL. */
@@ -389,6 +420,8 @@ scan_next(struct sql_node *n, struct val **row)
 	*row = NULL;
 	if (s->access.empty)
 		return NULL;
+	if (!s->begun)
+		TRY(try_window(s));
 	if (s->access.probe && !s->probed)
 		TRY(probe(s));
 	for (;;) {
@@ -504,6 +537,10 @@ count_rows(struct scan *s, struct arena *a, uint64_t *total)
 	struct sql_exec *x = s->node.x;
 	enum sql_probed how;
 
+	TRY(try_window(s));
+	*total = s->cached.n;
+	if (s->cached.hit)
+		return NULL;
 	if (s->access.probe) { /* a row has one entry */
 		TRY(sql_probe_count(x, a, s->access.probe, total, &how));
 		if (how == SQL_PROBE_SURE)

@@ -22,6 +22,7 @@ struct sql_states {
 	struct sql_node *shown_batches; /* their reads, for EXPLAIN ANALYZE */
 	/* Of the outermost run, for EXPLAIN ANALYZE; by number. */
 	struct sql_node **shown_subs, **shown_ctes;
+	struct sql_read_sites *read_sites; /* batch/read_ahead.c */
 };
 
 /* ---- exec.c, exec_nested.c ---- */

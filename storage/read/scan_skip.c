@@ -4,6 +4,7 @@
 
 #include "base/mutate.h"
 #include "cluster/skip.h"
+#include "expr/key_prefix.h"
 #include "storage/read/scan_int.h"
 
 struct st_skipper {
@@ -15,45 +16,11 @@ struct st_skipper {
 	struct cl_key_range range; /* in place of a prefix of no columns */
 };
 
-static uint32_t
-index_columns(const struct st_scan *s)
-{
-	return s->index ? s->index->n_columns : 0;
-}
-
-static struct cl_index_column
-key_column(const struct st_scan *s, uint32_t i)
-{
-	uint32_t id;
-
-	if (i < index_columns(s)) {
-		struct cl_index_column own = s->index->columns[i];
-
-		if (own.locale.len)
-			own.column = 0;
-		return own;
-	}
-	id = s->table->pkey[i - index_columns(s)];
-	return (struct cl_index_column){
-	    .column = id, .type = cl_table_column_id(s->table, id)->type};
-}
-
 /* Returns the length of the first n columns, or 0 if they cannot be decoded. */
 static size_t
 columns_length(const struct st_scan *s, struct str key, uint32_t n)
 {
-	struct cur c = cur_of(key);
-
-	for (uint32_t i = 0; i < n; i++) {
-		struct cl_index_column col = key_column(s, i);
-		struct val v;
-
-		if (!ex_key_get(&c,
-			(struct cl_key_order){col.desc, col.nulls_first},
-			s->row, col.type, &v))
-			return 0;
-	}
-	return key.len - c.left;
+	return ex_key_prefix_length(s->row, s->table, s->index, key, n);
 }
 
 static bool
@@ -62,7 +29,8 @@ has_distribution_columns(const struct st_scan *s, uint32_t n)
 	for (uint32_t d = 0; d < s->table->n_distribute; d++) {
 		uint32_t i = 0;
 
-		while (i < n && key_column(s, i).column != s->table->pkey[d])
+		while (i < n && ex_key_column(s->table, s->index, i).column !=
+				    s->table->pkey[d])
 			i++;
 		if (i == n)
 			return false;
@@ -100,9 +68,8 @@ st_skipper_new(struct st_scan *s, struct arena *a)
 
 	if (!how.rows || !(s->m->flags & CL_SCAN_ORDERED) || s->m->limit ||
 	    !s->table || s->table->open || s->series || s->versions ||
-	    s->n_candidates ||
-	    how.columns > index_columns(s) + s->table->n_pkey ||
-	    how.tie_columns > index_columns(s) + s->table->n_pkey)
+	    s->n_candidates || how.columns > ex_key_width(s->table, s->index) ||
+	    how.tie_columns > ex_key_width(s->table, s->index))
 		return NULL;
 	k = NEW(a, struct st_skipper);
 	k->scan = s;

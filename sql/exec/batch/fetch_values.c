@@ -11,6 +11,7 @@
 #include "sql/plan/estimate.h"
 #include "sql/plan/first_rows.h"
 #include "sql/plan/path.h"
+#include "sql/plan/scan.h"
 
 #define KEYS_MAX 8u
 /* Requests without an equality share their rows, in groups of this size. */
@@ -18,6 +19,8 @@
 /* A read that mostly returns rows for closed requests starts again without
  * them, at most so many times. */
 #define READS_MAX 4u
+/* Of a first page, which also has rows for requests that are closed already. */
+#define ROWS_PER_KIB 8.0
 
 /* An equality between an expression over the rows and an input. */
 struct key {
@@ -303,9 +306,25 @@ select_rows(struct reading *g)
 	}
 }
 
+/* The read ends once each request has its first rows, which a scan without an
+ * index may find long before it has filled a page. */
+static void
+start_small(const struct reading *g, struct sql_plan_node *n)
+{
+	while (!sql_is_scan_plan(n) && n->left && !n->right)
+		n = n->left;
+	if (!sql_is_scan_plan(n))
+		return;
+	sql_scan_expect_few(n);
+	sql_scan_expect_more(n,
+	    (uint16_t)fmin(g->limit * (g->n_open / ROWS_PER_KIB), UINT16_MAX));
+}
+
 static struct err *
 plan_query(struct reading *g)
 {
+	struct sql_plan_node *plan;
+
 	g->query = g->f->query;
 	g->query.n_outs = g->query.n_visible = g->query.n_sort = 0;
 	TRY(add_conditions(g));
@@ -317,8 +336,6 @@ plan_query(struct reading *g)
 	else
 		select_rows(g);
 	if (g->form == FIRST_ROWS) {
-		struct sql_plan_node *plan;
-
 		TRY(sql_plan_first_rows(
 		    g->run, &g->query, g->keys.n, g->limit, &plan));
 		return sql_build(g->run, plan, &g->plan);
@@ -326,7 +343,10 @@ plan_query(struct reading *g)
 	if (g->limit && !g->keys.n)
 		g->query.limit =
 		    ex_const(g->run->arena, val_int(EX_INT8, g->limit));
-	return sql_query_node(g->run, &g->query, &g->plan);
+	TRY(sql_plan_query(g->run, &g->query, &plan));
+	if (g->limit && g->form == ROWS)
+		start_small(g, plan);
+	return sql_build(g->run, plan, &g->plan);
 }
 
 /* A summary reads all rows of a frequent value, where a run of its own may find

@@ -3,10 +3,9 @@
  * Each read in a recursion, or in a subquery that is not batched, costs a round
  * trip. Once a copy would have saved more than it costs, the statement makes it
  * and answers the remaining runs from memory, through hash indexes that it
- * builds for the columns that they compare. Until then, it may copy a window of
- * the table (walk.h). */
+ * builds for the columns that they compare. */
 #include "sql/exec/batch/prefetch.h"
-#include "sql/exec/batch/walk.h"
+#include "sql/exec/batch/read_ahead.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/spill/temp.h"
 #include "sql/plan/estimate.h"
@@ -45,10 +44,6 @@ struct table_copy {
 	struct row_list all;
 	struct copy_index indexes[INDEXES_MAX];
 	uint32_t n_indexes;
-	uint32_t n_rows;
-	uint32_t scans; /* that are open on it */
-	struct sql_walk *walk;
-	struct table_copy *window; /* the rows of the walk's last window */
 };
 
 static void
@@ -84,7 +79,6 @@ read_rows(struct table_copy *c, const struct sql_rel *r, struct sql_node *scan,
 			vals[i] = val_copy(
 			    c->arena, row[r->cols[r->used[i]].pos - 1]);
 		append(c->arena, &c->all, vals);
-		c->n_rows++;
 		c->impossible = arena_bytes(c->arena) > most ||
 				arena_check(c->arena) != NULL;
 		if (c->impossible)
@@ -95,10 +89,9 @@ read_rows(struct table_copy *c, const struct sql_rel *r, struct sql_node *scan,
 /* A source that refuses the whole table, as BEGIN ATOMIC PARTITION does, or a
  * table that is too large, leaves the runs to their own reads. */
 static struct err *
-make_copy(const struct sql_planning *p, struct sql_rel *r,
-    struct sql_conjs only, struct table_copy *c)
+make_copy(const struct sql_planning *p, struct sql_rel *r, struct table_copy *c)
 {
-	size_t most = bytes_max(p->x) / (only.n ? WORK_MEM_FACTOR : 1);
+	struct sql_conjs none = {0};
 	struct sql_exec *top = sql_home(p->x, NULL);
 	struct sql_exec *run = sql_nested_open(p->x, NULL, NULL);
 	struct val *flat = NEW_N(run->arena, struct val, p->q->width + 1);
@@ -108,10 +101,10 @@ make_copy(const struct sql_planning *p, struct sql_rel *r,
 	c->arena = arena_new(top->work, "table copy");
 	c->impossible =
 	    (r->virtual
-		    ? sql_virtual_node(run, r, &only, flat, &scan)
-		    : sql_scan_node(run, p->q, r, &only, flat, &scan)) != NULL;
+		    ? sql_virtual_node(run, r, &none, flat, &scan)
+		    : sql_scan_node(run, p->q, r, &none, flat, &scan)) != NULL;
 	if (!c->impossible)
-		e = read_rows(c, r, scan, most);
+		e = read_rows(c, r, scan, bytes_max(p->x));
 	if (e || c->impossible) {
 		arena_free(c->arena);
 		c->arena = NULL;
@@ -154,7 +147,6 @@ index_on(struct table_copy *c, uint32_t col)
 
 struct copy_scan {
 	struct sql_node node;
-	struct table_copy *copy;
 	const struct sql_rel *rel;
 	struct val *flat;
 	const struct copied_row *at;
@@ -180,12 +172,6 @@ copy_next(struct sql_node *n, struct val **row)
 		s->flat[r->cols[r->used[i]].pos - 1] = s->at->vals[i];
 	s->at = s->at->next;
 	return sql_tick(n->x);
-}
-
-static void
-copy_close(struct sql_node *n)
-{
-	((struct copy_scan *)(void *)n)->copy->scans--;
 }
 
 /* Returns the index in r->used of the column that e equates with constants;
@@ -312,87 +298,12 @@ copy_scan_node(const struct sql_planning *p, const struct sql_rel *r,
 	if (p->x->plan->explain)
 		s->node.title =
 		    arena_printf(p->x->arena, "Copy Scan on %s", r->name);
-	s->node.close = copy_close;
-	s->copy = c;
 	s->rel = r;
 	s->flat = p->flat;
-	c->scans++;
 	find_rows(p, r, equality, c, s);
 	return guards
 		   ? sql_filter_node(p->x, p->q, &s->node, guards, p->q->width)
 		   : &s->node;
-}
-
-/* ---- windows ---- */
-
-static struct sql_walk_keys
-keys_of(struct arena *a, const struct sql_rel *r, const struct sql_conjs *conjs)
-{
-	struct sql_walk_keys keys = {0};
-
-	for (uint32_t i = 0; i < conjs->n && keys.n < SQL_WALK_KEYS_MAX; i++) {
-		uint32_t k = equated_column(r, conjs->items[i].e);
-		const struct sql_rel_col *c;
-
-		if (k == r->n_used || conjs->items[i].taken)
-			continue;
-		c = &r->cols[r->used[k]];
-		keys.columns[keys.n] =
-		    ex_column(a, c->pos - 1, c->type, c->typmod);
-		keys.conjs[keys.n++] = conjs->items[i];
-	}
-	return keys;
-}
-
-/* Sets *moving as sql_walk_advance returns it. The window is read in full,
- * whatever the order and the limit of the query. */
-static struct err *
-move_window(struct sql_planning p, struct sql_rel *r,
-    const struct sql_walk_keys *keys, struct table_copy *c, int *moving)
-{
-	struct sql_query q = {.kind = SQL_SELECT_PLAIN,
-	    .from = p.q->from,
-	    .rels = p.q->rels,
-	    .n_rels = p.q->n_rels,
-	    .width = p.q->width};
-	struct sql_conjs bounds = {0};
-
-	p.q = &q;
-	*moving = sql_walk_advance(c->walk, &p, r, keys, &bounds);
-	if (*moving < 0)
-		return NULL;
-	arena_free(c->window->arena);
-	*c->window = (struct table_copy){0};
-	TRY(make_copy(&p, r, bounds, c->window));
-	c->saved += SQL_COST_ROW_SENT * c->window->n_rows;
-	return NULL;
-}
-
-/* Sets *out if a window serves the read. An ordered scan that stops early has
- * no window, since a sort would evaluate more rows. */
-static struct err *
-try_window(const struct sql_planning *p, struct sql_rel *r,
-    const struct sql_conjs *conjs, struct table_copy *c, struct sql_node **out)
-{
-	struct sql_walk_keys keys = keys_of(p->x->arena, r, conjs);
-	int moving;
-
-	if (p->q->n_sort && (p->q->limit || p->q->demand))
-		return NULL;
-	if (!c->walk) {
-		struct arena *a = sql_home(p->x, NULL)->arena;
-
-		c->walk = sql_walk_new(a);
-		c->window = NEW(a, struct table_copy);
-	}
-	moving = sql_walk_step(c->walk, p->x->arena, &keys);
-	if (moving < 0 && !c->window->scans && !c->window->impossible)
-		TRY(move_window(*p, r, &keys, c, &moving));
-	c->window->reads++;
-	if (moving >= 0 && c->window->arena)
-		*out = copy_scan_node(
-		    p, r, conjs, keys.conjs[moving].e, c->window);
-	return NULL;
 }
 
 /* ---- the choice ---- */
@@ -420,15 +331,6 @@ has_equality(const struct sql_rel *r, const struct sql_conjs *conjs)
 		if (equated_column(r, conjs->items[i].e) < r->n_used)
 			return true;
 	return false;
-}
-
-/* Whether the run is part of a subquery or of an iteration. */
-static bool
-is_repeated(const struct sql_exec *x)
-{
-	while (x && !x->boundary)
-		x = x->parent;
-	return x != NULL;
 }
 
 /* Under a LIMIT the nodes may stop at the first row, of a range or of a key
@@ -461,7 +363,8 @@ copy_pays(const struct sql_planning *p, const struct sql_rel *r,
 	double share, saving;
 	size_t row_bytes;
 
-	if (c->reads <= (is_repeated(p->x) ? READS_MIN : BATCHES_MIN))
+	if (c->reads <= (sql_repeated_by(p->x) ? READS_MIN : BATCHES_MIN) ||
+	    (!c->arena && sql_read_ahead_serves(p->x, r->table)))
 		return false;
 	best_equality(p, r, conjs, &share);
 	saving = -COST_TESTED_ROW * share * sql_table_rows(p->x, r->table);
@@ -510,14 +413,11 @@ sql_copy_node(const struct sql_planning *p, struct sql_rel *r,
 		return NULL;
 	c = state_of(x, r);
 	c->reads++;
-	if (!c->arena && !r->virtual && c->reads > READS_MIN && is_repeated(x))
-		TRY(try_window(p, r, conjs, c, out));
-	if (*out || c->impossible ||
-	    !(r->virtual ? virtual_copy_pays(x, r, conjs, c)
-			 : copy_pays(p, r, conjs, c)))
+	if (c->impossible || !(r->virtual ? virtual_copy_pays(x, r, conjs, c)
+					  : copy_pays(p, r, conjs, c)))
 		return NULL;
 	if (!c->arena)
-		TRY(make_copy(p, r, (struct sql_conjs){0}, c));
+		TRY(make_copy(p, r, c));
 	if (!c->impossible)
 		*out = copy_scan_node(
 		    p, r, conjs, best_equality(p, r, conjs, &share), c);

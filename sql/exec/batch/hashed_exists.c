@@ -1,13 +1,17 @@
 #include "sql/exec/batch/hashed_exists.h"
 
+#include <math.h>
+
 #include "sql/exec/batch/batch_int.h"
 #include "sql/exec/key_set.h"
 #include "sql/exec/row_key.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/path.h"
 
-#define COST_RUN  (4 * SQL_COST_ROW_SENT) /* of one trial in a batch */
-#define KEY_BYTES 64.0
+#define COST_RUN    (4 * SQL_COST_ROW_SENT) /* of one trial in a batch */
+#define KEY_BYTES   64.0
+#define REPEATS_MIN 4.0 /* rows of a key, if the nodes are to drop duplicates  \
+			 */
 /* Limits of a list of keys, and the least rows of a table that it filters. */
 #define LIST_ROWS_MAX     1000u
 #define LIST_BYTES_MAX    (256u << 10)
@@ -17,8 +21,10 @@
 struct sql_hashed_exists {
 	struct sql_exec *home;
 	struct sql_query query; /* returns the keys */
+	struct expr *where;     /* of the subquery */
 	uint32_t *captures;     /* by key: the value that it equals */
-	double cost;            /* of the query, less that of the runs so far */
+	double cost;            /* of the query */
+	double run_cost;        /* of one run in a batch */
 	bool priced, failed;
 	struct sql_key_set *set;
 	bool listed;
@@ -83,6 +89,7 @@ sql_hashed_exists_new(struct sql_exec *home, const struct sql_sub *sub)
 	n = where->node == EX_AND ? where->n_args : 1;
 	h = NEW(home->arena, struct sql_hashed_exists);
 	h->home = home;
+	h->where = where;
 	h->captures = NEW_N(home->arena, uint32_t, n);
 	h->query = *sub->query;
 	h->query.where = h->query.limit = NULL;
@@ -101,16 +108,61 @@ sql_hashed_exists_new(struct sql_exec *home, const struct sql_sub *sub)
 	return h->query.n_outs ? h : NULL;
 }
 
+/* Returns the cost of the full scans that a batch needs; 0 if an index serves
+ * one of the keys. */
+static double
+scan_cost(struct sql_hashed_exists *h, struct sql_exec *run)
+{
+	const struct sql_query *q = &h->query;
+	struct sql_conjs all = {0};
+	double most = 0;
+
+	sql_split_and(run, q,
+	    sql_fold_condition(run, sql_sample_slots(run, h->where)), &all);
+	for (uint32_t i = 0; i < q->n_outs; i++) {
+		uint64_t rels = sql_rels_of(q, q->outs[i].expr);
+		const struct sql_rel *r = sql_only_table(q, rels);
+		struct sql_conjs own = {0};
+		struct sql_estimate read;
+
+		if (!r)
+			continue;
+		for (uint32_t k = 0; k < all.n; k++)
+			if (all.items[k].rels == rels)
+				sql_conjs_add(run, &own, all.items[k]);
+		sql_estimate_scan(run, q, r, own.items, own.n, &read);
+		if (read.access != SQL_ACCESS_FULL)
+			return 0;
+		most = fmax(most, read.cost);
+	}
+	return most;
+}
+
+/* Without an index, a run pays for its share of the scan, and for all rows of
+ * its key. */
 static struct err *
 price(struct sql_hashed_exists *h, struct sql_exec *run)
 {
 	struct sql_batch_fetch all = {.query = h->query};
+	struct expr **outs = NEW_N(run->arena, struct expr *, h->query.n_outs);
 	struct sql_path *path;
+	double keys, scan;
 
 	h->priced = true;
 	TRY(sql_fetch_path(run, &all, NULL, &path));
 	h->cost = path->cost + SQL_COST_HASH_ROW * path->rows;
-	h->failed = KEY_BYTES * path->rows > (double)sql_batch_memory(run);
+	for (uint32_t i = 0; i < h->query.n_outs; i++)
+		outs[i] = h->query.outs[i].expr;
+	keys = fmax(1,
+	    sql_group_count(run, &h->query, outs, h->query.n_outs, path->rows));
+	scan = scan_cost(h, run);
+	h->run_cost =
+	    COST_RUN + (scan > 0 ? scan / SQL_PREFETCH_ROWS +
+				       h->cost / fmax(keys, SQL_PREFETCH_ROWS)
+				 : 0);
+	h->query.distinct =
+	    path->rows > LIST_ROWS_MAX && path->rows > REPEATS_MIN * keys;
+	h->failed = KEY_BYTES * keys > (double)sql_batch_memory(run);
 	return NULL;
 }
 
@@ -138,14 +190,13 @@ hash_keys(
 
 /* An error in a row that no run would have read leaves the first plan. */
 struct err *
-sql_hashed_exists_count(struct sql_hashed_exists *h)
+sql_hashed_exists_count(struct sql_hashed_exists *h, uint64_t runs)
 {
 	struct sql_node *plan = NULL;
 	struct sql_exec *run;
 	struct err *e;
 
-	h->cost -= COST_RUN;
-	if (h->failed || h->cost > 0)
+	if (h->failed || h->cost > h->run_cost * (double)runs)
 		return NULL;
 	run = sql_nested_open(h->home, NULL, NULL);
 	e = h->priced ? hash_keys(h, run, &plan) : price(h, run);

@@ -54,7 +54,8 @@ continue_anyway(
 	const struct gw_portal *p =
 	    CONTAINER(act->stmt, struct gw_portal, stmt);
 
-	if (calling_run(act) && p->plan->prepared->writes)
+	if (calling_run(act) &&
+	    (p->plan->prepared->writes || p->plan->prepared->utility))
 		p->source->stepwise = true;
 	if (!s->nesting.warned)
 		gw_session_warn(s, a, "01000",

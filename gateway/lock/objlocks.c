@@ -696,13 +696,6 @@ gw_objects_unlock_at(struct gw_object_locks *l, uint32_t depth,
 }
 
 bool
-gw_objects_can_rewind(const struct gw_object_locks *l, uint32_t depth)
-{
-	return !l || depth >= l->n_frames ||
-	       map_count(l->frames[depth].tallies) < TALLIES_MAX;
-}
-
-bool
 gw_objects_rewind(struct gw_object_locks *l, uint32_t depth)
 {
 	struct str key;
@@ -711,7 +704,7 @@ gw_objects_rewind(struct gw_object_locks *l, uint32_t depth)
 
 	if (!l || depth >= l->n_frames)
 		return true;
-	if (!gw_objects_can_rewind(l, depth))
+	if (map_count(l->frames[depth].tallies) >= TALLIES_MAX)
 		return false;
 	while (map_next(l->frames[depth].tallies, &at, &key, &value)) {
 		struct tally *t = value;

@@ -60,7 +60,6 @@ bool gw_objects_unlock_at(struct gw_object_locks *l, uint32_t depth,
 /* Releases what the failed attempt has acquired. Returns false if the statement
  * must not run again. */
 bool gw_objects_rewind(struct gw_object_locks *l, uint32_t depth);
-bool gw_objects_can_rewind(const struct gw_object_locks *l, uint32_t depth);
 void gw_objects_statement_end(struct gw_object_locks *l, uint32_t depth);
 
 /* The time at which lock_timeout ends a wait that begins now. */

@@ -2,7 +2,6 @@
 
 #include "base/mutate.h"
 #include "gateway/session/nested.h"
-#include "gateway/session/restart.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/speculate.h"
 #include "sql/exec/prediction.h"
@@ -13,7 +12,8 @@ gw_predicts(const struct gw_session *s)
 {
 	const struct gw_portal *p = s->nesting.portal;
 
-	return !s->w->conf->no_shortcuts && !(p && p->run->no_predictions);
+	return !s->w->conf->no_shortcuts && !s->nesting.no_predictions &&
+	       !(p && p->run->no_predictions);
 }
 
 void
@@ -31,6 +31,14 @@ gw_is_mispredicted(const struct gw_session *s)
 	return s->nesting.mispredicted != 0;
 }
 
+bool
+gw_misprediction_arrived(const struct gw_session *s)
+{
+	const struct gw_activation *act = s->nesting.routine;
+
+	return (act ? act->depth : 0) < s->nesting.mispredicted;
+}
+
 /* Returns NULL unless a statement has called the routine itself. Utilities
  * other than COPY fill only tables that no routine can use yet. */
 static const struct sql_exec *
@@ -45,34 +53,15 @@ calling_run(const struct gw_activation *act)
 	return p->source->run;
 }
 
-/* Most such effects do not change the result, so an error would refuse programs
- * that work. Later rows are written one by one. */
-static void
-continue_anyway(
-    struct gw_session *s, struct arena *a, const struct gw_activation *act)
-{
-	const struct gw_portal *p =
-	    CONTAINER(act->stmt, struct gw_portal, stmt);
-
-	if (calling_run(act) &&
-	    (p->plan->prepared->writes || p->plan->prepared->utility))
-		p->source->stepwise = true;
-	if (!s->nesting.warned)
-		gw_session_warn(s, a, "01000",
-		    "a function has an unforeseen effect on rows that its "
-		    "statement has computed in advance");
-	s->nesting.warned = true;
-}
-
-static struct err *
-admit(struct gw_session *s, struct arena *a, unsigned effects,
+/* Returns the depth of the outermost routine whose caller is mispredicted, or
+ * 0. */
+static uint32_t
+find_mispredicted(const struct gw_session *s, unsigned effects,
     const struct sql_need *relations)
 {
 	struct sql_routine_step step = {effects, NULL};
 	uint32_t depth = 0;
 
-	if (!s->nesting.portal || (!effects && !relations))
-		return NULL;
 	for (const struct gw_activation *act = s->nesting.routine; act;
 	     act = act->outer) {
 		const struct sql_exec *run = calling_run(act);
@@ -81,23 +70,30 @@ admit(struct gw_session *s, struct arena *a, unsigned effects,
 		 * them. */
 		if (!act->read_only || act->trigger)
 			step.relations = relations;
-		if (!(act->fixed_settings && effects & SQL_SETS_CONFIG) &&
-		    (!run || sql_prediction_holds(run, act->trigger, &step)))
-			continue;
-		if (mutate("predictions_unverified"))
-			return NULL;
-		/* A speculative pass may have taken the wrong branch. */
-		TRY(gw_speculation_refuse(s, a));
-		if (gw_restart_is_possible(s, act->depth))
+		if ((act->fixed_settings && effects & SQL_SETS_CONFIG) ||
+		    (run && !sql_prediction_holds(run, act->trigger, &step)))
 			depth = act->depth;
-		else if (!depth)
-			continue_anyway(s, a, act);
 	}
-	if (!depth)
+	return depth;
+}
+
+static struct err *
+admit(struct gw_session *s, struct arena *a, unsigned effects,
+    const struct sql_need *relations)
+{
+	uint32_t depth = s->nesting.portal && (effects || relations)
+			     ? find_mispredicted(s, effects, relations)
+			     : 0;
+
+	if (!depth || mutate("predictions_unverified"))
 		return NULL;
+	/* A speculative pass may have taken the wrong branch. */
+	TRY(gw_speculation_refuse(s, a));
 	s->nesting.mispredicted = depth;
-	return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
-	    "a function has an unforeseen effect on its statement");
+	return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "a function has an unforeseen effect on a "
+			    "statement that cannot be restarted"),
+	    "Run the statement again in this session.");
 }
 
 struct err *

@@ -1,6 +1,6 @@
 /* Stops a routine before it does what a calling statement was predicted not to
- * observe. That statement then restarts without predictions, or else continues
- * with a warning (doc/internals/routines.md). No function here yields. */
+ * observe. That statement then restarts without predictions
+ * (doc/internals/routines.md). No function here yields. */
 #ifndef GATEWAY_SESSION_MISPREDICTION_H
 #define GATEWAY_SESSION_MISPREDICTION_H
 
@@ -19,5 +19,7 @@ void gw_fix_settings(struct gw_session *s, bool fixed);
 
 /* Whether such an error is on its way. No exception handler may catch it. */
 bool gw_is_mispredicted(const struct gw_session *s);
+/* Whether it has arrived at the mispredicted statement, or at one around it. */
+bool gw_misprediction_arrived(const struct gw_session *s);
 
 #endif

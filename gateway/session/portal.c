@@ -797,7 +797,7 @@ gw_portal_run(
 		return NULL;
 	p->pauses |= max_rows > 0;
 	e = run_statement(s, p, &(struct request){.max_rows = max_rows}, more);
-	s->nesting.warned = false;
+	s->nesting.no_predictions |= gw_is_mispredicted(s);
 	s->nesting.mispredicted = 0;
 	/* A block that is left is implicit: Sync or the error ends it. */
 	s->nesting.promoted = false;

@@ -5,7 +5,6 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/misprediction.h"
-#include "gateway/session/nested.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/txn/conflict.h"
@@ -16,10 +15,9 @@
 #define REPLANS_MAX  200u     /* while the catalog keeps changing */
 #define CATALOG_US   3000000u /* the longest wait for a newer catalog */
 
-struct gw_restart {
+struct restart {
 	struct gw_portal *doer; /* of EXECUTE and COPY TO, the inner portal */
 	unsigned tries;
-	uint32_t depth; /* of the routine that runs the statement, or 0 */
 	/* The state before the first attempt. */
 	struct gw_txn_mark mark;
 	uint32_t locks;
@@ -29,7 +27,7 @@ struct gw_restart {
 };
 
 static void
-retract_output(struct gw_portal *p, const struct gw_restart *r)
+retract_output(struct gw_portal *p, const struct restart *r)
 {
 	ASSERT(p->session->out.len >= r->out_len);
 	p->session->out.len = r->out_len;
@@ -52,7 +50,7 @@ release_rows(struct gw_stmt *stmt, uint32_t locks_before)
 
 /* Waits for a schema change, which may need the statement's locked rows. */
 static struct err *
-await_blocker(struct gw_portal *p, struct gw_restart *r, uint32_t blocker)
+await_blocker(struct gw_portal *p, struct restart *r, uint32_t blocker)
 {
 	struct gw_stmt *stmt = &r->doer->stmt;
 
@@ -72,7 +70,7 @@ await_blocker(struct gw_portal *p, struct gw_restart *r, uint32_t blocker)
 
 /* If the snapshot is shared, the calling statement restarts instead. */
 static bool
-for_snapshot(struct gw_portal *p, const struct gw_restart *r)
+for_snapshot(struct gw_portal *p, const struct restart *r)
 {
 	struct gw_portal *at = r->doer;
 	const struct gw_snapshot *snap = at->run->snapshot;
@@ -95,55 +93,15 @@ for_snapshot(struct gw_portal *p, const struct gw_restart *r)
 	return true;
 }
 
-/* FETCH or a routine's notices may have taken rows to the client. */
-static bool
-has_delivered(const struct gw_portal *p, const struct gw_restart *r)
-{
-	const struct gw_session *s = p->session;
-
-	return r->resumed || (s->nesting.calls != r->calls && p->run->sent &&
-				 s->flushes != r->flushes);
-}
-
-static bool
-is_undoable(const struct gw_portal *doer)
-{
-	return doer->plan && !doer->plan->prepared->utility &&
-	       !doer->stmt.applied;
-}
-
-/* Whether p encloses the routine at this depth, and can restart without
- * predictions. It does so at most once. */
-static bool
-can_drop_predictions(
-    const struct gw_portal *p, const struct gw_restart *r, uint32_t depth)
-{
-	const struct gw_portal *doer = p->run->owns_inner ? p->inner : p;
-
-	if (r->depth >= depth || p->run->no_predictions || p->spent ||
-	    doer->spent || !is_undoable(doer) || has_delivered(p, r) ||
-	    !gw_objects_can_rewind(p->session->ops.objects, p->run->depth))
-		return false;
-	return !p->run->sent || (p->run->sink ? p->run->sink->retract != NULL
-					      : p->run->restartable);
-}
-
-bool
-gw_restart_is_possible(const struct gw_session *s, uint32_t depth)
-{
-	for (const struct gw_portal *p = s->nesting.portal; p;
-	     p = p->run->outer)
-		if (p->run->restart &&
-		    can_drop_predictions(p, p->run->restart, depth))
-			return true;
-	return false;
-}
-
+/* A statement restarts at most once for this reason. */
 static bool
 for_misprediction(
-    struct gw_session *s, struct gw_portal *p, const struct gw_restart *r)
+    struct gw_session *s, struct gw_portal *p, const struct restart *r)
 {
-	if (!can_drop_predictions(p, r, s->nesting.mispredicted))
+	if (!gw_misprediction_arrived(s) || p->run->no_predictions ||
+	    p->spent || r->doer->spent ||
+	    (p->run->sent &&
+		(p->run->sink ? !p->run->sink->retract : !p->run->restartable)))
 		return false;
 	s->nesting.mispredicted = 0;
 	p->run->no_predictions = true;
@@ -152,13 +110,12 @@ for_misprediction(
 
 /* A write conflict is limited by time, and a stale plan by count. */
 static bool
-may_restart(
-    struct gw_session *s, struct gw_portal *p, const struct gw_restart *r)
+may_restart(struct gw_session *s, struct gw_portal *p, const struct restart *r)
 {
 	struct gw_portal *at = r->doer;
 	uint64_t now;
 
-	if (!is_undoable(at))
+	if (!at->plan || at->plan->prepared->utility || at->stmt.applied)
 		return false;
 	if (gw_is_mispredicted(s))
 		return for_misprediction(s, p, r);
@@ -192,8 +149,7 @@ give_up(struct gw_portal *p, struct gw_stmt *stmt, struct err *e)
  * earlier may have used a row version that another transaction is replacing. It
  * then restarts as after a write conflict, and locks its rows. */
 static void
-recheck_error(
-    struct gw_portal *p, const struct gw_restart *r, const struct err *e)
+recheck_error(struct gw_portal *p, const struct restart *r, const struct err *e)
 {
 	struct gw_session *s = p->session;
 	struct gw_portal *at = r->doer;
@@ -213,7 +169,7 @@ recheck_error(
 
 /* Returns NULL, after any wait, if the statement is to restart. */
 static struct err *
-decide(struct gw_portal *p, struct gw_restart *r, struct err *e)
+decide(struct gw_portal *p, struct restart *r, struct err *e)
 {
 	struct gw_session *s = p->session;
 	struct gw_stmt *stmt = &r->doer->stmt;
@@ -223,7 +179,9 @@ decide(struct gw_portal *p, struct gw_restart *r, struct err *e)
 	/* Another attempt would get the same answers. */
 	if (s->ops.guesses)
 		return e;
-	if (has_delivered(p, r))
+	/* FETCH or a routine's notices may have taken rows to the client. */
+	if (r->resumed || (s->nesting.calls != r->calls && p->run->sent &&
+			      s->flushes != r->flushes))
 		return give_up(p, stmt, e);
 	recheck_error(p, r, e);
 	/* Other sessions may move rows back to the locked keys. The statement
@@ -243,7 +201,7 @@ decide(struct gw_portal *p, struct gw_restart *r, struct err *e)
 }
 
 static void
-rewind_portal(struct gw_session *s, struct gw_portal *p, struct gw_restart *r)
+rewind_portal(struct gw_session *s, struct gw_portal *p, struct restart *r)
 {
 	const struct gw_portal *at = r->doer;
 	struct gw_catalog *c = s->w->catalog;
@@ -277,7 +235,7 @@ rewind_portal(struct gw_session *s, struct gw_portal *p, struct gw_restart *r)
 /* Commits the block that began for the statement. If that surely applied
  * nothing, the statement restarts like any other outside a block. */
 static struct err *
-commit_promoted(struct gw_portal *p, const struct gw_restart *r)
+commit_promoted(struct gw_portal *p, const struct restart *r)
 {
 	struct err *e = gw_nested_commit(p->session, p->arena);
 
@@ -301,8 +259,7 @@ gw_restart_run(
     struct gw_portal *p, gw_run_fn *attempt, const void *arg, bool *more)
 {
 	struct gw_session *s = p->session;
-	struct gw_restart r = {.mark = gw_txn_mark(s),
-	    .depth = s->nesting.routine ? s->nesting.routine->depth : 0,
+	struct restart r = {.mark = gw_txn_mark(s),
 	    .locks = s->locks ? gw_rowlocks_savepoint_now(s->locks) : 0,
 	    .out_len = s->out.len,
 	    .untold = p->run->untold,
@@ -312,11 +269,8 @@ gw_restart_run(
 	    .portals = s->portals_made};
 
 	for (;; r.tries++) {
-		struct err *e;
+		struct err *e = attempt(p, arg, more);
 
-		p->run->restart = &r;
-		e = attempt(p, arg, more);
-		p->run->restart = NULL;
 		r.doer = p->run->owns_inner ? p->inner : p;
 		if (!e && s->nesting.promoted && !p->run->outer && p->done)
 			e = commit_promoted(p, &r);

@@ -11,9 +11,6 @@ typedef struct err *gw_run_fn(struct gw_portal *p, const void *arg, bool *more);
 /* Calls `attempt` until it succeeds or its error allows no restart. */
 struct err *gw_restart_run(
     struct gw_portal *p, gw_run_fn *attempt, const void *arg, bool *more);
-/* Whether a statement around the routine at this depth would restart after a
- * misprediction (misprediction.h). */
-bool gw_restart_is_possible(const struct gw_session *s, uint32_t depth);
 /* Returns NULL if a utility that failed with `e` is to resolve its names again,
  * because a table may have a new id or definition. Otherwise returns an error.
  */

@@ -86,7 +86,6 @@ struct gw_portal_run {
 	uint32_t checked_settings;
 	struct gw_portal *next_suspended; /* see gw_nesting.suspended */
 	bool no_predictions;              /* misprediction.h */
-	const struct gw_restart *restart; /* during an attempt; else NULL */
 };
 
 struct gw_savepoint {
@@ -129,9 +128,9 @@ struct gw_nesting {
 	struct gw_speculation *speculation; /* speculate.c; NULL at first */
 	struct map *built_in; /* gw_nested_statements; NULL at first */
 	/* misprediction.h: the depth of the routine whose caller has to
-	 * restart, or 0; and whether the client's statement has been warned. */
+	 * restart, or 0; and whether a restart has ever been impossible. */
 	uint32_t mispredicted;
-	bool warned;
+	bool no_predictions;
 };
 
 struct gw_session {

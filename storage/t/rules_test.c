@@ -191,6 +191,17 @@ issue(struct rig *r)
 	MUST(highest > 0);
 }
 
+/* The crash follows a new bound at once, before any periodic flush. */
+static void
+issue_after_pause(struct rig *r)
+{
+	enum cl_clock_state why;
+
+	issue(r);
+	rig_sleep(r, 2500 * MS);
+	highest = first_stamp(nr_of(r), &why);
+}
+
 static void
 issue_more(struct rig *r)
 {
@@ -211,7 +222,7 @@ no_stamp_is_issued_again_after_a_crash(void)
 
 		highest = 0;
 		nr_start(&nr, RIG_MEM, SLOTS);
-		rig_run(&nr.r, issue);
+		rig_run(&nr.r, seed % 2 ? issue : issue_after_pause);
 		rig_crash(&nr.r, seed);
 		nr.r.wall_offset_us -= 5000 * MS;
 		rig_run(&nr.r, issue_more);

@@ -103,7 +103,6 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 		out->worker.spill.dir = NULL;
 	out->worker.insert_batch = (size_t)conf_int(c, "insert_batch");
 	out->worker.fast.at_leader = conf_bool(c, "fast_path.at_leader");
-	out->worker.fast.proposal = conf_bool(c, "fast_path.proposal");
 	out->worker.fast.message = conf_bool(c, "fast_path.message");
 	out->worker.fast.watch = conf_bool(c, "fast_path.watch");
 	out->worker.fast.validation = conf_bool(c, "fast_path.validation");

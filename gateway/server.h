@@ -70,11 +70,10 @@ struct gw_server_conf {
 		"A leader evaluates and commits a change of one row. Turn "    \
 		"off only for diagnosis."},                                    \
 	    {"fast_path.proposal", CONF_BOOL, "on", 0, 0, NULL,                \
-		"Writes to one Raft group commit as one proposal. Turn off "   \
-		"only for diagnosis."},                                        \
+		"Has no effect; see fast_path.message."},                      \
 	    {"fast_path.message", CONF_BOOL, "on", 0, 0, NULL,                 \
-		"A node coordinates the two-phase commit of a small "          \
-		"transaction. Turn off only for diagnosis."},                  \
+		"A small transaction commits with one request to a leader. "   \
+		"Turn off only for diagnosis."},                               \
 	    {"fast_path.watch", CONF_BOOL, "on", 0, 0, NULL,                   \
 		"A deletion of parent rows in one Raft group avoids "          \
 		"two-phase commit. Turn off only for diagnosis."},             \

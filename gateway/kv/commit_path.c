@@ -2,7 +2,6 @@
 
 #include "base/mutate.h"
 #include "cluster/key.h"
-#include "gateway/lock/rowlocks.h"
 #include "gateway/worker/worker.h"
 
 /* With more keys, one would too often share its mark with another write's. */
@@ -37,13 +36,22 @@ gw_commit_in_slices(const struct gw_stmt *s, size_t bytes, size_t changes)
 	return bytes > most || (bytes && changes * GW_CONDITION_BYTES > most);
 }
 
+bool
+gw_commit_validates(
+    const struct gw_stmt *s, size_t bytes, size_t changes, bool has_chunks)
+{
+	return s->worker->conf->fast.validation &&
+	       gw_has_level(s, CL_FEATURE_READ_SET_CONDITIONS) && bytes &&
+	       !has_chunks && !gw_commit_in_slices(s, bytes, changes);
+}
+
 struct gw_commit_size
 gw_commit_size(const struct gw_transact *c)
 {
 	struct gw_commit_size all = {.bytes = 256};
 
 	for (uint32_t i = 0; i < c->n_parts; i++) {
-		const struct gw_transact_part *p = &c->parts[i];
+		const struct gw_part *p = &c->parts[i];
 		size_t bytes = 128;
 
 		for (uint32_t k = 0; k < p->n_conds; k++)
@@ -73,7 +81,7 @@ fits(const struct gw_stmt *s, const struct gw_transact *c)
 }
 
 static bool
-writes_indexed_table(const struct gw_stmt *s, const struct gw_transact_part *p)
+writes_indexed_table(const struct gw_stmt *s, const struct gw_part *p)
 {
 	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
 	uint32_t table, last = 0;
@@ -95,7 +103,7 @@ writes_indexed_table(const struct gw_stmt *s, const struct gw_transact_part *p)
  * steps. New rows are cheap to apply, and do not count. Deletes are cheap too,
  * unless they remove index entries. */
 static bool
-is_bulk_change(const struct gw_stmt *s, const struct gw_transact_part *p)
+is_bulk_change(const struct gw_stmt *s, const struct gw_part *p)
 {
 	uint32_t deleted = 0, read = 0;
 
@@ -120,20 +128,32 @@ may_watch(const struct gw_stmt *s, const struct gw_transact *c)
 	       gw_has_level(s, CL_FEATURE_LOCKING_READS);
 }
 
-enum gw_commit_path
-gw_commit_path(const struct gw_stmt *s, const struct gw_transact *c)
+bool
+gw_commit_in_one_request(const struct gw_stmt *s, const struct gw_transact *c)
+{
+	return s->worker->conf->fast.message && !c->slice &&
+	       !is_bulk_change(s, c->parts) && fits(s, c);
+}
+
+void
+gw_commit_paths(const struct gw_stmt *s, const struct gw_transact *c,
+    enum gw_commit_path out[GW_PATHS])
 {
 	const struct gw_fast_paths *on = &s->worker->conf->fast;
-	/* Unlike a proposal, a COMMIT message also releases the row locks. */
-	bool unlocks = c->last && s->locks && gw_rowlocks_any(s->locks);
 
-	if (c->slices || c->look_again.look || is_bulk_change(s, c->parts) ||
-	    !fits(s, c))
-		return GW_PATH_STAGED;
-	if (c->n_first)
-		return on->watch && may_watch(s, c) ? GW_PATH_WATCH
-						    : GW_PATH_STAGED;
-	if (on->proposal && c->n_parts == 1 && !(unlocks && on->message))
-		return GW_PATH_PROPOSAL;
-	return on->message ? GW_PATH_MESSAGE : GW_PATH_STAGED;
+	if (c->look_again.look) {
+		if (c->unchanged.key.len)
+			*out++ = GW_PATH_VALIDATION;
+	} else if (c->n_first) {
+		if (on->watch && may_watch(s, c) &&
+		    gw_commit_in_one_request(s, c))
+			*out++ = GW_PATH_WATCH;
+	} else {
+		if (on->key_leases && c->without_leased && c->n_parts > 1 &&
+		    gw_has_level(s, CL_FEATURE_KEY_LEASES) &&
+		    gw_commit_in_one_request(s, c))
+			*out++ = GW_PATH_KEY_LEASES;
+		*out++ = GW_PATH_DIRECT;
+	}
+	*out = GW_PATH_STAGED;
 }

@@ -1,15 +1,19 @@
-/* Chooses the commit path (see the table in doc/internals/write-path.md).
- * The staged path can commit any write set; the others save round trips. */
+/* Chooses how a write commits (doc/internals/commit.md). The staged path can
+ * commit any write set; the others save round trips. */
 #ifndef GATEWAY_KV_COMMIT_PATH_H
 #define GATEWAY_KV_COMMIT_PATH_H
 
 #include "gateway/kv/transact.h"
 
+/* In the order in which they are tried. The first three replace work by a
+ * precondition, and then send one request as GW_PATH_DIRECT does. */
 enum gw_commit_path {
-	GW_PATH_PROPOSAL, /* one-phase commit in one Raft group */
-	GW_PATH_MESSAGE,  /* one request to a node, which coordinates */
-	GW_PATH_WATCH,    /* either of these, after watching parent keys */
-	GW_PATH_STAGED    /* gateway-coordinated two-phase commit */
+	GW_PATH_VALIDATION, /* the leader validates the reads */
+	GW_PATH_KEY_LEASES, /* without the groups of leased parent keys */
+	GW_PATH_WATCH,      /* parent keys are watched instead of locked */
+	GW_PATH_DIRECT,     /* one request to a leader */
+	GW_PATH_STAGED,     /* gateway-coordinated two-phase commit */
+	GW_PATHS
 };
 
 /* The size of a change that is only a precondition, without its key. */
@@ -27,8 +31,14 @@ bool gw_commit_at_leader(const struct gw_stmt *s, const struct cl_table *t);
 bool gw_commit_by_group(const struct gw_stmt *s, bool has_chunks);
 /* Before a write set is routed: whether it is too large to route at once. */
 bool gw_commit_in_slices(const struct gw_stmt *s, size_t bytes, size_t changes);
-/* Returns the path of a routed write set. */
-enum gw_commit_path gw_commit_path(
+/* Before a read set is listed: whether a leader may validate it. */
+bool gw_commit_validates(
+    const struct gw_stmt *s, size_t bytes, size_t changes, bool has_chunks);
+/* Lists the paths to try for a routed write set. The last is GW_PATH_STAGED. */
+void gw_commit_paths(const struct gw_stmt *s, const struct gw_transact *c,
+    enum gw_commit_path out[GW_PATHS]);
+/* Whether one request should carry these parts. */
+bool gw_commit_in_one_request(
     const struct gw_stmt *s, const struct gw_transact *c);
 
 #endif

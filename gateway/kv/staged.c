@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/key.h"
+#include "gateway/kv/commit_path.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/retry.h"
 
@@ -13,6 +14,10 @@
 #define ABORT_US     2000000u /* for telling that it is given up */
 #define ABORT_ONE_US 500000u
 #define PIECE_ROWS   4096u /* of one entry */
+/* Attempts that made progress may run past the statement's first deadline. */
+#define LONG_TRIES_MAX 8u
+
+static void abort_attempt(struct gw_staged *t);
 
 /* ---- opening ---- */
 
@@ -161,6 +166,7 @@ gw_staged_open(struct gw_staged *t, uint32_t placement, uint16_t slot)
 	end = end_of(t, &p);
 	if (end != GW_STAGED_DONE)
 		return end;
+	CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_OPEN);
 	t->id.decides.placement = placement;
 	t->id.decides.slot = slot;
 	t->id.decides.epoch = x.m.epoch;
@@ -173,7 +179,7 @@ gw_staged_open(struct gw_staged *t, uint32_t placement, uint16_t slot)
 
 /* What is to be sent yet. */
 struct rest {
-	const struct gw_transact_part *parts;
+	const struct gw_part *parts;
 	uint32_t n, at;
 	uint32_t cond, write; /* of the present part */
 };
@@ -181,13 +187,12 @@ struct rest {
 struct piece {
 	struct gw_errand errand;
 	struct cl_prepare m;
-	uint32_t of; /* the part */
 };
 
 static void
 skip_schemas(struct rest *r)
 {
-	const struct gw_transact_part *p = &r->parts[r->at];
+	const struct gw_part *p = &r->parts[r->at];
 
 	while (r->cond < p->n_conds && p->conds[r->cond].kind == CL_COND_SCHEMA)
 		r->cond++;
@@ -195,7 +200,7 @@ skip_schemas(struct rest *r)
 
 /* Each piece says which versions its tables are to have. */
 static void
-add_schemas(const struct gw_transact_part *p, struct cl_prepare *m)
+add_schemas(const struct gw_part *p, struct cl_prepare *m)
 {
 	for (uint32_t i = 0; i < p->n_conds; i++)
 		if (p->conds[i].kind == CL_COND_SCHEMA)
@@ -203,7 +208,7 @@ add_schemas(const struct gw_transact_part *p, struct cl_prepare *m)
 }
 
 static uint32_t
-count_schemas(const struct gw_transact_part *p)
+count_schemas(const struct gw_part *p)
 {
 	uint32_t n = 0;
 
@@ -218,7 +223,7 @@ static size_t
 next_row(
     const struct rest *r, const struct cl_cond **c, const struct cl_write **w)
 {
-	const struct gw_transact_part *p = &r->parts[r->at];
+	const struct gw_part *p = &r->parts[r->at];
 	int order;
 
 	*c = r->cond < p->n_conds ? &p->conds[r->cond] : NULL;
@@ -237,7 +242,7 @@ next_row(
 static size_t
 take_piece(struct rest *r, struct arena *a, size_t most, struct cl_prepare *m)
 {
-	const struct gw_transact_part *p = &r->parts[r->at];
+	const struct gw_part *p = &r->parts[r->at];
 	uint32_t left = p->n_conds - r->cond + p->n_writes - r->write;
 	uint32_t room = left < PIECE_ROWS ? left : PIECE_ROWS;
 	const struct cl_cond *c;
@@ -286,7 +291,7 @@ prepare_message_ev(struct gw_errand *e, const struct cl_propose *p,
 
 /* From now on the group may have one more part. */
 static struct err *
-note_part(struct gw_staged *t, const struct gw_transact_part *p)
+note_part(struct gw_staged *t, const struct gw_part *p)
 {
 	const struct cl_catalog *now = gw_catalog_now(t->stmt->worker->catalog);
 	struct gw_route to;
@@ -314,8 +319,7 @@ note_part(struct gw_staged *t, const struct gw_transact_part *p)
 }
 
 static void
-name_piece(
-    struct gw_staged *t, const struct gw_transact_part *p, struct cl_prepare *m)
+name_piece(struct gw_staged *t, const struct gw_part *p, struct cl_prepare *m)
 {
 	const struct cl_txn_opened *o = &t->id.opened;
 
@@ -345,7 +349,7 @@ static struct err *
 add_piece(struct gw_staged *t, struct rest *r, struct wave *w)
 {
 	const struct gw_conf *conf = t->stmt->worker->conf;
-	const struct gw_transact_part *part = &r->parts[r->at];
+	const struct gw_part *part = &r->parts[r->at];
 	struct piece *x = NEW(w->arena, struct piece);
 	struct gw_proposal *p;
 
@@ -354,7 +358,6 @@ add_piece(struct gw_staged *t, struct rest *r, struct wave *w)
 	    .what = "transaction",
 	    .message = prepare_message_ev,
 	    .stage = true};
-	x->of = r->at;
 	name_piece(t, part, &x->m);
 	w->bytes += take_piece(r, w->arena, conf->proposal_bytes, &x->m);
 	w->ps = arena_more(w->arena, w->ps, w->n, &w->cap, sizeof *w->ps);
@@ -395,7 +398,6 @@ run_wave(struct gw_staged *t, struct rest *r)
 		if (w.ps[i].answer->leased > t->leased)
 			t->leased = w.ps[i].answer->leased;
 	}
-	t->part = CONTAINER(worst->errand, struct piece, errand)->of;
 	if (end == GW_STAGED_AGAIN && mutate("staged_part_missing"))
 		end = GW_STAGED_DONE;
 	arena_free(w.arena);
@@ -410,7 +412,7 @@ static enum gw_staged_end
 extend(struct gw_staged *t)
 {
 	const struct gw_worker *w = t->stmt->worker;
-	struct gw_transact_part empty = {
+	struct gw_part empty = {
 	    .placement = t->id.decides.placement, .slot = t->id.decides.slot};
 	struct rest r = {.parts = &empty, .n = 1};
 	cl_stamp old = t->id.opened.deadline;
@@ -430,12 +432,12 @@ extend(struct gw_staged *t)
 }
 
 enum gw_staged_end
-gw_staged_prepare(
-    struct gw_staged *t, const struct gw_transact_part *parts, uint32_t n)
+gw_staged_prepare(struct gw_staged *t, const struct gw_part *parts, uint32_t n)
 {
 	struct rest r = {.parts = parts, .n = n};
 	enum gw_staged_end end = GW_STAGED_DONE;
 
+	CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_PREPARING);
 	while (r.at < n && end == GW_STAGED_DONE) {
 		end = extend(t);
 		if (end == GW_STAGED_DONE)
@@ -444,7 +446,9 @@ gw_staged_prepare(
 			gw_stmt_progress(t->stmt);
 	}
 	if (end != GW_STAGED_DONE)
-		gw_staged_abort(t);
+		abort_attempt(t);
+	else
+		CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_PREPARED);
 	return end;
 }
 
@@ -462,6 +466,7 @@ commit_stamp(const struct gw_staged *t)
 	return t->newest > seen ? t->newest : seen + 1;
 }
 
+/* With at_commit, reads as of the timestamp that the commit then gets. */
 static enum gw_staged_end
 look(struct gw_staged *t, const struct gw_staged_look *l, bool at_commit)
 {
@@ -502,6 +507,8 @@ look(struct gw_staged *t, const struct gw_staged_look *l, bool at_commit)
 		t->answer = &nobody_says;
 		end = GW_STAGED_FALSE;
 	}
+	if (at_commit && end == GW_STAGED_DONE)
+		CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_VALIDATED);
 	arena_free(a);
 	return end;
 }
@@ -510,12 +517,6 @@ enum gw_staged_end
 gw_staged_look(struct gw_staged *t, const struct gw_staged_look *l)
 {
 	return look(t, l, false);
-}
-
-enum gw_staged_end
-gw_staged_validate(struct gw_staged *t, const struct gw_staged_look *l)
-{
-	return look(t, l, true);
 }
 
 /* ---- the end ---- */
@@ -540,8 +541,8 @@ commit_message_ev(struct gw_errand *e, const struct cl_propose *p,
 	return m;
 }
 
-enum gw_staged_end
-gw_staged_commit(struct gw_staged *t)
+static enum gw_staged_end
+commit(struct gw_staged *t)
 {
 	const struct gw_staged_id *id = &t->id;
 	struct ending x = {.errand = {.kind = CL_MSG_TXN_COMMIT,
@@ -565,18 +566,22 @@ gw_staged_commit(struct gw_staged *t)
 	    .unknown_sqlstate = t->unknown_sqlstate};
 
 	ASSERT(t->n_groups);
+	CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_COMMITTING);
 	gw_propose_run(t->stmt, t->arena, &p, 1);
 	t->err = p.err;
 	switch (p.outcome) {
 	case GW_END_APPLIED:
+		CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_COMMITTED);
 		return GW_STAGED_DONE;
 	case GW_END_LOST:
+		CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_UNKNOWN);
 		return GW_STAGED_LOST;
 	case GW_END_FALSE:
 		/* Somebody else gave it up. */
+		CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_FAILED);
 		return GW_STAGED_AGAIN;
 	default:
-		gw_staged_abort(t);
+		abort_attempt(t);
 		return GW_STAGED_FAILED;
 	}
 }
@@ -610,14 +615,16 @@ tell_abort(struct gw_staged *t, struct arena *a, uint64_t until_us)
 	return !peer || gw_call(peer, &o, &reply, &why) == GW_OK;
 }
 
-void
-gw_staged_abort(struct gw_staged *t)
+/* Frees the keys, and waits briefly for that. */
+static void
+abort_attempt(struct gw_staged *t)
 {
 	struct world *w = t->stmt->worker->world;
 	uint64_t until = world_mono_us(w) + ABORT_US;
 	bool cancelled = fiber_cancelled(fiber_self());
 	struct arena *a;
 
+	CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_FAILED);
 	if (!t->n_groups)
 		return;
 	/* Deaf meanwhile, or nothing would be sent. */
@@ -634,8 +641,10 @@ gw_staged_abort(struct gw_staged *t)
 		fiber_cancel(fiber_self());
 }
 
-enum gw_action
-gw_staged_action(const struct gw_staged *t, enum gw_staged_end end)
+/* ---- all steps ---- */
+
+static enum gw_action
+outcome_of(const struct gw_staged *t, enum gw_staged_end end)
 {
 	switch (end) {
 	case GW_STAGED_DONE:
@@ -651,8 +660,10 @@ gw_staged_action(const struct gw_staged *t, enum gw_staged_end end)
 	return t->stmt->stale ? GW_END_STALE : GW_END_FAILED;
 }
 
-bool
-gw_staged_again(struct gw_staged *t)
+/* Pauses before the next attempt, which keeps the age. False: it is too late.
+ */
+static bool
+restart(struct gw_staged *t)
 {
 	struct gw_stmt *s = t->stmt;
 	const char *why = "The commit timed out after repeated conflicts with "
@@ -662,5 +673,84 @@ gw_staged_again(struct gw_staged *t)
 	t->err = world_mono_us(s->worker->world) < t->until_us
 		     ? gw_retry(s, t->arena, ++t->tries, why)
 		     : gw_stmt_unreached(s, t->arena, why);
+	if (!t->err)
+		CL_ATTEMPT_MOVE(t->attempt, CL_ATTEMPT_NEW);
 	return !t->err;
+}
+
+/* Locks the parent keys that go, and then searches for their children. */
+static enum gw_staged_end
+fence(struct gw_staged *t, const struct gw_transact *c)
+{
+	const struct gw_part *own = c->parts, *p = c->first;
+	uint32_t skip = mutate("own_group_unlocked") &&
+			p->placement == own->placement && p->slot == own->slot;
+	bool early = mutate("children_read_first");
+	enum gw_staged_end end =
+	    early ? look(t, &c->look, false) : GW_STAGED_DONE;
+
+	if (end == GW_STAGED_DONE)
+		end = gw_staged_prepare(t, p + skip, c->n_first - skip);
+	return end == GW_STAGED_DONE && !early ? look(t, &c->look, false) : end;
+}
+
+/* Reads are validated with all writes prepared, so that of two transactions
+ * that read each other's keys at least one notices. A retry also validates
+ * first, because the transaction in its way has often changed them. */
+static enum gw_staged_end
+prepare_all(struct gw_staged *t, const struct gw_transact *c)
+{
+	const struct gw_staged_look *reads = &c->look_again;
+	bool only_early = !c->slice && mutate("looked_before_prepared");
+	bool early = reads->look && !c->slice && (t->tries || only_early);
+	enum gw_staged_end end = GW_STAGED_DONE;
+	struct gw_transact slice = *c;
+	bool more = false;
+
+	do {
+		bool first = t->attempt->state == CL_ATTEMPT_NEW;
+
+		if (!first && t->tries < LONG_TRIES_MAX)
+			t->until_us = t->stmt->deadline_us;
+		t->err =
+		    c->slice ? c->slice(c->arg, first, &slice, &more) : NULL;
+		if (t->err)
+			return GW_STAGED_FAILED;
+		if (first)
+			end = gw_staged_open(
+			    t, slice.parts->placement, slice.parts->slot);
+		if (end == GW_STAGED_DONE && slice.n_first)
+			end = fence(t, &slice);
+		if (end == GW_STAGED_DONE && early)
+			end = look(t, reads, false);
+		if (end == GW_STAGED_DONE)
+			end = gw_staged_prepare(t, slice.parts, slice.n_parts);
+	} while (end == GW_STAGED_DONE && more);
+	return end == GW_STAGED_DONE && reads->look && !only_early
+		   ? look(t, reads, true)
+		   : end;
+}
+
+void
+gw_staged_run(struct gw_stmt *s, struct arena *a, struct gw_transact *c)
+{
+	struct gw_staged t = {.stmt = s,
+	    .attempt = &c->attempt,
+	    .arena = a,
+	    .age = c->age,
+	    .bytes = (c->slice ? 0 : gw_commit_size(c).bytes) + c->looks_at,
+	    .unknown_sqlstate = c->unknown_sqlstate};
+	enum gw_staged_end end;
+
+	do {
+		end = prepare_all(&t, c);
+		if (end == GW_STAGED_DONE)
+			end = commit(&t);
+		else
+			abort_attempt(&t);
+	} while (end == GW_STAGED_AGAIN && restart(&t));
+	c->outcome = outcome_of(&t, end);
+	c->answer = t.answer;
+	c->err = t.err;
+	c->held = t.held;
 }

@@ -1,18 +1,10 @@
-/* Commits a write set atomically, by the path that commit_path.h chooses. */
+/* Commits a write set atomically, by the paths that commit_path.h lists. */
 #ifndef GATEWAY_KV_TRANSACT_H
 #define GATEWAY_KV_TRANSACT_H
 
+#include "cluster/attempt.h"
+#include "gateway/kv/parts.h"
 #include "gateway/kv/propose.h"
-
-struct gw_staged;
-enum gw_staged_end {
-	GW_STAGED_DONE,
-	GW_STAGED_FALSE,  /* a condition was: `answer` and `part` */
-	GW_STAGED_AGAIN,  /* an older transaction was in the way, or the group
-			   * that decides has another leader: gw_staged_again */
-	GW_STAGED_FAILED, /* nothing was done: `err` */
-	GW_STAGED_LOST    /* of commit, nobody here knows: `err` */
-};
 
 /* Reads what it wants to know, while keys are locked, and says whether that is
  * fine. */
@@ -21,32 +13,29 @@ struct gw_staged_look {
 	void *arg;
 };
 
-/* What it does in one group; each group once. Conditions and writes should be
- * in the order of their keys, which comes cheaper in stages. */
-struct gw_transact_part {
-	uint32_t placement;
-	uint16_t slot;
-	struct cl_cond *conds;
-	uint32_t n_conds;
-	struct cl_write *writes;
-	uint32_t n_writes;
-};
-
 struct gw_transact {
 	/* By the caller. */
-	const struct gw_transact_part *parts;
+	const struct gw_part *parts; /* one for each group */
 	uint32_t n_parts;
 	/* These are prepared before the others, and then `look` says whether
 	 * those may follow: for what is to be read while keys are locked. */
-	const struct gw_transact_part *first;
+	const struct gw_part *first;
 	uint32_t n_first;
 	struct gw_staged_look look;
 	/* With all prepared, says whether it may be committed; .look NULL: it
 	 * may. */
 	struct gw_staged_look look_again;
-	/* If set, opens and prepares the transaction in place of the above. */
-	enum gw_staged_end (*slices)(void *arg, struct gw_staged *t);
-	void *slices_arg;
+	/* With a key: a precondition that can replace look_again. After its
+	 * failure, `precheck` returns an error if the reads have changed. */
+	struct cl_cond unchanged;
+	struct err *(*precheck)(void *arg, struct arena *a);
+	/* If set, leaves out the parts that key leases cover; false if none. */
+	bool (*without_leased)(
+	    void *arg, struct arena *a, struct gw_transact *out);
+	/* If set, returns parts, first and look for one slice after another. */
+	struct err *(*slice)(
+	    void *arg, bool first, struct gw_transact *out, bool *more);
+	void *arg;       /* of these three */
 	size_t looks_at; /* by all these, in bytes or what takes as long */
 	cl_stamp age;    /* when its transaction began, or 0: now */
 	bool last;       /* its transaction needs no row locks after it */
@@ -58,8 +47,9 @@ struct gw_transact {
 	 * in the order of the parts; not always all, and none when only the
 	 * kept result of an earlier send was told. */
 	const struct cl_proposed *answer;
-	struct err *err;                /* with the others */
+	struct err *err;                /* with the others, or from precheck */
 	const struct cl_proposed *held; /* its own */
+	struct cl_attempt attempt;
 };
 
 /* The age of a transaction that begins now. */

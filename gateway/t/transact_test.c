@@ -22,12 +22,11 @@ hurried(struct bench *b)
 static struct gw_transact
 commit_of(struct bench *b, const struct cl_table *t, int64_t id)
 {
-	struct gw_transact_part *parts =
-	    NEW_N(b->arena, struct gw_transact_part, PARTS);
+	struct gw_part *parts = NEW_N(b->arena, struct gw_part, PARTS);
 	struct gw_transact c = {.parts = parts};
 
 	for (; c.n_parts < PARTS; id++) {
-		struct gw_transact_part *p = &parts[c.n_parts];
+		struct gw_part *p = &parts[c.n_parts];
 		struct val vals[2] = {
 		    val_int(EX_INT8, id), val_str(EX_TEXT, STR("row"))};
 		struct str pk = bench_key(b, t, id);
@@ -224,7 +223,7 @@ in_stages(struct bench *b)
 static struct gw_transact
 large_of(struct bench *b, const struct cl_table *t, uint32_t rows)
 {
-	struct gw_transact_part *p = NEW(b->arena, struct gw_transact_part);
+	struct gw_part *p = NEW(b->arena, struct gw_part);
 	struct gw_transact c = {.parts = p, .n_parts = 1};
 	struct buf key, value;
 	struct gw_route to;
@@ -303,7 +302,9 @@ slow_body(struct bench *b)
 	const struct cl_table *t = bench_split_table(b);
 	struct fake_node *n = b->store.nodes[0];
 	struct gw_transact c = commit_of(b, t, 0);
-	struct gw_staged x = {.stmt = &b->stmt, .arena = b->arena};
+	struct cl_attempt attempt = {.actor = CL_ACTOR_GATEWAY};
+	struct gw_staged x = {
+	    .stmt = &b->stmt, .attempt = &attempt, .arena = b->arena};
 	cl_stamp first;
 
 	MUST(gw_staged_open(&x, c.parts[0].placement, c.parts[0].slot) ==
@@ -434,7 +435,7 @@ removed_body(struct bench *b)
 
 	for (uint32_t i = 0; i <= PARTS; i++) {
 		struct gw_transact c = commit_of(b, t, 0);
-		struct gw_transact_part *parts =
+		struct gw_part *parts =
 		    arena_dup(b->arena, c.parts, PARTS * sizeof *parts);
 
 		parts[i % PARTS].placement = removed;

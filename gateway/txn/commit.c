@@ -1,6 +1,5 @@
 #include "gateway/txn/commit.h"
 
-#include "base/map.h"
 #include "base/mutate.h"
 #include "expr/table.h"
 #include "gateway/kv/commit_path.h"
@@ -15,7 +14,6 @@
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/reads_schema.h"
 #include "gateway/txn/series_write.h"
-#include "gateway/worker/router.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/unique.h"
@@ -23,138 +21,81 @@
 #include <stdlib.h>
 
 /* Validating a sample takes about as long as writing this many bytes. */
-#define SAMPLE_BYTES  100u
-#define RECENT_GROUPS 32u
+#define SAMPLE_BYTES 100u
 
 /* ---- sharing out ---- */
 
-/* A part while it is gathered. */
-struct group {
-	uint32_t placement;
-	uint16_t slot;
-	const struct gw_row_change **changes;
-	uint16_t *key_slots; /* of the changes */
-	uint32_t n, cap, cap_slots;
-	uint32_t n_tables;   /* changes come by table */
-	uint32_t n_unshared; /* changes with a second condition */
-	size_t key_bytes;    /* of their row keys */
-};
-
 struct sharing {
 	struct gw_stmt *stmt;
-	struct arena *arena;
-	const struct cl_catalog *now;
+	struct gw_grouping by;
 	/* The table of the last change, and what follows from it. */
 	const struct gw_overlay_table *table;
-	struct gw_router router;
+	const struct cl_table *newest; /* NULL if it was dropped */
 	bool skips;
-	struct group *recent[RECENT_GROUPS]; /* a cache of by_key, by slot */
-	struct map *by_key;
-	struct group **groups;
-	uint32_t n, cap;
+	uint32_t n_tables; /* changes come by table */
+	bool unshared;     /* a change has a second condition */
 	struct err *err;
 };
-
-/* Returns NULL if the catalog knows no such group of the present table. */
-static struct group *
-group_of(struct sharing *sh, uint16_t slot)
-{
-	struct {
-		uint32_t placement, slot;
-	} key = {sh->router.placement->id, slot};
-	struct group **recent = &sh->recent[slot % RECENT_GROUPS], *g = *recent;
-	struct gw_route to;
-
-	if (g && g->placement == key.placement && g->slot == slot)
-		return g;
-	g = *recent = map_get(sh->by_key, MAP_KEY(&key));
-	if (g || !gw_route_slot(sh->now, key.placement, slot, &to))
-		return g;
-	g = NEW(sh->arena, struct group);
-	g->placement = key.placement;
-	g->slot = slot;
-	map_put(sh->by_key, MAP_KEY(&key), g);
-	sh->groups = arena_more(
-	    sh->arena, sh->groups, sh->n, &sh->cap, sizeof *sh->groups);
-	sh->groups[sh->n++] = g;
-	return g;
-}
 
 /* The groups of a table that was dropped may be gone, too. */
 static struct err *
 unplaced(struct sharing *sh, const struct cl_table *t)
 {
-	if (!cl_placement_gone(sh->now, t->placement))
-		return gw_stmt_unreached(sh->stmt, sh->arena,
+	if (!cl_placement_gone(sh->by.now, t->placement))
+		return gw_stmt_unreached(sh->stmt, sh->by.arena,
 		    "The catalog assigns no shard to a row.");
-	return ERR(sh->arena, ERRCODE_UNDEFINED_TABLE,
+	return ERR(sh->by.arena, ERRCODE_UNDEFINED_TABLE,
 	    "table \"%.*s\" was dropped after the transaction wrote to it",
 	    STR_FMT(t->name));
 }
 
-/* Prepares for the changes of another table. The rows go where the table lies
- * now; those of a dropped one, which the nodes will report, where it lay. */
-static void
-share_table(struct sharing *sh, const struct gw_overlay_table *table)
-{
-	const struct cl_table *t = cl_catalog_table(sh->now, table->t->id);
-
-	sh->table = table;
-	sh->skips = gw_entries_abandoned(sh->stmt, table->t);
-	if (!sh->skips &&
-	    !gw_router_init(&sh->router, sh->now, t ? t : table->t))
-		sh->err = unplaced(sh, table->t);
-}
-
+/* The rows go where the table lies now; those of a dropped one, which the nodes
+ * will report, where it lay. */
 static void
 share_ev(void *arg, const struct gw_row_change *c)
 {
 	struct sharing *sh = arg;
-	uint16_t key_slot;
-	struct group *g;
+	const struct cl_table *t = c->table->t;
 
-	if (!sh->err && c->table != sh->table)
-		share_table(sh, c->table);
-	if (sh->err || sh->skips)
-		return;
-	g = group_of(sh, gw_router_slot(&sh->router, c->key, &key_slot));
-	if (!g) {
-		sh->err = unplaced(sh, c->table->t);
-		return;
+	if (c->table != sh->table) {
+		sh->table = c->table;
+		sh->newest = cl_catalog_table(sh->by.now, t->id);
+		sh->skips = gw_entries_abandoned(sh->stmt, t);
+		sh->n_tables++;
 	}
-	if (g->n == g->cap) {
-		g->changes = arena_more(
-		    sh->arena, g->changes, g->n, &g->cap, sizeof *g->changes);
-		g->key_slots = arena_more(sh->arena, g->key_slots, g->n,
-		    &g->cap_slots, sizeof *g->key_slots);
-	}
-	g->key_slots[g->n] = key_slot;
-	g->key_bytes += CL_KEY_PREFIX + c->key.len;
-	g->n_tables += !g->n || g->changes[g->n - 1]->table != c->table;
-	g->n_unshared += c->unshared;
-	g->changes[g->n++] = c;
+	sh->unshared |= c->unshared;
+	if (!sh->err && !sh->skips &&
+	    !gw_grouping_add(&sh->by, sh->newest ? sh->newest : t, c->key, c))
+		sh->err = unplaced(sh, t);
+}
+
+static const struct gw_row_change *
+change_at(const struct gw_group *g, uint32_t i)
+{
+	return g->rows[i].row;
 }
 
 /* Appends the key to a buffer that has room for it. */
 static struct str
-row_key(struct buf *keys, const struct group *g, uint32_t i)
+row_key(struct buf *keys, const struct gw_group *g, uint32_t i)
 {
-	const struct gw_row_change *c = g->changes[i];
+	const struct gw_row_change *c = change_at(g, i);
 	size_t at = keys->len;
 
-	ex_table_row_key(keys, c->table->t, g->key_slots[i], c->key);
+	ex_table_row_key(keys, c->table->t, g->rows[i].key_slot, c->key);
 	return str_skip(buf_view(keys), at);
 }
 
 static void
-part_schemas(struct arena *a, const struct group *g, struct gw_commit_part *p)
+part_schemas(
+    struct arena *a, const struct gw_group *g, struct gw_commit_part *p)
 {
 	for (uint32_t i = 0; i < g->n; i++) {
-		const struct gw_overlay_table *t = g->changes[i]->table;
+		const struct gw_overlay_table *t = change_at(g, i)->table;
 		struct buf b;
 
 		/* A table that is not in the catalog has no version. */
-		if (!t->t->version || (i && g->changes[i - 1]->table == t))
+		if (!t->t->version || (i && change_at(g, i - 1)->table == t))
 			continue;
 		buf_init(&b, a);
 		buf_be32(&b, t->t->id);
@@ -191,7 +132,7 @@ static void
 part_change(const struct gw_stmt *s, struct arena *a, struct gw_commit_part *p,
     const struct gw_row_change *c, struct str key)
 {
-	struct cl_propose *m = &p->msg;
+	struct gw_part *m = &p->msg;
 	enum cl_cond_kind kind = c->cond == GW_IF_STAMP     ? CL_COND_STAMP
 				 : c->cond == GW_IF_PRESENT ? CL_COND_PRESENT
 							    : CL_COND_ABSENT;
@@ -227,28 +168,29 @@ part_change(const struct gw_stmt *s, struct arena *a, struct gw_commit_part *p,
 }
 
 static struct err *
-part_of(const struct gw_stmt *s, struct arena *a, const struct group *g,
+part_of(const struct sharing *sh, const struct gw_group *g,
     struct gw_fence *fence, struct gw_commit_part *p)
 {
+	struct arena *a = sh->by.arena;
+	size_t asked = (size_t)g->n * (sh->unshared ? 2 : 1);
+	uint32_t tables = sh->n_tables < g->n ? sh->n_tables : g->n;
 	struct buf keys;
 
 	buf_init(&keys, a);
 	buf_reserve(&keys, g->key_bytes);
 	p->msg.placement = g->placement;
 	p->msg.slot = g->slot;
-	p->msg.conds = NEW_N(
-	    a, struct cl_cond, (size_t)g->n + g->n_unshared + g->n_tables);
+	p->msg.conds = NEW_N(a, struct cl_cond, asked + tables);
 	p->msg.writes = NEW_N(a, struct cl_write, g->n);
-	p->asked = NEW_N(
-	    a, const struct gw_row_change *, (size_t)g->n + g->n_unshared);
-	p->tables = NEW_N(a, const struct gw_overlay_table *, g->n_tables);
+	p->asked = NEW_N(a, const struct gw_row_change *, asked);
+	p->tables = NEW_N(a, const struct gw_overlay_table *, tables);
 	part_schemas(a, g, p);
 	for (uint32_t i = 0; i < g->n; i++) {
 		struct str key = row_key(&keys, g, i);
 		bool fenced;
 
-		part_change(s, a, p, g->changes[i], key);
-		TRY(gw_fence_add(fence, g->changes[i], &fenced));
+		part_change(sh->stmt, a, p, change_at(g, i), key);
+		TRY(gw_fence_add(fence, change_at(g, i), &fenced));
 		if (fenced && !p->fenced)
 			p->fenced = NEW_N(a, struct cl_write, g->n);
 		if (fenced)
@@ -294,17 +236,16 @@ gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first, size_t end,
     struct gw_commit *c)
 {
 	struct sharing sh = {.stmt = s,
-	    .arena = a,
-	    .now = gw_catalog_now(s->worker->catalog),
-	    .by_key = map_new(a)};
+	    .by = {.arena = a, .now = gw_catalog_now(s->worker->catalog)}};
 
 	c->n = 0;
 	gw_overlay_each(c->view, first, end, share_ev, &sh);
 	TRY(sh.err);
-	c->parts = NEW_N(a, struct gw_commit_part, sh.n + 1);
+	c->parts = NEW_N(a, struct gw_commit_part, sh.by.n + 1);
 	c->fence = gw_fence_new(s, a, c->env->ex, c->rows);
-	for (; c->n < sh.n; c->n++) {
-		TRY(part_of(s, a, sh.groups[c->n], c->fence, &c->parts[c->n]));
+	for (; c->n < sh.by.n; c->n++) {
+		TRY(part_of(
+		    &sh, sh.by.groups[c->n], c->fence, &c->parts[c->n]));
 		gw_exclusion_conditions(a, c->rows, &c->parts[c->n]);
 	}
 	choose_coordinator(c, gw_catalog_now(s->worker->catalog));
@@ -351,9 +292,8 @@ gw_commit_parts_reading(struct gw_stmt *s, struct arena *a,
 
 	if (gw_overlay_bytes(o) && !gw_reads_same_names(reads, s, a))
 		return gw_reads_changed(a);
-	if (gw_overlay_bytes(o) && !gw_overlay_has_large(o) &&
-	    !gw_commit_in_slices(
-		s, gw_overlay_bytes(o), gw_overlay_size(gw_overlay_now(o))) &&
+	if (gw_commit_validates(s, gw_overlay_bytes(o),
+		gw_overlay_size(gw_overlay_now(o)), gw_overlay_has_large(o)) &&
 	    gw_reads_as_condition(reads, s, a, &one)) {
 		TRY(gw_reads_rely_newest(reads, s, a, o));
 		TRY(gw_commit_parts(s, a, env, gw_overlay_now(o), out));
@@ -622,26 +562,44 @@ validate(void *commit, struct arena *a, bool *fine)
 	return *fine && c->reads ? gw_reads_look(c->reads, a, fine) : NULL;
 }
 
+static struct err *
+precheck(void *commit, struct arena *a)
+{
+	const struct gw_commit *c = commit;
+
+	return gw_reads_precheck(c->reads, a);
+}
+
+static bool
+without_leased(void *commit, struct arena *a, struct gw_transact *out)
+{
+	const struct gw_commit *c = commit;
+	struct gw_commit *rest = NEW(a, struct gw_commit);
+
+	if (!gw_key_leases_apply(c->stmt, a, c, rest))
+		return false;
+	choose_coordinator(rest, gw_catalog_now(c->stmt->worker->catalog));
+	*out = gw_commit_transact(c->stmt, a, rest, NULL);
+	return true;
+}
+
 /* Row locks of the transaction are known by its age. */
 struct gw_transact
 gw_commit_transact(const struct gw_stmt *s, struct arena *a,
     struct gw_commit *c, const char *unknown_sqlstate)
 {
-	struct gw_transact_part *parts =
-	    NEW_N(a, struct gw_transact_part, c->n);
-	struct gw_transact_part *first =
-	    NEW_N(a, struct gw_transact_part, c->n);
+	struct gw_part *parts = NEW_N(a, struct gw_part, c->n + 1);
+	struct gw_part *first = NEW_N(a, struct gw_part, c->n);
 	uint32_t n_first = 0;
 
 	for (size_t i = 0; i < c->n; i++) {
 		const struct gw_commit_part *p = &c->parts[i];
-		const struct cl_propose *m = &p->msg;
+		const struct gw_part *m = &p->msg;
 
-		parts[i] = (struct gw_transact_part){m->placement, m->slot,
-		    m->conds, m->n_conds, m->writes, m->n_writes};
+		parts[i] = *m;
 		if (p->n_fenced)
 			first[n_first++] =
-			    (struct gw_transact_part){.placement = m->placement,
+			    (struct gw_part){.placement = m->placement,
 				.slot = m->slot,
 				.writes = p->fenced,
 				.n_writes = p->n_fenced};
@@ -652,6 +610,10 @@ gw_commit_transact(const struct gw_stmt *s, struct arena *a,
 	    .n_first = n_first,
 	    .look = {gw_fence_look, c->fence},
 	    .look_again = {c->reads || c->samples ? validate : NULL, c},
+	    .unchanged = c->unchanged,
+	    .precheck = precheck,
+	    .without_leased = without_leased,
+	    .arg = c,
 	    .looks_at = (c->reads ? gw_reads_bytes(c->reads) : 0) +
 			c->samples * SAMPLE_BYTES +
 			(n_first ? gw_fence_bytes(c->fence) : 0),
@@ -669,7 +631,7 @@ table_of_key(struct str key)
 
 /* The writes of one table are consecutive. */
 static void
-count_writes(struct gw_stmt *s, const struct cl_propose *m)
+count_writes(struct gw_stmt *s, const struct gw_part *m)
 {
 	s->applied += m->n_writes;
 	for (uint32_t from = 0, to; from < m->n_writes; from = to) {
@@ -684,89 +646,16 @@ count_writes(struct gw_stmt *s, const struct cl_propose *m)
 }
 
 static void
-run_parts(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
-    struct gw_transact *t)
-{
-	gw_transact_run(s, a, t);
-	for (size_t i = 0; t->outcome == GW_END_APPLIED && i < c->n; i++)
-		count_writes(s, &c->parts[i].msg);
-}
-
-/* Commits without the groups in which it has leases on all parents. Returns
- * false if it has applied nothing, and all groups are to take part. */
-static bool
-run_leased(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
-    struct gw_transact *t)
-{
-	struct gw_transact fewer;
-	struct gw_commit rest;
-
-	if (c->n < 2 || gw_commit_path(s, t) != GW_PATH_MESSAGE ||
-	    !gw_key_leases_apply(s, a, c, &rest))
-		return false;
-	choose_coordinator(&rest, gw_catalog_now(s->worker->catalog));
-	fewer = gw_commit_transact(s, a, &rest, t->unknown_sqlstate);
-	fewer.last = t->last;
-	if (gw_commit_path(s, &fewer) == GW_PATH_STAGED)
-		return false;
-	run_parts(s, a, &rest, &fewer);
-	if (fewer.outcome == GW_END_FALSE && !fewer.answer->n_rows) {
-		gw_stmt_progress(s);
-		return false;
-	}
-	*t = fewer;
-	return true;
-}
-
-static void
 carry_out(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
     struct gw_transact *t)
 {
-	if (c->large)
+	if (c->large) {
 		gw_large_run(s, a, c, t);
-	else if (!run_leased(s, a, c, t))
-		run_parts(s, a, c, t);
-}
-
-/* Lets the leader validate the reads. If it cannot, and they still seem to
- * hold, two-phase commit validates them exactly. */
-static struct err *
-carry_out_unchanged(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
-    struct gw_transact *t)
-{
-	struct gw_transact_part *part = arena_dup(a, t->parts, sizeof *part);
-	struct gw_transact one = *t;
-
-	part->conds = NEW_N(a, struct cl_cond, part->n_conds + 1);
-	memcpy(
-	    part->conds, t->parts->conds, part->n_conds * sizeof *part->conds);
-	part->conds[part->n_conds++] = c->unchanged;
-	one.parts = part;
-	one.look_again.look = NULL;
-	if (gw_commit_path(s, &one) != GW_PATH_STAGED) {
-		carry_out(s, a, c, &one);
-		if (one.outcome == GW_END_FALSE)
-			TRY(gw_reads_precheck(c->reads, a));
-		if (one.outcome != GW_END_FALSE || one.answer->n_rows) {
-			*t = one;
-			return NULL;
-		}
-		gw_stmt_progress(s);
+		return;
 	}
-	carry_out(s, a, c, t);
-	return NULL;
-}
-
-static bool
-is_elsewhere(const struct cl_catalog *now, const struct cl_propose *m)
-{
-	for (uint32_t i = 0; i < m->n_conds + m->n_writes; i++)
-		if (gw_route_elsewhere(now,
-			i < m->n_conds ? m->conds[i].key
-				       : m->writes[i - m->n_conds].key,
-			m->placement, m->slot))
-			return true;
-	return false;
+	gw_transact_run(s, a, t);
+	for (size_t i = 0; t->outcome == GW_END_APPLIED && i < c->n; i++)
+		count_writes(s, &c->parts[i].msg);
 }
 
 /* Returns whether a table has only got new indexes, which its rows now suit. */
@@ -822,7 +711,7 @@ has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t)
 			if (!x || x->version != p->tables[k]->t->version)
 				return false;
 		}
-		c->moved |= is_elsewhere(now, &p->msg);
+		c->moved |= gw_part_moved(now, &p->msg);
 	}
 	if (c->moved)
 		s->stale = false;
@@ -841,16 +730,14 @@ gw_commit_run(
 	*open = false;
 	t = gw_commit_transact(s, a, c, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
 	t.last = true;
-	if (c->unchanged.key.len)
-		TRY(carry_out_unchanged(s, a, c, &t));
-	else
-		carry_out(s, a, c, &t);
+	carry_out(s, a, c, &t);
 	if (has_moved(s, c, &t))
 		return NULL;
 	switch (t.outcome) {
 	case GW_END_APPLIED:
 		return NULL;
 	case GW_END_FALSE:
+		TRY(t.err);
 		c->moved = gw_chunking_retries(c->rows, t.answer);
 		return c->moved ? NULL : end_false(s, a, c, t.answer);
 	case GW_END_STALE:

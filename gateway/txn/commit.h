@@ -9,7 +9,7 @@
 
 /* What one group is to do: its conditions and writes, by placement and slot. */
 struct gw_commit_part {
-	struct cl_propose msg; /* placement, slot, conds, writes */
+	struct gw_part msg;
 	/* Of the row conditions, in their order; those of schemas come first.
 	 */
 	const struct gw_row_change **asked;

@@ -176,7 +176,7 @@ acquire(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
 	struct gw_proposal *ps = NEW_N(a, struct gw_proposal, n);
 
 	for (size_t i = 0; i < n; i++) {
-		const struct cl_propose *m = &c->parts[requests[i].part].msg;
+		const struct gw_part *m = &c->parts[requests[i].part].msg;
 
 		requests[i].errand =
 		    (struct gw_errand){.kind = CL_MSG_KEY_LEASE,
@@ -188,7 +188,7 @@ acquire(struct gw_stmt *s, struct arena *a, const struct gw_commit *c,
 		    .conds = m->conds,
 		    .n_conds = m->n_conds};
 		ps[i] = (struct gw_proposal){
-		    .msg = *m, .errand = &requests[i].errand};
+		    .msg = gw_part_proposal(m), .errand = &requests[i].errand};
 	}
 	gw_propose_run(s, a, ps, n);
 	for (size_t i = 0; i < n; i++)
@@ -205,18 +205,6 @@ is_usable(const struct gw_worker *w, cl_stamp end)
 {
 	return end > MARGIN + gw_clock_now(gw_peers_clock(w->peers),
 				  world_mono_us(w->world));
-}
-
-/* The precondition needs a key of its group, and borrows that of a write. */
-static void
-add_condition(struct arena *a, struct cl_propose *m, cl_stamp end)
-{
-	struct cl_cond *conds = NEW_N(a, struct cl_cond, m->n_conds + 1);
-
-	memcpy(conds, m->conds, m->n_conds * sizeof *conds);
-	conds[m->n_conds++] =
-	    (struct cl_cond){CL_COND_LEASED, m->writes[0].key, end};
-	m->conds = conds;
 }
 
 /* Sets which parts suit leases, and asks for the missing ones if that leaves
@@ -244,12 +232,8 @@ gw_key_leases_apply(struct gw_stmt *s, struct arena *a,
     const struct gw_commit *c, struct gw_commit *out)
 {
 	cl_stamp first_end = UINT64_MAX;
-	bool *suited;
+	bool *suited = NEW_N(a, bool, c->n);
 
-	if (c->n < 2 || !s->worker->conf->fast.key_leases ||
-	    !gw_has_level(s, CL_FEATURE_KEY_LEASES))
-		return false;
-	suited = NEW_N(a, bool, c->n);
 	prepare(s, a, c, suited);
 	*out = *c;
 	out->parts = NEW_N(a, struct gw_commit_part, c->n);
@@ -262,8 +246,11 @@ gw_key_leases_apply(struct gw_stmt *s, struct arena *a,
 		else if (end < first_end)
 			first_end = end;
 	}
+	/* The precondition needs a key of its group, and borrows a write's. */
 	for (size_t i = 0; out->n < c->n && i < out->n; i++)
 		if (out->parts[i].msg.n_writes)
-			add_condition(a, &out->parts[i].msg, first_end);
+			*gw_part_add_conds(a, &out->parts[i].msg, 1) =
+			    (struct cl_cond){CL_COND_LEASED,
+				out->parts[i].msg.writes[0].key, first_end};
 	return out->n && out->n < c->n;
 }

@@ -3,7 +3,6 @@
 #include "expr/exclusion/footprint.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/source.h"
-#include "gateway/kv/staged.h"
 #include "gateway/txn/later_index.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
@@ -16,9 +15,7 @@
 #define SLICE_FACTOR_MAX 8u
 /* A commit returns when its remaining rows take about this long to apply. */
 #define UNAPPLIED_US 600000u
-/* Attempts that made progress may run past the statement's first deadline. */
-#define LONG_TRIES_MAX 8u
-#define CHECK_KEYS     4096u
+#define CHECK_KEYS   4096u
 
 /* ---- slices ---- */
 
@@ -74,7 +71,7 @@ gw_large_begin(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
 struct large {
 	struct gw_stmt *stmt;
 	struct gw_commit *commit;
-	const struct gw_staged_look *validate;
+	size_t at; /* the rank at which the next slice begins */
 	struct arena *arena;
 	struct arena *slice; /* of the commit's parts */
 	/* A written key of each slice of this attempt. */
@@ -83,72 +80,29 @@ struct large {
 };
 
 /* Replaces the commit's parts, routed by the newest catalog. */
-static enum gw_staged_end
-load_slice(struct large *l, struct gw_staged *staged, size_t *at)
+static struct err *
+load_slice(void *arg, bool first, struct gw_transact *out, bool *more)
 {
+	struct large *l = arg;
 	struct gw_commit *c = l->commit;
-	struct slicing x = slice_at(l->stmt, c->view, *at, *at ? c->n : 0);
-	struct err *e;
+	struct slicing x;
 
+	if (first)
+		l->at = l->n_marks = 0;
+	x = slice_at(l->stmt, c->view, l->at, first ? 0 : c->n);
 	arena_reset(l->slice);
-	e = gw_commit_share(l->stmt, l->slice, *at, x.end, c);
-	if (e) {
-		staged->err = err_copy(l->arena, e);
-		return GW_STAGED_FAILED;
-	}
-	gw_overlay_paged_in(gw_overlay_at(c->view, *at)->table->owner, x.bytes);
-	*at = x.end;
+	TRY(gw_commit_share(l->stmt, l->slice, l->at, x.end, c));
+	gw_overlay_paged_in(
+	    gw_overlay_at(c->view, l->at)->table->owner, x.bytes);
+	l->at = x.end;
 	if (x.last_write) {
 		l->marks = arena_more(l->arena, l->marks, l->n_marks,
 		    &l->cap_marks, sizeof(const struct gw_row_change *));
 		l->marks[l->n_marks++] = x.last_write;
 	}
-	return GW_STAGED_DONE;
-}
-
-/* The keys that go are locked before their children are searched for. */
-static enum gw_staged_end
-prepare_slice(struct large *l, struct gw_staged *staged)
-{
-	struct gw_transact t =
-	    gw_commit_transact(l->stmt, l->slice, l->commit, NULL);
-	enum gw_staged_end end = GW_STAGED_DONE;
-
-	if (t.n_first)
-		end = gw_staged_prepare(staged, t.first, t.n_first);
-	if (t.n_first && end == GW_STAGED_DONE)
-		end = gw_staged_look(staged, &t.look);
-	return end == GW_STAGED_DONE
-		   ? gw_staged_prepare(staged, t.parts, t.n_parts)
-		   : end;
-}
-
-static enum gw_staged_end
-prepare_all(void *arg, struct gw_staged *staged)
-{
-	struct large *l = arg;
-	const struct gw_commit *c = l->commit;
-	size_t at = 0, size = gw_overlay_size(c->view);
-	enum gw_staged_end end;
-
-	l->n_marks = 0;
-	end = load_slice(l, staged, &at);
-	if (end == GW_STAGED_DONE)
-		end = gw_staged_open(
-		    staged, c->parts[0].msg.placement, c->parts[0].msg.slot);
-	while (end == GW_STAGED_DONE) {
-		end = prepare_slice(l, staged);
-		if (end != GW_STAGED_DONE || at == size)
-			break;
-		if (staged->tries < LONG_TRIES_MAX)
-			staged->until_us = l->stmt->deadline_us;
-		end = load_slice(l, staged, &at);
-	}
-	if (end == GW_STAGED_DONE && l->validate->look)
-		end = gw_staged_validate(staged, l->validate);
-	if (end != GW_STAGED_DONE)
-		gw_staged_abort(staged);
-	return end;
+	*out = gw_commit_transact(l->stmt, l->slice, c, NULL);
+	*more = l->at < gw_overlay_size(c->view);
+	return NULL;
 }
 
 static void
@@ -206,17 +160,14 @@ void
 gw_large_run(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
     struct gw_transact *t)
 {
-	struct large l = {.stmt = s,
-	    .commit = c,
-	    .validate = &t->look_again,
-	    .arena = a,
-	    .slice = arena_new(a, "slice")};
+	struct large l = {
+	    .stmt = s, .commit = c, .arena = a, .slice = arena_new(a, "slice")};
 
-	t->slices = prepare_all;
-	t->slices_arg = &l;
+	t->slice = load_slice;
+	t->arg = &l;
 	t->looks_at += gw_overlay_view_bytes(c->view);
 	gw_transact_run(s, a, t);
-	t->slices_arg = NULL;
+	t->arg = NULL;
 	if (t->outcome != GW_END_APPLIED)
 		return;
 	count_writes(s, c->view);

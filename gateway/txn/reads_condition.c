@@ -146,9 +146,7 @@ gw_reads_as_condition(const struct gw_reads *r, const struct gw_stmt *s,
 	    .catalog = gw_catalog_now(s->worker->catalog),
 	    .out = out};
 
-	if (!s->worker->conf->fast.validation || !r->snapshot ||
-	    !gw_has_level(s, CL_FEATURE_READ_SET_CONDITIONS) ||
-	    !gw_reads_have_keys(r, s))
+	if (!r->snapshot || !gw_reads_have_keys(r, s))
 		return false;
 	buf_init(&l.set, a);
 	if (!add_rows(&l, r) || !add_ranges(&l, r) || !l.n)

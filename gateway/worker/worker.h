@@ -33,8 +33,7 @@ struct gw_conf {
 	uint32_t reads_max;    /* rows and scans that COMMIT looks at again */
 	/* The fast paths of a commit that are enabled (kv/commit_path.h). */
 	struct gw_fast_paths {
-		bool at_leader, proposal, message, watch, batches, validation,
-		    key_leases;
+		bool at_leader, message, watch, batches, validation, key_leases;
 	} fast;
 	bool speculates;   /* session/speculate.h */
 	bool no_shortcuts; /* gw_conf_without_shortcuts */

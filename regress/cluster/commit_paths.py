@@ -12,13 +12,13 @@ cluster = None
 PATHS = {
     "at-leader": ("change the row at",
                   "update t set n = n + 1 where k = 1 returning n"),
-    "proposal": ("propose to", "insert into t values (1, 1)"),
     "message": ("commit by",
                 "insert into t select generate_series(2, 40), 1"),
     "watch": ("watch parent keys at", "delete from parent where k = 3"),
     "batches": ("propose to",
                 "insert into t select generate_series(101, 140), 1"),
 }
+ONE_GROUP = "insert into t values (1, 1)"
 TABLES = """
 drop table if exists t, parent, child, mail;
 create table t (k int primary key, n int check (n > 0));
@@ -29,7 +29,7 @@ create table mail (k int primary key, address text unique)
 """
 # A statement and its rows, row count or SQLSTATE.
 SCRIPT = [
-    (PATHS["proposal"][1], 1),
+    (ONE_GROUP, 1),
     ("insert into t values (1, 2)", "23505"),
     (PATHS["at-leader"][1], [(2,)]),
     ("update t set n = n - 2 where k = 1", "23514"),
@@ -105,6 +105,9 @@ def run_without(*off, options=None):
         equal(result(cur, sql), expected, "without %s: %s" % (off, sql))
         traces[sql] = "".join(c.notices)
     c.close()
+    equal("propose to" in traces[ONE_GROUP], "message" not in off, traces[ONE_GROUP])
+    if "message" in off:
+        off += ("watch",)  # it ends with such a request
     for path, (request, sql) in PATHS.items():
         # The staged commit also ends with "commit by".
         taken = request in traces[sql] and not (
@@ -139,7 +142,7 @@ def a_domain_of_another_database_leaves_the_write_path_alone():
 
 @claim
 def all_fast_paths_and_none_give_the_same_results():
-    run_without()
+    run_without(options=["--fast-path-proposal=off"])  # accepted, without effect
     run_without("validation", *PATHS)
     run_without(*PATHS, options=["--shortcuts=off"])
 

@@ -1,5 +1,5 @@
 /*
- * Parallel commit (doc/internals/two-phase-commit.md).  One operation writes to
+ * Parallel commit (doc/internals/commit.md).  One operation writes to
  * three groups, and is attempted twice.  Group 0 coordinates, and its leader can
  * change at any step: an entry that is only appended then survives or not.  A
  * Prepare can arrive at any time after it was sent, also repeatedly.

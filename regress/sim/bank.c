@@ -26,7 +26,7 @@ struct job {
 	struct arena *arena;
 	struct gw_stmt stmt;
 	struct sql_source *source;
-	struct gw_transact_part parts[PARTS_MAX];
+	struct gw_part parts[PARTS_MAX];
 	uint32_t n_parts;
 	uint64_t last[2]; /* who wrote the two accounts before */
 };
@@ -87,10 +87,10 @@ read_row(struct job *j, const struct cl_table *t, struct str key,
 
 /* ---- parts ---- */
 
-static struct gw_transact_part *
+static struct gw_part *
 part_for(struct job *j, const struct gw_route *to)
 {
-	struct gw_transact_part *p;
+	struct gw_part *p;
 
 	for (uint32_t i = 0; i < j->n_parts; i++)
 		if (j->parts[i].placement == to->placement &&
@@ -98,15 +98,14 @@ part_for(struct job *j, const struct gw_route *to)
 			return &j->parts[i];
 	ASSERT(j->n_parts < PARTS_MAX);
 	p = &j->parts[j->n_parts++];
-	*p = (struct gw_transact_part){
-	    .placement = to->placement, .slot = to->slot};
+	*p = (struct gw_part){.placement = to->placement, .slot = to->slot};
 	p->conds = NEW_N(j->arena, struct cl_cond, CONDS_MAX);
 	p->writes = NEW_N(j->arena, struct cl_write, CONDS_MAX);
 	return p;
 }
 
 static void
-add_schema(struct job *j, struct gw_transact_part *p, const struct cl_table *t)
+add_schema(struct job *j, struct gw_part *p, const struct cl_table *t)
 {
 	struct buf b;
 
@@ -126,7 +125,7 @@ struct change {
 static struct err *
 add_change(struct job *j, const struct change *x)
 {
-	struct gw_transact_part *p;
+	struct gw_part *p;
 	struct gw_route to;
 	struct buf key, value;
 

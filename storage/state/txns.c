@@ -61,8 +61,11 @@ bucket_of(const struct st_txns *t, const struct st_txn *id)
 struct st_tx *
 st_txns_find(const struct st_txns *t, const struct st_txn *id)
 {
-	const struct list *bucket = bucket_of(t, id);
+	const struct list *bucket;
 
+	if (!t)
+		return NULL;
+	bucket = bucket_of(t, id);
 	LIST_FOREACH(at, bucket)
 	{
 		struct st_tx *x = LIST_ENTRY(at, struct st_tx, chain);
@@ -142,7 +145,7 @@ st_txns_part(const struct st_txns *t, const struct st_txn *id, uint32_t part)
 struct st_part *
 st_txns_commit_record(const struct st_txns *t, const struct st_txn *id)
 {
-	const struct st_tx *x = t ? st_txns_find(t, id) : NULL;
+	const struct st_tx *x = st_txns_find(t, id);
 	struct st_part *p =
 	    x && !list_empty(&x->parts)
 		? LIST_ENTRY(x->parts.next, struct st_part, mate)

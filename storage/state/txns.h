@@ -74,6 +74,7 @@ struct st_txns *st_txns_new(
 /* No locks are held. */
 void st_txns_free(struct st_txns *t);
 
+/* `t` may be NULL, as in a group that has seen no transaction. */
 struct st_tx *st_txns_find(const struct st_txns *t, const struct st_txn *id);
 /* One that is prepared, or will be when its entry is applied. */
 struct st_part *st_txns_part(

@@ -1,24 +1,12 @@
-/* One transaction from its message to its answer:
- *
- *   locks of the own part, in memory
- *     -> Prepare to every other group, side by side
- *     -> all prepared: own conditions -> Decide{commit}, with the own writes
- *        one is false:                   Decide{abort}, with the result
- *        else:                           Decide{abort}, and again or refused
- *     -> answer -> Resolve to every other group, in the background
- *
- * It decides in the ballot in which it began, or not at all: who comes after
- * finds what the log says, and gives up what it says nothing of.
- *
- * A parallel commit (parallel.h) checks the own conditions first, prepares the
- * own part along with the others, and answers before Decide{commit}. */
+/* The coordinator of a two-phase commit (doc/internals/commit.md). It decides
+ * in the term in which it began, or not at all. An attempt that fails without
+ * setting the answer is repeated under a new transaction id. */
 #include "storage/txn/coordinate.h"
 
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/locks.h"
 #include "storage/raft/catalog.h"
-#include "storage/raft/elect.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/operation.h"
 #include "storage/txn/parallel.h"
@@ -52,15 +40,8 @@ struct commit {
 	struct st_gid *gids;
 	uint32_t n;
 	cl_stamp age;
-	bool parallel;    /* the present try has a commit record */
 	uint32_t running; /* fibers of the present try */
 	struct cond ended;
-};
-
-enum try_end {
-	TRY_ANSWERED, /* the answer is set */
-	TRY_AGAIN,    /* nothing was done: once more, under a new id */
-	TRY_REFUSED /* nothing was done, and nothing will: the answer is set */
 };
 
 /* ---- the message ---- */
@@ -189,7 +170,7 @@ prepare_fiber(void *arg)
 
 /* Does not yield. */
 static void
-start_prepares(struct commit *c)
+start_prepares(struct commit *c, bool parallel)
 {
 	struct st_txn *t = &c->o.txn;
 
@@ -207,7 +188,7 @@ start_prepares(struct commit *c)
 		m->member = c->o.p.ballot.member;
 		m->incarnation = c->o.p.ballot.incarnation;
 		m->deadline = c->o.deadline;
-		m->parallel = c->parallel;
+		m->parallel = parallel;
 		fiber_spawn(c->node->world, "prepare", FIBER_STACK_NODE,
 		    prepare_fiber, &c->parts[i]);
 	}
@@ -290,47 +271,48 @@ why_not(const struct commit *c)
 	return NULL;
 }
 
-static enum try_end
+static void
 refuse(struct commit *c, enum cl_refusal why)
 {
 	c->o.p.out->n_rows = 0;
 	c->o.p.out->leader = 0;
 	st_prop_refuse(&c->o.p, why);
-	return TRY_REFUSED;
 }
 
-/* Nothing was decided with a result. */
-static enum try_end
+/* Aborts the attempt without recording a result. */
+static void
 undecided(struct commit *c, enum cl_refusal why)
 {
-	bool aborted = give_up(c);
+	bool recorded = c->o.p.attempt.state == CL_ATTEMPT_RECORDED, aborted;
 
+	CL_ATTEMPT_MOVE(&c->o.p.attempt, CL_ATTEMPT_ABORTING);
+	aborted = give_up(c);
 	/* The next leader commits it if it finds all parts prepared. */
-	if (!aborted && c->parallel && !mutate("refused_with_record")) {
-		st_operation_unknown(&c->o);
-		return TRY_ANSWERED;
+	if (!aborted && recorded && !mutate("refused_with_record")) {
+		st_prop_unknown(&c->o.p);
+		return;
 	}
+	CL_ATTEMPT_MOVE(&c->o.p.attempt, CL_ATTEMPT_FAILED);
 	/* LEFT speaks of all sends: another leader may have committed one. */
 	if (!aborted && why == CL_REFUSE_LEFT && !mutate("left_by_deposed"))
 		why = CL_REFUSE_LEADER;
 	c->o.p.out->n_rows = 0;
-	return why && why != CL_REFUSE_BUSY ? refuse(c, why) : TRY_AGAIN;
+	if (why && why != CL_REFUSE_BUSY)
+		refuse(c, why);
 }
 
-static enum try_end
+static void
 not_prepared(struct commit *c)
 {
 	const struct cl_proposed *a = why_not(c);
-	enum try_end end =
-	    undecided(c, a ? (enum cl_refusal)a->reason : CL_REFUSE_NONE);
 
-	if (a && end == TRY_REFUSED) {
+	undecided(c, a ? (enum cl_refusal)a->reason : CL_REFUSE_NONE);
+	if (a && c->o.p.out->outcome == CL_REFUSED) {
 		/* The row that is locked. */
 		c->o.p.out->rows = a->rows;
 		c->o.p.out->n_rows = a->n_rows;
 		c->o.p.out->failed = a->failed;
 	}
-	return end;
 }
 
 /* A reader waits only for parts that were prepared at or below its snapshot, so
@@ -346,29 +328,29 @@ follow_parts(struct commit *c)
 	}
 }
 
-static enum try_end
+/* Every participant has answered, or its time is over. */
+static void
 conclude(struct commit *c)
 {
 	enum cl_outcome outcome = CL_FALSE;
-	struct st_pending *pending;
 	enum cl_refusal why;
 
-	if (!take_false(c)) {
-		if (!all_prepared(c))
-			return not_prepared(c);
+	if (all_prepared(c)) {
+		CL_ATTEMPT_MOVE(&c->o.p.attempt, CL_ATTEMPT_PREPARED);
 		follow_parts(c);
 		/* Under the own locks, which are held since before. */
 		if (st_prop_conditions(&c->o.p))
 			outcome = CL_APPLIED;
+	} else if (!take_false(c)) {
+		not_prepared(c);
+		return;
 	}
-	why = st_operation_decide(&c->o, outcome, &pending);
+	why = st_operation_decide(&c->o, outcome);
 	if (why)
-		return undecided(c, why);
-	st_operation_wait(&c->o, outcome, pending);
-	if (c->o.p.out->outcome == CL_FALSE)
+		undecided(c, why);
+	else if (c->o.p.out->outcome == CL_FALSE)
 		st_settle_tell_abort(
 		    c->node, &c->o.txn, c->o.deadline, c->gids, c->n);
-	return TRY_ANSWERED;
 }
 
 /* ---- one parallel try ---- */
@@ -412,6 +394,7 @@ acknowledge(struct commit *c, cl_stamp recorded)
 {
 	struct cl_proposed *out = c->o.p.out;
 
+	CL_ATTEMPT_MOVE(&c->o.p.attempt, CL_ATTEMPT_COMMITTED);
 	follow_parts(c);
 	out->outcome = CL_APPLIED;
 	out->stamp = c->own.after > recorded ? c->own.after : recorded;
@@ -420,78 +403,81 @@ acknowledge(struct commit *c, cl_stamp recorded)
 	st_parallel_finish(c->o.p.group, &c->o.txn, out->stamp);
 }
 
-static enum try_end
+static void
 commit_parallel(struct commit *c)
 {
 	struct st_pending *record;
 	cl_stamp recorded;
 	enum cl_refusal why = st_operation_stamp(&c->o, &recorded);
 
-	if (why)
-		return undecided(c, why);
-	c->parallel = true;
+	if (why) {
+		undecided(c, why);
+		return;
+	}
 	/* These fibers run after the append, and before the log's. So Prepares
 	 * at this node share the record's flush and frames. */
-	start_prepares(c);
+	start_prepares(c, true);
 	record = st_operation_record(&c->o, recorded);
 	c->o.p.out->index = record->entry.index;
 	await_prepares(c);
 	if (!all_prepared(c)) {
 		st_pending_unref(record);
-		return conclude(c);
-	}
-	if (mutate("acknowledged_without_record")) {
+		conclude(c);
+	} else if (mutate("acknowledged_without_record")) {
 		st_pending_unref(record);
-	} else if (st_pending_wait(record) != ST_APPLIED) {
-		st_operation_unknown(&c->o);
-		return TRY_ANSWERED;
+		acknowledge(c, recorded);
+	} else if (st_pending_wait(record) == ST_APPLIED) {
+		acknowledge(c, recorded);
+	} else {
+		st_prop_unknown(&c->o.p);
 	}
-	acknowledge(c, recorded);
-	return TRY_ANSWERED;
 }
 
-static enum try_end
+static void
 commit_locked(struct commit *c)
 {
-	c->parallel = false;
-	if (suits_parallel(c) && own_conditions_hold(c))
-		return commit_parallel(c);
-	start_prepares(c);
+	if (suits_parallel(c) && own_conditions_hold(c)) {
+		commit_parallel(c);
+		return;
+	}
+	CL_ATTEMPT_MOVE(&c->o.p.attempt, CL_ATTEMPT_PREPARING);
+	start_prepares(c, false);
 	await_prepares(c);
-	return conclude(c);
+	conclude(c);
 }
 
-static enum try_end
+static void
 try_once(struct commit *c)
 {
 	enum cl_refusal why =
 	    st_txn_new(c->o.p.group, c->m->deadline, &c->o.txn, &c->o.deadline);
-	enum try_end end = TRY_AGAIN;
+	const struct cl_proposed *out = c->o.p.out;
 
 	if (!why)
 		why = st_prop_now(&c->o.p);
 	if (!why)
 		why = st_prop_deadline(&c->o.p, st_now(c->node));
-	if (why)
-		return refuse(c, why);
+	if (why) {
+		refuse(c, why);
+		return;
+	}
 	switch (st_prop_lock(&c->o.p)) {
 	case ST_LOCKS_GRANTED:
-		end = commit_locked(c);
+		commit_locked(c);
 		break;
 	case ST_LOCKS_BUSY:
+		CL_ATTEMPT_MOVE(&c->o.p.attempt, CL_ATTEMPT_FAILED);
 		metric_inc(M_NODE_TXN_BUSY);
 		st_settle_old(c->o.p.group);
 		break;
 	case ST_LOCKS_HELD:
 		st_prop_held(&c->o.p);
-		end = TRY_REFUSED;
 		break;
 	case ST_LOCKS_WAITS:
-		end = refuse(c, CL_REFUSE_DEADLINE);
+		refuse(c, CL_REFUSE_DEADLINE);
 		break;
 	}
-	st_prop_unlock(&c->o.p, end == TRY_ANSWERED);
-	return end;
+	st_prop_unlock(&c->o.p, out->outcome && out->outcome != CL_REFUSED);
 }
 
 /* ---- one operation ---- */
@@ -514,48 +500,19 @@ pause(struct commit *c, uint32_t tries)
 static void
 run(struct commit *c)
 {
-	enum try_end end = TRY_AGAIN;
-
 	if (!st_operation_begin(&c->o))
 		return;
-	for (uint32_t tries = 0; end == TRY_AGAIN; tries++) {
-		if (tries && !pause(c, tries)) {
-			(void)refuse(c, CL_REFUSE_BUSY);
-			break;
-		}
-		end = try_once(c);
-		/* What stopped it may be the result of an earlier send. */
-		if (end == TRY_AGAIN && st_operation_known(&c->o))
-			break;
+	try_once(c);
+	/* What stopped it may be the result of an earlier send. */
+	for (uint32_t tries = 1;
+	     !c->o.p.out->outcome && !st_operation_known(&c->o); tries++) {
+		CL_ATTEMPT_MOVE(&c->o.p.attempt, CL_ATTEMPT_NEW);
+		if (pause(c, tries))
+			try_once(c);
+		else
+			refuse(c, CL_REFUSE_BUSY);
 	}
 	st_operation_end(&c->o);
-}
-
-static struct err *
-coordinate(struct commit *c, uint64_t catalog)
-{
-	struct st_node *n = c->node;
-	struct st_gid gid = {c->own.placement, c->own.slot, c->own.epoch};
-	uint64_t from = world_mono_us(n->world);
-	struct st_refusal why;
-
-	why.why = st_prop_deadline(&c->o.p, st_now(n));
-	if (why.why) {
-		st_prop_refuse(&c->o.p, why.why);
-		return NULL;
-	}
-	c->o.p.group = st_group_lead(n, gid, catalog, c->o.p.deadline_us, &why);
-	if (!c->o.p.group) {
-		c->o.p.out->leader = why.leader;
-		st_prop_refuse(&c->o.p, why.why);
-		return NULL;
-	}
-	if (st_prop_tables(&c->o.p) == CL_REFUSE_CATALOG)
-		st_catalog_wait(n, catalog, c->o.p.deadline_us);
-	c->o.p.ballot = c->o.p.group->ballot;
-	run(c);
-	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);
-	return NULL;
 }
 
 /* A gateway sends the writes of one group as COMMIT to end its transaction.
@@ -576,6 +533,7 @@ st_commit(struct st_node *n, struct arena *a, const struct cl_commit *m,
     uint64_t catalog, struct cl_proposed *out)
 {
 	struct commit *c = NEW(a, struct commit);
+	uint64_t from = world_mono_us(n->world);
 
 	memset(out, 0, sizeof *out);
 	c->node = n;
@@ -592,11 +550,13 @@ st_commit(struct st_node *n, struct arena *a, const struct cl_commit *m,
 	    .m = &c->own,
 	    .out = out,
 	    .deadline_us = st_mono_of(n, m->deadline),
-	    .catalog = catalog,
-	    .age = c->age};
-	cond_init(&c->o.p.granted, n->world);
+	    .age = c->age,
+	    .attempt.actor = CL_ACTOR_COORDINATOR};
 	cond_init(&c->ended, n->world);
-	TRY(coordinate(c, catalog));
+	if (!st_prop_in_time(&c->o.p) || !st_prop_open(&c->o.p, catalog))
+		return NULL;
+	run(c);
+	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);
 	if (out->outcome == CL_APPLIED &&
 	    !st_holder_find(n, (const uint8_t *)m->session.p))
 		out->failed = CL_COMMIT_UNLOCKED;

@@ -24,7 +24,7 @@
 static const struct st_decision *
 decision_of(const struct st_group *g, const struct st_txn *txn)
 {
-	const struct st_tx *x = g->txns ? st_txns_find(g->txns, txn) : NULL;
+	const struct st_tx *x = st_txns_find(g->txns, txn);
 
 	return x ? x->decision : NULL;
 }
@@ -49,21 +49,17 @@ st_decide_abort(struct st_group *g, const struct st_ballot *b,
 	    .outcome = CL_ABORT,
 	    .deadline = deadline};
 	const struct st_decision *d;
-	enum cl_clock_state why;
 
-	for (;;) {
+	while (!e.stamp) {
 		if (!st_group_leads(g, b) || g->node->state > ST_NODE_SERVING)
 			return false;
 		d = decision_of(g, txn);
 		if (d)
 			return wait_decided(g, b, d->index);
-		e.stamp = st_clock_next(g->node, g->last_stamp, &why);
-		if (e.stamp)
-			break;
-		if (why == CL_CLOCK_SKEW)
+		if (!st_propose_stamp(g, 0, &e.stamp))
 			return false;
-		st_clock_wait(g->node);
 	}
+	ASSERT(!decision_of(g, txn));
 	metric_inc(M_NODE_TXN_ABORTED);
 	return st_pending_wait(st_group_append(g, &e)) == ST_APPLIED;
 }
@@ -163,16 +159,6 @@ st_outcome_serve(struct st_node *n, const struct cl_outcome_get *m,
 
 /* ---- at a participant ---- */
 
-static bool
-wait_applied(struct st_group *g, const struct st_ballot *b, uint64_t index,
-    uint64_t until)
-{
-	while (st_group_leads(g, b) && g->applied < index)
-		if (cond_wait(&g->changed, until) != WAKE_EVENT)
-			break;
-	return st_group_leads(g, b) && g->applied >= index;
-}
-
 /* The bytes of parts that the next entry resolves. */
 static size_t
 step_bytes(const struct st_group *g, const struct st_tx *x, bool commit)
@@ -222,18 +208,18 @@ resolve(struct st_group *g, const struct cl_resolve *m, uint64_t until)
 	struct st_ballot ballot = g->ballot;
 	struct st_txn txn = ST_MSG_TXN(m);
 
+	ASSERT(m->outcome != CL_UNDECIDED);
 	if (mutate("own_part_unresolved") && st_gid_eq(g->gid, txn.gid))
 		return true;
 	for (;;) {
-		const struct st_tx *x =
-		    g->txns ? st_txns_find(g->txns, &txn) : NULL;
+		const struct st_tx *x = st_txns_find(g->txns, &txn);
 		enum st_precomputed ready = ST_PRECOMPUTED;
 		struct st_entry e;
 
 		if (!next_resolve(g, m, x, &e))
-			return wait_applied(g, &ballot, x->newest, until);
+			return st_propose_applied(g, &ballot, x->newest, until);
 		if (x && x->newest > g->applied) {
-			if (!wait_applied(g, &ballot, x->newest, until))
+			if (!st_propose_applied(g, &ballot, x->newest, until))
 				return false;
 			continue;
 		}
@@ -267,30 +253,27 @@ inquire(struct st_group *g, const struct cl_resolve *m, uint64_t until,
 	    .txn = ST_MSG_TXN(m),
 	    .outcome = CL_UNDECIDED,
 	    .deadline = m->deadline};
-	enum cl_clock_state why;
 
 	while (
 	    st_group_leads(g, &ballot) && g->node->state <= ST_NODE_SERVING) {
-		const struct st_tx *x =
-		    g->txns ? st_txns_find(g->txns, &veto.txn) : NULL;
+		const struct st_tx *x = st_txns_find(g->txns, &veto.txn);
 
 		if (x && x->resolved)
-			return wait_applied(g, &ballot, x->resolved, until);
+			return st_propose_applied(
+			    g, &ballot, x->resolved, until);
 		*prepared = st_txns_prepared_at(x);
 		if (*prepared)
-			return wait_applied(g, &ballot,
+			return st_propose_applied(g, &ballot,
 			    LIST_ENTRY(x->parts.prev, struct st_part, mate)
 				->e.index,
 			    until);
 		if (mutate("absent_without_veto"))
 			return true;
-		veto.stamp = st_clock_next(g->node, g->last_stamp, &why);
+		if (!st_propose_stamp(g, 0, &veto.stamp))
+			break;
 		if (veto.stamp)
 			return st_pending_wait(st_group_append(g, &veto)) ==
 			       ST_APPLIED;
-		if (why == CL_CLOCK_SKEW)
-			break;
-		st_clock_wait(g->node);
 	}
 	return false;
 }

@@ -221,6 +221,8 @@ append(struct st_operation *o, enum cl_outcome outcome, cl_stamp stamp)
 	    .with_op = true};
 	struct st_pending *pending;
 
+	CL_ATTEMPT_MOVE(&o->p.attempt,
+	    commit ? CL_ATTEMPT_COMMITTING : CL_ATTEMPT_ABORTING);
 	if (commit) {
 		e.participants = o->participants;
 		e.committed = commit_stamp(o, stamp);
@@ -259,7 +261,7 @@ static bool
 is_decided(const struct st_operation *o)
 {
 	const struct st_group *g = o->p.group;
-	const struct st_tx *x = g->txns ? st_txns_find(g->txns, &o->txn) : NULL;
+	const struct st_tx *x = st_txns_find(g->txns, &o->txn);
 
 	return x && x->decision && !mutate("txn_second_decide");
 }
@@ -329,31 +331,12 @@ st_operation_record(struct st_operation *o, cl_stamp stamp)
 	    .n_participants = o->n_participants,
 	    .op = result_of(o, CL_APPLIED)};
 
+	CL_ATTEMPT_MOVE(&o->p.attempt, CL_ATTEMPT_RECORDED);
 	return st_prepare_append(&o->p, &e);
 }
 
-void
-st_operation_unknown(struct st_operation *o)
-{
-	o->p.out->outcome = CL_UNKNOWN;
-	o->p.out->leader = o->p.group->leader;
-	o->p.out->n_rows = 0;
-	metric_inc(M_NODE_UNKNOWN);
-}
-
-enum cl_refusal
-st_operation_decide(struct st_operation *o, enum cl_outcome outcome,
-    struct st_pending **pending)
-{
-	cl_stamp stamp;
-	enum cl_refusal why = st_operation_stamp(o, &stamp);
-
-	*pending = why ? NULL : append(o, outcome, stamp);
-	return why;
-}
-
-void
-st_operation_wait(
+static void
+await_decision(
     struct st_operation *o, enum cl_outcome outcome, struct st_pending *pending)
 {
 	struct cl_proposed *out = o->p.out;
@@ -364,9 +347,11 @@ st_operation_wait(
 		st_settle_tell(o->p.group, &o->txn);
 	if (st_pending_wait(pending) != ST_APPLIED) {
 		/* Another leads now, and its log says what became of it. */
-		st_operation_unknown(o);
+		st_prop_unknown(&o->p);
 		return;
 	}
+	CL_ATTEMPT_MOVE(&o->p.attempt,
+	    outcome == CL_APPLIED ? CL_ATTEMPT_COMMITTED : CL_ATTEMPT_FAILED);
 	out->outcome = (uint8_t)outcome;
 	metric_inc(
 	    outcome == CL_APPLIED ? M_NODE_TXN_COMMITTED : M_NODE_TXN_ABORTED);
@@ -375,4 +360,15 @@ st_operation_wait(
 	if (mutate("own_writes_apart"))
 		write_apart(o);
 	st_settle_tell(o->p.group, &o->txn);
+}
+
+enum cl_refusal
+st_operation_decide(struct st_operation *o, enum cl_outcome outcome)
+{
+	cl_stamp stamp;
+	enum cl_refusal why = st_operation_stamp(o, &stamp);
+
+	if (!why)
+		await_decision(o, outcome, append(o, outcome, stamp));
+	return why;
 }

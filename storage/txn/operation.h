@@ -35,23 +35,18 @@ bool st_operation_known(struct st_operation *o);
 
 /* In a fiber: appends Decide{commit} (CL_APPLIED) or Decide{abort} (CL_FALSE),
  * with that as the result; nothing waits between the last look at everything
- * and the append. A refusal: it did not; BUSY: there is a decision, or a result
- * of the operation. */
-enum cl_refusal st_operation_decide(struct st_operation *o,
-    enum cl_outcome outcome, struct st_pending **pending);
+ * and the append. Then it waits for the entry, sets the answer, and notifies
+ * the participants of a commit. A refusal: it appended nothing; BUSY: there is
+ * a decision, or a result of the operation. */
+enum cl_refusal st_operation_decide(
+    struct st_operation *o, enum cl_outcome outcome);
 /* In a fiber: only those checks. Without a refusal, an entry with *stamp may be
  * appended until the fiber yields. */
 enum cl_refusal st_operation_stamp(struct st_operation *o, cl_stamp *stamp);
 /* Appends the commit record of a parallel commit (parallel.h) with that stamp.
  */
 struct st_pending *st_operation_record(struct st_operation *o, cl_stamp stamp);
-/* Answers that the outcome is unknown. */
-void st_operation_unknown(struct st_operation *o);
 /* Whether an operation at this leader is still carrying out the transaction. */
 bool st_operation_drives(const struct st_group *g, const struct st_txn *txn);
-/* In a fiber: until the Decide is applied, or not known; answers, and tells the
- * participants of a commit. */
-void st_operation_wait(struct st_operation *o, enum cl_outcome outcome,
-    struct st_pending *pending);
 
 #endif

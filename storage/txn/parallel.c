@@ -2,10 +2,10 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
-#include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/operation.h"
+#include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/settle.h"
 
@@ -18,6 +18,7 @@ struct ending {
 	struct st_ballot ballot;
 	struct st_txn txn;
 	cl_stamp committed;
+	struct cl_attempt attempt;
 
 	/* Of a recovery: */
 	cl_stamp deadline;
@@ -67,32 +68,26 @@ append_commit(
 	return pending;
 }
 
-/* Returns whether this call's Decide was applied. */
+/* All parts are prepared. Returns whether this call's Decide was applied. */
 static bool
-commit(const struct ending *x)
+commit(struct ending *x)
 {
-	struct st_group *g = x->group;
 	const struct st_part *record;
-	enum cl_clock_state why;
+	cl_stamp stamp;
 
-	while ((record = undecided_record(x))) {
-		cl_stamp stamp = st_clock_next(g->node,
-		    x->committed > g->last_stamp ? x->committed : g->last_stamp,
-		    &why);
-
-		if (!stamp && why == CL_CLOCK_SKEW)
-			break;
-		if (!stamp) {
-			st_clock_wait(g->node);
-			continue;
-		}
-		if (st_pending_wait(append_commit(x, &record->e, stamp)) !=
-		    ST_APPLIED)
-			break;
-		st_settle_tell(g, &x->txn);
-		return true;
-	}
-	return false;
+	CL_ATTEMPT_MOVE(&x->attempt, CL_ATTEMPT_PREPARED);
+	do {
+		record = undecided_record(x);
+		if (!record ||
+		    !st_propose_stamp(x->group, x->committed, &stamp))
+			return false;
+	} while (!stamp);
+	CL_ATTEMPT_MOVE(&x->attempt, CL_ATTEMPT_COMMITTING);
+	if (st_pending_wait(append_commit(x, &record->e, stamp)) != ST_APPLIED)
+		return false;
+	CL_ATTEMPT_MOVE(&x->attempt, CL_ATTEMPT_COMMITTED);
+	st_settle_tell(x->group, &x->txn);
+	return true;
 }
 
 static struct ending *
@@ -105,7 +100,8 @@ ending_new(struct st_group *g, const struct st_txn *txn, cl_stamp committed)
 	    .group = g,
 	    .ballot = g->ballot,
 	    .txn = *txn,
-	    .committed = committed};
+	    .committed = committed,
+	    .attempt = {CL_ACTOR_COORDINATOR, CL_ATTEMPT_RECORDED}};
 	return x;
 }
 
@@ -165,11 +161,13 @@ inquire_fiber(void *arg)
 /* A participant also reports no part after it has resolved one. The record is
  * decided by then, and this does nothing. */
 static bool
-abort_vetoed(const struct ending *x)
+abort_vetoed(struct ending *x)
 {
+	CL_ATTEMPT_MOVE(&x->attempt, CL_ATTEMPT_ABORTING);
 	if (!undecided_record(x) ||
 	    !st_decide_abort(x->group, &x->ballot, &x->txn, x->deadline))
 		return false;
+	CL_ATTEMPT_MOVE(&x->attempt, CL_ATTEMPT_FAILED);
 	st_settle_tell_abort(
 	    x->group->node, &x->txn, x->deadline, x->participants, x->n);
 	return true;

@@ -1,4 +1,4 @@
-/* Ends parallel commits (doc/internals/two-phase-commit.md). The coordinator's
+/* Ends parallel commits (doc/internals/commit.md). The coordinator's
  * own Prepare, the commit record, lists the other participants. A transaction
  * whose parts are all prepared is committed, unless its coordinator has logged
  * an abort. The Decide entry only records that outcome. */

@@ -306,7 +306,7 @@ part_may_be_costly(const struct st_group *g, const struct st_part *p)
 static void
 finish_parts(struct st_group *g, const struct st_txn *id)
 {
-	const struct st_tx *x = g->txns ? st_txns_find(g->txns, id) : NULL;
+	const struct st_tx *x = st_txns_find(g->txns, id);
 
 	cond_broadcast(&g->changed);
 	if (!x)

@@ -4,11 +4,9 @@
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "storage/raft/catalog.h"
-#include "storage/raft/elect.h"
-#include "storage/raft/lease.h"
 #include "storage/state/txns.h"
 #include "storage/txn/key_leases.h"
-#include "storage/txn/propose_int.h"
+#include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/settle.h"
 
@@ -35,26 +33,13 @@ st_part_check(struct arena *a, const struct cl_prepare *m)
 					  bytes);
 }
 
-/* Until an entry before is applied; false: the group was lost first. */
-static bool
-wait_applied(struct prepare *x, uint64_t index)
-{
-	struct st_group *g = x->p.group;
-
-	while (st_group_leads(g, &x->p.ballot) && g->applied < index)
-		if (cond_wait(&g->changed, x->p.deadline_us) != WAKE_EVENT)
-			break;
-	return g->applied >= index && st_group_leads(g, &x->p.ballot);
-}
-
 /* What the log says of it already: true, and it is answered. A resolved one is
  * over, whatever this copy of the message says. */
 static bool
 is_known(struct prepare *x)
 {
 	struct st_group *g = x->p.group;
-	const struct st_tx *tx =
-	    g->txns ? st_txns_find(g->txns, &x->txn) : NULL;
+	const struct st_tx *tx = st_txns_find(g->txns, &x->txn);
 	const struct st_part *part;
 	uint64_t index;
 	cl_stamp stamp;
@@ -70,7 +55,7 @@ is_known(struct prepare *x)
 		return false;
 	index = part->e.index;
 	stamp = part->e.stamp;
-	if (wait_applied(x, index)) {
+	if (st_propose_applied(g, &x->p.ballot, index, x->p.deadline_us)) {
 		x->p.out->outcome = CL_APPLIED;
 		x->p.out->index = index;
 		x->p.out->stamp = stamp;
@@ -157,6 +142,7 @@ append(struct prepare *x, cl_stamp stamp)
 	    .deadline = m->deadline,
 	    .parallel = m->parallel != 0};
 
+	CL_ATTEMPT_MOVE(&x->p.attempt, CL_ATTEMPT_PREPARING);
 	metric_inc(M_NODE_PREPARED);
 	return st_prepare_append(&x->p, &e);
 }
@@ -171,28 +157,16 @@ wait(struct prepare *x, struct st_pending *pending)
 	x->p.out->index = pending->entry.index;
 	x->p.out->outcome = CL_APPLIED;
 	if (st_pending_wait(pending) != ST_APPLIED) {
+		CL_ATTEMPT_MOVE(&x->p.attempt, CL_ATTEMPT_UNKNOWN);
 		x->p.out->outcome = CL_UNKNOWN;
 		return;
 	}
+	CL_ATTEMPT_MOVE(&x->p.attempt, CL_ATTEMPT_PREPARED);
 	part = mutate("txn_locks_at_apply") && st_group_is_leader(g)
 		   ? st_txns_part(g->txns, &x->txn, x->m->part)
 		   : NULL;
 	if (part && !part->locks.queued)
 		(void)st_locks_acquire(&g->locks, &part->locks);
-}
-
-/* A false condition is said only by who leads. */
-static void
-answer_false(struct prepare *x)
-{
-	struct st_prop *p = &x->p;
-
-	if (st_group_confirm(p->group, &p->ballot, p->deadline_us)) {
-		p->out->outcome = CL_FALSE;
-		return;
-	}
-	p->out->n_rows = 0;
-	st_prop_refuse(p, CL_REFUSE_LEADER);
 }
 
 /* Its locks are held. Between the last look and the append nothing waits. */
@@ -203,7 +177,7 @@ run_locked(struct prepare *x)
 	cl_stamp stamp = 0;
 
 	if (!st_prop_conditions(p)) {
-		answer_false(x);
+		st_prop_false(p);
 		return;
 	}
 	for (;;) {
@@ -305,8 +279,7 @@ st_prepare_serve(struct st_node *n, struct arena *a, const struct cl_prepare *m,
 {
 	struct prepare x = {.m = m, .txn = ST_MSG_TXN(m)};
 	struct st_prop *p = &x.p;
-	struct st_gid gid = {m->placement, m->slot, m->epoch};
-	struct st_refusal why;
+	enum cl_refusal why;
 
 	memset(out, 0, sizeof *out);
 	as_proposal(&x);
@@ -316,27 +289,18 @@ st_prepare_serve(struct st_node *n, struct arena *a, const struct cl_prepare *m,
 	    .out = out,
 	    .deadline_us = st_mono_of(n, m->deadline),
 	    .age = m->age,
-	    .txn = x.txn};
+	    .txn = x.txn,
+	    .attempt.actor = CL_ACTOR_PARTICIPANT};
 	if (!m->age || !m->txn_stamp || m->placement == CL_PLACEMENT_CATALOG)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed part of a transaction");
 	TRY(st_prop_message(a, &x.as));
 	TRY(st_part_check(a, m));
-	cond_init(&p->granted, n->world);
-	why.why = late(st_prop_deadline(p, st_now(n)));
-	if (why.why) {
-		st_prop_refuse(p, why.why);
+	why = late(st_prop_deadline(p, st_now(n)));
+	if (why)
+		st_prop_refuse(p, why);
+	if (why || !st_prop_find_group(p, catalog))
 		return NULL;
-	}
-	p->group = st_group_lead(n, gid, catalog, p->deadline_us, &why);
-	if (!p->group) {
-		out->leader = why.leader;
-		st_prop_refuse(p, why.why);
-		return NULL;
-	}
-	if (st_prop_tables(p) == CL_REFUSE_CATALOG)
-		st_catalog_wait(n, catalog, p->deadline_us);
-	p->ballot = p->group->ballot;
 	yield_to_split(p->group);
 	run(&x);
 	if (out->outcome == CL_APPLIED && st_locks_parent_keys(&x.as))

@@ -41,6 +41,7 @@
 void
 st_prop_refuse(struct st_prop *p, enum cl_refusal why)
 {
+	CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_FAILED);
 	p->out->outcome = CL_REFUSED;
 	p->out->reason = (uint8_t)why;
 	if (why == CL_REFUSE_MEMORY)
@@ -49,6 +50,30 @@ st_prop_refuse(struct st_prop *p, enum cl_refusal why)
 	    p->group->leader != p->node->id.member)
 		p->out->leader = p->group->leader;
 	metric_inc(M_NODE_REFUSED);
+}
+
+void
+st_prop_unknown(struct st_prop *p)
+{
+	CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_UNKNOWN);
+	p->out->outcome = CL_UNKNOWN;
+	p->out->leader = p->group->leader;
+	p->out->n_rows = 0;
+	metric_inc(M_NODE_UNKNOWN);
+}
+
+void
+st_prop_false(struct st_prop *p)
+{
+	CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_FAILED);
+	if (mutate("false_unconfirmed")
+		? st_group_leads(p->group, &p->ballot)
+		: st_group_confirm(p->group, &p->ballot, p->deadline_us)) {
+		p->out->outcome = CL_FALSE;
+		return;
+	}
+	p->out->n_rows = 0;
+	st_prop_refuse(p, CL_REFUSE_LEADER);
 }
 
 static void
@@ -429,6 +454,10 @@ st_prop_held(struct st_prop *p)
 void
 st_prop_unlock(struct st_prop *p, bool ended)
 {
+	/* Another write would read the rows before this one is applied. */
+	ASSERT(p->attempt.state != CL_ATTEMPT_COMMITTING);
+	if (p->attempt.state == CL_ATTEMPT_LOCKED)
+		CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_NEW);
 	st_locks_release(&p->group->locks, &p->locks);
 	st_exclusion_unlock(p);
 	/* The gateway may still commit it by a slower path. */
@@ -477,8 +506,8 @@ list_wants_ev(struct st_lock_req *req)
 	st_lock_req_init(req, wants, wants_of(m, wants));
 }
 
-enum st_locked
-st_prop_lock(struct st_prop *p)
+static enum st_locked
+lock_keys(struct st_prop *p)
 {
 	enum st_locked got = pass_rows(p);
 
@@ -490,7 +519,7 @@ st_prop_lock(struct st_prop *p)
 	p->locks.txn = p->txn;
 	if (p->m->n_writes > 1 && st_locks_acquire_unlisted(&p->group->locks,
 				      &p->locks, list_wants_ev))
-		return st_exclusion_lock(p);
+		return ST_LOCKS_GRANTED;
 	list_wants_ev(&p->locks);
 	if (p->age)
 		got = st_locks_acquire_aged(&p->group->locks, &p->locks);
@@ -500,9 +529,19 @@ st_prop_lock(struct st_prop *p)
 			  : ST_LOCKS_WAITS;
 	if (got == ST_LOCKS_BUSY)
 		st_count_lock_wait(p->node, &p->locks);
-	if (got == ST_LOCKS_WAITS)
-		got = wait_granted(p);
-	return got == ST_LOCKS_GRANTED ? st_exclusion_lock(p) : got;
+	return got == ST_LOCKS_WAITS ? wait_granted(p) : got;
+}
+
+enum st_locked
+st_prop_lock(struct st_prop *p)
+{
+	enum st_locked got = lock_keys(p);
+
+	if (got == ST_LOCKS_GRANTED)
+		got = st_exclusion_lock(p);
+	if (got == ST_LOCKS_GRANTED)
+		CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_LOCKED);
+	return got;
 }
 
 /* ---- conditions ---- */
@@ -727,6 +766,8 @@ append(struct st_prop *p, cl_stamp stamp, bool applied)
 	struct st_entry e = {.kind = ST_ENTRY_PROPOSAL, .stamp = stamp};
 	struct st_pending *pending;
 
+	CL_ATTEMPT_MOVE(
+	    &p->attempt, applied ? CL_ATTEMPT_COMMITTING : CL_ATTEMPT_ABORTING);
 	memcpy(e.op.session, p->m->session.p, sizeof e.op.session);
 	e.op.sequence = p->m->sequence;
 	e.op.answered = p->m->answered;
@@ -784,19 +825,13 @@ st_prop_stamp_floor(const struct st_prop *p)
 enum cl_refusal
 st_prop_stamp(struct st_prop *p, cl_stamp *stamp)
 {
-	enum cl_clock_state why;
-
-	*stamp = st_clock_next(p->node, st_prop_stamp_floor(p), &why);
+	if (!st_propose_stamp(p->group, st_prop_stamp_floor(p), stamp))
+		return CL_REFUSE_CLOCK;
 	if (is_past_leases(p, *stamp))
 		return CL_REFUSE_BUSY;
-	if (*stamp && mutate("deadline_unchecked"))
-		return CL_REFUSE_NONE;
-	if (*stamp)
-		return st_prop_deadline(p, *stamp);
-	if (why == CL_CLOCK_SKEW)
-		return CL_REFUSE_CLOCK;
-	st_clock_wait(p->node);
-	return CL_REFUSE_NONE;
+	return *stamp && !mutate("deadline_unchecked")
+		   ? st_prop_deadline(p, *stamp)
+		   : CL_REFUSE_NONE;
 }
 
 /* An earlier send's result, looked up under the locks: true when it decides. */
@@ -873,12 +908,12 @@ st_prop_await(struct st_prop *p, struct st_pending *pending)
 		      .stamp = e->stamp,
 		      .outcome = e->op.outcome,
 		      .reply = p->reply});
-	if (st_pending_wait(pending) == ST_APPLIED)
-		return;
-	/* Another leads now, and its log says whether this happened. */
-	p->out->outcome = CL_UNKNOWN;
-	p->out->leader = p->group->leader;
-	metric_inc(M_NODE_UNKNOWN);
+	if (st_pending_wait(pending) != ST_APPLIED)
+		st_prop_unknown(p);
+	else if (p->out->outcome == CL_APPLIED)
+		CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_COMMITTED);
+	else
+		CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_FAILED);
 }
 
 /* Under the locks, with the conditions known. */
@@ -911,15 +946,9 @@ run_locked(struct st_prop *p)
 		decide(p, applied);
 		if (p->out->outcome != CL_FALSE)
 			p->out->n_rows = 0;
-		return;
+	} else {
+		st_prop_false(p);
 	}
-	if (mutate("false_unconfirmed")
-		? st_group_leads(p->group, &p->ballot)
-		: st_group_confirm(p->group, &p->ballot, p->deadline_us))
-		p->out->outcome = CL_FALSE;
-	else
-		st_prop_refuse(p, CL_REFUSE_LEADER);
-	p->out->n_rows = p->out->outcome == CL_FALSE ? p->out->n_rows : 0;
 }
 
 bool
@@ -983,10 +1012,16 @@ st_prop_admit(struct st_prop *p)
 bool
 st_prop_open(struct st_prop *p, uint64_t catalog)
 {
+	p->catalog = catalog;
+	return st_prop_find_group(p, catalog);
+}
+
+bool
+st_prop_find_group(struct st_prop *p, uint64_t catalog)
+{
 	struct st_gid gid = {p->m->placement, p->m->slot, p->m->epoch};
 	struct st_refusal why;
 
-	p->catalog = catalog;
 	cond_init(&p->granted, p->node->world);
 	p->group = st_group_lead(p->node, gid, catalog, p->deadline_us, &why);
 	if (!p->group) {
@@ -1054,26 +1089,42 @@ st_propose_own(struct st_node *n, struct arena *a, struct cl_propose *m)
 	m->deadline = st_now(n) + CL_STAMP_OF_MS(OWN_DEADLINE);
 }
 
+bool
+st_propose_applied(struct st_group *g, const struct st_ballot *b,
+    uint64_t index, uint64_t until_us)
+{
+	while (st_group_leads(g, b) && g->applied < index)
+		if (cond_wait(&g->changed, until_us) != WAKE_EVENT)
+			break;
+	return st_group_leads(g, b) && g->applied >= index;
+}
+
+bool
+st_propose_stamp(struct st_group *g, cl_stamp floor, cl_stamp *stamp)
+{
+	enum cl_clock_state why;
+
+	*stamp = st_clock_next(
+	    g->node, floor > g->last_stamp ? floor : g->last_stamp, &why);
+	if (!*stamp && why == CL_CLOCK_SKEW)
+		return false;
+	if (!*stamp)
+		st_clock_wait(g->node);
+	return true;
+}
+
 struct st_pending *
 st_propose_begin(struct st_group *g, const struct st_entry *entry)
 {
 	struct st_ballot ballot = g->ballot;
 	struct st_entry e = *entry;
-	enum cl_clock_state why;
 
-	for (;;) {
-		if (!st_group_leads(g, &ballot) ||
-		    g->node->state > ST_NODE_SERVING)
-			return NULL;
-		e.stamp = st_clock_next(g->node,
-		    e.committed > g->last_stamp ? e.committed : g->last_stamp,
-		    &why);
+	while (st_group_leads(g, &ballot) &&
+	       g->node->state <= ST_NODE_SERVING &&
+	       st_propose_stamp(g, e.committed, &e.stamp))
 		if (e.stamp)
 			return st_group_append(g, &e);
-		if (why == CL_CLOCK_SKEW)
-			return NULL;
-		st_clock_wait(g->node);
-	}
+	return NULL;
 }
 
 bool

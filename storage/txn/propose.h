@@ -26,5 +26,12 @@ bool st_propose_entry(struct st_group *g, const struct st_entry *e);
 /* Only appends it: what st_pending_wait waits for, or NULL. */
 struct st_pending *st_propose_begin(
     struct st_group *g, const struct st_entry *e);
+/* Sets *stamp for an entry above `floor`, or waits for the clock and sets 0.
+ * Returns false if the clock is too far off. */
+bool st_propose_stamp(struct st_group *g, cl_stamp floor, cl_stamp *stamp);
+/* Waits until the entry is applied. Returns false at the deadline, or when the
+ * term has ended. */
+bool st_propose_applied(struct st_group *g, const struct st_ballot *b,
+    uint64_t index, uint64_t until_us);
 
 #endif

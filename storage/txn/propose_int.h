@@ -4,6 +4,7 @@
 #ifndef STORAGE_TXN_PROPOSE_INT_H
 #define STORAGE_TXN_PROPOSE_INT_H
 
+#include "cluster/attempt.h"
 #include "storage/raft/group.h"
 #include "storage/txn/rowlocks.h"
 
@@ -28,6 +29,7 @@ struct st_prop {
 	struct str reply;   /* the row that its answer has, also on a retry */
 	bool grows; /* it was found to add data to a full disk: full.h */
 	uint32_t unindexable; /* the index whose limits a row exceeds; or 0 */
+	struct cl_attempt attempt;
 };
 
 /* Is the message well-formed? */
@@ -77,6 +79,8 @@ bool st_prop_result(struct st_prop *p, bool *again);
 bool st_prop_in_time(struct st_prop *p);
 /* In a fiber: finds the group, led here, and sets `group` and `ballot`. */
 bool st_prop_open(struct st_prop *p, uint64_t catalog);
+/* As st_prop_open, for a request that another node may have sent. */
+bool st_prop_find_group(struct st_prop *p, uint64_t catalog);
 /* Checks st_prop_now. A refused retry gets the result of an earlier attempt, if
  * there is one. */
 bool st_prop_may(struct st_prop *p);
@@ -91,6 +95,11 @@ bool st_prop_lock_or_refuse(struct st_prop *p);
 struct st_pending *st_prop_append(struct st_prop *p, bool applied);
 /* In a fiber: waits for that entry's fate, and sets the answer. */
 void st_prop_await(struct st_prop *p, struct st_pending *pending);
+/* Answers that the outcome is unknown, because the term has ended. */
+void st_prop_unknown(struct st_prop *p);
+/* In a fiber: answers a false precondition without an entry, once the
+ * leadership is verified. */
+void st_prop_false(struct st_prop *p);
 /* In a fiber: the applied row, in p->arena; empty if there is none. */
 struct str st_prop_read(struct st_prop *p, struct str key);
 

@@ -37,8 +37,7 @@ is_prepared(const struct ask *q)
 {
 	const struct st_group *g =
 	    st_group_find(q->node, q->gid.placement, q->gid.slot);
-	const struct st_tx *x =
-	    g && g->txns ? st_txns_find(g->txns, &q->txn) : NULL;
+	const struct st_tx *x = g ? st_txns_find(g->txns, &q->txn) : NULL;
 
 	return x && st_txns_is_open(x);
 }
@@ -46,19 +45,12 @@ is_prepared(const struct ask *q)
 static void
 resolve(struct ask *q, uint8_t outcome)
 {
-	struct cl_resolve m = {.placement = q->gid.placement,
-	    .slot = q->gid.slot,
-	    .epoch = q->gid.epoch,
-	    .txn_placement = q->m.txn_placement,
-	    .txn_slot = q->m.txn_slot,
-	    .txn_epoch = q->m.txn_epoch,
-	    .txn_stamp = q->m.txn_stamp,
-	    .txn_member = q->m.txn_member,
-	    .outcome = outcome,
-	    .deadline = q->m.deadline,
-	    .committed = outcome == CL_COMMIT ? q->committed : 0};
+	struct cl_resolve m =
+	    st_resolve_message(q->gid, &q->txn, outcome, q->m.deadline);
 	struct cl_resolved out;
 
+	ASSERT(outcome == CL_COMMIT || outcome == CL_ABORT);
+	m.committed = outcome == CL_COMMIT ? q->committed : 0;
 	st_resolve_serve(q->node, &m, 0, &out);
 }
 
@@ -214,8 +206,7 @@ decision_of(struct st_node *n, const struct st_txn *txn)
 {
 	const struct st_group *g =
 	    st_group_find(n, txn->gid.placement, txn->gid.slot);
-	const struct st_tx *x =
-	    g && g->txns ? st_txns_find(g->txns, txn) : NULL;
+	const struct st_tx *x = g ? st_txns_find(g->txns, txn) : NULL;
 
 	return x ? x->decision : NULL;
 }

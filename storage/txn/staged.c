@@ -87,7 +87,7 @@ decided(struct st_group *g, const struct st_ballot *b, const struct st_txn *txn,
 
 	if (!st_decide_abort(g, b, txn, deadline))
 		return NULL;
-	x = g->txns ? st_txns_find(g->txns, txn) : NULL;
+	x = st_txns_find(g->txns, txn);
 	if (x)
 		d = x->decision;
 	if (d && d->outcome == CL_ABORT)
@@ -129,18 +129,15 @@ static void
 end(struct ending *x)
 {
 	struct st_operation *o = &x->o;
-	struct st_pending *pending;
 	enum cl_refusal why = CL_REFUSE_BUSY;
 
 	if (may_commit(x))
-		why = st_operation_decide(o, CL_APPLIED, &pending);
-	if (!why)
-		st_operation_wait(o, CL_APPLIED, pending);
-	else if (st_operation_known(o))
+		why = st_operation_decide(o, CL_APPLIED);
+	if (!why || st_operation_known(o))
 		return;
-	else if (why == CL_REFUSE_BUSY ||
-		 (why == CL_REFUSE_DEADLINE &&
-		     !st_prop_deadline(&o->p, st_now(o->p.node))))
+	if (why == CL_REFUSE_BUSY ||
+	    (why == CL_REFUSE_DEADLINE &&
+		!st_prop_deadline(&o->p, st_now(o->p.node))))
 		give_up(x);
 	else
 		st_prop_refuse(&o->p, why);
@@ -173,7 +170,6 @@ st_txn_commit_serve(struct st_node *n, struct arena *a,
 {
 	struct ending x = {.o = {.link = {NULL, NULL}}};
 	struct st_prop *p = &x.o.p;
-	struct st_refusal why;
 
 	memset(out, 0, sizeof *out);
 	take_message(&x, a, m);
@@ -181,23 +177,14 @@ st_txn_commit_serve(struct st_node *n, struct arena *a,
 	    .arena = a,
 	    .m = &x.as,
 	    .out = out,
-	    .deadline_us = st_mono_of(n, m->deadline)};
+	    .deadline_us = st_mono_of(n, m->deadline),
+	    /* Only the gateway knows that all parts are prepared. */
+	    .attempt = {CL_ACTOR_COORDINATOR, CL_ATTEMPT_PREPARED}};
 	TRY(st_prop_message(a, &x.as));
 	if (m->txn_placement == CL_PLACEMENT_CATALOG || !m->n_groups)
 		return malformed(a, "it has no part");
-	cond_init(&p->granted, n->world);
-	why.why = st_prop_deadline(p, st_now(n));
-	if (!why.why) {
-		p->group = st_group_lead(
-		    n, x.o.txn.gid, catalog, p->deadline_us, &why);
-		out->leader = p->group ? 0 : why.leader;
-	}
-	if (!p->group) {
-		st_prop_refuse(p, why.why);
-		return NULL;
-	}
-	p->ballot = p->group->ballot;
-	if (!st_operation_begin(&x.o))
+	if (!st_prop_in_time(p) || !st_prop_open(p, catalog) ||
+	    !st_operation_begin(&x.o))
 		return NULL;
 	end(&x);
 	st_operation_end(&x.o);

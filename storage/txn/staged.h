@@ -1,5 +1,5 @@
 /* Transactions that a gateway drives in stages
- * (doc/internals/two-phase-commit.md): how they begin and end, at the group
+ * (doc/internals/commit.md): how they begin and end, at the group
  * that decides.  In between their parts come by PREPARE, as those of a
  * coordinator do (prepare.h); nothing is kept here. */
 #ifndef STORAGE_TXN_STAGED_H

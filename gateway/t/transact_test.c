@@ -208,6 +208,51 @@ the_leader_is_found(void)
 	bench_copies(3, 3, hurried, leader_body);
 }
 
+/* ---- from one path to the next ---- */
+
+/* Leaves out the last part if *arg is true. */
+static bool
+without_last(void *arg, struct arena *a, struct gw_transact *out)
+{
+	(void)a;
+	out->n_parts--;
+	return *(const bool *)arg;
+}
+
+static enum cl_attempt_state
+run_leased(struct bench *b, const struct cl_table *t, int64_t id, bool leased)
+{
+	struct gw_transact c = commit_of(b, t, id);
+	uint64_t sequence = b->ops.sequence;
+
+	c.without_leased = without_last;
+	c.arg = &leased;
+	gw_transact_run(&b->stmt, b->arena, &c);
+	CHECK(b->ops.sequence == sequence + 1);
+	CHECK(b->store.nodes[0]->n_opened == 0);
+	return c.attempt.state;
+}
+
+static void
+paths_body(struct bench *b)
+{
+	const struct cl_table *t = bench_split_table(b);
+
+	CHECK(run_leased(b, t, 0, false) == CL_ATTEMPT_COMMITTED);
+	CHECK(rows_of(b, t) == PARTS);
+	CHECK(run_leased(b, t, 100, true) == CL_ATTEMPT_COMMITTED);
+	CHECK(rows_of(b, t) == 2 * PARTS - 1);
+	CHECK(run_leased(b, t, 100, true) == CL_ATTEMPT_FAILED);
+	b->store.nodes[0]->lose_answers = 1000;
+	CHECK(run_leased(b, t, 200, true) == CL_ATTEMPT_UNKNOWN);
+}
+
+static void
+a_duplicate_or_an_unknown_outcome_takes_no_further_path(void)
+{
+	bench_run(1, NULL, paths_body);
+}
+
 /* ---- in stages ---- */
 
 static void
@@ -478,6 +523,8 @@ CU_MAIN("commit", {"it_is_applied_or_false", it_is_applied_or_false},
     {"refused_to_the_end_is_failed", refused_to_the_end_is_failed},
     {"taken_and_never_answered_is_unknown",
 	taken_and_never_answered_is_unknown},
+    {"a_duplicate_or_an_unknown_outcome_takes_no_further_path",
+	a_duplicate_or_an_unknown_outcome_takes_no_further_path},
     {"the_leader_is_found", the_leader_is_found},
     {"a_removed_placement_is_not_waited_for",
 	a_removed_placement_is_not_waited_for},

@@ -264,7 +264,6 @@ st_conf_without_shortcuts(struct st_conf *c)
 {
 	c->scan_cache_bytes = 0;
 	c->inline_reads = c->inline_writes = c->parallel_commit = false;
-	c->no_shortcuts = true;
 }
 
 void

@@ -59,7 +59,6 @@ struct st_conf {
 	bool inline_writes;
 	bool parallel_commit;
 	bool auto_rebuild; /* after damage: member/successor.h */
-	bool no_shortcuts; /* st_conf_without_shortcuts */
 
 	uint64_t statement_timeout_us; /* upper bound of a request's work */
 	uint64_t retry_window_us;

@@ -20,7 +20,6 @@
 #include "storage/read/series_compact.h"
 #include "storage/read/snapshot.h"
 #include "storage/runtime/suspects.h"
-#include "storage/txn/recent_rows.h"
 
 /* How long a request waits for an index that is being filled in here. */
 #define INDEX_US 1000000u
@@ -203,24 +202,12 @@ is_still_joined(const struct st_scan *s, const struct st_serving *on)
 	       cl_catalog_table(s->node->catalog.snap, table);
 }
 
-/* Whether the page's rows have the keys and stamps that are stored now. */
-static bool
-has_newest_rows(const struct st_scan *s)
-{
-	return !s->index && !s->program && !s->series && !s->versions &&
-	       !s->terms && !is_raw(s) &&
-	       (!st_as_of_differs(&s->as_of, s->m->table) ||
-		   mutate("recent_rows_of_snapshot"));
-}
-
 static struct err *
 scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 {
 	struct st_scratch *scratch = st_scratch_new(s->node, "scan");
 	struct err *e = NULL;
 	bool finished = false;
-	uint64_t version =
-	    on->n == 1 ? st_recent_rows_begin(on->groups[0], s->m->table) : 0;
 
 	st_scan_begin(s, scratch->arena);
 	if (s->m->snapshot == CL_SNAPSHOT_NEW)
@@ -248,9 +235,6 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 		e = st_scan_join_refused(s->arena);
 	else if (!out->reason)
 		e = give_page(s, finished, out);
-	if (version && !e && !out->reason && has_newest_rows(s))
-		st_recent_rows_add(
-		    on->groups[0], s->m->table, version, s->rows, s->n_rows);
 	/* The page's rows stay where the jobs have put them. */
 	list_del(&scratch->link);
 	arena_adopt(s->arena, scratch->arena);

@@ -5,7 +5,6 @@
 #include "expr/func.h"
 #include "regress/lib/cu.h"
 #include "storage/t/node_rig.h"
-#include "storage/txn/recent_rows.h"
 
 #define SLOTS 16
 #define ROWS  2500 /* more than two slices */
@@ -149,10 +148,6 @@ stamps_after_scans(struct rig *r)
 		    nr_key(&nr, table, 2 * i, &slot),
 		    nr_stamp(&nr, table, 2 * i)};
 	CHECK(check_stamps(conds, slot) == CL_APPLIED);
-	nr_scan(&nr, &s);
-	CHECK(
-	    st_recent_rows_prove(st_group_find(nr.node, table->placement, slot),
-		&(struct cl_propose){.conds = conds, .n_conds = BATCH}));
 
 	nr_scan(&nr, &s);
 	conds[7].arg--;
@@ -169,7 +164,7 @@ stamps_after_scans(struct rig *r)
 }
 
 static void
-scanned_rows_prove_preconditions_until_a_write(void)
+one_outdated_stamp_fails_a_batch(void)
 {
 	nr_run(&nr, 1, stamps_after_scans);
 }
@@ -410,8 +405,7 @@ a_slice_that_runs_again_gives_its_rows_once(void)
 
 CU_MAIN("scan",
     {"a_scan_sees_every_live_row_once", a_scan_sees_every_live_row_once},
-    {"scanned_rows_prove_preconditions_until_a_write",
-	scanned_rows_prove_preconditions_until_a_write},
+    {"one_outdated_stamp_fails_a_batch", one_outdated_stamp_fails_a_batch},
     {"an_ordered_scan_merges_the_slots", an_ordered_scan_merges_the_slots},
     {"start_end_limit_and_count_are_obeyed",
 	start_end_limit_and_count_are_obeyed},

@@ -23,7 +23,6 @@
 #include "storage/txn/key_leases.h"
 #include "storage/txn/precompute.h"
 #include "storage/txn/propose_int.h"
-#include "storage/txn/recent_rows.h"
 #include "storage/txn/rowlocks.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/unchanged.h"
@@ -659,8 +658,6 @@ conditions_hold(struct st_prop *p)
 	if (!st_key_leases_hold(p) || !st_watch_holds(p) ||
 	    !st_blind_writes_hold(p))
 		return false;
-	if (st_recent_rows_prove(p->group, p->m))
-		return st_exclusion_holds(p);
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
 		n_keys += needs_row(&p->m->conds[i]);
 		vacant |= p->m->conds[i].kind == CL_COND_VACANT;

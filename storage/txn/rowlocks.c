@@ -10,7 +10,6 @@
 #include "storage/txn/drivers.h"
 #include "storage/txn/key_leases.h"
 #include "storage/txn/lockmgr.h"
-#include "storage/txn/recent_rows.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/tablelocks.h"
 #include "storage/txn/watch.h"
@@ -34,7 +33,6 @@ st_rowlocks_open(struct st_node *n)
 	r->manager = st_lockmgr_new(n);
 	r->watches = st_watches_new(n->arena);
 	r->leases = st_key_leases_new(n->arena);
-	r->recent = st_recent_rows_new(n->arena);
 	r->drivers = st_drivers_new(n->arena);
 	n->rowlocks = r;
 }

@@ -80,7 +80,6 @@ struct st_rowlocks {
 	struct st_lockmgr *manager;
 	struct st_watches *watches;
 	struct st_key_leases *leases;
-	struct st_recent_rows *recent;
 	struct st_drivers *drivers;
 	/* exclusion_locks.c */
 	struct list new_entries, claims;

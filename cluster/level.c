@@ -156,7 +156,8 @@ cl_function_level(uint64_t id)
 	/* Functions of points alone, and hash functions. */
 	static const uint32_t geometry[] = {131, 132, 133, 134, 135, 425, 441,
 	    442, 443, 444, 445, 447, 449, 450, 451, 452, 453, 455, 949, 988,
-	    989, 990, 992, 1406, 1407, 1441, 1442, 1443, 1444};
+	    989, 990, 992, 1406, 1407, 1441, 1442, 1443, 1444, 2140004,
+	    2140005};
 
 	if (is_listed(geometry, sizeof geometry / sizeof *geometry, id))
 		return CL_FEATURE_GEOMETRY;

@@ -93,6 +93,8 @@ shape_query(struct arena *a, const struct ex_term_condition *c)
 	    {"&<|", {NORTH, SOUTH}},
 	    {"|>>", {SOUTH, NORTH}},
 	    {"|&>", {SOUTH, NORTH}},
+	    {"<^", {NORTH, SOUTH}},
+	    {">^", {SOUTH, NORTH}},
 	};
 
 	for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)

@@ -99,14 +99,14 @@ fits_btree(const struct cl_index *x)
 
 	return str_eq(x->method, STR("brin")) && x->n_columns == 1 &&
 	       c->column && !x->where.len && ex_gist_is_scalar(c->type) &&
-	       (ex_type(c->type)->by_value || c->type == EX_UUID);
+	       (!val_has_bytes(c->type) || c->type == EX_UUID);
 }
 
 void
 ex_gist_define(struct arena *a, const struct cl_table *t, uint32_t level,
     struct cl_index *x)
 {
-	if (!ex_index_is_gist(x) || level < CL_LEVEL_9)
+	if (!ex_index_is_gist(x) || level < CL_FEATURE_GIST_INDEXES)
 		return;
 	x->all_classes = level >= CL_FEATURE_ALL_INDEX_CLASSES;
 	if (t->open || !columns_with_terms(x))

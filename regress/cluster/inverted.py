@@ -238,9 +238,11 @@ def a_recorded_gist_index_is_used_only_after_reindex():
 
 @claim
 def columns_without_entries_at_level_9_hide_no_row():
-    tests = {"t_n": "n > 1", "t_mixed": "p <@ box '1,1,3,3'", "t_net": "net >> '10.1.1.1'"}
+    tests = {"t_n": "n > 1", "t_mixed": "p <@ box '1,1,3,3'",
+             "t_net": "net >> '10.1.1.1'"}
     with Cluster(1, 1, level=9) as cluster:
-        cluster.query("create table t (id int primary key, n int, r int4range, p point, net cidr);"
+        cluster.query("create table t (id int primary key, n int, r int4range, "
+                      "p point, net cidr); "
                       "create index t_n on t using brin (n); "
                       "create index t_mixed on t using gist (r, p); "
                       "create index t_net on t using spgist (net); "
@@ -259,9 +261,10 @@ def columns_without_entries_at_level_9_hide_no_row():
             for used in False, True:
                 equal(index in cluster.query(sql % "explain")[0][0], used)
                 equal(cluster.query(sql % ""), [(2,)])
-                equal([not row[8] for row in cluster.query("show indexes") if row[0] == index],
-                      [used])
-                cluster.query(f"reindex index {'concurrently' * (index != 't_net')} {index}")
+                equal([not row[8] for row in cluster.query("show indexes")
+                       if row[0] == index], [used])
+                how = "" if index == "t_net" else "concurrently"
+                cluster.query(f"reindex index {how} {index}")
 
 
 main()

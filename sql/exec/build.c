@@ -122,6 +122,7 @@ static const struct {
     [SQL_PLAN_BUFFER] = {.above = sql_build_buffer},
     [SQL_PLAN_LOCK] = {.above = sql_build_lock},
     [SQL_PLAN_STAGED] = {.tree = sql_build_staged},
+    [SQL_PLAN_RINGS] = {.tree = sql_build_rings},
     [SQL_PLAN_UNION] = {.tree = sql_build_union},
     [SQL_PLAN_MERGE] = {.tree = sql_build_merge},
     [SQL_PLAN_SETOP] = {.tree = sql_build_setop},

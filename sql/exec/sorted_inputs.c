@@ -2,6 +2,7 @@
 #include "base/heap.h"
 #include "sql/exec/build.h"
 #include "sql/exec/spill/sorter.h"
+#include "sql/plan/nearest.h"
 
 /* ---- merging ---- */
 
@@ -130,6 +131,56 @@ sql_build_staged(
 	s->count = plan->u.limit.count;
 	TRY(sql_build(x, plan->left, &s->node.left));
 	return sql_build(x, plan->right, &s->node.right);
+}
+
+/* ---- rings of growing distance ---- */
+
+struct rings {
+	struct sql_node node;
+	const struct sql_rings *plan;
+	struct sql_ring_position at;
+	struct sql_node *ring; /* NULL at the end */
+};
+
+static struct err *
+open_ring(struct rings *r)
+{
+	struct sql_plan_node *plan;
+
+	r->ring = NULL;
+	TRY(sql_next_ring(r->plan, &r->at, &plan));
+	return plan ? sql_build(r->node.x, plan, &r->ring) : NULL;
+}
+
+static struct err *
+rings_next(struct sql_node *n, struct val **row)
+{
+	struct rings *r = (struct rings *)(void *)n;
+
+	*row = NULL;
+	while (r->ring) {
+		TRY(sql_pull(r->ring, row));
+		if (*row)
+			break;
+		r->at.rows += r->ring->rows;
+		TRY(open_ring(r));
+	}
+	return NULL;
+}
+
+/* EXPLAIN shows the first ring. */
+struct err *
+sql_build_rings(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
+{
+	struct rings *r =
+	    sql_node_new(x, sizeof *r, "Nearest First", rings_next);
+
+	*out = &r->node;
+	r->plan = plan->u.rings;
+	TRY(open_ring(r));
+	r->node.left = r->ring;
+	return NULL;
 }
 
 /* ---- back into the base row ---- */

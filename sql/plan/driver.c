@@ -1,6 +1,7 @@
 /* Chooses a driving relation for a goal. The relation gets its order from a
- * key, from its own plan if it is a subquery, or from a sort below the joins.
- * It is priced for the share of its rows that the goal will probably read. */
+ * key, from a search for neighbours, from its own plan if it is a subquery, or
+ * from a sort below the joins. It is priced for the share of its rows that the
+ * goal will probably read. */
 #include <math.h>
 
 #include "expr/text/collation.h"
@@ -10,6 +11,7 @@
 #include "sql/plan/goal.h"
 #include "sql/plan/join_facts.h"
 #include "sql/plan/methods.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/pushdown.h"
 #include "sql/rewrite/leakproof.h"
 
@@ -26,6 +28,7 @@
 #define STAGE_MARGIN       8.0
 #define STAGE_ROWS_MAX     2000.0
 #define STAGE_LOCKED_ROWS  64.0 /* that others may have locked or changed */
+#define CURSOR_RING_ROWS   50.0
 #define PAGE_ROWS          4000.0
 #define FIRST_PAGE_KIB_MAX 30.0
 /* A plain plan of this cost for each relation is not worth a search. */
@@ -43,7 +46,7 @@ struct search {
 };
 
 struct candidate {
-	enum { NONE, BY_KEY, BY_SORT, BY_SUBQUERY } method;
+	enum { NONE, BY_KEY, BY_SORT, BY_DISTANCE, BY_SUBQUERY } method;
 	const struct sql_path *rel;
 	enum sql_fanout fanout;
 	/* The order, as the goal names it and over the relation alone. */
@@ -475,6 +478,53 @@ build_sort(const struct search *s, const struct candidate *c,
 	return NULL;
 }
 
+/* ---- by distance ---- */
+
+/* Rings grow as they are read, so a cursor loses little by a small first one.
+ */
+static double
+first_ring_rows(const struct search *s, const struct candidate *c)
+{
+	return s->goal->share > 0 && !(s->goal->wanted > 0)
+		   ? fmin(rows_read(c), CURSOR_RING_ROWS)
+		   : rows_read(c);
+}
+
+static void
+try_distance(const struct search *s, struct candidate c, struct candidate *best)
+{
+	c.method = BY_DISTANCE;
+	if (!sql_may_be_nearest(s->goal) || !add_term(s, &c, s->goal->terms[0]))
+		return;
+	add_safe_terms(s, &c, c.fanout != SQL_FANOUT_ANY);
+	if (!is_useful(s, c.n))
+		return;
+	price_reader(s, &c);
+	c.local[0].e =
+	    s->p.x->services->run_ahead(s->p.x, sql_fold(s->p.x, c.local[0].e));
+	c.cost +=
+	    sql_rings_cost(s->p.x, c.rel, c.local, first_ring_rows(s, &c));
+	if (isfinite(c.cost))
+		offer(s, &c, best);
+}
+
+static struct sql_plan_node *
+build_distance(const struct search *s, const struct candidate *c)
+{
+	struct layout l = lay_out(s->p.x, c);
+	struct sql_rings rings = {.planning = s->p,
+	    .table = c->rel,
+	    .goal = {.terms = c->local,
+		.n_terms = c->n,
+		.wanted = first_ring_rows(s, c),
+		.first = hard_limit(s, c)},
+	    .sort = sorted(s, c, &l, NULL)};
+
+	return SQL_PLAN(s->p.x, SCATTER, .left = sql_rings_plan(&rings),
+	    .width = l.n, .flat = s->p.flat,
+	    .u.scatter.positions = l.positions);
+}
+
 /* ---- by a subquery ---- */
 
 static bool
@@ -593,6 +643,7 @@ may_drive(const struct search *s, uint32_t i)
 
 		if (e && (r->kind == SQL_REL_QUERY ||
 			     (g->n_terms && (is_join(s) || s->p.q->n_locked)) ||
+			     sql_may_be_nearest(g) ||
 			     sql_may_be_keyed(s->p.x, s->p.q, r, e)))
 			return true;
 	}
@@ -615,10 +666,12 @@ price_driver(const struct search *s, uint32_t i, struct candidate *best)
 		return NULL;
 	if (r->kind != SQL_REL_TABLE || !r->table->open)
 		try_sort(s, c, best);
-	if (r->kind == SQL_REL_TABLE)
+	if (r->kind == SQL_REL_TABLE) {
 		try_keys(s, c, best);
-	else
+		try_distance(s, c, best);
+	} else {
 		TRY(try_subquery(s, c, best));
+	}
 	best->path = best->method ? s->plain : NULL;
 	if (!best->path || !is_join(s))
 		return NULL;
@@ -666,6 +719,8 @@ build(const struct search *s, const struct candidate *c, struct sql_input *in)
 		TRY(build_key(s, c, &driver.node));
 	else if (c->method == BY_SORT)
 		TRY(build_sort(s, c, &driver.node));
+	else if (c->method == BY_DISTANCE)
+		driver.node = build_distance(s, c);
 	if (!driver.node)
 		return NULL;
 	*in = (struct sql_input){.cost = c->cost,

@@ -9,6 +9,7 @@
 #include "expr/inverted/opclass.h"
 #include "expr/inverted/region.h"
 #include "expr/inverted/request.h"
+#include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
 
 #define GUESS_TERM       0.002 /* of the rows, for want of statistics */
@@ -18,6 +19,8 @@
 #define SIMILARITY_WEIGHT 10.0
 /* Enough sample rows to tell a wide region from a narrow one. */
 #define REGION_TRIALS 32u
+/* A full scan beats a range of terms that has more of the rows. */
+#define RANGE_SHARE_MAX 0.5
 
 static struct ex_term_query
 query_of(const struct sql_key *k, struct expr *all)
@@ -264,7 +267,7 @@ key_by_operators(struct sql_choice *c, const struct sql_key *index,
 }
 
 /* Returns the key that reads scalar column i between the bounds that a btree on
- * it would have, or NULL if there are none. */
+ * it would have, or NULL if they exclude too little. */
 static struct sql_key *
 key_by_bounds(struct sql_profile *p, const struct sql_key *index, uint32_t i,
     const struct sql_conj *conjs, uint32_t n)
@@ -293,7 +296,10 @@ key_by_bounds(struct sql_profile *p, const struct sql_key *index, uint32_t i,
 	k->size = (struct sql_key_size){.ranges = 1};
 	k->size.rows = k->size.postings =
 	    gist_fraction(p, k, conjs, n) * p->rows;
-	return k;
+	return k->size.rows <= RANGE_SHARE_MAX * p->rows ||
+		       p->x->env->disabled & SQL_METHOD_SEQSCAN
+		   ? k
+		   : NULL;
 }
 
 /* A node lists all postings of a range, so a wide one would slow down an AND.

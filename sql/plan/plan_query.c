@@ -9,6 +9,7 @@
 #include "sql/plan/estimate.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/pushdown.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/simplify.h"
@@ -174,7 +175,8 @@ is_simple_goal(const struct planning *p)
 	const struct sql_query *q = p->q;
 
 	return q->n_rels == 1 && q->rels[0]->kind == SQL_REL_TABLE &&
-	       !q->windows && !p->goal.n_groups && !(p->demand.rows > 0);
+	       !sql_may_be_nearest(&p->goal) && !q->windows &&
+	       !p->goal.n_groups && !(p->demand.rows > 0);
 }
 
 /* Looks for what a scan does not consider. */

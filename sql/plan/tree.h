@@ -45,6 +45,7 @@ enum sql_plan_kind {
 	SQL_PLAN_BUFFER,      /* limit: reads `count` rows at once; 0: all */
 	SQL_PLAN_LOCK,        /* limit: locks `count` rows; 0: all */
 	SQL_PLAN_STAGED,      /* limit: `left` has the first rows of `right` */
+	SQL_PLAN_RINGS,       /* rings: a table in the order of a distance */
 	SQL_PLAN_UNION,       /* inputs: in turn */
 	SQL_PLAN_MERGE,       /* inputs: merged by `keys` */
 	SQL_PLAN_SETOP,       /* INTERSECT or EXCEPT */
@@ -86,6 +87,7 @@ struct sql_plan_node {
 		struct sql_join_spec *join;
 		struct sql_colocated *colocated;
 		struct sql_broadcast *broadcast;
+		const struct sql_rings *rings;
 		void *supplied;
 		uint32_t n_distinct; /* leading values that are compared */
 		struct {

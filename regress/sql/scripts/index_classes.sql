@@ -27,7 +27,7 @@ INSERT INTO t SELECT * FROM plain WHERE id % 2 = 1;
 -- Each query has the table as %1$s, and a random value of column `operand` as %2$s.
 CREATE TABLE query (kind text, operand text, sql text);
 INSERT INTO query SELECT col, operand, 'SELECT id FROM %1$s WHERE ' || test || ' ORDER BY id + 0'
-FROM (VALUES ('p', 'p', '~= << >> <<| |>>'), ('b', 'b', '~= && @> <@ << >> &< &> <<| |>> &<| |&>'),
+FROM (VALUES ('p', 'p', '~= << >> <^ >^'), ('b', 'b', '~= && @> <@ << >> &< &> <<| |>> &<| |&>'),
         ('c', 'c', '~= && @> <@ << &> |>>'), ('g', 'g', '~= && @> <@ >> &<|'), ('net', 'net', '= && << <<= >> >>='),
         ('f', 'f', '= < >='), ('n', 'n', '= < >='), ('s', 's', '= < >='), ('r', 'r', '@>')) v (col, operand, ops),
     string_to_table(ops, ' ') op, unnest(ARRAY[concat_ws(' ', col, op, '%2$s'), concat_ws(' ', '%2$s', op, col)]) test;
@@ -35,6 +35,10 @@ INSERT INTO query SELECT 'mixed', operand, 'SELECT id FROM %1$s WHERE ' || test 
 FROM (VALUES ('b', 'p <@ %2$s'), ('c', 'p <@ %2$s'), ('g', '%2$s @> p'), ('p', 'b @> %2$s'), ('p', 'c @> %2$s OR g @> %2$s'),
     ('p', 'p <-> %2$s <= 2'), ('c', '1 > %2$s <-> g'), ('b', 'b <-> %2$s < 1'), ('s', 's LIKE %2$s || ''%%'''),
     ('n', 'n BETWEEN %2$s - 1.5 AND %2$s OR n > 48'), ('n', 'words @@ (''!w2 & w'' || %2$s / 9 || '':*A'')::tsquery')) v (operand, test);
+INSERT INTO query SELECT 'nearest', operand, format('SELECT id FROM %%1$s %s ORDER BY %s <-> %%2$s, id %s', filter, col, tail)
+FROM (VALUES ('p', 'p', '', 'LIMIT 1'), ('p', 'p', '', 'LIMIT 999'), ('p', 'c', 'WHERE n < 9', 'LIMIT 20 OFFSET 5'),
+    ('p', 'p', '', 'LIMIT 9 FOR UPDATE'), ('b', 'b', '', 'LIMIT 9'), ('c', 'p', '', 'LIMIT 9'), ('g', 'p', '', 'LIMIT 90'),
+    ('p', 'p', 'LEFT JOIN generate_series(1, 400, 7) k ON k = id', 'LIMIT 9')) v (col, operand, filter, tail);
 CREATE FUNCTION compare(q query, OUT differences text, OUT used bool, OUT hit bool) LANGUAGE plpgsql AS $$
 DECLARE operand text; got text; want text; line text;
 BEGIN
@@ -54,6 +58,7 @@ END $$;
 CREATE VIEW verdict AS SELECT kind, count(*), count(hit) with_rows, string_agg(sql, '; ') FILTER (WHERE NOT used) unindexed,
     string_agg(differences, '; ') differences FROM query q, compare(q) GROUP BY 1 ORDER BY 1;
 SET enable_seqscan = off;
+SET enable_sort = off;
 TABLE verdict;
 -- With statistics, and with uncommitted writes.
 ANALYZE t;
@@ -65,6 +70,17 @@ UPDATE t SET (p, b, c, g, net, words, f, n, s, r) = (SELECT p, b, c, g, net, wor
 TABLE verdict;
 COMMIT;
 TABLE verdict;
+EXPLAIN (COSTS OFF) SELECT id FROM t WHERE f = 2;
+EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY p <-> '1,1' LIMIT 3;
+-- The later rings of a cursor see the rows that its first ring saw.
+BEGIN;
+DECLARE near CURSOR FOR SELECT id FROM t ORDER BY p <-> (SELECT point(min(id), 1) FROM plain), id;
+MOVE 1 near;
+DELETE FROM t WHERE id < 100;
+UPDATE t SET p = '1,1';
+MOVE ALL near;
+SELECT count(*) - :ROW_COUNT AS passed FROM plain;
+ROLLBACK;
 
 -- A brin index refuses no row.
 CREATE INDEX ON t USING brin ((100 / n), s);

@@ -1,0 +1,42 @@
+/* Nearest-neighbour order: ORDER BY the distance between an indexed shape and a
+ * constant (doc/internals/ordering.md).
+ *
+ * The table is read in *rings* of growing distance, each by an ordinary scan
+ * and sort. The rings partition the rows of one snapshot, and the last ring has
+ * no outer limit, so their radii affect only the speed. */
+#ifndef SQL_PLAN_NEAREST_H
+#define SQL_PLAN_NEAREST_H
+
+#include "sql/plan/goal.h"
+
+struct sql_rings {
+	struct sql_planning planning;
+	const struct sql_path *table;
+	struct sql_goal goal; /* over the table alone */
+	/* A sort above a select list, which each ring copies above its scan. */
+	const struct sql_plan_node *sort;
+	/* Set by sql_rings_plan: */
+	struct expr *distance;
+	double first_radius;
+	double nearest, farthest; /* among the sample rows, if there are any */
+};
+
+/* How far an execution has come. All zero at first. */
+struct sql_ring_position {
+	uint32_t rings;
+	double radius; /* of the last one; infinite if no other follows */
+	uint64_t rows; /* in these rings; the executor counts them */
+};
+
+/* A quick test of whether the first term may be such a distance. */
+bool sql_may_be_nearest(const struct sql_goal *g);
+/* Returns the cost of the first `wanted` rows of the table in the order of the
+ * term. It is infinite if rings cannot supply that order. */
+double sql_rings_cost(struct sql_exec *x, const struct sql_path *table,
+    const struct sql_term *term, double wanted);
+struct sql_plan_node *sql_rings_plan(const struct sql_rings *how);
+/* Plans the ring after *at, and advances *at. Sets *out to NULL at the end. */
+struct err *sql_next_ring(const struct sql_rings *r,
+    struct sql_ring_position *at, struct sql_plan_node **out);
+
+#endif

@@ -301,7 +301,7 @@ sql_delete_all(struct arena *a, const struct sql_env *env,
 	TRY(sql_bind_delete_all(&b, t, &plan.change));
 	TRY(sql_exec_new(a, env, &plan, NULL, src, &x));
 	x->no_ties = true;
-	e = sql_update_node(x, plan.change, true, &node);
+	e = sql_modify_node(x, plan.change, &node);
 	if (!e)
 		e = sql_pull(node, &row);
 	if (e)

@@ -62,7 +62,9 @@ struct err *sql_exec_new(struct arena *a, const struct sql_env *env,
 void sql_exec_close(struct sql_exec *x);
 
 /* ---- build.c ---- */
-/* Builds the nodes of a plan in x, which is the plan's run or one inside it. */
+/* Builds the nodes of a plan in x, which is the plan's run or one inside it. A
+ * plan with supplied rows, key filters or a broadcast can be built only once.
+ */
 struct err *sql_build(struct sql_exec *x, const struct sql_plan_node *plan,
     struct sql_node **out);
 /* These plan as sql_plan_query and sql_scan_plan do, and build the result. */
@@ -241,11 +243,9 @@ struct err *sql_ties_end(struct sql_exec *x);
 struct err *sql_cascade_ahead(struct sql_exec *x, const struct cl_table *t,
     struct sql_edit *const *es, uint32_t n);
 
-/* ---- exec_insert.c, exec_update.c ---- */
+/* ---- exec_insert.c ---- */
 struct err *sql_insert_node(
     struct sql_exec *x, const struct sql_change *ch, struct sql_node **out);
-struct err *sql_update_node(struct sql_exec *x, const struct sql_change *ch,
-    bool is_delete, struct sql_node **out);
 /* Rows on their way into a table, in batches. */
 struct sql_batch {
 	struct sql_exec *x;

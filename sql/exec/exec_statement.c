@@ -22,11 +22,8 @@ sql_change_node(
 	    ch->n_set)
 		TRY(sql_check_published(x->arena, x->env->catalog, ch->table,
 		    ch->kind == SQL_STMT_DELETE));
-	if (ch->joining)
-		return sql_modify_node(x, ch, out);
-	if (ch->kind == SQL_STMT_INSERT)
-		return sql_insert_node(x, ch, out);
-	return sql_update_node(x, ch, ch->kind == SQL_STMT_DELETE, out);
+	return ch->kind == SQL_STMT_INSERT ? sql_insert_node(x, ch, out)
+					   : sql_modify_node(x, ch, out);
 }
 
 bool

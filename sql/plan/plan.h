@@ -55,6 +55,10 @@ struct expr *sql_join_and(
 struct err *sql_plan_query(
     struct sql_exec *x, const struct sql_query *q, struct sql_plan_node **out);
 
+/* ---- plan_target.c ---- */
+struct err *sql_plan_target(struct sql_exec *x, const struct sql_change *ch,
+    struct sql_plan_node **out);
+
 /* ---- plan_index.c ---- */
 /* Some values of a unique or global index are looked for, and rows lie on
  * several nodes: who has them is told by entries. */

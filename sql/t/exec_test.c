@@ -166,6 +166,22 @@ an_update_that_lost_a_race_is_computed_again(void)
 }
 
 static void
+a_retried_row_is_returned_in_order(void)
+{
+	static const char *const updates[] = {
+	    "UPDATE c SET n = n + 1 RETURNING n",
+	    "UPDATE c SET n = n + d FROM (VALUES (1)) v (d) RETURNING n"};
+	struct fixture f;
+
+	for (int i = 0; i < 2; i++) {
+		counter(&f);
+		f.mem.before_write = other_adds_ten;
+		CHECK_STR(fixture_run(&f, updates[i]), "|12\n|3\nUPDATE 2\n");
+		fixture_fini(&f);
+	}
+}
+
+static void
 an_update_whose_row_no_longer_matches_leaves_it(void)
 {
 	struct fixture f;
@@ -541,6 +557,7 @@ CU_MAIN("exec", {"select_answers_as_postgresql", select_answers_as_postgresql},
 	joins_and_subqueries_answer_as_postgresql},
     {"an_update_that_lost_a_race_is_computed_again",
 	an_update_that_lost_a_race_is_computed_again},
+    {"a_retried_row_is_returned_in_order", a_retried_row_is_returned_in_order},
     {"an_update_whose_row_no_longer_matches_leaves_it",
 	an_update_whose_row_no_longer_matches_leaves_it},
     {"a_change_whose_row_is_gone_changes_nothing",

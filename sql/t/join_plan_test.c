@@ -1,5 +1,6 @@
 /* The join order and methods that the planner chooses for given table sizes. */
 #include "regress/lib/cu.h"
+#include "sql/exec/nested.h"
 #include "sql/plan/methods.h"
 #include "sql/t/fixture.h"
 
@@ -228,7 +229,52 @@ joins_adapt_to_wrong_estimates(void)
 	fixture_fini(&l.f);
 }
 
-CU_MAIN("join_plan", {"ranges_and_ors_use_indexes", ranges_and_ors_use_indexes},
+static int64_t
+sum_of_rows(struct sql_exec *x, const struct sql_plan_node *plan)
+{
+	struct sql_exec *run = sql_nested_open(x, NULL, NULL);
+	struct sql_node *n = NULL;
+	struct err *e = sql_build(run, plan, &n);
+	struct val *row;
+	int64_t sum = 0;
+
+	while (!e && !(e = sql_pull(n, &row)) && row)
+		sum += row->u.i;
+	return sql_nested_close(run, e) ? -1 : sum;
+}
+
+static void
+one_plan_serves_several_runs(void)
+{
+	struct sql_plan_node *plan = NULL;
+	struct sql_prepared *p = NULL;
+	struct sql_stmt *stmt = NULL;
+	struct sql_exec *x = NULL;
+	struct library l;
+	size_t n;
+
+	setup(&l);
+	fixture_run(&l.f, "INSERT INTO author VALUES (1, 'a');"
+			  "INSERT INTO book VALUES (1, 1, 2), (2, 1, 3)");
+	CHECK(!sql_parse(l.f.arena,
+	    STR("SELECT generate_series(1, pages) FROM book b JOIN author a ON "
+		"a.id = author WHERE b.id IN (1, 2) ORDER BY 1 DESC LIMIT 3"),
+	    &stmt, &n));
+	CHECK(!sql_prepare(l.f.arena, &l.f.env, stmt, NULL, 0, &p));
+	CHECK(!sql_exec_new(
+	    l.f.arena, &l.f.env, p->plan, NULL, &l.f.mem.source, &x));
+	CHECK(!sql_plan_query(x, p->plan->query, &plan));
+	CHECK(plan->kind == SQL_PLAN_LIMIT && !x->nodes);
+	CHECK(sum_of_rows(x, plan) == 7);
+	fixture_run(&l.f, "UPDATE book SET pages = 5 WHERE id = 1");
+	CHECK(sum_of_rows(x, plan) == 12);
+	sql_exec_close(x);
+	fixture_fini(&l.f);
+}
+
+CU_MAIN("join_plan",
+    {"one_plan_serves_several_runs", one_plan_serves_several_runs},
+    {"ranges_and_ors_use_indexes", ranges_and_ors_use_indexes},
     {"conditions_follow_from_others", conditions_follow_from_others},
     {"two_selective_ends_make_a_bushy_tree",
 	two_selective_ends_make_a_bushy_tree},

@@ -1,19 +1,26 @@
-/* Runs changes that join: UPDATE ... FROM, DELETE ... USING and MERGE.
+/* Runs UPDATE, DELETE and MERGE.
  *
  * Each joined row gets the first action that applies to it. Its target row is
  * written under the stamp that was read. If another transaction has changed the
  * row, the new version takes its place in the joined row, and the join
  * condition and the choice of the action are evaluated again; the other
  * relations keep the values that were read. A joined row that matches no more
- * is NOT MATCHED. */
+ * is NOT MATCHED.
+ *
+ * A *plain* change has no joins. It has one action, and its joined row is the
+ * target row, which comes straight from a scan or a cursor. */
+#include <stdlib.h>
+
 #include "base/map.h"
 #include "cluster/hierarchy.h"
+#include "sql/bind/modify/carried.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/exec/partition/route.h"
 #include "sql/exec/spill/store.h"
+#include "sql/plan/scan.h"
 #include "sql/trigger/fire.h"
 
 /* In the order in which BEFORE STATEMENT triggers fire. */
@@ -35,6 +42,7 @@ struct item {
 	struct val *row;
 	const struct action *action; /* NULL: to be chosen */
 	bool made;                   /* the action has made the edit */
+	bool locked;                 /* refresh has read the target row */
 };
 
 struct items {
@@ -46,11 +54,16 @@ struct modify {
 	struct sql_node node;
 	const struct sql_change *ch;
 	const struct sql_joining *joining;
+	bool plain;
+	struct sql_plan_node *scan; /* if plain, unless it has CURRENT OF */
 	struct action *actions;
 	struct expr *match;  /* folded when a row is first evaluated again */
 	struct map *written; /* keys of target rows; NULL if none can repeat */
 	struct arena *arena; /* of the batch */
 	struct items batch;
+	/* Its items that are written one at a time, and how many have been. */
+	struct items singles;
+	uint32_t singles_taken;
 	/* All rows are written together. If keys change, a row may then take a
 	 * key that a later one gives up. */
 	bool one_batch;
@@ -81,6 +94,15 @@ ctx_of(const struct modify *m, const struct item *it)
 	return sql_ctx(m->node.x, m->arena, it->row, m->joining->width);
 }
 
+static struct err *
+test(const struct modify *m, const struct item *it, const struct expr *cond,
+    bool *holds)
+{
+	struct ex_ctx ctx = ctx_of(m, it);
+
+	return ex_test(&ctx, cond, holds);
+}
+
 /* The key under which the target row was read. It identifies the row even after
  * the statement has followed it to another key. */
 static struct str
@@ -103,7 +125,21 @@ place_target(struct modify *m, struct item *it, struct val *stored)
 	struct val *shown;
 
 	TRY(sql_row_shown(m->arena, t, stored, &shown));
-	memcpy(it->row, shown, t->n_columns * sizeof *shown);
+	if (!m->plain)
+		memcpy(it->row, shown, t->n_columns * sizeof *shown);
+	else if (m->ch->system)
+		it->row = sql_system_widen(m->arena, m->ch, stored);
+	else
+		it->row = shown;
+	return NULL;
+}
+
+static struct err *
+place_old(struct modify *m, struct item *it)
+{
+	TRY(place_target(m, it, it->edit.old));
+	sql_system_fill_old(m->node.x, m->arena, m->ch->table, m->ch->system,
+	    &it->edit, it->row);
 	return NULL;
 }
 
@@ -112,14 +148,12 @@ place_target(struct modify *m, struct item *it, struct val *stored)
 static struct err *
 choose_action(struct modify *m, struct item *it)
 {
-	struct ex_ctx ctx = ctx_of(m, it);
-
 	for (uint32_t i = 0; !it->action && i < m->joining->n_actions; i++) {
 		const struct action *a = &m->actions[i];
 		bool applies = a->bound->matched == (it->edit.old != NULL);
 
 		if (applies && a->condition)
-			TRY(ex_test(&ctx, a->condition, &applies));
+			TRY(test(m, it, a->condition, &applies));
 		if (!applies)
 			continue;
 		if (a->bound->kind != SQL_ACTION_NOTHING)
@@ -141,8 +175,9 @@ make_edit(struct modify *m, struct item *it)
 
 	e->next = NULL;
 	it->made = true;
-	TRY(sql_check_policies(
-	    m->node.x, a->change, SQL_CHECK_MERGED, m->arena, e->old));
+	if (!m->plain)
+		TRY(sql_check_policies(
+		    m->node.x, a->change, SQL_CHECK_MERGED, m->arena, e->old));
 	if (a->kind != SQL_ACTION_DELETE)
 		TRY(sql_apply_set(&ctx, a->change, action->set, e));
 	TRY(sql_fire_before_row(action->triggers, m->arena, e, &keep));
@@ -156,6 +191,17 @@ make_edit(struct modify *m, struct item *it)
 		    m->node.x, a->change, &m->indexes, m->arena, e);
 	return sql_check_update(
 	    m->node.x, action->change, &m->indexes, m->arena, e);
+}
+
+static struct err *
+act(struct modify *m, struct item *it)
+{
+	TRY(choose_action(m, it));
+	if (!it->action)
+		return NULL;
+	if (m->plain && m->ch->kind == SQL_STMT_UPDATE)
+		TRY(place_old(m, it));
+	return make_edit(m, it);
 }
 
 static struct err *
@@ -187,43 +233,63 @@ note_written(struct modify *m, struct item *it)
 
 	m->done += !lost;
 	TRY(sql_fire_after_row(it->action->triggers, &it->edit));
-	if (m->written && it->edit.old)
-		map_put(m->written, identity(m, it), m);
-	if (!lost)
-		TRY(sql_return_row(m->node.x, &m->returning, &ctx));
-	return sql_work_check(m->node.x);
+	return lost || !m->returning.n
+		   ? NULL
+		   : sql_return_row(m->node.x, &m->returning, &ctx);
 }
 
 /* ---- rows that others have changed ---- */
 
+/* Discards what the action has made. If `retests` is false, the row is known to
+ * match unless it is gone. */
 static struct err *
-match_again(struct modify *m, struct item *it)
+match_again(struct modify *m, struct item *it, bool retests)
 {
-	struct ex_ctx ctx = ctx_of(m, it);
+	struct expr *match = m->joining->match;
 	bool matches = it->edit.old != NULL;
 
 	it->action = NULL;
 	it->made = false;
-	if (!m->match && m->joining->match)
-		m->match = sql_fold(m->node.x, m->joining->match);
-	if (matches) {
-		TRY(place_target(m, it, it->edit.old));
-		sql_system_fill_old(m->node.x, m->arena, m->ch->table,
-		    m->ch->system, &it->edit, it->row);
-	}
-	if (matches && m->match)
-		TRY(ex_test(&ctx, m->match, &matches));
+	if (!m->match && match)
+		m->match = m->plain ? sql_retest(m->node.x, m->ch->query, match)
+				    : sql_fold(m->node.x, match);
+	if (matches)
+		TRY(place_old(m, it));
+	if (matches && m->match && retests)
+		TRY(test(m, it, m->match, &matches));
 	if (!matches)
 		it->edit = (struct sql_edit){0};
 	return NULL;
 }
 
-/* Reads the target rows of the matched items again. */
-static struct err *
-refresh(struct modify *m, const struct items *items, enum sql_row_lock lock)
+/* Whether only the row that has one primary key now can match, so that there is
+ * no need to find out what became of the row that was read. */
+static bool
+wants_one_key(const struct modify *m)
 {
-	struct sql_get_req how = {
-	    .lock.strength = lock, .untouched = true, .lock.always = true};
+	struct expr *rest;
+	struct str key;
+
+	return m->scan && !m->node.x->src->repeatable &&
+	       !m->ch->table->partitioning.parent &&
+	       sql_scan_one_key(m->scan, &key, &rest);
+}
+
+static bool
+is_stepwise(const struct modify *m)
+{
+	return m->stepwise || m->node.x->src->stepwise;
+}
+
+/* Locks the target rows of the matched items, and reads them again. They are
+ * locked outside transaction blocks too, because the changes that a leader
+ * evaluates leave no pause for a compare-and-set. */
+static struct err *
+refresh(struct modify *m, const struct items *items)
+{
+	struct sql_get_req how = {.lock.strength = SQL_ROW_NO_KEY_UPDATE,
+	    .untouched = true,
+	    .lock.always = true};
 	cl_stamp *read = NEW_N(m->arena, cl_stamp, items->n + 1);
 	struct sql_edit **es = NEW_N(m->arena, struct sql_edit *, items->n + 1);
 	uint32_t n = 0;
@@ -241,14 +307,57 @@ refresh(struct modify *m, const struct items *items, enum sql_row_lock lock)
 		return twice_error(m);
 	TRY(sql_check_untriggered(m->node.x, m->ch->table, m->arena, es, n,
 	    m->ch->kind == SQL_STMT_DELETE));
-	TRY(sql_recheck_edits(m->node.x, m->ch->table, m->arena, es, n, &how));
+	TRY((wants_one_key(m) ? sql_read_edits : sql_recheck_edits)(
+	    m->node.x, m->ch->table, m->arena, es, n, &how));
 	for (uint32_t i = 0; i < n; i++) {
 		struct item *it = CONTAINER(es[i], struct item, edit);
+		bool changed = !es[i]->old || es[i]->stamp != read[i];
 
-		if (it->made || !es[i]->old || es[i]->stamp != read[i])
-			TRY(match_again(m, it));
+		it->locked = true;
+		if (it->made || changed)
+			TRY(match_again(
+			    m, it, changed || !m->plain || !is_stepwise(m)));
 	}
 	return NULL;
+}
+
+/* Refreshes the items from `first` up to `end` that are not locked yet. */
+static struct err *
+lock_items(
+    struct modify *m, const struct items *all, uint32_t first, uint32_t end)
+{
+	struct items some = {0};
+
+	for (uint32_t i = first; i < end; i++)
+		if (!all->list[i]->locked)
+			push(m, &some, all->list[i]);
+	return some.n ? refresh(m, &some) : NULL;
+}
+
+/* Acts on item i. In a plain change, a trigger without effects sees the row
+ * before it is locked. If the row is then skipped or rejected, no write would
+ * notice that it is outdated. So this locks it and the later rows, and acts
+ * again if it has changed. */
+static struct err *
+act_and_verify(struct modify *m, const struct items *all, uint32_t i)
+{
+	struct item *it = all->list[i];
+	cl_stamp read = it->edit.stamp;
+	struct err *e = act(m, it);
+	bool same;
+
+	/* A routine that has run or failed must not run again. */
+	if ((e ? m->node.x->plan->calls_routines || !sql_is_about_row(e)
+	       : it->action != NULL) ||
+	    !m->plain || it->locked ||
+	    !sql_fires_before_row(m->actions->triggers))
+		return e;
+	TRY(lock_items(m, all, i, i + 1));
+	same = it->edit.old && it->edit.stamp == read;
+	if (e && same)
+		return e;
+	TRY(lock_items(m, all, i + 1, all->n));
+	return same ? NULL : act(m, it);
 }
 
 /* ---- batches ---- */
@@ -279,24 +388,24 @@ written_row(const void *items, uint32_t i)
 
 /* Takes the items that can be written together, at most one for each target
  * row. The others wait in `later` for what becomes of that one. Once the source
- * goes stepwise, the remaining items go to `rest`. */
+ * goes stepwise, the remaining items go to m->singles. */
 static struct err *
-sort_out(struct modify *m, struct items *now, struct items *later,
-    struct items *rest)
+sort_out(struct modify *m, const struct items *all, struct items *now,
+    struct items *later)
 {
 	struct sql_held_rows held[2] = {
-	    {unmatched_row, &m->batch, m->joining->width, 0},
-	    {matched_row, &m->batch, m->joining->width, 0}};
-	struct map *taken = map_new(m->arena);
+	    {unmatched_row, all, m->joining->width, 0},
+	    {matched_row, all, m->joining->width, 0}};
+	struct map *taken = m->written ? map_new(m->arena) : NULL;
 
-	for (uint32_t i = 0; i < m->batch.n; i++) {
-		struct item *it = m->batch.list[i];
+	for (uint32_t i = 0; i < all->n; i++) {
+		struct item *it = all->list[i];
 		bool matched = it->edit.old != NULL;
 		bool may_repeat = m->written && matched;
 
 		TRY(sql_tick(m->node.x));
-		if (now->n && m->node.x->src->stepwise) {
-			push(m, rest, it);
+		if (i && is_stepwise(m)) {
+			push(m, &m->singles, it);
 			continue;
 		}
 		if (may_repeat && is_written(m, it)) {
@@ -310,10 +419,8 @@ sort_out(struct modify *m, struct items *now, struct items *later,
 		/* An insert that was not written yet keeps its values. */
 		if (!it->made) {
 			TRY(sql_sites_prepare(
-			    m->sites[matched], &held[matched], i, m->batch.n));
-			TRY(choose_action(m, it));
-			if (it->action)
-				TRY(make_edit(m, it));
+			    m->sites[matched], &held[matched], i, all->n));
+			TRY(act_and_verify(m, all, i));
 			if (!it->action)
 				continue;
 		}
@@ -324,37 +431,57 @@ sort_out(struct modify *m, struct items *now, struct items *later,
 	return NULL;
 }
 
-/* Writes the items, and leaves in m->batch those that met a changed row. */
+/* Writes the items, and lists in `again` those that met a changed row. */
 static struct err *
-write_items(struct modify *m, const struct items *now)
+write_items(
+    struct modify *m, const struct items *now, bool last, struct items *again)
 {
 	struct sql_edit **es = NEW_N(m->arena, struct sql_edit *, now->n + 1);
-	struct sql_held_rows held = {written_row, now, m->joining->width, 0};
 	uint32_t n = now->n;
 
 	for (uint32_t i = 0; i < n; i++)
 		es[i] = &now->list[i]->edit;
-	if (n)
+	if (n || last)
 		TRY(sql_write_batch(
-		    m->node.x, m->ch->table, m->arena, es, &n, false));
-	m->batch.n = 0;
-	for (uint32_t i = 0; m->returning.n && i < now->n; i++) {
+		    m->node.x, m->ch->table, m->arena, es, &n, last));
+	*again = (struct items){0};
+	for (uint32_t i = 0; i < now->n; i++) {
 		struct item *it = now->list[i];
 
-		if (it->edit.done && it->edit.next)
-			TRY(place_target(m, it, it->edit.next));
-		if (it->edit.done && m->ch->system)
+		if (!it->edit.done)
+			push(m, again, it);
+		else if (m->written && it->edit.old)
+			map_put(m->written, identity(m, it), m);
+	}
+	return again->n ? refresh(m, again) : NULL;
+}
+
+/* Queues the AFTER triggers of the written items, and computes RETURNING. */
+static struct err *
+complete(struct modify *m, const struct items *all)
+{
+	struct sql_held_rows held = {written_row, all, m->joining->width, 0};
+
+	for (uint32_t i = 0; m->returning.n && i < all->n; i++) {
+		struct item *it = all->list[i];
+		const struct sql_edit *e = &it->edit;
+
+		if (e->done && (e->next || m->plain))
+			TRY(place_target(m, it, e->next ? e->next : e->old));
+		if (e->done && m->ch->system)
 			sql_system_fill_written(
-			    m->node.x, m->arena, m->ch, &it->edit, it->row);
+			    m->node.x, m->arena, m->ch, e, it->row);
 	}
-	for (uint32_t i = 0; i < now->n; i++) {
-		TRY(sql_sites_prepare(m->returning_sites, &held, i, now->n));
-		if (now->list[i]->edit.done)
-			TRY(note_written(m, now->list[i]));
-		else
-			push(m, &m->batch, now->list[i]);
+	for (uint32_t i = 0; i < all->n; i++) {
+		if (!all->list[i]->edit.done)
+			continue;
+		TRY(sql_sites_prepare(m->returning_sites, &held, i, all->n));
+		TRY(note_written(m, all->list[i]));
+		/* A plain change may have committed by now. */
+		if (!m->plain)
+			TRY(sql_work_check(m->node.x));
 	}
-	return refresh(m, &m->batch, SQL_ROW_NO_KEY_UPDATE);
+	return NULL;
 }
 
 /* Joined rows show the values of an open table as text where a column has
@@ -389,7 +516,7 @@ read_stored(struct modify *m)
 		if (now)
 			it->edit = *now;
 		if (changed)
-			TRY(match_again(m, it));
+			TRY(match_again(m, it, true));
 	}
 	return NULL;
 }
@@ -418,23 +545,30 @@ lock_targets(struct modify *m)
 		m->batch.list[left++] = it;
 	}
 	m->batch.n = left;
-	return refresh(m, &acting, SQL_ROW_NO_KEY_UPDATE);
+	return refresh(m, &acting);
 }
 
+/* `last`: the statement's writes end with the batch. */
 static struct err *
-write_batch(struct modify *m, struct items *rest)
+write_batch(struct modify *m, const struct items *all, bool last)
 {
-	for (int rounds = 0; m->batch.n; rounds++) {
-		struct items now = {0}, later = {0};
+	struct items left = *all;
+
+	for (int rounds = 0; left.n || !rounds; rounds++) {
+		struct items now = {
+		    NEW_N(m->arena, struct item *, left.n + 1), 0, left.n + 1};
+		struct items later = {0};
 
 		if (rounds == SQL_RETRY_MAX)
 			return sql_lost_race(m->node.x->arena);
-		TRY(sort_out(m, &now, &later, rest));
-		TRY(write_items(m, &now));
+		TRY(sort_out(m, &left, &now, &later));
+		ASSERT(!last || !later.n);
+		TRY(write_items(
+		    m, &now, last && m->singles_taken == m->singles.n, &left));
 		for (uint32_t i = 0; i < later.n; i++)
-			push(m, &m->batch, later.list[i]);
+			push(m, &left, later.list[i]);
 	}
-	return NULL;
+	return complete(m, all);
 }
 
 /* Whether a target row is of an inheritance child with columns of its own. */
@@ -452,30 +586,52 @@ lacks_columns(const struct modify *m)
 	return false;
 }
 
-static struct err *
-flush(struct modify *m)
+static int
+by_key(const void *x, const void *y)
 {
-	struct items rest = {0};
+	return str_cmp((*(struct item *const *)x)->edit.key,
+	    (*(struct item *const *)y)->edit.key);
+}
 
+static struct err *
+flush(struct modify *m, bool last)
+{
+	/* Triggers often lock other rows; one order makes deadlocks rarer. */
+	if (m->plain && m->batch.n > 1 &&
+	    sql_fires_on_rows(m->actions->triggers))
+		qsort(m->batch.list, m->batch.n, sizeof *m->batch.list, by_key);
 	if (m->locks_first)
 		TRY(lock_targets(m));
-	else if (m->ch->table->open || lacks_columns(m))
+	else if (!m->plain && (m->ch->table->open || lacks_columns(m)))
 		TRY(read_stored(m));
-	TRY(write_batch(m, &rest));
-	for (uint32_t i = 0; i < rest.n; i++) {
-		push(m, &m->batch, rest.list[i]);
-		TRY(write_batch(m, &rest));
+	TRY(write_batch(m, &m->batch, last));
+	if (m->plain)
+		TRY(lock_items(m, &m->singles, 0, m->singles.n));
+	while (m->singles_taken < m->singles.n) {
+		struct items one = {&m->singles.list[m->singles_taken++], 1, 1};
+
+		TRY(write_batch(m, &one, last));
 	}
-	m->batch = (struct items){0};
+	m->batch = m->singles = (struct items){0};
+	m->singles_taken = 0;
 	arena_reset(m->arena);
 	return NULL;
 }
 
-static struct err *
-add(struct modify *m, const struct val *joined)
+static void
+read_scanned(struct modify *m, struct item *it)
+{
+	const struct sql_row *at = sql_scan_row(m->node.left);
+
+	it->edit.key = arena_str(m->arena, at->key);
+	it->edit.stamp = at->stamp;
+	it->row = it->edit.old = sql_scan_stored(m->node.left, m->arena);
+}
+
+static void
+read_joined(struct modify *m, const struct val *joined, struct item *it)
 {
 	uint32_t width = m->joining->width;
-	struct item *it = NEW(m->arena, struct item);
 
 	it->row = sql_row_copy(m->arena, joined, width + 2);
 	if (!it->row[width].null)
@@ -483,11 +639,23 @@ add(struct modify *m, const struct val *joined)
 		    .stamp = (cl_stamp)it->row[width + 1].u.i,
 		    .old = arena_dup(m->arena, it->row,
 			(m->ch->table->n_columns + 1) * sizeof *it->row)};
-	if (it->edit.old)
+}
+
+static struct err *
+add(struct modify *m, const struct val *row)
+{
+	struct item *it = NEW(m->arena, struct item);
+
+	if (m->plain)
+		read_scanned(m, it);
+	else
+		read_joined(m, row, it);
+	if (it->edit.old && m->ch->system)
 		sql_system_read_version(m->ch, it->row, &it->edit);
 	push(m, &m->batch, it);
-	if (m->stepwise || m->node.x->src->stepwise)
-		return flush(m);
+	/* For stepwise triggers, a plain change still locks a batch at once. */
+	if (m->plain ? m->node.x->src->stepwise : is_stepwise(m))
+		return flush(m, false);
 	if (m->one_batch && sql_batch_must_end(m->node.x, m->arena))
 		m->one_batch = false;
 	if (m->one_batch)
@@ -495,7 +663,7 @@ add(struct modify *m, const struct val *joined)
 	if (m->batch.n < SQL_WRITE_BATCH &&
 	    arena_bytes(m->arena) < SQL_WRITE_BYTES)
 		return NULL;
-	return flush(m);
+	return flush(m, false);
 }
 
 /* ---- the node ---- */
@@ -518,6 +686,70 @@ store_input(struct modify *m, struct sql_reader **out)
 	}
 }
 
+/* WHERE CURRENT OF: adds the newest version of the cursor's row, if it still
+ * exists. */
+static struct err *
+add_current(struct modify *m)
+{
+	static const struct sql_get_req how = {
+	    .lock.strength = SQL_ROW_NO_KEY_UPDATE, .untouched = true};
+	const struct sql_env *env = m->node.x->env;
+	const struct sql_change *ch = m->ch;
+	struct item *it = NEW(m->arena, struct item);
+	struct sql_edit *e = &it->edit;
+	bool visible = true;
+
+	if (!env->current_of)
+		return ERR(m->arena, ERRCODE_INVALID_CURSOR_NAME,
+		    "cursor \"%s\" does not exist", ch->current_of);
+	TRY(env->current_of(
+	    env->ex->arg, m->arena, ch->current_of, ch->table, &e->key));
+	/* The key is empty if the transaction has deleted the row. */
+	if (e->key.len)
+		TRY(sql_recheck_edits(
+		    m->node.x, ch->table, m->arena, &e, 1, &how));
+	if (!e->old)
+		return NULL;
+	TRY(place_old(m, it));
+	/* WHERE has the table's policies. */
+	if (ch->query->where)
+		TRY(test(m, it, ch->query->where, &visible));
+	if (visible)
+		push(m, &m->batch, it);
+	return NULL;
+}
+
+static struct err *
+end(struct modify *m)
+{
+	m->steps.ended = true;
+	TRY(flush(m, sql_change_ends_writes(m->node.x)));
+	for (size_t i = N_EVENTS; i-- > 0;)
+		TRY(sql_fire_after_statement(m->triggers[i]));
+	return NULL;
+}
+
+static struct err *
+begin_plain(struct modify *m)
+{
+	const struct action *a = m->actions;
+
+	if (!m->scan) {
+		TRY(add_current(m));
+		return end(m);
+	}
+	if (!a->triggers)
+		TRY(sql_change_at_leader(m->scan, m->ch, a->set, &m->returning,
+		    &m->done, &m->steps.ended));
+	if (m->steps.ended)
+		return NULL;
+	if (!m->node.left)
+		TRY(sql_build(m->node.x, m->scan, &m->node.left));
+	if (m->ch->kind == SQL_STMT_UPDATE && !sql_fires_on_rows(a->triggers))
+		sql_scan_carries(m->node.left, a->change);
+	return NULL;
+}
+
 static struct err *
 begin(struct sql_node *n)
 {
@@ -525,6 +757,8 @@ begin(struct sql_node *n)
 
 	for (size_t i = 0; i < N_EVENTS; i++)
 		TRY(sql_fire_before_statement(m->triggers[i]));
+	if (m->plain)
+		return begin_plain(m);
 	if (m->ch->table->partitioning.strategy)
 		TRY(sql_route_has_triggers(
 		    m->node.x, m->ch->table, &m->locks_first));
@@ -539,13 +773,7 @@ step(struct sql_node *n)
 
 	TRY(m->stored ? sql_reader_next(m->stored, &row)
 		      : sql_pull(m->node.left, &row));
-	if (row)
-		return add(m, row);
-	m->steps.ended = true;
-	TRY(flush(m));
-	for (size_t i = N_EVENTS; i-- > 0;)
-		TRY(sql_fire_after_statement(m->triggers[i]));
-	return NULL;
+	return row ? add(m, row) : end(m);
 }
 
 static struct err *
@@ -577,11 +805,13 @@ open_triggers(struct modify *m, uint32_t event, struct sql_triggers **out)
 			set[n++] = ch->set[k];
 		}
 	}
-	if (occurs)
-		TRY(sql_triggers_open(x, m->ch->table, event, set, n, out));
+	if (!occurs)
+		return NULL;
+	TRY(sql_triggers_open(x, m->ch->table, event, set, n, out));
 	m->stepwise |= sql_fires_stepwise(*out);
-	if (occurs && event != CL_TRIGGER_INSERT)
-		m->locks_first |= m->stepwise || sql_fires_before_row(*out);
+	if (event != CL_TRIGGER_INSERT)
+		m->locks_first |=
+		    m->stepwise || (!m->plain && sql_fires_before_row(*out));
 	for (struct action *a = m->actions; a < m->actions + j->n_actions; a++)
 		if (sql_action_event(a->bound) == event) {
 			a->triggers = *out;
@@ -591,24 +821,66 @@ open_triggers(struct modify *m, uint32_t event, struct sql_triggers **out)
 	return NULL;
 }
 
+static const struct sql_joining *
+plain_joining(struct arena *a, const struct sql_change *ch)
+{
+	struct sql_joining *j = NEW(a, struct sql_joining);
+
+	j->width = ch->system ? ch->system->width : ch->table->n_columns;
+	j->match = ch->query->where;
+	j->n_actions = 1;
+	j->actions = NEW(a, struct sql_action);
+	*j->actions = (struct sql_action){.kind = ch->kind == SQL_STMT_DELETE
+						      ? SQL_ACTION_DELETE
+						      : SQL_ACTION_UPDATE,
+	    .matched = true,
+	    .change = (struct sql_change *)(uintptr_t)ch};
+	return j;
+}
+
+static struct err *
+plan_input(struct modify *m)
+{
+	const struct sql_change *ch = m->ch;
+	struct sql_exec *x = m->node.x;
+	const struct cl_index *index;
+
+	if (!m->plain) {
+		/* A partition may have keys of its own. */
+		m->one_batch |= ch->table->partitioning.strategy &&
+				ch->kind != SQL_STMT_DELETE;
+		return sql_query_node(x, ch->query, &m->node.left);
+	}
+	if (ch->current_of) {
+		sql_node_prop(&m->node, "Current Of", ch->current_of);
+		return NULL;
+	}
+	TRY(sql_plan_target(x, ch, &m->scan));
+	/* The scan could meet a changed row again. */
+	index = sql_scan_index(m->scan);
+	m->one_batch |= ch->key_set || (index && sql_index_is_set(index, ch));
+	/* A change at the leader needs no scan node. */
+	return x->plan->explain ? sql_build(x, m->scan, &m->node.left) : NULL;
+}
+
 struct err *
 sql_modify_node(
     struct sql_exec *x, const struct sql_change *ch, struct sql_node **out)
 {
-	const struct sql_joining *j = ch->joining;
+	const struct sql_joining *j =
+	    ch->joining ? ch->joining : plain_joining(x->arena, ch);
 	const char *verb = ch->kind == SQL_STMT_MERGE    ? "Merge"
 			   : ch->kind == SQL_STMT_UPDATE ? "Update"
 							 : "Delete";
-	struct modify *m = sql_node_new(x, sizeof *m,
-	    arena_printf(
-		x->arena, "%s on %.*s", verb, STR_FMT(ch->table->name)),
-	    modify_next);
+	struct modify *m = sql_node_new(
+	    x, sizeof *m, sql_change_title(x, verb, ch), modify_next);
 
 	*out = &m->node;
 	m->steps = (struct sql_steps){.begin = begin, .step = step};
 	m->node.changed = &m->done;
 	m->ch = ch;
 	m->joining = j;
+	m->plain = !ch->joining;
 	m->actions = NEW_N(x->arena, struct action, j->n_actions);
 	for (uint32_t i = 0; i < j->n_actions; i++) {
 		const struct sql_action *a = &j->actions[i];
@@ -619,19 +891,17 @@ sql_modify_node(
 		m->sites[a->matched] = sql_sites_of_set(
 		    x, m->sites[a->matched], a->change, a->condition);
 	}
-	for (size_t i = 0; i < N_EVENTS; i++)
+	for (size_t i = 0; i < N_EVENTS && !x->no_ties; i++)
 		TRY(open_triggers(m, events[i], &m->triggers[i]));
-	/* A partition may have keys of its own. */
-	m->one_batch |=
-	    ch->table->partitioning.strategy && ch->kind != SQL_STMT_DELETE;
+	m->returning_sites = sql_sites_of_returning(x, ch);
+	sql_returning_init(&m->returning, x, ch);
+	TRY(plan_input(m));
 	/* A subquery of SET must not see the batches before. */
 	m->one_batch |=
 	    x->src && x->src->bit_by_bit && sql_also_reads(x, ch->table);
 	m->written = j->repeats ? sql_written_keys(x) : NULL;
-	m->arena = arena_new(m->one_batch ? x->work : x->arena, "batch");
+	m->arena = m->one_batch ? arena_new(x->work, "batch") : m->node.scratch;
 	if (m->one_batch)
 		arena_spill(m->arena, x->env->spill);
-	m->returning_sites = sql_sites_of_returning(x, ch);
-	sql_returning_init(&m->returning, x, ch);
-	return sql_query_node(x, ch->query, &m->node.left);
+	return NULL;
 }

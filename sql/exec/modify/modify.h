@@ -36,7 +36,7 @@ struct err *sql_change_next(struct sql_node *n, struct sql_steps *s,
 struct sql_node *sql_statement_node(struct sql_exec *x, struct sql_node *root);
 
 /* ---- exec_modify.c ---- */
-/* A change that joins: UPDATE ... FROM, DELETE ... USING, MERGE. */
+/* UPDATE, DELETE and MERGE. */
 struct err *sql_modify_node(
     struct sql_exec *x, const struct sql_change *ch, struct sql_node **out);
 
@@ -44,6 +44,11 @@ struct err *sql_modify_node(
 /* Lets the leader carry out an INSERT ON CONFLICT DO UPDATE of the batch's only
  * row, as the statement's only write. *handled false: nothing was done. */
 struct err *sql_upsert_at_leader(struct sql_batch *b, bool *handled);
+/* The same for an UPDATE or DELETE without triggers, if its scan reads one key.
+ * Adds the changed row to *done. */
+struct err *sql_change_at_leader(const struct sql_plan_node *scan,
+    const struct sql_change *ch, struct expr *const *set,
+    struct sql_returning *returning, uint64_t *done, bool *handled);
 
 /* ---- exec_scan.c ---- */
 /* The scan need not fetch the large values that the UPDATE does not read. */

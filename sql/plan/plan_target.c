@@ -1,0 +1,42 @@
+/* Plans the scan of an UPDATE or DELETE that has no joins. */
+#include "cluster/system_column.h"
+#include "sql/access/need.h"
+#include "sql/plan/point.h"
+#include "sql/plan/scan.h"
+
+/* NULLs of the columns' types: what the scan does not fill in. */
+static struct val *
+null_row(struct sql_exec *x, const struct cl_table *t)
+{
+	struct val *row =
+	    NEW_N(x->arena, struct val, t->n_columns + CL_SYSTEM_COLUMNS + 1);
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		row[i] = val_null(t->columns[i].type);
+	return row;
+}
+
+struct err *
+sql_plan_target(
+    struct sql_exec *x, const struct sql_change *ch, struct sql_plan_node **out)
+{
+	const struct sql_query *q = ch->query;
+	struct val *flat = null_row(x, ch->table);
+	bool deletes = ch->kind == SQL_STMT_DELETE;
+	struct sql_conjs conjs = {0};
+
+	TRY(sql_plan_point(x, q, flat, out));
+	if (!*out && q->where)
+		sql_split_and(x, q, sql_fold(x, q->where), &conjs);
+	if (!*out)
+		TRY(sql_scan_plan(x, q, q->rels[0], &conjs, flat, out));
+	/* A row that a policy hides must not be locked. */
+	if (!ch->need ||
+	    !sql_row_security_active(x->env->catalog,
+		ch->need->role ? ch->need->role : x->env->role, ch->table))
+		sql_scan_lock(
+		    *out, deletes ? SQL_ROW_UPDATE : SQL_ROW_NO_KEY_UPDATE);
+	if (!deletes)
+		sql_scan_rewrites(*out);
+	return NULL;
+}

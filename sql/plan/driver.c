@@ -28,7 +28,6 @@
 #define STAGE_MARGIN       8.0
 #define STAGE_ROWS_MAX     2000.0
 #define STAGE_LOCKED_ROWS  64.0 /* that others may have locked or changed */
-#define CURSOR_RING_ROWS   50.0
 #define PAGE_ROWS          4000.0
 #define FIRST_PAGE_KIB_MAX 30.0
 /* A plain plan of this cost for each relation is not worth a search. */
@@ -485,9 +484,8 @@ build_sort(const struct search *s, const struct candidate *c,
 static double
 first_ring_rows(const struct search *s, const struct candidate *c)
 {
-	return s->goal->share > 0 && !(s->goal->wanted > 0)
-		   ? fmin(rows_read(c), CURSOR_RING_ROWS)
-		   : rows_read(c);
+	return s->goal->share > 0 ? fmin(rows_read(c), s->goal->wanted)
+				  : rows_read(c);
 }
 
 static void

@@ -5,6 +5,7 @@
 
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <CUnit/CUnit.h>
 
@@ -31,8 +32,15 @@ void cu_on_small_stack(void (*fn)(void));
 		return cu_main(suite, cases, argc, argv);                      \
 	}
 
-#define CHECK(cond)     CU_ASSERT(cond)
-#define CHECK_STR(a, b) CU_ASSERT_STRING_EQUAL((a), (b))
+#define CHECK(cond) CU_ASSERT(cond)
+#define CHECK_STR(a, b)                                                        \
+	CU_ASSERT(cu_str_equal((const char *)(a), (const char *)(b)))
+/* A NULL string fails the check; a crash would give no verdict. */
+static inline int
+cu_str_equal(const char *a, const char *b)
+{
+	return a && b && strcmp(a, b) == 0;
+}
 /* Ends the program with its failures so far. No later case can run, because
  * this one may have left threads and fibers that use its stack. */
 _Noreturn void cu_stop(const char *file, int line, const char *cond);

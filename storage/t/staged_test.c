@@ -383,7 +383,6 @@ extended(struct rig *r)
 	CHECK(prepare(&x, 2, 1, "late", 0) == CL_APPLIED);
 	rig_sleep(r, 20 * SECOND);
 	CHECK(commit(&x, 1) == CL_APPLIED);
-	MUST(nr_get(&nr, t, 2));
 	CHECK_STR(nr_get(&nr, t, 2), "early");
 	/* No part is resolved with the first deadline. */
 	CHECK(outcome_asked(&x, x.open.deadline) == CL_UNDECIDED);

@@ -3,6 +3,7 @@
 #include <setjmp.h>
 
 #include "base/log.h"
+#include "base/not_zeroed.h"
 #include "base/sanitize.h"
 
 /* A region that takes less is not held to the limits, so that a session at its
@@ -54,7 +55,7 @@ leave(const struct guard_frame *f)
 struct err *
 guard_run(const struct guard *g, struct err *(*fn)(void *arg), void *arg)
 {
-	struct guard_frame f;
+	struct guard_frame f NOT_ZEROED;
 
 	if (covers(guard_state.top, g))
 		return fn(arg);

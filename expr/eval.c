@@ -10,6 +10,7 @@
  * kinds of node are computed by plain recursion instead. */
 #include "expr/expr.h"
 
+#include "base/not_zeroed.h"
 #include "expr/array/array.h"
 #include "expr/array/item.h"
 #include "expr/expr_int.h"
@@ -48,6 +49,24 @@ struct want {
 	uint32_t arg;
 	struct val *slot;
 };
+
+/* These two go field by field. A wide load of fields that were just stored one
+ * by one stalls the processor for longer than most functions take. */
+static inline void
+set_null(struct val *out, uint32_t type)
+{
+	memset(out, 0, sizeof *out);
+	out->type = type;
+	out->null = true;
+}
+
+static inline void
+set_value(struct val *out, const struct val *v)
+{
+	out->type = v->type;
+	out->null = v->null;
+	out->u = v->u;
+}
 
 /* ---- leaves ---- */
 
@@ -155,6 +174,7 @@ push(struct machine *m, const struct expr *e, struct val *out)
 	f->null = false;
 	f->final = false;
 	f->binds = false;
+	memset(f->args, 0, need - sizeof *f);
 	m->top = f;
 	return NULL;
 }
@@ -188,7 +208,7 @@ apply(const struct ex_ctx *ctx, const struct expr *e, const struct val *args,
 {
 	const struct ex_func *fn = e->u.func;
 
-	*out = val_null(e->type);
+	set_null(out, e->type);
 	if (fn->strict)
 		for (uint32_t i = 0; i < n; i++)
 			if (args[i].null)
@@ -574,13 +594,13 @@ run_top(struct machine *m)
 __attribute__((noinline)) static struct err *
 run(const struct ex_ctx *ctx, const struct expr *e, int depth, struct val *out)
 {
-	_Alignas(16) uint8_t local[STACK_LOCAL];
+	_Alignas(16) uint8_t local[STACK_LOCAL] NOT_ZEROED;
 	struct machine m = {.ctx = ctx,
 	    .at = local,
 	    .end = local + sizeof local,
 	    .depth = depth};
 
-	*out = val_null(e->type);
+	set_null(out, e->type);
 	if (e->node == EX_BOUND)
 		return bound(&m, e, out);
 	TRY(push(&m, e, out));
@@ -603,7 +623,7 @@ operand(
 {
 	if (e->node == EX_COLUMN && e->u.col < ctx->n_row &&
 	    ctx->row[e->u.col].type == e->type) {
-		*out = ctx->row[e->u.col];
+		set_value(out, &ctx->row[e->u.col]);
 		return NULL;
 	}
 	if (e->node == EX_CONST) {
@@ -611,6 +631,23 @@ operand(
 		return NULL;
 	}
 	return is_leaf(e) ? leaf(ctx, e, out) : direct(ctx, e, depth, out);
+}
+
+static struct err *
+direct_case(
+    const struct ex_ctx *ctx, const struct expr *e, int depth, struct val *out)
+{
+	uint32_t i = 0;
+
+	for (; i + 1 < e->n_args; i += 2) {
+		TRY(operand(ctx, e->args[i], depth + 1, out));
+		if (!out->null && out->u.b)
+			return operand(ctx, e->args[i + 1], depth + 1, out);
+	}
+	if (i < e->n_args)
+		return operand(ctx, e->args[i], depth + 1, out);
+	set_null(out, e->type);
+	return NULL;
 }
 
 static struct err *
@@ -633,12 +670,20 @@ static struct err *
 direct(
     const struct ex_ctx *ctx, const struct expr *e, int depth, struct val *out)
 {
-	struct val args[DIRECT_ARGS];
+	struct val args[DIRECT_ARGS] NOT_ZEROED;
 
 	if (depth == DIRECT_DEPTH)
 		return run(ctx, e, depth, out);
 	if (e->node == EX_AND || e->node == EX_OR)
 		return direct_logic(ctx, e, depth, out);
+	if (e->node == EX_CASE)
+		return direct_case(ctx, e, depth, out);
+	if (e->node == EX_TYPMOD && e->typmod < 0 &&
+	    (e->type == EX_TEXT || e->type == EX_VARCHAR)) {
+		TRY(operand(ctx, e->args[0], depth + 1, out));
+		out->type = e->type;
+		return NULL;
+	}
 	if (e->node != EX_CALL || e->n_args > DIRECT_ARGS ||
 	    e->u.func->variadic || e->u.func->wants_call || e->u.func->set)
 		return run(ctx, e, depth, out);
@@ -664,7 +709,7 @@ evaluate(void *arg)
 struct err *
 ex_eval(const struct ex_ctx *ctx, const struct expr *e, struct val *out)
 {
-	*out = val_null(e->type);
+	set_null(out, e->type);
 	if (is_leaf(e))
 		return operand(ctx, e, 0, out);
 	if (ex_trials)

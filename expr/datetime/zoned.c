@@ -7,9 +7,9 @@
 
 /* A node that lacks the zone answers 0A000, which leaves the call to the
  * gateway. */
-static struct err *
-call_in_zone(uint32_t id, const struct ex_ctx *ctx, const struct val *args,
-    uint32_t n, struct val *out)
+__attribute__((noinline)) static struct err *
+call_in_other_zone(uint32_t id, const struct ex_ctx *ctx,
+    const struct val *args, uint32_t n, struct val *out)
 {
 	struct ex_env env = ctx->env ? *ctx->env : ex_env_default;
 	struct str zone = args[n - 1].u.s;
@@ -17,8 +17,7 @@ call_in_zone(uint32_t id, const struct ex_ctx *ctx, const struct val *args,
 	struct ex_ctx inner = *ctx;
 	struct dt_zone found;
 
-	if (zone.len >= sizeof name ||
-	    (!str_eq(zone, STR("UTC")) && !dt_zone_named(zone, &found)))
+	if (zone.len >= sizeof name || !dt_zone_named(zone, &found))
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "the time zone is not installed on this host");
 	memcpy(name, zone.p, zone.len);
@@ -26,6 +25,17 @@ call_in_zone(uint32_t id, const struct ex_ctx *ctx, const struct val *args,
 	env.timezone = name;
 	inner.env = &env;
 	return ex_func(id)->fn(&inner, args, n - 1, out);
+}
+
+static struct err *
+call_in_zone(uint32_t id, const struct ex_ctx *ctx, const struct val *args,
+    uint32_t n, struct val *out)
+{
+	const char *own = ctx->env ? ctx->env->timezone : NULL;
+
+	return str_eq(args[n - 1].u.s, str_c(own ? own : "UTC"))
+		   ? ex_func(id)->fn(ctx, args, n - 1, out)
+		   : call_in_other_zone(id, ctx, args, n, out);
 }
 
 /* The id of the stable function, a name, its result and its arguments. */

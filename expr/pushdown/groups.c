@@ -7,6 +7,8 @@
 /* Of a computed row: a key that points to no bytes, and the framing. */
 #define KEY_BYTES 12u
 #define ROW_BYTES 8u
+/* A page has room for so many small groups. */
+#define NARROW_KEYS 32768u
 
 struct call {
 	const struct ex_program_agg *def;
@@ -31,6 +33,11 @@ struct ex_groups {
 	uint8_t *states;  /* of the last row's group */
 	uint64_t returns; /* rows that went to another group than the newest */
 	bool has_bytes;   /* a key may point to some */
+	/* If the only key is an integer: its bounds, and the groups that were
+	 * created between them. */
+	bool by_integer;
+	int64_t min, max;
+	uint32_t between;
 	const struct val **batch_keys; /* NULL until batches are considered */
 	struct ex_batch *batch;        /* NULL: they are not possible */
 };
@@ -63,6 +70,9 @@ ex_groups_new(struct arena *parent, const struct ex_program *p)
 		types[i] = p->keys[i].e->type;
 		g->has_bytes |= val_has_bytes(types[i]);
 	}
+	g->by_integer = p->n_keys == 1 && ex_is_int_ordered(types[0]);
+	g->min = INT64_MAX;
+	g->max = INT64_MIN;
 	g->map = ex_keymap_new(g->table, types, p->n_keys, 0);
 	g->keys = NEW_N(parent, struct val, p->n_keys + 1);
 	return g;
@@ -82,6 +92,13 @@ find_group(struct ex_groups *g)
 	g->returns += i + 1 < g->n;
 	if (i < g->n)
 		return g->groups[i];
+	if (g->by_integer && !g->keys->null) {
+		int64_t key = g->keys->u.i;
+
+		g->between += key > g->min && key < g->max;
+		g->min = key < g->min ? key : g->min;
+		g->max = key > g->max ? key : g->max;
+	}
 	g->groups =
 	    arena_more(g->table, g->groups, i, &g->cap, sizeof *g->groups);
 	g->groups[i] =
@@ -207,7 +224,10 @@ ex_groups_add_batch(struct ex_groups *g, const struct ex_ctx *ctx,
 bool
 ex_groups_recur(const struct ex_groups *g)
 {
-	return g->returns >= g->n / 32;
+	/* Keys that go round a narrow range recur only after a full round. */
+	return g->returns >= g->n / 32 ||
+	       (g->between > g->n / 2 &&
+		   (uint64_t)g->max - (uint64_t)g->min < NARROW_KEYS);
 }
 
 size_t

@@ -3,6 +3,7 @@
 #include <endian.h>
 
 #include "cluster/row.h"
+#include "expr/numeric/numeric.h"
 #include "expr/scalar/tid.h"
 
 struct column {
@@ -29,6 +30,7 @@ struct ex_reader {
 	bool direct;           /* the map applies */
 	struct column *by_id;  /* up to last_id */
 	uint32_t last_id;      /* of the wanted columns in the row value */
+	uint64_t unwanted;     /* bits of the ids below both last_id and 64 */
 	struct column *wanted; /* all of them */
 	uint32_t n_wanted;
 	struct column *key; /* key columns up to the last wanted one */
@@ -135,6 +137,8 @@ ex_reader_new(struct arena *a, const struct cl_table *t, const uint32_t *ids,
 				 (cl_table_in_key(t, r->last_id) &&
 				     r->by_id[r->last_id].type->key_exact)))
 		r->last_id--;
+	for (uint32_t id = 1; id < r->last_id && id < 64; id++)
+		r->unwanted |= (uint64_t)!r->by_id[id].type << id;
 	r->direct = true;
 	return r;
 }
@@ -225,6 +229,33 @@ is_short_ascii(struct str bytes)
 	return !((u | (u - (ones >> unused))) & ones << 7);
 }
 
+/* Whether the bytes are a valid value as they are, and so need no copy. */
+static inline bool
+is_in_place(const struct column *col, struct str bytes)
+{
+	return col->is_text ? is_short_ascii(bytes) || str_utf8(bytes, NULL)
+			    : col->oid == EX_NUMERIC && num_check(bytes);
+}
+
+/* Passes short columns that are not wanted, with the checks of cl_row_step. */
+static inline void
+pass_unwanted(struct cl_row_cur *it, uint64_t unwanted)
+{
+	const uint8_t *p = it->c.p;
+	size_t left = it->c.left;
+	uint32_t id = it->last_id;
+
+	while (left >= 3 && p[0] < 64 && unwanted >> p[0] & 1 && p[0] > id &&
+	       p[1] <= CL_TAG_MAX && p[2] < 0x80 && p[2] <= left - 3) {
+		id = p[0];
+		left -= 3u + p[2];
+		p += 3u + p[2];
+	}
+	it->c.p = p;
+	it->c.left = left;
+	it->last_id = id;
+}
+
 static bool
 read_value(const struct ex_reader *r, struct arena *a, struct str value,
     struct val *vals)
@@ -234,10 +265,13 @@ read_value(const struct ex_reader *r, struct arena *a, struct str value,
 	uint32_t last_id = r->last_id;
 	struct cl_row_col rc;
 
-	while (it.last_id < last_id && cl_row_step(&it, &rc)) {
+	while (it.last_id < last_id) {
 		const struct column *col;
 		struct val *v;
 
+		pass_unwanted(&it, r->unwanted);
+		if (!cl_row_step(&it, &rc))
+			break;
 		if (rc.id > last_id || !(col = &by_id[rc.id])->type)
 			continue;
 		v = &vals[col->at];
@@ -248,10 +282,11 @@ read_value(const struct ex_reader *r, struct arena *a, struct str value,
 			continue;
 		}
 		v->null = false;
-		if (col->is_text && is_short_ascii(rc.v))
+		if (col->max && read_number(col, rc.v, &v->u.i))
+			continue;
+		if (is_in_place(col, rc.v))
 			v->u.s = rc.v;
-		else if (!(col->max && read_number(col, rc.v, &v->u.i)) &&
-			 !col->type->row_dec(a, rc.v, v))
+		else if (!col->type->row_dec(a, rc.v, v))
 			return false;
 	}
 	return !it.c.bad;

@@ -209,17 +209,28 @@ kv_open(struct kv *kv, enum kv_file f)
 static bool
 restore(struct kv_cur *c, struct str *k, struct str *v)
 {
+	const uint8_t *from = (const uint8_t *)k->p;
+	struct str stored = *v, row = without_slot(stored);
+
 	c->covered = false;
 	if (!c->has_slots || !cl_key_is_interleaved(*k))
 		return true;
-	buf_str(emptied(c->kv, &c->key), *k);
-	if (v->len >= SLOT_BYTES) {
-		c->key.p[SLOT_AT] |= (uint8_t)v->p[0];
-		c->key.p[SLOT_AT + 1] = (uint8_t)v->p[1];
+	if (c->key.cap < k->len)
+		(void)buf_reserve(emptied(c->kv, &c->key), k->len);
+	c->key.len = k->len;
+	memcpy(c->key.p, from, k->len);
+	if (stored.len >= SLOT_BYTES) {
+		const uint8_t slot[] = {
+		    from[SLOT_AT] | (uint8_t)stored.p[0], (uint8_t)stored.p[1]};
+
+		memcpy(c->key.p + SLOT_AT, slot, sizeof slot);
 	}
-	*k = buf_view(&c->key);
-	*v = c->stored = without_slot(*v);
-	c->covered = c->file == KV_ROWS && cover(c->kv, *k, v, c->tombstone);
+	k->p = (const char *)c->key.p;
+	c->stored = row;
+	*v = row;
+	c->covered = c->file == KV_ROWS &&
+		     st_range_possible(c->kv->range_hints, *k) &&
+		     cover(c->kv, *k, v, c->tombstone);
 	return true;
 }
 

@@ -171,9 +171,11 @@ decode_column(struct walk *w, struct arena *a, const struct cl_column *c)
 			str_skip(st_segment_key(g, i), CL_KEY_PREFIX),
 			st_segment_value(g, i), v))
 			return NULL;
+		/* Sums are faster over numbers that lie side by side. */
 		if (has_bytes && !v->null &&
-		    (uintptr_t)v->u.s.p - (uintptr_t)g->bytes >=
-			g->offsets[2 * g->n])
+		    (c->type == EX_NUMERIC ||
+			(uintptr_t)v->u.s.p - (uintptr_t)g->bytes >=
+			    g->offsets[2 * g->n]))
 			v->u.s = arena_str(a, v->u.s);
 		if (arena_bytes(a) > 2 * SEGMENT_BYTES)
 			return NULL;

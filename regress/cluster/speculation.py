@@ -100,6 +100,22 @@ def loops_take_few_round_trips() -> None:
 
 
 @claim
+def recursions_read_ahead() -> None:
+    cluster.query("""
+        create table hop (id int primary key, up int, kind text);
+        insert into hop select g, g * 1237 % 10007, md5((g % 200)::text)
+            from generate_series(1, 10006) g;
+        create index on hop (kind)""")
+    cluster.query("analyze hop")
+    steps = ("with recursive r (x) as (select {} union all select ({}) from r) "
+             "select from r limit 150")
+    costs_at_most(10, steps.format(1, "select up from hop where id = x"))
+    costs_at_most(10, steps.format(1, "select id + 2 from hop where id = x"))
+    costs_at_most(16, steps.format(
+        "''::text", "select min(kind) from hop where kind > x"))
+
+
+@claim
 def row_functions_and_triggers_take_few_round_trips() -> None:
     costs_at_most(12, "select sum(tagged(id)) from item where id <= 500")
     cluster.query("""

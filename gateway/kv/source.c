@@ -375,6 +375,7 @@ static const struct sql_source_ops source_ops = {
     .scan_sample = gw_scan_sample,
     .term_statistics = gw_source_statistics,
     .runs_programs = gw_source_runs_programs,
+    .follow = gw_source_follow,
     .table_rows = gw_source_table_rows,
 };
 

@@ -392,7 +392,9 @@ correlated_value(struct sql_sub_state *s, const struct ex_ctx *ctx,
 	if (++s->runs == RUNS_BEFORE_HASHING)
 		s->hashed = sql_hashed_exists_new(s->home, s->sub);
 	if (s->hashed)
-		TRY(sql_hashed_exists_count(s->hashed, s->runs));
+		TRY(sql_hashed_exists_count(s->hashed, x, s->runs));
+	if (sql_hashed_exists_ready(s->hashed))
+		return sql_hashed_exists_test(s->hashed, ctx->arena, args, out);
 	memcpy(s->pair, args, s->sub->n_left * sizeof *args);
 	TRY(run_query(s, x, args + s->sub->n_left, ctx->arena, out));
 	if (s->memo)

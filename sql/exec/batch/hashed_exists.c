@@ -8,10 +8,11 @@
 #include "sql/plan/estimate.h"
 #include "sql/plan/path.h"
 
-#define COST_RUN    (4 * SQL_COST_ROW_SENT) /* of one trial in a batch */
-#define KEY_BYTES   64.0
-#define REPEATS_MIN 4.0 /* rows of a key, if the nodes are to drop duplicates  \
-			 */
+#define COST_RUN  (4 * SQL_COST_ROW_SENT) /* of one trial in a batch */
+#define KEY_BYTES 64.0
+#define REPEATS_MIN                                                            \
+	4.0 /* rows of a key, if the nodes are to drop duplicates              \
+	     */
 /* Limits of a list of keys, and the least rows of a table that it filters. */
 #define LIST_ROWS_MAX     1000u
 #define LIST_BYTES_MAX    (256u << 10)
@@ -21,7 +22,6 @@
 struct sql_hashed_exists {
 	struct sql_exec *home;
 	struct sql_query query; /* returns the keys */
-	struct expr *where;     /* of the subquery */
 	uint32_t *captures;     /* by key: the value that it equals */
 	double cost;            /* of the query */
 	double run_cost;        /* of one run in a batch */
@@ -89,7 +89,6 @@ sql_hashed_exists_new(struct sql_exec *home, const struct sql_sub *sub)
 	n = where->node == EX_AND ? where->n_args : 1;
 	h = NEW(home->arena, struct sql_hashed_exists);
 	h->home = home;
-	h->where = where;
 	h->captures = NEW_N(home->arena, uint32_t, n);
 	h->query = *sub->query;
 	h->query.where = h->query.limit = NULL;
@@ -111,17 +110,18 @@ sql_hashed_exists_new(struct sql_exec *home, const struct sql_sub *sub)
 /* Returns the cost of the full scans that a batch needs; 0 if an index serves
  * one of the keys. */
 static double
-scan_cost(struct sql_hashed_exists *h, struct sql_exec *run)
+scan_cost(struct sql_exec *run, const struct sql_query *q)
 {
-	const struct sql_query *q = &h->query;
+	struct expr **keys = NEW_N(run->arena, struct expr *, q->n_outs);
 	struct sql_conjs all = {0};
 	double most = 0;
 
-	sql_split_and(run, q,
-	    sql_fold_condition(run, sql_sample_slots(run, h->where)), &all);
+	if (q->where)
+		sql_split_and(run, q, sql_fold_condition(run, q->where), &all);
 	for (uint32_t i = 0; i < q->n_outs; i++) {
 		uint64_t rels = sql_rels_of(q, q->outs[i].expr);
 		const struct sql_rel *r = sql_only_table(q, rels);
+		struct sql_lookup batch = {keys, .n_values = SQL_PREFETCH_ROWS};
 		struct sql_conjs own = {0};
 		struct sql_estimate read;
 
@@ -130,12 +130,27 @@ scan_cost(struct sql_hashed_exists *h, struct sql_exec *run)
 		for (uint32_t k = 0; k < all.n; k++)
 			if (all.items[k].rels == rels)
 				sql_conjs_add(run, &own, all.items[k]);
-		sql_estimate_scan(run, q, r, own.items, own.n, &read);
+		for (uint32_t k = 0; k < q->n_outs; k++)
+			if (sql_rels_of(q, q->outs[k].expr) == rels)
+				keys[batch.n_exprs++] = q->outs[k].expr;
+		sql_estimate_lookup(run, r, own.items, own.n, &batch, &read);
 		if (read.access != SQL_ACCESS_FULL)
 			return 0;
 		most = fmax(most, read.cost);
 	}
 	return most;
+}
+
+/* Lets the nodes drop the duplicates. */
+static void
+group_keys(struct arena *a, struct sql_query *q, struct expr **keys)
+{
+	q->grouped = true;
+	q->groups = arena_dup(a, keys, q->n_outs * sizeof *keys);
+	q->n_groups = q->n_outs;
+	q->n_aggs = q->n_dependent = 0;
+	for (uint32_t i = 0; i < q->n_outs; i++)
+		q->outs[i].expr = sql_column_for(a, i, keys[i]);
 }
 
 /* Without an index, a run pays for its share of the scan, and for all rows of
@@ -155,13 +170,13 @@ price(struct sql_hashed_exists *h, struct sql_exec *run)
 		outs[i] = h->query.outs[i].expr;
 	keys = fmax(1,
 	    sql_group_count(run, &h->query, outs, h->query.n_outs, path->rows));
-	scan = scan_cost(h, run);
+	scan = scan_cost(run, &h->query);
 	h->run_cost =
 	    COST_RUN + (scan > 0 ? scan / SQL_PREFETCH_ROWS +
 				       h->cost / fmax(keys, SQL_PREFETCH_ROWS)
 				 : 0);
-	h->query.distinct =
-	    path->rows > LIST_ROWS_MAX && path->rows > REPEATS_MIN * keys;
+	if (path->rows > LIST_ROWS_MAX && path->rows > REPEATS_MIN * keys)
+		group_keys(h->home->arena, &h->query, outs);
 	h->failed = KEY_BYTES * keys > (double)sql_batch_memory(run);
 	return NULL;
 }
@@ -188,9 +203,22 @@ hash_keys(
 	return NULL;
 }
 
+/* The pending trials will find their answers in the set. */
+static void
+drop_requests(const struct sql_hashed_exists *h, struct sql_prefetch *p)
+{
+	for (struct sql_batch_fetch *f = p->fetches; f; f = f->next)
+		for (uint32_t i = 0; i < h->query.n_rels; i++)
+			if (f->query.rels[0] == h->query.rels[i]) {
+				f->requests = NULL;
+				f->open.n = 0;
+			}
+}
+
 /* An error in a row that no run would have read leaves the first plan. */
 struct err *
-sql_hashed_exists_count(struct sql_hashed_exists *h, uint64_t runs)
+sql_hashed_exists_count(
+    struct sql_hashed_exists *h, struct sql_exec *x, uint64_t runs)
 {
 	struct sql_node *plan = NULL;
 	struct sql_exec *run;
@@ -200,6 +228,8 @@ sql_hashed_exists_count(struct sql_hashed_exists *h, uint64_t runs)
 		return NULL;
 	run = sql_nested_open(h->home, NULL, NULL);
 	e = h->priced ? hash_keys(h, run, &plan) : price(h, run);
+	if (h->set && x->trial)
+		drop_requests(h, x->trial);
 	return sql_fetch_end(run, plan, e, &h->failed);
 }
 

@@ -11,8 +11,10 @@ struct sql_hashed_exists;
 /* Returns NULL if the subquery has no such plan. */
 struct sql_hashed_exists *sql_hashed_exists_new(
     struct sql_exec *home, const struct sql_sub *sub);
-/* Hashes the keys if so many runs have cost as much as that. */
-struct err *sql_hashed_exists_count(struct sql_hashed_exists *h, uint64_t runs);
+/* Hashes the keys if so many runs have cost as much as that. x is about to
+ * start one. */
+struct err *sql_hashed_exists_count(
+    struct sql_hashed_exists *h, struct sql_exec *x, uint64_t runs);
 /* Whether the keys are hashed. h may be NULL. */
 bool sql_hashed_exists_ready(const struct sql_hashed_exists *h);
 /* `args` are the captured values, and `a` is for temporary memory. */

@@ -358,6 +358,13 @@ note_step(const struct lookup *l)
 	buf_set(&s->last, at);
 }
 
+/* min and max add IS NOT NULL, which rejects no row within their bounds. */
+static uint32_t
+spare_rows(const struct expr *filter)
+{
+	return filter && filter->node != EX_IS_NOT_NULL ? SPARE_ROWS : 0;
+}
+
 /* Continues the walk within the leading key columns that it has not changed.
  * Under a limit, it wants only the first rows of each value of its bound. */
 static struct sql_scan_req
@@ -394,9 +401,9 @@ walk_request(const struct lookup *l)
 	    l->req->reverse == r.reverse &&
 	    columns < ex_key_width(r.table, r.index) &&
 	    sql_network_of(l->x, r.table).takes_hints)
-		r.skip = cl_skip_pack((struct cl_skip){
-		    .columns = (uint8_t)columns,
-		    .rows = l->req->limit + (l->req->filter ? SPARE_ROWS : 0)});
+		r.skip =
+		    cl_skip_pack((struct cl_skip){.columns = (uint8_t)columns,
+			.rows = l->req->limit + spare_rows(l->req->filter)});
 	/* A skip scan has no limit, so the size of its first page stands in. */
 	r.few = r.skip != 0;
 	r.limit = r.skip ? 0 : s->walk.rows;

@@ -6,6 +6,7 @@
 #include "cluster/skip.h"
 #include "sql/bind/match.h"
 #include "sql/plan/append.h"
+#include "sql/plan/condition.h"
 #include "sql/plan/fallible.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/plan_tid.h"
@@ -121,6 +122,36 @@ set_tid_shortcut(
 			s->ctid = i + 1;
 }
 
+static bool
+tests_pinned_column(const struct sql_key *k, struct expr *e)
+{
+	if (e->node != EX_IN && (e->node != EX_CALL || e->n_args != 2))
+		return false;
+	for (uint32_t i = 0; k && i < k->n && k->cols[i].has_eq; i++)
+		if (sql_key_is(k, &k->cols[i], e->args[0]) ||
+		    sql_key_is(k, &k->cols[i], e->args[e->n_args - 1]))
+			return true;
+	return false;
+}
+
+/* A key takes only one condition on a column that has an equality. PostgreSQL's
+ * index tests the others too, so they must precede any that may fail. */
+static void
+test_key_first(const struct sql_scan_spec *s, struct expr **es, uint32_t n)
+{
+	for (uint32_t i = 1, safe = 0; i < n; i++) {
+		struct expr *e = es[i];
+
+		if (!tests_pinned_column(s->access.key, e) ||
+		    !sql_may_test_early(s->node.query, e))
+			continue;
+		while (safe < i && sql_may_test_early(s->node.query, es[safe]))
+			safe++;
+		memmove(es + safe + 1, es + safe, (i - safe) * sizeof *es);
+		es[safe] = e;
+	}
+}
+
 /* The conditions that the access leaves over: the source tests those that can
  * travel, unless it is asked for single keys. */
 static void
@@ -134,15 +165,16 @@ set_filters(struct sql_scan_spec *s, struct sql_conj *mine, uint32_t n)
 	struct localising l = {.scan = s};
 	struct expr *filter;
 
-	for (uint32_t i = 0; i < n; i++) {
-		if (mine[i].taken || sql_is_hint(mine[i].e))
-			continue;
-		all[n_all++] = mine[i].e;
+	for (uint32_t i = 0; i < n; i++)
+		if (!mine[i].taken && !sql_is_hint(mine[i].e))
+			all[n_all++] = mine[i].e;
+	test_key_first(s, all, n_all);
+	for (uint32_t i = 0; i < n_all; i++) {
 		if (!s->access.points && !x->env->no_pushdown &&
-		    sql_nodes_can_test(x, sql_with_zone(x, mine[i].e)))
-			push[n_push++] = localise(&l, mine[i].e);
+		    sql_nodes_can_test(x, sql_with_zone(x, all[i])))
+			push[n_push++] = localise(&l, all[i]);
 		else
-			keep[n_keep++] = mine[i].e;
+			keep[n_keep++] = all[i];
 	}
 	if (s->access.probe)
 		s->whole = all_of(x, mine, n);

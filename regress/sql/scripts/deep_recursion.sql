@@ -48,6 +48,7 @@ WITH RECURSIVE t (id) AS (SELECT 1 UNION ALL
     SELECT (SELECT jump FROM link WHERE id = t.id AND 1 / (jump - 33) < 9) FROM t WHERE id < 30) SELECT count(*) FROM t;
 WITH RECURSIVE t (id) AS (SELECT 1 UNION ALL SELECT t.id + 1 FROM t WHERE t.id < 40 AND
     (SELECT count(*) FROM link WHERE 1 / (jump - 33) < 9 AND id = t.id AND id < 30) >= 0) SELECT count(*) FROM t;
+SELECT count(*) FROM link WHERE 1 / (jump - 33) < 9 AND id = 32 AND id < 30;
 
 BEGIN ISOLATION LEVEL SERIALIZABLE;
 DELETE FROM link WHERE id = 900;

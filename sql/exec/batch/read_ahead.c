@@ -1,5 +1,6 @@
 #include "sql/exec/batch/read_ahead.h"
 
+#include "cluster/hierarchy.h"
 #include "cluster/key.h"
 #include "cluster/scan_hints.h"
 #include "cluster/skip.h"
@@ -10,8 +11,9 @@
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
 
-#define SITES_MAX     8u
-#define RANGES_MAX    64u /* a larger read is a batch already */
+#define SITES_MAX     128u /* each partition has its own */
+#define MEMORY_FACTOR 4u   /* all windows take so many times sql_batch_memory */
+#define RANGES_MAX    64u  /* a larger read is a batch already */
 #define KEY_BYTES_MAX 1024u
 #define STEPS_MIN     8u /* that fit a pattern, before the first window */
 #define ROWS_FIRST    64u
@@ -58,8 +60,9 @@ struct site {
 };
 
 struct sql_read_sites {
-	struct site items[SITES_MAX];
-	uint32_t next; /* to be replaced */
+	struct arena *arena;
+	struct site *items[SITES_MAX]; /* the most recently used one first */
+	uint32_t n;
 };
 
 /* One read of a site. */
@@ -94,38 +97,65 @@ is_eligible(const struct sql_exec *x, const struct sql_read *r, uint32_t n)
 	       sql_repeated_by(x);
 }
 
+static bool
+is_site_of(const struct site *s, const struct sql_boundary *boundary,
+    const struct sql_scan_req *r)
+{
+	return s->req.table == r->table && s->req.index == r->index &&
+	       s->boundary == boundary &&
+	       s->req.hints == (r->hints & CL_HINT_INDEX_ONLY) &&
+	       s->req.n_columns == r->n_columns &&
+	       memcmp(s->req.columns, r->columns,
+		   r->n_columns * sizeof *r->columns) == 0;
+}
+
+static struct site *
+site_new(struct arena *parent, const struct sql_boundary *boundary,
+    const struct sql_scan_req *r)
+{
+	struct arena *a = arena_new(parent, "site");
+	uint32_t *columns = NEW_N(a, uint32_t, r->n_columns + 1);
+	struct site *s = NEW(a, struct site);
+
+	memcpy(columns, r->columns, r->n_columns * sizeof *columns);
+	s->arena = s->first.arena = s->last.arena = s->place.arena = a;
+	s->boundary = boundary;
+	s->req = (struct sql_scan_req){.table = r->table,
+	    .columns = columns,
+	    .n_columns = r->n_columns,
+	    .in_snapshot = true,
+	    .index = r->index,
+	    .hints = r->hints & CL_HINT_INDEX_ONLY,
+	    .ordered = true};
+	s->links = NEW_N(a, struct buf, r->n_columns + 1);
+	return s;
+}
+
 static struct site *
 site_of(struct sql_exec *x, const struct sql_scan_req *r)
 {
 	const struct sql_boundary *boundary = sql_repeated_by(x);
 	struct sql_exec *top = sql_home(x, NULL);
-	struct sql_read_sites **all = &sql_states_of(top)->read_sites;
-	size_t bytes = r->n_columns * sizeof *r->columns;
-	uint32_t hints = r->hints & CL_HINT_INDEX_ONLY;
+	struct sql_read_sites *all = sql_states_of(top)->read_sites;
 	struct site *s;
+	uint32_t i = 0;
 
-	if (!*all)
-		*all = NEW(top->arena, struct sql_read_sites);
-	for (s = (*all)->items; s < (*all)->items + SITES_MAX; s++)
-		if (s->boundary == boundary && s->req.table == r->table &&
-		    s->req.index == r->index && s->req.hints == hints &&
-		    s->req.n_columns == r->n_columns &&
-		    memcmp(s->req.columns, r->columns, bytes) == 0)
-			return s;
-	s = &(*all)->items[(*all)->next++ % SITES_MAX];
-	arena_free(s->arena);
-	*s = (struct site){
-	    .arena = arena_new(top->work, "read-ahead"), .boundary = boundary};
-	s->req = (struct sql_scan_req){.table = r->table,
-	    .columns = memcpy(
-		NEW_N(s->arena, uint32_t, r->n_columns + 1), r->columns, bytes),
-	    .n_columns = r->n_columns,
-	    .in_snapshot = true,
-	    .index = r->index,
-	    .hints = hints,
-	    .ordered = true};
-	s->first.arena = s->last.arena = s->place.arena = s->arena;
-	s->links = NEW_N(s->arena, struct buf, r->n_columns + 1);
+	if (!all) {
+		all = top->states->read_sites =
+		    NEW(top->arena, struct sql_read_sites);
+		all->arena = arena_new(top->work, "read-ahead");
+	}
+	while (i < all->n && !is_site_of(all->items[i], boundary, r))
+		i++;
+	if (i == all->n)
+		all->items[all->n++] = site_new(all->arena, boundary, r);
+	for (s = all->items[i]; i > 0; i--)
+		all->items[i] = all->items[i - 1];
+	all->items[0] = s;
+	while (all->n == SITES_MAX ||
+	       (all->n > 1 && arena_bytes(all->arena) >
+				  MEMORY_FACTOR * sql_batch_memory(x)))
+		arena_free(all->items[--all->n]->arena);
 	return s;
 }
 
@@ -137,13 +167,16 @@ sql_read_ahead_serves(struct sql_exec *x, const struct cl_table *t)
 	const struct sql_boundary *boundary = sql_repeated_by(x);
 	bool any = false;
 
-	for (uint32_t i = 0; all && boundary && i < SITES_MAX; i++) {
-		const struct site *s = &all->items[i];
+	for (uint32_t i = 0; all && i < all->n; i++) {
+		const struct site *s = all->items[i];
 
-		if (s->boundary != boundary || s->req.table != t)
+		if (s->boundary != boundary ||
+		    (s->req.table != t &&
+			!cl_descends_from(x->env->catalog, s->req.table, t)))
 			continue;
-		if (!s->hit)
-			return false;
+		/* The other partitions may not have been read for long. */
+		if (!s->hit || s->req.table != t)
+			return s->hit;
 		any = true;
 	}
 	return any;

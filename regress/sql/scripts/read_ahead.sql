@@ -39,13 +39,13 @@ create view ra_all as select name, ra_steps(first, step) from (values
     ('broken chain', '17', 'coalesce((select up from ra where t = 2 and id = x), x + 1)'),
     ('two chains', 'unnest(array[17, 18])', '(select up from ra where t = 3 and id = x)'),
     ('uuid chain', 'md5(''350'')::uuid', '(select earlier from ra_edit where id = x)')) v (name, first, step);
-select * from ra_all;
+select * from ra_all order by name;
 -- Nodes predict from committed rows, and the transaction sees its own.
 begin isolation level serializable;
 delete from ra where k between 20 and 22 or id = 100;
 update ra set k = 1000 - id, s = 'x' || id, up = 3 where id % 97 = 0;
 update ra_edit set earlier = md5('100')::uuid where n = 320;
-select * from ra_all;
+select * from ra_all order by name;
 commit;
 -- A statement does not see its own changes.
 with recursive r as (select * from ra_edit where n = 900 union all select e.* from ra_edit e join r on e.id = r.earlier),

@@ -273,8 +273,8 @@ def pg_dump_keeps_statistics_objects():
 
 
 @claim
-def statistics_begin_at_level_9_also_with_the_placements_of_level_4():
-    with Cluster(3, 1, level=4) as old:
+def statistics_begin_at_level_9_also_with_the_placements_of_level_2():
+    with Cluster(3, 1, level=2) as old:
         old.wait_voters(3)
         old.query("create table t (a int primary key, b int)")
         old.query("insert into t select i, i % 7 from generate_series(1, 40000) i")

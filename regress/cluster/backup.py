@@ -183,7 +183,7 @@ def backup_refuses_misuse_and_is_listed():
 
 @claim
 def a_backup_needs_the_feature_level():
-    with Cluster(1, 1, level=5) as cluster:
+    with Cluster(1, 1, level=2) as cluster:
         equal(sqlstate(cluster, "backup to '%s'" % new_path()), "55000")
         equal(cluster.query("table skaidb.backups"), [])
 

@@ -35,7 +35,7 @@ CATALOG = """select relname, relrowsecurity or relforcerowsecurity from pg_class
 
 def all_are_refused(cluster):
     for sql in DEFINITIONS:
-        for text in (sql, f"begin; insert into t values (2, 0); {sql}; commit"):
+        for text in (sql, f"begin; {sql}; commit"):
             e = cluster.refusal(text)
             equal(e and (e.pgcode, "feature level" in str(e)), ("55000", True),
                   f"{text}: {e}")
@@ -45,10 +45,10 @@ def all_are_refused(cluster):
 
 @claim
 def the_objects_of_level_8_are_refused_until_the_level_is_raised():
-    with Cluster(3, 1, level=7) as cluster:
+    with Cluster(3, 1, level=2) as cluster:
         cluster.wait_voters(3)
         cluster.query("create table t (k int primary key, v int)")
-        cluster.query("do $$ begin insert into t values (1, 0); end $$")
+        cluster.query("insert into t values (1, 0)")
         all_are_refused(cluster)
         equal(cluster.refusal("alter cluster set feature level 8").pgcode, "55000")
 
@@ -70,7 +70,38 @@ def the_objects_of_level_8_are_refused_until_the_level_is_raised():
         equal(cluster.query("select total(v) from t join p2 using (k)"), [(7,)])
         cluster.query("create role reader; grant select on t to reader")
         equal(cluster.query("set role reader; select k from t"), [(1,)])
-        equal(cluster.refusal("alter cluster set feature level 7").pgcode, "55000")
+        equal(cluster.refusal("alter cluster set feature level 2").pgcode, "55000")
+
+
+# By level: a statement that needs it, and a query that then returns true.
+UNRELEASED = {
+    3: ("create view v as select k from t", "select k = 1 from v"),
+    4: ("grant select on v to reader", "set role reader; select k = 1 from v"),
+    5: (None, "select count(*) = 1 from t"),
+    6: ("select pg_export_snapshot()", "select pg_export_snapshot() > ''"),
+    7: ("create table words as select 'a'::tsvector w", "select w @@ 'a' from words"),
+}
+
+
+@claim
+def a_level_that_no_release_has_keeps_its_features():
+    with Cluster(0, 1, level=2) as cluster:
+        cluster.query("create table t (k int primary key)")
+        cluster.query("insert into t values (1)")
+        cluster.query("create role reader")
+        for level, (sql, _) in UNRELEASED.items():
+            if sql:
+                refusal = str(cluster.refusal(sql))
+                check("needs feature level 8" in refusal, f"{sql}: {refusal}")
+            cluster.stop()
+            cluster.settings = {"SKAIDB_FEATURE_LEVEL": str(level)}
+            cluster.start()
+            raising = f"alter cluster set feature level {level}"
+            wait_for(lambda: not cluster.refusal(raising), 60, raising)
+            if sql:
+                cluster.query(sql)
+            for earlier in range(3, level + 1):
+                equal(cluster.query(UNRELEASED[earlier][1]), [(True,)])
 
 
 def statements_of_level_9(s3, folder):

@@ -195,6 +195,7 @@ def a_serializable_transaction_sees_a_conflict_through_the_index():
 
 @claim
 def reindex_makes_a_recorded_gin_index_real():
+    # Only a cluster that was left at a level from 3 to 6 has such an index.
     with Cluster(1, 1, level=6) as cluster:
         sql = "select id from t where tags @> '{2}'"
         cluster.query("create table t (id int primary key, tags int[]); "

@@ -258,8 +258,8 @@ def oversize_messages_are_refused_without_being_buffered():
 
 
 @claim
-def below_feature_level_7_a_row_ends_at_row_size_max():
-    with Cluster(1, 1, level=6) as cluster:
+def at_feature_level_2_a_row_ends_at_row_size_max():
+    with Cluster(1, 1, level=2) as cluster:
         want = fill(cluster, [MB // 2])
         equal(sqlstate(put, cluster.connect().cursor(), 1, noise(2 * MB)), "54000")
         equal(cluster.query(SUMS), want)

@@ -226,7 +226,7 @@ class Cluster:
                  level=None):
         """`groups` is --min-groups. With the product's default of 1, three nodes
         would rarely commit in two phases or have several leaders. `level` is
-        --feature-level; below 5, each hash slot has its own group."""
+        --feature-level; at 2, each hash slot has its own group."""
         self.settings = {"SKAIDB_MIN_GROUPS": str(groups)}
         if level:
             self.settings = {"SKAIDB_FEATURE_LEVEL": str(level)}

@@ -338,7 +338,7 @@ def a_witness_serves_reads_and_an_old_level_is_raised():
         p.stop()
 
         # Functions need level 8, so they show whether the level was held and raised.
-        server = p.serve(p.take("--feature-level").replace("level 9", "level 7"))
+        server = p.serve(p.take("--feature-level").replace("level 9", "level 2"))
         p.sql("create function one() returns int return 1;\n-- ERROR 55000")
         p.end(server)
         p.serve("skaidb --dir data")

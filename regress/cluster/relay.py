@@ -171,16 +171,14 @@ def a_listener_that_never_reads_is_disconnected() -> None:
 
 @claim
 def feature_level_2_has_no_relay() -> None:
-    c = connect(0)
-    equal(w.error(c.query("alter cluster set feature level 2")), {})
-    for sql in "listen l", "notify l", "table pg_stat_activity":
-        equal(w.error(c.query(sql)).get("C"), "55000", sql)
-    for sql in ("unlisten *", "discard all", "create database old",
-                "drop database old", "alter cluster set feature level 4"):
-        equal(w.error(c.query(sql)), {}, sql)
-    equal(w.types(c.query("listen l; notify l")), "CCAZ")
+    with Cluster(0, 1, level=2) as old:
+        for sql in "listen l", "notify l", "table pg_stat_activity":
+            equal(old.refusal(sql).pgcode, "55000", sql)
+        for sql in ("unlisten *", "discard all", "create database old",
+                    "drop database old"):
+            old.query(sql)
 
 
-cluster = Cluster(nodes=3, gateways=2, level=4)  # level 5 cannot be lowered
+cluster = Cluster(nodes=3, gateways=2, level=8)
 cluster.wait_voters(3)
 main()

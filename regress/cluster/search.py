@@ -184,7 +184,7 @@ def a_dump_and_a_backup_keep_the_index():
 
 @claim
 def a_search_index_needs_the_feature_level():
-    with Cluster(1, 1, level=6) as cluster:
+    with Cluster(1, 1, level=2) as cluster:
         cluster.query("create table t (id int primary key, v text); "
                       "insert into t values (1, 'a b'), (2, 'c')")
         equal(cluster.refusal("create search index on t (v)").pgcode, "55000")

@@ -34,7 +34,7 @@ SCHEMA = """
 
 @claim
 def storing_text_search_needs_the_feature_level():
-    with Cluster(nodes=0, gateways=1, level=6) as cluster:
+    with Cluster(nodes=0, gateways=1, level=2) as cluster:
         cluster.query(NOTES)
         equal(cluster.query(
             "select id from note where to_tsvector('english', body) @@ 'hen'"), [(1,)])

@@ -254,7 +254,7 @@ def dumps_backups_and_snapshots_keep_the_samples():
 
 @claim
 def time_series_tables_need_the_feature_level():
-    with Cluster(1, 1, level=6) as cluster:
+    with Cluster(1, 1, level=2) as cluster:
         refusal = cluster.refusal("create timeseries table t (series key (site))")
         equal(refusal and refusal.pgcode, "55000")
 

@@ -22,7 +22,7 @@ static void
 make_archive(struct filestore *s, struct arena *a, bool claimed, bool partial)
 {
 	struct cl_omission table = {CL_ID_FIRST, CL_ID_FIRST, 1, 0, 20, "t"};
-	const struct cl_backup_source source = {.level = 6, .stamp = 10};
+	const struct cl_backup_source source = {.level = 8, .stamp = 10};
 	struct cl_segment *segment;
 	struct cl_archive *ar;
 	struct cl_backup *b;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "gateway/worker/stmt.h"
 #include "regress/sim/replicas.h"
 #include "regress/sim/rest.h"
 
@@ -173,6 +174,36 @@ client_query(struct client *c, struct sim_pg_result *r, uint64_t *started,
 	return query(c, r, started, sql);
 }
 
+/* Upgrades a cluster of level 2, if the scenario needs more. The tables that it
+ * has created by then keep their plain placements, as those of users do. */
+static void
+upgrade(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	struct client admin = *c;
+	struct sim_pg_result r;
+
+	if (f->conf.level != CL_LEVEL_2 || f->upgraded ||
+	    !c->run->opts.scenario->upgrades)
+		return;
+	f->upgraded = true;
+	admin.pg = NULL;
+	/* The manual asks for this: a commit of level 2 has no timestamp, so a
+	 * snapshot can miss its unresolved parts (known-issues.md). */
+	while (
+	    client_insist(&admin, &r, "TABLE skaidb.transactions") && r.n_rows)
+		client_sleep(c, POLL);
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		fleet_restart_node(&f->nodes[i]);
+	(void)client_insist(
+	    &admin, &r, "ALTER CLUSTER SET FEATURE LEVEL %d", CL_FEATURE_LEVEL);
+	client_leave(&admin);
+	for (uint32_t i = 0; i < f->conf.gateways; i++)
+		while (!fleet_ready(f) ||
+		       gw_level(f->gateways[i].worker) < CL_FEATURE_LEVEL)
+			client_sleep(c, POLL);
+}
+
 bool
 client_insist(struct client *c, struct sim_pg_result *r, const char *fmt, ...)
 {
@@ -190,6 +221,8 @@ client_insist(struct client *c, struct sim_pg_result *r, const char *fmt, ...)
 				return true;
 			last = arena_printf(c->arena, "%s %s", r->sqlstate,
 			    r->message ? r->message : "");
+			if (strstr(last, "feature level"))
+				upgrade(c);
 		}
 		client_sleep(c, 200000);
 	} while (world_mono_us(c->world) < until);
@@ -414,6 +447,7 @@ setup_fiber(void *arg)
 	struct client *c = arg;
 
 	c->run->opts.scenario->setup(c);
+	upgrade(c);
 	client_leave(c);
 	c->finished = c->run->stop = true;
 }
@@ -714,7 +748,7 @@ set_replication(struct run *r, struct rng *shape, struct fleet_conf *fc)
 		fc->leader_lease_us = r->opts.lease_ms * 1000ull;
 }
 
-/* One run in eight has the placements of older releases, with a group for each
+/* One run in eight begins at feature level 2, with a group for each
  * slot. Two have as many ranged groups from the start. In the others groups
  * split during the work, because a few bytes count as large: in three from one
  * group on all nodes, and in two from groups that are spread already. */
@@ -724,7 +758,7 @@ set_groups(struct run *r, struct fleet_conf *fc)
 	struct rng groups = sim_rng(r->sim, "groups");
 	uint64_t kind = rng_below(&groups, 8);
 
-	fc->level = kind ? 0 : CL_FEATURE_RANGED_PLACEMENTS - 1;
+	fc->level = kind ? 0 : CL_LEVEL_2;
 	fc->min_groups = kind < 3 ? CL_SLOTS_MAX : 1;
 	fc->split_bytes = kind < 3 ? 0 : 1u << rng_below(&groups, 6);
 	fc->spread_bytes = 1;
@@ -736,7 +770,7 @@ set_groups(struct run *r, struct fleet_conf *fc)
 }
 
 /* History is short, so that nodes prune it during the work. One run in sixteen
- * has the last feature level without snapshots. */
+ * has feature level 8 or 9. */
 static void
 set_history(struct run *r, struct fleet_conf *fc)
 {
@@ -746,7 +780,7 @@ set_history(struct run *r, struct fleet_conf *fc)
 	    rng_below(&history, 2) ? rng_exp(&history, 4 * SECOND) : 0;
 	fc->history_grace_us = SECOND / 2 + rng_exp(&history, 2 * SECOND);
 	if (!fc->level && !rng_below(&history, 14))
-		fc->level = CL_FEATURE_SNAPSHOTS - 1;
+		fc->level = rng_below(&history, 2) ? CL_LEVEL_8 : CL_LEVEL_9;
 }
 
 /* These mutants break steps that a parallel commit does not take. */

@@ -63,6 +63,9 @@ struct scenario {
 	/* It looks at several tables, one after the other: nothing may change
 	 * between, also what a client has given up. */
 	bool apart;
+	/* It needs more than feature level 2, so SETUP upgrades such a cluster.
+	 */
+	bool upgrades;
 };
 
 struct run_opts {

@@ -292,7 +292,7 @@ boot_node(void *arg, struct world *w)
 	c.zone = n->zone;
 	c.key = str_of(cluster_key, sizeof cluster_key);
 	c.slots = n->fleet->conf.slots;
-	if (n->fleet->conf.level)
+	if (n->fleet->conf.level && !n->fleet->upgraded)
 		c.level = n->fleet->conf.level;
 	c.parallel_commit = !n->fleet->conf.two_rounds;
 	c.forwarding = !n->fleet->conf.no_forwarding;

@@ -110,6 +110,7 @@ struct fleet {
 	uint64_t refused_starts;
 	uint32_t disks_lost;
 	bool rebuilds; /* the witness, and has yet to serve */
+	bool upgraded; /* nodes start at the newest level, not at conf.level */
 };
 
 /* Lives in the simulation's arena. */

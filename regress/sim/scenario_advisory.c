@@ -248,6 +248,7 @@ const struct scenario scenario_advisory = {
     .faults = CHAOS_GATEWAY_KILL | CHAOS_PARTITION,
     .faults_not = CHAOS_APART,
     .think_us = 100000,
+    .upgrades = true,
     .setup = advisory_setup,
     .work = advisory_work,
     .check = advisory_check,

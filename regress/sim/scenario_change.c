@@ -202,6 +202,7 @@ const struct scenario scenario_change = {
     .faults = CHAOS_TAKEOVER,
     .faults_not = CHAOS_APART,
     .think_us = 60000,
+    .upgrades = true,
     .setup = setup,
     .work = work,
     .check = check,

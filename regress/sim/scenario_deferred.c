@@ -148,6 +148,7 @@ const struct scenario scenario_deferred = {
     .clients = 5,
     .faults_not = CHAOS_APART,
     .think_us = 40000,
+    .upgrades = true,
     .setup = deferred_setup,
     .work = deferred_work,
     .check = deferred_check,

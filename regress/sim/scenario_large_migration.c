@@ -305,6 +305,7 @@ const struct scenario scenario_large_migration = {
     .faults_not = CHAOS_APART,
     .think_us = 30000,
     .shape = shape,
+    .upgrades = true,
     .setup = setup,
     .work = work,
     .check = check,

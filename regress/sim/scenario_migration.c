@@ -349,6 +349,7 @@ const struct scenario scenario_migration = {
     .clients = 6,
     .faults_not = CHAOS_APART,
     .think_us = 60000,
+    .upgrades = true,
     .setup = setup,
     .work = work,
     .check = check,

@@ -300,6 +300,7 @@ const struct scenario scenario_notify = {
     .gateways = 3,
     .faults_not = CHAOS_APART | CHAOS_HOUR,
     .think_us = 100000,
+    .upgrades = true,
     .setup = notify_setup,
     .work = notify_work,
     .check = notify_check,

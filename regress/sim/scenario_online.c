@@ -162,6 +162,7 @@ const struct scenario scenario_online = {
     .faults_not = CHAOS_APART,
     .think_us = 60000,
     .shape = shape,
+    .upgrades = true,
     .setup = setup,
     .work = work,
     .check = check,

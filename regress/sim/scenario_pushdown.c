@@ -191,6 +191,7 @@ const struct scenario scenario_pushdown = {
     .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
     .think_us = 50000,
     .shape = pushdown_shape,
+    .upgrades = true,
     .setup = pushdown_setup,
     .work = pushdown_work,
     .check = pushdown_check,

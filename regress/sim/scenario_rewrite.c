@@ -316,6 +316,7 @@ const struct scenario scenario_rewrite = {
     .faults_not = CHAOS_APART,
     .think_us = 30000,
     .shape = shape,
+    .upgrades = true,
     .setup = setup,
     .work = work,
     .check = check,

@@ -73,6 +73,7 @@ const struct scenario scenario_serial_open = {
     .clients = 3,
     .faults_not = CHAOS_APART,
     .think_us = 40000,
+    .upgrades = true,
     .setup = open_setup,
     .work = open_work,
     .check = open_check,

@@ -173,6 +173,7 @@ const struct scenario scenario_truncate = {
     .clients = 6,
     .faults_not = CHAOS_APART,
     .think_us = 30000,
+    .upgrades = true,
     .setup = setup,
     .work = work,
     .check = check,

@@ -16,16 +16,6 @@
 	((feature) > CL_LEVEL_2 && (feature) < CL_LEVEL_8 ? CL_LEVEL_8         \
 							  : (feature))
 
-/* Former names. */
-#define CL_LEVEL_MOVES     2u
-#define CL_LEVEL_QUERY     3u
-#define CL_LEVEL_ACCESS    4u
-#define CL_LEVEL_RANGES    5u
-#define CL_LEVEL_SNAPSHOTS 6u
-#define CL_LEVEL_CONTENT   7u
-#define CL_LEVEL_ROUTINES  8u
-#define CL_LEVEL_SAFETY    9u
-
 /* ---- the level 2 release ---- */
 
 #define CL_FEATURE_MOVES          2u

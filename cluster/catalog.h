@@ -231,6 +231,7 @@ struct cl_role {
 	uint32_t n_member_of;
 	const struct cl_membership *member_of; /* by role */
 	struct str default_acl; /* ALTER DEFAULT PRIVILEGES; cluster/acl.h */
+	struct str kept_names;  /* each after its length; expr/new_names.h */
 };
 
 struct cl_database {

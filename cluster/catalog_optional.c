@@ -204,6 +204,7 @@ static const struct field fields[] = {
 	0},
     /* From here on, level 10. */
     [164] = {CL_INDEX, FLAG, IN_OBJECT(u.index.all_classes), 0},
+    [165] = {CL_ROLE, TEXT, IN_OBJECT(u.role.kept_names), 0},
 };
 
 /* By feature level: the first tag that needs it. */

@@ -44,6 +44,29 @@ def all_are_refused(cluster):
 
 
 @claim
+def a_role_keeps_the_names_that_it_used_below_level_10():
+    call = "set role app; select boxes()::text, radius('5'), '0,0,1'::circle::text"
+    for nodes in (1, 2):  # a single node raises the level by itself
+        with Cluster(nodes, 1, level=9) as cluster:
+            cluster.query("""create role maker; create role app;
+                grant create on schema public to maker""")
+            cluster.query("""set role maker; create table box (id int primary key);
+                create function radius(int) returns int language sql return $1;
+                create function boxes() returns setof box language plpgsql as
+                'declare b box; begin b.id := 1; return next b; end'""")
+            equal(cluster.query(call), [("(1)", 5, "<(0,0),1>")])
+            cluster.stop()
+            cluster.settings = {}
+            cluster.start()
+            cluster.wait_works()
+            wait_for(lambda: not cluster.refusal("alter cluster set feature level 10"),
+                     60, "the feature level is raised")
+            cluster.query("alter role maker login")
+            cluster.query("set role maker; create domain circle as text")
+            equal(cluster.query(call), [("(1)", 5, "<(0,0),1>")])
+
+
+@claim
 def the_objects_of_level_8_are_refused_until_the_level_is_raised():
     with Cluster(3, 1, level=2) as cluster:
         cluster.wait_voters(3)

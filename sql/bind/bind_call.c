@@ -5,7 +5,9 @@
 #include "sql/bind/collate.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/match.h"
+#include "sql/bind/new_names.h"
 #include "sql/bind/routine.h"
+#include "sql/bind/user_type.h"
 #include "sql/bind/user_value.h"
 #include "sql/routine/effects.h"
 #include "sql/routine/resolve.h"
@@ -211,7 +213,9 @@ cast_or_field(struct sql_bind *b, const struct sql_expr *e, struct str name,
 	uint32_t type;
 
 	if ((!f || f->args[0] != arg->type) &&
-	    ex_func_is_cast(name, arg->type, &type))
+	    ex_func_is_cast(name, arg->type, &type) &&
+	    (!ex_is_new_type(type) ||
+		sql_means_builtin_type(b->env, &e->u.call->name)))
 		return sql_coerce(b, arg, type, -1, EX_EXPLICIT, out);
 	if (f || e->u.call->name.schema)
 		return NULL;

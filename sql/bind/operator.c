@@ -1,11 +1,14 @@
 #include "sql/bind/operator.h"
 
 #include "cluster/catalog_kind.h"
+#include "cluster/feature.h"
+#include "cluster/level.h"
 #include "expr/op.h"
 #include "expr/scalar/reg.h"
 #include "sql/access/need.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/member_conflict.h"
+#include "sql/bind/new_names.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_cast.h"
@@ -126,9 +129,18 @@ add_users(struct search *s)
 	}
 }
 
+/* Returns 0 if op is not visible, or yields to a user's operator. */
 static uint32_t
 rank_of(const struct search *s, const struct ex_op *op)
 {
+	const uint32_t args[2] = {op->left, op->right};
+
+	for (uint32_t i = 0; i < s->n_users; i++)
+		if (s->list[i].op.user && takes(&s->list[i].op, args) &&
+		    cl_function_level(op->func) == CL_FEATURE_GEOMETRY &&
+		    sql_keeps_name(s->env, s->list[i].op.user->schema,
+			s->list[i].op.user->owner, str_c(op->name)))
+			return 0;
 	return sql_member_rank(s->env, ex_extension_of_op(op), s->name.schema);
 }
 

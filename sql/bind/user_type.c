@@ -1,6 +1,7 @@
 #include "sql/bind/user_type.h"
 #include "sql/access/need.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/new_names.h"
 #include "sql/bind/system_row.h"
 
 #include "cluster/catalog_kind.h"
@@ -135,7 +136,36 @@ temp_type_hides(const struct sql_env *env, uint32_t type)
 			 : cl_role_is_superuser(env->catalog, owner);
 }
 
-/* Whether the path has a type of this name before pg_catalog. Stored defaults
+/* The first type of this name in the path, apart from the built-in base types.
+ */
+static uint32_t
+visible_type(const struct sql_env *env, struct str name, bool with_temp,
+    uint32_t *schema)
+{
+	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path), oid = 0;
+
+	*schema = 0;
+	for (uint32_t i = 0; !oid && i < n; i++)
+		if (with_temp || path[i] != CL_SCHEMA_TEMP)
+			oid = type_or_array(env, *schema = path[i], name);
+	return oid;
+}
+
+static bool
+hides_new_builtin(const struct sql_env *env, struct str name)
+{
+	const struct ex_type *t = ex_type_by_name(name);
+	const struct cl_object *o;
+	uint32_t schema;
+
+	if (!t || !ex_is_new_type(t->oid))
+		return false;
+	o = sql_type_object(
+	    env->catalog, visible_type(env, name, true, &schema));
+	return o && sql_type_keeps_name(env, o, t->oid);
+}
+
+/* Whether a user's type hides the built-in one of this name. Stored defaults
  * name their sequences by casts to regclass, so nothing hides that type. */
 static bool
 hides_builtin(const struct sql_env *env, struct str name)
@@ -149,7 +179,7 @@ hides_builtin(const struct sql_env *env, struct str name)
 		    (path[i] != CL_SCHEMA_TEMP || temp_type_hides(env, type)))
 			return !str_eq(name, STR("regclass"));
 	}
-	return false;
+	return hides_new_builtin(env, name);
 }
 
 /* A spelling such as integer is a keyword, and no name in pg_catalog. */
@@ -171,21 +201,6 @@ sql_means_builtin_type(const struct sql_env *env, const struct sql_name *n)
 	if (env->stored && !env->stored->recording)
 		return !sql_stored_find(env->stored, true, n);
 	return !hides_builtin(env, str_c(n->name));
-}
-
-/* The first type of this name in the path, apart from the built-in base types.
- */
-static uint32_t
-visible_type(const struct sql_env *env, struct str name, bool with_temp,
-    uint32_t *schema)
-{
-	uint32_t path[SQL_FULL_PATH_MAX], n = sql_full_path(env, path), oid = 0;
-
-	*schema = 0;
-	for (uint32_t i = 0; !oid && i < n; i++)
-		if (with_temp || path[i] != CL_SCHEMA_TEMP)
-			oid = type_or_array(env, *schema = path[i], name);
-	return oid;
 }
 
 static struct err *

@@ -18,7 +18,7 @@ struct sql_declared sql_type_declared(const struct cl_catalog *c, uint32_t oid);
 uint32_t sql_type_in_schema(
     const struct cl_catalog *c, uint32_t schema, struct str name);
 /* Whether the name means a built-in base type, which a user's type hides only
- * from a schema that is searched before pg_catalog. */
+ * from a schema that is searched before pg_catalog, or by new_names.h. */
 bool sql_means_builtin_type(
     const struct sql_env *env, const struct sql_name *n);
 /* The OID of the user type that a name means, which may be that of an array

@@ -5,6 +5,7 @@
 #include "sql/access/need.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/member_conflict.h"
+#include "sql/bind/new_names.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_cast.h"
@@ -264,6 +265,24 @@ add_routines(struct search *s)
 	return sql_require_schema(s->b->arena, env, schema);
 }
 
+/* Whether the call keeps the meaning that it had before f was built in. */
+static bool
+yields_to_routines(const struct search *s, const struct ex_func *f)
+{
+	if (!ex_is_new_function(f))
+		return false;
+	for (uint32_t i = 0; i < s->n; i++)
+		if (ex_is_new_type(s->types[i]))
+			return false;
+	/* Stored SQL has rank 0, and one meaning for all roles. */
+	for (const struct sql_match *m = s->matches;
+	     m < s->matches + s->n_matches; m++)
+		if (m->rank && !sql_keeps_name(s->b->env, m->routine->schema,
+				   m->routine->owner, m->routine->name))
+			return false;
+	return true;
+}
+
 /* The best built-in function or member of an extension competes with the
  * routines. */
 static void
@@ -284,7 +303,8 @@ add_built_in(struct search *s)
 		    sql_member_rank(env, ex_extension_of_name(g->name), schema);
 		memcpy(m.declared, g->args, s->n * sizeof *g->args);
 		add(s, &m);
-	} else if (!sql_find_function(a, env, schema, &form, &f)) {
+	} else if (!sql_find_function(a, env, schema, &form, &f) &&
+		   !yields_to_routines(s, f)) {
 		m.rank = sql_member_rank(env, sql_extension_of(f), schema);
 		for (uint32_t i = 0; i < s->n; i++)
 			m.declared[i] = ex_func_arg(

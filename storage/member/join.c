@@ -9,6 +9,7 @@
 #include "cluster/succession.h"
 #include "cluster/templates.h"
 #include "expr/index_libraries.h"
+#include "expr/new_names.h"
 #include "storage/member/seeds.h"
 #include "storage/member/successor.h"
 #include "storage/raft/catalog.h"
@@ -854,7 +855,7 @@ is_current(const struct st_node *n, const struct cl_member *m)
 /* A cluster of one node has no rolling upgrade to wait for: its feature level
  * follows the node's build, unless the operator has set a lower one. */
 static void
-raise_level_alone(struct cl_ddl *d, const struct cl_catalog *c,
+raise_level_alone(struct arena *a, struct cl_ddl *d, const struct cl_catalog *c,
     const struct cl_member *own, uint32_t level)
 {
 	struct cl_object cluster = *cl_find(c, CL_CLUSTER, 0);
@@ -866,6 +867,7 @@ raise_level_alone(struct cl_ddl *d, const struct cl_catalog *c,
 		return;
 	cl_ddl_in_turn(d); /* conflicts with a node that joins */
 	ex_index_record_libraries(d, c, level);
+	ex_new_names_record(a, d, c, level);
 	cl_ddl_create_templates(d, c, level);
 	cluster.u.cluster.level = level;
 	cl_ddl_replace(d, &cluster);
@@ -899,7 +901,7 @@ st_member_refresh(struct st_node *n, struct arena *a)
 		d = cl_ddl_new(a, c);
 		cl_ddl_require(d, CL_CLUSTER, 0);
 		cl_ddl_replace(d, &o);
-		raise_level_alone(d, c, &own->u.member, n->conf.level);
+		raise_level_alone(a, d, c, &own->u.member, n->conf.level);
 		TRY(cl_ddl_propose(d, &p));
 		TRY(propose(n, a, &p, &done));
 		if (done.outcome == CL_APPLIED)

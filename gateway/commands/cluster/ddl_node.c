@@ -5,6 +5,7 @@
 #include "cluster/templates.h"
 #include "cluster/zones.h"
 #include "expr/index_libraries.h"
+#include "expr/new_names.h"
 #include "gateway/system/skaidb/facts.h"
 
 static struct err *
@@ -171,6 +172,7 @@ decide_level(struct gw_change *ch, void *arg)
 	if (*level < CL_FEATURE_MOVES && *level < o.u.cluster.level)
 		TRY(check_logs(ch));
 	ex_index_record_libraries(ch->ddl, ch->catalog, *level);
+	ex_new_names_record(ch->arena, ch->ddl, ch->catalog, *level);
 	cl_ddl_create_templates(ch->ddl, ch->catalog, *level);
 	o.u.cluster.level = *level;
 	cl_ddl_replace(ch->ddl, &o);

@@ -5,6 +5,7 @@
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/stored_routines.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/new_names.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/opclass.h"
@@ -28,7 +29,8 @@ has_type(const struct cl_catalog *c, uint32_t schema, struct str name)
 	const struct ex_type *t = ex_type_by_name(name);
 
 	if (schema == SQL_SCHEMA_CATALOG)
-		return t && str_eq(str_c(t->name), name);
+		return t && str_eq(str_c(t->name), name) &&
+		       !ex_is_new_type(t->oid);
 	return sql_type_in_schema(c, schema, name) != 0;
 }
 
@@ -94,7 +96,15 @@ BODY(type_is_visible)
 
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
-	if (type_name(&call.env, (uint32_t)args[0].u.i, &schema, &name))
+	if (!type_name(&call.env, (uint32_t)args[0].u.i, &schema, &name))
+		return NULL;
+	if (sql_means_builtin_type(&call.env,
+		&(struct sql_name){.name = arena_cstr(ctx->arena, name)}))
+		ex_set_bool(out, schema == SQL_SCHEMA_CATALOG);
+	else if (schema == SQL_SCHEMA_CATALOG &&
+		 ex_is_new_type((uint32_t)args[0].u.i))
+		ex_set_bool(out, false);
+	else
 		ex_set_bool(
 		    out, comes_first(&call.env, schema, name, has_type));
 	return NULL;

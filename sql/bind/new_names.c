@@ -4,17 +4,7 @@
 #include "cluster/feature.h"
 #include "cluster/roles.h"
 
-static bool
-owns(const struct cl_catalog *c, uint32_t role, enum cl_kind kind, uint32_t id)
-{
-	const struct cl_object *o = cl_find(c, kind, id);
-
-	return o && cl_role_is_member(c, role, cl_object_owner(c, o));
-}
-
-/* Below the level, gateways must agree with those of the earlier release. The
- * owner of the database can set its search path, and the owner of a schema in
- * the path can replace all that it contains. */
+/* Below the level, gateways must agree with those of the earlier release. */
 bool
 sql_keeps_name(
     const struct sql_env *env, uint32_t schema, uint32_t owner, struct str name)
@@ -26,9 +16,7 @@ sql_keeps_name(
 	return schema != CL_SCHEMA_TEMP &&
 	       ((cluster && cluster->level < CL_FEATURE_GEOMETRY) ||
 		   (r && ex_role_had_name(r, name)) ||
-		   cl_role_is_member(c, owner, env->role) ||
-		   owns(c, owner, CL_DATABASE, env->database) ||
-		   owns(c, owner, CL_SCHEMA, schema));
+		   cl_role_is_member(c, owner, env->role));
 }
 
 /* A table with a column of the built-in type was not written for an earlier

@@ -8,8 +8,8 @@
 #include "sql/sql.h"
 
 /* Whether an object with this schema and owner is preferred. From the feature's
- * level on, the owner must have had the name before, or already control what
- * the current role's names mean. */
+ * level on, the owner must have had the name before, or already have the
+ * current role's privileges. */
 bool sql_keeps_name(const struct sql_env *env, uint32_t schema, uint32_t owner,
     struct str name);
 /* The same for the type or relation o, which is named like the type `builtin`.

@@ -44,7 +44,7 @@ SET ROLE new_names_b;
 RESET ROLE;
 :names;
 TABLE own;
--- The owner of the database is trusted.
+-- Nor do those of the database's owner.
 ALTER DATABASE :"DBNAME" OWNER TO new_names_a;
 SET ROLE new_names_b;
 :names;

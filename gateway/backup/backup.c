@@ -19,6 +19,9 @@ attempt(struct gw_job *j, struct arena *a, struct filestore *store)
 	struct gw_copy copy = {.since = 0};
 
 	TRY(gw_job_take_stamp(j, a, j->held, &copy.until));
+	/* The backup reports its time in microseconds. Rounding up makes AS OF
+	 * SYSTEM TIME show exactly its commits for that time. */
+	copy.until = cl_stamp_of_us(cl_stamp_us(copy.until - 1) + 1);
 	j->held = j->status.as_of = copy.until;
 	TRY(gw_copy_plan(j, a, NULL, &copy));
 	gw_copy_allow_partial(j, a, &copy);

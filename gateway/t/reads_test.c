@@ -2,8 +2,10 @@
 #include "gateway/txn/reads.h"
 
 #include "expr/func.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/t/bench_world.h"
 #include "gateway/txn/overlay_source.h"
+#include "gateway/txn/reads_schema.h"
 #include "regress/lib/cu.h"
 
 #define ROWS 20
@@ -160,6 +162,59 @@ who_reads_too_much_is_found_out_body(struct bench *b)
 	gw_reads_unref(p.reads);
 }
 
+static struct play
+begin_with_snapshot(struct bench *b, uint32_t max)
+{
+	struct play p = begin(b, max);
+
+	b->stmt.snapshot = gw_snapshot_new(b->arena, b->worker);
+	b->stmt.snapshot->catalog = b->stmt.catalog;
+	gw_snapshot_fix(b->stmt.snapshot, b->store.stamp);
+	gw_reads_set_snapshot(p.reads, b->stmt.snapshot);
+	p.what.in_snapshot = true;
+	return p;
+}
+
+static void
+reads_escalate_again_after_a_cut_body(struct bench *b)
+{
+	struct play p = begin_with_snapshot(b, 3);
+	struct gw_reads_mark empty = gw_reads_mark(p.reads);
+	struct sql_row row;
+	bool found;
+
+	for (int pass = 0; pass < 2; pass++) {
+		for (int i = 0; i < ROWS; i++)
+			CHECK(!get(&p, i, &row, &found));
+		scan(&p, 2);
+		CHECK(!gw_reads_full(p.reads) && gw_reads_scans(p.reads) == 1);
+		gw_reads_cut(p.reads, empty);
+	}
+	p.what.in_snapshot = false;
+	for (int i = 0; i < ROWS; i++)
+		CHECK(!get(&p, i, &row, &found));
+	CHECK(gw_reads_full(p.reads));
+	gw_snapshot_unref(b->stmt.snapshot);
+	gw_reads_unref(p.reads);
+}
+
+static void
+a_lost_snapshot_is_a_conflict_body(struct bench *b)
+{
+	struct play p = begin_with_snapshot(b, 100);
+	uint64_t n;
+
+	CHECK(!p.src->ops->scan_count(p.src, b->arena, &p.what, &n));
+	CHECK(n == ROWS && is_same(&p));
+	for (uint32_t i = 0; i < b->store.n_nodes; i++) {
+		b->store.nodes[i]->refuse = 1;
+		b->store.nodes[i]->reason = CL_REFUSE_TOO_OLD;
+	}
+	CHECK(!is_same(&p));
+	gw_snapshot_unref(b->stmt.snapshot);
+	gw_reads_unref(p.reads);
+}
+
 static enum sql_write_result
 insert(struct play *p, struct sql_source *src, int64_t id)
 {
@@ -205,6 +260,8 @@ CASE(rows_by_key_become_conditions)
 CASE(a_row_that_is_another_one_now_ends_it)
 CASE(a_scan_counts_as_far_as_it_was_read)
 CASE(who_reads_too_much_is_found_out)
+CASE(reads_escalate_again_after_a_cut)
+CASE(a_lost_snapshot_is_a_conflict)
 CASE(only_a_key_that_is_taken_is_read_by_an_insert)
 
 CU_MAIN("reads",
@@ -214,5 +271,7 @@ CU_MAIN("reads",
     {"a_scan_counts_as_far_as_it_was_read",
 	a_scan_counts_as_far_as_it_was_read},
     {"who_reads_too_much_is_found_out", who_reads_too_much_is_found_out},
+    {"reads_escalate_again_after_a_cut", reads_escalate_again_after_a_cut},
+    {"a_lost_snapshot_is_a_conflict", a_lost_snapshot_is_a_conflict},
     {"only_a_key_that_is_taken_is_read_by_an_insert",
 	only_a_key_that_is_taken_is_read_by_an_insert})

@@ -39,6 +39,7 @@ gw_reads_new(struct arena *parent, uint32_t max)
 	r->refs = 1;
 	r->max = max;
 	r->by_key = map_new(a);
+	r->escalated = map_new(a);
 	r->queried = map_new(a);
 	r->bound = map_new(r->arena);
 	r->shapes = map_new(a);
@@ -94,8 +95,14 @@ gw_reads_cut(struct gw_reads *r, struct gw_reads_mark m)
 		map_del(r->by_key, buf_view(&name));
 		list_del(&row->link);
 	}
-	for (; r->n_ranges > m.n_ranges; r->n_ranges--)
-		list_del(r->ranges.prev);
+	for (; r->n_ranges > m.n_ranges; r->n_ranges--) {
+		struct gw_read_range *x =
+		    LIST_ENTRY(r->ranges.prev, struct gw_read_range, link);
+
+		if (map_get(r->escalated, MAP_KEY(&x->table)) == x)
+			map_del(r->escalated, MAP_KEY(&x->table));
+		list_del(&x->link);
+	}
 	r->full = m.full;
 }
 
@@ -113,7 +120,7 @@ gw_reads_changed(struct arena *a)
 static bool
 has_room(struct gw_reads *r)
 {
-	r->full = r->full || r->n_rows + r->n_ranges >= r->max;
+	r->full |= r->n_rows + r->n_ranges >= (r->escalates ? 2 : 1) * r->max;
 	return !r->full;
 }
 
@@ -414,27 +421,6 @@ same_rows(struct looking *l, struct arena *a, const struct gw_read_range *r,
 	return gw_reads_filter_failed(&what, e) ? NULL : e;
 }
 
-/* Sets l->same by the digests of a scan in the transaction's snapshot and now.
- */
-static struct err *
-compare_with_snapshot(
-    struct looking *l, struct arena *a, const struct sql_scan_req *what)
-{
-	struct gw_snapshot *commit = l->stmt->snapshot;
-	uint64_t then, now;
-	struct err *e;
-
-	ASSERT(l->reads->snapshot);
-	if (!mutate("omitted_rows_unchecked"))
-		l->stmt->snapshot = l->reads->snapshot;
-	e = gw_scan_digest(l->src, a, what, &then);
-	l->stmt->snapshot = commit;
-	TRY(e);
-	TRY(gw_scan_digest(l->src, a, what, &now));
-	l->same = then == now;
-	return NULL;
-}
-
 /* The filter may fail on a row that the scan has passed over. Then, or if it
  * has failed before, no row in the range may have changed. */
 static struct err *
@@ -445,14 +431,14 @@ same_omitted_rows(struct looking *l, struct arena *a,
 		struct err *e;
 
 		what = consumed(a, r, what);
-		e = compare_with_snapshot(l, a, &what);
+		e = gw_reads_same_digest(l->reads, l->src, a, &what, &l->same);
 		if (!gw_reads_filter_failed(&what, e))
 			return e;
 	}
 	what.filter = NULL;
 	what.inverted = NULL;
 	what.terms = NULL;
-	return compare_with_snapshot(l, a, &what);
+	return gw_reads_same_digest(l->reads, l->src, a, &what, &l->same);
 }
 
 /* The filter still fails as it did: its message may tell of a row's values. */

@@ -89,6 +89,10 @@ struct gw_reads {
 	 */
 	struct map *bound;
 	bool has_trees; /* one of them has partitions or inheritance children */
+	/* Reads that can be escalated may take up `max` entries, so the others
+	 * get as many again. */
+	bool escalates;
+	struct map *escalated; /* by table: the range that covers all of it */
 };
 
 /* As gw_reads_row, for a query that has read `row` from the snapshot, without a
@@ -122,6 +126,11 @@ struct err *gw_shape_fits(const struct gw_read_shape *x, struct sql_source *src,
 
 struct gw_read_origin gw_read_origin(
     const struct cl_table *t, const struct cl_index *index);
+/* *same: the scan has the same digest in the transaction's snapshot and in that
+ * of src. It is false if the nodes have given up the former. */
+struct err *gw_reads_same_digest(const struct gw_reads *r,
+    struct sql_source *src, struct arena *a, const struct sql_scan_req *what,
+    bool *same);
 /* Whether reads of the table mean the same under its present definition. The
  * functions below require this, and read at the commit timestamp. */
 bool gw_reads_can_repeat(

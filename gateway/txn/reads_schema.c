@@ -1,5 +1,6 @@
 #include "gateway/txn/reads_schema.h"
 
+#include "base/mutate.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
@@ -202,24 +203,38 @@ gw_reads_successor(const struct gw_reads *r, struct gw_read_origin of)
 }
 
 struct err *
-gw_reads_same_table(
-    const struct gw_reads *r, struct arena *a, uint32_t table, bool *same)
+gw_reads_same_digest(const struct gw_reads *r, struct sql_source *src,
+    struct arena *a, const struct sql_scan_req *what, bool *same)
 {
-	struct gw_stmt *s = r->stmt;
-	const struct sql_scan_req all = {
-	    .table = cl_catalog_table(s->catalog, table), .in_snapshot = true};
-	struct sql_source *src = gw_source_new(a, s);
+	struct gw_stmt *s = gw_source_of(src)->stmt;
 	struct gw_snapshot *commit = s->snapshot;
 	uint64_t then, now;
 	struct err *e;
 
-	s->snapshot = r->snapshot;
-	e = gw_scan_digest(src, a, &all, &then);
+	ASSERT(r->snapshot);
+	*same = false;
+	if (!mutate("omitted_rows_unchecked"))
+		s->snapshot = r->snapshot;
+	e = gw_scan_digest(src, a, what, &then);
 	s->snapshot = commit;
-	TRY(e);
-	TRY(gw_scan_digest(src, a, &all, &now));
+	/* COMMIT would retry after 72000, but this snapshot stays too old. */
+	if (e)
+		return err_is(e, ERRCODE_SNAPSHOT_TOO_OLD) ? NULL : e;
+	TRY(gw_scan_digest(src, a, what, &now));
 	*same = then == now;
 	return NULL;
+}
+
+struct err *
+gw_reads_same_table(
+    const struct gw_reads *r, struct arena *a, uint32_t table, bool *same)
+{
+	const struct sql_scan_req all = {
+	    .table = cl_catalog_table(r->stmt->catalog, table),
+	    .in_snapshot = true};
+
+	return gw_reads_same_digest(
+	    r, gw_source_new(a, r->stmt), a, &all, same);
 }
 
 /* The versions of entries in two indexes are unrelated. But an owner that has

@@ -2,6 +2,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/txn/reads_int.h"
+#include "gateway/txn/reads_schema.h"
 #include "gateway/worker/view.h"
 
 #include "cluster/row.h"
@@ -40,6 +41,56 @@ gw_reads_queried(const struct gw_reads *r, const struct cl_table *t)
 	return map_get(r->queried, MAP_KEY(id_of(t))) != NULL;
 }
 
+/* Records a scan of which not all rows come. Without an order, nothing tells
+ * how far its reader gets. */
+static struct gw_read_range *
+note_partial(struct reads_source *rs, const struct sql_scan_req *what)
+{
+	struct gw_read_range *r = gw_reads_range(rs->reads, what);
+
+	if (!r)
+		return NULL;
+	r->omitted = 1 + gw_source_table_rows(rs->below, what->table);
+	r->whole = r->summarized = !what->ordered;
+	return r;
+}
+
+/* Whether COMMIT can compare the rows of t with those in the snapshot. */
+static bool
+is_comparable(const struct gw_stmt *s, const struct cl_table *t)
+{
+	return s->snapshot && s->snapshot->catalog && !t->open &&
+	       !t->series.window_us;
+}
+
+/* Once the read set is at its limit, a read from the snapshot counts as one of
+ * its whole table. Returns whether it thus needs no entry of its own. */
+static bool
+escalate(struct reads_source *rs, struct arena *a, const struct sql_read *what)
+{
+	const struct gw_stmt *s = rs->src.stmt;
+	const uint32_t *id = id_of(what->table);
+	struct gw_reads *r = rs->reads;
+	const struct cl_table *t;
+	struct gw_read_range *all;
+
+	if (!what->in_snapshot || !is_comparable(s, what->table))
+		return false;
+	r->escalates = true;
+	if (r->full || r->n_rows + r->n_ranges < r->max)
+		return false;
+	if (map_get(r->escalated, MAP_KEY(id)))
+		return true;
+	t = cl_catalog_table(s->catalog, *id);
+	if (!t || !is_comparable(s, t) || gw_is_own_change(s, a, *id))
+		return false;
+	all = note_partial(
+	    rs, &(struct sql_scan_req){.table = t, .in_snapshot = true});
+	if (all)
+		map_put(r->escalated, MAP_KEY(id), all);
+	return all != NULL;
+}
+
 /* A writer's lookup of its row's entry during a build. The backfill may change
  * the answer, and the write has its own precondition. */
 static bool
@@ -75,13 +126,12 @@ reads_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
 		if (found[i] && what->rewrites && !what->lock.strength &&
 		    !what->in_snapshot)
 			continue;
-		if (what->in_snapshot && !what->lock.strength &&
-		    !what->rewrites)
-			TRY(gw_reads_values(rs->reads, a, what, keys[i],
-			    rows[i].stamp, found[i] ? rows[i].vals : NULL));
-		else
+		if (!what->in_snapshot || what->lock.strength || what->rewrites)
 			TRY(gw_reads_row(
 			    rs->reads, a, what->table, keys[i], rows[i].stamp));
+		else if (!escalate(rs, a, &what->read))
+			TRY(gw_reads_values(rs->reads, a, what, keys[i],
+			    rows[i].stamp, found[i] ? rows[i].vals : NULL));
 	}
 	return NULL;
 }
@@ -108,9 +158,8 @@ reads_scan_close(struct sql_scan *sc)
 bool
 gw_reads_may_omit(const struct gw_stmt *s, const struct cl_table *t)
 {
-	return s->snapshot && s->snapshot->catalog && !s->ops->guesses &&
-	       !(s->view && s->view->txn) && !t->open && !t->index &&
-	       !t->series.window_us;
+	return is_comparable(s, t) && !s->ops->guesses &&
+	       !(s->view && s->view->txn) && !t->index;
 }
 
 static bool
@@ -126,20 +175,6 @@ may_summarize(const struct reads_source *rs, const struct sql_scan_req *what)
 {
 	return may_omit(rs, what) &&
 	       (!what->index || what->hints & CL_HINT_MANY);
-}
-
-/* Records a scan of which not all rows come. Without an order, nothing tells
- * how far its reader gets. */
-static struct gw_read_range *
-note_partial(struct reads_source *rs, const struct sql_scan_req *what)
-{
-	struct gw_read_range *r = gw_reads_range(rs->reads, what);
-
-	if (!r)
-		return NULL;
-	r->omitted = 1 + gw_source_table_rows(rs->below, what->table);
-	r->whole = r->summarized = !what->ordered;
-	return r;
 }
 
 /* Removes from a request what could not be validated. Returns whether the nodes
@@ -189,8 +224,9 @@ reads_scan_open(struct sql_source *s, struct arena *a,
 		reads_scan_close(sc);
 		return e;
 	}
-	sc->range = partial ? note_partial(rs, &sc->req)
-			    : gw_reads_range(rs->reads, &sc->req);
+	if (!escalate(rs, a, &what->read))
+		sc->range = partial ? note_partial(rs, &sc->req)
+				    : gw_reads_range(rs->reads, &sc->req);
 	*out = sc;
 	return NULL;
 }
@@ -271,7 +307,8 @@ reads_scan_count(struct sql_source *s, struct arena *a,
 		return count_here(s, a, what, count);
 	req.ordered = false;
 	note_query(rs->reads, &what->read);
-	note_partial(rs, &req);
+	if (!escalate(rs, a, &what->read))
+		note_partial(rs, &req);
 	return rs->below->ops->scan_count(rs->below, a, what, count);
 }
 

@@ -508,6 +508,25 @@ def rows_that_nodes_summarize_are_validated():
 
 
 @claim
+def more_lookups_than_the_read_set_holds_are_validated():
+    large_table()
+    table("ser_mark", "id int primary key, n int", [(1, 0)])
+    table("ser_late", "id int primary key, name text unique", [(1, "a")])
+    a, b = connect(), connect()
+    reads = "".join("select n from ser_large where id = any (array("
+                    f"select generate_series({first}, {first + 999})));"
+                    for first in range(0, 101000, 1000))
+    reads += "select id from ser_late where name = 'b'"
+    mark = "update ser_mark set n = n + 1 where id = 1"
+    check(commits(a, reads, mark), "without a conflict")
+    for change in ("insert into ser_large values (100999)",
+                   "update ser_late set name = 'b'"):
+        run(a, reads)
+        check(commits(b, "select n from ser_mark where id = 1", change), change)
+        check(not commits(a, mark), change)
+
+
+@claim
 def a_summary_does_not_conflict_with_the_transactions_own_changes():
     large_table()
     for change in ("update ser_large set n = 2 where id = 1",

@@ -465,7 +465,8 @@ is_postponed(const struct planning *p, uint32_t i, bool early_sets)
 	if (q->returns_sets && sql_expr_returns_set(p->outs[i]))
 		return !early_sets;
 	return sql_expr_volatile(p->outs[i]) ||
-	       (q->limit && sql_expr_any(p->outs[i], count_call, &calls));
+	       (q->limit && !q->n_locked &&
+		   sql_expr_any(p->outs[i], count_call, &calls));
 }
 
 /* Reserves sequence values in batches, if it is known which rows `es` will be
@@ -526,7 +527,7 @@ project_early(struct planning *p)
 	struct sql_rewrite how = {.before = carry_column, .arg = &c};
 	bool early_sets = sorts_by_set(p);
 	bool may_postpone = q->n_sort && !q->sort[0].implied && !q->distinct &&
-			    !q->n_locked && (!p->sorted || q->n_distinct_on);
+			    (!p->sorted || q->n_distinct_on);
 
 	for (uint32_t i = 0; i < q->n_outs; i++) {
 		if (!may_postpone || !is_postponed(p, i, early_sets))

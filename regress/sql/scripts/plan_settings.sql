@@ -35,6 +35,15 @@ ROLLBACK;
 BEGIN ISOLATION LEVEL REPEATABLE READ;
 SELECT id, price FROM item ORDER BY price DESC, id LIMIT 3 OFFSET 4 FOR UPDATE;
 COMMIT;
+-- A volatile output is computed after the sort, for the rows that are locked.
+CREATE SEQUENCE calls;
+SELECT id, nextval('calls') + kind FROM item ORDER BY price, id LIMIT 2 OFFSET 1 FOR UPDATE SKIP LOCKED;
+SELECT name, nextval('calls') FROM item i JOIN owner o ON o.id = i.owner WHERE i.id < 4 ORDER BY price DESC FOR SHARE;
+BEGIN;
+DECLARE jobs CURSOR FOR SELECT nextval('calls'), id FROM item ORDER BY price, id FOR UPDATE;
+FETCH 2 FROM jobs;
+DELETE FROM item WHERE CURRENT OF jobs RETURNING id, nextval('calls');
+ROLLBACK;
 -- A bound on dense_rank().
 SELECT kind, n, count(*), min(price) FROM (SELECT *, dense_rank() OVER (PARTITION BY kind ORDER BY price DESC) n FROM item) s WHERE n <= 3 GROUP BY 1, 2 ORDER BY 1, 2;
 SELECT count(*), max(owner) FROM (SELECT owner, dense_rank() OVER (ORDER BY owner) n FROM item) s WHERE n < 5;

@@ -120,7 +120,6 @@ struct engine_ops {
 	void (*close)(struct engine *e);
 	enum engine_room (*room)(const struct engine *e);
 	uint64_t (*headroom)(const struct engine *e); /* NULL: unlimited */
-	uint64_t (*disk_bytes)(const struct engine *e);
 };
 
 struct engine {

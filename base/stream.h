@@ -72,12 +72,7 @@ const char *stream_tls_error(const struct stream *s);
 struct err *stream_connect(struct world *w, struct arena *a, const char *addr,
     uint64_t deadline_us, struct stream **out);
 
-/* Real: accepts on host:port or unix:/path. accept_ev runs on the loop and
- * usually spawns a fiber. */
-struct err *stream_listen(struct world *w, struct arena *a, const char *addr,
-    void (*accept_ev)(void *owner, struct stream *s), void *owner,
-    struct stream_listener **out);
-/* The same, for a program that hands connections to other threads: accept_fd
+/* Real: accepts on host:port or unix:/path. accept_fd runs on the loop and
  * owns the descriptor, which stream_of_fd takes on the thread that serves it.
  */
 struct err *stream_listen_fd(struct world *w, struct arena *a, const char *addr,

@@ -30,7 +30,6 @@ struct stream_listener {
 	struct world *world;
 	struct arena *arena;
 	struct listener *listener;
-	void (*accept_ev)(void *owner, struct stream *s);
 	void (*accept_fd)(void *owner, int fd);
 	void *owner;
 };
@@ -307,22 +306,21 @@ accepted(void *arg, int fd)
 	struct stream_listener *l =
 	    TAKE(struct stream_listener, arg, STREAM_LIST_MAGIC);
 
-	if (l->accept_fd)
-		l->accept_fd(l->owner, fd);
-	else
-		l->accept_ev(l->owner, stream_of_fd(l->world, fd));
+	l->accept_fd(l->owner, fd);
 }
 
-static struct err *
-listen_on(struct world *w, struct arena *a, const char *addr,
-    const struct stream_listener *how, struct stream_listener **out)
+struct err *
+stream_listen_fd(struct world *w, struct arena *a, const char *addr,
+    void (*accept_fd)(void *owner, int fd), void *owner,
+    struct stream_listener **out)
 {
 	struct arena *own = arena_new(w->arena, "stream listener");
 	struct stream_listener *l = NEW(own, struct stream_listener);
 	struct err *e;
 
 	*out = NULL;
-	*l = *how;
+	l->accept_fd = accept_fd;
+	l->owner = owner;
 	l->magic = STREAM_LIST_MAGIC;
 	l->world = w;
 	l->arena = own;
@@ -332,28 +330,6 @@ listen_on(struct world *w, struct arena *a, const char *addr,
 	else
 		*out = l;
 	return e;
-}
-
-struct err *
-stream_listen(struct world *w, struct arena *a, const char *addr,
-    void (*accept_ev)(void *owner, struct stream *s), void *owner,
-    struct stream_listener **out)
-{
-	struct stream_listener how = {.accept_ev = accept_ev, .owner = owner};
-
-	ASSERT(accept_ev);
-	return listen_on(w, a, addr, &how, out);
-}
-
-struct err *
-stream_listen_fd(struct world *w, struct arena *a, const char *addr,
-    void (*accept_fd)(void *owner, int fd), void *owner,
-    struct stream_listener **out)
-{
-	struct stream_listener how = {.accept_fd = accept_fd, .owner = owner};
-
-	ASSERT(accept_fd);
-	return listen_on(w, a, addr, &how, out);
 }
 
 void

@@ -334,12 +334,6 @@ tls_contexts_reload(struct arena *a, struct tls_context *const *v, int n)
 }
 
 struct err *
-tls_context_reload(struct arena *a, struct tls_context *ctx)
-{
-	return tls_contexts_reload(a, &ctx, 1);
-}
-
-struct err *
 tls_context_require_host(
     struct arena *a, struct tls_context *ctx, const char *host)
 {

@@ -114,8 +114,6 @@ struct err *tls_context_new(
  * `checks_host` its names are not. */
 struct err *tls_context_outgoing(struct arena *a, const struct tls_files *files,
     bool checks_host, struct tls_context **out);
-/* Loads the files again.  After an error the context is unchanged. */
-struct err *tls_context_reload(struct arena *a, struct tls_context *ctx);
 
 /* A bufferevent without a socket yet that accepts TLS.  It has the signature
  * that evhttp_set_bevcb wants; `ctx` is a struct tls_context. */

@@ -61,7 +61,6 @@ struct ex_user_type {
 	const uint32_t *domains;
 	/* A range: its subtype. A domain: its base type. */
 	uint32_t base;
-	int32_t base_typmod;
 	bool nameless;      /* set by the caller: `name` is not needed */
 	const void *detail; /* the hook's own data, such as an enum's labels */
 };

@@ -322,9 +322,7 @@ struct err *sql_pin_sequences(struct arena *a, const struct sql_env *env,
     const struct sql_expr *e, struct sql_pinned *out);
 /* Text of a default that draws from this sequence. */
 char *sql_default_sequence(struct arena *a, uint32_t id);
-/* Whether a default, as the catalog keeps it, names this sequence. */
-bool sql_default_needs(struct str text, uint32_t id);
-/* The next sequence that it names; *at from 0. 0: no more. */
+/* The next sequence that a stored default names; *at from 0. 0: no more. */
 uint32_t sql_default_next_sequence(struct str text, size_t *at);
 /* The same default, with another sequence in the place of this one. */
 struct str sql_default_renumber(

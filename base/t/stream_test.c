@@ -364,7 +364,7 @@ client_main(void *arg)
 }
 
 static void
-listen_with(bool fds)
+clients_are_accepted(void)
 {
 	struct arena *scratch = arena_new(NULL, "test");
 	struct stream_listener *second;
@@ -377,23 +377,15 @@ listen_with(bool fds)
 	w = world_real_new("stream", NULL);
 	until_us = world_mono_us(w) + 10000000;
 	running = 1;
-	e = fds ? stream_listen_fd(w, scratch, addr, accept_fd, NULL, &listener)
-		: stream_listen(w, scratch, addr, accept_ev, NULL, &listener);
+	e = stream_listen_fd(w, scratch, addr, accept_fd, NULL, &listener);
 	MUST(e == NULL);
-	e = stream_listen(w, scratch, addr, accept_ev, NULL, &second);
+	e = stream_listen_fd(w, scratch, addr, accept_fd, NULL, &second);
 	CHECK(err_is(e, ERRCODE_OBJECT_IN_USE));
 	world_real_thread("client", client_main, NULL, &client_thread);
 	world_real_run(w);
 	world_real_join(client_thread);
 	world_real_free(w);
 	arena_free(scratch);
-}
-
-static void
-clients_are_accepted(void)
-{
-	listen_with(false);
-	listen_with(true);
 }
 
 CU_MAIN("stream", {"both_sides_talk", both_sides_talk},

@@ -13,6 +13,7 @@
 #include "base/metrics.h"
 #include "base/net.h"
 #include "base/stream.h"
+#include "base/tls_int.h"
 #include "base/world_real.h"
 #include "regress/lib/cu.h"
 
@@ -534,7 +535,7 @@ reloads_while_connected(void)
 {
 	accept_tls();
 	make_certificate("bob", 2, DAY);
-	CHECK(tls_context_reload(a, ctx) == NULL);
+	CHECK(tls_contexts_reload(a, &ctx, 1) == NULL);
 	server_writes(0, 100);
 }
 
@@ -556,10 +557,10 @@ a_reload_affects_only_new_connections(void)
 	talk(accept_tls, handshake, (struct client){0});
 	CHECK(client.serial == 2);
 	make_certificate("carol", 3, -DAY);
-	e = tls_context_reload(a, ctx);
+	e = tls_contexts_reload(a, &ctx, 1);
 	CHECK(e && strstr(e->message, "expired on"));
 	make_certificate("dave", 4, 3L * DAY);
-	e = tls_context_reload(a, ctx);
+	e = tls_contexts_reload(a, &ctx, 1);
 	CHECK(e && strstr(e->message, "not valid before"));
 	talk(accept_tls, handshake, (struct client){0});
 	CHECK(client.serial == 2);

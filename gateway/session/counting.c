@@ -263,20 +263,6 @@ gw_counting_forget(struct gw_session *s)
 	*snap = (struct snapshot){0};
 }
 
-struct err *
-gw_counting_read_now(
-    struct gw_session *s, struct arena *a, uint32_t id, struct cl_tally *out)
-{
-	struct map *wanted = map_new(a);
-
-	*out = zeros;
-	if (gw_level(s->w) < CL_FEATURE_COUNTERS)
-		return NULL;
-	map_put(wanted, MAP_KEY(&id), out);
-	TRY(flush_all(s, a));
-	return run_at_majority(s, a, GW_TALLY_READ, wanted);
-}
-
 const struct cl_tally *
 gw_counting_own(struct gw_session *s, uint32_t oid)
 {

@@ -26,9 +26,6 @@ void gw_counting_end(struct gw_session *s);
 struct err *gw_counting_read(struct gw_session *s, struct arena *a, uint32_t id,
     const struct cl_tally **out);
 void gw_counting_forget(struct gw_session *s);
-/* Finds the totals as they are now. *out is zero below feature level 9. */
-struct err *gw_counting_read_now(
-    struct gw_session *s, struct arena *a, uint32_t id, struct cl_tally *out);
 /* The counts of the current transaction for one relation. */
 const struct cl_tally *gw_counting_own(struct gw_session *s, uint32_t oid);
 /* Resets one relation, or with 0 the current database and all its relations. */

@@ -568,12 +568,6 @@ mem_room(const struct engine *base)
 	return space == ENGINE_MEM_LOW ? ENGINE_ROOM_LOW : ENGINE_ROOM_NONE;
 }
 
-static uint64_t
-mem_disk_bytes(const struct engine *base)
-{
-	return arena_bytes(engine_mem(base)->disk->arena);
-}
-
 static void
 mem_close(struct engine *base)
 {
@@ -588,7 +582,6 @@ static const struct engine_ops mem_engine_ops = {
     .flush = mem_flush,
     .close = mem_close,
     .room = mem_room,
-    .disk_bytes = mem_disk_bytes,
 };
 
 struct engine_mem_disk *

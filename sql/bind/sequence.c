@@ -123,18 +123,6 @@ sql_default_sequence(struct arena *a, uint32_t id)
 	return arena_printf(a, "nextval('%u'::regclass)", id);
 }
 
-bool
-sql_default_needs(struct str text, uint32_t id)
-{
-	size_t at = 0, from;
-	uint32_t found;
-
-	while ((found = cl_default_next_oid(text, &at, &from)))
-		if (found == id)
-			return true;
-	return false;
-}
-
 uint32_t
 sql_default_next_sequence(struct str text, size_t *at)
 {

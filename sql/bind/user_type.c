@@ -410,7 +410,6 @@ sql_user_type_describe(struct arena *a, const struct sql_env *env, uint32_t oid,
 		describe_fields(a, o->u.type.fields, o->u.type.n_fields, out);
 	} else {
 		out->base = o->u.type.base.type;
-		out->base_typmod = o->u.type.base.typmod;
 		if (o->u.type.form == CL_RANGE && o->u.type.base.domain)
 			out->domains = arena_dup(
 			    a, &o->u.type.base.domain, sizeof *out->domains);

@@ -37,13 +37,6 @@
 
 /* ---- the network ---- */
 
-double
-sql_nodes_asked(const struct cl_catalog *c)
-{
-	return fmax(
-	    1, fmin(NODES_ASKED_MAX, (double)cl_kind_count(c, CL_MEMBER)));
-}
-
 struct sql_network
 sql_network_of(struct sql_exec *x, const struct cl_table *t)
 {

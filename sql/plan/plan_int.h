@@ -178,8 +178,6 @@ double sql_inverted_passing(
     struct sql_choice *c, const struct sql_access_path *a);
 
 /* ---- access_cost.c ---- */
-/* Returns the number of nodes whose work adds up in a scan's cost. */
-double sql_nodes_asked(const struct cl_catalog *c);
 struct sql_network sql_network_of(struct sql_exec *x, const struct cl_table *t);
 /* Returns the cost of one request to each of so many nodes. */
 double sql_trip_cost(const struct sql_network *net, double nodes);

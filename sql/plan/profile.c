@@ -5,6 +5,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/system_column.h"
+#include "sql/partition/tree.h"
 #include "sql/plan/conceal.h"
 #include "sql/plan/plan_int.h"
 
@@ -29,17 +30,6 @@ statistics_of(struct sql_exec *x, const struct cl_table *t)
 		: NULL;
 
 	return s && x->concealed ? sql_conceal_statistics(x, t, s) : s;
-}
-
-static const struct cl_table *
-parent_of(const struct cl_catalog *c, const struct cl_table *t)
-{
-	const struct cl_object *o =
-	    t->partitioning.parent
-		? cl_relation_by_oid(c, t->partitioning.parent)
-		: NULL;
-
-	return o && o->kind == CL_TABLE ? &o->u.table : NULL;
 }
 
 /* Returns the statistics of t if it has many partitions, else NULL. */
@@ -112,7 +102,8 @@ void
 sql_profile_open_roughly(
     struct sql_profile *p, struct sql_exec *x, const struct sql_rel *r)
 {
-	const struct cl_table *parent = parent_of(x->env->catalog, r->table);
+	const struct cl_table *parent =
+	    sql_part_parent(x->env->catalog, r->table);
 	const struct sql_statistics *s = statistics_of_many(x, parent);
 
 	if (!s || (double)s->rows > PARTITIONED_ROWS_MANY) {
@@ -133,7 +124,7 @@ sql_profile_statistics(struct sql_profile *p)
 	const struct cl_table *t = p->rel->table;
 	const struct sql_statistics *s;
 
-	for (; !p->fetched && t; t = parent_of(p->x->env->catalog, t)) {
+	for (; !p->fetched && t; t = sql_part_parent(p->x->env->catalog, t)) {
 		s = statistics_of(p->x, t);
 		if (!s || !s->sampled)
 			continue;

@@ -48,7 +48,6 @@ struct err *sql_pl_string(struct pl_parser *p, const char **out);
 int sql_pl_line(struct pl_parser *p);
 /* 42601: `message`, at or near the next token. */
 struct err *sql_pl_error(const struct pl_parser *p, const char *message);
-struct err *sql_pl_unsupported(const struct pl_parser *p, const char *feature);
 /* Consumes the text before the first token in `until` outside of brackets. */
 struct err *sql_pl_text(
     struct pl_parser *p, const char *until, struct str *out);

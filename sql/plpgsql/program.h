@@ -8,9 +8,8 @@
 
 /* How deep statements may nest in one body; deeper ones are 54001. */
 #define PL_DEPTH_MAX 100u
-/* Variables of one body, and arguments of one function (54000, 54023). */
+/* Variables of one body (54000). */
 #define PL_VARS_MAX 10000u
-#define PL_ARGS_MAX 100u
 
 /* Types are OIDs as declared, so they may be domains. */
 struct pl_arg {

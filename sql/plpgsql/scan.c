@@ -128,13 +128,6 @@ sql_pl_error(const struct pl_parser *p, const char *message)
 	    message, STR_FMT(text_of(p, p->token)));
 }
 
-struct err *
-sql_pl_unsupported(const struct pl_parser *p, const char *feature)
-{
-	return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "%s is not supported in PL/pgSQL", feature);
-}
-
 static struct err *
 missing(const struct pl_parser *p, const char *until)
 {

@@ -445,16 +445,6 @@ wt_headroom(const struct engine *base)
 	return st_space_headroom(engine_wt(base)->store.space);
 }
 
-static uint64_t
-wt_disk_bytes(const struct engine *base)
-{
-	const struct engine_wt *e = engine_wt(base);
-	uint64_t all = st_dir_bytes(e->store.conf.dir, "*");
-	uint64_t spare = st_dir_bytes(e->store.conf.dir, ST_SPARE_FILE);
-
-	return all > spare ? all - spare : 0;
-}
-
 /* ---- opening and closing ---- */
 
 static void
@@ -525,7 +515,6 @@ static const struct engine_ops wt_engine_ops = {
     .close = wt_close,
     .room = wt_room,
     .headroom = wt_headroom,
-    .disk_bytes = wt_disk_bytes,
 };
 
 static struct engine_wt *

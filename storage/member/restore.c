@@ -537,13 +537,6 @@ new_restore(struct world *w, struct arena *a, const struct st_conf *conf,
 	return r;
 }
 
-struct err *
-st_restore(struct world *w, struct arena *a, const struct st_conf *conf,
-    struct cl_cut *cut)
-{
-	return st_restore_bulk(w, a, conf, cut, NULL);
-}
-
 static struct err *
 cut_next(void *cut, struct str *key, struct str *value)
 {

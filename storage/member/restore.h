@@ -11,18 +11,14 @@
 #include "storage/engine/engine_wt.h"
 #include "storage/node.h"
 
-/* In a fiber: opens the engine in conf->dir, writes all rows of the cut, and
- * closes the engine. The node's identity is written last. After an error or a
- * crash the caller must discard the engine's files. */
-struct err *st_restore(struct world *w, struct arena *a,
-    const struct st_conf *conf, struct cl_cut *cut);
-
 /* Opens an engine as engine_wt_open_bulk does. */
 typedef struct err *st_bulk_opener(struct world *w, struct arena *a,
     const struct engine_config *conf, struct engine **out,
     struct engine_bulk *bulk);
-/* As st_restore, but bulk-loads rows and index entries as long as the keys of
- * the base's rows rise. */
+/* In a fiber: opens the engine in conf->dir, writes all rows of the cut, and
+ * closes the engine. It bulk-loads rows and index entries as long as the keys
+ * of the base's rows rise. The node's identity is written last. After an error
+ * or a crash the caller must discard the engine's files. */
 struct err *st_restore_bulk(struct world *w, struct arena *a,
     const struct st_conf *conf, struct cl_cut *cut, st_bulk_opener *open_bulk);
 

@@ -3,8 +3,7 @@
 #include "base/log.h"
 #include "storage/runtime/record.h"
 
-#define FORMAT     1u
-#define RECORD_LEN (1 + 4 + ST_LIFE)
+#define FORMAT 1u
 
 void
 st_life_put(struct buf *b, uint32_t incarnation, struct str life)

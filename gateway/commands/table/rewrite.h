@@ -19,8 +19,6 @@ struct gw_rewrite;
  * now; it must stay valid, and unchanged in the catalog, until the run. */
 struct gw_rewrite *gw_rewrite_new(
     struct arena *a, const struct sql_env *env, const struct cl_table *t);
-/* The new definition as requested so far. */
-const struct cl_table *gw_rewrite_table(const struct gw_rewrite *r);
 /* Whether anything has been requested. */
 bool gw_rewrite_wanted(const struct gw_rewrite *r);
 
@@ -31,7 +29,7 @@ bool gw_rewrite_wanted(const struct gw_rewrite *r);
 void gw_rewrite_column(struct gw_rewrite *r, const struct cl_column *def,
     const struct expr *value);
 /* The same for a generated column: `value` reads the new row, by position in
- * the columns of gw_rewrite_table. */
+ * the columns of the new definition. */
 void gw_rewrite_generated(struct gw_rewrite *r, const struct cl_column *def,
     const struct expr *value);
 

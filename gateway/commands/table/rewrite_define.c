@@ -43,12 +43,6 @@ gw_rewrite_new(
 	return r;
 }
 
-const struct cl_table *
-gw_rewrite_table(const struct gw_rewrite *r)
-{
-	return &r->table;
-}
-
 bool
 gw_rewrite_wanted(const struct gw_rewrite *r)
 {

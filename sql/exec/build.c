@@ -6,7 +6,6 @@
 #include "sql/exec/nested.h"
 #include "sql/explain/explain_plan.h"
 #include "sql/plan/path.h"
-#include "sql/plan/scan.h"
 
 static struct err *
 build_relation(
@@ -48,46 +47,6 @@ build_leaf(
 	return NULL;
 }
 
-static struct sql_node *
-build_mark(const struct sql_plan_node *plan, struct sql_node *child)
-{
-	return sql_mark_node(child->x, plan->u.rel.rel, plan->flat, child);
-}
-
-static struct sql_node *
-build_filter(const struct sql_plan_node *plan, struct sql_node *child)
-{
-	struct expr *cond = plan->u.filter.cond;
-	struct sql_exec *x = child->x;
-
-	if (plan->kind == SQL_PLAN_HAVING)
-		child = sql_lookahead_having(child, plan->query, cond);
-	else if (plan->flat)
-		child =
-		    sql_lookahead_rels(child, plan->query, plan->u.filter.rels,
-			plan->flat, sql_sites_add(x, NULL, cond));
-	return sql_filter_node(x, plan->query, child, cond, plan->width);
-}
-
-static struct sql_node *
-build_select(const struct sql_plan_node *plan, struct sql_node *child)
-{
-	struct expr **es = plan->u.select.es;
-	uint32_t n = plan->u.select.n;
-
-	if (plan->query)
-		child =
-		    sql_lookahead_exprs(child, plan->query, plan->width, es, n);
-	return sql_select_node(child->x, child, plan->width, es, n);
-}
-
-static struct sql_node *
-build_limit(const struct sql_plan_node *plan, struct sql_node *child)
-{
-	return sql_limit_node(child->x, child, plan->u.limit.skip,
-	    plan->u.limit.count, plan->keys, plan->n_keys);
-}
-
 static const struct {
 	sql_build_fn *above;
 	sql_build_tree_fn *tree;
@@ -98,9 +57,9 @@ static const struct {
     [SQL_PLAN_APPEND] = {.tree = sql_build_append},
     [SQL_PLAN_RELATION] = {.tree = build_relation},
     [SQL_PLAN_SUPPLIED] = {.tree = build_leaf},
-    [SQL_PLAN_MARK] = {.above = build_mark},
-    [SQL_PLAN_FILTER] = {.above = build_filter},
-    [SQL_PLAN_HAVING] = {.above = build_filter},
+    [SQL_PLAN_MARK] = {.above = sql_build_mark},
+    [SQL_PLAN_FILTER] = {.above = sql_build_filter},
+    [SQL_PLAN_HAVING] = {.above = sql_build_filter},
     [SQL_PLAN_JOIN] = {.tree = sql_build_join},
     [SQL_PLAN_LATERAL] = {.tree = sql_build_lateral},
     [SQL_PLAN_UNIQUE_KEYS] = {.above = sql_build_unique_keys},
@@ -110,7 +69,7 @@ static const struct {
     [SQL_PLAN_PARTIAL] = {.above = sql_build_partial},
     [SQL_PLAN_AGG] = {.above = sql_build_agg},
     [SQL_PLAN_WINDOW] = {.above = sql_build_window},
-    [SQL_PLAN_SELECT] = {.above = build_select},
+    [SQL_PLAN_SELECT] = {.above = sql_build_select},
     [SQL_PLAN_KEYED] = {.above = sql_build_keyed},
     [SQL_PLAN_LATE_FETCH] = {.above = sql_build_late_fetch},
     [SQL_PLAN_SCATTER] = {.above = sql_build_scatter},
@@ -118,7 +77,7 @@ static const struct {
     [SQL_PLAN_SORT] = {.above = sql_build_sort},
     [SQL_PLAN_DISTINCT] = {.above = sql_build_distinct},
     [SQL_PLAN_RUN_LIMIT] = {.above = sql_build_run_limit},
-    [SQL_PLAN_LIMIT] = {.above = build_limit},
+    [SQL_PLAN_LIMIT] = {.above = sql_build_limit},
     [SQL_PLAN_BUFFER] = {.above = sql_build_buffer},
     [SQL_PLAN_LOCK] = {.above = sql_build_lock},
     [SQL_PLAN_STAGED] = {.tree = sql_build_staged},
@@ -155,16 +114,6 @@ sql_query_node(
 	struct sql_plan_node *plan;
 
 	TRY(sql_plan_query(x, q, &plan));
-	return sql_build(x, plan, out);
-}
-
-struct err *
-sql_scan_node(struct sql_exec *x, const struct sql_query *q, struct sql_rel *r,
-    struct sql_conjs *conjs, struct val *flat, struct sql_node **out)
-{
-	struct sql_plan_node *plan;
-
-	TRY(sql_scan_plan(x, q, r, conjs, flat, &plan));
 	return sql_build(x, plan, out);
 }
 

@@ -10,9 +10,11 @@ typedef struct sql_node *sql_build_fn(
     const struct sql_plan_node *plan, struct sql_node *child);
 
 sql_build_fn sql_build_agg, sql_build_buffer, sql_build_colocated,
-    sql_build_count, sql_build_distinct, sql_build_keyed, sql_build_late_fetch,
-    sql_build_lock, sql_build_partial, sql_build_reserve, sql_build_run_limit,
-    sql_build_scatter, sql_build_sort, sql_build_unique_keys, sql_build_window;
+    sql_build_count, sql_build_distinct, sql_build_filter, sql_build_keyed,
+    sql_build_late_fetch, sql_build_limit, sql_build_lock, sql_build_mark,
+    sql_build_partial, sql_build_reserve, sql_build_run_limit,
+    sql_build_scatter, sql_build_select, sql_build_sort, sql_build_unique_keys,
+    sql_build_window;
 
 /* Makes any other node, and builds its children itself. */
 typedef struct err *sql_build_tree_fn(struct sql_exec *x,

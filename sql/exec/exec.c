@@ -21,6 +21,18 @@ sql_node_new(struct sql_exec *x, size_t size, const char *title,
 	return n;
 }
 
+void *
+sql_node_above(const struct sql_plan_node *plan, struct sql_node *child,
+    size_t size, const char *title,
+    struct err *(*next)(struct sql_node *n, struct val **row))
+{
+	struct sql_node *n = sql_node_new(child->x, size, title, next);
+
+	n->plan = plan;
+	n->left = child;
+	return n;
+}
+
 struct err *
 sql_pull(struct sql_node *n, struct val **row)
 {

@@ -814,10 +814,3 @@ sql_build_agg(const struct sql_plan_node *plan, struct sql_node *child)
 		explain(g, plan->u.agg.named);
 	return &g->node;
 }
-
-struct sql_node *
-sql_agg_node(
-    struct sql_exec *x, const struct sql_query *q, struct sql_node *child)
-{
-	return sql_build_agg(sql_agg_plan(x, q, NULL), child);
-}

@@ -144,11 +144,10 @@ sql_build_colocated(const struct sql_plan_node *plan, struct sql_node *child)
 {
 	const struct sql_colocated *spec = plan->u.colocated;
 	struct sql_exec *x = child->x;
-	struct colocated *c = sql_node_new(x, sizeof *c,
+	struct colocated *c = sql_node_above(plan, child, sizeof *c,
 	    spec->join.left ? "Partitionwise Left Join" : "Partitionwise Join",
 	    colocated_next);
 
-	c->node.left = child;
 	c->node.close = colocated_close;
 	c->spec = *spec;
 	c->arena = arena_new(x->arena, "matches");

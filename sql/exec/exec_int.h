@@ -8,7 +8,6 @@
 
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/vanished.h"
-#include "sql/exec/select_nodes.h"
 #include "sql/plan/tree.h"
 
 #define SQL_WRITE_BATCH  1000u /* rows per call of the source */
@@ -41,11 +40,17 @@ struct sql_node {
 	uint64_t rows;           /* returned: EXPLAIN ANALYZE */
 	const uint64_t *changed; /* rows changed; NULL: not a change */
 	struct sql_node_estimate estimate;
+	const struct sql_plan_node *plan; /* set by sql_node_above */
 };
 
 /* ---- exec.c ---- */
 /* A node of `size` bytes, which start with a struct sql_node. */
 void *sql_node_new(struct sql_exec *x, size_t size, const char *title,
+    struct err *(*next)(struct sql_node *n, struct val **row));
+/* As sql_node_new, for a node that carries out `plan` on the rows of `child`.
+ */
+void *sql_node_above(const struct sql_plan_node *plan, struct sql_node *child,
+    size_t size, const char *title,
     struct err *(*next)(struct sql_node *n, struct val **row));
 struct err *sql_pull(struct sql_node *n, struct val **row);
 struct sql_prop *sql_node_prop(
@@ -67,12 +72,9 @@ void sql_exec_close(struct sql_exec *x);
  */
 struct err *sql_build(struct sql_exec *x, const struct sql_plan_node *plan,
     struct sql_node **out);
-/* These plan as sql_plan_query and sql_scan_plan do, and build the result. */
+/* Plans as sql_plan_query does, and builds the result. */
 struct err *sql_query_node(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
-struct err *sql_scan_node(struct sql_exec *x, const struct sql_query *q,
-    struct sql_rel *r, struct sql_conjs *conjs, struct val *flat,
-    struct sql_node **out);
 
 /* ---- exec_probe.c ---- */
 enum sql_probed {
@@ -106,8 +108,12 @@ struct err *sql_pass_offset(
 /* ---- exec_rel.c ---- */
 struct sql_node *sql_values_node(struct sql_exec *x, const struct sql_query *q);
 struct sql_node *sql_once_node(struct sql_exec *x);
-struct sql_node *sql_filter_node(struct sql_exec *x, const struct sql_query *q,
-    struct sql_node *child, struct expr *cond, uint32_t width);
+
+/* ---- exec_select.c ---- */
+/* Puts nodes above *child that append the values of the set-returning calls in
+ * `es` to its rows. Replaces these calls by columns and raises *width. */
+void sql_expand_sets(struct sql_exec *x, struct sql_node **child,
+    uint32_t *width, struct expr **es, uint32_t n);
 
 /* ---- exec_change.c ---- */
 /* "Update on t" for EXPLAIN, and otherwise only the verb. */

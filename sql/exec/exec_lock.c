@@ -349,9 +349,9 @@ sql_build_lock(const struct sql_plan_node *plan, struct sql_node *child)
 	struct sql_exec *x = child->x;
 	/* The policies are tested first, as an inner join would be. */
 	static const struct sql_join_node policies = {.kind = SQL_FROM_INNER};
-	struct lock *l = sql_node_new(x, sizeof *l, "LockRows", lock_next);
+	struct lock *l =
+	    sql_node_above(plan, child, sizeof *l, "LockRows", lock_next);
 
-	l->node.left = child;
 	l->q = q;
 	l->arena = arena_new(x->arena, "locked rows");
 	l->wanted = plan->u.limit.count;

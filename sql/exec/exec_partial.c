@@ -82,11 +82,10 @@ sql_build_partial(const struct sql_plan_node *plan, struct sql_node *child)
 {
 	const struct ex_program *program = plan->u.partial.program;
 	struct sql_exec *x = child->x;
-	struct partial *p = sql_node_new(x, sizeof *p,
+	struct partial *p = sql_node_above(plan, child, sizeof *p,
 	    program->n_keys ? "Partial HashAggregate" : "Partial Aggregate",
 	    partial_next);
 
-	p->node.left = child;
 	if (plan->u.partial.at_nodes)
 		p->scan = plan->left->kind == SQL_PLAN_COLOCATED ? child->left
 								 : child;

@@ -1,6 +1,7 @@
 /* Rows that come from no table, and what happens to single rows on their way:
  * subqueries, VALUES, filters. */
 #include "base/arena_room.h"
+#include "sql/exec/batch/lookahead.h"
 #include "sql/exec/build.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/rescan.h"
@@ -17,10 +18,7 @@ sql_place_row(const struct sql_rel *r, const struct val *row, struct val *flat)
 
 struct subquery {
 	struct sql_node node;
-	const struct sql_rel *rel;
-	const struct sql_query *query;
-	struct val *flat;
-	uint32_t width;
+	const struct sql_plan_node *plan;
 	struct sql_exec *run; /* of a LATERAL one */
 };
 
@@ -28,16 +26,17 @@ struct subquery {
 static struct err *
 plan_lateral(struct subquery *s)
 {
-	const struct sql_boundary *lateral = s->rel->lateral;
+	const struct sql_boundary *lateral = s->plan->u.rel.rel->lateral;
 	struct sql_exec *x = s->node.x;
-	struct ex_ctx ctx = sql_ctx(x, x->arena, s->flat, s->width);
+	struct ex_ctx ctx =
+	    sql_ctx(x, x->arena, s->plan->flat, s->plan->query->width);
 	struct val *values = NEW_N(x->arena, struct val, lateral->n_captures);
 
 	for (uint32_t i = 0; i < lateral->n_captures; i++)
 		TRY(ex_eval(&ctx, lateral->captures[i].expr, &values[i]));
 	TRY(arena_room(x->arena, sql_row_bytes(values, lateral->n_captures)));
 	s->run = sql_nested_open(x, lateral, values);
-	return sql_query_node(s->run, s->query, &s->node.left);
+	return sql_query_node(s->run, s->plan->u.rel.query, &s->node.left);
 }
 
 static struct err *
@@ -51,8 +50,8 @@ subquery_next(struct sql_node *n, struct val **row)
 	TRY(sql_pull(n->left, row));
 	if (!*row)
 		return NULL;
-	sql_place_row(s->rel, *row, s->flat);
-	*row = s->flat;
+	sql_place_row(s->plan->u.rel.rel, *row, s->plan->flat);
+	*row = s->plan->flat;
 	return NULL;
 }
 
@@ -80,52 +79,24 @@ sql_build_subquery(
 		s->node.title =
 		    arena_printf(x->arena, "Subquery Scan on %s", r->name);
 	s->node.close = subquery_close;
-	s->rel = r;
-	s->query = plan->u.rel.query;
-	s->flat = plan->flat;
-	s->width = plan->query->width;
+	s->plan = plan;
 	*out = &s->node;
 	return plan->left ? sql_build(x, plan->left, &s->node.left) : NULL;
 }
 
-struct err *
-sql_subquery_node(struct sql_exec *x, const struct sql_query *q,
-    const struct sql_rel *r, const struct sql_query *query, struct val *flat,
-    struct sql_node **out)
-{
-	struct sql_plan_node *plan;
-
-	TRY(sql_subquery_plan(x, q, r, query, flat, &plan));
-	return sql_build(x, plan, out);
-}
-
 /* ---- marks ---- */
-
-struct mark {
-	struct sql_node node;
-	struct val *flat;
-	uint32_t pos;
-};
 
 static struct err *
 mark_next(struct sql_node *n, struct val **row)
 {
-	struct mark *m = (struct mark *)(void *)n;
-
-	m->flat[m->pos] = val_bool(true);
+	n->plan->flat[n->plan->u.rel.rel->mark.pos - 1] = val_bool(true);
 	return sql_pull(n->left, row);
 }
 
 struct sql_node *
-sql_mark_node(struct sql_exec *x, const struct sql_rel *r, struct val *flat,
-    struct sql_node *child)
+sql_build_mark(const struct sql_plan_node *plan, struct sql_node *child)
 {
-	struct mark *m = sql_node_new(x, sizeof *m, NULL, mark_next);
-
-	m->node.left = child;
-	m->flat = flat;
-	m->pos = r->mark.pos - 1;
-	return &m->node;
+	return sql_node_above(plan, child, sizeof *child, NULL, mark_next);
 }
 
 /* ---- VALUES, and one row of nothing ---- */
@@ -189,17 +160,9 @@ sql_once_node(struct sql_exec *x)
 
 /* ---- filter ---- */
 
-struct filter {
-	struct sql_node node;
-	struct expr *cond;
-	uint32_t width;
-};
-
 static struct err *
 filter_next(struct sql_node *n, struct val **row)
 {
-	struct filter *f = (struct filter *)(void *)n;
-
 	for (;;) {
 		struct ex_ctx ctx;
 		bool pass;
@@ -208,8 +171,8 @@ filter_next(struct sql_node *n, struct val **row)
 		TRY(sql_pull(n->left, row));
 		if (!*row)
 			return NULL;
-		ctx = sql_ctx(n->x, n->scratch, *row, f->width);
-		TRY(ex_test(&ctx, f->cond, &pass));
+		ctx = sql_ctx(n->x, n->scratch, *row, n->plan->width);
+		TRY(ex_test(&ctx, n->plan->u.filter.cond, &pass));
 		if (pass)
 			return NULL;
 	}
@@ -222,14 +185,19 @@ sql_filter_rescan(struct sql_node *n)
 }
 
 struct sql_node *
-sql_filter_node(struct sql_exec *x, const struct sql_query *q,
-    struct sql_node *child, struct expr *cond, uint32_t width)
+sql_build_filter(const struct sql_plan_node *plan, struct sql_node *child)
 {
-	struct filter *f = sql_node_new(x, sizeof *f, NULL, filter_next);
+	const struct sql_query *q = plan->query;
+	struct expr *cond = plan->u.filter.cond;
+	struct sql_exec *x = child->x;
+	struct sql_node *n;
 
-	f->cond = cond;
-	f->width = width;
-	f->node.left = child;
+	if (plan->kind == SQL_PLAN_HAVING)
+		child = sql_lookahead_having(child, q, cond);
+	else if (plan->flat)
+		child = sql_lookahead_rels(child, q, plan->u.filter.rels,
+		    plan->flat, sql_sites_add(x, NULL, cond));
+	n = sql_node_above(plan, child, sizeof *n, NULL, filter_next);
 	/* EXPLAIN shows the condition under the node that it filters. */
 	while (!child->title && child->left)
 		child = child->left;
@@ -238,5 +206,5 @@ sql_filter_node(struct sql_exec *x, const struct sql_query *q,
 		    sql_expr_text(x->arena, q, cond,
 			q->grouped && child->title &&
 			    strstr(child->title, "Aggregate")));
-	return &f->node;
+	return n;
 }

@@ -19,17 +19,14 @@
 struct scan {
 	struct sql_node node;
 	const struct sql_scan_spec *spec;
-	const struct sql_rel *rel;
 	struct sql_scan_req req;
 	struct sql_lock_req lock;
 	struct sql_reach access;
 	struct expr *residual; /* what the source does not test; or NULL */
 	struct val *flat;      /* the base row */
-	uint32_t width;
-	uint32_t *pos;      /* of each column asked for */
-	uint32_t next;      /* key or range */
-	uint64_t offset;    /* rows that are still to be omitted */
-	uint64_t uncounted; /* rows of `open`, for sql_count_rows */
+	uint32_t next;         /* key or range */
+	uint64_t offset;       /* rows that are still to be omitted */
+	uint64_t uncounted;    /* rows of `open`, for sql_count_rows */
 	struct sql_scan *open;
 	struct sql_scan_ahead *ahead; /* for subqueries in `residual` */
 	bool probed;
@@ -68,15 +65,15 @@ struct val *
 sql_scan_stored(const struct sql_node *n, struct arena *a)
 {
 	const struct scan *s = scan_of(n);
-	struct val *row = NEW_N(a, struct val, s->width + 1);
+	struct val *row = NEW_N(a, struct val, s->spec->node.width + 1);
 
 	/* In place, which is several times faster than passing values. */
-	for (uint32_t i = 0; i < s->width; i++) {
+	for (uint32_t i = 0; i < s->spec->node.width; i++) {
 		row[i].type = s->flat[i].type;
 		row[i].null = true;
 	}
 	for (uint32_t i = 0; i < s->req.n_columns; i++) {
-		struct val *v = &row[s->pos[i]];
+		struct val *v = &row[s->spec->pos[i]];
 
 		*v = s->cur.stored[i];
 		if (!v->null && val_has_bytes(v->type))
@@ -224,12 +221,12 @@ place(struct scan *s)
 	if (s->spec->identity)
 		return s->cur.vals;
 	for (uint32_t i = 0; i < s->req.n_columns; i++)
-		s->flat[s->pos[i]] = s->cur.vals[i];
-	if (s->rel->table->open)
+		s->flat[s->spec->pos[i]] = s->cur.vals[i];
+	if (s->spec->rel->table->open)
 		sql_place_types(
-		    s->node.scratch, s->rel, s->cur.stored, s->flat);
-	if (s->rel->lock) {
-		struct val *id = &s->flat[s->rel->lock_pos];
+		    s->node.scratch, s->spec->rel, s->cur.stored, s->flat);
+	if (s->spec->rel->lock) {
+		struct val *id = &s->flat[s->spec->rel->lock_pos];
 
 		id[0] = val_str(EX_BYTEA, s->cur.key);
 		id[1] = val_int(EX_INT8, (int64_t)s->cur.stamp);
@@ -260,7 +257,8 @@ still_own(struct scan *s, bool *all)
 		if (!*all)
 			break;
 		s->cur = s->rows[i];
-		ctx = sql_ctx(x, s->node.scratch, place(s), s->width);
+		ctx =
+		    sql_ctx(x, s->node.scratch, place(s), s->spec->node.width);
 		if (s->req.table->open)
 			*all = sql_probe_has(&s->access, ctx.arena,
 			    sql_scan_stored(&s->node, ctx.arena));
@@ -287,7 +285,8 @@ sort_owners(struct scan *s)
 		struct ex_ctx ctx;
 
 		s->cur = s->rows[i];
-		ctx = sql_ctx(s->node.x, s->node.scratch, place(s), s->width);
+		ctx = sql_ctx(
+		    s->node.x, s->node.scratch, place(s), s->spec->node.width);
 		TRY(sql_key_of_row(
 		    s->access.key, &ctx, s->cur.key, &s->rows[i].order));
 	}
@@ -368,7 +367,7 @@ try_window(struct scan *s)
 
 	s->begun = true;
 	if (s->access.empty || s->access.points || s->next || s->offset ||
-	    s->rel->lock || s->lock.strength)
+	    s->spec->rel->lock || s->lock.strength)
 		return NULL;
 	TRY(sql_read_ahead_scan(
 	    x, &s->req, s->access.ranges, s->access.n_ranges, &s->cached));
@@ -437,8 +436,8 @@ scan_next(struct sql_node *n, struct val **row)
 		condition = row_condition(s);
 		pass = true;
 		if (condition) {
-			struct ex_ctx ctx =
-			    sql_ctx(n->x, n->scratch, vals, s->width);
+			struct ex_ctx ctx = sql_ctx(
+			    n->x, n->scratch, vals, s->spec->node.width);
 
 			TRY(ex_test(&ctx, condition, &pass));
 		}
@@ -469,21 +468,18 @@ sql_build_scan(
 	*out = &s->node;
 	s->node.close = scan_close;
 	s->spec = spec;
-	s->rel = spec->rel;
 	s->req = spec->req;
 	s->lock = spec->lock;
 	s->access = spec->access;
 	s->residual = spec->residual;
 	s->flat = plan->flat;
-	s->width = plan->width;
-	s->pos = spec->pos;
 	s->offset = spec->offset;
 	if (spec->may_repeat)
 		s->seen = map_new(x->arena);
 	if (s->residual)
 		s->ahead = sql_scan_ahead_new(
 		    &(struct sql_scan_input){&s->node, source_next, &s->cur,
-			s->pos, s->req.n_columns, s->req.index != NULL},
+			s->spec->pos, s->req.n_columns, s->req.index != NULL},
 		    plan->query, s->residual);
 	return NULL;
 }
@@ -509,7 +505,7 @@ sql_scan_start(struct sql_node *n)
 bool
 sql_scan_locks(const struct sql_node *n, const struct sql_rel *rel)
 {
-	return sql_is_scan(n) && scan_of(n)->rel == rel &&
+	return sql_is_scan(n) && scan_of(n)->spec->rel == rel &&
 	       scan_of(n)->lock.relies;
 }
 
@@ -526,7 +522,6 @@ sql_scan_carries(struct sql_node *n, const struct sql_change *ch)
 
 struct count {
 	struct sql_node node;
-	struct scan *scan;
 	struct val result;
 	bool done;
 };
@@ -572,7 +567,7 @@ count_next(struct sql_node *n, struct val **row)
 	if (c->done)
 		return NULL;
 	c->done = true;
-	TRY(count_rows(c->scan, n->scratch, &total));
+	TRY(count_rows(scan_of(n->left), n->scratch, &total));
 	c->result = val_int(EX_INT8, (int64_t)total);
 	*row = &c->result;
 	return NULL;
@@ -581,11 +576,7 @@ count_next(struct sql_node *n, struct val **row)
 struct sql_node *
 sql_build_count(const struct sql_plan_node *plan, struct sql_node *child)
 {
-	struct count *c =
-	    sql_node_new(child->x, sizeof *c, "Aggregate", count_next);
-
 	ASSERT(plan->left->u.scan->counted);
-	c->scan = scan_of(child);
-	c->node.left = child;
-	return &c->node;
+	return sql_node_above(
+	    plan, child, sizeof(struct count), "Aggregate", count_next);
 }

@@ -4,7 +4,9 @@
  * until all have ended. A call that has ended gives NULL. */
 #include "base/arena_room.h"
 #include "expr/set.h"
+#include "sql/exec/batch/lookahead.h"
 #include "sql/exec/batch/prefetch.h"
+#include "sql/exec/build.h"
 #include "sql/exec/rescan.h"
 #include "sql/exec/row_key.h"
 #include "sql/routine/call.h"
@@ -186,20 +188,23 @@ sql_select_rescan(struct sql_node *n)
 }
 
 struct sql_node *
-sql_select_node(struct sql_exec *x, struct sql_node *child, uint32_t width,
-    struct expr **es, uint32_t n)
+sql_build_select(const struct sql_plan_node *plan, struct sql_node *child)
 {
+	uint32_t width = plan->width, n = plan->u.select.n;
+	struct expr **es = plan->u.select.es;
+	struct sql_exec *x = child->x;
 	struct select *s;
 
+	if (plan->query)
+		child = sql_lookahead_exprs(child, plan->query, width, es, n);
 	if (any_returns_set(es, n)) {
 		es = arena_dup(x->arena, es, n * sizeof *es);
 		sql_expand_sets(x, &child, &width, es, n);
 	}
-	s = sql_node_new(x, sizeof *s, NULL, select_next);
+	s = sql_node_above(plan, child, sizeof *s, NULL, select_next);
 	s->es = es;
 	s->n = n;
 	s->ctx = sql_ctx(x, s->node.scratch, NULL, width);
 	s->row = NEW_N(x->arena, struct val, n + 1);
-	s->node.left = child;
 	return &s->node;
 }

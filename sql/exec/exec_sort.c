@@ -39,18 +39,13 @@ repeats(struct neighbors *t, const struct val *row, bool *out)
 
 struct sort {
 	struct sql_node node;
-	const struct sql_sort_key *keys;
-	uint32_t n_keys, width;
-	uint64_t top;
 	bool started;
 	struct sql_sorter *sorter; /* NULL after the last row */
 	struct buf key;
 	struct neighbors runs;
 	struct val *next_run; /* its first row, which the child has returned */
 	/* The first rows of each group are selected before they are sorted. */
-	uint32_t n_group;
 	uint64_t per_group; /* 0: they are not */
-	enum ex_ties ties;
 	struct arena *ranked_arena;
 	struct ex_ranked *ranked; /* NULL: it is empty */
 	uint64_t offered;
@@ -77,13 +72,14 @@ flush_ranked(struct sort *s)
 static struct err *
 offer_ranked(struct sort *s, size_t group, const struct val *row)
 {
+	const struct sql_plan_node *plan = s->node.plan;
 	struct sql_temp *temp = sql_temp_of(s->node.x);
 	struct str key = buf_view(&s->key);
 
 	if (!s->ranked) {
 		s->ranked_arena = arena_new(s->node.x->work, "first rows");
-		s->ranked =
-		    ex_ranked_new(s->ranked_arena, s->per_group, s->ties);
+		s->ranked = ex_ranked_new(
+		    s->ranked_arena, s->per_group, plan->u.sort.ties);
 		s->offered = 0;
 	}
 	s->offered++;
@@ -91,9 +87,9 @@ offer_ranked(struct sort *s, size_t group, const struct val *row)
 		s->ranked, str_of(key.p, group), str_skip(key, group)))
 		return NULL;
 	TRY(arena_room(
-	    s->ranked_arena, 2 * key.len + sql_row_bytes(row, s->width)));
+	    s->ranked_arena, 2 * key.len + sql_row_bytes(row, plan->width)));
 	s->packed.len = 0;
-	sql_row_pack(&s->packed, row, s->width);
+	sql_row_pack(&s->packed, row, plan->width);
 	ex_ranked_keep(s->ranked, (struct cl_row){key, buf_view(&s->packed)});
 	if (arena_bytes(s->ranked_arena) <= sql_temp_work_mem(temp) &&
 	    !sql_temp_should_spill(temp, arena_bytes(s->ranked_arena)))
@@ -106,17 +102,18 @@ offer_ranked(struct sort *s, size_t group, const struct val *row)
 static struct err *
 sort_add(struct sort *s, const struct val *row)
 {
-	uint32_t at = s->runs.n_keys;
+	const struct sql_plan_node *plan = s->node.plan;
+	uint32_t at = s->runs.n_keys, n_group = plan->u.sort.n_group;
 	size_t group = 0;
 
 	s->key.len = 0;
-	if (at < s->n_group) {
+	if (at < n_group) {
 		TRY(sql_sort_key_put(
-		    &s->key, s->keys + at, s->n_group - at, row));
-		at = s->n_group;
+		    &s->key, plan->keys + at, n_group - at, row));
+		at = n_group;
 		group = s->key.len;
 	}
-	TRY(sql_sort_key_put(&s->key, s->keys + at, s->n_keys - at, row));
+	TRY(sql_sort_key_put(&s->key, plan->keys + at, plan->n_keys - at, row));
 	return s->per_group ? offer_ranked(s, group, row)
 			    : sql_sorter_add(s->sorter, buf_view(&s->key), row);
 }
@@ -146,16 +143,18 @@ static struct err *
 sort_start(struct sort *s)
 {
 	struct sql_node *n = &s->node;
+	uint64_t top = n->plan->u.sort.top;
 	bool same;
 
 	TRY(sql_check_stack(n->x->arena, 0));
 	s->started = true;
 	/* A run is within one group, so the sorter's own bound does. */
-	if (s->per_group && !s->ties && s->n_group <= s->runs.n_keys) {
-		s->top = s->per_group;
+	if (s->per_group && !n->plan->u.sort.ties &&
+	    n->plan->u.sort.n_group <= s->runs.n_keys) {
+		top = s->per_group;
 		s->per_group = 0;
 	}
-	s->sorter = sql_sorter_new(n->x, s->width, s->top);
+	s->sorter = sql_sorter_new(n->x, n->plan->width, top);
 	buf_init(&s->key, n->scratch);
 	buf_init(&s->packed, n->scratch);
 	TRY(sort_pull(s, &same));
@@ -189,21 +188,14 @@ sort_next(struct sql_node *n, struct val **row)
 struct sql_node *
 sql_build_sort(const struct sql_plan_node *plan, struct sql_node *child)
 {
-	struct sql_exec *x = child->x;
-	struct sort *s = sql_node_new(x, sizeof *s, "Sort", sort_next);
+	struct sort *s =
+	    sql_node_above(plan, child, sizeof *s, "Sort", sort_next);
 
-	s->keys = plan->keys;
-	s->n_keys = plan->n_keys;
-	s->width = plan->width;
-	s->top = plan->u.sort.top;
-	s->n_group = plan->u.sort.n_group;
 	s->per_group = plan->u.sort.per_group;
-	s->ties = plan->u.sort.ties;
 	s->runs =
-	    neighbors_of(s->node.scratch, s->keys, plan->u.sort.presorted);
+	    neighbors_of(s->node.scratch, plan->keys, plan->u.sort.presorted);
 	if (s->runs.n_keys)
 		s->node.title = "Incremental Sort";
-	s->node.left = child;
 	return &s->node;
 }
 
@@ -213,7 +205,6 @@ sql_build_sort(const struct sql_plan_node *plan, struct sql_node *child)
  * deferred rows come out before the next run. */
 struct distinct {
 	struct sql_node node;
-	uint32_t width, n_keys;
 	struct sql_hasher *seen;
 	struct buf key;
 	struct neighbors runs;
@@ -243,7 +234,7 @@ distinct_input(struct distinct *d, struct str *key, struct val **row)
 	}
 	d->key.len = 0;
 	if (*row)
-		TRY(sql_hash_key(&d->key, *row, d->n_keys));
+		TRY(sql_hash_key(&d->key, *row, d->node.plan->u.n_distinct));
 	*key = buf_view(&d->key);
 	return NULL;
 }
@@ -255,7 +246,7 @@ distinct_next(struct sql_node *n, struct val **row)
 
 	*row = NULL;
 	if (!d->seen)
-		d->seen = sql_hasher_new(n->x, 0, d->width);
+		d->seen = sql_hasher_new(n->x, 0, n->plan->width);
 	while (!d->done) {
 		struct str key;
 		void *entry;
@@ -279,14 +270,10 @@ distinct_next(struct sql_node *n, struct val **row)
 struct sql_node *
 sql_build_distinct(const struct sql_plan_node *plan, struct sql_node *child)
 {
-	struct sql_exec *x = child->x;
-	struct distinct *d =
-	    sql_node_new(x, sizeof *d, "HashAggregate", distinct_next);
+	struct distinct *d = sql_node_above(
+	    plan, child, sizeof *d, "HashAggregate", distinct_next);
 
-	d->width = plan->width;
-	d->n_keys = plan->u.n_distinct;
 	d->runs = neighbors_of(d->node.scratch, plan->keys, plan->n_keys);
-	d->node.left = child;
 	buf_init(&d->key, d->node.scratch);
 	return &d->node;
 }
@@ -296,7 +283,7 @@ sql_build_distinct(const struct sql_plan_node *plan, struct sql_node *child)
 struct unique {
 	struct sql_node node;
 	struct neighbors rows;
-	uint64_t per_run, seen;
+	uint64_t seen;
 };
 
 static struct err *
@@ -311,20 +298,17 @@ unique_next(struct sql_node *n, struct val **row)
 			break;
 		TRY(repeats(&u->rows, *row, &same));
 		u->seen = same ? u->seen + 1 : 1;
-	} while (u->seen > u->per_run);
+	} while (u->seen > n->plan->u.limit.count);
 	return NULL;
 }
 
 struct sql_node *
 sql_build_run_limit(const struct sql_plan_node *plan, struct sql_node *child)
 {
-	struct sql_exec *x = child->x;
-	struct unique *u = sql_node_new(x, sizeof *u,
+	struct unique *u = sql_node_above(plan, child, sizeof *u,
 	    plan->u.limit.count == 1 ? "Unique" : "Group Limit", unique_next);
 
 	u->rows = neighbors_of(u->node.scratch, plan->keys, plan->n_keys);
-	u->per_run = plan->u.limit.count;
-	u->node.left = child;
 	return &u->node;
 }
 
@@ -364,15 +348,14 @@ limit_next(struct sql_node *n, struct val **row)
 }
 
 struct sql_node *
-sql_limit_node(struct sql_exec *x, struct sql_node *child, uint64_t skip,
-    uint64_t count, const struct sql_sort_key *ties, uint32_t n_ties)
+sql_build_limit(const struct sql_plan_node *plan, struct sql_node *child)
 {
-	struct limit *l = sql_node_new(x, sizeof *l, "Limit", limit_next);
+	struct limit *l =
+	    sql_node_above(plan, child, sizeof *l, "Limit", limit_next);
 
-	l->skip = skip;
-	l->left = count;
-	l->done = count == 0;
-	l->ties = neighbors_of(l->node.scratch, ties, n_ties);
-	l->node.left = child;
+	l->skip = plan->u.limit.skip;
+	l->left = plan->u.limit.count;
+	l->done = l->left == 0;
+	l->ties = neighbors_of(l->node.scratch, plan->keys, plan->n_keys);
 	return &l->node;
 }

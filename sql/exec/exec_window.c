@@ -38,7 +38,6 @@ struct window {
 	struct sql_partition partition;
 	struct val *next_row; /* of the child, and not stored yet */
 	bool continues;       /* that row belongs to the current partition */
-	uint64_t reach;       /* rows to store beyond the current one */
 	struct buf keys[2];   /* of this row and the one before it */
 	size_t partition_len; /* of keys[0] */
 };
@@ -73,7 +72,8 @@ read_rows(struct window *w, uint64_t position)
 	struct sql_partition *p = &w->partition;
 	bool peer = false;
 
-	while (w->continues && (peer || p->n_rows - position <= w->reach)) {
+	while (w->continues &&
+	       (peer || p->n_rows - position <= w->node.plan->u.window.reach)) {
 		TRY(sql_partition_add(p, w->next_row, peer));
 		TRY(sql_pull(w->node.left, &w->next_row));
 		w->continues = false;
@@ -464,13 +464,13 @@ sql_build_window(const struct sql_plan_node *plan, struct sql_node *child)
 	const struct sql_windows *all = plan->query->windows;
 	uint32_t window = plan->u.window.number;
 	struct sql_exec *x = child->x;
-	struct window *w = sql_node_new(x, sizeof *w, "WindowAgg", window_next);
+	struct window *w =
+	    sql_node_above(plan, child, sizeof *w, "WindowAgg", window_next);
 	bool streams = true;
 	uint32_t cap = 0;
 
 	buf_init(&w->keys[0], x->arena);
 	buf_init(&w->keys[1], x->arena);
-	w->reach = plan->u.window.reach;
 	w->spec = &all->specs[window];
 	w->width = all->n_inputs + all->n_calls;
 	for (uint32_t i = 0; i < all->n_calls; i++) {
@@ -488,6 +488,5 @@ sql_build_window(const struct sql_plan_node *plan, struct sql_node *child)
 	}
 	if (streams)
 		w->node.next = stream_next;
-	w->node.left = child;
 	return &w->node;
 }

@@ -138,7 +138,6 @@ sql_explain_join(struct sql_node *n, const struct sql_join_spec *s)
 
 struct unique {
 	struct sql_node node;
-	struct sql_join_spec spec;
 	struct sql_hasher *hasher;
 	struct val *row;
 	struct buf key;
@@ -149,7 +148,7 @@ struct unique {
 static struct err *
 next_input(struct unique *u, struct str *key, bool *more)
 {
-	const struct sql_join_spec *s = &u->spec;
+	const struct sql_join_spec *s = u->node.plan->u.join;
 	struct val *row = NULL;
 	bool null;
 
@@ -193,7 +192,7 @@ unique_next(struct sql_node *n, struct val **row)
 			return NULL;
 		TRY(sql_hasher_find(u->hasher, key, u->row, &entry, &added));
 	}
-	*row = u->spec.flat;
+	*row = n->plan->u.join->flat;
 	return NULL;
 }
 
@@ -202,10 +201,9 @@ sql_build_unique_keys(const struct sql_plan_node *plan, struct sql_node *child)
 {
 	const struct sql_join_spec *spec = plan->u.join;
 	struct sql_exec *x = child->x;
-	struct unique *u = sql_node_new(x, sizeof *u, "Unique", unique_next);
+	struct unique *u =
+	    sql_node_above(plan, child, sizeof *u, "Unique", unique_next);
 
-	u->node.left = child;
-	u->spec = *spec;
 	u->hasher = sql_hasher_new(x, 1, spec->inner.n);
 	u->row = NEW_N(x->arena, struct val, spec->inner.n + 1);
 	buf_init(&u->key, x->arena);

@@ -29,8 +29,7 @@ sql_build_keyed(const struct sql_plan_node *plan, struct sql_node *child)
 	struct sql_exec *x = child->x;
 	struct keyed *k = sql_node_new(x, sizeof *k, NULL, keyed_next);
 
-	k->node.left =
-	    sql_select_node(x, child, plan->width, plan->u.select.es, n);
+	k->node.left = sql_build_select(plan, child);
 	ASSERT(k->node.left->left == child);
 	k->width = n;
 	k->row = NEW_N(x->arena, struct val, n + 1);
@@ -39,10 +38,7 @@ sql_build_keyed(const struct sql_plan_node *plan, struct sql_node *child)
 
 struct fetch {
 	struct sql_node node;
-	const struct sql_rel *rel;
 	struct sql_get_req req;
-	struct val *flat;
-	uint32_t key_at;
 	struct str keys[SQL_GET_BATCH];
 	struct sql_row rows[SQL_GET_BATCH];
 	bool found[SQL_GET_BATCH];
@@ -61,7 +57,7 @@ fetch_batch(struct fetch *f)
 		TRY(sql_pull(f->node.left, &row));
 		if (!row)
 			break;
-		f->keys[f->n] = arena_str(a, row[f->key_at].u.s);
+		f->keys[f->n] = arena_str(a, row[f->node.plan->width - 1].u.s);
 	}
 	return f->n ? src->ops->get(
 			  src, a, &f->req, f->keys, f->n, f->rows, f->found)
@@ -72,7 +68,8 @@ static struct err *
 fetch_next(struct sql_node *n, struct val **row)
 {
 	struct fetch *f = (struct fetch *)(void *)n;
-	const struct sql_rel *r = f->rel;
+	const struct sql_rel *r = n->plan->u.rel.rel;
+	struct val *flat = n->plan->flat;
 
 	*row = NULL;
 	if (f->at == f->n)
@@ -85,9 +82,9 @@ fetch_next(struct sql_node *n, struct val **row)
 		    "snapshot",
 		    STR_FMT(r->table->name));
 	for (uint32_t i = 0; i < r->n_used; i++)
-		f->flat[r->cols[r->used[i]].pos - 1] = f->rows[f->at].vals[i];
+		flat[r->cols[r->used[i]].pos - 1] = f->rows[f->at].vals[i];
 	f->at++;
-	*row = f->flat;
+	*row = flat;
 	return NULL;
 }
 
@@ -96,7 +93,7 @@ sql_build_late_fetch(const struct sql_plan_node *plan, struct sql_node *child)
 {
 	const struct sql_rel *r = plan->u.rel.rel;
 	struct sql_exec *x = child->x;
-	struct fetch *f = sql_node_new(x, sizeof *f,
+	struct fetch *f = sql_node_above(plan, child, sizeof *f,
 	    arena_printf(x->arena, "Fetch from %.*s", STR_FMT(r->table->name)),
 	    fetch_next);
 	uint32_t *ids = NEW_N(x->arena, uint32_t, r->n_used + 1);
@@ -107,9 +104,5 @@ sql_build_late_fetch(const struct sql_plan_node *plan, struct sql_node *child)
 	    .columns = ids,
 	    .n_columns = r->n_used,
 	    .in_snapshot = true};
-	f->rel = r;
-	f->flat = plan->flat;
-	f->key_at = plan->width - 1;
-	f->node.left = child;
 	return &f->node;
 }

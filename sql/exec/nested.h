@@ -70,13 +70,6 @@ struct err *sql_finish_cte(struct sql_exec *x, const struct sql_bound_cte *cte);
 /* ---- exec_function.c, exec_rel.c ---- */
 struct sql_node *sql_function_node(struct sql_exec *x,
     const struct sql_query *q, const struct sql_rel *r, struct val *flat);
-/* Rows of `query`, which is r's or a variant of it with more conditions. */
-struct err *sql_subquery_node(struct sql_exec *x, const struct sql_query *q,
-    const struct sql_rel *r, const struct sql_query *query, struct val *flat,
-    struct sql_node **out);
-/* Sets the mark of r in each row of `child`. */
-struct sql_node *sql_mark_node(struct sql_exec *x, const struct sql_rel *r,
-    struct val *flat, struct sql_node *child);
 /* Copies the columns of r that are used from one of its rows to the base row.
  */
 void sql_place_row(

@@ -14,10 +14,8 @@ struct input {
 
 struct merge {
 	struct sql_node node;
-	const struct sql_sort_key *keys;
-	uint32_t n_keys;
+	const struct sql_plan_node *plan;
 	struct input *inputs;
-	uint32_t n_inputs;
 	struct heap heap; /* the inputs that have a row */
 	bool started;
 };
@@ -27,7 +25,8 @@ advance(const struct merge *m, struct input *in)
 {
 	TRY(sql_pull(in->link.left, &in->row));
 	in->key.len = 0;
-	return in->row ? sql_sort_key_put(&in->key, m->keys, m->n_keys, in->row)
+	return in->row ? sql_sort_key_put(
+			     &in->key, m->plan->keys, m->plan->n_keys, in->row)
 		       : NULL;
 }
 
@@ -44,7 +43,7 @@ static struct err *
 merge_start(struct merge *m)
 {
 	m->started = true;
-	for (uint32_t i = 0; i < m->n_inputs; i++) {
+	for (uint32_t i = 0; i < m->plan->u.inputs.n; i++) {
 		TRY(advance(m, &m->inputs[i]));
 		if (m->inputs[i].row)
 			heap_push(&m->heap, &m->inputs[i], precedes);
@@ -80,11 +79,9 @@ sql_build_merge(
 	struct sql_node **link = &m->node.left;
 
 	*out = &m->node;
-	m->keys = plan->keys;
-	m->n_keys = plan->n_keys;
+	m->plan = plan;
 	m->inputs = NEW_N(x->arena, struct input, n);
 	heap_init(&m->heap, x->arena, n);
-	m->n_inputs = n;
 	for (uint32_t i = 0; i < n; i++, link = &(*link)->right) {
 		*link = &m->inputs[i].link;
 		TRY(sql_build(x, plan->u.inputs.items[i], &(*link)->left));
@@ -185,36 +182,22 @@ sql_build_rings(
 
 /* ---- back into the base row ---- */
 
-struct scatter {
-	struct sql_node node;
-	const uint32_t *positions;
-	uint32_t n;
-	struct val *flat;
-};
-
 static struct err *
 scatter_next(struct sql_node *n, struct val **row)
 {
-	struct scatter *s = (struct scatter *)(void *)n;
+	const struct sql_plan_node *plan = n->plan;
 
 	TRY(sql_pull(n->left, row));
 	if (!*row)
 		return NULL;
-	for (uint32_t i = 0; i < s->n; i++)
-		s->flat[s->positions[i]] = (*row)[i];
-	*row = s->flat;
+	for (uint32_t i = 0; i < plan->width; i++)
+		plan->flat[plan->u.scatter.positions[i]] = (*row)[i];
+	*row = plan->flat;
 	return NULL;
 }
 
 struct sql_node *
 sql_build_scatter(const struct sql_plan_node *plan, struct sql_node *child)
 {
-	struct scatter *s =
-	    sql_node_new(child->x, sizeof *s, NULL, scatter_next);
-
-	s->node.left = child;
-	s->positions = plan->u.scatter.positions;
-	s->n = plan->width;
-	s->flat = plan->flat;
-	return &s->node;
+	return sql_node_above(plan, child, sizeof *child, NULL, scatter_next);
 }

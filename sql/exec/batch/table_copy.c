@@ -6,11 +6,13 @@
  * builds for the columns that they compare. */
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/batch/read_ahead.h"
+#include "sql/exec/build.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/spill/temp.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/path.h"
+#include "sql/plan/scan.h"
 #include "sql/plan/virtual_key.h"
 
 #define READS_MIN       2u  /* before a copy is considered */
@@ -95,14 +97,16 @@ make_copy(const struct sql_planning *p, struct sql_rel *r, struct table_copy *c)
 	struct sql_exec *top = sql_home(p->x, NULL);
 	struct sql_exec *run = sql_nested_open(p->x, NULL, NULL);
 	struct val *flat = NEW_N(run->arena, struct val, p->q->width + 1);
-	struct sql_node *scan;
+	struct sql_plan_node *plan;
+	struct sql_node *scan = NULL;
 	struct err *e = NULL;
 
 	c->arena = arena_new(top->work, "table copy");
-	c->impossible =
-	    (r->virtual
-		    ? sql_virtual_node(run, r, &none, flat, &scan)
-		    : sql_scan_node(run, p->q, r, &none, flat, &scan)) != NULL;
+	c->impossible = r->virtual
+			    ? sql_virtual_node(run, r, &none, flat, &scan) !=
+				  NULL
+			    : sql_scan_plan(run, p->q, r, &none, flat, &plan) ||
+				  sql_build(run, plan, &scan);
 	if (!c->impossible)
 		e = read_rows(c, r, scan, bytes_max(p->x));
 	if (e || c->impossible) {
@@ -301,9 +305,10 @@ copy_scan_node(const struct sql_planning *p, const struct sql_rel *r,
 	s->rel = r;
 	s->flat = p->flat;
 	find_rows(p, r, equality, c, s);
-	return guards
-		   ? sql_filter_node(p->x, p->q, &s->node, guards, p->q->width)
-		   : &s->node;
+	return guards ? sql_build_filter(sql_filter_plan(p->x, p->q, NULL,
+					     guards, p->q->width),
+			    &s->node)
+		      : &s->node;
 }
 
 /* ---- the choice ---- */

@@ -2,6 +2,7 @@
 #include "sql/exec/batch/batch_int.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/batch/memo.h"
+#include "sql/exec/build.h"
 #include "sql/exec/lateral.h"
 
 /* Sets *out to the served request for the present values of the inputs. */
@@ -104,6 +105,7 @@ plan_step(const void *arg, struct sql_exec *x, struct sql_node **out)
 	const struct step_run *s = arg;
 	const struct sql_rel *r = s->step->rel;
 	const struct sql_request *request = NULL;
+	struct sql_plan_node *plan;
 
 	if (!r) {
 		TRY(find_request(
@@ -112,16 +114,14 @@ plan_step(const void *arg, struct sql_exec *x, struct sql_node **out)
 		return NULL;
 	}
 	if (r->kind == SQL_REL_QUERY)
-		TRY(sql_subquery_node(x, s->q, r, r->query, s->flat, out));
-	else if (r->kind == SQL_REL_CTE)
-		TRY(sql_cte_node(x, r, s->flat, out));
-	else if (r->kind == SQL_REL_WORKING)
-		*out = sql_working_node(x, r, s->flat);
+		TRY(sql_subquery_plan(x, s->q, r, r->query, s->flat, &plan));
 	else
-		*out = sql_function_node(x, s->q, r, s->flat);
+		plan = SQL_PLAN(x, RELATION, .query = s->q, .flat = s->flat,
+		    .u.rel.rel = r);
 	if (r->mark.pos)
-		*out = sql_mark_node(x, r, s->flat, *out);
-	return NULL;
+		plan = SQL_PLAN(
+		    x, MARK, .left = plan, .flat = s->flat, .u.rel.rel = r);
+	return sql_build(x, plan, out);
 }
 
 static struct err *
@@ -150,8 +150,9 @@ filter_step(struct sql_exec *x, const struct step_run *s, struct sql_node *node)
 	    .width = s->q->width,
 	    .sites = sql_sites_add(x, NULL, s->step->filter)};
 
-	return sql_filter_node(x, s->q, sql_lookahead_node(node, &spec),
-	    s->step->filter, s->q->width);
+	return sql_build_filter(
+	    sql_filter_plan(x, s->q, NULL, s->step->filter, s->q->width),
+	    sql_lookahead_node(node, &spec));
 }
 
 struct err *
@@ -165,7 +166,9 @@ sql_trial_from(struct sql_exec *x, const struct sql_query *q, uint64_t wanted,
 	if (!q->from) {
 		*out = sql_once_node(x);
 		if (q->where)
-			*out = sql_filter_node(x, q, *out, q->where, q->width);
+			*out = sql_build_filter(
+			    sql_filter_plan(x, q, NULL, q->where, q->width),
+			    *out);
 		return NULL;
 	}
 	TRY(sql_check_stack(x->arena, 0));
@@ -204,11 +207,12 @@ sql_trial_groups(
 		if (r->grouped && r->n)
 			return NULL;
 		if (c->extreme && r->sorted)
-			*out = sql_limit_node(x, *out, 0, 1, NULL, 0);
+			*out = sql_build_limit(
+			    SQL_PLAN(x, LIMIT, .u.limit.count = 1), *out);
 	} else {
 		TRY(sql_trial_from(x, q, 0, out));
 	}
 	(*out)->sorted = false;
-	*out = sql_agg_node(x, q, *out);
+	*out = sql_build_agg(sql_agg_plan(x, q, NULL), *out);
 	return NULL;
 }

@@ -11,7 +11,7 @@
 struct reserve {
 	struct sql_node node;
 	struct ex_sequence *draws; /* `value` is the number of calls per row */
-	uint32_t n_draws, width;
+	uint32_t n_draws;
 	uint64_t left; /* rows that may still be read ahead */
 	uint64_t batch_max;
 	bool to_client, ended;
@@ -53,8 +53,8 @@ reserve_next(struct sql_node *n, struct val **row)
 	struct reserve *r = (struct reserve *)(void *)n;
 
 	if (!r->batch) {
-		r->batch =
-		    sql_store_new(sql_temp_of(n->x), n->x->work, r->width);
+		r->batch = sql_store_new(
+		    sql_temp_of(n->x), n->x->work, n->plan->width);
 		r->reader = sql_reader_new(r->batch);
 	}
 	if (sql_reader_position(r->reader) == sql_store_count(r->batch))
@@ -76,7 +76,8 @@ sql_build_reserve(const struct sql_plan_node *plan, struct sql_node *child)
 		if (!id)
 			continue;
 		if (!r) {
-			r = sql_node_new(x, sizeof *r, NULL, reserve_next);
+			r = sql_node_above(
+			    plan, child, sizeof *r, NULL, reserve_next);
 			r->draws = NEW_N(x->arena, struct ex_sequence, n);
 		}
 		while (k < r->n_draws && r->draws[k].id != id)
@@ -88,11 +89,9 @@ sql_build_reserve(const struct sql_plan_node *plan, struct sql_node *child)
 	}
 	if (!r)
 		return child;
-	r->width = plan->width;
 	r->left = limit ? limit : UINT64_MAX;
 	r->batch_max = BATCH_MAX;
 	r->to_client = plan->u.select.to_client;
-	r->node.left = child;
 	return &r->node;
 }
 
@@ -100,11 +99,9 @@ struct sql_node *
 sql_build_buffer(const struct sql_plan_node *plan, struct sql_node *child)
 {
 	uint64_t limit = plan->u.limit.count;
-	struct sql_exec *x = child->x;
-	struct reserve *r = sql_node_new(x, sizeof *r, NULL, reserve_next);
+	struct reserve *r =
+	    sql_node_above(plan, child, sizeof *r, NULL, reserve_next);
 
-	r->width = plan->width;
 	r->left = r->batch_max = limit ? limit : UINT64_MAX;
-	r->node.left = child;
 	return &r->node;
 }

@@ -218,8 +218,6 @@ ranges_next(struct scan *s, bool *more)
 static struct val *
 place(struct scan *s)
 {
-	if (s->spec->identity)
-		return s->cur.vals;
 	for (uint32_t i = 0; i < s->req.n_columns; i++)
 		s->flat[s->spec->pos[i]] = s->cur.vals[i];
 	if (s->spec->rel->table->open)

@@ -12,7 +12,6 @@
 #include "sql/plan/plan_tid.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/time_zone.h"
-#include "sql/rewrite/value_types.h"
 
 static struct sql_scan_spec *
 scan_of(const struct sql_plan_node *n)
@@ -70,19 +69,16 @@ localise(struct localising *l, struct expr *e)
 }
 
 static void
-set_columns(struct sql_scan_spec *s, bool alone)
+set_columns(struct sql_scan_spec *s)
 {
 	struct arena *a = s->node.x->arena;
 	const struct sql_rel *r = s->rel;
 	uint32_t *ids = NEW_N(a, uint32_t, r->n_used + 1);
 
 	s->pos = NEW_N(a, uint32_t, r->n_used + 1);
-	s->identity = alone && s->node.width == r->n_used &&
-		      !sql_has_types_column(r->table);
 	for (uint32_t i = 0; i < r->n_used; i++) {
 		ids[i] = r->cols[r->used[i]].id;
 		s->pos[i] = r->cols[r->used[i]].pos - 1;
-		s->identity = s->identity && s->pos[i] == i;
 	}
 	s->req.columns = ids;
 	s->req.n_columns = r->n_used;
@@ -220,7 +216,7 @@ plan_scan(struct sql_scan_spec *s, const struct sql_query *q,
 	s->node.width = q->width;
 	s->req.table = r->table;
 	s->req.in_snapshot = true;
-	set_columns(s, q->n_rels == 1);
+	set_columns(s);
 	for (uint32_t i = 0; i < conjs->n; i++)
 		if (!conjs->items[i].taken && !(conjs->items[i].rels & ~mask)) {
 			mine[n++] = conjs->items[i];
@@ -287,7 +283,7 @@ sql_point_scan_plan(struct sql_exec *x, const struct sql_query *q,
 	s->access.points = true;
 	s->access.keys = key;
 	s->access.n_keys = 1;
-	set_columns(s, true);
+	set_columns(s);
 	return node;
 }
 

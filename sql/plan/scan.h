@@ -18,7 +18,6 @@ struct sql_scan_spec {
 	struct expr *residual; /* of that, what the source does not test */
 	struct expr *whole;    /* all conditions, if the access has a probe */
 	uint32_t *pos;         /* in the base row, of each column asked for */
-	bool identity;         /* these columns are the base row, in order */
 	bool may_repeat;       /* the source may return a row twice */
 	bool counted;          /* its rows are only counted */
 	uint64_t offset;       /* first rows that are omitted */

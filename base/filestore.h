@@ -38,9 +38,6 @@ bool filestore_is_remote(const char *path);
  * private temporary directory of systemd is refused (22023). */
 struct err *filestore_open(
     struct arena *a, const char *path, bool create, struct filestore **out);
-/* Returns an empty store in memory that lives as long as `a`. Messages call it
- * `path`. */
-struct filestore *filestore_memory(struct arena *a, const char *path);
 /* Opens a folder of `s` as a store with its own folders and lock. `s` must
  * outlive `a`. Outside real directories, a missing folder is an empty store. */
 struct err *filestore_sub(struct filestore *s, struct arena *a,
@@ -105,14 +102,5 @@ struct err *filestore_lock(struct filestore *s, struct arena *a);
  * S3, all others see a draft file until filestore_unlock. */
 struct err *filestore_reserve(struct filestore *s, struct arena *a);
 void filestore_unlock(struct filestore *s);
-
-/* ---- faults of a store in memory ---- */
-
-/* Lets `n` more changes succeed; all later ones fail with 53100. UINT64_MAX
- * ends the fault. */
-void filestore_memory_fail_after(struct filestore *s, uint64_t n);
-/* Simulates the death of the writing process: releases the lock and halves
- * unfinished files. Files that were open fail from then on. */
-void filestore_memory_crash(struct filestore *s);
 
 #endif

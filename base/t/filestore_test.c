@@ -7,6 +7,7 @@
 #include "base/filestore_crypt.h"
 #include "base/world_real.h"
 #include "regress/lib/cu.h"
+#include "regress/lib/filestore_memory.h"
 
 enum { HEADER = 52, CHUNK = 65536, SEALED = CHUNK + 16, RACERS = 3, WINS = 10 };
 

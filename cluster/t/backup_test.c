@@ -7,6 +7,7 @@
 #include "cluster/catalog.h"
 #include "cluster/row.h"
 #include "cluster/t/vec.h"
+#include "regress/lib/filestore_memory.h"
 
 #define OK(call) MUST(is_ok(call))
 #define TABLE    CL_ID_FIRST

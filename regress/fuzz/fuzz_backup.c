@@ -9,6 +9,7 @@
 #include "cluster/backup/reader.h"
 #include "cluster/catalog.h"
 #include "cluster/row.h"
+#include "regress/lib/filestore_memory.h"
 
 #define HEADER  12u
 #define TRAILER 80u

@@ -2,6 +2,7 @@
  * files. Each parser gets every input. */
 #include "base/filestore_crypt.h"
 #include "base/filestore_s3.h"
+#include "regress/lib/filestore_memory.h"
 
 #define PLAIN_MAX (3u << 16)
 

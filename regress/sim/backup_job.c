@@ -3,6 +3,7 @@
 #include "gateway/backup/backup.h"
 #include "gateway/worker/catalog.h"
 #include "gateway/worker/worker.h"
+#include "regress/lib/filestore_memory.h"
 
 #define BACKUP_US 30000000u
 #define POLL_US   10000u

@@ -11,6 +11,7 @@
 #include "cluster/key.h"
 #include "expr/table.h"
 #include "gateway/backup/archiver.h"
+#include "regress/lib/filestore_memory.h"
 #include "regress/sim/accounts.h"
 #include "regress/sim/backup_job.h"
 #include "regress/sim/scenarios.h"

@@ -3,6 +3,7 @@
 #include "cluster/backup/reader.h"
 #include "gateway/backup/archiver.h"
 #include "gateway/worker/worker.h"
+#include "regress/lib/filestore_memory.h"
 #include "regress/sim/backup_job.h"
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"

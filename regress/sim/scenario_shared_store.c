@@ -9,6 +9,7 @@
 #include "cluster/key.h"
 #include "gateway/backup/archiver.h"
 #include "gateway/backup/scheduler.h"
+#include "regress/lib/filestore_memory.h"
 #include "regress/sim/backup_job.h"
 #include "regress/sim/object_store.h"
 #include "regress/sim/scenarios.h"

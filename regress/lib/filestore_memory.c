@@ -3,6 +3,7 @@
 
 #include "base/buf.h"
 #include "base/filestore_backend.h"
+#include "regress/lib/filestore_memory.h"
 
 struct stored {
 	struct arena *arena;

@@ -20,6 +20,9 @@ cl_table_column_id(const struct cl_table *t, uint32_t id)
 {
 	uint32_t lo = 0, hi = t->n_columns;
 
+	/* Ids count from 1, and have gaps only after DROP COLUMN. */
+	if (id && id <= hi && t->columns[id - 1].id == id)
+		return &t->columns[id - 1];
 	while (lo < hi) {
 		uint32_t mid = lo + (hi - lo) / 2;
 

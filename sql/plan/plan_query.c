@@ -51,11 +51,12 @@ static struct err *
 eval_count(struct sql_exec *x, struct expr *e, const char *what,
     const char *sqlstate, uint64_t *out)
 {
-	struct ex_ctx ctx = sql_ctx(x, x->arena, NULL, 0);
+	struct ex_ctx ctx;
 	struct val v;
 
 	if (!e)
 		return NULL;
+	ctx = sql_ctx(x, x->arena, NULL, 0);
 	TRY(ex_eval(&ctx, sql_fold(x, e), &v));
 	if (v.null)
 		return NULL;

@@ -73,9 +73,9 @@ set_columns(struct sql_scan_spec *s)
 {
 	struct arena *a = s->node.x->arena;
 	const struct sql_rel *r = s->rel;
-	uint32_t *ids = NEW_N(a, uint32_t, r->n_used + 1);
+	uint32_t *ids = arena_alloc_raw(a, 2 * sizeof *ids * r->n_used);
 
-	s->pos = NEW_N(a, uint32_t, r->n_used + 1);
+	s->pos = ids + r->n_used;
 	for (uint32_t i = 0; i < r->n_used; i++) {
 		ids[i] = r->cols[r->used[i]].id;
 		s->pos[i] = r->cols[r->used[i]].pos - 1;

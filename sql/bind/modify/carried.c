@@ -74,11 +74,15 @@ sql_carried_columns(struct arena *a, const struct sql_env *env,
 	const struct cl_table *t = ch->table;
 	struct uses u = {t, NEW_N(a, bool, t->n_columns + 1)};
 	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns + 1);
+	bool has_bytes = false;
 
 	*n = 0;
+	for (uint32_t i = 0; i < t->n_columns && !has_bytes; i++)
+		has_bytes = val_has_bytes(t->columns[i].type);
 	/* Chunks are found by their row's key. An error in binding is reported
 	 * with the first row. */
-	if (ch->key_set || t->open || ch->row_checks || note_table(&u, a, env))
+	if (!has_bytes || ch->key_set || t->open || ch->row_checks ||
+	    note_table(&u, a, env))
 		return ids;
 	note_expr(&u, ch->query->where);
 	for (uint32_t i = 0; i < ch->n_set; i++)

@@ -800,6 +800,11 @@ open_triggers(struct modify *m, uint32_t event, struct sql_triggers **out)
 		if (sql_action_event(&j->actions[i]) != event)
 			continue;
 		occurs = true;
+		if (j->n_actions == 1) {
+			set = ch->set;
+			n = ch->n_set;
+			break;
+		}
 		for (uint32_t k = 0; k < ch->n_set; k++) {
 			set = arena_more(x->arena, set, n, &cap, sizeof *set);
 			set[n++] = ch->set[k];

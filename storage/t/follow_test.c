@@ -6,6 +6,7 @@
 #include "regress/lib/cu.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/log.h"
 #include "storage/raft/replicate.h"
@@ -363,6 +364,35 @@ a_leader_that_voted_for_another_is_not_waited_for(void)
 	on_cluster(deposed);
 }
 
+/* The first st_lease_open() records a long lease. The second is that of the
+ * next start, when the node has forgotten which leaders hold one. */
+static void
+asked_after_restart(struct rig *r)
+{
+	struct cl_vote m = {
+	    .epoch = 1, .round = 50, .member = 2, .last_round = 49, .last = 9};
+	struct cl_voted out = {0};
+
+	m.incarnation = second_is_gone(&m.placement);
+	nr.node->conf.leader_lease_us = UINT64_C(3600000000);
+	st_lease_open(nr.node);
+	for (int i = 0; i < RIG_WAIT_MS && !out.granted; i++) {
+		rig_sleep(r, 1000);
+		MUST(!st_vote_serve(nr.node, r->arena, 2, &m, true, &out));
+	}
+	CHECK(out.granted);
+	st_lease_open(nr.node);
+	MUST(!st_vote_serve(nr.node, r->arena, 2, &m, false, &out));
+	CHECK(!out.granted);
+	nr_node_stop(&nr);
+}
+
+static void
+a_restarted_node_does_not_vote_for_one_lease(void)
+{
+	on_cluster(asked_after_restart);
+}
+
 /* ---- logs that differ below the oldest entry of the leader's ---- */
 
 #define GONE      3 /* the member that led in all those rounds */
@@ -635,6 +665,8 @@ CU_MAIN("follow",
 	a_leader_believes_a_copy_only_of_the_same_entry},
     {"a_leader_that_voted_for_another_is_not_waited_for",
 	a_leader_that_voted_for_another_is_not_waited_for},
+    {"a_restarted_node_does_not_vote_for_one_lease",
+	a_restarted_node_does_not_vote_for_one_lease},
     {"a_log_that_differs_gives_way_to_a_state",
 	a_log_that_differs_gives_way_to_a_state},
     {"no_state_takes_back_entries_that_follow_it",

@@ -648,6 +648,15 @@ may_drive(const struct search *s, uint32_t i)
 	return !n && i < DRIVERS_MAX && g->wanted > 0;
 }
 
+/* The scan of a queue has already weighed its keys for a single sort term. It
+ * has asked the nodes, whereas the statistics used here may be stale. */
+static bool
+scan_has_chosen(const struct search *s, const struct sql_rel *r)
+{
+	return !is_join(s) && r->lock && s->p.q->n_sort == 1 &&
+	       !(s->p.x->env->disabled & SQL_METHOD_SORT);
+}
+
 /* Sets best->path, unless the relation cannot drive. */
 static struct err *
 price_driver(const struct search *s, uint32_t i, struct candidate *best)
@@ -665,7 +674,8 @@ price_driver(const struct search *s, uint32_t i, struct candidate *best)
 	if (r->kind != SQL_REL_TABLE || !r->table->open)
 		try_sort(s, c, best);
 	if (r->kind == SQL_REL_TABLE) {
-		try_keys(s, c, best);
+		if (!scan_has_chosen(s, r))
+			try_keys(s, c, best);
 		try_distance(s, c, best);
 	} else {
 		TRY(try_subquery(s, c, best));

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 
 #include "base/map.h"
+#include "cluster/feature.h"
 #include "regress/sim/scenarios.h"
 
 #define SETS  9 /* by range of the key, by an index, in a text */
@@ -180,8 +181,8 @@ run_number(struct client *c, struct number *x)
 	struct sim_pg_result r;
 
 	/* Without snapshots, REPEATABLE READ is SERIALIZABLE. */
-	x->loose = level == 0 ||
-		   (level == 1 && x->n_adds && !c->run->fleet->conf.level);
+	x->loose = level == 0 || (level == 1 && x->n_adds &&
+				     c->run->fleet->conf.level != CL_LEVEL_2);
 	if (!client_in_block(c, connection, &r,
 		arena_printf(
 		    c->arena, "BEGIN ISOLATION LEVEL %s", levels[level])) ||

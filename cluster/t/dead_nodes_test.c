@@ -15,6 +15,8 @@ static struct {
 	bool down[NODES_MAX + 1], restarted[NODES_MAX + 1];
 	bool incomplete[NODES_MAX + 1];
 	uint64_t headroom[NODES_MAX + 1];
+	uint32_t
+	    hears_all; /* a member that still reaches the down ones, or 0 */
 } rig;
 
 static void
@@ -76,7 +78,7 @@ report(uint32_t m)
 		if (k != m)
 			h->contacts[h->n_contacts++] =
 			    rig.restarted[m] ? (struct cl_contact){k, 0, 1, 0}
-			    : rig.down[k]
+			    : rig.down[k] && m != rig.hears_all
 				? (struct cl_contact){k, 1, LONG_US, 0}
 				: (struct cl_contact){k, 1, 0, LONG_US};
 	for (uint16_t g = 0; g < GROUPS; g++)
@@ -243,7 +245,20 @@ tolerance_follows_the_healthy_voters(void)
 	CHECK(survives(CL_SURVIVES_NOTHING, CL_SURVIVES_NOTHING));
 }
 
+static void
+one_recent_contact_keeps_a_node_alive(void)
+{
+	start("aaaaa", 3, true);
+	rig.down[5] = true;
+	CHECK(cl_survey_down_us(survey(), 5) == LONG_US);
+	rig.hears_all = 4;
+	CHECK(cl_survey_down_us(survey(), 5) == 0);
+	arena_free(rig.arena);
+}
+
 CU_MAIN("dead_nodes",
+    {"one_recent_contact_keeps_a_node_alive",
+	one_recent_contact_keeps_a_node_alive},
     {"a_death_needs_a_quorum_and_most_of_its_timers",
 	a_death_needs_a_quorum_and_most_of_its_timers},
     {"replicas_go_only_to_nodes_with_room",

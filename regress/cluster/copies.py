@@ -21,7 +21,8 @@ def cluster(**how):
 def acknowledge(c):
     """Writes ten rows to every replica."""
     for _ in range(10):
-        c.query("set consistency all; insert into t default values")
+        c.query("insert into t default values")
+    c.rows("t", "all")  # a write waits only for a quorum
 
 
 def addresses(c):

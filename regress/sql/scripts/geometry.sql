@@ -38,7 +38,7 @@ SELECT polygon(3, circle '1,1,2') ~= '-1,1,2,2.7320508,2,-0.7320508', npoints(ci
 SELECT e, try(e) FROM unnest(ARRAY['polygon(1, circle ''1,1,1'')', 'polygon(circle ''1,1,0'')', 'point(1, 1) / point(0, 0)',
     'point(1e308, 0) + point(1e308, 0)', 'point(1e308, 0) <-> point(-1e308, 0)', 'point ''NaN,1'' ~= ''NaN,1''',
     'point ''NaN,1'' <-> box ''0,0,1,1''', 'point ''Infinity,1'' <@ box ''0,0,Infinity,1''', 'SELECT 1 FROM s ORDER BY box',
-    'SELECT DISTINCT circle FROM s', 'ARRAY[box ''0,0,1,1''] = ARRAY[box ''0,0,1,1'']', 'greatest(box ''0,0,1,1'', ''0,0,2,2'')']) e;
+    '(SELECT DISTINCT circle FROM s)', 'ARRAY[box ''0,0,1,1''] = ARRAY[box ''0,0,1,1'']', 'greatest(box ''0,0,1,1'', ''0,0,2,2'')']) e;
 -- Equality compares areas.
 ANALYZE s;
 SELECT array_agg(id ORDER BY id) FROM s WHERE box = '0,0,2,8' AND box >= '0,0,1,1' AND box IN ('0,0,16,1', '0,0,1,1');

@@ -59,7 +59,7 @@ CREATE VIEW verdict AS SELECT kind, count(*), count(hit) with_rows, string_agg(s
     string_agg(differences, '; ') differences FROM query q, compare(q) GROUP BY 1 ORDER BY 1;
 SET enable_seqscan = off;
 SET enable_sort = off;
-TABLE verdict;
+TABLE verdict ORDER BY kind;
 -- With statistics, and with uncommitted writes.
 ANALYZE t;
 BEGIN;
@@ -67,9 +67,9 @@ DELETE FROM plain WHERE id % 4 = 0;
 INSERT INTO plain SELECT * FROM fresh WHERE id % 8 = 0;
 DELETE FROM t WHERE id % 8 = 4;
 UPDATE t SET (p, b, c, g, net, words, f, n, s, r) = (SELECT p, b, c, g, net, words, f, n, s, r FROM plain WHERE id = t.id) WHERE id % 8 = 0;
-TABLE verdict;
+TABLE verdict ORDER BY kind;
 COMMIT;
-TABLE verdict;
+TABLE verdict ORDER BY kind;
 EXPLAIN (COSTS OFF) SELECT id FROM t WHERE f = 2;
 EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY p <-> '1,1' LIMIT 3;
 -- The later rings of a cursor see the rows that its first ring saw.

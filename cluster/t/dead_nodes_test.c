@@ -253,7 +253,6 @@ one_recent_contact_keeps_a_node_alive(void)
 	CHECK(cl_survey_down_us(survey(), 5) == LONG_US);
 	rig.hears_all = 4;
 	CHECK(cl_survey_down_us(survey(), 5) == 0);
-	arena_free(rig.arena);
 }
 
 CU_MAIN("dead_nodes",

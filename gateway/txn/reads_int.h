@@ -127,7 +127,7 @@ struct err *gw_shape_fits(const struct gw_read_shape *x, struct sql_source *src,
 struct gw_read_origin gw_read_origin(
     const struct cl_table *t, const struct cl_index *index);
 /* *same: the scan has the same digest in the transaction's snapshot and in that
- * of src. It is false if the nodes have given up the former. */
+ * of src. It is false if the nodes have discarded the former. */
 struct err *gw_reads_same_digest(const struct gw_reads *r,
     struct sql_source *src, struct arena *a, const struct sql_scan_req *what,
     bool *same);

@@ -1,6 +1,6 @@
 /* Measures how long a flush takes, by the roster that a node with peers saves
  * every second (generation.h). That write does not depend on the load, so a
- * node that has given up its groups still learns whether its disk has
+ * node that has handed over its groups still learns whether its disk has
  * recovered. */
 #ifndef STORAGE_RUNTIME_DISK_PROBE_H
 #define STORAGE_RUNTIME_DISK_PROBE_H

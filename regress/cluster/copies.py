@@ -13,6 +13,7 @@ from manual_lib import page_text
 def cluster(**how):
     c = Cluster(nodes=3, gateways=1, groups=1, **how)
     c.wait_voters(3)
+    c.wait_replicas(3)
     c.query("create table t (i serial primary key)")
     acknowledge(c)
     return c

@@ -48,14 +48,15 @@ def ask(port, sql, user="postgres"):
 
 
 _given = set()
-# Tiers that run at the same time use different ranges (contrib/check).
+# Tiers that run at the same time use different ranges (contrib/check). A range
+# must leave room for the nodes, which listen 1,000 ports above their gateway.
 FIRST_PORT = int(os.environ.get("SKAIDB_FIRST_PORT", 20000))
 
 
 def free_ports(n=40):
     """The first of n ports in a row that nobody listens on, nor was told of."""
     while True:
-        base = random.randrange(FIRST_PORT, FIRST_PORT + 8000, n)
+        base = random.randrange(FIRST_PORT, FIRST_PORT + 7000, n)
         if base in _given:
             continue
         try:
@@ -363,6 +364,14 @@ class Cluster:
                              if name.endswith(".log")
                              for x in self.log_lines(name)), 60,
                  "the catalog has %d voters" % n)
+
+    def wait_replicas(self, n):
+        """Waits until every group has n replicas, and none of them is moving."""
+        sizes = ("select distinct cardinality(string_to_array(members, ',')) "
+                 "from skaidb.groups")
+        wait_for(lambda: self.query(sizes) == [(n,)] and
+                 not any(m[3] for m in self.members().values()), 60,
+                 "every group has %d replicas" % n)
 
     def works(self, gateway=0):
         """Whether every slot can be read and written, through a gateway."""

@@ -12,6 +12,7 @@ from restored import Restored
 
 def lose_table(cluster):
     cluster.wait_voters(3)
+    cluster.wait_replicas(3)
     cluster.query("create table lost (k int primary key, u int unique) "
                   "with (nodes = 'skai3'); create table t (k int primary key)")
     wait_archived(cluster, now(cluster))
@@ -52,8 +53,10 @@ def other_tables_are_saved_and_the_archive_catches_up():
         during = now(cluster)
         wait_for(lambda: restore(cluster, "t", cluster.archive, during) == 1, 30,
                  "the healthy table is archived")
-        equal(cluster.query("select state from skaidb.backups where error ~ 'lost'"),
-              [("partial",)] * 2)
+        # The archiver publishes its state after it has written the files.
+        incomplete = "select state from skaidb.backups where error ~ 'lost'"
+        wait_for(lambda: cluster.query(incomplete) == [("partial",)] * 2, 30,
+                 "the backup and the archive are shown as partial")
         check_partial(cluster, backup)
         check_partial(cluster, cluster.archive)
         cluster.gateways[0].terminate()

@@ -21,6 +21,7 @@ def before():
     if cluster is None:
         cluster = Cluster(nodes=3, gateways=2, options=("--replication", "3"))
         cluster.wait_voters(3)
+        cluster.wait_replicas(3)
     cluster.wait_works()
 
 
@@ -145,6 +146,9 @@ def copies_come_back_while_clients_write():
     load.wait_more(500)
     for copies in (1, 3):
         cluster.query("alter table load set (replication = %d)" % copies)
+        # SHOW CLUSTER counts no moves until the table has its own groups.
+        wait_for(lambda: not any(r[9] for r in cluster.query("show tables")), 60,
+                 "the table has moved")
         still()
         load.wait_all_writers()
         cluster.query("reclaim")

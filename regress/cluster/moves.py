@@ -19,6 +19,8 @@ def before():
     if cluster is None:
         cluster = Cluster(nodes=5, gateways=2, options=("--replication", "3"))
         cluster.wait_voters(5)
+        cluster.wait_works()
+        settled()  # the first claim may kill a node that is to receive replicas
     wait_for(lambda: all(m[1] == "up" for m in cluster.members().values()), 60,
              "all members are up")
     cluster.wait_works()

@@ -29,7 +29,7 @@ free_port() {
 import os, random, socket
 first = int(os.environ.get("SKAIDB_FIRST_PORT", 20000))
 while True:
-    base = random.randrange(first, first + 8000, 20)
+    base = random.randrange(first, first + 7000, 20)
     try:
         for p in range(base, base + 20):
             s = socket.socket()

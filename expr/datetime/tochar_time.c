@@ -241,10 +241,10 @@ put_date(struct buf *b, const struct dch_token *t, const struct fields *f)
 		put_number(b, t, 3, f->yearday);
 		return;
 	case DCH_WW:
-		put_number(b, t, 2, (f->yearday - 1) / 7 + 1);
+		put_number(b, t, 2, ((int64_t)f->yearday - 1) / 7 + 1);
 		return;
 	case DCH_W:
-		put_number(b, t, 0, (f->day - 1) / 7 + 1);
+		put_number(b, t, 0, ((int64_t)f->day - 1) / 7 + 1);
 		return;
 	case DCH_Q:
 		if (f->month)

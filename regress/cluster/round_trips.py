@@ -59,7 +59,8 @@ def costs(requests, entries, *statements, setup=()):
     c = cluster.connect()
     cur = c.cursor()
     seen = []
-    while len(seen) < 20:
+    # A table lock is logged again if a busy machine pauses between two runs.
+    while len(seen) < 300:
         n = next(numbers)
         for sql in setup:
             cur.execute(sql.format(n=n))

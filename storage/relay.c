@@ -20,6 +20,7 @@ _Static_assert(CLOSED_US >= CL_CATALOG_LEASE_US,
 /* Letters or answers of one reply, in bytes. */
 #define REPLY_BYTES (2u * CL_RELAY_BODY_MAX)
 #define SENDS_MAX   1024u
+#define SENDERS_MAX 1024u
 
 struct worker {
 	struct list link;
@@ -54,6 +55,11 @@ struct delivery {
 	struct send *send;
 };
 
+/* The last batch of notifications that a worker has completed here. */
+struct sender {
+	uint64_t id, sequence, serial;
+};
+
 struct st_relay {
 	struct st_node *node;
 	struct st_ballot ballot;
@@ -67,6 +73,9 @@ struct st_relay {
 	uint64_t serial;
 	uint64_t completed;
 	uint32_t sends;
+	/* These outlast the roster: a delayed copy can outlive its sender. */
+	struct sender senders[SENDERS_MAX];
+	uint32_t n_senders;
 };
 
 /* ---- the roster ---- */
@@ -206,6 +215,7 @@ static void
 end_epoch(struct st_relay *y)
 {
 	y->epoch = 0;
+	y->n_senders = 0;
 	LIST_FOREACH_SAFE(n, &y->workers)
 	{
 		remove_worker(y, LIST_ENTRY(n, struct worker, link));
@@ -580,6 +590,37 @@ post(struct st_relay *y, const struct cl_relay_send *m, struct send *s)
 	}
 }
 
+/* A new sender replaces the one that has been silent longest, if need be. */
+static struct sender *
+sender_of(struct st_relay *y, uint64_t id)
+{
+	struct sender *spare = y->senders;
+
+	for (struct sender *x = y->senders; x < y->senders + y->n_senders;
+	     x++) {
+		if (x->id == id)
+			return x;
+		if (x->serial < spare->serial)
+			spare = x;
+	}
+	if (y->n_senders < SENDERS_MAX)
+		spare = &y->senders[y->n_senders++];
+	*spare = (struct sender){.id = id};
+	return spare;
+}
+
+/* Returns NULL unless the letter is a valid batch of notifications. */
+static const struct cl_notify *
+batch_of(struct arena *a, const struct cl_relay_send *m)
+{
+	void *batch;
+
+	if (m->kind != CL_MSG_NOTIFY ||
+	    cl_msg_decode(a, m->kind, m->body, &batch))
+		return NULL;
+	return batch;
+}
+
 static enum cl_refusal
 serve_send(struct turn *t, const struct cl_relay_send *m, struct send *s)
 {
@@ -587,6 +628,8 @@ serve_send(struct turn *t, const struct cl_relay_send *m, struct send *s)
 	/* An inherited roster may lack a worker that holds a lease. */
 	const uint64_t *from_us =
 	    m->kind == CL_LETTER_CATALOG ? &y->old_leases_us : &y->settled_us;
+	const struct cl_notify *batch = batch_of(s->arena, m);
+	struct sender *last;
 
 	if (m->epoch != y->epoch)
 		return CL_REFUSE_EPOCH;
@@ -597,7 +640,14 @@ serve_send(struct turn *t, const struct cl_relay_send *m, struct send *s)
 	if (y->sends == SENDS_MAX)
 		return CL_REFUSE_BUSY;
 	y->sends++;
-	post(y, m, s);
+	/* A worker that has begun to listen since the batch completed would
+	 * take a copy for new, and deliver it out of order. */
+	last = batch ? sender_of(y, batch->worker) : NULL;
+	if (last && batch->sequence <= last->sequence &&
+	    !mutate("relay_repeats_batch"))
+		s->letter.serial = last->serial;
+	else
+		post(y, m, s);
 	/* The end of an epoch ends all deliveries. */
 	while (turn_lasts(t) && s->pending)
 		wait_tick(y, &s->done, WORLD_FOREVER);
@@ -607,6 +657,10 @@ serve_send(struct turn *t, const struct cl_relay_send *m, struct send *s)
 		return CL_REFUSE_LEADER;
 	if (m->kind == CL_MSG_NOTIFY)
 		note_completed(y, s->letter.serial, false);
+	last = batch ? sender_of(y, batch->worker) : NULL;
+	if (last && batch->sequence > last->sequence)
+		*last = (struct sender){
+		    batch->worker, batch->sequence, s->letter.serial};
 	return CL_REFUSE_NONE;
 }
 

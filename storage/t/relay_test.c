@@ -1,4 +1,5 @@
-/* What a new relay tells the workers that an earlier relay had. */
+/* What a new relay tells the workers that an earlier relay had, and which
+ * batches it posts. */
 #include "regress/lib/cu.h"
 #include "storage/runtime/peer.h"
 #include "storage/t/cluster_rig.h"
@@ -52,6 +53,57 @@ a_listener_keeps_its_serial_until_every_inherited_worker_has_reported(void)
 	on_cluster(two_workers);
 }
 
+/* Returns the serial of the completed batch. */
+static uint64_t
+send_batch(
+    struct second *caller, uint64_t epoch, uint64_t worker, uint64_t sequence)
+{
+	/* The addressee does not exist, so no answer is awaited. */
+	struct cl_relay_send m = {
+	    .epoch = epoch, .to = 99, .kind = CL_MSG_NOTIFY};
+	const struct cl_relay_sent *sent;
+	struct st_reply_msg reply;
+	struct buf body;
+
+	buf_init(&body, nr.r.arena);
+	cl_msg_encode(&body, m.kind,
+	    &(struct cl_notify){.worker = worker, .sequence = sequence});
+	m.body = buf_view(&body);
+	MUST(!st_peer_call(caller->node, nr.r.arena, str_c(nr.conf.listen),
+	    CL_MSG_RELAY_SEND, &m, soon(), &reply));
+	sent = reply.msg;
+	MUST(reply.kind == CL_MSG_RELAY_SENT && sent->reason == CL_REFUSE_NONE);
+	return sent->serial;
+}
+
+static void
+delayed_copies(struct rig *r)
+{
+	struct second caller;
+	uint64_t epoch, serial;
+
+	(void)r;
+	nr_node(&nr);
+	start_second(&caller, "second", true);
+	settle(&caller);
+	epoch = attach(&caller, 1, 1)->epoch;
+	serial = send_batch(&caller, epoch, 7, 2);
+	CHECK(send_batch(&caller, epoch, 8, 1) > serial);
+	CHECK(send_batch(&caller, epoch, 7, 2) == serial);
+	CHECK(send_batch(&caller, epoch, 7, 1) == serial);
+	CHECK(send_batch(&caller, epoch, 7, 3) > serial);
+	stop_second(&caller);
+	nr_node_stop(&nr);
+}
+
+static void
+a_completed_batch_is_not_posted_again(void)
+{
+	on_cluster(delayed_copies);
+}
+
 CU_MAIN("relay",
+    {"a_completed_batch_is_not_posted_again",
+	a_completed_batch_is_not_posted_again},
     {"a_listener_keeps_its_serial_until_every_inherited_worker_has_reported",
 	a_listener_keeps_its_serial_until_every_inherited_worker_has_reported})

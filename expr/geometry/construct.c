@@ -1,7 +1,7 @@
 /* Constructors, casts, measures and arithmetic of shapes. */
 #include "base/guard.h"
 #include "expr/func_int.h"
-#include "expr/geometry/shape.h"
+#include "expr/geometry/edge.h"
 
 #define CIRCLE_VERTICES 12 /* of the cast to polygon */
 
@@ -13,30 +13,23 @@
 		struct ex_shape_view s = ex_shape_open(args[0]);               \
 		struct arena *a = ctx->arena;                                  \
 		*out = result;                                                 \
-		return ex_shape_check_overflow(a, args, n, *out);              \
+		UNUSED(a);                                                     \
+		UNUSED(n);                                                     \
+		return NULL;                                                   \
 	}
 #define MEASURE(name, number) FROM_SHAPE(name, val_double(EX_FLOAT8, number))
 
 /* ---- measures ---- */
 
 MEASURE(area, ex_shape_area(&s))
-MEASURE(width, ex_shape_point(&s, 0).x - ex_shape_point(&s, 1).x)
-MEASURE(height, ex_shape_point(&s, 0).y - ex_shape_point(&s, 1).y)
+MEASURE(width, ex_minus(ex_shape_point(&s, 0).x, ex_shape_point(&s, 1).x))
+MEASURE(height, ex_minus(ex_shape_point(&s, 0).y, ex_shape_point(&s, 1).y))
 MEASURE(radius, s.radius)
-MEASURE(diameter, 2 * s.radius)
+MEASURE(diameter, ex_times(2, s.radius))
 FROM_SHAPE(npoints, val_int(EX_INT4, s.n))
 FROM_SHAPE(center, ex_point_val(a, ex_shape_center(&s)))
-
-BODY(slope)
-{
-	struct ex_point p = ex_point_of(args[0]), q = ex_point_of(args[1]);
-
-	ex_set_double(out, HUGE_VAL);
-	if (ex_is_near(p.x, q.x))
-		return NULL;
-	out->u.d = ex_is_near(p.y, q.y) ? 0 : (p.y - q.y) / (p.x - q.x);
-	return ex_shape_check_overflow(ctx->arena, args, n, *out);
-}
+MEASURE(slope, ex_edge_slope((struct ex_edge){
+		   ex_shape_point(&s, 0), ex_point_of(args[1])}))
 
 /* ---- constructors and casts ---- */
 
@@ -60,11 +53,14 @@ bounds_of(struct val v)
 static struct val
 box_of(struct arena *a, struct ex_shape_view s)
 {
-	struct ex_rect r;
+	struct ex_rect r = ex_shape_bounds(&s);
+	double half = ex_over(s.radius, M_SQRT2);
 
-	s.radius /= M_SQRT2;
-	r = ex_shape_bounds(&s);
-	return ex_box_val(a, r.high, r.low);
+	if (s.type == EX_CIRCLE)
+		r = (struct ex_rect){
+		    {ex_minus(r.low.x, half), ex_minus(r.low.y, half)},
+		    {ex_plus(r.high.x, half), ex_plus(r.high.y, half)}};
+	return ex_rect_val(a, r);
 }
 
 static struct val
@@ -100,9 +96,10 @@ circle_of(struct arena *a, const struct ex_shape_view *s)
 
 	for (uint32_t i = 0; i < n; i++) {
 		guard_poll();
-		sum += ex_point_distance(ex_shape_point(s, i), middle);
+		sum = ex_plus(
+		    sum, ex_point_distance(ex_shape_point(s, i), middle));
 	}
-	return ex_circle_val(a, middle, sum / n);
+	return ex_circle_val(a, middle, ex_over(sum, n));
 }
 
 static struct val
@@ -124,15 +121,16 @@ FROM_SHAPE(bound_box, box_around(a, ex_shape_bounds(&s), bounds_of(args[1])))
 FROM_SHAPE(intersection, box_within(a, ex_shape_bounds(&s), bounds_of(args[1])))
 FROM_SHAPE(make_circle, ex_circle_val(a, ex_shape_point(&s, 0), args[1].u.d))
 FROM_SHAPE(to_circle, circle_of(a, &s))
+/* As in PostgreSQL, it fails if the radius is out of range. */
+FROM_SHAPE(polygon_center, ex_point_val(a, ex_point_of(circle_of(a, &s))))
 FROM_SHAPE(box_polygon, corners_of(a, ex_shape_bounds(&s)))
 
 BODY(closest)
 {
-	struct ex_point p =
-	    ex_rect_nearest(bounds_of(args[1]), ex_point_of(args[0]));
+	struct ex_point p = ex_point_of(args[0]);
 
 	UNUSED(n);
-	if (!isnan(p.x) && !isnan(p.y))
+	if (!isnan(ex_rect_distance(bounds_of(args[1]), p, &p)))
 		*out = ex_point_val(ctx->arena, p);
 	return NULL;
 }
@@ -159,11 +157,12 @@ BODY(circle_polygon)
 
 		guard_poll();
 		ex_point_put(
-		    &b, (struct ex_point){middle.x - s.radius * cos(angle),
-			    middle.y + s.radius * sin(angle)});
+		    &b, (struct ex_point){
+			    ex_minus(middle.x, ex_times(s.radius, cos(angle))),
+			    ex_plus(middle.y, ex_times(s.radius, sin(angle)))});
 	}
 	*out = val_str(EX_POLYGON, buf_view(&b));
-	return ex_shape_check_overflow(ctx->arena, args, n, *out);
+	return NULL;
 }
 
 /* ---- arithmetic, with points as complex numbers ---- */
@@ -171,19 +170,22 @@ BODY(circle_polygon)
 static struct ex_point
 combine(struct ex_point p, char op, struct ex_point q)
 {
-	double norm = q.x * q.x + q.y * q.y;
+	double norm;
 
 	switch (op) {
 	case '+':
-		return (struct ex_point){p.x + q.x, p.y + q.y};
+		return (struct ex_point){ex_plus(p.x, q.x), ex_plus(p.y, q.y)};
 	case '-':
-		return (struct ex_point){p.x - q.x, p.y - q.y};
-	case '*':
 		return (struct ex_point){
-		    p.x * q.x - p.y * q.y, p.x * q.y + p.y * q.x};
+		    ex_minus(p.x, q.x), ex_minus(p.y, q.y)};
+	case '*':
+		return (struct ex_point){ex_cross(p.x, q.x, p.y, q.y),
+		    ex_cross(p.x, q.y, -p.y, q.x)};
 	default:
-		return (struct ex_point){(p.x * q.x + p.y * q.y) / norm,
-		    (p.y * q.x - p.x * q.y) / norm};
+		norm = ex_cross(q.x, q.x, -q.y, q.y);
+		return (struct ex_point){
+		    ex_over(ex_cross(p.x, q.x, -p.y, q.y), norm),
+		    ex_over(ex_cross(p.y, q.x, p.x, q.y), norm)};
 	}
 }
 
@@ -193,36 +195,27 @@ transform(
 {
 	struct ex_point q = ex_point_of(by);
 	struct ex_point first = combine(ex_shape_point(s, 0), op, q);
-	double scale = op == '+' || op == '-'
-			   ? 1
-			   : ex_point_distance(q, (struct ex_point){0, 0});
+	bool shifts = op == '+' || op == '-';
+	double scale;
 
 	if (s->type == EX_POINT)
 		return ex_point_val(a, first);
-	if (s->type == EX_BOX)
-		return ex_box_val(
-		    a, first, combine(ex_shape_point(s, 1), op, q));
+	if (s->type == EX_BOX) {
+		struct ex_rect r = {
+		    combine(ex_shape_point(s, 1), op, q), first};
+
+		return shifts ? ex_rect_val(a, r)
+			      : ex_box_val(a, r.high, r.low);
+	}
+	scale = shifts ? 1 : ex_point_distance(q, (struct ex_point){0, 0});
 	return ex_circle_val(
-	    a, first, op == '/' ? s->radius / scale : s->radius * scale);
+	    a, first, (op == '/' ? ex_over : ex_times)(s->radius, scale));
 }
 
 FROM_SHAPE(add, transform(a, &s, '+', args[1]))
 FROM_SHAPE(subtract, transform(a, &s, '-', args[1]))
 FROM_SHAPE(multiply, transform(a, &s, '*', args[1]))
-FROM_SHAPE(quotient, transform(a, &s, '/', args[1]))
-
-BODY(divide)
-{
-	struct ex_point q = ex_point_of(args[1]);
-	double norm = q.x * q.x + q.y * q.y;
-
-	if (norm == 0)
-		return ERR(
-		    ctx->arena, ERRCODE_DIVISION_BY_ZERO, "division by zero");
-	TRY(ex_shape_check_overflow(
-	    ctx->arena, &args[1], 1, val_double(EX_FLOAT8, norm)));
-	return quotient(ctx, args, n, out);
-}
+FROM_SHAPE(divide, transform(a, &s, '/', args[1]))
 
 static const struct ex_func funcs[] = {
     FN(1146, "circle_add_pt", add, EX_CIRCLE, EX_CIRCLE, EX_POINT),
@@ -234,11 +227,11 @@ static const struct ex_func funcs[] = {
     FN(1421, "box", bound_box, EX_BOX, EX_POINT, EX_POINT),
     FN(1448, "polygon", box_polygon, EX_POLYGON, EX_BOX),
     FN(138, "box_center", center, EX_POINT, EX_BOX),
-    FN(227, "poly_center", center, EX_POINT, EX_POLYGON),
+    FN(227, "poly_center", polygon_center, EX_POINT, EX_POLYGON),
     FN(1416, "point", center, EX_POINT, EX_CIRCLE),
     FN(1472, "circle_center", center, EX_POINT, EX_CIRCLE),
     FN(1534, "point", center, EX_POINT, EX_BOX),
-    FN(1540, "point", center, EX_POINT, EX_POLYGON),
+    FN(1540, "point", polygon_center, EX_POINT, EX_POLYGON),
     FN(1542, "center", center, EX_POINT, EX_BOX),
     FN(1543, "center", center, EX_POINT, EX_CIRCLE),
     FN(1475, "polygon", circle_polygon, EX_POLYGON, EX_INT4, EX_CIRCLE),

@@ -1,181 +1,239 @@
 #include "expr/geometry/polygon.h"
 
 #include "base/guard.h"
+#include "expr/geometry/edge.h"
 
-struct edge {
-	struct ex_point from, to;
-};
-
-static struct edge
+/* Returns the edge that ends at vertex i. */
+static struct ex_edge
 edge_at(const struct ex_shape_view *s, uint32_t i)
 {
 	guard_poll();
-	return (struct edge){
-	    ex_shape_point(s, i), ex_shape_point(s, i + 1 < s->n ? i + 1 : 0)};
+	return (struct ex_edge){
+	    ex_shape_point(s, (i ? i : s->n) - 1), ex_shape_point(s, i)};
 }
 
-static struct ex_rect
-edge_bounds(struct edge e)
+/* ---- points ---- */
+
+/* Signs within the tolerance, as bits. NaN has none of them. */
+enum { NEGATIVE = 1, ZERO = 2, POSITIVE = 4 };
+
+static unsigned
+sign_of(double x)
 {
-	return ex_rect_extend((struct ex_rect){e.from, e.from}, e.to);
+	return ex_is_near(x, 0) ? ZERO
+	       : x > 0          ? POSITIVE
+	       : x < 0          ? NEGATIVE
+				: 0;
 }
 
-/* Returns a positive number if p lies to the left of the edge's line. */
-static double
-side_of(struct edge e, struct ex_point p)
+/* Whether the edge from p to q touches the origin. Otherwise counts its passage
+ * of the positive x axis: arriving and leaving are half a turn each. */
+static bool
+touches_origin(struct ex_point p, struct ex_point q, int64_t *half_turns)
 {
-	return (e.to.x - e.from.x) * (p.y - e.from.y) -
-	       (e.to.y - e.from.y) * (p.x - e.from.x);
+	unsigned px = sign_of(p.x), py = sign_of(p.y);
+	unsigned qx = sign_of(q.x), qy = sign_of(q.y);
+	unsigned heading = qy == POSITIVE ? POSITIVE : NEGATIVE, side = 0;
+	int step = heading == POSITIVE ? 1 : -1;
+
+	if (qy == ZERO) {
+		if (qx == POSITIVE && py != ZERO)
+			*half_turns += py == NEGATIVE ? 1 : -1;
+		return qx == ZERO || (py == ZERO && px != (qx ? qx : NEGATIVE));
+	}
+	if (py == ZERO) {
+		*half_turns += px == NEGATIVE ? 0 : step;
+		return false;
+	}
+	if (py == heading || (qx == NEGATIVE && px & (NEGATIVE | ZERO)))
+		return false;
+	if (px != POSITIVE || !(qx & (ZERO | POSITIVE)))
+		side = sign_of(
+		    ex_cross(ex_minus(q.x, p.x), q.y, ex_minus(q.y, p.y), q.x));
+	*half_turns += side == heading ? 0 : 2 * step;
+	return side == ZERO;
 }
 
-/* Returns the point at position t, which runs from 0 to 1 along the edge. */
 static struct ex_point
-along(struct edge e, double t)
+relative(struct ex_point p, struct ex_point origin)
 {
-	return (struct ex_point){e.from.x + t * (e.to.x - e.from.x),
-	    e.from.y + t * (e.to.y - e.from.y)};
+	return (struct ex_point){
+	    ex_minus(p.x, origin.x), ex_minus(p.y, origin.y)};
 }
 
-/* Returns the position on the edge that is nearest to p. */
-static double
-projection(struct edge e, struct ex_point p)
+bool
+ex_polygon_has(const struct ex_shape_view *s, struct ex_point p)
 {
-	double dx = e.to.x - e.from.x, dy = e.to.y - e.from.y;
-	double dot = (p.x - e.from.x) * dx + (p.y - e.from.y) * dy;
-	double square = dx * dx + dy * dy;
+	int64_t half_turns = 0;
 
-	return !(dot > 0) ? 0 : dot >= square ? 1 : dot / square;
-}
+	for (uint32_t i = 1; i <= s->n; i++) {
+		struct ex_edge e = edge_at(s, i < s->n ? i : 0);
 
-static double
-edge_distance(struct edge e, struct ex_point p)
-{
-	double t = projection(e, p);
-
-	if (e.from.x == e.to.x || e.from.y == e.to.y)
-		return ex_point_distance(p, ex_rect_nearest(edge_bounds(e), p));
-	return ex_point_distance(p, t == 0   ? e.from
-				    : t == 1 ? e.to
-					     : along(e, t));
-}
-
-/* Whether the ends of f lie on opposite sides of the line of e. */
-static bool
-separates(struct edge e, struct edge f)
-{
-	double from = side_of(e, f.from), to = side_of(e, f.to);
-
-	return (from < 0 && to > 0) || (from > 0 && to < 0);
-}
-
-/* The bounds rule out edges on one line, whose sides are rounding errors. */
-static bool
-crosses(struct edge e, struct edge f)
-{
-	return separates(e, f) && separates(f, e) &&
-	       ex_rect_overlaps(edge_bounds(e), edge_bounds(f));
-}
-
-/* Returns 1 if the edge passes upwards to the right of p, and -1 if downwards.
- */
-static int
-winding(struct edge e, struct ex_point p)
-{
-	int direction = (e.from.y <= p.y) - (e.to.y <= p.y);
-
-	if (!direction || p.x > fmax(e.from.x, e.to.x))
-		return 0;
-	return p.x < fmin(e.from.x, e.to.x) || side_of(e, p) * direction > 0
-		   ? direction
-		   : 0;
+		if (touches_origin(
+			relative(e.from, p), relative(e.to, p), &half_turns))
+			return true;
+	}
+	return half_turns != 0;
 }
 
 double
 ex_polygon_point_distance(const struct ex_shape_view *s, struct ex_point p)
 {
-	double least = (double)NAN;
-	int turns = 0;
+	struct ex_edge closing = edge_at(s, 0);
+	double least;
 
-	for (uint32_t i = 0; i < s->n; i++) {
-		struct edge e = edge_at(s, i);
+	if (ex_polygon_has(s, p))
+		return 0;
+	least = ex_edge_distance((struct ex_edge){closing.to, closing.from}, p);
+	for (uint32_t i = 1; i < s->n; i++)
+		least = fmin(least, ex_edge_distance(edge_at(s, i), p));
+	return least;
+}
 
-		turns += winding(e, p);
-		least = fmin(least, edge_distance(e, p));
-	}
-	return turns || least <= EX_TOLERANCE ? 0 : least;
+/* ---- two polygons ---- */
+
+static bool
+boundaries_meet(const struct ex_shape_view *s, const struct ex_shape_view *t)
+{
+	struct ex_point at;
+
+	for (uint32_t i = 0; i < s->n; i++)
+		for (uint32_t k = 0; k < t->n; k++)
+			if (ex_edges_meet(edge_at(s, i), edge_at(t, k), &at))
+				return true;
+	return false;
+}
+
+bool
+ex_polygon_overlaps(
+    const struct ex_shape_view *s, const struct ex_shape_view *t)
+{
+	return ex_rect_overlaps(ex_shape_bounds(s), ex_shape_bounds(t)) &&
+	       (boundaries_meet(s, t) ||
+		   ex_polygon_has(t, ex_shape_point(s, 0)) ||
+		   ex_polygon_has(s, ex_shape_point(t, 0)));
 }
 
 static double
-nearest_vertex(const struct ex_shape_view *s, const struct ex_shape_view *of)
+nearer_end(struct ex_edge e, struct ex_edge of)
 {
-	double least = (double)NAN;
+	return fmin(ex_edge_distance(e, of.from), ex_edge_distance(e, of.to));
+}
 
-	for (uint32_t i = 0; i < of->n && least != 0; i++)
-		least = fmin(
-		    least, ex_polygon_point_distance(s, ex_shape_point(of, i)));
-	return least;
+static double
+gap_between(struct ex_edge e, struct ex_edge f)
+{
+	struct ex_point at;
+
+	return ex_edges_meet(e, f, &at)
+		   ? 0
+		   : fmin(nearer_end(e, f), nearer_end(f, e));
 }
 
 double
 ex_polygon_distance(
     const struct ex_shape_view *s, const struct ex_shape_view *t)
 {
-	double least;
+	double least = (double)NAN;
 
-	for (uint32_t i = 0; i < s->n; i++) {
-		struct edge e = edge_at(s, i);
-
+	if (ex_polygon_overlaps(s, t))
+		return 0;
+	for (uint32_t i = 0; i < s->n; i++)
 		for (uint32_t k = 0; k < t->n; k++)
-			if (crosses(e, edge_at(t, k)))
-				return 0;
-	}
-	least = nearest_vertex(s, t);
-	return least == 0 ? 0 : fmin(least, nearest_vertex(t, s));
+			least = fmin(
+			    least, gap_between(edge_at(s, i), edge_at(t, k)));
+	return least;
 }
 
-static int
-by_position(const void *left, const void *right)
+/* A part of an edge that has to lie in a polygon. */
+struct piece {
+	struct ex_edge e;
+	uint32_t next; /* the polygon's first edge that may still cut it */
+	bool cut;      /* its parts answer for it */
+};
+
+/* A stack, with at most two pieces for each value of `next`. */
+struct pieces {
+	struct arena *arena;
+	struct piece *items;
+	uint32_t n, cap;
+};
+
+static void
+push(struct pieces *all, struct ex_edge e, uint32_t next)
 {
-	const double *x = left, *y = right;
-
-	return (*x > *y) - (*x < *y);
+	all->items = arena_more(
+	    all->arena, all->items, all->n, &all->cap, sizeof *all->items);
+	all->items[all->n++] = (struct piece){e, next, false};
 }
 
-/* The boundary of s cuts the edge into pieces, each of which is wholly inside
- * or outside. `cuts` has room for two more than twice the vertices of s. */
+/* For an edge that starts on `border`, finds the end of the border over which
+ * it leaves, if any. */
 static bool
-has_edge(const struct ex_shape_view *s, struct edge e, double *cuts)
+runs_past(struct ex_edge e, struct ex_edge border, struct ex_point *end)
 {
-	size_t n = 0;
-
-	cuts[n++] = 0;
-	cuts[n++] = 1;
-	for (uint32_t i = 0; i < s->n; i++) {
-		struct edge f = edge_at(s, i);
-		double from = side_of(f, e.from), to = side_of(f, e.to);
-
-		if (edge_distance(e, f.from) <= EX_TOLERANCE)
-			cuts[n++] = projection(e, f.from);
-		if (crosses(e, f))
-			cuts[n++] = fmin(1, from / (from - to));
-	}
-	guard_sort(cuts, n, sizeof *cuts, by_position);
-	for (size_t i = 1; i < n; i++)
-		if (ex_polygon_point_distance(
-			s, along(e, (cuts[i - 1] + cuts[i]) / 2)) != 0)
+	if (!ex_point_same(e.from, border.from)) {
+		*end = border.from;
+		if (ex_edge_has(e, *end))
+			return true;
+		if (ex_point_same(e.from, border.to))
 			return false;
-	return ex_polygon_point_distance(s, e.from) == 0;
+	}
+	*end = border.to;
+	return ex_edge_has(e, *end);
 }
 
+/* Compares the top piece with the next edge of s. */
+static void
+cut_piece(struct pieces *all, const struct ex_shape_view *s)
+{
+	struct piece *top = &all->items[all->n - 1];
+	struct ex_edge e = top->e, border = edge_at(s, top->next);
+	bool starts = ex_edge_has(border, e.from);
+	bool ends = ex_edge_has(border, e.to);
+	uint32_t next = ++top->next;
+	struct ex_point at;
+
+	if (starts && ends) {
+		all->n--;
+	} else if (starts || ends) {
+		e = starts ? e : (struct ex_edge){e.to, e.from};
+		if (runs_past(e, border, &at))
+			push(all, (struct ex_edge){e.to, at}, next);
+	} else if (ex_edges_meet(e, border, &at)) {
+		top->cut = true;
+		push(all, (struct ex_edge){e.to, at}, next);
+		push(all, (struct ex_edge){e.from, at}, next);
+	}
+}
+
+static struct ex_point
+middle(struct ex_edge e)
+{
+	return (struct ex_point){ex_over(ex_plus(e.from.x, e.to.x), 2),
+	    ex_over(ex_plus(e.from.y, e.to.y), 2)};
+}
+
+/* A piece that no edge cuts is wholly inside or outside. */
 bool
 ex_polygon_contains(struct arena *scratch, const struct ex_shape_view *s,
     const struct ex_shape_view *t)
 {
-	double *cuts = NEW_N(scratch, double, 2 * (size_t)s->n + 2);
+	struct pieces all = {.arena = scratch};
 
-	for (uint32_t i = 0; i < t->n; i++)
-		if (!has_edge(s, edge_at(t, i), cuts))
-			return false;
+	for (uint32_t i = 0; i < t->n; i++) {
+		push(&all, edge_at(t, i), 0);
+		while (all.n) {
+			const struct piece *top = &all.items[all.n - 1];
+
+			if (top->next < s->n)
+				cut_piece(&all, s);
+			else if (top->cut || ex_polygon_has(s, middle(top->e)))
+				all.n--;
+			else
+				return false;
+		}
+	}
 	return true;
 }
 

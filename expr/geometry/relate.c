@@ -1,5 +1,6 @@
 /* Predicates on two shapes, and their distance. */
 #include "expr/func_int.h"
+#include "expr/geometry/edge.h"
 #include "expr/geometry/polygon.h"
 
 struct operand {
@@ -22,27 +23,18 @@ between_centers(const struct ex_shape_view *s, const struct ex_shape_view *t)
 }
 
 static bool
-covers(struct ex_rect r, struct ex_rect s, double slack)
-{
-	return r.low.x <= s.low.x + slack && s.high.x <= r.high.x + slack &&
-	       r.low.y <= s.low.y + slack && s.high.y <= r.high.y + slack;
-}
-
-static bool
 has(struct arena *a, const struct operand *outer, const struct operand *inner)
 {
 	const struct ex_shape_view *s = &outer->shape, *t = &inner->shape;
-	double slack =
-	    t->type == EX_POINT && s->type != EX_POLYGON ? 0 : EX_TOLERANCE;
+	double slack = t->type == EX_POINT ? 0 : EX_TOLERANCE;
 
 	if (s->type == EX_CIRCLE)
-		return between_centers(s, t) <= s->radius - t->radius + slack;
-	if (!covers(outer->bounds, inner->bounds, slack))
-		return false;
-	if (t->type == EX_POLYGON)
-		return ex_polygon_contains(a, s, t);
-	return s->type == EX_BOX ||
-	       ex_polygon_point_distance(s, inner->bounds.low) == 0;
+		return between_centers(s, t) <=
+		       ex_minus(s->radius, t->radius) + slack;
+	if (s->type == EX_POLYGON && t->type == EX_POINT)
+		return ex_polygon_has(s, inner->bounds.low);
+	return ex_rect_covers(outer->bounds, inner->bounds, slack) &&
+	       (s->type == EX_BOX || ex_polygon_contains(a, s, t));
 }
 
 static bool
@@ -52,9 +44,9 @@ intersect(const struct operand *l, const struct operand *r)
 
 	if (s->type == EX_CIRCLE)
 		return between_centers(s, t) <=
-		       s->radius + t->radius + EX_TOLERANCE;
-	return ex_rect_overlaps(l->bounds, r->bounds) &&
-	       (s->type == EX_BOX || ex_polygon_distance(s, t) == 0);
+		       ex_plus(s->radius, t->radius) + EX_TOLERANCE;
+	return s->type == EX_BOX ? ex_rect_overlaps(l->bounds, r->bounds)
+				 : ex_polygon_overlaps(s, t);
 }
 
 static bool
@@ -81,28 +73,30 @@ coincide(const struct ex_shape_view *s, const struct ex_shape_view *t)
 		return NULL;                                                   \
 	}
 /* The positions of polygons are compared exactly. */
-#define SLACK         (l.shape.type == EX_POLYGON ? 0 : EX_TOLERANCE)
-#define LESS(x, y)    ((x) + SLACK < (y))
-#define AT_MOST(x, y) ((x) <= (y) + SLACK)
-#define SIZE(operand) ex_shape_area(&(operand).shape)
+#define SLACK          (l.shape.type == EX_POLYGON ? 0 : EX_TOLERANCE)
+#define LESS(x, y)     ((x) + SLACK < (y))
+#define AT_MOST(x, y)  ((x) <= (y) + SLACK)
+#define LOW(of, axis)  ex_minus((of).bounds.low.axis, (of).shape.radius)
+#define HIGH(of, axis) ex_plus((of).bounds.high.axis, (of).shape.radius)
+#define SIZE(operand)  ex_shape_area(&(operand).shape)
 
 PREDICATE(contains, has(ctx->arena, &l, &r))
 PREDICATE(contained, has(ctx->arena, &r, &l))
 PREDICATE(overlaps, intersect(&l, &r))
 PREDICATE(same, coincide(&l.shape, &r.shape))
 PREDICATE(differs, !coincide(&l.shape, &r.shape))
-PREDICATE(left, LESS(l.bounds.high.x, r.bounds.low.x))
-PREDICATE(right, LESS(r.bounds.high.x, l.bounds.low.x))
-PREDICATE(below, LESS(l.bounds.high.y, r.bounds.low.y))
-PREDICATE(above, LESS(r.bounds.high.y, l.bounds.low.y))
-PREDICATE(not_right, AT_MOST(l.bounds.high.x, r.bounds.high.x))
-PREDICATE(not_left, AT_MOST(r.bounds.low.x, l.bounds.low.x))
-PREDICATE(not_above, AT_MOST(l.bounds.high.y, r.bounds.high.y))
-PREDICATE(not_below, AT_MOST(r.bounds.low.y, l.bounds.low.y))
-PREDICATE(at_or_below, AT_MOST(l.bounds.high.y, r.bounds.low.y))
-PREDICATE(at_or_above, AT_MOST(r.bounds.high.y, l.bounds.low.y))
-PREDICATE(vertical, ex_is_near(l.bounds.low.x, r.bounds.low.x))
-PREDICATE(horizontal, ex_is_near(l.bounds.low.y, r.bounds.low.y))
+PREDICATE(left, LESS(HIGH(l, x), LOW(r, x)))
+PREDICATE(right, LESS(HIGH(r, x), LOW(l, x)))
+PREDICATE(below, LESS(HIGH(l, y), LOW(r, y)))
+PREDICATE(above, LESS(HIGH(r, y), LOW(l, y)))
+PREDICATE(not_right, AT_MOST(HIGH(l, x), HIGH(r, x)))
+PREDICATE(not_left, AT_MOST(LOW(r, x), LOW(l, x)))
+PREDICATE(not_above, AT_MOST(HIGH(l, y), HIGH(r, y)))
+PREDICATE(not_below, AT_MOST(LOW(r, y), LOW(l, y)))
+PREDICATE(at_or_below, AT_MOST(HIGH(l, y), LOW(r, y)))
+PREDICATE(at_or_above, AT_MOST(HIGH(r, y), LOW(l, y)))
+PREDICATE(vertical, ex_is_near(LOW(l, x), LOW(r, x)))
+PREDICATE(horizontal, ex_is_near(LOW(l, y), LOW(r, y)))
 PREDICATE(area_eq, ex_is_near(SIZE(l), SIZE(r)))
 PREDICATE(area_ne, fabs(SIZE(l) - SIZE(r)) > EX_TOLERANCE)
 PREDICATE(area_lt, LESS(SIZE(l), SIZE(r)))
@@ -123,58 +117,63 @@ core_distance(const struct ex_shape_view *s, const struct ex_shape_view *t)
 					     : ex_polygon_point_distance(s, p);
 	if (t->type == EX_BOX)
 		return between_centers(s, t);
-	return ex_point_distance(p, s->type == EX_BOX
-					? ex_rect_nearest(ex_shape_bounds(s), p)
-					: ex_shape_point(s, 0));
+	return s->type == EX_BOX ? ex_rect_distance(ex_shape_bounds(s), p, &p)
+				 : ex_point_distance(p, ex_shape_point(s, 0));
 }
 
 BODY(distance)
 {
-	bool swap = args[1].type == EX_POLYGON || args[1].type == EX_BOX;
+	bool swap = args[0].type != EX_POLYGON &&
+		    (args[1].type == EX_POLYGON || args[1].type == EX_BOX);
 	struct ex_shape_view s = ex_shape_open(args[swap]);
 	struct ex_shape_view t = ex_shape_open(args[!swap]);
-	double d = core_distance(&s, &t) - (s.radius + t.radius);
+	double d = ex_minus(core_distance(&s, &t), ex_plus(s.radius, t.radius));
 
+	UNUSED(ctx);
+	UNUSED(n);
 	*out = val_double(EX_FLOAT8, d < 0 ? 0 : d);
-	return ex_shape_check_overflow(ctx->arena, args, n, *out);
+	return NULL;
 }
 
 static const struct ex_func funcs[] = {
     FN_SAFE(131, "point_above", above, EX_BOOL, EX_POINT, EX_POINT),
-    FN_SAFE(1461, "circle_above", above, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(1461, "circle_above", above, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
     FN_SAFE(2565, "box_above", above, EX_BOOL, EX_BOX, EX_BOX),
     FN_SAFE(2569, "poly_above", above, EX_BOOL, EX_POLYGON, EX_POLYGON),
-    FN_SAFE(128, "box_eq", area_eq, EX_BOOL, EX_BOX, EX_BOX),
-    FN_SAFE(1462, "circle_eq", area_eq, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
-    FN_SAFE(126, "box_ge", area_ge, EX_BOOL, EX_BOX, EX_BOX),
-    FN_SAFE(1467, "circle_ge", area_ge, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
-    FN_SAFE(127, "box_gt", area_gt, EX_BOOL, EX_BOX, EX_BOX),
-    FN_SAFE(1465, "circle_gt", area_gt, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
-    FN_SAFE(130, "box_le", area_le, EX_BOOL, EX_BOX, EX_BOX),
-    FN_SAFE(1466, "circle_le", area_le, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
-    FN_SAFE(129, "box_lt", area_lt, EX_BOOL, EX_BOX, EX_BOX),
-    FN_SAFE(1464, "circle_lt", area_lt, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
-    FN_SAFE(1463, "circle_ne", area_ne, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(128, "box_eq", area_eq, EX_BOOL, EX_BOX, EX_BOX),
+    FN_ROBUST(1462, "circle_eq", area_eq, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(126, "box_ge", area_ge, EX_BOOL, EX_BOX, EX_BOX),
+    FN_ROBUST(1467, "circle_ge", area_ge, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(127, "box_gt", area_gt, EX_BOOL, EX_BOX, EX_BOX),
+    FN_ROBUST(1465, "circle_gt", area_gt, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(130, "box_le", area_le, EX_BOOL, EX_BOX, EX_BOX),
+    FN_ROBUST(1466, "circle_le", area_le, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(129, "box_lt", area_lt, EX_BOOL, EX_BOX, EX_BOX),
+    FN_ROBUST(1464, "circle_lt", area_lt, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(1463, "circle_ne", area_ne, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
     FN_SAFE(115, "box_above_eq", at_or_above, EX_BOOL, EX_BOX, EX_BOX),
     FN_SAFE(116, "box_below_eq", at_or_below, EX_BOOL, EX_BOX, EX_BOX),
     FN_SAFE(134, "point_below", below, EX_BOOL, EX_POINT, EX_POINT),
-    FN_SAFE(1460, "circle_below", below, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(1460, "circle_below", below, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
     FN_SAFE(2562, "box_below", below, EX_BOOL, EX_BOX, EX_BOX),
     FN_SAFE(2566, "poly_below", below, EX_BOOL, EX_POLYGON, EX_POLYGON),
     FN_SAFE(136, "on_pb", contained, EX_BOOL, EX_POINT, EX_BOX),
     FN_SAFE(192, "box_contained", contained, EX_BOOL, EX_BOX, EX_BOX),
-    FN_SAFE(345, "poly_contained", contained, EX_BOOL, EX_POLYGON, EX_POLYGON),
-    FN_SAFE(
+    FN_ROBUST(
+	345, "poly_contained", contained, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN_ROBUST(
 	1429, "pt_contained_poly", contained, EX_BOOL, EX_POINT, EX_POLYGON),
-    FN_SAFE(1458, "circle_contained", contained, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
-    FN_SAFE(
+    FN_ROBUST(
+	1458, "circle_contained", contained, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(
 	1478, "pt_contained_circle", contained, EX_BOOL, EX_POINT, EX_CIRCLE),
     FN_SAFE(187, "box_contain", contains, EX_BOOL, EX_BOX, EX_BOX),
     FN_SAFE(193, "box_contain_pt", contains, EX_BOOL, EX_BOX, EX_POINT),
-    FN_SAFE(340, "poly_contain", contains, EX_BOOL, EX_POLYGON, EX_POLYGON),
-    FN_SAFE(1428, "poly_contain_pt", contains, EX_BOOL, EX_POLYGON, EX_POINT),
-    FN_SAFE(1453, "circle_contain", contains, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
-    FN_SAFE(1477, "circle_contain_pt", contains, EX_BOOL, EX_CIRCLE, EX_POINT),
+    FN_ROBUST(340, "poly_contain", contains, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN_ROBUST(1428, "poly_contain_pt", contains, EX_BOOL, EX_POLYGON, EX_POINT),
+    FN_ROBUST(1453, "circle_contain", contains, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(
+	1477, "circle_contain_pt", contains, EX_BOOL, EX_CIRCLE, EX_POINT),
     FN_SAFE(988, "point_ne", differs, EX_BOOL, EX_POINT, EX_POINT),
     FN_ROBUST(364, "dist_pb", distance, EX_FLOAT8, EX_POINT, EX_BOX),
     FN_ROBUST(357, "dist_bp", distance, EX_FLOAT8, EX_BOX, EX_POINT),
@@ -195,26 +194,30 @@ static const struct ex_func funcs[] = {
     FN_SAFE(132, "point_left", left, EX_BOOL, EX_POINT, EX_POINT),
     FN_SAFE(188, "box_left", left, EX_BOOL, EX_BOX, EX_BOX),
     FN_SAFE(341, "poly_left", left, EX_BOOL, EX_POLYGON, EX_POLYGON),
-    FN_SAFE(1454, "circle_left", left, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(1454, "circle_left", left, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
     FN_SAFE(2563, "box_overbelow", not_above, EX_BOOL, EX_BOX, EX_BOX),
     FN_SAFE(2567, "poly_overbelow", not_above, EX_BOOL, EX_POLYGON, EX_POLYGON),
-    FN_SAFE(2587, "circle_overbelow", not_above, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(
+	2587, "circle_overbelow", not_above, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
     FN_SAFE(2564, "box_overabove", not_below, EX_BOOL, EX_BOX, EX_BOX),
     FN_SAFE(2568, "poly_overabove", not_below, EX_BOOL, EX_POLYGON, EX_POLYGON),
-    FN_SAFE(2588, "circle_overabove", not_below, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(
+	2588, "circle_overabove", not_below, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
     FN_SAFE(190, "box_overright", not_left, EX_BOOL, EX_BOX, EX_BOX),
     FN_SAFE(343, "poly_overright", not_left, EX_BOOL, EX_POLYGON, EX_POLYGON),
-    FN_SAFE(1456, "circle_overright", not_left, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(
+	1456, "circle_overright", not_left, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
     FN_SAFE(189, "box_overleft", not_right, EX_BOOL, EX_BOX, EX_BOX),
     FN_SAFE(342, "poly_overleft", not_right, EX_BOOL, EX_POLYGON, EX_POLYGON),
-    FN_SAFE(1455, "circle_overleft", not_right, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(
+	1455, "circle_overleft", not_right, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
     FN_SAFE(125, "box_overlap", overlaps, EX_BOOL, EX_BOX, EX_BOX),
-    FN_SAFE(346, "poly_overlap", overlaps, EX_BOOL, EX_POLYGON, EX_POLYGON),
-    FN_SAFE(1459, "circle_overlap", overlaps, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(346, "poly_overlap", overlaps, EX_BOOL, EX_POLYGON, EX_POLYGON),
+    FN_ROBUST(1459, "circle_overlap", overlaps, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
     FN_SAFE(133, "point_right", right, EX_BOOL, EX_POINT, EX_POINT),
     FN_SAFE(191, "box_right", right, EX_BOOL, EX_BOX, EX_BOX),
     FN_SAFE(344, "poly_right", right, EX_BOOL, EX_POLYGON, EX_POLYGON),
-    FN_SAFE(1457, "circle_right", right, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
+    FN_ROBUST(1457, "circle_right", right, EX_BOOL, EX_CIRCLE, EX_CIRCLE),
     FN_SAFE(135, "point_eq", same, EX_BOOL, EX_POINT, EX_POINT),
     FN_SAFE(186, "box_same", same, EX_BOOL, EX_BOX, EX_BOX),
     FN_SAFE(339, "poly_same", same, EX_BOOL, EX_POLYGON, EX_POLYGON),

@@ -52,12 +52,13 @@ ex_point_of(struct val v)
 double
 ex_point_distance(struct ex_point p, struct ex_point q)
 {
-	double x = fabs(p.x - q.x), y = fabs(p.y - q.y), ratio;
+	double x = fabs(ex_minus(p.x, q.x)), y = fabs(ex_minus(p.y, q.y)),
+	       ratio;
 
 	if (!isfinite(x) || !isfinite(y) || x == 0 || y == 0)
 		return hypot(x, y);
 	ratio = x > y ? y / x : x / y;
-	return (x > y ? x : y) * sqrt(1 + ratio * ratio);
+	return ex_times(x > y ? x : y, sqrt(1 + ratio * ratio));
 }
 
 static bool
@@ -96,17 +97,11 @@ ex_rect_overlaps(struct ex_rect r, struct ex_rect s)
 	       s.low.y <= r.high.y + EX_TOLERANCE;
 }
 
-static double
-clamp(double x, double low, double high)
+bool
+ex_rect_covers(struct ex_rect r, struct ex_rect s, double slack)
 {
-	return x < low ? low : x > high ? high : x;
-}
-
-struct ex_point
-ex_rect_nearest(struct ex_rect r, struct ex_point p)
-{
-	return (struct ex_point){
-	    clamp(p.x, r.low.x, r.high.x), clamp(p.y, r.low.y, r.high.y)};
+	return r.low.x <= s.low.x + slack && s.high.x <= r.high.x + slack &&
+	       r.low.y <= s.low.y + slack && s.high.y <= r.high.y + slack;
 }
 
 static struct ex_rect
@@ -137,8 +132,7 @@ ex_shape_bounds(const struct ex_shape_view *s)
 	if (s->type == EX_BOX)
 		return (struct ex_rect){
 		    ex_shape_point(s, 1), ex_shape_point(s, 0)};
-	return s->type == EX_CIRCLE ? grown(bounds_of_points(s), s->radius)
-				    : bounds_of_points(s);
+	return bounds_of_points(s);
 }
 
 struct ex_point
@@ -149,10 +143,10 @@ ex_shape_center(const struct ex_shape_view *s)
 	for (uint32_t i = 1; i < s->n; i++) {
 		struct ex_point p = ex_shape_point(s, i);
 
-		sum.x += p.x;
-		sum.y += p.y;
+		sum.x = ex_plus(sum.x, p.x);
+		sum.y = ex_plus(sum.y, p.y);
 	}
-	return (struct ex_point){sum.x / s->n, sum.y / s->n};
+	return (struct ex_point){ex_over(sum.x, s->n), ex_over(sum.y, s->n)};
 }
 
 double
@@ -161,8 +155,9 @@ ex_shape_area(const struct ex_shape_view *s)
 	struct ex_rect r = ex_shape_bounds(s);
 
 	return s->type == EX_CIRCLE
-		   ? s->radius * s->radius * M_PI
-		   : (r.high.x - r.low.x) * (r.high.y - r.low.y);
+		   ? ex_times(ex_times(s->radius, s->radius), M_PI)
+		   : ex_times(ex_minus(r.high.x, r.low.x),
+			 ex_minus(r.high.y, r.low.y));
 }
 
 bool
@@ -225,7 +220,12 @@ ex_point_val(struct arena *a, struct ex_point p)
 struct val
 ex_box_val(struct arena *a, struct ex_point p, struct ex_point q)
 {
-	struct ex_rect r = ex_rect_extend((struct ex_rect){p, p}, q);
+	return ex_rect_val(a, ex_rect_extend((struct ex_rect){p, p}, q));
+}
+
+struct val
+ex_rect_val(struct arena *a, struct ex_rect r)
+{
 	struct buf b = starting_with(a, r.high);
 
 	ex_point_put(&b, r.low);
@@ -239,28 +239,4 @@ ex_circle_val(struct arena *a, struct ex_point center, double r)
 
 	ex_send(&b, val_double(EX_FLOAT8, r));
 	return val_str(EX_CIRCLE, buf_view(&b));
-}
-
-static bool
-is_finite(struct val v)
-{
-	struct ex_shape_view s;
-
-	if (!ex_is_shape(v.type))
-		return v.type != EX_FLOAT8 || isfinite(v.u.d);
-	s = ex_shape_open(v);
-	return ex_shape_is_finite(&s);
-}
-
-struct err *
-ex_shape_check_overflow(
-    struct arena *a, const struct val *args, uint32_t n, struct val result)
-{
-	if (result.null || is_finite(result))
-		return NULL;
-	for (uint32_t i = 0; i < n; i++)
-		if (!is_finite(args[i]))
-			return NULL;
-	return ERR(a, ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE,
-	    "value out of range: overflow");
 }

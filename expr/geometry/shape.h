@@ -10,6 +10,7 @@
 
 #include <math.h>
 
+#include "expr/geometry/checked.h"
 #include "expr/type.h"
 
 #define EX_BOX     603u
@@ -60,7 +61,7 @@ struct ex_shape_view ex_shape_open(struct val v);
 struct ex_point ex_shape_point(const struct ex_shape_view *s, uint32_t i);
 /* Returns the first point of a value. */
 struct ex_point ex_point_of(struct val v);
-/* Returns the bounding box that the operators compare. */
+/* Returns the bounding box, which for a circle is only its center. */
 struct ex_rect ex_shape_bounds(const struct ex_shape_view *s);
 struct ex_point ex_shape_center(const struct ex_shape_view *s);
 /* Takes a box or a circle. */
@@ -76,18 +77,15 @@ bool ex_point_same(struct ex_point p, struct ex_point q);
 struct ex_rect ex_rect_extend(struct ex_rect r, struct ex_point p);
 /* Whether the rectangles intersect within the tolerance. */
 bool ex_rect_overlaps(struct ex_rect r, struct ex_rect s);
-/* Returns the point of r that is nearest to p. */
-struct ex_point ex_rect_nearest(struct ex_rect r, struct ex_point p);
+bool ex_rect_covers(struct ex_rect r, struct ex_rect s, double slack);
 
 void ex_point_put(struct buf *b, struct ex_point p);
 struct val ex_point_val(struct arena *a, struct ex_point p);
+/* Leaves the corners as they are, even if they are out of order. */
+struct val ex_rect_val(struct arena *a, struct ex_rect r);
 /* Takes any two opposite corners. */
 struct val ex_box_val(struct arena *a, struct ex_point p, struct ex_point q);
 struct val ex_circle_val(struct arena *a, struct ex_point center, double r);
-/* Returns 22003 if the n arguments of a function are finite and its result is
- * not. All are shapes or numbers. */
-struct err *ex_shape_check_overflow(
-    struct arena *a, const struct val *args, uint32_t n, struct val result);
 
 extern const struct ex_subscript ex_point_subscript, ex_box_subscript;
 

@@ -114,7 +114,17 @@ struct sql_rel {
 	struct expr *security;
 	struct sql_secured *secured; /* NULL: no policies apply */
 	struct sql_need *need; /* of a table or view that is named; else NULL */
+	/* The composite type of a single function without ordinality; else 0.
+	 */
+	uint32_t result_type;
 };
+
+/* Returns the named type of a relation's rows, or 0. `r` may be NULL. */
+static inline uint32_t
+sql_rel_row_type(const struct sql_rel *r)
+{
+	return !r ? 0 : r->row_type ? r->row_type : r->result_type;
+}
 
 enum sql_join_kind {
 	SQL_FROM_REL,

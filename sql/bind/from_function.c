@@ -250,7 +250,10 @@ sql_bind_from_function(struct sql_bind *b, struct sql_scope *s,
 		add_column(b, r, &cap,
 		    (struct sql_rel_col){
 			.name = "ordinality", .type = EX_INT8, .typmod = -1});
-	else if (r->n_calls == 1)
-		sql_inline_set(b, s, r);
+	if (r->ordinality || r->n_calls > 1)
+		return NULL;
+	if (r->calls[0].shape && r->calls[0].call->type != EX_RECORD)
+		r->result_type = r->calls[0].call->type;
+	sql_inline_set(b, s, r);
 	return NULL;
 }

@@ -359,11 +359,11 @@ is_scalar_function(const struct sql_rel *r)
 static uint32_t
 row_type_of(struct sql_bind *b, const struct sql_item *it, uint32_t n)
 {
+	uint32_t type = sql_rel_row_type(it->rel);
 	struct ex_user_type t;
 
-	if (it->rel && ex_user_type(b->arena, it->rel->row_type, &t) &&
-	    t.shape.n == n)
-		return it->rel->row_type;
+	if (ex_user_type(b->arena, type, &t) && t.shape.n == n)
+		return type;
 	return EX_RECORD;
 }
 

@@ -562,7 +562,7 @@ whole_row(struct sql_printer *p, const struct sql_item *it)
 
 	for (uint32_t i = 0; i < it->n_cols; i++)
 		same = same && strcmp(s->columns[i], it->cols[i].name) == 0;
-	if (same || (it->rel && it->rel->row_type))
+	if (same || sql_rel_row_type(it->rel))
 		return sql_phrase(p, SQL_FORM_WHOLE_ROW, "%i.*", s->name);
 	inner = strcmp(s->name, "r") != 0 ? "r" : "r_1";
 	x = sql_phrase(p, SQL_FORM_WHOLE_ROW,
@@ -601,6 +601,6 @@ sql_print_column(struct sql_printer *p, const struct sql_traced_column *c)
 	    c->col && c->col->rel && c->col->rel->cols[c->col->col].mixed;
 	if (x->form == SQL_FORM_WHOLE_ROW)
 		x->value.type =
-		    rel && rel->row_type ? rel->row_type : EX_RECORD;
+		    sql_rel_row_type(rel) ? sql_rel_row_type(rel) : EX_RECORD;
 	return x;
 }

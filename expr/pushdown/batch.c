@@ -11,6 +11,7 @@ struct step {
 	const struct expr *e;
 	const struct val *args[ARGS_MAX];
 	struct val *results;
+	bool has_bytes;
 };
 
 struct ex_batch {
@@ -43,7 +44,7 @@ is_plain_call(const struct expr *e)
 static const struct val *
 add(struct ex_batch *b, const struct expr *e, unsigned depth)
 {
-	struct step s = {.e = e};
+	struct step s = {.e = e, .has_bytes = val_has_bytes(e->type)};
 
 	if (depth > DEPTH_MAX ||
 	    (e->node != EX_COLUMN && e->node != EX_CONST && !is_plain_call(e)))
@@ -74,6 +75,33 @@ const struct val *
 ex_batch_add(struct ex_batch *b, const struct expr *e)
 {
 	return add(b, e, 0);
+}
+
+bool
+ex_batch_has_calls(const struct ex_batch *b)
+{
+	for (uint32_t i = 0; i < b->n; i++)
+		if (b->steps[i].e->node == EX_CALL)
+			return true;
+	return false;
+}
+
+void
+ex_batch_put(const struct ex_batch *b, struct arena *a, uint32_t at,
+    const struct val *row)
+{
+	for (const struct step *s = b->steps; s < b->steps + b->n; s++) {
+		struct val *to = &s->results[at];
+		const struct val *v;
+
+		if (s->e->node != EX_COLUMN)
+			continue;
+		v = &row[s->e->u.col];
+		to->type = v->type;
+		to->null = v->null;
+		to->u.s =
+		    s->has_bytes && !v->null ? arena_str(a, v->u.s) : v->u.s;
+	}
 }
 
 static struct err *
@@ -108,7 +136,7 @@ ex_batch_run(const struct ex_batch *b, const struct ex_ctx *ctx,
 
 		if (s->e->node == EX_CALL)
 			TRY(run_call(s, ctx, rows->n));
-		if (s->e->node != EX_COLUMN)
+		if (s->e->node != EX_COLUMN || !rows->columns)
 			continue;
 		column = *rows->columns[s->e->u.col];
 		for (uint32_t i = 0; i < rows->n; i++)

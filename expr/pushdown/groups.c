@@ -1,5 +1,6 @@
 #include "expr/pushdown/groups.h"
 
+#include "expr/guarded.h"
 #include "expr/pushdown/batch.h"
 #include "expr/pushdown/keymap.h"
 #include "expr/series/aggregate.h"
@@ -9,6 +10,9 @@
 #define ROW_BYTES 8u
 /* A page has room for so many small groups. */
 #define NARROW_KEYS 32768u
+/* Setting up batches pays only after so many rows. */
+#define UNQUEUED_ROWS 128u
+#define QUEUE_BYTES   (64u << 10)
 
 struct call {
 	const struct ex_program_agg *def;
@@ -40,6 +44,9 @@ struct ex_groups {
 	uint32_t between;
 	const struct val **batch_keys; /* NULL until batches are considered */
 	struct ex_batch *batch;        /* NULL: they are not possible */
+	struct arena *queue; /* of the queued rows; NULL: none are queued yet */
+	uint32_t n_queued;
+	uint64_t n_unqueued;
 };
 
 struct ex_groups *
@@ -197,6 +204,8 @@ ex_groups_add_batch(struct ex_groups *g, const struct ex_ctx *ctx,
 	uint32_t n = rows->n, n_keys = g->p->n_keys;
 	uint8_t *states[EX_BATCH_ROWS];
 
+	if (rows->columns)
+		TRY(ex_groups_flush(g, ctx));
 	TRY(ex_batch_run(g->batch, ctx, rows));
 	for (uint32_t i = 0; i < n; i++) {
 		for (uint32_t k = 0; k < n_keys; k++)
@@ -219,6 +228,50 @@ ex_groups_add_batch(struct ex_groups *g, const struct ex_ctx *ctx,
 				    &c->ctx, states[i] + c->offset, arg));
 	}
 	return NULL;
+}
+
+struct flush {
+	struct ex_groups *groups;
+	const struct ex_ctx *ctx;
+};
+
+static struct err *
+add_queued(void *arg)
+{
+	const struct flush *f = arg;
+
+	return ex_groups_add_batch(f->groups, f->ctx,
+	    &(struct ex_selection){.n = f->groups->n_queued});
+}
+
+struct err *
+ex_groups_flush(struct ex_groups *g, const struct ex_ctx *ctx)
+{
+	struct err *e;
+
+	if (!g->n_queued)
+		return NULL;
+	e = ex_guarded(
+	    ctx->arena, ctx->env, add_queued, &(struct flush){g, ctx});
+	g->n_queued = 0;
+	arena_reset(g->queue);
+	return e;
+}
+
+struct err *
+ex_groups_queue(struct ex_groups *g, const struct ex_ctx *ctx)
+{
+	if (!g->queue) {
+		if (++g->n_unqueued == UNQUEUED_ROWS &&
+		    ex_groups_take_batches(g) && ex_batch_has_calls(g->batch))
+			g->queue = arena_new(g->parent, "queued rows");
+		return ex_groups_add(g, ctx);
+	}
+	ex_batch_put(g->batch, g->queue, g->n_queued++, ctx->row);
+	return g->n_queued == EX_BATCH_ROWS ||
+		       arena_bytes(g->queue) > QUEUE_BYTES
+		   ? ex_groups_flush(g, ctx)
+		   : NULL;
 }
 
 bool
@@ -254,7 +307,7 @@ ex_groups_put(const struct ex_groups *g, uint32_t i, struct buf *out)
 {
 	struct buf state;
 
-	ASSERT(i < g->n);
+	ASSERT(i < g->n && !g->n_queued);
 	buf_init(&state, out->arena);
 	ex_program_put_keys(out, g->p, keys_of(g, i));
 	for (uint32_t k = 0; k < g->p->n_aggs; k++) {

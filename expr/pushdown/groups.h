@@ -22,6 +22,10 @@ bool ex_groups_take_batches(struct ex_groups *g);
 /* Adds rows of vectors, under the conditions of ex_batch_run. */
 struct err *ex_groups_add_batch(struct ex_groups *g, const struct ex_ctx *ctx,
     const struct ex_selection *rows);
+/* As ex_groups_add, but the row may wait for a batch to fill. The caller
+ * flushes before it reads the results. */
+struct err *ex_groups_queue(struct ex_groups *g, const struct ex_ctx *ctx);
+struct err *ex_groups_flush(struct ex_groups *g, const struct ex_ctx *ctx);
 /* Whether rows return to earlier groups, so that a larger table would help. */
 bool ex_groups_recur(const struct ex_groups *g);
 /* Returns about the most that the groups take as computed rows. */

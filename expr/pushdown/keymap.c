@@ -80,6 +80,15 @@ ex_keymap_new(
 	return m;
 }
 
+struct ex_keymap *
+ex_keymap_share(struct arena *a, const struct ex_keymap *from)
+{
+	struct ex_keymap *m = arena_dup(a, from, sizeof *m);
+
+	m->words = NEW_N(a, uint64_t, m->n_words + 1);
+	return m;
+}
+
 /* Overlapping loads avoid a loop whose length cannot be predicted. */
 static inline uint64_t
 short_words(struct str s, uint64_t *second)

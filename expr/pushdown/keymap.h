@@ -12,6 +12,10 @@ struct ex_keymap;
 /* The types must have key forms. `expected` tuples fit without growth. */
 struct ex_keymap *ex_keymap_new(
     struct arena *a, const uint32_t *types, uint32_t n, uint32_t expected);
+/* Returns a view for lookups by another thread. Neither map may change again.
+ */
+struct ex_keymap *ex_keymap_share(
+    struct arena *a, const struct ex_keymap *from);
 /* Returns the tuple's number, or EX_KEYMAP_NONE. Allocates only in `scratch`.
  */
 uint32_t ex_keymap_find(

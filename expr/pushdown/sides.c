@@ -123,7 +123,6 @@ hash_rows(struct arena *a, struct side *s)
 	if (d->n_keys > 1 || !ex_is_int_ordered(*types))
 		s->map = ex_keymap_new(a, types, d->n_keys, d->n_rows);
 	s->n_chains = d->n_rows;
-	s->keys = NEW_N(a, struct val, d->n_keys);
 	s->vals = NEW_N(a, struct val, d->n_rows * d->n_columns + 1);
 	numbers = NEW_N(a, int64_t, d->n_rows + 1);
 	for (uint32_t i = 0; i < d->n_rows; i++) {
@@ -140,6 +139,16 @@ hash_rows(struct arena *a, struct side *s)
 	return cur_done(&c);
 }
 
+/* Sets what threads cannot share. */
+static void
+open_side(struct arena *a, struct side *s, const struct ex_program_side *d)
+{
+	s->def = d;
+	s->cond = d->cond ? ex_filter_new(a, d->cond) : NULL;
+	s->filter = d->filter ? ex_filter_new(a, d->filter) : NULL;
+	s->keys = NEW_N(a, struct val, d->n_keys);
+}
+
 struct err *
 ex_sides_new(struct arena *a, const struct ex_program *p, uint32_t first,
     struct ex_sides **out)
@@ -153,13 +162,11 @@ ex_sides_new(struct arena *a, const struct ex_program *p, uint32_t first,
 		const struct ex_program_side *d = &p->sides[i];
 		struct side *s = &all->list[i];
 
-		s->def = d;
+		open_side(a, s, d);
 		s->positions = NEW_N(a, uint32_t, d->n_columns + 1);
 		for (uint32_t k = 0; k < d->n_columns; k++)
 			s->positions[k] =
 			    d->positions ? d->positions[k] : first++;
-		s->cond = d->cond ? ex_filter_new(a, d->cond) : NULL;
-		s->filter = d->filter ? ex_filter_new(a, d->filter) : NULL;
 		if (!hash_rows(a, s))
 			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 			    "malformed rows in a scan program");
@@ -171,6 +178,24 @@ ex_sides_new(struct arena *a, const struct ex_program *p, uint32_t first,
 	}
 	*out = all;
 	return NULL;
+}
+
+struct ex_sides *
+ex_sides_share(
+    struct arena *a, const struct ex_sides *from, const struct ex_program *p)
+{
+	struct ex_sides *all = NEW(a, struct ex_sides);
+
+	all->n = from->n;
+	all->list = arena_dup(a, from->list, from->n * sizeof *from->list);
+	for (uint32_t i = 0; i < all->n; i++) {
+		struct side *s = &all->list[i];
+
+		open_side(a, s, &p->sides[i]);
+		if (s->map)
+			s->map = ex_keymap_share(a, s->map);
+	}
+	return all;
 }
 
 /* ---- joining ---- */

@@ -17,6 +17,10 @@ void ex_side_put(struct buf *rows, struct buf *scratch, struct val v);
  * for malformed rows. */
 struct err *ex_sides_new(struct arena *a, const struct ex_program *p,
     uint32_t first, struct ex_sides **out);
+/* Returns sides for another thread, with its copy `p` of the program. They
+ * share the hash tables of `from`, which must outlive them. */
+struct ex_sides *ex_sides_share(
+    struct arena *a, const struct ex_sides *from, const struct ex_program *p);
 /* Starts with another scanned row. */
 void ex_sides_begin(struct ex_sides *s);
 /* Fills in the sides' columns of the next joined row. `row` is ctx->row. */

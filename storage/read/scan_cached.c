@@ -699,6 +699,7 @@ st_scan_walk_keys(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 
 		if (w.segment) {
 			s->tombstones = 0;
+			s->cached = true;
 			take_segment(&w);
 			st_segment_release(w.segment);
 		} else {

@@ -56,6 +56,7 @@ struct st_scan_list {
 	/* Between two pages. */
 	uint64_t id, kept_us;
 	uint32_t table;
+	bool divided; /* sections are reading it, so it must not be replaced */
 };
 
 struct st_scan {
@@ -143,6 +144,7 @@ struct st_scan {
 	struct st_scan_sink *sink;
 	bool tentative;
 	bool spoiled; /* a slice was run again: the page is of no use */
+	bool cached;  /* the page has read a segment of the scan cache */
 };
 
 /* Checks m->slots, and sets ranged, n_walks and asked. */
@@ -226,7 +228,8 @@ struct err *st_scan_accept(
 static inline void
 st_scan_check_full(struct st_scan *s)
 {
-	s->full |= s->n_rows && s->scanned >= s->scanned_max;
+	if (s->scanned >= s->scanned_max && s->n_rows)
+		s->full = true;
 	/* One row may have many matches. */
 	if (s->join)
 		s->full |= s->scanned - s->skimmed >= s->bytes_max;
@@ -244,6 +247,8 @@ bool st_scan_in_ranges(const struct st_scan *s, struct str key);
 /* Around the rows of a page; the end appends the results to the page. */
 void st_scan_program_begin(struct st_scan *s);
 struct err *st_scan_program_end(struct st_scan *s);
+/* At the end of a slice: aggregates the rows that wait for a batch. */
+void st_scan_program_flush(struct st_scan *s);
 /* Whether its result takes more than a small part of a page already. */
 bool st_scan_program_is_large(const struct st_scan *s);
 /* The rows that a TOP program has kept so far. */
@@ -290,14 +295,26 @@ struct st_scan_slice {
 	uint64_t until_us;
 	uint64_t rows_max;
 	unsigned attempts;
-	bool slow; /* as a job */
+	bool slow;   /* as a job */
+	bool probes; /* it ends early in a key list that is worth dividing */
 };
 /* Index entries that one engine transaction may pass. */
 #define ST_SCAN_STEPS_MAX (1u << 18)
-#define ST_SCAN_SLICE_US  10000u
+/* So many rows, read by key, predict the size of a page. */
+#define ST_SCAN_PROBE_ROWS 64u
+/* The fewest searches by key that pay for waking a thread. */
+#define ST_SCAN_SECTION_KEYS 160u
+#define ST_SCAN_SLICE_US     10000u
 /* A call of a function that is still running this long into a slice fails. */
 #define ST_SCAN_CALL_US 50000u
-bool st_scan_page_ends(const struct st_scan *s);
+
+static inline bool
+st_scan_page_ends(const struct st_scan *s)
+{
+	return s->end || s->full || s->err || s->mismatch || s->unready ||
+	       s->spoiled || s->as_of.why;
+}
+
 /* A job, with the slice as argument; begins by undoing an earlier attempt. */
 void st_scan_slice(struct kv *kv, void *arg);
 
@@ -381,6 +398,10 @@ int st_scan_list_offer(struct st_scan *s, uint16_t slot, struct str pk);
 /* The same in a scan by an index, for a whole key of that. */
 int st_scan_list_offer_entry(
     struct st_scan *s, struct str entry, struct str pk);
+/* Moves the keys after the position of `to` into its list. Their memory stays
+ * with s, until st_scan_list_unite restores what is left of `whole`. */
+void st_scan_list_divide(struct st_scan *s, struct st_scan *to);
+void st_scan_list_unite(struct st_scan *s, const struct st_scan_list *whole);
 /* Takes in the list's rows until the slice ends; true when the walk is done.
  * With `index`, only those that are still in the scan's ranges of it. */
 bool st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,

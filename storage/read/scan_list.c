@@ -78,6 +78,7 @@ st_scan_list_begin(struct st_scan *s, uint32_t max)
 {
 	struct st_scan_list *l = s->list;
 
+	ASSERT(!l->divided);
 	drop(l);
 	l->arena = arena_new(NULL, "key list");
 	l->walk = s->at.slot;
@@ -195,6 +196,8 @@ st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
 	if (fresh)
 		sort_row_keys(l->arena, l->keys, l->n);
 	l->sorted = true;
+	if (sl->probes && !l->partial && l->n > 4 * ST_SCAN_SECTION_KEYS)
+		sl->rows_max = ST_SCAN_PROBE_ROWS;
 	while (l->n && !ends) {
 		key = *l->keys++;
 		l->n--;
@@ -212,12 +215,46 @@ st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
 			st_scan_take(s, kv, key, row);
 		ends = st_scan_slice_ends(sl, ++*looked);
 	}
-	if (!ends && !l->partial)
+	if ((!ends || (l->divided && !l->n)) && !l->partial)
 		return true;
 	st_scan_stand_at(s, s->at.slot, key);
 	if (!l->n && l->partial)
 		drop(l);
 	return false;
+}
+
+/* ---- sections ---- */
+
+static void
+pass_keys_up_to(struct st_scan_list *l, struct str pk)
+{
+	for (uint32_t unknown = l->n; unknown;) {
+		uint32_t half = (unknown + 1) / 2;
+
+		if (str_cmp(pk_of(l->keys[half - 1]), pk) <= 0) {
+			l->done = pk_of(l->keys[half - 1]);
+			l->keys += half;
+			l->n -= half;
+		}
+		unknown -= half;
+	}
+}
+
+void
+st_scan_list_divide(struct st_scan *s, struct st_scan *to)
+{
+	ASSERT(s->list->sorted && !s->list->partial);
+	s->list->divided = true;
+	to->list = arena_dup(to->job, s->list, sizeof *s->list);
+	pass_keys_up_to(to->list, position(to));
+	s->list->n -= to->list->n;
+}
+
+void
+st_scan_list_unite(struct st_scan *s, const struct st_scan_list *whole)
+{
+	*s->list = *whole;
+	pass_keys_up_to(s->list, position(s));
 }
 
 /* ---- between pages ---- */

@@ -2,6 +2,7 @@
 #include "expr/pushdown/sides.h"
 #include "expr/pushdown/trial.h"
 #include "expr/series/layout.h"
+#include "storage/read/scan_entry.h"
 #include "storage/read/scan_series.h"
 #include "storage/runtime/suspects.h"
 
@@ -124,7 +125,9 @@ read_sides(struct st_scan *s)
 		TRY(note_columns(s, side->cond, width));
 		TRY(note_columns(s, side->filter, width));
 	}
-	return ex_sides_new(s->arena, s->program, s->wanted.n, &s->sides);
+	return s->sides
+		   ? NULL
+		   : ex_sides_new(s->arena, s->program, s->wanted.n, &s->sides);
 }
 
 static struct err *
@@ -312,6 +315,7 @@ st_scan_copy(const struct st_scan *s, struct arena *a, const struct cl_scan *m)
 	    .m = m,
 	    .catalog = s->catalog,
 	    .table = s->table,
+	    .index = s->index,
 	    .gids = s->gids,
 	    .ranged = s->ranged,
 	    .n_walks = s->n_walks,
@@ -321,9 +325,12 @@ st_scan_copy(const struct st_scan *s, struct arena *a, const struct cl_scan *m)
 	    .program = program,
 	    .as_of = s->as_of,
 	    .pooled = true};
+	if (!e && s->sides)
+		copy->sides = ex_sides_share(a, s->sides, program);
 	if (!e)
 		e = st_scan_open(copy, s->catalog, &why);
 	ASSERT(!e && !why); /* it has succeeded for s */
+	copy->entries = st_entry_reader_new(copy);
 	st_scan_begin(copy, a);
 	if (program)
 		st_scan_program_begin(copy);

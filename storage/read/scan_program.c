@@ -95,10 +95,23 @@ st_scan_program_row(struct st_scan *s, const struct val *row, uint32_t n)
 	if (!g)
 		return add_computed(s, &ctx);
 	before = ex_groups_count(g);
-	TRY(ex_groups_add(g, &ctx));
+	/* Trials and runs of samples refer to the present row. */
+	TRY(s->on_trial || s->series ? ex_groups_add(g, &ctx)
+				     : ex_groups_queue(g, &ctx));
 	if (ex_groups_count(g) != before || s->scanned % 16 == 0)
 		s->full |= st_scan_program_is_full(s);
 	return NULL;
+}
+
+void
+st_scan_program_flush(struct st_scan *s)
+{
+	struct ex_ctx ctx = {.arena = s->row, .env = s->env};
+	struct err *e =
+	    s->sink->groups ? ex_groups_flush(s->sink->groups, &ctx) : NULL;
+
+	if (e)
+		s->err = err_copy(s->job, e);
 }
 
 struct ex_groups *

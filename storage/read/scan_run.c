@@ -3,9 +3,9 @@
  * A page begins where short reads run, which is usually the node's loop. If it
  * reads many interleaved rows and sends few, it goes on in the engine's
  * threads, each with a section of the keys ahead. The sections' bounds are
- * extrapolated from the keys read so far, so a poor estimate only costs time:
- * the page ends in the first section that is not read to its end, and later
- * ones are dropped.
+ * taken from the scan's ranges or key list, or else extrapolated from the keys
+ * read so far. A poor estimate only costs time: the page ends in the first
+ * section that is not read to its end, and later ones are dropped.
  */
 #include "base/fiber.h"
 #include "base/mutate.h"
@@ -24,9 +24,13 @@
 #define PAGE_ROWS 200000u
 #define PAGE_US   200000u
 /* A page is long once it has read one in so many of the rows that it may. */
-#define LONG_SHARE   16u
-#define SECTIONS_MAX ((uint32_t)ST_THREADS_MAX)
-#define OFF_LOOP_US  1000000u
+#define LONG_SHARE 16u
+/* A section of a shorter page is at least so many times its first slice. */
+#define SECTION_SLICES 2u
+/* Sections may fill a page twice. The rest allows for a poor estimate. */
+#define SECTIONS_FILL 1.8
+#define SECTIONS_MAX  ((uint32_t)ST_THREADS_MAX)
+#define OFF_LOOP_US   1000000u
 
 struct section {
 	struct st_scan *scan;
@@ -41,7 +45,8 @@ struct sections {
 	uint32_t n, running;
 	struct cond ended;
 	uint64_t rows_max, until_us;
-	bool dropped; /* the first one was not read to its end */
+	bool dropped;  /* the first one was not read to its end */
+	bool complete; /* they are expected to reach the end of the scan */
 };
 
 /* A program may never fill a page: it reads as many rows as a page has bytes.
@@ -97,7 +102,7 @@ slow_slice(struct kv *kv, void *arg)
 
 /* Returns whether the scan is at its end. */
 static bool
-run_slice(struct st_scan *s, uint64_t rows_max)
+run_slice(struct st_scan *s, uint64_t rows_max, bool probes)
 {
 	struct st_node *n = s->node;
 	bool reduced =
@@ -105,6 +110,7 @@ run_slice(struct st_scan *s, uint64_t rows_max)
 	    (!s->index && (s->program || s->m->flags & CL_SCAN_COUNT));
 	struct st_scan_slice sl = {.scan = s,
 	    .arena = s->slice,
+	    .probes = probes,
 	    .rows_max = reduced ? SLICE_ROWS_REDUCED : SLICE_ROWS};
 
 	if (sl.rows_max > rows_max)
@@ -263,6 +269,76 @@ scale_by_bytes(const struct st_scan *s, const struct ends *e)
 	    number_at(e->last, same)};
 }
 
+/* Whether the page has room for so many times the rows that it has read. The
+ * groups of a program need not grow with the rows. */
+static bool
+has_room_for(const struct st_scan *s, double times)
+{
+	return (double)s->bytes * times <= SECTIONS_FILL * s->bytes_max &&
+	       (double)work_done(s) * times <= (double)page_rows(s);
+}
+
+/* Whatever the estimate, sections must neither overlap nor exceed the scan. */
+static bool
+are_in_order(
+    const struct st_scan *s, const struct sections *all, struct str end)
+{
+	for (uint32_t i = 1; i < all->n; i++) {
+		struct str after = all->list[i].after;
+
+		if (str_cmp(after,
+			i > 1 ? all->list[i - 1].after : s->at.key) <= 0 ||
+		    (end.len && str_cmp(after, end) >= 0) ||
+		    after.len > CL_KEY_MAX / 4 * 3)
+			return false;
+	}
+	return all->n > 1;
+}
+
+static void
+limit_sections(struct sections *all, double most)
+{
+	if (most < all->n)
+		all->n = (uint32_t)most;
+}
+
+static bool
+reads_list(const struct st_scan *s)
+{
+	return s->index && !(s->m->flags & CL_SCAN_ORDERED);
+}
+
+static bool
+divide_list(struct st_scan *s, struct sections *all)
+{
+	const struct st_scan_list *l = s->list;
+
+	if (s->at.by_rows || !st_scan_list_goes_on(s) || l->partial ||
+	    !has_room_for(s, (double)l->n / ST_SCAN_PROBE_ROWS))
+		return false;
+	limit_sections(all, (double)l->n / ST_SCAN_SECTION_KEYS);
+	/* The list may be freed before the resume key is written. */
+	for (uint32_t i = 1; i < all->n; i++)
+		all->list[i].after = arena_str(s->arena,
+		    str_skip(l->keys[l->n / all->n * i], CL_KEY_PREFIX));
+	return are_in_order(s, all, STR_NONE);
+}
+
+static bool
+divide_ranges(struct st_scan *s, struct str start, struct sections *all)
+{
+	uint32_t first = cl_ranges_at(s->among, s->n_among, start);
+	uint32_t now = cl_ranges_at(s->among, s->n_among, s->at.key);
+	uint32_t left = s->n_among - now;
+
+	if (now <= first || !has_room_for(s, (double)left / (now - first)))
+		return false;
+	limit_sections(all, (double)left / ST_SCAN_SECTION_KEYS);
+	for (uint32_t i = 1; i < all->n; i++)
+		all->list[i].after = s->among[now + left / all->n * i].start;
+	return are_in_order(s, all, s->m->end);
+}
+
 /* Sets `after` of all sections but the first; false if the keys that are left
  * are too few, or cannot be divided. */
 static bool
@@ -273,13 +349,20 @@ place_sections(struct st_scan *s, struct str start, struct sections *all)
 	uint64_t width;
 	double for_rows;
 
-	engine_run(
-	    s->node->engine, ENGINE_LANE_POOL, ENGINE_READ, ends_job, &e);
+	engine_run(s->node->engine, lane_of(s), ENGINE_READ, ends_job, &e);
 	if (!s->table || !e.first.len || str_cmp(e.first, s->at.key) >= 0 ||
 	    str_cmp(s->at.key, e.last) >= 0)
 		return false;
 	if (!scale_by_column(s, &e, &x))
 		x = scale_by_bytes(s, &e);
+	if (all->complete) {
+		double times =
+		    (double)(x.last - x.now) / ((double)(x.now - x.first) + 1);
+
+		limit_sections(all, times / SECTION_SLICES);
+		if (all->n < 2 || !has_room_for(s, times))
+			return false;
+	}
 	width = (x.last - x.now) / all->n;
 	for_rows = (double)(x.now - x.first) / (double)work_done(s) *
 		   (double)page_rows(s) / 2;
@@ -300,13 +383,8 @@ place_sections(struct st_scan *s, struct str start, struct sections *all)
 		else
 			buf_be64(&b, bound);
 		all->list[i].after = buf_view(&b);
-		/* Whatever the estimate, sections must not overlap. */
-		if (str_cmp(all->list[i].after,
-			i > 1 ? all->list[i - 1].after : s->at.key) <= 0 ||
-		    str_cmp(all->list[i].after, e.last) >= 0)
-			return false;
 	}
-	return true;
+	return are_in_order(s, all, e.last);
 }
 
 /* ---- sections ---- */
@@ -317,12 +395,12 @@ run_section(struct section *sec)
 	struct sections *all = sec->all;
 	bool last = sec == &all->list[all->n - 1];
 
-	/* The last one has no bound, and ends with the others. */
+	/* The last one has no bound, so it may have to end with the others. */
 	do
 		sec->finished =
-		    run_slice(sec->scan, all->rows_max / LONG_SHARE);
+		    run_slice(sec->scan, all->rows_max / LONG_SHARE, false);
 	while (!sec->finished && !all->dropped &&
-	       !(last && all->running == 1) &&
+	       !(last && all->running == 1 && !all->complete) &&
 	       may_go_on(sec->scan, all->rows_max, all->until_us));
 	all->dropped |= sec == all->list && !sec->finished;
 	all->running--;
@@ -364,6 +442,7 @@ take_section(struct st_scan *s, struct st_scan *more)
 	s->err = e;
 	s->mismatch = more->mismatch;
 	s->spoiled = more->spoiled;
+	s->unready = more->unready;
 	s->as_of.why = more->as_of.why;
 	return true;
 }
@@ -379,7 +458,9 @@ join_sections(struct st_scan *s, const struct sections *all)
 			return false;
 		if (s->err || s->mismatch || s->spoiled || s->as_of.why)
 			return false;
-		s->at = (struct cl_resume){.returned = s->at.returned,
+		/* A skip scan counts by prefix, and may return extra rows. */
+		s->at = (struct cl_resume){
+		    .returned = s->m->skip ? 0 : s->at.returned,
 		    .begun = true,
 		    .key = sec->after};
 		if (!take_section(s, sec->scan))
@@ -394,7 +475,10 @@ run_sections(struct st_scan *s, struct sections *all)
 {
 	struct st_scratch *scratch[SECTIONS_MAX];
 	const struct cl_scan *whole = s->m;
+	const struct st_scan_list keys = *s->list;
+	bool finished;
 
+	s->pooled = true;
 	all->running = all->n;
 	cond_init(&all->ended, s->node->world);
 	for (uint32_t i = all->n; i-- > 0;) {
@@ -402,7 +486,7 @@ run_sections(struct st_scan *s, struct sections *all)
 
 		sec->all = all;
 		sec->m = *whole;
-		if (i + 1 < all->n)
+		if (i + 1 < all->n && !reads_list(s))
 			sec->m.end = cl_key_after(s->arena, sec[1].after);
 		if (!i)
 			break;
@@ -410,6 +494,8 @@ run_sections(struct st_scan *s, struct sections *all)
 		sec->scan = st_scan_copy(s, scratch[i]->arena, &sec->m);
 		sec->scan->at =
 		    (struct cl_resume){.begun = true, .key = sec->after};
+		if (reads_list(s))
+			st_scan_list_divide(s, sec->scan);
 		fiber_spawn(s->node->world, "scan", FIBER_STACK_NODE,
 		    section_fiber, sec);
 	}
@@ -422,10 +508,14 @@ run_sections(struct st_scan *s, struct sections *all)
 	for (uint32_t i = 1; i < all->n; i++) {
 		s->scanned += all->list[i].scan->scanned;
 		s->passed += all->list[i].scan->passed;
+		s->astray += all->list[i].scan->astray;
 		list_del(&scratch[i]->link);
 		arena_adopt(s->arena, scratch[i]->arena);
 	}
-	return join_sections(s, all);
+	finished = join_sections(s, all);
+	if (reads_list(s))
+		st_scan_list_unite(s, &keys);
+	return finished;
 }
 
 static bool
@@ -444,33 +534,89 @@ sends_little(const struct st_scan *s)
 	       !(s->program && st_scan_program_is_large(s));
 }
 
+static bool
+has_many_ranges(const struct st_scan *s)
+{
+	return s->n_among > 2 * ST_SCAN_SECTION_KEYS;
+}
+
+/* Returns the rows of a first slice after which the rest of the scan may be
+ * divided, or 0. Only a snapshot makes further slices invisible to the reader.
+ */
+static uint64_t
+rows_to_probe(const struct st_scan *s)
+{
+	if (s->node->conf.engine_threads < 2 || !s->as_of.stamp || !s->ranged ||
+	    s->n_candidates || s->series || s->entries_only || s->on_trial ||
+	    s->m->limit || s->scanned_max != UINT64_MAX ||
+	    s->m->flags & (CL_SCAN_REVERSE | CL_SCAN_VERSIONS))
+		return 0;
+	if (reads_list(s))
+		return page_rows(s);
+	if (has_many_ranges(s))
+		return ST_SCAN_PROBE_ROWS;
+	return may_be_long(s) && !s->n_among && page_rows(s) > SLICE_ROWS
+		   ? SLICE_ROWS
+		   : 0;
+}
+
+/* Divides all the rest of a scan, if that will probably fit into the page. */
+static bool
+divide_rest(struct st_scan *s, struct str start, struct sections *all)
+{
+	all->complete = true;
+	if (reads_list(s))
+		return divide_list(s, all);
+	if (has_many_ranges(s))
+		return divide_ranges(s, start, all);
+	/* Many groups that do not recur will soon fill the page. */
+	return !s->cached &&
+	       (own_groups(s) < SLICE_ROWS / LONG_SHARE ||
+		   ex_groups_recur(st_scan_program_groups(s))) &&
+	       place_sections(s, start, all);
+}
+
+static struct sections *
+new_sections(const struct st_scan *s, uint64_t until_us)
+{
+	struct sections *all = NEW(s->arena, struct sections);
+
+	all->n = SECTIONS_MAX;
+	limit_sections(all, s->node->conf.engine_threads);
+	all->rows_max = page_rows(s);
+	all->until_us = until_us;
+	return all;
+}
+
 bool
 st_scan_run(struct st_scan *s)
 {
 	uint64_t until_us = world_mono_us(s->node->world) + PAGE_US;
 	struct str start = s->at.begun ? s->at.key : s->m->start;
-	uint32_t threads = (uint32_t)s->node->conf.engine_threads;
-	uint64_t rows_max = page_rows(s);
+	uint64_t rows_max = page_rows(s), probe = rows_to_probe(s);
 	struct sections *all;
 
 	for (;;) {
 		bool pooled = s->pooled;
 
-		if (run_slice(s, rows_max))
+		if (run_slice(s, probe ? probe : rows_max, probe > 0))
 			return true;
 		/* It has only found that it needs a thread. */
 		if (s->pooled != pooled)
 			continue;
 		if (!may_go_on(s, rows_max, until_us))
 			return false;
+		if (probe && s->at.begun) {
+			all = new_sections(s, until_us);
+			if (divide_rest(s, start, all))
+				return run_sections(s, all);
+		}
+		probe = 0;
 		if (s->pooled || !may_be_long(s) ||
 		    work_done(s) < rows_max / LONG_SHARE)
 			continue;
 		s->pooled = true;
-		all = NEW(s->arena, struct sections);
-		all->n = threads < SECTIONS_MAX ? threads : SECTIONS_MAX;
-		all->rows_max = rows_max;
-		all->until_us = until_us;
+		all = new_sections(s, until_us);
 		if (all->n > 1 && sends_little(s) &&
 		    place_sections(s, start, all))
 			return run_sections(s, all);

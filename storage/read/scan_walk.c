@@ -12,13 +12,6 @@
 /* A skip scan takes so many steps before it seeks, which costs more. */
 #define SKIP_STEPS 2u
 
-bool
-st_scan_page_ends(const struct st_scan *s)
-{
-	return s->end || s->full || s->err || s->mismatch || s->unready ||
-	       s->spoiled || s->as_of.why;
-}
-
 /* ---- the slots' ranges ---- */
 
 static enum kv_file
@@ -539,7 +532,7 @@ st_scan_slice(struct kv *kv, void *arg)
 		sl->until_us = sl->begun_us + ST_SCAN_SLICE_US;
 	}
 	sl->counters = (struct st_scan_counters){.cur = NULL};
-	s->spoiled = sl->attempts++ && s->program;
+	s->spoiled = sl->attempts++ && (s->program || s->list->divided);
 	if (s->spoiled)
 		return;
 	s->matcher = NULL;
@@ -558,6 +551,8 @@ st_scan_slice(struct kv *kv, void *arg)
 		slice_ordered(kv, sl);
 	else if (!slice_counted(kv, sl))
 		slice_by_slot(kv, sl);
+	if (s->program && !s->err)
+		st_scan_program_flush(s);
 	if (s->series)
 		st_scan_series_check(s);
 }

@@ -667,6 +667,31 @@ direct_logic(
 }
 
 static struct err *
+direct_text_in(
+    const struct ex_ctx *ctx, const struct expr *e, int depth, struct val *out)
+{
+	bool null = false, found = false;
+	struct val x, y;
+
+	TRY(operand(ctx, e->args[0], depth + 1, &x));
+	if (!x.null && ex_in_search(e, x, out))
+		return NULL;
+	for (uint32_t i = 1; !x.null && !found && i < e->n_args; i++) {
+		const struct val *item = &e->args[i]->u.con;
+
+		guard_poll();
+		if (e->args[i]->node != EX_CONST) {
+			TRY(operand(ctx, e->args[i], depth + 1, &y));
+			item = &y;
+		}
+		null |= item->null;
+		found = !item->null && str_eq(x.u.s, item->u.s);
+	}
+	*out = x.null || (null && !found) ? val_null(EX_BOOL) : val_bool(found);
+	return NULL;
+}
+
+static struct err *
 direct(
     const struct ex_ctx *ctx, const struct expr *e, int depth, struct val *out)
 {
@@ -678,6 +703,9 @@ direct(
 		return direct_logic(ctx, e, depth, out);
 	if (e->node == EX_CASE)
 		return direct_case(ctx, e, depth, out);
+	if (e->node == EX_IN &&
+	    (e->args[0]->type == EX_TEXT || e->args[0]->type == EX_VARCHAR))
+		return direct_text_in(ctx, e, depth, out);
 	if (e->node == EX_TYPMOD && e->typmod < 0 &&
 	    (e->type == EX_TEXT || e->type == EX_VARCHAR)) {
 		TRY(operand(ctx, e->args[0], depth + 1, out));

@@ -88,8 +88,11 @@ static const struct {
 static enum ex_unit
 unit_of(struct str name)
 {
+	int initial = name.len ? ex_lower(name.p[0]) : 0;
+
 	for (size_t i = 0; i < sizeof unit_names / sizeof *unit_names; i++)
-		if (str_ieq(name, str_c(unit_names[i].name)))
+		if (unit_names[i].name[0] == initial &&
+		    str_ieq(name, str_c(unit_names[i].name)))
 			return unit_names[i].unit;
 	return EX_UNIT_NONE;
 }

@@ -41,6 +41,20 @@ next_piece(struct str *pattern, bool *last)
 	return piece;
 }
 
+/* Whether one of eight positions has the first and the last byte of a piece. */
+static inline bool
+may_begin_in_word(const char *at, struct str piece)
+{
+	const uint64_t ones = UINT64_C(0x0101010101010101);
+	uint64_t first, last, unequal;
+
+	memcpy(&first, at, sizeof first);
+	memcpy(&last, at + piece.len - 1, sizeof last);
+	unequal = (first ^ ones * (uint8_t)piece.p[0]) |
+		  (last ^ ones * (uint8_t)piece.p[piece.len - 1]);
+	return (unequal - ones) & ~unequal & ones << 7;
+}
+
 /* Passes the first occurrence of a piece. memmem takes longer to start than a
  * short string takes to search. */
 static inline bool
@@ -56,9 +70,12 @@ pass_piece(struct str *s, struct str piece)
 		return at != NULL;
 	}
 	for (size_t i = 0; i + tail < s->len; i++)
-		if (!((s->p[i] ^ piece.p[0]) |
-			(s->p[i + tail] ^ piece.p[tail])) &&
-		    memcmp(s->p + i, piece.p, tail) == 0) {
+		if (i % 8 == 0 && i + tail + 8 <= s->len &&
+		    !may_begin_in_word(s->p + i, piece)) {
+			i += 7;
+		} else if (!((s->p[i] ^ piece.p[0]) |
+			       (s->p[i + tail] ^ piece.p[tail])) &&
+			   memcmp(s->p + i, piece.p, tail) == 0) {
 			*s = str_skip(*s, i + piece.len);
 			return true;
 		}

@@ -136,6 +136,9 @@
 #define CL_FEATURE_ZONED_CALLS 10u
 /* Backups, the archive and slots continue without unreachable tables. */
 #define CL_FEATURE_PARTIAL_BACKUPS 10u
+/* Snapshots ask only the nodes that they read, heartbeats carry read bounds,
+ * and followers serve AS OF. */
+#define CL_FEATURE_LOCAL_SNAPSHOTS 10u
 /* Nodes store the archive's hold. */
 #define CL_FEATURE_STORED_HOLDS 10u
 /* The types box, polygon and circle, the operators of points, and the hash

@@ -46,6 +46,19 @@
 #define CL_NOTES_MAX 256u  /* holds with a note, on one node */
 /* In place of a snapshot's stamp: the leader of the one group chooses it. */
 #define CL_SNAPSHOT_NEW 1u
+/* A read's `strict` from this value on adds the snapshot's age in microseconds.
+ */
+#define CL_STRICT_AGE 2u
+
+/* A set of placements. Several share each bit, which only widens the set. */
+typedef uint64_t cl_scope;
+#define CL_SCOPE_ALL UINT64_MAX
+
+static inline cl_scope
+cl_scope_of(uint32_t placement)
+{
+	return UINT64_C(1) << placement % 64;
+}
 
 #define CL_RELAY_BODY_MAX    (1u << 20)
 #define CL_RELAY_WORKERS_MAX 4096u

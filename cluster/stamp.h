@@ -34,6 +34,18 @@ cl_stamp_us(cl_stamp s)
 	return CL_STAMP_MS(s) * 1000 + (us < 1000 ? us : 999);
 }
 
+static inline cl_stamp
+cl_stamp_max(cl_stamp x, cl_stamp y)
+{
+	return x > y ? x : y;
+}
+
+static inline cl_stamp
+cl_stamp_min(cl_stamp x, cl_stamp y)
+{
+	return x < y ? x : y;
+}
+
 struct cl_clock {
 	cl_stamp last;  /* highest issued or observed */
 	cl_stamp bound; /* on disk: nothing above it may be issued */

@@ -107,6 +107,7 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	out->worker.fast.watch = conf_bool(c, "fast_path.watch");
 	out->worker.fast.validation = conf_bool(c, "fast_path.validation");
 	out->worker.fast.key_leases = conf_bool(c, "fast_path.key_leases");
+	out->worker.fast.block_scope = conf_bool(c, "fast_path.block_scope");
 	out->worker.speculates = conf_bool(c, "fast_path.speculation");
 	out->worker.fast.batches = conf_bool(c, "fast_path.batches");
 	if (!conf_bool(c, "shortcuts"))

@@ -28,6 +28,7 @@
 #include "storage/read/links.h"
 #include "storage/read/read.h"
 #include "storage/read/sample.h"
+#include "storage/read/snapshot.h"
 #include "storage/recover/survivor.h"
 #include "storage/relay.h"
 #include "storage/repair/pages.h"
@@ -391,11 +392,14 @@ static struct err *
 serve_newest(struct st_request *r, void *msg)
 {
 	const struct st_node *n = r->node;
+	const struct cl_newest_get *m = msg;
+	/* First, because a part may be resolved while this waits. */
+	bool exceeds = m->scope && st_snapshot_exceeds(r->node, r->arena,
+				       m->scope, r->frame.catalog);
 	struct cl_newest out = {n->newest_write, n->conf.history_retention_us,
 	    n->catalog.snap ? cl_catalog_version(n->catalog.snap) : 0,
-	    st_logged_catalog(r->node)};
+	    st_logged_catalog(r->node), exceeds};
 
-	(void)msg;
 	st_reply(r, CL_MSG_NEWEST, &out);
 	return NULL;
 }

@@ -1,8 +1,33 @@
 #include "gateway/kv/everyone.h"
 
+bool
+gw_scope_has_node(const struct cl_catalog *c, cl_scope scope, uint32_t member)
+{
+	const struct cl_object *o;
+
+	if (scope == CL_SCOPE_ALL)
+		return true;
+	for (size_t at = 0; (o = cl_each(c, CL_PLACEMENT, &at));) {
+		const struct cl_placement *p = &o->u.placement;
+
+		for (uint32_t i = 0;
+		     cl_scope_of(o->id) & scope && i < p->n_slots; i++)
+			if (cl_slot_has(&p->slots[i], member))
+				return true;
+	}
+	return false;
+}
+
 void
 gw_everyone_ask(struct gw_everyone *all, struct gw_worker *w, struct arena *a,
     uint16_t kind, const void *msg)
+{
+	gw_everyone_ask_in(all, w, a, CL_SCOPE_ALL, kind, msg);
+}
+
+void
+gw_everyone_ask_in(struct gw_everyone *all, struct gw_worker *w,
+    struct arena *a, cl_scope scope, uint16_t kind, const void *msg)
 {
 	struct cl_catalog *c = cl_catalog_ref(gw_catalog_now(w->catalog));
 	const struct cl_object *o;
@@ -18,9 +43,10 @@ gw_everyone_ask(struct gw_everyone *all, struct gw_worker *w, struct arena *a,
 	    .begun_us = world_mono_us(w->world)};
 	cond_init(&all->wake, w->world);
 	for (at = 0; (o = cl_each(c, CL_MEMBER, &at));) {
-		struct gw_peer *p = o->u.member.witness
-					? NULL
-					: gw_peers_member(w->peers, c, o->id);
+		struct gw_peer *p =
+		    o->u.member.witness || !gw_scope_has_node(c, scope, o->id)
+			? NULL
+			: gw_peers_member(w->peers, c, o->id);
 		struct gw_call *call = &all->calls[all->n];
 
 		if (!p || (count > 1 && gw_peer_lost(p, kind)))

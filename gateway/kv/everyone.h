@@ -5,8 +5,7 @@
 #include "gateway/worker/worker.h"
 
 struct gw_everyone {
-	const struct cl_catalog
-	    *catalog; /* that lists them; kept by the arena */
+	struct cl_catalog *catalog; /* that lists them; kept by the arena */
 	struct gw_call *calls;
 	uint32_t *members;
 	uint32_t n;
@@ -18,6 +17,11 @@ struct gw_everyone {
  * and `msg` stay in place until gw_everyone_end; replies are in `a`. */
 void gw_everyone_ask(struct gw_everyone *all, struct gw_worker *w,
     struct arena *a, uint16_t kind, const void *msg);
+/* As gw_everyone_ask, for the nodes that have a replica in the scope. */
+void gw_everyone_ask_in(struct gw_everyone *all, struct gw_worker *w,
+    struct arena *a, cl_scope scope, uint16_t kind, const void *msg);
+bool gw_scope_has_node(
+    const struct cl_catalog *c, cl_scope scope, uint32_t member);
 /* In a fiber: waits for another reply. Returns false if none is left to come,
  * at the deadline, and after a cancel. */
 bool gw_everyone_wait(struct gw_everyone *all, uint64_t deadline_us);

@@ -1,5 +1,6 @@
 #include "gateway/kv/snapshot.h"
 
+#include "base/metrics.h"
 #include "base/mutate.h"
 #include "base/probe.h"
 #include "gateway/kv/snapshot_schema.h"
@@ -12,6 +13,12 @@ gw_snapshots_possible(const struct gw_worker *w)
 {
 	return gw_level(w) >= CL_FEATURE_SNAPSHOTS &&
 	       !cl_catalog_is_mirror(gw_worker_catalog(w));
+}
+
+bool
+gw_snapshots_are_local(const struct gw_worker *w)
+{
+	return gw_level(w) >= CL_FEATURE_LOCAL_SNAPSHOTS;
 }
 
 struct err *
@@ -39,6 +46,7 @@ gw_snapshot_new(struct arena *parent, struct gw_worker *w)
 	snap->arena = a;
 	snap->refs = 1;
 	snap->worker = w;
+	snap->scope = CL_SCOPE_ALL;
 	snap->created =
 	    gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world));
 	arena_cleanup(a, drop_ev, &snap->kept);
@@ -83,18 +91,61 @@ above_pruned(const struct gw_worker *w, cl_stamp newest)
 		   : newest;
 }
 
+/* Returns a stamp that is probably at or above all acknowledged commits, and
+ * those of the statement's schema. */
+static cl_stamp
+likely_newest(const struct gw_stmt *s)
+{
+	const struct cl_object *schema =
+	    cl_find(gw_worker_catalog(s->worker), CL_COUNTER, 0);
+	cl_stamp now = gw_peers_latest(s->worker->peers);
+	cl_stamp known = cl_stamp_max(s->ops->seen, schema ? schema->stamp : 0);
+
+	return known > now + CL_STAMP_OF_MS(CL_MAX_CLOCK_SKEW_MS)
+		   ? now
+		   : cl_stamp_max(now, known);
+}
+
+void
+gw_snapshot_guess(struct gw_snapshot *snap, const struct gw_stmt *s)
+{
+	ASSERT(!snap->kept.stamp && gw_snapshots_are_local(snap->worker));
+	if (!snap->begun_us)
+		snap->begun_us = world_mono_us(snap->worker->world);
+	snap->open = snap->lazy;
+	snap->capped = true;
+	set_stamp(snap, likely_newest(s), false);
+}
+
+struct err *
+gw_snapshot_choose(struct gw_stmt *s, struct arena *a)
+{
+	struct gw_snapshot *snap = s->snapshot;
+
+	if (snap->kept.stamp)
+		return NULL;
+	if (!snap->lazy || !gw_snapshots_are_local(s->worker))
+		return gw_snapshot_take(snap, s, a, 0);
+	snap->begun_us = 0;
+	gw_snapshot_guess(snap, s);
+	return NULL;
+}
+
 struct err *
 gw_snapshot_take(struct gw_snapshot *snap, struct gw_stmt *s, struct arena *a,
     cl_stamp at_least)
 {
 	struct gw_round r;
 
+	snap->begun_us = world_mono_us(snap->worker->world);
 	TRY(gw_snapshot_round(snap, s, a, &r));
 	snap->retention_us = r.retention_us;
 	snap->capped = r.capped;
 	snap->confirmed = r.confirmed;
 	snap->open = false;
-	if (!snap->lazy)
+	if (snap->scoped_by)
+		r.stamp = cl_stamp_max(r.stamp, likely_newest(s));
+	else if (!snap->lazy)
 		r.stamp = above_pruned(snap->worker, r.stamp);
 	set_stamp(snap, r.stamp > at_least ? r.stamp : at_least, false);
 	return NULL;
@@ -105,13 +156,23 @@ gw_snapshot_fix(struct gw_snapshot *snap, cl_stamp stamp)
 {
 	snap->open = snap->capped = false;
 	snap->n_uncovered = 0;
-	set_stamp(snap, stamp, snap->past);
+	snap->begun_us = 0;
+	/* Only history that is about to be pruned needs a hold at once. */
+	set_stamp(snap, stamp, snap->past && !snap->retained);
 }
 
 static struct err *
 too_early(struct gw_snapshot *snap, struct arena *a)
 {
+	metric_inc(M_GW_SNAPSHOTS_UNCERTAIN);
 	snap->outdated = true;
+	if (snap->predicted && (snap->capped || snap->scoped_by))
+		return err_hint(err_detail(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+					       "could not serialize access due "
+					       "to concurrent update"),
+				    "A row changed at about the time when the "
+				    "snapshot was taken."),
+		    "Retry the transaction.");
 	return err_hint(
 	    err_detail(ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 			   "could not make sure that the snapshot includes all "
@@ -174,17 +235,63 @@ gw_snapshot_seal(struct gw_stmt *s, struct arena *a)
 	if (!snap)
 		return NULL;
 	snap->lazy = false;
-	if (!snap->open)
+	if (snap->first)
+		snap->exposed |= snap->scope;
+	if (!snap->open) {
+		snap->first = false;
 		return NULL;
+	}
 	TRY(gw_snapshot_round(snap, s, a, &r));
 	if ((r.capped || r.stamp > snap->kept.stamp) &&
 	    !has_one_group(snap, &r) && !mutate("sealed_too_early"))
 		return too_early(snap, a);
-	snap->open = false;
+	snap->open = snap->capped = snap->first = false;
 	return NULL;
 }
 
 /* ---- reads ---- */
+
+enum cl_consistency
+gw_read_consistency(const struct gw_stmt *s, const struct sql_read *what)
+{
+	return s->snapshot && s->snapshot->nearest && what->in_snapshot &&
+		       s->consistency == CL_QUORUM
+		   ? CL_ONE
+		   : s->consistency;
+}
+
+void
+gw_snapshot_before_scan(
+    const struct gw_stmt *s, const struct sql_scan_req *what)
+{
+	bool bounded = what->start.len || what->end.len || what->n_among ||
+		       what->n_candidates || what->inverted || what->limit ||
+		       what->few;
+
+	if (!bounded && what->in_snapshot && s->snapshot &&
+	    !s->snapshot->kept.stamp)
+		s->snapshot->lazy = false;
+}
+
+static bool
+is_uncovered(const struct gw_snapshot *snap, uint32_t placement)
+{
+	for (uint32_t i = 0; i < snap->n_uncovered; i++)
+		if (snap->uncovered[i] == placement)
+			return !mutate("scope_covers_all");
+	return false;
+}
+
+/* A table may have entered the round's scope since, with its commits. */
+static bool
+was_out_of_scope(const struct gw_snapshot *snap, const struct cl_table *t)
+{
+	uint32_t placement;
+
+	return snap->scoped_by &&
+	       cl_catalog_rows_of(snap->scoped_by, t->id, &placement) &&
+	       is_uncovered(snap, placement);
+}
 
 struct err *
 gw_snapshot_read(struct gw_stmt *s, struct arena *a,
@@ -201,8 +308,11 @@ gw_snapshot_read(struct gw_stmt *s, struct arena *a,
 		TRY(gw_snapshot_check_table(s, a, what, &own));
 	if (own)
 		return NULL;
-	if (!snap->kept.stamp && !(snap->lazy && only))
-		TRY(gw_snapshot_take(snap, s, a, 0));
+	if (!snap->lazy || !only)
+		TRY(gw_snapshot_choose(s, a));
+	if (!snap->first)
+		snap->exposed |= cl_scope_of(what->table->placement);
+	out->strict = was_out_of_scope(snap, what->table);
 	/* A table that joins the anchor while the request is in flight may have
 	 * commits above the stamp that the leader chooses. */
 	if (!snap->kept.stamp && !snap->anchor.catalog)
@@ -223,22 +333,28 @@ is_strict(const struct gw_snapshot *snap, uint32_t placement, int slot)
 		       anchor->slot != slot ||
 		       anchor->catalog !=
 			   gw_catalog_version(snap->worker->catalog);
-	for (uint32_t i = 0; i < snap->n_uncovered; i++)
-		if (snap->uncovered[i] == placement)
-			return true;
-	return snap->capped;
+	return snap->capped || is_uncovered(snap, placement);
 }
 
 struct gw_as_of
 gw_snapshot_request(
     const struct gw_stmt *s, struct gw_as_of read, uint32_t placement, int slot)
 {
-	const struct gw_snapshot *snap = s->snapshot;
+	struct gw_snapshot *snap = s->snapshot;
+	uint64_t now;
 
-	if (!read.snapshot || !snap || !snap->kept.stamp)
+	if (!read.snapshot || !snap)
 		return read;
-	return (struct gw_as_of){
-	    snap->kept.stamp, is_strict(snap, placement, slot)};
+	now = world_mono_us(s->worker->world);
+	if (!snap->kept.stamp) {
+		snap->begun_us = now;
+		return read;
+	}
+	read.snapshot = snap->kept.stamp;
+	read.strict = read.strict || is_strict(snap, placement, slot);
+	if (read.strict && snap->begun_us && gw_snapshots_are_local(s->worker))
+		read.strict = CL_STRICT_AGE + now - snap->begun_us;
+	return read;
 }
 
 struct err *
@@ -247,8 +363,10 @@ gw_snapshot_refused(struct gw_stmt *s, struct arena *a,
 {
 	struct err *e;
 
-	if (s->snapshot && why == CL_REFUSE_UNCERTAIN)
+	if (s->snapshot && why == CL_REFUSE_UNCERTAIN) {
+		s->snapshot->uncertain = true;
 		return too_early(s->snapshot, a);
+	}
 	if (s->snapshot)
 		s->snapshot->outdated = true;
 	e = ERR(a, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old");

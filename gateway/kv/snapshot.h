@@ -2,7 +2,7 @@
  * (doc/internals/snapshots.md).
  *
  * A snapshot has no stamp at first. It gets one from its first read, or from
- * gw_snapshot_take or gw_snapshot_fix. */
+ * gw_snapshot_take, gw_snapshot_guess or gw_snapshot_fix. */
 #ifndef GATEWAY_KV_SNAPSHOT_H
 #define GATEWAY_KV_SNAPSHOT_H
 
@@ -21,8 +21,7 @@ struct gw_snapshot {
 	cl_stamp created;
 
 	/* By the owner, before the first read. */
-	/* The statement can be restarted, so its first leader may choose the
-	 * stamp. */
+	/* The statement can be restarted, so the stamp needs no round. */
 	bool lazy;
 	/* The statement has delivered no row, and can start again with a new
 	 * snapshot after it has waited for a table lock. */
@@ -47,7 +46,7 @@ struct gw_snapshot {
 	} anchor;
 	uint32_t *uncovered;
 	uint32_t n_uncovered;
-	bool capped; /* or everywhere, since some stamps are in the future */
+	bool capped; /* or everywhere: it was guessed, or stamps are ahead */
 	/* Of a block that reads the present: the catalog when it began. */
 	const struct cl_catalog *catalog;
 	struct map *checked; /* tables that snapshot_schema.c has looked up */
@@ -55,6 +54,23 @@ struct gw_snapshot {
 	struct gw_past_access *access; /* past_access.c; NULL at first */
 	cl_stamp confirmed; /* its stamp, once the catalog was confirmed */
 	bool outdated;      /* a read was refused; a new snapshot may succeed */
+	bool uncertain;     /* ... even without a round */
+
+	/* It must have the commits that were acknowledged before this time of
+	 * the monotonic clock; 0: unknown. */
+	uint64_t begun_us;
+	cl_scope
+	    scope; /* that a round covers; all, unless the owner says less */
+	struct cl_catalog *scoped_by; /* the catalog of a round for less */
+	bool retained; /* it is in the past, and well within the retention */
+	bool nearest;  /* it is so old that followers can probably serve it */
+
+	/* Of a transaction block (session/txn/block_scope.h). */
+	uint64_t kind;    /* 0: its scope is not learned */
+	cl_scope exposed; /* what it has read when it could not restart */
+	bool predicted;
+	bool first;  /* its first statement is running, and can be restarted */
+	bool failed; /* a statement has raised an error */
 };
 
 /* The session's next commit is to be above that stamp. */
@@ -69,6 +85,10 @@ gw_stmt_saw(const struct gw_stmt *s, cl_stamp stamp)
  * witness.
  */
 bool gw_snapshots_possible(const struct gw_worker *w);
+/* Whether the cluster has CL_FEATURE_LOCAL_SNAPSHOTS. */
+bool gw_snapshots_are_local(const struct gw_worker *w);
+/* The shortest storage.history_retention that a recent round found, or 0. */
+uint64_t gw_snapshots_retention_us(const struct gw_worker *w);
 /* Returns the error for the feature `what` if they are not. */
 struct err *gw_snapshots_check(
     const struct gw_worker *w, struct arena *a, const char *what);
@@ -83,6 +103,11 @@ void gw_snapshot_unref(struct gw_snapshot *snap); /* NULL is fine */
  * not reached are listed in `uncovered`. */
 struct err *gw_snapshot_take(struct gw_snapshot *snap, struct gw_stmt *s,
     struct arena *a, cl_stamp at_least);
+/* Sets the stamp from the cluster time, and makes all reads strict. */
+void gw_snapshot_guess(struct gw_snapshot *snap, const struct gw_stmt *s);
+/* Gives the statement's snapshot a stamp if it has none: a guess if it is lazy,
+ * and otherwise by a round. */
+struct err *gw_snapshot_choose(struct gw_stmt *s, struct arena *a);
 /* Sets the stamp, or replaces it before any read. The caller sees to it that it
  * is not in the future. */
 void gw_snapshot_fix(struct gw_snapshot *snap, cl_stamp stamp);
@@ -102,6 +127,7 @@ struct gw_round {
 	/* The gateway's catalog has every change that was committed before
 	 * this stamp was logged; 0: the answers do not show that. */
 	cl_stamp confirmed;
+	bool exceeds; /* the scope was too narrow */
 };
 /* Asks them, and sets snap->uncovered. */
 struct err *gw_snapshot_round(struct gw_snapshot *snap, struct gw_stmt *s,
@@ -113,6 +139,13 @@ struct err *gw_snapshot_round(struct gw_snapshot *snap, struct gw_stmt *s,
 struct gw_as_of {
 	uint64_t snapshot, strict;
 };
+/* Returns CL_ONE if any replica may be asked for this read. */
+enum cl_consistency gw_read_consistency(
+    const struct gw_stmt *s, const struct sql_read *what);
+/* Before a scan of several groups. One that reads all rows would soon have to
+ * be sealed, so a snapshot without a stamp then begins with a round. */
+void gw_snapshot_before_scan(
+    const struct gw_stmt *s, const struct sql_scan_req *what);
 /* Called before each get or scan. `only` is the one group that it reads, or
  * NULL. It may yield, to take the stamp. This is where a table that is newer
  * than a lasting snapshot is refused, or read without it. */
@@ -126,7 +159,8 @@ struct gw_as_of gw_snapshot_request(const struct gw_stmt *s,
 /* Takes the stamp that the leader of that group chose for CL_SNAPSHOT_NEW. */
 struct err *gw_snapshot_chosen(struct gw_stmt *s, struct arena *a,
     const struct gw_anchor *group, cl_stamp stamp);
-/* The error for CL_REFUSE_UNCERTAIN (57P03) or CL_REFUSE_TOO_OLD (72000). */
+/* The error for CL_REFUSE_UNCERTAIN (57P03, 40001) or CL_REFUSE_TOO_OLD
+ * (72000). */
 struct err *gw_snapshot_refused(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, enum cl_refusal why);
 

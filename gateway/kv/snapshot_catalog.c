@@ -66,7 +66,8 @@ ask_replicas(struct gw_stmt *s, struct arena *parent)
 	struct gw_everyone all;
 	bool confirmed;
 
-	gw_everyone_ask(&all, s->worker, a, CL_MSG_NEWEST_GET, &get);
+	gw_everyone_ask_in(&all, s->worker, a,
+	    cl_scope_of(CL_PLACEMENT_CATALOG), CL_MSG_NEWEST_GET, &get);
 	while (!(confirmed = gw_replicas_confirm(&all, 0)) &&
 	       !shows_change(&all) && gw_everyone_wait(&all, until))
 		continue;

@@ -89,7 +89,8 @@ get_batch(struct get *g, struct arena *a, struct gw_peer *peer)
 	if (max > g->left)
 		max = (uint32_t)g->left;
 	b->peer = peer;
-	b->msg.consistency = (uint8_t)g->src->stmt->consistency;
+	b->msg.consistency =
+	    (uint8_t)gw_read_consistency(g->src->stmt, &g->what->read);
 	b->msg.points = NEW_N(a, struct cl_point, max);
 	b->keys = NEW_N(a, size_t, max);
 	g->batches[g->n_batches++] = b;
@@ -584,7 +585,7 @@ get_begin(struct get *g)
 {
 	struct gw_stmt *stmt = g->src->stmt;
 	struct world *w = stmt->worker->world;
-	bool any = stmt->consistency == CL_ONE;
+	bool any = gw_read_consistency(stmt, &g->what->read) == CL_ONE;
 	uint32_t spread = any ? (uint32_t)world_random_below(w, 1u << 16) : 0;
 
 	g->lock_until_us = stmt->lock_timeout_us

@@ -166,7 +166,8 @@ choose_snapshot(const struct asking *k, struct gw_as_of *out)
 			k->one_group ? &k->group : NULL, &as_of) ||
 		    (i && as_of.snapshot != out->snapshot))
 			return false;
-		*out = as_of;
+		out->snapshot = as_of.snapshot;
+		out->strict |= as_of.strict;
 	}
 	return true;
 }
@@ -177,10 +178,11 @@ send_read(const struct asking *k, struct request *r, struct gw_as_of as_of)
 	struct cl_read *m = &r->read;
 
 	m->snapshot = as_of.snapshot;
-	for (uint32_t i = 0; as_of.snapshot && i < m->n_points; i++)
-		m->strict |= gw_snapshot_request(
+	for (uint32_t i = 0; as_of.snapshot && !m->strict && i < m->n_points;
+	     i++)
+		m->strict = gw_snapshot_request(
 		    k->stmt, as_of, m->points[i].placement, m->points[i].slot)
-				 .strict;
+				.strict;
 	gw_source_call(k->stmt, r->peer, &r->call, CL_MSG_READ, m);
 }
 

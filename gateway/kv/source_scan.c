@@ -993,6 +993,8 @@ scan_new(struct gw_source *src, struct arena *a,
 	sc->ranged = p->ranged;
 	sc->retained = gw_retained_for_scan(src, what, &sc->whole_rows);
 	gw_scan_share_all(sc, now, p, stride);
+	if (sc->n > 1)
+		gw_snapshot_before_scan(src->stmt, what);
 	TRY(gw_snapshot_read(src->stmt, a, &what->read,
 	    sc->n == 1 && feed_group(sc->feeds[0], &only) ? &only : NULL,
 	    &sc->as_of));

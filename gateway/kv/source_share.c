@@ -59,7 +59,8 @@ feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 	buf_init(&st->resume, sc->arena);
 	buf_init(&st->last, sc->arena);
 	st->msg.table = what->table->id;
-	st->msg.consistency = (uint8_t)sc->src->stmt->consistency;
+	st->msg.consistency =
+	    (uint8_t)gw_read_consistency(sc->src->stmt, &sc->what->read);
 	st->msg.hints = what->hints % CL_HINT_PAGE_UNIT;
 	st->msg.start = keys->start;
 	st->msg.end = keys->end;
@@ -296,9 +297,10 @@ gw_feed_reroute(struct feed *st)
 
 /* With consistency ONE any member answers: scans are spread over them. */
 static struct whom
-first_whom(const struct gw_stmt *stmt)
+first_whom(const struct gw_stmt *stmt, const struct sql_read *what)
 {
-	struct whom whom = {.aim.any = stmt->consistency == CL_ONE};
+	struct whom whom = {
+	    .aim.any = gw_read_consistency(stmt, what) == CL_ONE};
 
 	if (whom.aim.any)
 		whom.aim.spread =
@@ -312,7 +314,7 @@ gw_scan_share_all(struct sql_scan *sc, const struct cl_catalog *c,
 {
 	const struct sql_scan_req *what = sc->what;
 	struct share keys = {0, what->start, what->end, STR_NONE};
-	struct whom whom = first_whom(sc->src->stmt);
+	struct whom whom = first_whom(sc->src->stmt, &sc->what->read);
 	/* The placement as it would be with a group for each slot. */
 	struct cl_placement fine = {.ranged = p->ranged,
 	    .n_slots = p->ranged ? cl_catalog_cluster(c)->slots : p->n_slots};

@@ -12,6 +12,7 @@
 #include "gateway/session/session_io.h"
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/txn/overlay_source.h"
+#include "gateway/txn/reads.h"
 #include "gateway/txn/temp.h"
 
 #define GW_SESSION_MAGIC 0x5e5510aeu
@@ -86,6 +87,10 @@ struct gw_portal_run {
 	uint32_t checked_settings;
 	struct gw_portal *next_suspended; /* see gw_nesting.suspended */
 	bool no_predictions;              /* misprediction.h */
+	/* For a restart with a new snapshot: gw_snapshot.begun_us of the first
+	 * attempt, or 0; and the block's reads before its snapshot. */
+	uint64_t begun_us;
+	struct gw_reads_mark reads;
 };
 
 struct gw_savepoint {

@@ -109,6 +109,14 @@ query_id_of(const struct sql_stmt *stmt)
 	return id ? id : 1;
 }
 
+uint64_t
+gw_statement_query_id(struct gw_statement *st)
+{
+	if (!st->query_id)
+		st->query_id = query_id_of(st->stmt);
+	return st->query_id;
+}
+
 static struct str
 text_of(struct arena *a, const struct sql_stmt *stmt)
 {
@@ -176,10 +184,8 @@ gw_statement_stats_count(
 	    kind == SQL_STMT_EXECUTE || kind == SQL_STMT_DEALLOCATE ||
 	    (is_utility(st->stmt) && !d->track_utilities))
 		return;
-	if (!st->query_id)
-		st->query_id = query_id_of(st->stmt);
-	key = (struct key){
-	    st->query_id, gw_session_info(s).database, gw_session_info(s).role};
+	key = (struct key){gw_statement_query_id(st),
+	    gw_session_info(s).database, gw_session_info(s).role};
 	e = map_get(t->entries, MAP_KEY(&key));
 	if (e)
 		list_del(&e->link);

@@ -18,6 +18,7 @@ struct gw_latency {
 	uint64_t least_us, previous_us; /* 0: none */
 	uint64_t begun_us, samples;     /* of the current period */
 	bool overdue;
+	uint64_t last_us[2], noted_us; /* the latest samples, and when */
 };
 
 void gw_latency_note(struct gw_latency *l, uint64_t sent_us, uint64_t now_us);
@@ -26,6 +27,22 @@ uint32_t gw_latency_us(const struct gw_latency *l);
 
 struct gw_peer;
 const struct gw_latency *gw_peer_latency(const struct gw_peer *p);
+
+/* The choice of a replica uses the latest round-trip times instead, so that it
+ * follows a change within two requests. A node that was not measured yet has
+ * the distance 0. */
+#define GW_UNREACHABLE_US UINT32_MAX
+struct gw_peers;
+uint64_t gw_peers_distance(struct gw_peers *ps, uint32_t member);
+/* Whether some nodes are clearly nearer than others. */
+bool gw_peers_span_regions(const struct gw_peers *ps);
+
+/* Replicas that are about as near as the nearest one share the load. */
+static inline bool
+gw_is_as_near(uint64_t us, uint64_t nearest_us)
+{
+	return us <= nearest_us + nearest_us / 2 + 1000;
+}
 
 /* The planner's requests time out before a silent link breaks. So a node that
  * misses one is overdue until its next frame, and the planner does not wait for

@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "base/metrics.h"
+#include "gateway/worker/latency.h"
 
 /* A lease and an election take less than PACE_ROUNDS pauses of number
  * PACE_STEP (32 to 64 ms). */
@@ -22,6 +23,7 @@ struct placed {
 struct gw_leaders {
 	struct arena *arena;
 	struct map *placements; /* id -> struct placed */
+	struct gw_peers *peers; /* NULL: all nodes are equally near */
 };
 
 struct gw_leaders *
@@ -32,6 +34,12 @@ gw_leaders_new(struct arena *a)
 	l->arena = a;
 	l->placements = map_new(a);
 	return l;
+}
+
+void
+gw_leaders_measure(struct gw_leaders *l, struct gw_peers *peers)
+{
+	l->peers = peers;
 }
 
 static bool
@@ -145,6 +153,26 @@ after(const struct gw_route *r, uint32_t member)
 	return r->members[(place_of(r, member) + 1) % r->n];
 }
 
+/* Returns one of the nearest replicas, chosen by `spread`. */
+static uint32_t
+nearest(const struct gw_leaders *l, const struct gw_route *r, uint32_t spread)
+{
+	uint32_t count = r->n < CL_COPIES_MAX ? r->n : CL_COPIES_MAX;
+	uint32_t near[CL_COPIES_MAX], n = 0;
+	uint64_t us[CL_COPIES_MAX], least = UINT64_MAX;
+
+	for (uint32_t i = 0; i < count; i++) {
+		us[i] =
+		    l->peers ? gw_peers_distance(l->peers, r->members[i]) : 0;
+		least = us[i] < least ? us[i] : least;
+	}
+	for (uint32_t i = 0; i < count; i++)
+		if (gw_is_as_near(us[i], least))
+			near[n++] = r->members[i];
+	ASSERT(n > 0);
+	return near[spread % n];
+}
+
 uint32_t
 gw_aim_at(
     struct gw_aim *aim, const struct gw_leaders *l, const struct gw_route *r)
@@ -158,7 +186,7 @@ gw_aim_at(
 	if (aim->next && is_member(r, aim->next))
 		aim->asked = aim->next;
 	else if (aim->any)
-		aim->asked = r->members[aim->spread % r->n];
+		aim->asked = aim->next = nearest(l, r, aim->spread);
 	else
 		aim->asked = gw_leaders_find(l, r);
 	return aim->asked;

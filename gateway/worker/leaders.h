@@ -10,6 +10,9 @@ struct gw_leaders;
 
 /* In `a`; grows to one entry per slot of the placements that are asked for. */
 struct gw_leaders *gw_leaders_new(struct arena *a);
+struct gw_peers;
+/* Requests that any replica may answer then go to the nearest ones. */
+void gw_leaders_measure(struct gw_leaders *l, struct gw_peers *peers);
 /* Who leads the group: as last heard, else its first member. */
 uint32_t gw_leaders_find(const struct gw_leaders *l, const struct gw_route *r);
 /* `member` leads, or is the one to try next; one that is not of the group is
@@ -24,7 +27,7 @@ void gw_leaders_trim(struct gw_leaders *l, const struct cl_catalog *c);
  * other end it instead of spinning. */
 struct gw_aim {
 	bool any;        /* every member may answer, not only the leader */
-	uint32_t spread; /* with any: which one first */
+	uint32_t spread; /* with any: which of the nearest first */
 	uint32_t asked;  /* the last one */
 	unsigned rounds; /* without an answer: paces the pauses between them */
 

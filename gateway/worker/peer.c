@@ -177,6 +177,22 @@ clocks(const struct gw_peers *ps, uint64_t now, bool members, cl_stamp *said)
 	return n;
 }
 
+/* A node whose clock is further ahead of the cluster time is not followed. */
+#define LATEST_LEAD CL_STAMP_OF_MS(5)
+
+cl_stamp
+gw_peers_latest(const struct gw_peers *ps)
+{
+	uint64_t now = world_mono_us(ps->world), us = now - ps->latest.seen_us;
+	cl_stamp middle = gw_clock_now(&ps->clock, now);
+	/* It runs a little slow, so that it does not overtake the nodes. */
+	cl_stamp latest = cl_stamp_max(ps->latest.stamp,
+	    cl_stamp_of_us(cl_stamp_us(ps->latest.stamp) + us - us / 1000));
+
+	return latest > middle && latest <= middle + LATEST_LEAD ? latest
+								 : middle;
+}
+
 void
 gw_peer_said(struct gw_peer *p, cl_stamp s)
 {
@@ -187,6 +203,9 @@ gw_peer_said(struct gw_peer *p, cl_stamp s)
 	size_t n;
 
 	gw_clock_observe(&p->clock, s, now);
+	if (s > gw_peers_latest(ps) &&
+	    s <= gw_clock_now(&ps->clock, now) + LATEST_LEAD)
+		ps->latest = (struct gw_clock){s, now};
 	if (!is_new && now - ps->clock.seen_us < CLOCK_EVERY_US)
 		return;
 	n = clocks(ps, now, true, said);
@@ -208,7 +227,8 @@ ask_clocks_ev(void *arg)
 	while (map_next(ps->by_addr, &at, &addr, &v))
 		for (struct gw_peer *p = v; p; p = p->next)
 			if (p->expect &&
-			    now - p->clock.since_us >= CLOCK_ASK_US)
+			    (now - p->clock.since_us >= CLOCK_ASK_US ||
+				now - p->latency.noted_us >= CLOCK_ASK_US))
 				gw_link_ask(&p->links[GW_LANE_SHORT]);
 	timer_set(
 	    ps->world, &ps->ask, now + CLOCK_ASK_US / 2, ask_clocks_ev, ps);

@@ -58,6 +58,9 @@ uint32_t gw_peers_via(const struct gw_peers *ps, struct str addr);
 
 /* Cluster time. */
 const struct gw_clock *gw_peers_clock(const struct gw_peers *ps);
+/* Estimates the latest timestamp that any node has issued. It is finer than the
+ * cluster time, and at most a few milliseconds ahead of it. */
+cl_stamp gw_peers_latest(const struct gw_peers *ps);
 /* The cluster time in microseconds since 1970; 0 before any node answered. */
 uint64_t gw_peers_time_us(const struct gw_peers *ps);
 /* The newest catalog: its version goes on frames, and its members are asked for

@@ -49,7 +49,7 @@ struct gw_link {
 	uint64_t heard_us;     /* last frame, or when waiting began; by
 				* world_watch_us */
 	uint64_t timed_request,
-	    timed_us;   /* the latest short one, and when it was sent */
+	    timed_us;   /* a short one in flight, and when it was sent */
 	bool suspected; /* it must answer a PING, even without requests */
 	uint32_t inflight;
 	uint32_t n_waiting;
@@ -96,6 +96,7 @@ struct gw_peers {
 	void *on_catalog_arg;
 	const struct cl_catalog *newest; /* borrowed; NULL before the first */
 	struct cl_router router;
+	struct gw_clock latest; /* see gw_peers_latest */
 };
 
 /* Is this step of the graph above allowed? */

@@ -279,10 +279,13 @@ gw_link_send(
 	    .request = request,
 	    .catalog = all->catalog,
 	    .slots = all->catalog,
-	    .stamp = gw_clock_now(&all->clock, now)};
+	    .stamp = gw_peers_latest(all)};
 	struct buf b;
 
-	if (is_short(kind)) {
+	/* On a busy link to a distant node, the next request always leaves
+	 * before the reply arrives. */
+	if (is_short(kind) && (!l->timed_request || kind == CL_MSG_PROVE ||
+				  now - l->timed_us > all->conf.ping_us)) {
 		l->timed_request = request;
 		l->timed_us = now;
 	}
@@ -485,9 +488,11 @@ link_note(struct gw_link *l, const struct cl_frame *f)
 	l->heard_us = world_watch_us(all->world);
 	l->suspected = false;
 	l->peer->latency.overdue = false;
-	if (f->request == l->timed_request)
+	if (f->request == l->timed_request && f->request) {
 		gw_latency_note(
 		    &l->peer->latency, l->timed_us, world_mono_us(all->world));
+		l->timed_request = 0;
+	}
 	gw_peer_said(l->peer, f->stamp);
 	if (all->on_catalog)
 		all->on_catalog(all->on_catalog_arg, f->catalog);

@@ -40,7 +40,7 @@ gw_conf_defaults(struct gw_conf *c)
 	    .proposal_bytes = 1u << 20,
 	    .transact_bytes = CL_BODY_MAX,
 	    .staged_bytes = 4u << 20,
-	    .fast = {true, true, true, true, true, true},
+	    .fast = {true, true, true, true, true, true, true},
 	    .speculates = true,
 	    .read_points = 512,
 	    .draws_max = 10000,
@@ -86,6 +86,7 @@ gw_worker_new(
 	secret_make(k);
 	k->peers = gw_peers_new(w, &conf->peer);
 	k->leaders = gw_leaders_new(w->arena);
+	gw_leaders_measure(k->leaders, k->peers);
 	k->catalog = gw_catalog_start(k, conf->seeds);
 	k->view = gw_view_new(w->arena);
 	k->stats = gw_stats_new(w->arena);

@@ -34,6 +34,7 @@ struct gw_conf {
 	/* The fast paths of a commit that are enabled (kv/commit_path.h). */
 	struct gw_fast_paths {
 		bool at_leader, message, watch, batches, validation, key_leases;
+		bool block_scope; /* session/txn/block_scope.h */
 	} fast;
 	bool speculates;   /* session/speculate.h */
 	bool no_shortcuts; /* gw_conf_without_shortcuts */
@@ -102,6 +103,9 @@ struct gw_worker {
 	uint64_t rights_asked_us, rights_unconfirmed_us;
 	/* system/skaidb/index_status.h; NULL without a server. */
 	struct gw_index_reports *index_reports;
+	struct gw_rounds *rounds; /* kv/snapshot_round.c; NULL at first */
+	/* session/txn/block_scope.c; NULL at first. */
+	struct gw_block_kind *block_kinds;
 };
 
 /* `conf` must outlive the worker. Starts following the catalog. */

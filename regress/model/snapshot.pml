@@ -3,6 +3,8 @@
  * transaction writes one of the rows with a single entry.  Another commits in two
  * phases, coordinated by either group or by a third one.  A reader reads both rows
  * twice, at a timestamp that comes from a round or from its first leader.
+ * With -DLOCAL=1 the timestamp may also be a guess, a round omits the third group, and
+ * leaders use their timelines.
  *
  * Each rule has a name here and is in force unless the model is made with -D and
  * that name; README.md says what each stands for.
@@ -29,7 +31,10 @@
 #define VERSION(w, g) version[2 * (w) + (g)]
 #define BIT(w, g)     (1 << (2 * (w) + (g)))
 #define AT(w, g)      (VERSION(w, g) && VERSION(w, g) <= T -> BIT(w, g) : 0)
-#define NEWER(g)      (VERSION(SINGLE, g) > T || VERSION(DOUBLE, g) > T)
+#define DOUBTED(w, g) (VERSION(w, g) > T && VERSION(w, g) <= limit[g])
+#define NEWER(g)      (DOUBTED(SINGLE, g) || DOUBTED(DOUBLE, g))
+#define STRICT        (uncertain && (step == 1 || (step == 0 && guessed)))
+#define UNKNOWN       255
 
 /* The groups. */
 byte clock[3];    /* the leader issues timestamps above it */
@@ -42,6 +47,9 @@ byte newest;      /* what a round finds at least */
 byte served[2];   /* the highest timestamp at which the leader has read */
 bit handing[2];   /* the leader has named it to a successor */
 byte elections, leaps;
+/* The timeline at the moment when the reader began. */
+byte applied_then[2] = UNKNOWN, limit[2] = UNKNOWN;
+bit by_third;     /* the third group coordinates */
 
 /* What the claims need: sets of BIT. */
 byte acknowledged, written_by_double;
@@ -105,7 +113,8 @@ active proctype two_phase()
 		:: coordinator = THIRD; written_by_double = BIT(DOUBLE, 0) | BIT(DOUBLE, 1)
 		:: coordinator = THIRD; written_by_double = BIT(DOUBLE, 0)
 		:: coordinator = THIRD; written_by_double = BIT(DOUBLE, 1)
-		fi
+		fi;
+		by_third = coordinator == THIRD
 	};
 	do
 	:: atomic {
@@ -179,9 +188,23 @@ active proctype two_phase()
 #else
 		write(DOUBLE, g, applied[g]);
 #endif
+#ifndef LIMIT_UNRAISED
+		limit[g] = (prepared[g] <= applied_then[g] -> MAX(limit[g], committed) : limit[g]);
+#endif
 		prepared[g] = 0
 	}
 	od
+}
+
+/* A new leader may have lagged when the reader began. */
+inline forget(g)
+{
+	applied_then[g] = UNKNOWN;
+#ifndef FOLLOWER_TIMELINE
+	limit[g] = UNKNOWN
+#else
+	limit[g] = 0
+#endif
 }
 
 /* An entry that survives an election is one that was applied before it. */
@@ -203,6 +226,7 @@ active proctype leaders()
 #endif
 		clock[g] = applied[g];
 		served[g] = 0;
+		forget(g);
 		g = 0
 	}
 	:: atomic {
@@ -222,6 +246,7 @@ active proctype leaders()
 		!appended[g] -> applied[g] = MAX(applied[g], named);
 		clock[g] = applied[g];
 		served[g] = 0;
+		forget(g);
 		handing[g] = 0;
 		named = 0;
 		g = 0
@@ -232,20 +257,37 @@ active proctype leaders()
 active proctype reader()
 {
 	byte T, step, before, seen, rows;
-	bit g, uncertain, had_part;
+	bit g, uncertain, had_part, guessed;
 
 	atomic {
 		before = acknowledged;
+#if LOCAL
+		applied_then[0] = applied[0]; limit[0] = applied[0];
+		applied_then[1] = applied[1]; limit[1] = applied[1];
+#endif
 		if
 		:: uncertain = 1
+#if LOCAL
+		:: uncertain = 1; guessed = 1; select (T : 0 .. LEAP)
+		:: T = MAX(applied[0], applied[1]);
+#ifndef NEVER_WIDENED
+			T = (by_third && prepared[0] + prepared[1] -> newest : T)
+#endif
+#else
 		:: T = newest
+#endif
 		fi
 	};
 	do
 	:: atomic {
 		step < 4 && !handing[step % 2] -> g = step % 2;
 		if
-		:: uncertain && step == 0 -> T = applied[0]; had_part = prepared[0] != 0
+		:: uncertain && step == 0 && !guessed ->
+			T = applied[0];
+#if LOCAL
+			T = (appended[0] -> appended[0] - 1 : T + WINDOW);
+#endif
+			had_part = prepared[0] != 0
 		:: else
 		fi;
 #ifndef CLOCK_UNRAISED
@@ -265,7 +307,7 @@ active proctype reader()
 		&& (!prepared[g] || prepared[g] > T)
 #endif
 #ifndef PAST_LATER_PREPARED
-		&& (!prepared[g] || prepared[g] <= T || !uncertain || step != 1)
+		&& (!prepared[g] || prepared[g] <= T || prepared[g] > applied_then[g] || !STRICT)
 #endif
 		) ->
 #ifndef UNLOGGED
@@ -283,7 +325,7 @@ active proctype reader()
 		rows = AT(SINGLE, g) | AT(DOUBLE, g);
 		if
 #ifndef CERTAIN_ELSEWHERE
-		:: uncertain && step == 1 && NEWER(g) -> goto restart
+		:: STRICT && NEWER(g) -> goto restart
 #endif
 #ifndef CERTAIN_AT_FIRST
 		:: uncertain && step == 0 && had_part && NEWER(g) -> goto restart

@@ -185,7 +185,8 @@ attach_during_round(struct script *s)
 	struct script_session *owner = prepare_attach(s, reader);
 
 	s->held.when = completes_round;
-	script_send(s, reader, COUNT);
+	/* A volatile function makes the statement begin with a round. */
+	script_send(s, reader, COUNT " WHERE random() >= 0");
 	client_sleep(s->client, 20 * MS);
 	script_run(s, owner, "DELETE FROM leaf; " ATTACH);
 	s->held.when = script_brings_catalog;

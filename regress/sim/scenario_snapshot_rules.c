@@ -29,7 +29,8 @@ read_ahead(struct script *s, int64_t ahead_ms)
 
 	script_hurry(s, SCRIPT_FAST, ahead_ms);
 	script_run(s, NULL, "UPDATE fast SET v = v + 1 WHERE k = 1");
-	script_run(s, reader, BEGIN_BLOCK);
+	/* A block that begins like this always asks all nodes. */
+	script_run(s, reader, BEGIN_BLOCK "; SELECT 1");
 	script_expect(s, script_run(s, reader, READ("three")), "0",
 	    "the row has not changed yet");
 	return reader;
@@ -59,14 +60,32 @@ read_above_log(struct script *s)
 }
 
 static void
-leader_dies(struct script *s)
+kill_leader(struct script *s, struct script_session *reader)
 {
-	struct script_session *reader = read_above_log(s);
 	uint32_t leader = script_leader(s);
 
 	if (!s->abandoned)
 		fleet_crash_node(&s->fleet->nodes[leader], false, 1000 * MS);
 	write_and_read_again(s, reader);
+}
+
+static void
+leader_dies(struct script *s)
+{
+	kill_leader(s, read_above_log(s));
+}
+
+/* Each snapshot but the first is within the read bound, and is not logged. */
+static void
+leader_dies_with_bound(struct script *s)
+{
+	(void)read_ahead(s, 0);
+	client_sleep(s->client, 400 * MS);
+	for (int64_t ms = AHEAD_MS - 180; ms < AHEAD_MS; ms += 60) {
+		(void)read_ahead(s, ms);
+		client_sleep(s->client, 35 * MS);
+	}
+	kill_leader(s, read_ahead(s, AHEAD_MS));
 }
 
 static void
@@ -198,7 +217,7 @@ slow_coordinator(struct script *s)
 
 /* ---- a snapshot that the first leader chose ---- */
 
-/* The anchor is `one`, whose last entry is older than the Prepare. */
+/* The anchor is `one`, whose clock and last entry are behind the Prepare. */
 static void
 acknowledged_but_prepared(struct script *s)
 {
@@ -206,6 +225,7 @@ acknowledged_but_prepared(struct script *s)
 
 	s->held.resolves = true;
 	script_run(s, NULL, WRITE("three") "; " WRITE("fast"));
+	sim_clock_skew(s->fleet->nodes[SCRIPT_ONE].host, -300 * MS);
 	script_send(s, reader, READ("one") " UNION ALL " READ("fast"));
 	client_sleep(s->client, 100 * MS);
 	s->held.resolves = false;
@@ -217,6 +237,7 @@ acknowledged_but_prepared(struct script *s)
 static void
 rows_leave_early(struct script *s)
 {
+	sim_clock_skew(s->fleet->nodes[SCRIPT_ONE].host, -300 * MS);
 	script_run(s, NULL, WRITE("fast"));
 	script_expect(s,
 	    script_run(s, NULL,
@@ -668,7 +689,7 @@ static const struct named_script scripts[] = {NAMED_SCRIPT(same_leader),
     NAMED_SCRIPT(acknowledged_but_prepared), NAMED_SCRIPT(rows_leave_early),
     NAMED_SCRIPT(gap_of_later_deletes), NAMED_SCRIPT(dropped_tombstone),
     NAMED_SCRIPT(index_after_snapshot), NAMED_SCRIPT(drop_during_backup),
-    NAMED_SCRIPT(leader_dies)};
+    NAMED_SCRIPT(leader_dies), NAMED_SCRIPT(leader_dies_with_bound)};
 /* The hold of an import or a backup would hide failures of the first three. */
 static const struct named_script history_scripts[] = {
     NAMED_SCRIPT(block_outlives_partition), NAMED_SCRIPT(block_after_idle_time),

@@ -109,6 +109,7 @@ extern const struct scenario scenario_snapshot;
 extern const struct scenario scenario_snapshot_clocks;
 extern const struct scenario scenario_snapshot_move;
 extern const struct scenario scenario_snapshot_rules;
+extern const struct scenario scenario_local_snapshots;
 extern const struct scenario scenario_history_rules;
 extern const struct scenario scenario_lost_table, scenario_slot_rules;
 extern const struct scenario scenario_slot_shards;

@@ -11,6 +11,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
+#include "storage/raft/read_bound.h"
 #include "storage/raft/replicate.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/peer.h"
@@ -20,6 +21,8 @@
 #define CATALOG_WAIT_US 1000000u
 #define VOTE_CALL_US    500000u
 #define AGAIN_US        50000u /* between two messages that must arrive */
+/* How long a new leader waits for its clock to near a voter's read bound. */
+#define BOUND_WAIT_US 1500000u
 /* Writers wait so long at most for a leader that is about to hand over, which
  * looks this often whether it can. */
 #define CLOSED_US      100000u
@@ -79,6 +82,7 @@ struct campaign {
 	uint32_t voters[CL_COPIES_MAX];
 	uint64_t voted_us[CL_COPIES_MAX];
 	struct cond news;
+	cl_stamp read_bound; /* the highest that a voter has reported */
 };
 
 struct asker {
@@ -150,6 +154,7 @@ note_vote(struct campaign *c, uint32_t member, const struct cl_voted *v)
 	if (v->granted) {
 		c->voted_us[c->votes] = world_mono_us(c->node->world);
 		c->voters[c->votes++] = member;
+		c->read_bound = cl_stamp_max(c->read_bound, v->read_bound);
 	} else if (its.round > c->group->rounds_seen) {
 		c->group->rounds_seen = its.round;
 	}
@@ -249,21 +254,27 @@ observe_elected(const struct st_group *g)
 /* The term's first entry: it is empty, and once it is applied so is everything
  * before it (CONSENSUS 1). */
 static bool
-start_term(struct st_group *g)
+start_term(struct st_group *g, cl_stamp read_bound)
 {
 	struct st_node *n = g->node;
 	struct st_ballot ballot = g->ballot;
 	struct st_entry e = {.kind = ST_ENTRY_EMPTY};
+	uint64_t until = world_mono_us(n->world) + BOUND_WAIT_US;
 	enum cl_clock_state why;
 
+	read_bound = cl_stamp_max(
+	    read_bound, st_read_bound_given(n, g->last_ballot.member));
 	for (;;) {
 		if (g->state != ST_GROUP_ELECTED ||
 		    st_ballot_cmp(&g->ballot, &ballot) != 0)
 			return false;
-		e.stamp = st_clock_next(n, st_group_term_floor(g), &why);
+		e.stamp =
+		    st_clock_next(n, st_group_term_floor(g, read_bound), &why);
 		if (e.stamp)
 			break;
-		if (why == CL_CLOCK_SKEW) {
+		if (why == CL_CLOCK_SKEW &&
+		    (world_mono_us(n->world) >= until ||
+			!st_clock_may_stamp(n, st_group_term_floor(g, 0)))) {
 			LOG(n->world, LOG_WARN, "group", "clock_behind",
 			    "slot=%u last_stamp_ms=%" PRIu64, g->gid.slot,
 			    CL_STAMP_MS(g->last_stamp));
@@ -345,18 +356,18 @@ take_office(struct st_group *g, const struct campaign *c)
 	/* From now on, not only once that entry has its stamp: members may
 	 * acknowledge older ones before. */
 	g->term_start = g->last + 1;
-	g->inherited_stamp = g->last_stamp;
+	st_group_inherit(g);
 	st_group_move(g, ST_GROUP_ELECTED);
 	st_replicate_start(g);
 	st_witness_feed(g);
-	for (uint32_t i = 0; c && i < c->votes; i++)
+	for (uint32_t i = 0; i < c->votes; i++)
 		st_replicate_voted(g, c->voters[i], c->voted_us[i]);
 	metric_inc(M_NODE_ELECTIONS);
 	observe_elected(g);
 	LOG(g->node->world, LOG_TRACE, "group", "elected",
 	    "placement=%u slot=%u round=%" PRIu64 " last=%" PRIu64,
 	    g->gid.placement, g->gid.slot, g->ballot.round, g->last);
-	if (!start_term(g) || !learn_tables(g)) {
+	if (!start_term(g, c->read_bound) || !learn_tables(g)) {
 		st_group_step_down(g);
 		return;
 	}
@@ -542,6 +553,8 @@ st_vote_serve(struct st_node *n, struct arena *a, uint32_t from,
 	out->round = g->promise.round;
 	out->member = g->promise.member;
 	out->incarnation = g->promise.incarnation;
+	if (out->granted && !canvass)
+		out->read_bound = st_read_bound_given(n, m->last_member);
 	out->leader = out->granted ? 0 : st_group_follows(g);
 	return NULL;
 }

@@ -174,13 +174,13 @@ not_before(struct st_group *g, uint64_t asked_us)
 }
 
 cl_stamp
-st_group_term_floor(const struct st_group *g)
+st_group_term_floor(const struct st_group *g, cl_stamp read_bound)
 {
 	const struct st_ballot *last = &g->last_ballot;
 	const struct st_node *n = g->node;
 
 	/* This process remembers what it has served (st_clock_serve). */
-	if (!st_has_snapshots(n) || !last->member ||
+	if ((!st_has_snapshots(n) && !read_bound) || !last->member ||
 	    (last->member == n->id.member &&
 		last->incarnation == n->id.incarnation) ||
 	    mutate("successor_below_bound"))
@@ -188,14 +188,14 @@ st_group_term_floor(const struct st_group *g)
 	if (last->member == g->handed_by.member &&
 	    last->round == g->handed_by.round)
 		return g->served > g->last_stamp ? g->served : g->last_stamp;
-	return g->last_stamp + CL_READ_BOUND;
+	return cl_stamp_max(g->last_stamp + CL_READ_BOUND, read_bound);
 }
 
 /* Its copy, its place in the group, its clock and its health let it lead. */
 static bool
 is_eligible(struct st_group *g)
 {
-	return st_clock_may_stamp(g->node, st_group_term_floor(g)) &&
+	return st_clock_may_stamp(g->node, st_group_term_floor(g, 0)) &&
 	       st_group_complete(g) && !g->resync.deaf &&
 	       st_config_may_lead(g) && st_sickness_may_stand(g);
 }

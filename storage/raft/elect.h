@@ -62,7 +62,8 @@ struct err *st_vote_serve(struct st_node *n, struct arena *a, uint32_t from,
     const struct cl_vote *m, bool canvass, struct cl_voted *out);
 
 /* The first entry of a new term is stamped above this, which no snapshot that
- * an earlier leader has served exceeds. */
-cl_stamp st_group_term_floor(const struct st_group *g);
+ * an earlier leader has served exceeds. `read_bound` is the highest that the
+ * voters have reported. */
+cl_stamp st_group_term_floor(const struct st_group *g, cl_stamp read_bound);
 
 #endif

@@ -202,6 +202,14 @@ note_write(struct st_node *n, cl_stamp stamp)
 		n->newest_write = stamp;
 }
 
+void
+st_group_inherit(struct st_group *g)
+{
+	g->inherited_stamp = g->last_stamp;
+	if (!mutate("timeline_outlives_term"))
+		g->timeline.n = 0;
+}
+
 /* The entry is the group's newest from here on; `write` = it has yet to go to
  * disk. */
 static void
@@ -225,7 +233,7 @@ add_pending(struct st_group *g, struct st_pending *p, bool write)
 	    e->kind == ST_ENTRY_SPLIT || e->kind == ST_ENTRY_ADOPT)
 		g->moved_at = e->index;
 	if (e->kind == ST_ENTRY_ADOPT)
-		g->inherited_stamp = e->stamp;
+		st_group_inherit(g);
 	g->log_bytes += p->bytes.len;
 	g->node->log.bytes += p->bytes.len;
 	g->n_schemas_ahead += is_of_schemas(e);
@@ -446,6 +454,31 @@ may_apply(struct st_group *g)
 	return g->node->witness ? st_witness_may_apply(g, index) : index;
 }
 
+/* Precedes every reply that depends on the entries up to `applied`. */
+static void
+extend_timeline(struct st_group *g, uint64_t applied)
+{
+	if (!st_group_is_leader(g) || applied < g->term_start)
+		return;
+	/* Until an adoption, another leader acknowledges writes to its rows. */
+	if (g->applied_stamp < g->inherited_stamp)
+		return;
+	st_timeline_add(&g->timeline, g->arena, world_mono_us(g->node->world),
+	    g->applied_stamp);
+	if (!g->txns || mutate("timeline_without_commits"))
+		return;
+	LIST_FOREACH(at, st_txns_parts(g->txns))
+	{
+		const struct st_part *p = LIST_ENTRY(at, struct st_part, link);
+
+		if (p->committed)
+			st_timeline_resolve(&g->timeline,
+			    st_txns_prepared_at(
+				st_txns_find(g->txns, &p->e.txn)),
+			    p->committed);
+	}
+}
+
 /* Follows the commit index; ends when nothing is left to apply for now. */
 static void
 apply_fiber(void *arg)
@@ -462,6 +495,7 @@ apply_fiber(void *arg)
 		applied = st_apply(g, due);
 		if (applied == g->applied)
 			break; /* the node stopped */
+		extend_timeline(g, applied);
 		st_results_applied(g->results, applied);
 		if (g->txns && st_txns_applied(g->txns, applied))
 			cond_broadcast(&g->settled);

@@ -22,6 +22,7 @@
 
 #include "cluster/shape.h"
 #include "storage/raft/log.h"
+#include "storage/raft/timeline.h"
 #include "storage/runtime/node_int.h"
 #include "storage/state/entry.h"
 #include "storage/state/locks.h"
@@ -240,6 +241,7 @@ struct st_group {
 	/* While this node is sick (sickness.c): since when requests have found
 	 * no leader, and until when this node may lead it anyway. */
 	uint64_t leaderless_us, last_resort_until_us;
+	struct st_timeline timeline; /* of this leader's term */
 };
 
 uint64_t st_group_lane(struct st_gid gid);
@@ -286,6 +288,10 @@ struct st_pending *st_group_pending(const struct st_group *g, uint64_t index);
 /* Is that very entry among those not yet applied? Then all before it are the
  * same, too (Raft 5.3). */
 bool st_group_is_pending(const struct st_group *g, const struct st_place *at);
+
+/* Notes that other leaders have written the group's rows up to its last entry,
+ * in an earlier term or before an adoption. */
+void st_group_inherit(struct st_group *g);
 
 /* The log pipeline says: entries up to `index` are flushed here. */
 void st_group_flushed(struct st_group *g, uint64_t index);

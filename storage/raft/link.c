@@ -9,6 +9,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
+#include "storage/raft/read_bound.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/sickness.h"
 #include "storage/raft/time_sync.h"
@@ -240,6 +241,7 @@ st_beat_serve(struct st_node *n, struct arena *a, uint32_t from,
 		l->given_until_us = until;
 	}
 	st_lease_list_lost(l, a, m, out);
+	st_read_bound_grant(l, m, out);
 	for (uint32_t i = 0; i < m->n_commits; i++)
 		take_commit(n, from, m->incarnation, &m->commits[i],
 		    &out->applied[out->n_applied++]);
@@ -302,6 +304,7 @@ take_beaten(struct st_link *l, const struct cl_beaten *m)
 	take_lost(n, m);
 	l->lost_seen = m->lost_number;
 	take_applied(l, m);
+	st_read_bound_take(l, m);
 	if (mutate("lease_from_answer"))
 		from = world_mono_us(n->world);
 	if (m->granted && m->sent > l->grant_sent_us) {
@@ -359,6 +362,7 @@ beat_once(struct st_link *l)
 	if (n->clock.wrong)
 		m.deaf_us = CL_BEAT_RESTS;
 	list_news(l, a, &m);
+	m.read_bound = l->shares ? st_read_bound_ask(n) : 0;
 	m.generation = st_generation(n);
 	e = st_member_call(
 	    n, a, l->member, CL_MSG_BEAT, &m, m.sent + BEAT_CALL_US, &reply);

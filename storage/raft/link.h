@@ -89,6 +89,12 @@ struct st_link {
 	bool beat_failed; /* the last heartbeat got no reply */
 	uint64_t
 	    connect_failed_us; /* of a detour to it; 0: the last one opened */
+
+	/* read_bound.h: what it has granted, in reply to the heartbeat of which
+	 * time; and the most that it was granted. */
+	cl_stamp read_bound;
+	uint64_t read_bound_sent_us;
+	cl_stamp read_bound_given;
 };
 
 /* Heartbeats and senders to all members of the catalog, those to come

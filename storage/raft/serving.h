@@ -33,6 +33,9 @@ struct st_serving {
 	enum cl_refusal why;
 	struct cl_group_at *elsewhere;
 	uint32_t n_elsewhere;
+	uint64_t begun_us; /* a strict snapshot began no later; 0: unknown */
+	/* A follower serves the snapshot. The leader may have more history. */
+	bool for_leader;
 };
 
 /* In a fiber: true when all of them may be read here. */

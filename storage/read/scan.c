@@ -441,6 +441,8 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	}
 	if (!admit(ask, s, &on, index != 0)) {
 		out->reason = (uint8_t)on.why;
+		out->elsewhere = on.elsewhere;
+		out->n_elsewhere = on.n_elsewhere;
 		return is_raw(s) ? st_scan_delegate(ask, &on, false, out)
 				 : NULL;
 	}

@@ -1,10 +1,15 @@
 #include "storage/read/snapshot.h"
 
 #include "base/mutate.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/read_bound.h"
 #include "storage/raft/replicate.h"
 #include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
 #include "storage/txn/propose.h"
+
+/* How long a round waits for groups that are being loaded. */
+#define OPEN_US 500000u
 
 static bool
 refuse(struct st_serving *on, enum cl_refusal why)
@@ -25,12 +30,22 @@ append_empty(struct st_group *g)
 		st_pending_unref(p);
 }
 
-/* A successor stamps its entries more than CL_READ_BOUND above the last one in
- * its log. A leader that cannot append one has to rely on the clocks. */
-static void
-log_bound(struct st_group *g, cl_stamp stamp)
+/* Whether every successor stamps its entries above `stamp`, once an entry with
+ * the stamp `logged` is committed. */
+static bool
+is_bounded(const struct st_group *g, cl_stamp logged, cl_stamp stamp)
 {
-	if (g->last_stamp + CL_READ_BOUND < stamp &&
+	return logged + CL_READ_BOUND >= stamp || st_read_bound_of(g) >= stamp;
+}
+
+/* An entry takes the place of a read bound that has not been granted yet. A
+ * leader that has neither has to rely on the clocks. */
+static void
+secure_bound(struct st_group *g, cl_stamp stamp)
+{
+	if (g->last_stamp + CL_READ_BOUND < stamp)
+		st_read_bound_want(g->node);
+	if (!is_bounded(g, g->last_stamp, stamp) &&
 	    !mutate("read_bound_unlogged"))
 		append_empty(g);
 }
@@ -41,7 +56,7 @@ is_fenced(const struct st_group *g, cl_stamp stamp)
 	if (g->applied == g->last || mutate("read_past_appended"))
 		return true;
 	return st_group_pending(g, g->applied + 1)->entry.stamp > stamp &&
-	       g->applied_stamp + CL_READ_BOUND >= stamp;
+	       is_bounded(g, g->applied_stamp, stamp);
 }
 
 static bool
@@ -73,10 +88,12 @@ static bool
 fence(struct st_serving *on, cl_stamp stamp)
 {
 	for (size_t i = 0; i < on->n; i++) {
+		if (i && on->groups[i] == on->groups[i - 1])
+			continue;
 		if (stamp > on->groups[i]->last_stamp &&
 		    !st_clock_serve(on->node, stamp))
 			return refuse(on, CL_REFUSE_CLOCK);
-		log_bound(on->groups[i], stamp);
+		secure_bound(on->groups[i], stamp);
 		if (on->node->state > ST_NODE_SERVING &&
 		    on->groups[i]->last_stamp + CL_READ_BOUND < stamp)
 			return refuse(on, CL_REFUSE_STOPPING);
@@ -87,22 +104,43 @@ fence(struct st_serving *on, cl_stamp stamp)
 	return true;
 }
 
-bool
-st_snapshot_fence(struct st_serving *on, uint64_t snapshot, bool strict)
+/* ---- strict reads ---- */
+
+/* The request's delay and the margin for drift only make the result later. An
+ * operator who has turned leases off does not trust the rate of clocks. */
+static uint64_t
+latest_begin_us(const struct st_node *n, uint64_t strict)
 {
-	if (!snapshot && (!on->as || !on->as->fence))
-		return true;
-	if (on->consistency == CL_ONE)
-		return refuse(on, CL_REFUSE_LEADER);
-	if (!snapshot)
-		return mutate("key_leases_unfenced") ||
-		       fence(on, on->as->fence);
-	if (snapshot == CL_SNAPSHOT_NEW)
-		return is_one_group(on) || refuse(on, CL_REFUSE_UNCERTAIN);
-	if (!strict || mutate("strict_past_prepared"))
-		on->prepared_upto = snapshot;
-	return fence(on, snapshot);
+	uint64_t now = world_mono_us(n->world), age;
+
+	if (strict < CL_STRICT_AGE || !n->conf.leader_lease_us)
+		return now;
+	age = st_lease_span(strict - CL_STRICT_AGE);
+	if (mutate("snapshot_age_without_margin"))
+		age = strict - CL_STRICT_AGE;
+	return age < now ? now - age : 0;
 }
+
+/* Bounds what the groups may have acknowledged before the snapshot began. */
+static struct st_moment
+state_at_begin(const struct st_serving *on)
+{
+	struct st_moment all = {0, 0}, m;
+
+	for (size_t i = 0; i < on->n; i++) {
+		const struct st_group *g = on->groups[i];
+
+		if (i && g == on->groups[i - 1])
+			continue;
+		if (!st_timeline_at(&g->timeline, on->begun_us, &m))
+			m = (struct st_moment){g->last_stamp, UINT64_MAX};
+		all.applied = cl_stamp_max(all.applied, m.applied);
+		all.committed = cl_stamp_max(all.committed, m.committed);
+	}
+	return all;
+}
+
+/* ---- any replica ---- */
 
 static bool
 has_applied(const struct st_group *g, cl_stamp stamp)
@@ -113,6 +151,56 @@ has_applied(const struct st_group *g, cl_stamp stamp)
 	       (!parts || list_empty(parts) ||
 		   LIST_ENTRY(parts->next, struct st_part, link)->e.stamp >
 		       stamp);
+}
+
+static bool
+leads_all(const struct st_serving *on)
+{
+	for (size_t i = 0; i < on->n; i++)
+		if (on->groups[i]->state != ST_GROUP_LEADING)
+			return false;
+	return true;
+}
+
+/* A follower serves a snapshot that its log has passed. Otherwise the read
+ * becomes one for the leader, which returns false elsewhere. */
+static bool
+choose_replica(struct st_serving *on, cl_stamp snapshot)
+{
+	on->for_leader = (st_snapshot_reached(on, snapshot) ||
+			     mutate("follower_behind_snapshot")) &&
+			 !leads_all(on);
+	if (on->for_leader)
+		return true;
+	on->consistency = CL_QUORUM;
+	return st_serving_begin(on, 0);
+}
+
+bool
+st_snapshot_fence(struct st_serving *on, uint64_t snapshot, uint64_t strict)
+{
+	if (!snapshot && (!on->as || !on->as->fence))
+		return true;
+	if (on->consistency == CL_ONE) {
+		if (snapshot <= CL_SNAPSHOT_NEW || strict || on->node->witness)
+			return refuse(on, CL_REFUSE_LEADER);
+		if (!choose_replica(on, snapshot))
+			return false;
+		if (on->for_leader)
+			return true;
+	}
+	if (!snapshot)
+		return mutate("key_leases_unfenced") ||
+		       fence(on, on->as->fence);
+	if (snapshot == CL_SNAPSHOT_NEW)
+		return is_one_group(on) || refuse(on, CL_REFUSE_UNCERTAIN);
+	on->prepared_upto = snapshot;
+	if (strict)
+		on->begun_us = latest_begin_us(on->node, strict);
+	if (strict && !mutate("strict_past_prepared"))
+		on->prepared_upto =
+		    cl_stamp_max(snapshot, state_at_begin(on).applied);
+	return fence(on, snapshot);
 }
 
 bool
@@ -149,27 +237,117 @@ has_unsettled_part(const struct st_group *g)
 	return false;
 }
 
+/* Returns the latest stamp up to the present at which the applied rows can be
+ * served without a wait. Other groups then have few versions above it. */
+static cl_stamp
+choose_stamp(struct st_group *g)
+{
+	struct st_node *n = g->node;
+	cl_stamp logged = g->applied_stamp + CL_READ_BOUND, stamp;
+
+	if (!st_has_local_snapshots(n) || n->clock.wrong)
+		return g->applied_stamp;
+	stamp = cl_stamp_of_us(st_wall_us(n));
+	if (g->applied < g->last && !mutate("anchor_past_appended"))
+		stamp = cl_stamp_min(stamp,
+		    st_group_pending(g, g->applied + 1)->entry.stamp - 1);
+	if (stamp > logged && st_read_bound_is_wanted(n))
+		st_read_bound_want(n);
+	if (stamp > logged)
+		stamp = cl_stamp_min(
+		    stamp, cl_stamp_max(logged, st_read_bound_of(g)));
+	return stamp > g->applied_stamp && st_clock_serve(n, stamp)
+		   ? stamp
+		   : g->applied_stamp;
+}
+
 struct st_as_of
 st_snapshot_begin(const struct st_serving *on, uint64_t snapshot, bool strict,
     uint64_t *unsettled)
 {
-	struct st_as_of at = {on->node->history, snapshot, strict, 0};
+	struct st_as_of at = {on->node->history, snapshot, 0, 0};
 
-	if (snapshot != CL_SNAPSHOT_NEW)
-		return at;
-	at.stamp = on->groups[0]->applied_stamp;
-	at.strict = false;
-	*unsettled = has_unsettled_part(on->groups[0]);
+	if (snapshot == CL_SNAPSHOT_NEW) {
+		at.stamp = choose_stamp(on->groups[0]);
+		*unsettled = has_unsettled_part(on->groups[0]);
+	} else if (strict) {
+		at.uncertain = state_at_begin(on).committed;
+	}
 	return at;
 }
 
 enum cl_refusal
 st_snapshot_end(const struct st_serving *on, const struct st_as_of *at)
 {
+	enum cl_refusal why = at->why;
+
 	/* A dropped tombstone takes the way to its row's history along. */
 	for (size_t i = 0; at->stamp && i < on->n; i++)
 		if (on->groups[i]->floor > at->stamp &&
 		    !mutate("floor_ignored"))
-			return CL_REFUSE_TOO_OLD;
-	return at->why;
+			why = CL_REFUSE_TOO_OLD;
+	return why && on->for_leader ? CL_REFUSE_LEADER : why;
+}
+
+/* ---- rounds ---- */
+
+static bool
+is_decided_outside(const struct st_entry *e, cl_scope scope)
+{
+	return e->kind == ST_ENTRY_PREPARE &&
+	       !(cl_scope_of(e->txn.gid.placement) & scope);
+}
+
+static bool
+has_part_from_outside(const struct st_group *g, cl_scope scope)
+{
+	for (uint64_t i = g->applied + 1; i <= g->last; i++)
+		if (is_decided_outside(&st_group_pending(g, i)->entry, scope))
+			return true;
+	if (!g->txns)
+		return false;
+	LIST_FOREACH(at, st_txns_parts(g->txns))
+	if (is_decided_outside(&LIST_ENTRY(at, struct st_part, link)->e, scope))
+		return true;
+	return false;
+}
+
+static bool
+placement_exceeds(struct st_node *n, const struct cl_object *o, cl_scope scope,
+    uint64_t deadline_us)
+{
+	const struct cl_placement *p = &o->u.placement;
+
+	for (uint32_t i = 0; i < p->n_slots && !p->retired; i++) {
+		struct st_gid gid = {o->id, (uint16_t)i, p->slots[i].epoch};
+		const struct st_group *g;
+		enum cl_refusal why;
+
+		if (!cl_slot_has(&p->slots[i], n->id.member))
+			continue;
+		g = st_group_open(n, gid, 0, deadline_us, &why);
+		if (!g || !st_group_complete(g) ||
+		    has_part_from_outside(g, scope))
+			return true;
+	}
+	return false;
+}
+
+bool
+st_snapshot_exceeds(
+    struct st_node *n, struct arena *a, cl_scope scope, uint64_t catalog)
+{
+	uint64_t deadline_us = world_mono_us(n->world) + OPEN_US;
+	const struct cl_catalog *c;
+	const struct cl_object *o;
+
+	if (n->state != ST_NODE_SERVING ||
+	    cl_catalog_version(n->catalog.snap) < catalog)
+		return true;
+	c = st_catalog_pin(n, a);
+	for (size_t at = 0; (o = cl_each(c, CL_PLACEMENT, &at));)
+		if (cl_scope_of(o->id) & scope &&
+		    placement_exceeds(n, o, scope, deadline_us))
+			return !mutate("scope_without_coordinator");
+	return false;
 }

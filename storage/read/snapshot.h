@@ -12,7 +12,8 @@
  * `snapshot` any more, and all such entries are applied. False, with on->why,
  * if the read is refused. `snapshot` and `strict` are those of the message.
  * Without a snapshot, it does the same for on->as->fence. */
-bool st_snapshot_fence(struct st_serving *on, uint64_t snapshot, bool strict);
+bool st_snapshot_fence(
+    struct st_serving *on, uint64_t snapshot, uint64_t strict);
 /* Returns what to read; for CL_SNAPSHOT_NEW it chooses the stamp. *unsettled:
  * it did, and a transaction that another group decides is prepared here. */
 struct st_as_of st_snapshot_begin(const struct st_serving *on,
@@ -25,5 +26,12 @@ enum cl_refusal st_snapshot_end(
  * applied every write up to the stamp. The leader of an idle group appends an
  * empty entry, from which its replicas will know. */
 bool st_snapshot_reached(const struct st_serving *on, cl_stamp stamp);
+
+/* In a fiber, for a round that asks only about `scope`: whether a transaction
+ * that another placement decides may be prepared there. Its commit timestamp
+ * may then be in none of the logs that the round covers. `catalog` is the
+ * sender's. */
+bool st_snapshot_exceeds(
+    struct st_node *n, struct arena *a, cl_scope scope, uint64_t catalog);
 
 #endif

@@ -100,18 +100,17 @@ done(struct view *v, bool result)
 /* Each step goes back to the row's oldest change of one period. An old version
  * is copied to `room`. */
 static struct str
-row_as_of(struct view *v, struct str key, struct str row, struct buf *room)
+version_at(struct view *v, struct str key, struct str row, cl_stamp stamp,
+    struct buf *room)
 {
 	struct st_as_of *at = v->at;
 	struct cur id = cur_of(key);
 	struct cl_row_head h;
 	cl_stamp above = UINT64_MAX, horizon;
 
-	if (!cl_row_head(row, &h) || h.stamp <= at->stamp ||
+	if (!cl_row_head(row, &h) || h.stamp <= stamp ||
 	    mutate("view_of_newest"))
 		return row;
-	if (at->strict && !mutate("newer_is_certain"))
-		at->why = CL_REFUSE_UNCERTAIN;
 	horizon = horizon_of(v, cur_be32(&id));
 	while (!at->why) {
 		if (h.stamp <= horizon || h.stamp >= above) {
@@ -119,14 +118,30 @@ row_as_of(struct view *v, struct str key, struct str row, struct buf *room)
 			break;
 		}
 		above = h.stamp;
-		if (!st_history_find(history_of(v), &v->scratch, key, at->stamp,
-			h.stamp, &row))
+		if (!st_history_find(
+			history_of(v), &v->scratch, key, stamp, h.stamp, &row))
 			break;
-		if (!cl_row_head(row, &h) || h.stamp <= at->stamp) {
+		if (!cl_row_head(row, &h) || h.stamp <= stamp) {
 			set_bytes(room, row);
 			return buf_view(room);
 		}
 	}
+	return str_of(tombstone, sizeof tombstone);
+}
+
+/* A row is certain if it is the same at both ends of the uncertain interval. */
+static struct str
+row_as_of(struct view *v, struct str key, struct str row, struct buf *room)
+{
+	struct st_as_of *at = v->at;
+	struct cl_row_head h;
+
+	if (at->uncertain <= at->stamp || mutate("newer_is_certain"))
+		return version_at(v, key, row, at->stamp, room);
+	row = version_at(v, key, row, at->uncertain, room);
+	if (!cl_row_head(row, &h) || h.stamp <= at->stamp)
+		return row;
+	at->why = CL_REFUSE_UNCERTAIN;
 	return str_of(tombstone, sizeof tombstone);
 }
 

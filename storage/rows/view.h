@@ -13,7 +13,8 @@
 struct st_as_of {
 	const struct st_history *history;
 	cl_stamp stamp; /* 0: the newest rows */
-	bool strict;    /* a later version makes the result uncertain */
+	/* A later version up to this stamp makes the result uncertain. */
+	cl_stamp uncertain;
 	/* Out: with CL_REFUSE_UNCERTAIN or CL_REFUSE_TOO_OLD, what was read is
 	 * of no use. */
 	enum cl_refusal why;

@@ -91,6 +91,8 @@ store(struct st_node *n, cl_stamp bound)
 static void
 flush_bound(struct st_node *n, cl_stamp bound)
 {
+	bool with_steps = stores_steps(n);
+
 	/* A full disk must not stop the clock for ever: the guard lets go when
 	 * there is space again. */
 	while (store(n, bound) == ENGINE_FULL)
@@ -98,6 +100,7 @@ flush_bound(struct st_node *n, cl_stamp bound)
 	if (!mutate("clock_bound_unflushed"))
 		engine_sync(n->engine);
 	cl_clock_flushed(&n->clock.c, bound);
+	n->bound_has_steps |= with_steps;
 	cond_broadcast(&n->clock.flushed);
 }
 
@@ -163,7 +166,11 @@ st_clock_start(struct st_node *n)
 void
 st_clock_stop(struct st_node *n)
 {
-	(void)store(n, n->clock.c.last);
+	cl_stamp granted = cl_stamp_max(
+	    n->read_bound_given, n->read_bound_until_us ? n->served : 0);
+
+	(void)store(n, cl_stamp_max(n->clock.c.last,
+			   cl_stamp_min(granted, n->clock.c.bound)));
 }
 
 void
@@ -216,13 +223,45 @@ st_clock_serve(struct st_node *n, cl_stamp snapshot)
 	return true;
 }
 
+cl_stamp
+st_clock_keep_bound(struct st_node *n)
+{
+	if (n->state != ST_NODE_SERVING || n->clock.wrong)
+		return 0;
+	if (cl_clock_want_bound(&n->clock.c, st_wall_ms(n)) &&
+	    !st_clock_is_wrong(n))
+		cond_signal(&n->clock.want);
+	return st_clock_may_have_granted(n) ? n->clock.c.bound : 0;
+}
+
+/* A restarted node may not know the feature level yet. Stored steps show it. */
 bool
-st_has_snapshots(const struct st_node *n)
+st_clock_may_have_granted(const struct st_node *n)
+{
+	_Static_assert(CL_FEATURE_TIME_SYNC == CL_FEATURE_LOCAL_SNAPSHOTS,
+	    "steps are stored from the level of read bounds on");
+	return n->bound_has_steps || n->clock.stored_us;
+}
+
+static bool
+has_level(const struct st_node *n, uint32_t level)
 {
 	const struct cl_cluster *c =
 	    n->catalog.snap ? cl_catalog_cluster(n->catalog.snap) : NULL;
 
-	return c && c->level >= CL_FEATURE_SNAPSHOTS;
+	return c && c->level >= level;
+}
+
+bool
+st_has_snapshots(const struct st_node *n)
+{
+	return has_level(n, CL_FEATURE_SNAPSHOTS);
+}
+
+bool
+st_has_local_snapshots(const struct st_node *n)
+{
+	return has_level(n, CL_FEATURE_LOCAL_SNAPSHOTS);
 }
 
 void
@@ -292,7 +331,8 @@ st_clock_for_gateways(const struct st_node *n)
 {
 	return n->clock.time.floor_us && lead_us(n, st_instant(n))
 		   ? CL_STAMP_OF_MS(st_wall_ms(n))
-		   : st_now(n);
+		   : cl_stamp_max(
+			 cl_stamp_of_us(st_wall_us(n)), n->clock.c.last);
 }
 
 cl_stamp

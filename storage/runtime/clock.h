@@ -27,6 +27,12 @@ cl_stamp st_clock_next(
 bool st_clock_serve(struct st_node *n, cl_stamp snapshot);
 /* Whether this node's catalog has CL_FEATURE_SNAPSHOTS. */
 bool st_has_snapshots(const struct st_node *n);
+bool st_has_local_snapshots(const struct st_node *n);
+/* Returns the highest read bound that the node may grant now, or 0. Its clock
+ * would continue above that after a crash. Has a new bound flushed in time. */
+cl_stamp st_clock_keep_bound(struct st_node *n);
+/* False if no process of this node can have granted a read bound. */
+bool st_clock_may_have_granted(const struct st_node *n);
 /* In a fiber: until a new bound is on disk (or the node stops). */
 void st_clock_wait(struct st_node *n);
 /* Do most of the members that were heard of lately contradict this node's clock

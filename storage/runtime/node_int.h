@@ -193,6 +193,11 @@ struct st_node {
 	struct err *failure;
 	struct st_derive_cache *precomputed;  /* rows/derive_cache.h */
 	struct st_index_health *index_health; /* raft/index_health.h; or NULL */
+	/* raft/read_bound.h: until when it asks for bounds, and the highest one
+	 * that it has granted. */
+	uint64_t read_bound_until_us;
+	cl_stamp read_bound_given;
+	bool bound_has_steps; /* clock.c has flushed a bound with the steps */
 };
 
 /* An arena that an engine thread may use while its owner waits: a root, since

@@ -29,6 +29,7 @@ struct st_part {
 	bool recovering;    /* by the caller: a fiber asks the participants */
 	bool precomputing, precomputed; /* by storage/txn/precompute.c */
 	struct st_lock_req locks;
+	cl_stamp committed; /* with `gone`: of its rows; 0 after an abort */
 };
 
 /* What stays in memory of a part whose record is written. */

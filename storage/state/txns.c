@@ -560,6 +560,7 @@ resolve_part(struct arena *a, struct st_gid gid, struct st_part *p,
 	ASSERT(!st_entry_is_veto(e));
 	if (e->outcome == CL_ABORT)
 		return;
+	p->committed = st_entry_row_stamp(e);
 	if (!p->rows)
 		*add_rows(a, out) = (struct st_effect_rows){
 		    .record = op->key, .bytes = p->size + p->deletions};

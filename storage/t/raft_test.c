@@ -1,7 +1,9 @@
 /* Votes and leases: pure functions. */
 #include "storage/state/raft.h"
 
+#include "base/arena.h"
 #include "regress/lib/cu.h"
+#include "storage/raft/timeline.h"
 
 static struct st_ballot
 ballot(uint64_t round, uint32_t member)
@@ -109,7 +111,31 @@ the_holder_counts_less_than_was_granted(void)
 	CHECK(st_lease_span(0) == 0);
 }
 
+/* Each entry's stamp is the time at which it is applied. */
+static void
+a_timeline_errs_late_by_a_part_of_the_age(void)
+{
+	struct arena *a = arena_new(NULL, "timeline");
+	const uint64_t end = 1000000;
+	struct st_timeline t = {0};
+	struct st_moment m;
+
+	for (uint64_t us = 100; us <= end; us += 100)
+		st_timeline_add(&t, a, us, us);
+	CHECK(t.n <= 128 && !st_timeline_at(&t, 99, &m));
+	for (uint64_t us = 100; us <= end; us += 100) {
+		MUST(st_timeline_at(&t, us, &m));
+		MUST(m.applied >= us && m.applied <= us + (end - us) / 4);
+	}
+	st_timeline_resolve(&t, end - 100, end + 5);
+	CHECK(st_timeline_at(&t, end - 100, &m) && m.committed == end + 5);
+	CHECK(st_timeline_at(&t, end - 200, &m) && m.committed == end - 200);
+	arena_free(a);
+}
+
 CU_MAIN("raft",
+    {"a_timeline_errs_late_by_a_part_of_the_age",
+	a_timeline_errs_late_by_a_part_of_the_age},
     {"a_log_covers_what_is_not_newer", a_log_covers_what_is_not_newer},
     {"an_incomplete_copy_has_acknowledged_what_it_adopted",
 	an_incomplete_copy_has_acknowledged_what_it_adopted},

@@ -5,6 +5,7 @@
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "gateway/kv/snapshot_catalog.h"
+#include "gateway/relay/relay.h"
 #include "gateway/schema/pending.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_route.h"
@@ -12,6 +13,9 @@
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
 #include "sql/partition/tree.h"
+
+/* After this time the catalog's replicas are asked instead of its leader. */
+#define LEADER_US 250000u
 
 /* A partitioned table, and then all tables below it. */
 struct tree {
@@ -73,8 +77,20 @@ is_own(struct gw_portal *p, uint32_t table)
 
 /* ---- a plan that is older than its snapshot ---- */
 
-/* Makes the gateway's catalog at least as new as the snapshot. Usually the
- * round that took the snapshot has shown that already. */
+/* One request will do if the catalog's leader answers, as a lease suggests. */
+static bool
+leader_confirms(const struct gw_portal *p)
+{
+	struct gw_worker *w = p->session->w;
+	uint64_t now = world_mono_us(w->world);
+
+	return gw_snapshots_are_local(w) && w->relay &&
+	       gw_relay_await_catalog(w->relay, now) &&
+	       gw_catalog_confirm(w->catalog, now + LEADER_US);
+}
+
+/* Makes the gateway's catalog at least as new as the snapshot. A round that
+ * took the snapshot has usually shown that already. */
 static struct err *
 confirm_catalog(struct gw_portal *p)
 {
@@ -83,7 +99,8 @@ confirm_catalog(struct gw_portal *p)
 	if (snap->confirmed == snap->kept.stamp ||
 	    mutate("partitions_unconfirmed"))
 		return NULL;
-	if (!gw_snapshot_confirm_catalog(&p->stmt, p->arena))
+	if (!leader_confirms(p) &&
+	    !gw_snapshot_confirm_catalog(&p->stmt, p->arena))
 		return gw_stmt_unreached(&p->stmt, p->arena,
 		    "The catalog's replicas did not confirm the table's "
 		    "partitions.");
@@ -139,8 +156,7 @@ check_plan(struct gw_portal *p, const struct cl_table *t)
 {
 	struct gw_session *s = p->session;
 
-	if (!p->run->snapshot->kept.stamp)
-		TRY(gw_snapshot_take(p->run->snapshot, &p->stmt, p->arena, 0));
+	TRY(gw_snapshot_choose(&p->stmt, p->arena));
 	TRY(confirm_catalog(p));
 	if (gw_txn_catalog(s) == p->env.catalog &&
 	    !cl_pending_any(gw_catalog_now(s->w->catalog)))

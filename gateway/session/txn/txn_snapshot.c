@@ -2,6 +2,7 @@
 
 #include "gateway/schema/locked_read.h"
 #include "gateway/schema/pending_read.h"
+#include "gateway/session/txn/block_scope.h"
 #include "gateway/session/txn/past_access.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/txn/reads_schema.h"
@@ -25,7 +26,7 @@ may_restart(const struct gw_session *s, const struct gw_portal *p)
 	const struct sql_prepared *pr = p->plan->prepared;
 	enum sql_stmt_kind kind = p->st->stmt->kind;
 
-	if (!p->run->restartable || p->run->restarts || pr->calls_volatile)
+	if (!p->run->restartable || pr->calls_volatile)
 		return false;
 	if (!pr->writes)
 		return kind == SQL_STMT_SELECT;
@@ -45,11 +46,38 @@ forget_future(struct gw_session *s)
 		s->ops.seen = 0;
 }
 
+/* Only a statement's first two attempts do without a round. The second one
+ * keeps the first one's beginning, which its new stamp is then well after. */
+static bool
+may_skip_round(const struct gw_portal *p)
+{
+	return !p->run->restarts || p->run->begun_us;
+}
+
+static struct err *
+stamp_block(struct gw_session *s, struct gw_portal *p, struct gw_snapshot *snap)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+	cl_scope scope = gw_block_scope(p, snap);
+
+	snap->first = snap->kind && may_restart(s, p) && !p->run->outer &&
+		      !pr->writes && !pr->locks && !pr->calls_routines;
+	snap->predicted = scope != CL_SCOPE_ALL;
+	if (snap->predicted)
+		snap->scope = scope | gw_statement_scope(p);
+	if (scope || !may_skip_round(p))
+		return gw_snapshot_take(snap, &p->stmt, p->arena, 0);
+	snap->lazy = snap->first;
+	snap->begun_us = p->run->begun_us;
+	gw_snapshot_guess(snap, &p->stmt);
+	return NULL;
+}
+
 static struct err *
 begin_block(struct gw_session *s, struct gw_portal *p)
 {
 	struct gw_snapshot *snap = gw_snapshot_new(s->txn_arena, s->w);
-	struct err *e = gw_snapshot_take(snap, &p->stmt, p->arena, 0);
+	struct err *e = stamp_block(s, p, snap);
 	struct cl_catalog *catalog;
 
 	if (e) {
@@ -57,6 +85,7 @@ begin_block(struct gw_session *s, struct gw_portal *p)
 		return e;
 	}
 	snap->lasting = true;
+	p->run->reads = gw_reads_mark(s->reads);
 	catalog = cl_catalog_ref(gw_catalog_now(s->w->catalog));
 	cl_catalog_keep(catalog, snap->arena);
 	snap->catalog = catalog;
@@ -94,8 +123,13 @@ gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
 		p->stmt.consistency = CL_QUORUM;
 	}
 	p->stmt.snapshot = p->run->snapshot = gw_snapshot_new(p->arena, s->w);
-	p->run->snapshot->lazy = may_restart(s, p);
+	p->run->snapshot->lazy = may_restart(s, p) && may_skip_round(p);
+	p->run->snapshot->scope = gw_statement_scope(p);
 	p->run->snapshot->uncapped = p->run->restarts > 1;
+	if (p->run->snapshot->lazy && p->run->begun_us) {
+		p->run->snapshot->begun_us = p->run->begun_us;
+		gw_snapshot_guess(p->run->snapshot, &p->stmt);
+	}
 	/* A cursor shows the rows as of DECLARE. */
 	return p->st->for_cursor
 		   ? gw_snapshot_take(p->run->snapshot, &p->stmt, p->arena, 0)
@@ -114,6 +148,27 @@ gw_txn_snapshot_check(struct gw_portal *p, const struct sql_prepared *query)
 		   : NULL;
 }
 
+/* Drops the snapshot of the statement's previous attempt, if any. */
+static void
+drop_attempt(struct gw_session *s, struct gw_portal *p)
+{
+	struct gw_snapshot *snap = p->run->snapshot;
+
+	p->run->begun_us = 0;
+	if (!snap)
+		return;
+	if (snap->open && snap->uncertain && p->run->restarts == 1 &&
+	    gw_snapshots_are_local(s->w))
+		p->run->begun_us = snap->begun_us;
+	if (snap->first && snap->outdated) {
+		ASSERT(snap == s->snapshot);
+		gw_reads_cut(s->reads, p->run->reads);
+		gw_snapshot_unref(snap);
+		s->snapshot = NULL;
+	}
+	gw_txn_snapshot_drop(p);
+}
+
 struct err *
 gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
 {
@@ -121,8 +176,8 @@ gw_txn_snapshot(struct gw_session *s, struct gw_portal *p)
 		forget_future(s);
 	if (p->run->snapshot && p->run->snapshot->past)
 		return gw_txn_snapshot_check(p, p->plan->prepared);
-	gw_snapshot_unref(p->run->snapshot);
-	p->stmt.snapshot = p->run->snapshot = NULL;
+	drop_attempt(s, p);
+	p->stmt.snapshot = NULL;
 	if (!is_query(p))
 		return NULL;
 	if (p->plan->prepared->writes || p->plan->prepared->locks)
@@ -161,6 +216,17 @@ gw_txn_snapshot_error(struct gw_portal *p, struct err *e)
 		ERR(p->arena, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
 		"Another session changed the table while the query was open."),
 	    "Retry the transaction. LOCK TABLE makes schema changes wait.");
+}
+
+void
+gw_txn_snapshot_statement_end(struct gw_session *s, const struct err *e)
+{
+	struct gw_snapshot *snap = s->snapshot;
+
+	if (!snap)
+		return;
+	snap->first = snap->lazy = snap->open = false;
+	snap->failed |= e != NULL;
 }
 
 void

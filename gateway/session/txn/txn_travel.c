@@ -4,9 +4,14 @@
 #include "expr/datetime/datetime.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/session/session_int.h"
+#include "gateway/worker/latency.h"
 #include "sql/system_time.h"
 
 #define UNIX_EPOCH_US (DT_UNIX_DAYS * DT_DAY)
+/* Followers have usually applied what is older than this. */
+#define SETTLED_US 200000
+/* History that is kept for this much longer outlasts the wait for a hold. */
+#define HOLD_MARGIN_US 10000000
 
 static bool
 has_isolation(const struct gw_session *s, const char *level)
@@ -23,15 +28,21 @@ is_repeatable(const struct gw_session *s)
 					    has_isolation(s, "serializable"));
 }
 
-/* Gives the portal a snapshot, and takes its stamp from the nodes. *now is
- * cluster time, and at or above every acknowledged commit. */
-static struct err *
-begin_snapshot(struct gw_session *s, struct gw_portal *p, cl_stamp *now)
+static void
+new_snapshot(struct gw_session *s, struct gw_portal *p)
 {
 	gw_snapshot_unref(p->run->snapshot);
 	p->stmt.snapshot = NULL;
 	p->run->snapshot = gw_snapshot_new(s->txn_arena, s->w);
 	p->run->snapshot->lasting = p->run->snapshot->past = true;
+}
+
+/* Gives the portal a snapshot, and takes its stamp from the nodes. *now is
+ * cluster time, and at or above every acknowledged commit. */
+static struct err *
+begin_snapshot(struct gw_session *s, struct gw_portal *p, cl_stamp *now)
+{
+	new_snapshot(s, p);
 	TRY(gw_snapshot_take(p->run->snapshot, &p->stmt, p->arena, 0));
 	*now =
 	    gw_clock_now(gw_peers_clock(s->w->peers), world_mono_us(s->world));
@@ -140,12 +151,46 @@ check_query(struct gw_session *s, struct gw_portal *p, cl_stamp stamp)
 	return NULL;
 }
 
+static int64_t
+time_after(cl_stamp stamp)
+{
+	return (int64_t)cl_stamp_us(stamp) + 1 - UNIX_EPOCH_US;
+}
+
+/* Evaluates the clause, and gives the portal a snapshot. Only a time near the
+ * present or near the end of the retention needs a round. */
+static struct err *
+choose_time(struct gw_session *s, struct gw_portal *p, int64_t *time)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+	int64_t now = time_after(gw_peers_latest(s->w->peers));
+	int64_t kept = (int64_t)gw_snapshots_retention_us(s->w);
+	bool settled;
+	cl_stamp newest;
+
+	TRY(sql_system_time(p->arena, &p->env, pr, p->params, now, time));
+	settled = gw_snapshots_are_local(s->w) && *time <= now - SETTLED_US;
+	if (settled && *time >= now - kept + HOLD_MARGIN_US) {
+		new_snapshot(s, p);
+		p->run->snapshot->retained = true;
+	} else {
+		TRY(begin_snapshot(s, p, &newest));
+		now = time_after(newest);
+		TRY(sql_system_time(
+		    p->arena, &p->env, pr, p->params, now, time));
+		TRY(check_time(p, *time, now));
+	}
+	p->run->snapshot->nearest =
+	    settled && gw_peers_span_regions(s->w->peers);
+	return NULL;
+}
+
 struct err *
 gw_travel_open(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_prepared *pr = p->plan->prepared;
 	cl_stamp stamp;
-	int64_t now, time;
+	int64_t time;
 
 	/* A cursor's query has a portal of its own, and RESTORE reads files. */
 	if (!pr->as_of || p->st->stmt->kind == SQL_STMT_DECLARE ||
@@ -153,10 +198,7 @@ gw_travel_open(struct gw_session *s, struct gw_portal *p)
 		return NULL;
 	TRY(gw_snapshots_check(s->w, p->arena, "AS OF SYSTEM TIME"));
 	TRY(check_read_only(p));
-	TRY(begin_snapshot(s, p, &stamp));
-	now = (int64_t)cl_stamp_us(stamp) + 1 - UNIX_EPOCH_US;
-	TRY(sql_system_time(p->arena, &p->env, pr, p->params, now, &time));
-	TRY(check_time(p, time, now));
+	TRY(choose_time(s, p, &time));
 	stamp = cl_stamp_of_us((uint64_t)(time + UNIX_EPOCH_US));
 	if (!pr->utility)
 		TRY(check_query(s, p, stamp));
@@ -301,13 +343,15 @@ take_for_export(struct gw_session *s, struct arena *a, cl_stamp *stamp)
 struct err *
 gw_travel_export(struct gw_session *s, struct arena *a, struct str *id)
 {
-	const struct gw_snapshot *snap = s->stmt->snapshot;
+	struct gw_snapshot *snap = s->stmt->snapshot;
 	struct exported x = {.database = s->database};
 
 	TRY(gw_snapshots_check(s->w, a, "pg_export_snapshot()"));
 	if (s->n_savepoints)
 		return ERR(a, ERRCODE_ACTIVE_SQL_TRANSACTION,
 		    "cannot export a snapshot from a subtransaction");
+	if (snap)
+		snap->exposed = CL_SCOPE_ALL;
 	if (snap && snap->lasting)
 		x.stamp = snap->kept.stamp;
 	else

@@ -1,0 +1,139 @@
+#!/usr/bin/python3
+"""Counts the requests, rounds and log entries of snapshots on five nodes."""
+import functools
+import http.client
+import itertools
+import os
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+from lib import Cluster, free_ports, main
+from claims import check, claim, equal, wait_for
+
+NODES, RUNS = 5, 100
+BLOCK = "begin isolation level repeatable read"
+TABLES = """
+create table spread (id int primary key, owner int, cents int default 0);
+create index on spread (owner);
+insert into spread select g, g / 5 from generate_series(0, 2999) g;
+create table parted (id int primary key) partition by range (id);
+create table rest partition of parted default;
+insert into parted select generate_series(0, 999);
+create table pinned (id int primary key) with (nodes = '2');
+insert into pinned select generate_series(0, 999)
+"""
+
+
+@functools.cache
+def started() -> tuple[Cluster, int]:
+    """The cluster, and the HTTP port of its gateway."""
+    os.environ["SKAIDB_SHARDING"] = "hash"
+    port = free_ports()
+    cluster = Cluster(nodes=NODES, gateways=1, options=("--http-port", str(port)))
+    cluster.wait_works()
+    for sql in TABLES.split(";") + ["analyze"]:
+        cluster.query(sql)
+    return cluster, port
+
+
+def metric(port: int, name: str) -> int:
+    with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=10)) as c:
+        c.request("GET", "/metrics")
+        page = c.getresponse().read().decode()
+    return int(page.split(f"\n{name} ")[1].split()[0])
+
+
+def counter(name: str) -> int:
+    return metric(started()[1], f"skaidb_gateway_{name}_total")
+
+
+def cost(*statements: str) -> tuple[int, int]:
+    """The requests and rounds of one run, once the gateway has learned it. The
+    division drops background work. {n} is a new number in each run."""
+    cur = started()[0].connect().cursor()
+    for n in range(2 * RUNS):
+        if n == RUNS:
+            requests, rounds = counter("requests"), counter("snapshot_rounds")
+        for sql in statements:
+            cur.execute(sql.format(n=n))
+    return ((counter("requests") - requests) // RUNS,
+            (counter("snapshot_rounds") - rounds) // RUNS)
+
+
+@claim
+def a_statement_asks_what_it_reads() -> None:
+    equal(cost("select * from spread where owner = {n}"), (NODES, 0), "an index")
+    equal(cost("select * from parted where id = {n}"), (2, 0), "a partition")
+
+
+@claim
+def a_block_asks_what_its_kind_needs() -> None:
+    read = "select cents from spread where id = {n}"
+    equal(cost(BLOCK, read, "end"), (1, 0), "one query")
+    equal(cost(BLOCK, read, read, "end"), (NODES + 2, 1), "then two queries")
+    pinned = "select * from pinned where id = {n}"
+    equal(cost(BLOCK, pinned, pinned, "end"), (3, 1), "a pinned table")
+    equal(cost("begin isolation level serializable", read, read,
+               "update spread set cents = 0 where id = {n}", "end")[1], 0,
+          "the rounds of a serializable writer")
+
+
+@claim
+def reads_append_no_entries() -> None:
+    cluster, port = started()
+    cur = cluster.connect().cursor()
+
+    def entries() -> int:
+        return sum(metric(port + 1 + i, "skaidb_node_entries_total")
+                   for i in range(NODES))
+
+    def appends_none() -> bool:
+        before = entries()
+        for _ in range(3):
+            cur.execute("select * from spread where owner = 1; select pg_sleep(0.25)")
+        return entries() == before
+
+    wait_for(appends_none, 60, "reads without log entries")
+
+
+@claim
+def readers_of_hot_rows_do_not_fail() -> None:
+    cluster, stop = started()[0], threading.Event()
+
+    def transfer() -> None:
+        cur = cluster.connect().cursor()
+        for n in itertools.cycle(range(2000, 2004)):
+            if stop.is_set():
+                return
+            cur.execute(f"update spread set cents = cents + 1 where id = {n};"
+                        "update spread set cents = cents - 1 where id = 2004")
+
+    def total(*conditions: str) -> int:
+        cur.execute(BLOCK)
+        cents = 0
+        for condition in conditions:
+            cur.execute("select sum(cents) from spread where " + condition)
+            cents += cur.fetchone()[0]
+        cur.execute("end")
+        return cents
+
+    cur = cluster.connect().cursor()
+    with ThreadPoolExecutor() as pool:
+        writer = pool.submit(transfer)
+        try:
+            rounds = counter("snapshot_rounds")
+            for _ in range(2 * RUNS):
+                equal(total("owner = 400"), 0, "the sum of one query")
+            rounds = counter("snapshot_rounds") - rounds
+            check(rounds < RUNS, f"{rounds} blocks took a round")
+            for _ in range(RUNS):
+                equal(total(*(f"id = {n}" for n in range(2000, 2005))), 0,
+                      "the sum of five queries")
+        finally:
+            stop.set()
+        writer.result()
+
+
+if __name__ == "__main__":
+    main()

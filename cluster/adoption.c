@@ -52,7 +52,7 @@ cl_adopting_group(const struct cl_placement *target,
     const struct cl_placement *source, uint16_t group)
 {
 	ASSERT(source->n_slots >= target->n_slots);
-	return cl_group_of(cl_group_span(source, group).first, target->n_slots);
+	return cl_slot_group(target, cl_group_span(source, group).first);
 }
 
 bool

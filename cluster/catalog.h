@@ -19,6 +19,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "cluster/catalog_replication.h"
+#include "cluster/catalog_shards.h"
 #include "cluster/feature.h"
 #include "cluster/stamp.h"
 #include "cluster/token.h"
@@ -87,7 +88,8 @@ enum cl_kind { /* numbers are on disk */
 	CL_PUBLICATION_SCHEMA = 29,
 	CL_SUBSCRIPTION = 30,
 	CL_REPLICATION_SLOT = 31,
-	CL_KIND_MAX = 31
+	CL_SHARDS = 32, /* of an ordered table */
+	CL_KIND_MAX = 32
 };
 
 struct cl_counter {
@@ -106,6 +108,7 @@ struct cl_cluster {
 	/* A node that has been down this long is declared dead. 0: never. */
 	uint32_t repair_after_s;
 	bool maintenance; /* no node is declared dead */
+	bool ordered;     /* new tables are ordered unless they need hashing */
 };
 
 #define CL_ALIAS_MAX     63u
@@ -157,6 +160,12 @@ struct cl_slot_map {
 	 * began, and who is to have one; neither: was to have one, and may.
 	 * Both 0: it does not move. */
 	uint16_t from, to;
+	/* The latest finished transfers of shards out of and into this group.
+	 */
+	uint32_t sent, received;
+	/* A carrier keeps to the nodes of this group number minus 1. 0: none.
+	 */
+	uint32_t follows;
 };
 
 /* The tables that a placement's groups take over from other groups, one at a
@@ -166,6 +175,7 @@ struct cl_adoptions {
 	uint32_t table;  /* the table of that one */
 	uint32_t done;   /* the latest whose table has arrived ... */
 	uint32_t groups; /* ... and the number of groups at that time */
+	uint32_t source; /* of a transfer in progress: its group plus 1 */
 };
 
 struct cl_placement {
@@ -200,6 +210,9 @@ struct cl_placement {
 	/* The zones that its replicas are confined to (zones.h), and the zone
 	 * that it prefers for its leaders. Empty: any. */
 	struct str zones, leader_zone;
+	/* The groups that own only shards of ordered tables, ascending. */
+	uint32_t n_slotless;
+	const uint32_t *slotless;
 };
 
 /* The `options` and `settings` below are lists of "name=value" entries, each
@@ -385,6 +398,7 @@ struct cl_table {
 	uint32_t owner;
 	struct str name;
 	bool open;
+	bool ordered;     /* cut by ranges of its key, not by hash (shards.h) */
 	uint32_t version; /* schema version: raised by ALTER, not by
 			   * registering columns */
 	uint32_t placement;
@@ -535,6 +549,7 @@ struct cl_index {
 	/* A gist, spgist or brin index has entries, which were built with the
 	 * operator classes of CL_FEATURE_ALL_INDEX_CLASSES. */
 	bool all_classes;
+	bool ordered; /* its entry rows are, even if the table is hashed */
 };
 
 enum cl_action { /* numbers are on disk */
@@ -912,6 +927,7 @@ struct cl_object {
 		struct cl_subscription subscription;
 		struct cl_replication_slot slot;
 		struct cl_record record;
+		struct cl_shards shards;
 	} u;
 	struct str comment; /* COMMENT ON; empty: none */
 	struct str type_comments[CL_DERIVED_TYPES];

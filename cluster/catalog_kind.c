@@ -916,4 +916,6 @@ const struct cl_kind_info cl_kinds[CL_KIND_MAX + 1] = {
 	SHOWN_IN(6100, "pg_subscription")},
     [CL_REPLICATION_SLOT] = {"replication slot", CL_FEATURE_LOGICAL_REPLICATION,
 	cl_replication_slot_put, cl_replication_slot_read, NAME(slot.name)},
+    [CL_SHARDS] = {"shard list", CL_FEATURE_ORDERED_SHARDS, cl_shards_put,
+	.read = cl_shards_read},
 };

@@ -42,8 +42,8 @@ cl_name_hash(enum cl_kind kind, uint32_t parent, struct str name)
 {
 	size_t len = name.len ? strnlen(name.p, name.len) : 0;
 
-	return (uint32_t)XXH3_64bits_withSeed(name.p, len, parent) *
-		   (CL_KIND_MAX + 1) +
+	_Static_assert(CL_KIND_MAX < 1 << 6, "the kind fits below the hash");
+	return (uint32_t)XXH3_64bits_withSeed(name.p, len, parent) << 6 |
 	       cl_name_kind(kind);
 }
 

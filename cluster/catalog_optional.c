@@ -7,6 +7,7 @@
 #include "cluster/catalog_codec.h"
 #include "cluster/feature.h"
 #include "cluster/key.h"
+#include "cluster/shape.h"
 
 /* The structure that holds a field, if it is not the object of one kind. */
 enum {
@@ -15,6 +16,7 @@ enum {
 	CHECK,
 	INDEX_COLUMN,
 	LABEL,
+	GROUP,
 	FORMER
 };
 
@@ -205,6 +207,15 @@ static const struct field fields[] = {
     /* From here on, level 10. */
     [164] = {CL_INDEX, FLAG, IN_OBJECT(u.index.all_classes), 0},
     [165] = {CL_ROLE, TEXT, IN_OBJECT(u.role.kept_names), 0},
+    [166] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.ordered), 0},
+    [167] = {CL_TABLE, FLAG, IN_OBJECT(u.table.ordered), 0},
+    [168] = {CL_INDEX, FLAG, IN_OBJECT(u.index.ordered), 0},
+    [169] = {CL_PLACEMENT, IDS, IN_OBJECT(u.placement.slotless),
+	IN_OBJECT(u.placement.n_slotless)},
+    [170] = {CL_PLACEMENT, NUMBER, IN_OBJECT(u.placement.adoptions.source), 0},
+    [171] = {GROUP, NUMBER, offsetof(struct cl_slot_map, sent), 0},
+    [172] = {GROUP, NUMBER, offsetof(struct cl_slot_map, received), 0},
+    [173] = {GROUP, NUMBER, offsetof(struct cl_slot_map, follows), 0},
 };
 
 /* By feature level: the first tag that needs it. */
@@ -248,6 +259,8 @@ holders_of(const struct cl_object *o, unsigned holder)
 		return HOLDERS(o->u.index.columns, o->u.index.n_columns);
 	if (holder == LABEL && o->kind == CL_TYPE && o->u.type.form == CL_ENUM)
 		return HOLDERS(o->u.type.labels, o->u.type.n_labels);
+	if (holder == GROUP && o->kind == CL_PLACEMENT)
+		return HOLDERS(o->u.placement.slots, o->u.placement.n_slots);
 	if (holder == FORMER && o->kind == CL_PLACEMENT &&
 	    o->u.placement.former)
 		return HOLDERS(o->u.placement.former, 1);
@@ -456,6 +469,7 @@ cl_optional_read(struct reader *r, struct cl_object *o)
 			r->c.bad = true;
 		last = position;
 	}
-	if (!last)
+	if (!last ||
+	    (o->kind == CL_PLACEMENT && !cl_groups_are_valid(&o->u.placement)))
 		r->c.bad = true;
 }

@@ -106,6 +106,7 @@ struct cl_bootstrap {
 	struct str user; /* empty, or a superuser with a database of its name */
 	struct str verifier; /* of the superusers' password, or empty */
 	uint32_t min_groups;
+	bool ordered; /* as in struct cl_cluster */
 };
 /* Counter, cluster, member 1, the catalog's placement (on member 1) and the
  * default one (slots not handed out), role postgres, database postgres with

@@ -118,6 +118,7 @@ cl_index_entries(
 	out->oid = x->oid;
 	out->pkey_name = x->name;
 	out->index = x;
+	out->ordered = (t->ordered || x->ordered) && !x->exclusion;
 	for (uint32_t i = 0; i < n; i++) {
 		columns[i].id = i + 1;
 		if (!describe_column(t, &x->columns[i], &columns[i]))

@@ -131,6 +131,16 @@ cl_key_slot_of(struct str key)
 {
 	return (uint16_t)((uint8_t)key.p[4] << 8 | (uint8_t)key.p[5]);
 }
+/* The slot field of all keys of an ordered table (shards.h). No hash slot has
+ * it. It lies in the span of group 0, but the rest of the key decides which
+ * group owns it. */
+#define CL_SLOT_ORDERED (CL_SLOT_INTERLEAVED | 1u)
+static inline bool
+cl_key_is_ordered(struct str key)
+{
+	return key.len >= CL_KEY_PREFIX &&
+	       cl_key_slot_of(key) == CL_SLOT_ORDERED;
+}
 /* Whether a key of a cursor is still under a prefix of cl_key_prefix. Under an
  * interleaved one are the keys of all slots. */
 static inline bool

@@ -440,7 +440,9 @@ move_slot(struct cl_slot_map *s, const struct cl_slot_map *all)
 
 	if (goes_to(&old, &want))
 		return false;
-	*s = want;
+	s->n = want.n;
+	memcpy(s->members, want.members, sizeof s->members);
+	s->from = 0;
 	s->to = (uint16_t)((1u << want.n) - 1);
 	for (unsigned i = 0; i < old.n; i++)
 		(void)place_of(s, old.members[i]);

@@ -76,18 +76,61 @@ cl_group_of(uint16_t key_slot, uint32_t groups)
 	return (uint16_t)(group < groups ? group : group - half);
 }
 
+uint16_t
+cl_group_position(const struct cl_placement *p, uint16_t group)
+{
+	uint32_t i = 0;
+
+	for (; i < p->n_slotless && p->slotless[i] <= group; i++)
+		if (p->slotless[i] == group)
+			return CL_NO_POSITION;
+	return (uint16_t)(group - i);
+}
+
+uint16_t
+cl_group_at(const struct cl_placement *p, uint16_t position)
+{
+	uint16_t group = position;
+
+	for (uint32_t i = 0; i < p->n_slotless && p->slotless[i] <= group; i++)
+		group++;
+	return group;
+}
+
+bool
+cl_groups_are_valid(const struct cl_placement *p)
+{
+	for (uint32_t i = 0; i < p->n_slotless; i++)
+		if (!p->ranged || p->slotless[i] >= p->n_slots ||
+		    p->slotless[i] <= (i ? p->slotless[i - 1] : 0))
+			return false;
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		if (p->slots[i].follows > p->n_slots)
+			return false;
+	return p->adoptions.source <= p->n_slots;
+}
+
+uint16_t
+cl_slot_group(const struct cl_placement *p, uint16_t key_slot)
+{
+	return cl_group_at(p, cl_group_of(key_slot, cl_hash_groups(p)));
+}
+
 struct cl_span
 cl_group_span_at(const struct cl_placement *p, uint16_t group, uint32_t groups)
 {
 	if (!p->ranged)
 		return (struct cl_span){group, group};
-	return span_of(group, depth_of(group, groups));
+	group = cl_group_position(p, group);
+	return group == CL_NO_POSITION
+		   ? CL_SPAN_NONE
+		   : span_of(group, depth_of(group, groups));
 }
 
 struct cl_span
 cl_group_span(const struct cl_placement *p, uint16_t group)
 {
-	return cl_group_span_at(p, group, p->n_slots);
+	return cl_group_span_at(p, group, cl_hash_groups(p));
 }
 
 uint16_t
@@ -103,8 +146,9 @@ cl_range_id(const struct cl_placement *p, uint16_t group)
 {
 	if (!p->ranged)
 		return group;
+	group = cl_group_position(p, group);
 	return (uint16_t)(CL_SLOT_INTERLEAVED |
-			  1u << depth_of(group, p->n_slots) | group);
+			  1u << depth_of(group, cl_hash_groups(p)) | group);
 }
 
 struct cl_span

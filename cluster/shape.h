@@ -5,7 +5,10 @@
  * the group's number. In a ranged placement the field is a *key slot*: the bit
  * CL_SLOT_INTERLEAVED, and the slot scaled to 15 bits. The number of groups
  * alone determines their ranges. Group 0 begins with all slots, and group n
- * takes the upper half of group cl_split_parent(n). */
+ * takes the upper half of group cl_split_parent(n).
+ *
+ * That numbering skips the *slotless* groups, which own only shards of ordered
+ * tables. A group's number among the others is its *position*. */
 #ifndef CLUSTER_SHAPE_H
 #define CLUSTER_SHAPE_H
 
@@ -37,14 +40,33 @@ uint16_t cl_key_slot(
 /* The inverse of cl_key_slot. */
 uint16_t cl_slot_number(uint16_t key_slot, uint32_t slots);
 
-/* The group that owns a slot field when the placement has that many groups. */
+#define CL_SLOTLESS_MAX 1024u
+#define CL_NO_POSITION  UINT16_MAX
+
+/* The number of groups that own slots. */
+static inline uint32_t
+cl_hash_groups(const struct cl_placement *p)
+{
+	return p->n_slots - p->n_slotless;
+}
+
+/* Returns CL_NO_POSITION for a slotless group. */
+uint16_t cl_group_position(const struct cl_placement *p, uint16_t group);
+/* The inverse. Positions beyond the last get the numbers that are next. */
+uint16_t cl_group_at(const struct cl_placement *p, uint16_t position);
+/* Whether all group numbers in a decoded placement exist. */
+bool cl_groups_are_valid(const struct cl_placement *p);
+
+/* The group that owns a slot field of a hashed table. */
+uint16_t cl_slot_group(const struct cl_placement *p, uint16_t key_slot);
+/* Its position when that many groups own slots. */
 uint16_t cl_group_of(uint16_t key_slot, uint32_t groups);
 /* The slots of a group. With cl_group_span_at, when the placement has (or had)
- * that many groups; the group must be one of them. */
+ * that many groups with slots. A slotless group has CL_SPAN_NONE. */
 struct cl_span cl_group_span(const struct cl_placement *p, uint16_t group);
 struct cl_span cl_group_span_at(
     const struct cl_placement *p, uint16_t group, uint32_t groups);
-/* The group from which group n (at least 1) splits off. */
+/* The position from which position n (at least 1) splits off. */
 uint16_t cl_split_parent(uint32_t n);
 
 /* A scan names ranges instead of groups, so that it keeps its meaning across a

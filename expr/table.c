@@ -3,6 +3,7 @@
 #include "cluster/level.h"
 #include "cluster/msg.h"
 #include "cluster/row.h"
+#include "cluster/shape.h"
 #include "expr/expr_int.h"
 #include "expr/extension/extension.h"
 #include "expr/large.h"
@@ -174,6 +175,14 @@ ex_table_slot(const struct cl_table *t, uint32_t slots, struct str pk)
 	token = cl_token(ex_table_placement_key(scratch, t, pk));
 	arena_free(scratch);
 	return cl_slot(token, slots);
+}
+
+uint16_t
+ex_table_key_slot(const struct cl_table *t, const struct cl_placement *p,
+    uint32_t slots, struct str pk)
+{
+	return t->ordered ? CL_SLOT_ORDERED
+			  : cl_key_slot(p, ex_table_slot(t, slots, pk), slots);
 }
 
 void

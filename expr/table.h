@@ -21,6 +21,9 @@ void ex_table_key_prefix(struct buf *out, const struct cl_table *t,
 struct str ex_table_placement_key(
     struct arena *a, const struct cl_table *t, struct str pk);
 uint16_t ex_table_slot(const struct cl_table *t, uint32_t slots, struct str pk);
+/* The slot field of the row's key in that placement (cluster/shape.h). */
+uint16_t ex_table_key_slot(const struct cl_table *t,
+    const struct cl_placement *p, uint32_t slots, struct str pk);
 /* The whole row key: prefix and pk. */
 void ex_table_row_key(
     struct buf *out, const struct cl_table *t, uint16_t slot, struct str pk);

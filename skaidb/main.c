@@ -149,6 +149,7 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->init = out->init_if_empty = true;
 	out->slots = (uint32_t)conf_int(c, "slots");
 	out->min_groups = (uint32_t)conf_int(c, "min_groups");
+	out->sharding = conf_text(c, "sharding");
 	if (conf_int(c, "feature_level"))
 		out->level = (uint32_t)conf_int(c, "feature_level");
 	out->bootstrap_user = conf_text(c, "bootstrap_user");

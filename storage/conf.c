@@ -213,6 +213,7 @@ st_conf_defaults(struct st_conf *c)
 	    .cluster_id = "",
 	    .witness_databases = "",
 	    .slots = 256,
+	    .sharding = "hash",
 	    .replication = 1,
 	    .bootstrap_user = "",
 	    .cache_bytes = 64u << 20,
@@ -327,6 +328,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->resync_rate = (uint64_t)conf_int(c, "storage.resync_rate");
 	out->move_rate = (uint64_t)conf_int(c, "storage.move_rate");
 	out->min_groups = (uint32_t)conf_int(c, "min_groups");
+	out->sharding = conf_text(c, "sharding");
 	out->split_bytes = (uint64_t)conf_int(c, "storage.split_size");
 	out->spread_bytes = (uint64_t)conf_int(c, "storage.spread_size");
 	out->split_after_us = (uint64_t)conf_int(c, "storage.split_after");

@@ -179,6 +179,10 @@ check_conf(struct arena *a, const struct st_node *n)
 	if (!c->slots || (c->slots & (c->slots - 1)) || c->slots > CL_SLOTS_MAX)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "slots must be a power of two up to %d", CL_SLOTS_MAX);
+	if (strcmp(c->sharding, "range") != 0 &&
+	    strcmp(c->sharding, "hash") != 0)
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "sharding must be \"range\" or \"hash\"");
 	if (!c->replication || c->replication > CL_COPIES_MAX)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "replication must be between 1 and %d", CL_COPIES_MAX);

@@ -45,6 +45,7 @@ struct st_conf {
 	uint32_t slots;                /* of a cluster being formed */
 	uint32_t replication;
 	uint32_t min_groups;
+	const char *sharding;          /* "hash" or "range" */
 	const char *bootstrap_user;    /* also a role and database of a cluster
 					* being formed; "" = none */
 	struct str bootstrap_verifier; /* cluster/secrets.h */
@@ -132,7 +133,10 @@ void st_conf_without_shortcuts(struct st_conf *c);
 #define ST_SHARD_CONF_ITEMS \
     {"slots", CONF_INT, "256", 1, 4096, "N", \
 	"Number of hash slots of a new cluster, and so the most shards of " \
-	"a table: a power of two that cannot be changed later."}, \
+	"a hashed table: a power of two that cannot be changed later."}, \
+    {"sharding", CONF_TEXT, "range", 1, 0, "KIND", \
+	"How a new cluster cuts tables into shards by default: by ranges " \
+	"of their keys (range), or by their hashes (hash)."}, \
     {"min_groups", CONF_INT, "1", 1, 4096, "N", \
 	"Fewest Raft groups of each placement in a new cluster, at most " \
 	"--slots. More groups split off as they are needed. Transactions " \

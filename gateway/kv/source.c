@@ -311,6 +311,11 @@ gw_source_hint(const struct cl_group_at *list, uint32_t n,
 	return false;
 }
 
+#define BLOCK_RANDOM_BITS 11
+
+/* Blocks ascend with the time, so a table keeps the order of its load. The keys
+ * of sessions that begin a block in the same microsecond differ by the random
+ * bits of the block and of its first counter. */
 static void
 source_hidden_key(struct sql_source *s, const struct cl_table *t,
     uint64_t *block, uint32_t *counter)
@@ -320,11 +325,18 @@ source_hidden_key(struct sql_source *s, const struct cl_table *t,
 
 	(void)t;
 	if (ops->block_used >= GW_HIDDEN_BLOCK) {
-		ops->block = world_random_u64(src->stmt->worker->world);
+		struct world *w = src->stmt->worker->world;
+		uint64_t random = world_random_u64(w);
+		uint64_t next = world_wall_us(w) << BLOCK_RANDOM_BITS |
+				random >> (64 - BLOCK_RANDOM_BITS);
+
+		ops->block = next > ops->block ? next : ops->block + 1;
+		ops->block_first =
+		    (uint32_t)random % (INT32_MAX - GW_HIDDEN_BLOCK);
 		ops->block_used = 0;
 	}
 	*block = ops->block;
-	*counter = ops->block_used++;
+	*counter = ops->block_first + ops->block_used++;
 }
 
 static const struct sql_statistics *

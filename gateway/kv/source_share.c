@@ -108,8 +108,7 @@ gw_scan_route(const struct sql_scan *sc, uint16_t range, struct gw_route *to)
 
 	return p && p->n_slots && p->ranged == sc->ranged &&
 	       gw_route_slot(gw_catalog_now(sc->src->stmt->worker->catalog),
-		   p->id, cl_group_of(cl_range_span(range).first, p->n_slots),
-		   to);
+		   p->id, cl_slot_group(p, cl_range_span(range).first), to);
 }
 
 /* Whether the range belongs to several groups by now. */
@@ -121,7 +120,7 @@ is_divided(const struct sql_scan *sc, uint16_t range)
 
 	return p && p->ranged && p->n_slots &&
 	       !cl_span_covers(
-		   cl_group_span(p, cl_group_of(span.first, p->n_slots)), span);
+		   cl_group_span(p, cl_slot_group(p, span.first)), span);
 }
 
 /* The node to ask for a range now; 0, with *to empty, when the catalog does not

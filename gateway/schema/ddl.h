@@ -85,6 +85,8 @@ struct gw_like {
 	uint32_t n_indexes;
 };
 
+enum gw_sharding { GW_SHARDING_DEFAULT, GW_SHARDING_HASH, GW_SHARDING_RANGE };
+
 struct gw_table_def {
 	uint32_t schema;
 	uint32_t owner; /* role */
@@ -112,6 +114,7 @@ struct gw_table_def {
 	struct str pkey_name; /* empty: NAME_pkey */
 	struct gw_key_clauses pkey_clauses;
 	uint32_t n_distribute; /* leading key columns; 0 = all */
+	enum gw_sharding sharding;
 	struct gw_placing place;
 	enum cl_on_commit on_commit;
 	struct str options; /* storage parameters */

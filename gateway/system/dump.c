@@ -1,6 +1,7 @@
 #include "gateway/system/dump.h"
 
 #include "cluster/zones.h"
+#include "gateway/commands/table/sharding.h"
 #include "gateway/session/context.h"
 #include "gateway/session/txn/txn_travel.h"
 #include "gateway/system/caller.h"
@@ -142,6 +143,8 @@ annotation(
 		put_columns(&b, distributes, t, t->pkey, t->n_distribute);
 	else
 		put_flagged(&b, distributes, t, CL_COL_DISTRIBUTES);
+	if (gw_sharding_of(c, t))
+		sql_annotation_put(&b, "sharding", gw_sharding_name(t));
 	put_placement(&b, c, t);
 	return sql_annotation_text(&b);
 }

@@ -847,20 +847,20 @@ hidden_body(struct bench *b)
 	const struct cl_table *t = bench_table(b);
 	struct sql_source *src = gw_source_new(b->arena, &b->stmt);
 	uint64_t first, block;
-	uint32_t counter;
+	uint32_t start, counter;
 
-	src->ops->hidden_key(src, t, &first, &counter);
-	CHECK(counter == 0);
+	src->ops->hidden_key(src, t, &first, &start);
+	CHECK(start <= INT32_MAX - GW_HIDDEN_BLOCK);
 	for (uint32_t i = 1; i < GW_HIDDEN_BLOCK; i++) {
 		src->ops->hidden_key(src, t, &block, &counter);
-		CHECK(block == first && counter == i);
+		CHECK(block == first && counter == start + i);
 	}
 	src->ops->hidden_key(src, t, &block, &counter);
-	CHECK(block != first && counter == 0);
+	CHECK(block > first);
 	first = block;
 	bench_stmt(b, 1000000);
 	src->ops->hidden_key(src, t, &block, &counter);
-	CHECK(block != first && counter == 0);
+	CHECK(block > first);
 }
 
 static void

@@ -32,7 +32,7 @@ static bool
 add_read(struct listing *l, struct cl_read_item r)
 {
 	const struct cl_placement *p = l->router.placement;
-	uint16_t group = cl_group_of(r.slots.first, p->n_slots);
+	uint16_t group = cl_slot_group(p, r.slots.first);
 
 	if (!l->n++) {
 		l->out->placement = p->id;
@@ -43,7 +43,7 @@ add_read(struct listing *l, struct cl_read_item r)
 	cl_read_set_add(&l->set, &r);
 	return l->n <= CL_READS_MAX && l->set.len <= CL_KEY_MAX &&
 	       l->out->placement == p->id && l->out->slot == group &&
-	       cl_group_of(r.slots.last, p->n_slots) == group;
+	       cl_slot_group(p, r.slots.last) == group;
 }
 
 /* r.start is the primary key. */
@@ -85,8 +85,8 @@ slots_of(const struct listing *l, const struct gw_read_range *x)
 	if (!x->n_places)
 		return cl_group_span_at(r->placement, 0, 1);
 	for (uint32_t i = 0; i < x->n_places; i++) {
-		uint16_t slot = cl_key_slot(r->placement,
-		    ex_table_slot(r->table, r->slots, x->places[i]), r->slots);
+		uint16_t slot = ex_table_key_slot(
+		    r->table, r->placement, r->slots, x->places[i]);
 
 		s.first = slot < s.first ? slot : s.first;
 		s.last = slot > s.last ? slot : s.last;

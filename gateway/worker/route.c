@@ -1,6 +1,6 @@
 #include "gateway/worker/route.h"
 
-#include "cluster/shape.h"
+#include "cluster/shards.h"
 #include "expr/table.h"
 #include "gateway/worker/router.h"
 
@@ -41,16 +41,17 @@ gw_router_init(
 
 	if (!cluster || !p || !p->n_slots)
 		return false;
-	*r = (struct gw_router){t, p, cluster->slots};
+	*r = (struct gw_router){
+	    t, p, cluster->slots, t->ordered ? cl_shards_of(c, t->id) : NULL};
 	return true;
 }
 
 uint16_t
 gw_router_slot(const struct gw_router *r, struct str pk, uint16_t *key_slot)
 {
-	*key_slot = cl_key_slot(
-	    r->placement, ex_table_slot(r->table, r->slots, pk), r->slots);
-	return cl_group_of(*key_slot, r->placement->n_slots);
+	*key_slot = ex_table_key_slot(r->table, r->placement, r->slots, pk);
+	return r->shards ? cl_shards_group(r->shards, pk)
+			 : cl_slot_group(r->placement, *key_slot);
 }
 
 bool
@@ -81,6 +82,5 @@ gw_route_elsewhere(const struct cl_catalog *c, struct str key,
 	if (!cl_key_is_interleaved(key))
 		return false;
 	p = cl_catalog_placement(c, placement);
-	return p && slot < p->n_slots &&
-	       cl_group_of(cl_key_slot_of(key), p->n_slots) != slot;
+	return p && slot < p->n_slots && cl_key_group(c, p, key) != slot;
 }

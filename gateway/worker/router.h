@@ -7,7 +7,8 @@
 struct gw_router {
 	const struct cl_table *table;
 	const struct cl_placement *placement;
-	uint32_t slots; /* of the cluster */
+	uint32_t slots;                 /* of the cluster */
+	const struct cl_shards *shards; /* NULL: the table is hashed */
 };
 /* False: the catalog has no groups for the table. */
 bool gw_router_init(

@@ -42,10 +42,10 @@ struct gw_ops {
 	/* Statistics of rows that only it sees; NULL without a session. */
 	struct gw_own_statistics *statistics;
 	struct sql_usage *usage; /* what it counts; NULL without a session */
-	/* Hidden keys: a random block, for up to GW_HIDDEN_BLOCK rows of one
+	/* Hidden keys: a block, for up to GW_HIDDEN_BLOCK rows of one
 	 * statement. */
 	uint64_t block;
-	uint32_t block_used;
+	uint32_t block_used, block_first;
 	void (*notice)(void *arg, struct err *e); /* NULL: nobody listens */
 	void *notice_arg;
 	/* What the session waits for, as pg_stat_activity names it ("Lock",

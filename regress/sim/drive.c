@@ -824,6 +824,10 @@ set_shape(struct run *r, struct fleet_conf *fc)
 		fc->gateways = r->opts.gateways;
 	set_groups(r, fc);
 	set_history(r, fc);
+	fc->ordered =
+	    r->opts.sharding && strcmp(r->opts.sharding, "range") == 0;
+	if (fc->ordered)
+		fc->level = 0;
 	if (r->opts.scenario->shape)
 		r->opts.scenario->shape(fc);
 	/* Where groups split during the work, all nodes take part in that. */

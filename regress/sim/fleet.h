@@ -20,10 +20,11 @@ struct st_observer;
 struct fleet_conf {
 	uint32_t nodes, gateways;
 	uint32_t slots;
-	uint32_t level;          /* feature level; 0 = the newest */
-	uint32_t min_groups;     /* 0 = one */
-	uint64_t split_bytes;    /* 0 = groups do not split for their size */
-	uint64_t spread_bytes;   /* 0 = nor to use all nodes */
+	uint32_t level;        /* feature level; 0 = the newest */
+	uint32_t min_groups;   /* 0 = one */
+	bool ordered;          /* tables are, in tiny shards that keep moving */
+	uint64_t split_bytes;  /* 0 = groups do not split for their size */
+	uint64_t spread_bytes; /* 0 = nor to use all nodes */
 	uint64_t merge_after_us; /* 0 = groups do not merge */
 	uint32_t split_rate;     /* 0 = the default */
 	uint32_t replication;

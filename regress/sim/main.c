@@ -45,6 +45,7 @@ usage(void)
 	fprintf(stderr,
 	    "usage: sim --scenario S --seed N [--seconds V] [--nodes N]\n"
 	    "           [--gateways G] [--rf N] [--lease MS] [--no-faults]\n"
+	    "           [--sharding hash|range]\n"
 	    "           [--trace] [--shape | --first-failure] | --list\n");
 	return 2;
 }
@@ -80,6 +81,10 @@ parse(int argc, char **argv, struct run_opts *o)
 			o->scenario = scenario_named(value);
 			if (!o->scenario)
 				return false;
+			continue;
+		}
+		if (strcmp(name, "--sharding") == 0) {
+			o->sharding = value;
 			continue;
 		}
 		if (!str_u64(str_c(value), &n))

@@ -80,9 +80,8 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 	r->bytes += row.len / 8; /* bounds the work on wide rows */
 	if (!e.in)
 		return c->def->exclusion ? NULL : check_nulls(c, e.vals);
-	key_slot = cl_key_slot(
-	    c->placement, ex_table_slot(entries, slots, e.key), slots);
-	k.slot = cl_group_of(key_slot, c->placement->n_slots);
+	key_slot = ex_table_key_slot(entries, c->placement, slots, e.key);
+	k.slot = cl_slot_group(c->placement, key_slot);
 	buf_init(&out, r->row);
 	ex_table_row_key(&out, entries, key_slot, e.key);
 	k.entry_key = arena_str(c->arena, buf_view(&out));
@@ -131,8 +130,8 @@ read_spans(
 	more = kv_seek(cur, start_of(c, spans, n, buf_view(&prefix)), &k, &v);
 	while (more && cl_key_is_under(k, buf_view(&prefix)) &&
 	       !cl_key_is_chunk(k)) {
-		const struct st_span *s = r->span_of[cl_group_of(
-		    cl_key_slot_of(k), c->placement->n_slots)];
+		const struct st_span *s =
+		    r->span_of[cl_slot_group(c->placement, cl_key_slot_of(k))];
 		bool own = s && cl_key_cmp(k, s->after) > 0;
 
 		r->full = own ? r->rows++ >= c->rows_max ||

@@ -45,7 +45,7 @@ static bool
 add_row(struct st_read_ahead *r, struct str key, struct str value)
 {
 	struct st_ahead_group *g =
-	    &r->groups[cl_group_of(cl_key_slot_of(key), r->placement->n_slots)];
+	    &r->groups[cl_slot_group(r->placement, cl_key_slot_of(key))];
 
 	if (!g->read)
 		return true;

@@ -166,6 +166,7 @@ write_first_catalog(struct st_node *n, struct arena *a)
 	struct cl_bootstrap how = {.slots = n->conf.slots,
 	    .replication = n->conf.replication,
 	    .min_groups = n->conf.min_groups,
+	    .ordered = strcmp(n->conf.sharding, "range") == 0,
 	    .incarnation = n->id.incarnation,
 	    .alias = n->conf.alias[0] ? str_c(n->conf.alias) : STR("skai1"),
 	    .addr = st_own_addr(n),

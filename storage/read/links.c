@@ -37,9 +37,8 @@ read_link(struct kv *kv, struct job *j, struct str pk, struct str *next)
 
 	if (!pk.len || pk.len > CL_KEY_MAX - CL_KEY_PREFIX || cl_is_chunk(pk))
 		return false;
-	ex_table_row_key(&key, t,
-	    cl_key_slot(j->placement, ex_table_slot(t, j->slots, pk), j->slots),
-	    pk);
+	ex_table_row_key(
+	    &key, t, ex_table_key_slot(t, j->placement, j->slots, pk), pk);
 	if (!kv_get(kv, KV_ROWS, buf_view(&key), &row) ||
 	    !cl_row_head(row, &head) || head.flags & CL_ROW_TOMBSTONE ||
 	    cl_row_is_large(row))

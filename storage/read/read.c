@@ -252,7 +252,7 @@ is_copy(const struct counts_job *j, uint32_t table, uint16_t slot)
 	p = cl_catalog_placement(j->catalog, id);
 	if (!p || !p->n_slots)
 		return false;
-	slot = cl_group_of(slot, p->n_slots);
+	slot = cl_slot_group(p, slot);
 	return slot < p->n_slots &&
 	       (j->witness || cl_placement_counts(p, slot, j->member));
 }

@@ -280,7 +280,7 @@ has_replica(struct st_node *n, const struct cl_placement *p, struct cl_span s)
 
 	if (!p || !p->n_slots || s.first > s.last)
 		return false;
-	slot = cl_group_of(s.first, p->n_slots);
+	slot = cl_slot_group(p, s.first);
 	if (slot >= p->n_slots || !cl_span_covers(cl_group_span(p, slot), s))
 		return false;
 	g = st_group_find(n, p->id, slot);

@@ -68,8 +68,7 @@ st_scan_find_groups(struct st_scan *s, struct st_serving *on, uint64_t catalog)
 		uint16_t group = m->slots[i].slot;
 
 		if (p)
-			group =
-			    cl_group_of(cl_range_span(group).first, p->n_slots);
+			group = cl_slot_group(p, cl_range_span(group).first);
 		gids[i] =
 		    (struct st_gid){m->placement, group, m->slots[i].epoch};
 	}

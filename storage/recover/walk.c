@@ -103,8 +103,9 @@ st_rc_row_key(struct st_rc_walk *w, const struct cl_table *t, struct str pk)
 
 	buf_init(&key, w->arena);
 	ex_table_row_key(&key, t,
-	    cl_key_slot(cl_catalog_placement(w->check->catalog, t->placement),
-		ex_table_slot(t, slots, pk), slots),
+	    ex_table_key_slot(t,
+		cl_catalog_placement(w->check->catalog, t->placement), slots,
+		pk),
 	    pk);
 	return buf_view(&key);
 }

@@ -113,7 +113,7 @@ elsewhere(const struct st_node *n, const struct cl_catalog *c,
 	p = cl_catalog_placement(c, placement);
 	if (!p || !p->n_slots)
 		return NULL;
-	group = cl_group_of(x->slot, p->n_slots);
+	group = cl_slot_group(p, x->slot);
 	if (group >= p->n_slots ||
 	    (st_catalog_has_copy(n, &p->slots[group]) &&
 		!(p->slots[group].to && mutate("reclaimed_while_moving"))))

@@ -2,6 +2,7 @@
 
 #include "cluster/key.h"
 #include "cluster/locks.h"
+#include "cluster/shards.h"
 
 enum st_owner
 st_slice_owner(const struct cl_catalog *c, uint32_t table, uint32_t *placement)
@@ -54,7 +55,7 @@ st_slice_group_of(
 	p = cl_catalog_placement(c, placement);
 	if (!p || !p->n_slots)
 		return false;
-	slot = cl_group_of(slot, p->n_slots);
+	slot = cl_key_group(c, p, key);
 	if (slot >= p->n_slots)
 		return false;
 	*gid = (struct st_gid){placement, slot, p->slots[slot].epoch};

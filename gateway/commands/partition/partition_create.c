@@ -4,6 +4,7 @@
 #include "cluster/zones.h"
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/partition/partition.h"
+#include "gateway/commands/table/sharding.h"
 #include "gateway/worker/access.h"
 
 static struct err *
@@ -94,6 +95,8 @@ inherit_options(struct gw_portal *p, const struct sql_create_table *ct,
 	if (cl_table_has_key(parent) &&
 	    !sql_option_find(&ct->options, "distribute_by"))
 		def->n_distribute = parent->n_distribute;
+	if (!def->sharding)
+		def->sharding = gw_sharding_of(p->env.catalog, parent);
 	return NULL;
 }
 

@@ -3,6 +3,7 @@
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/index/index_create.h"
+#include "gateway/commands/table/sharding.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
@@ -435,6 +436,7 @@ table_make(struct gw_change *ch, const struct gw_table_def *def,
 	t->n_checks = def->n_checks;
 	t->version = 1;
 	table_columns(ch, def, t);
+	TRY(gw_sharding_set(ch, def->sharding, t));
 	if (o.id)
 		TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	TRY(name_key(ch, def, t, taken));

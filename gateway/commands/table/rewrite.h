@@ -11,6 +11,7 @@
 #ifndef GATEWAY_COMMANDS_TABLE_REWRITE_H
 #define GATEWAY_COMMANDS_TABLE_REWRITE_H
 
+#include "gateway/commands/table/sharding.h"
 #include "gateway/schema/ddl.h"
 
 struct gw_rewrite;
@@ -42,6 +43,7 @@ void gw_rewrite_drop_key(struct gw_rewrite *r, bool cascade);
  */
 void gw_rewrite_add_key(
     struct gw_rewrite *r, const struct gw_unique_def *def, uint32_t index);
+void gw_rewrite_sharding(struct gw_rewrite *r, enum gw_sharding sharding);
 /* Sets distribute_by; no names: the whole key. */
 void gw_rewrite_distribute(
     struct gw_rewrite *r, const struct str *names, uint32_t n);

@@ -309,8 +309,9 @@ add_row(struct gw_copier *c, const struct sql_row *old)
 	row->record.stamp = old->stamp;
 	row->record.new_key = arena_str(c->window, key);
 	row->value = arena_str(c->window, value);
-	slot = &c->slots[c->n_slots > 1 ? ex_table_slot(c->to, c->n_slots, key)
-					: 0];
+	slot = &c->slots[c->n_slots > 1 && !c->to->ordered
+			     ? ex_table_slot(c->to, c->n_slots, key)
+			     : 0];
 	row->next_in_slot = slot->first;
 	slot->first = row;
 	slot->n++;

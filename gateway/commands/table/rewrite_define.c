@@ -46,7 +46,8 @@ gw_rewrite_new(
 bool
 gw_rewrite_wanted(const struct gw_rewrite *r)
 {
-	return r->computes || r->drops_key || r->keys_added || r->distributes;
+	return r->computes || r->drops_key || r->keys_added || r->distributes ||
+	       r->reshards;
 }
 
 static void
@@ -116,6 +117,13 @@ gw_rewrite_distribute(struct gw_rewrite *r, const struct str *names, uint32_t n)
 	r->distributes = true;
 	r->distribute = names;
 	r->n_distribute = n;
+}
+
+void
+gw_rewrite_sharding(struct gw_rewrite *r, enum gw_sharding sharding)
+{
+	r->reshards = true;
+	r->sharding = sharding;
 }
 
 struct gw_rewrite_value
@@ -392,6 +400,31 @@ rebind_statistics(
 
 /* ---- the table ---- */
 
+static enum gw_sharding
+sharding_after(const struct gw_change *ch, const struct gw_rewrite *r,
+    const struct cl_table *old)
+{
+	if (r->reshards)
+		return r->sharding;
+	/* Key columns that awaited their key keep the table hashed. */
+	if (r->n_distribute || (!old->ordered && !r->distributes))
+		return GW_SHARDING_HASH;
+	return gw_sharding_of(ch->catalog, old);
+}
+
+/* A table stays in a plain placement while that moves. */
+static struct err *
+place_copy(struct gw_change *ch, struct cl_table *t)
+{
+	TRY(gw_place_copy(ch, &t->placement));
+	if (!t->ordered || cl_ddl_find(ch->ddl, CL_PLACEMENT, t->placement)
+			       ->u.placement.ranged)
+		return NULL;
+	return ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
+	    "cannot change the sharding of table \"%.*s\" while it moves",
+	    STR_FMT(t->name));
+}
+
 struct err *
 gw_rewrite_create(
     struct gw_change *ch, struct gw_rewrite *r, struct cl_object *old)
@@ -411,11 +444,13 @@ gw_rewrite_create(
 	}
 	columns = merge_columns(ch->own, r, t);
 	TRY(gw_rewrite_key(ch, r, t, columns));
+	TRY(gw_sharding_set(ch, sharding_after(ch, r, &old->u.table), t));
 	if (t->n_columns > CL_COLUMNS_MAX)
 		return ERR(ch->arena, ERRCODE_TOO_MANY_COLUMNS,
 		    "tables can have at most %d columns", CL_COLUMNS_MAX - 2);
 	if (!r->forced && !r->computes && !r->drops_key && !r->keys_added &&
-	    t->n_distribute == old->u.table.n_distribute) {
+	    t->n_distribute == old->u.table.n_distribute &&
+	    t->ordered == old->u.table.ordered) {
 		*old = o;
 		return NULL;
 	}
@@ -424,7 +459,7 @@ gw_rewrite_create(
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		columns[i].missing = STR_NONE;
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
-	TRY(gw_place_copy(ch, &t->placement));
+	TRY(place_copy(ch, t));
 	/* Uncommitted changes are in the copy, where no slot can tell them from
 	 * the other rows. */
 	if (written)

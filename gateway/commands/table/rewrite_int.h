@@ -37,6 +37,8 @@ struct gw_rewrite {
 	bool distributes;
 	const struct str *distribute;
 	uint32_t n_distribute;
+	bool reshards;
+	enum gw_sharding sharding;
 	const struct gw_index_def *added; /* a new index, or NULL */
 
 	/* Set by gw_rewrite_create. */

@@ -523,6 +523,20 @@ is_option(const struct sql_option *o, const char *name)
 	return !o->space && strcmp(o->name, name) == 0;
 }
 
+/* Without a value the cluster's default applies. */
+static struct err *
+reshard(struct gw_alter_run *x, const struct sql_option *o)
+{
+	enum gw_sharding sharding = GW_SHARDING_DEFAULT;
+
+	TRY(sql_series_refuse(x->a, x->t, "sharding"));
+	if (o)
+		TRY(gw_sharding_read(x->a, o, &sharding));
+	TRY(gw_alter_rewrite(x));
+	gw_rewrite_sharding(x->rewrite, sharding);
+	return NULL;
+}
+
 /* Without a value the whole key places the rows. */
 static struct err *
 distribute(struct gw_alter_run *x, const struct sql_option *o)
@@ -632,6 +646,8 @@ set_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 
 		if (is_option(o, "distribute_by"))
 			TRY(distribute(x, o));
+		else if (is_option(o, "sharding"))
+			TRY(reshard(x, o));
 		else if (is_option(o, "placement_finalized"))
 			TRY(finalize(
 			    x, o, cmd->options.n == 1 && x->stmt->n_cmds == 1));
@@ -663,6 +679,8 @@ reset_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 
 		if (is_option(o, "distribute_by"))
 			TRY(distribute(x, NULL));
+		if (is_option(o, "sharding"))
+			TRY(reshard(x, NULL));
 		place->reset |=
 		    gw_placing_option(o->name) & gw_placing_given(&now);
 	}
@@ -789,7 +807,8 @@ pass_of(const struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	if (adds_row_key(x, cmd) ||
 	    (commands[cmd->kind].pass == OTHERS &&
-		sql_option_find(&cmd->options, "distribute_by")))
+		(sql_option_find(&cmd->options, "distribute_by") ||
+		    sql_option_find(&cmd->options, "sharding"))))
 		return ROW_KEY;
 	if (cmd->kind == SQL_ALTER_ADD_CONSTRAINT &&
 	    (cmd->constraint->kind == SQL_CON_UNIQUE ||

@@ -11,6 +11,7 @@
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/series_options.h"
+#include "gateway/commands/table/sharding.h"
 #include "gateway/commands/view/matview.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/pending.h"
@@ -929,6 +930,8 @@ read_option(struct making *m, const struct sql_option *o)
 		return read_mixed(m, o);
 	if (!o->space && strcmp(o->name, "oids") == 0)
 		return read_oids(m, o);
+	if (!o->space && strcmp(o->name, "sharding") == 0)
+		return gw_sharding_read(m->a, o, &m->t->sharding);
 	if (gw_is_series_option(o))
 		return NULL;
 	return !o->space && strcmp(o->name, "distribute_by") == 0
@@ -1085,6 +1088,9 @@ describe(struct making *m)
 	TRY(make_checks(m));
 	for (uint32_t i = 0; i < ct->options.n; i++)
 		TRY(read_option(m, &ct->options.items[i]));
+	/* Also where it names the whole key. */
+	if (!m->t->sharding && sql_option_find(&ct->options, "distribute_by"))
+		m->t->sharding = GW_SHARDING_HASH;
 	TRY(keep_storage(m));
 	return check_temporary(m);
 }

@@ -2,6 +2,7 @@
  * pg_sequence and pg_rewrite. */
 #include "cluster/options.h"
 #include "cluster/zones.h"
+#include "gateway/commands/table/sharding.h"
 #include "gateway/session/context.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/dump.h"
@@ -109,6 +110,9 @@ table_options(struct gw_fill *f, const struct cl_table *t)
 		list = add_series_options(a, list, t, by);
 	else if (by.len)
 		list = cl_options_set(a, list, STR("distribute_by"), by);
+	if (gw_sharding_of(f->catalog, t))
+		list = cl_options_set(
+		    a, list, STR("sharding"), gw_sharding_name(t));
 	if (t->unmirrored)
 		list = cl_options_set(a, list, STR("witness"), STR("false"));
 	return list;

@@ -171,6 +171,10 @@ const struct conf_item st_conf_items[] = {
 	"Maximum number of bytes per second that this node fetches for "
 	"replicas that move to it, for example after it joins."},
     ST_AUTO_REBUILD_ITEM,
+    {"storage.reclaim_after", CONF_DURATION, "30s", 0, 366ll * 86400 * 1000000,
+	"TIME",
+	"A node removes the rows that have moved to other nodes after one "
+	"to two times this interval. 0 leaves them until RECLAIM."},
     {"storage.scrub_interval", CONF_DURATION, "1h", 0, 366ll * 86400 * 1000000,
 	"TIME",
 	"Time between background comparisons of the checksums of each "
@@ -257,6 +261,7 @@ st_conf_defaults(struct st_conf *c)
 	    .split_rate = 1000,
 	    .merge_after_us = 3600000000u,
 	    .auto_rebuild = true,
+	    .reclaim_after_us = 30000000u,
 	    .scrub_interval_us = 3600000000u};
 }
 
@@ -335,6 +340,7 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->split_rate = (uint32_t)conf_int(c, "storage.split_rate");
 	out->merge_after_us = (uint64_t)conf_int(c, "storage.merge_after");
 	out->auto_rebuild = conf_bool(c, "storage.auto_rebuild");
+	out->reclaim_after_us = (uint64_t)conf_int(c, "storage.reclaim_after");
 	out->scrub_interval_us =
 	    (uint64_t)conf_int(c, "storage.scrub_interval");
 }

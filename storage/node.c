@@ -44,6 +44,7 @@
 #include "storage/recover/survivor.h"
 #include "storage/relay.h"
 #include "storage/repair/pages.h"
+#include "storage/repair/reclaim.h"
 #include "storage/repair/resync.h"
 #include "storage/repair/scrub.h"
 #include "storage/rows/derive_cache.h"
@@ -422,6 +423,7 @@ start_fiber(void *arg)
 		st_sweep_start(n);
 		st_resync_start(n);
 		st_scrub_start(n);
+		st_reclaim_start(n);
 		st_successor_start(n);
 		st_pages_start(n);
 		st_fill_start(n);

@@ -90,6 +90,7 @@ struct st_conf {
 	uint64_t move_rate;         /* the same of slots that move here */
 	uint32_t resync_page;       /* bytes of rows at once */
 	uint64_t scrub_interval_us; /* 0 = never by itself */
+	uint64_t reclaim_after_us;  /* 0 = only by RECLAIM */
 	uint64_t split_bytes;       /* of a group's rows; 0 = no limit */
 	uint64_t split_after_us;    /* of uneven load; 0 = never */
 	uint64_t spread_bytes;      /* of a placement's rows; 0 = no limit */

@@ -102,7 +102,7 @@ serve_reclaim(struct st_request *r, void *msg)
 {
 	struct cl_reclaimed out = {.groups = 0};
 
-	st_reclaim(r->node, r->arena, msg, r->deadline_us, &out);
+	st_reclaim(r->node, msg, r->deadline_us, &out);
 	st_reply(r, CL_MSG_RECLAIMED, &out);
 	return NULL;
 }

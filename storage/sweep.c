@@ -15,6 +15,7 @@
 #include "storage/raft/log.h"
 #include "storage/raft/sickness.h"
 #include "storage/read/series_compact.h"
+#include "storage/rebucket.h"
 #include "storage/rows/books.h"
 #include "storage/rows/derive_cache.h"
 #include "storage/rows/slice.h"
@@ -90,8 +91,9 @@ stones_job(struct kv *kv, void *arg)
 	kv_close(c);
 }
 
-/* A split or a table's leaving does not touch the list of tombstones. Each node
- * files them under their new group when they become due. */
+/* A split, a transfer or a table's leaving does not touch the list of
+ * tombstones. Each node files them under their new group when they become due.
+ */
 struct refiling {
 	const struct cl_catalog *catalog;
 	const struct stones *stones;
@@ -106,23 +108,41 @@ is_misfiled(const struct cl_catalog *c, const struct stones *s, uint32_t i)
 	       !st_gid_eq(owner, s->gid);
 }
 
+/* The shard may have been in another group, which replaced or removed the
+ * tombstone without finding this record. The leader need not have it too. */
+static bool
+may_be_obsolete(const struct cl_catalog *c, const struct stones *s, uint32_t i)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(c, s->gid.placement);
+
+	return cl_key_is_ordered(s->list[i].key) && p &&
+	       s->gid.slot < p->n_slots && p->slots[s->gid.slot].sent;
+}
+
 static void
 refile_job(struct kv *kv, void *arg)
 {
 	const struct refiling *r = arg;
 	const struct stones *s = r->stones;
+	bool changed = false;
 
 	for (uint32_t i = 0; i < s->n && !kv_failed(kv); i++) {
 		const struct st_forget *f = &s->list[i];
 		struct buf old;
 
-		if (!is_misfiled(r->catalog, s, i))
+		if (!is_misfiled(r->catalog, s, i) &&
+		    (!may_be_obsolete(r->catalog, s, i) ||
+			st_books_has_tombstone(kv, f->key, f->stamp)))
 			continue;
 		st_books_refile(kv, s->arena, r->catalog, f->key, f->stamp);
 		buf_init(&old, s->arena);
 		st_key_tombstone(&old, s->gid, f->stamp, f->key);
 		kv_del(kv, KV_META, buf_view(&old));
+		changed = true;
 	}
+	if (!changed)
+		kv_abort(kv);
 }
 
 /* Returns whether it has moved any. */
@@ -132,7 +152,8 @@ refile(struct st_node *n, const struct stones *s)
 	struct refiling r = {st_catalog_pin(n, s->arena), s};
 	uint32_t i = 0;
 
-	while (i < s->n && !is_misfiled(r.catalog, s, i))
+	while (i < s->n && !is_misfiled(r.catalog, s, i) &&
+	       !may_be_obsolete(r.catalog, s, i))
 		i++;
 	return i < s->n && n->catalog.followed &&
 	       engine_run(n->engine, ST_LANE_META, ENGINE_WRITE, refile_job,
@@ -469,6 +490,7 @@ st_sweep(struct st_node *n)
 	st_derive_cache_expire(n->precomputed, world_mono_us(n->world));
 	st_purge(n, a);
 	st_prune(n);
+	st_rebucket(n, a);
 	st_log_trim_all(n);
 	elect_headless(n, a);
 	st_move_leads(n);

@@ -312,6 +312,8 @@ boot_node(void *arg, struct world *w)
 		c.history_grace_us = n->fleet->conf.history_grace_us;
 	c.sweep_interval_us = n->fleet->conf.sweep_interval_us;
 	c.leader_lease_us = n->fleet->conf.leader_lease_us;
+	if (c.sweep_interval_us % 2)
+		c.reclaim_after_us = c.sweep_interval_us / 4;
 	c.beat_us = n->fleet->conf.beat_us;
 	c.log_retention = n->fleet->conf.log_retention;
 	c.resync_page = (uint32_t)n->fleet->conf.page_bytes;

@@ -27,7 +27,7 @@
 
 struct st_range_tombstone {
 	uint32_t table;
-	struct cl_span span;   /* of a Raft group */
+	struct cl_span span;   /* of a Raft group; all, for a shard */
 	struct str start, end; /* primary keys; the end is excluded */
 	cl_stamp stamp;
 	bool mixed;

@@ -31,6 +31,7 @@ struct serving {
 	const struct cl_table *table;
 	struct st_refusal *who; /* by slot asked for */
 	struct cl_progress *out;
+	uint32_t n_groups; /* of the placement */
 };
 
 /* The group is to know the version of the table that brought the index. All are
@@ -87,7 +88,7 @@ progress_of(
 static bool
 look(struct serving *s)
 {
-	uint32_t slots = cl_catalog_cluster(s->node->catalog.snap)->slots;
+	uint32_t slots = s->n_groups;
 	struct arena *a = arena_new(s->arena, "look");
 	enum st_index_state *states = NEW_N(a, enum st_index_state, slots);
 	bool done = true;
@@ -131,6 +132,7 @@ find(struct serving *s, uint64_t catalog, uint64_t deadline_us)
 	for (uint32_t i = 0; p && i < s->m->n_slots; i++)
 		if (s->m->slots[i].slot >= p->n_slots)
 			return false;
+	s->n_groups = p ? p->n_slots : 0;
 	return p != NULL;
 }
 

@@ -208,10 +208,13 @@ struct slice {
 
 /* Removes some entries, in the order of their keys. */
 static void
-clear_some(struct kv *kv, struct slice *s)
+clear_some(struct kv *kv, struct slice *s, const struct cl_index *def)
 {
-	if (!st_index_clear(kv, s->arena, s->index,
-		st_slice_span(s->catalog, s->gid), &s->r.upto))
+	struct cl_extent e = st_extent_of(s->catalog, s->gid, s->table);
+
+	if (!st_index_may_clear(&e))
+		kv_abort(kv);
+	else if (!st_index_clear(kv, s->arena, def, &e, &s->r.upto))
 		s->r = (struct st_index_record){.state = ST_INDEX_FILL};
 }
 
@@ -256,45 +259,33 @@ static void
 fill_some(
     struct kv *kv, struct slice *s, struct st_indexes *x, struct st_index *i)
 {
-	struct kv_cur *c = kv_open(kv, KV_ROWS);
-	struct buf prefix, from;
-	struct str k, v, last = STR_NONE;
-	struct cl_span span = st_slice_span(s->catalog, s->gid);
-	size_t skipped = 0;
+	struct st_slice rows;
+	struct buf last;
+	struct str k, v;
 	bool more;
 
-	buf_init(&prefix, s->arena);
-	cl_key_prefix(&prefix, s->table, span.first);
-	buf_init(&from, s->arena);
-	buf_str(&from, buf_view(&prefix));
-	buf_str(&from, s->r.upto);
-	if (s->r.upto.len)
-		buf_u8(&from, 0); /* behind it */
-	more = kv_seek(c, buf_view(&from), &k, &v);
-	while (more && cl_key_is_under(k, buf_view(&prefix)) &&
-	       !cl_key_is_chunk(k) && s->rows < s->rows_max &&
-	       s->bytes < s->bytes_max && skipped < ST_SLICE_SKIPS) {
-		if (!cl_span_has(span, cl_key_slot_of(k))) {
-			skipped++;
-		} else if (fill_row(kv, s, x, i, k, v)) {
-			s->rows++;
-			s->bytes += k.len + v.len;
-		} else {
-			kv_close(c);
+	buf_init(&last, s->arena);
+	st_slice_open(&rows, kv, s->arena, s->catalog, s->gid);
+	rows.skips_left = ST_SLICE_SKIPS;
+	more = st_slice_seek_rows(&rows, s->table, s->r.upto, &k, &v);
+	while (more && s->rows < s->rows_max && s->bytes < s->bytes_max) {
+		if (!fill_row(kv, s, x, i, k, v)) {
+			st_slice_close(&rows);
 			return;
 		}
-		from.len = 0;
-		buf_str(&from, k);
-		last = buf_view(&from);
-		more = kv_next(c, &k, &v);
+		s->rows++;
+		s->bytes += k.len + v.len;
+		last.len = 0;
+		buf_str(&last, k);
+		more = st_slice_next(&rows, &k, &v);
 	}
-	if (!more || !cl_key_is_under(k, buf_view(&prefix)) ||
-	    cl_key_is_chunk(k))
-		s->r = (struct st_index_record){.state = ST_INDEX_WHOLE};
-	else
+	if (more || rows.paused.len)
 		s->r = (struct st_index_record){.state = ST_INDEX_FILL,
-		    .upto = str_skip(last, CL_KEY_PREFIX)};
-	kv_close(c);
+		    .upto = str_skip(
+			more ? buf_view(&last) : rows.paused, CL_KEY_PREFIX)};
+	else
+		s->r = (struct st_index_record){.state = ST_INDEX_WHOLE};
+	st_slice_close(&rows);
 }
 
 /* As fill_some; returns false if the rows have to be read again. Large values
@@ -305,8 +296,7 @@ fill_read_ahead(
 {
 	const struct st_ahead_group *g = &s->ahead->groups[s->gid.slot];
 
-	if (!st_read_ahead_holds(s->ahead, kv, s->gid.slot,
-		st_slice_span(s->catalog, s->gid), &s->r))
+	if (!st_read_ahead_holds(s->ahead, kv, s->catalog, s->gid, &s->r))
 		return false;
 	s->r = s->ahead->end;
 	s->held = true;
@@ -347,7 +337,7 @@ slice_job(struct kv *kv, void *arg)
 			continue;
 		x.list[i].known = s->known;
 		if (s->r.state == ST_INDEX_CLEAR)
-			clear_some(kv, s);
+			clear_some(kv, s, x.list[i].def);
 		else if (!s->ahead || !fill_read_ahead(kv, s, &x, &x.list[i]))
 			fill_some(kv, s, &x, &x.list[i]);
 		st_indexes_flush(&x, kv);
@@ -382,6 +372,16 @@ look_ahead_job(struct kv *kv, void *arg)
 
 /* ---- a slot ---- */
 
+/* Such a group gets no writes of the table, and shards bring their entries. */
+static bool
+owns_nothing(const struct st_group *g, const struct cl_index *def)
+{
+	struct cl_extent e =
+	    st_extent_of(g->node->catalog.snap, g->gid, def->table);
+
+	return st_extent_is_empty(&e);
+}
+
 /* By what is known now, since a wait may have changed all of it. */
 static bool
 may_fill(const struct st_group *g, uint32_t index)
@@ -392,7 +392,7 @@ may_fill(const struct st_group *g, uint32_t index)
 	return n->state == ST_NODE_SERVING && def &&
 	       def->state != CL_INDEX_FAILED && st_group_complete(g) &&
 	       (st_group_applied_schema(g, def->table) >= def->version ||
-		   mutate("index_fill_unfenced"));
+		   owns_nothing(g, def) || mutate("index_fill_unfenced"));
 }
 
 static void
@@ -564,7 +564,7 @@ empties_job(struct kv *kv, void *arg)
 
 		prefix.len = 0;
 		cl_key_prefix(&prefix, e->table,
-		    cl_group_span(e->placement, e->slots[i]).first);
+		    st_span_prefix(cl_group_span(e->placement, e->slots[i])));
 		if (more && (!i || cl_key_cmp(k, buf_view(&prefix)) < 0))
 			more = kv_seek(c, buf_view(&prefix), &k, &v);
 		e->empty[i] = !more || !cl_key_is_under(k, buf_view(&prefix));
@@ -651,9 +651,12 @@ fill_together(struct st_node *n, const struct cl_placement *p,
 	    .index = def->id,
 	    .bytes_max = n->conf.resync_page,
 	    .groups = NEW_N(scratch->arena, struct st_ahead_group, p->n_slots)};
+	const struct cl_table *t = cl_catalog_table(r.catalog, def->table);
+	/* The groups of an ordered table pass no rows of others. */
+	uint32_t end = t && t->ordered ? first + 1 : p->n_slots;
 	uint32_t wanted = 0, slices = 0;
 
-	for (uint32_t i = first; i < p->n_slots; i++) {
+	for (uint32_t i = first; i < end; i++) {
 		r.groups[i].wanted =
 		    s->slots[i] != SLOT_DONE &&
 		    (!s->only_led || leads(n, p, i)) &&
@@ -853,6 +856,7 @@ struct again {
 	uint16_t slot;
 	cl_stamp since;      /* as of struct st_seen */
 	uint16_t splits_off; /* the group that may be splitting off it; or 0 */
+	const struct cl_catalog *catalog;
 };
 
 static void
@@ -866,6 +870,7 @@ again_job(struct kv *kv, void *arg)
 	st_index_read(kv, x->arena, x->index, x->slot, &was);
 	if (was.state == ST_INDEX_FAILED)
 		st_history_lacks(kv, x->index, x->since);
+	st_index_note_strays(kv, x->arena, x->catalog, x->index);
 	st_index_write(kv, x->arena, x->index, x->slot, &r);
 	if (x->splits_off)
 		st_index_write(kv, x->arena, x->index, x->splits_off, &r);
@@ -889,12 +894,13 @@ st_fill_again(struct st_group *g, uint32_t index)
 {
 	struct st_node *n = g->node;
 	struct st_scratch *scratch = st_scratch_new(n, "fill again");
-	struct again x = {
-	    scratch->arena, index, g->gid.slot, n->newest_write, 0};
+	struct again x = {scratch->arena, index, g->gid.slot, n->newest_write,
+	    0, st_catalog_pin(n, scratch->arena)};
 	const struct cl_placement *p =
 	    cl_catalog_placement(n->catalog.snap, g->gid.placement);
 
-	if (p && p->splits_to && cl_split_parent(p->n_slots) == x.slot)
+	if (p && p->splits_to &&
+	    cl_group_at(p, cl_split_parent(cl_hash_groups(p))) == x.slot)
 		x.splits_off = (uint16_t)p->n_slots;
 	engine_run(
 	    n->engine, st_group_lane(g->gid), ENGINE_WRITE, again_job, &x);
@@ -939,7 +945,10 @@ announce_index(
 	for (uint32_t i = 1; i < p->n_slots; i++) {
 		struct st_group *g = st_group_find(n, p->id, (uint16_t)i);
 
-		if (g && g->gid.epoch == CL_EPOCH_CONTINUED)
+		if (g &&
+		    (g->gid.epoch == CL_EPOCH_CONTINUED ||
+			p->slots[i].received) &&
+		    !owns_nothing(g, def))
 			announce(g, def);
 	}
 }

@@ -3,6 +3,8 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/row.h"
+#include "storage/engine/kv.h"
+#include "storage/rows/slice.h"
 
 /* Of one pass. */
 #define STEPS_MAX 65536u
@@ -13,6 +15,15 @@ is_at(const struct st_read_ahead *r, const struct st_index_record *at)
 {
 	return (at->state == ST_INDEX_NONE || at->state == ST_INDEX_FILL) &&
 	       str_eq(at->upto, r->after);
+}
+
+static struct st_count
+count_of(const struct st_read_ahead *r, struct kv *kv, uint16_t group)
+{
+	struct cl_extent e = st_extent_of(
+	    r->catalog, (struct st_gid){r->placement->id, group, 0}, r->table);
+
+	return st_count_extent(kv, kv_scratch(kv), r->table, &e);
 }
 
 /* Returns the number of groups to read. */
@@ -29,13 +40,14 @@ choose_groups(struct st_read_ahead *r, struct kv *kv)
 		if (!g->wanted)
 			continue;
 		st_index_read(kv, r->arena, r->index, i, &at);
-		if (!n)
+		if (!n) {
 			r->after = at.upto;
+			r->first = (struct st_gid){r->placement->id, i, 0};
+		}
 		g->read = is_at(r, &at);
 		n += g->read;
 		if (g->read)
-			g->count = st_count_sum(
-			    kv, r->table, cl_group_span(r->placement, i));
+			g->count = count_of(r, kv, i);
 	}
 	return n;
 }
@@ -45,7 +57,9 @@ static bool
 add_row(struct st_read_ahead *r, struct str key, struct str value)
 {
 	struct st_ahead_group *g =
-	    &r->groups[cl_slot_group(r->placement, cl_key_slot_of(key))];
+	    &r->groups[cl_key_is_ordered(key)
+			   ? r->first.slot
+			   : cl_slot_group(r->placement, cl_key_slot_of(key))];
 
 	if (!g->read)
 		return true;
@@ -88,21 +102,19 @@ void
 st_read_ahead_job(struct kv *kv, void *arg)
 {
 	struct st_read_ahead *r = arg;
-	struct kv_cur *c = kv_open(kv, KV_ROWS);
 	size_t steps = 0, bytes = 0;
-	struct buf from;
+	struct st_slice s;
 	struct str k, v;
 
 	r->shared = choose_groups(r, kv) >= (r->derives ? 1 : 2);
 	r->end = (struct st_index_record){.state = ST_INDEX_WHOLE};
-	buf_init(&from, r->arena);
-	cl_key_prefix(&from, r->table, CL_SLOT_INTERLEAVED);
-	buf_str(&from, r->after);
-	if (r->after.len)
-		buf_u8(&from, 0);
-	for (bool more = r->shared && kv_seek(c, buf_view(&from), &k, &v);
-	     more && cl_key_is_under(k, buf_view(&from)) && !cl_key_is_chunk(k);
-	     more = kv_next(c, &k, &v)) {
+	if (!r->shared)
+		return;
+	/* The walk has the shards of one group, or all hash slots. */
+	st_slice_open(&s, kv, r->arena, r->catalog, r->first);
+	s.span = (struct cl_span){CL_SLOT_INTERLEAVED, UINT16_MAX};
+	for (bool more = st_slice_seek_rows(&s, r->table, r->after, &k, &v);
+	     more; more = st_slice_next(&s, &k, &v)) {
 		bytes += k.len + v.len;
 		if (add_row(r, k, v) && ++steps < STEPS_MAX &&
 		    bytes < BYTES_MAX)
@@ -111,6 +123,7 @@ st_read_ahead_job(struct kv *kv, void *arg)
 		    .upto = arena_str(r->arena, str_skip(k, CL_KEY_PREFIX))};
 		break;
 	}
+	st_slice_close(&s);
 	for (uint16_t i = 0; r->derives && i < r->placement->n_slots; i++)
 		if (r->groups[i].n)
 			r->groups[i].entries = derive_entries(r, kv, i);
@@ -118,14 +131,17 @@ st_read_ahead_job(struct kv *kv, void *arg)
 
 bool
 st_read_ahead_holds(const struct st_read_ahead *r, struct kv *kv,
-    uint16_t group, struct cl_span span, const struct st_index_record *at)
+    const struct cl_catalog *c, struct st_gid gid,
+    const struct st_index_record *at)
 {
-	const struct st_count *then = &r->groups[group].count;
-	struct st_count now = st_count_sum(kv, r->table, span);
-	struct cl_span read = cl_group_span(r->placement, group);
+	const struct st_count *then = &r->groups[gid.slot].count;
+	struct st_count now = count_of(r, kv, gid.slot);
 
-	return is_at(r, at) && span.first == read.first &&
-	       span.last == read.last &&
+	return is_at(r, at) &&
+	       st_slice_span(c, gid).last ==
+		   cl_group_span(r->placement, gid.slot).last &&
+	       st_extent_version(c, gid) ==
+		   st_extent_version(r->catalog, gid) &&
 	       ((now.digest == then->digest && now.bytes == then->bytes) ||
 		   mutate("index_rows_read_ahead"));
 }

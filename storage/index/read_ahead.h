@@ -31,13 +31,15 @@ struct st_read_ahead {
 	bool shared;                /* out; false: no rows were read */
 	struct str after;           /* the position of the first wanted group */
 	struct st_index_record end; /* the position after the rows */
+	struct st_gid first;        /* the first wanted group */
 };
 
 /* A reading engine job over a struct st_read_ahead. */
 void st_read_ahead_job(struct kv *kv, void *arg);
 /* In a job of the group's lane: whether its rows are those that follow the
- * position `at` in `span`. */
+ * position `at`, by the catalog `c`. */
 bool st_read_ahead_holds(const struct st_read_ahead *r, struct kv *kv,
-    uint16_t group, struct cl_span span, const struct st_index_record *at);
+    const struct cl_catalog *c, struct st_gid gid,
+    const struct st_index_record *at);
 
 #endif

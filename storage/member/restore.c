@@ -11,6 +11,7 @@
 #include "storage/member/restore_catalog.h"
 #include "storage/member/restore_outcomes.h"
 #include "storage/raft/apply.h"
+#include "storage/rebucket.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/identity.h"
@@ -47,9 +48,9 @@ struct restore {
 	/* During the bulk load: where rows go now, and the last rising key. */
 	struct kv *bulk;
 	struct buf last;
-	/* The table of the previous row, and the slots of that row's group. */
+	/* The table of the previous row, and the extent of that row's group. */
 	uint32_t table;
-	struct cl_span span;
+	struct cl_extent extent;
 	struct st_restored_catalog made;
 	struct st_gaps *gaps;
 	struct map *omitted; /* ids whose rows are left out; may be NULL */
@@ -81,6 +82,7 @@ books_of(struct kv *kv, const struct restore *r, struct arena *a,
 		return b;
 	b = NEW(a, struct st_books);
 	st_books_open(b, kv, a, r->made.catalog, gid, r->gaps);
+	b->restores = true;
 	map_put(open, MAP_KEY(&id), b);
 	return b;
 }
@@ -109,7 +111,7 @@ rows_job(struct kv *kv, void *arg)
 		struct st_gid gid;
 
 		if (!books || !same_table(key, before) ||
-		    !cl_span_has(books->span, cl_key_slot_of(key))) {
+		    !st_books_owns(books, key)) {
 			ASSERT(st_slice_group_of(r->made.catalog, key, &gid));
 			books = books_of(kv, r, a, open, gid);
 		}
@@ -259,13 +261,16 @@ has_group(struct restore *r, uint32_t table, struct str key)
 {
 	struct st_gid gid;
 
-	if (table == r->table && cl_span_has(r->span, cl_key_slot_of(key)))
+	if (cl_key_is_ordered(key) &&
+	    str_has_prefix(str_skip(key, CL_KEY_PREFIX), ST_CHUNKS_END))
+		return false;
+	if (table && table == r->table && st_extent_has(&r->extent, key))
 		return true;
 	if (!st_slice_group_of(r->made.catalog, key, &gid))
 		return false;
 	r->table = table;
-	r->span = st_slice_span(r->made.catalog, gid);
-	return cl_span_has(r->span, cl_key_slot_of(key));
+	r->extent = st_extent_of(r->made.catalog, gid, table);
+	return st_extent_has(&r->extent, key);
 }
 
 /* Leaves out the rows of tables that the catalog lacks. */
@@ -296,6 +301,25 @@ add_row(struct restore *r, struct str key, struct str value)
 	r->rows++;
 	r->bytes += key.len + value.len;
 	return rows->len < BATCH_BYTES ? NULL : submit(r, l);
+}
+
+/* The load has counted all rows of an ordered table in one bucket. */
+static struct err *
+cut_buckets(struct restore *r)
+{
+	const struct cl_catalog *c = r->made.catalog;
+	uint32_t id = 0, placement;
+
+	while (cl_catalog_rows_next(c, &id, &placement)) {
+		const struct cl_table *t = cl_catalog_table(c, id);
+
+		if (!t || !t->ordered)
+			continue;
+		TRY(end_bulk(r));
+		if (!st_rebucket_loaded(r->engine, r->scratch, c, id))
+			return disk_full(r);
+	}
+	return NULL;
 }
 
 /* ---- records ---- */
@@ -490,6 +514,7 @@ write_rows(struct restore *r, const struct st_restore_input *in)
 		TRY(in->next(in->arg, &key, &value));
 	}
 	TRY(flush(r));
+	TRY(cut_buckets(r));
 	if (cl_pending_any(made->catalog)) {
 		TRY(end_bulk(r));
 		TRY(write_records(r, outcomes_job, NULL, NULL));
@@ -519,7 +544,6 @@ new_restore(struct world *w, struct arena *a, const struct st_conf *conf,
 	r->made = (struct st_restored_catalog){
 	    .world = w, .arena = a, .conf = conf, .stamp = stamp};
 	buf_init(&r->last, a);
-	r->span = CL_SPAN_NONE;
 	world_random(w, r->made.cluster, sizeof r->made.cluster);
 	r->gaps = st_gaps_new(a);
 	r->report_us = world_mono_us(w) + PROGRESS_US;

@@ -85,10 +85,18 @@ static const struct leavings leavings[] = {
     {KV_INDEX, 0, index_dropped, 'X', 0},
     /* Of an index without entries. */
     {KV_META, 'X', index_dropped, 0, 0},
+    {KV_META, 'C', table_dropped, 0, 0}, /* of a table without rows here */
     {KV_META, 'U', backfill_over, 0, 0},
     {KV_META, 'F', table_dropped, 0, 0},
     {KV_META, ST_TALLY_RECORD, tally_dropped, 0, 0},
 };
+
+/* Whether it stays as long as a dropped table is kept. */
+static bool
+is_of_rows(const struct leavings *what)
+{
+	return what->file == KV_ROWS || what->letter == 'C';
+}
 
 static struct str
 id_prefix(struct arena *a, char letter, uint32_t id)
@@ -191,7 +199,7 @@ purge_job(struct kv *kv, void *arg)
 		if (p->done)
 			return;
 		if (what->is_dropped(p->catalog, id) &&
-		    !(what->file == KV_ROWS && st_kept_has(p->kept, id))) {
+		    !(is_of_rows(what) && st_kept_has(p->kept, id))) {
 			remove_some(kv, p, c, id, k, v);
 			return;
 		}
@@ -302,7 +310,7 @@ purge_dropped(struct st_node *n, struct arena *a, const struct cl_catalog *c)
 	if (st_retire_groups(n))
 		purge_groups(n, like);
 	for (size_t i = 0; i < sizeof leavings / sizeof *leavings; i++)
-		if (covered || leavings[i].file != KV_ROWS)
+		if (covered || !is_of_rows(&leavings[i]))
 			purge_kind(n, like, &leavings[i]);
 }
 

@@ -31,7 +31,7 @@ is_unreliable(
 	bool found;
 
 	buf_init(&from, a);
-	cl_key_prefix(&from, index, span.first);
+	cl_key_prefix(&from, index, st_span_prefix(span));
 	buf_u8(&from, ST_TERMS_UNRELIABLE);
 	found = kv_seek(c, buf_view(&from), &k, &v) && k.len > CL_KEY_PREFIX &&
 		cl_key_is_under(k, str_of(from.p, CL_KEY_PREFIX)) &&

@@ -238,7 +238,17 @@ struct counts_job {
 	bool witness;
 	struct cl_table_count *list;
 	uint32_t n;
+	struct kv *kv;
+	uint32_t sharded; /* the last table that was counted by shards */
 };
+
+static bool
+counts_group(
+    const struct counts_job *j, const struct cl_placement *p, uint16_t group)
+{
+	return group < p->n_slots &&
+	       (j->witness || cl_placement_counts(p, group, j->member));
+}
 
 /* Not one that it had before the slot moved away, and still keeps. */
 static bool
@@ -252,25 +262,58 @@ is_copy(const struct counts_job *j, uint32_t table, uint16_t slot)
 	p = cl_catalog_placement(j->catalog, id);
 	if (!p || !p->n_slots)
 		return false;
-	slot = cl_slot_group(p, slot);
-	return slot < p->n_slots &&
-	       (j->witness || cl_placement_counts(p, slot, j->member));
+	return counts_group(j, p, cl_slot_group(p, slot));
+}
+
+static void
+add_count(struct counts_job *j, uint32_t table, struct st_count n)
+{
+	if (!j->n || j->list[j->n - 1].table != table) {
+		if (j->n == CL_OBJECTS_MAX)
+			return;
+		j->list[j->n++] = (struct cl_table_count){.table = table};
+	}
+	j->list[j->n - 1].rows += (uint64_t)n.rows;
+	j->list[j->n - 1].bytes += (uint64_t)n.bytes;
+}
+
+/* Adjacent shards on this node are counted as one range. */
+static void
+count_shards(struct counts_job *j, const struct cl_table *t)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(j->catalog, t->placement);
+	const struct cl_shards *m = cl_shards_of(j->catalog, t->id);
+
+	for (uint32_t i = 0; p && i < m->n; i++) {
+		struct cl_key_range keys = cl_shard_keys(m, i);
+		uint32_t first = i;
+
+		while (i < m->n && counts_group(j, p, m->list[i].group))
+			keys.end = cl_shard_keys(m, i++).end;
+		if (i > first)
+			add_count(j, t->id,
+			    st_count_range(
+				j->kv, kv_scratch(j->kv), t->id, keys));
+	}
 }
 
 static void
 count_ev(void *arg, const struct st_count_term *t)
 {
 	struct counts_job *j = arg;
+	const struct cl_table *table;
 
-	if (!is_copy(j, t->table, t->slot))
+	if (t->table == j->sharded)
 		return;
-	if (!j->n || j->list[j->n - 1].table != t->table) {
-		if (j->n == CL_OBJECTS_MAX)
-			return;
-		j->list[j->n++] = (struct cl_table_count){.table = t->table};
+	if (t->slot == CL_SLOT_ORDERED &&
+	    cl_find(j->catalog, CL_SHARDS, t->table) &&
+	    (table = cl_catalog_table(j->catalog, t->table))) {
+		j->sharded = t->table;
+		count_shards(j, table);
+	} else if (is_copy(j, t->table, t->slot)) {
+		add_count(j, t->table, t->n);
 	}
-	j->list[j->n - 1].rows += (uint64_t)t->n.rows;
-	j->list[j->n - 1].bytes += (uint64_t)t->n.bytes;
 }
 
 static void
@@ -278,7 +321,8 @@ counts_job(struct kv *kv, void *arg)
 {
 	struct counts_job *j = arg;
 
-	j->n = 0;
+	j->n = j->sharded = 0;
+	j->kv = kv;
 	(void)st_count_each(kv, j->first, j->last, count_ev, j);
 	/* Only the sum of corrupt counters is negative. */
 	for (struct cl_table_count *t = j->list; t != j->list + j->n; t++) {

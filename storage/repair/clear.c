@@ -11,10 +11,14 @@
 
 /* Rows removed in one engine transaction. */
 #define CLEAR_ROWS 1000u
+/* Likewise, bytes of rows whose index entries are derived. A row with large
+ * values counts as more. */
+#define DERIVED_BYTES   (256u << 10)
+#define LARGE_ROW_BYTES (64u << 10)
 
 void
 st_clear_books(struct kv *kv, struct arena *a, const struct cl_catalog *c,
-    struct st_gid gid)
+    struct st_gid gid, bool damaged)
 {
 	/* Each installed row brings its entries. */
 	const struct st_index_record whole = {.state = ST_INDEX_WHOLE};
@@ -26,10 +30,12 @@ st_clear_books(struct kv *kv, struct arena *a, const struct cl_catalog *c,
 	while (st_slice_each(c, gid, &at, &table)) {
 		size_t i = 0;
 
-		st_count_forget(kv, table, span);
+		st_count_reset(kv, table, st_extent_of(c, gid, table).slots);
 		while (!mutate("index_resync_kept") &&
 		       (def = cl_index_each(c, table, &i))) {
 			st_index_forget(kv, a, def->id, gid.slot, span);
+			if (damaged)
+				st_index_note_strays(kv, a, c, def->id);
 			if (def->state != CL_INDEX_FAILED)
 				st_index_write(
 				    kv, a, def->id, gid.slot, &whole);
@@ -43,34 +49,79 @@ static bool
 clear_history(struct kv *kv, struct st_clearing *x)
 {
 	struct st_history_range r = {
-	    x->arena, x->catalog, x->gid, UINT64_MAX, x->at.key, STR_NONE};
+	    x->arena, x->catalog, x->gid, UINT64_MAX, x->next.key, STR_NONE};
 
-	if (!x->at.index)
-		st_history_clear(kv, &r);
+	st_history_clear(kv, &r);
 	x->next.key = r.next;
 	return r.next.len > 0;
+}
+
+/* Whether a pass over the node's whole index has to find the group's entries.
+ * Those of a shard normally go with their rows. */
+static bool
+needs_index_pass(
+    struct kv *kv, const struct st_clearing *x, const struct cl_index *def)
+{
+	struct cl_extent e = st_extent_of(x->catalog, x->gid, def->table);
+
+	if (!st_slice_has(x->catalog, x->gid, def->table) ||
+	    st_extent_is_empty(&e) || mutate("index_resync_kept"))
+		return false;
+	return st_span_is_empty(e.slots)
+		   ? st_index_has_strays(kv, x->arena, def->id)
+		   : (e.slots.first & CL_SLOT_INTERLEAVED) != 0;
+}
+
+static void
+move_to_id(struct st_clear_position *at, uint32_t id)
+{
+	if (at->id != id)
+		at->key = STR_NONE;
+	at->id = id;
 }
 
 /* Returns false when no index has entries left. */
 static bool
 clear_entries(struct kv *kv, struct st_clearing *x)
 {
-	struct cl_span span = st_slice_span(x->catalog, x->gid);
 	const struct cl_object *o;
 	size_t at = 0;
 
-	if (!(span.first & CL_SLOT_INTERLEAVED) || mutate("index_resync_kept"))
-		return false;
 	while ((o = cl_each(x->catalog, CL_INDEX, &at))) {
-		if (o->id < x->at.index ||
-		    !st_slice_has(x->catalog, x->gid, o->u.index.table))
+		struct cl_extent e;
+
+		if (o->id < x->next.id || !needs_index_pass(kv, x, &o->u.index))
 			continue;
-		x->next.index = o->id;
-		x->next.key = o->id == x->at.index ? x->at.key : STR_NONE;
-		if (!st_index_clear(kv, x->arena, o->id, span, &x->next.key))
-			x->next =
-			    (struct st_clear_position){.index = o->id + 1};
+		e = st_extent_of(x->catalog, x->gid, o->u.index.table);
+		move_to_id(&x->next, o->id);
+		if (!st_index_clear(
+			kv, x->arena, &o->u.index, &e, &x->next.key))
+			move_to_id(&x->next, o->id + 1);
 		return true;
+	}
+	return false;
+}
+
+/* Removing a corrupt row would not take out what was counted for it. Returns
+ * false when no bucket is left. */
+static bool
+recount_buckets(struct kv *kv, struct st_clearing *x)
+{
+	uint32_t table;
+	size_t at = 0;
+
+	while (x->damaged && !mutate("buckets_not_recounted") &&
+	       st_slice_each(x->catalog, x->gid, &at, &table)) {
+		struct cl_extent e = st_extent_of(x->catalog, x->gid, table);
+		struct st_buckets b;
+
+		if (table < x->next.id || !st_span_is_empty(e.slots) ||
+		    st_extent_is_empty(&e))
+			continue;
+		b = st_count_buckets(kv, x->arena, table, NULL);
+		move_to_id(&x->next, table);
+		if (st_buckets_recount(&b, &e, &x->next.key))
+			return true;
 	}
 	return false;
 }
@@ -91,9 +142,9 @@ remove_entries(struct kv *kv, struct st_clearing *x, struct str chunk)
 }
 
 static void
-remove_row(struct kv *kv, struct st_clearing *x, struct str key, struct str row)
+remove_hashed(
+    struct kv *kv, struct st_clearing *x, struct str key, struct str row)
 {
-	size_t bytes = key.len + row.len;
 	struct cl_row_head h;
 	struct buf b;
 
@@ -105,46 +156,80 @@ remove_row(struct kv *kv, struct st_clearing *x, struct str key, struct str row)
 		CODE_PROBE("chunk_cleared", true);
 		remove_entries(kv, x, key);
 	}
-	x->rows++;
-	x->bytes += bytes;
 	kv_del(kv, KV_ROWS, key);
 	kv_freed(kv);
-	if (x->reclaims)
-		kv->dropped += bytes;
+}
+
+/* Removes the terms that st_count_reset has left. */
+static void
+forget_counts(struct kv *kv, const struct st_clearing *x)
+{
+	uint32_t table;
+	size_t at = 0;
+
+	while (st_slice_each(x->catalog, x->gid, &at, &table))
+		st_count_forget(
+		    kv, table, st_extent_of(x->catalog, x->gid, table).slots);
 }
 
 static void
 clear_rows(struct kv *kv, struct st_clearing *x)
 {
+	struct st_books books;
+	size_t derived = 0;
 	struct st_slice s;
 	struct str k, v;
 	bool more;
 
-	x->next = (struct st_clear_position){.rows = true};
+	st_books_open(&books, kv, x->arena, x->catalog, x->gid, NULL);
 	st_slice_open(&s, kv, x->arena, x->catalog, x->gid);
 	s.upto = x->upto;
 	s.skips_left = ST_SLICE_SKIPS;
-	more = st_slice_seek(&s, x->at.rows ? x->at.key : STR_NONE, &k, &v);
-	while (more && x->rows < CLEAR_ROWS && !kv_failed(kv)) {
+	more = st_slice_seek(&s, x->next.key, &k, &v);
+	while (more && x->rows < CLEAR_ROWS && derived < DERIVED_BYTES) {
 		x->next.key = arena_str(x->arena, k);
-		remove_row(kv, x, x->next.key, v);
-		more = st_slice_next(&s, &k, &v);
+		x->rows++;
+		x->bytes += k.len + v.len;
+		if (!cl_key_is_ordered(k) ||
+		    mutate("shard_cleared_uncounted")) {
+			remove_hashed(kv, x, x->next.key, v);
+		} else if (!mutate("stale_shard_kept")) {
+			derived +=
+			    v.len + (cl_row_is_large(v) ? LARGE_ROW_BYTES : 0);
+			st_books_drop(&books, x->next.key);
+		}
+		more = !kv_failed(kv) && st_slice_next(&s, &k, &v);
 	}
 	if (s.paused.len)
 		x->next.key = s.paused;
 	x->done = !more && !s.paused.len;
 	x->unknown = s.unknown;
 	st_slice_close(&s);
+	st_books_close(&books);
+	if (x->reclaims)
+		kv->dropped += x->bytes;
+	if (x->reclaims && x->done && !x->unknown)
+		forget_counts(kv, x);
 }
 
 void
 st_clear_job(struct kv *kv, void *arg)
 {
+	static bool (*const phases[])(struct kv *, struct st_clearing *) = {
+	    [ST_CLEAR_HISTORY] = clear_history,
+	    [ST_CLEAR_ENTRIES] = clear_entries,
+	    [ST_CLEAR_BUCKETS] = recount_buckets};
 	struct st_clearing *x = arg;
 
-	x->next = (struct st_clear_position){.rows = false};
+	x->next = x->at;
+	x->next.key = arena_str(x->arena, x->at.key);
 	x->done = x->unknown = false;
 	x->rows = x->bytes = 0;
-	if (x->at.rows || !(clear_history(kv, x) || clear_entries(kv, x)))
-		clear_rows(kv, x);
+	while (x->next.phase != ST_CLEAR_ROWS) {
+		if (phases[x->next.phase](kv, x))
+			return;
+		x->next =
+		    (struct st_clear_position){.phase = x->next.phase + 1};
+	}
+	clear_rows(kv, x);
 }

@@ -8,15 +8,22 @@
 #include "storage/state/ids.h"
 
 /* When the replica's state is replaced. From then on its counters and indexes
- * are those of the rows that get installed. */
+ * of hashed tables are those of the rows that get installed. Those of ordered
+ * tables go on following the stored rows, unless these are `damaged`. */
 void st_clear_books(struct kv *kv, struct arena *a, const struct cl_catalog *c,
-    struct st_gid gid);
+    struct st_gid gid, bool damaged);
 
-/* The history goes first, then the index entries by index, then the rows. */
+enum st_clear_phase {
+	ST_CLEAR_HISTORY,
+	ST_CLEAR_ENTRIES,
+	ST_CLEAR_BUCKETS,
+	ST_CLEAR_ROWS
+};
+
 struct st_clear_position {
-	bool rows;
-	uint32_t index; /* 0: the history */
-	struct str key; /* that of an index entry lacks its prefix */
+	enum st_clear_phase phase;
+	uint32_t id;    /* of the entries' index, or the buckets' table */
+	struct str key; /* within that id, or else a whole one */
 };
 
 struct st_clearing {
@@ -26,6 +33,7 @@ struct st_clearing {
 	struct str upto; /* the last row key to remove; empty: all */
 	struct st_clear_position at;
 	bool reclaims; /* no rows will take their place */
+	bool damaged;  /* the buckets are to be recounted */
 
 	/* Results of one job. */
 	struct st_clear_position next; /* its key is in `arena` */
@@ -34,7 +42,7 @@ struct st_clearing {
 	uint64_t rows, bytes;
 };
 
-/* One bounded step. The rows are in no counter, no entry changes them, and no
+/* One bounded step. No entry changes the rows, and no
  * reader asks for them. */
 void st_clear_job(struct kv *kv, void *arg);
 

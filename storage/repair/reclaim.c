@@ -7,119 +7,152 @@
 #include "storage/raft/link.h"
 #include "storage/raft/load.h"
 #include "storage/repair/resync.h"
+#include "storage/rows/counts.h"
 #include "storage/rows/slice.h"
 
-/* Slots of tables of which there are rows here. */
-struct here {
+/* A table of which this node has rows that belong to a group elsewhere. That
+ * group may never have had a replica here. */
+struct leftover {
+	uint32_t table;
+	uint32_t group;
+};
+
+struct search {
 	struct arena *arena; /* a root */
-	struct slot_of {
-		uint32_t table;
-		uint16_t slot;
-	} * items;
-	uint32_t n, cap;
 	const struct cl_catalog *catalog;
 	uint32_t member;
+	/* Reads interleaved rows one by one, and so finds uncounted ones too.
+	 */
+	bool thorough;
+	struct leftover *items;
+	uint32_t n, cap;
 	struct str from; /* of the next job; empty after the last one */
 	struct str next;
 	uint32_t n_before; /* items of earlier jobs */
 };
 
-/* Whether this node has, or is to get, every group of the key's table. */
 static bool
-keeps_all(const struct here *h, struct str key)
+is_elsewhere(const struct cl_placement *p, uint32_t group, uint32_t member)
 {
-	const struct cl_placement *p;
-	struct st_gid gid;
+	/* A node that follows the catalog has its rows, voter or not. */
+	return p && p->id != CL_PLACEMENT_CATALOG && group < p->n_slots &&
+	       (!cl_slot_has(&p->slots[group], member) ||
+		   (p->slots[group].to && mutate("reclaimed_while_moving")));
+}
 
-	if (!st_slice_group_of(h->catalog, key, &gid))
-		return true;
-	p = cl_catalog_placement(h->catalog, gid.placement);
-	for (uint32_t i = 0; i < p->n_slots; i++)
-		if (!cl_slot_has(&p->slots[i], h->member) || p->slots[i].to)
+/* NULL for a dropped table, whose rows are purged. */
+static const struct cl_placement *
+placement_of(const struct cl_catalog *c, uint32_t table)
+{
+	uint32_t id;
+
+	return cl_catalog_rows_of(c, table, &id) ? cl_catalog_placement(c, id)
+						 : NULL;
+}
+
+static bool
+has_all_groups(const struct cl_placement *p, uint32_t member)
+{
+	for (uint32_t i = 0; p && i < p->n_slots; i++)
+		if (is_elsewhere(p, i, member))
 			return false;
 	return true;
 }
 
-/* Returns whether the slot is new. The items of a table are adjacent. */
-static bool
-add_slot(struct here *h, struct slot_of x)
-{
-	for (uint32_t i = h->n; i-- > 0 && h->items[i].table == x.table;)
-		if (h->items[i].slot == x.slot)
-			return false;
-	h->items =
-	    arena_more(h->arena, h->items, h->n, &h->cap, sizeof *h->items);
-	h->items[h->n++] = x;
-	return true;
-}
-
-/* Goes by the rows, because the counters are removed first when a replica is
- * emptied. Interleaved rows have to be read one by one. */
+/* The items of a table are adjacent. */
 static void
-here_job(struct kv *kv, void *arg)
+add_group(struct search *s, uint32_t table, uint32_t group)
 {
-	struct here *h = arg;
-	struct kv_cur *c = kv_open(kv, KV_ROWS);
-	struct str k, v, rest;
-	bool more = kv_seek(c, h->from, &k, &v);
-	struct slot_of x;
+	if (!is_elsewhere(placement_of(s->catalog, table), group, s->member))
+		return;
+	for (uint32_t i = s->n; i-- > 0 && s->items[i].table == table;)
+		if (s->items[i].group == group)
+			return;
+	s->items =
+	    arena_more(s->arena, s->items, s->n, &s->cap, sizeof *s->items);
+	s->items[s->n++] = (struct leftover){table, group};
+}
 
-	h->n = h->n_before;
-	for (uint32_t steps = 0; more && steps < ST_SLICE_SKIPS &&
-				 cl_key_split(k, &x.table, &x.slot, &rest);
-	     steps++) {
-		bool interleaved = cl_key_is_interleaved(k);
-		bool is_new = add_slot(h, x);
-		struct buf next;
+static void
+add_term_ev(void *arg, const struct st_count_term *t)
+{
+	struct search *s = arg;
 
-		if (interleaved && !(is_new && keeps_all(h, k))) {
-			more = kv_next(c, &k, &v);
-			continue;
-		}
-		buf_init(&next, h->arena);
-		cl_key_prefix(&next, x.table + interleaved,
-		    interleaved ? 0 : (uint16_t)(x.slot + 1));
-		more = kv_seek(c, buf_view(&next), &k, &v);
+	add_group(s, t->table,
+	    cl_slot_group(placement_of(s->catalog, t->table), t->slot));
+}
+
+/* Notes the group of a stored key. Leaves the next key that may tell more in
+ * `next`, or nothing if that is the following row. */
+static void
+visit(struct kv *kv, struct search *s, struct str key, struct buf *next)
+{
+	struct cur prefix = cur_of(key);
+	uint32_t table = cur_be32(&prefix);
+	uint16_t slot = cur_be16(&prefix);
+	const struct cl_placement *p = placement_of(s->catalog, table);
+
+	next->len = 0;
+	if (has_all_groups(p, s->member)) {
+		cl_key_prefix(next, table + 1, 0);
+		return;
 	}
-	h->next =
-	    more && k.len >= CL_KEY_PREFIX ? arena_str(h->arena, k) : STR_NONE;
+	add_group(s, table, cl_key_group(s->catalog, p, key));
+	if (slot == CL_SLOT_ORDERED) {
+		cl_key_prefix(next, table, slot);
+		buf_str(next,
+		    st_stored_shard(s->arena, cl_shards_of(s->catalog, table),
+			str_skip(key, CL_KEY_PREFIX))
+			.end);
+	} else if (!cl_key_is_interleaved(key)) {
+		cl_key_prefix(next, table, (uint16_t)(slot + 1));
+	} else if (!s->thorough) {
+		(void)st_count_each(kv, table, table, add_term_ev, s);
+		cl_key_prefix(next, table + 1, 0);
+	}
+}
+
+static void
+search_job(struct kv *kv, void *arg)
+{
+	struct search *s = arg;
+	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	struct str k, v;
+	bool more = kv_seek(c, s->from, &k, &v);
+	struct buf next;
+
+	s->n = s->n_before;
+	buf_init(&next, s->arena);
+	for (uint32_t steps = 0; more && steps < ST_SLICE_SKIPS; steps++) {
+		if (k.len >= CL_KEY_PREFIX)
+			visit(kv, s, k, &next);
+		more = cl_key_cmp(buf_view(&next), k) > 0
+			   ? kv_seek(c, buf_view(&next), &k, &v)
+			   : kv_next(c, &k, &v);
+	}
+	s->next = more ? arena_str(s->arena, k) : STR_NONE;
 	kv_close(c);
 }
 
-static void
-find_slots(struct st_node *n, struct here *h)
+/* A catalog from before a restart may lack groups that have come here since. */
+static struct search
+find_leftovers(struct st_node *n, struct arena *root, bool thorough)
 {
-	do {
-		h->n_before = h->n;
-		engine_run(n->engine, ST_LANE_META, ENGINE_READ, here_job, h);
-		h->from = h->next;
-	} while (h->from.len && n->state == ST_NODE_SERVING);
-}
+	struct search s = {.arena = root,
+	    .catalog = st_catalog_pin(n, root),
+	    .member = n->id.member,
+	    .thorough = thorough};
 
-/* The group that a table's slot belongs to, if that is elsewhere; whether it is
- * there to stay. */
-static const struct cl_slot_map *
-elsewhere(const struct st_node *n, const struct cl_catalog *c,
-    const struct slot_of *x, struct st_gid *gid)
-{
-	const struct cl_placement *p;
-	uint32_t placement;
-	uint16_t group;
-
-	/* Who follows the catalog has a copy, be it a voter or not. */
-	if (st_slice_owner(c, x->table, &placement) != ST_OWNER_KNOWN ||
-	    placement == CL_PLACEMENT_CATALOG)
-		return NULL;
-	p = cl_catalog_placement(c, placement);
-	if (!p || !p->n_slots)
-		return NULL;
-	group = cl_slot_group(p, x->slot);
-	if (group >= p->n_slots ||
-	    (st_catalog_has_copy(n, &p->slots[group]) &&
-		!(p->slots[group].to && mutate("reclaimed_while_moving"))))
-		return NULL;
-	*gid = (struct st_gid){p->id, group, p->slots[group].epoch};
-	return &p->slots[group];
+	while (
+	    !n->witness && n->catalog.followed && n->state == ST_NODE_SERVING) {
+		s.n_before = s.n;
+		engine_run(
+		    n->engine, ENGINE_LANE_POOL, ENGINE_READ, search_job, &s);
+		s.from = s.next;
+		if (!s.from.len)
+			break;
+	}
+	return s;
 }
 
 static struct st_group *
@@ -166,42 +199,105 @@ is_wanted(const struct cl_catalog *c, const struct cl_reclaim *m, uint32_t of)
 	return !m->table || (t && t->placement == of);
 }
 
-void
-st_reclaim(struct st_node *n, struct arena *a, const struct cl_reclaim *m,
-    uint64_t deadline_us, struct cl_reclaimed *out)
+static void
+reclaim_found(struct st_node *n, const struct search *s,
+    const struct cl_reclaim *m, uint64_t deadline_us, struct cl_reclaimed *out)
 {
-	struct st_scratch *s = st_scratch_new(n, "reclaim");
-	struct here h = {.arena = s->arena,
-	    .catalog = st_catalog_pin(n, a),
-	    .member = n->id.member};
-	struct map *seen = map_new(a);
+	struct map *seen = map_new(s->arena);
 
-	find_slots(n, &h);
-	for (uint32_t i = 0; i < h.n && n->state == ST_NODE_SERVING; i++) {
-		struct arena *one = arena_new(a, "slot");
-		struct cl_catalog *c = st_catalog_pin(n, one);
-		const struct cl_slot_map *map;
-		struct st_gid gid;
-		struct buf key;
+	for (uint32_t i = 0; i < s->n && n->state == ST_NODE_SERVING; i++) {
+		struct arena *one = arena_new(s->arena, "group");
+		const struct cl_catalog *c = st_catalog_pin(n, one);
+		const struct cl_placement *p =
+		    placement_of(c, s->items[i].table);
+		uint16_t group = (uint16_t)s->items[i].group;
+		uint64_t id = p ? (uint64_t)p->id << 16 | group : 0;
 
-		buf_init(&key, a);
-		map = elsewhere(n, c, &h.items[i], &gid);
-		if (map)
-			st_gid_put(&key, gid);
 		/* All tables of a group go with it. */
-		if (map && is_wanted(c, m, gid.placement) &&
-		    !map_get(seen, buf_view(&key))) {
-			map_put(seen, buf_view(&key), n);
+		if (is_elsewhere(p, group, n->id.member) &&
+		    is_wanted(c, m, p->id) && !map_get(seen, MAP_KEY(&id))) {
+			struct st_gid gid = {
+			    p->id, group, p->slots[group].epoch};
+
+			map_put(seen, MAP_KEY(&id), n);
 			if (world_mono_us(n->world) < deadline_us &&
-			    reclaim(n, map, gid, out))
+			    reclaim(n, &p->slots[group], gid, out))
 				out->groups++;
 			else
 				out->kept++;
 		}
 		arena_free(one);
 	}
-	st_scratch_free(s);
-	LOG(n->world, LOG_INFO, "reclaim", "done",
-	    "groups=%u kept=%u rows=%llu", out->groups, out->kept,
-	    (unsigned long long)out->rows);
+	if (s->thorough || out->groups)
+		LOG(n->world, LOG_INFO, "reclaim", "done",
+		    "groups=%u kept=%u rows=%llu", out->groups, out->kept,
+		    (unsigned long long)out->rows);
+}
+
+void
+st_reclaim(struct st_node *n, const struct cl_reclaim *m, uint64_t deadline_us,
+    struct cl_reclaimed *out)
+{
+	struct st_scratch *scratch = st_scratch_new(n, "reclaim");
+	struct search s = find_leftovers(n, scratch->arena, true);
+
+	reclaim_found(n, &s, m, deadline_us, out);
+	st_scratch_free(scratch);
+}
+
+/* ---- in the background ---- */
+
+/* Reclaims what the previous pass has found too, since a replica that
+ * returns soon needs no copy. Returns the set that this pass has found. */
+static struct map *
+reclaim_lasting(
+    struct st_node *n, struct arena *root, const struct map *previous)
+{
+	struct search s = find_leftovers(n, root, false);
+	struct cl_reclaimed out = {.groups = 0};
+	struct map *found = map_new(root);
+	uint32_t lasting = 0;
+
+	for (uint32_t i = 0; i < s.n; i++) {
+		map_put(found, MAP_KEY(&s.items[i]), n);
+		if (map_get(previous, MAP_KEY(&s.items[i])))
+			s.items[lasting++] = s.items[i];
+	}
+	s.n = lasting;
+	reclaim_found(
+	    n, &s, &(struct cl_reclaim){.table = 0}, WORLD_FOREVER, &out);
+	return found;
+}
+
+static void
+reclaim_fiber(void *arg)
+{
+	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+	struct st_scratch *scratch = st_scratch_new(n, "reclaim");
+	struct map *found = map_new(scratch->arena);
+	uint64_t searched = 0; /* by this version of the catalog */
+
+	while (n->state <= ST_NODE_SERVING) {
+		struct st_scratch *previous = scratch;
+
+		st_rest_until(
+		    n, world_mono_us(n->world) + n->conf.reclaim_after_us);
+		if (!n->catalog.followed ||
+		    (!map_count(found) &&
+			searched == cl_catalog_version(n->catalog.snap)))
+			continue;
+		searched = cl_catalog_version(n->catalog.snap);
+		scratch = st_scratch_new(n, "reclaim");
+		found = reclaim_lasting(n, scratch->arena, found);
+		st_scratch_free(previous);
+	}
+	st_scratch_free(scratch);
+	st_background_end(n);
+}
+
+void
+st_reclaim_start(struct st_node *n)
+{
+	if (n->conf.reclaim_after_us)
+		st_background(n, "reclaim", reclaim_fiber, n);
 }

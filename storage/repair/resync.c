@@ -230,6 +230,7 @@ struct state {
 	struct st_group_record record;
 	struct piece *pieces;
 	struct piece **tail;
+	bool damaged; /* this replica */
 };
 
 static bool
@@ -328,7 +329,7 @@ adopt_job(struct kv *kv, void *arg)
 
 	for (const char *letter = "DEMSVY"; *letter; letter++)
 		del_letter(kv, s, *letter);
-	st_clear_books(kv, s->arena, s->catalog, s->gid);
+	st_clear_books(kv, s->arena, s->catalog, s->gid, s->damaged);
 	for (const struct piece *x = s->pieces; x && !kv_failed(kv);
 	     x = x->next) {
 		buf_init(&key, s->arena);
@@ -474,6 +475,7 @@ adopt(struct pull *p, struct state *s)
 	while (g->flushed < g->last)
 		cond_wait_hard(&g->changed);
 	ok = may_adopt(g, s);
+	s->damaged = g->resync.damaged;
 	/* It goes ahead of the others. */
 	if (ok && p->node->witness)
 		st_mirrored_doubt(p->node);
@@ -539,7 +541,6 @@ take_state(struct pull *p)
 	struct state s = {.arena = scratch->arena, .gid = g->gid};
 	bool ok;
 
-	let_others_end(p);
 	if (g->state != ST_GROUP_FOLLOWING) {
 		st_scratch_free(scratch);
 		return GOING_AGAIN;
@@ -552,6 +553,9 @@ take_state(struct pull *p)
 		s.pieces = NULL;
 		s.record.floor = 0;
 	}
+	/* Only now does the catalog have all rows that the state stands for. */
+	if (ok)
+		let_others_end(p);
 	ok = ok && adopt(p, &s);
 	g->resync.deaf = false;
 	cond_broadcast(&g->changed);
@@ -696,7 +700,8 @@ clear(struct pull *p, struct str after, struct str upto, struct st_emptied *out)
 	struct st_clearing x = {.gid = p->group->gid,
 	    .upto = upto,
 	    .reclaims = p->group->resync.away,
-	    .at = {.rows = after.len > 0, .key = after}};
+	    .damaged = p->group->resync.damaged,
+	    .at = {after.len ? ST_CLEAR_ROWS : ST_CLEAR_HISTORY, .key = after}};
 	struct buf position;
 	bool ok = true;
 
@@ -707,6 +712,8 @@ clear(struct pull *p, struct str after, struct str upto, struct st_emptied *out)
 		struct pull step = *p;
 
 		step.arena = catalogs;
+		arena_limit(s->arena, 0); /* it may hold a large value */
+		x.next.key = STR_NONE;
 		x.arena = s->arena;
 		ok = st_pull_write(&step, st_clear_job, &x, &x.catalog) &&
 		     !is_over(p->node) && !x.unknown;
@@ -1112,6 +1119,7 @@ st_resync_empty(struct st_group *g, uint32_t ask, struct st_emptied *out)
 	g->resync.running = true;
 	p.arena = arena_new(n->arena, "reclaim");
 	g->resync.hint = ask;
+	note_away(g, !st_catalog_is_member(n, g->gid));
 	for (int i = 0; i < EMPTY_TRIES && !ok; i++) {
 		p.source = whom_to_ask(&p);
 		ok = p.source &&

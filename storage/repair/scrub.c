@@ -7,6 +7,7 @@
 #include "base/metrics.h"
 #include "cluster/row.h"
 #include "storage/index/fill.h"
+#include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
@@ -96,7 +97,9 @@ digest_job(struct kv *kv, void *arg)
 	j->applied = r.applied;
 	while (j->n < CL_OBJECTS_MAX &&
 	       st_slice_each(j->catalog, j->gid, &at, &table)) {
-		c = st_count_sum(kv, table, st_slice_span(j->catalog, j->gid));
+		struct cl_extent e = st_extent_of(j->catalog, j->gid, table);
+
+		c = st_count_extent(kv, j->arena, table, &e);
 		if (!c.rows && !c.digest)
 			continue;
 		j->list[j->n++] =
@@ -120,8 +123,8 @@ static void
 compare(struct kv *kv, struct recount_job *j, uint32_t table,
     const struct st_count *real)
 {
-	struct st_count kept =
-	    st_count_sum(kv, table, st_slice_span(j->catalog, j->gid));
+	struct cl_extent e = st_extent_of(j->catalog, j->gid, table);
+	struct st_count kept = st_count_extent(kv, j->arena, table, &e);
 
 	j->wrong |= kept.rows != real->rows || kept.bytes != real->bytes ||
 		    kept.digest != real->digest;
@@ -237,6 +240,10 @@ recount(struct st_group *g, bool *wrong)
 
 	engine_run_slow(
 	    g->node->engine, ST_LANE_SCRUB, ENGINE_READ, recount_job, &j);
+	/* Another group may have been replacing some of those rows. */
+	if (st_extent_version(j.catalog, j.gid) !=
+	    st_extent_version(g->node->catalog.snap, j.gid))
+		j = (struct recount_job){.incomplete = true};
 	mend_indexes(g, &j);
 	st_scratch_free(s);
 	metric_add(M_NODE_SCRUB_ROWS, j.rows);
@@ -296,7 +303,10 @@ digests_of(struct st_group *g, struct arena *a, const struct cl_digest_get *m,
 	enum cl_refusal why = CL_REFUSE_NONE;
 	bool wrong = false;
 
-	if (m->deep && st_group_complete(g))
+	/* The catalog gives the group rows that this replica may lack. */
+	if ((m->deep || m->index) && st_adopted_is_behind(g))
+		why = CL_REFUSE_BUSY;
+	else if (m->deep && st_group_complete(g))
 		why = recount(g, &wrong);
 	if (!why && m->index && st_group_complete(g))
 		why = digests_at(g, a, m->index, out);
@@ -523,9 +533,9 @@ judge(struct scrub *s, const struct cl_catalog *before, uint32_t *different)
 			world_mono_us(n->world) + REACH_US))
 			return SCRUB_SKIPPED;
 	after = st_catalog_pin(n, s->arena);
-	/* Across a split the replicas may have summed different slots. */
-	if (st_slice_span(before, s->group->gid).last !=
-	    st_slice_span(after, s->group->gid).last)
+	/* The replicas may have summed different slots or shards. */
+	if (st_extent_version(before, s->group->gid) !=
+	    st_extent_version(after, s->group->gid))
 		return SCRUB_SKIPPED;
 	for (uint32_t i = 0; i < s->n; i++)
 		o[i] = (struct st_opinion){.sum = sum_of(&s->askers[i].out,

@@ -21,28 +21,37 @@
 uint64_t
 st_books_bytes(struct kv *kv, const struct cl_catalog *c, struct st_gid gid)
 {
-	struct cl_span span = st_slice_span(c, gid);
 	int64_t bytes = 0;
 	uint32_t table;
 	size_t at = 0;
 
-	while (st_slice_each(c, gid, &at, &table))
-		bytes += st_count_sum(kv, table, span).bytes;
+	while (st_slice_each(c, gid, &at, &table)) {
+		struct cl_extent e = st_extent_of(c, gid, table);
+
+		bytes += st_count_extent(kv, kv_scratch(kv), table, &e).bytes;
+	}
 	return bytes > 0 ? (uint64_t)bytes : 0;
+}
+
+bool
+st_books_has_tombstone(struct kv *kv, struct str key, cl_stamp stamp)
+{
+	struct cl_row_head h;
+	struct str row;
+
+	return kv_get(kv, KV_ROWS, key, &row) && cl_row_head(row, &h) &&
+	       h.stamp == stamp && (h.flags & CL_ROW_TOMBSTONE);
 }
 
 void
 st_books_refile(struct kv *kv, struct arena *a, const struct cl_catalog *c,
     struct str key, cl_stamp stamp)
 {
-	struct cl_row_head h;
 	struct st_gid owner;
-	struct str row;
 	struct buf k;
 
 	if (!st_slice_group_of(c, key, &owner) ||
-	    !kv_get(kv, KV_ROWS, key, &row) || !cl_row_head(row, &h) ||
-	    h.stamp != stamp || !(h.flags & CL_ROW_TOMBSTONE))
+	    !st_books_has_tombstone(kv, key, stamp))
 		return;
 	buf_init(&k, a);
 	st_key_tombstone(&k, owner, stamp, key);
@@ -111,6 +120,7 @@ tally_of(struct st_books *b, struct st_delta *d, uint16_t slot)
 		return t;
 	t = NEW(b->arena, struct st_tally);
 	*t = (struct st_tally){.count = {.table = d->table, .slot = slot},
+	    .versions.shards = d->extent.shards,
 	    .next = *bucket,
 	    .older = d->newest};
 	*bucket = d->newest = t;
@@ -119,16 +129,10 @@ tally_of(struct st_books *b, struct st_delta *d, uint16_t slot)
 }
 
 static struct st_delta *
-delta_of(struct st_books *b, struct str key)
+table_delta(struct st_books *b, uint32_t table)
 {
 	struct st_delta *d;
-	uint32_t table;
-	uint16_t slot;
-	struct str rest;
 
-	if (!cl_key_split(key, &table, &slot, &rest) ||
-	    !cl_span_has(b->span, slot))
-		return NULL; /* refused long before */
 	for (uint32_t i = 0; i < b->n; i++)
 		if (b->deltas[i].table == table)
 			return &b->deltas[i];
@@ -140,8 +144,9 @@ delta_of(struct st_books *b, struct str key)
 		b->cap = cap;
 	}
 	d = &b->deltas[b->n++];
-	*d = (struct st_delta){
-	    .table = table, .changes.history_follows = b->history_follows};
+	*d = (struct st_delta){.table = table,
+	    .extent = st_extent_of(b->catalog, b->gid, table),
+	    .changes.history_follows = b->history_follows};
 	buf_init(&d->ascent.last, b->arena);
 	st_tombstones_init(&d->tombstones, b->arena, b->gid);
 	if (b->index)
@@ -150,6 +155,62 @@ delta_of(struct st_books *b, struct str key)
 	d->indexes.budget = b->budget;
 	d->indexes.precomputed = b->precomputed;
 	return d;
+}
+
+/* Returns NULL for a key that the group does not own. */
+static struct st_delta *
+delta_of(struct st_books *b, struct str key)
+{
+	struct st_delta *d;
+	uint32_t table;
+	uint16_t slot;
+	struct str pk;
+
+	if (!cl_key_split(key, &table, &slot, &pk) ||
+	    (slot == CL_SLOT_ORDERED && str_has_prefix(pk, ST_CHUNKS_END)))
+		return NULL;
+	d = table_delta(b, table);
+	return cl_extent_has(&d->extent, slot, pk) ? d : NULL;
+}
+
+bool
+st_books_owns(struct st_books *b, struct str key)
+{
+	return delta_of(b, key) != NULL;
+}
+
+/* After each change of a row. An ordered table counts by key, not by slot. */
+static void
+end_change(
+    struct st_books *b, struct st_delta *d, struct st_tally *t, struct str key)
+{
+	uint64_t *delta;
+
+	if (t->count.slot != CL_SLOT_ORDERED)
+		return;
+	delta = NEW_N(b->arena, uint64_t, ST_ROW_SUMS);
+	delta[ST_SUM_KEYS] = (uint64_t)(int64_t)t->keys;
+	delta[ST_SUM_BYTES] = (uint64_t)t->count.n.bytes;
+	delta[ST_SUM_ROWS] = (uint64_t)t->count.n.rows;
+	delta[ST_SUM_DIGEST] = t->count.n.digest;
+	d->counted = arena_more(b->arena, d->counted, d->n_counted,
+	    &d->cap_counted, sizeof *d->counted);
+	d->counted[d->n_counted++] =
+	    (struct st_bucket_change){str_skip(key, CL_KEY_PREFIX), delta};
+	t->count.n = (struct st_count){0, 0, 0};
+	t->keys = 0;
+}
+
+static void
+count_row(struct st_tally *t, struct str key, struct str row,
+    const struct cl_row_head *h)
+{
+	t->keys++;
+	t->count.n.digest += cl_row_digest(key, h->flags, h->stamp);
+	if (h->flags & CL_ROW_TOMBSTONE)
+		return;
+	t->count.n.rows += st_row_weight(key, row);
+	t->count.n.bytes += (int64_t)(key.len + row.len);
 }
 
 static void
@@ -171,9 +232,12 @@ keep_covered(struct st_books *b, struct str key, cl_stamp deleted)
 }
 
 static void
-uncount(struct st_count *n, struct str key, struct str row,
+uncount(struct st_tally *t, struct str key, struct str row,
     const struct cl_row_head *h)
 {
+	struct st_count *n = &t->count.n;
+
+	t->keys--;
 	n->digest -= cl_row_digest(key, h->flags, h->stamp);
 	if (h->flags & CL_ROW_TOMBSTONE)
 		return;
@@ -202,7 +266,7 @@ take_out(
 		    &(struct cl_row){key, old}, b->replacing);
 	else if (b->replacing > h.stamp)
 		st_history_put_row(b->kv, &b->scratch, key, old, b->replacing);
-	uncount(&t->count.n, key, old, &h);
+	uncount(t, key, old, &h);
 	if (h.flags & CL_ROW_TOMBSTONE) {
 		keep_covered(b, key, h.stamp);
 		tombstone_key(b, &k, h.stamp, key);
@@ -301,13 +365,14 @@ delete_by_range(
     struct st_books *b, struct st_delta *d, struct st_tally *t, struct str key)
 {
 	struct str row = b->packs && b->replacing
-			     ? st_range_delete_add(&b->range, key, b->replacing)
+			     ? st_range_delete_add(&b->range, d->extent.shards,
+				   key, b->replacing)
 			     : STR_NONE;
 	struct cl_row_head h;
 
 	if (!cl_row_head(row, &h))
 		return false;
-	uncount(&t->count.n, key, row, &h);
+	uncount(t, key, row, &h);
 	d->ascent.n = 0;
 	d->indexes.replacing = b->replacing;
 	st_chunks_change_row(&d->indexes, b->kv, key, row, STR_NONE);
@@ -338,16 +403,14 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 	}
 	if (!dead && !was.len)
 		st_gaps_insert(b->gaps, key);
-	t->count.n.digest += cl_row_digest(key, h.flags, h.stamp);
-	if (dead) {
-		kv_freed(b->kv);
-		st_tombstones_add(&d->tombstones, b->kv, key, h.stamp);
-		if (!b->packs)
-			st_tombstones_flush(&d->tombstones, b->kv);
+	count_row(t, key, value, &h);
+	end_change(b, d, t, key);
+	if (!dead)
 		return;
-	}
-	t->count.n.rows += st_row_weight(key, value);
-	t->count.n.bytes += (int64_t)(key.len + value.len);
+	kv_freed(b->kv);
+	st_tombstones_add(&d->tombstones, b->kv, key, h.stamp);
+	if (!b->packs)
+		st_tombstones_flush(&d->tombstones, b->kv);
 }
 
 /* A restore loads a row before its chunks, so an index that reads them is
@@ -377,6 +440,7 @@ st_books_count(
 	struct st_delta *d = delta_of(b, key);
 	bool chunk = cl_key_is_chunk(key);
 	struct cl_row_head h;
+	struct st_tally *t;
 
 	ASSERT(d && cl_row_head(value, &h) && !(h.flags & CL_ROW_TOMBSTONE));
 	for (uint32_t i = 0; !chunk && i < d->indexes.n; i++)
@@ -384,10 +448,9 @@ st_books_count(
 		    &(struct cl_row){key, value}, entries);
 	if (cl_row_is_large(value))
 		st_history_note_large(b->history, b->kv);
-	st_count_add(&tally_of(b, d, cl_key_slot_of(key))->count.n,
-	    &(struct st_count){st_row_weight(key, value),
-		(int64_t)(key.len + value.len),
-		cl_row_digest(key, h.flags, h.stamp)});
+	t = tally_of(b, d, cl_key_slot_of(key));
+	count_row(t, key, value, &h);
+	end_change(b, d, t, key);
 }
 
 void
@@ -421,13 +484,15 @@ void
 st_books_drop(struct st_books *b, struct str key)
 {
 	struct st_delta *d = delta_of(b, key);
+	struct st_tally *t = d ? tally_of(b, d, cl_key_slot_of(key)) : NULL;
 	struct str was;
 
 	ASSERT(!b->probe.cursor);
 	b->replacing = 0;
-	if (!d || !take_out(b, key, tally_of(b, d, cl_key_slot_of(key)), &was))
+	if (!d || !take_out(b, key, t, &was))
 		return;
 	store(b, d, key, STR_NONE, was, STR_NONE);
+	end_change(b, d, t, key);
 	kv_freed(b->kv);
 }
 
@@ -481,6 +546,15 @@ write_tallies(struct st_books *b, struct st_delta *d)
 		st_count_store_shared(b->kv, d->table, b->gid.slot, &value);
 }
 
+static void
+write_buckets(struct st_books *b, struct st_delta *d)
+{
+	struct st_buckets buckets = st_count_buckets(
+	    b->kv, b->arena, d->table, b->restores ? NULL : d->extent.shards);
+
+	st_buckets_change(&buckets, d->counted, d->n_counted);
+}
+
 void
 st_books_close(struct st_books *b)
 {
@@ -490,5 +564,7 @@ st_books_close(struct st_books *b)
 			st_history_end(b->history, b->kv, d->table, &d->changes,
 			    b->gid.slot, b->index);
 		write_tallies(b, d);
+		if (d->n_counted)
+			write_buckets(b, d);
 	}
 }

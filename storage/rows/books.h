@@ -18,6 +18,8 @@
 /* In a job: the bytes of a group's live rows. */
 uint64_t st_books_bytes(
     struct kv *kv, const struct cl_catalog *c, struct st_gid gid);
+/* In a job: whether the row is a tombstone with that stamp. */
+bool st_books_has_tombstone(struct kv *kv, struct str key, cl_stamp stamp);
 /* In a job: files a tombstone under the group that owns its row now, if the row
  * is still that tombstone. The caller removes the old record. */
 void st_books_refile(struct kv *kv, struct arena *a, const struct cl_catalog *c,
@@ -38,6 +40,10 @@ struct st_delta {
 	struct st_tombstones tombstones;
 	struct st_tally *newest;
 	uint32_t n_tallies;
+	struct cl_extent extent;
+	/* Of an ordered table, in place of the tallies' counts. */
+	struct st_bucket_change *counted;
+	uint32_t n_counted, cap_counted;
 };
 
 /* The change of one counter. */
@@ -46,6 +52,7 @@ struct st_tally {
 	struct st_history_pack versions;
 	struct st_tally *next;  /* in its bucket */
 	struct st_tally *older; /* of its table */
+	int keys;               /* that were added, with tombstones */
 };
 
 #define ST_TALLY_BUCKETS 256u
@@ -64,7 +71,9 @@ struct st_books {
 	cl_stamp replacing; /* the stamp being written, if history is kept */
 	struct st_postings_budget *budget; /* may be set after st_books_open */
 	struct st_derive_cache *precomputed; /* likewise */
-	bool history_follows;                /* likewise; as in st_changes */
+	/* Likewise: rows may be missing or uncounted, so no bucket is cut. */
+	bool restores;
+	bool history_follows; /* likewise; as in st_changes */
 	struct buf scratch, covered;
 	struct st_probe probe; /* has a cursor within a long run */
 	struct st_range_delete range;
@@ -84,6 +93,9 @@ void st_books_history(struct st_books *b, struct st_history *h, uint64_t index);
  * st_books_close. */
 void st_books_begin_run(struct st_books *b, uint32_t n);
 void st_books_end_run(struct st_books *b);
+/* Whether the group owns a row key. The writing functions ignore other keys.
+ * Keys stay valid until st_books_close. */
+bool st_books_owns(struct st_books *b, struct str key);
 /* Writes a row, live or tombstone, whose value has its stamp. */
 void st_books_put(struct st_books *b, struct str key, struct str value);
 /* As st_books_put for a live row with a new key, but the caller stores the row

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "storage/engine/kv.h"
+#include "storage/rows/chunks.h"
 
 #define LETTER 'C'
 /* In place of a slot: above the plain ones, and below the interleaved ones. */
@@ -81,6 +82,23 @@ st_count_open(struct st_count_record *r, struct cur key, struct str value)
 		r->terms.bad = true;
 }
 
+static struct st_count
+count_of_sums(const uint64_t *sums)
+{
+	return (struct st_count){(int64_t)sums[ST_SUM_ROWS],
+	    (int64_t)sums[ST_SUM_BYTES], sums[ST_SUM_DIGEST]};
+}
+
+static struct st_count
+read_bucket(struct cur *c)
+{
+	uint64_t sums[ST_ROW_SUMS];
+
+	if (!st_bucket_decode(cur_bytes(c, c->left), sums, ST_ROW_SUMS))
+		c->bad = true;
+	return count_of_sums(sums);
+}
+
 bool
 st_count_next(struct st_count_record *r, struct st_count_term *t)
 {
@@ -88,7 +106,8 @@ st_count_next(struct st_count_record *r, struct st_count_term *t)
 		return false;
 	t->table = r->table;
 	t->slot = r->slot == SHARED ? cur_be16(&r->terms) : r->slot;
-	t->n = read_count(&r->terms);
+	t->n = r->slot == CL_SLOT_ORDERED ? read_bucket(&r->terms)
+					  : read_count(&r->terms);
 	if (r->slot != SHARED && r->terms.left)
 		r->terms.bad = true;
 	return cur_ok(&r->terms);
@@ -153,6 +172,7 @@ st_count_each_shared(struct kv *kv, uint32_t table, uint16_t group,
 struct sum {
 	struct cl_span span;
 	struct st_count n;
+	bool has_hashed;
 };
 
 static void
@@ -160,13 +180,15 @@ sum_ev(void *arg, const struct st_count_term *t)
 {
 	struct sum *s = arg;
 
-	if (cl_span_has(s->span, t->slot))
-		st_count_add(&s->n, &t->n);
+	if (!cl_span_has(s->span, t->slot))
+		return;
+	st_count_add(&s->n, &t->n);
+	s->has_hashed |= t->slot != CL_SLOT_ORDERED;
 }
 
 /* After a split, the parent's record still has terms of the new group. */
-struct st_count
-st_count_sum(struct kv *kv, uint32_t table, struct cl_span span)
+static struct sum
+sum_terms(struct kv *kv, uint32_t table, struct cl_span span)
 {
 	uint8_t from[KEY_MAX], to[KEY_MAX];
 	struct sum s = {.span = span};
@@ -177,7 +199,19 @@ st_count_sum(struct kv *kv, uint32_t table, struct cl_span span)
 	if (span.first > SHARED)
 		(void)visit_records(kv, shared_key(from, table, 0),
 		    shared_key(to, table, UINT16_MAX), &v);
-	return s.n;
+	return s;
+}
+
+struct st_count
+st_count_sum(struct kv *kv, uint32_t table, struct cl_span span)
+{
+	return sum_terms(kv, table, span).n;
+}
+
+bool
+st_count_has_terms(struct kv *kv, uint32_t table, struct cl_span span)
+{
+	return !st_span_is_empty(span) && sum_terms(kv, table, span).has_hashed;
 }
 
 /* ---- writing ---- */
@@ -265,14 +299,115 @@ forget_shared(struct kv *kv, uint32_t table, struct cl_span span)
 	kv_close(c);
 }
 
-void
-st_count_forget(struct kv *kv, uint32_t table, struct cl_span span)
+static void
+forget_slots(struct kv *kv, uint32_t table, uint16_t first, uint16_t last)
 {
 	uint8_t from[KEY_MAX], behind[KEY_MAX] = {0};
 
-	(void)count_key(behind, table, span.last);
-	kv_del_range(kv, KV_META, count_key(from, table, span.first),
+	(void)count_key(behind, table, last);
+	kv_del_range(kv, KV_META, count_key(from, table, first),
 	    str_of(behind, SLOT_END + 1));
+}
+
+void
+st_count_forget(struct kv *kv, uint32_t table, struct cl_span span)
+{
+	if (cl_span_has(span, CL_SLOT_ORDERED)) {
+		forget_slots(kv, table, span.first, CL_SLOT_ORDERED - 1);
+		forget_slots(kv, table, CL_SLOT_ORDERED + 1, span.last);
+	} else {
+		forget_slots(kv, table, span.first, span.last);
+	}
 	if (span.first > SHARED && !mutate("shared_counts_kept"))
 		forget_shared(kv, table, span);
+}
+
+void
+st_count_reset(struct kv *kv, uint32_t table, struct cl_span span)
+{
+	static const struct st_count zeros;
+	bool had_terms = st_count_has_terms(kv, table, span);
+	uint8_t key[KEY_MAX];
+
+	st_count_forget(kv, table, span);
+	if (had_terms)
+		kv_put(kv, KV_META, count_key(key, table, span.first),
+		    str_of(&zeros, sizeof zeros));
+}
+
+/* ---- ordered tables ---- */
+
+static void
+measure_row(uint64_t *sums, struct str key, struct str row)
+{
+	struct cl_row_head h;
+
+	if (!cl_row_head(row, &h))
+		return;
+	sums[ST_SUM_KEYS]++;
+	sums[ST_SUM_DIGEST] += cl_row_digest(key, h.flags, h.stamp);
+	if (h.flags & CL_ROW_TOMBSTONE)
+		return;
+	sums[ST_SUM_BYTES] += key.len + row.len;
+	sums[ST_SUM_ROWS] += (uint64_t)st_row_weight(key, row);
+}
+
+struct st_buckets
+st_count_buckets(struct kv *kv, struct arena *a, uint32_t table,
+    const struct cl_shards *shards)
+{
+	static const struct st_bucket_kind rows = {
+	    KV_ROWS, KV_META, true, measure_row};
+	struct str prefix =
+	    count_key(arena_alloc(a, KEY_MAX), table, CL_SLOT_ORDERED);
+
+	ASSERT(!kv->is_view);
+	return (struct st_buckets){kv, a, &rows, str_skip(prefix, 1), prefix,
+	    ST_ROW_SUMS, shards, ST_BUCKET_WEIGHT};
+}
+
+static struct st_count
+sum_range(struct st_buckets b, struct cl_key_range rows, bool estimate)
+{
+	uint64_t sums[ST_ROW_SUMS] = {0};
+
+	if (str_cmp(rows.end, CL_CHUNKS_FROM) >= 0)
+		rows.end = STR_NONE;
+	st_buckets_sum(
+	    &b, st_stored_range(b.arena, rows, false), estimate, sums);
+	st_buckets_sum(
+	    &b, st_stored_range(b.arena, rows, true), estimate, sums);
+	return count_of_sums(sums);
+}
+
+struct st_count
+st_count_range(
+    struct kv *kv, struct arena *a, uint32_t table, struct cl_key_range rows)
+{
+	return sum_range(st_count_buckets(kv, a, table, NULL), rows, false);
+}
+
+struct st_count
+st_count_estimate(
+    struct kv *kv, struct arena *a, uint32_t table, struct cl_key_range rows)
+{
+	return sum_range(st_count_buckets(kv, a, table, NULL), rows, true);
+}
+
+struct st_count
+st_count_extent(
+    struct kv *kv, struct arena *a, uint32_t table, const struct cl_extent *e)
+{
+	struct st_count total = {0, 0, 0};
+	struct cl_key_range run;
+
+	if (!st_span_is_empty(e->slots))
+		return st_count_sum(kv, table, e->slots);
+	for (uint32_t at = 0;
+	     cl_shards_next_run(e->shards, e->group, &at, &run);) {
+		struct st_count n = st_count_range(kv, a, table, run);
+
+		st_count_add(&total, &n);
+	}
+	return total;
 }

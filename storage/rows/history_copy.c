@@ -10,8 +10,8 @@
 /* What an item takes in a page besides its key and row. */
 #define ITEM_BYTES 16u
 /* A change list can be longer than a page. So a position is a record's key,
- * the number of its items that were sent (4 bytes), and the last slot of the
- * span in which those were counted (2 bytes). */
+ * the number of its items that were sent (4 bytes), and the version of the
+ * extent in which those were counted (2 bytes). */
 #define POSITION_TAIL 6u
 /* Takes the place of a log index in the key of an imported change list. */
 #define IMPORTED (UINT64_C(1) << 63)
@@ -73,7 +73,7 @@ add_items(struct sending *s, uint32_t skip)
 		struct str covered = STR_NONE;
 
 		if (v.stamp > w->range->upto ||
-		    !cl_span_has(w->span, cl_key_slot_of(v.key)) || n++ < skip)
+		    !st_extent_has(&w->extent, v.key) || n++ < skip)
 			continue;
 		s->bytes += ITEM_BYTES + v.key.len + v.row.len;
 		if (w->kind == ST_HISTORY_CHANGES)
@@ -105,11 +105,12 @@ st_history_export(const struct st_history *h, struct kv *kv,
 	uint32_t skip = cur_be32(&at), sent = 0;
 	/* Pruning may have overtaken the position since the previous page. */
 	uint32_t first = resumes ? table_of(key) : 0;
+	uint16_t version = (uint16_t)st_extent_version(r->catalog, r->gid);
 	struct buf next;
 
 	*out = (struct cl_history_page){.reason = CL_REFUSE_NONE};
 	st_history_walk_open(w, kv, r, key);
-	if (cur_be16(&at) != w->span.last)
+	if (cur_be16(&at) != version)
 		skip = 0;
 	if (!first || !mutate("horizon_sent_once"))
 		add_horizon(&s, first, st_history_horizon(h, kv, first));
@@ -129,7 +130,7 @@ st_history_export(const struct st_history *h, struct kv *kv,
 	buf_init(&next, r->arena);
 	buf_str(&next, r->next);
 	buf_be32(&next, sent);
-	buf_be16(&next, w->span.last);
+	buf_be16(&next, version);
 	out->next = buf_view(&next);
 }
 
@@ -151,6 +152,18 @@ st_history_page_is_valid(const struct cl_history_page *page, cl_stamp upto)
 	       page->next.len >= ST_HISTORY_HEAD + POSITION_TAIL;
 }
 
+/* A horizon holds for all of the node's groups, so one without rows of the
+ * table leaves it alone. */
+static void
+raise_horizon(struct kv *kv, const struct st_history_range *r, uint32_t table,
+    cl_stamp stamp)
+{
+	struct cl_extent e = st_extent_of(r->catalog, r->gid, table);
+
+	if (!st_extent_is_empty(&e))
+		st_history_lacks(kv, table, stamp);
+}
+
 /* The versions above r->upto come from this node's own log. */
 static void
 import_horizon(
@@ -161,9 +174,9 @@ import_horizon(
 	size_t at = 0;
 
 	if (x.table && st_slice_has(r->catalog, r->gid, x.table))
-		st_history_lacks(kv, x.table, stamp);
+		raise_horizon(kv, r, x.table, stamp);
 	while (!x.table && st_slice_each(r->catalog, r->gid, &at, &table))
-		st_history_lacks(kv, table, stamp);
+		raise_horizon(kv, r, table, stamp);
 }
 
 /* Stores the leading items that have one table and epoch, and returns their
@@ -174,10 +187,9 @@ import_run(struct st_history *h, struct kv *kv,
     uint32_t max)
 {
 	uint32_t table = table_of(v->key), epoch = st_history_epoch(v->stamp);
-	struct cl_span span = st_slice_has(r->catalog, r->gid, table)
-				  ? st_slice_span(r->catalog, r->gid)
-				  : CL_SPAN_NONE;
-	struct st_history_pack pack = {.stamp = 0};
+	bool has_table = st_slice_has(r->catalog, r->gid, table);
+	struct cl_extent extent = st_extent_of(r->catalog, r->gid, table);
+	struct st_history_pack pack = {.shards = extent.shards};
 	struct st_changes changes = {.newest = 0};
 	struct buf scratch;
 	uint32_t n = 0;
@@ -191,7 +203,8 @@ import_run(struct st_history *h, struct kv *kv,
 
 		if (n && slot != cl_key_slot_of(v[-1].key))
 			st_history_pack_flush(&pack, kv, &scratch);
-		if (!cl_span_has(span, slot) || kv_failed(kv))
+		if (!has_table || !st_extent_has(&extent, v->key) ||
+		    kv_failed(kv))
 			continue;
 		if (v->row.len)
 			st_history_pack_add(&pack, kv, &scratch,
@@ -229,7 +242,7 @@ clear_changes(struct kv *kv, struct st_history_walk *w)
 
 	st_key_list_init(&others, w->range->arena, w->changes.compressed);
 	while (st_history_walk_item(w, &v))
-		if (cl_span_has(w->span, cl_key_slot_of(v.key)))
+		if (st_extent_has(&w->extent, v.key))
 			has_own = true;
 		else
 			st_key_list_add(&others, v.key, v.stamp);
@@ -237,6 +250,28 @@ clear_changes(struct kv *kv, struct st_history_walk *w)
 		kv_del(kv, KV_HISTORY, key);
 	else if (has_own)
 		kv_put(kv, KV_HISTORY, key, buf_view(&others.bytes));
+}
+
+/* So may a pack of an ordered table. Its key stays an upper bound. */
+static void
+clear_pack(struct kv *kv, struct st_history_walk *w)
+{
+	struct str key = arena_str(w->range->arena, w->key);
+	struct cl_old_version v;
+	struct buf others;
+
+	buf_init(&others, w->range->arena);
+	buf_u8(&others, ST_HISTORY_FORMAT);
+	while (st_history_walk_item(w, &v)) {
+		if (st_extent_has(&w->extent, v.key))
+			continue;
+		buf_lenstr(&others, str_skip(v.key, CL_KEY_PREFIX));
+		buf_lenstr(&others, v.row);
+	}
+	if (others.len == 1)
+		kv_del(kv, KV_HISTORY, key);
+	else if (others.len < w->value.len)
+		kv_put(kv, KV_HISTORY, key, buf_view(&others));
 }
 
 void
@@ -248,6 +283,9 @@ st_history_clear(struct kv *kv, struct st_history_range *r)
 	while (!kv_failed(kv) && st_history_walk_next(&w))
 		if (w.kind == ST_HISTORY_CHANGES)
 			clear_changes(kv, &w);
+		else if (w.kind == ST_HISTORY_PACK &&
+			 !mutate("pack_cleared_whole"))
+			clear_pack(kv, &w);
 		else if (w.kind != ST_HISTORY_HORIZON)
 			kv_del(kv, KV_HISTORY, arena_str(r->arena, w.key));
 	kv_close(w.cursor);
@@ -311,7 +349,7 @@ derive_entries(struct deriving *d, struct st_history_range *r, cl_stamp since)
 	       w->table == table && w->epoch <= st_history_epoch(r->upto))
 		while (st_history_walk_item(w, &v)) {
 			if (v.stamp <= since || v.stamp > r->upto ||
-			    !cl_span_has(w->span, cl_key_slot_of(v.key)))
+			    !st_extent_has(&w->extent, v.key))
 				continue;
 			if (w->kind == ST_HISTORY_CHANGES)
 				v.row = st_history_walk_covered(w, &v);

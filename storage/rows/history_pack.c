@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "storage/rows/extent.h"
 #include "storage/rows/history_int.h"
 
 /* A reader searches a pack from its start. */
@@ -101,6 +102,14 @@ st_history_pack_flush(
 	p->value.len = 0;
 }
 
+static bool
+leaves_shard(const struct st_history_pack *p, struct str key)
+{
+	return p->value.len && p->shards && p->shards->n > 1 &&
+	       !st_same_stored_shard(p->shards, p->last, key) &&
+	       !mutate("pack_across_shards");
+}
+
 void
 st_history_pack_add(struct st_history_pack *p, struct kv *kv,
     struct buf *scratch, const struct cl_row *old, cl_stamp stamp)
@@ -114,7 +123,7 @@ st_history_pack_add(struct st_history_pack *p, struct kv *kv,
 	if (!p->value.arena)
 		buf_init(&p->value, scratch->arena);
 	if (p->stamp != stamp || p->value.len + bytes > PACK_BYTES ||
-	    str_cmp(old->key, p->last) <= 0)
+	    str_cmp(old->key, p->last) <= 0 || leaves_shard(p, old->key))
 		st_history_pack_flush(p, kv, scratch);
 	if (!p->value.len) {
 		buf_u8(&p->value, ST_HISTORY_FORMAT);

@@ -11,6 +11,7 @@
 #define STORAGE_ROWS_HISTORY_PACK_H
 
 #include "cluster/msg.h"
+#include "cluster/shards.h"
 #include "storage/rows/history.h"
 
 /* The pack that a job is filling for one table and slot. All zero is empty. */
@@ -18,6 +19,9 @@ struct st_history_pack {
 	struct buf value;
 	struct str first, last; /* whole keys */
 	cl_stamp stamp;
+	/* Of the table, or NULL. A pack ends with its shard, since a job does
+	 * not see the packs that another lane is writing between two shards. */
+	const struct cl_shards *shards;
 };
 
 /* As st_history_put_row, but the version may stay in `p` until the flush, and

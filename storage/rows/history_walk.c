@@ -12,10 +12,8 @@ void
 st_history_walk_open(struct st_history_walk *w, struct kv *kv,
     struct st_history_range *range, struct str from)
 {
-	*w = (struct st_history_walk){.range = range,
-	    .cursor = kv_open(kv, KV_HISTORY),
-	    .span = st_slice_span(range->catalog, range->gid),
-	    .seeks = true};
+	*w = (struct st_history_walk){
+	    .range = range, .cursor = kv_open(kv, KV_HISTORY), .seeks = true};
 	buf_init(&w->seek, range->arena);
 	buf_init(&w->row_key, range->arena);
 	buf_init(&w->scratch, range->arena);
@@ -36,11 +34,36 @@ skip_to(struct st_history_walk *w, size_t len, uint16_t tail)
 	return false;
 }
 
+/* Whether a record of an ordered table may have keys of the group. Otherwise
+ * the walk seeks to the group's next shard. `tail` follows the slot field. */
+static bool
+reaches_shards(struct st_history_walk *w, struct str tail)
+{
+	size_t before_slot = w->key.len - tail.len - sizeof w->slot;
+	struct str first = tail;
+	struct cl_key_range run;
+
+	if (w->kind == ST_HISTORY_PACK) {
+		struct cur pack = w->items;
+
+		first = cur_lenstr(&pack);
+	}
+	if (!st_extent_next(&w->extent, w->range->arena, first, &run))
+		return skip_to(w, before_slot, UINT16_MAX);
+	if (str_cmp(run.start, tail) <= 0)
+		return true;
+	(void)skip_to(w, before_slot, CL_SLOT_ORDERED);
+	buf_str(&w->seek, run.start);
+	w->seeks = true;
+	return false;
+}
+
 /* `key` stands after the kind of a row record or a pack. */
 static bool
 open_versions(struct st_history_walk *w, struct cur key)
 {
 	bool packed = w->kind == ST_HISTORY_PACK;
+	struct cl_span span = w->extent.slots;
 	size_t before_slot;
 
 	if (w->epoch > st_history_epoch(w->range->upto))
@@ -53,13 +76,27 @@ open_versions(struct st_history_walk *w, struct cur key)
 	w->slot = cur_be16(&key);
 	if (!cur_ok(&key))
 		return false;
-	if (!cl_span_has(w->span, w->slot))
+	if (w->slot != CL_SLOT_ORDERED && !cl_span_has(span, w->slot))
 		return skip_to(w, before_slot,
-		    w->slot < w->span.first ? w->span.first : UINT16_MAX);
-	if (packed)
-		return cur_u8(&w->items) == ST_HISTORY_FORMAT;
-	w->items = key;
-	return key.left >= sizeof w->stamp;
+		    w->slot < span.first ? span.first : UINT16_MAX);
+	if (!packed)
+		w->items = key;
+	if (packed ? cur_u8(&w->items) != ST_HISTORY_FORMAT
+		   : key.left < sizeof w->stamp)
+		return false;
+	return w->slot != CL_SLOT_ORDERED ||
+	       reaches_shards(w, cur_bytes(&key, key.left));
+}
+
+/* Returns false if the group has no rows of the table. */
+static bool
+enter_table(struct st_history_walk *w, uint32_t table)
+{
+	const struct st_history_range *r = w->range;
+
+	w->extent = st_extent_of(r->catalog, r->gid, table);
+	return st_slice_has(r->catalog, r->gid, table) &&
+	       !st_extent_is_empty(&w->extent);
 }
 
 static bool
@@ -73,7 +110,7 @@ open_record(struct st_history_walk *w)
 	w->kind = (enum st_history_kind)cur_u8(&key);
 	if (!cur_ok(&key))
 		return false;
-	if (table != w->table && !st_slice_has(r->catalog, r->gid, table)) {
+	if (table != w->table && !enter_table(w, table)) {
 		w->unknown = r->gid.placement != CL_PLACEMENT_CATALOG &&
 			     st_slice_owner(r->catalog, table, &placement) ==
 				 ST_OWNER_UNKNOWN;

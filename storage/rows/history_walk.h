@@ -1,6 +1,6 @@
 /* A bounded walk over the history records of one group's tables, inside a job.
- * It returns the old versions in the group's slots, and all change lists and
- * horizons. */
+ * It returns the records that may have old versions of the group, and all
+ * change lists and horizons. */
 #ifndef STORAGE_ROWS_HISTORY_WALK_H
 #define STORAGE_ROWS_HISTORY_WALK_H
 
@@ -21,7 +21,7 @@ struct st_history_range {
 struct st_history_walk {
 	struct st_history_range *range;
 	struct kv_cur *cursor;
-	struct cl_span span;
+	struct cl_extent extent; /* of `table` */
 	struct buf seek, row_key, scratch, row;
 	bool seeks;
 	size_t cost;

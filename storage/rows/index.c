@@ -40,6 +40,33 @@ st_index_value_get(struct str key, struct str value, size_t *columns)
 	       key.len >= CL_KEY_PREFIX && *columns <= key.len - CL_KEY_PREFIX;
 }
 
+bool
+st_index_entry_pk(const struct cl_index *def, struct str key, struct str value,
+    struct str *pk)
+{
+	size_t columns;
+
+	if (def->inverted)
+		return st_terms_entry_pk(key, pk);
+	if (!st_index_value_get(key, value, &columns))
+		return false;
+	*pk = str_skip(key, CL_KEY_PREFIX + columns);
+	return true;
+}
+
+bool
+st_index_entry_is_in(const struct cl_extent *e, const struct cl_index *def,
+    struct str key, struct str value)
+{
+	struct str pk;
+
+	if (!cl_key_is_ordered(key))
+		return cl_span_has(e->slots, cl_key_slot_of(key));
+	if (st_index_entry_pk(def, key, value, &pk))
+		return cl_extent_has(e, CL_SLOT_ORDERED, pk);
+	return !def->inverted || !st_terms_is_kind(key, ST_TERMS_SUMS);
+}
+
 void
 st_index_record_put(struct buf *b, const struct st_index_record *r)
 {
@@ -91,6 +118,58 @@ st_index_write(struct kv *kv, struct arena *a, uint32_t index, uint16_t slot,
 	st_key_index(&key, index, slot);
 	st_index_record_put(&value, r);
 	kv_put(kv, KV_META, buf_view(&key), buf_view(&value));
+}
+
+static struct str
+strays_key(struct arena *a, uint32_t index)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	st_key_index(&b, index, UINT16_MAX);
+	return buf_view(&b);
+}
+
+bool
+st_index_has_strays(struct kv *kv, struct arena *a, uint32_t index)
+{
+	struct str value;
+
+	return kv_get(kv, KV_META, strays_key(a, index), &value);
+}
+
+void
+st_index_note_strays(
+    struct kv *kv, struct arena *a, const struct cl_catalog *c, uint32_t index)
+{
+	static const uint8_t value[] = {ST_INDEX_FORMAT};
+	const struct cl_index *def = cl_catalog_index(c, index);
+	const struct cl_table *t = def ? cl_catalog_table(c, def->table) : NULL;
+
+	if (t && t->ordered && !st_index_has_strays(kv, a, index) &&
+	    !mutate("stray_entries_unnoted"))
+		kv_put(kv, KV_META, strays_key(a, index),
+		    str_of(value, sizeof value));
+}
+
+/* A backfill that the target has begun only adds those entries again. */
+bool
+st_index_pass_on(struct kv *kv, struct arena *a, const struct cl_catalog *c,
+    const struct cl_index *def, struct st_gid source, uint16_t target)
+{
+	struct cl_extent owned = st_extent_of(
+	    c, (struct st_gid){source.placement, target, 0}, def->table);
+	struct st_index_record from, to;
+
+	st_index_read(kv, a, def->id, source.slot, &from);
+	st_index_read(kv, a, def->id, target, &to);
+	if (from.state < ST_INDEX_WHOLE)
+		return false;
+	if (from.state == ST_INDEX_FAILED ||
+	    ((to.state == ST_INDEX_NONE || to.state == ST_INDEX_FAILED) &&
+		st_extent_is_empty(&owned)))
+		st_index_write(kv, a, def->id, target, &from);
+	return true;
 }
 
 /* ---- keeping ---- */
@@ -232,6 +311,7 @@ st_index_fail(struct st_indexes *x, struct st_index *i, struct kv *kv,
 		x->budget->failed = true;
 	i->failure = st_index_failure(x->arena, e);
 	i->faulted = is_fault(e);
+	st_index_note_strays(kv, x->row, x->catalog, i->def->id);
 	st_index_write(kv, x->row, i->def->id, x->slot,
 	    &(struct st_index_record){ST_INDEX_FAILED, .text = i->failure});
 	if (!i->faulted)
@@ -506,7 +586,6 @@ struct look {
 	struct kv *kv;
 	struct st_indexes indexes;
 	const struct st_index *i;
-	struct cl_span span;
 	uint64_t entries; /* that rows have */
 	bool missing;
 };
@@ -542,8 +621,7 @@ look_at_stored(struct look *l, struct str key, struct str value)
 	struct arena *a;
 
 	if (!cl_row_is_large(value)) {
-		if (!cl_key_is_chunk(key))
-			look_at_row(l, key, value);
+		look_at_row(l, key, value);
 		return;
 	}
 	a = arena_new(l->indexes.arena, "large values");
@@ -553,53 +631,64 @@ look_at_stored(struct look *l, struct str key, struct str value)
 	arena_free(a);
 }
 
-/* How many records of a file have the prefix; each is looked at. */
 static uint64_t
-each_of(struct look *l, enum kv_file f, struct str prefix)
+count_entries(struct kv *kv, struct arena *a, const struct cl_index *def,
+    const struct cl_extent *e)
 {
-	struct kv_cur *c = kv_open(l->kv, f);
+	struct kv_cur *c = kv_open(kv, KV_INDEX);
+	struct buf prefix;
 	struct str k, v;
 	uint64_t n = 0;
-	bool more;
 
-	for (more = kv_seek(c, prefix, &k, &v);
-	     more && cl_key_is_under(k, prefix); more = kv_next(c, &k, &v)) {
-		if (!cl_span_has(l->span, cl_key_slot_of(k)))
-			continue;
-		n++;
-		if (f == KV_ROWS)
-			look_at_stored(l, k, v);
-	}
+	buf_init(&prefix, a);
+	cl_key_prefix(&prefix, def->id, st_span_prefix(e->slots));
+	for (bool more = kv_seek(c, buf_view(&prefix), &k, &v);
+	     more && cl_key_is_under(k, buf_view(&prefix));
+	     more = kv_next(c, &k, &v))
+		n += st_index_entry_is_in(e, def, k, v);
 	kv_close(c);
 	return n;
+}
+
+static bool
+entries_are_right(struct look *l, struct st_slice *s)
+{
+	const struct cl_index *def = l->i->def;
+	struct str k, v;
+
+	for (bool more = st_slice_seek_rows(s, def->table, STR_NONE, &k, &v);
+	     more && !l->missing; more = st_slice_next(s, &k, &v))
+		look_at_stored(l, k, v);
+	return !l->missing &&
+	       count_entries(l->kv, s->arena, def, &s->extent) == l->entries;
 }
 
 bool
 st_index_right(struct kv *kv, struct arena *a, const struct cl_catalog *c,
     const struct cl_index *def, struct st_gid gid)
 {
-	struct look l = {.kv = kv, .span = st_slice_span(c, gid)};
+	struct look l = {.kv = kv};
+	struct cl_extent extent = st_extent_of(c, gid, def->table);
 	struct st_index_record r;
-	struct buf rows, entries;
+	struct st_slice rows;
+	bool right;
 
 	st_index_read(kv, a, def->id, gid.slot, &r);
 	if (r.state != ST_INDEX_WHOLE)
 		return def->state != CL_INDEX_PUBLIC || !has_faulted(&r);
+	if (st_extent_is_empty(&extent))
+		return true;
 	st_indexes_open(&l.indexes, a, c, def->table, gid.slot);
 	for (uint32_t i = 0; i < l.indexes.n; i++)
 		if (l.indexes.list[i].def->id == def->id)
 			l.i = &l.indexes.list[i];
 	if (!l.i)
 		return true; /* it failed, and goes */
-	if (def->inverted)
-		return st_terms_right(kv, a, l.i, l.span);
-	buf_init(&rows, a);
-	cl_key_prefix(&rows, def->table, l.span.first);
-	each_of(&l, KV_ROWS, buf_view(&rows));
-	buf_init(&entries, a);
-	cl_key_prefix(&entries, def->id, l.span.first);
-	return each_of(&l, KV_INDEX, buf_view(&entries)) == l.entries &&
-	       !l.missing;
+	st_slice_open(&rows, kv, a, c, gid);
+	right = def->inverted ? st_terms_right(kv, l.i, &rows)
+			      : entries_are_right(&l, &rows);
+	st_slice_close(&rows);
+	return right;
 }
 
 void
@@ -611,7 +700,7 @@ st_index_forget(struct kv *kv, struct arena *a, uint32_t index, uint16_t slot,
 	buf_init(&b, a);
 	st_key_index(&b, index, slot);
 	kv_del(kv, KV_META, buf_view(&b));
-	if (span.first & CL_SLOT_INTERLEAVED)
+	if (st_span_prefix(span) & CL_SLOT_INTERLEAVED)
 		return;
 	b.len = 0;
 	cl_key_prefix(&b, index, slot);
@@ -620,33 +709,53 @@ st_index_forget(struct kv *kv, struct arena *a, uint32_t index, uint16_t slot,
 }
 
 bool
-st_index_clear(struct kv *kv, struct arena *a, uint32_t index,
-    struct cl_span span, struct str *at)
+st_index_may_clear(const struct cl_extent *e)
+{
+	const struct cl_shards *m = e->shards;
+
+	for (const struct cl_shard *s = m->list; s < m->list + m->n; s++)
+		if (s->group == e->group && s->goes_to != s->group)
+			return false;
+	return true;
+}
+
+bool
+st_index_clear(struct kv *kv, struct arena *a, const struct cl_index *def,
+    const struct cl_extent *e, struct str *at)
 {
 	struct kv_cur *c = kv_open(kv, KV_INDEX);
 	uint32_t removed = 0, skipped = 0;
+	bool has_buckets =
+	    ex_index_is_search(def) && st_span_is_empty(e->slots);
 	struct str prefix, k, v;
 	struct buf from;
 	bool more;
 
 	buf_init(&from, a);
-	cl_key_prefix(&from, index, span.first);
+	cl_key_prefix(&from, def->id, st_span_prefix(e->slots));
 	buf_str(&from, *at);
 	prefix = str_of(from.p, CL_KEY_PREFIX);
-	for (more = kv_seek(c, buf_view(&from), &k, &v);
+	for (more =
+		 !st_extent_is_empty(e) && kv_seek(c, buf_view(&from), &k, &v);
 	     more && cl_key_is_under(k, prefix); more = kv_next(c, &k, &v)) {
 		if (removed == CLEAR_ENTRIES || skipped == ST_SLICE_SKIPS)
 			break;
-		if (!cl_span_has(span, cl_key_slot_of(k))) {
+		if (!st_index_entry_is_in(e, def, k, v)) {
 			skipped++;
 			continue;
 		}
-		kv_del(kv, KV_INDEX, arena_str(a, k));
+		if (has_buckets)
+			st_terms_remove(
+			    kv, a, def, e->shards, &(struct cl_row){k, v});
+		else
+			kv_del(kv, KV_INDEX, arena_str(a, k));
 		removed++;
 	}
 	more = more && cl_key_is_under(k, prefix);
 	if (more)
 		*at = arena_str(a, str_skip(k, CL_KEY_PREFIX));
 	kv_close(c);
+	if (!more && has_buckets)
+		st_terms_recount(kv, a, def, e);
 	return more;
 }

@@ -18,6 +18,7 @@
 #include "cluster/shape.h"
 #include "expr/index.h"
 #include "storage/rows/derive.h"
+#include "storage/rows/extent.h"
 #include "storage/rows/index_writes.h"
 #include "storage/state/ids.h"
 
@@ -29,6 +30,14 @@ void st_index_value_put(struct buf *b, size_t columns);
 /* How long the columns of an entry are, which begin behind the prefix; false
  * when it is malformed. */
 bool st_index_value_get(struct str key, struct str value, size_t *columns);
+/* The primary key of an entry's row, as a view into `key`. Returns false for a
+ * malformed entry, and for one of an inverted index that has no row. */
+bool st_index_entry_pk(const struct cl_index *def, struct str key,
+    struct str value, struct str *pk);
+/* Whether an entry is a group's. A malformed entry of an ordered table is every
+ * group's, so that any rebuild removes it. */
+bool st_index_entry_is_in(const struct cl_extent *e, const struct cl_index *def,
+    struct str key, struct str value);
 
 /* ---- how far ---- */
 
@@ -56,6 +65,22 @@ void st_index_read(struct kv *kv, struct arena *a, uint32_t index,
     uint16_t slot, struct st_index_record *r);
 void st_index_write(struct kv *kv, struct arena *a, uint32_t index,
     uint16_t slot, const struct st_index_record *r);
+
+/* An index of an ordered table may have *stray* entries, to which no stored row
+ * leads, once it has failed or missed a change in any of the node's groups:
+ *
+ *   'X' | index 4 | 0xffff -> format 1
+ *
+ * The mark stays as long as the index. Those of hashed tables get none. */
+void st_index_note_strays(
+    struct kv *kv, struct arena *a, const struct cl_catalog *c, uint32_t index);
+bool st_index_has_strays(struct kv *kv, struct arena *a, uint32_t index);
+
+/* Makes the target's record stand for the shards that it is to get from the
+ * source too. Returns false while the source's backfill is incomplete. */
+bool st_index_pass_on(struct kv *kv, struct arena *a,
+    const struct cl_catalog *c, const struct cl_index *def,
+    struct st_gid source, uint16_t target);
 
 /* ---- keeping ---- */
 
@@ -151,9 +176,12 @@ bool st_index_right(struct kv *kv, struct arena *a, const struct cl_catalog *c,
  */
 void st_index_forget(struct kv *kv, struct arena *a, uint32_t index,
     uint16_t slot, struct cl_span span);
-/* Removes some of the entries in those slots, from *at (columns and primary
+/* A rebuild waits while shards of the extent are in transfer, because their
+ * target may already count their entries as complete. */
+bool st_index_may_clear(const struct cl_extent *e);
+/* Removes some of the entries of the extent, from *at (columns and primary
  * key) on, and advances *at. Returns whether some may be left. */
-bool st_index_clear(struct kv *kv, struct arena *a, uint32_t index,
-    struct cl_span span, struct str *at);
+bool st_index_clear(struct kv *kv, struct arena *a, const struct cl_index *def,
+    const struct cl_extent *e, struct str *at);
 
 #endif

@@ -31,7 +31,10 @@ slot_key(struct buf *b, const struct cl_index *def, struct str row_key,
 	b->len = 0;
 	cl_key_prefix(b, def->id, cl_key_slot_of(row_key));
 	buf_u8(b, (uint8_t)kind);
-	buf_be16(b, cl_key_slot_of(row_key));
+	if (cl_key_is_ordered(row_key))
+		buf_str(b, str_skip(row_key, CL_KEY_PREFIX));
+	else
+		buf_be16(b, cl_key_slot_of(row_key));
 	return buf_view(b);
 }
 
@@ -78,6 +81,108 @@ st_terms_sums_add(struct st_terms_sums *to, struct str value, int sign)
 		return;
 	for (uint32_t i = 0; c.left && i <= CL_INDEX_COLUMNS_MAX; i++)
 		to->n[i] += (uint64_t)(int64_t)sign * cur_varint(&c);
+}
+
+bool
+st_terms_is_kind(struct str key, enum st_terms_kind kind)
+{
+	return key.len > CL_KEY_PREFIX && (uint8_t)key.p[CL_KEY_PREFIX] == kind;
+}
+
+bool
+st_terms_entry_pk(struct str key, struct str *pk)
+{
+	struct cur c = cur_of(str_skip(key, CL_KEY_PREFIX));
+	uint8_t kind = cur_u8(&c);
+
+	while (kind < EX_POSTING_ALWAYS && cur_u8(&c))
+		continue;
+	*pk = cur_bytes(&c, c.left);
+	return cur_ok(&c) && kind != ST_TERMS_SUMS &&
+	       (kind != ST_TERMS_UNRELIABLE || cl_key_is_ordered(key));
+}
+
+/* ---- the sums of an ordered table ---- */
+
+static void
+measure_entry(uint64_t *sums, struct str key, struct str value)
+{
+	struct cur c = cur_of(value);
+
+	(void)key;
+	if (cur_u8(&c) != ST_INDEX_FORMAT)
+		return;
+	for (uint32_t i = 0; c.left && i < ST_BUCKET_SUMS; i++)
+		sums[i] += cur_varint(&c);
+}
+
+static struct str
+ordered_prefix(struct arena *a, uint32_t index, enum st_terms_kind kind)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_key_prefix(&b, index, CL_SLOT_ORDERED);
+	buf_u8(&b, (uint8_t)kind);
+	return buf_view(&b);
+}
+
+struct st_buckets
+st_terms_buckets(struct kv *kv, struct arena *a, const struct cl_index *def,
+    const struct cl_shards *shards)
+{
+	static const struct st_bucket_kind entries = {
+	    KV_INDEX, KV_INDEX, false, measure_entry};
+
+	return (struct st_buckets){kv, a, &entries,
+	    ordered_prefix(a, def->id, ST_TERMS_ROW),
+	    ordered_prefix(a, def->id, ST_TERMS_SUMS), 1 + def->n_columns,
+	    shards, ST_BUCKET_WEIGHT};
+}
+
+void
+st_terms_sums_of(struct kv *kv, struct arena *a, const struct cl_index *def,
+    struct cl_key_range rows, struct st_terms_sums *to)
+{
+	struct st_buckets b = st_terms_buckets(kv, a, def, NULL);
+
+	st_buckets_sum(&b, st_stored_range(a, rows, false), false, to->n);
+}
+
+static void
+change_bucket(struct st_buckets b, struct str row_entry,
+    const struct st_terms_sums *delta)
+{
+	struct str pk = str_skip(row_entry, b.item_prefix.len);
+
+	if (!str_has_prefix(pk, CL_CHUNKS_FROM))
+		st_buckets_change(
+		    &b, &(struct st_bucket_change){pk, delta->n}, 1);
+}
+
+void
+st_terms_remove(struct kv *kv, struct arena *a, const struct cl_index *def,
+    const struct cl_shards *shards, const struct cl_row *entry)
+{
+	struct str key = arena_str(a, entry->key);
+	struct st_terms_sums delta = {{0}};
+
+	st_terms_sums_add(&delta, entry->value, -1);
+	kv_del(kv, KV_INDEX, key);
+	if (st_terms_is_kind(key, ST_TERMS_ROW))
+		change_bucket(
+		    st_terms_buckets(kv, a, def, shards), key, &delta);
+}
+
+void
+st_terms_recount(struct kv *kv, struct arena *a, const struct cl_index *def,
+    const struct cl_extent *e)
+{
+	struct st_buckets b = st_terms_buckets(kv, a, def, NULL);
+	struct str from = STR_NONE;
+
+	while (!kv_failed(kv) && st_buckets_recount(&b, e, &from))
+		continue;
 }
 
 /* ---- a row's postings ---- */
@@ -188,6 +293,12 @@ update_sums(struct change *c, const struct ex_postings *new)
 		kv_put(c->kv, KV_INDEX, key, value);
 	else
 		kv_del(c->kv, KV_INDEX, key);
+	if (cl_key_is_ordered(key)) {
+		change_bucket(st_terms_buckets(c->kv, c->x->row, def,
+				  cl_shards_of(c->x->catalog, def->table)),
+		    key, &sums);
+		return;
+	}
 	key = slot_key(&c->entry, def, c->key, ST_TERMS_SUMS);
 	if (kv_get(c->kv, KV_INDEX, key, &old))
 		st_terms_sums_add(&sums, old, 1);
@@ -212,6 +323,8 @@ choose_upkeep(struct st_indexes *x, struct st_index *i, struct kv *kv)
 		i->upkeep = ST_UPKEEP_UNRELIABLE;
 	else
 		i->upkeep = ST_UPKEEP_ENTRIES;
+	if (i->upkeep != ST_UPKEEP_ENTRIES)
+		st_index_note_strays(kv, x->row, x->catalog, i->def->id);
 }
 
 /* Returns false if the job has no room for so many further postings. */
@@ -232,6 +345,7 @@ spend(struct change *c, uint64_t postings)
 	b->abandoned[b->n++] = c->i->def->id;
 	c->i->writes.n = 0;
 	c->i->upkeep = ST_UPKEEP_NONE;
+	st_index_note_strays(c->kv, x->row, x->catalog, c->i->def->id);
 	st_index_write(c->kv, x->row, c->i->def->id, x->slot,
 	    &(struct st_index_record){.state = ST_INDEX_CLEAR});
 	return false;
@@ -278,7 +392,7 @@ struct check {
 	struct arena *row;
 	const struct st_index *i;
 	int64_t entries; /* that rows have, less those that are stored */
-	struct st_terms_sums sums; /* likewise */
+	struct st_terms_sums sums, stored; /* of the rows; in the index */
 };
 
 static bool
@@ -312,50 +426,51 @@ check_row(struct check *c, struct str key, struct str row)
 	return is_stored(c, row_entry_key(&k, def, key), buf_view(&v));
 }
 
-static bool
-check_entry(struct check *c, struct str key, struct str value)
+static void
+count_entries(struct check *c, struct arena *a, const struct cl_extent *e)
 {
-	if (key.len > CL_KEY_PREFIX &&
-	    (uint8_t)key.p[CL_KEY_PREFIX] == ST_TERMS_SUMS)
-		st_terms_sums_add(&c->sums, value, -1);
-	else
-		c->entries--;
-	return true;
-}
-
-static bool
-check_file(
-    struct check *c, struct arena *a, enum kv_file f, struct cl_span span)
-{
-	struct kv_cur *cur = kv_open(c->kv, f);
+	const struct cl_index *def = c->i->def;
+	struct kv_cur *cur = kv_open(c->kv, KV_INDEX);
+	struct cl_key_range run;
 	struct buf prefix;
 	struct str k, v;
-	bool right = true;
 
 	buf_init(&prefix, a);
-	cl_key_prefix(&prefix, f == KV_ROWS ? c->i->def->table : c->i->def->id,
-	    span.first);
+	cl_key_prefix(&prefix, def->id, st_span_prefix(e->slots));
 	for (bool more = kv_seek(cur, buf_view(&prefix), &k, &v);
-	     right && more && cl_key_is_under(k, buf_view(&prefix));
-	     more = kv_next(cur, &k, &v))
-		if (cl_span_has(span, cl_key_slot_of(k)))
-			right =
-			    (f == KV_ROWS ? check_row : check_entry)(c, k, v);
+	     more && cl_key_is_under(k, buf_view(&prefix));
+	     more = kv_next(cur, &k, &v)) {
+		if (!st_index_entry_is_in(e, def, k, v))
+			continue;
+		if (st_terms_is_kind(k, ST_TERMS_SUMS))
+			st_terms_sums_add(&c->stored, v, 1);
+		else
+			c->entries--;
+	}
 	kv_close(cur);
-	return right;
+	for (uint32_t at = 0;
+	     c->i->table->ordered &&
+	     cl_shards_next_run(e->shards, e->group, &at, &run);)
+		st_terms_sums_of(c->kv, a, def, run, &c->stored);
 }
 
 bool
-st_terms_right(struct kv *kv, struct arena *a, const struct st_index *i,
-    struct cl_span span)
+st_terms_right(struct kv *kv, const struct st_index *i, struct st_slice *rows)
 {
-	static const struct st_terms_sums zero;
+	struct arena *a = rows->arena;
 	struct check c = {kv, arena_new(a, "index row"), i, .entries = 0};
+	struct str k, v;
 
 	/* This node would not do better by filling it in again. */
 	if (!ex_inverted_is_current(a, i->def))
 		return true;
-	return !i->broken && check_file(&c, a, KV_ROWS, span) &&
-	       check_file(&c, a, KV_INDEX, span) && !c.entries &&
-	       memcmp(&c.sums, &zero, sizeof zero) == 0;
+	if (i->broken)
+		return false;
+	for (bool more =
+		 st_slice_seek_rows(rows, i->def->table, STR_NONE, &k, &v);
+	     more; more = st_slice_next(rows, &k, &v))
+		if (!check_row(&c, k, v))
+			return false;
+	count_entries(&c, a, &rows->extent);
+	return !c.entries && memcmp(&c.sums, &c.stored, sizeof c.sums) == 0;
 }

@@ -11,13 +11,18 @@
  * its 0xfe entries, so adding a row twice counts it once. Since all of them are
  * entries, they are moved, cleared and dropped as those of any index are.
  *
+ * The groups of an ordered table share one slot. So 0xfd is followed by a row's
+ * primary key there, and 0xff by the end of a bucket (buckets.h).
+ *
  * Removed entries have no history: a snapshot read takes the rows that have
  * changed since as further candidates. */
 #ifndef STORAGE_ROWS_INDEX_TERMS_H
 #define STORAGE_ROWS_INDEX_TERMS_H
 
 #include "expr/inverted/inverted.h"
+#include "storage/rows/buckets.h"
 #include "storage/rows/index.h"
+#include "storage/rows/slice.h"
 
 enum st_terms_kind {
 	ST_TERMS_UNRELIABLE = 0xfd,
@@ -32,6 +37,9 @@ struct st_terms_sums {
 
 /* Adds or, with sign -1, subtracts the value of a 0xfe or 0xff entry. */
 void st_terms_sums_add(struct st_terms_sums *to, struct str value, int sign);
+bool st_terms_is_kind(struct str key, enum st_terms_kind kind);
+/* As st_index_entry_pk. */
+bool st_terms_entry_pk(struct str key, struct str *pk);
 /* Computes the postings of a stored row, which may be a tombstone, in `a`. */
 struct err *st_terms_of_row(struct kv *kv, struct arena *a,
     const struct cl_table *t, const struct cl_index *x, struct str key,
@@ -51,8 +59,23 @@ bool st_terms_wanted(
 void st_terms_change(struct st_indexes *x, struct st_index *i, struct kv *kv,
     struct str key, const struct ex_postings *old,
     const struct ex_postings *new);
-/* As st_index_right, for an index that is complete in those slots. */
-bool st_terms_right(struct kv *kv, struct arena *a, const struct st_index *i,
-    struct cl_span span);
+/* As st_index_right, for an index that is complete in the slice's group. */
+bool st_terms_right(
+    struct kv *kv, const struct st_index *i, struct st_slice *rows);
+
+/* ---- search indexes of ordered tables ---- */
+
+struct st_buckets st_terms_buckets(struct kv *kv, struct arena *a,
+    const struct cl_index *def, const struct cl_shards *shards);
+/* Adds the sums of a range of primary keys, at the cost of st_count_range. */
+void st_terms_sums_of(struct kv *kv, struct arena *a,
+    const struct cl_index *def, struct cl_key_range rows,
+    struct st_terms_sums *to);
+/* Removes an entry, and takes it out of the sums. */
+void st_terms_remove(struct kv *kv, struct arena *a, const struct cl_index *def,
+    const struct cl_shards *shards, const struct cl_row *entry);
+/* Repairs the sums of an extent whose entries have been removed. */
+void st_terms_recount(struct kv *kv, struct arena *a,
+    const struct cl_index *def, const struct cl_extent *e);
 
 #endif

@@ -4,6 +4,7 @@
 #include "cluster/chunk.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
+#include "storage/rows/extent.h"
 #include "storage/rows/history_int.h"
 
 /* So many adjacent rows get tombstones of their own before a range begins. That
@@ -22,6 +23,15 @@ st_range_delete_init(struct st_range_delete *d, struct arena *a,
 	buf_init(&d->limit, a);
 }
 
+/* No other group's rows lie between those of a shard. */
+static struct cl_span
+span_for(const struct st_range_delete *d, struct str key)
+{
+	return cl_key_is_ordered(key)
+		   ? (struct cl_span){CL_SLOT_INTERLEAVED, UINT16_MAX}
+		   : d->span;
+}
+
 static void
 store_range(struct st_range_delete *d)
 {
@@ -33,7 +43,7 @@ store_range(struct st_range_delete *d)
 	if (!mutate("range_hidden_from_cache"))
 		st_segments_write(&kv->cached, d->first, d->last);
 	st_range_put(kv,
-	    &(struct st_range_tombstone){cur_be32(&id), d->span,
+	    &(struct st_range_tombstone){cur_be32(&id), span_for(d, d->first),
 		str_skip(d->first, CL_KEY_PREFIX),
 		cl_key_after(d->limit.arena, str_skip(d->last, CL_KEY_PREFIX)),
 		d->stamp, false});
@@ -59,29 +69,37 @@ may_be_covered(struct str key, struct str row, cl_stamp stamp)
 	       !cl_key_is_chunk(key);
 }
 
+/* A range ends with its shard. This job does not see a row that another lane is
+ * storing in the next one. */
 static bool
-has_room(struct st_range_delete *d, struct str key)
+has_room(
+    struct st_range_delete *d, const struct cl_shards *shards, struct str key)
 {
 	if (!d->first.len)
-		return st_range_room(d->probe->kv, d->span, key, &d->limit);
+		return st_range_room(
+		    d->probe->kv, span_for(d, key), key, &d->limit);
+	if (shards->n > 1 && !st_same_stored_shard(shards, d->first, key) &&
+	    !mutate("range_across_shards"))
+		return false;
 	return !d->limit.len || mutate("ranges_overlap") ||
 	       str_cmp(str_skip(key, CL_KEY_PREFIX), buf_view(&d->limit)) < 0;
 }
 
 struct str
-st_range_delete_add(struct st_range_delete *d, struct str key, cl_stamp stamp)
+st_range_delete_add(struct st_range_delete *d, const struct cl_shards *shards,
+    struct str key, cl_stamp stamp)
 {
 	struct str row;
 
 	if (stamp != d->stamp || !cl_key_is_interleaved(key) ||
-	    !st_probe_next(d->probe, d->span, key, &row)) {
+	    !st_probe_next(d->probe, span_for(d, key), key, &row)) {
 		st_range_delete_end(d);
 		d->stamp = stamp;
 		return STR_NONE;
 	}
 	if (++d->adjacent < ADJACENT_MIN)
 		return STR_NONE;
-	if (!may_be_covered(key, row, stamp) || !has_room(d, key)) {
+	if (!may_be_covered(key, row, stamp) || !has_room(d, shards, key)) {
 		st_range_delete_end(d);
 		return STR_NONE;
 	}

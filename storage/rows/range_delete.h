@@ -3,7 +3,7 @@
 #ifndef STORAGE_ROWS_RANGE_DELETE_H
 #define STORAGE_ROWS_RANGE_DELETE_H
 
-#include "cluster/shape.h"
+#include "cluster/shards.h"
 #include "storage/rows/history.h"
 #include "storage/rows/probe.h"
 
@@ -23,8 +23,8 @@ void st_range_delete_init(struct st_range_delete *d, struct arena *a,
 /* Tries to delete the row by a range, and then returns it, valid until the next
  * use of the probe. Otherwise the result is empty, and the caller has to write
  * a tombstone. The key stays valid until st_range_delete_end. */
-struct str st_range_delete_add(
-    struct st_range_delete *d, struct str key, cl_stamp stamp);
+struct str st_range_delete_add(struct st_range_delete *d,
+    const struct cl_shards *shards, struct str key, cl_stamp stamp);
 /* Stores the range. Call it before rows are read or written in another way. */
 void st_range_delete_end(struct st_range_delete *d);
 

@@ -1,5 +1,6 @@
 #include "storage/rows/slice.h"
 
+#include "cluster/chunk.h"
 #include "cluster/key.h"
 #include "cluster/locks.h"
 #include "cluster/shards.h"
@@ -99,53 +100,93 @@ st_slice_open(struct st_slice *s, struct kv *kv, struct arena *a,
 	    .skips_left = UINT64_MAX};
 }
 
-static bool
-seek_table(struct st_slice *s, uint32_t table, struct str *k, struct str *v)
+static struct str
+row_key(struct st_slice *s, uint32_t table, struct str pk)
 {
 	struct buf b;
 
 	buf_init(&b, s->arena);
-	cl_key_prefix(&b, table, s->span.first);
-	return kv_seek(s->cur, buf_view(&b), k, v);
+	cl_key_prefix(&b, table, st_span_prefix(s->span));
+	buf_str(&b, pk);
+	return buf_view(&b);
 }
 
-/* Passes a row of one of the group's tables that is in another group's slot. */
 static bool
-skip_row(struct st_slice *s, struct str *k, struct str *v)
+seek_table(struct st_slice *s, uint32_t table, struct str *k, struct str *v)
 {
-	if (s->skips_left--)
+	return kv_seek(s->cur, row_key(s, table, STR_NONE), k, v);
+}
+
+static void
+enter_table(struct st_slice *s, uint32_t table)
+{
+	s->table = table;
+	s->extent = st_extent_of(s->catalog, s->gid, table);
+	s->run_end = STR_NONE;
+}
+
+static bool
+owns(struct st_slice *s, uint16_t slot, struct str pk)
+{
+	struct cl_key_range run;
+
+	if (slot != CL_SLOT_ORDERED)
+		return cl_span_has(s->span, slot);
+	if (str_cmp(pk, s->run_end) < 0)
+		return true;
+	if (!st_extent_next(&s->extent, s->arena, pk, &run) ||
+	    str_cmp(run.start, pk) > 0)
+		return false;
+	s->run_end = run.end;
+	return true;
+}
+
+/* Passes a row of another group, and all that are known to follow it. */
+static bool
+skip_rows(struct st_slice *s, struct str *k, struct str *v)
+{
+	bool ordered = cl_key_is_ordered(*k);
+	struct cl_key_range run;
+
+	if (!s->skips_left--) {
+		s->paused = arena_str(s->arena, *k);
+		return false;
+	}
+	if (!ordered && !st_span_is_empty(s->span))
 		return kv_next(s->cur, k, v);
-	s->paused = arena_str(s->arena, *k);
-	return false;
+	if (ordered && st_extent_next(&s->extent, s->arena,
+			   str_skip(*k, CL_KEY_PREFIX), &run))
+		return kv_seek(s->cur, row_key(s, s->table, run.start), k, v);
+	return s->table < UINT32_MAX && seek_table(s, s->table + 1, k, v);
 }
 
 /* From where the cursor stands to the next row of the group. */
 static bool
 settle(struct st_slice *s, bool more, struct str *k, struct str *v)
 {
-	bool ranged = s->span.first & CL_SLOT_INTERLEAVED;
+	uint16_t first = st_span_prefix(s->span);
+	bool ranged = first & CL_SLOT_INTERLEAVED;
 	uint32_t table, placement;
 	uint16_t slot;
 	struct str rest;
 
 	while (more && cl_key_split(*k, &table, &slot, &rest)) {
-		bool here =
-		    ranged ? slot & CL_SLOT_INTERLEAVED : slot == s->span.first;
+		bool here = ranged ? slot & CL_SLOT_INTERLEAVED : slot == first;
 		enum st_owner owner;
 
 		if (s->upto.len && cl_key_cmp(*k, s->upto) > 0)
 			return false;
 		if (here && table == s->table) {
-			if (cl_span_has(s->span, slot))
+			if (owns(s, slot, rest))
 				return true;
-			more = skip_row(s, k, v);
+			more = skip_rows(s, k, v);
 			continue;
 		}
 		/* The catalog's own tables come before all others. */
 		if (table >= CL_ID_FIRST &&
 		    s->gid.placement == CL_PLACEMENT_CATALOG)
 			return false;
-		if (!here && slot < s->span.first) {
+		if (!here && slot < first) {
 			more = seek_table(s, table, k, v);
 			continue;
 		}
@@ -156,7 +197,7 @@ settle(struct st_slice *s, bool more, struct str *k, struct str *v)
 		}
 		if (here && owner == ST_OWNER_KNOWN &&
 		    placement == s->gid.placement) {
-			s->table = table;
+			enter_table(s, table);
 			continue;
 		}
 		if (table == UINT32_MAX)
@@ -179,6 +220,16 @@ st_slice_seek(
 	buf_str(&b, after);
 	buf_u8(&b, 0);
 	return settle(s, kv_seek(s->cur, buf_view(&b), k, v), k, v);
+}
+
+bool
+st_slice_seek_rows(struct st_slice *s, uint32_t table, struct str after,
+    struct str *k, struct str *v)
+{
+	enter_table(s, table);
+	s->upto = row_key(s, table, CL_CHUNKS_FROM);
+	return after.len ? st_slice_seek(s, row_key(s, table, after), k, v)
+			 : settle(s, seek_table(s, table, k, v), k, v);
 }
 
 bool

@@ -1,11 +1,10 @@
-/* The rows of a group: those of the tables with its placement, in its slots.
- * In the file of rows they lie between rows of other groups. */
+/* The rows of a group: those of the tables with its placement, in its slots
+ * or shards. In the file of rows they lie between rows of other groups. */
 #ifndef STORAGE_ROWS_SLICE_H
 #define STORAGE_ROWS_SLICE_H
 
 #include "base/engine.h"
-#include "cluster/shape.h"
-#include "storage/state/ids.h"
+#include "storage/rows/extent.h"
 
 enum st_owner {
 	ST_OWNER_UNKNOWN, /* made after this catalog */
@@ -46,12 +45,18 @@ struct st_slice {
 	struct str upto;     /* the walk ends after this key; empty: never */
 	uint64_t skips_left; /* rows of other groups that it may pass */
 	struct str paused;   /* ended at this row, for lack of skips */
+	struct cl_extent extent; /* of `table` */
+	struct str run_end;      /* of the stored range that the walk is in */
 };
 void st_slice_open(struct st_slice *s, struct kv *kv, struct arena *a,
     const struct cl_catalog *c, struct st_gid gid);
 /* The first row behind a key; empty: the very first. */
 bool st_slice_seek(
     struct st_slice *s, struct str after, struct str *k, struct str *v);
+/* The same for a walk over one table's rows, without its chunks. `after` is a
+ * primary key. The table may have left the placement since. */
+bool st_slice_seek_rows(struct st_slice *s, uint32_t table, struct str after,
+    struct str *k, struct str *v);
 bool st_slice_next(struct st_slice *s, struct str *k, struct str *v);
 void st_slice_close(struct st_slice *s);
 

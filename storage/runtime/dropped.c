@@ -377,6 +377,7 @@ void
 st_dropped_spoil(struct st_node *n, struct st_gid gid)
 {
 	struct st_dropped *d = n->dropped;
+	const struct cl_placement *p;
 	struct cl_span span;
 	uint32_t i = 0;
 
@@ -384,7 +385,10 @@ st_dropped_spoil(struct st_node *n, struct st_gid gid)
 	    mutate("dropped_read_after_resync"))
 		return;
 	span = st_slice_span(n->catalog.snap, gid);
-	if (span.first > span.last) /* the catalog lacks the group */
+	p = cl_catalog_placement(n->catalog.snap, gid.placement);
+	/* The catalog lacks the group, or its slots do not tell its shards. */
+	if (st_span_is_empty(span) ||
+	    (p && p->ranged && p->slots[gid.slot].received))
 		span = (struct cl_span){0, UINT16_MAX};
 	while (i < d->n_spoiled && (d->spoiled[i].placement != gid.placement ||
 				       d->spoiled[i].span.first != span.first ||

@@ -193,6 +193,7 @@ struct st_node {
 	struct err *failure;
 	struct st_derive_cache *precomputed;  /* rows/derive_cache.h */
 	struct st_index_health *index_health; /* raft/index_health.h; or NULL */
+	uint64_t rebucketed_version;          /* of the catalog (rebucket.h) */
 	/* raft/read_bound.h: until when it asks for bounds, and the highest one
 	 * that it has granted. */
 	uint64_t read_bound_until_us;

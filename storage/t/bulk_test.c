@@ -364,8 +364,8 @@ holds_job(struct kv *kv, void *arg)
 	const struct st_read_ahead *r = arg;
 
 	for (uint16_t i = 0; i < 2; i++)
-		CHECK(st_read_ahead_holds(r, kv, i,
-			  cl_group_span(r->placement, i),
+		CHECK(st_read_ahead_holds(r, kv, r->catalog,
+			  (struct st_gid){gid.placement, i, 1},
 			  &start) == (i != changed));
 }
 
@@ -374,6 +374,7 @@ reading_ahead(void)
 {
 	struct st_ahead_group groups[] = {{.wanted = true}, {.wanted = true}};
 	struct st_read_ahead r = {.arena = nr.r.arena,
+	    .catalog = nr.node->catalog.snap,
 	    .table = table->id,
 	    .index = table->id + 1,
 	    .rows_max = KEYS,

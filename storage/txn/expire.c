@@ -6,6 +6,7 @@
 #include "cluster/row.h"
 #include "expr/outcome_row.h"
 #include "storage/raft/group.h"
+#include "storage/rows/extent.h"
 #include "storage/runtime/clock.h"
 #include "storage/txn/propose.h"
 
@@ -136,7 +137,8 @@ expire_ranges(
 		struct st_group *g =
 		    st_group_find(n, CL_PLACEMENT_DEFAULT, (uint16_t)i);
 
-		if (g && g->state == ST_GROUP_LEADING)
+		if (g && g->state == ST_GROUP_LEADING &&
+		    !st_span_is_empty(st_group_span(g)))
 			expire_group(g, a, before);
 	}
 }

@@ -1,0 +1,95 @@
+#include "storage/rows/extent.h"
+
+#include "cluster/chunk.h"
+#include "storage/rows/slice.h"
+
+struct cl_extent
+st_extent_of(const struct cl_catalog *c, struct st_gid gid, uint32_t table)
+{
+	const struct cl_table *t = cl_catalog_table(c, table);
+	bool ordered = (t && t->ordered) || cl_find(c, CL_SHARDS, table);
+
+	return (struct cl_extent){
+	    ordered ? CL_SPAN_NONE : st_slice_span(c, gid),
+	    cl_shards_of(c, table), gid.slot};
+}
+
+uint32_t
+st_extent_version(const struct cl_catalog *c, struct st_gid gid)
+{
+	const struct cl_placement *p = cl_catalog_placement(c, gid.placement);
+	uint32_t version = st_slice_span(c, gid).last;
+
+	/* A split lowers the last slot too, so no two changes cancel out. */
+	if (p && gid.slot < p->n_slots)
+		version -=
+		    p->slots[gid.slot].sent + p->slots[gid.slot].received;
+	return version;
+}
+
+bool
+st_extent_is_empty(const struct cl_extent *e)
+{
+	struct cl_key_range run;
+	uint32_t at = 0;
+
+	return st_span_is_empty(e->slots) &&
+	       !cl_shards_next_run(e->shards, e->group, &at, &run);
+}
+
+static bool
+is_among_chunks(struct str key)
+{
+	return str_has_prefix(key, CL_CHUNKS_FROM);
+}
+
+static uint32_t
+shard_of(const struct cl_shards *m, struct str key)
+{
+	return cl_shard_at(m, str_skip(key, is_among_chunks(key)));
+}
+
+struct cl_key_range
+st_stored_range(struct arena *a, struct cl_key_range rows, bool chunks)
+{
+	if (chunks)
+		rows = cl_shard_chunks(a, rows);
+	if (!rows.end.len)
+		rows.end = chunks ? ST_CHUNKS_END : CL_CHUNKS_FROM;
+	return rows;
+}
+
+struct cl_key_range
+st_stored_shard(struct arena *a, const struct cl_shards *m, struct str key)
+{
+	return st_stored_range(
+	    a, cl_shard_keys(m, shard_of(m, key)), is_among_chunks(key));
+}
+
+bool
+st_same_stored_shard(const struct cl_shards *m, struct str x, struct str y)
+{
+	x = str_skip(x, CL_KEY_PREFIX);
+	y = str_skip(y, CL_KEY_PREFIX);
+	return is_among_chunks(x) == is_among_chunks(y) &&
+	       shard_of(m, x) == shard_of(m, y);
+}
+
+bool
+st_extent_next(const struct cl_extent *e, struct arena *a, struct str from,
+    struct cl_key_range *out)
+{
+	uint32_t at = shard_of(e->shards, from);
+	bool chunks = is_among_chunks(from);
+
+	if (str_cmp(from, ST_CHUNKS_END) >= 0)
+		return false;
+	while (!cl_shards_next_run(e->shards, e->group, &at, out)) {
+		if (chunks)
+			return false;
+		chunks = true;
+		at = 0;
+	}
+	*out = st_stored_range(a, *out, chunks);
+	return true;
+}

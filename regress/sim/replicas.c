@@ -10,6 +10,7 @@
 #include "cluster/row.h"
 #include "cluster/shape.h"
 #include "expr/table.h"
+#include "regress/sim/stored_buckets.h"
 #include "regress/sim/stored_chunks.h"
 #include "storage/node.h"
 #include "storage/raft/group.h"
@@ -62,7 +63,7 @@ take_object(void *arg, struct str key, struct str val)
 	if (!cl_object_key_read(key, &kind, &id))
 		return false; /* the next table begins */
 	if ((kind != CL_PLACEMENT && kind != CL_TABLE && kind != CL_INDEX &&
-		kind != CL_SEQUENCE) ||
+		kind != CL_SEQUENCE && kind != CL_SHARDS) ||
 	    !cl_row_head(val, &h))
 		return true;
 	known = object_of(v, kind, id);
@@ -83,14 +84,33 @@ take_object(void *arg, struct str key, struct str val)
 	return true;
 }
 
+static const struct cl_shards *
+shards_of(const struct view *v, uint32_t table)
+{
+	static const struct cl_shard all = {.group = 0};
+	static const struct cl_shards whole = {.n = 1, .list = &all};
+	const struct cl_object *o = object_find(v, CL_SHARDS, table);
+
+	return o ? arena_dup(v->arena, &o->u.shards, sizeof whole) : &whole;
+}
+
+static struct cl_extent
+extent_of(const struct view *v, const struct cl_placement *p, uint32_t group,
+    uint32_t table)
+{
+	return (struct cl_extent){cl_group_span(p, (uint16_t)group),
+	    shards_of(v, table), (uint16_t)group};
+}
+
 /* ---- one copy of one slot of one table ---- */
 
-/* The keys of a table or index in the slots of one group. */
+/* The keys of a table or index in the extent of one group. */
 struct walk {
 	struct str prefix;
-	struct cl_span span;
+	struct cl_extent extent;
 	bool (*take)(void *arg, struct str key, struct str val);
 	void *arg;
+	const struct cl_index *index; /* NULL: the keys are of rows */
 };
 
 static bool
@@ -100,7 +120,8 @@ walk_ev(void *arg, struct str key, struct str val)
 
 	if (!cl_key_is_under(key, w->prefix))
 		return false;
-	return !cl_span_has(w->span, cl_key_slot_of(key)) ||
+	return !(w->index ? st_index_entry_is_in(&w->extent, w->index, key, val)
+			  : st_extent_has(&w->extent, key)) ||
 	       w->take(w->arg, key, val);
 }
 
@@ -111,7 +132,7 @@ walk(const struct fleet_node *n, enum kv_file f, struct arena *a, uint32_t id,
 	struct buf prefix;
 
 	buf_init(&prefix, a);
-	cl_key_prefix(&prefix, id, w.span.first);
+	cl_key_prefix(&prefix, id, st_span_prefix(w.extent.slots));
 	w.prefix = buf_view(&prefix);
 	engine_mem_each(n->disk.disk, f, w.prefix, walk_ev, &w);
 }
@@ -137,11 +158,11 @@ take_row(void *arg, struct str key, struct str val)
 
 static void
 digest_slot(struct digest *d, const struct fleet_node *n, struct arena *a,
-    uint32_t table, struct cl_span span)
+    uint32_t table, struct cl_extent extent)
 {
 	*d = (struct digest){.rows = 0};
 	walk(n, KV_ROWS, a, table,
-	    (struct walk){.span = span, .take = take_row, .arg = d});
+	    (struct walk){.extent = extent, .take = take_row, .arg = d});
 }
 
 static const struct fleet_node *
@@ -219,7 +240,7 @@ struct slot {
 	uint32_t table;
 	const struct cl_placement *placement;
 	uint16_t slot;
-	struct cl_span span;
+	struct cl_extent extent;
 };
 
 static const char *
@@ -236,10 +257,10 @@ slot_differs(const struct fleet *f, struct arena *a, const struct slot *s)
 			continue;
 		if (!first) {
 			first = n;
-			digest_slot(&d0, n, a, s->table, s->span);
+			digest_slot(&d0, n, a, s->table, s->extent);
 			continue;
 		}
-		digest_slot(&d, n, a, s->table, s->span);
+		digest_slot(&d, n, a, s->table, s->extent);
 		if (d.rows != d0.rows || d.hash != d0.hash)
 			return arena_printf(a,
 			    "table %u, slot %u: node-%u has %" PRIu64
@@ -406,15 +427,31 @@ states_differ(const struct fleet *f, const struct view *v, struct arena *a,
 
 static struct stored_chunks
 chunks_at(const struct fleet_node *n, struct arena *a, uint32_t table,
-    struct cl_span span)
+    struct cl_extent extent)
 {
 	struct stored_chunks x = {.arena = a};
 
 	if (n)
 		walk(n, KV_ROWS, a, table,
-		    (struct walk){
-			.span = span, .take = stored_chunks_take, .arg = &x});
+		    (struct walk){.extent = extent,
+			.take = stored_chunks_take,
+			.arg = &x});
 	return x;
+}
+
+/* They count the rows that a node keeps of other groups too. */
+static const char *
+buckets_wrong(const struct fleet *f, struct arena *a, uint32_t table,
+    const struct cl_index *search)
+{
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		if (f->nodes[i].node &&
+		    !stored_buckets_are_right(
+			f->nodes[i].disk.disk, a, table, search))
+			return arena_printf(a,
+			    "table or index %u: node-%u has wrong buckets",
+			    search ? search->id : table, i + 1);
+	return NULL;
 }
 
 static const char *
@@ -428,17 +465,17 @@ table_differs(const struct fleet *f, struct view *v, struct arena *a,
 		return NULL;
 	for (uint32_t i = 0; i < p->n_slots; i++) {
 		struct slot s = {
-		    table, p, (uint16_t)i, cl_group_span(p, (uint16_t)i)};
+		    table, p, (uint16_t)i, extent_of(v, p, i, table)};
 		const char *why = slot_differs(f, a, &s);
 		struct stored_chunks chunks = chunks_at(replica_at(f, p, i, 0),
-		    a, table, cl_group_span(p, (uint16_t)i));
+		    a, table, extent_of(v, p, i, table));
 
 		if (!why)
 			why = stored_chunks_wrong(&chunks);
 		if (why)
 			return why;
 	}
-	return NULL;
+	return buckets_wrong(f, a, table, NULL);
 }
 
 /* ---- unique indexes: of the cluster as a whole ---- */
@@ -489,7 +526,7 @@ take_value(void *arg, struct str key, struct str val)
 
 /* One copy of each slot: they are equal. */
 static void
-sum_values(const struct fleet *f, struct values *x,
+sum_values(const struct fleet *f, const struct view *v, struct values *x,
     const struct cl_placement *p, uint32_t table)
 {
 	for (uint32_t i = 0; i < p->n_slots; i++) {
@@ -500,7 +537,7 @@ sum_values(const struct fleet *f, struct values *x,
 		if (!n)
 			continue;
 		walk(n, KV_ROWS, x->arena, table,
-		    (struct walk){.span = cl_group_span(p, (uint16_t)i),
+		    (struct walk){.extent = extent_of(v, p, i, table),
 			.take = take_value,
 			.arg = x});
 	}
@@ -524,8 +561,8 @@ values_wrong(const struct fleet *f, struct view *v, struct arena *a,
 	if (why)
 		return why;
 	should.keys = keys;
-	sum_values(f, &is, p, def->id);
-	sum_values(f, &should, p, def->table);
+	sum_values(f, v, &is, p, def->id);
+	sum_values(f, v, &should, p, def->table);
 	if (is.n == should.n && is.sum == should.sum)
 		return NULL;
 	return arena_printf(a,
@@ -554,14 +591,16 @@ add_entry(struct entries *x, struct str key)
 	x->sum += XXH3_64bits(key.p, key.len);
 }
 
-/* Of the sums of a search index, the rows and the first column count. */
+/* Of the sums of a search index, the rows and the first column count. Those of
+ * an ordered table are in buckets, which are compared with the rows' entries.
+ */
 static void
 take_posting(struct entries *x, struct str key, struct str val)
 {
 	uint8_t kind = (uint8_t)key.p[CL_KEY_PREFIX];
 	struct st_terms_sums sums = {{0}};
 
-	if (kind == ST_TERMS_SUMS)
+	if (kind == (cl_key_is_ordered(key) ? ST_TERMS_ROW : ST_TERMS_SUMS))
 		st_terms_sums_add(&sums, val, 1);
 	else if (kind != ST_TERMS_ROW)
 		add_entry(x, key);
@@ -647,19 +686,23 @@ take_record(void *arg, struct str key, struct str val)
 static const char *
 entries_wrong(const struct fleet_node *n, struct arena *a,
     const struct cl_index *def, const struct ex_index *keys,
-    const struct cl_placement *p, uint16_t slot)
+    struct cl_extent extent)
 {
 	struct entries is = {.arena = a, .keys = keys, .index = def->id};
 	struct entries should = is;
 	struct record at = {.r.state = ST_INDEX_NONE};
-	struct cl_span span = cl_group_span(p, slot);
+	uint16_t slot = extent.group;
 	struct buf key;
 
 	walk(n, KV_INDEX, a, def->id,
-	    (struct walk){.span = span, .take = take_entry, .arg = &is});
-	should.chunks = chunks_at(n, a, def->table, span);
+	    (struct walk){.extent = extent,
+		.take = take_entry,
+		.arg = &is,
+		.index = def});
+	should.chunks = chunks_at(n, a, def->table, extent);
 	walk(n, KV_ROWS, a, def->table,
-	    (struct walk){.span = span, .take = take_indexed, .arg = &should});
+	    (struct walk){
+		.extent = extent, .take = take_indexed, .arg = &should});
 	buf_init(&key, a);
 	st_key_index(&key, def->id, slot);
 	at.key = buf_view(&key);
@@ -691,13 +734,15 @@ index_wrong(const struct fleet *f, struct view *v, struct arena *a,
 		return NULL;
 	if (cl_index_has_entries(def))
 		why = values_wrong(f, v, a, &t->u.table, def, p);
+	else if (ex_index_is_search(def))
+		why = buckets_wrong(f, a, def->table, def);
 	for (uint32_t i = 0; i < p->n_slots && !why; i++)
 		for (uint32_t m = 0; m < p->slots[i].n && !why; m++) {
 			const struct fleet_node *n = replica_at(f, p, i, m);
 
 			if (n)
-				why = entries_wrong(
-				    n, a, def, keys, p, (uint16_t)i);
+				why = entries_wrong(n, a, def, keys,
+				    extent_of(v, p, i, def->table));
 		}
 	return why;
 }
@@ -822,7 +867,7 @@ struct stones {
 /* By the catalog. A node that was a member keeps its copy, which nobody asks
  * any more. */
 static bool
-is_member(const struct stones *s, uint32_t table, uint16_t slot)
+is_member(const struct stones *s, uint32_t table, uint16_t slot, struct str pk)
 {
 	const struct cl_object *o = object_find(s->view, CL_INDEX, table);
 	const struct cl_slot_map *map;
@@ -833,7 +878,9 @@ is_member(const struct stones *s, uint32_t table, uint16_t slot)
 	o = object_find(s->view, CL_TABLE, o ? o->u.index.table : table);
 	o = object_find(s->view, CL_PLACEMENT,
 	    o ? o->u.table.placement : CL_PLACEMENT_DEFAULT);
-	if (o && o->u.placement.n_slots)
+	if (slot == CL_SLOT_ORDERED)
+		slot = cl_shards_group(shards_of(s->view, table), pk);
+	else if (o && o->u.placement.n_slots)
 		slot = cl_group_of(slot, o->u.placement.n_slots);
 	map = o && slot < o->u.placement.n_slots ? &o->u.placement.slots[slot]
 						 : NULL;
@@ -853,7 +900,7 @@ take_stone(void *arg, struct str key, struct str val)
 	struct str rest;
 
 	if (!cl_key_split(key, &table, &slot, &rest) ||
-	    !is_member(s, table, slot))
+	    !is_member(s, table, slot, rest))
 		return true;
 	s->n += cl_row_head(val, &h) && (h.flags & CL_ROW_TOMBSTONE) &&
 		h.stamp < s->before;

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/shape.h"
+#include "cluster/transfer.h"
 
 /* A move that can still be cancelled would take the adopted table along. */
 static bool
@@ -51,7 +52,9 @@ uint16_t
 cl_adopting_group(const struct cl_placement *target,
     const struct cl_placement *source, uint16_t group)
 {
-	ASSERT(source->n_slots >= target->n_slots);
+	ASSERT(cl_hash_groups(source) >= cl_hash_groups(target));
+	if (cl_group_position(source, group) == CL_NO_POSITION)
+		return CL_NO_POSITION;
 	return cl_slot_group(target, cl_group_span(source, group).first);
 }
 
@@ -61,7 +64,8 @@ cl_adoption_is_quiet(const struct cl_catalog *c, const struct cl_placement *p)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	if (!may_adopt(p) || p->splits_to || cl_placement_moves(p))
+	if (!may_adopt(p) || cl_placement_moves(p) ||
+	    cl_transfer_in_progress(p))
 		return false;
 	while ((o = cl_linked(c, CL_LINK_MOVING_TABLES, 0, &at)))
 		if (o->u.table.goes_to && (o->u.table.goes_to == p->id ||
@@ -70,20 +74,25 @@ cl_adoption_is_quiet(const struct cl_catalog *c, const struct cl_placement *p)
 	return true;
 }
 
+bool
+cl_same_nodes(const struct cl_slot_map *x, const struct cl_slot_map *y)
+{
+	for (unsigned i = 0; i < x->n; i++)
+		if (!cl_slot_has(y, x->members[i]))
+			return false;
+	return x->n == y->n;
+}
+
 static bool
 is_on_same_nodes(
     const struct cl_placement *target, const struct cl_placement *source)
 {
 	for (uint32_t i = 0; i < source->n_slots; i++) {
-		const struct cl_slot_map *from = &source->slots[i];
-		const struct cl_slot_map *to = &target->slots[cl_adopting_group(
-		    target, source, (uint16_t)i)];
+		uint16_t to = cl_adopting_group(target, source, (uint16_t)i);
 
-		if (from->n != to->n)
+		if (to != CL_NO_POSITION &&
+		    !cl_same_nodes(&source->slots[i], &target->slots[to]))
 			return false;
-		for (unsigned k = 0; k < from->n; k++)
-			if (!cl_slot_has(to, from->members[k]))
-				return false;
 	}
 	return true;
 }
@@ -105,8 +114,8 @@ has_schema_change(const struct cl_catalog *c, uint32_t placement)
 	return false;
 }
 
-static bool
-builds_index(const struct cl_catalog *c, uint32_t table)
+bool
+cl_builds_index(const struct cl_catalog *c, uint32_t table)
 {
 	const struct cl_index *i;
 	size_t at = 0;
@@ -124,7 +133,7 @@ cl_adoption_next(const struct cl_catalog *c, const struct cl_placement *target,
 	const struct cl_object *o;
 	size_t at = 0;
 
-	if (source->n_slots < target->n_slots ||
+	if (cl_hash_groups(source) < cl_hash_groups(target) ||
 	    !cl_adoption_is_quiet(c, source) ||
 	    !cl_adoption_is_quiet(c, target) ||
 	    !is_on_same_nodes(target, source) ||
@@ -132,7 +141,8 @@ cl_adoption_next(const struct cl_catalog *c, const struct cl_placement *target,
 		return NULL;
 	while ((o = cl_linked(c, CL_LINK_PLACED_TABLES, source->id, &at)))
 		if (o->u.table.placement == source->id &&
-		    !builds_index(c, o->id))
+		    !cl_builds_index(c, o->id) &&
+		    cl_shards_are_gathered(c, o->id))
 			return &o->u.table;
 	return NULL;
 }
@@ -146,6 +156,25 @@ cl_adoption_table(const struct cl_catalog *c, const struct cl_placement *target)
 		: NULL;
 
 	return t && t->goes_to == target->id ? t : NULL;
+}
+
+bool
+cl_adoption_is_open(const struct cl_catalog *c,
+    const struct cl_placement *target, uint32_t number)
+{
+	return number == target->adoptions.begun &&
+	       (cl_transfer_in_progress(target) ||
+		   cl_adoption_table(c, target));
+}
+
+/* A group that split off after a table's adoption began with its rows. */
+uint32_t
+cl_adoption_last(const struct cl_placement *p, uint16_t group)
+{
+	uint32_t table = group < p->adoptions.groups ? p->adoptions.done : 0;
+	uint32_t shards = group < p->n_slots ? p->slots[group].received : 0;
+
+	return table > shards ? table : shards;
 }
 
 bool

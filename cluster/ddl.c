@@ -5,6 +5,7 @@
 #include "cluster/adoption.h"
 #include "cluster/roles.h"
 #include "cluster/row.h"
+#include "cluster/shape.h"
 
 #define WRITE_BYTES 32u /* the framing of a write and of its condition */
 
@@ -393,7 +394,7 @@ cl_ddl_spread(struct cl_ddl *d)
 			? cl_placement_groups_needed(c, &o->u.placement)
 			: 0;
 
-		if (groups > o->u.placement.n_slots)
+		if (groups > cl_hash_groups(&o->u.placement))
 			some |= cl_ddl_split(d, o, groups);
 	}
 	return some;

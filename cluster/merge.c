@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/adoption.h"
+#include "cluster/shards.h"
 
 /* Another placement with the same options is adopting, or is being adopted. */
 static bool
@@ -22,17 +23,34 @@ has_twin(const struct cl_catalog *c, const struct cl_placement *p)
 	return false;
 }
 
+/* The balancer gathers small and idle shards, unless a user has spread them. */
+static bool
+has_spread_shards(const struct cl_catalog *c, const struct cl_placement *p)
+{
+	static const struct cl_key_range all;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_each(c, CL_SHARDS, &at)))
+		if (o->u.shards.placement == p->id &&
+		    cl_catalog_table(c, o->id) &&
+		    !cl_shards_cover(&o->u.shards, 0, all))
+			return true;
+	return false;
+}
+
 bool
 cl_merge_is_possible(const struct cl_catalog *c, const struct cl_placement *p)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 
 	if (cluster->level < CL_FEATURE_SHARD_MERGES || !p->ranged ||
-	    p->superseded || p->n_slots < 2)
+	    p->superseded || cl_hash_groups(p) < 2)
 		return false;
-	return (p->n_slots > cluster->min_groups ||
+	return (cl_hash_groups(p) > cluster->min_groups ||
 		   mutate("merged_at_minimum")) &&
 	       cl_placement_tables(c, p->id) && cl_adoption_is_quiet(c, p) &&
+	       !has_spread_shards(c, p) &&
 	       (!has_twin(c, p) || mutate("merged_beside_twin"));
 }
 

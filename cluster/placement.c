@@ -226,9 +226,12 @@ assign_as(const struct cl_placement *target, const struct cl_placement *p,
     struct cl_slot_map *slots)
 {
 	for (uint32_t s = 0; s < p->n_slots; s++) {
+		uint16_t to = cl_adopting_group(target, p, (uint16_t)s);
+
 		slots[s].epoch = 1;
+		/* Shards are gathered in group 0. */
 		slots[s].n = (uint8_t)cl_slot_to(
-		    &target->slots[cl_adopting_group(target, p, (uint16_t)s)],
+		    &target->slots[to == CL_NO_POSITION ? 0 : to],
 		    slots[s].members);
 	}
 }
@@ -246,7 +249,7 @@ cl_placement_assign(
 	if (!p->ranged)
 		p->n_slots = p->id == CL_PLACEMENT_CATALOG ? 1 : cluster->slots;
 	slots = NEW_N(a, struct cl_slot_map, p->n_slots);
-	if (target && p->n_slots >= target->n_slots)
+	if (target && cl_hash_groups(p) >= cl_hash_groups(target))
 		assign_as(target, p, slots);
 	else if (p->kind == CL_PLACE_PINS)
 		assign_pins(a, c, p, slots);
@@ -309,8 +312,8 @@ cl_placement_groups_needed(
 	/* Nodes of earlier releases do not spread a placement for its size. */
 	if (cluster->level < CL_FEATURE_SHARD_MERGES)
 		groups = cl_placement_groups_to_spread(c, p);
-	if (target && groups < target->n_slots)
-		groups = target->n_slots;
+	if (target && groups < cl_hash_groups(target))
+		groups = cl_hash_groups(target);
 	if (groups < cluster->min_groups)
 		groups = cluster->min_groups;
 	return groups < cluster->slots ? groups : cluster->slots;
@@ -614,7 +617,9 @@ cl_placement_want_groups(
 {
 	if (groups > cl_catalog_cluster(c)->slots)
 		groups = cl_catalog_cluster(c)->slots;
-	if (!p->ranged || p->retired || groups <= p->n_slots ||
+	if (groups > CL_SLOTS_MAX - p->n_slotless)
+		groups = CL_SLOTS_MAX - p->n_slotless;
+	if (!p->ranged || p->retired || groups <= cl_hash_groups(p) ||
 	    groups <= p->splits_to || is_unused(c, p) || is_left(c, p->id) ||
 	    (cl_placement_moves(p) && !p->splits_to))
 		return false;
@@ -628,10 +633,18 @@ static void
 plan_splits(const struct cl_catalog *c, struct cl_placement *p)
 {
 	if (p->splits_to)
-		p->splits_to = p->waits ? 0 : p->n_slots + 1;
+		p->splits_to = p->waits ? 0 : cl_hash_groups(p) + 1;
 	if (p->ranged)
 		(void)cl_placement_want_groups(
 		    c, p, cl_placement_groups_needed(c, p));
+}
+
+/* A group that begins with a handover has no transfer in its log. */
+static void
+begin_log(struct cl_slot_map *s)
+{
+	s->epoch = CL_EPOCH_CONTINUED;
+	s->sent = s->received = 0;
 }
 
 void
@@ -642,10 +655,10 @@ cl_placement_split(struct arena *a, struct cl_placement *p)
 
 	ASSERT(p->ranged && p->n_slots < CL_SLOTS_MAX);
 	memcpy(slots, p->slots, p->n_slots * sizeof *slots);
-	slots[p->n_slots] = slots[cl_split_parent(p->n_slots)];
-	slots[p->n_slots++].epoch = CL_EPOCH_CONTINUED;
+	slots[p->n_slots] = slots[cl_next_split_parent(p)];
+	begin_log(&slots[p->n_slots++]);
 	p->slots = slots;
-	if (p->splits_to <= p->n_slots)
+	if (p->splits_to <= cl_hash_groups(p))
 		p->splits_to = 0;
 }
 
@@ -728,7 +741,7 @@ cl_placement_continue(struct arena *a, struct cl_placement *p)
 	    arena_dup(a, p->slots, p->n_slots * sizeof *slots);
 
 	for (uint32_t i = 0; i < p->n_slots; i++)
-		slots[i].epoch = CL_EPOCH_CONTINUED;
+		begin_log(&slots[i]);
 	p->slots = slots;
 	p->waits = true;
 	p->adoptions = (struct cl_adoptions){0};

@@ -111,6 +111,18 @@ cl_groups_are_valid(const struct cl_placement *p)
 }
 
 uint16_t
+cl_next_split_parent(const struct cl_placement *p)
+{
+	return cl_group_at(p, cl_split_parent(cl_hash_groups(p)));
+}
+
+bool
+cl_split_is_known(const struct cl_placement *p, uint32_t groups)
+{
+	return cl_hash_groups(p) + (p->splits_to != 0) >= groups;
+}
+
+uint16_t
 cl_slot_group(const struct cl_placement *p, uint16_t key_slot)
 {
 	return cl_group_at(p, cl_group_of(key_slot, cl_hash_groups(p)));

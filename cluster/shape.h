@@ -68,6 +68,11 @@ struct cl_span cl_group_span_at(
     const struct cl_placement *p, uint16_t group, uint32_t groups);
 /* The position from which position n (at least 1) splits off. */
 uint16_t cl_split_parent(uint32_t n);
+/* The group that the placement's next split divides. */
+uint16_t cl_next_split_parent(const struct cl_placement *p);
+/* Whether the split into that many groups with slots is over or is the next
+ * one. Only then is the number of its new group certain. */
+bool cl_split_is_known(const struct cl_placement *p, uint32_t groups);
 
 /* A scan names ranges instead of groups, so that it keeps its meaning across a
  * split. The id of a plain group's range is the group's number. */

@@ -13,6 +13,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/index_health.h"
 #include "storage/raft/log.h"
+#include "storage/raft/ownership.h"
 #include "storage/raft/sickness.h"
 #include "storage/read/series_compact.h"
 #include "storage/rebucket.h"
@@ -167,8 +168,21 @@ is_frozen(const struct st_group *g, const struct st_forget *f)
 	struct cur key = cur_of(f->key);
 	uint32_t table = cur_be32(&key);
 
-	return !cl_span_has(st_group_span(g), cur_be16(&key)) ||
+	return (!cl_key_is_ordered(f->key) &&
+		   !cl_span_has(st_group_span(g), cur_be16(&key))) ||
 	       st_group_left(g, table);
+}
+
+/* Only the catalog tells which shards are frozen, so replicas could not agree
+ * on skipping such a key. The leader treats its tombstone like a write. */
+static bool
+may_forget(const struct st_group *g, const struct st_forget *f)
+{
+	struct cur key = cur_of(f->key);
+
+	return !cl_key_is_ordered(f->key) || !st_owns_key(g, f->key) ||
+	       !cl_catalog_table(g->node->catalog.snap, cur_be32(&key)) ||
+	       mutate("frozen_tombstones_dropped");
 }
 
 static bool
@@ -212,20 +226,26 @@ forget(struct st_node *n, const struct stones *s)
 	if (!g || !st_group_turn(g))
 		return false;
 	g = st_group_lead(n, s->gid, 0, until, &why);
-	if (!g)
-		return false;
+	/* Nothing yields from the timestamp to the append. */
+	while (!e.stamp)
+		if (!g || g->state != ST_GROUP_LEADING ||
+		    n->state > ST_NODE_SERVING ||
+		    !st_propose_stamp(g, 0, &e.stamp))
+			return false;
 	held = held_from(g, s);
 	/* A tombstone stays until every member has applied past it: one that
 	 * has not might bring back what was deleted. */
 	while (e.n_forget < s->n && s->list[e.n_forget].stamp < held &&
-	       all_have_applied(g, &s->list[e.n_forget]))
+	       all_have_applied(g, &s->list[e.n_forget]) &&
+	       may_forget(g, &s->list[e.n_forget]))
 		e.n_forget++;
 	if (!e.n_forget)
 		return false;
 	for (uint32_t i = 0; i < e.n_forget; i++)
 		frozen |= is_frozen(g, &s->list[i]);
 	e.floor = s->list[e.n_forget - 1].stamp;
-	return st_propose_entry(g, &e) && e.n_forget == s->n && !frozen;
+	return st_pending_wait(st_group_append(g, &e)) == ST_APPLIED &&
+	       e.n_forget == s->n && !frozen;
 }
 
 static struct str

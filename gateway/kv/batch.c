@@ -146,6 +146,27 @@ mark_false(const struct round *r, const struct gw_proposal *p,
 	    "a node rejected a write without identifying the conflicting row");
 }
 
+/* Whether the proposal is stale only because rows are in another group now.
+ * They stay pending, and the next round routes them again. */
+static bool
+has_moved(const struct round *r, const struct gw_proposal *p,
+    const struct gw_routed *rows)
+{
+	const struct cl_catalog *now = gw_catalog_now(r->stmt->worker->catalog);
+
+	if (p->outcome != GW_END_STALE || p->sqlstate ||
+	    world_mono_us(r->stmt->worker->world) >= r->stmt->deadline_us)
+		return false;
+	for (uint32_t i = 0; i < p->msg.n_writes; i++) {
+		const struct cl_table *t = row_of(r, &rows[i])->table;
+		const struct cl_table *current = cl_catalog_table(now, t->id);
+
+		if (!current || current->version != t->version)
+			return false;
+	}
+	return true;
+}
+
 static struct err *
 take_outcome(const struct round *r, const struct gw_proposal *p,
     const struct gw_routed *rows)
@@ -155,7 +176,7 @@ take_outcome(const struct round *r, const struct gw_proposal *p,
 	if (gw_proposal_held(p))
 		return gw_rowlocks_await(r->stmt, r->by.arena, p->answer);
 	if (p->outcome != GW_END_APPLIED)
-		return p->err;
+		return has_moved(r, p, rows) ? NULL : p->err;
 	for (uint32_t i = 0; i < p->msg.n_writes; i++)
 		row_of(r, &rows[i])->state = GW_ROW_APPLIED;
 	gw_stmt_progress(r->stmt);
@@ -168,6 +189,7 @@ run_round(struct round *r, size_t n)
 {
 	const struct gw_proposal *p;
 	struct err *worst = NULL;
+	bool stale = r->stmt->stale;
 
 	TRY(route(r, n));
 	for (uint32_t i = 0; i < r->by.n; i++)
@@ -184,6 +206,8 @@ run_round(struct round *r, size_t n)
 				worst = e;
 		}
 	}
+	if (!worst)
+		r->stmt->stale = stale;
 	return worst;
 }
 

@@ -44,6 +44,8 @@ tell_slot(const struct telling *x, const struct cl_table *first, uint32_t slot,
 	struct cl_span span = cl_group_span(
 	    cl_catalog_placement(x->catalog, first->placement), (uint16_t)slot);
 
+	if (span.first > span.last)
+		span.first = CL_SLOT_ORDERED;
 	*m = (struct cl_propose){.placement = first->placement,
 	    .slot = (uint16_t)slot,
 	    .conds = conds};

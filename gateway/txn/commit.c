@@ -685,12 +685,23 @@ has_abandoned_entries(const struct gw_stmt *s, const struct gw_commit *c)
 	return false;
 }
 
+static bool
+shards_changed(
+    const struct cl_catalog *now, const struct cl_table *t, uint64_t since)
+{
+	const struct cl_object *list = cl_find(now, CL_SHARDS, t->id);
+
+	return list && list->version > since;
+}
+
 /* Nothing was applied, and nothing is wrong with it: the tables are what they
  * were, in other groups or with other indexes. */
 static bool
-has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t)
+has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t,
+    uint64_t routed)
 {
 	const struct cl_catalog *now;
+	bool moved = false;
 
 	c->moved = false;
 	if (t->outcome != GW_END_STALE ||
@@ -710,9 +721,12 @@ has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t)
 
 			if (!x || x->version != p->tables[k]->t->version)
 				return false;
+			/* A shard may have returned since the refusal. */
+			moved |= shards_changed(now, x, routed);
 		}
-		c->moved |= gw_part_moved(now, &p->msg);
+		moved |= gw_part_moved(now, &p->msg);
 	}
+	c->moved = moved;
 	if (c->moved)
 		s->stale = false;
 	return c->moved;
@@ -722,6 +736,7 @@ struct err *
 gw_commit_run(
     struct gw_stmt *s, struct arena *a, struct gw_commit *c, bool *open)
 {
+	uint64_t routed = gw_catalog_version(s->worker->catalog);
 	struct gw_transact t;
 
 	*open = true;
@@ -731,7 +746,7 @@ gw_commit_run(
 	t = gw_commit_transact(s, a, c, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
 	t.last = true;
 	carry_out(s, a, c, &t);
-	if (has_moved(s, c, &t))
+	if (has_moved(s, c, &t, routed))
 		return NULL;
 	switch (t.outcome) {
 	case GW_END_APPLIED:
@@ -757,6 +772,7 @@ gw_commit_statement(
     struct gw_stmt *s, struct arena *a, struct gw_commit *c, bool *lost)
 {
 	struct err *e;
+	uint64_t routed = gw_catalog_version(s->worker->catalog);
 	struct gw_transact t;
 
 	*lost = false;
@@ -764,7 +780,7 @@ gw_commit_statement(
 		return NULL;
 	t = gw_commit_transact(s, a, c, NULL);
 	carry_out(s, a, c, &t);
-	if (t.outcome == GW_END_APPLIED || has_moved(s, c, &t))
+	if (t.outcome == GW_END_APPLIED || has_moved(s, c, &t, routed))
 		return NULL;
 	if (t.outcome == GW_END_STALE && is_replaced(s, c))
 		return gw_reads_changed(a); /* it is bound again */

@@ -79,7 +79,9 @@ gw_route_elsewhere(const struct cl_catalog *c, struct str key,
 
 	if (t && t->placement != placement)
 		return true;
-	if (!cl_key_is_interleaved(key))
+	/* Any group accepts the empty ordered key of an announcement. */
+	if (!cl_key_is_interleaved(key) ||
+	    (key.len == CL_KEY_PREFIX && cl_key_is_ordered(key)))
 		return false;
 	p = cl_catalog_placement(c, placement);
 	return p && slot < p->n_slots && cl_key_group(c, p, key) != slot;

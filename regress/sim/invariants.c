@@ -325,7 +325,8 @@ check_scope(struct invariants *v, struct group *g, const struct inv_event *e,
 		map_put(g->closed, MAP_KEY(&entry->table),
 		    arena_dup(v->arena, &e->index, sizeof e->index));
 	for (uint32_t i = 0; i < entry->n_adopted; i++)
-		map_del(g->closed, MAP_KEY(&entry->adopted[i].table));
+		if (entry->adopted[i].version < ST_SCHEMA_CLOSED)
+			map_del(g->closed, MAP_KEY(&entry->adopted[i].table));
 	if (entry->kind == ST_ENTRY_SPLIT) {
 		g->split_at = e->index;
 		g->split_groups = entry->version;
@@ -341,7 +342,9 @@ check_scope(struct invariants *v, struct group *g, const struct inv_event *e,
 			complain(v, e, "it writes table %u, which was closed",
 			    table);
 		if (g->split_at && g->split_at < e->index &&
-		    cl_group_of(slot, g->split_groups) != e->gid.slot)
+		    slot != CL_SLOT_ORDERED &&
+		    cl_group_of(slot, g->split_groups) !=
+			cl_split_parent(g->split_groups - 1))
 			complain(v, e, "it writes a slot that was split off");
 	}
 }

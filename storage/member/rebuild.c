@@ -16,7 +16,7 @@
 #include "storage/txn/propose.h"
 
 #define SLICE_GROUPS      256u
-#define ADOPTIONS_SKIPPED 1000u
+#define ADOPTIONS_SKIPPED 1000000u
 #define LEAD_US           60000000u
 /* What the catalog lacks may have used as many ids, and rows under them: none
  * of these is given out again. */
@@ -316,6 +316,8 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 			    .leader_zone = p->leader_zone,
 			    .n_slots = p->n_slots,
 			    .slots = p->slots,
+			    .n_slotless = p->n_slotless,
+			    .slotless = p->slotless,
 			    .waits = p->waits,
 			    .retired = p->retired,
 			    .ranged = p->ranged,

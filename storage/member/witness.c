@@ -106,8 +106,10 @@ st_placement_alone(struct arena *a, struct cl_placement *p, uint32_t member)
 	struct cl_slot_map *slots = NEW_N(a, struct cl_slot_map, p->n_slots);
 
 	for (uint32_t i = 0; i < p->n_slots; i++)
-		slots[i] = (struct cl_slot_map){
-		    .epoch = p->slots[i].epoch, .n = 1, .members = {member}};
+		slots[i] = (struct cl_slot_map){.epoch = p->slots[i].epoch,
+		    .n = 1,
+		    .members = {member},
+		    .follows = p->slots[i].follows};
 	p->slots = slots;
 	p->former = NULL; /* nothing moves */
 	p->finalized = false;
@@ -294,7 +296,7 @@ is_in_catalog(const struct st_group *g, const struct st_entry *e)
 
 	if (!st_witness_has_catalog(g->node) || !counter)
 		return false;
-	if (e->kind == ST_ENTRY_ADOPT) {
+	if (e->kind == ST_ENTRY_ADOPT || st_entry_is_freeze(e)) {
 		const struct cl_placement *p =
 		    cl_catalog_placement(c, g->gid.placement);
 
@@ -304,8 +306,7 @@ is_in_catalog(const struct st_group *g, const struct st_entry *e)
 		const struct cl_placement *p =
 		    cl_catalog_placement(c, g->gid.placement);
 
-		return !p || p->retired || p->n_slots >= e->version ||
-		       p->splits_to >= e->version;
+		return !p || p->retired || cl_split_is_known(p, e->version);
 	}
 	for (uint32_t i = 0; i < e->n_leaves; i++) {
 		t = cl_catalog_table(c, e->leaves[i].table);

@@ -2,7 +2,7 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
-#include "cluster/adoption.h"
+#include "cluster/transfer.h"
 #include "storage/placement/leave.h"
 #include "storage/placement/merge.h"
 #include "storage/placement/rounds.h"
@@ -13,12 +13,22 @@
 #include "storage/raft/replicate.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/peer.h"
+#include "storage/txn/drain.h"
 #include "storage/txn/propose.h"
 
 /* A replica that misses the adoption needs a snapshot of the whole target
  * group, so each step waits this long for the live ones. */
 #define STRAGGLER_US 1000000u
-#define LOOK_US      5000u
+#define LOOK_US      2000u
+/* Between two polls of the replicas. */
+#define POLL_US 20000u
+/* A transfer is cancelled if one of its steps takes longer. */
+#define STEP_US 2000000u
+/* After a failed drain or a cancellation, the shards are left alone this long.
+ */
+#define REST_US 300000u
+/* Attempts to commit the end of a transfer beside other catalog changes. */
+#define END_TRIES 16
 
 /* One ADOPT request. */
 struct adopting {
@@ -26,12 +36,14 @@ struct adopting {
 	struct arena *arena;
 	const struct cl_adopt *m;
 	const struct cl_catalog *catalog;
-	const struct cl_table *table;
-	struct st_gid *gids;      /* of the groups in the request */
-	struct st_group **groups; /* NULL: this node has no replica */
+	const struct cl_table *table; /* NULL: it is a transfer of shards */
+	uint32_t source;              /* the placement */
+	struct st_gid *gids;          /* of the groups in the request */
+	struct st_group **groups;     /* NULL: this node has no replica */
 	struct st_schema *ids;
 	uint32_t n_ids;
 	uint64_t deadline_us;
+	bool failed; /* the transfer is to be cancelled */
 };
 
 static bool
@@ -42,22 +54,21 @@ is_leading(const struct st_group *g)
 
 /* False when the time is up. */
 static bool
-pause_until(struct st_node *n, uint64_t until_us)
+pause_until(struct st_node *n, uint64_t us, uint64_t until_us)
 {
 	uint64_t now = world_mono_us(n->world);
 
 	return now < until_us && n->state == ST_NODE_SERVING &&
-	       fiber_sleep(n->world, now + LOOK_US) != WAKE_CANCEL;
+	       fiber_sleep(n->world, now + us) != WAKE_CANCEL;
 }
 
-/* The table of that adoption, while it is in progress. */
-static const struct cl_table *
-table_of(const struct cl_catalog *c, const struct cl_adopt *m)
+/* The adopting placement, while that adoption is in progress. */
+static const struct cl_placement *
+target_of(const struct cl_catalog *c, const struct cl_adopt *m)
 {
 	const struct cl_placement *p = cl_catalog_placement(c, m->placement);
 
-	return p && p->adoptions.begun == m->number ? cl_adoption_table(c, p)
-						    : NULL;
+	return p && cl_adoption_is_open(c, p, m->number) ? p : NULL;
 }
 
 /* False if the request is not about the adoption in progress. */
@@ -65,18 +76,23 @@ static bool
 open_request(struct adopting *x, uint64_t catalog)
 {
 	const struct cl_adopt *m = x->m;
+	const struct cl_placement *p;
 	enum cl_refusal why;
 
 	if (!st_catalog_wait(x->node, catalog, x->deadline_us))
 		return false;
 	x->catalog = st_catalog_pin(x->node, x->arena);
-	x->table = table_of(x->catalog, m);
-	if (!x->table)
+	p = target_of(x->catalog, m);
+	if (!p)
 		return false;
-	x->n_ids = st_table_row_ids(x->arena, x->catalog, x->table, &x->ids);
+	x->table = cl_adoption_table(x->catalog, p);
+	x->source = x->table ? x->table->placement : p->id;
+	if (x->table)
+		x->n_ids =
+		    st_table_row_ids(x->arena, x->catalog, x->table, &x->ids);
 	x->gids = st_rounds_gids(x->arena,
-	    m->step == CL_ADOPT_FREEZE ? x->table->placement : m->placement,
-	    m->slots, m->n_slots);
+	    m->step == CL_ADOPT_FREEZE ? x->source : m->placement, m->slots,
+	    m->n_slots);
 	x->groups = NEW_N(x->arena, struct st_group *, m->n_slots + 1);
 	for (uint32_t i = 0; i < m->n_slots; i++)
 		x->groups[i] = st_group_open(
@@ -84,11 +100,23 @@ open_request(struct adopting *x, uint64_t catalog)
 	return true;
 }
 
-/* ---- freezing the table, at the source's leaders ---- */
+static bool
+all_keep_up(const struct st_group *g)
+{
+	for (uint32_t i = 0; i < g->n_members; i++)
+		if (!st_replicate_keeps_up(g, g->members[i]))
+			return false;
+	return true;
+}
+
+/* ---- freezing the rows, at the source's leaders ---- */
 
 static bool
 is_frozen(const struct adopting *x, const struct st_group *g)
 {
+	if (!x->table)
+		return st_group_applied_schema(g, CL_TABLE_DEPARTURES) >=
+		       x->m->number;
 	for (uint32_t i = 0; i < x->n_ids; i++)
 		if (!st_group_left(g, x->ids[i].table))
 			return false;
@@ -96,17 +124,33 @@ is_frozen(const struct adopting *x, const struct st_group *g)
 }
 
 static void
+freeze_shards(struct adopting *x, struct st_group *g)
+{
+	if (is_leading(g) && all_keep_up(g) &&
+	    !st_drain_and_freeze(g, x->m->number))
+		(void)pause_until(x->node, REST_US, x->deadline_us);
+}
+
+static void
 freeze(struct adopting *x)
 {
 	uint64_t until;
 
-	st_leave_freeze(
-	    x->node, x->arena, x->catalog, x->table, x->groups, x->m->n_slots);
+	if (x->table)
+		st_leave_freeze(x->node, x->arena, x->catalog, x->table,
+		    x->groups, x->m->n_slots);
+	else
+		freeze_shards(x, x->groups[0]);
 	until = world_mono_us(x->node->world) + STRAGGLER_US;
-	for (uint32_t i = 0; i < x->m->n_slots; i++)
-		if (is_leading(x->groups[i]) && is_frozen(x, x->groups[i]))
-			st_replicate_most(
-			    x->groups[i], x->groups[i]->applied, until);
+	for (uint32_t i = 0; i < x->m->n_slots; i++) {
+		struct st_group *g = x->groups[i];
+
+		if (!is_leading(g) || !is_frozen(x, g))
+			continue;
+		/* Witnesses need the commit index too. */
+		st_replicate_wake(g);
+		st_replicate_most(g, g->applied, until);
+	}
 }
 
 /* ---- taking it over, at the target's leaders ---- */
@@ -131,13 +175,21 @@ struct holders {
 	bool self;
 };
 
+static bool
+holds(const struct adopting *x, struct st_group *g)
+{
+	return x->m->step >= CL_ADOPT_READY ? st_adopted_could_hold(g)
+					    : st_adopted_check(g);
+}
+
 static void
 ask_holder(const struct adopting *x, struct arena *a, uint32_t member,
     struct holders *counts)
 {
 	struct cl_adopt m = {.placement = x->m->placement,
 	    .number = x->m->number,
-	    .step = CL_ADOPT_HOLDS,
+	    .step = x->m->step == CL_ADOPT_READY ? CL_ADOPT_COULD_HOLD
+						 : CL_ADOPT_HOLDS,
 	    .slots = NEW_N(a, struct cl_slot_ref, x->m->n_slots + 1)};
 	uint32_t *at = NEW_N(a, uint32_t, x->m->n_slots + 1);
 	const struct cl_progress *told = NULL;
@@ -176,7 +228,7 @@ count_holders(const struct adopting *x, struct holders *counts)
 
 	for (uint32_t i = 0; i < x->m->n_slots; i++) {
 		bool asked = may_take(x, x->groups[i]);
-		bool has = asked && st_adopted_check(x->groups[i]);
+		bool has = asked && holds(x, x->groups[i]);
 
 		counts[i] = (struct holders){has, asked && !has, has};
 	}
@@ -190,6 +242,31 @@ count_holders(const struct adopting *x, struct holders *counts)
 	return all;
 }
 
+/* The tables of which the group receives shards. A group that is younger than a
+ * table's last change learns its version here; no version may decrease. */
+static void
+list_tables(
+    const struct adopting *x, const struct st_group *g, struct st_entry *e)
+{
+	const struct cl_placement *p = target_of(x->catalog, x->m);
+	const struct cl_object *list;
+	struct st_schema *ids = NULL;
+	uint32_t n = 0, cap = 0;
+	size_t at = 0;
+
+	while ((list = cl_transfer_next(x->catalog, p, g->gid.slot, &at))) {
+		const struct cl_table *t =
+		    cl_catalog_table(x->catalog, list->id);
+		uint32_t logged = st_group_schema(g, list->id);
+
+		ids = arena_more(x->arena, ids, n, &cap, sizeof *ids);
+		ids[n++] = (struct st_schema){
+		    list->id, t && t->version > logged ? t->version : logged};
+	}
+	e->adopted = ids;
+	e->n_adopted = n;
+}
+
 /* Returns NULL if this node may not append the entry now. Its timestamp is
  * above that of every adopted row. */
 static struct st_pending *
@@ -197,15 +274,19 @@ append(const struct adopting *x, struct st_group *g)
 {
 	struct st_entry e = {.kind = ST_ENTRY_ADOPT,
 	    .version = x->m->number,
-	    .comes_from = x->table->placement,
+	    .comes_from = x->source,
 	    .adopted = x->ids,
 	    .n_adopted = x->n_ids};
 
 	while (x->node->state == ST_NODE_SERVING && may_take(x, g) &&
-	       table_of(x->node->catalog.snap, x->m) && st_adopted_holds(g)) {
+	       target_of(x->node->catalog.snap, x->m) && st_adopted_holds(g)) {
 		cl_stamp after = g->last_stamp;
 		enum cl_clock_state why;
 
+		if (!x->table)
+			list_tables(x, g, &e);
+		if (!e.n_adopted || (!x->table && st_adopted_is_behind(g)))
+			break;
 		st_adopted_stamps(g, &after, &e.floor);
 		e.stamp = st_clock_next(x->node, after, &why);
 		if (e.stamp)
@@ -228,8 +309,29 @@ has_straggler(const struct st_group *g, uint64_t index)
 	return false;
 }
 
+static bool
+voters_have(const struct st_group *g, uint64_t index)
+{
+	for (uint32_t i = 0; i < g->n_peers; i++)
+		if (g->peers[i].match < index && !g->peers[i].learner)
+			return false;
+	return true;
+}
+
+/* A replica that has refused the entry gets it again at once. */
+static void
+await_replicas(
+    struct adopting *x, struct st_group *g, uint64_t index, uint64_t until_us)
+{
+	do
+		st_replicate_wake(g);
+	while (is_leading(g) && (!is_taken(x, g) || has_straggler(g, index)) &&
+	       pause_until(x->node, LOOK_US, until_us));
+}
+
 /* An Adopt entry that no majority can append would stop the group's log, so the
- * leader asks first. Safety does not depend on these answers. */
+ * leader asks first. A transfer is cancelled unless all voters take part,
+ * which is cheaper than a snapshot. Safety depends on neither rule. */
 static void
 take(struct adopting *x)
 {
@@ -239,27 +341,44 @@ take(struct adopting *x)
 	uint64_t *index = NEW_N(x->arena, uint64_t, count + 1);
 	uint64_t until = world_mono_us(n->world) + STRAGGLER_US;
 
-	while (!count_holders(x, counts) && pause_until(n, until))
+	while (!count_holders(x, counts) && pause_until(n, POLL_US, until))
 		continue;
 	for (uint32_t i = 0; i < count; i++) {
 		struct st_group *g = x->groups[i];
 		struct st_pending *p =
-		    counts[i].self && counts[i].have * 2 > g->n_members
+		    counts[i].self &&
+			    counts[i].have >
+				(x->table ? g->n_members / 2 : g->n_members - 1)
 			? append(x, g)
 			: NULL;
 
+		x->failed |= !x->table && !p && may_take(x, g);
 		if (!p)
 			continue;
 		index[i] = p->entry.index;
 		st_pending_unref(p);
 	}
 	until = world_mono_us(n->world) + STRAGGLER_US;
-	for (uint32_t i = 0; i < count; i++)
-		while (index[i] && is_leading(x->groups[i]) &&
-		       (!is_taken(x, x->groups[i]) ||
-			   has_straggler(x->groups[i], index[i])) &&
-		       pause_until(n, until))
+	for (uint32_t i = 0; i < count; i++) {
+		if (!index[i])
 			continue;
+		await_replicas(x, x->groups[i], index[i], until);
+		x->failed |= !x->table && !voters_have(x->groups[i], index[i]);
+	}
+}
+
+/* Shards are frozen only when their targets can take them at once. */
+static bool
+are_ready(const struct adopting *x)
+{
+	bool ready = count_holders(
+	    x, NEW_N(x->arena, struct holders, x->m->n_slots + 1));
+
+	for (uint32_t i = 0; i < x->m->n_slots; i++)
+		ready &= !is_leading(x->groups[i]) || all_keep_up(x->groups[i]);
+	if (!ready)
+		(void)pause_until(x->node, POLL_US, x->deadline_us);
+	return ready;
 }
 
 /* ---- answering ---- */
@@ -279,7 +398,7 @@ lead_step(struct adopting *x, uint64_t catalog, struct cl_progress *out)
 {
 	uint32_t count = x->m->n_slots;
 	struct st_refusal *who = NEW_N(x->arena, struct st_refusal, count + 1);
-	bool all = true;
+	bool all = true, ready;
 
 	for (uint32_t i = 0; i < count; i++)
 		all &= is_done(x, x->groups[i]);
@@ -290,9 +409,13 @@ lead_step(struct adopting *x, uint64_t catalog, struct cl_progress *out)
 		freeze(x);
 	if (!all && x->m->wait_us && x->m->step == CL_ADOPT_TAKE)
 		take(x);
+	ready = !all && x->m->step == CL_ADOPT_READY && are_ready(x);
 	for (uint32_t i = 0; i < count; i++) {
 		out->slots[i].leader = who[i].leader;
-		if (is_done(x, x->groups[i]))
+		if (x->failed)
+			out->slots[i].state = CL_SLOT_FAILED;
+		else if (is_done(x, x->groups[i]) ||
+			 (ready && is_leading(x->groups[i])))
 			out->slots[i].state = CL_SLOT_DONE;
 		else if (is_leading(x->groups[i]))
 			out->slots[i].state = CL_SLOT_UNDER_WAY;
@@ -314,19 +437,38 @@ st_adopt_serve(struct st_node *n, struct arena *a, const void *msg,
 	}
 	if (!open_request(&x, catalog))
 		return;
-	if (m->step == CL_ADOPT_FREEZE || m->step == CL_ADOPT_TAKE)
+	if (m->step == CL_ADOPT_FREEZE || m->step == CL_ADOPT_TAKE ||
+	    m->step == CL_ADOPT_READY)
 		lead_step(&x, catalog, out);
-	for (uint32_t i = 0; m->step == CL_ADOPT_HOLDS && i < m->n_slots; i++)
-		if (x.groups[i] && st_adopted_check(x.groups[i]))
+	if (m->step != CL_ADOPT_HOLDS && m->step != CL_ADOPT_COULD_HOLD)
+		return;
+	for (uint32_t i = 0; i < m->n_slots; i++)
+		if (x.groups[i] && holds(&x, x.groups[i]))
 			out->slots[i].state = CL_SLOT_DONE;
 }
 
 /* ---- at the catalog leader ---- */
 
 static bool
+nodes_are_up(struct st_node *n, const struct cl_slot_map *group)
+{
+	for (unsigned i = 0; i < group->n; i++)
+		if (group->members[i] != n->id.member &&
+		    !st_link_alive(n, group->members[i]))
+			return false;
+	return true;
+}
+
+static bool
 is_wanted(const struct st_rounds *r)
 {
-	return table_of(r->node->catalog.snap, r->arg) != NULL;
+	const struct cl_catalog *c = r->node->catalog.snap;
+	const struct cl_placement *p = target_of(c, r->arg);
+
+	if (!p || !cl_transfer_in_progress(p))
+		return p != NULL;
+	return cl_transfer_is_valid(c, p) &&
+	       nodes_are_up(r->node, &p->slots[cl_transfer_source(p)]);
 }
 
 static const struct cl_progress *
@@ -334,26 +476,77 @@ ask(struct st_rounds *r, struct arena *a, const struct st_question *q)
 {
 	struct cl_adopt m = *(const struct cl_adopt *)r->arg;
 
-	m.wait_us = q->wait_us;
+	/* A transfer has found its leaders before the Freeze. */
+	m.wait_us = r->only ? STRAGGLER_US : q->wait_us;
 	m.slots = q->slots;
 	m.n_slots = q->n;
 	return st_rounds_ask(r, a, q, CL_MSG_ADOPT, &m, st_adopt_serve);
 }
 
+/* Only the steps of a transfer name groups. They are not given up merely
+ * because another placement has changed. */
 static bool
 run_step(struct st_node *n, struct arena *a, const struct cl_placement *of,
-    struct cl_adopt *m, enum cl_adopt_step step)
+    const bool *groups, struct cl_adopt *m, enum cl_adopt_step step)
 {
+	uint64_t until = world_mono_us(n->world) + STEP_US;
 	struct st_rounds r = {.node = n,
 	    .arena = a,
 	    .placement = of,
 	    .arg = m,
 	    .wanted = is_wanted,
 	    .together = step == CL_ADOPT_FREEZE,
+	    .only = groups,
 	    .ask = ask};
+	enum st_rounds_end end;
 
 	m->step = (uint8_t)step;
-	return st_rounds_run(&r) == ST_ROUNDS_DONE;
+	do
+		end = st_rounds_run(&r);
+	while (groups && end == ST_ROUNDS_OVER && st_leads_catalog(n) &&
+	       is_wanted(&r) && pause_until(n, LOOK_US, until));
+	return end == ST_ROUNDS_DONE;
+}
+
+/* Returns whether the transfer is over. Clears *arrives if it must not. */
+static bool
+end_transfer(
+    struct st_node *n, struct arena *a, const struct cl_adopt *m, bool *arrives)
+{
+	struct cl_catalog *c = st_catalog_pin(n, a);
+	const struct cl_placement *p = target_of(c, m);
+	struct cl_ddl *d = cl_ddl_new(a, c);
+
+	if (!p)
+		return true;
+	*arrives = *arrives && cl_transfer_is_valid(c, p);
+	cl_transfer_end(a, d, c, p->id, *arrives);
+	if (!st_propose_ddl(n, a, d))
+		return false;
+	LOG(n->world, LOG_INFO, "move",
+	    *arrives ? "transferred" : "transfer_cancelled",
+	    "placement=%u number=%u source=%u step=%u", p->id, m->number,
+	    cl_transfer_source(p), m->step);
+	return true;
+}
+
+/* Takes the transfer in progress to its arrival, or cancels it. */
+static void
+transfer(struct st_node *n, struct arena *a, const struct cl_catalog *c,
+    const struct cl_placement *p)
+{
+	const bool *source = st_rounds_only(a, p, cl_transfer_source(p));
+	const bool *targets = cl_transfer_targets(a, c, p);
+	struct cl_adopt m = {.placement = p->id, .number = p->adoptions.begun};
+	bool arrives = run_step(n, a, p, targets, &m, CL_ADOPT_READY) &&
+		       run_step(n, a, p, source, &m, CL_ADOPT_FREEZE) &&
+		       run_step(n, a, p, targets, &m, CL_ADOPT_TAKE);
+
+	for (int i = 0; i < END_TRIES && st_leads_catalog(n); i++)
+		if (end_transfer(n, a, &m, &arrives))
+			break;
+	if (!arrives)
+		(void)pause_until(n, REST_US, WORLD_FOREVER);
 }
 
 /* Takes the target's adoption in progress to its arrival. */
@@ -368,15 +561,17 @@ finish(struct st_node *n, struct arena *a, uint32_t target)
 	struct cl_ddl *d;
 
 	if (!t ||
-	    !run_step(n, a, cl_catalog_placement(c, t->placement), &m,
+	    !run_step(n, a, cl_catalog_placement(c, t->placement), NULL, &m,
 		CL_ADOPT_FREEZE) ||
-	    !run_step(n, a, p, &m, CL_ADOPT_TAKE))
+	    !run_step(n, a, p, NULL, &m, CL_ADOPT_TAKE))
 		return false;
 	c = st_catalog_pin(n, a);
-	if (!table_of(c, &m))
+	if (!target_of(c, &m))
 		return false;
 	d = cl_ddl_new(a, c);
 	cl_adoption_end(d, t->id);
+	cl_shards_follow_table(
+	    a, d, c, &cl_ddl_find(d, CL_TABLE, t->id)->u.table);
 	if (!st_propose_ddl(n, a, d))
 		return false;
 	LOG(n->world, LOG_INFO, "move", "adopted", "table=%u placement=%u",
@@ -390,10 +585,8 @@ static bool
 all_are_up(struct st_node *n, const struct cl_placement *p)
 {
 	for (uint32_t i = 0; i < p->n_slots; i++)
-		for (unsigned k = 0; k < p->slots[i].n; k++)
-			if (p->slots[i].members[k] != n->id.member &&
-			    !st_link_alive(n, p->slots[i].members[k]))
-				return false;
+		if (!nodes_are_up(n, &p->slots[i]))
+			return false;
 	return true;
 }
 
@@ -422,12 +615,16 @@ step(struct st_node *n, struct arena *a, uint32_t id)
 	const struct cl_table *t;
 	struct cl_ddl *d = cl_ddl_new(a, c);
 
+	if (p && cl_transfer_in_progress(p)) {
+		transfer(n, a, c, p);
+		return false;
+	}
 	if (p && cl_adoption_table(c, p))
 		return finish(n, a, id);
 	target = p ? cl_adoption_target(c, p) : NULL;
 	if (!target || !all_are_up(n, p))
 		return false;
-	split_source(n, a, c, *o, target->n_slots);
+	split_source(n, a, c, *o, cl_hash_groups(target));
 	t = cl_adoption_next(c, target, p);
 	if (!t)
 		return false;
@@ -457,6 +654,8 @@ next_adoption(const struct cl_catalog *c, uint32_t after)
 	while ((o = cl_each(c, CL_PLACEMENT, &at))) {
 		const struct cl_placement *p = &o->u.placement;
 
+		if (o->id > after && cl_transfer_in_progress(p))
+			return o->id;
 		if (o->id > after && cl_placement_tables(c, o->id) &&
 		    (cl_adoption_table(c, p) || cl_adoption_target(c, p)))
 			return o->id;

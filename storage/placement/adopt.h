@@ -1,9 +1,10 @@
 /* Adoption: a table whose placement has the same options as an older one passes
  * into that placement's groups, so that it commits with the tables there in one
- * log entry (doc/internals/groups.md, "Adoption").
+ * log entry (doc/internals/groups.md, "Adoption"). A transfer of shards within
+ * a placement takes the same steps (cluster/transfer.h).
  *
  * The catalog leader drives it. The leaders of the source groups freeze the
- * table, the leaders of the target groups each commit an Adopt entry, and the
+ * rows, the leaders of the target groups each commit an Adopt entry, and the
  * catalog then records the arrival. raft/adopted.h has the replicas' rules. */
 #ifndef STORAGE_PLACEMENT_ADOPT_H
 #define STORAGE_PLACEMENT_ADOPT_H

@@ -24,14 +24,23 @@ split_gid(uint32_t placement, uint32_t group)
 }
 
 struct st_handover
-st_handover_of(struct st_gid from, const struct st_entry *e)
+st_handover_of(
+    const struct cl_catalog *c, struct st_gid from, const struct st_entry *e)
 {
+	const struct cl_placement *p = cl_catalog_placement(c, from.placement);
+	struct st_handover h = {.from = from,
+	    .tables = e->leaves,
+	    .n_tables = e->n_leaves,
+	    .groups = e->version};
+
 	ASSERT(st_entry_is_fence(e->kind));
-	if (e->kind == ST_ENTRY_SPLIT)
-		return (struct st_handover){.from = from,
-		    .to = split_gid(from.placement, e->version - 1)};
-	return (struct st_handover){
-	    from, st_leave_gid(from, e->goes_to), e->leaves, e->n_leaves};
+	if (e->kind == ST_ENTRY_LEAVE)
+		h.to = st_leave_gid(from, e->goes_to);
+	else if (p && (cl_split_is_known(p, h.groups) ||
+			  mutate("split_number_guessed")))
+		h.to =
+		    split_gid(p->id, cl_group_at(p, (uint16_t)(h.groups - 1)));
+	return h;
 }
 
 /* ---- records ---- */
@@ -77,7 +86,7 @@ is_fenced(struct kv *kv, struct arena *a, const struct st_handover *h)
 {
 	if (!h->n_tables)
 		return stored_version(kv, a, h->from, CL_TABLE_SHAPE) ==
-		       h->to.slot + 1u;
+		       h->groups;
 	for (uint32_t i = 0; i < h->n_tables; i++)
 		if (stored_version(kv, a, h->from, h->tables[i].table) !=
 		    ST_SCHEMA_LEFT)
@@ -86,9 +95,10 @@ is_fenced(struct kv *kv, struct arena *a, const struct st_handover *h)
 }
 
 bool
-st_handover_froze(
-    struct kv *kv, struct arena *a, struct st_gid gid, struct str key)
+st_handover_froze(struct kv *kv, struct arena *a, const struct cl_catalog *c,
+    struct st_gid gid, struct str key)
 {
+	const struct cl_placement *p = cl_catalog_placement(c, gid.placement);
 	uint32_t table, groups;
 	uint16_t slot;
 	struct str rest;
@@ -98,7 +108,8 @@ st_handover_froze(
 	if (stored_version(kv, a, gid, table) == ST_SCHEMA_LEFT)
 		return true;
 	groups = stored_version(kv, a, gid, CL_TABLE_SHAPE);
-	return groups && cl_group_of(slot, groups) != gid.slot;
+	return groups && p && slot != CL_SLOT_ORDERED &&
+	       cl_group_of(slot, groups) != cl_group_position(p, gid.slot);
 }
 
 /* ---- starting the new group ---- */
@@ -336,29 +347,18 @@ view_tables(struct kv *kv, struct view *v)
 	}
 }
 
-/* This catalog may be too old to know of the splits. */
+/* A replica starts a group only when its catalog has that split next. */
 static void
 view_splits(struct kv *kv, struct view *v)
 {
 	const struct cl_object *o =
 	    cl_find(v->catalog, CL_PLACEMENT, v->gid.placement);
-	struct cl_placement *p;
-	uint32_t groups = 0;
+	const struct cl_placement *p = o ? &o->u.placement : NULL;
 
-	if (!o || !o->u.placement.ranged)
-		return;
-	for (uint32_t bit = 1; bit < CL_SLOTS_MAX; bit *= 2) {
-		uint32_t child = v->gid.slot + bit;
-
-		if (bit > v->gid.slot && child >= o->u.placement.n_slots &&
-		    has_state(kv, v->arena, split_gid(o->id, child)))
-			groups = child + 1;
-	}
-	if (!groups)
-		return;
-	p = &change(v, o)->u.placement;
-	while (p->n_slots < groups)
-		cl_placement_split(v->arena, p);
+	if (p && p->ranged && p->splits_to &&
+	    cl_next_split_parent(p) == v->gid.slot &&
+	    has_state(kv, v->arena, split_gid(p->id, p->n_slots)))
+		cl_placement_split(v->arena, &change(v, o)->u.placement);
 }
 
 static void

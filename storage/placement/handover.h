@@ -16,6 +16,7 @@ struct st_handover {
 	/* The tables that leave. With none, `to` splits off. */
 	const struct st_schema *tables;
 	uint32_t n_tables;
+	uint32_t groups; /* with slots, after the split */
 };
 
 static inline bool
@@ -24,8 +25,10 @@ st_entry_is_fence(enum st_entry_kind kind)
 	return kind == ST_ENTRY_LEAVE || kind == ST_ENTRY_SPLIT;
 }
 
-/* The handover of a fence entry in the log of `from`. */
-struct st_handover st_handover_of(struct st_gid from, const struct st_entry *e);
+/* The handover of a fence entry in the log of `from`. It starts no group if
+ * the catalog is too old to tell the number of one that splits off. */
+struct st_handover st_handover_of(
+    const struct cl_catalog *c, struct st_gid from, const struct st_entry *e);
 
 /* ---- at each replica ---- */
 
@@ -42,8 +45,8 @@ bool st_handover_start(struct kv *kv, struct arena *a,
 /* On the loop, after such a job has returned true. */
 void st_handover_started(struct st_node *n, const struct st_handover *h);
 /* In a job: whether a fence that the group has applied froze this row. */
-bool st_handover_froze(
-    struct kv *kv, struct arena *a, struct st_gid gid, struct str key);
+bool st_handover_froze(struct kv *kv, struct arena *a,
+    const struct cl_catalog *c, struct st_gid gid, struct str key);
 
 /* In a fiber: starts the new groups where that is possible, and flushes. The
  * states are DONE (started), UNDER_WAY, or FAILED (it never will). */

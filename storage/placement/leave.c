@@ -2,9 +2,9 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
-#include "cluster/adoption.h"
 #include "cluster/catalog_link.h"
 #include "cluster/ddl.h"
+#include "cluster/transfer.h"
 #include "storage/placement/handover.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/adopted.h"
@@ -220,8 +220,8 @@ handovers_of(const struct leaving *x)
 		struct st_gid from = {
 		    x->table->placement, m->slots[i].slot, m->slots[i].epoch};
 
-		list[i] = (struct st_handover){
-		    from, st_leave_gid(from, x->table->goes_to), x->ids, x->n};
+		list[i] = (struct st_handover){from,
+		    st_leave_gid(from, x->table->goes_to), x->ids, x->n, 0};
 	}
 	return list;
 }
@@ -320,6 +320,9 @@ arrive(struct st_rounds *r)
 	cl_placement_arrive(&placement.u.placement);
 	table.u.table.placement = p->id;
 	table.u.table.goes_to = 0;
+	/* No shard list of the table may have been created meanwhile. */
+	cl_ddl_require(d, CL_PLACEMENT, then->u.table.placement);
+	cl_shards_follow_table(r->arena, d, c, &table.u.table);
 	cl_ddl_replace(d, &table);
 	cl_ddl_replace(d, &placement);
 	if (!st_propose_ddl(n, r->arena, d))

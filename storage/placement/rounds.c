@@ -180,6 +180,16 @@ first_to_ask(const struct st_rounds *r, uint32_t slot)
 	return leader ? leader : cl_slot_leader(m);
 }
 
+bool *
+st_rounds_only(struct arena *a, const struct cl_placement *p, uint16_t group)
+{
+	bool *only = NEW_N(a, bool, p->n_slots);
+
+	ASSERT(group < p->n_slots);
+	only[group] = true;
+	return only;
+}
+
 enum st_rounds_end
 st_rounds_run(struct st_rounds *r)
 {
@@ -202,7 +212,7 @@ st_rounds_run(struct st_rounds *r)
 		 * one must not begin with the same ones. */
 		if (!mutate("leader_search_restarts"))
 			r->slots[i].next = (uint16_t)(world_mono_us(w) / 1000);
-		r->slots[i].done = r->only && r->only != i + 1;
+		r->slots[i].done = r->only && !r->only[i];
 		r->left -= r->slots[i].done;
 	}
 	while (r->left && !r->failed) {
@@ -216,7 +226,7 @@ st_rounds_run(struct st_rounds *r)
 			wait_us = r->waits ? LOOK_US : WAIT_US;
 		if (!r->left || r->failed)
 			break;
-		if (!r->heard && !r->waits)
+		if (!r->heard && !r->waits && (r->hints == hints || !detours))
 			st_rounds_pause(r->node);
 		else if (r->left == left && !(first && wait_us))
 			fiber_sleep(w, world_mono_us(w) + AGAIN_US);

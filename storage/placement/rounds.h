@@ -27,7 +27,7 @@ struct st_rounds {
 	/* Some slot waits for a node that is down: others are to have their
 	 * turn as soon as nothing gets done. */
 	bool waits;
-	uint32_t only; /* 1 + the only group to ask; 0: all */
+	const bool *only; /* by group: whether to ask it; NULL: ask all */
 	/* In a fiber: the answer, in the order of the slots; NULL: none came.
 	 * `a` is freed once it is taken. */
 	const struct cl_progress *(*ask)(
@@ -48,6 +48,9 @@ enum st_rounds_end {
 	ST_ROUNDS_OVER
 };
 
+/* Returns `only` for a single group. */
+bool *st_rounds_only(
+    struct arena *a, const struct cl_placement *p, uint16_t group);
 /* In a fiber. */
 enum st_rounds_end st_rounds_run(struct st_rounds *r);
 

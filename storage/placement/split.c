@@ -117,7 +117,7 @@ ask_to_start(const struct st_handover_poll *p, uint32_t member,
 {
 	struct cl_split m = *(const struct cl_split *)p->arg;
 
-	ASSERT(n == 1 && slots[0].slot == cl_split_parent(m.group));
+	ASSERT(n == 1 && slots[0].slot == p->handovers->from.slot);
 	m.step = ST_SPLIT_START;
 	return st_handover_ask(p, member, CL_MSG_SPLIT, &m);
 }
@@ -127,7 +127,7 @@ static bool
 is_next(const struct cl_placement *p, uint32_t group)
 {
 	return p && p->ranged && !p->waits && p->n_slots == group &&
-	       p->splits_to > group;
+	       p->splits_to > cl_hash_groups(p);
 }
 
 void
@@ -135,11 +135,8 @@ st_split_serve(struct st_node *n, struct arena *a, const void *msg,
     uint64_t catalog, uint64_t deadline_us, struct cl_progress *out)
 {
 	const struct cl_split *m = msg;
-	const struct st_entry e = {.kind = ST_ENTRY_SPLIT,
-	    .table = CL_TABLE_SHAPE,
-	    .version = m->group + 1u};
-	struct cl_slot_ref parent = {
-	    m->group ? cl_split_parent(m->group) : 0, 0};
+	struct st_entry e = {.kind = ST_ENTRY_SPLIT, .table = CL_TABLE_SHAPE};
+	struct cl_slot_ref parent = {0, 0};
 	const struct cl_placement *p;
 	struct st_handover h;
 	struct st_refusal who;
@@ -151,7 +148,9 @@ st_split_serve(struct st_node *n, struct arena *a, const void *msg,
 	p = cl_catalog_placement(n->catalog.snap, m->placement);
 	if (!is_next(p, m->group))
 		return;
-	h = st_handover_of(
+	e.version = cl_hash_groups(p) + 1;
+	out->slots[0].slot = parent.slot = cl_next_split_parent(p);
+	h = st_handover_of(n->catalog.snap,
 	    (struct st_gid){p->id, parent.slot, p->slots[parent.slot].epoch},
 	    &e);
 	if (m->step == ST_SPLIT_START) {
@@ -220,7 +219,7 @@ split_once(struct st_node *n, uint32_t id)
 	bool done = false;
 
 	if (p && is_next(p, p->n_slots)) {
-		r.only = 1u + cl_split_parent(p->n_slots);
+		r.only = st_rounds_only(a, p, cl_next_split_parent(p));
 		done = st_rounds_run(&r) == ST_ROUNDS_DONE && arrive(&r);
 	}
 	arena_free(a);

@@ -2,7 +2,7 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
-#include "cluster/adoption.h"
+#include "cluster/transfer.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/rows/index.h"
@@ -40,10 +40,10 @@ st_table_row_ids(struct arena *a, const struct cl_catalog *c,
 
 /* ---- the source groups on this node ---- */
 
-/* Iterates over the source groups that a group of the target contains. */
+/* Iterates over the source groups whose rows a group of the target adopts. */
 struct sources {
 	const struct cl_catalog *catalog;
-	const struct cl_table *table;
+	const struct cl_table *table; /* NULL: it is a transfer of shards */
 	const struct cl_placement *target, *source;
 	uint16_t group; /* of the target */
 	uint32_t next;
@@ -54,10 +54,12 @@ static bool
 sources_open(
     struct sources *s, const struct cl_catalog *c, const struct st_group *g)
 {
-	*s = (struct sources){.catalog = c,
-	    .target = placement_of(c, g),
-	    .group = g->gid.slot,
-	    .next = g->gid.slot};
+	*s = (struct sources){
+	    .catalog = c, .target = placement_of(c, g), .group = g->gid.slot};
+	if (s->target && cl_transfer_in_progress(s->target)) {
+		s->source = s->target;
+		return true;
+	}
 	s->table = s->target ? cl_adoption_table(c, s->target) : NULL;
 	s->source =
 	    s->table ? cl_catalog_placement(c, s->table->placement) : NULL;
@@ -70,7 +72,9 @@ sources_next(struct sources *s, struct st_gid *gid)
 	while (s->next < s->source->n_slots) {
 		uint16_t i = (uint16_t)s->next++;
 
-		if (cl_adopting_group(s->target, s->source, i) != s->group)
+		if (s->table
+			? cl_adopting_group(s->target, s->source, i) != s->group
+			: i != cl_transfer_source(s->source))
 			continue;
 		*gid = (struct st_gid){
 		    s->source->id, i, s->source->slots[i].epoch};
@@ -80,14 +84,25 @@ sources_next(struct sources *s, struct st_gid *gid)
 }
 
 static bool
+has_all_rows(const struct st_group *source)
+{
+	return source && st_group_loaded(source) && st_group_complete(source) &&
+	       !source->resync.deaf && !st_adopted_has_old_fence(source);
+}
+
+static bool
 is_frozen(const struct sources *s, const struct st_group *source)
 {
 	const struct cl_index *i;
 	size_t at = 0;
 
-	if (!source || !st_group_loaded(source) || !st_group_complete(source) ||
-	    source->resync.deaf || st_adopted_has_old_fence(source) ||
-	    !st_group_left(source, s->table->id))
+	if (!has_all_rows(source))
+		return false;
+	if (!s->table)
+		return st_group_applied_schema(source, CL_TABLE_DEPARTURES) ==
+			   s->source->adoptions.begun ||
+		       mutate("adopted_before_freeze");
+	if (!st_group_left(source, s->table->id))
 		return false;
 	while ((i = cl_index_each(s->catalog, s->table->id, &at)))
 		if (i->entries && !st_group_left(source, i->id))
@@ -95,14 +110,20 @@ is_frozen(const struct sources *s, const struct st_group *source)
 	return true;
 }
 
-/* The entries before a Leave may write the table as it was at that time. They
- * are skipped only while the catalog places the table elsewhere. */
+/* The entries before a Leave or a Freeze may write the rows as they were at
+ * that time. They are skipped only while the catalog places the rows elsewhere.
+ */
 static bool
 has_unapplied_leave(const struct st_group *g)
 {
-	for (uint64_t i = g->applied + 1; i <= g->last; i++)
-		if (st_group_pending(g, i)->entry.kind == ST_ENTRY_LEAVE)
+	for (uint64_t i = g->applied + 1; i <= g->last; i++) {
+		const struct st_entry *e = &st_group_pending(g, i)->entry;
+
+		if (e->kind == ST_ENTRY_LEAVE ||
+		    (st_entry_is_freeze(e) &&
+			!mutate("returned_before_freeze")))
 			return true;
+	}
 	return false;
 }
 
@@ -135,7 +156,8 @@ st_adopted_stamps(struct st_group *g, cl_stamp *stamp, cl_stamp *floor)
 	while (sources_next(&s, &gid)) {
 		const struct st_group *source = st_group_exactly(g->node, gid);
 
-		if (source && source->applied_stamp > *stamp)
+		if (source && source->applied_stamp > *stamp &&
+		    !mutate("adopted_below_source"))
 			*stamp = source->applied_stamp;
 		if (source && source->floor > *floor)
 			*floor = source->floor;
@@ -145,26 +167,48 @@ st_adopted_stamps(struct st_group *g, cl_stamp *stamp, cl_stamp *floor)
 struct index_job {
 	struct arena *arena; /* a root */
 	struct sources sources;
+	bool frozen; /* false: the job only reads */
 	bool filled;
 };
 
-/* The state of an index is stored by group number, and a target group has the
- * number of its first source group. That record comes to stand for all of them,
- * so each must be final, and a failure in any of them must show there. */
+/* The state of an index is stored by group number. The target's record comes to
+ * stand for those of its sources, so each must be final, and a failure in any
+ * of them must show there. */
 static bool
-merge_index(struct kv *kv, const struct index_job *j, uint32_t index)
+merge_index(
+    struct kv *kv, const struct index_job *j, const struct cl_index *index)
 {
 	struct sources s = j->sources;
 	struct st_index_record r;
 	struct st_gid gid;
 
 	while (sources_next(&s, &gid)) {
-		st_index_read(kv, j->arena, index, gid.slot, &r);
-		if (r.state == ST_INDEX_FAILED)
-			st_index_write(kv, j->arena, index, s.group, &r);
-		else if (r.state != ST_INDEX_WHOLE)
+		if (!s.table && j->frozen)
+			return st_index_pass_on(
+			    kv, j->arena, s.catalog, index, gid, s.group);
+		st_index_read(kv, j->arena, index->id, gid.slot, &r);
+		if (r.state < ST_INDEX_WHOLE)
 			return false;
+		if (r.state == ST_INDEX_FAILED && j->frozen)
+			st_index_write(kv, j->arena, index->id, s.group, &r);
 	}
+	return true;
+}
+
+static bool
+merge_indexes(struct kv *kv, const struct index_job *j, uint32_t table)
+{
+	const struct cl_catalog *c = j->sources.catalog;
+	const struct cl_table *t = cl_catalog_table(c, table);
+	const struct cl_index *i;
+	size_t at = 0;
+
+	/* The table was dropped, or this witness does not mirror it. */
+	if (!t || t->placement != j->sources.source->id)
+		return true;
+	while ((i = cl_index_each(c, table, &at)))
+		if (i->state != CL_INDEX_FAILED && !merge_index(kv, j, i))
+			return false;
 	return true;
 }
 
@@ -172,48 +216,66 @@ static void
 index_job(struct kv *kv, void *arg)
 {
 	struct index_job *j = arg;
-	const struct cl_index *i;
+	const struct sources *s = &j->sources;
+	const struct cl_object *list;
 	size_t at = 0;
 
-	j->filled = true;
-	while (j->filled && (i = cl_index_each(j->sources.catalog,
-				 j->sources.table->id, &at)))
-		if (i->state != CL_INDEX_FAILED)
-			j->filled = merge_index(kv, j, i->id);
+	j->filled = !s->table || merge_indexes(kv, j, s->table->id);
+	while (!s->table && j->filled &&
+	       (list = cl_transfer_next(s->catalog, s->target, s->group, &at)))
+		j->filled = merge_indexes(kv, j, list->id);
 }
 
 static bool
-check(struct st_group *g, struct arena *a)
+open_sources(struct st_node *n, struct sources s)
 {
-	struct st_node *n = g->node;
-	struct index_job j = {.arena = a};
-	struct sources s;
 	struct st_gid gid;
 	enum cl_refusal why;
+	bool complete = true;
 
-	if (!sources_open(&s, st_catalog_pin(n, a), g))
-		return false;
-	j.sources = s;
 	while (sources_next(&s, &gid))
-		st_group_open(
-		    n, gid, 0, world_mono_us(n->world) + OPEN_US, &why);
-	if (!st_adopted_holds(g) ||
-	    engine_run(n->engine, ST_LANE_META, ENGINE_WRITE, index_job, &j) !=
-		ENGINE_OK ||
-	    !j.filled)
-		return false;
-	engine_sync(n->engine);
-	return true;
+		complete &= has_all_rows(st_group_open(
+		    n, gid, 0, world_mono_us(n->world) + OPEN_US, &why));
+	return complete;
+}
+
+/* Returns the number of the adoption whose rows the node holds, or would hold
+ * if they were frozen. 0: it does not. */
+static uint32_t
+check(struct st_group *g, bool frozen)
+{
+	struct st_node *n = g->node;
+	struct st_scratch *s = st_scratch_new(n, "adoption");
+	struct index_job j = {.arena = s->arena, .frozen = frozen};
+	uint32_t number = 0;
+
+	if (sources_open(&j.sources, st_catalog_pin(n, s->arena), g)) {
+		bool complete = open_sources(n, j.sources);
+
+		if ((frozen ? st_adopted_holds(g) : complete) &&
+		    engine_run(n->engine, ST_LANE_META,
+			frozen ? ENGINE_WRITE : ENGINE_READ, index_job,
+			&j) == ENGINE_OK &&
+		    j.filled)
+			number = j.sources.target->adoptions.begun;
+	}
+	st_scratch_free(s);
+	if (number && frozen)
+		engine_sync(n->engine);
+	return number;
 }
 
 bool
 st_adopted_check(struct st_group *g)
 {
-	struct st_scratch *s = st_scratch_new(g->node, "adoption");
-	bool holds = check(g, s->arena);
+	return check(g, true) != 0;
+}
 
-	st_scratch_free(s);
-	return holds;
+bool
+st_adopted_could_hold(struct st_group *g)
+{
+	return g->node->catalog.followed && has_all_rows(g) &&
+	       engine_writable(g->node->engine) && check(g, false);
 }
 
 /* ---- the log and the catalog ---- */
@@ -228,14 +290,14 @@ st_adopted_number(const struct st_group *g, uint64_t index)
 	return st_group_applied_schema(g, CL_TABLE_ADOPTIONS);
 }
 
-/* A group that split off later began with the table's rows. */
 bool
 st_adopted_is_behind(const struct st_group *g)
 {
 	const struct cl_placement *p = placement_of(g->node->catalog.snap, g);
 
-	return p && g->gid.slot < p->adoptions.groups &&
-	       st_adopted_number(g, g->applied) < p->adoptions.done;
+	return p && p->adoptions.begun &&
+	       st_adopted_number(g, g->applied) <
+		   cl_adoption_last(p, g->gid.slot);
 }
 
 bool
@@ -251,9 +313,8 @@ st_adopted_is_ahead(
 	const struct cl_placement *p = placement_of(c, g);
 	uint32_t number = p ? st_adopted_number(g, index) : 0;
 
-	return number &&
-	       (number > p->adoptions.begun ||
-		   (number == p->adoptions.begun && cl_adoption_table(c, p)));
+	return number && (number > p->adoptions.begun ||
+			     cl_adoption_is_open(c, p, number));
 }
 
 const struct st_entry *
@@ -267,26 +328,47 @@ st_adopted_pending(const struct st_group *g)
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 
 		if (e->kind == ST_ENTRY_ADOPT &&
-		    e->version == p->adoptions.done)
+		    e->version == cl_adoption_last(p, g->gid.slot))
 			return e;
 	}
 	return NULL;
 }
 
-/* The answer "the table has left" covers all attempts of an operation. So an
- * attempt from before the table's return must not apply after it, and a leader
+/* The answer "the key has left" covers all attempts of an operation. So an
+ * attempt from before the key's return must not apply after it, and a leader
  * that does not know of the return must not give that answer to a gateway that
- * does. */
+ * does. The catalog does not record the version of an arrival, so the group
+ * keeps an upper bound. */
 bool
-st_adopted_refuses(const struct st_group *g, uint64_t catalog)
+st_adopted_refuses(struct st_group *g, uint64_t catalog)
 {
 	const struct cl_object *o =
 	    cl_find(g->node->catalog.snap, CL_PLACEMENT, g->gid.placement);
+	uint32_t last;
 
-	return o && o->u.placement.adoptions.done &&
-	       (st_adopted_is_behind(g) ||
-		   (catalog && catalog < o->version &&
-		       !mutate("attempt_before_return")));
+	if (!o || !o->u.placement.adoptions.begun)
+		return false;
+	last = cl_adoption_last(&o->u.placement, g->gid.slot);
+	if (last < o->u.placement.adoptions.done)
+		last = o->u.placement.adoptions.done;
+	if (last != g->arrival) {
+		g->arrival = last;
+		g->arrival_version = o->version;
+	}
+	return st_adopted_is_behind(g) ||
+	       (catalog && catalog < g->arrival_version &&
+		   !mutate("attempt_before_return"));
+}
+
+void
+st_adopted_await_catalog(struct st_group *g, uint64_t catalog)
+{
+	const struct cl_catalog *c = g->node->catalog.snap;
+
+	if (cl_catalog_version(c) < catalog &&
+	    st_adopted_is_ahead(g, c, g->applied))
+		st_catalog_wait(g->node, catalog,
+		    world_mono_us(g->node->world) + CATALOG_US);
 }
 
 /* ---- a follower ---- */
@@ -321,7 +403,7 @@ st_adopted_prepare(struct st_group *g, const struct cl_append_entry *entries,
 	if (n && needs_catalog(g, adopt, catalog))
 		st_catalog_wait(g->node, catalog,
 		    world_mono_us(g->node->world) + CATALOG_US);
-	f.checked = adopt && st_adopted_check(g);
+	f.checked = adopt ? check(g, true) : 0;
 	return f;
 }
 
@@ -350,16 +432,17 @@ st_adopted_follow(
 	number = p ? number_of(g->node, entry) : 0;
 	if (!number) /* st_group_take reports a malformed entry */
 		return ST_ADOPTED_TAKE;
-	if (number <= p->adoptions.done)
+	if (number <= cl_adoption_last(p, g->gid.slot))
 		return mutate("adopted_late") ? ST_ADOPTED_TAKE
 					      : ST_ADOPTED_SNAPSHOT;
 	if (number > p->adoptions.begun || !g->node->catalog.followed)
 		return ST_ADOPTED_LATER;
-	/* The table was dropped, or this witness does not mirror it. */
-	if (number < p->adoptions.begun || !cl_adoption_table(c, p))
+	/* The transfer was cancelled, the table was dropped, or this witness
+	 * does not mirror it. */
+	if (!cl_adoption_is_open(c, p, number))
 		return ST_ADOPTED_TAKE;
-	return f->checked && st_adopted_holds(g) ? ST_ADOPTED_TAKE
-						 : ST_ADOPTED_LATER;
+	return f->checked == number && st_adopted_holds(g) ? ST_ADOPTED_TAKE
+							   : ST_ADOPTED_LATER;
 }
 
 /* ---- applying the entry ---- */
@@ -370,6 +453,7 @@ st_adopted_applied(struct st_group *g, const struct st_entry *e)
 	LOG(g->node->world, LOG_TRACE, "group", "adopted",
 	    "placement=%u slot=%u table=%u from=%u", g->gid.placement,
 	    g->gid.slot, e->adopted[0].table, e->comes_from);
+	g->adopted_at = e->index;
 	st_group_set_schema(g, CL_TABLE_ADOPTIONS, e->version);
 	for (uint32_t i = 0; i < e->n_adopted; i++) {
 		st_group_set_schema(
@@ -382,24 +466,40 @@ st_adopted_applied(struct st_group *g, const struct st_entry *e)
 /* ---- a replica of the source ---- */
 
 static bool
-relies_on(struct st_group *source, const struct cl_catalog *c,
+has_appended(struct st_node *n, const struct cl_placement *p, uint16_t target)
+{
+	struct st_gid gid = {p->id, target, p->slots[target].epoch};
+	enum cl_refusal why;
+	const struct st_group *g =
+	    st_group_open(n, gid, 0, world_mono_us(n->world) + OPEN_US, &why);
+
+	return !g || st_adopted_number(g, g->last) >= p->adoptions.begun;
+}
+
+static bool
+relies_on(struct arena *a, struct st_group *source, const struct cl_catalog *c,
     const struct cl_placement *p)
 {
 	const struct cl_placement *own = placement_of(c, source);
 	const struct cl_table *t = cl_adoption_table(c, p);
 	struct st_node *n = source->node;
-	enum cl_refusal why;
-	struct st_group *g;
-	struct st_gid gid;
+	const bool *targets;
 
-	if (!own || !t || t->placement != own->id ||
-	    !st_catalog_is_member(n, source->gid))
+	if (!own || !st_catalog_is_member(n, source->gid))
 		return false;
-	gid.placement = p->id;
-	gid.slot = cl_adopting_group(p, own, source->gid.slot);
-	gid.epoch = p->slots[gid.slot].epoch;
-	g = st_group_open(n, gid, 0, world_mono_us(n->world) + OPEN_US, &why);
-	return !g || st_adopted_number(g, g->last) >= p->adoptions.begun;
+	if (t && t->placement == own->id) {
+		uint16_t target = cl_adopting_group(p, own, source->gid.slot);
+
+		return target != CL_NO_POSITION && has_appended(n, p, target);
+	}
+	if (p != own || !cl_transfer_in_progress(p) ||
+	    cl_transfer_source(p) != source->gid.slot)
+		return false;
+	targets = cl_transfer_targets(a, c, p);
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		if (targets[i] && has_appended(n, p, (uint16_t)i))
+			return !mutate("transferred_rows_cleared");
+	return false;
 }
 
 bool
@@ -412,7 +512,7 @@ st_adopted_relies_on(struct st_group *source)
 	size_t at = 0;
 
 	while (!relies && (o = cl_each(c, CL_PLACEMENT, &at)))
-		relies = relies_on(source, c, &o->u.placement);
+		relies = relies_on(a, source, c, &o->u.placement);
 	arena_free(a);
 	return relies && !mutate("adopted_rows_cleared");
 }

@@ -1,11 +1,11 @@
 /* The rules by which a replica treats an Adopt entry (doc/internals/groups.md,
  * "Adoption"; regress/model/adopt.pml).
  *
- * The entry stands for the frozen rows of a table, which it does not carry. A
- * replica therefore appends it only if its node *holds* those rows in complete
- * replicas of the source groups. Raft's commit of the entry then proves that a
- * majority has them. The group's state records the number of its last adoption
- * as the schema version of CL_TABLE_ADOPTIONS. */
+ * The entry stands for the frozen rows of a table or of shards, which it does
+ * not carry. A replica therefore appends it only if its node *holds* those rows
+ * in complete replicas of the source groups. Raft's commit of the entry then
+ * proves that a majority has them. The group's state records the number of its
+ * last adoption as the schema version of CL_TABLE_ADOPTIONS. */
 #ifndef STORAGE_RAFT_ADOPTED_H
 #define STORAGE_RAFT_ADOPTED_H
 
@@ -22,6 +22,8 @@ uint32_t st_table_row_ids(struct arena *a, const struct cl_catalog *c,
  * their rows. False if the node does not hold the rows of the adoption that its
  * catalog has in progress. */
 bool st_adopted_check(struct st_group *g);
+/* In a fiber: whether it would hold them if they were frozen now. */
+bool st_adopted_could_hold(struct st_group *g);
 /* Whether it still holds them. Does not yield. */
 bool st_adopted_holds(struct st_group *g);
 /* Raises *stamp and *floor to those of the source groups, which it holds. */
@@ -30,7 +32,8 @@ void st_adopted_stamps(struct st_group *g, cl_stamp *stamp, cl_stamp *floor);
 /* What a follower knows of the frame whose entries it is taking. */
 struct st_adopted_frame {
 	uint64_t catalog; /* the leader's version */
-	bool checked;     /* st_adopted_check has succeeded */
+	uint32_t
+	    checked; /* the adoption for which st_adopted_check succeeded */
 };
 /* In a fiber, before a frame's entries are taken. Yields only if the group is
  * adopting a table. */
@@ -48,7 +51,7 @@ enum st_adopted_verdict st_adopted_follow(
 
 /* The number of the last adoption in the log up to that index. */
 uint32_t st_adopted_number(const struct st_group *g, uint64_t index);
-/* Whether the node's catalog gives the group a table whose Adopt entry this
+/* Whether the node's catalog gives the group rows whose Adopt entry this
  * replica has not applied. It then serves no request. */
 bool st_adopted_is_behind(const struct st_group *g);
 /* Whether its record that a table has left may be from before the table's
@@ -60,9 +63,13 @@ bool st_adopted_is_ahead(
     const struct st_group *g, const struct cl_catalog *c, uint64_t index);
 /* The unapplied Adopt entry of a replica that is behind, or NULL. */
 const struct st_entry *st_adopted_pending(const struct st_group *g);
-/* Whether a write that a gateway routed by that catalog version must be refused
- * for now. 0 stands for a write of this node. */
-bool st_adopted_refuses(const struct st_group *g, uint64_t catalog);
+/* Whether a write that was routed by that catalog version must be refused
+ * for now. 0 stands for the node's own version. */
+bool st_adopted_refuses(struct st_group *g, uint64_t catalog);
+
+/* In a fiber: if the log knows more of an adoption than the node's catalog,
+ * waits briefly for that catalog version. */
+void st_adopted_await_catalog(struct st_group *g, uint64_t catalog);
 
 /* Takes note of an applied Adopt entry. */
 void st_adopted_applied(struct st_group *g, const struct st_entry *e);

@@ -5,6 +5,7 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/row.h"
+#include "cluster/shards.h"
 #include "storage/index/fill.h"
 #include "storage/placement/handover.h"
 #include "storage/raft/adopted.h"
@@ -105,7 +106,7 @@ struct job {
 	/* The table that was looked up last, and whether it has left. */
 	uint32_t table;
 	bool left, gone;
-	struct cl_span span; /* by the catalog */
+	struct cl_extent extent; /* of that table, by the catalog */
 	bool with_rows, with_record;
 	bool incomplete; /* the copy: some rows are not to be changed */
 	bool keeps;      /* tombstones, whatever entries say (a mutation) */
@@ -130,12 +131,14 @@ has_left(struct job *j, struct str key)
 		    st_slice_owner(j->catalog, table, &placement);
 
 		j->table = table;
+		j->extent.shards = cl_shards_of(j->catalog, table);
 		j->gone = owner == ST_OWNER_GONE;
 		j->left = owner == ST_OWNER_KNOWN &&
 			  placement != j->gid.placement &&
 			  !mutate("late_entries_written");
 	}
-	return j->left || (!cl_span_has(j->span, cur_be16(&c)) &&
+	return j->left || (!cl_extent_has(&j->extent, cur_be16(&c),
+			       str_skip(key, CL_KEY_PREFIX)) &&
 			      !mutate("late_entries_written"));
 }
 
@@ -190,14 +193,16 @@ apply_forget(struct job *j, struct st_books *b, const struct st_pass *p,
 		struct buf k;
 
 		if ((p && !st_pass_takes(p, f->key, e->index)) ||
-		    has_left(j, f->key) ||
+		    (has_left(j, f->key) && !j->gone) ||
 		    (st_slice_group_of(j->catalog, f->key, &owner) &&
-			st_handover_froze(b->kv, j->arena, j->gid, f->key)))
+			st_handover_froze(
+			    b->kv, j->arena, j->catalog, j->gid, f->key)))
 			continue;
 		buf_init(&k, j->arena);
 		st_key_tombstone(&k, j->gid, f->stamp, f->key);
 		kv_del(b->kv, KV_META, buf_view(&k));
-		if (!kv_get(b->kv, KV_ROWS, f->key, &row) ||
+		if (has_left(j, f->key) ||
+		    !kv_get(b->kv, KV_ROWS, f->key, &row) ||
 		    !cl_row_head(row, &h) || h.stamp != f->stamp ||
 		    !(h.flags & CL_ROW_TOMBSTONE))
 			continue;
@@ -258,7 +263,8 @@ apply_rows(struct kv *kv, struct job *j)
 	const struct st_pass *p = read_pass(kv, j);
 	struct st_books b;
 
-	j->span = st_slice_span(j->catalog, j->gid);
+	j->extent = (struct cl_extent){st_slice_span(j->catalog, j->gid),
+	    cl_shards_of(j->catalog, j->table), j->gid.slot};
 	st_books_open(&b, kv, j->arena, j->catalog, j->gid, j->gaps);
 	st_books_history(&b, j->history, j->history_index);
 	j->postings = (struct st_postings_budget){
@@ -401,7 +407,7 @@ collect_fence(struct st_group *g, struct job *j, const struct st_entry *e,
 	}
 	j->fence = e;
 	j->at_fence = *r;
-	j->handover = st_handover_of(g->gid, e);
+	j->handover = st_handover_of(g->node->catalog.snap, g->gid, e);
 	j->may_start = st_handover_may_start(g, &j->handover);
 }
 

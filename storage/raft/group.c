@@ -226,11 +226,13 @@ add_pending(struct st_group *g, struct st_pending *p, bool write)
 	g->last_stamp = e->stamp;
 	/* A parallel commit is acknowledged with the stamp of a Prepare. */
 	if (e->kind == ST_ENTRY_PROPOSAL || e->kind == ST_ENTRY_DECIDE ||
-	    e->committed || (e->parallel && !mutate("round_without_prepares")))
+	    e->kind == ST_ENTRY_ADOPT || e->committed ||
+	    (e->parallel && !mutate("round_without_prepares")))
 		note_write(g->node, st_entry_row_stamp(e));
 	g->born = true;
 	if (e->kind == ST_ENTRY_MEMBERS || e->kind == ST_ENTRY_LEAVE ||
-	    e->kind == ST_ENTRY_SPLIT || e->kind == ST_ENTRY_ADOPT)
+	    e->kind == ST_ENTRY_SPLIT || e->kind == ST_ENTRY_ADOPT ||
+	    st_entry_is_freeze(e))
 		g->moved_at = e->index;
 	if (e->kind == ST_ENTRY_ADOPT)
 		st_group_inherit(g);
@@ -702,8 +704,8 @@ is_dropped_before(const struct st_group *g, uint32_t table, uint32_t by)
 
 	/* One that this node has yet to hear of is not there either. */
 	return counter && table != CL_TABLE_SHAPE &&
-	       table != CL_TABLE_ADOPTIONS && table < by &&
-	       table < counter->u.counter.next_id &&
+	       table != CL_TABLE_ADOPTIONS && table != CL_TABLE_DEPARTURES &&
+	       table < by && table < counter->u.counter.next_id &&
 	       !cl_catalog_rows_of(c, table, &placement);
 }
 
@@ -757,8 +759,8 @@ st_group_span(const struct st_group *g)
 		return (struct cl_span){0, 0};
 	if (!p || g->gid.slot >= p->n_slots)
 		return CL_SPAN_NONE;
-	if (groups < p->n_slots || groups > CL_SLOTS_MAX)
-		groups = p->n_slots;
+	if (groups < cl_hash_groups(p) || groups > CL_SLOTS_MAX)
+		groups = cl_hash_groups(p);
 	return cl_group_span_at(p, g->gid.slot, groups);
 }
 

@@ -114,6 +114,15 @@ struct st_resync {
 	uint32_t history_from; /* tables with lower ids have their history */
 };
 
+/* What a leader waits for before it freezes shards (txn/drain.h). */
+enum st_drain_phase { ST_DRAIN_NONE, ST_DRAIN_ROW_LOCKS, ST_DRAIN_PARTS };
+
+struct st_drain {
+	enum st_drain_phase phase;
+	/* The first and the last attempt that row locks have prevented. */
+	uint64_t blocked_us, tried_us;
+};
+
 struct st_group {
 	uint32_t magic;
 	enum st_group_state state;
@@ -241,6 +250,13 @@ struct st_group {
 	/* While this node is sick (sickness.c): since when requests have found
 	 * no leader, and until when this node may lead it anyway. */
 	uint64_t leaderless_us, last_resort_until_us;
+	struct st_drain drain;
+	uint64_t
+	    adopted_at; /* the last Adopt entry that this process applied */
+	/* The last arrival that a write has seen, and a catalog version that
+	 * has it (st_adopted_refuses). */
+	uint32_t arrival;
+	uint64_t arrival_version;
 	struct st_timeline timeline; /* of this leader's term */
 };
 
@@ -327,7 +343,7 @@ uint32_t st_group_applied_schema(const struct st_group *g, uint32_t table);
 bool st_group_left(const struct st_group *g, uint32_t table);
 /* The slots that it owns, by the catalog and the applied entries. A split is
  * recorded as a schema version of CL_TABLE_SHAPE: the placement's number of
- * groups after that split. */
+ * groups with slots after that split. */
 struct cl_span st_group_span(const struct st_group *g);
 /* Whether the schema entry `by` removes g->schemas[at]: the version of an older
  * table that is gone, such as TRUNCATE leaves behind. The newest version stays

@@ -72,6 +72,18 @@ begin_led(struct st_serving *s, uint64_t catalog)
 	return true;
 }
 
+/* Changes when a group adopts rows. A read that began before may have seen them
+ * while they were another group's. */
+static uint64_t
+adoptions(const struct st_serving *s)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < s->n; i++)
+		sum += s->groups[i]->adopted_at;
+	return sum;
+}
+
 bool
 st_serving_begin(struct st_serving *s, uint64_t catalog)
 {
@@ -88,6 +100,11 @@ st_serving_begin(struct st_serving *s, uint64_t catalog)
 	if (ok && mutate("lease_unchecked_after") && s->consistency != CL_ONE)
 		ok = st_groups_confirm(
 		    s->groups, s->ballots, s->n, s->deadline_us);
+	if (ok) {
+		s->adopted_at = adoptions(s);
+		if (s->n)
+			st_adopted_await_catalog(s->groups[0], catalog);
+	}
 	for (size_t i = 0; ok && i < s->n; i++)
 		ok = (i && s->groups[i] == s->groups[i - 1]) ||
 		     !st_adopted_is_behind(s->groups[i]) ||
@@ -133,6 +150,8 @@ st_serving_end(struct st_serving *s)
 		    s->groups, s->ballots, s->n, s->deadline_us);
 	if (ok && s->consistency == CL_ALL)
 		ok = end_all(s);
+	ok = ok &&
+	     (adoptions(s) == s->adopted_at || mutate("read_across_adoption"));
 	if (!ok) {
 		s->why = CL_REFUSE_LEADER;
 		metric_inc(M_NODE_REFUSED);

@@ -33,7 +33,8 @@ struct st_serving {
 	enum cl_refusal why;
 	struct cl_group_at *elsewhere;
 	uint32_t n_elsewhere;
-	uint64_t begun_us; /* a strict snapshot began no later; 0: unknown */
+	uint64_t adopted_at; /* the sum over the groups, at the beginning */
+	uint64_t begun_us;   /* a strict snapshot began no later; 0: unknown */
 	/* A follower serves the snapshot. The leader may have more history. */
 	bool for_leader;
 };

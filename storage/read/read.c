@@ -6,6 +6,7 @@
 #include "storage/engine/kv.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
+#include "storage/raft/ownership.h"
 #include "storage/read/snapshot.h"
 #include "storage/rows/books.h"
 #include "storage/txn/settle.h"
@@ -121,29 +122,46 @@ copy_rows(struct arena *a, const struct read_job *j, struct cl_rows *out)
 		    j->rows[i].key, arena_str(a, j->rows[i].value)};
 }
 
-/* Of a table that goes to another placement, or of slots that were split off:
- * another group may have newer rows. */
+/* Of a table that goes to another placement, or of slots or shards that have
+ * left: another group may have newer rows. */
 static bool
 any_left(const struct st_serving *on, const struct cl_read *m)
 {
 	struct cl_span span = CL_SPAN_NONE;
+	struct st_ownership shards = {.shards = NULL};
 	uint32_t last = 0;
 
 	for (uint32_t i = 0; i < m->n_points; i++) {
 		struct cur key = cur_of(m->points[i].key);
 		uint32_t table = cur_be32(&key);
+		bool ordered = cl_key_is_ordered(m->points[i].key);
 
 		if (!i || table != last || on->groups[i] != on->groups[i - 1]) {
 			if (st_group_left(on->groups[i], table))
 				return true;
-			span = st_group_span(on->groups[i]);
+			if (ordered)
+				shards = st_ownership_of(on->groups[i], table);
+			else
+				span = st_group_span(on->groups[i]);
 			last = table;
 		}
-		if (!cl_span_has(span, cur_be16(&key)) &&
+		if (ordered && st_ownership_key(&shards, m->points[i].key) &&
+		    !mutate("read_after_freeze"))
+			return true;
+		if (!ordered && !cl_span_has(span, cur_be16(&key)) &&
 		    !mutate("read_after_split"))
 			return true;
 	}
 	return false;
+}
+
+/* Transfers are frequent, and must not make a gateway forget the leader. */
+static uint8_t
+refusal_of_left(const struct st_serving *on, const struct cl_read *m)
+{
+	return on->consistency != CL_ONE && cl_key_is_ordered(m->points[0].key)
+		   ? CL_REFUSE_CATALOG
+		   : CL_REFUSE_EPOCH;
 }
 
 /* A table that the catalog had and has no more: its rows are being swept. Ids
@@ -219,7 +237,7 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	else if (any_dropped(n, m))
 		out->reason = CL_REFUSE_DROPPED;
 	else if (any_left(&on, m))
-		out->reason = CL_REFUSE_EPOCH;
+		out->reason = refusal_of_left(&on, m);
 	else
 		out->reason = (uint8_t)st_snapshot_end(&on, &j.as_of);
 	if (!out->reason)

@@ -39,6 +39,7 @@
 #ifndef STORAGE_STATE_ENTRY_H
 #define STORAGE_STATE_ENTRY_H
 
+#include "cluster/catalog.h"
 #include "cluster/msg.h"
 #include "cluster/token.h"
 #include "storage/state/ids.h"
@@ -63,8 +64,9 @@ enum st_entry_kind {           /* on disk */
 	/* The upper half of its slots is a new group's (split.h). `table` is
 	 * CL_TABLE_SHAPE, and `version` the number of groups from here on. */
 	ST_ENTRY_SPLIT = 12,
-	/* The group takes over the frozen rows of a table (adopt.h). `table` is
-	 * CL_TABLE_ADOPTIONS, and `version` the adoption's number. */
+	/* The group takes over the frozen rows of a table or of shards
+	 * (adopt.h). `table` is CL_TABLE_ADOPTIONS, and `version` the
+	 * adoption's number. */
 	ST_ENTRY_ADOPT = 13,
 };
 
@@ -173,6 +175,13 @@ static inline bool
 st_entry_is_veto(const struct st_entry *e)
 {
 	return e->kind == ST_ENTRY_RESOLVE && e->outcome == CL_UNDECIDED;
+}
+
+/* Whether it freezes the departing shards of the transfer number `version`. */
+static inline bool
+st_entry_is_freeze(const struct st_entry *e)
+{
+	return e->kind == ST_ENTRY_SCHEMA && e->table == CL_TABLE_DEPARTURES;
 }
 
 /* The stamp of the rows that the entry writes. */

@@ -173,6 +173,7 @@ static void
 start_prepares(struct commit *c, bool parallel)
 {
 	struct st_txn *t = &c->o.txn;
+	uint32_t level = cl_catalog_cluster(c->node->catalog.snap)->level;
 
 	c->running = c->n;
 	for (uint32_t i = 0; i < c->n; i++) {
@@ -189,6 +190,8 @@ start_prepares(struct commit *c, bool parallel)
 		m->incarnation = c->o.p.ballot.incarnation;
 		m->deadline = c->o.deadline;
 		m->parallel = parallel;
+		m->routed =
+		    level >= CL_FEATURE_ORDERED_SHARDS ? c->o.p.catalog : 0;
 		fiber_spawn(c->node->world, "prepare", FIBER_STACK_NODE,
 		    prepare_fiber, &c->parts[i]);
 	}

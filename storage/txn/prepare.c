@@ -288,6 +288,7 @@ st_prepare_serve(struct st_node *n, struct arena *a, const struct cl_prepare *m,
 	    .m = &x.as,
 	    .out = out,
 	    .deadline_us = st_mono_of(n, m->deadline),
+	    .catalog = mutate("part_before_return") ? 0 : m->routed,
 	    .age = m->age,
 	    .txn = x.txn,
 	    .attempt.actor = CL_ACTOR_PARTICIPANT};
@@ -299,7 +300,8 @@ st_prepare_serve(struct st_node *n, struct arena *a, const struct cl_prepare *m,
 	why = late(st_prop_deadline(p, st_now(n)));
 	if (why)
 		st_prop_refuse(p, why);
-	if (why || !st_prop_find_group(p, catalog))
+	if (why ||
+	    !st_prop_find_group(p, m->routed > catalog ? m->routed : catalog))
 		return NULL;
 	yield_to_split(p->group);
 	run(&x);

@@ -14,10 +14,12 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
+#include "storage/raft/ownership.h"
 #include "storage/rows/probe.h"
 #include "storage/runtime/clock.h"
 #include "storage/txn/announce.h"
 #include "storage/txn/blind.h"
+#include "storage/txn/drain.h"
 #include "storage/txn/exclusion.h"
 #include "storage/txn/full.h"
 #include "storage/txn/key_leases.h"
@@ -25,6 +27,7 @@
 #include "storage/txn/propose_int.h"
 #include "storage/txn/rowlocks.h"
 #include "storage/txn/settle.h"
+#include "storage/txn/tablelocks.h"
 #include "storage/txn/unchanged.h"
 #include "storage/txn/watch.h"
 
@@ -64,15 +67,19 @@ st_prop_unknown(struct st_prop *p)
 void
 st_prop_false(struct st_prop *p)
 {
+	/* The rows that were read may be another group's by now. */
+	bool owns = !st_prop_tables(p) || mutate("false_after_freeze");
+
 	CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_FAILED);
-	if (mutate("false_unconfirmed")
-		? st_group_leads(p->group, &p->ballot)
-		: st_group_confirm(p->group, &p->ballot, p->deadline_us)) {
+	if (owns &&
+	    (mutate("false_unconfirmed")
+		    ? st_group_leads(p->group, &p->ballot)
+		    : st_group_confirm(p->group, &p->ballot, p->deadline_us))) {
 		p->out->outcome = CL_FALSE;
 		return;
 	}
 	p->out->n_rows = 0;
-	st_prop_refuse(p, CL_REFUSE_LEADER);
+	st_prop_refuse(p, owns ? CL_REFUSE_LEADER : CL_REFUSE_CATALOG);
 }
 
 static void
@@ -255,7 +262,7 @@ writable_span(const struct st_group *g)
 	const struct cl_placement *p =
 	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
 
-	if (!p || groups <= p->n_slots || mutate("split_by_apply"))
+	if (!p || groups <= cl_hash_groups(p) || mutate("split_by_apply"))
 		return st_group_span(g);
 	return cl_group_span_at(p, g->gid.slot, groups);
 }
@@ -272,11 +279,33 @@ static enum cl_refusal
 refuse_split_off(const struct st_group *g, uint16_t slot)
 {
 	uint32_t groups = st_group_applied_schema(g, CL_TABLE_SHAPE);
+	const struct cl_placement *p =
+	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
 
-	return (groups && cl_group_of(slot, groups) != g->gid.slot) ||
+	return (groups && p &&
+		   cl_group_of(slot, groups) !=
+		       cl_group_position(p, g->gid.slot)) ||
 		       mutate("split_off_by_append")
 		   ? CL_REFUSE_LEFT
 		   : CL_REFUSE_CATALOG;
+}
+
+/* Fills *o for the table's first key. The empty key is no row's, and any group
+ * accepts it in an announcement. */
+static enum cl_refusal
+check_shard(const struct st_prop *p, struct st_ownership *o, struct str key)
+{
+	if (key.len == CL_KEY_PREFIX && !p->m->n_writes)
+		return CL_REFUSE_NONE;
+	if (!o->shards) {
+		*o = st_ownership_of(p->group, st_table_of_key(key));
+		o->frozen |= st_drain_refuses_write(p);
+		/* The sender may know of a return that this node does not. */
+		if (cl_catalog_version(p->node->catalog.snap) < p->catalog &&
+		    !mutate("left_by_old_catalog"))
+			o->foreign = CL_REFUSE_CATALOG;
+	}
+	return st_ownership_key(o, key);
 }
 
 enum cl_refusal
@@ -284,33 +313,32 @@ st_prop_tables(const struct st_prop *p)
 {
 	const struct cl_propose *m = p->m;
 	struct cl_span span = writable_span(p->group);
-	uint32_t table, last = 0;
+	struct st_ownership shards = {.shards = NULL};
+	enum cl_refusal why = CL_REFUSE_NONE;
 	const char *passed = NULL;
-	uint16_t slot;
-	struct str rest;
 
-	for (uint32_t i = 0; i < m->n_conds + m->n_writes; i++) {
+	for (uint32_t i = 0; !why && i < m->n_conds + m->n_writes; i++) {
 		struct str key = i < m->n_conds ? m->conds[i].key
 						: m->writes[i - m->n_conds].key;
-		enum cl_refusal why;
 
 		if (i < m->n_conds && m->conds[i].kind == CL_COND_SCHEMA)
 			continue;
+		if (key.len < CL_KEY_PREFIX)
+			return CL_REFUSE_CATALOG;
 		/* Most keys are of the table before them. */
-		if (passed && key.len >= CL_KEY_PREFIX &&
-		    memcmp(key.p, passed, sizeof table) == 0 &&
-		    cl_span_has(span, cl_key_slot_of(key)))
-			continue;
-		cl_key_split(key, &table, &slot, &rest);
-		why = table == last ? CL_REFUSE_NONE : check_table(p, table);
-		if (why)
-			return why;
-		if (!cl_span_has(span, slot))
-			return refuse_split_off(p->group, slot);
-		last = table;
-		passed = key.len >= CL_KEY_PREFIX ? key.p : NULL;
+		if (!passed || memcmp(key.p, passed, sizeof(uint32_t)) != 0) {
+			why = check_table(p, st_table_of_key(key));
+			if (why)
+				break;
+			shards.shards = NULL;
+			passed = key.p;
+		}
+		if (cl_key_is_ordered(key))
+			why = check_shard(p, &shards, key);
+		else if (!cl_span_has(span, cl_key_slot_of(key)))
+			why = refuse_split_off(p->group, cl_key_slot_of(key));
 	}
-	return CL_REFUSE_NONE;
+	return why;
 }
 
 static uint32_t
@@ -1029,6 +1057,10 @@ st_prop_find_group(struct st_prop *p, uint64_t catalog)
 	/* A table that the sender knows may be news here. */
 	if (st_prop_tables(p) == CL_REFUSE_CATALOG)
 		st_catalog_wait(p->node, catalog, p->deadline_us);
+	/* Its keys may leave and return after its preconditions were checked.
+	 */
+	if (!p->catalog)
+		p->catalog = cl_catalog_version(p->node->catalog.snap);
 	p->ballot = p->group->ballot;
 	return true;
 }

@@ -15,7 +15,7 @@ struct st_prop {
 	const struct cl_propose *m;
 	struct cl_proposed *out;
 	uint64_t deadline_us;
-	uint64_t catalog; /* the version that a gateway's request names; or 0 */
+	uint64_t catalog; /* the version by which it was routed or admitted */
 	struct st_group *group;
 	struct st_ballot ballot;
 	cl_stamp age;            /* of its transaction; 0: in none */

@@ -7,6 +7,7 @@
 #include "storage/raft/serving.h"
 #include "storage/read/read.h"
 #include "storage/txn/deadlock.h"
+#include "storage/txn/drain.h"
 #include "storage/txn/drivers.h"
 #include "storage/txn/key_leases.h"
 #include "storage/txn/lockmgr.h"
@@ -579,7 +580,9 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 	out->reason = (uint8_t)take(n, h, x, wait_end(n, m, deadline_us));
 	if (out->reason)
 		return NULL;
-	if (let_finish(n, a, m, deadline_us)) {
+	if (st_drain_refuses_locks(n, h, x, m)) {
+		out->reason = CL_REFUSE_CATALOG;
+	} else if (let_finish(n, a, m, deadline_us)) {
 		for (uint32_t i = 0;
 		     m->strength == CL_ROW_UPDATE && i < m->n_points; i++)
 			st_key_leases_await(n, m->points[i].key);
@@ -879,7 +882,7 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 	if (!h)
 		return NULL;
 	escalates = must_escalate(n, h, &all);
-	if (all_free(n, h, m)) {
+	if (all_free(n, h, m) && !st_drain_refuses_locks(n, h, NULL, &all)) {
 		for (uint32_t at = 0; at < m->n_points;)
 			held[n_held++] = take_alike(
 			    n, escalates ? a : h->arena, h, m, at, &at);

@@ -86,6 +86,7 @@ struct st_rowlocks {
 	size_t claim_bytes;
 	/* No row version was above this when a session last lost its locks. */
 	cl_stamp revoked_stamp;
+	uint32_t n_draining; /* groups (drain.h) */
 };
 
 struct st_holder *st_holder_find(struct st_node *n, const uint8_t *session);

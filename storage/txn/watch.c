@@ -41,11 +41,16 @@ mark_of(const struct st_watches *w, struct str key)
 }
 
 /* A token has the low halves of the term's first index and of the serial. No
- * two terms that serve begin at the same index. */
+ * two terms that serve begin at the same index. An Adopt entry counts as a new
+ * term, because the key may have been written in another group. */
 static uint64_t
 token_of(const struct st_group *g, uint64_t serial)
 {
-	return g->term_start << 32 | (uint32_t)serial;
+	bool adopted =
+	    g->adopted_at > g->term_start && !mutate("watch_across_adoption");
+
+	return (adopted ? g->adopted_at : g->term_start) << 32 |
+	       (uint32_t)serial;
 }
 
 void

@@ -165,6 +165,7 @@ cl_transfer_end(struct arena *a, struct cl_ddl *d, const struct cl_catalog *c,
 	if (arrives)
 		cl_ddl_require(d, CL_COUNTER, 0);
 	while ((stored = cl_transfer_next(c, p, CL_ANY_GROUP, &at))) {
+		const struct cl_object *t = base_table(c, stored->id);
 		struct cl_object o = *stored;
 		struct cl_shard *list = copy_list(a, &o);
 
@@ -179,8 +180,8 @@ cl_transfer_end(struct arena *a, struct cl_ddl *d, const struct cl_catalog *c,
 			}
 			s->goes_to = s->group;
 		}
-		if (arrives)
-			cl_ddl_require(d, CL_TABLE, base_table(c, o.id)->id);
+		if (arrives && t)
+			cl_ddl_require(d, CL_TABLE, t->id);
 		cl_ddl_replace(d, &o);
 	}
 	p->slots = groups;

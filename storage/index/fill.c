@@ -899,8 +899,7 @@ st_fill_again(struct st_group *g, uint32_t index)
 	const struct cl_placement *p =
 	    cl_catalog_placement(n->catalog.snap, g->gid.placement);
 
-	if (p && p->splits_to &&
-	    cl_group_at(p, cl_split_parent(cl_hash_groups(p))) == x.slot)
+	if (p && p->splits_to && cl_next_split_parent(p) == x.slot)
 		x.splits_off = (uint16_t)p->n_slots;
 	engine_run(
 	    n->engine, st_group_lane(g->gid), ENGINE_WRITE, again_job, &x);

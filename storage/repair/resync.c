@@ -556,9 +556,6 @@ take_state(struct pull *p)
 	/* Only now does the catalog have all rows that the state stands for. */
 	if (ok)
 		let_others_end(p);
-	/* The state may have come with the arrival of other groups' rows. */
-	if (ok && cl_catalog_version(p->node->catalog.snap) != catalog)
-		let_others_end(p);
 	ok = ok && adopt(p, &s);
 	g->resync.deaf = false;
 	cond_broadcast(&g->changed);

@@ -164,12 +164,6 @@ sql_insert_begin(struct arena *a, const struct sql_env *env,
 	return NULL;
 }
 
-static bool
-is_column_ev(const struct expr *e, void *position)
-{
-	return e->node == EX_COLUMN && e->u.col == *(const uint32_t *)position;
-}
-
 struct err *
 sql_insert_where(struct sql_inserter *in, const struct sql_expr *where)
 {
@@ -190,7 +184,7 @@ sql_insert_where(struct sql_inserter *in, const struct sql_expr *where)
 		    "there is no parameter $%u", b.n_params);
 	for (uint32_t i = 0; i < in->change.table->n_columns; i++)
 		if (in->change.table->columns[i].generated &&
-		    sql_expr_any(in->where, is_column_ev, &i))
+		    sql_expr_reads(in->where, i))
 			return err_detail(
 			    ERR(in->arena, ERRCODE_INVALID_COLUMN_REFERENCE,
 				"generated columns are not supported in COPY "

@@ -532,13 +532,6 @@ sql_bind_between(struct sql_ectx *c, const struct sql_expr *e,
 /* ---- IN ---- */
 
 static bool
-is_column(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN;
-}
-
-static bool
 have_one_type(struct expr *const *args, uint32_t n)
 {
 	for (uint32_t i = 1; i < n; i++)
@@ -608,7 +601,7 @@ sql_bind_in(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	for (uint32_t i = 1; i < n; i++) {
 		TRY(sql_bind_breathe(b, i));
 		TRY(text_beside(c, args[0], &args[i]));
-		if (!alike && sql_expr_any(args[i], is_column, NULL))
+		if (!alike && sql_expr_has(args[i], EX_COLUMN))
 			parts[++n_each] = args[i];
 		else
 			list[n_list++] = args[i];

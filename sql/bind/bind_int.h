@@ -254,12 +254,20 @@ struct err *sql_bind_value_func(
 /* Calls fn for each node, parents first; true stops and comes back. */
 bool sql_expr_any(const struct expr *e,
     bool (*fn)(const struct expr *e, void *arg), void *arg);
+/* Whether e has a node of this kind. */
+bool sql_expr_has(const struct expr *e, enum ex_node kind);
+/* Whether e reads the column at this position of its row. */
+bool sql_expr_reads(const struct expr *e, uint32_t position);
+/* Sets read[i] for each column i that e reads. e may be NULL. */
+void sql_mark_columns(const struct expr *e, bool *read);
 /* The leftmost position in e: where PostgreSQL points for the whole of it. */
 int sql_leftmost(const struct expr *e);
 /* It calls a function that is not immutable. */
 bool sql_expr_mutable(const struct expr *e);
 /* One that gives another value each time. */
 bool sql_expr_volatile(const struct expr *e);
+/* Returns CASE WHEN guard THEN e END, or e if `guard` is NULL. */
+struct expr *sql_only_if(struct arena *a, struct expr *guard, struct expr *e);
 /* How to rewrite a tree; either may be NULL. The tree itself stays: what
  * changes is copied. */
 struct sql_rewrite {

@@ -13,6 +13,45 @@ sql_expr_any(const struct expr *e, bool (*fn)(const struct expr *e, void *arg),
 }
 
 static bool
+is_of_kind(const struct expr *e, void *kind)
+{
+	return e->node == *(const enum ex_node *)kind;
+}
+
+bool
+sql_expr_has(const struct expr *e, enum ex_node kind)
+{
+	return sql_expr_any(e, is_of_kind, &kind);
+}
+
+static bool
+is_column_at(const struct expr *e, void *position)
+{
+	return e->node == EX_COLUMN && e->u.col == *(const uint32_t *)position;
+}
+
+bool
+sql_expr_reads(const struct expr *e, uint32_t position)
+{
+	return sql_expr_any(e, is_column_at, &position);
+}
+
+static bool
+mark_column(const struct expr *e, void *read)
+{
+	if (e->node == EX_COLUMN)
+		((bool *)read)[e->u.col] = true;
+	return false;
+}
+
+void
+sql_mark_columns(const struct expr *e, bool *read)
+{
+	if (e)
+		sql_expr_any(e, mark_column, read);
+}
+
+static bool
 is_mutable(const struct expr *e, void *arg)
 {
 	(void)arg;
@@ -155,4 +194,14 @@ sql_expr_rewrite(struct arena *a, struct expr *e, const struct sql_rewrite *how,
 			push(&r, f->e->args[f->next]);
 	}
 	return NULL;
+}
+
+struct expr *
+sql_only_if(struct arena *a, struct expr *guard, struct expr *e)
+{
+	struct expr *arm[2] = {guard, e};
+
+	return guard ? ex_op(a, EX_CASE, e->type, arena_dup(a, arm, sizeof arm),
+			   2)
+		     : e;
 }

@@ -2,6 +2,7 @@
 #include "base/fiber.h"
 #include "base/map.h"
 #include "sql/bind/bind_int.h"
+#include "sql/rewrite/replace.h"
 
 /* An expression gets as much stack as it has at a node. */
 #define STACK_RESERVE FIBER_STACK_NODE
@@ -142,20 +143,11 @@ sql_fill_slots(struct arena *a, const struct sql_boundary *from,
 {
 	struct filling f = {from, args};
 	struct sql_rewrite how = {.before = fill_slot, .arg = &f};
-	struct err *failed = sql_expr_rewrite(a, e, &how, &e);
 
-	ASSERT(!failed);
-	return e;
+	return sql_rewritten(a, e, &how);
 }
 
 /* ---- aggregates of an outer query ---- */
-
-static bool
-is_column(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN;
-}
 
 struct release {
 	struct sql_boundary *from;
@@ -195,7 +187,7 @@ level_of(struct sql_bind *b, const struct expr *inputs)
 {
 	struct sql_boundary *x = b->nest.boundary;
 
-	if (!x || sql_expr_any(inputs, is_column, NULL))
+	if (!x || sql_expr_has(inputs, EX_COLUMN))
 		return NULL;
 	while (x && !sql_reads_slots(x, inputs))
 		x = x->up;
@@ -238,7 +230,7 @@ sql_place_aggregate(struct sql_ectx *c, struct sql_agg_call *call,
 		inputs.args[inputs.n_args++] = call->args[i];
 	if (call->filter)
 		inputs.args[inputs.n_args++] = call->filter;
-	if (!sql_expr_any(&inputs, is_column, NULL) &&
+	if (!sql_expr_has(&inputs, EX_COLUMN) &&
 	    sql_expr_any(&inputs, reads_outer_query, NULL))
 		return sql_unsupported_at(b->arena, call->position,
 		    "subqueries in an aggregate of an outer query");
@@ -254,7 +246,7 @@ sql_place_aggregate(struct sql_ectx *c, struct sql_agg_call *call,
 	if (!x)
 		return sql_add_aggregate(b, c->scope->query, call, out);
 	for (uint32_t i = 0; i < call->n_direct; i++)
-		if (sql_expr_any(call->direct[i], is_column, NULL))
+		if (sql_expr_has(call->direct[i], EX_COLUMN))
 			return err_at(
 			    ERR(b->arena, ERRCODE_GROUPING_ERROR,
 				"outer-level aggregate cannot contain a "

@@ -530,12 +530,6 @@ sql_stored_table(const struct sql_env *env, const struct sql_name *n,
 
 /* ---- the columns that a check reads ---- */
 
-static bool
-is_column_ev(const struct expr *e, void *arg)
-{
-	return e->node == EX_COLUMN && e->u.col == *(const uint32_t *)arg;
-}
-
 bool
 sql_check_reads_column(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_check *check, uint32_t position)
@@ -549,7 +543,7 @@ sql_check_reads_column(struct arena *a, const struct sql_env *env,
 		    a, check->condition.text, t->columns[position].name);
 	own = arena_new(a, "check");
 	reads = sql_check_bind(own, env, t, check, &bound) ||
-		sql_expr_any(bound, is_column_ev, &position);
+		sql_expr_reads(bound, position);
 	arena_free(own);
 	return reads;
 }

@@ -96,14 +96,8 @@ sql_system_places_of(struct sql_bind *b, const struct sql_query *q)
 	return p;
 }
 
-static bool
-is_position(const struct expr *e, void *pos)
-{
-	return e->node == EX_COLUMN && e->u.col == *(const uint32_t *)pos;
-}
-
 bool
 sql_reads_position(const struct expr *e, uint32_t pos)
 {
-	return e && sql_expr_any(e, is_position, &pos);
+	return e && sql_expr_reads(e, pos);
 }

@@ -285,14 +285,6 @@ add_joins(struct lock *l, const struct sql_join_node *j)
 	    (struct joined){j, sql_retest(l->node.x, l->q, j->on)};
 }
 
-static bool
-note_column(const struct expr *e, void *arg)
-{
-	if (e->node == EX_COLUMN)
-		((bool *)arg)[e->u.col] = true;
-	return false;
-}
-
 static bool *
 lateral_inputs(struct arena *a, const struct sql_query *q)
 {
@@ -302,8 +294,7 @@ lateral_inputs(struct arena *a, const struct sql_query *q)
 		const struct sql_boundary *lateral = q->rels[i]->lateral;
 
 		for (uint32_t k = 0; lateral && k < lateral->n_captures; k++)
-			sql_expr_any(
-			    lateral->captures[k].expr, note_column, read);
+			sql_mark_columns(lateral->captures[k].expr, read);
 	}
 	return read;
 }
@@ -324,7 +315,7 @@ split_where(struct lock *l)
 
 		if (sub && sql_is_joined(x, sub)) {
 			l->unnested = sql_both(x->arena, l->unnested, e);
-			sql_expr_any(e, note_column, l->unnested_reads);
+			sql_mark_columns(e, l->unnested_reads);
 		} else {
 			sql_operands_add(x->arena, &others, e);
 		}

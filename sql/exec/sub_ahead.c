@@ -15,13 +15,6 @@
 #define FILTER_VALUES_MAX 10000u
 #define ARMS_DEPTH_MAX    8u
 
-static bool
-is_column(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN;
-}
-
 static struct err *
 sample_subquery(struct expr *e, void *arg, struct expr **out)
 {
@@ -41,7 +34,7 @@ value_ahead(struct sql_exec *x, struct expr *e)
 	struct ex_ctx ctx = sql_ctx(x, x->arena, NULL, 0);
 	struct val v;
 
-	if (!sql_has_subquery(e) || sql_expr_any(e, is_column, NULL) ||
+	if (!sql_has_subquery(e) || sql_expr_has(e, EX_COLUMN) ||
 	    sql_expr_volatile(e))
 		return e;
 	if (x->explain)
@@ -264,7 +257,7 @@ arms_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 
 	if (!sql_has_subquery(e) || depth == ARMS_DEPTH_MAX)
 		return e;
-	if (!sql_expr_any(e, is_column, NULL))
+	if (!sql_expr_has(e, EX_COLUMN))
 		return value_ahead(x, e);
 	if (is_quantified(q, e, &c))
 		return quantified_ahead(x, q, e, &c);

@@ -58,19 +58,11 @@ run_call(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	return NULL;
 }
 
-static bool
-mark_column(const struct expr *e, void *arg)
-{
-	if (e->node == EX_COLUMN)
-		((bool *)arg)[e->u.col] = true;
-	return false;
-}
-
 static void
 mark_keys(const struct sql_part_node *node, bool *reads)
 {
 	for (uint32_t i = 0; i < node->key.n; i++)
-		sql_expr_any(node->key.values[i], mark_column, reads);
+		sql_mark_columns(node->key.values[i], reads);
 	for (uint32_t i = 0; i < node->n_children; i++)
 		mark_keys(node->children[i], reads);
 }

@@ -87,13 +87,6 @@ element_tree(struct arena *a, const struct cl_table *t,
 	return sql_stored_expr(a, buf_view(&text), out);
 }
 
-static bool
-is_column(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN;
-}
-
 static struct err *
 check_element(struct sql_ectx *c, const struct cl_table *t,
     const struct sql_index_elem *el, const struct sql_expr *tree)
@@ -119,7 +112,7 @@ check_element(struct sql_ectx *c, const struct cl_table *t,
 		return ERR(a, BAD_KEY,
 		    "functions in partition key expression must be marked "
 		    "IMMUTABLE");
-	if (!sql_expr_any(e, is_column, NULL))
+	if (!sql_expr_has(e, EX_COLUMN))
 		return ERR(a, BAD_KEY,
 		    "cannot use constant expression as partition key");
 	if (ex_type_is_record(e->type))

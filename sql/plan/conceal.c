@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "sql/access/need.h"
 #include "sql/plan/statistics.h"
+#include "sql/rewrite/replace.h"
 
 struct sql_concealment {
 	struct arena *arena;
@@ -126,8 +127,6 @@ struct expr *
 sql_conceal_calls(struct sql_exec *x, struct expr *e)
 {
 	struct sql_rewrite how = {.before = sample_call, .arg = x};
-	struct err *failed = sql_expr_rewrite(x->arena, e, &how, &e);
 
-	ASSERT(!failed);
-	return e;
+	return sql_rewritten(x->arena, e, &how);
 }

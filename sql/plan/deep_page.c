@@ -8,17 +8,11 @@
 #define SAVED_BYTES_MIN 32u
 #define FETCHED_SHARE   10u
 
-static bool
-reads_position(const struct expr *e, void *arg)
-{
-	return e->node == EX_COLUMN && e->u.col == *(uint32_t *)arg;
-}
-
 bool
 sql_conditions_read(const struct sql_conjs *conjs, uint32_t position)
 {
 	for (uint32_t i = 0; i < conjs->n; i++)
-		if (sql_expr_any(conjs->items[i].e, reads_position, &position))
+		if (sql_expr_reads(conjs->items[i].e, position))
 			return true;
 	return false;
 }
@@ -38,8 +32,7 @@ sql_narrowed_rel(struct sql_exec *x, const struct sql_path *table,
 		bool read = sql_conditions_read(&table->filter, position);
 
 		for (uint32_t k = 0; k < n && !read; k++)
-			read =
-			    sql_expr_any(terms[k].e, reads_position, &position);
+			read = sql_expr_reads(terms[k].e, position);
 		if (read)
 			r->used[r->n_used++] = wide->used[i];
 		else

@@ -61,12 +61,6 @@ filtered(const struct sql_planning *p, struct sql_plan_node *n, uint64_t rels,
 
 /* ---- relations ---- */
 
-static bool
-reads_mark(const struct expr *e, void *arg)
-{
-	return e->node == EX_COLUMN && e->u.col + 1 == *(const uint32_t *)arg;
-}
-
 static struct sql_plan_node *
 relation_plan(const struct sql_planning *p, const struct sql_rel *r,
     struct sql_conjs conjs)
@@ -85,7 +79,7 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 	for (uint32_t i = 0; i < path->filter.n; i++) {
 		struct sql_conj c = path->filter.items[i];
 		bool marked =
-		    r->mark.pos && sql_expr_any(c.e, reads_mark, &r->mark.pos);
+		    r->mark.pos && sql_expr_reads(c.e, r->mark.pos - 1);
 
 		sql_conjs_add(p->x, marked ? &late : &conjs, c);
 	}

@@ -70,17 +70,6 @@ stand_in_for(struct arena *a, const struct ex_agg *real)
 	return &s->agg;
 }
 
-/* An argument must not be computed for a row that FILTER rejects. */
-static struct expr *
-filtered_argument(struct arena *a, const struct sql_agg_call *c, uint32_t i)
-{
-	struct expr *args[] = {c->filter, c->args[i]};
-
-	return c->filter ? ex_op(a, EX_CASE, args[1]->type,
-			       arena_dup(a, args, sizeof args), 2)
-			 : args[1];
-}
-
 struct ex_program *
 sql_distinct_program(struct sql_exec *x, const struct sql_query *q)
 {
@@ -106,9 +95,10 @@ sql_distinct_program(struct sql_exec *x, const struct sql_query *q)
 			first.aggs[first.n_aggs++] = *c;
 			continue;
 		}
+		/* No argument is computed for a row that FILTER rejects. */
 		for (uint32_t k = 0; k < c->n_args; k++)
 			first.groups[first.n_groups++] =
-			    filtered_argument(x->arena, c, k);
+			    sql_only_if(x->arena, c->filter, c->args[k]);
 		if (c->filter)
 			first.groups[first.n_groups++] = c->filter;
 	}

@@ -119,22 +119,12 @@ choose_table(struct eager *g)
 
 /* ---- the conditions ---- */
 
-static bool
-note_key(const struct expr *e, void *arg)
-{
-	struct eager *g = arg;
-
-	if (e->node == EX_COLUMN)
-		g->is_key[e->u.col] = true;
-	return false;
-}
-
 /* Notes an expression that is computed above the partial aggregation. */
 static void
 keep_above(struct eager *g, const struct expr *e)
 {
 	g->refused |= sql_expr_volatile(e);
-	sql_expr_any(e, note_key, g);
+	sql_mark_columns(e, g->is_key);
 }
 
 /* Returns what stays of a condition. If `sinks`, its conjuncts on the table

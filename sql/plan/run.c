@@ -6,6 +6,7 @@
 #include "expr/scalar/system_types.h"
 #include "sql/bind/match.h"
 #include "sql/plan/conceal.h"
+#include "sql/rewrite/replace.h"
 #include "sql/routine/effects.h"
 
 #define TICKS 16
@@ -190,8 +191,6 @@ struct expr *
 sql_sample_slots(struct sql_exec *x, struct expr *e)
 {
 	struct sql_rewrite how = {.before = sample_slot, .arg = x};
-	struct err *failed = sql_expr_rewrite(x->arena, e, &how, &e);
 
-	ASSERT(!failed);
-	return e;
+	return sql_rewritten(x->arena, e, &how);
 }

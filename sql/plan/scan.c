@@ -12,6 +12,7 @@
 #include "sql/plan/plan_tid.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/time_zone.h"
+#include "sql/rewrite/replace.h"
 
 static struct sql_scan_spec *
 scan_of(const struct sql_plan_node *n)
@@ -61,10 +62,9 @@ static struct expr *
 localise(struct localising *l, struct expr *e)
 {
 	struct sql_rewrite how = {.before = localise_node, .arg = l};
-	struct err *r =
-	    e ? sql_expr_rewrite(l->scan->node.x->arena, e, &how, &e) : NULL;
 
-	ASSERT(!r); /* nothing in it can fail */
+	if (e)
+		e = sql_rewritten(l->scan->node.x->arena, e, &how);
 	return sql_with_zone(l->scan->node.x, e);
 }
 

@@ -26,17 +26,10 @@ static double fraction_at(
 /* ---- reading clauses ---- */
 
 static bool
-is_column(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN;
-}
-
-static bool
 varies(const struct expr *e)
 {
 	return e->node != EX_CONST &&
-	       (e->node == EX_COLUMN || sql_expr_any(e, is_column, NULL));
+	       (e->node == EX_COLUMN || sql_expr_has(e, EX_COLUMN));
 }
 
 static bool

@@ -5,98 +5,43 @@
 #include "sql/bind/change.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/traits.h"
+#include "sql/plan/walk.h"
 #include "sql/routine/effects.h"
 
-struct walk {
-	bool (*test)(const struct expr *e, void *walk);
-	bool found;
+struct use {
+	struct sql_walk walk; /* first: for the callbacks */
 	/* The query, change or RETURNING list that is being visited. */
 	const void *part;
 	struct map *parts; /* by the sequence that they draw from */
 };
 
-static void walk_query(struct walk *w, const struct sql_query *q);
-
 static void
-walk_expr(struct walk *w, const struct expr *e)
-{
-	if (e && !w->found)
-		w->found = sql_expr_any(e, w->test, w);
-}
-
-static void
-walk_list(struct walk *w, struct expr *const *es, uint32_t n)
-{
-	for (uint32_t i = 0; es && i < n; i++)
-		walk_expr(w, es[i]);
-}
-
-static void
-walk_from(struct walk *w, const struct sql_join_node *j)
-{
-	for (; j->kind != SQL_FROM_REL; j = j->left) {
-		walk_expr(w, j->on);
-		walk_from(w, j->right);
-	}
-	walk_expr(w, j->rel->security);
-	for (uint32_t i = 0; i < j->rel->n_calls; i++)
-		walk_expr(w, j->rel->calls[i].call);
-	if (j->rel->kind == SQL_REL_QUERY)
-		walk_query(w, j->rel->query);
-}
-
-static void
-walk_query(struct walk *w, const struct sql_query *q)
-{
-	if (!q || q->absorbed)
-		return;
-	for (uint32_t i = 0; q->outs && i < q->n_outs; i++)
-		walk_expr(w, q->outs[i].expr);
-	walk_expr(w, q->where);
-	walk_expr(w, q->having);
-	walk_expr(w, q->limit);
-	walk_expr(w, q->offset);
-	walk_list(w, q->groups, q->n_groups);
-	for (uint32_t i = 0; i < q->n_aggs; i++) {
-		walk_list(w, q->aggs[i].args, q->aggs[i].n_args);
-		walk_expr(w, q->aggs[i].filter);
-	}
-	if (q->windows)
-		walk_list(w, q->windows->inputs, q->windows->n_inputs);
-	for (uint32_t i = 0; i < q->n_rows; i++)
-		walk_list(w, q->rows[i], q->width);
-	for (uint32_t i = 0; q->setop && i < q->setop->n; i++)
-		walk_query(w, q->setop->branches[i]);
-	if (q->from)
-		walk_from(w, q->from);
-}
-
-static void
-walk_set(struct walk *w, const struct sql_change *ch)
+walk_set(struct use *w, const struct sql_change *ch)
 {
 	for (uint32_t i = 0; ch && i < ch->n_set; i++)
-		walk_expr(w, ch->set[i].expr);
+		sql_walk_expr(&w->walk, ch->set[i].expr);
 }
 
 static void
-walk_part(
-    struct walk *w, const struct sql_query *q, const struct sql_change *ch)
+walk_part(struct use *w, const struct sql_query *q, const struct sql_change *ch)
 {
 	w->part = ch ? (const void *)ch : q;
-	walk_query(w, ch ? ch->query : q);
+	q = ch ? ch->query : q;
+	if (q && !q->absorbed)
+		sql_walk_query(&w->walk, q);
 	if (!ch)
 		return;
-	walk_list(w, ch->defaults, ch->table->n_columns);
+	sql_walk_list(&w->walk, ch->defaults, ch->table->n_columns);
 	walk_set(w, ch);
 	for (uint32_t i = 0; ch->joining && i < ch->joining->n_actions; i++)
 		walk_set(w, ch->joining->actions[i].change);
 	w->part = ch->returning;
 	for (uint32_t i = 0; i < ch->n_returning; i++)
-		walk_expr(w, ch->returning[i].expr);
+		sql_walk_expr(&w->walk, ch->returning[i].expr);
 }
 
 static bool
-walk_nested(struct walk *w, const struct sql_plan *p)
+walk_nested(struct use *w, const struct sql_plan *p)
 {
 	const struct sql_nested *n = &p->nested;
 
@@ -105,11 +50,11 @@ walk_nested(struct walk *w, const struct sql_plan *p)
 	for (uint32_t i = 0; i < n->n_subs; i++)
 		if (!n->subs[i]->joined)
 			walk_part(w, n->subs[i]->query, NULL);
-	return w->found;
+	return w->walk.matched;
 }
 
 static bool
-walk_plan(struct walk *w, const struct sql_plan *p)
+walk_plan(struct use *w, const struct sql_plan *p)
 {
 	walk_part(w, p->query, p->change);
 	return walk_nested(w, p);
@@ -126,16 +71,16 @@ reads_setting(const struct expr *e, void *arg)
 bool
 sql_reads_settings(const struct sql_plan *p)
 {
-	return walk_plan(&(struct walk){.test = reads_setting}, p);
+	return walk_plan(&(struct use){.walk.expr = reads_setting}, p);
 }
 
 bool
 sql_query_reads_settings(const struct sql_query *q)
 {
-	struct walk w = {.test = reads_setting};
+	struct use w = {.walk.expr = reads_setting};
 
-	walk_query(&w, q);
-	return w.found;
+	sql_walk_query(&w.walk, q);
+	return w.walk.matched;
 }
 
 bool
@@ -148,13 +93,13 @@ sql_observes_own_effects(const struct sql_plan *p)
 bool
 sql_input_varies(const struct sql_plan *p, const struct sql_query *q)
 {
-	struct walk w = {.test = reads_setting};
+	struct use w = {.walk.expr = reads_setting};
 
 	if (sql_input_is_volatile(q))
 		return true;
-	walk_expr(&w, q->where);
+	sql_walk_expr(&w.walk, q->where);
 	if (q->from)
-		walk_from(&w, q->from);
+		sql_walk_tree(&w.walk, q->from);
 	return walk_nested(&w, p);
 }
 
@@ -172,7 +117,7 @@ sql_locks_in_steps(const struct sql_plan *p, const struct sql_query *q)
 static bool
 draws_in_second_part(const struct expr *e, void *arg)
 {
-	struct walk *w = arg;
+	struct use *w = arg;
 	uint32_t id = ex_draws(e);
 	const void *first = id ? map_get(w->parts, MAP_KEY(&id)) : NULL;
 
@@ -199,7 +144,7 @@ sql_returning_may_draw(const struct sql_plan *p)
 bool
 sql_parts_share_sequence(struct arena *a, const struct sql_plan *p)
 {
-	struct walk w = {.test = draws_in_second_part};
+	struct use w = {.walk.expr = draws_in_second_part};
 
 	if (!sql_returning_may_draw(p))
 		return false;

@@ -20,8 +20,6 @@ unsigned sql_query_traits(struct sql_exec *x, const struct sql_query *q);
 /* Whether something with these traits may run in a trial, and gains by it. */
 bool sql_suits_trial(unsigned traits);
 
-/* Whether e has an EX_BOUND node, and so may need the expression around it. */
-bool sql_reads_bound_value(const struct expr *e);
 /* Whether it reads a value that no run around x has fixed. e may be NULL. */
 bool sql_expr_varies(struct sql_exec *x, const struct expr *e);
 bool sql_tree_varies(struct sql_exec *x, const struct sql_join_node *j);

@@ -14,13 +14,6 @@ needs_group(const struct expr *e, void *arg)
 		       !sql_may_substitute(q->groups[e->u.col - q->n_aggs])));
 }
 
-static bool
-is_column(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN;
-}
-
 /* A subquery's output may fail, and a key of several types finds more values.
  */
 static bool
@@ -45,7 +38,7 @@ over_base_row(struct arena *a, struct sql_query *q, struct expr *const *row,
 	    !sql_is_leakproof(e))
 		return NULL;
 	e = sql_substitute(a, e, row);
-	if (!sql_expr_any(e, is_column, NULL) ||
+	if (!sql_expr_has(e, EX_COLUMN) ||
 	    sql_expr_any(e, is_unsafe_column, q) || sql_has_subquery(e) ||
 	    sql_expr_returns_set(e))
 		return NULL;

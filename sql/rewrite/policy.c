@@ -348,12 +348,6 @@ sql_secure_locked(struct sql_bind *b, struct sql_query *q, struct sql_rel *r)
 /* ---- the columns that a policy reads ---- */
 
 static bool
-is_column_ev(const struct expr *e, void *position)
-{
-	return e->node == EX_COLUMN && e->u.col == *(const uint32_t *)position;
-}
-
-static bool
 reads_column(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_stored_sql *sql,
     struct sql_column_use use)
@@ -375,7 +369,7 @@ reads_column(struct arena *a, const struct sql_env *env,
 	return sql_stored_expr(a, sql->text, &tree) ||
 	       bind_tree(&b, t, tree, &bound) ||
 	       sql_uses_column(uses, use.relation, use.column) ||
-	       sql_expr_any(bound, is_column_ev, &position);
+	       sql_expr_reads(bound, position);
 }
 
 bool

@@ -8,6 +8,7 @@
 #include "sql/rewrite/having.h"
 #include "sql/rewrite/join_removal.h"
 #include "sql/rewrite/leakproof.h"
+#include "sql/rewrite/replace.h"
 
 static struct err *close_gaps(struct sql_bind *b, struct sql_query *q);
 
@@ -44,10 +45,8 @@ struct expr *
 sql_substitute(struct arena *a, struct expr *e, struct expr *const *with)
 {
 	struct sql_rewrite how = {.before = substitute_column, .arg = &with};
-	struct err *failed = sql_expr_rewrite(a, e, &how, &e);
 
-	ASSERT(!failed);
-	return e;
+	return sql_rewritten(a, e, &how);
 }
 
 /* ---- every expression over the base row ---- */
@@ -259,13 +258,6 @@ merge(struct sql_bind *b, struct sql_query *q, struct sql_join_node *leaf,
 	return NULL;
 }
 
-static bool
-is_column(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN;
-}
-
 /* Whether a side of a join is a call that gives one constant tsquery. */
 static bool
 is_text_query(const struct sql_join_node *j)
@@ -279,7 +271,7 @@ is_text_query(const struct sql_join_node *j)
 	e = r->calls[0].call;
 	return e->type == EX_TSQUERY &&
 	       (e->node != EX_CALL || !e->u.func->set) &&
-	       sql_may_substitute(e) && !sql_expr_any(e, is_column, NULL);
+	       sql_may_substitute(e) && !sql_expr_has(e, EX_COLUMN);
 }
 
 /* Whether a side of a join is (SELECT constants), as a list of a report's

@@ -127,13 +127,6 @@ join_whole(struct sql_bind *b, struct sql_query *q, const struct expr *call,
 	j->on = test_over(b, call, right);
 }
 
-static bool
-is_column(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN;
-}
-
 /* Whether e is a column that places the rows of its table. */
 static bool
 is_placing(const struct sql_query *q, const struct expr *e)
@@ -188,7 +181,7 @@ convert(struct sql_bind *b, struct sql_query *q, struct expr *e, bool *done)
 
 	*done = false;
 	if (!sub || sub->boundary->volatile_ || sql_expr_volatile(call) ||
-	    !sql_expr_any(call, is_column, NULL))
+	    !sql_expr_has(call, EX_COLUMN))
 		return NULL;
 	/* NOT IN treats NULL differently from an anti join. */
 	if (sub->kind != SQL_SUB_EXISTS &&

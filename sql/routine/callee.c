@@ -64,13 +64,6 @@ sql_callee_call(struct sql_bind *b, const struct cl_callee *f,
 	return sql_routine_call(b, &m, args, taken, position, out);
 }
 
-static bool
-is_shared(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_BOUND;
-}
-
 struct expr *
 sql_callee_planned(struct sql_bind *b, struct expr *call, bool may_inline)
 {
@@ -78,7 +71,7 @@ sql_callee_planned(struct sql_bind *b, struct expr *call, bool may_inline)
 	    sql_routine_deny(b->env, call))
 		return call;
 	/* An EX_LET of the body would capture a shared operand. */
-	if (may_inline && !sql_expr_any(call, is_shared, NULL))
+	if (may_inline && !sql_expr_has(call, EX_BOUND))
 		return sql_routine_planned(b, call);
 	b->calls_routines = true;
 	if (call->u.func->volatility == EX_VOLATILE)

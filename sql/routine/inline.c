@@ -273,13 +273,6 @@ sql_inline(struct sql_bind *b, struct expr *call)
 /* ---- sets ---- */
 
 static bool
-is_column(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN;
-}
-
-static bool
 is_slot(const struct expr *e, void *arg)
 {
 	const struct sql_bind *b = arg;
@@ -293,7 +286,7 @@ sql_inlined_argument(struct sql_bind *b, uint32_t n)
 	const struct sql_body *body = b->env->body;
 	struct expr *arg = body->call->args[n - 1];
 
-	if (sql_expr_any(arg, is_column, NULL))
+	if (sql_expr_has(arg, EX_COLUMN))
 		return sql_capture(b, body->lateral, arg);
 	return in_place_of(b, arg, arg);
 }

@@ -96,12 +96,6 @@ sql_when_bind(struct arena *a, const struct sql_env *env,
 	return e;
 }
 
-static bool
-is_column_ev(const struct expr *e, void *position)
-{
-	return e->node == EX_COLUMN && e->u.col == *(const uint32_t *)position;
-}
-
 /* Why a trigger of this type cannot read the column; NULL if it can. */
 static const char *
 refusal(uint32_t type, const struct cl_column *c, bool is_new)
@@ -167,7 +161,7 @@ sql_when_define(struct arena *a, const struct sql_env *env,
 		const char *why = refusal(
 		    type, &t->columns[i % t->n_columns], i >= t->n_columns);
 
-		if (why && sql_expr_any(bound, is_column_ev, &i))
+		if (why && sql_expr_reads(bound, i))
 			return err_at(ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
 					  "%s", why),
 			    position_of(a, e, &t->columns[i % t->n_columns]));

@@ -3,6 +3,7 @@
 #include "expr/search/search.h"
 #include "sql/bind/match.h"
 #include "sql/plan/plan.h"
+#include "sql/rewrite/replace.h"
 
 /* A query that differs from row to row would fill any cache. */
 #define KEPT_BYTES_MAX (4u << 20)
@@ -105,10 +106,8 @@ struct expr *
 sql_fold_searches(struct sql_exec *x, struct expr *e)
 {
 	struct sql_rewrite how = {.after = fold_weigh, .arg = x};
-	struct err *r = sql_expr_rewrite(x->arena, e, &how, &e);
 
-	ASSERT(!r); /* nothing in it can fail */
-	return e;
+	return sql_rewritten(x->arena, e, &how);
 }
 
 struct err *

@@ -41,21 +41,11 @@ sql_expand_target(struct sql_bind *b, struct sql_change *ch, bool only)
 
 /* ---- the columns that a change reads ---- */
 
-static bool
-mark_column(const struct expr *e, void *arg)
-{
-	bool *used = arg;
-
-	if (e->node == EX_COLUMN)
-		used[e->u.col] = true;
-	return false;
-}
-
 static void
 mark_columns(const struct expr *e, bool *used)
 {
 	if (e)
-		sql_expr_any(e, mark_column, used);
+		sql_mark_columns(e, used);
 }
 
 /* Whether a trigger may read the rows that are deleted from t. A partition can

@@ -9,6 +9,7 @@
 
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/join.h"
+#include "sql/rewrite/operands.h"
 
 /* Receiving so many rows costs about as much as a run with its own reads. */
 #define SQL_ROWS_PER_RUN 256u
@@ -51,11 +52,6 @@ struct sql_requests {
 	uint32_t n, cap;
 };
 
-struct sql_expr_list {
-	struct expr **items;
-	uint32_t n, cap;
-};
-
 struct sql_batch_fetch {
 	struct sql_prefetch *owner;
 	struct sql_batch_fetch *next;
@@ -63,10 +59,10 @@ struct sql_batch_fetch {
 	 * keys, if the order of the rows can save reading some. */
 	struct sql_query query;
 	struct sql_side side;
-	struct sql_expr_list inputs;
+	struct sql_operands inputs;
 	/* The varying conditions, in which input i is column query.width + i.
 	 */
-	struct sql_expr_list templates;
+	struct sql_operands templates;
 	struct expr *test; /* the same conditions, as they are written */
 	/* The query that aggregates exactly these rows, or NULL. */
 	const struct sql_query *grouping;
@@ -102,14 +98,8 @@ size_t sql_batch_memory(struct sql_exec *x);
 bool sql_is_local_error(const struct err *e);
 /* Sets and returns p->full. */
 bool sql_batch_is_full(struct sql_prefetch *p);
-void sql_expr_list_add(
-    struct arena *a, struct sql_expr_list *l, struct expr *e);
 void sql_requests_add(
     struct arena *a, struct sql_requests *l, struct sql_request *r);
-
-/* ---- sites.c ---- */
-/* Returns CASE WHEN guard THEN e END, or e if `guard` is NULL. */
-struct expr *sql_only_if(struct arena *a, struct expr *guard, struct expr *e);
 
 /* ---- chain.c ---- */
 const struct sql_chain *sql_chain_of(

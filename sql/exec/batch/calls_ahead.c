@@ -10,7 +10,7 @@
 struct sql_calls_ahead {
 	struct sql_call_results results; /* first: for find_ev */
 	struct sql_exec *x;
-	struct sql_expr_list calls;
+	struct sql_operands calls;
 	struct sql_pace pace;
 	struct arena *batch; /* of `found` */
 	struct map *found;   /* struct val, by key_of */
@@ -77,11 +77,11 @@ may_run_ahead(struct sql_exec *x, const struct expr *e)
 
 /* Leaves out the calls in conditional expressions. */
 static void
-collect(struct sql_exec *x, struct sql_expr_list *calls, struct expr *e,
+collect(struct sql_exec *x, struct sql_operands *calls, struct expr *e,
     unsigned depth)
 {
 	if (may_run_ahead(x, e))
-		sql_expr_list_add(x->arena, calls, e);
+		sql_operands_add(x->arena, calls, e);
 	else if (depth < DEPTH_MAX && !sql_sub_of(e) &&
 		 (e->node == EX_CALL || e->n_args == 1))
 		for (uint32_t i = 0; i < e->n_args; i++)
@@ -93,7 +93,7 @@ sql_calls_ahead_new(struct sql_exec *x, const struct sql_query *q,
     struct expr *const *es, uint32_t n)
 {
 	const struct sql_plan *plan = x->plan;
-	struct sql_expr_list calls = {0};
+	struct sql_operands calls = {0};
 	struct sql_calls_ahead *c;
 
 	if (!plan->calls_routines || plan->effects || plan->change ||

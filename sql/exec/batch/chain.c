@@ -196,10 +196,10 @@ take_input(struct expr *e, void *arg, struct expr **out)
 
 	*out = rels & ~t->rels || sql_expr_varies(x, e) ? NULL : e;
 	if (*out || rels & t->rels || e->node == EX_SPREAD ||
-	    sql_reads_bound_value(e))
+	    sql_expr_has(e, EX_BOUND))
 		return NULL;
 	*out = sql_column_for(x->arena, t->d->q->width + t->f->inputs.n, e);
-	sql_expr_list_add(x->arena, &t->f->inputs, e);
+	sql_operands_add(x->arena, &t->f->inputs, e);
 	return NULL;
 }
 
@@ -237,7 +237,7 @@ give_condition(struct dividing *d, struct sql_batch_fetch *f, uint64_t rels,
 		f->inputs.n = n_inputs;
 		return false;
 	}
-	sql_expr_list_add(a, &f->templates, sql_fold_condition(d->x, e));
+	sql_operands_add(a, &f->templates, sql_fold_condition(d->x, e));
 	f->test = sql_both(a, f->test, c->e);
 	return true;
 }

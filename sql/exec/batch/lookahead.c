@@ -183,14 +183,6 @@ sql_lookahead_node(struct sql_node *child, const struct sql_lookahead *spec)
 
 /* ---- above FROM ---- */
 
-static bool
-note_column(const struct expr *e, void *arg)
-{
-	if (e->node == EX_COLUMN)
-		((uint32_t *)arg)[e->u.col] = 1;
-	return false;
-}
-
 /* Keeps the columns that `es` read, or all if n is 0. */
 static struct sql_node *
 with_own_row(struct sql_node *child, struct sql_lookahead spec,
@@ -198,15 +190,16 @@ with_own_row(struct sql_node *child, struct sql_lookahead spec,
 {
 	struct arena *a = child->x->arena;
 	uint32_t *cols = NEW_N(a, uint32_t, spec.width + 1);
+	bool *read = NEW_N(a, bool, spec.width + 1);
 	struct sql_side side = {.cols = cols};
 
 	spec.side = &side;
 	spec.row = NEW_N(a, struct val, spec.width + 1);
 	for (uint32_t i = 0; i < n; i++)
-		sql_expr_any(es[i], note_column, cols);
+		sql_mark_columns(es[i], read);
 	for (uint32_t i = 0; i < spec.width; i++) {
 		spec.row[i] = val_null(EX_TEXT);
-		if (cols[i] || !n)
+		if (read[i] || !n)
 			cols[side.n++] = i;
 	}
 	return sql_lookahead_node(child, &spec);
@@ -231,21 +224,21 @@ sql_lookahead_groups(struct sql_node *child, const struct sql_query *q,
     struct expr *const *others, uint32_t n)
 {
 	struct arena *a = child->x->arena;
-	struct sql_expr_list es = {0};
+	struct sql_operands es = {0};
 
 	if (!child->x->plan->nested.n_subs && !child->x->plan->calls_routines)
 		return child;
 	for (uint32_t i = 0; i < n; i++)
-		sql_expr_list_add(a, &es, others[i]);
+		sql_operands_add(a, &es, others[i]);
 	for (uint32_t i = 0; i < q->n_groups; i++)
-		sql_expr_list_add(a, &es, q->groups[i]);
+		sql_operands_add(a, &es, q->groups[i]);
 	for (uint32_t i = 0; i < q->n_aggs; i++) {
 		const struct sql_agg_call *c = &q->aggs[i];
 
 		if (c->filter)
-			sql_expr_list_add(a, &es, c->filter);
+			sql_operands_add(a, &es, c->filter);
 		for (uint32_t k = 0; k < c->n_args; k++)
-			sql_expr_list_add(
+			sql_operands_add(
 			    a, &es, sql_only_if(a, c->filter, c->args[k]));
 	}
 	return sql_lookahead_exprs(child, q, q->width, es.items, es.n);

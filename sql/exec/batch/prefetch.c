@@ -31,13 +31,6 @@ sql_batch_is_full(struct sql_prefetch *p)
 }
 
 void
-sql_expr_list_add(struct arena *a, struct sql_expr_list *l, struct expr *e)
-{
-	l->items = arena_more(a, l->items, l->n, &l->cap, sizeof *l->items);
-	l->items[l->n++] = e;
-}
-
-void
 sql_requests_add(struct arena *a, struct sql_requests *l, struct sql_request *r)
 {
 	l->items = arena_more(a, l->items, l->n, &l->cap, sizeof *l->items);

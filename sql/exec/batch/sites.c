@@ -11,7 +11,7 @@
 #define DEPTH_MAX 16u
 
 struct sql_sites {
-	struct sql_expr_list exprs;
+	struct sql_operands exprs;
 	struct arena *scratch;
 	struct sql_trials trials; /* of `held` */
 	const struct sql_held_rows *held;
@@ -31,12 +31,12 @@ is_correlated(const struct expr *e, void *arg)
 static struct expr *
 harmless_conjuncts(struct sql_exec *x, const struct expr *e)
 {
-	struct sql_expr_list kept = {0};
+	struct sql_operands kept = {0};
 
 	for (uint32_t i = 0; i < e->n_args; i++)
 		if (!(sql_expr_traits(x, e->args[i]) &
 			(SQL_HAS_EFFECTS | SQL_CALLS_ROUTINE)))
-			sql_expr_list_add(x->arena, &kept, e->args[i]);
+			sql_operands_add(x->arena, &kept, e->args[i]);
 	return sql_join_and(x, kept.items, kept.n);
 }
 
@@ -61,7 +61,7 @@ collect(struct sql_exec *x, struct sql_sites *s, struct expr *e, unsigned depth)
 		s->scratch = arena_new(x->arena, "trial");
 		s->trials.x = x;
 	}
-	sql_expr_list_add(x->arena, &s->exprs, e);
+	sql_operands_add(x->arena, &s->exprs, e);
 	return s;
 }
 
@@ -87,7 +87,8 @@ add_if_within(struct expr *e, void *arg, struct expr **out)
 	struct within *w = arg;
 
 	*out = sql_has_subquery(e) ? NULL : e;
-	if (*out || sql_rels_of(w->q, e) & ~w->rels || sql_reads_bound_value(e))
+	if (*out || sql_rels_of(w->q, e) & ~w->rels ||
+	    sql_expr_has(e, EX_BOUND))
 		return NULL;
 	w->sites = sql_sites_add(w->x, w->sites, e);
 	*out = e;
@@ -104,16 +105,6 @@ sql_sites_within(struct sql_exec *x, struct sql_sites *sites,
 	if (e && x->plan->nested.n_slots)
 		(void)sql_rewritten(x->arena, e, &how);
 	return w.sites;
-}
-
-struct expr *
-sql_only_if(struct arena *a, struct expr *guard, struct expr *e)
-{
-	struct expr *arm[2] = {guard, e};
-
-	return guard ? ex_op(a, EX_CASE, e->type, arena_dup(a, arm, sizeof arm),
-			   2)
-		     : e;
 }
 
 /* The rows of an open table are held with other types than expressions see. */

@@ -17,8 +17,7 @@ build_relation(
 	case SQL_REL_QUERY:
 		return sql_build_subquery(x, plan, out);
 	case SQL_REL_VIRTUAL:
-		return sql_virtual_node(
-		    x, r, &plan->u.rel.conjs, plan->flat, out);
+		return sql_build_virtual(x, plan, out);
 	case SQL_REL_CTE:
 		return sql_cte_node(x, r, plan->flat, out);
 	case SQL_REL_FUNCTION:
@@ -119,25 +118,6 @@ sql_query_node(
 
 /* ---- services ---- */
 
-static struct sql_plan_node *
-supplied(struct sql_node *n)
-{
-	return n ? SQL_PLAN(
-		       n->x, SUPPLIED, .sorted = n->sorted, .u.supplied = n)
-		 : NULL;
-}
-
-static struct err *
-copied_rows(const struct sql_planning *p, struct sql_rel *r,
-    const struct sql_conjs *conjs, struct sql_plan_node **out)
-{
-	struct sql_node *n;
-
-	TRY(sql_copy_node(p, r, conjs, &n));
-	*out = supplied(n);
-	return NULL;
-}
-
 static struct err *
 trial_rows(struct sql_exec *x, const struct sql_query *q, uint64_t wanted,
     struct sql_plan_node **out)
@@ -146,7 +126,7 @@ trial_rows(struct sql_exec *x, const struct sql_query *q, uint64_t wanted,
 
 	TRY(q->grouped ? sql_trial_groups(x, q, &n)
 		       : sql_trial_from(x, q, wanted, &n));
-	*out = supplied(n);
+	*out = SQL_PLAN(x, SUPPLIED, .sorted = n->sorted, .u.supplied = n);
 	return NULL;
 }
 
@@ -155,5 +135,4 @@ const struct sql_services sql_executor_services = {.run_ahead = sql_run_ahead,
     .note_joined = sql_note_joined,
     .cost_of_joins = sql_cost_of_joins,
     .working_rows = sql_working_rows,
-    .copied_rows = copied_rows,
     .trial_rows = trial_rows};

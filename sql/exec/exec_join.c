@@ -754,7 +754,7 @@ join_next(struct sql_node *n, struct val **row)
 }
 
 /* A table of the whole inner side is kept. Lookups get a new budget, because
- * batch/table_copy.c weighs those of all iterations. */
+ * batch/read_ahead.c weighs those of all iterations. */
 bool
 sql_join_rescan(struct sql_node *n)
 {

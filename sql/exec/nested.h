@@ -17,7 +17,7 @@ struct sql_states {
 	struct sql_store *working;
 	struct map *laterals; /* struct sql_memo, by boundary */
 	/* Of the outermost run: */
-	struct map *copies;             /* batch/table_copy.c */
+	struct map *copies;             /* virtual_copy.c */
 	uint64_t batches;               /* begun so far */
 	struct sql_node *shown_batches; /* their reads, for EXPLAIN ANALYZE */
 	/* Of the outermost run, for EXPLAIN ANALYZE; by number. */

@@ -61,14 +61,6 @@ filtered(const struct sql_planning *p, struct sql_plan_node *n, uint64_t rels,
 
 /* ---- relations ---- */
 
-static struct sql_plan_node *
-relation_plan(const struct sql_planning *p, const struct sql_rel *r,
-    struct sql_conjs conjs)
-{
-	return SQL_PLAN(p->x, RELATION, .query = p->q, .flat = p->flat,
-	    .u.rel = {.rel = r, .conjs = conjs});
-}
-
 static struct err *
 build_rel(const struct sql_planning *p, const struct sql_path *path,
     struct sql_plan_node **out)
@@ -85,9 +77,7 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 	}
 	switch (r->kind) {
 	case SQL_REL_TABLE:
-		TRY(p->x->services->copied_rows(p, r, &conjs, out));
-		if (!*out)
-			TRY(sql_scan_plan(p->x, p->q, r, &conjs, p->flat, out));
+		TRY(sql_scan_plan(p->x, p->q, r, &conjs, p->flat, out));
 		if (p->sent && conjs.n && !late.n && sql_scan_may_omit(*out))
 			sql_scan_send_only(*out, p->sent);
 		break;
@@ -96,14 +86,11 @@ build_rel(const struct sql_planning *p, const struct sql_path *path,
 		    sql_push_down(p->x, p->q, r, &conjs), p->flat, out));
 		break;
 	case SQL_REL_VIRTUAL:
-		TRY(p->x->services->copied_rows(p, r, &conjs, out));
-		if (!*out)
-			*out = relation_plan(p, r, conjs);
-		break;
 	case SQL_REL_FUNCTION:
 	case SQL_REL_CTE:
 	case SQL_REL_WORKING:
-		*out = relation_plan(p, r, conjs);
+		*out = SQL_PLAN(p->x, RELATION, .query = p->q, .flat = p->flat,
+		    .u.rel = {.rel = r, .conjs = conjs});
 		break;
 	}
 	*out = filtered(p, *out, path->rels, &conjs);

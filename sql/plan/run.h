@@ -69,11 +69,6 @@ struct sql_services {
 	double (*cost_of_joins)(struct sql_exec *x, const struct sql_sub *sub);
 	/* Returns the size of the working table r of a recursion. */
 	uint64_t (*working_rows)(struct sql_exec *x, const struct sql_rel *r);
-	/* Supplies a superset of the matching rows of r from memory, or sets
-	 * *out to NULL. */
-	struct err *(*copied_rows)(const struct sql_planning *p,
-	    struct sql_rel *r, const struct sql_conjs *conjs,
-	    struct sql_plan_node **out);
 	/* In a trial run, supplies the base rows of q, or its group rows. LIMIT
 	 * reads `wanted` of them; 0: all. */
 	struct err *(*trial_rows)(struct sql_exec *x, const struct sql_query *q,

@@ -50,10 +50,4 @@ struct err *sql_trial_from(struct sql_exec *x, const struct sql_query *q,
 struct err *sql_trial_groups(
     struct sql_exec *x, const struct sql_query *q, struct sql_node **out);
 
-/* ---- table_copy.c ---- */
-/* Sets *out to a node that reads table r from a copy in memory, if nested runs
- * have read it often enough; else to NULL. The node tests no condition. */
-struct err *sql_copy_node(const struct sql_planning *p, struct sql_rel *r,
-    const struct sql_conjs *conjs, struct sql_node **out);
-
 #endif

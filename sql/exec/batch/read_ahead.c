@@ -1,6 +1,5 @@
 #include "sql/exec/batch/read_ahead.h"
 
-#include "cluster/hierarchy.h"
 #include "cluster/key.h"
 #include "cluster/scan_hints.h"
 #include "cluster/skip.h"
@@ -8,11 +7,13 @@
 #include "expr/pushdown/program.h"
 #include "expr/table.h"
 #include "sql/exec/batch/batch_int.h"
+#include "sql/plan/estimate.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
 
 #define SITES_MAX     128u /* each partition has its own */
-#define MEMORY_FACTOR 4u   /* all windows take so many times sql_batch_memory */
+#define MEMORY_FACTOR 8u   /* all windows take so many times sql_batch_memory */
+#define WHOLE_FACTOR  6u   /* the same for a window of a whole table */
 #define RANGES_MAX    64u  /* a larger read is a batch already */
 #define KEY_BYTES_MAX 1024u
 #define STEPS_MIN     8u /* that fit a pattern, before the first window */
@@ -21,9 +22,12 @@
 #define GROWTH        4u
 /* A filter may reject so many first rows of a prefix without causing a miss. */
 #define SPARE_ROWS 3u
+/* The nodes test more rows than this faster than a window of all rows does. */
+#define TESTED_MAX 256u
 /* Costs, in rows of a scan. */
 #define COST_TRIP INT64_C(48)
 #define COST_LINK INT64_C(4)
+#define COST_MISS 72.0 /* a trip, and the set-up of its scan */
 
 struct pattern {
 	uint64_t steps; /* consecutive reads that have fitted it */
@@ -57,6 +61,8 @@ struct site {
 	struct pattern chain;
 	uint32_t link;     /* the position of that column */
 	struct buf *links; /* by position: the last row's value, as a key */
+	/* The *whole* key: its steps are the misses that no pattern fits. */
+	struct pattern whole;
 };
 
 struct sql_read_sites {
@@ -79,8 +85,9 @@ struct lookup {
 
 /* ---- sites ---- */
 
-const struct sql_boundary *
-sql_repeated_by(const struct sql_exec *x)
+/* Returns the innermost subquery or iteration that x is part of, or NULL. */
+static const struct sql_boundary *
+repeated_by(const struct sql_exec *x)
 {
 	while (x && !x->boundary)
 		x = x->parent;
@@ -94,7 +101,7 @@ is_eligible(const struct sql_exec *x, const struct sql_read *r, uint32_t n)
 	       !(x->env->disabled & SQL_METHOD_MATERIAL) && r->in_snapshot &&
 	       !r->fresh && !r->rewrites && !r->n_carried && !r->table->open &&
 	       !r->table->series.window_us && !cl_id_is_temp(r->table->id) &&
-	       sql_repeated_by(x);
+	       repeated_by(x);
 }
 
 static bool
@@ -134,7 +141,7 @@ site_new(struct arena *parent, const struct sql_boundary *boundary,
 static struct site *
 site_of(struct sql_exec *x, const struct sql_scan_req *r)
 {
-	const struct sql_boundary *boundary = sql_repeated_by(x);
+	const struct sql_boundary *boundary = repeated_by(x);
 	struct sql_exec *top = sql_home(x, NULL);
 	struct sql_read_sites *all = sql_states_of(top)->read_sites;
 	struct site *s;
@@ -157,29 +164,6 @@ site_of(struct sql_exec *x, const struct sql_scan_req *r)
 				  MEMORY_FACTOR * sql_batch_memory(x)))
 		arena_free(all->items[--all->n]->arena);
 	return s;
-}
-
-bool
-sql_read_ahead_serves(struct sql_exec *x, const struct cl_table *t)
-{
-	const struct sql_read_sites *all =
-	    sql_states_of(sql_home(x, NULL))->read_sites;
-	const struct sql_boundary *boundary = sql_repeated_by(x);
-	bool any = false;
-
-	for (uint32_t i = 0; all && i < all->n; i++) {
-		const struct site *s = all->items[i];
-
-		if (s->boundary != boundary ||
-		    (s->req.table != t &&
-			!cl_descends_from(x->env->catalog, s->req.table, t)))
-			continue;
-		/* The other partitions may not have been read for long. */
-		if (!s->hit || s->req.table != t)
-			return s->hit;
-		any = true;
-	}
-	return any;
 }
 
 /* ---- answering from the window ---- */
@@ -238,13 +222,26 @@ has_enough(const struct lookup *l, const struct sql_window_rows *out)
 	return l->req->limit && out->n == l->req->limit;
 }
 
+/* min and max add IS NOT NULL, which rejects no row within their bounds. */
+static uint32_t
+spare_rows(const struct expr *filter)
+{
+	return filter && filter->node != EX_IS_NOT_NULL ? SPARE_ROWS : 0;
+}
+
+static bool
+is_too_wide(const struct lookup *l, uint32_t rows)
+{
+	return l->site->window.pattern == &l->site->whole &&
+	       rows > TESTED_MAX &&
+	       (!l->req->limit || spare_rows(l->req->filter));
+}
+
 static struct err *
-take_rows(
-    const struct lookup *l, struct cl_key_range r, struct sql_window_rows *out)
+take_rows(const struct lookup *l, uint32_t lo, uint32_t hi,
+    struct sql_window_rows *out)
 {
 	const struct window *w = &l->site->window;
-	uint32_t lo = rows_below(w, r.start);
-	uint32_t hi = r.end.len ? rows_below(w, r.end) : w->n_rows;
 
 	while (lo < hi && !has_enough(l, out)) {
 		const struct sql_row *row =
@@ -280,11 +277,16 @@ answer(const struct lookup *l, struct sql_window_rows *out)
 		struct cl_key_range
 		    all = l->ranges[l->req->reverse ? l->n - 1 - i : i],
 		    part = all;
+		uint32_t lo, hi;
 		struct err *e;
 
 		if (!known_part(w, l->req->reverse, &part))
 			return NULL;
-		e = take_rows(l, part, out);
+		lo = rows_below(w, part.start);
+		hi = part.end.len ? rows_below(w, part.end) : w->n_rows;
+		if (lo < hi && is_too_wide(l, hi - lo))
+			return NULL;
+		e = take_rows(l, lo, hi, out);
 		if (e)
 			return sql_is_local_error(e) ? NULL : e;
 		if (!has_enough(l, out) && !(str_eq(part.start, all.start) &&
@@ -391,13 +393,6 @@ note_step(const struct lookup *l)
 	buf_set(&s->last, at);
 }
 
-/* min and max add IS NOT NULL, which rejects no row within their bounds. */
-static uint32_t
-spare_rows(const struct expr *filter)
-{
-	return filter && filter->node != EX_IS_NOT_NULL ? SPARE_ROWS : 0;
-}
-
 /* Continues the walk within the leading key columns that it has not changed.
  * Under a limit, it wants only the first rows of each value of its bound. */
 static struct sql_scan_req
@@ -456,6 +451,8 @@ read_walk(
 	struct arena *a = arena_new(l->arena, "row");
 	struct cl_key_range rest = {r->start, r->end};
 	struct window *w = &l->site->window;
+	size_t bytes_max = sql_batch_memory(l->x) *
+			   (w->pattern == &l->site->whole ? WHOLE_FACTOR : 1);
 	struct sql_row row;
 
 	for (bool more = true; more; arena_reset(a)) {
@@ -476,7 +473,7 @@ read_walk(
 			continue;
 		add_row(l->site, row);
 		more = w->n_rows < w->pattern->rows &&
-		       arena_bytes(w->arena) < sql_batch_memory(l->x);
+		       arena_bytes(w->arena) < bytes_max;
 		if (more && (!prefix.len || n < skip.rows))
 			continue;
 		if (r->reverse) {
@@ -492,17 +489,19 @@ read_walk(
 }
 
 static struct err *
-fill_by_walk(const struct lookup *l)
+fill_by_scan(const struct lookup *l)
 {
 	struct window *w = &l->site->window;
 	struct sql_source *src = l->x->src;
-	struct sql_scan_req r;
+	struct sql_scan_req r = l->site->req;
 	struct sql_scan *scan;
 	struct err *e;
 
 	w->gain = -COST_TRIP;
-	w->place = arena_str(w->arena, buf_view(&l->site->place));
-	r = walk_request(l);
+	if (w->pattern == &l->site->walk) {
+		w->place = arena_str(w->arena, buf_view(&l->site->place));
+		r = walk_request(l);
+	}
 	if (r.end.len && str_cmp(r.start, r.end) >= 0)
 		return NULL;
 	/* BEGIN ATOMIC PARTITION has no rows for a range that leaves it. */
@@ -597,6 +596,26 @@ fill_by_chain(const struct lookup *l)
 
 /* ---- reads ---- */
 
+/* Reads all rows once the misses have cost as much, if they probably fit. */
+static bool
+begin_whole(const struct lookup *l)
+{
+	struct site *s = l->site;
+	size_t row_bytes =
+	    3 * sizeof(struct sql_row) + s->req.n_columns * sizeof(struct val);
+	double rows;
+
+	if (++s->whole.steps < STEPS_MIN)
+		return false;
+	rows = sql_table_rows(l->x, s->req.table);
+	if (rows > COST_MISS * (double)s->whole.steps ||
+	    rows * (double)row_bytes >
+		WHOLE_FACTOR * (double)sql_batch_memory(l->x))
+		return false;
+	s->whole.rows = UINT32_MAX;
+	return begin_window(s, &s->whole);
+}
+
 static struct err *
 look_up(const struct lookup *l, struct sql_window_rows *out)
 {
@@ -611,15 +630,17 @@ look_up(const struct lookup *l, struct sql_window_rows *out)
 			return NULL;
 	note_step(l);
 	TRY(answer(l, out));
-	if (out->hit)
+	if (out->hit || s->window.pattern == &s->whole)
 		return NULL;
 	drop_window(&s->window);
 	if (!begin_window(s, &s->walk) &&
-	    !(l->keys && l->x->src->ops->follow && begin_window(s, &s->chain)))
+	    !(l->keys && l->x->src->ops->follow &&
+		begin_window(s, &s->chain)) &&
+	    !begin_whole(l))
 		return NULL;
 	filling.arena = arena_new(l->arena, "next window");
-	e = s->window.pattern == &s->walk ? fill_by_walk(&filling)
-					  : fill_by_chain(&filling);
+	e = s->window.pattern == &s->chain ? fill_by_chain(&filling)
+					   : fill_by_scan(&filling);
 	if (e)
 		drop_window(&s->window);
 	if (e && !sql_is_local_error(e))
@@ -637,11 +658,10 @@ sql_read_ahead_scan(struct sql_exec *x, const struct sql_scan_req *req,
 
 	if (!is_eligible(x, &req->read, n))
 		return NULL;
-	l.site = site_of(x, req);
-	l.site->hit = false;
 	if (req->n_candidates || req->terms || req->skip ||
 	    (p && (p->join.table || p->n_sides)))
 		return NULL;
+	l.site = site_of(x, req);
 	if (req->n_places == 1)
 		l.place = req->places[0];
 	return look_up(&l, out);

@@ -30,9 +30,5 @@ struct err *sql_read_ahead_get(struct sql_exec *x, struct arena *a,
 struct err *sql_read_ahead_scan(struct sql_exec *x,
     const struct sql_scan_req *req, const struct cl_key_range *ranges,
     uint32_t n, struct sql_window_rows *out);
-/* Whether windows have answered the last reads of the table in runs like x. */
-bool sql_read_ahead_serves(struct sql_exec *x, const struct cl_table *t);
-/* Returns the innermost subquery or iteration that x is part of, or NULL. */
-const struct sql_boundary *sql_repeated_by(const struct sql_exec *x);
 
 #endif

@@ -27,6 +27,7 @@ struct field {
 	/* A list's records. A function, since an initialiser can't name a
 	 * table that lies within one. */
 	const struct layout *(*record)(void);
+	bool optional; /* of a list */
 };
 
 struct layout {
@@ -160,16 +161,19 @@ put_bytes(uint8_t *to, struct str s)
 		    get};                                                      \
 		return &layout;                                                \
 	}
-#define FIELD(kind, f) {kind, #f, offsetof(self, f), 0, 0, NULL},
+#define FIELD(kind, f) {kind, #f, offsetof(self, f), 0, 0, NULL, false},
 #define U8(f)          FIELD(FIELD_U8, f)
 #define U16(f)         FIELD(FIELD_U16, f)
 #define U32(f)         FIELD(FIELD_U32, f)
 #define U64(f)         FIELD(FIELD_U64, f)
 #define OPT(f)         FIELD(FIELD_OPT, f)
-#define BYTES(f, max)  {FIELD_BYTES, #f, offsetof(self, f), 0, (max), NULL},
-#define LIST(f, rec, max)                                                      \
+#define BYTES(f, max)                                                          \
+	{FIELD_BYTES, #f, offsetof(self, f), 0, (max), NULL, false},
+#define ANY_LIST(f, rec, max, optional)                                        \
 	{FIELD_LIST, #f, offsetof(self, f), offsetof(self, n_##f), (max),      \
-	    layout_##rec},
+	    layout_##rec, optional},
+#define LIST(f, rec, max)     ANY_LIST(f, rec, max, false)
+#define OPT_LIST(f, rec, max) ANY_LIST(f, rec, max, true)
 #define RECORD(name, ...)                                                      \
 	LAYOUT(name, #name, measure_##name, put_all_##name, get_all_##name,    \
 	    __VA_ARGS__)
@@ -185,6 +189,7 @@ put_bytes(uint8_t *to, struct str s)
 #undef OPT
 #undef BYTES
 #undef LIST
+#undef OPT_LIST
 
 /* NULL for unknown kinds. */
 static const struct layout *
@@ -257,14 +262,24 @@ get_list(const struct field *f, const void *msg, uint32_t *n)
 	return first;
 }
 
+static bool
+may_omit(const struct field *f, const void *msg)
+{
+	uint32_t n;
+
+	if (!f->optional)
+		return f->kind == FIELD_OPT && !get_int(f, msg);
+	(void)get_list(f, msg, &n);
+	return !n;
+}
+
 /* The fields that are sent: all but the optional zeros at the end. */
 static size_t
 fields_sent(const struct layout *l, const void *msg)
 {
 	size_t n = l->n;
 
-	while (l->fields[n - 1].kind == FIELD_OPT &&
-	       !get_int(&l->fields[n - 1], msg))
+	while (may_omit(&l->fields[n - 1], msg))
 		n--;
 	return n;
 }
@@ -431,7 +446,8 @@ decode_list(struct decoder *d, const struct field *f, void *msg)
 	uint32_t count = (uint32_t)n;
 	char *first;
 
-	if (n > f->max || n > d->c.left / size_min(r))
+	if (n > f->max || n > d->c.left / size_min(r) ||
+	    (f->optional && !n && !d->c.left))
 		d->c.bad = true;
 	if (!cur_ok(&d->c) || !n)
 		return;
@@ -472,7 +488,8 @@ decode(struct decoder *d, const struct layout *l, void *msg)
 			decode_bytes(d, f, to);
 			break;
 		case FIELD_LIST:
-			decode_list(d, f, msg);
+			if (d->c.left || !f->optional)
+				decode_list(d, f, msg);
 			break;
 		}
 		if (!cur_ok(&d->c)) {

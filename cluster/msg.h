@@ -290,6 +290,7 @@ void cl_frame_end(struct buf *b);
 #define LIST(f, rec, max)                                                      \
 	struct cl_##rec *f;                                                    \
 	uint32_t n_##f;
+#define OPT_LIST LIST
 #define RECORD(name, fields)                                                   \
 	struct cl_##name {                                                     \
 		fields                                                         \
@@ -308,6 +309,7 @@ void cl_frame_end(struct buf *b);
 #undef OPT
 #undef BYTES
 #undef LIST
+#undef OPT_LIST
 
 enum cl_msg_kind {
 #define RECORD(name, fields)

@@ -21,6 +21,9 @@ struct cl_span {
 };
 
 #define CL_SPAN_NONE ((struct cl_span){1, 0})
+/* All slots of a ranged placement, and the id of that range. */
+#define CL_SPAN_ALL  ((struct cl_span){CL_SLOT_INTERLEAVED, UINT16_MAX})
+#define CL_RANGE_ALL (CL_SLOT_INTERLEAVED | 1u)
 
 static inline bool
 cl_span_has(struct cl_span s, uint16_t key_slot)

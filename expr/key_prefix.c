@@ -47,6 +47,69 @@ ex_key_prefix_length(struct arena *scratch, const struct cl_table *t,
 	return key.len - c.left;
 }
 
+/* Counts the leading columns that have the same bytes in both keys. */
+static uint32_t
+shared_columns(const struct cl_table *t, const struct cl_index *index)
+{
+	uint32_t n = 0;
+
+	for (; n < t->n_pkey && n < index->n_columns; n++) {
+		struct cl_index_column own = ex_key_column(t, index, n);
+
+		if (own.column != t->pkey[n] || own.desc || own.nulls_first ||
+		    own.type != ex_key_column(t, NULL, n).type)
+			break;
+	}
+	return n;
+}
+
+/* Returns as many whole columns of a bound as it has, up to n. */
+static struct str
+leading_columns(
+    struct arena *a, const struct cl_table *t, struct str bound, uint32_t n)
+{
+	size_t len = 0;
+
+	while (n && !len)
+		len = ex_key_prefix_length(a, t, NULL, bound, n--);
+	return str_of(bound.p, len);
+}
+
+struct cl_key_range
+ex_index_row_bounds(struct arena *a, const struct cl_table *t,
+    const struct cl_index *index, struct cl_key_range entries)
+{
+	uint32_t n =
+	    index->inverted || index->exclusion ? 0 : shared_columns(t, index);
+	struct str first = leading_columns(a, t, entries.start, n);
+	struct str last = leading_columns(a, t, entries.end, n);
+	struct str after = cl_key_after_prefix(a, first);
+
+	if (last.len == entries.end.len)
+		return (struct cl_key_range){first, last};
+	/* The successor of a prefix need not consist of whole columns. */
+	if (str_cmp(entries.end, after) > 0)
+		after = cl_key_after_prefix(a, last);
+	return (struct cl_key_range){first, after};
+}
+
+struct cl_key_range
+ex_read_row_bounds(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, const struct cl_read_item *r)
+{
+	struct cl_key_range keys = {r->start, r->end};
+	const struct cl_index *index;
+
+	if (r->kind != CL_READ_RANGE)
+		keys.end = cl_key_after(a, r->start);
+	if (!r->index)
+		return keys;
+	index = cl_catalog_index(c, r->index);
+	return index && index->table == t->id
+		   ? ex_index_row_bounds(a, t, index, keys)
+		   : (struct cl_key_range){STR_NONE, STR_NONE};
+}
+
 static uint32_t
 key_type(uint32_t type)
 {

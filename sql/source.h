@@ -109,7 +109,8 @@ struct sql_scan_req {
 	const struct cl_key_range *among;
 	uint32_t n_among; /* CL_RANGES_MAX at most */
 	/* The rows wanted lie where these values of the distribution columns
-	 * place them (ex_table_placement_key). None: anywhere. */
+	 * place them (ex_table_placement_key). For an ordered table they are
+	 * prefixes of the primary key. None: anywhere. */
 	const struct str *places;
 	uint32_t n_places;
 	/* A hint for an unordered scan by primary key: every wanted row has a
@@ -146,6 +147,9 @@ struct sql_scan_req {
 	 * any value of its type for it. */
 	uint64_t unsent;
 	bool counted; /* its rows count as read (sql/access/usage.h) */
+	/* All shards are asked side by side, in spite of `limit` or `few`. */
+	bool all_at_once;
+	bool with_chunks; /* of a raw scan (gateway/kv/source_versions.h) */
 };
 
 /* All that a statement may reach of a table: primary keys, and ranges of them.

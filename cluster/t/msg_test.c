@@ -846,8 +846,8 @@ static const struct sample {
     {CL_MSG_COMMITTED, &committed,
 	"02 01 0700000000000000 02 0000000000000000"},
     {CL_MSG_SAMPLE_GET,
-	&(const struct cl_sample_get){
-	    1, (struct cl_slot_ref[]){{2, 3}}, 1, 4, 5, 6, 7, {"r", 1}},
+	&(const struct cl_sample_get){1, (struct cl_slot_ref[]){{2, 3}}, 1, 4,
+	    5, 6, 7, {"r", 1}, NULL, 0},
 	"01000000 01 0200 03000000 0400000000000000 05000000 06000000 07000000 "
 	"01 72"},
     {CL_MSG_SAMPLE,
@@ -1106,6 +1106,28 @@ what_is_malformed_is_named(void)
 }
 
 static void
+an_optional_list_is_sent_unless_it_is_empty(void)
+{
+	struct cl_shard_ref shard = {1, STR("a"), STR("b")};
+	struct cl_scan m = {.shards = &shard, .n_shards = 1};
+	struct buf b = encoded(&(struct sample){CL_MSG_SCAN, &m, NULL});
+	void *msg;
+
+	GOLDEN(&b, "00 00000000 00 00000000 00 00 00 00 00 0000000000000000 "
+		   "00000000 00 0000000000000000 0000000000000000 "
+		   "0000000000000000 0000000000000000 0000000000000000 "
+		   "0000000000000000 0000000000000000 0000000000000000 "
+		   "01 0100 0161 0162");
+	CHECK(cl_msg_size(CL_MSG_SCAN, &m) == b.len);
+	MUST(!cl_msg_decode(b.arena, CL_MSG_SCAN, buf_view(&b), &msg));
+	m = *(struct cl_scan *)msg;
+	CHECK(m.n_shards == 1 && str_eq(m.shards->end, STR("b")));
+	b.len -= 7;
+	buf_u8(&b, 0);
+	CHECK(cl_msg_decode(b.arena, CL_MSG_SCAN, buf_view(&b), &msg) != NULL);
+}
+
+static void
 optional_fields_end_at_the_last_that_is_set(void)
 {
 	struct cl_read m = {.consistency = 1, .snapshot = 7};
@@ -1201,6 +1223,8 @@ CU_MAIN("msg", {"messages_have_their_vectors", messages_have_their_vectors},
     {"messages_print_on_one_line", messages_print_on_one_line},
     {"a_long_field_prints_its_head", a_long_field_prints_its_head},
     {"what_is_malformed_is_named", what_is_malformed_is_named},
+    {"an_optional_list_is_sent_unless_it_is_empty",
+	an_optional_list_is_sent_unless_it_is_empty},
     {"optional_fields_end_at_the_last_that_is_set",
 	optional_fields_end_at_the_last_that_is_set},
     {"a_count_allocates_no_more_than_its_bytes_can_hold",

@@ -2,6 +2,7 @@
 #ifndef GATEWAY_ANALYZE_ANALYZE_INT_H
 #define GATEWAY_ANALYZE_ANALYZE_INT_H
 
+#include "cluster/shard_walk.h"
 #include "gateway/analyze/analyze.h"
 #include "gateway/worker/worker.h"
 
@@ -21,6 +22,7 @@ struct gw_store {
 	struct gw_store_node *nodes;
 	uint32_t n_nodes;
 	struct cl_analysis *newest; /* by table; `changes` is of all nodes */
+	struct cl_shares shares;    /* of the first table */
 };
 
 /* Returns NULL if no node answers. */
@@ -28,6 +30,8 @@ struct gw_store *gw_store_survey(struct gw_stmt *s, struct arena *a,
     const struct cl_table *const *tables, uint32_t n);
 /* The rest is about the first table. */
 const struct cl_placement *gw_store_placement(const struct gw_store *st);
+/* Takes the worker's present catalog, and keeps it as long as `a`. */
+void gw_store_refresh(struct gw_store *st, struct arena *a);
 /* Returns the newest body, or an empty string. It updates st->newest. */
 struct str gw_store_fetch(struct gw_store *st, struct arena *a);
 /* Writes st->newest to the table's nodes that have an older version. Returns

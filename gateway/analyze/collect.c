@@ -31,6 +31,7 @@
 #define PLAN_BARRIER_US  500000u
 #define FOLLOWERS_US     100000u
 #define BREATHE_ROWS     1024u
+#define RESTARTS_MAX     16u /* of samples, after shards have moved */
 
 struct collecting {
 	struct gw_stmt stmt; /* a copy, with the job's catalog */
@@ -39,6 +40,7 @@ struct collecting {
 	const struct cl_table *root;
 	double rows; /* estimated, of all leaves */
 	bool no_barrier;
+	unsigned restarts;
 };
 
 uint64_t
@@ -76,7 +78,8 @@ static bool
 scan_groups(struct gw_stmt s, const struct cl_table *t,
     enum cl_consistency consistency, uint64_t wait_us)
 {
-	struct sql_scan_req what = {.table = t, .limit = 1, .ordered = true};
+	struct sql_scan_req what = {
+	    .table = t, .limit = 1, .ordered = true, .all_at_once = true};
 	struct arena *a = arena_new(s.worker->world->arena, "barrier");
 	struct sql_source *source;
 	struct sql_scan *scan;
@@ -235,45 +238,120 @@ plan_blocks(const struct collecting *x, const struct cl_table *t, double rows,
 	m->blocks = (uint32_t)fmax(BLOCKS_MIN, blocks);
 }
 
-/* A node that fails is marked as silent, and *again is set. */
+/* Divides a table's shards or slots into requests. */
+struct dividing {
+	const struct cl_placement *placement;
+	uint32_t *members;         /* the node to ask for each group, or 0 */
+	struct cl_shard_walk walk; /* of an ordered table */
+	uint32_t group;            /* the next one of a hashed table */
+};
+
+/* Each fills in a member's next request, and returns the number of its shards.
+ */
+static uint32_t
+add_slots(struct dividing *d, uint32_t member, struct cl_sample_get *m)
+{
+	const struct cl_placement *p = d->placement;
+
+	for (; d->group < p->n_slots; d->group++)
+		if (d->members[d->group] == member)
+			m->slots[m->n_slots++] = (struct cl_slot_ref){
+			    cl_range_id(p, (uint16_t)d->group),
+			    p->slots[d->group].epoch};
+	return m->n_slots;
+}
+
+static uint32_t
+add_shards(struct dividing *d, uint32_t member, struct cl_sample_get *m)
+{
+	const struct cl_placement *p = d->placement;
+	struct cl_shard_run run;
+	uint32_t shards = 0;
+	size_t bytes = 0;
+
+	while (m->n_shards < CL_RANGES_MAX && bytes < CL_SHARD_REFS_BYTES &&
+	       cl_shard_walk_next(&d->walk, UINT32_MAX, &run)) {
+		if (run.group >= p->n_slots || d->members[run.group] != member)
+			continue;
+		m->shards[m->n_shards++] = (struct cl_shard_ref){
+		    (uint16_t)m->n_slots, run.keys.start, run.keys.end};
+		m->slots[m->n_slots++] =
+		    (struct cl_slot_ref){run.group, p->slots[run.group].epoch};
+		bytes += run.keys.start.len + run.keys.end.len;
+		shards += run.n_shards;
+	}
+	return shards;
+}
+
+static struct err *
+sample_member(struct collecting *x, struct arena *a, const struct gw_store *st,
+    struct dividing d, uint32_t member, struct ex_row_sample *sample)
+{
+	const struct cl_table *t = sample->table;
+	double rows = (double)gw_committed_rows(&x->stmt, t);
+	uint32_t room = t->ordered && st->shares.total > CL_RANGES_MAX
+			    ? CL_RANGES_MAX
+			    : st->shares.total;
+	const struct cl_sample_get empty = {.table = t->id,
+	    .slots = NEW_N(a, struct cl_slot_ref, room),
+	    .shards = NEW_N(a, struct cl_shard_ref, room)};
+
+	for (;;) {
+		struct cl_sample_get m = empty;
+		uint32_t n =
+		    (t->ordered ? add_shards : add_slots)(&d, member, &m);
+
+		if (!n)
+			return NULL;
+		plan_blocks(x, t, rows, (double)n / st->shares.total, &m);
+		sample->partial |= m.blocks > 0;
+		TRY(ask_member(x, a,
+		    gw_peers_member(st->worker->peers, st->catalog, member), m,
+		    sample));
+	}
+}
+
+/* Whether a request may have failed only because shards have moved. */
+static bool
+is_outdated(struct collecting *x, const struct gw_store *st)
+{
+	struct gw_catalog *now = st->worker->catalog;
+
+	return st->tables[0]->ordered && x->restarts++ < RESTARTS_MAX &&
+	       gw_catalog_confirm(
+		   now, gw_plan_deadline(&x->stmt, PLAN_BARRIER_US)) &&
+	       gw_catalog_version(now) != cl_catalog_version(st->catalog);
+}
+
+/* After a node's failure *again is set, and the node may be marked as silent.
+ */
 static struct err *
 sample_nodes(struct collecting *x, struct arena *a, struct gw_store *st,
     struct ex_row_sample *sample, bool *again)
 {
 	const struct cl_placement *p = gw_store_placement(st);
-	double rows = (double)gw_committed_rows(&x->stmt, sample->table);
-	uint32_t n = p ? p->n_slots : 0, *members = NEW_N(a, uint32_t, n + 1);
-	struct cl_slot_ref *slots = NEW_N(a, struct cl_slot_ref, n + 1);
+	uint32_t n = p ? p->n_slots : 0;
+	struct dividing d = {p, NEW_N(a, uint32_t, n + 1),
+	    .walk.shards = cl_shards_of(st->catalog, sample->table->id)};
 
 	for (uint32_t slot = 0; slot < n; slot++) {
-		members[slot] = choose_member(st, p, (uint16_t)slot);
-		if (!members[slot])
+		if (!st->shares.of_group[slot])
+			continue;
+		d.members[slot] = choose_member(st, p, (uint16_t)slot);
+		if (!d.members[slot])
 			return unreached(
 			    x, a, "no replica of a shard is available");
 	}
-	for (uint32_t i = 0; i < st->n_nodes; i++) {
-		struct cl_sample_get m = {
-		    .table = sample->table->id, .slots = slots};
-		uint32_t member = st->nodes[i].member;
-		struct err *e;
+	for (uint32_t i = 0; p && i < st->n_nodes; i++) {
+		struct err *e =
+		    sample_member(x, a, st, d, st->nodes[i].member, sample);
 
-		for (uint32_t slot = 0; slot < n; slot++)
-			if (members[slot] == member)
-				slots[m.n_slots++] = (struct cl_slot_ref){
-				    cl_range_id(p, (uint16_t)slot),
-				    p->slots[slot].epoch};
-		if (!m.n_slots)
+		if (!e)
 			continue;
-		plan_blocks(x, sample->table, rows, (double)m.n_slots / n, &m);
-		sample->partial |= m.blocks > 0;
-		e = ask_member(x, a,
-		    gw_peers_member(st->worker->peers, st->catalog, member), m,
-		    sample);
-		if (e) {
+		*again = err_is(e, ERRCODE_CANNOT_CONNECT_NOW);
+		if (!*again || !is_outdated(x, st))
 			st->nodes[i].heads = NULL;
-			*again = err_is(e, ERRCODE_CANNOT_CONNECT_NOW);
-			return e;
-		}
+		return e;
 	}
 	return NULL;
 }
@@ -454,6 +532,8 @@ analyze_table(struct collecting *x, struct arena *a, const struct cl_table *t,
 		again = false;
 		arena_reset(rows);
 		sample = new_sample(x, rows, t, parent);
+		if (st)
+			gw_store_refresh(st, a);
 		if (t->partitioning.strategy)
 			e = sample_partitions(x, rows, sample);
 		else if (st)

@@ -78,13 +78,15 @@ leaf_is_unavailable(const void *arg, const struct cl_table *t)
 	uint32_t placement = gw_route_placement(x->catalog, t);
 	const struct cl_placement *p =
 	    cl_catalog_placement(x->catalog, placement);
+	struct cl_shares shares = cl_table_shares(x->arena, x->catalog, p, t);
 
 	for (;;) {
 		bool all = true, pending = false;
 		struct gw_route to;
 
 		for (uint32_t slot = 0; p && slot < p->n_slots; slot++)
-			if (gw_route_slot(
+			if (shares.of_group[slot] &&
+			    gw_route_slot(
 				x->catalog, placement, (uint16_t)slot, &to))
 				all &= shard_responds(x, &to, &pending);
 		if (all || !pending ||

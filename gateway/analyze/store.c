@@ -22,6 +22,18 @@ gw_store_placement(const struct gw_store *st)
 	return placement_of(st, 0);
 }
 
+void
+gw_store_refresh(struct gw_store *st, struct arena *a)
+{
+	struct cl_catalog *c =
+	    cl_catalog_ref(gw_catalog_now(st->worker->catalog));
+
+	cl_catalog_keep(c, a);
+	st->catalog = c;
+	st->shares =
+	    cl_table_shares(a, st->catalog, placement_of(st, 0), st->tables[0]);
+}
+
 static bool
 is_holder(const struct gw_store *st, const struct gw_store_node *node)
 {
@@ -66,7 +78,7 @@ covers_shards(const struct gw_store *st, uint16_t kind)
 	bool found = true;
 
 	for (uint32_t slot = 0; p && found && slot < p->n_slots; slot++) {
-		found = false;
+		found = !st->shares.of_group[slot];
 		for (uint32_t i = 0; i < st->n_nodes && !found; i++)
 			found =
 			    has_replied(&st->nodes[i].call, kind) &&
@@ -111,8 +123,8 @@ await_calls(struct gw_store *st, uint16_t kind, uint64_t deadline_us)
 /* A node counts the changes of all its replicas. Followers may be behind, so
  * each node contributes for the groups that it leads. */
 static double
-led_share(
-    const struct gw_store *st, const struct cl_placement *p, uint32_t member)
+led_share(const struct gw_store *st, const struct cl_placement *p,
+    struct cl_shares shares, uint32_t member)
 {
 	uint32_t held = 0, led = 0;
 	struct gw_route r;
@@ -122,16 +134,19 @@ led_share(
 	for (uint32_t slot = 0; slot < p->n_slots; slot++)
 		if (cl_slot_has(&p->slots[slot], member) &&
 		    gw_route_slot(st->catalog, p->id, (uint16_t)slot, &r)) {
-			held++;
-			led +=
-			    gw_leaders_find(st->worker->leaders, &r) == member;
+			held += shares.of_group[slot];
+			if (gw_leaders_find(st->worker->leaders, &r) == member)
+				led += shares.of_group[slot];
 		}
 	return held ? (double)led / held : 0;
 }
 
 static void
-summarize(struct gw_store *st, uint32_t i)
+summarize(struct gw_store *st, struct arena *a, uint32_t i)
 {
+	const struct cl_placement *p = placement_of(st, i);
+	struct cl_shares shares =
+	    cl_table_shares(a, st->catalog, p, st->tables[i]);
 	const struct gw_store_node *end = st->nodes + st->n_nodes, *node;
 	struct cl_analysis *newest = &st->newest[i];
 	double changes = 0;
@@ -142,9 +157,8 @@ summarize(struct gw_store *st, uint32_t i)
 	for (node = st->nodes; node < end; node++)
 		if (node->heads && node->heads[i].changes &&
 		    node->heads[i].version == newest->version)
-			changes +=
-			    (uint32_t)node->heads[i].changes *
-			    led_share(st, placement_of(st, i), node->member);
+			changes += (uint32_t)node->heads[i].changes *
+				   led_share(st, p, shares, node->member);
 	newest->table = st->tables[i]->id;
 	newest->changes = (uint64_t)(changes + 0.5);
 }
@@ -153,20 +167,19 @@ struct gw_store *
 gw_store_survey(struct gw_stmt *s, struct arena *a,
     const struct cl_table *const *tables, uint32_t n)
 {
-	struct cl_catalog *c =
-	    cl_catalog_ref(gw_catalog_now(s->worker->catalog));
+	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
 	struct cl_analyses_get m = {
 	    NEW_N(a, struct cl_table_ref, n), n, UINT64_MAX, 0};
 	struct gw_store *st = NEW(a, struct gw_store);
 	const struct cl_object *o;
 
-	cl_catalog_keep(c, a);
 	if (!gw_has_level(s, CL_FEATURE_STATISTICS))
 		return NULL;
 	*st = (struct gw_store){s->worker, c,
 	    arena_dup(a, tables, n * sizeof *tables),
 	    NEW_N(a, struct gw_store_node, cl_kind_count(c, CL_MEMBER) + 1), 0,
-	    NEW_N(a, struct cl_analysis, n)};
+	    NEW_N(a, struct cl_analysis, n), {NULL, 0}};
+	gw_store_refresh(st, a);
 	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));)
 		if (o->u.member.witness == cl_catalog_is_mirror(c))
 			st->nodes[st->n_nodes++].member = o->id;
@@ -185,7 +198,7 @@ gw_store_survey(struct gw_stmt *s, struct arena *a,
 			st->nodes[i].heads = in->tables;
 	}
 	for (uint32_t i = 0; i < n; i++)
-		summarize(st, i);
+		summarize(st, a, i);
 	return st;
 }
 

@@ -1,7 +1,8 @@
-/* The state of a scan, shared by source_{scan,share,small,count}.c. */
+/* The state of a scan, shared by source_{scan,share,waves,small,count}.c. */
 #ifndef GATEWAY_KV_SCAN_INT_H
 #define GATEWAY_KV_SCAN_INT_H
 
+#include "cluster/shard_walk.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/worker/leaders.h"
@@ -13,7 +14,7 @@ struct page {
 	bool filtered; /* by the node, so that rows may lack unsent columns */
 };
 
-/* Where the part of the scan for a slot, or a range of slots, goes. */
+/* Where the part of the scan for a slot, a range of slots or a group goes. */
 struct whom {
 	struct gw_aim aim;
 	bool paused; /* not before the feed's retry_us */
@@ -53,6 +54,8 @@ struct feed {
 	uint64_t retry_us;
 	uint64_t count;
 	uint64_t tried; /* rows that were read for it as a suspect */
+	uint32_t cap_shards;
+	size_t shard_bytes; /* of the bounds in msg.shards */
 };
 
 /* A row of a small result, which stays in its page. */
@@ -102,6 +105,16 @@ struct sql_scan {
 	struct gw_raw_scan *raw; /* NULL unless it is one */
 	bool by_replicas; /* the groups of each new feed have the same replicas
 			   */
+	bool merges;      /* it returns the rows of its feeds in key order */
+	bool
+	    sharded; /* its feeds name groups and key ranges instead of slots */
+	struct {
+		/* As in cl_shard_walk. No feed has had the keys in `left`. */
+		struct cl_key_range left;
+		const struct cl_key_range *wanted;
+		uint32_t n_wanted;
+		uint32_t n; /* that have begun */
+	} waves;
 };
 
 /* As gw_scan_open, of one in `stride` slots of a plain placement. */
@@ -127,13 +140,18 @@ struct err *gw_raw_inspect(struct gw_raw_scan *r, const struct cl_page *in);
 
 /* The table's placement, by the newest catalog. */
 uint32_t gw_scan_placement(const struct sql_scan *sc);
-/* Finds the group that has the first slot of a range. */
+/* Finds the group that has the first slot of a range, or has that number if the
+ * scan is sharded. */
 bool gw_scan_route(
     const struct sql_scan *sc, uint16_t range, struct gw_route *to);
 /* Makes the first feeds: for every stride-th group, or for the slots of the
  * wanted partitions. */
 void gw_scan_share_all(struct sql_scan *sc, const struct cl_catalog *c,
     const struct cl_placement *p, uint32_t stride);
+/* Makes feeds for the wanted shards within a range of primary keys. */
+void gw_scan_share_keys(struct sql_scan *sc, struct cl_key_range rows);
+/* Whether the feed has asked for a row with this slot field and primary key. */
+bool gw_feed_has(const struct feed *st, uint16_t slot, struct str pk);
 /* Whether the feed's slots are to be requested elsewhere, or divided. */
 bool gw_feed_moved(const struct feed *st);
 /* Whether a raw scan's leader lacks history, and could not ask its followers
@@ -142,6 +160,17 @@ bool gw_feed_moved(const struct feed *st);
 bool gw_feed_needs_division(struct feed *st, const struct cl_page *in);
 /* Gives what the feed has left to new feeds. Its pages at hand stay valid. */
 void gw_feed_reroute(struct feed *st);
+
+/* ---- source_waves.c ---- */
+
+/* Makes the first feeds of a scan of an ordered table. */
+void gw_waves_begin(struct sql_scan *sc, const struct cl_catalog *c);
+bool gw_waves_remain(const struct sql_scan *sc);
+/* Makes the feeds of the next wave. Returns false if none remains. */
+bool gw_waves_next(struct sql_scan *sc);
+/* Returns the primary keys whose owners store a range of the scan's keys. */
+struct cl_key_range gw_scan_row_bounds(
+    const struct sql_scan *sc, struct cl_key_range keys);
 
 /* ---- source_small.c ---- */
 

@@ -115,6 +115,12 @@ gw_scan_changes(struct sql_source *s, struct arena *a,
 	    .places = what->places,
 	    .n_places = what->n_places};
 
+	if (what->table->ordered && !what->index) {
+		where.start = what->start;
+		where.end = what->end;
+		where.among = what->among;
+		where.n_among = what->n_among;
+	}
 	return count(s, a, &where, CHANGES, changes);
 }
 

@@ -1,5 +1,6 @@
 #include "gateway/kv/source_network.h"
 
+#include "cluster/shards.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/worker/latency.h"
 #include "gateway/worker/stats.h"
@@ -7,18 +8,46 @@
 
 /* The leaders of so many groups stand for all. */
 #define LEADERS_TIMED 3u
+/* So do the owners of so many shards. */
+#define SHARDS_SAMPLED 64u
+
+/* Estimates how many groups have rows of the table, and lists the first ones.
+ */
+static uint32_t
+find_owners(const struct cl_catalog *c, const struct cl_placement *p,
+    const struct cl_table *t, uint16_t groups[SHARDS_SAMPLED])
+{
+	const struct cl_shards *m;
+	uint32_t n = 0;
+
+	if (!t->ordered) {
+		for (uint16_t i = 0; i < LEADERS_TIMED; i++)
+			groups[i] = cl_group_at(p, i);
+		return cl_hash_groups(p);
+	}
+	m = cl_shards_of(c, t->id);
+	for (uint32_t i = 0; i < m->n; i += m->n / SHARDS_SAMPLED + 1) {
+		uint32_t at = 0;
+
+		groups[n] = m->list[i].group;
+		while (groups[at] != groups[n])
+			at++;
+		n += at == n;
+	}
+	return n;
+}
 
 /* A scan waits for its slowest node. */
 static uint32_t
-round_trip_us(
-    struct gw_worker *w, const struct cl_catalog *now, uint32_t placement)
+round_trip_us(struct gw_worker *w, const struct cl_catalog *now,
+    uint32_t placement, const uint16_t *groups, uint32_t n)
 {
 	struct gw_route to;
 	uint32_t most = 0;
 
-	for (uint16_t slot = 0;
-	     slot < LEADERS_TIMED && gw_route_slot(now, placement, slot, &to);
-	     slot++) {
+	for (uint32_t i = 0; i < n && i < LEADERS_TIMED &&
+			     gw_route_slot(now, placement, groups[i], &to);
+	     i++) {
 		const struct gw_peer *peer = gw_peers_member(
 		    w->peers, now, gw_leaders_find(w->leaders, &to));
 		uint32_t us = peer ? gw_latency_us(gw_peer_latency(peer)) : 0;
@@ -36,7 +65,8 @@ gw_source_network(
 	const struct cl_catalog *now = gw_catalog_now(stmt->worker->catalog);
 	const struct cl_placement *p =
 	    cl_catalog_placement(now, gw_route_placement(now, t));
-	uint32_t members = (uint32_t)cl_kind_count(now, CL_MEMBER);
+	uint32_t members = (uint32_t)cl_kind_count(now, CL_MEMBER), n;
+	uint16_t groups[SHARDS_SAMPLED];
 
 	*out = (struct sql_network){.nodes = 1,
 	    .slots = 1,
@@ -46,7 +76,8 @@ gw_source_network(
 	    .takes_hints = gw_has_level(stmt, CL_FEATURE_SCAN_OPTIONS)};
 	if (!p || !p->n_slots || !members)
 		return;
-	out->nodes = p->n_slots < members ? p->n_slots : members;
+	n = find_owners(now, p, t, groups);
+	out->nodes = n < members ? n : members;
 	out->slots = p->ranged ? out->nodes : p->n_slots;
-	out->round_trip_us = round_trip_us(stmt->worker, now, p->id);
+	out->round_trip_us = round_trip_us(stmt->worker, now, p->id, groups, n);
 }

@@ -531,22 +531,19 @@ feed_failed(struct feed *st)
 	return NULL;
 }
 
-/* Is this the slot of a row that the feed asked for? */
-static bool
-feed_has(const struct feed *st, uint16_t slot)
-{
-	for (uint32_t i = 0; i < st->msg.n_slots; i++) {
-		if (cl_span_has(cl_range_span(st->msg.slots[i].slot), slot))
-			return true;
-	}
-	return false;
-}
-
-/* Whether its pages may have computed rows, and so end at their resume keys. */
+/* Whether its pages may have computed rows. */
 static bool
 feed_computes(const struct feed *st)
 {
 	return st->program || st->scan->statistics;
+}
+
+/* Whether its position is that of the resume key, and not of the last row. A
+ * long count would never end if each moved shard made it start again. */
+static bool
+feed_reads_resume(const struct feed *st)
+{
+	return feed_computes(st) || st->scan->sharded;
 }
 
 static struct err *
@@ -562,13 +559,15 @@ page_check(const struct feed *st, struct arena *a, const struct cl_page *in)
 			st->scan->what->program->kind != EX_PROGRAM_TOP))
 			continue; /* computed */
 		if (!row_key_sound(st->scan, in->rows[i].key, &slot) ||
-		    (i + 1 == in->n_rows && !feed_has(st, slot)))
+		    (i + 1 == in->n_rows &&
+			!gw_feed_has(
+			    st, slot, row_pk(st->scan, in->rows[i].key))))
 			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 			    "a node sent a row that was not asked for");
 	}
-	if (!in->done && (feed_computes(st) ? !cl_resume_get(in->resume,
-						  st->msg.n_slots, &at)
-					    : !in->resume.len))
+	if (!in->done && (feed_reads_resume(st) ? !cl_resume_get(in->resume,
+						      st->msg.n_slots, &at)
+						: !in->resume.len))
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "a node sent scan results without a valid position to "
 		    "continue from");
@@ -603,7 +602,7 @@ feed_stand(struct feed *st, const struct cl_page *in)
 	struct cl_resume at;
 	struct str key;
 
-	if (feed_computes(st) && !mutate("partial_page_counted_twice")) {
+	if (feed_reads_resume(st) && !mutate("partial_page_counted_twice")) {
 		ASSERT(cl_resume_get(in->resume, st->msg.n_slots, &at));
 		st->slot = st->msg.slots[at.slot].slot;
 		buf_set(&st->last, at.begun ? at.key : STR_NONE);
@@ -782,7 +781,7 @@ before(const struct sql_scan *sc, const struct feed *x, const struct feed *y)
 {
 	int r;
 
-	if (!sc->what->ordered)
+	if (!sc->merges)
 		return false;
 	r = str_cmp(feed_key(x), feed_key(y));
 	return sc->what->reverse ? r > 0 : r < 0;
@@ -844,7 +843,7 @@ feed_advance(struct feed *st)
 	}
 	if (!st->cur.arena)
 		heap_pop(sc);
-	else if (sc->what->ordered)
+	else if (sc->merges)
 		heap_down(sc, 0);
 }
 
@@ -859,8 +858,8 @@ gw_scan_pass_page(struct sql_scan *sc)
 
 /* ---- the scan ---- */
 
-struct err *
-gw_scan_turn(struct sql_scan *sc)
+static struct err *
+turn_feeds(struct sql_scan *sc)
 {
 	sc->waiting = 0;
 	sc->look = false;
@@ -875,6 +874,15 @@ gw_scan_turn(struct sql_scan *sc)
 		if (!st->cur.arena && !st->done)
 			sc->waiting++;
 	}
+	return NULL;
+}
+
+struct err *
+gw_scan_turn(struct sql_scan *sc)
+{
+	do
+		TRY(turn_feeds(sc));
+	while (!sc->waiting && !sc->n_heap && gw_waves_next(sc));
 	return NULL;
 }
 
@@ -976,6 +984,7 @@ scan_new(struct gw_source *src, struct arena *a,
 	struct arena *own = arena_new(a, "scan");
 	struct sql_scan *sc = NEW(own, struct sql_scan);
 	struct gw_route only;
+	bool one_group;
 
 	*out = sc;
 	sc->src = src;
@@ -992,12 +1001,16 @@ scan_new(struct gw_source *src, struct arena *a,
 		    "The table has not been assigned to nodes yet.");
 	sc->ranged = p->ranged;
 	sc->retained = gw_retained_for_scan(src, what, &sc->whole_rows);
-	gw_scan_share_all(sc, now, p, stride);
-	if (sc->n > 1)
+	sc->merges = what->ordered;
+	if (what->table->ordered)
+		gw_waves_begin(sc, now);
+	else
+		gw_scan_share_all(sc, now, p, stride);
+	one_group = sc->n == 1 && feed_group(sc->feeds[0], &only);
+	if (!one_group)
 		gw_snapshot_before_scan(src->stmt, what);
-	TRY(gw_snapshot_read(src->stmt, a, &what->read,
-	    sc->n == 1 && feed_group(sc->feeds[0], &only) ? &only : NULL,
-	    &sc->as_of));
+	TRY(gw_snapshot_read(
+	    src->stmt, a, &what->read, one_group ? &only : NULL, &sc->as_of));
 	if (!sc->as_of.snapshot)
 		sc->retained = NULL;
 	return NULL;
@@ -1093,7 +1106,7 @@ scan_emit(
 static bool
 scan_has_row(const struct sql_scan *sc)
 {
-	return sc->n_heap && !(sc->what->ordered && sc->waiting);
+	return sc->n_heap && !(sc->merges && sc->waiting);
 }
 
 struct str

@@ -1,6 +1,8 @@
-/* Shares the slots of a scan out to feeds, one for each node that serves some
- * of them: at its start, and again when leaders change or groups split. */
+/* Shares the slots or shards of a scan out to feeds, one for each node that
+ * serves some of them: at its start, and again when leaders change, groups
+ * split or shards move. */
 #include "base/mutate.h"
+#include "cluster/chunk.h"
 #include "cluster/feature.h"
 #include "cluster/page_history.h"
 #include "cluster/scan_hints.h"
@@ -68,6 +70,8 @@ feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 	st->msg.flags = gw_scan_flags(sc);
 	st->msg.filter = sc->local_filter ? STR_NONE : sc->filter;
 	st->msg.limit = sc->local_filter ? 0 : what->limit;
+	if (st->msg.limit > sc->emitted)
+		st->msg.limit -= sc->emitted;
 	st->msg.bytes = (uint32_t)sc->src->stmt->worker->conf->page_bytes;
 	if (what->skip && !sc->local_filter &&
 	    gw_has_level(sc->src->stmt, CL_FEATURE_SCAN_OPTIONS))
@@ -108,14 +112,18 @@ gw_scan_route(const struct sql_scan *sc, uint16_t range, struct gw_route *to)
 
 	return p && p->n_slots && p->ranged == sc->ranged &&
 	       gw_route_slot(gw_catalog_now(sc->src->stmt->worker->catalog),
-		   p->id, cl_slot_group(p, cl_range_span(range).first), to);
+		   p->id,
+		   sc->sharded ? range
+			       : cl_slot_group(p, cl_range_span(range).first),
+		   to);
 }
 
 /* Whether the range belongs to several groups by now. */
 static bool
 is_divided(const struct sql_scan *sc, uint16_t range)
 {
-	const struct cl_placement *p = sc->ranged ? scan_groups(sc) : NULL;
+	const struct cl_placement *p =
+	    sc->ranged && !sc->sharded ? scan_groups(sc) : NULL;
 	struct cl_span span = cl_range_span(range);
 
 	return p && p->ranged && p->n_slots &&
@@ -179,6 +187,8 @@ feed_open(const struct sql_scan *sc, size_t first, uint32_t leader, bool paused,
 		struct feed *st = sc->feeds[i];
 
 		if (st->leader == leader && st->failed == paused &&
+		    st->msg.n_shards < CL_RANGES_MAX &&
+		    st->shard_bytes < CL_SHARD_REFS_BYTES &&
 		    (!sc->by_replicas ||
 			have_same_replicas(sc, st->msg.slots[0].slot, range)))
 			return st;
@@ -186,8 +196,19 @@ feed_open(const struct sql_scan *sc, size_t first, uint32_t leader, bool paused,
 	return NULL;
 }
 
-/* Gives a range to a feed to the node that serves it now. */
-static void
+/* Returns n_slots if the feed does not name the group. */
+static uint32_t
+group_position(const struct feed *st, uint16_t group)
+{
+	uint32_t i = 0;
+
+	while (i < st->msg.n_slots && st->msg.slots[i].slot != group)
+		i++;
+	return i;
+}
+
+/* Gives a range or a group to a feed to the node that serves it now. */
+static struct feed *
 share_whole(struct sql_scan *sc, const struct share *keys, uint16_t range,
     struct whom whom)
 {
@@ -205,6 +226,8 @@ share_whole(struct sql_scan *sc, const struct share *keys, uint16_t range,
 			    sc->src->stmt, gw_aim_pace(&whom.aim));
 		}
 	}
+	if (sc->sharded && group_position(st, range) < st->msg.n_slots)
+		return st;
 	whom.paused = false;
 	st->missed |= whom.aim.tried || whom.aim.rounds;
 	st->others |= to.n > 1;
@@ -215,6 +238,7 @@ share_whole(struct sql_scan *sc, const struct share *keys, uint16_t range,
 	    arena_more(sc->arena, st->whom, n, &st->cap_whom, sizeof *st->whom);
 	st->msg.slots[n] = (struct cl_slot_ref){range, to.epoch};
 	st->whom[n] = whom;
+	return st;
 }
 
 /* The same for each part of a range that was split. A range can be halved
@@ -234,11 +258,68 @@ share_range(struct sql_scan *sc, const struct share *keys, uint16_t range,
 	share_range(sc, keys, cl_range_half(range, true), anew);
 }
 
+static const struct cl_shards *
+scan_shards(const struct sql_scan *sc)
+{
+	return cl_shards_of(gw_catalog_now(sc->src->stmt->worker->catalog),
+	    sc->what->table->id);
+}
+
+/* Gives the wanted shards among `rows` to feeds. Callers pass rising keys. A
+ * group of the feed `old`, which may be NULL, keeps its state of retries. */
+static void
+share_shards(struct sql_scan *sc, const struct share *keys,
+    struct cl_key_range rows, struct whom anew, const struct feed *old)
+{
+	struct cl_shard_walk w = {
+	    scan_shards(sc), rows, sc->waves.wanted, sc->waves.n_wanted, false};
+	struct arena *a = sc->arena;
+	struct cl_shard_run run;
+
+	while (cl_shard_walk_next(&w, UINT32_MAX, &run)) {
+		uint32_t at = old ? group_position(old, run.group) : 0;
+		struct feed *st = share_whole(sc, keys, run.group,
+		    old && at < old->msg.n_slots ? old->whom[at] : anew);
+		struct cl_scan *m = &st->msg;
+
+		m->shards = arena_more(a, m->shards, m->n_shards,
+		    &st->cap_shards, sizeof *m->shards);
+		m->shards[m->n_shards++] = (struct cl_shard_ref){
+		    (uint16_t)group_position(st, run.group),
+		    arena_str(a, run.keys.start), arena_str(a, run.keys.end)};
+		st->shard_bytes += run.keys.start.len + run.keys.end.len;
+	}
+}
+
+bool
+gw_feed_has(const struct feed *st, uint16_t slot, struct str pk)
+{
+	const struct cl_scan *m = &st->msg;
+
+	if (cl_is_chunk(pk))
+		pk = str_skip(pk, CL_CHUNKS_FROM.len);
+	for (uint32_t i = 0; i < m->n_shards; i++)
+		if (!m->shards[i].end.len || str_cmp(pk, m->shards[i].end) < 0)
+			return slot == CL_SLOT_ORDERED &&
+			       str_cmp(m->shards[i].start, pk) <= 0;
+	for (uint32_t i = 0; !m->n_shards && i < m->n_slots; i++)
+		if (cl_span_has(cl_range_span(m->slots[i].slot), slot))
+			return true;
+	return false;
+}
+
 bool
 gw_feed_moved(const struct feed *st)
 {
 	struct gw_route to;
 
+	for (uint32_t i = 0; i < st->msg.n_shards; i++) {
+		const struct cl_shard_ref *r = &st->msg.shards[i];
+
+		if (!cl_shards_cover(scan_shards(st->scan),
+			st->msg.slots[r->owner].slot, cl_shard_ref_keys(r)))
+			return true;
+	}
 	for (uint32_t i = 0; i < st->msg.n_slots; i++) {
 		uint16_t range = st->msg.slots[i].slot;
 		uint32_t leader = scan_whom(st->scan, range, &st->whom[i], &to);
@@ -271,6 +352,22 @@ keys_left(const struct feed *st)
 	return keys;
 }
 
+/* The feed keeps its count, which is that of the keys up to its position. */
+static void
+reroute_shards(const struct feed *st, const struct share *keys)
+{
+	const struct gw_aim *aim = &st->whom[0].aim;
+	struct whom anew = {.aim = {.any = aim->any, .spread = aim->spread}};
+	struct cl_key_range left = gw_scan_row_bounds(
+	    st->scan, (struct cl_key_range){keys->start, keys->end});
+
+	for (uint32_t i = 0; i < st->msg.n_shards; i++)
+		share_shards(st->scan, keys,
+		    cl_range_intersection(
+			left, cl_shard_ref_keys(&st->msg.shards[i])),
+		    anew, st);
+}
+
 void
 gw_feed_reroute(struct feed *st)
 {
@@ -279,6 +376,10 @@ gw_feed_reroute(struct feed *st)
 	uint32_t i = 0;
 
 	st->done = true;
+	if (sc->sharded) {
+		reroute_shards(st, &keys);
+		return;
+	}
 	st->count = 0;
 	/* In no order, the slots of a plain placement come one by one: those
 	 * after the present one have all their keys left. */
@@ -308,6 +409,15 @@ first_whom(const struct gw_stmt *stmt, const struct sql_read *what)
 }
 
 void
+gw_scan_share_keys(struct sql_scan *sc, struct cl_key_range rows)
+{
+	struct share keys = {sc->n, sc->what->start, sc->what->end, STR_NONE};
+
+	share_shards(
+	    sc, &keys, rows, first_whom(sc->src->stmt, &sc->what->read), NULL);
+}
+
+void
 gw_scan_share_all(struct sql_scan *sc, const struct cl_catalog *c,
     const struct cl_placement *p, uint32_t stride)
 {
@@ -320,9 +430,9 @@ gw_scan_share_all(struct sql_scan *sc, const struct cl_catalog *c,
 	bool *wanted;
 
 	if (!what->n_places) {
-		for (uint32_t i = 0; i < p->n_slots; i += stride)
-			share_whole(
-			    sc, &keys, cl_range_id(p, (uint16_t)i), whom);
+		for (uint32_t i = 0; i < cl_hash_groups(p); i += stride)
+			share_whole(sc, &keys,
+			    cl_range_id(p, cl_group_at(p, (uint16_t)i)), whom);
 		return;
 	}
 	wanted = NEW_N(sc->arena, bool, fine.n_slots);

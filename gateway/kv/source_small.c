@@ -72,7 +72,8 @@ gw_scan_gather_small(struct sql_scan *sc, struct arena *a)
 	uint32_t n;
 
 	sc->size = SIZE_OTHER;
-	if (what->ordered || what->limit || what->program || what->count_only)
+	if (sc->merges || what->limit || what->program || what->count_only ||
+	    gw_waves_remain(sc))
 		return NULL;
 	while (!e && !(e = gw_scan_turn(sc)) && may_be_small(sc, &n)) {
 		if (sc->waiting) {

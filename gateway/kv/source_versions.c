@@ -73,6 +73,13 @@ was_asked_for(const struct gw_raw_request *req, struct str value)
 			   : !(h.flags & CL_ROW_TOMBSTONE));
 }
 
+static bool
+is_ordered(const struct gw_raw_scan *r)
+{
+	return cl_rows_are_ordered(
+	    gw_catalog_now(r->stmt.worker->catalog), r->table.id);
+}
+
 struct err *
 gw_raw_inspect(struct gw_raw_scan *r, const struct cl_page *in)
 {
@@ -152,6 +159,16 @@ classify(struct gw_raw_scan *r, struct arena *a, struct err *e)
 	return NULL;
 }
 
+static struct err *
+open_scan(struct gw_raw_scan *r)
+{
+	r->table.ordered = is_ordered(r);
+	TRY(gw_scan_open(
+	    gw_source_new(r->arena, &r->stmt), r->arena, &r->what, &r->scan));
+	r->scan->raw = r;
+	return gw_scan_turn(r->scan);
+}
+
 /* The caller may know the table from a newer catalog than the worker's. */
 static struct err *
 begin(struct gw_raw_scan *r)
@@ -168,10 +185,7 @@ begin(struct gw_raw_scan *r)
 	/* The default placement has no groups before its first table. */
 	if (p && !p->n_slots)
 		return NULL;
-	TRY(gw_scan_open(
-	    gw_source_new(r->arena, &r->stmt), r->arena, &r->what, &r->scan));
-	r->scan->raw = r;
-	return gw_scan_turn(r->scan);
+	return open_scan(r);
 }
 
 struct err *
@@ -195,7 +209,10 @@ gw_raw_open(struct gw_stmt *s, struct arena *a,
 		.consistency = CL_QUORUM},
 	    .req = *req,
 	    .table = {.id = req->table.id, .placement = req->table.placement},
-	    .what = {.table = &r->table, .start = req->start, .end = req->end},
+	    .what = {.table = &r->table,
+		.start = req->start,
+		.end = req->end,
+		.with_chunks = true},
 	    .state.status = GW_RAW_ROWS};
 	gw_stmt_progress(&r->stmt);
 	if (req->since < req->until)
@@ -204,6 +221,17 @@ gw_raw_open(struct gw_stmt *s, struct arena *a,
 	if (e)
 		arena_free(own);
 	return e;
+}
+
+/* The worker may learn of an ordered table only after the scan has begun. Until
+ * then the scan names slots, which the nodes refuse. */
+static bool
+must_begin_again(const struct gw_raw_scan *r)
+{
+	for (size_t i = 0; i < r->scan->n; i++)
+		if (r->scan->feeds[i]->resumed)
+			return false;
+	return !r->table.ordered && is_ordered(r);
 }
 
 /* Waits until a page is on top of the heap, or all have been given out. */
@@ -223,6 +251,11 @@ await_page(struct gw_raw_scan *r)
 		if (r->lent || !sc->waiting)
 			return NULL;
 		TRY(gw_scan_wait(sc, r->arena));
+		if (must_begin_again(r)) {
+			gw_scan_close(sc);
+			TRY(open_scan(r));
+			sc = r->scan;
+		}
 	}
 }
 

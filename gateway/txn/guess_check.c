@@ -183,6 +183,7 @@ request_for(struct arena *a, struct gw_guess_range *const *ranges, uint32_t n)
 	    .among = among,
 	    .n_among = k > 1 ? k : 0,
 	    .limit = SCANNED_MAX + 1,
+	    .all_at_once = true,
 	    .ordered = true,
 	    .in_snapshot = true};
 }

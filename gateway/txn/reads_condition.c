@@ -2,6 +2,8 @@
  * (cluster/read_set.h). */
 #include "base/mutate.h"
 #include "cluster/read_set.h"
+#include "cluster/shards.h"
+#include "expr/key_prefix.h"
 #include "expr/table.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/txn/reads_int.h"
@@ -27,13 +29,32 @@ begin_table(struct listing *l, uint32_t id)
 	       l->router.placement->ranged;
 }
 
+/* Returns false if the read spans several groups. */
+static bool
+find_group(
+    const struct listing *l, const struct cl_read_item *r, uint16_t *group)
+{
+	const struct gw_router *to = &l->router;
+	struct cl_key_range rows;
+
+	if (!to->shards) {
+		*group = cl_slot_group(to->placement, r->slots.first);
+		return cl_slot_group(to->placement, r->slots.last) == *group;
+	}
+	rows = ex_read_row_bounds(l->arena, l->catalog, to->table, r);
+	*group = cl_shards_group(to->shards, rows.start);
+	return cl_shards_cover(to->shards, *group, rows);
+}
+
 /* Returns false if the read is in another group than the earlier ones. */
 static bool
 add_read(struct listing *l, struct cl_read_item r)
 {
 	const struct cl_placement *p = l->router.placement;
-	uint16_t group = cl_slot_group(p, r.slots.first);
+	uint16_t group;
 
+	if (!find_group(l, &r, &group))
+		return false;
 	if (!l->n++) {
 		l->out->placement = p->id;
 		l->out->slot = group;
@@ -42,8 +63,7 @@ add_read(struct listing *l, struct cl_read_item r)
 	r.version = l->router.table->version;
 	cl_read_set_add(&l->set, &r);
 	return l->n <= CL_READS_MAX && l->set.len <= CL_KEY_MAX &&
-	       l->out->placement == p->id && l->out->slot == group &&
-	       cl_slot_group(p, r.slots.last) == group;
+	       l->out->placement == p->id && l->out->slot == group;
 }
 
 /* r.start is the primary key. */

@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 
 #include "cluster/feature.h"
+#include "cluster/shard_walk.h"
 #include "gateway/worker/latency.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/worker.h"
@@ -112,9 +113,10 @@ gw_stats_expire(struct gw_stats *st, uint32_t table)
 	gw_stats_wrote(st, table, WRITES_EXPIRE);
 }
 
-/* Lists the members that have replicas in the placement. */
+/* Lists the members that have replicas of a table's shards. */
 static struct request *
-list_members(struct arena *a, const struct cl_placement *p, uint32_t *n)
+list_members(struct arena *a, const struct cl_placement *p,
+    struct cl_shares shares, uint32_t *n)
 {
 	struct request *list = NULL;
 	uint32_t cap = 0;
@@ -124,7 +126,8 @@ list_members(struct arena *a, const struct cl_placement *p, uint32_t *n)
 		for (unsigned i = 0; i < p->slots[slot].n; i++) {
 			uint32_t member = p->slots[slot].members[i], at = 0;
 
-			if (!cl_placement_counts(p, slot, member))
+			if (!shares.of_group[slot] ||
+			    !cl_placement_counts(p, slot, member))
 				continue;
 			while (at < *n && list[at].member != member)
 				at++;
@@ -132,7 +135,7 @@ list_members(struct arena *a, const struct cl_placement *p, uint32_t *n)
 				list = arena_more(
 				    a, list, (*n)++, &cap, sizeof *list);
 			list[at].member = member;
-			list[at].slots++;
+			list[at].slots += shares.of_group[slot];
 		}
 	return list;
 }
@@ -169,7 +172,7 @@ expects_reply(const struct request *list, uint32_t n)
 	return overdue && !any;
 }
 
-/* Scales what the members that answer hold to the whole placement. A follower
+/* Scales what the members that answer hold to the whole table. A follower
  * may be behind, so the result is at least the largest single count. */
 static bool
 fetch(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
@@ -183,8 +186,9 @@ fetch(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	    .for_planner = gw_has_level(s, CL_FEATURE_SCAN_PRICES)};
 	uint64_t deadline_us = world_mono_us(w->world) + WAIT_US;
 	uint64_t sum = 0, most = 0, replicas = 0, uncached = 0, rows;
-	uint32_t n = 0, n_slots = p ? p->n_slots : 0;
-	struct request *list = p ? list_members(a, p, &n) : NULL;
+	uint32_t n = 0;
+	struct cl_shares shares = cl_table_shares(a, now, p, t);
+	struct request *list = p ? list_members(a, p, shares, &n) : NULL;
 	struct cond wake;
 
 	cond_init(&wake, w->world);
@@ -216,7 +220,7 @@ fetch(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	}
 	if (!replicas)
 		return false;
-	rows = (uint64_t)((double)sum * n_slots / (double)replicas);
+	rows = (uint64_t)((double)sum * shares.total / (double)replicas);
 	out->rows = rows > most ? rows : most;
 	out->uncached = uncached < 100 ? (uint32_t)uncached : 100;
 	return true;

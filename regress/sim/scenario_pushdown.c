@@ -1,12 +1,14 @@
 /* Queries that nodes compute in many small pages, while leaders change, slots
- * move, and rows move within indexes. No write changes any of the answers. */
+ * or shards move, and rows move within indexes. No write changes any of the
+ * answers. */
 #include <inttypes.h>
 
 #include "regress/sim/scenarios.h"
 
 #define ROWS    600u
 #define PARENTS 20u
-#define FLAGGED 30u /* rows that have either a = 1 or b = 1 */
+#define TWINS   200u /* rows of two tables with equal keys */
+#define FLAGGED 30u  /* rows that have either a = 1 or b = 1 */
 #define SUM(n)  ((uint64_t)(n) * ((n) + 1) / 2)
 
 static const struct {
@@ -47,8 +49,40 @@ static const struct {
 	SUM(ROWS)},
     {"SELECT count(*) FROM c", ROWS},
     {"SELECT count(*) FROM c WHERE k < 100", ROWS},
+#define SHARD_QUERIES 9u /* the rest, which only shard_scans runs */
+    {"SELECT sum(id) FROM (SELECT id FROM x WHERE id > 50 ORDER BY id "
+     "LIMIT 70) s",
+	SUM(120) - SUM(50)},
+    {"SELECT sum(id) FROM (SELECT id FROM x WHERE w % 30 = 0 "
+     "ORDER BY id DESC LIMIT 4) s",
+	180 + 150 + 120 + 90},
+    {"SELECT min(id) + max(id) FROM x", 1 + TWINS},
+    {"SELECT count(*) FROM (SELECT id, row_number() OVER () n FROM x) s "
+     "WHERE id = n",
+	TWINS},
+    {"SELECT sum(x.w + y.w) FROM x JOIN y USING (id)", 2 * SUM(TWINS)},
+    {"SELECT count(*) FROM c WHERE p IN (1, 7, 8, 19) AND v > 100", 100},
+    {"SELECT count(*) FROM c WHERE p IN (3, 15) AND e = 4", 2},
+    {"SELECT sum(v) FROM (SELECT v FROM c WHERE p = 0 ORDER BY e DESC "
+     "LIMIT 2) s",
+	2 * ROWS - PARENTS},
+    {"SELECT count(*) FROM (SELECT FROM c WHERE p BETWEEN 4 AND 9 "
+     "ORDER BY p, e LIMIT 999) s",
+	6 * ROWS / PARENTS},
 };
-#define N_QUERIES (sizeof queries / sizeof *queries)
+
+static bool
+has_shards(const struct client *c)
+{
+	return c->run->opts.scenario == &scenario_shard_scans;
+}
+
+static size_t
+count_queries(const struct client *c)
+{
+	return sizeof queries / sizeof *queries -
+	       (has_shards(c) ? 0 : SHARD_QUERIES);
+}
 
 static void
 pushdown_shape(struct fleet_conf *f)
@@ -98,7 +132,7 @@ check_answer(struct client *c, const struct sim_pg_result *r, size_t i)
 static void
 run_query(struct client *c)
 {
-	size_t i = rng_below(&c->rng, N_QUERIES);
+	size_t i = rng_below(&c->rng, count_queries(c));
 	struct sim_pg_result r;
 	uint64_t started;
 
@@ -178,7 +212,7 @@ pushdown_check(struct client *c)
 
 	if (!move_ends(c))
 		return;
-	for (size_t i = 0; i < N_QUERIES; i++)
+	for (size_t i = 0; i < count_queries(c); i++)
 		if (client_insist(c, &r, "%s", queries[i].sql))
 			check_answer(c, &r, i);
 }
@@ -194,5 +228,68 @@ const struct scenario scenario_pushdown = {
     .upgrades = true,
     .setup = pushdown_setup,
     .work = pushdown_work,
+    .check = pushdown_check,
+};
+
+/* ---- the same on ordered tables ---- */
+
+static void
+shard_scans_shape(struct fleet_conf *f)
+{
+	pushdown_shape(f);
+	f->ordered = true;
+}
+
+static void
+shard_scans_setup(struct client *c)
+{
+	struct sim_pg_result r;
+
+	for (const char *name = "xy"; *name; name++)
+		if (!client_insist(c, &r,
+			"CREATE TABLE IF NOT EXISTS %c (id int PRIMARY KEY, w "
+			"int)",
+			*name) ||
+		    !client_insist(c, &r,
+			"INSERT INTO %c SELECT g, g FROM generate_series(1, "
+			"%u) g "
+			"ON CONFLICT DO NOTHING",
+			*name, TWINS))
+			return;
+	if (client_insist(c, &r,
+		"CREATE TABLE IF NOT EXISTS c (p int, v int, k int, a int, "
+		"b int, d int DEFAULT 0, e int GENERATED ALWAYS AS (v / %u) "
+		"STORED, PRIMARY KEY (p, v))",
+		PARENTS) &&
+	    client_insist(c, &r, "CREATE INDEX IF NOT EXISTS ce ON c (p, e)"))
+		pushdown_setup(c);
+}
+
+/* Shards stay while their placement moves, so that is rare here. */
+static void
+shard_scans_work(struct client *c)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (c->index != 1 || !rng_below(&c->rng, 200))
+		pushdown_work(c);
+	else if (client_query(c, &r, &started, "%s",
+		     rng_below(&c->rng, 20) ? "UPDATE y SET w = w + sign(id - "
+					      "100) WHERE id IN (9, 190)"
+					    : "ANALYZE c"))
+		client_expect_fair(c, &r);
+}
+
+const struct scenario scenario_shard_scans = {
+    .name = "shard_scans",
+    .claim = "a scan meets each row once while its shards split and move",
+    .clients = 5,
+    .faults = CHAOS_NODE_KILL | CHAOS_PARTITION,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 50000,
+    .shape = shard_scans_shape,
+    .setup = shard_scans_setup,
+    .work = shard_scans_work,
     .check = pushdown_check,
 };

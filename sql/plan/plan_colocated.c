@@ -1,11 +1,12 @@
 /* Finds joins that nodes can execute partition by partition.
  *
  * Two tables qualify if they have the same placement and the join equates the
- * columns that place their rows. Matching rows then lie in the same slot. The
- * node scans the outer table and finds each row's matches by a prefix of the
- * inner table's primary key. */
+ * columns that place their rows. Matching rows then lie in the same slot, or in
+ * the same group if the shards are aligned. The node scans the outer table and
+ * finds each row's matches by a prefix of the inner table's primary key. */
 #include <math.h>
 
+#include "cluster/shard_walk.h"
 #include "expr/scalar/integer.h"
 #include "sql/plan/fallible.h"
 #include "sql/plan/methods.h"
@@ -256,7 +257,10 @@ are_colocated(
 	       !s->security && sql_can_push(x, r) && sql_can_push(x, s) &&
 	       r->table->placement == s->table->placement &&
 	       !r->table->goes_to && !s->table->goes_to &&
-	       cl_table_placing(r->table) == cl_table_placing(s->table);
+	       cl_table_placing(r->table) == cl_table_placing(s->table) &&
+	       cl_tables_are_aligned(x->env->catalog,
+		   cl_catalog_placement(x->env->catalog, r->table->placement),
+		   r->table, s->table);
 }
 
 /* Returns false if nodes cannot evaluate the condition. */

@@ -554,6 +554,11 @@ st_segments_find(
 	if (l->now_us > c->now_us)
 		c->now_us = l->now_us;
 	r = range_at(c, locate(c, l->table, l->pk), l->table);
+	if (r && l->begins_shard && !r->content &&
+	    str_cmp(r->start, l->pk) < 0) {
+		drop_range(c, r);
+		r = range_at(c, locate(c, l->table, l->pk), l->table);
+	}
 	if (r && str_cmp(r->start, l->pk) > 0) {
 		l->end = arena_str(a, r->start);
 	} else if (r) {

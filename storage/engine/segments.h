@@ -96,6 +96,8 @@ struct st_segment_lookup {
 	struct str pk;
 	uint64_t now_us;
 	bool would_fill;
+	bool
+	    begins_shard; /* so no scan may come to refill the keys before pk */
 	/* Out. */
 	const struct st_segment *segment; /* to be released; or NULL */
 	struct str start, end;            /* the range that the answer is for */

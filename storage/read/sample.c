@@ -10,6 +10,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/shape.h"
+#include "cluster/shard_walk.h"
 #include "expr/sample/sample.h"
 #include "storage/raft/catalog.h"
 #include "storage/read/series_cursor.h"
@@ -51,7 +52,8 @@ struct sampling {
 	struct buf last; /* the key that a walk has visited last */
 	double weight;
 	uint64_t draws, stored;
-	size_t work; /* of this job */
+	size_t work;                /* of this job */
+	struct cl_key_range *owned; /* of each of m->shards */
 };
 
 static bool
@@ -159,7 +161,9 @@ visit_block(struct sampling *x, struct kv_cur *c, const struct range *r)
 	x->sample->last_weight = 0;
 	for (; more && is_below(k, r); more = kv_next(c, &k, &v))
 		visit(x, k, v, x->weight);
-	if (more && cl_key_is_under(k, str_of(r->from.p, CL_KEY_PREFIX)))
+	if (more && cl_key_is_under(k, str_of(r->from.p, CL_KEY_PREFIX)) &&
+	    cl_ranges_have(
+		x->owned, x->m->n_shards, str_skip(k, CL_KEY_PREFIX)))
 		visit(x, k, v, 0);
 }
 
@@ -219,7 +223,13 @@ count_job(struct kv *kv, void *arg)
 	struct sampling *x = arg;
 	int64_t rows = 0;
 
-	for (uint32_t i = 0; i < x->m->n_slots; i++)
+	for (uint32_t i = 0; i < x->m->n_shards; i++) {
+		arena_reset(x->now.arena);
+		rows +=
+		    st_count_range(kv, x->now.arena, x->m->table, x->owned[i])
+			.rows;
+	}
+	for (uint32_t i = 0; !x->m->n_shards && i < x->m->n_slots; i++)
 		rows += st_count_sum(
 		    kv, x->m->table, cl_range_span(x->m->slots[i].slot))
 			    .rows;
@@ -273,18 +283,77 @@ descend(struct st_request *r, struct sampling *x)
 }
 
 static bool
+has_group(struct st_node *n, const struct cl_placement *p, uint16_t group)
+{
+	const struct st_group *g = st_group_find(n, p->id, group);
+
+	return group < p->n_slots && st_catalog_has_copy(n, &p->slots[group]) &&
+	       !(g && g->incomplete);
+}
+
+static struct err *
+no_replica(struct st_request *r)
+{
+	return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
+	    "the node has no complete replica of a shard");
+}
+
+/* Any replica will do, so a transfer within the node changes nothing. */
+static struct err *
+check_shards(struct st_request *r, const struct cl_sample_get *m)
+{
+	const struct cl_catalog *c = r->node->catalog.snap;
+	const struct cl_table *t = cl_catalog_table(c, m->table);
+	const struct cl_placement *p =
+	    t ? cl_catalog_placement(c, t->placement) : NULL;
+
+	for (uint32_t i = 0; i < m->n_shards; i++) {
+		struct cl_shard_walk w = {cl_shards_of(c, m->table),
+		    .left = cl_shard_ref_keys(&m->shards[i])};
+		struct cl_shard_run run;
+
+		while (cl_shard_walk_next(&w, UINT32_MAX, &run))
+			if (!p || !has_group(r->node, p, run.group))
+				return no_replica(r);
+	}
+	return NULL;
+}
+
+static struct str
+ordered_key(struct sampling *x, struct str pk)
+{
+	struct buf b = {.arena = x->arena};
+
+	cl_key_prefix(&b, x->m->table, CL_SLOT_ORDERED);
+	buf_str(&b, pk);
+	return buf_view(&b);
+}
+
+static struct err *
+list_shards(struct st_request *r, struct sampling *x)
+{
+	x->slots[CL_SLOT_ORDERED / 8] = 1u << CL_SLOT_ORDERED % 8;
+	x->owned = NEW_N(x->arena, struct cl_key_range, x->m->n_shards);
+	for (uint32_t i = 0; i < x->m->n_shards; i++) {
+		struct cl_key_range keys = cl_shard_ref_keys(&x->m->shards[i]);
+
+		x->owned[i] = keys;
+		add_range(&x->now, ordered_key(x, keys.start),
+		    ordered_key(x, keys.end.len ? keys.end : CL_CHUNKS_FROM));
+	}
+	return check_shards(r, x->m);
+}
+
+static bool
 has_replica(struct st_node *n, const struct cl_placement *p, struct cl_span s)
 {
 	uint16_t slot;
-	const struct st_group *g;
 
 	if (!p || !p->n_slots || s.first > s.last)
 		return false;
 	slot = cl_slot_group(p, s.first);
-	if (slot >= p->n_slots || !cl_span_covers(cl_group_span(p, slot), s))
-		return false;
-	g = st_group_find(n, p->id, slot);
-	return st_catalog_has_copy(n, &p->slots[slot]) && !(g && g->incomplete);
+	return has_group(n, p, slot) &&
+	       cl_span_covers(cl_group_span(p, slot), s);
 }
 
 /* Interleaved slots share one key range. */
@@ -296,12 +365,13 @@ list_ranges(
 
 	buf_init(&end, x->arena);
 	x->now.arena = arena_new(x->arena, "ranges");
+	if (x->m->n_shards)
+		return list_shards(r, x);
 	for (uint32_t i = 0; i < x->m->n_slots; i++) {
 		struct cl_span span = cl_range_span(x->m->slots[i].slot);
 
 		if (!has_replica(r->node, p, span))
-			return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
-			    "the node has no complete replica of a shard");
+			return no_replica(r);
 		for (uint32_t s = span.first; s <= span.last; s++)
 			x->slots[s / 8] |= (uint8_t)(1u << s % 8);
 		if (i && span.first & CL_SLOT_INTERLEAVED)
@@ -327,6 +397,10 @@ answer(struct st_request *r, struct sampling *x)
 	if (!t)
 		return ERR(r->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the node does not know the table");
+	if (t->ordered != (x->m->n_shards > 0))
+		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "the request for a sample does not match the table's "
+		    "sharding");
 	TRY(list_ranges(r, x, cl_catalog_placement(c, t->placement)));
 	buf_init(&x->last, x->arena);
 	x->sample = ex_sample_new(x->arena, c, t, REPLY_ROWS, REPLY_BYTES);
@@ -338,6 +412,7 @@ answer(struct st_request *r, struct sampling *x)
 		    .wants_slot = wants_slot,
 		    .arg = x};
 	TRY(x->m->blocks ? descend(r, x) : walk(r, x));
+	TRY(check_shards(r, x->m));
 	ex_sample_export(x->sample, &out);
 	out.stored = x->stored;
 	out.resume = buf_view(&x->last);
@@ -355,7 +430,8 @@ st_sample_serve(struct st_request *r, void *msg)
 	struct err *e;
 
 	if (m->blocks > BLOCKS_MAX || (m->blocks && m->round >= m->rounds) ||
-	    m->resume.len > CL_KEY_PREFIX + CL_KEY_MAX)
+	    m->resume.len > CL_KEY_PREFIX + CL_KEY_MAX ||
+	    !cl_shard_refs_are_valid(m->shards, m->n_shards, m->n_slots))
 		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed request for a sample");
 	(void)st_catalog_wait(r->node, r->frame.catalog, r->deadline_us);

@@ -182,26 +182,6 @@ run_page(struct st_scan *s, uint64_t deadline_us, bool *finished)
 		    s->m->table, s->astray);
 }
 
-/* To another placement, which may have newer rows. */
-static bool
-any_left(const struct st_serving *on, uint32_t table)
-{
-	for (size_t i = 0; i < on->n; i++)
-		if (st_group_left(on->groups[i], table))
-			return true;
-	return false;
-}
-
-/* The joined table has been in these groups all the time. */
-static bool
-is_still_joined(const struct st_scan *s, const struct st_serving *on)
-{
-	uint32_t table = s->program->join.table;
-
-	return !any_left(on, table) &&
-	       cl_catalog_table(s->node->catalog.snap, table);
-}
-
 static struct err *
 scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 {
@@ -231,9 +211,9 @@ scan_page(struct st_scan *s, struct st_serving *on, struct cl_page *out)
 		out->reason = CL_REFUSE_BUSY;
 	if (find_again(s))
 		out->reason = (uint8_t)find_again(s);
-	if (!out->reason && s->join && !is_still_joined(s, on))
-		e = st_scan_join_refused(s->arena);
-	else if (!out->reason)
+	if (!out->reason && s->join)
+		e = st_scan_join_check(s, on, &out->reason);
+	if (!e && !out->reason)
 		e = give_page(s, finished, out);
 	/* The page's rows stay where the jobs have put them. */
 	list_del(&scratch->link);
@@ -283,10 +263,16 @@ static void
 tell_changes(
     const struct st_scan *s, struct st_serving *on, struct cl_page *out)
 {
+	const struct cl_placement *p =
+	    cl_catalog_placement(s->catalog, s->m->placement);
 	enum cl_refusal why;
 
-	for (size_t i = 0; i < on->n; i++)
+	for (size_t i = 0; i < on->n; i++) {
 		out->count += st_group_changes(on->groups[i], s->m->table);
+		/* A shard may have left, been written, and come back. */
+		if (s->m->n_shards && on->gids[i].slot < p->n_slots)
+			out->count += p->slots[on->gids[i].slot].sent;
+	}
 	out->done = 1;
 	why = st_serving_end(on) ? st_scan_check_owners(s, on) : on->why;
 	if (why)
@@ -342,7 +328,9 @@ read_request(struct st_scan *s, const struct st_scan_ask *ask, uint32_t index)
 	TRY(st_scan_read_slots(s));
 	TRY(read_resume(s, ask->resume));
 	TRY(read_ranges(s, ask));
-	return st_scan_raw_check(s, index);
+	TRY(st_scan_raw_check(s, index));
+	st_scan_read_shards(s, index != 0);
+	return NULL;
 }
 
 static struct err *

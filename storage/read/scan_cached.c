@@ -7,6 +7,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/chunk.h"
+#include "cluster/shards.h"
 #include "expr/guarded.h"
 #include "expr/pushdown/batch.h"
 #include "expr/pushdown/groups.h"
@@ -62,9 +63,8 @@ would_fill(const struct walk *w)
 {
 	const struct st_scan *s = w->scan;
 
-	return !s->n_among && !may_stop_early(s) &&
-	       (s->at.begun ||
-		   (!s->m->start.len && str_eq(w->end, CL_CHUNKS_FROM))) &&
+	return !s->listed && !may_stop_early(s) &&
+	       (s->at.begun || !s->bounded) &&
 	       world_mono_us(s->node->world) < w->slice->until_us;
 }
 
@@ -140,13 +140,13 @@ fill(struct walk *w, const struct st_segment_lookup *l)
 	struct st_segment g = {.table = l->table,
 	    .start = l->start,
 	    .end = l->end,
-	    .n_slots = s->m->n_slots};
+	    .n_slots = s->m->n_shards ? 1 : s->m->n_slots};
 	uint16_t *slots;
 
 	arena_reset(s->row);
 	g.slots = slots = NEW_N(s->row, uint16_t, g.n_slots);
 	for (uint32_t i = 0; i < g.n_slots; i++)
-		slots[i] = s->m->slots[i].slot;
+		slots[i] = s->m->n_shards ? CL_RANGE_ALL : s->m->slots[i].slot;
 	return read_rows(w, rows_to_fill(l), &g) ? st_segments_add(w->job, &g)
 						 : NULL;
 }
@@ -573,12 +573,15 @@ take_segment(struct walk *w)
 
 /* ---- the walk ---- */
 
-/* Whether the segment was filled for all slots that the scan asks for. */
+/* Whether the segment was filled for all slots that the scan asks for. One
+ * of an ordered table has all stored rows within its bounds. */
 static bool
 has_slots(struct walk *w, const struct st_segment *g)
 {
 	const struct cl_scan *m = w->scan->m;
 
+	if (m->n_shards)
+		return true;
 	w->foreign = g->n_slots != m->n_slots;
 	for (uint32_t i = 0; i < m->n_slots && !w->foreign; i++)
 		w->foreign = g->slots[i] != m->slots[i].slot;
@@ -606,6 +609,24 @@ wants_refill(const struct walk *w, const struct st_segment_lookup *l)
 	return l->worn && l->fill_rows && !w->foreign;
 }
 
+/* A new segment stays within a shard, since other nodes read its neighbors. */
+static void
+look_up(const struct walk *w, struct st_segment_lookup *l)
+{
+	const struct st_scan *s = w->scan;
+	struct cl_key_range shard = {STR_NONE, STR_NONE};
+
+	if (s->n_owned && l->would_fill) {
+		const struct cl_shards *m = cl_shards_of(s->catalog, l->table);
+
+		shard = cl_shard_keys(m, cl_shard_at(m, l->pk));
+		l->begins_shard = str_eq(shard.start, l->pk);
+	}
+	st_segments_find(w->job, w->slice->arena, l);
+	if (!l->segment && shard.end.len && str_cmp(shard.end, l->end) < 0)
+		l->end = shard.end;
+}
+
 /* Sets w->segment for the keys from w->at on, and returns where that ends. */
 static struct str
 find_segment(struct walk *w)
@@ -617,7 +638,7 @@ find_segment(struct walk *w)
 	    .would_fill = would_fill(w)};
 	const struct st_segment *g;
 
-	st_segments_find(w->job, w->slice->arena, &l);
+	look_up(w, &l);
 	g = l.segment;
 	w->n_changes = 0;
 	if (!g || !has_slots(w, g) || wants_refill(w, &l)) {

@@ -1,10 +1,11 @@
 /* The inside of scans: scan.c (pages), scan_open.c (what a request asks for),
- * scan_slots.c (its groups and slots), scan_run.c and scan_walk.c (slices),
- * scan_gaps.c (runs of tombstones), scan_keys.c (an index' rows by primary
- * key), scan_candidates.c (rows that several indexes name), scan_list.c (the
- * keys that these two collect), scan_row.c (what becomes of a row),
- * scan_program.c and scan_join.c (pushed-down work), scan_versions.c (raw rows
- * for backups), scan_cached.c (the scan cache). */
+ * scan_slots.c (its groups and slots), scan_shards.c (its key ranges),
+ * scan_run.c and scan_walk.c (slices), scan_gaps.c (runs of tombstones),
+ * scan_keys.c (an index' rows by primary key), scan_candidates.c (rows that
+ * several indexes name), scan_list.c (the keys that these two collect),
+ * scan_row.c (what becomes of a row), scan_program.c and scan_join.c
+ * (pushed-down work), scan_versions.c (raw rows for backups), scan_cached.c
+ * (the scan cache). */
 #ifndef STORAGE_READ_SCAN_INT_H
 #define STORAGE_READ_SCAN_INT_H
 
@@ -71,7 +72,7 @@ struct st_scan {
 	const struct cl_index *index;          /* NULL: by primary key */
 	const struct st_entry_reader *entries; /* scan_entry.h; may be NULL */
 	const struct st_gid *gids;             /* of each of m->slots */
-	bool ranged; /* m->slots are ranges of slots */
+	bool ranged; /* m->slots are ranges of slots, or own m->shards */
 	/* How many runs of keys it reads: one for each slot, or one in all. */
 	uint32_t n_walks;
 	/* By st_scan_slot_index; NULL: every key of a walk is asked for. */
@@ -145,18 +146,26 @@ struct st_scan {
 	bool tentative;
 	bool spoiled; /* a slice was run again: the page is of no use */
 	bool cached;  /* the page has read a segment of the scan cache */
+
+	/* The keys that m->shards name; none: all keys. In a scan by primary
+	 * key they have narrowed the bounds of `m`, and `among`. */
+	const struct cl_key_range *owned;
+	uint32_t n_owned;
+	bool bounded, listed; /* the request itself has bounds; has ranges */
 };
 
 /* Checks m->slots, and sets ranged, n_walks and asked. */
 struct err *st_scan_read_slots(struct st_scan *s);
+/* The slots that the request wants of its i-th group. */
+struct cl_span st_scan_span(const struct st_scan *s, uint32_t i);
 /* Sets the gids of both. It may wait for that version of the catalog. */
 enum cl_refusal st_scan_find_groups(
     struct st_scan *s, struct st_serving *on, uint64_t catalog);
 /* Refuses if another group may have newer rows of the table in those slots. */
 enum cl_refusal st_scan_check_owners(
     const struct st_scan *s, const struct st_serving *on);
-/* Waits until no prepared write to the table is in the scan's slots and, unless
- * `all` is set, between its bounds. */
+/* Waits until no prepared write to the table is in the scan's slots or shards
+ * and, unless `all` is set, between its bounds. */
 bool st_scan_wait_for_prepared(
     struct st_scan *s, struct st_serving *on, uint32_t table, bool all);
 /* In a job: ST_INDEX_WHOLE if the index is complete in all groups of a walk,
@@ -180,6 +189,12 @@ static inline bool
 st_scan_asks_for(const struct st_scan *s, uint16_t key_slot)
 {
 	return !s->asked || s->asked[st_scan_slot_index(key_slot)];
+}
+
+static inline bool
+st_scan_owns(const struct st_scan *s, struct str pk)
+{
+	return !s->n_owned || cl_ranges_have(s->owned, s->n_owned, pk);
 }
 
 /* The slot field for the bounds of a walk. The engine ignores that of an
@@ -262,6 +277,9 @@ struct err *st_scan_program_row(
 struct err *st_scan_join_open(struct st_scan *s, const struct cl_catalog *c);
 struct err *st_scan_join(
     struct st_scan *s, struct kv *kv, const struct st_scan_found *f);
+/* After a page: fails or refuses unless the groups own the joined rows. */
+struct err *st_scan_join_check(
+    const struct st_scan *s, const struct st_serving *on, uint8_t *reason);
 /* 0A000, upon which the gateway asks for plain rows. */
 struct err *st_scan_join_refused(struct arena *a);
 
@@ -356,6 +374,23 @@ bool st_scan_candidates(
 /* The table's rows among the keys of a walk; UINT64_MAX: not known. */
 uint64_t st_scan_slot_rows(
     struct st_scan_slice *sl, struct kv *kv, uint32_t walk);
+
+/* ---- scan_shards.c ---- */
+
+/* Once `among` is set: sets owned, bounded and listed, and narrows the scan. */
+void st_scan_read_shards(struct st_scan *s, bool by_index);
+struct cl_key_range st_scan_owned_bounds(const struct st_scan *s);
+/* Moves a forward cursor past the table's rows that are not owned. Returns
+ * false if no owned row can follow. */
+bool st_scan_seek_owned(
+    struct st_scan *s, struct kv_cur *c, struct str *key, struct str *value);
+/* Refuses unless each group owns its ranges of an ordered table. If the request
+ * names slots, each has to own the whole table. */
+enum cl_refusal st_scan_check_shards(
+    const struct st_scan *s, const struct st_serving *on, uint32_t table);
+/* Adds the counters of the owned ranges to the page until the slice ends.
+ * Returns true when all are done. */
+bool st_scan_count_shards(struct kv *kv, struct st_scan_slice *sl);
 
 /* ---- scan_trial.c ---- */
 

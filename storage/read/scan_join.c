@@ -1,10 +1,12 @@
-/* Joins a scanned row to the rows of another table that lie in the same slot,
+/* Joins a scanned row to the rows of another table that lie in the same group,
  * within the same engine transaction.
  *
  * A page can only end between two scanned rows. So a row with too many matches
  * is sent as it is, and the gateway joins it. */
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
+#include "cluster/shard_walk.h"
 #include "storage/read/scan_int.h"
 
 #define MATCHES_MAX     4096u
@@ -17,6 +19,7 @@ struct st_scan_join {
 	const struct ex_reader *reader;
 	const struct ex_filter *cond; /* or NULL */
 	uint32_t width;               /* of a joined row */
+	bool by_slot;                 /* both tables are hashed */
 };
 
 /* A cursor on the joined table, which the end of the slice closes. */
@@ -61,11 +64,42 @@ st_scan_join_open(struct st_scan *s, const struct cl_catalog *c)
 			return st_scan_join_refused(s->arena);
 	}
 	out->table = t;
+	out->by_slot = !t->ordered && !s->table->ordered;
 	out->reader =
 	    ex_reader_new(s->arena, t, j->columns, j->n_columns, types);
 	out->cond = j->cond ? ex_filter_new(s->arena, j->cond) : NULL;
 	out->width = s->wanted.n + j->n_columns;
 	s->join = out;
+	return NULL;
+}
+
+static bool
+has_joined_table(
+    const struct st_scan *s, const struct st_group *g, const struct cl_table *t)
+{
+	return !st_group_left(g, t->id) &&
+	       (t->ordered || !s->table->ordered ||
+		   cl_span_covers(st_group_span(g), CL_SPAN_ALL));
+}
+
+/* Shards that are only frozen are waited for, since a join at the gateway costs
+ * far more. */
+struct err *
+st_scan_join_check(
+    const struct st_scan *s, const struct st_serving *on, uint8_t *reason)
+{
+	const struct cl_catalog *c = s->node->catalog.snap;
+	const struct cl_table *t = cl_catalog_table(c, s->join->table->id);
+
+	for (size_t i = 0; i < on->n; i++)
+		if (!t || !has_joined_table(s, on->groups[i], t))
+			return st_scan_join_refused(s->arena);
+	if (t && t->ordered && !mutate("joined_shards_unchecked"))
+		*reason = (uint8_t)st_scan_check_shards(s, on, t->id);
+	if (*reason &&
+	    !cl_tables_are_aligned(
+		c, cl_catalog_placement(c, s->m->placement), s->table, t))
+		return st_scan_join_refused(s->arena);
 	return NULL;
 }
 
@@ -117,7 +151,8 @@ find_matches(
 		/* A row of another slot matches only if the prefix is not of
 		 * the outer row's partition. */
 		if (h.flags & CL_ROW_TOMBSTONE ||
-		    cl_key_slot_of(key) != cl_key_slot_of(prefix))
+		    (s->join->by_slot &&
+			cl_key_slot_of(key) != cl_key_slot_of(prefix)))
 			continue;
 		m->rows =
 		    arena_more(s->row, m->rows, m->n, &m->cap, sizeof *m->rows);
@@ -176,6 +211,9 @@ st_scan_join(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
 	TRY(ex_program_prefix(&s->program->join, &ctx, &prefix, &null));
 	m.too_many =
 	    s->bytes >= ST_SCAN_BYTES_MAX / 2 || s->n_rows >= ST_SCAN_ROWS_FULL;
+	/* Only these keys of the joined table have been waited for. */
+	m.too_many |= !null && !st_scan_owns(s,
+				   str_skip(buf_view(&prefix), CL_KEY_PREFIX));
 	if (!null && !m.too_many)
 		TRY(find_matches(s, kv, buf_view(&prefix), &m));
 	if (!m.too_many)

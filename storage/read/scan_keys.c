@@ -120,7 +120,8 @@ take_all(struct kv *kv, struct st_scan_slice *sl, const struct ex_index *keys)
 		buf_u8(&from, 0);
 	}
 	more = kv_seek(c, buf_view(&from), &k, &v);
-	while ((more = more && st_scan_same_walk(s, k, buf_view(&from)))) {
+	while ((more = more && st_scan_seek_owned(s, c, &k, &v) &&
+		       st_scan_same_walk(s, k, buf_view(&from)))) {
 		st_scan_take_if(s, kv, keys, k, v);
 		if (st_scan_slice_ends(sl, ++looked)) {
 			st_scan_stand_at(s, s->at.slot, k);

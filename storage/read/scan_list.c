@@ -130,7 +130,7 @@ offer(struct st_scan *s, uint16_t slot, struct str pk, struct str entry)
 		return -1;
 	if (l->partial && str_cmp(pk, pk_of(l->keys[0])) > 0)
 		return 1;
-	if (!st_scan_asks_for(s, slot))
+	if (!st_scan_asks_for(s, slot) || !st_scan_owns(s, pk))
 		return 0;
 	if (l->partial) {
 		l->keys[0] = row_key(s, slot, pk, entry);

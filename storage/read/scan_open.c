@@ -322,6 +322,10 @@ st_scan_copy(const struct st_scan *s, struct arena *a, const struct cl_scan *m)
 	    .asked = s->asked,
 	    .among = s->among,
 	    .n_among = s->n_among,
+	    .owned = s->owned,
+	    .n_owned = s->n_owned,
+	    .bounded = s->bounded,
+	    .listed = s->listed,
 	    .program = program,
 	    .as_of = s->as_of,
 	    .pooled = true};

@@ -63,7 +63,7 @@ list_add(
 
 	p->listed += 1 + pk.len / (LIST_BYTES / LISTED_THREAD);
 	if (str_cmp(pk, buf_view(&p->from)) < 0 ||
-	    !(s->ranged ? st_scan_asks_for(s, slot)
+	    !(s->ranged ? st_scan_asks_for(s, slot) && st_scan_owns(s, pk)
 			: slot == s->m->slots[s->at.slot].slot))
 		return;
 	c->list = arena_more(a, c->list, c->n, &c->cap, sizeof *c->list);

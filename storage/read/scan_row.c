@@ -352,11 +352,22 @@ count_entry(struct st_scan *s)
 	s->end |= s->m->limit && s->at.returned >= s->m->limit;
 }
 
+static bool
+owns_entry(struct st_scan *s, struct str key, struct str value)
+{
+	size_t columns;
+
+	return st_scan_columns(s, key, value, &columns) &&
+	       (st_scan_owns(s, str_skip(key, CL_KEY_PREFIX + columns)) ||
+		   mutate("entries_of_other_shards"));
+}
+
 void
 st_scan_take(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 {
 	s->scanned++;
-	if (!st_scan_asks_for(s, cl_key_slot_of(key))) {
+	if (!st_scan_asks_for(s, cl_key_slot_of(key)) ||
+	    (s->n_owned && s->index && !owns_entry(s, key, value))) {
 		s->passed++;
 		return;
 	}

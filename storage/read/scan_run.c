@@ -537,7 +537,7 @@ sends_little(const struct st_scan *s)
 static bool
 has_many_ranges(const struct st_scan *s)
 {
-	return s->n_among > 2 * ST_SCAN_SECTION_KEYS;
+	return s->listed && s->n_among > 2 * ST_SCAN_SECTION_KEYS;
 }
 
 /* Returns the rows of a first slice after which the rest of the scan may be

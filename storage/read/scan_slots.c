@@ -3,9 +3,11 @@
  * In a plain placement each slot is a group with keys of its own, and the scan
  * walks one after the other. In a ranged placement the request names ranges of
  * slots (cluster/shape.h). Their keys are interleaved, so that one walk serves
- * them all and passes over the keys of other slots. */
+ * them all and passes over the keys of other slots. For an ordered table it
+ * names groups, and their key ranges (scan_shards.c). */
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "cluster/shard_walk.h"
 #include "expr/series/layout.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/silenced.h"
@@ -24,6 +26,13 @@ st_scan_read_slots(struct st_scan *s)
 	bool all = false;
 	uint8_t *asked;
 
+	if (!cl_shard_refs_are_valid(m->shards, m->n_shards, m->n_slots))
+		return st_scan_malformed(s->arena, "invalid ranges of shards");
+	if (m->n_shards) {
+		s->ranged = true;
+		s->n_walks = 1;
+		return NULL;
+	}
 	s->ranged = m->n_slots && m->slots[0].slot & CL_SLOT_INTERLEAVED;
 	s->n_walks = s->ranged ? 1 : m->n_slots;
 	for (uint32_t i = 0; i < m->n_slots; i++) {
@@ -50,6 +59,13 @@ st_scan_read_slots(struct st_scan *s)
 	return NULL;
 }
 
+struct cl_span
+st_scan_span(const struct st_scan *s, uint32_t i)
+{
+	return s->m->n_shards ? CL_SPAN_ALL
+			      : cl_range_span(s->m->slots[i].slot);
+}
+
 enum cl_refusal
 st_scan_find_groups(struct st_scan *s, struct st_serving *on, uint64_t catalog)
 {
@@ -67,7 +83,7 @@ st_scan_find_groups(struct st_scan *s, struct st_serving *on, uint64_t catalog)
 	for (uint32_t i = 0; i < m->n_slots; i++) {
 		uint16_t group = m->slots[i].slot;
 
-		if (p)
+		if (p && !m->n_shards)
 			group = cl_slot_group(p, cl_range_span(group).first);
 		gids[i] =
 		    (struct st_gid){m->placement, group, m->slots[i].epoch};
@@ -93,6 +109,13 @@ reads_dropped_table(const struct st_scan *s)
 enum cl_refusal
 st_scan_check_owners(const struct st_scan *s, const struct st_serving *on)
 {
+	const struct cl_catalog *c = s->node->catalog.snap;
+	bool sharded = s->m->n_shards > 0;
+
+	if (sharded ? cl_catalog_table(c, s->m->table) &&
+			  !cl_rows_are_ordered(c, s->m->table)
+		    : cl_rows_are_ordered(c, s->m->table))
+		return CL_REFUSE_CATALOG;
 	for (size_t i = 0; i < on->n; i++) {
 		CODE_PROBE("dropped_table_behind_fence",
 		    st_group_left(on->groups[i], s->m->table) &&
@@ -100,12 +123,15 @@ st_scan_check_owners(const struct st_scan *s, const struct st_serving *on)
 		if (st_group_left(on->groups[i], s->m->table) &&
 		    !reads_dropped_table(s))
 			return CL_REFUSE_EPOCH;
-		if (!cl_span_covers(st_group_span(on->groups[i]),
+		if (!sharded &&
+		    !cl_span_covers(st_group_span(on->groups[i]),
 			cl_range_span(s->m->slots[i].slot)) &&
 		    !mutate("scan_after_split"))
 			return CL_REFUSE_LEFT;
 	}
-	return CL_REFUSE_NONE;
+	return sharded && !mutate("scan_after_transfer")
+		   ? st_scan_check_shards(s, on, s->m->table)
+		   : CL_REFUSE_NONE;
 }
 
 static const struct cl_key_range all_keys;
@@ -115,9 +141,12 @@ wait_for_range(struct st_scan *s, struct st_serving *on, struct arena *a,
     uint32_t table, struct cl_key_range keys)
 {
 	struct st_key_range *r = NEW_N(a, struct st_key_range, on->n);
+	bool ordered = table != s->m->table &&
+		       cl_rows_are_ordered(s->node->catalog.snap, table);
 
 	for (uint32_t i = 0; i < s->m->n_slots; i++) {
-		struct cl_span span = cl_range_span(s->m->slots[i].slot);
+		struct cl_span span =
+		    ordered ? CL_SPAN_ALL : st_scan_span(s, i);
 		struct buf from, to;
 
 		buf_init(&from, a);
@@ -204,7 +233,8 @@ st_scan_wait_for_prepared(
 	t = cl_catalog_table(s->node->catalog.snap, table);
 	if (!all && ex_is_series(t))
 		return wait_for_samples(s, on, t);
-	return wait_for_range(s, on, s->arena, table, all ? all_keys : bounds);
+	return wait_for_range(
+	    s, on, s->arena, table, all ? st_scan_owned_bounds(s) : bounds);
 }
 
 enum st_index_state

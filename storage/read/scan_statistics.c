@@ -4,6 +4,7 @@
  *
  * The counts come from the entries. Rows that have changed since the snapshot
  * are analyzed, and so are all rows where the index is of no use. */
+#include "cluster/shard_walk.h"
 #include "storage/read/scan_postings.h"
 
 struct tally {
@@ -96,23 +97,46 @@ entry_key(struct buf *b, const struct st_scan *s, uint16_t slot, uint8_t kind,
 	return buf_view(b);
 }
 
-static bool
-count_totals(struct tally *t, struct st_postings *p)
+static void
+sum_shards(struct st_postings *p, struct st_terms_sums *sums)
 {
-	struct st_scan *s = t->slice->scan;
+	const struct st_scan *s = p->slice->scan;
+
+	for (uint32_t i = 0; i < s->m->n_shards; i++) {
+		arena_reset(s->row);
+		st_terms_sums_of(p->kv, s->row, s->terms->index,
+		    cl_shard_ref_keys(&s->m->shards[i]), sums);
+	}
+}
+
+static void
+sum_slots(struct st_postings *p, struct st_terms_sums *sums)
+{
+	const struct st_scan *s = p->slice->scan;
 	struct kv_cur *c = kv_open(p->kv, KV_INDEX);
-	struct st_terms_sums sums = {{0}};
 	struct str k, v, first;
 	struct buf b;
 
-	buf_init(&b, t->slice->arena);
+	buf_init(&b, p->slice->arena);
 	first = entry_key(
 	    &b, s, st_scan_walk_slot(s, s->at.slot), ST_TERMS_SUMS, STR_NONE);
 	for (bool more = kv_seek(c, first, &k, &v);
 	     more && st_scan_same_walk(s, k, first); more = kv_next(c, &k, &v))
 		if (st_scan_asks_for(s, cl_key_slot_of(k)))
-			st_terms_sums_add(&sums, v, 1);
+			st_terms_sums_add(sums, v, 1);
 	kv_close(c);
+}
+
+static bool
+count_totals(struct tally *t, struct st_postings *p)
+{
+	struct st_scan *s = t->slice->scan;
+	struct st_terms_sums sums = {{0}};
+	struct str k, v;
+	struct buf b;
+
+	buf_init(&b, t->slice->arena);
+	(s->m->n_shards ? sum_shards : sum_slots)(p, &sums);
 	while (!s->err && st_postings_next(p) != ST_POSTINGS_END) {
 		k = buf_view(&p->key);
 		if (!st_postings_has(p, p->changed))
@@ -159,13 +183,13 @@ st_scan_statistics(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 	struct st_postings p = {.n_leaves = 0};
 	/* The sums cannot be divided at a primary key. */
 	bool usable = *terms->rows_walk != s->at.slot + 1 &&
-		      !(totals && s->at.begun) &&
+		      !(totals && (s->at.begun || s->bounded)) &&
 		      st_postings_open(
 			  &p, kv, sl, totals ? &none : &terms->request.query);
 	bool done = false;
 
 	t.counts = NEW_N(sl->arena, uint64_t, t.n);
-	if (!s->pooled && (!usable || p.changed->n)) {
+	if (!s->pooled && (!usable || p.changed->n || (totals && s->n_owned))) {
 		s->pooled = true; /* a row may take long to analyze */
 	} else if (usable) {
 		done = totals ? count_totals(&t, &p)

@@ -66,8 +66,8 @@ st_scan_terms_open(struct st_scan *s, uint32_t index, struct str request)
 	TRY(ex_term_request_decode(s->arena, request, &t->request));
 	counts = t->request.kind != EX_TERM_CANDIDATES;
 	if (s->m->flags & (CL_SCAN_REVERSE | CL_SCAN_VERSIONS) ||
-	    (counts && (s->program || s->filter || s->n_among ||
-			   s->m->start.len || s->m->flags & CL_SCAN_ORDERED)))
+	    (counts && (s->program || s->filter || s->listed ||
+			   s->m->flags & CL_SCAN_ORDERED)))
 		return st_scan_malformed(
 		    s->arena, "a term query does not fit the scan");
 	if (!def || !s->table || def->table != s->m->table || !def->inverted ||

@@ -67,6 +67,7 @@ try_ahead(struct st_scan *s, struct kv *kv, struct str first)
 
 		arena_reset(row);
 		if (st_scan_asks_for(s, cl_key_slot_of(k)) &&
+		    st_scan_owns(s, str_skip(k, CL_KEY_PREFIX)) &&
 		    add_row(s, row, k, v, &request))
 			*tried = arena_str(a, v);
 		bytes += tried->len;
@@ -88,8 +89,8 @@ st_scan_trial_row(
 {
 	const struct str *tried;
 
-	if (!ex_trials || s->index || s->n_candidates || s->n_among ||
-	    s->join || s->sides || s->series ||
+	if (!ex_trials || s->index || s->n_candidates || s->listed || s->join ||
+	    s->sides || s->series ||
 	    (s->n_walks > 1 && s->m->flags & CL_SCAN_ORDERED))
 		return;
 	if (!s->batch || !map_get(s->batch->rows, f->key)) {

@@ -90,7 +90,7 @@ has_dropped_rows(const struct st_scan *s)
 			     has_orphaned_part(g)))
 			return false;
 		if (!st_dropped_is_complete(s->node, s->m->table,
-			s->m->placement, cl_range_span(s->m->slots[i].slot)))
+			s->m->placement, st_scan_span(s, i)))
 			return false;
 	}
 	return true;
@@ -210,7 +210,8 @@ walk_rows(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 	struct str k, v;
 	bool more = kv_seek(c, first, &k, &v), ends = false;
 
-	while (more && st_scan_same_walk(s, k, first)) {
+	while (more && st_scan_seek_owned(s, c, &k, &v) &&
+	       st_scan_same_walk(s, k, first)) {
 		st_scan_take(s, kv, k, v);
 		ends = st_scan_slice_ends(sl, ++*looked);
 		if (ends) {
@@ -237,7 +238,7 @@ offer(void *arg, uint16_t slot, struct str pk, cl_stamp stamp)
 
 	p->changes++;
 	if (stamp <= s->m->snapshot &&
-	    (s->ranged ? st_scan_asks_for(s, slot)
+	    (s->ranged ? st_scan_asks_for(s, slot) && st_scan_owns(s, pk)
 		       : slot == st_scan_walk_slot(s, s->at.slot)) &&
 	    str_cmp(pk, s->m->start) >= 0)
 		p->wanted += st_scan_list_offer(s, slot, pk) >= 0;

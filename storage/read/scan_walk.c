@@ -484,10 +484,15 @@ slice_counted(struct kv *kv, struct st_scan_slice *sl)
 	uint64_t rows;
 
 	if (!s->ranged || (m->flags & ~CL_SCAN_SOME) != CL_SCAN_COUNT ||
-	    s->series || s->index || s->filter || s->n_among ||
-	    s->n_candidates || m->start.len ||
-	    (m->end.len && !str_eq(m->end, CL_CHUNKS_FROM)) || m->limit ||
-	    s->at.begun || (s->differs && !mutate("counted_past_snapshot")))
+	    s->series || s->index || s->filter || s->listed ||
+	    s->n_candidates || s->bounded || m->limit ||
+	    (s->differs && !mutate("counted_past_snapshot")))
+		return false;
+	if (s->n_owned && !mutate("counted_other_shards")) {
+		sl->finished = st_scan_count_shards(kv, sl) && !kv_failed(kv);
+		return true;
+	}
+	if (s->at.begun)
 		return false;
 	rows = st_scan_sum_counters(s, kv, true);
 	if (rows == UINT64_MAX)

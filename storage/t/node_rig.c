@@ -177,7 +177,8 @@ nr_table(struct node_rig *nr, const char *name)
 	    .columns = columns,
 	    .n_pkey = 1,
 	    .pkey = pkey,
-	    .next_column = 4};
+	    .next_column = 4,
+	    .ordered = nr->ordered};
 	cl_ddl_create(d, &o);
 	hand_out_slots(nr, d);
 	nr_propose(nr, d);
@@ -274,8 +275,7 @@ nr_key(
 	buf_init(&b, nr->r.arena);
 	e = ex_table_key(nr->r.arena, t, &pk, &b);
 	MUST(e == NULL);
-	*slot = cl_key_slot(
-	    &p, ex_table_slot(t, nr->conf.slots, buf_view(&b)), nr->conf.slots);
+	*slot = ex_table_key_slot(t, &p, nr->conf.slots, buf_view(&b));
 	buf_init(&whole, nr->r.arena);
 	ex_table_row_key(&whole, t, *slot, buf_view(&b));
 	*slot = cl_group_of(*slot, p.n_slots);
@@ -444,14 +444,17 @@ nr_scan(struct node_rig *nr, struct nr_scan *s)
 	    .limit = s->limit,
 	    .skip = s->skip,
 	    .snapshot = s->snapshot,
+	    .shards = s->shards,
+	    .n_shards = s->n_shards,
 	    .bytes = s->bytes};
 	struct str resume = STR_NONE;
 	uint32_t rows = 0;
 
 	for (uint32_t i = 0; i < m.n_slots; i++)
 		slots[i] = (struct cl_slot_ref){
-		    s->n_ranges ? s->ranges[i]
-				: cl_range_id(&shape, (uint16_t)i),
+		    s->n_shards   ? (uint16_t)i
+		    : s->n_ranges ? s->ranges[i]
+				  : cl_range_id(&shape, (uint16_t)i),
 		    i && s->after_splits ? CL_EPOCH_CONTINUED : 1};
 	for (uint32_t i = 0; i < s->n_columns; i++)
 		columns[i].id = s->columns[i];

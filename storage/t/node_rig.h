@@ -27,6 +27,7 @@ struct node_rig {
 	uint32_t groups; /* of a ranged default placement; 0: it is plain */
 	uint64_t sequence;
 	uint8_t session[16];
+	bool ordered; /* new tables are; nr_key takes them to be in group 0 */
 };
 
 /* Starts the rig, and a configuration that forms a cluster of `slots`. */
@@ -112,6 +113,9 @@ struct nr_scan {
 	char sqlstate[6];
 	size_t value_bytes;
 	uint64_t digest; /* of the versions of the rows, in any order */
+	/* Of an ordered table; the owners are the numbers of groups. */
+	struct cl_shard_ref *shards;
+	uint32_t n_shards;
 };
 uint32_t nr_scan(struct node_rig *nr, struct nr_scan *s);
 

@@ -1,10 +1,11 @@
-/* Scans of a ranged placement: ranges of slots, gaps of tombstones, and the key
- * lists of scans by an index. */
+/* Scans of a ranged placement: ranges of slots, shards, gaps of tombstones, and
+ * the key lists of scans by an index. */
 #include <stdlib.h>
 
 #include "base/metrics.h"
 #include "cluster/resume.h"
 #include "cluster/shape.h"
+#include "cluster/shard_walk.h"
 #include "cluster/skip.h"
 #include "expr/func.h"
 #include "regress/lib/cu.h"
@@ -90,12 +91,18 @@ is_wanted(const struct nr_scan *s, int64_t id)
 	uint16_t group;
 	struct str key = nr_key(&nr, table, id, &group);
 	struct str pk = str_skip(key, CL_KEY_PREFIX);
-	bool asked = !s->n_ranges;
+	bool asked = !s->n_ranges && !s->n_shards;
 
+	for (uint32_t i = 0; i < s->n_shards; i++) {
+		struct cl_key_range keys = cl_shard_ref_keys(&s->shards[i]);
+
+		asked |= cl_ranges_have(&keys, 1, pk);
+	}
 	for (uint32_t i = 0; i < s->n_ranges; i++)
 		asked |= cl_span_has(
 		    cl_range_span(s->ranges[i]), cl_key_slot_of(key));
-	return asked && live[id] && str_cmp(pk, s->start) >= 0 &&
+	return asked && live[id] && cl_ranges_have(s->among, s->n_among, pk) &&
+	       str_cmp(pk, s->start) >= 0 &&
 	       (!s->end.len || str_cmp(pk, s->end) < 0);
 }
 
@@ -176,6 +183,96 @@ a_range_of_several_groups_is_refused(void)
 {
 	on_filled(wrong_ranges);
 }
+
+/* ---- shards ---- */
+
+static void
+on_ordered(void (*fn)(struct rig *r))
+{
+	nr_start(&nr, RIG_MEM, SLOTS);
+	nr.groups = GROUPS;
+	nr.ordered = true;
+	rig_run(&nr.r, fn);
+	nr_stop(&nr);
+}
+
+/* Each row has its id in the index, so one model serves both kinds of scan. */
+static void
+ranges_of_shards(void)
+{
+	static const uint8_t flags[] = {0, FORWARD, BACK, CL_SCAN_COUNT};
+	struct cl_index_column column = {.column = 1, .type = EX_INT8};
+	struct cl_index x = {.table = table->id,
+	    .name = STR("by_id"),
+	    .columns = &column,
+	    .n_columns = 1};
+	struct cl_shard_ref shards[] = {{0, bound(20), bound(300)},
+	    {0, bound(300), bound(310)}, {0, bound(700), bound(701)},
+	    {0, bound(1400), STR_NONE}};
+	struct cl_key_range among[] = {
+	    {bound(305), bound(320)}, {bound(600), bound(1450)}};
+	uint32_t index;
+
+	delete_from(100, 110);
+	index = nr_index(&nr, &x);
+	MUST(nr_index_built(&nr, index) == CL_INDEX_PUBLIC);
+	for (uint32_t i = 0; i < 256; i++) {
+		struct nr_scan s = scan_of(flags[i % 4]);
+		uint64_t keys;
+
+		s.shards = shards;
+		s.n_shards = 1 + i / 4 % 4;
+		s.among = among;
+		s.n_among = i & 16 ? 2 : 0;
+		s.start = i & 32 ? bound(50) : STR_NONE;
+		s.end = i & 32 ? bound(1500) : STR_NONE;
+		s.bytes = i & 64 ? 1024 : 0;
+		s.index = i & 128 ? index : 0;
+		keys = check_scan(&s);
+		CHECK(s.index || keys < ROWS / 2);
+		CHECK(i >= 16 || s.flags != CL_SCAN_COUNT || !keys);
+	}
+}
+
+static void
+a_scan_returns_the_shards_that_it_names(void)
+{
+	body = ranges_of_shards;
+	on_ordered(run_body);
+}
+
+static void
+wrong_owners(struct rig *r)
+{
+	struct cl_shard_ref shards[] = {
+	    {0, STR_NONE, STR("k")}, {1, STR("k"), STR_NONE}};
+	struct nr_scan s;
+
+	(void)r;
+	nr_node(&nr);
+	table = nr_table(&nr, "t");
+	s = scan_of(0);
+	CHECK(nr_scan(&nr, &s) == 0 && s.reason == CL_REFUSE_CATALOG);
+	s.shards = shards;
+	s.n_shards = 2;
+	CHECK(nr_scan(&nr, &s) == 0 && s.reason == CL_REFUSE_LEFT);
+	s.n_shards = 1;
+	CHECK(nr_scan(&nr, &s) == 0 && !s.reason);
+	nr.ordered = false;
+	s.table = nr_table(&nr, "hashed");
+	CHECK(nr_scan(&nr, &s) == 0 && s.reason == CL_REFUSE_CATALOG);
+	shards[0].owner = GROUPS;
+	nr_scan(&nr, &s);
+	CHECK_STR(s.sqlstate, ERRCODE_PROTOCOL_VIOLATION);
+}
+
+static void
+only_the_owner_serves_a_shard(void)
+{
+	on_ordered(wrong_owners);
+}
+
+/* ---- the ends of a table ---- */
 
 static uint64_t
 keys_read_for_first(uint8_t flags)
@@ -606,6 +703,9 @@ CU_MAIN("ranged_scan",
 	a_scan_returns_the_slots_that_it_names},
     {"a_range_of_several_groups_is_refused",
 	a_range_of_several_groups_is_refused},
+    {"a_scan_returns_the_shards_that_it_names",
+	a_scan_returns_the_shards_that_it_names},
+    {"only_the_owner_serves_a_shard", only_the_owner_serves_a_shard},
     {"the_ends_take_one_key_and_the_count_none",
 	the_ends_take_one_key_and_the_count_none},
     {"later_scans_skip_deleted_rows", later_scans_skip_deleted_rows},

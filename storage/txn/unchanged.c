@@ -7,8 +7,10 @@
 #include "cluster/row.h"
 #include "expr/digest.h"
 #include "expr/index.h"
+#include "expr/key_prefix.h"
 #include "expr/table.h"
 #include "storage/raft/journal.h"
+#include "storage/raft/ownership.h"
 #include "storage/rows/history.h"
 #include "storage/state/txns.h"
 
@@ -201,6 +203,18 @@ prepared_are_harmless(struct check *c, const struct st_group *g)
 	return true;
 }
 
+static bool
+owns_rows(const struct st_prop *p, const struct cl_table *t,
+    const struct cl_read_item *r)
+{
+	if (!t->ordered)
+		return st_prop_has_rows(p, t->id, r->slots);
+	/* Every span covers this one, so only the table's state is checked. */
+	return st_prop_has_rows(p, t->id, (struct cl_span){UINT16_MAX, 0}) &&
+	       !st_owns_range(p->group, t->id,
+		   ex_read_row_bounds(p->arena, p->node->catalog.snap, t, r));
+}
+
 /* Whether the group has the rows of the read, by the same definition, and knows
  * all their applied writes. The journal has those above `floor`. */
 static bool
@@ -214,7 +228,7 @@ is_covered(
 	return t && t->version == r->version && !t->open &&
 	       !t->series.window_us &&
 	       st_group_schema(p->group, r->table) <= r->version &&
-	       st_prop_has_rows(p, r->table, r->slots) &&
+	       owns_rows(p, t, r) &&
 	       (floor <= since ||
 		   st_history_newest(p->node->history, r->table) <= since);
 }

@@ -341,6 +341,8 @@ anchor_has_record(struct script *s)
 	const struct layout *l = layout_of(s);
 
 	commit_without_decide(s);
+	/* The anchor then chooses the timestamp of its record. */
+	sim_clock_skew(s->fleet->nodes[l->coordinator].host, -300 * MS);
 	script_send(s, reader,
 	    arena_printf(s->client->arena,
 		"SELECT v FROM wide WHERE k = (SELECT v + %u FROM wide WHERE k "
@@ -408,9 +410,12 @@ depose_fiber(void *arg)
 static void
 prepare_is_late(struct script *s)
 {
-	struct script_session *writer = begin(s, is_prepare_or_outcome);
+	struct script_session *writer;
 	const struct layout *l = layout_of(s);
 
+	/* A sweep returns the leadership, and must not meet every attempt. */
+	client_sleep(s->client, rng_below(&s->client->rng, 500) * MS);
+	writer = begin(s, is_prepare_or_outcome);
 	script_wait(s, has_record, 100);
 	if (s->abandoned)
 		return;

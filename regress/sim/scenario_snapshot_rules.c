@@ -233,6 +233,23 @@ acknowledged_but_prepared(struct script *s)
 	    "a read must find an acknowledged write");
 }
 
+/* The first read passes the prepared write, and the second one needs it. */
+static void
+prepared_at_anchor(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+
+	s->held.resolves = true;
+	script_run(s, NULL, WRITE("three") "; " WRITE("fast"));
+	sim_clock_skew(s->fleet->nodes[SCRIPT_FAST].host, -300 * MS);
+	script_send(s, reader,
+	    "SELECT v FROM fast WHERE k = 2 UNION ALL " READ("fast"));
+	client_sleep(s->client, 100 * MS);
+	s->held.resolves = false;
+	script_expect(s, script_await(s, reader), "1",
+	    "a read must find an acknowledged write");
+}
+
 /* The anchor's row fills the gateway's buffer before `fast` is read. */
 static void
 rows_leave_early(struct script *s)
@@ -686,10 +703,11 @@ static const struct named_script scripts[] = {NAMED_SCRIPT(same_leader),
     NAMED_SCRIPT(leader_hands_over), NAMED_SCRIPT(commit_after_read),
     NAMED_SCRIPT(change_after_read), NAMED_SCRIPT(write_after_validation),
     NAMED_SCRIPT(write_after_draw), NAMED_SCRIPT(slow_coordinator),
-    NAMED_SCRIPT(acknowledged_but_prepared), NAMED_SCRIPT(rows_leave_early),
-    NAMED_SCRIPT(gap_of_later_deletes), NAMED_SCRIPT(dropped_tombstone),
-    NAMED_SCRIPT(index_after_snapshot), NAMED_SCRIPT(drop_during_backup),
-    NAMED_SCRIPT(leader_dies), NAMED_SCRIPT(leader_dies_with_bound)};
+    NAMED_SCRIPT(acknowledged_but_prepared), NAMED_SCRIPT(prepared_at_anchor),
+    NAMED_SCRIPT(rows_leave_early), NAMED_SCRIPT(gap_of_later_deletes),
+    NAMED_SCRIPT(dropped_tombstone), NAMED_SCRIPT(index_after_snapshot),
+    NAMED_SCRIPT(drop_during_backup), NAMED_SCRIPT(leader_dies),
+    NAMED_SCRIPT(leader_dies_with_bound)};
 /* The hold of an import or a backup would hide failures of the first three. */
 static const struct named_script history_scripts[] = {
     NAMED_SCRIPT(block_outlives_partition), NAMED_SCRIPT(block_after_idle_time),

@@ -121,6 +121,19 @@ entry_new(struct cl_catalog_batch *b, const struct cl_object *o)
 	return e;
 }
 
+/* The definition in the object if it has entry rows, or NULL. */
+static struct cl_index *
+with_entries(struct cl_object *o)
+{
+	if (o->kind == CL_ENTRY_TABLE &&
+	    o->u.entry_table.state != CL_ENTRIES_FAILED)
+		return &o->u.entry_table.def;
+	return o->kind == CL_INDEX && cl_index_has_entries(&o->u.index) &&
+		       o->u.index.state != CL_INDEX_FAILED
+		   ? &o->u.index
+		   : NULL;
+}
+
 /* An index's table must be in its final state already. */
 static void
 put(struct cl_catalog *c, struct cl_catalog_batch *b, const struct cl_object *o)
@@ -128,7 +141,7 @@ put(struct cl_catalog *c, struct cl_catalog_batch *b, const struct cl_object *o)
 	struct cl_catalog_entry *e = entry_new(b, o);
 	struct tree_item *old = tree_get(c->live[o->kind], o->id);
 	uint64_t key = cl_pair_key(o->kind, o->id);
-	struct cl_index *x = &e->o.u.index;
+	struct cl_index *x = with_entries(&e->o);
 	const struct cl_object *t;
 
 	if (old)
@@ -138,8 +151,7 @@ put(struct cl_catalog *c, struct cl_catalog_batch *b, const struct cl_object *o)
 		tree_remove(&c->live[e->o.kind], e->o.id);
 		return;
 	}
-	if (e->o.kind == CL_INDEX && cl_index_has_entries(x) &&
-	    x->state != CL_INDEX_FAILED && (t = cl_find(c, CL_TABLE, x->table)))
+	if (x && (t = cl_find(c, CL_TABLE, x->table)))
 		x->entries = cl_index_entries(b->arena, &t->u.table, x);
 	tree_put(&c->live[e->o.kind], e->o.id, &e->item);
 	tree_remove(&c->deleted, key);
@@ -159,6 +171,9 @@ put_table(struct cl_catalog *c, struct cl_catalog_batch *b,
 	     (o = cl_linked(c, CL_LINK_INDEXES, table->id, &at));)
 		if (cl_index_has_entries(&o->u.index))
 			put(c, b, o);
+	for (size_t at = 0;
+	     (o = cl_linked(c, CL_LINK_ENTRY_TABLES, table->id, &at));)
+		put(c, b, o);
 }
 
 static int

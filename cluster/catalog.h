@@ -90,7 +90,8 @@ enum cl_kind { /* numbers are on disk */
 	CL_SUBSCRIPTION = 30,
 	CL_REPLICATION_SLOT = 31,
 	CL_SHARDS = 32, /* of an ordered table */
-	CL_KIND_MAX = 32
+	CL_ENTRY_TABLE = 33,
+	CL_KIND_MAX = 33
 };
 
 struct cl_counter {
@@ -110,6 +111,7 @@ struct cl_cluster {
 	uint32_t repair_after_s;
 	bool maintenance; /* no node is declared dead */
 	bool ordered;     /* new tables are ordered unless they need hashing */
+	uint32_t local_index_nodes; /* plus 1; 0: the default (entry_table.h) */
 };
 
 #define CL_ALIAS_MAX     63u
@@ -550,7 +552,26 @@ struct cl_index {
 	/* A gist, spgist or brin index has entries, which were built with the
 	 * operator classes of CL_FEATURE_ALL_INDEX_CLASSES. */
 	bool all_classes;
-	bool ordered; /* its entry rows are, even if the table is hashed */
+	bool ordered; /* it is the definition in a cl_entry_table */
+};
+
+enum cl_entries_state {          /* numbers are on disk */
+	CL_ENTRIES_BUILDING = 1, /* writers maintain the rows */
+	CL_ENTRIES_READY = 2,    /* readers also use them */
+	CL_ENTRIES_RETIRING = 3, /* readers no longer do */
+	CL_ENTRIES_FAILED = 4    /* there are no rows, and no further attempt */
+};
+
+/* The keys of a local index as an ordered table (entry_table.h). */
+struct cl_entry_table {
+	/* A copy of the index, which it outlives, with this object's id. Its
+	 * `entries` are the table, or NULL if there are no rows. */
+	struct cl_index def;
+	uint32_t index;
+	enum cl_entries_state state;
+	uint32_t placement; /* in which the build began */
+	uint32_t fence;     /* an id that its creation or retirement took */
+	cl_stamp since;     /* it is complete in snapshots from this one on */
 };
 
 enum cl_action { /* numbers are on disk */
@@ -929,6 +950,7 @@ struct cl_object {
 		struct cl_replication_slot slot;
 		struct cl_record record;
 		struct cl_shards shards;
+		struct cl_entry_table entry_table;
 	} u;
 	struct str comment; /* COMMENT ON; empty: none */
 	struct str type_comments[CL_DERIVED_TYPES];

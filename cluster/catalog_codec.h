@@ -173,6 +173,11 @@ void cl_subscription_read(struct reader *r, struct cl_object *o);
 void cl_replication_slot_put(struct buf *b, const struct cl_object *o);
 void cl_replication_slot_read(struct reader *r, struct cl_object *o);
 
+/* ---- entry_table.c ---- */
+
+void cl_entry_table_put(struct buf *b, const struct cl_object *o);
+void cl_entry_table_read(struct reader *r, struct cl_object *o);
+
 /* ---- shards.c ---- */
 
 void cl_shards_put(struct buf *b, const struct cl_object *o);

@@ -918,4 +918,6 @@ const struct cl_kind_info cl_kinds[CL_KIND_MAX + 1] = {
 	cl_replication_slot_put, cl_replication_slot_read, NAME(slot.name)},
     [CL_SHARDS] = {"shard list", CL_FEATURE_ORDERED_SHARDS, cl_shards_put,
 	.read = cl_shards_read},
+    [CL_ENTRY_TABLE] = {"entry table", CL_FEATURE_ENTRY_TABLES,
+	cl_entry_table_put, .read = cl_entry_table_read},
 };

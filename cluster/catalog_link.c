@@ -275,6 +275,8 @@ cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add)
 		link_table(&u, o);
 	else if (o->kind == CL_INDEX)
 		link_index(&u, &o->u.index);
+	else if (o->kind == CL_ENTRY_TABLE)
+		link_from(&u, CL_LINK_ENTRY_TABLES, o->u.entry_table.def.table);
 	else if (o->kind == CL_HOLD)
 		link_hold(&u, o);
 	else if (o->kind == CL_FOREIGN)

@@ -43,7 +43,8 @@ enum cl_link {
 	CL_LINK_ADDED_INDEXES, /* 0; those that are younger than their table */
 	CL_LINK_INDEX_STATE,   /* CL_INDEX_BUILDING or CL_INDEX_FAILED */
 
-	CL_LINK_DEPENDENTS, /* a number or a hash; use cl_next_dependent */
+	CL_LINK_DEPENDENTS,   /* a number or a hash; use cl_next_dependent */
+	CL_LINK_ENTRY_TABLES, /* the indexed table's id */
 
 	CL_LINKS
 };

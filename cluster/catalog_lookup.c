@@ -130,6 +130,8 @@ cl_catalog_table(const struct cl_catalog *c, uint32_t id)
 	if (o)
 		return &o->u.table;
 	x = cl_catalog_index(c, id);
+	if (!x && (o = cl_find(c, CL_ENTRY_TABLE, id)))
+		x = &o->u.entry_table.def;
 	return x ? x->entries : NULL;
 }
 
@@ -261,7 +263,9 @@ id_after(const struct cl_catalog *c, enum cl_kind kind, uint32_t after,
 	size_t at = (size_t)after + 1;
 
 	while ((o = cl_each(c, kind, &at)) && o->id < limit)
-		if (kind != CL_INDEX || o->u.index.entries)
+		if (kind == CL_ENTRY_TABLE
+			? o->u.entry_table.def.entries != NULL
+			: kind != CL_INDEX || o->u.index.entries)
 			return o->id;
 	return limit;
 }
@@ -270,7 +274,8 @@ bool
 cl_catalog_rows_next(
     const struct cl_catalog *c, uint32_t *id, uint32_t *placement)
 {
-	static const enum cl_kind kinds[] = {CL_TABLE, CL_SEQUENCE, CL_INDEX};
+	static const enum cl_kind kinds[] = {
+	    CL_TABLE, CL_SEQUENCE, CL_INDEX, CL_ENTRY_TABLE};
 	uint32_t next =
 	    *id < CL_TABLE_OUTCOMES ? CL_TABLE_OUTCOMES : UINT32_MAX;
 

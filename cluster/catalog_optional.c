@@ -216,6 +216,7 @@ static const struct field fields[] = {
     [171] = {GROUP, NUMBER, offsetof(struct cl_slot_map, sent), 0},
     [172] = {GROUP, NUMBER, offsetof(struct cl_slot_map, received), 0},
     [173] = {GROUP, NUMBER, offsetof(struct cl_slot_map, follows), 0},
+    [180] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.local_index_nodes), 0},
 };
 
 /* By feature level: the first tag that needs it. */

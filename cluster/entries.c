@@ -94,6 +94,24 @@ describe_exclusion(struct cl_table *out)
 	return out;
 }
 
+/* The keys of an entry table are those of its index, which only expr/index.h
+ * decodes. Its rows are empty, and their meaning never changes. */
+static const struct cl_table *
+describe_entry_table(struct cl_table *out)
+{
+	static const uint32_t key[] = {1};
+	static const struct cl_column columns[] = {
+	    {1, {"index key", 9}, TYPE_BYTEA, .typmod = -1}};
+
+	out->columns = columns;
+	out->pkey = key;
+	out->n_columns = out->n_pkey = out->version = 1;
+	out->next_column = 2;
+	out->n_distribute = 0;
+	out->open = false;
+	return out;
+}
+
 /* Error messages need the value, which an equality key does not give back. The
  * type bpchar has the same key form, and is also stored in the row. */
 static void
@@ -119,6 +137,8 @@ cl_index_entries(
 	out->pkey_name = x->name;
 	out->index = x;
 	out->ordered = (t->ordered || x->ordered) && !x->exclusion;
+	if (x->ordered)
+		return describe_entry_table(out);
 	for (uint32_t i = 0; i < n; i++) {
 		columns[i].id = i + 1;
 		if (!describe_column(t, &x->columns[i], &columns[i]))

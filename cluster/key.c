@@ -25,6 +25,14 @@ cl_key_mark(struct buf *b, enum cl_tag t, struct cl_key_order o)
 	buf_u8(b, (uint8_t)(MARK_VALUE + (o.desc ? CL_TAG_MAX - t : t)));
 }
 
+bool
+cl_key_ends_before_null(struct str end)
+{
+	static const uint8_t null = MARK_NULL_LAST;
+
+	return str_cmp(end, str_of(&null, 1)) <= 0;
+}
+
 void
 cl_key_untagged(struct buf *b, struct str column)
 {

@@ -153,6 +153,9 @@ cl_key_is_under(struct str key, struct str prefix)
 }
 /* Compares row or index keys in the order of the engine's cursors. */
 int cl_key_cmp(struct str a, struct str b);
+/* Whether a range with this end, which is not empty, has no key whose first
+ * column is a NULL that sorts last. */
+bool cl_key_ends_before_null(struct str end);
 /* The smallest key above this one. */
 struct str cl_key_after(struct arena *a, struct str key);
 /* The smallest key above every key that starts with `prefix`; empty when there

@@ -1,6 +1,7 @@
 #include "cluster/transfer.h"
 
 #include "base/mutate.h"
+#include "cluster/entry_table.h"
 
 /* The table that a shard list belongs to, directly or through an index. */
 static const struct cl_object *
@@ -24,7 +25,7 @@ cl_transfer_allows_table(const struct cl_catalog *c, uint32_t id)
 	const struct cl_object *t = base_table(c, id);
 
 	return t && !t->u.table.goes_to && !cl_find(c, CL_HOLD, t->id) &&
-	       !cl_builds_index(c, t->id);
+	       !cl_builds_index(c, t->id) && !cl_builds_entry_table(c, id);
 }
 
 bool

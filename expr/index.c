@@ -352,22 +352,25 @@ ex_index_inputs(const struct ex_index *x, uint32_t *n)
 }
 
 bool
+ex_index_same_value(const struct val *v, const struct val *w)
+{
+	if (v->type != w->type || v->null != w->null)
+		return false;
+	if (v->null)
+		return true;
+	return val_has_bytes(v->type) ? str_eq(v->u.s, w->u.s)
+	       : v->type == EX_BOOL
+		   ? v->u.b == w->u.b
+		   : v->type != EX_INTERVAL && v->u.i == w->u.i;
+}
+
+bool
 ex_index_same_inputs(
     const struct ex_index *x, const struct val *one, const struct val *other)
 {
-	for (uint32_t i = 0; i < x->n_ids; i++) {
-		const struct val *v = &one[i], *w = &other[i];
-
-		if (v->type != w->type || v->null != w->null)
+	for (uint32_t i = 0; i < x->n_ids; i++)
+		if (!ex_index_same_value(&one[i], &other[i]))
 			return false;
-		if (v->null)
-			continue;
-		if (val_has_bytes(v->type) ? !str_eq(v->u.s, w->u.s)
-		    : v->type == EX_BOOL
-			? v->u.b != w->u.b
-			: v->type == EX_INTERVAL || v->u.i != w->u.i)
-			return false;
-	}
 	return true;
 }
 
@@ -406,6 +409,21 @@ put_exclusion_entry(struct arena *a, const struct ex_index *x,
 	return key.len > EX_INDEX_KEY_MAX ? too_long(a, x, key.len) : NULL;
 }
 
+/* The row of an entry table has only its key. */
+static struct err *
+put_key_entry(struct arena *a, const struct ex_index *x, const struct val *vals,
+    struct str pk, struct ex_entry *out)
+{
+	struct buf key;
+
+	*out = (struct ex_entry){.vals = NEW(a, struct val)};
+	*out->vals = val_null(EX_BYTEA);
+	buf_init(&key, a);
+	TRY(put_key(a, x, vals, pk, &key, &out->in));
+	out->key = buf_view(&key);
+	return NULL;
+}
+
 /* From the values of x->ids. */
 static struct err *
 put_row_entry(struct arena *a, const struct ex_index *x, const struct val *vals,
@@ -418,6 +436,8 @@ put_row_entry(struct arena *a, const struct ex_index *x, const struct val *vals,
 
 	if (x->index->exclusion)
 		return put_exclusion_entry(a, x, vals, pk, out);
+	if (x->index->ordered)
+		return put_key_entry(a, x, vals, pk, out);
 	ASSERT(t && t->n_pkey == n + x->index->global && t->n_columns == n + 1);
 	*out = (struct ex_entry){.vals = NEW_N(a, struct val, n + 1)};
 	TRY(ex_index_values(a, x, vals, out->vals, &out->in));

@@ -53,7 +53,8 @@ const uint32_t *ex_index_inputs(const struct ex_index *x, uint32_t *n);
 /* Reads their values from a stored row. */
 struct err *ex_index_read(struct arena *a, const struct ex_index *x,
     struct str pk, struct str row, struct val **inputs);
-/* True only if two lists of such values are identical. */
+/* True only if two such values, or two lists of them, are identical. */
+bool ex_index_same_value(const struct val *v, const struct val *w);
 bool ex_index_same_inputs(
     const struct ex_index *x, const struct val *one, const struct val *other);
 /* The same for two rows as ex_index_key takes them. */

@@ -201,6 +201,8 @@ struct sql_write {
 	/* Out, with SQL_WRITE_EXISTS for an entry of an exclusion constraint:
 	 * the key of the entry that conflicts with it. */
 	const struct str *conflict;
+	const struct val
+	    *old; /* UPDATE: the replaced row, as `vals`; or NULL */
 };
 
 /* What became of a row. Forwarding records store these numbers. */

@@ -4,6 +4,7 @@
 #include "storage/detour.h"
 #include "storage/facts.h"
 #include "storage/index/build.h"
+#include "storage/index/entry_tables.h"
 #include "storage/member/invite.h"
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
@@ -697,6 +698,12 @@ serve_index_build(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_entry_fence(struct st_request *r, void *msg)
+{
+	return serve_slots(r, msg, st_entry_fence_serve);
+}
+
+static struct err *
 serve_move(struct st_request *r, void *msg)
 {
 	return serve_slots(r, msg, st_move_serve);
@@ -1005,6 +1012,7 @@ static const struct {
     {CL_MSG_MIRRORED_GET, serve_mirrored},
     {CL_MSG_COMMITTED_GET, serve_committed},
     {CL_MSG_INDEX_BUILD, serve_index_build},
+    {CL_MSG_ENTRY_FENCE, serve_entry_fence},
     {CL_MSG_MOVE, serve_move},
     {CL_MSG_LEAVE, serve_leave},
     {CL_MSG_SPLIT, serve_split},

@@ -271,6 +271,8 @@ static struct cl_slot_progress slots_progress[] = {
     {.slot = 2, .state = CL_SLOT_ELSEWHERE, .leader = 3}};
 static const struct cl_index_build index_build = {
     .index = 16385, .wait_us = 2, .slots = slots, .n_slots = 2};
+static const struct cl_entry_fence entry_fence = {
+    .placement = 1, .id = 16385, .above = 2, .slots = slots, .n_slots = 1};
 static const struct cl_progress progress_msg = {
     .slots = slots_progress, .n_slots = 2, .failure = {"why", 3}};
 static const struct cl_retire retire_msg = {
@@ -687,6 +689,8 @@ static const struct sample {
 	"01400000 0200000000000000 02 "
 	"0201 03000000 "
 	"0400 08070605"},
+    {CL_MSG_ENTRY_FENCE, &entry_fence,
+	"01000000 01400000 0200000000000000 01 0201 03000000"},
     {CL_MSG_PROGRESS, &progress_msg,
 	"02 "
 	"0100 02 00000000 "

@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/dropped.h"
+#include "cluster/entry_table.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/trace.h"
 #include "gateway/worker/worker.h"
@@ -113,7 +114,9 @@ proposal_stale(const struct run *r, const struct gw_proposal *p)
 			return true;
 		if (!t && c && c->kind == CL_COND_SCHEMA)
 			return true;
-		if (c && c->kind == CL_COND_SCHEMA && t->version != c->arg)
+		if (c && c->kind == CL_COND_SCHEMA &&
+		    (t->version != cl_schema_version(c) ||
+			cl_schema_lacks_entry_table(now, c)))
 			return true;
 	}
 	return false;

@@ -101,8 +101,9 @@ struct sql_scan {
 	struct cond wake;
 	const char *why;
 	struct gw_retained_rows *retained; /* NULL: it retains no rows */
-	bool whole_rows;         /* it requests all columns for that */
-	struct gw_raw_scan *raw; /* NULL unless it is one */
+	bool whole_rows;                  /* it requests all columns for that */
+	struct gw_entry_scan *by_entries; /* if set, it does all the work */
+	struct gw_raw_scan *raw;          /* NULL unless it is one */
 	bool by_replicas; /* the groups of each new feed have the same replicas
 			   */
 	bool merges;      /* it returns the rows of its feeds in key order */

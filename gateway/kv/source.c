@@ -7,6 +7,7 @@
 #include "gateway/kv/forward.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/source_entries.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/kv/source_network.h"
 #include "gateway/kv/staged.h"
@@ -78,6 +79,10 @@ gw_source_fresh(
 	    cl_find(src->stmt->catalog, CL_TABLE, t->id);
 
 	if (now && then && now->version == then->version)
+		return NULL;
+	/* Entry rows keep their meaning as long as they exist. */
+	if (t->index && t->ordered &&
+	    cl_catalog_table(gw_catalog_now(src->stmt->worker->catalog), t->id))
 		return NULL;
 	return gw_source_stale(src, a);
 }
@@ -373,7 +378,7 @@ gw_source_table_rows(struct sql_source *s, const struct cl_table *t)
 static const struct sql_source_ops source_ops = {
     .get = gw_source_get,
     .trace = gw_forward_trace,
-    .scan_open = gw_scan_open,
+    .scan_open = gw_scan_open_best,
     .scan_next = gw_scan_next,
     .scan_close = gw_scan_close,
     .scan_count = gw_scan_count,

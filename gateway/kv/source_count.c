@@ -1,6 +1,7 @@
 /* Scans whose result is one number: a count, a digest, or a sample. */
 #include "cluster/row.h"
 #include "gateway/kv/scan_int.h"
+#include "gateway/kv/source_entries.h"
 #include "gateway/kv/source_series.h"
 
 /* A sample reads one in so many slots. */
@@ -97,14 +98,20 @@ struct err *
 gw_scan_count(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint64_t *n)
 {
-	return count(s, a, what, ROWS, n);
+	bool done;
+
+	TRY(gw_entry_sum(s, a, what, GW_SUM_ROWS, n, &done));
+	return done ? NULL : count(s, a, what, ROWS, n);
 }
 
 struct err *
 gw_scan_digest(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint64_t *digest)
 {
-	return count(s, a, what, DIGESTS, digest);
+	bool done;
+
+	TRY(gw_entry_sum(s, a, what, GW_SUM_DIGESTS, digest, &done));
+	return done ? NULL : count(s, a, what, DIGESTS, digest);
 }
 
 struct err *
@@ -151,8 +158,11 @@ gw_scan_sample(struct sql_source *s, struct arena *a,
 	struct sql_scan_req req = *what;
 	struct sql_scan *sc;
 	struct err *e;
-	bool local;
+	bool local, done;
 
+	TRY(gw_entry_sum(s, a, what, GW_SUM_SAMPLE, n, &done));
+	if (done)
+		return NULL;
 	*n = 0;
 	req.count_only = true;
 	req.ordered = p && p->ranged;

@@ -18,6 +18,7 @@
 #include "expr/series/layout.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/retained.h"
+#include "gateway/kv/source_entries.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/kv/trace.h"
 #include "gateway/lock/tablelock.h"
@@ -1133,6 +1134,8 @@ gw_scan_next(
 {
 	uint64_t limit = sc->what->limit;
 
+	if (sc->by_entries)
+		return gw_entry_scan_next(sc->by_entries, a, row, more);
 	*more = false;
 	/* The caller may have computed for long. */
 	if (sc->look || !scan_has_row(sc))

@@ -37,7 +37,8 @@ gw_raw_tables(struct arena *a, const struct cl_catalog *c, uint32_t *n)
 	*n = 2;
 	while (cl_catalog_rows_next(c, &t.id, &t.placement) &&
 	       !cl_id_is_temp(t.id))
-		all[(*n)++] = t;
+		if (!cl_find(c, CL_ENTRY_TABLE, t.id)) /* it can be rebuilt */
+			all[(*n)++] = t;
 	return all;
 }
 

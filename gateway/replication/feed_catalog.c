@@ -212,7 +212,8 @@ static bool
 affects_decoding(const struct cl_object *o)
 {
 	return o->kind > CL_ROLE && o->kind != CL_SUBSCRIPTION &&
-	       o->kind != CL_REPLICATION_SLOT && o->kind != CL_SHARDS;
+	       o->kind != CL_REPLICATION_SLOT && o->kind != CL_SHARDS &&
+	       o->kind != CL_ENTRY_TABLE;
 }
 
 static struct err *

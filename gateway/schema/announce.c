@@ -4,6 +4,7 @@
  * definition.  So each group gets a proposal that changes no row but leaves the
  * versions in its log.  The current leader must know them to accept it, and a
  * later leader finds that its catalog lacks them (storage/raft/elect.c). */
+#include "cluster/entry_table.h"
 #include "cluster/shape.h"
 #include "gateway/kv/propose.h"
 #include "gateway/schema/ddl_int.h"
@@ -20,18 +21,21 @@ struct telling {
 };
 
 static struct cl_cond
-condition(struct arena *a, enum cl_cond_kind kind, const struct cl_table *t,
-    uint16_t key_slot)
+condition(const struct telling *x, enum cl_cond_kind kind,
+    const struct cl_table *t, uint16_t key_slot)
 {
 	struct buf key;
 
-	buf_init(&key, a);
+	buf_init(&key, x->arena);
 	if (kind == CL_COND_SCHEMA)
 		buf_be32(&key, t->id);
 	else
 		cl_key_prefix(&key, t->id, key_slot);
 	return (struct cl_cond){(uint8_t)kind, buf_view(&key),
-	    kind == CL_COND_SCHEMA ? t->version : 0};
+	    kind == CL_COND_SCHEMA
+		? cl_schema_arg(t->version,
+		      cl_entry_table_newest(x->catalog, t->id, UINT32_MAX))
+		: 0};
 }
 
 /* No row has an empty key.  That such a one is absent is asked for so that a
@@ -49,12 +53,11 @@ tell_slot(const struct telling *x, const struct cl_table *first, uint32_t slot,
 	*m = (struct cl_propose){.placement = first->placement,
 	    .slot = (uint16_t)slot,
 	    .conds = conds};
-	conds[m->n_conds++] =
-	    condition(x->arena, CL_COND_ABSENT, first, span.first);
+	conds[m->n_conds++] = condition(x, CL_COND_ABSENT, first, span.first);
 	for (uint32_t i = 0; i < x->n; i++)
 		if (x->tables[i]->placement == first->placement)
 			conds[m->n_conds++] = condition(
-			    x->arena, CL_COND_SCHEMA, x->tables[i], span.first);
+			    x, CL_COND_SCHEMA, x->tables[i], span.first);
 }
 
 /* *again: a table was changed meanwhile. */

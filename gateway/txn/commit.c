@@ -1,12 +1,14 @@
 #include "gateway/txn/commit.h"
 
 #include "base/mutate.h"
+#include "cluster/entry_table.h"
 #include "expr/table.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/xmin.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/txn/chunking.h"
+#include "gateway/txn/entry_writes.h"
 #include "gateway/txn/exclusion.h"
 #include "gateway/txn/fence.h"
 #include "gateway/txn/key_leases.h"
@@ -35,6 +37,7 @@ struct sharing {
 	uint32_t n_tables; /* changes come by table */
 	bool unshared;     /* a change has a second condition */
 	struct err *err;
+	uint32_t entry_tables; /* as in struct gw_commit */
 };
 
 /* The groups of a table that was dropped may be gone, too. */
@@ -87,8 +90,8 @@ row_key(struct buf *keys, const struct gw_group *g, uint32_t i)
 }
 
 static void
-part_schemas(
-    struct arena *a, const struct gw_group *g, struct gw_commit_part *p)
+part_schemas(const struct sharing *sh, const struct gw_group *g,
+    struct gw_commit_part *p)
 {
 	for (uint32_t i = 0; i < g->n; i++) {
 		const struct gw_overlay_table *t = change_at(g, i)->table;
@@ -97,11 +100,14 @@ part_schemas(
 		/* A table that is not in the catalog has no version. */
 		if (!t->t->version || (i && change_at(g, i - 1)->table == t))
 			continue;
-		buf_init(&b, a);
+		buf_init(&b, sh->by.arena);
 		buf_be32(&b, t->t->id);
 		p->tables[p->msg.n_conds] = t;
-		p->msg.conds[p->msg.n_conds++] = (struct cl_cond){
-		    CL_COND_SCHEMA, buf_view(&b), t->t->version};
+		p->msg.conds[p->msg.n_conds++] =
+		    (struct cl_cond){CL_COND_SCHEMA, buf_view(&b),
+			cl_schema_arg(
+			    t->t->version, cl_entry_table_newest(sh->by.now,
+					       t->t->id, sh->entry_tables))};
 	}
 	p->n_schemas = p->msg.n_conds;
 }
@@ -184,7 +190,7 @@ part_of(const struct sharing *sh, const struct gw_group *g,
 	p->msg.writes = NEW_N(a, struct cl_write, g->n);
 	p->asked = NEW_N(a, const struct gw_row_change *, asked);
 	p->tables = NEW_N(a, const struct gw_overlay_table *, tables);
-	part_schemas(a, g, p);
+	part_schemas(sh, g, p);
 	for (uint32_t i = 0; i < g->n; i++) {
 		struct str key = row_key(&keys, g, i);
 		bool fenced;
@@ -236,6 +242,7 @@ gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first, size_t end,
     struct gw_commit *c)
 {
 	struct sharing sh = {.stmt = s,
+	    .entry_tables = c->entry_tables,
 	    .by = {.arena = a, .now = gw_catalog_now(s->worker->catalog)}};
 
 	c->n = 0;
@@ -252,6 +259,30 @@ gw_commit_share(struct gw_stmt *s, struct arena *a, size_t first, size_t end,
 	return NULL;
 }
 
+/* Adds the rows of entry tables and the chunks to c->view, but not to the
+ * overlay. Index keys need the values before these go into chunks. */
+static struct err *
+derive_stored(struct gw_stmt *s, struct arena *a, struct gw_commit *c)
+{
+	struct gw_overlay_mark before;
+	struct gw_overlay *o;
+	struct err *e;
+
+	if (!cl_kind_count(
+		gw_catalog_now(s->worker->catalog), CL_ENTRY_TABLE) ||
+	    !gw_overlay_size(c->view))
+		return gw_chunking_run(s, a, &c->view);
+	o = gw_overlay_at(c->view, 0)->table->owner;
+	before = gw_overlay_mark(o);
+	ASSERT(before.view.root == c->view.root);
+	e = gw_entry_writes_add(s, a, o, &c->entry_tables);
+	c->view = gw_overlay_now(o);
+	if (!e)
+		e = gw_chunking_run(s, a, &c->view);
+	gw_overlay_cut(o, before);
+	return e;
+}
+
 struct err *
 gw_commit_parts(struct gw_stmt *s, struct arena *parent,
     const struct sql_env *env, struct gw_overlay_view v, struct gw_commit *out)
@@ -263,7 +294,7 @@ gw_commit_parts(struct gw_stmt *s, struct arena *parent,
 	    .rows = v,
 	    .view = v,
 	    .samples = gw_series_conditional(v)};
-	TRY(gw_chunking_run(s, a, &out->view));
+	TRY(derive_stored(s, a, out));
 	out->large = gw_commit_in_slices(
 	    s, gw_overlay_view_bytes(out->view), gw_overlay_size(out->view));
 	if (out->large)
@@ -676,11 +707,14 @@ adopt_indexes(struct gw_stmt *s, const struct gw_commit *c)
 }
 
 static bool
-has_abandoned_entries(const struct gw_stmt *s, const struct gw_commit *c)
+has_other_entries(const struct gw_stmt *s, const struct gw_commit *c)
 {
 	for (size_t i = 0; i < c->n; i++)
 		for (uint32_t k = 0; k < c->parts[i].n_schemas; k++)
-			if (gw_entries_refused(s, c->parts[i].tables[k]->t))
+			if (cl_schema_lacks_entry_table(
+				gw_catalog_now(s->worker->catalog),
+				&c->parts[i].msg.conds[k]) ||
+			    gw_entries_refused(s, c->parts[i].tables[k]->t))
 				return true;
 	return false;
 }
@@ -707,7 +741,7 @@ has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t,
 	if (t->outcome != GW_END_STALE ||
 	    world_mono_us(s->worker->world) >= s->deadline_us)
 		return false;
-	if (has_abandoned_entries(s, c) || adopt_indexes(s, c)) {
+	if (has_other_entries(s, c) || adopt_indexes(s, c)) {
 		s->stale = false;
 		return c->moved = true;
 	}

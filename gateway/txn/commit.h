@@ -39,6 +39,7 @@ struct gw_commit {
 	 * has moved to other groups or a row has other chunks. The caller must
 	 * rebuild the parts. */
 	bool moved;
+	uint32_t entry_tables; /* `view` has the rows of those with lower ids */
 };
 
 /* Shares the write set out over the groups that the newest catalog names, in

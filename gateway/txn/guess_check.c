@@ -6,6 +6,7 @@
 #include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/source_entries.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/worker/worker.h"
@@ -202,7 +203,7 @@ scan(struct gw_guesses *g, struct gw_stmt *s, const struct sql_scan_req *what,
 	struct sql_scan *sc;
 
 	g->state.round_trips++;
-	if (gw_scan_open(gw_source_new(a, s), a, what, &sc))
+	if (gw_scan_open_best(gw_source_new(a, s), a, what, &sc))
 		return false;
 	while (!failed) {
 		struct sql_row row;

@@ -91,7 +91,8 @@ static bool
 was_provisional(const struct cl_table *t)
 {
 	return t->index &&
-	       (t->index->state == CL_INDEX_BUILDING || t->index->copy_of) &&
+	       (t->index->state == CL_INDEX_BUILDING || t->index->copy_of ||
+		   t->index->ordered) &&
 	       !cl_id_is_temp(t->id);
 }
 

@@ -52,7 +52,10 @@ struct gw_row_change {
 	uint16_t depth; /* of its statement: gw_overlay_rules.depth */
 	bool unshared;  /* it changes a unique value, without the row's lock */
 	bool restamps;  /* `locked`, and committed even without other writes */
-	uint64_t seq;   /* what its readers are told as its stamp */
+	/* Bit i: the columns whose ids are i modulo 32 are known to have the
+	 * values of the replaced row (entry_writes.h). */
+	uint32_t same_columns;
+	uint64_t seq; /* what its readers are told as its stamp */
 	const struct gw_row_change *older; /* the one put before, of any key */
 };
 

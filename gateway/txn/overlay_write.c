@@ -1,6 +1,7 @@
 /* Writes of a transaction go into its overlay.  A statement that is a
  * transaction by itself is committed when it finishes. */
 #include "base/mutate.h"
+#include "cluster/entry_table.h"
 #include "cluster/feature.h"
 #include "cluster/pending.h"
 #include "cluster/row.h"
@@ -14,6 +15,7 @@
 #include "gateway/txn/commit.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/departure.h"
+#include "gateway/txn/entry_writes.h"
 #include "gateway/txn/exclusion.h"
 #include "gateway/txn/guess.h"
 #include "gateway/txn/later_index.h"
@@ -658,6 +660,9 @@ write_one(struct writing *wr, struct sql_write *w)
 		keep_asking(os->overlay, &c);
 	c.unshared =
 	    w->kind != SQL_DELETE && needs_unshared(os->src.stmt, w, old);
+	if (old || c.stamp == w->stamp)
+		c.same_columns = gw_same_columns(os->src.stmt, w) &
+				 (old ? old->same_columns : UINT32_MAX);
 	c.inserted = old ? old->inserted : w->kind == SQL_INSERT;
 	c.unfenced = w->kind == SQL_DELETE && is_unfenced(wr, w->table);
 	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));
@@ -1020,6 +1025,42 @@ write_large(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	return NULL;
 }
 
+static bool
+any_entry_tables(const struct gw_stmt *s, const struct sql_write *w, size_t n)
+{
+	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
+
+	for (size_t i = 0; i < n && cl_kind_count(c, CL_ENTRY_TABLE); i++)
+		if (cl_has_entry_tables(c, w[i].table->id))
+			return true;
+	return false;
+}
+
+/* Rows need a transaction for their entries too. If an entry table appears
+ * during the batch, the rows that were not applied get one. */
+static struct err *
+write_by_group(struct gw_overlay_source *os, struct arena *a,
+    struct sql_write *w, size_t n)
+{
+	struct gw_stmt *s = os->src.stmt;
+	struct err *e;
+
+	if (!gw_commit_by_group(s, any_large(os, w, n)) ||
+	    any_entry_tables(s, w, n))
+		return write_large(os, a, w, n);
+	for (size_t i = 0; i < n; i++)
+		w[i].result = SQL_WRITE_CHANGED;
+	e = os->below->ops->write(os->below, a, w, n);
+	if (!e || !s->stale || !err_is(e, ERRCODE_SERIALIZATION_FAILURE) ||
+	    !any_entry_tables(s, w, n))
+		return e;
+	s->stale = false;
+	for (size_t i = 0; i < n; i++)
+		if (w[i].result == SQL_WRITE_CHANGED)
+			TRY(write_large(os, a, &w[i], 1));
+	return NULL;
+}
+
 static struct err *
 write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
     bool last)
@@ -1034,9 +1075,7 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
 		os->rules.applied = GW_AT_ITS_END;
 	applied = os->rules.applied;
 	if (applied == GW_BATCH_BY_BATCH && !tied)
-		return gw_commit_by_group(os->src.stmt, any_large(os, w, n))
-			   ? os->below->ops->write(os->below, a, w, n)
-			   : write_large(os, a, w, n);
+		return write_by_group(os, a, w, n);
 	last = last || applied == GW_BATCH_BY_BATCH;
 	TRY((tied ? keep_tied : keep)(os, a, w, n, last));
 	if (applied == GW_AT_COMMIT || !all_done(w, n))

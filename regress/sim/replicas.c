@@ -63,7 +63,8 @@ take_object(void *arg, struct str key, struct str val)
 	if (!cl_object_key_read(key, &kind, &id))
 		return false; /* the next table begins */
 	if ((kind != CL_PLACEMENT && kind != CL_TABLE && kind != CL_INDEX &&
-		kind != CL_SEQUENCE && kind != CL_SHARDS) ||
+		kind != CL_SEQUENCE && kind != CL_SHARDS &&
+		kind != CL_ENTRY_TABLE) ||
 	    !cl_row_head(val, &h))
 		return true;
 	known = object_of(v, kind, id);
@@ -279,7 +280,8 @@ has_rows(const struct view *v, uint32_t id)
 	for (size_t i = 0; i < v->n; i++)
 		if (v->objects[i].id == id && !v->objects[i].deleted &&
 		    (v->objects[i].kind == CL_TABLE ||
-			v->objects[i].kind == CL_INDEX))
+			v->objects[i].kind == CL_INDEX ||
+			v->objects[i].kind == CL_ENTRY_TABLE))
 			return true;
 	return false;
 }
@@ -506,6 +508,7 @@ take_value(void *arg, struct str key, struct str val)
 {
 	struct values *x = arg;
 	uint32_t last = x->entries->n_columns;
+	bool only_keys = x->entries->index->ordered; /* they name their rows */
 	struct str pk = str_skip(key, CL_KEY_PREFIX);
 	struct cl_row_head h;
 	struct ex_entry e;
@@ -513,13 +516,15 @@ take_value(void *arg, struct str key, struct str val)
 
 	if (!cl_row_head(val, &h) || (h.flags & CL_ROW_TOMBSTONE))
 		return true;
-	if (!x->keys) {
+	if (!x->keys && only_keys) {
+		add_value(x, pk, STR_NONE);
+	} else if (!x->keys) {
 		if (!ex_table_read(
 			x->arena, x->entries, pk, val, &last, 1, &owner))
 			add_value(x, pk, owner.u.s);
 	} else if (!ex_index_row_entry(x->arena, x->keys, pk, val, &e) &&
 		   e.in) {
-		add_value(x, e.key, pk);
+		add_value(x, e.key, only_keys ? STR_NONE : pk);
 	}
 	return true;
 }
@@ -736,6 +741,8 @@ index_wrong(const struct fleet *f, struct view *v, struct arena *a,
 		why = values_wrong(f, v, a, &t->u.table, def, p);
 	else if (ex_index_is_search(def))
 		why = buckets_wrong(f, a, def->table, def);
+	if (def->ordered)
+		return why; /* an entry table has no local entries */
 	for (uint32_t i = 0; i < p->n_slots && !why; i++)
 		for (uint32_t m = 0; m < p->slots[i].n && !why; m++) {
 			const struct fleet_node *n = replica_at(f, p, i, m);
@@ -780,6 +787,7 @@ take_leftover_row(void *arg, struct str key, struct str val)
 	(void)val;
 	if (!cl_key_split(key, &id, &slot, &rest) || id < CL_ID_FIRST ||
 	    object_find(x->view, CL_TABLE, id) ||
+	    object_find(x->view, CL_ENTRY_TABLE, id) ||
 	    object_find(x->view, CL_SEQUENCE, id))
 		return true;
 	o = object_find(x->view, CL_INDEX, id);
@@ -798,6 +806,10 @@ indexes_wrong(const struct fleet *f, struct view *v, struct arena *a)
 
 		if (o->kind == CL_INDEX && o->stamp && !o->deleted)
 			why = index_wrong(f, v, a, &o->u.index);
+		if (o->kind == CL_ENTRY_TABLE && o->stamp && !o->deleted)
+			why = o->u.entry_table.state == CL_ENTRIES_READY
+				  ? index_wrong(f, v, a, &o->u.entry_table.def)
+				  : "an entry table is not ready";
 	}
 	for (uint32_t i = 0; i < f->conf.nodes && !why; i++) {
 		struct leftover x = {.view = v};
@@ -870,12 +882,16 @@ static bool
 is_member(const struct stones *s, uint32_t table, uint16_t slot, struct str pk)
 {
 	const struct cl_object *o = object_find(s->view, CL_INDEX, table);
+	const struct cl_object *e = object_find(s->view, CL_ENTRY_TABLE, table);
 	const struct cl_slot_map *map;
 
 	/* Outcome rows belong to the default placement, not to the catalog. */
 	if (table < CL_ID_FIRST && table != CL_TABLE_OUTCOMES)
 		return votes(s->fleet, s->view, s->node);
-	o = object_find(s->view, CL_TABLE, o ? o->u.index.table : table);
+	o = object_find(s->view, CL_TABLE,
+	    o   ? o->u.index.table
+	    : e ? e->u.entry_table.def.table
+		: table);
 	o = object_find(s->view, CL_PLACEMENT,
 	    o ? o->u.table.placement : CL_PLACEMENT_DEFAULT);
 	if (slot == CL_SLOT_ORDERED)

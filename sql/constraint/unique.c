@@ -3,6 +3,7 @@
 #include "sql/access/need.h"
 
 #include "base/mutate.h"
+#include "cluster/entry_table.h"
 #include "cluster/oid.h"
 #include "expr/exclusion/search.h"
 #include "expr/index.h"
@@ -62,14 +63,9 @@ sql_unique_needs(
 	const struct cl_index *x;
 	size_t at = 0;
 
-	while ((x = next_unique(c, t->id, &at)) != NULL) {
-		for (uint32_t i = 0; i < x->n_columns; i++)
-			if (x->columns[i].column == column)
-				return true;
-		for (uint32_t i = 0; i < x->n_inputs; i++)
-			if (x->inputs[i] == column)
-				return true;
-	}
+	while ((x = next_unique(c, t->id, &at)) != NULL)
+		if (cl_index_reads(x, column))
+			return true;
 	return false;
 }
 

@@ -474,6 +474,10 @@ may_probe(const struct sql_key *k, const struct sql_reach *r)
 
 	if (!k->index || !k->index->entries || !is_spread(k->x->env->catalog))
 		return false;
+	/* The source reads ordered entry rows by itself, but only from leaders.
+	 */
+	if (k->index->entries->ordered && !(k->x->src && k->x->src->lags))
+		return false;
 	/* The transaction's own rows may lack their entries. */
 	if (k->index->deferrable)
 		return false;

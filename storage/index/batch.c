@@ -30,6 +30,7 @@ struct reading {
 	uint32_t rows, skipped;
 	size_t bytes;
 	bool full;
+	const struct cl_shards *shards; /* of an ordered table, or NULL */
 };
 
 /* A column became NOT NULL with the index, for a primary key: writers that know
@@ -79,12 +80,18 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 	    r->row, r->index, k.pk, arena_str(r->row, row), &e));
 	r->bytes += row.len / 8; /* bounds the work on wide rows */
 	if (!e.in)
-		return c->def->exclusion ? NULL : check_nulls(c, e.vals);
+		return c->def->exclusion || c->def->ordered
+			   ? NULL
+			   : check_nulls(c, e.vals);
 	key_slot = ex_table_key_slot(entries, c->placement, slots, e.key);
-	k.slot = cl_slot_group(c->placement, key_slot);
 	buf_init(&out, r->row);
 	ex_table_row_key(&out, entries, key_slot, e.key);
 	k.entry_key = arena_str(c->arena, buf_view(&out));
+	k.slot = cl_key_group(c->catalog, c->placement, k.entry_key);
+	if (k.slot >= c->placement->n_slots)
+		return ERR(c->arena, ERRCODE_DATA_CORRUPTED,
+		    "a shard of index \"%.*s\" has no Raft group",
+		    STR_FMT(c->def->name));
 	/* The next batch finds the duplicate of an earlier row. */
 	r->full = r->values && map_get(r->values, k.entry_key);
 	if (r->full)
@@ -112,6 +119,39 @@ start_of(struct st_claims *c, const struct st_span *spans, uint32_t n,
 	return least.len ? cl_key_after(c->arena, least) : prefix;
 }
 
+static const struct st_span *
+span_of(const struct reading *r, uint16_t group)
+{
+	return group < r->c->placement->n_slots ? r->span_of[group] : NULL;
+}
+
+/* `key` is a row of an ordered table that is done, or that another node reads.
+ * Returns the higher key at which to go on; empty at the end. */
+static struct str
+next_shard(const struct reading *r, struct str key)
+{
+	uint32_t at = cl_shard_at(r->shards, str_skip(key, CL_KEY_PREFIX));
+	struct st_claims *c = r->c;
+
+	for (; at < r->shards->n; at++) {
+		const struct st_span *s = span_of(r, r->shards->list[at].group);
+		struct cl_key_range keys = cl_shard_keys(r->shards, at);
+		struct str done = s && s->after.len
+				      ? str_skip(s->after, CL_KEY_PREFIX)
+				      : STR_NONE;
+		struct buf from;
+
+		if (!s || (keys.end.len && str_cmp(keys.end, done) <= 0))
+			continue;
+		if (done.len && str_cmp(keys.start, done) <= 0)
+			return cl_key_after(c->arena, s->after);
+		buf_init(&from, c->arena);
+		ex_table_row_key(&from, c->table, CL_SLOT_ORDERED, keys.start);
+		return buf_view(&from);
+	}
+	return STR_NONE;
+}
+
 /* Reads `n` spans whose rows are interleaved, in one pass. */
 static struct err *
 read_spans(
@@ -125,15 +165,22 @@ read_spans(
 
 	buf_init(&last, c->arena);
 	buf_init(&prefix, c->arena);
-	cl_key_prefix(&prefix, c->table->id,
-	    cl_group_span(c->placement, spans->slot).first);
+	cl_key_prefix(
+	    &prefix, c->table->id, st_claims_key_slot(c, spans->slot));
 	more = kv_seek(cur, start_of(c, spans, n, buf_view(&prefix)), &k, &v);
 	while (more && cl_key_is_under(k, buf_view(&prefix)) &&
 	       !cl_key_is_chunk(k)) {
-		const struct st_span *s =
-		    r->span_of[cl_slot_group(c->placement, cl_key_slot_of(k))];
+		const struct st_span *s = span_of(r,
+		    r->shards
+			? cl_shards_group(r->shards, str_skip(k, CL_KEY_PREFIX))
+			: cl_slot_group(c->placement, cl_key_slot_of(k)));
 		bool own = s && cl_key_cmp(k, s->after) > 0;
 
+		if (!own && r->shards) {
+			k = next_shard(r, k);
+			more = k.len && kv_seek(cur, k, &k, &v);
+			continue;
+		}
 		r->full = own ? r->rows++ >= c->rows_max ||
 				    r->bytes >= ST_CLAIMS_BYTES
 			      : r->skipped++ >= 4 * ST_SLICE_SKIPS;
@@ -206,6 +253,8 @@ read_claims(struct kv *kv, struct st_claims *c, struct map *values)
 	    .c = c,
 	    .row = arena_new(c->arena, "claim"),
 	    .values = values,
+	    .shards = c->table->ordered ? cl_shards_of(c->catalog, c->table->id)
+					: NULL,
 	    .slots = cl_catalog_cluster(c->catalog)->slots};
 	struct kv_cur *cur = kv_open(kv, KV_ROWS);
 	struct err *e = ex_index_open(c->arena, c->table, c->def, &r.index);
@@ -275,6 +324,8 @@ st_claim_owns(struct st_claims *c, const struct st_claim *k, struct str entry)
 	uint32_t last = t->n_columns;
 	struct val owner;
 
+	if (c->def->ordered)
+		return true; /* its key names the row */
 	return !ex_table_read(c->arena, t,
 		   str_skip(k->entry_key, CL_KEY_PREFIX), entry, &last, 1,
 		   &owner) &&

@@ -3,6 +3,8 @@
 #include "base/log.h"
 #include "cluster/catalog_link.h"
 #include "cluster/ddl.h"
+#include "cluster/entry_table.h"
+#include "storage/index/entry_tables.h"
 #include "storage/index/fill.h"
 #include "storage/index/unique.h"
 #include "storage/placement/rounds.h"
@@ -69,7 +71,7 @@ progress_of(
 	/* The unique backfill evaluates rows outside the sandbox, so it waits
 	 * until the local one has evaluated them inside. */
 	if (s->def->entries && !s->def->entries_supplied &&
-	    s->def->state == CL_INDEX_BUILDING &&
+	    (s->def->ordered || s->def->state == CL_INDEX_BUILDING) &&
 	    (local == ST_INDEX_WHOLE || !st_index_is_computed(s->def)))
 		values = st_unique_ask(s->node, s->def, g->gid, &why);
 	if (values == ST_INDEX_FAILED)
@@ -106,7 +108,8 @@ look(struct serving *s)
 			o->state = CL_SLOT_ELSEWHERE;
 			o->leader = s->who[i].leader;
 		} else {
-			o->state = (uint8_t)progress_of(s, g, states[o->slot]);
+			o->state = (uint8_t)progress_of(s, g,
+			    s->def->ordered ? ST_INDEX_WHOLE : states[o->slot]);
 			done &= o->state != CL_SLOT_UNDER_WAY;
 		}
 	}
@@ -127,6 +130,8 @@ find(struct serving *s, uint64_t catalog, uint64_t deadline_us)
 		return false;
 	c = st_catalog_pin(s->node, s->arena);
 	s->def = cl_catalog_index(c, s->m->index);
+	if (!s->def)
+		s->def = cl_backfill_of(c, s->m->index);
 	s->table = s->def ? cl_catalog_table(c, s->def->table) : NULL;
 	p = s->table ? cl_catalog_placement(c, s->table->placement) : NULL;
 	for (uint32_t i = 0; p && i < s->m->n_slots; i++)
@@ -338,4 +343,5 @@ st_build_start(struct st_node *n)
 
 	st_rounds_start(n, "build", &build);
 	st_rounds_start(n, "failed indexes", &drop);
+	st_entry_tables_start(n);
 }

@@ -31,7 +31,8 @@ struct run {
 };
 
 /* A locked row is probably about to change, so it is left to a transaction that
- * waits for the lock. */
+ * waits for the lock. The writers of an entry table set no guards that a load
+ * could break. */
 static struct run
 next_run(struct loading *l)
 {
@@ -40,7 +41,8 @@ next_run(struct loading *l)
 
 	for (; l->next < c->n && c->sorted[l->next]->slot == r.slot; l->next++)
 		if (!c->sorted[l->next]->done &&
-		    !st_rowlocks_blocks(c->node, c->sorted[l->next]->key))
+		    (c->def->ordered ||
+			!st_rowlocks_blocks(c->node, c->sorted[l->next]->key)))
 			r.of[r.n++] = c->sorted[l->next];
 	return r;
 }

@@ -3,6 +3,8 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/entry_table.h"
+#include "cluster/transfer.h"
 #include "expr/enum.h"
 #include "expr/table.h"
 #include "storage/index/unique_int.h"
@@ -74,7 +76,8 @@ backfill_of(struct st_node *n, uint32_t index)
 	b = NEW(a, struct backfill);
 	b->arena = a;
 	b->index = index;
-	b->n_slots = cl_catalog_cluster(n->catalog.snap)->slots;
+	b->n_slots =
+	    cl_catalog_cluster(n->catalog.snap)->slots + CL_SLOTLESS_MAX;
 	b->walks = NEW_N(a, struct walk, b->n_slots);
 	for (uint32_t i = 0; i < b->n_slots; i++)
 		buf_init(&b->walks[i].upto, a);
@@ -166,6 +169,7 @@ load_positions(struct st_claims *c, struct backfill *b)
 {
 	struct positions p = positions_new(c->arena, b);
 
+	p.n_slots = c->placement->n_slots;
 	engine_run(c->node->engine, ENGINE_LANE_ANY, ENGINE_READ, load_job, &p);
 	for (uint32_t i = 0; i < c->placement->n_slots; i++) {
 		struct walk *w = &b->walks[i];
@@ -175,8 +179,8 @@ load_positions(struct st_claims *c, struct backfill *b)
 			cond_broadcast(&c->node->fill.done);
 		if (p.records[i].state != ST_INDEX_FILL)
 			continue;
-		cl_key_prefix(&w->upto, c->table->id,
-		    cl_group_span(c->placement, (uint16_t)i).first);
+		cl_key_prefix(
+		    &w->upto, c->table->id, st_claims_key_slot(c, (uint16_t)i));
 		buf_str(&w->upto, p.records[i].upto);
 	}
 	b->loaded = true;
@@ -239,6 +243,16 @@ save_positions(struct st_node *n, struct backfill *b)
 
 /* ---- a batch ---- */
 
+/* No transfer begins during a build, but an earlier one has to be cancelled. */
+static struct st_group *
+with_shards(const struct st_claims *c, struct st_group *g)
+{
+	return cl_shards_go_to(
+		   cl_shards_of(c->catalog, c->table->id), CL_ANY_GROUP)
+		   ? NULL
+		   : g;
+}
+
 /* Returns the shard's group if this node leads it, and it has the rows that the
  * batch's catalog assigns to it. */
 static struct st_group *
@@ -249,8 +263,9 @@ source_of(const struct st_claims *c, uint16_t slot)
 	if (!g || g->state != ST_GROUP_LEADING ||
 	    slot >= c->placement->n_slots || st_group_left(g, c->table->id))
 		return NULL;
-	return cl_span_covers(
-		   st_group_span(g), cl_group_span(c->placement, slot))
+	return c->table->ordered ? with_shards(c, g)
+	       : cl_span_covers(
+		     st_group_span(g), cl_group_span(c->placement, slot))
 		   ? g
 		   : NULL;
 }
@@ -265,8 +280,8 @@ oldest_prepare(const struct st_group *g)
 		   : NULL;
 }
 
-/* From the index's schema version on, every writer knows the index, except for
- * writes that were prepared earlier. */
+/* From the index's schema version or the entry table's fence on, every writer
+ * knows the index, except for writes that were prepared earlier. */
 static bool
 may_begin(const struct st_claims *c, struct st_group *g, struct walk *w)
 {
@@ -274,7 +289,9 @@ may_begin(const struct st_claims *c, struct st_group *g, struct walk *w)
 
 	if (w->clear)
 		return true;
-	if (st_group_applied_schema(g, c->table->id) < c->def->version)
+	if (c->def->ordered
+		? st_group_applied_schema(g, CL_TABLE_ENTRY_FENCE) < c->def->id
+		: st_group_applied_schema(g, c->table->id) < c->def->version)
 		return false;
 	if (!w->fence) {
 		w->fence = g->applied;
@@ -305,7 +322,7 @@ lower_as_of(struct st_claims *c, const struct st_group *g)
 static void
 choose_spans(struct st_claims *c, struct backfill *b)
 {
-	c->spans = NEW_N(c->arena, struct st_span, b->n_slots);
+	c->spans = NEW_N(c->arena, struct st_span, c->placement->n_slots);
 	c->as_of = UINT64_MAX;
 	c->loads = !(c->def->deferrable && c->def->copy_of) &&
 		   !mutate("unique_rows_touched");
@@ -315,6 +332,13 @@ choose_spans(struct st_claims *c, struct backfill *b)
 		struct st_group *g =
 		    w->wanted && !w->whole ? source_of(c, (uint16_t)i) : NULL;
 
+		if (g && !c->table->ordered &&
+		    cl_group_position(c->placement, (uint16_t)i) ==
+			CL_NO_POSITION) {
+			w->whole = true;
+			cond_broadcast(&c->node->fill.done);
+			continue;
+		}
 		w->wanted = g != NULL;
 		b->wanted |= w->wanted;
 		if (!g || !may_begin(c, g, w))
@@ -445,7 +469,7 @@ batch_new(struct st_node *n, struct backfill *b)
 	    .session = b->sessions[b->batches++ % 2],
 	    .sequence = &b->sequence,
 	    .rows_max = b->batch_rows};
-	c->def = cl_catalog_index(c->catalog, b->index);
+	c->def = cl_backfill_of(c->catalog, b->index);
 	c->table = cl_catalog_table(c->catalog, c->def->table);
 	c->placement = cl_catalog_placement(c->catalog, b->placement);
 	b->wanted = c->table && c->def->entries && c->placement &&
@@ -608,10 +632,8 @@ next_backfill(struct st_node *n)
 
 	while (map_next(n->unique.walks, &at, &key, &v)) {
 		struct backfill *b = v;
-		const struct cl_index *def =
-		    cl_catalog_index(n->catalog.snap, b->index);
 
-		if (!def || def->state != CL_INDEX_BUILDING) {
+		if (!cl_backfill_of(n->catalog.snap, b->index)) {
 			map_del(n->unique.walks, key);
 			arena_free(b->arena);
 		} else if (b->wanted && !b->why.len &&

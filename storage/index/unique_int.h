@@ -4,6 +4,7 @@
 #ifndef STORAGE_INDEX_UNIQUE_INT_H
 #define STORAGE_INDEX_UNIQUE_INT_H
 
+#include "cluster/shards.h"
 #include "storage/index/unique.h"
 
 /* Limits of one batch. Its cost is mostly per shard and not per row, but
@@ -58,6 +59,15 @@ struct st_claims {
 	bool again;     /* the previous batch stopped at the first claim */
 	bool resumed;   /* in and out: some entries probably exist already */
 };
+
+/* The slot field at which a group's rows of the table begin. */
+static inline uint16_t
+st_claims_key_slot(const struct st_claims *c, uint16_t group)
+{
+	if (c->table->ordered)
+		return CL_SLOT_ORDERED;
+	return c->placement->ranged ? CL_SLOT_INTERLEAVED : group;
+}
 
 /* In a fiber: fills the spans and `list`. Returns false if the read failed. */
 bool st_claims_read(struct st_claims *c);

@@ -278,6 +278,7 @@ st_restored_catalog_finish(struct st_restored_catalog *r)
 {
 	struct cl_catalog *none = cl_catalog_new();
 	const struct cl_catalog *old = apply(r, none), *settled;
+	const struct cl_object *o;
 
 	cl_catalog_unref(none);
 	if (!cl_find(old, CL_COUNTER, 0) || !cl_catalog_cluster(old) ||
@@ -293,6 +294,9 @@ st_restored_catalog_finish(struct st_restored_catalog *r)
 			cl_catalog_cluster(old)->level, r->conf->level),
 		    "Use a newer release, and do not set feature_level.");
 	replace_cluster(r, old);
+	/* Backups lack the rows of entry tables, which are built again. */
+	for (size_t at = 0; (o = cl_each(old, CL_ENTRY_TABLE, &at));)
+		drop(r, o);
 	TRY(settle_tables(r, old));
 	settled = apply(r, old);
 	replace_placements(r, old, settled);

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/entry_table.h"
 #include "cluster/tally.h"
 #include "storage/engine/kv.h"
 #include "storage/placement/past_drops.h"
@@ -69,9 +70,7 @@ index_dropped(const struct cl_catalog *c, uint32_t id)
 static bool
 backfill_over(const struct cl_catalog *c, uint32_t id)
 {
-	const struct cl_index *x = cl_catalog_index(c, id);
-
-	return was_made(c, id) && (!x || x->state != CL_INDEX_BUILDING);
+	return was_made(c, id) && !cl_backfill_of(c, id);
 }
 
 static bool

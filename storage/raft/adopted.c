@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
+#include "cluster/entry_table.h"
 #include "cluster/transfer.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
@@ -23,17 +24,15 @@ uint32_t
 st_table_row_ids(struct arena *a, const struct cl_catalog *c,
     const struct cl_table *t, struct st_schema **out)
 {
-	const struct cl_index *i;
+	const struct cl_table *rows;
 	uint32_t n = 0, cap = 0;
 	size_t at = 0;
 
 	*out = arena_more(a, NULL, n, &cap, sizeof **out);
 	(*out)[n++] = (struct st_schema){t->id, t->version};
-	while ((i = cl_index_each(c, t->id, &at))) {
-		if (!i->entries)
-			continue;
+	while ((rows = cl_entries_each(c, t->id, &at))) {
 		*out = arena_more(a, *out, n, &cap, sizeof **out);
-		(*out)[n++] = (struct st_schema){i->id, i->entries->version};
+		(*out)[n++] = (struct st_schema){rows->id, rows->version};
 	}
 	return n;
 }
@@ -93,7 +92,7 @@ has_all_rows(const struct st_group *source)
 static bool
 is_frozen(const struct sources *s, const struct st_group *source)
 {
-	const struct cl_index *i;
+	const struct cl_table *rows;
 	size_t at = 0;
 
 	if (!has_all_rows(source))
@@ -104,8 +103,8 @@ is_frozen(const struct sources *s, const struct st_group *source)
 		       mutate("adopted_before_freeze");
 	if (!st_group_left(source, s->table->id))
 		return false;
-	while ((i = cl_index_each(s->catalog, s->table->id, &at)))
-		if (i->entries && !st_group_left(source, i->id))
+	while ((rows = cl_entries_each(s->catalog, s->table->id, &at)))
+		if (!st_group_left(source, rows->id))
 			return false;
 	return true;
 }

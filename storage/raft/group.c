@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/entry_table.h"
 #include "storage/member/witness.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
@@ -705,7 +706,8 @@ is_dropped_before(const struct st_group *g, uint32_t table, uint32_t by)
 	/* One that this node has yet to hear of is not there either. */
 	return counter && table != CL_TABLE_SHAPE &&
 	       table != CL_TABLE_ADOPTIONS && table != CL_TABLE_DEPARTURES &&
-	       table < by && table < counter->u.counter.next_id &&
+	       table != CL_TABLE_ENTRY_FENCE && table < by &&
+	       table < counter->u.counter.next_id &&
 	       !cl_catalog_rows_of(c, table, &placement);
 }
 

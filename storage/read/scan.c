@@ -13,6 +13,7 @@
 #include "storage/placement/past_drops.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
+#include "storage/raft/entry_fence.h"
 #include "storage/read/read.h"
 #include "storage/read/scan_entry.h"
 #include "storage/read/scan_follower.h"
@@ -365,6 +366,20 @@ end_before_chunks(struct st_scan *s, uint32_t index)
 	m->end = CL_CHUNKS_FROM;
 }
 
+/* Writers stop maintaining an entry table once every group has logged the fence
+ * of its retirement. */
+static bool
+may_be_retired(const struct st_scan *s, const struct st_serving *on)
+{
+	const struct cl_entry_table *e =
+	    cl_entry_table_find(s->node->catalog.snap, s->table->id);
+
+	for (size_t i = 0; i < on->n; i++)
+		if (st_entry_fence_is_ahead(on->groups[i]))
+			return true;
+	return !e || e->state == CL_ENTRIES_RETIRING;
+}
+
 /* A replica that lags may have old rows without the entry rows that a build has
  * added for them. Those are stamped below the index's publication. */
 static bool
@@ -372,6 +387,8 @@ may_lack_entry_rows(const struct st_scan *s, const struct st_serving *on)
 {
 	const struct cl_object *o;
 
+	if (s->table && s->table->index && s->table->index->ordered)
+		return !is_raw(s) && may_be_retired(s, on);
 	if (on->consistency != CL_ONE || s->node->witness || !s->table ||
 	    !s->table->index || mutate("probe_of_lagging_replica"))
 		return false;

@@ -7,6 +7,7 @@
 #include "base/crash.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/entry_table.h"
 #include "cluster/row.h"
 #include "expr/guarded.h"
 #include "expr/index.h"
@@ -121,23 +122,11 @@ check_time(void *arg, struct arena *a)
 }
 
 static bool
-index_reads(const struct cl_index *x, uint32_t column)
-{
-	for (uint32_t i = 0; i < x->n_columns; i++)
-		if (x->columns[i].column == column)
-			return true;
-	for (uint32_t i = 0; i < x->n_inputs; i++)
-		if (x->inputs[i] == column)
-			return true;
-	return false;
-}
-
-static bool
 changes_index(const struct ex_change *change, const struct cl_table *t,
     const struct cl_index *x)
 {
 	for (uint32_t i = 0; i < change->n_sets; i++)
-		if (index_reads(x, t->columns[change->sets[i].column].id))
+		if (cl_index_reads(x, t->columns[change->sets[i].column].id))
 			return true;
 	return false;
 }
@@ -199,6 +188,20 @@ is_costly_to_index(const struct evaluation *v)
 	return false;
 }
 
+/* Only a gateway writes those. */
+static bool
+changes_entry_tables(const struct evaluation *v)
+{
+	const struct cl_entry_table *e;
+	size_t at = 0;
+
+	while ((e = cl_entry_table_each(v->catalog, v->table->id, &at)))
+		if (!v->old.len || !v->to.row.len ||
+		    changes_index(v->change, v->table, &e->def))
+			return true;
+	return false;
+}
+
 static struct err *
 compute_row(void *arg)
 {
@@ -208,6 +211,7 @@ compute_row(void *arg)
 	    ex_change_run(v->ctx, v->change, v->table, v->pk, v->old, &v->to);
 	if (v->result == EX_CHANGE_WRITES &&
 	    (v->to.returned.len > ST_REPLY_MAX || is_costly_to_index(v) ||
+		changes_entry_tables(v) ||
 		(v->old.len && v->to.row.len && !has_index_keys(v))))
 		v->result = EX_CHANGE_DECLINED;
 	return NULL;
@@ -445,8 +449,11 @@ take_message(struct changing *c)
 	    m->placement == CL_PLACEMENT_CATALOG)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed row change: the key is not that of a row");
-	c->conds[0] = (struct cl_cond){
-	    CL_COND_SCHEMA, str_of(m->key.p, sizeof c->table), m->version};
+	c->conds[0] =
+	    (struct cl_cond){CL_COND_SCHEMA, str_of(m->key.p, sizeof c->table),
+		cl_schema_arg(
+		    m->version, cl_entry_table_newest(c->p.node->catalog.snap,
+				    c->table, UINT32_MAX))};
 	c->conds[1] = (struct cl_cond){CL_COND_STAMP, m->key, 0};
 	c->write = c->change && c->change->deletes
 		       ? (struct cl_write){CL_WRITE_DELETE, m->key, STR_NONE}

@@ -4,6 +4,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/entry_table.h"
 #include "storage/raft/lease.h"
 #include "storage/runtime/clock.h"
 #include "storage/txn/propose.h"
@@ -88,7 +89,8 @@ may_grant(const struct st_prop *p)
 		if (world_mono_us(p->node->world) <
 			table_of(p->node, table)->quiet_until_us ||
 		    (c->kind == CL_COND_SCHEMA &&
-			st_group_applied_schema(p->group, table) < c->arg))
+			st_group_applied_schema(p->group, table) <
+			    cl_schema_version(c)))
 			return false;
 	}
 	return has_level(p->node);

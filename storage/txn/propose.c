@@ -12,6 +12,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/entry_fence.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/ownership.h"
@@ -349,6 +350,24 @@ schema_table(const struct cl_cond *c)
 	return cur_be32(&k);
 }
 
+/* Whether the proposal changes rows of the condition's table, and may leave an
+ * entry table behind. */
+static bool
+misses_entry_table(const struct st_prop *p, const struct cl_cond *c)
+{
+	if (!st_catalog_has_id(p->node, cl_schema_entry_table(c)) ||
+	    st_entry_fence_is_ahead(p->group))
+		return true;
+	if (!cl_schema_lacks_entry_table(p->node->catalog.snap, c))
+		return false;
+	for (uint32_t i = 0; i < p->m->n_writes; i++)
+		if ((p->m->writes[i].kind == CL_WRITE_PUT ||
+			p->m->writes[i].kind == CL_WRITE_DELETE) &&
+		    str_has_prefix(p->m->writes[i].key, c->key))
+			return !mutate("entry_table_unknown_to_writer");
+	return false;
+}
+
 /* Schema conditions against the catalog: an older version is stale for good, a
  * newer one is one that this node has not seen yet. */
 static enum cl_refusal
@@ -363,8 +382,9 @@ check_schemas(const struct st_prop *p)
 		t = cl_catalog_table(p->node->catalog.snap, schema_table(c));
 		if (!t)
 			return CL_REFUSE_DROPPED;
-		if (c->arg != t->version ||
-		    (c->arg < st_group_schema(p->group, t->id) &&
+		if (cl_schema_version(c) != t->version ||
+		    misses_entry_table(p, c) ||
+		    (t->version < st_group_schema(p->group, t->id) &&
 			!mutate("closed_by_apply")))
 			return CL_REFUSE_CATALOG;
 	}
@@ -748,38 +768,47 @@ st_prop_read(struct st_prop *p, struct str key)
 
 /* ---- the entry ---- */
 
-/* The entry stands even if the proposal is refused after all. */
-static void
-append_schema(struct st_prop *p, const struct cl_cond *c, cl_stamp *stamp)
-{
-	struct st_entry e = {.kind = ST_ENTRY_SCHEMA,
-	    .stamp = *stamp,
-	    .table = schema_table(c),
-	    .version = (uint32_t)c->arg};
-	enum cl_clock_state why;
-
-	st_pending_unref(st_group_append(p->group, &e));
-	*stamp = st_clock_next(p->node, p->group->last_stamp, &why);
-}
-
 static bool
 is_past_leases(const struct st_prop *p, cl_stamp stamp)
 {
 	return p->stamp_max && stamp > p->stamp_max;
 }
 
-/* The schema versions that the group has not heard of come first. No wait. */
+/* The entry stands even if the proposal is refused after all. */
+static bool
+raise_schema(
+    struct st_prop *p, uint32_t table, uint32_t version, cl_stamp *stamp)
+{
+	enum cl_clock_state why;
+
+	if (!version || st_group_schema(p->group, table) >= version)
+		return true;
+	st_pending_unref(st_group_append(
+	    p->group, &(struct st_entry){.kind = ST_ENTRY_SCHEMA,
+			  .stamp = *stamp,
+			  .table = table,
+			  .version = version}));
+	*stamp = st_clock_next(p->node, p->group->last_stamp, &why);
+	return *stamp && !is_past_leases(p, *stamp);
+}
+
+/* The schema versions that the group has not heard of come first. So does the
+ * fence of an entry table: once a row has an entry, all its writers must know
+ * that. No wait. */
 bool
 st_prop_schemas(struct st_prop *p, cl_stamp *stamp)
 {
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
 		const struct cl_cond *c = &p->m->conds[i];
 
-		if (c->kind != CL_COND_SCHEMA ||
-		    st_group_schema(p->group, schema_table(c)) >= c->arg)
-			continue;
-		append_schema(p, c, stamp);
-		if (!*stamp || is_past_leases(p, *stamp))
+		if (c->kind == CL_COND_SCHEMA &&
+		    !(raise_schema(
+			  p, schema_table(c), cl_schema_version(c), stamp) &&
+			raise_schema(p, CL_TABLE_ENTRY_FENCE,
+			    mutate("entry_write_unfenced")
+				? 0
+				: cl_schema_entry_table(c),
+			    stamp)))
 			return false;
 	}
 	return true;
@@ -819,6 +848,8 @@ defined_at(const struct cl_catalog *c, uint32_t id)
 		o = cl_find(c, CL_INDEX, id);
 	if (!o)
 		o = cl_find(c, CL_SEQUENCE, id);
+	if (!o)
+		o = cl_find(c, CL_ENTRY_TABLE, id);
 	return o ? o->stamp : 0;
 }
 

@@ -24,6 +24,8 @@ decide_cluster(struct gw_change *ch, void *arg)
 		o.u.cluster.maintenance = change->maintenance == GW_SET;
 	if (change->sets_repair_after)
 		o.u.cluster.repair_after_s = change->repair_after_s;
+	if (change->local_index_nodes)
+		o.u.cluster.local_index_nodes = change->local_index_nodes;
 	cl_ddl_replace(ch->ddl, &o);
 	(void)cl_ddl_follow(ch->ddl);
 	return NULL;

@@ -1,6 +1,7 @@
 /* ALTER CLUSTER and ALTER NODE. */
 #include "base/conf.h"
 #include "cluster/dead_nodes.h"
+#include "cluster/entry_table.h"
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/schema/ddl.h"
@@ -44,6 +45,22 @@ read_repair_after(
 }
 
 static struct err *
+read_local_index_nodes(
+    struct arena *a, const struct sql_option *o, uint32_t *stored)
+{
+	int64_t nodes;
+
+	TRY(sql_option_int(a, o, &nodes));
+	if (nodes < 0 || nodes > CL_LOCAL_INDEX_NODES_MAX)
+		return gw_option_error(a, o,
+		    arena_printf(a,
+			"local_index_nodes must be between 0 and %u",
+			CL_LOCAL_INDEX_NODES_MAX));
+	*stored = (uint32_t)nodes + 1;
+	return NULL;
+}
+
+static struct err *
 read_option(struct arena *a, const struct sql_option *o,
     struct gw_cluster_change *change)
 {
@@ -57,6 +74,8 @@ read_option(struct arena *a, const struct sql_option *o,
 		change->sets_repair_after = true;
 		return read_repair_after(a, o, &change->repair_after_s);
 	}
+	if (strcmp(name, "local_index_nodes") == 0)
+		return read_local_index_nodes(a, o, &change->local_index_nodes);
 	if (strcmp(name, "replication") != 0)
 		return gw_option_unknown(a, o);
 	TRY(gw_option_replication(a, o, &change->replication));

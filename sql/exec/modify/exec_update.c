@@ -1,6 +1,7 @@
 /* Lets the leader of a row evaluate an UPDATE, a DELETE or an upsert that names
  * the row by its key (doc/internals/leader-evaluation.md). */
 #include "base/map.h"
+#include "cluster/entry_table.h"
 #include "cluster/hierarchy.h"
 #include "cluster/row.h"
 #include "expr/large.h"
@@ -55,6 +56,8 @@ stands_alone(const struct sending *s)
 		    (s->change.deletes || s->excluded || index->deferrable ||
 			index->state != CL_INDEX_PUBLIC))
 			return false;
+	if ((s->change.deletes || s->excluded) && cl_has_entry_tables(c, t->id))
+		return false;
 	if (!s->change.deletes && sql_table_has_computed(t))
 		return false;
 	if ((s->change.deletes && cl_foreign_to_rows(c, t->id, &to)) ||
@@ -69,6 +72,7 @@ stands_alone(const struct sending *s)
 			return false;
 		col = &t->columns[set->index];
 		if (col->domain || sql_unique_needs(c, t, col->id) ||
+		    cl_entry_tables_read(c, t->id, col->id) ||
 		    sql_foreign_needs(c, t, col->id))
 			return false;
 	}

@@ -130,6 +130,7 @@ add_row(struct writing *wr, struct sql_edit *e, bool key_stays)
 	if (!e->next)
 		return;
 	w.vals = e->next;
+	w.old = e->old;
 	w.kind = SQL_UPDATE;
 	w.key_stays = key_stays;
 	if (!e->old || moves(e)) {

@@ -1,0 +1,295 @@
+#include "cluster/entry_table.h"
+
+#include "cluster/catalog_codec.h"
+#include "cluster/catalog_link.h"
+#include "cluster/shards.h"
+
+/* ---- lookups ---- */
+
+const struct cl_entry_table *
+cl_entry_table_find(const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_object *o = cl_find(c, CL_ENTRY_TABLE, id);
+
+	return o ? &o->u.entry_table : NULL;
+}
+
+const struct cl_entry_table *
+cl_entry_table_each(const struct cl_catalog *c, uint32_t table, size_t *at)
+{
+	const struct cl_object *o;
+
+	while ((o = cl_linked(c, CL_LINK_ENTRY_TABLES, table, at)))
+		if (o->u.entry_table.def.entries)
+			return &o->u.entry_table;
+	return NULL;
+}
+
+const struct cl_entry_table *
+cl_entry_table_of(const struct cl_catalog *c, const struct cl_index *x)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while ((o = cl_linked(c, CL_LINK_ENTRY_TABLES, x->table, &at)))
+		if (o->u.entry_table.index == x->id)
+			return &o->u.entry_table;
+	return NULL;
+}
+
+bool
+cl_index_reads(const struct cl_index *x, uint32_t column)
+{
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (x->columns[i].column == column)
+			return true;
+	for (uint32_t i = 0; i < x->n_inputs; i++)
+		if (x->inputs[i] == column)
+			return true;
+	return false;
+}
+
+bool
+cl_entry_tables_read(
+    const struct cl_catalog *c, uint32_t table, uint32_t column)
+{
+	const struct cl_entry_table *e;
+
+	for (size_t at = 0; (e = cl_entry_table_each(c, table, &at));)
+		if (cl_index_reads(&e->def, column))
+			return true;
+	return false;
+}
+
+const struct cl_table *
+cl_entries_each(const struct cl_catalog *c, uint32_t table, size_t *at)
+{
+	size_t from = *at;
+	const struct cl_entry_table *e = cl_entry_table_each(c, table, &from);
+	const struct cl_index *x;
+
+	from = *at;
+	while ((x = cl_index_each(c, table, &from)) && !x->entries)
+		continue;
+	if (e && (!x || e->def.id < x->id))
+		x = &e->def;
+	if (!x)
+		return NULL;
+	*at = (size_t)x->id + 1;
+	return x->entries;
+}
+
+const struct cl_index *
+cl_backfill_of(const struct cl_catalog *c, uint32_t id)
+{
+	const struct cl_entry_table *e = cl_entry_table_find(c, id);
+	const struct cl_index *x = cl_catalog_index(c, id);
+
+	if (e)
+		return e->state == CL_ENTRIES_BUILDING ? &e->def : NULL;
+	return x && x->state == CL_INDEX_BUILDING ? x : NULL;
+}
+
+bool
+cl_builds_entry_table(const struct cl_catalog *c, uint32_t table)
+{
+	const struct cl_entry_table *e;
+
+	for (size_t at = 0; (e = cl_entry_table_each(c, table, &at));)
+		if (e->state == CL_ENTRIES_BUILDING)
+			return true;
+	return false;
+}
+
+uint32_t
+cl_entry_table_newest(
+    const struct cl_catalog *c, uint32_t table, uint32_t below)
+{
+	const struct cl_entry_table *e;
+	uint32_t newest = 0;
+	size_t at = 0;
+
+	while ((e = cl_entry_table_each(c, table, &at)) && e->def.id < below)
+		newest = e->def.id;
+	return newest;
+}
+
+bool
+cl_schema_lacks_entry_table(
+    const struct cl_catalog *c, const struct cl_cond *schema)
+{
+	struct cur key = cur_of(schema->key);
+
+	return cl_entry_table_newest(c, cur_be32(&key), UINT32_MAX) >
+	       cl_schema_entry_table(schema);
+}
+
+/* ---- which indexes have one ---- */
+
+uint32_t
+cl_local_index_nodes(const struct cl_catalog *c)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+
+	return cluster && cluster->local_index_nodes
+		   ? cluster->local_index_nodes - 1
+		   : CL_LOCAL_INDEX_NODES;
+}
+
+bool
+cl_table_is_wider(
+    const struct cl_catalog *c, const struct cl_table *t, uint32_t nodes)
+{
+	const struct cl_placement *p = cl_catalog_placement(c, t->placement);
+	const struct cl_shards *m = t->ordered ? cl_shards_of(c, t->id) : NULL;
+	uint32_t parts = !p ? 0 : m ? m->n : cl_hash_groups(p), found = 0;
+	/* By member id. Ids that share a bit count once, which is harmless. */
+	uint8_t seen[512] = {0};
+
+	if (parts <= nodes || cl_kind_count(c, CL_MEMBER) <= nodes)
+		return false;
+	for (uint32_t i = 0; i < parts && found <= nodes; i++) {
+		uint16_t group =
+		    m ? m->list[i].group : cl_group_at(p, (uint16_t)i);
+		uint32_t bit;
+
+		if (group >= p->n_slots)
+			continue;
+		bit = cl_slot_leader(&p->slots[group]) % (8 * sizeof seen);
+		found += !(seen[bit / 8] >> bit % 8 & 1);
+		seen[bit / 8] |= (uint8_t)(1u << bit % 8);
+	}
+	return found > nodes;
+}
+
+bool
+cl_index_follows_rows(const struct cl_table *t, const struct cl_index *x)
+{
+	uint32_t n = t->ordered ? 1 : cl_table_placing(t);
+
+	if (x->n_columns < n || !t->n_pkey)
+		return false;
+	for (uint32_t i = 0; i < n; i++) {
+		uint32_t k = 0;
+
+		while (k < n && x->columns[k].column != t->pkey[i])
+			k++;
+		if (k == n || x->columns[k].locale.len)
+			return false;
+	}
+	return true;
+}
+
+bool
+cl_index_entries_in_order(const struct cl_table *t, const struct cl_index *x)
+{
+	if (!x->entries || !x->entries->ordered || x->deferrable)
+		return false;
+	for (uint32_t i = 0; i < x->n_columns; i++) {
+		const struct cl_index_column *c = &x->columns[i];
+		const struct cl_column *of = cl_table_column_id(t, c->column);
+
+		if (x->entries->pkey[i] != i + 1 || c->desc || c->nulls_first ||
+		    c->locale.len)
+			return false;
+		if (x->n_columns > 1 && !x->nulls_not_distinct &&
+		    !(of && of->flags & CL_COL_NOT_NULL))
+			return false;
+	}
+	return true;
+}
+
+/* Keys that depend on a library are left out: a gateway with another version of
+ * it could no longer write the table. */
+static bool
+suits_entry_table(const struct cl_table *t, const struct cl_index *x)
+{
+	if (x->state != CL_INDEX_PUBLIC || x->copy_of || x->exclusion ||
+	    x->term_libraries.len || t->partitioning.strategy ||
+	    t->series.window_us)
+		return false;
+	return (!x->method.len || str_eq(x->method, STR("hash"))) &&
+	       !cl_index_follows_rows(t, x) && !cl_index_entries_in_order(t, x);
+}
+
+bool
+cl_index_wants_entry_table(
+    const struct cl_catalog *c, const struct cl_index *x, bool has)
+{
+	const struct cl_table *t = cl_catalog_table(c, x->table);
+	const struct cl_placement *p =
+	    t ? cl_catalog_placement(c, t->placement) : NULL;
+	uint32_t nodes = cl_local_index_nodes(c);
+
+	/* A table near the limit is not to build and drop them in turn. */
+	if (has)
+		nodes -= nodes / 3;
+	return p && p->ranged &&
+	       cl_catalog_cluster(c)->level >= CL_FEATURE_ENTRY_TABLES &&
+	       suits_entry_table(t, x) && cl_table_is_wider(c, t, nodes);
+}
+
+struct cl_object
+cl_entry_table_new(
+    const struct cl_catalog *c, const struct cl_index *x, uint32_t id)
+{
+	return (struct cl_object){.kind = CL_ENTRY_TABLE,
+	    .id = id,
+	    .u.entry_table = {.index = x->id,
+		.state = CL_ENTRIES_BUILDING,
+		.placement = cl_catalog_table(c, x->table)->placement,
+		.fence = id,
+		.def = {.id = id,
+		    .schema = x->schema,
+		    .table = x->table,
+		    .name = x->name,
+		    .state = CL_INDEX_PUBLIC,
+		    .n_columns = x->n_columns,
+		    .columns = x->columns,
+		    .n_inputs = x->n_inputs,
+		    .inputs = x->inputs,
+		    .where_sql = x->where_sql,
+		    .where = x->where,
+		    .global = true,
+		    .ordered = true}}};
+}
+
+/* ---- the stored form ---- */
+
+void
+cl_entry_table_put(struct buf *b, const struct cl_object *o)
+{
+	const struct cl_entry_table *e = &o->u.entry_table;
+
+	buf_varint(b, e->index);
+	buf_varint(b, e->state);
+	buf_varint(b, e->placement);
+	buf_varint(b, e->fence);
+	buf_le64(b, e->since);
+	cl_object_encode(
+	    b, &(struct cl_object){CL_INDEX, o->id, .u.index = e->def});
+}
+
+void
+cl_entry_table_read(struct reader *r, struct cl_object *o)
+{
+	struct cl_entry_table *e = &o->u.entry_table;
+	struct cl_object def;
+	uint32_t state;
+
+	e->index = read_u32(r);
+	state = read_u32(r);
+	e->placement = read_u32(r);
+	e->fence = read_u32(r);
+	e->since = cur_le64(&r->c);
+	if (state < CL_ENTRIES_BUILDING || state > CL_ENTRIES_FAILED ||
+	    cl_object_decode(
+		r->arena, CL_INDEX, o->id, cur_bytes(&r->c, r->c.left), &def) ||
+	    !def.u.index.global || !def.u.index.ordered ||
+	    def.u.index.exclusion || def.comment.len || def.unnamed) {
+		r->c.bad = true;
+		return;
+	}
+	e->state = (enum cl_entries_state)state;
+	e->def = def.u.index;
+}

@@ -1,0 +1,228 @@
+#include "gateway/kv/entry_keys.h"
+
+#include "cluster/entry_table.h"
+#include "cluster/key.h"
+#include "expr/index.h"
+#include "gateway/kv/snapshot.h"
+#include "gateway/worker/worker.h"
+
+bool
+gw_scan_wants(const struct sql_scan_req *what, struct str key)
+{
+	return str_cmp(key, what->start) >= 0 &&
+	       (!what->end.len || str_cmp(key, what->end) < 0) &&
+	       cl_ranges_have(what->among, what->n_among, key);
+}
+
+/* ---- choosing ---- */
+
+static const struct cl_entry_table *
+ready_table(const struct cl_catalog *c, const struct cl_index *x)
+{
+	const struct cl_entry_table *e = cl_entry_table_of(c, x);
+
+	return e && e->state == CL_ENTRIES_READY && e->def.entries ? e : NULL;
+}
+
+/* Unique and global indexes have no entry rows for NULLs, which sort last. NOT
+ * NULL may be newer than a block's snapshot. */
+static bool
+may_want_nulls(const struct gw_stmt *s, const struct cl_object *table,
+    const struct sql_scan_req *what)
+{
+	const struct cl_index *x = what->index;
+	const struct cl_column *first =
+	    cl_table_column_id(&table->u.table, x->columns->column);
+
+	if (x->nulls_not_distinct || (x->n_columns == 1 && what->end.len &&
+					 cl_key_ends_before_null(what->end)))
+		return false;
+	return !first || !(first->flags & CL_COL_NOT_NULL) ||
+	       (s->snapshot && s->snapshot->lasting &&
+		   table->stamp > s->snapshot->kept.stamp);
+}
+
+/* A transaction that holds the table may have entry rows in its write buffer.
+ */
+static bool
+has_own_entries(const struct gw_stmt *s, const struct cl_catalog *c,
+    const struct sql_scan_req *what, uint32_t requests)
+{
+	const struct cl_object *t = cl_find(c, CL_TABLE, what->table->id);
+	const struct cl_index *x;
+
+	if (!t || !cl_table_is_wider(c, &t->u.table, requests))
+		return false;
+	x = cl_catalog_index(c, what->index->id);
+	return x && x->state == CL_INDEX_PUBLIC &&
+	       !cl_find(c, CL_HOLD, t->id) &&
+	       cl_index_entries_in_order(&t->u.table, x) &&
+	       !cl_index_follows_rows(&t->u.table, x) &&
+	       !may_want_nulls(s, t, what);
+}
+
+/* Each range costs at least a request for its entries and one for its rows. The
+ * local entries cost one for each node, or for each place that is named. */
+bool
+gw_entry_keys_suit(const struct gw_source *src, const struct sql_scan_req *what)
+{
+	const struct gw_stmt *s = src->stmt;
+	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
+	uint32_t requests = what->n_among ? 2 * what->n_among : 2;
+
+	if (!what->index || s->consistency == CL_ONE ||
+	    (what->n_places && what->n_places <= requests))
+		return false;
+	if (!cl_local_index_nodes(c))
+		requests = 0;
+	if (ready_table(c, what->index)
+		? !cl_table_is_wider(c, what->table, requests)
+		: !what->index->entries || !what->index->entries->ordered ||
+		      !has_own_entries(s, c, what, requests))
+		return false;
+	return !cl_catalog_is_mirror(c);
+}
+
+/* ---- ranges of a unique or global index's own entry rows ----
+ * Their keys begin as the index's keys do, but do not continue with the bytes
+ * of the primary key. So a bound that has some of those is widened. */
+
+static struct str
+widen_bound(struct gw_entry_keys *k, struct str bound, bool is_end)
+{
+	struct str pk;
+
+	if (!ex_index_pk(
+		k->arena, k->what->table, k->what->index, bound, &pk) ||
+	    !pk.len)
+		return bound;
+	k->widened = true;
+	bound.len -= pk.len;
+	return is_end ? cl_key_after_prefix(k->arena, bound) : bound;
+}
+
+static void
+widen_ranges(struct gw_entry_keys *k)
+{
+	struct sql_scan_req *r = &k->req;
+	struct cl_key_range *to =
+	    NEW_N(k->arena, struct cl_key_range, r->n_among + 1);
+	uint32_t n = 0;
+
+	r->start = widen_bound(k, r->start, false);
+	r->end = widen_bound(k, r->end, true);
+	for (uint32_t i = 0; i < r->n_among; i++) {
+		struct str start = widen_bound(k, r->among[i].start, false);
+
+		if (!n || str_cmp(to[n - 1].end, start) < 0)
+			to[n++].start = start;
+		to[n - 1].end = widen_bound(k, r->among[i].end, true);
+	}
+	r->among = to;
+	r->n_among = n;
+}
+
+/* ---- reading ---- */
+
+void
+gw_entry_keys_init(struct gw_entry_keys *k, struct gw_source *src,
+    struct arena *a, const struct sql_scan_req *what)
+{
+	struct cl_catalog *c = gw_catalog_now(src->stmt->worker->catalog);
+	const struct cl_entry_table *e = ready_table(c, what->index);
+
+	cl_catalog_keep(cl_catalog_ref(c), a);
+	*k = (struct gw_entry_keys){src, a, what,
+	    .req = {.table = e ? e->def.entries : what->index->entries,
+		.in_snapshot = what->in_snapshot,
+		.start = what->start,
+		.end = what->end,
+		.among = what->among,
+		.n_among = what->n_among,
+		.ordered = true,
+		.reverse = what->reverse,
+		.eager = what->eager},
+	    .since = e ? e->since : 0};
+	if (e)
+		return;
+	k->owner = k->req.table->n_columns;
+	k->req.columns = &k->owner;
+	k->req.n_columns = 1;
+	widen_ranges(k);
+}
+
+/* If the table or the index is gone too, the local scan will report that. */
+struct err *
+gw_entry_keys_check(struct gw_entry_keys *k, struct err *e)
+{
+	struct gw_stmt *s = k->src->stmt;
+	cl_stamp at =
+	    s->snapshot && k->req.in_snapshot ? s->snapshot->kept.stamp : 0;
+
+	if (e && !s->stale &&
+	    !err_is(e, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE))
+		return e;
+	if (e && s->stale &&
+	    cl_catalog_table(
+		gw_catalog_now(s->worker->catalog), k->req.table->id))
+		return e;
+	if (e)
+		s->stale = false;
+	k->unable |= e || (at && at < k->since);
+	return NULL;
+}
+
+struct err *
+gw_entry_keys_open(struct gw_entry_keys *k, uint64_t most)
+{
+	TRY(gw_entry_keys_check(k, NULL));
+	k->req.limit = most;
+	return k->unable
+		   ? NULL
+		   : gw_entry_keys_check(k, gw_scan_open(&k->src->base,
+						k->arena, &k->req, &k->scan));
+}
+
+static struct err *
+decode(struct gw_entry_keys *k, const struct sql_row *entry,
+    struct gw_index_key *out)
+{
+	struct buf b;
+
+	out->order = entry->key;
+	if (!ex_index_pk(k->arena, k->what->table, k->what->index, entry->key,
+		&out->pk) ||
+	    (k->owner && entry->vals->null))
+		return ERR(k->arena, ERRCODE_DATA_CORRUPTED,
+		    "index \"%.*s\" has a malformed entry",
+		    STR_FMT(k->what->index->name));
+	if (!k->owner)
+		return NULL;
+	buf_init(&b, k->arena);
+	buf_put(&b, entry->key.p, entry->key.len - out->pk.len);
+	out->pk = entry->vals->u.s;
+	buf_str(&b, out->pk);
+	out->order = buf_view(&b);
+	return NULL;
+}
+
+struct err *
+gw_entry_keys_next(struct gw_entry_keys *k, struct gw_index_key *out)
+{
+	while (!k->unable && !k->ended) {
+		struct sql_row entry;
+		bool more;
+
+		TRY(gw_entry_keys_check(
+		    k, gw_scan_next(k->scan, k->arena, &entry, &more)));
+		k->unable |= !more && k->read == k->req.limit;
+		k->ended = !more && !k->unable;
+		if (k->unable || k->ended)
+			break;
+		k->read++;
+		TRY(decode(k, &entry, out));
+		if (!k->widened || gw_scan_wants(k->what, out->order))
+			break;
+	}
+	return NULL;
+}

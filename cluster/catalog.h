@@ -216,6 +216,7 @@ struct cl_placement {
 	/* The groups that own only shards of ordered tables, ascending. */
 	uint32_t n_slotless;
 	const uint32_t *slotless;
+	bool paused; /* a statement waits for its carriers to rest */
 };
 
 /* The `options` and `settings` below are lists of "name=value" entries, each

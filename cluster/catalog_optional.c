@@ -216,6 +216,9 @@ static const struct field fields[] = {
     [171] = {GROUP, NUMBER, offsetof(struct cl_slot_map, sent), 0},
     [172] = {GROUP, NUMBER, offsetof(struct cl_slot_map, received), 0},
     [173] = {GROUP, NUMBER, offsetof(struct cl_slot_map, follows), 0},
+    [177] = {CL_SHARDS, NUMBER, IN_OBJECT(u.shards.parts), 0},
+    [178] = {CL_SHARDS, FLAG, IN_OBJECT(u.shards.is_cut), 0},
+    [179] = {CL_PLACEMENT, FLAG, IN_OBJECT(u.placement.paused), 0},
     [180] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.local_index_nodes), 0},
 };
 

@@ -18,6 +18,10 @@ struct cl_shards {
 	uint32_t placement; /* the table's; the map outlives a dropped table */
 	uint32_t n;
 	const struct cl_shard *list; /* by start key */
+	/* While skaidb.split() is in progress: the number of shards that it
+	 * asks for, and whether their bounds are in the list. */
+	uint32_t parts;
+	bool is_cut;
 };
 
 #endif

@@ -9,5 +9,7 @@ const char *cl_table_move_phase(
     const struct cl_catalog *c, const struct cl_table *t);
 /* Whether any table has a phase. */
 bool cl_catalog_moves_tables(const struct cl_catalog *c);
+/* Whether it moves, apart from the trips of its carriers. */
+bool cl_placement_moves_tables(const struct cl_placement *p);
 
 #endif

@@ -42,6 +42,9 @@
 #define CL_PROJECT_MAX   1664u
 #define CL_PAGE_ROWS_MAX 65536u
 
+#define CL_SHARD_STATS_MAX 1024u /* of one message, as is the next */
+#define CL_SHARD_CUTS_MAX  128u
+
 #define CL_NOTE_MAX  8192u /* bytes of a hold's note */
 #define CL_NOTES_MAX 256u  /* holds with a note, on one node */
 /* In place of a snapshot's stamp: the leader of the one group chooses it. */

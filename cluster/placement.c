@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "cluster/adoption.h"
+#include "cluster/carriers.h"
 #include "cluster/catalog_link.h"
 #include "cluster/merge.h"
 #include "cluster/shape.h"
@@ -53,6 +54,12 @@ struct lead {
 	uint32_t member;
 	uint32_t n; /* slots it leads */
 	enum { IN_LEADER_ZONE, ELSEWHERE, DEAD } rank;
+	bool visited;
+};
+
+struct leads {
+	struct lead *list;
+	size_t n;
 };
 
 static struct lead *
@@ -61,7 +68,7 @@ lead_of(struct lead *leads, size_t *n, uint32_t member)
 	for (size_t i = 0; i < *n; i++)
 		if (leads[i].member == member)
 			return &leads[i];
-	leads[*n] = (struct lead){member, 0, ELSEWHERE};
+	leads[*n] = (struct lead){member, 0, ELSEWHERE, false};
 	return &leads[(*n)++];
 }
 
@@ -84,6 +91,52 @@ hand_over(struct cl_slot_map *s, struct lead *leads, size_t *n_leads)
 		s->members[i] = s->members[0];
 		s->members[0] = l->member;
 		return true;
+	}
+	return false;
+}
+
+/* Passes the lead of one group from node to node, until it reaches one that
+ * leads at most `most`: an augmenting path of a bipartite matching. Group 0
+ * keeps its leader. */
+static bool
+pass_on(struct cl_slot_map *slots, uint32_t n, struct leads *all,
+    struct lead *from, uint32_t most)
+{
+	from->visited = true;
+	for (struct cl_slot_map *s = slots + 1; s < slots + n; s++)
+		for (unsigned i = 1; i < s->n && s->members[0] == from->member;
+		     i++) {
+			struct lead *to =
+			    lead_of(all->list, &all->n, s->members[i]);
+
+			if (to->visited || to->rank != from->rank ||
+			    (to->n > most && !pass_on(slots, n, all, to, most)))
+				continue;
+			from->n--;
+			to->n++;
+			s->members[i] = from->member;
+			s->members[0] = to->member;
+			return true;
+		}
+	return false;
+}
+
+/* With about one home group for each node, a second one doubles a leader's
+ * load, so single hand-overs are not enough. */
+static bool
+even_out_homes(struct cl_slot_map *slots, uint32_t n, struct leads all)
+{
+	for (struct lead *l = all.list; l < all.list + all.n; l++) {
+		bool uneven = false;
+
+		for (struct lead *other = all.list; other < all.list + all.n;
+		     other++) {
+			other->visited = false;
+			uneven |=
+			    other->rank == l->rank && other->n + 2 <= l->n;
+		}
+		if (uneven && pass_on(slots, n, &all, l, l->n - 2))
+			return true;
 	}
 	return false;
 }
@@ -119,8 +172,11 @@ balance_leaders(struct arena *a, const struct cl_catalog *c,
 	/* Each hand-over lowers a rank or the sum of squares: this ends. */
 	while (moved) {
 		moved = false;
-		for (uint32_t s = 0; s < n; s++)
+		for (uint32_t s = p->n_slotless > 0; s < n; s++)
 			moved |= hand_over(&slots[s], leads, &n_leads);
+		if (!moved && p->n_slotless)
+			moved = even_out_homes(
+			    slots, n, (struct leads){leads, n_leads});
 	}
 }
 
@@ -135,6 +191,8 @@ assign_pins(struct arena *a, const struct cl_catalog *c,
 		for (uint32_t i = 0; i < p->n_pins; i++)
 			slots[s].members[i] = p->pins[(s + i) % p->n_pins];
 	}
+	if (p->n_slotless)
+		slots[0] = p->slots[0];
 	if (p->leader_zone.len)
 		balance_leaders(a, c, p, slots);
 }
@@ -229,15 +287,13 @@ assign_as(const struct cl_placement *target, const struct cl_placement *p,
 		uint16_t to = cl_adopting_group(target, p, (uint16_t)s);
 
 		slots[s].epoch = 1;
-		/* Shards are gathered in group 0. */
-		slots[s].n = (uint8_t)cl_slot_to(
-		    &target->slots[to == CL_NO_POSITION ? 0 : to],
-		    slots[s].members);
+		slots[s].n =
+		    (uint8_t)cl_slot_to(&target->slots[to], slots[s].members);
 	}
 }
 
-void
-cl_placement_assign(
+static void
+assign_hashed(
     struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(c);
@@ -260,6 +316,80 @@ cl_placement_assign(
 	p->slots = slots;
 }
 
+/* Spreads the slotless home groups around group 0, which has its nodes in
+ * `slots`. */
+static void
+assign_homes(struct arena *a, const struct cl_catalog *c,
+    const struct cl_placement *p, struct cl_slot_map *slots)
+{
+	struct cl_slot_map *now =
+	    NEW_N(a, struct cl_slot_map, p->n_slotless + 1);
+	struct cl_slot_map *wanted =
+	    NEW_N(a, struct cl_slot_map, p->n_slotless + 1);
+	uint32_t *groups = NEW_N(a, uint32_t, p->n_slotless), n = 0;
+	struct cl_placement homes = *p;
+
+	now[0] = slots[0];
+	for (uint32_t i = 0; i < p->n_slotless; i++)
+		if (!cl_is_carrier(p, p->slotless[i])) {
+			groups[n++] = p->slotless[i];
+			now[n] = p->slots[p->slotless[i]];
+		}
+	homes.slots = now;
+	homes.n_slots = n + 1;
+	homes.n_slotless = n;
+	if (p->kind == CL_PLACE_PINS)
+		assign_pins(a, c, &homes, wanted);
+	else
+		assign_ranges(a, c, &homes, wanted);
+	for (uint32_t i = 0; i < n; i++)
+		slots[groups[i]] = wanted[i + 1];
+}
+
+/* A carrier does not move only to change its leader. */
+static void
+assign_carrier(
+    const struct cl_placement *p, uint32_t group, struct cl_slot_map *slots)
+{
+	uint32_t home = p->slots[group].follows - 1;
+	const struct cl_slot_map *beside =
+	    &slots[cl_is_carrier(p, home) ? 0 : home];
+
+	slots[group].epoch = 1;
+	slots[group].n =
+	    (uint8_t)cl_slot_to(&p->slots[group], slots[group].members);
+	if (!cl_same_nodes(&slots[group], beside))
+		slots[group] = *beside;
+}
+
+/* The groups with slots and the home groups are spread separately, since either
+ * kind may hold all the rows. */
+void
+cl_placement_assign(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
+{
+	struct cl_placement hashed = *p;
+	struct cl_slot_map *slots;
+
+	if (!p->n_slotless) {
+		assign_hashed(a, c, p);
+		return;
+	}
+	hashed.slots = slots = NEW_N(a, struct cl_slot_map, p->n_slots);
+	hashed.n_slots = cl_hash_groups(p);
+	hashed.n_slotless = 0;
+	for (uint32_t i = 0; i < hashed.n_slots; i++)
+		slots[i] = p->slots[cl_group_at(p, (uint16_t)i)];
+	assign_hashed(a, c, &hashed);
+	for (uint32_t i = 0; i < hashed.n_slots; i++)
+		slots[cl_group_at(p, (uint16_t)i)] = hashed.slots[i];
+	assign_homes(a, c, p, slots);
+	for (uint32_t i = 0; i < p->n_slotless; i++)
+		if (cl_is_carrier(p, p->slotless[i]))
+			assign_carrier(p, p->slotless[i], slots);
+	p->slots = slots;
+}
+
 void
 cl_placement_create(
     struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
@@ -267,6 +397,7 @@ cl_placement_create(
 	p->ranged =
 	    cl_catalog_cluster(c)->level >= CL_FEATURE_RANGED_PLACEMENTS;
 	p->n_slots = p->ranged ? cl_placement_groups_needed(c, p) : 0;
+	p->n_slotless = 0;
 	p->slots = NULL;
 	cl_placement_assign(a, c, p);
 }

@@ -57,6 +57,34 @@ cl_extent_has(const struct cl_extent *e, uint16_t key_slot, struct str pk)
 		   : cl_span_has(e->slots, key_slot);
 }
 
+/* The groups that own a table's `n` shards or ranges of slots. */
+struct cl_owners {
+	const struct cl_placement *placement;
+	const struct cl_shards *shards; /* NULL if the table is hashed */
+	uint32_t n;
+};
+
+static inline struct cl_owners
+cl_owners_of(const struct cl_catalog *c, const struct cl_placement *p,
+    const struct cl_table *t)
+{
+	const struct cl_shards *m =
+	    t && t->ordered && p->n_slots ? cl_shards_of(c, t->id) : NULL;
+
+	return (struct cl_owners){p, m, m ? m->n : cl_hash_groups(p)};
+}
+
+/* For reports: a group that a damaged catalog lacks counts as group 0. */
+static inline uint16_t
+cl_owner_at(struct cl_owners o, uint32_t i)
+{
+	if (!o.shards)
+		return cl_group_at(o.placement, (uint16_t)i);
+	return o.shards->list[i].group < o.placement->n_slots
+		   ? o.shards->list[i].group
+		   : 0;
+}
+
 /* The group that owns a row key of a hashed or an ordered table of `p`. */
 uint16_t cl_key_group(
     const struct cl_catalog *c, const struct cl_placement *p, struct str key);

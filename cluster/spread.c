@@ -1,6 +1,7 @@
 #include "cluster/spread.h"
 
 #include "base/mutate.h"
+#include "cluster/shape.h"
 #include "cluster/zones.h"
 
 struct node {
@@ -42,7 +43,7 @@ cl_spread_older(
 	size_t at = 0;
 
 	if (cl_catalog_cluster(c)->level < CL_FEATURE_SHARD_MERGES ||
-	    !p->ranged || p->n_slots >= enough)
+	    !p->ranged || p->n_slotless || p->n_slots >= enough)
 		return shares;
 	while ((o = cl_each(c, CL_PLACEMENT, &at)) && o->id < p->id) {
 		const struct cl_placement *older = &o->u.placement;
@@ -51,10 +52,11 @@ cl_spread_older(
 		if (older->superseded && !mutate("superseded_counted"))
 			continue;
 		if (o->id == CL_PLACEMENT_CATALOG || older->retired ||
-		    older->splits_to || older->n_slots >= enough)
+		    older->splits_to || cl_hash_groups(older) >= enough)
 			continue;
-		for (uint32_t i = 0; i < older->n_slots; i++)
-			add_shares(a, shares, &older->slots[i]);
+		for (uint32_t i = 0; i < cl_hash_groups(older); i++)
+			add_shares(a, shares,
+			    &older->slots[cl_group_at(older, (uint16_t)i)]);
 	}
 	return shares;
 }
@@ -294,7 +296,8 @@ cl_spread(struct arena *a, const struct cl_catalog *c,
 		copies = all.n;
 	for (uint32_t g = 0; g < n && p->slots; g++) {
 		sets[g].now = &p->slots[g];
-		sets[g].stuck = is_stuck(c, &p->slots[g]);
+		sets[g].stuck =
+		    (!g && p->n_slotless) || is_stuck(c, &p->slots[g]);
 	}
 	for (uint32_t g = 0; g < n; g++)
 		take_present(

@@ -30,6 +30,9 @@ struct map *cl_spread_older(
  *    counting those of cl_spread_older. A plain placement leaves this to its
  *    ring.
  *
+ * If p->n_slotless is set, `p` lists only home groups (carriers.h), and the
+ * first of them keeps its replicas.
+ *
  * A result is returned unchanged when it is given again. */
 void cl_spread(struct arena *a, const struct cl_catalog *c,
     const struct cl_placement *p, uint32_t copies, struct cl_slot_map *groups);

@@ -2,8 +2,10 @@
 
 #include "base/map.h"
 #include "cluster/catalog_link.h"
+#include "cluster/entry_table.h"
 #include "cluster/needs.h"
 #include "cluster/oid.h"
+#include "cluster/shards.h"
 #include "cluster/zones.h"
 
 struct cl_survival {
@@ -11,6 +13,7 @@ struct cl_survival {
 	const struct cl_survey *survey;
 	const struct cl_catalog *catalog;
 	struct map *placements, *partitioned; /* struct cl_tolerance, by id */
+	struct map *groups; /* an array of enum cl_survives, by placement */
 };
 
 const char *
@@ -27,7 +30,7 @@ cl_survival_new(struct arena *a, const struct cl_survey *s)
 	struct cl_survival *v = NEW(a, struct cl_survival);
 
 	*v = (struct cl_survival){
-	    a, s, cl_survey_catalog(s), map_new(a), map_new(a)};
+	    a, s, cl_survey_catalog(s), map_new(a), map_new(a), map_new(a)};
 	return v;
 }
 
@@ -95,6 +98,35 @@ limit(struct cl_tolerance *t, enum cl_survives level, const char *by)
 	t->limited_by = by;
 }
 
+const enum cl_survives *
+cl_groups_survive(struct cl_survival *v, const struct cl_placement *p)
+{
+	enum cl_survives *levels = map_get(v->groups, MAP_KEY(&p->id));
+
+	if (levels)
+		return levels;
+	levels = NEW_N(v->arena, enum cl_survives, p->n_slots + 1);
+	for (uint32_t i = 0; i < p->n_slots; i++) {
+		struct cl_voters voters = cl_survey_voters(v->survey, p, i);
+
+		levels[i] = group_survives(v->catalog, &voters);
+	}
+	map_put(v->groups, MAP_KEY(&p->id), levels);
+	return levels;
+}
+
+/* By the groups that own the rows of `rows`, or all slots if that is NULL. */
+static void
+limit_by_owners(struct cl_survival *v, struct cl_tolerance *t,
+    const struct cl_placement *p, const struct cl_table *rows)
+{
+	struct cl_owners owners = cl_owners_of(v->catalog, p, rows);
+	const enum cl_survives *levels = cl_groups_survive(v, p);
+
+	for (uint32_t i = 0; i < owners.n; i++)
+		limit(t, levels[cl_owner_at(owners, i)], "replicas");
+}
+
 struct cl_tolerance
 cl_placement_tolerance(struct cl_survival *v, uint32_t id)
 {
@@ -115,21 +147,26 @@ cl_placement_tolerance(struct cl_survival *v, uint32_t id)
 	if (cl_placement_is_stranded(v->catalog, p))
 		wanted.zones = STR_NONE;
 	t->intended = intended_by(v->catalog, &wanted);
-	for (uint32_t i = 0; i < p->n_slots; i++) {
-		struct cl_voters voters = cl_survey_voters(v->survey, p, i);
-
-		limit(t, group_survives(v->catalog, &voters), "replicas");
-	}
+	limit_by_owners(v, t, p, NULL);
 	map_put(v->placements, MAP_KEY(&id), t);
 	return *t;
 }
 
-/* Index entries and large values are in the groups of their table. */
+/* Local indexes and large values are in the groups of their rows. */
 static struct cl_tolerance
 stored_tolerance(struct cl_survival *v, const struct cl_table *t)
 {
 	struct cl_tolerance out = cl_placement_tolerance(v, t->placement);
+	const struct cl_placement *p =
+	    cl_catalog_placement(v->catalog, t->placement);
+	const struct cl_table *x;
 
+	if (p && t->ordered) {
+		out.actual = CL_SURVIVES_ZONE;
+		limit_by_owners(v, &out, p, t);
+	}
+	for (size_t at = 0; p && (x = cl_entries_each(v->catalog, t->id, &at));)
+		limit_by_owners(v, &out, p, x);
 	if (t->goes_to)
 		out.intended = cl_placement_tolerance(v, t->goes_to).intended;
 	return out;

@@ -27,6 +27,10 @@ struct cl_tolerance {
 /* Caches the results for one survey. */
 struct cl_survival;
 struct cl_survival *cl_survival_new(struct arena *a, const struct cl_survey *s);
+/* By group number. */
+const enum cl_survives *cl_groups_survive(
+    struct cl_survival *v, const struct cl_placement *p);
+/* Covers the groups that own hash slots. */
 struct cl_tolerance cl_placement_tolerance(struct cl_survival *v, uint32_t id);
 /* Covers the table's rows and indexes, its partitions, its sequences, the
  * tables that its foreign keys refer to, and the catalog. */

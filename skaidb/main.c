@@ -148,6 +148,8 @@ node_conf(const struct conf *c, struct arena *a, const char *socket,
 	out->alias = conf_text(c, "alias");
 	out->init = out->init_if_empty = true;
 	out->slots = (uint32_t)conf_int(c, "slots");
+	out->shard_bytes = (uint64_t)conf_int(c, "storage.shard_size");
+	out->shuffle_shards = conf_bool(c, "storage.shuffle_shards");
 	out->min_groups = (uint32_t)conf_int(c, "min_groups");
 	out->sharding = conf_text(c, "sharding");
 	if (conf_int(c, "feature_level"))

@@ -181,15 +181,15 @@ const struct conf_item st_conf_items[] = {
 	"shard's replicas. Pages on disk are verified about every 24 "
 	"intervals. 0: do both only on REPAIR CLUSTER."},
     {"storage.split_size", CONF_BYTES, "4GB", 0, 1ll << 50, "SIZE",
-	"Size of a Raft group's rows above which the groups of its "
-	"placement split in two; 0: never."},
+	"Size of a Raft group's rows above which its placement gets "
+	"more groups; 0: never."},
     {"storage.spread_size", CONF_BYTES, "512MB", 0, 1ll << 50, "SIZE",
 	"Size of a placement's rows above which it splits into enough Raft "
 	"groups to use all nodes, if it has fewer replicas than there are "
 	"nodes; 0: never."},
     {"storage.split_after", CONF_DURATION, "1min", 0, 86400ll * 1000000, "TIME",
 	"Time for which a leader must serve at least storage.split_rate "
-	"single-row requests before its groups split, so that other nodes "
+	"single-row requests before its shards split, so that other nodes "
 	"can lead some of them; 0: never."},
     {"storage.split_rate", CONF_INT, "1000", 1, 100000000, "N",
 	"Requests per second that count as load for storage.split_after."},
@@ -198,7 +198,8 @@ const struct conf_item st_conf_items[] = {
 	"Time for which a placement must serve less than a tenth of "
 	"storage.split_rate before its Raft groups merge. It must also hold "
 	"less than a quarter of storage.spread_size and of "
-	"storage.split_size. 0: never."},
+	"storage.split_size. Small neighbouring shards of an ordered table "
+	"merge after they have been idle for this time. 0: never."},
     TLS_CONF_ITEMS,
     FILESTORE_CONF_ITEMS,
     {NULL, CONF_TEXT, NULL, 0, 0, NULL, NULL},
@@ -255,6 +256,7 @@ st_conf_defaults(struct st_conf *c)
 	    .resync_rate = 32u << 20,
 	    .move_rate = 32u << 20,
 	    .resync_page = 1u << 20,
+	    .shard_bytes = 256u << 20,
 	    .split_bytes = 4ull << 30,
 	    .spread_bytes = 512u << 20,
 	    .split_after_us = 60000000u,
@@ -334,6 +336,8 @@ st_conf_read(const struct conf *c, struct st_conf *out)
 	out->move_rate = (uint64_t)conf_int(c, "storage.move_rate");
 	out->min_groups = (uint32_t)conf_int(c, "min_groups");
 	out->sharding = conf_text(c, "sharding");
+	out->shard_bytes = (uint64_t)conf_int(c, "storage.shard_size");
+	out->shuffle_shards = conf_bool(c, "storage.shuffle_shards");
 	out->split_bytes = (uint64_t)conf_int(c, "storage.split_size");
 	out->spread_bytes = (uint64_t)conf_int(c, "storage.spread_size");
 	out->split_after_us = (uint64_t)conf_int(c, "storage.split_after");

@@ -32,6 +32,7 @@
 #include "storage/placement/move.h"
 #include "storage/placement/retire.h"
 #include "storage/placement/self_repair.h"
+#include "storage/placement/shard_driver.h"
 #include "storage/placement/split.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
@@ -437,6 +438,7 @@ start_fiber(void *arg)
 		st_merge_start(n);
 		st_retire_start(n);
 		st_balance_start(n);
+		st_shard_driver_start(n);
 		st_self_repair_start(n);
 		st_mirrored_start(n);
 		st_saved_catalog_start(n);

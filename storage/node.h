@@ -100,6 +100,9 @@ struct st_conf {
 	bool forwarding;        /* for the detours of other programs */
 
 	const struct st_observer *observer; /* NULL outside tests */
+
+	uint64_t shard_bytes; /* of an ordered shard; 0 = no limit */
+	bool shuffle_shards;
 };
 
 /* What tests watch a node's groups by. Called on the loop; they must not call
@@ -132,6 +135,11 @@ void st_conf_without_shortcuts(struct st_conf *c);
 /* Settings that the embedded server has too. */
 /* clang-format off */
 #define ST_SHARD_CONF_ITEMS \
+    {"storage.shard_size", CONF_BYTES, "256MB", 0, 1ll << 40, "SIZE", \
+	"Size above which a shard of an ordered table splits; 0: never."}, \
+    {"storage.shuffle_shards", CONF_BOOL, "off", 0, 0, NULL, \
+	"For tests: split, merge and move the shards of ordered tables at " \
+	"random while rows are being written."}, \
     {"slots", CONF_INT, "256", 1, 4096, "N", \
 	"Number of hash slots of a new cluster, and so the most shards of " \
 	"a hashed table: a power of two that cannot be changed later."}, \

@@ -18,6 +18,7 @@
 #include "storage/placement/past_drops.h"
 #include "storage/placement/retire.h"
 #include "storage/placement/rounds.h"
+#include "storage/placement/shard_stats.h"
 #include "storage/placement/split.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
@@ -722,6 +723,25 @@ serve_split(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_shard_stats(struct st_request *r, void *msg)
+{
+	st_reply(r, CL_MSG_SHARD_STATS,
+	    st_shard_stats(
+		r->node, r->arena, msg, r->frame.catalog, r->deadline_us));
+	return NULL;
+}
+
+static struct err *
+serve_shard_cuts(struct st_request *r, void *msg)
+{
+	uint32_t from;
+
+	TRY(member(r, &from));
+	st_reply(r, CL_MSG_SHARD_CUTS, st_shard_cuts(r->node, r->arena, msg));
+	return NULL;
+}
+
+static struct err *
 serve_split_wanted(struct st_request *r, void *msg)
 {
 	struct cl_pong out = {0};
@@ -1016,6 +1036,8 @@ static const struct {
     {CL_MSG_MOVE, serve_move},
     {CL_MSG_LEAVE, serve_leave},
     {CL_MSG_SPLIT, serve_split},
+    {CL_MSG_SHARD_STATS_GET, serve_shard_stats},
+    {CL_MSG_SHARD_CUTS_GET, serve_shard_cuts},
     {CL_MSG_SPLIT_WANTED, serve_split_wanted},
     {CL_MSG_ADOPT, serve_adopt},
     {CL_MSG_RETIRE, serve_retire},

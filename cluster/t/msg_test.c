@@ -678,6 +678,20 @@ static const struct sample {
 	"0201 03000000 "
 	"0400 08070605"},
     {CL_MSG_SPLIT, &split_msg, "01000000 0201 01"},
+    {CL_MSG_SHARD_STATS_GET, &(const struct cl_shard_stats_get){1, 2},
+	"01 0200000000000000"},
+    {CL_MSG_SHARD_STATS,
+	&(const struct cl_shard_stats){
+	    1, 2, (struct cl_shard_stat[]){{3, 1, 4, 5, 6, 7, {"k", 1}}}, 1, 8},
+	"01 02000000 01 0300000000000000 01 0400000000000000 "
+	"0500000000000000 06000000 07000000 016b 0800000000000000"},
+    {CL_MSG_SHARD_CUTS_GET,
+	&(const struct cl_shard_cuts_get){
+	    1, {"a", 1}, {"b", 1}, 2, (struct cl_shard_offset[]){{3}}, 1},
+	"01000000 0161 0162 0200000000000000 01 0300000000000000"},
+    {CL_MSG_SHARD_CUTS,
+	&(const struct cl_shard_cuts){(struct cl_link_key[]){{{"k", 1}}}, 1},
+	"01 016b"},
     {CL_MSG_SPLIT_WANTED, &split_wanted_msg, "01000000 10000000"},
     {CL_MSG_ADOPT, &adopt_msg,
 	"01000000 02000000 03 0400000000000000 01 0201 03000000"},

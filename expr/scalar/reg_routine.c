@@ -168,6 +168,9 @@ ex_routine_find(struct arena *a, const struct ex_env *env, uint32_t reg,
 	else if (!schema || strcmp(schema, "pg_catalog") == 0)
 		count = count_matches(
 		    reg, name, has_arguments(reg) ? types : NULL, n, id);
+	else if (strcmp(schema, "skaidb") == 0)
+		count = count_matches(reg, arena_printf(a, "skaidb.%s", name),
+		    has_arguments(reg) ? types : NULL, n, id);
 	if (!is_operator && (!count || !has_arguments(reg)))
 		count += env->names->in_schemas(env->arg, a, schema, name,
 		    has_arguments(reg) ? types : NULL, n, id);
@@ -206,7 +209,7 @@ ex_routine_put(struct buf *b, uint32_t reg, uint32_t id)
 	if (!has_arguments(reg) && !ex_extension_of_name(r.name) &&
 	    count_matches(reg, r.name, NULL, 0, &id) > 1)
 		buf_str(b, STR("pg_catalog."));
-	if (w.operators)
+	if (w.operators || str_has_prefix(str_c(r.name), STR("skaidb.")))
 		buf_str(b, str_c(r.name));
 	else
 		ex_put_ident(b, str_c(ex_member_name(r.name)));

@@ -40,6 +40,7 @@ struct err *gw_admin_tables(struct gw_admin_call *c);
 struct err *gw_admin_transitions(struct gw_admin_call *c);
 struct err *gw_admin_sessions(struct gw_admin_call *c);
 struct err *gw_admin_backups(struct gw_admin_call *c);
+struct err *gw_admin_shards(struct gw_admin_call *c);
 struct err *gw_admin_replication(struct gw_admin_call *c);
 struct err *gw_admin_config(struct gw_admin_call *c);
 struct err *gw_admin_repair(struct gw_admin_call *c);

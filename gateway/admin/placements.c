@@ -1,6 +1,7 @@
 /* The view skaidb.placements: the tables of all databases that the current role
  * may connect to, and the nodes that hold them. GET /tables returns it.
  * skaidb.survival has the fault tolerance of the same tables. */
+#include "gateway/admin/placements.h"
 #include "base/http.h"
 #include "base/map.h"
 #include "cluster/move_phase.h"
@@ -20,19 +21,19 @@ struct listing {
 	const struct cl_catalog *catalog;
 	struct gw_group_facts groups; /* only asked for if rows are moving */
 	struct map *counts;           /* by table id */
-	struct map *layouts;          /* by placement id */
+	struct map *layouts;          /* by placement and shard list */
 	struct cl_survival *survival; /* NULL if the query does not need it */
 };
 
-/* What the tables of one placement have in common. */
+/* What the tables in the same groups have in common. */
 struct layout {
 	struct str replicas; /* JSON */
 	struct str *pins, *missing;
 	uint32_t n_missing, copies_missing;
 };
 
-static struct str
-alias_of(const struct cl_catalog *c, uint32_t member)
+struct str
+gw_node_alias(const struct cl_catalog *c, uint32_t member)
 {
 	const struct cl_object *o = cl_find(c, CL_MEMBER, member);
 
@@ -40,13 +41,13 @@ alias_of(const struct cl_catalog *c, uint32_t member)
 }
 
 static void
-put_replica(
-    struct buf *b, const struct cl_placement *p, const struct cl_member *m)
+put_replica(struct buf *b, struct cl_owners owners, const struct cl_member *m)
 {
 	uint32_t held = 0, target = 0;
 
-	for (uint32_t i = 0; i < p->n_slots; i++) {
-		const struct cl_slot_map *s = &p->slots[i];
+	for (uint32_t i = 0; i < owners.n; i++) {
+		const struct cl_slot_map *s =
+		    &owners.placement->slots[cl_owner_at(owners, i)];
 
 		for (unsigned k = 0; k < s->n; k++) {
 			if (s->members[k] != m->id)
@@ -60,7 +61,7 @@ put_replica(
 	buf_printf(b, "%s{\"id\":%u,\"node\":", b->len > 1 ? "," : "", m->id);
 	http_json_string(b, m->alias);
 	buf_printf(b, ",\"share\":%.12g,\"target_share\":%.12g}",
-	    (double)held / p->n_slots, (double)target / p->n_slots);
+	    (double)held / owners.n, (double)target / owners.n);
 }
 
 static void
@@ -80,9 +81,12 @@ add_missing(struct listing *l, const struct cl_placement *p, struct layout *out)
 }
 
 static const struct layout *
-layout_of(struct listing *l, const struct cl_placement *p)
+layout_of(
+    struct listing *l, const struct cl_placement *p, const struct cl_table *t)
 {
-	struct layout *out = map_get(l->layouts, MAP_KEY(&p->id));
+	struct cl_owners owners = cl_owners_of(l->catalog, p, t);
+	const void *key[] = {p, owners.shards};
+	struct layout *out = map_get(l->layouts, MAP_KEY(&key));
 	struct arena *a = l->fill->arena;
 	const struct cl_object *o;
 	size_t at = 0;
@@ -94,14 +98,15 @@ layout_of(struct listing *l, const struct cl_placement *p)
 	buf_init(&b, a);
 	buf_u8(&b, '[');
 	while ((o = cl_each(l->catalog, CL_MEMBER, &at)))
-		put_replica(&b, p, &o->u.member);
+		put_replica(&b, owners, &o->u.member);
 	buf_u8(&b, ']');
 	out->replicas = buf_view(&b);
 	out->pins = NEW_N(a, struct str, p->n_pins + 1);
 	for (uint32_t i = 0; i < p->n_pins; i++)
-		out->pins[i] = alias_of(l->catalog, p->pins[i]);
-	add_missing(l, p, out);
-	map_put(l->layouts, MAP_KEY(&p->id), out);
+		out->pins[i] = gw_node_alias(l->catalog, p->pins[i]);
+	if (cl_placement_moves_tables(p))
+		add_missing(l, p, out);
+	map_put(l->layouts, MAP_KEY(&key), out);
 	return out;
 }
 
@@ -173,7 +178,7 @@ set_placement(struct listing *l, const struct cl_table *t)
 	    cl_catalog_placement(l->catalog, t->placement);
 	const struct cl_placement *wanted =
 	    t->goes_to ? cl_catalog_placement(l->catalog, t->goes_to) : now;
-	const struct layout *layout = layout_of(l, now);
+	const struct layout *layout = layout_of(l, now, t);
 	uint32_t members[CL_COPIES_MAX];
 	struct gw_fill *f = l->fill;
 
@@ -181,7 +186,7 @@ set_placement(struct listing *l, const struct cl_table *t)
 		gw_set_text(f, "placement", "nodes");
 		gw_set_int(f, "replication", wanted->n_pins);
 		gw_set_strs(
-		    f, "nodes", layout_of(l, wanted)->pins, wanted->n_pins);
+		    f, "nodes", layout_of(l, wanted, t)->pins, wanted->n_pins);
 	} else if (wanted->kind == CL_PLACE_REPLICATION) {
 		gw_set_text(f, "placement", "replication");
 		gw_set_int(f, "replication", wanted->replication);
@@ -195,16 +200,15 @@ set_placement(struct listing *l, const struct cl_table *t)
 	    now->n_slots ? cl_slot_to(&now->slots[0], members) : 0);
 	gw_set(f, "replicas", val_str(EX_JSON, layout->replicas));
 	gw_set_bool(f, "transition",
-	    t->goes_to || (cl_placement_moves(now) && !now->finalized));
+	    t->goes_to || (cl_placement_moves_tables(now) && !now->finalized));
 	gw_set_bool(f, "placement_finalized",
 	    cl_placement_moves(now) && now->finalized);
 	gw_set_int(f, "copies_missing", layout->copies_missing);
 	gw_set_strs(f, "missing", layout->missing, layout->n_missing);
 }
 
-/* Returns false, and sets nothing, for a table that is not listed. */
-static bool
-set_name(struct gw_fill *f, const struct cl_table *t)
+bool
+gw_set_table_name(struct gw_fill *f, const struct cl_table *t)
 {
 	const struct cl_object *db =
 	    cl_find(f->catalog, CL_DATABASE, t->database);
@@ -248,7 +252,7 @@ emit_table(struct listing *l, const struct cl_table *t)
 	struct gw_fill *f = l->fill;
 	struct cl_primary key;
 
-	if (!set_name(f, t))
+	if (!gw_set_table_name(f, t))
 		return NULL;
 	(void)cl_table_primary(l->catalog, t, &key);
 	gw_set_text(f, "kind", sql_table_kind(t));
@@ -314,7 +318,7 @@ fill_survival(struct gw_fill *f)
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_TABLE, &at));) {
 		struct cl_tolerance t;
 
-		if (!set_name(f, &o->u.table))
+		if (!gw_set_table_name(f, &o->u.table))
 			continue;
 		t = cl_table_tolerance(survival, &o->u.table);
 		set_tolerance(f, t);

@@ -1,4 +1,5 @@
-/* GET /tables, /transitions, /sessions, /backups, /replication and /config. */
+/* GET /tables, /shards, /transitions, /sessions, /backups, /replication and
+ * /config. */
 #include "gateway/admin/call.h"
 
 #include "base/conf_list.h"
@@ -30,6 +31,15 @@ gw_admin_transitions(struct gw_admin_call *c)
 	    "SELECT *, slots_done::float8 / greatest(slots, 1) AS progress "
 	    "FROM skaidb.transitions "
 	    "WHERE $1::text IS NULL OR database = $1 ORDER BY 1, 2, 3");
+}
+
+struct err *
+gw_admin_shards(struct gw_admin_call *c)
+{
+	return list(c, "shards",
+	    "SELECT * FROM skaidb.shards "
+	    "WHERE $1::text IS NULL OR database = $1 "
+	    "ORDER BY 1, 2, 3, 4 NULLS FIRST, 5");
 }
 
 /* The catalog leader collects the sessions, and there may be no leader. */

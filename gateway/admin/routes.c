@@ -13,6 +13,7 @@ static const struct route {
 } routes[] = {
     {"/cluster", false, "", gw_admin_cluster},
     {"/tables", false, "db", gw_admin_tables},
+    {"/shards", false, "db", gw_admin_shards},
     {"/transitions", false, "db", gw_admin_transitions},
     {"/sessions", false, "db", gw_admin_sessions},
     {"/backups", false, "", gw_admin_backups},

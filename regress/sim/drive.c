@@ -826,8 +826,11 @@ set_shape(struct run *r, struct fleet_conf *fc)
 	set_history(r, fc);
 	fc->ordered =
 	    r->opts.sharding && strcmp(r->opts.sharding, "range") == 0;
-	if (fc->ordered)
+	if (fc->ordered) {
 		fc->level = 0;
+		fc->shard_bytes = 400;
+		fc->shuffle_shards = true;
+	}
 	if (r->opts.scenario->shape)
 		r->opts.scenario->shape(fc);
 	/* Where groups split during the work, all nodes take part in that. */

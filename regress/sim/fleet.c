@@ -300,6 +300,8 @@ boot_node(void *arg, struct world *w)
 		st_conf_without_shortcuts(&c);
 	c.min_groups = n->fleet->conf.min_groups;
 	c.sharding = n->fleet->conf.ordered ? "range" : "hash";
+	c.shard_bytes = n->fleet->conf.shard_bytes;
+	c.shuffle_shards = n->fleet->conf.shuffle_shards;
 	c.split_bytes = n->fleet->conf.split_bytes;
 	c.spread_bytes = n->fleet->conf.spread_bytes;
 	c.merge_after_us = n->fleet->conf.merge_after_us;

@@ -27,6 +27,8 @@ struct fleet_conf {
 	uint64_t spread_bytes; /* 0 = nor to use all nodes */
 	uint64_t merge_after_us; /* 0 = groups do not merge */
 	uint32_t split_rate;     /* 0 = the default */
+	uint64_t shard_bytes;    /* 0 = ordered shards do not split for size */
+	bool shuffle_shards;     /* they split, merge and move at random */
 	uint32_t replication;
 	uint64_t leader_lease_us; /* 0 = none */
 	uint64_t beat_us;

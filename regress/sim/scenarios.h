@@ -74,6 +74,7 @@ extern const struct scenario scenario_move;
 extern const struct scenario scenario_return;
 extern const struct scenario scenario_merge;
 extern const struct scenario scenario_merge_rules;
+extern const struct scenario scenario_many_shards;
 extern const struct scenario scenario_bank_merge;
 extern const struct scenario scenario_snapshot_merge;
 extern const struct scenario scenario_backup_merge;

@@ -3,10 +3,14 @@
 #include "base/log.h"
 #include "cluster/ddl.h"
 #include "storage/placement/rounds.h"
+#include "storage/placement/shard_driver.h"
+#include "storage/placement/shard_stats.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
+#include "storage/raft/key_samples.h"
 #include "storage/raft/link.h"
 #include "storage/rows/books.h"
+#include "storage/rows/slice.h"
 #include "storage/runtime/peer.h"
 #include "storage/txn/propose.h"
 
@@ -33,7 +37,8 @@ st_grow_serve(
 	const struct cl_object *o = cl_find(c, CL_PLACEMENT, m->placement);
 	struct cl_ddl *d = cl_ddl_new(a, c);
 
-	if (!st_leads_catalog(n) || !o)
+	n->balancer.wanted |= !m->groups;
+	if (!st_leads_catalog(n) || !o || !m->groups)
 		return;
 	/* The move after the split might wait for the node that is down. */
 	if (!st_links_all_alive(n) &&
@@ -88,7 +93,8 @@ led_group(struct st_node *n, const struct cl_placement *p, uint32_t group)
 static struct st_load
 take_load(struct st_node *n, const struct cl_placement *p, uint64_t elapsed_us)
 {
-	double idle_rate = n->conf.split_rate / IDLE_DIVISOR / p->n_slots;
+	double idle_rate =
+	    n->conf.split_rate / IDLE_DIVISOR / cl_hash_groups(p);
 	struct st_load sum = {.single = 0};
 
 	for (uint32_t i = 0; i < p->n_slots; i++) {
@@ -129,7 +135,7 @@ groups_for_load(struct grower *x, const struct cl_placement *p, uint32_t spread,
 
 	if (groups < spread)
 		groups = spread;
-	if (!n->conf.split_after_us || groups <= p->n_slots ||
+	if (!n->conf.split_after_us || groups <= cl_hash_groups(p) ||
 	    !is_shareable(
 		&load, n->conf.split_rate * (now - x->looked_us) / 1000000) ||
 	    !st_links_all_alive(n)) {
@@ -170,6 +176,24 @@ st_replica_bytes(
 	return j.bytes;
 }
 
+/* Ordered tables do not count, since no split of slots divides them. */
+static void
+hashed_size_job(struct kv *kv, void *arg)
+{
+	struct size_job *j = arg;
+	struct cl_span span = st_slice_span(j->catalog, j->gid);
+	int64_t bytes = 0;
+	uint32_t id;
+
+	for (size_t at = 0; st_slice_each(j->catalog, j->gid, &at, &id);) {
+		const struct cl_table *t = cl_catalog_table(j->catalog, id);
+
+		if (!t || !t->ordered)
+			bytes += st_count_sum(kv, id, span).bytes;
+	}
+	j->bytes = bytes > 0 ? (uint64_t)bytes : 0;
+}
+
 /* The mean of the groups that this node leads, so that one large partition,
  * which no split divides, does not cause split after split. */
 static uint64_t
@@ -178,12 +202,17 @@ mean_bytes(
 {
 	uint64_t bytes = 0, led = 0;
 
-	for (uint32_t i = 0; i < p->n_slots; i++) {
-		struct st_group *g = led_group(n, p, i);
+	for (uint32_t i = 0; i < cl_hash_groups(p); i++) {
+		struct st_group *g =
+		    led_group(n, p, cl_group_at(p, (uint16_t)i));
+		struct size_job j = {.catalog = c};
 
 		if (!g || n->state != ST_NODE_SERVING)
 			continue;
-		bytes += st_replica_bytes(n, c, g->gid);
+		j.gid = g->gid;
+		engine_run(
+		    n->engine, ST_LANE_META, ENGINE_READ, hashed_size_job, &j);
+		bytes += j.bytes;
 		led++;
 	}
 	return led ? bytes / led : 0;
@@ -202,15 +231,16 @@ groups_for_size(const struct grower *x, const struct cl_catalog *c,
     const struct cl_placement *p, uint32_t spread)
 {
 	const struct st_conf *conf = &x->node->conf;
-	bool may_spread = spread > p->n_slots && is_due(x, conf->spread_bytes);
+	bool may_spread =
+	    spread > cl_hash_groups(p) && is_due(x, conf->spread_bytes);
 	bool may_double = is_due(x, conf->split_bytes);
 	uint64_t mean =
 	    may_spread || may_double ? mean_bytes(x->node, c, p) : 0;
 	uint32_t groups = 1;
 
-	if (may_spread && mean * p->n_slots >= conf->spread_bytes)
+	if (may_spread && mean * cl_hash_groups(p) >= conf->spread_bytes)
 		return spread;
-	while (groups <= p->n_slots)
+	while (groups <= cl_hash_groups(p))
 		groups *= 2;
 	return may_double && mean >= conf->split_bytes ? groups : 0;
 }
@@ -236,13 +266,18 @@ look(struct grower *x)
 		spread = cl_placement_groups_to_spread(c, p);
 		groups = groups_for_load(x, p, spread, now);
 		/* The target of a merge splits instead. */
-		if (p->superseded || p->n_slots >= cl_catalog_cluster(c)->slots)
+		if (p->superseded ||
+		    cl_hash_groups(p) >= cl_catalog_cluster(c)->slots)
 			continue;
 		if (!groups)
 			groups = groups_for_size(x, c, p, spread);
 		if (groups && !cl_placement_moves(p))
 			send_wish(n, a, p->id, groups);
 	}
+	st_key_samples_age(n);
+	if (x->looks % (st_survey_period_us(&n->conf) / LOOK_US) == 0 &&
+	    n->state == ST_NODE_SERVING && st_shard_stats_changed(n))
+		send_wish(n, a, CL_PLACEMENT_CATALOG, 0);
 	x->looked_us = now;
 	arena_free(a);
 }

@@ -723,6 +723,16 @@ lacks_members(struct st_node *n, const struct cl_placement *p)
 	return false;
 }
 
+static const bool *
+moving_groups(struct arena *a, const struct cl_placement *p)
+{
+	bool *moves = NEW_N(a, bool, p->n_slots);
+
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		moves[i] = p->slots[i].to != 0;
+	return moves;
+}
+
 static void
 move_placement(struct st_node *n, uint32_t id)
 {
@@ -734,6 +744,9 @@ move_placement(struct st_node *n, uint32_t id)
 	    .ask = ask};
 
 	r.waits = lacks_members(n, r.placement);
+	/* The trip of a carrier must not depend on unrelated groups. */
+	if (r.placement->n_slotless)
+		r.only = moving_groups(a, r.placement);
 	if (st_rounds_run(&r) == ST_ROUNDS_DONE)
 		settle(&r);
 	arena_free(a);

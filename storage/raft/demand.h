@@ -1,5 +1,7 @@
 /* Counts the requests that a group serves, for the decision to split it
- * (storage/placement/grow.h) or to merge it (storage/placement/merge.h). */
+ * (storage/placement/grow.h) or to merge it (storage/placement/merge.h).
+ * Requests for ordered tables go to key_samples.h instead, and cause no split
+ * of slots. */
 #ifndef STORAGE_RAFT_DEMAND_H
 #define STORAGE_RAFT_DEMAND_H
 
@@ -10,6 +12,15 @@
 void st_demand_note(struct st_group *g, struct str key);
 void st_demand_note_writes(
     struct st_group *g, const struct cl_write *writes, uint32_t n);
+/* The group's part of a two-phase commit. */
+void st_demand_note_part(
+    struct st_group *g, const struct cl_write *writes, uint32_t n);
+/* A read of `n` keys, of which the group has the first. */
+void st_demand_note_points(
+    struct st_group *g, const struct cl_point *points, uint32_t n);
+/* A page of a scan; it is `by_key` unless it uses a local index. */
+void st_demand_note_scan(
+    struct st_group *g, const struct cl_scan *m, bool by_key);
 
 /* Updates g->idle from the requests of the last `elapsed_us`, before g->load is
  * reset. The group is idle while it leads and serves at most `rate` requests a

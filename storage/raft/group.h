@@ -222,6 +222,7 @@ struct st_group {
 		uint64_t single;    /* within one slot */
 		uint64_t wide;      /* a split would make these dearer */
 		uint64_t halves[2]; /* of `single`, by half of its range */
+		uint64_t ordered;   /* for ordered tables; not in the others */
 	} load;
 	/* For the decision to merge (demand.h). */
 	struct st_idle {

@@ -219,10 +219,8 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 		out->n_elsewhere = on.n_elsewhere;
 		return NULL;
 	}
-	if (m->n_points == 1)
-		st_demand_note(on.groups[0], m->points[0].key);
-	else if (m->n_points)
-		st_demand_note(on.groups[0], STR_NONE);
+	if (m->n_points)
+		st_demand_note_points(on.groups[0], m->points, m->n_points);
 	s = st_scratch_new(n, "read");
 	j = (struct read_job){
 	    .arena = s->arena, .points = m->points, .n = m->n_points};

@@ -193,7 +193,14 @@ struct st_node {
 	struct err *failure;
 	struct st_derive_cache *precomputed;  /* rows/derive_cache.h */
 	struct st_index_health *index_health; /* raft/index_health.h; or NULL */
-	uint64_t rebucketed_version;          /* of the catalog (rebucket.h) */
+	struct st_key_samples *key_samples;   /* raft/key_samples.h; or NULL */
+	/* Since the balancer's last survey (placement/shard_driver.h): */
+	struct {
+		bool wanted;  /* a node has asked for another */
+		bool written; /* this node has led a write of an ordered row */
+		uint64_t surveyed_entries; /* that its groups had applied */
+	} balancer;
+	uint64_t rebucketed_version; /* of the catalog (rebucket.h) */
 	/* raft/read_bound.h: until when it asks for bounds, and the highest one
 	 * that it has granted. */
 	uint64_t read_bound_until_us;

@@ -492,7 +492,7 @@ st_change_row(struct st_node *n, struct arena *a, const struct cl_change_row *m,
 	TRY(take_message(&c));
 	if (!st_prop_in_time(&c.p) || !st_prop_open(&c.p, catalog))
 		return NULL;
-	st_demand_note(c.p.group, m->key);
+	st_demand_note_writes(c.p.group, &(struct cl_write){.key = m->key}, 1);
 	run(&c);
 	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);
 	return NULL;

@@ -7,6 +7,7 @@
 #include "base/mutate.h"
 #include "cluster/locks.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/demand.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/operation.h"
 #include "storage/txn/parallel.h"
@@ -558,6 +559,7 @@ st_commit(struct st_node *n, struct arena *a, const struct cl_commit *m,
 	cond_init(&c->ended, n->world);
 	if (!st_prop_in_time(&c->o.p) || !st_prop_open(&c->o.p, catalog))
 		return NULL;
+	st_demand_note_part(c->o.p.group, c->own.writes, c->own.n_writes);
 	run(c);
 	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);
 	if (out->outcome == CL_APPLIED &&

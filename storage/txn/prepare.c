@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/demand.h"
 #include "storage/state/txns.h"
 #include "storage/txn/key_leases.h"
 #include "storage/txn/propose.h"
@@ -305,6 +306,7 @@ st_prepare_serve(struct st_node *n, struct arena *a, const struct cl_prepare *m,
 		return NULL;
 	yield_to_split(p->group);
 	run(&x);
+	st_demand_note_part(p->group, m->writes, m->n_writes);
 	if (out->outcome == CL_APPLIED && st_locks_parent_keys(&x.as))
 		out->leased = st_key_leases_report(
 		    n, st_key_leases_end(p->group, m->writes, m->n_writes));

@@ -4,13 +4,15 @@
 
 #include "base/mutate.h"
 #include "cluster/adoption.h"
+#include "cluster/carriers.h"
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/system/skaidb/transition.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"
 
 /* For so long a table is waited for that goes to groups of its own. */
-#define LEAVE_US 3000000u
+#define LEAVE_US    3000000u
+#define CARRIERS_US 15000000u
 
 /* ---- for new tables ---- */
 
@@ -296,6 +298,36 @@ may_be_sent(const struct gw_change *ch, const struct cl_table *t,
 	return !p->former && (!cl_placement_moves(p) || is_alone(ch, t));
 }
 
+/* No user has asked for the trips of carriers, so they must not fail a
+ * statement unless they are stuck. Pausing the placement turns them back. Sets
+ * ch->waited once they rest. */
+static struct err *
+await_carriers(struct gw_change *ch, struct cl_object o)
+{
+	struct gw_catalog *c = ch->stmt->worker->catalog;
+	struct cl_ddl *d = cl_ddl_new(ch->own, ch->stored);
+	uint64_t until = world_mono_us(ch->stmt->worker->world) + CARRIERS_US;
+	const struct cl_placement *p;
+	bool lost = false;
+
+	if (!o.u.placement.paused) {
+		o.u.placement.paused = true;
+		cl_ddl_replace(d, &o);
+		TRY(gw_change_propose(ch, d, &lost));
+	}
+	if (until > ch->stmt->deadline_us)
+		until = ch->stmt->deadline_us;
+	if (lost)
+		(void)gw_catalog_wait(
+		    c, cl_catalog_version(ch->stored) + 1, until);
+	while (!lost && (p = cl_catalog_placement(gw_catalog_now(c), o.id)) &&
+	       cl_only_carriers_move(p))
+		if (!gw_catalog_wait(c, gw_catalog_version(c) + 1, until))
+			return gw_stmt_check(ch->stmt, ch->arena);
+	ch->waited = true;
+	return ERR(ch->arena, ERRCODE_OBJECT_IN_USE, "shards have just moved");
+}
+
 /* By itself it just moves. From among others it goes to groups of its own
  * first, which begin with the same members (storage/leave.h). */
 static struct err *
@@ -310,6 +342,8 @@ place_table(struct gw_altering *x, void *arg)
 
 	TRY(placement_wanted(ch, &how, &want));
 	TRY(gw_place_check(ch, t));
+	if (!is_alone(ch, t) && cl_only_carriers_move(&o.u.placement))
+		TRY(await_carriers(ch, o));
 	if (!may_be_sent(ch, t, &o.u.placement))
 		return is_moving(ch, t);
 	if (cl_placement_same_wish(&o.u.placement, &want))

@@ -1,5 +1,6 @@
 /* SHOW TABLES, INDEXES, DATABASES, CLUSTER; DESCRIBE. Columns are only ever
  * appended: scripts rely on their order. */
+#include "cluster/move_phase.h"
 #include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
 #include "gateway/commands/utility/utility.h"
@@ -183,8 +184,8 @@ table_row(struct listing *p, const struct cl_table *t,
 			v[7] = number(counts[i].rows);
 			v[8] = number(counts[i].bytes);
 		}
-	v[9] =
-	    val_bool(t->goes_to || (cl_placement_moves(pl) && !pl->finalized));
+	v[9] = val_bool(
+	    t->goes_to || (cl_placement_moves_tables(pl) && !pl->finalized));
 	v[10] = val_str(EX_TEXT, str_c(sql_table_kind(t)));
 	v[11] = t->series.window_us ? v[5] : val_null(EX_TEXT);
 	v[12] =
@@ -350,7 +351,8 @@ copies_moving(const struct cl_catalog *c, uint32_t member)
 	while ((o = cl_each(c, CL_PLACEMENT, &at)))
 		if (o->u.placement.splits_to &&
 		    cl_member_stays(&cl_find(c, CL_MEMBER, member)->u.member))
-			n += o->u.placement.splits_to - o->u.placement.n_slots;
+			n += o->u.placement.splits_to -
+			     cl_hash_groups(&o->u.placement);
 	return n;
 }
 

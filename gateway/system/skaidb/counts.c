@@ -41,12 +41,14 @@ is_heard(const uint32_t *heard, uint32_t n, uint32_t member)
 }
 
 uint64_t
-gw_counts_once(const struct cl_placement *p, const uint32_t *heard,
-    uint32_t n_heard, uint64_t sum)
+gw_counts_once(struct cl_owners owners, const uint32_t *heard, uint32_t n_heard,
+    uint64_t sum)
 {
+	const struct cl_placement *p = owners.placement;
 	uint64_t copies = 0, slots = 0;
 
-	for (uint32_t s = 0; s < p->n_slots; s++) {
+	for (uint32_t at = 0; at < owners.n; at++) {
+		uint16_t s = cl_owner_at(owners, at);
 		uint64_t before = copies;
 
 		for (unsigned i = 0; i < p->slots[s].n; i++)
@@ -77,8 +79,10 @@ count_once(struct gw_stmt *s, struct sums *sums, const uint32_t *heard,
 
 		if (!p)
 			continue;
-		c->rows = gw_counts_once(p, heard, n_heard, c->rows);
-		c->bytes = gw_counts_once(p, heard, n_heard, c->bytes);
+		c->rows = gw_counts_once(
+		    cl_owners_of(s->catalog, p, t), heard, n_heard, c->rows);
+		c->bytes = gw_counts_once(
+		    cl_owners_of(s->catalog, p, t), heard, n_heard, c->bytes);
 	}
 }
 

@@ -2,6 +2,7 @@
 #ifndef GATEWAY_SYSTEM_SKAIDB_COUNTS_H
 #define GATEWAY_SYSTEM_SKAIDB_COUNTS_H
 
+#include "cluster/shards.h"
 #include "gateway/worker/stmt.h"
 
 struct gw_table_count {
@@ -23,9 +24,9 @@ struct err *gw_counts_by(struct gw_stmt *s, struct arena *a,
 struct err *gw_counts_for(struct gw_stmt *s, struct arena *a, uint32_t table,
     struct gw_table_count **counts, uint32_t *n, uint32_t *missing);
 
-/* What one copy has when the copies that these members hold of the placement
+/* What one copy has when the copies that these members hold of a table
  * have `sum` together: exact where all copies are equal and all were heard. */
-uint64_t gw_counts_once(const struct cl_placement *p, const uint32_t *heard,
+uint64_t gw_counts_once(struct cl_owners owners, const uint32_t *heard,
     uint32_t n_heard, uint64_t sum);
 
 #endif

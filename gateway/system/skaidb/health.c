@@ -149,8 +149,9 @@ measure_tables(struct arena *a, const struct cl_survey *s, struct buf *counted)
 	buf_init(&state, a);
 	buf_varint(&state, cl_catalog_version(c));
 	for (size_t at = 0; (o = cl_each(c, CL_PLACEMENT, &at));)
-		buf_varint(
-		    &state, cl_placement_tolerance(survival, o->id).actual);
+		buf_str(&state,
+		    str_of(cl_groups_survive(survival, &o->u.placement),
+			o->u.placement.n_slots * sizeof(enum cl_survives)));
 	if (str_eq(buf_view(&state), buf_view(counted)))
 		return;
 	counted->len = 0;

@@ -119,15 +119,17 @@ fill_ranges(const struct sql_virtual *t, const struct sql_env *env,
 	(void)env;
 	(void)a;
 	while ((o = cl_each(c, CL_PLACEMENT, &at)))
-		for (uint32_t i = 0; i < o->u.placement.n_slots; i++) {
+		for (uint32_t i = 0; i < cl_hash_groups(&o->u.placement); i++) {
+			uint16_t group =
+			    cl_group_at(&o->u.placement, (uint16_t)i);
 			struct cl_span span =
-			    cl_group_span(&o->u.placement, (uint16_t)i);
+			    cl_group_span(&o->u.placement, group);
 			uint16_t first = cl_slot_number(span.first, slots);
 			uint16_t last = cl_slot_number(span.last, slots);
 			struct val *v = sql_virtual_add(out);
 
 			v[0] = gw_virtual_number(o->id);
-			v[1] = gw_virtual_number(i);
+			v[1] = gw_virtual_number(group);
 			v[2] = gw_virtual_number(first);
 			v[3] = gw_virtual_number(last);
 			v[4] = val_bool(first < last);

@@ -72,6 +72,10 @@
  *   gateway: string | null, transactions: number, rows: number, tables: number | null,
  *   tables_copied: number | null, lag_seconds: number | null, error: string | null}} Stream
  */
+/**
+ * @typedef {TableName & {index: string | null, shard: number, start_key: string | null, end_key: string | null,
+ *   bytes: number | null, load: number | null, nodes: string[], moving_to: number | null}} Shard
+ */
 /** @typedef {{name: string, value: string, default: string, source: string, description: string}} Setting */
 /** @typedef {{severity: string, message: string, detail?: string, hint?: string}} Notice */
 /**
@@ -84,7 +88,7 @@
 /** @typedef {Record<string, string | null>} Row */
 /**
  * @typedef {{cluster: Cluster, tables: {tables: Table[], notices?: Notice[]},
- *   transitions: {transitions: Transition[]}, backups: {backups: Backup[]},
+ *   transitions: {transitions: Transition[]}, shards: {shards: Shard[]}, backups: {backups: Backup[]},
  *   replication: {streams: Stream[]}, config: {settings: Setting[]}}} Pages
  */
 

@@ -4,6 +4,7 @@ import { button, h, update } from './dom.js';
 import { NONE, bytes, count, duration, plural, sentence } from './format.js';
 import { holders, holdings } from './holdings.js';
 import { poll } from './poll.js';
+import { shardPanel } from './shards.js';
 import { badge, empty, loaded, note, notice, panel, table } from './widgets.js';
 
 /** @typedef {import('./api.js').Member} Member */
@@ -152,7 +153,9 @@ export function dataTab() {
     /** @param {import('./api.js').Pages['tables']} page */
     const show = ({ tables: all, notices = [] }) => {
       const word = filter.value.trim().toLowerCase();
-      const shown = all.filter((t) => `${t.database}.${t.schema}.${t.name}`.toLowerCase().includes(word));
+      /** @param {import('./api.js').TableName} t */
+      const matches = (t) => `${t.database}.${t.schema}.${t.name}`.toLowerCase().includes(word);
+      const shown = all.filter(matches);
       const nodes = cluster.value?.members ?? [];
       const warnings = h('div', { class: 'stack' },
         [...new Set(notices.map(({ message }) => sentence(message)))].map((message) => notice('warn', message)));
@@ -165,12 +168,13 @@ export function dataTab() {
         panel('Which node holds what', 'Estimated from each node’s share of the shards',
           loaded(cluster, () => holdings(shown, nodes))),
         panel('Tables', `${total} · ${bytes(shown.reduce((sum, t) => sum + t.bytes, 0))} in one replica`,
-          tableList(shown, transitions.value?.transitions ?? [], nodes, { order, sortBy, limit }))];
+          tableList(shown, transitions.value?.transitions ?? [], nodes, { order, sortBy, limit })),
+        shardPanel(shards.value?.filter(matches) ?? [])];
     };
     const draw = () => {
       // Building a thousand rows costs more than noticing that nothing changed.
       const state = JSON.stringify([tables, transitions.value, filter.value, order, limit, cluster.error?.message,
-        cluster.value?.members.map((node) => [node.id, node.alias, node.state])]);
+        shards.value, cluster.value?.members.map((node) => [node.id, node.alias, node.state])]);
       if (state !== drawn) update(content, loaded(tables, show));
       drawn = state;
       if (tables.value && limit === FIRST_ROWS) {
@@ -183,6 +187,8 @@ export function dataTab() {
     const tables = poll(signal, PERIOD_MS, (s) => get('tables', s), draw);
     const transitions = poll(signal, PERIOD_MS, (s) => get('transitions', s), draw);
     const cluster = poll(signal, 2000, (s) => get('cluster', s), draw);
+    const shards = poll(signal, 5000, async (s) => (await get('shards', s)).shards
+      .filter(({ shard }, i, all) => shard > 0 || all[i + 1]?.shard), draw);
     filter.oninput = draw;
     root.append(h('div', { class: 'toolbar' }, filter), content);
     draw();

@@ -1,0 +1,390 @@
+#include "cluster/balancer_int.h"
+
+#include "cluster/adoption.h"
+#include "cluster/transfer.h"
+#include "cluster/zones.h"
+
+#define SHUFFLED_HOMES 3u
+
+/* ---- from and to the catalog ---- */
+
+static void
+read_table(struct plan *p, const struct cl_table *def, struct plan_table *t)
+{
+	const struct cl_shards *m = cl_shards_of(p->catalog, def->id);
+
+	*t = (struct plan_table){.def = def,
+	    .stored = m,
+	    .shards = NEW_N(p->arena, struct plan_shard, m->n),
+	    .n = m->n,
+	    .parts = m->parts,
+	    .is_cut = m->is_cut,
+	    .frozen = def->goes_to != 0};
+	for (uint32_t i = 0; i < m->n; i++) {
+		struct plan_shard *s = &t->shards[i];
+
+		s->is = m->list[i];
+		s->fact =
+		    *cl_shard_fact(p->in->survey, def->id, cl_shard_keys(m, i));
+		/* A damaged list may name a group that does not exist. */
+		if (s->is.target >= p->placement.n_slots)
+			s->is.target = 0;
+		t->frozen |=
+		    !s->fact.member || s->is.group >= p->placement.n_slots;
+		t->rows += s->fact.rows;
+		t->bytes += s->fact.bytes;
+		t->n_kept += s->is.kept;
+		p->load += s->fact.load;
+	}
+	if (t->n == 1 && !t->shards->is.target)
+		p->small_bytes += t->bytes;
+	p->partial |= t->frozen && t->n > 1;
+	p->waits |= t->frozen || cl_shards_travel(m);
+}
+
+static void
+read_tables(struct plan *p)
+{
+	const struct cl_table *def;
+	uint32_t cap = 0;
+
+	for (uint32_t id = 0; (def = cl_ordered_next(p->catalog, &id));) {
+		if (def->placement != p->placement.id)
+			continue;
+		p->tables = arena_more(
+		    p->arena, p->tables, p->n_tables, &cap, sizeof *p->tables);
+		read_table(p, def, &p->tables[p->n_tables++]);
+	}
+}
+
+static bool
+is_default(const struct cl_shards *m)
+{
+	return m->n == 1 && !m->parts && !m->list->group && !m->list->target;
+}
+
+static void
+put_list(struct cl_ddl *d, const struct cl_table *t, struct cl_shards m)
+{
+	struct cl_object o = {.kind = CL_SHARDS, .id = t->id, .u.shards = m};
+
+	o.u.shards.placement = t->placement;
+	cl_ddl_require(d, CL_TABLE, t->index ? t->index->table : t->id);
+	cl_ddl_require(d, CL_PLACEMENT, t->placement);
+	if (!cl_ddl_find(d, CL_SHARDS, t->id)) {
+		/* Another change may rely on the table's having no list. */
+		cl_ddl_in_turn(d);
+		cl_ddl_create(d, &o);
+	} else if (is_default(&m)) {
+		cl_ddl_drop(d, CL_SHARDS, t->id);
+	} else {
+		cl_ddl_replace(d, &o);
+	}
+}
+
+void
+cl_balance_request(struct cl_ddl *d, const struct cl_table *t, uint32_t parts)
+{
+	struct cl_shards m = *cl_shards_of(cl_ddl_outcome(d), t->id);
+
+	ASSERT(t->ordered && parts && parts <= CL_SPLIT_PARTS_MAX);
+	m.parts = parts;
+	m.is_cut = false;
+	put_list(d, t, m);
+}
+
+static bool
+has_changed(const struct plan *p, const struct plan_table *t)
+{
+	const struct cl_shards *m = t->stored;
+
+	if (t->n != m->n || t->parts != m->parts || t->is_cut != m->is_cut)
+		return true;
+	for (uint32_t i = 0; i < t->n; i++) {
+		const struct cl_shard *s = &t->shards[i].is, *old = &m->list[i];
+
+		if (s->target != old->target || s->kept != old->kept ||
+		    !str_eq(s->start, old->start))
+			return true;
+	}
+	return is_default(m) && cl_find(p->catalog, CL_SHARDS, t->def->id);
+}
+
+static bool
+write_table(const struct plan *p, const struct plan_table *t, struct cl_ddl *d)
+{
+	struct cl_shard *list;
+
+	if (t->frozen || !has_changed(p, t) || cl_ddl_bytes(d) > CL_LISTS_BYTES)
+		return false;
+	list = NEW_N(p->arena, struct cl_shard, t->n);
+	for (uint32_t i = 0; i < t->n; i++)
+		list[i] = t->shards[i].is;
+	put_list(d, t->def,
+	    (struct cl_shards){.n = t->n,
+		.list = list,
+		.parts = t->parts,
+		.is_cut = t->is_cut});
+	return true;
+}
+
+/* ---- the number of home groups ---- */
+
+/* What could be spread, in shards. */
+struct demand {
+	uint64_t bytes, large_bytes; /* of all tables; of the split ones */
+	uint32_t by_size, by_load, by_request;
+	uint64_t narrow_load; /* at busy leaders */
+};
+
+static void
+raise_to(uint32_t *n, uint64_t wanted, uint64_t most)
+{
+	if (wanted > most)
+		wanted = most;
+	if (wanted > *n)
+		*n = (uint32_t)wanted;
+}
+
+static struct demand
+demand_of(const struct plan *p)
+{
+	struct demand x = {.bytes = 0};
+
+	for (const struct plan_table *t = p->tables;
+	     t < p->tables + p->n_tables; t++) {
+		x.bytes += t->bytes;
+		x.large_bytes += t->n > 1 ? t->bytes : 0;
+		if (t->n > 1 || t->shards->is.target ||
+		    (t->bytes && plan_is_overfull(p)))
+			x.by_size += t->n;
+		raise_to(
+		    &x.by_request, t->parts ? t->parts : t->n_kept, t->rows);
+		for (const struct plan_shard *s = t->shards;
+		     s < t->shards + t->n; s++)
+			if (s->fact.busy && plan_is_narrow(&s->fact) &&
+			    s->fact.load > p->in->busy_load / CL_IDLE_DIVISOR) {
+				x.by_load++;
+				x.narrow_load += s->fact.load;
+			}
+	}
+	return x;
+}
+
+static uint32_t
+homes_wanted(struct plan *p, const struct demand *x)
+{
+	const struct cl_balancing *b = p->in;
+	uint32_t wanted = 1;
+
+	if (b->spread_bytes && x->large_bytes >= b->spread_bytes &&
+	    p->placement.slots->n < p->nodes)
+		raise_to(&wanted, p->nodes, x->by_size);
+	if (b->group_bytes && x->bytes > b->group_bytes)
+		raise_to(&wanted,
+		    ((x->bytes - 1) / b->group_bytes / p->nodes + 1) * p->nodes,
+		    x->by_size);
+	p->by_bytes = wanted > 1;
+	if (x->narrow_load * 2 >= b->busy_load)
+		raise_to(&wanted, p->nodes, x->by_load);
+	raise_to(&wanted, p->nodes, x->by_request);
+	if (b->shuffles && x->bytes)
+		raise_to(&wanted, SHUFFLED_HOMES, SHUFFLED_HOMES);
+	return wanted;
+}
+
+/* By group: whether it owns a shard, or is the target of one. */
+static bool *
+groups_in_use(const struct plan *p)
+{
+	bool *used = NEW_N(p->arena, bool, CL_SLOTS_MAX);
+
+	for (const struct plan_table *t = p->tables;
+	     t < p->tables + p->n_tables; t++)
+		for (uint32_t i = 0; i < t->stored->n; i++)
+			used[t->stored->list[i].group] =
+			    used[t->stored->list[i].target] = true;
+	return used;
+}
+
+/* A new group starts on the nodes that suit it, so it need not move. Former
+ * home groups are used first, as far as they are not needed as carriers. */
+static bool
+add_homes(struct plan *p, uint32_t n)
+{
+	struct cl_placement *pl = &p->placement, wanted;
+	struct cl_slot_map *slots = cl_slotless_add(p->arena, pl, 0);
+	uint32_t first = pl->n_slots, room = cl_slotless_room(pl);
+	uint32_t carriers = pl->n_slotless + 1 - p->n_homes, reused = 0,
+		 fresh = 0;
+	const bool *used = groups_in_use(p);
+
+	for (uint32_t g = 0;
+	     g < first && reused < n && carriers > CL_CARRIERS_MAX; g++)
+		if (slots[g].follows && !used[g]) {
+			slots[g].follows = 0;
+			carriers--;
+			reused++;
+		}
+	if (room + carriers > CL_CARRIERS_MAX)
+		raise_to(&fresh, n - reused,
+		    carriers < CL_CARRIERS_MAX
+			? room + carriers - CL_CARRIERS_MAX
+			: room);
+	slots = cl_slotless_add(p->arena, pl, fresh);
+	wanted = *pl;
+	cl_placement_assign(p->arena, p->catalog, &wanted);
+	memcpy(slots + first, wanted.slots + first, fresh * sizeof *slots);
+	return reused || fresh;
+}
+
+/* A surplus home group becomes a carrier once it is empty. */
+static bool
+retire_homes(struct plan *p, uint32_t keep)
+{
+	struct cl_slot_map *slots = cl_slotless_add(p->arena, &p->placement, 0);
+	const bool *used = groups_in_use(p);
+	bool any = false;
+
+	for (uint32_t i = keep; i < p->n_homes; i++)
+		if (!used[p->homes[i]]) {
+			slots[p->homes[i]].follows = 1u + p->homes[i % keep];
+			any = true;
+		}
+	return any;
+}
+
+static void
+list_homes(struct plan *p)
+{
+	const struct cl_placement *pl = &p->placement;
+
+	p->homes = NEW_N(p->arena, uint16_t, pl->n_slotless + 1);
+	p->n_homes = 1;
+	for (uint32_t i = 0; i < pl->n_slotless; i++)
+		if (!cl_is_carrier(pl, pl->slotless[i]))
+			p->homes[p->n_homes++] = (uint16_t)pl->slotless[i];
+}
+
+/* Sets p->nodes, and returns whether all of them are up. */
+static bool
+count_nodes(struct plan *p)
+{
+	const struct cl_object *o;
+	bool up = true;
+
+	for (size_t at = 0; (o = cl_each(p->catalog, CL_MEMBER, &at));) {
+		const struct cl_slot_map alone = {.n = 1, .members = {o->id}};
+
+		if (o->u.member.dead ||
+		    !cl_placement_may_use(p->catalog, &p->placement, o->id))
+			continue;
+		p->nodes++;
+		up &= cl_group_is_up(&alone, p->in->down);
+	}
+	return up;
+}
+
+/* Beyond one group for each node, all nodes are to have the same number. A dead
+ * node counts, since its replacement will need the groups. */
+static uint32_t
+homes_to_keep(const struct plan *p, uint32_t wanted)
+{
+	uint32_t nodes = cl_placement_nodes(p->catalog, &p->placement);
+	uint32_t keep = p->n_homes;
+
+	if (keep > nodes && nodes == p->nodes && !p->partial)
+		keep -= keep % nodes;
+	return keep > wanted ? keep : wanted;
+}
+
+enum homes { HOMES_STAY, HOMES_CHANGED, HOMES_MISSING };
+
+static enum homes
+plan_homes(struct plan *p, bool all_up)
+{
+	struct demand x = demand_of(p);
+	bool may_change =
+	    all_up && cl_transfer_may_begin(p->catalog, &p->placement);
+	uint32_t n = homes_to_keep(p, homes_wanted(p, &x));
+	bool changed = false;
+
+	/* Another placement adopts a table only from group 0. Tables that are
+	 * too large for one group keep their own placement instead. */
+	if (cl_adoption_target(p->catalog, &p->placement) && !p->partial &&
+	    (p->placement.superseded || !p->in->group_bytes ||
+		x.bytes <= p->in->group_bytes)) {
+		p->n_homes = 1;
+		return HOMES_STAY;
+	}
+	p->waits |= n != p->n_homes && !may_change;
+	if (n > p->n_homes && !may_change)
+		return HOMES_MISSING;
+	if (n != p->n_homes && may_change)
+		changed = n > p->n_homes ? add_homes(p, n - p->n_homes)
+					 : retire_homes(p, n);
+	list_homes(p);
+	if (p->n_homes > n)
+		p->n_homes = n;
+	return changed ? HOMES_CHANGED : HOMES_STAY;
+}
+
+/* ---- the plan ---- */
+
+/* The shards of skaidb.split() may be too small to count in the balance of
+ * bytes. So they are dealt again when the groups change, and when an adoption
+ * or a restore has put them all in group 0. */
+static bool
+needs_dealing(
+    const struct plan *p, const struct plan_table *t, enum homes homes)
+{
+	bool gathered = true;
+
+	for (uint32_t i = 0; i < t->n; i++)
+		gathered &= !t->shards[i].is.target;
+	return t->n_kept > 1 &&
+	       (gathered ||
+		   (homes == HOMES_CHANGED && t->bytes <= p->in->shard_bytes));
+}
+
+enum cl_balance_result
+cl_balance(struct arena *a, const struct cl_balancing *b, struct cl_ddl *d,
+    uint32_t placement)
+{
+	struct cl_object o = *cl_ddl_find(d, CL_PLACEMENT, placement);
+	struct plan p = {.arena = a,
+	    .in = b,
+	    .catalog = cl_ddl_outcome(d),
+	    .placement = o.u.placement};
+	bool all_up = count_nodes(&p), changed;
+	enum homes homes;
+
+	read_tables(&p);
+	if (!p.n_tables || !p.nodes)
+		return CL_BALANCED;
+	if (cl_transfer_in_progress(&p.placement) || p.placement.paused)
+		return CL_BALANCE_WAITS;
+	list_homes(&p);
+	homes = plan_homes(&p, all_up);
+	changed = homes == HOMES_CHANGED;
+	if (changed) {
+		o.u.placement = p.placement;
+		cl_carriers_put(a, d, &o);
+	}
+	for (struct plan_table *t = p.tables; t < p.tables + p.n_tables; t++) {
+		if (t->frozen || (t->parts && homes == HOMES_MISSING))
+			continue;
+		if (t->parts)
+			cl_plan_request(&p, t);
+		else
+			cl_plan_bounds(&p, t);
+		if (needs_dealing(&p, t, homes))
+			cl_plan_deal(&p, t);
+	}
+	cl_plan_targets(&p);
+	for (uint32_t i = 0; i < p.n_tables; i++)
+		changed |= write_table(&p, &p.tables[i], d);
+	return changed   ? CL_BALANCE_CHANGED
+	       : p.waits ? CL_BALANCE_WAITS
+			 : CL_BALANCED;
+}

@@ -1,0 +1,535 @@
+/* Runs the balancer against a model of the nodes, in which transfers and moves
+ * end at once. A key is a row's number, and the load is even over some rows. */
+#include "cluster/balancer.h"
+#include "cluster/t/vec.h"
+#include "cluster/transfer.h"
+
+#define MB        ((uint64_t)1 << 20)
+#define ROW_BYTES MB
+#define SHARD     (64 * MB)
+#define BUSY      60000ull
+#define TABLES    40u
+#define NODES_MAX 40u
+#define SEEDS     40u
+
+struct table {
+	uint32_t rows, hot_rows; /* the first rows are the hot ones */
+	uint64_t row_load, tail_load;
+	bool wide;
+};
+
+static struct {
+	struct cl_catalog *catalog;
+	struct cl_balancing how;
+	struct table tables[TABLES];
+	uint32_t n_tables, nodes, transfers, moves;
+	size_t key_bytes;
+	uint64_t random;
+} rig;
+
+static uint32_t
+below(uint32_t n)
+{
+	rig.random = rig.random * 6364136223846793005u + 1442695040888963407u;
+	return (uint32_t)(rig.random >> 33) % n;
+}
+
+static void
+set_catalog(struct cl_catalog *c)
+{
+	if (rig.catalog)
+		cl_catalog_unref(rig.catalog);
+	rig.catalog = c;
+}
+
+static void
+put(struct cl_object o)
+{
+	const struct cl_object *one = &o;
+
+	set_catalog(cl_catalog_apply(rig.catalog, 1, &one, 1));
+}
+
+static const struct cl_placement *
+placement(void)
+{
+	return cl_catalog_placement(rig.catalog, CL_PLACEMENT_DEFAULT);
+}
+
+static const struct cl_shards *
+shards(uint32_t table)
+{
+	return cl_shards_of(rig.catalog, CL_ID_FIRST + table);
+}
+
+static void
+join(struct str zone)
+{
+	rig.nodes++;
+	put((struct cl_object){
+	    CL_MEMBER, rig.nodes, .u.member = {rig.nodes, .zone = zone}});
+}
+
+static void
+start_as(struct cl_placement p, uint32_t nodes, uint32_t zones, uint32_t seed)
+{
+	set_catalog(NULL);
+	memset(&rig, 0, sizeof rig);
+	rig.random = seed;
+	rig.key_bytes = 4;
+	rig.catalog = cl_catalog_new();
+	rig.how = (struct cl_balancing){.shard_bytes = SHARD,
+	    .spread_bytes = 2 * SHARD,
+	    .group_bytes = 32 * SHARD,
+	    .busy_load = BUSY,
+	    .merge_after_us = 1};
+	put((struct cl_object){.kind = CL_COUNTER});
+	put((struct cl_object){
+	    CL_CLUSTER, .u.cluster = {.slots = 16,
+			    .replication = 3,
+			    .min_groups = seed % 2 * 8,
+			    .level = CL_FEATURE_ORDERED_SHARDS}});
+	while (rig.nodes < nodes)
+		join(zones ? str_of(&"abc"[rig.nodes % zones], 1) : STR_NONE);
+	p.id = CL_PLACEMENT_DEFAULT;
+	cl_placement_create(vec_arena(), rig.catalog, &p);
+	put((struct cl_object){CL_PLACEMENT, p.id, .u.placement = p});
+}
+
+static void
+start(uint32_t nodes, uint32_t seed)
+{
+	start_as(
+	    (struct cl_placement){.kind = CL_PLACE_CLUSTER}, nodes, 0, seed);
+}
+
+static void
+create(struct table t)
+{
+	uint32_t id = CL_ID_FIRST + rig.n_tables;
+
+	rig.tables[rig.n_tables++] = t;
+	put((struct cl_object){CL_TABLE, id,
+	    .u.table = {id, .ordered = true, .placement = CL_PLACEMENT_DEFAULT,
+		.next_column = 1}});
+}
+
+/* ---- the nodes ---- */
+
+static struct str
+key_of(struct arena *a, uint64_t row)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_be32(&b, (uint32_t)row);
+	while (b.len < rig.key_bytes)
+		buf_u8(&b, 0);
+	return buf_view(&b);
+}
+
+/* The rows below a shard, but at most `rows`. */
+static uint32_t
+rows_below(const struct cl_shards *m, uint32_t at, uint32_t rows)
+{
+	struct cur c = cur_of(m->list[at < m->n ? at : 0].start);
+	uint32_t row = !at ? 0 : at == m->n ? rows : cur_be32(&c);
+
+	return row < rows ? row : rows;
+}
+
+static struct cl_shard_fact
+measure(uint32_t table, uint32_t at)
+{
+	const struct cl_shards *m = shards(table);
+	const struct table *t = &rig.tables[table];
+	uint32_t rows =
+	    rows_below(m, at + 1, t->rows) - rows_below(m, at, t->rows);
+	uint64_t load = t->row_load * (rows_below(m, at + 1, t->hot_rows) -
+					  rows_below(m, at, t->hot_rows)) +
+			(at + 1 == m->n ? t->tail_load : 0);
+
+	return (struct cl_shard_fact){1, rows, rows * ROW_BYTES, load,
+	    t->wide ? load : 0, .idle_us = load <= BUSY / CL_IDLE_DIVISOR};
+}
+
+struct totals {
+	uint64_t bytes[NODES_MAX + 1], load[NODES_MAX + 1], all_bytes, all_load;
+};
+
+static struct totals
+totals(void)
+{
+	struct totals x = {.all_bytes = 0};
+
+	for (uint32_t t = 0; t < rig.n_tables; t++)
+		for (uint32_t i = 0; i < shards(t)->n; i++) {
+			const struct cl_slot_map *g =
+			    &placement()->slots[shards(t)->list[i].group];
+			struct cl_shard_fact f = measure(t, i);
+
+			x.load[g->members[0]] += f.load;
+			x.all_load += f.load;
+			x.all_bytes += f.bytes * g->n;
+			for (unsigned k = 0; k < g->n; k++)
+				x.bytes[g->members[k]] += f.bytes;
+		}
+	return x;
+}
+
+static void
+survey_table(struct arena *a, uint32_t t, const struct totals *x)
+{
+	const struct cl_shards *m = shards(t);
+	uint32_t id = CL_ID_FIRST + t;
+
+	for (uint32_t i = 0; i < m->n; i++) {
+		struct cl_shard_fact *f =
+		    cl_shard_fact(rig.how.survey, id, cl_shard_keys(m, i));
+		uint32_t from = rows_below(m, i, rig.tables[t].hot_rows),
+			 to = rows_below(m, i + 1, rig.tables[t].hot_rows);
+
+		*f = measure(t, i);
+		f->busy =
+		    x->load[placement()->slots[m->list[i].group].members[0]] >=
+		    BUSY;
+		if (f->busy && to - from > 1)
+			f->load_cut = key_of(a, (from + to) / 2);
+	}
+	cl_balance_cuts(a, &rig.how, rig.catalog, id);
+	for (uint32_t i = 0; i < m->n; i++) {
+		struct cl_shard_fact *f =
+		    cl_shard_fact(rig.how.survey, id, cl_shard_keys(m, i));
+
+		f->has_cuts = true;
+		for (uint32_t k = 0; k < f->n_cuts; k++)
+			if (f->cuts[k].offset >= ROW_BYTES)
+				f->cuts[k].key = key_of(
+				    a, rows_below(m, i, UINT32_MAX) +
+					   f->cuts[k].offset / ROW_BYTES);
+	}
+}
+
+static bool
+plan(struct arena *a, struct cl_ddl *d)
+{
+	struct totals x = totals();
+
+	rig.how.survey = cl_shard_survey_new(a);
+	for (uint32_t t = 0; t < rig.n_tables; t++)
+		survey_table(a, t, &x);
+	return cl_balance(a, &rig.how, d, CL_PLACEMENT_DEFAULT) ==
+	       CL_BALANCE_CHANGED;
+}
+
+static bool
+step(struct arena *a, struct cl_ddl *d)
+{
+	return cl_carriers_step(a, d, CL_PLACEMENT_DEFAULT, rig.how.down);
+}
+
+/* Ends a transfer, of which some are cancelled, or ends or begins a move. */
+static bool
+carry_out(struct arena *a, struct cl_ddl *d)
+{
+	struct cl_object o =
+	    *cl_ddl_find(d, CL_PLACEMENT, CL_PLACEMENT_DEFAULT);
+
+	if (cl_transfer_in_progress(placement())) {
+		CHECK(cl_transfer_is_valid(rig.catalog, placement()));
+		cl_transfer_end(a, d, rig.catalog, o.id, below(16) > 0);
+		rig.transfers++;
+		return true;
+	}
+	if (!cl_placement_moves(placement()))
+		return cl_ddl_follow(d);
+	cl_placement_settle(a, &o.u.placement);
+	cl_ddl_replace(d, &o);
+	rig.moves++;
+	return true;
+}
+
+static bool
+change(bool (*decide)(struct arena *a, struct cl_ddl *d))
+{
+	struct arena *a = arena_new(NULL, "change");
+	struct cl_ddl *d = cl_ddl_new(a, rig.catalog);
+	bool changes = decide(a, d);
+
+	if (changes)
+		set_catalog(cl_catalog_ref(cl_ddl_outcome(d)));
+	arena_free(a);
+	return changes;
+}
+
+/* Plans also fall between the steps of earlier ones. */
+static void
+settle(void)
+{
+	uint32_t left = 5000;
+
+	while (--left && ((!below(8) && change(plan)) || change(carry_out) ||
+			     change(step) || change(plan)))
+		continue;
+	CHECK(left > 0);
+	for (uint32_t t = 0; t < rig.n_tables; t++) {
+		CHECK(!cl_shards_travel(shards(t)) && !shards(t)->parts);
+		CHECK(cl_shards_size(shards(t)) <= CL_SHARD_MAP_MAX);
+		for (uint32_t i = 0; i < shards(t)->n; i++)
+			CHECK(
+			    cl_is_home(placement(), shards(t)->list[i].group));
+	}
+}
+
+static void
+request(uint32_t table, uint32_t parts)
+{
+	struct arena *a = arena_new(NULL, "request");
+	struct cl_ddl *d = cl_ddl_new(a, rig.catalog);
+
+	cl_balance_request(
+	    d, cl_catalog_table(rig.catalog, CL_ID_FIRST + table), parts);
+	set_catalog(cl_catalog_ref(cl_ddl_outcome(d)));
+	arena_free(a);
+}
+
+/* The home groups that a node leads; with 0, all of them. */
+static uint32_t
+homes(uint32_t leader)
+{
+	uint32_t n = 0;
+
+	for (uint32_t g = 0; g < placement()->n_slots; g++)
+		n += cl_is_home(placement(), g) &&
+		     (!leader || placement()->slots[g].members[0] == leader);
+	return n;
+}
+
+static void
+check_even(void)
+{
+	struct totals x = totals();
+	uint64_t mean = x.all_bytes / rig.nodes;
+
+	for (uint32_t m = 1; m <= rig.nodes; m++) {
+		CHECK(homes(m) * rig.nodes == homes(0));
+		CHECK(x.bytes[m] <= mean * 5 / 4 + 3 * SHARD &&
+		      x.bytes[m] + 3 * SHARD >= mean * 3 / 4);
+	}
+}
+
+/* ---- the cases ---- */
+
+static void
+bytes_follow_growth_and_the_nodes(void)
+{
+	for (uint32_t seed = 0; seed < SEEDS; seed++) {
+		start(4 + seed % 9, seed);
+		create((struct table){.rows = 1 + below(60)});
+		create((struct table){.tail_load = 2 * BUSY});
+		create((struct table){.rows = 1000 + below(4000)});
+		for (unsigned i = 0; i < 5; i++) {
+			rig.tables[1].rows += 100 + below(3000);
+			if (!below(3))
+				join(STR_NONE);
+			settle();
+			check_even();
+			CHECK(!cl_find(rig.catalog, CL_SHARDS, CL_ID_FIRST));
+			CHECK(shards(1)->list[shards(1)->n - 1].group == 0);
+		}
+		for (uint32_t i = 0; i < shards(1)->n; i++)
+			CHECK(measure(1, i).bytes <= SHARD);
+		put((struct cl_object){CL_MEMBER, rig.nodes,
+		    .u.member = {rig.nodes, .leaves = true}});
+		settle();
+		CHECK(!cl_placement_has(placement(), rig.nodes));
+		rig.nodes--;
+		check_even();
+		rig.tables[1] = rig.tables[2] =
+		    (struct table){.rows = below(30)};
+		settle();
+		CHECK(!cl_kind_count(rig.catalog, CL_SHARDS));
+	}
+}
+
+static void
+three_nodes_keep_one_group_until_it_is_large(void)
+{
+	start(3, 0);
+	create((struct table){2000, 2000, BUSY, .wide = true});
+	settle();
+	CHECK(shards(0)->n > 30 && placement()->n_slots == 1);
+	rig.tables[0].rows = 2100;
+	settle();
+	CHECK(homes(0) == 3 && placement()->n_slots == 3 && !rig.moves);
+}
+
+static void
+small_tables_leave_only_an_overfull_group(void)
+{
+	start(5, 0);
+	while (rig.n_tables < 32)
+		create((struct table){.rows = 60});
+	settle();
+	CHECK(placement()->n_slots == 1);
+	while (rig.n_tables < TABLES)
+		create((struct table){.rows = 60});
+	settle();
+	CHECK(cl_kind_count(rig.catalog, CL_SHARDS) == TABLES - 34);
+}
+
+static void
+load_is_spread_where_a_cut_divides_it(void)
+{
+	for (uint32_t seed = 0; seed < SEEDS; seed++) {
+		struct totals x;
+
+		start(3 + seed % 6, seed);
+		create((struct table){30, 1, 100 * BUSY, .wide = false});
+		settle();
+		CHECK(!placement()->n_slotless && shards(0)->n == 1);
+		rig.tables[0] = (struct table){
+		    60 + below(2) * below(3000), 60, BUSY, .wide = false};
+		settle();
+		x = totals();
+		for (uint32_t m = 1; m <= rig.nodes; m++)
+			CHECK(x.load[m] * rig.nodes <= x.all_load * 3 / 2);
+	}
+}
+
+static void
+split_makes_equal_shards_that_stay(void)
+{
+	for (uint32_t seed = 0; seed < SEEDS; seed++) {
+		start(1 + seed % 12, seed);
+		rig.how.shard_bytes = rig.how.group_bytes = 100000 * MB;
+		create((struct table){.rows = 1000 + below(1000)});
+		create((struct table){.rows = 1000 + below(1000)});
+		for (unsigned round = 0; round < 3; round++) {
+			uint32_t n = 2 + below(40);
+
+			request(0, n);
+			settle();
+			request(1, n);
+			settle();
+			CHECK(shards(0)->n == n && shards(1)->n == n);
+			CHECK(homes(0) >= n || homes(0) == rig.nodes);
+			for (uint32_t i = 0; i < n; i++) {
+				CHECK(measure(0, i).rows -
+					  rig.tables[0].rows / n <=
+				      1);
+				CHECK(shards(0)->list[i].group ==
+				      shards(1)->list[i].group);
+			}
+		}
+		request(0, 1);
+		settle();
+		CHECK(cl_kind_count(rig.catalog, CL_SHARDS) == 1);
+	}
+}
+
+static void
+carriers_move_together(void)
+{
+	start(30, 0);
+	create((struct table){.rows = 1280});
+	request(0, 128);
+	settle();
+	check_even();
+	CHECK(homes(0) == 30 && rig.moves <= 2 && rig.transfers < 40);
+}
+
+static void
+a_carrier_turns_back_from_a_node_that_is_down(void)
+{
+	const struct cl_slot_map *carrier;
+	uint32_t down = 1;
+
+	start(6, 0);
+	create((struct table){.rows = 10});
+	request(0, 2);
+	while (!cl_only_carriers_move(placement()))
+		CHECK(change(carry_out) || change(step) || change(plan));
+	while (cl_slot_has(placement()->slots, down))
+		down++;
+	rig.how.down = (struct cl_down){&down, 1};
+	CHECK(change(step) && change(carry_out) && !change(step));
+	carrier = &placement()->slots[shards(0)->list->group];
+	CHECK(carrier->follows == 1 &&
+	      cl_same_nodes(carrier, placement()->slots));
+	rig.how.down.n = 0;
+	settle();
+}
+
+static void
+pins_zones_and_dead_nodes_are_honoured(void)
+{
+	static const uint32_t pins[] = {2, 4, 5};
+
+	start_as(
+	    (struct cl_placement){
+		.kind = CL_PLACE_PINS, .n_pins = 3, .pins = pins},
+	    6, 0, 0);
+	create((struct table){.rows = 3000});
+	settle();
+	CHECK(homes(2) == 1 && homes(4) == 1 && homes(5) == 1 && !rig.moves);
+	for (uint32_t seed = 0; seed < SEEDS; seed++) {
+		start_as((struct cl_placement){.kind = CL_PLACE_CLUSTER,
+			     .leader_zone = STR("a")},
+		    6 + seed % 7, 3, seed);
+		create((struct table){.rows = 1000 + below(9000)});
+		settle();
+		put((struct cl_object){CL_MEMBER, 1,
+		    .u.member = {1, .zone = STR("a"), .dead = true}});
+		settle();
+		CHECK(!cl_placement_has(placement(), 1));
+		for (uint32_t g = 0; g < placement()->n_slots; g++) {
+			const uint32_t *m = placement()->slots[g].members;
+
+			CHECK(m[0] % 3 == 1 && m[1] % 3 != 1 &&
+			      (m[1] + m[2]) % 3 == 2);
+		}
+	}
+}
+
+static void
+a_full_list_gets_larger_shards(void)
+{
+	start(3, 0);
+	rig.key_bytes = CL_SHARD_BOUND_MAX;
+	rig.how.group_bytes = 0;
+	create((struct table){.rows = 0});
+	for (unsigned i = 0; i < 8; i++) {
+		rig.tables[0].rows += 20000;
+		settle();
+	}
+	for (uint32_t i = 0; i < shards(0)->n; i++)
+		CHECK(measure(0, i).rows < rig.tables[0].rows / 100);
+}
+
+static void
+a_request_has_a_stored_form(void)
+{
+	struct buf b;
+
+	start(1, 0);
+	create((struct table){.rows = 0});
+	request(0, 5);
+	buf_init(&b, vec_arena());
+	cl_object_encode(&b, cl_find(rig.catalog, CL_SHARDS, CL_ID_FIRST));
+	GOLDEN(&b, "81 01 01 000000 b101 00 05 00");
+	vec_hostile_object(CL_SHARDS, buf_view(&b));
+}
+
+#define CASE(name)                                                             \
+	{                                                                      \
+#name, name                                                    \
+	}
+CU_MAIN("balancer", CASE(bytes_follow_growth_and_the_nodes),
+    CASE(three_nodes_keep_one_group_until_it_is_large),
+    CASE(small_tables_leave_only_an_overfull_group),
+    CASE(load_is_spread_where_a_cut_divides_it),
+    CASE(split_makes_equal_shards_that_stay), CASE(carriers_move_together),
+    CASE(a_carrier_turns_back_from_a_node_that_is_down),
+    CASE(pins_zones_and_dead_nodes_are_honoured),
+    CASE(a_full_list_gets_larger_shards), CASE(a_request_has_a_stored_form))

@@ -1,0 +1,219 @@
+/* The view skaidb.shards: the shards of ordered tables and of their indexes. */
+#include "cluster/privilege.h"
+#include "cluster/shard_survey.h"
+#include "expr/guarded.h"
+#include "gateway/admin/placements.h"
+#include "gateway/session/context.h"
+#include "gateway/system/skaidb/facts.h"
+#include "gateway/system/skaidb/pages.h"
+#include "sql/access/need.h"
+
+#define SURVEY_US 3000000u
+#define PADDING   17u /* completes any key column of a fixed length */
+
+/* ---- bounds ---- */
+
+/* A bound may end within a column. This reads such a column as a value that
+ * begins with its bytes: a round number, or a short string. */
+static bool
+read_partial(struct arena *a, struct str bytes, struct cl_key_order order,
+    uint32_t type, struct val *out)
+{
+	static const uint8_t endings[][PADDING] = {
+	    {0}, {0, 1}, {1}, {0xff, 0xfe}};
+
+	for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
+		struct buf b;
+		struct cur c;
+
+		buf_init(&b, a);
+		buf_str(&b, bytes);
+		buf_str(&b, str_of(endings[i], PADDING));
+		c = cur_of(buf_view(&b));
+		if (ex_key_get(&c, order, a, type, out))
+			return true;
+	}
+	return false;
+}
+
+/* Takes one column off *key. Returns false if it has no text form. */
+static bool
+put_column(const struct gw_fill *f, struct buf *b, struct str *key,
+    struct cl_key_order order, uint32_t type)
+{
+	struct cur c = cur_of(*key);
+	struct buf text;
+	struct val v;
+	size_t bad;
+	bool whole = ex_key_get(&c, order, f->scratch, type, &v);
+
+	if (!whole && !read_partial(f->scratch, *key, order, type, &v))
+		return false;
+	buf_init(&text, f->scratch);
+	if (v.null)
+		buf_str(&text, STR("NULL"));
+	else if (ex_output(&text, f->scratch, f->env->ex, v, false) ||
+		 !str_utf8(buf_view(&text), &bad))
+		return false;
+	buf_str(b, buf_view(&text));
+	*key = whole ? str_skip(*key, key->len - c.left) : STR_NONE;
+	return true;
+}
+
+/* Returns false beyond the last column. The key of an entry table has the
+ * index's columns, and then the table's primary key. */
+static bool
+key_column(const struct cl_catalog *c, const struct cl_table *t, uint32_t i,
+    struct cl_key_order *order, uint32_t *type)
+{
+	const struct cl_index *x =
+	    t->index && t->index->ordered ? t->index : NULL;
+	uint32_t leading = x ? x->n_columns : 0;
+
+	if (x)
+		t = cl_catalog_table(c, x->table);
+	if (i >= leading + t->n_pkey)
+		return false;
+	if (i < leading) {
+		*order = (struct cl_key_order){
+		    x->columns[i].desc, x->columns[i].nulls_first};
+		*type = x->columns[i].type;
+	} else {
+		*type = cl_table_column_id(t, t->pkey[i - leading])->type;
+	}
+	if (t->open)
+		*type = 0;
+	return true;
+}
+
+static void
+set_bound(struct gw_fill *f, const char *column, const struct cl_table *t,
+    struct str key)
+{
+	struct buf b;
+
+	if (!key.len || !gw_wants(f, column))
+		return;
+	buf_init(&b, f->scratch);
+	for (uint32_t i = 0; key.len; i++) {
+		struct cl_key_order order = CL_KEY_ASC;
+		uint32_t type;
+
+		buf_str(&b, i ? STR(", ") : STR(""));
+		if (key_column(f->catalog, t, i, &order, &type) &&
+		    put_column(f, &b, &key, order, type))
+			continue;
+		for (buf_str(&b, STR("\\x")); key.len; key = str_skip(key, 1))
+			buf_printf(&b, "%02x", (uint8_t)key.p[0]);
+	}
+	gw_set_str(f, column, buf_view(&b));
+}
+
+/* Bounds are values from the table's rows, so they are guarded as pg_stats is.
+ */
+static bool
+may_read(const struct gw_fill *f, const struct cl_table *t)
+{
+	return cl_may(f->catalog, f->env->role, CL_TABLE, t->id, CL_SELECT) &&
+	       cl_may(
+		   f->catalog, f->env->role, CL_SCHEMA, t->schema, CL_USAGE) &&
+	       !sql_row_security_active(f->catalog, f->env->role, t);
+}
+
+/* ---- rows ---- */
+
+static void
+set_nodes(struct gw_fill *f, const struct cl_slot_map *g)
+{
+	uint32_t ids[CL_COPIES_MAX], n = cl_slot_from(g, ids);
+	struct str aliases[CL_COPIES_MAX];
+
+	for (uint32_t i = 0; i < n; i++)
+		aliases[i] = gw_node_alias(f->catalog, ids[i]);
+	gw_set_strs(f, "nodes", aliases, n);
+}
+
+static struct err *
+emit_shards(
+    struct gw_fill *f, struct cl_shard_survey *survey, const struct cl_table *t)
+{
+	const struct cl_table *owner =
+	    t->index ? cl_catalog_table(f->catalog, t->index->table) : t;
+	const struct cl_placement *p =
+	    cl_catalog_placement(f->catalog, t->placement);
+	const struct cl_shards *m = cl_shards_of(f->catalog, t->id);
+	bool readable = owner && may_read(f, owner);
+
+	for (uint32_t i = 0; i < m->n && owner && gw_set_table_name(f, owner);
+	     i++) {
+		const struct cl_shard *s = &m->list[i];
+		struct cl_key_range keys = cl_shard_keys(m, i);
+		const struct cl_shard_fact *fact =
+		    cl_shard_fact(survey, t->id, keys);
+
+		if (t->index)
+			gw_set_str(f, "index", t->index->name);
+		gw_set_int(f, "shard", i);
+		if (readable) {
+			set_bound(f, "start_key", t, keys.start);
+			set_bound(f, "end_key", t, keys.end);
+		}
+		if (fact->member) {
+			gw_set_int(f, "rows", (int64_t)fact->rows);
+			gw_set_int(f, "bytes", (int64_t)fact->bytes);
+			gw_set(f, "load",
+			    val_double(EX_FLOAT8,
+				(double)(fact->load * 100 / 60) / 100));
+		}
+		gw_set_int(f, "placement", p->id);
+		gw_set_int(f, "slot", s->group);
+		if (s->group < p->n_slots)
+			set_nodes(f, &p->slots[s->group]);
+		if (s->target != s->group)
+			gw_set_int(f, "moving_to", s->target);
+		gw_set_bool(f, "kept", s->kept);
+		TRY(gw_emit(f));
+	}
+	return NULL;
+}
+
+static bool
+take_page(void *survey, uint32_t member, const void *answer, void *next)
+{
+	return cl_shard_survey_add(survey, member, answer, next);
+}
+
+static struct err *
+fill_shards(struct gw_fill *f)
+{
+	struct cl_shard_survey *survey = cl_shard_survey_new(f->arena);
+	struct gw_stmt *stmt = gw_session_stmt(f->session);
+	const struct cl_shard_stats_get get = {.from = 0};
+	const struct gw_pages what = {CL_MSG_SHARD_STATS_GET,
+	    CL_MSG_SHARD_STATS, &get, sizeof get, take_page, survey};
+	uint64_t until = world_mono_us(stmt->worker->world) + SURVEY_US;
+	uint32_t id = 0;
+	const struct cl_table *t = cl_ordered_next(f->catalog, &id);
+
+	if (t && (gw_wants(f, "rows") || gw_wants(f, "bytes") ||
+		     gw_wants(f, "load")))
+		gw_pages_ask(stmt->worker, f->arena,
+		    until < stmt->deadline_us ? until : stmt->deadline_us,
+		    &what);
+	TRY(gw_stmt_check(stmt, f->arena));
+	for (; t; t = cl_ordered_next(f->catalog, &id))
+		TRY(emit_shards(f, survey, t));
+	return NULL;
+}
+
+static const struct gw_relation relations[] = {
+    {.oid = 14737,
+	.schema = "skaidb",
+	.name = "shards",
+	.columns = "database text, schema text, name text, index text, "
+		   "shard int8, start_key text, end_key text, rows int8, "
+		   "bytes int8, load float8, placement int8, slot int8, "
+		   "nodes text[], moving_to int8, kept bool",
+	.fill = fill_shards},
+};
+GW_RELATIONS(shards);

@@ -1,0 +1,240 @@
+/* skaidb.split(): records a request in the shard lists, and waits until the
+ * balancer (cluster/balancer.h) has carried it out. */
+#include "cluster/balancer.h"
+#include "cluster/entry_table.h"
+#include "cluster/hierarchy.h"
+#include "cluster/oid.h"
+#include "cluster/zones.h"
+#include "gateway/commands/index/ddl_index.h"
+#include "gateway/schema/ddl_int.h"
+#include "gateway/schema/pending.h"
+#include "gateway/session/speculate.h"
+#include "gateway/settings/settings.h"
+#include "gateway/system/caller.h"
+#include "gateway/system/skaidb/facts.h"
+#include "gateway/worker/access.h"
+
+#define LOOK_US 500000u
+/* Without news for so long, it checks whether a node is down. */
+#define STALL_US 5000000u
+
+struct splitting {
+	struct gw_stmt stmt; /* on the stored catalog */
+	struct arena *arena;
+	struct str name;
+	uint32_t parts;
+	uint32_t *ids; /* of tables and entry rows */
+	uint32_t n, cap;
+	uint32_t requested, next; /* positions in `ids` */
+};
+
+static const struct cl_catalog *
+newest(const struct splitting *x)
+{
+	return gw_catalog_now(x->stmt.worker->catalog);
+}
+
+static void
+add(struct splitting *x, const struct cl_table *t)
+{
+	if (!t || !t->ordered || t->partitioning.strategy)
+		return;
+	for (uint32_t i = 0; i < x->requested; i++)
+		if (x->ids[i] == t->id)
+			return;
+	x->ids = arena_more(x->arena, x->ids, x->n, &x->cap, sizeof *x->ids);
+	x->ids[x->n++] = t->id;
+}
+
+static void
+add_entries(struct splitting *x, uint32_t table)
+{
+	const struct cl_table *t;
+
+	for (size_t at = 0; (t = cl_entries_each(newest(x), table, &at));)
+		add(x, t);
+}
+
+static struct err *
+decide(struct gw_change *ch, void *arg)
+{
+	struct splitting *x = arg;
+
+	ch->apart = ch->unchecked = ch->nothing = true;
+	for (x->next = x->requested;
+	     x->next < x->n && cl_ddl_bytes(ch->ddl) <= CL_LISTS_BYTES;
+	     x->next++) {
+		const struct cl_table *t =
+		    cl_catalog_table(ch->catalog, x->ids[x->next]);
+
+		if (!t)
+			continue;
+		TRY(gw_place_check(ch,
+		    t->index ? cl_catalog_table(ch->catalog, t->index->table)
+			     : t));
+		cl_balance_request(ch->ddl, t, x->parts);
+		ch->nothing = false;
+	}
+	return NULL;
+}
+
+static struct err *
+check_nodes(struct splitting *x, uint32_t placement)
+{
+	const struct cl_ping ping = {0};
+	struct gw_worker *w = x->stmt.worker;
+	const struct gw_question q = {CL_MSG_PING, CL_MSG_PONG, &ping,
+	    world_mono_us(w->world) + STALL_US};
+	struct arena *a = arena_new(x->arena, "nodes");
+	uint32_t n;
+	const struct gw_asked *asked = gw_facts_ask(w, a, &q, &n);
+	const struct cl_placement *p =
+	    cl_catalog_placement(newest(x), placement);
+	struct err *e = gw_stmt_cancelled(&x->stmt)
+			    ? gw_stmt_check(&x->stmt, x->arena)
+			    : NULL;
+
+	for (uint32_t i = 0; p && i < n && !e; i++) {
+		const struct cl_object *o =
+		    cl_find(newest(x), CL_MEMBER, asked[i].member);
+
+		if (o && !gw_facts_answered(&asked[i], &q) &&
+		    (cl_placement_has(p, o->id) ||
+			(!o->u.member.dead &&
+			    cl_placement_may_use(newest(x), p, o->id))))
+			e = err_detail(
+			    ERR(x->arena, ERRCODE_CANNOT_CONNECT_NOW,
+				"cannot spread table \"%.*s\" while node "
+				"\"%.*s\" is down",
+				STR_FMT(x->name), STR_FMT(o->u.member.alias)),
+			    "The split continues in the background when the "
+			    "node returns or has been replaced.");
+	}
+	arena_free(a);
+	return e;
+}
+
+static struct err *
+await_list(struct splitting *x, uint32_t id)
+{
+	struct gw_worker *w = x->stmt.worker;
+	uint64_t news_us = world_mono_us(w->world);
+	const struct cl_table *t;
+
+	while ((t = cl_catalog_table(newest(x), id)) &&
+	       cl_shards_of(newest(x), id)->parts) {
+		uint64_t now = world_mono_us(w->world);
+		uint64_t until = now + LOOK_US < x->stmt.end_us
+				     ? now + LOOK_US
+				     : x->stmt.end_us;
+		bool stalled = now - news_us > STALL_US;
+
+		if (stalled)
+			TRY(check_nodes(x, t->placement));
+		if (stalled || gw_catalog_wait(w->catalog,
+				   gw_catalog_version(w->catalog) + 1, until))
+			news_us = world_mono_us(w->world);
+		gw_stmt_progress(&x->stmt);
+		TRY(gw_stmt_check(&x->stmt, x->arena));
+	}
+	return NULL;
+}
+
+/* All are requested first, so that their shards share the carriers' trips. */
+static struct err *
+split_added(struct splitting *x)
+{
+	for (; x->requested < x->n; x->requested = x->next) {
+		gw_stmt_progress(&x->stmt);
+		TRY(gw_change_run(&x->stmt, x->arena, decide, x));
+		/* Otherwise the catalog might not show the request yet. */
+		TRY(gw_stmt_check(&x->stmt, x->arena));
+	}
+	for (uint32_t i = 0; i < x->n; i++)
+		TRY(await_list(x, x->ids[i]));
+	return NULL;
+}
+
+static struct err *
+split_tables(struct splitting *x, int64_t *shards)
+{
+	uint32_t tables = x->n;
+
+	for (uint32_t i = 0; i < tables; i++)
+		add_entries(x, x->ids[i]);
+	TRY(split_added(x));
+	/* Spreading a table may have given its indexes entry tables. */
+	for (uint32_t i = 0; i < tables; i++) {
+		TRY(gw_entry_tables_await(&x->stmt, x->arena, x->ids[i]));
+		add_entries(x, x->ids[i]);
+	}
+	TRY(split_added(x));
+	for (uint32_t i = 0; i < tables; i++) {
+		if (!cl_catalog_table(newest(x), x->ids[i]))
+			return ERR(x->arena,
+			    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			    "table \"%.*s\" was dropped, truncated or "
+			    "rewritten during the split",
+			    STR_FMT(x->name));
+		*shards += cl_shards_of(newest(x), x->ids[i])->n;
+	}
+	return NULL;
+}
+
+static struct err *
+check_call(struct gw_session *s, struct arena *a, const struct cl_object *o,
+    int64_t parts)
+{
+	const struct gw_stmt *stmt = gw_session_stmt(s);
+
+	if (!o || o->kind != CL_TABLE || cl_id_is_temp(o->id))
+		return ERR(a, ERRCODE_WRONG_OBJECT_TYPE,
+		    "only permanent user tables and materialized views can be "
+		    "split");
+	TRY(gw_must_own(stmt, a, o->u.table.owner, "table", o->u.table.name));
+	if (parts < 1 || parts > CL_SPLIT_PARTS_MAX)
+		return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "the number of shards must be between 1 and %u",
+		    CL_SPLIT_PARTS_MAX);
+	if (gw_settings_derived(gw_session_settings(s))->read_only ||
+	    cl_catalog_is_mirror(stmt->catalog))
+		return ERR(a, ERRCODE_READ_ONLY_SQL_TRANSACTION,
+		    "cannot execute skaidb.split() in a read-only transaction");
+	return gw_speculation_refuse(s, a);
+}
+
+BODY(split)
+{
+	struct splitting x = {
+	    .arena = ctx->arena, .parts = (uint32_t)args[1].u.i};
+	const struct cl_table **tables;
+	const struct cl_object *o;
+	struct gw_session *s;
+	int64_t shards = 0;
+
+	TRY(gw_running_session(ctx, &s));
+	x.stmt = *gw_session_stmt(s);
+	o = cl_relation_by_oid(x.stmt.catalog, (uint32_t)args[0].u.i);
+	TRY(check_call(s, x.arena, o, args[1].u.i));
+	x.name = o->u.table.name;
+	tables = cl_descendants(x.arena, x.stmt.catalog, &o->u.table, &n);
+	for (uint32_t i = 0; i < (o->u.table.partitioning.strategy ? n : 1);
+	     i++)
+		add(&x, tables[i]);
+	/* The balancer would wait for this transaction. */
+	if (x.n && gw_pending_active(&x.stmt))
+		return ERR(x.arena, ERRCODE_ACTIVE_SQL_TRANSACTION,
+		    "skaidb.split() cannot run in a transaction that has "
+		    "changed the schema");
+	x.stmt.settle = NULL;
+	x.stmt.pending = NULL;
+	TRY(split_tables(&x, &shards));
+	gw_stmt_progress(gw_session_stmt(s));
+	*out = val_int(EX_INT8, shards);
+	return NULL;
+}
+
+static const struct ex_func funcs[] = {
+    FN_VOLATILE(1000403, "skaidb.split", split, EX_INT8, EX_REGCLASS, EX_INT4),
+};
+GW_FUNCTIONS(split);

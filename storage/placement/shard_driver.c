@@ -1,0 +1,423 @@
+#include "storage/placement/shard_driver.h"
+
+#include "base/log.h"
+#include "base/metrics.h"
+#include "base/mutate.h"
+#include "cluster/balancer.h"
+#include "cluster/transfer.h"
+#include "storage/placement/rounds.h"
+#include "storage/placement/shard_stats.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/link.h"
+#include "storage/runtime/peer.h"
+#include "storage/txn/propose.h"
+
+#define LOOK_US 1000000u
+#define CALL_US 10000000u
+/* A shard grows by less than this in a second. */
+#define GROWTH_BYTES  (64u << 20)
+#define PERIOD_MAX_US 10000000u
+/* The longest time between the surveys of an idle cluster. */
+#define IDLE_US 600000000u
+/* While a plan waits, the period doubles up to so many times. */
+#define BACKOFF_MAX 4u
+/* After a cancelled transfer, which has delayed statements for nothing. */
+#define RETRY_US 300000u
+/* For the statement that has paused a placement, once its carriers rest. */
+#define PAUSE_US 2000000u
+/* A cut may miss its offset by a part's size divided by this. */
+#define SLACK_DIVISOR 32u
+
+struct driver {
+	struct st_node *node;
+	struct arena *survey_arena;
+	struct cl_shard_survey *survey; /* NULL before the first */
+	uint64_t surveyed_us;
+	uint64_t version, members_version; /* of the catalog at that time */
+	bool unfinished; /* the last plan has left something to do */
+	unsigned backoff;
+	bool written;  /* rows, since the last shuffle */
+	bool carrying; /* a step was taken or in progress at the last look */
+	uint64_t retry_us, resume_us;
+};
+
+uint64_t
+st_survey_period_us(const struct st_conf *conf)
+{
+	uint64_t us = LOOK_US * (1 + conf->shard_bytes / GROWTH_BYTES);
+
+	if (conf->split_after_us && us > conf->split_after_us)
+		us = conf->split_after_us;
+	return us < LOOK_US ? LOOK_US : us < PERIOD_MAX_US ? us : PERIOD_MAX_US;
+}
+
+static bool
+is_up(struct st_node *n, uint32_t member)
+{
+	return member == n->id.member || st_link_alive(n, member);
+}
+
+static struct cl_down
+down_nodes(struct st_node *n, struct arena *a)
+{
+	uint32_t *ids = NEW_N(a, uint32_t,
+		     cl_kind_count(n->catalog.snap, CL_MEMBER) + 1),
+		 count = 0;
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(n->catalog.snap, CL_MEMBER, &at));)
+		if (!is_up(n, o->id))
+			ids[count++] = o->id;
+	return (struct cl_down){ids, count};
+}
+
+/* ---- the survey ---- */
+
+/* Returns NULL if no reply of the expected kind came. */
+static const void *
+call(struct st_node *n, struct arena *a, uint32_t member, enum cl_msg_kind kind,
+    const void *msg, enum cl_msg_kind expected)
+{
+	struct st_reply_msg reply;
+
+	if (!st_leads_catalog(n) || !is_up(n, member) ||
+	    st_member_call(n, a, member, kind, msg,
+		world_mono_us(n->world) + CALL_US, &reply))
+		return NULL;
+	return reply.kind == expected ? reply.msg : NULL;
+}
+
+/* Returns the node's `first_kept`, or 0 if it did not answer. */
+static uint32_t
+survey_node(struct driver *x, uint32_t member)
+{
+	struct cl_shard_stats_get m = {.balancer = 1};
+	struct st_node *n = x->node;
+	const struct cl_shard_stats *page;
+
+	do {
+		page =
+		    member == n->id.member
+			? st_shard_stats(n, x->survey_arena, &m, 0, 0)
+			: call(n, x->survey_arena, member,
+			      CL_MSG_SHARD_STATS_GET, &m, CL_MSG_SHARD_STATS);
+		if (!page)
+			return 0;
+		x->written |= page->written;
+	} while (cl_shard_survey_add(x->survey, member, page, &m));
+	return page->first_kept;
+}
+
+/* Replaces x->survey. Returns the lowest id of a dropped table whose list some
+ * node may still need. */
+static uint32_t
+survey(struct driver *x, const struct cl_catalog *c)
+{
+	struct st_node *n = x->node;
+	struct arena *older_arena = x->survey_arena;
+	const struct cl_shard_survey *older = x->survey;
+	uint64_t now = world_mono_us(n->world);
+	uint32_t first_kept = UINT32_MAX;
+	const struct cl_object *o;
+
+	metric_inc(M_NODE_SHARD_SURVEYS);
+	n->balancer.wanted = false;
+	x->survey_arena = arena_new(n->arena, "shard survey");
+	x->survey = cl_shard_survey_new(x->survey_arena);
+	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));) {
+		uint32_t kept = o->u.member.witness || o->u.member.dead
+				    ? UINT32_MAX
+				    : survey_node(x, o->id);
+
+		if (kept < first_kept)
+			first_kept = kept;
+	}
+	if (older)
+		cl_shard_survey_continue(x->survey, older, now - x->surveyed_us,
+		    n->conf.split_rate * 60ull / CL_IDLE_DIVISOR);
+	arena_free(older_arena);
+	return first_kept;
+}
+
+static bool
+fetch_cuts(struct driver *x, uint32_t table, struct cl_key_range keys,
+    struct cl_shard_fact *f)
+{
+	struct st_node *n = x->node;
+	struct cl_shard_offset offsets[CL_SHARD_CUTS_MAX];
+	struct cl_shard_cuts_get m = {.table = table,
+	    .start = keys.start,
+	    .end = keys.end,
+	    .slack = f->bytes / (f->n_cuts + 1) / SLACK_DIVISOR,
+	    .offsets = offsets};
+
+	for (uint32_t done = 0; done < f->n_cuts; done += m.n_offsets) {
+		const struct cl_shard_cuts *reply;
+
+		for (m.n_offsets = 0; m.n_offsets < CL_SHARD_CUTS_MAX &&
+				      done + m.n_offsets < f->n_cuts;
+		     m.n_offsets++)
+			offsets[m.n_offsets].bytes =
+			    f->cuts[done + m.n_offsets].offset;
+		reply = f->member == n->id.member
+			    ? st_shard_cuts(n, x->survey_arena, &m)
+			    : call(n, x->survey_arena, f->member,
+				  CL_MSG_SHARD_CUTS_GET, &m, CL_MSG_SHARD_CUTS);
+		if (!reply || reply->n_keys != m.n_offsets)
+			return false;
+		for (uint32_t i = 0; i < m.n_offsets; i++)
+			f->cuts[done + i].key = reply->keys[i].key;
+	}
+	return true;
+}
+
+static void
+find_cuts(
+    struct driver *x, const struct cl_balancing *b, const struct cl_catalog *c)
+{
+	for (uint32_t id = 0; cl_ordered_next(c, &id);) {
+		const struct cl_shards *m = cl_shards_of(c, id);
+
+		cl_balance_cuts(x->survey_arena, b, c, id);
+		for (uint32_t i = 0; i < m->n; i++) {
+			struct cl_key_range keys = cl_shard_keys(m, i);
+			struct cl_shard_fact *f =
+			    cl_shard_fact(x->survey, id, keys);
+
+			if (f->n_cuts &&
+			    !(f->has_cuts = fetch_cuts(x, id, keys, f))) {
+				x->unfinished = true;
+				break;
+			}
+		}
+	}
+}
+
+/* ---- the plan ---- */
+
+/* A backup may read a dropped table, for which it needs the list. */
+static void
+drop_lists(struct driver *x, struct arena *a, struct cl_catalog *surveyed,
+    uint32_t first_kept)
+{
+	struct cl_ddl *d = cl_ddl_new(a, surveyed);
+	const struct cl_object *o;
+	uint32_t count = 0;
+
+	for (size_t at = 0; (o = cl_each(surveyed, CL_SHARDS, &at)) &&
+			    o->id < first_kept && count < CL_OBJECTS_MAX;)
+		if (!cl_catalog_table(surveyed, o->id)) {
+			cl_ddl_drop(d, CL_SHARDS, o->id);
+			count++;
+		}
+	if (count && st_leads_catalog(x->node))
+		(void)st_propose_ddl(x->node, a, d);
+}
+
+static void
+plan_placement(struct driver *x, struct cl_balancing *b, uint32_t id)
+{
+	struct st_node *n = x->node;
+	struct arena *a = arena_new(n->arena, "shard plan");
+	struct cl_ddl *d = cl_ddl_new(a, st_catalog_pin(n, a));
+	enum cl_balance_result result;
+
+	b->down = down_nodes(n, a);
+	result = cl_balance(a, b, d, id);
+	x->unfinished |= result != CL_BALANCED;
+	if (result == CL_BALANCE_CHANGED) {
+		x->backoff = 0;
+		if (st_propose_ddl(n, a, d))
+			LOG(n->world, LOG_INFO, "balance", "shards",
+			    "placement=%u", id);
+	}
+	arena_free(a);
+}
+
+static void
+plan(struct driver *x)
+{
+	struct st_node *n = x->node;
+	struct arena *a = arena_new(n->arena, "shard plans");
+	struct cl_catalog *c = st_catalog_pin(n, a);
+	struct cl_balancing b = {.shard_bytes = n->conf.shard_bytes,
+	    .spread_bytes = n->conf.spread_bytes,
+	    .group_bytes = n->conf.split_bytes,
+	    .busy_load = n->conf.split_rate * 60ull,
+	    .merge_after_us = n->conf.merge_after_us,
+	    .shuffles = n->conf.shuffle_shards};
+	const struct cl_object *o;
+
+	x->version = cl_catalog_version(c);
+	x->members_version = n->catalog.members_version;
+	x->backoff += x->backoff < BACKOFF_MAX;
+	x->unfinished = false;
+	drop_lists(x, a, c, survey(x, c));
+	b.survey = x->survey;
+	if (b.shuffles && x->written && !x->carrying) {
+		b.shuffle_seed = world_random_u64(n->world) | 1;
+		x->written = false;
+	}
+	find_cuts(x, &b, c);
+	for (size_t at = 0; st_leads_catalog(n) &&
+			    (o = cl_each(n->catalog.snap, CL_PLACEMENT, &at));)
+		if (o->u.placement.ranged &&
+		    cl_placement_tables(n->catalog.snap, o->id))
+			plan_placement(x, &b, o->id);
+	x->surveyed_us = world_mono_us(n->world);
+	arena_free(a);
+}
+
+static bool
+has_changed(const struct cl_catalog *c, enum cl_kind kind, uint64_t since)
+{
+	size_t at = 0;
+
+	return cl_catalog_next_change(c, kind, since, &at) != NULL;
+}
+
+/* The time from one survey to the next. The nodes ask for a survey when they
+ * have worked, so an idle cluster needs one only for its merges. */
+static uint64_t
+interval_us(const struct driver *x)
+{
+	const struct st_node *n = x->node;
+	const struct cl_catalog *c = n->catalog.snap;
+	uint64_t period = st_survey_period_us(&n->conf), us = IDLE_US;
+	bool waits = x->unfinished, has_lists = cl_kind_count(c, CL_SHARDS) > 0;
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_SHARDS, &at));) {
+		const struct cl_shards *m = &o->u.shards;
+
+		if (!cl_catalog_table(c, o->id))
+			waits = true;
+		else if (m->parts && (!m->is_cut || !cl_shards_travel(m)))
+			return x->version == cl_catalog_version(c) ? LOOK_US
+								   : 0;
+	}
+	if (!x->survey || n->balancer.wanted ||
+	    x->members_version != n->catalog.members_version ||
+	    has_changed(c, CL_PLACEMENT, x->version) ||
+	    mutate("idle_shards_surveyed"))
+		return period;
+	if (has_lists && n->conf.merge_after_us &&
+	    n->conf.merge_after_us / 2 < us)
+		us = n->conf.merge_after_us / 2;
+	if (waits && period << x->backoff < us)
+		us = period << x->backoff;
+	return us > period ? us : period;
+}
+
+/* A plan cannot change a list during a transfer. The next look follows its end.
+ */
+static bool
+is_plan_due(struct driver *x)
+{
+	const struct cl_catalog *c = x->node->catalog.snap;
+	uint64_t now = world_mono_us(x->node->world),
+		 due = x->surveyed_us + interval_us(x);
+	const struct cl_object *o;
+	uint32_t id = 0;
+
+	if (now < due)
+		return false;
+	for (size_t at = 0;
+	     now < due + PERIOD_MAX_US && (o = cl_each(c, CL_PLACEMENT, &at));)
+		if (cl_transfer_in_progress(&o->u.placement))
+			return false;
+	if (cl_kind_count(c, CL_SHARDS) || cl_ordered_next(c, &id))
+		return true;
+	x->surveyed_us = now;
+	return false;
+}
+
+/* ---- the steps ---- */
+
+/* Starts the timer if it is 0. Returns whether it has run out, and resets it.
+ */
+static bool
+has_waited(const struct driver *x, uint64_t *timer, uint64_t us)
+{
+	uint64_t now = world_mono_us(x->node->world);
+
+	if (!*timer)
+		*timer = now + us;
+	if (now < *timer)
+		return false;
+	*timer = 0;
+	return true;
+}
+
+static void
+step(struct driver *x, uint32_t id)
+{
+	struct st_node *n = x->node;
+	struct arena *a = arena_new(n->arena, "shard step");
+	struct cl_ddl *d = cl_ddl_new(a, st_catalog_pin(n, a));
+	struct cl_object o = *cl_ddl_find(d, CL_PLACEMENT, id);
+	struct cl_placement *p = &o.u.placement;
+	bool changes = cl_carriers_step(a, d, id, down_nodes(n, a));
+
+	x->carrying |= changes || cl_only_carriers_move(p);
+	if (changes && cl_last_transfer_failed(p))
+		changes = has_waited(x, &x->retry_us, RETRY_US);
+	else if (!changes && p->paused && !cl_only_carriers_move(p) &&
+		 has_waited(x, &x->resume_us, PAUSE_US)) {
+		p->paused = false;
+		cl_ddl_replace(d, &o);
+		changes = true;
+	}
+	if (changes)
+		(void)st_propose_ddl(n, a, d);
+	arena_free(a);
+}
+
+static void
+look(struct driver *x)
+{
+	struct st_node *n = x->node;
+	const struct cl_object *o;
+
+	if (is_plan_due(x))
+		plan(x);
+	x->carrying = false;
+	for (size_t at = 0; st_leads_catalog(n) &&
+			    (o = cl_each(n->catalog.snap, CL_PLACEMENT, &at));)
+		if (o->u.placement.n_slotless)
+			step(x, o->id);
+}
+
+static void
+driver_fiber(void *arg)
+{
+	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+	struct driver x = {.node = n};
+
+	while (n->state <= ST_NODE_SERVING) {
+		const struct cl_cluster *cluster =
+		    cl_catalog_cluster(n->catalog.snap);
+		uint64_t version = cl_catalog_version(n->catalog.snap), now;
+
+		if (st_leads_catalog(n) && cluster &&
+		    cluster->level >= CL_FEATURE_ORDERED_SHARDS) {
+			look(&x);
+		} else {
+			arena_free(x.survey_arena);
+			x = (struct driver){.node = n};
+		}
+		now = world_mono_us(n->world);
+		if (version == cl_catalog_version(n->catalog.snap) &&
+		    n->state <= ST_NODE_SERVING)
+			(void)cond_wait(&n->wakeup,
+			    x.retry_us > now ? x.retry_us : now + LOOK_US);
+	}
+	arena_free(x.survey_arena);
+	st_background_end(n);
+}
+
+void
+st_shard_driver_start(struct st_node *n)
+{
+	st_background(n, "shard balancer", driver_fiber, n);
+}

@@ -1,0 +1,33 @@
+/* Samples the keys of ordered tables that this node serves as a leader, over
+ * the last storage.split_after. The samples do not depend on shard bounds, so
+ * the load of any key range can be estimated, also just after a split or a
+ * move. */
+#ifndef STORAGE_RAFT_KEY_SAMPLES_H
+#define STORAGE_RAFT_KEY_SAMPLES_H
+
+#include "storage/raft/group.h"
+
+/* The window has so many full periods, beside the current one. */
+#define ST_SAMPLE_PERIODS 4u
+
+/* Counts a request for a primary key, or for the group's rows from that key on.
+ * It is `wide` if a shard bound would be likely to divide it. */
+void st_key_samples_note(
+    struct st_group *g, uint32_t table, struct str pk, bool wide);
+/* Begins a new period if that is due. To be called about once a second. */
+void st_key_samples_age(struct st_node *n);
+/* The fewest requests per minute in any full period of the window. */
+uint64_t st_key_samples_sustained(const struct st_node *n);
+
+struct st_key_sample {
+	uint32_t table;
+	struct str key; /* may be cut short */
+	double load;    /* the requests per minute that it stands for */
+	uint8_t age;    /* in periods */
+	bool wide;
+};
+/* Copies the samples to `a`, by table and key. Returns their number. */
+uint32_t st_key_samples(
+    const struct st_node *n, struct arena *a, struct st_key_sample **out);
+
+#endif

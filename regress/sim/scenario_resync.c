@@ -10,6 +10,8 @@
 #include "regress/sim/replicas.h"
 #include "regress/sim/rows.h"
 #include "regress/sim/scenarios.h"
+#include "storage/raft/catalog.h"
+#include "storage/rows/slice.h"
 
 #define SECOND   1000000ull
 #define STEP_US  (2 * SECOND)
@@ -65,6 +67,7 @@ struct victim {
 	struct arena *arena;
 	struct str key;
 	uint64_t seen;
+	const struct st_node *replica; /* it must own the row; NULL: any row */
 };
 
 /* Any live row of a table of users, each as likely. */
@@ -73,7 +76,12 @@ pick_row(void *arg, struct str key, struct str val)
 {
 	struct victim *v = arg;
 	struct cl_row_head h;
+	struct st_gid gid;
 
+	if (v->replica &&
+	    (!st_slice_group_of(v->replica->catalog.snap, key, &gid) ||
+		!st_catalog_is_member(v->replica, gid)))
+		return true;
 	if (cl_row_head(val, &h) && !(h.flags & CL_ROW_TOMBSTONE) &&
 	    rng_below(v->rng, ++v->seen) == 0)
 		v->key = arena_str(v->arena, key);
@@ -89,6 +97,9 @@ damage(struct client *c)
 	struct victim v = {.rng = &c->rng, .arena = c->arena};
 	struct buf from;
 
+	/* No repair looks at the rows of a shard that has moved away. */
+	if (f->conf.ordered && n->ready)
+		v.replica = n->node;
 	buf_init(&from, c->arena);
 	buf_be32(&from, CL_ID_FIRST);
 	engine_mem_each(n->disk.disk, KV_ROWS, buf_view(&from), pick_row, &v);
@@ -225,6 +236,20 @@ repair(struct client *c, struct repaired *sum)
 	return false;
 }
 
+/* A move would replace a damaged replica, or copy it. */
+static void
+wait_for_shards(struct client *c)
+{
+	const struct fleet *f = c->run->fleet;
+	uint64_t version = 0;
+
+	while (f->conf.ordered && f->nodes->ready &&
+	       version != cl_catalog_version(f->nodes->node->catalog.snap)) {
+		version = cl_catalog_version(f->nodes->node->catalog.snap);
+		client_sleep(c, 5 * SECOND + 2 * f->conf.sweep_interval_us);
+	}
+}
+
 /* One row of one copy. A REPAIR that its gateway has given up goes on at the
  * nodes, and may come first: then it takes another row to try this one. */
 static void
@@ -253,6 +278,7 @@ check(struct client *c)
 	struct resync *x = resync_of(c->run);
 	struct repaired out;
 
+	wait_for_shards(c);
 	if (!repair(c, &out))
 		return;
 	if (!x->damages && metric_total(M_NODE_SCRUB_DIFFERENCES))

@@ -102,15 +102,17 @@ clear_entries(struct kv *kv, struct st_clearing *x)
 	return false;
 }
 
-/* Removing a corrupt row would not take out what was counted for it. Returns
+/* Removing a corrupt row would not take out what was counted for it, and the
+ * row may have been another group's when a scrub found it. Returns
  * false when no bucket is left. */
 static bool
 recount_buckets(struct kv *kv, struct st_clearing *x)
 {
+	int64_t budget = ST_BUCKET_WEIGHT;
 	uint32_t table;
 	size_t at = 0;
 
-	while (x->damaged && !mutate("buckets_not_recounted") &&
+	while (!mutate("buckets_not_recounted") &&
 	       st_slice_each(x->catalog, x->gid, &at, &table)) {
 		struct cl_extent e = st_extent_of(x->catalog, x->gid, table);
 		struct st_buckets b;
@@ -120,7 +122,7 @@ recount_buckets(struct kv *kv, struct st_clearing *x)
 			continue;
 		b = st_count_buckets(kv, x->arena, table, NULL);
 		move_to_id(&x->next, table);
-		if (st_buckets_recount(&b, &e, &x->next.key))
+		if (!st_buckets_recount(&b, &e, &x->next.key, &budget))
 			return true;
 	}
 	return false;

@@ -9,7 +9,8 @@
 
 /* When the replica's state is replaced. From then on its counters and indexes
  * of hashed tables are those of the rows that get installed. Those of ordered
- * tables go on following the stored rows, unless these are `damaged`. */
+ * tables go on following the stored rows. A `damaged` replica may have stray
+ * index entries. */
 void st_clear_books(struct kv *kv, struct arena *a, const struct cl_catalog *c,
     struct st_gid gid, bool damaged);
 
@@ -33,7 +34,6 @@ struct st_clearing {
 	struct str upto; /* the last row key to remove; empty: all */
 	struct st_clear_position at;
 	bool reclaims; /* no rows will take their place */
-	bool damaged;  /* the buckets are to be recounted */
 
 	/* Results of one job. */
 	struct st_clear_position next; /* its key is in `arena` */

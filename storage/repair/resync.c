@@ -700,7 +700,6 @@ clear(struct pull *p, struct str after, struct str upto, struct st_emptied *out)
 	struct st_clearing x = {.gid = p->group->gid,
 	    .upto = upto,
 	    .reclaims = p->group->resync.away,
-	    .damaged = p->group->resync.damaged,
 	    .at = {after.len ? ST_CLEAR_ROWS : ST_CLEAR_HISTORY, .key = after}};
 	struct buf position;
 	bool ok = true;

@@ -7,6 +7,7 @@
 
 #define FORMAT      1u
 #define ITEM_WEIGHT 64u
+#define SEEK_WEIGHT 1024 /* for a budget */
 /* Reading this fraction of a full bucket counts as cheap. */
 #define CHEAP_FRACTION 64
 /* A growing bucket tries to cut off its tail at each such fraction. */
@@ -99,7 +100,9 @@ take_record(const struct st_buckets *b, struct st_bucket *x, struct str end,
 	bool own = end.len && str_cmp(end, last) <= 0;
 
 	x->keys.end = own ? arena_str(b->arena, end) : last;
-	(void)st_bucket_decode(own ? value : STR_NONE, x->sums, b->n_sums);
+	x->malformed =
+	    !st_bucket_decode(own ? value : STR_NONE, x->sums, b->n_sums) &&
+	    own;
 	return own;
 }
 
@@ -446,20 +449,24 @@ st_buckets_change(
 }
 
 bool
-st_buckets_recount(
-    const struct st_buckets *b, const struct cl_extent *e, struct str *from)
+st_buckets_recount(const struct st_buckets *b, const struct cl_extent *e,
+    struct str *from, int64_t *budget)
 {
 	struct st_bucket stored, real;
 	struct cl_key_range own;
 
-	if (!st_extent_next(e, b->arena, *from, &own))
-		return false;
-	find(b, start_of(b, str_cmp(own.start, *from) > 0 ? own.start : *from),
-	    &stored);
-	real = read_items(b, stored.keys, INT64_MAX);
-	if (real.sums[0] ||
-	    memcmp(real.sums, stored.sums, b->n_sums * sizeof *real.sums) != 0)
-		store(b, &real);
-	*from = real.keys.end;
+	while (!kv_failed(b->kv) && st_extent_next(e, b->arena, *from, &own)) {
+		if (*budget <= 0)
+			return false;
+		if (str_cmp(own.start, *from) > 0)
+			*from = own.start;
+		find(b, start_of(b, *from), &stored);
+		real = read_items(b, stored.keys, INT64_MAX);
+		if (stored.malformed || memcmp(real.sums, stored.sums,
+					    b->n_sums * sizeof *real.sums) != 0)
+			store(b, &real);
+		*from = real.keys.end;
+		*budget -= SEEK_WEIGHT + weight_of(b, real.sums);
+	}
 	return true;
 }

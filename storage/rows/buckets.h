@@ -44,6 +44,7 @@ struct st_buckets {
 struct st_bucket {
 	struct cl_key_range keys;
 	uint64_t sums[ST_BUCKET_SUMS];
+	bool malformed; /* its record; the sums are 0 */
 };
 
 /* Returns false, and gives zeros, if the value is malformed. */
@@ -84,9 +85,10 @@ void st_buckets_change(
 /* One bounded step that cuts and joins buckets from the key *from on, and
  * advances it, finally to ST_CHUNKS_END. Returns whether it has written. */
 bool st_buckets_tidy(const struct st_buckets *b, struct str *from);
-/* Recounts the next bucket with keys of the extent, and advances *from. Returns
- * false if there was none. */
-bool st_buckets_recount(
-    const struct st_buckets *b, const struct cl_extent *e, struct str *from);
+/* Recounts the buckets with keys of the extent from *from on, and advances it.
+ * What it reads is taken from *budget, a weight. Returns false if that has run
+ * out before the end. */
+bool st_buckets_recount(const struct st_buckets *b, const struct cl_extent *e,
+    struct str *from, int64_t *budget);
 
 #endif

@@ -714,7 +714,8 @@ st_index_may_clear(const struct cl_extent *e)
 	const struct cl_shards *m = e->shards;
 
 	for (const struct cl_shard *s = m->list; s < m->list + m->n; s++)
-		if (s->group == e->group && s->goes_to != s->group)
+		if (s->group == e->group && s->goes_to != s->group &&
+		    !mutate("frozen_entries_cleared"))
 			return false;
 	return true;
 }

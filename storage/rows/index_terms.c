@@ -180,9 +180,9 @@ st_terms_recount(struct kv *kv, struct arena *a, const struct cl_index *def,
 {
 	struct st_buckets b = st_terms_buckets(kv, a, def, NULL);
 	struct str from = STR_NONE;
+	int64_t budget = INT64_MAX / 2;
 
-	while (!kv_failed(kv) && st_buckets_recount(&b, e, &from))
-		continue;
+	(void)st_buckets_recount(&b, e, &from, &budget);
 }
 
 /* ---- a row's postings ---- */

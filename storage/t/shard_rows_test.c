@@ -24,6 +24,7 @@ static const struct cl_catalog *catalog;
 static const struct cl_table *table;
 static uint32_t indexes[2];
 static cl_stamp stamp;
+static bool damaged;
 /* The rows, and then a chunk of each. */
 static struct str keys[2 * KEYS];
 static uint32_t versions[2 * KEYS];
@@ -185,6 +186,7 @@ run(void (*fn)(void))
 {
 	srand((unsigned)cu_seed());
 	body = fn;
+	damaged = false;
 	nr_start(&nr, RIG_MEM, 256);
 	nr.groups = 1;
 	rig_run(&nr.r, boot);
@@ -234,14 +236,13 @@ reset_job(struct kv *kv, void *arg)
 {
 	const struct st_clearing *x = arg;
 
-	st_clear_books(kv, x->arena, catalog, x->gid, x->damaged);
+	st_clear_books(kv, x->arena, catalog, x->gid, damaged);
 }
 
 static void
-clear(uint32_t group, bool damaged)
+clear(uint32_t group)
 {
-	struct st_clearing x = {
-	    nr.r.arena, catalog, gid_of(group), .damaged = damaged};
+	struct st_clearing x = {nr.r.arena, catalog, .gid = gid_of(group)};
 
 	run_job(reset_job, &x);
 	for (; !x.done; x.at = x.next) {
@@ -345,7 +346,7 @@ random_changes(void)
 		}
 		set_shards(true);
 		if (round % 2)
-			clear(below(GROUPS), false);
+			clear(below(GROUPS));
 		run_job(check_job, NULL);
 	}
 }
@@ -400,7 +401,8 @@ corruption(void)
 	for (uint32_t group = 0; group < GROUPS; group++)
 		write_all(group, false);
 	run_job(corrupt_job, NULL);
-	clear(0, true);
+	damaged = true;
+	clear(0);
 	run_job(check_job, NULL);
 	run_job(mark_job, NULL);
 }
@@ -441,7 +443,20 @@ ranges_and_packs_do_not_span_the_shards_of_others(void)
 	run(bulk_writes);
 }
 
+static void
+a_rebuild_waits_for_the_transfer_of_its_shards(void)
+{
+	const struct cl_shard list[] = {
+	    {.goes_to = 1}, {STR("m"), .group = 1, .goes_to = 1}};
+	const struct cl_shards m = {.n = 2, .list = list};
+
+	CHECK(!st_index_may_clear(&(struct cl_extent){CL_SPAN_NONE, &m, 0}));
+	CHECK(st_index_may_clear(&(struct cl_extent){CL_SPAN_NONE, &m, 1}));
+}
+
 CU_MAIN("shard_rows",
+    {"a_rebuild_waits_for_the_transfer_of_its_shards",
+	a_rebuild_waits_for_the_transfer_of_its_shards},
     {"a_group_reads_and_clears_exactly_its_shards",
 	a_group_reads_and_clears_exactly_its_shards},
     {"a_corrupt_replica_leaves_no_count_or_entry",

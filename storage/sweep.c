@@ -16,12 +16,12 @@
 #include "storage/raft/ownership.h"
 #include "storage/raft/sickness.h"
 #include "storage/read/series_compact.h"
-#include "storage/rebucket.h"
 #include "storage/rows/books.h"
 #include "storage/rows/derive_cache.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/holds.h"
+#include "storage/runtime/rebucket.h"
 #include "storage/state/txns.h"
 #include "storage/txn/expire.h"
 #include "storage/txn/lockmgr.h"
@@ -510,7 +510,7 @@ st_sweep(struct st_node *n)
 	st_derive_cache_expire(n->precomputed, world_mono_us(n->world));
 	st_purge(n, a);
 	st_prune(n);
-	st_rebucket(n, a);
+	st_rebucket(n, st_catalog_pin(n, a));
 	st_log_trim_all(n);
 	elect_headless(n, a);
 	st_move_leads(n);

@@ -11,10 +11,10 @@
 #include "storage/member/restore_catalog.h"
 #include "storage/member/restore_outcomes.h"
 #include "storage/raft/apply.h"
-#include "storage/rebucket.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/identity.h"
+#include "storage/runtime/rebucket.h"
 
 #define BATCH_BYTES (1u << 20)
 #define LANES       4u

@@ -1,7 +1,5 @@
-#include "storage/rebucket.h"
+#include "storage/runtime/rebucket.h"
 
-#include "storage/raft/catalog.h"
-#include "storage/raft/group.h"
 #include "storage/rows/counts.h"
 #include "storage/rows/index_terms.h"
 
@@ -80,9 +78,8 @@ rebucket_table(struct st_node *n, const struct cl_catalog *c, uint32_t table)
 }
 
 void
-st_rebucket(struct st_node *n, struct arena *a)
+st_rebucket(struct st_node *n, const struct cl_catalog *c)
 {
-	const struct cl_catalog *c = st_catalog_pin(n, a);
 	const struct cl_object *o;
 	bool done = true;
 	size_t at = 0;

@@ -183,6 +183,9 @@ read_as_counts(struct str bytes)
 	st_count_open(&r, cur_of(STR("\0\0\0\1\177\377\0\0")), bytes);
 	while (st_count_next(&r, &t))
 		ASSERT(t.table == 1);
+	st_count_open(&r, cur_of(STR("\0\0\0\1\200\1\377")), bytes);
+	while (st_count_next(&r, &t))
+		ASSERT(t.slot == CL_SLOT_ORDERED);
 }
 
 int

@@ -141,6 +141,7 @@ gw_entry_keys_init(struct gw_entry_keys *k, struct gw_source *src,
 		.n_among = what->n_among,
 		.ordered = true,
 		.reverse = what->reverse,
+		.all_at_once = what->n_among > 1 && !what->limit && !what->few,
 		.eager = what->eager},
 	    .since = e ? e->since : 0};
 	if (e)

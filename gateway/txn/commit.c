@@ -741,6 +741,10 @@ has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t,
 	if (t->outcome != GW_END_STALE ||
 	    world_mono_us(s->worker->world) >= s->deadline_us)
 		return false;
+	/* The dropped table may be an entry table. */
+	if (c->entry_tables && t->err &&
+	    err_is(t->err, ERRCODE_UNDEFINED_TABLE))
+		(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
 	if (has_other_entries(s, c) || adopt_indexes(s, c)) {
 		s->stale = false;
 		return c->moved = true;

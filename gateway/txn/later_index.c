@@ -111,7 +111,7 @@ gw_entries_abandoned(const struct gw_stmt *s, const struct cl_table *t)
 bool
 gw_entries_refused(const struct gw_stmt *s, const struct cl_table *t)
 {
-	if (was_provisional(t))
+	if (was_provisional(t) && !t->index->ordered)
 		(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
 	return gw_entries_abandoned(s, t);
 }

@@ -448,6 +448,9 @@ setup_fiber(void *arg)
 
 	c->run->opts.scenario->setup(c);
 	upgrade(c);
+	if (c->run->opts.entry_tables)
+		client_insist(c, &(struct sim_pg_result){.count = 0},
+		    "ALTER CLUSTER SET (local_index_nodes = 0)");
 	client_leave(c);
 	c->finished = c->run->stop = true;
 }
@@ -831,6 +834,8 @@ set_shape(struct run *r, struct fleet_conf *fc)
 		fc->shard_bytes = 400;
 		fc->shuffle_shards = true;
 	}
+	if (r->opts.entry_tables)
+		fc->level = 0;
 	if (r->opts.scenario->shape)
 		r->opts.scenario->shape(fc);
 	/* Where groups split during the work, all nodes take part in that. */

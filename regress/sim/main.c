@@ -45,7 +45,7 @@ usage(void)
 	fprintf(stderr,
 	    "usage: sim --scenario S --seed N [--seconds V] [--nodes N]\n"
 	    "           [--gateways G] [--rf N] [--lease MS] [--no-faults]\n"
-	    "           [--sharding hash|range]\n"
+	    "           [--sharding hash|range] [--entry-tables 1]\n"
 	    "           [--trace] [--shape | --first-failure] | --list\n");
 	return 2;
 }
@@ -89,7 +89,9 @@ parse(int argc, char **argv, struct run_opts *o)
 		}
 		if (!str_u64(str_c(value), &n))
 			return false;
-		if (strcmp(name, "--seed") == 0)
+		if (strcmp(name, "--entry-tables") == 0)
+			o->entry_tables = n;
+		else if (strcmp(name, "--seed") == 0)
 			o->seed = n;
 		else if (strcmp(name, "--seconds") == 0)
 			o->seconds = (uint32_t)n;

@@ -488,6 +488,7 @@ struct values {
 	struct arena *arena;
 	const struct cl_table *entries;
 	const struct ex_index *keys; /* NULL: these are the entries */
+	struct stored_chunks chunks;
 	uint64_t n, sum;
 };
 
@@ -514,6 +515,7 @@ take_value(void *arg, struct str key, struct str val)
 	struct ex_entry e;
 	struct val owner;
 
+	val = stored_chunks_fill(&x->chunks, key, val);
 	if (!cl_row_head(val, &h) || (h.flags & CL_ROW_TOMBSTONE))
 		return true;
 	if (!x->keys && only_keys) {
@@ -541,6 +543,8 @@ sum_values(const struct fleet *f, const struct view *v, struct values *x,
 			n = replica_at(f, p, i, m);
 		if (!n)
 			continue;
+		x->chunks =
+		    chunks_at(n, x->arena, table, extent_of(v, p, i, table));
 		walk(n, KV_ROWS, x->arena, table,
 		    (struct walk){.extent = extent_of(v, p, i, table),
 			.take = take_value,

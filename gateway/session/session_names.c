@@ -141,7 +141,8 @@ split(void *arg, struct arena *a, struct str text, const char **schema,
 		      ? arena_printf(a, "%s.%s", read.catalog, read.schema)
 		      : read.schema;
 	*name = read.name;
-	if (!read.schema)
+	/* The schema of skaidb's own functions has no row in pg_namespace. */
+	if (!read.schema || strcmp(read.schema, "skaidb") == 0)
 		return NULL;
 	buf_init(&quoted, a);
 	ex_put_ident(&quoted, str_c(read.schema));

@@ -104,6 +104,7 @@ def queries_of(sharding: str) -> None:
     cluster.query(f"create unique index on {table} (u)")
     cluster.query(f"select skaidb.split('{table}', {2 * NODES})")
     cluster.query(f"analyze {table}")
+    check(reads(f"select sum(c) from {table}") > 5, "the table is on few nodes")
     for query in SMALL:
         wait_for(lambda: reads(query.format(t=table)) <= 5, 30, query)
     cur = cluster.connect().cursor()

@@ -8,6 +8,7 @@ create index on t (a desc nulls last, b);
 create index on t (upper(b)) where id > 15;
 create index on t (n);
 create global index on t (g);
+select to_regproc('skaidb.split');
 select skaidb.split('t', 4);
 select index, count(*) from skaidb.shards where index is not null and database = current_database() group by 1 order by 1;
 select count(*) from pg_class where relnamespace = 'public'::regnamespace;

@@ -72,6 +72,7 @@ extern const struct scenario scenario_late;
 extern const struct scenario scenario_lease;
 extern const struct scenario scenario_move;
 extern const struct scenario scenario_return;
+extern const struct scenario scenario_shards, scenario_shards_ddl;
 extern const struct scenario scenario_merge;
 extern const struct scenario scenario_merge_rules;
 extern const struct scenario scenario_many_shards;

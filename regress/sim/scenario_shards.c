@@ -1,0 +1,225 @@
+/* Ordered shards split, merge, pass between groups and move, under load and
+ * faults (doc/internals/shards.md).
+ *
+ * Beside the registers and counters of scenario_takeover.c there is a table of
+ * accounts. Transactions move money between them, swap their unique tags and
+ * re-create them. So each scan must find every account once, with the same
+ * total, and each tag must lead to one account. */
+#include "cluster/catalog.h"
+#include "regress/sim/scenarios.h"
+
+#define SECOND   1000000ull
+#define ACCOUNTS 40u
+#define BALANCE  100000u
+
+static const char *const tables[] = {"a", "t"};
+
+static void
+setup(struct client *c)
+{
+	struct sim_pg_result r;
+
+	takeover_setup(c);
+	if (client_insist(c, &r,
+		"CREATE TABLE IF NOT EXISTS a (k int PRIMARY KEY, tag int "
+		"UNIQUE, v int)") &&
+	    client_insist(c, &r, "CREATE INDEX IF NOT EXISTS a_v ON a (v)"))
+		client_insist(c, &r,
+		    "INSERT INTO a SELECT i, i, %u FROM generate_series(1, %u) "
+		    "i ON CONFLICT DO NOTHING",
+		    BALANCE, ACCOUNTS);
+}
+
+static unsigned
+any_account(struct client *c)
+{
+	return 1 + (unsigned)rng_below(&c->rng, ACCOUNTS);
+}
+
+/* Rows are locked in key order and only briefly. So without faults, a transfer
+ * is the only possible cause of an error. */
+static bool
+succeeded(struct client *c, const struct sim_pg_result *r)
+{
+	if (r->status != SIM_PG_OK && c->run->opts.no_faults)
+		run_fail(c->run,
+		    "a statement has failed with %s, without a fault",
+		    r->sqlstate);
+	return client_went_well(c, r);
+}
+
+static void
+run_block(struct client *c, const char *const *statements)
+{
+	struct sim_pg_result r;
+	uint64_t started, connection;
+
+	if (!client_query(c, &r, &started, "BEGIN") || !succeeded(c, &r))
+		return;
+	connection = c->connects;
+	for (; *statements; statements++)
+		if (!client_in_block(c, connection, &r, *statements) ||
+		    !succeeded(c, &r)) {
+			client_leave(c);
+			return;
+		}
+	c->run->acked++;
+}
+
+static void
+change_accounts(struct client *c)
+{
+	unsigned x = any_account(c), y = any_account(c);
+	unsigned low = x < y ? x : y, high = x + y - low;
+	const char *statements[] = {
+	    arena_printf(
+		c->arena, "UPDATE a SET v = v - %u WHERE k = %u", x, low),
+	    arena_printf(
+		c->arena, "UPDATE a SET v = v + %u WHERE k = %u", x, high),
+	    "COMMIT", NULL, NULL};
+
+	if (low != high && !rng_below(&c->rng, 3)) {
+		statements[2] = arena_printf(c->arena,
+		    "DO $$ DECLARE x a; y a; BEGIN "
+		    "DELETE FROM a WHERE k = %u RETURNING * INTO x; "
+		    "DELETE FROM a WHERE k = %u RETURNING * INTO y; "
+		    "INSERT INTO a VALUES (x.k, y.tag, x.v), (y.k, x.tag, "
+		    "y.v); END $$",
+		    low, high);
+		statements[3] = "COMMIT";
+	}
+	run_block(c, statements);
+}
+
+static void
+expect(struct client *c, const char *sql, uint64_t want)
+{
+	struct sim_pg_result r;
+	uint64_t started, have = 0;
+
+	if (c->run->phase == RUN_CHECK
+		? !client_insist(c, &r, "%s", sql)
+		: !client_query(c, &r, &started, "%s", sql) ||
+		      !succeeded(c, &r))
+		return;
+	if (r.n_rows != 1 || !str_number(sim_pg_value(&r, 0, 0), &have) ||
+	    have != want)
+		run_fail(c->run, "%s gives %llu instead of %llu", sql,
+		    (unsigned long long)have, (unsigned long long)want);
+}
+
+enum reading { BY_SCAN, BY_INDEX, BY_TAG, BY_PAGE, READINGS };
+
+static void
+read_accounts(struct client *c, unsigned how, unsigned k)
+{
+	if (how == BY_SCAN)
+		expect(c, "SELECT sum(v) FROM a", ACCOUNTS * BALANCE);
+	else if (how == BY_INDEX)
+		expect(c,
+		    "SELECT sum(v) FROM (SELECT v FROM a WHERE v > 0 ORDER BY "
+		    "v LIMIT 50) x",
+		    ACCOUNTS * BALANCE);
+	else if (how == BY_TAG)
+		expect(c,
+		    arena_printf(
+			c->arena, "SELECT tag FROM a WHERE tag = %u", k),
+		    k);
+	else
+		expect(c,
+		    arena_printf(c->arena,
+			"SELECT k FROM a ORDER BY k OFFSET %u LIMIT 1", k - 1),
+		    k);
+}
+
+static void
+work(struct client *c)
+{
+	if (c->index % 3 == 0)
+		takeover_work(c);
+	else if (rng_below(&c->rng, 2))
+		change_accounts(c);
+	else
+		read_accounts(
+		    c, (unsigned)rng_below(&c->rng, READINGS), any_account(c));
+}
+
+static void
+check(struct client *c)
+{
+	const struct cl_catalog *catalog =
+	    scenario_newest_catalog(c->run->fleet);
+	const struct cl_placement *p =
+	    catalog ? cl_catalog_placement(catalog, CL_PLACEMENT_DEFAULT)
+		    : NULL;
+
+	if (c->run->opts.no_faults && p && !p->adoptions.begun)
+		run_fail(c->run, "no shard was transferred");
+	for (unsigned how = 0; how < READINGS; how++)
+		read_accounts(c, how, ACCOUNTS);
+	for (unsigned tag = 1; tag < ACCOUNTS; tag++)
+		read_accounts(c, BY_TAG, tag);
+	takeover_check(c);
+}
+
+static void
+shape(struct fleet_conf *f)
+{
+	f->level = 0;
+	f->transactions = f->ordered = f->shuffle_shards = true;
+	f->shard_bytes = 400;
+}
+
+const struct scenario scenario_shards = {
+    .name = "shards",
+    .claim =
+	"shards split, pass between groups and move, and no client notices",
+    .clients = 6,
+    .faults_not = CHAOS_APART,
+    .think_us = 40000,
+    .tombstone_age_us = 2 * SECOND,
+    .replication = 3,
+    .shape = shape,
+    .setup = setup,
+    .work = work,
+    .check = check,
+};
+
+static void
+work_with_ddl(struct client *c)
+{
+	if (c->index != 1) {
+		work(c);
+		return;
+	}
+	client_sleep(c, rng_exp(&c->rng, SECOND));
+	if (remove_lost(c))
+		return;
+	if (!rng_below(&c->rng, 3))
+		leave_and_return(c, tables, 2);
+	else
+		(void)scenario_command(
+		    c, rng_below(&c->rng, 2)
+			   ? "CREATE INDEX IF NOT EXISTS a_vk ON a (v, k)"
+			   : "DROP INDEX IF EXISTS a_vk");
+}
+
+static void
+check_after_ddl(struct client *c)
+{
+	if (replace_ends(c) && all_return(c, tables, 2))
+		check(c);
+}
+
+const struct scenario scenario_shards_ddl = {
+    .name = "shards_ddl",
+    .claim = "tables get indexes and change placements while their shards move",
+    .clients = 6,
+    .faults_not = CHAOS_APART,
+    .think_us = 40000,
+    .replication = 3,
+    .shape = shape,
+    .setup = setup,
+    .work = work_with_ddl,
+    .check = check_after_ddl,
+};

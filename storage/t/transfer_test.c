@@ -1,0 +1,519 @@
+/* A shard passes between two groups of three replicas. The cases stop replicas
+ * and catalogs at the points where a rule of the transfer matters. */
+#include "cluster/transfer.h"
+
+#include "regress/lib/cu.h"
+#include "storage/placement/handover.h"
+#include "storage/raft/adopted.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/ownership.h"
+#include "storage/raft/replicate.h"
+#include "storage/read/read.h"
+#include "storage/runtime/holds.h"
+#include "storage/t/cluster_rig.h"
+#include "storage/txn/decide.h"
+#include "storage/txn/drain.h"
+#include "storage/txn/prepare.h"
+#include "storage/txn/watch.h"
+
+#define AWAIT(cond)                                                            \
+	do {                                                                   \
+		for (int i_ = 0; i_ < RIG_WAIT_MS && !(cond); i_++)            \
+			rig_sleep(&nr.r, 1000);                                \
+		MUST(cond);                                                    \
+	} while (0)
+
+enum { HOME, AWAY, GROUPS };
+enum { STAYS = 1, MOVES = 2 }; /* a row of each shard */
+
+static struct scene {
+	struct second second, third;
+	const struct cl_table *table;
+	struct st_group *leader[GROUPS], *follower[GROUPS];
+} x;
+
+static struct cl_catalog *
+catalog(void)
+{
+	return st_catalog_pin(nr.node, nr.r.arena);
+}
+
+static const struct cl_placement *
+placement(void)
+{
+	return cl_catalog_placement(catalog(), CL_PLACEMENT_DEFAULT);
+}
+
+static struct str
+key_of(int64_t id)
+{
+	uint16_t group;
+	struct buf key;
+
+	buf_init(&key, nr.r.arena);
+	cl_key_prefix(&key, x.table->id, CL_SLOT_ORDERED);
+	buf_str(
+	    &key, str_skip(nr_key(&nr, x.table, id, &group), CL_KEY_PREFIX));
+	return buf_view(&key);
+}
+
+static uint16_t
+owner(void)
+{
+	return cl_key_group(catalog(), placement(), key_of(MOVES));
+}
+
+/* Both groups have slots, so the balancer takes no step. */
+static void
+begin_scene(void)
+{
+	struct cl_object table, list = {.kind = CL_SHARDS};
+	struct cl_shard shards[2] = {{.kept = true}, {.kept = true}};
+	struct cl_ddl *d;
+
+	x = (struct scene){.table = NULL};
+	nr.conf.replication = 3;
+	nr.groups = GROUPS;
+	nr_node(&nr);
+	start_second(&x.second, "second", true);
+	start_second(&x.third, "third", true);
+	MUST(x.second.told.ready && x.third.told.ready);
+	AWAIT(
+	    cl_catalog_placement(catalog(), CL_PLACEMENT_CATALOG)->slots[0].n ==
+	    3);
+	x.table = nr_table(&nr, "t");
+	d = cl_ddl_new(nr.r.arena, catalog());
+	table = *cl_ddl_find(d, CL_TABLE, x.table->id);
+	table.u.table.ordered = true;
+	shards[1].start = str_skip(key_of(MOVES), CL_KEY_PREFIX);
+	list.id = table.id;
+	list.u.shards = (struct cl_shards){
+	    .placement = CL_PLACEMENT_DEFAULT, .n = 2, .list = shards};
+	cl_ddl_replace(d, &table);
+	cl_ddl_create(d, &list);
+	nr_propose(&nr, d);
+	for (uint16_t i = 0; i < GROUPS; i++) {
+		struct st_gid gid = {CL_PLACEMENT_DEFAULT, i, 1};
+
+		AWAIT(first_leads(gid));
+		x.leader[i] = group_at(nr.node, gid);
+		x.follower[i] = group_at(x.third.node, gid);
+	}
+}
+
+static void
+end_scene(void)
+{
+	stop_second(&x.third);
+	stop_second(&x.second);
+}
+
+static void
+begin_transfer(void)
+{
+	struct cl_ddl *d = cl_ddl_new(nr.r.arena, catalog());
+	struct cl_object o = *cl_ddl_find(d, CL_SHARDS, x.table->id);
+	struct cl_shard list[2] = {o.u.shards.list[0], o.u.shards.list[1]};
+
+	list[1].goes_to = !list[1].group;
+	o.u.shards.list = list;
+	cl_ddl_replace(d, &o);
+	cl_transfer_begin(d, CL_PLACEMENT_DEFAULT, list[1].group);
+	nr_propose(&nr, d);
+}
+
+/* A slow machine may have a transfer cancelled. */
+static void
+transfer_to(uint16_t group)
+{
+	for (int tries = 0; owner() != group; tries++) {
+		MUST(tries < 10);
+		begin_transfer();
+		AWAIT(!cl_transfer_in_progress(placement()));
+	}
+}
+
+/* ---- requests ---- */
+
+static struct cl_propose
+proposal(uint16_t group, int64_t id)
+{
+	struct cl_write *w = NEW(nr.r.arena, struct cl_write);
+
+	*w = (struct cl_write){
+	    CL_WRITE_PUT, key_of(id), nr_row(&nr, x.table, id, "v", 0)};
+	return (struct cl_propose){.placement = CL_PLACEMENT_DEFAULT,
+	    .slot = group,
+	    .epoch = 1,
+	    .session = str_of(nr.session, sizeof nr.session),
+	    .sequence = ++nr.sequence,
+	    .send = 1,
+	    .deadline = st_now(nr.node) + CL_STAMP_OF_MS(20000),
+	    .writes = w,
+	    .n_writes = 1};
+}
+
+static struct cl_proposed
+propose(struct cl_propose m, uint64_t routed)
+{
+	struct cl_proposed out;
+
+	MUST(!st_propose(nr.node, nr.r.arena, &m, routed, &out));
+	return out;
+}
+
+/* Prepares a write in HOME, and returns the message that aborts it. */
+static struct cl_resolve
+prepare(int64_t id, uint64_t routed, enum cl_outcome expected)
+{
+	const struct cl_propose p = proposal(HOME, id);
+	const struct st_ballot *b = &x.leader[AWAY]->ballot;
+	const struct cl_prepare m = {.placement = p.placement,
+	    .epoch = 1,
+	    .txn_placement = p.placement,
+	    .txn_slot = AWAY,
+	    .txn_epoch = 1,
+	    .txn_stamp = st_now(nr.node) + p.sequence,
+	    .txn_member = 1,
+	    .part = 1,
+	    .age = 1,
+	    .round = b->round,
+	    .member = b->member,
+	    .incarnation = b->incarnation,
+	    .deadline = p.deadline,
+	    .writes = p.writes,
+	    .n_writes = 1,
+	    .routed = routed};
+	struct cl_proposed out;
+
+	MUST(!st_prepare_serve(nr.node, nr.r.arena, &m, 0, &out));
+	CHECK(out.outcome == expected);
+	return (struct cl_resolve){.placement = p.placement,
+	    .epoch = 1,
+	    .txn_placement = p.placement,
+	    .txn_slot = AWAY,
+	    .txn_epoch = 1,
+	    .txn_stamp = m.txn_stamp,
+	    .txn_member = 1,
+	    .outcome = CL_ABORT,
+	    .deadline = p.deadline};
+}
+
+static bool
+reads(uint16_t group, int64_t id)
+{
+	struct cl_point point = {CL_PLACEMENT_DEFAULT, group, 1, key_of(id)};
+	struct cl_read m = {
+	    .consistency = CL_QUORUM, .points = &point, .n_points = 1};
+	struct st_read_ask ask = {nr.node, nr.r.arena, &m, 0, soon(), NULL};
+	struct cl_rows out;
+
+	MUST(!st_read(&ask, &out));
+	return !out.reason;
+}
+
+/* What the replica would answer if its node had that catalog. */
+static enum cl_refusal
+owns_by(const struct st_group *g, struct cl_catalog *c, int64_t id)
+{
+	struct cl_catalog *own = g->node->catalog.snap;
+	struct str key = key_of(id);
+	enum cl_refusal why;
+
+	g->node->catalog.snap = c;
+	why = st_owns_key(g, key);
+	g->node->catalog.snap = own;
+	return why;
+}
+
+/* ---- cases ---- */
+
+static void
+check_away(struct cl_catalog *before)
+{
+	struct cl_propose m = proposal(HOME, MOVES);
+	struct cl_proposed out = {.outcome = 0};
+	struct st_prop p = {.node = nr.node,
+	    .m = &m,
+	    .out = &out,
+	    .deadline_us = soon(),
+	    .group = x.leader[HOME],
+	    .ballot = x.leader[HOME]->ballot,
+	    .catalog = cl_catalog_version(catalog()) + 1};
+
+	CHECK(st_prop_tables(&p) == CL_REFUSE_CATALOG);
+	st_prop_false(&p);
+	CHECK(out.outcome == CL_REFUSED);
+	CHECK(propose(m, 0).reason == CL_REFUSE_LEFT);
+	CHECK(propose(proposal(AWAY, MOVES), 0).outcome == CL_APPLIED);
+	CHECK(reads(HOME, STAYS) && reads(AWAY, MOVES) && !reads(HOME, MOVES));
+	CHECK(owns_by(x.leader[HOME], before, MOVES) == CL_REFUSE_CATALOG);
+}
+
+static void
+returning(struct rig *r)
+{
+	struct cl_cond watched = {.kind = CL_COND_WATCHED};
+	struct st_serving read = {
+	    .arena = r->arena, .consistency = CL_QUORUM, .n = 1};
+	struct cl_catalog *before;
+	struct cl_proposed token;
+	struct cl_propose m;
+
+	begin_scene();
+	before = catalog();
+	m = proposal(HOME, MOVES);
+	read.node = nr.node;
+	read.gids = &x.leader[HOME]->gid;
+	read.deadline_us = soon();
+	MUST(st_serving_begin(&read, 0));
+	AWAIT((st_watch_serve(nr.node,
+		   &(struct cl_watch){.placement = m.placement,
+		       .epoch = 1,
+		       .keys = &(struct cl_write){.key = key_of(STAYS)},
+		       .n_keys = 1},
+		   0, soon(), &token),
+	    token.outcome == CL_APPLIED));
+	transfer_to(AWAY);
+	check_away(before);
+	transfer_to(HOME);
+	read.deadline_us = soon();
+	CHECK(!st_serving_end(&read));
+	CHECK(propose(m, cl_catalog_version(before)).outcome == CL_REFUSED);
+	(void)prepare(MOVES, cl_catalog_version(before), CL_REFUSED);
+	m = proposal(HOME, STAYS);
+	watched.key = key_of(STAYS);
+	watched.arg = token.stamp;
+	m.conds = &watched;
+	m.n_conds = 1;
+	CHECK(propose(m, 0).outcome == CL_FALSE);
+	CHECK(propose(proposal(HOME, MOVES), 0).outcome == CL_APPLIED);
+	end_scene();
+}
+
+static void
+draining(struct rig *r)
+{
+	struct cl_point point = {.placement = CL_PLACEMENT_DEFAULT, .epoch = 1};
+	const struct cl_lock lock = {.session = STR("another session."),
+	    .age = 1,
+	    .strength = CL_ROW_NO_KEY_UPDATE,
+	    .points = &point,
+	    .n_points = 1};
+	struct cl_resolved resolved;
+	struct cl_resolve part;
+	struct cl_rows rows;
+
+	begin_scene();
+	point.key = key_of(MOVES);
+	MUST(!st_lock_serve(nr.node, r->arena, &lock, 0, soon(), &rows) &&
+	     !rows.reason);
+	begin_transfer();
+	AWAIT(x.leader[HOME]->drain.blocked_us ||
+	      !cl_transfer_in_progress(placement()));
+	MUST(owner() == HOME);
+	MUST(
+	    st_rowlocks_committed(nr.node, (const uint8_t *)lock.session.p, 1));
+	AWAIT(!cl_transfer_in_progress(placement()));
+	transfer_to(HOME);
+
+	part = prepare(MOVES, 0, CL_APPLIED);
+	begin_transfer();
+	(void)prepare(STAYS, 0, CL_APPLIED);
+	AWAIT(!cl_transfer_in_progress(placement()));
+	MUST(owner() == HOME);
+	st_resolve_serve(nr.node, &part, 0, &resolved);
+	transfer_to(AWAY);
+	end_scene();
+}
+
+/* A catalog in which the transfer in progress has arrived. */
+static struct cl_catalog *
+arrived(void)
+{
+	struct cl_ddl *d = cl_ddl_new(nr.r.arena, catalog());
+
+	cl_transfer_end(nr.r.arena, d, catalog(), CL_PLACEMENT_DEFAULT, true);
+	return cl_ddl_outcome(d);
+}
+
+/* A table that has changed since the intent prevents the arrival. */
+static void
+check_schema_change(void)
+{
+	struct cl_object table = *cl_find(catalog(), CL_TABLE, x.table->id);
+	const struct cl_object *changed = &table;
+	struct cl_catalog *c;
+
+	table.stamp = cl_find(catalog(), CL_SHARDS, table.id)->stamp + 1;
+	c = cl_catalog_apply(
+	    catalog(), cl_catalog_version(catalog()), &changed, 1);
+	CHECK(cl_transfer_is_valid(catalog(), placement()));
+	CHECK(!cl_transfer_is_valid(c, placement()));
+	cl_catalog_unref(c);
+}
+
+static void
+hold_catalogs(void (*how)(struct st_group *g))
+{
+	struct st_node *nodes[] = {nr.node, x.second.node, x.third.node};
+
+	for (int i = 0; i < 3; i++)
+		how(st_group_find(nodes[i], CL_PLACEMENT_CATALOG, 0));
+}
+
+/* Begins a transfer that no catalog sees end, and freezes the shard. The driver
+ * gets no further, because the second node is not ready. */
+static uint32_t
+freeze_by_hand(uint16_t source)
+{
+	uint32_t number;
+
+	group_at(x.second.node, x.leader[AWAY]->gid)->resync.deaf = true;
+	begin_transfer();
+	number = placement()->adoptions.begun;
+	AWAIT(st_node_catalog_version(x.third.node) ==
+	      cl_catalog_version(catalog()));
+	hold_catalogs(st_group_hold);
+	(void)st_drain_and_freeze(x.leader[source], number);
+	AWAIT(
+	    st_group_schema(x.follower[source], CL_TABLE_DEPARTURES) == number);
+	return number;
+}
+
+static void
+await_end(void)
+{
+	group_at(x.second.node, x.leader[AWAY]->gid)->resync.deaf = false;
+	hold_catalogs(st_group_release);
+	AWAIT(!cl_transfer_in_progress(placement()));
+}
+
+static void
+lagging(struct rig *r)
+{
+	struct st_entry adopt = {.kind = ST_ENTRY_ADOPT, .n_adopted = 1};
+	const struct st_entry freeze = {
+	    .kind = ST_ENTRY_SCHEMA, .table = CL_TABLE_DEPARTURES};
+	cl_stamp stamp = 0, floor = 0;
+
+	(void)r;
+	begin_scene();
+	adopt.adopted = &(struct st_schema){x.table->id, x.table->version};
+	st_group_hold(x.follower[HOME]);
+	adopt.version = freeze_by_hand(HOME);
+	check_schema_change();
+	CHECK(propose(proposal(HOME, MOVES), 0).reason == CL_REFUSE_CATALOG);
+	CHECK(propose(proposal(HOME, STAYS), 0).outcome == CL_APPLIED);
+	CHECK(
+	    st_owns_key(x.follower[HOME], key_of(MOVES)) == CL_REFUSE_CATALOG);
+	CHECK(owns_by(x.follower[HOME], arrived(), MOVES) == CL_REFUSE_CATALOG);
+	CHECK(owns_by(x.leader[HOME], arrived(), MOVES) == CL_REFUSE_LEFT);
+	CHECK(owns_by(x.follower[AWAY], arrived(), MOVES) == CL_REFUSE_CATALOG);
+	CHECK(!st_adopted_check(x.follower[AWAY]));
+	st_adopted_stamps(x.leader[AWAY], &stamp, &floor);
+	CHECK(stamp == x.leader[HOME]->applied_stamp);
+
+	/* The target's replica has yet to apply an earlier departure. */
+	st_group_hold(x.follower[AWAY]);
+	MUST(st_propose_entry(x.leader[AWAY], &freeze));
+	AWAIT(x.follower[AWAY]->last == x.leader[AWAY]->last);
+	st_group_release(x.follower[HOME]);
+	AWAIT(st_group_applied_schema(x.follower[HOME], CL_TABLE_DEPARTURES));
+	CHECK(!st_adopted_check(x.follower[AWAY]));
+	CHECK(!st_adopted_relies_on(x.follower[HOME]));
+	st_group_release(x.follower[AWAY]);
+	AWAIT(st_adopted_check(x.follower[AWAY]));
+
+	MUST(st_propose_entry(x.leader[AWAY], &adopt));
+	AWAIT(st_adopted_number(x.follower[AWAY], UINT64_MAX));
+	CHECK(st_adopted_relies_on(x.follower[HOME]));
+	await_end();
+	CHECK(propose(proposal(owner(), MOVES), 0).outcome == CL_APPLIED);
+	end_scene();
+}
+
+/* A row's history is kept for a moment only, so its tombstone is soon due. */
+static void
+forgetting(struct rig *r)
+{
+	cl_stamp deleted[2];
+
+	(void)r;
+	nr.conf.tombstone_age_us = 3600000000u;
+	nr.conf.sweep_interval_us = 20000;
+	nr.conf.history_retention_us = nr.conf.history_grace_us = 1000;
+	begin_scene();
+	for (int i = 0; i < 2; i++) {
+		struct cl_propose m;
+
+		MUST(propose(proposal(HOME, STAYS + i), 0).outcome ==
+		     CL_APPLIED);
+		m = proposal(HOME, STAYS + i);
+		*m.writes =
+		    (struct cl_write){CL_WRITE_DELETE, m.writes->key, STR_NONE};
+		deleted[i] = propose(m, 0).stamp;
+	}
+	AWAIT(x.leader[HOME]->all_applied >= deleted[1] &&
+	      st_holds_cut(nr.node) > deleted[1]);
+	(void)freeze_by_hand(HOME);
+	nr.node->conf.tombstone_age_us = 1000;
+	AWAIT(x.leader[HOME]->floor);
+	CHECK(x.leader[HOME]->floor == deleted[0]);
+	await_end();
+	end_scene();
+}
+
+/* Slotless groups may be added until the catalog has the split's intent. */
+static void
+splitting(struct rig *r)
+{
+	const struct st_entry fence = {.kind = ST_ENTRY_SPLIT, .version = 2};
+	const struct st_gid parent = {CL_PLACEMENT_DEFAULT, 0, 1};
+
+	(void)r;
+	nr.groups = 1;
+	nr_node(&nr);
+	(void)nr_table(&nr, "t");
+	CHECK(st_handover_of(catalog(), parent, &fence).to.placement !=
+	      parent.placement);
+}
+
+static void
+requests_from_before_a_return_fail(void)
+{
+	on_cluster(returning);
+}
+
+static void
+only_locks_and_parts_in_the_shard_postpone_it(void)
+{
+	on_cluster(draining);
+}
+
+static void
+a_lagging_replica_neither_serves_nor_adopts(void)
+{
+	on_cluster(lagging);
+}
+
+static void
+frozen_tombstones_stay(void)
+{
+	on_cluster(forgetting);
+}
+
+static void
+an_unknown_split_starts_no_group(void)
+{
+	on_cluster(splitting);
+}
+
+CU_MAIN("transfer",
+    {"requests_from_before_a_return_fail", requests_from_before_a_return_fail},
+    {"only_locks_and_parts_in_the_shard_postpone_it",
+	only_locks_and_parts_in_the_shard_postpone_it},
+    {"a_lagging_replica_neither_serves_nor_adopts",
+	a_lagging_replica_neither_serves_nor_adopts},
+    {"frozen_tombstones_stay", frozen_tombstones_stay},
+    {"an_unknown_split_starts_no_group", an_unknown_split_starts_no_group})

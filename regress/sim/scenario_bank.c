@@ -679,13 +679,20 @@ return_check(struct client *c)
 		check(c);
 }
 
+static void
+shape_return(struct fleet_conf *f)
+{
+	shape_staged(f);
+	return_shape(f);
+}
+
 const struct scenario scenario_bank_return = {
     .name = "bank_return",
     .claim = "transfers are whole while their tables leave and return",
     .clients = 6,
     .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
     .think_us = 20000,
-    .shape = shape_staged,
+    .shape = shape_return,
     .upgrades = true,
     .setup = setup,
     .work = return_work,

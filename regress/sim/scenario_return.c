@@ -76,6 +76,14 @@ all_return(struct client *c, const char *const *tables, uint32_t n)
 	return move_ends(c);
 }
 
+/* Ordered tables that exceed storage.split_size keep their own placement. */
+void
+return_shape(struct fleet_conf *f)
+{
+	if (f->ordered)
+		f->split_bytes = 0;
+}
+
 static const char *const tables[] = {"t", "c"};
 
 static void
@@ -123,6 +131,7 @@ const struct scenario scenario_return = {
     .faults_not = CHAOS_APART,
     .think_us = 30000,
     .replication = 3,
+    .shape = return_shape,
     .setup = setup,
     .work = work,
     .check = check,

@@ -20,6 +20,9 @@ setup(struct client *c)
 	struct sim_pg_result r;
 
 	takeover_setup(c);
+	client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS h (k int PRIMARY KEY) WITH (sharding = "
+	    "'hash')");
 	if (client_insist(c, &r,
 		"CREATE TABLE IF NOT EXISTS a (k int PRIMARY KEY, tag int "
 		"UNIQUE, v int)") &&
@@ -135,7 +138,13 @@ read_accounts(struct client *c, unsigned how, unsigned k)
 static void
 work(struct client *c)
 {
-	if (c->index % 3 == 0)
+	/* Hashed rows make groups split when slotless ones exist already. */
+	if (!rng_below(&c->rng, 200))
+		(void)scenario_command(
+		    c, arena_printf(c->arena,
+			   "INSERT INTO h VALUES (%u) ON CONFLICT DO NOTHING",
+			   any_account(c)));
+	else if (c->index % 3 == 0)
 		takeover_work(c);
 	else if (rng_below(&c->rng, 2))
 		change_accounts(c);
@@ -211,6 +220,13 @@ check_after_ddl(struct client *c)
 		check(c);
 }
 
+static void
+shape_return(struct fleet_conf *f)
+{
+	shape(f);
+	return_shape(f);
+}
+
 const struct scenario scenario_shards_ddl = {
     .name = "shards_ddl",
     .claim = "tables get indexes and change placements while their shards move",
@@ -218,7 +234,7 @@ const struct scenario scenario_shards_ddl = {
     .faults_not = CHAOS_APART,
     .think_us = 40000,
     .replication = 3,
-    .shape = shape,
+    .shape = shape_return,
     .setup = setup,
     .work = work_with_ddl,
     .check = check_after_ddl,

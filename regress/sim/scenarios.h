@@ -141,6 +141,7 @@ bool scenario_command(struct client *c, const char *sql);
  */
 void leave_and_return(struct client *c, const char *const *tables, uint32_t n);
 bool all_return(struct client *c, const char *const *tables, uint32_t n);
+void return_shape(struct fleet_conf *f);
 /* Splits and merges (scenario_merge.c). merge_shape and merge_setup come after
  * a scenario's own. One client calls grow_and_shrink as its work. all_merge
  * waits until all tables share one group; false if the run has failed. */

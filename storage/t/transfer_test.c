@@ -106,6 +106,7 @@ end_scene(void)
 {
 	stop_second(&x.third);
 	stop_second(&x.second);
+	nr_node_stop(&nr);
 }
 
 static void
@@ -477,6 +478,7 @@ splitting(struct rig *r)
 	(void)nr_table(&nr, "t");
 	CHECK(st_handover_of(catalog(), parent, &fence).to.placement !=
 	      parent.placement);
+	nr_node_stop(&nr);
 }
 
 static void

@@ -1,11 +1,19 @@
 #!/usr/bin/python3
 """The shards of ordered tables split, merge and move by themselves, and on request."""
+import os
 import random
 import threading
+from unittest import mock
 
 from lib import Cluster, Workload, main
 from claims import check, claim, equal, wait_for
-from splits import cluster_with
+
+
+def cluster_with(nodes: int, **settings: str) -> Cluster:
+    with mock.patch.dict(os.environ, {f"SKAIDB_{k.upper()}": v for k, v in settings.items()}, SKAIDB_SHARDING="range"):
+        c = Cluster(nodes=nodes, gateways=2, groups=1)
+    c.wait_works()
+    return c
 
 
 def shards(c: Cluster, table: str, columns: str, more: str = "") -> list[tuple]:
@@ -24,7 +32,7 @@ def fill(c: Cluster, table: str, rows: int, more: str = "") -> None:
 
 @claim
 def split_spreads_equal_shards_and_aligns_tables() -> None:
-    with cluster_with(5, sharding="range", storage_merge_after="1s") as c:
+    with cluster_with(5, storage_merge_after="1s") as c:
         fill(c, "t", 4000, "unique")
         for n in 16, 7:
             equal(c.query("select skaidb.split('t', %s)", (n,)), [(n,)])
@@ -47,7 +55,7 @@ def split_spreads_equal_shards_and_aligns_tables() -> None:
 
 @claim
 def split_checks_its_caller_and_bounds_need_select() -> None:
-    with cluster_with(1, sharding="range") as c:
+    with cluster_with(1) as c:
         fill(c, "t", 100, "unique")
         c.query("create role guest; create view w as select 1; create table empty (id int primary key);"
                 "create table hashed (id int primary key) with (sharding = 'hash');"
@@ -74,7 +82,7 @@ def split_checks_its_caller_and_bounds_need_select() -> None:
 
 @claim
 def each_bound_is_a_value_of_its_column() -> None:
-    with cluster_with(1, sharding="range") as c:
+    with cluster_with(1) as c:
         for kind, value in (("int8", "g * 100003"), ("text", "md5(g::text)"), ("uuid", "md5(g::text)::uuid"),
                             ("timestamptz", "timestamptz '2020-01-01' + g * interval '1 day'"),
                             ("date", "date '2020-01-01' + g"), ("numeric", "g + 1000.5"), ("float8", "g + 1000.5")):
@@ -88,7 +96,7 @@ def each_bound_is_a_value_of_its_column() -> None:
 
 @claim
 def a_table_spreads_as_it_grows_and_returns_when_small() -> None:
-    with cluster_with(4, sharding="range", storage_shard_size="32kB", storage_spread_size="64kB",
+    with cluster_with(4, storage_shard_size="32kB", storage_spread_size="64kB",
                       storage_merge_after="2s", storage_split_rate="1000000") as c:
         fill(c, "small", 10)
         fill(c, "t", 8000)
@@ -108,7 +116,7 @@ def a_table_spreads_as_it_grows_and_returns_when_small() -> None:
 
 @claim
 def a_load_splits_only_where_a_cut_divides_it() -> None:
-    with cluster_with(3, sharding="range", storage_split_after="2s", storage_split_rate="10") as c:
+    with cluster_with(3, storage_split_after="2s", storage_split_rate="10") as c:
         for table in "even", "one_row", "ascending":
             fill(c, table, 1000)
         over = threading.Event()
@@ -136,7 +144,7 @@ def a_load_splits_only_where_a_cut_divides_it() -> None:
 
 @claim
 def a_table_is_limited_only_by_its_own_groups() -> None:
-    with cluster_with(5, sharding="range") as c:
+    with cluster_with(5) as c:
         c.wait_voters(5)
         fill(c, "small", 100)
         fill(c, "t", 1000)
@@ -155,7 +163,7 @@ def a_table_is_limited_only_by_its_own_groups() -> None:
 
 @claim
 def a_slow_carrier_does_not_fail_a_change_of_placement() -> None:
-    with cluster_with(4, sharding="range", storage_move_rate="1kB") as c:
+    with cluster_with(4, storage_move_rate="1kB") as c:
         fill(c, "small", 1)
         c.query("create table t (id int primary key, v text)")
         c.query("insert into t select g, repeat('x', 1000) from generate_series(1, 6000) g")
@@ -168,7 +176,7 @@ def a_slow_carrier_does_not_fail_a_change_of_placement() -> None:
 
 @claim
 def writers_do_not_notice_shuffled_shards() -> None:
-    with cluster_with(4, sharding="range", storage_shard_size="4kB", storage_shuffle_shards="on") as c:
+    with cluster_with(4, storage_shard_size="4kB", storage_shuffle_shards="on") as c:
         load = Workload(c, writers=3, timeout="25s")
         wait_for(lambda: shards(c, "load", "count(distinct slot) > 2", "and moving_to is null") == [(True,)], 90,
                  "the table is in three groups")

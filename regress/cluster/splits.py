@@ -12,7 +12,7 @@ from claims import check, claim, equal, wait_for
 
 def cluster_with(nodes, **settings):
     names = {"SKAIDB_" + k.upper(): v for k, v in settings.items()}
-    with mock.patch.dict(os.environ, names):
+    with mock.patch.dict(os.environ, names, SKAIDB_SHARDING="hash"):
         c = Cluster(nodes=nodes, gateways=2, groups=1)
     c.wait_works()
     return c

@@ -43,6 +43,12 @@ while True:
 P
 }
 
+# Later clusters cut their tables into tiny shards, which move while rows are written.
+use_tiny_shards() {
+	export SKAIDB_SHARDING=range SKAIDB_STORAGE_SHARD_SIZE=4kB
+	export SKAIDB_STORAGE_SHUFFLE_SHARDS=on
+}
+
 cluster_start() {
 	local name=$1 dir=$TEST_TMP/$1 port groups=1
 	shift

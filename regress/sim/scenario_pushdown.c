@@ -237,7 +237,10 @@ static void
 shard_scans_shape(struct fleet_conf *f)
 {
 	pushdown_shape(f);
+	f->level = 0;
 	f->ordered = true;
+	f->shard_bytes = 400;
+	f->shuffle_shards = true;
 }
 
 static void

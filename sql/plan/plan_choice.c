@@ -356,7 +356,7 @@ count_key(struct sql_choice *c, struct sql_key *k, double enough)
 	sql_ranges_merge(&r);
 	if (!r.n || !sql_ranges_fit(r.items, r.n))
 		return NULL;
-	sql_key_places(c->pkey, &where);
+	sql_key_places(c->pkey, k->index != NULL, &where);
 	req.places = where.places;
 	req.n_places = where.n_places;
 	req.start = r.items[0].start;

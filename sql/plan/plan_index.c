@@ -416,7 +416,7 @@ make_keys(void *arg)
 	if (sql_key_is_tid(k->key))
 		return sql_tid_reach(k->key, k->out);
 	if (k->choice)
-		sql_key_places(k->choice->pkey, k->out);
+		sql_key_places(k->choice->pkey, k->key->index != NULL, k->out);
 	if (k->choice && k->choice->chosen && k->choice->chosen->n_parts)
 		sql_plan_candidates(k->choice, k->out);
 	sql_key_reach(k->key, k->out);

@@ -253,7 +253,7 @@ void sql_key_ranges(struct sql_key *k, struct sql_ranges *out);
 bool sql_ranges_fit(const struct cl_key_range *r, uint32_t n);
 void sql_key_reach(struct sql_key *k, struct sql_reach *out);
 /* Of a primary key: the partitions that its conditions leave, if they are few.
- */
-void sql_key_places(struct sql_key *k, struct sql_reach *out);
+ * For an ordered table, only a scan by an index needs them. */
+void sql_key_places(struct sql_key *k, bool by_index, struct sql_reach *out);
 
 #endif

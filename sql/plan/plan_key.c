@@ -3,6 +3,7 @@
  * next column, is one or more ranges. */
 #include <stdlib.h>
 
+#include "cluster/shards.h"
 #include "expr/index.h"
 #include "expr/table.h"
 #include "sql/plan/plan_int.h"
@@ -422,10 +423,32 @@ reach_by_arms(struct sql_key *k, struct sql_reach *out)
 	take(out, k->arms_conj, !exact);
 }
 
+/* A prefix of an ordered table's key is a place if one group has all its rows.
+ */
+static void
+set_ordered_places(struct sql_key *k, struct sql_reach *out)
+{
+	const struct cl_shards *m = cl_shards_of(k->x->env->catalog, k->t->id);
+	uint32_t n = m->n > 1 ? k->n : 0;
+
+	while (n && !arms_prefixes(
+			k, n, SQL_PLACES_MAX, &out->places, &out->n_places))
+		n--;
+	for (uint32_t i = 0; i < out->n_places; i++) {
+		struct cl_key_range rows = {out->places[i],
+		    cl_key_after_prefix(k->x->arena, out->places[i])};
+
+		if (!cl_shards_cover(m, cl_shards_group(m, rows.start), rows))
+			out->n_places = 0;
+	}
+}
+
 void
-sql_key_places(struct sql_key *k, struct sql_reach *out)
+sql_key_places(struct sql_key *k, bool by_index, struct sql_reach *out)
 {
 	ASSERT(!k->index);
+	if (k->t->ordered && by_index)
+		set_ordered_places(k, out);
 	if (k->t->n_distribute)
 		arms_prefixes(k, k->t->n_distribute, SQL_RANGES_MAX,
 		    &out->places, &out->n_places);

@@ -1,4 +1,5 @@
 """What a server says to a statement, in a form that can be compared."""
+import os
 import re
 from collections import namedtuple
 
@@ -34,9 +35,14 @@ def columns(messages):
 class Server:
     """One of the two, with a connection that each script has for itself."""
 
+    # A script ends before the balancer would find its tables.
+    splits_after = (12, 48) if os.environ.get("SKAIDB_STORAGE_SHUFFLE_SHARDS") else ()
+
     def __init__(self, port):
         self.port = port
         self.conn = None
+        self.tables: list[str] = []
+        self.transactions = 0
 
     def begin(self, tables):
         """A new session, without the tables of the script before."""
@@ -44,10 +50,23 @@ class Server:
             self.conn.close()
         self.conn = pgwire.Conn(port=self.port)
         self.conn.query("drop table if exists %s cascade" % ", ".join(tables))
+        self.tables, self.transactions = tables, 0
+
+    def end_transaction(self) -> None:
+        """Splits those of the tables that exist, if that is due."""
+        self.transactions += 1
+        if self.transactions in self.splits_after:
+            conn = pgwire.Conn(port=self.port)
+            for table in self.tables:
+                conn.query(f"select skaidb.split('{table}', 5)")
+            conn.close()
 
     def run(self, statement):
         try:
-            return answer(self.conn.query(statement))
+            got = answer(self.conn.query(statement))
+            if got.state == "I":
+                self.end_transaction()
+            return got
         except (OSError, pgwire.Closed) as e:
             return Answer([], [], [], ("no answer", str(e), None, None), "")
 
@@ -58,6 +77,7 @@ class Postgres(Server):
     each other's places "at once" go there by way of free ones."""
 
     atomic = False
+    splits_after = ()
 
     def begin(self, tables):
         self.atomic = False

@@ -468,6 +468,7 @@ nr_scan(struct node_rig *nr, struct nr_scan *s)
 		    .arena = nr->r.arena,
 		    .m = &m,
 		    .resume = resume,
+		    .program = s->program,
 		    .among = s->among,
 		    .n_among = s->n_among,
 		    .deadline_us = world_mono_us(nr->r.world) + 5000000};

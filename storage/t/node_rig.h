@@ -116,6 +116,7 @@ struct nr_scan {
 	/* Of an ordered table; the owners are the numbers of groups. */
 	struct cl_shard_ref *shards;
 	uint32_t n_shards;
+	struct str program;
 };
 uint32_t nr_scan(struct node_rig *nr, struct nr_scan *s);
 

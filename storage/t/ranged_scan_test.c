@@ -8,6 +8,7 @@
 #include "cluster/shard_walk.h"
 #include "cluster/skip.h"
 #include "expr/func.h"
+#include "expr/pushdown/program.h"
 #include "regress/lib/cu.h"
 #include "storage/rows/gaps.h"
 #include "storage/t/node_rig.h"
@@ -17,8 +18,7 @@
 #define ROWS    2000
 #define FORWARD CL_SCAN_ORDERED
 #define BACK    (CL_SCAN_ORDERED | CL_SCAN_REVERSE)
-/* The range of all slots. */
-#define WHOLE (CL_SLOT_INTERLEAVED | 1)
+#define WHOLE   CL_RANGE_ALL
 
 static struct node_rig nr;
 static const struct cl_table *table;
@@ -270,6 +270,38 @@ static void
 only_the_owner_serves_a_shard(void)
 {
 	on_ordered(wrong_owners);
+}
+
+static void
+join_in_each_group(struct rig *r)
+{
+	uint32_t id = 1;
+	struct expr *key = ex_column(r->arena, 0, EX_INT8, -1);
+	struct ex_program p = {.kind = EX_PROGRAM_ROWS,
+	    .keys = &(struct ex_program_key){.e = key},
+	    .n_keys = 1,
+	    .join = {.prefix = &key, .n_prefix = 1}};
+	uint16_t first = cl_range_half(cl_range_half(WHOLE, false), false);
+	struct nr_scan s = {.columns = &id, .n_columns = 1, .ranges = &first};
+	struct buf b = {.arena = r->arena};
+
+	nr_node(&nr);
+	p.join.table = nr_table(&nr, "ordered")->id;
+	nr.ordered = false;
+	s.table = nr_table(&nr, "hashed");
+	ex_program_encode(&b, &p);
+	s.program = buf_view(&b);
+	s.n_ranges = 1;
+	CHECK(nr_scan(&nr, &s) == 0 && !s.reason && !s.sqlstate[0]);
+	s.n_ranges = 0;
+	nr_scan(&nr, &s);
+	CHECK_STR(s.sqlstate, ERRCODE_FEATURE_NOT_SUPPORTED);
+}
+
+static void
+only_the_owner_joins_a_shard(void)
+{
+	on_ordered(join_in_each_group);
 }
 
 /* ---- the ends of a table ---- */
@@ -706,6 +738,7 @@ CU_MAIN("ranged_scan",
     {"a_scan_returns_the_shards_that_it_names",
 	a_scan_returns_the_shards_that_it_names},
     {"only_the_owner_serves_a_shard", only_the_owner_serves_a_shard},
+    {"only_the_owner_joins_a_shard", only_the_owner_joins_a_shard},
     {"the_ends_take_one_key_and_the_count_none",
 	the_ends_take_one_key_and_the_count_none},
     {"later_scans_skip_deleted_rows", later_scans_skip_deleted_rows},

@@ -21,14 +21,19 @@ read_partial(struct arena *a, struct str bytes, struct cl_key_order order,
 {
 	static const uint8_t endings[][PADDING] = {
 	    {0}, {0, 1}, {1}, {0xff, 0xfe}};
+	const size_t n = sizeof endings / sizeof *endings;
 
-	for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
+	/* A uuid is a string of fixed length, so it needs escaped zeros first.
+	 */
+	for (size_t i = 0; i < n * (type == EX_UUID ? PADDING : 1); i++) {
 		struct buf b;
 		struct cur c;
 
 		buf_init(&b, a);
 		buf_str(&b, bytes);
-		buf_str(&b, str_of(endings[i], PADDING));
+		for (size_t zeros = i / n; zeros > 0; zeros--)
+			buf_be16(&b, order.desc ? 0xff00 : 0x00ff);
+		buf_str(&b, str_of(endings[i % n], PADDING));
 		c = cur_of(buf_view(&b));
 		if (ex_key_get(&c, order, a, type, out))
 			return true;

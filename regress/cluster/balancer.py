@@ -105,7 +105,7 @@ def a_table_spreads_as_it_grows_and_returns_when_small() -> None:
         node.start()
         c.nodes.append(node)
         wait_for(lambda: leads_on(c, "t", 5), 90, "the new node has its share")
-        c.query("alter cluster remove node 5")
+        c.query("alter cluster remove node '5'")
         wait_for(lambda: len(c.members()) == 4 and leads_on(c, "t", 4), 90, "the other nodes have taken it back")
         equal(shards(c, "t", "slot", "and end_key is null") + shards(c, "small", "slot"), [(0,), (0,)])
         equal(c.query("select count(*) from skaidb.ranges where placement = 1"), [(1,)])

@@ -7,12 +7,12 @@
 #include "cluster/zones.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/schema/ddl_int.h"
-#include "gateway/schema/pending.h"
 #include "gateway/session/speculate.h"
 #include "gateway/settings/settings.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/skaidb/facts.h"
 #include "gateway/worker/access.h"
+#include "gateway/worker/view.h"
 
 #define LOOK_US 500000u
 /* Without news for so long, it checks whether a node is down. */
@@ -222,7 +222,7 @@ BODY(split)
 	     i++)
 		add(&x, tables[i]);
 	/* The balancer would wait for this transaction. */
-	if (x.n && gw_pending_active(&x.stmt))
+	if (x.n && x.stmt.view && x.stmt.view->txn)
 		return ERR(x.arena, ERRCODE_ACTIVE_SQL_TRANSACTION,
 		    "skaidb.split() cannot run in a transaction that has "
 		    "changed the schema");

@@ -1178,6 +1178,12 @@ optional_fields_end_at_the_last_that_is_set(void)
 	    CL_MSG_RESOLVED, &(struct cl_resolved){.prepared = 9}, NULL});
 	GOLDEN(&b, "00 00000000 0900000000000000");
 	b = encoded(&(struct sample){
+	    CL_MSG_PREPARE, &(struct cl_prepare){.routed = 9}, NULL});
+	GOLDEN(&b, "00000000 0000 00000000 00000000 0000 00000000 "
+		   "0000000000000000 00000000 00000000 0000000000000000 "
+		   "0000000000000000 00000000 00000000 0000000000000000 "
+		   "00 00 0000000000000000 0900000000000000");
+	b = encoded(&(struct sample){
 	    CL_MSG_PREPARE, &(struct cl_prepare){.parallel = 1}, NULL});
 	GOLDEN(&b, "00000000 0000 00000000 00000000 0000 00000000 "
 		   "0000000000000000 00000000 00000000 0000000000000000 "

@@ -510,8 +510,8 @@ run_step(struct st_node *n, struct arena *a, const struct cl_placement *of,
 
 /* Returns whether the transfer is over. Clears *arrives if it must not. */
 static bool
-end_transfer(
-    struct st_node *n, struct arena *a, const struct cl_adopt *m, bool *arrives)
+end_transfer(struct st_node *n, struct arena *a, const struct cl_adopt *m,
+    uint64_t ready_us, bool *arrives)
 {
 	struct cl_catalog *c = st_catalog_pin(n, a);
 	const struct cl_placement *p = target_of(c, m);
@@ -525,8 +525,9 @@ end_transfer(
 		return false;
 	LOG(n->world, LOG_INFO, "move",
 	    *arrives ? "transferred" : "transfer_cancelled",
-	    "placement=%u number=%u source=%u step=%u", p->id, m->number,
-	    cl_transfer_source(p), m->step);
+	    "placement=%u number=%u source=%u step=%u ms=%u", p->id, m->number,
+	    cl_transfer_source(p), m->step,
+	    (unsigned)((world_mono_us(n->world) - ready_us) / 1000));
 	return true;
 }
 
@@ -538,12 +539,14 @@ transfer(struct st_node *n, struct arena *a, const struct cl_catalog *c,
 	const bool *source = st_rounds_only(a, p, cl_transfer_source(p));
 	const bool *targets = cl_transfer_targets(a, c, p);
 	struct cl_adopt m = {.placement = p->id, .number = p->adoptions.begun};
-	bool arrives = run_step(n, a, p, targets, &m, CL_ADOPT_READY) &&
-		       run_step(n, a, p, source, &m, CL_ADOPT_FREEZE) &&
-		       run_step(n, a, p, targets, &m, CL_ADOPT_TAKE);
+	bool arrives = run_step(n, a, p, targets, &m, CL_ADOPT_READY);
+	uint64_t ready_us = world_mono_us(n->world);
+
+	arrives = arrives && run_step(n, a, p, source, &m, CL_ADOPT_FREEZE) &&
+		  run_step(n, a, p, targets, &m, CL_ADOPT_TAKE);
 
 	for (int i = 0; i < END_TRIES && st_leads_catalog(n); i++)
-		if (end_transfer(n, a, &m, &arrives))
+		if (end_transfer(n, a, &m, ready_us, &arrives))
 			break;
 	if (!arrives)
 		(void)pause_until(n, REST_US, WORLD_FOREVER);

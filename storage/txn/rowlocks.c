@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/feature.h"
 #include "cluster/key.h"
+#include "storage/raft/replicate.h"
 #include "storage/raft/serving.h"
 #include "storage/read/read.h"
 #include "storage/txn/deadlock.h"
@@ -515,6 +516,26 @@ take(struct st_node *n, struct st_holder *h, struct st_held *x,
 	return why;
 }
 
+/* One of them may be a prepared part, whose outcome has to be asked for. */
+static void
+await_writers(struct st_group *g, struct st_lock_req *req, uint64_t until_us)
+{
+	struct world *w = g->node->world;
+
+	while (req->n_blocked && world_mono_us(w) < until_us) {
+		uint64_t look = world_mono_us(w) + ST_SETTLE_PAUSE_US;
+		enum wake why;
+
+		if (st_locks_prepared(&g->locks, req->wants->key))
+			st_replicate_hurry(g);
+		why = cond_wait(req->owner, look < until_us ? look : until_us);
+		if (why == WAKE_CANCEL)
+			return;
+		if (why == WAKE_DEADLINE)
+			st_settle_old(g);
+	}
+}
+
 /* Writers that passed before the locks were taken are let finish, so that what
  * is read next is what they leave. */
 static bool
@@ -529,9 +550,11 @@ let_finish(struct st_node *n, struct arena *a, const struct cl_lock *m,
 		struct cond granted;
 		bool got;
 
-		/* A prepared write is waited for by the read. */
+		/* A prepared write is waited for by the read, but a writer
+		 * that is queued behind it is not. */
 		if (!g || !st_group_loaded(g) || !g->locks.n_wants ||
-		    st_locks_prepared(&g->locks, p->key))
+		    (st_locks_prepared(&g->locks, p->key) &&
+			list_empty(&g->locks.waiting)))
 			continue;
 		cond_init(&granted, n->world);
 		want = NEW(a, struct st_lock_want);
@@ -539,11 +562,8 @@ let_finish(struct st_node *n, struct arena *a, const struct cl_lock *m,
 		st_lock_req_init(&req, want, 1);
 		req.granted = granted_ev;
 		req.owner = &granted;
-		got = st_locks_acquire(&g->locks, &req);
-		while (!got && req.n_blocked &&
-		       !st_locks_prepared(&g->locks, p->key) &&
-		       cond_wait(&granted, until_us) == WAKE_EVENT)
-			;
+		if (!st_locks_acquire(&g->locks, &req))
+			await_writers(g, &req, until_us);
 		got =
 		    req.n_blocked == 0 || st_locks_prepared(&g->locks, p->key);
 		st_locks_release(&g->locks, &req);

@@ -51,6 +51,8 @@ want_cuts(struct arena *a, struct cl_shard_fact *f, uint64_t base,
 {
 	uint32_t cap = 0;
 
+	f->cuts = NULL;
+	f->n_cuts = 0;
 	for (; k < parts && quantile(total, k, parts) < base + f->bytes; k++) {
 		f->cuts =
 		    arena_more(a, f->cuts, f->n_cuts, &cap, sizeof *f->cuts);

@@ -15,8 +15,12 @@ struct cl_shard_survey {
 uint64_t
 cl_shard_id(uint32_t table, struct cl_key_range keys)
 {
+	/* XXH3 only XORs its seed into a short input, so similar ids would
+	 * cancel out against similar keys. */
+	uint64_t seed = XXH3_64bits_withSeed("", 0, table);
+
 	return XXH3_64bits_withSeed(keys.end.p, keys.end.len,
-	    XXH3_64bits_withSeed(keys.start.p, keys.start.len, table));
+	    XXH3_64bits_withSeed(keys.start.p, keys.start.len, seed));
 }
 
 struct cl_shard_survey *

@@ -521,6 +521,19 @@ a_request_has_a_stored_form(void)
 	vec_hostile_object(CL_SHARDS, buf_view(&b));
 }
 
+static void
+similar_shards_of_similar_tables_differ(void)
+{
+	struct cl_shard_survey *s = cl_shard_survey_new(vec_arena());
+
+	for (uint32_t i = 0; i < 32 * 32; i++) {
+		const uint8_t key[] = {0x40, 0x81, (uint8_t)(i % 32)};
+		struct cl_key_range keys = {str_of(key, sizeof key), STR_NONE};
+
+		CHECK(!cl_shard_fact(s, CL_ID_FIRST + i / 32, keys)->rows++);
+	}
+}
+
 #define CASE(name)                                                             \
 	{                                                                      \
 #name, name                                                    \
@@ -532,4 +545,5 @@ CU_MAIN("balancer", CASE(bytes_follow_growth_and_the_nodes),
     CASE(split_makes_equal_shards_that_stay), CASE(carriers_move_together),
     CASE(a_carrier_turns_back_from_a_node_that_is_down),
     CASE(pins_zones_and_dead_nodes_are_honoured),
+    CASE(similar_shards_of_similar_tables_differ),
     CASE(a_full_list_gets_larger_shards), CASE(a_request_has_a_stored_form))

@@ -34,6 +34,9 @@ shape(struct fleet_conf *f)
 	f->spread_bytes = 2000;
 	f->split_bytes = 0;
 	f->merge_after_us = 3600 * SECOND;
+	f->gateways = 1;
+	f->leader_lease_us = 600000;
+	f->sweep_interval_us = 2 * SECOND;
 	f->beat_us = SECOND / 10;
 	f->page_bytes = 1u << 20;
 }

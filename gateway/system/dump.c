@@ -1,7 +1,7 @@
 #include "gateway/system/dump.h"
 
 #include "cluster/zones.h"
-#include "gateway/commands/table/sharding.h"
+#include "gateway/schema/sharding.h"
 #include "gateway/session/context.h"
 #include "gateway/session/txn/txn_travel.h"
 #include "gateway/system/caller.h"

@@ -229,8 +229,6 @@ class Cluster:
         would rarely commit in two phases or have several leaders. `level` is
         --feature-level; at 2, each hash slot has its own group."""
         self.settings = {"SKAIDB_MIN_GROUPS": str(groups)}
-        if groups > 1:
-            self.settings["SKAIDB_SHARDING"] = "hash"
         if level:
             self.settings = {"SKAIDB_FEATURE_LEVEL": str(level)}
         self.own_dir = dir is None

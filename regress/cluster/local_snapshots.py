@@ -28,7 +28,7 @@ insert into pinned select generate_series(0, 999)
 @functools.cache
 def started() -> tuple[Cluster, int]:
     """The cluster, and the HTTP port of its gateway."""
-    os.environ["SKAIDB_SHARDING"] = "hash"
+    os.environ["SKAIDB_FAST_PATH_BLOCK_SCOPE"] = "on"
     port = free_ports()
     cluster = Cluster(nodes=NODES, gateways=1, options=("--http-port", str(port)))
     cluster.wait_works()

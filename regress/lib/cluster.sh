@@ -56,10 +56,7 @@ cluster_start() {
 	cluster_dirs[$name]=$dir
 	# Several nodes get many groups, so that two-phase commit is tested too.
 	[[ " $* " == *" --nodes "[2-9]" "* ]] && groups=16
-	groups=${SKAIDB_MIN_GROUPS:-$groups}
-	local sharding=range
-	[[ $groups -gt 1 ]] && sharding=hash
-	SKAIDB_MIN_GROUPS=$groups SKAIDB_SHARDING=${SKAIDB_SHARDING:-$sharding} \
+	SKAIDB_MIN_GROUPS=${SKAIDB_MIN_GROUPS:-$groups} \
 		"$cluster_top/contrib/start" --no-build --detach --dir "$dir" \
 		--port "$port" "$@" >"$TEST_TMP/$name.start.log" 2>&1 || {
 		cat "$TEST_TMP/$name.start.log" "$dir"/*.log 2>/dev/null

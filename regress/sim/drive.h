@@ -77,7 +77,7 @@ struct run_opts {
 	uint32_t lease_ms;        /* UINT32_MAX = by the seed */
 	bool no_faults;
 	bool entry_tables;    /* for all indexes; the clients must use SQL */
-	const char *sharding; /* NULL = by the seed */
+	const char *sharding; /* NULL = by the scenario */
 	FILE *trace;
 };
 

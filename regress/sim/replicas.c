@@ -901,7 +901,7 @@ is_member(const struct stones *s, uint32_t table, uint16_t slot, struct str pk)
 	if (slot == CL_SLOT_ORDERED)
 		slot = cl_shards_group(shards_of(s->view, table), pk);
 	else if (o && o->u.placement.n_slots)
-		slot = cl_group_of(slot, o->u.placement.n_slots);
+		slot = cl_slot_group(&o->u.placement, slot);
 	map = o && slot < o->u.placement.n_slots ? &o->u.placement.slots[slot]
 						 : NULL;
 	for (unsigned i = 0; map && i < map->n; i++)

@@ -3,7 +3,6 @@
 #include "gateway/commands/index/ddl_index.h"
 #include "base/fiber.h"
 #include "cluster/catalog_link.h"
-#include "cluster/entry_table.h"
 #include "cluster/oid.h"
 #include "expr/index_libraries.h"
 #include "expr/inverted/gist.h"
@@ -377,35 +376,6 @@ gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 		if (gw_catalog_version(c) == version)
 			TRY(show_wait(s, a, id));
 	}
-}
-
-static bool
-lacks_entry_table(const struct cl_catalog *c, uint32_t table)
-{
-	const struct cl_index *x;
-
-	for (size_t at = 0; (x = cl_index_each(c, table, &at));) {
-		const struct cl_entry_table *e = cl_entry_table_of(c, x);
-
-		if (e ? e->state == CL_ENTRIES_BUILDING ||
-			    e->state == CL_ENTRIES_RETIRING
-		      : !cl_find(c, CL_HOLD, table) &&
-			    cl_index_wants_entry_table(c, x, false))
-			return true;
-	}
-	return false;
-}
-
-struct err *
-gw_entry_tables_await(struct gw_stmt *s, struct arena *a, uint32_t table)
-{
-	struct gw_catalog *c = s->worker->catalog;
-
-	while (lacks_entry_table(gw_catalog_now(c), table)) {
-		TRY(gw_stmt_check(s, a));
-		wait_news(s, gw_catalog_version(c));
-	}
-	return NULL;
 }
 
 /* ---- the statement ---- */

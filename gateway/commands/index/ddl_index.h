@@ -32,11 +32,6 @@ struct gw_options_change {
 struct err *gw_ddl_index_options(
     struct gw_stmt *s, struct arena *a, const struct gw_options_change *change);
 
-/* Waits until the table has the entry tables that its present nodes call for.
- * A table with uncommitted schema changes gets no new ones. */
-struct err *gw_entry_tables_await(
-    struct gw_stmt *s, struct arena *a, uint32_t table);
-
 /* One build of an index. The caller sets only `def`. */
 struct gw_index_build {
 	const struct gw_index_def *def;

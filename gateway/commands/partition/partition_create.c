@@ -4,7 +4,7 @@
 #include "cluster/zones.h"
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/partition/partition.h"
-#include "gateway/commands/table/sharding.h"
+#include "gateway/schema/sharding.h"
 #include "gateway/worker/access.h"
 
 static struct err *

@@ -3,10 +3,10 @@
 #include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/index/index_create.h"
-#include "gateway/commands/table/sharding.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/sharding.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/stored.h"
 

@@ -11,8 +11,8 @@
 #ifndef GATEWAY_COMMANDS_TABLE_REWRITE_H
 #define GATEWAY_COMMANDS_TABLE_REWRITE_H
 
-#include "gateway/commands/table/sharding.h"
 #include "gateway/schema/ddl.h"
+#include "gateway/schema/sharding.h"
 
 struct gw_rewrite;
 

@@ -5,7 +5,6 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/zones.h"
-#include "gateway/commands/index/ddl_index.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/session/speculate.h"
 #include "gateway/settings/settings.h"
@@ -140,6 +139,41 @@ await_list(struct splitting *x, uint32_t id)
 	return NULL;
 }
 
+/* A table with uncommitted schema changes gets no new entry table. */
+static bool
+lacks_entry_table(const struct cl_catalog *c, uint32_t table)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0; (x = cl_index_each(c, table, &at));) {
+		const struct cl_entry_table *e = cl_entry_table_of(c, x);
+
+		if (e ? e->state == CL_ENTRIES_BUILDING ||
+			    e->state == CL_ENTRIES_RETIRING
+		      : !cl_find(c, CL_HOLD, table) &&
+			    cl_index_wants_entry_table(c, x, false))
+			return true;
+	}
+	return false;
+}
+
+static struct err *
+await_entry_tables(struct splitting *x, uint32_t table)
+{
+	struct gw_worker *w = x->stmt.worker;
+
+	while (lacks_entry_table(gw_catalog_now(w->catalog), table)) {
+		TRY(gw_stmt_check(&x->stmt, x->arena));
+		(void)gw_catalog_wait(w->catalog,
+		    gw_catalog_version(w->catalog) + 1,
+		    world_mono_us(w->world) + LOOK_US);
+		if (gw_catalog_age_us(w->catalog) <
+		    w->conf->statement_timeout_us)
+			gw_stmt_progress(&x->stmt);
+	}
+	return NULL;
+}
+
 /* All are requested first, so that their shards share the carriers' trips. */
 static struct err *
 split_added(struct splitting *x)
@@ -165,7 +199,7 @@ split_tables(struct splitting *x, int64_t *shards)
 	TRY(split_added(x));
 	/* Spreading a table may have given its indexes entry tables. */
 	for (uint32_t i = 0; i < tables; i++) {
-		TRY(gw_entry_tables_await(&x->stmt, x->arena, x->ids[i]));
+		TRY(await_entry_tables(x, x->ids[i]));
 		add_entries(x, x->ids[i]);
 	}
 	TRY(split_added(x));

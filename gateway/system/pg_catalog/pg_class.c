@@ -2,7 +2,7 @@
  * pg_sequence and pg_rewrite. */
 #include "cluster/options.h"
 #include "cluster/zones.h"
-#include "gateway/commands/table/sharding.h"
+#include "gateway/schema/sharding.h"
 #include "gateway/session/context.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/dump.h"

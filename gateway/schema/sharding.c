@@ -1,9 +1,16 @@
-#include "gateway/commands/table/sharding.h"
+#include "gateway/schema/sharding.h"
 
 #include <strings.h>
 
-#include "gateway/commands/command.h"
 #include "gateway/schema/ddl_int.h"
+#include "sql/ast/ast_ddl.h"
+
+static struct err *
+option_error(struct arena *a, const struct sql_option *o, const char *text)
+{
+	return err_at(
+	    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE, "%s", text), o->position);
+}
 
 struct err *
 gw_sharding_read(
@@ -12,7 +19,7 @@ gw_sharding_read(
 	const char *text;
 
 	if (*out != GW_SHARDING_DEFAULT)
-		return gw_option_error(
+		return option_error(
 		    a, o, "parameter \"sharding\" specified more than once");
 	TRY(sql_option_text(a, o, &text));
 	if (strcasecmp(text, "hash") == 0)
@@ -20,7 +27,7 @@ gw_sharding_read(
 	else if (strcasecmp(text, "range") == 0)
 		*out = GW_SHARDING_RANGE;
 	else
-		return gw_option_error(
+		return option_error(
 		    a, o, "option \"sharding\" must be 'hash' or 'range'");
 	return NULL;
 }

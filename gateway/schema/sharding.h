@@ -1,6 +1,6 @@
 /* The table option `sharding`: whether a table is hashed or ordered. */
-#ifndef GATEWAY_COMMANDS_TABLE_SHARDING_H
-#define GATEWAY_COMMANDS_TABLE_SHARDING_H
+#ifndef GATEWAY_SCHEMA_SHARDING_H
+#define GATEWAY_SCHEMA_SHARDING_H
 
 #include "gateway/schema/ddl.h"
 

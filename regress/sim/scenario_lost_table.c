@@ -203,7 +203,7 @@ full_node_leads_again(struct script *s)
 	script_expect(s, script_run(s, NULL, CHANGES), "2",
 	    "a slot must be readable beside a full disk");
 	for (int i = 0;
-	     i < 120 && !s->abandoned &&
+	     i < 40 && !s->abandoned &&
 	     script_group(s, leader, "three")->state != ST_GROUP_LEADING;
 	     i++)
 		client_sleep(s->client, SECOND);

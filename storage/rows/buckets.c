@@ -228,23 +228,18 @@ st_bucket_walk_close(struct st_bucket_walk *w)
 }
 
 static void
-add_part(const struct st_bucket_walk *w, bool estimate, uint64_t *sums)
+add_part(const struct st_bucket_walk *w, uint64_t *sums)
 {
 	const struct st_buckets *b = w->of;
 	struct cl_key_range part = cl_range_intersection(w->range, w->at.keys);
-	struct st_bucket x = read_items(
-	    b, part, estimate ? b->weight_max / CHEAP_FRACTION : INT64_MAX);
+	struct st_bucket x = read_items(b, part, INT64_MAX);
 
 	add(b, sums, x.sums);
-	if (str_eq(x.keys.end, part.end))
-		return;
-	for (uint32_t i = 0; i < b->n_sums; i++)
-		sums[i] += (uint64_t)((int64_t)(w->at.sums[i] - x.sums[i]) / 2);
 }
 
 void
-st_buckets_sum(const struct st_buckets *b, struct cl_key_range range,
-    bool estimate, uint64_t *sums)
+st_buckets_sum(
+    const struct st_buckets *b, struct cl_key_range range, uint64_t *sums)
 {
 	struct st_bucket_walk w;
 
@@ -253,7 +248,7 @@ st_buckets_sum(const struct st_buckets *b, struct cl_key_range range,
 		if (st_bucket_walk_covers(&w) || mutate("bucket_ends_not_read"))
 			add(b, sums, w.at.sums);
 		else if (w.at.sums[0])
-			add_part(&w, estimate, sums);
+			add_part(&w, sums);
 	st_bucket_walk_close(&w);
 }
 

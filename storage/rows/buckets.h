@@ -68,9 +68,9 @@ bool st_bucket_walk_covers(const struct st_bucket_walk *w);
 void st_bucket_walk_close(struct st_bucket_walk *w);
 
 /* Adds the range's items to `sums`. It reads them where a bucket reaches beyond
- * the range. An estimate takes half of such a bucket if they are many. */
-void st_buckets_sum(const struct st_buckets *b, struct cl_key_range range,
-    bool estimate, uint64_t *sums);
+ * the range. */
+void st_buckets_sum(
+    const struct st_buckets *b, struct cl_key_range range, uint64_t *sums);
 
 /* ---- writing ---- */
 

@@ -366,32 +366,18 @@ st_count_buckets(struct kv *kv, struct arena *a, uint32_t table,
 	    ST_ROW_SUMS, shards, ST_BUCKET_WEIGHT};
 }
 
-static struct st_count
-sum_range(struct st_buckets b, struct cl_key_range rows, bool estimate)
-{
-	uint64_t sums[ST_ROW_SUMS] = {0};
-
-	if (str_cmp(rows.end, CL_CHUNKS_FROM) >= 0)
-		rows.end = STR_NONE;
-	st_buckets_sum(
-	    &b, st_stored_range(b.arena, rows, false), estimate, sums);
-	st_buckets_sum(
-	    &b, st_stored_range(b.arena, rows, true), estimate, sums);
-	return count_of_sums(sums);
-}
-
 struct st_count
 st_count_range(
     struct kv *kv, struct arena *a, uint32_t table, struct cl_key_range rows)
 {
-	return sum_range(st_count_buckets(kv, a, table, NULL), rows, false);
-}
+	struct st_buckets b = st_count_buckets(kv, a, table, NULL);
+	uint64_t sums[ST_ROW_SUMS] = {0};
 
-struct st_count
-st_count_estimate(
-    struct kv *kv, struct arena *a, uint32_t table, struct cl_key_range rows)
-{
-	return sum_range(st_count_buckets(kv, a, table, NULL), rows, true);
+	if (str_cmp(rows.end, CL_CHUNKS_FROM) >= 0)
+		rows.end = STR_NONE;
+	st_buckets_sum(&b, st_stored_range(b.arena, rows, false), sums);
+	st_buckets_sum(&b, st_stored_range(b.arena, rows, true), sums);
+	return count_of_sums(sums);
 }
 
 struct st_count

@@ -80,9 +80,6 @@ struct st_buckets st_count_buckets(struct kv *kv, struct arena *a,
  * bounds are older than a few seconds. */
 struct st_count st_count_range(
     struct kv *kv, struct arena *a, uint32_t table, struct cl_key_range rows);
-/* Reads at most a few hundred rows at each end, and has no valid digest. */
-struct st_count st_count_estimate(
-    struct kv *kv, struct arena *a, uint32_t table, struct cl_key_range rows);
 /* The exact count of a group's rows of a hashed or an ordered table. */
 struct st_count st_count_extent(
     struct kv *kv, struct arena *a, uint32_t table, const struct cl_extent *e);

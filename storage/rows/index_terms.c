@@ -146,7 +146,7 @@ st_terms_sums_of(struct kv *kv, struct arena *a, const struct cl_index *def,
 {
 	struct st_buckets b = st_terms_buckets(kv, a, def, NULL);
 
-	st_buckets_sum(&b, st_stored_range(a, rows, false), false, to->n);
+	st_buckets_sum(&b, st_stored_range(a, rows, false), to->n);
 }
 
 static void

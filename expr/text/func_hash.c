@@ -6,6 +6,7 @@
 
 #include "base/guard.h"
 #include "expr/func_int.h"
+#include "expr/text/lookup3.h"
 
 #define BLOCK 12u
 
@@ -40,8 +41,8 @@ finish(uint32_t h[3])
 	}
 }
 
-static uint64_t
-hash_of(struct str s, uint64_t seed)
+uint64_t
+ex_lookup3(struct str s, uint64_t seed)
 {
 	uint32_t first = 0x9e3779b9u + (uint32_t)s.len + 3923095u;
 	uint32_t h[3] = {first, first, first};
@@ -71,8 +72,10 @@ static struct val
 hashed(struct str bytes, const struct val *args, uint32_t n)
 {
 	if (n == 1)
-		return val_int(EX_INT4, (int32_t)(uint32_t)hash_of(bytes, 0));
-	return val_int(EX_INT8, (int64_t)hash_of(bytes, (uint64_t)args[1].u.i));
+		return val_int(
+		    EX_INT4, (int32_t)(uint32_t)ex_lookup3(bytes, 0));
+	return val_int(
+	    EX_INT8, (int64_t)ex_lookup3(bytes, (uint64_t)args[1].u.i));
 }
 
 BODY(hash_text)

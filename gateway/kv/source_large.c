@@ -179,8 +179,8 @@ missing(struct arena *a, const struct cl_table *t)
 	    STR_FMT(t->name));
 }
 
-static cl_stamp
-stamp_of(struct str row)
+cl_stamp
+gw_row_stamp(struct str row)
 {
 	struct cl_row_head h;
 
@@ -197,7 +197,7 @@ gw_large_fill(struct gw_source *src, struct arena *a, struct gw_row_in *in,
 	*stored = in->value;
 	note_seen(src->large_seen, a, t->id, in->key);
 	for (unsigned tries = 1; cl_row_is_large(*stored); tries++) {
-		cl_stamp stamp = stamp_of(*stored);
+		cl_stamp stamp = gw_row_stamp(*stored);
 
 		TRY(fill(src, a, in, *stored, &in->value));
 		if (in->value.len)
@@ -210,11 +210,11 @@ gw_large_fill(struct gw_source *src, struct arena *a, struct gw_row_in *in,
 		TRY(gw_get_stored(s, a, t, false, &in->key, 1, stored));
 		/* The old version may be one that came with a lock, which has
 		 * been lost. A retry would start from that version again. */
-		if (stamp_of(*stored) != stamp && s->locks)
+		if (gw_row_stamp(*stored) != stamp && s->locks)
 			gw_rowlocks_forget_value(s->locks, t, in->key);
-		if (stamp_of(*stored) != stamp && in->by_index)
+		if (gw_row_stamp(*stored) != stamp && in->by_index)
 			return replaced(a, t);
-		if (stamp_of(*stored) != stamp)
+		if (gw_row_stamp(*stored) != stamp)
 			in->filter = in->what->filter;
 		else if (s->consistency != CL_ONE)
 			return missing(a, t);

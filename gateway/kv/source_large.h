@@ -41,4 +41,7 @@ struct err *gw_large_for_index(struct gw_stmt *s, struct arena *a,
 void gw_large_carry(
     const struct sql_read *what, struct str stored, struct val *vals);
 
+/* Returns 0 if the row is absent or malformed. */
+cl_stamp gw_row_stamp(struct str row);
+
 #endif

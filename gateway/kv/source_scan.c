@@ -39,8 +39,8 @@
 
 /* What rows are in the order of: the primary key, or the key in the index, at
  * the end of which that is. */
-static struct str
-row_order(const struct sql_scan *sc, struct str key)
+struct str
+gw_scan_row_order(const struct sql_scan *sc, struct str key)
 {
 	struct str rest = str_skip(key, CL_KEY_PREFIX);
 
@@ -52,7 +52,7 @@ row_order(const struct sql_scan *sc, struct str key)
 static struct str
 row_pk(const struct sql_scan *sc, struct str key)
 {
-	struct str order = row_order(sc, key);
+	struct str order = gw_scan_row_order(sc, key);
 	struct cur c = cur_of(str_skip(key, CL_KEY_PREFIX + order.len));
 
 	return sc->what->index ? str_skip(order, order.len - cur_be16(&c))
@@ -611,8 +611,9 @@ feed_stand(struct feed *st, const struct cl_page *in)
 	} else if (!feed_computes(st) && in->n_rows) {
 		key = page_furthest(sc, in);
 		ASSERT(row_key_sound(sc, key, &st->slot));
-		buf_set(&st->last,
-		    sc->what->ordered ? row_order(sc, key) : row_pk(sc, key));
+		buf_set(&st->last, sc->what->ordered
+				       ? gw_scan_row_order(sc, key)
+				       : row_pk(sc, key));
 		st->advanced = true;
 	}
 }
@@ -774,7 +775,7 @@ feed_poll(struct feed *st)
 static struct str
 feed_key(const struct feed *st)
 {
-	return row_order(st->scan, st->cur.in->rows[st->cur.at].key);
+	return gw_scan_row_order(st->scan, st->cur.in->rows[st->cur.at].key);
 }
 
 static bool
@@ -1070,7 +1071,7 @@ static struct err *
 emit_stored(struct sql_scan *sc, struct arena *a, const struct cl_row *in,
     bool filtered, struct sql_row *row, bool *found)
 {
-	struct str order = row_order(sc, in->key);
+	struct str order = gw_scan_row_order(sc, in->key);
 	struct gw_row_in copy = {&sc->what->read,
 	    sc->what->index ? row_pk(sc, in->key) : order, in->value,
 	    filtered ? NULL : sc->what->filter, sc->reader,
@@ -1108,12 +1109,6 @@ static bool
 scan_has_row(const struct sql_scan *sc)
 {
 	return sc->n_heap && !(sc->merges && sc->waiting);
-}
-
-struct str
-gw_scan_row_order(const struct sql_scan *sc, struct str key)
-{
-	return row_order(sc, key);
 }
 
 static struct err *

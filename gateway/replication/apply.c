@@ -6,6 +6,7 @@
 #include "base/log_text.h"
 #include "cluster/publication.h"
 #include "cluster/roles.h"
+#include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/worker/view.h"
 #include "wire/replication.h"
@@ -73,19 +74,6 @@ gw_apply_clear_skip(struct gw_apply *x, struct arena *a)
 	    &(struct edit){x->id, x->subscription->skip_lsn});
 }
 
-static bool
-same_object(
-    struct arena *a, const struct cl_object *x, const struct cl_object *y)
-{
-	struct buf left, right;
-
-	buf_init(&left, a);
-	buf_init(&right, a);
-	cl_object_encode(&left, x);
-	cl_object_encode(&right, y);
-	return str_eq(buf_view(&left), buf_view(&right));
-}
-
 static struct err *
 check_current(struct gw_apply *x, struct arena *a)
 {
@@ -95,7 +83,7 @@ check_current(struct gw_apply *x, struct arena *a)
 	x->outdated = x->worker->draining || gw_worker_stopping(x->worker) ||
 		      !now ||
 		      (cl_catalog_version(c) != x->checked_version &&
-			  !same_object(a, now,
+			  !gw_same_object(a, now,
 			      cl_find(x->catalog, CL_SUBSCRIPTION, x->id)));
 	x->checked_version = cl_catalog_version(c);
 	return x->outdated ? ERR(a, ERRCODE_ADMIN_SHUTDOWN,

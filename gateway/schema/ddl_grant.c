@@ -236,8 +236,8 @@ privileges_for(
 	return NULL;
 }
 
-static bool
-same_object(
+bool
+gw_same_object(
     struct arena *a, const struct cl_object *x, const struct cl_object *y)
 {
 	struct buf left, right;
@@ -255,7 +255,7 @@ store(struct gw_change *ch, const struct cl_object *old,
 {
 	struct err *e;
 
-	if (same_object(ch->own, old, o))
+	if (gw_same_object(ch->own, old, o))
 		return NULL;
 	e = cl_ddl_need(ch->ddl, CL_FEATURE_PRIVILEGES);
 	if (e)

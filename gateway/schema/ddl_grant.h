@@ -50,4 +50,8 @@ struct err *gw_ddl_grant_defaults(struct gw_stmt *s, struct arena *a,
 struct gw_change;
 void gw_grant_initial(struct gw_change *ch, struct cl_object *o);
 
+/* Whether two catalog objects have the same stored form. */
+bool gw_same_object(
+    struct arena *a, const struct cl_object *x, const struct cl_object *y);
+
 #endif

@@ -36,14 +36,6 @@ stmt_for(const struct gw_guesses *g, struct gw_snapshot *snapshot)
 	return s;
 }
 
-static cl_stamp
-stamp_of(struct str value)
-{
-	struct cl_row_head head;
-
-	return cl_row_head(value, &head) ? head.stamp : 0;
-}
-
 static bool
 has_room(struct gw_guesses *g, struct str value)
 {
@@ -121,7 +113,8 @@ row_holds(struct gw_guesses *g, const struct gw_guess_row *r, struct str now)
 {
 	if (now.len ? r->use.absent : r->use.present)
 		return false;
-	if (!now.len || !r->known || stamp_of(now) == stamp_of(r->value))
+	if (!now.len || !r->known ||
+	    gw_row_stamp(now) == gw_row_stamp(r->value))
 		return true;
 	return !r->use.exact && same_columns(g->arena, r, now);
 }
@@ -134,7 +127,7 @@ rows_hold(struct gw_guesses *g, struct gw_guess_row **rows,
 	bool all = true;
 
 	for (uint32_t i = 0; i < n; i++) {
-		gw_stmt_saw(g->outer, stamp_of(now[i].value));
+		gw_stmt_saw(g->outer, gw_row_stamp(now[i].value));
 		if (row_holds(g, rows[i], now[i].value))
 			continue;
 		rows[i]->known = true;
@@ -250,7 +243,8 @@ update_range(struct gw_guess_range *r, const struct scanned *all)
 
 	for (uint32_t i = 0; same && i < n; i++)
 		same = str_eq(rows[i].key, r->rows[i].key) &&
-		       stamp_of(rows[i].value) == stamp_of(r->rows[i].value);
+		       gw_row_stamp(rows[i].value) ==
+			   gw_row_stamp(r->rows[i].value);
 	r->known = true;
 	r->rows = rows;
 	r->n_rows = n;

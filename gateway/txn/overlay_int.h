@@ -55,4 +55,6 @@ struct err *gw_overlay_write(
 struct err *gw_overlay_finish(
     struct sql_source *s, struct arena *a, struct sql_write *w, size_t n);
 
+bool gw_all_done(const struct sql_write *w, size_t n);
+
 #endif

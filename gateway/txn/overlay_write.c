@@ -916,8 +916,8 @@ lost_race(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	return os->wrote || os->relied ? run_again(os, a) : NULL;
 }
 
-static bool
-all_done(const struct sql_write *w, size_t n)
+bool
+gw_all_done(const struct sql_write *w, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
 		if (w[i].result != SQL_WRITE_DONE)
@@ -979,7 +979,7 @@ keep_tied(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	struct gw_overlay_mark before = gw_overlay_mark(os->overlay);
 
 	TRY(keep(os, a, w, n, last));
-	if (all_done(w, n))
+	if (gw_all_done(w, n))
 		return NULL;
 	gw_overlay_cut(os->overlay, before);
 	for (size_t i = 0; i < n; i++)
@@ -1015,8 +1015,8 @@ write_large(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	struct err *e;
 
 	TRY(keep_tied(os, a, w, n, true));
-	e = all_done(w, n) ? apply(os, a, w, n) : NULL;
-	if (e ? !err_is(e, ERRCODE_UNIQUE_VIOLATION) : all_done(w, n))
+	e = gw_all_done(w, n) ? apply(os, a, w, n) : NULL;
+	if (e ? !err_is(e, ERRCODE_UNIQUE_VIOLATION) : gw_all_done(w, n))
 		return e;
 	if (n == 1 && e)
 		w->result = SQL_WRITE_EXISTS;
@@ -1078,7 +1078,7 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
 		return write_by_group(os, a, w, n);
 	last = last || applied == GW_BATCH_BY_BATCH;
 	TRY((tied ? keep_tied : keep)(os, a, w, n, last));
-	if (applied == GW_AT_COMMIT || !all_done(w, n))
+	if (applied == GW_AT_COMMIT || !gw_all_done(w, n))
 		return NULL;
 	if (last)
 		return apply(os, a, w, n);

@@ -281,15 +281,6 @@ write_row(struct router *r, struct arena *a, struct sql_write *w)
 	    temp, w->table->id, w->key, value, os->rules.depth);
 }
 
-static bool
-all_done(const struct sql_write *w, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		if (w[i].result != SQL_WRITE_DONE)
-			return false;
-	return true;
-}
-
 /* If one of several tied writes fails, none of the call's writes is kept. */
 static struct err *
 write_rows(struct router *r, struct arena *a, struct sql_write *w, size_t n)
@@ -315,7 +306,7 @@ write_rows(struct router *r, struct arena *a, struct sql_write *w, size_t n)
 	if (!e)
 		e = gw_exclusion_check(
 		    gw_overlay_source_of(r->temp), a, w, n, false);
-	if (e || !tied || all_done(w, n))
+	if (e || !tied || gw_all_done(w, n))
 		return e;
 	gw_temp_cut(temp, &before);
 	for (size_t i = 0; i < n; i++)
@@ -346,7 +337,7 @@ route_finish(
 
 	if (n && cl_id_is_temp(w[0].table->id)) {
 		TRY(write_rows(r, a, w, n));
-		if (!all_done(w, n))
+		if (!gw_all_done(w, n))
 			return NULL;
 		n = 0;
 	}

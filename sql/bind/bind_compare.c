@@ -11,8 +11,8 @@
 
 /* ---- operators ---- */
 
-static bool
-is_mixed(const struct sql_ectx *c, const struct expr *e)
+bool
+sql_is_mixed_column(const struct sql_ectx *c, const struct expr *e)
 {
 	const struct sql_rel *r;
 	const struct sql_rel_col *col;
@@ -26,7 +26,7 @@ is_mixed(const struct sql_ectx *c, const struct expr *e)
 static struct err *
 text_beside(struct sql_ectx *c, const struct expr *column, struct expr **other)
 {
-	if (!is_mixed(c, column) || (*other)->type == EX_UNKNOWN)
+	if (!sql_is_mixed_column(c, column) || (*other)->type == EX_UNKNOWN)
 		return NULL;
 	return sql_coerce(c->b, *other, EX_TEXT, -1, EX_EXPLICIT, other);
 }
@@ -651,7 +651,7 @@ sql_bind_any(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		return not_for_any(b, e, "array on right side");
 	if (args[1]->domain & EX_USER_ARRAY)
 		types[1].domain = args[1]->domain & ~EX_USER_ARRAY;
-	if (is_mixed(c, args[0]) && args[1]->type != EX_UNKNOWN) {
+	if (sql_is_mixed_column(c, args[0]) && args[1]->type != EX_UNKNOWN) {
 		types[1] = (struct sql_declared){EX_TEXT, -1, 0};
 		TRY(sql_coerce(
 		    b, args[1], EX_TEXT_ARRAY, -1, EX_EXPLICIT, &args[1]));

@@ -239,17 +239,6 @@ column_like(struct sql_bind *b, uint32_t pos, const struct expr *e)
 	return column;
 }
 
-static bool
-is_mixed(const struct sql_ectx *c, const struct expr *e)
-{
-	const struct sql_rel *r;
-	const struct sql_rel_col *col;
-
-	return e->node == EX_COLUMN && c->scope && e->u.col < SQL_AGG_COL &&
-	       sql_query_column(c->scope->query, e->u.col, &r, &col) &&
-	       col->mixed;
-}
-
 /* Binds sub->test. A literal without a type stands in the test itself, where
  * the operator gives it one. */
 static struct err *
@@ -264,7 +253,7 @@ bind_test(struct sql_ectx *c, const struct sql_expr *e, struct sql_op op,
 	for (uint32_t i = 0; i < n; i++) {
 		sides[n + i] = column_like(b, n + i, sub->query->outs[i].expr);
 		sides[n + i]->collation.is_explicit = false;
-		if (is_mixed(c, left[i]))
+		if (sql_is_mixed_column(c, left[i]))
 			TRY(sql_coerce(b, sides[n + i], EX_TEXT, -1,
 			    EX_EXPLICIT, &sides[n + i]));
 		sides[i] = left[i]->type == EX_UNKNOWN

@@ -58,4 +58,7 @@ struct err *sql_compare_rows(struct sql_ectx *c, struct sql_op op,
     struct expr *const *left, struct expr *const *right, uint32_t n,
     int position, struct expr **out);
 
+/* Whether e is a column that holds values of several types. */
+bool sql_is_mixed_column(const struct sql_ectx *c, const struct expr *e);
+
 #endif

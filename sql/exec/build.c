@@ -11,25 +11,16 @@ static struct err *
 build_relation(
     struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
-	const struct sql_rel *r = plan->u.rel.rel;
+	static sql_build_tree_fn *const by_kind[] = {
+	    [SQL_REL_QUERY] = sql_build_subquery,
+	    [SQL_REL_VIRTUAL] = sql_build_virtual,
+	    [SQL_REL_CTE] = sql_build_cte,
+	    [SQL_REL_FUNCTION] = sql_build_function,
+	    [SQL_REL_WORKING] = sql_build_working,
+	};
 
-	switch (r->kind) {
-	case SQL_REL_QUERY:
-		return sql_build_subquery(x, plan, out);
-	case SQL_REL_VIRTUAL:
-		return sql_build_virtual(x, plan, out);
-	case SQL_REL_CTE:
-		return sql_cte_node(x, r, plan->flat, out);
-	case SQL_REL_FUNCTION:
-		*out = sql_function_node(x, plan->query, r, plan->flat);
-		return NULL;
-	case SQL_REL_WORKING:
-		*out = sql_working_node(x, r, plan->flat);
-		return NULL;
-	case SQL_REL_TABLE:
-		break;
-	}
-	UNREACHABLE();
+	ASSERT(plan->u.rel.rel->kind != SQL_REL_TABLE);
+	return by_kind[plan->u.rel.rel->kind](x, plan, out);
 }
 
 static struct err *

@@ -2,13 +2,13 @@
 #include "expr/extension/extension.h"
 #include "expr/set.h"
 #include "sql/exec/batch/prefetch.h"
+#include "sql/exec/build.h"
 #include "sql/exec/nested.h"
 
 struct function_scan {
 	struct sql_node node;
 	const struct sql_rel *rel;
-	struct val *flat;
-	uint32_t width;
+	const struct sql_plan_node *plan;
 	struct ex_rows **calls; /* NULL: that one has ended */
 	struct val *row;
 	int64_t ordinality;
@@ -19,7 +19,8 @@ static struct err *
 open_calls(struct function_scan *s)
 {
 	struct sql_exec *x = s->node.x;
-	struct ex_ctx ctx = sql_ctx(x, x->arena, s->flat, s->width);
+	struct ex_ctx ctx =
+	    sql_ctx(x, x->arena, s->plan->flat, s->plan->query->width);
 
 	s->opened = true;
 	for (uint32_t i = 0; i < s->rel->n_calls; i++)
@@ -67,12 +68,12 @@ function_next(struct sql_node *n, struct val **row)
 		TRY(advance(s, i, at));
 		at += r->calls[i].shape ? r->calls[i].shape->n : 1;
 		if (s->calls[i])
-			*row = s->flat;
+			*row = s->plan->flat;
 	}
 	if (!*row)
 		return NULL;
 	s->row[at] = val_int(EX_INT8, ++s->ordinality);
-	sql_place_row(r, s->row, s->flat);
+	sql_place_row(r, s->row, s->plan->flat);
 	return NULL;
 }
 
@@ -99,10 +100,11 @@ title_of(struct arena *a, const struct sql_rel *r)
 	    ex_member_name(e->u.func->name), r->name);
 }
 
-struct sql_node *
-sql_function_node(struct sql_exec *x, const struct sql_query *q,
-    const struct sql_rel *r, struct val *flat)
+struct err *
+sql_build_function(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
+	const struct sql_rel *r = plan->u.rel.rel;
 	struct function_scan *s =
 	    sql_node_new(x, sizeof *s, "Function Scan", function_next);
 
@@ -110,9 +112,9 @@ sql_function_node(struct sql_exec *x, const struct sql_query *q,
 		s->node.title = title_of(x->arena, r);
 	s->node.close = function_close;
 	s->rel = r;
-	s->flat = flat;
-	s->width = q->width;
+	s->plan = plan;
 	s->calls = NEW_N(x->arena, struct ex_rows *, r->n_calls);
 	s->row = NEW_N(x->arena, struct val, r->n_cols + 1);
-	return &s->node;
+	*out = &s->node;
+	return NULL;
 }

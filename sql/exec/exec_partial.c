@@ -10,7 +10,6 @@ struct partial {
 	struct sql_node node;
 	struct sql_node *scan;
 	const struct ex_program *program;
-	uint32_t width;
 	struct arena *arena; /* of `groups` */
 	struct ex_groups *groups;
 	bool draining, ended;
@@ -21,7 +20,8 @@ struct partial {
 static struct err *
 add_row(struct partial *p, const struct val *row)
 {
-	struct ex_ctx ctx = sql_ctx(p->node.x, p->node.scratch, row, p->width);
+	struct ex_ctx ctx =
+	    sql_ctx(p->node.x, p->node.scratch, row, p->node.plan->width);
 
 	if (!p->groups)
 		p->groups = ex_groups_new(p->arena, p->program);
@@ -90,7 +90,6 @@ sql_build_partial(const struct sql_plan_node *plan, struct sql_node *child)
 		p->scan = plan->left->kind == SQL_PLAN_COLOCATED ? child->left
 								 : child;
 	p->program = program;
-	p->width = plan->width;
 	p->arena = arena_new(x->arena, "partial aggregates");
 	p->row =
 	    NEW_N(x->arena, struct val, program->n_keys + program->n_aggs + 1);

@@ -83,8 +83,7 @@ sql_finish_cte(struct sql_exec *x, const struct sql_bound_cte *cte)
 
 struct stored_scan {
 	struct sql_node node;
-	const struct sql_rel *rel;
-	struct val *flat;
+	const struct sql_plan_node *plan;
 	struct sql_cte_state *state; /* NULL: the rows are complete */
 	struct sql_reader *reader;
 };
@@ -102,8 +101,8 @@ stored_next(struct sql_node *n, struct val **row)
 	}
 	if (!*row)
 		return NULL;
-	sql_place_row(s->rel, *row, s->flat);
-	*row = s->flat;
+	sql_place_row(s->plan->u.rel.rel, *row, s->plan->flat);
+	*row = s->plan->flat;
 	return NULL;
 }
 
@@ -115,9 +114,10 @@ stored_close(struct sql_node *n)
 }
 
 static struct stored_scan *
-stored_scan_new(struct sql_exec *x, const char *kind, const struct sql_rel *r,
-    struct val *flat)
+stored_scan_new(
+    struct sql_exec *x, const char *kind, const struct sql_plan_node *plan)
 {
+	const struct sql_rel *r = plan->u.rel.rel;
 	struct stored_scan *s = sql_node_new(x, sizeof *s, kind, stored_next);
 	const char *name = r->with->ast->name;
 	bool aliased = strcmp(r->name, name) != 0;
@@ -126,19 +126,18 @@ stored_scan_new(struct sql_exec *x, const char *kind, const struct sql_rel *r,
 		s->node.title = arena_printf(x->arena, "%s on %s%s%s", kind,
 		    name, aliased ? " " : "", aliased ? r->name : "");
 	s->node.close = stored_close;
-	s->rel = r;
-	s->flat = flat;
+	s->plan = plan;
 	return s;
 }
 
 struct err *
-sql_cte_node(struct sql_exec *x, const struct sql_rel *r, struct val *flat,
-    struct sql_node **out)
+sql_build_cte(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
-	struct stored_scan *s = stored_scan_new(x, "CTE Scan", r, flat);
+	struct stored_scan *s = stored_scan_new(x, "CTE Scan", plan);
 
 	*out = &s->node;
-	TRY(state_of(x, r->with, &s->state));
+	TRY(state_of(x, plan->u.rel.rel->with, &s->state));
 	s->reader = sql_reader_new(s->state->rows);
 	if (!x->plan->explain)
 		return NULL;
@@ -163,15 +162,17 @@ sql_working_rows(struct sql_exec *x, const struct sql_rel *r)
 	return rows ? sql_store_count(rows) : 1;
 }
 
-struct sql_node *
-sql_working_node(struct sql_exec *x, const struct sql_rel *r, struct val *flat)
+struct err *
+sql_build_working(
+    struct sql_exec *x, const struct sql_plan_node *plan, struct sql_node **out)
 {
-	struct stored_scan *s = stored_scan_new(x, "WorkTable Scan", r, flat);
+	struct stored_scan *s = stored_scan_new(x, "WorkTable Scan", plan);
 
-	s->node.estimate.rows = (double)sql_working_rows(x, r);
+	s->node.estimate.rows = (double)sql_working_rows(x, plan->u.rel.rel);
 	if (!x->explain)
-		s->reader = sql_reader_new(working_of(x, r));
-	return &s->node;
+		s->reader = sql_reader_new(working_of(x, plan->u.rel.rel));
+	*out = &s->node;
+	return NULL;
 }
 
 /* ---- recursion ---- */
@@ -241,7 +242,7 @@ rescan(struct recursion *r)
 		n = n->left;
 	s = (struct stored_scan *)(void *)n;
 	if (n->next != stored_next || s->state ||
-	    s->rel->with != r->query->setop->recursion)
+	    s->plan->u.rel.rel->with != r->query->setop->recursion)
 		return false;
 	r->rescans--;
 	sql_reader_free(s->reader);

@@ -55,11 +55,7 @@ double sql_cost_of_joins(struct sql_exec *x, const struct sql_sub *sub);
 bool sql_is_joined(struct sql_exec *x, const struct sql_sub *sub);
 
 /* ---- exec_with.c ---- */
-struct err *sql_cte_node(struct sql_exec *x, const struct sql_rel *r,
-    struct val *flat, struct sql_node **out);
-struct sql_node *sql_working_node(
-    struct sql_exec *x, const struct sql_rel *r, struct val *flat);
-/* Returns the number of rows that sql_working_node would read. */
+/* Returns the number of rows that sql_build_working would read. */
 uint64_t sql_working_rows(struct sql_exec *x, const struct sql_rel *r);
 /* Plans the body of a WITH query. */
 struct err *sql_plan_cte(
@@ -67,9 +63,7 @@ struct err *sql_plan_cte(
 /* Runs a WITH query to its end, unless that has happened. */
 struct err *sql_finish_cte(struct sql_exec *x, const struct sql_bound_cte *cte);
 
-/* ---- exec_function.c, exec_rel.c ---- */
-struct sql_node *sql_function_node(struct sql_exec *x,
-    const struct sql_query *q, const struct sql_rel *r, struct val *flat);
+/* ---- exec_rel.c ---- */
 /* Copies the columns of r that are used from one of its rows to the base row.
  */
 void sql_place_row(

@@ -145,24 +145,13 @@ add_row(struct writing *wr, struct sql_edit *e, bool key_stays)
 	add(wr, w.kind == SQL_INSERT ? &wr->then : &wr->first, e, &w);
 }
 
-static struct str
-claim_key(struct writing *wr, const struct cl_table *t, struct str key)
-{
-	struct buf b;
-
-	buf_init(&b, wr->arena);
-	buf_be32(&b, t->id);
-	buf_str(&b, key);
-	return buf_view(&b);
-}
-
 /* Returns false if an earlier row has the key. */
 static bool
 claim(struct writing *wr, const struct cl_table *t, struct str key)
 {
 	if (!wr->claims)
 		wr->claims = map_new(wr->arena);
-	key = claim_key(wr, t, key);
+	key = sql_routed_key(wr->arena, t, key);
 	if (map_get(wr->claims, key))
 		return false;
 	map_put(wr->claims, key, wr);
@@ -184,8 +173,8 @@ meets_accepted(
 		const struct cl_table *t =
 		    i < ws->n ? ws->items[i].table : wr->table;
 
-		keys[i] =
-		    claim_key(wr, t, i < ws->n ? ws->items[i].key : e->key);
+		keys[i] = sql_routed_key(
+		    wr->arena, t, i < ws->n ? ws->items[i].key : e->key);
 		if (ex_seek_ordered(wr->accepted, keys[i], &found) &&
 		    str_eq(found, keys[i]))
 			return true;

@@ -116,6 +116,21 @@ def recursions_read_ahead() -> None:
 
 
 @claim
+def unpredictable_reads_get_a_window_of_the_whole_table() -> None:
+    cluster.query("""
+        create table jump (id int primary key, n int);
+        insert into jump select g, g * 7 from generate_series(0, 1008) g""")
+    cluster.query("analyze jump")
+    walk = ("with recursive r (i, x) as (select 0, 1 union all select i + 1, "
+            "({} * 31 + i) % 1009 from r where i < 600) select sum(i * x) from r")
+    stored = walk.format("(select n from jump where id = x)")
+    equal(cluster.query(stored), cluster.query(walk.format("x * 7")))
+    costs_at_most(60, stored)
+    cluster.query("update jump set n = id * 5")
+    equal(cluster.query(stored), cluster.query(walk.format("x * 5")))
+
+
+@claim
 def row_functions_and_triggers_take_few_round_trips() -> None:
     costs_at_most(12, "select sum(tagged(id)) from item where id <= 500")
     cluster.query("""

@@ -9,8 +9,6 @@ struct sql_query;
 
 /* Whether a call in the statement may depend on a parameter. */
 bool sql_reads_settings(const struct sql_plan *p);
-/* The same for one query, apart from the subqueries in its expressions. */
-bool sql_query_reads_settings(const struct sql_query *q);
 /* Whether its calls or triggers can tell in which order its parts run. */
 bool sql_observes_own_effects(const struct sql_plan *p);
 /* Whether RETURNING, or a reader of its rows, may draw from a sequence. */

@@ -12,7 +12,6 @@
 #define LIST_ROWS_MAX  1000.0 /* of a subquery that is always read first */
 #define LIST_TRIPS_MAX 3.0    /* the cost of such a subquery, in round trips */
 #define REPEATS_MIN    8.0
-#define REFS_MAX       4u /* of a WITH query that each of them computes */
 #define FEW_ROWS       100.0
 #define DEPTH_MAX      8u /* of the subqueries in FROM of one that is joined */
 
@@ -404,72 +403,6 @@ join_large_lists(struct sql_exec *x, const struct sql_query **q)
 	return NULL;
 }
 
-/* ---- WITH ---- */
-
-/* Whether each run of the query returns the same rows. */
-static bool
-is_repeatable(struct sql_exec *x, const struct sql_bound_cte *cte)
-{
-	const struct sql_query *q = cte->query;
-
-	if (x->plan->calls_routines || cte->change || cte->ast->materialized ||
-	    x->plan->change || x->plan->writing_ctes ||
-	    (x->plan->settings_vary && sql_query_reads_settings(q)) ||
-	    x->src->lags || !sql_query_is_simple(q) ||
-	    !has_only_plain_tables(q) ||
-	    (q->where && sql_has_subquery(q->where)))
-		return false;
-	for (uint32_t i = 0; i < q->n_outs; i++)
-		if (sql_has_subquery(q->outs[i].expr))
-			return false;
-	return sql_suits_trial(sql_query_traits(x, q));
-}
-
-static struct sql_join_node *
-tree_with(struct arena *a, const struct sql_join_node *from,
-    const struct sql_rel *old, struct sql_rel *r)
-{
-	struct sql_join_node *j = arena_dup(a, from, sizeof *j);
-
-	if (j->kind != SQL_FROM_REL) {
-		j->left = tree_with(a, j->left, old, r);
-		j->right = tree_with(a, j->right, old, r);
-	} else if (j->rel == old) {
-		j->rel = r;
-	}
-	return j;
-}
-
-/* Inlines relation i if most of its cost is that of sending its rows, which the
- * conditions of q may avoid. It becomes a barrier, because these conditions
- * could fail on the rows that it leaves out. */
-static struct err *
-inline_large_cte(struct sql_exec *x, const struct sql_query **q, uint32_t i)
-{
-	const struct sql_rel *old = (*q)->rels[i];
-	struct arena *a = x->arena;
-	struct sql_path path = {0};
-	struct sql_query *copy;
-
-	if (old->kind != SQL_REL_CTE || old->with->n_refs > REFS_MAX ||
-	    !(*q)->where || !is_repeatable(x, old->with))
-		return NULL;
-	path.rel = arena_dup(a, old, sizeof *old);
-	path.rel->kind = SQL_REL_QUERY;
-	path.rel->query = arena_dup(a, old->with->query, sizeof *copy);
-	path.rel->query->barrier = true;
-	copy = arena_dup(a, *q, sizeof *copy);
-	copy->rels =
-	    arena_dup(a, copy->rels, copy->n_rels * sizeof *copy->rels);
-	copy->rels[i] = path.rel;
-	copy->from = tree_with(a, copy->from, old, path.rel);
-	TRY(sql_price_rel(&(struct sql_planning){.x = x, .q = copy}, &path));
-	if (path.rows > LIST_ROWS_MAX &&
-	    path.cost < 4 * SQL_COST_ROW_SENT * path.rows)
-		*q = copy;
-	return NULL;
-}
-
 /* BEGIN ATOMIC PARTITION needs the values of a list. A trial run knows its
  * query by its address. */
 struct err *
@@ -477,11 +410,9 @@ sql_unnest_large(struct sql_exec *x, const struct sql_query **q)
 {
 	const struct sql_nested *n = &x->plan->nested;
 
-	if ((!n->n_subs && !n->n_ctes) || n->n_searches || x->trial ||
-	    !x->src || (x->src->ops->reach && !x->src->ignores_reach) ||
+	if (!n->n_subs || n->n_searches || x->trial || !x->src ||
+	    (x->src->ops->reach && !x->src->ignores_reach) ||
 	    sql_observes_own_effects(x->plan))
 		return NULL;
-	for (uint32_t i = 0; i < (*q)->n_rels && !is_repeated(x); i++)
-		TRY(inline_large_cte(x, q, i));
 	return join_large_lists(x, q);
 }

@@ -280,6 +280,7 @@ shape(struct fleet_conf *f)
 	script_shape(f);
 	f->beat_us = 100 * MS;
 	f->leader_lease_us = 600 * MS;
+	f->block_scope = true;
 }
 
 static void

@@ -347,6 +347,26 @@ view_tables(struct kv *kv, struct view *v)
 	}
 }
 
+/* Earlier releases started a group by the Split entry alone, so this catalog
+ * may be too old to know of it. */
+static void
+view_early_splits(struct kv *kv, struct view *v, const struct cl_object *o)
+{
+	struct cl_placement *p = NULL;
+
+	for (uint32_t bit = 1; bit < CL_SLOTS_MAX; bit *= 2) {
+		uint32_t child = v->gid.slot + bit;
+
+		if (bit <= v->gid.slot || child < o->u.placement.n_slots ||
+		    !has_state(kv, v->arena, split_gid(o->id, child)))
+			continue;
+		if (!p)
+			p = &change(v, o)->u.placement;
+		while (p->n_slots <= child)
+			cl_placement_split(v->arena, p);
+	}
+}
+
 /* A replica starts a group only when its catalog has that split next. */
 static void
 view_splits(struct kv *kv, struct view *v)
@@ -355,9 +375,12 @@ view_splits(struct kv *kv, struct view *v)
 	    cl_find(v->catalog, CL_PLACEMENT, v->gid.placement);
 	const struct cl_placement *p = o ? &o->u.placement : NULL;
 
-	if (p && p->ranged && p->splits_to &&
-	    cl_next_split_parent(p) == v->gid.slot &&
-	    has_state(kv, v->arena, split_gid(p->id, p->n_slots)))
+	if (!p || !p->ranged)
+		return;
+	if (cl_catalog_cluster(v->catalog)->level < CL_FEATURE_ORDERED_SHARDS)
+		view_early_splits(kv, v, o);
+	else if (p->splits_to && cl_next_split_parent(p) == v->gid.slot &&
+		 has_state(kv, v->arena, split_gid(p->id, p->n_slots)))
 		cl_placement_split(v->arena, &change(v, o)->u.placement);
 }
 

@@ -234,13 +234,23 @@ reclaim_found(struct st_node *n, const struct search *s,
 		    (unsigned long long)out->rows);
 }
 
+#define TURN_US 10000u
+
 void
 st_reclaim(struct st_node *n, const struct cl_reclaim *m, uint64_t deadline_us,
     struct cl_reclaimed *out)
 {
 	struct st_scratch *scratch = st_scratch_new(n, "reclaim");
-	struct search s = find_leftovers(n, scratch->arena, true);
+	struct search s;
 
+	/* A replica that the background pass is clearing would count as kept.
+	 */
+	while (n->reclaiming && n->state == ST_NODE_SERVING &&
+	       world_mono_us(n->world) < deadline_us &&
+	       fiber_sleep(n->world, world_mono_us(n->world) + TURN_US) !=
+		   WAKE_CANCEL)
+		continue;
+	s = find_leftovers(n, scratch->arena, true);
 	reclaim_found(n, &s, m, deadline_us, out);
 	st_scratch_free(scratch);
 }
@@ -288,7 +298,9 @@ reclaim_fiber(void *arg)
 			continue;
 		searched = cl_catalog_version(n->catalog.snap);
 		scratch = st_scratch_new(n, "reclaim");
+		n->reclaiming = true;
 		found = reclaim_lasting(n, scratch->arena, found);
+		n->reclaiming = false;
 		st_scratch_free(previous);
 	}
 	st_scratch_free(scratch);

@@ -206,6 +206,7 @@ struct st_node {
 	uint64_t read_bound_until_us;
 	cl_stamp read_bound_given;
 	bool bound_has_steps; /* clock.c has flushed a bound with the steps */
+	bool reclaiming;      /* in the background (repair/reclaim.c) */
 };
 
 /* An arena that an engine thread may use while its owner waits: a root, since

@@ -290,8 +290,9 @@ recover(struct rig *rig)
 	if (!st_recovery_open(rig->world, rig->arena, &fuzz.conf, "0,1", &r))
 		rows = merge(r);
 	/* One byte changes nothing. */
-	ASSERT(fuzz.input.len > 1 || (rows == 1 && r->committed == 1 &&
-					 st_rc_authority(r, TABLE, 0)));
+	ASSERT(fuzz.input.len > 1 ||
+	       (rows == 1 && r->committed == 1 &&
+		   st_rc_authority(r, (struct st_rc_shard){.table = TABLE})));
 	st_recovery_close(r);
 }
 

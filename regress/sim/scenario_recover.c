@@ -159,14 +159,31 @@ stage_by(const uint64_t *times, uint64_t us)
 	return stage;
 }
 
-static void
-check_items(const struct drill *d, const char *table, struct st_rc_loss loss,
-    const struct content *c)
+/* Whether the item is in one of the shards that the report counts as lost. */
+static bool
+is_lost(const struct st_recovery *r, const struct cl_table *t, uint32_t k)
 {
+	const struct cl_placement *p =
+	    cl_catalog_placement(r->catalog, t->placement);
+	const struct val v = val_int(EX_INT4, k);
+	struct buf pk, key;
+
+	buf_init(&pk, r->arena);
+	buf_init(&key, r->arena);
+	ASSERT(!ex_table_key(r->arena, t, &v, &pk));
+	ex_table_row_key(&key, t,
+	    ex_table_key_slot(t, p, r->slots, buf_view(&pk)), buf_view(&pk));
+	return !st_rc_authority(r, st_rc_shard_of(r, buf_view(&key)));
+}
+
+static void
+check_items(const struct drill *d, const struct st_recovery *r,
+    const struct cl_table *t, struct st_rc_loss loss, const struct content *c)
+{
+	const char *table = arena_cstr(r->arena, t->name);
 	uint64_t promised = d->at_us;
 
-	if (loss.slots_lost || loss.in_doubt ||
-	    (loss.slots_behind && !loss.since))
+	if (loss.in_doubt || (loss.slots_behind && !loss.since))
 		return;
 	if (loss.slots_behind)
 		promised = cl_stamp_us(loss.since) - ACCOUNTS_MARGIN_US;
@@ -178,7 +195,8 @@ check_items(const struct drill *d, const char *table, struct st_rc_loss loss,
 		    c->stages[k] || !least ? c->stages[k] : DELETED;
 
 		if ((item->paired || *table == 'a') &&
-		    (stage < least || stage > most))
+		    (stage < least || stage > most) &&
+		    !(loss.slots_lost && is_lost(r, t, k)))
 			run_fail(d->run,
 			    "recovered item %u of %s is at stage %u, not %u to "
 			    "%u",
@@ -197,7 +215,7 @@ check_table(const struct drill *d, const struct st_recovery *r,
 	const struct cl_index *x;
 
 	*loss = st_rc_loss_of(r, t->id);
-	check_items(d, name, *loss, c);
+	check_items(d, r, t, *loss, c);
 	if (c->chunks != c->chunks_needed)
 		run_fail(d->run, "recovered %s has %u chunks, and needs %u",
 		    name, c->chunks, c->chunks_needed);
@@ -472,6 +490,29 @@ const struct scenario scenario_recover = {
     .think_us = 50000,
     .tombstone_age_us = 2 * SECOND,
     .shape = shape,
+    .setup = setup,
+    .work = work,
+    .check = check,
+};
+
+static void
+shape_shards(struct fleet_conf *f)
+{
+	f->level = 0;
+	f->ordered = f->shuffle_shards = true;
+	f->shard_bytes = 400;
+	shape(f);
+}
+
+const struct scenario scenario_recover_shards = {
+    .name = "recover_shards",
+    .claim = "a recovery amid shard transfers loses no more than it reports",
+    .clients = 5,
+    .replication = 3,
+    .faults_not = CHAOS_APART | CHAOS_DISK_LOSS,
+    .think_us = 50000,
+    .tombstone_age_us = 2 * SECOND,
+    .shape = shape_shards,
     .setup = setup,
     .work = work,
     .check = check,

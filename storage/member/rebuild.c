@@ -16,6 +16,7 @@
 #include "storage/txn/propose.h"
 
 #define SLICE_GROUPS      256u
+#define SLICE_OBJECTS     256u
 #define ADOPTIONS_SKIPPED 1000000u
 #define LEAD_US           60000000u
 /* What the catalog lacks may have used as many ids, and rows under them: none
@@ -326,7 +327,7 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 			    .adoptions = p->adoptions};
 		/* No other replica is left to repair one that missed an
 		 * adoption. A log may also know of adoptions that the catalog
-		 * has lost. */
+		 * has lost. This change cancels a transfer in progress. */
 		p->adoptions.groups = 0;
 		if (p->id != CL_PLACEMENT_CATALOG &&
 		    cl_catalog_cluster(n->catalog.snap)->level >=
@@ -335,6 +336,27 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 			p->adoptions.begun += ADOPTIONS_SKIPPED;
 		cl_ddl_replace(d, &own);
 	}
+}
+
+/* The catalog may call an entry table ready while the logs here lack part of
+ * its backfill. The new cluster builds those that it needs. */
+static bool
+drop_entry_tables(struct st_node *n, struct arena *a)
+{
+	while (cl_kind_count(n->catalog.snap, CL_ENTRY_TABLE)) {
+		struct cl_catalog *c = st_catalog_pin(n, a);
+		struct cl_ddl *d = cl_ddl_new(a, c);
+		const struct cl_object *o;
+		size_t at = 0;
+
+		for (uint32_t i = 0;
+		     i < SLICE_OBJECTS && (o = cl_each(c, CL_ENTRY_TABLE, &at));
+		     i++)
+			cl_ddl_drop(d, o->kind, o->id);
+		if (!st_propose_ddl(n, a, d))
+			return false;
+	}
+	return true;
 }
 
 static void
@@ -371,7 +393,7 @@ st_rebuild_catalog(struct st_node *n, struct arena *a)
 	(void)cl_ddl_placement_ids(d, IDS_SKIPPED);
 	replace_members(n, d);
 	replace_placements(n, a, d);
-	if (!st_propose_ddl(n, a, d))
+	if (!st_propose_ddl(n, a, d) || !drop_entry_tables(n, a))
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "the catalog of the new cluster could not be written");
 	TRY(run_job(n, a, end_job, NULL));

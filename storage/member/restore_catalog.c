@@ -297,6 +297,9 @@ st_restored_catalog_finish(struct st_restored_catalog *r)
 	/* Backups lack the rows of entry tables, which are built again. */
 	for (size_t at = 0; (o = cl_each(old, CL_ENTRY_TABLE, &at));)
 		drop(r, o);
+	/* The slotless groups go, so each ordered table is one shard again. */
+	for (size_t at = 0; (o = cl_each(old, CL_SHARDS, &at));)
+		drop(r, o);
 	TRY(settle_tables(r, old));
 	settled = apply(r, old);
 	replace_placements(r, old, settled);

@@ -1,6 +1,7 @@
 #include "storage/member/witness.h"
 
 #include "base/mutate.h"
+#include "cluster/adoption.h"
 #include "storage/member/mirrored.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/replicate.h"
@@ -262,18 +263,47 @@ st_witness_has_catalog(struct st_node *n)
 	       own->catalog_version >= cl_catalog_version(n->catalog.snap);
 }
 
-/* The decisions of its groups go with it, and others may be behind here. */
+/* Whether a placement's new row has an arrival that the node's catalog lacks.
+ */
 static bool
-removes_placement(const struct st_entry *e)
+records_arrival(struct st_node *n, uint32_t id, const struct cl_write *w)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(n->catalog.snap, id);
+	struct arena *a = arena_new(n->arena, "placement");
+	struct cl_object o = {0};
+	bool arrives = false;
+
+	if (!cl_object_row_read(a, w->key, w->value, &o))
+		for (uint16_t i = 0; i < o.u.placement.n_slots; i++)
+			arrives |= cl_adoption_last(&o.u.placement, i) >
+				   (p ? cl_adoption_last(p, i) : 0);
+	arena_free(a);
+	return arrives;
+}
+
+/* Whether a catalog entry is unsafe while other groups lag. A removed placement
+ * takes its commit decisions with it. After an arrival, the source skips its
+ * writes of the rows that have left. */
+static bool
+overtakes_groups(const struct st_group *g, const struct st_entry *e)
 {
 	enum cl_kind kind;
 	uint32_t id;
 
-	for (uint32_t i = 0; i < e->n_writes; i++)
-		if (e->writes[i].kind == CL_WRITE_DELETE &&
-		    cl_object_key_read(e->writes[i].key, &kind, &id) &&
-		    kind == CL_PLACEMENT)
+	if (g->gid.placement != CL_PLACEMENT_CATALOG)
+		return false;
+	for (uint32_t i = 0; i < e->n_writes; i++) {
+		const struct cl_write *w = &e->writes[i];
+
+		if (!cl_object_key_read(w->key, &kind, &id) ||
+		    kind != CL_PLACEMENT)
+			continue;
+		if (w->kind == CL_WRITE_DELETE ||
+		    (w->kind == CL_WRITE_PUT &&
+			records_arrival(g->node, id, w)))
 			return true;
+	}
 	return false;
 }
 
@@ -331,7 +361,7 @@ splits(const struct st_group *g, const struct st_entry *e)
 {
 	struct st_node *n = g->node;
 
-	if (g->gid.placement == CL_PLACEMENT_CATALOG && removes_placement(e))
+	if (overtakes_groups(g, e))
 		return true;
 	if (e->kind == ST_ENTRY_SCHEMA || e->kind == ST_ENTRY_LEAVE ||
 	    e->kind == ST_ENTRY_SPLIT || e->kind == ST_ENTRY_ADOPT)
@@ -371,9 +401,11 @@ st_witness_may_apply(struct st_group *g, uint64_t upto)
 	for (uint64_t i = g->applied + 1; i <= upto && n->mirrored.holds; i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 
-		if (!splits(g, e))
+		/* The catalog that has raised a doubt is in use already, so
+		 * nothing is applied until the doubt is on disk. */
+		if (!n->mirrored.writing && !splits(g, e))
 			continue;
-		if ((waits_too_long(g, i) || removes_placement(e)) &&
+		if ((waits_too_long(g, i) || overtakes_groups(g, e)) &&
 		    !n->mirrored.writing)
 			st_mirrored_doubt_soon(n);
 		if (!list_linked(&g->held))

@@ -1,6 +1,7 @@
 /* Chooses the newest catalog of the survivors. Objects refer to each other, so
  * it has a single source, unlike the rows of tables. */
 #include "cluster/row.h"
+#include "cluster/transfer.h"
 #include "storage/recover/saved_catalog.h"
 #include "storage/recover/state.h"
 
@@ -11,6 +12,7 @@ struct source {
 	struct st_recovery *recovery;
 	struct map *objects; /* by row key */
 	cl_stamp stamp;      /* no change up to here is missing */
+	struct map *tail_placements;
 };
 
 static struct err *
@@ -26,6 +28,39 @@ put_object(struct source *s, struct str key, struct str value)
 	return NULL;
 }
 
+static uint32_t
+last_ended_transfer(const struct cl_placement *p)
+{
+	return p->adoptions.begun - cl_transfer_in_progress(p);
+}
+
+/* The tail of a minority may cancel a transfer that a later leader has
+ * completed, or the reverse. */
+uint32_t
+st_rc_known_transfers(const struct st_recovery *r, const struct cl_placement *p)
+{
+	const uint32_t *before = map_get(r->tail_placements, MAP_KEY(&p->id));
+
+	if (r->catalog_exact)
+		return p->adoptions.begun;
+	return before ? *before : last_ended_transfer(p);
+}
+
+static void
+note_tail_write(struct source *s, struct str key)
+{
+	const struct cl_object *old = map_get(s->objects, key);
+	enum cl_kind kind;
+	uint32_t id, ended;
+
+	if (!cl_object_key_read(key, &kind, &id) || kind != CL_PLACEMENT ||
+	    map_get(s->tail_placements, MAP_KEY(&id)))
+		return;
+	ended = old ? last_ended_transfer(&old->u.placement) : 0;
+	map_put(s->tail_placements, MAP_KEY(&id),
+	    arena_dup(s->recovery->arena, &ended, sizeof ended));
+}
+
 static struct err *
 replay(struct source *s, const struct st_rc_replica *x, uint64_t after)
 {
@@ -38,6 +73,7 @@ replay(struct source *s, const struct st_rc_replica *x, uint64_t after)
 		for (uint32_t k = 0; k < e->n_writes; k++) {
 			const struct cl_write *w = &e->writes[k];
 
+			note_tail_write(s, w->key);
 			if (w->kind == CL_WRITE_DELETE)
 				map_del(s->objects, w->key);
 			else if (w->kind == CL_WRITE_PUT &&
@@ -68,13 +104,15 @@ choose(const struct source *s)
 		return;
 	r->catalog = c;
 	r->catalog_stamp = s->stamp;
+	r->tail_placements = s->tail_placements;
 	r->slots = cl_catalog_cluster(c)->slots;
 }
 
 static struct err *
 read_replica(struct st_recovery *r, const struct st_rc_replica *x)
 {
-	struct source s = {r, map_new(r->arena), x->record.stamp};
+	struct source s = {
+	    r, map_new(r->arena), x->record.stamp, map_new(r->arena)};
 	struct st_rc_reader in;
 
 	TRY(st_rc_reader_open(
@@ -95,7 +133,7 @@ static struct err *
 read_saved(struct st_recovery *r, struct st_survivor *from, uint64_t version,
     const struct st_rc_replica *x)
 {
-	struct source s = {r, map_new(r->arena), 0};
+	struct source s = {r, map_new(r->arena), 0, map_new(r->arena)};
 	struct st_rc_reader in;
 	struct buf key;
 

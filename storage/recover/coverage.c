@@ -1,7 +1,10 @@
-/* Which replica has all rows of a table's slot, and as of when. The catalog may
- * be ahead of a replica or behind it. In case of doubt no replica covers the
- * slot: the merge then keeps every row, and the report promises nothing. */
+/* Which replica has all rows of a hash slot or an ordered shard, and as of
+ * when. The catalog may be ahead of a replica or behind it. In case of doubt no
+ * replica covers the rows: the merge then keeps every row, and the report
+ * promises nothing. */
 #include "base/mutate.h"
+#include "cluster/chunk.h"
+#include "cluster/shard_walk.h"
 #include "storage/placement/handover.h"
 #include "storage/recover/state.h"
 #include "storage/rows/books.h"
@@ -66,14 +69,40 @@ add_idle_replicas(
 
 /* ---- row counts ---- */
 
-static bool
-add_term(
-    struct st_recovery *r, struct st_survivor *s, const struct st_count_term *t)
+static uint32_t
+count_shards(const struct st_recovery *r, uint32_t table)
 {
-	uint16_t slot = cl_slot_number(t->slot, r->slots);
+	return cl_rows_are_ordered(r->catalog, table)
+		   ? cl_shards_of(r->catalog, table)->n
+		   : r->slots;
+}
+
+/* A bucket that has not yet been cut at a new bound counts for its last shard.
+ */
+static uint32_t
+shard_of_bucket(const struct cl_shards *m, struct str end)
+{
+	uint32_t at;
+
+	if (str_cmp(end, CL_CHUNKS_FROM) >= 0)
+		return m->n - 1;
+	at = cl_shard_at(m, end);
+	return at - (at && str_eq(m->list[at].start, end));
+}
+
+static bool
+add_term(struct st_recovery *r, struct st_survivor *s,
+    const struct st_count_term *t, struct str key)
+{
+	const uint32_t slots = count_shards(r, t->table);
+	const uint32_t slot =
+	    t->slot == CL_SLOT_ORDERED
+		? shard_of_bucket(cl_shards_of(r->catalog, t->table),
+		      str_skip(key, CL_KEY_PREFIX))
+		: cl_slot_number(t->slot, r->slots);
 	int64_t **counts = map_get(r->counts, MAP_KEY(&t->table));
 
-	if (slot >= r->slots || t->n.rows > SLOT_ROWS_MAX ||
+	if (slot >= slots || t->n.rows > SLOT_ROWS_MAX ||
 	    t->n.rows < -SLOT_ROWS_MAX)
 		return false;
 	if (!counts) {
@@ -82,7 +111,7 @@ add_term(
 	}
 	counts += s - r->survivors;
 	if (!*counts)
-		*counts = NEW_N(r->arena, int64_t, r->slots);
+		*counts = NEW_N(r->arena, int64_t, slots);
 	(*counts)[slot] += t->n.rows;
 	return (*counts)[slot] <= SLOT_ROWS_MAX &&
 	       (*counts)[slot] >= -SLOT_ROWS_MAX;
@@ -97,7 +126,7 @@ take_count(void *arg, struct st_survivor *s, struct cur *key, struct str value)
 
 	st_count_open(&record, *key, value);
 	while (sound && st_count_next(&record, &t))
-		sound = add_term(arg, s, &t);
+		sound = add_term(arg, s, &t, str_of(key->p, key->left));
 	return sound && cur_ok(&record.terms)
 		   ? NULL
 		   : st_rc_malformed(arg, s, "row count");
@@ -127,7 +156,30 @@ st_rc_coverage_load(struct st_recovery *r)
 	return st_rc_each_record(r, 'C', take_count, r);
 }
 
-/* ---- slots ---- */
+/* ---- slots and shards ---- */
+
+struct st_rc_shard
+st_rc_shard_of(const struct st_recovery *r, struct str key)
+{
+	struct cur c = cur_of(key);
+	struct st_rc_shard s = {.table = cur_be32(&c)};
+
+	s.key_slot = cur_be16(&c);
+	s.number = cl_key_is_ordered(key)
+		       ? cl_shard_at(cl_shards_of(r->catalog, s.table),
+			     str_skip(key, CL_KEY_PREFIX))
+		       : cl_slot_number(s.key_slot, r->slots);
+	return s;
+}
+
+/* Returns NULL for a hash slot. */
+static const struct cl_shard *
+listed(const struct st_recovery *r, struct st_rc_shard s)
+{
+	return s.key_slot == CL_SLOT_ORDERED
+		   ? &cl_shards_of(r->catalog, s.table)->list[s.number]
+		   : NULL;
+}
 
 static uint32_t
 version_of(const struct st_rc_replica *x, uint32_t table)
@@ -153,49 +205,124 @@ awaits_adoption(const struct st_rc_replica *x, const struct cl_placement *p,
 	       a->table == (t->index ? t->index->table : t->id);
 }
 
+/* Whether the log of `x` has a Freeze by which the shard may have left without
+ * the catalog's knowledge. Only a committed intent tells which shards it took.
+ */
+static bool
+may_have_sent(const struct st_recovery *r, const struct st_rc_replica *x,
+    const struct cl_shard *shard)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(r->catalog, x->group->gid.placement);
+	uint32_t frozen = version_of(x, CL_TABLE_DEPARTURES);
+
+	for (uint32_t i = 0; i < x->n_tail; i++)
+		if (st_entry_is_freeze(&x->tail[i]))
+			frozen = x->tail[i].version;
+	if (frozen <= st_rc_known_transfers(r, p) ||
+	    mutate("recover_ignores_freeze"))
+		return false;
+	return frozen != p->adoptions.begun || shard->goes_to != shard->group ||
+	       map_get(r->tail_placements, MAP_KEY(&p->id));
+}
+
+/* Whether the group's last arrival is certain, and `x` has applied it. The
+ * catalog does not record which shards it brought. */
+static bool
+has_received(const struct st_recovery *r, const struct st_rc_replica *x,
+    const struct cl_placement *p)
+{
+	const uint32_t last = p->slots[x->group->gid.slot].received;
+
+	return (last <= version_of(x, CL_TABLE_ADOPTIONS) &&
+		   last <= st_rc_known_transfers(r, p)) ||
+	       mutate("recover_ignores_arrival");
+}
+
 static bool
 covers(const struct st_recovery *r, const struct st_rc_replica *x,
-    uint32_t table, uint16_t key_slot)
+    struct st_rc_shard s)
 {
 	const struct st_gid gid = x->group->gid;
 	const struct cl_placement *p =
 	    cl_catalog_placement(r->catalog, gid.placement);
-	const struct cl_table *t = cl_catalog_table(r->catalog, table);
+	const struct cl_table *t = cl_catalog_table(r->catalog, s.table);
+	const struct cl_shard *shard = listed(r, s);
+	const uint16_t position = cl_group_position(p, gid.slot);
 	uint32_t groups = version_of(x, CL_TABLE_SHAPE);
 
-	if (!st_rc_is_complete(x) || version_of(x, table) == ST_SCHEMA_LEFT ||
+	if (!st_rc_is_complete(x) || version_of(x, s.table) == ST_SCHEMA_LEFT ||
 	    (t && awaits_adoption(x, p, t)))
 		return false;
 	/* A witness may leave tables out. */
-	if (x->survivor->witness && !counts_of(r, x->survivor, table))
+	if (x->survivor->witness && !counts_of(r, x->survivor, s.table))
 		return false;
-	return groups <= gid.slot || groups > CL_SLOTS_MAX ||
-	       cl_group_of(key_slot, groups) == gid.slot;
+	if (shard)
+		return gid.slot < p->n_slots && has_received(r, x, p) &&
+		       !may_have_sent(r, x, shard);
+	return groups <= position || groups > CL_SLOTS_MAX ||
+	       cl_group_of(s.key_slot, groups) == position;
+}
+
+static const struct st_rc_replica *
+replica_at(const struct st_recovery *r, const struct cl_placement *p,
+    uint16_t group, uint32_t survivor)
+{
+	const struct st_rc_group *g = st_rc_group_find(r, p->id, group);
+
+	return g ? g->replicas[survivor] : NULL;
+}
+
+/* The number of positions whose groups are certain. A group that the catalog
+ * lacks may be slotless, which shifts all later ones, unless a survivor shows
+ * that it began with a split. */
+static uint32_t
+known_positions(const struct st_recovery *r, const struct cl_placement *p)
+{
+	const struct st_rc_group *g;
+	uint32_t n = p->n_slots;
+
+	while (n < CL_SLOTS_MAX &&
+	       (g = st_rc_group_find(r, p->id, (uint16_t)n)) &&
+	       g->gid.epoch == CL_EPOCH_CONTINUED)
+		n++;
+	return n - p->n_slotless;
 }
 
 /* Looks at the group that the catalog names, and at those that may have split
- * off since. Stamps keep rising across a handover, so they compare groups. */
+ * off since. */
 static const struct st_rc_replica *
-newest_cover(const struct st_recovery *r, uint32_t placement, uint32_t table,
-    uint16_t key_slot, const struct st_rc_replica *best)
+replica_of_slot(const struct st_recovery *r, const struct cl_placement *p,
+    uint16_t key_slot, uint32_t survivor)
+{
+	const uint16_t owner = cl_group_of(key_slot, cl_hash_groups(p));
+
+	for (uint16_t at = cl_group_of(key_slot, known_positions(r, p));;
+	     at = cl_split_parent(at)) {
+		const struct st_rc_replica *x =
+		    replica_at(r, p, cl_group_at(p, at), survivor);
+
+		if (x || at <= owner)
+			return x;
+	}
+}
+
+/* Stamps keep rising across a handover, so they compare groups. An ordered
+ * shard keeps its group's number when its table changes the placement. */
+static const struct st_rc_replica *
+newest_cover(const struct st_recovery *r, uint32_t placement,
+    struct st_rc_shard s, const struct st_rc_replica *best)
 {
 	const struct cl_placement *p =
 	    cl_catalog_placement(r->catalog, placement);
+	const struct cl_shard *shard = listed(r, s);
 
 	for (uint32_t i = 0; p && p->n_slots && i < r->n; i++) {
-		uint16_t owner = cl_group_of(key_slot, p->n_slots);
-		uint16_t slot = cl_group_of(key_slot, CL_SLOTS_MAX);
-		const struct st_rc_replica *x;
+		const struct st_rc_replica *x =
+		    shard ? replica_at(r, p, shard->group, i)
+			  : replica_of_slot(r, p, s.key_slot, i);
 
-		for (;; slot = cl_split_parent(slot)) {
-			const struct st_rc_group *g =
-			    st_rc_group_find(r, p->id, slot);
-
-			x = g ? g->replicas[i] : NULL;
-			if (x || slot <= owner)
-				break;
-		}
-		if (x && covers(r, x, table, key_slot) &&
+		if (x && covers(r, x, s) &&
 		    (!best || x->record.stamp > best->record.stamp))
 			best = x;
 	}
@@ -203,31 +330,35 @@ newest_cover(const struct st_recovery *r, uint32_t placement, uint32_t table,
 }
 
 const struct st_rc_replica *
-st_rc_authority(const struct st_recovery *r, uint32_t table, uint16_t key_slot)
+st_rc_authority(const struct st_recovery *r, struct st_rc_shard s)
 {
-	const struct cl_table *t = cl_catalog_table(r->catalog, table);
+	const struct cl_table *t = cl_catalog_table(r->catalog, s.table);
 	const struct st_rc_replica *best = NULL;
 	uint32_t placement;
 
 	if (t && t->goes_to)
-		best = newest_cover(r, t->goes_to, table, key_slot, NULL);
-	return cl_catalog_rows_of(r->catalog, table, &placement)
-		   ? newest_cover(r, placement, table, key_slot, best)
+		best = newest_cover(r, t->goes_to, s, NULL);
+	return cl_catalog_rows_of(r->catalog, s.table, &placement)
+		   ? newest_cover(r, placement, s, best)
 		   : NULL;
 }
 
 /* A quorum proves nothing about rows that have passed to another group. */
 static bool
 is_exact(const struct st_recovery *r, const struct st_rc_replica *authority,
-    uint32_t table, uint16_t key_slot)
+    struct st_rc_shard s)
 {
+	const struct cl_shard *shard = listed(r, s);
+
 	for (uint32_t i = 0; i < r->n; i++) {
 		const struct st_rc_replica *x = authority->group->replicas[i];
 
 		if (!st_rc_is_complete(x) || x->survivor->witness)
 			continue;
 		if (x->record.applied > authority->record.applied &&
-		    !covers(r, x, table, key_slot))
+		    !covers(r, x, s))
+			return false;
+		if (shard && may_have_sent(r, x, shard))
 			return false;
 		for (uint32_t k = 0; k < x->n_tail; k++)
 			if (st_entry_is_fence(x->tail[k].kind))
@@ -274,23 +405,29 @@ rows_in(const struct st_recovery *r, const struct st_rc_replica *authority,
 struct st_rc_loss
 st_rc_loss_of(const struct st_recovery *r, uint32_t table)
 {
-	struct st_rc_loss l = {
+	const bool ordered = cl_rows_are_ordered(r->catalog, table);
+	struct st_rc_loss l = {.slots = count_shards(r, table),
 	    .in_doubt = map_get(r->doubted, MAP_KEY(&table)) != NULL};
 	const struct cl_placement *p = NULL;
 	uint32_t placement;
 
 	if (cl_catalog_rows_of(r->catalog, table, &placement))
 		p = cl_catalog_placement(r->catalog, placement);
-	for (uint32_t i = 0; i < r->slots; i++) {
-		uint16_t slot = p ? cl_key_slot(p, (uint16_t)i, r->slots) : 0;
-		const struct st_rc_replica *x = st_rc_authority(r, table, slot);
-		int64_t rows = rows_in(r, x, table, i);
+	for (uint32_t i = 0; i < l.slots; i++) {
+		struct st_rc_shard s = {table, CL_SLOT_ORDERED, i};
+		const struct st_rc_replica *x;
+		int64_t rows;
 
+		if (!ordered)
+			s.key_slot =
+			    p ? cl_key_slot(p, (uint16_t)i, r->slots) : 0;
+		x = st_rc_authority(r, s);
+		rows = rows_in(r, x, table, i);
 		l.rows += rows;
 		if (!x) {
 			l.slots_lost++;
 			l.rows_of_lost += rows;
-		} else if (!is_exact(r, x, table, slot)) {
+		} else if (!is_exact(r, x, s)) {
 			l.slots_former += is_former(r, x);
 			if (!l.slots_behind++ || x->record.stamp < l.since)
 				l.since = x->record.stamp;

@@ -26,7 +26,7 @@ struct st_rc_merge {
 	    *readers; /* by survivor; NULL before the first row */
 	struct buf key, value;
 	struct {
-		uint32_t table;
+		struct st_rc_shard shard;
 		const struct st_rc_replica *replica;
 	} authorities[CL_SLOTS_MAX]; /* a cache */
 };
@@ -105,15 +105,14 @@ lowest_key(const struct st_rc_merge *m)
 }
 
 static const struct st_rc_replica *
-authority_of(struct st_rc_merge *m, uint32_t table, uint16_t key_slot)
+authority_of(struct st_rc_merge *m, struct st_rc_shard s)
 {
-	uint32_t i =
-	    cl_slot_number(key_slot, m->recovery->slots) % CL_SLOTS_MAX;
+	const uint32_t i = s.number % CL_SLOTS_MAX;
+	struct st_rc_shard *cached = &m->authorities[i].shard;
 
-	if (m->authorities[i].table != table) {
-		m->authorities[i].table = table;
-		m->authorities[i].replica =
-		    st_rc_authority(m->recovery, table, key_slot);
+	if (cached->table != s.table || cached->number != s.number) {
+		*cached = s;
+		m->authorities[i].replica = st_rc_authority(m->recovery, s);
 	}
 	return m->authorities[i].replica;
 }
@@ -180,22 +179,21 @@ st_rc_merge_next(struct st_rc_merge *m, struct str *key, struct str *value)
 	if (!m->readers)
 		TRY(begin(m));
 	while ((*key = lowest_key(m)).len) {
-		const struct st_rc_replica *authority;
-		struct cur prefix = cur_of(*key);
-		uint32_t table = cur_be32(&prefix), placement;
+		const struct st_rc_shard s = st_rc_shard_of(r, *key);
+		const struct st_rc_replica *authority = authority_of(m, s);
+		uint32_t placement;
 		cl_stamp newest = 0;
 		struct cl_row_head h;
 
-		authority = authority_of(m, table, cur_be16(&prefix));
 		m->key.len = m->value.len = 0;
 		buf_str(&m->key, *key);
 		TRY(merge_rows(m, authority, &newest));
 		merge_writes(m, authority, &newest);
 		*key = buf_view(&m->key);
 		*value = buf_view(&m->value);
-		if (cur_ok(&prefix) && cl_row_head(*value, &h) &&
+		if (key->len >= CL_KEY_PREFIX && cl_row_head(*value, &h) &&
 		    !(h.flags & CL_ROW_TOMBSTONE) &&
-		    cl_catalog_rows_of(r->catalog, table, &placement)) {
+		    cl_catalog_rows_of(r->catalog, s.table, &placement)) {
 			/* A page of a resync can be ahead of every log. */
 			cl_row_set_stamp(m->value.p,
 			    newest < r->newest ? newest : r->newest);

@@ -98,7 +98,7 @@ may_be_skipped(const struct st_recovery *r, const struct st_rc_replica *x,
 
 	return st_slice_group_of(r->catalog, w->key, &owner) &&
 	       !st_gid_eq(owner, x->group->gid) &&
-	       !st_rc_authority(r, table_of(w), cl_key_slot_of(w->key));
+	       !st_rc_authority(r, st_rc_shard_of(r, w->key));
 }
 
 static void

@@ -69,22 +69,25 @@ put_catalog(const struct st_recovery *r, struct buf *out)
 		    rows);
 }
 
+/* Ordered shards differ in size, so a percentage would mislead. */
 static void
-put_no_replica(const struct st_recovery *r, uint32_t slots, struct buf *out)
+put_no_replica(
+    const struct cl_table *t, uint32_t slots, uint32_t all, struct buf *out)
 {
 	buf_printf(out, "    No complete replica of ");
-	if (slots < r->slots)
-		buf_printf(
-		    out, "%u%% of ", (100 * slots + r->slots - 1) / r->slots);
+	if (slots < all && t->ordered)
+		buf_printf(out, "%u of the %u shards of ", slots, all);
+	else if (slots < all)
+		buf_printf(out, "%u%% of ", (100 * slots + all - 1) / all);
 	buf_printf(out, "the table survives. ");
 }
 
+/* The counters cannot prove that an ordered shard has left no rows behind. */
 static void
-put_lost_slots(
-    const struct st_recovery *r, struct st_rc_loss l, struct buf *out)
+put_lost_slots(const struct cl_table *t, struct st_rc_loss l, struct buf *out)
 {
-	put_no_replica(r, l.slots_lost, out);
-	if (l.rows_of_lost)
+	put_no_replica(t, l.slots_lost, l.slots, out);
+	if (l.rows_of_lost || (t->ordered && l.slots > 1))
 		buf_printf(out,
 		    "About %" PRId64 " of those rows remain and may be "
 		    "outdated; any others are LOST.\n",
@@ -127,9 +130,9 @@ put_table(
 	if (st_rc_nothing_lost(l))
 		buf_printf(out, "    Nothing is lost.\n");
 	if (l.slots_lost)
-		put_lost_slots(r, l, out);
+		put_lost_slots(&o->u.table, l, out);
 	if (l.slots_former) {
-		put_no_replica(r, l.slots_former, out);
+		put_no_replica(&o->u.table, l.slots_former, l.slots, out);
 		buf_printf(out, "Former replicas supply those rows; writes "
 				"since the shards moved away are LOST.\n");
 	}

@@ -27,8 +27,10 @@ struct st_rc_group {
 	bool has_quorum;            /* so `best` has all committed entries */
 };
 
-/* What remains of a table, of an index's entries or of a sequence. */
+/* What remains of a table, of an index's entries or of a sequence. The shards
+ * of an ordered table count as its slots. */
 struct st_rc_loss {
+	uint32_t slots;
 	uint32_t slots_lost;   /* without a complete replica */
 	uint32_t slots_behind; /* with one that may lack writes after `since` */
 	uint32_t slots_former; /* of those behind: it is a former replica */
@@ -60,6 +62,9 @@ struct st_recovery {
 	uint32_t slots;
 	bool catalog_exact;
 	cl_stamp catalog_stamp;
+	/* The placements that the catalog's log tail has changed, by id, with
+	 * the number of their last transfer that ended before that tail. */
+	struct map *tail_placements;
 	struct cl_row *catalog_rows;
 	uint32_t n_catalog_rows, cap_catalog_rows;
 
@@ -101,6 +106,10 @@ bool st_rc_is_complete(const struct st_rc_replica *x);
 /* ---- catalog.c ---- */
 
 struct err *st_rc_catalog_load(struct st_recovery *r);
+/* The number up to which the catalog has the true outcomes of a placement's
+ * transfers. */
+uint32_t st_rc_known_transfers(
+    const struct st_recovery *r, const struct cl_placement *p);
 /* "database.schema.name", as SQL identifiers. */
 const char *st_rc_name(const struct st_recovery *r, uint32_t id);
 const char *st_rc_identifier(struct arena *a, struct str name);
@@ -110,9 +119,17 @@ const char *st_rc_identifier(struct arena *a, struct str name);
 bool st_rc_has_quorum(const struct st_recovery *r, const struct st_rc_group *g);
 /* Once the catalog is chosen: reads the row counts, and sets has_quorum. */
 struct err *st_rc_coverage_load(struct st_recovery *r);
-/* Returns the most advanced complete replica of a table's slot, or NULL. */
+
+/* One hash slot of a table, or one shard of an ordered table. */
+struct st_rc_shard {
+	uint32_t table;
+	uint16_t key_slot;
+	uint32_t number; /* of the slot, or the position in the shard list */
+};
+struct st_rc_shard st_rc_shard_of(const struct st_recovery *r, struct str key);
+/* Returns the most advanced complete replica of the shard, or NULL. */
 const struct st_rc_replica *st_rc_authority(
-    const struct st_recovery *r, uint32_t table, uint16_t key_slot);
+    const struct st_recovery *r, struct st_rc_shard s);
 struct st_rc_loss st_rc_loss_of(const struct st_recovery *r, uint32_t table);
 static inline bool
 st_rc_nothing_lost(struct st_rc_loss l)

@@ -373,11 +373,11 @@ decode_hex(enum cl_kind kind, const char *hex)
 static void
 the_unknown_is_refused_and_named(void)
 {
-	struct err *e = decode_hex((enum cl_kind)32, "01");
+	struct err *e = decode_hex((enum cl_kind)63, "01");
 
 	MUST(e != NULL);
 	CHECK(err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED));
-	CHECK_STR(e->message, "catalog object 7 is of kind 32, which this "
+	CHECK_STR(e->message, "catalog object 7 is of kind 63, which this "
 			      "build does not know");
 	e = decode_hex(CL_ROLE, "02");
 	MUST(e != NULL);
@@ -552,7 +552,7 @@ other_keys_are_not_objects(void)
 	    "00000001 0000 40 8108", "00000002 0000 40 8108 40 824000",
 	    "00000001 0001 40 8108 40 824000",
 	    "00000001 0000 40 8108 40 824000 40 80",
-	    "00000001 0000 40 8120 40 824000", "00000001 0000 40 7f 40 824000",
+	    "00000001 0000 40 813f 40 824000", "00000001 0000 40 7f 40 824000",
 	    "00000001 0000 42 8108 40 824000", "00000001 0000 f0 40 824000",
 	    "00000001 0000 40 8108 40 850100000000"};
 	enum cl_kind kind;

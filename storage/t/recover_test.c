@@ -1,4 +1,5 @@
 /* Which log tails and outcomes a recovery takes from two survivors. */
+#include "expr/table.h"
 #include "regress/lib/cu.h"
 #include "storage/recover/saved_catalog.h"
 #include "storage/recover/state.h"
@@ -191,6 +192,94 @@ parallel_outcomes(struct rig *r)
 	CHECK(x->aborted == 1 && x->n_doubts == 1);
 }
 
+enum { TABLE = CL_ID_FIRST };
+
+/* Group 1 has received shards by transfer 3. Transfer 5 is in progress, and
+ * takes the second of its two shards. */
+static const struct cl_catalog *
+catalog_in_transfer(struct arena *a)
+{
+	static const uint32_t one = 1;
+	static const struct cl_slot_map groups[] = {
+	    {1, 1, .members = {1}}, {1, 1, .members = {1}, .received = 3}};
+	const struct cl_shard shards[] = {
+	    {.group = 1, .goes_to = 1, .target = 1}, {STR("m"), .group = 1}};
+	const struct cl_column key = {1, STR("k"), EX_INT4, .typmod = -1};
+	const struct cl_object placement = {.kind = CL_PLACEMENT,
+	    .id = 1,
+	    .u.placement = {.id = 1,
+		.kind = CL_PLACE_CLUSTER,
+		.ranged = true,
+		.n_slots = 2,
+		.slots = groups,
+		.n_slotless = 1,
+		.slotless = &one,
+		.adoptions = {.begun = 5, .source = 2}}};
+	const struct cl_object table = {.kind = CL_TABLE,
+	    .id = TABLE,
+	    .u.table = {.id = TABLE,
+		.name = STR("t"),
+		.version = 1,
+		.placement = 1,
+		.ordered = true,
+		.n_columns = 1,
+		.columns = &key,
+		.next_column = 2,
+		.n_pkey = 1,
+		.pkey = &one}};
+	const struct cl_object list = {.kind = CL_SHARDS,
+	    .id = TABLE,
+	    .u.shards = {.placement = 1, .n = 2, .list = shards}};
+	const struct cl_object *all[] = {&placement, &table, &list};
+	struct cl_catalog *none = cl_catalog_new();
+	struct cl_catalog *c = cl_catalog_apply(none, 1, all, 3);
+
+	cl_catalog_unref(none);
+	cl_catalog_keep(c, a);
+	return c;
+}
+
+static void
+transfers(struct rig *r)
+{
+	static struct {
+		uint32_t adopted, frozen; /* by the replica */
+		uint32_t ended; /* before the catalog's tail; 0: it has none */
+		bool exact;
+		uint32_t lost;
+	} cases[] = {
+	    {3, 4, 0, false, 0},
+	    {2, 0, 0, true, 2}, /* the replica lacks the arrival */
+	    {3, 5, 0, true, 0},
+	    {3, 5, 0, false, 1}, /* the transfer may have arrived */
+	    {3, 6, 0, false, 2}, /* the catalog lacks the intent */
+	    {3, 5, 4, false, 2}, /* the intent is in the tail */
+	    {3, 0, 2, false, 2}, /* the arrival is in the tail */
+	};
+	const uint32_t adoptions = CL_TABLE_ADOPTIONS,
+		       departures = CL_TABLE_DEPARTURES;
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct st_recovery *x;
+		struct map *applied;
+
+		add_log(r, 0, participant, "1", 1, NULL);
+		add_log(r, 1, coordinator, "1", 1, NULL);
+		x = load(r);
+		x->catalog = catalog_in_transfer(r->arena);
+		x->catalog_exact = cases[i].exact;
+		x->counts = map_new(r->arena);
+		x->tail_placements = map_new(r->arena);
+		if (cases[i].ended)
+			map_put(x->tail_placements,
+			    MAP_KEY(&participant.placement), &cases[i].ended);
+		applied = st_rc_group_find(x, 1, 1)->best->schemas;
+		map_put(applied, MAP_KEY(&adoptions), &cases[i].adopted);
+		map_put(applied, MAP_KEY(&departures), &cases[i].frozen);
+		CHECK(st_rc_loss_of(x, TABLE).slots_lost == cases[i].lost);
+	}
+}
+
 static void
 saved_head(struct rig *r)
 {
@@ -239,8 +328,15 @@ the_saved_catalog_has_its_golden_head(void)
 	on_rig(saved_head);
 }
 
+static void
+uncertain_transfers_are_reported(void)
+{
+	on_rig(transfers);
+}
+
 CU_MAIN("recover", {"divergent_tails_are_cut", divergent_tails_are_cut},
     {"any_group_can_prove_an_outcome", any_group_can_prove_an_outcome},
     {"a_parallel_commit_needs_no_decide", a_parallel_commit_needs_no_decide},
+    {"uncertain_transfers_are_reported", uncertain_transfers_are_reported},
     {"the_saved_catalog_has_its_golden_head",
 	the_saved_catalog_has_its_golden_head})

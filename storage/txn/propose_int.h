@@ -34,6 +34,8 @@ struct st_prop {
 
 /* Is the message well-formed? */
 struct err *st_prop_message(struct arena *a, const struct cl_propose *m);
+/* Checks the catalog rows among its writes. */
+struct err *st_prop_objects(struct arena *a, const struct cl_propose *m);
 /* Sets the answer. */
 void st_prop_refuse(struct st_prop *p, enum cl_refusal why);
 /* Do the tables belong to this group? */

@@ -10,24 +10,35 @@ from claims import check, claim, equal, wait_for
 
 
 def cluster_with(nodes: int, **settings: str) -> Cluster:
-    with mock.patch.dict(os.environ, {f"SKAIDB_{k.upper()}": v for k, v in settings.items()}, SKAIDB_SHARDING="range"):
+    with mock.patch.dict(
+        os.environ,
+        {f"SKAIDB_{k.upper()}": v for k, v in settings.items()},
+        SKAIDB_SHARDING="range",
+    ):
         c = Cluster(nodes=nodes, gateways=2, groups=1)
     c.wait_works()
     return c
 
 
 def shards(c: Cluster, table: str, columns: str, more: str = "") -> list[tuple]:
-    return c.query(f"select {columns} from skaidb.shards where name = '{table}' and index is null {more}")
+    return c.query(
+        f"select {columns} from skaidb.shards where name = '{table}' and index is null"
+        f" {more}"
+    )
 
 
 def leads_on(c: Cluster, table: str, nodes: int) -> bool:
     """Whether the table rests in that many groups, each with another leader."""
-    return shards(c, table, "count(distinct nodes[1]), count(distinct slot), count(moving_to)") == [(nodes, nodes, 0)]
+    return shards(
+        c, table, "count(distinct nodes[1]), count(distinct slot), count(moving_to)"
+    ) == [(nodes, nodes, 0)]
 
 
 def fill(c: Cluster, table: str, rows: int, more: str = "") -> None:
     c.query(f"create table {table} (id int primary key, v text {more})")
-    c.query(f"insert into {table} select g, md5(g::text) from generate_series(1, {rows}) g")
+    c.query(
+        f"insert into {table} select g, md5(g::text) from generate_series(1, {rows}) g"
+    )
 
 
 @claim
@@ -39,13 +50,24 @@ def split_spreads_equal_shards_and_aligns_tables() -> None:
             check(leads_on(c, "t", 5), "every node leads a part")
             sizes = c.query("select rows from skaidb.shards where name = 't'")
             equal(len(sizes), 2 * n, "shards of the table and its index")
-            check(all(abs(rows * n - 4000) < 500 for rows, in sizes), f"equal shards: {sizes}")
+            check(
+                all(abs(rows * n - 4000) < 500 for rows, in sizes),
+                f"equal shards: {sizes}",
+            )
         for table, rows in ("stock", 300), ("customer", 200):
             c.query(f"create table {table} (w int, id int, primary key (w, id))")
-            c.query(f"insert into {table} select w, g from generate_series(1, 5) w, generate_series(1, {rows} + w) g")
+            c.query(
+                f"insert into {table} select w, g from generate_series(1, 5) w,"
+                f" generate_series(1, {rows} + w) g"
+            )
             c.query("select skaidb.split(%s, 5)", (table,))
-        equal(shards(c, "stock", "start_key"), [(None,), ("2",), ("3",), ("4",), ("5",)])
-        equal(shards(c, "customer", "start_key, slot"), shards(c, "stock", "start_key, slot"))
+        equal(
+            shards(c, "stock", "start_key"), [(None,), ("2",), ("3",), ("4",), ("5",)]
+        )
+        equal(
+            shards(c, "customer", "start_key, slot"),
+            shards(c, "stock", "start_key, slot"),
+        )
         equal(c.query("select count(*) from skaidb.ranges where placement = 1"), [(1,)])
         equal(c.query("select skaidb.split('t', 1)"), [(1,)])
         equal(shards(c, "t", "slot, rows, kept"), [(0, 4000, False)])
@@ -57,22 +79,36 @@ def split_spreads_equal_shards_and_aligns_tables() -> None:
 def split_checks_its_caller_and_bounds_need_select() -> None:
     with cluster_with(1) as c:
         fill(c, "t", 100, "unique")
-        c.query("create role guest; create view w as select 1; create table empty (id int primary key);"
-                "create table hashed (id int primary key) with (sharding = 'hash');"
-                "create table p (id int primary key) partition by range (id);"
-                "create table p1 partition of p for values from (0) to (50); create table p2 partition of p default;"
-                "insert into p select id from t")
+        c.query(
+            "create role guest; create view w as select 1; create table empty (id int"
+            " primary key);create table hashed (id int primary key) with (sharding ="
+            " 'hash');create table p (id int primary key) partition by range"
+            " (id);create table p1 partition of p for values from (0) to (50); create"
+            " table p2 partition of p default;insert into p select id from t"
+        )
         equal(c.query("select to_regproc('skaidb.split')::text"), [("skaidb.split",)])
-        for sql, code in (("select skaidb.split('t', 0)", "22023"), ("select skaidb.split('t', 5000)", "22023"),
-                          ("select skaidb.split('w', 2)", "42809"), ("select skaidb.split('none', 2)", "42P01"),
-                          ("create temp table x (); select skaidb.split('x', 2)", "42809"),
-                          ("set role guest; select skaidb.split('t', 2)", "42501"),
-                          ("begin read only; select skaidb.split('t', 2)", "25006"),
-                          ("begin; alter table t add x int; select skaidb.split('t', 2)", "25001")):
+        for sql, code in (
+            ("select skaidb.split('t', 0)", "22023"),
+            ("select skaidb.split('t', 5000)", "22023"),
+            ("select skaidb.split('w', 2)", "42809"),
+            ("select skaidb.split('none', 2)", "42P01"),
+            ("create temp table x (); select skaidb.split('x', 2)", "42809"),
+            ("set role guest; select skaidb.split('t', 2)", "42501"),
+            ("begin read only; select skaidb.split('t', 2)", "25006"),
+            ("begin; alter table t add x int; select skaidb.split('t', 2)", "25001"),
+        ):
             equal(c.refusal(sql).pgcode, code, sql)
-        equal(c.query("select skaidb.split('hashed', 4), skaidb.split('empty', 4), skaidb.split('p', 3), "
-                      "skaidb.split('t', 1000), skaidb.split('t', 4)"), [(0, 1, 6, 100, 4)])
-        bounds = "set role guest; select count(*), count(start_key), count(end_key) from skaidb.shards where name = 't'"
+        equal(
+            c.query(
+                "select skaidb.split('hashed', 4), skaidb.split('empty', 4),"
+                " skaidb.split('p', 3), skaidb.split('t', 1000), skaidb.split('t', 4)"
+            ),
+            [(0, 1, 6, 100, 4)],
+        )
+        bounds = (
+            "set role guest; select count(*), count(start_key), count(end_key) from"
+            " skaidb.shards where name = 't'"
+        )
         equal(c.query(bounds), [(8, 0, 0)])
         c.query("grant select on t to guest")
         equal(c.query(bounds), [(8, 6, 6)])
@@ -83,21 +119,44 @@ def split_checks_its_caller_and_bounds_need_select() -> None:
 @claim
 def each_bound_is_a_value_of_its_column() -> None:
     with cluster_with(1) as c:
-        for kind, value in (("int8", "g * 100003"), ("text", "md5(g::text)"), ("uuid", "md5(g::text)::uuid"),
-                            ("timestamptz", "timestamptz '2020-01-01' + g * interval '1 day'"),
-                            ("date", "date '2020-01-01' + g"), ("numeric", "g + 1000.5"), ("float8", "g + 1000.5")):
-            c.query(f"create table t (k {kind} primary key); insert into t select {value} from generate_series(-500, 500) g")
+        for kind, value in (
+            ("int8", "g * 100003"),
+            ("text", "md5(g::text)"),
+            ("uuid", "md5(g::text)::uuid"),
+            ("timestamptz", "timestamptz '2020-01-01' + g * interval '1 day'"),
+            ("date", "date '2020-01-01' + g"),
+            ("numeric", "g + 1000.5"),
+            ("float8", "g + 1000.5"),
+        ):
+            c.query(
+                f"create table t (k {kind} primary key); insert into t select"
+                f" {value} from generate_series(-500, 500) g"
+            )
             c.query("select skaidb.split('t', 5)")
             for start, end, rows in shards(c, "t", "start_key, end_key, rows"):
-                equal(c.query("select count(*) from t where (k >= %s and k < %s) is not false", (start, end)), [(rows,)],
-                      f"{kind} from {start} to {end}")
+                equal(
+                    c.query(
+                        (
+                            "select count(*) from t where (k >= %s and k < %s) is not"
+                            " false"
+                        ),
+                        (start, end),
+                    ),
+                    [(rows,)],
+                    f"{kind} from {start} to {end}",
+                )
             c.query("drop table t")
 
 
 @claim
 def a_table_spreads_as_it_grows_and_returns_when_small() -> None:
-    with cluster_with(4, storage_shard_size="32kB", storage_spread_size="64kB",
-                      storage_merge_after="2s", storage_split_rate="1000000") as c:
+    with cluster_with(
+        4,
+        storage_shard_size="32kB",
+        storage_spread_size="64kB",
+        storage_merge_after="2s",
+        storage_split_rate="1000000",
+    ) as c:
         fill(c, "small", 10)
         fill(c, "t", 8000)
         wait_for(lambda: leads_on(c, "t", 4), 90, "the table is spread")
@@ -106,12 +165,23 @@ def a_table_spreads_as_it_grows_and_returns_when_small() -> None:
         c.nodes.append(node)
         wait_for(lambda: leads_on(c, "t", 5), 90, "the new node has its share")
         c.query("alter cluster remove node '5'")
-        wait_for(lambda: len(c.members()) == 4 and leads_on(c, "t", 4), 90, "the other nodes have taken it back")
-        equal(shards(c, "t", "slot", "and end_key is null") + shards(c, "small", "slot"), [(0,), (0,)])
+        wait_for(
+            lambda: len(c.members()) == 4 and leads_on(c, "t", 4),
+            90,
+            "the other nodes have taken it back",
+        )
+        equal(
+            shards(c, "t", "slot", "and end_key is null") + shards(c, "small", "slot"),
+            [(0,), (0,)],
+        )
         equal(c.query("select count(*) from skaidb.ranges where placement = 1"), [(1,)])
         equal(c.query("select count(distinct v) from t"), [(8000,)])
         c.query("delete from t where id % 100 > 0")
-        wait_for(lambda: shards(c, "t", "slot, rows") == [(0, 80)], 90, "the table is back in group 0")
+        wait_for(
+            lambda: shards(c, "t", "slot, rows") == [(0, 80)],
+            90,
+            "the table is back in group 0",
+        )
 
 
 @claim
@@ -128,12 +198,18 @@ def a_load_splits_only_where_a_cut_divides_it() -> None:
                 cur.execute("insert into ascending values (%s)", (n,))
                 cur.execute("select from one_row where id = 500")
                 for _ in range(6):
-                    cur.execute("select from even where id = %s", (random.randrange(1000),))
+                    cur.execute(
+                        "select from even where id = %s", (random.randrange(1000),)
+                    )
 
         client = threading.Thread(target=work)
         client.start()
         try:
-            wait_for(lambda: shards(c, "even", "count(distinct nodes[1]) > 1") == [(True,)], 90, "other nodes lead a part")
+            wait_for(
+                lambda: shards(c, "even", "count(distinct nodes[1]) > 1") == [(True,)],
+                90,
+                "other nodes lead a part",
+            )
             check(client.is_alive(), "a statement failed")
             for table in "one_row", "ascending":
                 equal(shards(c, table, "load > 0"), [(True,)], table)
@@ -149,13 +225,33 @@ def a_table_is_limited_only_by_its_own_groups() -> None:
         fill(c, "small", 100)
         fill(c, "t", 1000)
         c.query("select skaidb.split('t', 5)")
-        [(members,)] = c.query("select members from skaidb.groups where placement = 1 and slot = 0")
+        [(members,)] = c.query(
+            "select members from skaidb.groups where placement = 1 and slot = 0"
+        )
         other = next(n for i, n in enumerate(c.nodes, 1) if str(i) not in members)
         other.kill()
-        wait_for(lambda: c.query("select name, survives from skaidb.survival where name in ('small', 't') order by 1")
-                 == [("small", "node"), ("t", "nothing")], 30, "only the spread table is degraded")
-        equal(c.query("select rows, json_array_length(replicas) from skaidb.placements where name = 'small'"), [(100, 3)])
-        equal(c.refusal("set statement_timeout = '1s'; select skaidb.split('small', 5)").pgcode, "57014")
+        wait_for(
+            lambda: c.query(
+                "select name, survives from skaidb.survival where name in ('small',"
+                " 't') order by 1"
+            )
+            == [("small", "node"), ("t", "nothing")],
+            30,
+            "only the spread table is degraded",
+        )
+        equal(
+            c.query(
+                "select rows, json_array_length(replicas) from skaidb.placements where"
+                " name = 'small'"
+            ),
+            [(100, 3)],
+        )
+        equal(
+            c.refusal(
+                "set statement_timeout = '1s'; select skaidb.split('small', 5)"
+            ).pgcode,
+            "57014",
+        )
         equal(c.refusal("select skaidb.split('small', 5)").pgcode, "57P03")
         other.start()
         wait_for(lambda: leads_on(c, "small", 5), 90, "the split has continued")
@@ -166,9 +262,20 @@ def a_slow_carrier_does_not_fail_a_change_of_placement() -> None:
     with cluster_with(4, storage_move_rate="1kB") as c:
         fill(c, "small", 1)
         c.query("create table t (id int primary key, v text)")
-        c.query("insert into t select g, repeat('x', 1000) from generate_series(1, 6000) g")
-        equal(c.refusal("set statement_timeout = '2s'; select skaidb.split('t', 2)").pgcode, "57014")
-        wait_for(lambda: c.query("select sum(moves) > 0 from skaidb.cluster") == [(True,)], 60, "a carrier is moving")
+        c.query(
+            "insert into t select g, repeat('x', 1000) from generate_series(1, 6000) g"
+        )
+        equal(
+            c.refusal(
+                "set statement_timeout = '2s'; select skaidb.split('t', 2)"
+            ).pgcode,
+            "57014",
+        )
+        wait_for(
+            lambda: c.query("select sum(moves) > 0 from skaidb.cluster") == [(True,)],
+            60,
+            "a carrier is moving",
+        )
         equal(c.query("select name from skaidb.transitions"), [])
         c.query("alter table small set (replication = 2)")
         equal(c.query("select count(v) from t"), [(6000,)])
@@ -178,8 +285,14 @@ def a_slow_carrier_does_not_fail_a_change_of_placement() -> None:
 def writers_do_not_notice_shuffled_shards() -> None:
     with cluster_with(4, storage_shard_size="4kB", storage_shuffle_shards="on") as c:
         load = Workload(c, writers=3, timeout="25s")
-        wait_for(lambda: shards(c, "load", "count(distinct slot) > 2", "and moving_to is null") == [(True,)], 90,
-                 "the table is in three groups")
+        wait_for(
+            lambda: shards(
+                c, "load", "count(distinct slot) > 2", "and moving_to is null"
+            )
+            == [(True,)],
+            90,
+            "the table is in three groups",
+        )
         load.wait_all_writers()
         load.stop()
         load.only()

@@ -8,43 +8,56 @@ from lib import Cluster, main
 from claims import check, claim, equal, wait_for
 
 NODES = 7
-INDEXES = ("(a)", "(b desc nulls last, c)", "(lower(s))", "(c) where b = 3", "using hash (s)")
-ROWS = """select g, g / 2, nullif(g % 7, 0), g * 37 % 3001, 'S' || g % 1500, nullif(g, 5)
+INDEXES = (
+    "(a)",
+    "(b desc nulls last, c)",
+    "(lower(s))",
+    "(c) where b = 3",
+    "using hash (s)",
+)
+ROWS = """select g, g / 2, nullif(g % 7, 0), g * 37 % 3001, 'S' || g % 1500,
+                 nullif(g, 5)
           from generate_series(1, 3000) g"""
 # Each returns few rows, and so must not ask every node.
-SMALL = ("select * from {t} where a = 77 order by id",
-         "select * from {t} where a in (0, 1500) order by id",
-         "select * from {t} where a between 0 and 1 order by id",
-         "select * from {t} where a > 700 order by a, id limit 2",
-         "select * from {t} order by a desc, id desc limit 2",
-         "select a, id from {t} where a < 900 order by a desc, id desc limit 50",
-         "select * from {t} where b is null order by c limit 2",
-         "select * from {t} order by b desc nulls last, c limit 2",
-         "select * from {t} where lower(s) = 's12' order by id",
-         "select * from {t} where s = 'S12' order by id",
-         "select * from {t} where u = 9",
-         "select * from {t} where u > 9 order by u limit 2",
-         "select * from {t} where a = 0 or a = 9999 or s = 'none'",
-         "select count(*) from {t} where a between 10 and 60",
-         "select sum(c), count(*) from {t} where a = 10 and c > 0",
-         "select y.* from {t} x join {t} y on y.a = x.c where x.id = 3 order by y.id")
-LARGE = ("select * from {t} where a < 200 order by id",
-         "select * from {t} where id % 500 = 1 and a >= 0 order by a, id limit 6",
-         "select * from {t} where id % 500 = 1 and a >= 0 order by a desc, id desc limit 6",
-         "select * from {t} order by a, id offset 1234 limit 3",
-         "select * from {t} order by u desc, id desc limit 3",
-         "select * from {t} where u is null",
-         "select * from {t} where b = 3 and c < 90 order by c",
-         "select * from {t} where a = 10 and id > 20",
-         "select count(*) from {t} where b = 2 and s like 'S1%'",
-         "select min(a), max(a) from {t}")
-CHANGES = ("update {t} set a = a + 1 where a = 77",
-           "update {t} set id = -id, s = 'S12' where a = 10",
-           "update {t} set b = 3 where id between 80 and 90",
-           "delete from {t} where lower(s) = 's1402'",
-           "insert into {t} values (3, 77), (4000, 77) on conflict (id) do update set a = 77",
-           "update {t} set s = repeat('x', 3000), a = 77 where id = 50",
-           "delete from {t} where id = 50")
+SMALL = (
+    "select * from {t} where a = 77 order by id",
+    "select * from {t} where a in (0, 1500) order by id",
+    "select * from {t} where a between 0 and 1 order by id",
+    "select * from {t} where a > 700 order by a, id limit 2",
+    "select * from {t} order by a desc, id desc limit 2",
+    "select a, id from {t} where a < 900 order by a desc, id desc limit 50",
+    "select * from {t} where b is null order by c limit 2",
+    "select * from {t} order by b desc nulls last, c limit 2",
+    "select * from {t} where lower(s) = 's12' order by id",
+    "select * from {t} where s = 'S12' order by id",
+    "select * from {t} where u = 9",
+    "select * from {t} where u > 9 order by u limit 2",
+    "select * from {t} where a = 0 or a = 9999 or s = 'none'",
+    "select count(*) from {t} where a between 10 and 60",
+    "select sum(c), count(*) from {t} where a = 10 and c > 0",
+    "select y.* from {t} x join {t} y on y.a = x.c where x.id = 3 order by y.id",
+)
+LARGE = (
+    "select * from {t} where a < 200 order by id",
+    "select * from {t} where id % 500 = 1 and a >= 0 order by a, id limit 6",
+    "select * from {t} where id % 500 = 1 and a >= 0 order by a desc, id desc limit 6",
+    "select * from {t} order by a, id offset 1234 limit 3",
+    "select * from {t} order by u desc, id desc limit 3",
+    "select * from {t} where u is null",
+    "select * from {t} where b = 3 and c < 90 order by c",
+    "select * from {t} where a = 10 and id > 20",
+    "select count(*) from {t} where b = 2 and s like 'S1%'",
+    "select min(a), max(a) from {t}",
+)
+CHANGES = (
+    "update {t} set a = a + 1 where a = 77",
+    "update {t} set id = -id, s = 'S12' where a = 10",
+    "update {t} set b = 3 where id between 80 and 90",
+    "delete from {t} where lower(s) = 's1402'",
+    "insert into {t} values (3, 77), (4000, 77) on conflict (id) do update set a = 77",
+    "update {t} set s = repeat('x', 3000), a = 77 where id = 50",
+    "delete from {t} where id = 50",
+)
 
 cluster: Cluster = None
 
@@ -71,13 +84,18 @@ def reads(sql: str) -> int:
 
 
 def await_entries(table: str, used: bool = True) -> None:
-    wait_for(lambda: (reads(f"select * from {table} where a = -1") == 1) == used, 60,
-             f"entries of {table} used: {used}")
+    wait_for(
+        lambda: (reads(f"select * from {table} where a = -1") == 1) == used,
+        60,
+        f"entries of {table} used: {used}",
+    )
 
 
 def make(table: str, sharding: str = "hash") -> None:
-    cluster.query(f"create table {table} (id int primary key, a int, b int, c int, s text, u int) "
-                  f"with (sharding = '{sharding}')")
+    cluster.query(
+        f"create table {table} (id int primary key, a int, b int, c int, s text, u int)"
+        f" with (sharding = '{sharding}')"
+    )
     cluster.query(f"insert into {table} {ROWS}")
 
 
@@ -90,9 +108,15 @@ def indexed(table: str) -> None:
 def agrees(table: str) -> None:
     """Counts and index-only scans read nothing but the entries."""
     await_entries(table)
-    for query in ("select count(*) from {} where {a} >= 0", "select a, id from {} order by {a}, id limit 2000"):
-        equal(cluster.query("set enable_seqscan = off; " + query.format(table, a="a")),
-              cluster.query(query.format(table, a="a + 0")), query)
+    for query in (
+        "select count(*) from {} where {a} >= 0",
+        "select a, id from {} order by {a}, id limit 2000",
+    ):
+        equal(
+            cluster.query("set enable_seqscan = off; " + query.format(table, a="a")),
+            cluster.query(query.format(table, a="a + 0")),
+            query,
+        )
 
 
 def queries_of(sharding: str) -> None:
@@ -114,7 +138,17 @@ def queries_of(sharding: str) -> None:
         return cur.fetchall() if cur.description else cur.rowcount
 
     cur.execute("set enable_seqscan = off")
-    for query in SMALL + LARGE + ("begin",) + CHANGES + SMALL + ("commit",) + CHANGES + SMALL + LARGE:
+    for query in (
+        SMALL
+        + LARGE
+        + ("begin",)
+        + CHANGES
+        + SMALL
+        + ("commit",)
+        + CHANGES
+        + SMALL
+        + LARGE
+    ):
         equal(rows(query, table), rows(query, plain), query)
 
 
@@ -131,14 +165,18 @@ def queries_of_an_ordered_table_are_cheap_and_right() -> None:
 @claim
 def open_transactions_and_dumps_do_not_notice_a_conversion() -> None:
     def dump() -> list[str]:
-        text = subprocess.check_output(["pg_dump", "-s", "-t", "busy", curs[0].connection.dsn], text=True)
+        text = subprocess.check_output(
+            ["pg_dump", "-s", "-t", "busy", curs[0].connection.dsn], text=True
+        )
         return [line for line in text.splitlines() if not line.startswith("\\")]
 
     indexed("busy")
     curs = [cluster.connect().cursor() for _ in range(3)]
     first = dump()
     for limit in 100, 5:
-        for i, begin in enumerate(("begin", "begin atomic", "begin isolation level serializable")):
+        for i, begin in enumerate(
+            ("begin", "begin atomic", "begin isolation level serializable")
+        ):
             curs[i].execute(begin)
             curs[i].execute(f"update busy set a = a + 10 where a = {limit + i}")
         set_limit(limit)
@@ -154,14 +192,21 @@ def open_transactions_and_dumps_do_not_notice_a_conversion() -> None:
 @claim
 def schema_changes_and_all_kinds_of_writes_keep_the_entries() -> None:
     indexed("altered")
-    for change in ("alter table altered alter a type bigint", "alter table altered drop c",
-                   "reindex index concurrently altered_a_idx", "delete from altered where id > 1000",
-                   "begin; drop index altered_a_idx; update altered set a = 1; rollback",
-                   "alter table altered set (replication = 2)", "truncate altered",
-                   "insert into altered select g, g from generate_series(1, 30000) g"):
+    for change in (
+        "alter table altered alter a type bigint",
+        "alter table altered drop c",
+        "reindex index concurrently altered_a_idx",
+        "delete from altered where id > 1000",
+        "begin; drop index altered_a_idx; update altered set a = 1; rollback",
+        "alter table altered set (replication = 2)",
+        "truncate altered",
+        "insert into altered select g, g from generate_series(1, 30000) g",
+    ):
         cluster.query(change)
-        cluster.query("update altered set a = a + 1 where id % 50 = 0",
-                      options="-c skaidb.statement_atomicity=off")
+        cluster.query(
+            "update altered set a = a + 1 where id % 50 = 0",
+            options="-c skaidb.statement_atomicity=off",
+        )
         agrees("altered")
     cluster.query("alter table altered drop a")
     cluster.query("insert into altered values (0)")
@@ -171,10 +216,15 @@ def schema_changes_and_all_kinds_of_writes_keep_the_entries() -> None:
 def serializable_notices_a_new_entry_and_a_changed_row() -> None:
     indexed("checked")
     cur = cluster.connect().cursor()
-    for other, outcome in (("insert into checked values (5000, 7, 1)", "40001"),
-                           ("update checked set b = 1 where id = 14", "40001"),
-                           ("insert into checked values (5001, 8, 1)", None)):
-        cur.execute("begin isolation level serializable; select * from checked where a = 7 and b = 1")
+    for other, outcome in (
+        ("insert into checked values (5000, 7, 1)", "40001"),
+        ("update checked set b = 1 where id = 14", "40001"),
+        ("insert into checked values (5001, 8, 1)", None),
+    ):
+        cur.execute(
+            "begin isolation level serializable; select * from checked where a = 7 and"
+            " b = 1"
+        )
         cluster.query(other)
         try:
             cur.execute("update checked set c = c + 1 where id = 900; commit")
@@ -189,8 +239,13 @@ def the_search_for_children_asks_few_nodes() -> None:
     for i, columns in enumerate(("a", "a, c")):
         make(f"parent{i}")
         make(f"child{i}")
-        cluster.query(f"delete from child{i} where a = 0; create index on child{i} ({columns})")
-        cluster.query(f"alter table child{i} add foreign key (a) references parent{i} on delete cascade")
+        cluster.query(
+            f"delete from child{i} where a = 0; create index on child{i} ({columns})"
+        )
+        cluster.query(
+            f"alter table child{i} add foreign key (a) references parent{i} on delete"
+            " cascade"
+        )
         await_entries(f"child{i}")
         check(reads(f"delete from parent{i} where id = 2999") < NODES, columns)
         cluster.query(f"delete from parent{i} where id in (5, 6, 70)")
@@ -200,16 +255,25 @@ def the_search_for_children_asks_few_nodes() -> None:
 
 @claim
 def partitions_get_entry_tables() -> None:
-    cluster.query("create table parted (id int primary key, a int) partition by range (id)")
-    cluster.query("create table rest partition of parted default with (sharding = 'hash')")
-    cluster.query("create index on parted (a); insert into parted select g, g / 2 from generate_series(1, 900) g")
+    cluster.query(
+        "create table parted (id int primary key, a int) partition by range (id)"
+    )
+    cluster.query(
+        "create table rest partition of parted default with (sharding = 'hash')"
+    )
+    cluster.query(
+        "create index on parted (a); insert into parted select g, g / 2 from"
+        " generate_series(1, 900) g"
+    )
     agrees("parted")
 
 
 @claim
 def the_limit_is_checked() -> None:
     for value in "-1", "1001", "'many'":
-        check(cluster.refusal(f"alter cluster set (local_index_nodes = {value})"), value)
+        check(
+            cluster.refusal(f"alter cluster set (local_index_nodes = {value})"), value
+        )
 
 
 main(before)

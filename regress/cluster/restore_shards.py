@@ -30,31 +30,55 @@ def answers(c: Cluster) -> bool:
 def fill(c: Cluster) -> None:
     query = c.query
     query("alter cluster set (local_index_nodes = 0)")
-    query("create table t (id int primary key, u int unique, a int, body text) with (sharding = 'range');"
-          "create index on t (a); create table hashed (id int primary key) with (sharding = 'hash')")
-    query("insert into t select g, -g, g % 500 from generate_series(1, 3000) g;"
-          "insert into hashed select id from t")
-    wait_for(lambda: any(has_built_entry_table(n.log) for n in c.nodes), 60, "the entry table is ready")
+    query(
+        "create table t (id int primary key, u int unique, a int, body text) with"
+        " (sharding = 'range');create index on t (a); create table hashed (id int"
+        " primary key) with (sharding = 'hash')"
+    )
+    query(
+        "insert into t select g, -g, g % 500 from generate_series(1, 3000) g;"
+        "insert into hashed select id from t"
+    )
+    wait_for(
+        lambda: any(has_built_entry_table(n.log) for n in c.nodes),
+        60,
+        "the entry table is ready",
+    )
     query("select skaidb.split('t', 6)")
-    check(query("select count(distinct slot) from skaidb.shards where name = 't'")[0][0] > 1)
-    query(f"update t set body = {LARGE} where id % 700 = 1; delete from t where id % 9 = 0")
+    check(
+        query("select count(distinct slot) from skaidb.shards where name = 't'")[0][0]
+        > 1
+    )
+    query(
+        f"update t set body = {LARGE} where id % 700 = 1; delete from t where id %"
+        " 9 = 0"
+    )
 
 
 def content(query: Query, table: str = "t") -> list:
-    return [query(sql) for sql in (
-        f"select md5(string_agg(x::text, '' order by id)) from {table} x",
-        f"select count(*) from {table}",
-        f"select id from {table} where u in (-1, -9, -1501, -2999) order by id",
-        f"select id from {table} where a = 7 order by id",
-        "select sum(id) from hashed")]
+    return [
+        query(sql)
+        for sql in (
+            f"select md5(string_agg(x::text, '' order by id)) from {table} x",
+            f"select count(*) from {table}",
+            f"select id from {table} where u in (-1, -9, -1501, -2999) order by id",
+            f"select id from {table} where a = 7 order by id",
+            "select sum(id) from hashed",
+        )
+    ]
 
 
 def is_usable(query: Query, expected: list, table: str = "t") -> None:
     equal(content(query, table), expected)
     query(f"select skaidb.split('{table}', 3)")
     equal(content(query, table), expected)
-    equal(query(f"insert into {table} values (4000, -2999), (4001, -9) on conflict do nothing returning id"),
-          [(4001,)])
+    equal(
+        query(
+            f"insert into {table} values (4000, -2999), (4001, -9) on conflict do"
+            " nothing returning id"
+        ),
+        [(4001,)],
+    )
 
 
 @claim
@@ -94,8 +118,12 @@ def one_of_three_nodes_recovers_all_shards() -> None:
         c.wait_voters(3)
         fill(c)
         expected = content(c.query)
-        wait_for(lambda: c.query("select lag_entries, moves from skaidb.cluster") == [(0, 0)] * 3, 120,
-                 "all replicas are current")
+        wait_for(
+            lambda: c.query("select lag_entries, moves from skaidb.cluster")
+            == [(0, 0)] * 3,
+            120,
+            "all replicas are current",
+        )
         steps = Procedure(c, 2)
         steps.first.terminate()
         report = steps.prepare()
@@ -114,17 +142,28 @@ def a_witness_is_rebuilt_with_new_entry_tables() -> None:
         fill(c)
         expected, time = content(c.query), now(c)
         gateway.terminate()
-        gateway.argv = [f"--seeds=127.0.0.1:{witness.port()}" if a.startswith("--seeds=") else a
-                        for a in gateway.argv]
+        gateway.argv = [
+            f"--seeds=127.0.0.1:{witness.port()}" if a.startswith("--seeds=") else a
+            for a in gateway.argv
+        ]
         gateway.start()
         wait_for(lambda: answers(c), 60, "the witness's gateway answers")
-        wait_for(lambda: c.query("select pg_last_xact_replay_timestamp() > %s", (time,))[0][0], 60,
-                 "the witness has everything")
+        wait_for(
+            lambda: c.query("select pg_last_xact_replay_timestamp() > %s", (time,))[0][
+                0
+            ],
+            60,
+            "the witness has everything",
+        )
         for process in (*voters, gateway):
             process.kill()
         witness.terminate()
         witness.start("--rebuild")
-        wait_for(lambda: has_built_entry_table(witness.log), 60, "the entry table is built again")
+        wait_for(
+            lambda: has_built_entry_table(witness.log),
+            60,
+            "the entry table is built again",
+        )
         gateway.start()
         c.wait_works()
         is_usable(c.query, expected)

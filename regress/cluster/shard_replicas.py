@@ -17,33 +17,48 @@ def reclaimed_rows(c: Cluster) -> int:
     total = 0
     for node in c.nodes:
         with open(node.log, errors="replace") as log:
-            total += sum(map(int, re.findall(r"area=reclaim .* rows=(\d+)", log.read())))
+            total += sum(
+                map(int, re.findall(r"area=reclaim .* rows=(\d+)", log.read()))
+            )
     return total
 
 
 def move_to(c: Cluster, nodes: str) -> None:
     c.query(f"alter table t set (nodes = '{nodes}')")
-    wait_for(lambda: not c.query("select * from skaidb.transitions"), 90, "the move ends")
+    wait_for(
+        lambda: not c.query("select * from skaidb.transitions"), 90, "the move ends"
+    )
 
 
 def leave_and_return(sharding: str, reclaims: bool) -> None:
-    with mock.patch.dict(os.environ, SKAIDB_STORAGE_RECLAIM_AFTER="200ms" if reclaims else "0"):
+    with mock.patch.dict(
+        os.environ, SKAIDB_STORAGE_RECLAIM_AFTER="200ms" if reclaims else "0"
+    ):
         c = Cluster(nodes=3, gateways=1, groups=4 if sharding == "hash" else 1)
     with c:
         c.wait_works()
         c.wait_voters(3)
-        c.query("create table t (id int primary key, k int, tags int[], file text) "
-                f"with (sharding = '{sharding}', nodes = '1,2,3')")
+        c.query(
+            "create table t (id int primary key, k int, tags int[], file text) "
+            f"with (sharding = '{sharding}', nodes = '1,2,3')"
+        )
         c.query("create index on t (k); create index on t using gin (tags)")
-        c.query(f"insert into t select g, g % 10, array[g % 7] from generate_series(1, {ROWS}) g")
+        c.query(
+            "insert into t select g, g % 10, array[g % 7] from generate_series(1,"
+            f" {ROWS}) g"
+        )
         c.query("select skaidb.split('t', 8)")
-        c.query("update t set file = (select string_agg(md5(g::text), '') "
-                "from generate_series(1, 40000) g) where id % 1000 = 0")
+        c.query(
+            "update t set file = (select string_agg(md5(g::text), '') "
+            "from generate_series(1, 40000) g) where id % 1000 = 0"
+        )
         c.rows("t", "all")
         move_to(c, "1")
         if reclaims:
             wait_for(lambda: reclaimed_rows(c) >= 2 * ROWS, 60, "the old replicas go")
-            wait_for(lambda: c.query("reclaim")[0][1:] == (0, 0, 0, 0), 60, "none is left")
+            wait_for(
+                lambda: c.query("reclaim")[0][1:] == (0, 0, 0, 0), 60, "none is left"
+            )
         c.query("delete from t where id between 500 and 1500")
         c.query("update t set k = k + 1, tags = '{3}' where id % 3 = 0")
         want = c.query(ANSWERS)

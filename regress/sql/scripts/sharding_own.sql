@@ -1,35 +1,35 @@
 -- skaidb
 -- The table option sharding, and conversions between its two kinds.
 create view ordered as
-    select distinct name from skaidb.shards where database = current_database() order by 1;
+    select distinct name from skaidb.shards where database = current_database();
 create table t (id int primary key, u int unique, k int) with (sharding = 'hash');
 create index on t (k);
 create table child (id int primary key, t int references t) with (sharding = 'range');
 insert into t select g, -g, g % 10 from generate_series(1, 1000) g;
 insert into child values (1, 500);
-table ordered;
+select * from ordered order by 1;
 alter table t set (sharding = 'range');
-table ordered;
+select * from ordered order by 1;
 select skaidb.split('t', 4);
 select count(*), sum(id) from t where k = 3;
 select id from t where u = -777;
 insert into t values (0, -900, 0);
 delete from t where id = 500;
 alter table t set (sharding = 'hash');
-table ordered;
+select * from ordered order by 1;
 select count(*), sum(u) from t;
 begin;
 alter table t set (sharding = 'range');
 rollback;
-table ordered;
+select * from ordered order by 1;
 
 -- Other rewrites keep the kind, and distribute_by needs hashing.
 create table pairs (a int, b int) with (sharding = 'range');
 alter table pairs add primary key (a, b);
 truncate pairs;
-table ordered;
+select * from ordered order by 1;
 alter table pairs set (distribute_by = a);
-table ordered;
+select * from ordered order by 1;
 alter table pairs set (sharding = 'range');
 create table bad (id int) with (sharding = 'list');
 create table bad (id int) with (sharding = 'hash', sharding = 'range');
@@ -38,7 +38,7 @@ create temporary table bad (id int) with (sharding = 'range');
 -- A partition has its parent's kind.
 create table parted (id int primary key) partition by range (id) with (sharding = 'range');
 create table rest partition of parted default;
-table ordered;
+select * from ordered order by 1;
 
 -- A table without a key keeps the order of its load.
 create table load (n int) with (sharding = 'range');

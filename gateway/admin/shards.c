@@ -1,4 +1,6 @@
 /* The view skaidb.shards: the shards of ordered tables and of their indexes. */
+#include <math.h>
+
 #include "cluster/privilege.h"
 #include "cluster/shard_survey.h"
 #include "expr/guarded.h"
@@ -168,7 +170,7 @@ emit_shards(
 			gw_set_int(f, "bytes", (int64_t)fact->bytes);
 			gw_set(f, "load",
 			    val_double(EX_FLOAT8,
-				(double)(fact->load * 100 / 60) / 100));
+				floor((double)fact->load * 100 / 60) / 100));
 		}
 		gw_set_int(f, "placement", p->id);
 		gw_set_int(f, "slot", s->group);

@@ -72,7 +72,14 @@ def restarted_nodes_recover_a_lost_barrier() -> None:
         node.kill()
     for node in cluster.nodes:
         node.start()
-    equal(state(writer, "set lock_timeout = 50; insert into queue values (1)"), "55P03")
+
+    def is_blocked() -> bool:
+        code = state(writer, "set lock_timeout = 50; insert into queue values (1)")
+        if code != "57P03":
+            equal(code, "55P03")
+        return code == "55P03"
+
+    wait_for(is_blocked, 60, "the nodes have started")
     equal(state(holder, "delete from queue; commit"), "")
     equal(state(writer, "insert into queue values (1)"), "")
 

@@ -92,7 +92,7 @@ begin_scene(void)
 	cl_ddl_replace(d, &table);
 	cl_ddl_create(d, &list);
 	nr_propose(&nr, d);
-	for (uint16_t i = 0; i < GROUPS; i++) {
+	for (uint16_t i = 0; i < (uint16_t)GROUPS; i++) {
 		struct st_gid gid = {CL_PLACEMENT_DEFAULT, i, 1};
 
 		AWAIT(first_leads(gid));

@@ -193,6 +193,31 @@ work(struct client *c)
 	}
 }
 
+/* A page that passes more keys than an entry table serves continues by the
+ * local entries. The table is costly, so few seeds have it. */
+static void
+check_long_page(struct client *c)
+{
+	struct sim_pg_result r;
+
+	client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS wide (k int PRIMARY KEY, v int)");
+	client_insist(c, &r, "CREATE INDEX IF NOT EXISTS wide_v ON wide (v)");
+	client_insist(c, &r,
+	    "INSERT INTO wide SELECT g, -g FROM generate_series(1, 2500) g ON "
+	    "CONFLICT DO NOTHING");
+	for (unsigned i = 0; i < 8; i++) {
+		client_sleep(c, 500000);
+		if (client_insist(c, &r,
+			"SET enable_seqscan = off; SET enable_sort = off; "
+			"SELECT array(SELECT k FROM wide WHERE v < 0 AND k %% "
+			"1000 = 1 ORDER BY v LIMIT 3)") &&
+		    !str_eq(sim_pg_value(&r, 0, 0), STR("{2001,1001,1}")))
+			run_fail(c->run, "a long page has %.*s",
+			    STR_FMT(sim_pg_value(&r, 0, 0)));
+	}
+}
+
 static void
 check(struct client *c)
 {
@@ -204,6 +229,8 @@ check(struct client *c)
 		client_insist(c, &r, "SELECT FROM t");
 		compare_any(c);
 	}
+	if (c->run->opts.seed % 25 == 0)
+		check_long_page(c);
 }
 
 const struct scenario scenario_entry_tables = {

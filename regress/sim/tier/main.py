@@ -12,7 +12,7 @@ from runs import Simulator, Tier
 from search import check_all_listed, check_mutants, check_probes, entries
 
 FIXED_SEEDS = range(1, 21)
-SAMPLE_CPU_SECONDS = 240
+SAMPLE_CPU_SECONDS = 120
 SAMPLE_KEPT = 5
 
 

@@ -143,7 +143,7 @@ void st_conf_without_shortcuts(struct st_conf *c);
     {"slots", CONF_INT, "256", 1, 4096, "N", \
 	"Number of hash slots of a new cluster, and so the most shards of " \
 	"a hashed table: a power of two that cannot be changed later."}, \
-    {"sharding", CONF_TEXT, "hash", 1, 0, "KIND", \
+    {"sharding", CONF_TEXT, "range", 1, 0, "KIND", \
 	"How a new cluster cuts tables into shards by default: by ranges " \
 	"of their keys (range), or by their hashes (hash)."}, \
     {"min_groups", CONF_INT, "1", 1, 4096, "N", \

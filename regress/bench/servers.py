@@ -288,6 +288,7 @@ class Skaidb(Server):
         self.name = name
         self.http = free_ports()
         self.cluster = Cluster(nodes=nodes, gateways=1, groups=min_groups,
+                               sharding=os.environ.get("SKAIDB_SHARDING", "range"),
                                options=("--http-port", str(self.http)))
         self.port = self.cluster.port
         self.cluster.wait_works()

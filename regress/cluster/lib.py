@@ -224,11 +224,14 @@ class Cluster:
     running = []
 
     def __init__(self, nodes=3, gateways=2, dir=None, options=(), groups=16,
-                 level=None):
+                 level=None, sharding=None):
         """`groups` is --min-groups. With the product's default of 1, three nodes
         would rarely commit in two phases or have several leaders. `level` is
-        --feature-level; at 2, each hash slot has its own group."""
-        self.settings = {"SKAIDB_MIN_GROUPS": str(groups)}
+        --feature-level; at 2, each hash slot has its own group. Only hashed
+        tables use those groups, so `sharding` is hash by default if there are several."""
+        sharding = sharding or os.environ.get("SKAIDB_SHARDING")
+        self.settings = {"SKAIDB_MIN_GROUPS": str(groups),
+                         "SKAIDB_SHARDING": sharding or ("hash" if groups > 1 else "range")}
         if level:
             self.settings = {"SKAIDB_FEATURE_LEVEL": str(level)}
         self.own_dir = dir is None

@@ -50,13 +50,15 @@ use_tiny_shards() {
 }
 
 cluster_start() {
-	local name=$1 dir=$TEST_TMP/$1 port groups=1
+	local name=$1 dir=$TEST_TMP/$1 port groups=1 sharding=range
 	shift
 	port=$(free_port)
 	cluster_dirs[$name]=$dir
 	# Several nodes get many groups, so that two-phase commit is tested too.
 	[[ " $* " == *" --nodes "[2-9]" "* ]] && groups=16
-	SKAIDB_MIN_GROUPS=${SKAIDB_MIN_GROUPS:-$groups} \
+	groups=${SKAIDB_MIN_GROUPS:-$groups}
+	[[ $groups -gt 1 ]] && sharding='hash'
+	SKAIDB_MIN_GROUPS=$groups SKAIDB_SHARDING=${SKAIDB_SHARDING:-$sharding} \
 		"$cluster_top/contrib/start" --no-build --detach --dir "$dir" \
 		--port "$port" "$@" >"$TEST_TMP/$name.start.log" 2>&1 || {
 		cat "$TEST_TMP/$name.start.log" "$dir"/*.log 2>/dev/null

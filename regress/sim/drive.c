@@ -448,7 +448,7 @@ setup_fiber(void *arg)
 
 	c->run->opts.scenario->setup(c);
 	upgrade(c);
-	if (c->run->opts.entry_tables)
+	if (c->run->fleet->conf.entry_tables)
 		client_insist(c, &(struct sim_pg_result){.count = 0},
 		    "ALTER CLUSTER SET (local_index_nodes = 0)");
 	client_leave(c);
@@ -786,6 +786,22 @@ set_history(struct run *r, struct fleet_conf *fc)
 		fc->level = rng_below(&history, 2) ? CL_LEVEL_8 : CL_LEVEL_9;
 }
 
+/* Ordered tables get tiny shards that move all the time. */
+static void
+set_sharding(struct run *r, struct fleet_conf *fc)
+{
+	fc->ordered = r->opts.sharding ? strcmp(r->opts.sharding, "range") == 0
+				       : r->opts.seed >= RUN_ORDERED_SEEDS;
+	fc->entry_tables =
+	    r->opts.entry_tables || r->opts.seed >= 2 * RUN_ORDERED_SEEDS;
+	if (fc->ordered || fc->entry_tables)
+		fc->level = 0;
+	if (fc->ordered) {
+		fc->shard_bytes = 400;
+		fc->shuffle_shards = true;
+	}
+}
+
 /* These mutants break steps that a parallel commit does not take. */
 static bool
 mutates_second_round(void)
@@ -828,15 +844,7 @@ set_shape(struct run *r, struct fleet_conf *fc)
 		fc->gateways = r->opts.gateways;
 	set_groups(r, fc);
 	set_history(r, fc);
-	fc->ordered =
-	    r->opts.sharding && strcmp(r->opts.sharding, "range") == 0;
-	if (fc->ordered) {
-		fc->level = 0;
-		fc->shard_bytes = 400;
-		fc->shuffle_shards = true;
-	}
-	if (r->opts.entry_tables)
-		fc->level = 0;
+	set_sharding(r, fc);
 	if (r->opts.scenario->shape)
 		r->opts.scenario->shape(fc);
 	/* Where groups split during the work, all nodes take part in that. */
@@ -896,8 +904,8 @@ run_print_faults(const struct run *r, FILE *f)
 	    r->fleet->lost_txns, r->fleet->refused_starts);
 	fprintf(f,
 	    "groups: n=%" PRIu64 " elections=%" PRIu64 " entries=%" PRIu64
-	    " resyncs=%" PRIu64 " splits=%" PRIu64 "\n",
-	    c.groups, c.elections, c.entries, c.resyncs, c.splits);
+	    " resyncs=%" PRIu64 " splits=%" PRIu64 " transfers=%" PRIu64 "\n",
+	    c.groups, c.elections, c.entries, c.resyncs, c.splits, c.transfers);
 	if (r->chaos)
 		chaos_print_steps(r->chaos, f);
 }

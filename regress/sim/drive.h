@@ -20,6 +20,9 @@
 #include "regress/sim/pg.h"
 
 #define RUN_CLIENTS_MAX 16
+/* From this seed on, tables are ordered. From twice as much on, their indexes
+ * also have entry tables. tier/main.py has the same number. */
+#define RUN_ORDERED_SEEDS 10000000000ull
 
 enum run_phase {
 	RUN_SETUP,
@@ -77,7 +80,7 @@ struct run_opts {
 	uint32_t lease_ms;        /* UINT32_MAX = by the seed */
 	bool no_faults;
 	bool entry_tables;    /* for all indexes; the clients must use SQL */
-	const char *sharding; /* NULL = by the scenario */
+	const char *sharding; /* NULL = by the seed */
 	FILE *trace;
 };
 

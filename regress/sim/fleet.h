@@ -22,6 +22,7 @@ struct fleet_conf {
 	uint32_t slots;
 	uint32_t level;        /* feature level; 0 = the newest */
 	uint32_t min_groups;   /* 0 = one */
+	bool entry_tables;     /* all indexes get one after SETUP */
 	bool ordered;          /* tables are, in tiny shards that keep moving */
 	uint64_t split_bytes;  /* 0 = groups do not split for their size */
 	uint64_t spread_bytes; /* 0 = nor to use all nodes */

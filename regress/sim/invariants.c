@@ -327,6 +327,7 @@ check_scope(struct invariants *v, struct group *g, const struct inv_event *e,
 	for (uint32_t i = 0; i < entry->n_adopted; i++)
 		if (entry->adopted[i].version < ST_SCHEMA_CLOSED)
 			map_del(g->closed, MAP_KEY(&entry->adopted[i].table));
+	v->counts.transfers += st_entry_is_freeze(entry);
 	if (entry->kind == ST_ENTRY_SPLIT) {
 		g->split_at = e->index;
 		g->split_groups = entry->version;

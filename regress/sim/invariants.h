@@ -41,6 +41,7 @@ void invariants_reset(struct invariants *v, const struct inv_event *e);
 
 struct inv_counts {
 	uint64_t groups, elections, entries, resyncs, splits;
+	uint64_t transfers; /* of shards, counted at their Freeze */
 };
 void invariants_counts(const struct invariants *v, struct inv_counts *c);
 

@@ -124,11 +124,13 @@ main(int argc, char **argv)
 	r = run_new(&o);
 	/* First, for whoever reads the output of an abort. */
 	printf("scenario=%s seed=%" PRIu64 " seconds=%u nodes=%u gateways=%u "
-	       "rf=%u slots=%u lease_ms=%u level=%s\n",
+	       "rf=%u slots=%u lease_ms=%u tables=%s%s level=%s\n",
 	    o.scenario->name, o.seed, o.seconds, r->fleet->conf.nodes,
 	    r->fleet->conf.gateways, r->fleet->conf.replication,
 	    r->fleet->conf.slots,
 	    (unsigned)(r->fleet->conf.leader_lease_us / 1000),
+	    r->fleet->conf.ordered ? "ordered" : "hashed",
+	    r->fleet->conf.entry_tables ? "_with_entries" : "",
 	    r->fleet->conf.level
 		? arena_printf(sim_arena(r->sim), "%u", r->fleet->conf.level)
 		: "newest");

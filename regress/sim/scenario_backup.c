@@ -492,8 +492,8 @@ shape(struct fleet_conf *f)
 	accounts_shape(f);
 	if (f->history_grace_us % 4)
 		f->history_retention_us = RETENTION_US;
-	else if (f->history_grace_us % 3) /* moves leave the history behind */
-		f->level = CL_LEVEL_8;
+	else if (f->history_grace_us % 3 && !f->ordered && !f->entry_tables)
+		f->level = CL_LEVEL_8; /* moves leave the history behind */
 }
 
 #define BACKUP_SCENARIO                                                        \

@@ -81,7 +81,8 @@ await(struct client *c, bool (*holds)(const struct client *), uint32_t seconds)
 	return true;
 }
 
-/* Any load counts as idle, so that groups merge under it. */
+/* Any load counts as idle, so that groups merge under it. Ordered shards stay
+ * in group 0, because a placement with spread shards does not merge. */
 void
 merge_shape(struct fleet_conf *f)
 {
@@ -91,6 +92,7 @@ merge_shape(struct fleet_conf *f)
 	f->level = 0;
 	f->min_groups = 1;
 	f->split_bytes = 0;
+	f->shuffle_shards = false;
 	f->spread_bytes = SPREAD_BYTES;
 	f->merge_after_us = SECOND;
 	f->split_rate = 100000000;
@@ -103,7 +105,7 @@ spread(struct client *c)
 
 	if (client_insist(c, &r,
 		"CREATE TABLE IF NOT EXISTS ballast (k int PRIMARY KEY, v "
-		"text)") &&
+		"text) WITH (sharding = 'hash')") &&
 	    client_insist(c, &r, "%s", BALLAST) && !await(c, is_spread, STEP_S))
 		run_fail(c->run, "a large placement is not spread");
 }

@@ -384,7 +384,8 @@ check_isolation(struct client *c, uint32_t node)
 	client_sleep(c, 2 * SECOND);
 }
 
-/* The leader zone keeps the leaders while it has another replica. */
+/* The leader zone keeps the leaders while it has another replica. The table is
+ * hashed, so that its scan needs a leader in every group. */
 static void
 check_failover(struct client *c, uint32_t node)
 {
@@ -393,7 +394,7 @@ check_failover(struct client *c, uint32_t node)
 
 	if (!client_insist(c, &r,
 		"CREATE TABLE IF NOT EXISTS w (k int PRIMARY KEY) "
-		"WITH (replication = 6, leader_zone = 'a')"))
+		"WITH (replication = 6, leader_zone = 'a', sharding = 'hash')"))
 		return;
 	isolate(f, node);
 	client_sleep(c, 2 * SECOND);

@@ -18,6 +18,7 @@ script_shape(struct fleet_conf *f)
 {
 	*f = (struct fleet_conf){.nodes = SCRIPT_NODES,
 	    .gateways = 2,
+	    .ordered = f->ordered,
 	    .slots = 4,
 	    .min_groups = 1,
 	    .replication = 1,

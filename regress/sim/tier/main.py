@@ -11,7 +11,10 @@ import time
 from runs import Simulator, Tier
 from search import check_all_listed, check_mutants, check_probes, entries
 
-FIXED_SEEDS = range(1, 21)
+# A seed also selects the kind of the tables (RUN_ORDERED_SEEDS in drive.h).
+HASHED, ORDERED, ENTRY_TABLES = 0, 10**10, 2 * 10**10
+KINDS = HASHED, ORDERED, HASHED, ORDERED, ENTRY_TABLES
+FIXED_SEEDS = [KINDS[n % len(KINDS)] + n + 1 for n in range(20)]
 SAMPLE_CPU_SECONDS = 120
 SAMPLE_KEPT = 5
 
@@ -74,7 +77,8 @@ def fresh(tier, scenarios, first=None, count=None, seconds=None):
         # the scenarios changes in each round.
         if n % len(scenarios) == 0:
             order = random.Random(first + n).sample(scenarios, len(scenarios))
-        yield order.pop(), first + n, None, n % 50 == 49
+        kind = random.Random(first + n).choice(KINDS) if first < ORDERED else 0
+        yield order.pop(), kind + first + n, None, n % 50 == 49
 
 
 def totals(sim, line_start, name=r"\w+"):
@@ -97,15 +101,17 @@ def check_steps_struck(tier, sim):
 
 def run_all(tier, sim, fresh_seconds):
     scenarios = sim.scenarios()
-    run_seeds(tier, sim, ((scenario, seed, None, seed == 1)
+    run_seeds(tier, sim, ((scenario, seed, None, seed in FIXED_SEEDS[:2])
                           for scenario in scenarios for seed in FIXED_SEEDS))
     check_steps_struck(tier, sim)
+    tier.check(totals(sim, "groups:")["transfers"], "no shard was transferred")
     run_seeds(tier, sim, kept())
     check_probes(tier, sim, (), False)
     run_seeds(tier, sim, fresh(tier, scenarios, seconds=fresh_seconds))
     # A seed draws the same faults for all scenarios, so each gets another one.
     run_seeds(tier, Simulator("asan", "SKAIDB_SIM_ASAN", sim.seconds),
-              zip(scenarios, itertools.count(FIXED_SEEDS.stop)))
+              ((scenario, KINDS[n % len(KINDS)] + n)
+               for n, scenario in enumerate(scenarios, len(FIXED_SEEDS) + 1)))
     check_all_listed(tier)
     check_mutants(tier, mutated(sim.seconds), (), False)
 

@@ -256,6 +256,8 @@ drive(void *arg)
 		/* Without anything to do it waits for the catalog alone. */
 		if (!w->next(n->catalog.snap, 0)) {
 			cond_wait(&n->catalog.changed, WORLD_FOREVER);
+			id = 0;
+			begun_us = 0;
 			continue;
 		}
 		id = w->next(n->catalog.snap, id);

@@ -46,11 +46,11 @@ create table payment (
 create index on customer (site, region, surname);
 create index on purchase (site, region, customer, purchase)
 """
-# {sites} is their number. The first orders have scattered products, as later ones do.
-# Otherwise a site's new index entries would share one page until that has split.
+# {sites} and {products} are their numbers. The first orders have scattered products,
+# as later ones do. Otherwise a site's new index entries would share one page.
 ROWS = f"""
 insert into product select p, 'product ' || p, 50 + p * 37 % 950
-    from generate_series(1, {PRODUCTS}) p;
+    from generate_series(1, {{products}}) p;
 insert into site select s, 15 + s, 0 from generate_series(1, {{sites}}) s;
 insert into region select site, r, {FIRST_ORDERS}, 0
     from site cross join generate_series(1, {REGIONS}) r;
@@ -65,7 +65,7 @@ insert into purchase select site, region, p, 3 * p, null
 insert into backlog select site, region, purchase from purchase;
 insert into purchase_line
     select site, region, purchase, n, site,
-        1 + (purchase * 7919 + region * 104729 + n * 613) % {PRODUCTS},
+        1 + (purchase * 7919 + region * 104729 + n * 613) % {{products}},
         0, 100 * n, false
     from purchase cross join generate_series(1, {LINES}) n;
 vacuum analyze
@@ -90,8 +90,7 @@ def other_site(percent: int) -> str:
     return f"case when random(0, 99) < {percent} then 1 + :s % :sites else :s end"
 
 
-# Each client keeps to one site, unless there are more sites than usual.
-SITE = {"s": f"case when :sites = {SITES} then 1 + :client_id % :sites "
+SITE = {"s": "case when :keeps_site = 1 then 1 + :client_id % :sites "
              "else random(1, :sites) end"}
 REGION = {**SITE, "r": f"random(1, {REGIONS})"}
 CUSTOMER = {**REGION, "c": f"random(1, {CUSTOMERS})"}
@@ -109,9 +108,9 @@ def new_order() -> Transaction:
              "returning last_order as id", "id"),
         Step("insert into purchase values ({s}, {r}, {id}, {c}, null)"),
         Step("insert into backlog values ({s}, {r}, {id})")]
-    span = PRODUCTS // LINES
+    span = f"(:products / {LINES})"
     for n in range(1, LINES + 1):
-        inputs[f"p{n}"] = f"random({(n - 1) * span + 1}, {n * span})"
+        inputs[f"p{n}"] = f"random({n - 1} * {span} + 1, {n} * {span})"
         product, supplier = f"{{p{n}}}", "{remote}" if n == LINES else "{s}"
         steps += [
             Step("select cents * {u} as due from product where product = " + product,

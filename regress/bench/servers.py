@@ -106,6 +106,7 @@ class Cost:
 class Server:
     """pids(): lists of process ids by kind."""
     together = ""  # the option that puts a tenant's rows in one place
+    min_groups = 1
 
     def connect(self):
         c = psycopg2.connect(host="127.0.0.1", port=self.port, user="postgres",
@@ -120,6 +121,17 @@ class Server:
         got = cur.fetchall() if cur.description else None
         c.close()
         return got
+
+    def split(self, shards: int = 0) -> None:
+        """Cuts the large ordered tables as growth would; by default into as many
+        shards as --min-groups gives the hashed ones."""
+        shards = shards or self.min_groups
+        if shards > 1:
+            for table, in self.query(
+                    "select format('%I.%I', schema, name) from skaidb.shards "
+                    "where index is null group by 1 "
+                    "having sum(rows) >= 1000 and not bool_or(kept) order by 1"):
+                self.query(f"select skaidb.split('{table}', {shards})")
 
     def load(self, size, table="bench"):
         """Seconds to COPY a fresh table of that many rows in."""
@@ -285,7 +297,7 @@ class Skaidb(Server):
     together = " with (distribute_by = (tenant))"
 
     def __init__(self, name, nodes, min_groups=1):
-        self.name = name
+        self.name, self.min_groups = name, min_groups
         self.http = free_ports()
         self.cluster = Cluster(nodes=nodes, gateways=1, groups=min_groups,
                                sharding=os.environ.get("SKAIDB_SHARDING", "range"),
@@ -389,9 +401,7 @@ class Pair(contextlib.ExitStack):
     def begin(self) -> None:
         """Prints the shape of the cluster, and turns the delay on."""
         nodes = len(self.ours.cluster.nodes)
-        (shards,), = self.ours.query(
-            "select count(*) from skaidb.groups where placement > 0 "
-            "group by placement order by 1 desc limit 1")
+        shards = self.ours.min_groups
         print(f"\n{f'Nodes: {nodes}' if nodes else 'Embedded'}. Shards: {shards}.")
         if self.network:
             self.network.enable(self.delay_ms)

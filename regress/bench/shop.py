@@ -13,8 +13,10 @@ class Shop:
     """The workload's tables on one server, and what its clients have committed."""
 
     def __init__(self, server: Server, variant: str, by_site: bool,
-                 sites: int = entry.SITES) -> None:
+                 sites: int = entry.SITES, products: int = entry.PRODUCTS) -> None:
         self.server, self.variant, self.sites = server, variant, sites
+        self.products = products
+        self.keeps_site = sites == entry.SITES  # each client has one site
         self.committed: collections.Counter[str] = collections.Counter()
         self.retries = self.failed = 0
         server.query("drop schema if exists orders cascade")
@@ -25,8 +27,9 @@ class Shop:
         option = " with (distribute_by = (site))" if by_site else ""
         for sql in (*entry.SCHEMA.format(by_site=option).split(";"),
                     *map(entry.function, entry.TRANSACTIONS),
-                    *entry.ROWS.format(sites=sites).split(";")):
+                    *entry.ROWS.format(sites=sites, products=products).split(";")):
             self.cursor.execute(sql)
+        server.split()
         if "serializable" in variant:
             # A sequential scan of a small table makes PostgreSQL lock all of it.
             self.settings += (" -c default_transaction_isolation=serializable"
@@ -36,7 +39,9 @@ class Shop:
         scripts = [(entry.script(name, self.variant.startswith("functions")),
                     entry.TRANSACTIONS[name].weight) for name in mix]
         result, log = w.run_scripts(self.server, scripts, f"--max-tries={MAX_TRIES}",
-                                    f"-Dsites={self.sites}", *limits,
+                                    f"-Dsites={self.sites}",
+                                    f"-Dproducts={self.products}",
+                                    f"-Dkeeps_site={self.keeps_site:d}", *limits,
                                     settings=self.settings)
         self.committed.update(mix[t.script] for t in log if t.ms is not None)
         self.retries += sum(t.retries for t in log)

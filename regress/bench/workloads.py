@@ -27,6 +27,14 @@ create table seat (id bigserial primary key, booking bigint references booking,
                    number int);
 create table entry (tenant int, id bigint, body text, primary key (tenant, id)){};
 """
+# A table needs rows to be split. These have the key ranges of the scripts' rows.
+FIRST_ROWS = """
+insert into event select i * 2000000000000000 from generate_series(1, 2000) i;
+insert into badge select id, 1 - id from event;
+insert into account (login) select 'user' || id from event;
+insert into booking (venue) select 1 from event;
+insert into seat (booking) select id from booking;
+"""
 NEW_ID = "\\set k random(1000000000, 4000000000000000000)\n"
 OLD_ID = "\\set k random(1, :rows)\n"
 BODY = "'a body of about forty characters or so'"

@@ -36,6 +36,7 @@ read_table(struct plan *p, const struct cl_table *def, struct plan_table *t)
 		t->n_kept += s->is.kept;
 		p->load += s->fact.load;
 	}
+	p->bytes += t->bytes;
 	if (t->n == 1 && !t->shards->is.target)
 		p->small_bytes += t->bytes;
 	p->partial |= t->frozen && t->n > 1;
@@ -132,7 +133,7 @@ write_table(const struct plan *p, const struct plan_table *t, struct cl_ddl *d)
 
 /* What could be spread, in shards. */
 struct demand {
-	uint64_t bytes, large_bytes; /* of all tables; of the split ones */
+	uint64_t large_bytes; /* of the split tables */
 	uint32_t by_size, by_load, by_request;
 	uint64_t narrow_load; /* at busy leaders */
 };
@@ -146,28 +147,35 @@ raise_to(uint32_t *n, uint64_t wanted, uint64_t most)
 		*n = (uint32_t)wanted;
 }
 
+static void
+count_load(const struct plan *p, const struct plan_table *t,
+    bool (*may_spread)(const struct cl_shard_fact *f), struct demand *x)
+{
+	for (const struct plan_shard *s = t->shards; s < t->shards + t->n; s++)
+		if (!s->follows && may_spread(&s->fact) &&
+		    s->fact.load > p->in->busy_load / CL_IDLE_DIVISOR) {
+			x->by_load++;
+			x->narrow_load += s->fact.busy ? s->fact.load : 0;
+		}
+}
+
 static struct demand
 demand_of(const struct plan *p)
 {
-	struct demand x = {.bytes = 0};
+	struct demand x = {.large_bytes = 0};
 
 	for (const struct plan_table *t = p->tables;
 	     t < p->tables + p->n_tables; t++) {
-		x.bytes += t->bytes;
 		x.large_bytes += t->n > 1 ? t->bytes : 0;
 		if (t->n > 1 || t->shards->is.target ||
 		    (t->bytes && plan_is_overfull(p)))
 			x.by_size += t->n;
 		raise_to(
 		    &x.by_request, t->parts ? t->parts : t->n_kept, t->rows);
-		for (const struct plan_shard *s = t->shards;
-		     s < t->shards + t->n; s++)
-			if (s->fact.busy && plan_is_narrow(&s->fact) &&
-			    s->fact.load > p->in->busy_load / CL_IDLE_DIVISOR) {
-				x.by_load++;
-				x.narrow_load += s->fact.load;
-			}
+		count_load(p, t, cl_shard_is_narrow, &x);
 	}
+	for (const struct plan_family *f = p->families; f; f = f->next)
+		count_load(p, &f->bands, plan_is_local, &x);
 	return x;
 }
 
@@ -180,15 +188,15 @@ homes_wanted(struct plan *p, const struct demand *x)
 	if (b->spread_bytes && x->large_bytes >= b->spread_bytes &&
 	    p->placement.slots->n < p->nodes)
 		raise_to(&wanted, p->nodes, x->by_size);
-	if (b->group_bytes && x->bytes > b->group_bytes)
+	if (b->group_bytes && p->bytes > b->group_bytes)
 		raise_to(&wanted,
-		    ((x->bytes - 1) / b->group_bytes / p->nodes + 1) * p->nodes,
+		    ((p->bytes - 1) / b->group_bytes / p->nodes + 1) * p->nodes,
 		    x->by_size);
 	p->by_bytes = wanted > 1;
 	if (x->narrow_load * 2 >= b->busy_load)
 		raise_to(&wanted, p->nodes, x->by_load);
 	raise_to(&wanted, p->nodes, x->by_request);
-	if (b->shuffles && x->bytes)
+	if (b->shuffles && p->bytes)
 		raise_to(&wanted, SHUFFLED_HOMES, SHUFFLED_HOMES);
 	return wanted;
 }
@@ -313,7 +321,7 @@ plan_homes(struct plan *p, bool all_up)
 	 * too large for one group keep their own placement instead. */
 	if (cl_adoption_target(p->catalog, &p->placement) && !p->partial &&
 	    (p->placement.superseded || !p->in->group_bytes ||
-		x.bytes <= p->in->group_bytes)) {
+		p->bytes <= p->in->group_bytes)) {
 		p->n_homes = 1;
 		return HOMES_STAY;
 	}
@@ -338,13 +346,42 @@ static bool
 needs_dealing(
     const struct plan *p, const struct plan_table *t, enum homes homes)
 {
+	uint64_t bytes = t->family ? t->family->bands.bytes : t->bytes;
 	bool gathered = true;
 
 	for (uint32_t i = 0; i < t->n; i++)
 		gathered &= !t->shards[i].is.target;
-	return t->n_kept > 1 &&
-	       (gathered ||
-		   (homes == HOMES_CHANGED && t->bytes <= p->in->shard_bytes));
+	return t->n_kept > 1 && (gathered || (homes == HOMES_CHANGED &&
+						 bytes <= p->in->shard_bytes));
+}
+
+static void
+plan_shards(struct plan *p, enum homes homes)
+{
+	struct plan_table *end = p->tables + p->n_tables;
+
+	for (struct plan_table *t = p->tables; t < end; t++) {
+		if (t->frozen || (t->parts && homes == HOMES_MISSING))
+			continue;
+		if (t->parts)
+			cl_plan_request(p, t);
+		else
+			cl_plan_bounds(p, t);
+		if (needs_dealing(p, t, homes))
+			cl_plan_deal(p, t);
+	}
+	for (struct plan_family *f = p->families; f; f = f->next)
+		cl_plan_split_bands(p, f);
+	cl_plan_families(p);
+	for (struct plan_family *f = p->families; f; f = f->next)
+		if (!f->bands.frozen && !f->bands.dealt)
+			cl_plan_merge(p, &f->bands);
+	cl_plan_targets(p);
+	for (struct plan_family *f = p->families; f; f = f->next)
+		cl_plan_align(p, f);
+	for (struct plan_table *t = p->tables; t < end; t++)
+		if (t->is_cut && homes != HOMES_MISSING)
+			cl_plan_finish_request(p, t);
 }
 
 enum cl_balance_result
@@ -365,23 +402,14 @@ cl_balance(struct arena *a, const struct cl_balancing *b, struct cl_ddl *d,
 	if (cl_transfer_in_progress(&p.placement) || p.placement.paused)
 		return CL_BALANCE_WAITS;
 	list_homes(&p);
+	cl_plan_families(&p);
 	homes = plan_homes(&p, all_up);
 	changed = homes == HOMES_CHANGED;
 	if (changed) {
 		o.u.placement = p.placement;
 		cl_carriers_put(a, d, &o);
 	}
-	for (struct plan_table *t = p.tables; t < p.tables + p.n_tables; t++) {
-		if (t->frozen || (t->parts && homes == HOMES_MISSING))
-			continue;
-		if (t->parts)
-			cl_plan_request(&p, t);
-		else
-			cl_plan_bounds(&p, t);
-		if (needs_dealing(&p, t, homes))
-			cl_plan_deal(&p, t);
-	}
-	cl_plan_targets(&p);
+	plan_shards(&p, homes);
 	for (uint32_t i = 0; i < p.n_tables; i++)
 		changed |= write_table(&p, &p.tables[i], d);
 	return changed   ? CL_BALANCE_CHANGED

@@ -11,6 +11,8 @@
 #define CL_SPLIT_PARTS_MAX 4096u /* for skaidb.split() */
 /* A shard is idle up to cl_balancing.busy_load divided by this. */
 #define CL_IDLE_DIVISOR 20u
+/* A cut may miss its offset by a part's size divided by this. */
+#define CL_CUT_SLACK_DIVISOR 32u
 
 /* A limit of 0 turns its rule off. */
 struct cl_balancing {

@@ -3,6 +3,7 @@
 
 #include "base/mutate.h"
 #include "cluster/chunk.h"
+#include "cluster/family.h"
 
 /* Of one table for its size, in one plan. */
 #define CUTS_MAX 1024u
@@ -33,6 +34,27 @@ size_limit(const struct cl_balancing *b, const struct cl_shards *m,
 	if (!b->shard_bytes)
 		return UINT64_MAX;
 	return least > b->shard_bytes ? least : b->shard_bytes;
+}
+
+static uint32_t
+shard_at(const struct plan_table *t, struct str key)
+{
+	uint32_t at = 0;
+
+	for (uint32_t left = t->n; left > 1; left -= left / 2)
+		if (str_cmp(t->shards[at + left / 2].is.start, key) <= 0)
+			at += left / 2;
+	return at;
+}
+
+struct plan_span
+cl_plan_overlap(const struct plan_table *t, struct cl_key_range keys)
+{
+	uint32_t end = keys.end.len ? shard_at(t, keys.end) : t->n;
+
+	if (end < t->n && !str_eq(t->shards[end].is.start, keys.end))
+		end++;
+	return (struct plan_span){shard_at(t, keys.start), end};
 }
 
 /* ---- where to cut ---- */
@@ -158,17 +180,99 @@ cut_last(struct cutting *x, struct str key, struct str end, uint64_t upper)
 	return true;
 }
 
+static struct cutting
+begin_cutting(const struct plan *p, const struct plan_table *t)
+{
+	struct cutting x = {.arena = p->arena, .count = t->n};
+
+	for (uint32_t i = 0; i < t->n; i++)
+		x.size += cl_shards_size(
+		    &(struct cl_shards){.n = 1, .list = &t->shards[i].is});
+	return x;
+}
+
+void
+cl_plan_cut_at(const struct plan *p, struct plan_table *t,
+    const struct str *keys, uint32_t n)
+{
+	struct cutting x = begin_cutting(p, t);
+
+	if (!n)
+		return;
+	for (uint32_t i = 0, k = 0; i < t->n; i++) {
+		struct str end = plan_keys(t, i).end;
+
+		append(&x, t->shards[i]);
+		for (; k < n && (!end.len || str_cmp(keys[k], end) < 0); k++)
+			(void)cut_last(
+			    &x, keys[k], end, x.shards[x.n - 1].fact.bytes / 2);
+	}
+	t->shards = x.shards;
+	t->n = x.n;
+}
+
 static bool
-splits_for_load(
-    const struct plan *p, const struct cl_shard_fact *f, bool is_spread)
+is_spread(const struct plan_table *t)
+{
+	for (uint32_t i = 1; i < t->n; i++)
+		if (t->shards[i].is.target != t->shards->is.target)
+			return true;
+	return false;
+}
+
+static bool
+is_hot(const struct plan *p, const struct cl_shard_fact *f)
 {
 	return f->busy && f->load_cut.len && p->nodes > 1 &&
-	       (is_spread || plan_is_narrow(f)) &&
 	       f->load * 2 >= p->in->busy_load &&
 	       f->load * p->nodes * SHARDS_PER_NODE >= p->load;
 }
 
-/* For skaidb.split(), a cut in a shard's first or last row keeps that end. */
+/* Requests for several keys cost more once they are divided. That pays if the
+ * shard alone would limit a placement that is spread over many nodes. */
+static bool
+splits_for_load(const struct plan *p, const struct plan_table *t,
+    const struct cl_shard_fact *f, bool spread)
+{
+	if (!is_hot(p, f))
+		return false;
+	if (t->family)
+		return cl_divides_tenant(t->family->bands.def, f->load_cut);
+	return spread || cl_shard_is_narrow(f) ||
+	       (p->n_homes > 2u * p->placement.slots->n &&
+		   p->nodes > 2u * p->placement.slots->n &&
+		   f->load * p->n_homes > p->load);
+}
+
+/* All members are cut, so that the next survey measures both bands. */
+void
+cl_plan_split_bands(const struct plan *p, const struct plan_family *f)
+{
+	struct str *cuts = NEW_N(p->arena, struct str, f->bands.n);
+	bool spread = is_spread(&f->bands);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < f->bands.n; i++) {
+		const struct plan_shard *band = &f->bands.shards[i];
+
+		if (!band->stays && is_hot(p, &band->fact) &&
+		    (spread || plan_is_local(&band->fact)))
+			cuts[n++] = band->fact.load_cut;
+	}
+	for (struct plan_table *t = f->members; t; t = t->next_member)
+		cl_plan_cut_at(p, t, cuts, n);
+}
+
+static bool
+is_near_bound(const struct plan_table *t, struct str bound, uint64_t distance)
+{
+	return t->parts && t->family && bound.len &&
+	       !cl_divides_tenant(t->family->bands.def, bound) &&
+	       distance <= t->bytes / t->parts / CL_CUT_SLACK_DIVISOR;
+}
+
+/* For skaidb.split(), a cut in a shard's first or last row keeps that end. So
+ * does one near a bound that the table shares with its family. */
 static void
 cut_shard(struct cutting *x, struct plan_table *t, uint32_t at)
 {
@@ -177,13 +281,17 @@ cut_shard(struct cutting *x, struct plan_table *t, uint32_t at)
 
 	for (uint32_t i = 0; i < f->n_cuts; i++) {
 		const struct cl_shard_cut *k = &f->cuts[i];
-		bool made = cut_last(x, k->key, end, f->bytes - k->offset);
+		bool near =
+		    is_near_bound(t, t->shards[at].is.start, k->offset) ||
+		    is_near_bound(t, end, f->bytes - k->offset);
+		bool made =
+		    !near && cut_last(x, k->key, end, f->bytes - k->offset);
 
 		if (!t->parts)
 			continue;
 		if (made || k->offset * 2 <= f->bytes)
 			x->shards[x->n - 1].is.kept = true;
-		else if (!k->key.len && at + 1 < t->n)
+		else if ((near || !k->key.len) && at + 1 < t->n)
 			t->shards[at + 1].is.kept = true;
 	}
 }
@@ -191,16 +299,11 @@ cut_shard(struct cutting *x, struct plan_table *t, uint32_t at)
 static void
 split(const struct plan *p, struct plan_table *t)
 {
-	struct cutting x = {.arena = p->arena,
-	    .count = t->n,
-	    .size = cl_shards_size(t->stored)};
-	bool is_spread = false, any = false;
+	struct cutting x = begin_cutting(p, t);
+	bool spread = is_spread(t), any = false;
 
-	for (const struct plan_shard *s = t->shards; s < t->shards + t->n;
-	     s++) {
-		is_spread |= s->is.target != t->shards->is.target;
+	for (const struct plan_shard *s = t->shards; s < t->shards + t->n; s++)
 		any |= s->fact.n_cuts || s->fact.load_cut.len;
-	}
 	if (!any)
 		return;
 	for (uint32_t i = 0; i < t->n; i++) {
@@ -214,7 +317,7 @@ split(const struct plan *p, struct plan_table *t)
 			if (x.count == before && !t->parts)
 				cl_shard_fact(p->in->survey, t->def->id, keys)
 				    ->uncut_bytes = f->bytes;
-		} else if (!t->parts && splits_for_load(p, f, is_spread)) {
+		} else if (!t->parts && splits_for_load(p, t, f, spread)) {
 			(void)cut_last(&x, f->load_cut, keys.end, f->bytes / 2);
 		}
 	}
@@ -246,15 +349,9 @@ join(struct plan_table *t, const bool *joins)
 	t->n = (uint32_t)(last - t->shards) + 1;
 }
 
-static bool
-is_idle(const struct plan *p, const struct plan_shard *s)
-{
-	return p->in->merge_after_us &&
-	       s->fact.idle_us >= p->in->merge_after_us;
-}
-
 /* The end of the longest run of shards from `first` on that may become one. It
- * has at most half the size and half the load that would split it again. */
+ * has at most half the size and half the load that would split it again. The
+ * shards of a family meet only as their bands do. */
 static uint32_t
 run_end(const struct plan *p, const struct plan_table *t, uint32_t first,
     uint64_t limit)
@@ -267,7 +364,8 @@ run_end(const struct plan *p, const struct plan_table *t, uint32_t first,
 
 		bytes += s->fact.bytes;
 		load += s->fact.load;
-		if (!is_idle(p, s) || bytes > limit / 2 ||
+		if (!plan_is_idle(p, s) || bytes > limit / 2 ||
+		    (t->family && s->is.target != t->shards[first].is.target) ||
 		    load > p->in->busy_load / 4 ||
 		    (end > first && s->is.kept && !mutate("kept_shards_merge")))
 			break;
@@ -283,7 +381,7 @@ meeting_group(
 {
 	const struct plan_shard *host = &t->shards[end - 1];
 
-	if (end - first == t->n &&
+	if (end - first == t->n && !t->family &&
 	    (!p->in->group_bytes ||
 		p->small_bytes + t->bytes <= p->in->group_bytes / 2)) {
 		if (t->n > 1 || host->is.target)
@@ -296,8 +394,8 @@ meeting_group(
 	return host->is.target;
 }
 
-static void
-merge(struct plan *p, struct plan_table *t)
+void
+cl_plan_merge(struct plan *p, struct plan_table *t)
 {
 	uint64_t limit = size_limit(p->in, t->stored, t->bytes);
 	bool *joins = NEW_N(p->arena, bool, t->n);
@@ -325,14 +423,14 @@ void
 cl_plan_bounds(struct plan *p, struct plan_table *t)
 {
 	split(p, t);
-	merge(p, t);
+	cl_plan_merge(p, t);
 }
 
 /* ---- skaidb.split() ---- */
 
 /* The former bounds stay until the shards on both sides are in one group. */
-static void
-finish_request(const struct plan *p, struct plan_table *t)
+void
+cl_plan_finish_request(const struct plan *p, struct plan_table *t)
 {
 	bool *joins = NEW_N(p->arena, bool, t->n);
 
@@ -370,8 +468,6 @@ cl_plan_request(struct plan *p, struct plan_table *t)
 {
 	if (!t->is_cut)
 		t->is_cut = cut_as_requested(p, t);
-	if (t->is_cut)
-		finish_request(p, t);
 	for (uint32_t i = 0; i < t->n; i++)
 		t->shards[i].stays = true;
 }

@@ -12,6 +12,7 @@ struct plan_shard {
 	struct plan_shard *next; /* of its home, if it may move */
 	double position;         /* of its middle in the table, from 0 to 1 */
 	bool stays;              /* it keeps its target in this plan */
+	bool follows; /* it counts in its bands, and gets their target */
 };
 
 struct plan_table {
@@ -24,6 +25,15 @@ struct plan_table {
 	uint64_t rows, bytes;
 	uint32_t n_kept;
 	bool frozen; /* a size is unknown, or its list cannot change now */
+	bool dealt;  /* by cl_plan_deal, in this plan */
+	struct plan_family *family; /* NULL: it is balanced alone */
+	struct plan_table *next_member;
+};
+
+struct plan_family {
+	struct plan_table bands; /* its `def` is the family's root */
+	struct plan_table *members;
+	struct plan_family *next;
 };
 
 struct plan {
@@ -36,19 +46,35 @@ struct plan {
 	uint16_t *homes; /* the home groups in use; further ones are emptied */
 	uint32_t n_homes;
 	uint32_t nodes; /* that the placement may use, without dead ones */
-	uint64_t load;
+	struct plan_family *families;
+	uint64_t bytes, load;
 	uint64_t small_bytes; /* of the one-shard tables in group 0 */
 	bool by_bytes;        /* the size calls for several groups */
 	bool partial;         /* the size of some split table is unknown */
 	bool waits;
 };
 
-/* Whether nine in ten of its requests need no other key. Only then can it leave
- * its neighbours without turning their commits into two-phase commits. */
+/* As cl_shard_is_narrow, for a band. Its wide requests are those of several
+ * tenants. They are mostly large, and the rest keep their one-phase commits, so
+ * more are allowed. */
 static inline bool
-plan_is_narrow(const struct cl_shard_fact *f)
+plan_is_local(const struct cl_shard_fact *f)
 {
-	return f->load && f->wide * 10 <= f->load;
+	return f->load && f->wide * 4 <= f->load;
+}
+
+static inline bool
+plan_is_idle(const struct plan *p, const struct plan_shard *s)
+{
+	return p->in->merge_after_us &&
+	       s->fact.idle_us >= p->in->merge_after_us;
+}
+
+static inline struct cl_key_range
+plan_keys(const struct plan_table *t, uint32_t at)
+{
+	return (struct cl_key_range){t->shards[at].is.start,
+	    at + 1 < t->n ? t->shards[at + 1].is.start : STR_NONE};
 }
 
 static inline bool
@@ -64,8 +90,33 @@ uint32_t cl_plan_random(
     const struct cl_balancing *b, uint32_t table, uint32_t salt);
 /* Splits and merges the shards of a table. */
 void cl_plan_bounds(struct plan *p, struct plan_table *t);
-/* Takes skaidb.split() one step further. */
+/* Merges only. */
+void cl_plan_merge(struct plan *p, struct plan_table *t);
+/* Cuts the members of a family where that divides the load of a band. */
+void cl_plan_split_bands(const struct plan *p, const struct plan_family *f);
+/* Adds those of the ascending bounds that the table lacks and has room for. */
+void cl_plan_cut_at(const struct plan *p, struct plan_table *t,
+    const struct str *keys, uint32_t n);
+/* Cuts and deals a table for skaidb.split(), once the nodes have found the
+ * keys. */
 void cl_plan_request(struct plan *p, struct plan_table *t);
+/* Ends that request if all shards have reached their targets. */
+void cl_plan_finish_request(const struct plan *p, struct plan_table *t);
+
+/* Positions of shards, without `end`. */
+struct plan_span {
+	uint32_t first, end;
+};
+/* The shards with keys of a range that is not empty. */
+struct plan_span cl_plan_overlap(
+    const struct plan_table *t, struct cl_key_range keys);
+
+/* ---- balancer_families.c ---- */
+
+/* Derives p->families and their bands from the tables as they are now. */
+void cl_plan_families(struct plan *p);
+/* Gives the members the targets of the bands. */
+void cl_plan_align(const struct plan *p, const struct plan_family *f);
 
 /* ---- balancer_targets.c ---- */
 

@@ -43,6 +43,7 @@ cl_plan_deal(const struct plan *p, struct plan_table *t)
 {
 	uint32_t parts = t->n_kept ? t->n_kept : 1, later = 0;
 
+	t->dealt = true;
 	for (uint32_t i = t->n; i-- > 0;) {
 		t->shards[i].is.target = p->homes[later * p->n_homes / parts];
 		t->shards[i].stays = true;
@@ -72,8 +73,8 @@ is_tail(const struct plan_shard *s)
 static bool
 may_move(const struct plan_shard *s)
 {
-	return !s->stays && !s->table->frozen && !s->table->parts &&
-	       s->is.group == s->is.target;
+	return !s->stays && !s->follows && !s->table->frozen &&
+	       !s->table->parts && s->is.group == s->is.target;
 }
 
 static void
@@ -88,7 +89,7 @@ add_table(struct homes *x, struct plan_table *t)
 		s->position = ((double)below + (double)s->fact.bytes / 2) /
 			      (double)(t->bytes + 1);
 		below += s->fact.bytes;
-		if (!h)
+		if (!h || s->follows)
 			continue;
 		count_in(h, s);
 		h->busy |= s->fact.busy;
@@ -115,11 +116,11 @@ homes_of(struct plan *p)
 		h->up =
 		    cl_group_is_up(&p->placement.slots[h->group], p->in->down);
 	}
-	for (uint32_t i = 0; i < p->n_tables; i++) {
+	for (uint32_t i = 0; i < p->n_tables; i++)
 		add_table(&x, &p->tables[i]);
-		x.mean_bytes += p->tables[i].bytes;
-	}
-	x.mean_bytes /= p->n_homes;
+	for (struct plan_family *f = p->families; f; f = f->next)
+		add_table(&x, &f->bands);
+	x.mean_bytes = p->bytes / p->n_homes;
 	x.mean_load = p->load / p->n_homes;
 	return x;
 }
@@ -201,7 +202,7 @@ static bool
 evens_load(const struct homes *x, const struct plan_shard *s, uint64_t gap)
 {
 	if (s->table->n == 1 &&
-	    (!plan_is_narrow(&s->fact) ||
+	    (!cl_shard_is_narrow(&s->fact) ||
 		s->fact.load <= x->plan->in->busy_load / CL_IDLE_DIVISOR * 2))
 		return false;
 	return s->fact.load && s->fact.load * 3 <= gap * 2;
@@ -285,7 +286,8 @@ evacuate(struct homes *x, struct plan_table *t)
 	struct home *to;
 
 	for (struct plan_shard *s = t->shards; s < t->shards + t->n; s++)
-		if (!x->of_group[s->is.target] && (to = lightest(x, false)))
+		if (!t->frozen && !s->follows && !x->of_group[s->is.target] &&
+		    (to = lightest(x, false)))
 			send(x, s, to);
 }
 
@@ -308,8 +310,9 @@ cl_plan_targets(struct plan *p)
 	struct homes x = homes_of(p);
 
 	for (struct plan_table *t = p->tables; t < p->tables + p->n_tables; t++)
-		if (!t->frozen)
-			evacuate(&x, t);
+		evacuate(&x, t);
+	for (struct plan_family *f = p->families; f; f = f->next)
+		evacuate(&x, &f->bands);
 	if (p->n_homes > 1 && !p->partial) {
 		even_out(&x, true);
 		if (p->by_bytes)

@@ -35,6 +35,14 @@ struct cl_shard_fact {
 	bool has_cuts;    /* the node has answered for all of them */
 };
 
+/* Whether nine in ten of its requests need no other key. Only then can it leave
+ * its neighbours without turning their commits into two-phase commits. */
+static inline bool
+cl_shard_is_narrow(const struct cl_shard_fact *f)
+{
+	return f->load && f->wide * 10 <= f->load;
+}
+
 struct cl_shard_survey;
 
 uint64_t cl_shard_id(uint32_t table, struct cl_key_range keys);

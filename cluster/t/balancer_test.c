@@ -1,6 +1,7 @@
 /* Runs the balancer against a model of the nodes, in which transfers and moves
  * end at once. A key is a row's number, and the load is even over some rows. */
 #include "cluster/balancer.h"
+#include "cluster/key.h"
 #include "cluster/t/vec.h"
 #include "cluster/transfer.h"
 
@@ -16,6 +17,7 @@ struct table {
 	uint32_t rows, hot_rows; /* the first rows are the hot ones */
 	uint64_t row_load, tail_load;
 	bool wide;
+	uint32_t tenant_rows; /* in a family: the rows of each tenant */
 };
 
 static struct {
@@ -114,26 +116,67 @@ create(struct table t)
 		.next_column = 1}});
 }
 
+/* A table whose first key column refers to that of the previous table. */
+static void
+create_member(uint32_t tenants, uint32_t tenant_rows, uint64_t row_load)
+{
+	static const uint32_t first[] = {1};
+	const struct cl_column column = {.id = 1, .name = STR("t"), .type = 23};
+	uint32_t id = CL_ID_FIRST + rig.n_tables, rows = tenants * tenant_rows;
+
+	rig.tables[rig.n_tables++] = (struct table){
+	    rows, row_load ? rows : 0, row_load, .tenant_rows = tenant_rows};
+	put((struct cl_object){CL_TABLE, id,
+	    .u.table = {id, .ordered = true, .placement = CL_PLACEMENT_DEFAULT,
+		.n_columns = 1, .columns = &column, .n_pkey = 1, .pkey = first,
+		.next_column = 2}});
+	if (id > CL_ID_FIRST)
+		put((struct cl_object){CL_FOREIGN, id + TABLES,
+		    .u.foreign = {id + TABLES, id, .parent = id - 1,
+			.n_columns = 1, .columns = first, .refs = first,
+			.name = STR("f")}});
+}
+
 /* ---- the nodes ---- */
 
 static struct str
-key_of(struct arena *a, uint64_t row)
+key_of(struct arena *a, uint32_t table, uint64_t row)
 {
+	uint32_t each = rig.tables[table].tenant_rows;
 	struct buf b;
 
 	buf_init(&b, a);
+	if (each) {
+		cl_key_int(&b, CL_TAG_NONE, CL_KEY_ASC, (int64_t)(row / each));
+		row %= each;
+		if (!row)
+			return buf_view(&b);
+	}
 	buf_be32(&b, (uint32_t)row);
 	while (b.len < rig.key_bytes)
 		buf_u8(&b, 0);
 	return buf_view(&b);
 }
 
+static uint32_t
+row_of(uint32_t table, struct str key)
+{
+	uint32_t each = rig.tables[table].tenant_rows;
+	struct cur c = cur_of(each ? str_skip(key, 1) : key);
+	int64_t tenant = 0;
+
+	ASSERT(!each || cl_key_read_int(&c, CL_KEY_ASC, &tenant));
+	return (uint32_t)tenant * each + (c.left ? cur_be32(&c) : 0);
+}
+
 /* The rows below a shard, but at most `rows`. */
 static uint32_t
-rows_below(const struct cl_shards *m, uint32_t at, uint32_t rows)
+rows_below(uint32_t table, uint32_t at, uint32_t rows)
 {
-	struct cur c = cur_of(m->list[at < m->n ? at : 0].start);
-	uint32_t row = !at ? 0 : at == m->n ? rows : cur_be32(&c);
+	const struct cl_shards *m = shards(table);
+	uint32_t row = !at          ? 0
+		       : at == m->n ? rows
+				    : row_of(table, m->list[at].start);
 
 	return row < rows ? row : rows;
 }
@@ -144,9 +187,9 @@ measure(uint32_t table, uint32_t at)
 	const struct cl_shards *m = shards(table);
 	const struct table *t = &rig.tables[table];
 	uint32_t rows =
-	    rows_below(m, at + 1, t->rows) - rows_below(m, at, t->rows);
-	uint64_t load = t->row_load * (rows_below(m, at + 1, t->hot_rows) -
-					  rows_below(m, at, t->hot_rows)) +
+	    rows_below(table, at + 1, t->rows) - rows_below(table, at, t->rows);
+	uint64_t load = t->row_load * (rows_below(table, at + 1, t->hot_rows) -
+					  rows_below(table, at, t->hot_rows)) +
 			(at + 1 == m->n ? t->tail_load : 0);
 
 	return (struct cl_shard_fact){1, rows, rows * ROW_BYTES, load,
@@ -177,6 +220,14 @@ totals(void)
 	return x;
 }
 
+static uint32_t
+middle_row(uint32_t table, uint32_t from, uint32_t to)
+{
+	uint32_t each = rig.tables[table].tenant_rows, row = (from + to) / 2;
+
+	return each && to - from >= 2 * each ? row - row % each : row;
+}
+
 static void
 survey_table(struct arena *a, uint32_t t, const struct totals *x)
 {
@@ -186,15 +237,15 @@ survey_table(struct arena *a, uint32_t t, const struct totals *x)
 	for (uint32_t i = 0; i < m->n; i++) {
 		struct cl_shard_fact *f =
 		    cl_shard_fact(rig.how.survey, id, cl_shard_keys(m, i));
-		uint32_t from = rows_below(m, i, rig.tables[t].hot_rows),
-			 to = rows_below(m, i + 1, rig.tables[t].hot_rows);
+		uint32_t from = rows_below(t, i, rig.tables[t].hot_rows),
+			 to = rows_below(t, i + 1, rig.tables[t].hot_rows);
 
 		*f = measure(t, i);
 		f->busy =
 		    x->load[placement()->slots[m->list[i].group].members[0]] >=
 		    BUSY;
 		if (f->busy && to - from > 1)
-			f->load_cut = key_of(a, (from + to) / 2);
+			f->load_cut = key_of(a, t, middle_row(t, from, to));
 	}
 	cl_balance_cuts(a, &rig.how, rig.catalog, id);
 	for (uint32_t i = 0; i < m->n; i++) {
@@ -204,9 +255,9 @@ survey_table(struct arena *a, uint32_t t, const struct totals *x)
 		f->has_cuts = true;
 		for (uint32_t k = 0; k < f->n_cuts; k++)
 			if (f->cuts[k].offset >= ROW_BYTES)
-				f->cuts[k].key = key_of(
-				    a, rows_below(m, i, UINT32_MAX) +
-					   f->cuts[k].offset / ROW_BYTES);
+				f->cuts[k].key = key_of(a, t,
+				    rows_below(t, i, UINT32_MAX) +
+					f->cuts[k].offset / ROW_BYTES);
 	}
 }
 
@@ -428,6 +479,94 @@ split_makes_equal_shards_that_stay(void)
 	}
 }
 
+/* Checks that all rows are with their tenant's row of the first table. */
+static void
+check_aligned(void)
+{
+	struct arena *a = arena_new(NULL, "keys");
+	uint32_t apart = 0;
+
+	for (uint32_t t = 1; t < rig.n_tables; t++)
+		for (uint32_t row = 0; row < rig.tables[t].rows; row++) {
+			struct str key = key_of(a, t, row);
+
+			apart += cl_shards_group(shards(t), key) !=
+				 cl_shards_group(shards(0), key);
+		}
+	CHECK(apart == 0);
+	arena_free(a);
+}
+
+static void
+check_load(uint64_t percent)
+{
+	struct totals x = totals();
+
+	for (uint32_t m = 1; m <= rig.nodes; m++)
+		CHECK(x.load[m] * rig.nodes * 100 <= x.all_load * percent);
+}
+
+static void
+a_family_grows_and_shrinks_together(void)
+{
+	for (uint32_t seed = 0; seed < SEEDS; seed++) {
+		uint32_t tenants = 60 + seed;
+
+		start(4 + seed % 5, seed);
+		create_member(tenants, 1, 0);
+		for (unsigned i = 0; i < 3; i++) {
+			create_member(tenants, 10 + below(30), 0);
+			if (!below(3))
+				join(STR_NONE);
+			settle();
+			check_aligned();
+			check_even();
+		}
+		for (uint32_t t = 0; t < rig.n_tables; t++)
+			rig.tables[t].rows = below(5);
+		settle();
+		CHECK(!cl_kind_count(rig.catalog, CL_SHARDS));
+	}
+}
+
+static void
+a_family_spreads_by_load_or_request(void)
+{
+	for (uint32_t seed = 0; seed < SEEDS; seed++) {
+		start(4 + seed % 9, seed);
+		rig.how.shard_bytes = rig.how.group_bytes = 100000 * MB;
+		rig.how.spread_bytes = 0;
+		for (uint32_t t = 0; t < 4; t++)
+			create_member(6 * rig.nodes, t ? 2 + below(9) : 1,
+			    seed % 2 ? BUSY / 20 : 0);
+		for (uint32_t t = 2; t < 4 && seed % 2 == 0; t++) {
+			request(t, rig.nodes * (1 + below(9)));
+			settle();
+		}
+		settle();
+		check_aligned();
+		CHECK(homes(0) == rig.nodes && shards(0)->n >= rig.nodes);
+		check_load(150);
+	}
+}
+
+static void
+a_single_tenant_is_spread_too(void)
+{
+	for (unsigned cause = 0; cause < 3; cause++) {
+		start(5, 0);
+		create_member(1, 1, 0);
+		create_member(1, cause ? 60 : 5000, cause == 1 ? BUSY : 0);
+		if (cause == 2)
+			request(1, 5);
+		settle();
+		check_even();
+		check_load(150);
+		for (uint32_t m = 1; m <= rig.nodes; m++)
+			CHECK(totals().bytes[m] > 0);
+	}
+}
+
 static void
 carriers_move_together(void)
 {
@@ -544,6 +683,9 @@ CU_MAIN("balancer", CASE(bytes_follow_growth_and_the_nodes),
     CASE(load_is_spread_where_a_cut_divides_it),
     CASE(split_makes_equal_shards_that_stay), CASE(carriers_move_together),
     CASE(a_carrier_turns_back_from_a_node_that_is_down),
+    CASE(a_family_grows_and_shrinks_together),
+    CASE(a_family_spreads_by_load_or_request),
+    CASE(a_single_tenant_is_spread_too),
     CASE(pins_zones_and_dead_nodes_are_honoured),
     CASE(similar_shards_of_similar_tables_differ),
     CASE(a_full_list_gets_larger_shards), CASE(a_request_has_a_stored_form))

@@ -3,6 +3,7 @@
 import os
 import random
 import threading
+from contextlib import closing
 from unittest import mock
 
 from lib import Cluster, Workload, main
@@ -216,6 +217,65 @@ def a_load_splits_only_where_a_cut_divides_it() -> None:
         finally:
             over.set()
             client.join()
+
+
+def create_family(c: Cluster, kind: str, tenant: str) -> None:
+    c.query(
+        f"create table shop (id {kind} primary key, sales int default 0);"
+        f"create table stock (shop {kind} references shop, id int, n int default 0,"
+        " primary key (shop, id));"
+        f"create table sale (shop {kind}, id serial, stock int, primary key (shop, id),"
+        " unique (shop, stock, id), foreign key (shop, stock) references stock);"
+        f"insert into shop select {tenant} from generate_series(1, 9) g;"
+        "insert into stock select id, generate_series(1, 100) from shop"
+    )
+
+
+def sell_in_each_shop(c: Cluster) -> None:
+    with closing(c.connect()) as connection:
+        for (shop,) in c.query("select id from shop"):
+            connection.cursor().execute(
+                "update shop set sales = sales + 1 where id = %s;"
+                "update stock set n = n - 1 where shop = %s and id in (1, 50, 100);"
+                "insert into sale (shop, stock) values (%s, 1)",
+                (shop,) * 3,
+            )
+
+
+def groups_by_shop(c: Cluster, kind: str) -> list[tuple]:
+    """The distinct numbers of groups with shards that a shop's keys may be in."""
+    start, end = (f"split_part({k}_key, ',', 1)::{kind}" for k in ("start", "end"))
+    return c.query(
+        "select distinct count(distinct slot) from shop, skaidb.shards"
+        f" where name in ('shop', 'stock', 'sale') and ({start} <= id and"
+        f" (id < {end} or id = {end} and end_key like '%,%')) is not false group by id"
+    )
+
+
+@claim
+def split_keeps_a_tenant_of_related_tables_in_one_group() -> None:
+    with cluster_with(4) as c:
+        for kind, tenant in ("int", "g * 1000"), ("text", "md5(g::text)"):
+            create_family(c, kind, tenant)
+            equal(c.query("select skaidb.split('stock', 7)"), [(7,)])
+            c.query("truncate sale")
+            wait_for(lambda: leads_on(c, "sale", 4), 90, "the new table has followed")
+            equal(groups_by_shop(c, kind), [(1,)])
+            sell_in_each_shop(c)
+            c.query("drop table shop, stock, sale")
+
+
+@claim
+def transactions_of_single_tenants_spread_their_tables() -> None:
+    with cluster_with(4, storage_split_after="4s", storage_split_rate="10") as c:
+        create_family(c, "int", "g")
+
+        def is_spread() -> bool:
+            for _ in range(5):
+                sell_in_each_shop(c)
+            return leads_on(c, "shop", 4) and groups_by_shop(c, "int") == [(1,)]
+
+        wait_for(is_spread, 120, "all nodes lead whole shops")
 
 
 @claim

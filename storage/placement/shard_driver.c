@@ -25,8 +25,6 @@
 #define RETRY_US 300000u
 /* For the statement that has paused a placement, once its carriers rest. */
 #define PAUSE_US 2000000u
-/* A cut may miss its offset by a part's size divided by this. */
-#define SLACK_DIVISOR 32u
 
 struct driver {
 	struct st_node *node;
@@ -148,7 +146,7 @@ fetch_cuts(struct driver *x, uint32_t table, struct cl_key_range keys,
 	struct cl_shard_cuts_get m = {.table = table,
 	    .start = keys.start,
 	    .end = keys.end,
-	    .slack = f->bytes / (f->n_cuts + 1) / SLACK_DIVISOR,
+	    .slack = f->bytes / (f->n_cuts + 1) / CL_CUT_SLACK_DIVISOR,
 	    .offsets = offsets};
 
 	for (uint32_t done = 0; done < f->n_cuts; done += m.n_offsets) {

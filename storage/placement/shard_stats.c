@@ -2,6 +2,8 @@
 
 #include "cluster/balancer.h"
 #include "cluster/chunk.h"
+#include "cluster/family.h"
+#include "cluster/zones.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/key_samples.h"
@@ -52,6 +54,8 @@ struct page {
 	const struct cl_catalog *catalog;
 	const struct st_key_sample *sample, *samples_end; /* not yet used */
 	bool busy;
+	const struct cl_table *root; /* of the current table's family */
+	enum st_reach wide;          /* the least that counts as wide for it */
 	struct item *items;
 	uint32_t n, cap;
 };
@@ -105,6 +109,24 @@ load_gap(const struct st_key_sample *s, uint32_t n)
 		   : (struct cl_key_range){STR_NONE, STR_NONE};
 }
 
+/* In a family, only requests for single keys justify a cut within a tenant. */
+static struct cl_key_range
+family_gap(const struct page *x, const struct st_key_sample *s, uint32_t n)
+{
+	struct st_key_sample *tenants =
+	    NEW_N(x->arena, struct st_key_sample, n + 1);
+	struct cl_shard_fact keys = {.load = n};
+	struct cl_key_range gap;
+
+	for (uint32_t i = 0; i < n; i++) {
+		tenants[i] = s[i];
+		tenants[i].key = cl_tenant_of(x->root, s[i].key);
+		keys.wide += s[i].reach != ST_REACH_KEY;
+	}
+	gap = load_gap(tenants, n);
+	return gap.end.len || !cl_shard_is_narrow(&keys) ? gap : load_gap(s, n);
+}
+
 static void
 take_samples(struct page *x, struct item *it)
 {
@@ -121,13 +143,14 @@ take_samples(struct page *x, struct item *it)
 	     (!it->keys.end.len || str_cmp(s->key, it->keys.end) < 0);
 	     s++) {
 		load += s->load;
-		wide += s->wide ? s->load : 0;
+		wide += s->reach >= x->wide ? s->load : 0;
 	}
 	x->sample = s;
 	it->stat.load = load < UINT32_MAX ? (uint32_t)(load + 0.5) : UINT32_MAX;
 	it->stat.wide = wide < UINT32_MAX ? (uint32_t)(wide + 0.5) : UINT32_MAX;
 	if (it->stat.flags & CL_SHARD_BUSY)
-		it->gap = load_gap(first, (uint32_t)(s - first));
+		it->gap = x->root ? family_gap(x, first, (uint32_t)(s - first))
+				  : load_gap(first, (uint32_t)(s - first));
 }
 
 /* Returns where the next page begins if this one is full, and otherwise 0. */
@@ -138,6 +161,12 @@ list_table(struct page *x, const struct cl_table *t, uint32_t from)
 	    cl_catalog_placement(x->catalog, t->placement);
 	const struct cl_shards *m = cl_shards_of(x->catalog, t->id);
 
+	/* Spreading tenants saves little while every node applies all writes.
+	 */
+	x->root = cl_family_root(x->catalog, t);
+	x->wide = x->root && cl_placement_nodes(x->catalog, p) > p->slots->n
+		      ? ST_REACH_WIDE
+		      : ST_REACH_TENANT;
 	for (uint32_t i = from; i < m->n; i++) {
 		struct item it = {.table = t->id, .keys = cl_shard_keys(m, i)};
 

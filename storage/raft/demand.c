@@ -1,30 +1,104 @@
 #include "storage/raft/demand.h"
 
+#include "cluster/entry_table.h"
+#include "cluster/family.h"
+#include "cluster/shards.h"
 #include "storage/raft/key_samples.h"
 
 /* A burst may have the requests of so many seconds, and so many more. */
 #define BURST_SECONDS  10
 #define BURST_REQUESTS 10
 
-static void
-note_ordered(struct st_group *g, struct str key, bool wide)
-{
-	struct cur table = cur_of(key);
+/* A request counts once for each key, up to this many. */
+#define KEYS_MAX 32u
 
-	g->load.ordered++;
-	st_key_samples_note(
-	    g, cur_be32(&table), str_skip(key, CL_KEY_PREFIX), wide);
+/* The row keys of a request; of a larger one, an even selection. */
+struct request {
+	struct str keys[KEYS_MAX];
+	uint32_t n;
+	bool writes;
+	bool is_part; /* of a two-phase commit */
+};
+
+static uint32_t
+table_of(struct str key)
+{
+	struct cur c = cur_of(key);
+
+	return cur_be32(&c);
 }
 
-void
-st_demand_note(struct st_group *g, struct str key)
+static const struct cl_table *
+root_of(const struct st_group *g, uint32_t table)
+{
+	const struct cl_catalog *c = g->node->catalog.snap;
+
+	return cl_family_root(c, cl_catalog_table(c, table));
+}
+
+/* A read of another family's keys does not count, because it needs no commit.
+ */
+static enum st_reach
+reach_of(const struct st_group *g, const struct request *r, struct str key)
+{
+	const struct cl_table *root;
+	struct str tenant;
+
+	if (r->n == 1 && !r->is_part)
+		return ST_REACH_KEY;
+	root = r->is_part ? NULL : root_of(g, table_of(key));
+	if (!root)
+		return ST_REACH_WIDE;
+	tenant = cl_tenant_of(root, str_skip(key, CL_KEY_PREFIX));
+	for (const struct str *k = r->keys; k < r->keys + r->n; k++) {
+		bool related = cl_key_is_ordered(*k) &&
+			       (table_of(*k) == table_of(key) ||
+				   root_of(g, table_of(*k)) == root);
+
+		if (related
+			? !str_has_prefix(str_skip(*k, CL_KEY_PREFIX), tenant)
+			: r->writes)
+			return ST_REACH_WIDE;
+	}
+	return ST_REACH_TENANT;
+}
+
+/* Returns whether the request has keys of ordered tables. */
+static bool
+note_ordered(struct st_group *g, const struct request *r)
+{
+	bool any = false;
+
+	for (const struct str *k = r->keys; k < r->keys + r->n; k++) {
+		struct st_sample_place *s;
+
+		if (!cl_key_is_ordered(*k))
+			continue;
+		any = true;
+		s = st_key_samples_count(g->node);
+		if (s)
+			st_key_samples_fill(s, table_of(*k),
+			    str_skip(*k, CL_KEY_PREFIX), reach_of(g, r, *k));
+	}
+	g->load.ordered += any;
+	return any;
+}
+
+static void
+begin_request(struct request *r, uint32_t n, bool writes, bool is_part)
+{
+	r->n = n < KEYS_MAX ? n : KEYS_MAX;
+	r->writes = writes;
+	r->is_part = is_part;
+}
+
+/* One request within the slot of `key`; with an empty key, one that spans
+ * slots. */
+static void
+note_hashed(struct st_group *g, struct str key)
 {
 	struct cl_span span;
 
-	if (cl_key_is_ordered(key)) {
-		note_ordered(g, key, false);
-		return;
-	}
 	if (!cl_key_is_interleaved(key)) {
 		g->load.wide++;
 		return;
@@ -38,40 +112,81 @@ void
 st_demand_note_points(
     struct st_group *g, const struct cl_point *points, uint32_t n)
 {
-	if (n > 1 && cl_key_is_ordered(points->key))
-		note_ordered(g, points->key, true);
-	else
-		st_demand_note(g, n > 1 ? STR_NONE : points->key);
+	struct request r;
+
+	begin_request(&r, n, false, false);
+	for (uint64_t i = 0; i < r.n; i++)
+		r.keys[i] = points[i * n / r.n].key;
+	if (!note_ordered(g, &r))
+		note_hashed(g, n > 1 ? STR_NONE : points->key);
+}
+
+/* The first key from `pk` on that the group owns. */
+static struct str
+owned_key(const struct st_group *g, uint32_t table, struct str pk)
+{
+	const struct cl_shards *m = cl_shards_of(g->node->catalog.snap, table);
+	uint32_t at = cl_shard_at(m, pk);
+	struct cl_key_range run;
+
+	if (m->list[at].group != g->gid.slot &&
+	    cl_shards_next_run(m, g->gid.slot, &at, &run))
+		return run.start;
+	return pk;
+}
+
+/* The tenant to which a scan of a local index is confined, if there is one. */
+static struct str
+scanned_tenant(const struct st_group *g, const struct cl_table *t,
+    const struct cl_scan *m, uint32_t index)
+{
+	const struct cl_index *x =
+	    cl_catalog_index(g->node->catalog.snap, index);
+	const struct cl_table *root = root_of(g, t->id);
+
+	return root && x && cl_index_follows_rows(t, x) && !x->columns->desc
+		   ? cl_tenant_of(root, m->start)
+		   : STR_NONE;
 }
 
 void
-st_demand_note_scan(struct st_group *g, const struct cl_scan *m, bool by_key)
+st_demand_note_scan(struct st_group *g, const struct cl_scan *m, uint32_t index)
 {
 	const struct cl_table *t =
 	    cl_catalog_table(g->node->catalog.snap, m->table);
-	struct str from = by_key ? m->start : STR_NONE;
+	struct st_sample_place *s;
+	enum st_reach reach;
+	struct str from;
 
 	if (!t || !t->ordered) {
 		g->load.wide++;
 		return;
 	}
 	g->load.ordered++;
+	s = st_key_samples_count(g->node);
+	if (!s)
+		return;
+	from = index ? scanned_tenant(g, t, m, index) : m->start;
+	reach = !from.len ? ST_REACH_WIDE
+		: index   ? ST_REACH_TENANT
+			  : ST_REACH_KEY;
 	if (m->n_shards && str_cmp(m->shards->start, from) > 0)
 		from = m->shards->start;
-	st_key_samples_note(g, m->table, from, !by_key || !m->start.len);
+	st_key_samples_fill(s, m->table, owned_key(g, m->table, from), reach);
 }
 
-/* One of the keys, which varies, stands for the request. */
 static bool
 note_ordered_write(
-    struct st_group *g, const struct cl_write *writes, uint32_t n, bool wide)
+    struct st_group *g, const struct cl_write *writes, uint32_t n, bool is_part)
 {
-	struct str key = n ? writes[g->last % n].key : STR_NONE;
+	struct request r;
 
-	if (!cl_key_is_ordered(key))
+	begin_request(&r, n, true, is_part);
+	for (uint64_t i = 0; i < r.n; i++)
+		r.keys[i] = writes[i * n / r.n].key;
+	if (!note_ordered(g, &r))
 		return false;
 	g->node->balancer.written = true;
-	note_ordered(g, key, wide);
 	return true;
 }
 
@@ -88,12 +203,12 @@ st_demand_note_writes(
 {
 	uint32_t same = 1;
 
-	if (!n || note_ordered_write(g, writes, n, n > 1))
+	if (!n || note_ordered_write(g, writes, n, false))
 		return;
 	while (same < n && cl_key_slot_of(writes[same].key) ==
 			       cl_key_slot_of(writes[0].key))
 		same++;
-	st_demand_note(g, same == n ? writes[0].key : STR_NONE);
+	note_hashed(g, same == n ? writes[0].key : STR_NONE);
 }
 
 /* The log also shows writes that g->load does not count, such as Prepares. */

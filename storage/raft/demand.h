@@ -7,9 +7,6 @@
 
 #include "storage/raft/group.h"
 
-/* One request within the slot of `key`; with an empty key, one that spans
- * slots. */
-void st_demand_note(struct st_group *g, struct str key);
 void st_demand_note_writes(
     struct st_group *g, const struct cl_write *writes, uint32_t n);
 /* The group's part of a two-phase commit. */
@@ -18,9 +15,9 @@ void st_demand_note_part(
 /* A read of `n` keys, of which the group has the first. */
 void st_demand_note_points(
     struct st_group *g, const struct cl_point *points, uint32_t n);
-/* A page of a scan; it is `by_key` unless it uses a local index. */
+/* A page of a scan, by that local index or with 0 by the primary key. */
 void st_demand_note_scan(
-    struct st_group *g, const struct cl_scan *m, bool by_key);
+    struct st_group *g, const struct cl_scan *m, uint32_t index);
 
 /* Updates g->idle from the requests of the last `elapsed_us`, before g->load is
  * reset. The group is idle while it leads and serves at most `rate` requests a

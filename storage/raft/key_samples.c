@@ -3,24 +3,23 @@
 #include <stdlib.h>
 
 #include "cluster/chunk.h"
-#include "cluster/shards.h"
 
 #define PERIODS   (ST_SAMPLE_PERIODS + 1)
 #define SAMPLES   256u /* of a period */
 #define KEY_BYTES 122u
 #define MINUTE_US 60000000u
 
-struct sample {
+struct st_sample_place {
 	uint32_t table;
 	uint8_t len;
-	bool wide;
+	uint8_t reach;
 	char key[KEY_BYTES];
 };
 
 struct period {
 	uint64_t begun_us, length_us; /* the length is 0 until it has ended */
 	uint64_t requests;
-	struct sample samples[SAMPLES];
+	struct st_sample_place samples[SAMPLES];
 };
 
 struct st_key_samples {
@@ -29,34 +28,17 @@ struct st_key_samples {
 	struct period periods[PERIODS];
 };
 
-/* The first key from `pk` on that the group owns. */
-static struct str
-owned_key(const struct st_group *g, uint32_t table, struct str pk)
-{
-	const struct cl_shards *m = cl_shards_of(g->node->catalog.snap, table);
-	uint32_t at = cl_shard_at(m, pk);
-	struct cl_key_range run;
-
-	if (m->list[at].group != g->gid.slot &&
-	    cl_shards_next_run(m, g->gid.slot, &at, &run))
-		return run.start;
-	return cl_is_chunk(pk) ? cl_chunk_owner(pk) : pk;
-}
-
 /* Reservoir sampling, with a linear congruential generator. */
-void
-st_key_samples_note(
-    struct st_group *g, uint32_t table, struct str pk, bool wide)
+struct st_sample_place *
+st_key_samples_count(struct st_node *n)
 {
-	struct st_key_samples *x = g->node->key_samples;
+	struct st_key_samples *x = n->key_samples;
 	struct period *p;
-	struct sample *s;
 	uint64_t at;
 
 	if (!x) {
-		x = g->node->key_samples =
-		    NEW(g->node->arena, struct st_key_samples);
-		x->periods->begun_us = world_mono_us(g->node->world);
+		x = n->key_samples = NEW(n->arena, struct st_key_samples);
+		x->periods->begun_us = world_mono_us(n->world);
 	}
 	p = &x->periods[x->current];
 	at = p->requests++;
@@ -64,13 +46,18 @@ st_key_samples_note(
 		x->random =
 		    x->random * 6364136223846793005u + 1442695040888963407u;
 		at = (x->random >> 32) * p->requests >> 32;
-		if (at >= SAMPLES)
-			return;
 	}
-	pk = owned_key(g, table, pk);
-	s = &p->samples[at];
+	return at < SAMPLES ? &p->samples[at] : NULL;
+}
+
+void
+st_key_samples_fill(struct st_sample_place *s, uint32_t table, struct str pk,
+    enum st_reach reach)
+{
+	if (cl_is_chunk(pk))
+		pk = cl_chunk_owner(pk);
 	s->table = table;
-	s->wide = wide;
+	s->reach = (uint8_t)reach;
 	s->len = (uint8_t)(pk.len < KEY_BYTES ? pk.len : KEY_BYTES);
 	if (s->len)
 		memcpy(s->key, pk.p, s->len);
@@ -127,7 +114,8 @@ by_key(const void *x, const void *y)
 	int order = a->table != b->table ? (a->table < b->table ? -1 : 1)
 					 : str_cmp(a->key, b->key);
 
-	return order ? order : (a->age * 2 + a->wide) - (b->age * 2 + b->wide);
+	return order ? order
+		     : (a->age * 3 + a->reach) - (b->age * 3 + b->reach);
 }
 
 uint32_t
@@ -150,13 +138,13 @@ st_key_samples(
 		const struct period *p = period_of(x, age);
 		uint64_t kept = p->requests < SAMPLES ? p->requests : SAMPLES;
 
-		for (const struct sample *s = p->samples; s < p->samples + kept;
-		     s++)
+		for (const struct st_sample_place *s = p->samples;
+		     s < p->samples + kept; s++)
 			(*out)[count++] = (struct st_key_sample){s->table,
 			    arena_str(a, str_of(s->key, s->len)),
 			    (double)p->requests / (double)kept * MINUTE_US /
 				(double)span_us,
-			    age, s->wide};
+			    age, s->reach};
 	}
 	qsort(*out, count, sizeof **out, by_key);
 	return count;

@@ -10,10 +10,18 @@
 /* The window has so many full periods, beside the current one. */
 #define ST_SAMPLE_PERIODS 4u
 
-/* Counts a request for a primary key, or for the group's rows from that key on.
- * It is `wide` if a shard bound would be likely to divide it. */
-void st_key_samples_note(
-    struct st_group *g, uint32_t table, struct str pk, bool wide);
+/* What else a request needs beside the sampled key. */
+enum st_reach {
+	ST_REACH_KEY,    /* nothing, or one key range */
+	ST_REACH_TENANT, /* keys of the same tenant (cluster/family.h) */
+	ST_REACH_WIDE
+};
+
+/* Counts one key. If that returns a place, the caller must fill it at once. */
+struct st_sample_place *st_key_samples_count(struct st_node *n);
+/* Records a primary key, or the start of a key range. */
+void st_key_samples_fill(struct st_sample_place *s, uint32_t table,
+    struct str pk, enum st_reach reach);
 /* Begins a new period if that is due. To be called about once a second. */
 void st_key_samples_age(struct st_node *n);
 /* The fewest requests per minute in any full period of the window. */
@@ -24,7 +32,7 @@ struct st_key_sample {
 	struct str key; /* may be cut short */
 	double load;    /* the requests per minute that it stands for */
 	uint8_t age;    /* in periods */
-	bool wide;
+	uint8_t reach;  /* enum st_reach */
 };
 /* Copies the samples to `a`, by table and key. Returns their number. */
 uint32_t st_key_samples(

@@ -189,6 +189,17 @@ split_added(struct splitting *x)
 	return NULL;
 }
 
+/* The table's family may need further bounds, which do not count. */
+static uint32_t
+count_parts(const struct cl_shards *m)
+{
+	uint32_t parts = 1;
+
+	for (uint32_t i = 1; i < m->n; i++)
+		parts += m->list[i].kept;
+	return parts;
+}
+
 static struct err *
 split_tables(struct splitting *x, int64_t *shards)
 {
@@ -210,7 +221,7 @@ split_tables(struct splitting *x, int64_t *shards)
 			    "table \"%.*s\" was dropped, truncated or "
 			    "rewritten during the split",
 			    STR_FMT(x->name));
-		*shards += cl_shards_of(newest(x), x->ids[i])->n;
+		*shards += count_parts(cl_shards_of(newest(x), x->ids[i]));
 	}
 	return NULL;
 }

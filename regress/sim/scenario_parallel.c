@@ -491,6 +491,7 @@ static void
 shape(struct fleet_conf *f)
 {
 	script_shape(f);
+	f->ordered = false; /* the keys must be scattered over the groups */
 	f->slots = f->min_groups = GROUPS;
 	f->replication = 3;
 }

@@ -170,6 +170,22 @@ catalog_is_corrected(const struct fleet *f)
 }
 
 /* Table c is in zones a and b, and led from a. */
+/* A group without rows of the table gets no request, so it may have no leader.
+ */
+static bool
+has_rows_of(const struct fleet *f, const char *table, uint32_t group)
+{
+	const struct cl_catalog *c = scenario_newest_catalog(f);
+	const struct cl_object *o =
+	    cl_find_relation(c, CL_SCHEMA_PUBLIC, str_c(table));
+	const struct cl_shards *m = cl_shards_of(c, o->id);
+
+	for (uint32_t i = 0; i < m->n; i++)
+		if (m->list[i].group == group)
+			return true;
+	return !o->u.table.ordered;
+}
+
 static bool
 options_hold(const struct fleet *f)
 {
@@ -178,6 +194,8 @@ options_hold(const struct fleet *f)
 	for (uint32_t slot = 0; p && slot < p->n_slots; slot++) {
 		const struct st_group *g = leader_of(f, p->id, slot);
 
+		if (!g && !has_rows_of(f, "c", slot))
+			continue;
 		if (!g || g->node->conf.zone[0] != 'a')
 			return false;
 		for (const struct fleet_node *n = f->nodes;

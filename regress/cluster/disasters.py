@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Six nodes and three gateways in three zones, each in a network namespace, go
 through one fault after another under load. --long runs for 30 minutes, and --full
-runs each fault once. SKAIDB_SEED repeats the choice of faults."""
+runs each fault once. SKAIDB_SEED repeats the choice of faults. With
+SKAIDB_SHARDING=range the tables are ordered, and their tiny shards keep moving."""
 import contextlib
 import datetime
 import glob
@@ -27,6 +28,9 @@ POINTS = 20 if LONG else 3
 WAIT_MAX = 5
 SICK_WAIT_MAX = 10  # a sick machine takes longer to recognize than a dead one
 DAY = 86400
+ORDERED = os.environ.get("SKAIDB_SHARDING") == "range"
+TINY_SHARDS = {"SKAIDB_STORAGE_SHARD_SIZE": "4kB",
+               "SKAIDB_STORAGE_SHUFFLE_SHARDS": "on"}
 
 
 def timestamp(moment):
@@ -248,6 +252,11 @@ class Run:
         print("   %d faults, %d commits, errors %s; longest waits:" % (
             len(self.faults), sum(len(c.acked) for c in self.clients),
             {code: len(x) for code, x in errors.items()}), *waits, sep="\n   ")
+        if ORDERED:
+            transfers = sum("event=transferred" in x for n in self.cluster.nodes
+                            for x in self.cluster.log_lines(n.log))
+            print("   %d transfers of shards" % transfers)
+            check(transfers >= len(self.faults), "the shards have hardly moved")
         verify(self.cluster.query, self.clients, float("inf"))
         self.check_restores(archive)
         equal({k: x[0] for k, x in errors.items() if k not in REFUSED | UNKNOWN}, {})
@@ -262,7 +271,10 @@ def a_cluster_in_three_zones_survives_every_fault():
     print("   seed", seed)
     with tempfile.TemporaryDirectory(prefix="skaidb-archive.") as archive:
         os.environ["SKAIDB_ARCHIVE"] = archive
-        with SickCluster(zones=ZONES, nodes=6, gateways=3) as cluster:
+        if ORDERED:
+            os.environ.update(TINY_SHARDS)
+        with SickCluster(zones=ZONES, nodes=6, gateways=3,
+                         groups=1 if ORDERED else 16) as cluster:
             cluster.query(SCHEMA)
             run = Run(cluster, seed)
             for c in run.clients:

@@ -109,7 +109,7 @@ class NetCluster(Cluster):
 
     def start_node(self, h):
         how = ["--init", "--replication=3",
-               "--sharding=" + os.environ.get("SKAIDB_SHARDING", "hash"),
+               "--sharding=" + self.sharding,
                "--min-groups=" + self.settings["SKAIDB_MIN_GROUPS"]]
         if self.nodes:
             how = ["--join=%s:7433" % self.node_hosts[0].address]

@@ -228,10 +228,11 @@ class Cluster:
         """`groups` is --min-groups. With the product's default of 1, three nodes
         would rarely commit in two phases or have several leaders. `level` is
         --feature-level; at 2, each hash slot has its own group. Only hashed
-        tables use those groups, so `sharding` is hash by default if there are several."""
-        sharding = sharding or os.environ.get("SKAIDB_SHARDING")
-        self.settings = {"SKAIDB_MIN_GROUPS": str(groups),
-                         "SKAIDB_SHARDING": sharding or ("hash" if groups > 1 else "range")}
+        tables use those groups, so several groups make them the default.
+        SKAIDB_SHARDING overrides that default, but not `sharding`."""
+        self.sharding = (sharding or os.environ.get("SKAIDB_SHARDING") or
+                         ("hash" if groups > 1 else "range"))
+        self.settings = {"SKAIDB_MIN_GROUPS": str(groups)}
         if level:
             self.settings = {"SKAIDB_FEATURE_LEVEL": str(level)}
         self.own_dir = dir is None
@@ -252,7 +253,8 @@ class Cluster:
                               list(more), stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, timeout=180,
-                              env={**self.settings, **os.environ})
+                              env={**self.settings, **os.environ,
+                                   "SKAIDB_SHARDING": self.sharding})
 
     def start(self):
         nodes, gateways = self.shape

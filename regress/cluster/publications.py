@@ -570,6 +570,7 @@ def a_slot_keeps_history_through_moves_splits_merges_and_restarts():
     with Source(
         4,
         groups=1,
+        sharding="hash",
         storage_history_retention="1s",
         storage_spread_size="2MB",
         storage_merge_after="1s",

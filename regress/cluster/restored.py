@@ -12,9 +12,9 @@ import psycopg2
 class Source(Cluster):
     """A cluster, or an embedded server if `nodes` is 0, with these settings."""
 
-    def __init__(self, nodes, gateways=1, groups=16, **settings):
+    def __init__(self, nodes, gateways=1, groups=16, sharding=None, **settings):
         self.more = {"SKAIDB_" + k.upper(): v for k, v in settings.items()}
-        super().__init__(nodes, gateways, groups=groups)
+        super().__init__(nodes, gateways, groups=groups, sharding=sharding)
 
     def start(self):
         self.settings.update(self.more)

@@ -330,7 +330,7 @@ slice_job(struct kv *kv, void *arg)
 	if (s->r.state >= ST_INDEX_WHOLE)
 		return;
 	if (!mutate("late_index_complete"))
-		st_history_lacks(kv, s->index, s->since);
+		st_history_lacks_entries(kv, s->catalog, s->index, s->since);
 	st_indexes_open(&x, s->arena, s->catalog, s->table, s->gid.slot);
 	for (uint32_t i = 0; i < x.n; i++) {
 		if (x.list[i].def->id != s->index)
@@ -869,7 +869,7 @@ again_job(struct kv *kv, void *arg)
 	/* A failed index has kept no history of its entries. */
 	st_index_read(kv, x->arena, x->index, x->slot, &was);
 	if (was.state == ST_INDEX_FAILED)
-		st_history_lacks(kv, x->index, x->since);
+		st_history_lacks_entries(kv, x->catalog, x->index, x->since);
 	st_index_note_strays(kv, x->arena, x->catalog, x->index);
 	st_index_write(kv, x->arena, x->index, x->slot, &r);
 	if (x->splits_off)

@@ -3,6 +3,8 @@
 #include <stdatomic.h>
 
 #include "base/mutate.h"
+#include "cluster/catalog.h"
+#include "cluster/feature.h"
 #include "cluster/key.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/history_pack.h"
@@ -76,36 +78,56 @@ row_record_key(struct buf *b, struct str key, cl_stamp time, cl_stamp stamp)
 
 /* ---- horizons ---- */
 
-static cl_stamp
-stored_horizon(struct kv *kv, uint32_t id)
+struct horizons {
+	cl_stamp entries, rows; /* entries >= rows */
+};
+
+static struct horizons
+stored_horizons(struct kv *kv, uint32_t id)
 {
 	uint8_t key[ST_HISTORY_HEAD];
 	struct str v;
 
-	return kv_get(
-		   kv, KV_HISTORY, head_in(key, id, 0, ST_HISTORY_HORIZON), &v)
-		   ? stamp_at(v, 0)
-		   : 0;
+	if (!kv_get(
+		kv, KV_HISTORY, head_in(key, id, 0, ST_HISTORY_HORIZON), &v))
+		return (struct horizons){0, 0};
+	return (struct horizons){
+	    stamp_at(v, 0), stamp_at(v, v.len > STAMP_BYTES ? STAMP_BYTES : 0)};
+}
+
+static void
+raise_horizons(struct kv *kv, uint32_t id, struct horizons to)
+{
+	uint8_t key[ST_HISTORY_HEAD], value[2 * STAMP_BYTES];
+	const struct horizons was = stored_horizons(kv, id);
+
+	if (to.entries <= was.entries && to.rows <= was.rows)
+		return;
+	to.entries = cl_stamp_max(to.entries, was.entries);
+	to.rows = cl_stamp_max(to.rows, was.rows);
+	put_be(value, to.entries, STAMP_BYTES);
+	put_be(value + STAMP_BYTES, to.rows, STAMP_BYTES);
+	kv_put(kv, KV_HISTORY, head_in(key, id, 0, ST_HISTORY_HORIZON),
+	    str_of(value, to.rows < to.entries ? sizeof value : STAMP_BYTES));
 }
 
 static void
 raise_horizon(struct kv *kv, uint32_t id, cl_stamp stamp)
 {
-	uint8_t key[ST_HISTORY_HEAD], value[STAMP_BYTES];
-
-	if (stamp <= stored_horizon(kv, id))
-		return;
-	put_be(value, stamp, sizeof value);
-	kv_put(kv, KV_HISTORY, head_in(key, id, 0, ST_HISTORY_HORIZON),
-	    str_of(value, sizeof value));
+	raise_horizons(kv, id, (struct horizons){stamp, stamp});
 }
 
 cl_stamp
 st_history_horizon(const struct st_history *h, struct kv *kv, uint32_t id)
 {
-	cl_stamp own = stored_horizon(kv, id);
+	return cl_stamp_max(stored_horizons(kv, id).rows, h->horizon);
+}
 
-	return own > h->horizon ? own : h->horizon;
+cl_stamp
+st_history_entries_horizon(
+    const struct st_history *h, struct kv *kv, uint32_t index)
+{
+	return cl_stamp_max(stored_horizons(kv, index).entries, h->horizon);
 }
 
 struct st_history *
@@ -124,7 +146,7 @@ st_history_start(
 		atomic_store(&h->large, true);
 	if (!complete)
 		raise_horizon(kv, 0, newest);
-	h->horizon = stored_horizon(kv, 0);
+	h->horizon = stored_horizons(kv, 0).rows;
 	for (uint32_t i = 0; i < NEWEST_SLOTS; i++)
 		atomic_store(&h->newest[i], newest);
 }
@@ -238,6 +260,16 @@ void
 st_history_lacks(struct kv *kv, uint32_t id, cl_stamp stamp)
 {
 	raise_horizon(kv, id, stamp);
+}
+
+void
+st_history_lacks_entries(
+    struct kv *kv, const struct cl_catalog *c, uint32_t index, cl_stamp stamp)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(c);
+	bool apart = cluster && cluster->level >= CL_FEATURE_ORDERED_SHARDS;
+
+	raise_horizons(kv, index, (struct horizons){stamp, apart ? 0 : stamp});
 }
 
 /* ---- reading ---- */

@@ -11,10 +11,11 @@
  *   id 4 | epoch 4 | 'C' | highest stamp 8 | group 2 | log index 8
  *        -> a list of keys and their stamps (key_list.h)
  *   id 4 | 0 4 | 'H'
- *        -> stamp 8
+ *        -> stamp 8 [| stamp 8]
  *
  * 'C' is a change list, with the rows that one job wrote. 'H' is the horizon of
- * that id, or of all ids if it is 0.
+ * that id, or of all ids if it is 0. A unique index has both local entries and
+ * entry rows under its id; a second stamp is the lower horizon of those rows.
  *
  * A version without a record 'R', a pack (history_pack.h) or a covered row
  * (range_delete.h) is its row's first. That holds only above the horizon. All
@@ -28,6 +29,7 @@
 
 /* What a node has of its history in memory. */
 struct st_history;
+struct cl_catalog;
 
 struct st_history *st_history_new(struct arena *a);
 /* In a job, at the start: no stored row is above `newest`. Unless `complete`, a
@@ -68,12 +70,18 @@ void st_history_end(struct st_history *h, struct kv *kv, uint32_t table,
 
 /* The history of that table or index is incomplete up to the stamp. */
 void st_history_lacks(struct kv *kv, uint32_t id, cl_stamp stamp);
+/* The same for only the local entries of an index. */
+void st_history_lacks_entries(
+    struct kv *kv, const struct cl_catalog *c, uint32_t index, cl_stamp stamp);
 
 /* ---- reading, in a job ---- */
 
-/* The history of that id is complete above this stamp. */
+/* The history of the rows under that id is complete above this stamp. */
 cl_stamp st_history_horizon(
     const struct st_history *h, struct kv *kv, uint32_t id);
+/* The same for the local entries of an index. */
+cl_stamp st_history_entries_horizon(
+    const struct st_history *h, struct kv *kv, uint32_t index);
 /* Finds the version that preceded the row's version `stamp`, which must be
  * above the horizon. Returns false if there was none. *row is in `a`, and may
  * be a tombstone. */

@@ -328,7 +328,8 @@ derive_entry(struct deriving *d, const struct cl_old_version *v)
 		e = st_index_entry(
 		    &d->indexes, d->index, v->key, row, &entry, &value);
 	if (e)
-		st_history_lacks(d->kv, def->id, v->stamp);
+		st_history_lacks_entries(
+		    d->kv, d->indexes.catalog, def->id, v->stamp);
 	else if (entry.len)
 		st_history_merge_entry(
 		    d->kv, &d->scratch, entry, value, v->stamp);
@@ -368,7 +369,8 @@ st_history_derive(const struct st_history *h, struct kv *kv,
 	r->next = STR_NONE;
 	if (!o || o->u.index.inverted)
 		return;
-	st_history_lacks(kv, index, o->stamp < r->upto ? o->stamp : r->upto);
+	st_history_lacks_entries(
+	    kv, r->catalog, index, o->stamp < r->upto ? o->stamp : r->upto);
 	st_indexes_open(
 	    &d.indexes, r->arena, r->catalog, o->u.index.table, r->gid.slot);
 	for (uint32_t i = 0; i < d.indexes.n; i++)

@@ -216,7 +216,8 @@ make_heads(struct view_cur *c, uint32_t index)
 	c->index = index;
 	c->n_heads = 0;
 	if (horizon_of(v, v->table) > v->at->stamp ||
-	    horizon_of(v, index) > v->at->stamp)
+	    st_history_entries_horizon(v->at->history, v->below, index) >
+		v->at->stamp)
 		v->at->why = CL_REFUSE_TOO_OLD;
 	if (v->at->why || mutate("removed_entries_unseen"))
 		return;

@@ -454,7 +454,39 @@ a_rebuild_waits_for_the_transfer_of_its_shards(void)
 	CHECK(st_index_may_clear(&(struct cl_extent){CL_SPAN_NONE, &m, 1}));
 }
 
+static void
+horizons_job(struct kv *kv, void *arg)
+{
+	const struct str key = id_key(STR(""), 99, STR("\0\0\0\0H"));
+	const struct st_history *h = st_history_new(nr.r.arena);
+	struct str v;
+
+	(void)arg;
+	st_history_lacks_entries(kv, catalog, 99, 5);
+	st_history_lacks(kv, 99, 3);
+	CHECK(st_history_horizon(h, kv, 99) == 3);
+	CHECK(st_history_entries_horizon(h, kv, 99) == 5);
+	CHECK(kv_get(kv, KV_HISTORY, key, &v) &&
+	      str_eq(v, STR("\0\0\0\0\0\0\0\5\0\0\0\0\0\0\0\3")));
+	st_history_lacks(kv, 99, 7);
+	CHECK(kv_get(kv, KV_HISTORY, key, &v) &&
+	      str_eq(v, STR("\0\0\0\0\0\0\0\7")));
+}
+
+static void
+horizons(void)
+{
+	run_job(horizons_job, NULL);
+}
+
+static void
+entry_rows_have_their_own_horizon(void)
+{
+	run(horizons);
+}
+
 CU_MAIN("shard_rows",
+    {"entry_rows_have_their_own_horizon", entry_rows_have_their_own_horizon},
     {"a_rebuild_waits_for_the_transfer_of_its_shards",
 	a_rebuild_waits_for_the_transfer_of_its_shards},
     {"a_group_reads_and_clears_exactly_its_shards",

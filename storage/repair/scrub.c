@@ -6,13 +6,14 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "cluster/row.h"
-#include "storage/index/fill.h"
+#include "cluster/shard_walk.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
+#include "storage/repair/index_check.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/books.h"
 #include "storage/rows/chunks.h"
@@ -64,10 +65,8 @@ struct digest_job {
 	bool incomplete;
 };
 
-/* Is the copy incomplete, by what is on disk at this instant? Its digests are
- * of some rows then. */
-static bool
-has_pass(struct kv *kv, struct arena *a, struct st_gid gid)
+bool
+st_scrub_is_incomplete(struct kv *kv, struct arena *a, struct st_gid gid)
 {
 	struct buf key;
 	struct str v;
@@ -89,7 +88,7 @@ digest_job(struct kv *kv, void *arg)
 	size_t at = 0;
 
 	j->n = 0;
-	j->incomplete = has_pass(kv, j->arena, j->gid);
+	j->incomplete = st_scrub_is_incomplete(kv, j->arena, j->gid);
 	buf_init(&key, j->arena);
 	st_key_group(&key, j->gid);
 	if (kv_get(kv, KV_META, buf_view(&key), &v))
@@ -154,6 +153,8 @@ look_at_indexes(struct kv *kv, struct recount_job *j)
 	while (st_slice_each(j->catalog, j->gid, &at, &table)) {
 		size_t i = 0;
 
+		if (cl_rows_are_ordered(j->catalog, table))
+			continue; /* index_check.h */
 		while ((def = cl_index_each(j->catalog, table, &i)) != NULL)
 			if (j->n_indexes < INDEXES_MAX &&
 			    !st_index_right(
@@ -175,7 +176,7 @@ recount_job(struct kv *kv, void *arg)
 	j->rows = 0;
 	j->wrong = false;
 	j->n_indexes = 0;
-	j->incomplete = has_pass(kv, j->arena, j->gid);
+	j->incomplete = st_scrub_is_incomplete(kv, j->arena, j->gid);
 	if (j->incomplete)
 		return;
 	look_at_indexes(kv, j);
@@ -214,20 +215,8 @@ recount_job(struct kv *kv, void *arg)
 static void
 mend_indexes(struct st_group *g, const struct recount_job *j)
 {
-	for (uint32_t i = 0; i < j->n_indexes; i++) {
-		const struct cl_index *def =
-		    cl_catalog_index(j->catalog, j->indexes[i]);
-
-		/* Its next group has taken the index's state as it was. */
-		if (def && st_group_left(g, def->table))
-			continue;
-		LOG(g->node->world, LOG_ERROR, "scrub", "index",
-		    "placement=%u slot=%u index=%u: the index entries do not "
-		    "match the rows",
-		    g->gid.placement, g->gid.slot, j->indexes[i]);
-		metric_inc(M_NODE_INDEX_MENDED);
-		st_fill_again(g, j->indexes[i]);
-	}
+	for (uint32_t i = 0; i < j->n_indexes; i++)
+		st_index_repair(g, cl_catalog_index(j->catalog, j->indexes[i]));
 }
 
 static enum cl_refusal

@@ -18,6 +18,8 @@ struct st_opinion {
 uint32_t st_scrub_judge(struct st_opinion *o, size_t n);
 
 void st_scrub_start(struct st_node *n);
+/* In an engine job: whether the replica has only some of its rows. */
+bool st_scrub_is_incomplete(struct kv *kv, struct arena *a, struct st_gid gid);
 
 /* In fibers. */
 struct err *st_digest_serve(struct st_node *n, struct arena *a,

@@ -1,0 +1,155 @@
+#include "storage/repair/index_check.h"
+
+#include "base/log.h"
+#include "base/metrics.h"
+#include "cluster/shard_walk.h"
+#include "storage/index/fill.h"
+#include "storage/raft/adopted.h"
+#include "storage/raft/catalog.h"
+#include "storage/raft/elect.h"
+#include "storage/repair/scrub.h"
+#include "storage/rows/index.h"
+#include "storage/rows/slice.h"
+
+#define OPEN_US 1000000u
+
+struct check {
+	struct arena *arena; /* a root */
+	const struct cl_catalog *catalog;
+	const struct cl_index *def;
+	struct st_gid *groups; /* with shards of the table on this node */
+	uint32_t n_groups;
+	/* A catalog in which the first of them has the shards of all. */
+	struct cl_catalog *united;
+	bool *wrong; /* by position in `groups` */
+};
+
+void
+st_index_repair(struct st_group *g, const struct cl_index *def)
+{
+	/* The table's next group has taken the index's state as it was. */
+	if (st_group_left(g, def->table))
+		return;
+	LOG(g->node->world, LOG_ERROR, "scrub", "index",
+	    "placement=%u slot=%u index=%u: the index entries do not match "
+	    "the rows",
+	    g->gid.placement, g->gid.slot, def->id);
+	metric_inc(M_NODE_INDEX_MENDED);
+	st_fill_again(g, def->id);
+}
+
+static bool
+all_are_filled(struct kv *kv, const struct check *x)
+{
+	for (uint32_t i = 0; i < x->n_groups; i++) {
+		struct st_index_record r;
+
+		st_index_read(kv, x->arena, x->def->id, x->groups[i].slot, &r);
+		if (r.state != ST_INDEX_WHOLE)
+			return false;
+	}
+	return true;
+}
+
+/* Only a fault costs a pass for each group, to find the groups concerned. */
+static void
+check_job(struct kv *kv, void *arg)
+{
+	struct check *x = arg;
+	bool right =
+	    all_are_filled(kv, x) &&
+	    st_index_right(kv, x->arena, x->united, x->def, x->groups[0]);
+
+	for (uint32_t i = 0; i < x->n_groups; i++)
+		x->wrong[i] =
+		    !right &&
+		    !st_scrub_is_incomplete(kv, x->arena, x->groups[i]) &&
+		    !st_index_right(
+			kv, x->arena, x->catalog, x->def, x->groups[i]);
+}
+
+/* Returns false if the node stores no shard of the table. */
+static bool
+find_groups(struct check *x, uint32_t member)
+{
+	const struct cl_table *t = cl_catalog_table(x->catalog, x->def->table);
+	const struct cl_placement *p =
+	    t && t->ordered ? cl_catalog_placement(x->catalog, t->placement)
+			    : NULL;
+	struct cl_shares shares;
+
+	if (!p || !p->n_slots)
+		return false;
+	shares = cl_table_shares(x->arena, x->catalog, p, t);
+	x->groups = NEW_N(x->arena, struct st_gid, p->n_slots);
+	x->wrong = NEW_N(x->arena, bool, p->n_slots);
+	for (uint32_t i = 0; i < p->n_slots; i++)
+		if (shares.of_group[i] && cl_slot_has(&p->slots[i], member))
+			x->groups[x->n_groups++] = (struct st_gid){
+			    p->id, (uint16_t)i, p->slots[i].epoch};
+	return x->n_groups > 0;
+}
+
+static void
+unite_groups(struct check *x)
+{
+	const struct cl_shards *m = cl_shards_of(x->catalog, x->def->table);
+	struct cl_shard *list =
+	    arena_dup(x->arena, m->list, m->n * sizeof *list);
+	const struct cl_object *o = &(struct cl_object){.kind = CL_SHARDS,
+	    .id = x->def->table,
+	    .u.shards = {
+		.placement = x->groups[0].placement, .n = m->n, .list = list}};
+
+	for (uint32_t i = 0; i < m->n; i++)
+		for (uint32_t k = 1; k < x->n_groups; k++)
+			if (list[i].group == x->groups[k].slot)
+				list[i].group = x->groups[0].slot;
+	x->united =
+	    cl_catalog_apply(x->catalog, cl_catalog_version(x->catalog), &o, 1);
+	cl_catalog_keep(x->united, x->arena);
+}
+
+/* Returns false if the check must be repeated, because the wrong entries may
+ * belong to another group by now. */
+static bool
+repair_groups(struct st_node *n, const struct check *x)
+{
+	for (uint32_t i = 0; i < x->n_groups; i++) {
+		enum cl_refusal why;
+		struct st_group *g;
+
+		if (!x->wrong[i])
+			continue;
+		g = st_group_open(n, x->groups[i], 0,
+		    world_mono_us(n->world) + OPEN_US, &why);
+		if (st_extent_version(x->catalog, x->groups[i]) !=
+		    st_extent_version(n->catalog.snap, x->groups[i]))
+			return false;
+		if (g && st_group_complete(g) && !st_adopted_is_behind(g))
+			st_index_repair(g, x->def);
+	}
+	return true;
+}
+
+uint32_t
+st_index_check_step(struct st_node *n, uint32_t from)
+{
+	struct st_scratch *s = st_scratch_new(n, "index check");
+	struct check x = {s->arena, .catalog = st_catalog_pin(n, s->arena)};
+	const struct cl_object *o;
+	uint32_t next = 0;
+	size_t at = from;
+
+	while (!next && (o = cl_each(x.catalog, CL_INDEX, &at))) {
+		x.def = &o->u.index;
+		if (!find_groups(&x, n->id.member))
+			continue;
+		unite_groups(&x);
+		engine_run_slow(
+		    n->engine, ST_LANE_SCRUB, ENGINE_READ, check_job, &x);
+		next = o->id + repair_groups(n, &x);
+	}
+	st_scratch_free(s);
+	return next;
+}

@@ -12,6 +12,7 @@
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
 #include "storage/runtime/tallies.h"
+#include "storage/state/skipped.h"
 
 #define SLICE_IDS   1000u
 #define SLICE_ROWS  4000u
@@ -87,6 +88,7 @@ static const struct leavings leavings[] = {
     {KV_META, 'C', table_dropped, 0, 0}, /* of a table without rows here */
     {KV_META, 'U', backfill_over, 0, 0},
     {KV_META, 'F', table_dropped, 0, 0},
+    {KV_META, ST_SKIPPED_RECORD, table_dropped, 0, 0},
     {KV_META, ST_TALLY_RECORD, tally_dropped, 0, 0},
 };
 

@@ -17,6 +17,7 @@
 #include "storage/rows/slice.h"
 #include "storage/runtime/analyses.h"
 #include "storage/state/pass.h"
+#include "storage/state/skipped.h"
 #include "storage/state/txns.h"
 
 #define RECORD_FORMAT 2
@@ -106,6 +107,7 @@ struct job {
 	/* The table that was looked up last, and whether it has left. */
 	uint32_t table;
 	bool left, gone;
+	uint32_t skipped;        /* the table of the last skipped write */
 	struct cl_extent extent; /* of that table, by the catalog */
 	bool with_rows, with_record;
 	bool incomplete; /* the copy: some rows are not to be changed */
@@ -154,6 +156,17 @@ is_superseded(struct kv *kv, struct str key, cl_stamp stamp)
 	       h.stamp > stamp;
 }
 
+static bool
+skips_write(struct job *j, struct kv *kv, struct str key)
+{
+	if (!has_left(j, key))
+		return false;
+	if (!j->gone && j->skipped != j->table)
+		st_skipped_note(kv, j->arena, j->catalog, j->gid, j->table);
+	j->skipped = j->table;
+	return true;
+}
+
 static void
 apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
     const struct st_entry *e)
@@ -166,7 +179,7 @@ apply_writes(struct job *j, struct st_books *b, const struct st_pass *p,
 		const struct cl_write *w = &e->writes[i];
 
 		if ((p && !st_pass_takes(p, w->key, e->index)) ||
-		    has_left(j, w->key) ||
+		    skips_write(j, b->kv, w->key) ||
 		    (j->gone && is_superseded(b->kv, w->key, e->stamp)))
 			continue;
 		if (w->kind == CL_WRITE_DELETE)
@@ -294,7 +307,7 @@ apply_job(struct kv *kv, void *arg)
 	struct job *j = arg;
 
 	j->dropped = 0;
-	j->table = 0;
+	j->table = j->skipped = 0;
 	if (j->with_rows)
 		apply_rows(kv, j);
 	if (!j->with_record)

@@ -239,6 +239,17 @@ has_received(const struct st_recovery *r, const struct st_rc_replica *x,
 	       mutate("recover_ignores_arrival");
 }
 
+/* Whether `x` has skipped writes because of a change that the catalog may lack.
+ */
+static bool
+has_skipped(
+    const struct st_recovery *r, const struct st_rc_replica *x, uint32_t table)
+{
+	const cl_stamp *change = map_get(x->skipped, MAP_KEY(&table));
+
+	return change && !r->catalog_exact && *change > r->catalog_stamp;
+}
+
 static bool
 covers(const struct st_recovery *r, const struct st_rc_replica *x,
     struct st_rc_shard s)
@@ -252,7 +263,7 @@ covers(const struct st_recovery *r, const struct st_rc_replica *x,
 	uint32_t groups = version_of(x, CL_TABLE_SHAPE);
 
 	if (!st_rc_is_complete(x) || version_of(x, s.table) == ST_SCHEMA_LEFT ||
-	    (t && awaits_adoption(x, p, t)))
+	    (t && awaits_adoption(x, p, t)) || has_skipped(r, x, s.table))
 		return false;
 	/* A witness may leave tables out. */
 	if (x->survivor->witness && !counts_of(r, x->survivor, s.table))

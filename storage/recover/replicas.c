@@ -2,6 +2,7 @@
 #include "base/mutate.h"
 #include "storage/recover/state.h"
 #include "storage/state/logrun.h"
+#include "storage/state/skipped.h"
 
 struct err *
 st_rc_malformed(
@@ -101,8 +102,10 @@ st_rc_replica_of(
 	x = &g->replicas[s - r->survivors];
 	if (!*x) {
 		*x = NEW(r->arena, struct st_rc_replica);
-		**x = (struct st_rc_replica){
-		    .group = g, .survivor = s, .schemas = map_new(r->arena)};
+		**x = (struct st_rc_replica){.group = g,
+		    .survivor = s,
+		    .schemas = map_new(r->arena),
+		    .skipped = map_new(r->arena)};
 	}
 	return *x;
 }
@@ -152,6 +155,26 @@ take_record(void *arg, struct st_survivor *s, struct cur *key, struct str value)
 		    arena_dup(r->arena, &version, sizeof version));
 	}
 	return ok && cur_ok(&c) ? NULL : st_rc_malformed(r, s, "Raft state");
+}
+
+/* The record can outlive its group. */
+static struct err *
+take_skipped(
+    void *arg, struct st_survivor *s, struct cur *key, struct str value)
+{
+	struct st_recovery *r = arg;
+	const uint32_t table = cur_be32(key);
+	const cl_stamp stamp = st_skipped_get(value);
+	const struct st_rc_group *g;
+	struct st_gid gid;
+
+	if (!st_gid_get(key, &gid) || !stamp)
+		return st_rc_malformed(r, s, "Raft state");
+	g = st_rc_group_find(r, gid.placement, gid.slot);
+	if (g && g->replicas[s - r->survivors])
+		map_put(g->replicas[s - r->survivors]->skipped, MAP_KEY(&table),
+		    arena_dup(r->arena, &stamp, sizeof stamp));
+	return NULL;
 }
 
 static struct err *
@@ -280,6 +303,7 @@ st_rc_replicas_load(struct st_recovery *r)
 	for (const char *letter = "GMPRV"; *letter; letter++)
 		TRY(st_rc_each_record(
 		    r, *letter, take_record, &(struct loading){r, *letter}));
+	TRY(st_rc_each_record(r, ST_SKIPPED_RECORD, take_skipped, r));
 	TRY(st_rc_each_record(r, 'B', take_clock_bound, r));
 	while ((g = st_rc_group_next(r, &at)))
 		TRY(load_tails(r, g));

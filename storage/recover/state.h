@@ -18,6 +18,7 @@ struct st_rc_replica {
 	struct map *schemas;   /* versions, by table id */
 	struct st_entry *tail; /* the entries after record.applied */
 	uint32_t n_tail, cap_tail;
+	struct map *skipped; /* timestamps (state/skipped.h), by table id */
 };
 
 struct st_rc_group {

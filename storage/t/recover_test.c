@@ -240,6 +240,19 @@ catalog_in_transfer(struct arena *a)
 }
 
 static void
+add_skipped(struct rig *r)
+{
+	struct buf key;
+
+	buf_init(&key, r->arena);
+	buf_u8(&key, 'k');
+	buf_be32(&key, TABLE);
+	st_gid_put(&key, participant);
+	engine_mem_add(
+	    disks[0], KV_META, buf_view(&key), STR("\1\2\1\0\0\0\0\0\0"));
+}
+
+static void
 transfers(struct rig *r)
 {
 	static struct {
@@ -247,14 +260,19 @@ transfers(struct rig *r)
 		uint32_t ended; /* before the catalog's tail; 0: it has none */
 		bool exact;
 		uint32_t lost;
+		cl_stamp
+		    catalog; /* not 0: a change at 258 made it skip writes */
 	} cases[] = {
-	    {3, 4, 0, false, 0},
-	    {2, 0, 0, true, 2}, /* the replica lacks the arrival */
-	    {3, 5, 0, true, 0},
-	    {3, 5, 0, false, 1}, /* the transfer may have arrived */
-	    {3, 6, 0, false, 2}, /* the catalog lacks the intent */
-	    {3, 5, 4, false, 2}, /* the intent is in the tail */
-	    {3, 0, 2, false, 2}, /* the arrival is in the tail */
+	    {3, 4, 0, false, 0, 0},
+	    {2, 0, 0, true, 2, 0}, /* the replica lacks the arrival */
+	    {3, 5, 0, true, 0, 0},
+	    {3, 5, 0, false, 1, 0}, /* the transfer may have arrived */
+	    {3, 6, 0, false, 2, 0}, /* the catalog lacks the intent */
+	    {3, 5, 4, false, 2, 0}, /* the intent is in the tail */
+	    {3, 0, 2, false, 2, 0}, /* the arrival is in the tail */
+	    {3, 4, 0, false, 2, 257},
+	    {3, 4, 0, false, 0, 258},
+	    {3, 4, 0, true, 0, 257},
 	};
 	const uint32_t adoptions = CL_TABLE_ADOPTIONS,
 		       departures = CL_TABLE_DEPARTURES;
@@ -265,9 +283,12 @@ transfers(struct rig *r)
 
 		add_log(r, 0, participant, "1", 1, NULL);
 		add_log(r, 1, coordinator, "1", 1, NULL);
+		if (cases[i].catalog)
+			add_skipped(r);
 		x = load(r);
 		x->catalog = catalog_in_transfer(r->arena);
 		x->catalog_exact = cases[i].exact;
+		x->catalog_stamp = cases[i].catalog;
 		x->counts = map_new(r->arena);
 		x->tail_placements = map_new(r->arena);
 		if (cases[i].ended)

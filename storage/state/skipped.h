@@ -1,0 +1,20 @@
+/* A lagging replica skips the writes of keys that its node's catalog gives to
+ * another group. That catalog may be only in memory. So the replica records the
+ * timestamp of the change that it relied on, and a quorum recovery with an
+ * older catalog does not take the replica's rows for complete. */
+#ifndef STORAGE_STATE_SKIPPED_H
+#define STORAGE_STATE_SKIPPED_H
+
+#include "cluster/catalog.h"
+#include "storage/engine/kv.h"
+#include "storage/state/ids.h"
+
+#define ST_SKIPPED_RECORD 'k'
+
+/* In the engine transaction that skips a write of the table. */
+void st_skipped_note(struct kv *kv, struct arena *a, const struct cl_catalog *c,
+    struct st_gid gid, uint32_t table);
+/* Returns 0 if the record's value is malformed. */
+cl_stamp st_skipped_get(struct str value);
+
+#endif

@@ -2,7 +2,6 @@
 
 #include "base/log.h"
 #include "base/mutate.h"
-#include "cluster/adoption.h"
 #include "cluster/ddl.h"
 #include "cluster/key.h"
 #include "storage/member/witness.h"
@@ -327,12 +326,12 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 			    .adoptions = p->adoptions};
 		/* No other replica is left to repair one that missed an
 		 * adoption. A log may also know of adoptions that the catalog
-		 * has lost. This change cancels a transfer in progress. */
+		 * has lost. This change cancels a transfer in progress, and an
+		 * adoption starts again under the new number. */
 		p->adoptions.groups = 0;
 		if (p->id != CL_PLACEMENT_CATALOG &&
 		    cl_catalog_cluster(n->catalog.snap)->level >=
-			CL_FEATURE_RANGED_PLACEMENTS &&
-		    !cl_adoption_table(n->catalog.snap, p))
+			CL_FEATURE_RANGED_PLACEMENTS)
 			p->adoptions.begun += ADOPTIONS_SKIPPED;
 		cl_ddl_replace(d, &own);
 	}

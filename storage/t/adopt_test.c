@@ -9,9 +9,11 @@
 #include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/ownership.h"
 #include "storage/raft/serving.h"
 #include "storage/repair/source.h"
 #include "storage/runtime/clock.h"
+#include "storage/runtime/record.h"
 #include "storage/t/cluster_rig.h"
 
 #define AWAIT(cond)                                                            \
@@ -341,5 +343,48 @@ a_table_returns_although_a_replica_misses_its_adoption(void)
 	on_cluster(returning);
 }
 
-CU_MAIN("adopt", {"a_table_returns_although_a_replica_misses_its_adoption",
-		     a_table_returns_although_a_replica_misses_its_adoption})
+/* The first node stands in for a witness whose log of the target is ahead of
+ * its catalog: it has the Freeze of a later transfer. */
+static void
+rebuilding(struct rig *r)
+{
+	const struct st_entry freeze = {.kind = ST_ENTRY_SCHEMA,
+	    .table = CL_TABLE_DEPARTURES,
+	    .version = 2};
+	struct scene x = {.id = 0};
+
+	(void)r;
+	start_nodes(&x);
+	leave(&x);
+	st_group_release(x.target[THIRD]);
+	for (int i = 0; i < NODES; i++)
+		x.source[i]->resync.deaf = i != SECOND;
+	come_back(&x);
+	AWAIT(st_group_left(x.source[FIRST], x.table->id));
+	MUST(st_propose_entry(x.target[FIRST], &freeze));
+	stop_second(&x.third);
+	stop_second(&x.second);
+	MUST(table_at(&x, FIRST)->goes_to);
+	MUST(st_record_put(nr.node, STR("W"), STR("")) == ENGINE_OK);
+	nr_node_stop(&nr);
+
+	nr.conf.rebuild_anyway = true;
+	nr_node(&nr);
+	MUST(nr.told.ready);
+	x.nodes[FIRST] = nr.node;
+	AWAIT(!table_at(&x, FIRST)->goes_to && leads(nr.node, x.to));
+	CHECK(stamp_at(&x, FIRST) == x.stamp);
+	CHECK(put(&x, x.to, "new", 0).outcome == CL_APPLIED);
+	CHECK(st_ownership_of(group_at(nr.node, x.to), x.table->id).shards !=
+	      NULL);
+}
+
+static void
+a_rebuild_ends_an_adoption(void)
+{
+	on_cluster(rebuilding);
+}
+
+CU_MAIN("adopt", {"a_rebuild_ends_an_adoption", a_rebuild_ends_an_adoption},
+    {"a_table_returns_although_a_replica_misses_its_adoption",
+	a_table_returns_although_a_replica_misses_its_adoption})

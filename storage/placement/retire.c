@@ -157,16 +157,12 @@ next_retired(const struct cl_catalog *c, uint32_t after)
 	return 0;
 }
 
-/* A node that was short of disk space has forgotten drops that a hold covers.
- * The other replicas may still have those tables. */
 static bool
 may_be_read(struct st_node *n, const struct cl_object *placement)
 {
-	cl_stamp held = st_holds_keep_dropped(n);
-
 	return st_dropped_keeps_placement(n, placement->id) ||
-	       (st_shares_history(n) && st_holds_do_keep_dropped(n) &&
-		   held < st_dropped_horizon(n) && held < placement->stamp);
+	       (st_dropped_forgot_held(n) &&
+		   st_holds_keep_dropped(n) < placement->stamp);
 }
 
 /* All that are retired now, at once. Until the pause is over whoever has lost

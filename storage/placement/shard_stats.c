@@ -252,13 +252,18 @@ measure(const struct page *x, struct cl_shard_stats *out)
 	}
 }
 
+/* A node that the survey leaves out may return with the rows of a table that
+ * this one has given up. Without the list, its group 0 would pass for the whole
+ * table. */
 static uint32_t
-first_kept_list(const struct st_node *n, const struct cl_catalog *c)
+first_kept_list(struct st_node *n, const struct cl_catalog *c)
 {
+	const bool forgot = st_dropped_forgot_held(n);
 	const struct cl_object *o;
 
 	for (size_t at = 0; (o = cl_each(c, CL_SHARDS, &at));)
-		if (!cl_catalog_table(c, o->id) && st_dropped_is_kept(n, o->id))
+		if (!cl_catalog_table(c, o->id) &&
+		    (forgot || st_dropped_is_kept(n, o->id)))
 			return o->id;
 	return UINT32_MAX;
 }

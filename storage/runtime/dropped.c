@@ -471,6 +471,13 @@ st_dropped_is_complete(const struct st_node *n, uint32_t table,
 }
 
 bool
+st_dropped_forgot_held(struct st_node *n)
+{
+	return st_shares_history(n) && st_holds_do_keep_dropped(n) &&
+	       st_holds_keep_dropped(n) < st_dropped_horizon(n);
+}
+
+bool
 st_dropped_keeps_placement(const struct st_node *n, uint32_t placement)
 {
 	const struct st_dropped *d = n->dropped;

@@ -65,6 +65,9 @@ bool st_dropped_is_listed(const struct st_node *n, uint32_t table);
  */
 bool st_dropped_is_complete(const struct st_node *n, uint32_t table,
     uint32_t placement, struct cl_span span);
+/* Whether the node has given up drops that a hold covers, as it does when it is
+ * short of disk space. Other replicas may still have those tables. */
+bool st_dropped_forgot_held(struct st_node *n);
 /* Whether the groups of a placement have a table that is kept. */
 bool st_dropped_keeps_placement(const struct st_node *n, uint32_t placement);
 

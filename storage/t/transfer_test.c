@@ -2,14 +2,22 @@
  * and catalogs at the points where a rule of the transfer matters. */
 #include "cluster/transfer.h"
 
+#include "base/metrics.h"
 #include "regress/lib/cu.h"
+#include "storage/engine/kv.h"
 #include "storage/placement/handover.h"
+#include "storage/placement/past_drops.h"
+#include "storage/placement/shard_stats.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/ownership.h"
 #include "storage/raft/replicate.h"
 #include "storage/read/read.h"
+#include "storage/repair/index_check.h"
+#include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
+#include "storage/runtime/record.h"
+#include "storage/state/skipped.h"
 #include "storage/t/cluster_rig.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/drain.h"
@@ -511,7 +519,136 @@ an_unknown_split_starts_no_group(void)
 	on_cluster(splitting);
 }
 
+static void
+skipping(struct rig *r)
+{
+	struct cl_object list;
+	struct cl_ddl *d;
+	struct buf key;
+	struct str v;
+
+	begin_scene();
+	st_group_hold(x.follower[HOME]);
+	CHECK(propose(proposal(HOME, MOVES), 0).outcome == CL_APPLIED);
+	d = cl_ddl_new(r->arena, catalog());
+	list = *cl_ddl_find(d, CL_SHARDS, x.table->id);
+	list.u.shards.n = 1;
+	list.u.shards.list = &(struct cl_shard){
+	    .group = AWAY, .goes_to = AWAY, .target = AWAY, .kept = true};
+	cl_ddl_replace(d, &list);
+	nr_propose(&nr, d);
+	AWAIT(st_node_catalog_version(x.third.node) >=
+	      cl_catalog_version(catalog()));
+	st_group_release(x.follower[HOME]);
+	AWAIT(x.follower[HOME]->applied == x.leader[HOME]->applied);
+	buf_init(&key, r->arena);
+	buf_u8(&key, 'k');
+	buf_be32(&key, x.table->id);
+	st_gid_put(&key, x.leader[HOME]->gid);
+	CHECK(!st_record_get(nr.node, buf_view(&key), r->arena, &v));
+	MUST(st_record_get(x.third.node, buf_view(&key), r->arena, &v));
+	CHECK(st_skipped_get(v) ==
+	      cl_find(catalog(), CL_PLACEMENT, CL_PLACEMENT_DEFAULT)->stamp);
+	end_scene();
+}
+
+static void
+skipped_writes_are_recorded(void)
+{
+	on_cluster(skipping);
+}
+
+static uint32_t
+first_kept_list(void)
+{
+	const struct cl_shard_stats_get m = {.balancer = 0};
+
+	return st_shard_stats(nr.node, nr.r.arena, &m, 0, soon())->first_kept;
+}
+
+static void
+dropping(struct rig *r)
+{
+	struct cl_history_hold hold = {
+	    .id = 1, .lasts_us = 600000000u, .keeps_dropped = 1};
+
+	(void)r;
+	begin_scene();
+	hold.stamp = st_now(nr.node);
+	st_hold_serve(nr.node, &hold);
+	nr_drop_table(&nr, x.table->id);
+	AWAIT(st_past_drops_learn(nr.node, cl_catalog_version(catalog())));
+	CHECK(first_kept_list() == x.table->id);
+	/* As on a full disk. */
+	(void)st_dropped_release(nr.node, UINT64_MAX);
+	st_dropped_store(nr.node);
+	CHECK(!st_dropped_is_kept(nr.node, x.table->id));
+	CHECK(first_kept_list() == x.table->id);
+	end_scene();
+}
+
+static void
+a_hold_keeps_the_list_of_a_purged_table(void)
+{
+	on_cluster(dropping);
+}
+
+/* Its index entry stays. */
+static void
+lose_row_job(struct kv *kv, void *arg)
+{
+	kv_del(kv, KV_ROWS, *(struct str *)arg);
+}
+
+/* Returns the number of groups whose entries were wrong. */
+static uint64_t
+check_index(uint32_t id)
+{
+	uint64_t before = metric_total(M_NODE_INDEX_MENDED);
+
+	CHECK(st_index_check_step(nr.node, 0) == id + 1);
+	CHECK(st_index_check_step(nr.node, id + 1) == 0);
+	return metric_total(M_NODE_INDEX_MENDED) - before;
+}
+
+static void
+checking(struct rig *r)
+{
+	struct cl_index_column column = {.column = 2, .type = EX_TEXT};
+	struct cl_index def = {
+	    .name = STR("i"), .n_columns = 1, .columns = &column};
+	uint32_t id;
+
+	(void)r;
+	begin_scene();
+	def.table = x.table->id;
+	CHECK(propose(proposal(HOME, STAYS), 0).outcome == CL_APPLIED);
+	CHECK(propose(proposal(HOME, MOVES), 0).outcome == CL_APPLIED);
+	id = nr_index(&nr, &def);
+	MUST(nr_index_built(&nr, id) == CL_INDEX_PUBLIC);
+	transfer_to(AWAY);
+	CHECK(check_index(id) == 0);
+	for (int row = MOVES; row >= STAYS; row--) {
+		struct str key = key_of(row);
+
+		MUST(engine_run(nr.node->engine, ST_LANE_META, ENGINE_WRITE,
+			 lose_row_job, &key) == ENGINE_OK);
+		CHECK(check_index(id) == 1);
+	}
+	end_scene();
+}
+
+static void
+one_index_check_covers_all_groups(void)
+{
+	on_cluster(checking);
+}
+
 CU_MAIN("transfer",
+    {"skipped_writes_are_recorded", skipped_writes_are_recorded},
+    {"a_hold_keeps_the_list_of_a_purged_table",
+	a_hold_keeps_the_list_of_a_purged_table},
+    {"one_index_check_covers_all_groups", one_index_check_covers_all_groups},
     {"requests_from_before_a_return_fail", requests_from_before_a_return_fail},
     {"only_locks_and_parts_in_the_shard_postpone_it",
 	only_locks_and_parts_in_the_shard_postpone_it},

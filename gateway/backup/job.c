@@ -6,9 +6,11 @@
 #include "base/conf.h"
 #include "base/log.h"
 #include "base/log_text.h"
+#include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/feature.h"
+#include "cluster/shard_walk.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/retry.h"
 #include "gateway/worker/route.h"
@@ -96,6 +98,8 @@ gw_job_start(struct gw_worker *w, struct arena *a, const char *directory,
 	j->worker = w;
 	j->world = w->world;
 	j->arena = a;
+	j->gaps = NEW(a, struct gw_round_gaps);
+	j->gaps->arena = arena_new(a, "round gaps");
 	j->hold_id = world_random_u64(w->world) | 1;
 	j->lasts_us = lasts_us;
 	j->patience = PATIENCE_MIN;
@@ -255,24 +259,60 @@ lacks_quorum(struct gw_stmt *s, uint32_t placement)
 	return false;
 }
 
-bool
-gw_job_misses(const struct gw_job *j, uint32_t placement)
+/* A copy of the job's statement, for judging which nodes are down. */
+static struct gw_stmt
+observer(const struct gw_job *j)
 {
 	struct gw_stmt s = *j->stmt;
 
-	for (uint32_t i = 0; i < j->n_unreached; i++)
-		if (j->unreached[i] == placement)
-			return true;
 	if (j->status.archive)
 		s.begun_us -= s.begun_us < FAILURE_US ? s.begun_us : FAILURE_US;
-	return lacks_quorum(&s, placement);
+	return s;
+}
+
+/* The table may have been dropped. */
+static struct cl_owners
+owners_of(const struct cl_catalog *c, struct gw_raw_table t)
+{
+	const struct cl_placement *p =
+	    c ? cl_catalog_placement(c, t.placement) : NULL;
+	const struct cl_shards *m;
+
+	if (!p || !p->n_slots)
+		return (struct cl_owners){.n = 0};
+	if (!cl_rows_are_ordered(c, t.id))
+		return cl_owners_of(c, p, NULL);
+	m = cl_shards_of(c, t.id);
+	return (struct cl_owners){p, m, m->n};
+}
+
+bool
+gw_job_misses(const struct gw_job *j, struct gw_raw_table t)
+{
+	struct cl_owners then = owners_of(j->gaps ? j->gaps->catalog : NULL, t);
+	struct cl_owners now =
+	    owners_of(gw_catalog_now(j->stmt->worker->catalog), t);
+	struct gw_route to = {.placement = t.placement};
+	struct gw_stmt s = observer(j);
+
+	for (uint32_t i = 0; i < then.n; i++) {
+		const uint32_t key[] = {t.placement, cl_owner_at(then, i)};
+
+		if (map_get(j->gaps->groups, str_of(key, sizeof key)))
+			return true;
+	}
+	for (uint32_t i = 0; i < now.n; i++) {
+		to.slot = cl_owner_at(now, i);
+		if (gw_stmt_away(&s, &to, t.id, UINT_MAX))
+			return true;
+	}
+	return false;
 }
 
 static bool
 may_go_without(const struct gw_job *j, uint32_t placement)
 {
 	return placement != CL_PLACEMENT_CATALOG &&
-	       j->n_unreached < GW_JOB_UNREACHED_MAX &&
 	       gw_has_level(j->stmt, CL_FEATURE_PARTIAL_BACKUPS) &&
 	       !mutate("stamp_needs_all_tables");
 }
@@ -283,23 +323,25 @@ one_round(struct gw_job *j, struct arena *a, cl_stamp at_least, bool late,
     cl_stamp *out)
 {
 	struct gw_snapshot *snap = gw_snapshot_new(a, j->worker);
+	uint32_t unreached = 0;
 	struct err *e;
 
 	/* One wrong clock must not put the end of an archive into the future.
 	 */
 	snap->uncapped = !j->status.archive;
+	snap->gaps = j->gaps;
 	e = gw_snapshot_take(snap, j->stmt, a, at_least);
-	j->n_unreached = 0;
 	for (uint32_t i = 0; !e && i < snap->n_uncovered; i++) {
 		uint32_t placement = snap->uncovered[i];
+		struct gw_stmt s = observer(j);
 
 		if (may_go_without(j, placement) &&
-		    (late || gw_job_misses(j, placement)))
-			j->unreached[j->n_unreached++] = placement;
+		    (late || lacks_quorum(&s, placement)))
+			unreached++;
 		else if (lacks_quorum(j->stmt, placement))
 			e = gw_stmt_unreached(j->stmt, a, NO_QUORUM);
 	}
-	*out = e || snap->n_uncovered > j->n_unreached ? 0 : snap->kept.stamp;
+	*out = e || snap->n_uncovered > unreached ? 0 : snap->kept.stamp;
 	gw_snapshot_unref(snap);
 	return e;
 }

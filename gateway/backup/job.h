@@ -6,11 +6,10 @@
 #include "base/fiber.h"
 #include "base/filestore.h"
 #include "cluster/backup/omission.h"
+#include "gateway/kv/source_versions.h"
 #include "gateway/system/skaidb/backup_status.h"
 #include "gateway/worker/renewal.h"
 #include "gateway/worker/stmt.h"
-
-#define GW_JOB_UNREACHED_MAX 256u
 
 /* One fiber, the owner, runs the job. A renewal sends the hold with the
  * status to the nodes, once a second and on request. */
@@ -39,8 +38,7 @@ struct gw_job {
 	/* Renewals during that wait, and how many make it a stall. */
 	uint32_t waited, patience;
 	char error[GW_BACKUP_TEXT_MAX];
-	/* The placements that the last stamp was taken without. */
-	uint32_t unreached[GW_JOB_UNREACHED_MAX], n_unreached;
+	struct gw_round_gaps *gaps; /* of the last stamp; from gw_job_start */
 };
 
 /* Starts the job in `a`, which must last until gw_job_end has returned. */
@@ -82,9 +80,9 @@ struct err *gw_job_take_stamp(
 /* Takes a stamp only to reach the quorums that it needs. A gateway that hears a
  * minority of the nodes must not replace a writer that they cannot hear. */
 struct err *gw_job_reach_quorum(struct gw_job *j, struct arena *a);
-/* Whether a group of the placement has had no quorum for some seconds, or had
- * none for the job's last stamp. Does not yield. */
-bool gw_job_misses(const struct gw_job *j, uint32_t placement);
+/* Whether a group with shards of the table has had no quorum for some seconds,
+ * or had none for the job's last stamp. Does not yield. */
+bool gw_job_misses(const struct gw_job *j, struct gw_raw_table t);
 
 /* Runs fn through filestore_offload. While the store stalls, the job does not
  * report `writing`, so that another gateway takes over. */

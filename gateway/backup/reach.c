@@ -32,7 +32,6 @@ failures_of(struct gw_reach *r, uint32_t placement)
 	if (n)
 		return n;
 	n = NEW(r->arena, uint32_t);
-	*n = gw_job_misses(r->job, placement) ? FAILURES_MAX : 0;
 	map_put(r->failures, MAP_KEY(&placement), n);
 	return n;
 }
@@ -52,7 +51,7 @@ gw_reach_probe(struct gw_reach *r, struct gw_raw_table t)
 	struct arena *a;
 	bool answered;
 
-	if (*failures >= FAILURES_MAX)
+	if (*failures >= FAILURES_MAX || gw_job_misses(r->job, t))
 		return false;
 	if (end_us < s.end_us)
 		s.end_us = end_us;
@@ -68,7 +67,8 @@ gw_reach_probe(struct gw_reach *r, struct gw_raw_table t)
 bool
 gw_reach_expects(struct gw_reach *r, struct gw_raw_table t)
 {
-	return !*failures_of(r, t.placement) || gw_reach_probe(r, t);
+	return *failures_of(r, t.placement) ? gw_reach_probe(r, t)
+					    : !gw_job_misses(r->job, t);
 }
 
 bool
@@ -81,6 +81,6 @@ gw_reach_explains(
 		!err_is(e, ERRCODE_QUERY_CANCELED)) ||
 	    gw_stmt_breathe(r->job->stmt, r->arena))
 		return false;
-	*failures += gw_job_misses(r->job, t.placement) ? FAILURES_MAX : 1;
+	*failures += !gw_job_misses(r->job, t);
 	return true;
 }

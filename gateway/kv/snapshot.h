@@ -46,6 +46,7 @@ struct gw_snapshot {
 	} anchor;
 	uint32_t *uncovered;
 	uint32_t n_uncovered;
+	struct gw_round_gaps *gaps; /* NULL, unless the owner wants them */
 	bool capped; /* or everywhere: it was guessed, or stamps are ahead */
 	/* Of a block that reads the present: the catalog when it began. */
 	const struct cl_catalog *catalog;
@@ -129,6 +130,13 @@ struct gw_round {
 	cl_stamp confirmed;
 	bool exceeds; /* the scope was too narrow */
 };
+/* The groups whose quorums the last round did not meet. */
+struct gw_round_gaps {
+	struct arena *arena;        /* the owner's; each round resets it */
+	struct cl_catalog *catalog; /* of that round; NULL if there are none */
+	struct map *groups;         /* by two uint32_t: placement and group */
+};
+
 /* Asks them, and sets snap->uncovered. */
 struct err *gw_snapshot_round(struct gw_snapshot *snap, struct gw_stmt *s,
     struct arena *a, struct gw_round *out);

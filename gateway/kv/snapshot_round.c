@@ -1,5 +1,6 @@
 /* A round: the newest write stamps of enough nodes to meet every quorum. Each
  * acknowledged commit is in the log of one of them, whatever the clocks say. */
+#include "base/map.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "gateway/kv/everyone.h"
@@ -176,6 +177,24 @@ leave_round(struct gw_rounds *rounds, struct round *r)
 	arena_free(r->arena);
 }
 
+static void
+note_gaps(struct gw_round_gaps *gaps, struct round *r)
+{
+	const struct cl_object *o;
+
+	arena_reset(gaps->arena);
+	gaps->catalog = NULL;
+	if (is_complete(r))
+		return;
+	gaps->catalog = cl_catalog_ref(r->all.catalog);
+	cl_catalog_keep(gaps->catalog, gaps->arena);
+	gaps->groups = map_new(gaps->arena);
+	for (size_t at = 0; (o = cl_each(gaps->catalog, CL_PLACEMENT, &at));)
+		for (uint32_t key[] = {o->id, 0};
+		     !is_covered(&r->all, &o->u.placement, &key[1]); key[1]++)
+			map_put(gaps->groups, str_of(key, sizeof key), gaps);
+}
+
 /* Lists the placements in which the snapshot's reads are strict. */
 static void
 note_uncovered(struct gw_snapshot *snap, struct round *r)
@@ -240,6 +259,8 @@ ask_once(struct gw_snapshot *snap, struct gw_stmt *s, struct gw_round *out)
 	take_answers(
 	    &r->all, snap->uncapped ? UINT64_MAX : now + AHEAD_MAX, out);
 	note_uncovered(snap, r);
+	if (snap->gaps)
+		note_gaps(snap->gaps, r);
 	/* What the silent nodes have is then probably below the stamp. */
 	if ((!is_complete(r) || out->capped) && now > out->stamp)
 		out->stamp = now;

@@ -6,6 +6,7 @@
 #include "cluster/locks.h"
 #include "cluster/publication.h"
 #include "cluster/roles.h"
+#include "cluster/shard_walk.h"
 #include "gateway/backup/copy.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/replication/output.h"
@@ -361,9 +362,13 @@ gw_slot_seal(struct gw_slot_use *u, struct arena *a, cl_stamp stamp)
 	cl_catalog_keep(c.catalog, a);
 	c.tables = gw_raw_tables(a, c.catalog, &n);
 	for (uint32_t i = 0; i < n; i++) {
-		if (map_get(seen, MAP_KEY(&c.tables[i].placement)))
-			continue;
-		map_put(seen, MAP_KEY(&c.tables[i].placement), seen);
+		/* Only the hashed tables of a placement have the same groups.
+		 */
+		if (!cl_rows_are_ordered(c.catalog, c.tables[i].id)) {
+			if (map_get(seen, MAP_KEY(&c.tables[i].placement)))
+				continue;
+			map_put(seen, MAP_KEY(&c.tables[i].placement), seen);
+		}
 		c.tables[c.n_tables++] = c.tables[i];
 	}
 	if (mutate("slot_start_unsealed"))

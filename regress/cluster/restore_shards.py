@@ -1,12 +1,13 @@
 #!/usr/bin/python3
 """Every way of copying or recovering data, for a split table with an entry table."""
+import re
 from pathlib import Path
 from typing import Callable
 
 import psycopg2
 
 from lib import Cluster, ask, main
-from backup_lib import archived, new_path, now, wait_archived
+from backup_lib import archived, bases, new_path, now, sqlstate, wait_archived
 from claims import check, claim, equal, wait_for
 from quorum_lib import Procedure
 from restored import Restored
@@ -100,6 +101,66 @@ def backup_and_archive_restore_offline_and_online() -> None:
             is_usable(r.query, at_drop)
         c.query("restore table t from %s as again", (path,))
         is_usable(c.query, at_backup, "again")
+
+
+@claim
+def the_archive_and_a_slot_read_split_tables_that_are_gone() -> None:
+    ends = "drop table {}", "truncate {}", "alter table {} set (sharding = 'hash')"
+    with archived(4, groups=1) as c:
+        c.wait_voters(3)
+        c.query("select pg_create_logical_replication_slot('s', 'test_decoding')")
+        wait_archived(c, now(c))
+        gateway = c.gateways[0]
+        gateway.terminate()
+        gateway.start()  # without the archive
+        c.wait_works()
+        tables = [f"t{i}" for i in range(len(ends))]
+        for t in tables:
+            c.query(f"create table {t} (id int primary key, u int unique, body text)")
+            c.query(f"insert into {t} select g, g from generate_series(1, 200, 2) g")
+            c.query(f"select skaidb.split('{t}', 8)")
+            c.query(f"insert into {t} select g, g from generate_series(2, 200, 2) g")
+            c.query(f"update {t} set body = {LARGE} where id in (30, 130)")
+        expected, time = c.query("table t0 order by id"), now(c)
+        for t, end in zip(tables, ends):
+            c.query(end.format(t))
+        # The rows that are kept must follow their groups, and outlast a restart.
+        c.query("alter cluster remove node 'skai2'")
+        wait_for(lambda: 2 not in c.members(), 120, "the node is removed")
+        for process in c.nodes[0], gateway:
+            process.terminate()
+        c.nodes[0].start()
+        gateway.start("--archive=" + c.archive)
+        c.wait_works()
+        wait_archived(c, now(c))
+        equal(len(bases(c)), 1)
+        sent = str(c.query("select pg_logical_slot_get_changes('s', null, null)"))
+        with Restored(c.archive, f"--until={time}") as r:
+            for t in tables:
+                ids = re.findall(rf"{t}: INSERT: \S+:(\d+)", sent)
+                equal(sorted(map(int, ids)), list(range(1, 201)), t)
+                check(r.query(f"table {t} order by id") == expected, t, "differs")
+                again = f"insert into {t} select -id, u from {t} on conflict do nothing"
+                equal(r.query(again + " returning id"), [])
+        equal(sent.count(expected[29][2]), 2 * len(tables), "large values")
+
+
+@claim
+def a_lost_group_costs_a_backup_only_the_tables_in_it() -> None:
+    with Cluster(3, 1, groups=1, options=("--replication", "1")) as c:
+        c.wait_voters(3)
+        for t in "small", "spread":
+            c.query(f"create table {t} (id serial primary key, u int unique)")
+            c.query(f"insert into {t} (u) select generate_series(1, 99)")
+        c.query("select skaidb.split('spread', 3)")
+        (home,) = c.query("select skaidb.placement_of('small', 1)")[0][0]["members"]
+        c.nodes[home % 3].kill()
+        path = new_path()
+        equal(sqlstate(c, f"backup to '{path}'"), "57P03")
+        with Restored(path, "--restore-partial") as r:
+            equal(r.query("select count(*) from small"), [(99,)])
+            equal(r.query("table spread"), [])
+            r.query("insert into spread (u) select u from small")
 
 
 @claim

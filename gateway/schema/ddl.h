@@ -148,6 +148,7 @@ struct gw_cluster_change {
 	bool sets_repair_after;
 	uint32_t repair_after_s;
 	uint32_t local_index_nodes; /* plus 1; 0: it stays */
+	enum gw_sharding sharding;  /* of new tables; the default: it stays */
 };
 struct err *gw_ddl_cluster(
     struct gw_stmt *s, struct arena *a, const struct gw_cluster_change *change);

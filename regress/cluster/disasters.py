@@ -276,6 +276,8 @@ def a_cluster_in_three_zones_survives_every_fault():
         with SickCluster(zones=ZONES, nodes=6, gateways=3,
                          groups=1 if ORDERED else 16) as cluster:
             cluster.query(SCHEMA)
+            if ORDERED:
+                cluster.query("alter cluster set (local_index_nodes = 0)")
             run = Run(cluster, seed)
             for c in run.clients:
                 c.start()

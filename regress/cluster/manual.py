@@ -7,9 +7,10 @@ from lib import Cluster, main
 from claims import check, claim, equal
 from manual_lib import Psql, blocks, pages
 
-# Their SQL adds, removes or waits for nodes, so other programs run it.
+# Their SQL adds, removes or waits for nodes, or changes the cluster's defaults, so
+# other programs run it.
 NEED_OWN_CLUSTER = {"membership", "placement", "replacing-a-node",
-                    "zones", "recovery", "tutorial"}
+                    "zones", "recovery", "tutorial", "upgrades"}
 cluster = None
 
 

@@ -343,6 +343,9 @@ def a_witness_serves_reads_and_an_old_level_is_raised():
         p.end(server)
         p.serve("skaidb --dir data")
         p.sql(p.take("FEATURE LEVEL") + "create function one() returns int return 1;")
+        for words in "CREATE TABLE", "CLUSTER SET (", "ALTER TABLE orders", "split(":
+            p.sql(p.take(words))
+        equal(p.sql("select name from skaidb.shards;"), ["orders"])
 
 
 main()

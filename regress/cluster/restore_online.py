@@ -153,7 +153,9 @@ def files_of_the_previous_release_are_restored_with_their_missing_roles():
     old = Path(tempfile.mkdtemp(dir=scratch.name))
     subprocess.run(["tar", "-C", old, "-xf", LEVEL8 / "three-nodes.tar.xz",
                     "./backup", "./archive", "./time"], check=True)
-    with Restored(str(old / "backup")) as offline, Source(0, groups=1) as server:
+    # A dump names the sharding of the tables that differ from the server's default.
+    with (Restored(str(old / "backup")) as offline,
+          Source(0, groups=1, sharding="hash") as server):
         want = Database("postgres", offline.port).dump()
         admin = Database("postgres", server.port)
         admin("restore database postgres from %s as a", str(old / "backup"))

@@ -12,6 +12,7 @@ from pathlib import Path
 from unittest import mock
 
 from claims import claim, equal, wait_for
+from conversion import upgrade_and_convert
 from lib import Cluster
 from restored import Restored
 from steps import (FULL, HERE, NEW_LEVEL, answers_as_recorded, clock_set_back, pack,
@@ -163,6 +164,14 @@ def a_rolling_upgrade_from_level_n_loses_nothing(old):
         check_upgraded(old, cluster)
 
 
+def tables_of_level_n_are_converted_and_split_under_load(old):
+    with mock.patch.dict(os.environ, SKAIDB_BIN=old.programs):
+        cluster = Cluster(4, 2, groups=4)
+    with cluster:
+        cluster.wait_voters(3)
+        upgrade_and_convert(cluster)
+
+
 def the_release_of_level_n_takes_over_again_until_the_level_is_raised(old):
     with old_cluster(old, 3) as cluster:
         restart_with_current_build(cluster.gateways[0])
@@ -233,3 +242,5 @@ def choose_claims(old):
         add(the_release_of_level_n_takes_over_again_until_the_level_is_raised)
     if FULL and old.programs and old.level == 8:
         add(a_cluster_that_an_index_build_keeps_crashing_starts_after_the_upgrade)
+    if FULL and old.programs and old.level == 9:
+        add(tables_of_level_n_are_converted_and_split_under_load)

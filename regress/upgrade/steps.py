@@ -49,9 +49,8 @@ def restart_with_current_build(process):
     process.start()
 
 
-def roll_under_load(cluster, *scripts):
+def roll(cluster, load, *scripts):
     """Upgrades one process after the other, and runs the scripts after each."""
-    load = Workload(cluster, timeout="25s")
     for number, node in enumerate(cluster.nodes, 1):
         load.wait_more(100)
         restart_with_current_build(node)
@@ -67,6 +66,11 @@ def roll_under_load(cluster, *scripts):
         wait_for(lambda: cluster.works(number), 60, "the gateway serves")
         load.wait_more(100)
         answers_as_recorded(cluster, *scripts)
+
+
+def roll_under_load(cluster, *scripts):
+    load = Workload(cluster, timeout="25s")
+    roll(cluster, load, *scripts)
     load.stop()
     load.verify_copies()
 

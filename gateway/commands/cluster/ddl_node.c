@@ -26,6 +26,8 @@ decide_cluster(struct gw_change *ch, void *arg)
 		o.u.cluster.repair_after_s = change->repair_after_s;
 	if (change->local_index_nodes)
 		o.u.cluster.local_index_nodes = change->local_index_nodes;
+	if (change->sharding)
+		o.u.cluster.ordered = change->sharding == GW_SHARDING_RANGE;
 	cl_ddl_replace(ch->ddl, &o);
 	(void)cl_ddl_follow(ch->ddl);
 	return NULL;

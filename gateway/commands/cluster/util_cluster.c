@@ -5,6 +5,7 @@
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/schema/ddl.h"
+#include "gateway/schema/sharding.h"
 #include "gateway/worker/worker.h"
 
 /* ---- SET ---- */
@@ -76,6 +77,8 @@ read_option(struct arena *a, const struct sql_option *o,
 	}
 	if (strcmp(name, "local_index_nodes") == 0)
 		return read_local_index_nodes(a, o, &change->local_index_nodes);
+	if (strcmp(name, "sharding") == 0)
+		return gw_sharding_read(a, o, &change->sharding);
 	if (strcmp(name, "replication") != 0)
 		return gw_option_unknown(a, o);
 	TRY(gw_option_replication(a, o, &change->replication));

@@ -1,6 +1,7 @@
 /* Nodes change their zones, tables their zone options, and whole zones fail,
  * under load and other faults. Afterwards the cluster must have corrected
  * itself, and must serve everything without any one zone. */
+#include "cluster/shards.h"
 #include "cluster/zones.h"
 #include "regress/sim/scenarios.h"
 #include "storage/raft/link.h"

@@ -99,6 +99,9 @@ poison_indexes(struct client *c)
 	expect(c, NULL, "INSERT INTO i VALUES (0), (1)");
 	expect(
 	    c, "55000", "SELECT * FROM i WHERE skaidb_fault('index', k) = 1");
+	/* The index may be about to get an entry table. */
+	if (run->fleet->conf.entry_tables)
+		client_sleep(c, 2000000);
 	expect(c, NULL, "DROP TABLE i");
 }
 

@@ -1,6 +1,7 @@
 #include "storage/index/build.h"
 
 #include "base/log.h"
+#include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "cluster/ddl.h"
 #include "cluster/entry_table.h"
@@ -33,7 +34,8 @@ struct serving {
 	const struct cl_table *table;
 	struct st_refusal *who; /* by slot asked for */
 	struct cl_progress *out;
-	uint32_t n_groups; /* of the placement */
+	uint32_t n_groups;    /* of the placement */
+	uint32_t local_index; /* `def`, or the index of that entry table */
 };
 
 /* The group is to know the version of the table that brought the index. All are
@@ -85,6 +87,19 @@ progress_of(
 		   : CL_SLOT_UNDER_WAY;
 }
 
+/* An entry table depends on its local index only if that is computed: a row
+ * that has failed in the sandbox must not be evaluated outside it. An index
+ * that needed no backfill has no record. */
+static enum st_index_state
+local_state(const struct serving *s, enum st_index_state recorded)
+{
+	return s->def->ordered && (recorded == ST_INDEX_NONE ||
+				      !st_index_is_computed(s->def) ||
+				      mutate("entry_table_of_failed_index"))
+		   ? ST_INDEX_WHOLE
+		   : recorded;
+}
+
 /* What the records of this member say; true when there is nothing to wait for.
  */
 static bool
@@ -96,7 +111,7 @@ look(struct serving *s)
 	bool done = true;
 
 	st_fill_states(
-	    s->node, s->arena, s->def->id, states, slots, &s->out->failure);
+	    s->node, s->arena, s->local_index, states, slots, &s->out->failure);
 	for (uint32_t i = 0; i < s->m->n_slots; i++) {
 		struct cl_slot_progress *o = &s->out->slots[i];
 		const struct st_group *g = st_group_find(
@@ -108,8 +123,8 @@ look(struct serving *s)
 			o->state = CL_SLOT_ELSEWHERE;
 			o->leader = s->who[i].leader;
 		} else {
-			o->state = (uint8_t)progress_of(s, g,
-			    s->def->ordered ? ST_INDEX_WHOLE : states[o->slot]);
+			o->state = (uint8_t)progress_of(
+			    s, g, local_state(s, states[o->slot]));
 			done &= o->state != CL_SLOT_UNDER_WAY;
 		}
 	}
@@ -124,6 +139,7 @@ static bool
 find(struct serving *s, uint64_t catalog, uint64_t deadline_us)
 {
 	const struct cl_catalog *c;
+	const struct cl_entry_table *entries;
 	const struct cl_placement *p;
 
 	if (!st_catalog_wait(s->node, catalog, deadline_us))
@@ -132,6 +148,8 @@ find(struct serving *s, uint64_t catalog, uint64_t deadline_us)
 	s->def = cl_catalog_index(c, s->m->index);
 	if (!s->def)
 		s->def = cl_backfill_of(c, s->m->index);
+	entries = cl_entry_table_find(c, s->m->index);
+	s->local_index = entries ? entries->index : s->m->index;
 	s->table = s->def ? cl_catalog_table(c, s->def->table) : NULL;
 	p = s->table ? cl_catalog_placement(c, s->table->placement) : NULL;
 	for (uint32_t i = 0; p && i < s->m->n_slots; i++)

@@ -589,10 +589,17 @@ work(struct run *r)
 		    NULL);
 }
 
+static bool
+is_between_scripts(const struct run *r)
+{
+	return !r->in_script;
+}
+
 static void
 heal(struct run *r)
 {
 	enter(r, RUN_HEAL);
+	(void)run_until(r, is_between_scripts, HEAL_US);
 	chaos_heal(r->chaos);
 	if (run_until(r, is_healed, HEAL_US))
 		return;

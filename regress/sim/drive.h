@@ -119,6 +119,7 @@ struct run {
 	bool stop;         /* of the present phase */
 	struct buf failures;
 	uint32_t n_failures;
+	bool in_script; /* HEAL must not end the faults of a script early */
 };
 
 struct run_result {

@@ -195,6 +195,13 @@ check(struct client *c)
 		run_fail(c->run, "no leader evaluated a change");
 }
 
+/* A leader evaluates no change of a column that an entry table has. */
+static void
+shape(struct fleet_conf *f)
+{
+	f->entry_tables = false;
+}
+
 const struct scenario scenario_change = {
     .name = "change",
     .claim = "changes that the leader evaluates happen once, in one order",
@@ -203,6 +210,7 @@ const struct scenario scenario_change = {
     .faults_not = CHAOS_APART,
     .think_us = 60000,
     .upgrades = true,
+    .shape = shape,
     .setup = setup,
     .work = work,
     .check = check,

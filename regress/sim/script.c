@@ -353,7 +353,9 @@ script_play(struct client *c, const char *name, void (*play)(struct script *s))
 	script_run(s, NULL, "SELECT pg_export_snapshot()");
 	client_sleep(c, REST_US);
 	sim_trace(c->run->sim, "script", "%s begins", name);
+	c->run->in_script = true;
 	play(s);
+	c->run->in_script = false;
 	completed = !s->abandoned;
 	sim_trace(c->run->sim, "script", "%s is %s", name,
 	    completed ? "complete" : "abandoned");

@@ -4,6 +4,10 @@
 #include "cluster/catalog_link.h"
 #include "cluster/shards.h"
 
+/* Adjacent shards tend to have one owner, so a search for different ones jumps.
+ * A prime above CL_SHARDS_MAX reaches each shard of any list once. */
+#define STRIDE 2654435761u
+
 /* ---- lookups ---- */
 
 const struct cl_entry_table *
@@ -141,21 +145,19 @@ cl_table_is_wider(
     const struct cl_catalog *c, const struct cl_table *t, uint32_t nodes)
 {
 	const struct cl_placement *p = cl_catalog_placement(c, t->placement);
-	const struct cl_shards *m = t->ordered ? cl_shards_of(c, t->id) : NULL;
-	uint32_t parts = !p ? 0 : m ? m->n : cl_hash_groups(p), found = 0;
+	struct cl_owners owners = cl_owners_of(c, p, t);
+	uint32_t found = 0;
 	/* By member id. Ids that share a bit count once, which is harmless. */
 	uint8_t seen[512] = {0};
 
-	if (parts <= nodes || cl_kind_count(c, CL_MEMBER) <= nodes)
+	if (owners.n <= nodes || cl_kind_count(c, CL_MEMBER) <= nodes)
 		return false;
-	for (uint32_t i = 0; i < parts && found <= nodes; i++) {
+	for (uint64_t i = 0; i < owners.n && found <= nodes; i++) {
 		uint16_t group =
-		    m ? m->list[i].group : cl_group_at(p, (uint16_t)i);
-		uint32_t bit;
+		    cl_owner_at(owners, (uint32_t)(i * STRIDE % owners.n));
+		uint32_t bit =
+		    cl_slot_leader(&p->slots[group]) % (8 * sizeof seen);
 
-		if (group >= p->n_slots)
-			continue;
-		bit = cl_slot_leader(&p->slots[group]) % (8 * sizeof seen);
 		found += !(seen[bit / 8] >> bit % 8 & 1);
 		seen[bit / 8] |= (uint8_t)(1u << bit % 8);
 	}

@@ -122,24 +122,3 @@ cl_tables_are_aligned(const struct cl_catalog *c, const struct cl_placement *p,
 			return false;
 	return true;
 }
-
-struct cl_shares
-cl_table_shares(struct arena *a, const struct cl_catalog *c,
-    const struct cl_placement *p, const struct cl_table *t)
-{
-	const struct cl_shards *m = cl_shards_of(c, t->id);
-	uint32_t *of_group, total;
-
-	if (!p || !p->n_slots)
-		return (struct cl_shares){NULL, 0};
-	of_group = NEW_N(a, uint32_t, p->n_slots);
-	total = t->ordered ? m->n : cl_hash_groups(p);
-	for (uint32_t i = 0; i < total; i++) {
-		uint16_t group =
-		    t->ordered ? m->list[i].group : cl_group_at(p, (uint16_t)i);
-
-		if (group < p->n_slots)
-			of_group[group]++;
-	}
-	return (struct cl_shares){of_group, total};
-}

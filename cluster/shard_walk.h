@@ -58,13 +58,4 @@ bool cl_tables_are_aligned(const struct cl_catalog *c,
     const struct cl_placement *p, const struct cl_table *x,
     const struct cl_table *y);
 
-/* How many shards of a table each group of its placement owns. For a hashed
- * table, the slots of a group count as one shard. `p` may be NULL. */
-struct cl_shares {
-	const uint32_t *of_group;
-	uint32_t total;
-};
-struct cl_shares cl_table_shares(struct arena *a, const struct cl_catalog *c,
-    const struct cl_placement *p, const struct cl_table *t);
-
 #endif

@@ -115,6 +115,28 @@ cl_shards_cover(
 	return false;
 }
 
+struct cl_owners
+cl_owners_of(const struct cl_catalog *c, const struct cl_placement *p,
+    const struct cl_table *t)
+{
+	const struct cl_shards *m =
+	    t && t->ordered ? cl_shards_of(c, t->id) : NULL;
+
+	if (!p || !p->n_slots)
+		return (struct cl_owners){p, NULL, 0};
+	return (struct cl_owners){p, m, m ? m->n : cl_hash_groups(p)};
+}
+
+const uint32_t *
+cl_owners_by_group(struct arena *a, struct cl_owners o)
+{
+	uint32_t *owned = o.n ? NEW_N(a, uint32_t, o.placement->n_slots) : NULL;
+
+	for (uint32_t i = 0; i < o.n; i++)
+		owned[cl_owner_at(o, i)]++;
+	return owned;
+}
+
 uint16_t
 cl_key_group(
     const struct cl_catalog *c, const struct cl_placement *p, struct str key)

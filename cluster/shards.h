@@ -64,17 +64,13 @@ struct cl_owners {
 	uint32_t n;
 };
 
-static inline struct cl_owners
-cl_owners_of(const struct cl_catalog *c, const struct cl_placement *p,
-    const struct cl_table *t)
-{
-	const struct cl_shards *m =
-	    t && t->ordered && p->n_slots ? cl_shards_of(c, t->id) : NULL;
+/* Without `p` there are none. Without `t` they are those of a hashed table. */
+struct cl_owners cl_owners_of(const struct cl_catalog *c,
+    const struct cl_placement *p, const struct cl_table *t);
+/* Returns how often each group of the placement is among the owners. */
+const uint32_t *cl_owners_by_group(struct arena *a, struct cl_owners o);
 
-	return (struct cl_owners){p, m, m ? m->n : cl_hash_groups(p)};
-}
-
-/* For reports: a group that a damaged catalog lacks counts as group 0. */
+/* A group that a damaged catalog lacks counts as group 0. */
 static inline uint16_t
 cl_owner_at(struct cl_owners o, uint32_t i)
 {

@@ -22,7 +22,8 @@ struct gw_store {
 	struct gw_store_node *nodes;
 	uint32_t n_nodes;
 	struct cl_analysis *newest; /* by table; `changes` is of all nodes */
-	struct cl_shares shares;    /* of the first table */
+	struct cl_owners owners;    /* of the first table */
+	const uint32_t *shares;     /* cl_owners_by_group of those */
 };
 
 /* Returns NULL if no node answers. */

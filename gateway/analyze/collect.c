@@ -289,9 +289,9 @@ sample_member(struct collecting *x, struct arena *a, const struct gw_store *st,
 {
 	const struct cl_table *t = sample->table;
 	double rows = (double)gw_committed_rows(&x->stmt, t);
-	uint32_t room = t->ordered && st->shares.total > CL_RANGES_MAX
+	uint32_t room = t->ordered && st->owners.n > CL_RANGES_MAX
 			    ? CL_RANGES_MAX
-			    : st->shares.total;
+			    : st->owners.n;
 	const struct cl_sample_get empty = {.table = t->id,
 	    .slots = NEW_N(a, struct cl_slot_ref, room),
 	    .shards = NEW_N(a, struct cl_shard_ref, room)};
@@ -303,7 +303,7 @@ sample_member(struct collecting *x, struct arena *a, const struct gw_store *st,
 
 		if (!n)
 			return NULL;
-		plan_blocks(x, t, rows, (double)n / st->shares.total, &m);
+		plan_blocks(x, t, rows, (double)n / st->owners.n, &m);
 		sample->partial |= m.blocks > 0;
 		TRY(ask_member(x, a,
 		    gw_peers_member(st->worker->peers, st->catalog, member), m,
@@ -335,7 +335,7 @@ sample_nodes(struct collecting *x, struct arena *a, struct gw_store *st,
 	    .walk.shards = cl_shards_of(st->catalog, sample->table->id)};
 
 	for (uint32_t slot = 0; slot < n; slot++) {
-		if (!st->shares.of_group[slot])
+		if (!st->shares[slot])
 			continue;
 		d.members[slot] = choose_member(st, p, (uint16_t)slot);
 		if (!d.members[slot])

@@ -78,16 +78,16 @@ leaf_is_unavailable(const void *arg, const struct cl_table *t)
 	uint32_t placement = gw_route_placement(x->catalog, t);
 	const struct cl_placement *p =
 	    cl_catalog_placement(x->catalog, placement);
-	struct cl_shares shares = cl_table_shares(x->arena, x->catalog, p, t);
+	const uint32_t *shares =
+	    cl_owners_by_group(x->arena, cl_owners_of(x->catalog, p, t));
 
 	for (;;) {
 		bool all = true, pending = false;
 		struct gw_route to;
 
 		for (uint32_t slot = 0; p && slot < p->n_slots; slot++)
-			if (shares.of_group[slot] &&
-			    gw_route_slot(
-				x->catalog, placement, (uint16_t)slot, &to))
+			if (shares[slot] && gw_route_slot(x->catalog, placement,
+						(uint16_t)slot, &to))
 				all &= shard_responds(x, &to, &pending);
 		if (all || !pending ||
 		    cond_wait(&x->wake, x->until_us) != WAKE_EVENT)

@@ -30,8 +30,8 @@ gw_store_refresh(struct gw_store *st, struct arena *a)
 
 	cl_catalog_keep(c, a);
 	st->catalog = c;
-	st->shares =
-	    cl_table_shares(a, st->catalog, placement_of(st, 0), st->tables[0]);
+	st->owners = cl_owners_of(c, placement_of(st, 0), st->tables[0]);
+	st->shares = cl_owners_by_group(a, st->owners);
 }
 
 static bool
@@ -78,7 +78,7 @@ covers_shards(const struct gw_store *st, uint16_t kind)
 	bool found = true;
 
 	for (uint32_t slot = 0; p && found && slot < p->n_slots; slot++) {
-		found = !st->shares.of_group[slot];
+		found = !st->shares[slot];
 		for (uint32_t i = 0; i < st->n_nodes && !found; i++)
 			found =
 			    has_replied(&st->nodes[i].call, kind) &&
@@ -124,7 +124,7 @@ await_calls(struct gw_store *st, uint16_t kind, uint64_t deadline_us)
  * each node contributes for the groups that it leads. */
 static double
 led_share(const struct gw_store *st, const struct cl_placement *p,
-    struct cl_shares shares, uint32_t member)
+    const uint32_t *shares, uint32_t member)
 {
 	uint32_t held = 0, led = 0;
 	struct gw_route r;
@@ -134,9 +134,9 @@ led_share(const struct gw_store *st, const struct cl_placement *p,
 	for (uint32_t slot = 0; slot < p->n_slots; slot++)
 		if (cl_slot_has(&p->slots[slot], member) &&
 		    gw_route_slot(st->catalog, p->id, (uint16_t)slot, &r)) {
-			held += shares.of_group[slot];
+			held += shares[slot];
 			if (gw_leaders_find(st->worker->leaders, &r) == member)
-				led += shares.of_group[slot];
+				led += shares[slot];
 		}
 	return held ? (double)led / held : 0;
 }
@@ -145,8 +145,8 @@ static void
 summarize(struct gw_store *st, struct arena *a, uint32_t i)
 {
 	const struct cl_placement *p = placement_of(st, i);
-	struct cl_shares shares =
-	    cl_table_shares(a, st->catalog, p, st->tables[i]);
+	const uint32_t *shares =
+	    cl_owners_by_group(a, cl_owners_of(st->catalog, p, st->tables[i]));
 	const struct gw_store_node *end = st->nodes + st->n_nodes, *node;
 	struct cl_analysis *newest = &st->newest[i];
 	double changes = 0;
@@ -178,7 +178,7 @@ gw_store_survey(struct gw_stmt *s, struct arena *a,
 	*st = (struct gw_store){s->worker, c,
 	    arena_dup(a, tables, n * sizeof *tables),
 	    NEW_N(a, struct gw_store_node, cl_kind_count(c, CL_MEMBER) + 1), 0,
-	    NEW_N(a, struct cl_analysis, n), {NULL, 0}};
+	    NEW_N(a, struct cl_analysis, n), .shares = NULL};
 	gw_store_refresh(st, a);
 	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));)
 		if (o->u.member.witness == cl_catalog_is_mirror(c))

@@ -116,7 +116,7 @@ gw_stats_expire(struct gw_stats *st, uint32_t table)
 /* Lists the members that have replicas of a table's shards. */
 static struct request *
 list_members(struct arena *a, const struct cl_placement *p,
-    struct cl_shares shares, uint32_t *n)
+    const uint32_t *shares, uint32_t *n)
 {
 	struct request *list = NULL;
 	uint32_t cap = 0;
@@ -126,7 +126,7 @@ list_members(struct arena *a, const struct cl_placement *p,
 		for (unsigned i = 0; i < p->slots[slot].n; i++) {
 			uint32_t member = p->slots[slot].members[i], at = 0;
 
-			if (!shares.of_group[slot] ||
+			if (!shares[slot] ||
 			    !cl_placement_counts(p, slot, member))
 				continue;
 			while (at < *n && list[at].member != member)
@@ -135,7 +135,7 @@ list_members(struct arena *a, const struct cl_placement *p,
 				list = arena_more(
 				    a, list, (*n)++, &cap, sizeof *list);
 			list[at].member = member;
-			list[at].slots += shares.of_group[slot];
+			list[at].slots += shares[slot];
 		}
 	return list;
 }
@@ -187,7 +187,8 @@ fetch(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	uint64_t deadline_us = world_mono_us(w->world) + WAIT_US;
 	uint64_t sum = 0, most = 0, replicas = 0, uncached = 0, rows;
 	uint32_t n = 0;
-	struct cl_shares shares = cl_table_shares(a, now, p, t);
+	struct cl_owners owners = cl_owners_of(now, p, t);
+	const uint32_t *shares = cl_owners_by_group(a, owners);
 	struct request *list = p ? list_members(a, p, shares, &n) : NULL;
 	struct cond wake;
 
@@ -220,7 +221,7 @@ fetch(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	}
 	if (!replicas)
 		return false;
-	rows = (uint64_t)((double)sum * shares.total / (double)replicas);
+	rows = (uint64_t)((double)sum * owners.n / (double)replicas);
 	out->rows = rows > most ? rows : most;
 	out->uncached = uncached < 100 ? (uint32_t)uncached : 100;
 	return true;

@@ -255,7 +255,9 @@ struct sql_network {
 	bool one_snapshot; /* all scans of the statement see the same rows */
 	bool takes_candidates; /* this and the next: of struct sql_scan_req */
 	bool takes_hints;
-	uint8_t uncached; /* percent of the table that the scan cache lacks */
+	uint8_t uncached;  /* percent of the table that the scan cache lacks */
+	bool key_ranges;   /* each node has ranges of the primary key */
+	bool entry_tables; /* a short scan by an index asks few nodes */
 };
 
 struct sql_term_statistics; /* of an inverted index, for ranking */

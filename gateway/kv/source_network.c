@@ -1,5 +1,6 @@
 #include "gateway/kv/source_network.h"
 
+#include "cluster/entry_table.h"
 #include "cluster/shards.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/worker/latency.h"
@@ -10,31 +11,30 @@
 #define LEADERS_TIMED 3u
 /* So do the owners of so many shards. */
 #define SHARDS_SAMPLED 64u
+#define SEEN_WORDS     16u
 
 /* Estimates how many groups have rows of the table, and lists the first ones.
  */
 static uint32_t
-find_owners(const struct cl_catalog *c, const struct cl_placement *p,
-    const struct cl_table *t, uint16_t groups[SHARDS_SAMPLED])
+find_owners(struct cl_owners o, uint16_t groups[LEADERS_TIMED])
 {
-	const struct cl_shards *m;
+	/* Groups that share a bit count once. */
+	uint64_t seen[SEEN_WORDS] = {0};
 	uint32_t n = 0;
 
-	if (!t->ordered) {
-		for (uint16_t i = 0; i < LEADERS_TIMED; i++)
-			groups[i] = cl_group_at(p, i);
-		return cl_hash_groups(p);
-	}
-	m = cl_shards_of(c, t->id);
-	for (uint32_t i = 0; i < m->n; i += m->n / SHARDS_SAMPLED + 1) {
-		uint32_t at = 0;
+	for (uint32_t i = 0; i < o.n && (o.shards || n < LEADERS_TIMED);
+	     i += o.n / SHARDS_SAMPLED + 1) {
+		uint16_t group = cl_owner_at(o, i);
+		uint64_t *word = &seen[group / 64 % SEEN_WORDS];
 
-		groups[n] = m->list[i].group;
-		while (groups[at] != groups[n])
-			at++;
-		n += at == n;
+		if (*word >> group % 64 & 1)
+			continue;
+		*word |= UINT64_C(1) << group % 64;
+		if (n < LEADERS_TIMED)
+			groups[n] = group;
+		n++;
 	}
-	return n;
+	return o.shards ? n : o.n;
 }
 
 /* A scan waits for its slowest node. */
@@ -66,7 +66,7 @@ gw_source_network(
 	const struct cl_placement *p =
 	    cl_catalog_placement(now, gw_route_placement(now, t));
 	uint32_t members = (uint32_t)cl_kind_count(now, CL_MEMBER), n;
-	uint16_t groups[SHARDS_SAMPLED];
+	uint16_t groups[LEADERS_TIMED] = {0};
 
 	*out = (struct sql_network){.nodes = 1,
 	    .slots = 1,
@@ -76,8 +76,11 @@ gw_source_network(
 	    .takes_hints = gw_has_level(stmt, CL_FEATURE_SCAN_OPTIONS)};
 	if (!p || !p->n_slots || !members)
 		return;
-	n = find_owners(now, p, t, groups);
+	n = find_owners(cl_owners_of(now, p, t), groups);
 	out->nodes = n < members ? n : members;
 	out->slots = p->ranged ? out->nodes : p->n_slots;
+	out->key_ranges = t->ordered;
+	out->entry_tables =
+	    n > 1 && stmt->snapshot && cl_has_entry_tables(now, t->id);
 	out->round_trip_us = round_trip_us(stmt->worker, now, p->id, groups, n);
 }

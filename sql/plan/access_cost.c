@@ -1,6 +1,7 @@
 /* The rows and the cost of one access path (doc/internals/access-paths.md). */
 #include <math.h>
 
+#include "cluster/entry_table.h"
 #include "cluster/scan_hints.h"
 #include "expr/index_cover.h"
 #include "expr/search/search.h"
@@ -50,6 +51,7 @@ sql_network_of(struct sql_exec *x, const struct cl_table *t)
 		net.nodes = net.slots = NODES_ASSUMED;
 		net.round_trip_us = 0;
 		net.uncached = 0;
+		net.key_ranges = net.entry_tables = false;
 	}
 	return net;
 }
@@ -318,6 +320,38 @@ count_partitions(const struct sql_choice *c)
 	return pkey->size.looked_up ? n * c->lookup->n_values : n;
 }
 
+/* Whether each range of the key lies in adjacent shards. */
+static bool
+follows_shards(const struct sql_choice *c, const struct sql_key *k)
+{
+	return c->net.key_ranges && !k->skips_first &&
+	       (!k->index || cl_index_follows_rows(k->t, k->index));
+}
+
+/* Returns how many nodes a path asks to read that share of its rows. */
+static double
+nodes_asked(
+    const struct sql_choice *c, const struct sql_access_path *a, double share)
+{
+	const struct sql_key *k = a->key;
+	double partitions = count_partitions(c), all = c->net.nodes;
+
+	if (partitions > 0)
+		return fmin(partitions, all);
+	/* Only a scan by primary key asks the shards one after the other. */
+	if (k->index || a->n_parts || a->inverted)
+		share = 1;
+	if (!follows_shards(c, k)) {
+		k = c->pkey;
+		if (!c->net.key_ranges || !k->n || !k->cols->has_eq ||
+		    k->size.ranges < 1)
+			return all;
+	}
+	return fmin(all,
+	    fmax(1, share * k->size.ranges) +
+		(all - 1) * share * k->size.rows / fmax(1, c->profile.rows));
+}
+
 static double
 seek_cost(const struct sql_choice *c, const struct sql_key *k)
 {
@@ -325,6 +359,8 @@ seek_cost(const struct sql_choice *c, const struct sql_key *k)
 
 	if (partitions > 0)
 		slots = k->index ? fmin(slots, partitions) : 1;
+	else if (follows_shards(c, k))
+		slots = 1;
 	return k->size.ranges * COST_RANGE +
 	       SQL_COST_SEEK *
 		   fmin(slots * k->size.ranges, slots + c->profile.rows);
@@ -390,6 +426,21 @@ share_read(
 		return 1;
 	return fmin(1, c->wanted * nodes / c->matches *
 			   fmin(UNEVEN, fmax(1, a->rows / c->matches)));
+}
+
+/* Returns how many times the wanted rows are found. Shards are read one after
+ * the other, and a local index of an ordered table only as far as it is merged.
+ */
+static double
+times_wanted(const struct sql_choice *c, const struct sql_access_path *a)
+{
+	bool streams =
+	    !a->n_parts && !a->inverted && (a->sorted || !c->wants_order);
+
+	return streams && (c->net.key_ranges ||
+			      (a->key->index && c->net.entry_tables))
+		   ? 1
+		   : nodes_asked(c, a, 1);
 }
 
 /* Only a long forward scan by primary key fills the scan cache. */
@@ -468,8 +519,7 @@ void
 sql_access_price(struct sql_choice *c, struct sql_access_path *a)
 {
 	double partitions = count_partitions(c), sent = c->matches, share;
-	double nodes =
-	    partitions > 0 ? fmin(partitions, c->net.nodes) : c->net.nodes;
+	double nodes = times_wanted(c, a);
 	bool by_key = !a->n_parts && !a->inverted;
 
 	if (by_key)
@@ -478,7 +528,7 @@ sql_access_price(struct sql_choice *c, struct sql_access_path *a)
 	a->kind = !sql_key_rank(a->key) ? SQL_ACCESS_FULL
 		  : partitions > 0      ? SQL_ACCESS_PARTITIONS
 					: SQL_ACCESS_RANGES;
-	a->startup = sql_trip_cost(&c->net, nodes);
+	a->startup = sql_trip_cost(&c->net, nodes_asked(c, a, share));
 	(by_key ? price_key : price_candidates)(c, a, share);
 	a->cost += a->rows * share *
 		   filter_cost(c, a->key, cache_discount(c, a, share));

@@ -2,9 +2,16 @@
 
 #include "cluster/entry_table.h"
 #include "cluster/key.h"
+#include "cluster/scan_hints.h"
+#include "cluster/shard_walk.h"
 #include "expr/index.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/worker.h"
+
+/* More ranges probably have too many entries to list at the gateway. */
+#define RANGES_FEW 64u
+/* An estimate follows a run of shards only so far. */
+#define RUN_SHARDS 16u
 
 bool
 gw_scan_wants(const struct sql_scan_req *what, struct str key)
@@ -61,26 +68,56 @@ has_own_entries(const struct gw_stmt *s, const struct cl_catalog *c,
 	       !may_want_nulls(s, t, what);
 }
 
-/* Each range costs at least a request for its entries and one for its rows. The
- * local entries cost one for each node, or for each place that is named. */
+/* Returns the fewest requests: one for each run of shards with wanted entries,
+ * and one for the rows of each range. A partition has only its share of those.
+ */
+static uint32_t
+least_requests(const struct cl_catalog *c, const struct cl_table *entries,
+    const struct sql_scan_req *what)
+{
+	struct cl_shard_walk w = {cl_shards_of(c, entries->id),
+	    {what->start, what->end}, what->among,
+	    what->among ? what->n_among : 0, false};
+	bool fetches = !(what->hints & CL_HINT_INDEX_ONLY) &&
+		       !(what->count_only && !what->filter);
+	struct cl_shard_run run;
+	uint32_t runs = 0;
+
+	if (what->n_among < 2)
+		return 2;
+	while (runs < what->n_among && cl_shard_walk_next(&w, RUN_SHARDS, &run))
+		runs++;
+	return runs + (what->n_among > RANGES_FEW ||
+				  (fetches && !what->table->partitioning.parent)
+			      ? what->n_among
+			      : 1);
+}
+
+/* The local entries cost a request for each node, or for each place that is
+ * named. */
 bool
 gw_entry_keys_suit(const struct gw_source *src, const struct sql_scan_req *what)
 {
 	const struct gw_stmt *s = src->stmt;
 	const struct cl_catalog *c = gw_catalog_now(s->worker->catalog);
-	uint32_t requests = what->n_among ? 2 * what->n_among : 2;
+	const struct cl_entry_table *e;
+	const struct cl_table *entries;
+	uint32_t requests;
 
-	if (!what->index || s->consistency == CL_ONE ||
-	    (what->n_places && what->n_places <= requests))
+	if (!what->index || s->consistency == CL_ONE)
+		return false;
+	e = ready_table(c, what->index);
+	entries = e ? e->def.entries : what->index->entries;
+	if (!entries || !entries->ordered)
+		return false;
+	requests = least_requests(c, entries, what);
+	if (what->n_places && what->n_places <= requests)
 		return false;
 	if (!cl_local_index_nodes(c))
 		requests = 0;
-	if (ready_table(c, what->index)
-		? !cl_table_is_wider(c, what->table, requests)
-		: !what->index->entries || !what->index->entries->ordered ||
-		      !has_own_entries(s, c, what, requests))
-		return false;
-	return !cl_catalog_is_mirror(c);
+	return (e ? cl_table_is_wider(c, what->table, requests)
+		  : has_own_entries(s, c, what, requests)) &&
+	       !cl_catalog_is_mirror(c);
 }
 
 /* ---- ranges of a unique or global index's own entry rows ----

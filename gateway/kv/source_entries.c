@@ -192,6 +192,8 @@ list_batch(struct gw_entry_scan *x)
 	struct gw_entry_keys *k = &x->keys;
 
 	x->n = x->at = 0;
+	if (k->read < k->req.limit && x->batch > k->req.limit - k->read)
+		x->batch = (uint32_t)(k->req.limit - k->read);
 	if (!x->what->index)
 		TRY(list_candidates(x));
 	else if (!has_snapshot(x->src, x->what))
@@ -454,6 +456,9 @@ begin(struct gw_entry_scan *x)
 		bool exact = what->limit && !what->filter && !x->keys.widened;
 
 		x->batch = what->limit ? (uint32_t)what->limit : FIRST_BATCH;
+		/* A merge of partitions needs only the first row of most. */
+		if (what->eager && what->ordered)
+			x->batch = 1;
 		x->keys.req.few = !exact;
 		most = exact ? what->limit : PAGED_MAX;
 	}
@@ -544,6 +549,7 @@ gw_entry_sum(struct sql_source *s, struct arena *a,
 
 	*sum = 0;
 	*done = all.few = all.ordered = all.reverse = all.eager = false;
+	all.count_only = !by_rows;
 	if (by_rows)
 		all.limit = 0;
 	if (kind == GW_SUM_DIGESTS)

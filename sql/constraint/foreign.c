@@ -311,7 +311,9 @@ sql_children_open(const struct sql_foreign *k, struct sql_source *src,
 	    .anywhere = true};
 	if (k->order)
 		TRY(make_ranges(a, c, req, &any));
-	if (!any)
+	/* Each partition has a foreign key of its own, and the parent no rows.
+	 */
+	if (!any || k->child->partitioning.strategy)
 		return NULL;
 	c->wanted = map_new(a);
 	for (uint32_t i = 0; !k->order && i < req->n_keys; i++)

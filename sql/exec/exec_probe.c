@@ -3,8 +3,9 @@
  *
  * The places answer at different moments.  A row that goes from one of the
  * values to another meanwhile may be named by both or by neither, and by
- * neither again however often one looks.  So an answer about several values
- * counts only if no entry was written in these places while it was given. */
+ * neither again however often one looks.  So without a snapshot, an answer
+ * about several values counts only if no entry was written in these places
+ * while it was given. */
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "sql/access/usage.h"
@@ -16,6 +17,7 @@ struct look {
 	struct sql_scan_req req;
 	uint32_t column;
 	uint64_t changes; /* when it began */
+	bool in_snapshot;
 };
 
 /* The entries of one value lie together, and need no such care. */
@@ -23,7 +25,7 @@ static struct err *
 ask_changes(const struct look *l, uint64_t *changes)
 {
 	*changes = 0;
-	if (l->req.n_places == 1)
+	if (l->req.n_places == 1 || l->in_snapshot)
 		return NULL;
 	ASSERT(!l->src->lags);
 	return l->src->ops->changes(l->src, l->arena, &l->req, changes);
@@ -34,8 +36,12 @@ look_begin(struct look *l, const struct sql_probe *p)
 {
 	uint32_t n = p->n_values;
 	struct cl_key_range *r = NEW_N(l->arena, struct cl_key_range, n);
+	struct sql_network net = {0};
 
 	ASSERT(n > 0 && n <= CL_RANGES_MAX);
+	if (n > 1 && l->src->ops->network)
+		l->src->ops->network(l->src, p->entries, &net);
+	l->in_snapshot = net.one_snapshot;
 	for (uint32_t i = 0; i < n; i++)
 		r[i] = (struct cl_key_range){
 		    p->values[i], cl_key_after_prefix(l->arena, p->values[i])};

@@ -41,6 +41,10 @@ partitioned_table(const struct gw_portal *p, const struct sql_need *n)
 
 	if (n->kind != CL_TABLE || n->system || n->privileges == CL_INSERT)
 		return NULL;
+	/* RETURNING and ON CONFLICT need more privileges, but scan nothing. */
+	if (n->privileges & CL_INSERT && p->st->stmt->kind == SQL_STMT_INSERT &&
+	    !p->plan->prepared->indivisible)
+		return NULL;
 	t = cl_catalog_table(p->env.catalog, n->id);
 	return t && (t->partitioning.strategy || t->was_inherited) &&
 		       !cl_id_is_temp(t->id)

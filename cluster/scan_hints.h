@@ -3,6 +3,8 @@
 #ifndef CLUSTER_SCAN_HINTS_H
 #define CLUSTER_SCAN_HINTS_H
 
+#include <stdint.h>
+
 /* The reader needs no row stamps, so a node may make rows of index entries. */
 #define CL_HINT_INDEX_ONLY 1u
 /* A wanted row is in the candidate ranges of every index that has some. */
@@ -25,8 +27,23 @@
 #define CL_LISTED_MAX   (1u << 18)
 #define CL_SEEK_ENTRIES 2u
 
-/* The bits from this one up stay in the gateway. For a reader that will
+/* The 16 bits from this one up stay in the gateway. For a reader that will
  * probably stop early, they add so many KiB to each node's first page. */
 #define CL_HINT_PAGE_UNIT (1u << 16)
+
+/* The upper half is a number, from CL_FEATURE_ORDERED_SHARDS on. Unless it is
+ * 0, a page in index order ends after passing so many entries of other shards.
+ */
+static inline uint32_t
+cl_hints_passes(uint64_t hints)
+{
+	return (uint32_t)(hints >> 32);
+}
+
+static inline uint64_t
+cl_hints_with_passes(uint64_t hints, uint32_t passes)
+{
+	return (uint64_t)passes << 32 | (uint32_t)hints;
+}
 
 #endif

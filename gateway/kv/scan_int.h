@@ -1,4 +1,4 @@
-/* The state of a scan, shared by source_{scan,share,waves,small,count}.c. */
+/* The state of a scan, shared by source_scan.c and the files named below. */
 #ifndef GATEWAY_KV_SCAN_INT_H
 #define GATEWAY_KV_SCAN_INT_H
 
@@ -56,6 +56,8 @@ struct feed {
 	uint64_t tried; /* rows that were read for it as a suspect */
 	uint32_t cap_shards;
 	size_t shard_bytes; /* of the bounds in msg.shards */
+	uint32_t pages;     /* that it has received */
+	bool parked;        /* it asks for no page until the merge needs one */
 };
 
 /* A row of a small result, which stays in its page. */
@@ -116,6 +118,9 @@ struct sql_scan {
 		uint32_t n_wanted;
 		uint32_t n; /* that have begun */
 	} waves;
+	bool paced; /* see source_pace.c */
+	/* If so: of the waiting feeds, the one that has come least far. */
+	const struct feed *slowest;
 };
 
 /* As gw_scan_open, of one in `stride` slots of a plain placement. */
@@ -169,9 +174,25 @@ void gw_waves_begin(struct sql_scan *sc, const struct cl_catalog *c);
 bool gw_waves_remain(const struct sql_scan *sc);
 /* Makes the feeds of the next wave. Returns false if none remains. */
 bool gw_waves_next(struct sql_scan *sc);
+/* Stops merging a scan that has proved long, unless the reader needs order. */
+void gw_waves_page(const struct feed *st);
 /* Returns the primary keys whose owners store a range of the scan's keys. */
 struct cl_key_range gw_scan_row_bounds(
     const struct sql_scan *sc, struct cl_key_range keys);
+
+/* ---- source_pace.c ---- */
+
+/* Sets `paced` of an ordered table's scan, once it has its first feeds. */
+void gw_paced_begin(struct sql_scan *sc);
+/* Whether a scan may still stop early, as the feed takes in another page. */
+bool gw_feed_is_short(const struct feed *st);
+/* For a paced scan: before each request, and after each page. */
+void gw_paced_request(struct feed *st);
+void gw_paced_page(struct feed *st, const struct cl_page *in);
+/* After a turn: returns whether parked feeds are to ask for pages again. */
+bool gw_paced_resume(struct sql_scan *sc);
+/* Whether all waiting feeds have passed the row on top of the heap. */
+bool gw_paced_allows_top(const struct sql_scan *sc);
 
 /* ---- source_small.c ---- */
 

@@ -199,6 +199,8 @@ feed_begin(struct feed *st, struct gw_peer *peer)
 	}
 	if (st->scan->raw)
 		gw_raw_prepare(st->scan->raw, &st->msg);
+	if (st->scan->paced)
+		gw_paced_request(st);
 	st->msg.intent = gw_table_intent(stmt, &st->scan->what->read);
 	st->program = st->program && st->scan->program.len;
 	if (st->program || st->scan->n_candidates ||
@@ -347,7 +349,7 @@ feed_is_stocked(const struct feed *st)
 {
 	const struct sql_scan *sc = st->scan;
 
-	return st->ahead.arena ||
+	return st->ahead.arena || st->parked ||
 	       (st->cur.arena && sc->what->few &&
 		   st->msg.bytes < sc->src->stmt->worker->conf->page_bytes);
 }
@@ -632,7 +634,7 @@ feed_snapshot(struct feed *st, const struct cl_page *in)
 		    &(struct gw_anchor){st->msg.placement, to.slot, settled, 0},
 		    in->snapshot));
 	}
-	return st->msg.snapshot && !in->done && (st->resumed || !sc->what->few)
+	return st->msg.snapshot && !in->done && !gw_feed_is_short(st)
 		   ? gw_snapshot_seal(sc->src->stmt, sc->arena)
 		   : NULL;
 }
@@ -658,6 +660,10 @@ feed_take(struct feed *st, const struct cl_page *in)
 	buf_set(&st->resume, in->resume);
 	if (!in->done)
 		feed_stand(st, in);
+	if (st->scan->paced)
+		gw_paced_page(st, in);
+	st->pages++;
+	gw_waves_page(st);
 	if (!in->n_rows)
 		page_drop(&page);
 	else if (st->cur.arena)
@@ -884,7 +890,8 @@ gw_scan_turn(struct sql_scan *sc)
 {
 	do
 		TRY(turn_feeds(sc));
-	while (!sc->waiting && !sc->n_heap && gw_waves_next(sc));
+	while ((sc->paced && gw_paced_resume(sc)) ||
+	       (!sc->waiting && !sc->n_heap && gw_waves_next(sc)));
 	return NULL;
 }
 
@@ -1108,7 +1115,8 @@ scan_emit(
 static bool
 scan_has_row(const struct sql_scan *sc)
 {
-	return sc->n_heap && !(sc->merges && sc->waiting);
+	return sc->n_heap &&
+	       (!sc->merges || !sc->waiting || gw_paced_allows_top(sc));
 }
 
 static struct err *

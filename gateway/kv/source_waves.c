@@ -17,6 +17,8 @@
 #define RUN_SHARDS 64u
 /* Every request repeats the ranges of its feed, so a wave has a limit. */
 #define RUNS_PER_NODE 256u
+/* A plain scan returns key order until a node has sent so many bytes. */
+#define IN_ORDER_BYTES (1u << 20)
 
 static int
 by_start(const void *left, const void *right)
@@ -105,12 +107,25 @@ gw_waves_begin(struct sql_scan *sc, const struct cl_catalog *c)
 	} else if (cl_shards_of(c, what->table->id)->n > 1) {
 		want_indexed_rows(sc);
 	}
-	/* In key order one node sends at a time, which costs nothing if the
-	 * nodes have little else to do. */
+	/* Programs come to depend on the order of a small table's rows. */
 	sc->merges |= !what->index && !what->inverted && !what->program &&
 		      !what->count_only && !what->with_chunks &&
 		      (!what->filter || may_stop_early(what));
 	(void)gw_waves_next(sc);
+	gw_paced_begin(sc);
+}
+
+/* In key order only one node sends at a time. A table without a key keeps it
+ * nonetheless, because no ORDER BY can ask for the order of its load. */
+void
+gw_waves_page(const struct feed *st)
+{
+	struct sql_scan *sc = st->scan;
+
+	if ((uint64_t)st->pages * st->msg.bytes > IN_ORDER_BYTES &&
+	    cl_table_has_key(sc->what->table) && !sc->what->ordered &&
+	    !may_stop_early(sc->what))
+		sc->merges = false;
 }
 
 static uint32_t

@@ -756,7 +756,8 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_rare_races, &scenario_concurrently, &scenario_reindex,
     &scenario_exclusion, &scenario_statistics, &scenario_counters,
     &scenario_witness_crash, &scenario_backfill, &scenario_entry_tables,
-    &scenario_own_duplicate, &scenario_bulk, &scenario_reindex_writers, NULL};
+    &scenario_index_pages, &scenario_own_duplicate, &scenario_bulk,
+    &scenario_reindex_writers, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

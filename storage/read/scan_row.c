@@ -4,6 +4,7 @@
 #include "cluster/key.h"
 #include "cluster/msg.h"
 #include "cluster/row.h"
+#include "cluster/scan_hints.h"
 #include "expr/table.h"
 #include "storage/read/scan_entry.h"
 #include "storage/rows/chunks.h"
@@ -368,7 +369,11 @@ st_scan_take(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 	s->scanned++;
 	if (!st_scan_asks_for(s, cl_key_slot_of(key)) ||
 	    (s->n_owned && s->index && !owns_entry(s, key, value))) {
+		uint32_t most = cl_hints_passes(s->m->hints);
+
 		s->passed++;
+		s->full |=
+		    most && s->passed >= most && s->m->flags & CL_SCAN_ORDERED;
 		return;
 	}
 	arena_reset(s->row);

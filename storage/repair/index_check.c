@@ -76,15 +76,15 @@ find_groups(struct check *x, uint32_t member)
 	const struct cl_placement *p =
 	    t && t->ordered ? cl_catalog_placement(x->catalog, t->placement)
 			    : NULL;
-	struct cl_shares shares;
+	const uint32_t *shares;
 
 	if (!p || !p->n_slots)
 		return false;
-	shares = cl_table_shares(x->arena, x->catalog, p, t);
+	shares = cl_owners_by_group(x->arena, cl_owners_of(x->catalog, p, t));
 	x->groups = NEW_N(x->arena, struct st_gid, p->n_slots);
 	x->wrong = NEW_N(x->arena, bool, p->n_slots);
 	for (uint32_t i = 0; i < p->n_slots; i++)
-		if (shares.of_group[i] && cl_slot_has(&p->slots[i], member))
+		if (shares[i] && cl_slot_has(&p->slots[i], member))
 			x->groups[x->n_groups++] = (struct st_gid){
 			    p->id, (uint16_t)i, p->slots[i].epoch};
 	return x->n_groups > 0;

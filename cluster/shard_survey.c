@@ -97,8 +97,40 @@ cl_shard_survey_continue(struct cl_shard_survey *s,
 	}
 }
 
+uint32_t *
+cl_surveyed_order(struct arena *a, struct cl_owners o)
+{
+	uint32_t *order = NEW_N(a, uint32_t, o.n + 1);
+
+	for (uint32_t i = 1; i < o.n; i++) {
+		struct cl_span below =
+		    cl_group_span(o.placement, cl_owner_at(o, order[i - 1]));
+
+		order[i] =
+		    o.shards ? i : cl_group_of((uint16_t)(below.last + 1), o.n);
+	}
+	return order;
+}
+
+struct cl_key_range
+cl_surveyed_keys(struct arena *a, struct cl_owners o, uint32_t at)
+{
+	struct cl_span span;
+	struct buf b;
+
+	if (o.shards)
+		return cl_shard_keys(o.shards, at);
+	span = cl_group_span(o.placement, cl_owner_at(o, at));
+	buf_init(&b, a);
+	buf_be16(&b, span.first);
+	buf_be16(&b, span.last);
+	buf_u8(&b, 0);
+	return (struct cl_key_range){str_of(buf_view(&b).p, sizeof span.first),
+	    str_skip(buf_view(&b), sizeof span.first)};
+}
+
 const struct cl_table *
-cl_ordered_next(const struct cl_catalog *c, uint32_t *id)
+cl_sharded_next(const struct cl_catalog *c, uint32_t *id)
 {
 	uint32_t placement;
 
@@ -107,9 +139,19 @@ cl_ordered_next(const struct cl_catalog *c, uint32_t *id)
 		const struct cl_placement *p =
 		    cl_catalog_placement(c, placement);
 
-		if (t && t->ordered && !t->partitioning.strategy && p &&
-		    p->ranged && p->n_slots)
+		if (t && !t->partitioning.strategy && p &&
+		    (p->ranged || !t->ordered) && p->n_slots)
 			return t;
 	}
 	return NULL;
+}
+
+const struct cl_table *
+cl_ordered_next(const struct cl_catalog *c, uint32_t *id)
+{
+	const struct cl_table *t;
+
+	while ((t = cl_sharded_next(c, id)) && !t->ordered)
+		continue;
+	return t;
 }

@@ -1,4 +1,4 @@
-/* The sizes and loads of ordered shards, combined from the nodes' SHARD_STATS
+/* The sizes and loads of shards, combined from the nodes' SHARD_STATS
  * replies. The balancer decides by them, and skaidb.shards shows them.
  *
  * A shard is identified by a hash of its table and bounds. So its figures stay
@@ -61,7 +61,18 @@ void cl_shard_survey_continue(struct cl_shard_survey *s,
     const struct cl_shard_survey *older, uint64_t elapsed_us,
     uint64_t idle_load);
 
-/* Iterates over the ordered tables and entry rows with ids above *id. */
+/* The positions in `o` of the shards, in the order of their keys. */
+uint32_t *cl_surveyed_order(struct arena *a, struct cl_owners o);
+/* The keys that identify a shard. Those of a hashed one are its slot fields, in
+ * two bytes. */
+struct cl_key_range cl_surveyed_keys(
+    struct arena *a, struct cl_owners o, uint32_t at);
+
+/* Iterates over the tables and entry rows with shards, and with ids above *id.
+ */
+const struct cl_table *cl_sharded_next(
+    const struct cl_catalog *c, uint32_t *id);
+/* Only the ordered ones. */
 const struct cl_table *cl_ordered_next(
     const struct cl_catalog *c, uint32_t *id);
 

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
+#include "cluster/pending.h"
 
 /* The table that a shard list belongs to, directly or through an index. */
 static const struct cl_object *
@@ -19,12 +20,30 @@ cl_transfer_may_begin(const struct cl_catalog *c, const struct cl_placement *p)
 	       p->ranged && cl_adoption_is_quiet(c, p);
 }
 
+/* A table that its transaction has created has no other writers to stop. So the
+ * copy of a rewrite spreads while it is filled. */
+static bool
+is_being_changed(const struct cl_catalog *c, uint32_t table)
+{
+	const struct cl_object *hold = cl_find(c, CL_HOLD, table);
+	struct cl_hold h;
+	struct arena *a;
+	bool created;
+
+	if (!hold)
+		return false;
+	a = arena_new(NULL, "hold");
+	created = cl_hold_read(a, hold, &h) && h.created;
+	arena_free(a);
+	return !created;
+}
+
 bool
 cl_transfer_allows_table(const struct cl_catalog *c, uint32_t id)
 {
 	const struct cl_object *t = base_table(c, id);
 
-	return t && !t->u.table.goes_to && !cl_find(c, CL_HOLD, t->id) &&
+	return t && !t->u.table.goes_to && !is_being_changed(c, t->id) &&
 	       !cl_builds_index(c, t->id) && !cl_builds_entry_table(c, id);
 }
 

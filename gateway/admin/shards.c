@@ -1,10 +1,11 @@
-/* The view skaidb.shards: the shards of ordered tables and of their indexes. */
+/* The view skaidb.shards: the shards of tables and of their indexes. */
 #include <math.h>
 
 #include "cluster/privilege.h"
 #include "cluster/shard_survey.h"
 #include "expr/guarded.h"
 #include "gateway/admin/placements.h"
+#include "gateway/schema/sharding.h"
 #include "gateway/session/context.h"
 #include "gateway/system/skaidb/facts.h"
 #include "gateway/system/skaidb/pages.h"
@@ -116,6 +117,21 @@ set_bound(struct gw_fill *f, const char *column, const struct cl_table *t,
 	gw_set_str(f, column, buf_view(&b));
 }
 
+static void
+set_hash_bounds(struct gw_fill *f, struct cl_span span)
+{
+	uint32_t slots = cl_catalog_cluster(f->catalog)->slots;
+	uint32_t start = cl_slot_number(span.first, slots),
+		 end = cl_slot_number(span.last, slots) + 1u;
+
+	if (start)
+		gw_set_str(f, "start_key",
+		    str_c(arena_printf(f->scratch, "%u", start)));
+	if (end < slots)
+		gw_set_str(
+		    f, "end_key", str_c(arena_printf(f->scratch, "%u", end)));
+}
+
 /* Bounds are values from the table's rows, so they are guarded as pg_stats is.
  */
 static bool
@@ -148,20 +164,29 @@ emit_shards(
 	    t->index ? cl_catalog_table(f->catalog, t->index->table) : t;
 	const struct cl_placement *p =
 	    cl_catalog_placement(f->catalog, t->placement);
-	const struct cl_shards *m = cl_shards_of(f->catalog, t->id);
+	struct cl_owners o = cl_owners_of(f->catalog, p, t);
+	const uint32_t *order = cl_surveyed_order(f->arena, o);
 	bool readable = owner && may_read(f, owner);
 
-	for (uint32_t i = 0; i < m->n && owner && gw_set_table_name(f, owner);
+	for (uint32_t i = 0; i < o.n && owner && gw_set_table_name(f, owner);
 	     i++) {
-		const struct cl_shard *s = &m->list[i];
-		struct cl_key_range keys = cl_shard_keys(m, i);
+		uint16_t group = cl_owner_at(o, order[i]);
+		const struct cl_shard hashed = {
+		    .group = group, .target = group};
+		const struct cl_shard *s =
+		    o.shards ? &o.shards->list[i] : &hashed;
+		struct cl_key_range keys =
+		    cl_surveyed_keys(f->scratch, o, order[i]);
 		const struct cl_shard_fact *fact =
 		    cl_shard_fact(survey, t->id, keys);
 
 		if (t->index)
 			gw_set_str(f, "index", t->index->name);
 		gw_set_int(f, "shard", i);
-		if (readable) {
+		gw_set_str(f, "sharding", gw_sharding_name(t));
+		if (!t->ordered) {
+			set_hash_bounds(f, cl_group_span(p, group));
+		} else if (readable) {
 			set_bound(f, "start_key", t, keys.start);
 			set_bound(f, "end_key", t, keys.end);
 		}
@@ -200,15 +225,16 @@ fill_shards(struct gw_fill *f)
 	    CL_MSG_SHARD_STATS, &get, sizeof get, take_page, survey};
 	uint64_t until = world_mono_us(stmt->worker->world) + SURVEY_US;
 	uint32_t id = 0;
-	const struct cl_table *t = cl_ordered_next(f->catalog, &id);
+	const struct cl_table *t = cl_sharded_next(f->catalog, &id);
 
-	if (t && (gw_wants(f, "rows") || gw_wants(f, "bytes") ||
-		     gw_wants(f, "load")))
+	if (t && gw_has_level(stmt, CL_FEATURE_ORDERED_SHARDS) &&
+	    (gw_wants(f, "rows") || gw_wants(f, "bytes") ||
+		gw_wants(f, "load")))
 		gw_pages_ask(stmt->worker, f->arena,
 		    until < stmt->deadline_us ? until : stmt->deadline_us,
 		    &what);
 	TRY(gw_stmt_check(stmt, f->arena));
-	for (; t; t = cl_ordered_next(f->catalog, &id))
+	for (; t; t = cl_sharded_next(f->catalog, &id))
 		TRY(emit_shards(f, survey, t));
 	return NULL;
 }
@@ -220,7 +246,7 @@ static const struct gw_relation relations[] = {
 	.columns = "database text, schema text, name text, index text, "
 		   "shard int8, start_key text, end_key text, rows int8, "
 		   "bytes int8, load float8, placement int8, slot int8, "
-		   "nodes text[], moving_to int8, kept bool",
+		   "nodes text[], moving_to int8, kept bool, sharding text",
 	.fill = fill_shards},
 };
 GW_RELATIONS(shards);

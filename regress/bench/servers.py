@@ -129,7 +129,7 @@ class Server:
         if shards > 1:
             for table, in self.query(
                     "select format('%I.%I', schema, name) from skaidb.shards "
-                    "where index is null group by 1 "
+                    "where index is null and sharding = 'range' group by 1 "
                     "having sum(rows) >= 1000 and not bool_or(kept) order by 1"):
                 self.query(f"select skaidb.split('{table}', {shards})")
 

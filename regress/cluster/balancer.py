@@ -219,6 +219,48 @@ def a_load_splits_only_where_a_cut_divides_it() -> None:
             client.join()
 
 
+@claim
+def hashed_shards_have_bounds_sizes_and_loads() -> None:
+    with cluster_with(3, min_groups="4", storage_split_after="0") as c:
+        c.query("create table t (id int primary key) with (sharding = 'hash')")
+        c.query("insert into t select generate_series(1, 1000)")
+        bounds = [None, "64", "128", "192", None]
+        equal(
+            shards(c, "t", "start_key, end_key, bytes > 0 and load > 0"),
+            [(*keys, True) for keys in zip(bounds, bounds[1:])],
+        )
+        equal(
+            shards(c, "t", "rows"),
+            c.query(
+                "select count(*) from t group by (skaidb.placement_of('t', id)"
+                " ->> 'hash_slot')::int / 64 order by min((skaidb.placement_of('t', id)"
+                " ->> 'hash_slot')::int)"
+            ),
+        )
+
+
+@claim
+def a_converted_table_spreads_before_its_commit() -> None:
+    with cluster_with(4, storage_shard_size="32kB", storage_spread_size="64kB") as c:
+        c.query("create table t (id int primary key, v text) with (sharding = 'hash')")
+        c.query("create index on t (v)")
+        c.query("insert into t select g, md5(g::text) from generate_series(1, 8000) g")
+        cur = c.connect().cursor()
+        cur.execute("begin; alter table t set (sharding = 'range')")
+
+        def is_spread() -> bool:
+            cur.execute(
+                "select count(distinct slot), count(moving_to) from skaidb.shards"
+                " where name = 't'"
+            )
+            return cur.fetchall() == [(4, 0)]
+
+        wait_for(is_spread, 90, "the copy is spread")
+        cur.execute("update t set v = 'x' where id % 100 = 0; commit")
+        equal(c.query("select count(*) from t where v = 'x'"), [(80,)])
+        equal(c.query("select count(distinct v) from t"), [(7921,)])
+
+
 def create_family(c: Cluster, kind: str, tenant: str) -> None:
     c.query(
         f"create table shop (id {kind} primary key, sales int default 0);"

@@ -107,6 +107,19 @@ def a_role_without_privileges_is_told_so_and_leaves_with_its_password():
 
 
 @claim
+def the_shards_of_ordered_and_hashed_tables_are_listed() -> None:
+    for kind in "range", "hash":
+        cluster.query(f"create table by_{kind} (id text primary key) "
+                      f"with (sharding = '{kind}'); "
+                      f"insert into by_{kind} values ('<i>a'), ('<i>b')")
+    cluster.query("select skaidb.split('by_range', 2)")
+    tab("Data")
+    page.sees("[aria-label=Shards] tbody tr", "by_range", "<i>b", "skai1")
+    page.sees("[aria-label=Shards] tbody tr", "by_hash", "hash slot 16", "skai1")
+    cluster.query("drop table by_range, by_hash")
+
+
+@claim
 def a_lost_node_shows_and_a_move_to_it_is_marked_until_it_ends():
     page.sees("#health", "healthy")
     cluster.query("create table mover (id int primary key) "

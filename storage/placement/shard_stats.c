@@ -32,7 +32,7 @@ applied_as_leader(const struct st_node *n)
 bool
 st_shard_stats_changed(const struct st_node *n)
 {
-	return n->key_samples &&
+	return st_key_samples_have_ordered(n) &&
 	       (applied_as_leader(n) != n->balancer.surveyed_entries ||
 		   st_key_samples_sustained(n) >
 		       n->conf.split_rate * 60ull / CL_IDLE_DIVISOR);
@@ -46,6 +46,8 @@ struct item {
 	struct cl_key_range
 	    gap; /* between two samples, where the load divides */
 	struct cl_shard_stat stat;
+	bool hashed;
+	struct cl_span slots; /* if it is hashed */
 };
 
 struct page {
@@ -159,7 +161,8 @@ list_table(struct page *x, const struct cl_table *t, uint32_t from)
 {
 	const struct cl_placement *p =
 	    cl_catalog_placement(x->catalog, t->placement);
-	const struct cl_shards *m = cl_shards_of(x->catalog, t->id);
+	struct cl_owners o = cl_owners_of(x->catalog, p, t);
+	const uint32_t *order = cl_surveyed_order(x->arena, o);
 
 	/* Spreading tenants saves little while every node applies all writes.
 	 */
@@ -167,14 +170,19 @@ list_table(struct page *x, const struct cl_table *t, uint32_t from)
 	x->wide = x->root && cl_placement_nodes(x->catalog, p) > p->slots->n
 		      ? ST_REACH_WIDE
 		      : ST_REACH_TENANT;
-	for (uint32_t i = from; i < m->n; i++) {
-		struct item it = {.table = t->id, .keys = cl_shard_keys(m, i)};
+	for (uint32_t i = from; i < o.n; i++) {
+		uint16_t group = cl_owner_at(o, order[i]);
+		struct item it = {.table = t->id,
+		    .keys = cl_surveyed_keys(x->arena, o, order[i]),
+		    .hashed = !t->ordered,
+		    .slots = cl_group_span(p, group)};
 
 		if (x->n == CL_SHARD_STATS_MAX)
 			return (uint64_t)t->id << 32 | i;
-		if (measures(x->node, p, m->list[i].group))
+		if (measures(x->node, p, group))
 			it.stat.flags =
-			    CL_SHARD_MEASURED | (x->busy ? CL_SHARD_BUSY : 0);
+			    CL_SHARD_MEASURED |
+			    (x->busy && t->ordered ? CL_SHARD_BUSY : 0);
 		take_samples(x, &it);
 		if (!it.stat.flags && !it.stat.load)
 			continue;
@@ -221,7 +229,9 @@ measure_job(struct kv *kv, void *arg)
 
 		if (!it->stat.flags)
 			continue;
-		n = st_count_range(kv, j->arena, it->table, it->keys);
+		n = it->hashed
+			? st_count_sum(kv, it->table, it->slots)
+			: st_count_range(kv, j->arena, it->table, it->keys);
 		it->stat.rows = n.rows > 0 ? (uint64_t)n.rows : 0;
 		it->stat.bytes = n.bytes > 0 ? (uint64_t)n.bytes : 0;
 		if (it->gap.end.len)
@@ -294,7 +304,9 @@ st_shard_stats(struct st_node *n, struct arena *a,
 	x.sample = samples;
 	x.samples_end = samples + count;
 	out->first_kept = first_kept_list(n, x.catalog);
-	while (!out->next && (t = cl_ordered_next(x.catalog, &id)))
+	while (
+	    !out->next && (t = m->balancer ? cl_ordered_next(x.catalog, &id)
+					   : cl_sharded_next(x.catalog, &id)))
 		out->next =
 		    list_table(&x, t, id == first ? (uint32_t)m->from : 0);
 	measure(&x, out);

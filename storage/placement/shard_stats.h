@@ -1,5 +1,5 @@
-/* A node's reports on ordered shards, for the balancer and for skaidb.shards.
- */
+/* A node's reports on shards, for skaidb.shards. The balancer gets those on
+ * ordered shards only. */
 #ifndef STORAGE_PLACEMENT_SHARD_STATS_H
 #define STORAGE_PLACEMENT_SHARD_STATS_H
 

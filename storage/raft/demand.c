@@ -1,5 +1,6 @@
 #include "storage/raft/demand.h"
 
+#include "cluster/chunk.h"
 #include "cluster/entry_table.h"
 #include "cluster/family.h"
 #include "cluster/shards.h"
@@ -63,22 +64,32 @@ reach_of(const struct st_group *g, const struct request *r, struct str key)
 	return ST_REACH_TENANT;
 }
 
+static struct str
+sampled_part(struct str key)
+{
+	struct str pk = str_skip(key, CL_KEY_PREFIX);
+
+	if (!cl_key_is_ordered(key))
+		return str_of(key.p + sizeof(uint32_t), sizeof(uint16_t));
+	return cl_is_chunk(pk) ? cl_chunk_owner(pk) : pk;
+}
+
 /* Returns whether the request has keys of ordered tables. */
 static bool
-note_ordered(struct st_group *g, const struct request *r)
+sample_keys(struct st_group *g, const struct request *r)
 {
 	bool any = false;
 
 	for (const struct str *k = r->keys; k < r->keys + r->n; k++) {
 		struct st_sample_place *s;
 
-		if (!cl_key_is_ordered(*k))
+		if (k->len < CL_KEY_PREFIX)
 			continue;
-		any = true;
-		s = st_key_samples_count(g->node);
+		any |= cl_key_is_ordered(*k);
+		s = st_key_samples_count(g->node, any);
 		if (s)
-			st_key_samples_fill(s, table_of(*k),
-			    str_skip(*k, CL_KEY_PREFIX), reach_of(g, r, *k));
+			st_key_samples_fill(s, table_of(*k), sampled_part(*k),
+			    reach_of(g, r, *k));
 	}
 	g->load.ordered += any;
 	return any;
@@ -117,7 +128,7 @@ st_demand_note_points(
 	begin_request(&r, n, false, false);
 	for (uint64_t i = 0; i < r.n; i++)
 		r.keys[i] = points[i * n / r.n].key;
-	if (!note_ordered(g, &r))
+	if (!sample_keys(g, &r))
 		note_hashed(g, n > 1 ? STR_NONE : points->key);
 }
 
@@ -149,9 +160,24 @@ scanned_tenant(const struct st_group *g, const struct cl_table *t,
 		   : STR_NONE;
 }
 
-void
-st_demand_note_scan(struct st_group *g, const struct cl_scan *m, uint32_t index)
+static void
+sample_hashed_scan(const struct st_group *g, const struct cl_scan *m)
 {
+	uint16_t field = st_group_span(g).first;
+	struct st_sample_place *s = st_key_samples_count(g->node, false);
+
+	if (s)
+		st_key_samples_fill(s, m->table,
+		    str_of((uint8_t[]){(uint8_t)(field >> 8), (uint8_t)field},
+			sizeof field),
+		    ST_REACH_WIDE);
+}
+
+void
+st_demand_note_scan(struct st_group *const *groups, size_t n,
+    const struct cl_scan *m, uint32_t index)
+{
+	struct st_group *g = groups[0];
 	const struct cl_table *t =
 	    cl_catalog_table(g->node->catalog.snap, m->table);
 	struct st_sample_place *s;
@@ -160,10 +186,13 @@ st_demand_note_scan(struct st_group *g, const struct cl_scan *m, uint32_t index)
 
 	if (!t || !t->ordered) {
 		g->load.wide++;
+		/* One of the groups, which varies, stands for all. */
+		sample_hashed_scan(
+		    groups[world_mono_us(g->node->world) % n], m);
 		return;
 	}
 	g->load.ordered++;
-	s = st_key_samples_count(g->node);
+	s = st_key_samples_count(g->node, true);
 	if (!s)
 		return;
 	from = index ? scanned_tenant(g, t, m, index) : m->start;
@@ -176,7 +205,7 @@ st_demand_note_scan(struct st_group *g, const struct cl_scan *m, uint32_t index)
 }
 
 static bool
-note_ordered_write(
+sample_writes(
     struct st_group *g, const struct cl_write *writes, uint32_t n, bool is_part)
 {
 	struct request r;
@@ -184,7 +213,7 @@ note_ordered_write(
 	begin_request(&r, n, true, is_part);
 	for (uint64_t i = 0; i < r.n; i++)
 		r.keys[i] = writes[i * n / r.n].key;
-	if (!note_ordered(g, &r))
+	if (!sample_keys(g, &r))
 		return false;
 	g->node->balancer.written = true;
 	return true;
@@ -194,7 +223,7 @@ void
 st_demand_note_part(
     struct st_group *g, const struct cl_write *writes, uint32_t n)
 {
-	(void)note_ordered_write(g, writes, n, true);
+	(void)sample_writes(g, writes, n, true);
 }
 
 void
@@ -203,7 +232,7 @@ st_demand_note_writes(
 {
 	uint32_t same = 1;
 
-	if (!n || note_ordered_write(g, writes, n, false))
+	if (!n || sample_writes(g, writes, n, false))
 		return;
 	while (same < n && cl_key_slot_of(writes[same].key) ==
 			       cl_key_slot_of(writes[0].key))

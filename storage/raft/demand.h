@@ -1,7 +1,7 @@
 /* Counts the requests that a group serves, for the decision to split it
  * (storage/placement/grow.h) or to merge it (storage/placement/merge.h).
- * Requests for ordered tables go to key_samples.h instead, and cause no split
- * of slots. */
+ * It also samples their keys (key_samples.h). Requests for ordered tables cause
+ * no split of slots. */
 #ifndef STORAGE_RAFT_DEMAND_H
 #define STORAGE_RAFT_DEMAND_H
 
@@ -16,8 +16,8 @@ void st_demand_note_part(
 void st_demand_note_points(
     struct st_group *g, const struct cl_point *points, uint32_t n);
 /* A page of a scan, by that local index or with 0 by the primary key. */
-void st_demand_note_scan(
-    struct st_group *g, const struct cl_scan *m, uint32_t index);
+void st_demand_note_scan(struct st_group *const *groups, size_t n,
+    const struct cl_scan *m, uint32_t index);
 
 /* Updates g->idle from the requests of the last `elapsed_us`, before g->load is
  * reset. The group is idle while it leads and serves at most `rate` requests a

@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include "cluster/chunk.h"
-
 #define PERIODS   (ST_SAMPLE_PERIODS + 1)
 #define SAMPLES   256u /* of a period */
 #define KEY_BYTES 122u
@@ -25,12 +23,13 @@ struct period {
 struct st_key_samples {
 	uint64_t random;
 	uint32_t current;
+	bool has_ordered;
 	struct period periods[PERIODS];
 };
 
 /* Reservoir sampling, with a linear congruential generator. */
 struct st_sample_place *
-st_key_samples_count(struct st_node *n)
+st_key_samples_count(struct st_node *n, bool ordered)
 {
 	struct st_key_samples *x = n->key_samples;
 	struct period *p;
@@ -41,6 +40,7 @@ st_key_samples_count(struct st_node *n)
 		x->periods->begun_us = world_mono_us(n->world);
 	}
 	p = &x->periods[x->current];
+	x->has_ordered |= ordered;
 	at = p->requests++;
 	if (at >= SAMPLES) {
 		x->random =
@@ -50,12 +50,16 @@ st_key_samples_count(struct st_node *n)
 	return at < SAMPLES ? &p->samples[at] : NULL;
 }
 
+bool
+st_key_samples_have_ordered(const struct st_node *n)
+{
+	return n->key_samples && n->key_samples->has_ordered;
+}
+
 void
 st_key_samples_fill(struct st_sample_place *s, uint32_t table, struct str pk,
     enum st_reach reach)
 {
-	if (cl_is_chunk(pk))
-		pk = cl_chunk_owner(pk);
 	s->table = table;
 	s->reach = (uint8_t)reach;
 	s->len = (uint8_t)(pk.len < KEY_BYTES ? pk.len : KEY_BYTES);

@@ -1,4 +1,4 @@
-/* Samples the keys of ordered tables that this node serves as a leader, over
+/* Samples the keys that this node serves as a leader, over
  * the last storage.split_after. The samples do not depend on shard bounds, so
  * the load of any key range can be estimated, also just after a split or a
  * move. */
@@ -18,8 +18,11 @@ enum st_reach {
 };
 
 /* Counts one key. If that returns a place, the caller must fill it at once. */
-struct st_sample_place *st_key_samples_count(struct st_node *n);
-/* Records a primary key, or the start of a key range. */
+struct st_sample_place *st_key_samples_count(struct st_node *n, bool ordered);
+/* Whether a key of an ordered table has ever been counted. */
+bool st_key_samples_have_ordered(const struct st_node *n);
+/* Records a primary key, the start of a key range, or a hashed key's slot
+ * field. */
 void st_key_samples_fill(struct st_sample_place *s, uint32_t table,
     struct str pk, enum st_reach reach);
 /* Begins a new period if that is due. To be called about once a second. */

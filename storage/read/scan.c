@@ -454,7 +454,7 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	/* Nothing has yielded since the wait for prepared parts. */
 	s->as_of =
 	    st_snapshot_begin(&on, m->snapshot, m->strict, &out->unsettled);
-	st_demand_note_scan(on.groups[0], m, index);
+	st_demand_note_scan(on.groups, on.n, m, index);
 	why = find_table(s, ask->catalog, ask->deadline_us);
 	if (!why && s->ranged)
 		why = st_scan_check_owners(s, &on);

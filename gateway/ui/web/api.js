@@ -74,7 +74,8 @@
  */
 /**
  * @typedef {TableName & {index: string | null, shard: number, start_key: string | null, end_key: string | null,
- *   bytes: number | null, load: number | null, nodes: string[], moving_to: number | null}} Shard
+ *   bytes: number | null, load: number | null, nodes: string[], moving_to: number | null,
+ *   sharding: string}} Shard
  */
 /** @typedef {{name: string, value: string, default: string, source: string, description: string}} Setting */
 /** @typedef {{severity: string, message: string, detail?: string, hint?: string}} Notice */

@@ -1,7 +1,7 @@
 -- skaidb
 -- The table option sharding, and conversions between its two kinds.
 create view ordered as
-    select distinct name from skaidb.shards where database = current_database();
+    select distinct name from skaidb.shards where sharding = 'range' and database = current_database();
 create table t (id int primary key, u int unique, k int) with (sharding = 'hash');
 create index on t (k);
 create table child (id int primary key, t int references t) with (sharding = 'range');

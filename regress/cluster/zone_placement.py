@@ -27,9 +27,11 @@ def spread(port, table=None):
         (placement,), = ask(
             port, "select skaidb.placement_of('%s', 1) ->> 'placement'" % table)
     zones = dict(ask(port, "select id, zone from skaidb.cluster"))
+    # An ordered table has only some of the groups of its placement.
     groups = ask(
-        port, "select members, leader from skaidb.groups where placement = %s"
-        % placement)
+        port, "select members, leader from skaidb.groups where placement = %s and "
+        "(select bool_or(s.slot = groups.slot) from skaidb.shards s "
+        "where name = '%s' and index is null) is not false" % (placement, table))
     return {("".join(sorted(zones.get(int(m)) or "-" for m in members.split(","))),
              zones.get(leader)) for members, leader in groups}
 

@@ -214,6 +214,28 @@ suits_entry_table(const struct cl_table *t, const struct cl_index *x)
 	       !cl_index_follows_rows(t, x) && !cl_index_entries_in_order(t, x);
 }
 
+/* Whether only the checks of a foreign key use the index, which was created for
+ * them. PostgreSQL would read the whole table for each, so they must be rare.
+ */
+static bool
+is_seldom_read(const struct cl_catalog *c, const struct cl_index *x)
+{
+	const struct cl_index *other;
+	const struct cl_foreign *f;
+	size_t at = 0;
+
+	while ((f = cl_foreign_of(c, x->table, &at)) && f->index != x->id)
+		continue;
+	if (!f || (f->on_delete != CL_NO_ACTION && f->on_delete != CL_RESTRICT))
+		return false;
+	/* A plan may take it in place of the user's index. */
+	for (at = 0; (other = cl_index_each(c, x->table, &at));)
+		if (other->id != x->id &&
+		    cl_index_reads(other, x->columns->column))
+			return false;
+	return true;
+}
+
 bool
 cl_index_wants_entry_table(
     const struct cl_catalog *c, const struct cl_index *x, bool has)
@@ -228,7 +250,8 @@ cl_index_wants_entry_table(
 		nodes -= nodes / 3;
 	return p && p->ranged &&
 	       cl_catalog_cluster(c)->level >= CL_FEATURE_ENTRY_TABLES &&
-	       suits_entry_table(t, x) && cl_table_is_wider(c, t, nodes);
+	       suits_entry_table(t, x) && (!nodes || !is_seldom_read(c, x)) &&
+	       cl_table_is_wider(c, t, nodes);
 }
 
 struct cl_object

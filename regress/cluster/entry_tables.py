@@ -254,6 +254,21 @@ def the_search_for_children_asks_few_nodes() -> None:
 
 
 @claim
+def the_unused_index_of_a_foreign_key_gets_none() -> None:
+    cluster.query(
+        "create table kind (id int primary key);"
+        "create table thing (id int primary key, seldom int references kind,"
+        " often int references kind on delete cascade) with (sharding = 'hash')"
+    )
+    indexes = (
+        "select distinct index from skaidb.shards"
+        " where name = 'thing' and index is not null"
+    )
+    found = wait_for(lambda: cluster.query(indexes), 60, "an entry table")
+    equal(found, [("thing_often_fkey_idx",)])
+
+
+@claim
 def partitions_get_entry_tables() -> None:
     cluster.query(
         "create table parted (id int primary key, a int) partition by range (id)"

@@ -345,7 +345,8 @@ def a_witness_serves_reads_and_an_old_level_is_raised():
         p.sql(p.take("FEATURE LEVEL") + "create function one() returns int return 1;")
         for words in "CREATE TABLE", "CLUSTER SET (", "ALTER TABLE orders", "split(":
             p.sql(p.take(words))
-        equal(p.sql("select name from skaidb.shards;"), ["orders"])
+        equal(p.sql("select name from skaidb.shards where sharding = 'range';"),
+              ["orders"])
 
 
 main()

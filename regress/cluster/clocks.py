@@ -126,4 +126,27 @@ def nothing_expires_if_all_nodes_start_in_the_future():
         cluster.verify()
 
 
+@claim
+def traffic_does_not_keep_timestamps_ahead_of_the_clock():
+    with Cluster(1, 1, groups=1) as cluster:
+        node, = cluster.nodes
+        clock = Clock(node)
+        cluster.wait_works()
+        node.kill()
+        node.start()
+        cluster.wait_works()
+        cur = cluster.connect().cursor()
+
+        def sees_own_write():
+            cur.execute("update works set n = n + 1 returning n")
+            written = cur.fetchall()
+            cur.execute("select n from works as of system time now()")
+            return cur.fetchall() == written
+
+        clock.set(0.4)
+        wait_for(lambda: not any(sees_own_write() for _ in range(100)), 30, "a lead")
+        clock.set(0)
+        wait_for(sees_own_write, 15, "AS OF now() shows the last write")
+
+
 main()

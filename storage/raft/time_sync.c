@@ -176,6 +176,32 @@ reach_logs(struct st_node *n, struct cl_instant at)
 	}
 }
 
+/* Without the peers' clocks, any tolerated lead may be that of a clock. */
+static uint64_t
+fastest_lead_us(const struct st_node *n, struct cl_instant at)
+{
+	int64_t own = cl_time_cluster(&n->clock.time, at) - at.mono_us,
+		most = 0;
+
+	if (!shares_clocks(n))
+		return RAN_AHEAD_US;
+	LIST_FOREACH(next, &n->links)
+	{
+		const struct st_link *l =
+		    LIST_ENTRY(next, struct st_link, link);
+		int64_t lead;
+
+		if (!l->system_us || !l->calendar_us ||
+		    (uint64_t)at.mono_us - l->clock.told_us >=
+			ST_CLOCK_HEARD_US)
+			continue;
+		lead = range_of(l, l->calendar_us).least - own;
+		if (lead > most && lead <= CL_TIME_SKEW_US)
+			most = lead;
+	}
+	return (uint64_t)most;
+}
+
 void
 st_time_sync(struct st_node *n)
 {
@@ -202,6 +228,7 @@ st_time_sync(struct st_node *n)
 		LOG(n->world, LOG_WARN, "clock", "stepped",
 		    "by_ms=%" PRId64 " clocks=%u", step / 1000, p.n);
 	reach_logs(n, at);
+	n->clock.fastest_lead_us = fastest_lead_us(n, at);
 }
 
 void

@@ -325,14 +325,18 @@ lead_us(const struct st_node *n, struct cl_instant at)
 }
 
 /* A gateway advances this timestamp at the full rate, and nodes adopt the
- * result. If that returned to the gateway, it would outrun a slewing node. */
+ * result. If that returned to the gateway, it would outrun a slewing node.
+ * It would also preserve any jump, such as a new leader's, for as long as
+ * requests arrive. So a lead is reported only as far as a clock explains it. */
 cl_stamp
 st_clock_for_gateways(const struct st_node *n)
 {
-	return n->clock.time.floor_us && lead_us(n, st_instant(n))
-		   ? CL_STAMP_OF_MS(st_wall_ms(n))
-		   : cl_stamp_max(
-			 cl_stamp_of_us(st_wall_us(n)), n->clock.c.last);
+	uint64_t now = st_wall_us(n);
+
+	if (n->clock.time.floor_us && lead_us(n, st_instant(n)))
+		return CL_STAMP_OF_MS(now / 1000);
+	return cl_stamp_min(cl_stamp_max(cl_stamp_of_us(now), n->clock.c.last),
+	    cl_stamp_of_us(now + n->clock.fastest_lead_us + 1));
 }
 
 cl_stamp

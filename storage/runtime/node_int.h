@@ -50,6 +50,7 @@ struct st_clock {
 	bool ignored, slewing; /* as last logged */
 	int64_t stored_us;     /* the cluster time on disk at the start, or 0 */
 	uint64_t store_due_us; /* of the steps */
+	uint64_t fastest_lead_us; /* of any plausible clock, over this node's */
 };
 
 /* The append pipeline, one for all groups: see log.h. */

@@ -236,6 +236,17 @@ st_key_leases_report(const struct st_node *n, cl_stamp end)
 	return has_level(n) ? end : 0;
 }
 
+cl_stamp
+st_key_leases_outlast(
+    const struct st_group *g, const struct cl_write *keys, uint32_t n)
+{
+	struct st_node *node = g->node;
+	cl_stamp end = st_key_leases_end(g, keys, n);
+
+	await_end(node, end);
+	return st_key_leases_report(node, end);
+}
+
 void
 st_key_leases_await(struct st_node *n, struct str key)
 {

@@ -22,6 +22,10 @@ cl_stamp st_key_leases_end(
     const struct st_group *g, const struct cl_write *keys, uint32_t n);
 /* What a reply may say of that result. */
 cl_stamp st_key_leases_report(const struct st_node *n, cl_stamp end);
+/* In a fiber: does both, and waits for the end, which an adoption may have
+ * raised since the keys were locked. */
+cl_stamp st_key_leases_outlast(
+    const struct st_group *g, const struct cl_write *keys, uint32_t n);
 /* In a fiber, with the key locked: waits for the leases that this node has
  * granted. */
 void st_key_leases_await(struct st_node *n, struct str key);

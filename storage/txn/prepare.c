@@ -308,7 +308,7 @@ st_prepare_serve(struct st_node *n, struct arena *a, const struct cl_prepare *m,
 	run(&x);
 	st_demand_note_part(p->group, m->writes, m->n_writes);
 	if (out->outcome == CL_APPLIED && st_locks_parent_keys(&x.as))
-		out->leased = st_key_leases_report(
-		    n, st_key_leases_end(p->group, m->writes, m->n_writes));
+		out->leased =
+		    st_key_leases_outlast(p->group, m->writes, m->n_writes);
 	return NULL;
 }

@@ -73,8 +73,11 @@ route_json(struct arena *a, const struct gw_route *to, uint32_t slots)
 	buf_printf(&b, "\"members\": [");
 	for (uint32_t i = 0; i < to->n; i++)
 		buf_printf(&b, "%s%u", i ? ", " : "", to->members[i]);
-	buf_printf(
-	    &b, "], \"hash_slot\": %u}", cl_slot_number(to->key_slot, slots));
+	if (to->key_slot == CL_SLOT_ORDERED)
+		buf_printf(&b, "], \"hash_slot\": null}");
+	else
+		buf_printf(&b, "], \"hash_slot\": %u}",
+		    cl_slot_number(to->key_slot, slots));
 	return buf_view(&b);
 }
 

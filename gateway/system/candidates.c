@@ -98,8 +98,10 @@ gw_with_oid(struct gw_fill *f, uint32_t oid)
 	struct gw_candidates list = {0};
 	uint32_t owner, number;
 
+	/* A hold and a shard list have the id of another object. */
 	for (enum cl_kind kind = CL_SCHEMA; kind <= CL_KIND_MAX; kind++)
-		add(f, &list, cl_find(c, kind, oid));
+		if (kind != CL_HOLD && kind != CL_SHARDS)
+			add(f, &list, cl_find(c, kind, oid));
 	add_linked(f, &list, CL_LINK_OID, oid);
 	add(f, &list, cl_relation_by_oid(c, sql_pkey_table(oid)));
 	add(f, &list, sql_type_object(c, oid));

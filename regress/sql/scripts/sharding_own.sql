@@ -1,7 +1,8 @@
 -- skaidb
 -- The table option sharding, and conversions between its two kinds.
 create view ordered as
-    select distinct name from skaidb.shards where sharding = 'range' and database = current_database();
+    select distinct name from skaidb.shards
+    where sharding = 'range' and index is null and database = current_database();
 create table t (id int primary key, u int unique, k int) with (sharding = 'hash');
 create index on t (k);
 create table child (id int primary key, t int references t) with (sharding = 'range');
@@ -45,3 +46,15 @@ create table load (n int) with (sharding = 'range');
 insert into load select generate_series(1, 5000);
 alter table load add id serial primary key;
 select count(*) from load where n <> id;
+
+-- Only hashed rows have a hash slot. Naming the whole key co-locates a parent.
+create table tenant (a int primary key) with (sharding = 'range');
+select skaidb.placement_of('tenant', 7) -> 'hash_slot' as slot;
+alter table tenant set (distribute_by = a);
+select skaidb.placement_of('tenant', 7)::text = skaidb.placement_of('pairs', 7)::text as same;
+
+-- A table's shard list does not repeat its rows in the catalogs.
+create function nothing() returns trigger language plpgsql as 'begin return null; end';
+create trigger once after insert on load execute function nothing();
+select skaidb.split('load', 2) as shards \gset
+select tgname from pg_trigger where tgrelid = 'load'::regclass;

@@ -49,6 +49,16 @@ use_tiny_shards() {
 	export SKAIDB_STORAGE_SHUFFLE_SHARDS=on
 }
 
+# Runs a command, with tiny shards if the shape is "tiny".
+in_shape() { # SHAPE COMMAND...
+	if [[ $1 == tiny ]]; then
+		local SKAIDB_SHARDING SKAIDB_STORAGE_SHARD_SIZE SKAIDB_STORAGE_SHUFFLE_SHARDS
+		local -x SKAIDB_MIN_GROUPS=2
+		use_tiny_shards
+	fi
+	"${@:2}"
+}
+
 cluster_start() {
 	local name=$1 dir=$TEST_TMP/$1 port groups=1 sharding=range
 	shift

@@ -27,6 +27,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../lib"))
 import pgwire  # noqa: E402
 import races  # noqa: E402
+import tiny_shards  # noqa: E402
 
 FULL = os.environ.get("SKAIDB_FULL") == "1"
 FAILED_ONCE = [346308566, 72149131, 65821, 191980, 1821988769, 1330976894]
@@ -61,7 +62,7 @@ class Server:
         self.pids = [ask(c, f"{settings}; set search_path = races;"
                             f" set role {races.ROLE}; select pg_backend_pid()")[0]
                      for c in self.conns]
-        self.ddl = None
+        self.port, self.ddl = port, None
 
     def drop(self):
         ask(self.admin, "drop schema if exists races cascade")
@@ -72,6 +73,8 @@ class Server:
             for sql in ["drop schema if exists races cascade", "create schema races",
                         f"grant usage on schema races to {races.ROLE}", *ddl]:
                 ask(self.admin, sql)
+            ask(self.admin, races.ROWS)
+            tiny_shards.split(["shelf", "item", "part"], self.port)
         self.ddl = ddl
 
 

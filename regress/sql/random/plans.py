@@ -19,6 +19,7 @@ from claims import check, claim, equal, main  # noqa: E402
 
 import application  # noqa: E402
 import skewed  # noqa: E402
+import tiny_shards  # noqa: E402
 
 FULL = os.environ.get("SKAIDB_FULL") == "1"
 QUERIES = 12  # in one transaction
@@ -115,6 +116,7 @@ class Trial:
     def load(self, wanted):
         for table, cursor in itertools.product(self.tables, (self.ours, self.theirs)):
             table.copy(cursor, filter(wanted, table.rows))
+        tiny_shards.split(table.name for table in self.tables)
         self.analyze(self.theirs)
 
     def analyze(self, cursor):

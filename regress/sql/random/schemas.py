@@ -82,7 +82,7 @@ class Run:
     def __init__(self):
         self.sent = []
         for server in SERVERS:
-            server.begin(["mig.none"])
+            server.begin(["mig.p", "mig.q", "mig.r"])
 
     def both(self, sql):
         """Returns whether the statement succeeded."""

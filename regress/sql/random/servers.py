@@ -1,9 +1,9 @@
 """What a server says to a statement, in a form that can be compared."""
-import os
 import re
 from collections import namedtuple
 
 import pgwire
+import tiny_shards
 
 # error: SQLSTATE, message, detail and constraint, or None. state: whether a
 # transaction is open, as every answer ends with it.
@@ -36,7 +36,7 @@ class Server:
     """One of the two, with a connection that each script has for itself."""
 
     # A script ends before the balancer would find its tables.
-    splits_after = (12, 48) if os.environ.get("SKAIDB_STORAGE_SHUFFLE_SHARDS") else ()
+    splits_after = (12, 48)
 
     def __init__(self, port):
         self.port = port
@@ -56,10 +56,7 @@ class Server:
         """Splits those of the tables that exist, if that is due."""
         self.transactions += 1
         if self.transactions in self.splits_after:
-            conn = pgwire.Conn(port=self.port)
-            for table in self.tables:
-                conn.query(f"select skaidb.split('{table}', 5)")
-            conn.close()
+            tiny_shards.split((t.split(".")[-1] for t in self.tables), self.port)
 
     def run(self, statement):
         try:

@@ -10,7 +10,8 @@ create index on t (n);
 create global index on t (g);
 select to_regproc('skaidb.split');
 select skaidb.split('t', 4);
-select index, count(*) from skaidb.shards where index is not null and database = current_database() group by 1 order by 1;
+select index, count(*) from skaidb.shards where index is not null and (kept or shard = 0)
+  and database = current_database() group by 1 order by 1;
 select count(*) from pg_class where relnamespace = 'public'::regnamespace;
 select id, a, b from t order by a desc nulls last, b, id limit 5;
 select id, a, b from t order by a nulls first, b desc, id desc limit 5;

@@ -19,7 +19,12 @@ rollback;
 describe skaidb.transactions;
 describe __txnlog__;
 describe __fkref__child__child_parent_id_fkey;
--- The log keeps what was decided.
+-- The log keeps what was decided. Two placements need two phases.
+create table apart (id int primary key) with (replication = 1);
+begin;
+insert into apart values (1);
+update parent set code = 'y' where id = 56;
+commit;
 select count(*) > 0 as any, count(distinct name) > 0 as named, min(age_ms) >= 0 as age from __txnlog__ where state in ('committed', 'settled');
 select * from __txnlog__ where bytes is null or slot is null or state is null;
 -- Names are those of the catalog, in the case that they have.

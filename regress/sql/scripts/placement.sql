@@ -1,7 +1,7 @@
 -- skaidb: where a row lies
-create table whole (id int primary key, v text);
+create table whole (id int primary key, v text) with (sharding = 'hash');
 create table part (tenant text, id int, primary key (tenant, id)) with (distribute_by = (tenant));
-create table other (tenant text primary key);
+create table other (tenant text primary key) with (distribute_by = (tenant));
 create table plain (v text);
 -- rows with the same distribution columns lie in one group, in all tables
 select (skaidb.placement_of('part', 't1')::jsonb) = (skaidb.placement_of('part', 't1', 5)::jsonb) as same_partition,
@@ -40,10 +40,10 @@ select (skaidb.placement_of('pair', 1, 2)::jsonb) = (skaidb.placement_of('list',
 create table loose (primary key (a, id)) with (distribute_by = (a));
 create table loose_whole (primary key (a));
 create table loose_pair (primary key (a, b, c)) with (distribute_by = (a, b));
-create table of_numeric (a numeric primary key);
-create table of_float (a float8 primary key);
-create table of_date (a date primary key);
-create table of_uuid (a uuid primary key);
+create table of_numeric (a numeric primary key) with (sharding = 'hash');
+create table of_float (a float8 primary key) with (sharding = 'hash');
+create table of_date (a date primary key) with (sharding = 'hash');
+create table of_uuid (a uuid primary key) with (sharding = 'hash');
 select bool_and(skaidb.placement_of('loose', g)::text = skaidb.placement_of('whole', g)::text) as integers,
   bool_and(skaidb.placement_of('loose_whole', g)::text = skaidb.placement_of('whole', g)::text) as whole_keys,
   bool_and(skaidb.placement_of('loose_pair', g, -g)::text = skaidb.placement_of('pair', g, -g)::text) as pairs,

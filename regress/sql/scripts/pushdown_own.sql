@@ -1,6 +1,6 @@
 -- skaidb
 -- Joins within partitions, and the plans of work that nodes do.
-CREATE TABLE po_cart (id int PRIMARY KEY, owner text);
+CREATE TABLE po_cart (id int PRIMARY KEY, owner text) WITH (distribute_by = 'id');
 CREATE TABLE po_line (cart bigint, n int, qty int, tag int, pad text, PRIMARY KEY (cart, n)) WITH (distribute_by = 'cart');
 CREATE INDEX po_tag ON po_line (tag);
 INSERT INTO po_cart SELECT g, 'o' || g % 3 FROM generate_series(1, 50) g;

@@ -8,7 +8,7 @@ ALTER TABLE line ADD PRIMARY KEY (n);
 ALTER TABLE line ADD PRIMARY KEY (shop, n);
 EXPLAIN (COSTS OFF) SELECT * FROM line WHERE shop = 1 AND n = 4;
 SELECT * FROM line WHERE shop = 1 AND n = 4;
-CREATE TABLE shop (id int PRIMARY KEY) WITH (replication = 1);
+CREATE TABLE shop (id int PRIMARY KEY) WITH (distribute_by = 'id', replication = 1);
 SELECT skaidb.placement_of('line', 1)::text = skaidb.placement_of('shop', 1)::text AS together;
 
 -- distribute_by outlasts a change of the key, and can be changed.
@@ -19,7 +19,8 @@ ALTER TABLE line SET (distribute_by = 'note');
 ALTER TABLE line SET (distribute_by = 'shop, note');
 SELECT skaidb.placement_of('line', 1);
 SELECT count(*) FROM line WHERE shop = 1 AND note = 'x';
-ALTER TABLE line DROP CONSTRAINT line_pkey, ADD PRIMARY KEY (n), RESET (distribute_by);
+ALTER TABLE line DROP CONSTRAINT line_pkey, ADD PRIMARY KEY (n), RESET (distribute_by),
+    SET (sharding = 'hash');
 SELECT skaidb.placement_of('line', 7)::text = skaidb.placement_of('shop', 7)::text AS together;
 DESCRIBE line;
 SELECT count(*), sum(n) FROM line;

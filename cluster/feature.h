@@ -149,6 +149,8 @@
 #define CL_FEATURE_ALL_INDEX_CLASSES 10u
 /* Tables are cut by ranges of their keys, which pass between groups. */
 #define CL_FEATURE_ORDERED_SHARDS 10u
+/* Commits ride in other log entries, and share RESOLVE_ALL. */
+#define CL_FEATURE_RIDERS 10u
 /* The local indexes of a table on many nodes get entry tables. */
 #define CL_FEATURE_ENTRY_TABLES 10u
 

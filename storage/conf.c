@@ -102,7 +102,7 @@ const struct conf_item st_conf_items[] = {
 	"and the disk is slow."},
     {"storage.parallel_commit", CONF_BOOL, "on", 0, 0, NULL,
 	"Acknowledge a transaction over several shards after one round of "
-	"consensus instead of two. It takes one more log entry. If the "
+	"consensus instead of two. It writes some rows twice. If the "
 	"coordinator fails, its rows stay locked until all those shards "
 	"have a quorum."},
     {"storage.statement_timeout_secs", CONF_INT, "30", 1, 3600, "SECONDS",
@@ -244,6 +244,8 @@ st_conf_defaults(struct st_conf *c)
 	    .select_locks_max = 1000000,
 	    .part_small = 32u << 10,
 	    .resolve_bytes = 1u << 20,
+	    .busy_gap_us = 20000,
+	    .contention_us = 2000000,
 	    .held_entries = 8192,
 	    .requests_max = 1024,
 	    .connections_max = 1024,
@@ -272,6 +274,7 @@ st_conf_without_shortcuts(struct st_conf *c)
 {
 	c->scan_cache_bytes = 0;
 	c->inline_reads = c->inline_writes = c->parallel_commit = false;
+	c->busy_gap_us = 0;
 }
 
 void

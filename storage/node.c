@@ -40,6 +40,7 @@
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/log.h"
+#include "storage/raft/riders.h"
 #include "storage/recover/recover.h"
 #include "storage/recover/saved_catalog.h"
 #include "storage/recover/survivor.h"
@@ -473,6 +474,7 @@ init_node(struct st_node *n)
 	list_init(&n->resyncs);
 	list_init(&n->sources);
 	list_init(&n->held);
+	list_init(&n->outboxes);
 	list_init(&n->log.queue);
 	list_init(&n->log.applied);
 	list_init(&n->log.trims);
@@ -666,6 +668,7 @@ st_node_stop(struct st_node *n)
 	if (n->state == ST_NODE_DRAINING || n->state == ST_NODE_STOPPED)
 		return;
 	st_node_move(n, ST_NODE_DRAINING);
+	st_riders_flush_all(n);
 	fiber_spawn(n->world, "drain", FIBER_STACK_NODE, drain_fiber, n);
 }
 

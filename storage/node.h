@@ -77,9 +77,12 @@ struct st_conf {
 	uint32_t part_small;         /* bytes: rows of a larger part are read
 				      * from disk again when they are written */
 	uint32_t resolve_bytes;      /* of parts, by one entry */
-	uint32_t held_entries;       /* of a group, at a witness, that wait for
-				      * other groups */
-	uint32_t requests_max;       /* in flight per connection */
+	/* raft/riders.h: the average gap between the writes of a busy group,
+	 * and how long a group counts as contended after a wait. */
+	uint32_t busy_gap_us, contention_us;
+	uint32_t held_entries; /* of a group, at a witness, that wait for
+				* other groups */
+	uint32_t requests_max; /* in flight per connection */
 	uint32_t connections_max;
 	uint64_t drain_us; /* longest wait for requests at stop */
 

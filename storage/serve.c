@@ -51,6 +51,7 @@
 #include "storage/txn/key_leases.h"
 #include "storage/txn/locklist.h"
 #include "storage/txn/lockmgr.h"
+#include "storage/txn/notify.h"
 #include "storage/txn/prepare.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
@@ -929,6 +930,18 @@ serve_resolve(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_resolve_all(struct st_request *r, void *msg)
+{
+	struct cl_resolved_all out;
+	uint32_t from;
+
+	TRY(member(r, &from));
+	st_resolve_all_serve(r->node, r->arena, msg, &out);
+	st_reply(r, CL_MSG_RESOLVED_ALL, &out);
+	return NULL;
+}
+
+static struct err *
 serve_outcome(struct st_request *r, void *msg)
 {
 	struct cl_told out;
@@ -1045,6 +1058,7 @@ static const struct {
     {CL_MSG_COMMIT, serve_commit},
     {CL_MSG_PREPARE, serve_prepare},
     {CL_MSG_RESOLVE, serve_resolve},
+    {CL_MSG_RESOLVE_ALL, serve_resolve_all},
     {CL_MSG_OUTCOME_GET, serve_outcome},
     {CL_MSG_LOCK, serve_lock},
     {CL_MSG_LOCK_ALL, serve_lock_all},

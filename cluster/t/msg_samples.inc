@@ -327,6 +327,10 @@ static const struct cl_resolve resolve_msg = {.placement = 1,
     .deadline = 14};
 static const struct cl_resolved resolved_msg = {
     .reason = CL_REFUSE_LEADER, .leader = 3};
+static struct cl_commit_notice notices[] = {{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 1}};
+static const struct cl_resolve_all resolve_all_msg = {
+    .commits = notices, .n_commits = 1};
+static const struct cl_resolved_all resolved_all_msg = {.applied = {"\1\0", 2}};
 static const struct cl_outcome_get outcome_get_msg = {.txn_placement = 4,
     .txn_slot = 5,
     .txn_epoch = 6,
@@ -726,6 +730,10 @@ static const struct sample {
 	"04000000 0500 06000000 0700000000000000 08000000 "
 	"01 0e00000000000000"},
     {CL_MSG_RESOLVED, &resolved_msg, "02 03000000"},
+    {CL_MSG_RESOLVE_ALL, &resolve_all_msg,
+	"01 01000000 0200 03000000 04000000 0500 06000000 0700000000000000 "
+	"08000000 0900000000000000 0a00000000000000 01"},
+    {CL_MSG_RESOLVED_ALL, &resolved_all_msg, "02 0100"},
     {CL_MSG_OUTCOME_GET, &outcome_get_msg,
 	"04000000 0500 06000000 0700000000000000 08000000 "
 	"0b00000000000000 0c000000 0d000000 0e00000000000000"},

@@ -840,6 +840,7 @@ set_shape(struct run *r, struct fleet_conf *fc)
 		fc->log_retention = r->opts.scenario->log_retention;
 	fc->transactions = false;
 	fc->two_rounds = r->opts.seed % 5 == 0 || mutates_second_round();
+	fc->patient = r->opts.seed % 3 == 0;
 	fc->staged = 0;
 	fc->row_locks_max = 0;
 	fc->no_shortcuts = r->opts.seed % 41 == 0;

@@ -295,6 +295,10 @@ boot_node(void *arg, struct world *w)
 	if (n->fleet->conf.level && !n->fleet->upgraded)
 		c.level = n->fleet->conf.level;
 	c.parallel_commit = !n->fleet->conf.two_rounds;
+	if (n->fleet->conf.patient) {
+		c.busy_gap_us = UINT32_MAX;
+		c.contention_us = 0;
+	}
 	c.forwarding = !n->fleet->conf.no_forwarding;
 	if (n->fleet->conf.no_shortcuts)
 		st_conf_without_shortcuts(&c);

@@ -54,7 +54,8 @@ struct txn {
 	uint8_t decision;       /* the first one */
 	uint8_t resolved;       /* before a decision was heard of */
 	bool parallel, vetoed;
-	cl_stamp prepared; /* the stamp of its latest Prepare */
+	cl_stamp prepared;  /* the stamp of its latest Prepare */
+	cl_stamp committed; /* by its Decide */
 };
 
 struct invariants {
@@ -288,6 +289,7 @@ check_txn(struct invariants *v, const struct inv_event *e,
 		t->vetoed = true;
 	} else if (entry->kind == ST_ENTRY_DECIDE && !t->decision) {
 		t->decision = entry->outcome;
+		t->committed = entry->committed;
 		if (t->resolved && t->resolved != t->decision)
 			complain(v, e,
 			    "a transaction is decided with outcome %u, and was "
@@ -311,6 +313,10 @@ check_txn(struct invariants *v, const struct inv_event *e,
 		    "outcome %u, and the decision is %u",
 		    entry->txn.stamp, entry->txn.member, entry->outcome,
 		    t->decision);
+	} else if (st_entry_resolves(entry->kind) && t->parallel &&
+		   entry->committed != t->committed) {
+		complain(
+		    v, e, "a Resolve differs from its Decide in the timestamp");
 	}
 }
 
@@ -379,6 +385,11 @@ check_first(struct invariants *v, struct group *g, const struct inv_event *e,
 	if (before && before->stamp >= entry.stamp)
 		complain(v, e, "its stamp is not above that before");
 	check_scope(v, g, e, &entry);
+	for (uint32_t i = 0; i < entry.n_riders; i++) {
+		if (entry.riders[i].with_op)
+			check_op(v, g, e, &entry.riders[i].op);
+		check_txn(v, e, &entry.riders[i]);
+	}
 	if (entry.kind == ST_ENTRY_PROPOSAL || entry.with_op)
 		check_op(v, g, e, &entry.op);
 	if (st_entry_of_txn(entry.kind) && entry.kind != ST_ENTRY_SETTLED)

@@ -247,8 +247,8 @@ static bool
 tells_outcome(const struct script *s, const struct script_frame *f)
 {
 	return f->from != layout_of(s)->coordinator && !has_record(s) &&
-	       (f->kind == CL_MSG_RESOLVE || f->kind == CL_MSG_BATCH ||
-		   f->kind == CL_MSG_OUTCOME);
+	       (f->kind == CL_MSG_RESOLVE || f->kind == CL_MSG_RESOLVE_ALL ||
+		   f->kind == CL_MSG_BATCH || f->kind == CL_MSG_OUTCOME);
 }
 
 static bool
@@ -515,6 +515,16 @@ setup(struct client *c)
 }
 
 static void
+find_groups(struct client *c)
+{
+	/* Moves end, and leaders reach their preferred nodes. */
+	client_sleep(c, 15000 * MS);
+	layout_of(c->run->state)->script.client = c;
+	for (uint32_t k = 0; k < KEYS; k++)
+		find_group(layout_of(c->run->state), k);
+}
+
+static void
 work(struct client *c)
 {
 	static const struct {
@@ -531,11 +541,7 @@ work(struct client *c)
 	size_t n = sizeof scripts / sizeof *scripts;
 	size_t pick = c->run->opts.seed % n;
 
-	/* Moves end, and leaders reach their preferred nodes. */
-	client_sleep(c, 15000 * MS);
-	layout_of(c->run->state)->script.client = c;
-	for (uint32_t k = 0; k < KEYS; k++)
-		find_group(layout_of(c->run->state), k);
+	find_groups(c);
 	for (unsigned i = 1;
 	     !script_play(c, scripts[pick].name, scripts[pick].play); i++)
 		if (i == ROUNDS) {
@@ -566,6 +572,155 @@ const struct scenario scenario_parallel = {
     .shape = shape,
     .setup = setup,
     .work = work,
+    .check = check,
+};
+
+/* ---- riders ---- */
+
+static bool
+has_rider(const struct script *s, uint32_t key)
+{
+	const struct st_group *g = leader_of(s, key);
+
+	return g && g->riders.highest && !g->riders.with_frame;
+}
+
+static bool
+decide_waits(const struct script *s)
+{
+	return has_rider(s, layout_of(s)->own);
+}
+
+static bool
+resolve_waits(const struct script *s)
+{
+	return has_rider(s, layout_of(s)->other);
+}
+
+/* Returns the idle session of a commit whose rider now waits. */
+static struct script_session *
+commit_until(struct script *s, bool (*waits)(const struct script *s))
+{
+	struct script_session *writer = begin(s, NULL);
+
+	script_await(s, writer);
+	script_wait(s, waits, 100);
+	return writer;
+}
+
+static void
+decide_rides(struct script *s)
+{
+	struct script_session *writer = commit_until(s, decide_waits);
+	uint64_t last = s->abandoned ? 0 : at_coordinator(s)->last;
+
+	script_run(s, writer,
+	    arena_printf(s->client->arena, "UPDATE wide SET v = 2 WHERE k = %u",
+		layout_of(s)->neighbor));
+	s->abandoned = s->abandoned || has_record(s) ||
+		       at_coordinator(s)->last != last + 1;
+	expect_sum(s, NULL, "2", "a rider must write its rows");
+}
+
+static void
+no_carrier_comes(struct script *s)
+{
+	(void)commit_until(s, decide_waits);
+	script_wait(s, is_resolved, 250);
+}
+
+/* Reads the participant's row. The rider in the group of `key` has to leave
+ * well before its timer, or the script counts as abandoned. */
+static void
+read_past_rider(struct script *s, struct script_session *x, uint32_t key)
+{
+	script_send(s, x,
+	    arena_printf(s->client->arena, "SELECT v FROM wide WHERE k = %u",
+		layout_of(s)->other));
+	client_sleep(s->client, 10 * MS);
+	s->abandoned |= has_rider(s, key);
+	script_expect(s, script_await(s, x), "1",
+	    "a read must find an acknowledged commit");
+}
+
+static void
+reader_needs_decide(struct script *s)
+{
+	struct script_session *x = commit_until(s, decide_waits);
+
+	read_past_rider(s, x, layout_of(s)->own);
+}
+
+static void
+reader_needs_resolve(struct script *s)
+{
+	struct script_session *x = commit_until(s, resolve_waits);
+
+	read_past_rider(s, x, layout_of(s)->other);
+}
+
+static void
+waiting_decide_is_lost(struct script *s)
+{
+	(void)commit_until(s, decide_waits);
+	crash(s, layout_of(s)->coordinator, 3000);
+	expect_sum(s, NULL, "2", "a lost Decide must be recovered");
+}
+
+static void
+waiting_resolve_is_lost(struct script *s)
+{
+	const struct layout *l = layout_of(s);
+	const struct list *decisions;
+
+	(void)commit_until(s, resolve_waits);
+	client_sleep(s->client, 20 * MS);
+	s->abandoned |= !resolve_waits(s);
+	if (s->abandoned)
+		return;
+	decisions = st_txns_decisions(at_coordinator(s)->txns);
+	if (LIST_ENTRY(decisions->prev, struct st_decision, link)->told[0])
+		run_fail(s->client->run,
+		    "%s: a commit is confirmed before it is logged", s->name);
+	crash(s, leader_node(s, l->group_of[l->other]), 3000);
+	expect_sum(s, NULL, "2", "a lost Resolve must be repeated");
+}
+
+static void
+riders_shape(struct fleet_conf *f)
+{
+	shape(f);
+	f->patient = true;
+}
+
+static void
+riders_work(struct client *c)
+{
+	static const struct named_script scripts[] = {
+	    NAMED_SCRIPT(decide_rides), NAMED_SCRIPT(no_carrier_comes),
+	    NAMED_SCRIPT(reader_needs_decide),
+	    NAMED_SCRIPT(reader_needs_resolve),
+	    NAMED_SCRIPT(waiting_decide_is_lost),
+	    NAMED_SCRIPT(waiting_resolve_is_lost)};
+	const struct named_script *pick =
+	    &scripts[c->run->opts.seed % (sizeof scripts / sizeof *scripts)];
+
+	find_groups(c);
+	script_insist(c, pick->name, pick->play, 2 * ROUNDS);
+	while (c->run->phase == RUN_WORK)
+		client_sleep(c, 1000 * MS);
+}
+
+const struct scenario scenario_riders = {
+    .name = "riders",
+    .claim = "an outcome that waits for a carrier delays no request, and "
+	     "survives its leader",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = MS,
+    .shape = riders_shape,
+    .setup = setup,
+    .work = riders_work,
     .check = check,
 };
 

@@ -673,7 +673,8 @@ tells_outcome(const struct script *s, const struct script_frame *f)
 	if (g && f->kind == CL_MSG_OUTCOME)
 		return !cl_placement_retired(
 		    g->node->catalog.snap, g->gid.placement);
-	return g && (f->kind == CL_MSG_BATCH || f->kind == CL_MSG_RESOLVE);
+	return g && (f->kind == CL_MSG_BATCH || f->kind == CL_MSG_RESOLVE ||
+			f->kind == CL_MSG_RESOLVE_ALL);
 }
 
 /* The DROP retires the table's placement. */

@@ -45,7 +45,8 @@ extern const struct scenario scenario_online;
 extern const struct scenario scenario_forward;
 extern const struct scenario scenario_acknowledged;
 extern const struct scenario scenario_rare_races;
-extern const struct scenario scenario_parallel, scenario_parallel_witness;
+extern const struct scenario scenario_parallel, scenario_riders,
+    scenario_parallel_witness;
 extern const struct scenario scenario_concurrently, scenario_reindex;
 extern const struct scenario scenario_reindex_writers;
 extern const struct scenario scenario_exclusion;

@@ -40,6 +40,8 @@ static const struct step steps[] = {
     {TRANSACTIONS, CL_MSG_BATCH, false, "asks several groups at once"},
     {TRANSACTIONS, CL_MSG_RESOLVE, false, "tells an outcome"},
     {TRANSACTIONS, CL_MSG_RESOLVED, false, "has resolved"},
+    {TRANSACTIONS, CL_MSG_RESOLVE_ALL, false, "reports commits"},
+    {TRANSACTIONS, CL_MSG_RESOLVED_ALL, false, "confirms commits"},
     {TRANSACTIONS, CL_MSG_OUTCOME_GET, false, "asks for an outcome"},
     {TRANSACTIONS, CL_MSG_OUTCOME, false, "answers what was decided"},
     {TRANSACTIONS, CL_MSG_APPEND, false, "appends"},

@@ -361,6 +361,10 @@ splits(const struct st_group *g, const struct st_entry *e)
 {
 	struct st_node *n = g->node;
 
+	for (uint32_t i = 0; i < e->n_riders; i++)
+		if (splits(g, &e->riders[i]) &&
+		    !mutate("witness_ignores_riders"))
+			return true;
 	if (overtakes_groups(g, e))
 		return true;
 	if (e->kind == ST_ENTRY_SCHEMA || e->kind == ST_ENTRY_LEAVE ||

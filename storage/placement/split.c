@@ -51,6 +51,7 @@ drain_parts(struct st_group *g)
 		return false;
 	}
 	g->split_until_us = until;
+	st_settle_hurry(g);
 	while (g->state == ST_GROUP_LEADING && oldest_part(g) &&
 	       world_mono_us(w) < until &&
 	       fiber_sleep(w, world_mono_us(w) + LOOK_US) != WAKE_CANCEL)

@@ -527,14 +527,25 @@ take_txn(struct st_group *g, struct job *j, const struct st_entry *e,
 	add_writes(j, e, &f);
 }
 
+static void
+take_effects(struct st_group *g, struct job *j, const struct st_entry *e)
+{
+	const struct st_entry *results = e;
+
+	if (g->txns || st_entry_of_txn(e->kind))
+		take_txn(g, j, e, &results);
+	else
+		add_step(j, e, STR_NONE);
+	if (!mutate("result_not_kept"))
+		st_results_apply(g->results, results);
+}
+
 /* What the group will be once the entry is applied. Only the apply fiber
  * changes these, and nobody reads them as applied before g->applied moves. */
 static void
 take_entry(struct st_group *g, struct job *j, const struct st_entry *e,
     struct st_group_record *r)
 {
-	const struct st_entry *results = e;
-
 	ASSERT(e->index == r->applied + 1);
 	/* A group that was started late has a later first stamp (handover.c).
 	 */
@@ -556,12 +567,9 @@ take_entry(struct st_group *g, struct job *j, const struct st_entry *e,
 		collect_fence(g, j, e, r);
 	if (e->kind == ST_ENTRY_ADOPT)
 		collect_adopted(g, j, e);
-	if (g->txns || st_entry_of_txn(e->kind))
-		take_txn(g, j, e, &results);
-	else
-		add_step(j, e, STR_NONE);
-	if (!mutate("result_not_kept"))
-		st_results_apply(g->results, results);
+	for (uint32_t i = 0; i < e->n_riders; i++)
+		take_effects(g, j, &e->riders[i]);
+	take_effects(g, j, e);
 	j->n_entries++;
 }
 

@@ -13,6 +13,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/read_bound.h"
 #include "storage/raft/replicate.h"
+#include "storage/raft/riders.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/txns.h"
@@ -570,6 +571,7 @@ has_all(struct st_group *g, uint32_t member)
 	struct st_ballot ballot = g->ballot;
 	const struct st_progress *p = NULL;
 
+	st_riders_flush(g);
 	g->closed_until_us =
 	    world_mono_us(w) + (CLOSED_US << (g->offers < 4 ? g->offers : 4));
 	st_replicate_wake(g);

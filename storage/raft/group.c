@@ -16,6 +16,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/pace.h"
 #include "storage/raft/replicate.h"
+#include "storage/raft/riders.h"
 #include "storage/state/txns.h"
 
 #define RING_MIN        8u
@@ -230,6 +231,8 @@ add_pending(struct st_group *g, struct st_pending *p, bool write)
 	    e->kind == ST_ENTRY_ADOPT || e->committed ||
 	    (e->parallel && !mutate("round_without_prepares")))
 		note_write(g->node, st_entry_row_stamp(e));
+	for (uint32_t i = 0; i < e->n_riders; i++)
+		note_write(g->node, e->riders[i].committed);
 	g->born = true;
 	if (e->kind == ST_ENTRY_MEMBERS || e->kind == ST_ENTRY_LEAVE ||
 	    e->kind == ST_ENTRY_SPLIT || e->kind == ST_ENTRY_ADOPT ||
@@ -266,11 +269,19 @@ new_pending(struct st_group *g)
 static size_t
 size_about(const struct st_entry *e)
 {
-	size_t size = 80;
+	size_t size = 80 + (size_t)e->n_riders * 80;
 
 	for (uint32_t i = 0; i < e->n_writes; i++)
 		size += e->writes[i].key.len + e->writes[i].value.len + 6;
 	return size;
+}
+
+static void
+begin_rider(struct st_group *g, const struct st_entry *r)
+{
+	st_txns_begin(g->txns, r);
+	if (r->with_op && !mutate("result_not_kept"))
+		st_results_begin(g->results, &r->op, r->index, r->stamp);
 }
 
 struct st_pending *
@@ -285,6 +296,7 @@ st_group_append(struct st_group *g, const struct st_entry *entry)
 	ASSERT(e.stamp > g->last_stamp || mutate("stamp_below_group"));
 	e.index = g->last + 1;
 	e.ballot = g->ballot;
+	st_riders_board(g, p->arena, &e);
 	buf_init(&b, p->arena);
 	buf_reserve(&b, size_about(&e));
 	st_entry_encode(&b, &e);
@@ -294,6 +306,8 @@ st_group_append(struct st_group *g, const struct st_entry *entry)
 	ASSERT(!err);
 	p->refs = 1;
 	add_pending(g, p, true);
+	for (uint32_t i = 0; i < e.n_riders; i++)
+		begin_rider(g, &p->entry.riders[i]);
 	if (st_entry_of_txn(e.kind))
 		st_txns_begin(st_group_txns(g), &p->entry);
 	st_replicate_appended(g, p->bytes.len);
@@ -436,6 +450,7 @@ retire(struct st_group *g, uint64_t to)
 		g->applied_ballot = p->entry.ballot;
 		g->applied++;
 		end_pending(p, ST_APPLIED);
+		st_riders_applied(g, &p->entry);
 		st_pending_unref(p);
 	}
 }
@@ -559,6 +574,7 @@ st_group_step_down(struct st_group *g)
 		for (uint64_t i = g->applied + 1; i <= g->last; i++)
 			end_pending(st_group_pending(g, i), ST_LOST);
 		st_results_abandon(g->results);
+		st_riders_drop(g);
 		if (g->txns)
 			st_txns_abandon(g->txns);
 		cond_broadcast(&g->settled);

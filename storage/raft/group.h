@@ -123,6 +123,18 @@ struct st_drain {
 	uint64_t blocked_us, tried_us;
 };
 
+/* The commits that wait for the leader's next entry (riders.h). */
+struct st_riders {
+	cl_stamp highest; /* of their commit timestamps; 0: none waits */
+	bool with_frame;  /* the next frame takes them in any case */
+	uint64_t due_us;  /* of the timer; 0: not set */
+	struct timer timer;
+	uint64_t written_us, gap_us; /* the last write, and the average gap */
+	uint64_t contended_until_us;
+	/* Called when a Decide that was a rider is applied. */
+	void (*decided)(struct st_group *g, const struct st_txn *txn);
+};
+
 struct st_group {
 	uint32_t magic;
 	enum st_group_state state;
@@ -259,6 +271,7 @@ struct st_group {
 	uint32_t arrival;
 	uint64_t arrival_version;
 	struct st_timeline timeline; /* of this leader's term */
+	struct st_riders riders;
 };
 
 uint64_t st_group_lane(struct st_gid gid);

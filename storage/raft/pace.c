@@ -368,7 +368,7 @@ is_load(const struct st_group *g, uint64_t index)
 	const struct st_entry *e = &st_group_pending(g, index)->entry;
 	uint32_t table;
 
-	if (e->kind != ST_ENTRY_PROPOSAL || !e->n_writes)
+	if (e->kind != ST_ENTRY_PROPOSAL || !e->n_writes || e->n_riders)
 		return false;
 	table = table_of(e->writes);
 	if (!is_young_build(g, table))

@@ -8,6 +8,7 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/logfile.h"
 #include "storage/raft/pace.h"
+#include "storage/raft/riders.h"
 #include "storage/runtime/generation.h"
 #include "storage/runtime/peer.h"
 
@@ -167,21 +168,23 @@ st_replicate_stop(struct st_group *g)
 	st_pace_release(g);
 }
 
-/* The client of a transaction has its answer before the Resolve entries. Only
- * requests that meet the prepared writes wait for them. */
 static bool
-is_awaited(const struct st_group *g, const struct st_entry *e)
+only_resolves(const struct st_entry *e)
 {
-	return e->kind != ST_ENTRY_RESOLVE || st_entry_is_veto(e) ||
-	       !list_empty(&g->locks.waiting) ||
-	       !list_empty(&g->settled.waiters);
+	for (uint32_t i = 0; i < e->n_riders; i++)
+		if (e->riders[i].kind != ST_ENTRY_RESOLVE)
+			return false;
+	return e->kind == ST_ENTRY_RESOLVE ? !st_entry_is_veto(e)
+					   : e->kind == ST_ENTRY_OUTCOMES;
 }
 
-void
-st_replicate_appended(struct st_group *g, size_t bytes)
+/* The client of a transaction has its answer before the Resolve entries. Only
+ * requests that meet the prepared writes wait for them. */
+static void
+want_frame(struct st_group *g, bool awaited, size_t bytes)
 {
-	bool awaited = is_awaited(g, &st_group_pending(g, g->last)->entry);
-
+	awaited = awaited || !list_empty(&g->locks.waiting) ||
+		  !list_empty(&g->settled.waiters);
 	for (uint32_t i = 0; i < g->n_peers; i++) {
 		struct st_progress *p = &g->peers[i];
 
@@ -190,6 +193,19 @@ st_replicate_appended(struct st_group *g, size_t bytes)
 			mark_as(p, awaited ? st_pace_urgency(p) : ST_SEND_SPARE,
 			    bytes);
 	}
+}
+
+void
+st_replicate_appended(struct st_group *g, size_t bytes)
+{
+	want_frame(
+	    g, !only_resolves(&st_group_pending(g, g->last)->entry), bytes);
+}
+
+void
+st_replicate_want_frame(struct st_group *g, bool awaited)
+{
+	want_frame(g, awaited, 0);
 }
 
 void
@@ -916,8 +932,15 @@ send_frame(struct st_link *l)
 	uint32_t heads = 0;
 
 	LIST_FOREACH(at, &l->dirty)
-	if (++heads == FRAME_HEADS)
-		break;
+	{
+		struct st_group *g =
+		    LIST_ENTRY(at, struct st_progress, dirty)->group;
+
+		if (g->riders.with_frame)
+			st_riders_flush(g);
+		if (++heads == FRAME_HEADS)
+			break;
+	}
 	st_pace_frame_begun(l);
 	f->arena = a;
 	f->link = l;

@@ -27,6 +27,8 @@ bool st_replicate_keeps_up(const struct st_group *g, uint32_t member);
 void st_replicate_wake(struct st_group *g);
 /* An entry of that size was appended. */
 void st_replicate_appended(struct st_group *g, size_t bytes);
+/* Schedules frames as an append would, for riders that leave with them. */
+void st_replicate_want_frame(struct st_group *g, bool awaited);
 /* A request is about to wait for a prepared write. Its Resolve entry may be in
  * the log already, waiting to travel with the next batch. */
 void st_replicate_hurry(struct st_group *g);

@@ -126,6 +126,8 @@ static void
 take_entry(struct settling *s, const struct st_rc_replica *x,
     const struct st_entry *e, bool in_rows)
 {
+	for (uint32_t i = 0; i < e->n_riders; i++)
+		add_trace(s, x, &e->riders[i], in_rows);
 	if (is_trace(e))
 		add_trace(s, x, e, in_rows);
 	else if (e->kind == ST_ENTRY_PROPOSAL && e->op.outcome == CL_APPLIED)
@@ -157,27 +159,14 @@ take_record(
 	return NULL;
 }
 
-/* Applied entries tell what the records do not: the outcome with which a part
- * was resolved, and the number of parts that a decision covers. */
-static struct err *
-take_applied(void *arg, struct st_rc_replica *x, struct str bytes)
+static void
+trace_applied(struct settling *s, struct st_rc_replica *x, struct st_entry e)
 {
-	struct settling *s = arg;
 	struct st_recovery *r = s->recovery;
-	struct st_entry e;
 	struct txn *t;
 
-	arena_reset(s->scratch);
-	TRY(st_entry_decode(s->scratch, bytes, &e));
-	for (uint32_t i = 0; i < e.n_writes; i++) {
-		if (!may_be_skipped(r, x, &e.writes[i]))
-			continue;
-		TRY(st_entry_decode(r->arena, arena_str(r->arena, bytes), &e));
-		take_entry(s, x, &e, true);
-		return NULL;
-	}
 	if (!is_trace(&e) || !(t = txn_of(s, &e.txn, false)))
-		return NULL;
+		return;
 	note_tables(r, t, &e);
 	e.n_writes = 0;
 	if (e.n_participants)
@@ -188,6 +177,29 @@ take_applied(void *arg, struct st_rc_replica *x, struct str bytes)
 		    r->arena, e.parts, e.n_participants * sizeof *e.parts);
 	if (e.kind != ST_ENTRY_PREPARE)
 		add_trace(s, x, &e, true);
+}
+
+/* Applied entries tell what the records do not: the outcome with which a part
+ * was resolved, and the number of parts that a decision covers. */
+static struct err *
+take_applied(void *arg, struct st_rc_replica *x, struct str bytes)
+{
+	struct settling *s = arg;
+	struct st_recovery *r = s->recovery;
+	struct st_entry e;
+
+	arena_reset(s->scratch);
+	TRY(st_entry_decode(s->scratch, bytes, &e));
+	for (uint32_t i = 0; i < e.n_writes; i++) {
+		if (!may_be_skipped(r, x, &e.writes[i]))
+			continue;
+		TRY(st_entry_decode(r->arena, arena_str(r->arena, bytes), &e));
+		take_entry(s, x, &e, true);
+		return NULL;
+	}
+	for (uint32_t i = 0; i < e.n_riders; i++)
+		trace_applied(s, x, e.riders[i]);
+	trace_applied(s, x, e);
 	return NULL;
 }
 

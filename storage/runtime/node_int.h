@@ -208,6 +208,7 @@ struct st_node {
 	cl_stamp read_bound_given;
 	bool bound_has_steps; /* clock.c has flushed a bound with the steps */
 	bool reclaiming;      /* in the background (repair/reclaim.c) */
+	struct list outboxes; /* txn/notify.c */
 };
 
 /* An arena that an engine thread may use while its owner waits: a root, since

@@ -193,6 +193,41 @@ put_adopt(struct buf *b, const struct st_entry *e)
 	put_tables(b, e->adopted, e->n_adopted);
 }
 
+static void
+put_riders(struct buf *b, const struct st_entry *e)
+{
+	buf_varint(b, e->n_riders);
+	for (uint32_t i = 0; i < e->n_riders; i++) {
+		const struct st_entry *r = &e->riders[i];
+
+		buf_u8(b, (uint8_t)r->kind);
+		if (r->kind == ST_ENTRY_DECIDE)
+			put_decide(b, r);
+		else
+			put_outcome(b, r);
+	}
+}
+
+struct st_entry
+st_entry_decide(
+    const struct st_entry *record, cl_stamp committed, cl_stamp stamp)
+{
+	return (struct st_entry){.kind = ST_ENTRY_DECIDE,
+	    .stamp = stamp,
+	    .txn = record->txn,
+	    .outcome = CL_COMMIT,
+	    .committed = committed,
+	    /* A witness expects no commit after the deadline that it names. */
+	    .deadline =
+		stamp > record->deadline && !mutate("recovered_past_deadline")
+		    ? stamp
+		    : record->deadline,
+	    .participants = record->participants,
+	    .n_participants = record->n_participants,
+	    .op = record->op,
+	    .with_op = true};
+}
+
 cl_stamp
 st_entry_row_stamp(const struct st_entry *e)
 {
@@ -204,12 +239,15 @@ void
 st_entry_encode(struct buf *b, const struct st_entry *e)
 {
 	buf_u8(b, ST_ENTRY_FORMAT);
-	buf_u8(b, (uint8_t)e->kind);
+	buf_u8(b, (uint8_t)(e->kind | (e->n_riders ? ST_ENTRY_CARRIES : 0)));
 	st_ballot_put(b, &e->ballot);
 	buf_le64(b, e->index);
 	buf_le64(b, e->stamp);
+	if (e->n_riders)
+		put_riders(b, e);
 	switch (e->kind) {
 	case ST_ENTRY_EMPTY:
+	case ST_ENTRY_OUTCOMES:
 		break;
 	case ST_ENTRY_PROPOSAL:
 		put_proposal(b, e);
@@ -505,6 +543,38 @@ get_adopt(struct arena *a, struct cur *c, struct st_entry *e)
 	return get_tables(a, c, &e->adopted, &e->n_adopted) && e->version;
 }
 
+static bool
+get_riders(struct arena *a, struct cur *c, struct st_entry *e)
+{
+	uint64_t n = cur_varint(c);
+	struct st_entry *list;
+
+	if (!cur_ok(c) || !n || n > ST_RIDERS_MAX || n > c->left / ST_TXN_LEN)
+		return false;
+	list = NEW_N(a, struct st_entry, n);
+	for (struct st_entry *r = list; r < list + n; r++) {
+		r->kind = (enum st_entry_kind)cur_u8(c);
+		r->ballot = e->ballot;
+		r->index = e->index;
+		r->stamp = e->stamp;
+		if (r->kind == ST_ENTRY_DECIDE
+			? !get_decide(a, c, r)
+			: r->kind != ST_ENTRY_RESOLVE || !get_outcome(c, r))
+			return false;
+		if (!r->committed || r->n_writes)
+			return false;
+	}
+	e->riders = list;
+	e->n_riders = (uint32_t)n;
+	return true;
+}
+
+static struct err *
+malformed(struct arena *a)
+{
+	return ERR(a, ERRCODE_DATA_CORRUPTED, "a log entry is malformed");
+}
+
 static struct err *
 unknown(struct arena *a, const char *what, unsigned v)
 {
@@ -520,7 +590,7 @@ st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 {
 	struct cur c = cur_of(bytes);
 	unsigned format = cur_u8(&c);
-	unsigned kind = cur_u8(&c);
+	unsigned flagged = cur_u8(&c), kind = flagged & ~ST_ENTRY_CARRIES;
 	bool ok = true;
 
 	memset(e, 0, sizeof *e);
@@ -530,8 +600,12 @@ st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 	e->ballot = st_ballot_get(&c);
 	e->index = cur_le64(&c);
 	e->stamp = cur_le64(&c);
+	if (flagged != kind && kind <= ST_ENTRY_OUTCOMES &&
+	    !get_riders(a, &c, e))
+		return malformed(a);
 	switch (kind) {
 	case ST_ENTRY_EMPTY:
+	case ST_ENTRY_OUTCOMES:
 		break;
 	case ST_ENTRY_PROPOSAL:
 		ok = get_proposal(a, &c, e);
@@ -575,10 +649,7 @@ st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 		break;
 	default:
 		if (cur_ok(&c))
-			return unknown(a, "kind", kind);
+			return unknown(a, "kind", flagged);
 	}
-	if (!ok || !cur_done(&c))
-		return ERR(
-		    a, ERRCODE_DATA_CORRUPTED, "a log entry is malformed");
-	return NULL;
+	return ok && cur_done(&c) ? NULL : malformed(a);
 }

@@ -35,7 +35,10 @@
  * prepared rows get that stamp instead.
  *
  * Parallel commits (txn/parallel.h) need level 9. So does a resolve
- * with the outcome CL_UNDECIDED, which only rejects later Prepares. */
+ * with the outcome CL_UNDECIDED, which only rejects later Prepares.
+ *
+ * From CL_FEATURE_RIDERS on, the kind may have the flag ST_ENTRY_CARRIES. The
+ * stamp is then followed by count | { kind 1 | decide or resolve }. */
 #ifndef STORAGE_STATE_ENTRY_H
 #define STORAGE_STATE_ENTRY_H
 
@@ -44,7 +47,9 @@
 #include "cluster/token.h"
 #include "storage/state/ids.h"
 
-#define ST_ENTRY_FORMAT 1
+#define ST_ENTRY_FORMAT  1
+#define ST_ENTRY_CARRIES 0x80u
+#define ST_RIDERS_MAX    256u
 
 enum st_entry_kind {           /* on disk */
 	ST_ENTRY_EMPTY = 1,    /* a leader's first; or one that only brings a
@@ -68,6 +73,7 @@ enum st_entry_kind {           /* on disk */
 	 * (adopt.h). `table` is CL_TABLE_ADOPTIONS, and `version` the
 	 * adoption's number. */
 	ST_ENTRY_ADOPT = 13,
+	ST_ENTRY_OUTCOMES = 14, /* has nothing but riders */
 };
 
 static inline bool
@@ -161,6 +167,10 @@ struct st_entry {
 	uint32_t comes_from; /* adopt: the placement that had the rows */
 	const struct st_schema *adopted;
 	uint32_t n_adopted;
+	/* Commits without writes of their own (raft/riders.h). They have this
+	 * entry's ballot, index and stamp, and are applied before it. */
+	uint32_t n_riders;
+	const struct st_entry *riders;
 };
 
 /* Whether it is the coordinator's Prepare of a parallel commit. */
@@ -184,6 +194,10 @@ st_entry_is_freeze(const struct st_entry *e)
 	return e->kind == ST_ENTRY_SCHEMA && e->table == CL_TABLE_DEPARTURES;
 }
 
+/* Returns the Decide that commits a commit record, for the entry stamp `stamp`.
+ * It shares the record's list of participants. */
+struct st_entry st_entry_decide(
+    const struct st_entry *record, cl_stamp committed, cl_stamp stamp);
 /* The stamp of the rows that the entry writes. */
 cl_stamp st_entry_row_stamp(const struct st_entry *e);
 /* Puts the entry's stamp into every row value it carries. */

@@ -64,13 +64,15 @@ st_part_new(
 {
 	struct arena *a = arena_new(parent, "prepared part");
 	struct st_part *p = NEW(a, struct st_part);
+	struct st_entry bare = *e;
 	struct err *err;
 	struct buf b;
 
 	p->arena = a;
 	p->rows = arena_new(a, "prepared rows");
 	buf_init(&b, p->rows);
-	st_entry_encode(&b, e);
+	bare.n_riders = 0;
+	st_entry_encode(&b, &bare);
 	p->bytes = buf_view(&b);
 	p->size = b.len;
 	p->large = form != ST_PART_WHOLE;

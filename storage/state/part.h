@@ -30,6 +30,12 @@ struct st_part {
 	bool precomputing, precomputed; /* by storage/txn/precompute.c */
 	struct st_lock_req locks;
 	cl_stamp committed; /* with `gone`: of its rows; 0 after an abort */
+	/* At the leader (raft/riders.h): a commit that waits for a carrier; and
+	 * whether the coordinator may let the Decide wait for one. */
+	struct st_rider {
+		cl_stamp committed, deadline; /* committed 0: none */
+	} rider;
+	bool patient;
 };
 
 /* What stays in memory of a part whose record is written. */

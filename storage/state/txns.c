@@ -589,8 +589,10 @@ take_decide(struct st_txns *t, struct arena *a, struct st_gid gid,
 		st_txns_add_decision(t, e);
 	x = st_txns_find(t, &e->txn);
 	put_decision(a, gid, &e->txn, x->decision, out);
-	if (own && !own->gone)
+	if (own && !own->gone) {
+		x->decision->patient = own->patient;
 		resolve_part(a, gid, own, e, out);
+	}
 	if (e->outcome == CL_COMMIT && e->n_writes)
 		*add_rows(a, out) = (struct st_effect_rows){
 		    .writes = arena_dup(

@@ -42,6 +42,7 @@ struct st_decision {
 	bool *told;    /* who has resolved it, as far as heard */
 	bool *telling; /* who is being told */
 	uint64_t told_us;
+	bool patient; /* as its commit record was */
 };
 
 /* One transaction, all that is known of it. */

@@ -2,7 +2,6 @@
 
 #include "base/mutate.h"
 #include "cluster/key.h"
-#include "storage/raft/replicate.h"
 #include "storage/state/txns.h"
 #include "storage/txn/settle.h"
 
@@ -33,7 +32,7 @@ await_parts(struct st_prop *p, struct str table, cl_stamp upto)
 			return true;
 		if (now >= p->deadline_us)
 			break;
-		st_replicate_hurry(g);
+		st_settle_hurry(g);
 		why = cond_wait(&g->settled, now + ST_SETTLE_PAUSE_US);
 		if (why == WAKE_CANCEL)
 			break;

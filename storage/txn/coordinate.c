@@ -8,6 +8,7 @@
 #include "cluster/locks.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
+#include "storage/state/txns.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/operation.h"
 #include "storage/txn/parallel.h"
@@ -393,6 +394,18 @@ own_conditions_hold(struct commit *c)
 	return false;
 }
 
+static bool
+all_patient(const struct commit *c)
+{
+	for (uint32_t i = 0; i < c->n; i++) {
+		const struct cl_proposed *a = c->parts[i].r.msg;
+
+		if (a->failed != ST_PREPARED_PATIENT)
+			return false;
+	}
+	return true;
+}
+
 static void
 acknowledge(struct commit *c, cl_stamp recorded)
 {
@@ -404,7 +417,7 @@ acknowledge(struct commit *c, cl_stamp recorded)
 	out->stamp = c->own.after > recorded ? c->own.after : recorded;
 	metric_inc(M_NODE_TXN_COMMITTED);
 	metric_inc(M_NODE_TXN_PARALLEL);
-	st_parallel_finish(c->o.p.group, &c->o.txn, out->stamp);
+	st_parallel_finish(c->o.p.group, &c->o.txn, out->stamp, all_patient(c));
 }
 
 static void
@@ -422,6 +435,7 @@ commit_parallel(struct commit *c)
 	 * at this node share the record's flush and frames. */
 	start_prepares(c, true);
 	record = st_operation_record(&c->o, recorded);
+	st_txns_commit_record(c->o.p.group->txns, &c->o.txn)->patient = true;
 	c->o.p.out->index = record->entry.index;
 	await_prepares(c);
 	if (!all_prepared(c)) {

@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/riders.h"
 #include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
 #include "storage/txn/drivers.h"
@@ -99,7 +100,12 @@ answer(struct st_group *g, const struct cl_outcome_get *m, uint64_t until,
 {
 	struct st_ballot ballot = g->ballot;
 	struct st_txn txn = ST_MSG_TXN(m);
+	struct st_part *record = st_txns_commit_record(g->txns, &txn);
 
+	if (record) {
+		record->patient = false;
+		st_riders_flush(g);
+	}
 	for (;;) {
 		const struct st_decision *d = decision_of(g, &txn);
 

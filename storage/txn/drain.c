@@ -134,7 +134,7 @@ run_phase(struct st_group *g, enum st_drain_phase phase,
 
 	g->drain.phase = phase;
 	while (in_use(g)) {
-		st_replicate_hurry(g);
+		st_settle_hurry(g);
 		if (world_mono_us(w) >= until ||
 		    fiber_sleep(w, world_mono_us(w) + LOOK_US) == WAKE_CANCEL)
 			return false;

@@ -4,7 +4,6 @@
 #include "base/ordered_map.h"
 #include "cluster/key.h"
 #include "expr/exclusion/search.h"
-#include "storage/raft/replicate.h"
 #include "storage/state/txns.h"
 #include "storage/txn/exclusion.h"
 #include "storage/txn/rowlocks_int.h"
@@ -262,7 +261,7 @@ st_exclusion_await(struct st_prop *p, bool claims)
 
 		if (st_prop_owns(p))
 			return ST_LOCKS_BUSY;
-		st_replicate_hurry(p->group);
+		st_settle_hurry(p->group);
 		if (slow)
 			st_settle_old(p->group);
 		else

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "storage/raft/riders.h"
 #include "storage/state/txns.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/operation.h"
@@ -45,23 +46,12 @@ static struct st_pending *
 append_commit(
     const struct ending *x, const struct st_entry *record, cl_stamp stamp)
 {
-	struct st_entry e = {.kind = ST_ENTRY_DECIDE,
-	    .stamp = stamp,
-	    .txn = x->txn,
-	    .outcome = CL_COMMIT,
-	    .committed =
-		x->n && mutate("recovered_later") ? stamp : x->committed,
-	    /* A witness expects no commit after the deadline that it names. */
-	    .deadline =
-		stamp > record->deadline && !mutate("recovered_past_deadline")
-		    ? stamp
-		    : record->deadline,
-	    .participants = record->participants,
-	    .n_participants = record->n_participants,
-	    .op = record->op,
-	    .with_op = !x->n || !mutate("recovered_without_result")};
-	struct st_pending *pending = st_group_append(x->group, &e);
+	struct st_entry e = st_entry_decide(record,
+	    x->n && mutate("recovered_later") ? stamp : x->committed, stamp);
+	struct st_pending *pending;
 
+	e.with_op = !x->n || !mutate("recovered_without_result");
+	pending = st_group_append(x->group, &e);
 	if (e.with_op && !mutate("result_not_kept"))
 		st_results_begin(
 		    x->group->results, &e.op, pending->entry.index, stamp);
@@ -122,12 +112,23 @@ finish_fiber(void *arg)
 }
 
 void
-st_parallel_finish(
-    struct st_group *g, const struct st_txn *txn, cl_stamp committed)
+st_parallel_finish(struct st_group *g, const struct st_txn *txn,
+    cl_stamp committed, bool patient)
 {
-	if (g->node->state <= ST_NODE_SERVING)
+	struct st_part *record = st_txns_commit_record(g->txns, txn);
+
+	if (!record || g->state != ST_GROUP_LEADING ||
+	    g->node->state > ST_NODE_SERVING)
+		return;
+	if (!st_riders_allowed(g->node)) {
 		st_background(g->node, "finish commit", finish_fiber,
 		    ending_new(g, txn, committed));
+		return;
+	}
+	record->patient &= patient && st_riders_busy(g) &&
+			   !st_riders_contended(g) && !g->closed_until_us;
+	g->riders.decided = st_settle_tell;
+	st_riders_add(g, record, committed, 0, record->patient);
 }
 
 /* ---- recovery ---- */

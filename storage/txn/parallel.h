@@ -9,9 +9,10 @@
 
 /* All parts are prepared, and `committed` is their highest stamp. Logs the
  * commit and notifies the participants in the background. If that fails,
- * recovery reaches the same result. */
-void st_parallel_finish(
-    struct st_group *g, const struct st_txn *txn, cl_stamp committed);
+ * recovery reaches the same result. `patient`: no participant expects a waiter.
+ */
+void st_parallel_finish(struct st_group *g, const struct st_txn *txn,
+    cl_stamp committed, bool patient);
 /* At the leader, for an undecided commit record: asks the participants and logs
  * the outcome in the background. Does nothing while the coordinator or an
  * earlier call is at work. */

@@ -303,6 +303,15 @@ part_may_be_costly(const struct st_group *g, const struct st_part *p)
 	return false;
 }
 
+bool
+st_precompute_is_needed(const struct st_group *g, const struct st_tx *x)
+{
+	LIST_FOREACH(at, &x->parts)
+	if (part_may_be_costly(g, LIST_ENTRY(at, struct st_part, mate)))
+		return true;
+	return false;
+}
+
 static void
 finish_parts(struct st_group *g, const struct st_txn *id)
 {

@@ -12,6 +12,9 @@
  * exceeds a limit, and so would put an index out of use. */
 void st_precompute_proposal(struct st_prop *p);
 
+/* Whether st_precompute_parts has any work for the transaction. */
+bool st_precompute_is_needed(const struct st_group *g, const struct st_tx *x);
+
 enum st_precomputed {
 	ST_PRECOMPUTED,      /* nothing was left to do, and it did not yield */
 	ST_PRECOMPUTE_AGAIN, /* it has yielded, so `x` may be gone */

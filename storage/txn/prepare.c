@@ -5,6 +5,7 @@
 #include "cluster/key.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
+#include "storage/raft/riders.h"
 #include "storage/state/txns.h"
 #include "storage/txn/key_leases.h"
 #include "storage/txn/propose.h"
@@ -149,6 +150,19 @@ append(struct prepare *x, cl_stamp stamp)
 }
 
 static void
+offer_patience(struct prepare *x)
+{
+	struct st_group *g = x->p.group;
+	struct st_part *part = st_txns_part(g->txns, &x->txn, x->m->part);
+
+	if (!part || !x->m->parallel || !st_riders_allowed(g->node) ||
+	    st_riders_contended(g))
+		return;
+	part->patient = true;
+	x->p.out->failed = ST_PREPARED_PATIENT;
+}
+
+static void
 wait(struct prepare *x, struct st_pending *pending)
 {
 	struct st_group *g = x->p.group;
@@ -163,6 +177,7 @@ wait(struct prepare *x, struct st_pending *pending)
 		return;
 	}
 	CL_ATTEMPT_MOVE(&x->p.attempt, CL_ATTEMPT_PREPARED);
+	offer_patience(x);
 	part = mutate("txn_locks_at_apply") && st_group_is_leader(g)
 		   ? st_txns_part(g->txns, &x->txn, x->m->part)
 		   : NULL;

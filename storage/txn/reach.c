@@ -75,6 +75,18 @@ next_member(struct reach *r, const uint32_t *members, uint32_t n)
 	return 0;
 }
 
+uint32_t
+st_reach_first(struct st_node *n, struct st_gid gid)
+{
+	struct reach r = {.node = n, .gid = gid};
+	uint32_t members[CL_COPIES_MAX], count = members_of(&r, members);
+	uint32_t member = next_member(&r, members, count);
+
+	return member && member != n->id.member && st_link_silenced(n, member)
+		   ? 0
+		   : member;
+}
+
 static struct err *
 ask_here(struct reach *r)
 {

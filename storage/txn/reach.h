@@ -33,6 +33,8 @@ struct st_reached {
 	enum cl_refusal why;
 };
 
+/* The node that st_reach would ask first, or 0. */
+uint32_t st_reach_first(struct st_node *n, struct st_gid gid);
 /* Sends PROPOSE, PREPARE, RESOLVE or OUTCOME_GET to the group's leader, which
  * may be this node, and retries until the deadline. It yields. Returns true if
  * the leader replied, even with a refusal; *out is allocated in `a`. */

@@ -4,7 +4,6 @@
 #include "base/mutate.h"
 #include "cluster/feature.h"
 #include "cluster/key.h"
-#include "storage/raft/replicate.h"
 #include "storage/raft/serving.h"
 #include "storage/read/read.h"
 #include "storage/txn/deadlock.h"
@@ -527,7 +526,7 @@ await_writers(struct st_group *g, struct st_lock_req *req, uint64_t until_us)
 		enum wake why;
 
 		if (st_locks_prepared(&g->locks, req->wants->key))
-			st_replicate_hurry(g);
+			st_settle_hurry(g);
 		why = cond_wait(req->owner, look < until_us ? look : until_us);
 		if (why == WAKE_CANCEL)
 			return;

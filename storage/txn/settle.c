@@ -4,9 +4,11 @@
 #include "base/mutate.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/replicate.h"
+#include "storage/raft/riders.h"
 #include "storage/runtime/dropped.h"
 #include "storage/state/txns.h"
 #include "storage/txn/decide.h"
+#include "storage/txn/notify.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
 
@@ -184,8 +186,29 @@ ask_old(struct st_group *g, uint64_t age_us)
 }
 
 void
+st_settle_hurry(struct st_group *g)
+{
+	if (!g->txns || g->state != ST_GROUP_LEADING)
+		return;
+	st_riders_note_contention(g);
+	if (!mutate("waiter_leaves_riders"))
+		st_riders_flush(g);
+	st_replicate_hurry(g);
+	LIST_FOREACH(at, st_txns_parts(g->txns))
+	{
+		struct st_part *p = LIST_ENTRY(at, struct st_part, link);
+
+		if (p->patient && !st_entry_is_commit_record(&p->e) &&
+		    !p->rider.committed && !mutate("waiter_stays_patient"))
+			(void)ask(g, p);
+		p->patient = false;
+	}
+}
+
+void
 st_settle_old(struct st_group *g)
 {
+	st_settle_hurry(g);
 	if (g->txns && g->state == ST_GROUP_LEADING)
 		ask_old(g, ST_SETTLE_PAUSE_US);
 }
@@ -261,8 +284,9 @@ tell_all(struct st_group *g, const struct st_txn *txn, struct st_decision *d)
 		if (d->told[i] || d->telling[i])
 			continue;
 		d->telling[i] = true;
-		tell(g->node, txn, d->outcome, d->deadline, d->participants[i],
-		    i);
+		if (!st_notify(g->node, d, i))
+			tell(g->node, txn, d->outcome, d->deadline,
+			    d->participants[i], i);
 		n++;
 	}
 	return n;
@@ -275,6 +299,21 @@ st_settle_tell(struct st_group *g, const struct st_txn *txn)
 
 	if (d)
 		(void)tell_all(g, txn, d);
+}
+
+void
+st_settle_notified(
+    struct st_node *n, const struct st_txn *txn, uint32_t number, bool applied)
+{
+	struct st_decision *d = decision_of(n, txn);
+
+	if (!d || number >= d->n_participants)
+		return;
+	d->told[number] |= applied;
+	d->telling[number] = !d->told[number] && n->state <= ST_NODE_SERVING;
+	if (d->telling[number])
+		tell(n, txn, d->outcome, d->deadline, d->participants[number],
+		    number);
 }
 
 void
@@ -311,7 +350,7 @@ st_settle_for_write(struct st_node *n, const struct cl_propose *m)
 
 	if (g && g->txns && !list_empty(st_txns_parts(g->txns)) &&
 	    (m->n_writes > EXAMINED_WRITES || must_wait(g, m)))
-		st_replicate_hurry(g);
+		st_settle_hurry(g);
 }
 
 /* ---- readers ---- */
@@ -395,7 +434,7 @@ wait_until_free(const struct look *l)
 			return false;
 		}
 		metric_inc(M_NODE_TXN_WAITS);
-		st_replicate_hurry(g);
+		st_settle_hurry(g);
 		why = cond_wait(&g->settled,
 		    look < on->deadline_us ? look : on->deadline_us);
 		if (why == WAKE_CANCEL) {

@@ -11,11 +11,17 @@
 /* Somebody who waits for a prepared key looks after it this often. */
 #define ST_SETTLE_PAUSE_US 50000u
 
+/* A request is about to wait for a prepared part, so no outcome of the group is
+ * delayed any longer. May append an entry, and does not yield. */
+void st_settle_hurry(struct st_group *g);
 /* Asks what became of the parts that have been here for a pause or more. */
 void st_settle_old(struct st_group *g);
 /* The group has decided, and the entry is applied: tells the participants that
  * are not known to know. */
 void st_settle_tell(struct st_group *g, const struct st_txn *txn);
+/* The result of st_notify. Sends RESOLVE unless the commit was `applied`. */
+void st_settle_notified(
+    struct st_node *n, const struct st_txn *txn, uint32_t number, bool applied);
 /* An abort, to those that may have prepared: nobody waits for it. */
 void st_settle_tell_abort(struct st_node *n, const struct st_txn *txn,
     cl_stamp deadline, const struct st_gid *gids, uint32_t count);

@@ -11,6 +11,7 @@
 #include "expr/table.h"
 #include "storage/raft/journal.h"
 #include "storage/raft/ownership.h"
+#include "storage/raft/riders.h"
 #include "storage/rows/history.h"
 #include "storage/state/txns.h"
 
@@ -189,7 +190,7 @@ unapplied_are_harmless(struct check *c, const struct st_group *g)
 
 /* A prepared transaction may get a lower timestamp than this entry. */
 static bool
-prepared_are_harmless(struct check *c, const struct st_group *g)
+prepared_are_harmless(struct check *c, struct st_group *g)
 {
 	if (!g->txns || mutate("prepared_writes_ignored"))
 		return true;
@@ -197,8 +198,10 @@ prepared_are_harmless(struct check *c, const struct st_group *g)
 	{
 		const struct st_part *p = LIST_ENTRY(at, struct st_part, link);
 
-		if (!p->rows || !is_harmless_entry(c, &p->e))
+		if (!p->rows || !is_harmless_entry(c, &p->e)) {
+			st_riders_note_contention(g);
 			return false;
+		}
 	}
 	return true;
 }

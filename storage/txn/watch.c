@@ -6,6 +6,7 @@
 #include "storage/raft/elect.h"
 #include "storage/runtime/clock.h"
 #include "storage/txn/key_leases.h"
+#include "storage/txn/settle.h"
 #include "storage/txn/tablelocks.h"
 
 /* Keys with the same hash share a mark, which can only invalidate a token that
@@ -82,6 +83,7 @@ st_watch_serve(struct st_node *n, const struct cl_watch *m, uint64_t catalog,
 
 		if (!st_locks_free(&g->locks, NULL, key, CL_ROW_UPDATE) &&
 		    !mutate("watch_past_writes")) {
+			st_settle_hurry(g);
 			out->reason = CL_REFUSE_BUSY;
 			return;
 		}

@@ -1,6 +1,7 @@
 #include "gateway/kv/change_row.h"
 
 #include "base/crash.h"
+#include "cluster/entry_table.h"
 #include "expr/pushdown/change.h"
 #include "expr/table.h"
 #include "gateway/kv/propose.h"
@@ -61,7 +62,9 @@ gw_change_row(struct gw_stmt *s, struct arena *a, struct sql_row_change *c)
 				.what = "statement",
 				.message = message_ev},
 	    .m = {.version = c->table->version, .program = c->program}};
-	struct cl_cond schema = {.kind = CL_COND_SCHEMA, .arg = x.m.version};
+	/* The leader declines a change that affects any entry table. */
+	struct cl_cond schema = {.kind = CL_COND_SCHEMA,
+	    .arg = cl_schema_arg(x.m.version, UINT32_MAX)};
 	struct cl_write write = {.kind = CL_WRITE_PUT};
 	struct gw_proposal p = {.errand = &x.errand};
 	struct gw_route to;

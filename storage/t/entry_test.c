@@ -370,6 +370,47 @@ damaged_bytes_are_errors(void)
 }
 
 static void
+riders_precede_their_carrier(void)
+{
+	struct st_entry riders[2], e, back;
+	uint8_t row[CL_ROW_HEADER];
+	struct cl_write w[2];
+	struct buf b;
+
+	arena = arena_new(NULL, "test");
+	e = prepare(w, row);
+	e.participants = &txn.gid;
+	e.n_participants = 1;
+	riders[0] = riders[1] = st_entry_decide(&e, 14, 0);
+	riders[1].kind = ST_ENTRY_RESOLVE;
+	e = base(ST_ENTRY_OUTCOMES);
+	e.riders = riders;
+	e.n_riders = 2;
+	check_golden(&e, "018e" HEAD "02"
+			 "06" TXN "410c000000000000000e00000000000000"
+			 "01aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaac020701"
+			 "010000000100020000000300"
+			 "07" TXN "410c000000000000000e00000000000000");
+	e = proposal(w, row);
+	e.riders = riders;
+	e.n_riders = 2;
+	buf_init(&b, arena);
+	st_entry_encode(&b, &e);
+	CHECK(!st_entry_decode(arena, buf_view(&b), &back));
+	CHECK(back.kind == ST_ENTRY_PROPOSAL && back.n_writes == 2);
+	CHECK(back.n_riders == 2 && back.riders[0].with_op);
+	CHECK(
+	    back.riders[1].index == e.index && back.riders[1].committed == 14);
+	for (size_t len = 0; len < b.len; len++)
+		CHECK(st_entry_decode(arena, str_of(b.p, len), &back) != NULL);
+	riders[1].kind = ST_ENTRY_RESOLVE_SOME;
+	buf_init(&b, arena);
+	st_entry_encode(&b, &e);
+	CHECK(st_entry_decode(arena, buf_view(&b), &back) != NULL);
+	arena_free(arena);
+}
+
+static void
 ballots_are_compared_as_a_whole(void)
 {
 	struct st_ballot a = {5, 2, 1}, b = a;
@@ -389,5 +430,6 @@ CU_MAIN("entry", {"encodings_are_what_they_were", encodings_are_what_they_were},
     {"entries_of_transactions_come_back_or_are_errors",
 	entries_of_transactions_come_back_or_are_errors},
     {"what_is_encoded_is_decoded", what_is_encoded_is_decoded},
+    {"riders_precede_their_carrier", riders_precede_their_carrier},
     {"damaged_bytes_are_errors", damaged_bytes_are_errors},
     {"ballots_are_compared_as_a_whole", ballots_are_compared_as_a_whole})

@@ -502,6 +502,21 @@ add_writes(struct job *j, const struct st_entry *e, const struct st_effect *f)
 	j->n_changes += f->n_ops;
 }
 
+/* A follower mostly applies a Prepare and its outcome in one job. The part's
+ * record then never reaches the engine. Returns whether there was a write. */
+static bool
+cancel_write(struct job *j, struct str key)
+{
+	for (uint32_t i = j->n_ops; i-- > 0;) {
+		if (j->ops[i].del || !str_eq(j->ops[i].key, key))
+			continue;
+		memmove(&j->ops[i], &j->ops[i + 1],
+		    (--j->n_ops - i) * sizeof *j->ops);
+		return true;
+	}
+	return false;
+}
+
 /* Only in groups that have seen a transaction over several. *results is the
  * entry for the results. */
 static void
@@ -513,7 +528,8 @@ take_txn(struct st_group *g, struct job *j, const struct st_entry *e,
 
 	st_txns_take(st_group_txns(g), j->arena, g->gid, e, &f);
 	for (uint32_t i = 0; i < f.n_ops; i++)
-		*add_op(j) = f.ops[i];
+		if (!f.ops[i].undoes || !cancel_write(j, f.ops[i].key))
+			*add_op(j) = f.ops[i];
 	if (!st_entry_of_txn(e->kind)) {
 		add_step(j, e, STR_NONE);
 		return;

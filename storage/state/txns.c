@@ -546,8 +546,8 @@ rows_in_memory(
 }
 
 static void
-resolve_part(struct arena *a, struct st_gid gid, struct st_part *p,
-    const struct st_entry *e, struct st_effect *out)
+resolve_part(const struct st_txns *t, struct arena *a, struct st_gid gid,
+    struct st_part *p, const struct st_entry *e, struct st_effect *out)
 {
 	struct st_meta_op *op = add_op(a, out);
 	struct buf key;
@@ -557,6 +557,7 @@ resolve_part(struct arena *a, struct st_gid gid, struct st_part *p,
 	st_key_part(&key, gid, &e->txn, p->e.part);
 	op->key = buf_view(&key);
 	op->del = true;
+	op->undoes = p->rows && p->e.index > t->applied;
 	ASSERT(!st_entry_is_veto(e));
 	if (e->outcome == CL_ABORT)
 		return;
@@ -591,7 +592,7 @@ take_decide(struct st_txns *t, struct arena *a, struct st_gid gid,
 	put_decision(a, gid, &e->txn, x->decision, out);
 	if (own && !own->gone) {
 		x->decision->patient = own->patient;
-		resolve_part(a, gid, own, e, out);
+		resolve_part(t, a, gid, own, e, out);
 	}
 	if (e->outcome == CL_COMMIT && e->n_writes)
 		*add_rows(a, out) = (struct st_effect_rows){
@@ -615,7 +616,7 @@ take_resolve(struct st_txns *t, struct arena *a, struct st_gid gid,
 
 		if (!p->gone && p->e.index < e->index &&
 		    p->e.index <= last_of(e))
-			resolve_part(a, gid, p, e, out);
+			resolve_part(t, a, gid, p, e, out);
 	}
 	if (mutate("resolved_forgotten"))
 		return;

@@ -140,6 +140,7 @@ struct st_effect {
 	struct st_meta_op {
 		struct str key, value;
 		bool del;
+		bool undoes; /* it deletes what the same batch has created */
 	} * ops;
 	uint32_t n_ops, cap_ops;
 };

@@ -364,7 +364,8 @@ gw_slot_seal(struct gw_slot_use *u, struct arena *a, cl_stamp stamp)
 	for (uint32_t i = 0; i < n; i++) {
 		/* Only the hashed tables of a placement have the same groups.
 		 */
-		if (!cl_rows_are_ordered(c.catalog, c.tables[i].id)) {
+		if (!cl_rows_are_ordered(c.catalog, c.tables[i].id) ||
+		    mutate("slot_seals_one_table")) {
 			if (map_get(seen, MAP_KEY(&c.tables[i].placement)))
 				continue;
 			map_put(seen, MAP_KEY(&c.tables[i].placement), seen);

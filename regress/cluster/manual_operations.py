@@ -119,6 +119,8 @@ def settings_are_accepted_as_the_manual_writes_them():
         check("cache_mb=256" in p.read("var3/node-1.log"), cluster)
         check("var3/data-3" in p.sh("COLUMNS=999 " + p.take("ps -o")), "ps")
         p.stop()
+        p.sh(p.take("SKAIDB_SHORTCUTS=off"))
+        p.stop()
         server = p.serve(p.take("--log-min-duration"))
         p.sql(p.take("FROM pg_stat_statements") + p.take("ALTER DATABASE"))
         p.sql("select pg_sleep(0.3);")

@@ -1,5 +1,7 @@
 /* Scripts (script.h) in which one table or one disk fails beside a backup, the
  * archive and a slot. They check progress while the fault lasts. */
+#include <stdio.h>
+
 #include "cluster/backup/reader.h"
 #include "gateway/backup/archiver.h"
 #include "gateway/worker/worker.h"
@@ -279,26 +281,60 @@ would_spread_time(const struct script *s, const struct script_frame *f)
 	       !f->second_gateway;
 }
 
+/* `update` changes one row on SCRIPT_FAST. */
 static void
-commit_after_creation(struct script *s)
+update_after_creation(struct script *s, const char *update)
 {
 	struct script_session *writer = script_session(s);
 
+	/* A new cluster's catalog may still need that node's vote. */
+	client_sleep(s->client, 2 * SECOND);
 	client_leave(&writer->client);
 	writer->client.by_gateway = 1;
-	script_run(s, writer, "UPDATE fast SET v = 1 WHERE k = 1");
+	script_run(s, writer, update);
 	s->held.when = would_spread_time;
 	script_hurry(s, SCRIPT_ONE, 420);
 	memset(s->held.to, 0, sizeof s->held.to);
 	script_run(s, NULL, "UPDATE one SET v = 1 WHERE k = 1");
 	script_run(s, NULL, CREATE_SLOT("test_decoding"));
-	script_send(s, writer, "UPDATE fast SET v = 2 WHERE k = 1");
+	script_send(s, writer, update);
 	client_sleep(s->client, SECOND / 10);
 	s->held.when = NULL;
 	script_await(s, writer);
 	script_expect(s, script_run(s, NULL, CHANGES), "1",
 	    "a slot must send a commit that began after its creation");
 	insist(s, DROP_SLOT);
+}
+
+static void
+commit_after_creation(struct script *s)
+{
+	update_after_creation(s, "UPDATE fast SET v = v + 1 WHERE k = 1");
+}
+
+static void
+commit_in_ordered_shard(struct script *s)
+{
+	const struct sim_pg_result *r;
+	char update[80];
+
+	insist(s, "CREATE TABLE spread (k int PRIMARY KEY, v int) WITH "
+		  "(sharding = 'range')");
+	insist(s, "INSERT INTO spread SELECT generate_series(1, 50), 0");
+	insist(s, "SELECT skaidb.split('spread', 5)");
+	r = script_run(s, NULL,
+	    "SELECT k FROM spread WHERE "
+	    "skaidb.placement_of('spread', k) ->> 'members' = "
+	    "skaidb.placement_of('fast', 1) ->> 'members'");
+	s->abandoned |= !r || !r->n_rows;
+	if (!s->abandoned) {
+		(void)snprintf(update, sizeof update,
+		    "UPDATE spread SET v = v + 1 WHERE k = %.*s",
+		    STR_FMT(sim_pg_value(r, 0, 0)));
+		insist(s, "DROP TABLE fast");
+		update_after_creation(s, update);
+	}
+	insist(s, "DROP TABLE spread");
 }
 
 /* ---- the scenarios ---- */
@@ -334,6 +370,7 @@ slot_work(struct client *c)
 {
 	static const struct named_script all[] = {
 	    NAMED_SCRIPT(commit_after_creation),
+	    NAMED_SCRIPT(commit_in_ordered_shard),
 	    NAMED_SCRIPT(full_node_leads_again), NAMED_SCRIPT(follower_lags)};
 
 	script_play_all(c, all, sizeof all / sizeof *all);

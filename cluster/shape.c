@@ -79,12 +79,19 @@ cl_group_of(uint16_t key_slot, uint32_t groups)
 uint16_t
 cl_group_position(const struct cl_placement *p, uint16_t group)
 {
-	uint32_t i = 0;
+	uint32_t low = 0, high = p->n_slotless;
 
-	for (; i < p->n_slotless && p->slotless[i] <= group; i++)
-		if (p->slotless[i] == group)
+	while (low < high) {
+		uint32_t at = (low + high) / 2;
+
+		if (p->slotless[at] == group)
 			return CL_NO_POSITION;
-	return (uint16_t)(group - i);
+		if (p->slotless[at] < group)
+			low = at + 1;
+		else
+			high = at;
+	}
+	return (uint16_t)(group - low);
 }
 
 uint16_t

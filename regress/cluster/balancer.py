@@ -224,6 +224,7 @@ def hashed_shards_have_bounds_sizes_and_loads() -> None:
     with cluster_with(3, min_groups="4", storage_split_after="0") as c:
         c.query("create table t (id int primary key) with (sharding = 'hash')")
         c.query("insert into t select generate_series(1, 1000)")
+        wait_for(lambda: shards(c, "t", "sum(rows)") == [(1000,)], 30, "all rows count")
         bounds = [None, "64", "128", "192", None]
         equal(
             shards(c, "t", "start_key, end_key, bytes > 0 and load > 0"),

@@ -16,7 +16,7 @@ def groups_of(c: Cluster, table: str) -> int:
     """The number of Raft groups with shards of the table; 0 if it is hashed."""
     return c.query(
         "select count(distinct slot) from skaidb.shards"
-        " where name = %s and index is null",
+        " where name = %s and index is null and sharding = 'range'",
         (table,),
     )[0][0]
 

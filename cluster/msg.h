@@ -52,6 +52,7 @@
 /* A read's `strict` from this value on adds the snapshot's age in microseconds.
  */
 #define CL_STRICT_AGE 2u
+#define CL_AGES_MAX   512u /* in a NEWEST_GET */
 
 /* A set of placements. Several share each bit, which only widens the set. */
 typedef uint64_t cl_scope;

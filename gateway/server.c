@@ -513,6 +513,7 @@ gw_server_start(struct world *w, struct arena *a,
 		    w->arena, conf->settings, &schedule));
 	if (*conf->archive)
 		TRY(filestore_open(w->arena, conf->archive, true, &archive));
+	s->conf.worker.peer.process = gw_process_new(w);
 	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
 	gw_catalog_pace_polls(s->control->catalog);
 	s->control->settings = conf->settings;

@@ -185,6 +185,7 @@ note_effects(const struct sql_bind *b, const struct sql_stmt *inner,
 			  p->plan->change->table->partitioning.strategy;
 	p->locks = b->locks != NULL;
 	p->calls_volatile = b->calls_volatile;
+	p->has_side_effects = b->has_side_effects;
 	p->calls_routines |= b->calls_routines || sql_calls_indirectly(b);
 	if (p->writes)
 		p->verb =

@@ -170,6 +170,8 @@ struct sql_prepared {
 	struct expr *as_of; /* for sql_system_time; NULL: no such clause */
 	/* The privileges that each execution requires (bind/privilege.h). */
 	const struct sql_need *needs;
+	/* A built-in function has another effect than to draw a value. */
+	bool has_side_effects;
 };
 
 /* `given` are the client's parameter types (0 = infer). The prepared statement

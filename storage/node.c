@@ -41,6 +41,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/log.h"
 #include "storage/raft/riders.h"
+#include "storage/read/snapshot.h"
 #include "storage/recover/recover.h"
 #include "storage/recover/saved_catalog.h"
 #include "storage/recover/survivor.h"
@@ -328,6 +329,7 @@ start(struct st_node *n, struct arena *a)
 	st_generation_start(n);
 	n->introduced = true;
 	TRY(st_prune_start(n, a));
+	st_snapshot_start(n);
 	st_clock_start(n);
 	st_log_start(n);
 	st_lease_open(n);

@@ -401,8 +401,11 @@ serve_newest(struct st_request *r, void *msg)
 				       m->scope, r->frame.catalog);
 	struct cl_newest out = {n->newest_write, n->conf.history_retention_us,
 	    n->catalog.snap ? cl_catalog_version(n->catalog.snap) : 0,
-	    st_logged_catalog(r->node), exceeds};
+	    st_logged_catalog(r->node), exceeds, 0, 0, 0};
 
+	if (m->n_ages)
+		st_snapshot_look_back(
+		    n, r->arena, m, st_request_alone_us(r), &out);
 	st_reply(r, CL_MSG_NEWEST, &out);
 	return NULL;
 }

@@ -34,7 +34,10 @@ gw_snapshots_check(const struct gw_worker *w, struct arena *a, const char *what)
 static void
 drop_ev(void *arg)
 {
-	gw_hold_drop(arg);
+	struct gw_snapshot *snap = arg;
+
+	gw_hold_drop(&snap->kept);
+	gw_ceiling_cancel(&snap->ceiling);
 }
 
 struct gw_snapshot *
@@ -49,7 +52,7 @@ gw_snapshot_new(struct arena *parent, struct gw_worker *w)
 	snap->scope = CL_SCOPE_ALL;
 	snap->created =
 	    gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world));
-	arena_cleanup(a, drop_ev, &snap->kept);
+	arena_cleanup(a, drop_ev, snap);
 	return snap;
 }
 
@@ -94,16 +97,17 @@ above_pruned(const struct gw_worker *w, cl_stamp newest)
 /* Returns a stamp that is probably at or above all acknowledged commits, and
  * those of the statement's schema. */
 static cl_stamp
-likely_newest(const struct gw_stmt *s)
+likely_newest(const struct gw_snapshot *snap, const struct gw_stmt *s)
 {
 	const struct cl_object *schema =
 	    cl_find(gw_worker_catalog(s->worker), CL_COUNTER, 0);
 	cl_stamp now = gw_peers_latest(s->worker->peers);
 	cl_stamp known = cl_stamp_max(s->ops->seen, schema ? schema->stamp : 0);
+	cl_stamp most = now + CL_STAMP_OF_MS(CL_MAX_CLOCK_SKEW_MS);
 
-	return known > now + CL_STAMP_OF_MS(CL_MAX_CLOCK_SKEW_MS)
-		   ? now
-		   : cl_stamp_max(now, known);
+	if (snap->ceiling.heard <= most)
+		now = cl_stamp_max(now, snap->ceiling.heard);
+	return known > most ? now : cl_stamp_max(now, known);
 }
 
 void
@@ -114,7 +118,7 @@ gw_snapshot_guess(struct gw_snapshot *snap, const struct gw_stmt *s)
 		snap->begun_us = world_mono_us(snap->worker->world);
 	snap->open = snap->lazy;
 	snap->capped = true;
-	set_stamp(snap, likely_newest(s), false);
+	set_stamp(snap, likely_newest(snap, s), false);
 }
 
 struct err *
@@ -144,7 +148,7 @@ gw_snapshot_take(struct gw_snapshot *snap, struct gw_stmt *s, struct arena *a,
 	snap->confirmed = r.confirmed;
 	snap->open = false;
 	if (snap->scoped_by)
-		r.stamp = cl_stamp_max(r.stamp, likely_newest(s));
+		r.stamp = cl_stamp_max(r.stamp, likely_newest(snap, s));
 	else if (!snap->lazy)
 		r.stamp = above_pruned(snap->worker, r.stamp);
 	set_stamp(snap, r.stamp > at_least ? r.stamp : at_least, false);
@@ -159,6 +163,21 @@ gw_snapshot_fix(struct gw_snapshot *snap, cl_stamp stamp)
 	snap->begun_us = 0;
 	/* Only history that is about to be pruned needs a hold at once. */
 	set_stamp(snap, stamp, snap->past && !snap->retained);
+}
+
+static bool
+is_proven(const struct gw_snapshot *snap)
+{
+	return snap->ceiling.stamp &&
+	       (snap->ceiling.stamp <= snap->kept.stamp ||
+		   mutate("ceiling_always_proves"));
+}
+
+bool
+gw_snapshot_in_doubt(const struct gw_snapshot *snap)
+{
+	return (snap->open || snap->capped || snap->n_uncovered) &&
+	       !is_proven(snap);
 }
 
 static struct err *
@@ -243,10 +262,20 @@ gw_snapshot_seal(struct gw_stmt *s, struct arena *a)
 	}
 	TRY(gw_snapshot_round(snap, s, a, &r));
 	if ((r.capped || r.stamp > snap->kept.stamp) &&
-	    !has_one_group(snap, &r) && !mutate("sealed_too_early"))
-		return too_early(snap, a);
+	    !has_one_group(snap, &r) && !mutate("sealed_too_early")) {
+		gw_ceiling_find(&snap->ceiling, s);
+		if (!is_proven(snap))
+			return too_early(snap, a);
+	}
 	snap->open = snap->capped = snap->first = false;
 	return NULL;
+}
+
+void
+gw_snapshot_end_reads(struct gw_snapshot *snap)
+{
+	snap->capped |= snap->open;
+	snap->lazy = snap->open = snap->first = false;
 }
 
 /* ---- reads ---- */
@@ -301,14 +330,14 @@ gw_snapshot_read(struct gw_stmt *s, struct arena *a,
 	struct gw_snapshot *snap = s->snapshot;
 	bool own = false;
 
-	*out = (struct gw_as_of){0, 0};
+	*out = (struct gw_as_of){0};
 	if (!snap || !what->in_snapshot)
 		return NULL;
 	if (snap->lasting)
 		TRY(gw_snapshot_check_table(s, a, what, &own));
 	if (own)
 		return NULL;
-	if (!snap->lazy || !only)
+	if (!snap->lazy || !only || snap->ceiling.begun_us)
 		TRY(gw_snapshot_choose(s, a));
 	if (!snap->first)
 		snap->exposed |= cl_scope_of(what->table->placement);
@@ -351,10 +380,24 @@ gw_snapshot_request(
 		return read;
 	}
 	read.snapshot = snap->kept.stamp;
-	read.strict = read.strict || is_strict(snap, placement, slot);
+	read.strict = (read.strict || is_strict(snap, placement, slot)) &&
+		      !is_proven(snap);
+	read.ceiling = read.strict ? snap->ceiling.stamp : 0;
 	if (read.strict && snap->begun_us && gw_snapshots_are_local(s->worker))
 		read.strict = CL_STRICT_AGE + now - snap->begun_us;
 	return read;
+}
+
+bool
+gw_snapshot_narrowed(struct gw_stmt *s, cl_stamp ceiling)
+{
+	struct gw_snapshot *snap = s->snapshot;
+
+	/* A restart costs less than a round. */
+	if (!snap || snap->open || snap->first || ceiling)
+		return false;
+	gw_ceiling_find(&snap->ceiling, s);
+	return snap->ceiling.stamp != 0;
 }
 
 struct err *

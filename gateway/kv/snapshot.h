@@ -6,6 +6,7 @@
 #ifndef GATEWAY_KV_SNAPSHOT_H
 #define GATEWAY_KV_SNAPSHOT_H
 
+#include "gateway/kv/ceiling.h"
 #include "gateway/kv/holds.h"
 #include "gateway/worker/route.h"
 #include "gateway/worker/stmt.h"
@@ -72,6 +73,10 @@ struct gw_snapshot {
 	bool predicted;
 	bool first;  /* its first statement is running, and can be restarted */
 	bool failed; /* a statement has raised an error */
+
+	/* The owner begins it before the stamp is chosen, if a refusal would be
+	 * costly. The snapshot then has no anchor, whose stamp may be old. */
+	struct gw_ceiling ceiling;
 };
 
 /* The session's next commit is to be above that stamp. */
@@ -88,6 +93,8 @@ gw_stmt_saw(const struct gw_stmt *s, cl_stamp stamp)
 bool gw_snapshots_possible(const struct gw_worker *w);
 /* Whether the cluster has CL_FEATURE_LOCAL_SNAPSHOTS. */
 bool gw_snapshots_are_local(const struct gw_worker *w);
+/* Whether it also has so many nodes that avoiding a round is worth a risk. */
+bool gw_rounds_are_costly(const struct gw_worker *w);
 /* The shortest storage.history_retention that a recent round found, or 0. */
 uint64_t gw_snapshots_retention_us(const struct gw_worker *w);
 /* Returns the error for the feature `what` if they are not. */
@@ -113,9 +120,15 @@ struct err *gw_snapshot_choose(struct gw_stmt *s, struct arena *a);
  * is not in the future. */
 void gw_snapshot_fix(struct gw_snapshot *snap, cl_stamp stamp);
 
+/* Whether an acknowledged commit may be above the stamp. */
+bool gw_snapshot_in_doubt(const struct gw_snapshot *snap);
+
 /* Ends the time in which the statement may have to be restarted for its
  * snapshot, or returns the error that restarts it. May yield. */
 struct err *gw_snapshot_seal(struct gw_stmt *s, struct arena *a);
+/* Takes the place of gw_snapshot_seal if the statement has read all its rows.
+ */
+void gw_snapshot_end_reads(struct gw_snapshot *snap);
 
 /* What the nodes answer to gw_snapshot_take. */
 struct gw_round {
@@ -140,12 +153,15 @@ struct gw_round_gaps {
 /* Asks them, and sets snap->uncovered. */
 struct err *gw_snapshot_round(struct gw_snapshot *snap, struct gw_stmt *s,
     struct arena *a, struct gw_round *out);
+struct gw_everyone;
+/* Whether these answers to NEWEST_GET meet every quorum of every group. */
+bool gw_answers_meet_quorums(const struct gw_everyone *all);
 
 /* ---- for the table source ---- */
 
 /* The fields of a READ or SCAN. */
 struct gw_as_of {
-	uint64_t snapshot, strict;
+	uint64_t snapshot, strict, ceiling;
 };
 /* Returns CL_ONE if any replica may be asked for this read. */
 enum cl_consistency gw_read_consistency(
@@ -167,6 +183,9 @@ struct gw_as_of gw_snapshot_request(const struct gw_stmt *s,
 /* Takes the stamp that the leader of that group chose for CL_SNAPSHOT_NEW. */
 struct err *gw_snapshot_chosen(struct gw_stmt *s, struct arena *a,
     const struct gw_anchor *group, cl_stamp stamp);
+/* Returns whether a read with that ceiling is to be sent again after
+ * CL_REFUSE_UNCERTAIN, because the snapshot now has another. May yield. */
+bool gw_snapshot_narrowed(struct gw_stmt *s, cl_stamp ceiling);
 /* The error for CL_REFUSE_UNCERTAIN (57P03, 40001) or CL_REFUSE_TOO_OLD
  * (72000). */
 struct err *gw_snapshot_refused(struct gw_stmt *s, struct arena *a,

@@ -77,6 +77,17 @@ is_covered(
 	return true;
 }
 
+bool
+gw_answers_meet_quorums(const struct gw_everyone *all)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(all->catalog, CL_PLACEMENT, &at));)
+		if (!is_covered(all, &o->u.placement, &(uint32_t){0}))
+			return false;
+	return true;
+}
+
 static bool
 is_complete(struct round *r)
 {
@@ -316,4 +327,16 @@ gw_snapshots_retention_us(const struct gw_worker *w)
 		       world_mono_us(w->world) < w->rounds->retention_until_us
 		   ? w->rounds->retention_us
 		   : 0;
+}
+
+bool
+gw_rounds_are_costly(const struct gw_worker *w)
+{
+	const struct cl_catalog *c = gw_worker_catalog(w);
+	const struct cl_object *o;
+	uint32_t n = 0;
+
+	for (size_t at = 0; n <= FEW_NODES && (o = cl_each(c, CL_MEMBER, &at));)
+		n += !o->u.member.witness;
+	return n > FEW_NODES && gw_snapshots_are_local(w);
 }

@@ -389,6 +389,9 @@ get_answer(struct get *g, struct batch *b)
 			get_why(g, b->member, b->call.why);
 	} else if (in->reason == CL_REFUSE_DROPPED) {
 		return gw_source_dropped(g->src, g->arena, g->what->table);
+	} else if (in->reason == CL_REFUSE_UNCERTAIN &&
+		   gw_snapshot_narrowed(stmt, b->msg.ceiling)) {
+		get_why(g, b->member, gw_refusal_text(CL_REFUSE_UNCERTAIN));
 	} else if (in->reason == CL_REFUSE_UNCERTAIN ||
 		   in->reason == CL_REFUSE_TOO_OLD) {
 		return gw_snapshot_refused(stmt, g->arena, g->what->table,
@@ -467,6 +470,7 @@ batch_as_of(const struct get *g, struct cl_read *m)
 	    g->src->stmt, g->as_of, m->points[0].placement, slot);
 	m->snapshot = as_of.snapshot;
 	m->strict = as_of.strict;
+	m->ceiling = as_of.ceiling;
 }
 
 static void

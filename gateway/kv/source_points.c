@@ -179,10 +179,13 @@ send_read(const struct asking *k, struct request *r, struct gw_as_of as_of)
 
 	m->snapshot = as_of.snapshot;
 	for (uint32_t i = 0; as_of.snapshot && !m->strict && i < m->n_points;
-	     i++)
-		m->strict = gw_snapshot_request(
-		    k->stmt, as_of, m->points[i].placement, m->points[i].slot)
-				.strict;
+	     i++) {
+		struct gw_as_of one = gw_snapshot_request(
+		    k->stmt, as_of, m->points[i].placement, m->points[i].slot);
+
+		m->strict = one.strict;
+		m->ceiling = one.ceiling;
+	}
 	gw_source_call(k->stmt, r->peer, &r->call, CL_MSG_READ, m);
 }
 

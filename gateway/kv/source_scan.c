@@ -265,6 +265,7 @@ feed_as_of(struct feed *st)
 	    feed_group(st, &to) ? to.slot : -1);
 	st->msg.snapshot = as_of.snapshot;
 	st->msg.strict = as_of.strict;
+	st->msg.ceiling = as_of.ceiling;
 	/* Samples expire also while nothing is written. */
 	if (sc->what->table->series.retention_us && snap && !snap->past &&
 	    !sc->raw && gw_has_level(sc->src->stmt, CL_FEATURE_SCAN_OPTIONS))
@@ -720,7 +721,9 @@ feed_refused(struct feed *st, enum cl_refusal reason)
 		scan_pass_on_suspicion(sc);
 	if (reason == CL_REFUSE_DROPPED)
 		return gw_source_dropped(sc->src, sc->arena, sc->what->table);
-	if (reason == CL_REFUSE_UNCERTAIN || reason == CL_REFUSE_TOO_OLD)
+	if (reason == CL_REFUSE_TOO_OLD ||
+	    (reason == CL_REFUSE_UNCERTAIN &&
+		!gw_snapshot_narrowed(sc->src->stmt, st->msg.ceiling)))
 		return gw_snapshot_refused(
 		    sc->src->stmt, sc->arena, sc->what->table, reason);
 	if (reason == CL_REFUSE_OLDER)

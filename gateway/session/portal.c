@@ -620,8 +620,8 @@ static struct err *
 deliver(struct gw_portal *p, const struct gw_sink *sink, struct arena *row,
     const struct val *vals)
 {
-	if (p->run->snapshot)
-		p->run->snapshot->renewable = false;
+	if (p->run->snapshot && !p->run->sent)
+		gw_txn_snapshot_first_row(p);
 	if (!sink)
 		return send_row(p->session, p, row, vals);
 	p->run->sent++;
@@ -640,6 +640,7 @@ run_rows(struct gw_session *s, struct gw_portal *p, const struct request *r,
 		struct val *vals;
 
 		if (r->max_rows && n == r->max_rows) {
+			TRY_TO(out, e, gw_txn_snapshot_suspend(p, row));
 			*more = true;
 			e = gw_portal_pause(s, p);
 			break;
@@ -744,6 +745,8 @@ run_statement(struct gw_session *s, struct gw_portal *p,
 	s->nesting.portal = p;
 	gw_settings_span_begin(s->settings, &span);
 	p->run->restartable = is_restartable(p, r);
+	p->run->fresh = !p->run->opened && p->run->scroll == GW_SCROLL_NEVER;
+	p->run->max_rows = r->max_rows;
 	p->run->sink = r->sink;
 	p->run->end_us = doer(p)->run->end_us = r->end_us;
 	e = gw_restart_run(p, attempt, r, more);

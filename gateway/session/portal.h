@@ -39,7 +39,8 @@ struct gw_statement {
 	struct err *(*prepare)(const struct gw_statement *st, struct arena *a,
 	    const struct sql_env *env, struct sql_prepared **out);
 	const void *prepare_arg;
-	uint64_t query_id; /* for pg_stat_statements; 0: not computed yet */
+	uint64_t query_id;   /* for pg_stat_statements; 0: not computed yet */
+	bool exceeded_limit; /* a client's row limit has suspended a run */
 };
 
 /* Rows that a utility made all at once. */

@@ -88,7 +88,7 @@ for_snapshot(struct gw_portal *p, const struct restart *r)
 		return false;
 	if (p->run->owns_inner)
 		return p->run->restarts++ < RESTARTS_MAX;
-	ASSERT(!p->run->sent || p->run->restartable);
+	ASSERT(!p->run->sent || p->run->restartable || !p->run->sink);
 	if (p->run->sent)
 		retract_output(p, r);
 	return true;

@@ -91,6 +91,10 @@ struct gw_portal_run {
 	 * attempt, or 0; and the block's reads before its snapshot. */
 	uint64_t begun_us;
 	struct gw_reads_mark reads;
+	/* Of the current run: its row limit or 0, and whether it opens the
+	 * portal for reading forward. */
+	uint64_t max_rows;
+	bool fresh;
 };
 
 struct gw_savepoint {

@@ -410,7 +410,9 @@ validate_reads(struct gw_guesses *g)
 	if ((!x.n_rows && !x.n_ranges) || mutate("guess_reads_unchecked"))
 		return GW_GUESSED_RIGHT;
 	s = stmt_for(g, gw_snapshot_new(g->arena, g->outer->worker));
-	s.snapshot->lazy = !x.n_ranges;
+	s.snapshot->lazy = !x.n_ranges || gw_rounds_are_costly(s.worker);
+	if (s.snapshot->lazy && x.n_ranges)
+		gw_ceiling_begin(&s.snapshot->ceiling, s.worker);
 	v = read_again(g, &s, &x);
 	gw_snapshot_unref(s.snapshot);
 	return v;

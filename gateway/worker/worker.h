@@ -106,6 +106,7 @@ struct gw_worker {
 	struct gw_rounds *rounds; /* kv/snapshot_round.c; NULL at first */
 	/* session/txn/block_scope.c; NULL at first. */
 	struct gw_block_kind *block_kinds;
+	struct gw_ceilings *ceilings; /* kv/ceiling.c; NULL at first */
 };
 
 /* `conf` must outlive the worker. Starts following the catalog. */

@@ -3,7 +3,6 @@
 import functools
 import http.client
 import itertools
-import os
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -28,7 +27,6 @@ insert into pinned select generate_series(0, 999)
 @functools.cache
 def started() -> tuple[Cluster, int]:
     """The cluster, and the HTTP port of its gateway."""
-    os.environ["SKAIDB_FAST_PATH_BLOCK_SCOPE"] = "on"
     port = free_ports()
     cluster = Cluster(nodes=NODES, gateways=1, options=("--http-port", str(port)))
     cluster.wait_works()

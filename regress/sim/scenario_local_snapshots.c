@@ -106,7 +106,14 @@ static void
 write_ahead(struct script *s)
 {
 	script_hurry(s, SCRIPT_FAST, AHEAD_MS);
-	script_run(s, NULL, WRITE("fast"));
+	script_run(s, script_at_first_gateway(s), WRITE("fast"));
+}
+
+static bool
+is_from_fast(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->second_gateway && f->from == SCRIPT_FAST;
 }
 
 static void
@@ -119,15 +126,19 @@ first_query_restarts(struct script *s)
 	script_expect(s, script_run(s, reader, begin), "1", acknowledged);
 }
 
-/* The block may fail once. */
+/* The block may fail once. Its gateway hears nothing from SCRIPT_FAST until
+ * `silent_ms` after the first query. */
 static void
-read_unpredicted(struct script *s, const char *rest)
+read_unpredicted(struct script *s, const char *rest, uint64_t silent_ms)
 {
 	struct script_session *reader = script_session(s);
 	const char *begin = teach(s, reader, READ("one"), rest);
 
+	s->held.when = is_from_fast;
 	write_ahead(s);
 	script_run(s, reader, begin);
+	client_sleep(s->client, silent_ms * MS);
+	s->held = (struct script_held){.when = NULL};
 	script_expect(
 	    s, script_run(s, reader, READ("fast")), "1", acknowledged);
 	s->abandoned &=
@@ -141,13 +152,19 @@ read_unpredicted(struct script *s, const char *rest)
 static void
 beyond_guess(struct script *s)
 {
-	read_unpredicted(s, "");
+	read_unpredicted(s, "", 0);
 }
 
 static void
 beyond_scope(struct script *s)
 {
-	read_unpredicted(s, READ("one"));
+	read_unpredicted(s, READ("one"), 0);
+}
+
+static void
+ceiling_lacks_answer(struct script *s)
+{
+	read_unpredicted(s, "", 1800);
 }
 
 /* A refusal would abandon the script. */
@@ -161,6 +178,68 @@ later_write_is_certain(struct script *s)
 	script_run(s, NULL, WRITE("fast"));
 	script_expect(s, script_run(s, reader, READ("fast")), "0",
 	    "a block must not see a write that began after its first query");
+}
+
+/* ---- ceilings ---- */
+
+/* The new leader's timeline begins after the snapshot. */
+static void
+ceiling_outlives_leader(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+
+	script_run(s, reader, teach(s, reader, READ("one"), ""));
+	client_sleep(s->client, 50 * MS);
+	script_run(s, script_at_first_gateway(s), WRITE("three"));
+	script_lead_at(
+	    s, script_leader(s) == FOLLOWER ? FOLLOWER - 1 : FOLLOWER);
+	client_sleep(s->client, 800 * MS);
+	script_expect(s, script_run(s, reader, READ("three")), "0",
+	    "a block must keep its snapshot after a change of leader");
+}
+
+static bool
+is_round_or_read(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->kind == CL_MSG_NEWEST_GET || f->kind == CL_MSG_READ;
+}
+
+/* Both writes go through the reader's gateway. The delayed requests keep the
+ * nodes from telling that the second one came after the first query. */
+static void
+own_writes_are_certain(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+	struct script_session *writer = script_session(s);
+	const char *begin = teach(s, reader, READ("one"), "");
+
+	client_sleep(s->client, 800 * MS);
+	script_hurry(s, SCRIPT_FAST, AHEAD_MS);
+	script_run(s, writer, WRITE("fast"));
+	script_run(s, reader, begin);
+	script_send(s, writer, "UPDATE fast SET v = 2 WHERE k = 1");
+	client_sleep(s->client, MS);
+	s->held.when = is_round_or_read;
+	script_send(s, reader, READ("fast"));
+	client_sleep(s->client, 100 * MS);
+	s->held.when = NULL;
+	script_expect(s, script_await(s, reader), "1", acknowledged);
+}
+
+/* ---- statements that restart ---- */
+
+static void
+change_restarts(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+
+	write_ahead(s);
+	script_expect(s,
+	    script_run(s, reader,
+		"UPDATE one SET v = v + (" READ(
+		    "fast") ") WHERE k = 1 AND random() >= 0 RETURNING v"),
+	    "1", acknowledged);
 }
 
 /* ---- rounds ---- */
@@ -271,6 +350,8 @@ static const struct named_script scripts[] = {NAMED_SCRIPT(resolved_later),
     NAMED_SCRIPT(leader_returns), NAMED_SCRIPT(clocks_drift),
     NAMED_SCRIPT(first_query_restarts), NAMED_SCRIPT(beyond_guess),
     NAMED_SCRIPT(beyond_scope), NAMED_SCRIPT(later_write_is_certain),
+    NAMED_SCRIPT(ceiling_lacks_answer), NAMED_SCRIPT(ceiling_outlives_leader),
+    NAMED_SCRIPT(own_writes_are_certain), NAMED_SCRIPT(change_restarts),
     NAMED_SCRIPT(decided_outside), NAMED_SCRIPT(round_in_flight),
     NAMED_SCRIPT(nearest_replica_lags), NAMED_SCRIPT(nearest_replica_answers)};
 

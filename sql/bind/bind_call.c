@@ -130,6 +130,8 @@ sql_make_call(struct sql_bind *b, const struct ex_func *f, struct expr **args,
 	}
 	if (f->volatility == EX_VOLATILE)
 		sql_note_volatile(b);
+	b->has_side_effects |= f->volatility == EX_VOLATILE &&
+			       !(f->properties & (EX_NO_EFFECT | EX_DRAWS));
 	b->calls_routines |= (f->properties & EX_RUNS_STATEMENTS) != 0;
 	*out = ex_call(b->arena, f, args, n);
 	(*out)->type = ret;

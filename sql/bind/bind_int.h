@@ -178,6 +178,7 @@ struct sql_bind {
 	 * them at this place: a view's owner, or 0 for the current role. */
 	struct sql_need *needs, *last_need;
 	uint32_t definer;
+	bool has_side_effects;
 };
 
 /* Where an expression stands. */

@@ -198,6 +198,20 @@ sql_points_of(const struct sql_prepared *p)
 }
 
 bool
+sql_reads_one_row(const struct sql_prepared *p)
+{
+	const struct sql_points *points = sql_points_of(p);
+
+	if (!points || p->writes || p->plan->nested.n_subs ||
+	    p->plan->nested.n_ctes)
+		return false;
+	if (p->calls_volatile)
+		return points->alone && !points->query->limit &&
+		       !points->query->offset;
+	return points->n == 1 && points->query->n_rels == 1;
+}
+
+bool
 sql_point_key(
     const struct ex_ctx *ctx, const struct sql_point *point, struct str *key)
 {

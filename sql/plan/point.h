@@ -29,6 +29,9 @@ const struct sql_points *sql_find_points(
     struct arena *a, const struct sql_prepared *p);
 /* Returns NULL for a utility, and as sql_find_points. */
 const struct sql_points *sql_points_of(const struct sql_prepared *p);
+/* Whether a query reads just one row by its key, and does so before it calls
+ * any volatile function. */
+bool sql_reads_one_row(const struct sql_prepared *p);
 /* Computes the primary key from ctx->params. Returns false after an error, and
  * for a NULL or a value that the column cannot have. */
 bool sql_point_key(

@@ -214,6 +214,7 @@ adopt(struct sql_bind *b, const struct sql_bind *inner)
 	for (const struct sql_need *n = inner->needs; n; n = n->next)
 		sql_bind_need(b, n->kind, n->id, n->privileges)->role = 0;
 	b->effects |= inner->effects;
+	b->has_side_effects |= inner->has_side_effects;
 	b->calls_routines |= inner->calls_routines;
 	if (inner->calls_volatile)
 		sql_note_volatile(b);

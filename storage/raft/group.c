@@ -200,8 +200,12 @@ grow_ring(struct st_group *g)
 static void
 note_write(struct st_node *n, cl_stamp stamp)
 {
-	if (stamp > n->newest_write)
-		n->newest_write = stamp;
+	if (stamp <= n->newest_write)
+		return;
+	n->newest_write = stamp;
+	if (n->writes.n)
+		st_timeline_add(
+		    &n->writes, n->arena, world_mono_us(n->world), stamp);
 }
 
 void

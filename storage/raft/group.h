@@ -22,12 +22,12 @@
 
 #include "cluster/shape.h"
 #include "storage/raft/log.h"
-#include "storage/raft/timeline.h"
 #include "storage/runtime/node_int.h"
 #include "storage/state/entry.h"
 #include "storage/state/locks.h"
 #include "storage/state/raft.h"
 #include "storage/state/results.h"
+#include "storage/state/timeline.h"
 
 #define ST_GROUP_MAGIC   0x53544752u
 #define ST_PROPOSALS_MAX 8192u /* queued or under way in one group */

@@ -37,6 +37,7 @@ struct st_serving {
 	uint64_t begun_us;   /* a strict snapshot began no later; 0: unknown */
 	/* A follower serves the snapshot. The leader may have more history. */
 	bool for_leader;
+	cl_stamp ceiling; /* as in READ */
 };
 
 /* In a fiber: true when all of them may be read here. */

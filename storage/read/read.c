@@ -200,7 +200,8 @@ st_read(const struct st_read_ask *ask, struct cl_rows *out)
 	    .as = ask->as,
 	    .consistency = m->consistency,
 	    .n = m->n_points,
-	    .deadline_us = ask->deadline_us};
+	    .deadline_us = ask->deadline_us,
+	    .ceiling = m->ceiling};
 	struct st_scratch *s;
 	struct read_job j;
 

@@ -424,7 +424,8 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 	    .as = ask->as,
 	    .consistency = ask->delegated ? CL_ONE : m->consistency,
 	    .n = m->n_slots,
-	    .deadline_us = ask->deadline_us};
+	    .deadline_us = ask->deadline_us,
+	    .ceiling = m->ceiling};
 	enum cl_refusal why;
 
 	memset(out, 0, sizeof *out);

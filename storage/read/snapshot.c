@@ -137,6 +137,10 @@ state_at_begin(const struct st_serving *on)
 		all.applied = cl_stamp_max(all.applied, m.applied);
 		all.committed = cl_stamp_max(all.committed, m.committed);
 	}
+	if (on->ceiling) {
+		all.applied = cl_stamp_min(all.applied, on->ceiling);
+		all.committed = cl_stamp_min(all.committed, on->ceiling);
+	}
 	return all;
 }
 
@@ -350,4 +354,36 @@ st_snapshot_exceeds(
 		    placement_exceeds(n, o, scope, deadline_us))
 			return !mutate("scope_without_coordinator");
 	return false;
+}
+
+/* ---- deferred rounds ---- */
+
+void
+st_snapshot_start(struct st_node *n)
+{
+	uint64_t now = world_mono_us(n->world);
+
+	st_timeline_add(&n->writes, n->arena, now, n->newest_write);
+	st_audience_note(&n->audience, NULL, now);
+}
+
+void
+st_snapshot_look_back(const struct st_node *n, struct arena *a,
+    const struct cl_newest_get *m, uint64_t alone_us, struct cl_newest *out)
+{
+	struct cl_past_write *earlier =
+	    NEW_N(a, struct cl_past_write, m->n_ages);
+
+	for (uint32_t i = 0; i < m->n_ages; i++) {
+		uint64_t us = latest_begin_us(n, CL_STRICT_AGE + m->ages[i].us);
+		struct st_moment then;
+
+		earlier[i].stamp = st_timeline_at(&n->writes, us, &then)
+				       ? then.applied
+				       : n->newest_write;
+	}
+	out->earlier = earlier;
+	out->n_earlier = m->n_ages;
+	if (n->writes.n && n->conf.leader_lease_us)
+		out->alone_us = st_lease_span(alone_us);
 }

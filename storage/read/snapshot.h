@@ -34,4 +34,10 @@ bool st_snapshot_reached(const struct st_serving *on, cl_stamp stamp);
 bool st_snapshot_exceeds(
     struct st_node *n, struct arena *a, cl_scope scope, uint64_t catalog);
 
+/* Begins the records for deferred rounds, once n->newest_write is known. */
+void st_snapshot_start(struct st_node *n);
+/* Adds the answers for m->ages. `alone_us` is by this node's clock. */
+void st_snapshot_look_back(const struct st_node *n, struct arena *a,
+    const struct cl_newest_get *m, uint64_t alone_us, struct cl_newest *out);
+
 #endif

@@ -179,6 +179,22 @@ send_fail(struct st_conn *c, uint64_t request, const struct err *e)
 	arena_free(a);
 }
 
+/* Returns the timestamp for a reply to a gateway. The gateway takes it as a
+ * bound for the commits that the reply reveals, which a wrong clock can break.
+ */
+static cl_stamp
+stamp_for_gateway(const struct st_conn *c, enum cl_msg_kind kind)
+{
+	struct st_node *n = c->node;
+	cl_stamp stamp = st_clock_for_gateways(n);
+
+	if (st_reply_reveals(kind))
+		st_audience_note(&n->audience,
+		    stamp >= n->newest_write ? c->life : NULL,
+		    world_mono_us(n->world));
+	return stamp;
+}
+
 void
 st_reply(struct st_request *r, enum cl_msg_kind kind, const void *msg)
 {
@@ -190,7 +206,7 @@ st_reply(struct st_request *r, enum cl_msg_kind kind, const void *msg)
 		return;
 	}
 	frame = frame_at(r->node, r->arena,
-	    c->role == CL_PEER_GATEWAY ? st_clock_for_gateways(r->node)
+	    c->role == CL_PEER_GATEWAY ? stamp_for_gateway(c, kind)
 				       : st_now(r->node),
 	    r->frame.request, CL_FLAG_REPLY, kind, msg);
 	ASSERT(frame.len <= NET_FRAME_MAX);
@@ -301,8 +317,9 @@ on_hello(struct st_conn *c, struct arena *a, const struct cl_frame *f)
 			? st_life_check_member(n, a, h->id, h->life)
 			: st_life_check(n, a, h->id, h->incarnation, h->life));
 		c->incarnation = h->incarnation;
-		memcpy(c->life, h->life.p, ST_LIFE);
 	}
+	if (h->life.len == ST_LIFE)
+		memcpy(c->life, h->life.p, ST_LIFE);
 	memcpy(c->caller_nonce, h->nonce.p, CL_NONCE);
 	world_random(n->world, c->own_nonce, CL_NONCE);
 	cl_proof(n->conf.key, 's', c->caller_nonce, c->own_nonce, proof);
@@ -581,6 +598,13 @@ uint32_t
 st_request_gateway(const struct st_request *r)
 {
 	return r->conn->role == CL_PEER_GATEWAY ? r->conn->id : 0;
+}
+
+uint64_t
+st_request_alone_us(const struct st_request *r)
+{
+	return world_mono_us(r->node->world) -
+	       st_audience_others_us(&r->node->audience, r->conn->life);
 }
 
 uint64_t

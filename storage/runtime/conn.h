@@ -38,6 +38,8 @@ void st_request_unpack(struct st_request *r, const struct cl_request *one);
 uint32_t st_request_member(const struct st_request *r);
 /* The id of the gateway worker at the other end, or 0. */
 uint32_t st_request_gateway(const struct st_request *r);
+/* For how long only that worker's process has been served (audience.h). */
+uint64_t st_request_alone_us(const struct st_request *r);
 /* The world_watch_us of that worker's last frame; 0 without a connection. */
 uint64_t st_gateway_heard_us(struct st_node *n, uint32_t gateway);
 /* True once the request's connection is closed. */

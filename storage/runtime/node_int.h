@@ -11,7 +11,9 @@
 #include "cluster/msg.h"
 #include "cluster/timekeeper.h"
 #include "storage/node.h"
+#include "storage/runtime/audience.h"
 #include "storage/state/ids.h"
+#include "storage/state/timeline.h"
 
 #define ST_NODE_MAGIC 0x53544e44u
 #define ST_LIFE       CL_LIFE
@@ -209,6 +211,9 @@ struct st_node {
 	bool bound_has_steps; /* clock.c has flushed a bound with the steps */
 	bool reclaiming;      /* in the background (repair/reclaim.c) */
 	struct list outboxes; /* txn/notify.c */
+	/* Of newest_write; empty until the logs have been read. */
+	struct st_timeline writes;
+	struct st_audience audience;
 };
 
 /* An arena that an engine thread may use while its owner waits: a root, since

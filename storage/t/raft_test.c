@@ -3,7 +3,7 @@
 
 #include "base/arena.h"
 #include "regress/lib/cu.h"
-#include "storage/raft/timeline.h"
+#include "storage/state/timeline.h"
 
 static struct st_ballot
 ballot(uint64_t round, uint32_t member)

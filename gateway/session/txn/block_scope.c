@@ -10,10 +10,8 @@
 #define KINDS 1024u
 /* So many blocks in a row must stay within a scope before it is used. */
 #define BLOCKS_TO_LEARN 16u
-/* With so few nodes, a round costs too little to risk an error. */
-#define FEW_NODES 3u
 
-/* A scope only grows, so a prediction is not wrong twice for one placement. */
+/* How many of a worker's blocks in a row have ended with this scope. */
 struct gw_block_kind {
 	uint64_t key;
 	cl_scope scope;
@@ -41,7 +39,7 @@ gw_statement_scope(const struct gw_portal *p)
 	const struct sql_prepared *pr = p->plan->prepared;
 	cl_scope scope = 0;
 
-	if (pr->utility || pr->calls_volatile || pr->calls_routines ||
+	if (pr->utility || pr->has_side_effects || pr->calls_routines ||
 	    pr->fires_triggers)
 		return CL_SCOPE_ALL;
 	for (const struct sql_need *n = pr->needs; n; n = n->next) {
@@ -52,17 +50,6 @@ gw_statement_scope(const struct gw_portal *p)
 			scope |= scope_of_table(p, t);
 	}
 	return scope ? scope : CL_SCOPE_ALL;
-}
-
-static bool
-has_few_nodes(const struct cl_catalog *c)
-{
-	const struct cl_object *o;
-	uint32_t n = 0;
-
-	for (size_t at = 0; n <= FEW_NODES && (o = cl_each(c, CL_MEMBER, &at));)
-		n += !o->u.member.witness;
-	return n <= FEW_NODES;
 }
 
 /* Blocks of all sorts begin with SELECT 1 or with a query of the catalog. */
@@ -77,6 +64,24 @@ is_distinctive(const struct gw_portal *p)
 	return pr->calls_routines;
 }
 
+/* A scope only grows, and kinds that collide share one. So a process never
+ * forgets a wrong prediction. */
+static _Atomic cl_scope *
+scope_of_kind(const struct gw_snapshot *snap)
+{
+	return &gw_peers_process(snap->worker->peers)
+		    ->block_scopes[snap->kind % GW_BLOCK_SCOPES];
+}
+
+/* Programs have no reason to be prepared to retry these blocks. */
+static bool
+must_not_fail(const struct gw_session *s)
+{
+	return gw_settings_derived(s->settings)->read_only ||
+	       strcmp(gw_setting_get(s->settings, "transaction_deferrable"),
+		   "on") == 0;
+}
+
 cl_scope
 gw_block_scope(struct gw_portal *p, struct gw_snapshot *snap)
 {
@@ -85,8 +90,8 @@ gw_block_scope(struct gw_portal *p, struct gw_snapshot *snap)
 	const struct gw_block_kind *k;
 	uint64_t key[4];
 
-	if (!w->conf->fast.block_scope || !gw_snapshots_are_local(w) ||
-	    has_few_nodes(gw_worker_catalog(w)) || !is_distinctive(p))
+	if (!w->conf->fast.block_scope || !gw_rounds_are_costly(w) ||
+	    !is_distinctive(p) || must_not_fail(s))
 		return CL_SCOPE_ALL;
 	if (!w->block_kinds)
 		w->block_kinds =
@@ -97,9 +102,18 @@ gw_block_scope(struct gw_portal *p, struct gw_snapshot *snap)
 	key[3] = gw_txn_reads(s) != NULL;
 	snap->kind = XXH3_64bits(key, sizeof key);
 	k = &w->block_kinds[snap->kind % KINDS];
-	return k->key == snap->kind && k->blocks == BLOCKS_TO_LEARN
+	return k->key == snap->kind && k->blocks == BLOCKS_TO_LEARN &&
+		       k->scope == atomic_load(scope_of_kind(snap))
 		   ? k->scope
 		   : CL_SCOPE_ALL;
+}
+
+void
+gw_block_scope_widen(const struct gw_snapshot *snap)
+{
+	if (snap->kind && snap->exposed & ~atomic_load(scope_of_kind(snap)))
+		atomic_fetch_or(scope_of_kind(snap),
+		    snap->predicted ? CL_SCOPE_ALL : snap->exposed);
 }
 
 void
@@ -107,7 +121,7 @@ gw_block_scope_learn(struct gw_session *s)
 {
 	const struct gw_snapshot *snap = s->snapshot;
 	struct gw_block_kind *k;
-	cl_scope needed;
+	cl_scope scope;
 
 	if (!snap || !snap->kind)
 		return;
@@ -117,12 +131,12 @@ gw_block_scope_learn(struct gw_session *s)
 	/* A serializable writer fails anyway if it has read a row that has a
 	 * newer version. After an error it is unknown whether it would write.
 	 */
-	needed = s->reads && (snap->failed || gw_overlay_bytes(s->overlay))
-		     ? 0
-		     : snap->exposed;
-	if (snap->outdated || (k->blocks && needed & ~k->scope))
+	if (!s->reads || (!snap->failed && !gw_overlay_bytes(s->overlay)))
+		gw_block_scope_widen(snap);
+	scope = atomic_load(scope_of_kind(snap));
+	if (snap->outdated || (k->blocks && scope != k->scope))
 		k->blocks = 0;
 	else if (k->blocks < BLOCKS_TO_LEARN && !snap->failed)
 		k->blocks++;
-	k->scope |= needed;
+	k->scope = scope;
 }

@@ -6,7 +6,9 @@
 #include "gateway/session/txn/past_access.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/txn/reads_schema.h"
+#include "sql/access/need.h"
 #include "sql/constraint/vanished.h"
+#include "sql/plan/point.h"
 
 /* Other utilities check constraints or copy tables, which takes the newest
  * rows. */
@@ -19,20 +21,93 @@ is_query(const struct gw_portal *p)
 	       (st->kind == SQL_STMT_CREATE_TABLE && st->u.create_table->as);
 }
 
-/* Whether running it a second time cannot be noticed. */
+/* Any other routine reads with the snapshot of the calling statement. */
 static bool
-may_restart(const struct gw_session *s, const struct gw_portal *p)
+has_only_volatile_routines(const struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+	bool found = false;
+
+	if (!pr->calls_routines)
+		return true;
+	for (const struct sql_need *n = pr->needs; n; n = n->next) {
+		const struct cl_object *o =
+		    n->kind == CL_ROUTINE
+			? cl_find(p->env.catalog, CL_ROUTINE, n->id)
+			: NULL;
+
+		if (o && o->u.routine.volatility != CL_VOLATILE)
+			return false;
+		found |= o != NULL;
+	}
+	return found && !pr->has_side_effects;
+}
+
+static bool
+reads_one_row(const struct gw_portal *p)
+{
+	return sql_reads_one_row(p->plan->prepared) &&
+	       has_only_volatile_routines(p);
+}
+
+/* Whether the portal may run again after its row limit. Outside a transaction
+ * block, Sync follows and closes it. */
+static bool
+may_resume(const struct gw_portal *p)
+{
+	return p->pauses && (p->run->sink || p->session->txn != GW_TXN_IDLE);
+}
+
+/* Whether the statement reads nothing after it has delivered a row. */
+static bool
+reads_before_rows(const struct gw_portal *p)
+{
+	return p->plan->prepared->writes || reads_one_row(p) ||
+	       (p->run->max_rows == 1 && !may_resume(p));
+}
+
+static bool
+may_restart_query(const struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+
+	if ((p->run->restartable && !pr->calls_volatile) || reads_one_row(p))
+		return true;
+	if (pr->calls_volatile || pr->calls_routines)
+		return false;
+	if (p->run->sink)
+		return reads_before_rows(p);
+	/* A round at the start is cheaper than one at the row limit. */
+	return !may_resume(p) ||
+	       (p->run->max_rows > 1 && !p->st->exceeded_limit);
+}
+
+static bool
+may_restart_change(const struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+
+	if (!gw_settings_derived(p->session->settings)->statement_atomicity)
+		return false;
+	if (pr->calls_routines || pr->fires_triggers)
+		return p->run->restartable && !pr->calls_volatile &&
+		       !pr->indivisible && p->st->stmt->kind != SQL_STMT_INSERT;
+	/* A restart skips the sequence values that were drawn. */
+	return !pr->calls_volatile ||
+	       (!pr->has_side_effects && gw_rounds_are_costly(p->session->w));
+}
+
+/* Whether a refused read can start it again, unnoticed by the client. */
+static bool
+may_restart(const struct gw_portal *p)
 {
 	const struct sql_prepared *pr = p->plan->prepared;
 	enum sql_stmt_kind kind = p->st->stmt->kind;
 
-	if (!p->run->restartable || pr->calls_volatile)
+	if (!p->run->fresh || pr->utility || kind == SQL_STMT_EXPLAIN)
 		return false;
-	if (!pr->writes)
-		return kind == SQL_STMT_SELECT;
-	return (kind == SQL_STMT_UPDATE || kind == SQL_STMT_DELETE) &&
-	       !pr->returns_rows && !pr->indivisible &&
-	       gw_settings_derived(s->settings)->statement_atomicity;
+	return pr->writes ? may_restart_change(p)
+			  : kind == SQL_STMT_SELECT && may_restart_query(p);
 }
 
 /* A stamp far ahead would keep the session from writing to other groups. */
@@ -60,11 +135,14 @@ stamp_block(struct gw_session *s, struct gw_portal *p, struct gw_snapshot *snap)
 	const struct sql_prepared *pr = p->plan->prepared;
 	cl_scope scope = gw_block_scope(p, snap);
 
-	snap->first = snap->kind && may_restart(s, p) && !p->run->outer &&
-		      !pr->writes && !pr->locks && !pr->calls_routines;
+	snap->first = snap->kind && may_restart(p) && !p->run->outer &&
+		      !pr->writes && !pr->locks && !pr->calls_routines &&
+		      !pr->calls_volatile;
 	snap->predicted = scope != CL_SCOPE_ALL;
-	if (snap->predicted)
+	if (snap->predicted) {
 		snap->scope = scope | gw_statement_scope(p);
+		gw_ceiling_begin(&snap->ceiling, s->w);
+	}
 	if (scope || !may_skip_round(p))
 		return gw_snapshot_take(snap, &p->stmt, p->arena, 0);
 	snap->lazy = snap->first;
@@ -85,6 +163,8 @@ begin_block(struct gw_session *s, struct gw_portal *p)
 		return e;
 	}
 	snap->lasting = true;
+	if (snap->predicted && gw_snapshot_in_doubt(snap))
+		gw_ceiling_schedule(&snap->ceiling, s->w);
 	p->run->reads = gw_reads_mark(s->reads);
 	catalog = cl_catalog_ref(gw_catalog_now(s->w->catalog));
 	cl_catalog_keep(catalog, snap->arena);
@@ -113,6 +193,9 @@ gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
 	if (s->snapshot) {
 		p->stmt.snapshot = p->run->snapshot =
 		    gw_snapshot_ref(s->snapshot);
+		/* A serializable writer must expect 40001 in any case. */
+		if (s->reads && p->plan->prepared->writes)
+			gw_ceiling_cancel(&s->snapshot->ceiling);
 		if (p->stmt.consistency == CL_ONE)
 			p->stmt.consistency = CL_QUORUM;
 		return NULL;
@@ -123,9 +206,12 @@ gw_txn_snapshot_query(struct gw_session *s, struct gw_portal *p)
 		p->stmt.consistency = CL_QUORUM;
 	}
 	p->stmt.snapshot = p->run->snapshot = gw_snapshot_new(p->arena, s->w);
-	p->run->snapshot->lazy = may_restart(s, p) && may_skip_round(p);
+	p->run->snapshot->lazy = may_restart(p) && may_skip_round(p);
 	p->run->snapshot->scope = gw_statement_scope(p);
 	p->run->snapshot->uncapped = p->run->restarts > 1;
+	if (p->run->snapshot->lazy && p->plan->prepared->writes &&
+	    p->plan->prepared->calls_volatile)
+		gw_ceiling_begin(&p->run->snapshot->ceiling, s->w);
 	if (p->run->snapshot->lazy && p->run->begun_us) {
 		p->run->snapshot->begun_us = p->run->begun_us;
 		gw_snapshot_guess(p->run->snapshot, &p->stmt);
@@ -193,6 +279,28 @@ gw_txn_snapshot_seal(struct gw_portal *p, struct arena *a)
 	return gw_snapshot_seal(&p->stmt, a);
 }
 
+void
+gw_txn_snapshot_first_row(struct gw_portal *p)
+{
+	struct gw_snapshot *snap = p->run->snapshot;
+
+	snap->renewable = false;
+	/* A routine that shares a snapshot has sealed it. */
+	if (snap->lazy && reads_before_rows(p))
+		gw_snapshot_end_reads(snap);
+}
+
+struct err *
+gw_txn_snapshot_suspend(struct gw_portal *p, struct arena *a)
+{
+	const struct gw_snapshot *snap = p->run->snapshot;
+
+	if (!snap || !snap->lazy || !may_resume(p))
+		return NULL;
+	p->st->exceeded_limit = true;
+	return gw_snapshot_seal(&p->stmt, a);
+}
+
 struct err *
 gw_txn_snapshot_error(struct gw_portal *p, struct err *e)
 {
@@ -227,6 +335,8 @@ gw_txn_snapshot_statement_end(struct gw_session *s, const struct err *e)
 		return;
 	snap->first = snap->lazy = snap->open = false;
 	snap->failed |= e != NULL;
+	if (!s->reads)
+		gw_block_scope_widen(snap);
 }
 
 void

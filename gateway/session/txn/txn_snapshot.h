@@ -24,6 +24,10 @@ struct err *gw_txn_snapshot_partitions(
 /* Before rows leave for the client. Returns an error if the statement has to be
  * restarted first, because its snapshot may still turn out to be too early. */
 struct err *gw_txn_snapshot_seal(struct gw_portal *p, struct arena *a);
+/* Precedes the first row of a portal that has a snapshot. */
+void gw_txn_snapshot_first_row(struct gw_portal *p);
+/* The portal has reached its row limit. An error may restart the statement. */
+struct err *gw_txn_snapshot_suspend(struct gw_portal *p, struct arena *a);
 /* Returns the error to report for `e`, which ends the statement. A block that
  * only reads gets 72000 for a schema change under its query, and not 40001.
  * Marks the statement for a retry if a row of a partitioned table vanished. */

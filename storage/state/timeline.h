@@ -1,8 +1,9 @@
 /* A leader's record of how far its group had come at past moments of the
  * monotonic clock. It tells a strict read which newer versions may have been
- * acknowledged before its snapshot began (doc/internals/snapshots.md). */
-#ifndef STORAGE_RAFT_TIMELINE_H
-#define STORAGE_RAFT_TIMELINE_H
+ * acknowledged before its snapshot began (doc/internals/snapshots.md). A node
+ * has another one for the newest write in all its logs. */
+#ifndef STORAGE_STATE_TIMELINE_H
+#define STORAGE_STATE_TIMELINE_H
 
 #include "cluster/stamp.h"
 

@@ -1,4 +1,4 @@
-#include "storage/raft/timeline.h"
+#include "storage/state/timeline.h"
 
 #include <string.h>
 

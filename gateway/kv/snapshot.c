@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "gateway/kv/snapshot_catalog.h"
 #include "gateway/kv/snapshot_schema.h"
 
 /* More than an epoch of the nodes' history (storage/rows/history.h). */
@@ -267,6 +268,10 @@ gw_snapshot_seal(struct gw_stmt *s, struct arena *a)
 		if (!is_proven(snap))
 			return too_early(snap, a);
 	}
+	if (snap->leased &&
+	    (!gw_snapshot_confirm_catalog(s, a) ||
+		snap->leased != gw_catalog_version(s->worker->catalog)))
+		return too_early(snap, a);
 	snap->open = snap->capped = snap->first = false;
 	return NULL;
 }
@@ -386,6 +391,21 @@ gw_snapshot_request(
 	if (read.strict && snap->begun_us && gw_snapshots_are_local(s->worker))
 		read.strict = CL_STRICT_AGE + now - snap->begun_us;
 	return read;
+}
+
+/* A change of partitions announces its holds before it commits. So if the reply
+ * shows its rows, the worker has a newer catalog by now, or no lease. */
+struct err *
+gw_snapshot_replied(struct gw_stmt *s, struct arena *a)
+{
+	struct gw_snapshot *snap = s->snapshot;
+
+	if (!snap || !snap->leased || !snap->open)
+		return NULL;
+	return gw_catalog_is_leased(s->worker) &&
+		       snap->leased == gw_catalog_version(s->worker->catalog)
+		   ? NULL
+		   : too_early(snap, a);
 }
 
 bool

@@ -77,6 +77,9 @@ struct gw_snapshot {
 	/* The owner begins it before the stamp is chosen, if a refusal would be
 	 * costly. The snapshot then has no anchor, whose stamp may be old. */
 	struct gw_ceiling ceiling;
+	/* Of an open snapshot: the catalog version whose partitions it reads on
+	 * the strength of the catalog lease; or 0. */
+	uint64_t leased;
 };
 
 /* The session's next commit is to be above that stamp. */
@@ -183,6 +186,8 @@ struct gw_as_of gw_snapshot_request(const struct gw_stmt *s,
 /* Takes the stamp that the leader of that group chose for CL_SNAPSHOT_NEW. */
 struct err *gw_snapshot_chosen(struct gw_stmt *s, struct arena *a,
     const struct gw_anchor *group, cl_stamp stamp);
+/* Follows each reply with rows. An error restarts the statement. */
+struct err *gw_snapshot_replied(struct gw_stmt *s, struct arena *a);
 /* Returns whether a read with that ceiling is to be sent again after
  * CL_REFUSE_UNCERTAIN, because the snapshot now has another. May yield. */
 bool gw_snapshot_narrowed(struct gw_stmt *s, cl_stamp ceiling);

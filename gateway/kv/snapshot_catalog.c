@@ -1,6 +1,7 @@
 #include "gateway/kv/snapshot_catalog.h"
 
 #include "base/mutate.h"
+#include "gateway/relay/relay.h"
 
 #define ROUNDS  3u
 #define WAIT_US 1000000u /* for answers, and for a catalog that a node has */
@@ -94,4 +95,11 @@ gw_snapshot_confirm_catalog(struct gw_stmt *s, struct arena *a)
 			break;
 	}
 	return gw_catalog_confirm(c, s->deadline_us);
+}
+
+bool
+gw_catalog_is_leased(struct gw_worker *w)
+{
+	return w->relay && gw_level(w) >= CL_FEATURE_LOCAL_SNAPSHOTS &&
+	       gw_relay_await_catalog(w->relay, world_mono_us(w->world));
 }

@@ -14,5 +14,7 @@ bool gw_replicas_confirm(const struct gw_everyone *all, cl_stamp stamp);
  * before the call. It asks the leader only if the replicas leave that open.
  * Yields. Returns false at the statement's deadline. */
 bool gw_snapshot_confirm_catalog(struct gw_stmt *s, struct arena *a);
+/* Whether the worker has every catalog change whose announcement has ended. */
+bool gw_catalog_is_leased(struct gw_worker *w);
 
 #endif

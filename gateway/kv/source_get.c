@@ -410,6 +410,8 @@ get_answer(struct get *g, struct batch *b)
 		get_why(
 		    g, b->member, gw_refusal_text((enum cl_refusal)in->reason));
 	} else if (in->n_rows) {
+		if (g->as_of.snapshot)
+			TRY(gw_snapshot_replied(stmt, g->arena));
 		return get_take(g, b, in);
 	} else {
 		get_why(g, b->member, "returned none of the requested rows");

@@ -628,6 +628,8 @@ feed_snapshot(struct feed *st, const struct cl_page *in)
 	struct sql_scan *sc = st->scan;
 	struct gw_route to = {.n = 0};
 
+	if (st->msg.snapshot)
+		TRY(gw_snapshot_replied(sc->src->stmt, sc->arena));
 	if (st->msg.snapshot == CL_SNAPSHOT_NEW) {
 		bool settled = feed_group(st, &to) && !in->unsettled;
 

@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/ddl.h"
 #include "gateway/kv/source.h"
+#include "gateway/relay/relay.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/txn/commit.h"
 #include "gateway/txn/outcome.h"
@@ -256,6 +257,25 @@ is_unknown(const struct err *e)
 	       err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
 }
 
+/* Precedes the decision. Readers trust the partitions in a leased catalog that
+ * has no hold on them (session/txn/partition_snapshot.c). */
+static void
+announce_partitions(const struct gw_pending *p)
+{
+	struct gw_worker *w = p->worker;
+	bool any = false;
+
+	for (uint32_t i = 0; i < p->n_undo && !any; i++) {
+		const struct cl_table *t =
+		    cl_catalog_table(gw_catalog_now(w->catalog), p->undo[i].id);
+
+		any = t && (t->partitioning.strategy || t->partitioning.parent);
+	}
+	if (any && w->relay && gw_level(w) >= CL_FEATURE_LOCAL_SNAPSHOTS &&
+	    !mutate("partition_holds_unannounced"))
+		gw_relay_announce_catalog(w->relay);
+}
+
 struct err *
 gw_pending_prepare(struct gw_stmt *s, struct arena *a)
 {
@@ -266,6 +286,7 @@ gw_pending_prepare(struct gw_stmt *s, struct arena *a)
 		return gw_pending_lost(a);
 	if (!p->n_undo || !gw_overlay_size(gw_overlay_now(p->block)))
 		return NULL;
+	announce_partitions(p);
 	e = gw_pending_seal(s, a);
 	if (is_unknown(e) || err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
 		return gw_commit_retry(
@@ -303,6 +324,8 @@ publish(struct gw_pending *p, struct arena *a)
 	struct err *e;
 	bool found;
 
+	if (!p->by_rows)
+		announce_partitions(p);
 	gw_chore_begin(&chore, p->worker, p->ops, GW_CHORE_US);
 	e = gw_pending_finish(
 	    &chore.stmt, chore.arena, p->outcome, true, &found);

@@ -196,6 +196,31 @@ attach_during_round(struct script *s)
 	    "a snapshot with a transaction's rows must have its partitions");
 }
 
+static bool
+brings_news(const struct script *s, const struct script_frame *f)
+{
+	return script_brings_catalog(s, f) ||
+	       (f->second_gateway && f->kind == CL_MSG_RELAY_MAIL);
+}
+
+/* The reader's catalog lease is from before the transaction. */
+static void
+attach_during_lease(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+	struct script_session *owner = prepare_attach(s, reader);
+
+	s->held.when = brings_news;
+	script_send(s, owner, "DELETE FROM leaf; " ATTACH);
+	client_sleep(s->client, 300 * MS);
+	script_send(s, reader, COUNT);
+	client_sleep(s->client, 100 * MS);
+	s->held.when = NULL;
+	script_expect(s, script_await(s, reader), "1",
+	    "a change of partitions must not commit under an older lease");
+	script_await(s, owner);
+}
+
 /* No node can verify that it leads the catalog. Each partition has one replica.
  */
 static void
@@ -245,6 +270,7 @@ work(struct client *c)
 	script_insist(c, "read_after_attach", read_after_attach, ROUNDS);
 	script_insist(c, "read_before_apply", read_before_apply, ROUNDS);
 	script_insist(c, "attach_during_round", attach_during_round, ROUNDS);
+	script_insist(c, "attach_during_lease", attach_during_lease, ROUNDS);
 	script_insist(c, "read_without_leader", read_without_leader, ROUNDS);
 	while (c->run->phase == RUN_WORK)
 		client_sleep(c, 1000 * MS);

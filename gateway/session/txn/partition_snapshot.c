@@ -5,7 +5,6 @@
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "gateway/kv/snapshot_catalog.h"
-#include "gateway/relay/relay.h"
 #include "gateway/schema/pending.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_route.h"
@@ -88,8 +87,7 @@ leader_confirms(const struct gw_portal *p)
 	struct gw_worker *w = p->session->w;
 	uint64_t now = world_mono_us(w->world);
 
-	return gw_snapshots_are_local(w) && w->relay &&
-	       gw_relay_await_catalog(w->relay, now) &&
+	return gw_catalog_is_leased(w) &&
 	       gw_catalog_confirm(w->catalog, now + LEADER_US);
 }
 
@@ -152,6 +150,37 @@ has_same_partitions(struct gw_portal *p, const struct cl_table *t)
 	return true;
 }
 
+static bool
+has_holds(struct gw_portal *p, const struct cl_table *t)
+{
+	struct tree tree;
+
+	if (!cl_pending_any(gw_catalog_now(p->session->w->catalog)))
+		return false;
+	tree = tree_of(p->arena, p->env.catalog, t);
+	for (uint32_t i = 0; i < tree.n; i++)
+		if (holder_of(p, tree.tables[i]->id))
+			return true;
+	return false;
+}
+
+/* A statement that restarts at no cost may rely on the catalog lease. A child
+ * by inheritance can be dropped without a hold. */
+static bool
+lease_confirms(struct gw_portal *p, const struct cl_table *t)
+{
+	struct gw_snapshot *snap = p->run->snapshot;
+	struct gw_worker *w = p->session->w;
+
+	if (!snap->open || snap->lasting || p->plan->prepared->calls_volatile ||
+	    p->session->ops.guesses || !t->partitioning.strategy ||
+	    !gw_catalog_is_leased(w) || has_holds(p, t))
+		return false;
+	if (!snap->leased)
+		snap->leased = gw_catalog_version(w->catalog);
+	return true;
+}
+
 /* One transaction may move rows between tables and attach or detach them. A
  * plan from before its commit would miss these rows, or read them twice, in a
  * snapshot from after it. */
@@ -161,7 +190,8 @@ check_plan(struct gw_portal *p, const struct cl_table *t)
 	struct gw_session *s = p->session;
 
 	TRY(gw_snapshot_choose(&p->stmt, p->arena));
-	TRY(confirm_catalog(p));
+	if (!lease_confirms(p, t))
+		TRY(confirm_catalog(p));
 	if (gw_txn_catalog(s) == p->env.catalog &&
 	    !cl_pending_any(gw_catalog_now(s->w->catalog)))
 		return NULL;

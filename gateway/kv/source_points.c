@@ -194,7 +194,7 @@ gw_points_read(
     struct gw_stmt *s, struct arena *a, struct gw_point *points, uint32_t n)
 {
 	struct asking k = {.stmt = s, .arena = a, .points = points, .n = n};
-	struct gw_as_of as_of = {0, 0};
+	struct gw_as_of as_of = {0};
 	const struct cl_rows *in;
 
 	gw_stmt_progress(s);

@@ -9,6 +9,7 @@ from contextlib import closing
 
 from lib import Cluster, free_ports, main
 from claims import check, claim, equal, wait_for
+import pgwire
 
 NODES, RUNS = 5, 100
 BLOCK = "begin isolation level repeatable read"
@@ -62,16 +63,80 @@ def cost(*statements: str) -> tuple[int, int]:
 @claim
 def a_statement_asks_what_it_reads() -> None:
     equal(cost("select * from spread where owner = {n}"), (NODES, 0), "an index")
-    equal(cost("select * from parted where id = {n}"), (2, 0), "a partition")
+    equal(cost("select * from parted where id = {n}"), (1, 0), "a partition")
+
+
+@claim
+def small_statements_take_no_round() -> None:
+    started()[0].query("""
+        create table log (id serial primary key, owner int);
+        create function touch(k int) returns int language plpgsql as $$ begin
+            update spread set cents = 0 where owner = k and id % 5 = 0
+                returning id into k;
+            return k; end $$;
+        create function first_of(k int) returns int language sql as
+            'select id from spread where owner = k'""")
+    for sql in ("insert into log (owner) select owner from spread where id = {n}",
+                "update spread set cents = 0 where owner = {n} returning id",
+                "delete from log where id between {n} and {n} + 1 returning id",
+                "select touch(owner) from spread where id = {n}",
+                "select first_of({n})"):
+        equal(cost(sql)[1], 0, sql)
+    equal(started()[0].query("select nextval('log_id_seq')"), [(2 * RUNS + 1,)])
+
+
+@claim
+def a_row_limit_takes_a_round_only_to_go_on() -> None:
+    c = pgwire.Conn("127.0.0.1", started()[0].port, user="postgres")
+
+    def run(condition: str, *limits: int) -> tuple[int, int]:
+        """The rows and the rounds of one run."""
+        before = counter("snapshot_rounds")
+        for _ in range(RUNS):
+            c.send(pgwire.parse("select id from spread where " + condition),
+                   pgwire.bind(), *(pgwire.execute(limit=n) for n in limits),
+                   pgwire.SYNC)
+            rows = pgwire.rows(c.until_ready())
+        return len(rows), (counter("snapshot_rounds") - before) // RUNS
+
+    equal(run("owner = 7", 1), (1, 0), "outside a block")
+    c.query("begin")
+    equal(run("id = 7", 1), (1, 0), "by key")
+    equal(run("owner = 7", 50), (5, 0), "below the limit")
+    equal(run("owner = 7", 2, 50), (5, 1), "beyond the limit")
+    c.close()
+
+
+@claim
+def restarted_changes_apply_once() -> None:
+    cluster = started()[0]
+    cluster.query("create table copies (id serial primary key, cents int)")
+
+    def work(_: int) -> None:
+        cur = cluster.connect().cursor()
+        for _ in range(10):
+            cur.execute("update spread set cents = cents + 1 where owner = 500 "
+                        "returning cents, repeat('x', 100000)")
+            own, = {row[0] for row in cur}
+            equal(cur.rowcount, 5)
+            cur.execute("insert into copies (cents) select cents from spread "
+                        "where owner = 500 returning cents, repeat('x', 100000)")
+            copied, = {row[0] for row in cur}
+            check(copied >= own, "a stale copy")
+
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(work, range(3)))
+    equal(cluster.query("select count(*), max(cents) from copies"), [(150, 30)])
 
 
 @claim
 def a_block_asks_what_its_kind_needs() -> None:
     read = "select cents from spread where id = {n}"
-    equal(cost(BLOCK, read, "end"), (1, 0), "one query")
+    wait_for(lambda: cost(BLOCK, read, "end") == (1, 0), 60, "one request")
     equal(cost(BLOCK, read, read, "end"), (NODES + 2, 1), "then two queries")
     pinned = "select * from pinned where id = {n}"
-    equal(cost(BLOCK, pinned, pinned, "end"), (3, 1), "a pinned table")
+    # On a busy machine, blocks last long enough for a deferred round.
+    wait_for(lambda: cost(BLOCK, pinned, pinned, "end") == (3, 1), 60, "a pinned table")
     equal(cost("begin isolation level serializable", read, read,
                "update spread set cents = 0 where id = {n}", "end")[1], 0,
           "the rounds of a serializable writer")

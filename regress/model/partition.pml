@@ -23,6 +23,7 @@ byte rows[2];   /* committed rows of the key, by table */
 byte written;   /* acknowledged inserts */
 bit prepared;   /* a write has passed the version check, and will commit */
 bit committed;  /* the table in which the last committed change put the rows */
+byte leased;    /* a gateway with a catalog lease has at least this catalog */
 
 inline announce()
 {
@@ -56,6 +57,9 @@ active proctype changer()
 		:: from == 0;
 #endif
 		fi;
+#ifndef HOLDS_UNANNOUNCED
+		leased = catalog;
+#endif
 		catalog++;
 		atomic {
 			rows[from] = rows[from] - moved;
@@ -93,6 +97,25 @@ again:	do
 	:: atomic { known < catalog -> known++ }
 	:: plan = known; break;
 	od;
+#if LEASED
+	if
+	:: (plan >= leased
+#ifndef HOLDS_IGNORED
+	   && plan % 3 == 0
+#endif
+	   ) -> table = committed;
+		if
+#ifndef REPLY_UNCHECKED
+		:: plan < leased;
+#else
+		:: false;
+#endif
+		:: else -> assert(HOME(plan) == table);
+		fi;
+		goto again;
+	:: else;
+	fi;
+#endif
 	table = committed;
 #ifndef UNCONFIRMED
 	known = catalog;

@@ -515,6 +515,9 @@ static const struct sample {
     {CL_MSG_READ, &read_msg,
 	"02 01 "
 	"01000000 0200 03000000 016b"},
+    {CL_MSG_READ, &(const struct cl_read){.snapshot = 2, .strict = 1, .ceiling = 3},
+	"00 00 0200000000000000 0100000000000000 0000000000000000 "
+	"0300000000000000"},
     {CL_MSG_ROWS, &rows_msg,
 	"02 02 "
 	"01000000 0200 03000000 04000000 "
@@ -908,6 +911,10 @@ static const struct sample {
     {CL_MSG_NEWEST_GET, &(const struct cl_newest_get){0}, "00"},
     {CL_MSG_NEWEST_GET, &(const struct cl_newest_get){.scope = 6},
 	"00 0600000000000000"},
+    {CL_MSG_NEWEST_GET,
+	&(const struct cl_newest_get){
+	    .ages = (struct cl_age[]){{7}}, .n_ages = 1},
+	"00 0000000000000000 01 0700000000000000"},
     {CL_MSG_NEWEST, &(const struct cl_newest){1, 2, 3, 4, 1, 0, 0, 0},
 	"0100000000000000 0200000000000000 0300000000000000 "
 	"0400000000000000 0100000000000000"},
@@ -916,10 +923,6 @@ static const struct sample {
     {CL_MSG_NEWEST, &(const struct cl_newest){1, 2, 3, 4, 0, 0, 0, 0},
 	"0100000000000000 0200000000000000 0300000000000000 "
 	"0400000000000000"},
-    {CL_MSG_NEWEST_GET,
-	&(const struct cl_newest_get){
-	    .ages = (struct cl_age[]){{7}}, .n_ages = 1},
-	"00 0000000000000000 01 0700000000000000"},
     {CL_MSG_NEWEST,
 	&(const struct cl_newest){.stamp = 9,
 	    .alone_us = 5,
@@ -928,9 +931,6 @@ static const struct sample {
 	"0900000000000000 0000000000000000 0000000000000000 "
 	"0000000000000000 0000000000000000 0500000000000000 "
 	"01 0800000000000000"},
-    {CL_MSG_READ, &(const struct cl_read){.snapshot = 2, .strict = 1, .ceiling = 3},
-	"00 00 0200000000000000 0100000000000000 0000000000000000 "
-	"0300000000000000"},
     {CL_MSG_HOLD, &(const struct cl_history_hold){1, 2, 3, 1, {"n", 1}},
 	"0100000000000000 0200000000000000 0300000000000000 01 016e"},
     {CL_MSG_HEALTH_GET, &(const struct cl_health_get){1, 2, 3},

@@ -9,6 +9,8 @@
 /* Most blocks of one query end sooner. A tenth of it adds to the uncertainty.
  */
 #define DEFER_US 10000u
+/* The pause after a shared round, for each node. It limits a worker's cost. */
+#define PAUSE_US 2000u
 /* Far more than a request's delay, which makes a node's answer later. */
 #define LOOK_BACK_US 500000u
 #define ANSWER_US    3000000u
@@ -17,7 +19,7 @@
 
 struct gw_ceilings {
 	struct gw_worker *worker;
-	struct list waiting; /* oldest first */
+	struct list waiting; /* by due_us */
 	struct gw_renewal renewal;
 };
 
@@ -51,21 +53,23 @@ send_round(struct round *r, struct arena *a)
 	struct gw_layout_times since = gw_catalog_layout(r->worker->catalog);
 	struct cl_age *ages = NEW_N(a, struct cl_age, CL_AGES_MAX);
 	uint64_t now = world_mono_us(r->worker->world);
-	uint64_t oldest = first_of(r->ceilings)->begun_us;
-	uint32_t n = 0;
+	uint64_t oldest = now;
+	uint32_t n = 1;
 
 	r->layout_us = since.replicas_us;
-	r->base_us =
-	    later(oldest, since.nodes_us + LOOK_BACK_US) - LOOK_BACK_US;
-	ages[n++].us = now - r->base_us;
 	LIST_FOREACH(at, r->ceilings)
 	{
 		struct gw_ceiling *c = LIST_ENTRY(at, struct gw_ceiling, link);
 
 		ASSERT(n < CL_AGES_MAX);
+		if (c->begun_us < oldest)
+			oldest = c->begun_us;
 		c->position = n;
 		ages[n++].us = now - later(c->begun_us, since.replicas_us);
 	}
+	r->base_us =
+	    later(oldest, since.nodes_us + LOOK_BACK_US) - LOOK_BACK_US;
+	ages[0].us = now - r->base_us;
 	r->get = (struct cl_newest_get){.ages = ages, .n_ages = n};
 	metric_inc(M_GW_SNAPSHOT_ROUNDS);
 	gw_everyone_ask(&r->all, r->worker, a, CL_MSG_NEWEST_GET, &r->get);
@@ -163,8 +167,8 @@ attempt(struct round *r, struct arena *a, uint64_t deadline_us)
 	return true;
 }
 
-/* Empties the list. */
-static void
+/* Empties the list. Returns the number of nodes that were asked. */
+static uint32_t
 find_all(struct gw_worker *w, struct list *ceilings, uint64_t deadline_us)
 {
 	uint64_t until = world_mono_us(w->world) + ANSWER_US;
@@ -178,6 +182,7 @@ find_all(struct gw_worker *w, struct list *ceilings, uint64_t deadline_us)
 	while (!list_empty(ceilings))
 		gw_ceiling_cancel(first_of(ceilings));
 	arena_free(a);
+	return r.all.n;
 }
 
 static uint64_t
@@ -185,13 +190,13 @@ step(void *arg, struct arena *scratch)
 {
 	struct gw_ceilings *all = arg;
 	struct list asked;
-	uint64_t due_us;
+	uint64_t now = world_mono_us(all->worker->world), due_us;
 
 	(void)scratch;
 	if (all->worker->stopping || list_empty(&all->waiting))
 		return GW_RENEW_END;
-	due_us = first_of(&all->waiting)->begun_us + DEFER_US;
-	if (due_us > world_mono_us(all->worker->world))
+	due_us = first_of(&all->waiting)->due_us;
+	if (due_us > now)
 		return due_us;
 	list_init(&asked);
 	for (uint32_t n = 1; n < CL_AGES_MAX && !list_empty(&all->waiting);
@@ -201,8 +206,8 @@ step(void *arg, struct arena *scratch)
 		gw_ceiling_cancel(c);
 		list_push(&asked, &c->link);
 	}
-	find_all(all->worker, &asked, WORLD_FOREVER);
-	return GW_RENEW_NOW;
+	return now + (uint64_t)PAUSE_US *
+			 find_all(all->worker, &asked, WORLD_FOREVER);
 }
 
 static const struct gw_renewal_ops renewal_ops = {
@@ -221,7 +226,10 @@ gw_ceiling_schedule(struct gw_ceiling *c, struct gw_worker *w)
 {
 	struct gw_ceilings *all = w->ceilings;
 
-	ASSERT(c->begun_us && !c->stamp);
+	ASSERT(c->begun_us);
+	if (c->stamp || c->due_us)
+		return;
+	c->due_us = world_mono_us(w->world) + DEFER_US;
 	if (!all) {
 		all = w->ceilings = NEW(w->world->arena, struct gw_ceilings);
 		all->worker = w;
@@ -250,7 +258,7 @@ gw_ceiling_find(struct gw_ceiling *c, const struct gw_stmt *s)
 		return;
 	list_init(&one);
 	list_push(&one, &copy.link);
-	find_all(s->worker, &one, s->deadline_us);
+	(void)find_all(s->worker, &one, s->deadline_us);
 	/* A shared round that was in flight is the more exact one. */
 	if (!c->stamp)
 		c->stamp = copy.stamp;

@@ -14,12 +14,14 @@ struct gw_ceiling {
 	cl_stamp heard;    /* gw_process.heard at that time */
 	struct list link;  /* while it is scheduled */
 	uint32_t position; /* of its age in the round that is in flight */
+	uint64_t due_us;   /* of its shared round; 0: it was never scheduled */
 };
 
 /* Notes that the snapshot begins now. */
 void gw_ceiling_begin(struct gw_ceiling *c, struct gw_worker *w);
-/* Lets a shared round find the ceiling in a few milliseconds. `c` must stay in
- * place until gw_ceiling_cancel, which may also be called without this. */
+/* Lets a shared round find the ceiling in a few milliseconds. Only the first
+ * call counts. `c` must stay in place until gw_ceiling_cancel, which may also
+ * be called without this. */
 void gw_ceiling_schedule(struct gw_ceiling *c, struct gw_worker *w);
 void gw_ceiling_cancel(struct gw_ceiling *c);
 /* Takes a round at once, unless the ceiling is known. Yields. The ceiling stays

@@ -151,6 +151,13 @@ stamp_block(struct gw_session *s, struct gw_portal *p, struct gw_snapshot *snap)
 	return NULL;
 }
 
+static void
+schedule_ceiling(struct gw_snapshot *snap)
+{
+	if (snap->predicted && gw_snapshot_in_doubt(snap))
+		gw_ceiling_schedule(&snap->ceiling, snap->worker);
+}
+
 static struct err *
 begin_block(struct gw_session *s, struct gw_portal *p)
 {
@@ -163,8 +170,9 @@ begin_block(struct gw_session *s, struct gw_portal *p)
 		return e;
 	}
 	snap->lasting = true;
-	if (snap->predicted && gw_snapshot_in_doubt(snap))
-		gw_ceiling_schedule(&snap->ceiling, s->w);
+	/* A refusal only restarts such a first query. */
+	if (!snap->first)
+		schedule_ceiling(snap);
 	p->run->reads = gw_reads_mark(s->reads);
 	catalog = cl_catalog_ref(gw_catalog_now(s->w->catalog));
 	cl_catalog_keep(catalog, snap->arena);
@@ -333,6 +341,7 @@ gw_txn_snapshot_statement_end(struct gw_session *s, const struct err *e)
 
 	if (!snap)
 		return;
+	schedule_ceiling(snap);
 	snap->first = snap->lazy = snap->open = false;
 	snap->failed |= e != NULL;
 	if (!s->reads)

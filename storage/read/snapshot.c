@@ -382,6 +382,8 @@ st_snapshot_look_back(const struct st_node *n, struct arena *a,
 				       ? then.applied
 				       : n->newest_write;
 	}
+	earlier[0].stamp =
+	    cl_stamp_max(earlier[0].stamp, n->audience.understated);
 	out->earlier = earlier;
 	out->n_earlier = m->n_ages;
 	if (n->writes.n && n->conf.leader_lease_us)

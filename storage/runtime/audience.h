@@ -5,6 +5,7 @@
 #define STORAGE_RUNTIME_AUDIENCE_H
 
 #include "cluster/msg.h"
+#include "cluster/stamp.h"
 
 #define ST_GATEWAY_ID 16u
 
@@ -13,6 +14,8 @@ struct st_audience {
 	uint8_t gateway[ST_GATEWAY_ID]; /* that got the last reply */
 	uint64_t last_us;
 	uint64_t others_us; /* of the last reply to any other */
+	/* The newest write at the last reply whose timestamp was below it. */
+	cl_stamp understated;
 };
 
 /* Whether a client may learn of a commit from a reply of this kind. */

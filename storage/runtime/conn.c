@@ -180,18 +180,18 @@ send_fail(struct st_conn *c, uint64_t request, const struct err *e)
 }
 
 /* Returns the timestamp for a reply to a gateway. The gateway takes it as a
- * bound for the commits that the reply reveals, which a wrong clock can break.
- */
+ * bound for the commits that the reply reveals, so exceptions are noted. */
 static cl_stamp
 stamp_for_gateway(const struct st_conn *c, enum cl_msg_kind kind)
 {
 	struct st_node *n = c->node;
 	cl_stamp stamp = st_clock_for_gateways(n);
 
-	if (st_reply_reveals(kind))
-		st_audience_note(&n->audience,
-		    stamp >= n->newest_write ? c->life : NULL,
-		    world_mono_us(n->world));
+	if (!st_reply_reveals(kind))
+		return stamp;
+	st_audience_note(&n->audience, c->life, world_mono_us(n->world));
+	if (stamp < n->newest_write)
+		n->audience.understated = n->newest_write;
 	return stamp;
 }
 

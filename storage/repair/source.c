@@ -413,7 +413,8 @@ read_tables(
 	r->catalog = st_dropped_view(
 	    n, x->arena, st_catalog_pin(n, x->arena), r->gid.placement);
 	x->drop_horizon = st_dropped_horizon(n);
-	engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, job, r);
+	/* On the loop, the pages of many groups would delay its heartbeats. */
+	engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ, job, r);
 	/* A purge may have begun during the job. */
 	if (st_dropped_horizon(n) > x->drop_horizon)
 		x->drop_horizon = st_dropped_horizon(n);

@@ -45,13 +45,15 @@ add(struct splitting *x, const struct cl_table *t)
 	x->ids[x->n++] = t->id;
 }
 
+/* Entries that are still being built would give wrong bounds, or none. */
 static void
 add_entries(struct splitting *x, uint32_t table)
 {
 	const struct cl_table *t;
 
 	for (size_t at = 0; (t = cl_entries_each(newest(x), table, &at));)
-		add(x, t);
+		if (!cl_backfill_of(newest(x), t->id))
+			add(x, t);
 }
 
 static struct err *

@@ -449,6 +449,18 @@ load_is_spread_where_a_cut_divides_it(void)
 }
 
 static void
+the_ends_of_ascending_tables_stay_together(void)
+{
+	start(5, 0);
+	while (rig.n_tables < 4)
+		create((struct table){.rows = 500, .tail_load = BUSY});
+	settle();
+	CHECK(homes(0) == 5);
+	for (uint32_t t = 0; t < rig.n_tables; t++)
+		CHECK(shards(t)->list[shards(t)->n - 1].group == 0);
+}
+
+static void
 split_makes_equal_shards_that_stay(void)
 {
 	for (uint32_t seed = 0; seed < SEEDS; seed++) {
@@ -465,7 +477,8 @@ split_makes_equal_shards_that_stay(void)
 			settle();
 			CHECK(shards(0)->n == n && shards(1)->n == n);
 			CHECK(homes(0) >= n || homes(0) == rig.nodes);
-			for (uint32_t i = 0; i < n; i++) {
+			for (uint32_t i = 0;
+			     i < shards(0)->n && i < shards(1)->n; i++) {
 				CHECK(measure(0, i).rows -
 					  rig.tables[0].rows / n <=
 				      1);
@@ -686,6 +699,7 @@ CU_MAIN("balancer", CASE(bytes_follow_growth_and_the_nodes),
     CASE(a_family_grows_and_shrinks_together),
     CASE(a_family_spreads_by_load_or_request),
     CASE(a_single_tenant_is_spread_too),
+    CASE(the_ends_of_ascending_tables_stay_together),
     CASE(pins_zones_and_dead_nodes_are_honoured),
     CASE(similar_shards_of_similar_tables_differ),
     CASE(a_full_list_gets_larger_shards), CASE(a_request_has_a_stored_form))

@@ -97,7 +97,7 @@ def around_writes(gateway: int, before: str, after: Callable[[], object]) -> Non
     """One write precedes the block. The other follows its statement `before`."""
     reader, writer = session(), session(gateway)
     start = teach(reader)
-    wanted = write(writer)
+    wanted = write(session())
     reader.execute(f"{start}; {before}")
     write(writer)
     after()
@@ -106,9 +106,15 @@ def around_writes(gateway: int, before: str, after: Callable[[], object]) -> Non
 
 @claim
 def one_gateway_leaves_no_doubt() -> None:
-    equal(failures_under_load(0), 0, "blocks that failed")
-    for _ in range(TRIALS):
-        around_writes(0, "", lambda: None)
+    # Even a gateway without clients has background work.
+    started().gateways[1].terminate()
+    try:
+        equal(failures_under_load(0), 0, "blocks that failed")
+        for _ in range(TRIALS):
+            around_writes(0, "", lambda: None)
+    finally:
+        started().gateways[1].start()
+        started().wait_works()
 
 
 @claim
@@ -138,7 +144,7 @@ def doubt_does_not_grow_with_transfers() -> None:
 def a_late_export_can_be_imported() -> None:
     reader, importer, writer = session(), session(1), session(1)
     start = teach(reader)
-    wanted = write(writer)
+    wanted = write(session())
     snapshot = value(reader, start + "; select pg_export_snapshot()")
     write(writer)
     importer.execute(f"{BEGIN}; set transaction snapshot '{snapshot}'")

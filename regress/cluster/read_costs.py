@@ -47,7 +47,8 @@ ANY_TABLE = (
     ("select * from sale order by at desc limit 2", 1, 2),
     ("select * from sale where (at, id) > (70, 70) order by at, id limit 2", 1, 4),
     (
-        "select * from sale where (at, id) < (70, 70) order by at desc, id desc limit 2",
+        "select * from sale where (at, id) < (70, 70) "
+        "order by at desc, id desc limit 2",
         1,
         2,
     ),

@@ -473,6 +473,7 @@ init_node(struct st_node *n)
 	list_init(&n->conns);
 	list_init(&n->peers);
 	list_init(&n->links);
+	n->links_by_member = map_new(n->arena);
 	list_init(&n->resyncs);
 	list_init(&n->sources);
 	list_init(&n->held);

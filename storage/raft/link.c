@@ -44,14 +44,10 @@
 struct st_link *
 st_link_get(struct st_node *n, uint32_t member)
 {
-	struct st_link *l;
+	struct st_link *l = map_get(n->links_by_member, MAP_KEY(&member));
 
-	LIST_FOREACH(at, &n->links)
-	{
-		l = LIST_ENTRY(at, struct st_link, link);
-		if (l->member == member)
-			return l;
-	}
+	if (l)
+		return l;
 	l = NEW(n->arena, struct st_link);
 	l->magic = ST_LINK_MAGIC;
 	l->node = n;
@@ -62,6 +58,7 @@ st_link_get(struct st_node *n, uint32_t member)
 	list_init(&l->news);
 	cond_init(&l->work, n->world);
 	list_push(&n->links, &l->link);
+	map_put(n->links_by_member, MAP_KEY(&l->member), l);
 	return l;
 }
 
@@ -371,8 +368,8 @@ beat_once(struct st_link *l)
 	if (e)
 		l->connect_failed_us = 0; /* the node was down, not blocked */
 	if (!e && reply.kind == CL_MSG_BEATEN) {
-		l->clock = (struct cl_clock_read){
-		    reply.stamp, m.sent, world_mono_us(n->world)};
+		st_clock_hear(l, (struct cl_clock_read){reply.stamp, m.sent,
+				     world_mono_us(n->world)});
 		st_time_heard(l, reply.msg);
 		take_beaten(l, reply.msg);
 	} else {
@@ -489,9 +486,10 @@ beat_fiber(void *arg)
 		if (st_link_addr(n, l->member).len)
 			beat_once(l);
 		l->beat_us = pause_of(l);
-		while (n->state < ST_NODE_DRAINING &&
-		       l->beat_us == pause_of(l) &&
-		       cond_wait(&l->turn, began + l->beat_us) == WAKE_EVENT)
+		while (
+		    n->state < ST_NODE_DRAINING && l->beat_us == pause_of(l) &&
+		    cond_wait(&l->turn, st_tick_within(n, began, l->beat_us)) ==
+			WAKE_EVENT)
 			continue;
 	}
 	st_background_end(n);
@@ -630,7 +628,8 @@ links_fiber(void *arg)
 			measured = now;
 		}
 		cond_wait(&n->catalog.changed,
-		    world_mono_us(n->world) + n->conf.beat_us);
+		    st_tick_within(
+			n, world_mono_us(n->world), n->conf.beat_us));
 	}
 	st_background_end(n);
 }

@@ -1,6 +1,7 @@
 #include "storage/runtime/clock.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "base/log.h"
 #include "base/metrics.h"
@@ -15,6 +16,8 @@
 #define STEPS_KEY     STR("t")
 /* After a crash, up to this much of an idle node's uptime counts as a step. */
 #define STORE_EVERY_US 600000000u
+/* A clock that has moved by less than this keeps the peers' last verdict. */
+#define DRIFT_US 2000
 
 struct bound_job {
 	cl_stamp bound;   /* 0: none */
@@ -291,11 +294,33 @@ votes(const struct st_node *n)
 	return v;
 }
 
+static int64_t
+offset_us(const struct st_node *n)
+{
+	return (int64_t)(st_wall_us(n) - world_mono_us(n->world));
+}
+
+void
+st_clock_hear(struct st_link *l, struct cl_clock_read read)
+{
+	struct st_node *n = l->node;
+	struct cl_clock_votes v = {0};
+
+	l->clock = read;
+	cl_clock_vote(&v, &read, st_now(n), world_mono_us(n->world));
+	n->clock.undisputed &= !v.behind && !v.ahead;
+}
+
+/* Most requests ask this, so its usual cost must not grow with the nodes. */
 bool
 st_clock_is_wrong(const struct st_node *n)
 {
-	struct cl_clock_votes v = votes(n);
+	struct cl_clock_votes v;
 
+	if (n->clock.undisputed &&
+	    llabs(offset_us(n) - n->clock.undisputed_offset_us) < DRIFT_US)
+		return false;
+	v = votes(n);
 	return cl_clock_outvoted(&v) && !mutate("clock_unwatched");
 }
 
@@ -391,9 +416,12 @@ report_time(struct st_node *n, bool wrong)
 bool
 st_clock_watch(struct st_node *n)
 {
-	bool wrong = st_clock_is_wrong(n);
 	struct cl_clock_votes v = votes(n);
+	bool wrong;
 
+	n->clock.undisputed = !v.behind && !v.ahead;
+	n->clock.undisputed_offset_us = offset_us(n);
+	wrong = st_clock_is_wrong(n);
 	report_time(n, wrong);
 	if (wrong == n->clock.wrong)
 		return wrong;
@@ -410,14 +438,26 @@ st_clock_watch(struct st_node *n)
 	return wrong;
 }
 
+uint64_t
+st_tick_within(const struct st_node *n, uint64_t from_us, uint64_t pause_us)
+{
+	struct cl_instant at = st_instant(n);
+	uint64_t period = n->conf.beat_us, latest = from_us + pause_us;
+	uint64_t early =
+	    (latest + (uint64_t)(at.system_us - at.mono_us)) % period;
+
+	ASSERT(pause_us >= period);
+	/* A system clock that is set back must not cause a burst. */
+	return latest - (early < period * 3 / 4 ? early : period * 3 / 4);
+}
+
 void
 st_clock_observe(struct st_node *n, cl_stamp s)
 {
 	uint64_t now = world_mono_us(n->world);
 
-	/* Most frames of a busy node say nothing new, and to ask whether its
-	 * clock is wrong is to ask about each member.  What a wrong clock takes
-	 * for near would stay when it is right. */
+	/* A timestamp that only a wrong clock accepts would outlast its
+	 * correction. */
 	if (s <= n->clock.c.last || !n->clock.time.settled ||
 	    st_clock_is_wrong(n) ||
 	    cl_clock_observe(&n->clock.c, s, st_wall_ms(n)) ||

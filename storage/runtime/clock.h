@@ -5,6 +5,8 @@
 
 #include "storage/runtime/node_int.h"
 
+struct st_link;
+
 /* A reading of another node's clock counts for so long. By then, clocks that
  * drift as much as leases allow differ by less than the skew. */
 #define ST_CLOCK_HEARD_US 5000000u
@@ -39,6 +41,13 @@ void st_clock_wait(struct st_node *n);
  * (st_now)? Then it issues no stamps: entries of groups would have them for
  * good. Only a matter of service; nothing that is promised rests on it. */
 bool st_clock_is_wrong(const struct st_node *n);
+/* Records a reading of the clock at the other end of a link. */
+void st_clock_hear(struct st_link *l, struct cl_clock_read read);
+/* Returns the monotonic time of the last *tick* within pause_us of from_us.
+ * Ticks are one heartbeat interval apart, and coincide on nodes whose system
+ * clocks agree. Periodic work that waits for one shares a single wake-up. */
+uint64_t st_tick_within(
+    const struct st_node *n, uint64_t from_us, uint64_t pause_us);
 /* Could one be issued above `floor`, once its bound is on disk? */
 bool st_clock_may_stamp(const struct st_node *n, cl_stamp floor);
 /* Is it wrong? Told in the log when it changes, and to the other members by

@@ -53,6 +53,10 @@ struct st_clock {
 	int64_t stored_us;     /* the cluster time on disk at the start, or 0 */
 	uint64_t store_due_us; /* of the steps */
 	uint64_t fastest_lead_us; /* of any plausible clock, over this node's */
+	/* No peer's reading contradicts this clock while it keeps this offset
+	 * from the monotonic one. */
+	bool undisputed;
+	int64_t undisputed_offset_us;
 };
 
 /* The append pipeline, one for all groups: see log.h. */
@@ -143,8 +147,9 @@ struct st_node {
 	struct st_row_heads *row_heads; /* change_row.c; NULL before its use */
 	struct st_sequences *sequences; /* draw.c; NULL before its use */
 	uint32_t n_leading;
-	uint64_t lock_memory;   /* of prepared parts */
-	struct list links;      /* to the other members: link.h */
+	uint64_t lock_memory; /* of prepared parts */
+	struct list links;    /* to the other members: link.h */
+	struct map *links_by_member;
 	uint64_t vote_after_us; /* restarted: neither votes nor campaigns
 				 * before (CONSENSUS 4) */
 	struct st_catalog_state catalog;

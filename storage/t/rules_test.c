@@ -267,8 +267,9 @@ hear_others(struct node_rig *nr, uint64_t wall_us)
 	uint64_t now = world_mono_us(nr->r.world);
 
 	for (uint32_t m = 2; m <= 3; m++)
-		st_link_get(nr->node, m)->clock = (struct cl_clock_read){
-		    CL_STAMP_OF_MS(wall_us / 1000), now - MS, now};
+		st_clock_hear(st_link_get(nr->node, m),
+		    (struct cl_clock_read){
+			CL_STAMP_OF_MS(wall_us / 1000), now - MS, now});
 }
 
 static void

@@ -90,6 +90,25 @@ expect(struct client *c, const char *sqlstate, const char *sql)
 		    r.status == SIM_PG_OK ? "no error" : r.message);
 }
 
+/* Only the local entries have failed. An entry table that was ready before the
+ * insert has the row. */
+static void
+expect_failed_index(struct client *c)
+{
+	static const char sql[] =
+	    "SELECT * FROM i WHERE skaidb_fault('index', k) = 1";
+	struct sim_pg_result r;
+	uint64_t started;
+
+	if (!client_query(c, &r, &started, "%s", sql))
+		return;
+	if (r.status == SIM_PG_OK
+		? !run->fleet->conf.entry_tables || r.n_rows != 1
+		: strcmp(r.sqlstate, "55000") != 0)
+		run_fail(run, "%s: %s", sql,
+		    r.status == SIM_PG_OK ? "no error" : r.message);
+}
+
 static void
 poison_indexes(struct client *c)
 {
@@ -97,8 +116,7 @@ poison_indexes(struct client *c)
 	expect(c, NULL, "CREATE TABLE i (k int PRIMARY KEY)");
 	expect(c, NULL, "CREATE INDEX ON i (skaidb_fault('index', k))");
 	expect(c, NULL, "INSERT INTO i VALUES (0), (1)");
-	expect(
-	    c, "55000", "SELECT * FROM i WHERE skaidb_fault('index', k) = 1");
+	expect_failed_index(c);
 	/* The index may be about to get an entry table. */
 	if (run->fleet->conf.entry_tables)
 		client_sleep(c, 2000000);

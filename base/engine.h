@@ -107,7 +107,7 @@ struct engine_job {
 	/* A handful of operations by key: handing it to another thread and back
 	 * may take longer than running it. */
 	bool light;
-	/* It evaluates users' expressions, for any length of time. It delays
+	/* It may take any length of time, as users' expressions do. It delays
 	 * only the later jobs of its lane. */
 	bool slow;
 	enum engine_result result; /* the engine's */

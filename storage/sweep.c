@@ -510,7 +510,7 @@ st_sweep(struct st_node *n)
 	st_derive_cache_expire(n->precomputed, world_mono_us(n->world));
 	st_purge(n, a);
 	st_prune(n);
-	st_rebucket(n, st_catalog_pin(n, a));
+	st_rebucket(n);
 	st_log_trim_all(n);
 	elect_headless(n, a);
 	st_move_leads(n);

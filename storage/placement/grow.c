@@ -172,7 +172,7 @@ st_replica_bytes(
 {
 	struct size_job j = {.catalog = c, .gid = gid};
 
-	engine_run(n->engine, ST_LANE_META, ENGINE_READ, size_job, &j);
+	engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ, size_job, &j);
 	return j.bytes;
 }
 

@@ -251,7 +251,7 @@ measure(const struct page *x, struct cl_shard_stats *out)
 		struct measuring j = {s->arena, x->items + i,
 		    x->items + (x->n - i < JOB_SHARDS ? x->n : i + JOB_SHARDS)};
 
-		if (engine_run(n->engine, ST_LANE_META, ENGINE_READ,
+		if (engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ,
 			measure_job, &j) == ENGINE_OK)
 			for (struct item *it = j.items; it < j.end; it++) {
 				it->stat.load_cut =
@@ -369,9 +369,10 @@ st_shard_cuts(
 	struct cutting j = {.arena = s->arena, .m = m};
 
 	out->keys = NEW_N(a, struct cl_link_key, m->n_offsets + 1);
+	/* With small parts, the job reads every row up to the last cut. */
 	if (t && t->ordered && n->state == ST_NODE_SERVING &&
-	    engine_run(n->engine, ST_LANE_META, ENGINE_READ, cuts_job, &j) ==
-		ENGINE_OK)
+	    engine_run_slow(n->engine, ENGINE_LANE_POOL, ENGINE_READ, cuts_job,
+		&j) == ENGINE_OK)
 		for (const struct str *b = j.bounds; out->n_keys < m->n_offsets;
 		     b += 3)
 			out->keys[out->n_keys++].key =

@@ -359,7 +359,7 @@ st_counts(struct st_node *n, struct arena *a, uint32_t table, uint32_t after,
 	    .witness = n->witness};
 
 	j.list = NEW_N(a, struct cl_table_count, table ? 1 : CL_OBJECTS_MAX);
-	engine_run(n->engine, ENGINE_LANE_ANY, ENGINE_READ, counts_job, &j);
+	engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ, counts_job, &j);
 	out->tables = j.list;
 	out->n_tables = j.n;
 	return NULL;

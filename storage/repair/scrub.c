@@ -276,7 +276,7 @@ digests_at(
 	    .catalog = st_catalog_pin(g->node, s->arena)};
 	j.list = NEW_N(s->arena, struct cl_table_digest, CL_OBJECTS_MAX);
 	engine_run(
-	    g->node->engine, ENGINE_LANE_ANY, ENGINE_READ, digest_job, &j);
+	    g->node->engine, ENGINE_LANE_POOL, ENGINE_READ, digest_job, &j);
 	st_group_release(g);
 	out->tables = arena_dup(a, j.list, (j.n + 1) * sizeof *j.list);
 	out->n_tables = j.n;

@@ -41,19 +41,20 @@ reaches_shards(struct st_history_walk *w, struct str tail)
 {
 	size_t before_slot = w->key.len - tail.len - sizeof w->slot;
 	struct str first = tail;
-	struct cl_key_range run;
 
 	if (w->kind == ST_HISTORY_PACK) {
 		struct cur pack = w->items;
 
 		first = cur_lenstr(&pack);
 	}
-	if (!st_extent_next(&w->extent, w->range->arena, first, &run))
+	if ((str_cmp(first, w->run.start) < 0 ||
+		str_cmp(first, w->run.end) >= 0) &&
+	    !st_extent_next(&w->extent, w->range->arena, first, &w->run))
 		return skip_to(w, before_slot, UINT16_MAX);
-	if (str_cmp(run.start, tail) <= 0)
+	if (str_cmp(w->run.start, tail) <= 0)
 		return true;
 	(void)skip_to(w, before_slot, CL_SLOT_ORDERED);
-	buf_str(&w->seek, run.start);
+	buf_str(&w->seek, w->run.start);
 	w->seeks = true;
 	return false;
 }
@@ -95,6 +96,7 @@ enter_table(struct st_history_walk *w, uint32_t table)
 	const struct st_history_range *r = w->range;
 
 	w->extent = st_extent_of(r->catalog, r->gid, table);
+	w->run = (struct cl_key_range){STR_NONE, STR_NONE};
 	return st_slice_has(r->catalog, r->gid, table) &&
 	       !st_extent_is_empty(&w->extent);
 }

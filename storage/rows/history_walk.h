@@ -22,6 +22,7 @@ struct st_history_walk {
 	struct st_history_range *range;
 	struct kv_cur *cursor;
 	struct cl_extent extent; /* of `table` */
+	struct cl_key_range run; /* of its stored keys, as last found */
 	struct buf seek, row_key, scratch, row;
 	bool seeks;
 	size_t cost;

@@ -113,7 +113,9 @@ merge_streams(struct stream s[2], struct arena *a, const uint64_t *offsets,
 		}
 		last.len = 0;
 		buf_str(&last, owner_key(next));
-		passed += advance(next, both ? slack : room + slack);
+		/* A bucket may reach far beyond the other stream's position. */
+		passed +=
+		    advance(next, slack + (both ? room / PRECISION / 2 : room));
 	}
 }
 

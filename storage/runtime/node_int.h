@@ -209,6 +209,7 @@ struct st_node {
 		uint64_t surveyed_entries; /* that its groups had applied */
 	} balancer;
 	uint64_t rebucketed_version; /* of the catalog (rebucket.h) */
+	bool rebucketing;
 	/* raft/read_bound.h: until when it asks for bounds, and the highest one
 	 * that it has granted. */
 	uint64_t read_bound_until_us;

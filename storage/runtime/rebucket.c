@@ -77,13 +77,17 @@ rebucket_table(struct st_node *n, const struct cl_catalog *c, uint32_t table)
 	return done;
 }
 
-void
-st_rebucket(struct st_node *n, const struct cl_catalog *c)
+static void
+rebucket_fiber(void *arg)
 {
+	struct st_node *n = TAKE(struct st_node, arg, ST_NODE_MAGIC);
+	struct arena *a = arena_new(n->arena, "rebucket");
+	struct cl_catalog *c = cl_catalog_ref(n->catalog.snap);
 	const struct cl_object *o;
 	bool done = true;
 	size_t at = 0;
 
+	cl_catalog_keep(c, a);
 	while ((o = cl_catalog_next_change(
 		    c, CL_SHARDS, n->rebucketed_version, &at)) &&
 	       n->state == ST_NODE_SERVING)
@@ -91,4 +95,20 @@ st_rebucket(struct st_node *n, const struct cl_catalog *c)
 			done &= rebucket_table(n, c, o->id);
 	if (done)
 		n->rebucketed_version = cl_catalog_version(c);
+	n->rebucketing = false;
+	arena_free(a);
+	st_background_end(n);
+}
+
+void
+st_rebucket(struct st_node *n)
+{
+	size_t at = 0;
+
+	if (n->rebucketing || n->state != ST_NODE_SERVING ||
+	    !cl_catalog_next_change(
+		n->catalog.snap, CL_SHARDS, n->rebucketed_version, &at))
+		return;
+	n->rebucketing = true;
+	st_background(n, "rebucket", rebucket_fiber, n);
 }

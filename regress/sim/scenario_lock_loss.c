@@ -63,21 +63,6 @@ crash_leader(struct script *s)
 }
 
 /* Puts `three` on that many nodes, and allows time for the move. */
-static void
-move_table(struct script *s, uint32_t first, uint32_t n)
-{
-	struct buf sql;
-
-	buf_init(&sql, s->client->arena);
-	for (uint32_t i = first; i < first + n; i++)
-		buf_printf(&sql, "%s%u",
-		    i > first ? "," : "ALTER TABLE three SET (nodes = '",
-		    st_node_member(s->fleet->nodes[i].node));
-	buf_printf(&sql, "')");
-	script_run(s, NULL, buf_cstr(&sql));
-	client_sleep(s->client, 10 * SECOND);
-}
-
 enum loss { CRASH, HANG, SILENCE, MOVE, N_LOSSES };
 
 /* Takes the first gateway's locks in `three` away. */
@@ -93,7 +78,7 @@ lose_locks(struct script *s, enum loss how)
 	else if (how == SILENCE)
 		sim_pause(s->fleet->gateways[0].host, until);
 	else
-		move_table(s, SCRIPT_FAST, 1);
+		script_move(s, SCRIPT_FAST, 1);
 }
 
 static void
@@ -119,7 +104,7 @@ two_holders(struct script *s)
 		commits += succeeds(s, x[i], 10);
 	require(s, commits == 1, "exactly one of them must commit");
 	if (how == MOVE)
-		move_table(s, SCRIPT_ONE + 1, 3);
+		script_move(s, SCRIPT_ONE + 1, 3);
 }
 
 static void

@@ -192,6 +192,17 @@ fill_disk(struct script *s, uint32_t node)
 }
 
 static void
+await_leader(struct script *s, uint32_t node)
+{
+	for (int i = 0;
+	     i < 40 && !s->abandoned &&
+	     script_group(s, node, "three")->state != ST_GROUP_LEADING;
+	     i++)
+		client_sleep(s->client, SECOND);
+	s->abandoned |= script_leader(s) != node;
+}
+
+static void
 full_node_leads_again(struct script *s)
 {
 	uint32_t leader = script_leader(s);
@@ -204,15 +215,29 @@ full_node_leads_again(struct script *s)
 	client_sleep(s->client, FULL_US - SECOND);
 	script_expect(s, script_run(s, NULL, CHANGES), "2",
 	    "a slot must be readable beside a full disk");
-	for (int i = 0;
-	     i < 40 && !s->abandoned &&
-	     script_group(s, leader, "three")->state != ST_GROUP_LEADING;
-	     i++)
-		client_sleep(s->client, SECOND);
-	s->abandoned |= script_leader(s) != leader;
+	await_leader(s, leader);
 	script_expect(s, script_run(s, NULL, CHANGES), "2",
 	    "a slot must outlast its leader's full disk");
 	insist(s, DROP_SLOT);
+}
+
+/* All replicas are replaced while the leader cannot supply their history. */
+static void
+move_after_full_disk(struct script *s)
+{
+	uint32_t leader = script_leader(s);
+
+	script_run(s, NULL, CREATE_SLOT("test_decoding"));
+	script_run(s, NULL, "UPDATE three SET v = 1");
+	script_run(s, NULL, "UPDATE three SET v = 2");
+	fill_disk(s, leader);
+	client_sleep(s->client, FULL_US);
+	await_leader(s, leader);
+	script_move(s, SCRIPT_FAST, 2);
+	script_expect(s, script_run(s, NULL, CHANGES), "2",
+	    "a slot must outlast a move from a leader that lost its history");
+	insist(s, DROP_SLOT);
+	script_move(s, SCRIPT_ONE + 1, 3);
 }
 
 static bool
@@ -377,6 +402,15 @@ slot_work(struct client *c)
 }
 
 static void
+move_work(struct client *c)
+{
+	static const struct named_script script =
+	    NAMED_SCRIPT(move_after_full_disk);
+
+	script_play_all(c, &script, 1);
+}
+
+static void
 shards_shape(struct fleet_conf *f)
 {
 	shape(f);
@@ -421,4 +455,13 @@ const struct scenario scenario_slot_shards = {
     .shape = shards_shape,
     .setup = setup,
     .work = shards_work,
+};
+
+const struct scenario scenario_slot_move = {
+    .name = "slot_move",
+    .claim = "a slot outlasts a move from a leader that lost its history",
+    SCRIPTED,
+    .shape = shape,
+    .setup = setup,
+    .work = move_work,
 };

@@ -749,15 +749,15 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_recover_shards, &scenario_restore, &scenario_travel,
     &scenario_retention, &scenario_snapshot_rules, &scenario_history_rules,
     &scenario_local_snapshots, &scenario_lost_table, &scenario_slot_rules,
-    &scenario_slot_shards, &scenario_large_values, &scenario_large_values_move,
-    &scenario_series, &scenario_absent, &scenario_parallel,
-    &scenario_parallel_witness, &scenario_search, &scenario_search_resync,
-    &scenario_poison, &scenario_forward, &scenario_acknowledged,
-    &scenario_rare_races, &scenario_concurrently, &scenario_reindex,
-    &scenario_exclusion, &scenario_statistics, &scenario_counters,
-    &scenario_witness_crash, &scenario_backfill, &scenario_entry_tables,
-    &scenario_index_pages, &scenario_own_duplicate, &scenario_bulk,
-    &scenario_reindex_writers, &scenario_riders, NULL};
+    &scenario_slot_shards, &scenario_slot_move, &scenario_large_values,
+    &scenario_large_values_move, &scenario_series, &scenario_absent,
+    &scenario_parallel, &scenario_parallel_witness, &scenario_search,
+    &scenario_search_resync, &scenario_poison, &scenario_forward,
+    &scenario_acknowledged, &scenario_rare_races, &scenario_concurrently,
+    &scenario_reindex, &scenario_exclusion, &scenario_statistics,
+    &scenario_counters, &scenario_witness_crash, &scenario_backfill,
+    &scenario_entry_tables, &scenario_index_pages, &scenario_own_duplicate,
+    &scenario_bulk, &scenario_reindex_writers, &scenario_riders, NULL};
 
 const struct scenario *
 scenario_named(const char *name)

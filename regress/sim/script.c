@@ -286,6 +286,21 @@ script_create(
 		    table);
 }
 
+void
+script_move(struct script *s, uint32_t first, uint32_t n)
+{
+	struct buf sql;
+
+	buf_init(&sql, s->client->arena);
+	for (uint32_t i = first; i < first + n; i++)
+		buf_printf(&sql, "%s%u",
+		    i > first ? "," : "ALTER TABLE three SET (nodes = '",
+		    script_member(s, i % SCRIPT_NODES));
+	buf_printf(&sql, "')");
+	script_run(s, NULL, buf_cstr(&sql));
+	client_sleep(s->client, 10000 * SCRIPT_MS);
+}
+
 /* `one` comes last, so that its snapshot includes the other two. */
 static void
 reset_tables(struct script *s)

@@ -110,6 +110,9 @@ void script_expect(struct script *s, const struct sim_pg_result *r,
     const char *wanted, const char *claim);
 void script_create(
     struct script *s, const char *table, uint32_t first_node, uint32_t n_nodes);
+/* Pins `three` to n nodes from `first` on, wrapping around after the last, and
+ * allows time for the move. */
+void script_move(struct script *s, uint32_t first, uint32_t n);
 
 /* Sets a node's clock ahead, unnoticed by the other nodes. */
 void script_hurry(struct script *s, uint32_t node, int64_t ahead_ms);

@@ -6,10 +6,12 @@
 #include "storage/index/old_entries.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/link.h"
 #include "storage/repair/resync_int.h"
 #include "storage/repair/throttle.h"
 #include "storage/rows/history_copy.h"
 #include "storage/runtime/dropped.h"
+#include "storage/runtime/holds.h"
 
 /* After this many consecutive failures, the replica restarts the table. */
 #define FAILURES_MAX 3u
@@ -44,9 +46,62 @@ import(struct pull *p, const struct cl_history_page *page, cl_stamp upto)
 	return ok;
 }
 
-/* Replaces `position` by the next one if it succeeds. */
+/* The choice of a sender. A gap in the leader's history, as after a full disk,
+ * would spread to every new replica, and to all its node's shards of that
+ * table. So the followers are tried too, once in a turn. */
+struct senders {
+	uint32_t leader;
+	uint32_t tried; /* by rank in the group */
+	bool chosen;    /* gaps are accepted from now on */
+	uint32_t best;  /* of the senders with a gap; it has this horizon: */
+	cl_stamp horizon;
+};
+
+/* Notes the sender, and returns true, if it has discarded held versions. */
 static bool
-copy_page(struct pull *p, struct cl_history_get *m, struct buf *position)
+note_gap(
+    const struct pull *p, struct senders *s, const struct cl_history_page *page)
+{
+	cl_stamp highest = 0;
+
+	for (uint32_t i = 0; i < page->n_horizons; i++)
+		highest = cl_stamp_max(highest, page->horizons[i].stamp);
+	if (s->chosen || highest <= st_holds_lowest(p->node) ||
+	    mutate("history_gap_copied"))
+		return false;
+	if (!s->best || highest < s->horizon) {
+		s->best = p->source;
+		s->horizon = highest;
+	}
+	return true;
+}
+
+/* Returns the next live follower, then the best sender, and then the leader. */
+static uint32_t
+next_sender(const struct pull *p, struct senders *s)
+{
+	const struct st_group *g = p->group;
+
+	ASSERT(s->best);
+	if (s->chosen)
+		return s->leader;
+	while (s->tried < g->n_members) {
+		uint32_t member = g->members[s->tried++];
+
+		if (member != s->leader && member != p->node->id.member &&
+		    st_link_alive(p->node, member))
+			return member;
+	}
+	s->chosen = true;
+	return s->best;
+}
+
+enum outcome { COPIED, FAILED, HAS_GAP };
+
+/* Replaces `position` by the next one if it succeeds. */
+static enum outcome
+copy_page(struct pull *p, struct senders *s, struct cl_history_get *m,
+    struct buf *position)
 {
 	struct cl_horizon all = {0, m->upto};
 	const struct cl_history_page none = {.horizons = &all, .n_horizons = 1};
@@ -62,10 +117,12 @@ copy_page(struct pull *p, struct cl_history_get *m, struct buf *position)
 		LOG(p->node->world, LOG_ERROR, "resync", "malformed_page",
 		    "placement=%u slot=%u from=%u", m->placement, m->slot,
 		    p->source);
-		return false;
+		return FAILED;
 	}
+	if (page && page != &none && note_gap(p, s, page))
+		return HAS_GAP;
 	if (!page || !import(p, page, m->upto))
-		return false;
+		return FAILED;
 	position->len = 0;
 	buf_str(position, page->next);
 	for (uint32_t i = 0; i < page->n_versions; i++)
@@ -73,7 +130,7 @@ copy_page(struct pull *p, struct cl_history_get *m, struct buf *position)
 	p->group->resync.bytes += bytes;
 	metric_add(M_NODE_RESYNC_BYTES, bytes);
 	st_throttle(p->group, bytes);
-	return true;
+	return COPIED;
 }
 
 /* Each node groups the versions into records in its own way. So a position
@@ -87,6 +144,7 @@ copy_pages(struct pull *p, struct cl_history_get *m)
 	struct pull one = *p;
 	struct buf position;
 	unsigned failures = 0;
+	struct senders senders = {.leader = p->source};
 
 	one.arena = arena_new(p->arena, "history page");
 	buf_init(&position, p->arena);
@@ -95,10 +153,18 @@ copy_pages(struct pull *p, struct cl_history_get *m)
 	       n->state <= ST_NODE_SERVING &&
 	       st_catalog_is_member(n, p->group->gid)) {
 		struct cur at = cur_of(buf_view(&position));
+		enum outcome outcome;
 
 		r->history_from = cur_be32(&at);
 		arena_reset(one.arena);
-		failures = copy_page(&one, m, &position) ? 0 : failures + 1;
+		outcome = copy_page(&one, &senders, m, &position);
+		if (outcome == HAS_GAP ||
+		    (outcome == FAILED && one.source != p->source)) {
+			one.source = next_sender(p, &senders);
+			position.len = sizeof r->history_from;
+			continue;
+		}
+		failures = outcome == COPIED ? 0 : failures + 1;
 		if (!failures)
 			continue;
 		if (position.len == sizeof r->history_from ||

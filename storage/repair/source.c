@@ -244,6 +244,7 @@ struct giving {
 	struct st_group *group;
 	struct st_ballot ballot;
 	bool leading;
+	bool follows; /* this replica is a follower, which sends only history */
 	uint64_t until_us;
 	struct cl_resync_page *out;
 	cl_stamp drop_horizon;
@@ -324,6 +325,8 @@ reach(struct giving *x)
 static bool
 end(struct giving *x)
 {
+	if (x->follows)
+		return st_group_loaded(x->group) && st_group_complete(x->group);
 	if (!still_leads(x))
 		return false;
 	if (!x->leading)
@@ -413,6 +416,8 @@ read_tables(
 	r->catalog = st_dropped_view(
 	    n, x->arena, st_catalog_pin(n, x->arena), r->gid.placement);
 	x->drop_horizon = st_dropped_horizon(n);
+	if (x->follows && (!end(x) || st_adopted_is_behind(x->group)))
+		return CL_REFUSE_BUSY;
 	/* On the loop, the pages of many groups would delay its heartbeats. */
 	engine_run(n->engine, ENGINE_LANE_POOL, ENGINE_READ, job, r);
 	/* A purge may have begun during the job. */
@@ -533,6 +538,28 @@ give_history(struct giving *x, const struct cl_history_get *m,
 							  : why;
 }
 
+/* Old versions never change, so a follower can send them too. Returns false
+ * unless this replica is a complete follower that has applied enough. */
+static bool
+begin_as_follower(struct giving *x, uint64_t catalog)
+{
+	struct st_gid gid = {x->m->placement, x->m->slot, x->m->epoch};
+	uint64_t until = world_mono_us(x->node->world) + REACH_US;
+	enum cl_refusal why;
+	struct st_group *g =
+	    st_group_open(x->node, gid, catalog, x->until_us, &why);
+
+	if (!g || x->node->witness || !st_group_complete(g))
+		return false;
+	while (g->state == ST_GROUP_FOLLOWING && g->applied < x->m->applied &&
+	       cond_wait(&g->changed, until) == WAKE_EVENT)
+		continue;
+	x->group = g;
+	x->follows = g->state == ST_GROUP_FOLLOWING && st_group_complete(g) &&
+		     g->applied >= x->m->applied;
+	return x->follows;
+}
+
 void
 st_source_history(struct st_node *n, struct arena *a, uint32_t from,
     const struct cl_history_get *m, uint64_t catalog,
@@ -551,7 +578,9 @@ st_source_history(struct st_node *n, struct arena *a, uint32_t from,
 	    .until_us = world_mono_us(n->world) + WAIT_US,
 	    .out = &refusal};
 
-	if (begin(&x, catalog)) {
+	if (begin_as_follower(&x, catalog)) {
+		refusal.reason = (uint8_t)give_history(&x, m, out);
+	} else if (begin(&x, catalog)) {
 		learn_adoption(&x);
 		if (reach(&x))
 			refusal.reason = (uint8_t)give_history(&x, m, out);

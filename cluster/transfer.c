@@ -22,20 +22,21 @@ cl_transfer_may_begin(const struct cl_catalog *c, const struct cl_placement *p)
 
 /* A table that its transaction has created has no other writers to stop. So the
  * copy of a rewrite spreads while it is filled. */
-static bool
-is_being_changed(const struct cl_catalog *c, uint32_t table)
+uint32_t
+cl_transfer_blocker(const struct cl_catalog *c, uint32_t table)
 {
 	const struct cl_object *hold = cl_find(c, CL_HOLD, table);
 	struct cl_hold h;
 	struct arena *a;
-	bool created;
+	uint32_t txn = UINT32_MAX; /* of a damaged hold */
 
 	if (!hold)
-		return false;
+		return 0;
 	a = arena_new(NULL, "hold");
-	created = cl_hold_read(a, hold, &h) && h.created;
+	if (cl_hold_read(a, hold, &h))
+		txn = h.created ? 0 : h.txn;
 	arena_free(a);
-	return !created;
+	return txn;
 }
 
 bool
@@ -43,7 +44,7 @@ cl_transfer_allows_table(const struct cl_catalog *c, uint32_t id)
 {
 	const struct cl_object *t = base_table(c, id);
 
-	return t && !t->u.table.goes_to && !is_being_changed(c, t->id) &&
+	return t && !t->u.table.goes_to && !cl_transfer_blocker(c, t->id) &&
 	       !cl_builds_index(c, t->id) && !cl_builds_entry_table(c, id);
 }
 

@@ -8,6 +8,7 @@ from unittest import mock
 
 from lib import Cluster, Workload, main
 from claims import check, claim, equal, wait_for
+from sessions import Later
 
 
 def cluster_with(nodes: int, **settings: str) -> Cluster:
@@ -115,6 +116,31 @@ def split_checks_its_caller_and_bounds_need_select() -> None:
         equal(c.query(bounds), [(8, 6, 6)])
         c.query("alter table t enable row level security")
         equal(c.query(bounds), [(8, 0, 0)])
+
+
+@claim
+def a_split_waits_for_a_schema_change_as_for_a_lock() -> None:
+    with cluster_with(4) as c:
+        c.query(
+            "create table sale (id int primary key); create table other (v int);"
+            "insert into other values (0);"
+            "insert into sale select generate_series(1, 100)"
+        )
+        caller, changer = c.connect(), c.connect(1)
+        caller.cursor().execute("begin; update other set v = 1")
+        changer.cursor().execute("begin; alter table sale add z int")
+        changing = Later(changer, "update other set v = 2")
+        splitting = Later(caller, "select skaidb.split('sale', 8)")
+        wait_for(lambda: splitting.error or changing.error, 60, "the deadlock ends")
+        equal((splitting.error or changing.error).pgcode, "40P01")
+        for session in changing, splitting:
+            session.end()
+            session.c.close()
+        equal(c.query("select skaidb.split('sale', 8)"), [(8,)])
+        with closing(c.connect()) as changer:
+            changer.cursor().execute("begin; alter table sale add y int")
+            waited = "set lock_timeout = '1s'; select skaidb.split('sale', 3)"
+            equal(c.refusal(waited).pgcode, "55P03")
 
 
 @claim

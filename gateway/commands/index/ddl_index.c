@@ -464,10 +464,8 @@ decide_drop_failed(struct gw_change *ch, void *arg)
 	return ch->nothing ? NULL : drop_index(ch, x);
 }
 
-/* Waits until another statement's index is public or gone. Only then may its
- * name be reported as taken: the client relies on the index being enforced. */
-static struct err *
-await_other(struct gw_stmt *s, struct arena *a, uint32_t id)
+struct err *
+gw_index_await_build(struct gw_stmt *s, struct arena *a, uint32_t id)
 {
 	struct gw_rowlocks *locks = gw_rowlocks_of(s);
 
@@ -483,6 +481,15 @@ await_other(struct gw_stmt *s, struct arena *a, uint32_t id)
 		TRY(gw_stmt_check(s, a));
 		TRY(show_wait(s, a, id));
 	}
+	return NULL;
+}
+
+/* Waits until another statement's index is public or gone. Only then may its
+ * name be reported as taken: the client relies on the index being enforced. */
+static struct err *
+await_other(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	TRY(gw_index_await_build(s, a, id));
 	return gw_change_run(s, a, decide_drop_failed, &id);
 }
 

@@ -55,5 +55,9 @@ struct err *gw_index_undo(struct gw_stmt *s, struct arena *a,
  * public and not temporary, and the statement outside a block. */
 struct err *gw_ddl_replace_index(
     struct gw_stmt *s, struct arena *a, const struct cl_index *x);
+/* Waits, as for a lock, until another statement has ended the build of an
+ * index. */
+struct err *gw_index_await_build(
+    struct gw_stmt *s, struct arena *a, uint32_t id);
 
 #endif

@@ -4,8 +4,11 @@
 #include "cluster/entry_table.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "cluster/transfer.h"
 #include "cluster/zones.h"
+#include "gateway/commands/index/ddl_index.h"
 #include "gateway/schema/ddl_int.h"
+#include "gateway/schema/pending.h"
 #include "gateway/session/speculate.h"
 #include "gateway/settings/settings.h"
 #include "gateway/system/caller.h"
@@ -115,6 +118,24 @@ check_nodes(struct splitting *x, uint32_t placement)
 	return e;
 }
 
+/* A table's shards stay in place during its schema change or index build. That
+ * may in turn wait for this session's locks, so deadlock detection has to see
+ * the wait. */
+static struct err *
+await_changes(struct splitting *x, uint32_t table)
+{
+	uint32_t txn = cl_transfer_blocker(newest(x), table);
+	const struct cl_index *index;
+
+	if (txn)
+		return gw_pending_await(&x->stmt, x->arena, txn);
+	for (size_t at = 0; (index = cl_index_each(newest(x), table, &at));)
+		if (index->state == CL_INDEX_BUILDING)
+			return gw_index_await_build(
+			    &x->stmt, x->arena, index->id);
+	return NULL;
+}
+
 static struct err *
 await_list(struct splitting *x, uint32_t id)
 {
@@ -129,9 +150,11 @@ await_list(struct splitting *x, uint32_t id)
 				     ? now + LOOK_US
 				     : x->stmt.end_us;
 		bool stalled = now - news_us > STALL_US;
+		uint32_t placement = t->placement;
 
+		TRY(await_changes(x, t->index ? t->index->table : id));
 		if (stalled)
-			TRY(check_nodes(x, t->placement));
+			TRY(check_nodes(x, placement));
 		if (stalled || gw_catalog_wait(w->catalog,
 				   gw_catalog_version(w->catalog) + 1, until))
 			news_us = world_mono_us(w->world);

@@ -42,8 +42,8 @@ def asks_only_theirs(values):
         groups[asked[0][0]].add(asked[0][1])
     want = [(node, "%d slots" % len(s) if len(s) > 1 else s.pop())
             for node, s in groups.items()]
-    # For entries; before and after, whether any were written.
-    return sorted(scanned("n in %s" % (values,))) == sorted(3 * want)
+    # In a snapshot, no second request checks whether entries were written.
+    return sorted(scanned("n in %s" % (values,))) == sorted(want)
 
 
 @claim

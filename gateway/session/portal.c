@@ -330,8 +330,9 @@ run_utility(struct gw_session *s, struct gw_portal *p)
 static struct err *
 run_with_events(struct gw_session *s, struct gw_portal *p)
 {
-	const bool apart = s->txn == GW_TXN_IDLE &&
-			   gw_txn_ddl_manner(p->st->stmt) == GW_DDL_CONCURRENT;
+	const bool apart =
+	    s->txn == GW_TXN_IDLE &&
+	    gw_txn_ddl_manner(p->st->stmt, false) == GW_DDL_CONCURRENT;
 	struct gw_journal *journal = gw_journal_new(p->arena);
 
 	p->spent |= apart;

@@ -141,7 +141,9 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	p->stmt.as_role = s->superuser ? 0 : s->role;
 	p->stmt.temp = s->temp;
 	gw_pending_enter(s->pending, s->database, s->overlay, s->reads);
-	gw_pending_wait_for_writers(s->pending, gw_txn_ddl_manner(p->st->stmt),
+	gw_pending_wait_for_writers(s->pending,
+	    gw_txn_ddl_manner(
+		p->st->stmt, s->txn == GW_TXN_IDLE && !s->nesting.routine),
 	    d->ddl_wait_us, d->drop_unreachable);
 	if (!gw_txn_changes_cluster(p->st->stmt)) {
 		p->stmt.pending = s->pending;

@@ -144,6 +144,30 @@ def a_split_waits_for_a_schema_change_as_for_a_lock() -> None:
 
 
 @claim
+def a_conversion_does_not_deadlock_with_a_writer_of_two_tables() -> None:
+    with cluster_with(1) as c:
+        c.query(
+            "create table a (id int primary key, v int); insert into a values (1, 0);"
+            "create table b (id int primary key, a int references a)"
+        )
+        steps = ["update a set v = v + 1", "insert into b values (1, null)"]
+        for table, kind in ("a", "hash"), ("b", "hash"), ("a", "range"), ("b", "range"):
+            writer = c.connect()
+            writer.cursor().execute("begin;" + steps[table == "a"])
+            change = f"alter table {table} set (sharding = '{kind}')"
+            converting = Later(c.connect(1), change)
+            wait_for(
+                lambda: c.query("select from pg_locks where not granted"),
+                30,
+                "the conversion waits for the writer",
+            )
+            writer.cursor().execute(steps[table != "a"] + "; commit")
+            equal(converting.end(), None)
+            c.query("delete from b")
+        equal(c.query("select v from a"), [(4,)])
+
+
+@claim
 def each_bound_is_a_value_of_its_column() -> None:
     with cluster_with(1) as c:
         for kind, value in (

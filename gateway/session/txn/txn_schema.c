@@ -40,9 +40,13 @@ gw_txn_needs_block(const struct sql_stmt *stmt)
 	}
 }
 
+/* A conversion of the table's sharding also locks its foreign key partners. In
+ * any fixed order that could deadlock with their writers. */
 static enum gw_ddl_manner
-manner_of_commands(const struct sql_alter_cmd *cmds, uint32_t n)
+manner_of_commands(const struct sql_alter_cmd *cmds, uint32_t n, bool alone)
 {
+	if (alone && n == 1 && sql_option_find(&cmds->options, "sharding"))
+		return GW_DDL_CONCURRENT;
 	for (uint32_t i = 0; i < n; i++)
 		switch (cmds[i].kind) {
 		case SQL_ALTER_VALIDATE:
@@ -67,7 +71,7 @@ manner_of_commands(const struct sql_alter_cmd *cmds, uint32_t n)
 }
 
 enum gw_ddl_manner
-gw_txn_ddl_manner(const struct sql_stmt *stmt)
+gw_txn_ddl_manner(const struct sql_stmt *stmt, bool alone)
 {
 	bool concurrently = false;
 
@@ -88,8 +92,8 @@ gw_txn_ddl_manner(const struct sql_stmt *stmt)
 			   ? GW_DDL_UNLOCKED
 			   : GW_DDL_EXCLUSIVE;
 	case SQL_STMT_ALTER_TABLE:
-		return manner_of_commands(
-		    stmt->u.alter_table.cmds, stmt->u.alter_table.n_cmds);
+		return manner_of_commands(stmt->u.alter_table.cmds,
+		    stmt->u.alter_table.n_cmds, alone);
 	case SQL_STMT_CREATE_INDEX:
 		concurrently = stmt->u.create_index->concurrently;
 		break;

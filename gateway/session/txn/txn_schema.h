@@ -32,7 +32,8 @@ struct err *gw_txn_schema_cut(
  * calls gw_table_register_writer otherwise. */
 struct err *gw_txn_schema_copy(struct gw_portal *p, bool *waited);
 
-/* Follows from the table lock that PostgreSQL takes for the statement. */
-enum gw_ddl_manner gw_txn_ddl_manner(const struct sql_stmt *stmt);
+/* Follows from the table lock that PostgreSQL takes for the statement. `alone`:
+ * it begins a transaction outside a block or routine. */
+enum gw_ddl_manner gw_txn_ddl_manner(const struct sql_stmt *stmt, bool alone);
 
 #endif

@@ -255,6 +255,7 @@ event_of_call(struct run *r, struct gw_proposal *p)
 		r->stmt->ops->changed_catalog = true;
 	/* In their answers, `stamp` is something else. */
 	if (p->answer && p->answer->outcome == CL_APPLIED && !p->op.stage &&
+	    gw_propose_false_cond(&p->msg).key.len &&
 	    kind_of(p) != CL_MSG_DRAW) {
 		gw_stmt_saw(r->stmt, p->answer->stamp);
 		/* A parallel commit may be above the coordinator's clock. */
@@ -288,9 +289,10 @@ gw_propose_false_cond(const struct cl_propose *m)
 	return never;
 }
 
-/* The caller can wait for a locked row only when no attempt can be applied any
- * more. So further attempts get a false precondition and no writes. The leader
- * then returns an earlier attempt's result, or records the failure for all. */
+/* The caller can wait for a locked row, or plan a stale write again, only when
+ * no attempt can be applied any more. So further attempts get a false
+ * precondition and no writes. The leader then returns an earlier attempt's
+ * result, or records the failure for all. */
 static void
 withdraw(struct run *r, struct gw_proposal *p)
 {
@@ -306,7 +308,20 @@ withdraw(struct run *r, struct gw_proposal *p)
 	p->withdrawal->n_writes = 0;
 }
 
-/* A withdrawn operation ends as if its first attempt had met the lock. */
+/* Whether every retry would get this refusal, which says nothing about the
+ * earlier attempts. */
+static bool
+is_lasting(const struct gw_proposal *p, const struct gw_event *ev)
+{
+	if (ev->kind != GW_EVENT_REFUSED)
+		return false;
+	if (ev->reason == CL_REFUSE_LOCKED)
+		return p->answer->n_rows && !mutate("resend_never_withdrawn");
+	return ev->reason == CL_REFUSE_CATALOG && ev->stale && !p->op.stage &&
+	       !mutate("stale_resend_kept");
+}
+
+/* A withdrawn operation ends as if its first attempt had been refused. */
 static enum gw_action
 step_or_withdraw(
     struct run *r, struct gw_proposal *p, const struct gw_event *ev)
@@ -315,11 +330,12 @@ step_or_withdraw(
 
 	if (act == GW_END_FALSE && p->held) {
 		p->answer = p->held;
-		return GW_END_FAILED;
+		if (p->held->reason == CL_REFUSE_LOCKED)
+			return GW_END_FAILED;
+		p->sqlstate = NULL;
+		return GW_END_STALE;
 	}
-	if (act != GW_DO_PAUSE || ev->kind != GW_EVENT_REFUSED ||
-	    ev->reason != CL_REFUSE_LOCKED || !p->answer->n_rows || p->held ||
-	    mutate("resend_never_withdrawn"))
+	if (act != GW_DO_PAUSE || p->held || !is_lasting(p, ev))
 		return act;
 	withdraw(r, p);
 	return GW_DO_SEND;

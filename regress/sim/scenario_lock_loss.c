@@ -62,7 +62,6 @@ crash_leader(struct script *s)
 	    &s->fleet->nodes[script_leader(s)], pick(s, 2), 5 * SECOND);
 }
 
-/* Puts `three` on that many nodes, and allows time for the move. */
 enum loss { CRASH, HANG, SILENCE, MOVE, N_LOSSES };
 
 /* Takes the first gateway's locks in `three` away. */
@@ -204,6 +203,30 @@ resent_commit(struct script *s)
 	    "the commit must be applied once");
 }
 
+/* The first attempt is lost with the leader, and a schema change makes every
+ * further one stale. */
+static void
+resent_after_change(struct script *s)
+{
+	struct script_session *x = holder(s, "BEGIN; UPDATE three SET v = 1");
+	bool committed;
+
+	if (pick(s, 2))
+		script_run(s, x, "UPDATE one SET v = 1");
+	s->held.when = is_first_commit;
+	script_send(s, x, "COMMIT");
+	client_sleep(s->client, 100 * SCRIPT_MS);
+	crash_leader(s);
+	client_sleep(s->client, 2 * SECOND);
+	script_run(s, NULL, "ALTER TABLE three ADD CHECK (v >= 0)");
+	s->held.when = NULL;
+	committed = succeeds(s, x, 6);
+	require(s, committed || !strcmp(x->result.sqlstate, "40001"),
+	    "the outcome must be known");
+	script_expect(s, script_run(s, NULL, "SELECT v FROM three"),
+	    committed ? "1" : "0", "the outcome must be true");
+}
+
 static bool
 is_search_at_hung_node(const struct script *s, const struct script_frame *f)
 {
@@ -248,6 +271,7 @@ work_loss(struct client *c)
 	    {"a lost shared lock", shared_lock},
 	    {"a lost lock of a single statement", single_statement},
 	    {"a resent COMMIT in a deadlock", resent_commit},
+	    {"a resent COMMIT after a schema change", resent_after_change},
 	    {"a deadlock beside hung nodes", hung_nodes},
 	};
 	uint64_t i = rng_below(&c->rng, 3)

@@ -229,7 +229,7 @@ take_behind(struct part *p)
 
 static struct err *
 begin_part(struct st_node *n, struct arena *a, uint32_t from, struct part *p,
-    uint64_t catalog)
+    uint64_t catalog, uint64_t open_by_us)
 {
 	const struct cl_append_head *h = p->head;
 	struct st_gid gid = {h->placement, h->slot, h->epoch};
@@ -244,8 +244,7 @@ begin_part(struct st_node *n, struct arena *a, uint32_t from, struct part *p,
 	if (gid.placement == CL_PLACEMENT_CATALOG)
 		st_catalog_learn(n);
 	g = n->state <= ST_NODE_SERVING
-		? st_group_open(
-		      n, gid, catalog, world_mono_us(n->world) + WAIT_US, &why)
+		? st_group_open(n, gid, catalog, open_by_us, &why)
 		: NULL;
 	if (!g) {
 		answer(p, CL_APPEND_REFUSED, 0);
@@ -301,6 +300,9 @@ st_append_serve(struct st_node *n, struct arena *a, uint32_t from,
 {
 	struct part *parts = NEW_N(a, struct part, m->n_groups + 1);
 	uint64_t deadline = world_mono_us(n->world) + APPLY_WAIT_US;
+	/* One limit for all groups keeps the reply within the leader's timeout.
+	 * The catalog that they wait for may need this very reply. */
+	uint64_t open_by_us = world_mono_us(n->world) + WAIT_US;
 	uint32_t at = 0;
 
 	out->acks = NEW_N(a, struct cl_append_ack, m->n_groups + 1);
@@ -315,7 +317,9 @@ st_append_serve(struct st_node *n, struct arena *a, uint32_t from,
 			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 			    "malformed append: entries are missing");
 		at += p->head->count;
-		TRY(begin_part(n, a, from, p, catalog));
+		if (mutate("wait_for_each_group"))
+			open_by_us = world_mono_us(n->world) + WAIT_US;
+		TRY(begin_part(n, a, from, p, catalog, open_by_us));
 	}
 	for (uint32_t i = 0; i < m->n_groups; i++)
 		end_part(&parts[i], deadline);

@@ -1,10 +1,10 @@
 -- skaidb: an expression raises no error for a row that a join removes. In PostgreSQL that depends on the plan.
 create table attr (id int primary key, name text, kind text);
 insert into attr select g, 'a' || g, case when g <= 10 then 'number' else 'word' end from generate_series(1, 12) g;
-create table fact (id int primary key, attr int, value text);
+create table fact (id int primary key, attr int, value text) with (sharding = 'hash');
 create index on fact (attr);
 insert into fact select g, 1 + g % 12, case when g % 12 < 10 then (g % 50)::text else 'w' || g % 7 end from generate_series(1, 2400) g;
-create table thing (id int primary key, size int);
+create table thing (id int primary key, size int) with (sharding = 'hash');
 insert into thing select g, g % 25 from generate_series(1, 2400) g where g % 12 < 10;
 analyze attr, fact, thing;
 create function number(t text) returns int stable language plpgsql as $$

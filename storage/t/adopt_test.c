@@ -335,6 +335,7 @@ returning(struct rig *r)
 	check_repair(&x);
 	stop_second(&x.third);
 	stop_second(&x.second);
+	nr_node_stop(&nr);
 }
 
 static void
@@ -377,6 +378,7 @@ rebuilding(struct rig *r)
 	CHECK(put(&x, x.to, "new", 0).outcome == CL_APPLIED);
 	CHECK(st_ownership_of(group_at(nr.node, x.to), x.table->id).shards !=
 	      NULL);
+	nr_node_stop(&nr);
 }
 
 static void

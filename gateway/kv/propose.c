@@ -255,7 +255,6 @@ event_of_call(struct run *r, struct gw_proposal *p)
 		r->stmt->ops->changed_catalog = true;
 	/* In their answers, `stamp` is something else. */
 	if (p->answer && p->answer->outcome == CL_APPLIED && !p->op.stage &&
-	    gw_propose_false_cond(&p->msg).key.len &&
 	    kind_of(p) != CL_MSG_DRAW) {
 		gw_stmt_saw(r->stmt, p->answer->stamp);
 		/* A parallel commit may be above the coordinator's clock. */
@@ -318,6 +317,7 @@ is_lasting(const struct gw_proposal *p, const struct gw_event *ev)
 	if (ev->reason == CL_REFUSE_LOCKED)
 		return p->answer->n_rows && !mutate("resend_never_withdrawn");
 	return ev->reason == CL_REFUSE_CATALOG && ev->stale && !p->op.stage &&
+	       gw_propose_false_cond(&p->msg).key.len &&
 	       !mutate("stale_resend_kept");
 }
 

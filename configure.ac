@@ -40,8 +40,7 @@ AC_SEARCH_LIBS([pthread_create], [pthread])
 AC_SEARCH_LIBS([pow], [m])
 PKG_CHECK_MODULES([GMP], [gmp])
 PKG_CHECK_MODULES([CUNIT], [cunit])
-SK_LIB([PGQUERY], [pg_query], [pg_query_raw_parse], [libpg-query-dev])
-SK_PG_SERVER_HEADERS
+SK_PG_QUERY
 dnl The sanitizers bring an allocator of their own.
 AC_ARG_WITH([jemalloc],
     [AS_HELP_STRING([--without-jemalloc], [use the C library's malloc in nodes])])

@@ -65,30 +65,22 @@ AC_SUBST([SK_FORTIFY])
 AM_CONDITIONAL([FUZZING], [test "$enable_fuzzing" != no])
 AM_CONDITIONAL([MUTATIONS], [test "$enable_mutations" != no])])
 
-AC_DEFUN([SK_LIB], [dnl PREFIX, library, function, Debian package
+dnl libpg_query 17: the one that contrib/build-pg-query made, or else the system's.
+AC_DEFUN([SK_PG_QUERY], [
+AC_ARG_VAR([PG_QUERY_HEADERS], [directory with the postgres.h of libpg_query 17])
+AC_ARG_VAR([PG_QUERY_LIBS], [linker arguments for libpg_query 17])
+sk_dir=/usr/local/lib/libpg_query-17
+AS_IF([test -z "$PG_QUERY_HEADERS" && test -f $sk_dir/libpg_query.a],
+    [sk_libs=$sk_dir/libpg_query.a sk_dir=$sk_dir/include],
+    [sk_libs=-lpg_query sk_dir=${PG_QUERY_HEADERS:-/usr/include/pg_query/postgres}])
+PGQUERY_LIBS=${PG_QUERY_LIBS:-$sk_libs}
+AS_IF([grep "define PG_MAJORVERSION_NUM 17" "$sk_dir/pg_config.h" >/dev/null 2>&1], [],
+    [AC_MSG_ERROR([libpg_query 17 is missing: run contrib/deps build, or see "Other systems" in doc/manual/install.md])])
 sk_save=$LIBS
-AC_CHECK_LIB([$2], [$3], [$1_LIBS="-l$2"],
-    [AC_MSG_ERROR([library $2 is missing (Debian: $4)])])
+LIBS="$PGQUERY_LIBS $LIBS"
+AC_CHECK_FUNC([makeJsonBehavior], [],
+    [AC_MSG_ERROR([$PGQUERY_LIBS is not libpg_query 17; see PG_QUERY_LIBS])])
 LIBS=$sk_save
-AC_SUBST([$1_LIBS])])
-
-dnl The headers that describe libpg_query's parse trees. Version 17 comes with
-dnl them, and version 15 needs those of the PostgreSQL server.
-AC_DEFUN([SK_PG_SERVER_HEADERS], [
-AC_ARG_VAR([PG_QUERY_HEADERS], [directory with the postgres.h of libpg_query])
-AC_MSG_CHECKING([for the version of libpg_query])
-AC_COMPUTE_INT([sk_major], [PG_VERSION_NUM / 10000], [#include <pg_query.h>],
-    [sk_major=unknown])
-AC_MSG_RESULT([$sk_major])
-AS_CASE([$sk_major],
-    [15], [AC_PATH_PROGS([PG_CONFIG], [pg_config], [false],
-               [/usr/lib/postgresql/15/bin$PATH_SEPARATOR$PATH])
-           sk_dir=`$PG_CONFIG --includedir-server`
-           sk_package=postgresql-server-dev-15],
-    [17], [sk_dir=/usr/include/pg_query/postgres sk_package=libpg-query-dev],
-    [AC_MSG_ERROR([libpg_query must be version 15 or 17, but is $sk_major])])
-sk_dir=${PG_QUERY_HEADERS:-$sk_dir}
-AS_IF([grep "define PG_MAJORVERSION_NUM $sk_major" "$sk_dir/pg_config.h" >/dev/null 2>&1], [],
-    [AC_MSG_ERROR(["$sk_dir" lacks the headers of PostgreSQL $sk_major (Debian: $sk_package); see PG_QUERY_HEADERS])])
 PG_SERVER_CFLAGS="-isystem $sk_dir"
+AC_SUBST([PGQUERY_LIBS])
 AC_SUBST([PG_SERVER_CFLAGS])])

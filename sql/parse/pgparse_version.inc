@@ -21,60 +21,9 @@ struct raw_call {
 	void *owned;
 };
 
-#if PG_VERSION_NUM / 10000 == 15
-
-/* The library numbers LimitOption as DEFAULT, COUNT, WITH_TIES, but the server
- * headers put DEFAULT last. */
-#define LIBRARY_WITH_TIES 2
-
-typedef struct {
-	char *message;
-	char *funcname;
-	char *filename;
-	int lineno;
-	int cursorpos;
-	char *context;
-} PgQueryError;
-
-typedef struct {
-	List *tree;
-	char *stderr_buffer;
-	PgQueryError *error;
-} PgQueryInternalParsetreeAndError;
-
-extern PgQueryInternalParsetreeAndError pg_query_raw_parse(const char *input);
-extern void pg_query_free_error(PgQueryError *error);
-
-static void
-call_library(void *arg)
-{
-	struct raw_call *call = arg;
-	PgQueryInternalParsetreeAndError r = pg_query_raw_parse(call->sql.p);
-
-	free(r.stderr_buffer);
-	call->tree = r.tree;
-	call->owned = r.error;
-	if (r.error) {
-		call->message = r.error->message;
-		call->cursor = r.error->cursorpos;
-	}
-}
-
-static void
-release_call(struct raw_call *call)
-{
-	if (call->owned)
-		pg_query_free_error(call->owned);
-}
-
-#define is_newer_keyword(k)      false
-#define reject_newer(c, node)    false
-#define merge_matched(when)      ((when)->matched)
-#define has_admin_option(grant)  ((grant)->admin_opt)
-#define partition_strategy(spec) ((spec)->strategy)
-#define statistics_target(q)     ((q)->stxstattarget)
-
-#elif PG_VERSION_NUM / 10000 == 17
+#if PG_VERSION_NUM / 10000 != 17
+#error "libpg_query must be version 17"
+#endif
 
 /* The grammar has a token with the name of our macro. */
 #pragma push_macro("NEW")
@@ -430,7 +379,3 @@ reject_newer(struct conv *c, const void *node)
 		c->err = sql_newer_error(c->arena, feature);
 	return feature;
 }
-
-#else
-#error "libpg_query must be version 15 or 17"
-#endif
